@@ -13,7 +13,7 @@ import (
 type answer struct {
 	x  *exchange
 	to effect.Peer
-	// memory is that of the vector that is answered; see context.memory.
+	// memory is copied from the vector that is being answered; see context.memory.
 	memory uint32
 	most   int  // the limit in bytes
 	size   int  // sent so far
@@ -37,8 +37,8 @@ func (a *answer) add(o *origin, missing runs) bool {
 	return true
 }
 
-// end ends a large answer that is complete with the roots. They tell the peer that it has
-// everything, so that its readers need not wait any longer; see type readers.
+// end appends the roots to an answer that is large and complete. The roots tell the peer that it
+// has everything, so that its readers need not wait any longer; see type readers.
 func (a *answer) end() {
 	if a.size < bulk || a.size >= a.most {
 		return

@@ -45,8 +45,9 @@ type audit struct {
 const (
 	// auditPatience is how long an answer may take before another peer is asked.
 	auditPatience = 2 * time.Second
-	// silenceMax is how long a node that may have dead entries sends them to no peer. After that it
-	// does, since the node that knew which are dead may be gone.
+	// silenceMax is how long a node that may have dead entries answers no vectors, so that it does
+	// not spread those entries. After that it answers again, since the node that knew which entries
+	// are dead may be gone.
 	silenceMax = 10 * time.Second
 	// sketchPart is the most symbols in one message: three quarters of a frame.
 	sketchPart = wire.FrameMax * 3 / 4 / sketch.SymbolSize
@@ -173,8 +174,8 @@ func (a *audit) sendFates(to effect.Peer, items iter.Seq[sketch.Item]) {
 }
 
 // inDoubt returns the writes to ask a peer about: the given ones and, if their epoch is over, the
-// write of the past that stands for that epoch. A peer that knows only the past can then answer that
-// all writes of the epoch are dead.
+// write that stands for that epoch in the writer's past (see past.go). A peer that knows only the
+// past can then answer that all writes of the epoch are dead.
 func (a *audit) inDoubt(items iter.Seq[sketch.Item]) iter.Seq[sketch.Item] {
 	return func(yield func(sketch.Item) bool) {
 		for item := range items {

@@ -12,8 +12,8 @@ import (
 // again. So if a peer has a value whose write is known here, and the key has no value here, then
 // the key was deleted.
 //
-// When an epoch is over, the context ends the leases of its writes. So it needs the keys; they do not
-// need the context.
+// When an epoch is over, the context ends the leases of its writes. So context depends on type
+// keys, but keys does not depend on context.
 type context struct {
 	cfg   *Config
 	drops *drops
@@ -29,7 +29,7 @@ type context struct {
 	// memory changes whenever known writes become unknown again. Peers repeat it in their answers,
 	// so that this node can ignore an answer that relies on what it knew before.
 	memory   uint32
-	departed []Member // members in epochs that are over, and had no writes; see noteDeparted
+	departed []Member // members whose epochs ended without a write; see noteDeparted
 }
 
 // originOf returns the origin of a node in an epoch. If there is none, it makes one.
@@ -113,7 +113,7 @@ func (c *context) sliceHashes() (h wire.SliceHashes) {
 	return h
 }
 
-// entryOf returns a new entry with what an item says.
+// entryOf converts a decoded item to a new entry.
 func (c *context) entryOf(it *wire.Item) *Entry {
 	var text strings.Builder
 	text.Grow(len(it.Key) + len(it.Value))

@@ -20,7 +20,7 @@ type Entry struct {
 	state   state
 }
 
-// state says what an entry is, and why it may not be seen.
+// state is a set of flags that say what kind of entry this is, and why it is hidden, if it is.
 type state uint8
 
 const (
@@ -101,8 +101,9 @@ func (e *Entry) withoutValue() *Entry {
 	return &Entry{text: strings.Clone(e.Key()), keyLen: e.keyLen, seq: e.seq, origin: e.origin, state: replaced}
 }
 
-// hash returns the share of the entry in the content root. An entry that expires has none, since
-// it expires at slightly different times on different nodes.
+// hash returns what the entry contributes to the content root. It is 0 for tombstones and replaced
+// writes. It is also 0 for an entry with an expiry time, since that entry expires at slightly
+// different times on different nodes.
 func (e *Entry) hash() uint64 {
 	if e.state&(tombstone|replaced) != 0 || e.expires != 0 {
 		return 0

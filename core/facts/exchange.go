@@ -76,7 +76,7 @@ func (x *exchange) begin(now member.Time, with effect.Peer) {
 // many bytes as a vector of 25 origins, and one more round trip.
 const sliceOrigins = 100
 
-// allSlices is a set of slices, one bit for each.
+// allSlices is the bit set that contains all 64 slices.
 const allSlices = ^uint64(0)
 
 // onSlices asks for the vector of the slices that differ.

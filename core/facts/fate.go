@@ -48,8 +48,8 @@ func (c *context) dead(ref wire.Ref, seq uint64) bool {
 	if e == nil || e.Deleted() {
 		return !o.trimmed.has(seq) || c.agreed >= agreement.Enough
 	}
-	// The log has a record. The write is dead all the same if its key was deleted, and the peer may
-	// not get the deletion: it is forgotten, its epoch is over, or all peers know the same writes
+	// The log has a record. The write is dead anyway if its key was deleted, and the peer may not
+	// get the deletion: it is forgotten, its epoch is over, or all peers know the same writes
 	// already.
 	holder, holds := c.keys.Get(e.Key())
 	return !holds || holder.Deleted() && (holder.origin.over || c.agreed >= agreement.Enough)
@@ -66,8 +66,8 @@ func (c *context) givenUp(e *Entry) bool {
 	return e.origin.reported.has(e.seq) || c.fate(e.origin.ref, e.seq) == wire.FateGivenUp
 }
 
-// markGivenUp records that writes were given up, as a peer has said. If some node had seen them, it
-// was given up as well.
+// markGivenUp records that writes were given up, as a peer has said. Any node that had seen these
+// writes was given up as well.
 func (c *context) markGivenUp(m wire.Dots) {
 	for e := (wire.VectorEntry{}); m.Next(&e); {
 		o, gone := c.byRef[e.Ref], runsOf(&e)
@@ -104,9 +104,9 @@ func (c *context) eachDot(m wire.Dots, visit func(*origin, uint64) bool) {
 	}
 }
 
-// forgetReplaced makes the writes unknown again that dead writes had replaced. The earlier writes
-// were replaced only on this node. They may still hold their keys on the others, which must not be
-// told that they are dead. They come again with a range.
+// forgetReplaced removes dead writes, and makes the earlier writes that they had replaced unknown
+// again. The earlier writes were replaced only on this node. They may still hold their keys on
+// other nodes, which must not be told that they are dead. They come again with a range.
 func (c *context) forgetReplaced(deadByKey map[string]*Entry) {
 	for _, o := range slices.Clone(c.origins) {
 		var gone runs

@@ -7,11 +7,12 @@ import (
 // forgottenDeletions are the last deletions that this node has forgotten.
 //
 // Members forget a deletion when all of them have seen it. Each then knows the dot of the deleted
-// value, and never accepts it again. But nobody has asked a node that was not a member then, such
-// as one that was cut off since its start. It may have an older value of the key, whose dot no
-// member knows. So each node keeps short records of the last deletions that it has forgotten. The
-// members need not have the same records. They are sent together with the dots of these deletions.
-// It is enough if one node has a record, since an audit tells the others which entries are dead.
+// value, and never accepts it again. But a node that was not a member at that time, such as one
+// that has been cut off since its start, took no part in this. It may have an older value of the
+// key, whose dot no member knows. So each node keeps short records of the last deletions that it
+// has forgotten. The members need not have the same records. The records are sent together with the
+// dots of these deletions. It is enough if one node has a record, since an audit tells the others
+// which entries are dead.
 type forgottenDeletions struct {
 	byKey map[string]*Entry // the latest of each key
 	order []*Entry          // in the order in which they were forgotten

@@ -90,8 +90,7 @@ func (k *keys) record(e *Entry) {
 	}
 }
 
-// sweep replaces each record in the log of an origin by what remains returns for it; nil removes the
-// record.
+// sweep replaces each record e in the log of an origin by remains(e), or removes it if that is nil.
 func (k *keys) sweep(o *origin, remains func(*Entry) *Entry) {
 	o.log.keep(func(e *Entry) *Entry {
 		left := remains(e)

@@ -56,8 +56,8 @@ func (h *expiries) next() (at uint64, any bool) {
 	return h.heap[0].expires, true
 }
 
-// addExpiry adds an entry to a heap, after removing those that no longer hold their key if it is
-// full.
+// addExpiry adds an entry to a heap. If the heap is full, it first removes the entries that no
+// longer hold their key.
 func (k *keys) addExpiry(h *expiries, e *Entry) {
 	if len(h.heap) >= h.most {
 		h.heap = slices.DeleteFunc(h.heap, func(e *Entry) bool { return !k.holds(e) })
@@ -145,8 +145,8 @@ func (k *keys) judgeLeases(o *origin) {
 	}
 }
 
-// endLeases deletes the leased entries of an origin whose life was given up. No node will show them
-// again.
+// endLeases deletes the leased entries of an origin whose epoch was given up. No node will show
+// them again.
 func (k *keys) endLeases(o *origin) {
 	if o.leases == 0 {
 		return

@@ -12,11 +12,11 @@ type Limits struct {
 	// eighth more from others than its own application may write. So the writer gets an error
 	// before other members have to refuse its writes.
 	Bytes int
-	// OriginBytes bounds what one node has written of them since its last start; default half of
-	// Bytes. So a node that writes too much leaves room for the others.
+	// OriginBytes bounds the size of the keys and values that one node has written in one epoch;
+	// default half of Bytes. So a node that writes too much leaves room for the others.
 	OriginBytes int
 	// Rate is how fast a node may write, in bytes a second; default 16 MiB. In each second in which
-	// others cannot follow, the node halves its rate. Afterwards the rate rises by a sixteenth of
+	// others cannot keep up, the node halves its rate. Afterwards the rate rises by a sixteenth of
 	// the limit a second.
 	Rate int
 	// PeerRate is how much a peer that catches up may be sent, in bytes a second; default 128 MiB.
@@ -40,9 +40,9 @@ func (l *Limits) setDefaults() {
 	l.Records = cmp.Or(l.Records, 1<<14)
 }
 
-// weigh adds the size of an entry, or with a negative size subtracts it, where it is limited.
-// Expired entries have a limit of their own, of the same size: they are kept until they have
-// expired by all clocks, and the application cannot delete them to make room.
+// weigh adds size, which may be negative, to the byte counts that the entry belongs to. Expired
+// entries have a limit of their own, of the same size: they are kept until they have expired by all
+// clocks, and the application cannot delete them to make room.
 func (k *keys) weigh(e *Entry, size int) {
 	if e.state&expired != 0 {
 		k.expiredBytes += size

@@ -83,7 +83,7 @@ func (l *log) split(piece int) {
 	(*l)[piece] = lower
 }
 
-// keep replaces each record by what remains returns for it; nil removes the record.
+// keep replaces each record e by remains(e), or removes it if that is nil.
 func (l *log) keep(remains func(*Entry) *Entry) {
 	kept := (*l)[:0]
 	for _, p := range *l {

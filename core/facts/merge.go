@@ -5,9 +5,9 @@ import (
 	"github.com/hearsay-gossip/hearsay/wire"
 )
 
-// merger applies the writes of other nodes. It has no state of its own. If a write is not in the
-// context, it moves the clock, becomes known, and is stored under its key unless a later write
-// holds that.
+// merger applies the writes of other nodes. It has no state of its own. A write that is not in the
+// context moves the clock and becomes known. It is stored under its key, unless a later write holds
+// that key.
 type merger struct {
 	cfg     *Config
 	clock   *clock
@@ -56,7 +56,7 @@ func (m *merger) observe(now member.Time, e *Entry) {
 	m.clock.hear(now, e.time)
 }
 
-// outcome says what else followed from a range.
+// outcome describes the effects of a range that the caller must act on.
 type outcome struct {
 	unrecorded bool // writes became known without a record, so entries here may be dead
 	ended      bool // epochs of members are over
@@ -64,7 +64,7 @@ type outcome struct {
 
 // takeRange applies a range. A range has the numbers of writes that this node lacked, and for most
 // of them an entry or a record. First the entries are stored under their keys, and then all numbers
-// become known. A write that is refused for want of room stays unknown.
+// become known. A write that is refused because there is no room stays unknown.
 func (m *merger) takeRange(now member.Time, r *wire.Range) outcome {
 	o := m.context.originOf(r.Origin, r.Epoch)
 	m.clock.hear(now, Time(r.Time))
@@ -142,7 +142,7 @@ func (m *merger) takeRecord(now member.Time, it *wire.Item) {
 	m.keys.record(e)
 }
 
-// learnClaimed makes the writes known that a range claims.
+// learnClaimed adds the writes that a range claims to the known writes.
 func (m *merger) learnClaimed(now member.Time, o *origin, claimed runs) (result outcome) {
 	for _, r := range claimed {
 		fresh := runs{r}.without(nil, o.known)

@@ -33,11 +33,11 @@ type origin struct {
 	bytes int
 	// leases counts the leased writes that have held a key at some time.
 	leases int
-	// acked are the writes that some other member is known to have seen, if this node is the
-	// writer. If another node is, and the epoch is over, they are the writes that members had seen
-	// before the epoch was given up. Nil: not known.
+	// acked depends on the writer. If this node is the writer, acked has the writes that some other
+	// member is known to have seen. If another node is the writer and the epoch is over, it has the
+	// writes that members had seen before the epoch was given up. It is nil if that is not known.
 	acked runs
-	// reported are writes of this node that the others gave up, as the application was told.
+	// reported are the writes of this node that were reported to the application as given up.
 	reported runs
 }
 

@@ -11,10 +11,10 @@ import (
 type own struct {
 	*origin               // nil until the store has its epoch
 	seq      uint64       // of the last write
-	first    uint64       // after which the writes of this epoch are numbered
+	first    uint64       // the first write of this epoch has the number first+1
 	conflict bool         // another process of this node has written in the same epoch
 	muted    bool         // the others listen to another process until this one begins a new epoch
-	later    member.Epoch // the latest in which others remember this node, if it does not; see noteLater
+	later    member.Epoch // the latest epoch of this node that others say is over; see noteLater
 }
 
 // SetEpoch begins a new epoch of this node. Its writes are numbered from a point that depends on
@@ -37,13 +37,13 @@ func (s *Store) SetEpoch(now member.Time, epoch member.Epoch) {
 }
 
 // SetMuted says whether another process runs with the key of this node, and the other members
-// listen to that process for now. They then take this node's epoch for over, and may give up those
+// listen to that process for now. They then treat this node's epoch as over, and may give up those
 // of its writes that they have not seen. This node goes on writing, and repeats these writes in its
 // next epoch.
 func (s *Store) SetMuted(muted bool) { s.own.muted = muted }
 
 // credible returns the part of claimed that can be true, where claimed are the writes of an origin
-// that a peer takes for known. While this node is muted, others may claim that its present epoch is
+// that a peer says are known. While this node is muted, others may claim that its present epoch is
 // over, which it is not.
 func (w *own) credible(o *origin, claimed runs) runs {
 	switch {
@@ -57,9 +57,10 @@ func (w *own) credible(o *origin, claimed runs) runs {
 	return claimed
 }
 
-// noteLater takes the epochs of this node that are over, as others say. It returns those up to the
-// present one. If there is a later one, this node was started from an old disk while its clock was
-// wrong. It then needs a new epoch after that one, unless others cannot be right about it.
+// noteLater handles a peer's list of the epochs of this node that are over. It returns those up to
+// the present epoch. If the list has a later epoch, this node was started from an old disk while
+// its clock was wrong, and needs a new epoch after that one. Runs that end above
+// [member.EpochCredible] cannot be true, and do not cause a new epoch.
 func (w *own) noteLater(over runs) runs {
 	for _, r := range over {
 		if r.To <= uint64(member.EpochCredible) {
@@ -77,9 +78,9 @@ func (s *Store) Outdated() (member.Epoch, bool) {
 	return max(s.own.epoch, s.own.later), s.own.conflict || s.own.known.top() > s.own.seq || s.own.later > s.own.epoch
 }
 
-// noteWrites takes writes that another member or the disk has. If some of them are from the present
-// epoch of this node, and this process did not make them, another process of the node is or was in
-// the same epoch, and this one must begin a new epoch.
+// noteWrites checks writes that come from another member or from the disk. If some of them are from
+// the present epoch of this node, and this process did not make them, another process of the node
+// is or was in the same epoch. This process must then begin a new epoch.
 func (w *own) noteWrites(o *origin, writes runs) {
 	if o == w.origin && len(writes.without(nil, runs{{After: w.first, To: w.seq}})) > 0 {
 		w.conflict = true

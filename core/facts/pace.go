@@ -6,8 +6,8 @@ import (
 	"github.com/hearsay-gossip/hearsay/member"
 )
 
-// pace limits how fast this node writes, if others cannot follow. The rate has additive
-// increase and multiplicative decrease (van Renesse et al., LADIS 2008).
+// pace limits how fast this node writes, if others cannot keep up. The rate has additive increase
+// and multiplicative decrease (van Renesse et al., LADIS 2008).
 type pace struct {
 	most, rate int         // bytes a second: the limit, and the present rate
 	tokens     int         // bytes that may be written now; negative after a large write

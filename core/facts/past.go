@@ -25,7 +25,7 @@ func (c *context) endedOrigin(past *origin, epoch uint64) *origin {
 	return c.byRef[wire.RefOf(past.id, member.Epoch(epoch))]
 }
 
-// endEpochs gives up the epochs of a node from one to another.
+// endEpochs gives up a node's epochs in the range [from, to].
 func (c *context) endEpochs(id member.NodeID, from, to member.Epoch) {
 	past := c.originOf(id, wire.PastEpoch)
 	if !past.known.has(uint64(from)) || !past.known.has(uint64(to)) {
@@ -33,7 +33,8 @@ func (c *context) endEpochs(id member.NodeID, from, to member.Epoch) {
 	}
 }
 
-// giveUp makes all writes known of the epochs that a past names, so that none is accepted any more.
+// giveUp ends each epoch that a past names. It marks all possible writes of the epoch as known, so
+// that no more of them are accepted.
 func (c *context) giveUp(past *origin) {
 	for _, m := range c.departed {
 		if m.ID == past.id && past.known.has(uint64(m.Epoch)) {
@@ -60,12 +61,14 @@ func (c *context) saveAcked(o *origin) {
 	}
 }
 
-// hasMore reports whether writes are left of an epoch that is over, and the peer lacks some of them.
+// hasMore reports whether the log of an ended epoch still has records, and the peer lacks some
+// writes of that epoch.
 func (o *origin) hasMore(theirs runs) bool {
 	return len(o.log) > 0 && len(o.known.without(nil, theirs)) > 0
 }
 
-// departedMax bounds how many epochs noteDeparted remembers. Most members never return to theirs.
+// departedMax bounds how many epochs noteDeparted remembers. Most members that depart never return
+// in the same epoch.
 const departedMax = 10_000
 
 // noteDeparted remembers a member whose epoch is over, if it had written nothing in it. If it returns

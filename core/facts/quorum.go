@@ -51,7 +51,7 @@ func (q *quorum) met(now member.Time, size int, unmet bool) bool {
 	return true
 }
 
-// seen are all that were members at some time since the last round ended.
+// seen records every node that was a member at some time since the last round ended.
 type seen struct {
 	all  []Member // ordered by ID
 	hash uint64   // of the members that were added last; see [Members.Set]
@@ -72,8 +72,8 @@ func (s *seen) note(hash uint64, members []Member) {
 	}
 }
 
-// departed returns those that are gone, and the earlier epochs of those that have restarted. Then it
-// starts again with the present members.
+// departed returns the members that are gone, and the earlier epochs of those that have restarted.
+// Then it starts again with the present members.
 func (s *seen) departed(members []Member) (over []Member) {
 	for _, m := range s.all {
 		if i, found := slices.BinarySearchFunc(members, m.ID, byNode); !found || members[i].Epoch > m.Epoch {

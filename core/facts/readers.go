@@ -21,7 +21,7 @@ type readers struct {
 }
 
 const (
-	// bulk is the size from which on a range is taken for one of many.
+	// bulk is a size in bytes. A range of at least this size is assumed to be one of many.
 	bulk = wire.FrameTarget / 2
 	// pauseMax is how long readers wait for the next range, and waitMax for all of them.
 	pauseMax = time.Second
@@ -42,7 +42,7 @@ func (r *readers) release() { *r = readers{keys: r.keys} }
 // holding reports whether readers see an earlier state.
 func (r *readers) holding() bool { return r.until != 0 }
 
-// refresh shows readers the present state once. If there was a hold, it stays.
+// refresh updates the snapshot that readers see during a hold. It does not end the hold.
 func (r *readers) refresh() {
 	if r.holding() {
 		r.shown = r.keys.Snapshot()

@@ -53,7 +53,7 @@ type round struct {
 	begun   member.Time
 	done    bool
 	quorum  quorum
-	// abstainUntil is until when this node takes no part in rounds; see abstain.
+	// abstainUntil is the time until which this node takes no part in rounds; see abstain.
 	abstainUntil member.Time
 	seen         seen
 	// enough is how many records were left after the last trim; see excess.
@@ -133,7 +133,7 @@ func (r *round) excess() bool {
 // asks which of its entries are dead, as it does after a round.
 func (r *round) trim() {
 	for _, o := range r.context.origins {
-		last := make(map[string]uint64) // write to each key
+		last := make(map[string]uint64) // the number of the last write to each key
 		for e := range o.log.from(0) {
 			last[e.Key()] = e.seq
 		}
@@ -189,7 +189,8 @@ func (r *round) takePart(now member.Time, members []Member) {
 	}
 }
 
-// join adds the knowledge of further members: common is known to all of them, some to any.
+// join adds what further members know. All of them know the writes in common, and at least one of
+// them knows each write in some.
 func (k *knowledge) join(common, some runs) {
 	k.common = k.common.both(common)
 	for _, r := range some {

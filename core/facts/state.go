@@ -171,8 +171,8 @@ func (s *Store) restoreRecord(now member.Time, b []byte) error {
 	return nil
 }
 
-// restore gives a key the entry that it held before a restart. It reports false if the key has
-// one.
+// restore gives a key the entry that it held before a restart. It returns false if the key already
+// has an entry.
 func (k *keys) restore(now member.Time, e *Entry) bool {
 	if _, exists := k.Get(e.Key()); exists {
 		return false

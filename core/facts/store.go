@@ -21,7 +21,7 @@ var (
 	ErrTTL   = errors.New("time to live below zero")
 	// ErrFull: the facts of the cluster are as large as they may be.
 	ErrFull = errors.New("no room for more shared facts")
-	// ErrBackpressure: others cannot follow. Try again a little later.
+	// ErrBackpressure: other members cannot keep up. Try again a little later.
 	ErrBackpressure = fmt.Errorf("shared facts: %w", effect.ErrBackpressure)
 )
 
@@ -29,9 +29,9 @@ var (
 type Config struct {
 	ID    member.NodeID
 	Epoch member.Epoch
-	// Anchor is that of the node's record, a random name of this process: see [wire.Start].
+	// Anchor is the random ID of this process, as in the node's record; see [wire.Start].
 	Anchor [wire.AnchorSize]byte
-	// Cluster keys the checksums of sketches.
+	// Cluster is the key for the checksums of sketches.
 	Cluster [16]byte
 	Out     *effect.Out
 	// Broadcast sends a write of this node to all members. If it reports false, or is nil, the
@@ -57,8 +57,8 @@ type Config struct {
 	PayloadMax int
 }
 
-// Store is one replica: it connects its parts, and passes on to them what is asked of it. Not
-// for concurrent use; what [Store.Snapshot] returns is.
+// Store is one replica of the facts. It connects the parts of this package, and passes each call on
+// to them. A Store is not safe for concurrent use, but the result of [Store.Snapshot] is.
 type Store struct {
 	cfg   Config
 	drops drops
@@ -92,7 +92,7 @@ const (
 	dropEnd
 )
 
-// New returns a store with what Config.State has.
+// New returns a store, restored from cfg.State if that is not nil.
 func New(now member.Time, cfg Config) *Store {
 	if cfg.MaxDrift == 0 {
 		cfg.MaxDrift = 30 * time.Minute

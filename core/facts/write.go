@@ -71,7 +71,8 @@ func validKey(key string) bool {
 	return len(key) > 0 && len(key) <= wire.SharedKeyMax
 }
 
-// writer makes the writes of this node: it dates and numbers them, and sends them to the others.
+// writer makes the writes of this node. It gives each a time and a number, and sends it to the
+// other members.
 type writer struct {
 	cfg     *Config
 	clock   *clock
@@ -95,11 +96,11 @@ func (w *writer) admit(now member.Time, key string, size int) error {
 	return nil
 }
 
-// write dates an entry of this node, gives it a dot, stores it, and sends it to all members.
+// write gives an entry of this node a time and a dot, stores it, and sends it to all members.
 func (w *writer) write(now member.Time, e *Entry) wire.Dot {
 	e.time = w.clock.next(now)
-	// The key may hold a write from a clock that was far ahead, and did not move this one. A new
-	// write must be later than that all the same.
+	// The key may hold a write whose time was too far ahead to move this node's clock. The new
+	// write must still be later than that write.
 	if old := w.keys.latestOf(e.Key()); old != nil {
 		e.time = max(e.time, old.time+1)
 	}
