@@ -146,9 +146,9 @@ type Drop struct {
 	Count  uint64
 }
 
-// Durations counts durations in classes whose bounds double, from 125 µs to 65 s. The last class
-// has all longer ones. It is the type for all durations but the round trips of probes, which have
-// other classes.
+// Durations counts durations in buckets, called classes here. Their upper bounds double from 125 µs
+// to 65 s, and the last class counts all longer durations. This type is used for all durations
+// except the round-trip times of probes, which have other bounds.
 //
 //	type Durations struct {
 //		Counts [21]uint64
@@ -158,7 +158,7 @@ type Drop struct {
 //	// Add counts a duration the given number of times.
 //	func (h *Durations) Add(d time.Duration, times int)
 //
-//	// Bound returns the longest duration of a class. The last class has none.
+//	// Bound returns the upper bound of a class. The last class has no upper bound.
 //	func (h *Durations) Bound(class int) time.Duration
 type Durations = broadcast.Histogram
 

@@ -9,9 +9,9 @@ import (
 )
 
 // Members keep a broadcast for one window. A node that was away for longer cannot get all that it
-// missed, but must report how many broadcasts that were. So it asks some of the others for the
-// last number of every origin, including origins that have published nothing since, and epochs
-// that have ended.
+// missed, but must report how many broadcasts it missed. So it asks some of the others for the last
+// number of every origin, including origins that have published nothing since, and epochs that have
+// ended.
 
 // absences is what this node knows of members that it could not reach for some time.
 type absences struct {
@@ -20,11 +20,12 @@ type absences struct {
 
 	// absent has the members that were or are absent.
 	absent map[member.NodeID]absence
-	// Until this time, broadcasts that other members know of but no longer keep are counted as
-	// missed. since is the earliest time from which members that are back may lack broadcasts.
+	// until ends the period in which broadcasts that other members know of but no longer keep are
+	// counted as missed. since is the earliest time from which members that are back may lack
+	// broadcasts.
 	until, since member.Time
-	// back are members that this node can reach again. It asks some of them what it has missed:
-	// asks times, the next time at askAt.
+	// back are members that this node can reach again. It asks some of them what it has missed.
+	// asks is the number of requests still to send, and askAt is the time of the next one.
 	back  []member.NodeID
 	asks  int
 	askAt member.Time
@@ -34,18 +35,19 @@ type absences struct {
 type absence struct{ since, until member.Time }
 
 const (
-	// asksAfterAbsence is how many members are asked, a second apart. Each of them knows as much
-	// as the others on its side of the cut. The second and the third are asked in case an answer
+	// asksAfterAbsence is how many members are asked, a second apart. Each of them knows as much as
+	// the others on its side of the partition. The second and the third are asked in case an answer
 	// is lost.
 	asksAfterAbsence = 3
 	askEvery         = time.Second
-	// absenceMatters is for how long after a return members exchange the last numbers of broadcasts
-	// that are no longer kept, and count these broadcasts as missed.
+	// absenceMatters is the length of the period after a member's return in which members exchange
+	// the last numbers of broadcasts that are no longer kept, and count these broadcasts as missed.
 	absenceMatters = 30 * time.Second
 	// dropPatience is how long this node waits for missing broadcasts after a peer has said that it
-	// no longer keeps them, since another peer may. It takes as long to ask them all.
+	// no longer keeps them, since another peer may still have them. It equals the time needed to
+	// ask asksAfterAbsence members.
 	dropPatience = asksAfterAbsence * askEvery
-	// backMax bounds the members from which those to ask are drawn.
+	// backMax bounds the length of absences.back.
 	backMax = 64
 )
 

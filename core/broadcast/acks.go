@@ -19,9 +19,9 @@ const (
 	// With three tries and a loss of 5 % each way, that happens to 1 in 1,000. A fourth try
 	// would cost a copy for each dead member, and double the time that a report waits for it.
 	//
-	// Where round trips are short, three tries are over in a moment. A process that stands still
-	// for half a second should still be counted, so it gets one more try late in that time, and
-	// a pause in which it can acknowledge that.
+	// Where round trips are short, three tries are over in a moment. A process that pauses for half
+	// a second should still be counted. So it gets a fourth try after two thirds of leafPatience,
+	// and has the remaining time to acknowledge it.
 	leafTries    = 3
 	leafPatience = 500 * time.Millisecond
 	// controlTries is how often reports and answers are sent.
@@ -80,7 +80,7 @@ func (tr *tree) onReport(now member.Time, l *link, r *wire.Report) {
 		for n := from; n != to; n++ {
 			p := lane.at(n)
 			if p.state == closed || p.kind != relayPiece || !p.delegate || p.early {
-				continue // it is no relay to a delegate, or its report has come before
+				continue // not a relay to a delegate, or its report has already arrived
 			}
 			tr.receipts.count(p.tally, run.Reached)
 			if p.state == entrusted {

@@ -30,8 +30,8 @@ func (c *chunks) put(i int, body []byte) bool {
 	return true
 }
 
-// parts holds the chunks of a broadcast that is not complete yet. All but the chunks is for repairs,
-// which asks for those that are missing.
+// parts holds the chunks of a broadcast that is not complete yet. The other fields are used by type
+// repairs, which asks for the missing chunks.
 type parts struct {
 	chunks
 	source *link       // the peer that sent the last chunk
@@ -43,10 +43,11 @@ type parts struct {
 const (
 	// partialsMax bounds the broadcasts of which chunks are missing.
 	partialsMax = 256
-	// unfinishedWindows bounds the bytes of these broadcasts, which do not count in the window, as a
-	// multiple of its limit. Each takes all its memory when its first chunk comes. Two are enough for
-	// eight of the largest broadcasts. With less, members that have parts of different broadcasts
-	// would wait for each other when several members publish at once.
+	// unfinishedWindows bounds the total size of these broadcasts, as a multiple of
+	// Limits.WindowBytes. They do not count in the window itself. Each takes all its memory when
+	// its first chunk comes. Two windows are enough for eight of the largest broadcasts. With less,
+	// members that have parts of different broadcasts would wait for each other when several
+	// members publish at once.
 	unfinishedWindows = 2
 )
 

@@ -6,8 +6,8 @@ import (
 	"github.com/hearsay-gossip/hearsay/member"
 )
 
-// The calls by which core tells a machine of members, and asks it for its state. Each is
-// handled by one part.
+// This file has the methods that core calls to report changes of members, to send to single
+// members, and to read the machine's state. Most pass the call on to one part.
 
 // Lost takes note that a member was declared dead.
 func (m *Machine) Lost(now member.Time, id member.NodeID) { m.away.lost(now, id) }
@@ -45,20 +45,20 @@ func (m *Machine) Withdraw(now member.Time, to member.NodeID, seq uint64) {
 	m.directs.withdraw(to, seq)
 }
 
-// Gone takes note that a member is dead or has left, so that messages to it alone will not
-// arrive.
+// Gone takes note that a member is dead or has left, so that direct messages to it will not arrive.
 func (m *Machine) Gone(now member.Time, id member.NodeID) {
 	m.now = now
 	m.directs.gone(id)
 }
 
-// AddBaseline adds to the open packet which broadcasts this node has heard, for a node that joins.
-// That node does not ask for these broadcasts.
+// AddBaseline adds a digest of the broadcasts that this node has heard to the open packet. It is
+// for a joining node, which then does not ask for these broadcasts.
 func (m *Machine) AddBaseline() { m.digests.addBaseline() }
 
-// AppendHeard appends a digest to b: which broadcasts this node has heard, of each origin of which
-// it keeps some. A peer that lacks some of them pulls them. With ask, the peer also sends its
-// own digest. It is for drivers without pings, which send a digest now and then.
+// AppendHeard appends a digest to b. The digest lists the broadcasts that this node has heard, for
+// each origin that has broadcasts in the window. A peer that lacks some of them pulls them. With
+// ask, the peer also sends its own digest. AppendHeard is for drivers without pings, which send a
+// digest now and then.
 func (m *Machine) AppendHeard(b []byte, ask bool) []byte { return m.digests.appendHeard(b, ask) }
 
 // Joined must be called when a contact has sent everything that it knows. Origins that the

@@ -11,7 +11,7 @@ import (
 	"github.com/hearsay-gossip/hearsay/wire"
 )
 
-// What may be wrong with a command; returned wrapped.
+// Errors that the methods of a Machine return, possibly wrapped.
 var (
 	// ErrTopic: a topic must have 1 to [wire.TopicMax] bytes.
 	ErrTopic = errors.New("topic length out of range")
@@ -28,7 +28,7 @@ var (
 	ErrUnknown = errors.New("no such member")
 	// ErrGone: the member is dead or has left.
 	ErrGone = errors.New("member is dead or has left")
-	// ErrProtocol: the member runs a release that does not take messages to itself alone.
+	// ErrProtocol: the member runs an older release that does not support direct messages.
 	ErrProtocol = errors.New("member runs an older release, which takes no messages to single members")
 )
 
@@ -69,9 +69,9 @@ type Config struct {
 	// message.
 	Take func(now member.Time, e *effect.Event) bool
 
-	// Named returns the live members that have one of some names, without this node. all is
-	// false if a name has a wildcard, or belongs to no known member. If Named is nil, each
-	// message is sent to all members, whatever its filter.
+	// Named returns the live members, other than this node, that have one of the given names. The
+	// second result is false if a name has a wildcard, or belongs to no known member. If Named is
+	// nil, each message is sent to all members, whatever its filter.
 	Named func(names []string) ([]effect.Contact, bool)
 	// Protocol returns the version of the protocol that a member speaks. Nil means that all
 	// speak the present one.

@@ -8,12 +8,11 @@ import (
 )
 
 const (
-	// heardFanout is how many members get each digest. With two, a member that lacks a broadcast
-	// hears of it from no digest of a round with a probability of e^-2. There is a round every
-	// 20 ms.
+	// heardFanout is how many members get each digest. With two, the probability that a member gets
+	// none of the digests of a round is e^-2. There is a round every 20 ms.
 	heardFanout = 2
 	// exchangeEvery is the least time between two comparisons of everything that was heard.
-	// exchangeSettle is how long no broadcast should have come before a comparison.
+	// exchangeSettle is how long a comparison waits after the last new broadcast.
 	exchangeEvery  = time.Second
 	exchangeSettle = 300 * time.Millisecond
 )
@@ -101,8 +100,8 @@ func (dg *digests) appendHeard(b []byte, ask bool) []byte {
 	return wire.Append(b, d.message(wire.Heard{Ask: ask}))
 }
 
-// SetJoining says whether a contact is sending this node what it knows of the cluster. Only then
-// a baseline is accepted.
+// SetJoining says whether a contact is sending this node what it knows of the cluster. A baseline
+// is accepted only during that time.
 func (m *Machine) SetJoining(joining bool) { m.digests.setJoining(joining) }
 
 func (dg *digests) setJoining(joining bool) { dg.joining = joining }

@@ -32,7 +32,8 @@ type directMessage struct {
 	chunked bool
 	copies  int // deliveries that are under way
 
-	// Set if the message came from [Machine.Publish], so that it has a receipt.
+	// receipt is set if the message came from [Machine.Publish]. reached and live are then the
+	// counts for its receipt.
 	receipt       bool
 	reached, live int
 }
@@ -54,9 +55,9 @@ type outbox struct {
 }
 
 const (
-	// directsAll is how many times [Limits.InFlightBytes] may be under way to all members
-	// together. A silent member keeps its share until the failure detector has declared it dead,
-	// which takes some seconds.
+	// directsAll bounds the bytes in flight to all members together, as a multiple of
+	// [Limits.InFlightBytes]. A silent member keeps its share until the failure detector has
+	// declared it dead, which takes some seconds.
 	directsAll = 8
 	// feedMax is how many pieces may wait on a lane before this part stops adding to it. Relays
 	// use the same lane and should not have to wait for long.

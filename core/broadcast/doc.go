@@ -46,10 +46,11 @@
 // There is one exception to the order: intake tells digests which broadcasts are new, and repairs
 // which are missing.
 //
-// All parts count in common, and use its buffers. Three records belong to no single part, since several
-// work on them: a link with its lanes and pieces (link.go, lane.go), a broadcast (window.go), and an
-// origin, which is one member in one epoch (origin.go). They have methods for what several parts
-// change. A field that a part changes itself names that part in its comment.
+// All parts use the counters and buffers of type common. Three records belong to no single part,
+// since several work on them: a link with its lanes and pieces (link.go, lane.go), a broadcast
+// (window.go), and an origin, which is one member in one epoch (origin.go). Changes that several
+// parts make go through the methods of these records. If one part sets a field directly, the
+// field's comment names that part in parentheses.
 //
 // machine.go publishes and receives messages, and calls the parts when they are due. commands.go
 // has the calls that a single part handles.

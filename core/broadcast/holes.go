@@ -49,8 +49,8 @@ func (rp *repairs) offered(now member.Time, o *origin, a ad, dropped uint64) {
 	rp.due = min(rp.due, r.due)
 }
 
-// got takes note that a broadcast has come. If some of the same origin are missing, and this was the
-// last one of a pull, the next pull need not wait.
+// got takes note that a broadcast has come. If it was the last one that a pull asked for, and more
+// broadcasts of the origin are missing, the next pull is due at once.
 func (rp *repairs) got(now member.Time, o *origin) {
 	r := o.repair
 	if r == nil {
@@ -65,8 +65,8 @@ func (rp *repairs) got(now member.Time, o *origin) {
 	}
 }
 
-// setRoom takes note whether there is room for a broadcast in chunks of an origin, which has just
-// come. If there is none, the broadcast was refused, and is asked for when there is some.
+// setRoom records whether there was room for a new chunked broadcast of an origin. If there was
+// none, the broadcast was refused, and is pulled when there is room.
 func (rp *repairs) setRoom(o *origin, room bool) { o.repair.noRoom = !room }
 
 // gotChunk takes note that a chunk of an unfinished broadcast has come from a peer. If it was the last
@@ -110,7 +110,7 @@ func (r *repair) dropMarks(base uint64) {
 }
 
 // advertise remembers a peer that has missing broadcasts. If there are too many such peers, it
-// forgets the oldest. If the next pull is far away, it is moved forward, to this peer.
+// forgets the oldest. If the next pull is far away, it is sent sooner, and goes to this peer.
 func (r *repair) advertise(now member.Time, a ad) {
 	i := slices.IndexFunc(r.ads[:r.adCount], func(known ad) bool { return known.from == a.from })
 	if i >= 0 {

@@ -156,8 +156,8 @@ func (l *lane) repeat(n wire.Number) {
 	l.again = append(l.again, n)
 }
 
-// fallSilent marks the lane as silent if the peer has acknowledged nothing since it was sent a piece,
-// which is overdue. It reports whether the lane was not silent before.
+// fallSilent marks the lane as silent if the peer has acknowledged nothing since the overdue piece
+// p was sent. It reports whether this call changed the mark.
 func (l *lane) fallSilent(p *piece) bool {
 	if l.silent || l.answered > p.sent {
 		return false
@@ -192,7 +192,8 @@ func (l *lane) eachOverdue(now member.Time, visit func(wire.Number)) {
 	l.trim()
 }
 
-// trim moves first past closed pieces. If the lane is empty then, it frees much memory.
+// trim moves first past closed pieces. If the lane is then empty, trim frees its buffer, unless
+// that has at most piecesKeep places.
 func (l *lane) trim() {
 	for l.first != l.unsent && l.at(l.first).state == closed {
 		l.first++

@@ -12,13 +12,13 @@ import (
 // links holds what is to be sent to each peer, and writes it into packets.
 type links struct {
 	*common
-	window *window // whose broadcasts relays refer to
+	window *window // holds the broadcasts that relays refer to
 
 	byID    map[member.NodeID]*link
 	all     []*link
 	listed  []*link            // links that have something to send
 	rtt     roundtrip.Estimate // over all peers
-	flushAt member.Time        // when the first of them is to be flushed
+	flushAt member.Time        // when the first listed link is to be flushed
 	laneDue member.Time        // no piece on any lane is overdue before
 
 	scratch []byte
@@ -132,7 +132,7 @@ func (ls *links) wake(l *link, delay time.Duration) {
 	ls.flushAt = min(ls.flushAt, at)
 }
 
-// flushSoon asks for a flush at once, although no link may have something to send.
+// flushSoon asks for a flush at once, even if no link has anything to send.
 func (ls *links) flushSoon() { ls.flushAt = min(ls.flushAt, ls.now) }
 
 // received counts bytes that have come from the peer and have to be acknowledged.
@@ -271,7 +271,7 @@ const controlKeep = 2 << 10
 
 // queueReports puts the waiting reports into pieces on the control lane.
 func (ls *links) queueReports(l *link) {
-	const most = 64 // of 8 bytes and more: half a datagram
+	const most = 64 // runs of 8 bytes or more each: half a datagram
 	for len(l.reports) > 0 {
 		n := min(len(l.reports), most)
 		lane := &l.lanes[wire.LaneControl]

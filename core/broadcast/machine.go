@@ -90,7 +90,7 @@ func (m *Machine) Tick(now member.Time) {
 	m.Flush(now)
 }
 
-// Flush sends what was collected and is due, but no timeout expires. Drivers call it while
+// Flush sends what was collected and is due, but does not handle timeouts. Drivers call it while
 // packets that have arrived are still waiting, since one of them may have the answer.
 func (m *Machine) Flush(now member.Time) {
 	m.now = now
@@ -129,8 +129,8 @@ func (m *Machine) Publish(now member.Time, msg *Message) (seq uint64, live int, 
 	return seq, live, err
 }
 
-// PublishContent is Publish for a message that is encoded as a [wire.Content], with a payload of size
-// bytes. The machine keeps the content, which must not be changed any more, unless there is an error.
+// PublishContent is Publish for a message that is encoded as a [wire.Content], with a payload of
+// size bytes. On success the machine keeps content, and the caller must not change it afterwards.
 func (m *Machine) PublishContent(now member.Time, content []byte, size int) (seq uint64, live int, err error) {
 	if err = m.admit(now, size); err != nil {
 		return 0, 0, err

@@ -7,8 +7,8 @@ import (
 	"github.com/hearsay-gossip/hearsay/wire"
 )
 
-// origin is what this node has heard of one member in one epoch. Its methods change it. Fields that one
-// part changes itself name that part.
+// origin is what this node has heard of one member in one epoch. It is changed through its methods.
+// If one part sets a field directly, the field's comment names that part in parentheses.
 type origin struct {
 	id    member.NodeID
 	epoch member.Epoch
@@ -24,7 +24,7 @@ type origin struct {
 	cameAt member.Time // when the last broadcast came (intake)
 
 	// kept is the number of its broadcasts in the window, unfinished ones included. They are linked
-	// from the oldest to the newest, in the order in which they came, and take this many bytes
+	// from the oldest to the newest, in the order in which they came, and bytes is their total size
 	// (window).
 	kept, bytes    int
 	oldest, newest *broadcast

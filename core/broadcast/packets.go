@@ -75,7 +75,7 @@ func (w *writer) ack(lane wire.Lane, runs []byte) {
 func (w *writer) control() {
 	for rest := w.l.control; len(rest) > 0; {
 		t, body, after, err := wire.Next(rest)
-		if err != nil { // we have encoded it
+		if err != nil { // cannot happen: this node encoded the message
 			break
 		}
 		w.room(wire.Size(len(body)))

@@ -19,8 +19,8 @@ type past struct {
 }
 
 const (
-	// pastWindows is for how many windows a past is kept: one in which other members still keep
-	// the broadcasts, and one in which this node asks for them.
+	// pastWindows is how long a past is kept, as a multiple of Timing.Window: one window in which
+	// other members still keep the broadcasts, and one in which this node asks for them.
 	pastWindows = 2
 	// pastEpochs is the most epochs in one past, and pastsMax the most pasts. Missing broadcasts of
 	// further epochs and members are not asked for.

@@ -73,7 +73,7 @@ func (m *Machine) Ask(now member.Time, q Query) (seq uint64, live int, err error
 	return seq, live, nil
 }
 
-// prepare makes the queries ready for one more of this node.
+// prepare is called before this node sends a query. It removes expired queries and resets qs.ended.
 func (qs *queries) prepare(now member.Time) {
 	qs.expire(now)
 	qs.ended = 0
@@ -129,8 +129,8 @@ func (qs *queries) question(now member.Time, b *broadcast, c *wire.Content) {
 	qs.deliver(now, wire.Dot{Origin: b.origin.id, Epoch: b.origin.epoch, Seq: b.seq}, c, left)
 }
 
-// deliver reports a query to the application. If this node may answer too many queries, it forgets
-// the first of them.
+// deliver reports a query to the application. If Limits.Queries queries are already open for this
+// node to answer, it forgets the oldest.
 func (qs *queries) deliver(now member.Time, id wire.Dot, c *wire.Content, left time.Duration) {
 	qs.expire(now)
 	if qs.asked.len() >= qs.cfg.Limits.Queries {

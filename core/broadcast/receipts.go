@@ -55,8 +55,8 @@ type tally struct {
 	holds    int  // relays that are not acknowledged, and so need the content
 }
 
-// begin returns the tally for the receipt of a broadcast of this node. Until all relays are queued,
-// it counts one more.
+// begin returns the tally for the receipt of a broadcast of this node. Its open and prompt counts
+// start at 1, so that they cannot reach 0 before all relays are queued.
 func (rc *receipts) begin(now member.Time, b *broadcast) *tally {
 	t := rc.newTally()
 	t.epoch, t.seq, t.bytes, t.published, t.bulk = rc.cfg.Epoch, b.seq, b.size, now, b.chunked
@@ -70,8 +70,8 @@ func (rc *receipts) begin(now member.Time, b *broadcast) *tally {
 	return t
 }
 
-// beginReport returns the tally for the report that a relay asks for. Until all relays of this node
-// are queued, it counts one more as open.
+// beginReport returns the tally for the report that a relay asks for. Its open count starts at 1,
+// so that it cannot reach 0 before all relays are queued.
 func (rc *receipts) beginReport(relay arrival) *tally {
 	t := rc.newTally()
 	t.parent, t.open = relay, 1

@@ -16,7 +16,7 @@ type repairs struct {
 	heard  *heard
 
 	origins   []*origin   // those of which broadcasts are missing
-	due       member.Time // when to look after the first of them
+	due       member.Time // when the first of these origins is due
 	chunksDue member.Time // when to ask for chunks of the first unfinished broadcast
 
 	runs    []byte    // scratch
@@ -26,13 +26,13 @@ type repairs struct {
 
 // repair says which broadcasts of one origin are missing, and who may have them.
 type repair struct {
-	due     member.Time // when to look after it
+	due     member.Time // when to call tickOrigin
 	marks   [6]mark     // the first count are in use, in ascending order
 	count   int
 	ads     [4]ad // the first adCount are in use: peers that have missing broadcasts
 	adCount int
 	turn    int         // which peer to ask next
-	retry   member.Time // no pull is sent before, since one is under way
+	retry   member.Time // earliest time of the next pull; one is under way until then
 	asked   int         // broadcasts that were asked for and have not come
 	tries   int         // pulls in a row without any broadcast
 	noRoom  bool        // the last new broadcast in chunks was refused, since there was no room
@@ -50,7 +50,7 @@ type mark struct {
 	at  member.Time
 }
 
-// ad is a peer that has missing broadcasts, above floor and up to top.
+// ad is a peer's advertisement: it has broadcasts in (floor, top] that this node lacks.
 type ad struct {
 	from       *link
 	floor, top uint64

@@ -47,9 +47,9 @@ type Stats struct {
 	Latency Histogram
 }
 
-// Histogram counts durations in classes whose bounds double, from 125 µs to 65 s. The last class
-// has all longer ones. It is the type for all durations but the round trips of probes, which have
-// other classes.
+// Histogram counts durations in buckets, called classes here. Their upper bounds double from 125 µs
+// to 65 s, and the last class counts all longer durations. This type is used for all durations
+// except the round-trip times of probes, which have other bounds.
 type Histogram struct {
 	Counts [HistogramClasses]uint64
 	Sum    time.Duration
@@ -61,7 +61,7 @@ const (
 	HistogramClasses = 21
 )
 
-// Bound returns the longest duration of a class. The last class has none.
+// Bound returns the upper bound of a class. The last class has no upper bound.
 func (h *Histogram) Bound(class int) time.Duration { return HistogramUnit << class }
 
 // Add counts a duration the given number of times.

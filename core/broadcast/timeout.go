@@ -9,7 +9,7 @@ import (
 )
 
 // ackTimeout returns how long to wait for an ack, and whether the estimate has any samples. The
-// wait is at least least.
+// argument least is the minimum wait.
 func ackTimeout(e *roundtrip.Estimate, least time.Duration) (time.Duration, bool) {
 	return max(e.Mean+max(4*e.Deviation, e.Mean/4), least), e.Known()
 }

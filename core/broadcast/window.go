@@ -7,8 +7,9 @@ import (
 	"github.com/hearsay-gossip/hearsay/wire"
 )
 
-// broadcast is one message or query that is kept for repair. It is complete, or comes in chunks. intake
-// fills it in, and notes what has become of it. Fields that other parts change name them.
+// broadcast is one message or query that is kept for repair. It is complete, or comes in chunks.
+// intake fills it in, and notes what has become of it. If another part sets a field, the field's
+// comment names that part in parentheses.
 type broadcast struct {
 	origin *origin
 	seq    uint64
@@ -21,7 +22,7 @@ type broadcast struct {
 	hops    uint8       // how many times it was sent on the way to this node; 0 for one of this node
 
 	ordered   bool // to be delivered after all earlier ones of its origin
-	delivered bool // or it never will be: it is of this node, not for it, invalid, or too late
+	delivered bool // also set if it never will be: own, filtered out, invalid or too late
 	refused   bool // Config.Take has returned false for it
 	chunked   bool // sent in chunks, since it does not fit into a datagram
 	kept      bool // in the window (window)
