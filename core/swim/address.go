@@ -20,9 +20,9 @@ func (m *Machine) SetAddrs(addrs []netip.AddrPort) {
 }
 
 // A member behind address translation, or on a host with several addresses, may advertise an
-// address at which no other member reaches it. It still counts as alive while it opens streams
-// to the others, which they use as well. They see from where its datagrams come, and tell it
-// after each probe that did not reach it directly.
+// address at which no other member reaches it. It still counts as alive while it opens streams to
+// the others, which they use as well. The others see the source address of its datagrams, and send
+// it that address after each probe that did not reach it directly.
 
 // tellObserved tells the sender of a datagram the address that it came from, if the sender
 // does not advertise that and the last probe did not reach it directly.

@@ -77,7 +77,7 @@ func (c *claims) revive(now member.Time, via effect.Peer, e *entry, rec *wire.Re
 	if e.takeFoundGone() {
 		former = 0
 	}
-	// If the member refutes although its host refused streams, a firewall refuses them.
+	// If the member refutes although its host refused streams, the refusals came from a firewall.
 	e.shielded = before.Epoch == rec.Claim.Epoch && (e.shielded || e.refused)
 	e.refused = false
 	c.renew(e, rec, body)
@@ -154,8 +154,8 @@ func (c *claims) passOn(via effect.Peer, e *entry) {
 	}
 }
 
-// Expel removes a member from the table at once. If quietly is set, the application was never
-// told of the member.
+// Expel removes a member from the table at once. The caller sets quietly if the application was
+// never told of the member. The event is then hidden from the application.
 func (m *Machine) Expel(now member.Time, id member.NodeID, quietly bool) {
 	e, known := m.table.find(id)
 	if !known || e == m.table.self {

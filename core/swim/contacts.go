@@ -75,8 +75,9 @@ func (t *table) AppendLive(dst []effect.Contact) []effect.Contact {
 	return dst
 }
 
-// AppendNamed appends the contacts of the members that have one of some names and are not
-// gone, this node excepted. It reports false if no known member has one of the names.
+// AppendNamed appends the contacts of the members that have one of the given names and are not
+// gone, this node excepted. It returns false, and appends nothing, if any of the names belongs to
+// no known member.
 func (t *table) AppendNamed(dst []effect.Contact, names []string) ([]effect.Contact, bool) {
 	for _, name := range names {
 		if t.holder(member.Name(name)) == nil {

@@ -19,7 +19,7 @@ const ReasonProbes = "probes"
 type complaints struct {
 	windows  [windowsCounted]int // how many came in each window, the present one first
 	last     member.NodeID       // the member that complained last
-	degraded member.Time         // until when the member is; 0: it is not
+	degraded member.Time         // when the degraded mark ends; 0: not degraded
 }
 
 // count returns the number of complaints in all windows.
@@ -42,7 +42,7 @@ type degraded struct {
 	table   *table
 	send    *sender
 	watched []*entry    // members with complaints
-	review  member.Time // when watched is gone through
+	review  member.Time // when tick next reviews watched
 	average int         // complaints about a member, see averageComplaints
 }
 
@@ -57,8 +57,9 @@ const (
 	// complaintsMin is how many complaints make a member degraded. With five, members were marked
 	// by chance when all links lost 30 %. With seven, it took a third longer.
 	complaintsMin = 6
-	// complaintsRatio is how many more complaints it takes for each one that the other members
-	// have on average. If all links are bad, no single member is degraded.
+	// complaintsRatio raises the threshold: a member is degraded at complaintsMin complaints plus
+	// complaintsRatio times the average of the other members. If all links are bad, no single
+	// member is degraded.
 	complaintsRatio = 7
 	// markWindows is for how many windows a member stays degraded without a new mark;
 	// a mark is renewed when half of that is over.
@@ -150,7 +151,7 @@ func (d *degraded) averageComplaints() int {
 		second = max(second, min(count, most))
 		most = max(most, count)
 	}
-	// Most members that it is a witness of have no complaints: they count as well.
+	// Most members that this node is a witness of have no complaints. They count as well.
 	subjects = max(subjects, min(d.cfg.Timing.Witnesses, d.table.Live()-1))
 	now := (total - most - second) * averageUnit / max(subjects-2, 1)
 	d.average = max(now, (3*d.average+now)/4)

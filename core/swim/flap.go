@@ -7,10 +7,10 @@ import (
 	"github.com/hearsay-gossip/hearsay/member"
 )
 
-// flapping is about a member that dies and comes back again and again, because its link keeps
-// failing and recovering. An application that moves work at each change would do nothing else. So
-// from the second loss on, applications hear of its return only after it has stayed for some
-// time, which doubles with each further loss. The protocol itself ignores this.
+// flapping is the state of a member that dies and comes back again and again, because its link
+// keeps failing and recovering. An application that moves work at each change would do nothing
+// else. So from the second death on, applications hear of its return only after it has stayed for
+// some time, which doubles with each further death. The protocol itself ignores this.
 type flapping struct {
 	losses int         // how often it died, each time within FlapWindow of the time before
 	last   member.Time // when it last died

@@ -13,11 +13,12 @@ import (
 // member that is late could make all others suspect the few that it knows, which are just as
 // late.
 //
-// It ends when several contacts in a row have the same view (see [Machine.Agree]). While members
-// write metadata, views differ all the time; then it ends when formingPrompt probes in a row were
-// answered in time. At the latest it ends [Timing.SuspicionMax] after the last crowd. If local
-// health is poor then, this node accepts accusations by others again, but makes none itself until
-// formingBusy times SuspicionMax have passed since the crowd.
+// Forming ends when several contacts in a row have the same view (see [Machine.Agree]). While
+// members write metadata, views differ all the time; then it ends when formingPrompt probes in a
+// row were answered in time. At the latest it ends [Timing.SuspicionMax] after the last crowd (a
+// burst of new members; see crowdMin). If local health is poor then, this node accepts accusations
+// by others again, but makes none itself until formingBusy times SuspicionMax have passed since the
+// crowd.
 type forming struct {
 	cfg         *Config
 	table       *table
@@ -38,14 +39,14 @@ const (
 )
 
 const (
-	// formingBusy is for how many times SuspicionMax a node with poor local health counts the
-	// cluster as forming.
+	// formingBusy is how long a node with poor local health treats the cluster as forming, as a
+	// multiple of SuspicionMax.
 	formingBusy = 3
 	// formingRest is how long members need to read what a crowd has sent, as a multiple of the
 	// time in which it arrived.
 	formingRest = 4
-	// formingPrompt is how many probes in a row must be answered in time before this node takes the
-	// others to be no longer busy.
+	// formingPrompt is how many probes in a row must be answered in time before this node assumes
+	// that the others are no longer busy.
 	formingPrompt = 3
 )
 

@@ -35,8 +35,8 @@ const healers = 3
 func (m *Machine) SetSeeds(seeds []netip.AddrPort) { m.heal.seeds = seeds }
 
 // tick contacts a random dead member and a random seed, with probability healers/live, and forgets
-// members that have been gone for too long. A seed has turns of its own: among a hundred dead
-// members, a node that has nobody else would hardly ever try its only seed.
+// members that have been gone for too long. Seeds are chosen separately from dead members.
+// Otherwise a node that is alone with a hundred dead members would hardly ever try its only seed.
 func (h *heal) tick(now member.Time) {
 	if now < h.next {
 		return
@@ -52,7 +52,7 @@ func (h *heal) tick(now member.Time) {
 	}
 	h.tries++
 	lane := effect.Datagram
-	if h.tries%2 == 0 { // the next attempt may find UDP blocked
+	if h.tries%2 == 0 { // alternate between the lanes, since UDP may be blocked
 		lane = effect.Stream
 	}
 	if len(dead) > 0 {

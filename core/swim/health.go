@@ -10,7 +10,7 @@ import (
 // failed probes are its own fault. While it is poor, periods and timeouts are longer.
 type health struct {
 	cfg   *Config
-	score int // 0 is well, Timing.HealthMax is poor
+	score int // 0 is healthy, Timing.HealthMax is the worst
 }
 
 // adjust changes the score, within its bounds.

@@ -11,10 +11,10 @@ import (
 
 // answers measures how long members take to answer, to find those that are late.
 //
-// A process that waits for the processor, or has a long queue to read, answers every ping too
-// late, so that every probe of it fails. It also reads late that it is suspected. Each late
-// answer proves two things: the member was alive when it sent it, and a refutation may take as
-// long. So its silence is no evidence for twice that time. Members that know it tell the
+// A process that waits for the processor, or has a long queue to read, answers every ping too late,
+// so that every probe of it fails. It also reads late that it is suspected. Each late answer proves
+// two things: the member was alive when it sent the answer, and a refutation may take as long. So
+// its silence is no evidence for twice that time. Members that have seen a late answer tell the
 // others as soon as the member is suspected, and never before: if all members are late, such
 // reports would only add to the load.
 type answers struct {
@@ -85,8 +85,8 @@ func (m *Machine) Compared(now member.Time, id member.NodeID) {
 	}
 }
 
-// measure looks how long ago a member was asked for what it answers now. A late answer gives
-// it more time to refute.
+// measure handles an answer to a request that was sent at the time asked. A late answer gives the
+// member more time to refute.
 func (a *answers) measure(now member.Time, e *entry, asked member.Time) {
 	switch took := now.Sub(asked); {
 	case a.cfg.off(RuleLate):
@@ -103,7 +103,7 @@ func (a *answers) excuse(now member.Time, e *entry, span time.Duration) {
 	if until <= e.lateUntil {
 		return
 	}
-	// News that is hardly later than what others know already is not spread.
+	// A small extension of the time is not worth a rumor.
 	news := until.Sub(e.lateUntil) > span/4
 	a.table.ownProblems(e)
 	e.lateUntil = until

@@ -71,8 +71,8 @@ func (t *table) giveUpName(e *entry) {
 	}
 }
 
-// passOnName gives the name of a member that is gone, or has given it up, to
-// the one that has waited longest for it.
+// passOnName gives the name of a member that is gone, or has given it up, to the first live member
+// in the table that claims the same name.
 func (t *table) passOnName(e *entry) {
 	if holder := t.holder(e.Name()); holder != e && holder != nil {
 		return

@@ -197,9 +197,8 @@ func (pr *prober) onAck(now member.Time, from effect.Peer, a *wire.Ack) bool {
 	return true
 }
 
-// onAnswer measures the round trip by the first ack of a target. An ack of the first ping
-// counts however late it is. Otherwise a path that became slower would be taken for a fast one
-// for ever.
+// onAnswer measures the round trip by the first ack of a target. An ack of the first ping counts
+// however late it is. Otherwise the estimate would never rise for a path that has become slower.
 func (pr *prober) onAnswer(now member.Time, from effect.Peer, a *wire.Ack) {
 	p := &pr.probe
 	switch {

@@ -23,7 +23,7 @@ func (m *Machine) ProbeSoon(now member.Time, id member.NodeID) {
 	}
 }
 
-// payload holds what a message has said that a later one of the same payload needs. Heard begins
+// payload holds state that one message leaves for a later message of the same payload. Heard begins
 // a new payload.
 type payload struct {
 	// early is an accusation whose subject is not known yet. The record of the subject follows.
@@ -164,7 +164,7 @@ func (m *Machine) OnStamp(now member.Time, via effect.Peer, s *wire.Stamp) {
 		return
 	}
 	if s.Claim.State == member.Left && e.state != member.Dead && s.ID != m.table.self.ID() {
-		return // signed: its record says so
+		return // only the member's signed record can say that it has left
 	}
 	a := wire.Accuse{Subject: s.ID, Claim: s.Claim, Accuser: via.ID, Age: s.Age}
 	m.OnAccuse(now, via, &a)

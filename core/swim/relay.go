@@ -22,7 +22,7 @@ type relay struct {
 	again    int            // how many more pings to send
 	pace     time.Duration  // between two pings
 	next     member.Time    // when the next ping, the nack or the end is due
-	urgent   bool           // the host of the target refuses the asker
+	urgent   bool           // the target's host has refused a stream from the asker
 }
 
 // relays runs the indirect probes that others ask this node for.
@@ -134,8 +134,8 @@ func (rs *relays) onAck(from effect.Peer, a *wire.Ack) {
 	}
 }
 
-// confirmAlive handles a packet from a member whose host refuses streams from others: it tells
-// those others that the member is alive.
+// confirmAlive is called for each packet from a member. If other members have asked for a probe of
+// it because its host refused their streams, it tells them that the member is alive.
 func (rs *relays) confirmAlive(id member.NodeID) {
 	for i := len(rs.running) - 1; i >= 0; i-- {
 		if r := &rs.running[i]; r.urgent && r.target == id {

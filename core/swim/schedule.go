@@ -18,12 +18,12 @@ type schedule struct {
 	offset time.Duration // of this node's probes in each period
 }
 
-// targetOf returns which member another one probes at some time; nil if nobody else is left.
+// targetOf returns the member that e probes at the given time, or nil if no other member is live.
 //
-// It is the round robin of SWIM section 4.3, in step: in one period, all nodes probe the
-// member that is the same number of places after them in the order of IDs. So each member is
-// probed by one other in every period. If each node shuffled for itself, as in the paper, one
-// in three members would be probed by nobody in a period, and one in a hundred would wait for
+// The order is the round robin of SWIM section 4.3, synchronized across nodes: in one period, all
+// nodes probe the member that is the same number of places after them in the order of IDs. So each
+// member is probed by one other in every period. If each node shuffled for itself, as in the paper,
+// one in three members would be probed by nobody in a period, and one in a hundred would wait for
 // five.
 //
 // If clocks differ by whole periods, or views differ, it is the paper's round robin again.
@@ -34,7 +34,7 @@ func (s *schedule) targetOf(e *entry, at member.Time) *entry {
 	}
 	place, _ := slices.BinarySearchFunc(live, e.ID(), byID)
 	period := uint64(s.wall+int64(at)) / uint64(s.cfg.Timing.ProbePeriod)
-	if s.cfg.off(RuleSchedule) { // then by a number that nodes do not share
+	if s.cfg.off(RuleSchedule) { // add an offset that differs from node to node
 		id := s.table.self.ID()
 		period += uint64(id[0])<<8 | uint64(id[1])
 	}
@@ -60,12 +60,12 @@ func (s *schedule) phase(now member.Time) time.Duration {
 // beatSpread returns the part of a period in which all probes begin.
 func (s *schedule) beatSpread() time.Duration { return s.cfg.Timing.ProbePeriod / 5 }
 
-// beatEnd is when every member must have heard the probe that was meant for it. The pause
-// after the last probe is for a node that is a little late, and for its packet.
+// beatEnd returns the time into a period by which every member should have received its probe. The
+// pause after the last probe is for a node that is a little late, and for its packet.
 func (s *schedule) beatEnd() time.Duration { return s.cfg.Timing.ProbePeriod * 9 / 20 }
 
-// beatOf returns the beginning of the beat by which a refusal at some time is judged: the
-// present one, or the next if it is too late for that.
+// beatOf returns the beginning of the beat by which a refusal at some time is judged: the present
+// one, or the next one if half of the period has passed.
 func (s *schedule) beatOf(now member.Time) member.Time {
 	p := s.cfg.Timing.ProbePeriod
 	phase := s.phase(now)

@@ -10,8 +10,8 @@ import (
 )
 
 // sender writes the messages of the failure detector into [Config.Out]. After open or reply, each
-// method named after a message adds one to that send. Messages are reused: one that is passed as a
-// [wire.Message] would be allocated.
+// method named after a message adds one to that send. The message structs are reused, since passing
+// a new one as a [wire.Message] would allocate.
 type sender struct {
 	cfg *Config
 	seq wire.Seq // of the last ping

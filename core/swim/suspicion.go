@@ -27,7 +27,7 @@ type suspicion struct {
 	denier      member.NodeID   // the last of them
 	abandoned   bool            // this node goes on without it, see Config.PairWaits
 	unreachable bool            // the member was reported as unreachable
-	refusers    []member.NodeID // members that the host of this one has refused
+	refusers    []member.NodeID // members whose streams the suspect's host has refused
 	heardBy     member.Time     // if the member is alive, something must have come from it by this time
 	panel       []*entry        // its witnesses; see witnesses.of
 	panelOf     uint64          // the edition of the table for which they were chosen

@@ -58,9 +58,9 @@ type Config struct {
 	// set, returns the zone of a member, or "" if it is not known.
 	RTT  func(member.NodeID) (time.Duration, bool)
 	Zone func(member.NodeID) string
-	// PairWaits is about the last two members, when the other one becomes unreachable. If it
-	// is set, this node goes on alone only once the other is declared dead; otherwise it does
-	// so at once.
+	// PairWaits applies when only two members are left and the other one becomes unreachable. If
+	// PairWaits is set, this node goes on alone only once the other is declared dead; otherwise it
+	// does so at once.
 	PairWaits bool
 	// MembersMax is how many members the table may hold, including those that are dead or have
 	// left.
@@ -155,7 +155,7 @@ func (m *Machine) connect() {
 	m.twin = twin{cfg: cfg, table: table, signer: &m.signer, drops: &m.drops}
 }
 
-// Health returns the local health score: 0 is well.
+// Health returns the local health score: 0 means healthy.
 func (m *Machine) Health() int { return m.health.score }
 
 // Tick does all that has come due.

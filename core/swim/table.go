@@ -19,7 +19,7 @@ type entry struct {
 
 	*problems                      // never nil; see [table.ownProblems]
 	roundTrip   roundtrip.Estimate // of probes
-	notifyAfter member.Time        // no notice is sent to it or about it before
+	notifyAfter member.Time        // earliest time of the next notice to or about it
 	heard       member.Time        // when something came from it last
 	mark        uint32             // pass of the exchange that mentioned it last
 	place       int32              // in table.entries
@@ -51,15 +51,16 @@ type problems struct {
 	paused     time.Duration // for how long this node has not run since it noticed the death
 }
 
-// ownProblems lets a member no longer share [table.none]. It must be called before each write to its
-// problems that may be the first.
+// ownProblems gives a member its own problems struct if it still shares [table.none]. Call it
+// before any write to e.problems that may be the first.
 func (t *table) ownProblems(e *entry) {
 	if e.problems == &t.none {
 		e.problems = new(problems)
 	}
 }
 
-// takeFoundGone reports whether a member was gone when this node learnt of it. It does so once.
+// takeFoundGone reports whether a member was gone when this node learnt of it. It clears the flag,
+// so it returns true at most once.
 func (e *entry) takeFoundGone() (found bool) {
 	if found = e.foundGone; found { // otherwise its problems may be shared
 		e.foundGone = false

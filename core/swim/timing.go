@@ -34,16 +34,15 @@ type Timing struct {
 	// suspected, so that it can refute that. If its host refuses streams, since its process has
 	// ended, it has only a quarter of ProbePeriod to refute.
 	Suspicion time.Duration
-	// SuspicionMax is how long a suspect that nobody has heard is kept if too few witnesses
-	// can agree, as for members on the far side of a partition. Then it is declared dead all
-	// the same.
+	// SuspicionMax is how long a suspect that nobody has heard is kept if too few witnesses can
+	// agree, as for members on the far side of a partition. Then it is declared dead anyway.
 	SuspicionMax time.Duration
 	// HealthMax bounds the local health score; periods and timeouts stretch by
 	// up to HealthMax+1 (Lifeguard's S).
 	HealthMax int
-	// FlapWindow is how close two losses of one member must be to count together. From the
-	// second one on, applications are told of its return only after it has stayed for
-	// FlapHold, and twice as long after each further one.
+	// FlapWindow is the longest time between two deaths of one member that count as flapping. After
+	// the second such death, applications are told of the member's return only when it has stayed
+	// for FlapHold. That time doubles with each further death, up to 16 times FlapHold.
 	FlapWindow, FlapHold time.Duration
 	// HealPeriod is how often the live members try to reach a dead member or a seed, a few of
 	// them at a time.

@@ -9,10 +9,10 @@ import (
 	"github.com/hearsay-gossip/hearsay/wire"
 )
 
-// twin is about another process of this node: an earlier one whose epoch is higher, since the
-// clock was wrong, or one that runs with a copy of its key. The others listen to the one
-// with the higher epoch, so this node moves to an epoch above that. If the other process is
-// alive, it does the same: they take turns, and the pause between two turns grows.
+// twin handles conflicts with another process of this node: an earlier one whose epoch is higher,
+// since the clock was wrong, or one that runs with a copy of its key. The others listen to the one
+// with the higher epoch, so this node moves to an epoch above that. If the other process is alive,
+// it does the same: they take turns, and the pause between two turns grows.
 type twin struct {
 	cfg    *Config
 	table  *table
@@ -21,17 +21,18 @@ type twin struct {
 
 	claim member.Claim   // the claim of the other process, which this one must outrank; epoch 0: none
 	addr  netip.AddrPort // the address of the other process, if that is known
-	next  member.Time    // this node takes no turn before
+	next  member.Time    // earliest time of this node's next turn
 	pause time.Duration  // between the last turn and the next
 }
 
 const (
 	// turnMin and turnMax bound the pause between two turns. Each turn makes all members pass on a
-	// new record. What a node writes while it is the other one's turn has to wait for its own.
+	// new record. Writes that a process makes during the other's turn have to wait for its own
+	// turn.
 	turnMin = time.Second
 	turnMax = 16 * time.Second
-	// turnCalm is how long no twin must have been seen before this node takes its next turn at
-	// once.
+	// turnCalm is the time without a conflict after which the pause is reset, so that this node
+	// takes its next turn at once.
 	turnCalm = 2 * time.Minute
 
 	// outrankMax bounds how far above the other epoch a node goes. Two processes that outrank the

@@ -40,11 +40,11 @@ func (v *View) Addrs() []netip.AddrPort {
 // Len returns the number of members in the table, including this node and those that are gone.
 func (t *table) Len() int { return len(t.entries) }
 
-// Member returns member i of Len; 0 is this node. Members are in the order in which they became
-// known.
+// Member returns the member at index i, where 0 <= i < Len(). Index 0 is this node. Members are in
+// the order in which they became known.
 func (t *table) Member(i int) View { return t.view(t.entries[i]) }
 
-// IndexOf returns which member of Len has an ID; false if none has.
+// IndexOf returns the index of the member with an ID, or false if there is none.
 func (t *table) IndexOf(id member.NodeID) (int, bool) {
 	e, known := t.find(id)
 	if !known {
@@ -53,11 +53,11 @@ func (t *table) IndexOf(id member.NodeID) (int, bool) {
 	return int(e.place), true
 }
 
-// IDOf returns the ID of member i of Len.
+// IDOf returns the ID of the member at index i.
 func (t *table) IDOf(i int) member.NodeID { return t.entries[i].ID() }
 
-// FoundGone reports, once for each member, that member i of Len was dead or had left when this node
-// learnt of it. It does not if the member has come back since.
+// FoundGone reports whether the member at index i was dead or had left when this node learnt of it,
+// and has not come back since. It returns true at most once for each member.
 func (t *table) FoundGone(i int) bool { return t.entries[i].takeFoundGone() }
 
 // Lookup returns a member by ID.
@@ -158,7 +158,7 @@ func (t *table) HashBuckets(hashes []uint64) {
 	}
 }
 
-// Stamp fills the membership part of a stamp for member i of Len.
+// Stamp fills the membership part of a stamp for the member at index i.
 func (t *table) Stamp(now member.Time, i int, s *wire.Stamp) {
 	e := t.entries[i]
 	s.ID, s.Claim, s.Age = e.ID(), e.claim(), 0
@@ -191,7 +191,7 @@ func (t *table) Mark(id member.NodeID, pass uint32) {
 	}
 }
 
-// Marked reports whether Mark noted member i of Len in the pass.
+// Marked reports whether Mark noted the member at index i in the pass.
 func (t *table) Marked(i int, pass uint32) bool { return t.entries[i].mark == pass }
 
 // Rezoned must be called when Config.Zone returns another zone for a member than before.

@@ -161,8 +161,8 @@ func (j *judge) askAbout(subject, witness *entry) {
 	j.send.pingReq(subject.suspicion.seq, subject, j.cfg.Timing.ProbePeriod)
 }
 
-// suspicionOf returns the suspect about which witnesses were asked with a number, nil if there
-// is none. Its suspicion is quiet, or it is unreachable and its host refuses streams.
+// suspicionOf returns the suspect whose witnesses were asked with sequence number seq, or nil if
+// there is none. Its suspicion is quiet, or it is unreachable and its host refuses streams.
 func (j *judge) suspicionOf(seq wire.Seq) *entry {
 	for _, e := range j.suspects {
 		if s := &e.suspicion; s.asked > 0 && s.seq == seq && (s.public == 0 || s.unreachable && len(s.refusers) > 0) {
@@ -190,7 +190,8 @@ func (j *judge) onDenial(from effect.Peer, e *entry) {
 	}
 }
 
-// corroborate adds a witness that does not reach a suspect either to the accusers.
+// corroborate adds a witness to the accusers of a suspect, after the witness has also failed to
+// reach it.
 func (j *judge) corroborate(now member.Time, e *entry, witness member.NodeID) {
 	if j.addAccuser(now, e, witness) {
 		j.reportAccuser(e, effect.PathWitness)
