@@ -55,14 +55,14 @@ const (
 	Died = view.Died
 	// Left: Member said goodbye, or was retired; see Reason.
 	Left = view.Left
-	// Forgotten: Member was gone for so long that it is no longer listed, or the rule for
-	// new members refuses it since it has changed: Reason is "rejected" then.
+	// Forgotten: Member is no longer listed. Either it was gone for too long, or it has changed and
+	// the admission rule now refuses it. In the second case Reason is "rejected".
 	Forgotten = view.Forgotten
 	// NameConflict: Member claims the name that By holds.
 	NameConflict = view.NameConflict
 	// NameResolved: Member now holds its name.
 	NameResolved = view.NameResolved
-	// MetaSet: the metadata of Member has a new Value for Key, which came over Hops members.
+	// MetaSet: the metadata of Member has a new Value for Key. The change took Hops hops to arrive.
 	MetaSet = view.MetaSet
 	// MetaDeleted: Key is gone from the metadata of Member.
 	MetaDeleted = view.MetaDeleted

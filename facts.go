@@ -61,8 +61,8 @@ type (
 	//	// while time passes.
 	//	func (f Facts) Handle(ctx context.Context, start string, h func(context.Context, Change))
 	//
-	//	// Next waits for changes since the snapshot after was taken, and returns a new one. It returns
-	//	// false if ctx or the node ends first.
+	//	// Next waits until the facts have changed since the given snapshot, and returns a new snapshot. It
+	//	// returns false if ctx or the node ends first.
 	//	func (f Facts) Next(ctx context.Context, after FactSnapshot) (FactSnapshot, bool)
 	//
 	//	// On returns the same facts with other terms, which apply to what is written through the result.
@@ -97,9 +97,9 @@ type (
 	//	// returns an error, nothing is written. If the key changes on this node meanwhile, update is
 	//	// called again. The new value gets the terms of f, not those of the old value.
 	//	//
-	//	// This is no compare-and-swap: another node may update the same key at the same time, and then
-	//	// one of the two updates is lost on all nodes. Use a [Counter] to count and a [Set] to collect.
-	//	// What only one node may do needs a system with Raft or Paxos.
+	//	// This is not a compare-and-swap: another node may update the same key at the same time, and then
+	//	// one of the two updates is lost on all nodes. Use a [Counter] to count and a [Set] to collect. If
+	//	// only one node may succeed, use a system based on Raft or Paxos.
 	//	func (f Facts) UpdateLocal(ctx context.Context, key string, update func(now Fact, found bool) (string, error)) (Dot, error)
 	//
 	//	// Watch returns the facts whose keys begin with start, and then their changes: first a
@@ -168,9 +168,9 @@ type (
 	// deleted.
 	//
 	//	type Terms struct {
-	//		// TTL is how long the value lasts; 0 means for ever, and a write with a negative one fails
-	//		// with [ErrTTL]. All nodes let the value expire by the clock on which most members agree,
-	//		// also a node whose own clock is wrong.
+	//		// TTL is how long the value lasts; 0 means for ever, and a write with a negative one fails with
+	//		// [ErrTTL]. All nodes let the value expire by the clock on which most members agree. That
+	//		// includes a node whose own clock is wrong.
 	//		TTL time.Duration
 	//		// Lease binds the value to the epoch of the node that writes it: the value is removed when
 	//		// that node is gone or has been restarted.
@@ -186,9 +186,9 @@ type (
 	//		Terms      Terms
 	//	}
 	FactWrite = view.FactWrite
-	// Dot identifies a write of shared facts. Origin is the node that made it. Epoch says in which of
-	// its epochs: one is the life of a node from its start to its end. Seq is the number of the write.
-	// No two writes ever have the same dot.
+	// Dot identifies a write of shared facts. Origin is the node that made it. Epoch is the epoch in
+	// which the node made it; an epoch lasts from one start of a node to the next. Seq is the number of
+	// the write. No two writes ever have the same dot.
 	//
 	//	type Dot struct {
 	//		Origin     member.NodeID
@@ -210,8 +210,8 @@ type (
 	//	// if the sum of all that this node has counted would overflow an int64.
 	//	func (c Counter) Add(ctx context.Context, delta int64) (Dot, error)
 	//
-	//	// Reset sets the counter to 0. If another node counts at the same time, all that this other node
-	//	// has counted before may stay.
+	//	// Reset sets the counter to 0. If another node calls Add at the same time, the reset may miss that
+	//	// node's part, including what it had added earlier.
 	//	func (c Counter) Reset(ctx context.Context) (Dot, error)
 	//
 	//	// Value returns the sum as this node knows it. A sum beyond the range of int64 is returned as
@@ -280,7 +280,7 @@ type (
 
 // The kinds of changes.
 const (
-	// ChangeSet: the key has a value, or another one.
+	// ChangeSet: the key was written and has a value.
 	ChangeSet = view.ChangeSet
 	// ChangeDeleted: the key was deleted.
 	ChangeDeleted = view.ChangeDeleted
@@ -291,11 +291,12 @@ const (
 	// ChangeMerged: a counter, a set or a register may have changed. Fact has its Key and a
 	// Revision.
 	ChangeMerged = view.ChangeMerged
-	// ChangeResync: forget all that was returned before. All present facts follow, and then
-	// further changes. It comes first. It comes again if the reader was so slow that deletions
-	// which it has not seen are no longer known.
+	// ChangeResync: the reader must discard all that was returned before. All present facts follow,
+	// and then further changes. Every watch begins with a ChangeResync. Another one comes if the
+	// reader was so slow that deletions which it has not seen are no longer known.
 	ChangeResync = view.ChangeResync
-	// ChangeCurrent: these were all present facts. It ends the list that a ChangeResync begins.
+	// ChangeCurrent: all present facts have been returned. It ends the list that a ChangeResync
+	// begins.
 	ChangeCurrent = view.ChangeCurrent
 )
 

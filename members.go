@@ -19,14 +19,14 @@ import (
 //		Addr  netip.AddrPort
 //		Addrs []netip.AddrPort
 //		// Since is when the member entered its state, by the clock of this node's host. If this node
-//		// heard of a death or a goodbye late, it is when that happened.
+//		// heard of a death or a goodbye late, Since is the time of the death or goodbye itself.
 //		Since time.Time
 //		// Accuser is the member that first called it suspect or dead; zero if none did.
 //		Accuser member.NodeID
 //		// NameConflict is set while another member holds its name.
 //		NameConflict bool
-//		// Zone is the member's metadata under "zone": what may fail as one, such as a rack or a data
-//		// centre. Empty means none.
+//		// Zone is the member's metadata under "zone": a group of nodes that may fail together, such as
+//		// a rack or a data centre. Empty means none.
 //		Zone string
 //		// Unreachable is set for a suspect that no member could reach during a whole suspicion,
 //		// while too few members answered to declare it dead. It may be on the other side of a cut of

@@ -16,8 +16,8 @@ type (
 	// Message is something that a member has sent to others. The publisher sets Topic, Payload,
 	// Ordered and Filter. Subscribers see all fields but Filter.
 	//
-	// Two kinds of markers stand among the messages of a subscriber, in the place of those that are
-	// lost. If Lagged is set, all other fields are zero. If Missed is set, only OriginID,
+	// A subscriber receives a marker in place of messages that were lost. There are two kinds of
+	// markers. If Lagged is set, all other fields are zero. If Missed is set, only OriginID,
 	// OriginName, Epoch and Time are set beside it.
 	//
 	//	type Message struct {

@@ -16,8 +16,8 @@ type (
 	// Query is a question to the members of a cluster, this node included.
 	//
 	//	type Query struct {
-	//		// Topic says what it is about: 1 to 128 bytes. Topics of queries are not those
-	//		// of messages.
+	//		// Topic says what the query is about: 1 to 128 bytes. Query topics are separate from message
+	//		// topics.
 	//		Topic   string
 	//		Payload []byte
 	//		Filter  Filter

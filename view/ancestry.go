@@ -15,7 +15,7 @@ import (
 // it replaces, or before their deletions, and must know even then that they are replaced.
 type ancestry struct {
 	epochs []wire.Ref
-	last   map[wire.Ref]uint64 // number of the last value of each, among all its writes
+	last   map[wire.Ref]uint64 // for each epoch, the Seq of its last replaced value
 }
 
 const (

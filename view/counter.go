@@ -86,8 +86,8 @@ func add(a, b int64) (sum int64, over int) {
 	return sum, 0
 }
 
-// Reset sets the counter to 0. If another node counts at the same time, all that this other node
-// has counted before may stay.
+// Reset sets the counter to 0. If another node calls Add at the same time, the reset may miss that
+// node's part, including what it had added earlier.
 func (c Counter) Reset(ctx context.Context) (Dot, error) {
 	dot, err := c.facts.parts(ctx, c.key, func(p *partWriter) { p.erase(p.held(counterMark)) })
 	if err != nil {
@@ -154,7 +154,7 @@ func (p *partWriter) held(mark string) (parts []*facts.Entry) {
 func (p *partWriter) put(part, value string) {
 	if p.err == nil {
 		in, err := p.facts.write(p.key[len(p.facts.prefix):]+part, value)
-		if errors.Is(err, ErrTTL) { // ErrFactKey is no problem: the name of a part is no valid key
+		if errors.Is(err, ErrTTL) { // ignore ErrFactKey: keys of parts always fail that check
 			p.err = err
 			return
 		}

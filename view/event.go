@@ -29,14 +29,14 @@ const (
 	Died
 	// Left: Member said goodbye, or was retired; see Reason.
 	Left
-	// Forgotten: Member was gone for so long that it is no longer listed, or the rule for
-	// new members refuses it since it has changed: Reason is "rejected" then.
+	// Forgotten: Member is no longer listed. Either it was gone for too long, or it has changed and
+	// the admission rule now refuses it. In the second case Reason is "rejected".
 	Forgotten
 	// NameConflict: Member claims the name that By holds.
 	NameConflict
 	// NameResolved: Member now holds its name.
 	NameResolved
-	// MetaSet: the metadata of Member has a new Value for Key, which came over Hops members.
+	// MetaSet: the metadata of Member has a new Value for Key. The change took Hops hops to arrive.
 	MetaSet
 	// MetaDeleted: Key is gone from the metadata of Member.
 	MetaDeleted

@@ -38,9 +38,9 @@ type Fact struct {
 	Revision uint64
 }
 
-// Dot identifies a write of shared facts. Origin is the node that made it. Epoch says in which of
-// its epochs: one is the life of a node from its start to its end. Seq is the number of the write.
-// No two writes ever have the same dot.
+// Dot identifies a write of shared facts. Origin is the node that made it. Epoch is the epoch in
+// which the node made it; an epoch lasts from one start of a node to the next. Seq is the number of
+// the write. No two writes ever have the same dot.
 type Dot struct {
 	Origin     member.NodeID
 	Epoch, Seq uint64
@@ -69,8 +69,8 @@ func factOf(e *facts.Entry, revision uint64, prefix string) (f Fact) {
 	return f
 }
 
-// sortLatest puts the latest fact first; of two at one time the order is the same
-// on every node.
+// sortLatest sorts facts by time, the latest first. Ties are broken by dot, so the order is the
+// same on every node.
 func sortLatest(facts []Fact) {
 	slices.SortFunc(facts, func(a, b Fact) int {
 		return cmp.Or(b.Time.Compare(a.Time), b.Dot.Origin.Compare(a.Dot.Origin),
@@ -152,10 +152,10 @@ const partMark = "\x00"
 
 func isPart(key string) bool { return strings.Contains(key, partMark) }
 
-// wholeOf takes an entry apart that may be a part. whole is the key that the part belongs to.
-// kind is "set", "register" or "counter", and empty for a fact. text is what an application has
-// written: the element of the set, the value of the register, or the count in decimal digits. A
-// nil value means that the entry was deleted.
+// wholeOf decodes the key and value of an entry, which may be a part of a set, a register or a
+// counter. whole is the key that the part belongs to. kind is "set", "register" or "counter", and
+// empty for a fact. text is what an application has written: the element of the set, the value of
+// the register, or the count in decimal digits. A nil value means that the entry was deleted.
 func wholeOf(key string, value []byte) (whole, kind string, text []byte) {
 	whole, part, parted := strings.Cut(key, partMark)
 	if !parted {

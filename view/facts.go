@@ -35,9 +35,9 @@ type Facts struct {
 // Terms say how long a written value lasts. The zero value means until it is replaced or
 // deleted.
 type Terms struct {
-	// TTL is how long the value lasts; 0 means for ever, and a write with a negative one fails
-	// with [ErrTTL]. All nodes let the value expire by the clock on which most members agree,
-	// also a node whose own clock is wrong.
+	// TTL is how long the value lasts; 0 means for ever, and a write with a negative one fails with
+	// [ErrTTL]. All nodes let the value expire by the clock on which most members agree. That
+	// includes a node whose own clock is wrong.
 	TTL time.Duration
 	// Lease binds the value to the epoch of the node that writes it: the value is removed when
 	// that node is gone or has been restarted.
@@ -56,8 +56,8 @@ type Replica interface {
 	// Await waits until Shared has a later edition than seen. It returns false if ctx or the
 	// node ends first, and on a simulated node, where no time passes while a caller waits.
 	Await(ctx context.Context, seen uint64) bool
-	// Follow has f called now, and again after changes, one call after another, until ctx or the
-	// node ends. It does not wait for that.
+	// Follow arranges for f to be called now and again after changes, one call at a time, until ctx
+	// or the node ends. Follow does not wait for these calls.
 	Follow(ctx context.Context, f func())
 }
 
@@ -90,8 +90,8 @@ func (f Facts) On(terms Terms) Facts {
 // Snapshot returns the facts as they are now. All that is read from it is of the same moment.
 func (f Facts) Snapshot() FactSnapshot { return FactSnapshot{f.prefix, f.replica.Shared()} }
 
-// Next waits for changes since the snapshot after was taken, and returns a new one. It returns
-// false if ctx or the node ends first.
+// Next waits until the facts have changed since the given snapshot, and returns a new snapshot. It
+// returns false if ctx or the node ends first.
 func (f Facts) Next(ctx context.Context, after FactSnapshot) (FactSnapshot, bool) {
 	newer := f.replica.Await(ctx, after.view.Edition())
 	return f.Snapshot(), newer
@@ -182,9 +182,9 @@ func (f Facts) DeleteBelow(ctx context.Context, start string) (deleted int, err 
 // returns an error, nothing is written. If the key changes on this node meanwhile, update is
 // called again. The new value gets the terms of f, not those of the old value.
 //
-// This is no compare-and-swap: another node may update the same key at the same time, and then
-// one of the two updates is lost on all nodes. Use a [Counter] to count and a [Set] to collect.
-// What only one node may do needs a system with Raft or Paxos.
+// This is not a compare-and-swap: another node may update the same key at the same time, and then
+// one of the two updates is lost on all nodes. Use a [Counter] to count and a [Set] to collect. If
+// only one node may succeed, use a system based on Raft or Paxos.
 func (f Facts) UpdateLocal(ctx context.Context, key string, update func(now Fact, found bool) (string, error)) (Dot, error) {
 	for {
 		now, found := f.Snapshot().Get(key)

@@ -17,14 +17,15 @@ import (
 // A Guard belongs to the driver of a machine, which calls [Guard.Look] when members have
 // changed, and at the time that Look has returned. The zero value of a field means its default.
 type Guard struct {
-	// Share is the percentage of members that must be missing, and at least two members; default
-	// [GuardShare]. If it is negative, no member is ever held.
+	// Share is the percentage of members that must be missing before a partition is suspected;
+	// default [GuardShare]. At least two members must be missing in any case. If Share is negative,
+	// no member is ever held.
 	Share int
 	// Limit is how long members are held at most, default [GuardLimit].
 	Limit time.Duration
 
 	began time.Time // of the suspicion; zero: there is none
-	low   time.Time // since when fewer than Share are missing; zero: enough are
+	low   time.Time // when the missing members fell below Share; zero: they have not
 	ended time.Time // end of the last suspicion; members that went missing before it count as dead
 	lost  int
 	held  map[member.NodeID]bool
@@ -37,8 +38,8 @@ const (
 	// GuardLimit outlasts the restart of a switch, and most repairs of a cable.
 	GuardLimit = 10 * time.Minute
 
-	// atOnce is how far apart the deaths of one failure may be: more than the
-	// shortest and the longest suspicion differ on a WAN.
+	// atOnce is how far apart in time the deaths from one failure may be. It is more than the
+	// difference between the shortest and the longest suspicion on a WAN.
 	atOnce = time.Minute
 	// calm is how long fewer members must be missing before those that are held are released.
 	// After a cut has healed, members come back one after another.
@@ -84,10 +85,10 @@ type census struct {
 	dead    map[member.NodeID]bool
 }
 
-// count counts the members. A dead member counts if it died within a minute before now or, while
-// a partition is suspected, later than a minute before that began. A dead member whose name a
-// live one has is not missing: its node was restarted with another identity. Of several dead
-// members with one name only the last counts.
+// count counts the members. A dead member counts if it died in the last minute. While a partition
+// is suspected, it counts if it died at most a minute before the suspicion began, or later. A dead
+// member is not missing if a live member has its name: its node was restarted with another
+// identity. Of several dead members with one name only the last counts.
 func (g *Guard) count(now time.Time, members iter.Seq[*Member]) (c census) {
 	from := now
 	if !g.began.IsZero() {

@@ -23,8 +23,8 @@ type Lag struct {
 	// longer until that is known.
 	Writes int
 	Oldest time.Duration
-	// Half and Most say how long writes of this node took until they were known to be at all
-	// members: half of them at most Half, and 99 % at most Most. Both are 0 if there were none.
+	// Half and Most are the median and the 99th percentile of the time until a write of this node
+	// was known to be at all members. Both are upper bounds, and 0 if there were no such writes.
 	Half, Most time.Duration
 	// Members are the other live members, in the order in which the node met them.
 	Members []MemberLag

@@ -21,7 +21,7 @@ type ChangeKind uint8
 
 // The kinds of changes.
 const (
-	// ChangeSet: the key has a value, or another one.
+	// ChangeSet: the key was written and has a value.
 	ChangeSet ChangeKind = iota + 1
 	// ChangeDeleted: the key was deleted.
 	ChangeDeleted
@@ -32,11 +32,12 @@ const (
 	// ChangeMerged: a counter, a set or a register may have changed. Fact has its Key and a
 	// Revision.
 	ChangeMerged
-	// ChangeResync: forget all that was returned before. All present facts follow, and then
-	// further changes. It comes first. It comes again if the reader was so slow that deletions
-	// which it has not seen are no longer known.
+	// ChangeResync: the reader must discard all that was returned before. All present facts follow,
+	// and then further changes. Every watch begins with a ChangeResync. Another one comes if the
+	// reader was so slow that deletions which it has not seen are no longer known.
 	ChangeResync
-	// ChangeCurrent: these were all present facts. It ends the list that a ChangeResync begins.
+	// ChangeCurrent: all present facts have been returned. It ends the list that a ChangeResync
+	// begins.
 	ChangeCurrent
 	changeKindEnd
 )
@@ -150,7 +151,7 @@ func (w *watcher) tellEach(yield func(Change) bool) bool {
 		}
 		if c.Kind == ChangeMerged {
 			if c.Fact.Key == w.merged {
-				continue // another part of the same
+				continue // another part of the same key
 			}
 			w.merged = c.Fact.Key
 		}
