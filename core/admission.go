@@ -13,9 +13,10 @@ import (
 	"github.com/hearsay-gossip/hearsay/wire"
 )
 
-// admission keeps nodes out that the application rejects ([Config.Admit]). It asks when a node
-// introduces itself, or another member does, and once its metadata is here. A node that is
-// rejected is taken out of the member table before anything about it is shown or passed on.
+// admission keeps nodes out that the application rejects ([Config.Admit]). It calls that rule when
+// a node is introduced, by itself or by another member, as soon as the node's metadata has arrived.
+// A node that is rejected is taken out of the member table before anything about it is shown or
+// passed on.
 //
 // Other members may still list such a node. This node includes what they know of it in its own
 // root, since otherwise each comparison with them would find a difference. It also passes on the
@@ -55,7 +56,7 @@ type rejected struct {
 	asked    Time   // when the rule was last asked about it
 	answered Time   // when it was last told that it is rejected
 	heard    Time   // when something last came from it, or was said about it
-	hash     uint64 // its share in the root of members that list it; 0: no member is known to
+	hash     uint64 // its share in the root of members that list it; 0: none known
 	listed   uint32 // the exchange in which a member listed it last
 	retry    bool   // the rule is asked again when another member introduces the node
 	why      wire.Rejection
@@ -148,9 +149,9 @@ func (a *admission) mayIntroduce(now Time, from Peer, body []byte) bool {
 	return false
 }
 
-// answerRejected tells a rejected node why it is no member. It also answers its probes. Otherwise
-// the node would report to other members that this node is dead. The ack has the root of the
-// rejected node, so that it finds no difference and begins no exchange.
+// answerRejected tells a rejected node why it is not admitted. It also answers its probes.
+// Otherwise the node would report to other members that this node is dead. The ack has the root of
+// the rejected node, so that it finds no difference and begins no exchange.
 func (a *admission) answerRejected(now Time, to Peer, r *rejected, t wire.Type, body []byte) {
 	ping, join := &a.in.ping, &a.in.join
 	isPing, isJoin := t == wire.TypePing && ping.Decode(body) == nil, t == wire.TypeJoin && join.Decode(body) == nil
@@ -166,7 +167,7 @@ func (a *admission) answerRejected(now Time, to Peer, r *rejected, t wire.Type, 
 		r.answered = now
 		a.out.Add(&r.why)
 	}
-	if isJoin { // earlier releases do not know wire.Rejection, and understand this
+	if isJoin { // earlier releases do not know wire.Rejection, but understand JoinFull
 		a.joinAck = wire.JoinAck{Seq: join.Seq, Status: wire.JoinFull}
 		a.out.Add(&a.joinAck)
 	}
@@ -256,7 +257,8 @@ func (a *admission) reject(now Time, v *View, as introduction, reason string) {
 }
 
 // reconsider asks the rule about all members again, and forgets which nodes were rejected, so that
-// they can introduce themselves again. With an ID, it only forgets that this node was rejected.
+// they can introduce themselves again. With an ID, it only forgets the rejection of the node with
+// that ID.
 func (a *admission) reconsider(now Time, only member.NodeID) {
 	if a.rule == nil {
 		return
@@ -345,8 +347,8 @@ func (a *admission) onRejection(from Peer, r *wire.Rejection) {
 	a.out.Report(effect.Event{Kind: effect.SelfRejected, ID: a.swim.IDOf(0), By: from.ID, Addr: from.Addr, Reason: a.reason})
 }
 
-// refusalBy returns the reason for which a contact did not admit this node, or "" if it gave none,
-// since its member table is full.
+// refusalBy returns the reason that a contact gave for not admitting this node. It returns "" if
+// the contact gave none, which means that its member table is full.
 func (a *admission) refusalBy(contact member.NodeID) string {
 	if a.by != contact {
 		return ""

@@ -41,9 +41,9 @@ type reading struct {
 }
 
 const (
-	// clockOff is the difference from the median from which on a clock is wrong. A smaller one
-	// may come from a busy network. It matters only if two members write the same key within
-	// that time.
+	// clockOff is the smallest difference from the median at which a clock counts as wrong. A
+	// smaller one may come from a busy network. It matters only if two members write the same key
+	// within that time.
 	clockOff = 2 * time.Second
 	// clockStep is the smallest change of a clock that counts.
 	clockStep = 200 * time.Millisecond
@@ -133,8 +133,8 @@ func (k *clocks) judge(now Time) {
 	}
 }
 
-// median returns the clock in the middle of all. If there are two, it returns the one that is
-// nearer to this node's own, since it cannot tell which of two members is right.
+// median returns the median of all clocks. With an even number of clocks, it returns whichever of
+// the middle two is nearer to this node's own, since it cannot tell which of two members is right.
 func (k *clocks) median() int64 {
 	all := append(make([]int64, 0, 1+k.peers.Len()), k.own) // not kept, since clocks change rarely
 	all = slices.AppendSeq(all, k.peers.Values())

@@ -23,7 +23,7 @@ type Config struct {
 	Epoch     member.Epoch
 	Cluster   [16]byte
 	Addrs     []netip.AddrPort // where others reach this node, best first
-	// Anchor is a random name of this process of the node, published with its record. Two processes
+	// Anchor is a random ID of this process of the node, published with its record. Two processes
 	// in one epoch number their writes differently because of it; see [wire.Start]. Programs that
 	// open sealed packets use it as well. Zero for none.
 	Anchor [wire.AnchorSize]byte

@@ -55,8 +55,8 @@ type backlog struct {
 type progress struct {
 	at   Time   // when it last knew the same writes as this node; 0: never
 	upTo uint64 // it has all writes up to this one
-	// countedFrom: receipts include this member for writes with larger numbers. It is the constant
-	// away while the member is dead or has left.
+	// countedFrom: receipts include this member for writes with larger numbers. It has the special
+	// value away (a constant below) while the member is dead or has left.
 	countedFrom uint64
 	// lacks is how many of the writes up to countedFrom it may lack. While the member is gone,
 	// it is how many writes there were when it went.
@@ -125,7 +125,8 @@ func (c *coverage) moveToBacklog(count int) {
 }
 
 // uncovered returns how many writes of this node some live member may lack, and when the first of
-// them was made. For a member that joined or returned after that, the time is when it did.
+// them was made. For a member that joined or returned after that, the time is that of the join or
+// return.
 func (c *coverage) uncovered() (writes int, oldest Time) {
 	switch writes = c.spreading(); {
 	case c.backlog.writes > 0:
@@ -289,7 +290,7 @@ func (c *coverage) lastWrite() uint64 { return c.last }
 // sinceAgreement returns how long ago a member last knew the same writes as this node.
 func (c *coverage) sinceAgreement(now Time) time.Duration { return now.Sub(c.inStep) }
 
-// lagOf returns how far a member and this node are behind each other, without what is missing here.
+// lagOf returns the lag between a member and this node. The caller fills in MemberLag.Missing.
 func (c *coverage) lagOf(id member.NodeID) MemberLag {
 	p := c.peers[id]
 	return MemberLag{ID: id, InStep: p.at, Apart: p.difference.length()}

@@ -76,7 +76,7 @@ func (m *Machine) deliverEvents(now Time) {
 		case effect.Paused:
 			m.messages.Woke(now, e.Elapsed)
 		case effect.MemberDied, effect.MemberLeft:
-			id := e.ID // what follows reports events, too, and may move them
+			id := e.ID // the calls below append events, which may invalidate e
 			if e.Kind == effect.MemberDied {
 				m.messages.Lost(now, id)
 			}

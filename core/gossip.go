@@ -18,7 +18,7 @@ type gossip struct {
 	fanout   int           // members that a push goes to
 
 	rumors   rumor.Queue
-	next     Time // no push before
+	next     Time // earliest time of the next push
 	contacts []effect.Contact
 }
 

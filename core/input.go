@@ -53,7 +53,7 @@ type Seeds struct{ Addrs []netip.AddrPort }
 // kept.
 type Addresses struct{ Addrs []netip.AddrPort }
 
-// Put writes a key of this node's metadata. The step sets Err: an error of package owned,
+// Put writes a key of this node's metadata. The step sets Err: an error of package metadata,
 // wrapped.
 type Put struct {
 	Key   string
@@ -169,7 +169,7 @@ type Answer struct {
 }
 
 // Write gives a shared fact a value; see [facts.Change]. The step sets Dot, and Err: an error of
-// package shared, wrapped.
+// package facts, wrapped.
 type Write struct {
 	facts.Change
 	Dot wire.Dot

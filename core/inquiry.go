@@ -24,7 +24,7 @@ type inquiry struct {
 
 	seq   uint64        // number of the last query
 	own   uint64        // number of the last write that it is about
-	next  Time          // no query before
+	next  Time          // earliest time of the next query
 	pause time.Duration // between the last query and the next
 }
 
@@ -73,7 +73,8 @@ func (q *inquiry) tick(now Time) {
 	}
 }
 
-// answer tells a member that all of its writes are here, if so.
+// answer handles a member's query. It replies only if readers here see all writes that the query
+// names.
 func (q *inquiry) answer(now Time, e *Event) {
 	t, body, _, err := wire.Next(e.Value)
 	if e.ID == q.id || err != nil || t != wire.TypeVector {

@@ -68,5 +68,5 @@ func (m *Machine) InStep(now Time) time.Duration {
 	return m.writes.coverage.sinceAgreement(now)
 }
 
-// SharedStats returns what is held of shared facts.
+// SharedStats returns the statistics of the store of shared facts.
 func (m *Machine) SharedStats() facts.Stats { return m.facts.Stats() }

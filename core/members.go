@@ -42,7 +42,7 @@ func (r *roster) EpochOf(id member.NodeID) (member.Epoch, bool) {
 	return r.rejected(id)
 }
 
-// Named returns the live members that have one of some names, for [broadcast.Config].
+// Named returns the live members that have one of the given names, for [broadcast.Config].
 func (r *roster) Named(names []string) ([]effect.Contact, bool) {
 	if slices.ContainsFunc(names, func(name string) bool { return strings.Contains(name, "*") }) {
 		return nil, false
@@ -107,7 +107,7 @@ func (d *detector) Live(id member.NodeID) bool {
 // Well implements [opinion.Detector].
 func (d *detector) Well() bool { return d.swim.Health() < unwell && !d.swim.Member(0).Degraded }
 
-// unwell is the local health score from which on this node's application must not judge others.
+// unwell is the local health score at or above which this node's application must not judge others.
 // With a score of 3, this node has missed three answers, and got none since.
 const unwell = 3
 

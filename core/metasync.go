@@ -93,7 +93,8 @@ func (d *metaSync) take(now Time, e *Event, body []byte) error {
 // rumors as well.
 func (d *metaSync) isBroadcast() bool { return d.swim.LeastProtocol() >= wire.ProtocolMetadata }
 
-// after does what follows from a write: it asks for earlier ones that are missing.
+// after acts on the outcome of a write. If earlier writes are missing, it asks for them. If the
+// write shows that this node's epoch is outdated, it moves the node to a later one.
 func (d *metaSync) after(now Time, from Peer, f *wire.MetaWrite, outcome metadata.Outcome) {
 	switch outcome {
 	case metadata.Gap:

@@ -20,7 +20,8 @@ import (
 // with the same root agree.
 func (m *Machine) Root() uint64 { return uint64(m.sync.hash()) }
 
-// Len returns the number of members known, this node and the gone included.
+// Len returns the number of members known, including this node and members that are dead or have
+// left.
 func (m *Machine) Len() int { return m.swim.Len() }
 
 // Live returns how many members are alive or suspect, this node included.
@@ -55,7 +56,7 @@ func (m *Machine) EachMeta(id member.NodeID, visit func(key string, value []byte
 // MetaCount returns how many keys the metadata of a member has.
 func (m *Machine) MetaCount(id member.NodeID) int { return m.metadata.Len(id) }
 
-// Broadcasts returns what has been sent and received of messages and queries.
+// Broadcasts returns the statistics of messages and queries.
 func (m *Machine) Broadcasts() broadcast.Stats { return m.messages.Stats() }
 
 // HeardBefore returns which messages of other members have arrived, as [Config.Heard] needs it when
@@ -70,7 +71,7 @@ func (m *Machine) Freed() uint64 { return m.messages.Freed() }
 // it packets.
 func (m *Machine) Deaf(now Time) time.Duration { return m.swim.Deaf(now) }
 
-// Health returns the local health score: 0 is well.
+// Health returns the local health score: 0 means healthy.
 func (m *Machine) Health() int { return m.swim.Health() }
 
 // Hot returns the number of rumors that are still being spread.

@@ -96,7 +96,8 @@ func (s *sync) onEntries(now Time, from Peer, e *wire.Entries) {
 	}
 }
 
-// answerStamp does that for one member that the peer has listed.
+// answerStamp handles one member that the peer has listed. It sends what the peer lacks of that
+// member, and asks for what this node lacks.
 func (s *sync) answerStamp(now Time, reply *reply, theirs *wire.Stamp) {
 	if s.admission.ignores(theirs) {
 		return

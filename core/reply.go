@@ -28,9 +28,10 @@ func (r *reply) next() {
 	}
 }
 
-// introduce adds the record of a member, and the metadata that the peer lacks, which has all up to
-// version from of generation g. The first part of the metadata is in the same frame as the record,
-// and says how much there is. So the receiver knows that it has to wait for the rest.
+// introduce adds the record of a member, and the metadata that the peer lacks. The peer already has
+// everything up to version from of generation g. The first part of the metadata is in the same
+// frame as the record, and says how much there is. So the receiver knows that it has to wait for
+// the rest.
 func (r *reply) introduce(now Time, id member.NodeID, g wire.Generation, from wire.Version) {
 	r.standingOf(now, id)
 	s := r.sync
@@ -51,8 +52,8 @@ func (r *reply) standingOf(now Time, id member.NodeID) {
 	r.sync.swim.AddStanding(now, id)
 }
 
-// metadata adds the metadata of a member that the peer lacks, which has all up to version from of
-// generation g.
+// metaSync adds the metadata of a member that the peer lacks. The peer already has everything up to
+// version from of generation g.
 func (r *reply) metaSync(id member.NodeID, g wire.Generation, from wire.Version) {
 	s := r.sync
 	for d := s.metadata.Delta(id, g, from, wire.FrameTarget); d != nil; d = s.metadata.Delta(id, d.Generation, d.To, wire.FrameTarget) {

@@ -13,7 +13,7 @@ import (
 type stranger struct {
 	out   *effect.Out
 	id    member.NodeID // the node that was asked about last
-	again Time          // no second question about it before
+	again Time          // earliest time to ask about it again
 	want  wire.Want
 }
 

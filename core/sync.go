@@ -27,7 +27,7 @@ import (
 // This file decides when a node begins. reconcile.go handles the messages, and reply.go writes
 // long answers.
 type sync struct {
-	interval  time.Duration // least, between two exchanges that this node starts
+	interval  time.Duration // minimum time between two exchanges that this node starts
 	swim      *swim.Machine
 	metadata  *metadata.Store
 	rumors    *rumor.Queue
@@ -108,11 +108,11 @@ func (s *sync) due(now Time) bool {
 	return now.Sub(s.last) >= s.stretch(s.interval) && agreement.Settled(now, s.changed, s.last, s.slowness())
 }
 
-// slowness returns how many times as long this node waits while its local health is poor, as it
-// does between probes. If all members are busy, more exchanges would only add to the load.
+// slowness returns the factor by which poor local health lengthens this node's waits. Probes use
+// the same factor. If all members are busy, more exchanges would only add to the load.
 func (s *sync) slowness() int { return s.swim.Health() + 1 }
 
-// stretch returns a wait that is longer by this factor.
+// stretch returns wait multiplied by slowness.
 func (s *sync) stretch(wait time.Duration) time.Duration {
 	return wait * time.Duration(s.slowness())
 }

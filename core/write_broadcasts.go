@@ -23,7 +23,7 @@ type writeBroadcasts struct {
 	metaSync   *metaSync
 	drops      *drops
 	broadcasts *broadcast.Machine
-	out        effect.Out   // what broadcasts asks for
+	out        effect.Out   // the packets and events of the broadcast machine
 	epoch      member.Epoch // of this node
 
 	sharedBatch   batch // writes of shared facts
@@ -41,7 +41,8 @@ type writeBroadcasts struct {
 type batch struct {
 	head    []byte // what the content begins with, before its payload
 	content []byte // with the writes as its payload; nil if there are none
-	// paced is when the last batch would have been sent, had there been one batch every publishPause.
+	// paced is the earliest time at which the next batch is due. Each attempt to publish moves it
+	// forward by publishPause, starting from at most publishBurst in the past.
 	paced Time
 }
 
@@ -57,8 +58,8 @@ const (
 	// until each write has arrived is never held up.
 	publishPause = 5 * time.Millisecond
 	publishBurst = 100 * time.Millisecond
-	// batchMax is the size from which on a batch takes no more values. Writes that do not fit
-	// travel as rumors and by anti-entropy.
+	// batchMax is the size at which a batch takes no more values. Writes that do not fit travel as
+	// rumors and by anti-entropy.
 	batchMax = 128 << 10
 	// writeHead is the most that an encoded write takes beside its key, value and signature.
 	writeHead = 72
@@ -119,7 +120,7 @@ func (w *writeBroadcasts) start(now Time, cfg *Config, members broadcast.Members
 		PayloadMax: cfg.PayloadMax - markSize,
 	})
 	w.sharedBatch = newBatch(wire.Content{Topic: []byte(writeTopic)})
-	// A member takes no write of metadata before the one that came before it.
+	// Writes of metadata are ordered, since a member can apply one only after the previous one.
 	w.metadataBatch = newBatch(wire.Content{Topic: []byte(metaTopic), Ordered: true})
 	w.coverage.swim = w.swim
 	w.inquiry = inquiry{id: cfg.ID, swim: w.swim, facts: w.facts, broadcasts: w.broadcasts, coverage: &w.coverage}
