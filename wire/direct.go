@@ -7,10 +7,10 @@ import (
 	"github.com/hearsay-gossip/hearsay/member"
 )
 
-// DirectSeq is added to the numbers of messages to single members where they stand beside the
-// numbers of broadcasts, so that no two messages of one epoch have the same number. It is 2^52.
-// Broadcasts never count that far, and the sum still fits into the 53 bits that JSON readers
-// keep.
+// DirectSeq is added to the numbers of messages to single members wherever they are reported
+// together with the numbers of broadcasts, so that no two messages of one epoch have the same
+// number. It is 2^52. Broadcasts never count that far, and the sum still fits into the 53 bits that
+// JSON readers keep.
 const DirectSeq = 1 << 52
 
 // Direct carries a message to a single member, or one chunk of it.
@@ -121,7 +121,7 @@ func (m *Direct) Describe() string {
 		return s + fmt.Sprintf(" chunk=%d/%d", m.Chunk, Chunks(m.Size))
 	}
 	var c Content
-	if c.Decode(m.Body) == nil { // else it was not decoded either
+	if c.Decode(m.Body) == nil { // always true for a message that Decode has accepted
 		s += " " + c.describe()
 	}
 	return s

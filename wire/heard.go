@@ -239,7 +239,7 @@ func (m *HeardRoot) Describe() string { return fmt.Sprintf("heard-root %016x", m
 // broadcasts up to base, and those in the bitmap above. The first word of the bitmap has the 64
 // sequence numbers from first on, a multiple of 64. Bits up to base are ignored.
 func HashHeard(origin member.NodeID, epoch member.Epoch, base, first uint64, above []uint64) uint64 {
-	h := mix(hashID(origin) ^ 0x6865617264) // "heard": apart from claims and facts
+	h := mix(hashID(origin) ^ 0x6865617264) // "heard": keeps this hash distinct from the others
 	h = mix(h ^ uint64(epoch))
 	h = mix(h ^ base)
 	for i, word := range above {

@@ -60,7 +60,7 @@ const (
 	// bytes beside it do not matter. It is small enough that a member can pass a chunk on while
 	// the next one is still coming in.
 	ChunkSize = 32 << 10
-	// FilterMax bounds the names, and the tags, of a query's filter.
+	// FilterMax bounds the names, and the tags, of a [Filter].
 	FilterMax = 16
 	// FilterTextMax is the longest name, key or value in a filter, in bytes.
 	FilterTextMax = 128

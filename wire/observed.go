@@ -2,8 +2,8 @@ package wire
 
 import "net/netip"
 
-// Observed tells the receiver from which address its datagrams come. A member sends it to
-// another one that it cannot reach at the address which that one advertises.
+// Observed tells the receiver from which address its datagrams come. A member sends it when it
+// cannot reach the receiver at the receiver's advertised address.
 type Observed struct {
 	Addr netip.AddrPort
 }

@@ -13,9 +13,9 @@ type Outcome uint8
 const (
 	// OutcomeOK: the member did what it was asked for.
 	OutcomeOK Outcome = iota + 1
-	// OutcomeSlow: the member did so too late.
+	// OutcomeSlow: the member did what it was asked for, but too late.
 	OutcomeSlow
-	// OutcomeFailing: the member did not.
+	// OutcomeFailing: the member did not do what it was asked for.
 	OutcomeFailing
 	outcomeEnd
 )

@@ -20,7 +20,7 @@ type Root uint64
 // Ping asks the receiver to answer with an [Ack] (SWIM section 3.1).
 type Ping struct {
 	Seq  Seq
-	Root Root // the sender's; a receiver with another one may start anti-entropy
+	Root Root // the sender's, which the receiver compares with its own
 }
 
 // Type implements [Message].
@@ -111,7 +111,7 @@ func (m *PingReq) Describe() string {
 	return fmt.Sprintf("ping-req seq=%d target=%s budget=%s", m.Seq, m.Target.Short(), m.Budget)
 }
 
-// Nack tells the sender of a [PingReq] that the helper is well, but has not heard from the
+// Nack tells the sender of a [PingReq] that the helper is healthy, but has not heard from the
 // target in time (Lifeguard section IV-A).
 type Nack struct{ Seq Seq }
 

@@ -33,13 +33,13 @@ func (m *Range) AppendItem(b []byte, it *Item) []byte {
 	return it.append(b, m.isForeign(it))
 }
 
-// AppendText is AppendItem for a key and a value that are strings. They stand for those of the item.
-// The value must be empty if the item is a deletion or was replaced.
+// AppendText is AppendItem for a key and a value that are strings. They are used instead of it.Key
+// and it.Value. The value must be empty if the item is a deletion or was replaced.
 func (m *Range) AppendText(b []byte, it *Item, key, value string) []byte {
 	return append(appendItemHead(b, it, m.isForeign(it), key, len(value)), value...)
 }
 
-// isForeign reports whether another node or epoch has made a write than those of the range.
+// isForeign reports whether the origin or the epoch of a write differs from that of the range.
 func (m *Range) isForeign(it *Item) bool { return it.Origin != m.Origin || it.Epoch != m.Epoch }
 
 // SetItems sets the runs, of which there are count, and the encoded items.

@@ -89,7 +89,7 @@ func (r *reader) ackRun(run *AckRun) {
 	}
 }
 
-// numbersMax bounds the numbers in a run. A link never has as many open.
+// numbersMax bounds the numbers in a run. A link never has that many unacknowledged messages.
 const numbersMax = 1 << 16
 
 // AppendBody implements [Message].
@@ -121,7 +121,7 @@ func (m *RelayAck) Next(run *AckRun) bool {
 	r := reader{b: m.runs}
 	r.ackRun(run)
 	m.runs = m.runs[r.off:]
-	if r.err != nil { // not what Decode has checked: stop rather than stall
+	if r.err != nil { // Decode has not checked these bytes: stop, or the caller would loop
 		m.runs = nil
 	}
 	return r.err == nil

@@ -20,8 +20,8 @@ type Record struct {
 	Claim     member.Claim
 	Name      member.Name
 	Addrs     []netip.AddrPort // in order of preference, 1..AddrsMax
-	// Anchor lets others recognise the first sealed session of the node in this epoch; zero if
-	// it has none. It is opaque here.
+	// Anchor lets others recognise the first sealed session of the node in this epoch; zero if it
+	// has none. [Start] also derives the numbers of the node's writes from it.
 	Anchor    [AnchorSize]byte
 	Signature [SignatureSize]byte
 }
@@ -167,7 +167,7 @@ func (r SignedRecord) AppendAddrs(dst []netip.AddrPort) []netip.AddrPort {
 	return dst
 }
 
-// IsAt reports whether an IP address is one of [Record.Addrs], whatever its zone here.
+// IsAt reports whether an IP address is one of [Record.Addrs]. It ignores the IPv6 zone of ip.
 func (r SignedRecord) IsAt(ip netip.Addr) bool {
 	var room [AddrsMax]netip.AddrPort
 	return slices.ContainsFunc(r.AppendAddrs(room[:0]), func(a netip.AddrPort) bool { return a.Addr() == ip.WithZone("") })

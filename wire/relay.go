@@ -123,7 +123,7 @@ func (m *Relay) Describe() string {
 		return s + fmt.Sprintf(" chunk=%d/%d", m.Chunk, Chunks(m.Size))
 	}
 	var c Content
-	if c.Decode(m.Body) == nil { // else it was not decoded either
+	if c.Decode(m.Body) == nil { // always true for a message that Decode has accepted
 		s += " " + c.describe()
 	}
 	return s

@@ -22,13 +22,13 @@ func HashMetadata(owner member.NodeID, g Generation, v Version) uint64 {
 	if v == 0 {
 		return 0
 	}
-	h := mix(hashID(owner) ^ 0x66616374) // "fact": apart from claims
+	h := mix(hashID(owner) ^ 0x66616374) // "fact": keeps this hash distinct from HashClaim
 	h = mix(h ^ uint64(g))
 	return mix(h ^ uint64(v))
 }
 
-// Bucket returns the bucket of a member. There is a power of two of them, and the number is
-// taken from the first two bytes of the ID, which is itself a hash.
+// Bucket returns the bucket of a member. The number of buckets must be a power of two. The result
+// is taken from the first two bytes of the ID, which is itself a hash.
 func Bucket(id member.NodeID, buckets int) int {
 	return (int(id[0])<<8 | int(id[1])) & (buckets - 1)
 }

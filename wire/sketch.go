@@ -80,8 +80,8 @@ const (
 	// FateUnknown is a question. The sender has these writes, and the receiver seems to lack
 	// them. The receiver should say which of them are dead.
 	FateUnknown Fate = iota
-	// FateDead: the sender had these writes, and all of them have been replaced or deleted for
-	// good.
+	// FateDead: the sender had these writes, and all of them have been permanently replaced or
+	// deleted.
 	FateDead
 	// FateGivenUp: the writes are dead. Their epoch was given up, by members that had never seen
 	// them.

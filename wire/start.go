@@ -18,7 +18,7 @@ func Start(anchor [AnchorSize]byte, epoch member.Epoch) uint64 {
 	if anchor == ([AnchorSize]byte{}) {
 		return 0
 	}
-	h := mix(binary.BigEndian.Uint64(anchor[:8]) ^ 0x6c696665) // "life": apart from the other hashes
+	h := mix(binary.BigEndian.Uint64(anchor[:8]) ^ 0x6c696665) // "life": makes this hash distinct
 	h = mix(h ^ binary.BigEndian.Uint64(anchor[8:]))
 	return mix(h^uint64(epoch)) >> (64 - startBits)
 }

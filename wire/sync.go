@@ -9,11 +9,12 @@ import (
 	"github.com/hearsay-gossip/hearsay/member"
 )
 
-// Digest starts an anti-entropy exchange. The members are divided into buckets, and it has a
-// hash for each of all that the sender knows there (Demers 1987 section 1.3, with one checksum
-// for each bucket). The receiver answers with the [Entries] of the buckets that differ.
+// Digest starts an anti-entropy exchange. The members are divided into buckets, and for each bucket
+// the digest has a hash of all that the sender knows of its members (Demers 1987 section 1.3, with
+// one checksum for each bucket). The receiver answers with the [Entries] of the buckets that
+// differ.
 type Digest struct {
-	hashes []byte // 8 bytes each, big endian; a power of two of them
+	hashes []byte // 8 bytes each, big endian; their number is a power of two
 }
 
 // Type implements [Message].
@@ -128,7 +129,7 @@ func (m *Entries) Decode(body []byte) error {
 	m.count = r.buckets("entries buckets")
 	m.covered = r.take((m.count+7)/8, "entries bitmap")
 	if r.err == nil && m.count < 8 && m.covered[0]>>m.count != 0 {
-		r.fail("entries bitmap") // bits of no bucket: not canonical
+		r.fail("entries bitmap") // bits set beyond the last bucket: not canonical
 	}
 	start := r.off
 	for r.err == nil && r.off < len(r.b) {
@@ -150,7 +151,7 @@ func (m *Entries) Next(s *Stamp) bool {
 	r := reader{b: m.stamps}
 	r.stamp(s)
 	m.stamps = m.stamps[r.off:]
-	if r.err != nil { // not what Decode has checked: stop rather than stall
+	if r.err != nil { // Decode has not checked these bytes: stop, or the caller would loop
 		m.stamps = nil
 	}
 	return r.err == nil

@@ -43,9 +43,9 @@ func RefOf(origin member.NodeID, epoch member.Epoch) Ref {
 	return Ref(h&sliceBits | mix(mix(h^0x646f74)^uint64(epoch))&^sliceBits) // "dot": apart from the other hashes
 }
 
-// PastEpoch is an epoch that stands for all earlier epochs of a node. In it the numbers of writes
-// are these epochs: a node that knows number 7 knows all writes that there will ever be of
-// epoch 7.
+// PastEpoch is an epoch that stands for all earlier epochs of a node. Its sequence numbers are
+// epoch numbers. For example, a node that knows write 7 of PastEpoch treats all writes of epoch 7
+// as known, and accepts no more of them.
 const PastEpoch = ^member.Epoch(0)
 
 const sliceBits = uint64(Slices-1) << 58

@@ -45,8 +45,8 @@ func (it *Item) append(b []byte, foreign bool) []byte {
 // hasValue reports whether the encoded item ends with its value.
 func (it *Item) hasValue() bool { return !it.Replaced && !it.Tombstone }
 
-// appendItemHead writes all of an item but its value, which has size bytes. key stands for that of
-// the item.
+// appendItemHead writes all of an item but its value, which has size bytes. key is used instead of
+// it.Key.
 func appendItemHead[Text []byte | string](b []byte, it *Item, foreign bool, key Text, size int) []byte {
 	b = append(b, flag(foreign)*itemForeign|flag(it.Replaced)*itemReplaced|flag(it.Tombstone)*itemTombstone|
 		flag(it.Leased)*itemLeased|flag(it.Expires != 0)*itemExpires|flag(it.Flags != 0)*itemFlags)
@@ -159,8 +159,8 @@ func (*FactWrite) Type() Type { return TypeFactWrite }
 // AppendBody implements [Message].
 func (m *FactWrite) AppendBody(b []byte) []byte { return m.Item.append(append(b, m.Hops), true) }
 
-// AppendFactWrite appends a write with its envelope, as [Append] does. key and value stand for those of
-// the item, and are copied only here. The value of a deletion must be empty.
+// AppendFactWrite appends a write with its envelope, as [Append] does. key and value are used
+// instead of m.Key and m.Value, and are copied only here. The value of a deletion must be empty.
 func AppendFactWrite(b []byte, m *FactWrite, key, value string) []byte {
 	b = append(b, byte(TypeFactWrite), 0)
 	start := len(b)
