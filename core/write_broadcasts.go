@@ -140,10 +140,11 @@ func (w *writeBroadcasts) add(now Time, e *facts.Entry) bool {
 		}
 		w.full = w.sharedBatch.full()
 	}
-	fits := !w.full && w.sharedBatch.size() < broadcastMax-wire.SharedKeyMax
+	size := len(e.Key()) + len(e.Value())
+	fits := !w.full && w.sharedBatch.size()+writeHead+size <= broadcastMax
 	w.coverage.noteWrite(now, e.Dot().Seq, fits)
 	if fits {
-		w.sharedBatch.content = e.AppendWrite(w.sharedBatch.begun(len(e.Key()) + len(e.Value())))
+		w.sharedBatch.content = e.AppendWrite(w.sharedBatch.begun(size))
 	}
 	return fits
 }

@@ -1,6 +1,7 @@
 package core
 
 import (
+	"fmt"
 	"runtime"
 	"strings"
 	"testing"
@@ -35,4 +36,19 @@ func TestALargeWriteLeavesNoMemoryBehind(t *testing.T) {
 		}
 	}
 	runtime.KeepAlive(m)
+}
+
+// A batch that is too large could never be sent, and would hold up all later ones.
+func TestDeletionsOfLongKeysFitTheirBroadcast(t *testing.T) {
+	for first := 1; first <= wire.SharedKeyMax; first += 16 { // moves the end of the batch
+		m := newMachine(t, 0)
+		m.writes.late, m.writes.sharedBatch.paced = true, Time(time.Hour)
+		m.Step(0, &Erase{Key: strings.Repeat("k", first), Anyway: true})
+		for i := range broadcastMax / wire.SharedKeyMax {
+			m.Step(0, &Erase{Key: fmt.Sprintf("%0*d", wire.SharedKeyMax, i), Anyway: true})
+		}
+		if size := m.writes.sharedBatch.size(); size > broadcastMax || size < broadcastMax-writeHead-wire.SharedKeyMax {
+			t.Fatalf("after a key of %d bytes the batch has %d bytes, want a little less than %d", first, size, broadcastMax)
+		}
+	}
 }
