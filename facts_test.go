@@ -13,6 +13,9 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/hearsay-gossip/hearsay/core"
+	corefacts "github.com/hearsay-gossip/hearsay/core/facts"
 )
 
 // show returns facts as "key=value key=value".
@@ -547,4 +550,21 @@ func TestBusyFactsAreBackpressure(t *testing.T) {
 	if !errors.Is(ErrFactsBusy, ErrBackpressure) {
 		t.Error("who waits on one does not wait on the other")
 	}
+}
+
+// A faulty member may write any key.
+func TestMalformedPartsAreNotElementsOfASet(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		n := newVirtual(t).start(1)
+		part := core.Write{Change: corefacts.Change{Key: "tags\x00sshort"}}
+		stepped := n.do(t.Context(), func(d *driver) { d.step(&part) })
+		tags := n.Facts("").Set("tags")
+		_, err := tags.Add(t.Context(), "blue")
+		if err = errors.Join(stepped, part.Err, err); err != nil {
+			t.Fatal(err)
+		}
+		if got := slices.Collect(tags.All()); !slices.Equal(got, []string{"blue"}) {
+			t.Errorf("the set has %q", got)
+		}
+	})
 }

@@ -72,7 +72,10 @@ func (s Set) All() iter.Seq[string] {
 		var all []string
 		start := s.key + setMark
 		for e := range s.facts.Snapshot().entries(start) {
-			all = append(all, e.Key()[len(s.facts.prefix)+len(start):len(e.Key())-tagSize])
+			// A faulty member may have written a part without a tag.
+			if name := e.Key()[len(s.facts.prefix)+len(start):]; len(name) >= tagSize {
+				all = append(all, name[:len(name)-tagSize])
+			}
 		}
 		slices.Sort(all)
 		slices.Values(slices.Compact(all))(yield)
