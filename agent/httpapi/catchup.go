@@ -31,14 +31,19 @@ const (
 
 // facts returns the shared facts once they can be read. If ctx ends first, it returns what is known.
 func (f *factReader) facts(ctx context.Context) hearsay.Facts {
+	f.wait(ctx)
+	return f.node.Facts("")
+}
+
+// wait returns when the shared facts can be read, or ctx ends.
+func (f *factReader) wait(ctx context.Context) {
 	for !f.caughtUp() {
 		select {
 		case <-time.After(catchUpEvery):
 		case <-ctx.Done():
-			return f.node.Facts("")
+			return
 		}
 	}
-	return f.node.Facts("")
 }
 
 func (f *factReader) caughtUp() bool {

@@ -2,6 +2,8 @@ package httpapi
 
 import (
 	"errors"
+	"net/http/httptest"
+	"strings"
 	"testing"
 	"time"
 
@@ -40,6 +42,43 @@ func TestFactsAreReadOnceTheyAreCompared(t *testing.T) {
 		reader := &factReader{node: r, agent: r, begun: time.Now().Add(-tt.age)}
 		if got := reader.caughtUp(); got != tt.want {
 			t.Errorf("%s: %v", what, got)
+		}
+	}
+}
+
+// catchingUp is an agent whose node gets a write back while a request waits for it.
+type catchingUp struct {
+	*fake
+	arrive func()
+}
+
+func (c *catchingUp) Ready() error {
+	c.arrive()
+	return nil
+}
+
+func TestChangesApplyToWritesThatACrashHasLost(t *testing.T) {
+	for _, tt := range []struct{ method, path, body, want string }{
+		{"DELETE", "/v1/kv/k", "", ""},
+		{"DELETE", "/v1/kv/k?recurse", "", ""},
+		{"PUT", "/v1/hearsay/kv", `[{"key": "k", "value": "b2xk"}]`, "old"},
+	} {
+		node, _, _ := agentOf(t, "a")
+		put := func(value string) {
+			_, err := node.Facts("").Put(t.Context(), "k", value)
+			check(t, err)
+		}
+		put("old")
+		agent := &catchingUp{newFake(), func() { put("lost") }}
+		reader := &factReader{node: node, agent: agent, begun: time.Now().Add(time.Hour)} // it never gives up
+		w, r := httptest.NewRecorder(), httptest.NewRequestWithContext(t.Context(), tt.method, tt.path, strings.NewReader(tt.body))
+		if tt.method == "DELETE" {
+			check(t, (&consulKV{node: node, reader: reader, agent: agent}).delete(w, r, "k"))
+		} else {
+			check(t, (&hearsayKV{node: node, reader: reader, agent: agent}).importAll(w, r))
+		}
+		if f, _ := reader.facts(t.Context()).Get("k"); f.Value != tt.want {
+			t.Errorf("after %s %s the value is %q, want %q", tt.method, tt.path, f.Value, tt.want)
 		}
 	}
 }

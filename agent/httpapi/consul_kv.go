@@ -316,7 +316,8 @@ func (h *consulKV) delete(w http.ResponseWriter, r *http.Request, key string) er
 	if err != nil {
 		return err
 	}
-	facts, dot := h.node.Facts(""), hearsay.Dot{}
+	// A deletion removes only the keys that this node knows, so it waits as a read does.
+	facts, dot := h.reader.facts(r.Context()), hearsay.Dot{}
 	switch {
 	case q.Has("recurse") && copies != 0:
 		return refuse(http.StatusBadRequest, api.ReasonBadRequest, "copies works for one key only, not with recurse")

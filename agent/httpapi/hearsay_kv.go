@@ -67,6 +67,7 @@ func (h *hearsayKV) importAll(w http.ResponseWriter, r *http.Request) error {
 	if err := known(q, "prefix"); err != nil {
 		return err
 	}
+	h.reader.wait(r.Context()) // an import skips the keys that have its value already
 	in := intake{ctx: r.Context(), facts: h.node.Facts(q.Get("prefix"))}
 	err := in.read(r.Body)
 	if flushed := in.flush(); flushed != nil { // it is about an entry before
