@@ -150,7 +150,7 @@ func (c *agentCmd) config() (agent.Config, error) {
 	return cfg, nil
 }
 
-func (c *agentCmd) Run(t *terminal) error {
+func (c *agentCmd) Run(t *terminal, parsed *kong.Context) error {
 	if os.Getenv("GOGC") == "" {
 		debug.SetGCPercent(gcPercent)
 	}
@@ -160,6 +160,9 @@ func (c *agentCmd) Run(t *terminal) error {
 	}
 	var level slog.LevelVar
 	cfg.Logger = c.logger(t, &level)
+	for _, name := range unknownVariables(parsed.Model.Node) {
+		cfg.Logger.Warn("environment variable is not a setting", "name", name)
+	}
 	manager, err := underSystemd()
 	if err != nil {
 		return err

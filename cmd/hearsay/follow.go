@@ -145,7 +145,7 @@ func (h *held) news(c api.Change) []api.Change {
 
 // nameOf returns the name under which a change is remembered. A key can have a value and be a counter, too.
 func nameOf(c *api.Change) string {
-	if c.Merged != nil {
+	if c.Kind == hearsay.ChangeMerged.String() {
 		return c.Key + mergedMark
 	}
 	return c.Key
@@ -184,14 +184,20 @@ func listed(values []api.Bytes) []string {
 	return texts
 }
 
-// gone returns a deletion for each key that was missing when all facts were sent again.
+// gone returns a change for each name that was missing when all facts were sent again: a value is
+// deleted, and a counter, a set or a register is empty.
 func (h *held) gone(revision uint64) []api.Change {
 	var all []api.Change
-	for _, key := range slices.Sorted(maps.Keys(h.dots)) {
-		if !h.fresh[key] && h.dots[key] != nothing {
-			all = append(all, api.Change{Kind: hearsay.ChangeDeleted.String(), Key: strings.TrimSuffix(key, mergedMark), Revision: revision})
-			delete(h.dots, key)
+	for _, name := range slices.Sorted(maps.Keys(h.dots)) {
+		if h.fresh[name] || h.dots[name] == nothing {
+			continue
 		}
+		c := api.Change{Kind: hearsay.ChangeDeleted.String(), Key: name, Revision: revision}
+		if key, merged := strings.CutSuffix(name, mergedMark); merged {
+			c.Kind, c.Key, c.Merged = hearsay.ChangeMerged.String(), key, &api.Merged{}
+		}
+		all = append(all, c)
+		delete(h.dots, name)
 	}
 	return all
 }

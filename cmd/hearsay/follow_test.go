@@ -28,6 +28,11 @@ func TestWatchPrintsMergedValuesOnce(t *testing.T) {
 		merged("hits", api.Merged{Count: -3}),
 		{Kind: api.ChangeCurrent},
 		{Kind: "merged", Key: "hits"}, // from an agent of 58a7e58
+		{Kind: "merged", Key: "visits"},
+		{Kind: api.ChangeResync}, // it was upgraded
+		fact,
+		merged("visits", api.Merged{Count: 3}),
+		{Kind: api.ChangeCurrent},
 	} {
 		for _, news := range known.news(c) {
 			if err := new(kvWatchCmd).print(&terminal{stdout: &stdout}, &news); err != nil {
@@ -37,7 +42,7 @@ func TestWatchPrintsMergedValuesOnce(t *testing.T) {
 	}
 	want := strings.Join([]string{
 		"hits  text", "hits  -3", "tags  {a, b, and 7 more}", "title  new or old", "tags  -- 0 or empty",
-		"title  -- deleted", "hits  -- merged", "",
+		"title  -- 0 or empty", "hits  -- merged", "visits  -- merged", "visits  3", "hits  -- 0 or empty", "",
 	}, "\n")
 	if got := stdout.String(); got != want {
 		t.Errorf("printed\n%swant\n%s", got, want)
@@ -50,6 +55,7 @@ func TestBinaryValuesTakeLittleRoom(t *testing.T) {
 		want  string
 	}{
 		{api.Bytes("\xff\x00"), `\xff\x00`},
+		{bytes.Repeat(api.Bytes{0}, 1024), strings.Repeat(`\x00`, 1024)},
 		{bytes.Repeat(api.Bytes{0}, 500_000), strings.Repeat(`\x00`, 32) + "… (500000 bytes)"},
 		{bytes.Repeat(api.Bytes("x"), 1000), strings.Repeat("x", 1000)},
 		{bytes.Repeat(api.Bytes("x"), 1025), strings.Repeat("x", 1024) + "… (1025 bytes)"},

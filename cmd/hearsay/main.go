@@ -22,7 +22,6 @@ import (
 	"github.com/hearsay-gossip/hearsay/agent"
 	"github.com/hearsay-gossip/hearsay/client"
 	"github.com/hearsay-gossip/hearsay/client/api"
-	"github.com/hearsay-gossip/hearsay/internal/plaintext"
 	"github.com/hearsay-gossip/hearsay/snapshot"
 )
 
@@ -209,61 +208,7 @@ func run(t *terminal) int {
 		}
 		return report(t, fmt.Errorf("%s%s%w", what, hint, silent{errUsage}))
 	}
-	if parsed.Command() == "agent" {
-		for _, name := range unknownVariables(parser.Model.Node) {
-			t.warn(name + ": there is no such setting")
-		}
-	}
 	return report(t, parsed.Run(t))
-}
-
-// unknownVariables returns the environment variables that look like settings and are none, sorted.
-// Kubernetes sets some for a service that is called hearsay, and handlers of messages get others.
-func unknownVariables(n *kong.Node) []string {
-	known := map[string]bool{"HEARSAY_TOKEN": true}
-	var learn func(*kong.Node)
-	learn = func(n *kong.Node) {
-		for _, f := range n.Flags {
-			for _, name := range f.Envs {
-				known[name] = true
-			}
-		}
-		for _, child := range n.Children {
-			learn(child)
-		}
-	}
-	learn(n)
-	var unknown []string
-	for _, v := range os.Environ() {
-		name, _, _ := strings.Cut(v, "=")
-		rest, ours := strings.CutPrefix(name, "HEARSAY")
-		foreign := strings.Contains(rest, "_SERVICE_") || strings.Contains(rest, "_PORT") || strings.HasPrefix(rest, "_EVENT") || strings.HasPrefix(rest, "_QUERY")
-		if ours && strings.HasPrefix(rest, "_") && !foreign && !known[name] {
-			unknown = append(unknown, name)
-		}
-	}
-	slices.Sort(unknown)
-	return unknown
-}
-
-// tidyVariables removes spaces and the line ends of Windows around the values of our environment
-// variables, which come from files with variables. It unsets empty ones, since scripts and
-// container files leave out a variable in this way.
-func tidyVariables() error {
-	for _, v := range os.Environ() {
-		name, value, _ := strings.Cut(v, "=")
-		if !strings.HasPrefix(name, "HEARSAY_") {
-			continue
-		}
-		set := func() error { return os.Setenv(name, plaintext.Trim(value)) }
-		if plaintext.Trim(value) == "" {
-			set = func() error { return os.Unsetenv(name) }
-		}
-		if err := set(); err != nil {
-			return err
-		}
-	}
-	return nil
 }
 
 // commandOf returns the words of the command that was parsed, with those that the user may leave

@@ -316,20 +316,20 @@ func (c *messageWatchCmd) print(t *terminal, e *api.Event) error {
 	return err
 }
 
-// shown returns a payload as text for one line: the beginning of a long one, and less of one that is
-// no text, since most of its bytes take four characters.
+// shown returns a payload as text for one line. Of a payload above 1 KiB it returns the beginning,
+// which is shorter for binary data, since most of those bytes take four characters.
 func shown(b *api.Bytes) string {
 	if b == nil {
 		return ""
 	}
 	most := 1024
-	if begin := string((*b)[:min(len(*b), 64)]); len(escape(begin)) > 2*len(begin) {
+	if len(*b) <= most {
+		return escape(string(*b))
+	}
+	if begin := string((*b)[:64]); len(escape(begin)) > 2*len(begin) {
 		most = 32
 	}
-	if len(*b) > most {
-		return escape(string((*b)[:most])) + "… (" + strconv.Itoa(len(*b)) + " bytes)"
-	}
-	return escape(string(*b))
+	return escape(string((*b)[:most])) + "… (" + strconv.Itoa(len(*b)) + " bytes)"
 }
 
 type queryCmd struct {

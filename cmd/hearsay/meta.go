@@ -47,7 +47,7 @@ func (c *metaListCmd) Run(t *terminal) error {
 	}
 	rows := [][]string{{"KEY", "VALUE"}}
 	for _, e := range entries {
-		rows = append(rows, []string{e.Key, shown(&e.Value)})
+		rows = append(rows, []string{e.Key, string(e.Value)})
 	}
 	return table(t.stdout, rows)
 }

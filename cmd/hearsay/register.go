@@ -14,32 +14,6 @@ import (
 	"github.com/hearsay-gossip/hearsay/client/api"
 )
 
-type checkCmd struct {
-	connection
-	Output string `placeholder:"TEXT" help:"Text to show with the status."`
-	Status string `arg:"" enum:"pass,warn,fail" help:"Status of the service: ${enum}."`
-	ID     string `arg:"" help:"ID of the check, as in hearsay checks, or of a service that has one check."`
-}
-
-// Help is shown below the line of the command.
-func (checkCmd) Help() string {
-	return "For services of this agent that were registered with --ttl: report at least that often, or the check becomes critical."
-}
-
-// statuses are the statuses of checks by the words of the command.
-var statuses = map[string]string{"pass": "passing", "warn": "warning", "fail": "critical"}
-
-func (c *checkCmd) Run(t *terminal) error {
-	_, err := ask(t, &c.connection, func(ctx context.Context, cl *client.Client) (struct{}, error) {
-		err := cl.ReportCheck(ctx, c.ID, statuses[c.Status], c.Output)
-		if client.ReasonOf(err) == api.ReasonNotFound && cl.ReportCheck(ctx, "service:"+c.ID, statuses[c.Status], c.Output) == nil {
-			return struct{}{}, nil
-		}
-		return struct{}{}, err
-	})
-	return err
-}
-
 type registerCmd struct {
 	connection
 	ID       string            `placeholder:"ID" help:"ID of the instance, unique on its node (default: NAME)."`

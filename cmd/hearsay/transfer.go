@@ -86,7 +86,10 @@ func (c *kvImportCmd) open(t *terminal) (io.ReadCloser, error) {
 	if c.Data.stdin {
 		return io.NopCloser(t.stdin), nil
 	}
-	if begin := plaintext.Trim(c.Data.text); !strings.HasPrefix(begin, "[") && !strings.HasPrefix(begin, "{") {
+	switch begin := plaintext.Trim(c.Data.text); {
+	case begin == "":
+		return nil, fmt.Errorf("nothing to import: want a list in JSON, @FILE, or - for standard input%w", silent{errUsage})
+	case !strings.HasPrefix(begin, "[") && !strings.HasPrefix(begin, "{"):
 		return nil, fmt.Errorf("%q is not a list in JSON; if it is the name of a file, write @%s%w", c.Data.text, c.Data.text, silent{errUsage})
 	}
 	return io.NopCloser(strings.NewReader(c.Data.text)), nil
