@@ -39,7 +39,7 @@ func (s *sync) bucketHashes(n int) []uint64 {
 func (s *sync) onDigest(now Time, from Peer, d *wire.Digest) {
 	n := d.Buckets()
 	mine := s.bucketHashes(n)
-	entries := wire.StartEntries(n, s.covered)
+	entries := wire.StartEntries(n, nil)
 	differ := false
 	for i := range n {
 		if d.Hash(i) != mine[i] {

@@ -46,7 +46,6 @@ type sync struct {
 	// Reused.
 	hashes  []uint64
 	encoded []byte // of bucket hashes or stamps
-	covered []byte
 	digest  wire.Digest
 	entries wire.Entries
 	want    wire.Want

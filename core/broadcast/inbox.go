@@ -26,8 +26,8 @@ type assembly struct {
 }
 
 const (
-	// takenMax bounds the numbers that one inbox remembers. A sender has at most half as many
-	// messages under way.
+	// takenMax bounds the numbers that one inbox remembers. With the default
+	// [Limits.InFlight], a sender has at most half as many messages under way.
 	takenMax = 2048
 	// assemblyIdle is how long an unfinished message is kept after its last chunk. A sender that
 	// has not given up repeats chunks much sooner.

@@ -111,7 +111,8 @@ func (ls *links) patience(l *link, which wire.Lane, p *piece) time.Duration {
 // reportWait returns how long the report of a delegate may take after its ack. The delegate may
 // have to send a broadcast to a member leafTries times, which takes 7 timeouts. Its paths may be
 // several times slower than this one, and it may have to give a span to others first. With 24
-// timeouts, one report in 80 came too late on links with log-normal delay.
+// timeouts alone, one report in 80 came too late on links with log-normal delay. So it also gets
+// time for each level of the tree that may be below it.
 func (ls *links) reportWait(l *link, which wire.Lane, b *broadcast) time.Duration {
 	level := time.Duration(max(1, 4-int(b.hops))) * 3 * leafPatience / 2
 	return level + 24*max(ls.timeoutOf(l, which), ls.timeout()) + leafTries*ls.cfg.Timing.AckDelay
