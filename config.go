@@ -46,10 +46,10 @@ type Config struct {
 	// Port 0 takes a free port. Not used with Transport.
 	Bind string
 	// Advertise is where others reach the node: "host:port", or "host" with the port of Bind. It
-	// must be set behind address translation. The default is the address of Bind. If Bind has no
-	// address, it is one of the interface with the default route, or else of another interface
-	// that leads to other hosts. The node looks at names and at the default again while it runs,
-	// and tells members of a new address.
+	// must be set behind NAT. The default is the address of Bind. If Bind has no address, the
+	// default is an address of the interface with the default route, or else of another interface
+	// that leads to other hosts. While the node runs, it resolves the host name or chooses the
+	// default again, and tells the members if its address has changed.
 	Advertise string
 	// Seeds are addresses at which the node looks for the cluster: "host:port", "host" (with
 	// DefaultPort), or "srv:_service._proto.name" for the SRV records of a name. A host is an IP
@@ -62,13 +62,13 @@ type Config struct {
 	// (see [Node.Ready]), since all peers may have moved.
 	Peers []string
 
-	// Zone names what may fail as one, such as a rack or a data centre, in the characters of a
-	// name. The node publishes it in its metadata under "zone". Witnesses and replicas are
-	// chosen from different zones. Default: none.
+	// Zone names a group of nodes that may fail together, such as a rack or a data centre. It may
+	// have the same characters as Name. The node publishes it in its metadata under "zone".
+	// Witnesses and replicas are chosen from different zones. Default: none.
 	Zone string
-	// Meta is the metadata that the node publishes from the start; see [Meta.Set]. Others do not
-	// list the node before they have it, or until a second has passed. What is set after Start
-	// follows a little later.
+	// Meta is the metadata that the node publishes from the start; see [Meta.Set]. Other members
+	// list the node only when they have this metadata, or after a second. Metadata that is set
+	// after Start reaches them a little later.
 	Meta map[string][]byte
 	// GuardShare is the percentage of members that must go missing at once for [Node.Discovery]
 	// to keep them; default 25. If it is negative, none are kept. GuardLimit is how long they
@@ -105,9 +105,9 @@ type Config struct {
 	//
 	// Calls of the rule come one at a time, in a goroutine of their own. If a call takes more
 	// than 20 ms, the candidate is told to try again, which [Node.Join] does for ten seconds.
-	// [Node.Close] waits for a call to return. A rule that panics admits nobody. The rule must
-	// not call methods of the node that wait for it, which are all except [Node.Members],
-	// [Node.Lookup], [Node.LookupID] and [Node.Self].
+	// [Node.Close] waits for a call to return. A rule that panics admits nobody. The rule may call
+	// [Node.Members], [Node.Lookup], [Node.LookupID] and [Node.Self]. It must not call other
+	// methods of the node, since they may wait for the rule.
 	Admit func(Candidate) error
 
 	// Identity is the node's own key. Nil makes a new one at each start, so that a restarted
@@ -150,11 +150,11 @@ type Config struct {
 	// methods of the node but those that wait for other members.
 	Subscribe func(*Node)
 
-	// MaxMessageSize is the largest payload of a message, in bytes. Default 4 MiB, at most 64
-	// MiB. All nodes should have the same. It also decides how much memory messages may take:
-	// those kept for repair 16 MiB, or four of this size if that is more; those of this node on
-	// their way 8 MiB, or two of this size. A subscriber that is slow may have as many bytes
-	// waiting as are kept for repair.
+	// MaxMessageSize is the largest payload of a message, in bytes. Default 4 MiB, at most 64 MiB.
+	// All nodes should have the same value. It also limits the memory for messages. Messages kept
+	// for repair may take 16 MiB, or four times this size if that is more; so may those that wait
+	// for a slow subscriber. This node's messages in flight may take 8 MiB, or twice this size if
+	// that is more.
 	MaxMessageSize int
 	// MaxEventSize is the former name of MaxMessageSize, used if that is 0.
 	//

@@ -17,7 +17,7 @@ var (
 	ErrClosed = view.ErrClosed
 	// ErrLeft: the node has said goodbye and only answers until it is closed.
 	ErrLeft = view.ErrLeft
-	// ErrNoKey: a configuration without a ring that does not ask for plaintext.
+	// ErrNoKey: the configuration has no Ring, and Insecure is not set.
 	ErrNoKey = errors.New("no ring key: make one (hearsay init), or set Insecure to run without")
 	// ErrUnknownMember: no member has this name or ID.
 	ErrUnknownMember = view.ErrUnknownMember
@@ -28,9 +28,9 @@ var (
 	ErrConsensus = view.ErrConsensus
 )
 
-// Why a contact did not let a node join. Beside these a join fails with the
-// error of its dial, and with the [seal.Reason] of its handshake: wrong_cluster
-// and unknown_key are those of a wrong ring.
+// Errors of a join. A join may also fail with a dial error, or with a [seal.Reason] from the
+// handshake. The reasons wrong_cluster and unknown_key mean that the two nodes have different
+// rings.
 var (
 	// ErrFull: the contact has no room for another member.
 	ErrFull = errors.New("member table of the contact is full")

@@ -314,10 +314,10 @@ func (n *Node) ExportFacts() iter.Seq[[]byte] {
 	return state.Records()
 }
 
-// publishedFacts are the shared facts that readers see until others are published.
+// publishedFacts is the snapshot of the shared facts that readers see.
 type publishedFacts struct {
 	facts    sorted.View[*facts.Entry]
-	replaced chan struct{} // closed when others are published
+	replaced chan struct{} // closed when a newer snapshot is published
 }
 
 // replica implements [view.Replica] for a node.

@@ -61,7 +61,8 @@ func (n *Node) Join(ctx context.Context, addrs ...string) (int, error) {
 	return 0, fmt.Errorf("join: %w", ErrNoAddress)
 }
 
-// resolve returns the addresses that some texts stand for, and what is wrong with the others.
+// resolve parses and resolves addrs. It returns the addresses found, and an error for each entry
+// that failed.
 func (n *Node) resolve(ctx context.Context, addrs []string) ([]netip.AddrPort, []error) {
 	var seeds []resolve.Seed
 	var errs []error

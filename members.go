@@ -62,8 +62,8 @@ import (
 type Member = view.Member
 
 // LiveMembers returns the members to talk to, this node first: those to send requests to, or to
-// place keys on. It is short for the Members of [Node.Discovery], where it says what happens
-// when many members go missing at once. The slice is shared and must not be changed.
+// place keys on. It is short for n.Discovery().Members(); see [Discovery] for what happens when
+// many members go missing at once. The slice is shared and must not be changed.
 func (n *Node) LiveMembers() []Member { return n.Discovery().Members() }
 
 // Members returns all members, this node first and the others in the order in which it met them.

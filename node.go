@@ -90,7 +90,7 @@ func Start(ctx context.Context, cfg Config) (*Node, error) {
 	n.running.Go(n.readDatagrams)
 	n.running.Go(func() {
 		if err := n.streams.Accept(); err != nil {
-			n.fail(err) // after Close it changes nothing
+			n.fail(err) // has no effect after Close
 		}
 	})
 	go n.driver.run()
@@ -135,7 +135,7 @@ func (n *Node) post(f func(*driver)) {
 	}
 }
 
-// background runs work in a goroutine of its own, and then what work returns in that of the driver.
+// background runs work in a new goroutine. If work returns a function, the driver runs it.
 func (n *Node) background(work func(context.Context) (then func())) {
 	n.running.Go(func() {
 		if then := work(n.ctx); then != nil {
@@ -144,9 +144,9 @@ func (n *Node) background(work func(context.Context) (then func())) {
 	})
 }
 
-// read runs f in the goroutine of the driver, or in this one if the node is closed. It returns
-// false without running f if the node has stopped because of a panic, since its state may be
-// broken.
+// read runs f in the goroutine of the driver, or in the caller's if the node is closed. It returns
+// false without running f if the node has stopped by itself, as after a panic, since its state may
+// be broken.
 func (n *Node) read(f func(*driver)) bool {
 	if n.do(context.Background(), f) == nil {
 		return true

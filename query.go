@@ -279,7 +279,7 @@ func (n *Node) HandleQueries(ctx context.Context, topic string, f func(context.C
 		defer cancel()
 		for q := range questions {
 			if q.Lagged > 0 {
-				continue // they are counted
+				continue // the queue has counted the lost questions
 			}
 			if err := n.handle(ctx, &q, f); err != nil {
 				n.log.Debug("query not answered", "peer", q.AskerName, "seq", q.Seq, "err", err)
