@@ -7,8 +7,8 @@ import (
 	"github.com/hearsay-gossip/hearsay/seal"
 )
 
-// MetaKey is the key in a member's metadata under which this package publishes the account of
-// the member.
+// MetaKey is the key in a member's metadata under which this package publishes which ring keys the
+// member has, and their stages.
 const MetaKey = "hearsay/keys"
 
 // Bounds of what other members may publish.
@@ -17,13 +17,13 @@ const (
 	planMax    = 1024     // keys
 )
 
-// account is what a member publishes about ring keys: the IDs of the keys that it has, and how
-// far it knows each key of the cluster to be.
+// account is the status that a member publishes about ring keys: the IDs of the keys that it has,
+// and the latest stage that it knows of each key of the cluster.
 type account struct {
 	keys    []seal.KeyID // the first one seals
 	plan    plan
 	problem string // why the member could not take the last step; empty if it could
-	assumed bool   // the member has answered to a key, and its own account has not come yet
+	assumed bool   // the member has replied to a key delivery; its own account has not arrived
 }
 
 // writtenAccount is the JSON form of an account. Times are in seconds since 1970.

@@ -17,17 +17,17 @@
 //	retiring   no     yes    it is removed: every such member is known to seal with the primary
 //	removed    no     no
 //
-// Members that are cut off or dead count like all others, since they may come back. An
-// operator can leave some out by name, or retire them ([hearsay.Node.Retire]). A step that
-// was cut short is repeated, at any member. Two operators at once do no harm: of two keys
-// that are used at the same time all members take the same one.
+// Members that are cut off or dead count like all others, since they may come back. An operator can
+// leave some out by name, or retire them ([hearsay.Node.Retire]). An interrupted step can be
+// repeated at any member. Two operators may work at once: if they put different keys to use at the
+// same time, all members choose the same one.
 //
 // Keys travel on TLS connections of their own ([hearsay.Node.DeliverKey]), and only when an
-// operator installs one. Everything else is metadata: each member publishes which keys it
-// has, by their IDs, and how far each key of the cluster has come. Of two accounts of a key the
-// later stage counts, so members that missed a step take it when they hear of it, in
-// whatever order.
+// operator installs one. Everything else is metadata: each member publishes an account, which has
+// the IDs of its keys and the stage of each key of the cluster. If two accounts disagree about a
+// key, the later stage wins. So members that missed steps take them when they hear of them, in any
+// order.
 //
-// The reasons are in docs/adr/0013-rotation.md. A model in the folder model has all orders of
-// steps, cuts and restarts.
+// The reasons are in docs/adr/0013-rotation.md. The model in the folder "model" checks all orders
+// of steps, partitions and restarts.
 package rotation

@@ -67,7 +67,7 @@ func Start(ctx context.Context, node *hearsay.Node, cfg Config) (*Keyring, error
 	if former := decodeAccount(node.MetaOf(node.Self().ID)[MetaKey]); former != nil {
 		k.machine.resume(former)
 	}
-	events := node.Events(ctx) // before the first look, so that nothing is missed
+	events := node.Events(ctx) // subscribe before reading the members, so that nothing is missed
 	node.HandleKeys(k.take)
 	k.mu.Lock()
 	k.hearAll()
@@ -90,7 +90,7 @@ func Start(ctx context.Context, node *hearsay.Node, cfg Config) (*Keyring, error
 	return k, nil
 }
 
-// look regularly does what no event asks for.
+// look calls Look periodically, until ended is closed.
 func (k *Keyring) look(ended <-chan struct{}) {
 	ticker := time.NewTicker(lookEvery)
 	defer ticker.Stop()
@@ -142,7 +142,7 @@ func (k *Keyring) hearAll() {
 	}
 }
 
-// hearMember reads the account of a member. If the member is dead, it is the last one.
+// hearMember reads the account of a member. For a dead member it reads the last one published.
 func (k *Keyring) hearMember(id member.NodeID) {
 	if meta := k.node.LastMetaOf(id); meta != nil {
 		k.machine.hear(id, meta[MetaKey])

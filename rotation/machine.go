@@ -63,9 +63,9 @@ func (m *machine) noteSealed(a *account) {
 	}
 }
 
-// retire returns the plan after members were restarted one by one with a file that names another
-// primary key. If all members seal with that key now, it follows the keys that it has replaced,
-// as if an operator had called Use.
+// retire handles a rotation by restarts, in which members were restarted one by one with a file
+// that names another primary key. If all members seal with that key now, the returned plan records
+// that it has replaced the former keys, as if an operator had called Use.
 func (m *machine) retire(members []view.Member, now time.Time) plan {
 	p, ids := m.plan, m.ring.KeyIDs()
 	for _, id := range ids[1:] {
@@ -102,9 +102,9 @@ func (m *machine) refused(by member.NodeID, why string) {
 	m.peers[by] = &a
 }
 
-// answered returns a copy of the account of a member that has answered to a key. If the account
-// has not come yet, the member is taken to seal with the present primary key: it must still say
-// that it uses the new one, and has dropped the old one.
+// answered returns a copy of the account of a member that has replied to a key delivery. If the
+// account has not arrived yet, the member is assumed to seal with the present primary key. Later
+// steps then wait until it reports that it uses the new key and has dropped the old one.
 func (m *machine) answered(by member.NodeID) account {
 	if known := m.peers[by]; known != nil {
 		return *known
@@ -118,7 +118,8 @@ type Missing struct {
 	Reason string
 }
 
-// Reasons of [Missing]. Others are the words of the member, or of the network.
+// Reasons of [Missing]. A reason may also be another text, such as an error that the member
+// reports.
 const (
 	// ReasonOld: the member publishes nothing about its keys.
 	ReasonOld = "takes no part: it runs an older release, or a program without key rotation"

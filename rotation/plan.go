@@ -8,8 +8,8 @@ import (
 	"github.com/hearsay-gossip/hearsay/seal"
 )
 
-// stage is how far a key of the cluster has come. Stages only grow, and of two accounts
-// the larger counts:
+// stage is the progress of a key through a rotation. Stages only grow. If two accounts disagree,
+// the larger stage wins:
 //
 //	unknown < installed < used, by the time of its last use < removed, by time
 type stage uint64

@@ -1,6 +1,6 @@
-// Package snapshot keeps the state of a node on disk. A crash at any moment, a full disk or
-// a flipped bit costs at most what was not yet acknowledged, and is always reported. The
-// package moves opaque records and knows no messages.
+// Package snapshot keeps the state of a node on disk. A crash at any moment, a full disk or a
+// flipped bit costs at most what was not yet acknowledged, and is always reported. The package
+// stores opaque records and does not interpret them.
 //
 // # Files
 //
@@ -36,9 +36,9 @@
 //	        n     payload; of the end record: the number of records before it, u32
 //	        4     CRC-32C of the three, continued from the checksum before them
 //
-// Since each checksum continues the one before, a sector of an older file does not pass for
-// one of this file even where the records happen to line up. Zeros never parse as a record:
-// type 0 requires a payload of four bytes.
+// Each checksum continues the one before. So a sector of an older file is never accepted as a part
+// of this file, even if the record boundaries happen to match. Zeros never parse as a record: type
+// 0 requires a payload of four bytes.
 //
 // # Opening
 //

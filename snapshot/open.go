@@ -44,7 +44,7 @@ func (r Report) Lost() bool {
 // Damage is a fault in one file.
 type Damage struct {
 	File   string // base name
-	Offset int64  // everything before it is undamaged; 0: not even the header is
+	Offset int64  // everything before it is undamaged; 0 if the header is damaged
 	Err    error  // wraps ErrHeader, ErrChecksum, ErrLength, ErrShort, ErrTrailing, or an error of the disk
 }
 

@@ -55,8 +55,8 @@ var (
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 
-// encodeHeader returns the header of a generation. It also returns the checksum, which that of
-// the first record continues.
+// encodeHeader returns the header of a generation and its checksum. The checksum of the first
+// record continues from it.
 func encodeHeader(id Identity, generation uint64) ([]byte, uint32) {
 	b := make([]byte, 0, headerSize)
 	b = append(b, magic...)

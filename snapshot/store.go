@@ -84,7 +84,7 @@ func (s *Store) Save(records iter.Seq[Record]) error {
 		return degraded("rename", temp, err)
 	}
 	if err := s.fs.SyncDir(s.dir); err != nil {
-		// Durable or not, it was not acknowledged; the next Save replaces it.
+		// The file may be durable, but this Save fails. The next Save replaces the file.
 		s.stale = append(s.stale, final)
 		return degraded("sync", s.dir, err)
 	}
@@ -197,7 +197,7 @@ func (s *Store) path(base string) string { return filepath.Join(s.dir, base) }
 // degraded wraps an error of the file system.
 func degraded(op, name string, err error) error {
 	if broken := (*fs.PathError)(nil); errors.As(err, &broken) {
-		return fmt.Errorf("%w: %w", ErrDegraded, err) // it names both
+		return fmt.Errorf("%w: %w", ErrDegraded, err) // err already names the operation and the file
 	}
 	return fmt.Errorf("%w: %s %s: %w", ErrDegraded, op, name, err)
 }
