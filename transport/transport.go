@@ -57,10 +57,9 @@ type Transport interface {
 	// error means that the transport is broken.
 	Receive(buf []byte) (n int, from netip.AddrPort, err error)
 
-	// Dial opens a byte stream to a peer. It gives up when ctx ends, with an
-	// error that is ctx.Err() to [errors.Is], and with [net.ErrClosed] when
-	// the transport closes. The stream belongs to the caller: Close of the
-	// transport leaves it open.
+	// Dial opens a byte stream to a peer. If ctx ends first, the error matches ctx.Err() by
+	// [errors.Is]. If the transport closes, it is [net.ErrClosed]. The stream belongs to the
+	// caller: Close of the transport leaves it open.
 	Dial(ctx context.Context, to netip.AddrPort) (net.Conn, error)
 
 	// Accept waits for a stream that a peer dialled. The stream belongs to the caller; its

@@ -26,8 +26,7 @@ import (
 
 // Defaults of [Options].
 const (
-	// DefaultQueue is what 1,000 peers need to answer at once, as with
-	// udp.DefaultReceiveBuffer.
+	// DefaultQueue has room for answers from 1,000 peers at once, like udp.DefaultReceiveBuffer.
 	DefaultQueue = 1024
 	// DefaultBacklog is SOMAXCONN of Linux before 5.4 and of most others.
 	DefaultBacklog = 128
@@ -79,9 +78,8 @@ func NewNetwork(options Options) *Network {
 	return &Network{options: options, places: make(map[netip.AddrPort]*Transport), nextPort: firstPort}
 }
 
-// Listen opens a transport at addr. Port 0 takes a free one. The error is
-// syscall.EADDRINUSE to [errors.Is] if addr is taken, and
-// [transport.ErrAddress] if it has no IP.
+// Listen opens a transport at addr. Port 0 takes a free one. The error wraps syscall.EADDRINUSE if
+// addr is in use, and [transport.ErrAddress] if it has no IP.
 func (n *Network) Listen(addr netip.AddrPort) (*Transport, error) {
 	addr = transport.Unmap(addr)
 	if !addr.IsValid() {
@@ -277,7 +275,7 @@ func (t *Transport) Close() error {
 	t.network.mu.Unlock()
 	t.datagrams.drain()
 	for _, conn := range t.streams.drain() {
-		_ = conn.Close() // a pipe has no error to give
+		_ = conn.Close() // closing a pipe never fails
 	}
 	return nil
 }

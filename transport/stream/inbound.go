@@ -49,7 +49,7 @@ func (t *Transport) admit(conn net.Conn) bool {
 	return true
 }
 
-// dismiss ends what admit began, without closing the connection.
+// dismiss unregisters a connection that admit has registered. It does not close it.
 func (t *Transport) dismiss(conn net.Conn) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -88,8 +88,8 @@ func (t *Transport) handOver(conn net.Conn) {
 		_ = conn.Close() // it is unusable already
 		return
 	}
-	// While it waits it counts as served, but Close must not close it: Accept may already
-	// have returned it.
+	// While the stream waits for Accept, it counts towards Config.Inbound. But Close must not close
+	// it, since Accept may already have returned it.
 	defer t.dismiss(conn)
 	t.disown(conn)
 	select {

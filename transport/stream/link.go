@@ -20,7 +20,7 @@ const keepBatch = 4 << 10
 // been idle for Config.Idle, or has to make room for another one.
 type link struct {
 	peer netip.AddrPort
-	wake chan struct{} // has room for one: the queue is not empty
+	wake chan struct{} // capacity 1; signals that the queue is not empty
 	gone chan struct{} // closed when evicted
 
 	// Guarded by Transport.mu.
@@ -62,7 +62,7 @@ func (t *Transport) enqueue(to netip.AddrPort, packet []byte) error {
 	l.waiting++
 	select {
 	case l.wake <- struct{}{}:
-	default: // it has been told already
+	default: // a signal is already pending
 	}
 	return nil
 }
@@ -112,7 +112,7 @@ func (t *Transport) run(l *link) {
 		var frames int
 		var err error
 		if batch, frames = t.take(l, batch); frames == 0 {
-			continue // woken for what was lost with a failure
+			continue // settle has dropped the queued frames after a failure
 		}
 		conn, err = t.flush(conn, l.peer, batch)
 		t.settle(l, frames, err)
@@ -182,8 +182,8 @@ func (t *Transport) settle(l *link, frames int, err error) {
 	}
 	t.counters.Lost.Add(uint64(frames + l.waiting))
 	l.queue, l.waiting = nil, 0
-	// Spread over a quarter, so that the nodes of a cluster do not all call a restarted
-	// node at once.
+	// Shorten the delay by a random part of up to a quarter, so that the nodes of a cluster do not
+	// all dial a restarted node at once.
 	delay := l.retry.Next()
 	l.resume = time.Now().Add(delay - rand.N(delay/4))
 }
@@ -216,7 +216,7 @@ func (t *Transport) flush(conn *outbound, peer netip.AddrPort, batch []byte) (*o
 		_, err = conn.Write(batch)
 	}
 	if err != nil {
-		t.hangUp(conn) // perhaps within a frame: of no use any more
+		t.hangUp(conn) // a frame may be half written, so the connection cannot be used again
 		return nil, err
 	}
 	return conn, nil
@@ -240,6 +240,6 @@ func (t *Transport) connect(peer netip.AddrPort) (*outbound, error) {
 func (t *Transport) hangUp(conn *outbound) {
 	if conn != nil {
 		t.disown(conn.Conn)
-		_ = conn.Close() // datagrams are best effort: what is lost is lost
+		_ = conn.Close() // datagrams are best effort, so the error does not matter
 	}
 }

@@ -2,6 +2,6 @@ package stream
 
 import "net"
 
-// watch would need a goroutine that waits in Read on Windows. It does without one, so the first
-// batch after a peer's restart is lost.
+// watch returns a function that always reports false. On Windows the check would need a goroutine
+// that waits in Read. Without it, the first batch after a peer's restart is lost.
 func watch(net.Conn) (closedByPeer func() bool) { return func() bool { return false } }

@@ -51,9 +51,8 @@ type Transport struct {
 	sends   uint64                // calls of Send that found or made a link
 }
 
-// Listen opens a transport at bind, "host:port", with the default [Config].
-// Port 0 takes a free one. An address in use is syscall.EADDRINUSE to
-// [errors.Is] on every system.
+// Listen opens a transport at bind, "host:port", with the default [Config]. Port 0 takes a free
+// one. If the address is in use, the error wraps syscall.EADDRINUSE on every system.
 func Listen(ctx context.Context, bind string) (*Transport, error) {
 	return Config{}.Listen(ctx, bind)
 }

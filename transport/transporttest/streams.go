@@ -11,8 +11,8 @@ import (
 	"github.com/hearsay-gossip/hearsay/transport"
 )
 
-// largeSize is far above what the kernel or a pipe holds, so that both ends
-// must move for it to pass.
+// largeSize is far more than the kernel or a pipe can buffer, so a write of this size completes
+// only if the other end reads meanwhile.
 const largeSize = 4 << 20
 
 // connect dials b from a and returns both ends.

@@ -18,9 +18,9 @@ import (
 	"github.com/hearsay-gossip/hearsay/transport"
 )
 
-// stuckAfter is when a case that waits in vain is ended by closing its transports, so that
-// it fails under its own name and not with the whole test binary. It does not otherwise
-// affect the result.
+// stuckAfter is the timeout of one test case. After it the transports are closed, so that the case
+// fails under its own name and the test binary does not time out. It does not otherwise affect the
+// result.
 const stuckAfter = 30 * time.Second
 
 // NewPair opens two transports that reach each other over a network without
@@ -166,7 +166,7 @@ func refusals(t *testing.T, a, b transport.Transport) {
 			t.Errorf("Send %s = %v, want %v", c.name, err, c.want)
 		}
 	}
-	// Nothing of the above may have left.
+	// The refused packets must not arrive.
 	send(t, a, b.Addr(), []byte("next"))
 	expect(t, b, a.Addr(), []byte("next"))
 }
@@ -264,7 +264,7 @@ func deadPeer(t *testing.T, a, b transport.Transport) {
 	dead := b.Addr()
 	closeAll(t, b)
 	for range 20 {
-		// Whether this side can know is up to the transport and the moment.
+		// Send may or may not report the dead peer, depending on the transport and on timing.
 		_ = a.Send(dead, []byte("anyone there?"))
 	}
 	if conn, err := a.Dial(t.Context(), dead); err == nil {

@@ -14,7 +14,7 @@ import (
 // DefaultSendBuffer at 100 Mbit/s (21 ms).
 const sendPatience = 100 * time.Millisecond
 
-// patience keeps a write deadline ahead of the present.
+// patience keeps the write deadline of a socket in the future.
 type patience struct {
 	extend func(time.Time) error // SetWriteDeadline
 
@@ -24,7 +24,7 @@ type patience struct {
 
 var birth = time.Now()
 
-// renew makes sure that at least half of the patience is left.
+// renew makes sure that the deadline is at least sendPatience/2 away.
 func (p *patience) renew() error {
 	if p.fresh() {
 		return nil
@@ -32,7 +32,7 @@ func (p *patience) renew() error {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if p.fresh() {
-		return nil // by another sender meanwhile
+		return nil // another sender has renewed it meanwhile
 	}
 	now := time.Now()
 	if err := p.extend(now.Add(sendPatience)); err != nil {

@@ -22,7 +22,7 @@ func (t *Transport) tune(conn *net.UDPConn, c Config) error {
 		t.buffers, optErr = granted(fd)
 	})
 	t.kernelDrops = func() (drops uint64) {
-		_ = raw.Control(func(fd uintptr) { drops = dropped(fd) }) // fails only when closed: then none
+		_ = raw.Control(func(fd uintptr) { drops = dropped(fd) }) // after Close it fails, and drops is 0
 		return drops
 	}
 	return errors.Join(err, optErr)

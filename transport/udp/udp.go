@@ -83,11 +83,10 @@ type Transport struct {
 	shut        context.CancelFunc
 }
 
-// Listen opens a transport at bind, "host:port", with the default [Config].
-// Port 0 finds a port that is free for both protocols. An empty or unspecified
-// host takes all addresses ("0.0.0.0" those of IPv4 only). A port in use is an
-// error that names the protocol and address, and is syscall.EADDRINUSE to
-// [errors.Is] on every system.
+// Listen opens a transport at bind, "host:port", with the default [Config]. Port 0 finds a port
+// that is free for both protocols. An empty or unspecified host listens on all addresses; "0.0.0.0"
+// means IPv4 only. If the port is in use, the error names the protocol and address, and wraps
+// syscall.EADDRINUSE on every system.
 func Listen(ctx context.Context, bind string) (*Transport, error) {
 	return Config{}.Listen(ctx, bind)
 }

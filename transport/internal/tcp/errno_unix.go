@@ -7,12 +7,11 @@ import (
 	"syscall"
 )
 
-// Taken reports whether a port cannot be had because another socket has it.
+// Taken reports whether err means that another socket uses the port.
 func Taken(err error) bool { return errors.Is(err, syscall.EADDRINUSE) }
 
-// passingErrnos are what accept(2) returns while the listener itself is well:
-// the connection at the head of the backlog died, or the process or the host
-// lacks something for the moment.
+// passingErrnos are the temporary errors of accept(2), after which the listener still works: the
+// first connection in the backlog has failed, or the process or the host is short of a resource.
 var passingErrnos = []error{
 	syscall.ECONNABORTED, syscall.ECONNRESET, syscall.EPROTO, syscall.EINTR,
 	syscall.EMFILE, syscall.ENFILE, syscall.ENOBUFS, syscall.ENOMEM,

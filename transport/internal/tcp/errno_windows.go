@@ -14,13 +14,13 @@ const (
 	wsaeNoBufs    = syscall.Errno(10055)
 )
 
-// Taken reports whether a port cannot be had because another socket has it, or
-// because the system keeps it for itself (Hyper-V reserves ranges of ports).
+// Taken reports whether err means that another socket uses the port, or that the system has
+// reserved it (Hyper-V reserves ranges of ports).
 func Taken(err error) bool {
 	return errors.Is(err, wsaeAddrInUse) || errors.Is(err, wsaeAccess)
 }
 
-// passingErrnos are what accept returns while the listener itself is well.
+// passingErrnos are the temporary errors of accept, after which the listener still works.
 var passingErrnos = []error{
 	syscall.WSAECONNABORTED, syscall.WSAECONNRESET,
 	wsaeMFile, wsaeNetDown, wsaeNoBufs,

@@ -1,5 +1,5 @@
-// Package tcp is the stream half of the socket transports: one listener, and a
-// dialer that speaks from the listener's IP.
+// Package tcp provides the streams of the socket transports: one listener, and a dialer that uses
+// the listener's IP address as its source address.
 package tcp
 
 import (
@@ -17,9 +17,9 @@ import (
 	"github.com/hearsay-gossip/hearsay/transport/internal/backoff"
 )
 
-// Accept waits this long after a passing error: at first little, since one
-// reset connection says nothing about the next, then up to a second, since a
-// process without file descriptors must not also burn a core.
+// Bounds of the delay of Accept after a temporary error. The first delay is short, since the next
+// connection may succeed after one was reset. It grows to a second, so that a process without free
+// file descriptors does not spin.
 const (
 	acceptRetryMin = 5 * time.Millisecond
 	acceptRetryMax = time.Second
@@ -51,9 +51,8 @@ func Network(name, bind string) string {
 	return name
 }
 
-// Listen opens a listener at bind, "host:port". Troubles of Accept are counted
-// in counters. An address in use is syscall.EADDRINUSE to [errors.Is] on every
-// system.
+// Listen opens a listener at bind, "host:port". Temporary errors of Accept are counted in counters.
+// If the address is in use, the error wraps syscall.EADDRINUSE on every system.
 func Listen(ctx context.Context, bind string, counters *transport.Counters) (*Endpoint, error) {
 	// Package net looks at ctx only while it resolves a name.
 	if err := ctx.Err(); err != nil {
@@ -80,12 +79,12 @@ func serve(listener net.Listener, zone string, counters *transport.Counters) *En
 	e := &Endpoint{listener: listener, counters: counters}
 	e.addr = AddrPort(listener.Addr())
 	if ip := e.addr.Addr(); zone != "" && ip.Zone() == "" {
-		// The listener does not name it, and without it no link-local address is dialled.
+		// The listener's address lacks the IPv6 zone, which is needed to dial link-local addresses.
 		e.addr = netip.AddrPortFrom(ip.WithZone(zone), e.addr.Port())
 	}
 	if ip := e.addr.Addr(); !ip.IsUnspecified() {
-		// A peer takes the IP it sees for ours, so on a host with several it
-		// must see the one that we listen on.
+		// A peer treats the source IP of a connection as this node's address. So a host with
+		// several addresses must dial from the one that it listens on.
 		e.dialer.LocalAddr = net.TCPAddrFromAddrPort(netip.AddrPortFrom(ip, 0))
 		e.dialer.Control = latePort
 	}
@@ -93,8 +92,8 @@ func serve(listener net.Listener, zone string, counters *transport.Counters) *En
 	return e
 }
 
-// ListenError adds the portable meaning to an error of listening. What package
-// net says already names protocol and address.
+// ListenError makes an error about a port in use wrap syscall.EADDRINUSE on every system. It adds
+// no context, since errors of package net already name the protocol and the address.
 func ListenError(err error) error {
 	if Taken(err) && !errors.Is(err, syscall.EADDRINUSE) {
 		return fmt.Errorf("%w (%w)", err, syscall.EADDRINUSE)
