@@ -31,8 +31,8 @@ func (c *Client) Member(ctx context.Context, nameOrID string) (api.Member, error
 	return ask[api.Member](ctx, c, http.MethodGet, api.Prefix+"members/"+segment(nameOrID), nil)
 }
 
-// Explain returns why the agent believes what it does of a member, by name or ID.
-// The reason of the error is [api.ReasonUnknownMember] when there is none.
+// Explain returns why the agent lists a member as alive, suspect, dead or left. The member is given
+// by name or ID. The reason of the error is [api.ReasonUnknownMember] when there is none.
 func (c *Client) Explain(ctx context.Context, nameOrID string) (api.Explanation, error) {
 	return ask[api.Explanation](ctx, c, http.MethodGet, api.Prefix+"explain/"+segment(nameOrID), nil)
 }
@@ -120,8 +120,8 @@ func (c *Client) DeleteMeta(ctx context.Context, key string) (api.WriteReport, e
 
 func metaPath(key string) string { return api.Prefix + "meta/" + segment(key) }
 
-// segment escapes text to be one segment of a path. Dots are escaped, too:
-// servers and proxies would take "." and ".." for steps.
+// segment escapes text to be one segment of a path. Dots are escaped, too, since servers and
+// proxies would treat "." and ".." as relative paths.
 func segment(text string) string {
 	return strings.ReplaceAll(url.PathEscape(text), ".", "%2E")
 }

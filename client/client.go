@@ -156,7 +156,7 @@ func (c *Client) CloseIdle() { c.http.CloseIdleConnections() }
 type Error struct {
 	Status  int        // HTTP status
 	Reason  api.Reason // empty when the answer is not from an agent
-	Message string     // for people; without the escapes of a terminal only if printed with %q
+	Message string     // for people; may contain terminal escapes, so print it with %q
 }
 
 // Error returns the agent's message.
@@ -227,7 +227,7 @@ func (c *Client) exchange(ctx context.Context, method, path, kind string, body i
 		defer resp.Body.Close()
 		return nil, problem(resp)
 	}
-	if c.warn != nil && resp.StatusCode != http.StatusAccepted { // there the problem is an error of the call
+	if c.warn != nil && resp.StatusCode != http.StatusAccepted { // with 202 the caller returns an error
 		for _, problem := range resp.Header.Values(api.ProblemHeader) {
 			(*c.warn)(problem)
 		}

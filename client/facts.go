@@ -19,21 +19,21 @@ import (
 // replaced or deleted.
 type Terms struct {
 	TTL   time.Duration
-	Lease bool   // it ends with the agent's node
+	Lease bool   // the fact is removed when the agent's node is gone or restarts
 	Flags uint64 // a number that is stored beside the value
-	// Copies is how many live members must have the fact before the call returns, the agent among
-	// them, which also writes it to disk; below zero: all. If that takes longer than Wait, the
-	// error is [ErrCopies] or [ErrUnsaved].
+	// Copies is how many live members, the agent included, must have the fact before the call
+	// returns; a negative number means all. Unless it is 0, the call also waits until the agent has
+	// saved the fact on disk. If that takes longer than Wait, the error is [ErrCopies] or
+	// [ErrUnsaved].
 	Copies int
 	Wait   time.Duration
 }
 
-// ErrCopies is returned if a fact was written, but as many members as were asked for are not known
-// to have it yet.
+// ErrCopies is returned if a fact was written, but fewer members than [Terms.Copies] are known to
+// have it so far.
 var ErrCopies = errors.New("written, but not yet confirmed by as many members as requested")
 
-// ErrUnsaved is returned if as many members as were asked for have a fact, but the agent has not
-// saved it on disk.
+// ErrUnsaved is returned if enough members have a fact, but the agent has not saved it on disk.
 var ErrUnsaved = errors.New("written, but not saved on disk")
 
 // Value returns the value of a key of the shared facts. The reason of the error is
@@ -51,7 +51,7 @@ func (c *Client) Value(ctx context.Context, key string) ([]byte, error) {
 	return value, nil
 }
 
-// Pair returns the value of a key of the shared facts, with its flags and writer. Errors are those
+// Pair returns the value of a key of the shared facts, with its flags and indexes. Errors are those
 // of [Client.Value].
 func (c *Client) Pair(ctx context.Context, key string) (api.KVPair, error) {
 	pairs, err := ask[[]api.KVPair](ctx, c, http.MethodGet, factPath(key, nil), nil)
@@ -86,8 +86,8 @@ func (c *Client) Put(ctx context.Context, key string, value []byte, terms Terms)
 	return err
 }
 
-// PutChecked is Put, and also returns the problem of the agent's disk, if one is known. Without
-// copies to wait for, a write does not wait for the disk either.
+// PutChecked is like Put, but also returns why the agent cannot save facts on disk, if such a
+// problem is known. If terms.Copies is 0, the call does not wait for the disk.
 func (c *Client) PutChecked(ctx context.Context, key string, value []byte, terms Terms) (problem string, err error) {
 	q := make(url.Values)
 	if terms.TTL != 0 {
@@ -166,8 +166,8 @@ func (c *Client) watch(ctx context.Context, by, text string) iter.Seq2[api.Chang
 	return eventsAt[api.Change](ctx, c, http.MethodGet, path, nil)
 }
 
-// factPath escapes a key segment by segment. Parameters without a value are
-// bare.
+// factPath returns the path of a key, escaped segment by segment, with the query. A parameter
+// without values is sent with an empty value.
 func factPath(key string, q url.Values) string {
 	segments := strings.Split(key, "/")
 	for i := range segments {

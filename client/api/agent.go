@@ -17,7 +17,7 @@ type AgentConfig struct {
 	PrimaryDatacenter string
 	NodeName          string
 	NodeID            string // in the form of a UUID
-	Server            bool   // there are none
+	Server            bool   // always false: hearsay has no servers
 	Revision          string
 	Version           string
 	BuildDate         string // that of the revision; empty if unknown

@@ -2,7 +2,7 @@ package api
 
 import "time"
 
-// Explanation is why the agent believes what it does of a member.
+// Explanation says why the agent lists a member as alive, suspect, dead or left.
 type Explanation struct {
 	Member Member `json:"member"`
 	// Reach is the result of this agent's last probe of the member; null if there was none.
@@ -23,8 +23,8 @@ type Reach struct {
 // Step is one observation or statement about a member.
 type Step struct {
 	Time  time.Time `json:"time"`
-	Last  time.Time `json:"last"`  // of several in a row
-	Times int       `json:"times"` // in a row
+	Last  time.Time `json:"last"`  // when the step came last, if it came several times in a row
+	Times int       `json:"times"` // how often it came in a row
 	Kind  string    `json:"kind"`  // such as probe-failed, member-accused, member-died
 	Text  string    `json:"text"`  // the rest of a sentence about the member
 	By    string    `json:"by,omitempty"`
@@ -57,7 +57,7 @@ type ReachRow struct {
 	To   map[string]string `json:"to"`
 }
 
-// Report says how a request to a member fared.
+// Report is the outcome of an application's request to a member.
 type Report struct {
 	Member  string `json:"member"`  // name or ID
 	Outcome string `json:"outcome"` // ok, slow or failing

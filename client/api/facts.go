@@ -29,16 +29,16 @@ type Change struct {
 	Value    *Bytes    `json:"value,omitempty"` // of kind set
 	Flags    uint64    `json:"flags,omitempty"`
 	Time     time.Time `json:"time,omitzero"`    // of the write, by its writer's clock
-	Expires  time.Time `json:"expires,omitzero"` // when it ends
-	Leased   bool      `json:"leased,omitempty"` // it ends with its writer
+	Expires  time.Time `json:"expires,omitzero"` // when the value expires
+	Leased   bool      `json:"leased,omitempty"` // the value is removed when its writer is gone
 	Writer   string    `json:"writer,omitempty"` // ID of the member that wrote it
 	Dot      string    `json:"dot,omitempty"`    // identifies the write, on all nodes
 	Revision uint64    `json:"revision"`         // of this agent's facts
 	Merged   *Merged   `json:"merged,omitempty"` // of kind merged
 }
 
-// Merged is what a key holds that is used as a counter, a set or a register. All fields are empty
-// if the count is 0, or nothing is left.
+// Merged is the value of a key that is used as a counter, a set or a register. All fields are empty
+// if the count is 0, or if the set or register is empty.
 type Merged struct {
 	Count    int64   `json:"count,omitempty"`    // of the counter
 	Elements []Bytes `json:"elements,omitempty"` // of the set, in order; the first [ElementsMax]
@@ -57,27 +57,27 @@ const (
 	ChangeCurrent = "current"
 )
 
-// ReasonHeader has the [Reason] of errors that are text.
+// ReasonHeader has the [Reason] of an error response whose body is plain text.
 const ReasonHeader = "X-Hearsay-Reason"
 
 // CopiesHeader says how many live members are known to have a write, if the request asked to wait
 // for them.
 const CopiesHeader = "X-Hearsay-Copies"
 
-// ProblemHeader says why the disk of the agent does not take a write, or which parts of a
-// registration have no effect or were changed.
+// ProblemHeader says why the agent cannot save a write on disk, or which parts of a registration
+// have no effect or were changed.
 const ProblemHeader = "X-Hearsay-Problem"
 
-// Lag says which writes of shared facts the agent and the other members do not have of each other,
-// as far as the agent knows.
+// Lag says which writes of shared facts have not reached all members yet, as far as the agent
+// knows.
 type Lag struct {
 	Facts         int         `json:"facts"`  // keys that hold something
 	Root          string      `json:"root"`   // hash of all of them, 16 hexadecimal digits
-	Writes        int         `json:"writes"` // own ones not known to be everywhere
+	Writes        int         `json:"writes"` // writes of this agent not known to be at all members
 	OldestSeconds float64     `json:"oldest_seconds"`
-	HalfSeconds   float64     `json:"half_seconds"`      // within which half of the own writes were everywhere
-	MostSeconds   float64     `json:"most_seconds"`      // and 99 of 100
-	Problem       string      `json:"problem,omitempty"` // what members do not agree on for longer than a repair takes
+	HalfSeconds   float64     `json:"half_seconds"`      // median time for a write to reach all members
+	MostSeconds   float64     `json:"most_seconds"`      // 99th percentile of that time
+	Problem       string      `json:"problem,omitempty"` // a difference that outlasts the usual repair
 	Members       []MemberLag `json:"members"`
 }
 
@@ -85,7 +85,7 @@ type Lag struct {
 type MemberLag struct {
 	ID            string   `json:"id"`
 	Name          string   `json:"name"`
-	InStepSeconds *float64 `json:"in_step_seconds"`         // ago, when both last knew the same; null: never
+	InStepSeconds *float64 `json:"in_step_seconds"`         // since both had the same facts; null: never
 	ApartSeconds  float64  `json:"apart_seconds,omitempty"` // for how long both differed while neither changed
 	Missing       int      `json:"missing"`                 // writes of the member that are known to exist and not here
 }

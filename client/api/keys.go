@@ -5,8 +5,8 @@ import "time"
 // RingKey is one of the keys that seal the traffic of a cluster. No answer contains a key itself.
 type RingKey struct {
 	ID string `json:"id"`
-	// State is "installed" if members can open traffic that the key seals, "primary" if it seals,
-	// and "retiring" if it did.
+	// State is "installed" if members accept the key but do not seal with it yet, "primary" if they
+	// seal with it, and "retiring" if another key has replaced it.
 	State string `json:"state"`
 	// Since is when the key was put to use last, if it was replaced or took the place of another.
 	Since *time.Time `json:"since,omitempty"`
@@ -15,7 +15,7 @@ type RingKey struct {
 // RingRequest asks for a step of a key rotation.
 type RingRequest struct {
 	ID string `json:"id,omitempty"` // of the key; to install, empty means a new one
-	// Without are members, by name or ID, that the step goes on without.
+	// Without names members, by name or ID, that the step leaves out.
 	Without []string `json:"without,omitempty"`
 }
 
@@ -42,7 +42,7 @@ type RingStatus struct {
 	// Lacks is the ID of the key that the cluster uses and this agent does not have: it was
 	// away while the key came into use.
 	Lacks   string `json:"lacks,omitempty"`
-	Problem string `json:"problem,omitempty"` // why this agent could not take a step last
+	Problem string `json:"problem,omitempty"` // why this agent's last step failed
 }
 
 // RingMember is a member with its keys, the sealing key first. It has none if it takes no part in

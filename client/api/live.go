@@ -5,7 +5,7 @@ import "time"
 // The stream /v1/hearsay/live feeds the dashboard, at a rate that does not depend on the size of
 // the cluster. Its events are named members, pulse and rumors.
 
-// LiveMembers are members that are new or have changed since they were last told.
+// LiveMembers are members that are new or have changed since the stream last reported them.
 type LiveMembers struct {
 	Members []Member `json:"members"`
 	Gone    []string `json:"gone"` // IDs of members that are no longer listed
@@ -30,7 +30,7 @@ type Rumors struct {
 type Rumor struct {
 	Topic  string `json:"topic"`
 	Origin string `json:"origin"` // ID of the member that published it
-	Hops   int    `json:"hops"`   // members that it came over
+	Hops   int    `json:"hops"`   // how many times it was passed on
 }
 
 // ServiceSummary counts the instances of a service by status.

@@ -23,7 +23,7 @@ type Message struct {
 	OriginName string    `json:"origin_name"`
 	Epoch      uint64    `json:"epoch"`
 	Seq        uint64    `json:"seq,omitempty"` // counts the origin's messages in the epoch
-	Hops       int       `json:"hops"`          // members that it came over; 0: published by the agent itself
+	Hops       int       `json:"hops"`          // times it was passed on; 0: published by this agent
 	Time       time.Time `json:"time"`
 }
 
@@ -73,7 +73,7 @@ type Answer struct {
 // QueryStats says how many members a query reached, and how many answered.
 type QueryStats struct {
 	Live           int     `json:"live"`
-	Reached        int     `json:"reached"` // not all of them are meant
+	Reached        int     `json:"reached"` // includes members that do not match the filter
 	Acks           int     `json:"acks"`
 	Answers        int     `json:"answers"`
 	ElapsedSeconds float64 `json:"elapsed_seconds"`

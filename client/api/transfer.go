@@ -9,7 +9,7 @@ type KVEntry struct {
 	Flags   uint64    `json:"flags"`
 	Value   []byte    `json:"value"`
 	Expires time.Time `json:"expires,omitzero"`
-	Leased  bool      `json:"leased,omitempty"` // it ends with the member that wrote it
+	Leased  bool      `json:"leased,omitempty"` // the value is removed when its writer is gone
 }
 
 // KVEntryMax bounds one entry of a backup, in bytes of JSON: a value of [KVValueMax] as base64, with
@@ -19,9 +19,9 @@ const KVEntryMax = 1 << 20
 // ImportReport says what became of the entries of a backup.
 type ImportReport struct {
 	Written   int `json:"written"`
-	Unchanged int `json:"unchanged"` // the key held the same already
-	Expired   int `json:"expired"`   // left out: their time is over
-	Leased    int `json:"leased"`    // left out: they ended with their writers
-	// Problem says why the agent's disk does not take what is written.
+	Unchanged int `json:"unchanged"` // the key already had this value
+	Expired   int `json:"expired"`   // skipped, since they have expired
+	Leased    int `json:"leased"`    // skipped, since they were bound to their writers
+	// Problem says why the agent cannot save the facts on disk.
 	Problem string `json:"problem,omitempty"`
 }

@@ -17,7 +17,7 @@ type Member struct {
 	Zone        string    `json:"zone,omitempty"`
 	Version     string    `json:"version,omitempty"`     // of its agent
 	Unreachable bool      `json:"unreachable,omitempty"` // suspect, and it cannot be told whether it is dead or cut off
-	Flapping    bool      `json:"flapping,omitempty"`    // back, but lost again and again: not discovered yet
+	Flapping    bool      `json:"flapping,omitempty"`    // back after repeated failures; not yet in discovery
 	Degraded    string    `json:"degraded,omitempty"`    // why it does its work badly, though it lives
 	Held        bool      `json:"held,omitempty"`        // dead, but so many died at once that discovery keeps it
 	Replaced    bool      `json:"replaced,omitempty"`    // dead, and a live member has its name
@@ -46,7 +46,7 @@ type Info struct {
 	Cluster  string `json:"cluster"` // cluster id, 32 hexadecimal digits
 	Security string `json:"security"`
 	Root     string `json:"root"`   // hash of all it knows, 16 hexadecimal digits
-	Health   int    `json:"health"` // local health score; 0 is well
+	Health   int    `json:"health"` // local health score; 0 means healthy
 	Counts   Counts `json:"counts"`
 	// Missing is how many members went missing together, if the network may be cut, and else 0.
 	// Held is how many dead members discovery keeps for that.
@@ -76,7 +76,7 @@ type Info struct {
 type WrongClock struct {
 	ID           string  `json:"id"`
 	Name         string  `json:"name"`
-	AheadSeconds float64 `json:"ahead_seconds"` // of most members; below 0: behind
+	AheadSeconds float64 `json:"ahead_seconds"` // ahead of most members; negative if behind
 }
 
 // Discovery lists the members to talk to: normally the live ones. When too many fail at
@@ -120,16 +120,16 @@ type MetaWrite struct {
 
 // Former names.
 type (
-	// Deprecated: It has the name MetaEntry now. Facts are what all members may write.
+	// Deprecated: use [MetaEntry]. A fact now means a key that all members may write.
 	Fact = MetaEntry
-	// Deprecated: It has the name MetaWrite now.
+	// Deprecated: use [MetaWrite].
 	FactWrite = MetaWrite
 )
 
 // WriteReport says whether a write will survive a crash of this agent.
 type WriteReport struct {
 	Durable bool   `json:"durable"`
-	Problem string `json:"problem,omitempty"` // why it is not, where it should be
+	Problem string `json:"problem,omitempty"` // why the write could not be saved
 }
 
 // Event is one thing that happened, as in package hearsay. Kind resync opens each stream,
@@ -198,7 +198,7 @@ type Reason string
 const (
 	ReasonBadRequest     Reason = "bad_request"      // 400
 	ReasonBadJSON        Reason = "bad_json"         // 400
-	ReasonBadKey         Reason = "bad_key"          // 400: empty, or over 256 bytes
+	ReasonBadKey         Reason = "bad_key"          // 400: invalid, or over 256 bytes (facts: 512)
 	ReasonBadTopic       Reason = "bad_topic"        // 400: empty, or over 128 bytes
 	ReasonBadFilter      Reason = "bad_filter"       // 400: too many conditions, or too long ones
 	ReasonKeysLimit      Reason = "limit_keys"       // 400: over 1,024 keys
@@ -212,21 +212,21 @@ const (
 	ReasonUnknownQuery   Reason = "unknown_query"    // 404: never asked here, or no longer waiting
 	ReasonMethod         Reason = "method"           // 405
 	ReasonNotDead        Reason = "not_dead"         // 409: only the dead can be retired
-	ReasonBlocked        Reason = "members_blocked"  // 409: a step with ring keys would strand members
+	ReasonBlocked        Reason = "members_blocked"  // 409: a rotation step would lock out members
 	ReasonPrimaryKey     Reason = "primary_key"      // 409: the ring key is in use, or was removed
-	ReasonAmbiguous      Reason = "ambiguous"        // 409: several ids begin so
+	ReasonAmbiguous      Reason = "ambiguous"        // 409: several member IDs have this prefix
 	ReasonBodyLimit      Reason = "body_limit"       // 413
-	ReasonValueLimit     Reason = "limit_value"      // 413: value over 64 KiB
+	ReasonValueLimit     Reason = "limit_value"      // 413: value over 64 KiB (facts: 512 KiB)
 	ReasonMessageLimit   Reason = "limit_message"    // 413: message or answer over its limit
 	ReasonContentType    Reason = "content_type"     // 415: a POST without Content-Type: application/json
 	ReasonHost           Reason = "host"             // 421: the Host header names no host of ours
-	ReasonBackpressure   Reason = "backpressure"     // 429: too much of this node is on its way
+	ReasonBackpressure   Reason = "backpressure"     // 429: this node has too much data in flight
 	ReasonInternal       Reason = "internal"         // 500
-	ReasonNeedsConsensus Reason = "needs_consensus"  // 501: gossip does not decide
+	ReasonNeedsConsensus Reason = "needs_consensus"  // 501: gossip cannot provide consensus
 	ReasonUnreachable    Reason = "unreachable"      // 502: no contact answered
 	ReasonClosed         Reason = "closed"           // 503: the node has left or stopped
 	ReasonNotReady       Reason = "not_ready"        // 503
-	ReasonConnections    Reason = "connections"      // 503: no place is left for a request that waits
-	ReasonTimeout        Reason = "timeout"          // 504; 408: the body did not go on
+	ReasonConnections    Reason = "connections"      // 503: too many requests are waiting
+	ReasonTimeout        Reason = "timeout"          // 504; 408 if the request body stalled
 	ReasonFactsFull      Reason = "limit_facts"      // 507: no room for more shared facts
 )
