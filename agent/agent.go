@@ -33,7 +33,7 @@ import (
 // Agent is a running node with its HTTP interface. Its methods are safe for
 // concurrent use.
 type Agent struct {
-	cfg      Config // filled
+	cfg      Config // with defaults filled in
 	ring     *seal.Ring
 	node     *hearsay.Node
 	disk     disk
@@ -46,12 +46,12 @@ type Agent struct {
 	dns      *dns.Server // nil: none
 	log      *logtail.Tail
 	recent   *recent.Log    // messages
-	addr     netip.AddrPort // of the HTTP interface; zero: it has sockets alone
+	addr     netip.AddrPort // of the HTTP interface; zero if it has only Unix sockets
 	at       string         // all its addresses
 	build    api.Build
 	running  sync.WaitGroup
 	begun    time.Time
-	rival    member.NodeID // the member with the name of this node that was last warned of; only for watchNode
+	rival    member.NodeID // the other member in the name conflict logged last; only for watchNode
 
 	ctx      context.Context // ends with Close
 	cancel   context.CancelFunc
@@ -124,7 +124,7 @@ func (a *Agent) start(ctx context.Context) error {
 	return nil
 }
 
-// open starts the node, and all that needs one.
+// open starts the node, and the parts of the agent that depend on it.
 func (a *Agent) open(ctx context.Context, cfg hearsay.Config, files *ringFiles, at listeners, token string) (err error) {
 	if a.cfg.Prepare != nil {
 		a.cfg.Prepare(&cfg)
@@ -157,7 +157,7 @@ func (a *Agent) open(ctx context.Context, cfg hearsay.Config, files *ringFiles, 
 	return a.serve(at, token)
 }
 
-// explainBind adds to an error which of the two sockets could not be opened.
+// explainBind adds to an error which socket could not be opened.
 func explainBind(which, addr string, err error) error {
 	if errors.Is(err, syscall.EADDRINUSE) {
 		return fmt.Errorf("%s address %s is in use by another process: %w", which, addr, err)
@@ -241,8 +241,8 @@ func (a *Agent) serve(at listeners, token string) error {
 	return nil
 }
 
-// stats returns the statistics of the node. Messages for which readers of the log of recent ones
-// were too slow count like those of other subscribers.
+// stats returns the statistics of the node. It adds the messages that slow readers of a.recent have
+// lost to the drops of the node's own subscribers.
 func (a *Agent) stats() hearsay.Stats {
 	s := a.node.Stats()
 	for i := range s.Drops {

@@ -162,7 +162,8 @@ type Config struct {
 	// Prepare may change the configuration of the node before it starts, such as its transport or
 	// its durations, for applications that run an agent inside. The ring stays the agent's.
 	Prepare func(*hearsay.Config)
-	// Demo answers below [httpapi.DemoPath], to the buttons that the dashboard has then. Nil: it has none.
+	// Demo serves the paths below [httpapi.DemoPath], which the demo buttons of the dashboard call.
+	// If it is nil, the dashboard has no such buttons.
 	Demo http.Handler
 }
 
@@ -209,7 +210,7 @@ func (c Config) Validate() error {
 	return nil
 }
 
-// checkNetworks returns the networks that checks may reach. An address alone is one, too.
+// checkNetworks returns the networks that checks may reach. A plain address stands for one host.
 func (c Config) checkNetworks() (networks []netip.Prefix, err error) {
 	for _, text := range c.CheckNetworks {
 		p, err := netip.ParsePrefix(text)
@@ -304,7 +305,7 @@ func (c Config) node() hearsay.Config {
 	n.Name, n.Bind, n.Advertise, n.Seeds = c.Name, c.Bind, c.Advertise, c.Seeds
 	n.MembersMax, n.StreamOnly, n.Logger = c.MembersMax, c.StreamOnly, c.Logger
 	n.MaxMessageSize, n.Zone, n.PairWaits = c.MaxMessageSize, c.Zone, c.PairWaits
-	n.Insecure = true // so that it is no error yet that the ring is missing
+	n.Insecure = true // the ring is loaded later, and Validate must not require it
 	return n
 }
 

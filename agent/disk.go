@@ -31,7 +31,7 @@ type disk struct {
 	registered [][]byte     // its services, until the catalogue has them
 }
 
-// open locks the directory, and gives what is there to the configuration of the node.
+// open locks the directory, and fills in the node's configuration from the saved state.
 func (d *disk) open(n *hearsay.Config, cfg state.Config) (kept state.State, err error) {
 	if d.state, kept, err = state.Open(cfg); err != nil {
 		return kept, fmt.Errorf("data directory %s: %w", d.dir, err)
@@ -68,8 +68,8 @@ func (d *disk) close() error {
 
 // collect returns the state to be saved. It is empty if the node has failed.
 func (d *disk) collect(node *hearsay.Node) state.State {
-	// The node moves to a later epoch by itself when it meets a record of its own
-	// from one that this disk does not remember.
+	// The node's epoch may be later than the saved one: it begins a new epoch when it receives its
+	// own record from an epoch that this disk does not remember.
 	s := state.State{Epoch: member.Epoch(max(d.epoch, node.Self().Epoch))}
 	for key, value := range node.Meta().All() {
 		if catalog.OwnsKey(key) {
@@ -90,7 +90,7 @@ func (d *disk) collect(node *hearsay.Node) state.State {
 	if !live { // keep the addresses of the earlier run until the node has joined, in case it crashes before
 		s.Peers = append(s.Peers, d.unmet(s.Peers)...)
 	}
-	if node.Err() != nil { // it knows nothing any more
+	if node.Err() != nil { // a failed node returns no metadata, so s is incomplete
 		return state.State{}
 	}
 	return s

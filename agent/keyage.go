@@ -19,7 +19,7 @@ const keySinceFile = "ring.since"
 // from an archive without times.
 var clockMin = time.Date(2025, 1, 1, 0, 0, 0, 0, time.UTC)
 
-// keySince is since when a ring key is known to be in use.
+// keySince is a ring key with the earliest time at which it is known to have been in use.
 type keySince struct {
 	id   seal.KeyID
 	time time.Time
@@ -38,7 +38,7 @@ func (k *keySince) earlier(t time.Time) {
 func (a *Agent) keySince(from string) keySince {
 	k := keySince{id: a.ring.Primary(), time: a.begun}
 	if from == "" {
-		return k // of --dev, which cannot be replaced
+		return k // the key of --dev, which cannot be replaced
 	}
 	if info, err := os.Stat(filepath.Join(from, seal.RingFile)); err == nil {
 		k.earlier(info.ModTime())
@@ -47,7 +47,7 @@ func (a *Agent) keySince(from string) keySince {
 		return k
 	}
 	name := filepath.Join(a.cfg.DataDir, keySinceFile)
-	text, _ := os.ReadFile(name) // without one it is the first start
+	text, _ := os.ReadFile(name) // the file is missing at the first start
 	if stamp, same := strings.CutPrefix(string(text), k.id.String()+" "); same {
 		if t, err := time.Parse(time.RFC3339, strings.TrimSpace(stamp)); err == nil {
 			k.earlier(t)

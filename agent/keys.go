@@ -64,7 +64,7 @@ func (f *ringFiles) save(ring *seal.Ring) error {
 	}
 	err := seal.ReplaceRing(f.secret, ring)
 	if err == nil {
-		f.read = ring // changed must not take this for a wish of the operator
+		f.read = ring // so that changed does not report this write as an edit by the operator
 	}
 	if f.data != "" {
 		return seal.ReplaceRing(f.data, ring)

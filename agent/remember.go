@@ -10,9 +10,9 @@ import (
 	"github.com/hearsay-gossip/hearsay/member"
 )
 
-// rejoinMax is how many remembered peers serve as seeds after a restart. A node
-// tries five seeds at a time, so that the configured ones among them have their
-// turn within the first attempts even if all peers are gone.
+// rejoinMax is how many remembered peers serve as seeds after a restart. A node tries five random
+// seeds at a time. With this limit it tries the configured seeds within the first few attempts,
+// even if all peers are gone.
 const rejoinMax = 15
 
 // seedsOf returns the addresses of the best remembered peers. A node that was
@@ -32,8 +32,8 @@ func seedsOf(kept state.State) []string {
 	return seeds
 }
 
-// published returns the metadata that the node publishes at its start: that of before its restart,
-// and its release.
+// published returns the metadata that the node publishes at its start: the saved metadata, and the
+// version of the agent.
 func (a *Agent) published(kept state.State) map[string][]byte {
 	meta := make(map[string][]byte, len(kept.Facts))
 	for _, f := range kept.Facts {

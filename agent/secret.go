@@ -65,7 +65,7 @@ func initWith(dir string, newRing func(io.Reader) (*seal.Ring, error)) (seal.Clu
 	return ring.Cluster(), nil
 }
 
-// ring returns the ring that the configuration means.
+// ring loads the ring from SecretDir. Without one, it returns a ring with a publicly known key.
 func (c Config) ring() (*seal.Ring, error) {
 	if c.SecretDir != "" {
 		ring, err := seal.LoadRing(c.SecretDir)
@@ -104,7 +104,7 @@ func (c Config) identity() (id *seal.Identity, isNew bool, err error) {
 	if errors.Is(err, fs.ErrNotExist) {
 		id, err = seal.CreateIdentity(c.DataDir, crand.Reader)
 		isNew = err == nil
-		if errors.Is(err, fs.ErrExist) { // another process was faster; its lock decides
+		if errors.Is(err, fs.ErrExist) { // another process was faster; the directory lock admits only one
 			id, err = seal.LoadIdentity(c.DataDir)
 		}
 	}
@@ -115,10 +115,10 @@ func (c Config) identity() (id *seal.Identity, isNew bool, err error) {
 }
 
 const (
-	// tokenMax bounds a token: nobody has a longer one.
+	// tokenMax is the longest token in bytes. Real tokens are shorter.
 	tokenMax = 4096
-	// tokenFileMax is how much of the file is read, the token and some notes: a path
-	// given by mistake may be a device.
+	// tokenFileMax is how much of the file is read: enough for the token and some notes. The limit
+	// is needed since a wrong path may name a device that never ends.
 	tokenFileMax = 64 << 10
 	// tokenMin refuses empty lines and the simplest passwords.
 	tokenMin = 16
@@ -136,8 +136,8 @@ var (
 func LoadToken(file string) (string, error) { return readToken(file, secretfile.Exposed) }
 
 // LoadTokenOf reads the token file of an agent for a program that talks to it. Unlike [LoadToken]
-// it accepts each file that the agent accepts, also when the caller is not in the group of the
-// agent, as root is not.
+// it accepts every file that the agent accepts, even if the caller, such as root, is not in the
+// agent's group.
 func LoadTokenOf(file string) (string, error) { return readToken(file, secretfile.ExposedToAll) }
 
 func readToken(file string, exposed func(*os.File) (string, error)) (string, error) {

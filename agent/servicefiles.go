@@ -49,7 +49,7 @@ func (f *serviceFiles) load() error {
 	defer f.mu.Unlock()
 	paths, stamp, err := f.list()
 	if err != nil {
-		return err // everything stays
+		return err // the registered services stay unchanged
 	}
 	f.stamp = stamp
 	var errs []error
@@ -79,7 +79,7 @@ func (f *serviceFiles) list() (paths []string, stamp string, err error) {
 		if ext := filepath.Ext(path); ext != ".json" && ext != ".hcl" || strings.HasPrefix(e.Name(), ".") {
 			continue
 		}
-		info, err := os.Stat(path) // of what a link leads to
+		info, err := os.Stat(path) // follows symbolic links
 		if err != nil || !info.Mode().IsRegular() {
 			continue // it has just gone, or is a directory
 		}

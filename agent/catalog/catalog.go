@@ -18,7 +18,7 @@ type Catalog struct {
 	externals // nodes that run no agent
 	joining   // the first exchange with the cluster
 
-	// what is known, and who is told of changes
+	// the content of the catalogue, and the readers that wait for changes
 	indexes  indexes
 	listings listings
 	hosts    hosts
@@ -32,7 +32,7 @@ type Catalog struct {
 	results   results
 }
 
-// DefaultDatacenter is that of members without a zone.
+// DefaultDatacenter is the datacenter of members without a zone.
 const DefaultDatacenter = "dc1"
 
 // Start returns the catalogue of a node. It offers what was saved, and follows the other

@@ -43,7 +43,7 @@ type Definition struct {
 
 	TTL time.Duration `json:",omitzero"`
 
-	Args []string `json:",omitzero"` // a command and its arguments, from files of this host alone
+	Args []string `json:",omitzero"` // a command and its arguments; allowed only in local files
 
 	AliasService string `json:",omitzero"` // the ID of a service on this node, or on AliasNode
 	AliasNode    string `json:",omitzero"` // the name of a node
@@ -52,7 +52,7 @@ type Definition struct {
 	TLSSkipVerify bool   `json:",omitzero"`
 
 	Interval time.Duration `json:",omitzero"`
-	Timeout  time.Duration `json:",omitzero"` // 0: as its kind has it
+	Timeout  time.Duration `json:",omitzero"` // 0: the default for its kind
 
 	// How many equal results in a row change the status; 0: one.
 	SuccessBeforePassing   int `json:",omitzero"`

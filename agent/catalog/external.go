@@ -29,8 +29,8 @@ const ExternalPrefix = "hearsay/nodes"
 
 // External is a node from outside, with something that runs on it.
 type External struct {
-	// Node needs a Name. If it has no Address, a node that is known keeps what was registered of
-	// it.
+	// Node needs a Name. If it has no Address, the node must be registered already, and its
+	// description stays unchanged.
 	Node Node
 	// Service is one of its services; nil: none is changed.
 	Service *Service
@@ -49,7 +49,7 @@ type externals struct {
 type externalNode struct {
 	ID         string            `json:"id,omitempty"`
 	Address    string            `json:"address"`
-	Datacenter string            `json:"datacenter,omitempty"` // empty: that of the reader
+	Datacenter string            `json:"datacenter,omitempty"` // empty: that of the agent that reads it
 	Tagged     map[string]string `json:"tagged,omitempty"`
 	Meta       map[string]string `json:"meta,omitempty"`
 }
@@ -178,7 +178,7 @@ func (s *externals) DeregisterNode(ctx context.Context, node, serviceID, checkID
 		kind, id := splitExternal(f.Key)
 		var k externalCheck
 		if kind == "check" {
-			_ = json.Unmarshal([]byte(f.Value), &k) // else it is of no service
+			_ = json.Unmarshal([]byte(f.Value), &k) // after an error, k.ServiceID is empty
 		}
 		switch {
 		case serviceID == "" && checkID == "",
@@ -288,7 +288,7 @@ func (s *externals) read(name string) {
 // them.
 func (s *externals) decode(name string) (is externalHost, ok bool) {
 	is = externalHost{records: make(map[string]*record), health: make(map[string]mark), output: make(map[string]string)}
-	var checks []hearsay.Fact // they come before the services
+	var checks []hearsay.Fact // added last, since their keys sort before those of their services
 	for f := range s.cfg.Node.Facts(ExternalPrefix).Snapshot().Below(externalKey(name) + "/") {
 		var err error
 		switch kind, id := splitExternal(f.Key); kind {

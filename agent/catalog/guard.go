@@ -27,7 +27,7 @@ const GuardMeta = "hearsay-guard"
 
 // guard is the state of the guard for one service.
 type guard struct {
-	began time.Time // of the hold; zero: there is none
+	began time.Time // when the hold began; zero if there is none
 	timer *time.Timer
 }
 
@@ -60,7 +60,7 @@ func (o *offer) guarded(since time.Time) bool {
 	return !o.turned.IsZero() && !o.turned.Before(since) && !o.host.dead() && o.record.Service.Meta[GuardMeta] != "false"
 }
 
-// watch begins or ends a hold. The caller makes the answer anew afterwards.
+// watch begins or ends a hold. The caller must then discard the cached answer.
 func (s *listings) watch(name string, l *listing) {
 	now := time.Now()
 	from := now.Add(-guardTime)
@@ -97,7 +97,7 @@ func (s *listings) release(name string, l *listing) {
 		return
 	}
 	for _, o := range l.offers {
-		o.turned = time.Time{} // believed from now on
+		o.turned = time.Time{} // its real status is shown from now on
 	}
 	l.release()
 	s.touchListing(name, l, s.indexes.tick())

@@ -9,19 +9,19 @@ import (
 	"time"
 )
 
-// host is a node with what it offers, as this node knows it. What it points at is replaced and never
-// changed.
+// host is a node with its services and checks, as this node knows it. The nodes, records and checks
+// that it refers to are never changed, only replaced.
 type host struct {
 	node *Node
-	// version is the release of its agent, as that says.
+	// version is the release that its agent publishes.
 	version string
-	// names is set if others can ask its agent for names.
+	// names is set if its agent answers DNS queries from other hosts.
 	names bool
 	// shown is set while the instances are offered to clients.
 	shown bool
 	// buckets are what the node has published, as it was read.
 	buckets [buckets]*bucket
-	offers  map[string]*offer // by service ID; the checks of the node are with ""
+	offers  map[string]*offer // by service ID; the key "" has the checks of the node
 	// own are the checks of this node by ID, as it runs them; nil for all others.
 	own map[string]*ownCheck
 }
@@ -39,7 +39,8 @@ type offer struct {
 	host   *host
 	record *record
 	checks []*Check // by ID
-	// turned is when it became critical, and before its checks until then; see guard.
+	// turned is when the service became critical. The field before holds its checks as they were
+	// until then. See guard.
 	turned time.Time
 	before []*Check
 }
@@ -60,7 +61,7 @@ func (h *host) bucket(i int) *bucket {
 	return h.buckets[i]
 }
 
-// dead reports whether nobody answers for the node any more.
+// dead reports whether the node is dead or has left.
 func (h *host) dead() bool { return h.node.State.Gone() }
 
 // offer makes what the catalogue shows of a record.
@@ -131,7 +132,7 @@ func (h *host) nodeChecks() []*Check {
 	return checks
 }
 
-// services returns the offers but for the node's own checks, by ID.
+// services returns the offers ordered by ID, without the one that holds the node's own checks.
 func (h *host) services() []*offer {
 	all := make([]*offer, 0, len(h.offers))
 	for id, o := range h.offers {
@@ -143,7 +144,7 @@ func (h *host) services() []*offer {
 	return all
 }
 
-// sameChecks reports whether two lists say the same to other nodes.
+// sameChecks reports whether two lists of checks are equal in all that other nodes see.
 func sameChecks(a, b []*Check) bool {
 	return slices.EqualFunc(a, b, func(a, b *Check) bool {
 		return a.ID == b.ID && a.Status == b.Status && a.Changed == b.Changed && a.told == b.told &&

@@ -52,7 +52,7 @@ func (s *hosts) setHealth(h *host, i int, marks map[string]mark) {
 	s.renew(h, b, func(id string) bool {
 		was, now := old[id], marks[id]
 		if now.status == "" && was.status == Passing {
-			marks[id] = was // left out for its age
+			marks[id] = was // encodeHealth omits the oldest passing marks, so keep this one
 			return false
 		}
 		return was != now
@@ -101,7 +101,7 @@ func (s *hosts) showHeld(h *host, b *bucket) {
 	}
 }
 
-// renew makes the services of a bucket anew that have a check which has changed.
+// renew rebuilds each service in a bucket that has a changed check.
 func (s *hosts) renew(h *host, b *bucket, changed func(checkID string) bool) {
 	index := uint64(0)
 	for _, r := range b.records {
@@ -175,7 +175,7 @@ func (s *hosts) touchServices(h *host, index uint64) {
 	}
 }
 
-// setNode replaces the description of a host, and says whether it is shown.
+// setNode replaces the description of a host, and sets whether its instances are shown.
 func (s *hosts) setNode(h *host, n *Node, shown bool) {
 	same := sameNode(h.node, n)
 	if same && h.shown == shown {
@@ -194,7 +194,7 @@ func (s *hosts) setNode(h *host, n *Node, shown bool) {
 	}
 	for id, o := range h.offers {
 		now := o
-		if renamed || died { // checks say where they are, and that the node is dead
+		if renamed || died { // checks contain the node's name, and are critical if it is dead
 			now = h.offer(o.record, h.bucket(bucketOf(id)))
 			now.turned, now.before = o.turned, o.before
 			h.offers[id] = now
@@ -269,8 +269,7 @@ func (s *hosts) find(nameOrID string) (found *host) {
 	return nil
 }
 
-// sorted returns all hosts by their names. Of two with one name the live one is
-// first.
+// sorted returns all hosts ordered by name. If two have the same name, the live one comes first.
 func (s *hosts) sorted() []*host {
 	return slices.SortedFunc(maps.Values(s.byKey), compareHosts)
 }

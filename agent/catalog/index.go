@@ -54,8 +54,8 @@ const (
 	// futureWait is how long a reader waits if its index is larger than the present one. Such an
 	// index comes from another agent, or from a time before the clock was set back.
 	futureWait = time.Second
-	// emptyMax is how many empty topics keep their indexes. Older ones are forgotten, and have the
-	// index floor from then on.
+	// emptyMax is how many empty topics keep their indexes. Older ones are forgotten, and their
+	// index is indexes.floor from then on.
 	emptyMax = 1024
 )
 
@@ -66,7 +66,7 @@ type indexes struct {
 	last   uint64 // no index is larger
 	floor  uint64 // the index of a topic that has none
 	topics map[Topic]*topic
-	empty  []Topic // of which nothing is left, oldest first
+	empty  []Topic // topics that have become empty, oldest first
 	woken  time.Time
 	wake   []*topic // to be woken when gatherTime has passed
 	timer  *time.Timer
@@ -198,7 +198,8 @@ func (x *indexes) Edition(t Topic) (index, redrawn uint64) {
 }
 
 // Wait waits until the index of a topic is larger than seen, or the context ends, and returns the
-// index. If seen is larger than any index of this agent, it waits for a second at most.
+// index. If seen is larger than the topic's present index, it waits for a second at most after the
+// last change of the topic.
 func (x *indexes) Wait(ctx context.Context, t Topic, seen uint64) uint64 {
 	for {
 		index, changed, future := x.await(t, seen)

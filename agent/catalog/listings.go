@@ -20,7 +20,7 @@ type listing struct {
 	// tags are those of all instances that are shown, sorted; count is how many there are.
 	tags   []string
 	count  int
-	answer atomic.Pointer[Answer] // as asked last; nil after a change
+	answer atomic.Pointer[Answer] // cached; nil after a change
 	guard  guard
 }
 

@@ -17,9 +17,9 @@ const (
 	drainReason            = "draining"
 )
 
-// Maintain puts a service of this node into maintenance mode, or the whole node for "", so that
-// clients do not choose it, or ends that mode. An empty reason stands for a default. It is no error
-// if nothing changes.
+// Maintain turns the maintenance mode of a service of this node on or off. The ID "" means the
+// whole node. Clients do not choose instances in maintenance mode. An empty reason stands for a
+// default. It is no error if nothing changes.
 //
 // Error: [ErrUnknownService].
 func (o *Own) Maintain(serviceID string, on bool, reason string) error {
@@ -78,13 +78,13 @@ func (o *Own) Drain(serviceID string, after time.Duration) error {
 	if former := o.registry.checks[d.ID]; former != nil {
 		o.registry.stop(former)
 	}
-	d.DeregisterAfter = max(after, 1) // endCritical knows it after a restart
+	d.DeregisterAfter = max(after, 1) // so that endCritical removes the service after a restart
 	k := o.beginMaintenance(d)
 	timer := time.AfterFunc(after, func() {
 		o.mu.Lock()
 		defer o.mu.Unlock()
 		if o.ctx.Err() == nil && o.registry.checks[d.ID] == k {
-			_ = o.deregister(serviceID) // it is there
+			_ = o.deregister(serviceID) // cannot fail: the service exists
 		}
 	})
 	k.end = func() { timer.Stop() }

@@ -48,7 +48,7 @@ func (s *members) readAll() {
 	for i := range all {
 		m := &all[i]
 		listed[string(m.ID[:])] = true
-		s.mu.Lock() // before reading: an event that is newer must not be taken first
+		s.mu.Lock() // lock before reading, or this metadata could overwrite that of a newer event
 		meta := s.cfg.Node.LastMetaOf(m.ID)
 		if h := s.onMember(m.ID); h != nil {
 			for key, value := range meta {
@@ -152,7 +152,7 @@ func (s *members) onKey(h *host, key string, value []byte, deleted bool) {
 	case !ours:
 		s.onPlainKey(h, key, value, deleted)
 		return
-	case h == s.hosts.self: // what this node offers is there already
+	case h == s.hosts.self: // the publisher has already added this node's services
 		return
 	}
 	var err error

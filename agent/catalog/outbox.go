@@ -27,7 +27,7 @@ type outbox struct {
 	hosts *hosts
 
 	dirty map[int]bool  // the buckets whose metadata is outdated
-	ready chan struct{} // has an item when there are some
+	ready chan struct{} // signals that dirty is not empty
 }
 
 // put marks a bucket as outdated, so that run writes it.
@@ -43,7 +43,7 @@ func (o *outbox) put(bucket int) {
 func (o *outbox) run() {
 	p := published{ctx: o.ctx, meta: o.cfg.Node.Meta(), values: make(map[string]string)}
 	for key, value := range p.meta.All() {
-		if _, bucket, ok := parseKey(key); ok { // of an earlier run
+		if _, bucket, ok := parseKey(key); ok { // left from an earlier run
 			p.values[key] = string(value)
 			o.mu.Lock()
 			o.put(bucket)
@@ -100,13 +100,12 @@ type published struct {
 	ctx     context.Context
 	meta    *hearsay.Meta
 	values  map[string]string
-	written int // bytes, since it was last asked
+	written int // bytes written in the present round
 }
 
-// writeBucket writes a bucket. Readers see one key after another, and must not take a failing
-// check for a passing one: so marks are written before the services that they are for, and deleted
-// after them. The output of checks comes first, since readers hold it until the status that it
-// explains arrives.
+// writeBucket writes a bucket. Readers see one key after another, and treat a check without a mark
+// as passing. So marks are written before their services, and deleted after them. The output of
+// checks comes first, since readers hold it back until the matching status arrives.
 func (p *published) writeBucket(i int, b *bucket) error {
 	records, err := encodeRecords(b.records)
 	if err != nil {
@@ -115,7 +114,7 @@ func (p *published) writeBucket(i int, b *bucket) error {
 	health := keyOf(healthPrefix, i)
 	marks := make(map[string]mark)
 	if old := p.values[health]; old != "" {
-		_ = json.Unmarshal([]byte(old), &marks) // of an earlier run, perhaps of another version
+		_ = json.Unmarshal([]byte(old), &marks) // may fail if an earlier run wrote another format
 	}
 	maps.Copy(marks, b.health)
 	return errors.Join(

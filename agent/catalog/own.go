@@ -21,7 +21,7 @@ type Own struct {
 // OwnService is a service of this node.
 type OwnService struct {
 	*Service
-	Source string // the file that it comes from, if it does
+	Source string // the file that defines it; empty if there is none
 }
 
 // OwnCheck is a check of this node with its definition.
@@ -39,9 +39,9 @@ func (o *Own) Run(r Runner) {
 	o.registry.use(r)
 }
 
-// Register offers a service on this node, in the place of one with the same ID. A check that
-// was there before keeps its status. Checks that the registration does not name stay,
-// unless replaceChecks is set; a file replaces only those that came from one.
+// Register offers a service on this node, and replaces one with the same ID. A check that was there
+// before keeps its status. Checks that the registration does not name stay, unless replaceChecks is
+// set. Even then, a registration from a file removes only checks that came from a file.
 //
 // Errors: [ErrInvalid], [ErrFull].
 func (o *Own) Register(r Registration, replaceChecks bool) error {
@@ -92,7 +92,7 @@ func sameService(a, b *Service) bool {
 }
 
 func encoded(s *Service) string {
-	text, _ := json.Marshal(s) // of strings and numbers
+	text, _ := json.Marshal(s) // cannot fail: only strings and numbers
 	return string(text)
 }
 
@@ -233,7 +233,7 @@ func (o *Own) endCritical(now time.Time) {
 		}
 		o.cfg.Logger.Info("deregistered, since a check was critical for too long", "check", d.ID, "service", d.ServiceID, "since", k.critical)
 		if d.ServiceID != "" {
-			_ = o.deregister(d.ServiceID) // it is there
+			_ = o.deregister(d.ServiceID) // cannot fail: the service exists
 			continue
 		}
 		o.registry.stop(k)

@@ -22,7 +22,7 @@ type Answer struct {
 	Instances []Instance
 	// Index is the index of [TopicService].
 	Index uint64
-	// Held is how many of them are shown with their status of before a mass failure.
+	// Held is how many instances are shown with the status that they had before a mass failure.
 	Held int
 }
 
@@ -59,7 +59,8 @@ func compareInstances(a, b Instance) int {
 		strings.Compare(a.Node.ID, b.Node.ID))
 }
 
-// instance returns a service as it is shown; held: with its status of before a mass failure.
+// instance returns a service as it is shown. If held is set, it has the status that it had before a
+// mass failure.
 func (o *offer) instance(held bool) Instance {
 	own := o.checks
 	if held {
@@ -220,7 +221,7 @@ func (r *Reader) Checks() ([]*Check, uint64) {
 // ServiceChecks returns the checks of the instances of a service, but not those of their
 // nodes, in the order of [Reader.Service], and the index of [TopicServiceChecks].
 func (r *Reader) ServiceChecks(name string) ([]*Check, uint64) {
-	index := r.Index(TopicServiceChecks(name)) // read first: what is newer will be told again
+	index := r.Index(TopicServiceChecks(name)) // read first, so that a watcher misses no change
 	var checks []*Check
 	for _, i := range r.Service(name).Instances {
 		for _, check := range i.Checks {

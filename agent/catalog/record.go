@@ -26,7 +26,7 @@ const (
 
 	// VersionKey is where an agent publishes its release.
 	VersionKey = Prefix + "version"
-	// DNSKey is where an agent publishes the port at which other hosts can ask it for names.
+	// DNSKey is where an agent publishes the port of its DNS server, if other hosts can reach it.
 	DNSKey = Prefix + "dns"
 
 	// keyringKey is where package rotation publishes which keys the agent has.
@@ -104,7 +104,7 @@ func (r *record) lease() time.Duration {
 
 // size returns how many bytes of a bucket the record takes, in any edition.
 func (r *record) size() int {
-	text, _ := json.Marshal(r) // of strings and numbers
+	text, _ := json.Marshal(r) // cannot fail: only strings and numbers
 	return len(text) + len(`"edition":9007199254740992,`)
 }
 
@@ -145,8 +145,8 @@ func decodeRecords(value []byte, bucket int) ([]*record, error) {
 	return valid, nil
 }
 
-// mark is the result of a check with the index of when it began. In metadata it is a letter and a number. A check
-// without a mark passes.
+// mark is the status of a check, and the index at which the check got that status. In metadata it
+// is a letter and a number. A check without a mark passes.
 type mark struct {
 	status Status
 	since  uint64
@@ -181,7 +181,7 @@ func encodeHealth(marks map[string]mark) []byte {
 	if len(marks) == 0 {
 		return nil
 	}
-	text, _ := json.Marshal(marks) // of strings alone
+	text, _ := json.Marshal(marks) // cannot fail: only strings
 	if len(text) <= healthTarget {
 		return text
 	}
@@ -210,7 +210,8 @@ func encodeHealth(marks map[string]mark) []byte {
 	return text
 }
 
-// encodeOutput encodes the output of checks, and cuts each if all of it is too long.
+// encodeOutput encodes the output of checks. It shortens each text until the result fits into
+// valueMax.
 func encodeOutput(output map[string]string) []byte {
 	if len(output) == 0 {
 		return nil
@@ -222,7 +223,7 @@ func encodeOutput(output map[string]string) []byte {
 				short[id] = text
 			}
 		}
-		text, _ := json.Marshal(short) // of strings alone
+		text, _ := json.Marshal(short) // cannot fail: only strings
 		if len(text) <= valueMax || most == 0 {
 			return text
 		}

@@ -6,7 +6,8 @@ import (
 	"time"
 )
 
-// registry holds the services and checks that are registered with this node, and has the checks run.
+// registry holds the services and checks that are registered with this node. It passes the checks
+// to the runner.
 type registry struct {
 	services map[string]*Service
 	sources  map[string]string // the files that services come from, by service ID
@@ -24,10 +25,10 @@ type ownCheck struct {
 	told       string // the output as others see it
 	toldAt     time.Time
 	created    uint64
-	changed    uint64    // of the status
-	critical   time.Time // since when; zero: it is not
-	heard      time.Time // TTL: of the last report
-	end        func()    // stops what waits for the check; nil for none
+	changed    uint64    // index of the last change of status
+	critical   time.Time // when it became critical; zero if it is not
+	heard      time.Time // when a TTL check got its last report
+	end        func()    // stops the timer or goroutine of the check; may be nil
 }
 
 // Runner runs the checks that send requests or run commands: all kinds but TTL, alias and
@@ -46,8 +47,8 @@ func newRegistry() registry {
 	}
 }
 
-// put registers a service, in the place of one with the same ID. source is the file that it comes
-// from, if it does.
+// put registers a service, and replaces one with the same ID. source is the file that defines it,
+// or empty.
 func (r *registry) put(s *Service, source string) {
 	r.services[s.ID] = s
 	if source != "" {
@@ -85,7 +86,7 @@ func (r *registry) start(k *ownCheck) {
 	}
 }
 
-// add registers a check, and has it run.
+// add registers a check and starts it.
 func (r *registry) add(k *ownCheck) {
 	id, service := k.definition.ID, k.definition.ServiceID
 	r.checks[id] = k

@@ -29,8 +29,7 @@ type savedCheck struct {
 }
 
 // reserve is how far ahead indexes are reserved on disk, so that an agent that starts after its
-// clock was set back begins above all indexes that it ever served. The reservation is renewed after
-// half of that time.
+// clock was set back begins above the indexes that it has served. Each save renews the reservation.
 const reserve = time.Hour
 
 // exports are the records of what this node offers, for an agent to save.
@@ -45,7 +44,7 @@ type exports struct {
 	texts map[string][]byte
 }
 
-// renew has the record of a service encoded again, or dropped if the service is gone.
+// renew marks the record of a service as outdated, or drops it if the service is gone.
 func (e *exports) renew(id string) {
 	if id == "" || e.registry.services[id] != nil {
 		e.texts[id] = nil
@@ -61,7 +60,7 @@ func (e *exports) renew(id string) {
 func (e *exports) Export() iter.Seq[[]byte] {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	first, _ := json.Marshal(savedRecord{ // a number
+	first, _ := json.Marshal(savedRecord{ // cannot fail: only a number
 		Reserved: max(e.indexes.last, stampOf(time.Now())) + stampOf(time.Unix(int64(reserve/time.Second), 0)),
 	})
 	texts := make([][]byte, 1, 1+len(e.texts))

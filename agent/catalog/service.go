@@ -95,7 +95,7 @@ type Check struct {
 	Notes  string
 	Status Status
 	Output string // cut for other nodes; see OutputMax
-	told   string // the part of it that has an index: what other nodes have
+	told   string // the published output, as other nodes have it; its changes raise the index
 	// The service that it belongs to; empty for a check of the node.
 	ServiceID, ServiceName string
 	ServiceTags            []string

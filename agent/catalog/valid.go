@@ -178,7 +178,7 @@ func (s *Service) fillPorts() error {
 	return nil
 }
 
-// Askable reports whether a service can be asked for by DNS: its name can be a label there.
+// Askable reports whether the name of a service is a valid DNS label, so that it can be looked up.
 func Askable(name string) bool {
 	return len(name) <= 63 && !strings.ContainsFunc(name, func(r rune) bool {
 		return r != '-' && r != '_' && (r < '0' || r > '9') && (r < 'a' || r > 'z') && (r < 'A' || r > 'Z')
@@ -227,7 +227,7 @@ func long(what, s string, most int) error {
 	return nil
 }
 
-// cut shortens a text to some bytes, at the end of a character.
+// cut shortens s to no more than most bytes, without splitting a character.
 func cut(s string, most int) string {
 	if len(s) <= most {
 		return s
@@ -310,7 +310,7 @@ func (d *Definition) fillKind(what string) error {
 	return nil
 }
 
-// validateTarget refuses addresses that no check could ask.
+// validateTarget returns an error if the URL or address of a check is malformed.
 func (d *Definition) validateTarget(what string) error {
 	if d.HTTP != "" {
 		u, err := url.Parse(d.HTTP)
@@ -327,7 +327,7 @@ func (d *Definition) validateTarget(what string) error {
 	return nil
 }
 
-// IsAddress reports whether a text can lead to a host: it is an IP address or a name, without a port.
+// IsAddress reports whether text is an IP address or a host name, without a port.
 func IsAddress(text string) bool {
 	if _, err := netip.ParseAddr(text); err == nil {
 		return true

@@ -14,9 +14,9 @@ import (
 	"github.com/hearsay-gossip/hearsay/agent/catalog"
 )
 
-// The health protocol of gRPC is one call with a name and a number. It is written here on the
-// HTTP/2 of the standard library: if this module required gRPC, programs that import it could not
-// use an older version.
+// The health protocol of gRPC is one call, which takes a service name and returns a status number.
+// This file implements it with the HTTP/2 client of the standard library. If this module required
+// the gRPC module, programs that import hearsay could not use an older version of gRPC.
 
 const (
 	healthPath = "/grpc.health.v1.Health/Check"
@@ -103,7 +103,8 @@ func healthRequest(service string) []byte {
 
 var errAnswer = errors.New("malformed answer")
 
-// healthStatus reads the number in an answer. One that is 0 is left out.
+// healthStatus returns the status in an answer. Protobuf omits a field that is 0, so an empty
+// message means 0.
 func healthStatus(body []byte) (uint64, error) {
 	if len(body) < 5 || body[0] != 0 || int(binary.BigEndian.Uint32(body[1:])) != len(body)-5 {
 		return 0, errAnswer

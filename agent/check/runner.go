@@ -41,7 +41,7 @@ type Runner struct {
 	mu    sync.Mutex
 	jobs  map[string]*job
 	due   timetable
-	taken int // slots
+	taken int // slots in use
 }
 
 // job is a check with its runs. The lock of the runner guards it, except for verdict, which belongs
@@ -50,7 +50,7 @@ type job struct {
 	definition catalog.Definition
 	verdict    verdict
 	next       time.Time
-	at         int // in the timetable; below 0: it is not there
+	at         int // index in the timetable; negative if the job is not in it
 	ctx        context.Context
 	cancel     context.CancelFunc
 }
@@ -152,7 +152,7 @@ func (r *Runner) begin(now time.Time) (wait time.Duration, any bool) {
 	return 0, false
 }
 
-// once runs a check once, and enters it for the next time.
+// once runs a check, and schedules its next run.
 func (r *Runner) once(j *job) {
 	status, output := j.verdict.take(r.ask(j.ctx, &j.definition))
 	if j.ctx.Err() == nil {

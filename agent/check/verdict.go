@@ -57,7 +57,7 @@ const (
 	commandTimeout = 30 * time.Second
 )
 
-// askKind runs a check once, as its kind does.
+// askKind runs a check once, by the method for its kind.
 func (r *Runner) askKind(ctx context.Context, d *catalog.Definition) result {
 	timeout := d.Timeout
 	if timeout == 0 {

@@ -12,7 +12,7 @@ import (
 )
 
 const (
-	// plainMax is the size of answers to clients that do not say what they take.
+	// plainMax is the largest answer over UDP to a client that announces no size by EDNS.
 	plainMax = miekg.MinMsgSize
 	// streamMax is the largest message over TCP.
 	streamMax = miekg.MaxMsgSize
@@ -49,14 +49,15 @@ func (c *turns) fill(m *miekg.Msg, items []item, most int, client net.Addr, t *t
 	ranks := make(map[string]uint64, len(ranked))
 	host := maphash.String(c.seed, hostOf(client))
 	for i := range ranked {
-		// A hash of both texts would not do: maphash may order all texts with one ending alike.
+		// One hash over both texts is not enough: maphash may order the records alike for all
+		// clients.
 		ranks[ranked[i].ranking] = rand.NewPCG(host, maphash.String(c.seed, ranked[i].ranking)).Uint64()
 	}
 	slices.SortStableFunc(ranked, func(a, b item) int {
 		return cmp.Or(cmp.Compare(ranks[a.ranking], ranks[b.ranking]), cmp.Compare(a.ranking, b.ranking))
 	})
 	fit, beyond := 0, len(ranked)
-	for fit+1 < beyond { // the most that fit
+	for fit+1 < beyond { // binary search for the most items that fit
 		middle := (fit + beyond) / 2
 		if put(m, ranked[:middle]); m.Len() <= most {
 			fit = middle

@@ -39,7 +39,7 @@ func newCounter() *counter {
 	return c
 }
 
-// count takes the answer to a message.
+// count counts a question and its answer.
 func (c *counter) count(asked []miekg.Question, code int, truncated bool) {
 	if len(asked) > 0 {
 		if n := c.types[asked[0].Qtype]; n != nil {
@@ -58,9 +58,9 @@ func (c *counter) count(asked []miekg.Question, code int, truncated bool) {
 	}
 }
 
-// Counts returns how many questions came, by the type of record, such as "SRV"; how many answers went, by their
-// code, such as "noerror"; how many of these were too large for a packet; and how many connections were closed,
-// since there was no place for them.
+// Counts returns the number of queries by record type, such as "SRV", and of answers by response
+// code, such as "noerror". It also returns how many answers were truncated, and how many TCP
+// connections were closed because too many were open.
 func (s *Server) Counts() (queries, answers map[string]uint64, truncated, refusedConns uint64) {
 	c := s.counter
 	queries, answers = map[string]uint64{other: c.otherTypes.Load()}, map[string]uint64{other: c.otherCodes.Load()}

@@ -18,7 +18,7 @@ const (
 )
 
 // kept is a cache of answers about services, valid until the catalogue changes. If there is no room
-// for a new one, all are dropped: those that are still asked for come back.
+// for a new answer, the whole cache is cleared, and later queries fill it again.
 type kept struct {
 	records *records
 	turns   *turns

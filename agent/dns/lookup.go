@@ -20,7 +20,7 @@ import (
 type item struct {
 	answer  miekg.RR
 	glue    []miekg.RR // addresses of its target
-	ranking string     // what distinguishes it from others, for a choice
+	ranking string     // identifies the item; decides whether a truncated answer includes it
 }
 
 // found is the result of a lookup.
@@ -32,7 +32,7 @@ type found struct {
 
 // origin is the answer of the catalogue from which records were made.
 type origin struct {
-	service string // in lower case; empty: of something else
+	service string // in lower case; empty if the records are not about a service
 	answers []weak.Pointer[catalog.Answer]
 }
 
@@ -91,12 +91,13 @@ func (r *records) apex(domain string, kind uint16) found {
 const serversMax = 6
 
 // servers returns agents that answer for the domain: this one, and those that follow it in the
-// order of names, so that all agents of a large cluster are named by some.
+// order of names. So in a large cluster different agents name different servers, and none is left
+// out.
 func (r *records) servers() []*catalog.Node {
 	all := r.cfg.Catalog.NameServers()
 	if i := slices.IndexFunc(all, func(n *catalog.Node) bool { return n.Name == r.cfg.Name }); i >= 0 {
 		all = slices.Concat(all[i:], all[:i])
-	} else if v, _ := r.cfg.Catalog.Node(r.cfg.Name); v != nil { // it answers to this host alone
+	} else if v, _ := r.cfg.Catalog.Node(r.cfg.Name); v != nil { // its server is only for this host
 		all = slices.Concat([]*catalog.Node{v.Node}, all)
 	}
 	return all[:min(len(all), serversMax)]
@@ -121,8 +122,8 @@ func header(name string, kind uint16, ttl uint32) miekg.RR_Header {
 	return miekg.RR_Header{Name: name, Rrtype: kind, Class: miekg.ClassINET, Ttl: ttl}
 }
 
-// addresses returns the records of a type for an address, one at most: a CNAME for the name of a
-// host.
+// addresses returns at most one record for addr: an A or AAAA record if addr is an IP address that
+// matches kind, or a CNAME if it is a host name.
 func addresses(name, addr string, kind uint16, ttl uint32) []miekg.RR {
 	ip, err := netip.ParseAddr(addr)
 	if err != nil {
@@ -150,7 +151,7 @@ func isHost(addr string) bool {
 	})
 }
 
-// address returns the address that a name of hexadecimal digits spells.
+// address returns the record for an IP address that is written in hexadecimal digits.
 func address(digits string, kind uint16, ttl uint32) found {
 	text, err := hex.DecodeString(digits)
 	ip, ok := netip.AddrFromSlice(text)
@@ -286,8 +287,9 @@ func withoutAliases(items []item) []item {
 	return items[:1]
 }
 
-// srvOf returns the record of an instance with the addresses of its target: its node if that serves
-// it, else a name that spells the address.
+// srvOf returns the SRV record of an instance, with the addresses of its target. The target is the
+// node's name if the instance has the node's address. Otherwise it is the instance's host name, or
+// a name that encodes its IP address.
 func srvOf(in *catalog.Instance, domain string, ttl uint32) (item, bool) {
 	weight := in.Service.Weights.Passing
 	if in.Status == catalog.Warning {
@@ -373,10 +375,10 @@ func soa(domain string) miekg.RR {
 	}
 }
 
-// names finds nodes and services by their names in any case. It is safe for concurrent use.
+// names finds nodes and services by name, ignoring case. It is safe for concurrent use.
 type names struct {
 	mu                  sync.Mutex
-	nodesAt, servicesAt uint64 // the indexes of what follows
+	nodesAt, servicesAt uint64 // catalogue indexes at which the two maps were built
 	nodes               map[string]*catalog.Node
 	services            map[string][]string
 }
@@ -388,7 +390,7 @@ func (n *names) node(c *catalog.Reader, lower string) *catalog.Node {
 		all, index := c.Nodes()
 		n.nodes, n.nodesAt = make(map[string]*catalog.Node, len(all)), index
 		for _, node := range all {
-			if name := strings.ToLower(node.Name); n.nodes[name] == nil { // of two with one name the first counts
+			if name := strings.ToLower(node.Name); n.nodes[name] == nil { // the first node with a name wins
 				n.nodes[name] = node
 			}
 		}

@@ -13,7 +13,7 @@ const (
 	kindNone    kind = "" // nothing has such a name
 	kindApex    kind = "apex"
 	kindBetween kind = "between" // a name with others below it
-	kindServers kind = "ns"      // all that answer for the domain
+	kindServers kind = "ns"      // the name servers of the domain
 	kindNode    kind = "node"
 	kindService kind = "service"
 	kindAddress kind = "addr"

@@ -12,7 +12,7 @@ const recurseTimeout = 2 * time.Second
 // recursors answer questions about other domains.
 type recursors struct {
 	cfg    *Config
-	asking chan struct{} // a place for each question to one of them
+	asking chan struct{} // semaphore that limits the queries in flight
 }
 
 // recurse returns the answer of the first recursor that answers. Without recursors it refuses the

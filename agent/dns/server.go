@@ -103,7 +103,7 @@ func Listen(ctx context.Context, addr string, cfg Config) (*Server, error) {
 	}
 	s.addr = packets.LocalAddr().(*net.UDPAddr).AddrPort()
 	if conn, ok := packets.(*net.UDPConn); ok {
-		_ = conn.SetReadBuffer(1 << 20) // a burst waits where there is room; the system may give less
+		_ = conn.SetReadBuffer(1 << 20) // room for bursts; the system may grant less
 	}
 	handler := miekg.HandlerFunc(s.serve)
 	s.udp = &miekg.Server{PacketConn: packets, Handler: handler, UDPSize: 4096}
@@ -262,7 +262,7 @@ func (s *Server) extend(m, req *miekg.Msg) bool {
 		return false
 	}
 	for _, o := range asked.Option {
-		if subnet, ok := o.(*miekg.EDNS0_SUBNET); ok { // answers are the same everywhere
+		if subnet, ok := o.(*miekg.EDNS0_SUBNET); ok { // scope 0: the answer holds for all subnets
 			opt.Option = append(opt.Option, &miekg.EDNS0_SUBNET{
 				Code: subnet.Code, Family: subnet.Family, SourceNetmask: subnet.SourceNetmask, Address: subnet.Address,
 			})
@@ -281,7 +281,7 @@ func (s *Server) domainOf(name string) string {
 	return ""
 }
 
-// fewConns closes connections for which there is no place.
+// fewConns is a listener that limits the open connections. It closes further ones at once.
 type fewConns struct {
 	net.Listener
 	places  chan struct{}

@@ -29,8 +29,8 @@ type Config struct {
 	Dir    string
 	Owner  snapshot.Identity
 	Logger *slog.Logger
-	// Wall is the wall clock, in nanoseconds since 1970, and Random a random number. From both
-	// follows an epoch that the node has never used, even if the disk has lost its state. See
+	// Wall is the wall clock, in nanoseconds since 1970, and Random a random number. Open uses both
+	// to choose an epoch that the node has never used, even if the disk has lost its state. See
 	// [member.NextEpoch].
 	Wall   int64
 	Random uint64
@@ -50,9 +50,9 @@ type Keeper struct {
 	left atomic.Bool
 }
 
-// Open locks a directory, and returns its keeper and the state found there. The epoch of that is
-// the new one of this start, which is on disk when Open returns. The left flag is returned once and
-// cleared.
+// Open locks a directory, and returns its keeper and the state found there. State.Epoch is the new
+// epoch for this start, which is on disk when Open returns. State.Left is returned as it was saved,
+// and is cleared on disk.
 //
 // If the directory belonged to another node of the cluster, Open keeps all but the metadata of that
 // node. So a copy of a directory can be given to a new node by removing its node.key.

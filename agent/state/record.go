@@ -22,14 +22,14 @@ type State struct {
 	// Left: an operator made the node leave, so it does not return by itself to
 	// the peers it knew.
 	Left bool
-	// Facts are the node's own metadata, the oldest write first.
+	// Facts are the node's own metadata. They are saved and restored in the order given.
 	Facts []Fact
 	// Peers are members it knew, the best contacts first; at most PeersMax are
 	// kept.
 	Peers []Peer
 }
 
-// Fact is one key of the own metadata.
+// Fact is one key of the node's own metadata.
 type Fact struct {
 	Key   string
 	Value []byte

@@ -15,7 +15,7 @@ import (
 const (
 	// SaveDelay is how long changes are gathered before they are written. When a cluster starts,
 	// hundreds of members appear within that time, and need one write instead of hundreds. A crash
-	// within it loses contacts, and no metadata that was acknowledged.
+	// within that time may lose addresses of peers, but never metadata that was acknowledged.
 	SaveDelay = time.Second
 	// restShare is the least pause after a save, as a multiple of the time that the save took. So
 	// the disk is busy with saves for at most a tenth of the time, and a large state is saved
@@ -55,7 +55,7 @@ func newSaver(store *snapshot.Store, cfg Config) *saver {
 func (s *saver) Touch() {
 	select {
 	case s.touched <- struct{}{}:
-	default: // it is known already
+	default: // a signal is already pending
 	}
 }
 
@@ -142,7 +142,7 @@ func (s *saver) run(collect func() iter.Seq[snapshot.Record]) {
 				pending = true
 			}
 		case <-timer.C:
-			_ = save() // counted and logged there; the timer runs again
+			_ = save() // save counts and logs a failure, and schedules a retry
 		case result := <-s.flushes:
 			waiting := s.others(result)
 			err := save()
