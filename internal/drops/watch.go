@@ -23,7 +23,7 @@ var Ordinary = map[string]bool{
 	"not_member": true, "unknown_owner": true, "wrong_receiver": true, "queue_full": true,
 	"stream_closed": true, "stream_unreachable": true, // probes of a port, and dead members that are tried again
 	"event_unknown_origin": true, "event_other_life": true, "event_baseline": true, "event_pull": true,
-	"void_generation": true, // metadata of a run that has just ended
+	"void_generation": true, // metadata from an epoch that has just ended
 	"rejected":        true, // by the rule of the application, which logs it once
 	"event_answer":    true, // to a query that was cancelled once it had enough answers
 }
@@ -136,7 +136,7 @@ func (w *Watch) Look(now core.Time) {
 	sum := uint64(0)
 	w.each(func(_ string, count uint64) { sum += count })
 	if sum == w.told {
-		return // as at most times, and the list takes some kilobytes
+		return // the usual case; All would allocate some kilobytes
 	}
 	w.told = sum
 	for _, drop := range w.All() {
@@ -177,8 +177,8 @@ func (w *Watch) warn(reason string, count uint64) {
 	w.Log.Log(context.Background(), level, "dropped", attrs...)
 }
 
-// culprit returns the address and the name of the member that has sent the first thing which was
-// dropped for a reason since the last call. Both are zero if it is not known.
+// culprit returns the address and the name of the sender of the first drop for a reason since the
+// last call. Both are zero if the sender is not known.
 func (w *Watch) culprit(reason string) (netip.AddrPort, string) {
 	if from, known := w.from[reason]; known {
 		delete(w.from, reason)

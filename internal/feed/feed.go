@@ -101,7 +101,8 @@ func (q *Queue[T]) pushOne(v *T) {
 	}
 }
 
-// dropOldest makes room for a value, and leaves a marker if there is one.
+// dropOldest drops the oldest values until one of the given size fits. It leaves a marker for them
+// if Limit.Marker is set.
 func (q *Queue[T]) dropOldest(size int) {
 	first, lost := q.entries[q.first].value, 0
 	for !q.fits(size) {
@@ -149,9 +150,9 @@ func (q *Queue[T]) signal() {
 	}
 }
 
-// feedKeep bounds the memory of a queue that is used again: enough for what arrives while a
-// quick subscriber sleeps, and not for the worst of a slow one. With a quarter of it, a stream
-// of 5,000 messages a second allocates memory again and again.
+// feedKeep is the largest buffer, in entries, that is kept for reuse. It holds what arrives before
+// a fast subscriber wakes up, but not the backlog of a slow one. With a quarter of it, a stream of
+// 5,000 messages a second allocates memory again and again.
 const feedKeep = 256
 
 // allocate allocates memory for an empty queue.

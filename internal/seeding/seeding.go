@@ -46,7 +46,7 @@ type Machine interface {
 type Config struct {
 	Seeds   []string // as configured
 	Peers   []string // addresses of members in an earlier epoch, which are asked as well
-	Port    uint16   // of seeds that name none
+	Port    uint16   // for seeds without a port
 	Machine Machine
 	Own     map[netip.AddrPort]bool // addresses of the node itself; the caller may add some
 	Speaks  func(netip.Addr) bool   // reports whether the node can send to an address
@@ -62,13 +62,13 @@ type Search struct {
 	seeds    []resolve.Seed     // the configured ones first
 	listed   int                // how many of them decide whether the node is alone
 	found    [][]netip.AddrPort // of each seed, as far as known
-	next     member.Time        // when to begin; never during a round
+	next     member.Time        // when the next round begins; member.Never during a round
 	stopped  bool
 	joined   bool
-	failures int    // in a row, before joined
-	problem  string // of resolution, as logged last
-	refusal  string // of joining, as logged last
-	cause    error  // the same, with the errors of all seeds
+	failures int    // failed rounds so far, until the node has joined
+	problem  string // the error of name resolution that was logged last
+	refusal  string // the error of joining that was logged last
+	cause    error  // refusal as an error, joined from those of all contacts
 }
 
 // New returns a search that begins at once, or never if there are no seeds.
@@ -91,7 +91,7 @@ func New(c Config) (*Search, error) {
 	return s, nil
 }
 
-// Next returns when to begin the next round; never during a round.
+// Next returns when to begin the next round. During a round it returns member.Never.
 func (s *Search) Next() member.Time { return s.next }
 
 // Begin begins a round, and returns the seeds to resolve.

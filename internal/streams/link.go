@@ -21,7 +21,7 @@ type link struct {
 	dialled bool
 	to      destination // of a dialled link
 	addr    netip.AddrPort
-	conn    *seal.Conn // nil until both sides have proven themselves; it never changes after that
+	conn    *seal.Conn // nil until the handshake is done; it never changes after that
 	raw     net.Conn
 	peer    member.NodeID
 
@@ -35,8 +35,8 @@ type link struct {
 	closed     bool
 }
 
-// open makes a link usable when its connection is proven. It returns false if the link or the
-// pool was closed meanwhile.
+// open makes a link usable after its handshake. It returns false if the link or the pool was closed
+// meanwhile.
 func (l *link) open(conn *seal.Conn, raw net.Conn) bool {
 	s := l.pool
 	s.mu.Lock()
@@ -72,7 +72,7 @@ func (l *link) expire() {
 	l.pool.remove(l)
 }
 
-// end closes a link that is broken. Its reader then removes it.
+// end closes a broken link and removes it from the pool. Its reader then counts the lost frames.
 func (l *link) end() {
 	l.pool.mu.Lock()
 	defer l.pool.mu.Unlock()

@@ -27,8 +27,8 @@ const (
 	// gets its view in frames of 64 KiB, chunks of 32 KiB then take a ninth of the link. With more
 	// turns, large messages would wait long.
 	controlTurns = 4
-	// bulkQueueMax bounds the bulk that waits for one peer. It is four times what the core has
-	// under way to a peer, so only answers to queries can reach it.
+	// bulkQueueMax bounds the bytes of bulk frames that wait for one peer. It is four times what
+	// the core has in flight to a peer, so only answers to queries can reach it.
 	bulkQueueMax = 4 << 20
 )
 

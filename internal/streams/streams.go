@@ -32,17 +32,17 @@ const (
 	// peerMax is how many streams there may be with one peer: one in each direction, and as many
 	// from before its restart.
 	peerMax = 4
-	// controlQueueMax bounds the control that waits for one peer: the whole view of 16,384 members
-	// with 3.5 KiB of facts each. A joiner needs all of them.
+	// controlQueueMax bounds the bytes of control frames that wait for one peer. It is enough for
+	// 16,384 members with 3.5 KiB of metadata each, all of which a joining node needs.
 	controlQueueMax = 64 << 20
 	// allQueuesMax bounds the bytes that wait for all peers together.
 	allQueuesMax = 256 << 20
 
 	// dialTimeout bounds dial and handshake.
 	dialTimeout = seal.HandshakeTimeout
-	// idleDialled is after how long without any bytes the side that has dialled closes a stream.
-	// An exchange takes only a few round trips. In a large cluster, to keep each stream longer
-	// would mean one to every member.
+	// idleDialled is the idle timeout of a stream that this node has dialled. An exchange takes
+	// only a few round trips. With a longer timeout, a node of a large cluster would keep a stream
+	// open to every member.
 	idleDialled = 3 * time.Second
 	// idleAccepted is the same for the side that has accepted. It is longer, so that this side
 	// does not close a stream which the other is about to use.
@@ -115,7 +115,7 @@ type Pool struct {
 	dialled map[destination]*link
 	peers   map[member.NodeID][]*link // open ones, the oldest first
 	queued  int                       // bytes in all queues
-	inbound int                       // accepted streams, including those that are not proven yet
+	inbound int                       // accepted streams, including those still in the handshake
 	opened  uint64
 }
 
@@ -222,7 +222,7 @@ func (s *Pool) connect(l *link) error {
 		return fmt.Errorf("%s: %w", l.addr, err)
 	}
 	if conn.Peer() == s.cfg.ID {
-		_ = raw.Close() // our own other end
+		_ = raw.Close() // this node has dialled itself
 		return fmt.Errorf("%s: %w", l.addr, ErrSelf)
 	}
 	if !l.open(conn, raw) {
@@ -268,8 +268,7 @@ func (s *Pool) admit() bool {
 	}
 }
 
-// serve lets the other side of an accepted stream prove itself, and reads from the stream until
-// it ends.
+// serve authenticates the peer of an accepted stream, and reads from the stream until it ends.
 func (s *Pool) serve(raw net.Conn) {
 	defer func() {
 		s.mu.Lock()
@@ -279,7 +278,7 @@ func (s *Pool) serve(raw net.Conn) {
 	from := remote(raw)
 	conn, err := s.cfg.Proof.Server(s.cfg.Context, raw)
 	if errors.Is(err, seal.ErrDelivery) {
-		return // a ring key has come, which its handler has taken
+		return // the stream only delivered a ring key, which was passed to the key handler
 	}
 	if err != nil {
 		s.cfg.Drops.Refused(from, err)
@@ -288,10 +287,10 @@ func (s *Pool) serve(raw net.Conn) {
 	}
 	l := &link{pool: s, addr: from, idleAfter: idleAccepted}
 	if conn.Peer() == s.cfg.ID || !l.open(conn, raw) {
-		_ = raw.Close() // our own other end, or the pool is closing
+		_ = raw.Close() // this node has dialled itself, or the pool is closing
 		return
 	}
-	_ = l.read() // how a peer's stream ends says nothing
+	_ = l.read() // it does not matter why an accepted stream ends
 	s.cfg.Drops.AddSome(drops.StreamLost, l.close())
 }
 
