@@ -16,7 +16,7 @@ import (
 )
 
 // ErrBackpressure is wrapped by errors of sub-machines that refuse to send more, since the other
-// members cannot follow.
+// members cannot keep up.
 var ErrBackpressure = errors.New("too much of this node is under way")
 
 // Lane is how a payload travels.
@@ -83,8 +83,8 @@ func (k RumorKind) InRoot() bool {
 }
 
 // InlineMax is the largest size of a key and its value that travel as a rumor. Together with the
-// owner, the signature and a ping they stay well within a datagram. A larger write is announced,
-// and asked for.
+// owner, the signature and a ping they stay well within a datagram. A larger write is only
+// announced, and members then request it.
 const InlineMax = 640
 
 // Rumor is one encoded message to be spread.

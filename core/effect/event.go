@@ -65,7 +65,8 @@ const (
 	// JoinRefused: the contact's member table is full or, with a Reason, its application does
 	// not admit this node. By is this node if it is the one that does not admit the contact.
 	JoinRefused
-	// LeaveAcked: ID confirmed our goodbye, or is gone itself; it is the Count-th.
+	// LeaveAcked: ID confirmed this node's goodbye, or is gone itself. Count is the number of such
+	// members so far.
 	LeaveAcked
 	// SyncStarted: an anti-entropy exchange with ID began.
 	SyncStarted
@@ -97,7 +98,8 @@ const (
 	// outcome, and Key the context that the application gave. Count applications doubt ID now;
 	// with Total of them it is degraded.
 	MemberReported
-	// MemberDefended: only this node's application doubts ID, and it serves Count others well.
+	// MemberDefended: only this node's application reports failures of ID; Count others report
+	// success.
 	MemberDefended
 	// MemberDegraded: ID is alive and does its work badly; Reason says how that was found.
 	MemberDegraded
@@ -125,11 +127,9 @@ const (
 	// SelfMisplaced: By does not reach this node at its advertised address, and sees its
 	// datagrams come from Addr.
 	SelfMisplaced
-	// MemberRejected: this node's application does not admit ID, for the Reason in its
-	// own words.
+	// MemberRejected: this node's application does not admit ID. Reason is the application's text.
 	MemberRejected
-	// SelfRejected: By does not admit this node, for the Reason in the words of its
-	// application.
+	// SelfRejected: By does not admit this node. Reason is the text from the application of By.
 	SelfRejected
 	kindEnd
 )
@@ -210,12 +210,12 @@ type Event struct {
 	Count   int
 	Elapsed time.Duration
 	Epoch   member.Epoch // of ID, in which it numbered the message
-	Former  member.Epoch // of ID, in which this node knew it before it came back or restarted; 0 if it did not
+	Former  member.Epoch // the epoch of ID before it came back or restarted; 0 if not known
 	Seq     uint64       // of a message or query; from 1 in each epoch
 	Total   int          // ReceiptUpdated: members that were alive or suspect when it was published
-	Reason  string       // in constant words, where a kind names it
+	Reason  string       // a constant text, unless the comment of the kind says otherwise
 	Path    Path         // of an answer to a probe, or of an accusation; zero: none, or this node's own
-	Damped  bool         // about a member that comes and goes: applications are not told
+	Damped  bool         // the member is flapping, so applications are not told
 	Done    bool
 	Ordered bool // MessageReceived: after all earlier ones of its origin
 	Direct  bool // MessageReceived: ID sent it to this node alone

@@ -49,7 +49,7 @@ const Reason = "application"
 type Detector interface {
 	// Live reports whether a member is known and not gone.
 	Live(id member.NodeID) bool
-	// Well reports whether this node may judge others. If others hardly reach it, it may not.
+	// Well reports whether this node may judge others. It is false if they often fail to reach it.
 	Well() bool
 	// Witnesses appends the witnesses of a subject; see package swim.
 	Witnesses(dst []effect.Contact, subject member.NodeID) []effect.Contact
@@ -90,7 +90,7 @@ type voice struct {
 	// halved. That of another node becomes 0, since the other node reports a success only when its
 	// doubt is over.
 	weight uint8
-	told   bool // another node than by has sent it: it is not passed on, or it would never expire
+	told   bool // relayed by another node; it is not relayed again, or it would never expire
 }
 
 const (
@@ -273,7 +273,7 @@ func (m *Machine) compare(s *subject) {
 	s.alone = alone
 }
 
-// Forget drops the opinions of a member that is gone.
+// Forget drops the opinions about a member that is gone.
 func (m *Machine) Forget(id member.NodeID) {
 	if s := m.index[id]; s != nil {
 		delete(m.index, id)

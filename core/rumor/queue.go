@@ -31,7 +31,7 @@ func Budget(n int) int {
 	return BudgetMultiplier * ((bits.Len(uint(n+1))*693 + 999) / 1000)
 }
 
-// entry is one hot rumor. It sits in the level of the queue that equals sent.
+// entry is one hot rumor. It is stored in Queue.levels[sent].
 type entry struct {
 	key     effect.RumorKey
 	message []byte // with its envelope

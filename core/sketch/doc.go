@@ -10,7 +10,7 @@
 //
 //	own, peer       an Encoder each, kept up to date with the set
 //	peer            run := peer.AppendRun(nil, 0, 48)
-//	own side        d.Add(run); diff, err := d.Decode(own)
+//	own side        d.Add(run); diff, need := d.Decode(own)
 //
 // About 1.35 symbols of 24 bytes are needed for each differing item, and at most 2 on
 // average for a few. The number of differences need not be known beforehand: if there were

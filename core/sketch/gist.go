@@ -11,7 +11,7 @@ import "encoding/binary"
 // counts show how many there are, to within a tenth. So the peer can answer with the right number
 // of symbols, without another round trip.
 
-// gistMax is for how many symbols a gist has the number of items.
+// gistMax is the largest number of symbols that a gist covers, in full or by their counts.
 const gistMax = 256
 
 // AppendGist appends the gist of the set, which takes at most size bytes. Up to three quarters of

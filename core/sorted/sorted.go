@@ -1,4 +1,4 @@
-// Package sorted has an ordered map, of which a snapshot costs next to nothing.
+// Package sorted provides an ordered map with very cheap snapshots.
 //
 // The map is a B+ tree that is copied on write. A [View] shares all nodes with its map. When the
 // map changes a node for the first time after that, it copies the node. So one goroutine may
