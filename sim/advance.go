@@ -14,10 +14,10 @@ func (l *Lab) Advance(d time.Duration) {
 	l.advance(d, nil)
 }
 
-// AdvanceUntil lets time pass until the condition holds, and returns how long it took, exactly. If
-// limit passes first, the test fails with the words of what and a [Lab.Dump]. The condition may
-// depend only on nodes, and on what handlers and timers have done: it is checked after each instant
-// that changed one of these, and at the limit.
+// AdvanceUntil lets time pass until the condition holds, and returns exactly how long that took. If
+// limit passes first, the test fails with a message that contains the argument what and a
+// [Lab.Dump]. The condition may depend only on nodes, and on what handlers and timers have done: it
+// is checked after each instant that changed one of these, and at the limit.
 func (l *Lab) AdvanceUntil(limit time.Duration, what string, condition func() bool) time.Duration {
 	l.t.Helper()
 	start := l.Now()
@@ -91,8 +91,8 @@ func (l *Lab) active() []*Node {
 	return kept
 }
 
-// Full reports whether every node that runs and has not said goodbye holds
-// exactly those nodes to be alive.
+// Full reports whether every active node lists exactly the active nodes as alive. A node is active
+// if it runs and has not said goodbye.
 func (l *Lab) Full() bool {
 	active := l.active()
 	for _, n := range active { // the cheap question first
@@ -110,8 +110,8 @@ func (l *Lab) Full() bool {
 	return true
 }
 
-// Agreed reports whether all nodes that run and have not said goodbye know the same members,
-// metadata and facts.
+// Agreed reports whether all nodes that run and have not said goodbye know the same members and
+// metadata. It does not compare shared facts.
 func (l *Lab) Agreed() bool {
 	active := l.active()
 	for _, n := range active {
@@ -122,8 +122,8 @@ func (l *Lab) Agreed() bool {
 	return true
 }
 
-// Converged reports whether all views are full and all nodes agree, so that nothing is left to
-// spread.
+// Converged reports whether both [Lab.Agreed] and [Lab.Full] hold. Shared facts and messages may
+// still be on their way.
 func (l *Lab) Converged() bool { return l.Agreed() && l.Full() }
 
 // RequireFull fails the test unless all views are [Lab.Full] now.
@@ -134,8 +134,8 @@ func (l *Lab) RequireFull() {
 	}
 }
 
-// RequireState fails the test unless all nodes that run, the subject aside, hold
-// a node to be in a state now.
+// RequireState fails the test unless all other nodes that run and have not said goodbye list
+// subject in the given state now.
 func (l *Lab) RequireState(subject int, state member.State) {
 	l.t.Helper()
 	l.check(subject)

@@ -11,10 +11,10 @@ import (
 // clock is the monotonic clock of a node, as a linear function of the time of the cluster. The zero
 // value shows that time.
 type clock struct {
-	since  member.Time // when the line began
+	since  member.Time // cluster time at which the clock was last adjusted
 	reads  member.Time // what the clock read then
 	drift  int64       // millionths by which it runs fast
-	halted bool        // it stands still, with its node
+	halted bool        // the clock is stopped, since its node is suspended
 }
 
 // read returns what the clock shows at a time of the cluster.
@@ -36,7 +36,7 @@ func (k *clock) when(reading member.Time) member.Time {
 	if k.drift == 0 {
 		return k.since + left
 	}
-	const rounding = 2 // by two divisions, either way
+	const rounding = 2 // largest error of the two divisions, in either direction
 	at := k.since + left - member.Time(scaled(int64(left), k.drift, million+k.drift)) - rounding
 	for k.read(at) < reading {
 		at++
@@ -60,7 +60,7 @@ func scaled(v, by, of int64) int64 {
 	return int64(q)
 }
 
-// bend begins a new line at now.
+// bend makes now the reference point of the clock, so that adjustments apply only from now on.
 func (k *clock) bend(now member.Time) {
 	k.reads, k.since = k.read(now), now
 }

@@ -50,12 +50,12 @@ type Options struct {
 	Admit func(node int, c Candidate) error
 	// PairWaits has the meaning that it has in the root package's Config.
 	PairWaits bool
-	// PayloadMax and MembersMax mean the same as in [core.Config]; 0 means the core's default,
-	// and room for twice the nodes.
+	// PayloadMax and MembersMax mean the same as in [core.Config]. PayloadMax defaults to the
+	// core's default, and MembersMax to twice the number of nodes, at least 1,024.
 	PayloadMax, MembersMax int
 	// MaxMessageSize has the meaning that it has in the root package's Config; 0 means 4 MiB.
 	MaxMessageSize int
-	// Deprecated: use MaxMessageSize, which comes first if both are set.
+	// Deprecated: use MaxMessageSize, which takes precedence if both are set.
 	MaxEventSize int
 	// Events is the timing of messages and queries, and EventLimits their limits. Zero fields have
 	// defaults.
@@ -69,7 +69,7 @@ type Stats struct {
 	Frames, FrameBytes         uint64 // frames sent on streams
 	Lost                       uint64 // datagrams, and frames that nobody took
 	Suspicions, Deaths, Leaves uint64
-	// FalseDeaths counts verdicts on nodes that were running.
+	// FalseDeaths counts how often a node was declared dead while it ran and was not paused.
 	FalseDeaths uint64
 	// Published counts messages and queries, Delivered their deliveries to other nodes, and Missed
 	// those that a node gave up.
@@ -100,7 +100,7 @@ type Cluster struct {
 	listener Listener
 }
 
-// node is one place in the cluster; its machine is nil while it is down.
+// node is one simulated node, across its restarts. Its machine is nil while it is down.
 type node struct {
 	index   int
 	name    member.Name
@@ -119,9 +119,9 @@ type node struct {
 
 	slow   time.Duration // processing time of one input
 	busy   member.Time   // until when the inputs so far keep it busy
-	queued int           // deliveries among them
+	queued int           // deliveries that wait while it is busy
 	sent   Sent
-	waking bool // a wake-up is among them: no other is scheduled
+	waking bool // a wake-up waits while it is busy, so no other is scheduled
 }
 
 // NewCluster returns a cluster in which no node runs yet.

@@ -27,5 +27,5 @@ type Coordinate = view.Coordinate
 // has hardly measured anything yet, or this node has not heard of it directly.
 func (n *Node) RTT(a, b member.NodeID) (time.Duration, bool) { return n.machine.RTT(a, b) }
 
-// Coordinates returns the coordinates of live members, as far as they have told this node.
+// Coordinates returns the coordinates of the live members that have sent one to this node.
 func (n *Node) Coordinates() map[member.NodeID]Coordinate { return n.lens().Coordinates() }

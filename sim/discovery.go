@@ -49,8 +49,7 @@ func (d *Discovery) MetaOf(id member.NodeID) map[string][]byte {
 // Held returns how many dead members are kept; 0 in ordinary times.
 func (d *Discovery) Held() int { return d.node.guard.Held() }
 
-// watchOver shows the guard all members, after an event that may matter to it and at the times that
-// it asks for.
+// watchOver updates the guard against partitions after an event that may affect it.
 func (n *Node) watchOver(kind core.Kind) {
 	switch kind {
 	case effect.MemberDied, effect.MemberUnreachable:

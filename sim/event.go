@@ -3,11 +3,11 @@ package sim
 // event is something that will happen.
 type event struct {
 	kind    eventKind
-	queued  bool // a delivery that a slow node has got round to
-	refused bool // a stream, by the host
+	queued  bool // the delivery has already waited in the queue of a slow node
+	refused bool // the host has refused the stream
 	node    int32
 	from    int32
-	arg     uint64 // life of the node, or index of a call
+	arg     uint64 // node.life when the event was scheduled, or an index into Cluster.calls
 	data    *delivery
 }
 

@@ -127,8 +127,8 @@ func (n *Node) handle() {
 	}
 }
 
-// observer returns what the cluster calls with each event: it keeps those that
-// applications see.
+// observer returns the function for Options.Observe. It passes each event to its Node, and then to
+// the function also, if that is not nil.
 func (l *Lab) observer(also func(int, time.Duration, *core.Event)) func(int, time.Duration, *core.Event) {
 	return func(i int, now time.Duration, e *core.Event) {
 		l.changed = true

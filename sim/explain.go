@@ -87,7 +87,8 @@ func (n *Node) Report(peer member.NodeID, outcome Outcome, context string) {
 	}
 }
 
-// Reach returns how this node reached each member last, of those that have not left.
+// Reach returns how this node's last probe of each member ended. Members that have left are
+// missing.
 func (n *Node) Reach() map[member.NodeID]Reach { return n.lens().Reach(&n.journal) }
 
 // Explain returns the observations that led to the state of a member, by name or ID, in the view of

@@ -266,11 +266,12 @@ type (
 // [Node.Replicated] says how many members have a write.
 func (n *Node) Facts(prefix string) Facts { return view.FactsOf(replica{n}, prefix) }
 
-// Lag says which writes this node and the other members do not have of each other.
+// Lag returns which writes of shared facts have not reached all members yet, as far as this node
+// knows.
 func (n *Node) Lag() Lag { return n.lens().Lag(n.lab.cluster.now) }
 
-// Replicated returns how many live members are known to have a write that this node
-// has made in this life, this node included; 0 for any other write.
+// Replicated returns how many live members, this node included, are known to have a write that this
+// node has made in its present epoch. It returns 0 for any other write.
 func (n *Node) Replicated(dot Dot) int {
 	return n.machine.Covered(wire.Dot{Origin: dot.Origin, Epoch: member.Epoch(dot.Epoch), Seq: dot.Seq})
 }

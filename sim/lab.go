@@ -29,13 +29,13 @@ type TB interface {
 //
 // A lab has one goroutine, that of the test. Handlers of events and timers run
 // in it while time passes, one after another: none interrupts the test, another
-// handler or a call of a node's method, so that no lock is needed. A handler may
-// call all methods of nodes and of the lab but those that advance time; what it
-// causes comes after what is waiting.
+// handler or a call of a node's method, so that no lock is needed. A handler may call all methods
+// of nodes and of the lab except those that advance time. Handlers that it triggers run after those
+// that are already waiting.
 type Lab struct {
 	t       TB
 	cluster *Cluster
-	nodes   []*Node // the last life of each; nil before the first
+	nodes   []*Node // the latest run of each node; nil before its first start
 	onStart []func(*Node)
 
 	advancing bool
@@ -52,8 +52,8 @@ const (
 	// seedsMax is how many nodes are seeds of the others. One that runs is enough, and three are
 	// usual.
 	seedsMax = 3
-	// callsMax bounds the handlers and timers of one instant, to end a test in
-	// which one causes itself for ever. The largest cluster needs 65,000.
+	// callsMax bounds the handlers and timers of one instant, so that a test fails if a handler
+	// triggers itself endlessly. The largest cluster needs 65,000.
 	callsMax = 100_000
 )
 
@@ -137,7 +137,8 @@ func (l *Lab) Stats() Stats { return l.cluster.Stats() }
 // the same.
 func (l *Lab) Hash() uint64 { return l.cluster.Hash() }
 
-// Node returns node i in its present life, or its last; nil before the first.
+// Node returns the present run of node i, or its last run if it is down. It returns nil before the
+// first start.
 func (l *Lab) Node(i int) *Node {
 	l.t.Helper()
 	l.check(i)
@@ -193,8 +194,8 @@ func (l *Lab) Start(i int, contacts ...int) *Node {
 	return n
 }
 
-// Kill stops a node at once, without a goodbye. Its application handles no more
-// events, and its timers are void.
+// Kill stops a node at once, without a goodbye. Its application handles no more events, and its
+// timers are cancelled.
 func (l *Lab) Kill(i int) {
 	l.t.Helper()
 	l.check(i)

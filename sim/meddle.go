@@ -27,8 +27,8 @@ type Fate struct {
 	Payload []byte
 }
 
-// meddle applies the fate of a packet, and returns what travels on, how much
-// later, and whether it is lost.
+// meddle applies the fate of a packet. It returns the packet to deliver, its extra delay, and
+// whether it is lost.
 func (c *Cluster) meddle(from, to int, p *core.Packet) (*core.Packet, time.Duration, bool) {
 	f := c.opts.Meddle.Meddle(from, to, p)
 	if p.Lane == core.Datagram {

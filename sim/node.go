@@ -9,8 +9,9 @@ import (
 	"github.com/hearsay-gossip/hearsay/view"
 )
 
-// Node is one life of one node of a [Lab], with the methods of a Node of the root package. It is
-// not for concurrent use. After its end, its methods return its last state.
+// Node is one run of a node of a [Lab], from a start until it stops. It has the methods of a Node
+// of the root package, and is not for concurrent use. After it has stopped, its methods return its
+// last state.
 type Node struct {
 	lab     *Lab
 	index   int
@@ -20,7 +21,7 @@ type Node struct {
 
 	journal  view.Journal
 	guard    view.Guard
-	nextLook time.Time // when it looks again
+	nextLook time.Time // when the guard is updated next
 
 	onEvent    []func(Event)
 	onMessage  []func(*Message)
@@ -53,17 +54,17 @@ func wall(t member.Time) time.Time { return Birth().Add(time.Duration(t - 1)) }
 // Index returns the number of the node in its lab.
 func (n *Node) Index() int { return n.index }
 
-// ID returns the node's identity, the same in all its lives.
+// ID returns the node's identity, which stays the same across restarts.
 func (n *Node) ID() member.NodeID { return n.lab.cluster.ID(n.index) }
 
 // Name returns the node's name.
 func (n *Node) Name() string { return string(n.machine.Member(0).Name) }
 
-// Self returns this node as its members see it.
+// Self returns this node as a member.
 func (n *Node) Self() Member { return n.lens().At(0) }
 
-// After calls f when d has passed, like a timer of this node's application. It does not if the node
-// ends before, and does so late if the node is frozen then.
+// After calls f when d has passed, like a timer of this node's application. If the node stops
+// first, f is not called. If the node is frozen at that time, f is called when it resumes.
 func (n *Node) After(d time.Duration, f func()) {
 	n.lab.After(d, func() {
 		switch {
@@ -117,7 +118,7 @@ func (n *Node) Close() error {
 	return nil
 }
 
-// epoch returns the epoch of this life.
+// epoch returns the node's present epoch.
 func (n *Node) epoch() member.Epoch { return n.machine.Member(0).Claim.Epoch }
 
 func (n *Node) paused() bool { return n.lab.cluster.Paused(n.index) }

@@ -74,8 +74,8 @@ func (c *Cluster) Running() int {
 	return running
 }
 
-// Full reports whether every running node holds exactly the running nodes to be
-// alive, and all joins that were scheduled have begun.
+// Full reports whether every running node lists exactly the running nodes as alive, and all joins
+// that were scheduled have begun.
 func (c *Cluster) Full() bool {
 	if c.starting > 0 {
 		return false
@@ -103,7 +103,8 @@ func (c *Cluster) fullAt(n *node) bool {
 	return true
 }
 
-// Agreed reports whether all running nodes know the same: equal roots.
+// Agreed reports whether all running nodes know the same members and metadata: their roots are
+// equal.
 func (c *Cluster) Agreed() bool {
 	var root uint64
 	first := true
@@ -130,8 +131,8 @@ func (c *Cluster) StateOf(observer, subject int) member.State {
 	return v.Claim.State
 }
 
-// All reports whether every running node, apart from the subjects, holds each of these to be in a
-// state.
+// All reports whether every running node lists each of the subjects, other than itself, in the
+// given state.
 func (c *Cluster) All(state member.State, subjects ...int) bool {
 	for i, n := range c.nodes {
 		if n.machine == nil {
@@ -146,7 +147,7 @@ func (c *Cluster) All(state member.State, subjects ...int) bool {
 	return true
 }
 
-// Sent counts what a node has sent in all its lives, lost or not.
+// Sent counts what a node has sent, across its restarts. It includes packets that were lost.
 type Sent struct{ Packets, Bytes, Frames, FrameBytes uint64 }
 
 func (s *Sent) add(p *core.Packet) {

@@ -20,7 +20,7 @@ func stream(seed uint64, name string) *rand.Rand {
 	return rand.New(rand.NewPCG(binary.BigEndian.Uint64(sum[:]), binary.BigEndian.Uint64(sum[8:])))
 }
 
-// anchor returns the anchor of one life of a node.
+// anchor returns core.Config.Anchor, the random ID of a process, for one run of a node.
 func anchor(seed uint64, node int, life uint64) (a [wire.AnchorSize]byte) {
 	binary.BigEndian.PutUint64(a[:], draw.Mix(seed^uint64(node)<<32^life))
 	return a

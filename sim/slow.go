@@ -16,9 +16,9 @@ const (
 	backlog = 1820
 )
 
-// Slow makes a node take d for each input, one after another, beside what
-// [Network.Processing] takes; what arrives meanwhile waits, up to a bound, and is
-// lost beyond it. Zero ends it: what waits is still handled when its turn comes.
+// Slow makes a node take d for each input, one after another, in addition to [Network.Processing].
+// Packets that arrive meanwhile wait in a bounded queue, and are lost if it is full. A d of 0 ends
+// this; packets that already wait are still handled in their turn.
 func (c *Cluster) Slow(i int, d time.Duration) { c.nodes[i].slow = max(d, 0) }
 
 // takesTime reports whether inputs cost a node time.

@@ -14,8 +14,8 @@ type Watcher interface {
 	Started(node int, now time.Duration, epoch member.Epoch)
 	// Stopping is called before a node is killed. Its machine can be read for the last time.
 	Stopping(node int, now time.Duration)
-	// Stepped is called after each step of a node, with its packets, before the network takes them,
-	// and its events. The output is valid during the call.
+	// Stepped is called after each step of a node, with its events and all its packets, including
+	// those that the network will lose. The output is valid during the call.
 	Stepped(node int, now time.Duration, out *core.Output)
 }
 
