@@ -28,8 +28,9 @@ func (r *Runner) askHTTP(ctx context.Context, d *catalog.Definition) result {
 	}
 	req, err := http.NewRequestWithContext(ctx, method, d.HTTP, strings.NewReader(d.Body))
 	if err != nil {
-		return critical("HTTP %s %s: %v", method, d.HTTP, err)
+		return critical("HTTP %s: %v", method, withoutURL(err))
 	}
+	target := req.URL.Redacted() // the output goes to all members
 	req.Header.Set("User-Agent", userAgent)
 	req.Header.Set("Accept", "text/plain, text/*, */*")
 	for name, values := range d.Header {
@@ -47,26 +48,31 @@ func (r *Runner) askHTTP(ctx context.Context, d *catalog.Definition) result {
 	}
 	answer, err := client.Do(req)
 	if err != nil {
-		var failed *url.Error
-		if errors.As(err, &failed) {
-			err = failed.Err
-		}
-		return critical("HTTP %s %s: %v", method, d.HTTP, plainly(err))
+		return critical("HTTP %s %s: %v", method, target, plainly(withoutURL(err)))
 	}
 	defer answer.Body.Close()
 	var body tail
 	_, err = io.Copy(&body, io.LimitReader(answer.Body, bodyMax))
-	head := fmt.Sprintf("HTTP %s %s: %s Output: ", method, d.HTTP, answer.Status)
+	head := fmt.Sprintf("HTTP %s %s: %s Output: ", method, target, answer.Status)
 	out := passing("%s%s", head, body.last(catalog.OutputMax-len(head)))
 	switch {
 	case err != nil:
-		return critical("HTTP %s %s: %s, and then: %v", method, d.HTTP, answer.Status, plainly(err))
+		return critical("HTTP %s %s: %s, and then: %v", method, target, answer.Status, plainly(err))
 	case answer.StatusCode == http.StatusTooManyRequests:
 		out.status = catalog.Warning
 	case answer.StatusCode/100 != 2:
 		out.status = catalog.Critical
 	}
 	return out
+}
+
+// withoutURL returns the cause of an error that repeats a URL, which may hold a password.
+func withoutURL(err error) error {
+	var failed *url.Error
+	if errors.As(err, &failed) {
+		return failed.Err
+	}
+	return err
 }
 
 // tail keeps the end of what is written to it, up to what the catalogue keeps.

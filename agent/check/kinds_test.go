@@ -202,3 +202,35 @@ func TestAnEndedRunnerCancelsItsChecks(t *testing.T) {
 	<-begun
 	r.Close()
 }
+
+// The output of a check goes to all members.
+func TestOutputHasNoPassword(t *testing.T) {
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if _, password, _ := r.BasicAuth(); password != "sesame" {
+			w.WriteHeader(http.StatusUnauthorized)
+		}
+	}))
+	d := catalog.Definition{HTTP: "http://monitor:sesame@" + server.Listener.Addr().String()}
+	answered := once(t, Config{}, d)
+	expect(t, answered, catalog.Passing, "monitor:xxxxx@")
+	server.Close()
+	for _, got := range []result{answered, once(t, Config{}, d), once(t, Config{}, catalog.Definition{HTTP: d.HTTP + "/%"})} {
+		if strings.Contains(got.output, "sesame") {
+			t.Error(got.output)
+		}
+	}
+}
+
+func TestACheckOverUDPEndsWithItsContext(t *testing.T) {
+	packets, err := net.ListenPacket("udp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer packets.Close()
+	r := New(Config{Observe: func(id string, _ catalog.Status, _ string) { t.Errorf("check %s was observed", id) }})
+	defer r.Close() // must not wait for the timeout
+	r.Start(catalog.Definition{ID: "x", UDP: packets.LocalAddr().String(), Interval: time.Nanosecond, Timeout: time.Hour})
+	if _, _, err := packets.ReadFrom(make([]byte, 1)); err != nil {
+		t.Fatal(err)
+	}
+}

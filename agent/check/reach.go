@@ -9,6 +9,7 @@ import (
 	"net/netip"
 	"os"
 	"syscall"
+	"time"
 
 	"github.com/hearsay-gossip/hearsay/agent/catalog"
 )
@@ -74,11 +75,10 @@ func (r *Runner) askUDP(ctx context.Context, d *catalog.Definition) result {
 		return critical("UDP %s: %v", d.UDP, plainly(err))
 	}
 	defer conn.Close()
-	deadline, _ := ctx.Deadline()
-	if err = conn.SetDeadline(deadline); err == nil {
-		if _, err = conn.Write(nil); err == nil {
-			_, err = conn.Read(make([]byte, 1))
-		}
+	stop := context.AfterFunc(ctx, func() { _ = conn.SetDeadline(time.Now()) }) // fails only if conn is closed
+	defer stop()
+	if _, err = conn.Write(nil); err == nil {
+		_, err = conn.Read(make([]byte, 1))
 	}
 	switch {
 	case err == nil:
