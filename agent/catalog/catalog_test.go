@@ -176,3 +176,15 @@ func TestNodesFromOutsideAreEverybodys(t *testing.T) {
 		}
 	})
 }
+
+func TestEachCheckOfANodeFromOutsideCanBeRemoved(t *testing.T) {
+	inCluster(t, 1, func(t *testing.T, c *cluster) {
+		node := Node{Name: "printer", Address: "192.0.2.7"}
+		c.must(c.RegisterNode(t.Context(), External{Node: node, Service: &Service{Name: "ipp"}, Checks: []Check{
+			{ID: "ink", Status: Critical, ServiceID: "ipp"}, {ID: "paper", Status: Passing, ServiceID: "ipp"},
+		}}))
+		c.await("the printer", func() bool { return c.status("ipp")["ipp"] == Critical })
+		c.must(c.DeregisterNode(t.Context(), "printer", "", "ink"))
+		c.await("the end of the older check", func() bool { return c.status("ipp")["ipp"] == Passing })
+	})
+}

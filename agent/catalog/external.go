@@ -155,8 +155,8 @@ func (s *externals) offers(node, serviceID string) bool {
 	return h != nil && h.offers[serviceID] != nil
 }
 
-// known reports whether a name is that of a node from outside, or of a member that has not
-// left. It takes the lock.
+// known reports whether a name is that of a node from outside, or of a member that is
+// neither dead nor has left. It takes the lock.
 func (s *externals) known(name string) (known, isMember bool) {
 	s.mu.RLock()
 	defer s.mu.RUnlock()

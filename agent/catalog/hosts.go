@@ -36,7 +36,9 @@ func (s *hosts) setRecords(h *host, i int, records []*record) {
 		}
 	}
 	for i, r := range records {
-		if o := h.offers[r.Service.ID]; o != nil && o.record.Edition == r.Edition {
+		// The edition of a node from outside is that of its newest fact, so it stays the same when
+		// an older check is deleted.
+		if o := h.offers[r.Service.ID]; o != nil && o.record.Edition == r.Edition && len(o.record.Checks) == len(r.Checks) {
 			records[i] = o.record // one copy is enough
 		} else {
 			s.place(h, r.Service.ID, h.offer(r, b), index)

@@ -65,6 +65,7 @@ type indexes struct {
 
 	last   uint64 // no index is larger
 	floor  uint64 // the index of a topic that has none
+	renew  uint64 // the index at which to ask for a save; see reserve
 	topics map[Topic]*topic
 	empty  []Topic // topics that have become empty, oldest first
 	woken  time.Time
@@ -93,6 +94,10 @@ func (x *indexes) begin(now time.Time, reserved uint64) {
 // tick returns a new index for a change.
 func (x *indexes) tick() uint64 {
 	x.last = max(x.last+1, stampOf(time.Now()))
+	if x.last >= x.renew {
+		x.renew = x.last + reservedIndexes/2
+		x.cfg.Changed()
+	}
 	return x.last
 }
 

@@ -3,6 +3,7 @@ package catalog
 import (
 	"slices"
 	"testing"
+	"testing/synctest"
 	"time"
 )
 
@@ -60,6 +61,22 @@ func TestAChangeTouchesItsSetsAlone(t *testing.T) {
 					t.Errorf("%s: node %d has new indexes for %q, want %q", step.what, i+1, touched, step.want)
 				}
 			}
+		}
+	})
+}
+
+// Changes of other members raise the indexes, too, though this node has nothing else to save.
+func TestIndexesAreReservedAgainInTime(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		saves := 0
+		x := indexes{common: &common{cfg: Config{Changed: func() { saves++ }}}}
+		x.begin(time.Now(), 0)
+		for range 2 * reserve / time.Minute {
+			x.tick()
+			time.Sleep(time.Minute)
+		}
+		if saves != 4 {
+			t.Errorf("%d saves in %v, want one for each half of the reservation", saves, 2*reserve)
 		}
 	})
 }

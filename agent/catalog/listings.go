@@ -36,6 +36,7 @@ func (s *listings) set(name string, h *host, id string, now *offer, index uint64
 		l = &listing{offers: make(map[offerKey]*offer)}
 		s.byName[name] = l
 		s.indexes.filled(TopicService(name))
+		s.indexes.filled(TopicServiceChecks(name))
 	}
 	key := offerKey{h, id}
 	was := l.offers[key]

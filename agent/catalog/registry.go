@@ -34,7 +34,8 @@ type ownCheck struct {
 // Runner runs the checks that send requests or run commands: all kinds but TTL, alias and
 // maintenance. It reports to [Own.Observe].
 type Runner interface {
-	// Start begins to run a check, in the place of one with the same ID.
+	// Start begins to run a check, in the place of one with the same ID. d.Status is the status
+	// that the check has now.
 	Start(d Definition)
 	// Stop ends a check. It is no error if that is not running.
 	Stop(id string)
@@ -81,7 +82,9 @@ func (r *registry) start(k *ownCheck) {
 	case KindTTL, KindAlias, KindMaintenance:
 	default:
 		if r.runner != nil {
-			r.runner.Start(k.definition)
+			d := k.definition
+			d.Status = k.status
+			r.runner.Start(d)
 		}
 	}
 }

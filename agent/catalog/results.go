@@ -129,19 +129,19 @@ func (r *results) mirror(k *ownCheck) {
 func (r *results) target(d *Definition) (topic Topic, index uint64, s Status, output string) {
 	r.mu.RLock()
 	defer r.mu.RUnlock()
-	h, name := r.hosts.self, r.hosts.self.node.Name
+	h := r.hosts.self
 	if d.AliasNode != "" {
-		h, name = r.hosts.find(d.AliasNode), d.AliasNode
+		h = r.hosts.find(d.AliasNode)
 	}
-	topic = TopicNode(name)
 	if h == nil {
-		return topic, r.indexes.index(topic), Critical, "No node " + d.AliasNode
+		return TopicNodes, r.indexes.index(TopicNodes), Critical, "No node " + d.AliasNode
 	}
+	topic = TopicNode(h.node.Name)
 	checks := h.nodeChecks()
 	if d.AliasService != "" {
 		o := h.offers[d.AliasService]
 		if o == nil {
-			return topic, r.indexes.index(topic), Critical, fmt.Sprintf("No service %s on node %s", d.AliasService, name)
+			return topic, r.indexes.index(topic), Critical, fmt.Sprintf("No service %s on node %s", d.AliasService, h.node.Name)
 		}
 		topic = TopicService(o.record.Service.Name)
 		checks = append(checks, o.checks...)

@@ -115,3 +115,37 @@ func TestOutputIsCurrentAtItsOwnAgent(t *testing.T) {
 		}
 	})
 }
+
+func TestAnAliasFollowsANodeThatIsGivenByItsID(t *testing.T) {
+	inCluster(t, 1, func(t *testing.T, c *cluster) {
+		node := Node{Name: "printer", ID: "40e4a748-2192-161a-0510-9bf59fe950b5", Address: "192.0.2.7"}
+		c.must(c.RegisterCheck(Definition{Name: "alias", AliasNode: node.ID}))
+		c.pass(time.Second)
+		for _, want := range []Status{Passing, Warning} {
+			c.must(c.RegisterNode(t.Context(), External{Node: node, Checks: []Check{{ID: "ink", Status: want}}}))
+			c.pass(time.Second)
+			if s, output := c.checkOf("alias"); s != want {
+				t.Errorf("the alias is %s: %s, want %s", s, output, want)
+			}
+		}
+	})
+}
+
+// lastStart is a runner that remembers the check that it was given last.
+type lastStart struct{ Definition }
+
+func (l *lastStart) Start(d Definition) { l.Definition = d }
+func (*lastStart) Stop(string)          {}
+
+// With thresholds, a runner repeats the status that it began with until enough results agree.
+func TestARunnerBeginsWithTheStatusThatACheckHas(t *testing.T) {
+	inCluster(t, 1, func(t *testing.T, c *cluster) {
+		c.must(c.RegisterCheck(Definition{Name: "port", TCP: "127.0.0.1:1", Interval: time.Second, SuccessBeforePassing: 3}))
+		c.Observe("port", Passing, "")
+		var runner lastStart
+		c.Run(&runner)
+		if runner.Status != Passing {
+			t.Errorf("the runner begins with %q", runner.Status)
+		}
+	})
+}

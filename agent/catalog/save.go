@@ -29,8 +29,12 @@ type savedCheck struct {
 }
 
 // reserve is how far ahead indexes are reserved on disk, so that an agent that starts after its
-// clock was set back begins above the indexes that it has served. Each save renews the reservation.
+// clock was set back begins above the indexes that it has served. Each save renews the reservation,
+// and [indexes.tick] asks for one when half of it is used.
 const reserve = time.Hour
+
+// reservedIndexes is the number of indexes in that time.
+var reservedIndexes = stampOf(time.Unix(0, 0).Add(reserve))
 
 // exports are the records of what this node offers, for an agent to save.
 type exports struct {
@@ -61,7 +65,7 @@ func (e *exports) Export() iter.Seq[[]byte] {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	first, _ := json.Marshal(savedRecord{ // cannot fail: only a number
-		Reserved: max(e.indexes.last, stampOf(time.Now())) + stampOf(time.Unix(int64(reserve/time.Second), 0)),
+		Reserved: max(e.indexes.last, stampOf(time.Now())) + reservedIndexes,
 	})
 	texts := make([][]byte, 1, 1+len(e.texts))
 	texts[0] = first
