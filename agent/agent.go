@@ -115,7 +115,7 @@ func (a *Agent) start(ctx context.Context) error {
 	if err := a.open(ctx, nodeCfg, files, at, token); err != nil {
 		return errors.Join(err, at.Close())
 	}
-	a.warn()
+	a.warn(at)
 	a.running.Go(a.watchNode)
 	if a.disk.facts != nil {
 		a.disk.facts.Run(func() iter.Seq[[]byte] { return exportFacts(a.node) })
@@ -254,16 +254,16 @@ func (a *Agent) stats() hearsay.Stats {
 }
 
 // warn logs settings that an operator may not have meant.
-func (a *Agent) warn() {
+func (a *Agent) warn(at listeners) {
 	log := a.cfg.Logger
 	if a.cfg.Security == Dev {
 		log.Warn("development mode: the key is public; any process on this host can read and forge the traffic")
 	}
-	if a.addr.IsValid() && !a.addr.Addr().IsLoopback() {
+	for _, addr := range at.exposed() {
 		if a.cfg.TokenFile == "" {
-			log.Warn("http interface is open to other hosts: they can read; only this host can write, since token-file is not set", "http", a.addr)
+			log.Warn("http interface is open to other hosts: they can read; only this host can write, since token-file is not set", "http", addr)
 		} else {
-			log.Warn("http interface is open to other hosts, without TLS: anybody on the way can read its traffic and the token", "http", a.addr)
+			log.Warn("http interface is open to other hosts, without TLS: anybody on the way can read its traffic and the token", "http", addr)
 		}
 	}
 }
@@ -285,7 +285,8 @@ func (a *Agent) watchNode() {
 // watchFacts keeps the saved facts up to date.
 func (a *Agent) watchFacts() {
 	facts := a.node.Facts("")
-	for now, newer := facts.Next(a.ctx, facts.Snapshot()); newer; now, newer = facts.Next(a.ctx, now) {
+	// The first round is for the facts that have arrived since the node started.
+	for now, newer := facts.Snapshot(), true; newer; now, newer = facts.Next(a.ctx, now) {
 		a.disk.facts.Touch()
 	}
 }

@@ -439,6 +439,14 @@ func logged() (*logs, *slog.Logger) {
 	return l, slog.New(slog.NewTextHandler(l, nil))
 }
 
+func TestEachAddressThatOtherHostsReachIsWarnedOf(t *testing.T) {
+	cfg := config("a", secret(t))
+	log, logger := logged()
+	cfg.HTTP, cfg.Logger = "127.0.0.1:0,0.0.0.0:0", logger
+	start(t, cfg)
+	log.await(t, "http interface is open to other hosts")
+}
+
 func TestTwoNodesOfOneNameAreWarnedOfOnBoth(t *testing.T) {
 	dir := secret(t)
 	first, second := config("a", dir), config("a", dir)

@@ -100,6 +100,16 @@ func (ls listeners) tcp() netip.AddrPort {
 	return netip.AddrPort{}
 }
 
+// exposed returns the addresses that other hosts can reach.
+func (ls listeners) exposed() (all []netip.AddrPort) {
+	for _, l := range ls {
+		if addr, ok := l.Addr().(*net.TCPAddr); ok && !addr.IP.IsLoopback() {
+			all = append(all, addr.AddrPort())
+		}
+	}
+	return all
+}
+
 // String returns the addresses as the setting has them.
 func (ls listeners) String() string {
 	var all []string
