@@ -81,11 +81,7 @@ func Reasons() []Reason {
 }
 
 // ReasonOf returns the reason within err, and false when there is none.
-func ReasonOf(err error) (Reason, bool) {
-	var r Reason
-	ok := errors.As(err, &r)
-	return r, ok
-}
+func ReasonOf(err error) (Reason, bool) { return errors.AsType[Reason](err) }
 
 // String returns the metric label, such as "auth_fail".
 func (r Reason) String() string {

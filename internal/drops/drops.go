@@ -76,7 +76,7 @@ func (c *Counter) Refused(from netip.AddrPort, err error) {
 	of := &c.seal[why]
 	of.count.Add(1)
 	if of.from.Load() == nil { // only the first, so that a flood allocates nothing
-		of.from.Store(&from)
+		of.from.Store(new(from))
 	}
 }
 
