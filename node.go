@@ -122,7 +122,12 @@ func (n *Node) do(ctx context.Context, f func(*driver)) error {
 	case <-ran:
 		return nil
 	case <-n.done:
-		return ErrClosed // it panicked
+	}
+	select {
+	case <-ran: // the node has stopped right after f
+		return nil
+	default:
+		return ErrClosed // f has panicked
 	}
 }
 
