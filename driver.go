@@ -196,6 +196,15 @@ func (d *driver) take(from core.Peer, payload []byte) {
 	d.drops.Attribute(from)
 }
 
+// takeReports gives the reports to the machine, if it is time to.
+func (d *driver) takeReports() {
+	for peer, tally := range d.node.reports.Take(d.now()) {
+		outcome, context := tally.Outcome()
+		d.counts.reports[outcome]++
+		d.step(&core.Report{Peer: peer, Outcome: outcome, Context: context})
+	}
+}
+
 func (d *driver) tick() {
 	now := d.now()
 	d.clocks.compare(now)

@@ -1,7 +1,6 @@
 package hearsay
 
 import (
-	"github.com/hearsay-gossip/hearsay/core"
 	"github.com/hearsay-gossip/hearsay/internal/drops"
 	"github.com/hearsay-gossip/hearsay/member"
 	"github.com/hearsay-gossip/hearsay/view"
@@ -45,14 +44,5 @@ const ContextMax = view.ContextMax
 func (n *Node) Report(peer member.NodeID, outcome Outcome, context string) {
 	if !n.reports.Add(peer, outcome, context) {
 		n.drops.Add(drops.Report)
-	}
-}
-
-// takeReports gives the reports to the machine, if it is time to.
-func (d *driver) takeReports() {
-	for peer, tally := range d.node.reports.Take(d.now()) {
-		outcome, context := tally.Outcome()
-		d.counts.reports[outcome]++
-		d.step(&core.Report{Peer: peer, Outcome: outcome, Context: context})
 	}
 }

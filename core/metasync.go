@@ -66,7 +66,7 @@ func (d *metaSync) owner(id member.NodeID, g wire.Generation) *[wire.PublicKeySi
 // onRumor handles a write of a member that came as a rumor.
 func (d *metaSync) onRumor(now Time, from Peer, f *wire.MetaWrite) {
 	if publicKey := d.owner(f.Owner, f.Generation); publicKey != nil {
-		d.after(now, from, f, d.metadata.OnRumor(publicKey, f))
+		d.onOutcome(now, from, f, d.metadata.OnRumor(publicKey, f))
 	}
 }
 
@@ -83,7 +83,7 @@ func (d *metaSync) take(now Time, e *Event, body []byte) error {
 			take = d.metadata.OnRumor
 		}
 		addr, _ := d.swim.Addr(e.ID)
-		d.after(now, Peer{ID: e.ID, Addr: addr}, f, take(publicKey, f))
+		d.onOutcome(now, Peer{ID: e.ID, Addr: addr}, f, take(publicKey, f))
 	}
 	*f = wire.MetaWrite{} // it points into the payload
 	return nil
@@ -93,9 +93,9 @@ func (d *metaSync) take(now Time, e *Event, body []byte) error {
 // rumors as well.
 func (d *metaSync) isBroadcast() bool { return d.swim.LeastProtocol() >= wire.ProtocolMetadata }
 
-// after acts on the outcome of a write. If earlier writes are missing, it asks for them. If the
+// onOutcome acts on the outcome of a write. If earlier writes are missing, it asks for them. If the
 // write shows that this node's epoch is outdated, it moves the node to a later one.
-func (d *metaSync) after(now Time, from Peer, f *wire.MetaWrite, outcome metadata.Outcome) {
+func (d *metaSync) onOutcome(now Time, from Peer, f *wire.MetaWrite, outcome metadata.Outcome) {
 	switch outcome {
 	case metadata.Gap:
 		d.ask(now, from, f.Owner)

@@ -115,7 +115,7 @@ func (s *sync) answerStamp(now Time, reply *reply, theirs *wire.Stamp) {
 	case !current && !w.Record: // it has left, or this node does not want its record
 	case c > 0 && theirs.Generation < metadata.FirstGeneration(epoch): // from before it restarted
 	case c < 0:
-		reply.metaSync(theirs.ID, theirs.Generation, theirs.Version)
+		reply.addMetadata(theirs.ID, theirs.Generation, theirs.Version)
 	case c > 0:
 		w.Metadata = true
 		w.Generation, w.From = s.metadata.Wanted(theirs.ID)
@@ -136,6 +136,6 @@ func (s *sync) onWant(now Time, from Peer, w *wire.Want) {
 		reply.next()
 		s.swim.Introduce(now, w.ID)
 	case w.Metadata:
-		reply.metaSync(w.ID, w.Generation, w.From)
+		reply.addMetadata(w.ID, w.Generation, w.From)
 	}
 }

@@ -42,7 +42,7 @@ func (r *reply) introduce(now Time, id member.NodeID, g wire.Generation, from wi
 	if s.metaSync.pending(id) {
 		s.out.Add(s.metaSync.announcementOf(id))
 	}
-	r.metaSync(id, g, from)
+	r.addMetadata(id, g, from)
 }
 
 // standingOf adds the record of a member and, if it is dead or has left, the accusation that says
@@ -52,9 +52,9 @@ func (r *reply) standingOf(now Time, id member.NodeID) {
 	r.sync.swim.AddStanding(now, id)
 }
 
-// metaSync adds the metadata of a member that the peer lacks. The peer already has everything up to
+// addMetadata adds the metadata of a member that the peer lacks. The peer already has everything up to
 // version from of generation g.
-func (r *reply) metaSync(id member.NodeID, g wire.Generation, from wire.Version) {
+func (r *reply) addMetadata(id member.NodeID, g wire.Generation, from wire.Version) {
 	s := r.sync
 	for d := s.metadata.Delta(id, g, from, wire.FrameTarget); d != nil; d = s.metadata.Delta(id, d.Generation, d.To, wire.FrameTarget) {
 		r.next()

@@ -505,7 +505,7 @@ func (k *talk) step(n *talker, in core.Input) (news bool) {
 			continue
 		}
 		if !k.quiet || e.Kind != effect.ProbeAcked {
-			k.say("%8s  %d: %s", k.clock(), n.number, e.Describe())
+			k.say("%8s  %d: %s", k.clock(), n.number, glossary.Replace(e.Describe()))
 			news = news || e.Kind != effect.ProbeAcked
 		}
 	}
@@ -638,3 +638,6 @@ func (k *talk) readable(s string) string {
 		return fmt.Sprintf("#%d", k.seqs[seq])
 	})
 }
+
+// glossary gives events about metadata the names of the glossary. Traces and JSON keep the older ones.
+var glossary = strings.NewReplacer("fact-set", "meta-set", "fact-deleted", "meta-deleted")

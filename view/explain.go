@@ -146,7 +146,7 @@ var sentences = map[effect.Kind]func(s *Step, own bool) string{
 	effect.MemberDefended: func(s *Step, _ bool) string {
 		return fmt.Sprintf("serves %d others well: the fault is on the side of this node", s.Count)
 	},
-	effect.MemberDegraded: func(s *Step, _ bool) string { return "is degraded: " + badly(s) },
+	effect.MemberDegraded: func(s *Step, _ bool) string { return "is degraded: " + degradedReason(s) },
 	effect.MemberMended:   func(*Step, bool) string { return "is no longer degraded" },
 	effect.SelfRefuted: func(s *Step, _ bool) string {
 		return fmt.Sprintf("was accused by %s, and denied it: incarnation %d", s.by(), s.Incarnation)
@@ -165,8 +165,8 @@ var sentences = map[effect.Kind]func(s *Step, own bool) string{
 	},
 }
 
-// badly says in what way a degraded member does its work badly.
-func badly(s *Step) string {
+// degradedReason says in what way a degraded member does its work badly.
+func degradedReason(s *Step) string {
 	if s.Reason == opinion.Reason {
 		return "it fails several applications"
 	}

@@ -156,7 +156,7 @@ func TestADegradedMemberIsNotSuspectWhileSomeReachIt(t *testing.T) {
 		for _, by := range slices.Backward(people[7:]) {
 			r.OnNack(r.now, newPerson(by).peer(), &wire.Nack{Seq: r.entry(n).suspicion.seq})
 		}
-		r.listenFor(r.judge.giveUp())
+		r.listenFor(r.judge.witnessWait())
 		r.wantClaim(n, claim(want, 1, 0))
 		if open := r.entry(n).suspicion.open(); open != (want == member.Suspect) {
 			t.Errorf("%d denials: suspicion open %v", denials, open)

@@ -48,9 +48,9 @@ func (a *answers) await(now member.Time, e *entry, seq wire.Seq) {
 	}
 }
 
-// clock measures how long a member took to answer, if the answer is to the first ping that was
+// onAck measures how long a member took to answer, if the answer is to the first ping that was
 // open. An answer to a later ping means that the first one was lost.
-func (a *answers) clock(now member.Time, e *entry, seq wire.Seq) {
+func (a *answers) onAck(now member.Time, e *entry, seq wire.Seq) {
 	first := a.pings.Find(e.ID())
 	if first == nil || int32(seq-first.seq) < 0 {
 		return

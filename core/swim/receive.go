@@ -59,7 +59,7 @@ func (m *Machine) OnPing(from effect.Peer, p *wire.Ping) {
 // OnAck handles the answer to a ping of a probe, of a suspicion, or of a relay.
 func (m *Machine) OnAck(now member.Time, from effect.Peer, a *wire.Ack) {
 	if e, known := m.table.find(from.ID); known && !a.Relayed && from.Lane == effect.Datagram {
-		m.answers.clock(now, e, a.Seq)
+		m.answers.onAck(now, e, a.Seq)
 	}
 	if m.prober.onAck(now, from, a) {
 		return

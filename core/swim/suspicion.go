@@ -205,7 +205,7 @@ func (j *judge) consider(now member.Time, e *entry) {
 // member often has enough by chance, since half of its witnesses fail to reach it. So it gets more
 // time, and two denials are enough to keep the suspicion quiet.
 func (j *judge) convinced(now member.Time, e *entry) bool {
-	chance := e.complaints.degraded != 0 && (j.ageOf(now, e) < j.giveUp() || e.suspicion.denials >= 2)
+	chance := e.complaints.degraded != 0 && (j.ageOf(now, e) < j.witnessWait() || e.suspicion.denials >= 2)
 	return !chance && j.corroborated(e)
 }
 
@@ -213,15 +213,15 @@ func (j *judge) convinced(now member.Time, e *entry) bool {
 func (j *judge) considerQuiet(now member.Time, e *entry) {
 	s, t := &e.suspicion, &j.cfg.Timing
 	switch age := j.ageOf(now, e); {
-	case age < j.giveUp():
-		s.next = now.Add(j.giveUp() - age)
+	case age < j.witnessWait():
+		s.next = now.Add(j.witnessWait() - age)
 	case s.denials > 0:
 		j.drop(e)
 	case age < t.Suspicion:
 		if s.asked < asksMax {
 			j.askWitnesses(now, e)
 		}
-		s.next = now.Add(min(j.giveUp(), t.Suspicion-age))
+		s.next = now.Add(min(j.witnessWait(), t.Suspicion-age))
 	default:
 		j.publish(now, e)
 		j.becomeUnreachable(e)
@@ -262,8 +262,8 @@ func (j *judge) knownFor(now member.Time, e *entry) time.Duration {
 	return min(j.evidence.connectedTime(now).Sub(e.suspicion.public), elapsed(now, e.since))
 }
 
-// giveUp returns how long a quiet suspicion waits for the witnesses, which answer within a period.
-func (j *judge) giveUp() time.Duration { return j.cfg.Timing.ProbePeriod * 3 / 2 }
+// witnessWait returns how long a quiet suspicion waits for the witnesses, which answer within a period.
+func (j *judge) witnessWait() time.Duration { return j.cfg.Timing.ProbePeriod * 3 / 2 }
 
 // becomeUnreachable reports that a suspect is either dead or behind a partition: no member has
 // reached it, and too few of its witnesses answer.
@@ -384,7 +384,7 @@ func (j *judge) doubtSuspicions(now member.Time, cutOff bool) {
 	at := j.evidence.connectedTime(now)
 	for _, e := range j.suspects {
 		if s := &e.suspicion; cutOff {
-			s.started, s.accusers, s.next = at, s.accusers[:1], now.Add(j.giveUp())
+			s.started, s.accusers, s.next = at, s.accusers[:1], now.Add(j.witnessWait())
 			s.refusers = s.refusers[:0]
 			if s.public != 0 {
 				s.public = at

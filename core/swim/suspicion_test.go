@@ -71,7 +71,7 @@ func TestADenialEndsAQuietSuspicion(t *testing.T) {
 	n := r.doubted()
 	helper := newPerson(n%12 + 1)
 	r.OnAck(r.now, helper.peer(), &wire.Ack{Seq: r.entry(n).suspicion.seq, Relayed: true})
-	r.listenFor(r.judge.giveUp() - 1)
+	r.listenFor(r.judge.witnessWait() - 1)
 	if !r.entry(n).suspicion.open() {
 		t.Fatal("the other witnesses were not heard out")
 	}
