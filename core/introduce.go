@@ -27,15 +27,14 @@ func (d *metaSync) add(id member.NodeID) {
 }
 
 // introduce returns the messages of a rumor. If the rumor is the record of a member that is new in
-// this step, its metadata is added. The result is valid until the next call.
+// this step, its metadata is added.
 func (d *metaSync) introduce(r *effect.Rumor) []byte {
 	body := d.out.Body(r)
 	if r.Key.Kind != effect.Membership || wire.Type(body[0]) != wire.TypeRecord || !d.isNew(r.Key.Subject) {
 		return body
 	}
 	if msg := d.within(r.Key.Subject, introducedMax-len(body)); msg != nil {
-		d.rumor = wire.Append(append(d.rumor[:0], body...), msg)
-		return d.rumor
+		return wire.Append(slices.Clip(body), msg)
 	}
 	return body
 }

@@ -30,7 +30,6 @@ type metaSync struct {
 	announced map[member.NodeID]announcement // metadata that exists, and may not have arrived yet
 
 	// Reused.
-	rumor  []byte
 	advert wire.Advert
 	want   wire.Want
 	key    [wire.PublicKeySize]byte // of an owner

@@ -76,7 +76,7 @@ func (t *peers) init(maxPeers int) { t.max, t.seed = maxPeers, maphash.MakeSeed(
 
 // hash returns the hash of an ID of a peer or a session. Its seed is random, so nobody can choose
 // IDs that are found slowly.
-func (t *peers) hash(id []byte) uint32 { return uint32(maphash.Bytes(t.seed, id)) }
+func (t *peers) hash(id []byte) index.Hash { return index.Hash(maphash.Bytes(t.seed, id)) }
 
 // lookup returns what is known of a node, or nil.
 func (t *peers) lookup(id member.NodeID) *peer {

@@ -87,7 +87,6 @@ func (c *claims) revive(now member.Time, via effect.Peer, e *entry, rec *wire.Re
 	if before.State != member.Alive {
 		e.since = now
 	}
-	e.by = nil
 	c.table.set(e, e.SignedRecord, rec.Claim.State)
 	c.passOn(via, e)
 	switch restarted := before.Epoch != e.claim().Epoch; {
@@ -130,8 +129,7 @@ func (c *claims) admit(now member.Time, via effect.Peer, rec *wire.Record, body 
 		SignedRecord: wire.SignedRecord(body), state: state, since: now, problems: &c.table.none,
 	}
 	if state.Gone() {
-		e.accuse(early.Accuser, now.Add(-early.Age))
-		c.table.ownProblems(e)
+		c.table.accuse(e, early.Accuser, now.Add(-early.Age))
 		e.foundGone = true
 		e.died(now)
 		c.table.insert(e)

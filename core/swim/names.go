@@ -2,6 +2,7 @@ package swim
 
 import (
 	"github.com/hearsay-gossip/hearsay/core/effect"
+	"github.com/hearsay-gossip/hearsay/internal/index"
 	"github.com/hearsay-gossip/hearsay/member"
 )
 
@@ -18,13 +19,13 @@ func (t *table) setHolder(former, e *entry) {
 	t.byName.Add(hashName(e.Name()), e)
 }
 
-// hashName is FNV-1a.
-func hashName(n member.Name) uint32 {
+// hashName is FNV-1a, folded to 16 bits.
+func hashName(n member.Name) index.Hash {
 	h := uint32(2166136261)
 	for i := range len(n) {
 		h = (h ^ uint32(n[i])) * 16777619
 	}
-	return h
+	return index.Hash(h ^ h>>16)
 }
 
 // claimName gives e its name, unless a live member holds it. Then it reports a conflict, and

@@ -135,7 +135,7 @@ func (j *judge) publish(now member.Time, e *entry) {
 	s := &e.suspicion
 	s.public = j.evidence.connectedTime(now)
 	e.state = member.Suspect
-	e.accuse(s.accusers[0], now)
+	j.table.accuse(e, s.accusers[0], now)
 	j.cfg.Out.Report(effect.Event{Kind: effect.MemberSuspected, ID: e.ID(), Name: e.Name(), Claim: e.claim(), By: e.accuser(), Path: j.pathOf(e.accuser()), Damped: e.flapping.until != 0})
 	for _, accuser := range s.accusers {
 		j.spreadSuspicion(e, accuser)
@@ -335,9 +335,8 @@ func (j *judge) becomeGone(now member.Time, e *entry, c member.Claim, by member.
 		j.evidence.moveToGone(now, e)
 	}
 	j.table.set(e, e.SignedRecord, c.State)
-	e.accuse(by, now.Add(-age))
+	j.table.accuse(e, by, now.Add(-age))
 	if c.State == member.Dead {
-		j.table.ownProblems(e)
 		e.died(now)
 	}
 	j.spreadVerdict(now, e)

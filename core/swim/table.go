@@ -13,9 +13,8 @@ import (
 // entry is what is known of one member. Each node has one for each member, so its size
 // matters; TestSizeOfAnEntry bounds it.
 type entry struct {
-	wire.SignedRecord                // the latest one accepted
-	since             member.Time    // when state began, as far as known
-	by                *member.NodeID // see accuser; nil for a member that is alive, as most are
+	wire.SignedRecord             // the latest one accepted
+	since             member.Time // when state began, as far as known
 
 	*problems                      // never nil; see [table.ownProblems]
 	roundTrip   roundtrip.Estimate // of probes
@@ -44,6 +43,7 @@ type problems struct {
 	suspicion  suspicion
 	complaints complaints
 	flapping   flapping
+	by         member.NodeID // see [entry.accuser]
 	watched    bool          // there are complaints, or it is degraded
 	foundGone  bool          // it was gone when this node learnt of it; see [entry.takeFoundGone]
 	lateUntil  member.Time   // before this time its silence is no evidence, since it answers late
@@ -73,14 +73,17 @@ func (p *problems) died(now member.Time) { p.retried, p.paused = now, 0 }
 
 // accuser returns the member that first said that e is in its present state; zero if e is alive.
 func (e *entry) accuser() member.NodeID {
-	if e.by == nil {
+	if e.state == member.Alive {
 		return member.NodeID{}
 	}
-	return *e.by
+	return e.by
 }
 
 // accuse notes which member says that e is no longer alive, and since when that is so.
-func (e *entry) accuse(by member.NodeID, since member.Time) { e.by, e.since = &by, since }
+func (t *table) accuse(e *entry, by member.NodeID, since member.Time) {
+	t.ownProblems(e)
+	e.by, e.since = by, since
+}
 
 // verdict returns the accusation that says whether a gone member is dead or has left.
 func (e *entry) verdict(now member.Time) wire.Accuse {

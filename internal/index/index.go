@@ -6,7 +6,6 @@ package index
 import (
 	"encoding/binary"
 	"iter"
-	"math/bits"
 )
 
 // Index finds things by the hashes of their keys. It is a hash table with linear probing: a
@@ -14,10 +13,14 @@ import (
 // one. Its zero value is empty. If many keys have one hash, searches become slow; where strangers
 // can choose keys, the caller must use a hash that they cannot foresee.
 type Index[T any] struct {
-	hashes []uint32
+	hashes []Hash
 	things []*T // as long as hashes; nil where a slot is free, which at least one is
 	used   int
 }
+
+// Hash is the hash of a key. It is short to save memory. An index may still have more slots than
+// there are hashes: among a million things, a search compares about 15.
+type Hash uint16
 
 const least = 7 // slots
 
@@ -25,17 +28,16 @@ const least = 7 // slots
 // a part of a hash. The product spreads IDs that were made in another way, as in tests (Knuth,
 // section 6.4). Nodes can choose IDs that are found slowly. But only those that have a ring key
 // are members, and they could do worse.
-func HashID(id [16]byte) uint32 {
-	return uint32(binary.LittleEndian.Uint64(id[:]) * 0x9e3779b97f4a7c15 >> 32)
+func HashID(id [16]byte) Hash {
+	return Hash(binary.LittleEndian.Uint64(id[:]) * 0x9e3779b97f4a7c15 >> 48)
 }
 
 // Len returns how many things were added and not removed.
 func (x *Index[T]) Len() int { return x.used }
 
 // home returns the slot that belongs to a hash.
-func (x *Index[T]) home(hash uint32) int {
-	high, _ := bits.Mul32(hash, uint32(len(x.things)))
-	return int(high)
+func (x *Index[T]) home(hash Hash) int {
+	return int(uint64(hash) * uint64(len(x.things)) >> 16)
 }
 
 func (x *Index[T]) after(slot int) int {
@@ -46,7 +48,7 @@ func (x *Index[T]) after(slot int) int {
 }
 
 // Find returns the thing of a hash for which is returns true, nil if there is none.
-func (x *Index[T]) Find(hash uint32, is func(*T) bool) *T {
+func (x *Index[T]) Find(hash Hash, is func(*T) bool) *T {
 	if x.used == 0 {
 		return nil
 	}
@@ -59,14 +61,14 @@ func (x *Index[T]) Find(hash uint32, is func(*T) bool) *T {
 }
 
 // Add adds a thing under a hash. It may be in the index under other hashes as well.
-func (x *Index[T]) Add(hash uint32, thing *T) {
+func (x *Index[T]) Add(hash Hash, thing *T) {
 	if x.used++; x.used*8 > len(x.things)*7 {
 		x.grow()
 	}
 	x.put(hash, thing)
 }
 
-func (x *Index[T]) put(hash uint32, thing *T) {
+func (x *Index[T]) put(hash Hash, thing *T) {
 	i := x.home(hash)
 	for x.things[i] != nil {
 		i = x.after(i)
@@ -78,7 +80,7 @@ func (x *Index[T]) put(hash uint32, thing *T) {
 func (x *Index[T]) grow() {
 	old := *x
 	size := max(least, len(old.things)*5/4)
-	x.hashes, x.things = make([]uint32, size), make([]*T, size)
+	x.hashes, x.things = make([]Hash, size), make([]*T, size)
 	for i, thing := range old.things {
 		if thing != nil {
 			x.put(old.hashes[i], thing)
@@ -87,7 +89,7 @@ func (x *Index[T]) grow() {
 }
 
 // Remove takes out a thing that was added under a hash.
-func (x *Index[T]) Remove(hash uint32, thing *T) {
+func (x *Index[T]) Remove(hash Hash, thing *T) {
 	i := x.home(hash)
 	for x.things[i] != thing || x.hashes[i] != hash {
 		i = x.after(i)
@@ -104,7 +106,7 @@ func (x *Index[T]) Remove(hash uint32, thing *T) {
 
 // From returns all things, beginning at the slot that belongs to a hash. A thing comes once for
 // each hash that it was added under.
-func (x *Index[T]) From(hash uint32) iter.Seq[*T] {
+func (x *Index[T]) From(hash Hash) iter.Seq[*T] {
 	return func(yield func(*T) bool) {
 		slot := x.home(hash)
 		for range x.things {

@@ -9,10 +9,10 @@ import (
 // An index finds what a map finds, also when the keys have few hashes.
 func TestAnIndexFindsWhatAMapFinds(t *testing.T) {
 	type thing struct{ key byte }
-	for _, hash := range []func(byte) uint32{
-		func(key byte) uint32 { return uint32(key) * 0x9e3779b9 },
-		func(key byte) uint32 { return uint32(key%5) << 29 },
-		func(byte) uint32 { return 1<<32 - 1 },
+	for _, hash := range []func(byte) Hash{
+		func(key byte) Hash { return Hash(key) * 0x9e37 },
+		func(key byte) Hash { return Hash(key%5) << 13 },
+		func(byte) Hash { return 1<<16 - 1 },
 	} {
 		rapid.Check(t, func(t *rapid.T) {
 			var x Index[thing]
