@@ -17,7 +17,7 @@ import (
 	"github.com/hearsay-gossip/hearsay/rotation"
 )
 
-// handler answers a request, or returns why not.
+// handler answers a request, or returns the error to answer with.
 type handler func(w http.ResponseWriter, r *http.Request) error
 
 // ServeHTTP implements http.Handler.
@@ -111,12 +111,13 @@ func ok(w http.ResponseWriter, body any) error {
 	return nil
 }
 
-// decode reads a body that is one JSON value with known fields, in any form in which
-// shells and editors save text.
+// decode reads a body that is one JSON value without unknown fields. It accepts the text encodings
+// that shells and editors produce.
 //
-// A POST must say that its body is JSON. A page of another site can make any browser send a POST with
-// the type of a form, and old browsers do not say where it comes from, so [Server.protect] lets it
-// pass. For JSON, and for PUT with any type, browsers ask the agent first, and it does not agree.
+// A POST must have the content type of JSON. A page of another site can make any browser send a
+// POST with the content type of a form. Old browsers do not send its origin, so [Server.protect]
+// lets it pass. For JSON, and for PUT with any type, browsers first send a CORS preflight request,
+// which the agent does not approve.
 func decode(r *http.Request, into any) error {
 	kind, _, err := mime.ParseMediaType(r.Header.Get("Content-Type"))
 	if r.Method != http.MethodPut && (err != nil || kind != "application/json") {
@@ -159,7 +160,7 @@ func payloadOf(w http.ResponseWriter, r *http.Request) ([]byte, error) {
 	return payload, nil
 }
 
-// quote makes text of a request safe for messages, and short.
+// quote shortens and quotes text from a request, so that it is safe in an error message.
 func quote(text string) string {
 	const most = 256
 	return strconv.QuoteToASCII(text[:min(len(text), most)])

@@ -20,7 +20,7 @@ const SyncMax = 30 * time.Second
 type catalogue struct {
 	*catalog.Catalog // nil: endpoints for services answer 501
 	node             Node
-	save             func(context.Context) error // returns when the services of this agent are on disk; nil: it has none
+	save             func(context.Context) error // waits until this agent's services are on disk; may be nil
 	synced           func() bool                 // see [Config]
 	begun            time.Time
 	isSynced         atomic.Bool

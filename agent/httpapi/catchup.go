@@ -23,8 +23,8 @@ const (
 	// catchUpMax is how long after the start of the agent reads wait at most. Then they show what
 	// the node has: its cluster may be out of reach.
 	catchUpMax = 5 * time.Second
-	// noFactsAfter is how long after the start a node that is ready and has no facts takes it that
-	// there are none. A contact sends a hash of its facts with the answer to the join.
+	// noFactsAfter is how long after its start a ready node without facts assumes that the cluster
+	// has none. It can be short, since a seed sends a hash of its facts when it answers the join.
 	noFactsAfter = time.Second
 	catchUpEvery = 20 * time.Millisecond
 )

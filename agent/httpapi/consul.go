@@ -18,9 +18,9 @@ func isConsul(path string) bool {
 	return strings.HasPrefix(path, consulPath) && !strings.HasPrefix(path, api.Prefix)
 }
 
-// isEarlier reports whether a path of Consul's interface was there in release 58a7e58. Such paths
-// keep their answers: 401 without a token, in JSON, where the others have 403 and
-// text, and ?dc= is ignored.
+// isEarlier reports whether a path of Consul's interface existed in release 58a7e58. These paths
+// keep their old behavior: they ignore ?dc=, and answer a missing token with 401 and JSON. The
+// other paths answer it with 403 and text.
 func isEarlier(path string) bool {
 	return slices.ContainsFunc([]string{"kv/", "event/", "coordinate/", "session/", "txn"}, func(p string) bool {
 		return strings.HasPrefix(path, consulPath+p)
@@ -42,7 +42,7 @@ func (s *Server) consul(w http.ResponseWriter, r *http.Request) error {
 			of, _, _ = strings.Cut(of, "}")
 			r.SetPathValue(of, name)
 		}
-		if r.Method != http.MethodGet && r.Method != http.MethodHead && !isEarlier(r.URL.Path) { // reads do so themselves
+		if r.Method != http.MethodGet && r.Method != http.MethodHead && !isEarlier(r.URL.Path) { // reads check this themselves
 			if err := checkPlace(s.cfg.Node, r.URL.Query()); err != nil {
 				return err
 			}
@@ -110,7 +110,7 @@ func (t table) find(method, path string) (found *endpoint, name string, allowed 
 	return nil, "", allowed
 }
 
-// plainly answers errors as one line of text.
+// plainly wraps a handler so that its errors are written as one line of text.
 func plainly(h handler) handler {
 	return func(w http.ResponseWriter, r *http.Request) error {
 		if err := h(w, r); err != nil {

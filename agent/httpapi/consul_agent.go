@@ -83,7 +83,7 @@ func agentMemberOf(m *hearsay.Member) api.AgentMember {
 	}
 }
 
-// metrics returns the metrics of the agent, as Prometheus reads them on demand.
+// metrics returns the metrics of the agent: as JSON, or as text with ?format=prometheus.
 func (h *consulAgent) metrics(w http.ResponseWriter, r *http.Request) error {
 	if r.URL.Query().Get("format") == "prometheus" {
 		h.prometheus.ServeHTTP(w, r)
@@ -151,7 +151,7 @@ func (h *consulAgent) reload(w http.ResponseWriter, _ *http.Request) error {
 	return nil
 }
 
-// forceLeave makes all members forget a dead one.
+// forceLeave marks a dead member as left on all members.
 func (h *consulAgent) forceLeave(_ http.ResponseWriter, r *http.Request) error {
 	if _, err := flagOf(r.URL.Query(), "prune"); err != nil {
 		return err

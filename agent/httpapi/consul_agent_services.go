@@ -66,7 +66,7 @@ func answerByID[T any](node Node, w http.ResponseWriter, r *http.Request, items 
 	return answerPretty(w, q.Has("pretty"), out)
 }
 
-// answerPretty writes JSON, indented on demand.
+// answerPretty writes body as JSON, indented if pretty is set.
 func answerPretty(w http.ResponseWriter, pretty bool, body any) error {
 	if !pretty {
 		return ok(w, body)
@@ -80,11 +80,10 @@ func answerPretty(w http.ResponseWriter, pretty bool, body any) error {
 	return nil
 }
 
-// contentHashHeader has the hash of a service. With it clients wait for a change, by ?hash=.
+// contentHashHeader carries the hash of a service. Clients pass it as ?hash= to wait for a change.
 const contentHashHeader = "X-Consul-ContentHash"
 
-// one returns a service of this agent. With ?hash= it waits until the hash of the service
-// is another one.
+// one returns a service of this agent. With ?hash= it waits until the service has a different hash.
 func (h *consulAgentServices) one(w http.ResponseWriter, r *http.Request) error {
 	return h.catalogue.use(func(c *catalog.Catalog) error {
 		q := r.URL.Query()
@@ -129,7 +128,7 @@ func unknownService(id string) error {
 
 func hashOf(s *api.AgentService) string {
 	h := fnv.New64a()
-	_ = json.NewEncoder(h).Encode(s) // of strings and numbers, into memory
+	_ = json.NewEncoder(h).Encode(s) // cannot fail: strings and numbers, written to memory
 	return strconv.FormatUint(h.Sum64(), 16)
 }
 
@@ -162,7 +161,8 @@ func (h *consulAgentServices) deregisterCheck(w http.ResponseWriter, r *http.Req
 	return h.catalogue.change(w, r, func(c *catalog.Catalog) error { return c.DeregisterCheck(r.PathValue("id")) })
 }
 
-// maintain switches the maintenance mode of a service, or of the node without an ID.
+// maintain turns the maintenance mode of a service on or off. If the path has no ID, it does so for
+// the node.
 func (h *consulAgentServices) maintain(w http.ResponseWriter, r *http.Request) error {
 	q := r.URL.Query()
 	if q.Get("enable") == "" {

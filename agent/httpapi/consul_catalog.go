@@ -121,7 +121,7 @@ func (h *consulCatalog) datacenters(w http.ResponseWriter, _ *http.Request) erro
 	return ok(w, datacenterNames(h.node))
 }
 
-// register adds a node that runs no agent, or services and checks to one.
+// register adds a node that runs no agent, or adds services and checks to such a node.
 func (h *consulCatalog) register(w http.ResponseWriter, r *http.Request) error {
 	external, err := registrationOf(h.log, w, r, definition.Node)
 	if err != nil {

@@ -19,8 +19,8 @@ const (
 	// placesAge is how old the answers may be. Coordinates move a little with each probe, and each
 	// move would wake all blocking reads.
 	placesAge = 5 * time.Second
-	// plainZone is the datacenter of members without a zone, and areaID the area of
-	// all: the names that Consul has for a cluster of one.
+	// plainZone is the datacenter of members without a zone, and areaID is the area of all members.
+	// Consul uses these names in a cluster with one datacenter.
 	plainZone = "dc1"
 	areaID    = "wan"
 )
@@ -33,8 +33,8 @@ type places struct {
 	areas []api.CoordinateArea
 }
 
-// current returns the places, ordered by zone and name, with an index that grows
-// whenever they are looked up, over restarts too.
+// current returns the coordinates, ordered by zone and name. The index grows each time the cache is
+// refreshed, also across restarts.
 func (p *places) current(node Node) (areas []api.CoordinateArea, index uint64, until time.Time) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -109,7 +109,7 @@ func (h *consulCoordinates) one(w http.ResponseWriter, r *http.Request) error {
 	return ok(w, entries)
 }
 
-// entriesOf returns the places of all zones in one list, ordered by name.
+// entriesOf returns the coordinates of all zones in one list, ordered by name.
 func entriesOf(areas []api.CoordinateArea) []api.CoordinateEntry {
 	all := []api.CoordinateEntry{}
 	for _, a := range areas {

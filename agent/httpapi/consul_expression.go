@@ -62,7 +62,7 @@ func patternsOf(expression string) ([]string, error) {
 	return patterns, nil
 }
 
-// possible reports whether a name can match a pattern.
+// possible reports whether any valid node name can match the pattern.
 func possible(pattern string) bool {
 	literal := strings.ReplaceAll(pattern, "*", "")
 	return literal == "" && pattern != "" || member.Name(literal).Validate() == nil
@@ -124,7 +124,7 @@ func members(class []rune) (texts []string, ok bool) {
 	return texts, true
 }
 
-// products returns each of some texts followed by each of others.
+// products returns every concatenation of a head and a tail.
 func products(heads, tails []string) []string {
 	all := make([]string, 0, len(heads)*len(tails))
 	for _, head := range heads {

@@ -15,12 +15,12 @@ import (
 	"github.com/hearsay-gossip/hearsay/client/api"
 )
 
-// filter is an expression of ?filter=. The library reads it. The functions of this file evaluate it, since
-// Consul answers differently where an object lacks a key, and for lists of objects.
+// filter is an expression of ?filter=. Package grammar parses it. This file evaluates it, since the
+// library's evaluator differs from Consul for missing keys and for lists of objects.
 type filter struct{ of grammar.Expression }
 
 const (
-	// filterMax bounds an expression in bytes, and stepsMax the work of reading it.
+	// filterMax limits the length of an expression in bytes, and stepsMax the steps of the parser.
 	filterMax = 4096
 	stepsMax  = 2_000_000
 )
@@ -212,7 +212,8 @@ func equal(t reflect.Type, text string) (is test, err error) {
 	return is, nil
 }
 
-// holds returns whether a map has a key, a list an item, or a text a part; nil for other types.
+// holds returns a test for whether text is a key of a map, an item of a list, or a substring of a
+// string. It returns nil for other types.
 func holds(t reflect.Type, text string) test {
 	switch {
 	case t.Kind() == reflect.String:

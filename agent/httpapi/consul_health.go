@@ -74,10 +74,10 @@ func (h *consulHealth) state(w http.ResponseWriter, r *http.Request) error {
 // wanted returns the checks on those nodes that a reader asks for.
 func (h *consulHealth) wanted(a *ask, checks []*catalog.Check, index uint64) (any, uint64, error) {
 	if len(a.meta) > 0 || a.dc != "" || a.near != "" {
-		a.fleeting = true // a node may change with no check
+		a.fleeting = true // a node can change while the index of the checks stays the same
 		nodes, _ := h.catalogue.Nodes()
 		byName := make(map[string]*catalog.Node, len(nodes))
-		for _, n := range slices.Backward(nodes) { // of two with one name the first counts
+		for _, n := range slices.Backward(nodes) { // if two nodes have the same name, the first wins
 			byName[n.Name] = n
 		}
 		checks = slices.DeleteFunc(slices.Clone(checks), func(c *catalog.Check) bool { n := byName[c.Node]; return n == nil || !a.wantsNode(n) })

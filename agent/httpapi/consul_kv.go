@@ -66,8 +66,8 @@ func (k *kvRead) index(now hearsay.FactSnapshot) uint64 {
 	return max(now.Revision(k.key), 1)
 }
 
-// aheadMax is how long a read may block whose index this agent has not reached:
-// it comes from another agent, or from before a restart.
+// aheadMax is how long a read may block if its index is ahead of this agent's. Such an index comes
+// from another agent, or from before a restart.
 const aheadMax = time.Second
 
 func (h *consulKV) read(w http.ResponseWriter, r *http.Request, key string) error {
@@ -104,8 +104,8 @@ func (h *consulKV) read(w http.ResponseWriter, r *http.Request, key string) erro
 	return nil
 }
 
-// writePairs answers with many facts. It encodes one after another, since there may be many readers
-// of all facts, and slow ones.
+// writePairs answers with a list of facts. It encodes them one at a time to save memory, since many
+// slow clients may read all facts at once.
 func writePairs(w http.ResponseWriter, facts iter.Seq[hearsay.Fact]) error {
 	separator := "["
 	for f := range facts {
@@ -149,7 +149,7 @@ func (h *consulKV) await(r *http.Request, read *kvRead) (hearsay.FactSnapshot, e
 	for newer := true; newer && read.index(now) <= index; {
 		now, newer = facts.Next(ctx, now)
 	}
-	if r.Context().Err() != nil { // not an answer that looks like a change
+	if r.Context().Err() != nil { // the client would mistake a normal answer for a change
 		return now, refuse(http.StatusInternalServerError, api.ReasonClosed, "the agent is stopping")
 	}
 	return now, nil
@@ -215,8 +215,8 @@ func (h *consulKV) write(w http.ResponseWriter, r *http.Request, key string) err
 	return h.answerWrite(w, r, dot, copies, wait)
 }
 
-// answerWrite waits until as many members have a write as the request asks for, and the disk of
-// this agent.
+// answerWrite answers a write. With ?copies= it first waits until that many members have the write
+// and it is on this agent's disk. If that fails, the status is 202.
 func (h *consulKV) answerWrite(w http.ResponseWriter, r *http.Request, dot hearsay.Dot, copies int, wait time.Duration) error {
 	if copies == 0 {
 		h.warnOfDisk(w)

@@ -29,7 +29,7 @@ type ask struct {
 	filter  *filter
 	// key is the same for requests that differ only in index and wait.
 	key string
-	// fleeting is set if the answer can change without the index.
+	// fleeting is set if the answer can change while the index stays the same. It is not cached.
 	fleeting bool
 }
 
@@ -89,7 +89,7 @@ func checkPlace(node Node, q url.Values) error {
 	return checkZone(node, q.Get("dc"))
 }
 
-// checkZone refuses a datacenter that is the zone of no member.
+// checkZone refuses a datacenter unless some member has it as its zone.
 func checkZone(node Node, dc string) error {
 	if dc != "" && !slices.Contains(datacenterNames(node), dc) {
 		return refuse(http.StatusInternalServerError, api.ReasonBadRequest, "No path to datacenter "+quote(dc)+": no member has this zone")

@@ -13,8 +13,8 @@ type consulQueries struct {
 	catalogue *catalogue
 }
 
-// execute answers a prepared query. Each service is one by its name: its passing instances,
-// the nearest first.
+// execute answers a prepared query. The name of any service works as the name of a query, which
+// returns the passing instances, nearest first.
 func (h *consulQueries) execute(w http.ResponseWriter, r *http.Request) error {
 	if err := h.catalogue.ready(); err != nil {
 		return err

@@ -37,7 +37,7 @@ func (h *consulReads) answer(w http.ResponseWriter, r *http.Request, topic catal
 	}
 	key := ""
 	index, redrawn := h.catalogue.Edition(topic)
-	if a.near == "" { // round trips change without an index
+	if a.near == "" { // round-trip times change while the index stays the same
 		key = r.URL.Path + "\x00" + a.key
 		if e := h.encoded.get(key); e != nil && e.index == index && e.redrawn == redrawn {
 			return e.write(w)
@@ -81,13 +81,14 @@ func (h *consulReads) await(ctx context.Context, topic catalog.Topic, a *ask) er
 	return nil
 }
 
-// heldAnswer is an answer with instances that have their status of before a mass failure.
+// heldAnswer is an answer in which count instances still show their status from before a mass
+// failure.
 type heldAnswer struct {
 	answer any
 	count  int
 }
 
-// panicHeader is set on such an answer.
+// panicHeader is set on an answer that has such instances.
 const panicHeader = "X-Hearsay-Panic"
 
 // encoded is an answer as it goes to readers.

@@ -23,9 +23,10 @@
 //	/healthz, /readyz      health.go
 //	/metrics, /ui/, …      routes.go
 //
-// Most have a type that is named like them, such as hearsayKeys or consulHealth. The methods of the type
-// answer the requests, and its fields are all that they use of the agent. [Server] has what concerns
-// every request: connections, authentication, limits, the log and counts.
+// Most files have a type with a matching name, such as hearsayKeys or consulHealth. Its methods
+// answer the requests, and its fields are the only parts of the agent that they use. [Server]
+// handles what is common to all requests: connections, authentication, limits, logging and
+// counters.
 //
 // Paths outside /v1/hearsay/ are those of Consul's HTTP interface, for tools that were written
 // for it, and their errors are one line of text. What its endpoints share is in consul.go, which

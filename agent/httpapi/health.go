@@ -9,7 +9,7 @@ import (
 	"github.com/hearsay-gossip/hearsay/client/api"
 )
 
-// ownHealth tells supervisors and load balancers how this agent does.
+// ownHealth reports the health of this agent to supervisors and load balancers.
 type ownHealth struct {
 	node  Node
 	agent Agent

@@ -21,8 +21,8 @@ type choice struct {
 	recent bool     // begin with the last messages that reached this node
 }
 
-// choiceOf reads ?kind=, repeated or with commas, ?topic=, repeated, and ?recent. A topic alone
-// asks for messages alone.
+// choiceOf reads ?kind= (repeated or separated by commas), ?topic= (repeated) and ?recent. A
+// request with a topic and no kind gets only messages.
 func choiceOf(q url.Values) choice {
 	var c choice
 	c.kinds = itemsOf(q["kind"])

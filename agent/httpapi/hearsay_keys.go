@@ -84,7 +84,8 @@ func (h *hearsayKeys) remove(w http.ResponseWriter, r *http.Request) error {
 	return h.step(w, r, false, Keys.Remove)
 }
 
-// step takes a step with the key that the request names.
+// step runs one step of a key rotation with the key that the request names. If mints is set, the
+// request may omit the key, and the step creates a new one.
 func (h *hearsayKeys) step(w http.ResponseWriter, r *http.Request, mints bool,
 	take func(Keys, context.Context, rotation.KeyID, rotation.Members) (rotation.Step, error),
 ) error {
@@ -101,7 +102,7 @@ func (h *hearsayKeys) step(w http.ResponseWriter, r *http.Request, mints bool,
 			return refuse(http.StatusBadRequest, api.ReasonBadRequest, quote(req.ID)+" is not the ID of a ring key: want 8 hexadecimal digits")
 		}
 	}
-	counted := h.keys.Status().Members // some may be known from an earlier run alone
+	counted := h.keys.Status().Members // includes members known only from an earlier run
 	for _, name := range req.Without {
 		_, err := lookup(h.node, name)
 		if err != nil && !slices.ContainsFunc(counted, func(m rotation.MemberStatus) bool { return m.Member.Name == name || m.Member.ID.String() == name }) {

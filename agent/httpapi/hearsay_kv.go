@@ -67,10 +67,10 @@ func (h *hearsayKV) importAll(w http.ResponseWriter, r *http.Request) error {
 	if err := known(q, "prefix"); err != nil {
 		return err
 	}
-	h.reader.wait(r.Context()) // an import skips the keys that have its value already
+	h.reader.wait(r.Context()) // needed to skip the keys that already have the imported value
 	in := intake{ctx: r.Context(), facts: h.node.Facts(q.Get("prefix"))}
 	err := in.read(r.Body)
-	if flushed := in.flush(); flushed != nil { // it is about an entry before
+	if flushed := in.flush(); flushed != nil { // this error is about an earlier entry
 		err = flushed
 	}
 	if err != nil {
@@ -83,7 +83,7 @@ func (h *hearsayKV) importAll(w http.ResponseWriter, r *http.Request) error {
 const (
 	// How many entries and bytes are gathered in memory and written at once.
 	intakeEntries, intakeBytes = 512, 256 << 10
-	// busyPause is how long an import waits when the other members cannot follow.
+	// busyPause is how long an import waits when the other members cannot keep up.
 	busyPause = 20 * time.Millisecond
 )
 
@@ -168,7 +168,7 @@ func (in *intake) add(e *api.KVEntry) error {
 	return in.flush()
 }
 
-// flush writes the entries that wait. It slows down if the other members cannot follow.
+// flush writes the entries of the batch. It slows down if the other members cannot keep up.
 func (in *intake) flush() error {
 	defer func() { in.batch, in.bytes = in.batch[:0], 0 }()
 	for left := in.batch; len(left) > 0; {

@@ -12,11 +12,11 @@ import (
 	"github.com/hearsay-gossip/hearsay/member"
 )
 
-// Bounds of a live stream. They do not depend on the size of the cluster, so that a page can
-// always follow.
+// Limits of a live stream. They do not depend on the size of the cluster, so that the dashboard can
+// always keep up.
 const (
 	liveEvery  = 250 * time.Millisecond
-	pulseEvery = 4 // counters come with every fourth event
+	pulseEvery = 4 // counters are sent at every fourth tick
 	// liveMembers is the most members in one event. 5,000 members take 2.5 seconds.
 	liveMembers = 500
 	liveRumors  = 5
@@ -70,10 +70,10 @@ func (h *hearsaySelf) pulse() api.Pulse {
 	return api.Pulse{Time: time.Now().UTC().Round(0), Info: h.info(), Stats: statsOf(h.node.Stats()), Lag: lag}
 }
 
-// toldMembers are the members as the reader was last told.
+// toldMembers holds the last state of each member that was sent to the reader.
 type toldMembers map[member.NodeID]hearsay.Member
 
-// changes returns the changes that the reader was not told yet, of up to liveMembers members.
+// changes returns the changes that were not sent to the reader yet, for up to liveMembers members.
 func (t toldMembers) changes(now []hearsay.Member) api.LiveMembers {
 	out := api.LiveMembers{Members: []api.Member{}, Gone: []string{}}
 	for i := range now {

@@ -19,7 +19,7 @@ const (
 	// connsMax bounds all connections. Each takes up to 16 KiB of headers and a megabyte of body,
 	// and a file descriptor, of which the streams between nodes need some.
 	connsMax = connsHere + 2*connsPerIP
-	// connsSpare is how many more connections are served when all places are taken. Each gets one
+	// connsSpare is how many more connections are served once a limit is reached. Each gets one
 	// answer, and cannot wait for changes. So health checks succeed even if many clients watch an
 	// agent.
 	connsSpare = 64
@@ -79,12 +79,12 @@ func remoteIP(conn net.Conn) netip.Addr {
 	return ap.Addr().Unmap()
 }
 
-// place is the kind of place that a connection has.
+// place says how a connection was admitted.
 type place uint8
 
 const (
 	noPlace    place = iota // it is closed
-	sparePlace              // for one answer, at once
+	sparePlace              // it gets one answer, and may not block
 	fullPlace
 )
 
@@ -122,7 +122,7 @@ func (l *boundListener) release(ip netip.Addr, p place) {
 	}
 }
 
-// boundConn gives its place back when it is closed.
+// boundConn is a connection that counts against the limits until it is closed.
 type boundConn struct {
 	net.Conn
 	place   place

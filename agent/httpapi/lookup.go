@@ -19,8 +19,8 @@ import (
 // a mistyped name.
 const prefixMin = 4
 
-// lookup finds a member by its ID, else by its name, else by the beginning of its ID. The ID comes
-// first, so that a name that looks like an ID of another member does not hide that.
+// lookup finds a member by its ID, else by its name, else by a prefix of its ID. The ID comes
+// first, so that a member cannot hide another one by using that member's ID as its name.
 func lookup(node Node, nameOrID string) (hearsay.Member, error) {
 	if id, err := member.ParseNodeID(nameOrID); err == nil {
 		if m, found := node.LookupID(id); found {
@@ -117,7 +117,7 @@ func choose(node Node, listLeft time.Duration, q url.Values) ([]hearsay.Member, 
 		return nil, err
 	}
 	zone := f.Zone
-	f.Zone = "" // lists show it for all members
+	f.Zone = "" // compared with Member.Zone below, which is known for dead members too
 	matches := matcher(node, &f)
 	ids := idsOf(f.Names)
 	f.Names = nil

@@ -21,7 +21,7 @@ type document struct {
 }
 
 func (d *document) serve(w http.ResponseWriter, _ *http.Request) error {
-	d.once.Do(func() { d.text, _ = json.MarshalIndent(describe(d.endpoints), "", "  ") }) // no type of package api can fail
+	d.once.Do(func() { d.text, _ = json.MarshalIndent(describe(d.endpoints), "", "  ") }) // all types of package api can be encoded
 	w.Header().Set("Content-Type", "application/json")
 	_, _ = w.Write(d.text) // an error means that the client is gone
 	return nil

@@ -33,7 +33,7 @@ func pace(next http.Handler) http.Handler {
 			r.Body = &pacedBody{ReadCloser: r.Body, control: paced.control}
 		}
 		next.ServeHTTP(paced, r)
-		paced.extend() // the server writes what it still holds
+		paced.extend() // for the buffered data that the server writes after the handler
 	})
 }
 
@@ -63,8 +63,8 @@ func (w *pacedWriter) Unwrap() http.ResponseWriter { return w.ResponseWriter }
 type pacedBody struct {
 	io.ReadCloser
 	control *http.ResponseController
-	left    int           // of the part
-	time    time.Duration // that is left for it
+	left    int           // bytes left of the current part
+	time    time.Duration // time left for the current part
 }
 
 // Read implements io.Reader.

@@ -14,7 +14,8 @@ import (
 	"github.com/hearsay-gossip/hearsay/internal/plaintext"
 )
 
-// known refuses parameters with other names, since a mistyped filter would match everything.
+// known refuses all parameters except the named ones. If a mistyped filter were ignored, the
+// request would match everything.
 func known(q url.Values, names ...string) error {
 	for _, name := range slices.Sorted(maps.Keys(q)) {
 		if !slices.Contains(names, name) {
@@ -38,7 +39,7 @@ func flagOf(q url.Values, name string) (bool, error) {
 	return on, nil
 }
 
-// durationOf reads a duration from a parameter.
+// durationOf parses a duration, and limits it to most. It returns none if text is empty.
 func durationOf(text string, none, most time.Duration) (time.Duration, error) {
 	if text == "" {
 		return none, nil

@@ -140,8 +140,9 @@ func (s *Server) authorize(r *http.Request) error {
 	return nil
 }
 
-// tokenOf returns the token that a request carries. For Consul's endpoints, and for Prometheus' http_sd, the one in
-// the query wins, then that of its own header.
+// tokenOf returns the token of a request. It takes the first of these: ?token= (only for Consul's
+// endpoints and Prometheus' http_sd), the Authorization header, and [api.TokenHeader]. Consul's
+// endpoints prefer the latter header to the former, except those of [isEarlier].
 func tokenOf(r *http.Request) string {
 	if (isConsul(r.URL.Path) || r.URL.Path == targetsPath) && strings.Contains(r.URL.RawQuery, "token=") {
 		if text := r.URL.Query().Get("token"); text != "" {
@@ -158,8 +159,8 @@ func tokenOf(r *http.Request) string {
 	return r.Header.Get(api.TokenHeader)
 }
 
-// token is the one that writes need, as a hash, so that comparing two takes the
-// same time whatever they are.
+// token holds the hash of the token that writes need. Comparing hashes takes the same time for all
+// tokens.
 type token struct {
 	hash atomic.Pointer[[sha256.Size]byte]
 }

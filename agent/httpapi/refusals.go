@@ -8,9 +8,9 @@ import (
 
 // refusal reasons: why a client got no answer, or not the one that it wanted.
 const (
-	refusedAccept = iota // the system gave no connection
-	refusedConn          // closed, since all places were taken
-	refusedWait          // answered, and not let wait
+	refusedAccept = iota // Accept failed
+	refusedConn          // closed, since too many connections were open
+	refusedWait          // a request on a spare connection wanted to block
 	refusedEnd
 )
 

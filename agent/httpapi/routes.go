@@ -47,7 +47,7 @@ func (s *Server) routes() {
 // profileMax bounds a CPU profile or trace, which runs for as long as asked.
 const profileMax = 2 * time.Minute
 
-// local serves profiles to this host alone, and not for ever.
+// local wraps a handler of profiles so that it serves only this host, for at most profileMax.
 func local(h http.HandlerFunc) handler {
 	return func(w http.ResponseWriter, r *http.Request) error {
 		if !sameHost(r) {
@@ -60,7 +60,8 @@ func local(h http.HandlerFunc) handler {
 	}
 }
 
-// route passes a request on to its endpoint. If there is none, it answers in JSON, too.
+// route passes a request on to its endpoint. If there is none, the error is in JSON, or in text for
+// Consul's paths.
 func (s *Server) route(w http.ResponseWriter, r *http.Request) {
 	if strings.HasPrefix(r.URL.Path, api.KVPath) {
 		plainly(s.kv.serve).ServeHTTP(w, r)
@@ -103,14 +104,14 @@ type endpoint struct {
 	path  string
 	serve handler
 	about string
-	// params are the parameters of the query, separated by spaces. The first may be
-	// "blocking", "list" or both, which stand for several.
+	// params are the names of the query parameters, separated by spaces.
 	params string
 	// body and answer have the types of the bodies; nil if they are not JSON.
 	body, answer any
 }
 
-// nameIn returns the name in what is behind the fixed part of a path, and whether it fits.
+// nameIn returns the {name} in rest, which is the text after the fixed prefix of a path. It also
+// reports whether rest matches the endpoint.
 func (e *endpoint) nameIn(rest string) (string, bool) {
 	_, end, named := strings.Cut(e.path, "}")
 	if !named {

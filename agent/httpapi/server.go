@@ -31,8 +31,8 @@ const (
 	// leaveTimeout bounds a goodbye. Members that have not confirmed it by then
 	// never will.
 	leaveTimeout = 5 * time.Second
-	// keepAlive is how often a quiet stream of events shows that it lives: below
-	// the minute after which address translation and proxies forget connections.
+	// keepAlive is how often a stream of events sends a comment to keep its connection open. NATs
+	// and proxies drop connections that are idle for a minute.
 	keepAlive = 15 * time.Second
 )
 
@@ -62,7 +62,8 @@ type Node interface {
 	Stats() hearsay.Stats
 }
 
-// Agent is what is beside the node. Its methods are called concurrently.
+// Agent is what the interface needs of the agent besides its node. Its methods are called
+// concurrently.
 type Agent interface {
 	// Describe returns the agent's part of info; the server fills in the rest.
 	Describe() api.Info
@@ -70,15 +71,14 @@ type Agent interface {
 	Ready() error
 	// Healthy returns nil unless the node has stopped.
 	Healthy() error
-	// Leave says goodbye and ends the agent once the answer is on its way.
+	// Leave leaves the cluster, and stops the agent once the answer is being sent.
 	Leave(ctx context.Context) (api.LeaveReport, error)
 	// Reachability asks all members which others they could reach last.
 	Reachability(ctx context.Context) (api.Reachability, error)
 	// SetMeta and DeleteMeta write own metadata, and wait for the disk.
 	SetMeta(ctx context.Context, key string, value []byte) (api.WriteReport, error)
 	DeleteMeta(ctx context.Context, key string) (api.WriteReport, error)
-	// SaveFacts returns when what the node knows of shared facts is on disk, if the agent
-	// has one.
+	// SaveFacts waits until the node's shared facts are on disk, if the agent has a data directory.
 	SaveFacts(ctx context.Context) error
 }
 
@@ -102,11 +102,13 @@ type Config struct {
 	RequireToken bool
 	// Catalog is what the node knows of services; nil: endpoints for them answer 501.
 	Catalog *catalog.Catalog
-	// Synced reports whether the catalogue has been read from a peer; nil: it has.
+	// Synced reports whether the catalogue has been read from a peer. A nil function counts as
+	// true.
 	Synced func() bool
-	// SaveServices returns when the services of this agent are on disk; nil: it has none.
+	// SaveServices waits until the services of this agent are on disk. It is nil if they are not
+	// saved.
 	SaveServices func(context.Context) error
-	// Reload reads the settings of the agent again; nil: it has none.
+	// Reload reads the settings of the agent again. It is nil if the agent cannot do that.
 	Reload func() error
 	// Log is where the log of the agent can be followed, or nil.
 	Log *logtail.Tail
@@ -116,7 +118,7 @@ type Config struct {
 	Pprof bool
 	// LastMetaOf returns the metadata of a member, also if it is dead; nil: dead members have none.
 	LastMetaOf func(member.NodeID) map[string][]byte
-	// Demo answers below [DemoPath], to the buttons of a demonstration; nil: there are none.
+	// Demo serves the paths below [DemoPath], for the buttons of hearsay demo. It may be nil.
 	Demo http.Handler
 
 	connsHere int // for tests: most connections from this host, if it is not the usual number
@@ -134,8 +136,8 @@ type Server struct {
 
 	// Where requests go: see route.
 	mux      *http.ServeMux
-	table    table     // of Consul's interface, except
-	kv       *consulKV // for keys
+	table    table     // Consul's interface, except /v1/kv/
+	kv       *consulKV // /v1/kv/
 	document document
 
 	// What handlers share.
@@ -204,7 +206,7 @@ func (s *Server) Shutdown(ctx context.Context) error {
 	return nil
 }
 
-// SetToken makes writes need a token, or not if it is empty.
+// SetToken sets the token that writes need. An empty text removes the token.
 func (s *Server) SetToken(text string) { s.token.set(text) }
 
 // The paths of requests whose body is the payload of a message.

@@ -30,9 +30,9 @@ func (ws *waiters) mayWait(r *http.Request) error {
 		"too many connections are open for a request that waits or streams")
 }
 
-// stream answers with the events that a producer sends until it returns, or
-// until the reader is gone, which ends its context. An event is written as JSON,
-// and named if it has a kind.
+// stream sends the events of produce to the client until produce returns. If the client
+// disconnects, the context of produce is canceled. An event is written as JSON, and named if it has
+// a kind.
 func (ws *waiters) stream(w http.ResponseWriter, r *http.Request, produce func(context.Context, chan<- any)) error {
 	if err := ws.mayWait(r); err != nil {
 		return err
