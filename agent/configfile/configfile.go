@@ -176,7 +176,7 @@ func explain(path string, err error) error {
 		line, _ := fault.Position()
 		what := strings.TrimPrefix(fault.Error(), "toml: ")
 		if key := strings.Join(fault.Key(), "."); key != "" {
-			if strings.Contains(what, "cannot ") { // of another type; the text names one of Go's
+			if strings.Contains(what, "cannot ") { // wrong type; the library's message names a Go type
 				what = cmp.Or(wanted(key), what)
 			}
 			what = key + ": " + what

@@ -71,7 +71,8 @@ type part struct {
 	broken bool
 }
 
-// service reads a service, and returns the part of it and then those of its checks.
+// service reads a service. The first part that it returns is for the service, and the others are
+// for its checks.
 func (r *reader) service(o *object) (catalog.Registration, []part) {
 	before := len(r.errs)
 	s := catalog.Service{

@@ -99,7 +99,7 @@ func unlabel(v value) []value {
 	return all
 }
 
-// known reports whether an object within a service has this name.
+// known reports whether name is a field of a service that holds an object.
 func known(name string) bool {
 	return slices.Contains([]string{"check", "checks", "meta", "weights", "taggedaddresses", "connect", "proxy", "ports", "locality"}, plain(name))
 }
@@ -107,7 +107,7 @@ func known(name string) bool {
 // unknown warns of the fields in a file that have no meaning: they may be mistyped.
 func (r *reader) unknown(o *object, where string) {
 	if !r.isFile {
-		return // programs send more than is asked for
+		return // programs often send extra fields
 	}
 	for _, f := range o.rest() {
 		r.warn(f.at, "%s has no effect in %s", f.name, where)

@@ -74,7 +74,7 @@ func (o *object) fields(names ...string) (found []field) {
 	return found
 }
 
-// get returns the last field of a name, as JSON has it.
+// get returns the last field with one of the names, since in JSON the last duplicate wins.
 func (o *object) get(names ...string) (field, bool) {
 	found := o.fields(names...)
 	if len(found) == 0 {
@@ -151,7 +151,7 @@ func (o *object) truth(names ...string) bool {
 	return b
 }
 
-// duration returns a text such as "10s", or a number of nanoseconds.
+// duration reads a duration, written as a string such as "10s" or as a number of nanoseconds.
 func (o *object) duration(names ...string) time.Duration {
 	f, found := o.get(names...)
 	if !found {
@@ -182,7 +182,7 @@ func (o *object) duration(names ...string) time.Duration {
 	return d
 }
 
-// texts returns a list of texts, or one alone.
+// texts reads a list of strings. A single string counts as a list of one.
 func (o *object) texts(names ...string) (list []string) {
 	for _, f := range o.fields(names...) {
 		items := f.value.list
@@ -228,7 +228,7 @@ func (o *object) each(visit func(field), names ...string) {
 	}
 }
 
-// objects returns a list of objects, or one alone.
+// objects reads a list of objects. A single object counts as a list of one.
 func (o *object) objects(names ...string) (list []value) {
 	for _, f := range o.fields(names...) {
 		switch f.value.kind {

@@ -64,7 +64,7 @@ func parse(text string) (value, error) {
 		switch line = strings.TrimSpace(line); {
 		case line == "", strings.HasPrefix(line, "#"), strings.HasPrefix(line, "//"):
 		case line[0] == '{':
-			return parseJSON(text) // which refuses the comments
+			return parseJSON(text) // reports any comments above as errors
 		default:
 			return parseHCL(text)
 		}
@@ -106,8 +106,8 @@ func (r *jsonReader) next(at int) position {
 	return r.position(at)
 }
 
-// position returns the line and column of an offset, which must not be smaller than in the last
-// call.
+// position returns the line and column of an offset. It continues from the offset of the last call,
+// and starts over if the new one is smaller.
 func (r *jsonReader) position(at int) position {
 	at = min(at, len(r.text))
 	if at < r.offset {
@@ -175,7 +175,7 @@ func (r *jsonReader) value(depth int) (v value, err error) {
 
 func parseHCL(text string) (v value, err error) {
 	defer func() {
-		if p := recover(); p != nil { // the parser does so at some bad strings
+		if p := recover(); p != nil { // the parser panics on some malformed strings
 			err = position{1, 1}.errorf("%v", p)
 		}
 	}()

@@ -33,7 +33,7 @@ func New(next slog.Handler) (slog.Handler, *Tail) {
 
 // Follower gets the lines of a log as they are written.
 type Follower struct {
-	// Lines are the lines, each with its end.
+	// Lines delivers the lines, each with its newline.
 	Lines <-chan []byte
 	lines chan []byte
 	tail  *Tail

@@ -19,7 +19,7 @@ const (
 	// "hearsay/".
 	topic = "hearsay/reach"
 	// patience is how long Ask waits for rows. A large cluster on a WAN answers in a twentieth of
-	// it, and members behind a cut never do.
+	// this time. Members on the other side of a partition never answer.
 	patience = 2 * time.Second
 	// never is the path of probes that were not answered.
 	never = "none"
@@ -69,7 +69,7 @@ func Ask(ctx context.Context, node Node) (api.Reachability, error) {
 	for a := range answers.All() {
 		var r row
 		if json.Unmarshal(a.Payload, &r) != nil || !silent[a.ID] {
-			continue // of a later version, or joined since
+			continue // the member runs a later version, or has just joined
 		}
 		out.Rows = append(out.Rows, rowOf(names, a.ID, r))
 		if delete(silent, a.ID); len(silent) == 0 {

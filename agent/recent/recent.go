@@ -1,5 +1,4 @@
-// Package recent remembers the last messages that reached a node, for tools
-// that ask again and again instead of listening.
+// Package recent remembers the last messages that reached a node, for tools that poll.
 package recent
 
 import (
@@ -68,7 +67,7 @@ func (l *Log) add(m hearsay.Message) {
 	defer l.mu.Unlock()
 	l.followers.Deliver([]hearsay.Message{m})
 	if m.Missed > 0 || m.Lagged > 0 {
-		return // they never came, or were dropped
+		return // a marker for messages that were missed or dropped
 	}
 	l.entries = append(l.entries, m)
 	l.bytes += size(&m)
@@ -97,9 +96,10 @@ func (l *Log) List(topic string) (messages []hearsay.Message, changed <-chan str
 	return messages, l.changed
 }
 
-// Follow returns the messages on some topics, or all if there are none, oldest first, and those
-// that come after them, with the markers of [hearsay.Node.Messages] among them. No message is
-// missing between the two, and none is in both. messageMax is the largest payload of a message.
+// Follow returns the stored messages, oldest first, and an iterator over the later ones. Both are
+// limited to the topics, if any are given. The iterator includes the markers of
+// [hearsay.Node.Messages]. No message is missing between the two, and none is in both. messageMax
+// is the largest payload of a message.
 func (l *Log) Follow(ctx context.Context, messageMax int, topics ...string) (before []hearsay.Message, after iter.Seq[hearsay.Message]) {
 	wants := func(m *hearsay.Message) bool {
 		return len(topics) == 0 || m.Missed > 0 || m.Lagged > 0 || slices.Contains(topics, m.Topic)

@@ -327,7 +327,8 @@ func (c collector) collectAgent(send func(*prometheus.Desc, prometheus.ValueType
 	}
 }
 
-// doubling returns a histogram. The last class has no upper bound.
+// doubling converts counts per bucket to a Prometheus histogram. The last bucket has no upper
+// bound.
 func doubling(d *prometheus.Desc, counts []uint64, total time.Duration, bound func(int) time.Duration) prometheus.Metric {
 	buckets := make(map[float64]uint64, len(counts)-1)
 	sum := uint64(0)
