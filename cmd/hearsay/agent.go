@@ -196,8 +196,8 @@ func (c *agentCmd) Run(t *terminal, parsed *kong.Context) error {
 // signal a process and then its group.
 const echo = 500 * time.Millisecond
 
-// hurry ends the process at the second signal. The first one has begun the goodbye, by ending
-// t.ctx.
+// hurry ends the process at the second signal. The first signal cancels t.ctx, which makes the
+// agent begin to leave.
 func hurry(ended context.Context, t *terminal) {
 	signals := make(chan os.Signal, 2)
 	signal.Notify(signals, os.Interrupt, syscall.SIGTERM)
@@ -218,7 +218,7 @@ func hurry(ended context.Context, t *terminal) {
 	os.Exit(exitFailed)
 }
 
-// reloadOn applies the settings that may change at each SIGHUP.
+// reloadOn calls reload at each SIGHUP, until ctx ends.
 func reloadOn(ctx context.Context, hangups chan os.Signal, manager *systemd, reload func() error, log *slog.Logger) {
 	defer signal.Stop(hangups)
 	for {

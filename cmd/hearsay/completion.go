@@ -113,7 +113,7 @@ func bashScript(w io.Writer, all []completion) error {
 	}
 	b.WriteString("  esac\n  case \"$path\" in\n")
 	for _, c := range all {
-		if c.arguments { // flags are offered after a dash alone
+		if c.arguments { // offer flags only if the word begins with a dash
 			fmt.Fprintf(&b, "    '%s') words='%s'; [[ $cur != -* ]] || words='%s' ;;\n", pathOf(c.command), textsOf(c.words), textsOf(c.flags))
 			continue
 		}

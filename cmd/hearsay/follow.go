@@ -65,7 +65,7 @@ func follow[T any](t *terminal, open func(ctx context.Context, again bool) iter.
 	}
 }
 
-// passing reports whether an error may go away when the agent is back.
+// passing reports whether an error is temporary: it may go away when the agent is back.
 func passing(err error) bool {
 	var refused *client.Error
 	if errors.As(err, &refused) {
@@ -106,7 +106,7 @@ func (o *told) first(m *api.Message) bool {
 // held remembers which write of each key was printed. When an agent is back and sends all facts
 // again, only those that have changed meanwhile are printed.
 type held struct {
-	dots         map[string]string // for counters, sets and registers, which are under [nameOf], what they hold
+	dots         map[string]string // by [nameOf]: the dot of a value, or the content of a merged one
 	fresh        map[string]bool   // keys that had a value since the last resync
 	begun, whole bool              // whether a resync, and the end of the first full list, were printed
 }
@@ -154,7 +154,7 @@ func nameOf(c *api.Change) string {
 // mergedMark ends the names of counters, sets and registers. No key has this byte.
 const mergedMark = "\x00"
 
-// nothing is remembered of a counter that is 0, and of a set or a register that holds nothing.
+// nothing is the entry in held.dots for a counter that is 0, or an empty set or register.
 var nothing = fmt.Sprintf("%v", api.Merged{})
 
 // whole returns what a counter, a set or a register holds, as one line.

@@ -20,7 +20,7 @@ import (
 const (
 	// handlerGrace is how long a command may take to end once it was told to.
 	handlerGrace = 10 * time.Second
-	// handlerSlow is when a command is first said to be slow.
+	// handlerSlow is how long a command may run before the first warning that it is slow.
 	handlerSlow = 10 * time.Second
 )
 
@@ -137,7 +137,7 @@ func (h *handler) line(ctx context.Context, m *api.Member) []byte {
 	ctx, cancel := context.WithTimeout(ctx, handlerGrace)
 	defer cancel()
 	meta, err := h.client.LastMetaOf(ctx, m.ID)
-	if err != nil { // it is not known of those that have left
+	if err != nil { // the metadata of members that have left is unknown
 		meta = nil
 	}
 	role, tags := "", make([]string, 0, len(meta))

@@ -99,8 +99,8 @@ func (c *keysUseCmd) Run(t *terminal) error {
 	})
 	next := ""
 	if err == nil {
-		// The next step is to remove the old key. If the agent does not answer this question, the
-		// step was taken all the same.
+		// Ask for the status only to suggest the next step, removing the old key. An error is
+		// ignored, since this step has already succeeded.
 		if s, err := ask(t, &c.connection, func(ctx context.Context, cl *client.Client) (api.RingStatus, error) { return cl.RingStatus(ctx) }); err == nil {
 			next = nextKeyStep(&s)
 		}

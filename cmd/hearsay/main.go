@@ -100,7 +100,7 @@ var errUsage = errors.New("usage")
 
 func main() {
 	ctx, restore := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
-	context.AfterFunc(ctx, restore) // the second signal ends what ignores the first
+	context.AfterFunc(ctx, restore) // a second signal kills a command that ignores the first
 	code := run(&terminal{
 		ctx: ctx, args: os.Args[1:],
 		stdin: os.Stdin, stdout: os.Stdout, stderr: os.Stderr,
@@ -124,8 +124,9 @@ func newParser(cli *commands, t *terminal, exit func(int)) (*kong.Kong, error) {
 // can contain it.
 const mark = "\x00"
 
-// markDashes marks arguments before -- that the parser would take for flags: negative numbers,
-// unless they follow a flag, whose value they are, and lone dashes, which mean standard input.
+// markDashes marks the arguments before -- that the parser would mistake for flags. These are lone
+// dashes, which mean standard input, and negative numbers. A number right after a flag is that
+// flag's value, and is not marked.
 func markDashes(args []string) []string {
 	marked := slices.Clone(args)
 	for i := 1; i < len(args) && args[i] != "--"; i++ {
@@ -140,7 +141,7 @@ func markDashes(args []string) []string {
 // plain returns an argument as it was typed.
 func plain(text string) string { return strings.TrimPrefix(text, mark) }
 
-// readText reads a text, and a word of a fixed list in any case: LAN is lan.
+// readText decodes a string argument. Values of an enum match in any case, so LAN is read as lan.
 func readText(c *kong.DecodeContext, target reflect.Value) error {
 	token, err := c.Scan.PopValue("string")
 	text := plain(token.String())

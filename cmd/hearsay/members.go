@@ -111,7 +111,7 @@ func summary(t *terminal, members []api.Member) error {
 	return table(t.stdout, memberRows(odd, time.Now(), false))
 }
 
-// shortVersion returns a release as it is, and of a build between releases its commit.
+// shortVersion returns the version of a release, or the commit of a build between releases.
 func shortVersion(version string) string {
 	const commit = 12
 	version, _, _ = strings.Cut(version, "+")

@@ -176,7 +176,7 @@ func (messageWatchCmd) Help() string {
 
 func (c *messageWatchCmd) Run(t *terminal, parsed *kong.Context) error {
 	c.word = "message"
-	if c.Members || strings.HasPrefix(parsed.Command(), "event ") { // scripts may look for the word of the older name
+	if c.Members || strings.HasPrefix(parsed.Command(), "event ") { // scripts that use hearsay event may expect "event"
 		c.word = "event"
 	}
 	wrong := []error{atLeast("count", c.Count, 0), atLeast("exec-timeout", c.ExecTimeout, 0)}
@@ -211,7 +211,7 @@ func (c *messageWatchCmd) Run(t *terminal, parsed *kong.Context) error {
 	return nil
 }
 
-// events returns the events that match the flags, up to the number that the user has set.
+// events returns the events that match the flags. The caller applies --count.
 func (c *messageWatchCmd) events(t *terminal, cl *client.Client) iter.Seq2[api.Event, error] {
 	kinds := []string{api.KindMessage}
 	if c.Members {
@@ -316,8 +316,8 @@ func (c *messageWatchCmd) print(t *terminal, e *api.Event) error {
 	return err
 }
 
-// shown returns a payload as text for one line. Of a payload above 1 KiB it returns the beginning,
-// which is shorter for binary data, since most of those bytes take four characters.
+// shown returns a payload as one line of text. A payload above 1 KiB is truncated: to 1 KiB, or to
+// 32 bytes if it is binary, since most such bytes take four characters.
 func shown(b *api.Bytes) string {
 	if b == nil {
 		return ""

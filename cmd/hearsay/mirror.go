@@ -26,7 +26,8 @@ func (mirrorCmd) Help() string {
 }
 
 const (
-	// mirrorMeta marks the services that were copied, with where they came from.
+	// mirrorMeta is the metadata key that marks a copied service. Its value is the address of the
+	// source.
 	mirrorMeta = "hearsay-mirror"
 	// mirrorTTL is how long a copy stays passing if the mirror does not refresh it.
 	mirrorTTL = time.Minute
@@ -72,8 +73,8 @@ func (c *mirrorCmd) Run(t *terminal) error {
 	}
 }
 
-// copy registers the services of one agent with the other, and removes copies of those that are
-// gone. Other services of that agent stay as they are.
+// copy registers the services of the agent from with the agent to, and removes the copies of
+// services that are gone. It does not change services that it has not copied.
 func (c *mirrorCmd) copy(ctx context.Context, from, to *client.Client) (copied int, err error) {
 	theirs, err := from.OwnServices(ctx)
 	if err != nil {

@@ -90,7 +90,7 @@ func counted(n int, thing string) string {
 	return strconv.Itoa(n) + " " + thing
 }
 
-// printJSON prints a value for programs. Escapes of HTML would only hinder.
+// printJSON prints a value as indented JSON, without escaping HTML characters.
 func printJSON(w io.Writer, value any) error {
 	e := json.NewEncoder(w)
 	e.SetIndent("", "  ")
@@ -98,7 +98,7 @@ func printJSON(w io.Writer, value any) error {
 	return e.Encode(value)
 }
 
-// printLine prints a value for programs that read one a line.
+// printLine prints a value as one line of JSON.
 func printLine(w io.Writer, value any) error {
 	e := json.NewEncoder(w)
 	e.SetEscapeHTML(false)

@@ -123,7 +123,7 @@ func (c *registerCmd) read(t *terminal) ([]api.ServiceRegistration, error) {
 	}
 	for _, w := range file.Warnings {
 		fmt.Fprintf(t.stderr, "hearsay: warning: %s: %s\n", escape(c.File), escape(w.String()))
-		t.warned = append(t.warned, w.Problem) // the agent finds it, too
+		t.warned = append(t.warned, w.Problem) // do not repeat it when the agent reports it
 	}
 	if len(file.Services) == 0 {
 		return nil, errors.New(c.File + " defines no services")

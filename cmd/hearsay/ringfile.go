@@ -28,8 +28,9 @@ func (dir ringIn) list() ([]api.RingKey, error) {
 	return keys, nil
 }
 
-// install adds a new key. A file with two keys does not say whether the second one is newer than
-// the first, so a replacement that has begun goes on with the ID of the key.
+// install adds a new key, or only checks that the key exists if id is given. It refuses to add a
+// third key. The file does not say which of two keys is newer, so the user must continue a rotation
+// by naming the key.
 func (dir ringIn) install(id string) (string, error) {
 	if id != "" {
 		return id, dir.changeKey(id, func(ring *seal.Ring, id seal.KeyID) (*seal.Ring, error) {

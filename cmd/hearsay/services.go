@@ -169,7 +169,7 @@ func (c *deregisterCmd) Run(t *terminal) error {
 	return c.tell(t, "deregistered: "+c.ID, func(ctx context.Context, cl *client.Client) error { return cl.Deregister(ctx, c.ID) })
 }
 
-// tell lets an agent do something, and prints that it has.
+// tell makes a request to the agent, and prints done if it succeeds.
 func (c *connection) tell(t *terminal, done string, call func(context.Context, *client.Client) error) error {
 	_, err := ask(t, c, func(ctx context.Context, cl *client.Client) (struct{}, error) { return struct{}{}, call(ctx, cl) })
 	if err == nil {

@@ -20,8 +20,8 @@ type systemd struct {
 	watchdog time.Duration // how long the agent may be silent; 0: for ever
 }
 
-// underSystemd reads what systemd has set for this process, and removes it from the
-// environment: the commands of checks do not speak for the service.
+// underSystemd reads the variables that systemd has set for this process. It removes them from the
+// environment, so that the commands of checks cannot notify systemd on behalf of the agent.
 func underSystemd() (*systemd, error) {
 	s := &systemd{socket: os.Getenv("NOTIFY_SOCKET")}
 	limit, pid := os.Getenv("WATCHDOG_USEC"), os.Getenv("WATCHDOG_PID")

@@ -43,9 +43,9 @@ func unknownVariables(n *kong.Node) []string {
 	return unknown
 }
 
-// tidyVariables removes spaces and the line ends of Windows around the values of our environment
-// variables, which come from files with variables. It unsets empty ones, since scripts and
-// container files leave out a variable in this way.
+// tidyVariables trims our environment variables. Values from env files often have spaces or Windows
+// line ends around them. It unsets empty variables, since scripts and container files use an empty
+// value to mean "not set".
 func tidyVariables() error {
 	for _, v := range os.Environ() {
 		name, value, _ := strings.Cut(v, "=")

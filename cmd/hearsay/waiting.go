@@ -66,8 +66,8 @@ func (b *waitingEvents) waiting() int {
 	return len(b.events)
 }
 
-// take returns the next event and how many were lost before it; false once there is none and none
-// will come, or ctx is done.
+// take returns the next event, and how many events were lost since the last call. found is false if
+// the queue is empty and has ended, or if ctx is done.
 func (b *waitingEvents) take(ctx context.Context) (e api.Event, lost int, found bool) {
 	for ctx.Err() == nil {
 		b.mu.Lock()

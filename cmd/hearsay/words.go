@@ -5,8 +5,9 @@ import (
 	"strings"
 )
 
-// splitWords splits a command into its words at spaces, but for those in quotes or behind a backslash.
-// No shell reads it, so what only a shell understands is refused: it would reach the program as it is.
+// splitWords splits a command into words at spaces that are not quoted or escaped. It refuses shell
+// syntax such as | or $, since no shell runs the command and the program would get these characters
+// as arguments.
 func splitWords(command string) ([]string, error) {
 	var words []string
 	var word strings.Builder
