@@ -78,16 +78,16 @@ type Box struct {
 		sync.Mutex
 		scratch
 		sources     sources
-		derivations pacer // of keys of new sessions
-		again       pacer // and of those of sessions heard before, whose cipher is not kept
+		derivations pacer // limits key derivations for new sessions
+		again       pacer // the same for known sessions whose cipher is not cached
 		verifies    pacer
-		told        pacer // nodes that send from an earlier epoch
+		told        pacer // limits notices to nodes that send from an earlier epoch
 		ciphers     ciphers
 	}
 }
 
-// NewBox returns a box, or every problem of the configuration at once, each an
-// [ErrConfig]. Another error is that of the source of randomness.
+// NewBox returns a box. If the configuration is invalid, it returns all problems at once, each an
+// [ErrConfig]. Any other error comes from the source of randomness.
 func NewBox(cfg Config) (*Box, error) {
 	if err := cfg.validate(); err != nil {
 		return nil, err
@@ -288,11 +288,11 @@ func (b *Box) finish(dst []byte, at int, receiver [member.NodeIDSize]byte) []byt
 // which lies in the spare capacity of dst, and the sender. dst must not overlap the packet.
 // If dst has room and the session is known, nothing is allocated.
 //
-// The error is always a [Reason]. The packet has then changed nothing, except that a share
-// of the budget for new sessions may be spent. After [SessionUnproven] the caller should
-// send what [Box.ClaimWanted] makes of the packet. With [Outdated] the peer is returned, so
-// that it can be told of its later epoch. No error with a zero peer means that the packet
-// was such a request, and needs no more handling.
+// The error is always a [Reason]. A refused packet changes nothing, except that it may use up part
+// of the budget for new sessions. After [SessionUnproven] the caller should pass the packet to
+// [Box.ClaimWanted] and send the result. With [Outdated] the peer is returned, so that it can be
+// told of its later epoch. A nil error with a zero peer means that the packet was a request for
+// this node's claim, and needs no more handling.
 func (b *Box) Open(dst []byte, now member.Time, from netip.AddrPort, packet []byte) ([]byte, Peer, error) {
 	var payload []byte
 	var peer Peer

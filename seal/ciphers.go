@@ -7,16 +7,16 @@ const (
 	// 700 bytes, more than all else that is known of a peer, and two microseconds to derive
 	// again.
 	ciphersKept = 16
-	// ciphersPassed is how many places are looked at for each new session. In a large cluster a
-	// node hears most of its peers now and then, and few of them often: a session that is not
-	// used again soon loses its place even while there is room.
+	// ciphersPassed is the least number of slots that the clock hand passes for each new session.
+	// So a session that is not used again soon is evicted even while there is room. In a large
+	// cluster a node hears from most peers rarely, and from a few often.
 	ciphersPassed = 4
 )
 
-// ciphers keeps the ciphers of busy sessions. A session gets a place when its first packet is
-// opened. Its cipher is kept from the second packet on, if the session still has the place then.
-// Places are given up by the clock algorithm: a hand goes round, and takes those that were not
-// used since it passed them last.
+// ciphers caches the ciphers of busy sessions. A session gets a slot when its first packet is
+// opened. Its cipher is stored at the second packet, if the session still has the slot. Eviction
+// uses the clock algorithm: a hand goes round, and frees the slots that were not used since its
+// last pass.
 type ciphers struct {
 	kept [ciphersKept]keptCipher
 	hand uint8
@@ -29,7 +29,7 @@ type keptCipher struct {
 	aead    cipher.AEAD // nil before the second packet
 }
 
-// find returns the cipher of a session if it is kept at a place, else nil.
+// find returns the cipher of a session if the given slot holds it, else nil.
 func (c *ciphers) find(at uint8, session sessionID, key *ringKey) cipher.AEAD {
 	k := &c.kept[at]
 	if k.session != session || k.aead == nil || k.key != key && k.key.secret != key.secret {
@@ -39,8 +39,8 @@ func (c *ciphers) find(at uint8, session sessionID, key *ringKey) cipher.AEAD {
 	return k.aead
 }
 
-// keep takes the cipher of a session that find has not found at a place. It returns the place at
-// which to look the next time.
+// keep offers a cipher to the cache after find has missed. It returns the slot to pass to find the
+// next time.
 func (c *ciphers) keep(at uint8, session sessionID, key *ringKey, aead cipher.AEAD) uint8 {
 	if c.kept[at].session == session {
 		c.kept[at] = keptCipher{session: session, used: true, key: key, aead: aead}

@@ -59,8 +59,8 @@ func makeClaim(i *Identity, cluster ClusterID, epoch member.Epoch, number uint32
 	return session, append(text, i.Sign(c.signed(cluster, session))...), nil
 }
 
-// sessionOf returns the session that a claim can speak of: the first 96 bits of
-// a SHA-256 over its fields but the signature.
+// sessionOf returns the ID of the session of a claim: the first 96 bits of a SHA-256 over its
+// fields without the signature.
 func sessionOf(text []byte) sessionID {
 	buf := make([]byte, 0, len(sessionDomain)+claimFields)
 	buf = append(buf, sessionDomain...)
@@ -88,8 +88,8 @@ func parseClaim(text []byte) claim {
 	}
 }
 
-// verify reports whether text, from which c was parsed, speaks of this session
-// and is signed by its key.
+// verify reports whether text, from which c was parsed, is a claim for this session and is signed
+// by the key that it contains.
 func (c claim) verify(text []byte, cluster ClusterID, session sessionID) bool {
 	return sessionOf(text) == session &&
 		ed25519.Verify(

@@ -6,8 +6,8 @@ import (
 	"github.com/hearsay-gossip/hearsay/member"
 )
 
-// commonKeys remembers with which key to prove the ring to nodes that lack our primary one.
-// While a key is replaced, two nodes may have different primary keys and another in common.
+// commonKeys remembers which ring key to use in the proof for nodes that lack our primary key.
+// During a rotation, two nodes may have different primary keys and still share a key.
 type commonKeys struct {
 	mu   sync.Mutex
 	byID map[member.NodeID]KeyID
@@ -26,7 +26,7 @@ func (c *commonKeys) note(peer member.NodeID, key KeyID) {
 	c.byID[peer] = key
 }
 
-// with returns the key of a ring with which to prove it to a node.
+// with returns the ring key to use in the proof for a peer.
 func (c *commonKeys) with(peer member.NodeID, ring *Ring) *ringKey {
 	c.mu.Lock()
 	defer c.mu.Unlock()

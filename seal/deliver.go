@@ -35,9 +35,9 @@ var (
 	ErrKeyRefused = errors.New("ring key refused")
 )
 
-// KeyHandler takes a key that another node delivers: the only one of a ring. Proven says
-// that the node has shown a key of this node's ring. When it returns nil, the key must be
-// safe on disk. The text of an error goes back to the other node.
+// KeyHandler handles a ring key that another node delivers, as a ring with that one key. proven is
+// true if the sender has proven that it holds a key of this node's ring. The handler must not
+// return nil before the key is safe on disk. The text of an error is sent back to the other node.
 type KeyHandler func(from member.NodeID, proven bool, key *Ring) error
 
 // HandleKeys makes this node take keys, or not if f is nil.
@@ -49,10 +49,10 @@ func (s *Streams) HandleKeys(f KeyHandler) {
 	s.receive.Store(&f)
 }
 
-// Deliver gives a key of the ring to a node over a connection that this node has opened, and
-// closes it. It returns when the node has the key on disk. TLS proves that it is that
-// node, whatever keys it has. Errors: [ErrRingKey], [ErrNoKeys], [ErrKeyRefused], and those
-// of [Streams.Client].
+// Deliver sends a key of the ring to a node over a connection that this node has opened, and closes
+// the connection. It returns when the receiver has the key on disk. TLS proves the receiver's
+// identity, whichever ring keys it has. Errors: [ErrRingKey], [ErrNoKeys], [ErrKeyRefused], and
+// those of [Streams.Client].
 func (s *Streams) Deliver(ctx context.Context, conn net.Conn, to member.NodeID, id KeyID) error {
 	ring := s.ring.Load()
 	k := ring.find(id)
@@ -60,7 +60,7 @@ func (s *Streams) Deliver(ctx context.Context, conn net.Conn, to member.NodeID, 
 		_ = conn.Close() // nothing was sent on it
 		return fmt.Errorf("deliver key %s: %w", id, ErrRingKey)
 	}
-	defer conn.Close() // what matters has been answered by then
+	defer conn.Close() // the answer has arrived by then, so an error does not matter
 	var refusal error
 	_, err := s.handshake(ctx, conn, func() (_ *Conn, err error) {
 		refusal, err = s.deliver(conn, to, ring, k)
@@ -147,7 +147,8 @@ func (s *Streams) takeKeys(secure *tls.Conn, channel []byte, from member.NodeID)
 	return errors.Join(ErrDelivery, secure.Close())
 }
 
-// readDelivery returns the key that a client delivers, and whether it has shown one of the ring.
+// readDelivery returns the key that a client delivers, and whether the client has proven that it
+// holds a key of the ring.
 func readDelivery(from io.Reader, ring *Ring, channel []byte) (key *Ring, proven bool, err error) {
 	if proven, err = readProofs(from, ring, channel); err != nil {
 		return nil, false, err

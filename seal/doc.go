@@ -55,10 +55,10 @@
 //	session   = SHA-256("hearsay session id 1" | claim without signature), first 12 bytes
 //	signature = Ed25519("hearsay session claim 1" | cluster id | session | epoch | number)
 //
-// So a member can neither put another's name to its own session, nor its own name to another's.
-// The numbers of a node's sessions rise within an epoch, and a receiver refuses a claim that is
-// older than the newest one it knows. Every packet to a peer carries the claim until that peer has
-// acknowledged the session.
+// So a member can neither claim its own session in another's name, nor claim another's session as
+// its own. The numbers of a node's sessions rise within an epoch, and a receiver refuses a claim
+// that is older than the newest one it knows. Every packet to a peer carries the claim until that
+// peer has acknowledged the session.
 //
 // The first session of a node needs no claim. It has number 0 and a salt of zeros. The key, the
 // epoch and the anchor, 128 random bits that a box draws when it is made, are in the signed

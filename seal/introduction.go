@@ -13,9 +13,8 @@ import (
 // of any nodes share one.
 const AnchorSize = 16
 
-// Anchor returns the random name of this box, for the record in which its node tells the
-// others of itself: see [Box.Introduce]. It does not change. An insecure box has none, which
-// is the zero value.
+// Anchor returns the random value that identifies this box. The node publishes it in its signed
+// record: see [Box.Introduce]. It never changes, and is zero for an insecure box.
 func (b *Box) Anchor() [AnchorSize]byte { return b.anchor }
 
 func newAnchor(random io.Reader) (a [AnchorSize]byte, err error) {
@@ -30,8 +29,8 @@ type Introduction struct {
 	PublicKey [ed25519.PublicKeySize]byte
 	Epoch     member.Epoch
 	Anchor    [AnchorSize]byte // of its box, zero if it has none
-	// Mutual says that the node introduces this one to its own box, too, as all releases do
-	// that have this method. It then needs no claim on the first session of this box.
+	// Mutual is set if the other node also calls [Box.Introduce] for this node, as all releases
+	// with that method do. It then needs no claim for the first session of this box.
 	Mutual bool
 }
 

@@ -58,8 +58,8 @@ func readKeyFile(dir, name string) (path string, text []byte, err error) {
 	return path, text, nil
 }
 
-// writeKeyFile makes a new key file, there whole or not at all, also across a
-// power cut. It never replaces a file.
+// writeKeyFile creates a key file atomically: even after a power cut it is complete or absent. It
+// never replaces a file.
 func writeKeyFile(dir, name string, text []byte) error {
 	path := filepath.Join(dir, name)
 	if _, err := os.Lstat(path); err == nil {
@@ -68,8 +68,8 @@ func writeKeyFile(dir, name string, text []byte) error {
 	return install(dir, name, text, publish)
 }
 
-// replaceKeyFile is writeKeyFile in place of what is there: after a power cut
-// the file is the old or the new one.
+// replaceKeyFile is like writeKeyFile, but replaces an existing file. After a power cut the file is
+// either the old or the new one.
 func replaceKeyFile(dir, name string, text []byte) error {
 	return install(dir, name, text, os.Rename)
 }
@@ -82,7 +82,7 @@ func install(dir, name string, text []byte, move func(draft, path string) error)
 	if err != nil {
 		return err
 	}
-	defer func() { _ = os.Remove(draft.Name()) }() // after a link it is a second name, after an error a remainder, and after a rename gone
+	defer func() { _ = os.Remove(draft.Name()) }() // needed after a link or an error; a no-op after a rename
 	_, err = draft.Write(text)
 	if err = errors.Join(err, draft.Sync(), draft.Close()); err != nil {
 		return err

@@ -13,7 +13,7 @@ import (
 // key has its checksum beside it.
 type keyText struct {
 	rest  []byte // lower case, without white space
-	lines []int  // of each byte of rest, and one more for what is missing at the end
+	lines []int  // the line of each byte of rest, then the last line once more
 	line  int    // where the word read last began
 }
 

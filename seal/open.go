@@ -74,7 +74,7 @@ func (b *Box) openKnown(dst []byte, a *arrival, p *peer, s *incoming) ([]byte, P
 	return payload, peer, 0
 }
 
-// affords takes a share of the budgets for new sessions.
+// affords reports whether the budgets allow one more new session, and charges them.
 func (b *Box) affords(a *arrival) bool {
 	return b.in.sources.allow(a.now, a.from) && b.in.derivations.allow(a.now, derivationRate)
 }
@@ -104,7 +104,7 @@ func (b *Box) openUnknown(dst []byte, a *arrival) ([]byte, Peer, Reason) {
 	return b.prove(a, aead, parseClaim(pre.claim), pre, payload)
 }
 
-// prove verifies the claim on a session, and enters it.
+// prove verifies the claim on a session, and adds the session to the table.
 func (b *Box) prove(a *arrival, aead cipher.AEAD, c claim, pre prelude, payload []byte) ([]byte, Peer, Reason) {
 	if c.id == b.identity.ID() {
 		return nil, Peer{}, WrongReceiver

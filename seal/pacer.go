@@ -8,8 +8,8 @@ import (
 	"github.com/hearsay-gossip/hearsay/member"
 )
 
-// Budgets for what an unknown session may cost, from the measured prices: 2
-// microseconds to derive its key and refuse a forgery, 57 to verify its claim.
+// Rate limits for unknown sessions, per second. They follow from measured costs: 2 microseconds to
+// derive a key and refuse a forgery, and 57 to verify a claim.
 const (
 	// sourceRate bounds new sessions from one address. A host of 500 nodes
 	// restarting at once is served within a second.
@@ -52,8 +52,8 @@ const sourceSlots = 512
 // an attacker who invents addresses uses no memory, and cannot choose an address that shares
 // a pacer with a given one.
 //
-// There are slots only after all addresses together have exceeded the budget of one, until a
-// second has passed without a new session: nearly never.
+// The slots are allocated only when all addresses together exceed the budget of one address, which
+// is rare. They are freed after a second without a new session.
 type sources struct {
 	all   pacer
 	seed  maphash.Seed
@@ -81,7 +81,7 @@ func (s *sources) allow(now member.Time, from netip.Addr) bool {
 		text = raw[:8]
 	}
 	slot := &s.slots[maphash.Bytes(s.seed, text)%sourceSlots]
-	if first { // most likely it was this address
+	if first { // this address has most likely used up the shared budget
 		*slot = s.all
 	}
 	return slot.allow(now, sourceRate)

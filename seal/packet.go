@@ -118,7 +118,7 @@ const (
 // prelude is what precedes the payload within the plaintext. Its slices point
 // into the packet; nil means absent.
 type prelude struct {
-	ack   []byte // the first bytes of the session of ours that the peer has proven
+	ack   []byte // the first bytes of the receiver's session ID, once its claim is verified
 	claim []byte
 }
 

@@ -15,10 +15,10 @@ const (
 	// seen. At 30 % loss all three are lost once in 37 claims, and then the peer's next claim
 	// asks again.
 	ackRepeats = 3
-	// introductionTime is how long a new member may take to learn of this node, after this
-	// node has learnt of it. Until then it gets claims. Records reach all in a second or two,
-	// and where they do not, members compare what they know a few times a second. A member that
-	// takes longer refuses one packet, and asks for the claim.
+	// introductionTime is how long a new member may take to learn of this node, after this node has
+	// learnt of it. Until then packets to it carry our claim. Records reach all members in a second
+	// or two, and otherwise anti-entropy runs a few times a second. A member that takes longer
+	// refuses one packet, and asks for the claim.
 	introductionTime = 10 * time.Second
 	// evictionSample is how many entries of the table are compared to find a peer to forget.
 	evictionSample = 32
@@ -184,9 +184,8 @@ func (t *peers) hear(p *peer, now member.Time, pre prelude) {
 	}
 }
 
-// stale returns why a claim on an unknown session must be refused before its
-// signature is worth verifying: the session is older than the newest of its node, or has
-// the number of another one. 0: it need not.
+// stale returns the reason to refuse a claim on an unknown session without verifying its signature,
+// or 0. A claim is stale unless it is newer than the newest known session of its node.
 func (t *peers) stale(c claim) Reason {
 	t.mu.Lock()
 	defer t.mu.Unlock()

@@ -10,7 +10,7 @@ import (
 	"github.com/hearsay-gossip/hearsay/member"
 )
 
-// Roles in a proof, so that neither side can be answered with its own.
+// Roles in a proof. They keep an attacker from sending a node's own proof back to it.
 const (
 	roleClient = "client"
 	roleServer = "server"
@@ -68,7 +68,7 @@ func readProof(from io.Reader, ring *Ring, role string, channel []byte) (p proof
 	return p, nil
 }
 
-// check returns the reason against a proof, or 0.
+// check returns the reason to refuse a proof, or 0.
 func (p *proof) check(ring *Ring, role string, channel []byte) Reason {
 	if p[0] != proofFormat {
 		return BadVersion
@@ -103,7 +103,7 @@ func (s *Streams) sendHello(conn net.Conn) error {
 
 func (s *Streams) readHello(conn net.Conn) (*Conn, error) {
 	var text [helloSize]byte
-	// The magic alone comes first: what speaks another protocol may be shorter.
+	// Read only the magic first: a peer with another protocol may send less than a hello.
 	if _, err := io.ReadFull(conn, text[:len(helloMagic)]); err != nil {
 		return nil, err
 	}

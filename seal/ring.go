@@ -83,10 +83,9 @@ type ringKey struct {
 	suite  Suite
 }
 
-// Ring is a cluster's identifier and its shared keys: the primary, with which a
-// node seals, and others with which it still or already opens. A ring is
-// immutable; changing one makes another, to be handed to [Box.SetRing] and
-// [Streams.SetRing]. It is safe for concurrent use.
+// Ring is a cluster's identifier and its shared keys. A node seals with the primary key, and opens
+// with any of the keys. A ring is immutable: each change returns a new ring, to be passed to
+// [Box.SetRing] and [Streams.SetRing]. It is safe for concurrent use.
 type Ring struct {
 	cluster ClusterID
 	keys    []*ringKey // the primary first; IDs are distinct
@@ -178,7 +177,7 @@ func (r *Ring) Secret(id KeyID) (Key, bool) {
 	return k.secret, true
 }
 
-// SuiteOf returns how the key of an ID seals, and 0 when the ring has none.
+// SuiteOf returns the suite of the key with that ID, or 0 if the ring has no such key.
 func (r *Ring) SuiteOf(id KeyID) Suite {
 	k := r.find(id)
 	if k == nil {
@@ -187,8 +186,8 @@ func (r *Ring) SuiteOf(id KeyID) Suite {
 	return k.suite
 }
 
-// With returns the ring with one more key, which opens but does not seal, of the suite
-// of the primary. A key it already has changes nothing.
+// With returns the ring with one more key, which opens but does not seal. The key gets the suite of
+// the primary. Adding a key that the ring already has changes nothing.
 func (r *Ring) With(secret Key) (*Ring, error) {
 	suite := defaultSuite()
 	if len(r.keys) > 0 {

@@ -87,8 +87,7 @@ func (k *ringKey) encode(text []byte, word string) []byte {
 	return fmt.Appendf(text, "%s %s %s%s\n", word, k.id, hex.EncodeToString(k.secret[:]), suite)
 }
 
-// decodeRing reads what encode wrote, also after it went through people's hands; see
-// [keyText].
+// decodeRing reads what encode wrote, even if copying by hand has changed it; see [keyText].
 func decodeRing(text []byte) (*Ring, error) {
 	t, err := newKeyText(text)
 	if err != nil {

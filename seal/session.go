@@ -108,15 +108,15 @@ type scratch struct {
 	aad   [headerSize + member.NodeIDSize]byte
 }
 
-// set fills in the nonce, 48 zero bits before the counter, and the additional
-// data, the header as sent before the receiver.
+// set fills in the nonce (48 zero bits, then the counter) and the additional data (the header as
+// sent, then the receiver).
 func (s *scratch) set(head []byte, receiver [member.NodeIDSize]byte) {
 	copy(s.nonce[6:], head[headerSize-counterSize:headerSize])
 	copy(s.aad[:], head[:headerSize])
 	copy(s.aad[headerSize:], receiver[:])
 }
 
-// nonceFor returns the nonce as a cipher wants it: whole, or none where it draws its own.
+// nonceFor returns the nonce for a cipher. It is empty if the cipher generates its own nonces.
 func (s *scratch) nonceFor(aead cipher.AEAD) []byte { return s.nonce[:aead.NonceSize()] }
 
 // wantedReceiver stands in the place of the receiver in a request for a claim:

@@ -80,8 +80,8 @@ func NewStreams(cfg StreamConfig) (*Streams, error) {
 	if err != nil {
 		return nil, fmt.Errorf("mint node certificate: %w", err)
 	}
-	// The key exchange is the library's default, hybrid post-quantum: streams
-	// deliver ring keys, and a recording outlives them.
+	// The key exchange is the library's default, hybrid post-quantum. Streams carry ring keys, and
+	// an attacker could record a stream and decrypt it years later.
 	s.client = &tls.Config{
 		MinVersion:             tls.VersionTLS13,
 		Certificates:           []tls.Certificate{certificate},
@@ -109,8 +109,9 @@ func (s *Streams) SetRing(ring *Ring) error {
 	return nil
 }
 
-// Lacked returns the key that a node of this cluster uses and the ring does not have, as
-// learnt when its stream was refused last; false if there is none.
+// Lacked returns the ID of a key that another node of this cluster uses and this ring lacks. It is
+// from the last handshake that failed for that reason. The result is false if none has failed since
+// the ring was set.
 func (s *Streams) Lacked() (KeyID, bool) {
 	if id := s.lacked.Load(); id != nil {
 		return *id, true
@@ -259,8 +260,8 @@ func (s *Streams) refused(peer member.NodeID, ring *Ring, ours, theirs KeyID) er
 	return fmt.Errorf("%w: %s uses ring key %s, which this node lacks", UnknownKey, peer.Short(), theirs)
 }
 
-// answer is the server's side. A client whose proof fails gets no proof from the server,
-// but is told the server's ring, so that its operator sees the reason.
+// answer is the server's side. A client whose proof fails gets no proof from the server. It gets
+// only the IDs of the server's cluster and primary key, so that its operator sees the reason.
 func (s *Streams) answer(conn net.Conn) (*Conn, error) {
 	if s.insecure {
 		proven, err := s.readHello(conn)

@@ -73,8 +73,8 @@ var ErrFIPS = errors.New("GODEBUG=fips140=only allows no ring key of suite " + A
 // MaxOverhead returns the most that [Box.Seal] adds to a payload with this ring, in bytes.
 func (r *Ring) MaxOverhead() int { return MaxOverhead + r.Suite().extra() }
 
-// Validate returns what is wrong with a ring: it has no key, since it was not made by
-// this package, or one that this process may not use ([ErrFIPS]).
+// Validate returns an error if the ring has no key, since it was not made by this package, or if it
+// has a key that this process may not use ([ErrFIPS]).
 func (r *Ring) Validate() error {
 	if r == nil || len(r.keys) == 0 {
 		return fmt.Errorf("%w: the ring has no key: make it with NewRing or LoadRing", ErrConfig)

@@ -27,11 +27,12 @@ const (
 // window is a replay window: it admits each counter once, and none that is too far behind
 // the newest.
 //
-// In a large cluster a node hears each of its peers now and then, so few of the last counters
-// are seen. A window begins as a list of them. When the list is full, it gives up the oldest
-// one and all before it. If that would leave less than windowLeast, the window takes the form
-// of RFC 6479, a ring of words over the counters, where the old words are cleared and reused
-// as the newest counter advances. It returns to the list once the counters are few again.
+// In a large cluster a node hears from each peer only now and then, so it sees few of the peer's
+// recent counters. A window therefore begins as a list of counters. When the list is full, the
+// window drops the oldest counter, and from then on refuses it and all before it. If the window
+// would then span less than windowLeast, it becomes a bitmap as in RFC 6479: a ring of words that
+// are cleared and reused as the newest counter advances. It becomes a list again once it holds few
+// counters.
 //
 // The zero value has seen nothing; counters begin at 1.
 type window struct {
@@ -68,12 +69,12 @@ func (w *window) admit(counter uint64) bool {
 	return true
 }
 
-// reached returns the reach once a counter is the newest.
+// reached returns the value that w.reach will have when counter becomes the newest.
 func (w *window) reached(counter uint64) uint16 {
 	return uint16(min(uint64(w.reach)+counter-w.top, windowSpan))
 }
 
-// rise makes a counter the newest one, and drops those of few that it leaves out of reach.
+// rise makes a counter the newest one, and drops the entries of w.few that are then too old.
 func (w *window) rise(counter uint64) {
 	w.reach = w.reached(counter)
 	kept := w.few[:0]
@@ -85,11 +86,11 @@ func (w *window) rise(counter uint64) {
 	w.top, w.count = counter, uint8(len(kept))
 }
 
-// age returns how far one of few is behind the newest counter.
+// age returns how far an entry of w.few is behind the newest counter.
 func (w *window) age(low uint16) uint16 { return uint16(w.top) - low }
 
-// shorten makes room in few for a counter of some age: it gives up the oldest of all, and
-// what is before it. It reports whether the window is still long enough.
+// shorten makes room in w.few for a counter of the given age, by ending the window before the
+// oldest counter. It returns false, and changes nothing, if the window would be too short.
 func (w *window) shorten(age uint16) bool {
 	oldest := age
 	for _, low := range w.few[:w.count] {
@@ -106,7 +107,7 @@ func (w *window) shorten(age uint16) bool {
 	return true
 }
 
-// widen replaces few by the bitmap.
+// widen replaces the list w.few by the bitmap.
 func (w *window) widen() {
 	w.bits = new([windowWords]uint64)
 	for _, low := range w.few[:w.count] {
@@ -115,7 +116,8 @@ func (w *window) widen() {
 	w.count = 0
 }
 
-// mark marks a counter within reach in the bitmap, and reports whether it was not.
+// mark marks a counter in the bitmap, and reports whether it is new. The counter must be within
+// reach.
 func (w *window) mark(counter uint64) bool {
 	turned := counter/windowBits > w.top/windowBits
 	word := counter / wordBits
@@ -144,7 +146,7 @@ func (w *window) advance(word uint64) {
 	}
 }
 
-// narrow replaces the bitmap by few if its counters fill at most half of few.
+// narrow replaces the bitmap by the list w.few, if the counters fill at most half of the list.
 func (w *window) narrow() {
 	seen := 0
 	for _, word := range w.bits {
