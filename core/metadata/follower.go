@@ -31,7 +31,7 @@ type follower struct {
 	*table
 	*outlet
 	badSignatures uint64 // refused for their signature
-	tooManyKeys   uint64 // refused for their number
+	tooManyKeys   uint64 // refused since the owner has too many keys
 }
 
 // OnRumor handles a write that came as a rumor, and passes it on if it is new.
@@ -82,8 +82,9 @@ func (f *follower) take(publicKey *[wire.PublicKeySize]byte, m *wire.MetaWrite, 
 	return Applied
 }
 
-// onOwn handles a write that another member has of this node. If this process did not make it,
-// and its signature verifies, an earlier one made it, or one that runs with a copy of the key.
+// onOwn handles a write of this node's own metadata that another member has sent. If the signature
+// verifies and this process did not make the write, it comes from an earlier process, or from one
+// that runs with a copy of the key.
 func (f *follower) onOwn(publicKey *[wire.PublicKeySize]byte, g wire.Generation, e *wire.Entry) Outcome {
 	r := &f.own.current
 	epoch := EpochOf(r.generation)

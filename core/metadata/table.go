@@ -26,7 +26,7 @@ type missing struct {
 	// next is a newer generation of which a part has arrived; nil if there is none. It replaces
 	// the current one when it is complete, so that readers never see a part of it.
 	next     *replica
-	askAfter member.Time // missing writes are not asked for before
+	askAfter member.Time // do not ask for missing writes before this time
 }
 
 // next returns the newer generation of which a part has arrived; nil if there is none.
@@ -37,7 +37,7 @@ func (o *owner) next() *replica {
 	return o.missing.next
 }
 
-// miss returns where to note what is missing.
+// miss returns o.missing, and allocates it if needed.
 func (o *owner) miss() *missing {
 	if o.missing == nil {
 		o.missing = new(missing)

@@ -28,8 +28,8 @@ const (
 	tombstonesRatio = 4
 )
 
-// agentPrefix begins the keys that agents publish on their own account, and agentKeysMax is how
-// many of them there may be beside [wire.KeysMax] others.
+// agentPrefix begins the keys that the agent publishes for its own use. An owner may have
+// agentKeysMax of them in addition to [wire.KeysMax] other keys.
 const (
 	agentPrefix  = "hearsay/"
 	agentKeysMax = 16
@@ -70,7 +70,7 @@ func (w *writer) Put(now member.Time, key string, value []byte) error {
 func (w *writer) isFull(key string) bool {
 	log := w.own.current.log()
 	if len(log) < wire.KeysMax {
-		return false // without counting those that have a value
+		return false // fast path: no need to count the live keys
 	}
 	keys, extra := w.own.current.live(), 0
 	for _, e := range log {
@@ -93,7 +93,7 @@ func (w *writer) Delete(now member.Time, key string) error {
 	w.write(now, &wire.Entry{Key: []byte(key), Tombstone: true})
 	held := len(w.own.current.log())
 	if held <= tombstonesMin {
-		return nil // without counting the tombstones
+		return nil // fast path: no need to count the tombstones
 	}
 	live := w.own.current.live()
 	if t := held - live; t > tombstonesMin && (t > tombstonesRatio*live || held > heldMax-agentKeysMax) {
