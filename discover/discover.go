@@ -79,7 +79,7 @@ type Service struct {
 	Tags    []string
 	Meta    map[string]string
 	// TTL is how often the program must call Report: after a longer silence the instance is
-	// Failing. 0: the last report stays valid.
+	// Failing. If TTL is 0, the last report never expires.
 	TTL time.Duration
 }
 
@@ -112,7 +112,7 @@ type Instance struct {
 	Node     string // the name of its node
 	Address  string
 	Port     int
-	Tags     []string // shared, as Meta is: not to be changed
+	Tags     []string // Tags and Meta are shared and must not be changed
 	Meta     map[string]string
 	Health   Health
 	// Reason says what is wrong; empty for a healthy one.

@@ -18,10 +18,10 @@ import (
 	"github.com/hearsay-gossip/hearsay/discover"
 )
 
-// Scheme begins the targets.
+// Scheme is the URL scheme of the targets that this package resolves.
 const Scheme = "hearsay"
 
-// New returns what [google.golang.org/grpc.WithResolvers] takes.
+// New returns a resolver builder for [google.golang.org/grpc.WithResolvers].
 func New(services *discover.Services) resolver.Builder { return builder{services} }
 
 type builder struct{ services *discover.Services }
@@ -59,7 +59,7 @@ func tell(conn resolver.ClientConn, name string, found []discover.Instance) {
 	for i := range found {
 		state.Addresses[i].Addr = found[i].Addr()
 	}
-	_ = conn.UpdateState(state) // an error asks for another resolution, and Watch brings news by itself
+	_ = conn.UpdateState(state) // an error asks to resolve again, but Watch pushes all changes
 }
 
 // watcher is the resolver of one connection.
@@ -68,7 +68,7 @@ type watcher struct {
 	running sync.WaitGroup
 }
 
-// ResolveNow implements [resolver.Resolver]. News come by themselves.
+// ResolveNow implements [resolver.Resolver]. It does nothing, since changes are pushed.
 func (*watcher) ResolveNow(resolver.ResolveNowOptions) {}
 
 // Close implements [resolver.Resolver].

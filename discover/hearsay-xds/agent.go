@@ -102,7 +102,7 @@ func (a *agent) read(ctx context.Context, each func(*news)) error {
 	}
 	defer resp.Body.Close()
 	if resp.StatusCode != http.StatusOK {
-		text, _ := io.ReadAll(io.LimitReader(resp.Body, 1024)) // of an error already
+		text, _ := io.ReadAll(io.LimitReader(resp.Body, 1024)) // best effort: the request has already failed
 		return fmt.Errorf("%w: %s: %s", errAgent, resp.Status, bytes.TrimSpace(text))
 	}
 	lines := bufio.NewScanner(resp.Body)

@@ -82,7 +82,7 @@ func (f *feed) takeService(n *news) {
 	}
 }
 
-// replace makes services the only ones there are.
+// replace replaces all services of the feed, and marks the feed as ready.
 func (f *feed) replace(services map[string]*endpoint.ClusterLoadAssignment) {
 	var gone []string
 	for name := range f.services {
@@ -119,7 +119,7 @@ func (f *feed) change(services map[string]*endpoint.ClusterLoadAssignment, gone 
 	for _, name := range gone {
 		delete(f.services, name)
 	}
-	// Endpoints are there before their cluster, and go after it.
+	// Add endpoints before their cluster, and remove them after it.
 	f.update(f.endpoints, endpoints, nil)
 	f.update(f.clusters, clusters, gone)
 	f.empty(gone)
@@ -142,7 +142,7 @@ func (f *feed) empty(names []string) {
 	f.update(f.endpoints, endpoints, forgotten)
 }
 
-// asked prepares for a proxy that asks for the endpoints of services.
+// asked gives an empty list of endpoints to each unknown service that a proxy asks for.
 func (f *feed) asked(names []string) {
 	f.mu.Lock()
 	defer f.mu.Unlock()

@@ -60,7 +60,7 @@ func run(ctx context.Context, s *settings, log *slog.Logger) error {
 	following.Go(func() { from.follow(ctx, feed, log) })
 	log.Info("waiting for the catalogue", "agent", from.addr, "xds", listener.Addr())
 	select {
-	case <-feed.ready: // a proxy must not take the state before for a cluster without services
+	case <-feed.ready: // before that, a proxy would think that there are no services
 	case <-ctx.Done():
 		return listener.Close()
 	}
@@ -70,7 +70,7 @@ func run(ctx context.Context, s *settings, log *slog.Logger) error {
 
 var errToken = errors.New("the file contains no token")
 
-// token returns what the agent asks readers for; "" for none.
+// token returns the token to send to the agent, or "" if there is none.
 func (s *settings) token() (string, error) {
 	if s.TokenFile == "" {
 		return strings.TrimSpace(os.Getenv("HEARSAY_TOKEN")), nil

@@ -38,8 +38,8 @@ func clusterOf(name string) *cluster.Cluster {
 				ConfigSourceSpecifier: &core.ConfigSource_Ads{Ads: &core.AggregatedConfigSource{}},
 			},
 		},
-		// Envoy would send traffic to endpoints that drain once most do. The catalogue has a guard against mass
-		// failures of its own.
+		// Turn off Envoy's panic mode, which sends traffic to draining endpoints once most
+		// endpoints drain. The catalogue has its own guard against mass failures.
 		CommonLbConfig: &cluster.Cluster_CommonLbConfig{HealthyPanicThreshold: &percent.Percent{}},
 	}
 }
@@ -53,7 +53,7 @@ func endpointsOf(name string, instances []instance) (all *endpoint.ClusterLoadAs
 		switch old := found[at]; {
 		case !ok:
 			unreachable++
-		case t.weight > 0 && (old == nil || t.health < old.health): // of two at one address the healthier counts
+		case t.weight > 0 && (old == nil || t.health < old.health): // the healthiest instance at an address wins
 			found[at] = t
 		}
 	}

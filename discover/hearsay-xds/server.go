@@ -20,9 +20,9 @@ import (
 )
 
 const (
-	// aliveEvery is after how long a silent proxy is asked whether it is there.
+	// aliveEvery is how long a proxy may be silent before it gets a keepalive ping.
 	aliveEvery = 30 * time.Second
-	// pingLeast is how often proxies may ask that.
+	// pingLeast is the shortest allowed interval between keepalive pings from a proxy.
 	pingLeast = 5 * time.Second
 	// requestMax bounds a request: the names of some 100,000 services.
 	requestMax = 16 << 20
