@@ -14,8 +14,9 @@ var (
 // hasRule reports whether the program decides who is a member.
 func (c *Config) hasRule() bool { return c.Merge != nil || c.Alive != nil || c.IPMustBeChecked() }
 
-// admit is the rule for new members, which hearsay asks: a node that it refuses learns the reason.
-// The program may hold a lock while it shuts this node down, and take it in its delegate.
+// admit is called by hearsay to accept or refuse a new member. A refused node is told the reason.
+// The delegates run in another goroutine to avoid a deadlock: the program may hold a lock while it
+// shuts this node down, and take the same lock in a delegate.
 func (m *Memberlist) admit(candidate hearsay.Candidate) error {
 	answer := make(chan error, 1)
 	go func() { answer <- m.ask(candidate) }()
@@ -27,7 +28,8 @@ func (m *Memberlist) admit(candidate hearsay.Candidate) error {
 	}
 }
 
-// ask asks the delegates about a node: the one for merges if it is new.
+// ask checks a node against CIDRsAllowed, the merge delegate (only if the node is new), and the
+// alive delegate.
 func (m *Memberlist) ask(candidate hearsay.Candidate) error {
 	node, err := decodeRecord(candidate.Meta[recordKey])
 	if err != nil {

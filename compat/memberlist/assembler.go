@@ -10,11 +10,12 @@ import (
 
 // assembler puts parcels together. It belongs to the goroutine that receives.
 type assembler struct {
-	limit int // of one whole, in bytes
+	limit int // of one payload, in bytes
 	open  map[wholeID]*whole
 }
 
-// openMax is how many wholes may be incomplete at a time: memberlist's limit of exchanges.
+// openMax is how many payloads may be incomplete at a time. It equals memberlist's limit of
+// concurrent exchanges.
 const openMax = 128
 
 // wholeID identifies the payload that parcels belong to.
@@ -60,7 +61,7 @@ func (a *assembler) add(from member.NodeID, p *parcel, now time.Time, patience t
 	return w.data, true, nil
 }
 
-// makeRoom forgets wholes whose sender has stopped.
+// makeRoom drops incomplete payloads whose sender has stopped. It fails if too many remain.
 func (a *assembler) makeRoom(now time.Time, patience time.Duration) error {
 	if a.open == nil {
 		a.open = make(map[wholeID]*whole)

@@ -2,7 +2,7 @@ package memberlist
 
 import "encoding/binary"
 
-// A batch is messages, each after its length.
+// A batch is a sequence of messages, each prefixed with its length.
 
 // batchOverhead is what a message of up to 16 KiB costs in a batch beside its own bytes.
 const batchOverhead = 2

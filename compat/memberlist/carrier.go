@@ -14,9 +14,9 @@ import (
 	"github.com/hearsay-gossip/hearsay/transport"
 )
 
-// carrier makes a program's [Transport] one for hearsay. It uses the streams alone: the
-// transports of Mimir and Alertmanager open a connection for each packet, or drop packets
-// that follow one another closely. So the datagrams to a peer share one stream (see link).
+// carrier adapts a program's [Transport] to hearsay. It uses only streams, since the transports of
+// Mimir and Alertmanager open a connection for each packet, or drop packets that follow one another
+// closely. So the datagrams to a peer share one stream (see link).
 //
 // Each stream begins with what it is for, and the address of the node that has opened it,
 // which hearsay must know:
@@ -161,7 +161,8 @@ func (c *carrier) accept() {
 	}
 }
 
-// greet reads the header of a stream, which may take as long as its sender likes.
+// greet reads the header of a stream, waiting up to dialTimeout. It then passes the stream on to
+// Accept, or reads datagrams from it.
 func (c *carrier) greet(conn net.Conn) {
 	defer context.AfterFunc(c.ctx, func() { conn.SetReadDeadline(time.Unix(1, 0)) })() //nolint:errcheck // it ends by itself
 	conn.SetReadDeadline(time.Now().Add(dialTimeout))                                  //nolint:errcheck // the same

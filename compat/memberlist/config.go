@@ -21,15 +21,15 @@ const (
 // MetaMaxSize is the most that Delegate.NodeMeta may return, in bytes.
 const MetaMaxSize = 512
 
-// defaultStateLimit is 25 times the state that memberlist 0.7.0 refuses.
+// defaultStateLimit is 25 times memberlist 0.7.0's limit on the size of a state.
 const defaultStateLimit = 512 << 20
 
 // Config says how a [Memberlist] works. Begin with [DefaultLANConfig],
 // [DefaultWANConfig] or [DefaultLocalConfig]. Fields that say "no effect" are there for
 // programs that set them.
 type Config struct {
-	// Name must be unique in the cluster. It may be any text. Log lines about members show it
-	// with "_" for what is no letter, digit, ".", "_" or "-".
+	// Name must be unique in the cluster. It may be any text. Log lines about members show "_" for
+	// each character other than letters, digits, ".", "_" and "-".
 	Name string
 
 	// Transport carries all traffic if it is set. Default: UDP and TCP on BindAddr.
@@ -71,7 +71,7 @@ type Config struct {
 	// random member. In clusters of more than 32 nodes it grows with the logarithm of
 	// their number. 0: only those of [Memberlist.Join].
 	PushPullInterval time.Duration
-	// PushPullNodes is how many members each of them is with. Default 1.
+	// PushPullNodes is how many members the node exchanges states with in each interval. Default 1.
 	PushPullNodes int
 	// StateLimit is the largest state that is taken from another node, in bytes. Default
 	// 512 MiB. memberlist has no such field.
@@ -88,13 +88,13 @@ type Config struct {
 	// slow itself.
 	AwarenessMaxMultiplier int
 
-	// GossipInterval is how often Delegate.GetBroadcasts is called, apart from at once when
+	// GossipInterval is how often Delegate.GetBroadcasts is called. It is also called at once when
 	// a [TransmitLimitedQueue] gets a message.
 	GossipInterval time.Duration
 	// GossipNodes is how many members at a time get a message that this node got from others and
 	// has changed.
 	GossipNodes int
-	// GossipToTheDeadTime has no effect: dead members are called again for a day.
+	// GossipToTheDeadTime has no effect: the node keeps trying to reach dead members for a day.
 	GossipToTheDeadTime time.Duration
 	// GossipVerifyIncoming and GossipVerifyOutgoing have no effect: with a key, all
 	// traffic is sealed, and nothing else is taken.

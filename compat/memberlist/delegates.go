@@ -33,24 +33,24 @@ type EventDelegate interface {
 	NotifyUpdate(*Node)
 }
 
-// ConflictDelegate hears of two nodes with one name. Existing keeps it.
+// ConflictDelegate is notified when two nodes have the same name. The existing node keeps the name.
 type ConflictDelegate interface {
 	NotifyConflict(existing, other *Node)
 }
 
-// MergeDelegate may refuse a node when it is new here: it is called with one at a time. The
-// node does not become a member here, and its [Memberlist.Join] returns the error.
+// MergeDelegate may refuse a node that is new to this one. It is called with one node at a time. A
+// refused node does not become a member here, and its [Memberlist.Join] returns the error.
 type MergeDelegate interface {
 	NotifyMerge(peers []*Node) error
 }
 
-// AliveDelegate may refuse a node by name, address or metadata, as a [MergeDelegate] does. It
-// is called again when a member has changed, which stays as it was after an error.
+// AliveDelegate may refuse a node by name, address or metadata, as a [MergeDelegate] does. It is
+// called again when a member has changed. If it then returns an error, the change is ignored.
 type AliveDelegate interface {
 	NotifyAlive(peer *Node) error
 }
 
-// PingDelegate hears of round trip times: one of a random member in each
+// PingDelegate is notified of round-trip times. The node pings one random member in each
 // [Config.ProbeInterval].
 type PingDelegate interface {
 	// AckPayload returns what goes along with the answer to a ping.

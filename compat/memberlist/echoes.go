@@ -22,7 +22,7 @@ type echoes struct {
 	mu    sync.Mutex
 	sent  map[digest]fate // what became of recent messages
 	swept time.Time
-	owed  []time.Time // when those messages came whose echoes may still follow in other bytes
+	owed  []time.Time // arrival times of messages that may still be echoed in other bytes
 }
 
 // fate is the route of a message, and until when that is remembered.
@@ -59,8 +59,8 @@ func digestOf(message []byte) digest {
 	return digest(sum[:len(digest{})])
 }
 
-// came notes a message that the program is about to get; everybody says that all members
-// get it.
+// came records a message that the program is about to get. everybody is true if the message was
+// sent to all members.
 func (e *echoes) came(message []byte, everybody bool, now time.Time) {
 	e.mu.Lock()
 	defer e.mu.Unlock()

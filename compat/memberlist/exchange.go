@@ -20,7 +20,7 @@ type exchanges struct {
 
 	mu      sync.Mutex
 	waiting map[uint64]*exchange
-	serving chan struct{} // holds one for each answer that is being made
+	serving chan struct{} // semaphore for the answers in progress
 	back    chan *peer    // a member that was gone and has come back
 }
 
@@ -136,7 +136,8 @@ func (e *exchanges) answered(id uint64, kind parcelKind, payload []byte) {
 	}
 }
 
-// answer returns this node's state for that of another, and merges that.
+// answer sends this node's state to a node that has sent its own, and then merges the received
+// state.
 func (e *exchanges) answer(to member.NodeID, id uint64, flags byte, state []byte) {
 	join := flags&flagJoin != 0
 	go func() {
@@ -159,7 +160,8 @@ func (e *exchanges) answer(to member.NodeID, id uint64, flags byte, state []byte
 	}()
 }
 
-// accept waits until the program knows the member that asks, since its state may speak of it.
+// accept waits until the program knows the member that asks, since the member's state may refer to
+// the member itself.
 func (e *exchanges) accept(from member.NodeID) error {
 	ctx, cancel := context.WithTimeout(e.m.ctx, e.m.patience())
 	defer cancel()
@@ -207,7 +209,7 @@ func (e *exchanges) run(ctx context.Context) {
 		return
 	}
 	for {
-		// apart from one another, although all nodes may have started together
+		// The jitter keeps nodes that started together from exchanging at the same time.
 		pause := time.Duration((0.5 + rand.Float64()) * float64(interval) * stretch(e.m.roster.size()))
 		var with []*peer
 		select {

@@ -15,7 +15,7 @@ type inbox struct {
 	ordered [][]byte
 	packets [][]byte
 	held    bool // whether packets wait, see hold
-	open    bool // whether a state was merged: they never wait again
+	open    bool // set once a state was merged; packets are never held after that
 	more    chan struct{}
 	room    chan struct{}
 }

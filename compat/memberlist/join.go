@@ -21,10 +21,10 @@ const joinsMax = 16
 // errNoKey is a guess: a node that has a key closes a stream that is sealed without one.
 var errNoKey = errors.New("the other node closed the stream: perhaps its traffic is encrypted, and this node has no key")
 
-// Join joins the clusters at some addresses: "host:port", "host" with [Config.BindPort], or
-// either of them after the name of a node and a slash. A host may have several addresses,
-// which are all joined. It returns how many were, this node's own included, and an error if
-// none was.
+// Join joins the clusters at the given addresses. Each is "host:port", or "host" for
+// [Config.BindPort], and may be prefixed with the name of a node and a slash. If a host has several
+// addresses, all are joined. Join returns how many addresses it has joined, counting this node's
+// own, and an error if all have failed.
 func (m *Memberlist) Join(existing []string) (int, error) {
 	m.inbox.hold()
 	defer m.inbox.release()

@@ -125,7 +125,7 @@ func (k *Keyring) change(f func() error) error {
 	return nil
 }
 
-// follow has changed called after each change, until stop is called.
+// follow calls changed after each change of the keyring, until stop is called.
 func (k *Keyring) follow(changed func()) (stop func()) {
 	f := &follower{changed}
 	k.mu.Lock()

@@ -20,15 +20,14 @@ const (
 	linkIdle = 15 * time.Second
 )
 
-// datagram is one that has arrived.
+// datagram is a received datagram with its sender.
 type datagram struct {
 	from netip.AddrPort
 	data []byte
 }
 
-// link carries datagrams to one peer over a stream, each after its length of 2 bytes. What
-// finds no room in its queue, or is on the way when the stream breaks, is lost, as in any
-// network.
+// link carries datagrams to one peer over a stream, each prefixed with a 2-byte length. A datagram
+// is lost if the queue is full or the stream breaks, as it may be in any network.
 type link struct {
 	queue chan []byte
 }
@@ -58,7 +57,8 @@ func (c *carrier) Send(to netip.AddrPort, packet []byte) error {
 	}
 }
 
-// serve dials a peer and writes what is sent to it, until it fails or rests.
+// serve dials a peer and writes the queued datagrams, until the stream fails or is idle for
+// linkIdle.
 func (c *carrier) serve(l *link, to netip.AddrPort) {
 	defer func() {
 		c.mu.Lock()

@@ -25,7 +25,8 @@ func (c *Config) logger() *lines {
 	return &lines{to: to, least: slog.LevelDebug}
 }
 
-// forNode returns a log for the node beneath, whose debugging lines are about hearsay.
+// forNode returns the logger for the underlying hearsay node. It drops debug lines, which are about
+// hearsay's internals.
 func (l *lines) forNode() *slog.Logger {
 	quiet := *l
 	quiet.least = slog.LevelInfo

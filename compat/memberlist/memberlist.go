@@ -36,7 +36,7 @@ type Memberlist struct {
 	gossiper  *gossiper
 	exchanges *exchanges
 	pings     *pings
-	streams   chan struct{} // holds one for each large packet on its way
+	streams   chan struct{} // semaphore for the large packets in flight
 
 	ctx      context.Context // of the node's life
 	cancel   context.CancelFunc
@@ -44,9 +44,9 @@ type Memberlist struct {
 	once     sync.Once
 }
 
-// Create starts a node, which is a cluster of its own until it joins another, or is joined.
-// The configuration must not be changed afterwards. Delegates may be called before Create
-// returns; Events.NotifyJoin has been, for the node itself.
+// Create starts a node, which is a cluster of its own until it joins another, or is joined. The
+// configuration must not be changed afterwards. Delegates may be called before Create returns.
+// Events.NotifyJoin is always called for the node itself before then.
 func Create(conf *Config) (*Memberlist, error) {
 	if err := conf.check(); err != nil {
 		return nil, fmt.Errorf("memberlist: %w", err)
@@ -63,7 +63,7 @@ func Create(conf *Config) (*Memberlist, error) {
 	return m, nil
 }
 
-// start starts the node beneath.
+// start starts the underlying hearsay node.
 func (m *Memberlist) start() (err error) {
 	cfg := m.config.nodeConfig()
 	m.probePeriod, m.suspicion = cfg.Timing.ProbePeriod, cfg.Timing.Suspicion
@@ -133,7 +133,7 @@ func (m *Memberlist) nameAt(addr netip.AddrPort) string {
 	return ""
 }
 
-// run begins all that the node does by itself.
+// run starts the background goroutines of the node.
 func (m *Memberlist) run() {
 	// Subscribe first: others may join this node and send before the goroutines below have begun.
 	messages := m.node.Messages(m.ctx, topics...)

@@ -58,7 +58,7 @@ func (m *Memberlist) LocalNode() *Node {
 	return m.roster.self
 }
 
-// GetHealthScore returns how badly this node keeps up: 0 is well.
+// GetHealthScore returns the local health score: 0 is healthy, and higher is worse.
 func (m *Memberlist) GetHealthScore() int { return m.node.Stats().Health }
 
 // ProtocolVersion returns [Config.ProtocolVersion].

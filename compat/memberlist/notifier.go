@@ -5,8 +5,8 @@ import (
 	"sync"
 )
 
-// notifier calls the program's delegates one after another, in a goroutine of its own: a
-// program may hold a lock while it calls this package, and take it in the delegate.
+// notifier calls the program's delegates one at a time, in its own goroutine. A program may hold a
+// lock while it calls this package, and take the same lock in a delegate.
 type notifier struct {
 	mu      sync.Mutex
 	waiting []func()

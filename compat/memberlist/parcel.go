@@ -19,13 +19,14 @@ import (
 type parcel struct {
 	kind   parcelKind
 	flags  byte
-	id     uint64 // of the whole, drawn by its sender
-	total  uint64 // bytes of the whole, uncompressed
+	id     uint64 // of the payload, chosen at random
+	total  uint64 // size of the whole payload, uncompressed
 	offset uint64 // of this part in it
 	data   []byte
 }
 
-// parcelSize is large enough that a stream of 1 Gbit/s and 1 ms waits a tenth of the time.
+// parcelSize is large enough that a stream of 1 Gbit/s with a round trip of 1 ms waits for
+// acknowledgements only a tenth of the time.
 const parcelSize = 1 << 20
 
 // compressMin is the least size at which compression is worth its time.

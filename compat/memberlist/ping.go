@@ -73,7 +73,7 @@ func (s *pings) ping(ctx context.Context, p *peer) (rtt time.Duration, payload [
 // answer returns a ping to its sender.
 func (s *pings) answer(msg *hearsay.Message) {
 	if len(msg.Payload) != 8 {
-		return // it was sent to see whether it arrives
+		return // a ping of roster.verify, which needs no answer
 	}
 	payload := append([]byte(nil), msg.Payload...)
 	if d := s.m.config.Ping; d != nil {

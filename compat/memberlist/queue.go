@@ -33,10 +33,9 @@ type UniqueBroadcast interface {
 	UniqueBroadcast()
 }
 
-// TransmitLimitedQueue is a queue of messages for Delegate.GetBroadcasts. It returns each
-// message several times, and those first that it has returned the fewest times; of these
-// the longest first. Set its fields before its first use. Its methods are safe for
-// concurrent use.
+// TransmitLimitedQueue is a queue of messages for Delegate.GetBroadcasts. It returns each message
+// several times. Messages that were returned least often come first, and among them the longest.
+// Set its fields before its first use. Its methods are safe for concurrent use.
 type TransmitLimitedQueue struct {
 	// NumNodes returns the number of members.
 	NumNodes func() int
@@ -187,7 +186,7 @@ func (q *TransmitLimitedQueue) pick(overhead, limit int) (picked []*queued) {
 			i++
 			continue
 		}
-		// of those that were returned as often, the first that fits
+		// Skip to the first message that fits or has a higher transmit count.
 		skip := sort.Search(len(q.items)-i, func(j int) bool {
 			other := q.items[i+j]
 			return other.transmits > item.transmits || len(other.message) <= free

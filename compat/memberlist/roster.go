@@ -33,7 +33,7 @@ type peer struct {
 	epoch uint64 // when it was started
 	node  *Node
 	seen  hearsay.Member
-	met   atomic.Bool // whether states are or were exchanged since it is here
+	met   atomic.Bool // set once an exchange of states with it has begun
 }
 
 // replaces reports whether p was started at the address of an older process, which has ended.
@@ -85,7 +85,7 @@ func (r *roster) updateAll() {
 	}
 }
 
-// update looks at a member again.
+// update brings the roster up to date with the node's view of one member.
 func (r *roster) update(id member.NodeID) {
 	r.turn.Lock()
 	defer r.turn.Unlock()
@@ -223,8 +223,8 @@ func (r *roster) others() []*peer {
 	return others
 }
 
-// find returns the member at an address: of several processes the newest, since the others
-// must have ended.
+// find returns the member at an address. If several processes have had the address, it returns the
+// newest, since the others must have ended.
 func (r *roster) find(addr netip.AddrPort) *peer {
 	r.mu.RLock()
 	defer r.mu.RUnlock()

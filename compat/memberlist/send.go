@@ -42,7 +42,7 @@ func (m *Memberlist) SendReliable(to *Node, msg []byte) error {
 		return err
 	}
 	if p.id == m.id {
-		go m.inbox.putOrdered(m.ctx, bytes.Clone(msg)) // the caller may hold what the delegate needs
+		go m.inbox.putOrdered(m.ctx, bytes.Clone(msg)) // the caller may hold a lock that the delegate needs
 		return nil
 	}
 	return m.sendWhole(m.ctx, p.id, kindMessage, 0, rand.Uint64(), msg)

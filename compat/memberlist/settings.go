@@ -49,8 +49,8 @@ func (c *Config) installSecretKey() error {
 	return c.Keyring.UseKey(c.SecretKey)
 }
 
-// Bounds of the timing that hearsay gets. Tests of programs ask for milliseconds, in which a
-// busy machine answers nobody.
+// Limits of the timing that hearsay gets. Programs' tests set intervals of a few milliseconds,
+// which is too short for a busy machine to answer.
 const (
 	probePeriodMin = 50 * time.Millisecond
 	gossipMin      = 5 * time.Millisecond
@@ -65,7 +65,7 @@ const (
 	messageMax = 64 << 20
 )
 
-// nodeConfig returns the configuration of the node beneath.
+// nodeConfig returns the configuration of the underlying hearsay node.
 func (c *Config) nodeConfig() hearsay.Config {
 	cfg := hearsay.LAN()
 	cfg.Name = string(nodeName(c.Name))
@@ -85,8 +85,7 @@ func (c *Config) nodeConfig() hearsay.Config {
 	return cfg
 }
 
-// within returns n if hearsay takes it for a count of members, or the nearest number; 0
-// means the default.
+// within limits n to 16, the most that hearsay accepts. It returns standard if n is 0 or less.
 func within(n, standard int) int {
 	if n <= 0 {
 		return standard

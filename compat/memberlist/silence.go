@@ -14,10 +14,10 @@ import (
 //   - A member is unreachable, but too few others are left to confirm its death.
 //   - This node hears nobody, so that it may be cut off itself. It suspects nobody meanwhile.
 //
-// Here such a member is silent, which programs see as gone, if it does not answer a ping
-// either. It is back when it answers one, or when hearsay says that it lives.
+// This package pings such a member. If it does not answer, it is called silent, and programs see it
+// as gone. It is back when it answers a ping, or when hearsay reports it alive.
 
-// doubt is about one member, from the first ping to its answer.
+// doubt is the state of a member that may be silent, from the first ping until it answers.
 type doubt struct {
 	pinged chan struct{} // closed when the present ping has ended; nil without one
 	silent bool          // it did not answer the last
@@ -102,8 +102,8 @@ func (r *roster) verify(ctx context.Context, id member.NodeID, patience time.Dur
 	r.update(id)
 }
 
-// contest finds out whether two processes have one name, or one of them has died. In the second
-// case the other one gets the name as soon as the first is silent.
+// contest pings two members with the same name, and reports a conflict if both answer. If one has
+// died, the other gets the name as soon as the dead one is found silent.
 func (r *roster) contest(holder, rival *peer) {
 	var pings sync.WaitGroup
 	for _, p := range []*peer{holder, rival} {

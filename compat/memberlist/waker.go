@@ -37,7 +37,7 @@ func (w *waker) wake() {
 	for c := range w.listeners {
 		select {
 		case c <- struct{}{}:
-		default: // it is awake
+		default: // a wake-up is already pending
 		}
 	}
 }
