@@ -127,8 +127,8 @@ func (l life) before(other life) bool {
 	return l.epoch < other.epoch || l.epoch == other.epoch && l.incarnation < other.incarnation
 }
 
-// belief is the state of one node in the view of another, as the other one's events tell. State 0:
-// no event mentioned it, or it is forgotten.
+// belief is the state of one node in the view of another, according to the observer's events. The
+// state is 0 if no event has mentioned the node, or if it was forgotten.
 type belief struct {
 	claim member.Claim
 	since time.Duration // when a suspicion began
@@ -145,7 +145,7 @@ type subject struct {
 	reused bool
 }
 
-// begin notes a life among those of its epoch.
+// begin records a life, unless a later one of the same epoch is known.
 func (s *subject) begin(l life) {
 	i, found := slices.BinarySearchFunc(s.lives, l, func(a, b life) int { return cmp.Compare(a.epoch, b.epoch) })
 	switch {
@@ -167,8 +167,8 @@ type Checker struct {
 	counts   [Count]uint64
 	instant  []instant
 	failed   *Violation
-	datagram int    // the most bytes in one
-	members  int    // the most in a table
+	datagram int    // the largest allowed datagram, in bytes
+	members  int    // the most members allowed in a table
 	warped   []bool // nodes whose clock is not that of the cluster
 }
 

@@ -1,4 +1,4 @@
-// Package check holds a simulated cluster to its invariants while it runs.
+// Package check checks the invariants of a simulated cluster while it runs.
 //
 // A [Checker] is a [sim.Watcher]. It does not know how the protocol works, only the rules for its
 // outputs. Its checks take constant time per event, so that they are always on:

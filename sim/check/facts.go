@@ -18,7 +18,7 @@ type Replica interface {
 	Snapshot() sorted.View[*facts.Entry]
 	// Has reports whether a write is known, or was given up.
 	Has(wire.Dot) bool
-	// Self returns the node and its present life.
+	// Self returns the node and its present epoch.
 	Self() facts.Member
 	// Counts reports whether a node in one epoch is a member in the view of this node.
 	Counts(facts.Member) bool
@@ -47,7 +47,7 @@ type SharedFacts struct {
 	writes   writes
 	parts    []*part                        // in the order in which they were made
 	replicas []*replicaOf                   // nil while a node is down
-	next     map[member.NodeID]member.Epoch // the first that a node has surely not used
+	next     map[member.NodeID]member.Epoch // the first epoch that a node has surely not used
 	report   Report
 	blank    bool   // a node has started without its memory
 	overdue  uint64 // how long a value may be seen when its time has passed, in milliseconds
@@ -59,8 +59,8 @@ type Report func(rule Invariant, node int, format string, args ...any)
 // replicaOf is the state that the checker keeps of a running node.
 type replicaOf struct {
 	Replica
-	unmet []*write          // those that it has not had yet
-	had   map[*write]bool   // those that it has; false: it has given them up
+	unmet []*write          // writes that it has not had yet
+	had   map[*write]bool   // writes that it has; false: it has given them up
 	held  map[string]*write // what each key held when it was last looked at
 	// behind are the keys that still show a deleted value. A node that comes back with an old disk
 	// gets the dot of a deletion that all others have forgotten, and then has to ask what it did.
@@ -74,7 +74,7 @@ type replicaOf struct {
 }
 
 const (
-	// clockMax is how far ahead of a node's clock a write may be that moves it, in
+	// clockMax is how far a write may be ahead of a node's clock and still advance that clock, in
 	// milliseconds.
 	clockMax = 30 * 60 * 1000
 	// drift is by how much a clock that runs fast may be ahead of what it is set to,
@@ -271,8 +271,8 @@ func (s *SharedFacts) hiddenAgain(node int, r *replicaOf) {
 	}
 }
 
-// catchesUp reports whether a key still shows a value that is over, since the node is just finding
-// out.
+// catchesUp reports whether a key still holds a value that a deletion or an expired write has
+// replaced, because the node is only now learning of that.
 func (s *SharedFacts) catchesUp(r *replicaOf, key string, e *facts.Entry, before, want *write) bool {
 	if e == nil || e.Deleted() || want == nil || !want.deletes && !s.over(r, want) {
 		return false
@@ -331,8 +331,8 @@ func (s *SharedFacts) meet(node int, r *replicaOf) {
 	}
 }
 
-// member returns a node, from 1, that is a member in the view of another one and for which has is
-// true; 0 if there is none.
+// member looks for another node that node counts as a member, and for which has is true. It returns
+// its number, counted from 1, or 0 if there is none.
 func (s *SharedFacts) member(node int, w *write, has func(*replicaOf) bool) int {
 	for i, other := range s.replicas {
 		if other != nil && i != node && has(other) && s.replicas[node].Counts(other.Self()) &&
@@ -397,7 +397,8 @@ func (s *SharedFacts) over(r *replicaOf, w *write) bool {
 	return w.expires > 0 && r.wall+drift >= w.expires || w.leased && (!r.Alive(w.dot.Origin, w.dot.Epoch) || r.Has(last(w.dot)))
 }
 
-// last returns a dot that a node knows only if it has given up the life.
+// last returns the last possible dot of d's origin and epoch. A node has it only if it has given up
+// that epoch.
 func last(d wire.Dot) wire.Dot {
 	d.Seq = wire.SeqMax
 	return d
@@ -416,8 +417,8 @@ func (s *SharedFacts) ended(w *write) bool {
 	})
 }
 
-// replaced reports whether another node has a later write of a key than one that a node has dropped
-// because it was told that it is dead. The later write is on its way.
+// replaced reports whether r showed w last, and some node has a later write of the key. Then r has
+// dropped w on being told that it is obsolete, and the later write is on its way.
 func (s *SharedFacts) replaced(r *replicaOf, w *write) bool {
 	return r.shown[w.key] == w && slices.ContainsFunc(s.replicas, func(other *replicaOf) bool {
 		return other != nil && slices.ContainsFunc(s.writes.byKey[w.key], func(later *write) bool {

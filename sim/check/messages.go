@@ -366,8 +366,8 @@ func (m *Messages) AtRest(node int) {
 	}
 }
 
-// Backlog returns the first node that still has messages of its own under way, and which; false if
-// there is none.
+// Backlog returns the first node whose own messages are still under way, with the number in flight
+// and the bytes queued. busy is false if there is no such node.
 func (m *Messages) Backlog(nodes []int) (node int, inFlight, queued int, busy bool) {
 	for _, n := range nodes {
 		if s := m.cluster.Machine(n).Broadcasts(); s.InFlight > 0 || s.QueueBytes > 0 {
@@ -451,8 +451,8 @@ func (m *Messages) Receipt(node int, epoch member.Epoch, seq uint64) (reached, l
 	return 0, 0, false
 }
 
-// Reached reports whether all of some nodes but its origin have delivered a
-// message, and the first that has not.
+// Reached reports whether all given nodes except the origin have delivered a message. If not, it
+// also returns the first node that has not.
 func (m *Messages) Reached(nodes []int, origin int, epoch member.Epoch, seq uint64) (lacks int, ok bool) {
 	for _, node := range nodes {
 		if _, got := m.inboxes[node].got[messageID{source{origin, epoch}, seq}]; !got && node != origin {

@@ -41,8 +41,8 @@ type author struct {
 	last   version
 	states map[version]uint64 // what it held, hashed
 	writes map[string][]uint64
-	// After a rollback it may be in the epochs from reusedFrom to before
-	// reusedTo for the second time: no rule can hold in them.
+	// After a rollback the owner may use the epochs in [reusedFrom, reusedTo) a second time. The
+	// invariants cannot hold in these epochs.
 	reusedFrom, reusedTo member.Epoch
 	highest              member.Epoch
 }
@@ -110,8 +110,7 @@ func (c *Metadata) Stepped(node int, now time.Duration, out *core.Output) {
 			c.onDeleted(owner, r, e)
 		}
 	}
-	// Versions are looked at when the step is over: its events are about parts
-	// of what it did.
+	// Check versions only after all events, since each event shows just a part of the step.
 	for i := range out.Events {
 		e := &out.Events[i]
 		if owner, known := c.cluster.Index(e.ID); known && owner != node && !e.ID.IsZero() {

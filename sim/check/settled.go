@@ -99,8 +99,9 @@ func (s *SharedFacts) Stands(node int) {
 	}
 }
 
-// silent reports a write that was given up without telling its writer, if that has not stopped
-// since. A node without memory cannot tell whether it already ran when the write was made.
+// silent reports a violation if a write was given up and its writer, running ever since, was not
+// told. It skips the check once a node has started without its data, since such a node cannot tell
+// whether it already ran when the write was made.
 func (s *SharedFacts) silent(w *write) {
 	if s.blank {
 		return

@@ -54,8 +54,8 @@
 //
 // No node may stand on both sides of a cut.
 //
-// A size is in B, KiB or MiB: up to 4 MiB of a message, which is told once and kept
-// for repair for a while, and up to 64 KiB of metadata, which its owner keeps.
+// A size is in B, KiB or MiB. A message may have up to 4 MiB; it is sent once, and kept for repair
+// for a while. Metadata may have up to 64 KiB, and its owner keeps it.
 //
 // A SET is one of
 //
@@ -70,12 +70,12 @@
 //
 //	converged       every running node lists as alive exactly those that run and
 //	                that it is connected to; a suspect counts as alive, and
-//	                frozen nodes are not asked and may be held either way
+//	                frozen nodes are not asked and may be listed either way
 //	agreed          all running nodes know the same (equal roots)
 //	reached 99%     that share of live nodes knows all that broadcast, write and
 //	                set have told
 //	alive SET   dead SET   left SET
-//	                so hold all that run, are not frozen and not in SET
+//	                all other running, unfrozen nodes list SET in that state
 //	false-positives <= 0
 //	suspicions, verdicts, missed, refused, copies, packets, bytes
 //	                likewise with < <= = >= >; packets and bytes are per node

@@ -39,7 +39,7 @@ type ledger struct {
 	changed                                                        func(observer int) // called if the view of a node may have changed
 }
 
-// belief is the state of one node in the view of another, by the events of that.
+// belief is the state of one node in the view of another, according to the observer's events.
 type belief struct {
 	epoch member.Epoch
 	state member.State // 0: unknown, or forgotten

@@ -137,8 +137,8 @@ type Broadcast struct {
 	ReceiptReached int
 	ReceiptLive    int
 	ReceiptTime    float64
-	// Redelegations are spans that were given to another member, Repaired messages
-	// that a node had to ask for, by nodes that run at the end.
+	// Redelegations counts spans that were given to another member, and Repaired counts messages
+	// that a node had to ask for. Both are summed over the nodes that run at the end.
 	Redelegations, Repaired uint64
 }
 

@@ -26,8 +26,8 @@ type Options struct {
 	// Dead is the share of nodes that are killed at time 0, before the first line, so that the
 	// others have not noticed it yet.
 	Dead float64
-	// Length is how long the run takes at least; 0: as long as the script. With
-	// it, the script's own end is passed over.
+	// Length is the least duration of the run, even if the script ends earlier. If it is 0, the run
+	// ends with the script.
 	Length time.Duration
 	// Trace, if set, takes one line of JSON for each thing that happens.
 	Trace io.Writer

@@ -11,16 +11,14 @@ import (
 	"github.com/hearsay-gossip/hearsay/sim/check"
 )
 
-// RunSeeds runs a script on count random seeds from opts.Seed on, jobs at a
-// time, and returns the results in the order of the seeds: the same for any
-// number of jobs. A timeline, a trace and an inspection are of the first seed
-// alone. If progress is set, it returns for each seed what [Options.Progress]
-// is to be; the functions are called from different goroutines.
+// RunSeeds runs a script on count random seeds from opts.Seed on, jobs at a time. It returns the
+// results in the order of the seeds, and they do not depend on jobs. Timeline, Trace and Inspect
+// apply only to the first seed. If progress is set, it is called for each seed and returns that
+// run's [Options.Progress]. These functions are called from different goroutines.
 //
-// A seed that violates an invariant ends the work: those after it are not run,
-// and the results are of those before it and of itself. On an interruption the
-// results are of the seeds that were finished. The error joins those of the
-// seeds in the results, and that of the context.
+// If a seed violates an invariant, later seeds are not run, and the results end with that seed. If
+// the context ends, the results are those of the finished seeds. The error joins the errors of the
+// returned seeds and of the context.
 func RunSeeds(ctx context.Context, opts Options, count, jobs int, progress func() func(time.Duration)) ([]*Result, error) {
 	results, errs := make([]*Result, count), make([]error, count)
 	var next, bad atomic.Int64

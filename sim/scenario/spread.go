@@ -23,7 +23,7 @@ type payload struct {
 	// carried is how much of it packets have carried, in the unit of size. A chunk of a message is a
 	// part of a copy.
 	carried, size uint64
-	bytes         uint64 // of these packets, what belongs to it with its envelope
+	bytes         uint64 // bytes that it took in packets, with its envelope
 	over          bool   // all of live know it, or another took its place
 }
 
@@ -132,8 +132,8 @@ func (s *spread) sumCopies() (sum float64) {
 // until the node had the payload. They are NaN if that share was not reached.
 type Spread struct {
 	Count int
-	Live  int // nodes that were up at the first
-	// Reached is how many live nodes know the payload that the fewest know.
+	Live  int // nodes that were up when the first payload was made
+	// Reached is the smallest number of live nodes that any payload has reached.
 	Reached              int
 	T50, T99, T100, Mean float64 // ms
 	// Copies, PayloadBytes, ControlBytes and ControlMessages are sent per live node and payload;

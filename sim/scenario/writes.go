@@ -43,7 +43,7 @@ func (w *writes) begin(l *ledger, f *entry) {
 	w.know(&f.payload, f.origin, f.at)
 }
 
-// deleted ends the measurement of an entry that is no more.
+// deleted ends the measurement of an entry that was deleted or replaced.
 func (w *writes) deleted(owner member.NodeID, key string) {
 	for _, f := range w.owned[owner] {
 		if f.key == key {

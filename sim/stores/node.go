@@ -16,8 +16,7 @@ import (
 	"github.com/hearsay-gossip/hearsay/wire"
 )
 
-// node is a place with a store, which is nil while it is down. It is a
-// [check.Replica].
+// node is a simulated node. Its store is nil while it is down. It is a [check.Replica].
 type node struct {
 	*facts.Store
 	run   *run
@@ -25,8 +24,8 @@ type node struct {
 	peer  effect.Peer
 	epoch member.Epoch
 	life  int // counts starts
-	// strange: the node has lost its memory, and has not heard from a node that has one, so it
-	// cannot know how much it lacks.
+	// strange is set if the node has lost its data, and has not yet heard from a node that still
+	// has data. So it cannot know how much it lacks.
 	strange bool
 	disk    [][]byte      // what was saved last; nil: nothing
 	skew    time.Duration // of the wall clock
@@ -125,7 +124,7 @@ func (n *node) step(do func()) {
 	}
 }
 
-// spread sends rumors to a few.
+// spread sends rumors to rumorCopies random nodes.
 func (n *node) spread(rumors []byte) {
 	for range rumorCopies {
 		if to := n.anyOther(); to != nil {
@@ -170,7 +169,7 @@ func (n *node) receive(from *node, believes []acquaintance, payload []byte) {
 const (
 	// probeEvery is how often a node tells a random other its roots.
 	probeEvery = time.Second
-	// rumorCopies is how many nodes are told of a write by each that learns of it.
+	// rumorCopies is the fan-out: a node that learns of a write tells this many others.
 	rumorCopies = 2
 )
 

@@ -12,7 +12,7 @@ import (
 	"github.com/hearsay-gossip/hearsay/wire"
 )
 
-// composite are the names of what is kept in parts.
+// composite are the keys of the counter, the set and the register.
 var composite = []string{"counter", "set", "register"}
 
 // replica lets a node use the counters, sets and registers of applications.

@@ -29,8 +29,8 @@ type Plan struct {
 	// tested alone. Then a node that has lost its memory writes nothing until it has heard from one
 	// that has not.
 	Graves int `json:"graves,omitempty"`
-	// Records is how many records of replaced writes a node keeps for members that may not
-	// have seen these; 0: more than there are.
+	// Records is how many records of replaced writes a node keeps for members that may not have
+	// seen those writes. 0 means a limit that no run reaches.
 	Records int `json:"records,omitempty"`
 	// Together says that writes of one step leave in one packet, as those of a node do; otherwise
 	// each has a packet of its own, which may get lost.
@@ -52,7 +52,7 @@ type Act struct {
 	Text string         `json:"text,omitempty"`
 	Len  int            `json:"len,omitempty"` // of a value
 	TTL  swarm.Duration `json:"ttl,omitempty"` // of a value; 0: for ever
-	// Lease has a value end with its writer.
+	// Lease makes a value end with its writer.
 	Lease bool           `json:"lease,omitempty"`
 	Side  []int          `json:"side,omitempty"` // of a cut: these from all others
 	For   swarm.Duration `json:"for,omitempty"`  // of a cut or crash

@@ -31,11 +31,11 @@ type run struct {
 	now     member.Time
 	agenda  agenda.Agenda[func()]
 	nodes   []*node
-	cuts    []*Act // that last
+	cuts    []*Act // those in effect now
 	calm    bool   // all faults have ended
 	holding bool   // the rules are checked, at the end of the run
 	writes  int
-	sent    int // bytes, but for probes
+	sent    int // bytes, not counting probes
 	checker *check.SharedFacts
 }
 

@@ -42,8 +42,8 @@ func Near(file string) (func(swarm.Seed) *Plan, error) {
 	}, nil
 }
 
-// Search plays the plans of a number of random seeds, from first on, some at once, and stops
-// after the first that violates anything. plan is [Draw], or from [Near].
+// Search plays the plans of runs random seeds in parallel, beginning with first. It stops after the
+// first violation. plan is [Draw], or a result of [Near].
 func Search(plan func(swarm.Seed) *Plan, first swarm.Seed, runs int) Summary {
 	var group sync.WaitGroup
 	var lock sync.Mutex

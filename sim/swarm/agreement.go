@@ -8,7 +8,8 @@ import (
 	"github.com/hearsay-gossip/hearsay/sim/check"
 )
 
-// agreement says whether the core agrees, and which rule it breaks if not.
+// agreement checks whether the core agrees, and finds the rule that it breaks if not. The core is
+// the set of nodes without faults in the liveness phase.
 type agreement struct {
 	*play
 	roster   *roster
@@ -19,7 +20,7 @@ type agreement struct {
 	left []int // those that are left behind, and identities that were wiped
 }
 
-// divide finds out which slots are on which side.
+// divide sorts the slots into ag.core and ag.left.
 func (ag *agreement) divide() {
 	for _, l := range ag.s.Leftovers {
 		ag.left = append(ag.left, ag.roster.slots[l.Node-1])

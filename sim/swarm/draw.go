@@ -45,7 +45,7 @@ func Draw(seed Seed, limits Limits) *Schedule {
 	return d.s
 }
 
-// cluster draws the number of nodes, evenly by its logarithm, and the horizon.
+// cluster draws the number of nodes, log-uniformly, and the horizon.
 func (d *drawing) cluster(limits Limits) {
 	n := 2 << d.below(5)
 	n += d.below(n)
@@ -60,7 +60,7 @@ func (d *drawing) cluster(limits Limits) {
 	d.s.Seeds = 1 + d.below(min(n, 3))
 	longest := cmp.Or(limits.Horizon, horizonMax)
 	horizon := d.scale(min(horizonMin, longest), longest)
-	if n > 50 { // as much work as others
+	if n > 50 { // keeps the run about as cheap as those of smaller clusters
 		horizon = min(horizon, Duration(5*time.Minute))
 	}
 	d.s.Horizon = Duration(time.Duration(horizon).Round(time.Second))
@@ -99,8 +99,8 @@ const (
 	retire = "retire"
 )
 
-// valueMax keeps all metadata of an owner within one frame, which package check
-// counts on; some are too large for a datagram.
+// valueMax keeps all metadata of an owner within one frame, which package check relies on. It still
+// allows values that are too large for a datagram.
 const valueMax = 2000
 
 func (d *drawing) workload() {
@@ -226,7 +226,7 @@ func (d *drawing) damages() {
 	d.add(Fault{At: d.at(), Op: Damage, Share: d.share(0, 0.01), For: d.length()})
 }
 
-// clog draws a duration whose logarithm is even, as the swarms of FoundationDB do (10·e^(−10U) s).
+// clog draws a log-uniform duration, as the swarms of FoundationDB do (10·e^(−10U) s).
 func (d *drawing) clog() Duration { return d.scale(time.Millisecond, 10*time.Second) }
 
 func (d *drawing) clogs() {

@@ -15,9 +15,9 @@ const (
 // skewMax is how many seconds a wall clock may be wrong, either way.
 const skewMax = 600
 
-// common draws writes of shared facts for half of the schedules: of a few keys, so
-// that nodes write over each other's values, and often by clocks that are wrong.
-// It has a random generator of its own, so that the rest of the schedule does not depend on it.
+// common draws writes of shared facts for half of the schedules. They use few keys, so that nodes
+// overwrite each other's values, and the clocks are often wrong. It has its own random generator,
+// so that the rest of the schedule does not depend on it.
 func (d *drawing) common(sunny bool) {
 	s := d.s
 	if d.percent(50) {
@@ -49,8 +49,8 @@ func (d *drawing) common(sunny bool) {
 	slices.SortStableFunc(s.Faults, func(a, b Fault) int { return cmp.Compare(a.At, b.At) })
 }
 
-// oldDisks cuts every other node whose disk is put back off from all others for a while, in
-// which its application goes on writing.
+// oldDisks isolates about half of the nodes whose disk is rolled back, for a while. Their
+// applications keep writing during that time.
 func (d *drawing) oldDisks(keys int) {
 	s := d.s
 	for _, f := range s.Faults {

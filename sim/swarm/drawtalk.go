@@ -85,7 +85,7 @@ func (d *drawing) talk(sunny bool) {
 
 func (d *drawing) talkSites() {
 	s := d.s
-	// A member that is forgotten and learnt of again is told all that is kept once more.
+	// A member that is forgotten and then met again receives all retained messages again.
 	forgetful := s.buggified(shortRetention) || s.buggified(tightMembers)
 	for _, b := range talkSites {
 		switch chance := 15; {

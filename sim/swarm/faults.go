@@ -103,7 +103,7 @@ func (fs *faults) rollback(i int, starts member.Epoch) {
 	fs.roster.start(i)
 }
 
-// move restarts a node at an address that only this fault gives.
+// move restarts a node at a new address, which is unique to this fault.
 func (fs *faults) move(i, fault int, down time.Duration) {
 	slot := fs.roster.slots[i]
 	fs.c.Kill(slot)

@@ -8,7 +8,7 @@ import (
 	"github.com/hearsay-gossip/hearsay/sim"
 )
 
-// window is a present fault on links.
+// window is an active fault on links.
 type window struct {
 	*Fault
 	from, to []bool   // by node, from 0
@@ -129,9 +129,9 @@ func (m *meddler) apply(w *window, l *luck, p *core.Packet, fate *sim.Fate) {
 	}
 }
 
-// damage cuts a payload short or flips a bit of it. Only damage that the codec must notice arrives,
-// and the messages before it are intact. Real nodes would drop all damaged packets, so others are
-// lost.
+// damage truncates a payload or flips one of its bits. The packet is delivered only if the codec
+// must notice the damage, and the messages before it are intact. Otherwise the packet is lost,
+// since real nodes drop all damaged packets.
 func (m *meddler) damage(l *luck, p *core.Packet, fate *sim.Fate) {
 	if len(p.Payload) == 0 {
 		return

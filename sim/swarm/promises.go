@@ -48,10 +48,10 @@ func (p *promises) kept(core []int) bool {
 	return true
 }
 
-// keptSince returns the time since which every node of the core has kept its messages, and goes on
-// keeping them until the limit has passed. A node keeps a message for as long as the window lasts
-// by its own clock, so when that clock leaps ahead, older messages are dropped early. Nobody is
-// told that they are missed before the node publishes again.
+// keptSince returns the earliest time whose messages every node of the core will still keep when
+// limit has passed. A node measures the window by its own clock, so it drops older messages early
+// when that clock jumps ahead. Others do not learn that they missed these messages until the node
+// publishes again.
 func (p *promises) keptSince(core []int, limit time.Duration) time.Duration {
 	since := p.c.Now() + limit - p.s.config().talk.Window
 	latest := since
@@ -117,7 +117,7 @@ func (p *promises) hearsOfEverything(core []int) bool {
 		seq := p.talk.send(slot, size, ordered)
 		all = append(all, last{slot, p.c.Machine(slot).Member(0).Claim.Epoch, seq, size >= largeMin})
 	}
-	// A node in an epoch that it used before is not heard: its numbers are taken.
+	// Skip nodes that reuse an epoch: others take their messages for duplicates.
 	speakers := slices.DeleteFunc(slices.Clone(core), p.said.Ambiguous)
 	if len(speakers) == 0 {
 		p.idle(core)

@@ -10,7 +10,7 @@ import (
 	"github.com/hearsay-gossip/hearsay/core/draw"
 )
 
-// dice is the generator of one purpose under a random seed.
+// dice is a random generator. Each pair of random seed and purpose has its own.
 type dice struct{ *rand.Rand }
 
 func newDice(seed Seed, purpose string) dice {
@@ -29,7 +29,7 @@ func (d dice) share(from, to float64) float64 {
 	return (from*parts + float64(d.below(int((to-from)*parts)+1))) / parts
 }
 
-// between returns a random duration between two, in whole milliseconds if they allow it.
+// between returns a random duration in [from, to]. Above a second it is rounded to milliseconds.
 func (d dice) between(from, to time.Duration) Duration {
 	v := from + draw.Within(d.Rand, to-from+1)
 	if v > time.Second {

@@ -31,8 +31,8 @@ type run struct {
 	liveness   *liveness
 }
 
-// Run plays a schedule. The same schedule gives the same result but for its
-// patience. The error is that of [Schedule.Validate].
+// Run plays a schedule. The same schedule gives the same result, unless Options.Patience or
+// Options.Stop ends the run early. The error is that of [Schedule.Validate].
 func Run(s *Schedule, opts Options) (*Result, error) {
 	if err := s.Validate(); err != nil {
 		return nil, err

@@ -123,7 +123,8 @@ func ddmin[T any](h *shrinker, list func(*Schedule) *[]T) {
 	}
 }
 
-// amounts halves the length and strength of faults, and makes them hit fewer links.
+// amounts simplifies faults and acts. It halves durations and sizes, rounds times, raises shares to
+// 1, and makes faults hit fewer links.
 func (h *shrinker) amounts() {
 	for i := range h.best.Faults {
 		for _, change := range []func(*Fault) bool{
@@ -157,7 +158,7 @@ func (h *shrinker) amounts() {
 	}
 }
 
-// ddminNodes is ddmin for a list in which none means all.
+// ddminNodes is like ddmin, but keeps at least one node, since an empty list means all nodes.
 func ddminNodes(h *shrinker, list func(*Schedule) *[]int) {
 	for at := 0; at < len(*list(h.best)) && len(*list(h.best)) > 1; {
 		if !h.edit(func(s *Schedule) { *list(s) = slices.Delete(*list(s), at, at+1) }) {
@@ -218,7 +219,7 @@ func (s *Schedule) drop(first, last int) {
 		empty := !all && len(f.From) == 0
 		all = len(f.To) == 0
 		f.To = list(f.To)
-		if empty || !all && len(f.To) == 0 { // none left must not mean all
+		if empty || !all && len(f.To) == 0 { // an emptied list would mean all nodes
 			f.ID = -1
 		}
 		f.Node = moved(f.Node)

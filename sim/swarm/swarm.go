@@ -15,10 +15,11 @@ type Swarm struct {
 	Runs    int  // at most; 0: until the context ends
 	Limits  Limits
 	Workers int // runs at once; 0: 1
-	// Twice has every Twice-th run repeated, to compare the hashes of both traces; 0: none.
+	// Twice is n to repeat every n-th run and compare the hashes of both traces, or 0 to repeat
+	// none.
 	Twice   int
 	Options Options
-	// Done, if set, is called after each run, in no order, by one at a time.
+	// Done, if set, is called after each run. The calls come in any order, but never concurrently.
 	Done func(Outcome)
 }
 
@@ -32,7 +33,7 @@ type Outcome struct {
 type Total struct {
 	Runs, Slow, Failed int
 	Twice              int // of the runs, run twice
-	Cut                int // besides: under way when the context ended
+	Cut                int // runs that were stopped early; not counted in Runs
 	NodeTime           time.Duration
 	Checks             [check.Count]uint64
 	Faults             map[Op]int // runs with each kind
@@ -50,9 +51,8 @@ func (s *Swarm) SeedOf(i int) Seed {
 	return Seed(draw.Mix(uint64(s.Seed)+uint64(i)*0x9e3779b97f4a7c15) >> 16) // short enough to type
 }
 
-// Run plays all schedules and returns what they showed together. It ends early,
-// without an error, when the context does; a run that is under way then is not
-// among the runs, unless it found something.
+// Run plays all schedules and returns the sum of their results. It returns early, without an error,
+// when the context ends. An interrupted run is not counted in Runs, unless it found a violation.
 func (s *Swarm) Run(ctx context.Context) *Total {
 	total := &Total{Faults: make(map[Op]int)}
 	options := s.Options

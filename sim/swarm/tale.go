@@ -35,7 +35,8 @@ func (t *Tale) attach(r *roster) {
 	}
 }
 
-// who names a slot: n3, and n3' for the identity that it has after it was wiped.
+// who returns the name of a slot: n3, or n3'1 for the new identity of node 3 after the first wipe
+// of the run.
 func (t *Tale) who(slot int) string {
 	if slot < t.r.s.Nodes {
 		return fmt.Sprintf("n%d", slot+1)
@@ -80,7 +81,7 @@ func (t *Tale) Lines() (lines []string, before int) {
 	return append(lines, t.lines[:t.next]...), t.total - len(t.lines)
 }
 
-// fault notes a fault or a phase. It does nothing for the tale nil.
+// fault records a fault or a phase. It does nothing if t is nil.
 func (t *Tale) fault(format string, args ...any) {
 	if t != nil {
 		t.say(t.r.c.Now(), "*** "+format, args...)

@@ -26,8 +26,8 @@ type talk struct {
 	mended  []uint64 // of each slot: messages that it had to pull, so far
 }
 
-// payload returns the bytes of a numbered message. They differ from those of any other number at
-// every position.
+// payload returns the bytes of a numbered message: the number, then pseudo-random bytes that depend
+// on the number and the position.
 func payload(number uint64, size int) []byte {
 	b := binary.BigEndian.AppendUint64(make([]byte, 0, size+16), number)
 	for i := uint64(0); len(b) < size; i++ {
