@@ -11,6 +11,7 @@ import (
 	"github.com/hearsay-gossip/hearsay/agent/catalog"
 	"github.com/hearsay-gossip/hearsay/agent/recent"
 	"github.com/hearsay-gossip/hearsay/client/api"
+	"github.com/hearsay-gossip/hearsay/internal/glob"
 )
 
 // consulEvents serves messages in the form of Consul's user events.
@@ -68,14 +69,9 @@ func (h *consulEvents) nodesOffering(service, tag string, patterns []string) (na
 	if err != nil {
 		return nil, err
 	}
-	globs := make([]*regexp.Regexp, len(patterns))
-	for i, p := range patterns {
-		globs[i] = globOf(p)
-	}
 	for i := range h.catalog.Instances() {
 		if isService.MatchString(i.Service.Name) && (tag == "" || slices.ContainsFunc(i.Service.Tags, isTag.MatchString)) &&
-			(len(globs) == 0 || slices.ContainsFunc(globs, func(g *regexp.Regexp) bool { return g.MatchString(i.Node.Name) })) &&
-			!slices.Contains(names, i.Node.Name) {
+			glob.Allows(patterns, i.Node.Name) && !slices.Contains(names, i.Node.Name) {
 			names = append(names, i.Node.Name)
 		}
 	}

@@ -4,7 +4,6 @@ import (
 	"errors"
 	"net/http"
 	"net/url"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -12,6 +11,7 @@ import (
 
 	"github.com/hearsay-gossip/hearsay"
 	"github.com/hearsay-gossip/hearsay/client/api"
+	"github.com/hearsay-gossip/hearsay/internal/glob"
 	"github.com/hearsay-gossip/hearsay/member"
 )
 
@@ -126,7 +126,7 @@ func choose(node Node, listLeft time.Duration, q url.Values) ([]hearsay.Member, 
 	chosen := make([]hearsay.Member, 0, len(all))
 	for i := range all {
 		m := &all[i]
-		if (len(states) == 0 || slices.Contains(states, m.State.String())) && (zone == "" || globOf(zone).MatchString(m.Zone)) &&
+		if (len(states) == 0 || slices.Contains(states, m.State.String())) && (zone == "" || glob.Match(zone, m.Zone)) &&
 			(matches(m) || begins(m.ID.String(), ids) && matchesRest(m)) {
 			chosen = append(chosen, *m)
 		}
@@ -225,13 +225,9 @@ func matcher(node Node, f *hearsay.Filter) func(*hearsay.Member) bool {
 	if f.Zone != "" {
 		tags = append(slices.Clone(tags), hearsay.Tag{Key: "zone", Value: f.Zone})
 	}
-	names := make([]*regexp.Regexp, len(f.Names))
-	for i, name := range f.Names {
-		names[i] = globOf(name)
-	}
+	names := f.Names // the caller may change f
 	return func(m *hearsay.Member) bool {
-		named := len(names) == 0 || slices.ContainsFunc(names, func(g *regexp.Regexp) bool { return g.MatchString(m.Name) })
-		return named && isTagged(node, m.ID, tags)
+		return glob.Allows(names, m.Name) && isTagged(node, m.ID, tags)
 	}
 }
 
@@ -240,14 +236,9 @@ func isTagged(node Node, id member.NodeID, tags []hearsay.Tag) bool {
 	if len(tags) == 0 {
 		return true
 	}
-	facts := node.MetaOf(id)
+	meta := node.MetaOf(id)
 	return !slices.ContainsFunc(tags, func(t hearsay.Tag) bool {
-		value, found := facts[t.Key]
-		return !found || !globOf(t.Value).Match(value)
+		value, found := meta[t.Key]
+		return !found || !glob.Match(t.Value, string(value))
 	})
-}
-
-// globOf returns the expression for a pattern in which * stands for any text.
-func globOf(pattern string) *regexp.Regexp {
-	return regexp.MustCompile("(?s)^" + strings.ReplaceAll(regexp.QuoteMeta(pattern), `\*`, ".*") + "$")
 }

@@ -68,6 +68,7 @@ func TestMembersAreListedByIDAndStateInAnyCase(t *testing.T) {
 		"node=" + id(3).String(): 1, "node=0300": 1, "node=030": 0, "node=b": 2, "node=ffff0000": 0,
 		"node=" + id(1).String(): 2, // another one has it as its name
 		"state=DEAD":             1, "node=0300&tag=no=such": 0, "node=0300&zone=eu": 0, "node=0300&zone=us": 1,
+		"zone=%ff": 0, "tag=zone=%ff": 0, // not UTF-8
 	} {
 		resp, err := http.Get("http://" + addr + "/v1/hearsay/members?" + query)
 		if err != nil {

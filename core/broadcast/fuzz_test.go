@@ -109,38 +109,6 @@ func hostile() [][]byte {
 	return all
 }
 
-func FuzzGlob(f *testing.F) {
-	f.Add("web*", "web1")
-	f.Add("*a*b", "aXb")
-	f.Fuzz(func(t *testing.T, pattern, text string) {
-		if len(pattern) > 50 || len(text) > 50 {
-			return
-		}
-		if got, want := glob(pattern, text), slowGlob(pattern, text); got != want {
-			t.Fatalf("glob(%q, %q) = %v, want %v", pattern, text, got, want)
-		}
-	})
-}
-
-// slowGlob follows the definition.
-func slowGlob(pattern, text string) bool {
-	// reach[j]: the pattern so far matches the first j bytes of the text.
-	reach := make([]bool, len(text)+1)
-	reach[0] = true
-	for i := range len(pattern) {
-		next := make([]bool, len(text)+1)
-		for j := range next {
-			if pattern[i] == '*' {
-				next[j] = reach[j] || j > 0 && next[j-1]
-			} else {
-				next[j] = j > 0 && reach[j-1] && text[j-1] == pattern[i]
-			}
-		}
-		reach = next
-	}
-	return reach[len(text)]
-}
-
 func TestHostileMembersAreBounded(t *testing.T) {
 	w := newWorld(t, 3, 1)
 	n := w.nodes[0]

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/hearsay-gossip/hearsay/core/effect"
+	"github.com/hearsay-gossip/hearsay/internal/glob"
 	"github.com/hearsay-gossip/hearsay/member"
 	"github.com/hearsay-gossip/hearsay/wire"
 )
@@ -235,48 +236,19 @@ func (qs *queries) answered(now member.Time, who member.NodeID, seq, index uint6
 
 // Matches reports whether a filter matches this node.
 func (s *common) Matches(f *Filter) bool {
-	named := len(f.Names) == 0
-	for _, pattern := range f.Names {
-		named = named || glob(pattern, string(s.cfg.Name))
-	}
-	fact := func(key, pattern string) bool {
+	named := glob.Allows(f.Names, string(s.cfg.Name))
+	tagged := func(key, pattern string) bool {
 		if s.cfg.Meta == nil {
 			return false
 		}
 		value, ok := s.cfg.Meta(key)
-		return ok && glob(pattern, string(value))
+		return ok && glob.Match(pattern, string(value))
 	}
 	for _, t := range f.Tags {
-		named = named && fact(t.Key, t.Value)
+		named = named && tagged(t.Key, t.Value)
 	}
-	return named && (f.Zone == "" || fact(ZoneKey, f.Zone))
+	return named && (f.Zone == "" || tagged(ZoneKey, f.Zone))
 }
 
 // ZoneKey is the key of a member's zone in its metadata.
 const ZoneKey = "zone"
-
-// glob reports whether text matches a pattern, in which * stands for any bytes. At worst it
-// takes time in proportion to the product of their lengths.
-func glob(pattern, text string) bool {
-	p, t := 0, 0
-	star, mark := -1, 0
-	for t < len(text) {
-		switch {
-		case p < len(pattern) && pattern[p] == '*':
-			star, mark = p, t
-			p++
-		case p < len(pattern) && pattern[p] == text[t]:
-			p++
-			t++
-		case star >= 0: // let the last * take one more
-			mark++
-			p, t = star+1, mark
-		default:
-			return false
-		}
-	}
-	for p < len(pattern) && pattern[p] == '*' {
-		p++
-	}
-	return p == len(pattern)
-}

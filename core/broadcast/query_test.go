@@ -11,25 +11,6 @@ import (
 	"github.com/hearsay-gossip/hearsay/member"
 )
 
-func TestGlob(t *testing.T) {
-	for pattern, texts := range map[string]map[string]bool{
-		"":        {"": true, "a": false},
-		"*":       {"": true, "anything": true},
-		"web*":    {"web": true, "web1": true, "we": false, "aweb": false},
-		"*-eu":    {"web-eu": true, "-eu": true, "web-eu1": false},
-		"a*b*c":   {"abc": true, "aXbYc": true, "abcbc": true, "acb": false},
-		"a**b":    {"ab": true, "aXb": true},
-		"node1":   {"node1": true, "node11": false},
-		"*a*a*a*": {"aaa": true, "aa": false},
-	} {
-		for text, want := range texts {
-			if glob(pattern, text) != want {
-				t.Errorf("glob(%q, %q) is not %v", pattern, text, want)
-			}
-		}
-	}
-}
-
 // asked returns which nodes a query of node 0 was reported at.
 func (w *world) asked(seq uint64) (nodes []int) {
 	for _, n := range w.nodes {
