@@ -2,6 +2,7 @@ package definition
 
 import (
 	"errors"
+	"slices"
 	"strings"
 	"time"
 
@@ -57,11 +58,17 @@ func read(body []byte, f func(*reader, value)) ([]Warning, error) {
 func (r *reader) mesh(o *object) bool {
 	mesh := o.text("kind") != ""
 	for _, name := range []string{"connect", "proxy"} {
-		if f, found := o.get(name); found && len(f.value.fields)+len(f.value.list) > 0 {
+		if f, found := o.get(name); found && (len(f.value.list) > 0 || slices.ContainsFunc(f.value.fields, field.isSet)) {
 			mesh = true
 		}
 	}
 	return mesh
+}
+
+// isSet reports whether a field is neither null nor false.
+func (f field) isSet() bool {
+	on, isBool := f.value.scalar.(bool)
+	return f.value.kind != isScalar || on || !isBool && f.value.scalar != nil
 }
 
 // part is the position of a service or a check in a text, and whether it could be read. If not,

@@ -239,3 +239,9 @@ func FuzzRead(f *testing.F) {
 		}
 	})
 }
+
+func TestAMeshThatIsTurnedOffIsAccepted(t *testing.T) {
+	if _, _, err := Service([]byte(`{"Name": "a", "Connect": {"Native": false, "SidecarService": null}}`)); err != nil {
+		t.Error(err)
+	}
+}

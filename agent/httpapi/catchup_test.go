@@ -61,7 +61,7 @@ func TestChangesApplyToWritesThatACrashHasLost(t *testing.T) {
 	for _, tt := range []struct{ method, path, body, want string }{
 		{"DELETE", "/v1/kv/k", "", ""},
 		{"DELETE", "/v1/kv/k?recurse", "", ""},
-		{"PUT", "/v1/hearsay/kv", `[{"key": "k", "value": "b2xk"}]`, "old"},
+		{"POST", "/v1/hearsay/kv", `[{"key": "k", "value": "b2xk"}]`, "old"},
 	} {
 		node, _, _ := agentOf(t, "a")
 		put := func(value string) {

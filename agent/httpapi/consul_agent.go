@@ -134,7 +134,8 @@ func (h *consulAgent) join(_ http.ResponseWriter, r *http.Request) error {
 }
 
 func (h *consulAgent) leave(_ http.ResponseWriter, r *http.Request) error {
-	ctx, cancel := context.WithTimeout(r.Context(), leaveTimeout)
+	// The goodbye goes on even if the client disconnects.
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(r.Context()), leaveTimeout)
 	defer cancel()
 	_, err := h.agent.Leave(ctx)
 	return err

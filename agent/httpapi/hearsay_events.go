@@ -23,14 +23,13 @@ type choice struct {
 
 // choiceOf reads ?kind= (repeated or separated by commas), ?topic= (repeated) and ?recent. A
 // request with a topic and no kind gets only messages.
-func choiceOf(q url.Values) choice {
-	var c choice
+func choiceOf(q url.Values) (c choice, err error) {
 	c.kinds = itemsOf(q["kind"])
 	if c.topics = q["topic"]; len(c.topics) > 0 && len(c.kinds) == 0 {
 		c.kinds = []string{api.KindMessage}
 	}
-	c.recent = q.Has("recent")
-	return c
+	c.recent, err = flagOf(q, "recent")
+	return c, err
 }
 
 // isKind reports whether a kind of events exists.
@@ -68,7 +67,10 @@ type hearsayEvents struct {
 // section 9.2). A resync comes first, and again wherever events were lost since the reader was too
 // slow.
 func (h *hearsayEvents) stream(w http.ResponseWriter, r *http.Request) error {
-	wanted := choiceOf(r.URL.Query())
+	wanted, err := choiceOf(r.URL.Query())
+	if err != nil {
+		return err
+	}
 	for _, kind := range wanted.kinds {
 		if !isKind(kind) {
 			return refuse(http.StatusBadRequest, api.ReasonBadRequest, "no such kind of event: "+quote(kind))

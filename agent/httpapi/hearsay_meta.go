@@ -53,6 +53,10 @@ func metaEntries(all map[string][]byte) []api.MetaEntry {
 // isOurs reports whether a key of metadata belongs to the agent.
 func isOurs(key string) bool { return catalog.OwnsKey(key) || key == rotation.MetaKey }
 
+func refuseOurs() error {
+	return refuse(http.StatusBadRequest, api.ReasonBadKey, "this key is reserved for the agent")
+}
+
 func (h *hearsayMeta) value(w http.ResponseWriter, r *http.Request) error {
 	key := r.PathValue("key")
 	value, found := h.node.MetaOf(h.node.Self().ID)[key]
@@ -78,7 +82,7 @@ func (h *hearsayMeta) set(w http.ResponseWriter, r *http.Request) error {
 		return refuse(http.StatusBadRequest, api.ReasonBadRequest, "value: missing")
 	}
 	if isOurs(r.PathValue("key")) {
-		return refuse(http.StatusBadRequest, api.ReasonBadKey, "this key is reserved for the catalogue of services")
+		return refuseOurs()
 	}
 	report, err := h.agent.SetMeta(r.Context(), r.PathValue("key"), req.Value)
 	if err != nil {
@@ -90,6 +94,9 @@ func (h *hearsayMeta) set(w http.ResponseWriter, r *http.Request) error {
 func (h *hearsayMeta) delete(w http.ResponseWriter, r *http.Request) error {
 	if err := noCondition(r); err != nil {
 		return err
+	}
+	if isOurs(r.PathValue("key")) {
+		return refuseOurs()
 	}
 	report, err := h.agent.DeleteMeta(r.Context(), r.PathValue("key"))
 	if err != nil {
