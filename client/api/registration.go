@@ -31,6 +31,7 @@ type CheckRegistration struct {
 	Method           string              `json:",omitempty"`
 	Header           map[string][]string `json:",omitempty"`
 	Body             string              `json:",omitempty"`
+	FollowRedirects  bool                `json:",omitempty"`
 	DisableRedirects bool                `json:",omitempty"`
 	TCP              string              `json:",omitempty"`
 	TCPUseTLS        bool                `json:",omitempty"`

@@ -79,17 +79,29 @@ func passing(err error) bool {
 type told struct {
 	ids  map[string]bool
 	last []string // oldest first
+
+	opened time.Time // when the agent opened the first stream, by its clock
+	again  bool      // the present stream is a later one
+}
+
+// resync notes the time of a resync, with which each stream begins. It is before the first one only
+// if the clock of the agent was set back.
+func (o *told) resync(at time.Time) {
+	if o.opened.IsZero() || at.Before(o.opened) {
+		o.opened = at
+	}
 }
 
 // toldMax is how many messages are remembered. An agent that is back repeats 256 at most.
 const toldMax = 1024
 
-// first reports whether a message is new, and remembers it.
+// first reports whether a message is new, and remembers it. A message from before the watch began
+// is not new: the agent repeats those, too, if only the connection was lost.
 func (o *told) first(m *api.Message) bool {
 	if m == nil || m.ID == "" {
 		return true
 	}
-	if o.ids[m.ID] {
+	if o.ids[m.ID] || o.again && m.Time.Before(o.opened) {
 		return false
 	}
 	if o.ids == nil {

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/hearsay-gossip/hearsay/client/api"
 )
@@ -64,4 +65,24 @@ func TestBinaryValuesTakeLittleRoom(t *testing.T) {
 			t.Errorf("%d bytes are shown as %.200s", len(tt.value), got)
 		}
 	}
+}
+
+func TestAWatchThatReconnectsSkipsMessagesFromBeforeItBegan(t *testing.T) {
+	var known told
+	want := func(id string, second int64, isNew bool) {
+		t.Helper()
+		if got := known.first(&api.Message{ID: id, Time: time.Unix(second, 0)}); got != isNew {
+			t.Errorf("%s: new is %v", id, got)
+		}
+	}
+	known.resync(time.Unix(100, 0))
+	want("while the stream was opened", 99, true)
+	want("printed", 101, true)
+	known.again = true
+	known.resync(time.Unix(110, 0))
+	want("before the watch", 90, false)
+	want("printed", 101, false)
+	want("missed", 105, true)
+	known.resync(time.Unix(50, 0))
+	want("after the clock was set back", 51, true)
 }

@@ -63,7 +63,7 @@ func (c *kvGetCmd) Run(t *terminal) error {
 
 // copies holds the flag that says how many members must have a write before the command returns.
 type copies struct {
-	Copies string `placeholder:"N" help:"Wait until N members, or all, have the write, and this agent's disk. Exit with 1 if that takes longer than --timeout."`
+	Copies string `placeholder:"N" help:"Wait until N members, or all, have the write, and this agent's disk. Exit with 1 if that takes longer than --timeout or 20s."`
 }
 
 // terms returns the copies to wait for, with a limit that ends before --timeout.

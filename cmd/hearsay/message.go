@@ -220,6 +220,7 @@ func (c *messageWatchCmd) events(t *terminal, cl *client.Client) iter.Seq2[api.E
 	return func(yield func(api.Event, error) bool) {
 		known, members := told{}, lives{}
 		for e, err := range follow(t, func(ctx context.Context, again bool) iter.Seq2[api.Event, error] {
+			known.again = again
 			return cl.News(ctx, again, kinds, c.Names)
 		}) {
 			switch {
@@ -228,7 +229,10 @@ func (c *messageWatchCmd) events(t *terminal, cl *client.Client) iter.Seq2[api.E
 			case err != nil:
 				yield(e, err)
 				return
-			case e.Kind == api.KindResync || !known.first(e.Message) || e.Member != nil && !members.isNews(&e):
+			case e.Kind == api.KindResync:
+				known.resync(e.Time)
+				continue
+			case !known.first(e.Message) || e.Member != nil && !members.isNews(&e):
 				continue
 			}
 			if !yield(e, nil) {

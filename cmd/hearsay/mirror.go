@@ -104,7 +104,7 @@ func (c *mirrorCmd) copy(ctx context.Context, from, to *client.Client) (copied i
 	return copied, errors.Join(errs...)
 }
 
-// offer registers a copy, and reports the worst status of its checks.
+// offer registers a copy, and reports the worst status of its checks and those of its node.
 func (c *mirrorCmd) offer(ctx context.Context, to *client.Client, s api.AgentService, checks map[string]api.AgentCheck) error {
 	meta := maps.Clone(s.Meta)
 	if meta == nil {
@@ -113,7 +113,7 @@ func (c *mirrorCmd) offer(ctx context.Context, to *client.Client, s api.AgentSer
 	meta[mirrorMeta] = c.From
 	status, output := "passing", "mirrored from "+c.From
 	for _, id := range slices.Sorted(maps.Keys(checks)) {
-		if k := checks[id]; k.ServiceID == s.ID && severity[k.Status] > severity[status] {
+		if k := checks[id]; (k.ServiceID == s.ID || k.ServiceID == "") && severity[k.Status] > severity[status] {
 			status, output = k.Status, k.Name+": "+k.Output
 		}
 	}

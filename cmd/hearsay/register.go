@@ -125,6 +125,10 @@ func (c *registerCmd) read(t *terminal) ([]api.ServiceRegistration, error) {
 		fmt.Fprintf(t.stderr, "hearsay: warning: %s: %s\n", escape(c.File), escape(w.String()))
 		t.warned = append(t.warned, w.Problem) // do not repeat it when the agent reports it
 	}
+	if len(file.Checks) > 0 {
+		outside := errors.New("this check is outside of a service; move it into one, or put the file into the agent's --service-dir")
+		return nil, fmt.Errorf("%s: %w", c.File, file.CheckError(0, outside))
+	}
 	if len(file.Services) == 0 {
 		return nil, errors.New(c.File + " defines no services")
 	}
@@ -168,7 +172,7 @@ func registrationOf(r *catalog.Registration) api.ServiceRegistration {
 func checkRegistrationOf(d *catalog.Definition) api.CheckRegistration {
 	return api.CheckRegistration{
 		ID: d.ID, Name: d.Name, Notes: d.Notes, Status: string(d.Status),
-		HTTP: d.HTTP, Method: d.Method, Header: d.Header, Body: d.Body, DisableRedirects: d.DisableRedirects,
+		HTTP: d.HTTP, Method: d.Method, Header: d.Header, Body: d.Body, FollowRedirects: d.FollowRedirects, DisableRedirects: d.DisableRedirects,
 		TCP: d.TCP, TCPUseTLS: d.TCPUseTLS, UDP: d.UDP, GRPC: d.GRPC, GRPCUseTLS: d.GRPCUseTLS,
 		TLSServerName: d.TLSServerName, TLSSkipVerify: d.TLSSkipVerify, TTL: written(d.TTL),
 		AliasService: d.AliasService, AliasNode: d.AliasNode, Interval: written(d.Interval), Timeout: written(d.Timeout),

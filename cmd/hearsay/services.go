@@ -143,8 +143,15 @@ func (c *checksCmd) Run(t *terminal) error {
 		if c.Node == "" || err != nil {
 			return checks, err
 		}
-		m, err := cl.Member(ctx, c.Node)
-		return slices.DeleteFunc(checks, func(k api.HealthCheck) bool { return k.Node != m.Name }), err
+		name := c.Node // a node that runs no agent has checks, but is not a member
+		if !slices.ContainsFunc(checks, func(k api.HealthCheck) bool { return k.Node == name }) {
+			m, err := cl.Member(ctx, name)
+			if err != nil {
+				return nil, err
+			}
+			name = m.Name
+		}
+		return slices.DeleteFunc(checks, func(k api.HealthCheck) bool { return k.Node != name }), nil
 	})
 	if err != nil {
 		return err
