@@ -135,7 +135,7 @@ func (c chance) check(n int) error {
 // named is a set that a let line has named. The parser has checked that it exists.
 type named string
 
-func (name named) nodes(r *runner) []int { return r.names[string(name)] }
+func (name named) nodes(r *runner) []int { return slices.Clone(r.names[string(name)]) }
 func (name named) check(int) error       { return nil }
 
 // byState is all nodes in a state, such as "down".
