@@ -12,6 +12,7 @@ import (
 	"google.golang.org/grpc/credentials/insecure"
 	"google.golang.org/grpc/health"
 	healthpb "google.golang.org/grpc/health/grpc_health_v1"
+	"google.golang.org/grpc/status"
 
 	"github.com/hearsay-gossip/hearsay"
 	"github.com/hearsay-gossip/hearsay/discover"
@@ -56,5 +57,16 @@ func Example() {
 	defer conn.Close()
 	answer, err := healthpb.NewHealthClient(conn).Check(ctx, &healthpb.HealthCheckRequest{}, grpc.WaitForReady(true))
 	fmt.Println(answer.GetStatus(), err)
-	// Output: SERVING <nil>
+
+	// The client stops calling a server that is no longer registered.
+	if err := services.Deregister("web"); err != nil {
+		log.Fatal(err)
+	}
+	for err == nil {
+		_, err = healthpb.NewHealthClient(conn).Check(ctx, &healthpb.HealthCheckRequest{})
+	}
+	fmt.Println(status.Code(err))
+	// Output:
+	// SERVING <nil>
+	// Unavailable
 }

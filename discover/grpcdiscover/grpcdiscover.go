@@ -51,15 +51,15 @@ func (b builder) Build(target resolver.Target, conn resolver.ClientConn, _ resol
 
 // tell gives a connection the instances of its service.
 func tell(conn resolver.ClientConn, name string, found []discover.Instance) {
-	if len(found) == 0 {
-		conn.ReportError(fmt.Errorf("service %q has no usable instances", name))
-		return
-	}
 	state := resolver.State{Addresses: make([]resolver.Address, len(found))}
 	for i := range found {
 		state.Addresses[i].Addr = found[i].Addr()
 	}
 	_ = conn.UpdateState(state) // an error asks to resolve again, but Watch pushes all changes
+	// After an error alone, gRPC would go on calling the instances that it knows.
+	if len(found) == 0 {
+		conn.ReportError(fmt.Errorf("service %q has no usable instances", name))
+	}
 }
 
 // watcher is the resolver of one connection.
