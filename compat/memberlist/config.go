@@ -155,7 +155,7 @@ type Config struct {
 
 // DefaultLANConfig suits nodes a few milliseconds apart. The node gets the name of the host.
 func DefaultLANConfig() *Config {
-	name, _ := os.Hostname() // an empty one is noticed by Create
+	name, _ := os.Hostname() // if the host has no name, the program has to set one
 	return &Config{
 		Name:                    name,
 		BindAddr:                "0.0.0.0",

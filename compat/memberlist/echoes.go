@@ -23,12 +23,18 @@ type echoes struct {
 	sent  map[digest]fate // what became of recent messages
 	swept time.Time
 	owed  []time.Time // arrival times of messages that may still be echoed in other bytes
+	// emptied counts how often the queue of the program was found empty.
+	emptied uint64
 }
 
 // fate is the route of a message, and until when that is remembered.
 type fate struct {
 	route route
 	until time.Time
+	// own is set for a message that began at this node. If the program queues the same bytes after
+	// its queue was empty, they are a new message.
+	own     bool
+	emptied uint64 // of echoes, when the message was seen
 }
 
 // route says to which members a message of the program goes.
@@ -67,7 +73,7 @@ func (e *echoes) came(message []byte, everybody bool, now time.Time) {
 	if !everybody {
 		return // mostly an echo itself, which the program does not return
 	}
-	e.remember(digestOf(message), routeNone, now)
+	e.remember(digestOf(message), fate{route: routeNone}, now)
 	if len(e.owed) < owedMax {
 		e.owed = append(e.owed, now)
 	}
@@ -82,7 +88,7 @@ func (e *echoes) sort(message []byte, now time.Time) route {
 		e.owed = e.owed[1:]
 	}
 	id := digestOf(message)
-	if before, known := e.sent[id]; known && now.Before(before.until) {
+	if before, known := e.sent[id]; known && now.Before(before.until) && (!before.own || before.emptied == e.emptied) {
 		if before.route == routeNone && len(e.owed) > 0 {
 			e.owed = e.owed[1:]
 		}
@@ -90,15 +96,22 @@ func (e *echoes) sort(message []byte, now time.Time) route {
 	}
 	if len(e.owed) > 0 {
 		e.owed = e.owed[1:]
-		e.remember(id, routeSome, now)
+		e.remember(id, fate{route: routeSome}, now)
 		return routeSome
 	}
-	e.remember(id, routeNone, now)
+	e.remember(id, fate{route: routeNone, own: true}, now)
 	return routeAll
 }
 
+// onEmpty notes that the program has no more messages in its queue.
+func (e *echoes) onEmpty() {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	e.emptied++
+}
+
 // remember notes the route that a message takes from now on. The lock is held.
-func (e *echoes) remember(id digest, to route, now time.Time) {
+func (e *echoes) remember(id digest, next fate, now time.Time) {
 	if e.sent == nil {
 		e.sent = make(map[digest]fate)
 	}
@@ -110,5 +123,6 @@ func (e *echoes) remember(id digest, to route, now time.Time) {
 			}
 		}
 	}
-	e.sent[id] = fate{to, now.Add(sentFor)}
+	next.until, next.emptied = now.Add(sentFor), e.emptied
+	e.sent[id] = next
 }

@@ -74,6 +74,7 @@ func (g *gossiper) round(ctx context.Context) {
 	for range pollsMax {
 		messages := g.m.config.Delegate.GetBroadcasts(batchOverhead, g.limit())
 		if len(messages) == 0 {
+			g.echoes.onEmpty()
 			return
 		}
 		all, some := g.batches(messages)

@@ -35,8 +35,12 @@ func (m *Memberlist) SendBestEffort(to *Node, msg []byte) error {
 	return m.sendPacket(to.FullAddress(), msg)
 }
 
-// SendReliable sends a message of any size to a member, and returns when it has arrived.
+// SendReliable sends a message of up to [Config.StateLimit] bytes to a member, and returns when it
+// has arrived.
 func (m *Memberlist) SendReliable(to *Node, msg []byte) error {
+	if len(msg) > m.stateLimit() { // the receiver would drop it
+		return fmt.Errorf("send %d bytes: StateLimit is %d", len(msg), m.stateLimit())
+	}
 	p, err := m.recipient(to.FullAddress())
 	if err != nil {
 		return err
