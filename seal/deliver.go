@@ -190,8 +190,7 @@ func appendSized(dst, text []byte) []byte {
 	return append(binary.BigEndian.AppendUint16(dst, uint16(len(text))), text...) //nolint:gosec // one key or one refusal
 }
 
-// readSized reads text behind its size. It takes no more memory than has arrived, within
-// the limit.
+// readSized reads text behind its size. It refuses a size above the limit.
 func readSized(from io.Reader, limit int) ([]byte, error) {
 	var size [2]byte
 	if _, err := io.ReadFull(from, size[:]); err != nil {
