@@ -16,8 +16,10 @@ export RAPID_SEED ?= 20261220
 test: ## every gate that needs only Go
 	$(GO) test $(PKG)
 
-race: ## the same under the race detector, without the core, which has no goroutines; needs a C compiler
-	CGO_ENABLED=1 $(GO) test -race $$($(GO) list $(PKG) | grep -v /hearsay/core)
+# The core and the rules of the tree have no goroutines. The detector would make each of the
+# hundreds of commands in the scripts of cmd/hearsay sleep for a second at its end.
+race: ## the same under the race detector; needs a C compiler
+	CGO_ENABLED=1 GORACE=atexit_sleep_ms=10 $(GO) test -race $$($(GO) list $(PKG) | grep -Ev '/hearsay/(core|internal/purity|internal/tidy)')
 
 lint: ## the rules of .golangci.yml; the first run builds the linter
 	tools/lint $(PKG)
