@@ -126,6 +126,23 @@ func TestDefaultsDiffer(t *testing.T) {
 	})
 }
 
+// Tests of applications close a node and start it again within a millisecond, or within no time at
+// all in a bubble.
+func TestANodeThatStartsRightAfterCloseHasALargerEpoch(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		v := newVirtual(t)
+		var last uint64
+		for range 3 {
+			n := v.start(1, func(c *Config) { c.Epoch = 0 })
+			if epoch := n.Self().Epoch; epoch <= last {
+				t.Errorf("epoch %d follows %d", epoch, last)
+			}
+			last = n.Self().Epoch
+			closeNode(t, n)
+		}
+	})
+}
+
 // fakeResolver knows the addresses of some names; an SRV name lists host:port.
 type fakeResolver map[string][]string
 

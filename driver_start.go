@@ -38,6 +38,7 @@ func newNode(ctx context.Context, cfg Config) (*Node, error) {
 		return nil, err
 	}
 	cfg = cfg.filled()
+	clockEpoch := cfg.Epoch == 0
 	if err := cfg.draw(); err != nil {
 		return nil, err
 	}
@@ -45,6 +46,9 @@ func newNode(ctx context.Context, cfg Config) (*Node, error) {
 		id: cfg.Identity.ID(), cfg: cfg, base: time.Now(), log: cfg.Logger.With("node", cfg.Name),
 		inbox: make(chan *packet, inboxSize), frames: make(chan streams.Frame), commands: make(chan func(*driver)),
 		drops: drops.NewCounter(), reports: reports.New(), joined: newLatch(), done: make(chan struct{}),
+	}
+	if clockEpoch {
+		n.closable = core.Time(member.EpochResolution)
 	}
 	n.ctx, n.cancel = context.WithCancel(context.Background())
 	if err := n.bind(ctx); err != nil {

@@ -26,6 +26,7 @@ type Node struct {
 	id        member.NodeID
 	cfg       Config    // with defaults filled in
 	base      time.Time // when the node was made: time 0 of its protocol
+	closable  core.Time // Close waits until then, so that the next start gets a larger epoch
 	transport transport.Transport
 	box       *seal.Box
 	streams   *streams.Pool
@@ -199,9 +200,13 @@ func (n *Node) stop() {
 // goodbye, so other members have to find out by probing; call [Node.Leave] before. What the node
 // knew at the end can still be read. The error is that of closing the sockets, and further calls
 // return the same.
+//
+// If [Config.Epoch] is 0, Close returns 4 ms after the start at the earliest, so that a node which
+// is started next gets a larger epoch from the clock.
 func (n *Node) Close() error {
 	n.cancel()
 	<-n.done
+	time.Sleep(n.closable.Sub(n.now()))
 	return n.closeErr
 }
 

@@ -10,10 +10,10 @@ const (
 	// its earlier epochs. A later one is certainly wrong, and would leave no room for the epochs
 	// after it.
 	EpochCredible = EpochMax - 1<<32
+	// EpochResolution is the unit of time in which epochs are counted, about 4 ms. Two starts get
+	// different epochs from the clock only if they are that far apart.
+	EpochResolution = time.Second / 256
 
-	// epochsPerSecond is how many times a node can start in a second so that later starts still
-	// have larger epochs. A start takes longer than 4 ms.
-	epochsPerSecond = 256
 	// epochStep bounds the random step from one epoch to the next if the clock is wrong. Two
 	// copies of a disk then choose the same epoch in one of epochStep starts. A device whose
 	// clock never works can start 18 million times.
@@ -29,7 +29,7 @@ const (
 // it is wrong, and the epoch is last plus a random step. The result can be above [EpochMax] only
 // if last was close to it.
 func NextEpoch(last Epoch, wall int64, random uint64) Epoch {
-	clock := Epoch(max(wall, 0) / (int64(time.Second) / epochsPerSecond))
+	clock := Epoch(max(wall, 0) / int64(EpochResolution))
 	if clock > last && clock <= EpochCredible {
 		return clock
 	}
