@@ -36,9 +36,11 @@ type peer struct {
 	met   atomic.Bool // set once an exchange of states with it has begun
 }
 
-// replaces reports whether p was started at the address of an older process, which has ended.
+// replaces reports whether p was started at the address of an older process, which has ended. This
+// node knows that it is the newer one. Other processes are compared by their epochs, which gives
+// the wrong answer if the clock of their host went back: see vacate.
 func (p *peer) replaces(older *peer) bool {
-	return p.epoch > older.epoch && p.seen.Addr == older.seen.Addr
+	return p.seen.Addr == older.seen.Addr && !older.seen.Self && (p.seen.Self || p.epoch > older.epoch)
 }
 
 func newRoster(m *Memberlist) *roster {
@@ -163,7 +165,8 @@ func (r *roster) lose(id member.NodeID, as member.State) {
 }
 
 // vacate tells that the holder of a name is gone, and gives the name to another member that
-// claims it, if there is one.
+// claims it, if there is one. A process that the holder has replaced gets the name only when it
+// answers a ping, since it has probably ended. The lock is held.
 func (r *roster) vacate(p *peer, state NodeStateType) {
 	delete(r.holders, p.node.Name)
 	gone := *p.node
@@ -171,7 +174,12 @@ func (r *roster) vacate(p *peer, state NodeStateType) {
 	r.tell(EventDelegate.NotifyLeave, &gone)
 	var heir *peer
 	for _, other := range r.known {
-		if other.node.Name == p.node.Name && !p.replaces(other) && (heir == nil || other.epoch < heir.epoch) {
+		switch {
+		case other.node.Name != p.node.Name:
+		case p.replaces(other):
+			delete(r.known, other.id)
+			r.doubtAbout(other.id).silent = true
+		case heir == nil || other.epoch < heir.epoch:
 			heir = other
 		}
 	}
@@ -230,7 +238,7 @@ func (r *roster) find(addr netip.AddrPort) *peer {
 	defer r.mu.RUnlock()
 	var found *peer
 	for _, p := range r.known {
-		if p.seen.Addr == addr && (found == nil || p.epoch > found.epoch) {
+		if p.seen.Addr == addr && (found == nil || p.replaces(found)) {
 			found = p
 		}
 	}

@@ -4,7 +4,6 @@ import (
 	"errors"
 	"net"
 	"net/netip"
-	"runtime"
 	"slices"
 	"sync"
 	"testing"
@@ -76,9 +75,6 @@ func TestAProcessHasNoConflictWithItsFormerOne(t *testing.T) {
 	if err := b.list.Shutdown(); err != nil {
 		t.Fatal(err)
 	}
-	for member.NextEpoch(0, time.Now().UnixNano(), 0) <= member.Epoch(b.list.node.Self().Epoch) {
-		runtime.Gosched() // 4 ms at most, in which no process starts again
-	}
 	again := start(t, "b", func(c *Config) { c.BindPort = int(b.list.LocalNode().Port) })
 	again.join(a)
 	for _, p := range []*program{a, again} {
@@ -92,6 +88,29 @@ func TestAProcessHasNoConflictWithItsFormerOne(t *testing.T) {
 		t.Fatal(err)
 	}
 	again.await("hello", func() bool { return slices.Contains(again.heard, "hello") })
+}
+
+// If the clock of a host goes back between two starts, the process that has ended seems to be the
+// newer one.
+func TestAProcessOutlivesAFormerOneWithALargerEpoch(t *testing.T) {
+	a, b := start(t, "a", quick), start(t, "b", quick)
+	b.join(a)
+	a.await("b", func() bool { return len(a.events) == 2 })
+	for _, p := range []*program{a, b} {
+		live := p.list.roster.knows(b.list.id)
+		former := &peer{id: member.NodeID{1}, epoch: live.epoch + 1, node: live.node, seen: live.seen}
+		former.seen.Self = false
+		p.list.roster.place(former)
+		p.list.roster.lose(former.id, member.Dead)
+	}
+	a.await("return of b", func() bool { return len(a.events) == 4 })
+	if want := []string{"leave b meta of b", "join b meta of b"}; !slices.Equal(a.events[2:], want) {
+		t.Errorf("a hears %q, want %q at the end", a.events, want)
+	}
+	b.list.notifier.settle(t.Context())
+	if slices.Contains(b.events, "leave b meta of b") {
+		t.Errorf("b hears that it has left itself: %q", b.events)
+	}
 }
 
 // quick shortens suspicions. As in memberlist, SuspicionMaxTimeoutMult is for more members.

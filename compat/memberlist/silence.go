@@ -70,14 +70,18 @@ func (r *roster) doubtful() (ids []member.NodeID) {
 	return ids
 }
 
+// doubtAbout returns the doubt about a member, and begins one if there is none. The lock is held.
+func (r *roster) doubtAbout(id member.NodeID) *doubt {
+	if r.doubts[id] == nil {
+		r.doubts[id] = new(doubt)
+	}
+	return r.doubts[id]
+}
+
 // verify finds out whether a member is silent. The ping is a message that hearsay repeats.
 func (r *roster) verify(ctx context.Context, id member.NodeID, patience time.Duration) {
 	r.mu.Lock()
-	d := r.doubts[id]
-	if d == nil {
-		d = new(doubt)
-		r.doubts[id] = d
-	}
+	d := r.doubtAbout(id)
 	running := d.pinged
 	if running != nil {
 		r.mu.Unlock()
