@@ -68,9 +68,9 @@ linters:
             github.com/hearsay-gossip/hearsay/wire]
         core-importers: # the machine has two drivers; view shows it, one example drives a part of it, and one test loses its packets
           list-mode: lax
-          files: ["$all", "!${base-path}/*.go", "!**/internal/{drops,membership,misplaced,outgoing}/**", "!**/core/**", "!**/sim/**", "!**/view/**", "!**/examples/maelstrom/**", "!**/rotation/sim_test.go"]
+          files: ["$all", "!${base-path}/*.go", "!**/internal/{driver,drops,membership,misplaced,outgoing}/**", "!**/core/**", "!**/sim/**", "!**/view/**", "!**/examples/maelstrom/**", "!**/rotation/sim_test.go"]
           deny:
-            - {pkg: github.com/hearsay-gossip/hearsay/core, desc: only the root package and sim drive the machine}
+            - {pkg: github.com/hearsay-gossip/hearsay/core, desc: only the node and sim drive the machine}
         beside-core: # bytes in, bytes out
           list-mode: lax
           files: ["**/seal/**", "**/snapshot/**", "**/transport/**"]
@@ -87,7 +87,7 @@ linters:
             - {pkg: github.com/hearsay-gossip/hearsay/transport, desc: the simulator is its own network}
         embeddable: # what an application imports brings no third-party module along
           list-mode: strict
-          files: ["${base-path}/*.go", "**/agent/catalog/**", "**/core/**", "**/discover/*.go", "**/epidemic/*.go", "**/internal/{advertise,backpressure,drops,eventlog,feed,gate,hostaddr,index,membership,misplaced,outgoing,reports,resolve,seeding,streams}/**",
+          files: ["${base-path}/*.go", "**/agent/catalog/**", "**/core/**", "**/discover/*.go", "**/epidemic/*.go", "**/internal/{advertise,backpressure,driver,drops,eventlog,feed,gate,hostaddr,index,membership,misplaced,outgoing,reports,resolve,seeding,streams}/**",
             "**/ring/*.go", "**/seal/**", "**/sim/*.go",
             "**/snapshot/**", "**/transport/**", "**/view/**", "!$test", "!**/*test/**"]
           allow: [$gostd, github.com/hearsay-gossip/hearsay, golang.org/x/net, golang.org/x/sys]

@@ -138,9 +138,9 @@ func TestADroppedSequenceIsGivenUp(t *testing.T) {
 		tell(t, n, 1)
 		some(dropped, 1, func(m Message) string { return m.Topic })
 	}
-	for try := 0; n.messages.Len() > 1; try++ {
+	for try := 0; n.driver.Messages.Len() > 1; try++ {
 		if try == 1000 {
-			t.Fatalf("%d sequences are kept, want 1", n.messages.Len())
+			t.Fatalf("%d sequences are kept, want 1", n.driver.Messages.Len())
 		}
 		runtime.GC()
 	}

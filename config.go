@@ -3,10 +3,13 @@ package hearsay
 import (
 	"cmp"
 	"context"
+	"crypto/rand"
+	"encoding/binary"
 	"errors"
 	"fmt"
 	"iter"
 	"log/slog"
+	"maps"
 	"net"
 	"net/netip"
 	"slices"
@@ -20,6 +23,8 @@ import (
 	"github.com/hearsay-gossip/hearsay/member"
 	"github.com/hearsay-gossip/hearsay/seal"
 	"github.com/hearsay-gossip/hearsay/transport"
+	"github.com/hearsay-gossip/hearsay/transport/stream"
+	"github.com/hearsay-gossip/hearsay/transport/udp"
 	"github.com/hearsay-gossip/hearsay/wire"
 )
 
@@ -267,4 +272,42 @@ func (c Config) filled() Config {
 		c.Resolver = resolve.System{Resolver: net.DefaultResolver}
 	}
 	return c
+}
+
+// draw fills in the defaults that are random or depend on the time.
+func (c *Config) draw() (err error) {
+	if c.Identity == nil {
+		if c.Identity, err = seal.NewIdentity(rand.Reader); err != nil {
+			return err
+		}
+	}
+	var b [16]byte
+	if _, err = rand.Read(b[:]); err != nil {
+		return fmt.Errorf("draw epoch and random seed: %w", err)
+	}
+	c.Epoch = cmp.Or(c.Epoch, uint64(member.NextEpoch(0, time.Now().UnixNano(), binary.NativeEndian.Uint64(b[:8]))))
+	c.RandomSeed = cmp.Or(c.RandomSeed, binary.NativeEndian.Uint64(b[8:]))
+	return nil
+}
+
+// listen returns the transport of the configuration, or opens the sockets.
+func (c *Config) listen(ctx context.Context) (transport.Transport, error) {
+	switch {
+	case c.Transport != nil:
+		return c.Transport, nil
+	case c.StreamOnly:
+		return stream.Listen(ctx, c.Bind)
+	default:
+		return udp.Listen(ctx, c.Bind)
+	}
+}
+
+// firstMeta returns the metadata that the node publishes from the start: Meta and the zone.
+func (c *Config) firstMeta() map[string][]byte {
+	meta := make(map[string][]byte, len(c.Meta)+1)
+	maps.Copy(meta, c.Meta)
+	if c.Zone != "" {
+		meta[broadcast.ZoneKey] = []byte(c.Zone)
+	}
+	return meta
 }

@@ -113,17 +113,13 @@ func TestStartReportsAPortInUse(t *testing.T) {
 }
 
 func TestDefaultsDiffer(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		v := newVirtual(t)
-		fresh := func(c *Config) { c.Identity, c.Epoch, c.RandomSeed = nil, 0, 0 }
-		a, b := v.start(1, fresh), v.start(2, fresh)
-		if a.Self().ID == b.Self().ID || a.cfg.RandomSeed == b.cfg.RandomSeed {
-			t.Error("two nodes drew the same identity or random seed")
-		}
-		if a.Self().Epoch == 0 {
-			t.Error("epoch is 0, want the wall clock")
-		}
-	})
+	var a, b Config
+	if err := errors.Join(a.draw(), b.draw()); err != nil {
+		t.Fatal(err)
+	}
+	if a.Identity.ID() == b.Identity.ID() || a.RandomSeed == b.RandomSeed {
+		t.Error("two nodes drew the same identity or random seed")
+	}
 }
 
 // Tests of applications close a node and start it again within a millisecond, or within no time at

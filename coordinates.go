@@ -3,6 +3,7 @@ package hearsay
 import (
 	"time"
 
+	"github.com/hearsay-gossip/hearsay/internal/driver"
 	"github.com/hearsay-gossip/hearsay/member"
 	"github.com/hearsay-gossip/hearsay/view"
 )
@@ -30,13 +31,13 @@ type Coordinate = view.Coordinate
 // Use it to prefer members that are near. It does not say whether a member can be reached, and
 // differences of a few milliseconds mean nothing.
 func (n *Node) RTT(a, b member.NodeID) (rtt time.Duration, known bool) {
-	n.read(func(d *driver) { rtt, known = d.machine.RTT(a, b) })
+	n.driver.Read(func(l *driver.Loop) { rtt, known = l.Machine.RTT(a, b) })
 	return rtt, known
 }
 
 // Coordinates returns the coordinates of the live members that have sent one. To order many
 // members by distance, compare these by [Coordinate.RTT], which does not ask the node each time.
 func (n *Node) Coordinates() (all map[member.NodeID]Coordinate) {
-	n.read(func(d *driver) { all = d.lens.Coordinates() })
+	n.driver.Read(func(l *driver.Loop) { all = l.Lens.Coordinates() })
 	return all
 }

@@ -8,6 +8,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/hearsay-gossip/hearsay/internal/driver"
 	"github.com/hearsay-gossip/hearsay/member"
 )
 
@@ -270,7 +271,7 @@ func TestAPausedNodeAccusesNobody(t *testing.T) {
 		nodes := v.cluster(3)
 		seen := watch(t, nodes[0])
 		const pause = 3 * time.Second
-		if err := nodes[0].do(t.Context(), func(*driver) { time.Sleep(pause) }); err != nil {
+		if err := nodes[0].driver.Do(t.Context(), func(*driver.Loop) { time.Sleep(pause) }); err != nil {
 			t.Fatal(err)
 		}
 		time.Sleep(patience)

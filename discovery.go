@@ -1,6 +1,9 @@
 package hearsay
 
-import "github.com/hearsay-gossip/hearsay/member"
+import (
+	"github.com/hearsay-gossip/hearsay/internal/driver"
+	"github.com/hearsay-gossip/hearsay/member"
+)
 
 // Discovery lists the members for programs that look for somebody to talk to, or that place
 // something on members, such as a hash ring or a load balancer. It leaves out members that are
@@ -22,7 +25,7 @@ func (n *Node) Discovery() *Discovery { return &Discovery{n} }
 
 // Members returns the members to talk to, this node first. The slice is shared and must not be
 // changed.
-func (d *Discovery) Members() []Member { return d.node.members.Load().Discovered() }
+func (d *Discovery) Members() []Member { return d.node.driver.Members().Discovered() }
 
 // LookupID returns a member by its ID; false if it is not one to talk to.
 func (d *Discovery) LookupID(id member.NodeID) (Member, bool) {
@@ -40,10 +43,10 @@ func (d *Discovery) LookupID(id member.NodeID) (Member, bool) {
 // MetaOf returns a copy of what a member publishes, or of what it published when it was last
 // heard of. It is nil if the member is not one to talk to.
 func (d *Discovery) MetaOf(id member.NodeID) (all map[string][]byte) {
-	d.node.read(func(dr *driver) {
-		if m, known := dr.lens.Lookup(id); known {
+	d.node.driver.Read(func(l *driver.Loop) {
+		if m, known := l.Lens.Lookup(id); known {
 			if _, shown := m.Discovered(); shown {
-				all = dr.metaOf(id)
+				all = l.MetaOf(id)
 			}
 		}
 	})
@@ -64,9 +67,9 @@ func (d *Discovery) Held() int {
 // LastMetaOf returns a copy of what a member publishes, or of what it published when it was last
 // heard of, also if it is dead. It is nil if the member is unknown or has left.
 func (n *Node) LastMetaOf(id member.NodeID) (all map[string][]byte) {
-	n.read(func(d *driver) {
-		if v, known := d.machine.Lookup(id); known && v.Claim.State != member.Left {
-			all = d.metaOf(id)
+	n.driver.Read(func(l *driver.Loop) {
+		if v, known := l.Machine.Lookup(id); known && v.Claim.State != member.Left {
+			all = l.MetaOf(id)
 		}
 	})
 	return all

@@ -38,22 +38,10 @@
 //
 // # Inside
 //
-// Package core is the protocol, a state machine without I/O. One goroutine drives it. A second
-// one receives and opens datagrams. A third one accepts streams, which carry what is too large
-// for a datagram:
-//
-//	 sockets            goroutines                       for you
-//
-//	datagrams ── receive, open ──┐
-//	                             ├─► driver ─► snapshot ─► Members, Lookup …
-//	streams ───── accept, read ──┘   │  ▲ │
-//	                                 │  │ └──► queues ───► Events, Messages …
-//	datagrams ◄─ seal, send ─────────┤  │
-//	streams ◄─── write ◄── queues ◄──┘  └─ commands ◄──── Meta, Broadcast, Join …
-//
-// The driver never waits for the others. Readers of members use snapshots, without the driver
-// and without a lock. Each subscriber has a queue of its own, and a marker stands for what did
-// not fit. Everything that is dropped anywhere is counted with its reason ([Stats.Drops]).
+// Package core is the protocol, a state machine without I/O. One goroutine drives it, and never
+// waits for the application. Readers of members and facts use snapshots, without that goroutine and
+// without a lock. Each subscriber has a queue of its own, and a marker stands for what did not fit.
+// Everything that is dropped anywhere is counted with its reason ([Stats.Drops]).
 //
 // The protocol measures time by the monotonic clock, from the start of the node. The wall clock
 // dates events and facts, and facts expire by it. On Linux the monotonic clock stops while the

@@ -5,6 +5,7 @@ import (
 
 	"github.com/hearsay-gossip/hearsay/core/broadcast"
 	"github.com/hearsay-gossip/hearsay/core/metadata"
+	"github.com/hearsay-gossip/hearsay/internal/driver"
 	"github.com/hearsay-gossip/hearsay/internal/resolve"
 	"github.com/hearsay-gossip/hearsay/internal/streams"
 	"github.com/hearsay-gossip/hearsay/view"
@@ -22,7 +23,7 @@ var (
 	// ErrUnknownMember: no member has this name or ID.
 	ErrUnknownMember = view.ErrUnknownMember
 	// ErrNotDead: the member is alive or has left; only the dead are retired.
-	ErrNotDead = errors.New("member is not dead")
+	ErrNotDead = driver.ErrNotDead
 	// ErrConsensus: the operation needs an agreement between members, which gossip does not
 	// provide.
 	ErrConsensus = view.ErrConsensus
@@ -33,7 +34,7 @@ var (
 // rings.
 var (
 	// ErrFull: the contact has no room for another member.
-	ErrFull = errors.New("member table of the contact is full")
+	ErrFull = driver.ErrFull
 	// ErrNotAdmitted: [Config.Admit] of the contact refuses this node, or that of this node
 	// refuses the contact. The reason follows in the text.
 	ErrNotAdmitted = view.ErrNotAdmitted

@@ -131,7 +131,7 @@ var eventLimit = feed.Limit[Event]{
 // The subscription begins with the call. It ends when ctx ends, or when the program no longer
 // refers to the sequence.
 func (n *Node) Events(ctx context.Context) iter.Seq[Event] {
-	return n.events.Subscribe(ctx, feed.New(&eventLimit, n.drops.Of(drops.MemberEvent), nil))
+	return n.driver.Events.Subscribe(ctx, feed.New(&eventLimit, n.driver.Drops.Of(drops.MemberEvent), nil))
 }
 
 // EventChannel is [Node.Events] as a channel, for a select. It is closed when ctx ends or
@@ -144,7 +144,7 @@ func (n *Node) EventChannel(ctx context.Context) <-chan Event {
 // ctx ends or the node is closed; that also ends the context of f. The subscription is that
 // of [Node.Events] and exists when HandleEvents returns.
 func (n *Node) HandleEvents(ctx context.Context, f func(context.Context, Event)) {
-	ctx, cancel := n.within(ctx)
+	ctx, cancel := n.driver.Within(ctx)
 	events := n.Events(ctx)
 	go func() {
 		defer cancel()
@@ -157,7 +157,7 @@ func (n *Node) HandleEvents(ctx context.Context, f func(context.Context, Event))
 // channel passes the values of a subscription on through a channel. Values wait in the
 // subscription, where its limits apply, and not in the channel.
 func channel[T any](ctx context.Context, n *Node, subscribe func(context.Context) iter.Seq[T]) <-chan T {
-	ctx, cancel := n.within(ctx)
+	ctx, cancel := n.driver.Within(ctx)
 	values, out := subscribe(ctx), make(chan T)
 	go func() {
 		defer close(out)

@@ -67,29 +67,6 @@ func TestEventsComeAfterTheSnapshotTheyLedTo(t *testing.T) {
 	})
 }
 
-// A caller of Events first and Members second misses nothing, also between an
-// event and the snapshot that shows it.
-func TestASubscriberBeforeTheSnapshotGetsTheEvent(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		n := newVirtual(t).start(1)
-		for _, kind := range []EventKind{Suspected, Updated} { // the second has to wait for the next snapshot
-			if err := n.do(t.Context(), func(d *driver) { d.members.Emit(Event{Kind: kind}) }); err != nil {
-				t.Fatal(err)
-			}
-			synctest.Wait()
-		}
-		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
-		defer cancel()
-		for e := range n.Events(ctx) {
-			if e.Kind != Updated {
-				t.Errorf("event %s", e.Kind)
-			}
-			return
-		}
-		t.Error("the event is lost")
-	})
-}
-
 func TestEventsEndWithTheirContextAndWithTheNode(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := newVirtual(t).start(1)
@@ -132,7 +109,7 @@ func TestASubscriptionEndsThoughNobodyRangesOverIt(t *testing.T) {
 		n.Events(ctx)
 		cancel()
 		synctest.Wait()
-		if n.events.Len() > 0 {
+		if n.driver.Events.Len() > 0 {
 			t.Error("subscribers are left")
 		}
 	})

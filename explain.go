@@ -3,6 +3,7 @@ package hearsay
 import (
 	"fmt"
 
+	"github.com/hearsay-gossip/hearsay/internal/driver"
 	"github.com/hearsay-gossip/hearsay/member"
 	"github.com/hearsay-gossip/hearsay/view"
 )
@@ -73,7 +74,7 @@ func (n *Node) Explain(nameOrID string) (Explanation, error) {
 	var x Explanation
 	id, known := n.find(nameOrID)
 	if known {
-		n.read(func(d *driver) { x, known = d.lens.Explain(&d.journal, id) })
+		n.driver.Read(func(l *driver.Loop) { x, known = l.Lens.Explain(&l.Journal, id) })
 	}
 	if !known {
 		return x, fmt.Errorf("explain %q: %w", nameOrID, ErrUnknownMember)
@@ -85,7 +86,7 @@ func (n *Node) Explain(nameOrID string) (Explanation, error) {
 // in each probe period, so a result may be as many periods old as there are members. Members
 // that have left, or were never probed, are missing.
 func (n *Node) Reach() (all map[member.NodeID]Reach) {
-	n.read(func(d *driver) { all = d.lens.Reach(&d.journal) })
+	n.driver.Read(func(l *driver.Loop) { all = l.Lens.Reach(&l.Journal) })
 	return all
 }
 

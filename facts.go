@@ -1,12 +1,10 @@
 package hearsay
 
 import (
-	"context"
 	"iter"
 
-	"github.com/hearsay-gossip/hearsay/core"
 	"github.com/hearsay-gossip/hearsay/core/facts"
-	"github.com/hearsay-gossip/hearsay/core/sorted"
+	"github.com/hearsay-gossip/hearsay/internal/driver"
 	"github.com/hearsay-gossip/hearsay/view"
 )
 
@@ -302,7 +300,7 @@ const (
 
 // Facts returns the shared facts whose keys begin with a prefix and a slash, or all of them if
 // the prefix is empty.
-func (n *Node) Facts(prefix string) Facts { return view.FactsOf(replica{n}, prefix) }
+func (n *Node) Facts(prefix string) Facts { return view.FactsOf(n.driver.Facts(), prefix) }
 
 // ExportFacts returns the shared facts that this node knows, deletions included, for
 // [Config.Facts] of its next epoch. It returns them in records of some 64 KiB, at most a little
@@ -310,64 +308,6 @@ func (n *Node) Facts(prefix string) Facts { return view.FactsOf(replica{n}, pref
 // the records are made while the sequence is read.
 func (n *Node) ExportFacts() iter.Seq[[]byte] {
 	var state facts.State
-	n.read(func(d *driver) { state = d.machine.SharedState() })
+	n.driver.Read(func(l *driver.Loop) { state = l.Machine.SharedState() })
 	return state.Records()
-}
-
-// publishedFacts is the snapshot of the shared facts that readers see.
-type publishedFacts struct {
-	facts    sorted.View[*facts.Entry]
-	replaced chan struct{} // closed when a newer snapshot is published
-}
-
-// replica implements [view.Replica] for a node.
-type replica struct{ *Node }
-
-// Shared implements [view.Replica].
-func (r replica) Shared() sorted.View[*facts.Entry] { return r.published.Load().facts }
-
-// Write implements [view.Replica].
-func (r replica) Write(ctx context.Context, f func(view.Machine, func(core.Input))) error {
-	var refused error
-	err := r.do(ctx, func(d *driver) {
-		if d.leaving != nil {
-			refused = ErrLeft
-			return
-		}
-		f(d.machine, d.step)
-		d.publishFacts()
-	})
-	if err == nil {
-		err = refused
-	}
-	return err
-}
-
-// Await implements [view.Replica].
-func (r replica) Await(ctx context.Context, seen uint64) bool {
-	for {
-		b := r.published.Load()
-		if b.facts.Edition() > seen {
-			return ctx.Err() == nil
-		}
-		select {
-		case <-b.replaced:
-		case <-ctx.Done():
-			return false
-		case <-r.done:
-			return r.Shared().Edition() > seen
-		}
-	}
-}
-
-// Follow implements [view.Replica].
-func (r replica) Follow(ctx context.Context, f func()) {
-	go func() {
-		for seen := r.Shared().Edition(); ; seen = r.Shared().Edition() {
-			f()
-			if !r.Await(ctx, seen) {
-				return
-			}
-		}
-	}()
 }

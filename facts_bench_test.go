@@ -79,7 +79,7 @@ func awaitFacts(b *testing.B, n *Node, facts int) {
 	b.Helper()
 	ctx, cancel := context.WithTimeout(b.Context(), 5*time.Minute)
 	defer cancel()
-	r := replica{n}
+	r := n.driver.Facts()
 	for now := r.Shared(); now.Len() < facts; now = r.Shared() {
 		if !r.Await(ctx, now.Edition()) {
 			b.Fatalf("%s has %d facts", n.Self().Name, now.Len())

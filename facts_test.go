@@ -16,6 +16,7 @@ import (
 
 	"github.com/hearsay-gossip/hearsay/core"
 	corefacts "github.com/hearsay-gossip/hearsay/core/facts"
+	"github.com/hearsay-gossip/hearsay/internal/driver"
 )
 
 // show returns facts as "key=value key=value".
@@ -539,7 +540,7 @@ func TestReadersLetGoOfWhatIsForgotten(t *testing.T) {
 		}
 		time.Sleep(3 * time.Minute)
 		for _, n := range nodes {
-			if left := (replica{n}).Shared().Len(); left != 0 {
+			if left := n.driver.Facts().Shared().Len(); left != 0 {
 				t.Errorf("readers of %s hold %d deletions", n.Self().Name, left)
 			}
 		}
@@ -557,7 +558,7 @@ func TestMalformedPartsAreNotElementsOfASet(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := newVirtual(t).start(1)
 		part := core.Write{Change: corefacts.Change{Key: "tags\x00sshort"}}
-		stepped := n.do(t.Context(), func(d *driver) { d.step(&part) })
+		stepped := n.driver.Do(t.Context(), func(l *driver.Loop) { l.Step(&part) })
 		tags := n.Facts("").Set("tags")
 		_, err := tags.Add(t.Context(), "blue")
 		if err = errors.Join(stepped, part.Err, err); err != nil {

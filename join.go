@@ -5,9 +5,9 @@ import (
 	"errors"
 	"fmt"
 	"net/netip"
-	"sync"
 
 	"github.com/hearsay-gossip/hearsay/core"
+	"github.com/hearsay-gossip/hearsay/internal/driver"
 	"github.com/hearsay-gossip/hearsay/internal/resolve"
 	"github.com/hearsay-gossip/hearsay/view"
 )
@@ -24,38 +24,11 @@ import (
 // Each contact has ten seconds to answer, or less if the context ends.
 func (n *Node) Join(ctx context.Context, addrs ...string) (int, error) {
 	contacts, errs := n.resolve(ctx, addrs)
-	answers := make(chan error, len(contacts))
-	err := n.do(ctx, func(d *driver) {
-		if d.leaving != nil {
-			errs, contacts = append(errs, ErrLeft), nil
-			return
-		}
-		d.joins.join(contacts, func(err error) { answers <- err })
-	})
-	if err != nil {
-		return 0, fmt.Errorf("join: %w", err)
-	}
-	joined := 0
-	for range contacts {
-		select {
-		case err := <-answers:
-			if err == nil {
-				joined++
-			} else {
-				errs = append(errs, err)
-			}
-			continue
-		case <-ctx.Done():
-			errs = append(errs, ctx.Err())
-		case <-n.done:
-			errs = append(errs, ErrClosed)
-		}
-		break
-	}
+	joined, failed := n.driver.Join(ctx, contacts)
 	if joined > 0 {
 		return joined, nil
 	}
-	if err := errors.Join(errs...); err != nil {
+	if err := errors.Join(append(errs, failed...)...); err != nil {
 		return 0, fmt.Errorf("join: %w", err)
 	}
 	return 0, fmt.Errorf("join: %w", ErrNoAddress)
@@ -74,7 +47,7 @@ func (n *Node) resolve(ctx context.Context, addrs []string) ([]netip.AddrPort, [
 		}
 		seeds = append(seeds, s)
 	}
-	res := resolve.Seeds(ctx, n.cfg.Resolver, seeds)
+	res := resolve.Seeds(ctx, n.resolver, seeds)
 	for _, err := range res.Errs {
 		if err != nil {
 			errs = append(errs, err)
@@ -82,16 +55,6 @@ func (n *Node) resolve(ctx context.Context, addrs []string) ([]netip.AddrPort, [
 	}
 	return res.Addrs, errs
 }
-
-// latch is a channel that is closed at most once.
-type latch struct {
-	once   sync.Once
-	closed chan struct{}
-}
-
-func newLatch() latch { return latch{closed: make(chan struct{})} }
-
-func (l *latch) close() { l.once.Do(func() { close(l.closed) }) }
 
 // WaitJoined waits until the node knows its cluster. That is when a member has answered its
 // join, or when there is nobody to join, as for a node without seeds or one whose seeds are all
@@ -102,19 +65,19 @@ func (l *latch) close() { l.once.Do(func() { close(l.closed) }) }
 // reason why the seeds did not let the node join, if that is known.
 func (n *Node) WaitJoined(ctx context.Context) error {
 	select {
-	case <-n.joined.closed:
+	case <-n.driver.Joined():
 		return nil
 	default:
 	}
 	select {
-	case <-n.joined.closed:
+	case <-n.driver.Joined():
 		return nil
-	case <-n.done:
+	case <-n.Done():
 		return fmt.Errorf("wait for the cluster: %w", ErrClosed)
 	case <-ctx.Done():
 	}
 	var cause error
-	n.read(func(d *driver) { cause = d.joins.seeding.Cause() })
+	n.driver.Read(func(l *driver.Loop) { cause = l.SeedError() })
 	if cause != nil {
 		return fmt.Errorf("wait for the cluster: %w: %w: %w", ctx.Err(), ErrAlone, cause)
 	}
@@ -131,14 +94,8 @@ var ErrAlone = errors.New("no seed has answered yet")
 //
 // A node without seeds waits for the peers of an earlier epoch, if it has any ([Config.Peers]).
 func (n *Node) Ready() error {
-	if n.ready.Load() {
+	if n.driver.Ready() {
 		return nil
-	}
-	for _, m := range n.Members() {
-		if !m.Self && m.Live() {
-			n.ready.Store(true)
-			return nil
-		}
 	}
 	return ErrAlone
 }
@@ -165,7 +122,7 @@ type Candidate = view.Candidate
 // Members that the rule refuses now are no longer listed when Reconsider returns, unless the
 // rule is slow. Nodes that it refused before are asked to introduce themselves again.
 func (n *Node) Reconsider(ctx context.Context) error {
-	if err := n.do(ctx, func(d *driver) { d.step(&core.Reconsider{}) }); err != nil {
+	if err := n.driver.Do(ctx, func(l *driver.Loop) { l.Step(&core.Reconsider{}) }); err != nil {
 		return fmt.Errorf("reconsider members: %w", err)
 	}
 	return nil

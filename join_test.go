@@ -122,11 +122,11 @@ func TestADatagramUnderAnotherKeyIsCounted(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		v := newVirtual(t)
 		a, b := v.start(1), v.start(2, func(c *Config) { c.Seeds, c.Ring = nil, seal.DevRing("another") })
-		sealed, err := b.box.Seal(nil, b.now(), a.id, []byte("hello"))
+		sealed, err := b.driver.Box.Seal(nil, b.driver.Now(), a.id, []byte("hello"))
 		if err != nil {
 			t.Fatal(err)
 		}
-		if err := b.transport.Send(addrOf(1), sealed); err != nil {
+		if err := b.driver.Transport.Send(addrOf(1), sealed); err != nil {
 			t.Fatal(err)
 		}
 		time.Sleep(time.Second)

@@ -14,10 +14,10 @@ import (
 // the primary key of that ring, and refuses what is sealed with a key that is not in it. Streams
 // that are open stay open.
 func (n *Node) SetRing(ring *seal.Ring) error {
-	if err := n.box.SetRing(ring); err != nil {
+	if err := n.driver.Box.SetRing(ring); err != nil {
 		return err
 	}
-	return n.proof.SetRing(ring)
+	return n.driver.Proof.SetRing(ring)
 }
 
 // DeliverKey gives a key of this node's ring to a member, which may be one that this node lists
@@ -31,18 +31,18 @@ func (n *Node) DeliverKey(ctx context.Context, to member.NodeID, id seal.KeyID) 
 	}
 	ctx, cancel := context.WithTimeout(ctx, seal.HandshakeTimeout)
 	defer cancel()
-	conn, err := n.transport.Dial(ctx, m.Addr)
+	conn, err := n.driver.Transport.Dial(ctx, m.Addr)
 	if err != nil {
 		return fmt.Errorf("deliver key %s to %s: %w", id, m.Addr, err)
 	}
-	return n.proof.Deliver(ctx, conn, to, id)
+	return n.driver.Proof.Deliver(ctx, conn, to, id)
 }
 
 // HandleKeys sets the function that takes keys which other members deliver; see
 // [seal.KeyHandler]. Without one the node refuses them.
-func (n *Node) HandleKeys(f seal.KeyHandler) { n.proof.HandleKeys(f) }
+func (n *Node) HandleKeys(f seal.KeyHandler) { n.driver.Proof.HandleKeys(f) }
 
 // LackedKey returns a ring key that another node of the cluster uses and this node does not
 // have. The node learns this when a connection between the two is refused. It returns false if
 // there is no such key.
-func (n *Node) LackedKey() (seal.KeyID, bool) { return n.proof.Lacked() }
+func (n *Node) LackedKey() (seal.KeyID, bool) { return n.driver.Proof.Lacked() }

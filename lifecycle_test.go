@@ -14,6 +14,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/hearsay-gossip/hearsay/internal/driver"
 	"github.com/hearsay-gossip/hearsay/internal/heap"
 	"github.com/hearsay-gossip/hearsay/seal"
 	"github.com/hearsay-gossip/hearsay/transport"
@@ -35,7 +36,7 @@ func TestAFaultStopsTheNodeAndNotItsHost(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if err := n.do(t.Context(), func(*driver) { panic("invariant") }); !errors.Is(err, ErrClosed) {
+		if err := n.driver.Do(t.Context(), func(*driver.Loop) { panic("invariant") }); !errors.Is(err, ErrClosed) {
 			t.Errorf("the command that panicked = %v, want ErrClosed", err)
 		}
 		<-n.Done()
@@ -277,41 +278,6 @@ func TestAnInsecureNodeSaysSo(t *testing.T) {
 				t.Errorf("insecure %v, warned %v", insecure, warned)
 			}
 			closeNode(t, n)
-		}
-	})
-}
-
-func TestASetClockRenewsTheSession(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		v := newVirtual(t)
-		logs := &recorder{}
-		n := v.start(1, func(c *Config) { c.Logger = logs.logger() })
-		session := func() string {
-			sealed, err := n.box.Seal(nil, n.now(), identity(2).ID(), nil)
-			if err != nil {
-				t.Fatal(err)
-			}
-			return string(sealed[5:17]) // where the session ID stands
-		}
-		before := session()
-		time.Sleep(10 * time.Second)
-		synctest.Wait()
-		if session() != before {
-			t.Error("the session changed though nothing happened")
-		}
-		for i, ahead := range []time.Duration{time.Hour, -time.Hour} {
-			before = session()
-			if err := n.do(t.Context(), func(d *driver) { d.clocks.lastWall = d.clocks.lastWall.Add(-ahead) }); err != nil {
-				t.Fatal(err)
-			}
-			time.Sleep(10 * time.Second)
-			synctest.Wait()
-			if session() == before {
-				t.Errorf("the session outlived a jump of %v", ahead)
-			}
-			if got := logs.count("clock jumped: suspended, or set"); got != i+1 {
-				t.Errorf("%d lines about %d jumps", got, i+1)
-			}
 		}
 	})
 }

@@ -70,18 +70,18 @@ func (n *Node) LiveMembers() []Member { return n.Discovery().Members() }
 // Members that are dead or have left stay listed until they are forgotten; [Node.LiveMembers]
 // leaves them out. The slice is shared by all callers and must not be changed. Members takes no
 // lock, and works after Close.
-func (n *Node) Members() []Member { return n.members.Load().Members() }
+func (n *Node) Members() []Member { return n.driver.Members().Members() }
 
 // Self returns this node as a member.
-func (n *Node) Self() Member { return n.members.Load().Self() }
+func (n *Node) Self() Member { return n.driver.Members().Self() }
 
 // Lookup returns the member that has a name. If several have claimed it, that is the one that
 // holds it now, or else the last one that did.
 func (n *Node) Lookup(name string) (Member, bool) {
-	return n.members.Load().Lookup(name)
+	return n.driver.Members().Lookup(name)
 }
 
 // LookupID returns a member by its ID.
 func (n *Node) LookupID(id member.NodeID) (Member, bool) {
-	return n.members.Load().LookupID(id)
+	return n.driver.Members().LookupID(id)
 }

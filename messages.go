@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/hearsay-gossip/hearsay/core"
+	"github.com/hearsay-gossip/hearsay/internal/driver"
 	"github.com/hearsay-gossip/hearsay/internal/drops"
 	"github.com/hearsay-gossip/hearsay/internal/feed"
 	"github.com/hearsay-gossip/hearsay/view"
@@ -93,18 +94,14 @@ var (
 // above [Config.MaxMessageSize]; [ErrBackpressure] if 1,024 messages or 8 MiB of this node are
 // still on their way (wait for a receipt and try again); [ErrLeft]; [ErrClosed].
 func (n *Node) Broadcast(ctx context.Context, m Message) (*Receipt, error) {
-	if !n.valve.Admits(len(m.Payload)) {
+	if !n.driver.Admits(len(m.Payload)) {
 		return nil, errHeldBack
 	}
-	r := &Receipt{done: make(chan struct{})}
+	r := new(Receipt)
 	err := n.checkSize(len(m.Payload))
 	if err == nil {
 		in := core.Publish{Topic: m.Topic, Payload: m.Payload, Ordered: m.Ordered, Filter: m.Filter.Clone()}
-		var refused error
-		err = n.do(ctx, func(d *driver) { refused = d.broadcast(r, &in) })
-		if err == nil {
-			err = refused
-		}
+		err = n.driver.Broadcast(ctx, &r.state, &in)
 	}
 	if err != nil {
 		return nil, fmt.Errorf("broadcast: %w", err)
@@ -114,8 +111,8 @@ func (n *Node) Broadcast(ctx context.Context, m Message) (*Receipt, error) {
 
 // checkSize refuses a payload that is too large before it is copied.
 func (n *Node) checkSize(size int) error {
-	if size > n.cfg.MaxMessageSize {
-		return fmt.Errorf("%w: %d bytes, limit %d", ErrSize, size, n.cfg.MaxMessageSize)
+	if size > n.maxMessageSize {
+		return fmt.Errorf("%w: %d bytes, limit %d", ErrSize, size, n.maxMessageSize)
 	}
 	return nil
 }
@@ -131,7 +128,7 @@ func (n *Node) checkSize(size int) error {
 // not fit ([Message.Lagged]). Another kind of marker counts messages that never reached this
 // node ([Message.Missed]); all subscribers get it, whatever their topics.
 func (n *Node) Messages(ctx context.Context, topics ...string) iter.Seq[Message] {
-	return n.subscribe(ctx, feed.Messages(n.cfg.MaxMessageSize), topics)
+	return n.subscribe(ctx, feed.Messages(n.maxMessageSize), topics)
 }
 
 // LatestMessages is like [Node.Messages], but for a subscriber that only needs the latest
@@ -139,7 +136,7 @@ func (n *Node) Messages(ctx context.Context, topics ...string) iter.Seq[Message]
 // So the subscriber never misses one of the last 8,192 messages, unless they are larger than 16
 // MiB together.
 func (n *Node) LatestMessages(ctx context.Context, topics ...string) iter.Seq[Message] {
-	l := feed.Messages(n.cfg.MaxMessageSize)
+	l := feed.Messages(n.maxMessageSize)
 	l.Marker = nil
 	return n.subscribe(ctx, l, topics)
 }
@@ -147,7 +144,7 @@ func (n *Node) LatestMessages(ctx context.Context, topics ...string) iter.Seq[Me
 // RecentMessages is like [Node.LatestMessages], but a marker ([Message.Lagged]) counts the messages
 // that were dropped. It comes before those that are left.
 func (n *Node) RecentMessages(ctx context.Context, topics ...string) iter.Seq[Message] {
-	l := feed.Messages(n.cfg.MaxMessageSize)
+	l := feed.Messages(n.maxMessageSize)
 	l.Latest = true
 	return n.subscribe(ctx, l, topics)
 }
@@ -159,7 +156,7 @@ func (n *Node) subscribe(ctx context.Context, l *feed.Limit[Message], topics []s
 	} else {
 		topics = slices.Clone(topics)
 	}
-	return n.messages.Subscribe(ctx, feed.New(l, n.drops.Of(drops.Message), wants))
+	return n.driver.Messages.Subscribe(ctx, feed.New(l, n.driver.Drops.Of(drops.Message), wants))
 }
 
 // MessageChannel is [Node.Messages] as a channel, for a select. It is closed when ctx ends
@@ -173,7 +170,7 @@ func (n *Node) MessageChannel(ctx context.Context, topics ...string) <-chan Mess
 // ends or the node is closed; that also ends the context of f. The subscription is that of
 // [Node.Messages] and exists when Handle returns.
 func (n *Node) Handle(ctx context.Context, topic string, f func(context.Context, Message)) {
-	ctx, cancel := n.within(ctx)
+	ctx, cancel := n.driver.Within(ctx)
 	messages := n.Messages(ctx, topicOrAll(topic)...)
 	go func() {
 		defer cancel()
@@ -196,16 +193,6 @@ func topicOrAll(topic string) []string {
 // its next epoch. Call it after [Node.Close], when no more messages are delivered. It returns nil
 // if the node has stopped because of a panic.
 func (n *Node) ExportHeard() (heard []byte) {
-	n.read(func(d *driver) { heard = d.machine.HeardBefore() })
+	n.driver.Read(func(l *driver.Loop) { heard = l.Machine.HeardBefore() })
 	return heard
-}
-
-// within returns a context that ends with ctx and with the node.
-func (n *Node) within(ctx context.Context) (context.Context, context.CancelFunc) {
-	ctx, cancel := context.WithCancel(ctx)
-	stop := context.AfterFunc(n.ctx, cancel)
-	return ctx, func() {
-		stop()
-		cancel()
-	}
 }

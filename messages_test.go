@@ -14,6 +14,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/hearsay-gossip/hearsay/internal/driver"
 	"github.com/hearsay-gossip/hearsay/transport/mem"
 )
 
@@ -123,7 +124,7 @@ func TestABroadcastIsRefusedWithItsReason(t *testing.T) {
 		check("no topic", send(ctx, "", 1), ErrTopic)
 		check("long topic", send(ctx, strings.Repeat("t", 129), 1), ErrTopic)
 		check("large", send(ctx, "t", 1001), ErrSize)
-		go func() { _ = n.do(context.Background(), func(*driver) { time.Sleep(time.Minute) }) }()
+		go func() { _ = n.driver.Do(context.Background(), func(*driver.Loop) { time.Sleep(time.Minute) }) }()
 		synctest.Wait()
 		check("context", send(ended, "t", 1), context.Canceled)
 		time.Sleep(time.Minute)
@@ -403,7 +404,7 @@ func TestFullQueuesOfMessagesDropOrMark(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := newVirtual(t).start(1)
 		first, latest, recent := n.Messages(t.Context()), n.LatestMessages(t.Context()), n.RecentMessages(t.Context())
-		payload := make([]byte, n.cfg.MaxMessageSize)
+		payload := make([]byte, n.maxMessageSize)
 		for range 10 {
 			if _, err := n.Broadcast(t.Context(), Message{Topic: "t", Payload: payload}); err != nil {
 				t.Fatal(err)
@@ -441,7 +442,7 @@ func TestASubscriberGetsItsTopicsAndEveryMissedMarker(t *testing.T) {
 		some := n.Messages(t.Context(), "a", "c")
 		all := n.Messages(t.Context())
 		for _, m := range []Message{{Topic: "a"}, {Topic: "b"}, {Missed: 3}, {Topic: "c"}} {
-			n.messages.Deliver([]Message{m})
+			n.driver.Messages.Deliver([]Message{m})
 		}
 		closeNode(t, n)
 		text := func(messages func(func(Message) bool)) string {
@@ -477,7 +478,7 @@ func TestAHandlerEndsWithItsContextAndWithTheNode(t *testing.T) {
 			t.Error("the context of the handler has not ended")
 		}
 		synctest.Wait()
-		if n.messages.Len() > 0 {
+		if n.driver.Messages.Len() > 0 {
 			t.Error("a subscription is left")
 		}
 	})

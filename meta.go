@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	"github.com/hearsay-gossip/hearsay/core"
+	"github.com/hearsay-gossip/hearsay/internal/driver"
 	"github.com/hearsay-gossip/hearsay/member"
 )
 
@@ -25,8 +26,8 @@ func (n *Node) Meta() *Meta { return &Meta{n} }
 // [ErrMetaValue], [ErrMetaFull], [ErrLeft], [ErrClosed].
 func (m *Meta) Set(ctx context.Context, key string, value []byte) error {
 	in := core.Put{Key: key, Value: value}
-	return m.write(ctx, func(d *driver) error {
-		d.step(&in)
+	return m.write(ctx, func(l *driver.Loop) error {
+		l.Step(&in)
 		return in.Err
 	})
 }
@@ -34,25 +35,14 @@ func (m *Meta) Set(ctx context.Context, key string, value []byte) error {
 // Delete removes a key. Errors: [ErrUnknownKey], [ErrLeft], [ErrClosed].
 func (m *Meta) Delete(ctx context.Context, key string) error {
 	in := core.Delete{Key: key}
-	return m.write(ctx, func(d *driver) error {
-		d.step(&in)
+	return m.write(ctx, func(l *driver.Loop) error {
+		l.Step(&in)
 		return in.Err
 	})
 }
 
-func (m *Meta) write(ctx context.Context, write func(*driver) error) error {
-	var refused error
-	err := m.node.do(ctx, func(d *driver) {
-		if d.leaving != nil {
-			refused = ErrLeft
-			return
-		}
-		refused = write(d)
-	})
-	if err == nil {
-		err = refused
-	}
-	if err != nil {
+func (m *Meta) write(ctx context.Context, write func(*driver.Loop) error) error {
+	if err := m.node.driver.Write(ctx, write); err != nil {
 		return fmt.Errorf("metadata: %w", err)
 	}
 	return nil
@@ -65,8 +55,8 @@ func (m *Meta) CompareAndSwap(_ context.Context, key string, _, _ []byte) error 
 
 // Get returns a copy of the value of a key of this node.
 func (m *Meta) Get(key string) (value []byte, ok bool) {
-	m.node.read(func(d *driver) {
-		if shared, found := d.machine.Meta(m.node.id, key); found {
+	m.node.driver.Read(func(l *driver.Loop) {
+		if shared, found := l.Machine.Meta(m.node.id, key); found {
 			value, ok = slices.Clone(shared), true
 		}
 	})
@@ -82,7 +72,7 @@ func (m *Meta) Get(key string) (value []byte, ok bool) {
 func (m *Meta) All() iter.Seq2[string, []byte] {
 	return func(yield func(string, []byte) bool) {
 		var all map[string][]byte
-		m.node.read(func(d *driver) { all = d.metaOf(m.node.id) })
+		m.node.driver.Read(func(l *driver.Loop) { all = l.MetaOf(m.node.id) })
 		for _, key := range slices.Sorted(maps.Keys(all)) {
 			if !yield(key, all[key]) {
 				return
@@ -95,11 +85,11 @@ func (m *Meta) All() iter.Seq2[string, []byte] {
 // or has left, empty if it publishes nothing.
 func (n *Node) MetaOf(id member.NodeID) map[string][]byte {
 	var all map[string][]byte
-	n.read(func(d *driver) {
-		if v, known := d.machine.Lookup(id); !known || v.Claim.State.Gone() {
+	n.driver.Read(func(l *driver.Loop) {
+		if v, known := l.Machine.Lookup(id); !known || v.Claim.State.Gone() {
 			return
 		}
-		all = d.metaOf(id)
+		all = l.MetaOf(id)
 	})
 	return all
 }

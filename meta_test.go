@@ -11,6 +11,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/hearsay-gossip/hearsay/internal/driver"
 )
 
 func TestMetadataIsSeenByAll(t *testing.T) {
@@ -127,7 +129,7 @@ func TestMetadataIsRefusedWithItsReason(t *testing.T) {
 func TestACommandEndsWithItsContext(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := newVirtual(t).start(1)
-		go func() { _ = n.do(context.Background(), func(*driver) { time.Sleep(time.Minute) }) }()
+		go func() { _ = n.driver.Do(context.Background(), func(*driver.Loop) { time.Sleep(time.Minute) }) }()
 		synctest.Wait()
 		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 		defer cancel()

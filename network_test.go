@@ -104,6 +104,13 @@ func (v *virtual) cluster(size int) []*Node {
 // patience is virtual time: more than the longest suspicion of ten members.
 const patience = 2 * time.Minute
 
+// Waits of a node that tests count on.
+const (
+	leaveWait     = 5 * time.Second       // for the first confirmation of a goodbye
+	leaveGrace    = time.Second           // for the others
+	factsInterval = 10 * time.Millisecond // until readers see the facts that have come
+)
+
 // await lets virtual time pass until the condition holds.
 func (v *virtual) await(what string, holds func() bool) {
 	v.t.Helper()

@@ -5,10 +5,9 @@ import (
 	"fmt"
 	"iter"
 	"slices"
-	"sync"
-	"time"
 
 	"github.com/hearsay-gossip/hearsay/core"
+	"github.com/hearsay-gossip/hearsay/internal/driver"
 	"github.com/hearsay-gossip/hearsay/internal/drops"
 	"github.com/hearsay-gossip/hearsay/internal/feed"
 	"github.com/hearsay-gossip/hearsay/member"
@@ -119,28 +118,14 @@ type (
 // takes to reach a member over two hops that each lose a packet.
 const QueryTimeout = view.QueryTimeout
 
-// Bounds of the answers that wait for the application: one from each member of the largest
-// cluster, or a hundred large ones.
-const (
-	answersMax     = DefaultMembersMax
-	answerBytesMax = 64 << 20
-)
-
-var answerLimit = feed.Limit[Answer]{
-	Values: answersMax,
-	Bytes:  answerBytesMax,
-	Size:   func(a *Answer) int { return len(a.Payload) },
-	Marker: func(lost int, _ *Answer) Answer { return Answer{Lagged: lost} },
-}
-
 // questionsMax bounds the questions that wait for one subscriber. Further ones would be answered
 // too late.
 const questionsMax = 1024
 
-func questionLimit(eventSize int) *feed.Limit[Question] {
+func questionLimit(messageMax int) *feed.Limit[Question] {
 	return &feed.Limit[Question]{
 		Values: questionsMax,
-		Bytes:  feed.MessageBytes(eventSize),
+		Bytes:  feed.MessageBytes(messageMax),
 		Size:   func(q *Question) int { return len(q.Topic) + len(q.Payload) },
 		Marker: func(lost int, _ *Question) Question { return Question{Lagged: lost} },
 	}
@@ -157,86 +142,40 @@ func questionLimit(eventSize int) *feed.Limit[Question] {
 // that all members have answered. If there is none, the error is [ErrBackpressure]. Queries that
 // wait do not hold up messages.
 func (n *Node) Query(ctx context.Context, q Query) (*Answers, error) {
-	if !n.valve.Admits(len(q.Payload)) {
+	if !n.driver.Admits(len(q.Payload)) {
 		return nil, errQueryHeldBack
 	}
 	if q.Timeout <= 0 {
 		q.Timeout = QueryTimeout
 	}
-	a := &Answers{node: n, receipt: &Receipt{done: make(chan struct{})}, queue: feed.New(&answerLimit, n.drops.Of(drops.Answer), nil)}
+	a := new(Answers)
 	err := n.checkSize(len(q.Payload))
 	if err == nil {
 		in := core.Ask{
 			Topic: q.Topic, Payload: slices.Clone(q.Payload), Timeout: q.Timeout, WantAck: q.WantAck,
 			Filter: q.Filter.Clone(),
 		}
-		a.ctx, a.cancel = context.WithTimeout(ctx, q.Timeout)
-		var refused error
-		err = n.do(ctx, func(d *driver) { refused = d.ask(a, &in) })
-		if err == nil {
-			err = refused
-		}
+		err = n.driver.Query(ctx, &a.state, &in)
 	}
 	if err != nil {
-		if a.cancel != nil {
-			a.cancel()
-		}
 		return nil, fmt.Errorf("query: %w", err)
 	}
-	context.AfterFunc(a.ctx, func() {
-		a.cancel()
-		a.end()
-		n.post(func(d *driver) { d.underway.forgetQuery(a) })
-	})
 	return a, nil
 }
 
 // Answers has the answers to a query. Its methods are safe for concurrent use.
-type Answers struct {
-	node    *Node
-	receipt *Receipt
-	queue   *feed.Queue[Answer]
-	ctx     context.Context // ends with the query
-	cancel  context.CancelFunc
-
-	mu            sync.Mutex
-	acks, answers int
-	elapsed       time.Duration // from the query to its end; 0 before that
-}
+type Answers struct{ state driver.Answers }
 
 // All returns the answers as they come, and ends with the query. A member may answer several
 // times. A second range continues where the first stopped. Up to 16,384 answers or 64 MiB may
 // wait; a marker in their place counts those that do not fit ([Answer.Lagged]).
-func (a *Answers) All() iter.Seq[Answer] {
-	return func(yield func(Answer) bool) { a.queue.Each(context.Background(), yield) }
-}
+func (a *Answers) All() iter.Seq[Answer] { return a.state.Each }
 
 // Close ends the query. No more answers are accepted. Closing again does nothing.
-func (a *Answers) Close() { a.cancel() }
+func (a *Answers) Close() { a.state.Close() }
 
 // Stats returns how far the query has come.
-func (a *Answers) Stats() QueryStats {
-	p := a.receipt.Progress()
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	s := QueryStats{
-		Live: p.Live, Reached: p.Reached, Acks: a.acks, Answers: a.answers, Elapsed: a.elapsed, Done: a.elapsed > 0,
-	}
-	if !s.Done {
-		s.Elapsed = a.receipt.since(a.node.now())
-	}
-	return s
-}
-
-// end ends the sequence of answers, and notes when that was.
-func (a *Answers) end() {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	if a.elapsed == 0 {
-		a.elapsed = max(1, a.receipt.since(a.node.now()))
-	}
-	a.queue.End()
-}
+func (a *Answers) Stats() QueryStats { return a.state.Stats() }
 
 // Questions returns the queries from now on that this node may answer: those on the given
 // topics, or all of them if there is none. Answer them by [Node.Answer], or use
@@ -249,7 +188,7 @@ func (a *Answers) end() {
 func (n *Node) Questions(ctx context.Context, topics ...string) iter.Seq[Question] {
 	topics = slices.Clone(topics)
 	wants := func(q *Question) bool { return len(topics) == 0 || slices.Contains(topics, q.Topic) }
-	return n.questions.Subscribe(ctx, feed.New(questionLimit(n.cfg.MaxMessageSize), n.drops.Of(drops.Question), wants))
+	return n.driver.Questions.Subscribe(ctx, feed.New(questionLimit(n.maxMessageSize), n.driver.Drops.Of(drops.Question), wants))
 }
 
 // Answer answers a question. AskerID, Epoch and Seq identify it; other fields do not matter. A
@@ -257,7 +196,7 @@ func (n *Node) Questions(ctx context.Context, topics ...string) iter.Seq[Questio
 // [ErrSize]; [ErrExpired]; [ErrClosed].
 func (n *Node) Answer(ctx context.Context, q Question, payload []byte) error {
 	in := core.Answer{Asker: q.AskerID, Epoch: member.Epoch(q.Epoch), Seq: q.Seq, Payload: slices.Clone(payload)}
-	err := n.do(ctx, func(d *driver) { d.step(&in) })
+	err := n.driver.Do(ctx, func(l *driver.Loop) { l.Step(&in) })
 	if err == nil {
 		err = in.Err
 	}
@@ -273,7 +212,7 @@ func (n *Node) Answer(ctx context.Context, q Question, payload []byte) error {
 // closed. The context of f also ends at the deadline of the question. If 1,024 questions wait,
 // further ones are dropped and counted.
 func (n *Node) HandleQueries(ctx context.Context, topic string, f func(context.Context, Question) ([]byte, error)) {
-	ctx, cancel := n.within(ctx)
+	ctx, cancel := n.driver.Within(ctx)
 	questions := n.Questions(ctx, topicOrAll(topic)...)
 	go func() {
 		defer cancel()

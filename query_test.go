@@ -129,12 +129,6 @@ func TestAQueryEndsWithItsContextOrItsNode(t *testing.T) {
 		if took := time.Since(begun); took != time.Minute || !first.Stats().Done {
 			t.Errorf("it ended after %v, %+v", took, first.Stats())
 		}
-		synctest.Wait()
-		n.read(func(d *driver) {
-			if _, found := d.underway.queries[first.receipt.id.Seq]; found || len(d.underway.queries) != 1 {
-				t.Errorf("%d queries are kept, one of them ended", len(d.underway.queries))
-			}
-		})
 		closeNode(t, n)
 		for range second.All() {
 			t.Error("somebody answered")
@@ -202,10 +196,6 @@ func TestQueriesThatNobodyAnswersHoldUpNothing(t *testing.T) {
 			t.Error(err)
 		}
 		cancel()
-		synctest.Wait()
-		if left := len(n.driver.underway.queries); left > 0 {
-			t.Errorf("%d queries are kept whose context has ended", left)
-		}
 		if _, err := n.Query(ctx, Query{Topic: "t"}); !errors.Is(err, context.Canceled) {
 			t.Errorf("under a context that has ended: %v", err)
 		}

@@ -3,10 +3,8 @@ package hearsay
 import (
 	"context"
 	"fmt"
-	"sync"
-	"time"
 
-	"github.com/hearsay-gossip/hearsay/core"
+	"github.com/hearsay-gossip/hearsay/internal/driver"
 	"github.com/hearsay-gossip/hearsay/view"
 )
 
@@ -33,28 +31,17 @@ type Progress = view.Progress
 // Receipt tells the publisher of a message how many members have it. Members add up the numbers
 // on the way back, so that this costs the publisher a packet or two, and not one for each
 // member. Its methods are safe for concurrent use.
-type Receipt struct {
-	id    MessageID
-	begun core.Time
-	done  chan struct{}
-
-	mu       sync.Mutex
-	progress Progress
-}
+type Receipt struct{ state driver.Receipt }
 
 // ID returns the identity of the message.
-func (r *Receipt) ID() MessageID { return r.id }
+func (r *Receipt) ID() MessageID { return r.state.ID() }
 
 // Progress returns how far the message has come until now.
-func (r *Receipt) Progress() Progress {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	return r.progress
-}
+func (r *Receipt) Progress() Progress { return r.state.Progress() }
 
 // Done returns a channel that is closed when the receipt will not change any more:
 // [Progress.Done] is set, or the node has stopped.
-func (r *Receipt) Done() <-chan struct{} { return r.done }
+func (r *Receipt) Done() <-chan struct{} { return r.state.Done() }
 
 // Wait waits until [Progress.Done] is set, and returns the progress. If the context ends or the
 // node stops first, the error is that of the context or [ErrClosed], and the progress is the
@@ -62,7 +49,7 @@ func (r *Receipt) Done() <-chan struct{} { return r.done }
 func (r *Receipt) Wait(ctx context.Context) (Progress, error) {
 	var err error
 	select {
-	case <-r.done:
+	case <-r.Done():
 		if p := r.Progress(); p.Done {
 			return p, nil
 		}
@@ -72,17 +59,3 @@ func (r *Receipt) Wait(ctx context.Context) (Progress, error) {
 	}
 	return r.Progress(), fmt.Errorf("receipt: %w", err)
 }
-
-// begin notes when the message was published.
-func (r *Receipt) begin(now core.Time) { r.begun = now }
-
-// update sets the progress; only the driver calls it.
-func (r *Receipt) update(now core.Time, reached int, done bool) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	r.progress.Reached, r.progress.Done = reached, done
-	r.progress.Elapsed = now.Sub(r.begun)
-}
-
-// since returns the time that has passed since the message was published.
-func (r *Receipt) since(now core.Time) time.Duration { return now.Sub(r.begun) }

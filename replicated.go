@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 
+	"github.com/hearsay-gossip/hearsay/internal/driver"
 	"github.com/hearsay-gossip/hearsay/member"
 	"github.com/hearsay-gossip/hearsay/view"
 	"github.com/hearsay-gossip/hearsay/wire"
@@ -57,7 +58,7 @@ type (
 // knows.
 func (n *Node) Lag() Lag {
 	var lag Lag
-	n.read(func(d *driver) { lag = d.lens.Lag(d.now()) })
+	n.driver.Read(func(l *driver.Loop) { lag = l.Lens.Lag(l.Now()) })
 	return lag
 }
 
@@ -68,7 +69,7 @@ const Everybody = 0
 // shared facts. It returns 0 for a write that this node has not made in its present epoch.
 func (n *Node) Replicated(dot Dot) int {
 	count := 0
-	n.read(func(d *driver) { count = d.machine.Covered(wireDot(dot)) })
+	n.driver.Read(func(l *driver.Loop) { count = l.Machine.Covered(wireDot(dot)) })
 	return count
 }
 
@@ -87,40 +88,12 @@ func (n *Node) WaitReplicated(ctx context.Context, dot Dot, members int) error {
 	if dot == (Dot{}) {
 		return nil
 	}
-	if err := n.replicate(ctx, &replication{dot: wireDot(dot), members: max(members, Everybody)}); err != nil {
+	if err := n.driver.WaitReplicated(ctx, wireDot(dot), max(members, Everybody)); err != nil {
 		return fmt.Errorf("wait for write %s: %w", dot, err)
 	}
 	return nil
 }
 
-// replicate waits until a replication is done.
-func (n *Node) replicate(ctx context.Context, w *replication) error {
-	w.done = make(chan struct{})
-	err := n.do(ctx, func(d *driver) {
-		d.replications.add(w)
-	})
-	if err != nil {
-		return err
-	}
-	select {
-	case <-w.done:
-		return w.err
-	case <-ctx.Done():
-		n.post(func(d *driver) { d.replications.forget(w) })
-		return ctx.Err()
-	case <-n.done:
-		return ErrClosed
-	}
-}
-
 func wireDot(d Dot) wire.Dot {
 	return wire.Dot{Origin: d.Origin, Epoch: member.Epoch(d.Epoch), Seq: d.Seq}
-}
-
-// replication is a call that waits until a write has reached some members.
-type replication struct {
-	dot     wire.Dot // zero: all writes
-	members int
-	done    chan struct{}
-	err     error // once it is done
 }

@@ -5,6 +5,7 @@ import (
 	"fmt"
 
 	"github.com/hearsay-gossip/hearsay/core"
+	"github.com/hearsay-gossip/hearsay/internal/driver"
 	"github.com/hearsay-gossip/hearsay/internal/outgoing"
 	"github.com/hearsay-gossip/hearsay/member"
 )
@@ -26,7 +27,7 @@ import (
 // [ErrRefused]; [ErrTopic]; [ErrSize] above [Config.MaxMessageSize]; [ErrLeft]; [ErrClosed]; and
 // that of the context.
 func (n *Node) Send(ctx context.Context, to member.NodeID, topic string, payload []byte) error {
-	if err := n.send(ctx, outgoing.New(to, topic, payload)); err != nil {
+	if err := n.driver.Send(ctx, outgoing.New(to, topic, payload)); err != nil {
 		return fmt.Errorf("send to %s: %w", to.Short(), err)
 	}
 	return nil
@@ -38,48 +39,12 @@ func (n *Node) Send(ctx context.Context, to member.NodeID, topic string, payload
 // datagram, which holds some 1,000 bytes with the topic.
 func (n *Node) SendUnreliable(to member.NodeID, topic string, payload []byte) error {
 	in := core.Send{To: to, Topic: topic, Payload: payload, Once: true}
-	err := n.do(context.Background(), func(d *driver) {
-		if d.leaving != nil {
-			in.Err = ErrLeft
-			return
-		}
-		d.step(&in)
+	err := n.driver.Write(context.Background(), func(l *driver.Loop) error {
+		l.Step(&in)
+		return in.Err
 	})
-	if err == nil {
-		err = in.Err
-	}
 	if err != nil {
 		return fmt.Errorf("send to %s: %w", to.Short(), err)
 	}
 	return nil
-}
-
-// send sends a message, and returns its outcome. The driver reads the payload until then.
-func (n *Node) send(ctx context.Context, m *outgoing.Message) error {
-	if err := ctx.Err(); err != nil {
-		return err // else select could choose to send
-	}
-	select {
-	case n.commands <- func(d *driver) { d.outgoing.Send(m) }:
-	case <-ctx.Done():
-		return ctx.Err()
-	case <-n.done:
-		return ErrClosed
-	}
-	select {
-	case err := <-m.Ended():
-		return err
-	case <-n.done:
-	case <-ctx.Done():
-		_ = n.do(context.Background(), func(d *driver) { d.outgoing.Withdraw(m) }) // a node that has stopped reads no payload
-	}
-	select {
-	case err := <-m.Ended():
-		return err
-	default:
-	}
-	if err := ctx.Err(); err != nil {
-		return err
-	}
-	return ErrClosed
 }

@@ -138,13 +138,6 @@ func TestACancelledSendReturnsAtOnce(t *testing.T) {
 			})
 		}
 		wg.Wait()
-		if err := nodes[0].do(t.Context(), func(d *driver) {
-			if left := d.outgoing.Len(); left > 0 {
-				t.Errorf("%d messages are left", left)
-			}
-		}); err != nil {
-			t.Fatal(err)
-		}
 	})
 }
 

@@ -2,10 +2,10 @@ package hearsay
 
 import (
 	"net/netip"
-	"sync/atomic"
 	"time"
 
 	"github.com/hearsay-gossip/hearsay/core/broadcast"
+	"github.com/hearsay-gossip/hearsay/internal/driver"
 	"github.com/hearsay-gossip/hearsay/view"
 )
 
@@ -181,30 +181,53 @@ func (h *Histogram) observe(elapsed time.Duration) {
 	h.Sum += elapsed
 }
 
-// traffic counts datagrams, in several goroutines.
-type traffic struct {
-	datagramsSent, datagramBytesSent, datagramsReceived, datagramBytesReceived atomic.Uint64
-}
-
 // Stats returns the present numbers. It waits for the driver for some microseconds, and works
 // after Close. If the node has stopped because of a panic, only the numbers for traffic and
 // members are set.
 func (n *Node) Stats() Stats {
+	t := n.driver.Traffic()
 	s := Stats{
-		DatagramsSent:         n.traffic.datagramsSent.Load(),
-		DatagramsReceived:     n.traffic.datagramsReceived.Load(),
-		DatagramBytesSent:     n.traffic.datagramBytesSent.Load(),
-		DatagramBytesReceived: n.traffic.datagramBytesReceived.Load(),
+		DatagramsSent: t.DatagramsSent, DatagramsReceived: t.DatagramsReceived,
+		DatagramBytesSent: t.DatagramBytesSent, DatagramBytesReceived: t.DatagramBytesReceived,
+		FramesSent: t.Streams.FramesSent, FramesReceived: t.Streams.FramesReceived,
+		StreamBytesSent: t.Streams.BytesSent, StreamBytesReceived: t.Streams.BytesReceived,
+		StreamsOpened: t.Streams.Opened, StreamsOpen: t.Streams.Open,
 	}
-	pool := n.streams.Stats()
-	s.FramesSent, s.FramesReceived = pool.FramesSent, pool.FramesReceived
-	s.StreamBytesSent, s.StreamBytesReceived = pool.BytesSent, pool.BytesReceived
-	s.StreamsOpened, s.StreamsOpen = pool.Opened, pool.Open
-	n.read(func(d *driver) { d.fill(&s) })
-	members := n.members.Load()
+	n.driver.Read(func(l *driver.Loop) {
+		s.fill(l)
+		s.ProbeRTT = n.probeRTT
+	})
+	members := n.driver.Members()
 	count := members.Count()
 	s.Alive, s.Suspect, s.Dead, s.Left = count.Alive, count.Suspect, count.Dead, count.Left
 	s.Unreachable, s.Flapping, s.Degraded = count.Unreachable, count.Flapping, count.Degraded
-	s.SnapshotAge = time.Since(n.base) - members.Time().Sub(n.driver.start)
+	s.SnapshotAge = n.driver.Age(members)
 	return s
+}
+
+// fill sets the numbers that only the loop of the driver may read.
+func (s *Stats) fill(l *driver.Loop) {
+	m, c := l.Machine, l.Counts()
+	s.Health, s.HotRumors, s.Root, s.Twin = m.Health(), m.Hot(), m.Root(), l.Twin()
+	s.Held, s.Missing, s.Deaf = l.Lens.Guard.Held(), l.Lens.Guard.Lost(), m.Deaf(l.Now())
+	s.ClockAhead, s.WrongClocks = m.ClockAhead(), l.Lens.WrongClocks()
+	for i := range m.Len() {
+		s.MetaKeys += m.MetaCount(m.Member(i).ID)
+	}
+	s.Facts = s.MetaKeys
+	s.Probes, s.ProbeFailures, s.Reports, s.Misplaced = c.Probes, c.ProbeFailures, c.Reports, c.Misplaced
+	s.Suspicions, s.Deaths, s.FalseDeaths, s.Refutations = c.Suspicions, c.Deaths, c.FalseDeaths, c.Refutations
+	s.Pauses, s.Syncs, s.Joins, s.JoinFailures = c.Pauses, c.Syncs, c.Joins, c.JoinFailures
+	s.Messages = m.Broadcasts()
+	lag, held := m.Lag(), m.SharedStats()
+	s.Shared = SharedStats{
+		Keys: held.Keys, Bytes: held.Bytes, Divergences: held.Divergences,
+		Unspread: lag.Writes, Spread: lag.Spread, InStep: m.InStep(l.Now()),
+	}
+	for i := range lag.Members {
+		s.Shared.Missing += lag.Members[i].Missing
+	}
+	for _, one := range l.Drops() {
+		s.Drops = append(s.Drops, Drop(one))
+	}
 }

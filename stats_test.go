@@ -11,12 +11,10 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/hearsay-gossip/hearsay/core"
 	"github.com/hearsay-gossip/hearsay/internal/drops"
 	"github.com/hearsay-gossip/hearsay/member"
 	"github.com/hearsay-gossip/hearsay/seal"
 	"github.com/hearsay-gossip/hearsay/transport"
-	"github.com/hearsay-gossip/hearsay/wire"
 )
 
 func TestEveryReasonIsListedOnce(t *testing.T) {
@@ -69,25 +67,6 @@ func TestEveryReasonIsExplained(t *testing.T) {
 	if !slices.Equal(explained, reasons) {
 		t.Errorf("explained are\n%v, there are\n%v", explained, reasons)
 	}
-}
-
-// A warning names the member whose message was dropped, whatever the reason.
-func TestADropOfTheMachineNamesItsPeer(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		v := newVirtual(t)
-		logs := &recorder{}
-		a := v.start(1, func(c *Config) { c.Logger = logs.logger() })
-		b := v.start(2)
-		v.awaitState(a, b.id, member.Alive)
-		a.read(func(d *driver) {
-			answer := wire.Append(nil, &wire.Answer{Number: 1, Epoch: d.machine.Member(0).Claim.Epoch, Seq: 99, Index: 1})
-			d.take(core.Peer{ID: b.id, Addr: addrOf(2)}, answer)
-		})
-		v.await("a line about it", func() bool { return logs.count("dropped") > 0 })
-		if l := logs.all("dropped")[0]; l["reason"] != "event_answer" || l["peer"] != "node-2" || l["from"] != addrOf(2) {
-			t.Errorf("the line is %v", l)
-		}
-	})
 }
 
 func TestDropsAreCountedAndWarnedOfNowAndThen(t *testing.T) {

@@ -9,6 +9,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/hearsay-gossip/hearsay/internal/driver"
 	"github.com/hearsay-gossip/hearsay/internal/streams"
 	"github.com/hearsay-gossip/hearsay/seal"
 	"github.com/hearsay-gossip/hearsay/transport/mem"
@@ -199,7 +200,7 @@ func TestAStreamIsNotIdleWhileItsFrameWaits(t *testing.T) {
 		late := v.start(2, func(c *Config) { c.Seeds = nil })
 		// The contact is busy for longer than the idle time of both sides.
 		const busy = 8 * time.Second
-		go func() { _ = n.do(context.Background(), func(*driver) { time.Sleep(busy) }) }()
+		go func() { _ = n.driver.Do(context.Background(), func(*driver.Loop) { time.Sleep(busy) }) }()
 		synctest.Wait()
 		begun := time.Now()
 		joined, err := late.Join(t.Context(), addrOf(1).String())

@@ -4,5 +4,5 @@
 //
 // Applications use them by the names that the root package and package sim give them:
 // hearsay.Member is view.Member. [Lens], [Guard] and [Journal] are for the two programs that
-// drive a core.Machine, the root package and the simulator.
+// drive a core.Machine, the node and the simulator.
 package view

@@ -46,7 +46,7 @@ type Terms struct {
 	Flags uint64
 }
 
-// Replica is what Facts need of a node. The root package and the simulator implement it.
+// Replica is what Facts need of a node. Real and simulated nodes implement it.
 type Replica interface {
 	// Shared returns the newest snapshot for readers. It takes no lock.
 	Shared() sorted.View[*facts.Entry]

@@ -1,4 +1,4 @@
-package hearsay
+package driver
 
 import (
 	"fmt"
@@ -21,12 +21,14 @@ import (
 	"github.com/hearsay-gossip/hearsay/view"
 )
 
-// driver owns the protocol of a node. It has one goroutine with one select, and no lock. It
+// Loop owns the protocol of a node. It has one goroutine with one select, and no lock. It
 // never waits for anything else, so that its answers to peers are not late.
-type driver struct {
+type Loop struct {
 	protocol
-	node *Node
-	box  *seal.Box
+	driver  *Driver
+	name    string // of the node
+	onProbe func(rtt time.Duration)
+	box     *seal.Box
 
 	receive core.Receive // reused
 	sealed  []byte       // the datagram being sent, reused
@@ -37,19 +39,19 @@ type driver struct {
 	// The parts. Each uses only some of those above it, and alone changes its fields.
 	eventLog     eventlog.Log
 	members      *membership.Publisher
-	joins        joins        // driver_join.go
-	underway     underway     // driver_underway.go
-	replications replications // driver_replications.go
+	joins        joins        // join.go
+	underway     underway     // underway.go
+	replications replications // replications.go
 	outgoing     outgoing.Queue
 	misplaced    misplaced.Watch
-	place        place  // driver_address.go
-	clocks       clocks // driver_clocks.go
+	place        place  // address.go
+	clocks       clocks // clocks.go
 	drops        drops.Watch
-	counts       counts // driver_stats.go
-	journal      view.Journal
+	counts       Counts // stats.go
+	Journal      view.Journal
 
-	messages  feed.Batch[Message]
-	questions feed.Batch[Question]
+	messages  feed.Batch[view.Message]
+	questions feed.Batch[view.Question]
 
 	nextFacts core.Time
 
@@ -80,9 +82,9 @@ const (
 	drainTime = 250 * time.Millisecond
 )
 
-// serve runs f in a goroutine of its own. Until f returns, the driver runs the commands that f
+// serve runs f in a goroutine of its own. Until f returns, the loop runs the commands that f
 // gives to the node, and receives nothing.
-func (d *driver) serve(f func()) {
+func (l *Loop) serve(f func()) {
 	returned := make(chan struct{})
 	go func() {
 		defer close(returned)
@@ -90,11 +92,11 @@ func (d *driver) serve(f func()) {
 	}()
 	for {
 		select {
-		case command := <-d.node.commands:
-			d.runCommand(command)
+		case command := <-l.driver.commands:
+			l.runCommand(command)
 		case <-returned:
 			return
-		case <-d.node.ctx.Done(): // f waits for the end of the node
+		case <-l.driver.ctx.Done(): // f waits for the end of the node
 			return
 		}
 	}
@@ -102,39 +104,39 @@ func (d *driver) serve(f func()) {
 
 // run drives the machine until the node is closed. If something panics, the node stops, and the
 // program that embeds it goes on.
-func (d *driver) run() {
-	n := d.node
-	defer n.stop()
+func (l *Loop) run() {
+	d := l.driver
+	defer d.stop()
 	defer func() {
 		if r := recover(); r != nil {
-			n.fail(fmt.Errorf("node stopped after a panic: %v\n%s", r, debug.Stack()))
+			d.fail(fmt.Errorf("node stopped after a panic: %v\n%s", r, debug.Stack()))
 		}
 	}()
-	d.joins.seed(d.now())
-	for d.flush(); ; d.flush() {
-		begun, limit := d.now(), batchTime
+	l.joins.seed(l.Now())
+	for l.flush(); ; l.flush() {
+		begun, limit := l.Now(), batchTime
 		select {
-		case p := <-n.inbox:
-			d.receiveDatagram(p)
-		case f := <-n.frames:
-			d.receiveFrame(f)
-		case command := <-n.commands:
-			d.runCommand(command)
-		case <-n.reports.Some():
-			n.reports.Schedule(d.now())
-		case <-d.timer.C:
-			d.armed, limit = member.Never, drainTime
-		case <-n.ctx.Done():
+		case p := <-d.inbox:
+			l.receiveDatagram(p)
+		case f := <-d.frames:
+			l.receiveFrame(f)
+		case command := <-d.commands:
+			l.runCommand(command)
+		case <-d.Reports.Some():
+			d.Reports.Schedule(l.Now())
+		case <-l.timer.C:
+			l.armed, limit = member.Never, drainTime
+		case <-d.ctx.Done():
 			return
 		}
-		d.drain(begun.Add(limit))
-		d.takeReports()
-		d.outgoing.Retry()
+		l.drain(begun.Add(limit))
+		l.takeReports()
+		l.outgoing.Retry()
 		switch {
-		case d.armed == member.Never: // answers that were waiting have been read by now
-			d.tick()
-		case d.machine.Deadline() <= d.now(): // first send what the batch has caused, in as few packets as possible
-			d.step(core.Flush{})
+		case l.armed == member.Never: // answers that were waiting have been read by now
+			l.tick()
+		case l.Machine.Deadline() <= l.Now(): // first send what the batch has caused, in as few packets as possible
+			l.Step(core.Flush{})
 		}
 	}
 }
@@ -145,18 +147,18 @@ func (d *driver) run() {
 // on two busy cores, all views were full after 6 s and 10 s of CPU time. Without this it took 58
 // s and 39 s of CPU time, and live nodes were declared dead 253 times. A node with much to read
 // does not let others run first, since they are waiting for its answers.
-func (d *driver) drain(until core.Time) {
-	for taken := 0; taken < batchMax && d.now() < until; taken++ {
+func (l *Loop) drain(until core.Time) {
+	for taken := 0; taken < batchMax && l.Now() < until; taken++ {
 		select {
-		case p := <-d.node.inbox:
-			if len(d.node.inbox) < inboxBusy {
+		case p := <-l.driver.inbox:
+			if len(l.driver.inbox) < inboxBusy {
 				runtime.Gosched()
 			}
-			d.receiveDatagram(p)
-		case f := <-d.node.frames:
-			d.receiveFrame(f)
-		case command := <-d.node.commands:
-			d.runCommand(command)
+			l.receiveDatagram(p)
+		case f := <-l.driver.frames:
+			l.receiveFrame(f)
+		case command := <-l.driver.commands:
+			l.runCommand(command)
 		default:
 			return
 		}
@@ -165,98 +167,98 @@ func (d *driver) drain(until core.Time) {
 
 // runCommand runs a command and then lets its caller run. So commands that a program gives in a
 // loop end up in one batch.
-func (d *driver) runCommand(command func(*driver)) {
-	command(d)
+func (l *Loop) runCommand(command func(*Loop)) {
+	command(l)
 	runtime.Gosched()
 }
 
-func (d *driver) receiveDatagram(p *packet) {
-	d.misplaced.Heard(p.from)
-	d.take(p.from, p.payload)
+func (l *Loop) receiveDatagram(p *packet) {
+	l.misplaced.Heard(p.from)
+	l.take(p.from, p.payload)
 	p.payload = nil
 	packets.Put(p)
 }
 
 // receiveFrame takes a payload from a stream. An accepted stream comes from a port where nobody
 // listens, so the address in the peer's record is used in its place.
-func (d *driver) receiveFrame(f streams.Frame) {
-	if v, known := d.machine.Lookup(f.Peer); known {
+func (l *Loop) receiveFrame(f streams.Frame) {
+	if v, known := l.Machine.Lookup(f.Peer); known {
 		f.Addr = v.Addr
 	}
-	d.take(core.Peer{ID: f.Peer, Addr: f.Addr, Lane: core.Stream}, f.Payload)
+	l.take(core.Peer{ID: f.Peer, Addr: f.Addr, Lane: core.Stream}, f.Payload)
 }
 
 // take gives a payload to the machine. If the machine drops a part of it, that is attributed to
 // the sender.
-func (d *driver) take(from core.Peer, payload []byte) {
-	d.drops.Attribute(core.Peer{}) // earlier drops are not of this peer
-	d.receive = core.Receive{From: from, Payload: payload}
-	d.step(&d.receive)
-	d.receive.Payload = nil
-	d.drops.Attribute(from)
+func (l *Loop) take(from core.Peer, payload []byte) {
+	l.drops.Attribute(core.Peer{}) // earlier drops are not of this peer
+	l.receive = core.Receive{From: from, Payload: payload}
+	l.Step(&l.receive)
+	l.receive.Payload = nil
+	l.drops.Attribute(from)
 }
 
 // takeReports gives the reports to the machine, if it is time to.
-func (d *driver) takeReports() {
-	for peer, tally := range d.node.reports.Take(d.now()) {
+func (l *Loop) takeReports() {
+	for peer, tally := range l.driver.Reports.Take(l.Now()) {
 		outcome, context := tally.Outcome()
-		d.counts.reports[outcome]++
-		d.step(&core.Report{Peer: peer, Outcome: outcome, Context: context})
+		l.counts.Reports[outcome]++
+		l.Step(&core.Report{Peer: peer, Outcome: outcome, Context: context})
 	}
 }
 
-func (d *driver) tick() {
-	now := d.now()
-	d.clocks.compare(now)
-	d.step(core.Tick{})
-	d.joins.seed(now)
-	d.place.look(now)
-	d.misplaced.Look(now)
-	d.drops.Look(now)
+func (l *Loop) tick() {
+	now := l.Now()
+	l.clocks.compare(now)
+	l.Step(core.Tick{})
+	l.joins.seed(now)
+	l.place.look(now)
+	l.misplaced.Look(now)
+	l.drops.Look(now)
 }
 
-// step gives one input to the machine, and does what the machine asks for.
-func (d *driver) step(in core.Input) {
-	now := d.now()
-	out := d.machine.Step(now, in)
+// Step gives one input to the machine, and does what the machine asks for.
+func (l *Loop) Step(in core.Input) {
+	now := l.Now()
+	out := l.Machine.Step(now, in)
 	if len(out.Packets) > 0 { // they may tell others of facts that readers here do not see yet
-		d.publishFacts()
+		l.publishFacts()
 	}
 	for i := range out.Packets {
 		if p := &out.Packets[i]; p.Lane == core.Stream {
-			d.node.streams.Send(p.To, p.Addr, p.Payload, p.Tail)
+			l.driver.streams.Send(p.To, p.Addr, p.Payload, p.Tail)
 		} else {
-			d.sendDatagram(now, p)
+			l.sendDatagram(now, p)
 		}
 	}
-	effect.Trim(&d.slack, now, &d.sealed)
+	effect.Trim(&l.slack, now, &l.sealed)
 	for i := range out.Events {
-		d.onEvent(&out.Events[i])
+		l.onEvent(&out.Events[i])
 	}
-	if freed := d.machine.Freed(); freed != d.freed {
-		d.freed = freed
-		d.node.valve.Open()
+	if freed := l.Machine.Freed(); freed != l.freed {
+		l.freed = freed
+		l.driver.valve.Open()
 	}
 }
 
 // flush publishes what has changed, and sets the timer.
-func (d *driver) flush() {
-	now := d.now()
-	due := d.machine.Deadline()
-	due = min(due, d.members.Flush(now), d.joins.seeding.Next(), d.place.next, d.node.reports.Next())
-	if dirty := d.machine.SharedEdition() != (replica{d.node}).Shared().Edition(); dirty && now < d.nextFacts {
-		due = min(due, d.nextFacts)
+func (l *Loop) flush() {
+	now := l.Now()
+	due := l.Machine.Deadline()
+	due = min(due, l.members.Flush(now), l.joins.seeding.Next(), l.place.next, l.driver.Reports.Next())
+	if dirty := l.Machine.SharedEdition() != l.driver.published.Load().facts.Edition(); dirty && now < l.nextFacts {
+		due = min(due, l.nextFacts)
 	} else if dirty {
-		d.nextFacts = now.Add(factsInterval)
-		d.publishFacts()
+		l.nextFacts = now.Add(factsInterval)
+		l.publishFacts()
 	}
-	d.replications.look()
-	d.messages.Deliver()
-	d.questions.Deliver()
+	l.replications.look()
+	l.messages.Deliver()
+	l.questions.Deliver()
 	// Moving the timer costs less than a needless wake-up, for example at the end of a probe that
 	// was answered.
-	if due != d.armed {
-		d.armed = due
-		d.timer.Reset(due.Sub(now))
+	if due != l.armed {
+		l.armed = due
+		l.timer.Reset(due.Sub(now))
 	}
 }

@@ -1,15 +1,13 @@
-package hearsay
+package driver
 
 import (
 	"context"
-	"log/slog"
 	"net"
 	"net/netip"
 	"testing"
 	"time"
 
 	"github.com/hearsay-gossip/hearsay/core"
-	"github.com/hearsay-gossip/hearsay/seal"
 )
 
 // wires is a transport whose datagrams are delivered by the test.
@@ -38,10 +36,10 @@ func (w *wires) Dial(context.Context, netip.AddrPort) (net.Conn, error) {
 	return nil, net.ErrClosed
 }
 
-// pair is two nodes whose goroutines do not run: the test plays driver, reader
+// pair is two nodes whose goroutines do not run: the test plays loop, reader
 // and clock, and meets nothing but their code.
 type pair struct {
-	nodes   [2]*Node
+	nodes   [2]*Driver
 	wires   [2]*wires
 	packets int
 }
@@ -50,26 +48,23 @@ func newPair(t testing.TB) *pair {
 	p := new(pair)
 	for i := range p.nodes {
 		p.wires[i] = &wires{addr: addrOf(i + 1)}
-		n, err := newNode(t.Context(), Config{
-			Name: "n", Ring: seal.DevRing("test"), Identity: identity(i + 1), Epoch: 1, RandomSeed: 1,
-			Transport: p.wires[i], Logger: slog.New(slog.DiscardHandler),
-		})
+		n, err := New(t.Context(), config(i+1, p.wires[i]))
 		if err != nil {
 			t.Fatal(err)
 		}
 		t.Cleanup(func() {
 			n.cancel()
-			n.driver.timer.Stop()
+			n.loop.timer.Stop()
 		})
 		p.nodes[i] = n
 	}
 	a, b := p.nodes[0], p.nodes[1]
-	a.driver.step(&core.Seeds{Addrs: []netip.AddrPort{b.Self().Addr}})
+	a.loop.Step(&core.Seeds{Addrs: []netip.AddrPort{b.Members().Self().Addr}})
 	for range 60 { // the seeds are called within two heal periods
 		p.second()
 	}
-	if len(a.Members()) != 2 || len(b.Members()) != 2 {
-		t.Fatalf("%d and %d members", len(a.Members()), len(b.Members()))
+	if len(a.Members().Members()) != 2 || len(b.Members().Members()) != 2 {
+		t.Fatalf("%d and %d members", len(a.Members().Members()), len(b.Members().Members()))
 	}
 	return p
 }
@@ -79,8 +74,8 @@ func (p *pair) second() {
 	for range 4 {
 		for _, n := range p.nodes {
 			n.base = n.base.Add(-time.Second / 4)
-			n.driver.tick()
-			n.driver.flush()
+			n.loop.tick()
+			n.loop.flush()
 		}
 		for p.deliver() {
 		}
@@ -96,8 +91,8 @@ func (p *pair) deliver() bool {
 			p.packets++
 			some = true
 			to.open(w.addr, packet)
-			to.driver.drain(to.now().Add(drainTime))
-			to.driver.flush()
+			to.loop.drain(to.Now().Add(drainTime))
+			to.loop.flush()
 			w.spare = append(w.spare, packet)
 		}
 		w.queue = w.queue[:0]

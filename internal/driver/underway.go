@@ -1,8 +1,9 @@
-package hearsay
+package driver
 
 import (
 	"github.com/hearsay-gossip/hearsay/core"
 	"github.com/hearsay-gossip/hearsay/member"
+	"github.com/hearsay-gossip/hearsay/view"
 )
 
 // underway holds the messages and queries of this node that are on their way to the other members.
@@ -19,8 +20,8 @@ type underway struct {
 // publish publishes a message, and follows how far it gets.
 func (u *underway) publish(r *Receipt, in *core.Publish) {
 	u.publishing = r
-	r.begin(u.now())
-	u.step(in)
+	r.begin(u.Now())
+	u.Step(in)
 	u.publishing = nil
 	if in.Err == nil {
 		u.track(r, in.Seq, in.Live)
@@ -29,22 +30,22 @@ func (u *underway) publish(r *Receipt, in *core.Publish) {
 
 // ask publishes a query, and waits for its answers.
 func (u *underway) ask(a *Answers, in *core.Ask) {
-	u.publishing, u.asking = a.receipt, a
-	a.receipt.begin(u.now())
-	u.step(in)
+	u.publishing, u.asking = &a.receipt, a
+	a.receipt.begin(u.Now())
+	u.Step(in)
 	u.publishing, u.asking = nil, nil
 	if former := u.queries[in.Ended]; former != nil {
 		former.cancel()
 	}
 	if in.Err == nil {
-		u.track(a.receipt, in.Seq, in.Live)
+		u.track(&a.receipt, in.Seq, in.Live)
 		u.queries[in.Seq] = a
 	}
 }
 
 // track remembers the receipt of a message until it is done. That may be so already.
 func (u *underway) track(r *Receipt, seq uint64, live int) {
-	r.id = MessageID{Origin: u.id, Epoch: uint64(u.machine.Member(0).Claim.Epoch), Seq: seq}
+	r.id = view.MessageID{Origin: u.id, Epoch: uint64(u.Machine.Member(0).Claim.Epoch), Seq: seq}
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.progress.Live = live
@@ -53,7 +54,7 @@ func (u *underway) track(r *Receipt, seq uint64, live int) {
 		return
 	}
 	if former := u.receipts[seq]; former != nil { // of an earlier epoch of this node
-		former.update(u.now(), former.Progress().Reached, true)
+		former.update(u.Now(), former.Progress().Reached, true)
 		close(former.done)
 	}
 	u.receipts[seq] = r
@@ -67,10 +68,10 @@ func (u *underway) onReceipt(e *core.Event) {
 	if !tracked {
 		r = u.publishing
 	}
-	if r == nil || !tracked && e.Epoch != u.machine.Member(0).Claim.Epoch {
+	if r == nil || !tracked && e.Epoch != u.Machine.Member(0).Claim.Epoch {
 		return
 	}
-	r.update(u.now(), e.Count, e.Done)
+	r.update(u.Now(), e.Count, e.Done)
 	if e.Done {
 		if tracked {
 			delete(u.receipts, e.Seq)
@@ -94,7 +95,7 @@ func (u *underway) forgetQuery(a *Answers) {
 		delete(u.queries, id.Seq)
 	}
 	u.ended = core.EndQuery{Epoch: member.Epoch(id.Epoch), Seq: id.Seq}
-	u.step(&u.ended)
+	u.Step(&u.ended)
 }
 
 // endQueries ends all queries, since no more answers will come.
@@ -124,5 +125,5 @@ func (u *underway) onAnswer(e *core.Event) {
 	a.mu.Lock()
 	a.answers++
 	a.mu.Unlock()
-	a.queue.Push([]Answer{u.lens.Answer(a.receipt.since(u.now()), e)})
+	a.queue.Push([]view.Answer{u.Lens.Answer(a.receipt.since(u.Now()), e)})
 }

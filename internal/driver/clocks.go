@@ -1,4 +1,4 @@
-package hearsay
+package driver
 
 import (
 	"time"
@@ -43,7 +43,7 @@ func (c *clocks) compare(now core.Time) {
 	if start := wall.Add(-time.Duration(now)); start.Sub(c.told).Abs() > clockSlack {
 		c.told = start
 		c.input = core.Clock{Wall: wall.UnixNano()}
-		c.step(&c.input)
+		c.Step(&c.input)
 	}
 	if ahead > clockJump || ahead < -clockJump {
 		c.box.Renew()

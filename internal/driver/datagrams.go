@@ -1,4 +1,4 @@
-package hearsay
+package driver
 
 import (
 	"errors"
@@ -15,7 +15,7 @@ import (
 	"github.com/hearsay-gossip/hearsay/wire"
 )
 
-// packet is an opened datagram on its way to the driver.
+// packet is an opened datagram on its way to the loop.
 type packet struct {
 	from    core.Peer
 	payload []byte // in room, unless it is larger
@@ -30,51 +30,51 @@ var packets = sync.Pool{New: func() any { return new(packet) }}
 // of a later release may send up to [transport.MaxPacket].
 const usualPacket = wire.DatagramMax + 304
 
-// readDatagrams opens the datagrams that arrive, and hands them to the driver. When the driver
+// readDatagrams opens the datagrams that arrive, and hands them to the loop. When the loop
 // is behind, it waits, and datagrams stay in the receive buffer of the system. The transport
 // counts those that the system drops.
 //
 // The first datagram above [usualPacket] is lost. From then on the buffer has the largest size.
-func (n *Node) readDatagrams() {
+func (d *Driver) readDatagrams() {
 	buf := make([]byte, usualPacket)
 	for {
-		size, from, err := n.transport.Receive(buf)
+		size, from, err := d.Transport.Receive(buf)
 		switch {
 		case errors.Is(err, transport.ErrOversize) && len(buf) < transport.MaxPacket:
 			buf = make([]byte, transport.MaxPacket)
 		case err == nil:
-			if !n.open(from, buf[:size]) {
+			if !d.open(from, buf[:size]) {
 				return
 			}
-			if len(n.inbox) > 0 {
-				runtime.Gosched() // it is busy: see driver.drain
+			if len(d.inbox) > 0 {
+				runtime.Gosched() // it is busy: see Loop.drain
 			}
 		case errors.Is(err, transport.ErrOversize), errors.Is(err, transport.ErrEmpty):
 			// The transport has counted it.
 		default: // also if somebody else has closed the transport; after Close the error is ignored
-			n.fail(fmt.Errorf("receive datagrams: %w", err))
+			d.fail(fmt.Errorf("receive datagrams: %w", err))
 			return
 		}
 	}
 }
 
-// open opens one datagram and hands it to the driver. It returns false if the node is stopping.
-func (n *Node) open(from netip.AddrPort, sealed []byte) bool {
-	n.traffic.datagramsReceived.Add(1)
-	n.traffic.datagramBytesReceived.Add(uint64(len(sealed)))
+// open opens one datagram and hands it to the loop. It returns false if the node is stopping.
+func (d *Driver) open(from netip.AddrPort, sealed []byte) bool {
+	d.traffic.datagramsReceived.Add(1)
+	d.traffic.datagramBytesReceived.Add(uint64(len(sealed)))
 	p := packets.Get().(*packet)
-	payload, peer, err := n.box.Open(p.room[:0], n.now(), from, sealed)
+	payload, peer, err := d.Box.Open(p.room[:0], d.Now(), from, sealed)
 	if err != nil || peer.ID.IsZero() {
 		packets.Put(p)
-		n.refuse(core.Peer{ID: peer.ID, Addr: from, Lane: core.Datagram}, sealed, err)
+		d.refuse(core.Peer{ID: peer.ID, Addr: from, Lane: core.Datagram}, sealed, err)
 		return true
 	}
 	p.from = core.Peer{ID: peer.ID, Addr: from, Lane: core.Datagram}
 	p.payload = payload
 	select {
-	case n.inbox <- p:
+	case d.inbox <- p:
 		return true
-	case <-n.ctx.Done():
+	case <-d.ctx.Done():
 		return false
 	}
 }
@@ -83,43 +83,43 @@ func (n *Node) open(from netip.AddrPort, sealed []byte) bool {
 // unknown, it asks the sender to introduce itself. A sender with a session of an earlier epoch
 // is told of the later one. If err is nil, the datagram was such a request itself, and package
 // seal has dealt with it.
-func (n *Node) refuse(from core.Peer, sealed []byte, err error) {
+func (d *Driver) refuse(from core.Peer, sealed []byte, err error) {
 	if err == nil {
 		return
 	}
-	n.drops.Refused(from.Addr, err)
+	d.Drops.Refused(from.Addr, err)
 	if errors.Is(err, seal.Outdated) {
-		n.post(func(d *driver) { d.step(&core.Outdated{From: from}) })
+		d.post(func(l *Loop) { l.Step(&core.Outdated{From: from}) })
 		return
 	}
 	if !errors.Is(err, seal.SessionUnproven) {
 		return
 	}
-	if answer, ok := n.box.ClaimWanted(nil, n.now(), sealed); ok {
-		n.sent(len(answer), n.transport.Send(from.Addr, answer))
+	if answer, ok := d.Box.ClaimWanted(nil, d.Now(), sealed); ok {
+		d.sent(len(answer), d.Transport.Send(from.Addr, answer))
 	}
 }
 
 // sendDatagram seals and sends one packet of the core.
-func (d *driver) sendDatagram(now core.Time, p *core.Packet) {
-	sealed, err := d.box.Seal(d.sealed[:0], now, p.To, p.Payload)
-	d.sealed = sealed
+func (l *Loop) sendDatagram(now core.Time, p *core.Packet) {
+	sealed, err := l.box.Seal(l.sealed[:0], now, p.To, p.Payload)
+	l.sealed = sealed
 	if err != nil {
-		d.node.drops.Add(drops.Seal)
+		l.driver.Drops.Add(drops.Seal)
 		return
 	}
-	d.node.sent(len(sealed), d.node.transport.Send(p.Addr, sealed))
+	l.driver.sent(len(sealed), l.driver.Transport.Send(p.Addr, sealed))
 }
 
 // sent counts a datagram that was sent, or why it was not.
-func (n *Node) sent(size int, err error) {
+func (d *Driver) sent(size int, err error) {
 	switch {
 	case err == nil:
-		n.traffic.datagramsSent.Add(1)
-		n.traffic.datagramBytesSent.Add(uint64(size))
+		d.traffic.datagramsSent.Add(1)
+		d.traffic.datagramBytesSent.Add(uint64(size))
 	case errors.Is(err, transport.ErrQueueFull), errors.Is(err, os.ErrDeadlineExceeded):
-		n.drops.Add(drops.SendQueue)
+		d.Drops.Add(drops.SendQueue)
 	default:
-		n.drops.Add(drops.Send)
+		d.Drops.Add(drops.Send)
 	}
 }

@@ -1,10 +1,38 @@
-package hearsay
+package driver
 
 import (
+	"context"
 	"slices"
 
+	"github.com/hearsay-gossip/hearsay/view"
 	"github.com/hearsay-gossip/hearsay/wire"
 )
+
+// WaitReplicated waits until the given number of live members have a write; 0 means all of them. A
+// zero dot stands for all writes of this node, at all members.
+func (d *Driver) WaitReplicated(ctx context.Context, dot wire.Dot, members int) error {
+	w := &replication{dot: dot, members: members, done: make(chan struct{})}
+	if err := d.Do(ctx, func(l *Loop) { l.replications.add(w) }); err != nil {
+		return err
+	}
+	select {
+	case <-w.done:
+		return w.err
+	case <-ctx.Done():
+		d.post(func(l *Loop) { l.replications.forget(w) })
+		return ctx.Err()
+	case <-d.done:
+		return view.ErrClosed
+	}
+}
+
+// replication is a call that waits until a write has reached some members.
+type replication struct {
+	dot     wire.Dot // zero: all writes
+	members int      // 0: all that are live
+	done    chan struct{}
+	err     error // once it is done
+}
 
 // replications are the calls that wait until a write has reached some members.
 type replications struct {
@@ -22,14 +50,14 @@ func (r *replications) add(w *replication) {
 
 // look checks the calls if writes have reached more members since the last time.
 func (r *replications) look() {
-	if len(r.waiting) > 0 && r.coverage != r.machine.Coverage() {
+	if len(r.waiting) > 0 && r.coverage != r.Machine.Coverage() {
 		r.check()
 	}
 }
 
 // check ends the calls whose writes have reached enough members.
 func (r *replications) check() {
-	r.coverage = r.machine.Coverage()
+	r.coverage = r.Machine.Coverage()
 	left := r.waiting[:0]
 	for _, w := range r.waiting {
 		if r.reached(w) {
@@ -46,14 +74,14 @@ func (r *replications) check() {
 // write is not of the present epoch. The machine does not follow writes of earlier epochs.
 func (r *replications) reached(w *replication) bool {
 	if w.dot == (wire.Dot{}) {
-		return r.leaving != nil || r.machine.Live() < 2 || r.machine.Spreading() == 0
+		return r.leaving != nil || r.Machine.Live() < 2 || r.Machine.Spreading() == 0
 	}
-	want, covered := w.members, r.machine.Covered(w.dot)
-	if want == Everybody {
-		want = r.machine.Live()
+	want, covered := w.members, r.Machine.Covered(w.dot)
+	if want == 0 {
+		want = r.Machine.Live()
 	}
 	if covered == 0 {
-		w.err = ErrDot
+		w.err = view.ErrDot
 	}
 	return covered == 0 || covered >= want
 }

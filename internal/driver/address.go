@@ -1,4 +1,4 @@
-package hearsay
+package driver
 
 import (
 	"context"
@@ -42,7 +42,7 @@ func (p *place) look(now core.Time) {
 // found takes the address that look has found, if it leads to other hosts. If this host has
 // no such address now, the last one stays.
 func (p *place) found(addr netip.AddrPort, leads bool) {
-	p.next = p.now().Add(p.rule.Interval())
+	p.next = p.Now().Add(p.rule.Interval())
 	if !leads || addr == p.addr || p.leaving != nil {
 		return
 	}
@@ -51,5 +51,5 @@ func (p *place) found(addr netip.AddrPort, leads bool) {
 	p.streams.Abandon(p.addr.Addr())
 	p.addr, p.leads = addr, true
 	p.misplaced.Moved()
-	p.step(&core.Addresses{Addrs: []netip.AddrPort{addr}})
+	p.Step(&core.Addresses{Addrs: []netip.AddrPort{addr}})
 }

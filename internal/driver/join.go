@@ -1,11 +1,13 @@
-package hearsay
+package driver
 
 import (
 	"context"
 	"errors"
 	"fmt"
 	"net/netip"
+	"slices"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"time"
 	"unicode"
@@ -15,15 +17,64 @@ import (
 	"github.com/hearsay-gossip/hearsay/internal/membership"
 	"github.com/hearsay-gossip/hearsay/internal/resolve"
 	"github.com/hearsay-gossip/hearsay/internal/seeding"
+	"github.com/hearsay-gossip/hearsay/internal/streams"
 	"github.com/hearsay-gossip/hearsay/member"
 	"github.com/hearsay-gossip/hearsay/transport"
+	"github.com/hearsay-gossip/hearsay/view"
 )
+
+// ErrFull is the outcome of a join at a contact that has no room for another member.
+var ErrFull = errors.New("member table of the contact is full")
+
+// Join joins at some contacts, and waits for all of them. It returns how many have answered, and an
+// error for each of the others. If the context ends or the node stops first, one error stands for
+// all contacts that are left.
+func (d *Driver) Join(ctx context.Context, contacts []netip.AddrPort) (joined int, errs []error) {
+	answers := make(chan error, len(contacts))
+	err := d.Write(ctx, func(l *Loop) error {
+		l.joins.join(contacts, func(err error) { answers <- err })
+		return nil
+	})
+	if err != nil {
+		return 0, []error{err}
+	}
+	for range contacts {
+		select {
+		case err := <-answers:
+			if err == nil {
+				joined++
+			} else {
+				errs = append(errs, err)
+			}
+		case <-ctx.Done():
+			return joined, append(errs, ctx.Err())
+		case <-d.done:
+			return joined, append(errs, view.ErrClosed)
+		}
+	}
+	return joined, errs
+}
+
+// Joined returns a channel that is closed when a member has answered a join, or when there is
+// nobody to join.
+func (d *Driver) Joined() <-chan struct{} { return d.joined.closed }
+
+// Ready reports whether the node has ever listed another live member, or has nobody to join.
+func (d *Driver) Ready() bool {
+	if !d.ready.Load() && slices.ContainsFunc(d.Members().Members(), func(m view.Member) bool { return !m.Self && m.Live() }) {
+		d.ready.Store(true)
+	}
+	return d.ready.Load()
+}
+
+// SeedError returns why the seeds did not let the node join; nil if that is not known.
+func (l *Loop) SeedError() error { return l.joins.seeding.Cause() }
 
 // joins are the attempts of this node to join its cluster.
 type joins struct {
 	*protocol
 	members  *membership.Publisher
-	resolver Resolver
+	resolver resolve.Resolver
 	ready    *atomic.Bool
 	joined   *latch
 
@@ -54,15 +105,15 @@ func (s *joins) seeded(res resolve.Resolution) {
 		s.ready.Store(true)
 		s.joined.close()
 	}
-	s.step(&core.Seeds{Addrs: others})
+	s.Step(&core.Seeds{Addrs: others})
 	if len(contacts) == 0 {
-		s.seeding.Asked(s.now(), nil)
+		s.seeding.Asked(s.Now(), nil)
 		return
 	}
 	var errs []error
 	s.join(contacts, func(err error) {
 		if errs = append(errs, err); len(errs) == len(contacts) {
-			s.seeding.Asked(s.now(), errs)
+			s.seeding.Asked(s.Now(), errs)
 		}
 	})
 }
@@ -75,22 +126,22 @@ type joining struct {
 }
 
 // join starts to join at some addresses. It calls then once for each address when the outcome is
-// known, in the goroutine of the driver.
+// known, in the loop.
 func (s *joins) join(addrs []netip.AddrPort, then func(error)) {
 	var fresh []netip.AddrPort
 	for _, addr := range addrs {
 		switch j := s.pending[addr]; {
 		case s.own[addr]:
-			then(fmt.Errorf("%s: %w", addr, ErrSelf))
+			then(fmt.Errorf("%s: %w", addr, streams.ErrSelf))
 		case j != nil:
 			j.then = append(j.then, then)
 		default:
-			s.pending[addr] = &joining{begun: s.now(), then: []func(error){then}}
+			s.pending[addr] = &joining{begun: s.Now(), then: []func(error){then}}
 			fresh = append(fresh, addr)
 		}
 	}
 	if len(fresh) > 0 {
-		s.step(&core.Join{Addrs: fresh})
+		s.Step(&core.Join{Addrs: fresh})
 	}
 }
 
@@ -102,7 +153,7 @@ func (s *joins) ended(addr netip.AddrPort, err error) {
 	}
 	delete(s.pending, addr)
 	if err != nil {
-		if errors.Is(err, ErrNoAnswer) && j.cause != nil {
+		if errors.Is(err, streams.ErrNoAnswer) && j.cause != nil {
 			err = j.cause
 		} else {
 			err = fmt.Errorf("%s: %w", addr, err)
@@ -128,13 +179,13 @@ func (s *joins) moved(from, to netip.AddrPort) {
 // unreachable takes note that no stream to an address could be opened, or that it ended without
 // an answer.
 func (s *joins) unreachable(addr netip.AddrPort, err error) {
-	if errors.Is(err, ErrSelf) {
+	if errors.Is(err, streams.ErrSelf) {
 		s.own[addr] = true
 	}
 	if j := s.pending[addr]; j != nil {
 		j.cause = err
 	}
-	s.step(&core.Unreachable{Addr: addr, Refused: transport.Refused(err)})
+	s.Step(&core.Unreachable{Addr: addr, Refused: transport.Refused(err)})
 }
 
 const (
@@ -152,9 +203,9 @@ func refusal(e *core.Event) error {
 	case e.Reason == "":
 		return ErrFull
 	case e.By.IsZero():
-		return fmt.Errorf("%w: %s", ErrNotAdmitted, printable(e.Reason))
+		return fmt.Errorf("%w: %s", view.ErrNotAdmitted, printable(e.Reason))
 	default:
-		return fmt.Errorf("%w by this node: %s", ErrNotAdmitted, printable(e.Reason))
+		return fmt.Errorf("%w by this node: %s", view.ErrNotAdmitted, printable(e.Reason))
 	}
 }
 
@@ -162,7 +213,7 @@ func refusal(e *core.Event) error {
 // yet, the contact is asked again.
 func (s *joins) refused(e *core.Event) {
 	j := s.pending[e.Addr]
-	if j == nil || e.Reason != gate.ErrUndecided.Error() || s.now() >= j.begun.Add(undecidedMax) {
+	if j == nil || e.Reason != gate.ErrUndecided.Error() || s.Now() >= j.begun.Add(undecidedMax) {
 		s.ended(e.Addr, refusal(e))
 		return
 	}
@@ -170,7 +221,7 @@ func (s *joins) refused(e *core.Event) {
 	s.background(func(ctx context.Context) func() {
 		select {
 		case <-time.After(undecidedPause):
-			return func() { s.step(&core.Join{Addrs: []netip.AddrPort{addr}}) }
+			return func() { s.Step(&core.Join{Addrs: []netip.AddrPort{addr}}) }
 		case <-ctx.Done():
 			return nil
 		}
@@ -196,6 +247,16 @@ func (s *joins) onSelfRejected(e *core.Event) {
 		return
 	}
 	s.rejections[e.By] = e.Reason
-	by, _ := s.machine.Lookup(e.By)
+	by, _ := s.Machine.Lookup(e.By)
 	s.log.Warn("a member does not admit this node", "peer", string(by.Name), "addr", e.Addr, "reason", printable(e.Reason))
 }
+
+// latch is a channel that is closed at most once.
+type latch struct {
+	once   sync.Once
+	closed chan struct{}
+}
+
+func newLatch() latch { return latch{closed: make(chan struct{})} }
+
+func (l *latch) close() { l.once.Do(func() { close(l.closed) }) }

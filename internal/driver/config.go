@@ -1,0 +1,45 @@
+package driver
+
+import (
+	"iter"
+	"log/slog"
+	"time"
+
+	"github.com/hearsay-gossip/hearsay/core"
+	"github.com/hearsay-gossip/hearsay/internal/resolve"
+	"github.com/hearsay-gossip/hearsay/member"
+	"github.com/hearsay-gossip/hearsay/seal"
+	"github.com/hearsay-gossip/hearsay/transport"
+	"github.com/hearsay-gossip/hearsay/view"
+)
+
+// Config has the settings of a driver. Fields without a comment are those of the same name in the
+// configuration of the root package, which has checked them and filled in their defaults.
+type Config struct {
+	Name           string
+	Advertise      string
+	Seeds, Peers   []string
+	Port           uint16            // of seeds that are given without one
+	Meta           map[string][]byte // including the zone
+	GuardShare     int
+	GuardLimit     time.Duration
+	PairWaits      bool
+	Admit          func(view.Candidate) error
+	Identity       *seal.Identity
+	Epoch          member.Epoch
+	Ring           *seal.Ring
+	Insecure       bool
+	Timing         core.Timing
+	MembersMax     int
+	Facts          iter.Seq[[]byte]
+	Heard          []byte
+	MaxMessageSize int
+	Transport      transport.Transport
+	Log            *slog.Logger // with the name of the node
+	RandomSeed     uint64
+	Resolver       resolve.Resolver
+
+	// OnProbe is called in the loop with the round-trip time of each probe that was answered
+	// directly.
+	OnProbe func(rtt time.Duration)
+}

@@ -1,0 +1,202 @@
+package driver
+
+import (
+	"context"
+	"log/slog"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/hearsay-gossip/hearsay/core"
+	"github.com/hearsay-gossip/hearsay/internal/backpressure"
+	"github.com/hearsay-gossip/hearsay/internal/drops"
+	"github.com/hearsay-gossip/hearsay/internal/feed"
+	"github.com/hearsay-gossip/hearsay/internal/membership"
+	"github.com/hearsay-gossip/hearsay/internal/reports"
+	"github.com/hearsay-gossip/hearsay/internal/streams"
+	"github.com/hearsay-gossip/hearsay/seal"
+	"github.com/hearsay-gossip/hearsay/transport"
+	"github.com/hearsay-gossip/hearsay/view"
+)
+
+// Driver is what goroutines other than the loop use of a node. Its exported fields are set by [New]
+// and do not change.
+type Driver struct {
+	Transport transport.Transport
+	Box       *seal.Box
+	Proof     *seal.Streams // proves who is at the other end of a stream
+	Drops     *drops.Counter
+	Reports   *reports.Collector
+
+	Events    feed.Subscribers[view.Event]
+	Messages  feed.Subscribers[view.Message]
+	Questions feed.Subscribers[view.Question]
+
+	base    time.Time // when the node was made: time 0 of its protocol
+	streams *streams.Pool
+	log     *slog.Logger
+
+	inbox    chan *packet
+	frames   chan streams.Frame
+	commands chan func(*Loop)
+
+	members   atomic.Pointer[membership.Snapshot]
+	published atomic.Pointer[publishedFacts]
+	ready     atomic.Bool // see Ready
+	joined    latch       // see Joined
+	valve     backpressure.Valve
+	traffic   traffic
+
+	ctx     context.Context // ends when the node is to stop
+	cancel  context.CancelFunc
+	running sync.WaitGroup // all goroutines except the loop
+	done    chan struct{}
+
+	mu       sync.Mutex
+	loop     *Loop // used by its own goroutine, and after done by the holder of mu
+	err      error // why the node stopped by itself
+	closeErr error
+}
+
+// Members returns the latest snapshot of the members.
+func (d *Driver) Members() *membership.Snapshot { return d.members.Load() }
+
+// Now returns the time since the node was made.
+func (d *Driver) Now() core.Time { return core.Time(time.Since(d.base)) }
+
+// Do runs f in the loop and waits for it. The error is that of the context,
+// or ErrClosed. After an error f has not run, or it has panicked.
+func (d *Driver) Do(ctx context.Context, f func(*Loop)) error {
+	if err := ctx.Err(); err != nil {
+		return err // else select could choose to run f
+	}
+	ran := make(chan struct{})
+	command := func(l *Loop) {
+		f(l)
+		close(ran) // not after a panic
+	}
+	select {
+	case d.commands <- command:
+	case <-ctx.Done():
+		return ctx.Err()
+	case <-d.done:
+		return view.ErrClosed
+	}
+	select {
+	case <-ran:
+		return nil
+	case <-d.done:
+	}
+	select {
+	case <-ran: // the node has stopped right after f
+		return nil
+	default:
+		return view.ErrClosed // f has panicked
+	}
+}
+
+// Write is like Do for a function that publishes something, and returns the error of that function.
+// After the node has left, it returns ErrLeft and does not run f.
+func (d *Driver) Write(ctx context.Context, f func(*Loop) error) error {
+	refused := view.ErrLeft
+	err := d.Do(ctx, func(l *Loop) {
+		if l.leaving == nil {
+			refused = f(l)
+		}
+	})
+	if err != nil {
+		return err
+	}
+	return refused
+}
+
+// post runs f in the loop soon, and does not wait for it. If the node is
+// stopping, f may never run.
+func (d *Driver) post(f func(*Loop)) {
+	select {
+	case d.commands <- f:
+	case <-d.ctx.Done():
+	}
+}
+
+// background runs work in a new goroutine. If work returns a function, the loop runs it.
+func (d *Driver) background(work func(context.Context) (then func())) {
+	d.running.Go(func() {
+		if then := work(d.ctx); then != nil {
+			d.post(func(*Loop) { then() })
+		}
+	})
+}
+
+// Read runs f in the loop, or in the caller's goroutine if the node is closed. It returns
+// false without running f if the node has stopped by itself, as after a panic, since its state may
+// be broken.
+func (d *Driver) Read(f func(*Loop)) bool {
+	if d.Do(context.Background(), f) == nil {
+		return true
+	}
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if d.err != nil {
+		return false
+	}
+	f(d.loop)
+	return true
+}
+
+// fail stops the node because of an error. Only the first error is kept.
+func (d *Driver) fail(err error) {
+	d.mu.Lock()
+	first := d.err == nil && d.ctx.Err() == nil
+	if first {
+		d.err = err
+	}
+	d.mu.Unlock()
+	if first {
+		d.log.Error("node stopped", "err", err)
+	}
+	d.cancel()
+}
+
+// stop ends everything that belongs to the node. It is the last thing that the loop does.
+func (d *Driver) stop() {
+	d.cancel()
+	d.closeErr = d.Transport.Close()
+	d.streams.Close()
+	d.running.Wait()
+	d.loop.timer.Stop()
+	d.loop.underway.endReceipts()
+	d.loop.underway.endQueries()
+	d.loop.outgoing.Close()
+	d.Events.End()
+	d.Messages.End()
+	d.Questions.End()
+	close(d.done)
+}
+
+// Within returns a context that ends with ctx and with the node.
+func (d *Driver) Within(ctx context.Context) (context.Context, context.CancelFunc) {
+	ctx, cancel := context.WithCancel(ctx)
+	stop := context.AfterFunc(d.ctx, cancel)
+	return ctx, func() {
+		stop()
+		cancel()
+	}
+}
+
+// Close stops the node and waits until it has stopped. The error is that of closing the transport.
+func (d *Driver) Close() error {
+	d.cancel()
+	<-d.done
+	return d.closeErr
+}
+
+// Done returns a channel that is closed when the node has stopped.
+func (d *Driver) Done() <-chan struct{} { return d.done }
+
+// Err returns why the node stopped by itself, or nil.
+func (d *Driver) Err() error {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return d.err
+}

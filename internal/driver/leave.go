@@ -1,0 +1,127 @@
+package driver
+
+import (
+	"context"
+	"time"
+
+	"github.com/hearsay-gossip/hearsay/core"
+	"github.com/hearsay-gossip/hearsay/member"
+	"github.com/hearsay-gossip/hearsay/view"
+	"github.com/hearsay-gossip/hearsay/wire"
+)
+
+// leaving is a goodbye under way.
+type leaving struct {
+	asked, acked int // members that were told directly, and those of them that have confirmed
+	// together is set when most others have just left as well, so that the members that are
+	// asked may be gone.
+	together bool
+	first    chan struct{} // closed after the first confirmation, or if no member is asked
+	all      chan struct{} // closed when all have confirmed, or if no member is asked
+}
+
+const (
+	// leaveWait bounds the wait for the first confirmation: 25 attempts on a LAN.
+	leaveWait = 5 * time.Second
+	// leaveGrace is how long Leave waits for the other confirmations after the first, since a
+	// member that was asked may have crashed just now.
+	leaveGrace = time.Second
+)
+
+// Leave says goodbye, unless the node has done so, and waits for confirmations. It returns how many
+// members were told directly, and how many of them have confirmed.
+func (d *Driver) Leave(ctx context.Context) (asked, acked int, err error) {
+	ctx, cancel := context.WithTimeout(ctx, leaveWait)
+	defer cancel()
+	d.spreadWrites(ctx)
+	var goodbye *leaving
+	if err := d.Do(ctx, func(l *Loop) { goodbye = l.leave() }); err != nil {
+		return 0, 0, err
+	}
+	err = goodbye.wait(ctx, d.done)
+	d.Read(func(*Loop) { asked, acked = goodbye.asked, goodbye.acked })
+	return asked, acked, err
+}
+
+// spreadWrites waits until all live members have the shared facts that this node has written,
+// but leaves time for the goodbye. The context has a deadline.
+func (d *Driver) spreadWrites(ctx context.Context) {
+	deadline, _ := ctx.Deadline()
+	ctx, cancel := context.WithTimeout(ctx, min(leaveGrace, time.Until(deadline)/2))
+	defer cancel()
+	_ = d.WaitReplicated(ctx, wire.Dot{}, 0) // after an error the last writes may be lost
+}
+
+// wait waits for the first confirmation as long as the context lasts, and then a little for the
+// others.
+func (g *leaving) wait(ctx context.Context, closed <-chan struct{}) error {
+	var enough <-chan time.Time
+	if g.together {
+		enough = time.After(leaveGrace)
+	}
+	select {
+	case <-g.first:
+	case <-enough:
+		return nil
+	case <-ctx.Done():
+		return ctx.Err()
+	case <-closed:
+		return view.ErrClosed
+	}
+	grace := time.NewTimer(leaveGrace)
+	defer grace.Stop()
+	select {
+	case <-g.all:
+	case <-grace.C:
+	case <-ctx.Done():
+	case <-closed:
+	}
+	return nil
+}
+
+// onAcked notes how many members have confirmed by now.
+func (g *leaving) onAcked(count int) {
+	g.acked = count
+	if count == 1 {
+		close(g.first)
+	}
+	if count == g.asked {
+		close(g.all)
+	}
+}
+
+// leave begins the goodbye, or returns the one that is under way.
+func (l *Loop) leave() *leaving {
+	if l.leaving != nil {
+		return l.leaving
+	}
+	g := &leaving{together: l.isStopping(), first: make(chan struct{}), all: make(chan struct{})}
+	l.leaving = g
+	in := core.Leave{}
+	l.Step(&in)
+	g.asked = in.Asked
+	if in.Asked == 0 {
+		close(g.first)
+		close(g.all)
+	}
+	l.members.Emit(view.Event{Kind: view.Left, Time: l.wall(), Member: l.Lens.At(0), Reason: "goodbye"})
+	l.joins.seeding.Stop()
+	l.outgoing.Leave()
+	l.members.Publish()
+	return g
+}
+
+// isStopping reports whether more members have left within the last seconds than are still live.
+func (l *Loop) isStopping() bool {
+	left, live, now := 0, 0, l.Now()
+	for i := range l.Machine.Len() {
+		switch v := l.Machine.Member(i); {
+		case i == 0:
+		case v.Claim.State == member.Left && now.Sub(v.Since) < leaveWait:
+			left++
+		case !v.Claim.State.Gone():
+			live++
+		}
+	}
+	return left > live
+}

@@ -1,0 +1,57 @@
+package driver
+
+import (
+	"context"
+	"errors"
+
+	"github.com/hearsay-gossip/hearsay/core"
+	"github.com/hearsay-gossip/hearsay/core/broadcast"
+	"github.com/hearsay-gossip/hearsay/view"
+)
+
+// Admits reports whether there may be room for a message or a query of this size. It does not wait
+// for the loop.
+func (d *Driver) Admits(size int) bool { return d.valve.Admits(size) }
+
+// Broadcast publishes a message and hands it to the subscribers of this node. r must be new; it
+// follows the message from then on.
+func (d *Driver) Broadcast(ctx context.Context, r *Receipt, in *core.Publish) error {
+	r.done = make(chan struct{})
+	if err := d.Do(ctx, func(l *Loop) { l.broadcast(r, in) }); err != nil {
+		return err
+	}
+	return in.Err
+}
+
+// broadcast is the part of Broadcast that runs in the loop. It leaves its error in in.Err.
+func (l *Loop) broadcast(r *Receipt, in *core.Publish) {
+	if l.leaving != nil {
+		in.Err = view.ErrLeft
+		return
+	}
+	l.underway.publish(r, in)
+	if in.Err != nil {
+		l.refused(len(in.Payload), in.Err)
+	} else if in.Self && l.messages.Wanted() {
+		l.messages.Add(view.Message{
+			Topic: in.Topic, Payload: in.Payload, Ordered: in.Ordered,
+			OriginID: l.id, OriginName: l.name, Epoch: r.id.Epoch, Seq: in.Seq, Time: l.wall(),
+		})
+	}
+}
+
+// refused is called when the machine had no room for a message. Until there is room again, the
+// node refuses messages of this size without asking the loop. A query that was refused because
+// too many wait for answers does not hold back messages.
+func (l *Loop) refused(size int, err error) {
+	if errors.Is(err, broadcast.ErrBackpressure) && !errors.Is(err, broadcast.ErrQueries) {
+		l.driver.valve.Shut(size)
+	}
+}
+
+// onMessage queues a message for the subscribers, or a marker for messages that are missing.
+func (l *Loop) onMessage(e *core.Event) {
+	if l.messages.Wanted() {
+		l.messages.Add(l.Lens.Message(l.wall(), e))
+	}
+}

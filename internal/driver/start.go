@@ -1,0 +1,205 @@
+package driver
+
+import (
+	"context"
+	crand "crypto/rand"
+	"encoding/binary"
+	"fmt"
+	"maps"
+	"math/rand/v2"
+	"net/netip"
+	"slices"
+	"time"
+
+	"github.com/hearsay-gossip/hearsay/core"
+	"github.com/hearsay-gossip/hearsay/core/broadcast"
+	"github.com/hearsay-gossip/hearsay/internal/advertise"
+	"github.com/hearsay-gossip/hearsay/internal/drops"
+	"github.com/hearsay-gossip/hearsay/internal/eventlog"
+	"github.com/hearsay-gossip/hearsay/internal/feed"
+	"github.com/hearsay-gossip/hearsay/internal/gate"
+	"github.com/hearsay-gossip/hearsay/internal/membership"
+	"github.com/hearsay-gossip/hearsay/internal/misplaced"
+	"github.com/hearsay-gossip/hearsay/internal/reports"
+	"github.com/hearsay-gossip/hearsay/internal/seeding"
+	"github.com/hearsay-gossip/hearsay/internal/streams"
+	"github.com/hearsay-gossip/hearsay/member"
+	"github.com/hearsay-gossip/hearsay/seal"
+	"github.com/hearsay-gossip/hearsay/view"
+	"github.com/hearsay-gossip/hearsay/wire"
+)
+
+// inboxSize is how many opened datagrams may wait for the loop: one batch. Further ones wait in
+// the receive buffer of the system, where they are still sealed and not counted.
+const inboxSize = batchMax
+
+// New makes a driver that does not run yet. The context bounds the search for an address to
+// advertise. After an error the caller has to close the transport.
+func New(ctx context.Context, cfg *Config) (*Driver, error) {
+	d := &Driver{
+		Transport: cfg.Transport, Drops: drops.NewCounter(), Reports: reports.New(), base: time.Now(), log: cfg.Log,
+		inbox: make(chan *packet, inboxSize), frames: make(chan streams.Frame), commands: make(chan func(*Loop)),
+		joined: newLatch(), done: make(chan struct{}),
+	}
+	d.ctx, d.cancel = context.WithCancel(context.Background())
+	if err := d.assemble(ctx, cfg); err != nil {
+		return nil, err
+	}
+	d.loop.publishFacts()
+	return d, nil
+}
+
+// Start starts the goroutines of the driver. If first is not nil, Start calls it and waits for it
+// before anything is received. first may give commands to the loop.
+func (d *Driver) Start(first func()) {
+	if first != nil {
+		d.loop.serve(first)
+	}
+	d.running.Go(d.readDatagrams)
+	d.running.Go(func() {
+		if err := d.streams.Accept(); err != nil {
+			d.fail(err) // has no effect after Close
+		}
+	})
+	go d.loop.run()
+}
+
+// assemble makes the parts of the driver.
+func (d *Driver) assemble(ctx context.Context, cfg *Config) error {
+	at := place{rule: advertise.Rule{Text: cfg.Advertise, Bound: d.Transport.Addr(), Resolver: cfg.Resolver}, next: member.Never}
+	if every := at.rule.Interval(); every > 0 {
+		at.next = core.Time(every)
+	}
+	var err error
+	if at.addr, at.leads, err = at.rule.Find(ctx, netip.Addr{}); err != nil {
+		return err
+	}
+	if !at.leads {
+		d.log.Warn("found no address at which others can reach this host; looking again. If there is one, set Advertise (--advertise)", "addr", at.addr)
+	}
+	d.Box, err = seal.NewBox(seal.Config{
+		Identity: cfg.Identity, Ring: cfg.Ring, Epoch: cfg.Epoch,
+		MaxSessions: 2 * cfg.MembersMax, Insecure: cfg.Insecure,
+	})
+	if err != nil {
+		return err
+	}
+	d.Proof, err = seal.NewStreams(seal.StreamConfig{
+		Identity: cfg.Identity, Ring: cfg.Ring, Insecure: cfg.Insecure,
+	})
+	if err != nil {
+		return err
+	}
+	d.streams = streams.New(streams.Config{
+		ID: cfg.Identity.ID(), Transport: d.Transport, Proof: d.Proof, Drops: d.Drops, Log: d.log, Frames: d.frames,
+		Unreachable: func(addr netip.AddrPort, err error) { d.post(func(l *Loop) { l.joins.unreachable(addr, err) }) },
+		Context:     d.ctx, Running: &d.running,
+	})
+	d.loop, err = d.newLoop(cfg, at)
+	return err
+}
+
+// newLoop makes the loop and its machine.
+func (d *Driver) newLoop(cfg *Config, at place) (*Loop, error) {
+	var l *Loop
+	machine, err := d.newMachine(cfg, at.addr, d.admission(cfg, &l))
+	if err != nil {
+		return nil, err
+	}
+	own := map[netip.AddrPort]bool{at.addr: true}
+	search, err := seeding.New(seeding.Config{
+		Seeds: cfg.Seeds, Peers: cfg.Peers, Port: cfg.Port, Machine: machine, Own: own, Speaks: at.rule.Speaks, Log: d.log,
+	})
+	if err != nil {
+		return nil, err
+	}
+	if search.Next() == member.Never { // there are no seeds
+		d.ready.Store(true)
+		d.joined.close()
+	}
+	id, wall := cfg.Identity.ID(), d.base.Round(0)
+	l = &Loop{
+		protocol: protocol{
+			id: id, Now: d.Now, start: wall, Machine: machine, log: d.log, background: d.background,
+			Lens: view.Lens{
+				ID: id, Machine: machine, Wall: func(t core.Time) time.Time { return wall.Add(time.Duration(t)) },
+				Guard: &view.Guard{Share: cfg.GuardShare, Limit: cfg.GuardLimit},
+			},
+		},
+		driver: d, name: cfg.Name, onProbe: cfg.OnProbe, box: d.Box, timer: time.NewTimer(time.Hour), armed: core.Time(time.Hour),
+		misplaced: misplaced.Watch{Machine: machine, Log: d.log},
+		drops:     drops.Watch{Counter: d.Drops, Machine: machine, Transport: d.Transport, Log: d.log},
+		eventLog:  eventlog.Log{Logger: d.log},
+		messages:  feed.NewBatch(&d.Messages, 512),
+		questions: feed.NewBatch(&d.Questions, 2),
+	}
+	all := &l.protocol
+	all.Step, l.outgoing.Step = l.Step, l.Step
+	l.members = membership.New(membership.Config{Lens: l.Lens, Now: d.Now, Log: &l.eventLog, Latest: &d.members, Events: &d.Events})
+	l.joins = joins{
+		protocol: all, members: l.members, resolver: cfg.Resolver, ready: &d.ready, joined: &d.joined,
+		seeding: search, pending: make(map[netip.AddrPort]*joining), own: own,
+	}
+	l.underway = underway{protocol: all, receipts: make(map[uint64]*Receipt), queries: make(map[uint64]*Answers)}
+	l.replications = replications{protocol: all}
+	at.protocol, at.joins, at.misplaced, at.streams = all, &l.joins, &l.misplaced, d.streams
+	l.place = at
+	l.clocks = clocks{protocol: all, box: d.Box, told: wall, lastWall: wall}
+	return l, nil
+}
+
+// admission returns the function by which the machine asks the application's rule for new
+// members; nil if there is no rule. The machine is made before the loop, so this takes a
+// pointer to where the loop will be. The function is only called once that is set.
+func (d *Driver) admission(cfg *Config, l **Loop) func(member.NodeID) error {
+	if cfg.Admit == nil {
+		return nil
+	}
+	rule := gate.New(gate.Config{
+		Rule: cfg.Admit, Log: d.log, Context: d.ctx, Running: &d.running,
+		Post:    func(f func()) { d.post(func(*Loop) { f() }) },
+		Decided: func(id member.NodeID) { (*l).Step(&core.Reconsider{ID: id}) },
+	})
+	return func(id member.NodeID) error { return rule.Admit((*l).Lens.Candidate(id)) }
+}
+
+// newMachine makes the protocol of the node, with the metadata that it starts with.
+func (d *Driver) newMachine(cfg *Config, addr netip.AddrPort, admit func(member.NodeID) error) (*core.Machine, error) {
+	anchor := d.Box.Anchor()
+	if cfg.Insecure { // sessions need no anchor then, but the numbers of writes follow from it
+		if _, err := crand.Read(anchor[:]); err != nil {
+			return nil, fmt.Errorf("draw anchor: %w", err)
+		}
+	}
+	id := cfg.Identity.ID()
+	machine, err := core.New(0, core.Config{
+		ID: id, PublicKey: [wire.PublicKeySize]byte(cfg.Identity.Public()),
+		Name: member.Name(cfg.Name), Epoch: cfg.Epoch, Cluster: cfg.Ring.Cluster(),
+		Addrs: []netip.AddrPort{addr}, Anchor: anchor, Timing: cfg.Timing, PairWaits: cfg.PairWaits, MembersMax: cfg.MembersMax,
+		PayloadMax:      wire.DatagramMax - cfg.Ring.MaxOverhead(),
+		BroadcastLimits: broadcast.Limits{MessageSize: cfg.MaxMessageSize}, Keys: keys{cfg.Identity}, Wall: d.base.UnixNano(),
+		Shared: cfg.Facts, Heard: cfg.Heard, Admit: admit,
+		Rand: rand.New(rand.NewPCG(cfg.RandomSeed, binary.BigEndian.Uint64(id[:]))),
+	})
+	if err != nil {
+		return nil, err
+	}
+	for _, key := range slices.Sorted(maps.Keys(cfg.Meta)) {
+		in := core.Put{Key: key, Value: cfg.Meta[key]}
+		if machine.Step(0, &in); in.Err != nil {
+			return nil, in.Err
+		}
+	}
+	return machine, nil
+}
+
+// keys signs and verifies signatures for the core.
+type keys struct{ identity *seal.Identity }
+
+func (k keys) Sign(message []byte) [wire.SignatureSize]byte {
+	return [wire.SignatureSize]byte(k.identity.Sign(message))
+}
+
+func (k keys) Verify(id member.NodeID, public *[wire.PublicKeySize]byte, message []byte, signature *[wire.SignatureSize]byte) bool {
+	return seal.Verify(id, public[:], message, signature[:])
+}
