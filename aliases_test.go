@@ -9,6 +9,7 @@ import (
 	"go/parser"
 	"go/printer"
 	"go/token"
+	"go/types"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -26,7 +27,7 @@ func TestAliasesAreDocumented(t *testing.T) {
 	a := aliases{
 		fset: token.NewFileSet(), names: make(map[string]string), specs: make(map[string]declared), methods: make(map[string][]*ast.FuncDecl),
 	}
-	for _, dir := range []string{"view", "core/broadcast", "wire"} {
+	for _, dir := range []string{"view", "core", "core/broadcast", "core/swim", "wire"} {
 		for _, file := range sources(t, dir) {
 			a.declare(a.parse(t, file, nil), filepath.Base(dir))
 		}
@@ -214,39 +215,53 @@ func (a *aliases) prose(pkg string, of *ast.CommentGroup) string {
 	return text
 }
 
+// fields returns the exported fields of a struct as Go text, with those of embedded structs in their
+// place.
+func (a *aliases) fields(t *testing.T, origin string) string {
+	t.Helper()
+	pkg, _, _ := strings.Cut(origin, ".")
+	of, ok := a.specs[origin].value.(*ast.StructType)
+	if !ok {
+		return ""
+	}
+	fields, last := "", 0
+	for _, field := range of.Fields.List {
+		if len(field.Names) == 0 {
+			fields += a.fields(t, a.origin(types.ExprString(field.Type)))
+			continue
+		}
+		if !field.Names[0].IsExported() {
+			continue
+		}
+		start := field.Pos()
+		if field.Doc != nil {
+			start = field.Doc.Pos()
+		}
+		if fields != "" && a.fset.Position(start).Line > last+1 {
+			fields += "\n"
+		}
+		last = a.fset.Position(field.End()).Line
+		if field.Doc != nil {
+			fields += a.prose(pkg, field.Doc)
+		}
+		for i, n := range field.Names {
+			fields += strings.Repeat(", ", min(i, 1)) + n.Name
+		}
+		fields += " " + a.expression(t, pkg, field.Type)
+		if field.Comment != nil {
+			fields += " " + strings.TrimSuffix(a.prose(pkg, field.Comment), "\n")
+		}
+		fields += "\n"
+	}
+	return fields
+}
+
 // shape returns the exported fields of a type and its exported methods as Go text; empty if it has
 // none.
 func (a *aliases) shape(t *testing.T, origin string) string {
 	t.Helper()
 	pkg, name, _ := strings.Cut(origin, ".")
-	fields, last := "", 0
-	if of, ok := a.specs[origin].value.(*ast.StructType); ok {
-		for _, field := range of.Fields.List {
-			if !field.Names[0].IsExported() {
-				continue
-			}
-			start := field.Pos()
-			if field.Doc != nil {
-				start = field.Doc.Pos()
-			}
-			if fields != "" && a.fset.Position(start).Line > last+1 {
-				fields += "\n"
-			}
-			last = a.fset.Position(field.End()).Line
-			if field.Doc != nil {
-				fields += a.prose(pkg, field.Doc)
-			}
-			for i, n := range field.Names {
-				fields += strings.Repeat(", ", min(i, 1)) + n.Name
-			}
-			fields += " " + a.expression(t, pkg, field.Type)
-			if field.Comment != nil {
-				fields += " " + strings.TrimSuffix(a.prose(pkg, field.Comment), "\n")
-			}
-			fields += "\n"
-		}
-	}
-	text := ""
+	fields, text := a.fields(t, origin), ""
 	if fields != "" {
 		text = "type " + a.here(pkg, name) + " struct {\n" + fields + "}\n\n"
 	}

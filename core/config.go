@@ -62,14 +62,16 @@ type Config struct {
 
 // Defaults of [Config].
 const (
-	// MembersMaxDefault is the table size unless configured: about 8 MB of
-	// records, and four times the largest cluster that runs SWIM in public.
+	// MembersMaxDefault is the default size of the member table. That is about 8 MB of records, and
+	// four times the largest cluster that is publicly known to run SWIM.
 	MembersMaxDefault = 16_384
 	// payloadMin has room for a ping and the largest rumor.
 	payloadMin = 1000
 )
 
-// Timing is every duration and count of the protocol.
+// Timing is every duration and count of the protocol. Begin with the values of LAN, WAN or Local,
+// and change single fields. With shorter durations a failure is detected sooner, more packets are
+// sent, and more live members are declared dead when a network or a machine is slow for a moment.
 type Timing struct {
 	swim.Timing
 	// GossipInterval is the pause between two pushes while there are hot rumors. If there were
