@@ -49,12 +49,12 @@ const (
 
 var markNames = [markEnd]string{
 	markRevived: "refuted after being declared dead", markSkipped: "an incarnation skipped",
-	markRepaired: "anti-entropy repaired a fact", markRelayed: "a relay used",
+	markRepaired: "anti-entropy repaired metadata", markRelayed: "a relay used",
 	markOutdated: "rollback detected", markNameConflict: "name conflict", markNameResolved: "name conflict resolved",
 	markPaused: "pause noticed", markForgotten: "member forgotten", markUnhealthy: "local health at its worst",
 	markJoinFailed: "join failed", markJoinRefused: "join refused", markGoodbye: "goodbye confirmed",
 	markRetired: "member retired", markRejoined: "back in a later epoch", markStream: "stream used",
-	markGeneration: "tombstones collected", markDeleted: "fact deleted", markUnproven: "accusation in a life unproven",
+	markGeneration: "tombstones collected", markDeleted: "metadata deleted", markUnproven: "accusation without a signed record",
 	markNotMember: "sender listed as gone", markCapped: "member table full", markVoid: "metadata of an earlier epoch",
 	markDamaged: "malformed payload", markPulled: "anti-entropy repaired a message",
 	markPulledLarge: "chunked message completed after loss", markHeld: "ordered message held",

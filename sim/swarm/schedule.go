@@ -113,30 +113,30 @@ type Found struct {
 // Op is a kind of fault.
 type Op string
 
-// The ops, with the ids of the fault catalogue in docs/testing.md.
+// The ops. docs/testing.md describes how they are drawn.
 const (
-	Loss      Op = "loss"      // N1, N14: a share of datagrams on links
-	Slowness  Op = "slowness"  // N2: delay with an exponential tail on links
-	Tail      Op = "tail"      // N2: a share of packets is late by up to delay
-	Duplicate Op = "duplicate" // N3: a share of datagrams comes twice
-	Replay    Op = "replay"    // N3: a share comes again, up to delay later
-	Damage    Op = "damage"    // N5: a share arrives with a flipped bit or cut short; plaintext only
-	Clog      Op = "clog"      // N6, N7: links hold everything back until the end
-	Cut       Op = "cut"       // N8, N9: links lose everything, one way
-	Hole      Op = "hole"      // N10: links lose datagrams above size
-	NoUDP     Op = "no-udp"    // N11: links carry streams only
-	NoTCP     Op = "no-tcp"    // N11: links carry datagrams only
-	Crash     Op = "crash"     // P1, P6: down for a time, then a new epoch
-	Pause     Op = "pause"     // P2: frozen
-	Slow      Op = "slow"      // P3: each input takes delay
-	Wipe      Op = "wipe"      // P4: down, then a new identity of the same name and address
-	Rollback  Op = "rollback"  // P4: down, then in an epoch of count starts before
-	Move      Op = "move"      // P5: down, then at another address
-	Leave     Op = "leave"     // P7: says goodbye, ends after delay, and is back after for
-	Drift     Op = "drift"     // P8: the clock runs fast by count millionths
-	Jump      Op = "jump"      // P8: the clock leaps ahead by delay
-	Suspend   Op = "suspend"   // P8: frozen together with its clock
-	Skew      Op = "skew"      // P8: the wall clock is count seconds ahead
+	Loss      Op = "loss"      // a share of datagrams on links
+	Slowness  Op = "slowness"  // delay with an exponential tail on links
+	Tail      Op = "tail"      // a share of packets is late by up to delay
+	Duplicate Op = "duplicate" // a share of datagrams comes twice
+	Replay    Op = "replay"    // a share comes again, up to delay later
+	Damage    Op = "damage"    // a share arrives with a flipped bit or cut short; plaintext only
+	Clog      Op = "clog"      // links hold everything back until the end
+	Cut       Op = "cut"       // links lose everything, one way
+	Hole      Op = "hole"      // links lose datagrams above size
+	NoUDP     Op = "no-udp"    // links carry streams only
+	NoTCP     Op = "no-tcp"    // links carry datagrams only
+	Crash     Op = "crash"     // down for a time, then a new epoch
+	Pause     Op = "pause"     // frozen
+	Slow      Op = "slow"      // each input takes delay
+	Wipe      Op = "wipe"      // down, then a new identity of the same name and address
+	Rollback  Op = "rollback"  // down, then in an epoch of count starts before
+	Move      Op = "move"      // down, then at another address
+	Leave     Op = "leave"     // says goodbye, ends after delay, and is back after for
+	Drift     Op = "drift"     // the clock runs fast by count millionths
+	Jump      Op = "jump"      // the clock leaps ahead by delay
+	Suspend   Op = "suspend"   // frozen together with its clock
+	Skew      Op = "skew"      // the wall clock is count seconds ahead
 )
 
 // onLinks are the ops that say what becomes of packets.
