@@ -50,7 +50,7 @@ const (
 	Unreachable = view.Unreachable
 	// Recovered: Member was suspect or dead and proved that it lives.
 	Recovered = view.Recovered
-	// Died: several members could not reach Member, and it did not deny in time that it is dead.
+	// Died: several members could not reach Member, and it did not refute the suspicion in time.
 	// By was the first of them.
 	Died = view.Died
 	// Left: Member said goodbye, or was retired; see Reason.

@@ -52,7 +52,7 @@ func TestFiftyHosts(t *testing.T) {
 // quiet is the network between two hosts that are well.
 var quiet = netlab.Path{Delay: 5 * time.Millisecond, Jitter: time.Millisecond, Loss: 1}
 
-// muffle makes two hosts lose most of what they send. Nobody who is well may be
+// muffle makes two hosts lose most of what they send. No healthy member may be
 // declared dead by any healthy node, and the two become known for what they
 // are.
 func muffle(t *testing.T, lab *netlab.Lab, agents []*agent) {
@@ -136,7 +136,7 @@ func losesNone(t *testing.T, a *agent, half []*agent) error {
 	return nil
 }
 
-// soon is agree for many agents: who has listed the view once is not asked again.
+// soon is like agree, but does not ask an agent again once it has shown the view.
 func soon(v view, agents ...*agent) func() error {
 	return func() error {
 		var differs error

@@ -180,7 +180,7 @@ func babble(t *testing.T, addr string, noise []byte) string {
 		err = conn.(*net.TCPConn).CloseWrite()
 	}
 	answer, readErr := io.ReadAll(io.LimitReader(conn, 64<<10))
-	// The other side may cut off who does not speak its language at any moment.
+	// The agent may close a connection with invalid data at any moment.
 	for _, err := range []error{err, readErr} {
 		if errors.Is(err, os.ErrDeadlineExceeded) {
 			t.Fatalf("%s: neither answer nor end within %v", addr, callTimeout)

@@ -24,7 +24,7 @@ const (
 	Unreachable
 	// Recovered: Member was suspect or dead and proved that it lives.
 	Recovered
-	// Died: several members could not reach Member, and it did not deny in time that it is dead.
+	// Died: several members could not reach Member, and it did not refute the suspicion in time.
 	// By was the first of them.
 	Died
 	// Left: Member said goodbye, or was retired; see Reason.

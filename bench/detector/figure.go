@@ -79,9 +79,9 @@ func number(v float64) *tabular.Number {
 	return &n
 }
 
-// quantile returns the smallest of the sorted values that at least the share p
-// of all lie at or below (nearest rank), nil if that is one that never came
-// about: those count as infinitely late.
+// quantile returns the p-quantile, by nearest rank, of the times of all events. sorted has the times
+// of those that happened. The others count as infinitely late; if the quantile is one of them, the
+// result is nil.
 func quantile(sorted []float64, all int, p float64) *tabular.Number {
 	// Rounded to a billionth: 0.99*100 is a little more than 99.
 	rank := max(1, int(math.Ceil(math.Round(p*float64(all)*1e9)/1e9)))

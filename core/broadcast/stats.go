@@ -17,9 +17,9 @@ type Stats struct {
 	BytesEager    uint64 // relays sent, first and repeated
 	BytesRepair   uint64 // relays sent in answer to a pull
 	BytesControl  uint64 // everything else
-	Retransmits   uint64 // pieces sent again to the same member
-	Redelegations uint64 // spans given to another member
-	GivenUp       uint64 // pieces that were never acknowledged
+	Retransmits   uint64 // relays, chunks and answers sent again to the same member
+	Redelegations uint64 // times that a part of the cluster was given to another delegate
+	GivenUp       uint64 // relays, chunks and answers that a peer never acknowledged
 	Pulls         uint64 // pulls sent
 	HeardSent     uint64 // digests sent
 	Acks          uint64 // relay-ack messages sent

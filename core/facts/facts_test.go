@@ -304,7 +304,7 @@ func TestAStrangerBringsNoDeletedKeyBack(t *testing.T) {
 
 // The number of remembered deletions is bounded. A key that is written again counts as new,
 // even if the clock was set back.
-func TestGravesAreFewAndYield(t *testing.T) {
+func TestRememberedDeletionsAreBoundedAndYieldToNewWrites(t *testing.T) {
 	r := newRig(2)
 	s := r.nodes[0]
 	s.cfg.Limits.Forgotten = 3

@@ -16,7 +16,7 @@ import (
 // pastOf returns the past of a node, nil if nothing is known of it.
 func (c *context) pastOf(id member.NodeID) *origin { return c.byRef[wire.RefOf(id, wire.PastEpoch)] }
 
-// endedOrigin returns the origin of the epoch that a write of a past stands for. It returns nil if
+// endedOrigin returns the origin of one ended epoch of the node whose past is given. It returns nil if
 // nothing is known of that epoch, or if the given origin is not a past.
 func (c *context) endedOrigin(past *origin, epoch uint64) *origin {
 	if past.epoch != wire.PastEpoch {

@@ -52,9 +52,9 @@ func (c *evidence) onHeard(now member.Time) {
 	c.heard = now
 }
 
-// moveToGone marks a member as gone in the table. If only one other member is left, deafness is 0
-// from now on. The silence until now is kept in lost; otherwise a suspicion of that last
-// member would end at once.
+// moveToGone marks a member as gone in the table. If only one other member is left, deafness
+// returns 0 from now on. So what it returned until now is added to c.lost. Otherwise the clock would
+// leap ahead, and a suspicion of that last member would end at once.
 func (c *evidence) moveToGone(now member.Time, e *entry) {
 	deaf := c.deafness(now)
 	c.table.listGone(e)

@@ -251,7 +251,8 @@ func (j *judge) considerPublic(now member.Time, e *entry) {
 	}
 }
 
-// ageOf returns how long ago the first accusation came, by the clock of evidence.
+// ageOf returns how long ago the first accusation came. Time in which this node heard nobody does
+// not count.
 func (j *judge) ageOf(now member.Time, e *entry) time.Duration {
 	return j.evidence.connectedTime(now).Sub(e.suspicion.started)
 }
