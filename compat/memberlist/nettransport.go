@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/hashicorp/go-metrics"
+
 	"github.com/hearsay-gossip/hearsay/transport"
 	"github.com/hearsay-gossip/hearsay/transport/udp"
 )

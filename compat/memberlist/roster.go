@@ -20,7 +20,7 @@ type roster struct {
 	turn sync.Mutex // held while a member is looked at, and its delegates asked
 
 	mu      sync.RWMutex
-	known   map[member.NodeID]*peer  // live members whose record is here
+	known   map[member.NodeID]*peer  // live members whose record is here, except silent ones
 	doubts  map[member.NodeID]*doubt // about live members, see silence.go
 	holders map[string]*peer         // those that the program hears of, by name
 	changed chan struct{}            // closed at the next change
@@ -36,9 +36,10 @@ type peer struct {
 	met   atomic.Bool // set once an exchange of states with it has begun
 }
 
-// replaces reports whether p was started at the address of an older process, which has ended. This
-// node knows that it is the newer one. Other processes are compared by their epochs, which gives
-// the wrong answer if the clock of their host went back: see vacate.
+// replaces reports whether p has taken over the address of an older process, which must then have
+// ended. This node replaces every other process at its address. Among the others the larger epoch
+// wins. That is wrong if the clock of their host went back, and vacate corrects it when the process
+// that has ended is found dead.
 func (p *peer) replaces(older *peer) bool {
 	return p.seen.Addr == older.seen.Addr && !older.seen.Self && (p.seen.Self || p.epoch > older.epoch)
 }
@@ -232,7 +233,7 @@ func (r *roster) others() []*peer {
 }
 
 // find returns the member at an address. If several processes have had the address, it returns the
-// newest, since the others must have ended.
+// one that replaces the others.
 func (r *roster) find(addr netip.AddrPort) *peer {
 	r.mu.RLock()
 	defer r.mu.RUnlock()

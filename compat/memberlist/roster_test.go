@@ -234,3 +234,20 @@ func TestAProcessIsBackAtAnotherAddress(t *testing.T) {
 		p.never("a conflict", p.list.suspicion, func() bool { return len(p.conflict) > 0 })
 	}
 }
+
+func TestAFormerProcessStaysGoneWhenItsSuccessorLeaves(t *testing.T) {
+	a, b := start(t, "a", quick), start(t, "b", quick)
+	b.join(a)
+	if err := b.list.Shutdown(); err != nil {
+		t.Fatal(err)
+	}
+	again := start(t, "b", quick, func(c *Config) { c.BindPort = int(b.list.LocalNode().Port) })
+	again.join(a)
+	if err := again.list.Leave(0); err != nil {
+		t.Fatal(err)
+	}
+	again.never("a return", 3*again.list.probePeriod, func() bool {
+		left := slices.Index(again.events, "leave b meta of b")
+		return left < 0 || slices.Contains(again.events[left:], "join b meta of b")
+	})
+}

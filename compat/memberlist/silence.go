@@ -20,7 +20,7 @@ import (
 // doubt is the state of a member that may be silent, from the first ping until it answers.
 type doubt struct {
 	pinged chan struct{} // closed when the present ping has ended; nil without one
-	silent bool          // it did not answer the last
+	silent bool          // it did not answer the last ping, or another process has replaced it
 }
 
 // watchSilence looks for silent members once in each probe period, until ctx ends.
@@ -99,9 +99,9 @@ func (r *roster) verify(ctx context.Context, id member.NodeID, patience time.Dur
 		return
 	}
 	r.mu.Lock()
-	// A node that has left or is closed cannot ask. If the doubt has ended meanwhile, this has
-	// no effect.
-	d.pinged, d.silent = nil, ctx.Err() == nil && !r.m.left.Load()
+	// A node that has left or is closed cannot ask, so it learns nothing new. If the doubt has ended
+	// meanwhile, this has no effect.
+	d.pinged, d.silent = nil, d.silent || ctx.Err() == nil && !r.m.left.Load()
 	r.mu.Unlock()
 	r.update(id)
 }
