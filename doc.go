@@ -38,10 +38,11 @@
 //
 // # Inside
 //
-// Package core is the protocol, a state machine without I/O. One goroutine drives it, and never
-// waits for the application. Readers of members and facts use snapshots, without that goroutine and
-// without a lock. Each subscriber has a queue of its own, and a marker stands for what did not fit.
-// Everything that is dropped anywhere is counted with its reason ([Stats.Drops]).
+// Package core is the protocol, a state machine without I/O. One goroutine drives it, and waits
+// only for [Config.Logger] and, up to 20 ms, for [Config.Admit]. Readers of members and facts use
+// snapshots, without that goroutine and without a lock. Each subscriber has a queue of its own, and
+// a marker stands for what did not fit. Everything that is dropped anywhere is counted with its
+// reason ([Stats.Drops]).
 //
 // The protocol measures time by the monotonic clock, from the start of the node. The wall clock
 // dates events and facts, and facts expire by it. On Linux the monotonic clock stops while the

@@ -24,7 +24,10 @@ import (
 // Each contact has ten seconds to answer, or less if the context ends.
 func (n *Node) Join(ctx context.Context, addrs ...string) (int, error) {
 	contacts, errs := n.resolve(ctx, addrs)
-	joined, failed := n.driver.Join(ctx, contacts)
+	joined, failed, err := n.driver.Join(ctx, contacts)
+	if err != nil {
+		return 0, fmt.Errorf("join: %w", err)
+	}
 	if joined > 0 {
 		return joined, nil
 	}

@@ -94,7 +94,7 @@ var (
 // above [Config.MaxMessageSize]; [ErrBackpressure] if 1,024 messages or 8 MiB of this node are
 // still on their way (wait for a receipt and try again); [ErrLeft]; [ErrClosed].
 func (n *Node) Broadcast(ctx context.Context, m Message) (*Receipt, error) {
-	if !n.driver.Admits(len(m.Payload)) {
+	if !n.driver.HasRoom(len(m.Payload)) {
 		return nil, errHeldBack
 	}
 	r := new(Receipt)

@@ -88,8 +88,8 @@ func newNode(ctx context.Context, cfg Config) (*Node, error) {
 // knew at the end can still be read. The error is that of closing the sockets, and further calls
 // return the same.
 //
-// If [Config.Epoch] is 0, Close returns 4 ms after the start at the earliest, so that a node which
-// is started next gets a larger epoch from the clock.
+// If [Config.Epoch] is 0 and the node is less than about 4 ms old, Close waits until it is that old.
+// So the next node that is started gets a larger epoch from the clock.
 func (n *Node) Close() error {
 	err := n.driver.Close()
 	time.Sleep(n.closable.Sub(n.driver.Now()))

@@ -142,7 +142,7 @@ func questionLimit(messageMax int) *feed.Limit[Question] {
 // that all members have answered. If there is none, the error is [ErrBackpressure]. Queries that
 // wait do not hold up messages.
 func (n *Node) Query(ctx context.Context, q Query) (*Answers, error) {
-	if !n.driver.Admits(len(q.Payload)) {
+	if !n.driver.HasRoom(len(q.Payload)) {
 		return nil, errQueryHeldBack
 	}
 	if q.Timeout <= 0 {

@@ -240,3 +240,17 @@ func TestReadyMeansThatTheClusterIsFound(t *testing.T) {
 		})
 	}
 }
+
+func TestANodeIsReadyAfterItsOnlySeedHasAnsweredAndLeft(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		v := newVirtual(t)
+		nodes := v.cluster(2)
+		if _, err := nodes[0].Leave(t.Context()); err != nil {
+			t.Fatal(err)
+		}
+		v.awaitState(nodes[1], nodes[0].id, member.Left)
+		if err := nodes[1].Ready(); err != nil {
+			t.Error(err)
+		}
+	})
+}

@@ -5,7 +5,6 @@ import (
 	"fmt"
 
 	"github.com/hearsay-gossip/hearsay/core"
-	"github.com/hearsay-gossip/hearsay/internal/driver"
 	"github.com/hearsay-gossip/hearsay/internal/outgoing"
 	"github.com/hearsay-gossip/hearsay/member"
 )
@@ -38,12 +37,7 @@ func (n *Node) Send(ctx context.Context, to member.NodeID, topic string, payload
 // is lost. Errors: those of [Node.Send], and [ErrSize] if the message does not fit into a
 // datagram, which holds some 1,000 bytes with the topic.
 func (n *Node) SendUnreliable(to member.NodeID, topic string, payload []byte) error {
-	in := core.Send{To: to, Topic: topic, Payload: payload, Once: true}
-	err := n.driver.Write(context.Background(), func(l *driver.Loop) error {
-		l.Step(&in)
-		return in.Err
-	})
-	if err != nil {
+	if err := n.driver.SendUnreliable(&core.Send{To: to, Topic: topic, Payload: payload, Once: true}); err != nil {
 		return fmt.Errorf("send to %s: %w", to.Short(), err)
 	}
 	return nil

@@ -65,8 +65,8 @@ type progress struct {
 	difference *difference // nil while there is none
 }
 
-// difference records that this node and a member have other roots of shared facts, and for how long
-// neither root has changed. Lag reports that time, since a repair would have changed one of them.
+// difference records that this node and a member have different roots of shared facts, and for how
+// long neither root has changed. Lag reports that time, since a repair would have changed one.
 type difference struct {
 	mine, theirs wire.Roots
 	since, until Time // when it was first and last found

@@ -22,7 +22,7 @@ type place struct {
 
 	rule  advertise.Rule
 	addr  netip.AddrPort
-	leads bool      // whether it leads to other hosts, as far as this one can tell
+	leads bool      // whether other hosts can reach addr, as far as this one can tell
 	next  core.Time // when to look again; never while that is under way, or if the address cannot change
 }
 

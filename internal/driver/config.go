@@ -20,7 +20,7 @@ type Config struct {
 	Advertise      string
 	Seeds, Peers   []string
 	Port           uint16            // of seeds that are given without one
-	Meta           map[string][]byte // including the zone
+	Meta           map[string][]byte // with the zone among its keys
 	GuardShare     int
 	GuardLimit     time.Duration
 	PairWaits      bool
@@ -35,11 +35,11 @@ type Config struct {
 	Heard          []byte
 	MaxMessageSize int
 	Transport      transport.Transport
-	Log            *slog.Logger // with the name of the node
+	Log            *slog.Logger // adds the name of the node to each line
 	RandomSeed     uint64
 	Resolver       resolve.Resolver
 
 	// OnProbe is called in the loop with the round-trip time of each probe that was answered
-	// directly.
+	// directly. It must not be nil.
 	OnProbe func(rtt time.Duration)
 }

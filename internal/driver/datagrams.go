@@ -47,7 +47,7 @@ func (d *Driver) readDatagrams() {
 				return
 			}
 			if len(d.inbox) > 0 {
-				runtime.Gosched() // it is busy: see Loop.drain
+				runtime.Gosched() // datagrams wait for the loop, so let it run; see Loop.drain
 			}
 		case errors.Is(err, transport.ErrOversize), errors.Is(err, transport.ErrEmpty):
 			// The transport has counted it.

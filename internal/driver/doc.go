@@ -25,5 +25,6 @@
 //	datagrams.go           the way of a datagram in and out
 //	events.go              which part gets which event of the machine
 //
-// Each of the other files has one part, with the methods of Driver that use it.
+// Each other file covers one topic, such as joining or queries. A part is a field of Loop that keeps
+// the state of one topic.
 package driver

@@ -19,8 +19,8 @@ import (
 	"github.com/hearsay-gossip/hearsay/view"
 )
 
-// Driver is what goroutines other than the loop use of a node. Its exported fields are set by [New]
-// and do not change.
+// Driver runs one node. Other goroutines reach the loop through it. Its exported fields are set by
+// [New], and are safe for concurrent use.
 type Driver struct {
 	Transport transport.Transport
 	Box       *seal.Box

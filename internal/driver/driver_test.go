@@ -71,8 +71,8 @@ func startTwo(t *testing.T) (a, b *Driver, log *strings.Builder) {
 	network := mem.NewNetwork(mem.Options{})
 	a, log = start(t, network, 1)
 	b, _ = start(t, network, 2)
-	if joined, errs := a.Join(t.Context(), []netip.AddrPort{addrOf(2)}); joined != 1 {
-		t.Fatal(errs)
+	if joined, errs, err := a.Join(t.Context(), []netip.AddrPort{addrOf(2)}); joined != 1 {
+		t.Fatal(errs, err)
 	}
 	return a, b, log
 }

@@ -28,15 +28,15 @@ var ErrFull = errors.New("member table of the contact is full")
 
 // Join joins at some contacts, and waits for all of them. It returns how many have answered, and an
 // error for each of the others. If the context ends or the node stops first, one error stands for
-// all contacts that are left.
-func (d *Driver) Join(ctx context.Context, contacts []netip.AddrPort) (joined int, errs []error) {
+// all contacts that are left. err is set if no contact was asked.
+func (d *Driver) Join(ctx context.Context, contacts []netip.AddrPort) (joined int, errs []error, err error) {
 	answers := make(chan error, len(contacts))
-	err := d.Write(ctx, func(l *Loop) error {
+	err = d.Write(ctx, func(l *Loop) error {
 		l.joins.join(contacts, func(err error) { answers <- err })
 		return nil
 	})
 	if err != nil {
-		return 0, []error{err}
+		return 0, nil, err
 	}
 	for range contacts {
 		select {
@@ -47,19 +47,20 @@ func (d *Driver) Join(ctx context.Context, contacts []netip.AddrPort) (joined in
 				errs = append(errs, err)
 			}
 		case <-ctx.Done():
-			return joined, append(errs, ctx.Err())
+			return joined, append(errs, ctx.Err()), nil
 		case <-d.done:
-			return joined, append(errs, view.ErrClosed)
+			return joined, append(errs, view.ErrClosed), nil
 		}
 	}
-	return joined, errs
+	return joined, errs, nil
 }
 
 // Joined returns a channel that is closed when a member has answered a join, or when there is
 // nobody to join.
 func (d *Driver) Joined() <-chan struct{} { return d.joined.closed }
 
-// Ready reports whether the node has ever listed another live member, or has nobody to join.
+// Ready reports whether the node has joined a member, lists a live one, or has nobody to join. Once
+// it has returned true, it always does.
 func (d *Driver) Ready() bool {
 	if !d.ready.Load() && slices.ContainsFunc(d.Members().Members(), func(m view.Member) bool { return !m.Self && m.Live() }) {
 		d.ready.Store(true)
@@ -162,6 +163,7 @@ func (s *joins) ended(addr netip.AddrPort, err error) {
 	} else {
 		s.done++
 		s.members.Publish()
+		s.ready.Store(true)
 		s.joined.close()
 		s.log.Info("joined the cluster", "addr", addr)
 	}
@@ -209,8 +211,8 @@ func refusal(e *core.Event) error {
 	}
 }
 
-// refused ends a join that was refused. If the rule for new members has only not decided
-// yet, the contact is asked again.
+// refused ends a join that was refused. If the rule for new members has not decided yet, it
+// asks the contact again.
 func (s *joins) refused(e *core.Event) {
 	j := s.pending[e.Addr]
 	if j == nil || e.Reason != gate.ErrUndecided.Error() || s.Now() >= j.begun.Add(undecidedMax) {

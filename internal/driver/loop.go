@@ -21,8 +21,9 @@ import (
 	"github.com/hearsay-gossip/hearsay/view"
 )
 
-// Loop owns the protocol of a node. It has one goroutine with one select, and no lock. It
-// never waits for anything else, so that its answers to peers are not late.
+// Loop owns the protocol of a node. It has one goroutine with one select, and no lock. It waits
+// only for the log and, briefly, for the rule for new members, so that its answers to peers are not
+// late.
 type Loop struct {
 	protocol
 	driver  *Driver
@@ -34,7 +35,7 @@ type Loop struct {
 	sealed  []byte       // the datagram being sent, reused
 	slack   effect.Slack // of sealed
 	timer   *time.Timer
-	armed   core.Time // when timer fires; never if it has
+	armed   core.Time // when timer fires; member.Never after it has fired
 
 	// The parts. Each uses only some of those above it, and alone changes its fields.
 	eventLog     eventlog.Log
@@ -53,7 +54,7 @@ type Loop struct {
 	messages  feed.Batch[view.Message]
 	questions feed.Batch[view.Question]
 
-	nextFacts core.Time
+	nextFacts core.Time // the earliest time at which flush publishes facts again
 
 	// twin is where another process was seen last that runs with the key of this node.
 	twin     netip.AddrPort

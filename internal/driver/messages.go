@@ -9,9 +9,9 @@ import (
 	"github.com/hearsay-gossip/hearsay/view"
 )
 
-// Admits reports whether there may be room for a message or a query of this size. It does not wait
+// HasRoom reports whether there may be room for a message or a query of this size. It does not wait
 // for the loop.
-func (d *Driver) Admits(size int) bool { return d.valve.Admits(size) }
+func (d *Driver) HasRoom(size int) bool { return d.valve.Admits(size) }
 
 // Broadcast publishes a message and hands it to the subscribers of this node. r must be new; it
 // follows the message from then on.
@@ -40,9 +40,9 @@ func (l *Loop) broadcast(r *Receipt, in *core.Publish) {
 	}
 }
 
-// refused is called when the machine had no room for a message. Until there is room again, the
-// node refuses messages of this size without asking the loop. A query that was refused because
-// too many wait for answers does not hold back messages.
+// refused handles the error of a message or a query. If the machine had no room, the node refuses
+// this size and larger ones without asking the loop, until there is room again. A query that was
+// refused because too many wait for answers does not hold back messages.
 func (l *Loop) refused(size int, err error) {
 	if errors.Is(err, broadcast.ErrBackpressure) && !errors.Is(err, broadcast.ErrQueries) {
 		l.driver.valve.Shut(size)

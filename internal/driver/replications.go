@@ -8,8 +8,8 @@ import (
 	"github.com/hearsay-gossip/hearsay/wire"
 )
 
-// WaitReplicated waits until the given number of live members have a write; 0 means all of them. A
-// zero dot stands for all writes of this node, at all members.
+// WaitReplicated waits until the given number of live members have a write; 0 means all of them. With
+// a zero dot it ignores members, and waits until all live members have all writes of this node.
 func (d *Driver) WaitReplicated(ctx context.Context, dot wire.Dot, members int) error {
 	w := &replication{dot: dot, members: members, done: make(chan struct{})}
 	if err := d.Do(ctx, func(l *Loop) { l.replications.add(w) }); err != nil {

@@ -3,9 +3,25 @@ package driver
 import (
 	"context"
 
+	"github.com/hearsay-gossip/hearsay/core"
 	"github.com/hearsay-gossip/hearsay/internal/outgoing"
 	"github.com/hearsay-gossip/hearsay/view"
 )
+
+// SendUnreliable sends a message to one member in a single datagram.
+func (d *Driver) SendUnreliable(in *core.Send) error {
+	err := d.Do(context.Background(), func(l *Loop) { // Write would allocate more for each datagram
+		if l.leaving != nil {
+			in.Err = view.ErrLeft
+			return
+		}
+		l.Step(in)
+	})
+	if err != nil {
+		return err
+	}
+	return in.Err
+}
 
 // Send sends a message to one member, and returns its outcome. The loop reads the payload until then.
 func (d *Driver) Send(ctx context.Context, m *outgoing.Message) error {

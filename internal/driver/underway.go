@@ -43,7 +43,7 @@ func (u *underway) ask(a *Answers, in *core.Ask) {
 	}
 }
 
-// track remembers the receipt of a message until it is done. That may be so already.
+// track remembers the receipt of a message until it is done. One that is done already is not kept.
 func (u *underway) track(r *Receipt, seq uint64, live int) {
 	r.id = view.MessageID{Origin: u.id, Epoch: uint64(u.Machine.Member(0).Claim.Epoch), Seq: seq}
 	r.mu.Lock()

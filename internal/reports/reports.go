@@ -32,7 +32,7 @@ type Collector struct {
 func New() *Collector { return &Collector{some: make(chan struct{}, 1), next: member.Never} }
 
 // Add adds a report. It returns false if there are reports on too many members. Add is safe for
-// concurrent use; all other methods belong to the driver.
+// concurrent use; all other methods belong to the loop of the driver.
 func (c *Collector) Add(peer member.NodeID, outcome view.Outcome, context string) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
