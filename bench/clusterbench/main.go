@@ -57,7 +57,7 @@ func runChild(ctx context.Context, p plan, stdout io.Writer) error {
 	if l.module != "" {
 		r.Version = benchcluster.Version(l.module)
 	}
-	r.Sealed, r.Metadata = p.setup.Sealed, p.setup.Metadata
+	r.Sealed, r.Metadata, r.StaggerSeconds = p.setup.Sealed, p.setup.Metadata, p.setup.Stagger.Seconds()
 	return json.NewEncoder(stdout).Encode(r)
 }
 

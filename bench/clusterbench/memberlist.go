@@ -38,11 +38,12 @@ const (
 // memberlists is a cluster of memberlist nodes with LAN defaults. Nothing is
 // changed but names, addresses, the log (discarded) and the key.
 type memberlists struct {
-	key   []byte // empty: unsealed
-	about []byte // the metadata of each node
-	sent  counted.Counters
-	nodes []*memberlist.Memberlist // [0] is the seed; fixed once Start returns
-	views []*view                  // views[i] belongs to nodes[i]
+	key     []byte // empty: unsealed
+	about   []byte // the metadata of each node
+	stagger time.Duration
+	sent    counted.Counters
+	nodes   []*memberlist.Memberlist // [0] is the seed; fixed once Start returns
+	views   []*view                  // views[i] belongs to nodes[i]
 
 	deaths  atomic.Uint64 // frozen by closing
 	closing atomic.Bool
@@ -52,7 +53,7 @@ type memberlists struct {
 }
 
 func newMemberlists(s benchcluster.Setup) benchcluster.Cluster {
-	c := &memberlists{about: make([]byte, s.Metadata)}
+	c := &memberlists{about: make([]byte, s.Metadata), stagger: s.Stagger}
 	if s.Sealed {
 		c.key = make([]byte, keySize)
 		rand.Read(c.key) // never fails: see crypto/rand
@@ -61,7 +62,8 @@ func newMemberlists(s benchcluster.Setup) benchcluster.Cluster {
 }
 
 // Start implements [benchcluster.Cluster]. The seed is created first because its
-// address is not known earlier; all others are created and join at once.
+// address is not known earlier; all others are created and join at once, unless
+// they are staggered.
 func (c *memberlists) Start(ctx context.Context, nodes int) error {
 	ctx, c.stop = context.WithCancel(ctx)
 	c.nodes = make([]*memberlist.Memberlist, nodes)
@@ -78,6 +80,7 @@ func (c *memberlists) Start(ctx context.Context, nodes int) error {
 	var created sync.WaitGroup
 	created.Add(nodes - 1)
 	for i := 1; i < nodes; i++ {
+		time.Sleep(c.stagger)
 		c.joins.Go(func() {
 			errs[i] = c.create(i)
 			created.Done()

@@ -56,6 +56,7 @@ func parse(args []string, stderr io.Writer) (plan, error) {
 	flags.IntVar(&p.runs, "runs", 3, "measurements of each library with each number of nodes")
 	flags.BoolVar(&p.json, "json", false, "print every result and the medians as JSON instead of a table")
 	flags.BoolVar(&p.setup.Sealed, "sealed", true, "encrypt what nodes send each other")
+	flags.DurationVar(&p.setup.Stagger, "stagger", 0, "time between the starts of two nodes of memberlist or hearsay; 0 starts all at once")
 	flags.IntVar(&p.setup.Metadata, "metadata", 0, "`bytes` of metadata of each node; if more than 0, something also subscribes to the events of each node")
 	flags.BoolVar(&p.child, "child", false, "measure once, in this process, and print the result as JSON")
 	flags.DurationVar(&p.options.Patience, "patience", defaultPatience, "longest wait for full views, and for the news of a crash")

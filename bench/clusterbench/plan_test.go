@@ -32,7 +32,7 @@ func TestLibrariesTakeTurns(t *testing.T) {
 
 func TestAChildIsAskedForTheSamePlan(t *testing.T) {
 	p, err := parse([]string{
-		"-library=memberlist", "-nodes=8,32", "-runs=2", "-sealed=false", "-metadata=64",
+		"-library=memberlist", "-nodes=8,32", "-runs=2", "-sealed=false", "-metadata=64", "-stagger=5ms",
 		"-patience=3m", "-poll=7ms", "-settle=2s", "-idle=4s",
 	}, io.Discard)
 	if err != nil {
@@ -42,7 +42,7 @@ func TestAChildIsAskedForTheSamePlan(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if !child.child || child.json || child.setup != (benchcluster.Setup{Metadata: 64}) {
+	if !child.child || child.json || child.setup != (benchcluster.Setup{Metadata: 64, Stagger: 5 * time.Millisecond}) {
 		t.Errorf("child %t, json %t, setup %+v; want only a child", child.child, child.json, child.setup)
 	}
 	if !slices.Equal(child.libraries, []string{"memberlist"}) || !slices.Equal(child.nodes, []int{32}) {

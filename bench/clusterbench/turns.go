@@ -42,6 +42,7 @@ func (t turn) arguments(p plan) []string {
 		"-nodes=" + strconv.Itoa(t.nodes),
 		"-sealed=" + strconv.FormatBool(p.setup.Sealed),
 		"-metadata=" + strconv.Itoa(p.setup.Metadata),
+		"-stagger=" + p.setup.Stagger.String(),
 		"-patience=" + p.options.Patience.String(),
 		"-poll=" + p.options.Poll.String(),
 		"-settle=" + p.options.Settle.String(),

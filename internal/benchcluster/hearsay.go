@@ -10,6 +10,7 @@ import (
 	"net/netip"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"github.com/hearsay-gossip/hearsay"
 	"github.com/hearsay-gossip/hearsay/seal"
@@ -44,7 +45,7 @@ type Nodes struct {
 func NewNodes(s Setup) *Nodes { return &Nodes{setup: s} }
 
 // Start implements [Cluster]. The seed is started first because its address is
-// not known earlier; all others start and join at once.
+// not known earlier; all others start and join at once, unless they are staggered.
 func (c *Nodes) Start(ctx context.Context, nodes int) error {
 	base := hearsay.LAN()
 	base.Logger = slog.New(slog.DiscardHandler)
@@ -67,6 +68,7 @@ func (c *Nodes) Start(ctx context.Context, nodes int) error {
 	errs := make([]error, nodes)
 	var created sync.WaitGroup
 	for i := 1; i < nodes; i++ {
+		time.Sleep(c.setup.Stagger)
 		created.Go(func() { errs[i] = c.create(ctx, base, i) })
 	}
 	created.Wait()

@@ -29,6 +29,9 @@ type Setup struct {
 	// Metadata is the size of the value that each node publishes about itself, in bytes. If it is
 	// more than 0, the program also subscribes to the events of each node.
 	Metadata int
+	// Stagger is the time between the starts of two nodes; 0 starts all at once. It lets a cluster
+	// form whose joins would overload the machine.
+	Stagger time.Duration
 }
 
 // MetadataMax is the largest [Setup.Metadata] that all libraries can carry.
@@ -38,6 +41,9 @@ const MetadataMax = 512
 func (s Setup) Validate() error {
 	if s.Metadata < 0 || s.Metadata > MetadataMax {
 		return fmt.Errorf("%w: %d bytes of metadata, want 0 to %d", ErrOptions, s.Metadata, MetadataMax)
+	}
+	if s.Stagger < 0 {
+		return fmt.Errorf("%w: stagger of %v, want 0 or more", ErrOptions, s.Stagger)
 	}
 	return nil
 }
