@@ -20,7 +20,7 @@ func warnings(t *testing.T) map[string]string {
 	t.Helper()
 	root := filepath.Join("..", "..")
 	var files []string
-	for _, dir := range []string{".", "agent", filepath.Join("cmd", "hearsay")} {
+	for _, dir := range []string{".", "agent", "internal", "rotation", filepath.Join("cmd", "hearsay")} {
 		err := filepath.WalkDir(filepath.Join(root, dir), func(path string, d fs.DirEntry, err error) error {
 			if d.IsDir() && dir == "." && path != root {
 				return fs.SkipDir
