@@ -110,6 +110,7 @@ func TestClientsOnBothSidesOfACut(t *testing.T) {
 	right.expect("after the cut", "8001 8003 8004 8006")
 	for _, a := range all {
 		await(t, a.name+" keeps nobody", "0", a.held)
+		a.waitForWeb(4) // a host that is cut off next would not hear of the changes any more
 	}
 
 	must(t, lab.CutBoth([]int{5}, []int{0, 1, 2, 3, 4}))
