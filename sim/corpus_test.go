@@ -36,6 +36,7 @@ func seeds(t *testing.T, short, full int) []uint64 {
 // Everybody joins one seed at the same moment, or within a few seconds. All
 // views are full within 5 s, and nobody is declared dead.
 func TestCorpusJoins(t *testing.T) {
+	t.Parallel()
 	for _, seed := range seeds(t, 5, 100) {
 		for _, spread := range []time.Duration{0, 3 * time.Second} {
 			c := newCluster(t, Options{Nodes: 100, Seed: seed})
@@ -51,6 +52,7 @@ func TestCorpusJoins(t *testing.T) {
 // A half/half cut lasts ten minutes: far longer than every timeout. It heals
 // within 30 s, and its healing kills nobody.
 func TestCorpusHeals(t *testing.T) {
+	t.Parallel()
 	for _, seed := range seeds(t, 1, 100) {
 		c := formed(t, 100, seed)
 		a, b := span(0, 50), span(50, 100)
@@ -73,6 +75,7 @@ func TestCorpusHeals(t *testing.T) {
 
 // Small clusters heal as well, where one node may be a whole side.
 func TestCorpusSmallHeals(t *testing.T) {
+	t.Parallel()
 	for _, seed := range seeds(t, 10, 100) {
 		n := 2 + int(seed)%6
 		c := formed(t, n, seed)
@@ -88,6 +91,7 @@ func TestCorpusSmallHeals(t *testing.T) {
 // to everybody, all replicas agree, and the cluster falls silent but for its
 // probes.
 func TestCorpusFaults(t *testing.T) {
+	t.Parallel()
 	for _, seed := range seeds(t, 25, 1000) {
 		faults(t, seed)
 	}
