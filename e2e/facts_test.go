@@ -25,9 +25,6 @@ var (
 // factsLimit: from the end of a disturbance until all hold the same.
 const factsLimit = 2 * time.Minute
 
-// catchUpMax is how long reads wait at most after the start of an agent. Later ones may miss a write.
-const catchUpMax = 5 * time.Second
-
 // TestSharedFacts has ten agents on five hosts hold the same facts whatever happens
 // to them: some are killed, a host is cut off while both sides go on writing and
 // deleting, and all are killed at once.
@@ -66,9 +63,8 @@ func TestSharedFacts(t *testing.T) {
 		agents[i].kill()
 		p := agents[i].plan
 		p.seeds = []string{agents[0].gossip}
-		begun := time.Now()
 		agents[i] = p.run(t)
-		if err := valueOf(agents[i]); err != nil && time.Since(begun) < catchUpMax { // it must not look deleted
+		if err := valueOf(agents[i]); err != nil { // it must not look deleted
 			t.Errorf("the first read after the restart: %v", err)
 		}
 	}
