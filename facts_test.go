@@ -305,7 +305,7 @@ func TestLagCountsEachWrite(t *testing.T) {
 			}
 		}
 		if l := alone.Lag(); l.Writes != 0 {
-			t.Errorf("who is alone waits for %d writes to be everywhere", l.Writes)
+			t.Errorf("a node without members waits for %d writes to be everywhere", l.Writes)
 		}
 		if l := nodes[0].Lag(); l.Writes != writes {
 			t.Errorf("%d writes are under way, want %d", l.Writes, writes)
@@ -324,6 +324,40 @@ func TestLagCountsEachWrite(t *testing.T) {
 			t.Errorf("%d writes took up to %v", total, l.Most)
 		}
 	})
+}
+
+// Readers see new facts at most every factsInterval, but never older ones than Lag or Stats have
+// counted. An agent relies on that: it answers reads as soon as Lag says that it has caught up.
+func TestReadersSeeTheFactsThatWereCounted(t *testing.T) {
+	for name, count := range map[string]func(*Node) int{
+		"Lag":   func(n *Node) int { return n.Lag().Facts },
+		"Stats": func(n *Node) int { return n.Stats().Shared.Keys },
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				n := newVirtual(t).start(1)
+				const writes = 20
+				for i := range writes { // they expire a millisecond apart, and no packet is sent
+					terms := Terms{TTL: time.Second + time.Duration(i)*time.Millisecond}
+					if _, err := n.Facts("").On(terms).Put(t.Context(), strconv.Itoa(i), "v"); err != nil {
+						t.Fatal(err)
+					}
+				}
+				time.Sleep(time.Second - time.Millisecond)
+				for range 2 * writes {
+					synctest.Wait()
+					counted := count(n)
+					if seen := len(slices.Collect(n.Facts("").All())); seen != counted {
+						t.Fatalf("%d facts were counted, and a reader sees %d", counted, seen)
+					}
+					time.Sleep(time.Millisecond)
+				}
+				if left := count(n); left != 0 {
+					t.Errorf("%d facts have not expired", left)
+				}
+			})
+		})
+	}
 }
 
 // Many writes at once reach all members as soon as one write does.

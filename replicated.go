@@ -55,10 +55,13 @@ type (
 )
 
 // Lag returns which writes of shared facts have not reached all members yet, as far as this node
-// knows.
+// knows. If it says that a member had the same facts ([MemberLag].InStep), later reads find them.
 func (n *Node) Lag() Lag {
 	var lag Lag
-	n.driver.Read(func(l *driver.Loop) { lag = l.Lens.Lag(l.Now()) })
+	n.driver.Read(func(l *driver.Loop) {
+		l.PublishFacts()
+		lag = l.Lens.Lag(l.Now())
+	})
 	return lag
 }
 

@@ -194,6 +194,7 @@ func (n *Node) Stats() Stats {
 		StreamsOpened: t.Streams.Opened, StreamsOpen: t.Streams.Open,
 	}
 	n.driver.Read(func(l *driver.Loop) {
+		l.PublishFacts()
 		s.fill(l)
 		s.ProbeRTT = n.probeRTT
 	})

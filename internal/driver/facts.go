@@ -14,8 +14,9 @@ import (
 // the first change is published at once.
 const factsInterval = 10 * time.Millisecond
 
-// publishFacts lets readers see the present facts.
-func (l *Loop) publishFacts() {
+// PublishFacts lets readers see the present facts. Call it before anything about the facts is told
+// to a caller or a peer, which may read them next.
+func (l *Loop) PublishFacts() {
 	old := l.driver.published.Load()
 	if old != nil && l.Machine.SharedEdition() == old.facts.Edition() {
 		return
@@ -46,7 +47,7 @@ func (r replica) Shared() sorted.View[*facts.Entry] { return r.published.Load().
 func (r replica) Write(ctx context.Context, f func(view.Machine, func(core.Input))) error {
 	return r.Driver.Write(ctx, func(l *Loop) error {
 		f(l.Machine, l.Step)
-		l.publishFacts()
+		l.PublishFacts()
 		return nil
 	})
 }

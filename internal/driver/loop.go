@@ -223,7 +223,7 @@ func (l *Loop) Step(in core.Input) {
 	now := l.Now()
 	out := l.Machine.Step(now, in)
 	if len(out.Packets) > 0 { // they may tell others of facts that readers here do not see yet
-		l.publishFacts()
+		l.PublishFacts()
 	}
 	for i := range out.Packets {
 		if p := &out.Packets[i]; p.Lane == core.Stream {
@@ -251,7 +251,7 @@ func (l *Loop) flush() {
 		due = min(due, l.nextFacts)
 	} else if dirty {
 		l.nextFacts = now.Add(factsInterval)
-		l.publishFacts()
+		l.PublishFacts()
 	}
 	l.replications.look()
 	l.messages.Deliver()

@@ -45,7 +45,7 @@ func New(ctx context.Context, cfg *Config) (*Driver, error) {
 	if err := d.assemble(ctx, cfg); err != nil {
 		return nil, err
 	}
-	d.loop.publishFacts()
+	d.loop.PublishFacts()
 	return d, nil
 }
 
