@@ -15,7 +15,8 @@ import (
 type factReader struct {
 	node    Node
 	agent   Agent
-	begun   time.Time // when the agent started
+	begun   time.Time                 // when the agent started
+	joined  atomic.Pointer[time.Time] // when a read first found the agent ready
 	current atomic.Bool
 }
 
@@ -23,8 +24,8 @@ const (
 	// catchUpMax is how long after the start of the agent reads wait at most. Then they show what
 	// the node has: its cluster may be out of reach.
 	catchUpMax = 5 * time.Second
-	// noFactsAfter is how long after its start a ready node without facts assumes that the cluster
-	// has none. It can be short, since a seed sends a hash of its facts when it answers the join.
+	// noFactsAfter is how long after its join a node without facts assumes that the cluster has
+	// none. It can be short, since a seed sends a hash of its facts when it answers the join.
 	noFactsAfter = time.Second
 	catchUpEvery = 20 * time.Millisecond
 )
@@ -50,8 +51,7 @@ func (f *factReader) caughtUp() bool {
 	if f.current.Load() {
 		return true
 	}
-	age := time.Since(f.begun)
-	if age > catchUpMax || f.agent.Ready() == nil && f.agrees(age) {
+	if time.Since(f.begun) > catchUpMax || f.agent.Ready() == nil && f.agrees() {
 		f.current.Store(true)
 		return true
 	}
@@ -59,13 +59,14 @@ func (f *factReader) caughtUp() bool {
 }
 
 // agrees reports whether the node had the same facts as another member at some time since its start,
-// or there is nothing to compare.
-func (f *factReader) agrees(age time.Duration) bool {
+// or there is nothing to compare. The agent must be ready.
+func (f *factReader) agrees() bool {
+	f.joined.CompareAndSwap(nil, new(time.Now()))
 	lag := f.node.Lag()
 	for _, m := range lag.Members {
 		if m.InStep >= 0 {
 			return true
 		}
 	}
-	return len(lag.Members) == 0 || lag.Facts == 0 && age > noFactsAfter
+	return len(lag.Members) == 0 || lag.Facts == 0 && time.Since(*f.joined.Load()) > noFactsAfter
 }

@@ -5,6 +5,7 @@ import (
 	"net/http/httptest"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/hearsay-gossip/hearsay"
@@ -40,10 +41,26 @@ func TestFactsAreReadOnceTheyAreCompared(t *testing.T) {
 	} {
 		r := &returning{unready: tt.unready, lag: tt.lag}
 		reader := &factReader{node: r, agent: r, begun: time.Now().Add(-tt.age)}
+		reader.joined.Store(&reader.begun)
 		if got := reader.caughtUp(); got != tt.want {
 			t.Errorf("%s: %v", what, got)
 		}
 	}
+}
+
+// An agent without facts whose seed answers late must still wait for the facts of that seed.
+func TestFactsAreAwaitedAfterALateJoin(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := &returning{unready: errors.New("alone")}
+		reader := &factReader{node: r, agent: r, begun: time.Now()}
+		time.Sleep(2 * noFactsAfter)
+		r.unready, r.lag = nil, hearsay.Lag{Members: []hearsay.MemberLag{{InStep: -1}}}
+		joined := time.Now()
+		reader.wait(t.Context())
+		if took := time.Since(joined); took < noFactsAfter || took > noFactsAfter+catchUpEvery {
+			t.Errorf("the read waited %v after the join, want %v", took, noFactsAfter)
+		}
+	})
 }
 
 // catchingUp is an agent whose node gets a write back while a request waits for it.
