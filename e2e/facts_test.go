@@ -99,23 +99,13 @@ func TestSharedFacts(t *testing.T) {
 	facts += 1 - count
 	same(t, agents, facts, "healed, and deleted everywhere")
 
-	// All agents are killed at once, so they have only their files. Facts older than a save
-	// survive.
-	saved := make([]float64, len(agents))
-	for i, a := range agents {
-		saved[i] = a.metric(t, "hearsay_state_saves_total")
-	}
-	if err := write(agents[0], "last", "but one"); err != nil {
-		t.Fatal(err)
-	}
-	// An agent saves a tenth of its time: after a slow save the next is far.
-	await(t, factsLimit, "all have saved the last write", func() error {
-		for i, a := range agents {
-			if a.metric(t, "hearsay_state_saves_total") == saved[i] {
-				return fmt.Errorf("%s has not", a.plan.name)
-			}
-		}
-		return nil
+	// All agents are killed at once, so they have only their files. A write with copies is on the
+	// disk of its writer, with all facts before it. The other files may be older than the deletion.
+	await(t, factsLimit, "the last write is saved", func() error {
+		_, err := ask(func(ctx context.Context) (struct{}, error) {
+			return struct{}{}, agents[0].Put(ctx, "last", []byte("but one"), client.Terms{Copies: 1})
+		})
+		return err
 	})
 	for _, a := range agents {
 		a.kill()
