@@ -35,6 +35,7 @@ func run(m *testing.M) (code int) {
 		return complain(fmt.Errorf("build: %w", err))
 	}
 	code = m.Run()
+	fmt.Print(failedLogs.String())
 	left, err := strays()
 	if err != nil {
 		return complain(err)

@@ -5,6 +5,7 @@ package e2e
 import (
 	"bytes"
 	"context"
+	"fmt"
 	"os"
 	"os/exec"
 	"runtime"
@@ -46,6 +47,10 @@ func (j *journal) String() string {
 	return j.text.String()
 }
 
+// failedLogs has the output of the processes of failed tests. It is printed after all tests, so that
+// hundreds of lines do not stand between the reason of a failure and the name of the test.
+var failedLogs journal
+
 // process is one run of the program under test.
 type process struct {
 	cmd            *exec.Cmd
@@ -82,7 +87,7 @@ func launchProgram(t *testing.T, program string, host *netlab.Host, env []string
 	t.Cleanup(func() {
 		p.kill()
 		if t.Failed() {
-			t.Logf("hearsay %s (pid %d): %v\n%s", strings.Join(args, " "), p.cmd.Process.Pid, p.status, p.tail())
+			fmt.Fprintf(&failedLogs, "%s: hearsay %s (pid %d): %v\n%s\n", t.Name(), strings.Join(args, " "), p.cmd.Process.Pid, p.status, p.tail())
 		}
 		if strings.Contains(p.stderr.String(), "panic: ") {
 			t.Errorf("hearsay %s panicked:\n%s", strings.Join(args, " "), p.tail())
