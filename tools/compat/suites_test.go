@@ -65,7 +65,7 @@ func TestSuitesPass(t *testing.T) {
 		t.Run(s.name, func(t *testing.T) {
 			binary, dir := s.build(t)
 			t.Parallel() // when all are built: most of their time passes in waiting
-			results := run(t, binary, dir, "")
+			results, _ := run(t, binary, dir, "")
 			passed, again := 0, 0
 			for test, result := range results {
 				switch {
@@ -100,13 +100,18 @@ func TestSuitesPass(t *testing.T) {
 	}
 }
 
+// passesAlone reports whether a test passes when it runs by itself. If it does not, the end of its
+// output is logged.
 func passesAlone(t *testing.T, binary, dir, test string) bool {
 	t.Helper()
+	var tail []byte
 	for range attempts {
-		if run(t, binary, dir, test)[test] == "PASS" {
+		var results map[string]string
+		if results, tail = run(t, binary, dir, test); results[test] == "PASS" {
 			return true
 		}
 	}
+	t.Logf("%s by itself:\n%s", test, tail)
 	return false
 }
 
@@ -138,8 +143,8 @@ ip route add default dev private &&
 exec "$0" "$@"`
 
 // run runs the tests of a binary, or one of them, in a network namespace of its own, and
-// returns how each has ended.
-func run(t *testing.T, binary, dir, test string) map[string]string {
+// returns how each has ended, and the end of the output.
+func run(t *testing.T, binary, dir, test string) (results map[string]string, tail []byte) {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), 5*time.Minute)
 	defer cancel()
@@ -151,9 +156,9 @@ func run(t *testing.T, binary, dir, test string) map[string]string {
 	cmd.Dir = dir
 	start := time.Now()
 	out, err := cmd.CombinedOutput()
-	results := resultsOf(out)
+	results, tail = resultsOf(out), out[max(0, len(out)-4000):]
 	if exit := new(exec.ExitError); err != nil && (!errors.As(err, &exit) || !slices.Contains(values(results), "FAIL")) {
-		t.Errorf("%v\n%s", err, out[max(0, len(out)-4000):])
+		t.Errorf("%v\n%s", err, tail)
 	}
 	t.Logf("%d tests in %v", len(results), time.Since(start).Round(time.Second))
 	if dir := os.Getenv("COMPAT_LOGS"); dir != "" {
@@ -162,7 +167,7 @@ func run(t *testing.T, binary, dir, test string) map[string]string {
 			t.Error(err)
 		}
 	}
-	return results
+	return results, tail
 }
 
 func values(m map[string]string) (all []string) {
