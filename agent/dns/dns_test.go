@@ -156,8 +156,8 @@ func TestRowsOfNames(t *testing.T) {
 		{"D7", "service.consul", miekg.TypeA, "NOERROR  | SOA consul."},
 		{"D8", "web.connect.consul", miekg.TypeA, none},
 		{"D8", "web.virtual.consul", miekg.TypeA, none},
-		{"7", "example.com", miekg.TypeA, "REFUSED"},
-		{"7", "consul", miekg.TypeAXFR, "NOTIMP"},
+		{"not served", "example.com", miekg.TypeA, "REFUSED"},
+		{"not served", "consul", miekg.TypeAXFR, "NOTIMP"},
 	} {
 		m := s.ask(q.name, q.kind)
 		if got := told(m); got != q.want {

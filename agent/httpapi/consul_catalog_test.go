@@ -41,7 +41,7 @@ func withCatalog(t *testing.T, name string, seeds ...string) (*catalog.Catalog, 
 	return c, addr
 }
 
-// row is a request for a row of the contract, and what must come of it.
+// row is a request and the answer that it must get. Its id names a row of [contract], if there is one.
 type row struct {
 	id, method, path, body string
 	status                 int
@@ -217,7 +217,7 @@ func TestRowsOfTheAgent(t *testing.T) {
 	}
 }
 
-// E15, E18: what is taken all the same is said, and cut where it would not fit.
+// E15, E18: an odd registration is accepted with a warning, and a long reason is cut.
 func TestOddRegistrationsAreTold(t *testing.T) {
 	_, addr := withCatalog(t, "a")
 	got := consul(t, "PUT", addr, "/v1/agent/service/register", `{"Name": "x", "Address": "10.0.0.1:80"}`)
@@ -257,13 +257,13 @@ func TestARaisedIntervalIsTold(t *testing.T) {
 func TestRowsOfWhatNeedsAgreement(t *testing.T) {
 	_, addr := withCatalog(t, "a")
 	for id, paths := range map[string]string{
-		"N1": "PUT /v1/session/create,GET /v1/session/list,PUT /v1/kv/k?acquire=x",
-		"N2": "PUT /v1/txn,PUT /v1/kv/k?cas=1",
-		"N3": "GET /v1/acl/tokens,PUT /v1/acl/bootstrap,PUT /v1/agent/token/default",
-		"N4": "GET /v1/connect/ca/roots,GET /v1/agent/connect/ca/leaf/web,GET /v1/health/connect/web,GET /v1/catalog/connect/web,PUT /v1/config,GET /v1/discovery-chain/web",
-		"N5": "GET /v1/snapshot,GET /v1/operator/raft/configuration,GET /v1/operator/autopilot/health",
-		"N6": "POST /v1/query,PUT /v1/query/x,DELETE /v1/query/x",
-		"N7": "GET /v1/peerings,POST /v1/peering/token,GET /v1/exported-services",
+		"sessions and locks": "PUT /v1/session/create,GET /v1/session/list,PUT /v1/kv/k?acquire=x",
+		"transactions":       "PUT /v1/txn,PUT /v1/kv/k?cas=1",
+		"access control":     "GET /v1/acl/tokens,PUT /v1/acl/bootstrap,PUT /v1/agent/token/default",
+		"service mesh":       "GET /v1/connect/ca/roots,GET /v1/agent/connect/ca/leaf/web,GET /v1/health/connect/web,GET /v1/catalog/connect/web,PUT /v1/config,GET /v1/discovery-chain/web",
+		"snapshots and Raft": "GET /v1/snapshot,GET /v1/operator/raft/configuration,GET /v1/operator/autopilot/health",
+		"prepared queries":   "POST /v1/query,PUT /v1/query/x,DELETE /v1/query/x",
+		"peering":            "GET /v1/peerings,POST /v1/peering/token,GET /v1/exported-services",
 	} {
 		for request := range strings.SplitSeq(paths, ",") {
 			method, path, _ := strings.Cut(request, " ")
@@ -274,10 +274,10 @@ func TestRowsOfWhatNeedsAgreement(t *testing.T) {
 		}
 	}
 	checkRows(t, addr, []row{
-		{"1.5", "GET", "/v1/nothing", "", 404, "no such endpoint"},
-		{"1.5", "GET", "/v1/catalog/services/x", "", 404, "no such endpoint"},
-		{"1.5", "GET", "/v1/catalog/service/", "", 400, "the path lacks a name"},
-		{"1.5", "OPTIONS", "/v1/catalog/services", "", 200, "="},
+		{"routing", "GET", "/v1/nothing", "", 404, "no such endpoint"},
+		{"routing", "GET", "/v1/catalog/services/x", "", 404, "no such endpoint"},
+		{"routing", "GET", "/v1/catalog/service/", "", 400, "the path lacks a name"},
+		{"routing", "OPTIONS", "/v1/catalog/services", "", 200, "="},
 	})
 	if got := consul(t, "DELETE", addr, "/v1/catalog/services", ""); got.status != http.StatusMethodNotAllowed || got.header.Get("Allow") != "GET" {
 		t.Errorf("a wrong method: %+v", got)

@@ -13,9 +13,16 @@ import (
 	"testing"
 )
 
-// contract is how many rows of each kind the contract with Consul's clients has: endpoints, headers and parameters of
-// HTTP, names of DNS, kinds of checks, and sets with an index.
-var contract = map[string]int{"E": 33, "H": 4, "Q": 15, "D": 8, "K": 7, "I": 5}
+// contract is what Consul's clients rely on, as numbered rows: for each letter, how many there are.
+// Tests here and in packages dns, check and catalog name the rows that they cover, such as E15 or K2.
+var contract = map[string]int{
+	"E": 33, // HTTP endpoints
+	"H": 4,  // HTTP headers
+	"Q": 15, // query parameters
+	"D": 8,  // DNS names
+	"K": 7,  // kinds of checks
+	"I": 5,  // results that have an index for blocking reads
+}
 
 var rowID = regexp.MustCompile(`\b([EHQDKI])([0-9]+)\b(?: to [EHQDKI]([0-9]+))?`)
 
