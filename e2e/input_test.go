@@ -197,9 +197,9 @@ func TestSeedThatHasNoAddress(t *testing.T) {
 	ring := newRing(t)
 	seed := plan{name: "seed", ring: ring}.run(t)
 	lost := plan{name: "lost", ring: ring, seeds: []string{nowhere}}.run(t)
-	if err := contains(lost.stderr.String(), "seeds not resolved", nowhere); err != nil {
-		t.Errorf("%v in %q", err, lost.stderr.String())
-	}
+	await(t, patience, "the agent warns of its seed", func() error {
+		return contains(lost.stderr.String(), "seeds not resolved", nowhere)
+	})
 	// A name that does not exist stands for nobody: this may be the first of all.
 	await(t, patience, "the agent is ready", func() error {
 		if status, body := lost.fetch(t, "/readyz"); status != http.StatusOK {
