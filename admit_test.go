@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"strings"
+	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -99,6 +100,31 @@ func TestAChangedRuleAppliesToThoseWhoAreHere(t *testing.T) {
 		reconsider("")
 		v.awaitState(nodes[0], nodes[2].id, member.Alive)
 		v.awaitState(nodes[1], nodes[2].id, member.Alive)
+	})
+}
+
+// The second call comes within the pause between two snapshots of the members.
+func TestRefusedMembersAreGoneWhenReconsiderReturns(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		v := newVirtual(t)
+		var banned sync.Map
+		judge := v.start(1, withRule(func(c Candidate) error {
+			if _, found := banned.Load(c.ID); found {
+				return errors.New("banned")
+			}
+			return nil
+		}))
+		others := []*Node{v.start(2), v.start(3)}
+		v.await("both members", func() bool { return judge.Stats().Alive == 3 })
+		for _, n := range others {
+			banned.Store(n.id, true)
+			if err := judge.Reconsider(t.Context()); err != nil {
+				t.Fatal(err)
+			}
+			if m, listed := judge.LookupID(n.id); listed {
+				t.Errorf("%s is still listed", m.Name)
+			}
+		}
 	})
 }
 

@@ -125,7 +125,11 @@ type Candidate = view.Candidate
 // Members that the rule refuses now are no longer listed when Reconsider returns, unless the
 // rule is slow. Nodes that it refused before are asked to introduce themselves again.
 func (n *Node) Reconsider(ctx context.Context) error {
-	if err := n.driver.Do(ctx, func(l *driver.Loop) { l.Step(&core.Reconsider{}) }); err != nil {
+	err := n.driver.Do(ctx, func(l *driver.Loop) {
+		l.Step(&core.Reconsider{})
+		l.PublishMembers()
+	})
+	if err != nil {
 		return fmt.Errorf("reconsider members: %w", err)
 	}
 	return nil

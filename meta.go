@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	"github.com/hearsay-gossip/hearsay/core"
+	"github.com/hearsay-gossip/hearsay/core/broadcast"
 	"github.com/hearsay-gossip/hearsay/internal/driver"
 	"github.com/hearsay-gossip/hearsay/member"
 )
@@ -26,7 +27,7 @@ func (n *Node) Meta() *Meta { return &Meta{n} }
 // [ErrMetaValue], [ErrMetaFull], [ErrLeft], [ErrClosed].
 func (m *Meta) Set(ctx context.Context, key string, value []byte) error {
 	in := core.Put{Key: key, Value: value}
-	return m.write(ctx, func(l *driver.Loop) error {
+	return m.write(ctx, key, func(l *driver.Loop) error {
 		l.Step(&in)
 		return in.Err
 	})
@@ -35,14 +36,21 @@ func (m *Meta) Set(ctx context.Context, key string, value []byte) error {
 // Delete removes a key. Errors: [ErrUnknownKey], [ErrLeft], [ErrClosed].
 func (m *Meta) Delete(ctx context.Context, key string) error {
 	in := core.Delete{Key: key}
-	return m.write(ctx, func(l *driver.Loop) error {
+	return m.write(ctx, key, func(l *driver.Loop) error {
 		l.Step(&in)
 		return in.Err
 	})
 }
 
-func (m *Meta) write(ctx context.Context, write func(*driver.Loop) error) error {
-	if err := m.node.driver.Write(ctx, write); err != nil {
+// write runs a function that sets or deletes a key.
+func (m *Meta) write(ctx context.Context, key string, write func(*driver.Loop) error) error {
+	err := m.node.driver.Write(ctx, func(l *driver.Loop) error {
+		if key == broadcast.ZoneKey { // it is also shown as Member.Zone
+			defer l.PublishMembers()
+		}
+		return write(l)
+	})
+	if err != nil {
 		return fmt.Errorf("metadata: %w", err)
 	}
 	return nil

@@ -147,3 +147,18 @@ func TestACommandEndsWithItsContext(t *testing.T) {
 		}
 	})
 }
+
+// The second write comes within the pause between two snapshots of the members.
+func TestTheOwnZoneIsReadAtOnce(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		n := newVirtual(t).start(1)
+		for _, zone := range []string{"eu", "us"} {
+			if err := n.Meta().Set(t.Context(), "zone", []byte(zone)); err != nil || n.Self().Zone != zone {
+				t.Errorf("the zone was set to %q and is %q, error %v", zone, n.Self().Zone, err)
+			}
+		}
+		if err := n.Meta().Delete(t.Context(), "zone"); err != nil || n.Self().Zone != "" {
+			t.Errorf("the zone was deleted and is %q, error %v", n.Self().Zone, err)
+		}
+	})
+}

@@ -61,6 +61,10 @@ type Driver struct {
 // Members returns the latest snapshot of the members.
 func (d *Driver) Members() *membership.Snapshot { return d.members.Load() }
 
+// PublishMembers lets readers see the present members. Call it at the end of a command that has
+// changed them, since its caller may read them next.
+func (l *Loop) PublishMembers() { l.members.Publish() }
+
 // Now returns the time since the node was made.
 func (d *Driver) Now() core.Time { return core.Time(time.Since(d.base)) }
 

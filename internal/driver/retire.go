@@ -31,7 +31,7 @@ func (l *Loop) Retire(nameOrID string) error {
 	if !in.OK {
 		return ErrNotDead
 	}
-	l.members.Publish()
+	l.PublishMembers()
 	return nil
 }
 
