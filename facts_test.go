@@ -326,8 +326,8 @@ func TestLagCountsEachWrite(t *testing.T) {
 	})
 }
 
-// Readers see new facts at most every factsInterval, but never older ones than Lag or Stats have
-// counted. An agent relies on that: it answers reads as soon as Lag says that it has caught up.
+// A new snapshot of the facts may be delayed by factsInterval, but not past a call of Lag or Stats.
+// An agent relies on that: it answers reads as soon as Lag says that it has caught up.
 func TestReadersSeeTheFactsThatWereCounted(t *testing.T) {
 	for name, count := range map[string]func(*Node) int{
 		"Lag":   func(n *Node) int { return n.Lag().Facts },

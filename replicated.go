@@ -17,9 +17,12 @@ type (
 	//	type Lag struct {
 	//		// Facts is the number of keys that have a value, where each part of a counter, a set or a
 	//		// register counts as one. Root is a hash of all of them: nodes with the same Root have the
-	//		// same facts.
+	//		// same facts. While many facts arrive at once, both are ahead of what readers see.
 	//		Facts int
 	//		Root  uint64
+	//		// Loading is set while a node that has started without facts gets those of its cluster: from
+	//		// when a member says that there are some, until this node has had all that one member has.
+	//		Loading bool
 	//		// Writes is how many writes of this node are not known to be at all live members, and Oldest
 	//		// how long ago the first of them was made. They may have arrived already, since it takes
 	//		// longer until that is known.

@@ -32,7 +32,8 @@ type (
 	//		Filter Filter
 	//
 	//		// OriginID is the member that published the message, and OriginName its name when the
-	//		// message arrived here.
+	//		// message arrived here. A member that has just joined may be listed a moment after its
+	//		// first message.
 	//		OriginID   member.NodeID
 	//		OriginName string
 	//		// Direct is set if the origin sent it to this node alone, by Send or SendUnreliable.

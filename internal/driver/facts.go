@@ -10,8 +10,8 @@ import (
 	"github.com/hearsay-gossip/hearsay/view"
 )
 
-// factsInterval is the least time between two moments at which readers see new facts. After a pause
-// the first change is published at once.
+// factsInterval is how long [Loop.flush] may delay a new snapshot of the facts. After a pause the
+// first change is published at once.
 const factsInterval = 10 * time.Millisecond
 
 // PublishFacts lets readers see the present facts. Call it before anything about the facts is told
