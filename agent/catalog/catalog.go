@@ -77,7 +77,7 @@ func (c *Catalog) connect() {
 	c.Reader = &Reader{indexes: &c.indexes, listings: &c.listings, hosts: &c.hosts}
 	c.members = members{common: all, indexes: &c.indexes, hosts: &c.hosts}
 	c.externals = externals{common: all, indexes: &c.indexes, hosts: &c.hosts}
-	c.joining = joining{common: all, members: &c.members, synced: make(chan struct{})}
+	c.joining = joining{common: all, members: &c.members, externals: &c.externals, synced: make(chan struct{})}
 
 	c.registry = newRegistry()
 	c.exports = exports{common: all, indexes: &c.indexes, registry: &c.registry, texts: make(map[string][]byte)}

@@ -21,6 +21,7 @@ type Source interface {
 	Events(ctx context.Context) iter.Seq[hearsay.Event]
 	Ready() error
 	Stats() hearsay.Stats
+	Lag() hearsay.Lag
 }
 
 // Config configures a catalogue. Node is required.

@@ -211,11 +211,28 @@ func (s *externals) follow() {
 			s.forget()
 			continue
 		}
-		name, _, _ := strings.Cut(change.Fact.Key, "/")
-		if name, err := url.PathUnescape(name); err == nil {
+		if name, ok := nodeOfKey(change.Fact.Key); ok {
 			s.read(name)
 		}
 	}
+}
+
+// readAll reads all nodes from outside, without waiting until follow has reached them. It takes the lock.
+func (s *externals) readAll() {
+	last := ""
+	for f := range s.cfg.Node.Facts(ExternalPrefix).All() { // the keys of a node are next to each other
+		if name, ok := nodeOfKey(f.Key); ok && name != last {
+			s.read(name)
+			last = name
+		}
+	}
+}
+
+// nodeOfKey returns the name of the node that a key is about.
+func nodeOfKey(key string) (name string, ok bool) {
+	name, _, _ = strings.Cut(key, "/")
+	name, err := url.PathUnescape(name)
+	return name, err == nil
 }
 
 // externalID returns the ID of a node from outside that was registered without one: tools tell

@@ -11,12 +11,17 @@ const (
 	// syncMax is how long it waits, after it has met a member, for all that this member knows.
 	// Joins take no longer.
 	syncMax = 10 * time.Second
+	// loadMax is how long it waits for the shared facts, which have the nodes that run no agent.
+	// 100,000 facts arrive in less. The wait needs a bound, since two members of a cluster that
+	// writes without pause seldom have the same facts.
+	loadMax = 3 * time.Second
 )
 
 // joining waits until the catalogue holds what the cluster knew when this node joined it.
 type joining struct {
 	*common
-	members *members
+	members   *members
+	externals *externals
 
 	synced chan struct{} // closed at the end
 }
@@ -43,7 +48,7 @@ func (j *joining) WaitSynced(ctx context.Context) bool {
 	return j.Synced() && ctx.Err() == nil
 }
 
-// run waits for the first exchange with a member, and then reads all members.
+// run waits for the first exchange with a member, and then reads all nodes.
 func (j *joining) run() {
 	ticker := time.NewTicker(syncEvery)
 	defer ticker.Stop()
@@ -53,8 +58,9 @@ func (j *joining) run() {
 			if ready.IsZero() {
 				ready = time.Now()
 			}
-			if s := j.cfg.Node.Stats(); s.Joins > 0 || s.Alive+s.Suspect < 2 || time.Since(ready) > syncMax {
+			if j.complete(time.Since(ready)) {
 				j.members.readAll()
+				j.externals.readAll()
 				close(j.synced)
 				return
 			}
@@ -65,4 +71,12 @@ func (j *joining) run() {
 			return
 		}
 	}
+}
+
+// complete reports whether a node that has been ready for the given time has all that a catalogue
+// needs, or has waited long enough.
+func (j *joining) complete(waited time.Duration) bool {
+	s := j.cfg.Node.Stats()
+	hasMembers := s.Joins > 0 || s.Alive+s.Suspect < 2 || waited > syncMax
+	return hasMembers && (waited > loadMax || !j.cfg.Node.Lag().Loading)
 }
