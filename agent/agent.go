@@ -224,9 +224,11 @@ func (a *Agent) serve(at listeners, token string) error {
 	if a.keys != nil {
 		keys = a.keys
 	}
+	facts := newCatchUp(a.node)
+	a.running.Go(func() { facts.run(a.ctx) })
 	a.http = httpapi.New(httpapi.Config{
 		Node: a.node, Agent: surface{a}, Metrics: metrics, Recent: a.recent, Logger: a.cfg.Logger,
-		MessageMax: a.cfg.MaxMessageSize, LastMetaOf: a.node.LastMetaOf,
+		MessageMax: a.cfg.MaxMessageSize, LastMetaOf: a.node.LastMetaOf, AwaitFacts: facts.wait,
 		Catalog: a.catalog, Synced: a.catalog.Synced, SaveServices: a.disk.saveServices, Reload: a.cfg.OnReload, Log: a.log, Keys: keys,
 		ListLeft: a.cfg.ListLeft, Hosts: a.cfg.HTTPHosts, RequireToken: a.cfg.RequireToken, Pprof: a.cfg.Pprof, Demo: a.cfg.Demo,
 	})

@@ -16,6 +16,7 @@ import (
 type consulCatalog struct {
 	node      Node
 	catalogue *catalogue
+	reader    *factReader // nodes without an agent are shared facts
 	reads     *consulReads
 	log       *slog.Logger
 }
@@ -131,6 +132,7 @@ func (h *consulCatalog) register(w http.ResponseWriter, r *http.Request) error {
 	if err := checkZone(h.node, external.Node.Datacenter); err != nil {
 		return err
 	}
+	h.reader.wait(r.Context()) // needed to skip what is registered already
 	if err := h.catalogue.use(func(c *catalog.Catalog) error { return c.RegisterNode(r.Context(), external) }); err != nil {
 		return err
 	}
@@ -148,6 +150,7 @@ func (h *consulCatalog) deregister(w http.ResponseWriter, r *http.Request) error
 	if err := checkZone(h.node, body.Datacenter); err != nil {
 		return err
 	}
+	h.reader.wait(r.Context()) // only keys that this agent has are deleted
 	if err := h.catalogue.use(func(c *catalog.Catalog) error {
 		return c.DeregisterNode(r.Context(), body.Node, body.ServiceID, body.CheckID)
 	}); err != nil {

@@ -18,7 +18,7 @@ func (s *Server) consulEndpoints() []endpoint {
 	const v1 = consulPath
 	node, log := s.cfg.Node, s.cfg.Logger
 	reads := &consulReads{node: node, catalogue: s.catalogue, waiters: s.waiters}
-	catalogue := &consulCatalog{node: node, catalogue: s.catalogue, reads: reads, log: log}
+	catalogue := &consulCatalog{node: node, catalogue: s.catalogue, reader: s.facts, reads: reads, log: log}
 	health := &consulHealth{node: node, catalogue: s.catalogue, reads: reads}
 	queries := &consulQueries{node: node, catalogue: s.catalogue}
 	status := &consulStatus{node: node}

@@ -33,5 +33,5 @@
 // finds the endpoint, and in consul_parameters.go, consul_body.go, consul_read.go (blocking reads),
 // consul_filter.go and consul_shapes.go. What all endpoints share is in files without a prefix:
 // answer.go for answers and errors, parameters.go, lookup.go for members, catalogue.go for services,
-// and stream.go for requests that stay open.
+// facts.go for shared facts, and stream.go for requests that stay open.
 package httpapi

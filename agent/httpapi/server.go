@@ -105,6 +105,9 @@ type Config struct {
 	// Synced reports whether the catalogue has been read from a peer. A nil function counts as
 	// true.
 	Synced func() bool
+	// AwaitFacts returns when the shared facts can be relied on after the start of the agent, or the
+	// context ends. If it is nil, no request waits.
+	AwaitFacts func(context.Context)
 	// SaveServices waits until the services of this agent are on disk. It is nil if they are not
 	// saved.
 	SaveServices func(context.Context) error
@@ -153,7 +156,7 @@ func New(cfg Config) *Server {
 		cfg: cfg, hosts: make(map[string]bool), mux: http.NewServeMux(), refused: refused, table: make(table),
 		waiters:   &waiters{refused: refused},
 		catalogue: &catalogue{Catalog: cfg.Catalog, node: cfg.Node, synced: cfg.Synced, save: cfg.SaveServices, begun: time.Now()},
-		facts:     &factReader{node: cfg.Node, agent: cfg.Agent, begun: time.Now()},
+		facts:     &factReader{node: cfg.Node, await: cfg.AwaitFacts},
 	}
 	for _, h := range itemsOf(cfg.Hosts) {
 		s.hosts[canonicalHost(h)] = true
