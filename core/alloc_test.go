@@ -26,7 +26,7 @@ func TestAnIdleExchangeAllocatesNothing(t *testing.T) {
 		t.Errorf("%v allocations a tick", n)
 	}
 	if p.now.Sub(start) < 100*LAN().ProbePeriod || p.steps-steps < 2000 {
-		t.Errorf("%d steps in %v: not what a pair of probers does", p.steps-steps, p.now.Sub(start))
+		t.Errorf("%d steps in %v: too few for two nodes that probe each other", p.steps-steps, p.now.Sub(start))
 	}
 }
 
@@ -81,7 +81,7 @@ func BenchmarkGossipReceive(b *testing.B) {
 }
 
 // BenchmarkMetadataReceive is a write that is new here, its check by a stand-in for
-// the signature, and its passing on.
+// the signature, and passing it on.
 func BenchmarkMetadataReceive(b *testing.B) {
 	m, in := settled(b)
 	now := m.Deadline() - 1

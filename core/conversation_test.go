@@ -17,8 +17,8 @@ import (
 //
 // and commit only differences that you can explain. The commands are the
 // methods of talk named after them: see talk_test.go. If a command has the argument
-// only=(member-died,member-left), it shows these events and nothing else. A script says with
-// expect what its story consists of, so that rewriting it fails when the story is lost.
+// only=(member-died,member-left), it shows only these events. A script lists its essential lines
+// with expect, so that -rewrite fails if one of them disappears.
 func TestConversations(t *testing.T) {
 	datadriven.Walk(t, "testdata", func(t *testing.T, path string) {
 		if !strings.HasSuffix(path, ".txt") {
@@ -32,7 +32,7 @@ func TestConversations(t *testing.T) {
 	})
 }
 
-// run dispatches one command and returns what was said meanwhile.
+// run dispatches one command and returns its output.
 func (k *talk) run(d *datadriven.TestData) string {
 	commands := map[string]func(*datadriven.TestData){
 		"add-nodes": k.addNodes,

@@ -9,8 +9,8 @@ import (
 	"github.com/hearsay-gossip/hearsay/wire"
 )
 
-// A member that runs the release before skips a direct without a word. So its sender
-// goes by the version in its record.
+// A member that runs the previous release silently skips a Direct message. So the sender
+// checks the protocol version in that member's record.
 func TestMembersOfProtocol1GetNoDirect(t *testing.T) {
 	m := newMachine(t, 0)
 	old, recent := newPerson(1), newPerson(2)

@@ -11,7 +11,7 @@ import (
 	"github.com/hearsay-gossip/hearsay/wire"
 )
 
-// throng is machines on a perfect wire that know each other.
+// throng is a set of machines that know each other, on a lossless network.
 type throng struct {
 	machines []*Machine
 	byID     map[member.NodeID]*Machine
@@ -21,7 +21,7 @@ type throng struct {
 	got      int
 	receipts int
 	packets  int
-	// allocated has the bytes that the steps of each machine have allocated; nil if nobody wants to know.
+	// allocated holds the bytes allocated by the steps of each machine; nil turns counting off.
 	allocated map[*Machine]uint64
 }
 
@@ -80,7 +80,7 @@ func (c *throng) step(m *Machine, in Input) {
 	}
 }
 
-// run makes the step, and counts the bytes that it allocates if somebody wants to know.
+// run makes the step, and counts the bytes that it allocates unless allocated is nil.
 func (c *throng) run(m *Machine, in Input) *Output {
 	if c.allocated == nil {
 		return m.Step(c.now, in)
@@ -183,8 +183,8 @@ func TestAnIdleThrongSaysNothingOfEvents(t *testing.T) {
 	}
 }
 
-// BenchmarkThrong is 64 messages of 64 B from one of 16 nodes to all others,
-// through the machines of all; the figure is for one delivery.
+// BenchmarkThrong sends 64 messages of 64 B from one of 16 nodes to all others. It
+// reports the cost of one delivery, summed over all machines.
 func BenchmarkThrong(b *testing.B) {
 	c := newThrong(b, 16)
 	in := &Publish{Topic: "t", Payload: make([]byte, 64)}
@@ -240,7 +240,7 @@ func TestTheRecordOfAnUnknownOriginIsAskedFor(t *testing.T) {
 		t.Fatalf("asked %d times", n)
 	}
 	if n := asked(hear(relay(1, 1))); n != 0 {
-		t.Error("asked again at once")
+		t.Error("the record was requested again at once")
 	}
 	out := hear(stranger.record(alive), relay(1, 1))
 	if n := slices.IndexFunc(out.Events, func(e Event) bool { return e.Kind == effect.MessageReceived && string(e.Value) == "x" }); n < 0 {
@@ -248,9 +248,9 @@ func TestTheRecordOfAnUnknownOriginIsAskedFor(t *testing.T) {
 	}
 	now = now.Add(strangerPatience)
 	if n := asked(hear(relay(0, 2))); n != 0 {
-		t.Error("asked about an epoch that is over")
+		t.Error("the record was requested for an earlier epoch")
 	}
 	if n := asked(hear(relay(2, 3))); n != 1 {
-		t.Error("not asked about an epoch that has begun")
+		t.Error("the record was not requested once for a new epoch")
 	}
 }

@@ -40,7 +40,7 @@ func crowd(t testing.TB) *Machine {
 	now := Time(2)
 	for v, _ := m.Lookup(newPerson(3).id); v.Claim.State != member.Dead; v, _ = m.Lookup(newPerson(3).id) {
 		now = m.Deadline()
-		for _, n := range []int{1, 2, 4} { // these live
+		for _, n := range []int{1, 2, 4} { // keep these from being declared dead
 			say(now, n, newPerson(n).record(alive))
 		}
 		m.Step(now, Tick{})
@@ -331,8 +331,8 @@ func anyEventSpeech(t *rapid.T, origin member.NodeID, epoch member.Epoch) wire.M
 	return &wire.Answer{Lane: lane, Number: number, Epoch: epoch, Seq: seq, Index: seq, Payload: []byte{}}
 }
 
-// speak is one history of a machine: valid messages in any order from anybody,
-// commands, and time.
+// speak runs a machine through one history of valid messages (in any order, from any
+// sender), commands and ticks.
 func speak(t *rapid.T, tb testing.TB) {
 	m := crowd(tb)
 	now := m.swimDeadline

@@ -58,7 +58,7 @@ func TestMetadataIsAnnouncedByANodeThatWaitsForIt(t *testing.T) {
 		t.Error("the answer to a join does not announce the newcomer's metadata")
 	}
 
-	// The newcomer dies before anybody has the rest.
+	// The newcomer dies before any node has the rest.
 	m.Step(now.Add(announcementMax), Tick{})
 	if m.MetaPending(newcomer.id) {
 		t.Errorf("metadata is still awaited after %v", announcementMax)

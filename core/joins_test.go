@@ -39,7 +39,7 @@ func TestEachJoinHasOneEnd(t *testing.T) {
 	}
 	for _, tt := range []struct{ got, want []string }{
 		{answer(1, first, wire.JoinAccepted), []string{"join-done 10.0.0.1"}},
-		{answer(1, first, wire.JoinAccepted), nil}, // said twice
+		{answer(1, first, wire.JoinAccepted), nil}, // a duplicate
 		{answer(2, first+1, wire.JoinFull), []string{"join-refused 10.0.0.2"}},
 		{answer(2, first+9, wire.JoinAccepted), nil}, // never asked
 		{kinds(m.Step(3, &Unreachable{Addr: addrs[2]})), []string{"join-failed 10.0.0.3"}},

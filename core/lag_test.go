@@ -7,8 +7,8 @@ import (
 	"github.com/hearsay-gossip/hearsay/member"
 )
 
-// A caller that waits until a write is everywhere hears when its node has begun a new epoch
-// and cannot tell any more.
+// A caller that waits for a write to reach all members is notified when its node begins a new
+// epoch and can no longer track the write.
 func TestANewEpochEndsWhatWasCovered(t *testing.T) {
 	p := newPair(t)
 	for range 400 {
@@ -19,7 +19,7 @@ func TestANewEpochEndsWhatWasCovered(t *testing.T) {
 	m := p.machines[0]
 	before := m.Coverage()
 	if m.Covered(in.Dot) == 0 {
-		t.Fatal("its own write is not covered")
+		t.Fatal("the node's own write is not covered")
 	}
 	p.step(0, &Receive{From: newPerson(1).peer(Datagram), Payload: payload(newPerson(0).record(member.Claim{Epoch: 5, State: member.Alive}))})
 	if m.Covered(in.Dot) != 0 || m.Coverage() == before {

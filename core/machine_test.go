@@ -26,7 +26,7 @@ func TestConfigReturnsAllProblems(t *testing.T) {
 	cfg.Timing.Fanout = 17
 	_, err := New(0, cfg)
 	if err == nil {
-		t.Fatal("accepted")
+		t.Fatal("an invalid config was accepted")
 	}
 	for _, want := range []string{
 		"probe period", "suspicion must be", "gossip interval", "fanout", "sync interval", "name:", "node id", "epoch",
@@ -156,7 +156,7 @@ func TestTheSameRandomSeedGivesTheSameOutputs(t *testing.T) {
 		t.Errorf("two runs of one seed: %x and %x", first, second)
 	}
 	if first == other {
-		t.Error("two seeds give one run: the test sees nothing")
+		t.Error("two different seeds gave the same run, so the test proves nothing")
 	}
 }
 
@@ -237,7 +237,7 @@ func TestAPauseIsNoticed(t *testing.T) {
 	out := m.Step(late, Tick{})
 	for i := range out.Events {
 		if out.Events[i].Kind == effect.Paused {
-			t.Error("a busy second is a pause")
+			t.Error("a delay of only pauseMin was reported as a pause")
 		}
 	}
 	late = m.Deadline().Add(time.Hour)
@@ -247,7 +247,7 @@ func TestAPauseIsNoticed(t *testing.T) {
 	}
 }
 
-// A node without other members has nobody to send rumors to, so it keeps none.
+// A node without other members cannot send rumors, so it keeps none.
 func TestALonelyNodeHasNothingHot(t *testing.T) {
 	m := newMachine(t, 0)
 	m.Step(1, &Put{Key: "k", Value: []byte("v")})
@@ -299,7 +299,7 @@ func TestMetadataOfAForgottenProcessIsNoticed(t *testing.T) {
 		p.tick()
 	}
 	p.machines[0] = newMachine(t, 0)
-	p.machines[0].swimDeadline = p.now // it starts now
+	p.machines[0].swimDeadline = p.now // the new process starts now
 	p.step(0, &Join{Addrs: []netip.AddrPort{newPerson(1).addr}})
 	p.step(0, &Put{Key: "a", Value: []byte("new")})
 	for range 100 {
@@ -318,8 +318,8 @@ func TestMetadataOfAForgottenProcessIsNoticed(t *testing.T) {
 	}
 }
 
-// Programs may run many nodes. A few bytes more would take a larger class of Go's allocator, which
-// has 768 bytes more.
+// Programs may run many nodes. A few more bytes would put a Machine in the next size class of Go's
+// allocator, which is 768 bytes larger.
 func TestSizeOfAMachine(t *testing.T) {
 	const class, header = 4096, 8
 	if size := unsafe.Sizeof(Machine{}); size > class-header && math.MaxInt > math.MaxInt32 {

@@ -8,8 +8,8 @@ import (
 	"testing"
 )
 
-// TestPapersPageNamesWhatExists holds docs/papers.md to the tree: each file,
-// identifier, test and conversation that it names is there.
+// TestPapersPageNamesWhatExists checks that each file, identifier, test and
+// conversation named in docs/papers.md exists.
 func TestPapersPageNamesWhatExists(t *testing.T) {
 	page, err := os.ReadFile("../docs/papers.md")
 	if err != nil {

@@ -31,7 +31,7 @@ func (hashKeys) Verify(id member.NodeID, public *[wire.PublicKeySize]byte, messa
 	return member.NodeID(public[:member.NodeIDSize]) == id && hashKeys{*public}.Sign(message) == *s
 }
 
-// person is a node by its number.
+// person is a test node, identified by its number.
 type person struct {
 	keys hashKeys
 	id   member.NodeID
@@ -80,7 +80,7 @@ func newMachine(t testing.TB, n int) *Machine {
 	return m
 }
 
-// pair is two machines on a perfect wire.
+// pair is two machines on a lossless network.
 type pair struct {
 	machines [2]*Machine
 	now      Time
@@ -95,8 +95,8 @@ func newPair(t testing.TB) *pair {
 	return p
 }
 
-// step delivers what a step causes until nobody says anything. Each packet of
-// an idle pair causes at most one other.
+// step delivers the packets that a step causes until none are left. Each packet of an
+// idle pair causes at most one other.
 func (p *pair) step(to int, in Input) {
 	out := p.machines[to].Step(p.now, in)
 	p.steps++
@@ -182,7 +182,7 @@ func checkPacket(t interface {
 	for rest := p.Payload; len(rest) > 0; count++ {
 		typ, _, after, err := wire.Next(rest)
 		if err != nil || !typ.Known() {
-			t.Fatalf("sent what nobody can read: %v %v", typ, err)
+			t.Fatalf("sent a malformed or unknown message: %v %v", typ, err)
 		}
 		rest = after
 	}

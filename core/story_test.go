@@ -17,13 +17,13 @@ func (k *talk) expect(d *datadriven.TestData) {
 		line = strings.TrimSpace(line)
 		if unwanted, never := strings.CutPrefix(line, "never "); never {
 			if found := pattern(unwanted).FindString(all); found != "" {
-				k.t.Fatalf("%s: the story has %q, and should not", d.Pos, found)
+				k.t.Fatalf("%s: the output contains %q, but must not", d.Pos, found)
 			}
 			continue
 		}
 		at := pattern(line).FindStringIndex(rest)
 		if at == nil {
-			k.t.Fatalf("%s: the story is lost: no %q where it should be", d.Pos, line)
+			k.t.Fatalf("%s: the output lacks %q at the expected position", d.Pos, line)
 		}
 		rest = rest[at[1]:]
 	}

@@ -22,8 +22,8 @@ import (
 	"github.com/hearsay-gossip/hearsay/wire"
 )
 
-// talk is a handful of nodes on a wire that a script holds in its hands: no
-// packet moves unless the script says so.
+// talk is a few nodes on a network that a script controls. No packet moves unless the
+// script says so.
 type talk struct {
 	t       *testing.T
 	now     core.Time
@@ -60,7 +60,7 @@ func newTalk(t *testing.T) *talk {
 	return &talk{t: t, now: 1, cuts: map[[2]int]bool{}, losses: map[int]int{}, luck: rand.New(rand.NewPCG(1, 1)), seqs: map[string]int{}, numbers: map[string]int{}, roots: map[string]int{}}
 }
 
-// echoKeys signs with a copy of the message's end: a talk has no forgers.
+// echoKeys signs with a copy of the message's end, since scripts forge no signatures.
 type echoKeys struct{}
 
 func (echoKeys) Sign(m []byte) (s [wire.SignatureSize]byte) {
@@ -254,7 +254,7 @@ func (k *talk) heal(*datadriven.TestData) {
 	clear(k.losses)
 }
 
-// kill n=2: the node is gone without a word.
+// kill n=2: the node crashes without notice.
 func (k *talk) kill(d *datadriven.TestData) { k.node(d, "n").machine = nil }
 
 // pause n=2 for=10s: time passes for all, but this node is not run. Packets are
@@ -602,7 +602,7 @@ func describeRelay(t *testing.T, r *wire.Relay) string {
 var (
 	seqPattern  = regexp.MustCompile(`seq=\d+`)
 	longPattern = regexp.MustCompile(`x{40,}`)
-	// numberPattern is what links count by, rootPattern a hash over IDs.
+	// numberPattern matches the per-link relay number, rootPattern a hash over IDs.
 	numberPattern = regexp.MustCompile(`number=\d+`)
 	rootPattern   = regexp.MustCompile(`\b[0-9a-f]{16}\b`)
 )

@@ -7,8 +7,8 @@ import (
 	"testing"
 )
 
-// Golden vectors: the hash, PCG and Lemire's function must not change, or every
-// random seed means something else.
+// Golden vectors: the hash, PCG and Lemire's function must not change, or every random
+// seed would give different results.
 func TestStreamGoldenVectors(t *testing.T) {
 	want := map[string]string{
 		"0/0":                         "0840519576e38c76 [0 0 1 5 322 67446 1521060185 6157297650574985401]",
@@ -134,14 +134,14 @@ func TestChance(t *testing.T) {
 	}
 	before := s
 	if s.hits(0) || s != before {
-		t.Error("no loss must draw nothing")
+		t.Error("hits(0) returned true or consumed a random number")
 	}
 }
 
 func TestTally(t *testing.T) {
 	var tally Tally
 	if tally.Quantile(.5) != -1 || !math.IsNaN(tally.Mean()) {
-		t.Error("nothing has no quantile and no mean")
+		t.Error("an empty tally has a quantile or a mean, want -1 and NaN")
 	}
 	for _, v := range []int{3, 1, 4, 1, 5, 9, 2, 6, 5, 3} {
 		tally.add(v)

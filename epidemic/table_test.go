@@ -8,8 +8,8 @@ import (
 	"testing"
 )
 
-// effort multiplies the number of trials of the table tests, as far as it makes
-// their means more exact than they are wanted:
+// effort multiplies the number of trials of the table tests, up to the number that
+// gives their means the wanted precision:
 // go test ./epidemic -run TestTable -v -effort 3000 -timeout 2h.
 var effort = flag.Float64("effort", 1, "multiply the trials of the worked tables")
 
@@ -25,7 +25,7 @@ type cell struct {
 	runs int
 }
 
-// entry is the mean and, in parentheses there, the 99th percentile.
+// entry is a mean and a 99th percentile, which the tables give in parentheses.
 type entry struct {
 	mean float64
 	p99  int
@@ -136,9 +136,9 @@ var spreads sync.Map
 // narrower interval would not test more.
 const shown = 0.1
 
-// half returns the half-width that a run without -effort is content with: 0.12 leaves
-// 0.13 of the tolerance for the error of both. Larger cells cost too much for it:
-// of a million nodes one trial is played.
+// half returns the half-width that is enough for a run without -effort: 0.12 leaves 0.13
+// of the tolerance for the error of both samples. Larger cells would take too long, so a
+// cell of a million nodes runs only one trial.
 func (c cell) half() float64 {
 	switch faulty := c.cfg.Loss+c.cfg.Dead > 0; {
 	case c.cfg.Nodes >= 1_000_000:
@@ -183,7 +183,7 @@ func (c cell) tolerance() float64 {
 func (c cell) reproduce(t *testing.T) {
 	sd, r := c.spread(), c.play(t)
 	off, half := math.Abs(r.Rounds.Mean()-c.mean), z99*sd/math.Sqrt(float64(r.Done))
-	if r.Done >= 30 { // enough to know the deviation from
+	if r.Done >= 30 { // enough to estimate the deviation
 		half = z99 * r.Rounds.Error()
 	}
 	theirs := z99 * sd / math.Sqrt(float64(c.runs))

@@ -47,7 +47,7 @@ func TestToyHasItsExactRounds(t *testing.T) {
 	}
 }
 
-// describes fails the test unless 20,000 runs of cfg are as its exact chain says.
+// describes fails the test unless 20,000 runs of cfg match its exact chain.
 func describes(t *testing.T, cfg Config) {
 	t.Helper()
 	p, name := Predict(cfg), cfg.Protocol.String()
@@ -68,7 +68,7 @@ func describes(t *testing.T, cfg Config) {
 	}
 }
 
-// With faults the chain is compared with simulation, which knows nothing of it.
+// With faults, the chain is compared with an independent simulation.
 func TestExactChainDescribesFaults(t *testing.T) {
 	for _, protocol := range []Protocol{Push, Pull, PushPull, InfectAndDie} {
 		cfg := base(20, 2, protocol, 20_000)
@@ -89,7 +89,7 @@ func TestExactChainDescribesTurns(t *testing.T) {
 	}
 	cfg := base(8, 2, Push, 1)
 	if cfg.Order = Turn; Predict(cfg).Order != Sync {
-		t.Error("eight nodes by turn have a theory of their own")
+		t.Error("the prediction for eight nodes in turn order does not fall back to Sync")
 	}
 }
 
@@ -263,7 +263,7 @@ func TestPushStaysWithinItsBounds(t *testing.T) {
 		}
 	}
 	if p := Predict(base(100, 2, Push, 1)); !math.IsNaN(p.Least) {
-		t.Error("the bounds are for fanout 1 only")
+		t.Error("got a lower bound for fanout 2, want NaN: the bounds are for fanout 1 only")
 	}
 }
 

@@ -62,8 +62,8 @@ func TestWalksDoNotAllocate(t *testing.T) {
 	}
 }
 
-// TestHostileInputAllocatesInProportion is the promise for every byte string:
-// at most 4 bytes allocated a byte of input, and 64 KiB.
+// TestHostileInputAllocatesInProportion checks that decoding any input allocates at
+// most 4 bytes per input byte, plus 64 KiB.
 func TestHostileInputAllocatesInProportion(t *testing.T) {
 	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(1))
 	check := func(name string, input []byte, decode func()) {
@@ -73,7 +73,7 @@ func TestHostileInputAllocatesInProportion(t *testing.T) {
 	}
 	for typ := wire.TypePing; typ.Known(); typ++ {
 		for path, body := range corpus(t, target(typ)) {
-			check(path, body, func() { _ = blank(typ).Decode(body) }) // whether it decodes is the fuzz target's affair
+			check(path, body, func() { _ = blank(typ).Decode(body) }) // the fuzz target checks whether it decodes
 		}
 	}
 	payloads := hostilePayloads()
@@ -87,9 +87,8 @@ func TestHostileInputAllocatesInProportion(t *testing.T) {
 	}
 }
 
-// hostilePayloads are frames of 1 MiB, each the worst for one decoder: what
-// allocates does so as often as the bytes allow, and what checks its input
-// finds the fault in the last byte.
+// hostilePayloads are frames of 1 MiB, each the worst case for one decoder. They cause
+// as many allocations as their size allows, or are invalid only in the last byte.
 func hostilePayloads() map[string][]byte {
 	all := map[string][]byte{
 		"a frame of empty messages":    bytes.Repeat([]byte{0xff, 0}, wire.FrameMax/2),

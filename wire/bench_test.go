@@ -52,8 +52,8 @@ func BenchmarkEncodeRecords(b *testing.B) {
 	}
 }
 
-// BenchmarkDecodeRecords reads a full datagram into one struct. The names all
-// differ, so each is allocated: this is what a view of strangers costs.
+// BenchmarkDecodeRecords reads a full datagram into one struct. The names all differ,
+// so each is allocated, as in a view of unknown members.
 func BenchmarkDecodeRecords(b *testing.B) {
 	payload, _ := fullDatagram(b)
 	benchmarkDecode(b, payload)

@@ -423,8 +423,8 @@ func TestChunksOfASize(t *testing.T) {
 	}
 }
 
-// Bits at or below the base, and where the bitmap starts, are an accident of how
-// a node came to it.
+// The hash ignores bits at or below the base, and where the bitmap starts. Both depend
+// only on the order in which a node received broadcasts.
 func TestHeardHashesWhatWasHeardAndNothingElse(t *testing.T) {
 	want := wire.HashHeard(alice, 1, 66, 64, []uint64{1<<5 | 1<<9, 1})
 	for name, got := range map[string]uint64{

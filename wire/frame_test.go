@@ -29,7 +29,7 @@ func TestFrameHeader(t *testing.T) {
 
 func TestFrameHeaderOutOfRangeIsRefused(t *testing.T) {
 	for _, header := range []string{
-		"00 00 00 00",                 // an empty frame says nothing
+		"00 00 00 00",                 // an empty frame is invalid
 		"00 10 00 01",                 // FrameMax + 1
 		"80 00 00 01",                 // negative as an int32
 		"ff ff ff ff",                 //

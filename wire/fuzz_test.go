@@ -70,9 +70,9 @@ func target(typ wire.Type) string {
 	return fmt.Sprintf("Fuzz%s", strings.TrimPrefix(fmt.Sprintf("%T", blank(typ)), "*wire."))
 }
 
-// fuzzBody: whatever decodes is the one encoding of what it decoded to, is
-// described in one line, and leaves the input alone; what does not decode is
-// refused at one of its bytes.
+// fuzzBody checks that decoding does not change the input. A valid body must encode to
+// the same bytes again and be described in one line. For an invalid body, the error
+// must point to an offset within it.
 func fuzzBody(f *testing.F, typ wire.Type) {
 	f.Fuzz(func(t *testing.T, body []byte) {
 		before := bytes.Clone(body)
@@ -126,7 +126,7 @@ func checkDecoded(t *testing.T, m decoder, body []byte) {
 	}
 }
 
-// walkDelta: what Next yields, encoded, is what the delta holds.
+// walkDelta checks that the entries from Next encode to the same delta.
 func walkDelta(t *testing.T, d wire.Delta) {
 	t.Helper()
 	whole := d.AppendBody(nil)
@@ -140,7 +140,7 @@ func walkDelta(t *testing.T, d wire.Delta) {
 	}
 }
 
-// walkEntries: what Next yields, encoded, is what the message holds.
+// walkEntries checks that the stamps from Next encode to the same message.
 func walkEntries(t *testing.T, m wire.Entries) {
 	t.Helper()
 	whole := m.AppendBody(nil)
@@ -256,8 +256,8 @@ func walkRuns(l wire.Runs, after uint64) (rebuilt []byte, n int) {
 	return rebuilt, n
 }
 
-// walkContent: what Decode reads, with its filter taken apart, is encoded the
-// same again.
+// walkContent checks that decoded content, with its filter taken apart, encodes to the
+// same bytes again.
 func walkContent(t *testing.T, body []byte) {
 	t.Helper()
 	var c wire.Content
@@ -300,8 +300,8 @@ func walk(payload []byte, reused map[wire.Type]decoder, visit func(wire.Type, []
 	return nil, nil
 }
 
-// FuzzPayload: the messages walked, encoded again, are the payload up to the
-// first that is malformed.
+// FuzzPayload checks that the decoded messages encode to the same payload again, up to
+// the first malformed message.
 func FuzzPayload(f *testing.F) {
 	f.Fuzz(func(t *testing.T, payload []byte) {
 		var again []byte
@@ -388,8 +388,8 @@ func seeds() []seed {
 	)
 }
 
-// slug makes a file name of a golden's or field's, of characters that a module
-// zip takes.
+// slug turns the name of a golden or a field into a file name that is valid in a module
+// zip.
 func slug(name string) string {
 	return strings.Join(strings.FieldsFunc(strings.ToLower(name), func(r rune) bool {
 		return (r < 'a' || r > 'z') && (r < '0' || r > '9') && r != '.'

@@ -331,8 +331,8 @@ func checkVarints(t *testing.T, g golden) {
 	}
 }
 
-// checkMutations gives every byte of the body every value: whatever still
-// decodes is the one encoding of what it decoded to.
+// checkMutations sets every byte of the body to every value. Each body that still
+// decodes must encode to the same bytes again.
 func checkMutations(t *testing.T, g golden) {
 	body := g.body()
 	for i, original := range body {

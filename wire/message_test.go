@@ -112,8 +112,8 @@ func TestUnknownTypesAreSkipped(t *testing.T) {
 	}
 }
 
-// docs/protocol.md states these sizes: how many of each fit into a datagram is
-// what a reader of it wants to know.
+// docs/protocol.md states these sizes, so that its readers can tell how many of each
+// message fit into a datagram.
 func TestSmallestBodies(t *testing.T) {
 	entry := wire.Entry{Version: 1, Key: []byte("k")}
 	loopback := netip.MustParseAddrPort("127.0.0.1:1")
@@ -163,7 +163,7 @@ func numbers(types []wire.Type) []byte {
 	return b
 }
 
-// The numbers are on the wire: none may ever move.
+// Type numbers are part of the wire format and must never change.
 func TestTypeNumbers(t *testing.T) {
 	names := map[int]string{
 		1: "ping", 2: "ack", 3: "ping-req", 4: "nack", 5: "record", 6: "accuse",

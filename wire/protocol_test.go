@@ -18,7 +18,7 @@ const protocolPage = "../docs/protocol.md"
 // generated is a block of the page: a marker that names it, and its fence.
 var generated = regexp.MustCompile("(?ms)^<!-- generated: ([^\n]+) -->\n```text\n(.*?)^```$")
 
-// looseHex is a line of an example that no golden stands behind.
+// looseHex matches a line of an example that is not generated from a golden.
 var looseHex = regexp.MustCompile(`(?m)^\s*([0-9a-f]{2} ){3,}`)
 
 // TestProtocolPage compares the generated blocks of docs/protocol.md with the
@@ -34,7 +34,7 @@ func TestProtocolPage(t *testing.T) {
 		name := generated.FindStringSubmatch(block)[1]
 		seen[name]++
 		if _, ok := blocks[name]; !ok {
-			t.Errorf("nothing generates block %q", name)
+			t.Errorf("block %q has no generator", name)
 			return block
 		}
 		return "<!-- generated: " + name + " -->\n```text\n" + blocks[name] + "```"
@@ -45,7 +45,7 @@ func TestProtocolPage(t *testing.T) {
 		}
 	}
 	if rest := looseHex.FindString(generated.ReplaceAllString(string(page), "")); rest != "" {
-		t.Errorf("hex that nothing checks: %q", rest)
+		t.Errorf("hex outside a generated block: %q", rest)
 	}
 	if updating() {
 		writeFile(t, protocolPage, rewritten)
@@ -70,7 +70,7 @@ func table(lines func(w *tabwriter.Writer)) string {
 	w := tabwriter.NewWriter(&text, 0, 0, 2, ' ', 0)
 	lines(w)
 	if err := w.Flush(); err != nil {
-		panic(err) // a strings.Builder takes everything
+		panic(err) // writes to a strings.Builder never fail
 	}
 	return trailing.ReplaceAllString(text.String(), "")
 }

@@ -202,8 +202,7 @@ func TestAgesAreKeptWithinTheirLimits(t *testing.T) {
 	}
 }
 
-// A passer-on verifies the bytes that it received, the author signs the bytes
-// that it will send: they are the same.
+// The bytes that a forwarding node verifies are the same bytes that the author signed.
 func TestSignatureCoversAllOfARecordButItself(t *testing.T) {
 	for _, name := range []string{"record", "record, left"} {
 		g := goldenNamed(t, name)

@@ -415,7 +415,7 @@ func anyRange(t *rapid.T) decoder {
 	var items []wire.Item
 	for range rapid.IntRange(0, 5).Draw(t, "items") {
 		if m.Epoch == wire.PastEpoch {
-			break // nobody writes in it
+			break // this epoch has no writes
 		}
 		it := anyItem(rapid.SampledFrom([]string{"", "tombstone", "replaced"}).Draw(t, "state")).Draw(t, "item")
 		if it.Replaced || rapid.Bool().Draw(t, "own") {
@@ -446,6 +446,6 @@ func anyRound(t *rapid.T) decoder {
 func TestNobodyWritesInThePast(t *testing.T) {
 	m := wire.FactWrite{Item: wire.Item{Dot: wire.Dot{Origin: member.NodeID{1}, Epoch: wire.PastEpoch, Seq: 1}, Key: []byte("k")}}
 	if err := new(wire.FactWrite).Decode(m.AppendBody(nil)); err == nil {
-		t.Error("it is decoded")
+		t.Error("a write in PastEpoch was decoded without an error")
 	}
 }

@@ -169,7 +169,7 @@ func TestDigestHashes(t *testing.T) {
 }
 
 func TestEntriesCoverWhatIsMarked(t *testing.T) {
-	scratch := unhex(repeat("ff", 8)) // of an exchange before
+	scratch := unhex(repeat("ff", 8)) // left over from an earlier exchange
 	m := wire.StartEntries(32, scratch)
 	for i := range 32 {
 		if m.Covers(i) {
@@ -195,7 +195,7 @@ func TestEntriesCoverWhatIsMarked(t *testing.T) {
 
 func TestEntriesAreWalkedInOrderOnce(t *testing.T) {
 	m := entriesOf(16, nil, bobDead, aliceAlive)
-	s := wire.Stamp{Age: time.Hour} // of a walk before
+	s := wire.Stamp{Age: time.Hour} // left over from an earlier walk
 	for _, want := range []wire.Stamp{bobDead, aliceAlive} {
 		if !m.Next(&s) || s != want {
 			t.Errorf("walked %+v, want %+v", s, want)

@@ -17,7 +17,7 @@ func TestADifferenceWaitsForRumors(t *testing.T) {
 	}{
 		{9_700 * ms, 9_900 * ms, 1, true},  // nothing new for 300 ms
 		{9_701 * ms, 9_001 * ms, 1, false}, // a rumor may be on its way
-		{9_999 * ms, 9_000 * ms, 1, true},  // changes do not end
+		{9_999 * ms, 9_000 * ms, 1, true},  // changes keep arriving
 		{9_999 * ms, 9_000 * ms, 2, false}, // a slow node waits longer for that
 	} {
 		if got := agreement.Settled(10_000*ms, tt.changed, tt.exchanged, tt.slowness); got != tt.want {

@@ -23,7 +23,7 @@ type mesh struct {
 }
 
 func newMesh(tb testing.TB, n int) *mesh {
-	// A window that is full is the steady state.
+	// In the steady state the window is full.
 	w := newWorld(tb, n, 1, func(c *Config) { c.Limits.WindowBytes = 1 << 20 })
 	w.acquainted(time.Millisecond)
 	return &mesh{nodes: w.nodes, byID: w.byID, now: 1}
@@ -82,8 +82,8 @@ func (m *mesh) burst(tb testing.TB, count int, payload []byte) {
 	}
 }
 
-// BenchmarkBurst is 64 messages of 64 bytes to 15 others, all acknowledged: the
-// machines of all 16 nodes are in the figure, which is for one delivery.
+// BenchmarkBurst sends 64 messages of 64 bytes to 15 other nodes, which acknowledge
+// them. It reports the cost of one delivery, summed over all 16 machines.
 func BenchmarkBurst(b *testing.B) {
 	for _, n := range []int{16, 100} {
 		b.Run(fmt.Sprint(n), func(b *testing.B) {

@@ -36,7 +36,7 @@ func (n *node) got() (payloads []string) {
 	return payloads
 }
 
-// outcomes returns what a node was told of its messages to single members, by number.
+// outcomes returns the reported outcomes of a node's direct messages, by sequence number.
 func (n *node) outcomes() map[uint64]string {
 	told := map[uint64]string{}
 	for _, e := range n.events {
@@ -44,7 +44,7 @@ func (n *node) outcomes() map[uint64]string {
 			continue
 		}
 		if _, twice := told[e.Seq]; twice {
-			n.w.t.Fatalf("message %d ended twice", e.Seq)
+			n.w.t.Fatalf("the outcome of message %d was reported twice", e.Seq)
 		}
 		if told[e.Seq] = e.Reason; e.Done != (e.Reason == "") {
 			n.w.t.Fatalf("%s", e.Describe())
@@ -63,7 +63,7 @@ func TestAMessageToOneMemberReachesNobodyElse(t *testing.T) {
 		}
 	}
 	if told := w.nodes[3].outcomes(); len(told) != 1 || told[seq] != "" {
-		t.Errorf("the sender was told %v of %d", told, seq)
+		t.Errorf("the sender got outcomes %v for message %d", told, seq)
 	}
 	if w.packets != 2 {
 		t.Errorf("%d packets, want a message and an ack", w.packets)
@@ -95,7 +95,7 @@ func TestMessagesToOneMemberSurviveLoss(t *testing.T) {
 			t.Fatalf("seed %d: %d messages came of %d", seed, len(got), len(want))
 		}
 		if told := w.nodes[0].outcomes(); len(told) != len(want) {
-			t.Fatalf("seed %d: told of %d messages", seed, len(told))
+			t.Fatalf("seed %d: outcomes were reported for %d messages", seed, len(told))
 		}
 		checkEmpty(t, w.nodes[0])
 	}
@@ -128,7 +128,7 @@ func TestAMessageToOneMemberMayBeAsLargeAsABroadcast(t *testing.T) {
 		t.Fatalf("%d messages came", len(got))
 	}
 	if _, _, err := w.nodes[0].Send(w.now, idOf(1), "topic", append(payload, 0)); !errors.Is(err, ErrSize) {
-		t.Errorf("a larger one: %v", err)
+		t.Errorf("message over the size limit: %v", err)
 	}
 }
 
@@ -162,7 +162,7 @@ func TestAMemberRefusesWhatIsLargerThanItTakes(t *testing.T) {
 	seq := w.send(0, 1, strings.Repeat("x", 1<<20))
 	w.runFor(time.Second)
 	if told := w.nodes[0].outcomes(); told[seq] != "refused" {
-		t.Errorf("told %v", told)
+		t.Errorf("outcomes %v, want refused", told)
 	}
 	checkEmpty(t, w.nodes[0])
 }
@@ -173,13 +173,13 @@ func TestMessagesToADeadMemberFail(t *testing.T) {
 	small, large := w.send(0, 1, "small"), w.send(0, 1, strings.Repeat("x", 1<<20))
 	w.runFor(5 * time.Second)
 	if told := w.nodes[0].outcomes(); len(told) != 0 {
-		t.Fatalf("told %v while the member may live", told)
+		t.Fatalf("outcomes %v were reported before the member was declared dead", told)
 	}
 	w.nodes[0].cfg.Members = w.nodes[0].view.without(idOf(1))
 	w.nodes[0].Gone(w.now, idOf(1))
 	w.after(w.nodes[0])
 	if told := w.nodes[0].outcomes(); told[small] != "gone" || told[large] != "gone" {
-		t.Errorf("told %v", told)
+		t.Errorf("outcomes %v, want gone for both", told)
 	}
 	checkEmpty(t, w.nodes[0])
 }

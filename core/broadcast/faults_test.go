@@ -19,7 +19,7 @@ func (w *world) checkReceipts(origin int) {
 	w.t.Helper()
 	for seq, e := range w.nodes[origin].receipts {
 		if got := w.reached(origin, seq); e.Count > got {
-			w.t.Fatalf("receipt %d of %d counts %d, %d have it", seq, origin, e.Count, got)
+			w.t.Fatalf("receipt %d of node %d counts %d members, but only %d have the message", seq, origin, e.Count, got)
 		}
 	}
 }
@@ -45,7 +45,7 @@ func TestRandomFaultsLoseNothing(t *testing.T) {
 		for i := origins; i < n; i++ {
 			if r.IntN(10) == 0 {
 				w.nodes[i].dead = true
-			} else if r.IntN(10) == 0 { // it does not know somebody
+			} else if r.IntN(10) == 0 { // this node does not know one of the members
 				w.nodes[i].view = w.nodes[i].view.without(idOf(r.IntN(n)))
 				w.nodes[i].cfg.Members = w.nodes[i].view
 			}
@@ -84,7 +84,7 @@ func TestRandomFaultsLoseNothing(t *testing.T) {
 	}
 }
 
-// checkInvariants recounts what a machine keeps count of.
+// checkInvariants recomputes a machine's counters and compares them.
 func (n *node) checkInvariants(t *testing.T) {
 	t.Helper()
 	bytes := 0
@@ -146,7 +146,7 @@ func TestAPartitionIsRepairedAfterItHeals(t *testing.T) {
 		w.runFor(100 * time.Millisecond)
 	}
 	if got := w.reached(0, last); got != 10 {
-		t.Fatalf("%d have it on one side", got)
+		t.Fatalf("%d nodes have the message during the partition, want 10", got)
 	}
 	w.runFor(10 * time.Second)
 	w.cut = nil
@@ -183,7 +183,7 @@ func TestABroadcastThatNobodyKeepsIsReportedAsMissed(t *testing.T) {
 	w := newWorld(t, 4, 1)
 	w.acquainted(2 * time.Millisecond)
 	w.publish(0, "1", true)
-	w.runFor(70 * time.Second) // nobody is a newcomer any more
+	w.runFor(70 * time.Second) // until no node counts as a newcomer
 	away := true
 	w.cut = func(from, to *node) bool { return away && (from.n == 3) != (to.n == 3) }
 	for range 5 {
@@ -200,7 +200,7 @@ func TestABroadcastThatNobodyKeepsIsReportedAsMissed(t *testing.T) {
 	}
 	if i := slices.IndexFunc(n.events, func(e effect.Event) bool { return e.Kind == effect.MessageMissed }); i < 0 ||
 		n.events[i+1].Seq != last {
-		t.Error("what came after was delivered before the loss was told")
+		t.Error("the missed messages were not reported just before the next message")
 	}
 }
 
@@ -211,7 +211,7 @@ func TestAnOriginListedAsDeadIsPulledFromWhenItIsBack(t *testing.T) {
 		w := newWorld(t, 4, 1)
 		w.acquainted(2 * time.Millisecond)
 		w.publish(0, "1", true)
-		w.runFor(70 * time.Second) // nobody is a newcomer any more
+		w.runFor(70 * time.Second) // until no node counts as a newcomer
 		w.cut = func(from, to *node) bool { return from.n == 0 || to.n == 0 }
 		w.publish(0, "nobody gets it", true)
 		last := w.publish(0, "one gets it", true)
@@ -357,7 +357,7 @@ func TestEventsCountInTheEpochOfTheRecordAlone(t *testing.T) {
 	v.version++
 	relay(0, 5)
 	if w.nodes[1].delivered[first(5)] != 1 {
-		t.Error("number 1 of the next epoch was taken for that of the last")
+		t.Error("message 1 of the new epoch was not delivered exactly once")
 	}
 }
 
@@ -379,7 +379,7 @@ func TestAJoinerDoesNotPullThePast(t *testing.T) {
 	contact.out.Reset()
 	w.receive(&item{to: joiner, from: contact, lane: effect.Stream, payload: b})
 	if joiner.drops[dropBaseline] != 1 {
-		t.Error("a baseline was taken from somebody through whom nobody joins")
+		t.Error("a node that is not joining did not drop the baseline")
 	}
 	joiner.SetJoining(true)
 	w.receive(&item{to: joiner, from: contact, lane: effect.Stream, payload: b})
@@ -416,7 +416,7 @@ func TestAMemberThatJoinsAgainPullsWhatItLacks(t *testing.T) {
 	n.SetJoining(false)
 	w.runFor(time.Second)
 	if n.has(0, seq) != 1 {
-		t.Error("a message was taken for what was before its time")
+		t.Error("the member that joined again did not get the missed message exactly once")
 	}
 }
 
@@ -445,7 +445,7 @@ func TestANewcomerDoesNotKeepOthersFromAsking(t *testing.T) {
 		w.runFor(250 * time.Millisecond)
 	}
 	if w.nodes[1].has(0, seq) != 1 {
-		t.Error("it still lacks the message after five seconds")
+		t.Error("node 1 does not have the message exactly once after five seconds")
 	}
 }
 
@@ -464,7 +464,7 @@ func TestLargeEventsReachEverybodyWhole(t *testing.T) {
 			for _, n := range w.nodes {
 				for _, e := range n.events {
 					if e.Kind == effect.MessageReceived && string(e.Value) != string(payload) {
-						t.Fatal("the payload has changed on its way")
+						t.Fatal("the payload changed in transit")
 					}
 				}
 			}
@@ -516,11 +516,11 @@ func TestASilentDelegateIsRepairedAround(t *testing.T) {
 			delegates[w.byID[p.to.peer.ID].n] = true
 		}
 	}
-	w.cut = func(from, to *node) bool { return delegates[from.n] && to != origin } // they confirm, and no more
+	w.cut = func(from, to *node) bool { return delegates[from.n] && to != origin } // delegates ack but do not relay
 	seq := w.publish(0, "payload", false)
 	w.runFor(30 * time.Millisecond)
 	if got := w.reached(0, seq); got > 120 {
-		t.Fatalf("%d have it: the delegates were not silent", got)
+		t.Fatalf("%d nodes have the message: the delegates were not silent", got)
 	}
 	w.probeFor(2)
 	w.checkEverybody(0, seq)
@@ -543,18 +543,18 @@ func TestAFullLaneShedsReportsFirst(t *testing.T) {
 	p := push{broadcast: n.window.find(n.heard.index[n.id], 1), chunk: small, tally: &tally{open: 1, prompt: 1}}
 	for range piecesMax {
 		if !n.tree.push(w.now, l, p, true, wire.Span{After: 1, To: 2}) {
-			t.Fatal("full too early")
+			t.Fatal("the lane was full too early")
 		}
 	}
 	if n.tree.push(w.now, l, p, true, wire.Span{}) || n.Stats().Lazy != 1 || !l.busy(small) {
-		t.Fatal("a lane of queued relays takes one more")
+		t.Fatal("a lane full of queued relays accepted another one")
 	}
 	for i := lane.first; i != lane.next; i++ {
 		lane.at(i).state = entrusted
 	}
 	lane.unsent = lane.next
 	if l.busy(small) || !n.tree.push(w.now, l, p, false, wire.Span{}) || n.Stats().Lazy != 1 {
-		t.Error("a relay was refused for a report that is late")
+		t.Error("a relay was refused because the lane is waiting for late reports")
 	}
 	if lane.open() != piecesMax || p.tally.open != 1+piecesMax {
 		t.Errorf("%d open, %d in the tally", lane.open(), p.tally.open)
@@ -588,7 +588,7 @@ func TestANewEpochCountsAnew(t *testing.T) {
 	}
 }
 
-// A node remembers which broadcasts of forgotten members have come, for forgottenMax of them.
+// A node remembers which broadcasts it received from up to forgottenMax forgotten members.
 func TestTheForgottenAreBounded(t *testing.T) {
 	w := newWorld(t, 1, 1)
 	n := w.nodes[0]
@@ -624,11 +624,11 @@ func TestBroadcastsOfAForgottenMemberAreNotDeliveredAgain(t *testing.T) {
 	w.publish(0, "payload", true)
 	w.runFor(time.Minute)
 	if got := other.ordered[n.id]; fmt.Sprint(got) != "[1 2 3]" {
-		t.Errorf("it got %v", got)
+		t.Errorf("the other node got %v, want [1 2 3]", got)
 	}
 	other.checkInvariants(t)
 	if len(other.heard.forgotten) != 0 || len(other.heard.origins) != 1 {
-		t.Errorf("%d of %d origins gone, though it is back", len(other.heard.forgotten), len(other.heard.origins))
+		t.Errorf("%d of %d origins are marked as forgotten after the member came back", len(other.heard.forgotten), len(other.heard.origins))
 	}
 }
 

@@ -20,13 +20,13 @@ func TestTheFloorOfAJoinerDoesNotCountForOthers(t *testing.T) {
 	stranger := *late.view
 	stranger.known = map[member.NodeID]bool{contact.id: true, joiner.id: true}
 	late.cfg.Members = &stranger
-	w.cut = func(_, to *node) bool { return to == joiner } // it is not there yet
+	w.cut = func(_, to *node) bool { return to == joiner } // the joiner has not started yet
 	for range 3 {
 		w.publish(0, "old", true)
 	}
 	w.runFor(5 * time.Second)
 	if len(late.delivered) != 0 {
-		t.Fatalf("%v came of an unknown origin", late.delivered)
+		t.Fatalf("%v were delivered from an unknown origin", late.delivered)
 	}
 
 	w.cut = nil

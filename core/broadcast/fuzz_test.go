@@ -9,10 +9,10 @@ import (
 	"github.com/hearsay-gossip/hearsay/wire"
 )
 
-// FuzzReceive: whatever members say, a machine keeps its counts right and its
-// memory bounded, sends what others can read, and delivers nothing twice. The
-// input is a payload; every message of it comes from another member, and some
-// time passes between them.
+// FuzzReceive checks that, for any input, a machine keeps its counts right and its
+// memory bounded, sends only valid messages, and delivers nothing twice. The input is a
+// payload. Each message in it comes from a different member, and some time passes
+// between messages.
 func FuzzReceive(f *testing.F) {
 	for _, b := range hostile() {
 		f.Add(b)
@@ -55,7 +55,7 @@ func FuzzReceive(f *testing.F) {
 	})
 }
 
-// hostile is payloads that aim at one weakness each.
+// hostile returns payloads that each target one weakness.
 func hostile() [][]byte {
 	dot := func(origin int, seq uint64) wire.Dot {
 		return wire.Dot{Origin: idOf(origin), Epoch: 1, Seq: seq}
@@ -90,7 +90,7 @@ func hostile() [][]byte {
 	whole := wire.Span{}
 	add(&wire.Relay{Dot: dot(1, 1), Body: content, Delegate: true, Span: whole})
 	add(&wire.Relay{Dot: dot(1, 2), Body: content}, &wire.Relay{Dot: dot(1, 1), Body: content})
-	add(&wire.Relay{Dot: dot(0, 9), Body: content, Delegate: true}) // an own broadcast that never was
+	add(&wire.Relay{Dot: dot(0, 9), Body: content, Delegate: true}) // an own broadcast that was never sent
 	add(&wire.Relay{Dot: dot(1, wire.SeqMax), Body: content})
 	add(&wire.Relay{Dot: dot(1, aheadMax), Body: content}, &wire.Relay{Dot: dot(1, aheadMax+1), Body: content})
 	chunk := make([]byte, wire.ChunkSize)
@@ -120,7 +120,7 @@ func TestHostileMembersAreBounded(t *testing.T) {
 		}
 		n.out.Reset()
 	}
-	// Chunks of ever more broadcasts that are never whole.
+	// Chunks of many broadcasts, none of which is ever completed.
 	for seq := range uint64(1000) {
 		tell(&wire.Relay{
 			Dot: wire.Dot{Origin: idOf(2), Epoch: 1, Seq: seq + 1}, Chunked: true, Size: 4 << 20, Body: make([]byte, wire.ChunkSize),
@@ -139,9 +139,9 @@ func TestHostileMembersAreBounded(t *testing.T) {
 		t.Errorf("%d answers queued for one peer", got)
 	}
 	if n.drops[dropPull] == 0 {
-		t.Error("nothing was refused")
+		t.Error("no pull was refused")
 	}
-	// Many strangers.
+	// Many unknown senders.
 	for i := range 5000 {
 		from.ID = member.NodeID{1, byte(i), byte(i >> 8)}
 		tell(&wire.HeardRoot{Root: 5})

@@ -43,7 +43,7 @@ func TestALaneCountsAcrossTheEndOfItsNumbers(t *testing.T) {
 		*l.at(n) = piece{}
 	}
 	if l.trim(); l.first != numbers[0] {
-		t.Error("trimmed over what is open")
+		t.Error("trim removed open pieces")
 	}
 	*l.at(numbers[0]) = piece{}
 	if l.trim(); l.first != l.next || l.open() != 0 {
@@ -63,12 +63,12 @@ func TestALaneIsBounded(t *testing.T) {
 	}
 }
 
-// Constant round trips leave a margin of a quarter; varying ones more.
+// Constant round-trip times give the timeout a margin of 25 %; varying ones give more.
 func TestTheTimeoutFollowsRoundTrips(t *testing.T) {
 	const least = 10 * time.Millisecond
 	var r roundtrip.Estimate
 	if _, ok := ackTimeout(&r, least); ok {
-		t.Error("an estimate from nothing")
+		t.Error("got a timeout without any sample")
 	}
 	for range 50 {
 		r.Add(100 * time.Millisecond)
@@ -85,6 +85,6 @@ func TestTheTimeoutFollowsRoundTrips(t *testing.T) {
 	r = roundtrip.Estimate{}
 	r.Add(0)
 	if d, ok := ackTimeout(&r, least); !ok || d != least {
-		t.Errorf("%v, %v after no time at all", d, ok)
+		t.Errorf("%v, %v after a round trip of zero", d, ok)
 	}
 }

@@ -95,7 +95,7 @@ func TestACrashedMemberDoesNotStopLargeMessages(t *testing.T) {
 				dead.dead = true
 			}
 			if longest := w.flood(n, 4<<20, 24); longest > bulkTimeoutStart {
-				t.Errorf("it was held back for %v", longest)
+				t.Errorf("the publisher was blocked for %v", longest)
 			}
 			w.probeFor(60)
 			w.checkEverybody(0, 26)
@@ -120,7 +120,7 @@ func TestASilentMemberPullsLargeMessagesLater(t *testing.T) {
 	w.cut = func(from, to *node) bool { return from == silent || to == silent }
 	w.flood(n, 2<<20, 20)
 	if n.Stats().Lazy == 0 {
-		t.Error("nothing was left to repair")
+		t.Error("no relay was left to anti-entropy")
 	}
 	w.runFor(5 * time.Second)
 	w.cut = nil

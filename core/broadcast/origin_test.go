@@ -104,7 +104,7 @@ func TestPlansTileTheRing(t *testing.T) {
 			after = p.span.To
 			reached += len(d.members(p.span))
 			if !within(wire.Span{After: position(p.to.peer.ID) - 1, To: position(p.to.peer.ID)}, p.span) {
-				t.Fatalf("n=%d: the delegate is not of its span", n)
+				t.Fatalf("n=%d: the delegate is outside its span", n)
 			}
 		}
 		if after != at || reached != n-1 {

@@ -11,7 +11,7 @@ import (
 	"github.com/hearsay-gossip/hearsay/member"
 )
 
-// asked returns which nodes a query of node 0 was reported at.
+// asked returns the nodes that reported a query from node 0.
 func (w *world) asked(seq uint64) (nodes []int) {
 	for _, n := range w.nodes {
 		for _, e := range n.events {
@@ -187,10 +187,10 @@ func TestQueriesGiveBackTheirPlaces(t *testing.T) {
 		last = seq
 	}
 	if _, err := ask("nobody"); !errors.Is(err, ErrQueries) || !errors.Is(err, ErrBackpressure) {
-		t.Errorf("one too many: %v", err)
+		t.Errorf("one query over the limit: %v", err)
 	}
 	if _, _, err := asker.Publish(w.now, &Message{Topic: "t"}); err != nil {
-		t.Errorf("a message beside them: %v", err)
+		t.Errorf("publishing while the queries are at their limit: %v", err)
 	}
 	asker.EndQuery(1, last)
 	for i := range 30 { // each is answered, and makes room for the next

@@ -42,8 +42,8 @@ type node struct {
 	out       effect.Out
 	view      *view
 	dead      bool
-	delivered map[wire.Dot]int    // times
-	latest    map[wire.Dot]uint64 // ordered one of each life, which has no number itself
+	delivered map[wire.Dot]int    // number of deliveries
+	latest    map[wire.Dot]uint64 // last ordered message per origin and epoch; the key has no Seq
 	disorder  string              // the first message that came before an earlier one
 	sequence  map[member.NodeID][]uint64
 	ordered   map[member.NodeID][]uint64
@@ -58,7 +58,7 @@ type node struct {
 type view struct {
 	version uint64
 	live    []effect.Contact
-	known   map[member.NodeID]bool // nil: everybody
+	known   map[member.NodeID]bool // nil: all members
 	epochs  map[member.NodeID]member.Epoch
 }
 
@@ -133,7 +133,7 @@ func (n *node) boot(epoch member.Epoch, change ...func(*Config)) {
 	n.receipts = map[uint64]effect.Event{}
 }
 
-// acquainted tells each machine the round trip, as its detector would.
+// acquainted gives each machine the round-trip time, as its failure detector would.
 func (w *world) acquainted(rtt time.Duration) {
 	for _, n := range w.nodes {
 		for range 20 {
@@ -159,7 +159,7 @@ func (s schedule) Less(i, j int) bool {
 		return s[i].at < s[j].at
 	}
 	if (s[i].payload == nil) != (s[j].payload == nil) {
-		return s[j].payload == nil // what has arrived goes first
+		return s[j].payload == nil // packets go before ticks
 	}
 	return s[i].order < s[j].order
 }
@@ -179,7 +179,7 @@ func (w *world) put(it item) {
 	heap.Push(&w.pending, it)
 }
 
-// after does what a call of a machine asks for.
+// after handles the output of a call to the machine.
 func (w *world) after(n *node) {
 	for i := range n.out.Sends {
 		w.carry(n, &n.out.Sends[i])
@@ -200,7 +200,7 @@ func (w *world) carry(n *node, s *effect.Send) {
 	for rest := payload; len(rest) > 0; {
 		t, _, after, err := wire.Next(rest)
 		if err != nil {
-			w.t.Fatalf("node %d sent what nobody can read: %v", n.n, err)
+			w.t.Fatalf("node %d sent a malformed payload: %v", n.n, err)
 		}
 		w.messages[t]++
 		rest = after

@@ -43,8 +43,8 @@ func TestACleanNetworkCarriesOneCopyToEach(t *testing.T) {
 	}
 }
 
-// The figures of the design for 1,000 members over 50 ms, of which the shared
-// views hold 50 that are dead, at a loss of 5 %.
+// This checks the design's figures for 1,000 members with 50 ms of delay and 5 % loss.
+// 50 of the members have crashed but are still in the shared view.
 func TestLossAndTheDeadCostLittle(t *testing.T) {
 	seeds := uint64(4)
 	if testing.Short() {

@@ -8,7 +8,7 @@ import (
 	"github.com/hearsay-gossip/hearsay/wire"
 )
 
-// A compact coordinate is off by a 16,000th of its largest length at most, and by nothing below 33 ms.
+// A compact coordinate is off by at most 1/16,000 of its largest length, and is exact below 33 ms.
 func TestACompactCoordinateIsNearlyTheSame(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		most := rapid.IntRange(0, wire.CoordinateMax).Draw(t, "most")

@@ -131,14 +131,14 @@ func TestNothingIsGuessedBeforeItWasMeasured(t *testing.T) {
 	s, peer := New(member.NodeID{1}), member.NodeID{2}
 	s.Observe(peer, time.Millisecond) // has not sent its position
 	if _, known := s.Of(peer); known {
-		t.Error("the place of a stranger is known")
+		t.Error("the position of a peer that has not sent one is known")
 	}
 	s.Place(peer, &wire.Coordinate{Error: wire.CoordinateErrorMax})
 	for range 5 {
 		s.Observe(peer, 20*time.Millisecond)
 	}
 	if rtt, known := s.RTT(peer); known {
-		t.Errorf("%v to one that does not know where it is", rtt)
+		t.Errorf("estimated %v to a peer that is unsure of its own position", rtt)
 	}
 	s.Place(peer, &wire.Coordinate{Error: 100})
 	for range 10 {
@@ -149,7 +149,7 @@ func TestNothingIsGuessedBeforeItWasMeasured(t *testing.T) {
 	}
 	s.Forget(peer)
 	if _, known := s.RTT(peer); known {
-		t.Error("a forgotten member is still near")
+		t.Error("a forgotten member still has an RTT estimate")
 	}
 }
 

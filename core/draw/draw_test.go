@@ -7,8 +7,8 @@ import (
 	"time"
 )
 
-// The golden numbers are the promise: a change here orphans every recorded
-// random seed.
+// These numbers must not change, or recorded random seeds would no longer reproduce
+// their runs.
 func TestSequencesAreGolden(t *testing.T) {
 	r := rand.New(rand.NewPCG(1, 2))
 	var got []int
@@ -45,7 +45,7 @@ func TestChanceIsCertainAtAndAboveOne(t *testing.T) {
 	r := rand.New(rand.NewPCG(5, 6))
 	for range 1000 {
 		if !Chance(r, 3, 3) || !Chance(r, 4, 3) || Chance(r, 0, 3) {
-			t.Fatal("a certain outcome was drawn")
+			t.Fatal("Chance gave the wrong result for a probability of 0, or of 1 or more")
 		}
 	}
 }

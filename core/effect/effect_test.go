@@ -23,12 +23,12 @@ func TestASendIsOnePiece(t *testing.T) {
 	o.Add(&wire.Nack{Seq: 1})
 	o.Spread(RumorKey{Subject: bob}, &wire.Nack{Seq: 2})
 	if o.Reopen(alice, addr, Datagram) {
-		t.Error("a rumor lies behind it: it may not grow")
+		t.Error("a send was reopened although a rumor follows it in the buffer")
 	}
 	func() {
 		defer func() {
 			if recover() == nil {
-				t.Error("a message was added behind a rumor")
+				t.Error("Add did not panic after a rumor was written")
 			}
 		}()
 		o.Add(&wire.Nack{Seq: 3})
@@ -37,11 +37,11 @@ func TestASendIsOnePiece(t *testing.T) {
 	o.AddBody(wire.TypeNack, []byte{0, 0, 0, 4})
 	for _, wrong := range []bool{o.Reopen(alice, addr, Stream), o.Reopen(bob, netip.AddrPort{}, Stream), o.Reopen(bob, addr, Datagram)} {
 		if wrong {
-			t.Error("reopened for somebody else, another address or lane")
+			t.Error("a send was reopened for another peer, address or lane")
 		}
 	}
 	if !o.Reopen(bob, addr, Stream) {
-		t.Error("not reopened")
+		t.Error("the last send was not reopened")
 	}
 	o.Add(&wire.Nack{Seq: 5})
 	want := []string{"\x04\x04\x00\x00\x00\x01", "\x04\x04\x00\x00\x00\x04\x04\x04\x00\x00\x00\x05"}
@@ -55,7 +55,7 @@ func TestASendIsOnePiece(t *testing.T) {
 	}
 	o.Reset()
 	if len(o.Sends)+len(o.Rumors)+len(o.Events) != 0 || o.Reopen(bob, addr, Stream) {
-		t.Error("something outlived the reset")
+		t.Error("sends, rumors or events remain after Reset")
 	}
 }
 
@@ -76,7 +76,7 @@ func TestEveryKindHasItsOwnName(t *testing.T) {
 		seen[k.String()] = k
 	}
 	if Kind(0).String() != "unknown" || kindEnd.String() != "unknown" {
-		t.Error("a kind that is none has a name")
+		t.Error("an invalid kind is not named unknown")
 	}
 }
 
@@ -94,7 +94,7 @@ func TestEventsFitOnALine(t *testing.T) {
 	}
 }
 
-// What is shared is the same on the wire as what is copied, also if more follows.
+// AddShared produces the same payload as Add, even if more messages follow.
 func TestSharedTailIsPartOfThePayload(t *testing.T) {
 	body := bytes.Repeat([]byte{7}, 5000)
 	id := wire.Dot{Seq: 1}

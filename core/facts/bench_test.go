@@ -88,7 +88,7 @@ func apart(facts, deleted int) *rig {
 }
 
 func TestManyForgottenDeletionsAreFoundInTwoRoundTrips(t *testing.T) {
-	for _, c := range []struct{ deleted, sketches int }{{10, 0}, {300, 1}} { // else the gist was enough
+	for _, c := range []struct{ deleted, sketches int }{{10, 0}, {300, 1}} { // for 10, the gist is enough
 		r := apart(5000, c.deleted)
 		r.settle(1)
 		if away := r.nodes[1]; away.held() != r.nodes[0].held() {

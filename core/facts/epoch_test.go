@@ -28,8 +28,8 @@ func (n *node) values() string {
 	return strings.Join(all, " ")
 }
 
-// A node writes, and again after a restart in the same epoch, which reaches only a companion that
-// knew nothing either. All writes of both processes hold everywhere.
+// A node writes, restarts in the same epoch, and writes again. The new writes reach only a companion
+// that has also lost its state. In the end all nodes hold the writes of both processes.
 func TestTwoProcessesInOneEpochNeverShareAWrite(t *testing.T) {
 	for former := range 4 {
 		for later := range 4 {
@@ -61,7 +61,7 @@ func TestTwoProcessesInOneEpochNeverShareAWrite(t *testing.T) {
 				}
 			}
 			if former > 0 && n.own.epoch == 1 {
-				t.Errorf("%d writes and %d: both processes are in one epoch for good", former, later)
+				t.Errorf("%d writes and %d: the second process never began a new epoch", former, later)
 			}
 		}
 	}
@@ -74,8 +74,8 @@ func (e *Entry) copyTo(s *Store) *Entry {
 	return &again
 }
 
-// A node that has to begin a new epoch goes on, and so do its leases: at no moment are
-// they gone for readers.
+// A node that has to begin a new epoch keeps its leases. Readers see them without
+// interruption.
 func TestANewEpochKeepsTheLeasesOfTheFormer(t *testing.T) {
 	r := newRig(2)
 	n := r.again(1, 1)
@@ -92,10 +92,10 @@ func TestANewEpochKeepsTheLeasesOfTheFormer(t *testing.T) {
 	r.gather(1, 0)
 	r.settle(2)
 	if a := r.nodes[0].Lookup("a"); a == nil || a.origin.epoch != 2 {
-		t.Errorf("the lease is that of %+v", a)
+		t.Errorf("the lease is %+v, want one of epoch 2", a)
 	}
 	if b := r.nodes[0].Lookup("b"); b == nil || b.origin.epoch != 1 {
-		t.Errorf("the value without one was written by %+v", b)
+		t.Errorf("the value without a lease is %+v, want one of epoch 1", b)
 	}
 }
 
@@ -123,8 +123,8 @@ func TestOnlyNumbersOfTheEpochAreMissing(t *testing.T) {
 	}
 }
 
-// A node whose epoch is over, or that others remember in a later one, begins one after that. It
-// takes no notice of an epoch that cannot be true.
+// If a node's epoch has ended, or others remember a later one, the node begins an epoch after that.
+// It ignores an impossible epoch.
 func TestALaterEpochThatOthersRememberIsOutranked(t *testing.T) {
 	for _, c := range []struct {
 		remembered uint64

@@ -88,7 +88,7 @@ func TestAnyExchangeEndsWithTheLatestWrites(t *testing.T) {
 				}
 			}
 			if got, want := n.Stats().Keys, n.count(); got != want {
-				t.Fatalf("%d says that %d keys have a value, %d have", i, got, want)
+				t.Fatalf("node %d reports %d keys with a value, want %d", i, got, want)
 			}
 			mine, _ := n.Roots()
 			if first, _ := r.nodes[0].Roots(); mine != first {
@@ -135,7 +135,7 @@ func TestWritesFromTheFutureAreTaken(t *testing.T) {
 		fast.put(r.now, Change{Key: "late", Value: "x"})
 		r.settle(2)
 		if e := right.Lookup("late"); e == nil || e.Value() != "x" {
-			t.Fatalf("%v ahead: the right clock holds %s", ahead, right.held())
+			t.Fatalf("%v ahead: the node with the correct clock holds %s", ahead, right.held())
 		}
 		right.put(r.now, Change{Key: "late", Value: "y"})
 		right.put(r.now, Change{Key: "now"})
@@ -183,7 +183,7 @@ func TestDeletionsThatAllHaveSeenAreForgotten(t *testing.T) {
 func TestAWriteOlderThanWhatWasForgottenDoesNotComeBackAsARumor(t *testing.T) {
 	r := newRig(3)
 	for _, n := range r.nodes {
-		n.cfg.Limits.Forgotten = 0 // the rule does without them
+		n.cfg.Limits.Forgotten = 0 // the rule must hold without remembered deletions
 	}
 	late := r.nodes[0].entry("k", "late", r.now)
 	r.now = r.now.Add(time.Second)
@@ -194,7 +194,7 @@ func TestAWriteOlderThanWhatWasForgottenDoesNotComeBackAsARumor(t *testing.T) {
 		t.Fatal("the deletion is not forgotten")
 	}
 	if r.nodes[2].onWrite(r.now, &late); r.nodes[2].count() != 0 {
-		t.Errorf("a value came back from before its deletion: %s", r.nodes[2].held())
+		t.Errorf("a late rumor restored a deleted value: %s", r.nodes[2].held())
 	}
 	fresh := r.nodes[0].entry("k", "fresh", r.now)
 	if r.nodes[2].onWrite(r.now, &fresh); r.nodes[2].count() != 1 {
@@ -209,8 +209,8 @@ func (n *node) entry(key, value string, at member.Time) wire.FactWrite {
 	}}
 }
 
-// A replica that was away while a deletion was forgotten learns that its value is
-// dead; and so does one that has it from there.
+// A replica that was offline while a deletion was forgotten learns that its value was
+// deleted.
 func TestForgottenDeletionsReachThoseWhoWereAway(t *testing.T) {
 	r := newRig(4)
 	r.nodes[0].put(r.now, Change{Key: "old", Value: "x"})
@@ -226,7 +226,7 @@ func TestForgottenDeletionsReachThoseWhoWereAway(t *testing.T) {
 	r.nodes = all
 	r.settle(5)
 	if away.Lookup("old") != nil || away.Lookup("kept") == nil {
-		t.Errorf("it holds %s", away.held())
+		t.Errorf("the node that was offline holds %s", away.held())
 	}
 }
 
@@ -264,7 +264,7 @@ func TestANodeThatLooksForItsSeedsKeepsDeletions(t *testing.T) {
 	r.now = r.now.Add(missingMax)
 	r.settle(60)
 	if alone.keys.garbage != 0 {
-		t.Error("it waits for ever")
+		t.Error("the deletion is still kept after missingMax")
 	}
 }
 
@@ -314,7 +314,7 @@ func TestRememberedDeletionsAreBoundedAndYieldToNewWrites(t *testing.T) {
 	}
 	r.settle(60)
 	if len(s.keys.forgotten.byKey) != 3 || len(s.keys.forgotten.order) != 3 || s.keys.Len() != 0 {
-		t.Errorf("it remembers %d keys, %d deletions, and holds %d", len(s.keys.forgotten.byKey), len(s.keys.forgotten.order), s.keys.Len())
+		t.Errorf("the store remembers %d keys and %d deletions, and holds %d keys", len(s.keys.forgotten.byKey), len(s.keys.forgotten.order), s.keys.Len())
 	}
 	s.clock.last, s.clock.offset = 0, wall-int64(time.Hour)
 	s.put(r.now, Change{Key: "k4", Value: "again"})
@@ -352,7 +352,7 @@ func TestAWriteThatOthersHadIsNotGivenUp(t *testing.T) {
 		r.nodes = all
 		r.settle(5)
 		if away.Lookup("old") != nil || (len(r.given) == 0) != taken {
-			t.Errorf("taken %t: it holds %s and is told of %q", taken, away.held(), r.given)
+			t.Errorf("taken %t: the node holds %s and reported %q as given up", taken, away.held(), r.given)
 		}
 	}
 }
@@ -384,7 +384,7 @@ func TestStateOutlivesARestart(t *testing.T) {
 		}
 		r.settle(3)
 		if after := r.nodes[1].held(); after != before {
-			t.Errorf("it held %s, without %d records %s", before, lost, after)
+			t.Errorf("the node held %s; after losing %d records it holds %s", before, lost, after)
 		}
 	}
 }
@@ -401,7 +401,7 @@ func TestManyOriginsAreComparedInSlices(t *testing.T) {
 	r.settle(1)
 	mine, _ := r.nodes[0].Roots()
 	if others, _ := r.nodes[1].Roots(); mine != others {
-		t.Fatal("they differ after all")
+		t.Fatal("the roots still differ")
 	}
 	const values = 10 * 120
 	if beyond := r.sent - values; beyond > 2900 {
@@ -440,11 +440,11 @@ func TestWritesUnderWayAreNoLag(t *testing.T) {
 	s.put(r.now, Change{Key: "a"})
 	s.put(r.now, Change{Key: "b"})
 	if theirs := (runs{{To: 1}}); s.exchange.isBehind(r.now, theirs) || !s.exchange.isBehind(r.now.Add(3*time.Second), theirs) {
-		t.Error("a peer lags at once, or never")
+		t.Error("the peer counts as behind at once, or not even after 3 s")
 	}
 }
 
-// Epochs that are over are described by their numbers, which do not count as writes.
+// The numbers of ended epochs do not count as missing writes.
 func TestEpochsAreNotMissing(t *testing.T) {
 	s := newRig(1).nodes[0]
 	id := member.NodeID{9}
@@ -477,7 +477,7 @@ func TestNobodyTakesMoreThanThereIsRoomFor(t *testing.T) {
 	}
 }
 
-// When the clock is put right, only keys that were written before go on with late times.
+// After a fast clock is corrected, only the keys written before keep times in the future.
 func TestAClockPutRightHarmsItsOwnKeysAlone(t *testing.T) {
 	r := newRig(2)
 	wrong, right := r.nodes[0], r.nodes[1]
@@ -493,8 +493,8 @@ func TestAClockPutRightHarmsItsOwnKeysAlone(t *testing.T) {
 	}
 }
 
-// A clock that is set a little does not make its node forget how late it is by others: its
-// next write would be before a deletion of which there is no record any more.
+// A small clock adjustment must not make a node forget the later times it has seen from
+// others. Otherwise its next write would be dated before a deletion that is already forgotten.
 func TestAClockThatIsSetStaysAfterWhatWasHeard(t *testing.T) {
 	r := newRig(2)
 	set := func(i int, off time.Duration) { r.nodes[i].SetWall(r.now, wall+int64(r.now)+int64(off)) }
@@ -513,12 +513,12 @@ func TestAClockThatIsSetStaysAfterWhatWasHeard(t *testing.T) {
 	set(1, -9*time.Minute+time.Millisecond)
 	r.nodes[1].put(r.now, Change{Key: "k"})
 	if e := r.nodes[1].Lookup("k"); e.Time() <= last {
-		t.Errorf("dated %d, and the deletion %d", e.Time().Millis(), last.Millis())
+		t.Errorf("the write is dated %d, not after the deletion at %d", e.Time().Millis(), last.Millis())
 	}
 }
 
-// However often a node has started, its past is one number. Its writes remain, also for
-// nodes that join later.
+// However often a node has restarted, one number describes all its earlier epochs. Its
+// writes remain, also for nodes that join later.
 func TestThePastOfANodeIsOneNumber(t *testing.T) {
 	r := newRig(3)
 	for epoch := range member.Epoch(8) {
@@ -545,7 +545,7 @@ func TestThePastOfANodeIsOneNumber(t *testing.T) {
 			}
 		}
 		if told != 1 || n.held() != r.nodes[0].held() || n.keys.Len() != 9 {
-			t.Errorf("%d tells of %d origins, and holds %s", i, told, n.held())
+			t.Errorf("node %d lists %d origins, and holds %s", i, told, n.held())
 		}
 	}
 }

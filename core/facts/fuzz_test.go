@@ -33,7 +33,7 @@ func FuzzRestore(f *testing.F) {
 		r.nodes[1].put(r.now, Change{Key: "c"})
 		r.settle(4)
 		if r.nodes[1].Lookup("c") == nil {
-			t.Error("its own write is gone")
+			t.Error("the node's own write is missing")
 		}
 	})
 }

@@ -92,8 +92,8 @@ func TestUnclaimedRecordsAreNotKept(t *testing.T) {
 	}
 }
 
-// Others cannot have writes of a node that it never made: remembering them would have no
-// bound.
+// A node ignores claims that others have writes it never made. Remembering them would take
+// unbounded memory.
 func TestMadeUpWritesAreNotTaken(t *testing.T) {
 	r := newRig(2)
 	n := r.nodes[0]
@@ -122,7 +122,7 @@ func TestALongListOfDotsIsCutShort(t *testing.T) {
 		return true
 	})
 	if looked != dotsMax {
-		t.Errorf("%d of them were looked at", looked)
+		t.Errorf("%d dots were examined", looked)
 	}
 }
 

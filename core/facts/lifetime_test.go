@@ -27,7 +27,7 @@ func TestExpiriesComeInOrder(t *testing.T) {
 	})
 }
 
-// A key that is written again and again does not keep its old values until their time is over.
+// Overwritten values of a key are not kept until they expire.
 func TestReplacedValuesDoNotWaitForTheirEnd(t *testing.T) {
 	r := newRig(1)
 	n := r.nodes[0]
@@ -35,7 +35,7 @@ func TestReplacedValuesDoNotWaitForTheirEnd(t *testing.T) {
 		n.put(r.now, Change{Key: "status", Value: "up", TTL: time.Hour})
 	}
 	if waiting := len(n.keys.expiries.heap); waiting > 64 {
-		t.Errorf("%d values wait for their end, of one key", waiting)
+		t.Errorf("%d values of one key are waiting to expire", waiting)
 	}
 }
 

@@ -45,7 +45,7 @@ func overhead(t testing.TB, facts, step uint64) float64 {
 		}
 		n.out.Reset()
 		if i%1000 == 0 {
-			n.Snapshot() // readers look now and then
+			n.Snapshot() // readers take a snapshot now and then
 			r.now = r.now.Add(time.Second)
 		}
 	}

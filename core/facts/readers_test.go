@@ -16,8 +16,8 @@ func partOf(r *rig, seq uint64, key string) *wire.Range {
 	return m
 }
 
-// Readers see nothing of an answer in parts until all of it has come, the next part is
-// late, or the whole takes too long. A writer sees its own writes.
+// An answer in several parts stays hidden from readers until all parts have arrived, the
+// next part is late, or the whole answer takes too long. A writer sees its own writes.
 func TestReadersWaitForTheRest(t *testing.T) {
 	r := newRig(2)
 	n := r.nodes[1]
@@ -84,7 +84,7 @@ func TestAValueCanBeReplacedInAFullStore(t *testing.T) {
 	}
 	for _, size := range []int{900, 990, 10} {
 		if err := put("k", size); err != nil {
-			t.Errorf("%d bytes in the place of others: %v", size, err)
+			t.Errorf("replacing the value with %d bytes: %v", size, err)
 		}
 	}
 }

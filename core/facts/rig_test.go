@@ -35,7 +35,7 @@ type club struct {
 	turn  int
 	fixed []Member
 	seeks bool
-	dead  bool // one of them is
+	dead  bool // one of the members is dead
 }
 
 func (c *club) Set() (hash uint64, members []Member, here bool) {
@@ -166,7 +166,7 @@ func (n *node) count() (count int) {
 	return count
 }
 
-// put is Put for a test that knows that it may.
+// put is Put for writes that are not expected to fail.
 func (n *node) put(now member.Time, c Change) {
 	if _, err := n.Put(now, c); err != nil {
 		panic(err)

@@ -34,7 +34,7 @@ func TestRunsOfKnownWritesCanBeEncoded(t *testing.T) {
 		for known.base() < last {
 			r := wire.Run{After: known.base(), To: known.base() + 1}
 			if !known.admits(r) {
-				t.Fatalf("write %d is refused, the first that is missing", r.To)
+				t.Fatalf("write %d is refused although it is the first missing one", r.To)
 			}
 			known.add(r)
 		}

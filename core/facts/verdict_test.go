@@ -6,7 +6,7 @@ import (
 	"github.com/hearsay-gossip/hearsay/wire"
 )
 
-// verdict returns a message that says what became of what a key holds at a node.
+// verdict returns a message that gives the fate of the node's current write of a key.
 func (n *node) verdict(key string, fate wire.Fate) *wire.Dots {
 	e, _ := n.keys.Get(key)
 	m := &wire.Dots{Fate: fate}
@@ -14,9 +14,9 @@ func (n *node) verdict(key string, fate wire.Fate) *wire.Dots {
 	return m
 }
 
-// A member replaces a value while the others have given the member up. A node that takes
-// the new value, and then hears that it was given up, gets back its own older one. Found by
-// the swarm, random seed 0x5b2a6e7929c6.
+// A member replaces a value after the others have given up its epoch. A node that accepts the
+// new value, and then learns that it was given up, gets its own older value back. Found by the
+// swarm, random seed 0x5b2a6e7929c6.
 func TestAWriteComesBackToItsWriter(t *testing.T) {
 	r := newRig(3)
 	other, writer, stranger := r.nodes[0], r.nodes[1], r.nodes[2]
@@ -26,7 +26,7 @@ func TestAWriteComesBackToItsWriter(t *testing.T) {
 	stranger.put(r.now, Change{Key: "k", Value: "given up"})
 	r.deliver(parcel{2, 1, stranger.Lookup("k").AppendWrite(nil)})
 	if e := writer.Lookup("k"); e == nil || e.Value() != "given up" {
-		t.Fatalf("it holds %s", writer.held())
+		t.Fatalf("the writer holds %s", writer.held())
 	}
 	r.say(0, 1, writer.verdict("k", wire.FateGivenUp))
 	r.settle(5)
@@ -36,12 +36,12 @@ func TestAWriteComesBackToItsWriter(t *testing.T) {
 		}
 	}
 	if epoch, outdated := writer.Outdated(); outdated {
-		t.Errorf("it takes its own write for that of another process in epoch %d", epoch)
+		t.Errorf("the writer mistook its own write for that of another process in epoch %d", epoch)
 	}
 }
 
-// A verdict may come before the write that replaced the value: readers see the old value
-// until then, and not none.
+// A verdict may arrive before the write that replaced the value. Readers see the old value
+// until that write arrives.
 func TestReadersWaitForWhatReplacedAValue(t *testing.T) {
 	r := newRig(2)
 	n := r.nodes[1]
@@ -57,7 +57,7 @@ func TestReadersWaitForWhatReplacedAValue(t *testing.T) {
 	}
 	r.say(0, 1, n.verdict("k", wire.FateDead))
 	if n.Lookup("k") != nil {
-		t.Fatal("the verdict was not taken")
+		t.Fatal("the verdict was not applied")
 	}
 	shows("old")
 	r.settle(3)

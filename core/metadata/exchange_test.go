@@ -9,7 +9,7 @@ import (
 	"github.com/hearsay-gossip/hearsay/wire"
 )
 
-// writes returns what a put as rumors, in order.
+// writes puts the values and returns the resulting rumors, in order.
 func (r *rig) writes(values ...string) (all []*wire.MetaWrite) {
 	for i, v := range values {
 		r.out.Reset()
@@ -71,7 +71,7 @@ func TestForgedWritesChangeNothing(t *testing.T) {
 		forge(f)
 		b.wantOutcome(b.OnRumor(&a.public, f), Refused)
 		if b.DroppedSignatures() != 1 || b.Hash() != 0 || b.news() != "" {
-			t.Errorf("%s: believed", name)
+			t.Errorf("%s: the forged write was not dropped, or changed the store", name)
 		}
 	}
 }
@@ -85,7 +85,7 @@ func TestAdvertsShowGaps(t *testing.T) {
 	b.wantOutcome(b.OnAdvert(advert), Known)
 	b.wantOutcome(a.OnAdvert(advert), Known)
 	if passed := b.rumors(); len(passed) != 1 || passed[0].Type() != wire.TypeAdvert {
-		t.Error("what was announced is announced on")
+		t.Error("the advert was not passed on exactly once")
 	}
 	b.wantOutcome(b.OnAdvert(&wire.Advert{Owner: a.id, Generation: advert.Generation + 1, Version: 1}), Gap)
 }
@@ -127,7 +127,7 @@ func TestDeltasWithGapsAreNotApplied(t *testing.T) {
 	b.wantOutcome(b.OnDelta(&a.public, d), Known)
 	b.wantOutcome(a.OnDelta(&a.public, whole), Known)
 	if len(b.rumors()) != 0 {
-		t.Error("what came by anti-entropy was spread as a rumor")
+		t.Error("entries received by anti-entropy were spread as rumors")
 	}
 }
 
@@ -177,8 +177,8 @@ func compacted(t *testing.T) (a, b *rig) {
 	return nil, nil
 }
 
-// Readers never see half of a generation: it takes over when complete, and the
-// difference is what is reported.
+// Readers never see half of a generation. It replaces the previous one when it is
+// complete, and only the difference is reported.
 func TestAGenerationTakesOverWhole(t *testing.T) {
 	a, b := compacted(t)
 	for {
@@ -215,12 +215,12 @@ func TestStaleGenerationsAreVoid(t *testing.T) {
 	b.wantOutcome(b.OnDelta(&a.public, stale), Known)
 	b.wantOutcome(b.OnAdvert(&wire.Advert{Owner: a.id, Generation: FirstGeneration(1), Version: 9}), Known)
 	if _, ok := b.delta(a, FirstGeneration(3), 0, 1<<20); ok {
-		t.Error("sent to one that has a newer generation")
+		t.Error("a delta was sent to a replica that has a newer generation")
 	}
 }
 
-// Late packets of a generation between the one held and the one on its way
-// belong to neither.
+// Late packets of a generation between the current one and the one being received are
+// not applied to either.
 func TestAGenerationInBetweenIsVoid(t *testing.T) {
 	a, b := newRig(t, 1), newRig(t, 2)
 	a.put("k", "1")
@@ -261,7 +261,7 @@ func TestAGenerationCutShortIsCompletedByTheOthers(t *testing.T) {
 	b.OnDelta(&a.public, whole)
 	checkInvariants(t, b.Store)
 	if b.Hash() != other.Hash() {
-		t.Error("b waits for what nobody has")
+		t.Error("b still waits for entries that no member has")
 	}
 }
 
@@ -271,10 +271,10 @@ func TestStampsCompareByGenerationThenVersion(t *testing.T) {
 		return &wire.Stamp{ID: a.id, Generation: g, Version: v}
 	}
 	if got := a.Compare(stamp(0, 0)); got != 0 {
-		t.Errorf("nothing and nothing: %d", got)
+		t.Errorf("no local metadata, empty stamp: Compare = %d, want 0", got)
 	}
 	if got := a.Compare(stamp(1, 1)); got != 1 {
-		t.Errorf("nothing and something: %d", got)
+		t.Errorf("no local metadata, non-empty stamp: Compare = %d, want 1", got)
 	}
 	a.writes("1", "2")
 	g := FirstGeneration(1)
@@ -292,7 +292,7 @@ func TestStampsCompareByGenerationThenVersion(t *testing.T) {
 // compaction bound. More is an attack on the memory of every replica.
 func TestAnOwnerWithTooManyKeysIsRefused(t *testing.T) {
 	a, b := newRig(t, 1), newRig(t, 2)
-	forge := func(v int) wire.Entry { // signed by an owner that keeps no limits
+	forge := func(v int) wire.Entry { // signed by an owner that ignores the limits
 		e := wire.Entry{Version: wire.Version(v), Key: []byte(fmt.Sprint(v))}
 		e.Signature = hashKeys{a.public}.Sign(e.AppendSigned(a.signedPrefix(), a.id, FirstGeneration(1)))
 		return e
@@ -336,8 +336,8 @@ func TestHonestOwnersStayWithinWhatReplicasHold(t *testing.T) {
 	}
 }
 
-// A write with our signature, above all that we remember, is from an epoch that was lost with
-// the disk. A write without our signature means nothing.
+// A write with our signature that is newer than all we remember comes from an epoch that was lost
+// with the disk. A write without our signature proves nothing.
 func TestOwnWritesOfAForgottenEpochAreProof(t *testing.T) {
 	former, now := newRig(t, 1), newRig(t, 1)
 	writes := former.writes("1", "2", "3")

@@ -19,7 +19,7 @@ func TestPutAndDelete(t *testing.T) {
 	if err := r.Put(0, "a", value); err != nil {
 		t.Fatal(err)
 	}
-	value[0] = 'x' // the caller's again
+	value[0] = 'x' // the caller may reuse its buffer
 	r.put("b", "2")
 	r.put("a", "3")
 	r.del("b")
@@ -38,7 +38,7 @@ func TestPutAndDelete(t *testing.T) {
 		t.Errorf("a = %q %v", v, ok)
 	}
 	if _, ok := r.Lookup(member.NodeID{9}, "a"); ok || r.Len(member.NodeID{9}) != 0 {
-		t.Error("a stranger has metadata")
+		t.Error("an unknown member has metadata")
 	}
 	checkInvariants(t, r.Store)
 }
@@ -50,10 +50,10 @@ func TestWritingTheSameAgainIsNothing(t *testing.T) {
 	r.out.Reset()
 	r.put("a", "1")
 	if r.Hash() != hash || len(r.rumors()) != 0 || r.news() != "" {
-		t.Error("it made a version")
+		t.Error("writing the same value again changed the hash, or caused a rumor or an event")
 	}
 	r.del("a")
-	r.put("a", "1") // after a deletion it is news
+	r.put("a", "1") // after a deletion the same value is a change
 	if _, v := r.Stamp(r.id); v != 3 {
 		t.Errorf("version %d", v)
 	}
@@ -80,10 +80,10 @@ func TestLimits(t *testing.T) {
 	if err := r.Put(0, "one more", nil); !errors.Is(err, ErrKeys) {
 		t.Errorf("one key too many: %v", err)
 	}
-	for i := range agentKeysMax { // they take no room of the others
+	for i := range agentKeysMax { // the agent's keys have a limit of their own
 		r.put(fmt.Sprint(agentPrefix, i), "v")
 		if err := r.Put(0, "one more", nil); !errors.Is(err, ErrKeys) {
-			t.Errorf("one key too many beside %d of the agent: %v", i+1, err)
+			t.Errorf("one key too many, with %d agent keys present: %v", i+1, err)
 		}
 	}
 	if err := r.Put(0, agentPrefix+"more", nil); !errors.Is(err, ErrKeys) {
@@ -208,7 +208,7 @@ func TestDropForgetsAnOwnerButNeverOurselves(t *testing.T) {
 	b.wantHeld(a, "")
 	b.wantHeld(b, "own=v")
 	if b.Hash() != hash || b.HashOf(a.id) != 0 || b.HashOf(b.id) != hash {
-		t.Error("the hash remembers")
+		t.Error("the hashes are wrong after Drop")
 	}
 	checkInvariants(t, b.Store)
 }
@@ -221,7 +221,7 @@ func TestGapsAreAskedForAtMostOnceAnInterval(t *testing.T) {
 		t.Error("asked for the first owner twice, or not for the second")
 	}
 	if r.MayAsk(now.Add(askInterval)-1, other) || !r.MayAsk(now.Add(askInterval), other) {
-		t.Error("the interval is off")
+		t.Error("MayAsk does not wait exactly askInterval")
 	}
 }
 
@@ -229,11 +229,11 @@ func TestLargeWritesAreAnnounced(t *testing.T) {
 	r := newRig(t, 1)
 	r.put("k", strings.Repeat("v", effect.InlineMax-1))
 	if _, ok := r.rumors()[0].(*wire.MetaWrite); !ok {
-		t.Error("the largest inline write is announced")
+		t.Error("the largest inline write was not sent inline")
 	}
 	r.put("k", strings.Repeat("v", effect.InlineMax))
 	if a, ok := r.rumors()[0].(*wire.Advert); !ok || a.Version != 2 || a.Owner != r.id {
-		t.Error("a larger one is sent whole")
+		t.Error("a write over the inline limit was not sent as the expected advert")
 	}
 }
 

@@ -33,7 +33,7 @@ func TestAnyExchangeEndsWithTheOwnersMetadata(t *testing.T) {
 			for i, r := range replicas {
 				for _, e := range r.out.Events {
 					if _, known := told[i][e.Key]; e.Kind == effect.MetaDeleted && !known {
-						rt.Fatalf("%q was deleted, and never there", e.Key)
+						rt.Fatalf("%q was reported as deleted without having been set", e.Key)
 					}
 					if delete(told[i], e.Key); e.Kind == effect.MetaSet {
 						told[i][e.Key] = string(e.Value)

@@ -87,7 +87,7 @@ func (r *rig) delta(owner *rig, g wire.Generation, from wire.Version, room int) 
 		return nil, false
 	}
 	if err := arrived.Decode(d.AppendBody(nil)); err != nil {
-		r.Fatalf("a delta that nobody can read: %v", err)
+		r.Fatalf("the delta cannot be decoded: %v", err)
 	}
 	return &arrived, true
 }
@@ -106,7 +106,7 @@ func (r *rig) pull(from, owner *rig, room int) {
 		}
 		checkInvariants(r, r.Store)
 	}
-	r.Fatal("deltas without end")
+	r.Fatal("the deltas never end")
 }
 
 // held lists an owner's metadata as "key=value", sorted.
@@ -143,7 +143,7 @@ type checker interface {
 	Fatalf(string, ...any)
 }
 
-// checkInvariants holds every replica against what it must be.
+// checkInvariants checks that every replica is consistent.
 func checkInvariants(t checker, s *Store) {
 	t.Helper()
 	var hash uint64
@@ -165,7 +165,7 @@ func checkInvariants(t checker, s *Store) {
 	}
 }
 
-// checkReplica holds that log and byKey are the same entries, and that the log is in order.
+// checkReplica checks that log and byKey have the same entries, and that the log is in order.
 func checkReplica(t checker, r *replica) {
 	t.Helper()
 	log := r.log()

@@ -12,8 +12,8 @@ import (
 	"github.com/hearsay-gossip/hearsay/wire"
 )
 
-// parish is a handful of members whose packets arrive at once. Each knows all; the
-// witnesses of everybody are the first four.
+// parish is a few members whose packets arrive at once. All know each other, and the
+// first four are the witnesses of every member.
 type parish struct {
 	t       *testing.T
 	now     member.Time
@@ -60,8 +60,8 @@ func (m *parishioner) note(what string, id member.NodeID) {
 }
 func (m *parishioner) ProbeSoon(_ member.Time, id member.NodeID) { m.note("probes", id) }
 
-// report lets the application of a member say something, and delivers all that comes
-// of it.
+// report makes the application of a member report an outcome, and delivers all resulting
+// messages.
 func (p *parish) report(by, about int, outcome wire.Outcome) {
 	m := p.members[by]
 	m.Report(p.now, idOf(about), outcome, "put")
@@ -138,24 +138,24 @@ func TestThreeApplicationsDegradeAMember(t *testing.T) {
 	p := newParish(t, 8)
 	p.report(4, 7, wire.OutcomeFailing)
 	p.expect("4: probes 7")
-	p.report(5, 7, wire.OutcomeSlow) // says so only when it is asked
+	p.report(5, 7, wire.OutcomeSlow) // sent only on request
 	p.expect()
 	p.report(5, 7, wire.OutcomeFailing)
 	p.expect("5: probes 7")
 	p.report(6, 7, wire.OutcomeFailing)
 	p.expect("6: probes 7", "6: degrades 7", "0: degrades 7", "1: degrades 7", "2: degrades 7", "3: degrades 7")
 	p.pass(5)
-	p.report(4, 7, wire.OutcomeFailing) // it learns now that it is not alone
+	p.report(4, 7, wire.OutcomeFailing) // 4 now learns that others agree
 	p.expect("4: probes 7", "4: degrades 7")
-	p.pass(6) // the words of 5 and 6 are too old
+	p.pass(6) // the reports of 5 and 6 have expired
 	p.expect("0: recovers 7", "1: recovers 7", "2: recovers 7", "3: recovers 7", "6: recovers 7")
-	p.pass(4) // where they were told second hand, they count from then
+	p.pass(4) // forwarded reports age from the time they arrived
 	p.expect("4: recovers 7")
 	p.pass(10)
 	p.expect()
 	for i, m := range p.members {
 		if len(m.subjects)+len(m.index) != 0 || m.Deadline() != member.Never {
-			t.Errorf("member %d still remembers", i)
+			t.Errorf("member %d still keeps opinions or a deadline", i)
 		}
 	}
 }
@@ -176,7 +176,7 @@ func TestTwoSuccessesEndADoubt(t *testing.T) {
 		}
 	}
 	if witness := p.members[0].index[idOf(7)]; witness.doubters() != 1 {
-		t.Errorf("%d doubt it to a witness", witness.doubters())
+		t.Errorf("the witness counts %d doubters, want 1", witness.doubters())
 	}
 	p.expect("0: recovers 7", "1: recovers 7", "2: recovers 7", "3: recovers 7")
 }
@@ -203,12 +203,12 @@ func TestTheUnwellAskNobody(t *testing.T) {
 	p.report(5, 7, wire.OutcomeFailing)
 	p.expect()
 	if p.members[0].index[idOf(7)] != nil {
-		t.Error("a witness was told")
+		t.Error("an unhealthy node sent its opinion to a witness")
 	}
 }
 
-// One liar can speak for itself alone: not for others, unless it was asked, and not
-// of those that are not there.
+// A lying member counts only once. Opinions that it forwards without being asked are
+// ignored, and so are opinions about unknown or gone members.
 func TestNobodySpeaksForOthers(t *testing.T) {
 	p := newParish(t, 8)
 	m, liar := p.members[0], effect.Peer{ID: idOf(3)}
@@ -217,7 +217,7 @@ func TestNobodySpeaksForOthers(t *testing.T) {
 	}
 	p.expect()
 	if n := m.index[idOf(7)].doubters(); n != 1 {
-		t.Errorf("%d doubt it by the word of one", n)
+		t.Errorf("one sender counts as %d doubters, want 1", n)
 	}
 	for i := range 2000 {
 		m.Receive(p.now, liar, &wire.Opinion{Subject: member.NodeID{99, byte(i), byte(i >> 8)}, By: liar.ID, Outcome: wire.OutcomeFailing})
@@ -226,6 +226,6 @@ func TestNobodySpeaksForOthers(t *testing.T) {
 	m.Forget(idOf(7))
 	p.report(0, 7, wire.OutcomeFailing)
 	if len(m.subjects) != 0 {
-		t.Errorf("opinions of %d that are not there", len(m.subjects))
+		t.Errorf("opinions are kept about %d unknown or gone members", len(m.subjects))
 	}
 }

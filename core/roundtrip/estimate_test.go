@@ -7,7 +7,7 @@ import (
 	"github.com/hearsay-gossip/hearsay/core/roundtrip"
 )
 
-// The figures follow from RFC 6298 section 2 by hand, but for the first deviation.
+// The figures follow from RFC 6298 section 2, except for the first deviation.
 func TestSamplesAreSmoothed(t *testing.T) {
 	var e roundtrip.Estimate
 	if e.Known() {

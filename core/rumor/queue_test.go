@@ -108,7 +108,7 @@ func TestFullQueueDropsTheMostSent(t *testing.T) {
 		t.Fatalf("%d hot, %d evicted", q.Len(), q.Evicted())
 	}
 	if _, ok := q.index[key(0)]; ok {
-		t.Error("the rumor sent before survived the fresh ones")
+		t.Error("the most sent rumor was not evicted")
 	}
 }
 
@@ -168,8 +168,8 @@ func TestAnEmptyQueueKeepsNoMemory(t *testing.T) {
 	}
 }
 
-// Forgetting walks the levels, and what was replaced before may outnumber the
-// queue just then.
+// Forgetting iterates over the levels, which at that moment may hold more replaced
+// entries than the queue has rumors.
 func TestAFullQueueForgetsAll(t *testing.T) {
 	var q Queue
 	for n := range uint64(3 * Capacity / 2) {

@@ -5,7 +5,8 @@ import (
 	"testing"
 )
 
-// One answer is enough: of 1,000 differences in 60 kB.
+// A gist estimates the number of symbols well enough that one answer finds the difference. For
+// 1,000 differences that answer takes about 60 kB.
 func TestAGistTellsHowManySymbolsWillDo(t *testing.T) {
 	shared := items(common, 1_000)
 	for _, differ := range [][2]int{{300, 0}, {500, 500}, {0, 1_000}, {5_000, 5_000}} {
@@ -50,7 +51,7 @@ func TestGistsThatAreNoneAreRefused(t *testing.T) {
 	later[4] = 1 // the run does not begin at 0
 	for name, b := range map[string][]byte{"nothing": nil, "no run": gist[:1], "a run cut short": gist[:runHeaderSize+SymbolSize], "a later run": later} {
 		if err := new(Decoder).AddGist(b); err == nil {
-			t.Errorf("%s was taken", name)
+			t.Errorf("%s was accepted", name)
 		}
 	}
 	for size := range 100 {

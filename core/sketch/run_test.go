@@ -27,7 +27,7 @@ func TestARunFitsItsSize(t *testing.T) {
 		}
 	}
 	if Fit(0) != 0 {
-		t.Error("something fits into nothing")
+		t.Error("Fit(0) is not 0")
 	}
 }
 
@@ -44,7 +44,7 @@ func TestARunOfAChangedSetStartsAnew(t *testing.T) {
 		t.Errorf("%v, %d symbols", err, d.Len())
 	}
 	if err := d.Add(late); err == nil {
-		t.Error("a run of the former set was taken")
+		t.Error("a run of the former set was accepted")
 	}
 }
 
@@ -65,7 +65,7 @@ func TestRunsThatDoNotFitChangeNothing(t *testing.T) {
 		"from far away": append([]byte{0xff, 0xff, 0xff, 0xff}, run[4:]...),
 	} {
 		if err := d.Add(b); err == nil {
-			t.Errorf("%s was taken", name)
+			t.Errorf("%s was accepted", name)
 		}
 		if d.Len() != 10 || d.Mark() != e.Mark() {
 			t.Errorf("%s changed the decoder", name)
@@ -73,8 +73,8 @@ func TestRunsThatDoNotFitChangeNothing(t *testing.T) {
 	}
 }
 
-// The symbols of a peer that knows the key and lies: each holds the one item that it must
-// not hold, so that removing it makes others look like a single item.
+// A malicious peer that knows the key crafts its symbols. Each holds one item that does not
+// belong in it, so that removing the item makes other symbols look like a single item.
 func TestPeelingEnds(t *testing.T) {
 	const length = SymbolsMax
 	own := NewEncoder(Key{})

@@ -20,7 +20,7 @@ type item struct {
 
 func (i *item) Key() string { return i.key }
 
-// check compares a view with a plain map, and holds its tree to the rules.
+// check compares a view with a plain map, and checks the invariants of its tree.
 func check(t *testing.T, v View[*item], want map[string]int) {
 	t.Helper()
 	keys := slices.Sorted(maps.Keys(want))
@@ -39,8 +39,8 @@ func check(t *testing.T, v View[*item], want map[string]int) {
 	}
 }
 
-// height returns that of a tree in which all leaves must be equally deep, no node
-// is empty or too large, and each head is that of its key.
+// height returns the height of a tree. It checks that all leaves are equally deep, no
+// node is empty or too large, and each head matches its key.
 func height(t *testing.T, n *node[*item]) int {
 	t.Helper()
 	size := len(n.slots) + len(n.bounds)
@@ -78,7 +78,7 @@ func keyOf(n int) string {
 	return strings.Repeat("a", n/4%40)
 }
 
-// Whatever is written in whatever order, the map equals one of Go, and no view ever
+// After any sequence of writes the map equals a built-in Go map, and no view ever
 // changes.
 func TestMapAndViewsAreThoseOfAModel(t *testing.T) {
 	for seed := range uint64(80) {
@@ -120,7 +120,7 @@ func TestMapAndViewsAreThoseOfAModel(t *testing.T) {
 	}
 }
 
-// A watcher that reads only what is new in some of the views knows all that is there.
+// A watcher that reads only the new items of some views still learns every item.
 func TestNewsAreEnough(t *testing.T) {
 	prefixes := []string{"", "config/", "config/services/1", "a", "zzz"}
 	for seed := range uint64(40) {
@@ -246,7 +246,7 @@ func BenchmarkGet(b *testing.B) {
 			v, i := m.Snapshot(), 0
 			for b.Loop() {
 				if _, found := v.Get(items[i].key); !found {
-					b.Fatal("lost")
+					b.Fatal("key not found")
 				}
 				if i += 31; i >= n {
 					i -= n

@@ -9,8 +9,8 @@ import (
 	"github.com/hearsay-gossip/hearsay/wire"
 )
 
-// A node that moved says so in a new incarnation of the same life. Members that
-// suspect it, since it was silent, take that as a refutation, too.
+// A node announces a new address in a new incarnation of the same epoch. For members
+// that suspect it because it was silent, this is also a refutation.
 func TestANewAddressIsANewIncarnation(t *testing.T) {
 	r := newRig(t, 3)
 	other := []netip.AddrPort{netip.MustParseAddrPort("10.9.9.9:7946")}
@@ -28,12 +28,12 @@ func TestANewAddressIsANewIncarnation(t *testing.T) {
 	r.clear()
 	r.SetAddrs([]netip.AddrPort{other[0]})
 	if len(r.out.Rumors)+len(r.out.Events) != 0 {
-		t.Error("the same address is told again")
+		t.Error("an unchanged address was announced again")
 	}
 	r.Leave(r.now)
 	r.clear()
 	r.SetAddrs([]netip.AddrPort{newPerson(0).addr})
 	if len(r.out.Rumors) != 0 {
-		t.Error("a node that is leaving comes back with another address")
+		t.Error("a leaving node announced a new address")
 	}
 }

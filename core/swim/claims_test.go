@@ -44,16 +44,16 @@ func TestAccusationsOfAFormerLifeAreCorrected(t *testing.T) {
 func TestTheGoneAccuseNobody(t *testing.T) {
 	r := newRig(t, 3)
 	r.kill(2, 3)
-	r.accuse(2, 1, 2, claim(member.Suspect, 1, 0)) // it says so itself
+	r.accuse(2, 1, 2, claim(member.Suspect, 1, 0)) // sent by the dead member itself
 	r.wantDrops(DropNotMember, 1)
-	r.accuse(3, 1, 2, claim(member.Suspect, 1, 0)) // another passes it on
+	r.accuse(3, 1, 2, claim(member.Suspect, 1, 0)) // forwarded by another member
 	r.wantClaim(1, claim(member.Alive, 1, 0))
 	r.suspectBy(3, 1)
-	r.accuse(1, 1, 3, claim(member.Suspect, 1, 0)) // of somebody suspect
+	r.accuse(1, 1, 3, claim(member.Suspect, 1, 0)) // the accuser is a suspect
 	r.wantClaim(1, claim(member.Alive, 1, 0))
 }
 
-// A member that was gone before this node knew it is met once. One that this node saw leave is known.
+// FoundGone reports a member once if it was gone when first seen, and never if it was seen leaving.
 func TestMembersThatWereGoneBeforeAreMetOnce(t *testing.T) {
 	r := newRig(t, 2)
 	for _, n := range []int{7, 8} {
@@ -72,7 +72,7 @@ func TestMembersThatWereGoneBeforeAreMetOnce(t *testing.T) {
 		return who
 	}
 	if first, second := met(), met(); !slices.Equal(first, []int{7}) || len(second) > 0 {
-		t.Errorf("met %v, then %v; want 7 alone, once", first, second)
+		t.Errorf("FoundGone reported %v, then %v; want only 7, once", first, second)
 	}
 	r.clear()
 	for _, n := range []int{7, 8} {
@@ -102,7 +102,7 @@ func TestAGoodbyeNeedsASignature(t *testing.T) {
 	r.suspectBy(1, 2)
 	r.listenFor(LAN().Suspicion / 2)
 	r.accuse(2, 1, 1, claim(member.Left, 1, 0))
-	r.wantClaim(1, claim(member.Dead, 1, 0)) // expected, but no goodbye
+	r.wantClaim(1, claim(member.Dead, 1, 0)) // already a suspect, but the goodbye is unsigned
 	r.accuse(2, 1, 1, claim(member.Left, 1, 0))
 	r.wantClaim(1, claim(member.Left, 1, 0)) // the dead may be retired
 
@@ -158,8 +158,8 @@ func TestAccusedMembersRefute(t *testing.T) {
 	}
 }
 
-// Whatever others claim, only an accusation of the present life raises the
-// incarnation: nobody can push it to the end of its range (memberlist#358).
+// Only an accusation of the current incarnation raises it, so other members cannot push
+// it to the end of its range (memberlist#358).
 func TestNobodyElseRaisesOurIncarnation(t *testing.T) {
 	for _, c := range []member.Claim{claim(member.Suspect, 1, 9), claim(member.Dead, 9, 0), claim(member.Suspect, 0, 0)} {
 		r := newRig(t, 2)
@@ -209,7 +209,7 @@ func TestOwnRecordOfALaterLifeIsOutranked(t *testing.T) {
 
 func TestAForgottenEpochIsOutranked(t *testing.T) {
 	r := newRig(t, 2)
-	r.Outrank(r.now, 0) // of a life that is over
+	r.Outrank(r.now, 0) // an earlier epoch
 	r.wantEvents()
 	r.Outrank(r.now, 1)
 	r.wantEvents(effect.SelfOutdated)
@@ -223,8 +223,8 @@ func TestAForgottenEpochIsOutranked(t *testing.T) {
 	}
 }
 
-// A node that left, and starts again in an epoch it has used, must learn that
-// its record is outdated, or nobody will ever hear it.
+// A node that left, and starts again in an epoch it has used, must learn that its
+// record is outdated. Otherwise all members ignore it for ever.
 func TestGoneSendersAreShownTheirRecord(t *testing.T) {
 	r := newRig(t, 2)
 	r.hear(newPerson(1).record(member.Left, 1, 1))
@@ -263,7 +263,7 @@ func TestHearsayComesBeforeItsRecord(t *testing.T) {
 	}
 	r = newRig(t, 2)
 	r.OnAccuse(r.now, newPerson(1).peer(), dead)
-	r.hear(newPerson(7).record(member.Alive, 1, 1)) // of another life
+	r.hear(newPerson(7).record(member.Alive, 1, 1)) // a later incarnation
 	r.wantClaim(7, claim(member.Alive, 1, 1))
 }
 
@@ -271,7 +271,7 @@ func TestGoodbyesOfStrangersAreNotKept(t *testing.T) {
 	r := newRig(t, 2)
 	r.hear(newPerson(7).record(member.Left, 1, 1))
 	if r.entry(7) != nil {
-		t.Fatal("kept although its age is not known")
+		t.Fatal("the record of an unknown member that left was kept although its age is unknown")
 	}
 	r.OnAccuse(r.now, newPerson(1).peer(), &wire.Accuse{Subject: newPerson(7).id, Claim: claim(member.Left, 1, 1)})
 	r.hear(newPerson(7).record(member.Left, 1, 1))
@@ -355,7 +355,7 @@ func TestFullTablesKeepTheSameOfTheGone(t *testing.T) {
 	}
 	r := newRig(t, 2, func(c *Config) { c.MembersMax = 3 })
 	if r.WantsRecord(&wire.Stamp{ID: newPerson(7).id, Claim: claim(member.Alive, 1, 0)}) {
-		t.Error("a table full of the living asks for more")
+		t.Error("a table full of live members asks for another record")
 	}
 }
 
@@ -364,7 +364,7 @@ func TestALeavingNodeKeepsItself(t *testing.T) {
 	r.Leave(r.now)
 	r.hear(newPerson(7).record(member.Alive, 1, 0))
 	if r.Member(0).ID != r.table.self.ID() {
-		t.Fatal("it forgot itself")
+		t.Fatal("the leaving node forgot itself")
 	}
 	r.wantDrops(DropMembersMax, 1)
 	checkInvariants(t, r.Machine)
@@ -384,7 +384,7 @@ func TestStampsCompare(t *testing.T) {
 		{stamp(1, claim(member.Alive, 1, 1)), 1, true},
 		{stamp(1, claim(member.Alive, 0, 9)), -1, false},
 		{stamp(1, claim(member.Left, 1, 0)), 1, true},
-		{stamp(1, claim(member.Dead, 1, 0)), 1, false}, // a verdict on a life we know
+		{stamp(1, claim(member.Dead, 1, 0)), 1, false}, // a verdict on a known incarnation
 		{stamp(1, claim(member.Dead, 2, 0)), 1, true},
 		{stamp(2, claim(member.Alive, 1, 0)), 0, false}, // suspicions do not count
 		{stamp(3, claim(member.Alive, 1, 0)), -1, false},
@@ -409,7 +409,7 @@ func TestNames(t *testing.T) {
 	r.hear(twin.record(member.Alive, 1, 0))
 	r.wantEvents(effect.MemberJoined, effect.NameConflict)
 	if r.entry(1).rival || !r.entry(7).rival || r.out.Events[1].By != newPerson(1).id {
-		t.Error("the first holder keeps its name")
+		t.Error("the first holder of the name did not keep it")
 	}
 	r.clear()
 	r.hear(twin.record(member.Alive, 1, 1)) // reported once
@@ -420,7 +420,7 @@ func TestNames(t *testing.T) {
 	r.kill(1, 2)
 	r.wantEvents(effect.MemberSuspected, effect.NameResolved, effect.MemberDied)
 	r.clear()
-	r.hear(newPerson(1).record(member.Alive, 1, 1)) // back, and too late
+	r.hear(newPerson(1).record(member.Alive, 1, 1)) // back, but its name is taken now
 	r.wantEvents(effect.MemberRefuted, effect.NameConflict)
 	checkInvariants(t, r.Machine)
 
@@ -430,7 +430,7 @@ func TestNames(t *testing.T) {
 	r.hear(renamed.record(member.Alive, 1, 2))
 	r.wantEvents(effect.NameResolved, effect.MemberUpdated)
 	if r.entry(1).rival || r.entry(7).rival {
-		t.Error("both have a name of their own")
+		t.Error("a member is still marked as a rival after the rename")
 	}
 	checkInvariants(t, r.Machine)
 }

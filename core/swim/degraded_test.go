@@ -60,11 +60,11 @@ func TestOneMemberMakesNobodyDegraded(t *testing.T) {
 		r.complaint(2, 1)
 	}
 	if r.endWindow(); r.isDegraded(1) {
-		t.Error("degraded by the word of one")
+		t.Error("complaints from a single member marked a member as degraded")
 	}
 }
 
-// If a witness gets complaints about only two members, the others are well.
+// If a witness gets complaints about only two members, the others count as healthy.
 func TestTwoBadMembersDoNotExcuseEachOther(t *testing.T) {
 	r := newRig(t, 20)
 	for by := 3; by < 3+complaintsMin; by++ {
@@ -107,13 +107,13 @@ func TestEarlierAveragesOfComplaintsCount(t *testing.T) {
 	r.endWindow()
 	complain(1, complaintsMin)
 	if r.endWindow(); r.isDegraded(1) {
-		t.Error("degraded by chance")
+		t.Error("a few complaints just after a period of many marked a member as degraded")
 	}
 	r.endWindow()
-	r.endWindow() // nobody has complained in two of them
+	r.endWindow() // two windows without complaints
 	complain(1, complaintsMin)
 	if r.endWindow(); !r.isDegraded(1) {
-		t.Error("not degraded though it is the only one")
+		t.Error("the only member with complaints was not marked as degraded")
 	}
 }
 
@@ -128,22 +128,22 @@ func TestAMarkIsPassedOnOnce(t *testing.T) {
 	}
 	r.kill(4, 5)
 	if mark(4, 2); r.isDegraded(2) {
-		t.Error("degraded by the word of a dead one")
+		t.Error("a report from a dead member marked a member as degraded")
 	}
 }
 
-// A node that others cannot reach would complain about everybody.
+// A node that others cannot reach would complain about every member.
 func TestADegradedNodeAccusesNobody(t *testing.T) {
 	r := newRig(t, 5)
 	r.accuse(2, 0, 2, claim(member.Alive, 1, 0))
 	r.wantEvents(effect.MemberDegraded)
 	if n := r.doubted(); r.entry(n).suspicion.open() {
-		t.Errorf("accuses %d", n)
+		t.Errorf("the degraded node suspects member %d", n)
 	}
 }
 
-// Half of the witnesses fail to reach a degraded member each time: it stays, as long
-// as two of them do.
+// Half of the witnesses fail to reach a degraded member each time. It is not suspected
+// as long as two of them reach it.
 func TestADegradedMemberIsNotSuspectWhileSomeReachIt(t *testing.T) {
 	for denials, want := range []member.State{member.Suspect, member.Suspect, member.Alive} {
 		r := newRig(t, 12)

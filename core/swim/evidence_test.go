@@ -17,14 +17,14 @@ func TestSilenceIsNoEvidence(t *testing.T) {
 	r.now = r.now.Add(deaf + 20*time.Second)
 	r.wantClock(began.Add(deaf))
 	r.judge.tick(r.now)
-	r.wantClaim(1, claim(member.Suspect, 1, 0)) // though its time is long over
+	r.wantClaim(1, claim(member.Suspect, 1, 0)) // although the suspicion timed out long ago
 	r.evidence.onHeard(r.now)
 	r.wantClock(began.Add(deaf))
 	r.listenFor(LAN().Suspicion - deaf)
 	r.wantClaim(1, claim(member.Dead, 1, 0))
 }
 
-// A node that hears nobody for that long is alone.
+// A node that hears from no member for longer than SuspicionMax assumes that it is alone.
 func TestLongSilenceIsEvidence(t *testing.T) {
 	r := newRig(t, 4)
 	began := r.evidence.connectedTime(r.now)
@@ -44,8 +44,8 @@ func (r *rig) wantClock(want member.Time) {
 	}
 }
 
-// The driver may hand in much before it lets the machine do what is overdue: one
-// pause must not count twice.
+// The driver may deliver many inputs before the overdue tick. One pause must still
+// count only once.
 func TestAPauseIsLeftOutOnce(t *testing.T) {
 	r := newRig(t, 4)
 	r.suspectBy(1, 2)

@@ -51,7 +51,7 @@ func TestTheReturnOfAFlappingMemberIsToldWhenItStays(t *testing.T) {
 	if v, _ := r.Lookup(newPerson(1).id); !v.Flapping || v.Claim.State != member.Alive {
 		t.Errorf("shown as %+v", v)
 	}
-	wait := 4 * LAN().FlapHold // two losses more than told
+	wait := 4 * LAN().FlapHold // two more deaths than were reported
 	r.flaps.tick(r.now.Add(wait - 1))
 	r.wantTold()
 	r.flaps.tick(r.now.Add(wait))
@@ -73,7 +73,7 @@ func TestARestartEndsTheWaitOfAFlappingMember(t *testing.T) {
 	r.hear(newPerson(1).record(member.Alive, 2, 0))
 	r.wantTold(effect.MemberSettled, effect.MemberUpdated)
 	if len(r.flaps.returned) != 0 {
-		t.Error("its return is still to be told")
+		t.Error("the member's return is still waiting to be reported")
 	}
 }
 

@@ -28,22 +28,22 @@ func TestNobodyIsAccusedWhileACrowdArrives(t *testing.T) {
 	r := newRig(t, 12)
 	r.crowd(13, crowdMin)
 	if n := r.doubted(); !r.entry(n).suspicion.open() {
-		t.Error("a few arrivals are no crowd, and yet nobody was doubted")
+		t.Error("a failed probe opened no suspicion although only a few members arrived")
 	}
 	r = newRig(t, 12)
 	r.crowd(13, crowdMin+1)
 	arrived := r.now
 	if n := r.doubted(); r.entry(n).suspicion.open() {
-		t.Error("a member was doubted while a crowd arrived")
+		t.Error("a failed probe opened a suspicion while many members were arriving")
 	}
 	r.Agree(r.now)
 	if !r.forming.underway(r.now) {
-		t.Error("it is well though its probes fail")
+		t.Error("the forming phase ended although this node's probes fail")
 	}
 	r.recover()
 	r.Agree(r.now)
 	if n := r.doubted(); !r.entry(n).suspicion.open() {
-		t.Error("nobody is doubted though others have the same view")
+		t.Error("a failed probe opened no suspicion although the views agree")
 	}
 
 	// A node whose health is never good has to end this phase, too.
@@ -52,11 +52,11 @@ func TestNobodyIsAccusedWhileACrowdArrives(t *testing.T) {
 	end := arrived.Add(formingBusy * LAN().SuspicionMax)
 	for r.now < end {
 		if n := r.doubted(); r.entry(n).suspicion.open() && r.now < end {
-			t.Fatalf("a member was doubted %v after the crowd", r.now.Sub(arrived))
+			t.Fatalf("a suspicion was opened only %v after many members arrived", r.now.Sub(arrived))
 		}
 	}
 	if n := r.doubted(); !r.entry(n).suspicion.open() {
-		t.Error("nobody is ever doubted after a crowd")
+		t.Error("a failed probe opened no suspicion after the time limit of the forming phase")
 	}
 }
 
@@ -64,17 +64,17 @@ func TestOthersMayCatchUpAfterACrowd(t *testing.T) {
 	r := newRig(t, 12)
 	r.crowd(13, crowdMin+1)
 	if r.Agree(r.now); r.forming.underway(r.now) {
-		t.Error("all came at once and agree, and it goes on")
+		t.Error("the forming phase continues although all arrived at once and the views agree")
 	}
 	r.crowd(40, crowdMin+1)
 	r.crowd(70, crowdMin+1)
 	r.now = r.now.Add(formingRest*LAN().ProbePeriod - 1)
 	if r.Agree(r.now); !r.forming.underway(r.now) {
-		t.Error("others had no time to read what came")
+		t.Error("the forming phase ended before the others had time to catch up")
 	}
 	r.now++
 	if r.Agree(r.now); r.forming.underway(r.now) {
-		t.Error("all agree and are well, and it goes on")
+		t.Error("the forming phase continues although the views agree and the node is healthy")
 	}
 }
 
@@ -88,11 +88,11 @@ func TestACrowdEndsWithItsStragglers(t *testing.T) {
 	}
 	r.crowd(50, crowdMin/crowdRest+1)
 	if r.forming.last == last {
-		t.Error("the rest of a crowd does not count")
+		t.Error("enough further arrivals did not extend the forming phase")
 	}
 	r.pass(LAN().SuspicionMax)
 	if r.forming.underway(r.now) {
-		t.Error("a node that is well has not ended it")
+		t.Error("a healthy node is still in the forming phase after SuspicionMax")
 	}
 }
 
@@ -115,11 +115,11 @@ func TestPromptAnswersEndTheForming(t *testing.T) {
 	rest := r.forming.last.Add(formingRest * LAN().ProbePeriod)
 	for i, inTime := range []bool{true, true, false, true, true} {
 		if r.forming.probed(rest, inTime); !r.forming.underway(rest) {
-			t.Fatalf("it is over after answer %d", i)
+			t.Fatalf("the forming phase ended early, after answer %d", i)
 		}
 	}
 	if r.forming.probed(rest, true); r.forming.underway(rest) {
-		t.Errorf("it goes on after %d prompt answers in a row", formingPrompt)
+		t.Errorf("the forming phase continues after %d prompt answers in a row", formingPrompt)
 	}
 }
 
@@ -131,7 +131,7 @@ func TestANodeInPoorHealthBelievesAccusationsAfterACrowd(t *testing.T) {
 	r.now = r.now.Add(LAN().SuspicionMax)
 	r.evidence.onHeard(r.now)
 	if r.Health() == 0 || !r.forming.underway(r.now) {
-		t.Fatal("it is well")
+		t.Fatal("the node is healthy or no longer forming, want unhealthy and forming")
 	}
 	r.suspectBy(3, 4)
 	r.wantClaim(3, claim(member.Suspect, 1, 0))
@@ -144,27 +144,27 @@ func TestANodeThatWaitsForAViewAccusesNobody(t *testing.T) {
 	r := newRig(t, 12)
 	r.SetJoining(true)
 	if n := r.doubted(); r.entry(n).suspicion.open() {
-		t.Error("a member was doubted by one that does not know the cluster")
+		t.Error("a node that is still joining opened a suspicion")
 	}
 	r.SetJoining(false)
 	if n := r.doubted(); !r.entry(n).suspicion.open() {
-		t.Error("nobody is doubted though the view has come")
+		t.Error("a failed probe opened no suspicion after the join finished")
 	}
 	r.SetJoining(true)
 	r.now = r.now.Add(formingBusy * LAN().SuspicionMax)
 	if n := r.doubted(); !r.entry(n).suspicion.open() {
-		t.Error("nobody is doubted by one that looks for more contacts, or for ever in vain")
+		t.Error("a failed probe opened no suspicion although joining is past its time limit")
 	}
 }
 
-// How long the first cluster took to form says nothing of a crowd that comes later.
+// The time that the cluster first took to form does not affect a later burst of joins.
 func TestEachCrowdHasItsOwnTime(t *testing.T) {
 	r := newRig(t, 12)
 	r.crowd(13, crowdMin+1)
 	r.now = r.now.Add(time.Hour)
 	r.crowd(40, crowdMin+1)
 	if r.Agree(r.now); r.forming.underway(r.now) {
-		t.Error("all came at once and agree, and it goes on")
+		t.Error("the forming phase continues although all arrived at once and the views agree")
 	}
 }
 
@@ -181,10 +181,10 @@ func TestNothingIsConfirmedWhileACrowdArrives(t *testing.T) {
 	r.relays.tick(r.now.Add(LAN().ProbePeriod))
 	r.listenFor(10 * time.Second)
 	if said := r.said(); len(said) > 0 {
-		t.Errorf("it said %v", said)
+		t.Errorf("the node sent %v, want no messages", said)
 	}
 	if r.entry(quiet).suspicion.open() {
-		t.Error("a member is still doubted in silence")
+		t.Error("the quiet suspicion is still open")
 	}
 	r.wantClaim(public, claim(member.Suspect, 1, 0))
 	r.recover()
@@ -193,7 +193,7 @@ func TestNothingIsConfirmedWhileACrowdArrives(t *testing.T) {
 	r.wantClaim(public, claim(member.Dead, 1, 0))
 }
 
-// In a large cluster, more arrive in a second than in a small one.
+// The number of arrivals that counts as a crowd grows with the size of the cluster.
 func TestACrowdIsAShareOfAll(t *testing.T) {
 	const people = crowdMin * crowdShare * 3 / 2
 	for arrivals, isCrowd := range map[int]bool{crowdMin + 1: false, crowdMin * 2: true} {

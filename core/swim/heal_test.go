@@ -43,7 +43,7 @@ func TestNobodyIsTriedWhileAllAreWell(t *testing.T) {
 	}
 }
 
-// Packets for a dead member would reach the one that has its address now, which cannot open them.
+// Packets for a dead member would reach the node that now has its address and cannot open them.
 func TestADeadMemberIsNotTriedWhereAnotherLives(t *testing.T) {
 	r := newRig(t, 2)
 	r.kill(1, 2)
@@ -176,7 +176,7 @@ func TestOnlyTheDeadAreRetired(t *testing.T) {
 	r.now = r.now.Add(time.Hour)
 	r.clear()
 	if !r.Retire(r.now, newPerson(1).id) || r.Retire(r.now, newPerson(1).id) {
-		t.Error("the dead are retired once")
+		t.Error("Retire did not succeed exactly once for a dead member")
 	}
 	r.wantClaim(1, claim(member.Left, 1, 0))
 	r.wantEvents(effect.MemberLeft)
@@ -192,7 +192,7 @@ func TestAGoodbyeIsRepeatedUntilItIsConfirmed(t *testing.T) {
 	r := newRig(t, 3)
 	r.suspectBy(3, 1)
 	r.clear()
-	if asked := r.Leave(r.now); asked != 2 { // a suspect is not counted on
+	if asked := r.Leave(r.now); asked != 2 { // suspects are not asked
 		t.Fatalf("asked %d", asked)
 	}
 	goodbye := func(want int) {
@@ -232,7 +232,7 @@ func TestAGoodbyeIsRepeatedUntilItIsConfirmed(t *testing.T) {
 	if r.Live() != 3 || r.Deadline() <= r.now {
 		t.Errorf("%d live, deadline %v", r.Live(), r.Deadline().Sub(r.now))
 	}
-	r.accuse(1, 0, 1, claim(member.Dead, 1, 1)) // not worth coming back for
+	r.accuse(1, 0, 1, claim(member.Dead, 1, 1)) // a node that left does not refute this
 	r.hear(newPerson(0).record(member.Alive, 9, 0))
 	if r.table.self.state != member.Left {
 		t.Errorf("the goodbye was taken back: %v", r.table.self.claim())
@@ -246,7 +246,7 @@ func TestAGoodbyeAsksAFew(t *testing.T) {
 		t.Errorf("asked %d, %d packets", asked, len(r.out.Sends))
 	}
 	if r := newRig(t, 0); r.Leave(r.now) != 0 {
-		t.Error("a lonely node asks nobody")
+		t.Error("a node without peers asked for a confirmation")
 	}
 }
 
@@ -268,12 +268,12 @@ func TestDeadMembersAreTriedOftenAfterAPause(t *testing.T) {
 	r.OnPause(r.now, 48*time.Hour)
 	for period := range 10 {
 		if len(r.healPeriod()) == 0 {
-			t.Errorf("nobody is tried in period %d after the pause", period+1)
+			t.Errorf("no dead member was tried in period %d after the pause", period+1)
 		}
 	}
 }
 
-// Short stalls do not make a member that has been dead for days one that has just died.
+// Short stalls do not reset the retry interval of a member that has been dead for days.
 func TestStallsAreNoReasonToTryTheDeadOften(t *testing.T) {
 	r := newRig(t, 2)
 	r.kill(1, 2)

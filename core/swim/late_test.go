@@ -15,7 +15,7 @@ func (r *rig) answerLate(after time.Duration) int {
 	late := r.startProbe()
 	seq := r.prober.probe.seq
 	r.now = r.now.Add(after)
-	r.answers.prompt = r.now // by others
+	r.answers.prompt = r.now // other members answered in time
 	r.OnAck(r.now, newPerson(late).peer(), &wire.Ack{Seq: seq})
 	return late
 }
@@ -27,14 +27,14 @@ func TestAMemberThatAnswersLateIsGivenTwiceTheTime(t *testing.T) {
 	e := r.entry(n)
 	for _, at := range []time.Duration{0, 2*late - 1} {
 		if !e.isLate(r.now.Add(at)) {
-			t.Errorf("its silence means something %v after the answer", at)
+			t.Errorf("the member no longer counts as late %v after its answer", at)
 		}
 	}
 	if e.isLate(r.now.Add(2 * late)) {
-		t.Error("it has more than twice the time")
+		t.Error("the member still counts as late after twice its delay")
 	}
 	if r.judge.doubt(r.now, e); e.suspicion.open() {
-		t.Error("it was doubted")
+		t.Error("a suspicion was opened for a late member")
 	}
 	r = newRig(t, 12)
 	if n := r.answerLate(r.answers.lateAfter() - 1); r.entry(n).isLate(r.now) {
@@ -52,7 +52,7 @@ func TestANodeThatIsLateItselfExcusesNobody(t *testing.T) {
 		r.now = r.now.Add(5 * time.Second)
 		r.OnAck(r.now, newPerson(n).peer(), &wire.Ack{Seq: seq})
 		if r.entry(n).isLate(r.now) {
-			t.Fatal("a member is excused by a node that has heard nobody in time")
+			t.Fatal("a member counts as late although this node got no answer in time")
 		}
 	}
 }
@@ -94,11 +94,11 @@ func TestOthersAreToldThatASuspectIsLate(t *testing.T) {
 	r := newRig(t, 12)
 	n := r.answerLate(3 * time.Second)
 	if r.spread(effect.Lateness) != 0 {
-		t.Error("it told of a member that nobody suspects")
+		t.Error("a Late message was spread about a member that is not a suspect")
 	}
 	r.suspectBy(n, n%12+1)
 	if got := r.spread(effect.Lateness); got != 1 {
-		t.Errorf("it told %d times that a suspect is late, want 1", got)
+		t.Errorf("%d Late messages were spread about a late suspect, want 1", got)
 	}
 
 	r = newRig(t, 12)
@@ -108,16 +108,16 @@ func TestOthersAreToldThatASuspectIsLate(t *testing.T) {
 		r.OnLate(r.now, newPerson(5).peer(), &word)
 	}
 	if got := r.spread(effect.Lateness); got != 1 || !r.entry(3).isLate(r.now.Add(9*time.Second-1)) {
-		t.Errorf("the word of another was passed on %d times, want once", got)
+		t.Errorf("a received Late message was not applied, or passed on %d times; want once", got)
 	}
 	word.Millis = 1 << 63
 	if r.OnLate(r.now, newPerson(5).peer(), &word); r.entry(3).isLate(r.now.Add(LAN().SuspicionMax)) {
-		t.Error("one member can keep another alive for ever")
+		t.Error("a Late message with a huge delay was not capped")
 	}
 	word.Claim.Epoch = 9
 	word.Subject = newPerson(6).id
 	if r.OnLate(r.now, newPerson(5).peer(), &word); r.entry(6).isLate(r.now) {
-		t.Error("it believed a word about another life")
+		t.Error("a Late message for another epoch was accepted")
 	}
 }
 
@@ -130,7 +130,7 @@ func TestAWitnessAnswersForAMemberThatIsLate(t *testing.T) {
 	asker := n%12 + 1
 	r.OnPingReq(r.now, newPerson(asker).peer(), &wire.PingReq{Seq: 7, Target: newPerson(n).id, Budget: time.Second})
 	if got := r.said(); len(got) != 1 || len(r.relays.running) != 0 {
-		t.Errorf("it said %v", got)
+		t.Errorf("the witness sent %v, want one answer and no relayed ping", got)
 	}
 	for _, c := range r.Ready(r.now, nil, 12) {
 		if c.ID == newPerson(n).id {

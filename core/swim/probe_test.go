@@ -90,7 +90,7 @@ func TestTheGoneAreNotProbed(t *testing.T) {
 	r.kill(1, 1)
 	r.pass(time.Minute)
 	if r.prober.probe.stage != idle {
-		t.Errorf("nobody is left to probe, yet: %+v", r.prober.probe)
+		t.Errorf("a probe runs although no live member is left: %+v", r.prober.probe)
 	}
 }
 
@@ -113,13 +113,13 @@ func TestProbeSchedule(t *testing.T) {
 		loud(fmt.Sprintf("%d datagram: ping-req %d %s", other, target, stretch(400*time.Millisecond)))
 		quiet(stretch(400*time.Millisecond) - 1)
 		if r.entry(target).suspicion.open() {
-			t.Fatalf("health %d: doubted before the helpers had their time", health)
+			t.Fatalf("health %d: a suspicion was opened before the helpers' timeout", health)
 		}
 		r.now++
 		r.clear()
 		r.prober.tick(r.now)
 		if !r.entry(target).suspicion.open() {
-			t.Errorf("health %d: not doubted", health)
+			t.Errorf("health %d: no suspicion was opened", health)
 		}
 		if r.events()[0] != effect.HealthChanged && health < LAN().HealthMax || !slices.Contains(r.events(), effect.ProbeFailed) {
 			t.Errorf("health %d: events %v", health, r.events())
@@ -135,11 +135,11 @@ func TestLateTimersLeaveTheHelpersTheirTime(t *testing.T) {
 	r.wantSaid(fmt.Sprintf("%d datagram: ping-req %d 400ms", 3-target, target))
 	r.pass(399 * time.Millisecond)
 	if r.entry(target).suspicion.open() {
-		t.Error("doubted before the helpers had their time")
+		t.Error("a suspicion was opened before the helpers' timeout")
 	}
 	r.pass(time.Millisecond)
 	if !r.entry(target).suspicion.open() {
-		t.Error("not doubted")
+		t.Error("no suspicion was opened")
 	}
 }
 
@@ -150,10 +150,10 @@ func TestProbeOfALateNodeAccusesNobody(t *testing.T) {
 	r.pass(200 * time.Millisecond)
 	r.pass(time.Second)
 	if r.entry(target).suspicion.open() {
-		t.Error("doubted, though we were late")
+		t.Error("a suspicion was opened although this node was late itself")
 	}
 	if r.health.score == 0 {
-		t.Error("local health did not suffer")
+		t.Error("local health did not get worse")
 	}
 }
 
@@ -191,7 +191,7 @@ func TestAnyWordOfTheTargetAnswersAProbe(t *testing.T) {
 	helper := newPerson(r.startProbe()%3 + 1)
 	r.OnAck(r.now, helper.peer(), &wire.Ack{Seq: r.prober.probe.seq, Relayed: true})
 	if r.prober.probe.stage != answered || slices.Contains(r.events(), effect.ProbeAcked) {
-		t.Errorf("stage %d, events %v: a relayed ack says nothing of the path", r.prober.probe.stage, r.events())
+		t.Errorf("stage %d, events %v: a relayed ack must end the probe without ProbeAcked", r.prober.probe.stage, r.events())
 	}
 }
 
@@ -212,7 +212,7 @@ func TestEachPingHasItsOwnAnswer(t *testing.T) {
 		if tt.second {
 			seq = r.prober.probe.again
 		}
-		for range 2 { // a duplicate teaches nothing
+		for range 2 { // a duplicate does not change the estimate
 			r.OnAck(r.now, newPerson(1).peer(), &wire.Ack{Seq: seq})
 		}
 		r.wantEvents(tt.want)
@@ -260,7 +260,7 @@ func TestLocalHealth(t *testing.T) {
 		{1, 0, 0, 1}, // no helpers to ask: the probe alone counts
 		{4, 0, 0, 3},
 		{4, 1, 0, 2},
-		{4, 3, 0, 0}, // all nacked: it is not us
+		{4, 3, 0, 0}, // all helpers nacked: this node is healthy
 		{4, 3, 5, 5},
 		{4, 9, 0, 0},
 		{4, 0, 6, 7}, // the bound
@@ -325,7 +325,7 @@ func TestRelay(t *testing.T) {
 	ask(r, 500*time.Millisecond)
 	r.wantSaid("2 datagram: ping")
 	if s := r.out.Sends[0]; s.Addr != newPerson(2).addr {
-		t.Errorf("pinged at %s, where the asker says, not where the target does", s.Addr)
+		t.Errorf("pinged %s, want the target's own address, not the one in the request", s.Addr)
 	}
 	r.now = r.now.Add(400*time.Millisecond - 1)
 	r.clear()
@@ -345,7 +345,7 @@ func TestRelay(t *testing.T) {
 	}
 
 	r = newRig(t, 2)
-	ask(r, time.Minute) // longer than our own period: a stranger may not hold us
+	ask(r, time.Minute) // longer than this node's period, which caps it
 	r.now = r.now.Add(r.health.period() - 1)
 	r.relays.tick(r.now)
 	if len(r.relays.running) != 1 {
@@ -417,8 +417,8 @@ func TestPingOfAStrangerIsAnsweredWithIntroductions(t *testing.T) {
 	r.wantSaid("1 datagram: ack", "2 datagram: ack | record 0 alive 1.0 | want 2")
 }
 
-// A cluster that replaces its nodes daily remembers more of the gone than of
-// the live; rumors and helpers must still find them.
+// A cluster that replaces its nodes daily remembers more gone members than live ones.
+// Rumors and probes must still find the live ones.
 func TestContactsAreFoundAmongManyGone(t *testing.T) {
 	r := newRig(t, 503)
 	for n := 1; n <= 500; n++ {

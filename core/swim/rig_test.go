@@ -30,7 +30,7 @@ func (hashKeys) Verify(id member.NodeID, public *[wire.PublicKeySize]byte, messa
 	return [member.NodeIDSize]byte(public[:member.NodeIDSize]) == id && hashKeys{*public}.Sign(message) == *s
 }
 
-// person is a node that the tests speak for.
+// person is a node that the tests play.
 type person struct {
 	keys hashKeys
 	id   member.NodeID
@@ -101,7 +101,7 @@ func (r *rig) accuse(via, subject, by int, c member.Claim) {
 	r.OnAccuse(r.now, newPerson(via).peer(), &wire.Accuse{Subject: newPerson(subject).id, Claim: c, Accuser: newPerson(by).id})
 }
 
-// suspectBy makes person n a suspect of its first life.
+// suspectBy makes person n a suspect in its first epoch and incarnation.
 func (r *rig) suspectBy(n, by int) { r.accuse(by, n, by, claim(member.Suspect, 1, 0)) }
 
 // kill lets a suspicion of person n run out.

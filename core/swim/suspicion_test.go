@@ -73,7 +73,7 @@ func TestADenialEndsAQuietSuspicion(t *testing.T) {
 	r.OnAck(r.now, helper.peer(), &wire.Ack{Seq: r.entry(n).suspicion.seq, Relayed: true})
 	r.listenFor(r.judge.witnessWait() - 1)
 	if !r.entry(n).suspicion.open() {
-		t.Fatal("the other witnesses were not heard out")
+		t.Fatal("the suspicion ended before the other witnesses had time to answer")
 	}
 	r.listenFor(1)
 	if s := r.entry(n).suspicion; s.open() || s.denials > 0 || len(r.out.Rumors) != 0 {
@@ -84,12 +84,12 @@ func TestADenialEndsAQuietSuspicion(t *testing.T) {
 	n = r.doubted()
 	r.OnAck(r.now, newPerson(n).peer(), &wire.Ack{Seq: r.entry(n).suspicion.seq})
 	if r.entry(n).suspicion.open() {
-		t.Error("it answered, and is suspected all the same")
+		t.Error("the member is still suspected after it answered")
 	}
 }
 
-// Nobody answers, neither the suspect nor the witnesses: both may be on the far
-// side of a partition.
+// Neither the suspect nor the witnesses answer. They may all be on the far side of a
+// partition.
 func TestAMemberThatNobodyConfirmsIsUnreachable(t *testing.T) {
 	for _, people := range []int{1, 2, 12} {
 		r := newRig(t, people)
@@ -121,11 +121,11 @@ func TestHowManyMustAgree(t *testing.T) {
 		}
 	}
 	r := newRig(t, 8)
-	for n := 2; n <= 6; n++ { // members that fail together do not save each other
+	for n := 2; n <= 6; n++ { // suspects do not count as witnesses
 		r.suspectBy(n, 7)
 	}
 	if got := r.witnesses.needed(r.entry(1)); got != 2 {
-		t.Errorf("%d accusers among three that are well", got)
+		t.Errorf("%d accusers are needed among three healthy members, want 2", got)
 	}
 }
 
@@ -225,7 +225,7 @@ func TestOnlyAHigherIncarnationRefutes(t *testing.T) {
 	r.hear(newPerson(1).record(member.Alive, 1, 1))
 	r.wantClaim(1, claim(member.Alive, 1, 1))
 	r.wantEvents(effect.MemberRefuted)
-	r.suspectBy(1, 2) // of the life that was refuted
+	r.suspectBy(1, 2) // accuses the incarnation that was refuted
 	r.wantClaim(1, claim(member.Alive, 1, 1))
 	r.now = r.now.Add(time.Hour)
 	r.judge.tick(r.now)
@@ -233,7 +233,7 @@ func TestOnlyAHigherIncarnationRefutes(t *testing.T) {
 	checkInvariants(t, r.Machine)
 }
 
-// The dead return by proof of life: a record that only they can sign.
+// A dead member returns with a newer record, which only it can sign.
 func TestTheDeadReturnByAHigherIncarnation(t *testing.T) {
 	for _, tt := range []struct {
 		rec  *wire.Record
@@ -268,7 +268,7 @@ func TestASurprisingDeathIsASuspicion(t *testing.T) {
 	r.accuse(2, 1, 3, claim(member.Dead, 1, 0))
 	r.wantClaim(1, claim(member.Suspect, 1, 0))
 	if by := r.entry(1).accuser(); by != newPerson(2).id {
-		t.Errorf("by %d: the one who told us answers for it", number(by))
+		t.Errorf("the accuser is %d, want 2, which sent the accusation", number(by))
 	}
 	r.wantSaid("1 datagram: accuse 1 dead 1.0")
 

@@ -28,7 +28,7 @@ timing: suspicion max -1ns is below suspicion 0s
 timing: helpers must be within 0 and 16
 timing: witnesses must be within 0 and 16
 timing: health max must be within 0 and 16`
-	for range 20 { // an order that a map decided would differ
+	for range 20 { // repeated to detect an order that depends on map iteration
 		if err := bad.Validate(); err == nil || err.Error() != want {
 			t.Fatalf("Validate() =\n%v\nwant\n%s", err, want)
 		}
