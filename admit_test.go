@@ -53,7 +53,7 @@ func TestARuleDecidesWhoIsAMember(t *testing.T) {
 			}
 		}
 
-		if err := c.Meta().Set(t.Context(), "role", []byte("db")); err != nil { // and tries again by itself
+		if err := c.Meta().Set(t.Context(), "role", []byte("db")); err != nil { // the node retries the join by itself
 			t.Fatal(err)
 		}
 		v.awaitState(a, c.id, member.Alive)
@@ -64,7 +64,7 @@ func TestARuleDecidesWhoIsAMember(t *testing.T) {
 func TestAChangedRuleAppliesToThoseWhoAreHere(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		v := newVirtual(t)
-		var banned string // read by rules, which the driver asks
+		var banned string // read by the rules, which the driver calls
 		rule := func(c Candidate) error {
 			if c.Name == banned {
 				return errors.New("banned")
@@ -87,7 +87,7 @@ func TestAChangedRuleAppliesToThoseWhoAreHere(t *testing.T) {
 		}
 		reconsider("node-3")
 		e := <-events
-		for e.Kind == Joined || e.Kind == MetaSet { // still of before
+		for e.Kind == Joined || e.Kind == MetaSet { // skip earlier events
 			e = <-events
 		}
 		if e.Kind != Forgotten || e.Member.Name != "node-3" || e.Reason != "rejected" {
@@ -141,7 +141,7 @@ func TestASlowRuleHoldsUpNobody(t *testing.T) {
 			v.awaitState(a, n.id, member.Alive)
 		}
 		if logs.count("the rule for new members is slow: a node has to try again") == 0 {
-			t.Error("no word on the slow rule")
+			t.Error("the slow rule was not logged")
 		}
 		if s := a.Stats(); s.Pauses > 0 || s.Deaths > 0 {
 			t.Errorf("the node stood still: %d pauses, %d deaths", s.Pauses, s.Deaths)
@@ -189,7 +189,7 @@ func TestARuleThatChangesItsMindIsAskedAgain(t *testing.T) {
 		}
 		v.awaitState(b, c.id, member.Alive)
 		if late := time.Since(free); late > 70*time.Second {
-			t.Errorf("the rule was asked %v after it had changed its mind", late)
+			t.Errorf("the node was admitted only %v after the rule began to allow it", late)
 		}
 	})
 }

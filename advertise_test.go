@@ -9,7 +9,7 @@ import (
 	"github.com/hearsay-gossip/hearsay/internal/seeding"
 )
 
-// A name by which others reach a node may get another address while it runs.
+// The name that a node advertises may resolve to another address while the node runs.
 func TestANewAddressOfANameIsTold(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		v := newVirtual(t)
@@ -19,7 +19,7 @@ func TestANewAddressOfANameIsTold(t *testing.T) {
 		if m := v.awaitState(a, b.id, 1); m.Addr != addrOf(2) {
 			t.Fatalf("b is at %s", m.Addr)
 		}
-		resolver.set(fakeResolver{}) // for a while, nobody knows
+		resolver.set(fakeResolver{}) // for a while, the name does not resolve
 		time.Sleep(2 * seeding.Interval)
 		resolver.set(fakeResolver{"node.example": {"10.7.7.7"}})
 		v.await("the new address", func() bool {
@@ -44,7 +44,7 @@ func TestASharedAddressIsWarnedOf(t *testing.T) {
 	})
 }
 
-// A node that advertises an address at which nobody reaches it learns that from the others.
+// Other members tell a node when they cannot reach it at the address that it advertises.
 func TestAMisplacedNodeIsToldFromWhereItsPacketsCome(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		v := newVirtual(t)
@@ -57,7 +57,7 @@ func TestAMisplacedNodeIsToldFromWhereItsPacketsCome(t *testing.T) {
 			"set Advertise (--advertise) to an address that leads here"
 		lines := logs.all(told)
 		if len(lines) != 1 {
-			t.Fatalf("%d lines about it, want 1", len(lines))
+			t.Fatalf("%d log lines about the advertised address, want 1", len(lines))
 		}
 		if l := lines[0]; l["addr"] != netip.AddrPortFrom(netip.MustParseAddr("10.7.7.7"), DefaultPort) || l["source"] != addrOf(3).Addr() || l["peer"] == "" {
 			t.Errorf("the line is %v", l)

@@ -128,8 +128,8 @@ func put(t *testing.T, n *Node, key, value string) {
 	}
 }
 
-// A program that leaves a loop and never comes back keeps no queue, however long its
-// context lasts.
+// The queue of a sequence is freed when the program stops using the sequence, even if its context
+// has not ended.
 func TestADroppedSequenceIsGivenUp(t *testing.T) {
 	n := loopback(t, 0)
 	kept := n.Messages(t.Context())
@@ -145,6 +145,6 @@ func TestADroppedSequenceIsGivenUp(t *testing.T) {
 		runtime.GC()
 	}
 	if got := some(kept, 10, func(m Message) string { return m.Topic }); len(got) != 10 {
-		t.Errorf("the one that is still used has %d of 10 messages", len(got))
+		t.Errorf("the sequence that is still in use has %d of 10 messages", len(got))
 	}
 }

@@ -20,9 +20,9 @@ import (
 
 var rewrite = flag.Bool("rewrite", false, "rewrite the comments of what is declared in another package")
 
-// TestAliasesAreDocumented holds that the documentation of a type or constant which another package
-// declares says here what it says there, where few readers look. That includes the fields and
-// methods of types: go doc shows none of an alias.
+// TestAliasesAreDocumented checks that an alias of a type or constant has the same documentation as
+// the original, which few readers look up. That includes the fields and methods of types, because
+// go doc shows neither for an alias.
 func TestAliasesAreDocumented(t *testing.T) {
 	a := aliases{
 		fset: token.NewFileSet(), names: make(map[string]string), specs: make(map[string]declared), methods: make(map[string][]*ast.FuncDecl),
@@ -75,8 +75,8 @@ func sources(t *testing.T, dir string) []string {
 	return slices.DeleteFunc(files, func(f string) bool { return strings.HasSuffix(f, "_test.go") })
 }
 
-// aliases knows what other packages declare, and how it is called in this one. Names are qualified
-// by their package, as in view.Message.
+// aliases holds the declarations of other packages, and their names in this one. Names are
+// qualified by their package, as in view.Message.
 type aliases struct {
 	fset    *token.FileSet
 	names   map[string]string // in the package that is checked, by the name of the origin
@@ -145,7 +145,7 @@ func (a *aliases) parse(t *testing.T, file string, text []byte) *ast.File {
 	return f
 }
 
-// declare takes note of what a file of another package declares.
+// declare records the declarations in a file of another package.
 func (a *aliases) declare(f *ast.File, pkg string) {
 	for _, d := range specsOf(f) {
 		a.specs[pkg+"."+d.name] = d
@@ -163,7 +163,7 @@ func (a *aliases) declare(f *ast.File, pkg string) {
 	}
 }
 
-// origin returns the name under which something is declared that may be an alias of an alias.
+// origin follows a chain of aliases and returns the name of the original declaration.
 func (a *aliases) origin(name string) string {
 	d := a.specs[name]
 	if of := d.aliasOf(); of != "" {
@@ -172,8 +172,8 @@ func (a *aliases) origin(name string) string {
 	return name
 }
 
-// here returns the name in this package of what another one calls by a name. It is qualified if
-// this package has none for it.
+// here returns this package's name for a name used in pkg. The result is qualified if this package
+// has no alias for it.
 func (a *aliases) here(pkg, name string) string {
 	if !strings.Contains(name, ".") {
 		name = pkg + "." + name
@@ -292,7 +292,7 @@ func (a *aliases) document(t *testing.T, file string, text []byte) []byte {
 			continue
 		case d.kind == token.VAR: // errors say here which methods return them
 			continue
-		case d.kind == token.CONST && filepath.Dir(file) == "sim": // where subscribers lose other events
+		case d.kind == token.CONST && filepath.Dir(file) == "sim": // sim's subscribers lose different events
 			continue
 		}
 		pkg, name, _ := strings.Cut(d.aliasOf(), ".")

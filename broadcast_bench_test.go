@@ -44,15 +44,15 @@ func awaitMembers(t testing.TB, n *Node, size int) {
 	t.Fatalf("%s knows %d of %d", n.Self().Name, n.Stats().Alive, size)
 }
 
-// publisher broadcasts as fast as it is let.
+// publisher broadcasts as fast as backpressure allows.
 type publisher struct {
 	node    *Node
 	pending []*Receipt
 	refused int
 }
 
-// publish sends one message; when too many are on their way it waits for the
-// oldest of which there may be news.
+// publish sends one message. On backpressure it waits for the oldest receipt that is not done, and
+// tries again.
 func (p *publisher) publish(t testing.TB, m Message) {
 	for {
 		r, err := p.node.Broadcast(t.Context(), m)
@@ -74,8 +74,8 @@ func (p *publisher) publish(t testing.TB, m Message) {
 	}
 }
 
-// BenchmarkBroadcast has one of 16 nodes tell messages to all, as fast as it is
-// let, until every node has every message.
+// BenchmarkBroadcast has one of 16 nodes broadcast as fast as backpressure allows, until every node
+// has every message.
 func BenchmarkBroadcast(b *testing.B) {
 	for _, size := range []int{64, 1024} {
 		b.Run(fmt.Sprintf("%dB", size), func(b *testing.B) { benchmarkBroadcast(b, 16, size) })
@@ -128,8 +128,8 @@ func BenchmarkBroadcastAlone(b *testing.B) {
 	}
 }
 
-// BenchmarkBroadcastLarge tells 1 MiB to one other member, which goes by stream, and waits
-// for the receipt. B/op counts both nodes: the sender allocates the size of the payload once, and the
+// BenchmarkBroadcastLarge broadcasts 1 MiB to one other member, by stream, and waits for the
+// receipt. B/op counts both nodes: the sender allocates the size of the payload once, and the
 // receiver twice, for the frames and for the message.
 func BenchmarkBroadcastLarge(b *testing.B) {
 	n := sockets(b, 2)[0]

@@ -43,7 +43,7 @@ func TestValidateReturnsEveryProblemAtOnce(t *testing.T) {
 	}
 }
 
-// What switches off rules of failure detection is for measurements in the simulator.
+// Nodes ignore Timing.Without. It switches off detection rules only in the simulator.
 func TestNodesKeepAllRulesOfDetection(t *testing.T) {
 	cfg := LAN()
 	cfg.Timing.Without = swim.RuleQuorum                      //nolint:staticcheck // nodes must ignore it
@@ -52,7 +52,7 @@ func TestNodesKeepAllRulesOfDetection(t *testing.T) {
 	}
 }
 
-// Programs that set the former name of a limit keep it.
+// The deprecated MaxEventSize still sets the limit if MaxMessageSize is not set.
 func TestDeprecatedSizeOfMessagesStillCounts(t *testing.T) {
 	for _, c := range []struct{ now, former, want int }{
 		{0, 0, 4 << 20}, {0, 1000, 1000}, {2000, 1000, 2000},

@@ -222,7 +222,7 @@ func TestTwoOfOneNameAreShownOnBothSides(t *testing.T) {
 		if got := logs.count("name conflict"); got != 1 {
 			t.Errorf("b warns of the conflict %d times", got)
 		}
-		for _, at := range []*Node{a, b} { // they agree: a was there first
+		for _, at := range []*Node{a, b} { // both agree that a had the name first
 			newcomer, _ := at.LookupID(b.id)
 			if holder, _ := at.Lookup("twin"); !newcomer.NameConflict || holder.ID != a.id || holder.NameConflict {
 				t.Errorf("%s: conflict %v, holder %s", at.id.Short(), newcomer.NameConflict, holder.ID.Short())
@@ -231,7 +231,7 @@ func TestTwoOfOneNameAreShownOnBothSides(t *testing.T) {
 		closeNode(t, a)
 		v.awaitState(b, a.id, member.Dead)
 		if holder, _ := b.Lookup("twin"); holder.ID != b.id {
-			t.Error("the name of the dead still means it")
+			t.Error("Lookup did not return the live member after the first holder of the name died")
 		}
 	})
 }
@@ -242,10 +242,10 @@ func TestOnlyTheDeadAreRetired(t *testing.T) {
 		nodes := v.cluster(3)
 		ctx := t.Context()
 		if err := nodes[0].Retire(ctx, "node-3"); !errors.Is(err, ErrNotDead) {
-			t.Errorf("Retire of the living = %v, want ErrNotDead", err)
+			t.Errorf("Retire of a live member = %v, want ErrNotDead", err)
 		}
 		if err := nodes[0].Retire(ctx, "nobody"); !errors.Is(err, ErrUnknownMember) {
-			t.Errorf("Retire of nobody = %v, want ErrUnknownMember", err)
+			t.Errorf("Retire of an unknown name = %v, want ErrUnknownMember", err)
 		}
 		if err := nodes[0].Retire(ctx, identity(77).ID().String()); !errors.Is(err, ErrUnknownMember) {
 			t.Errorf("Retire of an unknown ID = %v, want ErrUnknownMember", err)

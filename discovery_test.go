@@ -28,15 +28,15 @@ func TestDiscoveryKeepsWhoFailedTogether(t *testing.T) {
 			t.Errorf("%d members are discovered, %d of them held", n, found.Held())
 		}
 		if m, known := found.LookupID(nodes[7].id); !known || m.State != member.Suspect || !m.Held {
-			t.Errorf("one that failed is %+v, %v", m, known)
+			t.Errorf("discovery shows a crashed member as %+v, %v, want a held suspect", m, known)
 		}
 		if meta := found.MetaOf(nodes[7].id); string(meta["service"]) != "db" {
-			t.Errorf("it publishes %v", meta)
+			t.Errorf("discovery shows the metadata %v for the crashed member", meta)
 		}
 		time.Sleep(10 * time.Minute)
 		synctest.Wait()
 		if _, known := found.LookupID(nodes[7].id); known || found.Held() != 0 || found.MetaOf(nodes[7].id) != nil {
-			t.Error("it is still discovered after ten minutes")
+			t.Error("the crashed member is still discovered after ten minutes")
 		}
 		var failures []Event
 		for _, e := range seen() {
@@ -56,7 +56,7 @@ func TestAMemberShowsItsZone(t *testing.T) {
 		a := v.start(1, func(c *Config) { c.Zone = "rack-7" })
 		b := v.start(2, func(c *Config) { c.Seeds = []string{addrOf(1).String()} })
 		if zone := a.Self().Zone; zone != "rack-7" {
-			t.Errorf("its own zone is %q", zone)
+			t.Errorf("the node's own zone is %q", zone)
 		}
 		zone := func() string {
 			m, _ := b.LookupID(a.id)

@@ -43,7 +43,7 @@ func TestASlowSubscriberGetsAResyncForWhatItLost(t *testing.T) {
 			}
 			seen++
 		}
-		t.Error("the sequence ended")
+		t.Error("the sequence of events ended early")
 	})
 }
 
@@ -110,7 +110,7 @@ func TestASubscriptionEndsThoughNobodyRangesOverIt(t *testing.T) {
 		cancel()
 		synctest.Wait()
 		if n.driver.Events.Len() > 0 {
-			t.Error("subscribers are left")
+			t.Error("subscriptions remain after the context ended")
 		}
 	})
 }

@@ -34,7 +34,7 @@ func TestANodeExplainsADeath(t *testing.T) {
 			}
 		}
 		if _, err := nodes[0].Explain("nobody"); !errors.Is(err, ErrUnknownMember) {
-			t.Errorf("Explain of nobody: %v", err)
+			t.Errorf("Explain of an unknown name = %v, want ErrUnknownMember", err)
 		}
 	})
 }

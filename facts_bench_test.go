@@ -8,10 +8,10 @@ import (
 	"time"
 )
 
-// BenchmarkFactsJoin has nodes join that lack 100,000 facts of 100 bytes, over sockets
-// of this machine, one after another. Three others go on probing each other, of which
-// one serves the joiners: how long the answers take meanwhile is reported beside how
-// long they take at rest, and how many members were suspected.
+// BenchmarkFactsJoin has nodes that lack 100,000 facts of 100 bytes join one after another, over
+// sockets of this machine. Three other nodes keep probing each other, and one of them serves the
+// joiners. It reports how long probes take during the joins and at rest, and how many members were
+// suspected.
 func BenchmarkFactsJoin(b *testing.B) {
 	const facts, size = 100_000, 100
 	often := func(cfg *Config) {
@@ -87,7 +87,7 @@ func awaitFacts(b *testing.B, n *Node, facts int) {
 	}
 }
 
-// probes are those that some nodes have made.
+// probes holds the probe statistics of some nodes.
 type probes struct {
 	rtt        Histogram
 	suspicions uint64

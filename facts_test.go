@@ -88,10 +88,10 @@ func TestFactsAreRefusedWithTheirReason(t *testing.T) {
 		}
 		past := facts.On(Terms{TTL: -time.Second})
 		if _, err := past.Put(ctx, "k", "v"); !errors.Is(err, ErrTTL) {
-			t.Errorf("a write that is over: %v", err)
+			t.Errorf("Put with a negative TTL = %v, want ErrTTL", err)
 		}
 		if _, err := past.Counter("k").Add(ctx, 1); !errors.Is(err, ErrTTL) {
-			t.Errorf("a count that is over: %v", err)
+			t.Errorf("Add with a negative TTL = %v, want ErrTTL", err)
 		}
 		if _, err := facts.Put(ctx, "\x00", "v"); fmt.Sprint(err) != `put fact "\x00": want a key of 1 to 512 bytes, its prefix included, without the byte 0` {
 			t.Error(err)
@@ -100,7 +100,7 @@ func TestFactsAreRefusedWithTheirReason(t *testing.T) {
 			t.Errorf("compare and swap: %v", err)
 		}
 		if _, err := facts.Delete(ctx, "unknown"); err != nil {
-			t.Errorf("delete of nothing: %v", err)
+			t.Errorf("Delete of an unknown key: %v", err)
 		}
 		closeNode(t, n)
 		if _, err := facts.Put(ctx, "k", "v"); !errors.Is(err, ErrClosed) {
@@ -126,7 +126,7 @@ func TestCountersEndWithTheirRange(t *testing.T) {
 		add(0, math.MaxInt64, nil)
 		add(0, 1, ErrCounterRange)
 		add(1, 2, nil)
-		value(math.MaxInt64) // and 2 more, which cannot be told
+		value(math.MaxInt64) // the true sum is 2 more, which an int64 cannot hold
 		add(1, -5, nil)
 		value(math.MaxInt64 - 3)
 		add(0, math.MinInt64, nil)
@@ -164,8 +164,8 @@ func TestDeletingBelowLeavesCounters(t *testing.T) {
 	})
 }
 
-// A watcher of a key hears of the fact and of the counter with that key, and not of longer keys
-// that begin with it.
+// A watcher of a key gets the changes of the fact and the counter with that key, but not those of
+// longer keys that begin with it.
 func TestOneKeyIsWatchedAlone(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := newVirtual(t).start(1)
@@ -194,7 +194,7 @@ func TestOneKeyIsWatchedAlone(t *testing.T) {
 			}
 		}
 		if want := []string{"resync", "set mode", "current", "deleted mode", "merged mode"}; !slices.Equal(told, want) {
-			t.Errorf("told %q, want %q", told, want)
+			t.Errorf("the watcher got %q, want %q", told, want)
 		}
 	})
 }
@@ -216,7 +216,7 @@ func TestWatchTellsWhatHoldsAndThenWhatChanges(t *testing.T) {
 		handled := make(chan struct{})
 		facts.Handle(ctx, "flag/", func(_ context.Context, c Change) {
 			if told = append(told, strings.TrimSpace(fmt.Sprint(c.Kind, " ", c.Fact.Key, " ", c.Fact.Value))); len(told) == 4 {
-				<-handled // busy, while much happens
+				<-handled // the watcher is busy while many changes happen
 			}
 		})
 		synctest.Wait()
@@ -237,7 +237,7 @@ func TestWatchTellsWhatHoldsAndThenWhatChanges(t *testing.T) {
 			"set flag/a 99", "deleted flag/b", "merged flag/hits",
 		}
 		if !slices.Equal(told, want) {
-			t.Errorf("a watcher is told\n%q, want\n%q", told, want)
+			t.Errorf("the watcher got\n%q, want\n%q", told, want)
 		}
 		done := make(chan int)
 		go func() {
@@ -275,12 +275,12 @@ func TestAWriterKnowsWhoHasIt(t *testing.T) {
 			t.Errorf("the lag is %+v", l)
 		}
 		if err := nodes[1].WaitReplicated(ctx, dot, 1); !errors.Is(err, ErrDot) {
-			t.Errorf("somebody else's write: %v", err)
+			t.Errorf("WaitReplicated for another node's write = %v, want ErrDot", err)
 		}
 		ctx, cancel := context.WithTimeout(ctx, time.Second)
 		defer cancel()
 		if err := nodes[0].WaitReplicated(ctx, dot, 6); !errors.Is(err, context.DeadlineExceeded) {
-			t.Errorf("more than there are: %v", err)
+			t.Errorf("WaitReplicated for 6 of 5 members = %v, want DeadlineExceeded", err)
 		}
 		v.await("everybody to be found in step", func() bool {
 			l := nodes[0].Lag()
@@ -312,7 +312,7 @@ func TestLagCountsEachWrite(t *testing.T) {
 		}
 		time.Sleep(100 * time.Millisecond)
 		if l := nodes[0].Lag(); l.Oldest < 100*time.Millisecond {
-			t.Errorf("the first is under way for %v", l.Oldest)
+			t.Errorf("the oldest pending write is %v old, want at least 100ms", l.Oldest)
 		}
 		v.await("all are everywhere", func() bool { return nodes[0].Lag().Writes == 0 })
 		spread := nodes[0].Stats().Shared.Spread
@@ -381,7 +381,7 @@ func TestABurstIsToldTogether(t *testing.T) {
 			}
 		}
 		if took := time.Since(begun); took > 50*time.Millisecond {
-			t.Errorf("that took %v", took)
+			t.Errorf("the writes took %v to spread, want at most 50ms", took)
 		}
 		for i, n := range nodes {
 			if keys := n.Stats().Shared.Keys; keys != writes {
@@ -452,7 +452,7 @@ func TestLocalUpdatesAreNotLost(t *testing.T) {
 	})
 }
 
-// A read takes no lock, whatever is written beside it.
+// A read takes no lock, even during concurrent writes.
 func BenchmarkFactsGet(b *testing.B) {
 	for _, size := range []int{1000, 100_000} {
 		b.Run(strconv.Itoa(size), func(b *testing.B) { benchmarkFactsGet(b, size) })
@@ -492,7 +492,7 @@ func benchmarkFactsGet(b *testing.B, size int) {
 	b.RunParallel(func(p *testing.PB) {
 		for i := 0; p.Next(); i++ {
 			if _, ok := facts.Get(keys[i*31%size]); !ok {
-				b.Error("lost")
+				b.Error("Get did not find the key")
 			}
 		}
 	})
@@ -583,7 +583,7 @@ func TestReadersLetGoOfWhatIsForgotten(t *testing.T) {
 
 func TestBusyFactsAreBackpressure(t *testing.T) {
 	if !errors.Is(ErrFactsBusy, ErrBackpressure) {
-		t.Error("who waits on one does not wait on the other")
+		t.Error("ErrFactsBusy does not wrap ErrBackpressure")
 	}
 }
 

@@ -47,7 +47,7 @@ func TestMessagesWaitForANodeThatRestarts(t *testing.T) {
 				v.start(3, func(cfg *Config) {
 					cfg.Heard = heard
 					cfg.Subscribe = func(n *Node) {
-						time.Sleep(10 * time.Second) // however long it takes, nothing comes before
+						time.Sleep(10 * time.Second) // no message is delivered until Subscribe returns
 						n.Handle(t.Context(), "", func(_ context.Context, m Message) {
 							if m.Missed > 0 {
 								missed += m.Missed

@@ -111,7 +111,7 @@ func TestAWrongRingNeverJoinsAndSaysWhy(t *testing.T) {
 					t.Errorf("a refused b and did not count %s", c.why)
 				}
 				if got := logs.count("join failed, retrying"); got != 1 {
-					t.Errorf("b warns %d times of one cause, want once", got)
+					t.Errorf("b logged the same join failure %d times, want once", got)
 				}
 			})
 		})

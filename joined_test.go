@@ -15,10 +15,10 @@ func TestANodeHasJoinedOnceItHasAWholeView(t *testing.T) {
 		v.cluster(20)
 		n := v.start(21)
 		if len(n.Members()) != 1 {
-			t.Errorf("it knows %d members at once", len(n.Members()))
+			t.Errorf("the node knows %d members right after Start, want 1", len(n.Members()))
 		}
 		if err := n.WaitJoined(t.Context()); err != nil || len(n.LiveMembers()) != 21 {
-			t.Errorf("%v; it knows %d live members, want 21", err, len(n.LiveMembers()))
+			t.Errorf("%v; the node knows %d live members, want 21", err, len(n.LiveMembers()))
 		}
 	})
 }
@@ -39,7 +39,7 @@ func TestANodeWithNobodyToJoinHasJoined(t *testing.T) {
 func TestWaitJoinedSaysWhatKeepsTheNodeOut(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		v := newVirtual(t)
-		n := v.start(2) // nobody is at the seed
+		n := v.start(2) // no node runs at the seed address
 		ctx, cancel := context.WithTimeout(t.Context(), 5*time.Second)
 		defer cancel()
 		err := n.WaitJoined(ctx)
@@ -79,11 +79,11 @@ func TestChannelsCarryWhatSubscriptionsDo(t *testing.T) {
 		}
 		cancel()
 		if _, open := <-events; open {
-			t.Error("open after its context has ended")
+			t.Error("the event channel is open after its context ended")
 		}
 		closeNode(t, n)
 		if _, open := <-messages; open {
-			t.Error("open after the node was closed")
+			t.Error("the message channel is open after the node was closed")
 		}
 	})
 }
@@ -98,7 +98,7 @@ func TestAClosedQueryEndsItsAnswers(t *testing.T) {
 		begun := time.Now()
 		time.AfterFunc(time.Second, answers.Close)
 		for range answers.All() {
-			t.Error("nobody has answered")
+			t.Error("got an answer, although no node handles the query")
 		}
 		if took := time.Since(begun); took != time.Second || !answers.Stats().Done {
 			t.Errorf("ended after %v, %+v", took, answers.Stats())
@@ -107,7 +107,7 @@ func TestAClosedQueryEndsItsAnswers(t *testing.T) {
 	})
 }
 
-// A goodbye whose context has ended before is not said: the node stays a member.
+// Leave sends no goodbye if its context has already ended. The node stays a member.
 func TestLeaveWithAnEndedContextSaysNothing(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		nodes := newVirtual(t).cluster(3)
@@ -118,10 +118,10 @@ func TestLeaveWithAnEndedContextSaysNothing(t *testing.T) {
 		}
 		time.Sleep(10 * time.Second)
 		if m, _ := nodes[1].LookupID(nodes[0].id); !m.Live() {
-			t.Errorf("the others hold it for %s", m.State)
+			t.Errorf("the other node lists the node as %s, want it live", m.State)
 		}
 		if _, err := nodes[0].Leave(t.Context()); err != nil {
-			t.Errorf("later: %v", err)
+			t.Errorf("second Leave: %v", err)
 		}
 	})
 }

@@ -47,7 +47,7 @@ func TestAFaultStopsTheNodeAndNotItsHost(t *testing.T) {
 			t.Errorf("%d members after the fault", got)
 		}
 		if got := n.MetaOf(n.id); got != nil {
-			t.Errorf("metadata %v of a machine that is broken", got)
+			t.Errorf("MetaOf = %v after the fault, want nil", got)
 		}
 		if err := n.Close(); err != nil {
 			t.Error(err)
@@ -95,7 +95,7 @@ func TestABrokenTransportStopsTheNode(t *testing.T) {
 			t.Errorf("Err = %v, want %v", err, errBroken)
 		}
 		if got := logs.count("node stopped"); got != 1 {
-			t.Errorf("%d lines about it, want 1", got)
+			t.Errorf("%d log lines say that the node stopped, want 1", got)
 		}
 	})
 }
@@ -254,7 +254,7 @@ func TestAnIdleNodeHasAtMostThreeGoroutines(t *testing.T) {
 		v := newVirtual(t)
 		before := runtime.NumGoroutine()
 		v.cluster(10)
-		time.Sleep(time.Minute) // streams have closed, seeds sleep
+		time.Sleep(time.Minute) // until streams have closed and seeding is idle
 		synctest.Wait()
 		if got := runtime.NumGoroutine() - before; got > 30 {
 			t.Errorf("%d goroutines for ten nodes, want at most 30", got)

@@ -46,7 +46,7 @@ func TestAMessageReachesEveryNodeOnce(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		payload[0] = 'j' // the caller's again
+		payload[0] = 'j' // the caller may reuse the buffer
 		p, err := r.Wait(t.Context())
 		if err != nil || p.Reached != 10 || p.Live != 10 || !p.Done || p.Elapsed != 2*time.Millisecond {
 			t.Errorf("progress %+v, %v, want all of 10 in a round trip", p, err)
@@ -76,7 +76,7 @@ func TestAMessageReachesEveryNodeOnce(t *testing.T) {
 			t.Errorf("the origin counts %+v", s)
 		}
 		if s := nodes[0].Stats().Messages; s.Delivered != 1 || s.Duplicates != 0 {
-			t.Errorf("another counts %d delivered, %d duplicates", s.Delivered, s.Duplicates)
+			t.Errorf("a receiver counts %d delivered, %d duplicates", s.Delivered, s.Duplicates)
 		}
 	})
 }
@@ -208,7 +208,7 @@ func TestAPublisherDoesNotWaitForTheReceiptsOfASilentMember(t *testing.T) {
 		}
 		for _, r := range receipts {
 			if p := r.Progress(); p.Done {
-				t.Fatalf("it was held back until a receipt was done: %+v", p)
+				t.Fatalf("the publisher was blocked until a receipt was done: %+v", p)
 			}
 		}
 	})
@@ -231,7 +231,7 @@ func TestAReceiptEndsWithItsNode(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		v := newVirtual(t)
 		nodes := v.cluster(2)
-		closeNode(t, nodes[1]) // without a goodbye: it is waited for
+		closeNode(t, nodes[1]) // no goodbye, so the receipt waits for this member
 		r, err := nodes[0].Broadcast(t.Context(), Message{Topic: "t"})
 		if err != nil {
 			t.Fatal(err)
@@ -320,8 +320,8 @@ func TestAnInsecureNodeBroadcasts(t *testing.T) {
 	})
 }
 
-// A publisher that floods the cluster is refused, and does not disturb it: nobody is suspected,
-// and a node that joins meanwhile soon knows everything.
+// A publisher that floods the cluster gets backpressure and does not disturb it. No member is
+// suspected, and a node that joins meanwhile soon catches up.
 func TestAFloodIsRefusedAndSuspectsNobody(t *testing.T) {
 	for name, c := range map[string]struct{ accepted, size int }{
 		"datagrams": {5000, 512},
@@ -341,7 +341,7 @@ func TestAFloodIsRefusedAndSuspectsNobody(t *testing.T) {
 					return late.Stats().Alive == 6 && string(late.MetaOf(nodes[0].id)["zone"]) == "eu-1"
 				})
 				if <-refused == 0 {
-					t.Error("a flood is never refused")
+					t.Error("no message of the flood was refused")
 				}
 				nodes = append(nodes, late)
 				v.await("full views", func() bool {
@@ -394,7 +394,7 @@ func TestTopicsOfHandlersAreTheirOwn(t *testing.T) {
 			time.Sleep(10 * time.Millisecond)
 		}
 		if len(got) != 2 || <-got != "aa" || <-got != "bb" {
-			t.Error("a handler got what is not for it, or nothing")
+			t.Error("a handler missed its message or got one of another topic")
 		}
 	})
 }
@@ -428,10 +428,10 @@ func TestFullQueuesOfMessagesDropOrMark(t *testing.T) {
 			t.Errorf("a subscriber gets %s", got)
 		}
 		if got := text(latest); got != "7-0 8-0 9-0 10-0 " {
-			t.Errorf("one who wants the latest gets %s", got)
+			t.Errorf("a subscriber to the latest messages got %s", got)
 		}
 		if got := text(recent); got != "0-6 7-0 8-0 9-0 10-0 " {
-			t.Errorf("one who wants the latest and markers gets %s", got)
+			t.Errorf("a subscriber to the latest messages and markers got %s", got)
 		}
 	})
 }

@@ -9,8 +9,8 @@ import (
 	"time"
 )
 
-// A member can be asked for what it has published as soon as it is seen, whether that fits
-// into the packet with its record, is asked for, or takes several frames.
+// A member's metadata can be read as soon as the member is seen, whether the metadata fits into the
+// packet with its record, has to be requested, or takes several frames.
 func TestAMemberIsNotSeenWithoutItsMetadata(t *testing.T) {
 	for _, tt := range []struct{ keys, size int }{{1, 1}, {1, 500}, {1, 20_000}, {40, 100}, {3, 50_000}} {
 		t.Run(fmt.Sprintf("%dx%d", tt.keys, tt.size), func(t *testing.T) {

@@ -62,7 +62,7 @@ func TestOwnMetadataIsReadAtOnce(t *testing.T) {
 				t.Fatal(err)
 			}
 		}
-		value[0] = '2' // the caller's again
+		value[0] = '2' // the caller may reuse the buffer
 		got, ok := meta.Get("a")
 		if !ok || string(got) != "1" {
 			t.Errorf("Get = %q, %v", got, ok)
@@ -110,7 +110,7 @@ func TestMetadataIsRefusedWithItsReason(t *testing.T) {
 			t.Errorf("long value: %v", err)
 		}
 		if err := meta.Delete(ctx, "k"); !errors.Is(err, ErrUnknownKey) {
-			t.Errorf("delete of nothing: %v", err)
+			t.Errorf("Delete of an unknown key = %v, want ErrUnknownKey", err)
 		}
 		if err := meta.CompareAndSwap(ctx, "k", nil, nil); !errors.Is(err, ErrConsensus) {
 			t.Errorf("compare and swap: %v", err)
@@ -143,7 +143,7 @@ func TestACommandEndsWithItsContext(t *testing.T) {
 			t.Errorf("Leave = %v, want DeadlineExceeded", err)
 		}
 		if got := len(n.Members()); got != 1 {
-			t.Errorf("Members waits for the driver: %d", got)
+			t.Errorf("Members returned %d members while the driver was busy, want 1", got)
 		}
 	})
 }

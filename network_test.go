@@ -101,10 +101,10 @@ func (v *virtual) cluster(size int) []*Node {
 	return nodes
 }
 
-// patience is virtual time: more than the longest suspicion of ten members.
+// patience is how long await waits in virtual time: more than the longest suspicion of ten members.
 const patience = 2 * time.Minute
 
-// Waits of a node that tests count on.
+// Durations in the node that tests depend on.
 const (
 	leaveWait     = 5 * time.Second       // for the first confirmation of a goodbye
 	leaveGrace    = time.Second           // for the others

@@ -124,17 +124,17 @@ func TestAQueryEndsWithItsContextOrItsNode(t *testing.T) {
 		begun := time.Now()
 		first, second := ask(ctx), ask(t.Context())
 		for range first.All() {
-			t.Error("somebody answered")
+			t.Error("the first query got an answer, want none")
 		}
 		if took := time.Since(begun); took != time.Minute || !first.Stats().Done {
-			t.Errorf("it ended after %v, %+v", took, first.Stats())
+			t.Errorf("the first query ended after %v, %+v", took, first.Stats())
 		}
 		closeNode(t, n)
 		for range second.All() {
-			t.Error("somebody answered")
+			t.Error("the second query got an answer, want none")
 		}
 		if took := time.Since(begun); took != time.Minute {
-			t.Errorf("it ended after %v", took)
+			t.Errorf("the second query ended after %v", took)
 		}
 		if _, err := n.Query(t.Context(), Query{Topic: "t"}); !errors.Is(err, ErrClosed) {
 			t.Errorf("after Close: %v", err)
@@ -185,7 +185,7 @@ func TestQueriesThatNobodyAnswersHoldUpNothing(t *testing.T) {
 		ctx, cancel := context.WithCancel(t.Context())
 		for i := range 3000 {
 			if i%500 == 0 {
-				time.Sleep(50 * time.Millisecond) // else they are too many to be on their way at once
+				time.Sleep(50 * time.Millisecond) // otherwise too many queries are in flight at once
 			}
 			if _, err := n.Query(ctx, Query{Topic: "t", Timeout: time.Hour}); err != nil {
 				t.Fatalf("query %d: %v", i+1, err)
@@ -197,7 +197,7 @@ func TestQueriesThatNobodyAnswersHoldUpNothing(t *testing.T) {
 		}
 		cancel()
 		if _, err := n.Query(ctx, Query{Topic: "t"}); !errors.Is(err, context.Canceled) {
-			t.Errorf("under a context that has ended: %v", err)
+			t.Errorf("Query with a canceled context = %v, want Canceled", err)
 		}
 	})
 }

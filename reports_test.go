@@ -20,21 +20,21 @@ func TestReportsDegradeAMember(t *testing.T) {
 		}
 		for range 7 {
 			for _, n := range nodes[:3] {
-				for range 1000 { // as many as it likes
+				for range 1000 { // an application may report as often as it likes
 					n.Report(gray, Failing, strings.Repeat("put", 100))
 				}
 			}
 			time.Sleep(time.Second)
 		}
 		if synctest.Wait(); !degraded() {
-			t.Error("it is not degraded")
+			t.Error("the reported member is not degraded")
 		}
 		if s := nodes[0].Stats(); s.Degraded != 1 || s.Reports[Failing] == 0 || s.Reports[Failing] > 70 {
 			t.Errorf("%d degraded, %d reports looked at in seven seconds, want up to ten a second", s.Degraded, s.Reports[Failing])
 		}
 		time.Sleep(30 * time.Second)
 		if synctest.Wait(); degraded() {
-			t.Error("it is degraded half a minute after the last complaint")
+			t.Error("the member is still degraded half a minute after the last report")
 		}
 		var last []EventKind
 		for _, kind := range kinds(seen(), gray) {

@@ -125,7 +125,7 @@ func TestSeedsAreResolvedAgain(t *testing.T) {
 func TestANodeDoesNotJoinItself(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		v := newVirtual(t)
-		// The alias is not known to be this node's before a handshake.
+		// Only a handshake shows that the alias is this node's own address.
 		n := v.start(1, func(c *Config) {
 			c.Advertise = "10.7.7.7"
 			c.Seeds = []string{"10.7.7.7", addrOf(1).String()}
@@ -148,11 +148,11 @@ func TestSeedsAreCalledWhenEverybodyIsGone(t *testing.T) {
 		nodes := v.cluster(2)
 		closeNode(t, nodes[0])
 		v.awaitState(nodes[1], nodes[0].id, member.Dead)
-		// Another node has the seed's address now, and knows nobody.
+		// Another node has the seed's address now, and knows no members.
 		other := v.start(1, func(c *Config) { c.Identity, c.Name, c.Seeds = identity(9), "other", nil })
 		v.awaitState(other, nodes[1].id, member.Alive)
 		if !slices.ContainsFunc(nodes[1].Members(), func(m Member) bool { return m.ID == other.id }) {
-			t.Error("the caller does not know whom it called")
+			t.Error("the node that contacted the seed address does not list the new node there")
 		}
 	})
 }
@@ -188,19 +188,19 @@ func TestSeedsOutliveAFailureOfDNS(t *testing.T) {
 		resolver := new(switchedResolver)
 		resolver.use(fakeResolver{"seed.example": {addrOf(1).Addr().String()}})
 		n := v.start(2, func(c *Config) { c.Seeds, c.Resolver = []string{"seed.example"}, resolver })
-		time.Sleep(time.Minute) // nobody is there yet
+		time.Sleep(time.Minute) // no node runs at the seed address yet
 		resolver.use(failingResolver{&net.DNSError{Err: "server misbehaving", IsTemporary: true}})
 		time.Sleep(time.Minute)
 		if err := n.Ready(); !errors.Is(err, ErrAlone) {
-			t.Errorf("ready although its seed is silent: %v", err)
+			t.Errorf("Ready = %v while the seed is silent, want ErrAlone", err)
 		}
 		v.start(1)
 		v.awaitState(n, identity(1).ID(), member.Alive)
 	})
 }
 
-// The first pod of a Kubernetes service has nobody to wait for. The next pod is started only when
-// the first one is ready.
+// The first pod of a Kubernetes service has no other pod to wait for. The next pod is started only
+// when the first one is ready.
 func TestReadyMeansThatTheClusterIsFound(t *testing.T) {
 	self, other := addrOf(1).Addr().String(), addrOf(2).Addr().String()
 	for _, tt := range []struct {

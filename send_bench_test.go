@@ -7,8 +7,8 @@ import (
 	"time"
 )
 
-// BenchmarkSend has one node send messages to another, from as many goroutines as are
-// named, until that has them all.
+// BenchmarkSend has one node send messages to another until the receiver has them all. The name of
+// each sub-benchmark gives the number of sending goroutines.
 func BenchmarkSend(b *testing.B) {
 	for _, c := range []struct{ size, senders int }{{64, 1}, {64, 256}, {1024, 256}, {4 << 20, 1}} {
 		b.Run(fmt.Sprintf("%dB/%d", c.size, c.senders), func(b *testing.B) { benchmarkSend(b, c.size, c.senders) })

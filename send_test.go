@@ -37,7 +37,7 @@ func TestAMessageToOneMemberComesFromItsSender(t *testing.T) {
 			t.Errorf("got %+v", m)
 		}
 		if len(other) != 0 {
-			t.Error("another member got one, too")
+			t.Error("a member other than the recipient got a message")
 		}
 		if s := nodes[0].Stats().Messages; s.DirectSent != 4 || s.DirectFailed != 0 {
 			t.Errorf("the sender counts %d, %d failed", s.DirectSent, s.DirectFailed)
@@ -51,7 +51,7 @@ func TestAMessageToOneselfArrivesWhileItsSenderGoesOn(t *testing.T) {
 		var mu sync.Mutex
 		got := make(chan Message, 1)
 		n.Handle(t.Context(), "note", func(_ context.Context, m Message) {
-			mu.Lock() // as an application may that holds a lock while it sends
+			mu.Lock() // an application may hold this lock while it sends
 			defer mu.Unlock()
 			got <- m
 		})
@@ -187,7 +187,7 @@ func TestABroadcastForNamedMembersCostsOthersNothing(t *testing.T) {
 		}
 		for i, n := range nodes {
 			if s := n.Stats().Messages; slices.Contains([]int{0, 3}, i) != (s.DirectSent+s.DirectReceived > 0) || s.Copies > 0 {
-				t.Errorf("node %d got %d copies, %d alone", i+1, s.Copies, s.DirectReceived)
+				t.Errorf("node %d got %d broadcast copies and %d direct messages", i+1, s.Copies, s.DirectReceived)
 			}
 		}
 	})

@@ -34,7 +34,7 @@ func TestEveryReasonIsListedOnce(t *testing.T) {
 		}
 		for reason := range drops.Ordinary {
 			if !seen[reason] {
-				t.Errorf("%q is called ordinary and does not exist", reason)
+				t.Errorf("drops.Ordinary lists %q, which is not a drop reason", reason)
 			}
 		}
 	})
@@ -55,7 +55,7 @@ func TestEveryReasonIsExplained(t *testing.T) {
 	for _, row := range regexp.MustCompile("(?m)^\\| `(\\w+)` \\| [^|]+ \\| ([^|]*)\\|$").FindAllStringSubmatch(section, -1) {
 		explained = append(explained, row[1])
 		if todo := strings.TrimSpace(row[2]) != ""; todo == drops.Ordinary[row[1]] && todo {
-			t.Errorf("%s asks people to do something, and is logged at debug", row[1])
+			t.Errorf("the docs advise an action for %s, but it is logged at debug level", row[1])
 		}
 	}
 	synctest.Test(t, func(t *testing.T) {
@@ -65,7 +65,7 @@ func TestEveryReasonIsExplained(t *testing.T) {
 	})
 	slices.Sort(reasons)
 	if !slices.Equal(explained, reasons) {
-		t.Errorf("explained are\n%v, there are\n%v", explained, reasons)
+		t.Errorf("the docs explain the reasons\n%v, want\n%v", explained, reasons)
 	}
 }
 
@@ -111,7 +111,7 @@ func TestDropsAreCountedAndWarnedOfNowAndThen(t *testing.T) {
 			last = at
 			warned += line["count"].(uint64)
 			if line["from"] != addrOf(9) || line["cause"] == nil {
-				t.Errorf("the warning is %v, and names not who sent them and what they are", line)
+				t.Errorf("the warning %v lacks the sender or the cause of the drops", line)
 			}
 		}
 		if warned != packets {

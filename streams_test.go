@@ -87,7 +87,7 @@ func TestStrangersWhoSayNothingAreWaitedFor(t *testing.T) {
 			defer conn.Close()
 		}
 		late := v.start(2, func(c *Config) { c.Seeds = nil })
-		// The first stranger's time is up before that of the joiner.
+		// The first silent stream times out before the join does.
 		joined, err := late.Join(t.Context(), addrOf(1).String())
 		if joined != 1 || err != nil {
 			t.Errorf("Join behind silent strangers = %d, %v", joined, err)
@@ -179,7 +179,7 @@ func TestARingIsRotatedWhileTheClusterRuns(t *testing.T) {
 				t.Errorf("%s: %d suspicions, %d alive", n.Self().Name, s.Suspicions, s.Alive)
 			}
 			if err := n.SetRing(nil); err == nil || errors.Is(err, seal.WrongCluster) {
-				t.Errorf("SetRing of no ring = %v", err)
+				t.Errorf("SetRing(nil) = %v", err)
 			}
 			if err := n.SetRing(seal.DevRing("another")); !errors.Is(err, seal.WrongCluster) {
 				t.Errorf("SetRing of another cluster = %v", err)

@@ -33,7 +33,7 @@ func TestClonesAreToldApartAndLoseNothing(t *testing.T) {
 		}
 		for i, n := range clones {
 			if logs[i].count("identity outdated: another process runs with the key of this node; remove node.key from the data directory of the copy") == 0 {
-				t.Errorf("clone %d is told nothing", i)
+				t.Errorf("clone %d did not log that another process uses its key", i)
 			}
 			if twin := n.Stats().Twin; twin != addrOf(5-i) {
 				t.Errorf("clone %d: the other is at %v, want %v", i, twin, addrOf(5-i))

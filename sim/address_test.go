@@ -6,7 +6,7 @@ import (
 	"time"
 )
 
-// A node whose address changes while it runs is followed, and declared dead by nobody.
+// When a running node's address changes, the others learn the new one and do not declare it dead.
 func TestARunningNodeMoves(t *testing.T) {
 	c := formed(t, 20, 1)
 	for i, text := range []string{"10.9.9.1:7946", "10.9.9.2:7946"} {

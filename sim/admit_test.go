@@ -12,7 +12,7 @@ import (
 
 var errStranger = errors.New("n4 is not wanted")
 
-// wary refuses the last of five nodes at some of the others.
+// wary returns a rule by which the given nodes refuse n4, the last of five.
 func wary(nodes ...int) func(int, sim.Candidate) error {
 	return func(node int, c sim.Candidate) error {
 		for _, n := range nodes {
@@ -58,7 +58,7 @@ func TestARefusedNodeIsNoMemberAnywhere(t *testing.T) {
 	check("after restarts")
 }
 
-// Nodes 0 and 1 refuse the last node, the others know no rule, as those of an older release.
+// Nodes 0 and 1 refuse the last node. The others have no rule, like nodes of an older release.
 func TestMembersMayDisagreeAboutANode(t *testing.T) {
 	comparisons := 0
 	count := func(_ int, _ time.Duration, e *core.Event) {
@@ -84,7 +84,7 @@ func TestMembersMayDisagreeAboutANode(t *testing.T) {
 	comparisons = 0
 	lab.Advance(time.Minute)
 	after := lab.Stats()
-	if comparisons > 5 { // what they disagree about must not look like something that got lost
+	if comparisons > 5 { // the disagreement must not trigger repeated anti-entropy
 		t.Errorf("the members compared their views %d times within a minute", comparisons)
 	}
 	if after.Suspicions != before.Suspicions || after.FalseDeaths != 0 {

@@ -11,7 +11,7 @@ import (
 	"github.com/hearsay-gossip/hearsay/view"
 )
 
-// Here a range ends when nothing is new; the next one tells what is new by then.
+// In the simulator a range loop ends when nothing is new. The next loop yields what came since.
 func TestASecondRangeGoesOnWhereTheFirstStopped(t *testing.T) {
 	lab := sim.New(t, sim.Options{Nodes: 3, Seed: 1})
 	asker := lab.Node(0)

@@ -7,10 +7,10 @@ import (
 	"github.com/hearsay-gossip/hearsay/member"
 )
 
-// All join one node at once, and each packet takes 50 ms of everybody's processor for
-// half a minute. The others are through after 8 s; the one that they joined has
-// messages of 12 s to read by then, and answers each ping as late. With these random
-// seeds most of the others declared it dead: nobody waited for its denial.
+// All nodes join one node at once, and for half a minute each packet takes 50 ms of processor time
+// at every node. The others are done after 8 s. By then the seed has a backlog of 12 s, and answers
+// each ping that late. With these random seeds most of the others used to declare it dead, because
+// they did not wait for its denial.
 func TestANodeThatAllJoinIsNotHeldDeadForBeingBusy(t *testing.T) {
 	const nodes, each, rush = 100, 50 * time.Millisecond, 30 * time.Second
 	for _, seed := range []uint64{3, 16} {
@@ -28,7 +28,7 @@ func TestANodeThatAllJoinIsNotHeldDeadForBeingBusy(t *testing.T) {
 	}
 }
 
-// A few of many have a slow processor while the others have none of it to wait for.
+// A few nodes have a slow processor, while the others process packets without delay.
 func TestANodeWithASlowProcessorIsNotHeldDead(t *testing.T) {
 	for _, tt := range []struct {
 		nodes, slow int
@@ -46,7 +46,7 @@ func TestANodeWithASlowProcessorIsNotHeldDead(t *testing.T) {
 			for i := range tt.slow {
 				c.Slow(i, 0)
 			}
-			c.Run(time.Minute) // what waits is read, and forgiven
+			c.Run(time.Minute) // the slow nodes clear their backlog and recover
 			c.Kill(0)
 			until(t, c, 10*time.Second, "its crash is known", func() bool { return c.All(member.Dead, 0) })
 		}

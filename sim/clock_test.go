@@ -10,9 +10,9 @@ import (
 	"github.com/hearsay-gossip/hearsay/member"
 )
 
-// The cluster wakes a node at the first time at which its clock shows what it
-// waits for, whatever the drift: a nanosecond earlier would wake it for nothing,
-// for ever.
+// The cluster wakes a node at the earliest time at which the node's clock shows its deadline,
+// whatever the drift. Waking it a nanosecond earlier would cause an endless loop of useless
+// wake-ups.
 func TestClockIsReadAtTheFirstTime(t *testing.T) {
 	for _, drift := range []int64{0, 1, -1, 500, -500, 333_333, -499_999, million} {
 		k := clock{since: 1_000, reads: 77, drift: drift}
@@ -31,8 +31,8 @@ func TestClockIsReadAtTheFirstTime(t *testing.T) {
 	}
 }
 
-// A stream that breaks while its sender is frozen must not wake it: its clock
-// stands still, and the search for the time of its next wake-up never ended.
+// A stream that breaks while its sender is frozen must not wake the sender. A frozen clock stands
+// still, so the search for the next wake-up time used to loop forever.
 func TestFrozenNodeHearsOfABrokenStreamWhenItResumes(t *testing.T) {
 	failed := 0
 	c := newCluster(t, Options{Nodes: 2, Seed: 1, Observe: func(_ int, _ time.Duration, e *core.Event) {
@@ -127,6 +127,6 @@ func TestMoveAndRollback(t *testing.T) {
 	}
 	until(t, c, time.Minute, "full views", c.Full)
 	if e := c.Machine(4).Member(0).Claim.Epoch; e <= 3 {
-		t.Errorf("epoch %d after it met its past, want more than 3", e)
+		t.Errorf("epoch %d after the node learnt of its earlier epochs, want more than 3", e)
 	}
 }

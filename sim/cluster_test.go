@@ -80,7 +80,7 @@ func TestLeaveIsSeenByAllWithoutADeath(t *testing.T) {
 	in := &core.Leave{}
 	c.Step(7, in)
 	if in.Asked == 0 {
-		t.Fatal("nobody was asked to confirm")
+		t.Fatal("Leave asked no member to confirm")
 	}
 	until(t, c, 2*time.Second, "left everywhere", func() bool {
 		for i := range c.Len() {
@@ -114,14 +114,14 @@ func TestFactReachesAllWithinAFewRounds(t *testing.T) {
 	})
 }
 
-// A frozen node finds all others where it left them, and is not missed for
-// longer than it takes to say so.
+// A frozen node that resumes declares no other member dead, and the others soon list it as alive
+// again.
 func TestPausedNodeAccusesNobody(t *testing.T) {
 	c := formed(t, 32, 1)
 	c.Pause(5)
 	c.Run(2 * time.Minute)
 	if !c.All(member.Dead, 5) {
-		t.Fatal("the frozen node is not dead to the others")
+		t.Fatal("the other nodes did not declare the frozen node dead")
 	}
 	before := c.Stats().FalseDeaths
 	c.Resume(5)
@@ -138,7 +138,7 @@ func TestOneWayCutsKillNobody(t *testing.T) {
 	c.Cut([]int{5}, []int{6, 7})
 	c.Run(5 * time.Minute)
 	if s := c.Stats(); s.FalseDeaths != 0 {
-		t.Errorf("%d false deaths: helpers reach who one of them cannot", s.FalseDeaths)
+		t.Errorf("%d false deaths, although indirect probes can get around the cuts", s.FalseDeaths)
 	}
 }
 

@@ -35,8 +35,8 @@ func worldwide(nodes int) *Cluster {
 	return c
 }
 
-// guesses is how far the estimates of one node are off, of all pairs of members of
-// which it has any; lowest first.
+// guesses holds the errors of one node's RTT estimates, in ascending order, for all pairs of
+// members for which it has an estimate.
 type guesses struct {
 	between []int           // regions, in thousandths
 	within  []time.Duration // one region
@@ -65,8 +65,8 @@ func guessesOf(c *Cluster) (g guesses) {
 // share returns a percentile of a sorted list.
 func share[T any](sorted []T, hundredths int) T { return sorted[len(sorted)*hundredths/100] }
 
-// A node knows how far apart any two others are, though it has only ever measured
-// its own way to them.
+// A node can estimate the RTT between any two other members, although it has only measured its own
+// RTT to them.
 func TestANodeGuessesTheRoundTripsOfOthers(t *testing.T) {
 	c := worldwide(50)
 	c.Run(10 * time.Minute)

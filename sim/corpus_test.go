@@ -33,8 +33,8 @@ func seeds(t *testing.T, short, full int) []uint64 {
 	return s
 }
 
-// Everybody joins one seed at the same moment, or within a few seconds. All
-// views are full within 5 s, and nobody is declared dead.
+// All nodes join one seed at the same moment, or within a few seconds. All views are full within 5
+// s, and no node is declared dead.
 func TestCorpusJoins(t *testing.T) {
 	t.Parallel()
 	for _, seed := range seeds(t, 5, 100) {
@@ -49,8 +49,8 @@ func TestCorpusJoins(t *testing.T) {
 	}
 }
 
-// A half/half cut lasts ten minutes: far longer than every timeout. It heals
-// within 30 s, and its healing kills nobody.
+// A half/half cut lasts ten minutes: far longer than every timeout. It heals within 30 s, and no
+// node is declared dead while it heals.
 func TestCorpusHeals(t *testing.T) {
 	t.Parallel()
 	for _, seed := range seeds(t, 1, 100) {
@@ -60,7 +60,7 @@ func TestCorpusHeals(t *testing.T) {
 		c.Run(10 * time.Minute)
 		for i := range c.Len() {
 			if live := c.Machine(i).Live(); live != 50 {
-				t.Fatalf("seed %d: node %d holds %d alive after ten minutes apart", seed, i, live)
+				t.Fatalf("seed %d: node %d lists %d live members after ten minutes apart", seed, i, live)
 			}
 		}
 		apart := c.Stats().FalseDeaths
@@ -87,9 +87,8 @@ func TestCorpusSmallHeals(t *testing.T) {
 	}
 }
 
-// Random faults for some minutes, then a network that works: everybody is alive
-// to everybody, all replicas agree, and the cluster falls silent but for its
-// probes.
+// Random faults occur for some minutes, then the network works. In the end every node lists all
+// others as alive, all replicas agree, and the cluster sends only probes.
 func TestCorpusFaults(t *testing.T) {
 	t.Parallel()
 	for _, seed := range seeds(t, 25, 1000) {

@@ -37,10 +37,10 @@ func eventful(t *testing.T, seed uint64) uint64 {
 
 func TestSameSeedSameRun(t *testing.T) {
 	if a, b := eventful(t, 7), eventful(t, 7); a != b {
-		t.Errorf("one seed, two hashes: %x, %x", a, b)
+		t.Errorf("the same seed gave two hashes: %x, %x", a, b)
 	}
 	if eventful(t, 7) == eventful(t, 8) {
-		t.Error("two seeds, one hash")
+		t.Error("two different seeds gave the same hash")
 	}
 }
 
@@ -61,10 +61,10 @@ func TestMain(m *testing.M) {
 
 var rewrite = flag.Bool("rewrite", false, "write the hashes of this build to testdata/hashes.txt")
 
-// Each seed in processes of their own, on one and on two processors: no hash
-// may depend on scheduling, map order or memory layout. The golden file ties all
-// builds of one commit together: with and without the race detector, on 32 and
-// on 64 bits. A change of the protocol changes it.
+// Each seed runs in separate processes, on one and on two processors: no hash may depend on
+// scheduling, map order or memory layout. The golden file makes all builds of one commit agree:
+// with and without the race detector, on 32 and on 64 bits. A change of the protocol changes the
+// file.
 func TestSameHashInEveryProcessAndBuild(t *testing.T) {
 	const golden = "testdata/hashes.txt"
 	var got strings.Builder

@@ -19,8 +19,8 @@ func failures(n *Node) (all []Event) {
 	return all
 }
 
-// Half of a cluster is cut off for three minutes: to each side the other is dead,
-// and stays in what is discovered, with what it published.
+// Half of a cluster is cut off for three minutes. Each side lists the other's members as dead, but
+// discovery keeps showing them with their metadata.
 func TestACutEmptiesNoCatalogue(t *testing.T) {
 	l := New(t, Options{Nodes: 16, Seed: 1})
 	n, far := l.Node(0), l.Node(12)
@@ -35,16 +35,16 @@ func TestACutEmptiesNoCatalogue(t *testing.T) {
 		}
 	}
 	if m, _ := n.LookupID(far.ID()); m.State != member.Dead || !m.Held {
-		t.Errorf("behind the cut is one that is %s, held: %v", m.State, m.Held)
+		t.Errorf("a member behind the cut is %s, held: %v, want dead and held", m.State, m.Held)
 	}
 	if m, found := seen.LookupID(far.ID()); !found || m.State != member.Suspect {
 		t.Errorf("discovered: %v, %s, want a suspect", found, m.State)
 	}
 	if meta := seen.MetaOf(far.ID()); string(meta["service"]) != "db" || n.MetaOf(far.ID()) != nil {
-		t.Errorf("discovery says that it publishes %v, the node %v", meta, n.MetaOf(far.ID()))
+		t.Errorf("the member's metadata is %v in discovery and %v in the node", meta, n.MetaOf(far.ID()))
 	}
 	if all := failures(n); len(all) == 0 || all[len(all)-1].Count != 8 {
-		t.Errorf("events %+v, want eight held at last", all)
+		t.Errorf("events %+v, want the last one to count eight held members", all)
 	}
 	l.Heal()
 	l.AdvanceUntil(2*time.Minute, "a whole cluster", l.Converged)
@@ -53,7 +53,7 @@ func TestACutEmptiesNoCatalogue(t *testing.T) {
 	}
 }
 
-// Half of a cluster dies for good: it is believed after ten minutes, and no sooner.
+// Half of a cluster dies for good. Discovery drops these members only after ten minutes.
 func TestAPartitionSuspectedIsBelievedInTheEnd(t *testing.T) {
 	l := New(t, Options{Nodes: 8, Seed: 1})
 	for i := range 4 {
@@ -67,11 +67,11 @@ func TestAPartitionSuspectedIsBelievedInTheEnd(t *testing.T) {
 	}
 	l.Advance(time.Hour)
 	if seen.Held() != 0 || len(failures(l.Node(0))) == 0 {
-		t.Error("who was believed dead is held again")
+		t.Error("dead members are held again, or no partition event was reported")
 	}
 }
 
-// One death, and one after another, are ordinary.
+// Single deaths, even one after another, do not count as a mass failure.
 func TestFewFailuresHoldNobody(t *testing.T) {
 	l := New(t, Options{Nodes: 9, Seed: 1})
 	seen := l.Node(0).Discovery()
@@ -84,12 +84,12 @@ func TestFewFailuresHoldNobody(t *testing.T) {
 		l.Advance(2 * time.Minute)
 	}
 	if slices.ContainsFunc(l.Node(0).Members(), func(m Member) bool { return m.Held }) {
-		t.Error("somebody is held")
+		t.Error("a member is held after single deaths")
 	}
 }
 
-// A link that fails for 20 s and works for 20 s makes a member come and go. Programs
-// that read discovery see it leave once, and return when it has stayed.
+// A link that fails for 20 s and works for 20 s makes a member flap. Programs that read discovery
+// see it leave once, and return when it has been stable for a while.
 func TestAFlappingMemberReturnsOnce(t *testing.T) {
 	l := New(t, Options{Nodes: 12, Seed: 1})
 	n, flapping := l.Node(0), l.Node(5)
@@ -113,14 +113,14 @@ func TestAFlappingMemberReturnsOnce(t *testing.T) {
 		}
 	}
 	if m, _ := n.LookupID(flapping.ID()); m.State != member.Alive || !m.Flapping || found {
-		t.Errorf("it is %s, flapping: %v, discovered: %v", m.State, m.Flapping, found)
+		t.Errorf("the member is %s, flapping: %v, discovered: %v", m.State, m.Flapping, found)
 	}
 	for range 1200 {
 		l.Advance(time.Second)
 		look()
 	}
 	if !found || changes > 4 {
-		t.Errorf("discovered at last: %v, after %d changes; eight outages are 16", found, changes)
+		t.Errorf("discovered at the end: %v, after %d changes, want true after at most 4", found, changes)
 	}
 }
 

@@ -20,7 +20,7 @@ func story(t *testing.T, n *Node, nameOrID string) []string {
 	for _, s := range x.Steps {
 		t.Logf("%8v %s %s", s.Time.Sub(Birth()).Round(time.Millisecond), x.Member.Name, s.Text)
 		if s.Text == "" || s.Times < 1 || s.Last.Before(s.Time) {
-			t.Errorf("no step: %+v", s)
+			t.Errorf("invalid step: %+v", s)
 		}
 		kinds = append(kinds, s.Kind)
 	}
@@ -30,14 +30,14 @@ func story(t *testing.T, n *Node, nameOrID string) []string {
 func TestADeathIsExplainedFromTheFirstDoubt(t *testing.T) {
 	l := New(t, Options{Nodes: 5, Seed: 1})
 	if steps := story(t, l.Node(0), "n4"); len(steps) > 0 {
-		t.Errorf("steps %v about one that was never in doubt", steps)
+		t.Errorf("steps %v for a member that was never suspected, want none", steps)
 	}
 	l.Kill(4)
 	l.AdvanceUntil(time.Minute, "a death", func() bool { return l.cluster.All(member.Dead, 4) })
 	steps := story(t, l.Node(0), "n4")
 	suspected, accused := slices.Index(steps, "member-suspected"), slices.Index(steps, "member-accused")
 	if suspected < 0 || accused < 0 || steps[len(steps)-1] != "member-died" {
-		t.Errorf("steps %v, want a suspicion, who confirmed it, and the death at the end", steps)
+		t.Errorf("steps %v, want a suspicion, its confirmation, and the death at the end", steps)
 	}
 	l.Start(4)
 	l.AdvanceUntil(time.Minute, "a return", l.Converged)
@@ -45,7 +45,7 @@ func TestADeathIsExplainedFromTheFirstDoubt(t *testing.T) {
 		t.Errorf("steps %v, want the return at the end", steps)
 	}
 	if _, err := l.Node(0).Explain("n9"); !errors.Is(err, ErrUnknownMember) {
-		t.Errorf("explanation of a stranger: %v", err)
+		t.Errorf("Explain of an unknown name = %v, want ErrUnknownMember", err)
 	}
 }
 
@@ -69,8 +69,8 @@ func TestRepeatedStepsAreKeptAsOne(t *testing.T) {
 	}
 }
 
-// The disk of n7 hangs: it answers every probe and fails every request. Three that
-// use it suffice for all who look after it to know, and nobody declares it dead.
+// The disk of n7 hangs: n7 answers every probe and fails every request. Reports from three users
+// are enough for its witnesses to list it as degraded. No node declares it dead.
 func TestAGrayFailureIsSeenByThoseWhoUseIt(t *testing.T) {
 	l := New(t, Options{Nodes: 12, Seed: 1})
 	gray := l.Node(7)
@@ -89,7 +89,7 @@ func TestAGrayFailureIsSeenByThoseWhoUseIt(t *testing.T) {
 		l.Advance(time.Second)
 	}
 	if seen := degraded(); len(seen) < 8 || !slices.Contains(seen, 1) || slices.Contains(seen, 7) {
-		t.Errorf("it is degraded at %v, want its users and its witnesses", seen)
+		t.Errorf("n7 is degraded at nodes %v, want its users and its witnesses", seen)
 	}
 	steps := story(t, l.Node(1), "n7")
 	if !slices.Contains(steps, "member-reported") || !slices.Contains(steps, "member-degraded") {
@@ -97,9 +97,9 @@ func TestAGrayFailureIsSeenByThoseWhoUseIt(t *testing.T) {
 	}
 	l.Advance(30 * time.Second)
 	if seen := degraded(); len(seen) > 0 {
-		t.Errorf("still degraded at %v after nobody has complained for half a minute", seen)
+		t.Errorf("n7 is still degraded at nodes %v half a minute after the last report", seen)
 	}
 	if s := l.Stats(); s.Suspicions+s.Deaths > 0 {
-		t.Errorf("%d suspicions, %d deaths: a report is no verdict", s.Suspicions, s.Deaths)
+		t.Errorf("reports caused %d suspicions and %d deaths, want none", s.Suspicions, s.Deaths)
 	}
 }

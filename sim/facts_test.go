@@ -49,14 +49,14 @@ func TestACounterLosesNothing(t *testing.T) {
 	value := func(f sim.Facts) string { return fmt.Sprint(f.Counter("hits").Value()) }
 	everywhere(lab, value, "55")
 	lab.Kill(9)
-	must(t, done(lab.Start(9).Facts("").Counter("hits").Add(t.Context(), -5))) // knows of no earlier part of its own
+	must(t, done(lab.Start(9).Facts("").Counter("hits").Add(t.Context(), -5))) // the node does not know its earlier count yet
 	everywhere(lab, value, "50")
 	must(t, done(lab.Node(1).Facts("").Counter("hits").Reset(t.Context())))
 	everywhere(lab, value, "0")
 }
 
-// A node that starts from an old disk, by an old clock, may be in an epoch in which it has
-// counted before, and know nothing of that.
+// A node that starts from an old disk with an old clock may reuse an epoch in which it has already
+// added to a counter, without knowing that.
 func TestACounterLosesNothingToAnOldDisk(t *testing.T) {
 	lab := sim.New(t, sim.Options{Nodes: 3, Seed: 1})
 	value := func(f sim.Facts) string { return fmt.Sprint(f.Counter("hits").Value()) }
@@ -145,14 +145,14 @@ func TestFactsOfASimulatedNodeAreHandledWhileTimePasses(t *testing.T) {
 	must(t, err)
 	lab.Advance(time.Second)
 	if want := []string{"resync", "current", "set mode dark", "deleted mode"}; !slices.Equal(told, want) {
-		t.Errorf("told %q, want %q", told, want)
+		t.Errorf("the handler got %q, want %q", told, want)
 	}
 	for c := range facts.Watch(t.Context(), "") { // ends, since nothing more comes
 		told = append(told, c.Kind.String())
 	}
 	lab.Pause(1)
 	if _, err := lab.Node(1).Facts("").Put(t.Context(), "k", "v"); !errors.Is(err, sim.ErrPaused) {
-		t.Errorf("a frozen node writes: %v", err)
+		t.Errorf("Put on a frozen node = %v, want ErrPaused", err)
 	}
 }
 
@@ -184,13 +184,13 @@ func TestFactsEndOnTheirTerms(t *testing.T) {
 	everywhere(lab, see, "[] [n1]")
 	for _, want := range []string{"expired brief", "voided leader", "merged online"} {
 		if !slices.Contains(told, want) {
-			t.Errorf("nobody is told %q, but %q", want, told)
+			t.Errorf("the change %q was not reported; got %q", want, told)
 		}
 	}
 }
 
-// A register and an element of a set are written anew again and again while a node is cut
-// off. When it catches up, which takes a while, it shows what it had until it has all.
+// A register and an element of a set are rewritten many times while a node is cut off. While the
+// node catches up, it shows the old values until it has all the new ones.
 func TestANodeThatCatchesUpShowsNoGap(t *testing.T) {
 	lab := sim.New(t, sim.Options{Nodes: 5, Seed: 3, Network: sim.Network{Latency: 50 * time.Millisecond}})
 	lab.Advance(5 * time.Second)

@@ -10,7 +10,7 @@ import (
 	"github.com/hearsay-gossip/hearsay/member"
 )
 
-// recorder is a test that may fail.
+// recorder is a fake test that records its failure and its log.
 type recorder struct {
 	name     string
 	failure  string
@@ -116,7 +116,7 @@ func TestAdvanceUntilIsExact(t *testing.T) {
 		t.Errorf("it took %v, node 7 heard after %v", took, heard)
 	}
 	if took := l.AdvanceUntil(0, "what is so already", l.Full); took != 0 {
-		t.Errorf("what is so already took %v", took)
+		t.Errorf("AdvanceUntil took %v for a condition that was already true", took)
 	}
 	end := l.Now() + 5*time.Second
 	if took := l.AdvanceUntil(5*time.Second, "the limit", func() bool { return l.Now() == end }); took != 5*time.Second {
@@ -185,7 +185,7 @@ func TestDumpIsBounded(t *testing.T) {
 	dump := l.Dump()
 	contains(t, dump, "\tn0 k000: \"v\" everywhere\n", "\tn0 k049: ", "\tand 100 more\n")
 	if strings.Contains(dump, "k050") {
-		t.Error("more facts than announced")
+		t.Error("the dump lists more than 50 facts")
 	}
 }
 
@@ -245,7 +245,7 @@ func TestOneWayCutOfALabKillsNobody(t *testing.T) {
 func TestNetworkChangesOnTheFly(t *testing.T) {
 	l := New(t, Options{Nodes: 2, Seed: 1, Network: Network{Latency: time.Millisecond}})
 	for _, latency := range []time.Duration{time.Millisecond, 50 * time.Millisecond} {
-		l.Advance(10 * time.Second) // the first push after a rest waits for nothing
+		l.Advance(10 * time.Second) // the first push after an idle time is sent at once
 		l.SetNetwork(Network{Latency: latency})
 		set(t, l.Node(0), "latency", latency.String())
 		if took := l.AdvanceUntil(time.Second, "agreement", l.Agreed); took != latency {
@@ -261,7 +261,7 @@ func TestRestartBehindACutJoinsWhenItHeals(t *testing.T) {
 	l.Restart(5)
 	l.Advance(5 * time.Minute)
 	if live := l.Node(5).machine.Live(); live != 1 {
-		t.Fatalf("node 5 holds %d alive behind a cut", live)
+		t.Fatalf("node 5 lists %d live members behind a cut, want 1", live)
 	}
 	l.Heal()
 	l.AdvanceUntil(time.Minute, "full views", l.Converged)

@@ -8,8 +8,8 @@ import (
 	"github.com/hearsay-gossip/hearsay/core/facts"
 )
 
-// Soon after a cut has healed, writers on both sides know that all members have what they
-// wrote meanwhile: they ask. Before that they do not say so.
+// Soon after a cut has healed, writers on both sides learn that all members have their writes,
+// because they ask. They do not report a write as replicated before it is.
 func TestAfterACutWritersSoonKnowThatAllIsEverywhere(t *testing.T) {
 	const nodes = 24
 	c := formed(t, nodes, 1)
@@ -44,7 +44,7 @@ func TestAfterACutWritersSoonKnowThatAllIsEverywhere(t *testing.T) {
 			if covered, lag := c.Machine(i).Covered(w.Dot), c.Machine(i).Lag(); covered == nodes && lag.Writes == 0 {
 				for j := range nodes {
 					if !c.Machine(j).SharedHas(w.Dot) {
-						t.Fatalf("node %d holds its write to be everywhere, and node %d lacks it", i, j)
+						t.Fatalf("node %d reports its write as fully replicated, but node %d lacks it", i, j)
 					}
 				}
 			}
@@ -60,11 +60,11 @@ func TestAfterACutWritersSoonKnowThatAllIsEverywhere(t *testing.T) {
 		return true
 	}
 	if took := until(t, c, time.Minute, "all writers know", known); took > 5*time.Second {
-		t.Errorf("it took %v after all had agreed", took)
+		t.Errorf("the writers learnt of the replication only %v after all nodes agreed", took)
 	}
 }
 
-// A member that comes after a write does not count as a copy before it has that.
+// A member that joins after a write does not count as a replica until it has the write.
 func TestANewcomerIsNoCopyBeforeItHasTheWrite(t *testing.T) {
 	c := newCluster(t, Options{Nodes: 4, Seed: 1})
 	for i := range 3 {
@@ -82,10 +82,10 @@ func TestANewcomerIsNoCopyBeforeItHasTheWrite(t *testing.T) {
 		c.Run(10 * time.Millisecond)
 		if c.Machine(0).Covered(w.Dot) == 4 {
 			if !c.Machine(3).SharedHas(w.Dot) {
-				t.Fatal("the newcomer counts, and lacks the write")
+				t.Fatal("the new member counts as a replica but lacks the write")
 			}
 			return
 		}
 	}
-	t.Error("after 5 s the newcomer does not count")
+	t.Error("the new member does not count as a replica after 5 s")
 }

@@ -7,8 +7,8 @@ import (
 	"github.com/hearsay-gossip/hearsay/member"
 )
 
-// The processes of nine in ten nodes are killed at once. The few that are left have few
-// witnesses, but the hosts say what has happened.
+// The processes of nine in ten nodes are killed at once. The few that are left have few witnesses,
+// but the hosts of the killed processes refuse traffic, which reveals the crashes.
 func TestManyCrashesAtOnceAreKnownSoon(t *testing.T) {
 	for _, dead := range []int{45, 25, 10} {
 		const all = 50

@@ -7,7 +7,7 @@ import (
 	"github.com/hearsay-gossip/hearsay/core"
 )
 
-// meddling decides by a function.
+// meddling is a function that decides the fate of each packet.
 type meddling func(from, to int, p *core.Packet) Fate
 
 func (f meddling) Meddle(from, to int, p *core.Packet) Fate { return f(from, to, p) }

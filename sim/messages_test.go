@@ -178,7 +178,7 @@ func TestMessagesThatNobodyReadsAreCounted(t *testing.T) {
 	}
 }
 
-// A handler may publish: what it causes comes after what is waiting.
+// A handler may publish. The resulting callbacks run after those that are already queued.
 func TestAHandlerMayAnswerWithAMessage(t *testing.T) {
 	l := New(t, Options{Nodes: 3, Seed: 1})
 	ctx, cancel := context.WithCancel(context.Background())
@@ -232,7 +232,7 @@ func TestAQueryIsAnsweredByThoseItIsFor(t *testing.T) {
 	}
 }
 
-// A node that has to ask somebody else first answers when it knows.
+// A node may answer a question later, for example after it has asked another service.
 func TestAQuestionMayBeAnsweredLater(t *testing.T) {
 	ctx := context.Background()
 	l := New(t, Options{Nodes: 3, Seed: 1})
@@ -264,15 +264,15 @@ func TestAQuestionMayBeAnsweredLater(t *testing.T) {
 	}
 	l.Advance(time.Minute)
 	if err := n.Answer(ctx, asked[0], nil); !errors.Is(err, ErrExpired) {
-		t.Errorf("a minute late: %v", err)
+		t.Errorf("Answer a minute late = %v, want ErrExpired", err)
 	}
 	l.Kill(1)
 	if err := n.Answer(ctx, asked[0], nil); !errors.Is(err, ErrClosed) {
-		t.Errorf("after the end: %v", err)
+		t.Errorf("Answer on a killed node = %v, want ErrClosed", err)
 	}
 }
 
-// One random seed, one run, events and all.
+// The same random seed gives the same run, including its messages.
 func TestRunsWithMessagesAreRepeatable(t *testing.T) {
 	run := func(seed uint64) uint64 {
 		l := New(t, Options{Nodes: 12, Seed: seed, Network: Network{Latency: time.Millisecond, Jitter: time.Millisecond, Loss: 0.1}})

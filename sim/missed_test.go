@@ -76,8 +76,8 @@ func frozen(l *Lab) (resume func()) {
 	}
 }
 
-// A node that starts on one side of a cut was never lost by the other, and is told what that
-// said meanwhile.
+// A node that starts on one side of a cut was never declared dead by the other side. It still
+// learns how many messages it missed from that side.
 func TestNodesThatStartDuringACutLearnHowMuchTheyMissed(t *testing.T) {
 	l := New(t, Options{Nodes: 6, Seed: 1})
 	l.Advance(10 * time.Second)
@@ -110,8 +110,8 @@ func TestNodesThatStartDuringACutLearnHowMuchTheyMissed(t *testing.T) {
 	}
 }
 
-// All members on the other side of a cut have restarted before it heals. That they are back in
-// later lives tells a node as much as if they had denied their death: it was cut off itself.
+// All members on the other side of a cut restart before it heals. When they return in later epochs,
+// a node concludes that it was cut off itself, as it would if they had denied their death.
 func TestNodesLearnWhatTheyMissedFromMembersThatRestarted(t *testing.T) {
 	l := New(t, Options{Nodes: 4, Seed: 1})
 	l.Advance(10 * time.Second)
@@ -120,7 +120,7 @@ func TestNodesLearnWhatTheyMissedFromMembersThatRestarted(t *testing.T) {
 	l.Cut([]int{0, 1}, []int{2, 3})
 	l.Advance(10 * time.Second)
 	for range 3 {
-		send(t, l.Node(0), Message{Topic: "t", Ordered: true}) // nobody keeps them until the heal
+		send(t, l.Node(0), Message{Topic: "t", Ordered: true}) // these expire before the cut heals
 	}
 	l.Advance(70 * time.Second)
 	l.Kill(1)

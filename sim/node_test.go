@@ -57,12 +57,12 @@ func TestMetadataIsThatOfTheRootPackage(t *testing.T) {
 	l.AdvanceUntil(time.Second, "agreement", l.Converged)
 	l.RequireMeta(1, "colour", nil)
 	if all := other.MetaOf(member.NodeID{1}); all != nil {
-		t.Errorf("a stranger publishes %v", all)
+		t.Errorf("MetaOf an unknown ID = %v, want nil", all)
 	}
 	l.Kill(1)
 	l.Advance(20 * time.Second)
 	if all := other.MetaOf(n.ID()); all != nil {
-		t.Errorf("the dead publish %v", all)
+		t.Errorf("MetaOf a dead member = %v, want nil", all)
 	}
 }
 
@@ -125,10 +125,10 @@ func TestMembersAreThoseOfTheRootPackage(t *testing.T) {
 		t.Errorf("dead since %v, killed at %v, now %v", since, killed, l.Now())
 	}
 	if _, known := n.Lookup("nobody"); known {
-		t.Error("nobody is known")
+		t.Error("Lookup found an unknown name")
 	}
 	if _, known := n.LookupID(member.NodeID{1}); known {
-		t.Error("a stranger is known")
+		t.Error("LookupID found an unknown ID")
 	}
 }
 
@@ -143,15 +143,15 @@ func TestNameMeansItsHolder(t *testing.T) {
 	l.AdvanceUntil(5*time.Second, "four views", l.Full)
 	n := l.Node(0)
 	if m, _ := n.Lookup("n2"); m.ID != l.Node(2).ID() {
-		t.Error("the name does not mean who had it first")
+		t.Error("Lookup did not return the first holder of the name")
 	}
 	if m, _ := n.LookupID(l.Node(3).ID()); !m.NameConflict {
-		t.Error("the rival is not marked")
+		t.Error("the second holder of the name is not marked with NameConflict")
 	}
 	l.Kill(2)
 	l.Advance(20 * time.Second)
 	if m, _ := n.Lookup("n2"); m.ID != l.Node(3).ID() || m.NameConflict {
-		t.Errorf("after the death of the holder the name means %+v", m)
+		t.Errorf("after the first holder died, Lookup returned %+v", m)
 	}
 }
 
@@ -166,7 +166,7 @@ func TestGoodbyeIsConfirmedWhileTimePasses(t *testing.T) {
 		t.Errorf("leaving again: %v", err)
 	}
 	if events := n.Events(); len(events) != 1 || events[0].Kind != Left || !events[0].Member.Self || events[0].Reason != "goodbye" {
-		t.Errorf("its own events are %v", events)
+		t.Errorf("the events of the node that left are %v", events)
 	}
 	l.AdvanceUntil(5*time.Second, "all confirmations", func() bool {
 		r := n.LeaveReport()
@@ -186,7 +186,7 @@ func TestGoodbyeIsConfirmedWhileTimePasses(t *testing.T) {
 	}
 }
 
-// A life that ended stays readable and does nothing; the next one is another.
+// After a restart the old Node stays readable but inactive. The new epoch has a new Node.
 func TestRestartIsANewLife(t *testing.T) {
 	l := New(t, Options{Nodes: 4, Seed: 1})
 	old := l.Node(2)
@@ -206,13 +206,13 @@ func TestRestartIsANewLife(t *testing.T) {
 		t.Errorf("epoch %d follows %d, the same node: %v", n.Self().Epoch, old.Self().Epoch, n == old)
 	}
 	if v, ok := old.Meta().Get("k"); !ok || string(v) != "v" || len(old.Members()) != 4 {
-		t.Error("the old life cannot be read")
+		t.Error("the old Node lost its metadata or members after the restart")
 	}
 	if heard != 0 || fired {
-		t.Errorf("the old life heard %d events, its timer fired: %v", heard, fired)
+		t.Errorf("the old Node got %d events, its timer fired: %v", heard, fired)
 	}
 	if err := old.Close(); err != nil || n.closed {
-		t.Errorf("closing the old life: %v, ends the new one: %v", err, n.closed)
+		t.Errorf("Close of the old Node = %v, closed the new one: %v", err, n.closed)
 	}
 }
 
@@ -271,18 +271,18 @@ func TestSameSeedSameOrderOfCallbacks(t *testing.T) {
 	log, hash := transcript(t, 7)
 	again, hashAgain := transcript(t, 7)
 	if !slices.Equal(log, again) || hash != hashAgain {
-		t.Errorf("one seed, two runs: %d and %d callbacks, hashes %x and %x", len(log), len(again), hash, hashAgain)
+		t.Errorf("two runs of one seed differ: %d and %d callbacks, hashes %x and %x", len(log), len(again), hash, hashAgain)
 	}
 	if other, _ := transcript(t, 8); slices.Equal(log, other) {
-		t.Error("two seeds, one order")
+		t.Error("two different seeds gave the same order of callbacks")
 	}
 	if pongs := strings.Count(strings.Join(log, "\n"), "pong="); pongs < 20 {
 		t.Errorf("%d pongs heard in %d callbacks: the handlers did too little", pongs, len(log))
 	}
 }
 
-// A handler may do all but advance time. What it causes comes after what is
-// waiting, in the same instant, and never inside of it.
+// A handler may do anything except advance time. The callbacks that it causes run after those
+// already queued, at the same virtual time, and never inside the handler.
 func TestHandlerMayCallBack(t *testing.T) {
 	l := New(t, Options{Nodes: 4, Seed: 1})
 	n := l.Node(0)
@@ -345,7 +345,7 @@ func TestHandlerMayEndItsNode(t *testing.T) {
 		t.Errorf("heard %v, want %v", heard, want)
 	}
 	if n.closed != true || l.Node(2).closed != true {
-		t.Error("a node that a handler killed runs")
+		t.Error("a node is still running after a handler killed it")
 	}
 	l.Node(0).OnEvent(func(e Event) {
 		if e.Kind == Died && l.Node(1).closed {
@@ -451,12 +451,12 @@ func TestEventsSayWhoAndWhy(t *testing.T) {
 		seen[e.Kind] = e
 	}
 	if e := seen[Died]; e.Member.Name != "n4" || e.Member.State != member.Dead || e.Reason == "" || e.By.IsZero() {
-		t.Errorf("the death is told as %+v", e)
+		t.Errorf("the event for the death is %+v", e)
 	}
 	if e := seen[Left]; e.Member.Name != "n3" || e.Reason != "goodbye" || e.By != l.Node(3).ID() {
-		t.Errorf("the goodbye is told as %+v", e)
+		t.Errorf("the event for the goodbye is %+v", e)
 	}
 	if e := seen[Suspected]; e.Member.Name != "n4" || e.Time.Before(Birth()) {
-		t.Errorf("the suspicion is told as %+v", e)
+		t.Errorf("the event for the suspicion is %+v", e)
 	}
 }

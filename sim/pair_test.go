@@ -40,10 +40,10 @@ func TestTheSurvivorOfTwo(t *testing.T) {
 			return len(standby.Discovery().Members()) == 1
 		})
 		if leased() {
-			t.Errorf("%s: it goes on alone, and the other keeps its lease", tt.name)
+			t.Errorf("%s: the standby took over, but the failed node still holds its lease", tt.name)
 		}
 		if took > tt.takesOver || tt.wait && took < core.LAN().SuspicionMax {
-			t.Errorf("%s: unreachable after %v, without it after %v", tt.name, unreachable, took)
+			t.Errorf("%s: unreachable after %v, takeover after %v", tt.name, unreachable, took)
 		}
 		l.Start(0)
 		l.AdvanceUntil(10*time.Second, "full views", l.Full)

@@ -36,10 +36,10 @@ func TestProcessingIsSerialisedPerNode(t *testing.T) {
 		c.send(1, 2, packet)
 	}
 	c.Run(50 * time.Millisecond)
-	// Two arrive at 11 ms, and two at 12 ms, when the second of the first is at work.
+	// Two arrive at 11 ms, and two at 12 ms, while the second packet is being processed.
 	want := []time.Duration{latency + 2*work, latency + 3*work, latency + 4*work, latency + 5*work}
 	if !slices.Equal(p.at, want) {
-		t.Errorf("given at %v, want %v", p.at, want)
+		t.Errorf("delivered at %v, want %v", p.at, want)
 	}
 }
 

@@ -22,7 +22,7 @@ func refusing(t testing.TB, n int, seed uint64, observe func(int, time.Duration,
 	return c
 }
 
-// The host of a process that has crashed says so.
+// The host of a crashed process refuses its traffic, so the crash is detected quickly.
 func TestACrashIsKnownToAllWithinTwoSeconds(t *testing.T) {
 	for _, n := range []int{3, 5, 32} {
 		var took []time.Duration
@@ -40,13 +40,13 @@ func TestACrashIsKnownToAllWithinTwoSeconds(t *testing.T) {
 	}
 }
 
-// firewall refuses what is sent to one node, from a moment on. A stateful one lets
-// through what answers the node, for two minutes after the last packet of it.
+// firewall refuses traffic to one node from a given time on. A stateful firewall lets replies to
+// the node through for two minutes after the node's last packet.
 type firewall struct {
 	node          int
 	streams, rest bool // what it refuses
 	stateful      bool
-	loss          int // of a hundred datagrams, on all links
+	loss          int // percent of datagrams, on all links
 	clock         func() time.Duration
 	from          time.Duration
 	talked        map[int]time.Duration
@@ -99,8 +99,8 @@ func TestAFirewallThatRefusesKillsNobody(t *testing.T) {
 	}
 }
 
-// A process that restarts within half a second is not declared dead. After a longer pause, only
-// its former life may be.
+// A process that restarts within half a second is not declared dead. After a longer pause, only its
+// previous epoch may be.
 func TestAQuickRestartIsNoDeath(t *testing.T) {
 	for _, n := range []int{3, 32} {
 		for _, gap := range []time.Duration{50 * time.Millisecond, 400 * time.Millisecond, time.Second} {
@@ -121,7 +121,7 @@ func TestAQuickRestartIsNoDeath(t *testing.T) {
 				until(t, c, 10*time.Second, "full views", c.Full)
 				c.Run(10 * time.Second)
 				if deaths := c.Stats().Deaths; wrong > 0 || gap < time.Second/2 && deaths > 0 {
-					t.Errorf("%d nodes, back after %v, seed %d: %d deaths, %d of them of the life that runs", n, gap, seed, deaths, wrong)
+					t.Errorf("%d nodes, back after %v, seed %d: %d deaths, %d of them of the current epoch", n, gap, seed, deaths, wrong)
 				}
 			}
 		}

@@ -8,8 +8,8 @@ import (
 	"github.com/hearsay-gossip/hearsay/sim"
 )
 
-// A node that was away for longer than members are remembered takes nothing from the
-// others, although it had overwritten what they hold.
+// A node that was away for longer than members are remembered does not replace the others' value of
+// a key, although it overwrote that key while it was away.
 func TestTheReturnOfAForgottenNodeTakesNothingAway(t *testing.T) {
 	timing := core.LAN()
 	timing.DeadRetention = 10 * time.Minute
@@ -25,7 +25,7 @@ func TestTheReturnOfAForgottenNodeTakesNothingAway(t *testing.T) {
 	l.Advance(5 * time.Second)
 	l.Cut([]int{0, 1, 2, 3}, []int{4})
 	l.Advance(time.Minute)
-	if _, err := l.Node(0).Facts("").Delete(t.Context(), "other"); err != nil { // a round needs something to forget
+	if _, err := l.Node(0).Facts("").Delete(t.Context(), "other"); err != nil { // leaves a tombstone to collect
 		t.Fatal(err)
 	}
 	put(4, "mine", "2")
@@ -34,7 +34,7 @@ func TestTheReturnOfAForgottenNodeTakesNothingAway(t *testing.T) {
 	l.Advance(10 * time.Minute)
 	for i, n := range l.Running() {
 		if f, ok := n.Facts("").Get("mine"); !ok || f.Value != "1" {
-			t.Errorf("%d holds %q, want what four of five had", i, f.Value)
+			t.Errorf("node %d holds %q, want the value that four of five nodes had", i, f.Value)
 		}
 	}
 }

@@ -78,7 +78,7 @@ func TestSlowNodeAnswersLate(t *testing.T) {
 	c.Slow(4, 900*time.Millisecond)
 	c.Run(2 * time.Minute)
 	if s := c.Stats(); s.Suspicions == 0 {
-		t.Error("nobody doubts a node that takes 0.9 s for each input")
+		t.Error("a node that takes 0.9 s for each input was not suspected")
 	}
 	c.Slow(4, 0)
 	until(t, c, 2*time.Minute, "full views", c.Full)

@@ -11,7 +11,7 @@ import (
 	"github.com/hearsay-gossip/hearsay/core/facts"
 )
 
-// clockReports collects what nodes report of wrong clocks: by whom, of whom, by how much.
+// clockReports collects reports of wrong clocks: the reporter, the subject and the offset.
 type clockReports struct {
 	cluster *Cluster
 	all     []string
@@ -39,7 +39,7 @@ func skewed(t *testing.T, nodes int, wrong map[int]time.Duration) (*Cluster, *cl
 	return r.cluster, r
 }
 
-// dated returns how far ahead of a right clock a node dates its next write.
+// dated returns how far the timestamp of a node's next write is ahead of the true time.
 func dated(c *Cluster, node int, key string) time.Duration {
 	in := &core.Write{Change: facts.Change{Key: key, Value: "v"}}
 	c.Step(node, in)
@@ -47,8 +47,8 @@ func dated(c *Cluster, node int, key string) time.Duration {
 	return time.Duration(millis-wall(c.now).UnixMilli()) * time.Millisecond
 }
 
-// One wrong clock among several is found by all, and its node dates what it writes by the
-// clocks of the others, also while it is cut off. When the clock is put right, it is used again.
+// All nodes detect one wrong clock among several. Its node timestamps writes by the clocks of the
+// others, also while it is cut off. When the clock is corrected, the node uses it again.
 func TestOneWrongClockIsFound(t *testing.T) {
 	const day = 24 * time.Hour
 	for _, off := range []time.Duration{day, -day, 1830 * time.Second, 3 * time.Second} {
@@ -70,7 +70,7 @@ func TestOneWrongClockIsFound(t *testing.T) {
 		reports.all = nil
 		c.Skew(2, 0)
 		if ahead := c.Machine(2).ClockAhead(); ahead != 0 || !slices.Equal(reports.all, []string{"2 of 2: 0s"}) {
-			t.Errorf("off by %v: put right, it is %v ahead; reported %q", off, ahead, reports.all)
+			t.Errorf("off by %v: the corrected clock is %v ahead; reported %q", off, ahead, reports.all)
 		}
 	}
 }
@@ -91,7 +91,7 @@ func TestTwoNodesWithDifferentClocksUseTheMean(t *testing.T) {
 	}
 }
 
-// A value for some seconds holds as long at both of two members, whatever their clocks show and
+// A value with a TTL lasts equally long at both of two members, whatever their clocks show and
 // whichever of them wrote it.
 func TestValuesExpireTogetherAtTwoMembers(t *testing.T) {
 	for _, off := range []time.Duration{10 * time.Second, time.Minute, -1830 * time.Second} {
@@ -115,7 +115,7 @@ func TestValuesExpireTogetherAtTwoMembers(t *testing.T) {
 	}
 }
 
-// Clocks that are a little apart are right, and nobody says anything.
+// Clocks that differ only a little are not reported as wrong.
 func TestSmallDifferencesOfClocksDoNotMatter(t *testing.T) {
 	_, reports := skewed(t, 3, map[int]time.Duration{1: time.Second, 2: -900 * time.Millisecond})
 	if len(reports.all) > 0 {

@@ -42,7 +42,7 @@ func TestAValueHidesAllThatItCameFrom(t *testing.T) {
 	third := follow(eve, 2, second)
 	apart := ann("\x00text")
 	if shows(first, third) || shows(second, third) || !shows(third, first, second) || !shows(apart, third) {
-		t.Error("third came from first and second, and knew nothing of apart")
+		t.Error("wrong values are hidden: third must hide first and second, but not apart")
 	}
 
 	liar := writerOf(4)
@@ -50,7 +50,7 @@ func TestAValueHidesAllThatItCameFrom(t *testing.T) {
 	lie.add(epochOf(first.Dot()), ^uint64(0))
 	bad := liar(lie.encode() + "text")
 	if shows(apart, bad) {
-		t.Error("what a value says is not taken")
+		t.Error("a value is visible although another value claims to replace it")
 	}
 	if honest := follow(ann, 4, bad); !shows(honest) { // ann has written three
 		t.Error("ann's next value hides itself")

@@ -11,6 +11,6 @@ func TestEveryKindHasAName(t *testing.T) {
 		names[k.String()] = true
 	}
 	if EventKind(0).String() != "unknown" || eventKindEnd.String() != "unknown" {
-		t.Error("a number that is no kind has a name")
+		t.Error("String of an invalid EventKind is not \"unknown\"")
 	}
 }

@@ -7,7 +7,7 @@ import (
 	"time"
 )
 
-// Every field of a member counts.
+// Two members that differ in any one field are not equal.
 func TestMembersAreEqualInAllOrNot(t *testing.T) {
 	var plain Member
 	if same := plain; !plain.Equal(&same) {

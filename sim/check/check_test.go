@@ -51,8 +51,8 @@ func TestSunnyClusterViolatesNothing(t *testing.T) {
 	}
 }
 
-// Loss, cuts, crashes, restarts, freezes, goodbyes and facts: the protocol keeps
-// its word, and every invariant is put to the test.
+// No invariant is violated under loss, cuts, crashes, restarts, freezes, goodbyes and writes, and
+// the invariants are really checked.
 func TestFaultsViolateNothing(t *testing.T) {
 	var checks [invariants]uint64
 	for seed := range uint64(8) {

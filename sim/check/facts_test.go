@@ -10,11 +10,11 @@ import (
 	"github.com/hearsay-gossip/hearsay/wire"
 )
 
-// liar is a store that may say something else than it knows.
+// liar is a store that can give wrong answers.
 type liar struct {
 	*facts.Store
-	forgets wire.Dot // a write that it denies
-	shows   string   // the key of which it shows the value for any other
+	forgets wire.Dot // a write that Has denies
+	shows   string   // if set, Lookup returns this key's entry for every key
 }
 
 func (l *liar) Has(d wire.Dot) bool { return d != l.forgets && l.Store.Has(d) }
@@ -34,7 +34,7 @@ func (l *liar) Lookup(key string) *facts.Entry {
 	return l.Store.Lookup(key)
 }
 
-// Each rule is broken by a store that lies, and by nothing else.
+// Each rule is violated by a store that gives wrong answers, and not by a correct one.
 func TestLiesOfAStoreAreFound(t *testing.T) {
 	for _, tt := range []struct {
 		name string

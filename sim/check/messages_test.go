@@ -9,8 +9,8 @@ import (
 	"github.com/hearsay-gossip/hearsay/core/effect"
 )
 
-// listeners returns a formed cluster with a checker of messages, and what
-// publishes on it.
+// listeners forms a cluster and returns a cast with its checker of messages and a function that
+// publishes.
 func listeners(t *testing.T, n int) (c *cast) {
 	t.Helper()
 	cluster, checker := formed(t, n)
@@ -28,7 +28,7 @@ func listeners(t *testing.T, n int) (c *cast) {
 	}}
 }
 
-// cast has a checker of messages, and tells it what nodes never said.
+// cast feeds made-up node outputs to a checker of messages.
 type cast struct {
 	t       *testing.T
 	m       *Messages
@@ -39,7 +39,7 @@ func (c *cast) says(node int, e core.Event) {
 	c.m.Stepped(node, c.m.cluster.Now(), &core.Output{Events: []core.Event{e}})
 }
 
-// received says that a node delivers a message of node 0.
+// received tells the checker that a node delivered a message of node 0.
 func (c *cast) received(node int, seq uint64, payload string, ordered bool) {
 	c.says(node, core.Event{Kind: effect.MessageReceived, ID: c.m.cluster.ID(0), Epoch: 1, Seq: seq, Value: []byte(payload), Ordered: ordered})
 }
@@ -106,14 +106,14 @@ func TestLossesAreWhatIsNeitherDeliveredNorMissed(t *testing.T) {
 		t.Errorf("%+v, want %+v", got, want)
 	}
 	if losses(0, true); len(got) != 0 {
-		t.Errorf("%+v of nodes younger than the window", got)
+		t.Errorf("losses %+v for nodes younger than the window, want none", got)
 	}
 	if losses(c.m.cluster.Now()+1, false); len(got) != 0 {
-		t.Errorf("%+v since then", got)
+		t.Errorf("losses %+v since a time in the future, want none", got)
 	}
 	c.m.Started(3, c.m.cluster.Now(), 2)
 	if losses(0, false); len(got) != 1 {
-		t.Errorf("%+v, and node 4 has restarted", got)
+		t.Errorf("losses %+v after node 4 restarted, want one", got)
 	}
 	c.says(2, core.Event{Kind: effect.MemberForgotten, ID: c.m.cluster.ID(0)})
 	c.m.cluster.Run(time.Second)
@@ -125,7 +125,7 @@ func TestLossesAreWhatIsNeitherDeliveredNorMissed(t *testing.T) {
 func TestKeptBroadcastsBeyondTheLimitsAreFound(t *testing.T) {
 	c := listeners(t, 3)
 	c.publish(0, "a", false)
-	c.m.AtRest(0) // it keeps what it has just said
+	c.m.AtRest(0) // node 0 still keeps the message that it has just published
 	expectViolation(t, c.m.Checker, B4, 0)
 	for _, limits := range []broadcast.Limits{{WindowBytes: 1, InFlight: 1024}, {WindowBytes: 16 << 20}} {
 		c = listeners(t, 3)
@@ -137,7 +137,7 @@ func TestKeptBroadcastsBeyondTheLimitsAreFound(t *testing.T) {
 	c = listeners(t, 3)
 	seq := c.publish(0, "a", true)
 	if _, _, _, busy := c.m.Backlog([]int{0, 1, 2}); !busy {
-		t.Error("nothing is under way, and it was not sent")
+		t.Error("Backlog is not busy right after a message was published")
 	}
 	c.m.cluster.Run(2 * time.Minute)
 	c.m.AtRest(0)
@@ -146,10 +146,10 @@ func TestKeptBroadcastsBeyondTheLimitsAreFound(t *testing.T) {
 		t.Error(v)
 	}
 	if _, _, _, busy := c.m.Backlog([]int{0, 1, 2}); busy {
-		t.Error("something is under way after two minutes")
+		t.Error("Backlog is still busy after two minutes")
 	}
 	if node, ok := c.m.Reached([]int{0, 1, 2}, 0, 1, seq); ok || node != 1 {
-		t.Errorf("it has reached node %d, and nobody said so", node+1)
+		t.Errorf("Reached returned node %d or true, want node 2 and false", node+1)
 	}
 	if reached, live, done := c.m.Receipt(0, 1, seq); reached != 1 || live != 3 || done {
 		t.Errorf("a receipt of %d of %d, done: %v", reached, live, done)

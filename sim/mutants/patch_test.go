@@ -26,7 +26,7 @@ func TestEveryPatchApplies(t *testing.T) {
 		}
 		for path, text := range changed {
 			if _, err := format.Source(text); err != nil {
-				t.Errorf("%s: %s is no Go: %v", m.Name, path, err)
+				t.Errorf("%s: %s is not valid Go: %v", m.Name, path, err)
 			}
 		}
 		if !m.Harmless {

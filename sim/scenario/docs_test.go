@@ -9,8 +9,8 @@ import (
 	"testing"
 )
 
-// The page that describes the language names everything in it, and its example
-// does what it expects of itself.
+// docs/simulator.md names every word of the scenario language, and its example meets its own
+// expectations.
 func TestDocumentationIsComplete(t *testing.T) {
 	data, err := os.ReadFile("../../docs/simulator.md")
 	if err != nil {
@@ -31,7 +31,7 @@ func TestDocumentationIsComplete(t *testing.T) {
 		t.Fatal("docs/simulator.md has no example of a scenario")
 	}
 	example, _, _ = strings.Cut(example, "```")
-	// It must hold whatever the random seed draws, not by luck of one.
+	// The example must pass with many random seeds, not just with a lucky one.
 	opts := options(t, "nodes 30\n"+example)
 	const seeds = 40
 	results, err := RunSeeds(t.Context(), opts, seeds, runtime.GOMAXPROCS(0), nil)

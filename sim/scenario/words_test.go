@@ -19,7 +19,7 @@ import (
 	"github.com/hearsay-gossip/hearsay/wire"
 )
 
-// options returns those of a script on its own terms.
+// options returns the options to run a script with its own profile and network.
 func options(t *testing.T, text string) Options {
 	t.Helper()
 	s := parse(t, text)
@@ -36,7 +36,7 @@ func play(t *testing.T, text string) *Result {
 	return res
 }
 
-// said reports whether the script did what begins with a text, and when.
+// said returns the time of the first log entry that begins with text, and whether there is one.
 func said(res *Result, text string) (time.Duration, bool) {
 	for _, e := range res.Log {
 		if strings.HasPrefix(e.Text, text) {
@@ -46,7 +46,7 @@ func said(res *Result, text string) (time.Duration, bool) {
 	return 0, false
 }
 
-// Each word does what it says: the script itself looks.
+// Each word of the scenario language works. The script's own expectations check that.
 func TestEveryWordWorks(t *testing.T) {
 	used := make(map[string]bool)
 	for _, script := range []string{
@@ -80,7 +80,7 @@ func TestEveryWordWorks(t *testing.T) {
 	}
 	for _, word := range append(wordNames(), slices.Sorted(maps.Keys(figures))...) {
 		if !used[word] {
-			t.Errorf("%s is not tried", word)
+			t.Errorf("the script does not use %s", word)
 		}
 	}
 }
@@ -138,7 +138,7 @@ func TestFailedExpectationSaysWhatWasSeen(t *testing.T) {
 			t.Errorf("%q: error %v, want %s", script, err, want)
 		}
 		if res == nil || len(res.Expectations) != 1 || res.Expectations[0].OK {
-			t.Errorf("%q: the result does not show it", script)
+			t.Errorf("%q: the result does not show the failed expectation", script)
 		}
 	}
 }
@@ -170,10 +170,10 @@ func TestVerdictsAcrossACutAreNotFalse(t *testing.T) {
 	if res.FalsePositives != 0 || res.CutVerdicts != 2*4*6 || !res.Converged {
 		t.Errorf("%d false, %d across the cut, converged %v", res.FalsePositives, res.CutVerdicts, res.Converged)
 	}
-	// Node 1 hears nothing and says everything: the others are well.
+	// Node 1 can send but receives nothing. The other nodes are healthy.
 	res = play(t, "nodes 10\nat 1s loss 100% {2..n} -> 1\nat 2m end")
 	if res.FalsePositives == 0 || res.CutVerdicts != 0 {
-		t.Errorf("%d false, %d across a cut that there is not", res.FalsePositives, res.CutVerdicts)
+		t.Errorf("%d false verdicts and %d across a cut, want some and 0", res.FalsePositives, res.CutVerdicts)
 	}
 }
 
@@ -197,8 +197,8 @@ func TestSpreadIsMeasuredOverLiveNodes(t *testing.T) {
 	}
 }
 
-// With links of 10 ms and no faults everything about an event is known
-// beforehand: who needs how many hops, and that each gets one copy.
+// With links of 10 ms and no faults the spread of a message is predictable: how many hops it takes
+// to each node, and that each node gets one copy.
 func TestBroadcastIsMeasured(t *testing.T) {
 	const head = "nodes %d\nlatency 10ms\njitter 0s\nat 0s broadcast %s from 3\nafter 1s end"
 	for _, tt := range []struct {
@@ -230,7 +230,7 @@ func TestBroadcastIsMeasured(t *testing.T) {
 	}
 }
 
-// Chunks are parts of a copy: the figure does not grow with the size.
+// The chunks of a message count as one copy, so the number of copies does not grow with the size.
 func TestChunksAreCountedInCopies(t *testing.T) {
 	res := play(t, "nodes 12\nat 0s broadcast 1MiB from 3\nafter 5s expect reached 100%\nthen end")
 	e := res.Events
@@ -260,7 +260,7 @@ func TestRefusedBroadcastsAreCounted(t *testing.T) {
 		t.Errorf("%+v", e)
 	}
 	if _, ok := said(res, "node 1: "); !ok {
-		t.Errorf("the story does not tell: %v", res.Log)
+		t.Errorf("the log has no entry for node 1: %v", res.Log)
 	}
 }
 

@@ -58,7 +58,7 @@ func TestAPlanIsPlayedAsItWasWritten(t *testing.T) {
 		Run(p, func(line string) { told[i] = append(told[i], line) })
 	}
 	if len(told[0]) < 1000 || !slices.Equal(told[0], told[1]) {
-		t.Errorf("a plan and its copy went different ways, in %d and %d lines", len(told[0]), len(told[1]))
+		t.Errorf("a plan and its copy gave different or too short logs, of %d and %d lines", len(told[0]), len(told[1]))
 	}
 }
 
@@ -75,7 +75,7 @@ func TestPlansThatCannotBePlayed(t *testing.T) {
 
 func TestShrinkingLeavesWhatMatters(t *testing.T) {
 	plan := Draw(3)
-	deletes := func(p *Plan) *check.Violation { // it takes two, and a bad network
+	deletes := func(p *Plan) *check.Violation { // fails on two deletes and a bad network
 		count := 0
 		for i := range p.Acts {
 			if p.Acts[i].Do == Delete {
@@ -92,8 +92,8 @@ func TestShrinkingLeavesWhatMatters(t *testing.T) {
 	}
 }
 
-// A node that was away for longer than members are remembered takes what the others have,
-// and is told which of its writes they never saw and gave up, even if a companion saw them.
+// A node that was away for longer than members are remembered adopts the others' state. It is told
+// which of its writes they never saw and gave up, even if a node on its side of the cut saw them.
 func TestUnsentWritesSurfaceAfterALongAbsence(t *testing.T) {
 	at := func(seconds int) swarm.Duration { return swarm.Duration(time.Duration(seconds) * time.Second) }
 	for i, away := range [][]int{{4}, {4, 5}, {4}, {4, 5}} {
@@ -102,9 +102,9 @@ func TestUnsentWritesSurfaceAfterALongAbsence(t *testing.T) {
 			{At: at(25), Do: Put, Node: 1, Key: "short-lived"},
 			{At: at(30), Do: Cut, Side: away, For: at(360)},
 			{At: at(40), Do: Put, Node: 4, Key: "unsent"},
-			{At: at(50), Do: Delete, Node: 1, Key: "short-lived"}, // something to forget
+			{At: at(50), Do: Delete, Node: 1, Key: "short-lived"}, // leaves a tombstone to collect
 		}}
-		if i > 1 { // a member that has written nothing before is given up as well
+		if i > 1 { // the same holds for a member with no earlier writes
 			plan.Acts = slices.Delete(plan.Acts, 0, 1)
 		}
 		var told []string

@@ -70,8 +70,7 @@ func TestRunsAreGivenUp(t *testing.T) {
 	}
 }
 
-// Each seed in processes of their own, on one and on two processors, gives the
-// hash that it gives here.
+// Each seed gives the same hash here as in separate processes, on one and on two processors.
 func TestSameHashInEveryProcess(t *testing.T) {
 	want := hashes()
 	for _, procs := range []string{"1", "2"} {
@@ -109,7 +108,7 @@ func hashes() string {
 	return b.String()
 }
 
-// Every schedule that ever failed passes, and says why it failed.
+// Every schedule that ever failed now passes, and its file records why it failed.
 func TestRegressions(t *testing.T) {
 	files, err := filepath.Glob("../testdata/regressions/*.json")
 	if err != nil || len(files) == 0 {
@@ -125,7 +124,7 @@ func TestRegressions(t *testing.T) {
 			t.Fatalf("%s: %v", file, err)
 		}
 		if s.Cause == "" || s.Found == nil {
-			t.Errorf("%s: it does not say what it found, and why", file)
+			t.Errorf("%s: the file lacks the violation or its cause", file)
 		}
 		result, err := Run(s, Options{})
 		if err != nil {
@@ -145,18 +144,18 @@ func TestDrawIsAFunctionOfTheSeed(t *testing.T) {
 			t.Fatalf("seed %v: %v", seed, err)
 		}
 		if !bytes.Equal(s.Encode(), Draw(seed, Limits{}).Encode()) {
-			t.Fatalf("seed %v: two schedules", seed)
+			t.Fatalf("seed %v: the same seed gave two different schedules", seed)
 		}
 		parsed, err := Parse(s.Encode())
 		if err != nil || !bytes.Equal(parsed.Encode(), s.Encode()) {
-			t.Fatalf("seed %v: a file says something else: %v", seed, err)
+			t.Fatalf("seed %v: the schedule changed when encoded and parsed: %v", seed, err)
 		}
 		if s.sunny() {
 			sunny++
 		}
 	}
 	if sunny < 5 || sunny > 40 {
-		t.Errorf("%d sunny days of 300, want about 15", sunny)
+		t.Errorf("%d of 300 schedules have no faults, want about 15", sunny)
 	}
 }
 
@@ -188,8 +187,8 @@ func TestWrongSchedulesAreErrors(t *testing.T) {
 	}
 }
 
-// The luck of a packet inside a fault does not depend on other faults, or
-// leaving one out would change the run that the others made.
+// The random choices of a fault do not depend on other faults. Otherwise removing one fault would
+// change what the others do.
 func TestFaultsDoNotShareLuck(t *testing.T) {
 	s := &Schedule{Seed: 7, Nodes: 4, Seeds: 1, Preset: "LAN", Horizon: Duration(time.Minute), Faults: []Fault{
 		{ID: 5, At: Duration(5 * time.Second), Op: Loss, Share: 0.5, For: Duration(30 * time.Second)},
@@ -208,8 +207,8 @@ func TestFaultsDoNotShareLuck(t *testing.T) {
 	}
 }
 
-// A schedule that fails for one reason among many is left with that reason. The
-// stand-in for a run fails if node 2 crashes while it is cut from node 3.
+// Shrinking removes the faults that a failure does not need. The stand-in for a run fails if node 2
+// crashes while it is cut from node 3.
 func TestShrinkLeavesWhatMatters(t *testing.T) {
 	fails := func(s *Schedule) *Result {
 		var crash, cut bool
@@ -260,7 +259,7 @@ func TestTaleTellsTheEnd(t *testing.T) {
 	text := strings.Join(lines, "\n")
 	for _, want := range []string{"*** fault 1: crash n2 for 10s", "n2 ends", "n2 starts in epoch 2", "member-joined n2 alive 1.0", "*** the core agrees"} {
 		if !strings.Contains(text, want) {
-			t.Errorf("the tale does not say %q", want)
+			t.Errorf("the log of the run does not contain %q", want)
 		}
 	}
 }

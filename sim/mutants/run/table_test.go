@@ -8,7 +8,7 @@ import (
 	"github.com/hearsay-gossip/hearsay/sim/mutants"
 )
 
-// Rows of mutants that were not run stay as they were, and what they took counts.
+// Rows of mutants that were not run stay as they were, and their runs count in the summary.
 func TestWriteKeepsWhatDidNotRun(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "page.md")
 	rows := []row{
@@ -47,6 +47,6 @@ func TestWriteKeepsWhatDidNotRun(t *testing.T) {
 		t.Fatal(err)
 	}
 	if err := write(path, done, nil); err == nil {
-		t.Error("it writes to a page without marks")
+		t.Error("write accepted a page without markers")
 	}
 }
