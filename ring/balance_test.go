@@ -17,7 +17,7 @@ type spread struct {
 	smallest         float64
 }
 
-// measure makes rings of n members with IDs of their own each.
+// measure makes rings of n members, each ring with different IDs.
 func measure(t testing.TB, rings, n, tokens int) spread {
 	s := spread{smallest: math.Inf(1)}
 	var squares float64

@@ -99,7 +99,7 @@ func TestRingsFollowTheCluster(t *testing.T) {
 	r.Restart(11)
 	r.until(20*time.Second, "the restarted on the ring", all, 12)
 	if m, _ := r.of[0].Ring().Member(r.Node(11).ID()); m.Epoch < 2 {
-		t.Errorf("the new life on the ring is %+v", m)
+		t.Errorf("the ring has the restarted member as %+v, want a new epoch", m)
 	}
 
 	if err := r.Node(3).Leave(); err != nil {
@@ -144,7 +144,7 @@ func TestNobodyIsPlacedByHalfOfItsFacts(t *testing.T) {
 	r.Restart(7)
 	r.until(time.Minute, "equal rings", sim.Span(0, 8), 8)
 	if seen == 0 {
-		t.Error("nothing was looked at")
+		t.Error("no ring member was checked")
 	}
 }
 
@@ -156,7 +156,7 @@ func TestUpdateOfOneIsEnough(t *testing.T) {
 	r.Advance(time.Minute)
 	before, after := r.of[0].Update()
 	if before != after {
-		t.Errorf("a look at everything finds %v, events had led to %v", after.Members(), before.Members())
+		t.Errorf("a full update gives %v, the updates by events gave %v", after.Members(), before.Members())
 	}
 	if before, after := r.of[0].Update(member.NodeID{}); before != after {
 		t.Error("a resync changes the ring")
@@ -261,7 +261,7 @@ func TestUpdatesFromManyGoroutines(t *testing.T) {
 	}
 	tasks.Wait()
 	if k.Ring().Len() != 0 {
-		t.Errorf("%v are on the ring, and all have left", k.Ring().Members())
+		t.Errorf("%v are still on the ring after all members have left", k.Ring().Members())
 	}
 }
 

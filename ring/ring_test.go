@@ -92,7 +92,7 @@ func TestOrderOfArrivalDoesNotMatter(t *testing.T) {
 		}
 		if !slices.Equal(got.positions, want.positions) || !slices.Equal(got.owners, want.owners) ||
 			!slices.Equal(got.members, want.members) || got.all != want.all || got.well != want.well {
-			t.Fatal("two rings of the same members")
+			t.Fatal("the same members gave two different rings")
 		}
 	})
 }
@@ -160,13 +160,13 @@ func TestStandInsAreWhoWouldFollow(t *testing.T) {
 		for k := range propertyKeys {
 			p := r.Replicas(key(k), doubted...)
 			if got, want := ids(p.Homes()), slowHomes(r, key(k), nil); !slices.Equal(got, want) {
-				t.Fatalf("doubt moved the homes of key %d from %v to %v", k, want, got)
+				t.Fatalf("doubting members moved the homes of key %d from %v to %v", k, want, got)
 			}
 			got, want := ids(p.Reachable()), slowHomes(r, key(k), doubtful)
 			slices.SortFunc(got, member.NodeID.Compare)
 			slices.SortFunc(want, member.NodeID.Compare)
 			if !slices.Equal(got, want) {
-				t.Fatalf("key %d is written to %v, without the doubted it would be kept by %v", k, got, want)
+				t.Fatalf("key %d is written to %v, want %v, its homes without doubted members", k, got, want)
 			}
 			checkHints(t, p, doubtful)
 		}
@@ -304,7 +304,7 @@ func TestSharesAreWhatKeysFind(t *testing.T) {
 	}
 }
 
-// A change of state alone shares the tokens; no change at all is the same ring.
+// A change of state alone reuses the tokens. Without a change, With returns the same ring.
 func TestRingsShareWhatIsEqual(t *testing.T) {
 	all := cluster(5, 5)
 	r := mustNew(t, Options{}, all)
@@ -355,13 +355,13 @@ func TestEmptyAndLonely(t *testing.T) {
 	lonely := mustNew(t, Options{}, []Member{one})
 	p := lonely.Replicas(key(1))
 	if len(p) != 1 || p[0].ID != one.ID || !p[0].Doubted || len(p.Reachable()) != 0 || lonely.Share(one.ID) != 1 {
-		t.Errorf("a lonely suspect makes %+v", p)
+		t.Errorf("a ring with one suspect member gives %+v", p)
 	}
 	if r, ok := p.Find(one.ID); !ok || r.ID != one.ID {
-		t.Error("a place is not found")
+		t.Error("Find misses a member of the list")
 	}
 	if _, ok := p.Find(id(2)); ok {
-		t.Error("a place is found that is none")
+		t.Error("Find returns a member that is not in the list")
 	}
 }
 

@@ -40,7 +40,7 @@ type node struct {
 
 	mu   sync.Mutex
 	disk *seal.Ring
-	file *seal.Ring // what an operator has written since it was looked at
+	file *seal.Ring // what an operator has written since the last read
 	full error      // of the disk
 }
 
@@ -169,7 +169,7 @@ func (c *cluster) lose(share float64) {
 	c.loss = share
 }
 
-// suspicions counts all that there ever were.
+// suspicions returns the total number of suspicions on all nodes.
 func (c *cluster) suspicions() (sum uint64) {
 	for _, n := range c.nodes {
 		sum += n.Stats().Suspicions
@@ -177,7 +177,7 @@ func (c *cluster) suspicions() (sum uint64) {
 	return sum
 }
 
-// quiet fails the test if anybody was ever suspected.
+// quiet fails the test if any member was ever suspected.
 func (c *cluster) quiet() {
 	c.t.Helper()
 	for _, n := range c.nodes {

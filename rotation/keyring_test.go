@@ -67,7 +67,7 @@ func TestAMemberThatIsGoneHoldsStepsUp(t *testing.T) {
 			t.Fatalf("install again: %+v, %v", step, err)
 		}
 
-		time.Sleep(time.Second) // all know what it has
+		time.Sleep(time.Second) // all nodes learn which keys the member has
 
 		// A member that has the new key cannot delay its use, but it can delay the removal of the
 		// old key.
@@ -211,8 +211,8 @@ func TestAFullDiskIsNamed(t *testing.T) {
 	})
 }
 
-// An operator who replaces all files by new ones in one go, as with a Kubernetes secret, loses
-// nobody: the agents take the steps by themselves.
+// An operator may replace all key files at once, as with a Kubernetes secret. No member is
+// lost: the agents take the steps by themselves.
 func TestAReplacedFileIsFollowedStepByStep(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newCluster(t, 5)

@@ -12,7 +12,7 @@ import (
 
 var nodes = flag.Int("nodes", 20, "size of the cluster that replaces its key under loss")
 
-// A cluster that loses one datagram in twenty replaces its key within half a minute. Nobody is
+// A cluster that loses one datagram in twenty replaces its key within half a minute. No member is
 // suspected, and no message is lost.
 func TestAKeyIsReplacedUnderLoss(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
@@ -59,7 +59,7 @@ func TestAKeyIsReplacedUnderLoss(t *testing.T) {
 		took := time.Since(begun)
 		t.Logf("installed after %v, used after %v, removed after %v", installed, used, took)
 		if took > 30*time.Second {
-			t.Errorf("it took %v", took)
+			t.Errorf("the rotation took %v", took)
 		}
 		<-sent
 		if n := <-received; n != messages {

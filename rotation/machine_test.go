@@ -18,18 +18,18 @@ func TestADeliveredKeySaysNothingOfTheOthers(t *testing.T) {
 	members, fresh := []view.Member{{Self: true}, bob}, seal.KeyID{9}
 	m.delivered(bob.ID, fresh)
 	if missing := m.lacking(fresh, members, nil); len(missing) != 0 {
-		t.Errorf("it lacks the key: %v", missing)
+		t.Errorf("bob is reported to lack the delivered key: %v", missing)
 	}
 	if missing := m.behind(fresh, members, nil); len(missing) != 1 {
-		t.Errorf("it is taken to seal with a key that it was just given")
+		t.Errorf("bob is assumed to seal with a key that was only delivered")
 	}
 	if missing := m.keeping(ring.Primary(), members, nil); len(missing) != 1 {
-		t.Errorf("it is taken to have dropped the old key")
+		t.Errorf("bob is assumed to have dropped the old key")
 	}
 }
 
-// A member that answers to a key takes part in rotations, even if its account has not come yet, and
-// is not there when other news of the member comes.
+// A member that replies to a key delivery takes part in rotations before its account arrives.
+// Other updates about the member, which have no account yet, do not change that.
 func TestAnAnswerCountsBeforeTheAccount(t *testing.T) {
 	m := newMachine(seal.DevRing("answered"), nil)
 	bob := view.Member{ID: member.NodeID{1}, Name: "bob", State: member.Alive}

@@ -9,8 +9,8 @@ import (
 	"github.com/hearsay-gossip/hearsay/seal"
 )
 
-// Members that get each file by a restart, one by one, hear of no use of the new key. The old one
-// is retired all the same, and removed once the file lacks it.
+// Members that get each key file through a restart, one by one, never see a Use of the new key. The
+// old key is still retired, and is removed once the file lacks it.
 func TestAKeyThatRestartsReplacedCanBeRemoved(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newCluster(t, 4)

@@ -106,7 +106,7 @@ func (p *play) reached(i, j int) bool {
 	return up(i) && up(j) && slices.Contains(p.cut, i) == slices.Contains(p.cut, j)
 }
 
-// install gives a key to all that are reached and share a key.
+// install gives a key to all reachable hosts that share a key with the sender.
 func (p *play) install(i int, id seal.KeyID) {
 	h := p.hosts[i]
 	secret, _ := h.ring.Secret(id)
@@ -168,7 +168,7 @@ func (p *play) settled(h *host) bool {
 }
 
 // Operators at any host take any step that is not refused, while hosts are cut off, crash and
-// come back. In the end all seal with one key, and nobody has one that was removed.
+// come back. In the end all hosts seal with one key, and none has a key that was removed.
 func TestNoLegalOrderOfStepsPartsMembers(t *testing.T) {
 	for seed := range uint64(*seeds) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {

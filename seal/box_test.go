@@ -135,7 +135,7 @@ func TestMaxOverheadIsReachedAndNeverExceeded(t *testing.T) {
 	}
 }
 
-// Every bit of a packet counts, on a live session and on an unknown one.
+// Flipping any bit makes a packet invalid, on a live session and on an unknown one.
 func TestEveryFlippedBitIsRefused(t *testing.T) {
 	a, b := testBox(t, 1, 1), testBox(t, 2, 1)
 	first := sealTo(t, a, 0, b, "first words")
@@ -300,7 +300,7 @@ func TestSealAndOpenRunSideBySide(t *testing.T) {
 		t.Fatal(err)
 	}
 	const packets = 500
-	errs := make(chan error, 4*packets+1) // every result: nobody waits to report
+	errs := make(chan error, 4*packets+1) // room for every result, so that no goroutine blocks
 	var all sync.WaitGroup
 	for _, way := range [][2]*Box{{a, b}, {b, a}} {
 		wire := make(chan []byte, packets)

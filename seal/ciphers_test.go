@@ -41,7 +41,7 @@ func TestABusyPeerKeepsItsCipher(t *testing.T) {
 		seldom := testBox(t, byte(i+3), 1)
 		mustOpen(t, to, 0, sealTo(t, seldom, 0, to, "once"), "once")
 		if !isKept() {
-			t.Fatalf("let go after packets of %d other peers", i+1)
+			t.Fatalf("the cipher was dropped after packets of %d other peers", i+1)
 		}
 		mustOpen(t, to, 0, sealTo(t, busy, 0, to, "again"), "again")
 	}

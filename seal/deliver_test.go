@@ -141,7 +141,7 @@ func TestStreamsOpenWithAKeyInCommon(t *testing.T) {
 func TestANodeLearnsWhichKeyItLacks(t *testing.T) {
 	away, ring := testStreams(t, 1), RingOf(DevRing("test").Cluster(), Key{7})
 	if id, lacks := away.Lacked(); lacks {
-		t.Errorf("it lacks %s before it has met anybody", id)
+		t.Errorf("Lacked reports %s before any handshake", id)
 	}
 	near, far := pipe(t)
 	c, _ := meet(away, testStreams(t, 2, streamsOn(ring)), near, far, testIdentity(2).ID())
@@ -149,12 +149,12 @@ func TestANodeLearnsWhichKeyItLacks(t *testing.T) {
 		t.Errorf("the error is %v, want %s in it", c.err, ring.Primary())
 	}
 	if id, _ := away.Lacked(); id != ring.Primary() {
-		t.Errorf("it lacks %s, want %s", id, ring.Primary())
+		t.Errorf("Lacked reports %s, want %s", id, ring.Primary())
 	}
 	if err := away.SetRing(ring); err != nil {
 		t.Fatal(err)
 	}
 	if id, lacks := away.Lacked(); lacks {
-		t.Errorf("it lacks %s once it has it", id)
+		t.Errorf("Lacked reports %s after the key was installed", id)
 	}
 }

@@ -25,7 +25,7 @@ func FuzzOpen(f *testing.F) {
 			t.Fatalf("error without a reason: %v", err)
 		}
 		if b.peers.count != 0 {
-			t.Fatal("a stranger is remembered")
+			t.Fatal("the sender of a refused packet is remembered")
 		}
 		b.ClaimWanted(nil, 0, data)
 		if len(data) > MaxPayload {

@@ -45,7 +45,7 @@ func TestClaimsRideWhileTheOthersLearnOfANode(t *testing.T) {
 	a.Introduce(0, introductionOf(b)) // b does not know a yet
 	mustOpen(t, b, 0, sealTo(t, a, 0, b, "hello"), "hello")
 	if !carriesClaim(t, a, introduced-1, b) || carriesClaim(t, a, introduced, b) {
-		t.Error("claims ride for another time than introductionTime")
+		t.Error("claims are not sent for exactly introductionTime")
 	}
 }
 
@@ -68,7 +68,7 @@ func TestClaimsRideWhereTheRecordIsNotEnough(t *testing.T) {
 	}
 }
 
-// b has not learnt of a in time. It asks, and from then on all is as between strangers.
+// b has not learnt of a in time. It asks for the claim, as if they had not been introduced.
 func TestMemberThatMissedTheIntroductionAsks(t *testing.T) {
 	a, b := testBox(t, 1, 7), testBox(t, 2, 1)
 	a.Introduce(0, introductionOf(b))
@@ -84,11 +84,11 @@ func TestMemberThatMissedTheIntroductionAsks(t *testing.T) {
 	}
 	mustOpen(t, a, introduced, sealTo(t, b, introduced, a, "seen"), "seen")
 	if carriesClaim(t, a, introduced, b) {
-		t.Error("the claim rides on after the acknowledgement")
+		t.Error("the claim is still sent after the acknowledgement")
 	}
 }
 
-// A member can put its name neither to another's first session, nor another's to its own.
+// A member can neither claim another node's first session nor pass off its own as another's.
 func TestFirstSessionBelongsToOneNode(t *testing.T) {
 	owner, thief, b := testBox(t, 1, 7), testBox(t, 3, 7), testBox(t, 2, 1)
 	i := introductionOf(thief)
@@ -126,7 +126,7 @@ func TestIntroductionsDoNotFall(t *testing.T) {
 	mustRefuse(t, b, 0, sealTo(t, old, 0, b, "former life"), Outdated)
 	mustOpen(t, b, 0, sealToClaimless(t, a, b), "claimless")
 
-	// Its next life is known by its record before it has said a word.
+	// The node's next epoch is known from its record before it has sent a packet.
 	next := testBox(t, 1, 8)
 	late := sealTo(t, a, 0, b, "from a dead process")
 	b.Introduce(0, introductionOf(next))
@@ -179,7 +179,7 @@ func TestMemberIsDismissed(t *testing.T) {
 	if n, s := b.peers.count, sessionsOf(b); n != 1 || s != 1 || b.peers.members != 0 {
 		t.Errorf("%d peers with %d sessions are remembered, %d as members", n, s, b.peers.members)
 	}
-	b.Introduce(0, introductionOf(a)) // it is back, in the same life
+	b.Introduce(0, introductionOf(a)) // a is back, in the same epoch
 	mustOpen(t, b, 0, sealToClaimless(t, a, b), "claimless")
 	mustRefuse(t, b, 0, packet, Replay)
 }
@@ -187,10 +187,10 @@ func TestMemberIsDismissed(t *testing.T) {
 func TestInsecureBoxNeedsNoIntroduction(t *testing.T) {
 	a, b := testBox(t, 1, 1, insecurely), testBox(t, 2, 1, insecurely)
 	if b.Anchor() != [AnchorSize]byte{} {
-		t.Error("an anchor without sessions")
+		t.Error("an insecure box has an anchor")
 	}
 	b.Introduce(0, introductionOf(a))
 	if b.peers.count != 0 {
-		t.Error("a peer is remembered")
+		t.Error("an insecure box remembers a peer")
 	}
 }

@@ -116,7 +116,7 @@ func checkOnlyFile(t *testing.T, dir, name string) {
 	}
 }
 
-// Modes that platforms give to secrets are taken; package secretfile tells which.
+// File modes that platforms give to secrets are accepted; see package secretfile.
 func TestKeyFileOpenToStrangersIsRefused(t *testing.T) {
 	if !modeMatters {
 		t.Skip("modes mean nothing here")
@@ -140,7 +140,7 @@ func TestKeyFileOpenToStrangersIsRefused(t *testing.T) {
 			_, err := load(dir, name)
 			refused := errors.Is(err, ErrKeyFileMode) && strings.Contains(err.Error(), path) && strings.Contains(err.Error(), fmt.Sprintf("%04o", mode))
 			if taken && err != nil || !taken && !refused {
-				t.Errorf("mode %04o: %v; want it to be taken: %t", mode, err, taken)
+				t.Errorf("mode %04o: %v; want it accepted: %t", mode, err, taken)
 			}
 		}
 	}
@@ -159,9 +159,9 @@ func TestFailedWritesLeaveNothing(t *testing.T) {
 	if err := ReplaceRing(dir, DevRing("test")); err == nil {
 		t.Error("ReplaceRing of a directory succeeded")
 	}
-	// Between the first look and the link, someone else was quicker.
+	// Another process created the file between the check and the link.
 	if err := install(dir, RingFile, []byte("text"), publish); !errors.Is(err, fs.ErrExist) {
-		t.Errorf("install over another's = %v", err)
+		t.Errorf("install over an existing file = %v", err)
 	}
 	entries, err := os.ReadDir(dir)
 	if err != nil || len(entries) != 1 {
@@ -193,7 +193,7 @@ func load(dir, name string) (any, error) {
 	return LoadIdentity(dir)
 }
 
-// modeMatters is false where access is ruled by lists.
+// modeMatters is false on systems that use access control lists.
 const modeMatters = runtime.GOOS != "windows"
 
 // A flipped bit is found, or changes only the case of a letter, which does not matter.
@@ -315,14 +315,14 @@ func TestRingChanges(t *testing.T) {
 		t.Fatalf("With = %v, %v", two.KeyIDs(), err)
 	}
 	if same, err := two.With(Key{1}); err != nil || same != two {
-		t.Errorf("With of a key it has = %v", err)
+		t.Errorf("With of a key that the ring has = %v", err)
 	}
 	used, err := two.Use(two.KeyIDs()[1])
 	if err != nil || used.Primary() == old || len(used.KeyIDs()) != 2 {
 		t.Fatalf("Use = %v, %v", used.KeyIDs(), err)
 	}
 	if _, err := ring.Use(used.Primary()); !errors.Is(err, ErrRingKey) {
-		t.Errorf("Use of a key it has not = %v", err)
+		t.Errorf("Use of a key that the ring lacks = %v", err)
 	}
 	if _, err := used.Without(used.Primary()); !errors.Is(err, ErrRingPrimary) {
 		t.Errorf("Without the primary = %v", err)
@@ -335,7 +335,7 @@ func TestRingChanges(t *testing.T) {
 		t.Error("Secret is not the key installed")
 	}
 	if _, ok := one.Secret(old); ok {
-		t.Error("Secret of a removed key")
+		t.Error("Secret returned a removed key")
 	}
 	for n := range byte(ringKeysMax - 1) {
 		if one, err = one.With(Key{100 + n}); err != nil {
@@ -369,7 +369,7 @@ func TestReasonsAreNamedOnce(t *testing.T) {
 		}
 	}
 	if Reason(0).String() != "unknown" || Reason(255).String() != "unknown" {
-		t.Error("a number that is no reason has a name")
+		t.Error("an undefined Reason has a name")
 	}
 	if _, ok := ReasonOf(fs.ErrExist); ok {
 		t.Error("found a reason in an error that has none")

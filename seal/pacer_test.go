@@ -28,7 +28,7 @@ func TestNewSessionsAreLimitedBySourceAndInAll(t *testing.T) {
 	}
 	flood(netip.AddrPortFrom(origin.Addr(), 1), 1, 0)
 	if counts[SessionLimited] != 1 {
-		t.Error("another port is another source")
+		t.Error("another port of the same address got its own budget")
 	}
 	flood(origin, sourceRate, member.Time(time.Second/2))
 	if counts[AuthFail] != sourceRate/2 {
@@ -42,7 +42,7 @@ func TestNewSessionsAreLimitedBySourceAndInAll(t *testing.T) {
 	if total != derivationRate {
 		t.Errorf("all sources: %d let through at one instant, want %d", total, derivationRate)
 	}
-	// A live session is not touched by all that: it needs no budget.
+	// The limits do not affect a live session, which needs no budget.
 	a := testBox(t, 1, 1)
 	mustOpen(t, b, member.Time(2*time.Hour), sealTo(t, a, 0, b, "in"), "in")
 	flood(origin, 2*sourceRate, member.Time(2*time.Hour))

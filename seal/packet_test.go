@@ -95,7 +95,7 @@ func TestGoldenFollowsTheDescription(t *testing.T) {
 	mac := hmac.New(sha256.New, secret[:])
 	mac.Write(append([]byte("kid"), cluster[:]...))
 	if !bytes.Equal(packet[1:5], mac.Sum(nil)[:4]) {
-		t.Error("key id")
+		t.Error("wrong key id")
 	}
 	key, err := hkdf.Key(sha256.New, secret[:], packet[5:17], "hearsay v1"+string(cluster[:])+"\x01", 32)
 	if err != nil {
@@ -120,15 +120,15 @@ func TestGoldenFollowsTheDescription(t *testing.T) {
 	}
 	signed := slices.Concat([]byte("hearsay session claim 1"), cluster[:], packet[5:17], plain[33:45])
 	if !ed25519.Verify(testIdentity(1).Public(), signed, plain[69:133]) {
-		t.Error("signature")
+		t.Error("the signature does not verify")
 	}
 	id := sha256.Sum256(append([]byte("hearsay session id 1"), plain[1:69]...))
 	if !bytes.Equal(packet[5:17], id[:12]) {
-		t.Error("session id")
+		t.Error("wrong session id")
 	}
 }
 
-// What a member could seal, but no honest one does.
+// Malformed preludes, which only a dishonest member would seal.
 func TestDishonestPlaintextsAreMalformed(t *testing.T) {
 	text := func(flags byte, rest ...byte) []byte { return append([]byte{flags}, rest...) }
 	zeros := make([]byte, claimSize)
@@ -142,7 +142,7 @@ func TestDishonestPlaintextsAreMalformed(t *testing.T) {
 		"a pad that is not needed": text(flagPad, append([]byte{2}, zeros[:15]...)...),
 	} {
 		if _, _, ok := parsePrelude(plain); ok {
-			t.Errorf("%s parses", why)
+			t.Errorf("%s was accepted", why)
 		}
 		if len(plain) >= plaintextMin {
 			mustRefuse(t, testBox(t, 3, 1), 0, sealRaw(t, plain), Malformed)

@@ -25,7 +25,7 @@ type post struct {
 	now    member.Time
 	flying []letter
 	sent   int
-	opened map[string]int // how often each text came out, within a life of its receiver
+	opened map[string]int // how often each text was opened, per epoch of its receiver
 }
 
 func (p *post) boot(t *rapid.T, i int) {

@@ -34,7 +34,7 @@ func TestClaimRidesUntilAcknowledged(t *testing.T) {
 	mustOpen(t, b, 0, sealTo(t, a, 0, b, "claims again"), "claims again")
 	mustOpen(t, a, 0, sealTo(t, b, 0, a, "acknowledged at last"), "acknowledged at last")
 	if carriesClaim(t, a, 0, b) {
-		t.Fatal("claim rides on after the acknowledgement")
+		t.Fatal("the claim is still sent after the acknowledgement")
 	}
 }
 
@@ -77,7 +77,7 @@ func TestUnprovenSessionIsAnsweredAndProvenAgain(t *testing.T) {
 		t.Fatalf("ClaimWanted = %d bytes, %t; the packet had %d", len(request), ok, len(packet))
 	}
 	if peer := mustOpen(t, a, 0, request, ""); peer != (Peer{}) {
-		t.Errorf("a request was handed up, from %v", peer)
+		t.Errorf("Open returned a sender for a claim request: %v", peer)
 	}
 	mustOpen(t, b, 0, sealTo(t, a, 0, b, "claims again"), "claims again")
 }
@@ -101,7 +101,7 @@ func TestRequestForAClaimSpeaksOfOneSession(t *testing.T) {
 	restarted := testBox(t, 2, 2)
 	request, ok := restarted.ClaimWanted(nil, 0, sealTo(t, a, 0, b, "words"))
 	if !ok {
-		t.Fatal("no request")
+		t.Fatal("ClaimWanted returned no request")
 	}
 	mustRefuse(t, b, 0, request, AuthFail) // not b's session
 	a.Renew()
@@ -133,7 +133,7 @@ func TestRequestsForClaimsAreLimited(t *testing.T) {
 		t.Errorf("%d requests at one instant, want %d", sent, wantedRate)
 	}
 	if _, ok := b.ClaimWanted(nil, member.Time(time.Second/wantedRate), packet); !ok {
-		t.Error("the budget does not come back")
+		t.Error("the budget for requests does not refill")
 	}
 }
 

@@ -5,7 +5,7 @@ import (
 	"testing"
 )
 
-// A node among thousands has one of each for every peer.
+// A node keeps one value of each of these types per peer, and may have thousands of peers.
 func TestPeersAreSmall(t *testing.T) {
 	for _, tt := range []struct {
 		of   reflect.Type

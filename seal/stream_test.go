@@ -296,7 +296,7 @@ func checkCut(t *testing.T, who string, cut int, ends ...end) {
 		}
 	}
 	if who == "client" && cut < helloSize && ends[1].err == nil {
-		t.Errorf("server satisfied with %d bytes", cut)
+		t.Errorf("the server finished the handshake after only %d bytes", cut)
 	}
 }
 
@@ -384,11 +384,11 @@ func TestRelayedProofIsRefused(t *testing.T) {
 
 func TestStreamConfigProblemsComeTogether(t *testing.T) {
 	if _, err := NewStreams(StreamConfig{}); !errors.Is(err, ErrConfig) {
-		t.Errorf("NewStreams of nothing = %v", err)
+		t.Errorf("NewStreams of an empty config = %v", err)
 	}
 }
 
-// Both ends, over a pipe: the arithmetic without the network.
+// Both ends run over a pipe, to measure the cryptography without the network.
 func BenchmarkHandshake(b *testing.B) {
 	for _, insecure := range []bool{false, true} {
 		name := map[bool]string{false: "tls", true: "insecure"}[insecure]

@@ -75,7 +75,7 @@ func TestASuiteBelongsToItsKey(t *testing.T) {
 	}
 	packet := sealTo(t, boxOf(t, random, 1), 0, boxOf(t, ordinary, 2), "x")
 	if _, _, err := boxOf(t, ordinary, 2).Open(nil, 0, origin, packet); !errors.Is(err, UnknownKey) {
-		t.Errorf("by one who has the key for another suite: %v", err)
+		t.Errorf("Open with the same key for another suite = %v", err)
 	}
 	mustOpen(t, boxOf(t, both, 2), 0, packet, "x")
 	next, err := random.With(Key{1})

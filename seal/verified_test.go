@@ -12,31 +12,31 @@ func TestOnlyTheVerySignatureIsRemembered(t *testing.T) {
 	check := func(by *Identity, message, signature []byte) bool {
 		return Verify(by.ID(), by.Public(), message, signature)
 	}
-	for range 2 { // the second time from memory
+	for range 2 { // the second check uses the cache
 		if !check(alice, message, signature) {
 			t.Fatal("a good signature was refused")
 		}
 	}
 	if check(bob, message, signature) {
-		t.Error("believed of somebody else")
+		t.Error("the signature was accepted for another signer")
 	}
 	for i := range signature {
 		forged := slices.Clone(signature)
 		forged[i] ^= 1
 		if check(alice, message, forged) {
-			t.Errorf("believed with another byte %d of the signature", i)
+			t.Errorf("accepted with byte %d of the signature changed", i)
 		}
 	}
 	for i := range message {
 		other := slices.Clone(message)
 		other[i] ^= 1
 		if check(alice, other, signature) {
-			t.Errorf("believed of a message with another byte %d", i)
+			t.Errorf("accepted with byte %d of the message changed", i)
 		}
 	}
 	// Bytes that move from one part to the next make another input.
 	if check(alice, append(slices.Clone(signature[63:]), message...), signature[:63]) {
-		t.Error("believed of parts cut elsewhere")
+		t.Error("accepted with a byte moved from the signature to the message")
 	}
 }
 

@@ -54,7 +54,7 @@ func TestWindowIsSmallAgainAfterABurst(t *testing.T) {
 		w.admit(c + 1)
 	}
 	if w.bits == nil {
-		t.Fatal("a run of counters without a bitmap")
+		t.Fatal("the window has no bitmap after a run of counters")
 	}
 	for c := uint64(3 * windowBits); c < 6*windowBits; c += 300 {
 		w.admit(c)

@@ -79,7 +79,7 @@ func number(records []snapshot.Record) (k uint64, whole bool) {
 
 // S1: after a crash at any call the directory opens, holds the state last
 // acknowledged or a later one that was being written, whole, and reports no
-// damage; and the next life goes on from there, also if it crashes itself.
+// damage. The next process goes on from there, even if it crashes too.
 func TestCrashAtEveryCallLosesNothingAcknowledged(t *testing.T) {
 	const saves, seeds = 5, 30
 	dry := snapshottest.NewDisk(0)
@@ -88,7 +88,7 @@ func TestCrashAtEveryCallLosesNothingAcknowledged(t *testing.T) {
 	}
 	calls := dry.Calls()
 	if calls < 30 || calls > 200 {
-		t.Fatalf("%d calls: the scenario is not what it was", calls)
+		t.Fatalf("%d calls, want 30 to 200: the scenario has changed", calls)
 	}
 	for call := 1; call <= calls; call++ {
 		for seed := range uint64(seeds) {
@@ -101,14 +101,14 @@ func TestCrashAtEveryCallLosesNothingAcknowledged(t *testing.T) {
 			if err := h.check(disk); err != nil {
 				t.Fatalf("call %d, seed %d: %v", call, seed, err)
 			}
-			// The second life, in which the crash hits a directory with leftovers.
+			// The second run, in which the crash hits a directory with leftovers.
 			disk.CrashAt(1 + int(seed))
 			if err := h.live(disk, 2); err != nil && !errors.Is(err, snapshottest.ErrCrashed) {
-				t.Fatalf("call %d, seed %d: second life: %v", call, seed, err)
+				t.Fatalf("call %d, seed %d: second run: %v", call, seed, err)
 			}
 			disk.Reboot()
 			if err := h.check(disk); err != nil {
-				t.Fatalf("call %d, seed %d: after the second life: %v", call, seed, err)
+				t.Fatalf("call %d, seed %d: after the second run: %v", call, seed, err)
 			}
 		}
 	}
@@ -161,7 +161,7 @@ func TestCrashesFindAStoreThatSkipsASync(t *testing.T) {
 			killed = h.check(disk) != nil
 		}
 		if !killed {
-			t.Errorf("%s: 200 crashes did not show it", name)
+			t.Errorf("%s: 200 crashes did not detect the mutant", name)
 		}
 	}
 }

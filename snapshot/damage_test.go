@@ -16,7 +16,7 @@ import (
 	"github.com/hearsay-gossip/hearsay/snapshot/snapshottest"
 )
 
-// small returns records without the large one: a test per bit wants few bits.
+// small returns records without the large one, to keep the per-bit tests fast.
 func small(seed byte) []snapshot.Record {
 	return []snapshot.Record{
 		{Type: 1, Payload: []byte{seed}},
@@ -34,9 +34,9 @@ func content(t *testing.T, disk *snapshottest.Disk, name string) []byte {
 	return b
 }
 
-// checkHarmless checks what a damaged generation 2 over a whole generation 1
-// may come out as: a cut of the newer state, or the older one; reported; found
-// again by a second Open; healed and set aside by the next Save.
+// checkHarmless checks a damaged generation 2 over an intact generation 1. Open must
+// return a prefix of the newer state, or the older state, and report the damage. A second
+// Open must return the same. The next Save must repair it and set the damaged file aside.
 func checkHarmless(t *testing.T, damage string, broken []byte) {
 	t.Helper()
 	disk := saved(t, small(1), small(2))
@@ -48,12 +48,12 @@ func checkHarmless(t *testing.T, damage string, broken []byte) {
 		t.Fatalf("%s: records %v, report %+v", damage, records, report)
 	}
 	if len(records) < 3 && !report.Cut {
-		t.Fatalf("%s: a cut that is not reported: %+v", damage, report)
+		t.Fatalf("%s: the truncation is not reported: %+v", damage, report)
 	}
 	mustClose(t, s)
 	s, again, _ := mustOpen(t, disk)
 	if !equal(again, records) {
-		t.Fatalf("%s: a second Open finds something else", damage)
+		t.Fatalf("%s: a second Open returns different records", damage)
 	}
 	mustSave(t, s, small(3))
 	want := []string{file(1), file(2) + ".corrupt-1", file(3)}
@@ -95,7 +95,7 @@ func TestTrailingBytesCostNothing(t *testing.T) {
 	}
 }
 
-// A sector of an older file that lines up is still not taken for this one's.
+// Records of an older generation are refused, even if they line up in the newer file.
 func TestRecordsOfAnotherGenerationAreNotAccepted(t *testing.T) {
 	disk := saved(t, small(1), small(2))
 	newer, older := content(t, disk, file(2)), content(t, disk, file(1))

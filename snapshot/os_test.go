@@ -69,7 +69,7 @@ func TestRealDirectoryRoundTripsForItsOwnerOnly(t *testing.T) {
 			t.Fatal(err)
 		}
 		if found, whole := number(records); found != k-1 || !whole || len(report.Damaged) > 0 {
-			t.Fatalf("life %d found state %d, report %+v", k, found, report)
+			t.Fatalf("run %d found state %d, report %+v", k, found, report)
 		}
 		mustSave(t, s, numbered(k))
 		mustClose(t, s)
@@ -143,7 +143,7 @@ func TestKilledProcessLosesNothingAcknowledged(t *testing.T) {
 		}
 		found, whole := number(records)
 		if !whole || found < h.acked || found > h.acked+1 || len(report.Damaged) > 0 {
-			t.Fatalf("life %d: found state %d, acknowledged %d, report %+v", life, found, h.acked, report)
+			t.Fatalf("run %d: found state %d, acknowledged %d, report %+v", life, found, h.acked, report)
 		}
 		mustClose(t, s)
 	}

@@ -13,7 +13,7 @@ import (
 	"github.com/hearsay-gossip/hearsay/internal/benchcluster"
 )
 
-// dialTimeout is memberlist's own for a LAN. Nothing here comes near it.
+// dialTimeout is memberlist's default for a LAN. No dial here takes that long.
 const dialTimeout = 10 * time.Second
 
 func openTransport(t *testing.T, sent *Counters) (transport *Memberlist, addr string) {

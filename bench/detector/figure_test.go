@@ -7,7 +7,7 @@ func TestSummariesTellTheirKind(t *testing.T) {
 		var list []figure
 		for _, v := range values {
 			f := figure{Kind: k, Name: "x"}
-			if v >= 0 { // a negative one stands for never
+			if v >= 0 { // a negative value means that the event never happened
 				f.Value = &v
 			}
 			list = append(list, f)
@@ -50,6 +50,6 @@ func TestQuantilesAreValuesThatOccurred(t *testing.T) {
 		}
 	}
 	if got := quantile(values, 203, 0.99); got != nil {
-		t.Errorf("a value that never came about is %v", *got)
+		t.Errorf("the value of an event that never happened is %v", *got)
 	}
 }

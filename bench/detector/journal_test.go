@@ -21,11 +21,11 @@ func TestAJournalTellsReturnsFromFirstJoins(t *testing.T) {
 		t.Errorf("since 3: %v", got)
 	}
 	if !j.holds(0, 1) || j.holds(1, 0) {
-		t.Error("views")
+		t.Error("want node 1 in the view of node 0, and not the reverse")
 	}
 	j.restart(0)
 	if j.holds(0, 1) {
-		t.Error("a restarted node remembers")
+		t.Error("a restarted node still has its old view")
 	}
 }
 
@@ -59,8 +59,8 @@ func TestFullViewsMustLast(t *testing.T) {
 	}
 }
 
-// Of events about healthy nodes, those at healthy observers count apart; the
-// removal of a faulty one is complete when all healthy ones hold it at once.
+// Events about healthy nodes are counted separately for healthy observers. The removal
+// of a faulty node is complete when all healthy nodes have removed it at the same time.
 func TestFiguresTellHealthyObserversApart(t *testing.T) {
 	w := newWorld(&still{}, newNetwork(1, 4), newJournal(4), nil)
 	w.faulty[3] = true
@@ -94,6 +94,6 @@ func TestFiguresTellHealthyObserversApart(t *testing.T) {
 	}
 	w.addFlaps([]int{3})
 	if got := w.figures[5]; *got.Value != 4.0/3 {
-		t.Errorf("%v leaves a faulty node", *got.Value)
+		t.Errorf("%v removals of the faulty node per healthy node, want 4/3", *got.Value)
 	}
 }

@@ -26,13 +26,13 @@ func TestKeptTrialsAreNotMadeAgain(t *testing.T) {
 	}
 	measured("2", "2")
 	if first, again := measured("3", "1"), measured("3", "0"); first != again {
-		t.Errorf("%s is not %s", again, first)
+		t.Errorf("the second run printed %s, want %s", again, first)
 	}
 	if err := os.WriteFile(name, []byte("{"), 0o600); err != nil {
 		t.Fatal(err)
 	}
 	var out bytes.Buffer
 	if code := run(t.Context(), []string{"-rows", "storm", "-keep", name}, &out, &out); code != command.Failed {
-		t.Errorf("half a trial is read: %d", code)
+		t.Errorf("exit code %d for a file with a truncated trial, want a failure", code)
 	}
 }

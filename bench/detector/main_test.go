@@ -13,7 +13,7 @@ import (
 	"github.com/hearsay-gossip/hearsay/bench/internal/command"
 )
 
-// What a child can be told to do wrong.
+// The faults that a test can ask of a child process.
 const (
 	failing = "fail in a bubble"
 	leaking = "leave a goroutine behind"
@@ -53,10 +53,10 @@ func TestOneCommandMeasuresBoth(t *testing.T) {
 			t.Errorf("%s %s: no %s of hearsay", l.Row, l.Label, l.Name)
 		}
 		if _, there := l.Systems[sysMemberlist]; there != (l.Row == "storm") {
-			t.Errorf("%s %s: %s of memberlist is there: %v", l.Row, l.Label, l.Name, there)
+			t.Errorf("%s %s: %s is reported for memberlist: %v", l.Row, l.Label, l.Name, there)
 		}
 		if l.Row == "storm" && l.Name == "full views" && (s.Never > 0 || l.Systems[sysMemberlist].Never > 0) {
-			t.Errorf("a storm of 6 does not end: %+v", l.Systems)
+			t.Errorf("the views never become full after a storm of 6 nodes: %+v", l.Systems)
 		}
 	}
 	if !strings.Contains(stderr.String(), "8 trials took") {

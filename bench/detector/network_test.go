@@ -14,8 +14,8 @@ import (
 	"github.com/hearsay-gossip/hearsay/core"
 )
 
-// What becomes of a packet depends on the seed, its link and its number there,
-// and on nothing that other links carry.
+// The loss and delay of a packet depend on the random seed, its link and its number
+// on that link. They do not depend on the traffic of other links.
 func TestFatesBelongToLinks(t *testing.T) {
 	type outcome struct {
 		at   time.Duration
@@ -38,10 +38,10 @@ func TestFatesBelongToLinks(t *testing.T) {
 	}
 	quiet := fates(7, false)
 	if !slices.Equal(quiet, fates(7, true)) {
-		t.Error("traffic on other links changed the fates on this one")
+		t.Error("traffic on other links changed the losses or delays on this one")
 	}
 	if slices.Equal(quiet, fates(8, false)) {
-		t.Error("two seeds give the same fates")
+		t.Error("two random seeds give the same losses and delays")
 	}
 	lost, sum := 0, time.Duration(0)
 	for _, o := range quiet {
@@ -90,8 +90,8 @@ func TestADialNeedsSixPackets(t *testing.T) {
 	}
 }
 
-// The simulator's packets and those of memberlist's transport have the same
-// luck, packet by packet.
+// The simulator's packets and those of memberlist's transport get the same
+// losses and delays, packet by packet.
 func TestBothSystemsMeetTheSameNetwork(t *testing.T) {
 	const packets = 200
 	setUp := func() *network {
@@ -135,7 +135,7 @@ func TestBothSystemsMeetTheSameNetwork(t *testing.T) {
 		t.Errorf("delays differ:\n%v\n%v", ours, theirs)
 	}
 	if !slices.Contains(ours, never) {
-		t.Error("nothing was lost")
+		t.Error("no packet was lost")
 	}
 }
 
@@ -154,7 +154,7 @@ func TestAHeldNodeSendsAndReceivesWhenReleased(t *testing.T) {
 		c.Hold([]int{0}, 10*time.Second)
 		there := memberlist.Address{Addr: c.places[0].addr}
 		if _, err := two.WriteToAddress([]byte("in"), there); err != nil || c.Now() != 0 {
-			t.Errorf("the other waits, too: %v, %v", c.Now(), err)
+			t.Errorf("a write to a held node blocked or failed: %v, %v", c.Now(), err)
 		}
 		conn, err := two.DialAddressTimeout(there, time.Second)
 		if err != nil || c.Now() > 2*latencyMax {
@@ -198,7 +198,7 @@ func TestAHeldNodeOfHearsayFreezesAtItsFirstSend(t *testing.T) {
 		t.Error("not frozen")
 	}
 	if f := c.Meddle(1, 0, &core.Packet{}); f.Delay < 5*time.Second+latencyMin || f.Delay > 5*time.Second+latencyMax {
-		t.Errorf("leaves after %v", f.Delay)
+		t.Errorf("the packet is delayed by %v, want until the release", f.Delay)
 	}
 	c.Run(5 * time.Second)
 	if c.cluster.Paused(1) {
@@ -215,15 +215,15 @@ func TestADeadHostCostsTheWholeTimeout(t *testing.T) {
 			t.Errorf("after %v: %v", c.Now(), err)
 		}
 		if _, err := one.DialTimeout("10.9.9.9:1", time.Second); !errors.Is(err, errNobody) {
-			t.Errorf("dial of nobody: %v", err)
+			t.Errorf("dial of an unknown address: %v", err)
 		}
 		if _, err := one.WriteTo([]byte("x"), "10.9.9.9:1"); !errors.Is(err, errNobody) {
-			t.Errorf("write to nobody: %v", err)
+			t.Errorf("write to an unknown address: %v", err)
 		}
 	})
 }
 
-// A node that was stopped, and runs again, is not spoken for by its past.
+// After a node restarts, the packets and events of its old process are ignored.
 func TestAPastLifeIsSilent(t *testing.T) {
 	bubble(t, func(t *testing.T, c *memberlists, one, two *endpoint) {
 		past := one
@@ -234,7 +234,7 @@ func TestAPastLifeIsSilent(t *testing.T) {
 		watcher{past}.NotifyLeave(&memberlist.Node{Name: c.places[1].name})
 		time.Sleep(time.Second)
 		if len(two.packets) != 0 || c.Sent() != (traffic{}) || len(c.journal.since(0)) != 0 {
-			t.Error("a past life was heard")
+			t.Error("a packet or event of the old process was not ignored")
 		}
 	})
 }

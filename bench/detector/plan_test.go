@@ -19,7 +19,7 @@ func TestAPlanTakesTurns(t *testing.T) {
 		t.Fatalf("%d jobs, want %d", len(jobs), want)
 	}
 	if jobs[0].System != sysMemberlist || jobs[1].System != sysHearsay || jobs[0].seed() != jobs[1].seed() {
-		t.Errorf("the first two do not meet the same faults: %v, %v", jobs[0], jobs[1])
+		t.Errorf("the first two jobs are not both systems with one random seed: %v, %v", jobs[0], jobs[1])
 	}
 	seeds := make(map[uint64]bool)
 	for _, j := range jobs {
@@ -44,7 +44,7 @@ func TestQuickIsLess(t *testing.T) {
 	}
 	for _, r := range quick.rows {
 		if s := quick.sizes(r); len(s) == 0 || s[0].trials < 1 {
-			t.Errorf("%s has nothing to do", r.name)
+			t.Errorf("%s has no trials", r.name)
 		}
 	}
 }
@@ -67,7 +67,7 @@ func TestTrialsOfIntervalGoThroughAllRuns(t *testing.T) {
 func TestErrorsComeTogether(t *testing.T) {
 	_, err := parse([]string{"-rows", "crash,smash", "-systems", "serf", "-nodes", "two", "-trials", "-1", "more"}, io.Discard)
 	if err == nil {
-		t.Fatal("accepted")
+		t.Fatal("invalid arguments were accepted")
 	}
 	for _, want := range []string{`row "smash"`, `system "serf"`, `number "two"`, "-1 trials", `argument "more"`} {
 		if !strings.Contains(err.Error(), want) {
@@ -78,7 +78,7 @@ func TestErrorsComeTogether(t *testing.T) {
 		t.Errorf("1 node: %v", err)
 	}
 	if _, err := parse([]string{"-child", "{"}, io.Discard); err == nil {
-		t.Error("half a job accepted")
+		t.Error("a job with truncated JSON was accepted")
 	}
 }
 

@@ -8,8 +8,8 @@ import (
 	"github.com/hearsay-gossip/hearsay/core"
 )
 
-// A verdict while its subject is down is right, and may spread for a second more;
-// before and after it is not.
+// Declaring a node dead is correct while the node is down, and for one more second
+// while the news spreads. At any other time the verdict is stale.
 func TestStaleVerdictsAreThoseAboutTheLiving(t *testing.T) {
 	w := newWorld(&still{}, newNetwork(1, 4), newJournal(4), nil)
 	for _, at := range []int{9, 10, 19, 20, 21, 30} {
@@ -21,8 +21,8 @@ func TestStaleVerdictsAreThoseAboutTheLiving(t *testing.T) {
 	}
 }
 
-// A node is back, and members that cannot know that yet report the death of its earlier process.
-// That is no verdict on the process that runs now.
+// A node has restarted, and members that cannot know that yet declare its old process dead.
+// This does not count as a wrong verdict on the new process.
 func TestLateNewsOfADeathIsNoWrongVerdict(t *testing.T) {
 	const nodes, subject = 4, 3
 	network, events := newNetwork(1, nodes), newJournal(nodes)
@@ -49,7 +49,7 @@ func TestLateNewsOfADeathIsNoWrongVerdict(t *testing.T) {
 		t.Fatal(err)
 	}
 	if stale, wrong := *w.figures[0].Value, *w.figures[1].Value; stale != nodes-1 || wrong != 0 {
-		t.Errorf("%v told dead while live, %v of them in this life, want %d and 0", stale, wrong, nodes-1)
+		t.Errorf("%v stale verdicts, %v in the current epoch, want %d and 0", stale, wrong, nodes-1)
 	}
 }
 
@@ -71,12 +71,12 @@ func TestAJoinThatFailedIsTriedAgain(t *testing.T) {
 	}
 	c.Run(20 * time.Second)
 	if !c.Holds(1, 0) || !c.Holds(0, 1) {
-		t.Error("they have not found each other")
+		t.Error("nodes 0 and 1 have not found each other")
 	}
 }
 
-// What is not well after a minute counts, also if it becomes so later, and the
-// time is that since the last node was back.
+// Members that are missing after a minute are counted, even if they appear later. The
+// recovery time is measured from the return of the last node.
 func TestARecoveryMayTakeLongerThanAMinute(t *testing.T) {
 	const second = time.Second
 	never := time.Duration(-1)
@@ -90,7 +90,7 @@ func TestARecoveryMayTakeLongerThanAMinute(t *testing.T) {
 			t.Errorf("full after %v: %v missing", c.full, missing)
 		}
 		if (full == nil) != (c.after == never) || full != nil && *full != c.after.Seconds() {
-			t.Errorf("full after %v is told as %v", c.full, full)
+			t.Errorf("views full after %v are reported as %v", c.full, full)
 		}
 	}
 }

@@ -26,7 +26,7 @@ func play(t *testing.T, j job) []figure {
 	return figures
 }
 
-// value returns a figure, nil if it never came about.
+// value returns a figure, or nil if its event never happened.
 func value(t *testing.T, figures []figure, name string) *float64 {
 	t.Helper()
 	i := slices.IndexFunc(figures, func(f figure) bool { return f.Name == name })
@@ -58,8 +58,8 @@ func TestEveryRowCanBePlayed(t *testing.T) {
 	}
 }
 
-// A crash is noticed by everybody, in a time that the timing of each library
-// allows, and nobody else is accused.
+// All nodes notice a crash within the time that the timing of each library
+// allows, and no healthy node is declared dead.
 func TestACrashIsNoticed(t *testing.T) {
 	for _, system := range systems() {
 		figures := play(t, job{Row: "crash", Nodes: fewNodes, Seed: 2, System: system})
@@ -73,7 +73,7 @@ func TestACrashIsNoticed(t *testing.T) {
 	}
 }
 
-// deed is what a script did, and when after the fault began.
+// deed is an action of a script, with its time since the fault began.
 type deed struct {
 	at   time.Duration
 	what string

@@ -35,7 +35,7 @@ func TestAStreamKeepsOrderAndLatency(t *testing.T) {
 			t.Errorf("write to a closed stream: %d, %v", n, err)
 		}
 		if _, err := near.Read(b); !errors.Is(err, io.ErrClosedPipe) {
-			t.Errorf("read of an own closed stream: %v", err)
+			t.Errorf("read after closing the same end: %v", err)
 		}
 		if near.LocalAddr().String() != far.RemoteAddr().String() || near.RemoteAddr().String() != c.places[1].addr {
 			t.Errorf("addresses %v, %v", near.LocalAddr(), near.RemoteAddr())
@@ -46,8 +46,8 @@ func TestAStreamKeepsOrderAndLatency(t *testing.T) {
 	})
 }
 
-// A deadline ends a read that waits already, also one that came after it; what
-// a cut swallows never arrives.
+// A deadline ends a blocked read, even if it was set after the read began. Bytes
+// that are written across a cut never arrive.
 func TestADeadlineEndsARead(t *testing.T) {
 	bubble(t, func(t *testing.T, c *memberlists, _, _ *endpoint) {
 		near, far := newStreams(c, 0, 1, time.Millisecond)

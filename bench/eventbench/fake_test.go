@@ -6,8 +6,8 @@ import (
 	"time"
 )
 
-// fake is a cluster without nodes: what happens to a message is a function of
-// it. Between sends it idles at a fixed rate.
+// fake is a cluster without nodes: its function fields decide what happens to
+// each message. Between sends it idles at a fixed rate.
 type fake struct {
 	readyAfter time.Duration
 	startErr   error
@@ -25,7 +25,7 @@ type fake struct {
 	start     time.Time
 	closed    int
 	published []time.Duration // after Start
-	free      time.Time       // when the queue has worked off all before
+	free      time.Time       // when the queue has handled all earlier messages
 
 	mu     sync.Mutex
 	copies uint64
@@ -83,7 +83,7 @@ func (f *fake) Publish(ctx context.Context, node int, payload []byte) error {
 	return nil
 }
 
-// queue returns how long the message at hand waits for those before it.
+// queue returns how long the current message waits for those before it.
 func (f *fake) queue() time.Duration {
 	now := time.Now()
 	if f.free.Before(now) {

@@ -36,7 +36,7 @@ func TestQuantileIsTheNearestRank(t *testing.T) {
 		t.Errorf("99 %% of 100 is %d, want the value of rank 99", got)
 	}
 	if got := quantile(nil, 0, 0.5, -1); got != -1 {
-		t.Errorf("quantile of nothing is %d, want it absent", got)
+		t.Errorf("quantile of no values is %d, want it absent", got)
 	}
 }
 
@@ -48,7 +48,7 @@ func TestSpread(t *testing.T) {
 		t.Errorf("spread %v, want %v", got, want)
 	}
 	if got := spreadOf(nil); !math.IsNaN(float64(got.Median)) {
-		t.Errorf("spread of nothing %v, want not a number", got)
+		t.Errorf("spread of no values is %v, want not a number", got)
 	}
 }
 

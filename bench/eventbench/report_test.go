@@ -7,7 +7,7 @@ import (
 	"testing"
 )
 
-// results returns those of two systems, one of which fails at much.
+// results returns the results of two systems, one of which has many failures.
 func results() []result {
 	latency := func(system string, run int, t100 float64, missed int) result {
 		return result{

@@ -29,7 +29,7 @@ func measured(t *testing.T, f *fake, what turn) result {
 func TestLatencyIsThatOfTheShareOfTheNodes(t *testing.T) {
 	r := measured(t, &fake{readyAfter: 30 * time.Millisecond}, latencyTurn)
 	if !r.Converged || r.Seconds != 0.04 {
-		t.Errorf("converged %t after %v s, want at the second look after 0.03 s", r.Converged, r.Seconds)
+		t.Errorf("converged %t after %v s, want at the first poll after 0.03 s", r.Converged, r.Seconds)
 	}
 	l := r.Latency
 	if l.T50 != 5 || l.T99 != 10 || l.T100 != 10 || l.T100P99 != 10 {
@@ -92,7 +92,7 @@ func TestLatencyCountsRefusals(t *testing.T) {
 		t.Errorf("outcome %+v, want %+v", l.outcome, want)
 	}
 	if l.T100 != 10 {
-		t.Errorf("t100 %v, want 10: that of those accepted", l.T100)
+		t.Errorf("t100 %v, want 10, from the accepted messages only", l.T100)
 	}
 }
 

@@ -24,7 +24,7 @@ func TestOnlyTheFirstOfManyDeliveriesCounts(t *testing.T) {
 		}
 	}
 	if !tr.await(t.Context(), time.Minute, tr.allEverywhere) {
-		t.Fatal("not everywhere")
+		t.Fatal("the messages did not reach all nodes")
 	}
 	all.Wait()
 	want := outcome{Broadcasts: messages, Repeated: messages * (nodes - 1) * (copies - 1)}
@@ -60,11 +60,11 @@ func TestARefusedMessageIsNotWaitedFor(t *testing.T) {
 	payload := tr.publish(0, 0, 0)
 	tr.refuse(0)
 	if !tr.allEverywhere() {
-		t.Error("waits for a refused message")
+		t.Error("the tracker waits for a refused message")
 	}
-	tr.deliver(1, payload) // it went out all the same
+	tr.deliver(1, payload) // the refused message was sent anyway
 	if !tr.allEverywhere() {
-		t.Error("waits for a refused message that was delivered")
+		t.Error("the tracker waits for a refused message that was delivered")
 	}
 	if got, want := tr.outcome(), (outcome{Refused: 1}); got != want {
 		t.Errorf("outcome %+v, want %+v", got, want)

@@ -97,7 +97,7 @@ func TestFalseHeightIsNotLinked(t *testing.T) {
 		t.Errorf("linked %v, missing %s", linked, missing)
 	}
 	if linked, _ := c.Add(blocks[0]); len(linked) != 1 || len(c.waiting) != 0 {
-		t.Errorf("linked %v, %d wait", linked, len(c.waiting))
+		t.Errorf("linked %v, %d blocks are waiting", linked, len(c.waiting))
 	}
 	if linked, missing := c.Add(high); len(linked) != 0 || missing != (Hash{}) || c.Tip().Height != 1 {
 		t.Errorf("linked %v, missing %s, height %d", linked, missing, c.Tip().Height)
@@ -110,6 +110,6 @@ func TestOrphansAreBounded(t *testing.T) {
 		c.Add(NewBlock(Block{Hash: Hash{1, byte(i), byte(i >> 8)}, Height: 4}, fmt.Append(nil, i)))
 	}
 	if len(c.waiting) != waitingMax || len(c.blocks) != 0 {
-		t.Errorf("%d wait, %d are linked", len(c.waiting), len(c.blocks))
+		t.Errorf("%d blocks are waiting, %d are linked", len(c.waiting), len(c.blocks))
 	}
 }

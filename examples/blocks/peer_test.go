@@ -51,7 +51,7 @@ func (n labNode) Ask(ctx context.Context, name, topic string, question []byte, d
 	n.After(0, look)
 }
 
-// world is the peers of a lab.
+// world holds the peers of a lab.
 type world struct {
 	t     *testing.T
 	lab   *sim.Lab
@@ -131,7 +131,7 @@ func TestAllHoldOneChain(t *testing.T) {
 			}
 		}
 		if w.peers[late].Asked() != 6 || w.peers[lost].Asked() < 3 {
-			t.Errorf("seed %d: the late one asked for %d blocks, the lost one for %d", seed, w.peers[late].Asked(), w.peers[lost].Asked())
+			t.Errorf("seed %d: late node asked for %d blocks, cut-off node for %d", seed, w.peers[late].Asked(), w.peers[lost].Asked())
 		}
 	}
 }
@@ -155,7 +155,7 @@ func TestForksEnd(t *testing.T) {
 	b := w.extend(5, 40)
 	w.until(time.Second, b, all...)
 	if b.Parent != left.Hash && b.Parent != right.Hash {
-		t.Errorf("%+v follows neither", b)
+		t.Errorf("%+v follows neither block of the fork", b)
 	}
 }
 
@@ -169,6 +169,6 @@ func TestTheLastBlockIsFoundByAsking(t *testing.T) {
 	w.start(3)
 	w.until(2*catchUp, b, 3)
 	if asked := w.peers[3].Asked(); asked != 1 {
-		t.Errorf("it asked for %d blocks, want 1", asked)
+		t.Errorf("node 3 asked for %d blocks, want 1", asked)
 	}
 }

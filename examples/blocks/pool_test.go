@@ -9,8 +9,8 @@ import (
 	"github.com/hearsay-gossip/hearsay/sim"
 )
 
-// A node that joins late, and one that has missed a part, have every transaction in the
-// end, although a filter hides some each time.
+// All nodes get every transaction in the end, also a node that joins late, although
+// each filter hides a few transactions.
 func TestPoolsBecomeOne(t *testing.T) {
 	const nodes, late, transactions = 5, 4, 2_000
 	lab := sim.Prepare(t, sim.Options{Nodes: nodes, Seed: 1, Network: sim.Network{Latency: time.Millisecond}})
@@ -29,7 +29,7 @@ func TestPoolsBecomeOne(t *testing.T) {
 		lab.Start(i)
 	}
 	lab.AdvanceUntil(time.Minute, "a formed cluster", lab.Full)
-	for i := range transactions { // none of which was broadcast
+	for i := range transactions { // these transactions are not broadcast
 		pools[i%late].add(fmt.Appendf(nil, "transaction %d", i))
 	}
 	lab.Start(late)
@@ -54,16 +54,16 @@ func TestAFilterHidesFewTransactions(t *testing.T) {
 		}
 	}
 	question := asker.filter()
-	// Each comes with a byte for its length.
+	// Each transaction has one more byte for its length.
 	if answer := asked.lacking(question); len(answer) > 1_000*5 || len(answer) < 980*5 || len(question) > 1_400 {
-		t.Errorf("%d bytes for a question of %d, want some less than 5,000", len(answer), len(question))
+		t.Errorf("%d bytes for a question of %d, want just under 5,000", len(answer), len(question))
 	}
 	if answer := asker.lacking(asked.filter()); len(answer) != 0 {
-		t.Errorf("%q is not in a filter of everything", answer)
+		t.Errorf("%q was sent, although the filter holds all transactions", answer)
 	}
 	for _, question := range [][]byte{nil, make([]byte, 8), make([]byte, 17)} {
 		if answer := asked.lacking(question); answer != nil {
-			t.Errorf("%d bytes are a filter", len(question))
+			t.Errorf("a malformed filter of %d bytes was answered", len(question))
 		}
 	}
 }

@@ -7,7 +7,7 @@ import (
 	"time"
 )
 
-// The story, on real sockets, ends well, which it finds out by itself.
+// The story runs on real sockets and checks its own outcome.
 func TestStoryEndsWell(t *testing.T) {
 	if testing.Short() {
 		t.Skip("opens sockets")
@@ -20,7 +20,7 @@ func TestStoryEndsWell(t *testing.T) {
 	}
 	for _, want := range []string{"node-1 makes block 1", "50 KB", "late joins", "all 5 nodes hold the same chain of 3 blocks"} {
 		if !strings.Contains(out.String(), want) {
-			t.Errorf("it does not say %q:\n%s", want, out.String())
+			t.Errorf("the output lacks %q:\n%s", want, out.String())
 		}
 	}
 }

@@ -27,9 +27,9 @@ func everywhere(all []Switches, feature string, on bool) func() bool {
 	}
 }
 
-// A change reaches 1,000 nodes that are 50 ms apart: by way of a few of them, which
-// takes two hops; and if 50 have just crashed and one packet in twenty is lost, then
-// all the same.
+// A change reaches 1,000 nodes that are 50 ms apart in two hops, through a few
+// delegates. It also reaches all running nodes if 50 have just crashed and one
+// packet in twenty is lost.
 func TestAThousandNodesSeeAChange(t *testing.T) {
 	if testing.Short() {
 		t.Skip("a thousand nodes take a while to meet")
@@ -39,7 +39,7 @@ func TestAThousandNodesSeeAChange(t *testing.T) {
 		t.Fatal(err)
 	}
 	took := l.AdvanceUntil(200*time.Millisecond, "dark-mode everywhere", everywhere(all, "dark-mode", true))
-	t.Logf("1,000 nodes see it after %v", took)
+	t.Logf("1,000 nodes see the change after %v", took)
 
 	l.SetNetwork(sim.Network{Latency: 50 * time.Millisecond, Loss: 0.05})
 	for i := range 50 {
@@ -57,9 +57,9 @@ func TestAThousandNodesSeeAChange(t *testing.T) {
 		return behind
 	}
 	took = l.AdvanceUntil(5*time.Second, "dark-mode off at 99 of 100", func() bool { return left() <= 10 })
-	t.Logf("with losses 99 of 100 see it after %v", took)
+	t.Logf("with losses, 99 of 100 nodes see the change after %v", took)
 	took += l.AdvanceUntil(time.Minute, "dark-mode off everywhere", func() bool { return left() == 0 })
-	t.Logf("and all after %v", took)
+	t.Logf("all nodes see the change after %v", took)
 }
 
 // Both halves of a cut cluster turn one switch. After the cut the later change holds
@@ -78,7 +78,7 @@ func TestTheLaterChangeDecides(t *testing.T) {
 	turn(3, true)
 	turn(15, false)
 	if !everywhere(all[:10], "sale", true)() || !everywhere(all[10:], "sale", false)() {
-		t.Fatalf("a half does not believe itself\n%s", l.Dump())
+		t.Fatalf("one half of the cluster does not show its own change\n%s", l.Dump())
 	}
 	l.Heal()
 	l.AdvanceUntil(time.Minute, "the sale is over everywhere", everywhere(all, "sale", false))

@@ -58,7 +58,7 @@ func (b *boards) set(node int, name, value string) {
 	}
 }
 
-// show reports whether all of some nodes have a value; "" stands for none.
+// show reports whether all the given nodes have a value; "" stands for none.
 func (b *boards) show(nodes []int, name, value string) bool {
 	return !slices.ContainsFunc(nodes, func(i int) bool {
 		f, _ := b.of[i].Get(name)
@@ -66,17 +66,17 @@ func (b *boards) show(nodes []int, name, value string) bool {
 	})
 }
 
-// until lets time pass until all of some nodes show a value.
+// until lets time pass until all the given nodes show a value.
 func (b *boards) until(limit time.Duration, nodes []int, name, value string) {
 	b.t.Helper()
 	b.lab.AdvanceUntil(limit, name+" is "+value, func() bool { return b.show(nodes, name, value) })
 }
 
-// Both halves of a cut cluster change one flag. Each believes itself, and after
-// the cut all believe the same one of the two.
+// Both halves of a cut cluster change one flag. Each half shows its own value. After
+// the cut heals, all nodes show the same one of the two values.
 func TestAllAgreeAfterAPartition(t *testing.T) {
 	if first, again := partition(t, 1), partition(t, 1); !slices.Equal(first, again) {
-		t.Error("one random seed, two orders of changes")
+		t.Error("two runs with the same random seed saw different changes")
 	}
 }
 
@@ -93,7 +93,7 @@ func partition(t *testing.T, seed uint64) []string {
 	b.set(40, "banner", "green")
 	lab.Advance(time.Minute)
 	if !b.show(left, "banner", "blue") || !b.show(right, "banner", "green") {
-		t.Fatalf("a half does not believe itself\n%s", lab.Dump())
+		t.Fatalf("one half of the cluster does not show its own value\n%s", lab.Dump())
 	}
 
 	lab.Heal()
@@ -110,8 +110,8 @@ func partition(t *testing.T, seed uint64) []string {
 	return b.log
 }
 
-// A flag disappears with its owner, and the value before counts again. An owner that comes
-// back has no flags.
+// A flag disappears with its owner, and the previous value applies again. An owner that
+// restarts has no flags.
 func TestFlagEndsWithItsOwner(t *testing.T) {
 	b := newBoards(t, sim.Options{Nodes: 10, Seed: 1})
 	all, others := sim.Span(0, 10), sim.Span(0, 9)
@@ -126,11 +126,11 @@ func TestFlagEndsWithItsOwner(t *testing.T) {
 	b.until(20*time.Second, all, "banner", "white")
 	b.lab.AdvanceUntil(20*time.Second, "full views", b.lab.Full)
 	if !b.show(all, "banner", "white") {
-		t.Errorf("the flag of a former life is back\n%s", b.lab.Dump())
+		t.Errorf("the flag of an earlier epoch is back\n%s", b.lab.Dump())
 	}
 }
 
-// A lossy network makes it later and not wrong.
+// A lossy network delays flags, but all nodes get the right values.
 func TestFlagsSpreadThroughALossyNetwork(t *testing.T) {
 	b := newBoards(t, sim.Options{Nodes: 20, Seed: 1, Network: sim.Network{
 		Latency: 5 * time.Millisecond, Jitter: 20 * time.Millisecond, Loss: 0.2, Duplicate: 0.05,
@@ -143,7 +143,7 @@ func TestFlagsSpreadThroughALossyNetwork(t *testing.T) {
 	}
 }
 
-// One flag may drag another along: a handler sets it.
+// A handler may set one flag when another changes.
 func TestChangeMaySetAnotherFlag(t *testing.T) {
 	lab := sim.New(t, sim.Options{Nodes: 5, Seed: 1})
 	n := lab.Node(1)
@@ -167,7 +167,7 @@ func TestChangeMaySetAnotherFlag(t *testing.T) {
 	})
 }
 
-// Facts that are no flags, or not in the format, are not shown.
+// Entries that are not flags, or are malformed, are not shown.
 func TestForeignFactsAreNoFlags(t *testing.T) {
 	b := newBoards(t, sim.Options{Nodes: 3, Seed: 1})
 	for key, value := range map[string]string{

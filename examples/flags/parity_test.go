@@ -61,7 +61,7 @@ func TestSimulatedTypesAreTheRealOnes(t *testing.T) {
 		{hearsay.ErrExpired, sim.ErrExpired},
 	} {
 		if !errors.Is(pair[0], pair[1]) {
-			t.Errorf("%q is another error when simulated", pair[0])
+			t.Errorf("%q does not match the simulator's error", pair[0])
 		}
 	}
 }

@@ -77,7 +77,7 @@ func TestAGenerationVoidsTheOneBefore(t *testing.T) {
 	}
 }
 
-// The same over real nodes.
+// The same example runs on real nodes.
 func TestDemo(t *testing.T) {
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
@@ -86,6 +86,6 @@ func TestDemo(t *testing.T) {
 		t.Fatalf("%v\n%s", err, out.String())
 	}
 	if !strings.Contains(out.String(), "  db-3  true  2           5        normal  3000  1       300,350\n") {
-		t.Errorf("db-3 is not as it should be:\n%s", out.String())
+		t.Errorf("the row of db-3 is wrong or missing:\n%s", out.String())
 	}
 }

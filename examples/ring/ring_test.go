@@ -79,8 +79,8 @@ type wire struct {
 	from *sim.Node
 }
 
-// Ask implements Peers: the request takes 1 ms each way, if both nodes live and
-// reach each other at either end of it.
+// Ask implements Peers. The request and the answer take 1 ms each, and each arrives
+// only if the target is running and reachable at that moment.
 func (p wire) Ask(to member.NodeID, req Request, answer func(Entry, error)) {
 	w := p.town
 	target := w.index[to]
@@ -114,7 +114,7 @@ func (w *town) until(limit time.Duration, what string, condition func() bool) {
 	w.lab.AdvanceUntil(limit, what, condition)
 }
 
-// agree reports whether some nodes, and no others, are on one ring of them all.
+// agree reports whether the given nodes have the same ring, with only them on it.
 func (w *town) agree(nodes []int) bool {
 	first := w.rings[nodes[0]].Ring().Members()
 	return len(first) == len(nodes) && !slices.ContainsFunc(nodes, func(i int) bool {
@@ -122,8 +122,8 @@ func (w *town) agree(nodes []int) bool {
 	}) && !slices.ContainsFunc(first, func(m ring.Member) bool { return m.State != member.Alive })
 }
 
-// settled reports whether some nodes have nothing left to hand over, and hold what belongs
-// there.
+// settled reports whether the given nodes have no keys left to hand over, and hold only
+// keys for which they are a home.
 func (w *town) settled(nodes []int) bool {
 	return w.agree(nodes) && !slices.ContainsFunc(nodes, func(i int) bool {
 		if w.of[i].Owes() > 0 {
@@ -136,7 +136,7 @@ func (w *town) settled(nodes []int) bool {
 	})
 }
 
-// put writes at a node, at this moment; what comes of it is noted.
+// put starts a write at a node and records its outcome.
 func (w *town) put(at int, key, value string) {
 	w.of[at].Put(key, []byte(value), func(v Version, err error) {
 		if err == nil && v.Compare(w.acked[key]) > 0 {
@@ -145,7 +145,7 @@ func (w *town) put(at int, key, value string) {
 	})
 }
 
-// get reads at a node, and lets the time pass that it takes.
+// get reads at a node, and lets time pass until the read is done.
 func (w *town) get(at int, key string) (entry Entry, err error) {
 	w.t.Helper()
 	done := false
@@ -199,10 +199,10 @@ func TestNothingAcknowledgedIsLostInACrash(t *testing.T) {
 		w.until(30*time.Second, "seven have settled", func() bool { return w.settled(all) })
 		w.requireNothingLost(all)
 		if len(w.of[6].Held()) == 0 {
-			t.Error("nothing was handed back")
+			t.Error("no key was handed back to the restarted node")
 		}
 		if w.lost == 0 {
-			t.Error("nobody met the dead node: the test tests nothing")
+			t.Error("no request was lost, so the test did not exercise the dead node")
 		}
 	}
 }
@@ -260,10 +260,10 @@ func TestAMinorityOfOneRefusesWrites(t *testing.T) {
 	w.of[0].Put("key", []byte("alone"), func(_ Version, err error) { refused = err })
 	w.lab.Advance(5 * time.Second)
 	if !errors.Is(refused, ErrReplicas) {
-		t.Errorf("a write of one is %v", refused)
+		t.Errorf("a write at an isolated node = %v, want ErrReplicas", refused)
 	}
 	if _, err := w.get(0, "key"); !errors.Is(err, ErrReplicas) {
-		t.Errorf("a read of one is %v", err)
+		t.Errorf("a read at an isolated node = %v, want ErrReplicas", err)
 	}
 }
 
@@ -292,7 +292,7 @@ func TestStandInHandsOver(t *testing.T) {
 	places := w.rings[0].Ring().Replicas([]byte(key))
 	standIn := places[len(places)-1]
 	if standIn.For != w.lab.Node(away).ID() {
-		t.Fatalf("nobody stands in: %+v", places)
+		t.Fatalf("the suspect home has no stand-in: %+v", places)
 	}
 	if held := w.of[w.index[standIn.ID]].Held(); !slices.Contains(held, key) {
 		t.Fatalf("the stand-in holds %v", held)
@@ -306,7 +306,7 @@ func TestStandInHandsOver(t *testing.T) {
 		t.Error("the stand-in still holds what it has handed over")
 	}
 	if w.lab.Stats().Deaths > 0 {
-		t.Error("there was a verdict: the test shows no suspicion")
+		t.Error("a node was declared dead, want only a suspicion")
 	}
 }
 
@@ -321,10 +321,10 @@ func TestHintsReachWhoWasNeverSuspect(t *testing.T) {
 		w.put(taker, "key", "unheard")
 		w.lab.Advance(3 * time.Second)
 		if _, acked := w.acked["key"]; !acked {
-			t.Fatalf("of %d nodes, two homes do not suffice", nodes)
+			t.Fatalf("with %d nodes, a write that reached two homes was not acknowledged", nodes)
 		}
 		if len(w.of[home].Held()) != 0 {
-			t.Fatal("the deaf one heard")
+			t.Fatal("the home that gets no requests holds a key")
 		}
 		w.deaf = -1
 		w.lab.Advance(3 * time.Second)
@@ -361,7 +361,7 @@ func TestConfirmationsOfThePastDoNotCount(t *testing.T) {
 	first, second := Entry{Version: Version{Clock: 1}}, Entry{Version: Version{Clock: 2}}
 	c.Serve(Request{Key: "key", Store: &first, For: home.ID})
 	c.Tick()
-	c.Tick() // it is on its way already
+	c.Tick() // the value is already on its way
 	c.Serve(Request{Key: "key", Store: &second, For: home.ID})
 	peers.answers[0](first, nil)
 	if len(peers.answers) != 1 || c.Owes() != 1 {
@@ -374,12 +374,12 @@ func TestConfirmationsOfThePastDoNotCount(t *testing.T) {
 	c.RingChanged(before, r)
 	peers.answers[1](second, nil)
 	if c.Owes() != 1 {
-		t.Fatal("a former life confirmed for this one")
+		t.Fatal("a confirmation from an earlier epoch was accepted")
 	}
 	c.Tick()
 	peers.answers[2](Entry{}, errTimeout)
 	if c.Owes() != 1 {
-		t.Fatal("silence counts")
+		t.Fatal("a timeout was counted as a confirmation")
 	}
 	c.Tick()
 	peers.answers[3](second, nil)
@@ -390,7 +390,7 @@ func TestConfirmationsOfThePastDoNotCount(t *testing.T) {
 	before = r
 	r = before.With([]ring.Member{{ID: me, State: member.Alive}, home})
 	if c.RingChanged(before, r); c.Owes() != 1 {
-		t.Error("a home that started again is owed nothing")
+		t.Error("the value is not queued again for a home that restarted")
 	}
 }
 
@@ -413,7 +413,7 @@ func TestReadersRepair(t *testing.T) {
 	}
 }
 
-// One random seed, one history.
+// The same random seed gives the same history.
 func TestHistoryRepeats(t *testing.T) {
 	history := func() (map[string]Version, uint64) {
 		w := newTown(t, 6, 9)
@@ -425,7 +425,7 @@ func TestHistoryRepeats(t *testing.T) {
 	first, hash := history()
 	again, hash2 := history()
 	if hash != hash2 || fmt.Sprint(first) != fmt.Sprint(again) {
-		t.Error("two histories of one random seed")
+		t.Error("two runs with the same random seed have different histories")
 	}
 }
 

@@ -86,6 +86,6 @@ func TestAHostNameIsNotTakenAtItsWord(t *testing.T) {
 	}
 	rule := Rule{Text: "six.example", Bound: netip.MustParseAddrPort("0.0.0.0:1"), Resolver: resolver}
 	if got, _, err := rule.Find(t.Context(), netip.Addr{}); err == nil || !strings.Contains(err.Error(), "family") {
-		t.Errorf("a name without IPv4 for a node of IPv4: %s, %v", got, err)
+		t.Errorf("a name without an IPv4 address, on an IPv4 node: %s, %v", got, err)
 	}
 }

@@ -29,15 +29,15 @@ func TestEntriesComeByTimeThenInTheOrderOfTheirAdding(t *testing.T) {
 			early = got[len(got)-1].at - 1
 		}
 		if a.Until(early) {
-			t.Fatal("an entry is due before one that came")
+			t.Fatal("an entry is due earlier than one that was already taken")
 		}
 		at, n := a.Take()
 		if at != n.at {
-			t.Fatalf("the entry of %d comes at %d", n.at, at)
+			t.Fatalf("the entry for time %d was returned with time %d", n.at, at)
 		}
 		got = append(got, n)
 	}
 	if !slices.Equal(got, all) {
-		t.Error("the order is another")
+		t.Error("the entries were returned in the wrong order")
 	}
 }

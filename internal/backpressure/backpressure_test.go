@@ -15,7 +15,7 @@ func TestAValveRefusesWhatTheDriverHasRefused(t *testing.T) {
 	refuses(false, 0, 100)
 	v.Shut(100)
 	refuses(true, 100, 101)
-	refuses(false, 0, 99) // for the driver to say
+	refuses(false, 0, 99) // the driver decides about smaller sizes
 	v.Shut(50)
 	v.Shut(80)
 	refuses(true, 50)

@@ -218,6 +218,6 @@ func TestRunRefusesImpossibleOptions(t *testing.T) {
 		}
 	}
 	if p.asked != 0 || p.closed != 0 {
-		t.Error("cluster was touched")
+		t.Error("the cluster was started or closed")
 	}
 }

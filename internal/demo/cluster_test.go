@@ -11,7 +11,7 @@ import (
 	"github.com/hearsay-gossip/hearsay/member"
 )
 
-// stuckAfter ends a test that waits in vain. It affects nothing else.
+// stuckAfter is the timeout for a test that hangs. It affects nothing else.
 const stuckAfter = time.Minute
 
 // up returns a cluster of real nodes that all see each other.
@@ -81,7 +81,7 @@ func TestANodeThatLeftComesBack(t *testing.T) {
 	}
 	awaitGoal(ctx, t, back)
 	if c.addr(2) != addr {
-		t.Errorf("it is at %v now, and was at %v", c.addr(2), addr)
+		t.Errorf("the restarted node is at %v, want %v", c.addr(2), addr)
 	}
 }
 
@@ -95,12 +95,12 @@ func TestAKilledNodeIsSeenDeadAndCounted(t *testing.T) {
 	awaitGoal(ctx, t, gone)
 	f := c.look(entry{})
 	if state, _ := f.nodes[1].state(); f.nodes[1].running || state != member.Dead || f.nodes[1].votes[member.Dead] != 4 {
-		t.Errorf("it is looked at as %+v", f.nodes[1])
+		t.Errorf("node 1 is shown as %+v, want stopped and dead by 4 votes", f.nodes[1])
 	}
 	if got := c.traffic(); len(got.sent) != 4 || got.agree == 0 || got.sent[0].packets == 0 || got.sent[0].bytes == 0 {
 		t.Errorf("traffic is %+v", got)
 	}
-	if err := c.kill(1); err != nil { // is down already
+	if err := c.kill(1); err != nil { // the node is already down
 		t.Error(err)
 	}
 }
@@ -132,7 +132,7 @@ func TestAFrameCountsEachSideForItself(t *testing.T) {
 	c.journal.views[3].meta[f] = arrival{"v", t0, 2}
 	got := c.look(f)
 	if n := got.nodes[0]; n.votes != [member.Left + 1]int{member.Suspect: 1} || n.lost != 2 || !got.cut {
-		t.Errorf("seen as %+v, want one vote of its side and two of the other that lost it", n)
+		t.Errorf("seen as %+v, want one vote from its own side and lost by two nodes", n)
 	}
 	if len(got.arrivals) != 1 || got.arrivals[3].hops != 2 {
 		t.Errorf("arrivals %v", got.arrivals)

@@ -8,7 +8,7 @@ import (
 	"github.com/hearsay-gossip/hearsay/member"
 )
 
-// still is a source that always returns the same.
+// still is a source whose answers never change.
 type still struct {
 	members []hearsay.Member
 	meta    map[string][]byte // of each member
@@ -43,7 +43,7 @@ func TestAGoalIsMetWhenItHoldsEverywhereAtOnce(t *testing.T) {
 	j.note(0, nil, about(hearsay.Recovered, idX, member.Alive, 2*time.Second))
 	j.note(1, nil, about(hearsay.Died, idX, member.Dead, 3*time.Second))
 	if reached(g) {
-		t.Fatal("met, though node 0 has taken it back")
+		t.Fatal("the goal is met, although node 0 sees the member alive again")
 	}
 	j.note(0, nil, about(hearsay.Died, idX, member.Dead, 4*time.Second))
 	since, missing, err := g.wait(t.Context())
@@ -53,9 +53,9 @@ func TestAGoalIsMetWhenItHoldsEverywhereAtOnce(t *testing.T) {
 	if !since[0].Equal(t0.Add(4*time.Second)) || !since[1].Equal(t0.Add(3*time.Second)) {
 		t.Errorf("since %v, want 4 s and 3 s after %v", since, t0)
 	}
-	j.note(0, nil, about(hearsay.Recovered, idX, member.Alive, 5*time.Second)) // closes nothing twice
+	j.note(0, nil, about(hearsay.Recovered, idX, member.Alive, 5*time.Second)) // must not close g twice
 	if since[0].IsZero() || len(j.goals) != 0 {
-		t.Error("a goal that was met goes on")
+		t.Error("a goal that was met is still tracked")
 	}
 }
 
@@ -64,7 +64,7 @@ func TestAGoalThatHoldsAlreadyIsMet(t *testing.T) {
 	j.begin(0, still{members: []hearsay.Member{{ID: idX, State: member.Alive}}})
 	c := &cluster{}
 	if g := j.expect([]int{0}, c.seesAlive(nil)); !reached(g) {
-		t.Error("a goal about nobody is not met")
+		t.Error("a goal about no members is not met")
 	}
 	if g := j.expect([]int{0}, seesDead([]member.NodeID{idX})); reached(g) {
 		t.Error("a living node is seen dead")
@@ -119,10 +119,10 @@ func TestAResyncReadsAllAgain(t *testing.T) {
 		t.Errorf("states are %v, want idX dead", v.states)
 	}
 	if a := v.meta[entry{idX, "k"}]; a != (arrival{"v", t0, 2}) {
-		t.Errorf("what was known is %+v now", a)
+		t.Errorf("the resync changed a known entry to %+v", a)
 	}
 	if a := v.meta[entry{idX, "new"}]; a != (arrival{"w", later, compared}) {
-		t.Errorf("what was lost arrived as %+v", a)
+		t.Errorf("the resync added the missed entry as %+v", a)
 	}
 }
 

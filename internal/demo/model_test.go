@@ -15,7 +15,7 @@ import (
 	"github.com/hearsay-gossip/hearsay/member"
 )
 
-// prop is a stage without nodes, which does at once what it is asked for.
+// prop is a stage without nodes that performs each action at once.
 type prop struct {
 	frame   frame
 	notices []notice
@@ -194,7 +194,7 @@ func TestAFailureIsShown(t *testing.T) {
 	p.err = nil
 	press(m, 'f')
 	if m.failed || m.wave == nil {
-		t.Error("the next attempt did not clear it")
+		t.Error("a successful attempt did not clear the error or start a wave")
 	}
 }
 
@@ -209,7 +209,7 @@ func TestQuitKeysQuit(t *testing.T) {
 		}
 	}
 	if _, cmd := m.Update(tea.KeyPressMsg{Code: 'x', Text: "x"}); cmd != nil {
-		t.Error("x does something")
+		t.Error("the unbound key x returned a command")
 	}
 }
 
@@ -239,7 +239,7 @@ func screen(t *testing.T, m *model) string {
 	t.Helper()
 	view := m.View()
 	if !view.AltScreen {
-		t.Error("the view leaves its traces on the terminal")
+		t.Error("the view does not use the alternate screen")
 	}
 	w, h := lipgloss.Size(view.Content)
 	if w > m.width || h > m.height {
@@ -332,7 +332,7 @@ func TestACutIsDrawnBetweenItsSides(t *testing.T) {
 func TestTheWorseStateCountsInATie(t *testing.T) {
 	var s seen
 	if _, known := s.state(); known {
-		t.Error("nobody knows it, and yet it has a state")
+		t.Error("a member without votes has a state")
 	}
 	s.votes[member.Alive], s.votes[member.Dead] = 2, 2
 	if state, known := s.state(); state != member.Dead || !known {

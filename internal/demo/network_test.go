@@ -103,11 +103,11 @@ func TestDatagramsDoNotCrossACut(t *testing.T) {
 		n.cut(map[netip.AddrPort]int{addrA: 0, addrB: 1})
 		for _, to := range []netip.AddrPort{addrB, mapped} {
 			if err := a.Send(to, []byte("during")); err != nil {
-				t.Errorf("Send across a cut = %v, want silence", err)
+				t.Errorf("Send across a cut = %v, want no error", err)
 			}
 		}
 		if err := a.Send(addrB, nil); !errors.Is(err, transport.ErrEmpty) {
-			t.Errorf("Send of nothing across a cut = %v, want ErrEmpty", err)
+			t.Errorf("empty Send across a cut = %v, want ErrEmpty", err)
 		}
 		if got := receive(t, b); got != "" {
 			t.Errorf("%q crossed the cut", got)
@@ -152,7 +152,7 @@ func TestAnUnpluggedPortIsSilentUntilPlugged(t *testing.T) {
 		n := newNetwork()
 		a, b := pair(t, n)
 		n.unplug(addrA)
-		n.heal() // is about cuts
+		n.heal() // heals cuts only, so the port stays unplugged
 		if err := a.Send(addrB, []byte("unplugged")); err != nil {
 			t.Fatal(err)
 		}
@@ -190,7 +190,7 @@ func TestACutBreaksStreamsAcrossIt(t *testing.T) {
 			t.Errorf("Read at the far end = %v, want EOF", err)
 		}
 		if _, err := near.Write([]byte{1}); err == nil {
-			t.Error("the near end still takes bytes")
+			t.Error("Write at the near end still succeeds")
 		}
 		if _, err := a.Dial(t.Context(), addrB); !errors.Is(err, syscall.EHOSTUNREACH) {
 			t.Errorf("Dial across the cut = %v, want EHOSTUNREACH", err)

@@ -32,7 +32,7 @@ func TestNoticesOfOneThingAreOneRow(t *testing.T) {
 	r.add(notice{3, about(hearsay.Died, idY, member.Dead, time.Hour)}, 2, false)
 	r.add(notice{3, about(hearsay.Suspected, idX, member.Suspect, time.Hour)}, 1, false)
 	if len(r.all) != 5 {
-		t.Errorf("%d rows, want 5: other subjects and kinds are apart", len(r.all))
+		t.Errorf("%d rows, want 5: other subjects and kinds get their own rows", len(r.all))
 	}
 }
 
@@ -45,16 +45,16 @@ func TestOneRowForANewMember(t *testing.T) {
 	}
 	joined(2, 1)
 	if len(r.all) != 0 {
-		t.Error("a newcomer reports the old")
+		t.Error("a new node's discovery of an older node got a row")
 	}
 	joined(1, 2)
 	if len(r.all) != 1 {
-		t.Error("the old do not report a newcomer")
+		t.Error("an older node's discovery of a new node got no row")
 	}
 	f.nodes[1].began = t0.Add(2)
 	joined(2, 1)
 	if len(r.all) != 2 {
-		t.Error("a node that is back is not reported")
+		t.Error("the join of a restarted node got no row")
 	}
 }
 
@@ -83,7 +83,7 @@ func TestRowsAreBounded(t *testing.T) {
 		t.Errorf("last is %+v", last)
 	}
 	if len(r.last(-1)) != 0 || len(r.last(10*rowsMax)) != rowsMax {
-		t.Error("last does not keep to what there is")
+		t.Error("last does not limit its count to the rows that exist")
 	}
 }
 

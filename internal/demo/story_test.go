@@ -17,7 +17,7 @@ func TestTheStoryIsTrueOfRealNodes(t *testing.T) {
 	if testing.Short() {
 		t.Skip("real sockets")
 	}
-	const nodes = NodesMin // the fewest are the hardest: each side of the cut has two
+	const nodes = NodesMin // the smallest cluster is the hardest case: two nodes on each side
 	var out bytes.Buffer
 	report, err := Story(t.Context(), nodes, &out, false)
 	if err != nil {
@@ -27,7 +27,7 @@ func TestTheStoryIsTrueOfRealNodes(t *testing.T) {
 		t.Error("there are colours where none were asked for")
 	}
 	for line := range strings.Lines(out.String()) {
-		if utf8.RuneCountInString(line) > 81 { // with its end
+		if utf8.RuneCountInString(line) > 81 { // including the newline
 			t.Errorf("too long for a terminal of 80: %s", line)
 		}
 	}
@@ -77,7 +77,7 @@ func checkReport(t *testing.T, r *Report, nodes int) {
 		t.Errorf("the crash of %q was noticed by %q and declared by %q", r.Killed, r.SuspectedBy, r.DetectedBy)
 	}
 	if r.Dropped == 0 {
-		t.Error("not one packet met the cut")
+		t.Error("the cut dropped no packet")
 	}
 }
 
@@ -117,7 +117,7 @@ func TestAnInterruptedStoryLeavesNoNode(t *testing.T) {
 	interrupt()
 	if _, err := Story(ctx, NodesMin, io.Discard, false); !errors.Is(err, context.Canceled) {
 		t.Errorf("Story = %v, want context.Canceled", err)
-	} // that nothing is left is checked by goleak
+	} // goleak checks that no goroutine is left
 }
 
 var errFull = errors.New("no space left")
@@ -150,7 +150,7 @@ func TestALateChapterSaysWhoIsMissing(t *testing.T) {
 		t.Errorf("await = %v, want ErrLate with the names", err)
 	}
 	if len(c.journal.goals) != 0 {
-		t.Error("the goal is still waited for")
+		t.Error("the goal is still tracked after the timeout")
 	}
 }
 

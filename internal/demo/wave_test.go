@@ -11,7 +11,7 @@ func TestAWaveIsShownInSlowMotion(t *testing.T) {
 	arrivals := map[int]arrival{0: {at: t0, hops: 0}, 1: {at: t0.Add(5 * time.Millisecond), hops: 1}}
 	w.observe(t0.Add(6*time.Millisecond), arrivals, 3)
 	if _, lit := w.lit(t0.Add(time.Minute), 0); lit {
-		t.Error("shown before all have it")
+		t.Error("the wave is shown before all nodes have the value")
 	}
 	arrivals[2] = arrival{at: t0.Add(10 * time.Millisecond), hops: 2}
 	shown := t0.Add(20 * time.Millisecond)
@@ -41,7 +41,7 @@ func TestAWaveIsShownInSlowMotion(t *testing.T) {
 		t.Errorf("described as %q", got)
 	}
 	if w.over(shown.Add(waveLength)) || !w.over(shown.Add(waveLength+waveStay+1)) {
-		t.Error("it does not stay for its time")
+		t.Error("the wave ends too early or too late")
 	}
 }
 

@@ -113,7 +113,7 @@ func TestASetClockRenewsTheSession(t *testing.T) {
 		time.Sleep(10 * time.Second)
 		synctest.Wait()
 		if session() != before {
-			t.Error("the session changed though nothing happened")
+			t.Error("the session changed without a clock jump")
 		}
 		for i, ahead := range []time.Duration{time.Hour, -time.Hour} {
 			before = session()

@@ -36,8 +36,8 @@ func (w *wires) Dial(context.Context, netip.AddrPort) (net.Conn, error) {
 	return nil, net.ErrClosed
 }
 
-// pair is two nodes whose goroutines do not run: the test plays loop, reader
-// and clock, and meets nothing but their code.
+// pair is two nodes whose goroutines do not run. The test acts as their loop,
+// reader and clock, so it measures only their code.
 type pair struct {
 	nodes   [2]*Driver
 	wires   [2]*wires

@@ -16,7 +16,7 @@ var limit = Limit[message]{
 	Marker: func(lost int, _ *message) message { return message{lagged: lost} },
 }
 
-// drain takes all out that waits.
+// drain removes and returns all waiting messages.
 func drain(q *Queue[message]) (all []message) {
 	for m, ok := q.Next(); ok; m, ok = q.Next() {
 		all = append(all, m)
@@ -31,7 +31,7 @@ func TestBytesThatWaitForASubscriberAreBounded(t *testing.T) {
 	for i := range room + 10 {
 		q.Push([]message{{size: size, seq: i + 1}})
 	}
-	q.Push([]message{{seq: 9999}}) // finds room although others did not
+	q.Push([]message{{seq: 9999}}) // fits, although the larger messages did not
 	got := drain(q)
 	if len(got) != room+2 || got[room].lagged != 10 || got[room+1].seq != 9999 {
 		t.Fatalf("%d messages, then %+v", len(got), got[len(got)-2:])
@@ -88,7 +88,7 @@ func TestEveryMessageIsDeliveredOrCounted(t *testing.T) {
 		}
 		take(pushed)
 		if seen != pushed || lagged == 0 || lost.Load() != uint64(lagged) {
-			t.Errorf("%d of %d delivered or counted, %d of them lost, and %d counted so", seen, pushed, lagged, lost.Load())
+			t.Errorf("%d of %d delivered or reported lost, %d lost, drop counter %d", seen, pushed, lagged, lost.Load())
 		}
 	}
 }

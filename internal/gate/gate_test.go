@@ -36,7 +36,7 @@ func TestALateAnswerCountsAtTheNextTry(t *testing.T) {
 		}
 		running.Wait()
 		if len(decided) != 1 || decided[0] != slow.ID {
-			t.Errorf("decided about %v", decided)
+			t.Errorf("Decided was called for %v, want only the slow candidate", decided)
 		}
 		if err := g.Admit(slow); !errors.Is(err, no) {
 			t.Errorf("the next try: %v", err)

@@ -40,12 +40,12 @@ func TestAnIndexFindsWhatAMapFinds(t *testing.T) {
 			seen := make(map[*thing]bool)
 			for it := range x.From(from) {
 				if seen[it] || all[it.key] != it {
-					t.Fatalf("%d comes twice, or was removed", it.key)
+					t.Fatalf("%d was yielded twice, or after its removal", it.key)
 				}
 				seen[it] = true
 			}
 			if len(seen) != len(all) {
-				t.Fatalf("%d of %d come", len(seen), len(all))
+				t.Fatalf("%d of %d entries were yielded", len(seen), len(all))
 			}
 		})
 	}

@@ -49,12 +49,12 @@ func TestClientsHaveNoLatencyAndAreNotCounted(t *testing.T) {
 		t.Errorf("%d between servers of %d", w.servers, w.count)
 	}
 	if err := w.send(Message{Src: "a", Dest: "z"}); err == nil || w.count != 3 {
-		t.Errorf("a message to nobody: %v, %d messages", err, w.count)
+		t.Errorf("a message to an unknown node: %v, %d messages", err, w.count)
 	}
 }
 
-// A cut counts when a message is taken up: one that was arrives, one that waits
-// behind it does not, and after the heal all do.
+// A cut is checked when the receiver takes a message from its queue. A message taken
+// before the cut arrives, the one behind it is lost, and those after the heal arrive.
 func TestACutIsLookedAtWhenAMessageIsTakenUp(t *testing.T) {
 	w := newWires(Options{Latency: 100 * ms})
 	w.put(t, "a", "b")

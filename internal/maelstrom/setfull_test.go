@@ -9,7 +9,7 @@ import (
 	"time"
 )
 
-// past builds a history from a script, a word an event: "+3" and "+3ok" are the
+// past builds a history from a script, one word per event: "+3" and "+3ok" are the
 // invocation and the end of an add, "+3fail" and "+3info" other ends; "r1" begins
 // the read 1 and "r1=3,4" ends it. Events are 10 ms apart.
 func past(t *testing.T, script string) []*Op {

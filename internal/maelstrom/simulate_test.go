@@ -42,7 +42,7 @@ func TestStarCostsOneMessageANode(t *testing.T) {
 		t.Errorf("spread %v of %d", r.Spread, r.Spread.Count)
 	}
 	if r.Set.Latency.P50 == 0 || r.Set.Latency.Max >= 100*time.Millisecond {
-		t.Errorf("clients saw %v of a true 100 ms", r.Set.Latency)
+		t.Errorf("clients saw a latency of %v, want above 0 and below 100 ms", r.Set.Latency)
 	}
 }
 
@@ -53,7 +53,7 @@ func TestARandomSeedReplays(t *testing.T) {
 		t.Errorf("two runs differ:\n%+v\n%+v", a, b)
 	}
 	if opts.Seed++; reflect.DeepEqual(a.Set, simulate(t, opts, none).Set) {
-		t.Error("another random seed does the same")
+		t.Error("another random seed gives the same result")
 	}
 }
 
@@ -93,8 +93,8 @@ func TestMisconductIsFound(t *testing.T) {
 	}
 }
 
-// A request without an answer is indefinite after its time, one that was refused
-// has failed, and neither must turn up.
+// A request without an answer is indefinite after its timeout, and a refused request
+// has failed. Reads do not have to return the value of either.
 func TestOutcomesOfRequests(t *testing.T) {
 	opts := Options{Nodes: 2, Rate: 10, TimeLimit: 30 * time.Second, Seed: 3}
 	r := simulate(t, opts, mute)

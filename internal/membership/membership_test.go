@@ -23,7 +23,7 @@ type reader struct {
 	*Publisher
 }
 
-// read starts node 0 of a cluster that may have as many nodes.
+// read starts node 0 of a cluster with room for the given number of nodes.
 func read(t testing.TB, nodes int) *reader {
 	t.Helper()
 	r := new(reader)
@@ -102,7 +102,7 @@ func TestSnapshotsThatBuildOnOthersAreWhole(t *testing.T) {
 	r.cluster.Step(1, &core.Put{Key: "zone", Value: []byte("rack-7")})
 	check("a change of zone")
 	if m, _ := r.latest.Load().LookupID(r.cluster.ID(1)); m.Zone != "rack-7" {
-		t.Errorf("its zone is %q", m.Zone)
+		t.Errorf("the zone of node 1 is %q, want rack-7", m.Zone)
 	}
 	r.cluster.Start(6, 0)
 	check("a join")
@@ -125,7 +125,7 @@ func TestSnapshotsThatBuildOnOthersAreWhole(t *testing.T) {
 	}
 }
 
-// Events are delivered after the snapshot that shows their effect, also to those who subscribed
+// Events are delivered after the snapshot that shows their effect, even to subscribers that came
 // between the event and the snapshot.
 func TestEventsFollowTheirSnapshot(t *testing.T) {
 	r := read(t, 2)
@@ -135,7 +135,7 @@ func TestEventsFollowTheirSnapshot(t *testing.T) {
 	late := feed.New(&limit, new(atomic.Uint64), nil)
 	_ = r.feed.Subscribe(t.Context(), late)
 	if due := r.Flush(r.now()); due != r.next {
-		t.Errorf("to be flushed again at %v, want %v", due, r.next)
+		t.Errorf("the next flush is due at %v, want %v", due, r.next)
 	}
 	if e, some := late.Next(); some {
 		t.Errorf("%s came before its snapshot", e.Kind)

@@ -133,7 +133,7 @@ func TestLossTakesItsShare(t *testing.T) {
 		must(t, lab.Loss(percent))
 		arrived := make(map[string]bool)
 		for i := range batches {
-			// Sixty marks: all lost in one run of 10^42.
+			// The chance that all sixty marks are lost is 1 in 10^42.
 			mark := fmt.Sprintf("mark-%d", i)
 			conn.send(t, numbered(fmt.Sprint("loss-", i), batch)...)
 			conn.send(t, slices.Repeat([]string{mark}, 60)...)

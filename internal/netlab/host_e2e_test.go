@@ -69,7 +69,7 @@ func TestCommandEndsWithItsContext(t *testing.T) {
 	must(t, cmd.Start())
 	cancel()
 	if err := cmd.Wait(); err == nil {
-		t.Error("cat ended well with its input open")
+		t.Error("cat exited with status 0, want it killed")
 	}
 }
 

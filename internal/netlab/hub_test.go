@@ -162,18 +162,18 @@ func TestRandomSeedDecidesEveryFate(t *testing.T) {
 	quiet := func(*hub) {}
 	first := pattern(5, path, quiet)
 	if again := pattern(5, path, quiet); again != first {
-		t.Errorf("same seed, other fates:\n%s\n%s", first, again)
+		t.Errorf("the same random seed lost different frames:\n%s\n%s", first, again)
 	}
 	if other := pattern(6, path, quiet); other == first {
-		t.Error("another seed, same fates")
+		t.Error("another random seed lost the same frames")
 	}
 	busy := func(h *hub) { h.accept(start, 2, frameTo(1, "x")); h.accept(start, 0, frameTo(-1, "x")) }
 	if crossed := pattern(5, path, busy); crossed != first {
-		t.Errorf("traffic on other lanes changed fates:\n%s\n%s", first, crossed)
+		t.Errorf("traffic on other lanes changed which frames are lost:\n%s\n%s", first, crossed)
 	}
 	path.Jitter = time.Second
 	if shaken := pattern(5, path, quiet); shaken != first {
-		t.Errorf("jitter changed who is lost:\n%s\n%s", first, shaken)
+		t.Errorf("jitter changed which frames are lost:\n%s\n%s", first, shaken)
 	}
 }
 
@@ -193,7 +193,7 @@ func TestFlightsAreBoundedAndCounted(t *testing.T) {
 func TestPathValidateReportsEveryField(t *testing.T) {
 	err := Path{Delay: -1, Jitter: -1, Loss: 101, Duplicate: -1}.Validate()
 	if err == nil {
-		t.Fatal("accepted")
+		t.Fatal("an invalid path was accepted")
 	}
 	for _, field := range []string{"delay", "jitter", "loss", "duplicate"} {
 		if !strings.Contains(err.Error(), field) {
@@ -201,6 +201,6 @@ func TestPathValidateReportsEveryField(t *testing.T) {
 		}
 	}
 	if err := (Path{Delay: 1, Jitter: 1, Loss: 100, Duplicate: 100}).Validate(); err != nil {
-		t.Errorf("refused the limits: %v", err)
+		t.Errorf("values at the limits were refused: %v", err)
 	}
 }

@@ -26,7 +26,7 @@ func TestCloseLeavesNothingBehind(t *testing.T) {
 		conn.receive(t)
 		must(t, lab.Cut([]int{0}, []int{1}), lab.Loss(10))
 		if during := outside(t); during != before {
-			t.Errorf("a lab shows outside:\n%s\nwas:\n%s", during, before)
+			t.Errorf("the lab changed the outer namespace:\n%s\nwas:\n%s", during, before)
 		}
 		if made := len(ownNamespaces(t)) - len(own); made < 3 || made > 4 {
 			t.Errorf("%d namespaces for 3 hosts and a switch", made)
@@ -40,7 +40,7 @@ func TestCloseLeavesNothingBehind(t *testing.T) {
 			t.Errorf("left namespaces %q, had %q", left, own)
 		}
 		if err := s.cmd.Wait(); err == nil {
-			t.Error("the server ended well, although killed")
+			t.Error("the server exited with status 0, want it killed")
 		}
 		if _, err := lab.Host(0).DialContext(t.Context(), "udp", s.at.String()); !errors.Is(err, os.ErrNotExist) {
 			t.Errorf("dial from a closed lab: %v", err)
@@ -121,8 +121,8 @@ func TestLabsSideBySideDoNotMeet(t *testing.T) {
 
 func TestLeftoversOfDeadOwnersAreRemoved(t *testing.T) {
 	Require(t)
-	// Labs of other packages may be swept at this moment, by their real owners. So this
-	// process plays the dead one, which the others see alive.
+	// Tests of other packages may sweep labs at this moment. So this process acts as the
+	// crashed owner: the other sweeps see it alive and leave its namespace alone.
 	crashed := namespace{labName{owner: os.Getpid(), random: rand.Uint32()}.host(0)}
 	living := namespace{labName{owner: os.Getppid(), random: rand.Uint32()}.host(0)}
 	foreign := namespace{"of-somebody-else-" + crashed.name}
@@ -150,7 +150,7 @@ func TestLeftoversOfDeadOwnersAreRemoved(t *testing.T) {
 		t.Errorf("removed %q, want %q", removed, crashed.name)
 	}
 	if err := orphan.Wait(); err == nil {
-		t.Error("the orphan ended well with its input open")
+		t.Error("the orphan exited with status 0, want it killed")
 	}
 	for ns, want := range map[namespace]bool{crashed: false, living: true, foreign: true} {
 		if _, err := os.Stat(ns.path()); (err == nil) != want {

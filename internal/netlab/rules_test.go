@@ -35,7 +35,7 @@ func TestForwardingPortsCountsBridgePortsOnly(t *testing.T) {
 		t.Errorf("got %d, %v; want 1", got, err)
 	}
 	if _, err := forwardingPorts([]byte("[{")); err == nil {
-		t.Error("half a report was parsed")
+		t.Error("a truncated report was parsed")
 	}
 }
 
@@ -56,6 +56,6 @@ func TestLocalRouteIsToldFromThePrefix(t *testing.T) {
 		}
 	}
 	if hasLocalRoute(prefix+host, hostAddr6(0)) {
-		t.Error("another host's route was taken for it")
+		t.Error("the route of another host was taken for that of host 0")
 	}
 }

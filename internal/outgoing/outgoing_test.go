@@ -75,7 +75,7 @@ func TestMessagesToOneMemberLeaveInOrder(t *testing.T) {
 	a := send(q, 1, "a1", "a2", "a3", "a4", "a5")
 	send(q, 2, "b1")
 	if want := []string{"a1", "a2", "b1"}; !slices.Equal(m.sent, want) {
-		t.Fatalf("sent %v, want %v: one member holds up no other", m.sent, want)
+		t.Fatalf("sent %v, want %v: a busy member must not delay others", m.sent, want)
 	}
 	q.Withdraw(a[2]) // while it waits
 	m.end(q, core.Event{Seq: 2, Done: true})
@@ -109,7 +109,7 @@ func TestEachMessageGetsItsOutcome(t *testing.T) {
 		}
 	}
 	if err, ended := outcome(last[0]); !ended || !errors.Is(err, view.ErrLeft) {
-		t.Errorf("a message after the goodbye: %v", err)
+		t.Errorf("a message after the node has left: %v, want ErrLeft", err)
 	}
 	if q.Len() != 0 {
 		t.Errorf("%d messages are left", q.Len())

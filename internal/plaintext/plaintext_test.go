@@ -37,7 +37,7 @@ func TestLists(t *testing.T) {
 		}
 	}
 	if got := List(" ,\n"); len(got) != 0 {
-		t.Errorf("List of nothing = %q", got)
+		t.Errorf("List of an empty text = %q", got)
 	}
 }
 

@@ -36,6 +36,6 @@ func TestLongTextsAreReadInAnyEncoding(t *testing.T) {
 		}
 	}
 	if got, err := io.ReadAll(NewReader(strings.NewReader(""))); err != nil || len(got) > 0 {
-		t.Errorf("nothing is read as %q, %v", got, err)
+		t.Errorf("empty input is read as %q, %v", got, err)
 	}
 }

@@ -31,7 +31,7 @@ func TestReportsAreTakenOncePerInterval(t *testing.T) {
 		c.Schedule(now)
 	}
 	if c.Next() != member.Never || c.Take(now) != nil {
-		t.Error("there is something to take before the first report")
+		t.Error("a report is due before any was added")
 	}
 	report()
 	taken := c.Take(now)

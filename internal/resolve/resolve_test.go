@@ -99,7 +99,7 @@ func TestResolvedSeedsAreDistinct(t *testing.T) {
 	}
 }
 
-// Only the error "no such host" means that there is no address; others may pass.
+// Only the error "no such host" means that there is no address; others may be temporary.
 func TestOnlyAMissingNameMeansNobody(t *testing.T) {
 	for _, tt := range []struct {
 		err    *net.DNSError
@@ -115,7 +115,7 @@ func TestOnlyAMissingNameMeansNobody(t *testing.T) {
 				t.Fatal(err)
 			}
 			if _, err := s.resolve(t.Context(), failingResolver{tt.err}); errors.Is(err, ErrNoAddress) != tt.nobody || !errors.Is(err, tt.err) {
-				t.Errorf("%s: %v; want it to mean nobody: %t", text, err, tt.nobody)
+				t.Errorf("%s: %v; want ErrNoAddress: %t", text, err, tt.nobody)
 			}
 		}
 	}

@@ -88,7 +88,7 @@ func TestPausesGrowUntilASeedAnswers(t *testing.T) {
 	s.Begin()
 	s.Stop()
 	if s.Asked(at, nil); s.Next() != member.Never {
-		t.Error("a search that was stopped goes on")
+		t.Error("a stopped search has another round scheduled")
 	}
 }
 

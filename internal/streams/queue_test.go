@@ -32,14 +32,14 @@ func TestControlFindsRoomBesideAFullBulkQueue(t *testing.T) {
 	var q queue
 	q.push(bulk, outFrame{head: make([]byte, bulkQueueMax)})
 	if q.room(bulk, 1) {
-		t.Error("room for more bulk")
+		t.Error("a full bulk queue has room for more")
 	}
 	if !q.room(control, controlQueueMax) {
-		t.Error("no room for control")
+		t.Error("a full bulk queue leaves no room for control frames")
 	}
 	q.push(control, outFrame{head: make([]byte, controlQueueMax)})
 	if q.room(control, 1) {
-		t.Error("room for more control")
+		t.Error("a full control queue has room for more")
 	}
 }
 
@@ -52,6 +52,6 @@ func TestLargeMessagesAndAnswersAreBulk(t *testing.T) {
 		}
 	}
 	if got := classOf(nil); got != control {
-		t.Errorf("nothing is of class %d", got)
+		t.Errorf("an empty frame is of class %d, want control", got)
 	}
 }

@@ -36,7 +36,7 @@ func proofOf(t *testing.T, i int) *seal.Streams {
 	return proof
 }
 
-// start returns the pool of host 1, whose frames nobody needs, and the transport of host 9.
+// start returns the pool of host 1, whose frames are not read, and the transport of host 9.
 func start(t *testing.T) (*Pool, *mem.Transport) {
 	t.Helper()
 	network := mem.NewNetwork(mem.Options{})
@@ -131,7 +131,7 @@ func TestAStreamThatWaitsForAReplyStaysOpen(t *testing.T) {
 		replied := l.canClose(now)
 		l.unanswered = true
 		if got := [2]bool{replied, l.canClose(now)}; got != want {
-			t.Errorf("after %v a stream is spare, replied and not: %v, want %v", rest, got, want)
+			t.Errorf("after %v, canClose with and without a reply = %v, want %v", rest, got, want)
 		}
 	}
 }
@@ -148,7 +148,7 @@ func TestFramesForTheUnreachableAreCounted(t *testing.T) {
 			t.Errorf("stream_unreachable = %d, want 3", got)
 		}
 		if got := pool.queued; got != 0 {
-			t.Errorf("%d bytes queued for nobody", got)
+			t.Errorf("%d bytes are queued for an unreachable peer", got)
 		}
 	})
 }

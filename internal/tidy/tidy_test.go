@@ -34,7 +34,7 @@ func TestTreeIsTidy(t *testing.T) {
 	logLargest(t, files)
 }
 
-// logLargest names the files to watch: trees rot there first.
+// logLargest logs the largest files, which tend to become hard to maintain first.
 func logLargest(t *testing.T, files []File) {
 	t.Helper()
 	source := slices.DeleteFunc(slices.Clone(files), func(f File) bool { return !strings.HasSuffix(f.Path, ".go") })

@@ -60,7 +60,7 @@ func TestUnsyncedFileSurvivesInEveryWay(t *testing.T) {
 	seen := outcomes(t, "d/a", func(d *Disk) { write(t, d, "d/a", false) })
 	for _, way := range []string{"no file", "empty", "zeros", "prefix", "holes"} {
 		if seen[way] == 0 {
-			t.Errorf("never %s in %v", way, seen)
+			t.Errorf("the outcome %s is missing from %v", way, seen)
 		}
 	}
 }
@@ -136,7 +136,7 @@ func TestSeedDecidesTheCrash(t *testing.T) {
 			if run == 0 {
 				first = got
 			} else if !bytes.Equal(got, first) {
-				t.Fatalf("seed %d: two outcomes", seed)
+				t.Fatalf("seed %d: two runs gave different outcomes", seed)
 			}
 		}
 	}

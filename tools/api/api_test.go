@@ -33,7 +33,7 @@ var corrections = map[string]string{
 	"hearsay/sim/check: Replica.Self: changed from func() github.com/hearsay-gossip/hearsay/core/shared.Life to func() github.com/hearsay-gossip/hearsay/core/facts.Member":                                        sameType,
 }
 
-// sameType is the reason for changes that are none.
+// sameType is the reason for reported changes that leave the type the same.
 const sameType = "the old name is an alias of the new one"
 
 // promised reports whether users may rely on a package. What is below core and wire
@@ -90,7 +90,7 @@ func TestProgramsOfTheLastReleaseCompile(t *testing.T) {
 	}
 	for change := range corrections {
 		if !found[change] {
-			t.Errorf("corrections[%q] allows nothing", change)
+			t.Errorf("corrections[%q] matches no change", change)
 		}
 	}
 }
@@ -100,7 +100,7 @@ func load(t *testing.T, dir string) map[string]*types.Package {
 	t.Helper()
 	loaded, err := packages.Load(&packages.Config{
 		Mode: packages.NeedName | packages.NeedTypes, Dir: dir, Context: t.Context(),
-		// what is built is shared with the tests of the other promises
+		// shares the build cache with the other tests of this module
 		Env: append(os.Environ(), "GOFLAGS=-trimpath", "GOWORK=off"),
 	}, "./...")
 	if err != nil {

@@ -11,7 +11,7 @@ import (
 )
 
 // modfile writes a go.mod for a module of the checkout that takes the root module from the
-// checkout, too, and returns its path. The module's own names a commit.
+// checkout, too, and returns its path. The module's own go.mod requires a fixed commit.
 func modfile(t *testing.T, module string) string {
 	t.Helper()
 	dir := t.TempDir()

@@ -56,7 +56,7 @@ const (
 	// attempts is how often a test is run again by itself after it has failed. Many of these
 	// tests give a cluster 80 ms, which a busy machine does not always have.
 	attempts = 3
-	// againMax bounds how many tests of a suite may need that: more are no accident.
+	// againMax limits how many tests of a suite may need a retry. More suggest a real bug.
 	againMax = 4
 )
 
@@ -94,7 +94,7 @@ func TestSuitesPass(t *testing.T) {
 				t.Errorf("%d tests pass, want %d", passed, want)
 			}
 			if again > againMax {
-				t.Errorf("%d tests pass by themselves only", again)
+				t.Errorf("%d tests pass only when run alone", again)
 			}
 		})
 	}
@@ -183,7 +183,7 @@ func resultsOf(out []byte) map[string]string {
 	lines := bufio.NewScanner(bytes.NewReader(out))
 	lines.Buffer(nil, len(out)+1)
 	for lines.Scan() {
-		// a line of the program may come before, without an end
+		// output of the program without a newline may come first
 		_, rest, found := strings.Cut(lines.Text(), "--- ")
 		if !found || strings.HasPrefix(lines.Text(), "    ") {
 			continue

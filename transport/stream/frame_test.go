@@ -59,7 +59,7 @@ func TestConfigNamesEverythingThatIsWrong(t *testing.T) {
 		}
 	}
 	if strings.Contains(err.Error(), "Inbound") {
-		t.Errorf("error %q names what is right", err)
+		t.Errorf("error %q names Inbound, which is valid", err)
 	}
 }
 
@@ -78,7 +78,7 @@ func FuzzFrames(f *testing.F) {
 				break
 			}
 			if !holdsFrame(frames) {
-				t.Fatal("the frame at hand is said not to be")
+				t.Fatal("holdsFrame = false for a complete frame")
 			}
 			if len(packet) == 0 || len(packet) > transport.MaxPacket {
 				t.Fatalf("packet of %d bytes", len(packet))

@@ -8,7 +8,7 @@ import (
 	"testing"
 )
 
-// arrived waits until there is something to read from conn, be it the end.
+// arrived waits until conn has data or an end of file to read.
 func arrived(t *testing.T, conn net.Conn) {
 	t.Helper()
 	raw, err := conn.(syscall.Conn).SyscallConn()

@@ -96,7 +96,7 @@ func TestListenNamesTheProtocolWhosePortIsTaken(t *testing.T) {
 		func(ctx context.Context, bind string, port uint16) (*net.UDPConn, error) {
 			taken = netip.AddrPortFrom(netip.MustParseAddr("127.0.0.1"), port).String()
 			if holder, err := net.ListenPacket("udp4", taken); err == nil {
-				defer holder.Close() // else somebody else holds it
+				defer holder.Close() // on an error, another process holds the port
 			}
 			return listenPackets(ctx, bind, port)
 		})

@@ -13,8 +13,8 @@ import (
 	"github.com/hearsay-gossip/hearsay/internal/loopback"
 )
 
-// The program starts itself for each measurement, and under test that is this
-// binary.
+// The program starts itself for each measurement. In a test, the program is the
+// test binary.
 func TestMain(m *testing.M) {
 	if len(os.Args) > 1 && os.Args[1] == "-child" {
 		main()
@@ -44,7 +44,7 @@ func TestBothSystemsJoin(t *testing.T) {
 func TestAChildRefusesTheNetworkOfTheMachine(t *testing.T) {
 	err := runChild(t.Context(), `{"system":"dskit","job":{"work":"delete","nodes":2}}`, new(bytes.Buffer))
 	if !errors.Is(err, loopback.ErrShared) && !errors.Is(err, loopback.ErrUnsupported) {
-		t.Errorf("it ran: %v", err)
+		t.Errorf("the child did not refuse the machine's network: %v", err)
 	}
 }
 

@@ -60,6 +60,6 @@ func TestErrorsShowTheirFlag(t *testing.T) {
 		t.Errorf("%q, want %q", err, want)
 	}
 	if Flagged(nil) != nil {
-		t.Error("no error became one")
+		t.Error("Flagged(nil) returned an error")
 	}
 }

@@ -31,7 +31,7 @@ func run(ctx context.Context, args ...string) (stdout string, err error) {
 	return clitest.Run(ctx, &cli, args...)
 }
 
-// memory is the one figure that a machine decides.
+// memory matches the only figure that depends on the machine.
 var memory = regexp.MustCompile(`(in a node \(KiB\) +)[\d.,]+ ± [\d.]+|("memory_per_node_bytes": \{\s+"mean": )[\d.]+,\s+"margin_95": [\d.]+`)
 
 func TestOutputIsGolden(t *testing.T) {
@@ -139,7 +139,7 @@ func TestFailedExpectationPrintsTheReportAndFails(t *testing.T) {
 	}
 	var usage *kong.ParseError
 	if errors.As(err, &usage) {
-		t.Error("it is reported as an error of usage")
+		t.Error("the failure is reported as a usage error")
 	}
 	if !strings.Contains(out, "kill 2") || !strings.Contains(out, "all views right at the end") {
 		t.Errorf("no report:\n%s", out)
@@ -237,7 +237,7 @@ func TestJSONTellsEventsFromWrites(t *testing.T) {
 	}
 }
 
-// A seed that never got there counts as the slowest, and is null.
+// A run in which the event never happened counts as the slowest, and is null.
 func TestAnEventThatNeverHappenedIsTheSlowest(t *testing.T) {
 	file := script(t, "nodes 8\nat 1s kill 2\nat 6700ms end\n")
 	out, err := run(t.Context(), "cluster", file, "--seeds", "20", "--csv")
@@ -255,7 +255,7 @@ func TestAnEventThatNeverHappenedIsTheSlowest(t *testing.T) {
 		}
 	}
 	if right == 0 || right == 20 {
-		t.Fatalf("%d of 20 converged: the case is not what it should be", right)
+		t.Fatalf("%d of 20 runs converged, want some but not all", right)
 	}
 	out, err = run(t.Context(), "cluster", file, "--seeds", "20", "--json")
 	if err != nil {

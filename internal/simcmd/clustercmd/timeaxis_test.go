@@ -42,12 +42,12 @@ func TestQuietTimesAreFoldedAndBurstsAreNot(t *testing.T) {
 		last = x
 	}
 	if end := axis.place(605 * time.Second); end < .85 {
-		t.Errorf("the last that happens stands at %.3f: the rest is empty", end)
+		t.Errorf("the last event is at %.3f of the width, want 0.85 or more", end)
 	}
 }
 
-// A moment alone between quiet times is a burst like others: it stands in a stretch,
-// and so does all that comes after it.
+// A single event between quiet periods counts as a burst. It is drawn in a stretch of
+// the axis, not in a break, and so are all later events.
 func TestEventsAreOutsideOfBreaks(t *testing.T) {
 	r := apart()
 	r.Timeline.Learnt = []scenario.Moment{{At: 60 * time.Second}, {At: 120 * time.Second}, {At: 120*time.Second + time.Millisecond}}

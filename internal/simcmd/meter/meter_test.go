@@ -29,12 +29,12 @@ func TestMeterIsQuietInPipes(t *testing.T) {
 	var out bytes.Buffer
 	quiet := New(&out, "push", 100)
 	if quiet != nil {
-		t.Fatal("a buffer is no terminal")
+		t.Fatal("New returned a meter for a buffer, which is not a terminal")
 	}
 	quiet.Add(1)
 	quiet.Stop()
 	if Watch(&out, "push", 100, func() (int64, string) { return 1, "one" }) != nil {
-		t.Fatal("a buffer is no terminal")
+		t.Fatal("Watch returned a meter for a buffer, which is not a terminal")
 	}
 	if out.Len() != 0 {
 		t.Errorf("wrote %q", out.String())

@@ -50,8 +50,8 @@ func readUntil(t *testing.T, master *os.File, seen *bytes.Buffer, text string) {
 	}
 }
 
-// On a terminal, whatever it says of its size, the bar shows how much is done and
-// takes itself away in the end.
+// On a terminal of any reported size, the bar shows how much is done and is erased
+// at the end.
 func TestBarIsSeenOnTerminalsOfAnySize(t *testing.T) {
 	for _, size := range []struct{ columns, rows uint16 }{{100, 30}, {30, 5}, {0, 0}, {0, 30}, {80, 0}} {
 		t.Run(fmt.Sprintf("%dx%d", size.columns, size.rows), func(t *testing.T) {
@@ -81,7 +81,7 @@ func TestBarIsSeenOnTerminalsOfAnySize(t *testing.T) {
 	}
 }
 
-// A meter that looks by itself shows how far the work is, and the note.
+// A meter that polls for progress shows the share that is done, and the note.
 func TestWatchedWorkShowsItsNote(t *testing.T) {
 	master, terminal := openTerminal(t, 100, 30)
 	defer goleak.VerifyNone(t, goleak.IgnoreCurrent())

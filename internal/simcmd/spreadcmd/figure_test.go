@@ -83,8 +83,8 @@ func checkPNG(t *testing.T, name string, data []byte) {
 	}
 }
 
-// Marks stand at their place, except those that would hide one another: they stand close
-// together around it.
+// Marks are drawn at their values. Marks that would hide one another are drawn close
+// together around the value.
 func TestOnlyCoincidingMarksAreMoved(t *testing.T) {
 	at := func(y float64) plotter.XYs { return plotter.XYs{{X: 3, Y: y}, {X: 4, Y: 90 - y}} }
 	f := &figure{

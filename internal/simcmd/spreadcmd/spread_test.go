@@ -275,8 +275,8 @@ func TestToyInJSONShowsBothOrders(t *testing.T) {
 	}
 }
 
-// The lower bound applies only if nodes act at once and none asks, and the report says
-// where it does not.
+// The lower bound applies only if all nodes act at the same time and none pulls. The
+// report says when it does not apply.
 func TestLowerBoundSaysWhomItBinds(t *testing.T) {
 	for line, applies := range map[string]bool{
 		"--protocol push": true, "--protocol infect-and-die": true, "--protocol blind-coin": true,
@@ -302,7 +302,7 @@ func TestLowerBoundSaysWhomItBinds(t *testing.T) {
 			t.Errorf("%s: %+v", line, doc.Theory)
 		}
 		if applies && doc.Curve[doc.Theory.Bound-1].All > 0 {
-			t.Errorf("%s: it is faster than its lower bound", line)
+			t.Errorf("%s: the rumor spread faster than the lower bound", line)
 		}
 		if out, err = run(t.Context(), args...); err != nil || strings.Contains(out, "lower bound of push in order sync") == applies {
 			t.Errorf("%s: %v\n%s", line, err, out)

@@ -42,7 +42,7 @@ func TestGoldens(t *testing.T) {
 	}
 }
 
-// The help shows what each flag is without it.
+// The help shows the default of each flag.
 func TestHelp(t *testing.T) {
 	t.Setenv("COLUMNS", "100")
 	for _, name := range []string{"swarm", "replay"} {
@@ -54,7 +54,7 @@ func TestHelp(t *testing.T) {
 	}
 }
 
-// The errors of files that are no schedules say where, in words of the format.
+// The error for an invalid schedule file says where the mistake is, in the format's terms.
 func TestReplayErrors(t *testing.T) {
 	dir := t.TempDir()
 	for _, tt := range []struct{ name, text string }{
@@ -72,16 +72,16 @@ func TestReplayErrors(t *testing.T) {
 		text, err := command(t, "replay", file)
 		var usage *kong.ParseError
 		if !errors.As(err, &usage) {
-			t.Errorf("%s: error %v is none of usage", tt.name, err)
+			t.Errorf("%s: error %v is not a usage error", tt.name, err)
 		}
 		if text != "" {
-			t.Errorf("%s: it prints %s", tt.name, text)
+			t.Errorf("%s: unexpected output %s", tt.name, text)
 		}
 		golden(t, "error-"+tt.name, dir, message(err)+"\n")
 	}
 }
 
-// victim builds a mutant, and returns what runs a command line on it.
+// victim builds a mutant, and returns a function that runs a command line on it.
 func victim(t *testing.T, dir, name string) func(*testing.T, ...string) (string, error) {
 	t.Helper()
 	all, err := mutants.All()

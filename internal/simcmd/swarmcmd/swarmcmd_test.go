@@ -112,8 +112,8 @@ func TestSeedsAreRead(t *testing.T) {
 	}
 }
 
-// An interrupted swarm says what it found until then, and that it failed if
-// it did, and nothing of how it was ended.
+// An interrupted swarm reports what it has found so far, including any failure.
+// Its error does not mention the cancelled context.
 func TestInterruptedSwarmSaysWhatItFound(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
@@ -130,7 +130,7 @@ func TestInterruptedSwarmSaysWhatItFound(t *testing.T) {
 		t.Fatalf("%+v, %v", f, err)
 	}
 	if _, err := load(f.File); err != nil {
-		t.Errorf("what was kept cannot be read: %v", err)
+		t.Errorf("the saved schedule cannot be read: %v", err)
 	}
 	r := &report{Runs: 3, Failures: []failure{f}}
 	err = errors.Join(s.verdict(r), interrupted(ctx, r))

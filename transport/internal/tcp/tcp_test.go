@@ -163,8 +163,8 @@ func TestNetworkFollowsTheFamilyOfALiteral(t *testing.T) {
 	}
 }
 
-// The socket of a link-local address does not name its link, and no other is dialled
-// without.
+// The socket of a link-local address does not report its zone, but the zone is needed to
+// dial other link-local addresses.
 func TestALinkLocalAddressKeepsItsZone(t *testing.T) {
 	for bind, want := range map[string]string{"[fe80::1%eth0]:7946": "eth0", "[fe80::1]:7946": "", ":7946": "", "host:7946": ""} {
 		if got := zoneOf(bind); got != want {
