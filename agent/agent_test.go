@@ -76,11 +76,12 @@ func clientOf(t *testing.T, a *Agent) *client.Client {
 	return c
 }
 
-// patience bounds each wait of a test, so that it ends with an error that says what is missing.
+// patience bounds each wait, so that a stuck test fails with an error that says what is
+// missing.
 const patience = time.Minute
 
-// await returns once the members that an agent shows satisfy a condition, which
-// is asked again at every event.
+// await waits until the members that an agent lists satisfy a condition. It checks the
+// condition again after every event.
 func await(t *testing.T, a *Agent, holds func([]api.Member) bool) {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), patience)
@@ -129,8 +130,7 @@ func TestRestartIsTheSameNode(t *testing.T) {
 	}
 }
 
-// A node that has said goodbye publishes nothing more, but the agent must still save its
-// metadata.
+// A node that has left publishes nothing more, but the agent must still save its metadata.
 func TestOwnMetadataOutlivesEveryGoodbye(t *testing.T) {
 	ends := map[string]func(*testing.T, *Agent, context.CancelFunc){
 		"leave": func(t *testing.T, a *Agent, _ context.CancelFunc) {
@@ -144,7 +144,7 @@ func TestOwnMetadataOutlivesEveryGoodbye(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			cfg := config("a", secret(t))
 			cfg.DataDir = filepath.Join(t.TempDir(), "data")
-			for round := range 3 { // the last finds what two goodbyes have saved
+			for round := range 3 { // the last start reads what two leaves have saved
 				ctx, cancel := context.WithCancel(t.Context())
 				started, ended := make(chan *Agent, 1), make(chan error, 1)
 				go func() { ended <- Run(ctx, cfg, func(a *Agent) { started <- a }) }()
@@ -168,7 +168,7 @@ func TestOwnMetadataOutlivesEveryGoodbye(t *testing.T) {
 	}
 }
 
-// A client that was away while the agent started again asks with its last index.
+// A client that was disconnected while the agent restarted asks with its last index.
 func TestIndexesGrowOverARestart(t *testing.T) {
 	cfg := config("a", secret(t))
 	cfg.DataDir = filepath.Join(t.TempDir(), "data")
@@ -197,7 +197,7 @@ func TestIndexesGrowOverARestart(t *testing.T) {
 	}
 }
 
-// All agents end at once, so that none is left to tell the others.
+// All agents stop at once, so the facts can only come back from their disks.
 func TestSharedFactsSurviveTheWholeCluster(t *testing.T) {
 	secretDir := secret(t)
 	var agents []*Agent
@@ -222,7 +222,7 @@ func TestSharedFactsSurviveTheWholeCluster(t *testing.T) {
 	if _, err := b.Facts("").Delete(t.Context(), "deleted"); err != nil {
 		t.Fatal(err)
 	}
-	stop(t, agents[1]) // maybe before the other has heard of the deletion
+	stop(t, agents[1]) // possibly before the other agent knows of the deletion
 	stop(t, agents[0])
 
 	b = start(t, configs[1]).Node()
@@ -233,20 +233,20 @@ func TestSharedFactsSurviveTheWholeCluster(t *testing.T) {
 	a = start(t, configs[0]).Node()
 	ctx, cancel := context.WithTimeout(t.Context(), patience)
 	defer cancel()
-	for c := range a.Facts("").Watch(ctx, "deleted") { // which it may have brought back
+	for c := range a.Facts("").Watch(ctx, "deleted") { // the restart may have brought the key back
 		if _, found := a.Facts("").Get("deleted"); !found && c.Kind != hearsay.ChangeResync {
 			break
 		}
 	}
 	if ctx.Err() != nil {
-		t.Error("a never heard of the deletion")
+		t.Error("agent a never learned of the deletion")
 	}
 	if _, found := b.Facts("").Get("deleted"); found {
-		t.Error("what was deleted is back")
+		t.Error("the deleted key is back")
 	}
 }
 
-// A write with copies waits for the disk as well: what a crash leaves there has the write.
+// A write with copies also waits for the disk, so the write survives a crash.
 func TestAWriteThatWasWaitedForIsOnDisk(t *testing.T) {
 	cfg := config("a", secret(t))
 	cfg.DataDir = filepath.Join(t.TempDir(), "data")
@@ -272,12 +272,12 @@ func TestAWriteThatWasWaitedForIsOnDisk(t *testing.T) {
 	cfg.DataDir = left
 	keys, err := clientOf(t, start(t, cfg)).Keys(t.Context(), "")
 	if err != nil || len(keys) != 19 || slices.Contains(keys, "k7") {
-		t.Errorf("after a crash it has %q, %v", keys, err)
+		t.Errorf("wrong keys after a crash: %q, %v", keys, err)
 	}
 }
 
-// An agent that has seeds but has reached none of them yet does not take itself for the whole
-// cluster.
+// An agent that has seeds but has not reached any of them yet does not assume that it is the
+// whole cluster.
 func TestAllCopiesWaitForTheCluster(t *testing.T) {
 	dir := secret(t)
 	a := start(t, config("a", dir))
@@ -323,8 +323,8 @@ func TestRestartFindsItsPeersWithoutSeeds(t *testing.T) {
 	}
 }
 
-// A crash between a restart and the return to the cluster must not cost the
-// addresses.
+// An agent that crashes after a restart, before it has rejoined the cluster, must not lose the
+// addresses of its peers.
 func TestPeersAreKeptUntilTheClusterIsFound(t *testing.T) {
 	dir := secret(t)
 	a := start(t, config("a", dir))
@@ -368,7 +368,7 @@ func TestAnAgentThatWasMadeToLeaveStaysAway(t *testing.T) {
 	cfg.Seeds = nil
 	b = start(t, cfg)
 	if err := (surface{b}).Ready(); err != nil || len(b.node.Members()) != 1 {
-		t.Errorf("the node returns to its peers: %v", err)
+		t.Errorf("the node rejoined its old peers or is not ready: %v", err)
 	}
 }
 
@@ -381,7 +381,7 @@ func TestRunSaysGoodbyeAtItsEnd(t *testing.T) {
 	defer cancel()
 	ended, started := make(chan error, 1), make(chan *Agent, 1)
 	go func() { ended <- Run(ctx, cfg, func(b *Agent) { started <- b }) }()
-	await(t, <-started, has("a", "alive")) // a node that knows no other member says goodbye to nobody
+	await(t, <-started, has("a", "alive")) // a node announces its leave only to members it knows
 	cancel()
 	await(t, a, has("b", "left"))
 	if err := <-ended; err != nil {
@@ -402,7 +402,7 @@ func TestUnreachableSeedsLeaveANodeUnready(t *testing.T) {
 type logs struct {
 	mu   sync.Mutex
 	text bytes.Buffer
-	has  chan struct{} // a token after each line
+	has  chan struct{} // receives a value after each line
 }
 
 func (l *logs) Write(b []byte) (int, error) {
@@ -481,7 +481,7 @@ func TestReloadTakesTokenAndSeeds(t *testing.T) {
 		t.Errorf("a write without the token: %v", err)
 	}
 	if err := b.Reload(Reload{Seeds: []string{"a b"}, TokenFile: file + "x"}); !errors.Is(err, ErrConfig) || !errors.Is(err, fs.ErrNotExist) {
-		t.Errorf("reload of nonsense: %v", err)
+		t.Errorf("reload of an invalid configuration returned the wrong error: %v", err)
 	}
 	if _, err := clientOf(t, b).SetMeta(t.Context(), "k", nil); client.ReasonOf(err) != api.ReasonToken {
 		t.Errorf("a write without the token after a reload that went wrong: %v", err)
@@ -582,7 +582,7 @@ func TestAllThatIsWrongIsSaidAtOnce(t *testing.T) {
 	}
 	err := cfg.Validate()
 	if !errors.Is(err, ErrConfig) {
-		t.Fatalf("%v is no ErrConfig", err)
+		t.Fatalf("%v is not an ErrConfig", err)
 	}
 	for _, want := range []string{"name:", `bind "x"`, `http "y"`, `seed "a:b"`, "no secret", "hearsay init", "require-token", "leave-timeout"} {
 		if !strings.Contains(err.Error(), want) {
@@ -603,7 +603,7 @@ func TestAllThatIsWrongIsSaidAtOnce(t *testing.T) {
 		}
 	}
 	if err := (Config{Security: Dev}).Validate(); err != nil {
-		t.Errorf("a dev node with defaults: %v", err)
+		t.Errorf("a dev node with defaults is rejected: %v", err)
 	}
 }
 
@@ -641,7 +641,7 @@ func TestTokenFiles(t *testing.T) {
 	}
 }
 
-// The manual gives the token file to the agent's group. Commands of root read it, too.
+// The manual gives the token file to the agent's group. Commands run by root read it, too.
 func TestTokenFileOfTheAgentsGroup(t *testing.T) {
 	if os.Geteuid() != 0 {
 		t.Skip("only root can give a file to a group that it is not in")
@@ -660,7 +660,7 @@ func TestTokenFileOfTheAgentsGroup(t *testing.T) {
 		t.Fatal(err)
 	}
 	if _, err := LoadTokenOf(file); !errors.Is(err, errTokenMode) || !strings.Contains(err.Error(), "chmod o=") {
-		t.Errorf("a file for all: %v", err)
+		t.Errorf("a world-readable file gives the wrong error: %v", err)
 	}
 }
 

@@ -24,7 +24,7 @@ func TestEventsWaitForAnAgentThatRestarts(t *testing.T) {
 	}
 	b = start(t, cfg)
 	if _, err := os.Stat(filepath.Join(cfg.DataDir, heardFile)); err == nil {
-		t.Error("a crash from now on would have events delivered twice")
+		t.Error("the file of delivered events still exists: a crash would deliver events twice")
 	}
 	for e, err := range clientOf(t, b).RecentMessages(t.Context()) {
 		if err != nil {
@@ -53,7 +53,7 @@ func TestASecondRangeOverMessagesGoesOn(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if e.Message != nil { // v0 has arrived: it is not one of those from now on
+		if e.Message != nil { // v0 arrived earlier, so a new stream skips it
 			break
 		}
 	}

@@ -10,7 +10,7 @@ import (
 	"github.com/hearsay-gossip/hearsay/seal"
 )
 
-// dated gives a ring file the time of its last change.
+// dated sets the modification time of a ring file.
 func dated(t *testing.T, dir string, at time.Time) {
 	t.Helper()
 	if err := os.Chtimes(filepath.Join(dir, seal.RingFile), at, at); err != nil {
@@ -18,7 +18,7 @@ func dated(t *testing.T, dir string, at time.Time) {
 	}
 }
 
-// systemd and Kubernetes write the key's file anew at each start.
+// systemd and Kubernetes rewrite the key file at each start.
 func TestKeyAgeOutlivesACopyOfTheFile(t *testing.T) {
 	cfg := config("a", secret(t))
 	cfg.DataDir = filepath.Join(t.TempDir(), "data")

@@ -65,7 +65,7 @@ func TestLostRingFilesAreWrittenAgain(t *testing.T) {
 			t.Fatalf("install again: %v, %v", again.Key, err)
 		}
 		if !load(t, cfg.SecretDir).Equal(a.keys.Ring()) || !load(t, cfg.DataDir).Equal(a.keys.Ring()) {
-			t.Error("the files have other keys")
+			t.Error("the keys in the files differ from the agent's ring")
 		}
 	}
 }
@@ -89,7 +89,7 @@ func TestALostSecretIsTakenFromTheDataDirectory(t *testing.T) {
 		t.Fatal(err)
 	}
 	if !load(t, cfg.SecretDir).Equal(ring) {
-		t.Error("init made another key than that of the data directory")
+		t.Error("init created a key that differs from the one in the data directory")
 	}
 }
 

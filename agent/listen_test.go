@@ -22,7 +22,7 @@ func TestToolsReachAnAgentByASocket(t *testing.T) {
 		t.Fatal(err)
 	}
 	abandoned.(*net.UnixListener).SetUnlinkOnClose(false)
-	abandoned.Close() // as a process that was killed leaves it
+	abandoned.Close() // leaves the file behind, like a killed process
 	cfg := config("a", secret(t))
 	cfg.HTTP, cfg.HTTPSocketMode = "unix://"+path+",127.0.0.1:0", 0o660
 	a := start(t, cfg)
@@ -59,7 +59,7 @@ func TestToolsReachAnAgentByASocket(t *testing.T) {
 		t.Fatal(err)
 	}
 	if _, err := Start(t.Context(), second); err == nil || !strings.Contains(err.Error(), "not a socket") {
-		t.Errorf("in the place of a file: %v", err)
+		t.Errorf("listening at the path of a regular file: %v", err)
 	}
 	second.HTTP = "unix://" + filepath.Join(t.TempDir(), strings.Repeat("x", 120))
 	if _, err := Start(t.Context(), second); err == nil || !strings.Contains(err.Error(), "too long") {

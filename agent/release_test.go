@@ -12,8 +12,8 @@ import (
 	"github.com/hearsay-gossip/hearsay/client/api"
 )
 
-// lastRelease copies what agents of the last release left when they crashed, and
-// returns the configurations of both. See testdata/release/make.go for what it is.
+// lastRelease copies the files that two agents of the last release left when they
+// crashed, and returns their configurations. See testdata/release/make.go.
 func lastRelease(t *testing.T) (a, b Config) {
 	t.Helper()
 	dir := filepath.Join(t.TempDir(), "release")
@@ -37,7 +37,7 @@ func lastRelease(t *testing.T) (a, b Config) {
 	return a, b
 }
 
-// A data directory of the last release opens whole: the node's identity, its
+// A data directory of the last release is read completely: the node's identity, its
 // metadata, the members that it knew, and the shared facts, deletions included.
 func TestDataOfTheLastReleaseIsWhole(t *testing.T) {
 	cfgA, cfgB := lastRelease(t)
@@ -71,8 +71,8 @@ func checkOwn(t *testing.T, a *Agent, want map[string]string) {
 	}
 }
 
-// checkShared checks what both agents knew when they crashed, beside some keys that
-// have their last letter as value.
+// checkShared checks the facts that both agents knew when they crashed. Each key in
+// last must also exist, with its last letter as its value.
 func checkShared(t *testing.T, a *Agent, last ...string) {
 	t.Helper()
 	want := map[string]string{"config/mode": "dark", "config/bytes": "\x00\xff\n", "config/empty": ""}

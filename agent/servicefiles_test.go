@@ -79,7 +79,7 @@ func TestServicesFollowTheirFiles(t *testing.T) {
 	}
 }
 
-// A check that stands alone in a file, for a service of another one, stays for as long as it is there.
+// A check may be defined in another file than its service. It stays as long as its file defines it.
 func TestChecksForServicesOfOtherFiles(t *testing.T) {
 	cfg, write := serviceDir(t)
 	write("web.hcl", `service { name = "web", check { ttl = "1h" } }`)
@@ -160,6 +160,6 @@ func TestBrokenDefinitionsEndTheStart(t *testing.T) {
 	}
 	cfg.CheckNetworks = []string{"10.0.0.0/40"}
 	if err := cfg.Validate(); err == nil || !strings.Contains(err.Error(), "check-networks") {
-		t.Errorf("a network that is none: %v", err)
+		t.Errorf("an invalid network gives the wrong error: %v", err)
 	}
 }

@@ -163,7 +163,7 @@ func TestEventsSkipWhatIsNotData(t *testing.T) {
 	}
 }
 
-// JSON is at its longest for bytes that are text of control characters.
+// Control characters have the longest JSON encoding.
 func TestTheLargestMessageFitsALine(t *testing.T) {
 	const part, parts = 1 << 10, 64 << 10 // 64 MiB
 	text, err := json.Marshal(api.Bytes(make([]byte, part)))
@@ -171,7 +171,7 @@ func TestTheLargestMessageFitsALine(t *testing.T) {
 		t.Fatal(err)
 	}
 	if longest := (len(text) - len(`""`)) * parts; longest >= eventMax {
-		t.Errorf("a line may have %d bytes, and is read up to %d", longest, eventMax)
+		t.Errorf("a line may have %d bytes, but the client reads at most %d", longest, eventMax)
 	}
 }
 

@@ -13,7 +13,7 @@ import (
 )
 
 // startAgent starts an agent on free ports of this host. It returns the address of its HTTP
-// interface, and how to stop it.
+// interface, and a function that stops it.
 func startAgent() (addr string, stop func()) {
 	dir, err := os.MkdirTemp("", "client")
 	if err != nil {
@@ -60,7 +60,7 @@ func Example() {
 	// Output: web-1 is alive
 }
 
-// What one program writes, all others can read at any agent of the cluster.
+// A value that one program writes can be read at any agent of the cluster.
 func ExampleClient_Put() {
 	addr, stop := startAgent()
 	defer stop()

@@ -15,7 +15,7 @@ import (
 	"github.com/hearsay-gossip/hearsay/transport/mem"
 )
 
-// programs starts programs with a node each, on a network in memory.
+// programs starts count programs, each with its own node, on an in-memory network.
 func programs(t *testing.T, count int) (all []*Services) {
 	t.Helper()
 	network := mem.NewNetwork(mem.Options{Latency: func(_, _ netip.AddrPort) time.Duration { return time.Millisecond }})
@@ -73,14 +73,14 @@ func TestProgramsFindEachOthersServices(t *testing.T) {
 				news = append(news, addrs(found))
 			}
 		}()
-		time.Sleep(20 * time.Second) // a node that joined nobody itself may wait for ten
+		time.Sleep(20 * time.Second) // a node without seeds may wait up to 10 s
 		synctest.Wait()
 		both := []string{"10.0.0.2:6379", "10.0.0.3:6379"}
 		if found := addrs(all[0].Find("cache", "eu")); !slices.Equal(found, both) || !slices.Equal(news[len(news)-1], both) {
 			t.Fatalf("found %v, watched %v", found, news)
 		}
 		if found := all[0].Find("cache", "us"); len(found) != 0 || !slices.Equal(all[0].Names(), []string{"cache"}) {
-			t.Errorf("found %v by a tag that none has, names %v", found, all[0].Names())
+			t.Errorf("found %v by a tag that no instance has, names %v", found, all[0].Names())
 		}
 		if err := all[1].Report("cache", Failing, "disk full"); err != nil {
 			t.Fatal(err)
@@ -93,10 +93,10 @@ func TestProgramsFindEachOthersServices(t *testing.T) {
 		if found := all[0].All("cache"); found[0].Health != Failing || found[0].Reason != "Service 'cache' check: disk full" {
 			t.Errorf("the failing one is %+v", found[0])
 		}
-		time.Sleep(time.Minute) // nobody reports
+		time.Sleep(time.Minute) // no instance reports its health
 		synctest.Wait()
 		if last := news[len(news)-1]; len(last) != 0 {
-			t.Errorf("watched %v after their time", last)
+			t.Errorf("the watch still has %v after the TTL expired", last)
 		}
 		told := len(news)
 		if err := all[2].Deregister("cache"); err != nil {
@@ -154,7 +154,7 @@ func TestAWatchTellsOfANewReason(t *testing.T) {
 			t.Fatal(err)
 		}
 		for _, why := range []string{"disk 80%", "disk 90%"} {
-			time.Sleep(10 * time.Minute) // others get a new output alone every five
+			time.Sleep(10 * time.Minute) // a change of output alone is sent every five minutes
 			if err := all[1].Report("cache", Warning, why); err != nil {
 				t.Fatal(err)
 			}
@@ -170,10 +170,10 @@ func TestAWatchTellsOfANewReason(t *testing.T) {
 func TestAServiceNeedsAName(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		if err := programs(t, 1)[0].Register(Service{Port: 1}); err == nil {
-			t.Error("one without a name is registered")
+			t.Error("a service without a name was accepted")
 		}
 	})
 	if _, err := New(nil); err == nil {
-		t.Error("services without a node")
+		t.Error("no error without a node")
 	}
 }

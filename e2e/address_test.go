@@ -10,8 +10,8 @@ import (
 	"github.com/hearsay-gossip/hearsay/internal/netlab"
 )
 
-// TestAgentsFindTheirAddress: nobody says where the agents of three hosts are reached.
-// Each host has a bridge of Docker with the same address, one has no network when its
+// TestAgentsFindTheirAddress: agents on three hosts run without a configured address.
+// Each host has a Docker bridge with the same address. One host has no network when its
 // agent starts, and one gets another address while its agent runs.
 func TestAgentsFindTheirAddress(t *testing.T) {
 	t.Parallel()
@@ -61,8 +61,8 @@ func TestAgentsFindTheirAddress(t *testing.T) {
 	t.Logf("a new address is known everywhere after %v", took)
 }
 
-// TestLinkLocalAddresses: agents that are bound to addresses which mean something on one
-// link alone reach each other there, over streams too.
+// TestLinkLocalAddresses: agents that are bound to link-local addresses reach each other
+// on that link, over streams too.
 func TestLinkLocalAddresses(t *testing.T) {
 	t.Parallel()
 	netlab.Require(t)

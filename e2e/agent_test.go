@@ -33,7 +33,7 @@ type plan struct {
 	web   string   // HTTP address; default: a free port of loopback
 	seeds []string // gossip addresses
 	more  []string // further flags
-	bare  bool     // no flags but those
+	bare  bool     // pass only the flags in more
 	host  *netlab.Host
 	// program is what runs; empty: the program under test.
 	program string
@@ -110,8 +110,8 @@ func (a *agent) ready(t *testing.T) {
 	})
 }
 
-// meet learns who and where a new agent is from the line that it prints when it
-// is ready: words and values in turn.
+// meet reads the identity and addresses of a new agent from the line that it prints
+// when it is ready. The line alternates names and values.
 func (a *agent) meet() (err error) {
 	line, _, whole := strings.Cut(a.stdout.String(), "\n")
 	if !whole {
@@ -191,7 +191,7 @@ func (a *agent) fetch(t *testing.T, path string) (status int, body string) {
 	return response.StatusCode, string(text)
 }
 
-// ask bounds a call of the client.
+// ask makes a client call with a timeout.
 func ask[T any](call func(context.Context) (T, error)) (T, error) {
 	ctx, cancel := context.WithTimeout(context.Background(), callTimeout)
 	defer cancel()

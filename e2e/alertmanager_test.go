@@ -28,17 +28,17 @@ const (
 	alertmanagerModule = "github.com/prometheus/alertmanager"
 	// A thousand silences with comments of 30 KiB take 30 MiB.
 	bulkSilences, bulkComment = 1024, 30 << 10
-	// timedSilences is of how many silences the way to all is timed.
+	// timedSilences is the number of silences whose propagation is timed.
 	timedSilences = 30
 	cutTime       = time.Minute
-	// questionPause leaves the processors to those who are asked.
+	// questionPause is the pause between polls. It leaves CPU time to the Alertmanagers.
 	questionPause = time.Millisecond
 	// peerTimeout is how long each Alertmanager waits for the one before it to notify.
 	peerTimeout = 3 * time.Second
 	hookPort    = 9000
 )
 
-// alertmanager is one of three.
+// alertmanager is one of the three Alertmanager processes.
 type alertmanager struct {
 	host   *netlab.Host
 	client *http.Client
@@ -81,8 +81,8 @@ func TestThreeAlertmanagers(t *testing.T) {
 	}
 }
 
-// alertmanagerSource returns a copy of the program's source with pages in the place of the
-// built ones, which its module lacks.
+// alertmanagerSource returns a copy of the program's source. It adds placeholders for the
+// built web pages, which the module lacks.
 func alertmanagerSource(t *testing.T, version string) string {
 	t.Helper()
 	out, err := exec.CommandContext(t.Context(), "go", "mod", "download", "-json", alertmanagerModule+"@"+version).Output()
@@ -124,7 +124,7 @@ func receiver(t *testing.T, host *netlab.Host) *atomic.Int32 {
 	return notified
 }
 
-// runAlertmanager starts one in a host of its own, and waits until it answers.
+// runAlertmanager starts an Alertmanager in a host of its own, and waits until it answers.
 func runAlertmanager(t *testing.T, binary string, lab *netlab.Lab, i int) *alertmanager {
 	t.Helper()
 	dir, host := t.TempDir(), lab.Host(i)
@@ -143,7 +143,7 @@ func runAlertmanager(t *testing.T, binary string, lab *netlab.Lab, i int) *alert
 
 var errNotFound = errors.New("not found")
 
-// call asks the API.
+// call sends a request to the API.
 func (a *alertmanager) call(ctx context.Context, method, path string, in, out any) error {
 	body, err := json.Marshal(in)
 	if err != nil {
@@ -190,7 +190,7 @@ func (a *alertmanager) silence(t *testing.T, comment string) string {
 	return made.SilenceID
 }
 
-// silences returns how many silences it has.
+// silences returns how many silences the Alertmanager has.
 func (a *alertmanager) silences() (count int, err error) {
 	response, err := a.client.Get(a.url + "/metrics")
 	if err != nil {
@@ -224,7 +224,7 @@ func reach(t *testing.T, id string, all ...*alertmanager) {
 	waiting.Wait()
 }
 
-// timeSilences measures how long a silence takes from one to all.
+// timeSilences measures how long a silence takes to reach all Alertmanagers.
 func timeSilences(t *testing.T, all []*alertmanager) {
 	t.Helper()
 	var times []time.Duration
@@ -238,7 +238,8 @@ func timeSilences(t *testing.T, all []*alertmanager) {
 	t.Logf("a silence is everywhere after %v, the slowest of %d after %v", times[len(times)/2], len(times), times[len(times)-1])
 }
 
-// oneNotification gives an alert to all, as Prometheus does, of which one must notify.
+// oneNotification sends an alert to all Alertmanagers, as Prometheus does. Only one must
+// notify.
 func oneNotification(t *testing.T, all []*alertmanager, notified *atomic.Int32) {
 	t.Helper()
 	await(t, time.Minute, "the cluster has settled", func() error {
@@ -270,7 +271,8 @@ func oneNotification(t *testing.T, all []*alertmanager, notified *atomic.Int32) 
 	})
 }
 
-// apartAndTogether cuts one off, makes silences on both sides, and waits until all agree.
+// apartAndTogether cuts one Alertmanager off, creates silences on both sides, heals the cut,
+// and waits until all agree.
 func apartAndTogether(t *testing.T, lab *netlab.Lab, all []*alertmanager) {
 	t.Helper()
 	if err := lab.CutBoth([]int{0}, []int{1, 2}); err != nil {

@@ -24,20 +24,19 @@ var churnFor = flag.Duration("churn", 20*time.Second, "for how long agents come 
 const (
 	// churnSteady is how many of the ten agents stay.
 	churnSteady = 4
-	// churnLong is the shortest run whose memory is judged: a shorter one has
-	// nothing but its start.
+	// churnLong is the shortest run whose memory use is checked. A shorter run measures only the warm-up.
 	churnLong = 20 * time.Minute
 	// churnSamples is how often a run measures the agents that stay.
 	churnSamples = 24
 )
 
-// TestChurn has six of ten agents come and go while all of them write, delete and
-// tell events. Those that stay must not grow, and in the end all agree.
+// TestChurn keeps replacing six of ten agents while all of them write, delete and send events. The
+// other four must not leak memory or descriptors, and in the end all agents agree.
 func TestChurn(t *testing.T) {
 	t.Parallel()
 	plans := members(t, 10)
 	for i := range plans {
-		plans[i].more = []string{"--pprof"} // whoever runs it for long may look at the heap meanwhile
+		plans[i].more = []string{"--pprof"} // to inspect the heap during a long run
 	}
 	agents := cluster(t, plans)
 	random := rand.New(rand.NewPCG(1, 2))
@@ -93,9 +92,9 @@ func work(a *agent, turn int) error {
 	return err
 }
 
-// replace ends an agent and starts another in its place: by turns the same one after a
-// crash, the same after a goodbye, one with its name and an empty disk, and one of
-// another name, as a new container has.
+// replace stops an agent and starts another in its place. It takes turns among four cases: the same
+// agent after a crash, the same after a leave, one with the same name and an empty disk, and one with
+// a new name, like a new container.
 func replace(t *testing.T, a *agent, turn int, seed string) *agent {
 	t.Helper()
 	p := a.plan
@@ -104,7 +103,7 @@ func replace(t *testing.T, a *agent, turn int, seed string) *agent {
 	case 1, 3:
 		a.signal(t, syscall.SIGTERM)
 		if code := a.exit(t, patience); code != 0 {
-			t.Errorf("%s ended with %d after a goodbye", p.name, code)
+			t.Errorf("%s exited with %d after leaving", p.name, code)
 		}
 		if way == 3 {
 			p.name, p.data = fmt.Sprintf("node-%d", 100+turn), private(t)
@@ -118,7 +117,8 @@ func replace(t *testing.T, a *agent, turn int, seed string) *agent {
 	return p.run(t)
 }
 
-// settled reports as an error that agents list others alive than those that run, or hold other facts.
+// settled returns an error unless each agent lists exactly the running agents as alive, and all hold
+// the same facts.
 func settled(agents []*agent) error {
 	var names []string
 	for _, a := range agents {
@@ -154,12 +154,12 @@ func settled(agents []*agent) error {
 	return nil
 }
 
-// footprint is what a process takes of its host.
+// footprint is the resource use of a process.
 type footprint struct{ memory, files int } // kB, descriptors
 
 func (f footprint) String() string { return fmt.Sprintf("%d kB, %d descriptors", f.memory, f.files) }
 
-// measure returns the middle of what agents take.
+// measure returns the median footprint of the agents.
 func measure(t *testing.T, agents []*agent) footprint {
 	t.Helper()
 	var all []footprint

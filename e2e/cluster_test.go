@@ -8,13 +8,13 @@ import (
 	"time"
 )
 
-// TestTenAgents is the life of a cluster on one machine.
+// TestTenAgents takes a cluster on one machine through crashes, a restart and a leave.
 func TestTenAgents(t *testing.T) {
 	life(t, cluster(t, members(t, 10)), func(p *plan) { p.bind = "" })
 }
 
-// TestRestartBeforeDeath restarts a killed agent at once: it returns under its
-// own identity before anybody could declare it dead, and nobody does.
+// TestRestartBeforeDeath restarts a killed agent at once. It returns with the same
+// identity, and no member declares it dead.
 func TestRestartBeforeDeath(t *testing.T) {
 	t.Parallel()
 	agents := cluster(t, members(t, 3))
@@ -40,8 +40,8 @@ func TestRestartBeforeDeath(t *testing.T) {
 	}
 }
 
-// TestDuplicateName has two nodes of one name: both are shown, the conflict is
-// shown, and nothing of either is lost.
+// TestDuplicateName runs two nodes with the same name. Both are listed, the conflict is
+// shown, and neither loses data.
 func TestDuplicateName(t *testing.T) {
 	t.Parallel()
 	agents := cluster(t, members(t, 2))
@@ -59,7 +59,7 @@ func TestDuplicateName(t *testing.T) {
 			if len(listed) != 3 || len(pair) != 2 || pair[0].State != "alive" || pair[1].State != "alive" {
 				return fmt.Errorf("%s lists %+v", a.plan.name, listed)
 			}
-			for _, m := range pair { // all agree that the first holds it
+			for _, m := range pair { // all agree that the first node holds the name
 				if m.Conflict != (m.ID == rival.id) {
 					return fmt.Errorf("%s shows %s with conflict %v", a.plan.name, m.ID, m.Conflict)
 				}

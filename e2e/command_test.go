@@ -19,7 +19,7 @@ import (
 	"github.com/hearsay-gossip/hearsay/client/api"
 )
 
-// answer decodes what a command prints as JSON; nothing may follow.
+// answer decodes the JSON that a command prints. No other output may follow it.
 func answer[T any](t *testing.T, args ...string) (out T) {
 	t.Helper()
 	text := succeed(t, args...)
@@ -29,7 +29,7 @@ func answer[T any](t *testing.T, args ...string) (out T) {
 	return out
 }
 
-// fails runs a command that must end with an exit code and say something.
+// fails runs a command that must exit with code and print the texts in says.
 func fails(t *testing.T, code int, says []string, args ...string) {
 	t.Helper()
 	got, stdout, stderr := command(t, args...)
@@ -41,7 +41,7 @@ func fails(t *testing.T, code int, says []string, args ...string) {
 	}
 }
 
-// TestInitMintsACluster makes a ring by command, and a cluster of it.
+// TestInitMintsACluster creates a ring with hearsay init, and starts a cluster with it.
 func TestInitMintsACluster(t *testing.T) {
 	t.Parallel()
 	dir := filepath.Join(t.TempDir(), "new", "secret")
@@ -50,12 +50,13 @@ func TestInitMintsACluster(t *testing.T) {
 	agents := cluster(t, []plan{{name: "a", ring: dir}, {name: "b", ring: dir}})
 	for _, a := range agents {
 		if info := answer[api.Info](t, "info", "--http", a.web, "--json"); info.Cluster != minted.Cluster || info.Security != "ring" {
-			t.Errorf("%s is of cluster %s, security %s; minted %s", a.plan.name, info.Cluster, info.Security, minted.Cluster)
+			t.Errorf("%s is in cluster %s with security %s; init created %s", a.plan.name, info.Cluster, info.Security, minted.Cluster)
 		}
 	}
 }
 
-// TestReadingCommands asks a real agent, for people and for programs.
+// TestReadingCommands runs the read-only commands against a real agent, with text and
+// JSON output.
 func TestReadingCommands(t *testing.T) {
 	t.Parallel()
 	agents := cluster(t, members(t, 3))
@@ -158,7 +159,8 @@ func TestMetaCommands(t *testing.T) {
 	metaLimits(t, a, b)
 }
 
-// metaLimits writes the largest key and value, the most keys, and one more each.
+// metaLimits writes the largest key, the largest value and the most keys, then exceeds
+// each limit.
 func metaLimits(t *testing.T, a, b *agent) {
 	t.Helper()
 	const keyMax, valueMax, keysMax = 256, 64 << 10, 1024
@@ -195,7 +197,8 @@ func metaLimits(t *testing.T, a, b *agent) {
 	await(t, patience, "a change among them", knows(b, a.id, "key-0000", "changed"))
 }
 
-// TestJoinAndGoodbyes joins by command, leaves in each way, and retires the dead.
+// TestJoinAndGoodbyes joins by command, leaves in each possible way, and retires dead
+// members.
 func TestJoinAndGoodbyes(t *testing.T) {
 	t.Parallel()
 	agents := cluster(t, members(t, 4))
@@ -237,8 +240,8 @@ func TestJoinAndGoodbyes(t *testing.T) {
 	gone = gone.but("left", agents[3])
 	await(t, returnLimit, "it has left instead", agree(gone, living...))
 
-	// A node that was made to leave stays away when it is started again, until it is asked
-	// to join; one that was retired comes back by itself.
+	// A node that was told to leave stays out after a restart, until it is asked to join. A
+	// node that was retired rejoins by itself.
 	late = p.run(t)
 	retired := agents[3].plan.run(t)
 	back := append(slices.Clone(living), retired)
@@ -250,8 +253,8 @@ func TestJoinAndGoodbyes(t *testing.T) {
 	await(t, returnLimit, "the late one is back", agree(gone.but("alive", retired, late), append(back, late)...))
 }
 
-// TestTokenGuardsWrites: with a token file the agent takes writes only from who
-// shows it, and the command line finds it in a file.
+// TestTokenGuardsWrites: with a token file, the agent accepts writes only from clients
+// that send the token. The command line reads the token from a file.
 func TestTokenGuardsWrites(t *testing.T) {
 	t.Parallel()
 	token := written(t, "correct-horse-battery-staple\n", 0o600)
@@ -266,7 +269,7 @@ func TestTokenGuardsWrites(t *testing.T) {
 	}
 }
 
-// TestOfflineCommands need no agent.
+// TestOfflineCommands runs the commands that need no agent.
 func TestOfflineCommands(t *testing.T) {
 	t.Parallel()
 	v := answer[struct{ Version, Go, Platform string }](t, "version", "--json")

@@ -90,8 +90,8 @@ func writeUntilKilled(t *testing.T, a *agent, from, writes uint64) (acked, tried
 	}
 }
 
-// holds checks that the agent has a write no older than the last acknowledged
-// and no younger than the last sent.
+// holds checks that the agent's value is no older than the last acknowledged write and
+// no newer than the last one sent.
 func holds(t *testing.T, a *agent, acked, tried uint64) {
 	t.Helper()
 	value, err := ask(func(ctx context.Context) ([]byte, error) { return a.MetaValue(ctx, "count") })
@@ -103,8 +103,8 @@ func holds(t *testing.T, a *agent, acked, tried uint64) {
 	}
 }
 
-// TestFullDisk fills the disk under a running agent: it keeps serving, says that
-// it does not save, and recovers with all that was written meanwhile.
+// TestFullDisk fills the disk under a running agent. The agent keeps serving, reports
+// that it cannot save, and later saves all that was written meanwhile.
 func TestFullDisk(t *testing.T) {
 	t.Parallel()
 	netlab.Require(t) // for the right to mount
@@ -158,7 +158,7 @@ func TestFullDisk(t *testing.T) {
 	}
 }
 
-// fill takes all room of a file system.
+// fill uses up all free space of a file system.
 func fill(t *testing.T, file string) {
 	t.Helper()
 	f, err := os.OpenFile(file, os.O_CREATE|os.O_WRONLY|os.O_EXCL, 0o600)
@@ -174,7 +174,7 @@ func fill(t *testing.T, file string) {
 	}
 }
 
-// degraded returns why an agent does not say that it cannot save.
+// degraded returns an error unless the agent reports that it cannot save.
 func degraded(a *agent) error {
 	info, err := ask(a.Info)
 	if err != nil {

@@ -8,15 +8,15 @@ import (
 	"testing"
 )
 
-// libraries are what a program that embeds memberlist is built with, and the flags of
-// tools/onhearsay for that.
+// libraries are the libraries that a program that embeds memberlist can be built with,
+// each with its flags for tools/onhearsay.
 var libraries = []struct {
 	name  string
 	flags []string
 }{{name: "hearsay"}, {"memberlist", []string{"--on", "itself"}}}
 
-// embedder builds a command of a program that embeds memberlist, with what tools/onhearsay
-// gets, and returns the file.
+// embedder builds a command of a program that embeds memberlist, and returns the path of
+// the binary. It passes flags to tools/onhearsay.
 func embedder(t *testing.T, flags []string, program, pkg string) string {
 	t.Helper()
 	file := filepath.Join(filepath.Dir(binary), filepath.Base(pkg)+"-"+filepath.Base(t.Name()))

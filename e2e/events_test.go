@@ -22,18 +22,18 @@ const (
 	eventHosts = 25
 	// eventSize is the largest event by default.
 	eventSize = 4 << 20
-	// egressMax is how many times its payload one node may send at most. The tree
-	// makes the average one; three children, and what they lose, make it more for
-	// some.
+	// egressMax is the most that one node may send, as a multiple of the payload. The
+	// average in the tree is one. A node with three children sends more, and also resends
+	// what is lost.
 	egressMax = 8
-	// eventLimit: until everybody has an event. A stream that loses 5 % of its
-	// segments waits for many of them.
+	// eventLimit bounds the time until all agents have an event. A stream that loses 5 % of
+	// its segments waits for many retransmissions.
 	eventLimit = time.Minute
 )
 
-// TestEventsOverLoss tells things to 25 agents, each on a host of its own, over a
-// network that loses 5 % of all packets: a large event, then many small ones
-// from several of them at once.
+// TestEventsOverLoss sends events to 25 agents, each on a host of its own, over a
+// network that loses 5 % of all packets: a large event, then many small ones from
+// several agents at once.
 func TestEventsOverLoss(t *testing.T) {
 	netlab.Require(t)
 	lab, err := netlab.New(t, eventHosts)
@@ -74,7 +74,7 @@ func large(t *testing.T, agents []*agent) {
 			case len(events) == 1 && bytes.Equal(events[0].Payload, payload):
 				continue
 			case len(events) > 0:
-				t.Fatalf("%s was told something else", a.plan.name)
+				t.Fatalf("%s received events other than the one sent", a.plan.name)
 			}
 			still = append(still, a)
 			errs = append(errs, fmt.Errorf("%s lacks it", a.plan.name))

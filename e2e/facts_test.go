@@ -22,7 +22,7 @@ var (
 	factsApart = flag.Duration("apart", 5*time.Second, "for how long a host is cut off from them")
 )
 
-// factsLimit: from the end of a disturbance until all hold the same.
+// factsLimit bounds the time from the end of a fault until all agents hold the same facts.
 const factsLimit = 2 * time.Minute
 
 // TestSharedFacts has ten agents on five hosts hold the same facts whatever happens
@@ -48,7 +48,7 @@ func TestSharedFacts(t *testing.T) {
 	facts := count * len(agents)
 	same(t, agents, facts, "all hold all")
 
-	for _, i := range []int{2, 7} { // the disk may lack the last second; the others do not
+	for _, i := range []int{2, 7} { // the disk may lack the last second; the peers have it
 		key := "moment/" + agents[i].plan.name
 		if err := write(agents[i], key, "last"); err != nil {
 			t.Fatal(err)
@@ -119,7 +119,7 @@ func TestSharedFacts(t *testing.T) {
 	same(t, agents, facts+1, "all killed at once, and back with all")
 }
 
-// each lets agents do something at the same time.
+// each calls do for all agents concurrently.
 func each(t *testing.T, agents []*agent, do func(*agent) error) {
 	t.Helper()
 	var running sync.WaitGroup
@@ -136,8 +136,8 @@ func each(t *testing.T, agents []*agent, do func(*agent) error) {
 	}
 }
 
-// write writes a shared fact; an agent whose peers cannot follow is asked again, and so
-// is one that had no processor for a while.
+// write writes a shared fact. It retries if the agent's peers cannot keep up, or if the agent
+// got no CPU time for a while.
 func write(a *agent, key, value string) error {
 	for begun := time.Now(); ; {
 		_, err := ask(func(ctx context.Context) (struct{}, error) {

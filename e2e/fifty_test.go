@@ -13,19 +13,20 @@ import (
 
 const (
 	fiftyHosts = 50
-	// muffledLoss is what two hosts lose of all that they send: too much to be
-	// called well, too little to be dead.
+	// muffledLoss is the percentage of outgoing packets that two hosts lose: too much to be
+	// healthy, too little to be declared dead.
 	muffledLoss = 80
-	// muffledTime is within which a muffled member must be marked as degraded.
+	// muffledTime is the time within which such a member must be marked as degraded.
 	muffledTime = time.Minute
-	// apart is how long the halves are cut from each other: longer than any
-	// verdict takes.
+	// apart is how long the halves are cut off from each other: longer than it takes to
+	// declare a member dead.
 	apart = 40 * time.Second
 )
 
-// TestFiftyHosts is run by hand (-tags e2e,large): it takes 83 s. It is the failure
-// detector on real sockets, one agent to a host, 5 ms and a percent of loss between any
-// two of them: two members that are hardly heard, a cut through the middle, a crash.
+// TestFiftyHosts is run by hand (-tags e2e,large): it takes 83 s. It tests the failure
+// detector on real sockets, with one agent per host, and 5 ms of delay and 1 % loss
+// between hosts. The faults are two members with heavy packet loss, a cut into halves,
+// and a crash.
 func TestFiftyHosts(t *testing.T) {
 	netlab.Require(t)
 	lab, err := netlab.NewTAP(t, fiftyHosts, 1, quiet)
@@ -49,12 +50,11 @@ func TestFiftyHosts(t *testing.T) {
 	t.Logf("one of %d killed: dead everywhere after %v", fiftyHosts, took)
 }
 
-// quiet is the network between two hosts that are well.
+// quiet is the network path between two healthy hosts.
 var quiet = netlab.Path{Delay: 5 * time.Millisecond, Jitter: time.Millisecond, Loss: 1}
 
-// muffle makes two hosts lose most of what they send. No healthy member may be
-// declared dead by any healthy node, and the two become known for what they
-// are.
+// muffle makes two hosts lose most of what they send. No healthy node may declare a
+// healthy member dead, and the two must be marked as degraded.
 func muffle(t *testing.T, lab *netlab.Lab, agents []*agent) {
 	t.Helper()
 	muffled, well := agents[:2], agents[2:]
@@ -99,8 +99,8 @@ func lose(t *testing.T, lab *netlab.Lab, first int, path netlab.Path) {
 	}
 }
 
-// halves cuts the cluster in two for longer than any verdict takes. Neither half
-// loses a member of its own, and views are full again soon after the heal.
+// halves cuts the cluster in two for longer than it takes to declare a member dead.
+// Neither half loses a member of its own, and views are full again soon after the heal.
 func halves(t *testing.T, lab *netlab.Lab, agents []*agent) {
 	t.Helper()
 	hosts := make([]int, fiftyHosts)
@@ -124,7 +124,7 @@ func halves(t *testing.T, lab *netlab.Lab, agents []*agent) {
 	t.Logf("cut in halves for %v: full views %v after the heal", apart, took)
 }
 
-// losesNone reports as an error who of some agents is dead to one of them.
+// losesNone returns an error if agent a lists a member of half as dead.
 func losesNone(t *testing.T, a *agent, half []*agent) error {
 	t.Helper()
 	listed := a.members(t)

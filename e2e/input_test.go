@@ -22,8 +22,8 @@ const (
 	exitUsage
 )
 
-// refusal is a plan of an agent that must not run: it ends by itself, and says
-// why in words that an operator can act on.
+// refusal is the plan of an agent that must refuse to run. The agent exits with an
+// error message that an operator can act on.
 type refusal struct {
 	plan plan
 	code int
@@ -96,7 +96,7 @@ func TestAgentRefuses(t *testing.T) {
 	}
 }
 
-// configured plans an agent that has all from a file.
+// configured returns the plan of an agent that reads all its settings from a file.
 func configured(file string) plan {
 	return plan{bare: true, more: []string{"--config", file}}
 }
@@ -111,7 +111,8 @@ func written(t *testing.T, text string, mode os.FileMode) string {
 	return file
 }
 
-// copied returns a folder with a copy of a ring, changed, of some mode.
+// copied returns a folder with a copy of a ring, edited by change and with the given
+// mode.
 func copied(t *testing.T, ring string, mode os.FileMode, change func(string) string) string {
 	t.Helper()
 	text, err := os.ReadFile(filepath.Join(ring, seal.RingFile))
@@ -132,7 +133,7 @@ func cut(ring string) string { return strings.TrimSuffix(ring, "end\n") }
 
 func garbage(string) string { return "\x00\xff garbage \x1b[31m\n" }
 
-// zeroKey replaces the secret, so that it no longer belongs to its ID.
+// zeroKey replaces the secret, so that it no longer matches its ID.
 func zeroKey(ring string) string {
 	lines := strings.SplitAfter(ring, "\n")
 	fields := strings.Fields(lines[2])
@@ -156,8 +157,9 @@ func occupied(t *testing.T) (udp, tcp string) {
 	return packets.LocalAddr().String(), listener.Addr().String()
 }
 
-// TestOneProcessPerDirectory: the second is told, the first is not disturbed, and
-// its place is free once it is gone, however it went.
+// TestOneProcessPerDirectory: a second agent on the same data directory exits with an
+// error, and the first keeps running. The directory is free again once the first is
+// killed.
 func TestOneProcessPerDirectory(t *testing.T) {
 	t.Parallel()
 	p := plan{name: "node", ring: newRing(t), data: private(t)}
@@ -174,8 +176,8 @@ func TestOneProcessPerDirectory(t *testing.T) {
 	await(t, patience, "metadata", knows(second, "node", "still", "here"))
 }
 
-// TestUnwritableDirectory has a data directory on a file system that is read
-// only: root is not stopped by mere modes.
+// TestUnwritableDirectory puts the data directory on a read-only file system, because
+// file modes do not stop root.
 func TestUnwritableDirectory(t *testing.T) {
 	t.Parallel()
 	netlab.Require(t) // for the right to mount
@@ -200,7 +202,7 @@ func TestSeedThatHasNoAddress(t *testing.T) {
 	await(t, patience, "the agent warns of its seed", func() error {
 		return contains(lost.stderr.String(), "seeds not resolved", nowhere)
 	})
-	// A name that does not exist stands for nobody: this may be the first of all.
+	// A seed name that does not exist is no peer to wait for: this may be the first node.
 	await(t, patience, "the agent is ready", func() error {
 		if status, body := lost.fetch(t, "/readyz"); status != http.StatusOK {
 			return fmt.Errorf("status %d, %s", status, body)
@@ -211,7 +213,7 @@ func TestSeedThatHasNoAddress(t *testing.T) {
 	if code != exitFailed || contains(stderr, nowhere, "no such host") != nil {
 		t.Errorf("join nowhere: exit code %d, %q", code, stderr)
 	}
-	// One that answers is enough.
+	// A join succeeds if one of the addresses answers.
 	out := succeed(t, "join", "--http", lost.web, nowhere, seed.gossip)
 	if contains(out, "1 contact") != nil {
 		t.Errorf("join printed %q", out)

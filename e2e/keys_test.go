@@ -44,8 +44,8 @@ func (a *agent) step(t *testing.T, args ...string) (s api.RingStep) {
 	return s
 }
 
-// A key has leaked while one of four hosts is down. The others replace it; the one that was
-// away says what it lacks, and is back after one command. No fact is lost.
+// A key has leaked while one of four hosts is down. The others replace it. The host that was
+// down reports the missing key, and rejoins after one command. No fact is lost.
 func TestALeakedKeyIsReplacedWhileAHostIsDown(t *testing.T) {
 	t.Parallel()
 	plans := keyed(t, 4)
@@ -116,13 +116,13 @@ func TestALeakedKeyIsReplacedWhileAHostIsDown(t *testing.T) {
 		text, err := os.ReadFile(filepath.Join(a.plan.ring, seal.RingFile))
 		must(t, err)
 		if !strings.Contains(string(text), "primary "+fresh.ID) || strings.Contains(string(text), old) {
-			t.Errorf("%s has another ring.key than it uses", a.plan.name)
+			t.Errorf("ring.key of %s does not match the keys in use", a.plan.name)
 		}
 	}
 }
 
-// Where a platform mounts the secret, it cannot be written. Then the data directory has the new
-// key at the next start; without one the agent refuses to take any.
+// A secret that a platform mounts is read-only. The agent then keeps a new key in the data
+// directory for the next start. Without a data directory it refuses new keys.
 func TestKeysBesideAMountedSecret(t *testing.T) {
 	t.Parallel()
 	netlab.Require(t) // for the right to mount

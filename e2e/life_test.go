@@ -82,9 +82,9 @@ func cluster(t *testing.T, plans []plan) []*agent {
 	return agents
 }
 
-// life is what happens to a cluster of ten: two crash, one of them returns, one
-// says goodbye, two strangers knock. It returns the agents that live, and what
-// they list. The returned one has been moved to another address by move.
+// life takes a cluster of ten through these steps: two agents crash, one of them
+// returns, one agent leaves, and two outsiders try to join. move gives the returning
+// agent another address. life returns the running agents and the view that they list.
 func life(t *testing.T, agents []*agent, move func(*plan)) (living []*agent, listed view) {
 	t.Helper()
 	full := alive(agents...)
@@ -113,7 +113,7 @@ func life(t *testing.T, agents []*agent, move func(*plan)) (living []*agent, lis
 	gone := living[4]
 	gone.signal(t, syscall.SIGTERM)
 	if code := gone.exit(t, patience); code != 0 {
-		t.Errorf("exit code %d after a goodbye", code)
+		t.Errorf("exit code %d after leaving", code)
 	}
 	living = others(living, gone)
 	listed = full.but("dead", second).but("left", gone)
@@ -126,8 +126,8 @@ func life(t *testing.T, agents []*agent, move func(*plan)) (living []*agent, lis
 	return living, listed
 }
 
-// strangers starts an agent with a wrong key and one of another cluster: nobody
-// lists them, they list nobody, and the reason is counted.
+// strangers starts an agent with a wrong key and one of another cluster. No member
+// lists them, they list no member of the cluster, and the reason is counted.
 func strangers(t *testing.T, living []*agent, listed view) {
 	t.Helper()
 	contact := living[0]

@@ -51,8 +51,8 @@ func complain(err error) int {
 	return 1
 }
 
-// strays lists the processes that run the program under test or another in its
-// folder, which is that of this run alone.
+// strays lists the processes that run a program from the folder of the program under
+// test. Only this test run uses that folder.
 func strays() (pids []int, err error) {
 	entries, err := os.ReadDir("/proc")
 	if err != nil {

@@ -22,7 +22,8 @@ func set(t *testing.T, a *agent, key, value string) api.WriteReport {
 	return report
 }
 
-// knows returns a condition for await: the agent has that value of a member.
+// knows returns a condition for await: the agent has the wanted value in a member's
+// metadata.
 func knows(a *agent, nameOrID, key, want string) func() error {
 	return func() error {
 		facts, err := ask(func(ctx context.Context) ([]api.MetaEntry, error) { return a.MetaOf(ctx, nameOrID) })

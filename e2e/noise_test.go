@@ -17,8 +17,8 @@ import (
 	"time"
 )
 
-// TestNoise throws random bytes at every port of a member: it survives, counts
-// all of it, and the cluster does not notice.
+// TestNoise sends random bytes to every port of a member. The member survives and
+// counts all of them, and the cluster is not affected.
 func TestNoise(t *testing.T) {
 	t.Parallel()
 	agents := cluster(t, members(t, 3))
@@ -44,8 +44,8 @@ func TestNoise(t *testing.T) {
 	}
 }
 
-// bytesOf returns up to most random bytes. Every third begins as a packet of
-// ours would, to come further.
+// bytesOf returns up to most random bytes. One result in three starts like a valid
+// packet, so that it passes the first checks.
 func bytesOf(random *rand.Rand, most int) []byte {
 	b := make([]byte, 1+random.IntN(most))
 	for i := range b {
@@ -70,8 +70,8 @@ func noisyDatagrams(t *testing.T, target *agent, random *rand.Rand) {
 			t.Fatal(err)
 		}
 	}
-	// Each is refused for a reason, or found the kernel's buffer full, which is
-	// counted with the next one that does not: so one more is sent each time.
+	// Each datagram is rejected by the agent or dropped by the kernel. Kernel drops are
+	// counted only when the next datagram arrives, so each poll sends one more.
 	sent := count
 	await(t, patience, "all datagrams are counted", func() error {
 		counted := target.metric(t, "hearsay_packets_dropped_total") - before
@@ -89,11 +89,11 @@ func noisyDatagrams(t *testing.T, target *agent, random *rand.Rand) {
 	}
 	if target.dropped(t, "malformed")+target.dropped(t, "bad_version")+target.dropped(t, "bad_magic") == 0 ||
 		target.dropped(t, "unknown_key") == 0 {
-		t.Error("reasons of random bytes are not told apart")
+		t.Error("drops of random bytes are not counted under separate reasons")
 	}
 }
 
-// noisyStreams opens streams that say nothing, nonsense, or half of something.
+// noisyStreams opens streams that send random bytes. Each must be counted as dropped.
 func noisyStreams(t *testing.T, target *agent, random *rand.Rand) {
 	const count = 100
 	refused := func() (sum float64) {
@@ -115,7 +115,7 @@ func noisyStreams(t *testing.T, target *agent, random *rand.Rand) {
 	t.Logf("%d streams refused: %v", count, refused()-before)
 }
 
-// noisyHTTP sends what is no request: it is answered with 400 or cut off.
+// noisyHTTP sends invalid requests. The agent answers 400 or closes the connection.
 func noisyHTTP(t *testing.T, target *agent, random *rand.Rand) {
 	for range 100 {
 		answer := babble(t, target.web, append(bytesOf(random, 4096), "\r\n\r\n"...))
@@ -161,8 +161,8 @@ func noisyHTTP(t *testing.T, target *agent, random *rand.Rand) {
 	}
 }
 
-// babble sends bytes on a connection of its own, ends its half, and returns what
-// it is answered.
+// babble sends bytes on a new connection, closes its write side, and returns the
+// response.
 func babble(t *testing.T, addr string, noise []byte) string {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), callTimeout)
@@ -183,7 +183,7 @@ func babble(t *testing.T, addr string, noise []byte) string {
 	// The agent may close a connection with invalid data at any moment.
 	for _, err := range []error{err, readErr} {
 		if errors.Is(err, os.ErrDeadlineExceeded) {
-			t.Fatalf("%s: neither answer nor end within %v", addr, callTimeout)
+			t.Fatalf("%s: no answer and no close within %v", addr, callTimeout)
 		}
 		if err != nil && !errors.Is(err, syscall.ECONNRESET) && !errors.Is(err, syscall.EPIPE) && !errors.Is(err, syscall.ENOTCONN) {
 			t.Fatal(err)

@@ -13,10 +13,10 @@ import (
 
 const (
 	labHosts = 5
-	// partLimit: from a cut until both sides list each other dead. It is no
-	// promise of the protocol: the lonely side finds everybody silent, takes
-	// itself for the sick one, probes an eighth as often and waits out the longest
-	// timeouts, since nobody confirms what it suspects.
+	// partLimit bounds the time from a cut until both sides list each other dead. The
+	// protocol does not promise it. The isolated side gets no answers, so its local health
+	// gets worse and it probes an eighth as often. It also waits for the longest timeouts,
+	// since no member confirms its suspicions.
 	partLimit = 3 * time.Minute
 	// muteLimit: from the heal of a mute host until every view is full.
 	muteLimit = 30 * time.Second
@@ -24,9 +24,9 @@ const (
 	gossipPort, webPort = 7946, 8500
 )
 
-// TestNamespaces is the life of a cluster of ten on five hosts that lose 5 % of
-// their packets, and then what cuts do to it: on a bridge, and on a switch that
-// takes 20 ms each way. The two labs share nothing but the processors.
+// TestNamespaces runs the steps of life on a cluster of ten, on five hosts that lose
+// 5 % of their packets, and then cuts the network. It does so on a bridge, and on a
+// switch that takes 20 ms each way. The two labs share only the processors.
 func TestNamespaces(t *testing.T) {
 	netlab.Require(t)
 	t.Run("bridge", func(t *testing.T) {
@@ -55,7 +55,7 @@ func TestNamespaces(t *testing.T) {
 	})
 }
 
-// settle runs a cluster of ten in a lab, through its life.
+// settle starts a cluster of ten in a lab and runs the steps of life on it.
 func settle(t *testing.T, lab *netlab.Lab) (agents []*agent, listed view) {
 	t.Helper()
 	return life(t, cluster(t, spread(lab, members(t, 2*labHosts))), func(p *plan) {
@@ -76,7 +76,7 @@ func spread(lab *netlab.Lab, plans []plan) []plan {
 
 func at(host *netlab.Host, port int) string { return fmt.Sprintf("%s:%d", host.Addr(), port) }
 
-// sides tells the agents on one host from the rest.
+// sides splits the agents into those on one host and the rest.
 func sides(agents []*agent, host *netlab.Host) (inside, outside []*agent) {
 	for _, a := range agents {
 		if a.plan.host == host {
@@ -121,8 +121,8 @@ func heal(t *testing.T, lab *netlab.Lab, limit time.Duration, agents []*agent, l
 	t.Logf("healed: full views after %v", took)
 }
 
-// oneWay drops what one host sends to one other for a while. Others carry the
-// probes between the two, so nobody is declared dead.
+// oneWay drops what one host sends to one other for a while. Indirect probes still get
+// through, so no member is declared dead.
 func oneWay(t *testing.T, lab *netlab.Lab, agents []*agent, listed view) {
 	t.Helper()
 	before := make(map[*agent]uint64, len(agents))
@@ -144,9 +144,9 @@ func oneWay(t *testing.T, lab *netlab.Lab, agents []*agent, listed view) {
 	heal(t, lab, healLimit, agents, listed)
 }
 
-// mute drops all that one host sends, until the others declare it dead. What it
-// believes of them meanwhile must harm nobody: no other death is seen by any of
-// them, neither then nor after the heal.
+// mute drops all that one host sends, until the others declare it dead. The mute host's
+// suspicions must do no harm: the others see no other death, either then or after the
+// heal.
 func mute(t *testing.T, lab *netlab.Lab, agents []*agent, listed view) {
 	t.Helper()
 	inside, outside := sides(agents, lab.Host(lone))

@@ -19,11 +19,9 @@ import (
 )
 
 const (
-	// pollPeriod is how often a condition is looked at: a quarter of the shortest
-	// period of the protocol.
+	// pollPeriod is how often a condition is checked: a quarter of the shortest period of the protocol.
 	pollPeriod = 50 * time.Millisecond
-	// patience is how long anything may take that has no limit of its own, on a
-	// machine that does ten other things.
+	// patience bounds each wait that has no limit of its own. It allows for a busy machine.
 	patience = 30 * time.Second
 	// logTail is how much of a process's output a failed test prints.
 	logTail = 24 << 10
@@ -96,8 +94,8 @@ func launchProgram(t *testing.T, program string, host *netlab.Host, env []string
 	return p
 }
 
-// starts are run by one thread that lives as long as this process: the system
-// ends a process with a parent death signal when the thread that started it does.
+// starts returns a channel whose functions run on one thread that never exits. Linux sends the
+// parent death signal to a process when the thread that started it exits.
 var starts = sync.OnceValue(func() chan func() {
 	calls := make(chan func())
 	go func() {
@@ -109,8 +107,8 @@ var starts = sync.OnceValue(func() chan func() {
 	return calls
 })
 
-// start starts a command. One with the parent death signal does not outlive a
-// test binary that was killed; a lab ends its own.
+// start starts a command. With signal set, the command dies when the test binary is killed. A lab
+// stops its own processes.
 func start(cmd *exec.Cmd, signal bool) (err error) {
 	if !signal {
 		return cmd.Start()
@@ -125,7 +123,7 @@ func start(cmd *exec.Cmd, signal bool) (err error) {
 	return err
 }
 
-// cleanEnviron is the environment without what would configure the program.
+// cleanEnviron returns the environment without the variables that configure the program.
 func cleanEnviron() (env []string) {
 	for _, v := range os.Environ() {
 		if !strings.HasPrefix(v, "HEARSAY_") {
@@ -198,9 +196,8 @@ func succeed(t *testing.T, args ...string) string {
 	return stdout
 }
 
-// await looks at a condition until it holds, which is when check returns nil,
-// and returns how long that took. It fails the test after limit, with the last
-// reason.
+// await polls check until it returns nil, and returns how long that took. After limit it fails the
+// test with the last error.
 func await(t *testing.T, limit time.Duration, what string, check func() error) time.Duration {
 	t.Helper()
 	start := time.Now()

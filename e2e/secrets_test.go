@@ -126,7 +126,7 @@ func readableBy(user uint32) []byte {
 	return list
 }
 
-// public returns a new folder that every user may enter, unlike those of the tests.
+// public returns a new folder that every user may enter, unlike those of t.TempDir.
 func public(t *testing.T) string {
 	t.Helper()
 	dir, err := os.MkdirTemp("", "hearsay-e2e-public-")
@@ -136,7 +136,7 @@ func public(t *testing.T) string {
 	return dir
 }
 
-// volume returns such a folder that is a file system of its own.
+// volume returns a public folder that is a file system of its own.
 func volume(t *testing.T) string {
 	t.Helper()
 	dir := public(t)
@@ -145,7 +145,7 @@ func volume(t *testing.T) string {
 	return dir
 }
 
-// publicCopy returns the program under test where every user may run it.
+// publicCopy returns a copy of the program under test that every user may run.
 func publicCopy(t *testing.T) string {
 	t.Helper()
 	dir := public(t)
@@ -156,8 +156,8 @@ func publicCopy(t *testing.T) string {
 	return path
 }
 
-// startAsPod starts an agent as the user of a pod and returns the line that it prints
-// once it is up, or its errors if it ends; then it is ended.
+// startAsPod starts an agent as the user of a pod. It returns the line that the agent
+// prints once it is up, or its errors if it exits. The agent is then stopped.
 func startAsPod(t *testing.T, program string, more ...string) string {
 	t.Helper()
 	args := append([]string{"agent", "--name", "a", "--bind", "127.0.0.1:0", "--http", "127.0.0.1:0"}, more...)
@@ -168,7 +168,7 @@ func startAsPod(t *testing.T, program string, more ...string) string {
 	must(t, cmd.Start())
 	ended := make(chan struct{}, 1)
 	go func() {
-		_ = cmd.Wait() // what it wrote says how it ended
+		_ = cmd.Wait() // its output shows how it ended
 		ended <- struct{}{}
 	}()
 	up := false
@@ -184,7 +184,7 @@ func startAsPod(t *testing.T, program string, more ...string) string {
 	return stdout.String() + errorsOf(stderr.String())
 }
 
-// errorsOf returns what a program wrote of its end, without the log.
+// errorsOf returns the error messages that a program printed on exit, without the log.
 func errorsOf(stderr string) string {
 	_, text, _ := strings.Cut(stderr, "hearsay: ")
 	return text

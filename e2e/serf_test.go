@@ -25,7 +25,7 @@ type serfAgent struct {
 	*process
 }
 
-// conflictVote is longer than Serf collects votes about who may keep a name.
+// conflictVote is longer than Serf's vote on which node keeps a name.
 const conflictVote = 8 * time.Second
 
 // TestSerfAgents is run by hand (-tags e2e,large): it builds Serf, and takes a minute.
@@ -94,7 +94,7 @@ func TestSerfAgents(t *testing.T) {
 		t.Fatal(err)
 	}
 	took := await(t, time.Minute, "the cut heals", sees("s1 alive web, s2 alive web, s3 alive db"))
-	t.Logf("all see all %v after the end of a cut", took.Round(100*time.Millisecond))
+	t.Logf("all agents list each other %v after the cut healed", took.Round(100*time.Millisecond))
 
 	last.kill()
 	last = launch(last.name, lab.Host(3))
@@ -107,7 +107,7 @@ func TestSerfAgents(t *testing.T) {
 	})
 	select {
 	case <-last.ended:
-		t.Fatal("the agent took its former process for another with its name, and quit")
+		t.Fatal("the agent saw a name conflict with its former process, and quit")
 	case <-time.After(conflictVote):
 	}
 
@@ -130,7 +130,7 @@ func (a *serfAgent) command(t *testing.T, args ...string) (string, error) {
 	return string(out), err
 }
 
-// ask is command for one that must succeed.
+// ask is like command, but fails the test on an error.
 func (a *serfAgent) ask(t *testing.T, args ...string) string {
 	t.Helper()
 	out, err := a.command(t, args...)

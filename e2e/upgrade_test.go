@@ -21,10 +21,11 @@ import (
 	"github.com/hearsay-gossip/hearsay/client/api"
 )
 
-// TestRollingUpgrade replaces the agents of the last release by today's, one after
-// the other, and then goes back the same way. Those that stay write, delete, send
-// events and ask each other all the time, whatever their release, and nothing of it
-// is lost. A new ring key that is installed meanwhile waits for the end of the upgrade.
+// TestRollingUpgrade replaces the agents of the last release with the current build,
+// one after the other, and then downgrades them the same way. The running agents write,
+// delete, send events and query each other all the time, whatever their release, and no
+// data is lost. A new ring key that is installed meanwhile waits for the end of the
+// upgrade.
 func TestRollingUpgrade(t *testing.T) {
 	old := lastRelease(t)
 	plans := keyed(t, 3)
@@ -48,7 +49,8 @@ func TestRollingUpgrade(t *testing.T) {
 	}
 }
 
-// replaceKey makes all agents use a key that some have, and forget the present one.
+// replaceKey makes all agents use a key that some already have, and remove the current
+// one.
 func (f *fleet) replaceKey(id string) {
 	t := f.t
 	t.Helper()
@@ -79,7 +81,7 @@ func lastRelease(t *testing.T) string {
 	return program
 }
 
-// fleet is a cluster at work, with what it must know.
+// fleet is a cluster under load, with the data that its agents must hold.
 type fleet struct {
 	t      *testing.T
 	agents []*agent
@@ -91,8 +93,8 @@ type fleet struct {
 	steps int
 }
 
-// replace runs another program in place of an agent's, on the same data and
-// addresses, while the others are at work.
+// replace restarts an agent with another program, on the same data and addresses, while
+// the others keep working.
 func (f *fleet) replace(i int, program, what string) {
 	t := f.t
 	t.Helper()
@@ -104,7 +106,7 @@ func (f *fleet) replace(i int, program, what string) {
 	rest := f.work(stay)
 	how := "killed"
 	if gone.plan.program != binary {
-		gone.kill() // the last release forgets its metadata when it says goodbye
+		gone.kill() // the last release loses its metadata when it leaves
 	} else {
 		how = "stopped"
 		gone.signal(t, syscall.SIGTERM)
@@ -122,7 +124,7 @@ func (f *fleet) replace(i int, program, what string) {
 	for _, a := range stay {
 		topic := f.topic()
 		if got := len(told(t, a, topic)); got != f.steps {
-			t.Errorf("%s was told %d events of %d", a.plan.name, got, f.steps)
+			t.Errorf("%s received %d events of %d", a.plan.name, got, f.steps)
 		}
 	}
 	t.Logf("%s: %s %s; the others took %d steps", what, p.name, how, f.steps)
@@ -130,7 +132,8 @@ func (f *fleet) replace(i int, program, what string) {
 
 func (f *fleet) topic() string { return fmt.Sprintf("phase-%d", f.phase) }
 
-// work lets agents write, delete, tell and ask until the returned function is called.
+// work makes agents write, delete, send events and query until the returned function is
+// called.
 func (f *fleet) work(agents []*agent) (rest func()) {
 	// An agent lists its last 256 events.
 	const stepsMax = 100
@@ -159,7 +162,7 @@ func (f *fleet) work(agents []*agent) (rest func()) {
 	}
 }
 
-// step does one thing of each kind at an agent.
+// step runs one operation of each kind at an agent.
 func (f *fleet) step(a, peer *agent, n int) error {
 	ctx, cancel := context.WithTimeout(f.t.Context(), patience)
 	defer cancel()
@@ -192,7 +195,7 @@ func (f *fleet) step(a, peer *agent, n int) error {
 	return nil
 }
 
-// question asks one member, which must answer.
+// question sends a query to one member, which must answer.
 func question(ctx context.Context, a, peer *agent) error {
 	ask := api.QueryRequest{Topic: "who", Filter: api.Filter{Names: []string{peer.plan.name}}, TimeoutSeconds: patience.Seconds()}
 	for news, err := range a.Query(ctx, ask) {
@@ -215,7 +218,7 @@ func (f *fleet) answer(a *agent) {
 				err = a.Answer(f.t.Context(), q.ID, []byte(a.plan.name))
 			}
 			if err != nil {
-				return // it was replaced, or its asker waits no more: then the query fails
+				return // the agent was replaced, or the asker gave up; the query then fails
 			}
 		}
 	}()
@@ -226,8 +229,9 @@ func (f *fleet) answer(a *agent) {
 	})
 }
 
-// changeHands has each agent overwrite a value of the next, and delete another.
-// All of them have seen both, and know the result when it returns.
+// changeHands makes each agent overwrite one value of the next agent, and delete
+// another. All agents have seen both values before, and have the result when
+// changeHands returns.
 func (f *fleet) changeHands() {
 	t := f.t
 	t.Helper()

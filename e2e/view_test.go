@@ -13,7 +13,7 @@ import (
 	"github.com/hearsay-gossip/hearsay/client/api"
 )
 
-// view is who should be listed, and in which state, by name.
+// view maps the name of each member that should be listed to its expected state.
 type view map[string]string
 
 // alive returns a view in which all agents are alive.
@@ -45,8 +45,8 @@ func (v view) String() string {
 	return fmt.Sprintf("%d members %v", len(v), odd)
 }
 
-// seen compares the view with what is listed: nobody else, nobody twice, and no
-// conflict of names.
+// seen compares the view with the listed members. It rejects extra members, duplicates
+// and name conflicts.
 func (v view) seen(listed []api.Member) error {
 	got := make(view, len(listed))
 	for _, m := range listed {
@@ -61,8 +61,8 @@ func (v view) seen(listed []api.Member) error {
 	return nil
 }
 
-// agree returns a condition for await: each agent lists the view. All are asked,
-// so that a failure names everyone who differs.
+// agree returns a condition for await: each agent lists the view. It asks all agents,
+// so that a failure names each one that differs.
 func agree(v view, agents ...*agent) func() error {
 	return func() error {
 		var errs []error
@@ -79,7 +79,7 @@ func agree(v view, agents ...*agent) func() error {
 	}
 }
 
-// others returns the agents without some.
+// others returns the agents except those in but.
 func others(agents []*agent, but ...*agent) []*agent {
 	return slices.DeleteFunc(slices.Clone(agents), func(a *agent) bool { return slices.Contains(but, a) })
 }
@@ -94,7 +94,7 @@ func find(listed []api.Member, name string) (found []api.Member) {
 	return found
 }
 
-// contains reports as an error that text lacks one of the parts.
+// contains returns an error if text lacks one of the parts.
 func contains(text string, parts ...string) error {
 	for _, part := range parts {
 		if !strings.Contains(strings.ToLower(text), strings.ToLower(part)) {

@@ -43,15 +43,14 @@ func loopback(b *testing.B, size int) []*Catalog {
 	return all
 }
 
-// until waits for the changes of a topic until something is so.
+// until waits until so returns true. It calls so again after each change of the topic.
 func until(c *Catalog, t Topic, so func() bool) {
 	for seen := uint64(0); !so(); {
 		seen = c.Wait(c.ctx, t, seen)
 	}
 }
 
-// BenchmarkHealthChange measures how long it takes until 50 nodes know that a check has another
-// result.
+// BenchmarkHealthChange measures how long it takes until 50 nodes know the new result of a check.
 func BenchmarkHealthChange(b *testing.B) {
 	all := loopback(b, 50)
 	if err := all[0].Register(webService("web-1"), false); err != nil {
@@ -74,7 +73,8 @@ func BenchmarkHealthChange(b *testing.B) {
 	b.ReportMetric(float64(took[len(took)*99/100].Microseconds())/1000, "p99-ms")
 }
 
-// BenchmarkMemory measures what a node needs for 10,000 services of ten others, each with a check.
+// BenchmarkMemory measures a node's memory for 10,000 services of ten other nodes, each with a
+// check.
 func BenchmarkMemory(b *testing.B) {
 	const nodes, services = 10, 1000
 	all := loopback(b, nodes)

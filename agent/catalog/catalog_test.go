@@ -20,7 +20,7 @@ func TestEveryNodeFindsAService(t *testing.T) {
 		for _, other := range c.all {
 			longest = max(longest, c.await("a passing instance", func() bool { return other.status("web")["web-1"] == Passing }))
 		}
-		t.Logf("everybody knows the status after %v", longest)
+		t.Logf("all nodes know the status after %v", longest)
 		found := c.all[4].Service("web").Instances[0]
 		if found.Address() != addrOf(1).Addr().String() || found.Service.Port != 80 || found.Node.Name != "node-1" {
 			t.Errorf("found %+v on %+v", found.Service, found.Node)
@@ -38,7 +38,8 @@ func TestEveryNodeFindsAService(t *testing.T) {
 	})
 }
 
-// A change of health travels as fast as an event, and not in rounds of gossip.
+// A change of health spreads as fast as a broadcast. It does not wait for gossip
+// rounds.
 func TestAChangeOfHealthIsEverywhereAtOnce(t *testing.T) {
 	inCluster(t, 50, func(t *testing.T, c *cluster) {
 		c.must(c.Register(webService("web-1"), false))
@@ -143,7 +144,7 @@ func TestWatchersWakeForTheirServiceAlone(t *testing.T) {
 			c.pass(time.Second)
 		}
 		if len(woken) > 0 {
-			t.Fatal("woken by another service")
+			t.Fatal("a change of another service woke the watcher")
 		}
 		c.must(c.Report("service:web-1", Passing, ""))
 		begun := time.Now()

@@ -13,8 +13,8 @@ import (
 	"github.com/hearsay-gossip/hearsay/transport/mem"
 )
 
-// cluster is nodes with their catalogues on a network in memory, in the time of a synctest
-// bubble.
+// cluster is a set of nodes with their catalogues on an in-memory network. It runs in a
+// synctest bubble.
 type cluster struct {
 	t       *testing.T
 	network *mem.Network
@@ -81,13 +81,13 @@ func (c *cluster) start() *Catalog {
 	return one
 }
 
-// await lets time pass until something is so, for five minutes at most.
+// await advances time until so returns true, for at most five minutes.
 func (c *cluster) await(what string, so func() bool) time.Duration {
 	c.t.Helper()
 	begun := time.Now()
 	for !so() {
 		if time.Since(begun) > 5*time.Minute {
-			c.t.Fatalf("%s: not after five minutes", what)
+			c.t.Fatalf("%s: timed out after five minutes", what)
 		}
 		time.Sleep(time.Millisecond)
 		synctest.Wait()
@@ -95,13 +95,13 @@ func (c *cluster) await(what string, so func() bool) time.Duration {
 	return time.Since(begun)
 }
 
-// pass lets time pass.
+// pass advances time by d.
 func (c *cluster) pass(d time.Duration) {
 	time.Sleep(d)
 	synctest.Wait()
 }
 
-// must ends the test at an error.
+// must fails the test if err is not nil.
 func (c *cluster) must(err error) {
 	c.t.Helper()
 	if err != nil {

@@ -23,7 +23,7 @@ func TestAServiceThatFailsAsAWholeIsShownAsItWas(t *testing.T) {
 			return n
 		}
 		c.await("all", func() bool { return passing() == instances })
-		for i := range 4 { // two thirds may fail: that is believed
+		for i := range 4 { // up to two thirds may fail without a hold
 			c.must(c.Report(fmt.Sprint("service:web-", i), Critical, "no database"))
 		}
 		c.await("two that pass", func() bool { return passing() == 2 })
@@ -35,7 +35,7 @@ func TestAServiceThatFailsAsAWholeIsShownAsItWas(t *testing.T) {
 		seen := reader.Index(TopicService("web"))
 		c.pass(guardLimit + time.Second)
 		if a := reader.Service("web"); passing() != 1 || a.Held != 0 || a.Index <= seen {
-			t.Errorf("after its time %d pass, %d are held, index %d after %d", passing(), a.Held, a.Index, seen)
+			t.Errorf("after the hold expired %d pass, %d are held, index %d after %d", passing(), a.Held, a.Index, seen)
 		}
 		for i := range 5 {
 			c.must(c.Report(fmt.Sprint("service:web-", i), Passing, ""))

@@ -7,7 +7,8 @@ import (
 	"time"
 )
 
-// I1 to I4: a change gives a new index to the sets that it is in, on each node, and to none of other services.
+// I1 to I4: on each node, a change gives a new index to the sets that contain it. The sets of other services
+// keep their index.
 func TestAChangeTouchesItsSetsAlone(t *testing.T) {
 	inCluster(t, 2, func(t *testing.T, c *cluster) {
 		c.must(c.Register(webService("web"), false))

@@ -17,7 +17,7 @@ type loading struct {
 
 func (l *loading) Lag() hearsay.Lag { return hearsay.Lag{Loading: !l.loaded.Load()} }
 
-// Nodes that run no agent are shared facts, which arrive after the members.
+// Nodes that run no agent are stored as shared facts, which arrive after the members.
 func TestANewCatalogueWaitsForTheSharedFacts(t *testing.T) {
 	inCluster(t, 1, func(t *testing.T, c *cluster) {
 		start := func(node Source) *Catalog {
@@ -39,7 +39,7 @@ func TestANewCatalogueWaitsForTheSharedFacts(t *testing.T) {
 			t.Errorf("the complete catalogue has the services %v; the other is complete: %v", names, never.Synced())
 		}
 		if c.pass(loadMax); !never.Synced() {
-			t.Error("a catalogue waits without end")
+			t.Error("a catalogue never stops waiting for the facts")
 		}
 	})
 }

@@ -15,7 +15,7 @@ func TestADrainEndsWithTheServiceAlsoAfterARestart(t *testing.T) {
 		c.must(c.Drain("soon", time.Minute))
 		c.must(c.Drain("late", 3*time.Minute))
 		c.must(c.Drain("back", time.Minute))
-		c.must(c.Register(webService("soon"), true)) // by a program that repeats itself
+		c.must(c.Register(webService("soon"), true)) // as if a program registered again
 		c.must(c.Maintain("back", false, ""))
 		c.pass(59 * time.Second)
 		if n := len(c.status("web")); n != 3 {

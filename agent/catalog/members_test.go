@@ -10,7 +10,7 @@ import (
 	"github.com/hearsay-gossip/hearsay/member"
 )
 
-// older is a node whose list of members was made before one joined.
+// older is a node whose member list was made before another member joined.
 type older struct {
 	Source
 	without member.NodeID
@@ -21,7 +21,8 @@ func (o older) Members() []hearsay.Member {
 	return slices.DeleteFunc(o.Source.Members(), func(m hearsay.Member) bool { return m.ID == o.without })
 }
 
-// A member may join while the catalogue reads the list of members, which is older then.
+// A member may join while the catalogue reads the member list, so the list may be out
+// of date.
 func TestMembersThatJoinWhileTheOthersAreReadStay(t *testing.T) {
 	inCluster(t, 3, func(t *testing.T, c *cluster) {
 		late := c.nodes[2].Self().ID
@@ -34,7 +35,7 @@ func TestMembersThatJoinWhileTheOthersAreReadStay(t *testing.T) {
 		one.mu.Unlock()
 		one.members.readAll()
 		if view, _ := one.Node("node-3"); view == nil {
-			t.Error("a member that has just joined is not there")
+			t.Error("a member that has just joined is missing")
 		}
 	})
 }

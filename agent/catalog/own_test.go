@@ -10,7 +10,7 @@ import (
 	"time"
 )
 
-// heavy is a service whose checks take more than half of its bucket, and with more of them all of it.
+// heavy returns a service with large checks. Enough of them fill half of its bucket, or all of it.
 func heavy(id string, checks int) Registration {
 	r := Registration{Service: Service{ID: id, Name: "web"}}
 	for i := range checks {
@@ -27,14 +27,14 @@ func TestRegisteringAgainTakesNoMoreRoom(t *testing.T) {
 		d.ServiceID, d.Name = "web", "again"
 		c.must(c.RegisterCheck(d))
 		if err := c.Register(heavy("web", 63), false); !errors.Is(err, ErrFull) {
-			t.Errorf("more than there is room for: %v", err)
+			t.Errorf("registering more than fits returned %v, want ErrFull", err)
 		}
 		c.must(c.Deregister("web"))
 		c.must(c.Register(heavy("web", 50), false))
 	})
 }
 
-// restarted returns the catalogue of a start with what another one has saved.
+// restarted returns a new catalogue that starts from the records that another one has saved.
 func (c *cluster) restarted(saved [][]byte) *Catalog {
 	c.t.Helper()
 	one, err := Start(Config{Node: c.nodes[0], Logger: slog.New(slog.DiscardHandler), Saved: slices.Values(saved)})
@@ -48,12 +48,12 @@ func TestASavedServiceWithoutRoomLeavesNothingBehind(t *testing.T) {
 		c.must(c.Register(heavy("web", 40), false))
 		saved := slices.Collect(c.Export())
 		c.Close()
-		for i := range saved { // by a version with more room
+		for i := range saved { // as if saved by a version with a higher limit
 			saved[i] = []byte(strings.ReplaceAll(string(saved[i]), strings.Repeat("n", notesMax), strings.Repeat("n", 2*notesMax)))
 		}
 		one := c.restarted(saved)
 		if services, checks := one.OwnServices(), one.OwnChecks(); len(services) != 0 || len(checks) != 0 {
-			t.Errorf("%d services and %d checks are there", len(services), len(checks))
+			t.Errorf("%d services and %d checks are left, want none", len(services), len(checks))
 		}
 		c.must(one.Register(heavy("web", 40), false))
 	})

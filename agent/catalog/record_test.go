@@ -6,7 +6,7 @@ import (
 	"time"
 )
 
-// Applications may have had keys that begin like those of the catalogue before there was one.
+// Applications older than the catalogue may use keys with the same prefix as its keys.
 func TestOnlyBucketsBelongToTheCatalogue(t *testing.T) {
 	for key, want := range map[string]bool{
 		keyOf(servicesPrefix, 0): true, keyOf(healthPrefix, buckets-1): true, keyOf(outputPrefix, 7): true,
@@ -29,7 +29,8 @@ func TestAddressesOfHosts(t *testing.T) {
 	}
 }
 
-// A bucket is read as a whole for each change in it; what stays the same is in memory once.
+// Each change reads the whole bucket again, but unchanged records are held in memory only
+// once.
 func TestRecordsThatStayAreHeldOnce(t *testing.T) {
 	inCluster(t, 2, func(t *testing.T, c *cluster) {
 		var ids []string

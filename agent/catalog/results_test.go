@@ -16,7 +16,7 @@ func (c *Catalog) checkOf(id string) (Status, string) {
 	return "", ""
 }
 
-// K5
+// K5: a TTL check has the status last reported, and becomes critical when the TTL expires.
 func TestATTLCheckIsAsReportedUntilItsTimeIsOver(t *testing.T) {
 	inCluster(t, 1, func(t *testing.T, c *cluster) {
 		r := webService("web")
@@ -40,7 +40,7 @@ func TestATTLCheckIsAsReportedUntilItsTimeIsOver(t *testing.T) {
 	})
 }
 
-// K7
+// K7: an alias check has the status of the service or node that it refers to.
 func TestAnAliasIsAsWhatItStandsFor(t *testing.T) {
 	inCluster(t, 2, func(t *testing.T, c *cluster) {
 		c.must(c.Register(Registration{Service: Service{Name: "plain"}}, false))
@@ -73,7 +73,7 @@ func TestAnAliasIsAsWhatItStandsFor(t *testing.T) {
 	})
 }
 
-// Output that changes with each run wakes nobody, but its own agent shows it.
+// Output that changes with each run wakes no watcher, but the check's own agent shows it.
 func TestOutputIsCurrentAtItsOwnAgent(t *testing.T) {
 	inCluster(t, 2, func(t *testing.T, c *cluster) {
 		c.must(c.Register(webService("web"), false))
@@ -99,7 +99,7 @@ func TestOutputIsCurrentAtItsOwnAgent(t *testing.T) {
 		}
 		c.pass(time.Second)
 		if own, other := output(c.Catalog), output(c.all[1]); own != "second second" || other != "first first" {
-			t.Errorf("the own agent shows %s, the other one %s", own, other)
+			t.Errorf("the check's own agent shows %s, the other one %s", own, other)
 		}
 		if reason := c.Service("web").Instances[0].Reason; !strings.HasSuffix(reason, "second") {
 			t.Errorf("the reason is %s", reason)
@@ -137,7 +137,7 @@ type lastStart struct{ Definition }
 func (l *lastStart) Start(d Definition) { l.Definition = d }
 func (*lastStart) Stop(string)          {}
 
-// With thresholds, a runner repeats the status that it began with until enough results agree.
+// With thresholds, a runner repeats its initial status until enough results agree.
 func TestARunnerBeginsWithTheStatusThatACheckHas(t *testing.T) {
 	inCluster(t, 1, func(t *testing.T, c *cluster) {
 		c.must(c.RegisterCheck(Definition{Name: "port", TCP: "127.0.0.1:1", Interval: time.Second, SuccessBeforePassing: 3}))

@@ -8,7 +8,7 @@ import (
 	"time"
 )
 
-// Each change is in what is saved next, though records that stay are not written again.
+// The next export contains each change, although unchanged records are not encoded again.
 func TestExportHasEachChange(t *testing.T) {
 	inCluster(t, 1, func(t *testing.T, c *cluster) {
 		var last []string
@@ -56,7 +56,7 @@ func TestExportHasEachChange(t *testing.T) {
 	})
 }
 
-// forgetSaved has all records written anew.
+// forgetSaved makes the next export encode all records again.
 func forgetSaved(c *Catalog) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -65,8 +65,8 @@ func forgetSaved(c *Catalog) {
 	}
 }
 
-// BenchmarkRegister measures a registration beside others, and the records that are saved after it: those of
-// what has changed alone are written anew, or all.
+// BenchmarkRegister measures one registration among many, and the export after it. The export encodes either
+// only the changed records or all of them.
 func BenchmarkRegister(b *testing.B) {
 	for _, of := range []struct {
 		others int
@@ -103,7 +103,7 @@ func BenchmarkRegister(b *testing.B) {
 	}
 }
 
-// Agents have written all fields of a check, also those that are not set.
+// Older agents saved all fields of a check, including those that are not set.
 func TestSavedChecksAreReadInFull(t *testing.T) {
 	const text = `{"service":{"id":"1","name":"web","weights":{"passing":1,"warning":1}},"checks":[{"definition":{"ID":"c","Name":"c","Notes":"","ServiceID":"1",
 		"HTTP":"","Header":null,"TCPUseTLS":false,"TTL":3600000000000,"Args":null,"Interval":0},"status":"passing","created":1,"changed":1}]}`

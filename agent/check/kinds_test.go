@@ -33,7 +33,7 @@ func expect(t *testing.T, got result, status catalog.Status, output string) {
 	}
 }
 
-// K1
+// K1: the status code of the response decides the result of an HTTP check.
 func TestHTTPStatusDecides(t *testing.T) {
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		switch r.URL.Path {
@@ -59,7 +59,7 @@ func TestHTTPStatusDecides(t *testing.T) {
 	long := once(t, Config{}, catalog.Definition{HTTP: server.URL + "/long"})
 	expect(t, long, catalog.Passing, "xend")
 	if strings.Contains(long.output, "beginning") {
-		t.Error("all of a long answer was kept")
+		t.Error("a long response was not truncated")
 	}
 	expect(t, once(t, Config{}, catalog.Definition{
 		HTTP: server.URL + "/echo", Method: "post", Header: map[string][]string{"host": {"shop.test"}, "x-key": {"7"}},
@@ -78,7 +78,7 @@ func TestHTTPSNeedsATrustedCertificateUnlessToldOtherwise(t *testing.T) {
 	expect(t, once(t, Config{}, catalog.Definition{TCP: address, TCPUseTLS: true, TLSSkipVerify: true}), catalog.Passing, "TLS with")
 }
 
-// K2, K3: silence over UDP passes, since few services answer an empty datagram.
+// K2, K3: a UDP check without a reply passes, since few services answer an empty datagram.
 func TestTCPAndUDPTellWhoListens(t *testing.T) {
 	listener, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
@@ -115,7 +115,7 @@ func TestChecksStayWithinTheirNetworks(t *testing.T) {
 	}
 }
 
-// K6
+// K6: a command check runs only if commands are enabled. Its exit code decides the status.
 func TestCommandsRunOnlyWhereTheyAreEnabled(t *testing.T) {
 	program, err := os.Executable()
 	if err != nil {
@@ -135,7 +135,7 @@ func TestCommandsRunOnlyWhereTheyAreEnabled(t *testing.T) {
 	expect(t, once(t, enabled, catalog.Definition{Problem: "use args"}), catalog.Critical, "use args")
 }
 
-// grpcServer answers health calls as gRPC does, from the bytes that its documentation gives.
+// grpcServer answers gRPC health calls with the bytes that the gRPC documentation specifies.
 func grpcServer(t *testing.T) string {
 	server := httptest.NewUnstartedServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		request := make([]byte, 64)
@@ -161,7 +161,7 @@ func grpcServer(t *testing.T) string {
 	return server.Listener.Addr().String()
 }
 
-// K4
+// K4: a gRPC check asks for the health of the whole server or of one named service.
 func TestGRPCServersAreAskedForAService(t *testing.T) {
 	address := grpcServer(t)
 	// ask asks until the server answers: net/http closes connections that take more than two
@@ -184,7 +184,7 @@ func TestGRPCServersAreAskedForAService(t *testing.T) {
 }
 
 func TestAnEndedRunnerCancelsItsChecks(t *testing.T) {
-	listener, err := net.Listen("tcp", "127.0.0.1:0") // it accepts and says nothing
+	listener, err := net.Listen("tcp", "127.0.0.1:0") // never responds
 	if err != nil {
 		t.Fatal(err)
 	}

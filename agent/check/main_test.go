@@ -9,7 +9,7 @@ import (
 	"testing"
 )
 
-// TestMain is also the command of checks.
+// TestMain lets the test binary also act as the program that command checks run.
 func TestMain(m *testing.M) {
 	if os.Getenv("CHECK_COMMAND") != "" && len(os.Args) == 2 {
 		switch os.Args[1] {

@@ -11,7 +11,7 @@ import (
 	"github.com/hearsay-gossip/hearsay/agent/catalog"
 )
 
-// ledger is what a runner has observed.
+// ledger records the results that a runner has reported.
 type ledger struct {
 	sync.Mutex
 	times   map[string][]time.Time
@@ -103,7 +103,7 @@ func TestChecksThatHangLeaveNoMoreSlotsThanThereAre(t *testing.T) {
 		time.Sleep(5 * time.Second)
 		synctest.Wait()
 		if most != 3 || running != 0 || len(l.times) != 0 {
-			t.Errorf("%d ran at once, %d still do, %d were observed", most, running, len(l.times))
+			t.Errorf("%d checks ran at once, %d are still running, %d were observed", most, running, len(l.times))
 		}
 	})
 }

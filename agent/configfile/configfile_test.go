@@ -66,7 +66,7 @@ func TestEveryKeyIsRead(t *testing.T) {
 	}
 	for _, key := range Keys() {
 		if _, ok := want[key]; !ok {
-			t.Errorf("key %s is not tried here", key)
+			t.Errorf("key %s has no test case", key)
 		}
 	}
 }
@@ -83,7 +83,7 @@ func TestFormerNamesOfKeysWork(t *testing.T) {
 	}
 }
 
-// As Notepad and PowerShell save a file.
+// Files are read in the forms in which Notepad and PowerShell save them.
 func TestFilesOfOtherEditorsAreRead(t *testing.T) {
 	want, err := Parse("f", []byte(whole))
 	if err != nil {
@@ -166,7 +166,7 @@ func FuzzParse(f *testing.F) {
 		got, err := Parse("f", text)
 		if err != nil {
 			if !errors.Is(err, ErrFile) {
-				t.Errorf("%v is no ErrFile", err)
+				t.Errorf("%v is not an ErrFile", err)
 			}
 			return
 		}

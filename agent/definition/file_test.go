@@ -11,7 +11,7 @@ import (
 	"github.com/hearsay-gossip/hearsay/agent/catalog"
 )
 
-// Two files that say the same, as HCL and as JSON.
+// The same definitions, as HCL and as JSON.
 const (
 	asHCL = `
 # what runs on this host
@@ -111,7 +111,7 @@ func TestMistakesHaveAPlace(t *testing.T) {
 	}
 }
 
-// Each mistake in a file has its own line and column, and nothing is a mistake that only follows from another.
+// Each mistake in a file is reported with its line and column. Follow-up errors are not reported.
 func TestAllMistakesAreNamed(t *testing.T) {
 	for _, text := range []string{
 		`
@@ -178,7 +178,7 @@ func TestSettingsWithoutEffectCauseWarnings(t *testing.T) {
 	text := fmt.Sprint(f.Warnings)
 	for _, want := range []string{"datacenter, data_dir", "no service mesh", "args"} {
 		if !strings.Contains(text, want) {
-			t.Errorf("%s: %q is not there", text, want)
+			t.Errorf("%s: %q is missing", text, want)
 		}
 	}
 	if d := f.Services[0].Checks[0]; !strings.Contains(d.Problem, "args") || d.Kind() != catalog.KindCommand {
@@ -186,7 +186,7 @@ func TestSettingsWithoutEffectCauseWarnings(t *testing.T) {
 	}
 }
 
-// Files that served Consul are read as they are: a kind that hearsay lacks costs that check, and not the start.
+// Consul's files are read unchanged. An unsupported kind of check fails that check, not the agent's start.
 func TestKindsThatAreNotOfferedAreCritical(t *testing.T) {
 	for field, want := range map[string]string{
 		`docker_container_id = "f972c95ebf0e", shell = "/bin/bash", args = ["/check"]`: "Docker checks are not supported",
@@ -234,7 +234,7 @@ func FuzzRead(f *testing.F) {
 		_, err := Read("x", []byte(text))
 		for line := range strings.Lines(fmt.Sprint(err)) {
 			if err != nil && !strings.HasPrefix(line, "line ") {
-				t.Errorf("%q: an error without a place: %q", text, line)
+				t.Errorf("%q: an error without a line number: %q", text, line)
 			}
 		}
 	})

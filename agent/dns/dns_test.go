@@ -19,7 +19,7 @@ import (
 	"github.com/hearsay-gossip/hearsay/seal"
 )
 
-// reply returns the answer to a message, whatever is in it.
+// reply returns the answer to any message, valid or not.
 func (s *Server) reply(req *miekg.Msg, overTCP bool, client net.Addr) *miekg.Msg {
 	m, _ := s.compose(req, overTCP, client, new(turn))
 	return m
@@ -70,7 +70,7 @@ func (s *Server) ask(name string, kind uint16) *miekg.Msg {
 	return s.reply(req, false, client)
 }
 
-// told returns an answer in one line: code, answers and then the rest.
+// told formats an answer as one line: the code, the answers and then the other records.
 func told(m *miekg.Msg) string {
 	var parts []string
 	for _, section := range [][]miekg.RR{m.Answer, m.Ns, m.Extra} {
@@ -82,7 +82,7 @@ func told(m *miekg.Msg) string {
 			}
 			records = append(records, miekg.TypeToString[rr.Header().Rrtype]+" "+strings.TrimPrefix(rr.String(), rr.Header().String()))
 		}
-		slices.Sort(records) // each answer begins with another
+		slices.Sort(records) // the order differs between answers
 		parts = append(parts, strings.Join(records, ", "))
 	}
 	return strings.TrimRight(miekg.RcodeToString[m.Rcode]+" "+strings.Join(parts, " | "), " |")
@@ -177,8 +177,8 @@ func TestRowsOfNames(t *testing.T) {
 	}
 }
 
-// Each client gets the same part of an answer that does not fit, with the addresses of all
-// targets in it.
+// If an answer does not fit, a client gets the same part of it each time, with the
+// addresses of all targets in that part.
 func TestCutAnswersAreStableAndSaySo(t *testing.T) {
 	s, c := serverOf(t, nil)
 	for i := range 60 {
@@ -228,7 +228,7 @@ func TestCutAnswersAreStableAndSaySo(t *testing.T) {
 	}
 }
 
-// The parts of two clients differ whatever the seed of the server is.
+// Two clients get different parts, whatever the server's random seed is.
 func TestClientsGetDifferentParts(t *testing.T) {
 	s, c := serverOf(t, nil)
 	for i := range 60 {
@@ -288,7 +288,7 @@ func TestNothingIsAnsweredBeforeTheFirstExchange(t *testing.T) {
 	}
 }
 
-// listen serves on loopback, and returns how to ask over a network.
+// listen serves on loopback, and returns a function that sends it a query.
 func listen(t testing.TB, cfg Config) func(network, name string, kind uint16) *miekg.Msg {
 	t.Helper()
 	s, err := Listen(context.Background(), "127.0.0.1:0", cfg)
@@ -320,7 +320,7 @@ func TestOtherNamesArePassedOn(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer up.Close()
-	closed, err := net.ListenPacket("udp", "127.0.0.1:0") // answers nothing
+	closed, err := net.ListenPacket("udp", "127.0.0.1:0") // never answers
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -17,7 +17,7 @@ import (
 	"github.com/hearsay-gossip/hearsay/transport/mem"
 )
 
-// pair is a server that keeps answers, and one that makes each anew.
+// pair is a server that caches answers, and one that builds each answer from scratch.
 type pair struct{ keeps, makes *Server }
 
 func pairOf(t testing.TB) (pair, *catalog.Catalog) {
@@ -27,13 +27,13 @@ func pairOf(t testing.TB) (pair, *catalog.Catalog) {
 	return pair{keeps, makes}, c
 }
 
-// same asks both, and returns how many records the answer has.
+// same asks both servers, compares the answers, and returns the number of records.
 func (p pair) same(t *testing.T, req *miekg.Msg, overTCP bool, from net.Addr) int {
 	t.Helper()
 	req.Id = miekg.Id()
 	var kept, made []byte
 	var err, err2 error
-	for begun := int64(-1); begun != time.Now().Unix(); { // an SOA record has the second in it
+	for begun := int64(-1); begun != time.Now().Unix(); { // an SOA record contains the current second
 		begun = time.Now().Unix()
 		kept, err = p.keeps.answer(req, overTCP, from)
 		made, err2 = p.makes.answer(req, overTCP, from)
@@ -83,7 +83,7 @@ func TestKeptAnswersAreThoseThatWouldBeMade(t *testing.T) {
 		}
 	}
 	if len(p.keeps.kept.asked) == 0 {
-		t.Error("nothing is kept")
+		t.Error("no answer was cached")
 	}
 }
 
@@ -161,7 +161,7 @@ func TestKeptAnswersEndWithTheirNode(t *testing.T) {
 				synctest.Wait()
 				p.same(t, req, false, client)
 				if time.Since(begun) > time.Minute {
-					t.Fatalf("there are not %d instances", want)
+					t.Fatalf("timed out waiting for %d instances", want)
 				}
 			}
 			for range 5 {
@@ -172,7 +172,7 @@ func TestKeptAnswersEndWithTheirNode(t *testing.T) {
 		}
 		until(3)
 		all[2].Close()
-		if err := nodes[2].Close(); err != nil { // it says nothing
+		if err := nodes[2].Close(); err != nil { // without announcing a leave
 			t.Fatal(err)
 		}
 		until(2)
@@ -188,11 +188,11 @@ func TestKeptAnswersAreBounded(t *testing.T) {
 		p.same(t, req, false, client)
 	}
 	if k := p.keeps.kept; k.bytes > keptBytes || len(k.asked) > keptBytes/keptExtra {
-		t.Errorf("%d bytes are kept of %d questions", k.bytes, len(k.asked))
+		t.Errorf("the cache is too large: %d bytes for %d questions", k.bytes, len(k.asked))
 	}
 }
 
-// mixed writes letters large by the bits of a number.
+// mixed changes letters of name to upper case, as chosen by the bits of a number.
 func mixed(name string, bits int) string {
 	text := []byte(name)
 	for i := range text {
@@ -203,7 +203,7 @@ func mixed(name string, bits int) string {
 	return string(text)
 }
 
-// BenchmarkSRV makes a packed answer: whole or cut, kept or made anew.
+// BenchmarkSRV builds a packed answer: complete or truncated, cached or not.
 func BenchmarkSRV(b *testing.B) {
 	p, c := pairOf(b)
 	for i := range 16 {

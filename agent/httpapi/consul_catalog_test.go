@@ -45,7 +45,7 @@ func withCatalog(t *testing.T, name string, seeds ...string) (*catalog.Catalog, 
 type row struct {
 	id, method, path, body string
 	status                 int
-	want                   string // a part of the body; "=" before it: all of it
+	want                   string // a part of the body, or all of it if it starts with "="
 }
 
 func checkRows(t *testing.T, addr string, rows []row) {
@@ -328,7 +328,7 @@ func TestRowsOfParameters(t *testing.T) {
 	}
 }
 
-// Q3: a read of a service with its hash waits until the service is another one.
+// Q3: a read of a service with its hash blocks until the service changes.
 func TestAHashWaitsForAnotherService(t *testing.T) {
 	c, addr := offering(t)
 	first := consul(t, "GET", addr, "/v1/agent/service/db", "")
@@ -349,8 +349,7 @@ func TestAHashWaitsForAnotherService(t *testing.T) {
 	}
 }
 
-// H1 to H3, and section 1.4: a blocking query for one service ends only when that service
-// changes.
+// H1 to H3: a blocking query for one service ends only when that service changes.
 func TestABlockingReadWaitsForItsService(t *testing.T) {
 	c, addr := offering(t)
 	index, body := read(t, addr, "/v1/health/service/web")
@@ -383,8 +382,8 @@ func TestABlockingReadWaitsForItsService(t *testing.T) {
 	}
 }
 
-// An agent that has not met its cluster answers with an error, since proxies drop all servers
-// for an empty list.
+// An agent that has not reached its cluster yet answers with an error, since proxies drop all servers
+// when they get an empty list.
 func TestAnEmptyCatalogueIsNotServedBeforeTheFirstExchange(t *testing.T) {
 	c, _ := withCatalog(t, "a")
 	s, addr := start(t, newFake(), func(cfg *Config) { cfg.Catalog, cfg.Synced = c, func() bool { return false } })

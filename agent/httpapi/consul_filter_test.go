@@ -23,7 +23,7 @@ func TestFilters(t *testing.T) {
 		`Node.Meta.os != linux`:      false,
 		`Node.Meta.os matches "^li"`: true,
 		`os in Node.Meta`:            true,
-		// A map without the key is no mistake, at any depth.
+		// A missing map key is not an error, at any depth.
 		`Node.TaggedAddresses.wan == "10.0.0.1"`:                             false,
 		`Node.TaggedAddresses.wan != "10.0.0.1"`:                             true,
 		`Node.TaggedAddresses.wan matches ".*"`:                              false,
@@ -34,7 +34,7 @@ func TestFilters(t *testing.T) {
 		`Service.TaggedAddresses.wan.Port != 81`:                             true,
 		`Service.TaggedAddresses["wan"].Address == "" or Service.Port == 80`: true,
 		`wan in Service.TaggedAddresses`:                                     false,
-		// One item of a list is enough.
+		// A list matches if one of its items does.
 		`Checks.Status == warning`:                        true,
 		`Checks.Status != passing`:                        true,
 		`Checks.Status == critical`:                       false,
@@ -96,7 +96,7 @@ func TestFiltersThatMakeNoSenseAreRefused(t *testing.T) {
 	}
 }
 
-// All lists with a filter take a key that some of their items lack.
+// Each filtered list accepts a key that some of its items lack.
 func TestEachFilteredListTakesAMissingKey(t *testing.T) {
 	_, addr := offering(t)
 	for path, key := range map[string]string{

@@ -45,7 +45,7 @@ func TestKeysAreThoseOfConsul(t *testing.T) {
 		{"PUT", "/v1/kv/copied?copies=all", "v", nil, 200, "true"},
 		{"PUT", "/v1/kv/copied?copies=2&wait=1ms", "v", nil, 202, "true"},
 		{"PUT", "/v1/kv/k?copies=0", "v", nil, 400, "above 0, or all"},
-		{"DELETE", "/v1/kv/none?copies=2&wait=1ms", "", nil, 202, "true"}, // another may hold it
+		{"DELETE", "/v1/kv/none?copies=2&wait=1ms", "", nil, 202, "true"}, // another member may hold the key
 		{"DELETE", "/v1/kv/k?copies=1&recurse", "", nil, 400, "recurse"},
 		{"PUT", "/v1/kv/a%FF", "v", nil, 400, "UTF-8"},
 		{"GET", "/v1/hearsay/lag", "", nil, 200, `"facts":3,"root":"`},
@@ -114,8 +114,8 @@ func TestAWaitOfZeroIsTheUsualOne(t *testing.T) {
 	}
 }
 
-// I5: a client that asks again with the last index gets each state once, and none twice
-// unless something near it has changed.
+// I5: a client that asks again with the last index gets each state once. It gets a state
+// twice only if a related key has changed.
 func TestBlockingReadsWaitForAChange(t *testing.T) {
 	_, c, addr := agentOf(t, "a")
 	put := func(key, value string) {
@@ -125,12 +125,12 @@ func TestBlockingReadsWaitForAChange(t *testing.T) {
 		}
 	}
 	for path, change := range map[string]func(){
-		"/v1/kv/one?raw":       func() { put("one", "1") },                                          // from nothing
-		"/v1/kv/two?raw":       func() { put("two", "2") },                                          // from something
-		"/v1/kv/dir?recurse":   func() { put("dir/b", "3") },                                        // another below
-		"/v1/kv/dir/?keys":     func() { check(t, c.Delete(t.Context(), "dir/a", client.Terms{})) }, // one less
-		"/v1/kv/gone?raw":      func() { check(t, c.Delete(t.Context(), "gone", client.Terms{})) },  // to nothing
-		"/v1/kv/far?raw&stale": func() { check(t, c.Put(t.Context(), "far", nil, client.Terms{})) }, // empty
+		"/v1/kv/one?raw":       func() { put("one", "1") },                                          // created
+		"/v1/kv/two?raw":       func() { put("two", "2") },                                          // overwritten
+		"/v1/kv/dir?recurse":   func() { put("dir/b", "3") },                                        // key added below
+		"/v1/kv/dir/?keys":     func() { check(t, c.Delete(t.Context(), "dir/a", client.Terms{})) }, // key deleted below
+		"/v1/kv/gone?raw":      func() { check(t, c.Delete(t.Context(), "gone", client.Terms{})) },  // deleted
+		"/v1/kv/far?raw&stale": func() { check(t, c.Put(t.Context(), "far", nil, client.Terms{})) }, // empty value
 	} {
 		put("two", "1")
 		put("dir/a", "1")
@@ -150,14 +150,15 @@ func TestBlockingReadsWaitForAChange(t *testing.T) {
 		change()
 		<-answered
 	}
-	// An index of another agent is above all of this one.
+	// An index from another agent may be larger than any of this agent. The read must not
+	// block.
 	begun := time.Now()
 	if index, _ := read(t, addr, fmt.Sprint("/v1/kv/two?wait=50s&index=", uint64(1)<<62)); index > 1<<62 || time.Since(begun) > 20*time.Second {
 		t.Errorf("index %d after %v", index, time.Since(begun))
 	}
 }
 
-// I5: each probe moves a coordinate, so they have a new index every five seconds at most.
+// I5: each probe moves a coordinate, so their index changes at most once in five seconds.
 func TestCoordinatesChangeTheirIndexSeldom(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var p places
@@ -208,9 +209,9 @@ func TestClientReadsWritesAndWatches(t *testing.T) {
 	}
 	if got := fmt.Sprint(kinds); got != "[resync set dir/a b current set dir/large deleted dir/large]" &&
 		got != "[resync current set dir/a b set dir/large deleted dir/large]" { // the first put was under way
-		t.Errorf("a watcher is told %s", got)
+		t.Errorf("the watcher got %s", got)
 	}
-	for change, err := range b.WatchKey(ctx, "dir") { // under which there is nothing
+	for change, err := range b.WatchKey(ctx, "dir") { // no key has this name
 		if err != nil || change.Key != "" {
 			t.Errorf("%+v, %v", change, err)
 		}

@@ -26,7 +26,7 @@ var contract = map[string]int{
 
 var rowID = regexp.MustCompile(`\b([EHQDKI])([0-9]+)\b(?: to [EHQDKI]([0-9]+))?`)
 
-// Each row of the contract is named by a test, and each endpoint is asked by one of the rows.
+// Each row of the contract is named by a test, and each endpoint is requested by some row.
 func TestEachRowOfTheContractHasATest(t *testing.T) {
 	named, asked := make(map[string]bool), make(map[string]bool)
 	name := func(text string) {
@@ -73,12 +73,12 @@ func TestEachRowOfTheContractHasATest(t *testing.T) {
 	}
 	for _, e := range s.consulEndpoints() {
 		if !asked[e.method+" "+e.path] {
-			t.Errorf("no row asks %s %s", e.method, e.path)
+			t.Errorf("no row requests %s %s", e.method, e.path)
 		}
 	}
 }
 
-// literal returns the text of a string in the source. Of a sum it returns the beginning.
+// literal returns the text of a string literal. For a concatenation it returns the first part.
 func literal(n ast.Node) (string, bool) {
 	if sum, ok := n.(*ast.BinaryExpr); ok {
 		begin, ok := literal(sum.X)

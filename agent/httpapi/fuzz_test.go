@@ -9,7 +9,7 @@ import (
 	"github.com/hearsay-gossip/hearsay/client/api"
 )
 
-// No body makes an endpoint fail, and what is refused is refused in JSON.
+// No request body makes an endpoint fail, and each rejection is in JSON.
 func FuzzBodies(f *testing.F) {
 	for _, body := range []string{
 		`{"addrs":["127.0.0.1:7946"]}`, `{"member":"b"}`, `{"value":"x"}`, `{"value":{"base64":"/w=="}}`, `{}`, `null`, `[]`,

@@ -109,7 +109,7 @@ func TestStreamEndsWithTheNode(t *testing.T) {
 	}
 }
 
-// A watch tells what counters, sets and registers hold.
+// A watch reports the values of counters, sets and registers.
 func TestAWatchHasMergedValues(t *testing.T) {
 	node, c, _ := agentOf(t, "a")
 	facts, ctx := node.Facts("config"), t.Context()

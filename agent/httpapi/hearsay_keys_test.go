@@ -12,7 +12,8 @@ import (
 	"github.com/hearsay-gossip/hearsay/rotation"
 )
 
-// oneKey is a ring of one key that takes every step but the use of another.
+// oneKey is a fake ring with one key. It always refuses to use another key as the
+// primary one.
 type oneKey struct{}
 
 var cafe = rotation.KeyID{0xca, 0xfe}
@@ -57,7 +58,7 @@ func TestKeysOverHTTP(t *testing.T) {
 		{sealed, "POST", "/use", `{}`, 400, `want 8 hexadecimal digits`},
 		{sealed, "POST", "/use", `{"id":"01000000","without":["nobody"]}`, 404, `unknown_member`},
 		{sealed, "POST", "/remove", `{"id":"CAFE0000"}`, 409, `primary_key`},
-		{sealed, "POST", "/remove", `{"id":"CAFE0000","without":["earlier"]}`, 409, `primary_key`}, // of whom the node knows nothing else
+		{sealed, "POST", "/remove", `{"id":"CAFE0000","without":["earlier"]}`, 409, `primary_key`}, // a member known only from the ring status
 		{sealed, "POST", "/readmit", `{"member":"nobody"}`, 404, `unknown_member`},
 		{plain, "GET", "", "", http.StatusConflict, "plaintext"},
 		{plain, "POST", "/install", `{}`, http.StatusConflict, "plaintext"},

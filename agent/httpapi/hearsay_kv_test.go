@@ -15,7 +15,7 @@ import (
 	"github.com/hearsay-gossip/hearsay/client/api"
 )
 
-// writer serves a real node that shares facts with nobody.
+// writer serves a real node that has no peers.
 func writer(t testing.TB) (node *hearsay.Node, url string) {
 	t.Helper()
 	cfg := hearsay.Local()
@@ -61,7 +61,7 @@ func TestAnImportThatWasCutOffIsRepeated(t *testing.T) {
 	const count = 3000
 	backup := entries(0, count)
 
-	// The client goes away in the midst of an entry.
+	// The client disconnects in the middle of an entry.
 	part, end := io.Pipe()
 	go func() {
 		_, err := io.WriteString(end, backup[:len(backup)*2/3])
@@ -82,7 +82,7 @@ func TestAnImportThatWasCutOffIsRepeated(t *testing.T) {
 		next, newer := facts.Next(ctx, now)
 		now = next
 		if cancel(); !newer {
-			t.Fatal("nothing is written")
+			t.Fatal("no fact was written")
 		}
 	}
 	status, text := importInto(t, url, strings.NewReader(backup))

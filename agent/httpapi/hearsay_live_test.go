@@ -30,11 +30,11 @@ func TestALiveStreamTellsChanges(t *testing.T) {
 	now[3].State = member.Dead
 	got := told.changes(now[:count-2])
 	if len(got.Members) != 1 || got.Members[0].State != "dead" || len(got.Gone) != 2 {
-		t.Errorf("after a death and two that are forgotten it tells %+v", got)
+		t.Errorf("after one member died and two were forgotten, the stream sent %+v", got)
 	}
 }
 
-// A page hears of members that are gone, even while it still waits for others.
+// A page learns of removed members even while it still waits for the rest of the list.
 func TestALiveStreamTellsWhoIsGoneAmongMany(t *testing.T) {
 	told := make(toldMembers)
 	told.changes(membersNamed(0, 10))

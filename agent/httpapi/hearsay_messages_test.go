@@ -113,7 +113,7 @@ func TestMessagesGoFromAgentToAgent(t *testing.T) {
 		t.Errorf("arrives as %+v", m)
 	}
 	if string(*got[2].Message.Payload) != string(large) {
-		t.Error("the large one is not what was sent")
+		t.Error("the large message differs from what was sent")
 	}
 }
 
@@ -205,7 +205,7 @@ func TestQueriesAreAnsweredThroughAgents(t *testing.T) {
 
 // The rest of this file does what Consul's tools do to fire and to watch events.
 
-// answered is the answer that a tool gets.
+// answered is the HTTP response that a tool gets.
 type answered struct {
 	status int
 	header http.Header
@@ -235,7 +235,7 @@ func TestUserEventsAreFiredAndListed(t *testing.T) {
 	list := func(query string) answered { return consul(t, "GET", addr, "/v1/event/list"+query, "") }
 	empty := list("")
 	if empty.text != "[]\n" || empty.header.Get("X-Consul-Index") != "1" || empty.header.Get("X-Consul-KnownLeader") != "true" {
-		t.Fatalf("nothing is listed as %+v", empty)
+		t.Fatalf("wrong response for an empty list: %+v", empty)
 	}
 	if all := consul(t, "PUT", addr, "/v1/event/fire/all?node=&service=&tag=", ""); all.status != http.StatusOK {
 		t.Errorf("empty filters: %+v", all)
@@ -246,13 +246,13 @@ func TestUserEventsAreFiredAndListed(t *testing.T) {
 		}
 	}
 	if got := list("?name=some"); strings.Count(got.text, "{") != 1 {
-		t.Errorf("of two events for some nodes, one of them for this: %+v", got)
+		t.Errorf("want only the event whose filter matches this node, got %+v", got)
 	}
 	if got := list("?name=all"); !strings.Contains(got.text, `"Name":"all"`) {
 		t.Errorf("with empty filters: %+v", got)
 	}
 	woken := make(chan string, 1)
-	go func() { woken <- list("?index=1&wait=1m&name=deploy").text }() // of no deploy yet
+	go func() { woken <- list("?index=1&wait=1m&name=deploy").text }() // no deploy event exists yet
 	fired := consul(t, "PUT", addr, "/v1/event/fire/deploy", "v2")
 	const shape = `"Name":"deploy","Payload":"djI=","NodeFilter":"","ServiceFilter":"","TagFilter":"","Version":1,"LTime":4}`
 	if fired.status != http.StatusOK || !strings.Contains(fired.text, shape) {
@@ -269,7 +269,7 @@ func TestUserEventsAreFiredAndListed(t *testing.T) {
 		t.Errorf("index %d, %v", index, err)
 	}
 	if none := consul(t, "PUT", addr, "/v1/event/fire/deploy", ""); !strings.Contains(none.text, `"Payload":null`) {
-		t.Errorf("no payload is %+v", none)
+		t.Errorf("wrong response for an event without a payload: %+v", none)
 	}
 }
 

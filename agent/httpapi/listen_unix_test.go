@@ -9,7 +9,7 @@ import (
 	"testing"
 )
 
-// A large send buffer would hide for how long a client has read nothing.
+// A large send buffer would hide how long a client has stopped reading.
 func TestTheSystemHoldsLittleOfAnAnswer(t *testing.T) {
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {

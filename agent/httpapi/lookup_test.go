@@ -33,7 +33,7 @@ func TestListsShowWhoWasReplacedForAWhile(t *testing.T) {
 	}
 }
 
-// deadlines keeps the last deadline for reading.
+// deadlines records the last read deadline.
 type deadlines struct {
 	http.ResponseWriter
 	read time.Time
@@ -61,12 +61,12 @@ func TestTheTimeOfTheHandlerIsNotTheClients(t *testing.T) {
 	})
 }
 
-// A list takes the ID of a member, or its beginning, where it takes a name.
+// A list accepts a member's ID, or a prefix of it, in place of a name.
 func TestMembersAreListedByIDAndStateInAnyCase(t *testing.T) {
 	_, addr := start(t, newFake(), nil)
 	for query, want := range map[string]int{
 		"node=" + id(3).String(): 1, "node=0300": 1, "node=030": 0, "node=b": 2, "node=ffff0000": 0,
-		"node=" + id(1).String(): 2, // another one has it as its name
+		"node=" + id(1).String(): 2, // another member has this ID as its name
 		"state=DEAD":             1, "node=0300&tag=no=such": 0, "node=0300&zone=eu": 0, "node=0300&zone=us": 1,
 		"zone=%ff": 0, "tag=zone=%ff": 0, // not UTF-8
 	} {

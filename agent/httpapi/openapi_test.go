@@ -9,7 +9,8 @@ import (
 	"testing"
 )
 
-// Each answer with JSON has the fields that the document says, and each endpoint is in it.
+// Each JSON response has the fields that the OpenAPI document lists, and each endpoint is
+// documented.
 func TestTheDocumentDescribesTheHandlers(t *testing.T) {
 	_, addr := offering(t)
 	s := New(Config{Metrics: http.NotFoundHandler(), Logger: discard})
@@ -58,6 +59,6 @@ func TestTheDocumentDescribesTheHandlers(t *testing.T) {
 		asked++
 	}
 	if asked < 30 {
-		t.Errorf("%d endpoints were asked", asked)
+		t.Errorf("only %d endpoints were requested", asked)
 	}
 }

@@ -31,7 +31,7 @@ func TestHostMustNameThisHost(t *testing.T) {
 	}
 }
 
-// Without a Host header, as HTTP/1.0 allows, nothing names this host.
+// HTTP/1.0 allows a request without a Host header. Such a request is refused.
 func TestMissingHostIsRefused(t *testing.T) {
 	_, addr := start(t, newFake(), nil)
 	conn, err := net.Dial("tcp", addr)
@@ -224,7 +224,7 @@ func TestConnectionsOfOneAddressAreCapped(t *testing.T) {
 		t.Errorf("connection %d is served %d bytes", connsHere+1, n)
 	}
 	theirs[0].Close()
-	theirs[0].Close() // gives its place back once
+	theirs[0].Close() // frees its slot only once
 	again := dial()
 	theirs[0] = <-accepted
 	for _, c := range append(append(ours, theirs...), extra, again) {
@@ -256,7 +256,7 @@ func TestConnectionsBeyondTheSpareOnesAreClosed(t *testing.T) {
 	s, addr := start(t, newFake(), func(c *Config) { c.Logger, c.connsHere = slog.New(slog.NewTextHandler(&log, nil)), few })
 	hold(t, addr, few+connsSpare)
 	if _, err := http.Get("http://" + addr + "/healthz"); err == nil { //nolint:bodyclose,noctx // there is none
-		t.Error("one connection more is served")
+		t.Error("a connection beyond the limit was served")
 	}
 	if got := s.Refused(); got["connection"] != 1 || got["wait"] != 0 {
 		t.Errorf("refused are %v", got)

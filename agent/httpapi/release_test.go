@@ -12,7 +12,7 @@ import (
 
 var placeholder = regexp.MustCompile(`\{[^}]*\}`)
 
-// Tools written for the last release find each endpoint that it had.
+// Each endpoint of the last release still exists, so tools written for it keep working.
 func TestEndpointsOfTheLastReleaseAreThere(t *testing.T) {
 	text, err := os.ReadFile(filepath.Join("testdata", "release", "endpoints.txt"))
 	if err != nil {
@@ -45,6 +45,6 @@ func TestEndpointsOfTheLastReleaseAreThere(t *testing.T) {
 		}
 	}
 	if !missing("GET", "/v1/hearsay/nothing") || !missing("DELETE", "/v1/hearsay/members") {
-		t.Error("an endpoint that never was is not missing")
+		t.Error("an unknown endpoint is not reported as missing")
 	}
 }

@@ -29,7 +29,7 @@ type fake struct {
 	facts  map[string][]byte
 	joined []string
 	left   bool
-	// problem is the problem of the disk.
+	// problem is the disk error that the fake reports.
 	problem string
 	events  chan hearsay.Event
 	subs    chan struct{} // one for each subscription
@@ -264,7 +264,7 @@ func start(t testing.TB, f *fake, set func(*Config)) (*Server, string) {
 	return s, l.Addr().String()
 }
 
-// request is one request and what must come of it.
+// request is one request and the expected response.
 type request struct {
 	method, path, body string
 	header             map[string]string // "Host" too
@@ -306,7 +306,7 @@ func (q request) do(t *testing.T, addr string) {
 	if h := resp.Header.Get("Access-Control-Allow-Origin"); h != "" {
 		t.Errorf("%s %s: CORS header %q", q.method, q.path, h)
 	}
-	consul := !strings.HasPrefix(q.path, api.Prefix) && strings.HasPrefix(q.path, "/v1/") // says why in text, and nothing of what is not there
+	consul := !strings.HasPrefix(q.path, api.Prefix) && strings.HasPrefix(q.path, "/v1/") // errors are plain text, and a 404 may be empty
 	if q.status >= 400 && !consul && resp.Header.Get("Content-Type") != "application/json" {
 		t.Errorf("%s %s: error as %q", q.method, q.path, resp.Header.Get("Content-Type"))
 	}

@@ -16,8 +16,8 @@ import (
 	"github.com/hearsay-gossip/hearsay/client/api"
 )
 
-// pipes is a listener without sockets, whose connections hold nothing between
-// writer and reader, in virtual time.
+// pipes is a listener without sockets, for use in virtual time. Its connections are
+// unbuffered.
 type pipes chan net.Conn
 
 func (p pipes) Accept() (net.Conn, error) {
@@ -42,7 +42,7 @@ func dial(t *testing.T, set func(*Config)) (conn net.Conn, f *fake, stop func())
 		set(&cfg)
 	}
 	s := New(cfg)
-	s.SetToken("t") // a pipe is from no host
+	s.SetToken("t") // a pipe has no host address
 	l := make(pipes)
 	served := make(chan error, 1)
 	go func() { served <- s.Serve(l) }()
@@ -55,8 +55,8 @@ func dial(t *testing.T, set func(*Config)) (conn net.Conn, f *fake, stop func())
 	}
 }
 
-// A large event takes a slow reader longer than the time in which it must take
-// something.
+// A slow reader may need longer than the write timeout for a large event. It is cut off
+// only if it reads nothing for that long.
 func TestAReaderIsCutOffWhenItTakesNothingNotWhenItIsSlow(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		reader, f, stop := dial(t, nil)
@@ -72,18 +72,18 @@ func TestAReaderIsCutOffWhenItTakesNothingNotWhenItIsSlow(t *testing.T) {
 		const perSecond = 100_000
 		for second := range len(large.Value) / perSecond {
 			if n, err := io.CopyN(io.Discard, reader, perSecond); err != nil {
-				t.Fatalf("%d bytes in second %d, then %v", n, second, err)
+				t.Fatalf("read %d bytes in second %d, then %v", n, second, err)
 			}
 			time.Sleep(time.Second)
 		}
 		time.Sleep(partTimeout)
 		if n, err := io.Copy(io.Discard, reader); err != nil || n > partMax {
-			t.Errorf("after a pause come %d bytes, then %v", n, err)
+			t.Errorf("after a pause, read %d bytes, then %v", n, err)
 		}
 	})
 }
 
-// An answer of any size may take as long as its reader goes on.
+// A response of any size may take any time, as long as the client keeps reading.
 func TestALongAnswerIsReadToItsEnd(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const size, perSecond = 100 << 20, 1 << 20
@@ -104,7 +104,7 @@ func TestALongAnswerIsReadToItsEnd(t *testing.T) {
 		defer resp.Body.Close()
 		for second := range size / perSecond {
 			if n, err := io.CopyN(io.Discard, resp.Body, perSecond); err != nil {
-				t.Fatalf("%d bytes in second %d, then %v", n, second, err)
+				t.Fatalf("read %d bytes in second %d, then %v", n, second, err)
 			}
 			time.Sleep(time.Second)
 		}

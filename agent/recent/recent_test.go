@@ -8,7 +8,7 @@ import (
 	"github.com/hearsay-gossip/hearsay"
 )
 
-// told is a source that has ended.
+// told is a source that delivers a fixed list of messages and then ends.
 type told []hearsay.Message
 
 func (t told) LatestMessages(context.Context, ...string) iter.Seq[hearsay.Message] {
@@ -56,7 +56,7 @@ func TestLargeMessagesPushOutOlderOnes(t *testing.T) {
 		t.Errorf("%d kept", len(got))
 	}
 	if got, _ := logOf(t, numbered("a", 1, bytesMax+1)).List(""); len(got) != 1 {
-		t.Error("the newest is not kept, whatever its size")
+		t.Error("the newest message was dropped because of its size")
 	}
 }
 
@@ -65,7 +65,7 @@ func TestWaitersAreWoken(t *testing.T) {
 	_, changed := l.List("a")
 	select {
 	case <-changed:
-		t.Fatal("woken for nothing")
+		t.Fatal("the waiter was woken without a change")
 	default:
 	}
 	l.add(numbered("b", 1, 0))
@@ -104,7 +104,7 @@ func TestAFollowerMissesNothing(t *testing.T) {
 			}
 		}
 		if len(got) == 0 || got[len(got)-1] != all {
-			t.Errorf("%d messages, without the last one", len(got))
+			t.Errorf("the last message is missing among %d messages", len(got))
 		}
 	}
 }
@@ -166,6 +166,6 @@ func TestTheIndexFollowsFromTheUUID(t *testing.T) {
 	}
 	m := numbered("a", 2, 0)
 	if Index([]hearsay.Message{numbered("a", 1, 0), m}) != b.Index() {
-		t.Error("the index is not that of the newest")
+		t.Error("the index is not that of the newest message")
 	}
 }

@@ -91,7 +91,7 @@ func TestAFullDiskIsReportedAndUsedAgain(t *testing.T) {
 		time.Sleep(retryMax)
 		synctest.Wait()
 		if done, _ := k.Saves(); done != 1 || k.Problem() != "" {
-			t.Errorf("%d saves on the mended disk, problem %q", done, k.Problem())
+			t.Errorf("%d saves after the disk recovered, problem %q", done, k.Problem())
 		}
 		if err := k.Close(); err != nil {
 			t.Error(err)

@@ -82,7 +82,7 @@ func TestStateSurvivesARestart(t *testing.T) {
 // The epoch is synced before the first packet.
 func TestEpochIsDurableWhenOpenReturns(t *testing.T) {
 	disk := snapshottest.NewDisk(1)
-	for want := firstEpoch; want < firstEpoch+5; want++ { // by a clock that stands still
+	for want := firstEpoch; want < firstEpoch+5; want++ { // the clock stands still
 		if _, s := open(t, disk); s.Epoch != want {
 			t.Fatalf("epoch %d, want %d", s.Epoch, want)
 		}
@@ -90,8 +90,8 @@ func TestEpochIsDurableWhenOpenReturns(t *testing.T) {
 	}
 }
 
-// A directory may be lost, damaged, or an old copy of itself: the epoch is later than all
-// that the node has used.
+// The new epoch is later than any that the node has used, even if its directory was lost,
+// damaged, or restored from an old copy.
 func TestAnOldDiskBeginsNoFormerEpoch(t *testing.T) {
 	old, used := snapshottest.NewDisk(1), member.Epoch(0)
 	for i := range 5 {
@@ -110,7 +110,7 @@ func TestAnOldDiskBeginsNoFormerEpoch(t *testing.T) {
 	}
 }
 
-// Those who still hand in seconds get epochs that are as good as their clock.
+// A caller that still sets Config.Now, in seconds, gets the same epoch as with Config.Wall.
 func TestSecondsAreAClock(t *testing.T) {
 	next, err := nextEpoch(5, Config{Now: wallClock / int64(time.Second)})
 	if next != firstEpoch || err != nil {
@@ -121,7 +121,7 @@ func TestSecondsAreAClock(t *testing.T) {
 func TestEpochsEnd(t *testing.T) {
 	for _, last := range []member.Epoch{member.EpochMax, math.MaxUint64} {
 		if _, err := nextEpoch(last, Config{Wall: wallClock}); !errors.Is(err, ErrEpochs) {
-			t.Errorf("after epoch %d comes %v", last, err)
+			t.Errorf("after epoch %d: got %v, want ErrEpochs", last, err)
 		}
 	}
 }
@@ -142,7 +142,7 @@ func TestLeftFlagIsReportedOnce(t *testing.T) {
 		t.Fatalf("left is %t after leaving: %v", s.Left, err)
 	}
 	if _, s = open(t, disk); s.Left {
-		t.Error("left survives a second start")
+		t.Error("Left is still set after a second start")
 	}
 }
 
@@ -172,7 +172,7 @@ func TestAnHeirKeepsPeersAndNothingOfItsOwn(t *testing.T) {
 	}
 	cfg := Config{FS: disk, Dir: "data", Owner: owner, Logger: slog.New(slog.DiscardHandler), Wall: wallClock}
 	cfg.Owner.Node = member.NodeID{9}
-	for range 2 { // the second start finds its own
+	for range 2 { // the second start reads the new node's own state
 		k, s, err := Open(cfg)
 		if err != nil {
 			t.Fatal(err)
@@ -205,7 +205,7 @@ func TestTheUnknownIsNotSaved(t *testing.T) {
 		t.Errorf("close: %v, want ErrUnknown", err)
 	}
 	if _, s := open(t, disk); len(s.Facts) != len(full().Facts) {
-		t.Errorf("of the metadata %v is left", s.Facts)
+		t.Errorf("metadata was lost; only %v is left", s.Facts)
 	}
 }
 
@@ -266,7 +266,7 @@ func TestFailingDiskIsTriedAgain(t *testing.T) {
 		time.Sleep(retryMax)
 		synctest.Wait()
 		if done, _ := k.Saves(); done != 2 || k.Problem() != "" {
-			t.Errorf("%d saves on the mended disk, problem %q", done, k.Problem())
+			t.Errorf("%d saves after the disk recovered, problem %q", done, k.Problem())
 		}
 		if err := k.Close(); err != nil {
 			t.Error(err)
@@ -284,7 +284,7 @@ func TestFlushEndsWithItsContext(t *testing.T) {
 	k, _ := open(t, snapshottest.NewDisk(1))
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
-	if err := k.Flush(ctx); !errors.Is(err, context.Canceled) { // nobody runs
+	if err := k.Flush(ctx); !errors.Is(err, context.Canceled) { // the keeper is not running
 		t.Errorf("flush: %v", err)
 	}
 	k.Run(full)
@@ -343,7 +343,7 @@ func FuzzDecode(f *testing.F) {
 		if err != nil || kind < recordFact || kind > recordPeer {
 			return
 		}
-		for r := range s.records() { // canonical: what is understood is written the same way
+		for r := range s.records() { // a decoded record encodes to the same bytes
 			if r.Type == kind && string(r.Payload) != string(payload) {
 				t.Errorf("%x is written again as %x", payload, r.Payload)
 			}

@@ -23,7 +23,8 @@ import (
 
 var rewrite = flag.Bool("rewrite", false, "rewrite the golden page")
 
-// numbers are all different, so that none can stand in for another.
+// numbers returns statistics that are all different, so that a mix-up of two is
+// noticed.
 func numbers() hearsay.Stats {
 	s := hearsay.Stats{
 		Alive: 101, Suspect: 102, Dead: 103, Left: 104, Held: 130, Missing: 137, Deaf: 138 * time.Second, Unreachable: 135, Flapping: 136, Degraded: 131, Reports: [4]uint64{0, 132, 133, 134}, Health: 3, HotRumors: 105, MetaKeys: 106, SnapshotAge: 1500 * time.Millisecond,

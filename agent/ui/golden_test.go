@@ -15,13 +15,13 @@ import (
 
 var rewrite = flag.Bool("rewrite", false, "rewrite the runs that the explorer has to repeat")
 
-// golden is a run of package epidemic and its theory, as the explorer has to compute them.
-// The test in e2e/browser compares.
+// golden is a run of package epidemic with its theoretical values. A test in e2e/browser checks
+// that the explorer computes the same.
 type golden struct {
 	Settings settings `json:"settings"`
-	// Know is the number of nodes that know after each round.
+	// Know is the number of nodes that know the rumor after each round.
 	Know []int `json:"know"`
-	// Copies and Asked are the messages with the rumor and the questions of the run.
+	// Copies counts the messages that carry the rumor, and Asked the requests for it.
 	Copies int `json:"copies"`
 	Asked  int `json:"asked"`
 	// Sent has the messages of each round in small clusters: "0>3+" was news, "0>3!" did not arrive.
@@ -67,7 +67,7 @@ func TestGoldenRunsAreThoseOfEpidemic(t *testing.T) {
 		t.Fatal(err)
 	}
 	if !bytes.Equal(runs, want) {
-		t.Errorf("package epidemic plays other runs than %s has: change the explorer in static/sim alike, and rewrite the file with -rewrite", file)
+		t.Errorf("the runs of package epidemic differ from %s: change the explorer in static/sim to match, and rewrite the file with -rewrite", file)
 	}
 }
 
@@ -134,7 +134,7 @@ func written(sent []epidemic.Contact) string {
 	return strings.Join(words, " ")
 }
 
-// rounded leaves out the last digits, in which processors may differ.
+// rounded drops the last digits, which may differ between processors.
 func rounded(values []float64) []float64 {
 	short := make([]float64, len(values))
 	for i, v := range values {

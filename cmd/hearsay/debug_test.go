@@ -23,7 +23,7 @@ import (
 	"github.com/hearsay-gossip/hearsay/seal"
 )
 
-// archived returns the files of an archive, without their folder; packed ones are unpacked.
+// archived returns the files of an archive by base name. It decompresses compressed files.
 func archived(t *testing.T, path string) map[string][]byte {
 	t.Helper()
 	file, err := os.Open(path)
@@ -70,7 +70,7 @@ func disguises(secret []byte) map[string]string {
 		"numbers": strings.Join(numbers, " "), "JSON": strings.Join(numbers, ","), "Go": quoted[1 : len(quoted)-1],
 		"Go bytes": strings.Trim(fmt.Sprintf("%#v", secret)[len("[]byte"):], "{}"), "URL": url.QueryEscape(string(secret)),
 	}
-	for shift := range 3 { // where it begins within a longer text in base64
+	for shift := range 3 { // its offset within a longer base64 text
 		for name, encoding := range map[string]*base64.Encoding{"base64": base64.RawStdEncoding, "base64 for URLs": base64.RawURLEncoding} {
 			text := encoding.EncodeToString(append(make([]byte, shift), secret...))
 			all[name+" "+strconv.Itoa(shift)] = text[4 : len(text)-4]

@@ -9,8 +9,8 @@ import (
 	"github.com/hearsay-gossip/hearsay/client/api"
 )
 
-// Counters, sets and registers are printed with what they hold, and not again if that is the same when
-// the agent is back.
+// Counters, sets and registers are printed with their values. After a reconnect, an unchanged value is
+// not printed again.
 func TestWatchPrintsMergedValuesOnce(t *testing.T) {
 	merged := func(key string, m api.Merged) api.Change { return api.Change{Kind: "merged", Key: key, Merged: &m} }
 	value := api.Bytes("text")

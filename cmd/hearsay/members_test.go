@@ -31,7 +31,7 @@ func TestAGoodbyeThatNobodyConfirmsIsAFailure(t *testing.T) {
 		report api.LeaveReport
 		code   int
 	}{
-		{api.LeaveReport{}, exitDone}, // nobody to tell
+		{api.LeaveReport{}, exitDone}, // no other members
 		{api.LeaveReport{Asked: 2, Acked: 1}, exitDone},
 		{api.LeaveReport{Asked: 1}, exitFailed},
 	} {
@@ -47,7 +47,7 @@ func TestAGoodbyeThatNobodyConfirmsIsAFailure(t *testing.T) {
 
 func TestATimeoutNamesItsFlag(t *testing.T) {
 	silent := http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
-		_, _ = io.Copy(io.Discard, r.Body) // only then the end of the connection is noticed
+		_, _ = io.Copy(io.Discard, r.Body) // the server notices a disconnect only after this
 		<-r.Context().Done()
 	})
 	for command, want := range map[string]string{

@@ -16,14 +16,14 @@ import (
 
 var extend = flag.Bool("extend", false, "write what the commands offer now as the promise of a release")
 
-// offers returns what scripts may use of a command and those below it, a line each:
-// "hearsay kv get", its flags with their types, variables and values, and its
-// arguments, which are text. needs are flags and arguments that cannot be left out.
+// offers lists what scripts may use of a command and its subcommands, one item a line: "hearsay kv
+// get", its flags with their types, variables and values, and its arguments, which are text. needs
+// lists the required flags and arguments.
 func offers(command string, n *kong.Node) (offered, needs []string) {
 	offered = []string{command}
 	for _, f := range n.Flags {
 		if f.Name == "help" {
-			continue // the parser's own
+			continue // a built-in flag of the parser
 		}
 		for _, flagName := range append([]string{f.Name}, f.Aliases...) {
 			name := command + " --" + flagName
@@ -58,12 +58,12 @@ func offers(command string, n *kong.Node) (offered, needs []string) {
 	return offered, needs
 }
 
-// formerArguments has the names that arguments had in the last release. Only help shows the name of an
-// argument; scripts give it by its place.
+// formerArguments has the names that arguments had in the last release. Only the help shows the name
+// of an argument; scripts pass it by position.
 var formerArguments = map[string]string{"topic": "name"}
 
-// Scripts and units written for the last release work with this one: each command,
-// flag, variable, value and argument is there, of the same type, and none needs more.
+// Scripts and units written for the last release work with this one: each command, flag, variable,
+// value and argument still exists with the same type, and no command has new required ones.
 func TestCommandsOfTheLastReleaseWork(t *testing.T) {
 	parser, err := newParser(new(commands), &terminal{ctx: context.Background()}, func(int) {})
 	if err != nil {
@@ -86,13 +86,13 @@ func TestCommandsOfTheLastReleaseWork(t *testing.T) {
 	promised := strings.Split(strings.TrimSpace(string(text)), "\n")
 	for _, line := range promised {
 		if !strings.HasSuffix(line, " is needed") && !slices.Contains(offered, line) {
-			t.Errorf("%s: is gone, or of another type", line)
+			t.Errorf("%s: was removed or has changed its type", line)
 		}
 	}
 	for _, line := range needs {
 		command := line[:strings.IndexAny(line, "-<")-1]
 		if slices.Contains(promised, command) && !slices.Contains(promised, line) {
-			t.Errorf("%s, which scripts of the last release do not give", line)
+			t.Errorf("%s, but scripts for the last release do not pass it", line)
 		}
 	}
 }

@@ -8,7 +8,7 @@ import (
 	"github.com/hearsay-gossip/hearsay/agent"
 )
 
-// Each step prints the command of the next one, down to a file with the new key alone.
+// Each step prints the command for the next one, until the file holds only the new key.
 func TestAKeyFileIsChangedInTheStepsThatArePrinted(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "secret")
 	if _, err := agent.Init(dir); err != nil {
@@ -26,7 +26,7 @@ func TestAKeyFileIsChangedInTheStepsThatArePrinted(t *testing.T) {
 		t.Errorf("install of the key again: %s, %v", again, err)
 	}
 	if _, err := ringIn(dir).install("00000000"); err == nil {
-		t.Error("a key that is not there was installed")
+		t.Error("an unknown key was installed")
 	}
 	if got := ringIn(dir).next(id); !strings.Contains(got, "hearsay keys use "+id+" --dir ") {
 		t.Errorf("after install: %q", got)

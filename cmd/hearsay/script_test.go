@@ -22,8 +22,8 @@ import (
 	"github.com/hearsay-gossip/hearsay/client"
 )
 
-// scriptTime bounds each wait of a script, so that a missing event ends a test
-// with a message instead of the whole run without.
+// scriptTime bounds each wait of a script, so that a missing event fails one test with a
+// message and does not time out the whole run.
 const scriptTime = time.Minute
 
 type agentsKey struct{}
@@ -51,11 +51,11 @@ type process struct {
 	exited chan struct{}
 }
 
-// lines is standard error, to be searched while it is written.
+// lines collects standard error, and can be searched while it is written.
 type lines struct {
 	mu   sync.Mutex
 	text bytes.Buffer
-	more chan struct{} // a token after each write; closed at the end
+	more chan struct{} // receives a value after each write; closed at the end
 }
 
 func (l *lines) Write(b []byte) (int, error) {
@@ -101,7 +101,7 @@ func cmdStart(ts *testscript.TestScript, neg bool, args []string) {
 	a.running[name] = p
 	line, err := bufio.NewReader(stdout).ReadString('\n')
 	go func() {
-		_ = p.cmd.Wait() // its state is what counts
+		_ = p.cmd.Wait() // the exit status is read from ProcessState
 		close(p.exited)
 		close(p.log.more)
 	}()
@@ -123,8 +123,8 @@ func cmdStart(ts *testscript.TestScript, neg bool, args []string) {
 	ts.Setenv("CLUSTER", m[5])
 }
 
-// signal NAME TERM|INT|KILL|HUP sends a signal and, but for HUP, waits for the
-// end; TERM and INT must end with exit code 0. "signal NAME none" waits alone.
+// signal NAME TERM|INT|KILL|HUP sends a signal and, except for HUP, waits for the agent
+// to exit. After TERM and INT the exit code must be 0. "signal NAME none" only waits.
 func cmdSignal(ts *testscript.TestScript, _ bool, args []string) {
 	p := agentsOf(ts).named(ts, args[0])
 	signals := map[string]os.Signal{"TERM": syscall.SIGTERM, "INT": os.Interrupt, "KILL": os.Kill, "HUP": syscall.SIGHUP}
@@ -229,7 +229,7 @@ func cmdReached(ts *testscript.TestScript, _ bool, args []string) {
 	})
 }
 
-// untilAgent asks an agent something until the answer is yes.
+// untilAgent polls an agent until question returns true.
 func untilAgent(ts *testscript.TestScript, name string, question func(context.Context, *client.Client) (bool, error)) {
 	cl, err := client.New(ts.Getenv(name+"_HTTP"), client.Options{})
 	ts.Check(err)
@@ -278,7 +278,7 @@ func cmdHTTP(ts *testscript.TestScript, _ bool, args []string) {
 	ts.Check(err)
 }
 
-// write FILE QUOTED [TIMES] writes a Go string literal, some times over.
+// write FILE QUOTED [TIMES] writes a Go string literal to a file, repeated TIMES times.
 func cmdWrite(ts *testscript.TestScript, _ bool, args []string) {
 	text, err := strconv.Unquote(args[1])
 	ts.Check(err)

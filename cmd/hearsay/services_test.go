@@ -16,7 +16,7 @@ func cmdFound(ts *testscript.TestScript, _ bool, args []string) {
 		instances, err := cl.Instances(ctx, args[1])
 		var refusal *client.Error
 		if errors.As(err, &refusal) && refusal.Status == http.StatusInternalServerError {
-			return false, nil // it has not heard from the others yet
+			return false, nil // the agent has not synced with the others yet
 		}
 		return len(instances) > 0, err
 	})

@@ -30,7 +30,7 @@ func agentFlags(t *testing.T) []*kong.Flag {
 			return slices.DeleteFunc(slices.Clone(c.Flags), func(f *kong.Flag) bool { return f.Name == "config" })
 		}
 	}
-	t.Fatal("no command agent")
+	t.Fatal("the command agent was not found")
 	return nil
 }
 
@@ -66,17 +66,17 @@ func TestDocumentationNamesEverySettingAndMetric(t *testing.T) {
 	page := read("agent", "telemetry", "testdata", "metrics.txt")
 	for _, f := range agentFlags(t) {
 		if !strings.Contains(settings, "`"+f.Name+"`") {
-			t.Errorf("no word on the setting %s", f.Name)
+			t.Errorf("the setting %s is not documented", f.Name)
 		}
 	}
 	for line := range strings.Lines(page) {
 		if fields := strings.Fields(line); len(fields) == 4 && fields[1] == "TYPE" && !strings.Contains(metrics, "`"+fields[2]) {
-			t.Errorf("no word on the metric %s", fields[2])
+			t.Errorf("the metric %s is not documented", fields[2])
 		}
 	}
 }
 
-// Some defaults are written where the constant of another package cannot be used.
+// Some defaults are duplicated where the constant of another package cannot be used.
 func TestDefaultsAreEqualWhereverTheyAreWritten(t *testing.T) {
 	var cli commands
 	parser, err := newParser(&cli, &terminal{ctx: context.Background()}, func(int) {})
@@ -116,6 +116,6 @@ func TestWordsOfAListAreReadInAnyCase(t *testing.T) {
 		t.Errorf("read as %s, %s and %s", c.Network, c.LogFormat, c.LogLevel)
 	}
 	if _, err := parser.Parse([]string{"agent", "--network", "moon"}); err == nil {
-		t.Error("a word that is not in the list is taken")
+		t.Error("a value that is not in the list was accepted")
 	}
 }

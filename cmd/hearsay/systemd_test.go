@@ -12,7 +12,7 @@ import (
 	"time"
 )
 
-// An agent under systemd tells it each step of its life.
+// An agent that runs under systemd notifies it of each change of state.
 func TestSystemdIsNotified(t *testing.T) {
 	if runtime.GOOS != "linux" {
 		t.Skip("systemd runs on Linux")
@@ -42,7 +42,7 @@ func TestSystemdIsNotified(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	// await reads up to a message; only the watchdog's may come before it.
+	// await reads until the wanted message. Only watchdog messages may come before it.
 	await := func(want string) {
 		t.Helper()
 		for {

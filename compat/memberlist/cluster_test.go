@@ -8,7 +8,7 @@ import (
 	"time"
 )
 
-// program is a delegate of every kind that keeps what it hears.
+// program implements every delegate interface and records the calls.
 type program struct {
 	t    *testing.T
 	name string
@@ -63,7 +63,7 @@ func (p *program) join(others ...*program) {
 	}
 }
 
-// note changes the program under its lock and wakes those who wait for it.
+// note changes the program under its lock and wakes the goroutines that wait for it.
 func (p *program) note(f func()) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -71,7 +71,7 @@ func (p *program) note(f func()) {
 	p.changed.Broadcast()
 }
 
-// await waits until the program is as it should be.
+// await waits until done returns true.
 func (p *program) await(what string, done func() bool) {
 	p.t.Helper()
 	late := false
@@ -87,7 +87,7 @@ func (p *program) await(what string, done func() bool) {
 	}
 }
 
-// never watches for a while, and fails the test as soon as something happens that should not.
+// never fails the test if happened returns true at any time during span.
 func (p *program) never(what string, span time.Duration, happened func() bool) {
 	p.t.Helper()
 	over := false

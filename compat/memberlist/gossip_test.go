@@ -7,7 +7,7 @@ import (
 	"time"
 )
 
-// note is a message that does nothing but count its end.
+// note is a broadcast that only counts the calls of Finished.
 type note struct {
 	text     string
 	finished func()

@@ -8,7 +8,7 @@ func TestPacketsWaitForTheFirstStateAlone(t *testing.T) {
 	step := func(when string, want bool) {
 		t.Helper()
 		if _, got := b.take(); got != want {
-			t.Errorf("%s: a packet is given out: %t", when, got)
+			t.Errorf("%s: take returned %t, want the opposite", when, got)
 		}
 		b.putPackets([]byte("another"))
 	}

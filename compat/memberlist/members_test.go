@@ -112,7 +112,7 @@ func TestNodesWithDifferentLabelsOrKeysNeverTalk(t *testing.T) {
 		if n, err := p.list.Join([]string{a.list.LocalNode().Address()}); n != 0 || err == nil {
 			t.Errorf("a node with %s has joined", name)
 		} else if name == "no key" && !strings.Contains(err.Error(), "this node has no key") {
-			t.Errorf("a node without a key is told: %v", err)
+			t.Errorf("a node without a key got the wrong error: %v", err)
 		}
 	}
 }
@@ -144,7 +144,7 @@ func TestARefusedChangeLeavesAMemberAsItWas(t *testing.T) {
 
 func (p *program) NotifyMerge([]*Node) error { return errors.New("no merges") }
 
-// Both sides learn the reason, whichever has the rule, and neither lists the other.
+// Both sides learn the reason, whichever of them refuses, and neither lists the other.
 func TestAMergeIsRefusedForBothSides(t *testing.T) {
 	closed := func(c *Config) { c.Merge = c.Delegate.(*program) }
 	a, b := start(t, "a", closed), start(t, "b")
@@ -180,7 +180,7 @@ func TestShutdownDoesNotWaitForADelegate(t *testing.T) {
 	}
 }
 
-// late is a delegate that takes its time when b joins.
+// late is a delegate that is slow to return when b joins.
 type late struct {
 	*program
 	heard, release chan struct{}

@@ -5,7 +5,7 @@ import (
 	"testing"
 )
 
-// named is a broadcast that replaces others of its name.
+// named is a broadcast that replaces others with the same name.
 type named struct{ note }
 
 func (n *named) Name() string { return n.text[:1] }

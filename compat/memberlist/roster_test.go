@@ -39,8 +39,8 @@ func TestTheAddressDecidesWhoGetsAMessage(t *testing.T) {
 	}
 }
 
-// A process that was killed is a member until the others notice. One that is back at its
-// address takes its place, in whatever order they become known.
+// A killed process stays a member until the others notice. A new process at the same address
+// replaces it, whichever of the two becomes known first.
 func TestTheNewerOfTwoProcessesAtAnAddressCounts(t *testing.T) {
 	addr := netip.MustParseAddrPort("127.0.0.1:1")
 	process := func(epoch uint64) *peer {
@@ -109,11 +109,12 @@ func TestAProcessOutlivesAFormerOneWithALargerEpoch(t *testing.T) {
 	}
 	b.list.notifier.settle(t.Context())
 	if slices.Contains(b.events, "leave b meta of b") {
-		t.Errorf("b hears that it has left itself: %q", b.events)
+		t.Errorf("b was notified of its own leave: %q", b.events)
 	}
 }
 
-// quick shortens suspicions. As in memberlist, SuspicionMaxTimeoutMult is for more members.
+// quick shortens suspicions. As in memberlist, SuspicionMaxTimeoutMult applies only to larger
+// clusters.
 func quick(c *Config) {
 	c.ProbeInterval, c.ProbeTimeout = 200*time.Millisecond, 50*time.Millisecond
 	c.SuspicionMult, c.SuspicionMaxTimeoutMult = 4, 100
@@ -139,11 +140,11 @@ func TestASurvivorLosesAllOthers(t *testing.T) {
 // cuttable is a network from which one node can be cut off.
 type cuttable struct {
 	MockNetwork
-	alone string // its address
+	alone string // the address of that node
 
 	mu    sync.Mutex
 	cut   bool
-	conns []net.Conn // from and to it
+	conns []net.Conn // connections from and to that node
 }
 
 func (n *cuttable) set(cut bool) {
@@ -156,7 +157,7 @@ func (n *cuttable) set(cut bool) {
 	n.conns = nil
 }
 
-// wired is the transport of a node in it.
+// wired is the transport of a node in a cuttable network.
 type wired struct {
 	*MockTransport
 	network *cuttable
@@ -178,7 +179,7 @@ func (w wired) DialAddressTimeout(a Address, timeout time.Duration) (net.Conn, e
 	return conn, err
 }
 
-// A node that is cut off loses all others, and each of them once, until the cut heals.
+// A node that is cut off sees each other member leave once, and gets all back when the cut heals.
 func TestANodeThatWasCutOffGetsAllOthersBack(t *testing.T) {
 	network := &cuttable{alone: "127.0.0.1:1"}
 	on := func(c *Config) { c.Transport = wired{network.NewTransport(c.Name), network} }
@@ -214,7 +215,7 @@ func TestANodeThatWasCutOffGetsAllOthersBack(t *testing.T) {
 	}
 }
 
-// The dead one neither keeps the name, nor makes a conflict of the return.
+// The dead process does not keep the name, and the new process causes no name conflict.
 func TestAProcessIsBackAtAnotherAddress(t *testing.T) {
 	a, b := start(t, "a", quick), start(t, "b", quick)
 	b.join(a)

@@ -37,7 +37,8 @@ func TestStatesAreExchangedInAJoin(t *testing.T) {
 	a.await("merge", func() bool { return len(a.merged) == 1 && bytes.Equal(a.merged[0], b.state) })
 }
 
-// After a cut the two sides do not wait for the next exchange in turn. One of them asks.
+// After a cut, one side asks for a state exchange at once, without waiting for the periodic
+// one.
 func TestStatesAreExchangedWithAMemberThatIsBack(t *testing.T) {
 	seldom := func(c *Config) { c.PushPullInterval = time.Hour }
 	a, b := start(t, "a", seldom), start(t, "b", seldom)
@@ -53,13 +54,13 @@ func TestStatesAreExchangedWithAMemberThatIsBack(t *testing.T) {
 	for p, other := range seen {
 		p.await("news", func() bool { return len(p.merged) > 0 })
 		if !other.met.Load() {
-			t.Errorf("%s would ask again", p.name)
+			t.Errorf("%s has not recorded the exchange and would ask again", p.name)
 		}
 	}
 }
 
-// thorough is a delegate whose state is ready when all members have its message, and that wants
-// the state of others before their messages.
+// thorough is a delegate whose state is ready only when all members have its message. It
+// expects the state of other members before their messages.
 type thorough struct {
 	*program
 	sent chan struct{}

@@ -31,15 +31,15 @@ import (
 const (
 	namespace = "default"
 	patience  = time.Minute
-	period    = 50 * time.Millisecond // between two looks at a condition
-	// hosts are the addresses for pods, of which each new pod gets the one that was free for the
-	// longest time. Host 0 is the control plane: it answers names and asks probes.
+	period    = 50 * time.Millisecond // between two checks of a condition
+	// hosts is the number of addresses for pods. A new pod gets the one that has been free the
+	// longest. Host 0 is the control plane: it serves DNS and runs probes.
 	hosts = size + 5
 )
 
-// kubelet does what the kubelet, the controller of a StatefulSet and the name server of a
-// cluster do, as far as an agent can notice. A container is a folder in which the program is
-// root's, and a network of its own.
+// kubelet imitates the kubelet, the StatefulSet controller and the cluster's name server, as
+// far as an agent can notice. A container is a root directory, in which root owns the program,
+// and a network namespace.
 type kubelet struct {
 	t       *testing.T
 	lab     *netlab.Lab
@@ -89,7 +89,7 @@ func newKubelet(t *testing.T, o objects) *kubelet {
 	return k
 }
 
-// start makes a pod anew: with its old volume, at another address.
+// start recreates a pod, with its old volume and at another address.
 func (k *kubelet) start(i int) {
 	k.t.Helper()
 	spec := k.objects.pod.Spec
@@ -130,7 +130,7 @@ func (k *kubelet) start(i int) {
 	k.mu.Unlock()
 }
 
-// value returns a variable of a container.
+// value returns the value of an environment variable of a container.
 func (k *kubelet) value(i int, p *pod, v corev1.EnvVar) string {
 	k.t.Helper()
 	if v.ValueFrom == nil {
@@ -155,10 +155,10 @@ func secretOf(volumes []corev1.Volume, name string) *corev1.SecretVolumeSource {
 			return v.Secret
 		}
 	}
-	return nil // a claim
+	return nil // a volume claim
 }
 
-// volume returns where the volume of a pod is while it has none.
+// volume returns the directory that keeps a pod's volume while the pod is not running.
 func (k *kubelet) volume(i int, name string) string {
 	return filepath.Join(k.dir, fmt.Sprintf("volume-%s-%d", name, i))
 }
@@ -181,8 +181,8 @@ func openToGroup(volume string, group int) error {
 	})
 }
 
-// mountSecret writes the secret as the kubelet does, for a new pod or one that runs: into a new
-// folder, to which a link is turned.
+// mountSecret writes the secret as the kubelet does, for a new or a running pod: it writes a
+// new folder and then points a symlink at it.
 func (k *kubelet) mountSecret(path string, mode fs.FileMode, group int) {
 	k.t.Helper()
 	data, link := fmt.Sprintf("..2026_12_20_01_00_00.%d", k.updates), filepath.Join(path, "..data")
@@ -208,7 +208,7 @@ func (k *kubelet) replaceSecret(name, text string) {
 	k.secret[name] = text
 }
 
-// renewSecrets brings the secret to the pods that run.
+// renewSecrets updates the secret in the running pods.
 func (k *kubelet) renewSecrets() {
 	k.t.Helper()
 	spec := k.objects.pod.Spec
@@ -252,7 +252,7 @@ func (k *kubelet) stop(all ...int) {
 	}
 }
 
-// awaitReady asks the readiness probe until it agrees.
+// awaitReady polls the readiness probe until it succeeds.
 func (k *kubelet) awaitReady(i int) {
 	k.t.Helper()
 	probe := k.objects.pod.Spec.Containers[0].ReadinessProbe.HTTPGet
@@ -285,7 +285,7 @@ func (k *kubelet) request(i int, method, path, body string) (status int, text st
 	return answer.StatusCode, string(data)
 }
 
-// await looks at a condition until it holds.
+// await polls a condition until it holds.
 func (k *kubelet) await(what string, check func() error) {
 	k.t.Helper()
 	ctx, cancel := context.WithTimeout(k.t.Context(), patience)
@@ -305,7 +305,7 @@ func (k *kubelet) await(what string, check func() error) {
 	}
 }
 
-// fail ends the test, with the end of each log.
+// fail fails the test and prints the end of each log.
 func (k *kubelet) fail(format string, args ...any) {
 	k.t.Helper()
 	for i := range size {
@@ -325,7 +325,7 @@ func (k *kubelet) serveNames() {
 		}
 	}
 	if !service.Spec.PublishNotReadyAddresses || service.Spec.ClusterIP != corev1.ClusterIPNone {
-		k.t.Fatalf("service %q lists no pods that wait for each other: %+v", service.Name, service.Spec)
+		k.t.Fatalf("service %q must be headless and publish pods that are not ready: %+v", service.Name, service.Spec)
 	}
 	var socket net.PacketConn
 	control := k.lab.Host(0)

@@ -74,7 +74,7 @@ func TestClusterThroughItsLife(t *testing.T) {
 	}
 	whole("the eviction of half")
 
-	// A new token: kubectl replaces the secret, and restarts of pods take it.
+	// A new token: kubectl replaces the secret, and pods read it when they restart.
 	k.replaceSecret("token", "another-token-of-this-cluster\n")
 	all := []int{0, 1, 2, 3, 4, 5, 6, 7, 8, 9}
 	k.stop(all...)
@@ -99,7 +99,7 @@ func TestClusterThroughItsLife(t *testing.T) {
 	whole("a new ring key")
 }
 
-// changeKey takes a step of hearsay keys with the file of the secret, and applies that.
+// changeKey runs one step of hearsay keys on the secret's file, and applies the result.
 func (k *kubelet) changeKey(step ...string) {
 	k.t.Helper()
 	dir := filepath.Join(k.dir, "made")
@@ -117,7 +117,7 @@ type key struct {
 	ID string `json:"id"`
 }
 
-// keys returns the ring keys of a pod, the one that it seals with first.
+// keys returns the ring keys of a pod, the primary key first.
 func (k *kubelet) keys(i int) (all []key) {
 	k.t.Helper()
 	status, text := k.request(i, "GET", "/v1/hearsay/keys", "")
@@ -189,7 +189,7 @@ func (k *kubelet) awaitMembers() {
 func (k *kubelet) put(i int, key, value string) {
 	k.t.Helper()
 	if status, text := k.request(i, "PUT", "/v1/kv/"+key, value); status != 200 {
-		k.t.Fatalf("pod %d does not take %s: %d %s", i, key, status, text)
+		k.t.Fatalf("pod %d rejected %s: %d %s", i, key, status, text)
 	}
 }
 

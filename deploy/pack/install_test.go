@@ -57,7 +57,7 @@ func TestPackageThroughItsLife(t *testing.T) {
 	})
 }
 
-// debian returns the Debian of this machine as a folder. What changes there stays in memory.
+// debian returns a folder that mirrors this machine's Debian. Changes to it stay in memory.
 func debian(t *testing.T) string {
 	t.Helper()
 	if _, err := exec.LookPath("dpkg"); err != nil || os.Geteuid() != 0 {
@@ -114,7 +114,7 @@ func deb(t *testing.T, checkout string, commit Commit) string {
 	return found[0]
 }
 
-// host is a Debian in a folder.
+// host is a Debian system in a folder.
 type host struct {
 	t    *testing.T
 	root string
@@ -150,7 +150,7 @@ func (h host) append(file, text string) {
 	must(h.t, err, f.Close())
 }
 
-// want checks which files are there.
+// want checks which files exist.
 func (h host) want(when string, files map[string]bool) {
 	h.t.Helper()
 	for name, want := range files {
@@ -210,7 +210,7 @@ func (h host) start(notifies bool) *service {
 	line, err := bufio.NewReader(output).ReadString('\n')
 	found := announced.FindStringSubmatch(line)
 	if found == nil {
-		_ = s.cmd.Wait() // its log tells
+		_ = s.cmd.Wait() // the log shows how it ended
 		h.t.Fatalf("%s: %q, %v\n%s", strings.Join(command, " "), line, err, s.log.String())
 	}
 	s.id, s.http = found[1], found[2]
@@ -218,7 +218,7 @@ func (h host) start(notifies bool) *service {
 	return s
 }
 
-// unit reads the settings of the installed unit. Of several with one name the last counts.
+// unit reads the settings of the installed unit. If a name is repeated, the last value wins.
 func (h host) unit() map[string]string {
 	h.t.Helper()
 	text, err := os.ReadFile(h.path("/usr/lib/systemd/system/hearsay.service"))
@@ -235,7 +235,7 @@ func (h host) unit() map[string]string {
 	return unit
 }
 
-// user returns the numbers of a user of the host.
+// user returns the user and group IDs of a user of the host.
 func (h host) user(name string) (user, group int) {
 	h.t.Helper()
 	fields := strings.Split(h.run("getent", "passwd", name), ":")
@@ -245,7 +245,7 @@ func (h host) user(name string) (user, group int) {
 	return user, group
 }
 
-// listen opens the socket on which systemd waits for news.
+// listen opens the socket on which systemd receives notifications.
 func (s *service) listen(user int) {
 	s.t.Helper()
 	const name = "/run/notify"
@@ -260,7 +260,7 @@ func (s *service) listen(user int) {
 	s.cmd.Env = append(s.cmd.Env, "NOTIFY_SOCKET="+name)
 }
 
-// told waits until the agent tells systemd how it is.
+// told waits until the agent sends systemd the wanted notification.
 func (s *service) told(want string) {
 	s.t.Helper()
 	if s.notify == nil {

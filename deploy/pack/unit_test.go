@@ -8,8 +8,8 @@ import (
 	"testing"
 )
 
-// exposure is the most that systemd may find open in the unit, of 100. What is left is what
-// an agent needs: the network of the host, and sockets.
+// exposure is the highest exposure score, out of 100, that systemd may give the unit. The
+// unit leaves open only what an agent needs: the host's network, and sockets.
 const exposure = "20"
 
 func TestUnitIsHardened(t *testing.T) {

@@ -14,7 +14,8 @@ import (
 	"github.com/hearsay-gossip/hearsay/agent/check"
 )
 
-// The agent speaks the health protocol without the library of gRPC. This is its other end.
+// The agent implements the health protocol without the gRPC library. This tests it against
+// a real server.
 func TestChecksUnderstandServersOfGRPC(t *testing.T) {
 	listener, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
@@ -37,7 +38,7 @@ func TestChecksUnderstandServersOfGRPC(t *testing.T) {
 		runner := check.New(check.Config{Observe: func(_ string, s catalog.Status, output string) {
 			select {
 			case results <- result{s, output}:
-			default: // of a second run
+			default: // drop the results of later runs
 			}
 		}})
 		runner.Start(catalog.Definition{ID: "x", GRPC: listener.Addr().String() + target, Interval: time.Nanosecond, Timeout: time.Minute})

@@ -20,7 +20,7 @@ import (
 	"github.com/hearsay-gossip/hearsay/seal"
 )
 
-// A server registers itself under a name, and a client calls it by that.
+// A server registers itself under a name, and a client calls it by that name.
 func Example() {
 	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
 	defer cancel()

@@ -21,7 +21,7 @@ import (
 	"google.golang.org/protobuf/types/known/anypb"
 )
 
-// served starts a feed of an agent that proxies can ask, and returns a connection to it.
+// served starts an xDS server that follows an agent, and returns a connection to it.
 func served(t *testing.T, agentAddr string) *grpc.ClientConn {
 	t.Helper()
 	listener, err := net.Listen("tcp", "127.0.0.1:0")
@@ -54,11 +54,11 @@ func served(t *testing.T, agentAddr string) *grpc.ClientConn {
 // proxy asks for resources of one type, and keeps them as Envoy would.
 type proxy struct {
 	t     *testing.T
-	state map[string]string // what it knows, as text, by name
-	next  func() error      // takes the next answer into state
+	state map[string]string // the resources as text, by name
+	next  func() error      // applies the next response to state
 }
 
-// await takes answers until the state is as wanted.
+// await reads responses until the state equals want.
 func (p *proxy) await(want string) {
 	p.t.Helper()
 	for got := p.text(); got != want; got = p.text() {
@@ -76,10 +76,10 @@ func (p *proxy) text() string {
 	return strings.Join(all, "; ")
 }
 
-// node returns what proxies say of themselves.
+// node returns the identity that proxy i sends.
 func node(i int) *core.Node { return &core.Node{Id: fmt.Sprintf("envoy-%d", i), Cluster: "edge"} }
 
-// whole returns a proxy that is told the state of the world, by the library's own client.
+// whole returns a proxy that uses state-of-the-world xDS, through the library's own client.
 func whole(t *testing.T, conn *grpc.ClientConn, i int, kind string) *proxy {
 	t.Helper()
 	client := sotw.NewADSClient(t.Context(), node(i), kind)
@@ -104,7 +104,7 @@ func whole(t *testing.T, conn *grpc.ClientConn, i int, kind string) *proxy {
 	return p
 }
 
-// changes returns a proxy that is told what changes.
+// changes returns a proxy that uses incremental (delta) xDS.
 func changes(t *testing.T, conn *grpc.ClientConn, i int, kind string, names ...string) *proxy {
 	t.Helper()
 	stream, err := discovery.NewAggregatedDiscoveryServiceClient(conn).DeltaAggregatedResources(t.Context())

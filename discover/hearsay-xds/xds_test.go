@@ -15,7 +15,7 @@ import (
 	"github.com/envoyproxy/go-control-plane/pkg/resource/v3"
 )
 
-// catalogue is an agent that says what a test has it say.
+// catalogue is a fake agent that sends the events that a test gives it.
 type catalogue struct {
 	*httptest.Server
 	lines chan string // events as JSON; "" ends the connection
@@ -26,7 +26,7 @@ func newCatalogue(t *testing.T) *catalogue {
 	c := &catalogue{lines: make(chan string)}
 	var asked atomic.Int64
 	c.Server = httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if asked.Add(1)%2 == 1 { // each start is asked too early once
+		if asked.Add(1)%2 == 1 { // the first request after each start comes too early
 			http.Error(w, "the catalogue has not been read from another member yet", http.StatusInternalServerError)
 			return
 		}
@@ -60,7 +60,7 @@ const (
 	current = `{"kind":"current","instances":[]}`
 )
 
-// service returns news of a service with instances "port status" on one node.
+// service returns an event for a service on one node. Each instance is given as "port status".
 func service(name string, instances ...string) string {
 	var all []string
 	for _, i := range instances {
@@ -110,8 +110,8 @@ func TestProxiesFollowTheCatalogue(t *testing.T) {
 	all(endpoints, "db eu/10.0.0.1:91=HEALTHY*3; none; web")
 }
 
-// When an agent starts again, proxies hear only of what has changed. They are not told that the agent is gone, or
-// that it knows nothing yet, and do not get the same state again.
+// When an agent restarts, proxies get only what has changed. They keep their resources while the agent is down or
+// has not synced yet, and do not get the same state again.
 func TestAnAgentThatStartsAgainTakesNothingAway(t *testing.T) {
 	from := newCatalogue(t)
 	conn := served(t, from.addr())
@@ -149,7 +149,7 @@ func TestAnAgentThatStartsAgainTakesNothingAway(t *testing.T) {
 	if text != at81 {
 		t.Fatalf("after two restarts that changed nothing: %q", text)
 	}
-	// One change was that old is gone, and one that web moved.
+	// There were two changes: old was removed, and web moved.
 	if want := run + "-" + fmt.Sprint(atoi(t, number)+2); second != want {
 		t.Errorf("version %s follows %s, want %s", second, first, want)
 	}
@@ -166,7 +166,7 @@ func atoi(t *testing.T, text string) (n int) {
 func TestEachRequestedResourceHasAnAnswer(t *testing.T) {
 	from := newCatalogue(t)
 	conn := served(t, from.addr())
-	// "*" and "web/*" mean several resources to Envoy: a service with such a name must not become them.
+	// "*" and "web/*" are wildcards to Envoy, so a service with such a name must not be sent under it.
 	from.tell(resync, service("*", "1 passing"), service("web/*", "2 passing"), service("xdstp://a", "3 passing"), service("a b/ü", "80 passing"), current)
 	whole(t, conn, 1, resource.ClusterType).await("a b/ü")
 	changes(t, conn, 2, resource.EndpointType, "a b/ü", "none").await("a b/ü " + at80 + "; none")

@@ -15,7 +15,7 @@ import (
 	"testing"
 )
 
-// agents is how many the cluster has.
+// agents is the number of agents in the cluster.
 const agents = 25
 
 // agent is a process of the cluster.
@@ -28,7 +28,8 @@ type agent struct {
 
 var announced = regexp.MustCompile(`gossip (\S+)\s+http (\S+)`)
 
-// cluster builds the agent and starts some, in three zones. All end with the test.
+// cluster builds the program and starts agents in three zones. They stop when the test
+// ends.
 func cluster(t *testing.T) []*agent {
 	t.Helper()
 	dir := t.TempDir()

@@ -46,7 +46,7 @@ func TestDashboard(t *testing.T) {
 	p.visit("member/"+victim.name, "It is dead")
 	p.blameless()
 
-	// A page that was open while its agent started again goes on.
+	// An open page keeps working after its agent restarts.
 	p.visit("")
 	p.setAway(true)
 	first.kill(t)

@@ -97,7 +97,7 @@ func (p *page) press(button, said string) {
 	p.wait(button+" says "+said, `document.getElementById("said").textContent.includes(`+quote(said)+`)`)
 }
 
-// choose makes the buttons mean a node.
+// choose selects the node that the buttons act on.
 func (p *page) choose(name string) {
 	p.t.Helper()
 	p.wait("choose "+name, `(() => {

@@ -71,7 +71,7 @@ func (p *page) explore(path string) {
 
 	first := p.story()
 	if again := p.story(); again != first {
-		p.t.Errorf("a replay is another run:\n%s\nwas\n%s", again, first)
+		p.t.Errorf("the replay differs from the first run:\n%s\nwas\n%s", again, first)
 	}
 	at("?round=3")
 	p.shows("Dan told Finn.")
@@ -124,7 +124,7 @@ func (p *page) explore(path string) {
 	p.blameless()
 }
 
-// story plays the run from its first round to its last, by the button, and returns what the page tells.
+// story steps through all rounds of the run with the button, and returns the text that the page shows.
 func (p *page) story() string {
 	p.t.Helper()
 	return do(p, "play the run", chromedp.Evaluate[string](`(() => {

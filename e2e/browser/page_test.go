@@ -28,9 +28,9 @@ type page struct {
 	ctx    context.Context
 	origin string
 	mu     sync.Mutex
-	// complaints are what the console said, and requests to other hosts.
+	// complaints are console messages and requests to other hosts.
 	complaints []string
-	// away is set while the agent is: then requests fail.
+	// away is set while the agent is down. Requests are then expected to fail.
 	away bool
 }
 
@@ -56,7 +56,7 @@ func open(t *testing.T, a *agent) *page {
 	return p
 }
 
-// hear collects what no page should cause.
+// hear records the browser events that no page should cause.
 func (p *page) hear(event any) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -80,7 +80,7 @@ func (p *page) setAway(away bool) {
 	p.away = away
 }
 
-// blameless fails the test if the browser has complained.
+// blameless fails the test if there are any complaints.
 func (p *page) blameless() {
 	p.t.Helper()
 	p.mu.Lock()
@@ -131,7 +131,7 @@ func (p *page) wait(what, expression string) {
 	p.t.Helper()
 	poll := chromedp.Poll[bool](expression, chromedp.WithPollingInterval(100*time.Millisecond), chromedp.WithPollingTimeout(pageTimeout))
 	if _, err := chromedp.Run(p.ctx, poll); err != nil {
-		text, _ := chromedp.Run(p.ctx, chromedp.Evaluate[string]("document.body.innerText")) // for the message alone
+		text, _ := chromedp.Run(p.ctx, chromedp.Evaluate[string]("document.body.innerText")) // only for the failure message
 		p.t.Fatalf("%s: %v; it is:\n%s", what, err, text)
 	}
 }
@@ -139,7 +139,7 @@ func (p *page) wait(what, expression string) {
 func quote(text string) string {
 	b, err := json.Marshal(text)
 	if err != nil {
-		panic(err) // texts can be encoded
+		panic(err) // a string always encodes
 	}
 	return string(b)
 }
@@ -164,13 +164,13 @@ func (p *page) accessible(name string) {
 
 func escaped(text string) string { return url.PathEscape(text) }
 
-// photograph writes what the browser shows to a file of the documentation, if pictures are wanted.
+// photograph saves a screenshot for the documentation, if screenshots were requested.
 func (p *page) photograph(file string) {
 	p.t.Helper()
 	if *pictures == "" {
 		return
 	}
-	<-time.After(2 * time.Second) // until what moves has come to rest
+	<-time.After(2 * time.Second) // until animations have finished
 	if err := os.WriteFile(filepath.Join(*pictures, file), do(p, "take a picture", chromedp.CaptureScreenshot()), 0o644); err != nil {
 		p.t.Fatal(err)
 	}

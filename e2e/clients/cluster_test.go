@@ -91,7 +91,7 @@ type agent struct {
 
 var announced = regexp.MustCompile(`gossip (\S+)\s+http (\S+)`)
 
-// start runs the agent, at the same addresses as before if it has run.
+// start runs the agent. On a restart it uses the same addresses as before.
 func (a *agent) start() {
 	a.t.Helper()
 	path, err := binary()
@@ -196,7 +196,7 @@ func (a *agent) waitForWeb(want int) string {
 	for {
 		entries, meta, err := a.client.Health().Service("web", "", true, options)
 		if err != nil {
-			if strings.Contains(err.Error(), "500") && ctx.Err() == nil { // it has not met the others yet
+			if strings.Contains(err.Error(), "500") && ctx.Err() == nil { // the agent has not synced yet
 				pause(ctx, 100*time.Millisecond)
 				continue
 			}
@@ -216,7 +216,7 @@ func (a *agent) waitForWeb(want int) string {
 	}
 }
 
-// pause waits between two questions to a program that does not say when something changes.
+// pause waits between two polls of a program that does not announce changes.
 func pause(ctx context.Context, d time.Duration) {
 	select {
 	case <-time.After(d):
@@ -224,7 +224,7 @@ func pause(ctx context.Context, d time.Duration) {
 	}
 }
 
-// await asks until an answer is what it should be.
+// await polls until ask returns want.
 func await(t *testing.T, what, want string, ask func() string) {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)

@@ -7,7 +7,7 @@ import (
 	"github.com/hashicorp/consul/api"
 )
 
-// The official Go client does what programs do with it.
+// Consul's official Go client works for the calls that programs commonly make.
 func TestConsulsClient(t *testing.T) {
 	all := clusterOf(t)
 	c, other := all[0].client, all[1].client

@@ -12,7 +12,7 @@ import (
 	"github.com/hearsay-gossip/hearsay/internal/netlab"
 )
 
-// watcher is a client that is blocked on web at an agent all the time.
+// watcher is a client that always has a blocking query for web open at an agent.
 type watcher struct {
 	t    *testing.T
 	a    *agent
@@ -27,7 +27,7 @@ func (a *agent) watch() *watcher {
 		for a.t.Context().Err() == nil {
 			entries, meta, err := a.client.Health().Service("web", "", true, options)
 			if err != nil {
-				continue // the test ends, or the agent does
+				continue // the test or the agent is stopping
 			}
 			var ports []int
 			for _, e := range entries {
@@ -43,8 +43,8 @@ func (a *agent) watch() *watcher {
 	return w
 }
 
-// expect waits until the client is told of some instances. What it was told before is skipped but for
-// what must never come: an empty list, which would make a proxy drop all its servers.
+// expect waits until the client gets the wanted instances. It skips earlier results, but fails on an empty
+// list, which would make a proxy drop all its servers.
 func (w *watcher) expect(what, want string) {
 	w.t.Helper()
 	for got := range w.seen {
@@ -58,7 +58,7 @@ func (w *watcher) expect(what, want string) {
 	}
 }
 
-// held returns how many members an agent takes for cut off, and keeps.
+// held returns how many members an agent keeps because it considers them cut off.
 func (a *agent) held() string {
 	a.t.Helper()
 	resp, err := a.host.HTTPClient().Get("http://" + a.http + "/v1/hearsay/discovery")
@@ -69,9 +69,9 @@ func (a *agent) held() string {
 	return fmt.Sprint(answer.Held)
 }
 
-// Clients on both sides of a cut keep the instances of the other side, as docs/discovery.md says of a quarter of
-// all members that are lost at once, and hear after it of all that has changed there. One host of six that is lost alone is
-// dead to the others.
+// When a quarter of all members are lost at once, clients on both sides of the cut keep the instances of the
+// other side (see docs/discovery.md). After the cut they learn of all changes on the other side. If only one
+// host of six is lost, the others declare it dead.
 func TestClientsOnBothSidesOfACut(t *testing.T) {
 	lab, err := netlab.New(t, 6)
 	must(t, err)
@@ -110,13 +110,13 @@ func TestClientsOnBothSidesOfACut(t *testing.T) {
 	right.expect("after the cut", "8001 8003 8004 8006")
 	for _, a := range all {
 		await(t, a.name+" keeps nobody", "0", a.held)
-		a.waitForWeb(4) // a host that is cut off next would not hear of the changes any more
+		a.waitForWeb(4) // the changes must arrive before the next cut
 	}
 
 	must(t, lab.CutBoth([]int{5}, []int{0, 1, 2, 3, 4}))
 	left.expect("without one host", "8001 8003 8004")
 	right.expect("without one host", "8001 8003 8004")
-	all[5].waitForWeb(4) // it hears nobody, and declares nobody dead
+	all[5].waitForWeb(4) // it reaches no member, so it declares none dead
 	must(t, lab.Heal())
 	left.expect("in the end", "8001 8003 8004 8006")
 	right.expect("in the end", "8001 8003 8004 8006")

@@ -12,8 +12,8 @@ import (
 	"time"
 )
 
-// The example discovery: of three services one is killed. HAProxy sends its traffic to the others, and
-// from then on no request fails.
+// This runs the discovery example and kills one of its three services. HAProxy moves the traffic to
+// the others, and from then on no request fails.
 func TestTrafficMovesFromAKilledService(t *testing.T) {
 	haproxy := tool(t, "haproxy")
 	path, err := binary()
@@ -56,7 +56,7 @@ func TestTrafficMovesFromAKilledService(t *testing.T) {
 		}
 		return strings.TrimSpace(string(text)), err
 	}
-	// answering returns which services answer some requests, and how many of these fail.
+	// answering sends requests, and returns how many services answered and how many requests failed.
 	answering := func(requests int) (int, int) {
 		from, failed := make(map[string]bool), 0
 		for range requests {

@@ -21,7 +21,7 @@ const (
 	notFirst  = "8002 8003 8004 8005"
 )
 
-// All programs look on while an agent is killed and started again, one hangs for a while, and a check fails.
+// All programs watch while an agent is killed and restarted, another hangs for a while, and a check fails.
 func TestEveryProgramFollowsTheCluster(t *testing.T) {
 	all := clusterOf(t)
 	observers := []observer{

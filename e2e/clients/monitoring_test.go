@@ -34,8 +34,8 @@ import (
 	"github.com/prometheus/prometheus/util/annotations"
 )
 
-// The rules and the dashboard are asked about what real agents answer. A scrape stands for all scrapes of
-// minutes in which nothing changes, so that no test waits for them.
+// These tests evaluate the alert rules and the dashboard on the metrics of real agents. One scrape is reused
+// for many minutes of simulated time, so that no test has to wait that long.
 
 var monitoring = filepath.Join("..", "..", "deploy", "monitoring")
 
@@ -99,14 +99,14 @@ func (s scrape) add(instance, name string, m *dto.Metric) {
 
 const (
 	scrapeEvery = 15 * time.Second
-	phase       = 30 * time.Minute // for so long each scrape stands
+	phase       = 30 * time.Minute // the simulated time that each scrape covers
 )
 
-// history is what Prometheus would have stored: each of some scrapes for the time of a phase, in which counters
-// grow evenly to what they are at its end.
+// history is what Prometheus would have stored. Each scrape covers one phase, during which counters grow evenly
+// to their values in that scrape.
 type history []scrape
 
-// at returns the value of a series at a part of a phase.
+// at returns the value of a series at a fraction of phase i.
 func (h history) at(i int, key string, part float64) float64 {
 	now := h[i][key]
 	if i == 0 || !counter.MatchString(now.labels.Get("__name__")) {
@@ -192,8 +192,8 @@ func rulesOf(t *testing.T) []rulefmt.Rule {
 	return all
 }
 
-// firing returns the alerts that fire at some time of a history, in order: their expression holds for as long
-// as they ask.
+// firing returns, in order, the alerts that fire at some time in a history: those whose expression holds for
+// the duration that the rule requires.
 func firing(t *testing.T, h history) []string {
 	t.Helper()
 	engine := newEngine()
@@ -261,7 +261,7 @@ func trio(t *testing.T) (dir string, all []*agent) {
 	return dir, all
 }
 
-// quiet reads the metrics of agents while nothing is the matter: on a busy machine one may hear nobody for a moment.
+// quiet scrapes the agents at a moment when all is well. On a busy machine an agent may briefly hear no peer.
 func quiet(t *testing.T, agents ...*agent) (s scrape) {
 	t.Helper()
 	await(t, "a quiet moment", "0", func() string {
@@ -307,7 +307,7 @@ func expect(t *testing.T, what string, got []string, want ...string) {
 	}
 }
 
-// A host that was replaced is no reason to wake anybody; a host that is gone for good is.
+// A replaced host raises no alert, but a host that is gone for good does.
 func TestAlertsTellAReplacedHostFromADeadOne(t *testing.T) {
 	_, all := trio(t)
 	well := quiet(t, all...)
@@ -334,7 +334,7 @@ func TestAlertsFireForFaultsOfOneAgent(t *testing.T) {
 	a := all[0]
 	well := quiet(t, all...)
 
-	wrong := maps.Clone(well) // nothing sets the clock of one process alone
+	wrong := maps.Clone(well) // faked, since a single process cannot have its own clock
 	for key, s := range wrong {
 		if s.labels.Get("__name__") == "hearsay_clock_ahead_seconds" && s.labels.Get("instance") == a.http {
 			wrong[key] = series{s.labels, -7.5}
@@ -350,7 +350,7 @@ func TestAlertsFireForFaultsOfOneAgent(t *testing.T) {
 	old.begin()
 	expect(t, "an old key", firing(t, history{quiet(t, old)}), "HearsayKeyOld")
 
-	// The data directory takes no new file, as that of a full disk.
+	// No file can be created in the data directory, as on a full disk.
 	data := filepath.Join(dir, "a")
 	must(t, os.Rename(data, data+".away"))
 	if _, err := a.client.KV().Put(&api.KVPair{Key: "some", Value: []byte("fact")}, nil); err != nil {
@@ -360,7 +360,7 @@ func TestAlertsFireForFaultsOfOneAgent(t *testing.T) {
 	expect(t, "a full disk", firing(t, history{well, quiet(t, all...)}), "HearsayDiskFailing")
 	must(t, os.Rename(data+".away", data))
 
-	// A copy of the data directory of b runs, too.
+	// A second agent runs on a copy of the data directory of b.
 	must(t, os.CopyFS(filepath.Join(dir, "copy"), os.DirFS(filepath.Join(dir, "b"))))
 	must(t, os.Chmod(filepath.Join(dir, "copy", "node.key"), 0o600))
 	twin := &agent{t: t, name: "b", args: append(slices.Clone(all[1].args), "--data", filepath.Join(dir, "copy"))}
@@ -371,7 +371,7 @@ func TestAlertsFireForFaultsOfOneAgent(t *testing.T) {
 	}
 	twin.kill()
 
-	// The others are silent all at once: a is cut off.
+	// All other agents go silent at once, so a is cut off.
 	for _, other := range all[1:] {
 		other.signal(syscall.SIGSTOP)
 	}
@@ -381,7 +381,7 @@ func TestAlertsFireForFaultsOfOneAgent(t *testing.T) {
 	}
 }
 
-// Each query of the dashboard is understood, and finds the metrics that it is about.
+// Each query of the dashboard is valid and finds the metrics that it refers to.
 func TestDashboardAsksForWhatAgentsTell(t *testing.T) {
 	text, err := os.ReadFile(filepath.Join(monitoring, "dashboard.json"))
 	must(t, err)
@@ -431,12 +431,12 @@ func TestManualExplainsEachAlert(t *testing.T) {
 	}
 	for _, name := range regexp.MustCompile("`(Hearsay[A-Za-z]+)`").FindAllStringSubmatch(string(manual), -1) {
 		if !slices.Contains(names, name[1]) {
-			t.Errorf("the manual explains %s, which is no alert", name[1])
+			t.Errorf("the manual explains %s, which is not an alert", name[1])
 		}
 	}
 	for _, name := range names {
 		if !strings.Contains(string(manual), "`"+name+"`") {
-			t.Errorf("no word on %s in the manual", name)
+			t.Errorf("the manual does not mention %s", name)
 		}
 	}
 }

@@ -72,7 +72,7 @@ func consulTemplate(t *testing.T, a *agent) observer {
 	}}
 }
 
-// fabio makes the calls of Fabio in its order: its module cannot be had.
+// fabio makes the same calls as Fabio, in the same order. Fabio's own module is not available.
 func fabio(t *testing.T, a *agent) observer {
 	t.Helper()
 	get := func(path string, into any) http.Header {
@@ -124,8 +124,8 @@ func fabio(t *testing.T, a *agent) observer {
 	}}
 }
 
-// traefik makes the calls of the provider consulcatalog of Traefik 3, with watch set: two plans that say when to
-// read all services and their health, which belong together by the IDs of node and service.
+// traefik makes the same calls as Traefik 3's consulcatalog provider with watch set. Two watch plans trigger a
+// read of all services and their health, which are matched by node ID and service ID.
 func traefik(t *testing.T, a *agent) observer {
 	t.Helper()
 	var last atomic.Value
@@ -162,7 +162,7 @@ func traefik(t *testing.T, a *agent) observer {
 	tell := func(uint64, any) {
 		select {
 		case news <- struct{}{}:
-		default: // one that waits is enough
+		default: // one pending signal is enough
 		}
 	}
 	follow(t, a, map[string]any{"type": "services"}, tell)
@@ -180,7 +180,7 @@ func traefik(t *testing.T, a *agent) observer {
 	return observer{"Traefik", func() string { return last.Load().(string) }}
 }
 
-// haproxy fills a server-template from SRV records, and takes out what is gone.
+// haproxy runs HAProxy, which fills a server-template from SRV records and removes servers that are gone.
 func haproxy(t *testing.T, a *agent) observer {
 	t.Helper()
 	dir := t.TempDir()
@@ -210,7 +210,7 @@ backend web
 		}
 		defer conn.Close()
 		fmt.Fprintln(conn, "show servers state web")
-		text, _ := io.ReadAll(conn) // an incomplete answer is another one
+		text, _ := io.ReadAll(conn) // a partial answer only causes another poll
 		var ports []string
 		for line := range strings.Lines(string(text)) {
 			if f := strings.Fields(line); len(f) > 18 && f[0] != "#" && f[4] != "-" && f[5] == "2" {

@@ -63,7 +63,7 @@ func portsOf(groups map[string]*targetgroup.Group) string {
 	var ports []string
 	for _, g := range groups {
 		for _, target := range g.Targets {
-			// As relabelling does it: consul_sd and http_sd hand over all instances with their health.
+			// Filter as relabelling would: consul_sd and http_sd return all instances with their health.
 			if health := target["__meta_consul_health"] + g.Labels["__meta_consul_health"]; health != "" && health != "passing" {
 				continue
 			}
