@@ -391,6 +391,35 @@ func TestABurstIsToldTogether(t *testing.T) {
 	})
 }
 
+// A write goes out at once if no earlier one is under way, whatever the pace of batches is. Many
+// such writes must not delay later ones, which do wait for the pace.
+func TestSingleWritesDoNotDelayLaterBatches(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		v := newVirtual(t)
+		nodes := v.cluster(3)
+		put := func(value string) Dot {
+			dot, err := nodes[0].Facts("config").Put(t.Context(), "mode", value)
+			if err != nil {
+				t.Fatal(err)
+			}
+			return dot
+		}
+		for i := range 1000 {
+			if err := nodes[0].WaitReplicated(t.Context(), put(strconv.Itoa(i)), Everybody); err != nil {
+				t.Fatal(err)
+			}
+		}
+		closeNode(t, nodes[2]) // from now on each write stays under way
+		for _, value := range []string{"first", "second", "third"} {
+			put(value)
+			time.Sleep(50 * time.Millisecond)
+			if got := show(nodes[1].Facts("config")); got != "mode="+value {
+				t.Errorf("50 ms after the %s write, a live member has %s", value, got)
+			}
+		}
+	})
+}
+
 // Writes that do not fit into one message are not reported as replicated before all members have
 // them.
 func TestLargeWritesAreNotReportedAsReplicatedEarly(t *testing.T) {

@@ -42,7 +42,8 @@ type batch struct {
 	head    []byte // what the content begins with, before its payload
 	content []byte // with the writes as its payload; nil if there are none
 	// paced is the earliest time at which the next batch is due. Each attempt to publish moves it
-	// forward by publishPause, starting from at most publishBurst in the past.
+	// forward by publishPause, starting from at most publishBurst in the past. It never starts from
+	// the future, since batches that went out before they were due must not delay later ones.
 	paced Time
 }
 
@@ -102,7 +103,7 @@ func (b *batch) due() Time {
 // received earlier broadcasts. The batch then waits.
 func (b *batch) publish(now Time, to *broadcast.Machine) (seq uint64, ok bool) {
 	seq, _, err := to.PublishContent(now, b.content, b.size())
-	b.paced = max(b.paced, now.Add(-publishBurst)).Add(publishPause)
+	b.paced = min(max(b.paced, now.Add(-publishBurst)), now).Add(publishPause)
 	if err == nil {
 		b.content = nil
 	}
