@@ -20,8 +20,9 @@ type (
 	//		// same facts. While many facts arrive at once, both are ahead of what readers see.
 	//		Facts int
 	//		Root  uint64
-	//		// Loading is set while a node that has started without facts gets those of its cluster: from
-	//		// when a member says that there are some, until this node has had all that one member has.
+	//		// Loading is set while a node that has started without facts gets those of a member, for 10 s at
+	//		// most. It begins when a member says that it has some, which a seed does when it answers the
+	//		// join. A seed that has just started may have none yet.
 	//		Loading bool
 	//		// Writes is how many writes of this node are not known to be at all live members, and Oldest
 	//		// how long ago the first of them was made. They may have arrived already, since it takes

@@ -30,7 +30,6 @@
 // ends in finish.go, where each part learns what the others have found out. The parts are
 //
 //   - joins.go: asks a contact for all it knows, when this node starts.
-//   - loading.go: says whether a node that has started without shared facts has them by now.
 //   - gossip.go: pushes rumors, and fills packets with them.
 //   - sync.go: decides when to compare members and metadata with a peer (anti-entropy).
 //     reconcile.go finds the differences, and reply.go writes answers of any size.

@@ -14,8 +14,9 @@ import (
 type Lag struct {
 	// Root is the hash of what the keys hold. Nodes with the same root hold the same values.
 	Root uint64
-	// Loading is set while this node, which has started without facts, gets those of a member.
-	Loading bool
+	// LoadingUntil is in the future while this node, which has started without facts, gets those
+	// of a member.
+	LoadingUntil Time
 	// Writes is how many writes of this node some live member may lack. The first of them was
 	// made at Oldest.
 	Writes int
@@ -43,7 +44,7 @@ type MemberLag struct {
 func (m *Machine) Lag() Lag {
 	c := &m.writes.coverage
 	roots, _ := m.facts.Roots()
-	l := Lag{Root: roots.Content, Loading: m.loading.running(), Spread: c.spread()}
+	l := Lag{Root: roots.Content, LoadingUntil: m.facts.LoadingUntil(), Spread: c.spread()}
 	for i := 1; i < m.swim.Len(); i++ {
 		if v := m.swim.Member(i); !v.Claim.State.Gone() {
 			lag := c.lagOf(v.ID)

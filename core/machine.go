@@ -42,7 +42,6 @@ type Machine struct {
 	clocks    clocks
 	zones     zones
 	stranger  stranger
-	loading   loading
 
 	out    effect.Out
 	output Output
@@ -105,7 +104,6 @@ func (m *Machine) start(now Time) {
 		ID: cfg.ID, Epoch: cfg.Epoch, Anchor: cfg.Anchor, Cluster: cfg.Cluster, Out: &m.out, Members: electorate,
 		Broadcast: m.writes.add, Alive: electorate.alive, Wall: cfg.Wall, PayloadMax: cfg.PayloadMax, State: cfg.Shared, Limits: cfg.SharedLimits,
 	})
-	m.loading = newLoading(m.facts)
 	m.opinions = opinion.New(cfg.ID, &detector{swim: m.swim}, &m.out)
 
 	m.metaSync = metaSync{swim: m.swim, metadata: m.metadata, out: &m.out, drops: &m.drops, in: &m.in, payloadMax: cfg.PayloadMax}

@@ -231,12 +231,10 @@ func (m *Machine) dispatch(now Time, from Peer, broadcasts *broadcast.Machine, t
 		if err = in.roots.Decode(body); err == nil {
 			m.facts.OnRoots(now, from, &in.roots)
 			m.compareRoots(now, from, in.roots)
-			m.loading.expect(in.roots.Context)
 		}
 	case wire.TypeFactWrite, wire.TypeVector, wire.TypeRange, wire.TypeSketchWant, wire.TypeSketch, wire.TypeDots, wire.TypeRound,
 		wire.TypeSlices, wire.TypeGist:
 		err = m.facts.Receive(now, from, t, body)
-		m.loading.check()
 	default:
 		m.drops[dropUnknownType]++ // it is from a later version, and the rest of the payload may be of use
 	}

@@ -12,8 +12,7 @@ const (
 	// Joins take no longer.
 	syncMax = 10 * time.Second
 	// loadMax is how long it waits for the shared facts, which have the nodes that run no agent.
-	// 100,000 facts arrive in less. The wait needs a bound, since two members of a cluster that
-	// writes without pause seldom have the same facts.
+	// 100,000 facts arrive in less.
 	loadMax = 3 * time.Second
 )
 

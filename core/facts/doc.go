@@ -44,6 +44,7 @@
 //
 //	merge.go      applies the writes of others
 //	readers.go    shows readers the former values while this node catches up
+//	loading.go    says whether a node that has started without facts still waits for them
 //	write.go      makes the writes of this node
 //	pace.go       how fast it may write
 //

@@ -34,6 +34,7 @@ func (s *Store) Receive(now member.Time, from effect.Peer, t wire.Type, body []b
 				s.readers.hold(now, from.ID)
 			}
 			s.onRange(now, from, &m)
+			s.loading.onRange(now, len(body))
 		}
 	case wire.TypeSlices:
 		var m wire.SliceHashes
@@ -102,11 +103,14 @@ func (s *Store) OnRoots(now member.Time, from effect.Peer, r *wire.Roots) {
 		hash, members, _ := s.cfg.Members.Set()
 		s.round.seen.note(hash, members)
 	}
-	if r.Context == s.context.hash {
+	switch begins := s.loading.onRoots(now, from, r.Context); {
+	case r.Context == s.context.hash:
 		s.onAgreement(now, from, r.Content)
-		return
+	case begins && from.Lane == effect.Stream: // the answer to a join: ask at once, also if this node has just written
+		s.exchange.begin(now, from)
+	default:
+		s.exchange.onDifference(now, from)
 	}
-	s.exchange.onDifference(now, from)
 }
 
 // onAgreement handles the roots of a peer that knows the same writes. Its keys must then hold the

@@ -72,6 +72,7 @@ type Store struct {
 
 	// what it does for its readers and writers, and with others
 	readers  readers
+	loading  loading
 	writer   writer
 	exchange exchange
 	audit    audit
@@ -111,6 +112,7 @@ func New(now member.Time, cfg Config) *Store {
 	if cfg.State != nil {
 		s.restore(now, cfg.State)
 	}
+	s.loading.empty = s.context.hash == 0
 	s.SetEpoch(now, cfg.Epoch)
 	return s
 }
@@ -126,6 +128,7 @@ func (s *Store) connect(now member.Time) {
 	}
 	s.merger = merger{cfg: cfg, drops: drops, clock: &s.clock, own: &s.own, keys: &s.keys, context: &s.context}
 	s.readers = readers{keys: &s.keys}
+	s.loading = loading{context: &s.context, readers: &s.readers}
 	s.writer = writer{
 		cfg: cfg, clock: &s.clock, own: &s.own, keys: &s.keys, context: &s.context, readers: &s.readers,
 		pace: newPace(now, cfg.Limits.Rate),
@@ -247,6 +250,10 @@ func (s *Store) Edition() uint64 { return s.readers.edition() }
 
 // Holding reports whether readers still see an earlier state, since this node is catching up.
 func (s *Store) Holding() bool { return s.readers.holding() }
+
+// LoadingUntil returns until when this node, which has started without facts, waits for those of a
+// peer. It returns 0 or a past time if the node does not wait.
+func (s *Store) LoadingUntil() member.Time { return s.loading.until }
 
 // ShowsAll reports whether readers see each write that a vector names, or a later one of the same
 // key.
