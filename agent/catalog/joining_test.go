@@ -33,6 +33,11 @@ func TestANewCatalogueWaitsForTheSharedFacts(t *testing.T) {
 			t.Fatal("a catalogue is complete while its node is loading")
 		}
 		c.must(c.RegisterNode(t.Context(), External{Node: Node{Name: "nas", Address: "10.0.0.9"}, Service: &Service{Name: "db"}}))
+		c.pass(time.Second)
+		soon.mu.Lock()
+		soon.hosts.drop("node/nas") // as if its watch of the facts had not come that far yet
+		soon.indexes.settle()
+		soon.mu.Unlock()
 		node.loaded.Store(true)
 		soon.WaitSynced(t.Context())
 		if names, _ := soon.Names(); len(names) != 1 || never.Synced() {
