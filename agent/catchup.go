@@ -73,11 +73,6 @@ func caughtUp(lag hearsay.Lag, since time.Duration) bool {
 // wait returns when the shared facts can be read, or ctx ends.
 func (c *catchUp) wait(ctx context.Context) {
 	select {
-	case <-c.done: // the usual case, which needs no timer
-		return
-	default:
-	}
-	select {
 	case <-c.done:
 	case <-ctx.Done():
 	case <-time.After(joinWait - time.Since(c.begun)):

@@ -9,7 +9,7 @@ import (
 	"github.com/hearsay-gossip/hearsay"
 )
 
-// starting is a node that joins its cluster and syncs with a member at set times after its start.
+// starting is a node that joins its cluster, and has the same facts as a member, at set times after its start.
 type starting struct {
 	begun         time.Time
 	joins, agrees time.Duration
@@ -32,7 +32,7 @@ func (s *starting) Lag() hearsay.Lag {
 	return lag
 }
 
-// Reads wait until the facts are synced, because clients treat a missing key as deleted.
+// Reads wait until a member has the same facts, because clients treat a missing key as deleted.
 func TestFactsAreReadOnceTheyAreCompared(t *testing.T) {
 	const s, never = time.Second, time.Hour
 	some, loading := hearsay.Lag{Facts: 1}, hearsay.Lag{Loading: true}

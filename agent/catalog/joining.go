@@ -11,8 +11,8 @@ const (
 	// syncMax is how long it waits, after it has met a member, for all that this member knows.
 	// Joins take no longer.
 	syncMax = 10 * time.Second
-	// loadMax is how long it waits for the shared facts, which have the nodes that run no agent.
-	// 100,000 facts arrive in less.
+	// loadMax is how long it waits for the shared facts, in which nodes without an agent are
+	// stored. That is enough for some 100,000 facts.
 	loadMax = 3 * time.Second
 )
 

@@ -7,9 +7,9 @@ import (
 	"github.com/hearsay-gossip/hearsay/member"
 )
 
-// loading follows a node that has started without facts while it gets those of a peer. It ends when
-// the node has what the peer told of, when a large answer is complete, or when ranges stop coming.
-// The first alone is not enough: while others write, the node may never have exactly those writes.
+// loading is the time in which a node that has started without facts gets those of a peer. It ends
+// when the context roots of the two are equal. They may never be equal while members write, so it
+// also ends when a large answer is complete, or when no more ranges arrive.
 type loading struct {
 	context *context
 	readers *readers
@@ -49,7 +49,7 @@ func (l *loading) onRange(now member.Time, size int) {
 	l.endIf(l.want == l.context.hash)
 }
 
-// endIf ends the loading if it is complete, and readers see what has come.
+// endIf ends the loading if complete is true, unless readers still see an earlier state.
 func (l *loading) endIf(complete bool) {
 	if complete && !l.readers.holding() {
 		l.until = 0
