@@ -6,7 +6,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/hearsay-gossip/hearsay/internal/seeding"
+	"github.com/hearsay-gossip/hearsay/internal/node/seeding"
 )
 
 // The name that a node advertises may resolve to another address while the node runs.

@@ -18,8 +18,8 @@ import (
 
 	"github.com/hearsay-gossip/hearsay/core"
 	"github.com/hearsay-gossip/hearsay/core/broadcast"
-	"github.com/hearsay-gossip/hearsay/internal/advertise"
-	"github.com/hearsay-gossip/hearsay/internal/resolve"
+	"github.com/hearsay-gossip/hearsay/internal/node/advertise"
+	"github.com/hearsay-gossip/hearsay/internal/node/resolve"
 	"github.com/hearsay-gossip/hearsay/member"
 	"github.com/hearsay-gossip/hearsay/seal"
 	"github.com/hearsay-gossip/hearsay/transport"

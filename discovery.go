@@ -1,7 +1,7 @@
 package hearsay
 
 import (
-	"github.com/hearsay-gossip/hearsay/internal/driver"
+	"github.com/hearsay-gossip/hearsay/internal/node/driver"
 	"github.com/hearsay-gossip/hearsay/member"
 )
 

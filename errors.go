@@ -5,9 +5,9 @@ import (
 
 	"github.com/hearsay-gossip/hearsay/core/broadcast"
 	"github.com/hearsay-gossip/hearsay/core/metadata"
-	"github.com/hearsay-gossip/hearsay/internal/driver"
-	"github.com/hearsay-gossip/hearsay/internal/resolve"
-	"github.com/hearsay-gossip/hearsay/internal/streams"
+	"github.com/hearsay-gossip/hearsay/internal/node/driver"
+	"github.com/hearsay-gossip/hearsay/internal/node/resolve"
+	"github.com/hearsay-gossip/hearsay/internal/node/streams"
 	"github.com/hearsay-gossip/hearsay/view"
 )
 

@@ -4,8 +4,8 @@ import (
 	"context"
 	"iter"
 
-	"github.com/hearsay-gossip/hearsay/internal/drops"
-	"github.com/hearsay-gossip/hearsay/internal/feed"
+	"github.com/hearsay-gossip/hearsay/internal/node/drops"
+	"github.com/hearsay-gossip/hearsay/internal/node/feed"
 	"github.com/hearsay-gossip/hearsay/view"
 )
 

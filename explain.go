@@ -3,7 +3,7 @@ package hearsay
 import (
 	"fmt"
 
-	"github.com/hearsay-gossip/hearsay/internal/driver"
+	"github.com/hearsay-gossip/hearsay/internal/node/driver"
 	"github.com/hearsay-gossip/hearsay/member"
 	"github.com/hearsay-gossip/hearsay/view"
 )

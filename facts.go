@@ -4,7 +4,7 @@ import (
 	"iter"
 
 	"github.com/hearsay-gossip/hearsay/core/facts"
-	"github.com/hearsay-gossip/hearsay/internal/driver"
+	"github.com/hearsay-gossip/hearsay/internal/node/driver"
 	"github.com/hearsay-gossip/hearsay/view"
 )
 

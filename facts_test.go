@@ -16,7 +16,7 @@ import (
 
 	"github.com/hearsay-gossip/hearsay/core"
 	corefacts "github.com/hearsay-gossip/hearsay/core/facts"
-	"github.com/hearsay-gossip/hearsay/internal/driver"
+	"github.com/hearsay-gossip/hearsay/internal/node/driver"
 )
 
 // show returns facts as "key=value key=value".

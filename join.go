@@ -7,8 +7,8 @@ import (
 	"net/netip"
 
 	"github.com/hearsay-gossip/hearsay/core"
-	"github.com/hearsay-gossip/hearsay/internal/driver"
-	"github.com/hearsay-gossip/hearsay/internal/resolve"
+	"github.com/hearsay-gossip/hearsay/internal/node/driver"
+	"github.com/hearsay-gossip/hearsay/internal/node/resolve"
 	"github.com/hearsay-gossip/hearsay/view"
 )
 

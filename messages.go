@@ -7,9 +7,9 @@ import (
 	"slices"
 
 	"github.com/hearsay-gossip/hearsay/core"
-	"github.com/hearsay-gossip/hearsay/internal/driver"
-	"github.com/hearsay-gossip/hearsay/internal/drops"
-	"github.com/hearsay-gossip/hearsay/internal/feed"
+	"github.com/hearsay-gossip/hearsay/internal/node/driver"
+	"github.com/hearsay-gossip/hearsay/internal/node/drops"
+	"github.com/hearsay-gossip/hearsay/internal/node/feed"
 	"github.com/hearsay-gossip/hearsay/view"
 )
 

@@ -12,7 +12,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/hearsay-gossip/hearsay/internal/driver"
+	"github.com/hearsay-gossip/hearsay/internal/node/driver"
 )
 
 func TestMetadataIsSeenByAll(t *testing.T) {

@@ -1,7 +1,7 @@
 package hearsay
 
 import (
-	"github.com/hearsay-gossip/hearsay/internal/drops"
+	"github.com/hearsay-gossip/hearsay/internal/node/drops"
 	"github.com/hearsay-gossip/hearsay/member"
 	"github.com/hearsay-gossip/hearsay/view"
 )

@@ -13,7 +13,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/hearsay-gossip/hearsay/internal/seeding"
+	"github.com/hearsay-gossip/hearsay/internal/node/seeding"
 	"github.com/hearsay-gossip/hearsay/member"
 )
 

@@ -5,7 +5,7 @@ import (
 	"fmt"
 
 	"github.com/hearsay-gossip/hearsay/core"
-	"github.com/hearsay-gossip/hearsay/internal/outgoing"
+	"github.com/hearsay-gossip/hearsay/internal/node/outgoing"
 	"github.com/hearsay-gossip/hearsay/member"
 )
 

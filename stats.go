@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/hearsay-gossip/hearsay/core/broadcast"
-	"github.com/hearsay-gossip/hearsay/internal/driver"
+	"github.com/hearsay-gossip/hearsay/internal/node/driver"
 	"github.com/hearsay-gossip/hearsay/view"
 )
 

@@ -9,8 +9,8 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/hearsay-gossip/hearsay/internal/driver"
-	"github.com/hearsay-gossip/hearsay/internal/streams"
+	"github.com/hearsay-gossip/hearsay/internal/node/driver"
+	"github.com/hearsay-gossip/hearsay/internal/node/streams"
 	"github.com/hearsay-gossip/hearsay/seal"
 	"github.com/hearsay-gossip/hearsay/transport/mem"
 )

@@ -12,7 +12,7 @@ import (
 	"sync/atomic"
 
 	"github.com/hearsay-gossip/hearsay"
-	"github.com/hearsay-gossip/hearsay/internal/feed"
+	"github.com/hearsay-gossip/hearsay/internal/node/feed"
 )
 
 // Bounds of a log. Tools for Consul expect this number of messages. If they are large, the log

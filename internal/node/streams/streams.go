@@ -15,7 +15,7 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/hearsay-gossip/hearsay/internal/drops"
+	"github.com/hearsay-gossip/hearsay/internal/node/drops"
 	"github.com/hearsay-gossip/hearsay/member"
 	"github.com/hearsay-gossip/hearsay/seal"
 	"github.com/hearsay-gossip/hearsay/transport"

@@ -8,8 +8,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/hearsay-gossip/hearsay/internal/hostaddr"
-	"github.com/hearsay-gossip/hearsay/internal/resolve"
+	"github.com/hearsay-gossip/hearsay/internal/node/hostaddr"
+	"github.com/hearsay-gossip/hearsay/internal/node/resolve"
 )
 
 // fakeResolver knows the addresses of some names.

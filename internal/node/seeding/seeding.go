@@ -14,7 +14,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/hearsay-gossip/hearsay/internal/resolve"
+	"github.com/hearsay-gossip/hearsay/internal/node/resolve"
 	"github.com/hearsay-gossip/hearsay/member"
 )
 

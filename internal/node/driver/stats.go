@@ -7,9 +7,9 @@ import (
 
 	"github.com/hearsay-gossip/hearsay/core"
 	"github.com/hearsay-gossip/hearsay/core/effect"
-	"github.com/hearsay-gossip/hearsay/internal/drops"
-	"github.com/hearsay-gossip/hearsay/internal/membership"
-	"github.com/hearsay-gossip/hearsay/internal/streams"
+	"github.com/hearsay-gossip/hearsay/internal/node/drops"
+	"github.com/hearsay-gossip/hearsay/internal/node/membership"
+	"github.com/hearsay-gossip/hearsay/internal/node/streams"
 	"github.com/hearsay-gossip/hearsay/member"
 	"github.com/hearsay-gossip/hearsay/view"
 )

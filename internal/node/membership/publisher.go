@@ -7,8 +7,8 @@ import (
 	"github.com/hearsay-gossip/hearsay/core"
 	"github.com/hearsay-gossip/hearsay/core/broadcast"
 	"github.com/hearsay-gossip/hearsay/core/effect"
-	"github.com/hearsay-gossip/hearsay/internal/eventlog"
-	"github.com/hearsay-gossip/hearsay/internal/feed"
+	"github.com/hearsay-gossip/hearsay/internal/node/eventlog"
+	"github.com/hearsay-gossip/hearsay/internal/node/feed"
 	"github.com/hearsay-gossip/hearsay/member"
 	"github.com/hearsay-gossip/hearsay/view"
 )

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/hearsay-gossip/hearsay/core"
-	"github.com/hearsay-gossip/hearsay/internal/resolve"
+	"github.com/hearsay-gossip/hearsay/internal/node/resolve"
 	"github.com/hearsay-gossip/hearsay/member"
 	"github.com/hearsay-gossip/hearsay/seal"
 	"github.com/hearsay-gossip/hearsay/transport"

@@ -5,9 +5,9 @@ import (
 	"net/netip"
 
 	"github.com/hearsay-gossip/hearsay/core"
-	"github.com/hearsay-gossip/hearsay/internal/advertise"
-	"github.com/hearsay-gossip/hearsay/internal/misplaced"
-	"github.com/hearsay-gossip/hearsay/internal/streams"
+	"github.com/hearsay-gossip/hearsay/internal/node/advertise"
+	"github.com/hearsay-gossip/hearsay/internal/node/misplaced"
+	"github.com/hearsay-gossip/hearsay/internal/node/streams"
 	"github.com/hearsay-gossip/hearsay/member"
 )
 

@@ -9,8 +9,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/hearsay-gossip/hearsay/internal/hostaddr"
-	"github.com/hearsay-gossip/hearsay/internal/resolve"
+	"github.com/hearsay-gossip/hearsay/internal/node/hostaddr"
+	"github.com/hearsay-gossip/hearsay/internal/node/resolve"
 	"github.com/hearsay-gossip/hearsay/transport"
 )
 

@@ -4,7 +4,7 @@ import (
 	"context"
 
 	"github.com/hearsay-gossip/hearsay/core"
-	"github.com/hearsay-gossip/hearsay/internal/outgoing"
+	"github.com/hearsay-gossip/hearsay/internal/node/outgoing"
 	"github.com/hearsay-gossip/hearsay/view"
 )
 

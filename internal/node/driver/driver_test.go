@@ -16,9 +16,9 @@ import (
 
 	"github.com/hearsay-gossip/hearsay/core"
 	"github.com/hearsay-gossip/hearsay/core/broadcast"
-	"github.com/hearsay-gossip/hearsay/internal/drops"
-	"github.com/hearsay-gossip/hearsay/internal/feed"
-	"github.com/hearsay-gossip/hearsay/internal/outgoing"
+	"github.com/hearsay-gossip/hearsay/internal/node/drops"
+	"github.com/hearsay-gossip/hearsay/internal/node/feed"
+	"github.com/hearsay-gossip/hearsay/internal/node/outgoing"
 	"github.com/hearsay-gossip/hearsay/member"
 	"github.com/hearsay-gossip/hearsay/seal"
 	"github.com/hearsay-gossip/hearsay/transport"

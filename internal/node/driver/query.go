@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"github.com/hearsay-gossip/hearsay/core"
-	"github.com/hearsay-gossip/hearsay/internal/drops"
-	"github.com/hearsay-gossip/hearsay/internal/feed"
+	"github.com/hearsay-gossip/hearsay/internal/node/drops"
+	"github.com/hearsay-gossip/hearsay/internal/node/feed"
 	"github.com/hearsay-gossip/hearsay/view"
 )
 

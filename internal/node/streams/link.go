@@ -7,7 +7,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/hearsay-gossip/hearsay/internal/drops"
+	"github.com/hearsay-gossip/hearsay/internal/node/drops"
 	"github.com/hearsay-gossip/hearsay/member"
 	"github.com/hearsay-gossip/hearsay/seal"
 	"github.com/hearsay-gossip/hearsay/wire"
