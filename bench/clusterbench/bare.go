@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/hearsay-gossip/hearsay/bench/counted"
-	"github.com/hearsay-gossip/hearsay/internal/benchcluster"
+	"github.com/hearsay-gossip/hearsay/internal/command/benchcluster"
 )
 
 func init() {

@@ -1,6 +1,6 @@
 package main
 
-import "github.com/hearsay-gossip/hearsay/internal/benchcluster"
+import "github.com/hearsay-gossip/hearsay/internal/command/benchcluster"
 
 func init() {
 	libraries[benchcluster.Library] = library{

@@ -16,7 +16,7 @@ import (
 	"runtime"
 
 	"github.com/hearsay-gossip/hearsay/bench/internal/command"
-	"github.com/hearsay-gossip/hearsay/internal/benchcluster"
+	"github.com/hearsay-gossip/hearsay/internal/command/benchcluster"
 )
 
 // library is one that can be measured. Each registers itself from the file

@@ -15,7 +15,7 @@ import (
 	"github.com/hashicorp/memberlist"
 
 	"github.com/hearsay-gossip/hearsay/bench/counted"
-	"github.com/hearsay-gossip/hearsay/internal/benchcluster"
+	"github.com/hearsay-gossip/hearsay/internal/command/benchcluster"
 )
 
 func init() {

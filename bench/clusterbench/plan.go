@@ -11,7 +11,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/hearsay-gossip/hearsay/internal/benchcluster"
+	"github.com/hearsay-gossip/hearsay/internal/command/benchcluster"
 )
 
 // plan is what the command line asks for.

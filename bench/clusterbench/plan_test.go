@@ -10,7 +10,7 @@ import (
 
 	"github.com/hearsay-gossip/hearsay/bench/internal/command"
 	"github.com/hearsay-gossip/hearsay/bench/internal/command/commandtest"
-	"github.com/hearsay-gossip/hearsay/internal/benchcluster"
+	"github.com/hearsay-gossip/hearsay/internal/command/benchcluster"
 )
 
 func TestLibrariesTakeTurns(t *testing.T) {

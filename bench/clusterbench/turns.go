@@ -10,7 +10,7 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/hearsay-gossip/hearsay/internal/benchcluster"
+	"github.com/hearsay-gossip/hearsay/internal/command/benchcluster"
 )
 
 // turn is one measurement to make.

@@ -4,7 +4,7 @@ import (
 	"io"
 	"testing"
 
-	"github.com/hearsay-gossip/hearsay/internal/benchcluster"
+	"github.com/hearsay-gossip/hearsay/internal/command/benchcluster"
 	"github.com/hearsay-gossip/hearsay/transport"
 )
 

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/hearsay-gossip/hearsay/internal/tabular"
+	"github.com/hearsay-gossip/hearsay/internal/command/tabular"
 )
 
 // kind says what a figure measures, and so how the figures of many trials are summarized.

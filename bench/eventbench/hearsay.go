@@ -9,7 +9,7 @@ import (
 
 	"github.com/hearsay-gossip/hearsay"
 	"github.com/hearsay-gossip/hearsay/bench/counted"
-	"github.com/hearsay-gossip/hearsay/internal/benchcluster"
+	"github.com/hearsay-gossip/hearsay/internal/command/benchcluster"
 	"github.com/hearsay-gossip/hearsay/seal"
 )
 

@@ -17,7 +17,7 @@ import (
 	"io"
 
 	"github.com/hearsay-gossip/hearsay/bench/internal/command"
-	"github.com/hearsay-gossip/hearsay/internal/benchcluster"
+	"github.com/hearsay-gossip/hearsay/internal/command/benchcluster"
 )
 
 func main() { command.Main(run) }

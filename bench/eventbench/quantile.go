@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/hearsay-gossip/hearsay/internal/tabular"
+	"github.com/hearsay-gossip/hearsay/internal/command/tabular"
 )
 
 // quantile returns the smallest of the sorted values that at least the share p

@@ -9,7 +9,7 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/hearsay-gossip/hearsay/internal/tabular"
+	"github.com/hearsay-gossip/hearsay/internal/command/tabular"
 )
 
 // report is what -json prints.

@@ -11,7 +11,7 @@ import (
 	"github.com/hashicorp/serf/serf"
 
 	"github.com/hearsay-gossip/hearsay/bench/counted"
-	"github.com/hearsay-gossip/hearsay/internal/benchcluster"
+	"github.com/hearsay-gossip/hearsay/internal/command/benchcluster"
 )
 
 func init() {

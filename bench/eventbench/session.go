@@ -8,7 +8,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/hearsay-gossip/hearsay/internal/benchcluster"
+	"github.com/hearsay-gossip/hearsay/internal/command/benchcluster"
 )
 
 // readyPoll is how often to ask whether a cluster is ready. Its start is not

@@ -12,7 +12,7 @@ import (
 
 	"golang.org/x/term"
 
-	"github.com/hearsay-gossip/hearsay/internal/demo"
+	"github.com/hearsay-gossip/hearsay/internal/command/demo"
 )
 
 type demoCmd struct {

@@ -6,9 +6,9 @@ import (
 	"io/fs"
 
 	"github.com/hearsay-gossip/hearsay/agent/ui"
-	"github.com/hearsay-gossip/hearsay/internal/simcmd/clustercmd"
-	"github.com/hearsay-gossip/hearsay/internal/simcmd/spreadcmd"
-	"github.com/hearsay-gossip/hearsay/internal/simcmd/swarmcmd"
+	"github.com/hearsay-gossip/hearsay/internal/command/simcmd/clustercmd"
+	"github.com/hearsay-gossip/hearsay/internal/command/simcmd/spreadcmd"
+	"github.com/hearsay-gossip/hearsay/internal/command/simcmd/swarmcmd"
 )
 
 type simCmd struct {

@@ -6,7 +6,7 @@ import (
 	"errors"
 	"time"
 
-	"github.com/hearsay-gossip/hearsay/internal/benchcluster"
+	"github.com/hearsay-gossip/hearsay/internal/command/benchcluster"
 )
 
 var (

@@ -14,7 +14,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/hearsay-gossip/hearsay/internal/benchcluster"
+	"github.com/hearsay-gossip/hearsay/internal/command/benchcluster"
 	"github.com/hearsay-gossip/hearsay/internal/loopback"
 )
 

@@ -13,7 +13,7 @@ import (
 
 	"github.com/alecthomas/kong"
 
-	"github.com/hearsay-gossip/hearsay/internal/simcmd/swarmcmd"
+	"github.com/hearsay-gossip/hearsay/internal/command/simcmd/swarmcmd"
 	"github.com/hearsay-gossip/hearsay/sim/mutants"
 	"github.com/hearsay-gossip/hearsay/sim/stores"
 	"github.com/hearsay-gossip/hearsay/sim/swarm"
