@@ -1,7 +1,7 @@
 # The architecture as rules: who imports whom (depguard), which modules come in
 # (gomodguard_v2), what the pure core may call (forbidigo), and a few linters
 # for correctness. What linters cannot see (goroutines, map order, package
-# variables) is checked by internal/purity under go test.
+# variables) is checked by internal/lab/purity under go test.
 version: "2"
 
 run:
@@ -183,7 +183,7 @@ linters:
       - {linters: [forbidigo], path-except: "^(core|member|sim|wire)/"}
       # a command shows how long it has taken
       - {linters: [forbidigo], path: "^sim/[a-z]+/run/"}
-      # a test may time itself; internal/tidy forbids it to sleep
+      # a test may time itself; internal/lab/tidy forbids it to sleep
       - {linters: [forbidigo], path: "_test\\.go$"}
       # a deferred Close follows reads, or repeats a Close that was checked
       - {linters: [errcheck], source: "^\\s*defer .*\\.Close\\(\\)"}

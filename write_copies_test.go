@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/hearsay-gossip/hearsay/internal/heap"
+	"github.com/hearsay-gossip/hearsay/internal/lab/heap"
 )
 
 // What an application writes is copied into what the node keeps, and nowhere else on the way there: a

@@ -14,7 +14,7 @@ import (
 	"github.com/hearsay-gossip/hearsay/core/facts"
 	"github.com/hearsay-gossip/hearsay/core/metadata"
 	"github.com/hearsay-gossip/hearsay/core/sketch"
-	"github.com/hearsay-gossip/hearsay/internal/heap"
+	"github.com/hearsay-gossip/hearsay/internal/lab/heap"
 	"github.com/hearsay-gossip/hearsay/member"
 	"github.com/hearsay-gossip/hearsay/wire"
 )

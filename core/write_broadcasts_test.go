@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/hearsay-gossip/hearsay/core/facts"
-	"github.com/hearsay-gossip/hearsay/internal/heap"
+	"github.com/hearsay-gossip/hearsay/internal/lab/heap"
 	"github.com/hearsay-gossip/hearsay/wire"
 )
 

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/hearsay-gossip/hearsay/internal/netlab"
+	"github.com/hearsay-gossip/hearsay/internal/lab/netlab"
 )
 
 // TestAgentsFindTheirAddress: agents on three hosts run without a configured address.

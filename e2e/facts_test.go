@@ -13,7 +13,7 @@ import (
 
 	"github.com/hearsay-gossip/hearsay/client"
 	"github.com/hearsay-gossip/hearsay/client/api"
-	"github.com/hearsay-gossip/hearsay/internal/netlab"
+	"github.com/hearsay-gossip/hearsay/internal/lab/netlab"
 )
 
 // The size of TestSharedFacts. A thorough run takes -facts 100000 -apart 1m.

@@ -16,7 +16,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/hearsay-gossip/hearsay/internal/netlab"
+	"github.com/hearsay-gossip/hearsay/internal/lab/netlab"
 )
 
 // The user and groups of a pod with runAsUser 1000 and fsGroup 2000.

@@ -13,7 +13,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/hearsay-gossip/hearsay/internal/netlab"
+	"github.com/hearsay-gossip/hearsay/internal/lab/netlab"
 )
 
 // serfAgent is an agent of Serf that runs on compat/memberlist.

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/hearsay-gossip/hearsay"
-	"github.com/hearsay-gossip/hearsay/internal/heap"
+	"github.com/hearsay-gossip/hearsay/internal/lab/heap"
 	"github.com/hearsay-gossip/hearsay/seal"
 )
 

@@ -20,7 +20,7 @@ import (
 	"strings"
 
 	"github.com/hearsay-gossip/hearsay/bench/programs/task"
-	"github.com/hearsay-gossip/hearsay/internal/loopback"
+	"github.com/hearsay-gossip/hearsay/internal/lab/loopback"
 )
 
 // program is a folder here, with the memberlist that the program is built with.

@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/hearsay-gossip/hearsay/internal/heap"
+	"github.com/hearsay-gossip/hearsay/internal/lab/heap"
 )
 
 // All nodes keep a copy of every fact, so the memory of a fact beyond its own bytes limits

@@ -13,7 +13,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/hearsay-gossip/hearsay/internal/netlab"
+	"github.com/hearsay-gossip/hearsay/internal/lab/netlab"
 )
 
 // size is how many pods the cluster has: kubectl scale --replicas=10.

@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/hearsay-gossip/hearsay/internal/maelstrom"
+	"github.com/hearsay-gossip/hearsay/internal/lab/maelstrom"
 )
 
 const ms = time.Millisecond

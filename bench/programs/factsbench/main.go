@@ -19,7 +19,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/hearsay-gossip/hearsay/internal/loopback"
+	"github.com/hearsay-gossip/hearsay/internal/lab/loopback"
 )
 
 func main() {

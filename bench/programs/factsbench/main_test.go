@@ -10,7 +10,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/hearsay-gossip/hearsay/internal/loopback"
+	"github.com/hearsay-gossip/hearsay/internal/lab/loopback"
 )
 
 // The program starts itself for each measurement. In a test, the program is the

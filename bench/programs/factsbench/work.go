@@ -9,7 +9,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"github.com/hearsay-gossip/hearsay/internal/loopback"
+	"github.com/hearsay-gossip/hearsay/internal/lab/loopback"
 )
 
 // job is one kind of measurement.

@@ -15,7 +15,7 @@ import (
 	"time"
 
 	"github.com/hearsay-gossip/hearsay/internal/command/benchcluster"
-	"github.com/hearsay-gossip/hearsay/internal/loopback"
+	"github.com/hearsay-gossip/hearsay/internal/lab/loopback"
 )
 
 const (

@@ -14,7 +14,7 @@ import (
 var allowed = map[string]string{}
 
 func TestTreeIsTidy(t *testing.T) {
-	files, err := Tree(filepath.Join("..", ".."))
+	files, err := Tree(filepath.Join("..", "..", ".."))
 	if err != nil {
 		t.Fatal(err)
 	}

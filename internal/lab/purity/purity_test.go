@@ -16,7 +16,7 @@ var pure = []string{"core", "internal/glob", "internal/index", "member", "wire"}
 
 func loader(t *testing.T) *Loader {
 	t.Helper()
-	root, err := filepath.Abs(filepath.Join("..", ".."))
+	root, err := filepath.Abs(filepath.Join("..", "..", ".."))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -45,7 +45,7 @@ func TestCoreIsPure(t *testing.T) {
 
 // Each planted line names its reports in a comment; there are no others.
 func TestPlantedViolationsAreReportedWhereTheyStand(t *testing.T) {
-	const dir = "internal/purity/testdata/planted"
+	const dir = "internal/lab/purity/testdata/planted"
 	reports, err := loader(t).Check(dir)
 	if err != nil {
 		t.Fatal(err)
@@ -78,7 +78,7 @@ func TestPlantedViolationsAreReportedWhereTheyStand(t *testing.T) {
 // planted returns the reports that the comments of a file ask for.
 func planted(t *testing.T, name string) []string {
 	t.Helper()
-	source, err := os.ReadFile(filepath.Join("..", "..", filepath.FromSlash(name)))
+	source, err := os.ReadFile(filepath.Join("..", "..", "..", filepath.FromSlash(name)))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -99,7 +99,7 @@ func planted(t *testing.T, name string) []string {
 }
 
 func TestCleanPackageHasNoReports(t *testing.T) {
-	reports, err := loader(t).Check("internal/purity/testdata/clean")
+	reports, err := loader(t).Check("internal/lab/purity/testdata/clean")
 	if err != nil || len(reports) > 0 {
 		t.Errorf("Check = %v, %v", reports, err)
 	}

@@ -2,7 +2,7 @@
 // per node, lines of JSON on its standard input and output.
 //
 //	go build -o node ./examples/maelstrom
-//	go run ./internal/maelstrom/run -bin ./node -nodes 25 -rate 100 -latency 100ms -time-limit 20s
+//	go run ./internal/lab/maelstrom/run -bin ./node -nodes 25 -rate 100 -latency 100ms -time-limit 20s
 //
 // Arguments after -- are passed to the program. It exits with 1 if the run was not valid and with 2
 // if it could not be run.
@@ -18,7 +18,7 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/hearsay-gossip/hearsay/internal/maelstrom"
+	"github.com/hearsay-gossip/hearsay/internal/lab/maelstrom"
 )
 
 func main() {
