@@ -68,9 +68,30 @@ linters:
             github.com/hearsay-gossip/hearsay/wire]
         core-importers: # the machine has two drivers; view shows it, one example drives a part of it, and one test loses its packets
           list-mode: lax
-          files: ["$all", "!${base-path}/*.go", "!**/internal/{driver,drops,membership,misplaced,outgoing}/**", "!**/core/**", "!**/sim/**", "!**/view/**", "!**/examples/maelstrom/**", "!**/rotation/sim_test.go"]
+          files: ["$all", "!${base-path}/*.go", "!**/internal/node/{driver,drops,membership,misplaced,outgoing}/**", "!**/core/**", "!**/sim/**", "!**/view/**", "!**/examples/maelstrom/**", "!**/rotation/sim_test.go"]
           deny:
             - {pkg: github.com/hearsay-gossip/hearsay/core, desc: only the node and sim drive the machine}
+        node-wing: # see internal/node; agent/recent queues messages as the node does, with feed
+          list-mode: lax
+          files: ["$all", "!${base-path}/*.go", "!**/internal/node/**", "!**/agent/recent/recent.go"]
+          deny:
+            - {pkg: github.com/hearsay-gossip/hearsay/internal/node, desc: see the node through the root API}
+        below-root:
+          list-mode: lax
+          files: ["**/internal/node/**", "!$test"]
+          deny:
+            - {pkg: github.com/hearsay-gossip/hearsay$, desc: the parts of the node are below the root package}
+            - {pkg: github.com/hearsay-gossip/hearsay/agent, desc: the node is below the daemon}
+        command-wing: # see internal/command; victim is the swarm's command in a broken build
+          list-mode: lax
+          files: ["$all", "!**/cmd/**", "!**/internal/{command,lab}/**", "!**/sim/mutants/victim/**"]
+          deny:
+            - {pkg: github.com/hearsay-gossip/hearsay/internal/command, desc: only programs import commands}
+        lab-wing: # see internal/lab
+          list-mode: lax
+          files: ["$all", "!$test", "!**/internal/lab/**"]
+          deny:
+            - {pkg: github.com/hearsay-gossip/hearsay/internal/lab, desc: for tests and benchmarks}
         beside-core: # bytes in, bytes out
           list-mode: lax
           files: ["**/seal/**", "**/snapshot/**", "**/transport/**"]
@@ -87,7 +108,7 @@ linters:
             - {pkg: github.com/hearsay-gossip/hearsay/transport, desc: the simulator is its own network}
         embeddable: # what an application imports brings no third-party module along
           list-mode: strict
-          files: ["${base-path}/*.go", "**/agent/catalog/**", "**/core/**", "**/discover/*.go", "**/epidemic/*.go", "**/internal/{advertise,backpressure,driver,drops,eventlog,feed,gate,hostaddr,index,membership,misplaced,outgoing,reports,resolve,seeding,streams}/**",
+          files: ["${base-path}/*.go", "**/agent/catalog/**", "**/core/**", "**/discover/*.go", "**/epidemic/*.go", "**/internal/{index,node}/**",
             "**/ring/*.go", "**/seal/**", "**/sim/*.go",
             "**/snapshot/**", "**/transport/**", "**/view/**", "!$test", "!**/*test/**"]
           allow: [$gostd, github.com/hearsay-gossip/hearsay, golang.org/x/net, golang.org/x/sys]
