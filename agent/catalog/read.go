@@ -232,3 +232,24 @@ func (r *Reader) ServiceChecks(name string) ([]*Check, uint64) {
 	}
 	return checks, index
 }
+
+// Lost returns the instances of a service that [Reader.Service] leaves out because their nodes are
+// dead or unreachable, in the same order. They are critical. The name "" stands for all services,
+// ordered by name.
+func (r *Reader) Lost(name string) (lost []Instance) {
+	r.mu.RLock()
+	defer r.mu.RUnlock()
+	for _, each := range sortedKeys(r.listings.byName) {
+		if name != "" && each != name {
+			continue
+		}
+		from := len(lost)
+		for _, o := range r.listings.byName[each].offers {
+			if !o.shown() && o.host.dead() {
+				lost = append(lost, o.instance(false))
+			}
+		}
+		slices.SortFunc(lost[from:], compareInstances)
+	}
+	return lost
+}
