@@ -117,6 +117,9 @@ type partWriter struct {
 func (f Facts) parts(ctx context.Context, key string, change func(*partWriter)) (Dot, error) {
 	p := partWriter{facts: f, key: f.prefix + key}
 	err := f.checkKey(key)
+	if f.internal() {
+		err = errors.ErrUnsupported
+	}
 	if err == nil {
 		err = f.replica.Write(ctx, func(m Machine, step func(core.Input)) {
 			p.machine, p.step = m, step

@@ -48,6 +48,8 @@ const (
 	// then the element that was added or removed, the value of the register, or all that this
 	// node had counted in its epoch, in decimal digits. Other members may have a part of that
 	// count: compare before you count it again.
+	//
+	// If Reason is "internal", the write was one of hearsay's own data, and Key is only its namespace.
 	FactOrphaned
 	// SelfRefuted: By accused this node, which denied it.
 	SelfRefuted

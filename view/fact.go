@@ -52,9 +52,9 @@ func (d Dot) String() string { return fmt.Sprintf("%s.%d.%d", d.Origin, d.Epoch,
 
 func dotOf(d wire.Dot) Dot { return Dot{d.Origin, uint64(d.Epoch), d.Seq} }
 
-// read fills in f from an entry, whose key begins with the prefix.
-func (f *Fact) read(e *facts.Entry, revision uint64, prefix string) {
-	f.Key, f.Value = e.Key()[len(prefix):], e.Value()
+// read fills in f from an entry, which belongs to the scope.
+func (f *Fact) read(e *facts.Entry, revision uint64, s *scope) {
+	f.Key, f.Value = s.keyOf(e.Key()), e.Value()
 	dot := e.Dot()
 	f.Dot.Origin, f.Dot.Epoch, f.Dot.Seq = dot.Origin, uint64(dot.Epoch), dot.Seq
 	f.Time = time.UnixMilli(e.Time().Millis())
@@ -64,8 +64,8 @@ func (f *Fact) read(e *facts.Entry, revision uint64, prefix string) {
 	f.Leased, f.Flags, f.Revision = e.Leased(), e.Flags(), revision
 }
 
-func factOf(e *facts.Entry, revision uint64, prefix string) (f Fact) {
-	f.read(e, revision, prefix)
+func factOf(e *facts.Entry, revision uint64, s *scope) (f Fact) {
+	f.read(e, revision, s)
 	return f
 }
 
@@ -81,8 +81,8 @@ func sortLatest(facts []Fact) {
 // FactSnapshot has the facts below a prefix as they were at one moment. It never changes.
 // Reading it takes no lock, and snapshots share their memory.
 type FactSnapshot struct {
-	prefix string
-	view   sorted.View[*facts.Entry]
+	scope
+	view sorted.View[*facts.Entry]
 }
 
 // Get returns the fact under a key.
@@ -94,12 +94,21 @@ func (s FactSnapshot) Get(key string) (f Fact, found bool) {
 // get reads the fact under a key into f, and reports whether there is one. To return the fact
 // instead would copy it, which takes a good part of the time of a read.
 func (s *FactSnapshot) get(key string, f *Fact) bool {
-	e, revision := s.view.Find(s.prefix + key)
+	e, revision := s.find(key)
 	if revision == 0 || !e.Visible() {
 		return false
 	}
-	f.read(e, revision, s.prefix)
+	f.read(e, revision, &s.scope)
 	return true
+}
+
+// find returns the entry of a fact with its revision, which is 0 if there is none.
+func (s *FactSnapshot) find(key string) (*facts.Entry, uint64) {
+	e, revision := s.view.Find(s.stored(key))
+	if revision == 0 || !s.hasFact(e.Key()) {
+		return nil, 0
+	}
+	return e, revision
 }
 
 // entries returns the entries whose keys begin with start and that have a value, each with its
@@ -107,7 +116,7 @@ func (s *FactSnapshot) get(key string, f *Fact) bool {
 func (s FactSnapshot) entries(start string) iter.Seq2[*facts.Entry, uint64] {
 	return func(yield func(*facts.Entry, uint64) bool) {
 		for e, revision := range s.view.Below(s.prefix + start) {
-			if e.Visible() && !yield(e, revision) {
+			if e.Visible() && s.reaches(e.Key()) && !yield(e, revision) {
 				return
 			}
 		}
@@ -122,8 +131,8 @@ func (s FactSnapshot) All() iter.Seq[Fact] { return s.Below("") }
 // sets and registers are not among them.
 func (s FactSnapshot) Below(start string) iter.Seq[Fact] {
 	return func(yield func(Fact) bool) {
-		for e, revision := range s.entries(start) {
-			if !isPart(e.Key()) && !yield(factOf(e, revision, s.prefix)) {
+		for e, revision := range s.view.Below(s.prefix + start) {
+			if e.Visible() && s.hasFact(e.Key()) && !yield(factOf(e, revision, &s.scope)) {
 				return
 			}
 		}
@@ -135,7 +144,7 @@ func (s FactSnapshot) Below(start string) iter.Seq[Fact] {
 // revision changes only when the key is written. While it has none, the revision
 // may grow at any time, and it always grows when the key gets a value.
 func (s FactSnapshot) Revision(key string) uint64 {
-	e, revision := s.view.Find(s.prefix + key)
+	e, revision := s.find(key)
 	if revision == 0 || !e.Visible() {
 		return max(revision, s.view.Lost())
 	}
@@ -144,7 +153,12 @@ func (s FactSnapshot) Revision(key string) uint64 {
 
 // RevisionBelow returns the number of the last change of any key that begins with start. It may
 // also grow when no such key has changed.
-func (s FactSnapshot) RevisionBelow(start string) uint64 { return s.view.Newest(s.prefix + start) }
+func (s FactSnapshot) RevisionBelow(start string) uint64 {
+	if !s.internal() && isPart(s.prefix+start) { // the revision would tell which internal keys exist
+		return s.view.Lost()
+	}
+	return s.view.Newest(s.prefix + start)
+}
 
 // partMark stands between a key and the name of a part. Counters, sets and registers are stored
 // in parts: entries of their own, under the key, partMark and the name of the part.
@@ -156,7 +170,11 @@ func isPart(key string) bool { return strings.Contains(key, partMark) }
 // counter. whole is the key that the part belongs to. kind is "set", "register" or "counter", and
 // empty for a fact. text is what an application has written: the element of the set, the value of
 // the register, or the count in decimal digits. A nil value means that the entry was deleted.
+// Of an internal fact it returns only the namespace, with the kind "internal".
 func wholeOf(key string, value []byte) (whole, kind string, text []byte) {
+	if name, ok := internalOf(key); ok {
+		return name, "internal", nil
+	}
 	whole, part, parted := strings.Cut(key, partMark)
 	if !parted {
 		return whole, "", value

@@ -28,8 +28,8 @@ import (
 // Facts is a small value that may be copied and used concurrently.
 type Facts struct {
 	replica Replica
-	prefix  string // empty, or ends with a slash
-	terms   Terms
+	scope
+	terms Terms
 }
 
 // Terms say how long a written value lasts. The zero value means until it is replaced or
@@ -78,7 +78,7 @@ func FactsOf(r Replica, prefix string) Facts {
 	if prefix != "" {
 		prefix = strings.TrimSuffix(prefix, "/") + "/"
 	}
-	return Facts{replica: r, prefix: prefix}
+	return Facts{replica: r, scope: scope{prefix: prefix}}
 }
 
 // On returns the same facts with other terms, which apply to what is written through the result.
@@ -88,7 +88,7 @@ func (f Facts) On(terms Terms) Facts {
 }
 
 // Snapshot returns the facts as they are now. All that is read from it is of the same moment.
-func (f Facts) Snapshot() FactSnapshot { return FactSnapshot{f.prefix, f.replica.Shared()} }
+func (f Facts) Snapshot() FactSnapshot { return FactSnapshot{f.scope, f.replica.Shared()} }
 
 // Next waits until the facts have changed since the given snapshot, and returns a new snapshot. It
 // returns false if ctx or the node ends first.
@@ -126,7 +126,7 @@ func (f Facts) Put(ctx context.Context, key, value string) (Dot, error) {
 // Delete deletes a key. If the key has no value, nothing is written and the Dot is zero; that is
 // no error. Errors are those of [Facts.Put].
 func (f Facts) Delete(ctx context.Context, key string) (Dot, error) {
-	return f.erase(ctx, key, core.Erase{Key: f.prefix + key})
+	return f.erase(ctx, key, core.Erase{Key: f.stored(key)})
 }
 
 // DeleteAnyway deletes a key even if this node knows of no value, since another member may have
@@ -134,7 +134,7 @@ func (f Facts) Delete(ctx context.Context, key string) (Dot, error) {
 // has returned for all members, none of them has a value that was written before. Errors are
 // those of [Facts.Put].
 func (f Facts) DeleteAnyway(ctx context.Context, key string) (Dot, error) {
-	return f.erase(ctx, key, core.Erase{Key: f.prefix + key, Anyway: true})
+	return f.erase(ctx, key, core.Erase{Key: f.stored(key), Anyway: true})
 }
 
 func (f Facts) erase(ctx context.Context, key string, in core.Erase) (Dot, error) {
@@ -157,7 +157,7 @@ const deleteBatch = 64
 func (f Facts) DeleteBelow(ctx context.Context, start string) (deleted int, err error) {
 	var keys []string
 	for fact := range f.Snapshot().Below(start) {
-		keys = append(keys, f.prefix+fact.Key)
+		keys = append(keys, f.stored(fact.Key))
 	}
 	for batch := range slices.Chunk(keys, deleteBatch) {
 		var refused error
@@ -218,7 +218,7 @@ func (f Facts) CompareAndSwap(_ context.Context, key string, _, _ string) error 
 // write returns the input that writes a value with the terms of f.
 func (f Facts) write(key, value string) (core.Write, error) {
 	in := core.Write{Change: facts.Change{
-		Key: f.prefix + key, Value: value, Flags: f.terms.Flags, TTL: f.terms.TTL, Lease: f.terms.Lease,
+		Key: f.stored(key), Value: value, Flags: f.terms.Flags, TTL: f.terms.TTL, Lease: f.terms.Lease,
 	}}
 	if in.TTL < 0 {
 		return in, ErrTTL
@@ -231,15 +231,4 @@ func (f Facts) written(what, key string, in *core.Write, err error) (Dot, error)
 		return Dot{}, fmt.Errorf("%s fact %q: %w", what, key, err)
 	}
 	return dotOf(in.Dot), nil
-}
-
-// factKeyMax is the longest key of an application, its prefix included. The core accepts longer
-// ones, for the names of parts.
-const factKeyMax = 512
-
-func (f Facts) checkKey(key string) error {
-	if key == "" || len(f.prefix)+len(key) > factKeyMax || isPart(key) {
-		return ErrFactKey
-	}
-	return nil
 }

@@ -55,7 +55,7 @@ func (r Register) Values() []Fact {
 	var values []Fact
 	for _, e := range held {
 		if !past.has(e) {
-			f := factOf(e, 0, now.prefix)
+			f := factOf(e, 0, &now.scope)
 			f.Key = r.key
 			_, f.Value = splitAncestry(f.Value)
 			values = append(values, f)

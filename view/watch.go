@@ -142,10 +142,10 @@ func (w *watcher) marker(kind ChangeKind) Change {
 func (w *watcher) tellEach(yield func(Change) bool) bool {
 	for e, revision := range w.entries() {
 		w.last = e.Key()
-		if w.all && !e.Visible() {
+		if w.all && !e.Visible() || !w.now.reaches(e.Key()) {
 			continue
 		}
-		c := changeOf(e, revision, w.now.prefix)
+		c := changeOf(e, revision, &w.now.scope)
 		if w.alone && c.Fact.Key != w.start {
 			break // the key and its parts come first
 		}
@@ -174,19 +174,19 @@ func (w *watcher) entries() iter.Seq2[*facts.Entry, uint64] {
 	return w.now.view.SinceAfter(since, below, w.last)
 }
 
-func changeOf(e *facts.Entry, revision uint64, prefix string) Change {
-	key, _, part := strings.Cut(e.Key(), partMark)
-	if part {
-		return Change{ChangeMerged, Fact{Key: key[len(prefix):], Revision: revision}}
+func changeOf(e *facts.Entry, revision uint64, s *scope) Change {
+	key, _, part := strings.Cut(e.Key()[len(s.prefix):], partMark)
+	if part && !s.internal() {
+		return Change{ChangeMerged, Fact{Key: key, Revision: revision}}
 	}
 	kind := ChangeDeleted
 	switch {
 	case e.Visible():
-		return Change{ChangeSet, factOf(e, revision, prefix)}
+		return Change{ChangeSet, factOf(e, revision, s)}
 	case e.Expired():
 		kind = ChangeExpired
 	case e.Voided():
 		kind = ChangeVoided
 	}
-	return Change{kind, Fact{Key: key[len(prefix):], Revision: revision}}
+	return Change{kind, Fact{Key: key, Revision: revision}}
 }
