@@ -1,0 +1,275 @@
+package tlsfiles
+
+import (
+	"bytes"
+	"cmp"
+	"crypto/tls"
+	"crypto/x509"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"log/slog"
+	"os"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/hearsay-gossip/hearsay/internal/secretfile"
+)
+
+const (
+	// fileMax bounds a file in bytes. The bundle of all public CAs has a fifth of it.
+	fileMax = 1 << 20
+	// lookEvery is the least time between two reads of the files.
+	lookEvery = time.Second
+)
+
+// File is a file, with the setting that names it in messages.
+type File struct{ Setting, Path string }
+
+func (f File) fail(err error) error { return fmt.Errorf("%s %q: %w", f.Setting, f.Path, err) }
+
+// Config names the files of one end of connections. Each path may be empty.
+type Config struct {
+	// Cert has the own certificate, with those of intermediate CAs. Key has its private key; without
+	// a path, that is in Cert as well.
+	Cert, Key File
+	// CA has the certificates by which the other end is verified.
+	CA File
+	// SystemCAs makes a client trust the CAs of the system besides those in CA. Without a path in
+	// CA it always does.
+	SystemCAs bool
+	// Logger is told of changed files and of problems; nil: nobody is.
+	Logger *slog.Logger
+}
+
+// Validate reports a key without a certificate. It reads no file.
+func (c Config) Validate() error {
+	if c.Key.Path != "" && c.Cert.Path == "" {
+		return fmt.Errorf("%s needs %s", c.Key.Setting, c.Cert.Setting)
+	}
+	return nil
+}
+
+// Store holds what the files contain. Each use reads them again, once a second at most. If they
+// cannot be used then, as between the replacement of a certificate and that of its key, it keeps
+// what it had. It is safe for concurrent use, and has no goroutine.
+type Store struct {
+	cfg Config
+
+	mu      sync.Mutex
+	looked  time.Time
+	read    map[string]content // by path
+	held    *credentials
+	problem string // why the files were refused last; empty if they are in use
+}
+
+// content is what a file held when it was read.
+type content struct {
+	data    []byte
+	pipe    bool   // it can be read only once
+	exposed string // how other users can read it, if they can
+}
+
+// credentials are the parsed files. They are never changed.
+type credentials struct {
+	from       [3][]byte // certificate, key and CA
+	pair       *tls.Certificate
+	pool       *x509.CertPool
+	chain, cas []*x509.Certificate
+}
+
+// Open reads the files. Its errors name the setting, the file and the cause.
+func Open(cfg Config) (*Store, error) {
+	if err := cfg.Validate(); err != nil {
+		return nil, err
+	}
+	if cfg.Key.Path == "" {
+		cfg.Key = File{cfg.Cert.Setting + " without " + cfg.Key.Setting + ",", cfg.Cert.Path}
+	}
+	cfg.Logger = cmp.Or(cfg.Logger, slog.New(slog.DiscardHandler))
+	s := &Store{cfg: cfg, read: make(map[string]content)}
+	if err := s.Reload(); err != nil {
+		return nil, err
+	}
+	return s, nil
+}
+
+// Reload reads the files now.
+func (s *Store) Reload() error {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.load()
+}
+
+// current returns the credentials, after a look at the files if that is due.
+func (s *Store) current() *credentials {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if time.Since(s.looked) < lookEvery {
+		return s.held
+	}
+	if err := s.load(); err == nil {
+		s.problem = ""
+	} else if err.Error() != s.problem {
+		s.problem = err.Error()
+		s.cfg.Logger.Warn("tls files not reloaded; the former ones stay in use", "err", err)
+	}
+	return s.held
+}
+
+func (s *Store) load() error {
+	s.looked = time.Now()
+	var from [3][]byte
+	for i, f := range []File{s.cfg.Cert, s.cfg.Key, s.cfg.CA} {
+		if f.Path != "" && !s.read[f.Path].pipe {
+			c, err := readFile(f.Path)
+			if err != nil {
+				return f.fail(err)
+			}
+			s.read[f.Path] = c
+		}
+		from[i] = s.read[f.Path].data
+	}
+	if s.held != nil && slices.EqualFunc(from[:], s.held.from[:], bytes.Equal) {
+		return nil
+	}
+	fresh, err := s.cfg.parse(from)
+	if err != nil {
+		return err
+	}
+	if s.held != nil {
+		s.cfg.Logger.Info("tls files reloaded", "file", cmp.Or(s.cfg.Cert.Path, s.cfg.CA.Path))
+	}
+	s.held = fresh
+	s.warn()
+	return nil
+}
+
+func readFile(path string) (c content, err error) {
+	f, err := os.Open(path)
+	if err != nil {
+		return c, secretfile.Denied(path, withoutPath(err))
+	}
+	defer f.Close()
+	info, err := f.Stat()
+	if err != nil {
+		return c, withoutPath(err)
+	}
+	if c.data, err = io.ReadAll(io.LimitReader(f, fileMax+1)); err != nil {
+		return c, withoutPath(err)
+	}
+	if len(c.data) > fileMax {
+		return c, fmt.Errorf("the file has more than %d bytes", fileMax)
+	}
+	c.pipe = !info.Mode().IsRegular()
+	c.exposed, err = secretfile.ExposedToAll(f)
+	return c, err
+}
+
+// withoutPath returns the cause of an error about a file, whose name the caller adds.
+func withoutPath(err error) error {
+	if failed, is := errors.AsType[*fs.PathError](err); is {
+		return failed.Err
+	}
+	return err
+}
+
+func (c Config) parse(from [3][]byte) (_ *credentials, err error) {
+	out := &credentials{from: from}
+	if c.Cert.Path != "" {
+		if out.chain, err = parseCertificates(from[0]); err != nil {
+			return nil, c.Cert.fail(err)
+		}
+		key, err := parseKey(from[1])
+		if err != nil {
+			return nil, c.Key.fail(err)
+		}
+		if out.pair = pairOf(out.chain, key); out.pair == nil {
+			return nil, c.Key.fail(fmt.Errorf("the key does not match the certificate of %q in %q", out.chain[0].Subject, c.Cert.Path))
+		}
+	}
+	if c.CA.Path == "" {
+		return out, nil
+	}
+	if out.cas, err = parseCertificates(from[2]); err != nil {
+		return nil, c.CA.fail(err)
+	}
+	out.pool = x509.NewCertPool()
+	if c.SystemCAs {
+		if system, err := x509.SystemCertPool(); err == nil { // a container may have none
+			out.pool = system
+		}
+	}
+	for _, ca := range out.cas {
+		out.pool.AddCert(ca)
+	}
+	return out, nil
+}
+
+// warn logs what is wrong with files that can be used nevertheless. An agent with an expired
+// certificate still has to start: its gossip and its DNS do not depend on that.
+func (s *Store) warn() {
+	report := func(f File, format string, args ...any) {
+		s.cfg.Logger.Warn("problem with a tls file", "err", f.fail(fmt.Errorf(format, args...)))
+	}
+	if exposed := s.read[s.cfg.Key.Path].exposed; exposed != "" {
+		report(s.cfg.Key, "the private key is not secret: %s", exposed)
+	}
+	dates := func(f File, all []*x509.Certificate) {
+		for _, c := range all {
+			if s.looked.After(c.NotAfter) {
+				report(f, "the certificate of %q expired at %s", c.Subject, c.NotAfter.Format(time.RFC3339))
+			} else if s.looked.Before(c.NotBefore) {
+				report(f, "the certificate of %q is not valid before %s", c.Subject, c.NotBefore.Format(time.RFC3339))
+			}
+		}
+	}
+	dates(s.cfg.Cert, s.held.chain)
+	dates(s.cfg.CA, s.held.cas)
+}
+
+// Server returns the configuration of a server for HTTP/2 and HTTP/1.1. It follows the files. With a
+// CA, it requires client certificates.
+func (s *Store) Server() *tls.Config {
+	return &tls.Config{GetConfigForClient: func(*tls.ClientHelloInfo) (*tls.Config, error) {
+		now := s.current()
+		cfg := &tls.Config{
+			Certificates: []tls.Certificate{*now.pair}, NextProtos: []string{"h2", "http/1.1"}, MinVersion: tls.VersionTLS12,
+			SessionTicketsDisabled: true, // so each connection is verified by the files of its time
+		}
+		if now.pool != nil {
+			cfg.ClientAuth, cfg.ClientCAs = tls.RequireAndVerifyClientCert, now.pool
+		}
+		return cfg, nil
+	}}
+}
+
+// Client returns a new configuration for one connection to a server.
+func (s *Store) Client() *tls.Config {
+	now := s.current()
+	cfg := &tls.Config{RootCAs: now.pool, MinVersion: tls.VersionTLS12}
+	if now.pair != nil {
+		cfg.Certificates = []tls.Certificate{*now.pair}
+	}
+	return cfg
+}
+
+// Covers reports whether the own certificate is valid for a host name or an IP address.
+func (s *Store) Covers(host string) bool {
+	pair := s.current().pair
+	return pair != nil && pair.Leaf.VerifyHostname(host) == nil
+}
+
+// Expiring calls yield with the setting of each file of certificates, and the certificate in that
+// file that expires first.
+func (s *Store) Expiring(yield func(setting string, first *x509.Certificate) bool) {
+	now := s.current()
+	each := func(f File, all []*x509.Certificate) bool {
+		return len(all) == 0 || yield(f.Setting, slices.MinFunc(all, func(a, b *x509.Certificate) int { return a.NotAfter.Compare(b.NotAfter) }))
+	}
+	if each(s.cfg.Cert, now.chain) {
+		each(s.cfg.CA, now.cas)
+	}
+}
