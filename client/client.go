@@ -24,6 +24,7 @@ import (
 
 	"github.com/hearsay-gossip/hearsay/client/api"
 	"github.com/hearsay-gossip/hearsay/internal/plaintext"
+	"github.com/hearsay-gossip/hearsay/internal/tlsfiles"
 )
 
 const (
@@ -49,6 +50,13 @@ type Options struct {
 	// calls are bounded by their contexts. If the agent listens on a Unix socket, this client must
 	// connect to it.
 	HTTP *http.Client
+	// CAFile has the CAs that may sign the certificate of the agent. Default: those of the system.
+	CAFile string
+	// ClientCert and ClientKey are the files of a client certificate, for an agent that requires one.
+	// Without ClientKey, the key is in ClientCert.
+	//
+	// These three files are read again when they change. They cannot be combined with HTTP.
+	ClientCert, ClientKey string
 }
 
 // Client talks to one agent. It is safe for concurrent use.
@@ -61,15 +69,18 @@ type Client struct {
 }
 
 // ErrAddr is returned by New for an invalid address.
-var ErrAddr = errors.New("agent address: want host:port, an http URL or unix:///path")
+var ErrAddr = errors.New("agent address: want host:port, an http or https URL, or unix:///path")
 
 // unixScheme begins the address of a socket in the file system.
 const unixScheme = "unix://"
 
-// New returns a client for an agent at "host:port", "http://host:port" or "unix:///path". Agents
-// may have several addresses, separated by commas; then the client uses the first. An empty address
-// stands for that in the environment variable HEARSAY_HTTP, or else for DefaultAddr. It does not
-// contact the agent.
+// New returns a client for an agent at "host:port", "http://host:port", "https://host:port" or
+// "unix:///path". Agents may have several addresses, separated by commas; then the client uses the
+// first. An empty address stands for that in the environment variable HEARSAY_HTTP, or else for
+// DefaultAddr. New does not contact the agent.
+//
+// With a file for TLS in the options, the client prefers an https address, and "host:port" means
+// https. So it sends plaintext over the network only if the address begins with "http://".
 func New(addr string, opts Options) (*Client, error) {
 	if addr == "" {
 		addr = os.Getenv(AddrVariable)
@@ -77,9 +88,7 @@ func New(addr string, opts Options) (*Client, error) {
 	if addr == "" {
 		addr = DefaultAddr
 	}
-	if several := plaintext.List(addr); len(several) > 1 {
-		addr = several[0]
-	}
+	addr = opts.choose(addr)
 	dial := (&net.Dialer{Timeout: dialTimeout}).DialContext
 	path, isSocket := strings.CutPrefix(plaintext.Trim(addr), unixScheme)
 	if isSocket && path != "" {
@@ -91,22 +100,12 @@ func New(addr string, opts Options) (*Client, error) {
 	if err != nil {
 		return nil, err
 	}
-	c := &Client{base: base, addr: base.Host, token: opts.Token, http: opts.HTTP}
+	c := &Client{base: base, addr: base.Host, token: opts.Token}
 	if isSocket {
 		c.addr = unixScheme + path
 	}
-	if c.http == nil {
-		c.http = &http.Client{
-			Transport: &http.Transport{
-				DialContext:           dial,
-				TLSHandshakeTimeout:   dialTimeout,
-				IdleConnTimeout:       time.Minute,
-				MaxIdleConnsPerHost:   4,
-				ForceAttemptHTTP2:     true,
-				ExpectContinueTimeout: time.Second,
-			},
-			CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
-		}
+	if c.http, err = opts.httpClient(dial); err != nil {
+		return nil, err
 	}
 	return c, nil
 }
@@ -221,6 +220,9 @@ func (c *Client) exchange(ctx context.Context, method, path, kind string, body i
 		if ctx.Err() != nil {
 			return nil, fmt.Errorf("%s %s: %w", method, path, ctx.Err())
 		}
+		if _, is := errors.AsType[*tlsfiles.HandshakeError](err); is {
+			return nil, fmt.Errorf("agent at %s: %w", c.addr, cause(err))
+		}
 		return nil, fmt.Errorf("%w at %s: %w", ErrUnavailable, c.addr, cause(err))
 	}
 	if resp.StatusCode >= 300 {
@@ -256,6 +258,9 @@ func problem(resp *http.Response) error {
 	}
 	kind, _, err := mime.ParseMediaType(resp.Header.Get("Content-Type"))
 	if err != nil || kind != "application/json" {
+		if wantsTLS(resp) {
+			refusal.Message = "the agent uses TLS on this port: its address must begin with https://"
+		}
 		return refusal
 	}
 	var p api.Problem

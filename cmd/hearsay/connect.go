@@ -14,9 +14,12 @@ import (
 
 // connection holds the flags that say how to reach an agent.
 type connection struct {
-	HTTP      string        `name:"http" placeholder:"HOST:PORT" env:"HEARSAY_HTTP" help:"HTTP interface of the agent (default ${default_http})."`
-	TokenFile string        `placeholder:"FILE" env:"HEARSAY_TOKEN_FILE" help:"File with the token of the agent."`
-	Timeout   time.Duration `default:"20s" env:"HEARSAY_TIMEOUT" help:"How long to wait for the agent."`
+	HTTP       string        `name:"http" placeholder:"HOST:PORT" env:"HEARSAY_HTTP" help:"HTTP interface of the agent: host:port, https://host:port or unix:///path (default ${default_http})."`
+	TokenFile  string        `placeholder:"FILE" env:"HEARSAY_TOKEN_FILE" help:"File with the token of the agent."`
+	CAFile     string        `name:"ca-file" placeholder:"FILE" env:"HEARSAY_CA_FILE" help:"CAs that may sign the certificate of the agent (default: those of the system)."`
+	ClientCert string        `placeholder:"FILE" env:"HEARSAY_CLIENT_CERT" help:"Client certificate, for an agent that requires one."`
+	ClientKey  string        `placeholder:"FILE" env:"HEARSAY_CLIENT_KEY" help:"Private key of that certificate (default: in the same file)."`
+	Timeout    time.Duration `default:"20s" env:"HEARSAY_TIMEOUT" help:"How long to wait for the agent."`
 }
 
 // connectionVars fill in the help of connection.
@@ -39,7 +42,7 @@ func (c *connection) client(t *terminal) (*client.Client, error) {
 			return nil, err
 		}
 	}
-	cl, err := client.New(c.HTTP, client.Options{Token: token})
+	cl, err := client.New(c.HTTP, client.Options{Token: token, CAFile: c.CAFile, ClientCert: c.ClientCert, ClientKey: c.ClientKey})
 	if err == nil {
 		cl.OnProblem(t.warn)
 	}
