@@ -48,9 +48,7 @@ func (r *Runner) askGRPC(ctx context.Context, d *catalog.Definition) result {
 }
 
 func (r *Runner) callHealth(ctx context.Context, d *catalog.Definition, address, service string) (uint64, error) {
-	transport := &http.Transport{
-		DialContext: r.dialer().DialContext, TLSClientConfig: tlsOf(d), Protocols: new(http.Protocols), DisableKeepAlives: true,
-	}
+	transport := r.tlsDialer(d).Transport(&http.Transport{Protocols: new(http.Protocols), DisableKeepAlives: true}, "h2")
 	to := url.URL{Scheme: "http", Host: address, Path: healthPath}
 	if d.GRPCUseTLS {
 		to.Scheme = "https"

@@ -37,9 +37,7 @@ func (r *Runner) askHTTP(ctx context.Context, d *catalog.Definition) result {
 		req.Header[http.CanonicalHeaderKey(name)] = values
 	}
 	req.Host = req.Header.Get("Host") // empty: that of the URL
-	client := http.Client{Transport: &http.Transport{
-		DialContext: r.dialer().DialContext, TLSClientConfig: tlsOf(d), DisableKeepAlives: true,
-	}}
+	client := http.Client{Transport: r.tlsDialer(d).Transport(&http.Transport{DisableKeepAlives: true})}
 	client.CheckRedirect = func(_ *http.Request, before []*http.Request) error {
 		if !d.FollowRedirects || d.DisableRedirects || len(before) > redirectsMax {
 			return http.ErrUseLastResponse

@@ -1,6 +1,7 @@
 package check
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
 	"errors"
@@ -12,6 +13,7 @@ import (
 	"time"
 
 	"github.com/hearsay-gossip/hearsay/agent/catalog"
+	"github.com/hearsay-gossip/hearsay/internal/tlsfiles"
 )
 
 // errNetwork is returned for an address that checks may not reach.
@@ -43,28 +45,39 @@ func (r *Runner) dialer() *net.Dialer {
 	}}
 }
 
-func tlsOf(d *catalog.Definition) *tls.Config {
-	return &tls.Config{ServerName: d.TLSServerName, InsecureSkipVerify: d.TLSSkipVerify} //nolint:gosec // as the operator asked
+// tlsDialer returns a dialer for one run of a check that may use TLS.
+func (r *Runner) tlsDialer(d *catalog.Definition) *tlsfiles.Dialer {
+	config := func() *tls.Config {
+		cfg := new(tls.Config)
+		if r.cfg.TLS != nil {
+			cfg = r.cfg.TLS()
+		}
+		cfg.ServerName, cfg.InsecureSkipVerify = d.TLSServerName, d.TLSSkipVerify
+		return cfg
+	}
+	// net/http goes on dialing when its request has ended, so a handshake needs a limit of its own.
+	return &tlsfiles.Dialer{
+		Dial: r.dialer().DialContext, Config: config, Timeout: cmp.Or(d.Timeout, askTimeout),
+		Settings: tlsfiles.Settings{CA: "check-ca", Cert: "check-cert"},
+	}
 }
 
 // askTCP passes if a connection can be opened, and secured if that is asked for.
 func (r *Runner) askTCP(ctx context.Context, d *catalog.Definition) result {
+	if d.TCPUseTLS {
+		conn, err := r.tlsDialer(d).Connect(ctx, d.TCP)
+		if err != nil {
+			return critical("TLS with %s: %v", d.TCP, plainly(err))
+		}
+		defer conn.Close()
+		return passing("TLS with %s: success", d.TCP)
+	}
 	conn, err := r.dialer().DialContext(ctx, "tcp", d.TCP)
 	if err != nil {
 		return critical("TCP connect %s: %v", d.TCP, plainly(err))
 	}
 	defer conn.Close()
-	if !d.TCPUseTLS {
-		return passing("TCP connect %s: success", d.TCP)
-	}
-	cfg := tlsOf(d)
-	if cfg.ServerName == "" {
-		cfg.ServerName, _, _ = net.SplitHostPort(d.TCP)
-	}
-	if err := tls.Client(conn, cfg).HandshakeContext(ctx); err != nil {
-		return critical("TLS with %s: %v", d.TCP, plainly(err))
-	}
-	return passing("TLS with %s: success", d.TCP)
+	return passing("TCP connect %s: success", d.TCP)
 }
 
 // askUDP sends an empty datagram. It passes if there is an answer, and also if there is none: only a
@@ -95,6 +108,9 @@ func plainly(err error) error {
 	var op *net.OpError
 	if errors.Is(err, context.DeadlineExceeded) || errors.Is(err, os.ErrDeadlineExceeded) {
 		return errors.New("timed out")
+	}
+	if handshake, is := errors.AsType[*tlsfiles.HandshakeError](err); is {
+		return handshake
 	}
 	if errors.As(err, &op) {
 		return op.Err

@@ -3,6 +3,7 @@ package check
 import (
 	"container/heap"
 	"context"
+	"crypto/tls"
 	"math/rand/v2"
 	"net/netip"
 	"sync"
@@ -25,6 +26,9 @@ type Config struct {
 	// Networks are the networks that checks may reach. Empty: all but link-local and multicast
 	// addresses, where clouds hand out the credentials of a host.
 	Networks []netip.Prefix
+	// TLS returns a new configuration for each connection over TLS, with the CAs to trust and the
+	// client certificate. Nil: the CAs of the system, and no client certificate.
+	TLS func() *tls.Config
 	// Slots is how many checks run at once; default 512. The others wait for their turn.
 	Slots int
 }
