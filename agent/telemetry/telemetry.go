@@ -43,11 +43,20 @@ type Source struct {
 	Replaced func() int
 	// Keys returns how many ring keys the node accepts, and for how long it has sealed with
 	// the present one; nil where traffic is plaintext.
-	Keys    func() (accepted int, age time.Duration)
-	Version string
+	Keys func() (accepted int, age time.Duration)
+	// Certificates returns the certificate that expires first in each file for TLS. It may be nil.
+	Certificates func() []Certificate
+	Version      string
 	// Cluster is the cluster's ID. Insecure is set where traffic is plaintext.
 	Cluster  string
 	Insecure bool
+}
+
+// Certificate is a certificate that the agent uses or trusts.
+type Certificate struct {
+	Setting  string        // that names its file, such as "tls-cert"
+	Left     time.Duration // until it expires; negative afterwards
+	Lifetime time.Duration // from the beginning of its validity to the end
 }
 
 // Handler serves the numbers of a source, of the Go runtime and of the process.
@@ -154,7 +163,9 @@ var (
 
 	httpAnswers = desc("http_answers_total", "Requests answered, by class of status.", "class")
 	httpStreams = desc("http_streams_open", "Streams of events, messages, queries or answers open now.")
-	httpRefused = desc("http_refused_total", "Connections and blocking requests that were refused, since too many were open or no file descriptor was left.", "reason")
+	httpRefused = desc("http_refused_total", "Connections and blocking requests that were refused, since too many were open, no file descriptor was left, or the TLS handshake failed.", "reason")
+	tlsExpiry   = desc("tls_certificate_expiry_seconds", "Time until the first certificate in the file of a setting expires; negative afterwards.", "setting")
+	tlsLifetime = desc("tls_certificate_lifetime_seconds", "Whole period of validity of that certificate.", "setting")
 
 	heldInstances = desc("service_instances_held", "Instances of services that are shown with their former status, since most of their service failed at once.")
 	dnsQueries    = desc("dns_queries_total", "Queries over DNS, by type of record.", "type")
@@ -299,6 +310,12 @@ func (c collector) collectAgent(send func(*prometheus.Desc, prometheus.ValueType
 	if c.Refused != nil {
 		for reason, n := range c.Refused() {
 			send(httpRefused, count, float64(n), reason)
+		}
+	}
+	if c.Certificates != nil {
+		for _, cert := range c.Certificates() {
+			send(tlsExpiry, gauge, cert.Left.Seconds(), cert.Setting)
+			send(tlsLifetime, gauge, cert.Lifetime.Seconds(), cert.Setting)
 		}
 	}
 	if c.HeldInstances != nil {

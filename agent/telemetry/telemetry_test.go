@@ -66,6 +66,7 @@ func source() Source {
 		DNS: func() (queries, answers map[string]uint64, truncated, refusedConns uint64) {
 			return map[string]uint64{"SRV": 601}, map[string]uint64{"nxdomain": 602}, 603, 604
 		},
+		Certificates:  func() []Certificate { return []Certificate{{"tls-cert", 701 * time.Second, 702 * time.Second}} },
 		HeldInstances: func() int { return 605 },
 		Version:       "v1.2.3", Cluster: strings.Repeat("ab", 16),
 	}
