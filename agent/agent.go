@@ -42,6 +42,7 @@ type Agent struct {
 	catalog  *catalog.Catalog
 	checks   *check.Runner
 	files    serviceFiles
+	certs    certificates
 	http     *httpapi.Server
 	dns      *dns.Server // nil: none
 	log      *logtail.Tail
@@ -62,7 +63,7 @@ type Agent struct {
 	closeErr error
 }
 
-// Start opens what the configuration names, in this order: secret, token, data
+// Start opens what the configuration names, in this order: secret, token, certificates, data
 // directory, HTTP address, gossip address. It joins the seeds, and the peers
 // remembered from an earlier run, in the background. The context bounds the
 // start alone.
@@ -103,11 +104,14 @@ func (a *Agent) start(ctx context.Context) error {
 			return err
 		}
 	}
+	if a.certs, err = a.cfg.certificates(); err != nil {
+		return err
+	}
 	nodeCfg, err := a.openState()
 	if err != nil {
 		return err
 	}
-	at, err := listen(ctx, a.cfg.HTTP, a.cfg.HTTPSocketMode)
+	at, err := a.cfg.listen(ctx, a.certs)
 	if err != nil {
 		return err
 	}
@@ -205,6 +209,7 @@ func (a *Agent) serve(at listeners, token string) error {
 	}
 	source.Replaced = func() int { return len(httpapi.Replaced(a.node.Members())) }
 	source.Refused = func() map[string]uint64 { return a.http.Refused() }
+	source.Certificates = a.certs.expiries
 	source.HeldInstances = a.catalog.Held
 	if a.dns != nil {
 		source.DNS = a.dns.Counts
@@ -227,7 +232,7 @@ func (a *Agent) serve(at listeners, token string) error {
 	facts := newCatchUp(a.node)
 	a.running.Go(func() { facts.run(a.ctx) })
 	a.http = httpapi.New(httpapi.Config{
-		Node: a.node, Agent: surface{a}, Metrics: metrics, Recent: a.recent, Logger: a.cfg.Logger,
+		Node: a.node, Agent: surface{a}, Metrics: metrics, Recent: a.recent, Logger: a.cfg.Logger, Certified: a.certs.server.Covers,
 		MessageMax: a.cfg.MaxMessageSize, LastMetaOf: a.node.LastMetaOf, AwaitFacts: facts.wait,
 		Catalog: a.catalog, Synced: a.catalog.Synced, SaveServices: a.disk.saveServices, Reload: a.cfg.OnReload, Log: a.log, Keys: keys,
 		ListLeft: a.cfg.ListLeft, Hosts: a.cfg.HTTPHosts, RequireToken: a.cfg.RequireToken, Pprof: a.cfg.Pprof, Demo: a.cfg.Demo,
@@ -235,7 +240,7 @@ func (a *Agent) serve(at listeners, token string) error {
 	a.http.SetToken(token)
 	for _, l := range at {
 		a.running.Go(func() {
-			if err := a.http.Serve(l); err != nil {
+			if err := l.serve(a.http); err != nil {
 				a.end(fmt.Errorf("http: %w", err))
 			}
 		})
@@ -261,7 +266,7 @@ func (a *Agent) warn(at listeners) {
 	if a.cfg.Security == Dev {
 		log.Warn("development mode: the key is public; any process on this host can read and forge the traffic")
 	}
-	for _, addr := range at.exposed() {
+	for _, addr := range at.exposed(&a.cfg) {
 		if a.cfg.TokenFile == "" {
 			log.Warn("http interface is open to other hosts: they can read; only this host can write, since token-file is not set", "http", addr)
 		} else {

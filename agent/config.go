@@ -106,10 +106,17 @@ type Config struct {
 	// node. One process may use it at a time.
 	DataDir string
 
-	// HTTP is the address of the HTTP interface: "host:port", "unix:///path" for a socket in the
-	// file system, or several of these, separated by commas. Default "127.0.0.1:8500"; port 0 takes
-	// a free one.
+	// HTTP is the address of the HTTP interface: "host:port", "https://host:port" for TLS,
+	// "unix:///path" for a socket in the file system, or several of these, separated by commas.
+	// Default "127.0.0.1:8500"; port 0 takes a free one.
 	HTTP string
+	// TLSCert and TLSKey are the files of the certificate and the private key for the https
+	// addresses. Without TLSKey, the key is in TLSCert. All files for TLS are read again when they
+	// change.
+	TLSCert, TLSKey string
+	// TLSClientCA is a file of CAs. If it is set, clients of the https addresses need a certificate
+	// that one of them has signed.
+	TLSClientCA string
 	// HTTPSocketMode is the permissions of such a socket. Without a token, everybody who may
 	// connect may write. Default [DefaultSocketMode].
 	HTTPSocketMode fs.FileMode
@@ -148,6 +155,11 @@ type Config struct {
 	// CheckNetworks are the networks that checks of services may reach, such as "10.0.0.0/8".
 	// Empty: all but link-local and multicast addresses.
 	CheckNetworks []string
+	// CheckCA is a file of CAs that checks over TLS trust, besides those of the system.
+	CheckCA string
+	// CheckCert and CheckKey are the files of the client certificate that checks over TLS show to a
+	// service that asks for one. Without CheckKey, the key is in CheckCert.
+	CheckCert, CheckKey string
 
 	// LeaveTimeout bounds the goodbye at the end of Run. Default 5 s. A longer time changes little:
 	// members that have not confirmed by then are gone.

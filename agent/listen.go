@@ -2,6 +2,7 @@ package agent
 
 import (
 	"context"
+	"crypto/tls"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -11,27 +12,44 @@ import (
 	"strings"
 	"syscall"
 
+	"github.com/hearsay-gossip/hearsay/agent/httpapi"
+	"github.com/hearsay-gossip/hearsay/agent/internal/httpaddr"
 	"github.com/hearsay-gossip/hearsay/internal/plaintext"
 )
 
-const (
-	// unixScheme begins the address of a socket in the file system.
-	unixScheme = "unix://"
-	// DefaultSocketMode lets nobody but the user of the agent connect to its sockets.
-	DefaultSocketMode fs.FileMode = 0o600
-)
+// DefaultSocketMode lets nobody but the user of the agent connect to its sockets.
+const DefaultSocketMode fs.FileMode = 0o600
 
 // listeners are the sockets of the HTTP interface.
-type listeners []net.Listener
+type listeners []listener
 
-// listen opens all addresses of a setting, which are separated by commas or spaces.
-func listen(ctx context.Context, setting string, mode fs.FileMode) (all listeners, err error) {
-	for _, addr := range plaintext.List(setting) {
-		var l net.Listener
-		if path, isSocket := strings.CutPrefix(addr, unixScheme); isSocket {
-			l, err = listenUnix(ctx, path, mode)
-		} else {
-			l, err = new(net.ListenConfig).Listen(ctx, "tcp", addr)
+type listener struct {
+	net.Listener
+	tls *tls.Config // nil: plaintext
+}
+
+// serve answers requests until the server is shut down.
+func (l listener) serve(s *httpapi.Server) error {
+	if l.tls != nil {
+		return s.ServeTLS(l.Listener, l.tls)
+	}
+	return s.Serve(l.Listener)
+}
+
+// listen opens all addresses of the HTTP interface, which are separated by commas or spaces.
+func (c *Config) listen(ctx context.Context, certs certificates) (all listeners, err error) {
+	for _, addr := range plaintext.List(c.HTTP) {
+		var l listener
+		at, err := httpaddr.Parse(addr)
+		switch {
+		case err != nil:
+		case at.Scheme == httpaddr.Unix:
+			l.Listener, err = listenUnix(ctx, at.Place, c.HTTPSocketMode)
+		default:
+			l.Listener, err = new(net.ListenConfig).Listen(ctx, "tcp", at.Place)
+		}
+		if at.Scheme == httpaddr.HTTPS {
+			l.tls = certs.server.Server()
 		}
 		if err != nil {
 			return nil, errors.Join(explainBind("http", addr, err), all.Close())
@@ -100,10 +118,12 @@ func (ls listeners) tcp() netip.AddrPort {
 	return netip.AddrPort{}
 }
 
-// exposed returns the addresses that other hosts can reach.
-func (ls listeners) exposed() (all []netip.AddrPort) {
+// exposed returns the addresses that other hosts can reach, and that deserve a warning. Those with
+// TLS do not if clients need a token or a certificate.
+func (ls listeners) exposed(c *Config) (all []netip.AddrPort) {
 	for _, l := range ls {
-		if addr, ok := l.Addr().(*net.TCPAddr); ok && !addr.IP.IsLoopback() {
+		guarded := l.tls != nil && c.TokenFile+c.TLSClientCA != ""
+		if addr, ok := l.Addr().(*net.TCPAddr); ok && !addr.IP.IsLoopback() && !guarded {
 			all = append(all, addr.AddrPort())
 		}
 	}
@@ -116,7 +136,9 @@ func (ls listeners) String() string {
 	for _, l := range ls {
 		addr := l.Addr().String()
 		if l.Addr().Network() == "unix" {
-			addr = unixScheme + addr
+			addr = httpaddr.Unix + addr
+		} else if l.tls != nil {
+			addr = httpaddr.HTTPS + addr
 		}
 		all = append(all, addr)
 	}
@@ -130,20 +152,17 @@ func (c *Config) validateHTTP() error {
 	if len(all) == 0 {
 		errs = append(errs, fmt.Errorf("http %q: want an address", c.HTTP))
 	}
+	https := false
 	for _, addr := range all {
-		if path, isSocket := strings.CutPrefix(addr, unixScheme); isSocket {
-			if path == "" {
-				errs = append(errs, fmt.Errorf("http %q: want %s and a path", addr, unixScheme))
-			}
-			continue
+		at, err := httpaddr.Parse(addr)
+		if err != nil {
+			errs = append(errs, fmt.Errorf("http %q: %w", addr, err))
+		} else if c.Security == Dev && at.Scheme != httpaddr.Unix {
+			errs = append(errs, loopbackOnly("http", at.Place))
 		}
-		if _, _, err := net.SplitHostPort(addr); err != nil {
-			errs = append(errs, fmt.Errorf("http %q: want host:port, or %s and a path: %w", addr, unixScheme, err))
-		}
-		if c.Security == Dev {
-			errs = append(errs, loopbackOnly("http", addr))
-		}
+		https = https || at.Scheme == httpaddr.HTTPS
 	}
+	errs = append(errs, c.validateTLS(https))
 	if c.HTTPSocketMode&^fs.ModePerm != 0 {
 		errs = append(errs, fmt.Errorf("http-socket-mode %v: want permissions, such as 0660", c.HTTPSocketMode))
 	}

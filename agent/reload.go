@@ -21,13 +21,14 @@ type Reload struct {
 // reloadJoin bounds the join of new seeds.
 const reloadJoin = 10 * time.Second
 
-// Reload applies new settings, and reads the definitions of services and the file of the ring
-// again. If one of these fails, it stays as it was.
+// Reload applies new settings, and reads the definitions of services, the files for TLS and the file
+// of the ring again. If one of these fails, it stays as it was.
 func (a *Agent) Reload(r Reload) error {
 	var errs []error
 	if err := a.reloadToken(r.TokenFile); err != nil {
 		errs = append(errs, err)
 	}
+	errs = append(errs, a.certs.reload())
 	if a.keys != nil {
 		a.keys.Look()
 	}

@@ -20,6 +20,7 @@ import (
 	"github.com/pelletier/go-toml/v2/unstable"
 
 	"github.com/hearsay-gossip/hearsay"
+	"github.com/hearsay-gossip/hearsay/agent/internal/httpaddr"
 	"github.com/hearsay-gossip/hearsay/internal/plaintext"
 	"github.com/hearsay-gossip/hearsay/member"
 )
@@ -49,6 +50,9 @@ type file struct {
 	HTTP          *string  `toml:"http"`
 	HTTPMode      *string  `toml:"http-socket-mode"`
 	HTTPHosts     []string `toml:"http-hosts"`
+	TLSCert       *string  `toml:"tls-cert"`
+	TLSKey        *string  `toml:"tls-key"`
+	TLSClientCA   *string  `toml:"tls-client-ca"`
 	TokenFile     *string  `toml:"token-file"`
 	RequireToken  *bool    `toml:"require-token"`
 	Pprof         *bool    `toml:"pprof"`
@@ -60,6 +64,9 @@ type file struct {
 	ServiceDir    *string  `toml:"service-dir"`
 	CheckCommands *bool    `toml:"check-commands"`
 	CheckNetworks []string `toml:"check-networks"`
+	CheckCA       *string  `toml:"check-ca"`
+	CheckCert     *string  `toml:"check-cert"`
+	CheckKey      *string  `toml:"check-key"`
 	LeaveTimeout  *string  `toml:"leave-timeout"`
 	ListLeft      *string  `toml:"list-left"`
 	LogLevel      *string  `toml:"log-level"`
@@ -236,11 +243,8 @@ func Keys() []string {
 // httpAddrs checks addresses of the HTTP interface: one or several, over TCP or in the file system.
 func httpAddrs(v string) error {
 	for _, addr := range plaintext.List(v) {
-		if path, isSocket := strings.CutPrefix(addr, "unix://"); isSocket && path != "" {
-			continue
-		}
-		if err := hostPort(addr); err != nil {
-			return fmt.Errorf("%w, or unix:///path", err)
+		if _, err := httpaddr.Parse(addr); err != nil {
+			return err
 		}
 	}
 	return nil

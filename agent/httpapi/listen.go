@@ -7,6 +7,7 @@ import (
 	"net/http"
 	"net/netip"
 	"sync"
+	"sync/atomic"
 )
 
 const (
@@ -35,6 +36,15 @@ func Bound(l net.Listener) net.Listener { return bound(l, newRefusals(slog.New(s
 
 func bound(l net.Listener, refused *refusals) *boundListener {
 	return &boundListener{Listener: l, here: connsHere, perIP: make(map[netip.Addr]int), refused: refused}
+}
+
+// bound returns a listener with the limits of this server.
+func (s *Server) bound(l net.Listener) net.Listener {
+	to := bound(l, s.refused)
+	if s.cfg.connsHere > 0 {
+		to.here = s.cfg.connsHere
+	}
+	return to
 }
 
 type boundListener struct {
@@ -67,7 +77,7 @@ func (l *boundListener) Accept() (net.Conn, error) {
 		if tcp, ok := conn.(*net.TCPConn); ok {
 			_ = tcp.SetWriteBuffer(sendBuffer) // without it slow readers are cut off sooner
 		}
-		return &boundConn{Conn: conn, place: place, release: sync.OnceFunc(func() { l.release(ip, place) })}, nil
+		return &boundConn{Conn: conn, of: l, place: place, release: sync.OnceFunc(func() { l.release(ip, place) })}, nil
 	}
 }
 
@@ -125,8 +135,19 @@ func (l *boundListener) release(ip netip.Addr, p place) {
 // boundConn is a connection that counts against the limits until it is closed.
 type boundConn struct {
 	net.Conn
+	of      *boundListener
 	place   place
 	release func()
+	spoke   atomic.Bool // the client has sent something
+}
+
+// Read implements net.Conn.
+func (c *boundConn) Read(b []byte) (int, error) {
+	n, err := c.Conn.Read(b)
+	if n > 0 {
+		c.spoke.Store(true)
+	}
+	return n, err
 }
 
 // Close implements net.Conn.

@@ -21,7 +21,8 @@ const (
 )
 
 // pace sets a deadline for each part of the body that a handler reads, and of the answer that it
-// writes. There is none while the handler does neither.
+// writes. There is none while the handler does neither: HTTP/2 ends a request when its deadline
+// passes, even if nothing is being read or written.
 func pace(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		// Errors of setting deadlines are ignored: they mean that the connection is closed, which
@@ -30,7 +31,7 @@ func pace(next http.Handler) http.Handler {
 		if r.Body == nil || r.Body == http.NoBody {
 			_ = paced.control.SetReadDeadline(time.Time{})
 		} else {
-			r.Body = &pacedBody{ReadCloser: r.Body, control: paced.control}
+			r.Body = &pacedBody{ReadCloser: r.Body, control: paced.control, timed: r.ProtoMajor >= 2}
 		}
 		next.ServeHTTP(paced, r)
 		paced.extend() // for the buffered data that the server writes after the handler
@@ -45,8 +46,11 @@ type pacedWriter struct {
 
 func (w *pacedWriter) extend() { _ = w.control.SetWriteDeadline(time.Now().Add(partTimeout)) }
 
+func (w *pacedWriter) rest() { _ = w.control.SetWriteDeadline(time.Time{}) }
+
 // Write implements http.ResponseWriter.
 func (w *pacedWriter) Write(b []byte) (n int, err error) {
+	defer w.rest()
 	for {
 		w.extend()
 		wrote, err := w.ResponseWriter.Write(b[n:min(n+partMax, len(b))])
@@ -56,6 +60,13 @@ func (w *pacedWriter) Write(b []byte) (n int, err error) {
 	}
 }
 
+// FlushError is for http.ResponseController.
+func (w *pacedWriter) FlushError() error {
+	w.extend()
+	defer w.rest()
+	return w.control.Flush()
+}
+
 // Unwrap is for http.ResponseController.
 func (w *pacedWriter) Unwrap() http.ResponseWriter { return w.ResponseWriter }
 
@@ -63,6 +74,7 @@ func (w *pacedWriter) Unwrap() http.ResponseWriter { return w.ResponseWriter }
 type pacedBody struct {
 	io.ReadCloser
 	control *http.ResponseController
+	timed   bool          // a deadline also ends the body between two reads
 	left    int           // bytes left of the current part
 	time    time.Duration // time left for the current part
 }
@@ -77,7 +89,7 @@ func (b *pacedBody) Read(into []byte) (int, error) {
 	n, err := b.ReadCloser.Read(into[:min(len(into), b.left)])
 	b.left -= n
 	b.time -= time.Since(begun)
-	if errors.Is(err, io.EOF) { // from now on the client waits
+	if errors.Is(err, io.EOF) || b.timed { // after the end of the body the client waits
 		_ = b.control.SetReadDeadline(time.Time{})
 	}
 	return n, err

@@ -72,6 +72,9 @@ func (s *Server) hostAllowed(r *http.Request) bool {
 		return true // browsers cannot connect to such a socket
 	}
 	host := canonicalHost(r.Host)
+	if r.TLS != nil && s.cfg.Certified != nil && s.cfg.Certified(host) {
+		return true
+	}
 	if ip, err := netip.ParseAddr(strings.Trim(host, "[]")); err == nil {
 		return ip.IsLoopback() || ip.Unmap() == localIP(r) || s.hosts[host]
 	}

@@ -8,9 +8,10 @@ import (
 
 // refusal reasons: why a client got no answer, or not the one that it wanted.
 const (
-	refusedAccept = iota // Accept failed
-	refusedConn          // closed, since too many connections were open
-	refusedWait          // a request on a spare connection wanted to block
+	refusedAccept    = iota // Accept failed
+	refusedConn             // closed, since too many connections were open
+	refusedWait             // a request on a spare connection wanted to block
+	refusedHandshake        // TLS failed
 	refusedEnd
 )
 
@@ -54,5 +55,6 @@ func (s *Server) Refused() map[string]uint64 {
 	defer r.mu.Unlock()
 	return map[string]uint64{
 		"accept_error": r.all[refusedAccept].count, "connection": r.all[refusedConn].count, "wait": r.all[refusedWait].count,
+		"tls_handshake": r.all[refusedHandshake].count,
 	}
 }

@@ -95,6 +95,9 @@ type Config struct {
 	// Hosts are names by which tools may call this host, beside localhost and
 	// literal addresses of its own.
 	Hosts []string
+	// Certified reports whether the certificate of the server is valid for a name. Requests over TLS
+	// may use such names, too. It may be nil.
+	Certified func(host string) bool
 	// ListLeft is for how long lists show members that have left or were replaced; 0: as long as the
 	// node remembers them.
 	ListLeft time.Duration
@@ -165,19 +168,16 @@ func New(cfg Config) *Server {
 	ctx, cancel := context.WithCancel(context.Background())
 	s.cancel = cancel
 	s.http = http.Server{
-		Handler:           s.count(pace(closeSpare(s.protect(http.HandlerFunc(s.route))))),
+		Handler:           s.count(pace(closeSpare(s.countRequests(s.protect(http.HandlerFunc(s.route)))))),
 		ReadHeaderTimeout: headerTimeout,
 		ReadTimeout:       bodyTimeout,
 		IdleTimeout:       idleTimeout,
 		MaxHeaderBytes:    headerMax,
 		BaseContext:       func(net.Listener) context.Context { return ctx },
-		ConnContext: func(ctx context.Context, c net.Conn) context.Context {
-			if bound, ok := c.(*boundConn); ok && bound.place == sparePlace {
-				return context.WithValue(ctx, spareKey{}, true)
-			}
-			return ctx
-		},
-		ErrorLog: slog.NewLogLogger(cfg.Logger.Handler(), slog.LevelDebug),
+		ConnContext:       connContext,
+		ConnState:         s.logHandshake,
+		HTTP2:             http2Config(),
+		ErrorLog:          slog.NewLogLogger(cfg.Logger.Handler(), slog.LevelDebug),
 	}
 	return s
 }
@@ -187,12 +187,10 @@ func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) { s.http.Hand
 
 // Serve answers on a listener, which it closes, until Shutdown; then it returns
 // nil.
-func (s *Server) Serve(l net.Listener) error {
-	to := bound(l, s.refused)
-	if s.cfg.connsHere > 0 {
-		to.here = s.cfg.connsHere
-	}
-	err := s.http.Serve(to)
+func (s *Server) Serve(l net.Listener) error { return s.serve(s.bound(l)) }
+
+func (s *Server) serve(l net.Listener) error {
+	err := s.http.Serve(l)
 	if errors.Is(err, http.ErrServerClosed) {
 		return nil
 	}

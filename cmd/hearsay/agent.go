@@ -51,9 +51,12 @@ type agentCmd struct {
 	Dev      bool   `env:"HEARSAY_DEV" help:"Try hearsay on this host: use a public key, and only loopback addresses."`
 	Insecure bool   `env:"HEARSAY_INSECURE" help:"Send plaintext, which anybody on the network can read and forge."`
 
-	HTTP         string   `name:"http" placeholder:"HOST:PORT" env:"HEARSAY_HTTP" help:"Address of the HTTP interface: host:port, unix:///path, or both, separated by a comma (default ${default_http})."`
+	HTTP         string   `name:"http" placeholder:"HOST:PORT" env:"HEARSAY_HTTP" help:"Address of the HTTP interface: host:port, https://host:port, unix:///path, or several, separated by commas (default ${default_http})."`
 	HTTPMode     string   `name:"http-socket-mode" placeholder:"MODE" env:"HEARSAY_HTTP_SOCKET_MODE" help:"Permissions of a Unix socket in --http (default ${default_http_socket_mode})."`
 	HTTPHosts    []string `name:"http-hosts" placeholder:"NAME" env:"HEARSAY_HTTP_HOSTS" help:"Names of this host that URLs may use, besides localhost and its addresses."`
+	TLSCert      string   `name:"tls-cert" placeholder:"FILE" env:"HEARSAY_TLS_CERT" help:"Certificate for the https addresses in --http, with those of intermediate CAs."`
+	TLSKey       string   `name:"tls-key" placeholder:"FILE" env:"HEARSAY_TLS_KEY" help:"Private key of that certificate (default: in the same file)."`
+	TLSClientCA  string   `name:"tls-client-ca" placeholder:"FILE" env:"HEARSAY_TLS_CLIENT_CA" help:"Require client certificates at the https addresses, signed by a CA in this file."`
 	TokenFile    string   `placeholder:"FILE" env:"HEARSAY_TOKEN_FILE" help:"File with the token that clients need for writes."`
 	RequireToken bool     `env:"HEARSAY_REQUIRE_TOKEN" help:"Require the token for reads as well."`
 	Pprof        bool     `env:"HEARSAY_PPROF" help:"Serve profiles of this process below /debug/pprof/, to this host only."`
@@ -67,6 +70,9 @@ type agentCmd struct {
 	ServiceDir    string   `placeholder:"DIR" env:"HEARSAY_SERVICE_DIR" help:"Directory with definitions of services, in Consul's JSON or HCL."`
 	CheckCommands bool     `env:"HEARSAY_CHECK_COMMANDS" help:"Let checks that are defined in --service-dir run commands."`
 	CheckNetworks []string `placeholder:"CIDR" env:"HEARSAY_CHECK_NETWORKS" help:"Networks that checks may reach (default: all but link-local)."`
+	CheckCA       string   `name:"check-ca" placeholder:"FILE" env:"HEARSAY_CHECK_CA" help:"CAs that checks over TLS trust, besides those of the system."`
+	CheckCert     string   `placeholder:"FILE" env:"HEARSAY_CHECK_CERT" help:"Client certificate for checks over TLS."`
+	CheckKey      string   `placeholder:"FILE" env:"HEARSAY_CHECK_KEY" help:"Private key of that certificate (default: in the same file)."`
 
 	LeaveTimeout time.Duration `default:"5s" env:"HEARSAY_LEAVE_TIMEOUT" help:"How long the agent may take to leave the cluster when it stops."`
 	ListLeft     time.Duration `default:"24h" env:"HEARSAY_LIST_LEFT" help:"How long lists show members that have left or were replaced."`
@@ -128,6 +134,7 @@ func (c *agentCmd) config() (agent.Config, error) {
 		Zone: c.Zone, PairWaits: c.PairWaits, StreamOnly: c.StreamOnly, MembersMax: int(c.MembersMax), MaxMessageSize: int(c.MaxMessageSize),
 		SecretDir: c.Secret, DataDir: c.Data,
 		HTTP: c.HTTP, HTTPHosts: list(c.HTTPHosts), TokenFile: c.TokenFile, RequireToken: c.RequireToken, Pprof: c.Pprof,
+		TLSCert: c.TLSCert, TLSKey: c.TLSKey, TLSClientCA: c.TLSClientCA, CheckCA: c.CheckCA, CheckCert: c.CheckCert, CheckKey: c.CheckKey,
 		DNS: c.DNS, DNSDomain: c.DNSDomain, DNSRecursors: list(c.DNSRecursors), DNSTTLs: list(c.DNSTTLs), DNSPacketMax: c.DNSPacketMax,
 		ServiceDir: c.ServiceDir, CheckCommands: c.CheckCommands, CheckNetworks: list(c.CheckNetworks),
 		LeaveTimeout: c.LeaveTimeout, ListLeft: c.ListLeft, Version: version(),

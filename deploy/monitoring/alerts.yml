@@ -51,6 +51,18 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "the replacement of a ring key has been under way for a day"
+      # Two weeks ahead. A short-lived certificate is renewed later than that, usually after two thirds of its life.
+      - alert: HearsayCertificateExpiring
+        expr: 0 < hearsay_tls_certificate_expiry_seconds < clamp_max(hearsay_tls_certificate_lifetime_seconds / 5, 14 * 86400)
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "a certificate in {{ $labels.setting }} of {{ $labels.instance }} expires in {{ $value | humanizeDuration }}"
+      - alert: HearsayCertificateExpired
+        expr: hearsay_tls_certificate_expiry_seconds <= 0
+        labels: {severity: critical}
+        annotations:
+          summary: "a certificate in {{ $labels.setting }} of {{ $labels.instance }} has expired"
       - alert: HearsayForeignTraffic
         expr: sum without (reason) (rate(hearsay_packets_dropped_total{reason=~"unknown_key|wrong_cluster"}[5m])) > 0
         for: 15m
