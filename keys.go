@@ -11,14 +11,11 @@ import (
 // These methods are for package rotation, with which programs replace their ring keys.
 
 // SetRing makes the node use another ring of the same cluster. From then on the node seals with
-// the primary key of that ring, and refuses what is sealed with a key that is not in it. Streams
-// that are open stay open.
-func (n *Node) SetRing(ring *seal.Ring) error {
-	if err := n.driver.Box.SetRing(ring); err != nil {
-		return err
-	}
-	return n.driver.Proof.SetRing(ring)
-}
+// the primary key of that ring, and refuses what is sealed with a key that is not in it. That
+// includes open streams: nothing more passes one whose peer has proven only a key that is gone, and
+// it is closed within a second, with all that waits for it. If the peer proves a key of the new ring
+// in that time, the stream goes on, and loses nothing.
+func (n *Node) SetRing(ring *seal.Ring) error { return n.driver.SetRing(ring) }
 
 // DeliverKey gives a key of this node's ring to a member, which may be one that this node lists
 // as dead. It returns when the member has the key on disk. The key travels on a TLS connection

@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"io"
 	"net"
+	"slices"
 	"strings"
 
 	"github.com/hearsay-gossip/hearsay/member"
@@ -127,9 +128,14 @@ func readReceipt(from io.Reader) (refusal, err error) {
 // takeKeys is the server's side of a delivery. Its error is always ErrDelivery, unless the
 // other side did not keep to the protocol.
 func (s *Streams) takeKeys(secure *tls.Conn, channel []byte, from member.NodeID) error {
-	key, proven, err := readDelivery(secure, s.ring.Load(), channel)
+	ring := s.ring.Load()
+	key, proven, err := readDelivery(secure, ring, channel)
 	if err != nil {
 		return err
+	}
+	// A sender may wait between its proofs and its key, until the key of its proof is removed.
+	if now := s.ring.Load(); slices.ContainsFunc(ring.keys, func(k *ringKey) bool { return now.find(k.id) == nil }) {
+		proven = false
 	}
 	var why string
 	taken := byte(0)

@@ -59,6 +59,16 @@ type Streams struct {
 type Conn struct {
 	net.Conn
 	peer member.NodeID
+	key  *KeyID // nil on an insecure stream
+}
+
+// Key returns the ring key that the peer has proven, or false on an insecure stream. The owner of the
+// stream must stop using it when that key is removed from the ring.
+func (c *Conn) Key() (KeyID, bool) {
+	if c.key == nil {
+		return KeyID{}, false
+	}
+	return *c.key, true
 }
 
 // Peer returns the node at the other end. On an insecure stream it is only what
@@ -246,7 +256,7 @@ func (s *Streams) call(conn net.Conn) (*Conn, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &Conn{Conn: secure, peer: peer}, nil
+	return &Conn{Conn: secure, peer: peer, key: new(theirs.key())}, nil
 }
 
 // refused returns why a node did not accept our proof: it lacks the key. If it named one
@@ -294,7 +304,7 @@ func (s *Streams) answer(conn net.Conn) (*Conn, error) {
 	if _, err := secure.Write(mine[:]); err != nil || refused != nil {
 		return nil, errors.Join(refused, err)
 	}
-	return &Conn{Conn: secure, peer: peer}, nil
+	return &Conn{Conn: secure, peer: peer, key: new(theirs.key())}, nil
 }
 
 // channelSize is the length of a channel's exported secret: a whole SHA-256.

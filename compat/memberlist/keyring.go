@@ -73,7 +73,8 @@ func (k *Keyring) UseKey(key []byte) error {
 	})
 }
 
-// RemoveKey removes a key; not the primary. A key that is not there changes nothing.
+// RemoveKey removes a key; not the primary. A key that is not there changes nothing. Connections to
+// nodes that have no other key of the ring end within a second.
 func (k *Keyring) RemoveKey(key []byte) error {
 	return k.change(func() error {
 		switch i := k.index(key); {

@@ -40,7 +40,8 @@ type Memberlist struct {
 
 	ctx      context.Context // of the node's life
 	cancel   context.CancelFunc
-	unfollow func() // of the keyring
+	unfollow func()     // of the keyring
+	keying   sync.Mutex // held while the node takes the keys of the keyring
 	once     sync.Once
 }
 
@@ -139,6 +140,7 @@ func (m *Memberlist) run() {
 	messages := m.node.Messages(m.ctx, topics...)
 	if m.config.Keyring != nil {
 		m.unfollow = m.config.Keyring.follow(m.keysChanged)
+		m.keysChanged() // the keyring may have changed while the node started
 	}
 	go m.notifier.run(m.ctx)
 	m.roster.update(m.id)

@@ -34,6 +34,8 @@ func ringOf(label string, keys [][]byte) (*seal.Ring, error) {
 
 // keysChanged makes the node use the present keys of its keyring.
 func (m *Memberlist) keysChanged() {
+	m.keying.Lock() // else a slower call could bring back a key that was removed meanwhile
+	defer m.keying.Unlock()
 	keys := m.config.Keyring.GetKeys()
 	err := errPlain
 	if len(keys) > 0 == m.sealed {

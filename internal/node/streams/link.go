@@ -14,7 +14,7 @@ import (
 )
 
 // link is one stream to a peer. A goroutine reads from it while it is open, and another one
-// writes while frames are queued. The lock of the pool guards the fields after the blank line,
+// writes while frames are queued. The lock of the pool guards the fields after the first blank line,
 // and changes of those before it.
 type link struct {
 	pool    *Pool
@@ -33,6 +33,11 @@ type link struct {
 	delivering bool // a frame waits for the driver
 	unanswered bool // a frame was received, and none was sent since
 	closed     bool
+
+	sealed  bool          // the peer has proven a ring key; false on insecure streams
+	key     seal.KeyID    // that key
+	held    chan struct{} // not nil while the key is not in the ring; see ring.go
+	revoked bool          // it was closed while it was held
 }
 
 // open makes a link usable after its handshake. It returns false if the link or the pool was closed
@@ -53,6 +58,8 @@ func (l *link) open(conn *seal.Conn, raw net.Conn) bool {
 		s.remove(others[0])
 	}
 	s.peers[l.peer] = append(s.peers[l.peer], l)
+	l.key, l.sealed = conn.Key()
+	s.proven(l)
 	s.opened++
 	l.timer = time.AfterFunc(l.idleAfter, l.expire)
 	if l.queue.len() > 0 {
@@ -137,7 +144,7 @@ func (l *link) canClose(now time.Time) bool {
 	if l.unanswered {
 		rest = idleDialled
 	}
-	return l.conn != nil && !l.writing && !l.delivering && now.Sub(l.used) >= rest
+	return l.conn != nil && l.held == nil && !l.writing && !l.delivering && now.Sub(l.used) >= rest
 }
 
 // enqueue adds a frame. The caller holds the pool's lock.
@@ -189,6 +196,9 @@ func (l *link) writeFrame(f outFrame, start *[]byte) error {
 
 func (l *link) writeChunks(b []byte) error {
 	for chunk := range slices.Chunk(b, chunkSize) {
+		if err := l.proceed(); err != nil {
+			return err
+		}
 		if _, err := l.conn.Write(chunk); err != nil {
 			return err
 		}
@@ -228,6 +238,9 @@ func (l *link) read() error {
 		}
 		payload, err := l.payload(size)
 		if err != nil {
+			return err
+		}
+		if err := l.proceed(); err != nil {
 			return err
 		}
 		l.pool.framesReceived.Add(1)

@@ -117,6 +117,10 @@ type Pool struct {
 	queued  int                       // bytes in all queues
 	inbound int                       // accepted streams, including those still in the handshake
 	opened  uint64
+
+	keys    []seal.KeyID // of the ring, the primary one first; nil until the ring changes
+	addrOf  func(member.NodeID) (netip.AddrPort, bool)
+	proving map[member.NodeID]bool // peers to which a link is being opened, for the proof of a key
 }
 
 // destination is the node and the address for which a link was dialled. A zero ID stands for
@@ -128,7 +132,7 @@ type destination struct {
 
 // New returns a pool without streams.
 func New(cfg Config) *Pool {
-	s := &Pool{cfg: cfg}
+	s := &Pool{cfg: cfg, proving: make(map[member.NodeID]bool)}
 	s.clear()
 	return s
 }
@@ -323,7 +327,8 @@ func (s *Pool) evict(dialled bool) bool {
 
 // remove closes a link and removes it from the pool. Its reader ends then. The caller holds mu.
 func (s *Pool) remove(l *link) {
-	l.closed = true
+	l.closed, l.revoked = true, l.revoked || l.held != nil
+	l.release()
 	if l.timer != nil {
 		l.timer.Stop()
 	}
