@@ -53,7 +53,7 @@ var synonyms = map[string]string{
 
 // boundary matches the first and the last line of a PEM block. Package encoding/pem is not used: it
 // skips a damaged block silently, and finds none whose lines were indented or joined.
-var boundary = regexp.MustCompile(`-----(BEGIN|END)\s([A-Z0-9 ]{1,40})-----`)
+var boundary = regexp.MustCompile(`-----(BEGIN|END) ([A-Z0-9 ]{1,40})-----`)
 
 // escapes removes the line ends of a text that was copied out of a JSON string.
 var escapes = strings.NewReplacer(`\n`, "", `\r`, "", `\/`, "/")
@@ -68,6 +68,7 @@ func blocksOf(data []byte) ([]block, error) {
 	if err != nil {
 		text = string(data) // the notes around the blocks may be in any encoding
 	}
+	text = strings.ReplaceAll(text, "\u00a0", " ") // as copied from a web page
 	if boundary.MatchString(text) {
 		return pemBlocks(text)
 	}
