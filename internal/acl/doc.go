@@ -1,0 +1,11 @@
+// Package acl decides what the holder of a token may do. It has no I/O: records, the time and
+// random IDs are handed in.
+//
+//	rules.go      resources and levels, and the rules of one policy
+//	parse.go      the rule language, which is Consul's, in HCL or JSON
+//	rights.go     the decision: whether some policies together allow an access
+//	records.go    policies and tokens as they are stored, with their limits
+//	directory.go  all records of a cluster, and the rights of a secret
+//
+// Package tokens keeps the records as shared facts. docs/tokens.md is the manual.
+package acl
