@@ -1,0 +1,106 @@
+package api
+
+import (
+	"encoding/json"
+	"errors"
+	"time"
+)
+
+// ACLPath begins the paths for policies and tokens, which are those of Consul.
+const ACLPath = "/v1/acl/"
+
+// Reasons of refusals that concern policies and tokens. An unknown token is [ReasonToken].
+const (
+	ReasonPermission Reason = "permission_denied" // 403: no rule allows the request
+	ReasonUnknownACL Reason = "unknown_acl"       // 403: no policy or token has the ID or name
+	ReasonACLOff     Reason = "acl_off"           // 401: the agent runs with --acl off
+	ReasonACLLimit   Reason = "limit_acl"         // 413: a policy or token is too large; 507: there are too many
+	ReasonOldAgents  Reason = "old_agents"        // 409: some agents run a release without tokens
+)
+
+// ACLPolicy is a set of rules with a name.
+type ACLPolicy struct {
+	ID          string
+	Name        string
+	Description string
+	// Rules are in HCL or JSON. Lists leave them out.
+	Rules string `json:",omitempty"`
+	// Datacenters are the zones at whose agents the policy applies; none: all.
+	Datacenters []string `json:",omitempty"`
+	Hash        []byte
+	CreateIndex uint64
+	ModifyIndex uint64
+}
+
+// ACLToken gives the holder of a secret the rights of some policies.
+type ACLToken struct {
+	// AccessorID names the token. It is no secret.
+	AccessorID string
+	// SecretID is shown when the token is created, and to its holder. Otherwise it is [ACLHidden].
+	SecretID          string `json:",omitempty"`
+	Description       string
+	Policies          []ACLLink            `json:",omitempty"`
+	ServiceIdentities []ACLServiceIdentity `json:",omitempty"`
+	Local             bool
+	// ExpirationTTL sets ExpirationTime for a new token.
+	ExpirationTTL  ACLDuration `json:",omitempty"`
+	ExpirationTime time.Time   `json:",omitzero"`
+	CreateTime     time.Time   `json:",omitzero"`
+	Hash           []byte
+	CreateIndex    uint64
+	ModifyIndex    uint64
+}
+
+// ACLHidden stands in the place of a secret that cannot be read back.
+const ACLHidden = "<hidden>"
+
+// ACLLink names a policy by its ID, or else by its name.
+type ACLLink struct{ ID, Name string }
+
+// ACLServiceIdentity allows to register one service, and to discover all.
+type ACLServiceIdentity struct {
+	ServiceName string
+	Datacenters []string `json:",omitempty"`
+}
+
+// ACLDuration is a duration. In JSON it is a number of nanoseconds, or a text such as "24h".
+type ACLDuration time.Duration
+
+// UnmarshalJSON implements [json.Unmarshaler].
+func (d *ACLDuration) UnmarshalJSON(data []byte) error {
+	var text string
+	if json.Unmarshal(data, (*int64)(d)) == nil || json.Unmarshal(data, &text) == nil && text == "" {
+		return nil
+	}
+	parsed, err := time.ParseDuration(text)
+	if err != nil {
+		return errors.New(`want a duration such as "24h"`)
+	}
+	*d = ACLDuration(parsed)
+	return nil
+}
+
+// ACLMember says what one agent does with policies and tokens.
+type ACLMember struct {
+	Member string `json:"member"`
+	ID     string `json:"id"`
+	State  string `json:"state"`
+	// Mode is "enforce", "log", "off" or [ACLUnsupported].
+	Mode string `json:"mode"`
+	// Rules compares its policies and tokens with those of the agent that was asked. It is empty if
+	// the member does not use them.
+	Rules string `json:"rules,omitempty"`
+	// Revoked is set if it has the revocation that the request named.
+	Revoked bool `json:"revoked,omitempty"`
+}
+
+// ACLUnsupported is the mode of an agent of a release without tokens.
+const ACLUnsupported = "unsupported"
+
+// The values of [ACLMember].Rules.
+const (
+	ACLSame      = "same"
+	ACLDifferent = "different"
+	ACLLoading   = "loading"
+	ACLSilent    = "no answer"
+)

@@ -1,0 +1,194 @@
+// Package tokens keeps the policies and tokens of a cluster as internal shared facts. Package acl
+// makes the decisions; this one follows the facts, writes them, and asks other agents about theirs.
+package tokens
+
+import (
+	"cmp"
+	"context"
+	"crypto/subtle"
+	"errors"
+	"fmt"
+	"log/slog"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/hearsay-gossip/hearsay"
+	"github.com/hearsay-gossip/hearsay/internal/acl"
+	"github.com/hearsay-gossip/hearsay/view"
+)
+
+// The modes of an agent.
+const (
+	Off     = "off"
+	Log     = "log"
+	Enforce = "enforce"
+)
+
+// ErrLoading is returned until the agent has the records of its cluster.
+var ErrLoading = errors.New("policies and tokens are not loaded yet")
+
+// Config configures a store. All fields are required.
+type Config struct {
+	Node *hearsay.Node
+	Mode string // Log or Enforce
+	// Loaded returns nil once the node has the shared facts of its cluster, and else why not.
+	Loaded func() error
+	// Save waits until the shared facts are on disk.
+	Save   func(context.Context) error
+	Logger *slog.Logger
+}
+
+// Store has the policies and tokens that one agent knows. It is safe for concurrent use.
+type Store struct {
+	cfg     Config
+	facts   hearsay.Facts
+	loaded  atomic.Bool
+	writing sync.Mutex // makes the checks of a write and the write one step, on this agent
+
+	mu         sync.RWMutex
+	directory  *acl.Directory
+	management *acl.Hash // nil: this agent has no token file
+	standard   acl.Hash  // the default token
+	index      uint64
+	changed    chan struct{} // closed and replaced when index grows
+}
+
+// New returns a store. It follows the cluster while [Store.Run] runs.
+func New(cfg Config) *Store {
+	return &Store{
+		cfg: cfg, facts: view.InternalFacts(cfg.Node.Facts(""), "acl"), directory: acl.NewDirectory(),
+		standard: acl.HashOf(acl.AnonymousSecret), index: uint64(time.Now().UnixMilli()), changed: make(chan struct{}),
+	}
+}
+
+// Run follows the records, and answers the [Store.Status] of other agents, until ctx ends.
+func (s *Store) Run(ctx context.Context) {
+	s.cfg.Node.HandleQueries(ctx, statusTopic, s.answer)
+	for c := range s.facts.Watch(ctx, "") {
+		if c.Kind == hearsay.ChangeResync {
+			s.readAll()
+		} else if c.Kind != hearsay.ChangeCurrent {
+			s.read(c.Fact.Key)
+		}
+	}
+}
+
+// read brings some records up to date.
+func (s *Store) read(keys ...string) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	now, changed := s.facts.Snapshot(), false
+	set := func(key string) {
+		f, _ := now.Get(key)
+		news, err := s.directory.Set(key, f.Value)
+		if err != nil {
+			s.cfg.Logger.Warn("policy or token cannot be read, and gives no rights", "record", key, "err", err)
+		}
+		changed = changed || news
+	}
+	for _, key := range keys {
+		// Without its revocation a deleted policy looks as if it were still on its way.
+		_, id, _ := strings.Cut(key, "/")
+		set(acl.RevokedKey + id)
+		set(key)
+	}
+	if changed {
+		s.announce()
+	}
+}
+
+func (s *Store) readAll() {
+	s.mu.RLock()
+	keys := s.directory.Keys()
+	s.mu.RUnlock()
+	for f := range s.facts.All() {
+		keys = append(keys, f.Key)
+	}
+	s.read(keys...)
+}
+
+// announce wakes those who wait for a change. The caller holds the lock.
+func (s *Store) announce() {
+	s.index = max(s.index+1, uint64(time.Now().UnixMilli()))
+	close(s.changed)
+	s.changed = make(chan struct{})
+}
+
+// Changed returns the index of the last change, and a channel that is closed at the next one. A
+// change of the agent's own tokens counts, too.
+func (s *Store) Changed() (index uint64, next <-chan struct{}) {
+	s.mu.RLock()
+	defer s.mu.RUnlock()
+	return s.index, s.changed
+}
+
+// Enforces reports whether the mode is Enforce.
+func (s *Store) Enforces() bool { return s.cfg.Mode == Enforce }
+
+// SetManagement sets the secret that may do everything at this agent; empty: none.
+func (s *Store) SetManagement(secret string) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.management = nil; secret != "" {
+		s.management = new(acl.HashOf(secret))
+	}
+	s.announce()
+}
+
+// SetDefault sets the secret for DNS and for requests without one; empty: the anonymous token.
+func (s *Store) SetDefault(secret string) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.standard = acl.HashOf(cmp.Or(secret, acl.AnonymousSecret))
+	s.announce()
+}
+
+// ready returns nil once the directory has what the cluster knew when the agent joined it. What is
+// on disk is not enough: a token may have been revoked since.
+func (s *Store) ready() error {
+	if s.loaded.Load() {
+		return nil
+	}
+	if err := s.cfg.Loaded(); err != nil {
+		return fmt.Errorf("%w: %w", ErrLoading, err)
+	}
+	s.readAll() // Run may be behind
+	s.loaded.Store(true)
+	return nil
+}
+
+// Resolve returns the rights of a secret, or those of the default token if it is empty. The
+// management token works from the start. Errors: [acl.ErrNotFound], [ErrLoading].
+func (s *Store) Resolve(secret string) (acl.Grant, error) {
+	var hash acl.Hash
+	if secret != "" {
+		hash = acl.HashOf(secret)
+	}
+	loading := s.ready()
+	zone := cmp.Or(s.cfg.Node.Self().Zone, "dc1") // as Consul's interface names it
+	s.mu.RLock()
+	defer s.mu.RUnlock()
+	if secret == "" {
+		hash = s.standard
+	}
+	switch {
+	case s.management != nil && subtle.ConstantTimeCompare(s.management[:], hash[:]) == 1:
+		return acl.Grant{Rights: acl.Everything(), Accessor: acl.ManagementToken}, nil
+	case loading != nil:
+		return acl.Grant{}, loading
+	}
+	return s.directory.Resolve(hash, zone, time.Now())
+}
+
+// View calls a function with the directory, which it must not keep. Errors: those of the function,
+// and [ErrLoading].
+func (s *Store) View(look func(*acl.Directory) error) error {
+	if err := s.ready(); err != nil {
+		return err
+	}
+	s.mu.RLock()
+	defer s.mu.RUnlock()
+	return look(s.directory)
+}
