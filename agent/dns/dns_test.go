@@ -21,7 +21,7 @@ import (
 
 // reply returns the answer to any message, valid or not.
 func (s *Server) reply(req *miekg.Msg, overTCP bool, client net.Addr) *miekg.Msg {
-	m, _ := s.compose(req, overTCP, client, new(turn))
+	m, _ := s.compose(req, overTCP, client, new(turn), nil)
 	return m
 }
 

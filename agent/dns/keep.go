@@ -31,7 +31,8 @@ type kept struct {
 // asked is the key of the cache: all of a question that its answer depends on.
 type asked struct {
 	question                      miekg.Question
-	most                          int // bytes of the answer
+	most                          int    // bytes of the answer
+	rights                        string // their ID
 	extended, recursion, checking bool
 }
 
@@ -51,7 +52,7 @@ type variant struct {
 }
 
 // askedOf returns the key of the answer to a message, and whether it may be kept.
-func (s *Server) askedOf(req *miekg.Msg, overTCP bool) (asked, bool) {
+func (s *Server) askedOf(req *miekg.Msg, overTCP bool, v *viewer) (asked, bool) {
 	if s.kept == nil || req.Opcode != miekg.OpcodeQuery || len(req.Question) != 1 || s.cfg.Synced != nil && !s.cfg.Synced() {
 		return asked{}, false
 	}
@@ -59,13 +60,14 @@ func (s *Server) askedOf(req *miekg.Msg, overTCP bool) (asked, bool) {
 	if opt != nil && (opt.Version() != 0 || slices.ContainsFunc(opt.Option, func(o miekg.EDNS0) bool { return o.Option() == miekg.EDNS0SUBNET })) {
 		return asked{}, false
 	}
-	return asked{req.Question[0], s.cfg.sizeOf(req, overTCP), opt != nil, req.RecursionDesired, req.CheckingDisabled}, true
+	return asked{req.Question[0], s.cfg.sizeOf(req, overTCP), v.id(), opt != nil, req.RecursionDesired, req.CheckingDisabled}, true
 }
 
 // answer returns the answer to a message as it is sent, and counts it.
 func (s *Server) answer(req *miekg.Msg, overTCP bool, client net.Addr) ([]byte, error) {
 	var t turn
-	key, keep := s.askedOf(req, overTCP)
+	v := s.viewerOf(client)
+	key, keep := s.askedOf(req, overTCP, v)
 	if keep {
 		if text := s.kept.recall(&key, client, &t); text != nil {
 			text = slices.Clone(text)
@@ -74,7 +76,7 @@ func (s *Server) answer(req *miekg.Msg, overTCP bool, client net.Addr) ([]byte, 
 			return text, nil
 		}
 	}
-	m, from := s.compose(req, overTCP, client, &t)
+	m, from := s.compose(req, overTCP, client, &t, v)
 	s.counter.count(m.Question, m.Rcode, m.Truncated)
 	text, err := m.Pack()
 	if err == nil && keep && from.service != "" && len(text) <= keptLongest {

@@ -14,6 +14,7 @@ import (
 	miekg "github.com/miekg/dns"
 
 	"github.com/hearsay-gossip/hearsay/agent/catalog"
+	"github.com/hearsay-gossip/hearsay/internal/acl"
 )
 
 // item is a part of an answer that is kept or cut as a whole.
@@ -43,21 +44,21 @@ type records struct {
 }
 
 // lookup returns the records of a type that a name in the domain has.
-func (r *records) lookup(q question, domain string, kind uint16) found {
+func (r *records) lookup(v *viewer, q question, domain string, kind uint16) found {
 	if q.zone != "" && !r.hasZone(q.zone) {
 		return found{}
 	}
 	switch q.kind {
 	case kindApex:
-		return r.apex(domain, kind)
+		return r.apex(v, domain, kind)
 	case kindServers:
-		return r.serversAddresses(kind)
+		return r.serversAddresses(v, kind)
 	case kindBetween:
 		return found{exists: true}
 	case kindNode:
-		return r.node(q, domain, kind)
+		return r.node(v, q, domain, kind)
 	case kindService, kindQuery:
-		return r.service(q, domain, kind)
+		return r.service(v, q, domain, kind)
 	case kindAddress:
 		return address(q.name, kind, 0)
 	}
@@ -70,13 +71,13 @@ func (r *records) hasZone(zone string) bool {
 }
 
 // apex returns the records of the domain itself, which name this agent and others as its servers.
-func (r *records) apex(domain string, kind uint16) found {
+func (r *records) apex(v *viewer, domain string, kind uint16) found {
 	out := found{exists: true}
 	if kind == miekg.TypeSOA || kind == miekg.TypeANY {
 		out.items = append(out.items, item{answer: soa(domain)})
 	}
 	if kind == miekg.TypeNS || kind == miekg.TypeANY {
-		for _, n := range r.servers() {
+		for _, n := range r.servers(v) {
 			if target, ok := targetOf(n, domain); ok {
 				out.items = append(out.items, item{
 					answer: &miekg.NS{Hdr: header("", miekg.TypeNS, 0), Ns: target}, glue: addresses(target, n.Address, miekg.TypeANY, 0),
@@ -93,20 +94,21 @@ const serversMax = 6
 // servers returns agents that answer for the domain: this one, and those that follow it in the
 // order of names. So in a large cluster different agents name different servers, and none is left
 // out.
-func (r *records) servers() []*catalog.Node {
+func (r *records) servers(v *viewer) []*catalog.Node {
 	all := r.cfg.Catalog.NameServers()
 	if i := slices.IndexFunc(all, func(n *catalog.Node) bool { return n.Name == r.cfg.Name }); i >= 0 {
 		all = slices.Concat(all[i:], all[:i])
-	} else if v, _ := r.cfg.Catalog.Node(r.cfg.Name); v != nil { // its server is only for this host
-		all = slices.Concat([]*catalog.Node{v.Node}, all)
+	} else if own, _ := r.cfg.Catalog.Node(r.cfg.Name); own != nil { // its server is only for this host
+		all = slices.Concat([]*catalog.Node{own.Node}, all)
 	}
+	all = slices.DeleteFunc(slices.Clone(all), func(n *catalog.Node) bool { return !v.sees(acl.Node, n.Name) })
 	return all[:min(len(all), serversMax)]
 }
 
 // serversAddresses returns the addresses of the name in the SOA record.
-func (r *records) serversAddresses(kind uint16) found {
+func (r *records) serversAddresses(v *viewer, kind uint16) found {
 	out := found{exists: true}
-	for _, n := range r.servers() {
+	for _, n := range r.servers(v) {
 		for _, rr := range addresses("", n.Address, kind, 0) {
 			if !slices.ContainsFunc(out.items, func(i item) bool { return miekg.IsDuplicate(i.answer, rr) }) {
 				out.items = append(out.items, item{answer: rr, ranking: n.ID})
@@ -166,9 +168,9 @@ func address(digits string, kind uint16, ttl uint32) found {
 }
 
 // node returns the addresses of a node, and its metadata as texts.
-func (r *records) node(q question, domain string, kind uint16) found {
+func (r *records) node(v *viewer, q question, domain string, kind uint16) found {
 	n := r.names.node(r.cfg.Catalog, q.name)
-	if n == nil || q.zone != "" && !strings.EqualFold(n.Datacenter, q.zone) {
+	if n == nil || q.zone != "" && !strings.EqualFold(n.Datacenter, q.zone) || !v.sees(acl.Node, n.Name) {
 		return found{}
 	}
 	ttl := r.cfg.nodeTTL()
@@ -219,7 +221,7 @@ func targetOf(n *catalog.Node, domain string) (string, bool) {
 }
 
 // service returns the instances of a service that are not critical.
-func (r *records) service(q question, domain string, kind uint16) found {
+func (r *records) service(v *viewer, q question, domain string, kind uint16) found {
 	out := found{from: origin{service: q.name}}
 	ttl := r.cfg.serviceTTL(q.name)
 	seen := make(map[string]bool)
@@ -228,7 +230,7 @@ func (r *records) service(q question, domain string, kind uint16) found {
 		out.from.answers = append(out.from.answers, weak.Make(answer))
 		for i := range answer.Instances {
 			in := &answer.Instances[i]
-			if !r.serves(in, &q) {
+			if !r.serves(in, &q) || !v.seesInstance(in) {
 				continue
 			}
 			out.exists = true
@@ -318,7 +320,7 @@ func srvOf(in *catalog.Instance, domain string, ttl uint32) (item, bool) {
 }
 
 // reverse returns the names of an address.
-func (r *records) reverse(name, domain string) found {
+func (r *records) reverse(v *viewer, name, domain string) found {
 	ip, ok := reversed(name)
 	if !ok {
 		return found{}
@@ -326,7 +328,7 @@ func (r *records) reverse(name, domain string) found {
 	var out found
 	nodes, _ := r.cfg.Catalog.Nodes()
 	for _, n := range nodes {
-		if slices.Contains(addressesOf(n), ip.String()) {
+		if slices.Contains(addressesOf(n), ip.String()) && v.sees(acl.Node, n.Name) {
 			if target, ok := targetOf(n, domain); ok {
 				out.items = append(out.items, item{answer: &miekg.PTR{Hdr: header("", miekg.TypePTR, r.cfg.nodeTTL()), Ptr: target}})
 			}
@@ -336,7 +338,7 @@ func (r *records) reverse(name, domain string) found {
 		for in := range r.cfg.Catalog.Instances() {
 			service, valid := escape(in.Service.Name)
 			zone, _ := escape(in.Node.Datacenter)
-			if in.Service.Address == ip.String() && valid {
+			if in.Service.Address == ip.String() && valid && v.seesInstance(&in) {
 				out.items = append(out.items, item{answer: &miekg.PTR{Hdr: header("", miekg.TypePTR, 0), Ptr: service + "service." + zone + domain}})
 				break
 			}

@@ -16,6 +16,8 @@ import (
 	miekg "github.com/miekg/dns"
 
 	"github.com/hearsay-gossip/hearsay/agent/catalog"
+	"github.com/hearsay-gossip/hearsay/internal/audit"
+	"github.com/hearsay-gossip/hearsay/internal/tokens"
 )
 
 // Defaults of [Config].
@@ -33,6 +35,10 @@ type Config struct {
 	// failures. Nil: it has.
 	Synced func() bool
 	Logger *slog.Logger
+	// Tokens has the default token, whose rights decide what answers show; nil: they show all.
+	Tokens *tokens.Store
+	// Audit is told of what these rights hide. It may be nil.
+	Audit *audit.Log
 
 	// Domain is the domain of the names; default "consul.". Other is a second one.
 	Domain, Other string
@@ -77,6 +83,7 @@ type Server struct {
 	kept      *kept // nil: no answer is kept
 	recursors recursors
 	counter   *counter
+	hidden    hiddenLog
 
 	udp, tcp *miekg.Server
 	addr     netip.AddrPort
@@ -190,7 +197,7 @@ func (s *Server) serve(w miekg.ResponseWriter, req *miekg.Msg) {
 }
 
 // compose returns the answer to a message, and its origin if the answer may be kept.
-func (s *Server) compose(req *miekg.Msg, overTCP bool, client net.Addr, t *turn) (*miekg.Msg, origin) {
+func (s *Server) compose(req *miekg.Msg, overTCP bool, client net.Addr, t *turn, v *viewer) (*miekg.Msg, origin) {
 	m := new(miekg.Msg)
 	m.SetReply(req)
 	m.Compress, m.RecursionAvailable = true, len(s.cfg.Recursors) > 0
@@ -220,7 +227,7 @@ func (s *Server) compose(req *miekg.Msg, overTCP bool, client net.Addr, t *turn)
 	if domain == "" && !isReverse {
 		return s.recursors.recurse(m, req, overTCP), origin{}
 	}
-	if s.cfg.Synced != nil && !s.cfg.Synced() {
+	if s.cfg.Synced != nil && !s.cfg.Synced() || v.fails() {
 		m.Rcode = miekg.RcodeServerFailure
 		return m, origin{}
 	}
@@ -228,10 +235,10 @@ func (s *Server) compose(req *miekg.Msg, overTCP bool, client net.Addr, t *turn)
 	var f found
 	if domain != "" {
 		labels := labelsOf(name)
-		f = s.records.lookup(parse(labels[:len(labels)-miekg.CountLabel(domain)]), domain, q.Qtype)
+		f = s.records.lookup(v, parse(labels[:len(labels)-miekg.CountLabel(domain)]), domain, q.Qtype)
 	} else {
 		domain = s.cfg.Domain
-		if f = s.records.reverse(name, domain); !f.exists && len(s.cfg.Recursors) > 0 {
+		if f = s.records.reverse(v, name, domain); !f.exists && len(s.cfg.Recursors) > 0 {
 			m.Authoritative = false
 			return s.recursors.recurse(m, req, overTCP), origin{}
 		}
