@@ -13,7 +13,9 @@ import (
 	"github.com/hearsay-gossip/hearsay"
 	"github.com/hearsay-gossip/hearsay/agent/catalog"
 	"github.com/hearsay-gossip/hearsay/client/api"
+	"github.com/hearsay-gossip/hearsay/internal/acl"
 	"github.com/hearsay-gossip/hearsay/internal/plaintext"
+	"github.com/hearsay-gossip/hearsay/internal/tokens"
 	"github.com/hearsay-gossip/hearsay/rotation"
 )
 
@@ -73,6 +75,12 @@ var sentinels = []struct {
 	{catalog.ErrCommand, http.StatusForbidden, api.ReasonBadRequest},
 	{catalog.ErrFull, http.StatusInsufficientStorage, api.ReasonFactsFull},
 	{catalog.ErrClosed, http.StatusInternalServerError, api.ReasonClosed},
+	{acl.ErrNotFound, http.StatusForbidden, api.ReasonUnknownACL},
+	{acl.ErrInvalid, http.StatusBadRequest, api.ReasonBadRequest},
+	{acl.ErrTooLarge, http.StatusRequestEntityTooLarge, api.ReasonACLLimit},
+	{acl.ErrFull, http.StatusInsufficientStorage, api.ReasonACLLimit},
+	{tokens.ErrOldAgents, http.StatusConflict, api.ReasonOldAgents},
+	{tokens.ErrLoading, http.StatusInternalServerError, api.ReasonNotReady},
 	{context.DeadlineExceeded, http.StatusGatewayTimeout, api.ReasonTimeout},
 }
 

@@ -4,11 +4,13 @@ import (
 	"context"
 	"net/http"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"time"
 
 	"github.com/hearsay-gossip/hearsay/agent/catalog"
 	"github.com/hearsay-gossip/hearsay/client/api"
+	"github.com/hearsay-gossip/hearsay/internal/acl"
 	"github.com/hearsay-gossip/hearsay/member"
 )
 
@@ -23,6 +25,7 @@ type catalogue struct {
 	save             func(context.Context) error // waits until this agent's services are on disk; may be nil
 	synced           func() bool                 // see [Config]
 	begun            time.Time
+	changing         sync.Mutex // see useIf
 	isSynced         atomic.Bool
 }
 
@@ -52,10 +55,21 @@ func (c *catalogue) use(call func(*catalog.Catalog) error) error {
 	return call(c.Catalog)
 }
 
+// useIf is use for a change, which is made unless may refuses it. No other request comes between the
+// two, so the change hits the service that the decision was about.
+func (c *catalogue) useIf(may, call func(*catalog.Catalog) error) error {
+	c.changing.Lock()
+	defer c.changing.Unlock()
+	if err := c.use(may); err != nil {
+		return err
+	}
+	return call(c.Catalog)
+}
+
 // change changes the services of this agent, and returns when that is on disk. Applications
 // register only once, so a registration must survive if the agent is killed a moment later.
-func (c *catalogue) change(w http.ResponseWriter, r *http.Request, call func(*catalog.Catalog) error) error {
-	if err := c.use(call); err != nil {
+func (c *catalogue) change(w http.ResponseWriter, r *http.Request, may, call func(*catalog.Catalog) error) error {
+	if err := c.useIf(may, call); err != nil {
 		return err
 	}
 	if c.save == nil {
@@ -76,5 +90,8 @@ func (c *catalogue) instances(a *ask, name string) (found []catalog.Instance, in
 		}
 	}
 	sortNear(c.node, a.near, found, func(i *catalog.Instance) member.NodeID { return i.Node.Member })
-	return found, answer.Index, answer.Held
+	if answer.Held > 0 && a.caller.sees(acl.Service, name) {
+		held = answer.Held
+	}
+	return found, answer.Index, held
 }

@@ -47,7 +47,7 @@ func (s *Server) consul(w http.ResponseWriter, r *http.Request) error {
 				return err
 			}
 		}
-		return e.serve(w, r)
+		return e.handle(w, r)
 	case allowed == nil:
 		if err := unsupported(w, r); err != nil {
 			return err

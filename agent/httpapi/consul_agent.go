@@ -54,7 +54,7 @@ func (h *consulAgent) self(w http.ResponseWriter, _ *http.Request) error {
 func (h *consulAgent) members(w http.ResponseWriter, r *http.Request) error {
 	out := []api.AgentMember{}
 	members, _ := listedMembers(h.node, h.listLeft)
-	for _, m := range members {
+	for _, m := range seen(members, callerOf(r).seesMember) {
 		out = append(out, agentMemberOf(&m))
 	}
 	slices.SortFunc(out, func(a, b api.AgentMember) int {

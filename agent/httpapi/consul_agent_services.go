@@ -6,12 +6,14 @@ import (
 	"hash/fnv"
 	"log/slog"
 	"net/http"
+	"slices"
 	"strconv"
 	"strings"
 
 	"github.com/hearsay-gossip/hearsay/agent/catalog"
 	"github.com/hearsay-gossip/hearsay/agent/definition"
 	"github.com/hearsay-gossip/hearsay/client/api"
+	"github.com/hearsay-gossip/hearsay/internal/acl"
 )
 
 // consulAgentServices serves the services and checks of this agent.
@@ -27,7 +29,9 @@ func (h *consulAgentServices) list(w http.ResponseWriter, r *http.Request) error
 	return h.catalogue.use(func(c *catalog.Catalog) error {
 		all := []api.AgentService{}
 		for _, of := range c.OwnServices() {
-			all = append(all, serviceShape(of.Service))
+			if callerOf(r).sees(acl.Service, of.Name) {
+				all = append(all, serviceShape(of.Service))
+			}
 		}
 		return answerByID(h.node, w, r, all, func(a *api.AgentService) string { return a.ID })
 	})
@@ -38,7 +42,9 @@ func (h *consulAgentServices) checks(w http.ResponseWriter, r *http.Request) err
 	return h.catalogue.use(func(c *catalog.Catalog) error {
 		all := []api.AgentCheck{}
 		for _, of := range c.OwnChecks() {
-			all = append(all, ownCheckShape(&of))
+			if who := callerOf(r); of.ServiceID == "" && who.sees(acl.Node, of.Node) || of.ServiceID != "" && who.sees(acl.Service, of.ServiceName) {
+				all = append(all, ownCheckShape(&of))
+			}
 		}
 		return answerByID(h.node, w, r, all, func(a *api.AgentCheck) string { return a.CheckID })
 	})
@@ -106,6 +112,9 @@ func (h *consulAgentServices) one(w http.ResponseWriter, r *http.Request) error 
 			if !found {
 				return unknownService(id)
 			}
+			if err := callerOf(r).need(acl.Service, acl.Read, of.Name); err != nil {
+				return err
+			}
 			out := serviceShape(of.Service)
 			out.Datacenter = datacenterNames(h.node)[0]
 			out.ContentHash = hashOf(&out)
@@ -142,7 +151,7 @@ func (h *consulAgentServices) register(w http.ResponseWriter, r *http.Request) e
 	if err != nil {
 		return err
 	}
-	return h.catalogue.change(w, r, func(c *catalog.Catalog) error { return c.Register(registration, replace) })
+	return h.catalogue.change(w, r, mayRegister(r, &registration.Service), func(c *catalog.Catalog) error { return c.Register(registration, replace) })
 }
 
 func (h *consulAgentServices) registerCheck(w http.ResponseWriter, r *http.Request) error {
@@ -150,15 +159,15 @@ func (h *consulAgentServices) registerCheck(w http.ResponseWriter, r *http.Reque
 	if err != nil {
 		return err
 	}
-	return h.catalogue.change(w, r, func(c *catalog.Catalog) error { return c.RegisterCheck(d) })
+	return h.catalogue.change(w, r, mayRegisterCheck(r, &d), func(c *catalog.Catalog) error { return c.RegisterCheck(d) })
 }
 
 func (h *consulAgentServices) deregister(w http.ResponseWriter, r *http.Request) error {
-	return h.catalogue.change(w, r, func(c *catalog.Catalog) error { return c.Deregister(r.PathValue("id")) })
+	return h.catalogue.change(w, r, mayChangeService(r), func(c *catalog.Catalog) error { return c.Deregister(r.PathValue("id")) })
 }
 
 func (h *consulAgentServices) deregisterCheck(w http.ResponseWriter, r *http.Request) error {
-	return h.catalogue.change(w, r, func(c *catalog.Catalog) error { return c.DeregisterCheck(r.PathValue("id")) })
+	return h.catalogue.change(w, r, mayChangeCheck(r), func(c *catalog.Catalog) error { return c.DeregisterCheck(r.PathValue("id")) })
 }
 
 // maintain turns the maintenance mode of a service on or off. If the path has no ID, it does so for
@@ -172,13 +181,13 @@ func (h *consulAgentServices) maintain(w http.ResponseWriter, r *http.Request) e
 	if err != nil {
 		return err
 	}
-	return h.catalogue.change(w, r, func(c *catalog.Catalog) error { return c.Maintain(r.PathValue("id"), on, q.Get("reason")) })
+	return h.catalogue.change(w, r, mayChangeService(r), func(c *catalog.Catalog) error { return c.Maintain(r.PathValue("id"), on, q.Get("reason")) })
 }
 
 // reportTTL returns the endpoint that reports a status of a TTL check.
 func (h *consulAgentServices) reportTTL(status catalog.Status) handler {
 	return func(_ http.ResponseWriter, r *http.Request) error {
-		return h.catalogue.use(func(c *catalog.Catalog) error { return c.Report(r.PathValue("id"), status, r.URL.Query().Get("note")) })
+		return h.catalogue.useIf(mayChangeCheck(r), func(c *catalog.Catalog) error { return c.Report(r.PathValue("id"), status, r.URL.Query().Get("note")) })
 	}
 }
 
@@ -187,7 +196,7 @@ func (h *consulAgentServices) updateTTL(_ http.ResponseWriter, r *http.Request) 
 	if err := decodeConsul(r, &body); err != nil {
 		return err
 	}
-	return h.catalogue.use(func(c *catalog.Catalog) error {
+	return h.catalogue.useIf(mayChangeCheck(r), func(c *catalog.Catalog) error {
 		return c.Report(r.PathValue("id"), catalog.Status(body.Status), body.Output)
 	})
 }
@@ -213,7 +222,11 @@ func (h *consulAgentServices) health(w http.ResponseWriter, r *http.Request, is 
 			if !is(of.Service) {
 				continue
 			}
+			if err := callerOf(r).need(acl.Service, acl.Read, of.Name); err != nil {
+				return err
+			}
 			health := healthOf(c, of.ID)
+			health.Checks = slices.DeleteFunc(health.Checks, func(k api.HealthCheck) bool { return k.ServiceID == "" && !callerOf(r).sees(acl.Node, k.Node) })
 			all = append(all, health)
 			if status := catalog.Status(health.AggregatedStatus); status.Worse(worst) {
 				worst = status

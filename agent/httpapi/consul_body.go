@@ -6,6 +6,7 @@ import (
 	"io"
 	"log/slog"
 	"net/http"
+	"reflect"
 
 	"github.com/hearsay-gossip/hearsay/agent/definition"
 	"github.com/hearsay-gossip/hearsay/client/api"
@@ -53,8 +54,10 @@ func decodeConsul(r *http.Request, into any) error {
 	switch {
 	case errors.As(err, &wrong) && wrong.Field == "":
 		err = errors.New("the body is not an object")
-	case errors.As(err, &wrong):
+	case errors.As(err, &wrong) && wrong.Type.Kind() == reflect.String:
 		err = errors.New(wrong.Field + " is not a string")
+	case errors.As(err, &wrong):
+		err = errors.New(wrong.Field + " cannot be of type " + wrong.Value)
 	}
 	if err != nil {
 		return refuse(http.StatusBadRequest, api.ReasonBadJSON, "Request decode failed: "+err.Error())

@@ -9,6 +9,7 @@ import (
 	"github.com/hearsay-gossip/hearsay/agent/catalog"
 	"github.com/hearsay-gossip/hearsay/agent/definition"
 	"github.com/hearsay-gossip/hearsay/client/api"
+	"github.com/hearsay-gossip/hearsay/internal/acl"
 	"github.com/hearsay-gossip/hearsay/member"
 )
 
@@ -28,14 +29,17 @@ func (h *consulCatalog) services(w http.ResponseWriter, r *http.Request) error {
 		if a.filter == nil && len(a.meta) == 0 && a.dc == "" {
 			out := make(map[string][]string, len(names))
 			for name, tags := range names {
-				out[name] = listed(tags)
+				if a.caller.sees(acl.Service, name) {
+					out[name] = listed(tags)
+				}
 			}
 			return out, index, nil
 		}
 		a.fleeting = true
 		var found []api.CatalogService
 		for i := range h.catalogue.Instances() {
-			if a.wantsNode(i.Node) {
+			// A filter could tell the client about a node that it may not see.
+			if a.wantsNode(i.Node) && a.caller.sees(acl.Service, i.Service.Name) && (a.filter == nil || a.caller.seesInstance(&i)) {
 				found = append(found, instanceShape(&i))
 			}
 		}
@@ -69,7 +73,7 @@ func (h *consulCatalog) service(w http.ResponseWriter, r *http.Request) error {
 func (h *consulCatalog) nodes(w http.ResponseWriter, r *http.Request) error {
 	return h.reads.answer(w, r, catalog.TopicNodes, func(a *ask) (any, uint64, error) {
 		nodes, index := h.catalogue.Nodes()
-		nodes = slices.DeleteFunc(nodes, func(n *catalog.Node) bool { return !a.wantsNode(n) })
+		nodes = slices.DeleteFunc(nodes, func(n *catalog.Node) bool { return !a.wantsNode(n) || !a.caller.sees(acl.Node, n.Name) })
 		sortNear(h.node, a.near, nodes, func(n **catalog.Node) member.NodeID { return (*n).Member })
 		out := make([]api.Node, len(nodes))
 		for i, n := range nodes {
@@ -105,12 +109,14 @@ func (h *consulCatalog) readNode(w http.ResponseWriter, r *http.Request, shape f
 	return h.reads.answer(w, r, catalog.TopicNode(name), func(a *ask) (any, uint64, error) {
 		v, index := h.catalogue.Node(name)
 		services := []api.AgentService{}
-		if v == nil {
+		if v == nil || !a.caller.sees(acl.Node, v.Node.Name) {
 			_, err := filtered(a.filter, services)
 			return shape(nil, services), index, err
 		}
 		for _, of := range v.Services {
-			services = append(services, serviceShape(of))
+			if a.caller.sees(acl.Service, of.Name) {
+				services = append(services, serviceShape(of))
+			}
 		}
 		services, err := filtered(a.filter, services)
 		n := nodeShape(v.Node)
@@ -133,7 +139,12 @@ func (h *consulCatalog) register(w http.ResponseWriter, r *http.Request) error {
 		return err
 	}
 	h.reader.wait(r.Context()) // needed to skip what is registered already
-	if err := h.catalogue.use(func(c *catalog.Catalog) error { return c.RegisterNode(r.Context(), external) }); err != nil {
+	if err := h.catalogue.use(func(c *catalog.Catalog) error {
+		if err := mayRegisterNode(callerOf(r), c, &external); err != nil {
+			return err
+		}
+		return c.RegisterNode(r.Context(), external)
+	}); err != nil {
 		return err
 	}
 	return ok(w, true)
@@ -152,6 +163,9 @@ func (h *consulCatalog) deregister(w http.ResponseWriter, r *http.Request) error
 	}
 	h.reader.wait(r.Context()) // only keys that this agent has are deleted
 	if err := h.catalogue.use(func(c *catalog.Catalog) error {
+		if err := mayDeregisterNode(callerOf(r), c, body.Node, body.ServiceID, body.CheckID); err != nil {
+			return err
+		}
 		return c.DeregisterNode(r.Context(), body.Node, body.ServiceID, body.CheckID)
 	}); err != nil {
 		return err

@@ -259,7 +259,7 @@ func TestRowsOfWhatNeedsAgreement(t *testing.T) {
 	for id, paths := range map[string]string{
 		"sessions and locks": "PUT /v1/session/create,GET /v1/session/list,PUT /v1/kv/k?acquire=x",
 		"transactions":       "PUT /v1/txn,PUT /v1/kv/k?cas=1",
-		"access control":     "GET /v1/acl/tokens,PUT /v1/acl/bootstrap,PUT /v1/agent/token/default",
+		"access control":     "GET /v1/acl/roles,POST /v1/acl/login,PUT /v1/agent/token/default",
 		"service mesh":       "GET /v1/connect/ca/roots,GET /v1/agent/connect/ca/leaf/web,GET /v1/health/connect/web,GET /v1/catalog/connect/web,PUT /v1/config,GET /v1/discovery-chain/web",
 		"snapshots and Raft": "GET /v1/snapshot,GET /v1/operator/raft/configuration,GET /v1/operator/autopilot/health",
 		"prepared queries":   "POST /v1/query,PUT /v1/query/x,DELETE /v1/query/x",

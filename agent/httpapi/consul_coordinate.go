@@ -11,6 +11,7 @@ import (
 
 	"github.com/hearsay-gossip/hearsay"
 	"github.com/hearsay-gossip/hearsay/client/api"
+	"github.com/hearsay-gossip/hearsay/internal/acl"
 )
 
 // Coordinates have the form of Consul's, from which tools estimate round-trip times.
@@ -139,5 +140,17 @@ func (h *consulCoordinates) await(w http.ResponseWriter, r *http.Request) ([]api
 		}
 	}
 	consulHeaders(w, index)
-	return areas, nil
+	return seenAreas(callerOf(r), areas), nil
+}
+
+// seenAreas returns the coordinates that a caller sees.
+func seenAreas(c *caller, all []api.CoordinateArea) []api.CoordinateArea {
+	areas := make([]api.CoordinateArea, 0, len(all))
+	for _, a := range all {
+		a.Coordinates = seen(a.Coordinates, func(e api.CoordinateEntry) bool { return c.sees(acl.Node, e.Node) })
+		if len(a.Coordinates) > 0 {
+			areas = append(areas, a)
+		}
+	}
+	return areas
 }

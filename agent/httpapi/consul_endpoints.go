@@ -3,16 +3,18 @@ package httpapi
 import (
 	"github.com/hearsay-gossip/hearsay/agent/catalog"
 	"github.com/hearsay-gossip/hearsay/client/api"
+	"github.com/hearsay-gossip/hearsay/internal/acl"
 )
 
 // Groups of parameters.
 const (
 	paramsBlocking = "index wait stale consistent dc pretty filter node-meta near"
+	paramsACL      = "index wait pretty"
 	paramsService  = paramsBlocking + " tag"
 )
 
 // consulEndpoints returns the endpoints of Consul's interface, except /v1/kv/, which
-// [consulKV.serve] serves since its paths hold keys. consul_unsupported.go has the features that
+// [Server.serveKV] serves since its paths hold keys. consul_unsupported.go has the features that
 // are refused, with the reasons.
 func (s *Server) consulEndpoints() []endpoint {
 	const v1 = consulPath
@@ -28,59 +30,75 @@ func (s *Server) consulEndpoints() []endpoint {
 	events := &consulEvents{node: node, catalog: s.cfg.Catalog, recent: s.cfg.Recent, waiters: s.waiters}
 	coordinates := &consulCoordinates{node: node, waiters: s.waiters}
 	operator := &consulOperator{node: node, keys: s.cfg.Keys}
+	rules := &consulACL{store: s.cfg.Tokens, waiters: s.waiters}
 	return []endpoint{
-		{"GET", v1 + "catalog/services", catalogue.services, "Names of all services with their tags", paramsBlocking, nil, map[string][]string{}},
-		{"GET", v1 + "catalog/service/{name}", catalogue.service, "Instances of a service", paramsService, nil, []api.CatalogService{}},
-		{"GET", v1 + "catalog/nodes", catalogue.nodes, "All nodes", paramsBlocking, nil, []api.Node{}},
-		{"GET", v1 + "catalog/node/{node}", catalogue.oneNode, "A node with its services by ID", paramsBlocking, nil, api.CatalogNode{}},
-		{"GET", v1 + "catalog/node-services/{node}", catalogue.nodeServices, "A node with a list of its services", paramsBlocking, nil, api.CatalogNodeServices{}},
-		{"GET", v1 + "catalog/datacenters", catalogue.datacenters, "All zones, nearest first", "", nil, []string{}},
-		{"PUT", v1 + "catalog/register", catalogue.register, "Register a node that runs no agent", "", api.NodeRegistration{}, true},
-		{"PUT", v1 + "catalog/deregister", catalogue.deregister, "Deregister a node that runs no agent, or a service or check there", "", nil, true},
+		{"GET", v1 + "catalog/services", catalogue.services, readableServices, "Names of all services with their tags", paramsBlocking, nil, map[string][]string{}},
+		{"GET", v1 + "catalog/service/{name}", catalogue.service, readableInstances, "Instances of a service", paramsService, nil, []api.CatalogService{}},
+		{"GET", v1 + "catalog/nodes", catalogue.nodes, readableNodes, "All nodes", paramsBlocking, nil, []api.Node{}},
+		{"GET", v1 + "catalog/node/{node}", catalogue.oneNode, readableInstances, "A node with its services by ID", paramsBlocking, nil, api.CatalogNode{}},
+		{"GET", v1 + "catalog/node-services/{node}", catalogue.nodeServices, readableInstances, "A node with a list of its services", paramsBlocking, nil, api.CatalogNodeServices{}},
+		{"GET", v1 + "catalog/datacenters", catalogue.datacenters, anyone, "All zones, nearest first", "", nil, []string{}},
+		{"PUT", v1 + "catalog/register", catalogue.register, byHandler("node:write for a node and its checks, service:write for a service and its checks"), "Register a node that runs no agent", "", api.NodeRegistration{}, true},
+		{"PUT", v1 + "catalog/deregister", catalogue.deregister, byHandler("node:write for a node and its checks, service:write for a service and its checks"), "Deregister a node that runs no agent, or a service or check there", "", nil, true},
 
-		{"GET", v1 + "health/service/{name}", health.service, "Instances of a service with their checks", paramsService + " passing", nil, []api.ServiceEntry{}},
-		{"GET", v1 + "health/checks/{name}", health.checks, "Checks of a service", paramsBlocking, nil, []api.HealthCheck{}},
-		{"GET", v1 + "health/node/{node}", health.nodeChecks, "Checks of a node and its services", paramsBlocking, nil, []api.HealthCheck{}},
-		{"GET", v1 + "health/state/{state}", health.state, "Checks with a status, or any", paramsBlocking, nil, []api.HealthCheck{}},
-		{"GET", v1 + "query/{name}/execute", queries.execute, "Passing instances of a service, nearest first", "near limit dc", nil, api.QueryResult{}},
+		{"GET", v1 + "health/service/{name}", health.service, readableInstances, "Instances of a service with their checks", paramsService + " passing", nil, []api.ServiceEntry{}},
+		{"GET", v1 + "health/checks/{name}", health.checks, readableInstances, "Checks of a service", paramsBlocking, nil, []api.HealthCheck{}},
+		{"GET", v1 + "health/node/{node}", health.nodeChecks, readableInstances, "Checks of a node and its services", paramsBlocking, nil, []api.HealthCheck{}},
+		{"GET", v1 + "health/state/{state}", health.state, readableInstances, "Checks with a status, or any", paramsBlocking, nil, []api.HealthCheck{}},
+		{"GET", v1 + "query/{name}/execute", queries.execute, readableInstances, "Passing instances of a service, nearest first", "near limit dc", nil, api.QueryResult{}},
 
-		{"GET", v1 + "status/leader", status.leader, "The address of this agent", "", nil, ""},
-		{"GET", v1 + "status/peers", status.peers, "The addresses of all live members", "", nil, []string{}},
+		{"GET", v1 + "status/leader", status.leader, anyone, "The address of this agent", "", nil, ""},
+		{"GET", v1 + "status/peers", status.peers, readableNodes, "The addresses of all live members", "", nil, []string{}},
 
-		{"GET", v1 + "agent/self", agent.self, "This agent", "", nil, api.AgentSelf{}},
-		{"GET", v1 + "agent/members", agent.members, "All members", "filter pretty", nil, []api.AgentMember{}},
-		{"GET", v1 + "agent/services", services.list, "Services of this agent by ID", "filter pretty", nil, map[string]api.AgentService{}},
-		{"GET", v1 + "agent/service/{id}", services.one, "A service of this agent", "hash wait pretty", nil, api.AgentService{}},
-		{"GET", v1 + "agent/checks", services.checks, "Checks of this agent by ID", "filter pretty", nil, map[string]api.AgentCheck{}},
-		{"GET", v1 + "agent/health/service/id/{id}", services.healthByID, "The health of a service, as status 200, 429 or 503", "format", nil, api.ServiceHealth{}},
-		{"GET", v1 + "agent/health/service/name/{name}", services.healthByName, "The health of the services with a name, as status 200, 429 or 503", "format", nil, []api.ServiceHealth{}},
-		{"PUT", v1 + "agent/service/register", services.register, "Register a service with this agent", "replace-existing-checks", api.ServiceRegistration{}, nil},
-		{"PUT", v1 + "agent/service/deregister/{id}", services.deregister, "Deregister a service of this agent", "", nil, nil},
-		{"PUT", v1 + "agent/service/maintenance/{id}", services.maintain, "Turn the maintenance mode of a service on or off", "enable reason", nil, nil},
-		{"PUT", v1 + "agent/maintenance", services.maintain, "Turn the maintenance mode of the node on or off", "enable reason", nil, nil},
-		{"PUT", v1 + "agent/check/register", services.registerCheck, "Add a check", "", api.CheckRegistration{}, nil},
-		{"PUT", v1 + "agent/check/deregister/{id}", services.deregisterCheck, "Remove a check", "", nil, nil},
-		{"PUT", v1 + "agent/check/pass/{id}", services.reportTTL(catalog.Passing), "Report that a TTL check passes", "note", nil, nil},
-		{"PUT", v1 + "agent/check/warn/{id}", services.reportTTL(catalog.Warning), "Report that a TTL check warns", "note", nil, nil},
-		{"PUT", v1 + "agent/check/fail/{id}", services.reportTTL(catalog.Critical), "Report that a TTL check is critical", "note", nil, nil},
-		{"PUT", v1 + "agent/check/update/{id}", services.updateTTL, "Report the status of a TTL check, with an output", "", nil, nil},
-		{"GET", v1 + "agent/metrics", agent.metrics, "Metrics, as text with format=prometheus", "format", nil, api.AgentMetrics{}},
-		{"GET", v1 + "agent/version", agent.version, "The version of the agent", "", nil, map[string]string{}},
-		{"GET", v1 + "agent/host", agentHost, "The host of the agent", "", nil, map[string]any{}},
-		{"GET", v1 + "agent/monitor", monitor.follow, "The log as it is written", "loglevel logjson", nil, nil},
-		{"PUT", v1 + "agent/join/{address}", agent.join, "Join the cluster of another node", "", nil, nil},
-		{"PUT", v1 + "agent/leave", agent.leave, "Leave the cluster and stop the agent", "", nil, nil},
-		{"PUT", v1 + "agent/reload", agent.reload, "Reload the settings", "", nil, nil},
-		{"PUT", v1 + "agent/force-leave/{node}", agent.forceLeave, "Mark a dead member as left", "prune", nil, nil},
+		{"GET", v1 + "agent/self", agent.self, agentRead, "This agent", "", nil, api.AgentSelf{}},
+		{"GET", v1 + "agent/members", agent.members, readableNodes, "All members", "filter pretty", nil, []api.AgentMember{}},
+		{"GET", v1 + "agent/services", services.list, readableServices, "Services of this agent by ID", "filter pretty", nil, map[string]api.AgentService{}},
+		{"GET", v1 + "agent/service/{id}", services.one, byHandler("service:read"), "A service of this agent", "hash wait pretty", nil, api.AgentService{}},
+		{"GET", v1 + "agent/checks", services.checks, readableInstances, "Checks of this agent by ID", "filter pretty", nil, map[string]api.AgentCheck{}},
+		{"GET", v1 + "agent/health/service/id/{id}", services.healthByID, byHandler("service:read"), "The health of a service, as status 200, 429 or 503", "format", nil, api.ServiceHealth{}},
+		{"GET", v1 + "agent/health/service/name/{name}", services.healthByName, onPath(acl.Service, acl.Read, "name"), "The health of the services with a name, as status 200, 429 or 503", "format", nil, []api.ServiceHealth{}},
+		{"PUT", v1 + "agent/service/register", services.register, serviceWrite, "Register a service with this agent", "replace-existing-checks", api.ServiceRegistration{}, nil},
+		{"PUT", v1 + "agent/service/deregister/{id}", services.deregister, serviceWrite, "Deregister a service of this agent", "", nil, nil},
+		{"PUT", v1 + "agent/service/maintenance/{id}", services.maintain, serviceWrite, "Turn the maintenance mode of a service on or off", "enable reason", nil, nil},
+		{"PUT", v1 + "agent/maintenance", services.maintain, selfWrite, "Turn the maintenance mode of the node on or off", "enable reason", nil, nil},
+		{"PUT", v1 + "agent/check/register", services.registerCheck, checkWrite, "Add a check", "", api.CheckRegistration{}, nil},
+		{"PUT", v1 + "agent/check/deregister/{id}", services.deregisterCheck, checkWrite, "Remove a check", "", nil, nil},
+		{"PUT", v1 + "agent/check/pass/{id}", services.reportTTL(catalog.Passing), checkWrite, "Report that a TTL check passes", "note", nil, nil},
+		{"PUT", v1 + "agent/check/warn/{id}", services.reportTTL(catalog.Warning), checkWrite, "Report that a TTL check warns", "note", nil, nil},
+		{"PUT", v1 + "agent/check/fail/{id}", services.reportTTL(catalog.Critical), checkWrite, "Report that a TTL check is critical", "note", nil, nil},
+		{"PUT", v1 + "agent/check/update/{id}", services.updateTTL, checkWrite, "Report the status of a TTL check, with an output", "", nil, nil},
+		{"GET", v1 + "agent/metrics", agent.metrics, agentRead, "Metrics, as text with format=prometheus", "format", nil, api.AgentMetrics{}},
+		{"GET", v1 + "agent/version", agent.version, anyToken, "The version of the agent", "", nil, map[string]string{}},
+		{"GET", v1 + "agent/host", agentHost, operatorRead, "The host of the agent", "", nil, map[string]any{}},
+		{"GET", v1 + "agent/monitor", monitor.follow, agentRead, "The log as it is written", "loglevel logjson", nil, nil},
+		{"PUT", v1 + "agent/join/{address}", agent.join, agentWrite, "Join the cluster of another node", "", nil, nil},
+		{"PUT", v1 + "agent/leave", agent.leave, agentWrite, "Leave the cluster and stop the agent", "", nil, nil},
+		{"PUT", v1 + "agent/reload", agent.reload, agentWrite, "Reload the settings", "", nil, nil},
+		{"PUT", v1 + "agent/force-leave/{node}", agent.forceLeave, operatorWrite, "Mark a dead member as left", "prune", nil, nil},
 
-		{"PUT", firePath + "{name}", events.fire, "Publish the body as a message to all members", "node service tag", nil, api.UserEvent{}},
-		{"GET", v1 + "event/list", events.list, "The last 256 messages", "index wait name", nil, []api.UserEvent{}},
-		{"GET", v1 + "coordinate/nodes", coordinates.nodes, "The coordinates of all members, from which round-trip times are estimated", "index wait", nil, []api.CoordinateEntry{}},
-		{"GET", v1 + "coordinate/node/{node}", coordinates.one, "The coordinate of one member", "index wait", nil, []api.CoordinateEntry{}},
-		{"GET", v1 + "coordinate/datacenters", coordinates.areas, "The coordinates of all members, by zone", "index wait", nil, []api.CoordinateArea{}},
-		{"GET", v1 + "operator/keyring", operator.keyring, "Fingerprints of the keys of the cluster", "", nil, []api.Keyring{}},
-		{"POST", v1 + "operator/keyring", changeKeyring, "Answers 501: see hearsay keys", "", nil, nil},
-		{"PUT", v1 + "operator/keyring", changeKeyring, "Answers 501: see hearsay keys", "", nil, nil},
-		{"DELETE", v1 + "operator/keyring", changeKeyring, "Answers 501: see hearsay keys", "", nil, nil},
+		{"PUT", firePath + "{name}", events.fire, onPath(acl.Event, acl.Write, "name"), "Publish the body as a message to all members", "node service tag", nil, api.UserEvent{}},
+		{"GET", v1 + "event/list", events.list, readableEvents, "The last 256 messages", "index wait name", nil, []api.UserEvent{}},
+		{"GET", v1 + "coordinate/nodes", coordinates.nodes, readableNodes, "The coordinates of all members, from which round-trip times are estimated", "index wait", nil, []api.CoordinateEntry{}},
+		{"GET", v1 + "coordinate/node/{node}", coordinates.one, onPath(acl.Node, acl.Read, "node"), "The coordinate of one member", "index wait", nil, []api.CoordinateEntry{}},
+		{"GET", v1 + "coordinate/datacenters", coordinates.areas, readableNodes, "The coordinates of all members, by zone", "index wait", nil, []api.CoordinateArea{}},
+		{"GET", v1 + "operator/keyring", operator.keyring, keyringRead, "Fingerprints of the keys of the cluster", "", nil, []api.Keyring{}},
+		{"POST", v1 + "operator/keyring", changeKeyring, keyringWrite, "Answers 501: see hearsay keys", "", nil, nil},
+		{"PUT", v1 + "operator/keyring", changeKeyring, keyringWrite, "Answers 501: see hearsay keys", "", nil, nil},
+		{"DELETE", v1 + "operator/keyring", changeKeyring, keyringWrite, "Answers 501: see hearsay keys", "", nil, nil},
+
+		{"PUT", api.ACLPath + "bootstrap", rules.on(rules.bootstrap), anyone, "Answers 403: the token of --token-file is the first one", "", nil, nil},
+		{"GET", api.ACLPath + "policies", rules.on(rules.policies), aclRead, "All policies, without their rules", paramsACL, nil, []api.ACLPolicy{}},
+		{"PUT", api.ACLPath + "policy", rules.on(rules.putPolicy), aclWrite, "Create a policy", "", api.ACLPolicy{}, api.ACLPolicy{}},
+		{"GET", api.ACLPath + "policy/{id}", rules.on(rules.policy), aclRead, "One policy", paramsACL, nil, api.ACLPolicy{}},
+		{"GET", api.ACLPath + "policy/name/{name}", rules.on(rules.policyNamed), aclRead, "One policy, by its name", paramsACL, nil, api.ACLPolicy{}},
+		{"PUT", api.ACLPath + "policy/{id}", rules.on(rules.putPolicy), aclWrite, "Replace a policy", "", api.ACLPolicy{}, api.ACLPolicy{}},
+		{"DELETE", api.ACLPath + "policy/{id}", rules.on(rules.revoke(acl.PolicyKey)), aclWrite, "Delete a policy", "", nil, true},
+		{"GET", api.ACLPath + "tokens", rules.on(rules.tokens), aclRead, "All tokens, without their secrets", paramsACL + " policy", nil, []api.ACLToken{}},
+		{"PUT", api.ACLPath + "token", rules.on(rules.createToken), aclWrite, "Create a token", "", api.ACLToken{}, api.ACLToken{}},
+		{"GET", api.ACLPath + "token/self", rules.on(rules.self), anyToken, "The token of the request", paramsACL, nil, api.ACLToken{}},
+		{"GET", api.ACLPath + "token/{id}", rules.on(rules.token), aclRead, "One token, by its accessor", paramsACL, nil, api.ACLToken{}},
+		{"PUT", api.ACLPath + "token/{id}/clone", rules.on(rules.cloneToken), aclWrite, "Create a token with the rights of another one", "", nil, api.ACLToken{}},
+		{"PUT", api.ACLPath + "token/{id}", rules.on(rules.updateToken), aclWrite, "Replace the description and the policies of a token", "", api.ACLToken{}, api.ACLToken{}},
+		{"DELETE", api.ACLPath + "token/{id}", rules.on(rules.revoke(acl.TokenKey)), aclWrite, "Revoke a token", "", nil, true},
 	}
 }

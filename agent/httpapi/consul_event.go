@@ -11,6 +11,7 @@ import (
 	"github.com/hearsay-gossip/hearsay/agent/catalog"
 	"github.com/hearsay-gossip/hearsay/agent/recent"
 	"github.com/hearsay-gossip/hearsay/client/api"
+	"github.com/hearsay-gossip/hearsay/internal/acl"
 	"github.com/hearsay-gossip/hearsay/internal/glob"
 )
 
@@ -101,6 +102,7 @@ func (h *consulEvents) list(w http.ResponseWriter, r *http.Request) error {
 	defer cancel()
 	for {
 		messages, changed := h.recent.List(q.Get("name"))
+		messages = seen(messages, func(m hearsay.Message) bool { return callerOf(r).sees(acl.Event, m.Topic) })
 		now := recent.Index(messages)
 		if now == index {
 			select {

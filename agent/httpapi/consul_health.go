@@ -51,7 +51,7 @@ func (h *consulHealth) nodeChecks(w http.ResponseWriter, r *http.Request) error 
 		if v == nil {
 			v = &catalog.NodeView{}
 		}
-		out, err := filtered(a.filter, checkShapes(v.Checks))
+		out, err := filtered(a.filter, checkShapes(seen(v.Checks, a.caller.seesCheck)))
 		return out, index, err
 	})
 }
@@ -83,6 +83,6 @@ func (h *consulHealth) wanted(a *ask, checks []*catalog.Check, index uint64) (an
 		checks = slices.DeleteFunc(slices.Clone(checks), func(c *catalog.Check) bool { n := byName[c.Node]; return n == nil || !a.wantsNode(n) })
 		sortNear(h.node, a.near, checks, func(c **catalog.Check) member.NodeID { return byName[(*c).Node].Member })
 	}
-	out, err := filtered(a.filter, checkShapes(checks))
+	out, err := filtered(a.filter, checkShapes(seen(checks, a.caller.seesCheck)))
 	return out, index, err
 }

@@ -14,6 +14,7 @@ import (
 
 	"github.com/hearsay-gossip/hearsay"
 	"github.com/hearsay-gossip/hearsay/client/api"
+	"github.com/hearsay-gossip/hearsay/internal/acl"
 )
 
 // consulKV serves the shared facts as Consul's key-value store.
@@ -24,17 +25,24 @@ type consulKV struct {
 	waiters *waiters
 }
 
-// serve answers all requests below [api.KVPath]. A key is the rest of
+// endpoints returns the endpoints below [api.KVPath].
+func (h *consulKV) endpoints() []endpoint {
+	const path = api.KVPath + "{key}"
+	return []endpoint{
+		{"GET", path, h.read, byHandler("key:read; a list has what has key:read"), "A key, or all that begin with it", "index wait recurse keys separator raw", nil, []api.KVPair{}},
+		{"PUT", path, h.write, onPath(acl.Key, acl.Write, "key"), "Write the body as the value of a key", "flags ttl lease copies wait", nil, true},
+		{"DELETE", path, h.delete, byHandler("key:write; with recurse on all below"), "Delete a key, or all that begin with it", "recurse copies wait", nil, true},
+	}
+}
+
+// serveKV answers all requests below [api.KVPath]. A key is the rest of
 // the path, whatever is in it; the usual router would clean it.
-func (h *consulKV) serve(w http.ResponseWriter, r *http.Request) error {
-	key := strings.TrimPrefix(r.URL.Path, api.KVPath)
-	switch r.Method {
-	case http.MethodGet, http.MethodHead:
-		return h.read(w, r, key)
-	case http.MethodPut:
-		return h.write(w, r, key)
-	case http.MethodDelete:
-		return h.delete(w, r, key)
+func (s *Server) serveKV(w http.ResponseWriter, r *http.Request) error {
+	r.SetPathValue("key", strings.TrimPrefix(r.URL.Path, api.KVPath))
+	for i := range s.kv {
+		if e := &s.kv[i]; e.method == r.Method || e.method == http.MethodGet && r.Method == http.MethodHead {
+			return e.handle(w, r)
+		}
 	}
 	const allowed = "DELETE, GET, HEAD, PUT"
 	w.Header().Set("Allow", allowed)
@@ -70,10 +78,16 @@ func (k *kvRead) index(now hearsay.FactSnapshot) uint64 {
 // from another agent, or from before a restart.
 const aheadMax = time.Second
 
-func (h *consulKV) read(w http.ResponseWriter, r *http.Request, key string) error {
+func (h *consulKV) read(w http.ResponseWriter, r *http.Request) error {
+	key := r.PathValue("key")
 	read := kvReadOf(r.URL.Query(), key)
 	if key == "" && !read.many {
 		return refuse(http.StatusBadRequest, api.ReasonBadKey, "Missing key name")
+	}
+	if !read.many {
+		if err := callerOf(r).need(acl.Key, acl.Read, key); err != nil {
+			return err
+		}
 	}
 	now, err := h.await(r, &read)
 	if err != nil {
@@ -81,7 +95,7 @@ func (h *consulKV) read(w http.ResponseWriter, r *http.Request, key string) erro
 	}
 	consulHeaders(w, read.index(now))
 	if read.keys {
-		keys := read.names(now)
+		keys := read.names(seenFacts(callerOf(r), now, key))
 		if len(keys) == 0 && key != "" {
 			w.WriteHeader(http.StatusNotFound)
 			return nil
@@ -89,7 +103,7 @@ func (h *consulKV) read(w http.ResponseWriter, r *http.Request, key string) erro
 		return ok(w, keys)
 	}
 	if read.many {
-		return writePairs(w, now.Below(key))
+		return writePairs(w, seenFacts(callerOf(r), now, key))
 	}
 	f, found := now.Get(key)
 	switch {
@@ -102,6 +116,25 @@ func (h *consulKV) read(w http.ResponseWriter, r *http.Request, key string) erro
 		return ok(w, []api.KVPair{pairOf(&f)})
 	}
 	return nil
+}
+
+// seenFacts returns the facts whose keys begin with start, and that a caller sees.
+func seenFacts(c *caller, now hearsay.FactSnapshot, start string) iter.Seq[hearsay.Fact] {
+	if c.has(acl.Access{Resource: acl.Key, Level: acl.Read, Name: start, Below: true}) {
+		return now.Below(start)
+	}
+	for f := range now.Below(start) { // the headers of the answer say whether one is hidden
+		if !c.sees(acl.Key, f.Key) {
+			break
+		}
+	}
+	return func(yield func(hearsay.Fact) bool) {
+		for f := range now.Below(start) {
+			if c.sees(acl.Key, f.Key) && !yield(f) {
+				return
+			}
+		}
+	}
 }
 
 // writePairs answers with a list of facts. It encodes them one at a time to save memory, since many
@@ -157,9 +190,9 @@ func (h *consulKV) await(r *http.Request, read *kvRead) (hearsay.FactSnapshot, e
 
 // names returns the keys. A key that has the separator after the prefix is cut behind it, and equal
 // results are listed once.
-func (k *kvRead) names(now hearsay.FactSnapshot) []string {
+func (k *kvRead) names(facts iter.Seq[hearsay.Fact]) []string {
 	names := []string{}
-	for f := range now.Below(k.key) {
+	for f := range facts {
 		name := f.Key
 		if k.separator != "" {
 			if i := strings.Index(name[len(k.key):], k.separator); i >= 0 {
@@ -184,7 +217,8 @@ func pairOf(f *hearsay.Fact) api.KVPair {
 // kvWarning is a header that Consul's client shows to its user after a write.
 const kvWarning = "if several nodes write a key at the same time, the latest write wins, by their clocks"
 
-func (h *consulKV) write(w http.ResponseWriter, r *http.Request, key string) error {
+func (h *consulKV) write(w http.ResponseWriter, r *http.Request) error {
+	key := r.PathValue("key")
 	q := r.URL.Query()
 	if err := undecided(w, q); err != nil {
 		return err
@@ -307,8 +341,12 @@ func termsOf(q url.Values) (terms hearsay.Terms, err error) {
 	return terms, err
 }
 
-func (h *consulKV) delete(w http.ResponseWriter, r *http.Request, key string) error {
+func (h *consulKV) delete(w http.ResponseWriter, r *http.Request) error {
+	key := r.PathValue("key")
 	q := r.URL.Query()
+	if err := callerOf(r).needAccess(acl.Access{Resource: acl.Key, Level: acl.Write, Name: key, Below: q.Has("recurse")}); err != nil {
+		return err
+	}
 	if err := undecided(w, q); err != nil {
 		return err
 	}

@@ -18,6 +18,7 @@ import (
 
 // ask holds the parameters of a read of the catalogue.
 type ask struct {
+	caller  *caller
 	index   uint64
 	wait    time.Duration
 	dc      string // empty: all
@@ -36,6 +37,7 @@ type ask struct {
 // askOf reads the parameters of a read. It refuses contradictory ones, and datacenters and
 // namespaces that this cluster does not have.
 func (h *consulReads) askOf(r *http.Request) (a ask, err error) {
+	a.caller = callerOf(r)
 	q := r.URL.Query()
 	if err = checkPlace(h.node, q); err != nil {
 		return a, err
@@ -129,6 +131,7 @@ func (a *ask) wantsNode(n *catalog.Node) bool {
 	return true
 }
 
+// wants reports whether an instance was asked for, and may be shown.
 func (a *ask) wants(i *catalog.Instance) bool {
 	if a.passing && i.Status != catalog.Passing || !a.wantsNode(i.Node) {
 		return false
@@ -138,7 +141,7 @@ func (a *ask) wants(i *catalog.Instance) bool {
 			return false
 		}
 	}
-	return true
+	return a.caller.seesInstance(i)
 }
 
 // sortNear orders items by the estimated round trip between their nodes and the one that ?near=

@@ -5,6 +5,7 @@ import (
 	"strconv"
 
 	"github.com/hearsay-gossip/hearsay/client/api"
+	"github.com/hearsay-gossip/hearsay/internal/acl"
 )
 
 // consulQueries serves prepared queries.
@@ -31,10 +32,10 @@ func (h *consulQueries) execute(w http.ResponseWriter, r *http.Request) error {
 		}
 	}
 	name := r.PathValue("name")
-	if names, _ := h.catalogue.Names(); names[name] == nil && len(h.catalogue.Service(name).Instances) == 0 {
+	if names, _ := h.catalogue.Names(); !callerOf(r).sees(acl.Service, name) || names[name] == nil && len(h.catalogue.Service(name).Instances) == 0 {
 		return refuse(http.StatusNotFound, api.ReasonNotFound, "Query not found: no service has the name "+quote(name))
 	}
-	a := ask{near: q.Get("near"), dc: q.Get("dc"), passing: true}
+	a := ask{caller: callerOf(r), near: q.Get("near"), dc: q.Get("dc"), passing: true}
 	if a.near == "" {
 		a.near = "_agent"
 	}

@@ -9,6 +9,7 @@ import (
 
 	"github.com/hearsay-gossip/hearsay/agent/catalog"
 	"github.com/hearsay-gossip/hearsay/client/api"
+	"github.com/hearsay-gossip/hearsay/internal/acl"
 )
 
 // reader makes the answer to a read, and returns the index of the topic at that moment.
@@ -38,8 +39,11 @@ func (h *consulReads) answer(w http.ResponseWriter, r *http.Request, topic catal
 	key := ""
 	index, redrawn := h.catalogue.Edition(topic)
 	if a.near == "" { // round-trip times change while the index stays the same
-		key = r.URL.Path + "\x00" + a.key
+		key = a.cacheKey(r.URL.Path)
 		if e := h.encoded.get(key); e != nil && e.index == index && e.redrawn == redrawn {
+			if e.hidden != nil {
+				a.caller.missed.Store(e.hidden)
+			}
 			return e.write(w)
 		}
 	}
@@ -48,6 +52,9 @@ func (h *consulReads) answer(w http.ResponseWriter, r *http.Request, topic catal
 		return err
 	}
 	e := &encoded{index: index, redrawn: redrawn}
+	if a.caller != nil {
+		e.hidden = a.caller.missed.Load()
+	}
 	if held, ok := answer.(heldAnswer); ok {
 		answer, e.held = held.answer, held.count
 	}
@@ -64,6 +71,12 @@ func (h *consulReads) answer(w http.ResponseWriter, r *http.Request, topic catal
 		h.encoded.put(key, e)
 	}
 	return e.write(w)
+}
+
+// cacheKey is equal for requests that get the same answer.
+func (a *ask) cacheKey(path string) string {
+	view := a.caller.view()
+	return strconv.Itoa(len(view)) + ":" + view + path + "\x00" + a.key
 }
 
 // await waits until the index of a topic is larger than that of the request, or the wait is over.
@@ -95,6 +108,7 @@ const panicHeader = "X-Hearsay-Panic"
 type encoded struct {
 	index, redrawn uint64
 	held           int
+	hidden         *acl.Access // the first object that the reader may not see, if there is one
 	text           []byte
 }
 

@@ -10,10 +10,10 @@ type consulStatus struct{ node Node }
 
 // peers lists the addresses of all live members, since each of them is what Consul calls a
 // server.
-func (h *consulStatus) peers(w http.ResponseWriter, _ *http.Request) error {
+func (h *consulStatus) peers(w http.ResponseWriter, r *http.Request) error {
 	peers := []string{}
 	for _, m := range h.node.Members() {
-		if m.Live() {
+		if m.Live() && callerOf(r).seesMember(m) {
 			peers = append(peers, m.Addr.String())
 		}
 	}

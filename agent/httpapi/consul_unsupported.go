@@ -18,7 +18,7 @@ const unsupportedHeader = "X-Hearsay-Unsupported"
 var lacking = []struct{ feature, paths, reason string }{
 	{"sessions", "session/", "a lock needs agreement on who holds it"},
 	{"transactions", "txn", "a transaction needs agreement on the order of writes"},
-	{"acl", "acl/ agent/token/", "access rules need agreement: an agent with outdated rules would admit clients that were locked out; this agent has one token, in a file"},
+	{"acl", "acl/ agent/token/", "hearsay has policies and tokens only: no roles, no login, and the tokens of an agent are in its files"},
 	{
 		"connect", "connect/ agent/connect/ health/connect/ health/ingress/ catalog/connect/ catalog/gateway-services/ config config/ discovery-chain/ internal/",
 		"a service mesh needs a certificate authority and access rules, on which all agents have to agree",

@@ -10,6 +10,8 @@
 //     are no CORS headers, and GET changes nothing;
 //   - writes take a bearer token where one is set, and come from this host only
 //     where none is;
+//   - with policies and tokens, each endpoint names the permission that it needs
+//     (permission.go), and handlers ask the caller about single objects (caller.go);
 //   - bodies, headers, times and connections are bounded.
 //
 // Errors are JSON, with a reason from package client/api for programs.

@@ -12,6 +12,7 @@ import (
 	"github.com/hearsay-gossip/hearsay"
 	"github.com/hearsay-gossip/hearsay/agent/recent"
 	"github.com/hearsay-gossip/hearsay/client/api"
+	"github.com/hearsay-gossip/hearsay/internal/acl"
 )
 
 // choice says which events a client asks for.
@@ -80,7 +81,7 @@ func (h *hearsayEvents) stream(w http.ResponseWriter, r *http.Request) error {
 		var pumps sync.WaitGroup
 		defer pumps.Wait()
 		send := func(e api.Event) bool {
-			if !wanted.wants(e.Kind) {
+			if !wanted.wants(e.Kind) || !seesEvent(callerOf(r), &e) {
 				return true
 			}
 			select {
@@ -115,6 +116,24 @@ func (h *hearsayEvents) stream(w http.ResponseWriter, r *http.Request) error {
 			}
 		}
 	})
+}
+
+// seesEvent reports whether a caller may read all that an event is about.
+func seesEvent(c *caller, e *api.Event) bool {
+	switch {
+	case e.Kind == api.KindMessage:
+		return c.sees(acl.Event, e.Message.Topic)
+	case e.Kind == api.KindMissed: // it has no topic, but names a sender
+		if !c.has(acl.Access{Resource: acl.Node, Level: acl.Read, Name: e.Message.OriginName}) && !c.standing.Load().lenient {
+			e.Message = &api.Message{Time: e.Message.Time}
+		}
+		return true
+	case e.Member != nil && !c.sees(acl.Node, e.Member.Name):
+		return false
+	case e.Kind == hearsay.FactOrphaned.String():
+		return c.sees(acl.Key, e.Key)
+	}
+	return !isOurs(e.Key) || c.seesAccess(allServices)
 }
 
 // messages returns the earlier messages that a client asks for, and those from now on.

@@ -8,6 +8,7 @@ import (
 
 	"github.com/hearsay-gossip/hearsay"
 	"github.com/hearsay-gossip/hearsay/client/api"
+	"github.com/hearsay-gossip/hearsay/internal/acl"
 )
 
 // hearsayFacts serves the shared facts: their changes, conflicts and lag.
@@ -30,9 +31,15 @@ func (h *hearsayFacts) watch(w http.ResponseWriter, r *http.Request) error {
 		if watch, start = facts.WatchKey, q.Get("key"); q.Has("prefix") || start == "" {
 			return refuse(http.StatusBadRequest, api.ReasonBadRequest, "want either a key or a prefix")
 		}
+		if err := callerOf(r).need(acl.Key, acl.Read, start); err != nil {
+			return err
+		}
 	}
 	return h.waiters.stream(w, r, func(ctx context.Context, events chan<- any) {
 		for c := range watch(ctx, start) {
+			if c.Kind != hearsay.ChangeResync && c.Kind != hearsay.ChangeCurrent && !callerOf(r).sees(acl.Key, c.Fact.Key) {
+				continue
+			}
 			select {
 			case events <- changeOf(facts, &c):
 			case <-ctx.Done():
@@ -78,7 +85,7 @@ func (h *hearsayFacts) conflicts(w http.ResponseWriter, r *http.Request) error {
 	}
 	out := []api.Conflict{}
 	for _, c := range h.reader.facts(r.Context()).Conflicts() {
-		if !strings.HasPrefix(c.Key, q.Get("prefix")) {
+		if !strings.HasPrefix(c.Key, q.Get("prefix")) || !callerOf(r).sees(acl.Key, c.Key) {
 			continue
 		}
 		conflict := api.Conflict{Key: c.Key}
@@ -90,8 +97,10 @@ func (h *hearsayFacts) conflicts(w http.ResponseWriter, r *http.Request) error {
 	return ok(w, out)
 }
 
-func (h *hearsayFacts) lag(w http.ResponseWriter, _ *http.Request) error {
-	return ok(w, lagOf(h.node.Lag()))
+func (h *hearsayFacts) lag(w http.ResponseWriter, r *http.Request) error {
+	lag := lagOf(h.node.Lag())
+	lag.Members = seen(lag.Members, func(m api.MemberLag) bool { return callerOf(r).sees(acl.Node, m.Name) })
+	return ok(w, lag)
 }
 
 func lagOf(from hearsay.Lag) api.Lag {

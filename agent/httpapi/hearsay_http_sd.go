@@ -31,7 +31,7 @@ func (h *hearsayServices) targets(w http.ResponseWriter, r *http.Request) error 
 	if err := h.catalogue.ready(); err != nil {
 		return err
 	}
-	a, services := ask{passing: passing, tags: q["tag"]}, itemsOf(q["service"])
+	a, services := ask{caller: callerOf(r), passing: passing, tags: q["tag"]}, itemsOf(q["service"])
 	out := []api.TargetGroup{}
 	for i := range h.catalogue.Instances() {
 		if (len(services) == 0 || slices.Contains(services, i.Service.Name)) && a.wants(&i) {

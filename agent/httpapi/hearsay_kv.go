@@ -9,10 +9,12 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"strings"
 	"time"
 
 	"github.com/hearsay-gossip/hearsay"
 	"github.com/hearsay-gossip/hearsay/client/api"
+	"github.com/hearsay-gossip/hearsay/internal/acl"
 	"github.com/hearsay-gossip/hearsay/internal/plaintext"
 )
 
@@ -38,7 +40,7 @@ func (h *hearsayKV) exportAll(w http.ResponseWriter, r *http.Request) error {
 	}
 	out := bufio.NewWriterSize(w, partMax)
 	separator := "[\n"
-	for f := range h.reader.facts(r.Context()).Snapshot().Below(q.Get("prefix")) {
+	for f := range seenFacts(callerOf(r), h.reader.facts(r.Context()).Snapshot(), q.Get("prefix")) {
 		text, err := json.Marshal(api.KVEntry{Key: f.Key, Flags: f.Flags, Value: []byte(f.Value), Expires: f.Expires.UTC(), Leased: f.Leased})
 		if err != nil {
 			return err
@@ -68,13 +70,19 @@ func (h *hearsayKV) importAll(w http.ResponseWriter, r *http.Request) error {
 		return err
 	}
 	h.reader.wait(r.Context()) // needed to skip the keys that already have the imported value
-	in := intake{ctx: r.Context(), facts: h.node.Facts(q.Get("prefix"))}
+	in := intake{ctx: r.Context(), caller: callerOf(r), prefix: q.Get("prefix"), facts: h.node.Facts(q.Get("prefix"))}
+	if in.prefix != "" {
+		in.prefix = strings.TrimSuffix(in.prefix, "/") + "/" // as facts has it
+	}
 	err := in.read(r.Body)
 	if flushed := in.flush(); flushed != nil { // this error is about an earlier entry
 		err = flushed
 	}
 	if err != nil {
 		return in.refusal(err)
+	}
+	if in.caller != nil { // the audit log names the prefix, not the last key
+		in.caller.object.Store(new(acl.Access{Resource: acl.Key, Name: in.prefix, Below: true}.Object()))
 	}
 	in.report.Problem = h.agent.Describe().Problem
 	return ok(w, in.report)
@@ -90,6 +98,8 @@ const (
 // intake is an import under way.
 type intake struct {
 	ctx    context.Context
+	caller *caller
+	prefix string // what facts puts before each key
 	facts  hearsay.Facts
 	batch  []hearsay.FactWrite
 	bytes  int // in batch
@@ -149,6 +159,9 @@ func unread(err error) error {
 
 // add takes an entry. It counts and drops those that have expired or have a lease.
 func (in *intake) add(e *api.KVEntry) error {
+	if err := in.caller.need(acl.Key, acl.Write, in.prefix+e.Key); err != nil {
+		return err
+	}
 	terms := hearsay.Terms{Flags: e.Flags}
 	if !e.Expires.IsZero() {
 		terms.TTL = time.Until(e.Expires)

@@ -9,6 +9,7 @@ import (
 
 	"github.com/hearsay-gossip/hearsay"
 	"github.com/hearsay-gossip/hearsay/client/api"
+	"github.com/hearsay-gossip/hearsay/internal/acl"
 	"github.com/hearsay-gossip/hearsay/member"
 )
 
@@ -31,7 +32,9 @@ func (h *hearsaySelf) live(w http.ResponseWriter, r *http.Request) error {
 		messages := h.node.Messages(ctx)
 		listening.Go(func() {
 			for m := range messages {
-				heard.add(&m)
+				if callerOf(r).sees(acl.Event, m.Topic) {
+					heard.add(&m)
+				}
 			}
 		})
 		told := make(toldMembers)
@@ -42,7 +45,7 @@ func (h *hearsaySelf) live(w http.ResponseWriter, r *http.Request) error {
 			if i%pulseEvery == 0 {
 				news = append(news, titled{"pulse", h.pulse()})
 			}
-			if m := told.changes(h.node.Members()); i == 0 || len(m.Members)+len(m.Gone) > 0 {
+			if m := told.changes(seen(h.node.Members(), callerOf(r).seesMember)); i == 0 || len(m.Members)+len(m.Gone) > 0 {
 				news = append(news, titled{"members", m})
 			}
 			if r := heard.take(); len(r.Rumors) > 0 {

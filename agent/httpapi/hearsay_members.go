@@ -33,7 +33,7 @@ func (h *hearsayMembers) list(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return err
 	}
-	out := membersOf(chosen)
+	out := membersOf(seen(chosen, callerOf(r).seesMember))
 	replaced := Replaced(h.node.Members())
 	var versions map[member.NodeID]string
 	if h.catalog != nil {
@@ -51,10 +51,10 @@ func (h *hearsayMembers) list(w http.ResponseWriter, r *http.Request) error {
 // at once.
 const heldHeader = "X-Hearsay-Held"
 
-func (h *hearsayMembers) discovery(w http.ResponseWriter, _ *http.Request) error {
+func (h *hearsayMembers) discovery(w http.ResponseWriter, r *http.Request) error {
 	var out api.Discovery
 	var found []hearsay.Member
-	for _, m := range h.node.Members() {
+	for _, m := range seen(h.node.Members(), callerOf(r).seesMember) {
 		if m.Held {
 			out.Held++
 		}

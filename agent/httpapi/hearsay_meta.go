@@ -59,6 +59,11 @@ func refuseOurs() error {
 
 func (h *hearsayMeta) value(w http.ResponseWriter, r *http.Request) error {
 	key := r.PathValue("key")
+	if isOurs(key) {
+		if err := callerOf(r).needAccess(allServices); err != nil {
+			return err
+		}
+	}
 	value, found := h.node.MetaOf(h.node.Self().ID)[key]
 	if !found {
 		return refuse(http.StatusNotFound, api.ReasonUnknownKey, "no such key: "+quote(key))

@@ -7,10 +7,12 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/hearsay-gossip/hearsay"
 	"github.com/hearsay-gossip/hearsay/client/api"
+	"github.com/hearsay-gossip/hearsay/internal/acl"
 	"github.com/hearsay-gossip/hearsay/member"
 )
 
@@ -21,6 +23,7 @@ const queryMax = 10 * time.Minute
 type hearsayQueries struct {
 	node    Node
 	waiters *waiters
+	topics  questionTopics
 }
 
 // ask asks members, and streams their answers as server-sent events. The last event has the
@@ -28,6 +31,9 @@ type hearsayQueries struct {
 func (h *hearsayQueries) ask(w http.ResponseWriter, r *http.Request) error {
 	var req api.QueryRequest
 	if err := decode(r, &req); err != nil {
+		return err
+	}
+	if err := callerOf(r).need(acl.Query, acl.Write, req.Topic); err != nil {
 		return err
 	}
 	if !(req.TimeoutSeconds >= 0 && req.TimeoutSeconds <= queryMax.Seconds()) {
@@ -87,8 +93,15 @@ func (h *hearsayQueries) questions(w http.ResponseWriter, r *http.Request) error
 	topics := r.URL.Query()["topic"]
 	return h.waiters.stream(w, r, func(ctx context.Context, questions chan<- any) {
 		for q := range h.node.Questions(ctx, topics...) {
+			question := questionOf(&q)
+			if c := callerOf(r); c != nil && q.Lagged == 0 {
+				if !c.sees(acl.Query, q.Topic) {
+					continue
+				}
+				h.topics.remember(question.ID, q.Topic, q.Deadline)
+			}
 			select {
-			case questions <- questionOf(&q):
+			case questions <- question:
 			case <-ctx.Done():
 				return
 			}
@@ -109,6 +122,11 @@ func questionOf(q *hearsay.Question) api.Question {
 
 // answer answers a question with the body of the request.
 func (h *hearsayQueries) answer(w http.ResponseWriter, r *http.Request) error {
+	// For a question that no stream has shown, the topic could be any.
+	topic, shown := h.topics.of(r.PathValue("question"))
+	if err := callerOf(r).needAccess(acl.Access{Resource: acl.Query, Level: acl.Write, Name: topic, Below: !shown}); err != nil {
+		return err
+	}
 	q, known := questionNamed(r.PathValue("question"))
 	if !known {
 		return refuse(http.StatusNotFound, api.ReasonUnknownQuery, "no such query, or it has ended: "+quote(r.PathValue("question")))
@@ -121,6 +139,39 @@ func (h *hearsayQueries) answer(w http.ResponseWriter, r *http.Request) error {
 		return err
 	}
 	return ok(w, struct{}{})
+}
+
+// questionTopics has the topics of the questions that streams have shown, since an answer names only
+// the ID of its question, and rules are about topics. It is safe for concurrent use.
+type questionTopics struct {
+	mu    sync.Mutex
+	all   map[string]questionTopic
+	sweep int // at this size, questions that have ended are dropped
+}
+
+type questionTopic struct {
+	topic    string
+	deadline time.Time
+}
+
+func (t *questionTopics) remember(id, topic string, deadline time.Time) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if t.all == nil {
+		t.all = make(map[string]questionTopic)
+	}
+	if len(t.all) >= t.sweep {
+		maps.DeleteFunc(t.all, func(_ string, q questionTopic) bool { return time.Now().After(q.deadline) })
+		t.sweep = 2*len(t.all) + 64
+	}
+	t.all[id] = questionTopic{topic, deadline}
+}
+
+func (t *questionTopics) of(id string) (topic string, known bool) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	q, known := t.all[id]
+	return q.topic, known
 }
 
 // questionNamed returns the question that an ID stands for.

@@ -11,6 +11,7 @@ import (
 
 	"github.com/hearsay-gossip/hearsay/agent/catalog"
 	"github.com/hearsay-gossip/hearsay/client/api"
+	"github.com/hearsay-gossip/hearsay/internal/acl"
 )
 
 // hearsayServices serves the services of the cluster, and streams their changes.
@@ -92,7 +93,7 @@ func (h *hearsayServices) watcher(r *http.Request) (*ask, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &ask{passing: passing, tags: q["tag"]}, h.catalogue.ready()
+	return &ask{caller: callerOf(r), passing: passing, tags: q["tag"]}, h.catalogue.ready()
 }
 
 func (h *hearsayServices) newsOf(a *ask, name string) api.ServiceNews {
@@ -101,16 +102,21 @@ func (h *hearsayServices) newsOf(a *ask, name string) api.ServiceNews {
 }
 
 // summaries counts the instances of each service by status.
-func (h *hearsayServices) summaries(w http.ResponseWriter, _ *http.Request) error {
+func (h *hearsayServices) summaries(w http.ResponseWriter, r *http.Request) error {
 	if err := h.catalogue.ready(); err != nil {
 		return err
 	}
 	tags, _ := h.catalogue.Names()
 	out := make([]api.ServiceSummary, 0, len(tags))
 	for _, name := range slices.Sorted(maps.Keys(tags)) {
+		if !callerOf(r).sees(acl.Service, name) {
+			continue
+		}
 		sum := api.ServiceSummary{Name: name, Tags: append([]string{}, tags[name]...)}
 		for _, i := range h.catalogue.Service(name).Instances {
-			*countOf(&sum, i.Status)++
+			if callerOf(r).seesInstance(&i) {
+				*countOf(&sum, i.Status)++
+			}
 		}
 		out = append(out, sum)
 	}
@@ -134,7 +140,7 @@ func (h *hearsayServices) instances(w http.ResponseWriter, r *http.Request) erro
 	if err := h.catalogue.ready(); err != nil {
 		return err
 	}
-	found := h.catalogue.Service(r.PathValue("name")).Instances
+	found, _, _ := h.catalogue.instances(&ask{caller: callerOf(r)}, r.PathValue("name"))
 	out := make([]api.ServiceInstance, len(found))
 	for n := range found {
 		i := &found[n]
@@ -170,7 +176,7 @@ func (h *hearsayServices) drain(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return refuse(http.StatusBadRequest, api.ReasonBadRequest, "after: "+err.Error())
 	}
-	if err := h.catalogue.change(w, r, func(c *catalog.Catalog) error { return c.Drain(r.PathValue("id"), after) }); err != nil {
+	if err := h.catalogue.change(w, r, mayChangeService(r), func(c *catalog.Catalog) error { return c.Drain(r.PathValue("id"), after) }); err != nil {
 		return err
 	}
 	return ok(w, struct{}{})

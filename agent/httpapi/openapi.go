@@ -27,13 +27,6 @@ func (d *document) serve(w http.ResponseWriter, _ *http.Request) error {
 	return nil
 }
 
-// keyEndpoints describe [consulKV.serve], which is in no table of endpoints.
-var keyEndpoints = []endpoint{
-	{method: "GET", path: api.KVPath + "{key}", about: "A key, or all that begin with it", params: "index wait recurse keys separator raw", answer: []api.KVPair{}},
-	{method: "PUT", path: api.KVPath + "{key}", about: "Write the body as the value of a key", params: "flags ttl lease copies wait", answer: true},
-	{method: "DELETE", path: api.KVPath + "{key}", about: "Delete a key, or all that begin with it", params: "recurse copies wait", answer: true},
-}
-
 type object = map[string]any
 
 var pathNames = regexp.MustCompile(`\{([^}]*)\}`)
@@ -68,7 +61,7 @@ func operation(e *endpoint, schemas schemas) object {
 	if e.answer != nil {
 		good["content"] = object{"application/json": object{"schema": schemas.of(reflect.TypeOf(e.answer))}}
 	}
-	out := object{"summary": e.about, "parameters": parameters, "responses": object{
+	out := object{"summary": e.about, "x-permission": e.needs.about, "parameters": parameters, "responses": object{
 		"200": good, "default": object{"description": "An error. For Consul's endpoints it is one line of text, otherwise an object with error and reason"},
 	}}
 	if e.body != nil {

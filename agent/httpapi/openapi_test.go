@@ -42,7 +42,7 @@ func TestTheDocumentDescribesTheHandlers(t *testing.T) {
 				t.Errorf("%s %s: parameter %s is not in the document", e.method, e.path, name)
 			}
 		}
-		if e.method != "GET" || e.answer == nil || strings.Contains(e.path, "{key}") || strings.Contains(e.path, "rtt") {
+		if e.method != "GET" || e.answer == nil || strings.Contains(e.path, "{key}") || strings.Contains(e.path, "rtt") || strings.Contains(e.path, "/acl/") {
 			continue
 		}
 		path := e.path

@@ -99,7 +99,10 @@ func (b *pacedBody) Read(into []byte) (int, error) {
 // is the reason if its size is the problem.
 func bodyRefusal(err error, what string, tooLong api.Reason) error {
 	var limit *http.MaxBytesError
+	var refused *refusal
 	switch {
+	case errors.As(err, &refused): // see callerBody
+		return refused
 	case errors.As(err, &limit):
 		return refuse(http.StatusRequestEntityTooLarge, tooLong, what+" is longer than "+strconv.FormatInt(limit.Limit, 10)+" bytes")
 	case errors.Is(err, os.ErrDeadlineExceeded):

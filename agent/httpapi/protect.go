@@ -120,9 +120,29 @@ func sameHost(r *http.Request) bool {
 	return ip.IsLoopback() || ip == localIP(r)
 }
 
-// authorize decides who may read and who may write.
+func isRead(r *http.Request) bool {
+	return r.Method == http.MethodGet || r.Method == http.MethodHead || r.Method == http.MethodOptions
+}
+
+// authorize decides whether a request may go on to its endpoint. If rules are on, that checks the
+// permission.
 func (s *Server) authorize(r *http.Request) error {
-	read := r.Method == http.MethodGet || r.Method == http.MethodHead || r.Method == http.MethodOptions
+	if s.cfg.Tokens == nil {
+		return s.authorizeOne(r)
+	}
+	c := callerOf(r)
+	if !s.cfg.RequireToken || c.unruled == nil || c.standing.Load().holder {
+		return nil
+	}
+	if err := c.known(); err != nil {
+		return err
+	}
+	return c.unruled
+}
+
+// authorizeOne decides who may read and who may write while rules are off, and there is one token.
+func (s *Server) authorizeOne(r *http.Request) error {
+	read := isRead(r)
 	open := r.URL.Path == "/healthz" || r.URL.Path == "/readyz" || r.URL.Path == "/" || strings.HasPrefix(r.URL.Path, ui.Path)
 	denied := http.StatusUnauthorized
 	if isConsul(r.URL.Path) && !isEarlier(r.URL.Path) {

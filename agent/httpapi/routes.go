@@ -22,25 +22,39 @@ func (s *Server) routes() {
 	for i := range consul {
 		s.table.add(&consul[i])
 	}
-	for _, e := range own {
-		s.mux.Handle(e.method+" "+e.path, e.serve)
+	for _, e := range slices.Concat(own, s.otherEndpoints()) {
+		s.mux.Handle(strings.TrimSpace(e.method+" "+e.path), handler(e.handle))
 	}
-	s.kv = &consulKV{node: s.cfg.Node, reader: s.facts, agent: s.cfg.Agent, waiters: s.waiters}
-	s.document.endpoints = slices.Concat(consul, own, keyEndpoints)
-	for _, method := range []string{"PUT", "DELETE"} {
-		s.mux.Handle(method+" "+api.Prefix+"meta/{$}", handler(noKey))
+	s.kv = (&consulKV{node: s.cfg.Node, reader: s.facts, agent: s.cfg.Agent, waiters: s.waiters}).endpoints()
+	s.document.endpoints = slices.Concat(consul, own, s.kv)
+}
+
+// otherEndpoints returns those that the OpenAPI document leaves out. Their paths are patterns of
+// [http.ServeMux].
+func (s *Server) otherEndpoints() []endpoint {
+	all := []endpoint{
+		{method: "PUT", path: api.Prefix + "meta/{$}", serve: noKey, needs: selfWrite},
+		{method: "DELETE", path: api.Prefix + "meta/{$}", serve: noKey, needs: selfWrite},
+		{method: "GET", path: "/metrics", serve: serving(s.cfg.Metrics), needs: agentRead},
+		{method: "GET", path: ui.Path, serve: serving(ui.Handler()), needs: anyone},
+		{method: "GET", path: "/{$}", serve: serving(http.RedirectHandler(ui.Path, http.StatusTemporaryRedirect)), needs: anyone},
 	}
-	s.mux.Handle("GET /metrics", s.cfg.Metrics)
-	s.mux.Handle("GET "+ui.Path, ui.Handler())
-	s.mux.Handle("GET /{$}", http.RedirectHandler(ui.Path, http.StatusTemporaryRedirect))
 	if s.cfg.Demo != nil {
-		s.mux.Handle(DemoPath, s.cfg.Demo)
+		all = append(all, endpoint{path: DemoPath, serve: serving(s.cfg.Demo), needs: operatorWrite})
 	}
 	if s.cfg.Pprof {
-		s.mux.Handle("GET /debug/pprof/", local(pprof.Index))
-		s.mux.Handle("GET /debug/pprof/profile", local(pprof.Profile))
-		s.mux.Handle("GET /debug/pprof/trace", local(pprof.Trace))
-		s.mux.Handle("GET /debug/pprof/symbol", local(pprof.Symbol))
+		for name, h := range map[string]http.HandlerFunc{"": pprof.Index, "profile": pprof.Profile, "trace": pprof.Trace, "symbol": pprof.Symbol} {
+			all = append(all, endpoint{method: "GET", path: "/debug/pprof/" + name, serve: local(h), needs: operatorRead})
+		}
+	}
+	return all
+}
+
+// serving returns the handler for one that writes its errors itself.
+func serving(h http.Handler) handler {
+	return func(w http.ResponseWriter, r *http.Request) error {
+		h.ServeHTTP(w, r)
+		return nil
 	}
 }
 
@@ -64,7 +78,7 @@ func local(h http.HandlerFunc) handler {
 // Consul's paths.
 func (s *Server) route(w http.ResponseWriter, r *http.Request) {
 	if strings.HasPrefix(r.URL.Path, api.KVPath) {
-		plainly(s.kv.serve).ServeHTTP(w, r)
+		plainly(s.serveKV).ServeHTTP(w, r)
 		return
 	}
 	if isConsul(r.URL.Path) {
@@ -103,6 +117,7 @@ type endpoint struct {
 	// element of the path.
 	path  string
 	serve handler
+	needs permission
 	about string
 	// params are the names of the query parameters, separated by spaces.
 	params string

@@ -16,6 +16,8 @@ import (
 	"github.com/hearsay-gossip/hearsay/agent/logtail"
 	"github.com/hearsay-gossip/hearsay/agent/recent"
 	"github.com/hearsay-gossip/hearsay/client/api"
+	"github.com/hearsay-gossip/hearsay/internal/audit"
+	"github.com/hearsay-gossip/hearsay/internal/tokens"
 	"github.com/hearsay-gossip/hearsay/member"
 )
 
@@ -120,6 +122,10 @@ type Config struct {
 	Log *logtail.Tail
 	// Keys replaces the ring keys of the cluster; nil: traffic is plaintext.
 	Keys Keys
+	// Tokens has the policies and tokens of the cluster; nil: rules are off.
+	Tokens *tokens.Store
+	// Audit gets a line for each write and each refusal. It may be nil.
+	Audit *audit.Log
 	// Pprof serves profiles of the process, to this host alone.
 	Pprof bool
 	// LastMetaOf returns the metadata of a member, also if it is dead; nil: dead members have none.
@@ -135,6 +141,7 @@ type Server struct {
 	cfg     Config
 	hosts   map[string]bool
 	token   token
+	callers callers
 	http    http.Server
 	cancel  context.CancelFunc // ends the streams
 	counter counter
@@ -142,8 +149,8 @@ type Server struct {
 
 	// Where requests go: see route.
 	mux      *http.ServeMux
-	table    table     // Consul's interface, except /v1/kv/
-	kv       *consulKV // /v1/kv/
+	table    table      // Consul's interface, except /v1/kv/
+	kv       []endpoint // /v1/kv/
 	document document
 
 	// What handlers share.
@@ -167,8 +174,12 @@ func New(cfg Config) *Server {
 	s.routes()
 	ctx, cancel := context.WithCancel(context.Background())
 	s.cancel = cancel
+	if cfg.Tokens != nil {
+		s.callers.open = make(map[*caller]struct{})
+		go s.callers.follow(ctx, cfg.Tokens.Changed)
+	}
 	s.http = http.Server{
-		Handler:           s.count(pace(closeSpare(s.countRequests(s.protect(http.HandlerFunc(s.route)))))),
+		Handler:           s.count(pace(closeSpare(s.countRequests(s.attend(s.protect(http.HandlerFunc(s.route))))))),
 		ReadHeaderTimeout: headerTimeout,
 		ReadTimeout:       bodyTimeout,
 		IdleTimeout:       idleTimeout,
@@ -207,8 +218,14 @@ func (s *Server) Shutdown(ctx context.Context) error {
 	return nil
 }
 
-// SetToken sets the token that writes need. An empty text removes the token.
-func (s *Server) SetToken(text string) { s.token.set(text) }
+// SetToken sets the token that writes need, which is the management token if rules are on. An empty
+// text removes the token.
+func (s *Server) SetToken(text string) {
+	s.token.set(text)
+	if s.cfg.Tokens != nil {
+		s.cfg.Tokens.SetManagement(text)
+	}
+}
 
 // The paths of requests whose body is the payload of a message.
 const (

@@ -1,0 +1,152 @@
+package httpapi
+
+import (
+	"encoding/json"
+	"net/http"
+	"net/http/httptest"
+	"strings"
+	"testing"
+
+	"github.com/hearsay-gossip/hearsay/client/api"
+	"github.com/hearsay-gossip/hearsay/internal/acl"
+	"github.com/hearsay-gossip/hearsay/internal/tokens"
+)
+
+const (
+	someID     = "11111111-2222-4333-8444-555555555555"
+	someSecret = "aaaaaaaa-2222-4333-8444-555555555555"
+)
+
+func TestPoliciesAreThoseOfConsul(t *testing.T) {
+	a := ruledAgent(t, "a", tokens.Enforce, nil)
+	var p api.ACLPolicy
+	check(t, json.Unmarshal([]byte(a.must("PUT", "/v1/acl/policy", `{"name": "app", "rules": "key_prefix \"app/\" { policy = \"read\" }"}`)), &p))
+	a.must("PUT", "/v1/acl/token", `{"SecretID": "`+someSecret+`", "Policies": [{"Name": "app"}]}`)
+	a.check([]step{
+		{master, "PUT", "/v1/acl/bootstrap", "", 403, "ACL bootstrap no longer allowed"},
+		{master, "GET", "/v1/acl/policies", "", 200, `"Name":"global-management"`},
+		{master, "GET", "/v1/acl/policies", "", 200, `!Rules`},
+		{master, "GET", "/v1/acl/policy/" + p.ID, "", 200, `"Rules":"key_prefix`},
+		{master, "GET", "/v1/acl/policy/name/app", "", 200, p.ID},
+		{master, "GET", "/v1/acl/policy/name/none", "", 403, "=ACL not found"},
+		{master, "GET", "/v1/acl/policy/" + someID, "", 403, "=ACL not found"},
+		{master, "PUT", "/v1/acl/policy", `{"Name": "APP"}`, 400, "already exists"},
+		{master, "PUT", "/v1/acl/policy", `{"Name": "a b"}`, 400, "letters, digits"},
+		{master, "PUT", "/v1/acl/policy", `{"Name": "x", "ID": "` + someID + `"}`, 400, "cannot have an ID"},
+		{master, "PUT", "/v1/acl/policy", `{"Name": "x", "Datacenters": "dc1"}`, 400, "Datacenters cannot be of type string"},
+		{master, "PUT", "/v1/acl/policy", `{"Name": "x", "Rules": "key \"a\" { policy = \"all\" }"}`, 400, `key "a": want "read"`},
+		{master, "PUT", "/v1/acl/policy", jsonOf(api.ACLPolicy{Name: "x", Rules: strings.Repeat(" ", acl.RulesMax+1)}), 413, "at most 131072"},
+		{master, "PUT", "/v1/acl/policy/" + someID, `{"Name": "x"}`, 403, "=ACL not found"},
+		{master, "PUT", "/v1/acl/policy/" + acl.ManagementPolicy, `{"Name": "x"}`, 400, "built in"},
+		{master, "DELETE", "/v1/acl/policy/" + acl.ManagementPolicy, "", 400, "reserved"},
+		{master, "DELETE", "/v1/acl/token/" + p.ID, "", 403, "=ACL not found"},
+
+		{someSecret, "PUT", "/v1/kv/app/x", "1", 403, `lacks write on key "app/x"`},
+		{master, "PUT", "/v1/acl/policy/" + p.ID, `{"Name": "renamed", "Rules": "{\"key_prefix\": {\"app/\": {\"policy\": \"write\"}}}"}`, 200, `"Name":"renamed"`},
+		{someSecret, "PUT", "/v1/kv/app/x", "1", 200, "true"},
+		{master, "PUT", "/v1/acl/policy/" + p.ID, `{"Name": "app", "Datacenters": ["eu"], "Rules": "key_prefix \"\" { policy = \"write\" }"}`, 200, `["eu"]`},
+		{someSecret, "PUT", "/v1/kv/app/x", "1", 403, "Permission denied"},
+		{master, "DELETE", "/v1/acl/policy/" + p.ID, "", 200, "=true"},
+		{master, "GET", "/v1/acl/policy/" + p.ID, "", 403, "=ACL not found"},
+		{someSecret, "GET", "/v1/acl/token/self", "", 200, "!Policies"},
+	})
+	got := a.do(master, "PUT", "/v1/acl/policy", `{"Name": "typo", "Rules": "keys \"a\" { policy = \"deny\" }"}`)
+	if problem := got.header.Get(api.ProblemHeader); got.status != http.StatusOK || !strings.Contains(problem, `"keys" is not a word`) {
+		t.Errorf("an unknown word: %d, with the problem %q", got.status, problem)
+	}
+}
+
+func TestTokensAreThoseOfConsul(t *testing.T) {
+	a := ruledAgent(t, "a", tokens.Enforce, nil)
+	policy := a.holderOf(`key_prefix "" { policy = "read" }`).policy
+	a.must("PUT", "/v1/kv/k", "v")
+	own := `{"AccessorID": "` + someID + `", "SecretID": "` + someSecret + `", "Description": "first", "ExpirationTTL": "1h"}`
+	a.check([]step{
+		{master, "PUT", "/v1/acl/token", own, 200, `"SecretID":"` + someSecret},
+		{master, "PUT", "/v1/acl/token", own, 400, "AccessorID is already in use"},
+		{master, "PUT", "/v1/acl/token", `{"SecretID": "` + someSecret + `"}`, 400, "SecretID is already in use"},
+		{master, "PUT", "/v1/acl/token", `{"SecretID": "short"}`, 400, "=invalid: SecretID is not a UUID"},
+		{master, "PUT", "/v1/acl/token", `{"AccessorID": "` + acl.ManagementToken + `"}`, 400, "reserved"},
+		{master, "PUT", "/v1/acl/token", `{"Policies": [{"Name": "none"}]}`, 400, `no such ACL policy: "none"`},
+		{master, "PUT", "/v1/acl/token", `{"Policies": [` + strings.Repeat(`{"ID": "`+policy+`"},`, acl.LinksMax) + `{"ID": "` + policy + `"}]}`, 413, "at most 128"},
+		{master, "PUT", "/v1/acl/token", `{"Roles": [{"Name": "r"}]}`, 501, "only Policies"},
+		{master, "PUT", "/v1/acl/token", `{"ExpirationTime": "2001-01-01T00:00:00Z"}`, 400, "in the past"},
+		{master, "PUT", "/v1/acl/token", `{"ExpirationTTL": "soon"}`, 400, "want a duration"},
+		{master, "GET", "/v1/acl/token/" + someID, "", 200, `"SecretID":"\u003chidden\u003e"`},
+		{master, "GET", "/v1/acl/token/" + someSecret, "", 403, "=ACL not found"},
+		{master, "GET", "/v1/acl/tokens", "", 200, "!SecretID"},
+		{master, "GET", "/v1/acl/tokens?policy=" + policy, "", 200, "!" + someID},
+		{master, "GET", "/v1/acl/token/self", "", 200, "global-management"},
+		{someSecret, "GET", "/v1/acl/token/self", "", 200, `"Description":"first"`},
+		{someSecret, "GET", "/v1/kv/k?raw", "", 403, "Permission denied"},
+
+		{master, "PUT", "/v1/acl/token/" + someID, `{"SecretID": "<hidden>", "Policies": [{"ID": "` + policy + `"}]}`, 200, "ExpirationTime"},
+		{someSecret, "GET", "/v1/kv/k?raw", "", 200, "=v"},
+		{"", "GET", "/v1/kv/k?raw&token=" + someSecret, "", 200, "=v"},
+		{master, "PUT", "/v1/acl/token/" + someID, `{"SecretID": "` + someID + `"}`, 400, "SecretID cannot be changed"},
+		{master, "PUT", "/v1/acl/token/" + someID, `{"ExpirationTime": "2999-01-01T00:00:00Z"}`, 400, "ExpirationTime cannot be changed"},
+		{master, "PUT", "/v1/acl/token/" + someID + "/clone", `{"Description": "second"}`, 200, policy},
+		{master, "PUT", "/v1/acl/token/none/clone", "", 403, "=ACL not found"},
+
+		{master, "DELETE", "/v1/acl/token/" + someSecret, "", 400, "that is the secret"},
+		{master, "DELETE", "/v1/acl/token/" + acl.AnonymousToken, "", 400, "reserved"},
+		{master, "DELETE", "/v1/acl/token/" + someID, "", 200, "=true"},
+		{someSecret, "GET", "/v1/kv/k", "", 403, "=ACL not found"},
+		{master, "PUT", "/v1/acl/token/" + someID, `{}`, 403, "=ACL not found"},
+		{master, "PUT", "/v1/acl/token", own, 400, "belongs to a deleted token"},
+
+		{"", "GET", "/v1/kv/k?raw", "", 403, `requests without a token lack read on key "k"`},
+		{master, "PUT", "/v1/acl/token/" + acl.AnonymousToken, `{"SecretID": "anonymous", "Policies": [{"ID": "` + policy + `"}]}`, 200, policy},
+		{"", "GET", "/v1/kv/k?raw", "", 200, "=v"},
+
+		{master, "PUT", "/v1/acl/token", `{"SecretID": "` + someSecret + `", "ServiceIdentities": [{"ServiceName": "web"}]}`, 200, `"ServiceName":"web"`},
+		{someSecret, "PUT", "/v1/agent/service/register", `{"Name": "web"}`, 200, ""},
+		{someSecret, "PUT", "/v1/agent/service/register", `{"Name": "db"}`, 403, `service "db"`},
+		{someSecret, "GET", "/v1/health/service/web", "", 200, `"Node":"a"`},
+
+		// No request for shared facts reaches the records.
+		{master, "GET", "/v1/kv/?keys", "", 200, `=["k"]`},
+		{master, "GET", "/v1/hearsay/kv", "", 200, "!token"},
+		{master, "DELETE", "/v1/kv/?recurse", "", 200, "true"},
+		{someSecret, "GET", "/v1/acl/token/self", "", 200, "web"},
+	})
+}
+
+func TestWithoutRulesTheirEndpointsAnswer401(t *testing.T) {
+	a := ruledAgent(t, "a", tokens.Off, nil)
+	for _, e := range append(a.server.consulEndpoints(), a.server.endpoints()...) {
+		if strings.Contains(e.path, "/acl/") {
+			a.check([]step{{master, e.method, placeholder.ReplaceAllString(e.path, someID), "{}", 401, "ACL support disabled"}})
+		}
+	}
+}
+
+// No body makes the agent fail, and a token that was accepted works.
+func FuzzPoliciesAndTokens(f *testing.F) {
+	for _, body := range []string{
+		`{"Name": "p", "Rules": "acl = \"read\"", "Datacenters": ["dc1"]}`, `{"Policies": [{"Name": "global-management"}], "ExpirationTTL": "1h"}`, `null`,
+		`{"ServiceIdentities": [{"ServiceName": "web"}], "ExpirationTime": "9999-12-31T23:59:59-23:00"}`, `{"ExpirationTTL": 9223372036854775807}`,
+		`{"AccessorID": "` + someID + `", "SecretID": "` + someSecret + `", "Hash": "AA=="}`,
+	} {
+		f.Add(body)
+	}
+	f.Fuzz(func(t *testing.T, body string) {
+		a := ruledAgent(t, "a", tokens.Enforce, nil)
+		for _, path := range []string{"policy", "token/" + acl.AnonymousToken, "token"} {
+			r := httptest.NewRequest("PUT", "http://localhost/v1/acl/"+path+"?token="+master, strings.NewReader(body))
+			w := httptest.NewRecorder()
+			a.server.ServeHTTP(w, r)
+			var made api.ACLToken
+			switch w.Code {
+			case 400, 413, 501:
+			case 200:
+				check(t, json.Unmarshal(w.Body.Bytes(), &made))
+				if _, err := a.store.Resolve(made.SecretID); err != nil && made.ExpirationTime.IsZero() {
+					t.Errorf("PUT %s %q: the token does not work: %v", path, body, err)
+				}
+			default:
+				t.Errorf("PUT %s %q: %d %s", path, body, w.Code, w.Body)
+			}
+		}
+	})
+}

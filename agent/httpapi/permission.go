@@ -1,0 +1,89 @@
+package httpapi
+
+import (
+	"net/http"
+
+	"github.com/hearsay-gossip/hearsay/internal/acl"
+)
+
+// permission is what an endpoint asks of a token. The zero value refuses every request.
+type permission struct {
+	// about says it for the OpenAPI document.
+	about string
+	check func(c *caller, r *http.Request) error
+}
+
+// The permissions that several endpoints share.
+var (
+	// anyone does not look at the token.
+	anyone = permission{"none", func(*caller, *http.Request) error { return nil }}
+	// anyToken refuses only tokens that are unknown.
+	anyToken = byHandler("none, but the token must be known")
+
+	agentRead, agentWrite       = onSelf(acl.Agent, acl.Read), onSelf(acl.Agent, acl.Write)
+	selfRead, selfWrite         = onSelf(acl.Node, acl.Read), onSelf(acl.Node, acl.Write)
+	operatorRead, operatorWrite = onAll(acl.Operator, acl.Read), onAll(acl.Operator, acl.Write)
+	keyringRead, keyringWrite   = onAll(acl.Keyring, acl.Read), onAll(acl.Keyring, acl.Write)
+
+	readableKeys      = byHandler("lists what has key:read")
+	readableNodes     = byHandler("lists what has node:read")
+	readableServices  = byHandler("lists what has service:read")
+	readableInstances = byHandler("lists what has service:read and node:read")
+	readableEvents    = byHandler("lists what has event:read")
+	serviceWrite      = byHandler("service:write")
+	checkWrite        = byHandler("service:write, or node:write for a check of the node")
+)
+
+// byHandler is for endpoints whose handler asks the [caller] about each object that it lists or
+// changes.
+func byHandler(about string) permission {
+	return permission{about, func(c *caller, _ *http.Request) error { return c.known() }}
+}
+
+func aboutOf(resource acl.Resource, level acl.Level) string {
+	return resource.String() + ":" + level.String()
+}
+
+// onSelf needs a level on the name of this node.
+func onSelf(resource acl.Resource, level acl.Level) permission {
+	return permission{aboutOf(resource, level) + " on this node", func(c *caller, _ *http.Request) error {
+		return c.need(resource, level, c.server.cfg.Node.Self().Name)
+	}}
+}
+
+// onAll needs a level on all objects of a resource.
+func onAll(resource acl.Resource, level acl.Level) permission {
+	return permission{aboutOf(resource, level) + " on all", func(c *caller, _ *http.Request) error {
+		return c.needAccess(acl.Access{Resource: resource, Level: level, Below: true})
+	}}
+}
+
+// onPath needs a level on the object that the path names in {value}.
+func onPath(resource acl.Resource, level acl.Level, value string) permission {
+	return permission{aboutOf(resource, level), func(c *caller, r *http.Request) error { return c.need(resource, level, r.PathValue(value)) }}
+}
+
+// onMembers needs node:read on the members that the path names in each of {values}.
+func onMembers(values ...string) permission {
+	return permission{aboutOf(acl.Node, acl.Read), func(c *caller, r *http.Request) error {
+		for _, value := range values {
+			if err := c.needMember(acl.Read, r.PathValue(value)); err != nil {
+				return err
+			}
+		}
+		return nil
+	}}
+}
+
+// handle serves a request if its token has the permission of the endpoint. All requests pass here.
+func (e *endpoint) handle(w http.ResponseWriter, r *http.Request) error {
+	if e.needs.check == nil {
+		panic("endpoint " + e.method + " " + e.path + " names no permission")
+	}
+	if c := callerOf(r); c != nil {
+		if err := e.needs.check(c, r); err != nil {
+			return err
+		}
+	}
+	return e.serve(w, r)
+}
