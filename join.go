@@ -7,6 +7,7 @@ import (
 	"net/netip"
 
 	"github.com/hearsay-gossip/hearsay/core"
+	"github.com/hearsay-gossip/hearsay/internal/loading"
 	"github.com/hearsay-gossip/hearsay/internal/node/driver"
 	"github.com/hearsay-gossip/hearsay/internal/node/resolve"
 	"github.com/hearsay-gossip/hearsay/view"
@@ -88,7 +89,7 @@ func (n *Node) WaitJoined(ctx context.Context) error {
 }
 
 // ErrAlone is returned by [Node.Ready] and [Node.WaitJoined] while no seed has answered.
-var ErrAlone = errors.New("no seed has answered yet")
+var ErrAlone = loading.ErrNoSeed
 
 // Ready returns nil if the node has found its cluster, or if there is none to find: a member has
 // answered, or all seeds are addresses of this node, as for the first pod of a Kubernetes

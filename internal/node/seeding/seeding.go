@@ -7,6 +7,7 @@ package seeding
 
 import (
 	"errors"
+	"iter"
 	"log/slog"
 	"math/rand/v2"
 	"net/netip"
@@ -65,6 +66,8 @@ type Search struct {
 	next     member.Time        // when the next round begins; member.Never during a round
 	stopped  bool
 	joined   bool
+	met      bool   // a configured seed was met, or there is none to meet
+	direct   bool   // the contacts of this round are seeds or earlier peers
 	failures int    // failed rounds so far, until the node has joined
 	problem  string // the error of name resolution that was logged last
 	refusal  string // the error of joining that was logged last
@@ -81,6 +84,7 @@ func New(c Config) (*Search, error) {
 		}
 		s.seeds = append(s.seeds, one)
 	}
+	s.met = len(c.Seeds) == 0
 	if s.listed == 0 {
 		s.listed = len(c.Peers)
 	}
@@ -134,7 +138,22 @@ func (s *Search) Resolved(res resolve.Resolution) (others, contacts []netip.Addr
 	if !s.joined && !s.stopped {
 		contacts = s.contacts(others)
 	}
-	return others, contacts, !unknown && len(s.others(s.found[:s.listed])) == 0
+	alone = !unknown && len(s.others(s.found[:s.listed])) == 0
+	s.met, s.direct = s.met || alone, len(contacts) > 0 && slices.Contains(others, contacts[0])
+	return others, contacts, alone
+}
+
+// NoSeed reports whether the node has configured seeds other than itself, and has met none of them.
+// It has met one if a seed or an earlier peer has answered its join, or if one of the addresses of
+// the live members is that of a seed. A member that has merely joined through this node is no seed.
+func (s *Search) NoSeed(members iter.Seq[netip.AddrPort]) bool {
+	if !s.met {
+		seeds := s.others(s.found[:s.listed])
+		for addr := range members {
+			s.met = s.met || slices.Contains(seeds, addr)
+		}
+	}
+	return !s.met
 }
 
 // others returns the distinct addresses that are not the node's own. It leaves out addresses to
@@ -170,6 +189,7 @@ func (s *Search) contacts(seeds []netip.AddrPort) []netip.AddrPort {
 // start together do not ask together for ever.
 func (s *Search) Asked(now member.Time, errs []error) {
 	s.joined = s.joined || slices.Contains(errs, nil)
+	s.met = s.met || s.direct && slices.Contains(errs, nil)
 	if refusal := describe(errs); !s.joined && len(errs) > 0 && refusal != s.refusal {
 		s.refusal, s.cause = refusal, errors.Join(errs...)
 		s.Log.Warn("join failed, retrying", "err", refusal)
