@@ -13,7 +13,8 @@ import (
 
 type infoCmd struct {
 	connection
-	JSON bool `name:"json" help:"Print JSON."`
+	JSON  bool `name:"json" help:"Print JSON."`
+	Ready bool `help:"Fail unless the agent is ready, as /readyz does."`
 }
 
 func (c *infoCmd) Run(t *terminal) error {
@@ -22,6 +23,9 @@ func (c *infoCmd) Run(t *terminal) error {
 	})
 	if err != nil {
 		return err
+	}
+	if c.Ready && !info.Ready {
+		return fmt.Errorf("the agent is not ready: %s", info.NotReady)
 	}
 	if c.JSON {
 		return printJSON(t.stdout, info)
