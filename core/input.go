@@ -12,7 +12,7 @@ import (
 )
 
 // Input is one thing that a driver tells a [Machine]: a payload that arrived, the time, or a
-// command. Only the types of this file are inputs. A driver may reuse them, since a step keeps
+// command. Only the types of this package are inputs. A driver may reuse them, since a step keeps
 // nothing of its input, except where a type says so.
 type Input interface{ input() }
 

@@ -38,6 +38,7 @@ type Machine struct {
 	metaSync  metaSync
 	admission admission
 	joins     joins
+	fetch     fetch
 	writes    writeBroadcasts
 	clocks    clocks
 	zones     zones
@@ -148,6 +149,8 @@ func (m *Machine) Step(now Time, in Input) *Output {
 		m.writes.flush(now)
 	case *Join:
 		m.joins.start(now, in.Addrs)
+	case *Fetch:
+		m.startFetch(now, in.From)
 	case *Unreachable:
 		m.joins.unreachable(in.Addr)
 		if in.Refused {

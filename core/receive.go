@@ -90,7 +90,7 @@ func (m *Machine) receive(now Time, in *Receive) {
 			m.swim.TellGone(now, in.From)
 			continue
 		}
-		if !m.admission.screen(now, in.From, t, body) {
+		if !m.admission.screen(now, in.From, t, body) || m.fetchTakes(in.From, t, body) {
 			continue
 		}
 		if err := m.dispatch(now, in.From, broadcasts, t, body); err != nil {

@@ -1,0 +1,119 @@
+package core
+
+import (
+	"bytes"
+	"slices"
+
+	"github.com/hearsay-gossip/hearsay/core/effect"
+	"github.com/hearsay-gossip/hearsay/member"
+	"github.com/hearsay-gossip/hearsay/wire"
+)
+
+// Fetch asks a member for all that it knows and this node lacks: members, metadata and shared facts.
+// [Machine.Fetched] says when that has arrived. A fetch replaces the one before it, and is not
+// repeated if a message is lost.
+type Fetch struct{ From member.NodeID }
+
+func (*Fetch) input() {}
+
+// Fetched is the state of the last [Fetch].
+type Fetched struct {
+	// Answered is set when the member has said which shared facts it has, and Complete when readers
+	// see these and all metadata is here. Later writes do not delay that.
+	Answered, Complete bool
+	// Progress grows, across fetches, when a stream has brought something that was missing.
+	Progress uint64
+}
+
+// fetch is anti-entropy with a known end. All its messages go by stream, where a member answers them
+// in order:
+//
+//	A  digest, and a want for the vector of no slices
+//	B  entries, if something differs; the empty vector, which marks their end
+//	A  wants for records and metadata, and a want for the whole vector
+//	B  records and metadata; its vector, which names the writes that A must get
+type fetch struct {
+	from    member.NodeID
+	stage   fetchStage
+	target  []byte          // the body of the member's vector
+	pending []member.NodeID // members whose metadata was announced and not here when the vector came
+
+	arrived  bool   // a stream has brought data since the last look
+	known    uint64 // hash of all that was known at the last look
+	progress uint64
+}
+
+type fetchStage uint8
+
+const (
+	fetchIdle fetchStage = iota
+	fetchEntries
+	fetchVector
+	fetchWrites
+	fetchComplete
+)
+
+const allSlices = ^uint64(0)
+
+// startFetch begins a fetch. If the member is unknown, no answer will come.
+func (m *Machine) startFetch(now Time, from member.NodeID) {
+	m.fetch = fetch{from: from, stage: fetchEntries, known: m.knowledge(), progress: m.fetch.progress}
+	if addr, known := m.swim.Addr(from); known {
+		m.sync.start(now, from, addr)
+		m.out.Last().Lane = effect.Stream
+		m.out.Add(&wire.Vector{Want: true})
+	}
+}
+
+// knowledge returns a hash of the members, their metadata and the writes of shared facts.
+func (m *Machine) knowledge() uint64 {
+	roots, _ := m.facts.Roots()
+	return uint64(m.sync.hash()) ^ roots.Context
+}
+
+// fetchTakes shows a message to the fetch, and reports whether it needs no other handling.
+func (m *Machine) fetchTakes(from Peer, t wire.Type, body []byte) bool {
+	f := &m.fetch
+	if f.stage == fetchIdle || f.stage == fetchComplete || from.Lane != Stream {
+		return false
+	}
+	f.arrived = f.arrived || t == wire.TypeRange || t == wire.TypeDelta || t == wire.TypeRecord
+	var v wire.Vector
+	if t != wire.TypeVector || from.ID != f.from || v.Decode(body) != nil || !v.Ask {
+		return false
+	}
+	switch {
+	case f.stage == fetchEntries && v.Covered == 0:
+		f.stage = fetchVector
+		m.out.Open(from.ID, from.Addr, from.Lane)
+		m.out.Add(&wire.Vector{Want: true, Covered: allSlices})
+		return true
+	case f.stage == fetchVector && v.Covered == allSlices:
+		f.stage, f.target = fetchWrites, bytes.Clone(body)
+		for i := 1; i < m.swim.Len(); i++ {
+			if id := m.swim.IDOf(i); m.metaSync.pending(id) {
+				f.pending = append(f.pending, id)
+			}
+		}
+		return m.facts.Holding() // the writes are on their way, and would come twice
+	}
+	return false
+}
+
+// Fetched returns the state of the last [Fetch].
+func (m *Machine) Fetched() Fetched {
+	f := &m.fetch
+	if known := m.knowledge(); f.arrived && known != f.known {
+		f.known = known
+		f.progress++
+	}
+	f.arrived = false
+	if f.stage == fetchWrites {
+		f.pending = slices.DeleteFunc(f.pending, func(id member.NodeID) bool { return !m.metaSync.pending(id) })
+		var v wire.Vector
+		if len(f.pending) == 0 && v.Decode(f.target) == nil && m.facts.ShowsAll(v) {
+			f.stage, f.target = fetchComplete, nil
+		}
+	}
+	return Fetched{Answered: f.stage >= fetchWrites, Complete: f.stage == fetchComplete, Progress: f.progress}
+}
