@@ -67,6 +67,9 @@ type Config struct {
 	// as it does at seeds. But if there are seeds, only these decide whether the node is ready
 	// (see [Node.Ready]), since all peers may have moved.
 	Peers []string
+	// PeerNames are the names of the members of an earlier epoch. If the whole cluster restarts,
+	// [Node.Loading] waits for them.
+	PeerNames []string
 
 	// Zone names a group of nodes that may fail together, such as a rack or a data centre. It may
 	// have the same characters as Name. The node publishes it in its metadata under "zone".

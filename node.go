@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"slices"
 	"time"
 
 	"github.com/hearsay-gossip/hearsay/core"
@@ -22,6 +23,7 @@ type Node struct {
 	log            *slog.Logger
 	closable       core.Time // Close waits until then, so that the next start gets a larger epoch
 	probeRTT       Histogram // belongs to the loop of the driver
+	loader         loader
 }
 
 // Start makes a node. The node joins its seeds in the background, and tries again until one of
@@ -65,7 +67,7 @@ func newNode(ctx context.Context, cfg Config) (*Node, error) {
 	if err := cfg.draw(); err != nil {
 		return nil, err
 	}
-	n.id = cfg.Identity.ID()
+	n.id, n.loader.peers = cfg.Identity.ID(), slices.Clone(cfg.PeerNames)
 	t, err := cfg.listen(ctx)
 	if err != nil {
 		return nil, err

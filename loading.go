@@ -1,0 +1,103 @@
+package hearsay
+
+import (
+	"context"
+	"iter"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/hearsay-gossip/hearsay/internal/loading"
+	"github.com/hearsay-gossip/hearsay/internal/node/driver"
+)
+
+// Loading reports whether the node knows what its cluster knew when it started: the members, their
+// metadata and the shared facts. The sequence has the present state and then its changes: nil when
+// the node is loaded, and otherwise the reason. It ends when the node will stay loaded, or with ctx
+// or the node. A slow reader gets only the latest state.
+//
+// The first call makes the node ask a member for all that it has. Until that has arrived, the node
+// publishes the metadata "hearsay/loading", so that others do not load from it.
+//
+// If no member is loaded, the node waits up to 30 s for its seeds and [Config.PeerNames]. It then
+// counts as loaded, unless it is alone although it has seeds other than itself. Such a first node
+// loads again if it later meets a cluster that knows more.
+func (n *Node) Loading(ctx context.Context) iter.Seq[error] {
+	n.loader.start.Do(func() {
+		machine := loading.New(n.driver.Now())
+		n.loader.state.Store(&loadState{err: ErrClosed, replaced: make(chan struct{})})
+		if pause := n.load(machine); pause > 0 {
+			go n.keepLoading(machine, pause)
+		}
+	})
+	return func(yield func(error) bool) {
+		for s := n.loader.state.Load(); yield(s.err) && !s.final; s = n.loader.state.Load() {
+			select {
+			case <-s.replaced:
+			case <-ctx.Done():
+				return
+			case <-n.Done():
+				return
+			}
+		}
+	}
+}
+
+// loader is the part of a node that [Node.Loading] starts.
+type loader struct {
+	peers []string
+	start sync.Once
+	state atomic.Pointer[loadState]
+}
+
+// loadState is a decision as readers see it.
+type loadState struct {
+	err      error
+	final    bool
+	replaced chan struct{} // closed when there is a newer state
+}
+
+const (
+	// loadEvery is how often a node that is loading looks how far it has got. Its first reads wait
+	// up to that much longer than they must.
+	loadEvery = 20 * time.Millisecond
+	// aloneEvery is the same for a node that waits for members, which it may do for ever.
+	aloneEvery = 100 * time.Millisecond
+)
+
+func (n *Node) keepLoading(machine *loading.Machine, pause time.Duration) {
+	for ; pause > 0; pause = n.load(machine) {
+		select {
+		case <-time.After(pause):
+		case <-n.Done():
+			return
+		}
+	}
+}
+
+// load makes one step, and returns the pause until the next one; 0 if there is none.
+func (n *Node) load(machine *loading.Machine) (pause time.Duration) {
+	var d loading.Decision
+	err := n.driver.Write(context.Background(), func(l *driver.Loop) error {
+		d = l.Lens.Load(l.Now(), machine, l.NoSeed(), n.loader.peers, l.Step)
+		if pause = loadEvery; l.Machine.Live() < 2 && (d.Err == nil || loading.Allows(d.Err, loading.Facts)) {
+			pause = aloneEvery
+		}
+		if d.Err == nil {
+			l.PublishMembers()
+			l.PublishFacts()
+		}
+		return nil
+	})
+	if err != nil { // the node has left or is closed, and keeps its last state
+		return 0
+	}
+	if old := n.loader.state.Load(); old.err != d.Err || d.Final { //nolint:errorlint // the errors of a decision are plain values
+		n.loader.state.Store(&loadState{d.Err, d.Final, make(chan struct{})})
+		close(old.replaced)
+	}
+	if d.Final {
+		return 0
+	}
+	return pause
+}

@@ -1,0 +1,43 @@
+package view
+
+import (
+	"github.com/hearsay-gossip/hearsay/core"
+	"github.com/hearsay-gossip/hearsay/internal/loading"
+	"github.com/hearsay-gossip/hearsay/member"
+)
+
+// Load makes one step of a machine that decides whether the node is loaded, and carries out the
+// decision with step. noSeed is [loading.Sight.NoSeed], and peers are the names of the members in
+// the node's last run.
+func (l Lens) Load(now member.Time, m *loading.Machine, noSeed bool, peers []string, step func(core.Input)) loading.Decision {
+	s := loading.Sight{NoSeed: noSeed, Mark: l.markOf(l.ID), Fetch: loading.Fetch(l.Machine.Fetched())}
+	live := make(map[string]bool)
+	for i := 1; i < l.Machine.Len(); i++ {
+		if v := l.Machine.Member(i); !v.Claim.State.Gone() {
+			s.Members = append(s.Members, loading.Member{ID: v.ID, Mark: l.markOf(v.ID)})
+			live[string(v.Name)] = true
+		}
+	}
+	for _, name := range peers {
+		if !live[name] {
+			s.Missing++
+		}
+	}
+	d := m.Step(now, s)
+	switch {
+	case d.Mark == s.Mark:
+	case d.Mark == loading.Unmarked:
+		step(&core.Delete{Key: loading.Key})
+	default: // if the metadata is full, the node stays unmarked, as one of an older release
+		step(&core.Put{Key: loading.Key, Value: []byte(d.Mark)})
+	}
+	if !d.Fetch.IsZero() {
+		step(&core.Fetch{From: d.Fetch})
+	}
+	return d
+}
+
+func (l Lens) markOf(id member.NodeID) loading.Mark {
+	value, _ := l.Machine.Meta(id, loading.Key)
+	return loading.Mark(value)
+}
