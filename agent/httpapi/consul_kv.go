@@ -241,7 +241,7 @@ func (h *consulKV) write(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return bodyRefusal(err, "value", api.ReasonValueLimit)
 	}
-	dot, err := h.node.Facts("").On(terms).Put(r.Context(), key, string(value))
+	dot, err := userFacts(h.node, "").On(terms).Put(r.Context(), key, string(value))
 	if err != nil {
 		return err
 	}

@@ -2,20 +2,24 @@ package httpapi
 
 import (
 	"context"
+	"strings"
 
 	"github.com/hearsay-gossip/hearsay"
+	"github.com/hearsay-gossip/hearsay/agent/catalog"
+	"github.com/hearsay-gossip/hearsay/view"
 )
 
-// factReader gives endpoints the shared facts, once the agent has caught up after its start.
+// factReader gives endpoints the shared facts of users.
 type factReader struct {
 	node  Node
 	await func(context.Context) // see [Config.AwaitFacts]
 }
 
-// facts returns the shared facts once they can be read. If ctx ends first, it returns what is known.
+// facts returns the shared facts of users once they can be read. If ctx ends first, it returns what
+// is known.
 func (f *factReader) facts(ctx context.Context) hearsay.Facts {
 	f.wait(ctx)
-	return f.node.Facts("")
+	return userFacts(f.node, "")
 }
 
 // wait returns when the shared facts can be read, or ctx ends.
@@ -23,4 +27,36 @@ func (f *factReader) wait(ctx context.Context) {
 	if f.await != nil {
 		f.await(ctx)
 	}
+}
+
+// userFacts returns the facts below a prefix that requests may read and write.
+func userFacts(node Node, prefix string) hearsay.Facts {
+	return view.WithoutKeys(node.Facts(prefix), isExternal)
+}
+
+// isExternal reports whether a key belongs to the registration of an external node:
+// hearsay/nodes/NODE/node, service or check, with whatever follows a further slash. Such nodes are
+// not in a namespace of internal facts, since agents of the last release look for them there.
+func isExternal(key string) bool {
+	rest, below := strings.CutPrefix(key, catalog.ExternalPrefix+"/")
+	if !below {
+		return false
+	}
+	_, rest, _ = strings.Cut(rest, "/")
+	kind, _, _ := strings.Cut(rest, "/")
+	return kind == "node" || kind == "service" || kind == "check"
+}
+
+// userKeys returns how many of all the keys of a node belong to users.
+func userKeys(node Node, all int) int {
+	if all == 0 {
+		return 0
+	}
+	facts := node.Facts("")
+	for f := range facts.Snapshot().Below(catalog.ExternalPrefix + "/") {
+		if isExternal(f.Key) {
+			all--
+		}
+	}
+	return max(all-view.CountInternal(facts), 0) // the two numbers are not of the same moment
 }

@@ -98,14 +98,15 @@ func (h *hearsayFacts) conflicts(w http.ResponseWriter, r *http.Request) error {
 }
 
 func (h *hearsayFacts) lag(w http.ResponseWriter, r *http.Request) error {
-	lag := lagOf(h.node.Lag())
+	lag := lagOf(h.node)
 	lag.Members = seen(lag.Members, func(m api.MemberLag) bool { return callerOf(r).sees(acl.Node, m.Name) })
 	return ok(w, lag)
 }
 
-func lagOf(from hearsay.Lag) api.Lag {
+func lagOf(node Node) api.Lag {
+	from := node.Lag()
 	out := api.Lag{
-		Facts: from.Facts, Root: fmt.Sprintf("%016x", from.Root),
+		Facts: userKeys(node, from.Facts), Root: fmt.Sprintf("%016x", from.Root),
 		Writes: from.Writes, OldestSeconds: from.Oldest.Seconds(),
 		HalfSeconds: from.Half.Seconds(), MostSeconds: from.Most.Seconds(), Problem: from.Problem(), Members: []api.MemberLag{},
 	}

@@ -68,7 +68,7 @@ func (h *hearsaySelf) live(w http.ResponseWriter, r *http.Request) error {
 }
 
 func (h *hearsaySelf) pulse() api.Pulse {
-	lag := lagOf(h.node.Lag())
+	lag := lagOf(h.node)
 	lag.Members = []api.MemberLag{}
 	return api.Pulse{Time: time.Now().UTC().Round(0), Info: h.info(), Stats: statsOf(h.node.Stats()), Lag: lag}
 }

@@ -29,7 +29,7 @@ func (h *hearsaySelf) info() api.Info {
 	info.Root, info.Health, info.Counts = rootOf(&stats), stats.Health, countsOf(&stats)
 	info.Counts.Dead -= hidden[member.Dead]
 	info.Counts.Left -= hidden[member.Left]
-	info.Facts, info.SharedFacts, info.HotRumors = stats.MetaKeys, stats.Shared.Keys, stats.HotRumors
+	info.Facts, info.SharedFacts, info.HotRumors = stats.MetaKeys, userKeys(h.node, stats.Shared.Keys), stats.HotRumors
 	info.Missing, info.Held, info.DeafSeconds = stats.Missing, stats.Held, stats.Deaf.Seconds()
 	if stats.Twin.IsValid() {
 		info.Twin = stats.Twin.String()
