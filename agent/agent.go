@@ -190,7 +190,7 @@ func (a *Agent) openState() (hearsay.Config, error) {
 		}
 	}
 	n.Meta = a.published(kept)
-	n.Peers = seedsOf(kept)
+	n.Peers, n.PeerNames = seedsOf(kept), namesOf(kept)
 	if kept.Left && len(kept.Peers) > 0 {
 		a.cfg.Logger.Info("not joining the peers of the last run, since this node has left the cluster", "peers", len(kept.Peers))
 	}
@@ -229,12 +229,10 @@ func (a *Agent) serve(at listeners, token string) error {
 	if a.keys != nil {
 		keys = a.keys
 	}
-	facts := newCatchUp(a.node)
-	a.running.Go(func() { facts.run(a.ctx) })
 	a.http = httpapi.New(httpapi.Config{
 		Node: a.node, Agent: surface{a}, Metrics: metrics, Recent: a.recent, Logger: a.cfg.Logger, Certified: a.certs.server.Covers,
-		MessageMax: a.cfg.MaxMessageSize, LastMetaOf: a.node.LastMetaOf, AwaitFacts: facts.wait,
-		Catalog: a.catalog, Synced: a.catalog.Synced, SaveServices: a.disk.saveServices, Reload: a.cfg.OnReload, Log: a.log, Keys: keys,
+		MessageMax: a.cfg.MaxMessageSize, LastMetaOf: a.node.LastMetaOf,
+		Catalog: a.catalog, SaveServices: a.disk.saveServices, Reload: a.cfg.OnReload, Log: a.log, Keys: keys,
 		ListLeft: a.cfg.ListLeft, Hosts: a.cfg.HTTPHosts, RequireToken: a.cfg.RequireToken, Pprof: a.cfg.Pprof, Demo: a.cfg.Demo,
 	})
 	a.http.SetToken(token)

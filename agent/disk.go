@@ -12,6 +12,7 @@ import (
 	"github.com/hearsay-gossip/hearsay"
 	"github.com/hearsay-gossip/hearsay/agent/catalog"
 	"github.com/hearsay-gossip/hearsay/agent/state"
+	"github.com/hearsay-gossip/hearsay/internal/loading"
 	"github.com/hearsay-gossip/hearsay/member"
 )
 
@@ -74,6 +75,9 @@ func (d *disk) collect(node *hearsay.Node) state.State {
 	for key, value := range node.Meta().All() {
 		if catalog.OwnsKey(key) {
 			continue // saved as services
+		}
+		if key == loading.Key {
+			continue // true only of this run
 		}
 		s.Facts = append(s.Facts, state.Fact{Key: key, Value: value})
 	}

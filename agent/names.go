@@ -12,7 +12,7 @@ import (
 
 	"github.com/hearsay-gossip/hearsay/agent/catalog"
 	"github.com/hearsay-gossip/hearsay/agent/dns"
-	"github.com/hearsay-gossip/hearsay/agent/httpapi"
+	"github.com/hearsay-gossip/hearsay/internal/loading"
 )
 
 const (
@@ -36,9 +36,10 @@ func (a *Agent) serveNames(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	synced := func() bool { return a.catalog.Synced() || time.Since(a.begun) > httpapi.SyncMax }
+	synced := func() bool { return loading.Allows(a.catalog.Loading(), loading.Everything) }
 	a.dns, err = dns.Listen(ctx, addr, dns.Config{
-		Catalog: a.catalog.Reader, Name: a.node.Self().Name, Synced: synced, Logger: a.cfg.Logger, PacketMax: a.cfg.DNSPacketMax,
+		Catalog: a.catalog.Reader, Name: a.node.Self().Name, Synced: synced, Complete: a.catalog.Synced,
+		Logger: a.cfg.Logger, PacketMax: a.cfg.DNSPacketMax,
 		Other: a.cfg.DNSDomain, Recursors: a.cfg.DNSRecursors, TTLs: ttls,
 	})
 	switch {

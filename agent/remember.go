@@ -7,6 +7,7 @@ import (
 	"github.com/hearsay-gossip/hearsay"
 	"github.com/hearsay-gossip/hearsay/agent/catalog"
 	"github.com/hearsay-gossip/hearsay/agent/state"
+	"github.com/hearsay-gossip/hearsay/internal/loading"
 	"github.com/hearsay-gossip/hearsay/member"
 )
 
@@ -32,8 +33,29 @@ func seedsOf(kept state.State) []string {
 	return seeds
 }
 
-// published returns the metadata that the node publishes at its start: the saved metadata, and the
-// version of the agent.
+// namesOf returns the names of the peers that a node expects after a restart: those that were live
+// or, if it was cut off from all, the dead ones.
+func namesOf(kept state.State) []string {
+	if kept.Left {
+		return nil
+	}
+	var live, dead []string
+	for _, p := range kept.Peers {
+		switch p.State {
+		case member.Alive, member.Suspect:
+			live = append(live, string(p.Name))
+		case member.Dead:
+			dead = append(dead, string(p.Name))
+		}
+	}
+	if len(live) == 0 {
+		return dead
+	}
+	return live
+}
+
+// published returns the metadata that the node publishes at its start: the saved metadata, the
+// version of the agent, and that it is not loaded.
 func (a *Agent) published(kept state.State) map[string][]byte {
 	meta := make(map[string][]byte, len(kept.Facts))
 	for _, f := range kept.Facts {
@@ -45,6 +67,9 @@ func (a *Agent) published(kept state.State) map[string][]byte {
 		}
 	}
 	meta[catalog.VersionKey] = []byte(a.build.Version)
+	if len(a.cfg.Seeds) > 0 || len(seedsOf(kept)) > 0 { // no member must see the node before it is marked
+		meta[loading.Key] = []byte(loading.Searching)
+	}
 	return meta
 }
 

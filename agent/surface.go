@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"time"
 
 	"github.com/hearsay-gossip/hearsay"
 	"github.com/hearsay-gossip/hearsay/agent/reach"
@@ -36,8 +37,21 @@ func (s surface) Ready() error {
 	if self := s.node.Self(); !self.Live() {
 		return errLeft
 	}
-	return s.node.Ready()
+	if s.catalog.Synced() {
+		return nil
+	}
+	if err := s.node.Ready(); err != nil {
+		return err
+	}
+	ctx, cancel := context.WithTimeout(s.ctx, readyWait)
+	defer cancel()
+	s.catalog.WaitSynced(ctx)
+	return s.catalog.Loading()
 }
+
+// readyWait is how long Ready waits for an agent that has found its cluster and is loading. That is
+// enough for most, and a probe that came a moment too early would not return for seconds.
+const readyWait = 500 * time.Millisecond
 
 // Healthy implements httpapi.Agent.
 func (s surface) Healthy() error {

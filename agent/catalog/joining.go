@@ -2,80 +2,96 @@ package catalog
 
 import (
 	"context"
+	"errors"
+	"iter"
+	"sync/atomic"
 	"time"
 )
 
-const (
-	// syncEvery is how often a starting catalogue checks whether a member has answered.
-	syncEvery = 20 * time.Millisecond
-	// syncMax is how long it waits, after it has met a member, for all that this member knows.
-	// Joins take no longer.
-	syncMax = 10 * time.Second
-	// loadMax is how long it waits for the shared facts, in which nodes without an agent are
-	// stored. That is enough for some 100,000 facts.
-	loadMax = 3 * time.Second
-)
-
-// joining waits until the catalogue holds what the cluster knew when this node joined it.
+// joining follows whether the node is loaded; see [hearsay.Node.Loading].
 type joining struct {
 	*common
 	members   *members
 	externals *externals
 
-	synced chan struct{} // closed at the end
+	state  atomic.Pointer[joinState] // nil before the first one
+	synced chan struct{}             // closed when there is a first state
 }
 
-// Synced reports whether the catalogue holds what the cluster knew when this node joined it. Until
-// then an empty answer may be wrong. A node without seeds returns true at once.
-func (j *joining) Synced() bool {
-	select {
-	case <-j.synced:
-		return true
-	default:
-		return false
-	}
+// joinState is whether the catalogue is complete, until that changes.
+type joinState struct {
+	err      error
+	replaced chan struct{} // closed when there is a newer state
 }
+
+var errStarting = errors.New("the catalogue is starting")
+
+// Loading returns nil if the catalogue, and the shared facts of its node, hold what the cluster knew
+// when this node joined it. Otherwise it returns the reason, and an empty answer may be wrong.
+// [hearsay.Node.Loading] has the rules.
+func (j *joining) Loading() error {
+	if s := j.state.Load(); s != nil {
+		return s.err
+	}
+	return errStarting
+}
+
+// Synced reports whether [Catalog.Loading] returns nil. It stays true, except on a node that started
+// a cluster and then meets one that knows more.
+func (j *joining) Synced() bool { return j.Loading() == nil }
 
 // WaitSynced waits until [Catalog.Synced] returns true. It returns false if ctx or the catalogue
 // ends first.
 func (j *joining) WaitSynced(ctx context.Context) bool {
-	select {
-	case <-j.synced:
-	case <-ctx.Done():
-	case <-j.ctx.Done():
+	for changed := j.synced; ctx.Err() == nil; {
+		if s := j.state.Load(); s != nil {
+			if s.err == nil {
+				return true
+			}
+			changed = s.replaced
+		}
+		select {
+		case <-changed:
+		case <-ctx.Done():
+		case <-j.ctx.Done():
+			return false
+		}
 	}
-	return j.Synced() && ctx.Err() == nil
+	return false
 }
 
-// run waits for the first exchange with a member, and then reads all nodes.
+// run reads all nodes anew whenever the node has become loaded, and only then says so.
 func (j *joining) run() {
-	ticker := time.NewTicker(syncEvery)
-	defer ticker.Stop()
-	var ready time.Time
-	for {
-		if j.cfg.Node.Ready() == nil {
-			if ready.IsZero() {
-				ready = time.Now()
-			}
-			if j.complete(time.Since(ready)) {
-				j.members.readAll()
-				j.externals.readAll()
-				close(j.synced)
+	for err := range loadingOf(j.ctx, j.cfg.Node) {
+		if err == nil {
+			j.members.readAll()
+			j.externals.readAll()
+		}
+		if old := j.state.Swap(&joinState{err, make(chan struct{})}); old != nil {
+			close(old.replaced)
+		} else {
+			close(j.synced)
+		}
+	}
+}
+
+// readyEvery is how often a source that is not a [hearsay.Node] is asked whether it is ready.
+const readyEvery = 20 * time.Millisecond
+
+// loadingOf returns [hearsay.Node.Loading]. A source without that method is loaded when it is ready.
+func loadingOf(ctx context.Context, node Source) iter.Seq[error] {
+	if n, ok := node.(interface {
+		Loading(context.Context) iter.Seq[error]
+	}); ok {
+		return n.Loading(ctx)
+	}
+	return func(yield func(error) bool) {
+		for err := node.Ready(); yield(err) && err != nil; err = node.Ready() {
+			select {
+			case <-time.After(readyEvery):
+			case <-ctx.Done():
 				return
 			}
 		}
-		select {
-		case <-ticker.C:
-		case <-j.ctx.Done():
-			return
-		}
 	}
-}
-
-// complete reports whether a node that has been ready for the given time has all that a catalogue
-// needs, or has waited long enough.
-func (j *joining) complete(waited time.Duration) bool {
-	s := j.cfg.Node.Stats()
-	hasMembers := s.Joins > 0 || s.Alive+s.Suspect < 2 || waited > syncMax
-	return hasMembers && (waited > loadMax || !j.cfg.Node.Lag().Loading)
 }

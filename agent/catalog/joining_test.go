@@ -1,50 +1,71 @@
 package catalog
 
 import (
+	"context"
+	"errors"
+	"iter"
 	"log/slog"
-	"sync/atomic"
 	"testing"
 	"time"
 
 	"github.com/hearsay-gossip/hearsay"
 )
 
-// loading is a node that waits for the shared facts of its cluster until loaded is set.
-type loading struct {
+// slowNode is a node that is as far with loading as a test says.
+type slowNode struct {
 	*hearsay.Node
-	loaded atomic.Bool
+	states chan error
 }
 
-func (l *loading) Lag() hearsay.Lag { return hearsay.Lag{Loading: !l.loaded.Load()} }
+func (n slowNode) Loading(ctx context.Context) iter.Seq[error] {
+	return func(yield func(error) bool) {
+		for {
+			select {
+			case err := <-n.states:
+				yield(err)
+			case <-ctx.Done():
+				return
+			}
+		}
+	}
+}
 
-// Nodes that run no agent are stored as shared facts, which arrive after the members.
-func TestANewCatalogueWaitsForTheSharedFacts(t *testing.T) {
+// Events gives none, as if they were still queued when the node is loaded.
+func (slowNode) Events(ctx context.Context) iter.Seq[hearsay.Event] {
+	return func(func(hearsay.Event) bool) { <-ctx.Done() }
+}
+
+func TestACatalogueIsCompleteOnceItsNodeIsLoaded(t *testing.T) {
+	inCluster(t, 2, func(t *testing.T, c *cluster) {
+		node, slow := slowNode{c.nodes[1], make(chan error)}, errors.New("slow")
+		late, err := Start(Config{Node: node, Logger: slog.New(slog.DiscardHandler)})
+		c.must(err)
+		defer late.Close()
+		for _, name := range []string{"web", "db"} { // the second time, a first node has met a cluster
+			node.states <- slow
+			c.must(c.Register(Registration{Service: Service{Name: name}}, true))
+			c.pass(time.Minute)
+			if err := late.Loading(); late.Synced() || !errors.Is(err, slow) {
+				t.Fatalf("while the node is loading: %v", err)
+			}
+			go func() { node.states <- nil }()
+			if !late.WaitSynced(t.Context()) || len(late.Service(name).Instances) != 1 {
+				t.Errorf("the complete catalogue lacks %s", name)
+			}
+		}
+	})
+}
+
+// plainSource has only the methods of a [Source].
+type plainSource struct{ Source }
+
+func TestASourceThatCannotLoadIsCompleteWhenItIsReady(t *testing.T) {
 	inCluster(t, 1, func(t *testing.T, c *cluster) {
-		start := func(node Source) *Catalog {
-			started, err := Start(Config{Node: node, Logger: slog.New(slog.DiscardHandler)})
-			c.must(err)
-			t.Cleanup(started.Close)
-			return started
-		}
-		node := &loading{Node: c.nodes[0]}
-		soon, never := start(node), start(&loading{Node: c.nodes[0]})
-		c.pass(time.Second)
-		if soon.Synced() || never.Synced() {
-			t.Fatal("a catalogue is complete while its node is loading")
-		}
-		c.must(c.RegisterNode(t.Context(), External{Node: Node{Name: "nas", Address: "10.0.0.9"}, Service: &Service{Name: "db"}}))
-		c.pass(time.Second)
-		soon.mu.Lock()
-		soon.hosts.drop("node/nas") // as if its watch of the facts had not come that far yet
-		soon.indexes.settle()
-		soon.mu.Unlock()
-		node.loaded.Store(true)
-		soon.WaitSynced(t.Context())
-		if names, _ := soon.Names(); len(names) != 1 || never.Synced() {
-			t.Errorf("the complete catalogue has the services %v; the other is complete: %v", names, never.Synced())
-		}
-		if c.pass(loadMax); !never.Synced() {
-			t.Error("a catalogue never stops waiting for the facts")
+		plain, err := Start(Config{Node: plainSource{c.nodes[0]}, Logger: slog.New(slog.DiscardHandler)})
+		c.must(err)
+		defer plain.Close()
+		if !plain.WaitSynced(t.Context()) {
+			t.Error("not complete")
 		}
 	})
 }

@@ -34,7 +34,10 @@ type Config struct {
 	// Synced reports whether the catalogue has been read from a peer. Until then all answers are
 	// failures. Nil: it has.
 	Synced func() bool
-	Logger *slog.Logger
+	// Complete reports whether the catalogue has all that the cluster has. Until then a name without
+	// records is a failure, which resolvers do not cache. Nil: it has.
+	Complete func() bool
+	Logger   *slog.Logger
 	// Tokens has the default token, whose rights decide what answers show; nil: they show all.
 	Tokens *tokens.Store
 	// Audit is told of what these rights hide. It may be nil.
@@ -245,6 +248,10 @@ func (s *Server) compose(req *miekg.Msg, overTCP bool, client net.Addr, t *turn,
 		if q.Qtype != miekg.TypePTR && q.Qtype != miekg.TypeANY {
 			f.items = nil
 		}
+	}
+	if len(f.items) == 0 && s.cfg.Complete != nil && !s.cfg.Complete() {
+		m.Rcode, m.Authoritative = miekg.RcodeServerFailure, false
+		return m, origin{}
 	}
 	if len(f.items) == 0 {
 		negative(m, f.exists, domain)

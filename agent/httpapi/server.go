@@ -107,11 +107,11 @@ type Config struct {
 	RequireToken bool
 	// Catalog is what the node knows of services; nil: endpoints for them answer 501.
 	Catalog *catalog.Catalog
-	// Synced reports whether the catalogue has been read from a peer. A nil function counts as
-	// true.
+	// Synced can hold back reads of the catalogue for longer than [catalog.Catalog.Loading] does, up
+	// to [SyncMax]. A nil function counts as true.
 	Synced func() bool
-	// AwaitFacts returns when the shared facts can be relied on after the start of the agent, or the
-	// context ends. If it is nil, no request waits.
+	// AwaitFacts can hold back requests for shared facts for longer than [catalog.Catalog.Loading]
+	// does. It returns when they may go on, or the context ends. It may be nil.
 	AwaitFacts func(context.Context)
 	// SaveServices waits until the services of this agent are on disk. It is nil if they are not
 	// saved.
@@ -179,7 +179,7 @@ func New(cfg Config) *Server {
 		go s.callers.follow(ctx, cfg.Tokens.Changed)
 	}
 	s.http = http.Server{
-		Handler:           s.count(pace(closeSpare(s.countRequests(s.attend(s.protect(http.HandlerFunc(s.route))))))),
+		Handler:           s.count(pace(closeSpare(s.countRequests(s.attend(s.protect(s.whenLoaded(http.HandlerFunc(s.route)))))))),
 		ReadHeaderTimeout: headerTimeout,
 		ReadTimeout:       bodyTimeout,
 		IdleTimeout:       idleTimeout,

@@ -1,0 +1,116 @@
+package httpapi
+
+import (
+	"context"
+	"iter"
+	"net/http"
+	"net/http/httptest"
+	"net/netip"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/hearsay-gossip/hearsay"
+	"github.com/hearsay-gossip/hearsay/agent/catalog"
+	"github.com/hearsay-gossip/hearsay/client/api"
+	"github.com/hearsay-gossip/hearsay/internal/loading"
+	"github.com/hearsay-gossip/hearsay/seal"
+	"github.com/hearsay-gossip/hearsay/transport/mem"
+)
+
+// slowNode is a node that is as far with loading as a test says.
+type slowNode struct {
+	*hearsay.Node
+	states chan error
+}
+
+func (n slowNode) Loading(ctx context.Context) iter.Seq[error] {
+	return func(yield func(error) bool) {
+		for {
+			select {
+			case err := <-n.states:
+				yield(err)
+			case <-ctx.Done():
+				return
+			}
+		}
+	}
+}
+
+// whileLoading runs a test in virtual time with an agent that has the service web and the key k.
+func whileLoading(t *testing.T, test func(t *testing.T, set func(error), ask func(request string) *httptest.ResponseRecorder)) {
+	t.Helper()
+	synctest.Test(t, func(t *testing.T) {
+		transport, err := mem.NewNetwork(mem.Options{}).Listen(netip.MustParseAddrPort("10.0.0.1:7946"))
+		check(t, err)
+		n, err := hearsay.Start(t.Context(), hearsay.Config{Name: "a", Ring: seal.DevRing("test"), Logger: discard, Transport: transport})
+		check(t, err)
+		defer n.Close()
+		node := slowNode{n, make(chan error)}
+		c, err := catalog.Start(catalog.Config{Node: node, Logger: discard})
+		check(t, err)
+		defer c.Close()
+		check(t, c.Register(catalog.Registration{Service: catalog.Service{Name: "web"}}, true))
+		_, err = n.Facts("").Put(t.Context(), "k", "[]")
+		check(t, err)
+		s := New(Config{Node: n, Agent: newFake(), Catalog: c, Logger: discard, Metrics: http.NotFoundHandler()})
+		set := func(err error) {
+			node.states <- err
+			synctest.Wait()
+		}
+		test(t, set, func(request string) *httptest.ResponseRecorder {
+			method, path, _ := strings.Cut(request, " ")
+			r, w := httptest.NewRequestWithContext(t.Context(), method, "http://localhost"+path, nil), httptest.NewRecorder()
+			r.RemoteAddr = "127.0.0.1:1"
+			s.ServeHTTP(w, r)
+			return w
+		})
+	})
+}
+
+func TestAnAgentThatIsNotLoadedSaysSo(t *testing.T) {
+	const always, never = loading.Nothing, loading.Everything + 1
+	whileLoading(t, func(t *testing.T, set func(error), ask func(string) *httptest.ResponseRecorder) {
+		for shows := loading.Nothing; shows < never; shows++ {
+			set(loading.Error{Cause: loading.ErrNoSeed, Shows: shows})
+			for request, from := range map[string]loading.Shows{
+				"PUT /v1/kv/new": always, "GET /v1/agent/services": always, "GET /v1/hearsay/members": always,
+
+				"GET /v1/kv/k": loading.Facts, "GET /v1/kv/k?raw": loading.Facts, "GET /v1/kv/?keys": loading.Facts, "GET /v1/kv/?recurse": loading.Facts,
+				"DELETE /v1/kv/x?recurse": loading.Facts, "GET /v1/hearsay/kv": loading.Facts,
+
+				"GET /v1/health/service/web": loading.Everything, "GET /v1/catalog/nodes": loading.Everything, "GET " + targetsPath: loading.Everything,
+				"GET /v1/hearsay/services": loading.Everything, "GET /v1/query/web/execute": loading.Everything,
+
+				"GET /v1/kv/none": never, "HEAD /v1/kv/none": never, "GET /v1/kv/none?keys": never, "GET /v1/hearsay/kv?prefix=none": never,
+				"GET /v1/health/service/db": never, "GET /v1/catalog/node/b": never, "GET " + targetsPath + "?service=db": never,
+				"GET /v1/query/db/execute": never, "GET /v1/hearsay/watch": never, "GET /v1/hearsay/services/watch": never,
+			} {
+				w := ask(request)
+				problem := strings.Contains(w.Header().Get(api.ProblemHeader), "no seed")
+				if shows < from && (w.Code != http.StatusInternalServerError || !strings.Contains(w.Body.String(), "no seed")) ||
+					shows >= from && (w.Code != http.StatusOK || problem != (from != always)) {
+					t.Errorf("%s, showing %d: %d %q, problem: %v", request, shows, w.Code, w.Body, problem)
+				}
+			}
+		}
+	})
+}
+
+func TestAReadWaitsForAnAgentThatIsLoading(t *testing.T) {
+	whileLoading(t, func(t *testing.T, set func(error), ask func(string) *httptest.ResponseRecorder) {
+		busy := loading.Error{Cause: loading.ErrLoading}
+		set(busy)
+		begun := time.Now()
+		time.AfterFunc(3*time.Second, func() { set(nil) })
+		w := ask("GET /v1/kv/none")
+		if w.Code != http.StatusNotFound || w.Header().Get(api.ProblemHeader) != "" || time.Since(begun) != 3*time.Second {
+			t.Errorf("status %d after %v", w.Code, time.Since(begun))
+		}
+		time.AfterFunc(time.Second, func() { set(busy) })
+		if w = ask("GET /v1/kv/?recurse&wait=2s&index=" + ask("GET /v1/kv/?recurse").Header().Get("X-Consul-Index")); w.Code != http.StatusInternalServerError {
+			t.Errorf("a blocking query during which loading began again: %d %s", w.Code, w.Body)
+		}
+	})
+}
