@@ -41,6 +41,10 @@ type ServiceSummary struct {
 	Warning     int      `json:"warning"`
 	Critical    int      `json:"critical"`
 	Maintenance int      `json:"maintenance"`
+	// Lost instances are on nodes that are dead or unreachable. LastResort instances are doubtful,
+	// and offered only because no other passes. Neither are among the counts above.
+	Lost       int `json:"lost"`
+	LastResort int `json:"last_resort"`
 }
 
 // ServiceInstance is an instance with its effective status, which follows from its node, its checks
@@ -53,5 +57,6 @@ type ServiceInstance struct {
 	Meta    map[string]string `json:"meta"`
 	Status  string            `json:"status"`
 	Reason  string            `json:"reason"` // which check is worst and what it found; empty if all pass
-	Held    bool              `json:"held"`   // shown as it was before many failed at once
+	Held    bool              `json:"held"`   // offered only as a last resort; Reason says why
+	Lost    bool              `json:"lost"`   // critical, since its node is dead or unreachable
 }
