@@ -28,6 +28,8 @@ type (
 	//		Reason  string         // one of a fixed set of words or phrases, for people
 	//		Count   int
 	//		Elapsed time.Duration
+	//		// Damped is set if Member is flapping, so that the event is held back from ordinary subscribers.
+	//		Damped bool
 	//	}
 	Event = view.Event
 	// EventKind says what happened.
@@ -133,7 +135,15 @@ var eventLimit = feed.Limit[Event]{
 // The subscription begins with the call. It ends when ctx ends, or when the program no longer
 // refers to the sequence.
 func (n *Node) Events(ctx context.Context) iter.Seq[Event] {
-	return n.driver.Events.Subscribe(ctx, feed.New(&eventLimit, n.driver.Drops.Of(drops.MemberEvent), nil))
+	return n.events(ctx, func(e *Event) bool { return !e.Damped })
+}
+
+// UndampedEvents is [Node.Events] without flap damping: it reports each death and each return of a
+// member at once. Use it where following a member costs little, as in a list of addresses.
+func (n *Node) UndampedEvents(ctx context.Context) iter.Seq[Event] { return n.events(ctx, nil) }
+
+func (n *Node) events(ctx context.Context, wants func(*Event) bool) iter.Seq[Event] {
+	return n.driver.Events.Subscribe(ctx, feed.New(&eventLimit, n.driver.Drops.Of(drops.MemberEvent), wants))
 }
 
 // EventChannel is [Node.Events] as a channel, for a select. It is closed when ctx ends or

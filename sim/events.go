@@ -27,6 +27,8 @@ type (
 	//		Reason  string         // one of a fixed set of words or phrases, for people
 	//		Count   int
 	//		Elapsed time.Duration
+	//		// Damped is set if Member is flapping, so that the event is held back from ordinary subscribers.
+	//		Damped bool
 	//	}
 	Event = view.Event
 	// EventKind says what happened.

@@ -129,6 +129,8 @@ type Event struct {
 	Reason  string         // one of a fixed set of words or phrases, for people
 	Count   int
 	Elapsed time.Duration
+	// Damped is set if Member is flapping, so that the event is held back from ordinary subscribers.
+	Damped bool
 }
 
 // reasonOf returns the reason of an event for people, one of a fixed set.

@@ -46,15 +46,23 @@ func (l Lens) show(v *core.View) Member {
 }
 
 // Event converts an event that the machine has just reported, at the given wall-clock time. It
-// returns false if applications do not see events of this kind.
+// returns false if applications do not see events of this kind, or the event is damped.
 func (l Lens) Event(at time.Time, e *core.Event) (Event, bool) {
+	if e.Damped {
+		return Event{}, false
+	}
+	return l.UndampedEvent(at, e)
+}
+
+// UndampedEvent is [Lens.Event], but converts the events about flapping members, too.
+func (l Lens) UndampedEvent(at time.Time, e *core.Event) (Event, bool) {
 	kind, shown := eventKinds[e.Kind]
-	if !shown || e.Damped {
+	if !shown {
 		return Event{}, false
 	}
 	out := Event{
 		Kind: kind, Time: at, Key: e.Key, Value: e.Value, Hops: int(e.Hops),
-		By: e.By, Reason: reasonOf(kind, e), Count: e.Count, Elapsed: e.Elapsed,
+		By: e.By, Reason: reasonOf(kind, e), Count: e.Count, Elapsed: e.Elapsed, Damped: e.Damped,
 	}
 	if kind == FactOrphaned {
 		out.Key, out.Reason, out.Value = wholeOf(e.Key, e.Value)

@@ -176,10 +176,7 @@ func (p *Publisher) Note(e *core.Event) {
 	if e.Kind == effect.MemberForgotten {
 		p.outdated.any, p.outdated.all = true, true
 	}
-	if e.Damped { // a change that applications are not told of
-		p.changed(e.ID)
-	}
-	if shown, ok := p.lens.Event(p.wall(), e); ok {
+	if shown, ok := p.lens.UndampedEvent(p.wall(), e); ok {
 		p.Emit(shown)
 	}
 }
@@ -191,7 +188,9 @@ func (p *Publisher) Emit(e view.Event) {
 	if p.hides(&e) {
 		return
 	}
-	p.log.Event(&e)
+	if !e.Damped {
+		p.log.Event(&e)
+	}
 	if changesMembers(&e) {
 		p.changed(e.Member.ID)
 	}
