@@ -210,7 +210,7 @@ func (a *Agent) serve(at listeners, token string) error {
 	source.Replaced = func() int { return len(httpapi.Replaced(a.node.Members())) }
 	source.Refused = func() map[string]uint64 { return a.http.Refused() }
 	source.Certificates = a.certs.expiries
-	source.HeldInstances = a.catalog.Held
+	source.HeldInstances, source.Checks = a.catalog.Held, a.catalog.Statuses
 	if a.dns != nil {
 		source.DNS = a.dns.Counts
 	}

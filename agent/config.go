@@ -150,6 +150,9 @@ type Config struct {
 	// ServiceDir holds definitions of services, in files that end in .json or .hcl. They are read
 	// again when they change. Empty: there are none.
 	ServiceDir string
+	// ServiceGuard offers instances whose checks have just failed as a last resort, while no instance of
+	// their service passes. A service overrides it with [catalog.GuardMeta].
+	ServiceGuard bool
 	// CheckCommands allows checks in ServiceDir to run commands.
 	CheckCommands bool
 	// CheckNetworks are the networks that checks of services may reach, such as "10.0.0.0/8".

@@ -11,7 +11,7 @@ import (
 // startCatalog starts the catalogue of services, with those that were registered in an earlier
 // run.
 func (a *Agent) startCatalog() (err error) {
-	cfg := catalog.Config{Node: a.node, Logger: a.cfg.Logger, Saved: slices.Values(a.disk.registered)}
+	cfg := catalog.Config{Node: a.node, Logger: a.cfg.Logger, Saved: slices.Values(a.disk.registered), Guard: a.cfg.ServiceGuard}
 	if a.disk.services != nil {
 		cfg.Changed = a.disk.services.Touch
 	}
@@ -32,6 +32,8 @@ func (a *Agent) startCatalog() (err error) {
 		return fmt.Errorf("%w: %w", ErrConfig, err)
 	}
 	a.catalog.Run(a.checks)
+	// The indexes of this run are reserved before any is served. The keeper logs a failure, and retries.
+	_ = a.disk.saveServices(a.ctx)
 	if a.cfg.ServiceDir != "" {
 		a.running.Go(func() { a.files.follow(a.ctx) })
 	}

@@ -1,9 +1,13 @@
 package catalog
 
 import (
+	"context"
 	"fmt"
 	"log/slog"
+	"net"
 	"net/netip"
+	"sync"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -21,6 +25,38 @@ type cluster struct {
 	nodes   []*hearsay.Node
 	*Catalog
 	all []*Catalog
+	// near is the number of the last node on the first side of a partition; 0: there is none.
+	near    atomic.Int32
+	streams sync.Map // all that were dialled, as keys
+}
+
+// partition separates the first nodes from the others, and breaks all streams. 0 heals it.
+func (c *cluster) partition(near int32) {
+	c.near.Store(near)
+	for conn := range c.streams.Range {
+		conn.(net.Conn).Close()
+	}
+}
+
+// watched is a transport whose streams a partition can break.
+type watched struct {
+	*mem.Transport
+	streams *sync.Map
+}
+
+// Dial implements transport.Transport.
+func (w watched) Dial(ctx context.Context, to netip.AddrPort) (net.Conn, error) {
+	conn, err := w.Transport.Dial(ctx, to)
+	if err == nil {
+		w.streams.Store(conn, nil)
+	}
+	return conn, err
+}
+
+// apart reports whether the partition lies between two addresses.
+func (c *cluster) apart(a, b netip.AddrPort) bool {
+	near := byte(c.near.Load())
+	return a.Addr().As4()[3] <= near != (b.Addr().As4()[3] <= near)
 }
 
 func addrOf(i int) netip.AddrPort {
@@ -32,9 +68,12 @@ func addrOf(i int) netip.AddrPort {
 func inCluster(t *testing.T, size int, test func(t *testing.T, c *cluster)) {
 	t.Helper()
 	synctest.Test(t, func(t *testing.T) {
-		c := &cluster{t: t, network: mem.NewNetwork(mem.Options{
+		c := &cluster{t: t}
+		c.network = mem.NewNetwork(mem.Options{
 			Latency: func(_, _ netip.AddrPort) time.Duration { return time.Millisecond },
-		})}
+			Lose:    func(from, to netip.AddrPort, _ []byte) bool { return c.apart(from, to) },
+			Refuse:  c.apart,
+		})
 		for range size {
 			c.start()
 		}
@@ -62,7 +101,7 @@ func (c *cluster) start() *Catalog {
 	node, err := hearsay.Start(c.t.Context(), hearsay.Config{
 		Name: fmt.Sprintf("node-%d", i), Identity: seal.IdentityFromSeed([32]byte{byte(i), 7}), Ring: seal.DevRing("test"),
 		Seeds: []string{addrOf(1).String()}, Logger: slog.New(slog.DiscardHandler), RandomSeed: uint64(i), Epoch: uint64(i),
-		Transport: transport,
+		Transport: watched{transport, &c.streams},
 	})
 	if err != nil {
 		c.t.Fatal(err)

@@ -4,7 +4,6 @@ import (
 	"context"
 	"iter"
 	"log/slog"
-	"sync"
 
 	"github.com/hearsay-gossip/hearsay"
 	"github.com/hearsay-gossip/hearsay/member"
@@ -32,13 +31,32 @@ type Config struct {
 	Saved iter.Seq[[]byte]
 	// Changed is called when what Export returns has changed. It must not wait.
 	Changed func()
+	// Guard treats instances without [GuardMeta] as if it were "true".
+	Guard bool
 }
 
-// common is what all parts of a catalogue share.
-type common struct {
-	cfg     Config
-	ctx     context.Context // ends with Close
-	cancel  context.CancelFunc
-	running sync.WaitGroup // what Close waits for
-	mu      sync.RWMutex   // guards the fields of all parts; see the comment of the package
+// Runner runs the checks that send requests or run commands: all kinds but TTL, alias and
+// maintenance. It reports to [Own.Observe].
+type Runner interface {
+	// Start begins to run a check, in the place of one with the same ID. d.Status is the status
+	// that the check has now.
+	Start(d Definition)
+	// Stop ends a check. It is no error if that is not running.
+	Stop(id string)
+}
+
+// JobRunner is a [Runner] that takes jobs. The catalogue calls StartJob in the place of Start.
+type JobRunner interface {
+	Runner
+	StartJob(Job)
+}
+
+// Job is a check to run.
+type Job struct {
+	Definition Definition
+	// Soon asks for the first run without delay: the status comes from before a restart, or from another
+	// definition.
+	Soon bool
+	// Observe takes the results. It ignores those that come after the job was stopped or replaced.
+	Observe func(s Status, output string)
 }

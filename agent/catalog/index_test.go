@@ -3,7 +3,6 @@ package catalog
 import (
 	"slices"
 	"testing"
-	"testing/synctest"
 	"time"
 )
 
@@ -37,10 +36,10 @@ func TestAChangeTouchesItsSetsAlone(t *testing.T) {
 			{"a status", func() error { return c.Report("service:web", Passing, "") }, []string{"service[web]", "node[1]", "checks", "checks[web]"}},
 			{"a status of the node", func() error { return c.Report("disk", Warning, "") }, []string{"service[web]", "service[db]", "node[1]", "checks", "checks[web]"}},
 			{"an instance", func() error { return c.Register(webService("web-2"), false) }, []string{"service[web]", "node[1]", "checks", "checks[web]"}},
-			{"a tag", func() error { return c.Register(tagged, false) }, []string{"service[web]", "names", "node[1]", "checks[web]"}},
+			{"a tag", func() error { return c.Register(tagged, false) }, []string{"service[web]", "names", "node[1]", "checks", "checks[web]"}},
 			{"a new name", func() error { return c.Register(Registration{Service: Service{Name: "new"}}, false) }, []string{"names", "node[1]"}},
 			{"no such name any more", func() error { return c.Deregister("new") }, []string{"names", "node[1]"}},
-			{"metadata", func() error { return c.nodes[0].Meta().Set(t.Context(), "rack", []byte("7")) }, []string{"service[web]", "service[db]", "nodes", "node[1]", "checks[web]"}},
+			{"metadata", func() error { return c.nodes[0].Meta().Set(t.Context(), "rack", []byte("7")) }, []string{"service[web]", "service[db]", "nodes", "node[1]", "checks", "checks[web]"}},
 		} {
 			c.pass(time.Second)
 			before := make(map[*Catalog][]uint64)
@@ -62,22 +61,6 @@ func TestAChangeTouchesItsSetsAlone(t *testing.T) {
 					t.Errorf("%s: node %d has new indexes for %q, want %q", step.what, i+1, touched, step.want)
 				}
 			}
-		}
-	})
-}
-
-// Changes of other members raise the indexes, too, though this node has nothing else to save.
-func TestIndexesAreReservedAgainInTime(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		saves := 0
-		x := indexes{common: &common{cfg: Config{Changed: func() { saves++ }}}}
-		x.begin(time.Now(), 0)
-		for range 2 * reserve / time.Minute {
-			x.tick()
-			time.Sleep(time.Minute)
-		}
-		if saves != 4 {
-			t.Errorf("%d saves in %v, want one for each half of the reservation", saves, 2*reserve)
 		}
 	})
 }

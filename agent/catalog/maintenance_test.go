@@ -31,7 +31,7 @@ func TestADrainEndsWithTheServiceAlsoAfterARestart(t *testing.T) {
 		if got := one.status("web"); got["late"] != Maintenance {
 			t.Errorf("after a restart there are %v", got)
 		}
-		c.pass(2*time.Minute + tendEvery)
+		c.pass(2 * time.Minute)
 		if got := one.status("web"); len(got) != 1 || got["back"] != Critical {
 			t.Errorf("in the end there are %v", got)
 		}

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/hearsay-gossip/hearsay"
+	"github.com/hearsay-gossip/hearsay/internal/services"
 	"github.com/hearsay-gossip/hearsay/member"
 )
 
@@ -30,9 +31,7 @@ func TestMembersThatJoinWhileTheOthersAreReadStay(t *testing.T) {
 		c.must(err)
 		defer one.Close()
 		c.pass(time.Second)
-		one.mu.Lock()
-		one.members.onMember(late) // the event comes while the list is read
-		one.mu.Unlock()
+		one.step(func(m *services.Machine) { m.ReadMember(c.nodes[0], late) }) // the event comes while the list is read
 		one.members.readAll()
 		if view, _ := one.Node("node-3"); view == nil {
 			t.Error("a member that has just joined is missing")

@@ -10,6 +10,9 @@ import (
 	"time"
 )
 
+// notesMax is the longest note of a check.
+const notesMax = 1024
+
 // heavy returns a service with large checks. Enough of them fill half of its bucket, or all of it.
 func heavy(id string, checks int) Registration {
 	r := Registration{Service: Service{ID: id, Name: "web"}}

@@ -28,7 +28,7 @@ func TestATTLCheckIsAsReportedUntilItsTimeIsOver(t *testing.T) {
 				t.Errorf("%s: %s, want %s: %s", s, o, status, output)
 			}
 		}
-		want(Critical, firstOutput)
+		want(Critical, "No result yet")
 		for _, s := range []Status{Critical, Warning, Passing} {
 			c.must(c.Report("service:web", s, "as told"))
 			want(s, "as told")
@@ -73,45 +73,31 @@ func TestAnAliasIsAsWhatItStandsFor(t *testing.T) {
 	})
 }
 
-// Output that changes with each run wakes no watcher, but the check's own agent shows it.
-func TestOutputIsCurrentAtItsOwnAgent(t *testing.T) {
+// Output that changes with each run wakes no watcher. The list of the agent's own checks has it at once,
+// and the catalogue within five minutes, without a further report.
+func TestOutputFollowsLateWhileTheStatusStays(t *testing.T) {
 	inCluster(t, 2, func(t *testing.T, c *cluster) {
 		c.must(c.Register(webService("web"), false))
-		c.must(c.RegisterCheck(Definition{ID: "disk", Name: "disk", TTL: time.Hour}))
-		for _, id := range []string{"disk", "service:web"} {
-			c.must(c.Report(id, Warning, "first"))
-		}
-		output := func(of *Catalog) string {
-			checks := of.Service("web").Instances[0].Checks
-			view, _ := of.Node("node-1")
-			if view.Checks[0].Output != checks[0].Output {
-				t.Errorf("the node shows %s, and the service %s", view.Checks[0].Output, checks[0].Output)
-			}
-			return checks[0].Output + " " + checks[2].Output
-		}
-		c.await("the first output", func() bool {
-			found := c.all[1].Service("web").Instances
-			return len(found) == 1 && len(found[0].Checks) == 3 && output(c.all[1]) == "first first"
-		})
-		index, redrawn := c.Edition(TopicService("web"))
-		for _, id := range []string{"disk", "service:web"} {
-			c.must(c.Report(id, Warning, "second"))
-		}
+		c.must(c.Report("service:web", Warning, "first"))
 		c.pass(time.Second)
-		if own, other := output(c.Catalog), output(c.all[1]); own != "second second" || other != "first first" {
-			t.Errorf("the check's own agent shows %s, the other one %s", own, other)
-		}
-		if reason := c.Service("web").Instances[0].Reason; !strings.HasSuffix(reason, "second") {
-			t.Errorf("the reason is %s", reason)
-		}
-		if now, again := c.Edition(TopicService("web")); now != index || again == redrawn {
-			t.Errorf("index %d, redrawn %d times; before %d, %d", now, again, index, redrawn)
-		}
-		c.pass(outputEvery)
+		index := c.Index(TopicService("web"))
 		c.must(c.Report("service:web", Warning, "second"))
-		c.await("the output at the other agent", func() bool { return output(c.all[1]) == "first second" })
-		if now := c.Index(TopicService("web")); now <= index {
-			t.Errorf("index %d after %d", now, index)
+		if _, output := c.checkOf("service:web"); output != "second" {
+			t.Errorf("the check has the output %q", output)
+		}
+		for _, step := range []struct {
+			after time.Duration
+			want  string
+		}{{time.Minute, "first"}, {4 * time.Minute, "second"}} {
+			c.pass(step.after)
+			for i, one := range c.all {
+				if reason := one.Service("web").Instances[0].Reason; !strings.HasSuffix(reason, step.want) {
+					t.Errorf("node %d gives the reason %q, want %q", i+1, reason, step.want)
+				}
+			}
+			if grew := c.Index(TopicService("web")) > index; grew != (step.want == "second") {
+				t.Errorf("with the output %q, the index has grown: %v", step.want, grew)
+			}
 		}
 	})
 }

@@ -33,7 +33,7 @@ type Config struct {
 	Slots int
 }
 
-// Runner runs checks. It implements [catalog.Runner].
+// Runner runs checks. It implements [catalog.JobRunner].
 type Runner struct {
 	cfg    Config
 	ctx    context.Context // ends with Close
@@ -52,6 +52,8 @@ type Runner struct {
 // to the present run.
 type job struct {
 	definition catalog.Definition
+	observe    func(catalog.Status, string)
+	soon       bool // its first run is early, and still to come
 	verdict    verdict
 	next       time.Time
 	at         int // index in the timetable; negative if the job is not in it
@@ -79,15 +81,28 @@ func (r *Runner) Close() {
 
 // Start begins to run a check, in the place of one with the same ID.
 func (r *Runner) Start(d catalog.Definition) {
+	r.StartJob(catalog.Job{Definition: d, Observe: func(s catalog.Status, output string) { r.cfg.Observe(d.ID, s, output) }})
+}
+
+// soon is within which time a check runs first if its status is in doubt.
+const soon = time.Second
+
+// StartJob is Start for a check with an observer of its own, in the place of [Config.Observe].
+func (r *Runner) StartJob(of catalog.Job) {
+	d := of.Definition
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.stop(d.ID)
 	if r.ctx.Err() != nil {
 		return
 	}
-	j := &job{definition: d, verdict: verdict{definition: &d, status: d.Status}, next: time.Now()}
+	j := &job{definition: d, observe: of.Observe, soon: of.Soon, verdict: verdict{definition: &d, status: d.Status}, next: time.Now()}
 	if d.Interval > 0 && (d.Kind() != catalog.KindCommand || r.cfg.Commands) { // otherwise the result is known already
-		j.next = j.next.Add(rand.N(d.Interval))
+		within := d.Interval
+		if j.soon {
+			within = min(within, soon)
+		}
+		j.next = j.next.Add(rand.N(within))
 	}
 	j.ctx, j.cancel = context.WithCancel(r.ctx)
 	r.jobs[d.ID] = j
@@ -160,13 +175,17 @@ func (r *Runner) begin(now time.Time) (wait time.Duration, any bool) {
 func (r *Runner) once(j *job) {
 	status, output := j.verdict.take(r.ask(j.ctx, &j.definition))
 	if j.ctx.Err() == nil {
-		r.cfg.Observe(j.definition.ID, status, output)
+		j.observe(status, output)
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.taken--
 	if j.ctx.Err() == nil && j.definition.Interval > 0 {
-		j.next = time.Now().Add(j.definition.Interval)
+		wait := j.definition.Interval
+		if j.soon { // or checks that began together would run together for ever
+			wait, j.soon = rand.N(wait), false
+		}
+		j.next = time.Now().Add(wait)
 		heap.Push(&r.due, j)
 	}
 	r.hurry()

@@ -131,3 +131,34 @@ func TestThresholdsAreCountedInARow(t *testing.T) {
 		t.Errorf("without thresholds the first success makes it %s", got)
 	}
 }
+
+// After a restart all checks run within a second, and are spread over their interval from then on.
+func TestChecksInDoubtRunSoonAndThenApart(t *testing.T) {
+	ask := func(context.Context, *catalog.Definition) result { return passing("fine") }
+	inTime(t, 0, ask, func(r *Runner, l *ledger) {
+		const checks, interval = 1000, time.Minute
+		begun := time.Now()
+		for i := range checks {
+			id := fmt.Sprint(i)
+			r.StartJob(catalog.Job{
+				Definition: catalog.Definition{ID: id, HTTP: "x", Interval: interval}, Soon: true,
+				Observe: func(s catalog.Status, output string) { l.observe(id, s, output) },
+			})
+		}
+		time.Sleep(3 * interval)
+		l.Lock()
+		defer l.Unlock()
+		early := 0
+		for id, times := range l.times {
+			if times[0].Sub(begun) > soon || times[2].Sub(times[1]) != interval {
+				t.Fatalf("check %s ran at %v", id, times)
+			}
+			if times[1].Sub(begun) < interval/2 {
+				early++
+			}
+		}
+		if len(l.times) != checks || early < checks*3/10 || early > checks*7/10 {
+			t.Errorf("%d checks ran, %d of them again in the first half of the interval", len(l.times), early)
+		}
+	})
+}

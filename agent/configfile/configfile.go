@@ -62,6 +62,7 @@ type file struct {
 	DNSTTLs       []string `toml:"dns-ttls"`
 	DNSPacketMax  *int     `toml:"dns-packet-max"`
 	ServiceDir    *string  `toml:"service-dir"`
+	ServiceGuard  *bool    `toml:"service-guard"`
 	CheckCommands *bool    `toml:"check-commands"`
 	CheckNetworks []string `toml:"check-networks"`
 	CheckCA       *string  `toml:"check-ca"`

@@ -44,6 +44,7 @@ dns-recursors = ["10.0.0.53:53"]
 dns-ttls = ["web=10s", "*=5s"]
 dns-packet-max = 2048
 service-dir = "services"
+service-guard = true
 check-commands = true
 check-networks = ["10.0.0.0/8", "::1"]
 leave-timeout = "2s"
@@ -65,7 +66,7 @@ func TestEveryKeyIsRead(t *testing.T) {
 		"token-file": "token", "require-token": "true", "pprof": "false",
 		"tls-cert": "c", "tls-key": "k", "tls-client-ca": "ca", "check-ca": "cca", "check-cert": "cc", "check-key": "ck",
 		"dns": "127.0.0.1:8600", "dns-domain": "example.org", "dns-recursors": "10.0.0.53:53", "dns-ttls": "web=10s,*=5s", "dns-packet-max": "2048",
-		"service-dir": "services", "check-commands": "true", "check-networks": "10.0.0.0/8,::1", "leave-timeout": "2s", "list-left": "12h",
+		"service-dir": "services", "service-guard": "true", "check-commands": "true", "check-networks": "10.0.0.0/8,::1", "leave-timeout": "2s", "list-left": "12h",
 		"log-level": "debug", "log-format": "json",
 	}
 	if !maps.Equal(got, want) {

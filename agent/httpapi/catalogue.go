@@ -3,6 +3,7 @@ package httpapi
 import (
 	"context"
 	"net/http"
+	"strconv"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -27,6 +28,7 @@ type catalogue struct {
 	begun            time.Time
 	changing         sync.Mutex // see useIf
 	isSynced         atomic.Bool
+	saved            atomic.Uint64 // a revision of the catalogue that is on disk
 }
 
 var errNoCatalogue = refuse(http.StatusNotImplemented, api.ReasonNotFound, "this agent has no catalogue of services")
@@ -67,18 +69,39 @@ func (c *catalogue) useIf(may, call func(*catalog.Catalog) error) error {
 }
 
 // change changes the services of this agent, and returns when that is on disk. Applications
-// register only once, so a registration must survive if the agent is killed a moment later.
+// register only once, so a registration must survive if the agent is killed a moment later. So must
+// the report of a failure.
 func (c *catalogue) change(w http.ResponseWriter, r *http.Request, may, call func(*catalog.Catalog) error) error {
 	if err := c.useIf(may, call); err != nil {
 		return err
 	}
-	if c.save == nil {
+	revision := c.Revision()
+	if c.save == nil || revision <= c.saved.Load() {
 		return nil
 	}
 	if err := c.save(r.Context()); err != nil { // the change is in effect, but a restart of the agent would lose it
 		w.Header().Add(api.ProblemHeader, strings.ReplaceAll(err.Error(), "\n", "; "))
+	} else {
+		c.saved.Store(revision)
 	}
 	return nil
+}
+
+const (
+	// panicHeader is set on an answer about a service whose instances are a last resort.
+	panicHeader = "X-Hearsay-Panic"
+	// unreachableHeader says how many members may be on the other side of a partition.
+	unreachableHeader = "X-Hearsay-Unreachable"
+)
+
+// doubts sets the headers that say what is doubtful about an answer with held last resorts.
+func (c *catalogue) doubts(w http.ResponseWriter, held int) {
+	if held > 0 {
+		w.Header().Set(panicHeader, "true")
+	}
+	if n := c.Unreachable(); n > 0 {
+		w.Header().Set(unreachableHeader, strconv.Itoa(n))
+	}
 }
 
 // instances returns the instances of a service that match a request.
@@ -90,8 +113,13 @@ func (c *catalogue) instances(a *ask, name string) (found []catalog.Instance, in
 		}
 	}
 	sortNear(c.node, a.near, found, func(i *catalog.Instance) member.NodeID { return i.Node.Member })
-	if answer.Held > 0 && a.caller.sees(acl.Service, name) {
-		held = answer.Held
+	return found, answer.Index, heldFor(a.caller, name, answer)
+}
+
+// heldFor returns how many instances of a service are a last resort, if the caller may know.
+func heldFor(c *caller, name string, answer *catalog.Answer) int {
+	if answer.Held == 0 || !c.sees(acl.Service, name) {
+		return 0
 	}
-	return found, answer.Index, held
+	return answer.Held
 }

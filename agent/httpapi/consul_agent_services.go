@@ -186,17 +186,19 @@ func (h *consulAgentServices) maintain(w http.ResponseWriter, r *http.Request) e
 
 // reportTTL returns the endpoint that reports a status of a TTL check.
 func (h *consulAgentServices) reportTTL(status catalog.Status) handler {
-	return func(_ http.ResponseWriter, r *http.Request) error {
-		return h.catalogue.useIf(mayChangeCheck(r), func(c *catalog.Catalog) error { return c.Report(r.PathValue("id"), status, r.URL.Query().Get("note")) })
+	return func(w http.ResponseWriter, r *http.Request) error {
+		return h.catalogue.change(w, r, mayChangeCheck(r), func(c *catalog.Catalog) error {
+			return c.Report(r.PathValue("id"), status, r.URL.Query().Get("note"))
+		})
 	}
 }
 
-func (h *consulAgentServices) updateTTL(_ http.ResponseWriter, r *http.Request) error {
+func (h *consulAgentServices) updateTTL(w http.ResponseWriter, r *http.Request) error {
 	var body struct{ Status, Output string }
 	if err := decodeConsul(r, &body); err != nil {
 		return err
 	}
-	return h.catalogue.useIf(mayChangeCheck(r), func(c *catalog.Catalog) error {
+	return h.catalogue.change(w, r, mayChangeCheck(r), func(c *catalog.Catalog) error {
 		return c.Report(r.PathValue("id"), catalog.Status(body.Status), body.Output)
 	})
 }

@@ -24,9 +24,15 @@ type consulCatalog struct {
 
 // services lists the names of all services with the tags of their instances.
 func (h *consulCatalog) services(w http.ResponseWriter, r *http.Request) error {
-	return h.reads.answer(w, r, catalog.TopicNames, func(a *ask) (any, uint64, error) {
-		names, index := h.catalogue.Names()
-		if a.filter == nil && len(a.meta) == 0 && a.dc == "" {
+	topic := catalog.TopicNames
+	if q := r.URL.Query(); q.Get("filter") != "" { // it may select by anything of an instance
+		topic = catalog.TopicServices
+	} else if q.Has("node-meta") || q.Get("dc") != "" {
+		topic = catalog.TopicInstances
+	}
+	return h.reads.answer(w, r, topic, func(a *ask) (any, uint64, error) {
+		if topic == catalog.TopicNames {
+			names, index := h.catalogue.Names()
 			out := make(map[string][]string, len(names))
 			for name, tags := range names {
 				if a.caller.sees(acl.Service, name) {
@@ -35,7 +41,7 @@ func (h *consulCatalog) services(w http.ResponseWriter, r *http.Request) error {
 			}
 			return out, index, nil
 		}
-		a.fleeting = true
+		index := h.catalogue.Index(topic) // read first, so that a watcher misses no change
 		var found []api.CatalogService
 		for i := range h.catalogue.Instances() {
 			// A filter could tell the client about a node that it may not see.

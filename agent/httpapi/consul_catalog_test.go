@@ -154,7 +154,7 @@ func TestRowsOfTheAgent(t *testing.T) {
 		{"E12", "GET", "/v1/agent/checks", "", 200, `"Output":"fine"`},
 		{"E7", "GET", "/v1/health/checks/web", "", 200, `"Output":"fine"`},
 		{"E19", "PUT", "/v1/agent/check/pass/service:web/1?note=still+fine", "", 200, `=`},
-		{"E7", "GET", "/v1/health/checks/web", "", 200, `"Output":"still fine"`},
+		{"E7", "GET", "/v1/agent/checks", "", 200, `"Output":"still fine"`},
 		{"E19", "PUT", "/v1/agent/check/warn/disk", "", 200, `=`},
 		{"E19", "PUT", "/v1/agent/check/fail/disk", "", 200, `=`},
 		{"E19", "PUT", "/v1/agent/check/pass/none", "", 404, `none`},

@@ -39,7 +39,8 @@ func (h *consulHealth) checks(w http.ResponseWriter, r *http.Request) error {
 	name := r.PathValue("name")
 	return h.reads.answer(w, r, catalog.TopicServiceChecks(name), func(a *ask) (any, uint64, error) {
 		checks, index := h.catalogue.ServiceChecks(name)
-		return h.wanted(a, checks, index)
+		out, index, err := h.wanted(a, checks, index)
+		return heldAnswer{out, heldFor(a.caller, name, h.catalogue.Service(name))}, index, err
 	})
 }
 
@@ -74,7 +75,6 @@ func (h *consulHealth) state(w http.ResponseWriter, r *http.Request) error {
 // wanted returns the checks on those nodes that a reader asks for.
 func (h *consulHealth) wanted(a *ask, checks []*catalog.Check, index uint64) (any, uint64, error) {
 	if len(a.meta) > 0 || a.dc != "" || a.near != "" {
-		a.fleeting = true // a node can change while the index of the checks stays the same
 		nodes, _ := h.catalogue.Nodes()
 		byName := make(map[string]*catalog.Node, len(nodes))
 		for _, n := range slices.Backward(nodes) { // if two nodes have the same name, the first wins

@@ -30,8 +30,6 @@ type ask struct {
 	filter  *filter
 	// key is the same for requests that differ only in index and wait.
 	key string
-	// fleeting is set if the answer can change while the index stays the same. It is not cached.
-	fleeting bool
 }
 
 // askOf reads the parameters of a read. It refuses contradictory ones, and datacenters and

@@ -39,10 +39,11 @@ func (h *consulQueries) execute(w http.ResponseWriter, r *http.Request) error {
 	if a.near == "" {
 		a.near = "_agent"
 	}
-	found, index, _ := h.catalogue.instances(&a, name)
+	found, index, held := h.catalogue.instances(&a, name)
 	if limit > 0 {
 		found = found[:min(limit, len(found))]
 	}
 	consulHeaders(w, index)
+	h.catalogue.doubts(w, held)
 	return ok(w, api.QueryResult{Service: name, Nodes: entryShapes(found), Datacenter: datacenterNames(h.node)[0]})
 }

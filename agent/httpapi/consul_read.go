@@ -37,21 +37,20 @@ func (h *consulReads) answer(w http.ResponseWriter, r *http.Request, topic catal
 		return err
 	}
 	key := ""
-	index, redrawn := h.catalogue.Edition(topic)
 	if a.near == "" { // round-trip times change while the index stays the same
 		key = a.cacheKey(r.URL.Path)
-		if e := h.encoded.get(key); e != nil && e.index == index && e.redrawn == redrawn {
+		if e := h.encoded.get(key); e != nil && e.index == h.catalogue.Index(topic) {
 			if e.hidden != nil {
 				a.caller.missed.Store(e.hidden)
 			}
-			return e.write(w)
+			return h.write(w, e)
 		}
 	}
 	answer, index, err := read(&a)
 	if err != nil {
 		return err
 	}
-	e := &encoded{index: index, redrawn: redrawn}
+	e := &encoded{index: index}
 	if a.caller != nil {
 		e.hidden = a.caller.missed.Load()
 	}
@@ -67,10 +66,10 @@ func (h *consulReads) answer(w http.ResponseWriter, r *http.Request, topic catal
 		return err
 	}
 	e.text = append(e.text, '\n')
-	if key != "" && !a.fleeting {
+	if key != "" {
 		h.encoded.put(key, e)
 	}
-	return e.write(w)
+	return h.write(w, e)
 }
 
 // cacheKey is equal for requests that get the same answer.
@@ -94,33 +93,27 @@ func (h *consulReads) await(ctx context.Context, topic catalog.Topic, a *ask) er
 	return nil
 }
 
-// heldAnswer is an answer in which count instances still show their status from before a mass
-// failure.
+// heldAnswer is an answer in which count instances are a last resort.
 type heldAnswer struct {
 	answer any
 	count  int
 }
 
-// panicHeader is set on an answer that has such instances.
-const panicHeader = "X-Hearsay-Panic"
-
 // encoded is an answer as it goes to readers.
 type encoded struct {
-	index, redrawn uint64
-	held           int
-	hidden         *acl.Access // the first object that the reader may not see, if there is one
-	text           []byte
+	index  uint64
+	held   int
+	hidden *acl.Access // the first object that the reader may not see, if there is one
+	text   []byte
 }
 
-func (e *encoded) write(w http.ResponseWriter) error {
-	h := w.Header()
+func (h *consulReads) write(w http.ResponseWriter, e *encoded) error {
+	header := w.Header()
 	consulHeaders(w, e.index)
-	h["X-Consul-Effective-Consistency"] = []string{"stale"}
-	if e.held > 0 {
-		h.Set(panicHeader, "true")
-	}
-	h["Content-Type"] = []string{"application/json"}
-	h["Content-Length"] = []string{strconv.Itoa(len(e.text))}
+	h.catalogue.doubts(w, e.held)
+	header["X-Consul-Effective-Consistency"] = []string{"stale"}
+	header["Content-Type"] = []string{"application/json"}
+	header["Content-Length"] = []string{strconv.Itoa(len(e.text))}
 	_, _ = w.Write(e.text) // an error means that the client is gone
 	return nil
 }

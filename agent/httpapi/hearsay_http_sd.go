@@ -32,12 +32,15 @@ func (h *hearsayServices) targets(w http.ResponseWriter, r *http.Request) error 
 		return err
 	}
 	a, services := ask{caller: callerOf(r), passing: passing, tags: q["tag"]}, itemsOf(q["service"])
-	out := []api.TargetGroup{}
+	out, held := []api.TargetGroup{}, 0
 	for i := range h.catalogue.Instances() {
 		if (len(services) == 0 || slices.Contains(services, i.Service.Name)) && a.wants(&i) {
-			out = append(out, targetOf(&i))
+			if out = append(out, targetOf(&i)); i.Held {
+				held++
+			}
 		}
 	}
+	h.catalogue.doubts(w, held)
 	return ok(w, out)
 }
 

@@ -16,6 +16,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus/promhttp"
 
 	"github.com/hearsay-gossip/hearsay"
+	"github.com/hearsay-gossip/hearsay/agent/catalog"
 )
 
 // Source provides the numbers. Each scrape calls its fields, and several scrapes may do so at the
@@ -35,9 +36,11 @@ type Source struct {
 	// were truncated, and of connections that were closed since too many were open. Nil without
 	// DNS.
 	DNS func() (queries, answers map[string]uint64, truncated, refusedConns uint64)
-	// HeldInstances returns how many instances of services are shown as they were before most of their
-	// service failed; nil without a catalogue.
+	// HeldInstances returns how many instances of services are offered as a last resort; nil without a
+	// catalogue.
 	HeldInstances func() int
+	// Checks counts the checks of this agent by status; nil without a catalogue.
+	Checks func() map[catalog.Status]int
 	// Replaced returns how many dead members have a live successor of the same name; nil: the
 	// metric is left out.
 	Replaced func() int
@@ -167,7 +170,8 @@ var (
 	tlsExpiry   = desc("tls_certificate_expiry_seconds", "Time until the first certificate in the file of a setting expires; negative afterwards.", "setting")
 	tlsLifetime = desc("tls_certificate_lifetime_seconds", "Whole period of validity of that certificate.", "setting")
 
-	heldInstances = desc("service_instances_held", "Instances of services that are shown with their former status, since most of their service failed at once.")
+	heldInstances = desc("service_instances_held", "Instances that are offered as a last resort, since no instance of their service passes.")
+	checks        = desc("checks", "Health checks of this agent, by status.", "status")
 	dnsQueries    = desc("dns_queries_total", "Queries over DNS, by type of record.", "type")
 	dnsAnswers    = desc("dns_answers_total", "Answers over DNS, by code.", "code")
 	dnsTruncated  = desc("dns_truncated_total", "Answers over DNS that were truncated to fit into a packet.")
@@ -320,6 +324,11 @@ func (c collector) collectAgent(send func(*prometheus.Desc, prometheus.ValueType
 	}
 	if c.HeldInstances != nil {
 		send(heldInstances, gauge, float64(c.HeldInstances()))
+	}
+	if c.Checks != nil {
+		for status, n := range c.Checks() {
+			send(checks, gauge, float64(n), string(status))
+		}
 	}
 	if c.DNS != nil {
 		queries, answers, truncated, refused := c.DNS()

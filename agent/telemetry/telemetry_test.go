@@ -18,6 +18,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus/testutil"
 
 	"github.com/hearsay-gossip/hearsay"
+	"github.com/hearsay-gossip/hearsay/agent/catalog"
 	"github.com/hearsay-gossip/hearsay/seal"
 )
 
@@ -66,7 +67,10 @@ func source() Source {
 		DNS: func() (queries, answers map[string]uint64, truncated, refusedConns uint64) {
 			return map[string]uint64{"SRV": 601}, map[string]uint64{"nxdomain": 602}, 603, 604
 		},
-		Certificates:  func() []Certificate { return []Certificate{{"tls-cert", 701 * time.Second, 702 * time.Second}} },
+		Certificates: func() []Certificate { return []Certificate{{"tls-cert", 701 * time.Second, 702 * time.Second}} },
+		Checks: func() map[catalog.Status]int {
+			return map[catalog.Status]int{catalog.Passing: 606, catalog.Critical: 607}
+		},
 		HeldInstances: func() int { return 605 },
 		Version:       "v1.2.3", Cluster: strings.Repeat("ab", 16),
 	}

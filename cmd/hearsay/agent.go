@@ -68,6 +68,7 @@ type agentCmd struct {
 	DNSPacketMax int      `name:"dns-packet-max" placeholder:"BYTES" env:"HEARSAY_DNS_PACKET_MAX" help:"Largest answer over UDP, for clients that accept that much (default ${default_dns_packet_max})."`
 
 	ServiceDir    string   `placeholder:"DIR" env:"HEARSAY_SERVICE_DIR" help:"Directory with definitions of services, in Consul's JSON or HCL."`
+	ServiceGuard  bool     `env:"HEARSAY_SERVICE_GUARD" help:"While no instance of a service passes, offer those whose checks failed in the last ten minutes."`
 	CheckCommands bool     `env:"HEARSAY_CHECK_COMMANDS" help:"Let checks that are defined in --service-dir run commands."`
 	CheckNetworks []string `placeholder:"CIDR" env:"HEARSAY_CHECK_NETWORKS" help:"Networks that checks may reach (default: all but link-local)."`
 	CheckCA       string   `name:"check-ca" placeholder:"FILE" env:"HEARSAY_CHECK_CA" help:"CAs that checks over TLS trust, besides those of the system."`
@@ -136,7 +137,7 @@ func (c *agentCmd) config() (agent.Config, error) {
 		HTTP: c.HTTP, HTTPHosts: list(c.HTTPHosts), TokenFile: c.TokenFile, RequireToken: c.RequireToken, Pprof: c.Pprof,
 		TLSCert: c.TLSCert, TLSKey: c.TLSKey, TLSClientCA: c.TLSClientCA, CheckCA: c.CheckCA, CheckCert: c.CheckCert, CheckKey: c.CheckKey,
 		DNS: c.DNS, DNSDomain: c.DNSDomain, DNSRecursors: list(c.DNSRecursors), DNSTTLs: list(c.DNSTTLs), DNSPacketMax: c.DNSPacketMax,
-		ServiceDir: c.ServiceDir, CheckCommands: c.CheckCommands, CheckNetworks: list(c.CheckNetworks),
+		ServiceDir: c.ServiceDir, ServiceGuard: c.ServiceGuard, CheckCommands: c.CheckCommands, CheckNetworks: list(c.CheckNetworks),
 		LeaveTimeout: c.LeaveTimeout, ListLeft: c.ListLeft, Version: version(),
 	}
 	if c.HTTPMode != "" {

@@ -80,7 +80,7 @@ groups:
         for: 2m
         labels: {severity: critical}
         annotations:
-          summary: "most instances of a service failed together; {{ $value }} are shown as they were before"
+          summary: "a service has no passing instance; {{ $value }} are offered as a last resort"
       - alert: HearsayFalseDeaths
         expr: increase(hearsay_false_deaths_total[1h]) > 2
         labels: {severity: warning}

@@ -1,4 +1,4 @@
-package catalog
+package services
 
 import "errors"
 
@@ -14,6 +14,6 @@ var (
 	ErrNotTTL = errors.New("not a TTL check")
 	// ErrFull: what this node offers does not fit into its metadata.
 	ErrFull = errors.New("too many or too large services on this node")
-	// ErrClosed: the catalogue has ended.
-	ErrClosed = errors.New("catalogue is closed")
+	// ErrSaved: saved services do not decode, since another program wrote them.
+	ErrSaved = errors.New("cannot read saved services")
 )

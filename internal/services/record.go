@@ -1,4 +1,4 @@
-package catalog
+package services
 
 import (
 	"cmp"
@@ -39,7 +39,10 @@ const (
 	// valueMax is the largest value of a key of metadata, and recordsMax the most that the
 	// services of a bucket may take of it.
 	valueMax   = 64 << 10
-	recordsMax = valueMax - 1<<10
+	recordsMax = valueMax - 1<<10 // the rest is for maintenance modes
+
+	// keysMax is how many keys of metadata a node can have, with those that are set aside for agents.
+	keysMax = 1024 + 16
 )
 
 // bucketOf returns the bucket of a service. The checks of the node itself have the ID "".
@@ -72,7 +75,7 @@ func parseKey(key string) (prefix string, bucket int, ok bool) {
 // record is a service with its checks, as its node publishes it. A record without an ID holds the
 // checks of the node itself. Records are never changed.
 type record struct {
-	// Edition is the index of the node when it wrote the record.
+	// Edition is the index of the node when it wrote the record. Older agents see a change by it.
 	Edition uint64        `json:"edition"`
 	Service Service       `json:"service"`
 	Checks  []checkRecord `json:"checks,omitempty"`
@@ -102,17 +105,10 @@ func (r *record) lease() time.Duration {
 	return time.Duration(least) * time.Second
 }
 
-// size returns how many bytes of a bucket the record takes, in any edition.
-func (r *record) size() int {
+// encode returns the record as it is published.
+func (r *record) encode() []byte {
 	text, _ := json.Marshal(r) // cannot fail: only strings and numbers
-	return len(text) + len(`"edition":9007199254740992,`)
-}
-
-func encodeRecords(records []*record) ([]byte, error) {
-	if len(records) == 0 {
-		return nil, nil
-	}
-	return json.Marshal(records)
+	return text
 }
 
 func decode(value []byte, into any) error {
@@ -150,20 +146,26 @@ func decodeRecords(value []byte, bucket int) ([]*record, error) {
 type mark struct {
 	status Status
 	since  uint64
+	// lapsed is set for a critical check that has passed before, failed less than LastResortMax ago,
+	// and was not reported as failed by its application. In metadata the number then begins with a 0,
+	// which older agents read over.
+	lapsed bool
 }
-
-var markLetters = map[Status]string{Passing: "p", Warning: "w", Critical: "c"}
 
 // MarshalText implements [encoding.TextMarshaler].
 func (m mark) MarshalText() ([]byte, error) {
-	return strconv.AppendUint([]byte(markLetters[m.status]), m.since, 36), nil
+	text := []byte{m.status[0]}
+	if m.lapsed {
+		text = append(text, '0')
+	}
+	return strconv.AppendUint(text, m.since, 36), nil
 }
 
 // UnmarshalText implements [encoding.TextUnmarshaler].
 func (m *mark) UnmarshalText(text []byte) (err error) {
-	for status, letter := range markLetters {
-		if digits, found := strings.CutPrefix(string(text), letter); found {
-			m.status = status
+	for _, status := range []Status{Passing, Warning, Critical} {
+		if digits, found := strings.CutPrefix(string(text), string(status[:1])); found {
+			m.status, m.lapsed = status, status == Critical && len(digits) > 1 && digits[0] == '0'
 			m.since, err = strconv.ParseUint(digits, 36, 64)
 			return err
 		}
@@ -178,25 +180,17 @@ const healthTarget = 512
 // encodeHealth writes the marks of a bucket. If there are many, the oldest of those that
 // pass are left out.
 func encodeHealth(marks map[string]mark) []byte {
-	if len(marks) == 0 {
-		return nil
-	}
 	text, _ := json.Marshal(marks) // cannot fail: only strings
 	if len(text) <= healthTarget {
 		return text
 	}
 	var passing []string
-	for id, m := range marks {
-		if m.status == Passing {
+	for _, id := range sortedKeys(marks) {
+		if marks[id].status == Passing && id != stampID {
 			passing = append(passing, id)
 		}
 	}
-	slices.SortFunc(passing, func(a, b string) int {
-		if marks[a].since != marks[b].since {
-			return cmp.Compare(marks[a].since, marks[b].since)
-		}
-		return strings.Compare(a, b)
-	})
+	slices.SortStableFunc(passing, func(a, b string) int { return cmp.Compare(marks[a].since, marks[b].since) })
 	marks = maps.Clone(marks)
 	size := len(text)
 	for _, id := range passing {
@@ -213,12 +207,9 @@ func encodeHealth(marks map[string]mark) []byte {
 // encodeOutput encodes the output of checks. It shortens each text until the result fits into
 // valueMax.
 func encodeOutput(output map[string]string) []byte {
-	if len(output) == 0 {
-		return nil
-	}
 	for most := publishedMax; ; most /= 2 {
 		short := make(map[string]string, len(output))
-		for id, text := range output {
+		for id, text := range output { //purity:ok fills a map
 			if text = cut(strings.ToValidUTF8(text, "\uFFFD"), most); text != "" {
 				short[id] = text
 			}

@@ -1,4 +1,4 @@
-package catalog
+package services
 
 import (
 	"time"
@@ -61,10 +61,6 @@ type Service struct {
 	Changed uint64 `json:"changed,omitempty"`
 }
 
-// KeepMeta is a key of a service's Meta. If its value is "true", an instance stays in all answers,
-// as critical, after its node has died, so that monitoring notices that a target is gone.
-const KeepMeta = "hearsay-keep"
-
 // Port is a named port of a service.
 type Port struct {
 	Name    string `json:"name"`
@@ -94,8 +90,8 @@ type Check struct {
 	Type   string
 	Notes  string
 	Status Status
-	Output string // cut for other nodes; see OutputMax
-	told   string // the published output, as other nodes have it; its changes raise the index
+	Output string // cut for other nodes, see OutputMax; while the status stays it may be five minutes old
+	lapsed bool   // see mark.lapsed
 	// The service that it belongs to; empty for a check of the node.
 	ServiceID, ServiceName string
 	ServiceTags            []string
@@ -130,10 +126,11 @@ type Instance struct {
 	// Checks are the checks of the node, then those of the service.
 	Checks []*Check
 	// Status is the status of the worst check. Reason names that check and its output, and is empty
-	// if all pass.
+	// if all pass. For a last resort it says why that is in doubt.
 	Status Status
 	Reason string
-	// Held is set if the status is an earlier one, since most of the service failed at once.
+	// Held is set for a last resort: the status is an earlier one, and is shown since no instance of
+	// the service passes.
 	Held bool
 }
 

@@ -1,4 +1,4 @@
-package catalog
+package services
 
 import (
 	"errors"
@@ -62,7 +62,10 @@ type mistakes []error
 func (m mistakes) Error() string {
 	all := make([]string, len(m))
 	for i, err := range m {
-		all[i] = strings.TrimPrefix(err.Error(), ErrInvalid.Error()+": ")
+		all[i] = err.Error()
+		if one, is := errors.AsType[mistake](err); is {
+			all[i] = string(one)
+		}
 	}
 	return ErrInvalid.Error() + ": " + strings.Join(all, "; ")
 }
@@ -113,9 +116,16 @@ func (r *Registration) Fill() error {
 	return nil
 }
 
-func invalid(format string, args ...any) error {
-	return fmt.Errorf("%w: %s", ErrInvalid, fmt.Sprintf(format, args...))
-}
+// mistake is one thing that is wrong with a registration.
+type mistake string
+
+// Error returns what is wrong.
+func (m mistake) Error() string { return ErrInvalid.Error() + ": " + string(m) }
+
+// Unwrap returns [ErrInvalid].
+func (mistake) Unwrap() error { return ErrInvalid }
+
+func invalid(format string, args ...any) error { return mistake(fmt.Sprintf(format, args...)) }
 
 func (s *Service) validate() error {
 	if s.Name == "" {
@@ -140,7 +150,8 @@ func (s *Service) validate() error {
 			return err
 		}
 	}
-	for key, e := range s.Tagged {
+	for _, key := range sortedKeys(s.Tagged) {
+		e := s.Tagged[key]
 		if err := errors.Join(text("a tagged address", key, MetaKeyMax), text("a tagged address", e.Address, IDMax), port(s.ID, e.Port)); err != nil {
 			return err
 		}
@@ -196,11 +207,11 @@ func validateMeta(what string, meta map[string]string) error {
 	if len(meta) > MetaMax {
 		return invalid("%s: Meta has %d pairs, at most %d are possible", what, len(meta), MetaMax)
 	}
-	for key, value := range meta {
+	for _, key := range sortedKeys(meta) {
 		if key == "" {
 			return invalid("%s: Meta has an empty key", what)
 		}
-		if err := errors.Join(text("a key of Meta", key, MetaKeyMax), long("Meta "+strconv.Quote(key), value, MetaValueMax)); err != nil {
+		if err := errors.Join(text("a key of Meta", key, MetaKeyMax), long("Meta "+strconv.Quote(key), meta[key], MetaValueMax)); err != nil {
 			return err
 		}
 	}

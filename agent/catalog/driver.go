@@ -1,0 +1,120 @@
+package catalog
+
+import (
+	"context"
+	"errors"
+	"sync"
+	"time"
+
+	"github.com/hearsay-gossip/hearsay"
+	"github.com/hearsay-gossip/hearsay/internal/services"
+)
+
+// common drives the state machine. All parts of a catalogue share it.
+type common struct {
+	cfg     Config
+	ctx     context.Context // ends with Close
+	cancel  context.CancelFunc
+	running sync.WaitGroup        // what Close waits for
+	writes  chan []services.Write // the machine asks for one round at a time
+
+	mu       sync.RWMutex // guards the rest
+	machine  *services.Machine
+	timer    *time.Timer
+	deadline time.Time // of the timer
+	runner   Runner
+	waiters  waiters
+}
+
+// step lets f change the machine, and does what the machine then asks for.
+func (c *common) step(f func(*services.Machine)) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	now := time.Now()
+	c.machine.Advance(now)
+	f(c.machine)
+	out := c.machine.Drain()
+	if len(out.Writes) > 0 {
+		c.writes <- out.Writes
+	}
+	c.wake(now, out.Changed)
+	c.run(out.Runs)
+	if out.Save {
+		c.cfg.Changed()
+	}
+	for i := range out.Notes {
+		log(c.cfg.Logger, &out.Notes[i])
+	}
+	c.arm(now)
+}
+
+// try is step for a change that can be refused.
+func (c *common) try(f func(*services.Machine) error) (err error) {
+	c.step(func(m *services.Machine) { err = f(m) })
+	return err
+}
+
+// tick lets the machine do what is due.
+func (c *common) tick() {
+	c.step(func(*services.Machine) { c.deadline = time.Time{} })
+}
+
+// arm sets the timer to the next deadline of the machine or of the waiters.
+func (c *common) arm(now time.Time) {
+	at := c.machine.Deadline()
+	if wake := c.waiters.deadline(); !wake.IsZero() && (at.IsZero() || wake.Before(at)) {
+		at = wake
+	}
+	if at.IsZero() || at.Equal(c.deadline) || c.ctx.Err() != nil {
+		return
+	}
+	if c.deadline = at; c.timer == nil {
+		c.timer = time.AfterFunc(at.Sub(now), c.tick)
+	} else {
+		c.timer.Reset(at.Sub(now))
+	}
+}
+
+// run starts and stops checks at the runner, if there is one.
+func (c *common) run(runs []services.Run) {
+	if c.runner == nil {
+		return
+	}
+	for _, r := range runs {
+		id, serial := r.Definition.ID, r.Serial
+		if serial == 0 {
+			c.runner.Stop(id)
+		} else if jobs, ok := c.runner.(JobRunner); ok {
+			jobs.StartJob(Job{Definition: r.Definition, Soon: r.Soon, Observe: func(s Status, output string) {
+				c.step(func(m *services.Machine) { m.Observe(id, serial, s, output) })
+			}})
+		} else {
+			c.runner.Start(r.Definition)
+		}
+	}
+}
+
+// write writes the metadata of this node, without the lock, until the catalogue ends.
+func (c *common) write() {
+	meta := c.cfg.Node.Meta()
+	for {
+		var writes []services.Write
+		select {
+		case writes = <-c.writes:
+		case <-c.ctx.Done():
+			return
+		}
+		for i := range writes {
+			w := &writes[i]
+			if len(w.Value) > 0 {
+				w.Err = meta.Set(c.ctx, w.Key, w.Value)
+			} else if err := meta.Delete(c.ctx, w.Key); !errors.Is(err, hearsay.ErrUnknownKey) {
+				w.Err = err
+			}
+			if c.ctx.Err() != nil || errors.Is(w.Err, hearsay.ErrLeft) || errors.Is(w.Err, hearsay.ErrClosed) {
+				return // this node publishes nothing any more
+			}
+		}
+		c.step(func(m *services.Machine) { m.Wrote(writes) })
+	}
+}

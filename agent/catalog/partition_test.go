@@ -1,0 +1,32 @@
+package catalog
+
+import (
+	"fmt"
+	"maps"
+	"testing"
+	"time"
+)
+
+// Each partition ends in deaths, so from the second on the members count as flapping.
+func TestInstancesAreBackAtOnceAfterEachPartition(t *testing.T) {
+	inCluster(t, 5, func(t *testing.T, c *cluster) {
+		for i, one := range c.all {
+			c.must(one.Register(Registration{Service: Service{Name: "web", ID: fmt.Sprint("web-", i)}}, false))
+		}
+		c.must(c.all[4].Register(Registration{Service: Service{Name: "db"}}, false))
+		for round := range 3 {
+			c.await("all instances", func() bool { return len(c.status("web")) == 5 && len(c.status("db")) == 1 })
+			c.partition(3)
+			c.await("the instances of this side", func() bool { return len(c.status("web")) == 3 && c.Unreachable() == 2 })
+			if a := c.Service("db"); a.Held != 1 || !maps.Equal(c.status("db"), map[string]Status{"db": Passing}) || c.Service("web").Held != 0 {
+				t.Fatalf("partition %d: the only db is not a last resort: %+v", round, a)
+			}
+			c.partition(0)
+			c.await("live members", func() bool { return c.nodes[0].Stats().Alive == 5 })
+			c.pass(time.Second)
+			if got := c.status("web"); len(got) != 5 || c.Held() != 0 || c.Unreachable() != 0 {
+				t.Fatalf("a second after partition %d: %v, %d as a last resort", round, got, c.Held())
+			}
+		}
+	})
+}

@@ -1,0 +1,34 @@
+// Package services is the catalogue of services as a state machine without I/O. Package
+// agent/catalog drives it on a real node, and sim/swarm on simulated ones.
+//
+// A driver calls [Machine.Advance] with the time, then methods that change the machine, and then
+// [Machine.Drain], which says what to do. It does so again at [Machine.Deadline]. Between a Drain and
+// the next Advance any number of goroutines may read the machine.
+//
+// Begin with verdict.go: it decides whether an instance is offered to clients.
+//
+// # Parts
+//
+// A part uses only parts that are above it in this list, and its first fields name them:
+//
+//	service.go      services, checks and nodes, as callers see them
+//	definition.go   how a check is run; valid.go: which registrations are refused
+//	step.go         the time and the output of a step; timers.go; notes.go: lines for the log
+//	index.go        indexes: the number of each set of answers
+//	verdict.go      whether an instance is offered, and why
+//
+//	record.go       services as their node publishes them; bucket.go: when a reader may show them
+//	host.go         a node with what it offers
+//	listings.go     listings: the instances of each service, by name
+//	hosts.go        hosts: all nodes; changes of them reach the listings
+//	read.go         Reader: the answers
+//	members.go      members: reads the members and their metadata into the hosts
+//	external.go     externals: does the same with the shared facts about nodes that run no agent
+//
+//	registry.go     registry: the services and checks that are registered with this node
+//	outbox.go       outbox: writes buckets into the metadata of this node
+//	publish.go      publisher: shows changes of this node here, and hands them to the outbox
+//	results.go      results: of checks, and their timers; alias.go: of alias checks
+//	own.go          own: registers and deregisters; see also maintenance.go and save.go
+//	machine.go      connects the parts
+package services

@@ -1,0 +1,308 @@
+package services
+
+import (
+	"cmp"
+	"crypto/sha256"
+	"encoding/json"
+	"errors"
+	"iter"
+	"net/url"
+	"slices"
+	"strings"
+
+	"github.com/hearsay-gossip/hearsay/member"
+	"github.com/hearsay-gossip/hearsay/view"
+)
+
+// Nodes that run no agent cannot publish their services. They are kept as shared facts: any agent
+// may register and deregister them, and they stay when that agent is gone. Each node, service and
+// check has a key of its own, so that agents that change different ones at the same time do not
+// undo each other.
+//
+//	hearsay/nodes/NODE/node
+//	hearsay/nodes/NODE/service/ID
+//	hearsay/nodes/NODE/check/ID
+
+// ExternalPrefix begins the keys of the shared facts about nodes that run no agent. Below they are
+// called nodes from outside.
+const ExternalPrefix = "hearsay/nodes"
+
+// External is a node from outside, with something that runs on it.
+type External struct {
+	// Node needs a Name. If it has no Address, the node must be registered already, and its
+	// description stays unchanged.
+	Node Node
+	// Service is one of its services; nil: none is changed.
+	Service *Service
+	// Checks are results of checks that another program has made. A check with a ServiceID belongs
+	// to that service.
+	Checks []Check
+}
+
+// externals reads and writes the nodes from outside.
+type externals struct {
+	*step
+	hosts *hosts
+}
+
+type externalNode struct {
+	ID         string            `json:"id,omitempty"`
+	Address    string            `json:"address"`
+	Datacenter string            `json:"datacenter,omitempty"` // empty: that of the agent that reads it
+	Tagged     map[string]string `json:"tagged,omitempty"`
+	Meta       map[string]string `json:"meta,omitempty"`
+}
+
+type externalCheck struct {
+	Name      string `json:"name,omitempty"`
+	Type      string `json:"type,omitempty"`
+	Notes     string `json:"notes,omitempty"`
+	Status    Status `json:"status"`
+	Output    string `json:"output,omitempty"`
+	ServiceID string `json:"service,omitempty"`
+}
+
+func externalKey(parts ...string) string {
+	for i := range parts {
+		parts[i] = url.PathEscape(parts[i])
+	}
+	return strings.Join(parts, "/")
+}
+
+// The limits of a shared fact.
+const (
+	factKeyMax   = 512
+	factValueMax = 512 << 10
+)
+
+// ExternalWrites returns the shared facts, below [ExternalPrefix], that register a node from outside.
+// Their order lets a service appear after its checks, and a new node after both. Error: [ErrInvalid].
+func (s *externals) ExternalWrites(e *External) ([]view.FactWrite, error) {
+	parts, err := s.parts(e)
+	if err != nil {
+		return nil, err
+	}
+	var writes []view.FactWrite
+	for _, p := range slices.Backward(parts) {
+		text, _ := json.Marshal(p.value) // cannot fail: only strings and numbers
+		if err := errors.Join(
+			long("the name of the node with an ID, escaped as in a URL,", p.key, factKeyMax-len(ExternalPrefix+"/")),
+			long("the registration", string(text), factValueMax),
+		); err != nil {
+			return nil, err
+		}
+		writes = append(writes, view.FactWrite{Key: p.key, Value: string(text)})
+	}
+	return writes, nil
+}
+
+type externalWrite struct {
+	key   string
+	value any
+}
+
+// parts returns the node, the service and the checks of a registration.
+func (s *externals) parts(e *External) ([]externalWrite, error) {
+	n := &e.Node
+	if err := errors.Join(text("Node", n.Name, MetaKeyMax), text("Address", n.Address, IDMax), text("ID", n.ID, MetaKeyMax),
+		validateMeta("node "+n.Name, n.Meta)); err != nil {
+		return nil, err
+	}
+	if n.Name == "" {
+		return nil, invalid("a node needs a name")
+	}
+	h := s.hosts.byKey[externalHostKey(n.Name)]
+	if slices.ContainsFunc(s.hosts.byName[n.Name], func(o *host) bool { return o != h && o.reach != missing }) {
+		return nil, invalid("node %q is a member of the cluster: register its services with its own agent", n.Name)
+	}
+	if n.Address == "" && h == nil {
+		return nil, invalid("node %q needs an Address", n.Name)
+	}
+	var writes []externalWrite
+	if n.Address != "" {
+		writes = append(writes, externalWrite{externalKey(n.Name, "node"), externalNode{n.ID, n.Address, n.Datacenter, n.Tagged, n.Meta}})
+	}
+	if e.Service != nil {
+		r := Registration{Service: *e.Service}
+		if err := r.Fill(); err != nil {
+			return nil, err
+		}
+		writes = append(writes, externalWrite{externalKey(n.Name, "service", r.Service.ID), r.Service})
+	}
+	for _, k := range e.Checks {
+		if k.ID == "" {
+			k.ID = k.Name
+		}
+		if err := errors.Join(text("CheckID", k.ID, IDMax), text("the name of a check", k.Name, IDMax), long("Notes", k.Notes, notesMax)); err != nil {
+			return nil, err
+		}
+		if k.ID == "" || !k.Status.Valid() {
+			return nil, invalid("a check needs a CheckID, and a Status of passing, warning or critical")
+		}
+		if k.ServiceID != "" && (e.Service == nil || cmp.Or(e.Service.ID, e.Service.Name) != k.ServiceID) && (h == nil || h.offers[k.ServiceID] == nil) {
+			return nil, invalid("node %q has no service %q", n.Name, k.ServiceID)
+		}
+		writes = append(writes, externalWrite{
+			externalKey(n.Name, "check", k.ID), externalCheck{k.Name, k.Type, k.Notes, k.Status, cut(k.Output, publishedMax), k.ServiceID},
+		})
+	}
+	return writes, nil
+}
+
+func externalHostKey(name string) string { return "node/" + name }
+
+// ExternalKeys returns how the keys of the facts about a node from outside begin.
+func ExternalKeys(name string) string { return externalKey(name) + "/" }
+
+// ExternalDeletes returns the keys to delete, among the facts about a node from outside, to remove a
+// service or a check, or the whole node if neither is named. Their order lets no service outlast its
+// checks.
+func ExternalDeletes(facts iter.Seq[view.Fact], serviceID, checkID string) []string {
+	var node, services, checks []string
+	whole := serviceID == "" && checkID == ""
+	for f := range facts {
+		switch kind, id := splitExternal(f.Key); {
+		case kind == "node" && id == "" && whole:
+			node = append(node, f.Key)
+		case kind == "service" && id != "" && (whole || id == serviceID):
+			services = append(services, f.Key)
+		case kind == "check" && id != "":
+			var k externalCheck
+			_ = json.Unmarshal([]byte(f.Value), &k) // after an error, k.ServiceID is empty
+			if whole || serviceID != "" && k.ServiceID == serviceID || serviceID == "" && id == checkID {
+				checks = append(checks, f.Key)
+			}
+		}
+	}
+	return slices.Concat(node, services, checks)
+}
+
+// NoteRegistered notes that this agent has written a registration of a node from outside.
+func (s *externals) NoteRegistered(e *External) {
+	n := Note{Kind: NodeRegistered, Node: e.Node.Name}
+	if e.Service != nil {
+		n.Service = cmp.Or(e.Service.ID, e.Service.Name)
+	}
+	s.note(n)
+}
+
+// NoteDeregistered notes that this agent has deleted a node from outside, or a part of it.
+func (s *externals) NoteDeregistered(node, serviceID, checkID string) {
+	s.note(Note{Kind: NodeDeregistered, Node: node, Service: serviceID, Check: checkID})
+}
+
+// splitExternal returns what a key is about: "node", "service" or "check", and its ID.
+func splitExternal(key string) (kind, id string) {
+	_, rest, _ := strings.Cut(key, "/")
+	kind, id, _ = strings.Cut(rest, "/")
+	id, _ = url.PathUnescape(id)
+	return kind, id
+}
+
+// ExternalOf returns the name of the node that a key is about.
+func ExternalOf(key string) (name string, ok bool) {
+	name, _, _ = strings.Cut(key, "/")
+	name, err := url.PathUnescape(name)
+	return name, err == nil
+}
+
+// externalID returns the ID of a node from outside that was registered without one: tools tell
+// instances apart by it.
+func externalID(name string) string {
+	sum := sha256.Sum256([]byte(ExternalPrefix + "/" + name))
+	return UUIDOf(member.NodeID(sum[:len(member.NodeID{})]))
+}
+
+// Externals returns the names of the nodes from outside.
+func (s *externals) Externals() (names []string) {
+	for _, h := range s.hosts.sorted() {
+		if h.node.Member.IsZero() {
+			names = append(names, h.node.Name)
+		}
+	}
+	return names
+}
+
+// externalHost is what the shared facts say of a node from outside.
+type externalHost struct {
+	node    *externalNode // nil: there is none
+	since   uint64
+	records map[string]*record // by service ID; "" has the checks of the node
+	health  map[string]mark
+	output  map[string]string
+}
+
+// ReadExternal reads a node from outside anew, from all facts about it.
+func (s *externals) ReadExternal(name string, facts iter.Seq[view.Fact]) {
+	key, is := externalHostKey(name), s.decode(name, facts)
+	if is.node == nil {
+		s.hosts.drop(key)
+		return
+	}
+	h := s.hosts.set(key, &Node{
+		ID: cmp.Or(is.node.ID, externalID(name)), Name: name, Address: is.node.Address, Datacenter: cmp.Or(is.node.Datacenter, s.hosts.self.node.Datacenter),
+		Tagged: is.node.Tagged, Meta: is.node.Meta, State: member.Alive, Created: is.since, Changed: is.since,
+	}, reachable)
+	var byBucket [buckets][]*record
+	for _, id := range sortedKeys(is.records) {
+		byBucket[bucketOf(id)] = append(byBucket[bucketOf(id)], is.records[id])
+	}
+	for i := range buckets {
+		if h.buckets[i] != nil || byBucket[i] != nil {
+			s.hosts.show(h, i, content{records: byBucket[i], marks: is.health, output: is.output})
+		}
+	}
+}
+
+// decode reads the shared facts about a node from outside. It leaves out those that it does not
+// understand.
+func (s *externals) decode(name string, facts iter.Seq[view.Fact]) externalHost {
+	is := externalHost{records: make(map[string]*record), health: make(map[string]mark), output: make(map[string]string)}
+	var checks []view.Fact // added last, since their keys sort before those of their services
+	for f := range facts {
+		var err error
+		switch kind, id := splitExternal(f.Key); {
+		case kind == "node" && id == "":
+			var n externalNode
+			if err = json.Unmarshal([]byte(f.Value), &n); err == nil {
+				is.node, is.since = &n, stampOf(f.Time)
+			}
+		case kind == "service" && id != "":
+			r := new(record)
+			if err = json.Unmarshal([]byte(f.Value), &r.Service); err == nil {
+				err = r.Service.validate()
+			}
+			if err == nil && r.Service.ID == id {
+				r.Service.Created, r.Service.Changed = stampOf(f.Time), stampOf(f.Time)
+				is.records[id] = r
+			}
+		case kind == "check" && id != "":
+			checks = append(checks, f)
+		}
+		if err != nil {
+			s.note(Note{Kind: Unreadable, Node: name, Text: f.Key + ": " + err.Error()})
+		}
+	}
+	for i := range checks {
+		is.add(&checks[i])
+	}
+	return is
+}
+
+// add adds a check. It ignores checks of unknown services, and those that it does not understand.
+func (is *externalHost) add(f *view.Fact) {
+	var k externalCheck
+	_, id := splitExternal(f.Key)
+	if json.Unmarshal([]byte(f.Value), &k) != nil || !k.Status.Valid() {
+		return
+	}
+	r := is.records[k.ServiceID]
+	if r == nil && k.ServiceID == "" {
+		r = &record{}
+		is.records[""] = r
+	}
+	if r != nil {
+		r.Checks = append(r.Checks, checkRecord{ID: id, Name: k.Name, Type: Kind(k.Type), Notes: k.Notes, Created: stampOf(f.Time)})
+		is.health[id], is.output[id] = mark{status: k.Status, since: stampOf(f.Time)}, k.Output
+	}
+}

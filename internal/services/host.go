@@ -1,0 +1,235 @@
+package services
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+)
+
+// host is a node with its services and checks, as this node knows it. The nodes, offers, records and
+// checks that it refers to are never changed, only replaced.
+type host struct {
+	key     string // the ID of the member, or "node/" and the name of a node from outside
+	node    *Node
+	version string // the release that its agent publishes
+	names   bool   // its agent answers DNS queries from other hosts
+
+	reach reach
+	since time.Time // when it stopped being reachable; zero while it is
+	// hidden is set if the member has left, or is not reachable and another node has taken its name.
+	// No answer shows it.
+	hidden bool
+	timer  timer // for the end of the doubt, and of leases
+
+	buckets [buckets]*bucket
+	offers  map[string]*offer // by service ID; the key "" has the checks of the node
+}
+
+// offer is a service on a host, with its own checks.
+type offer struct {
+	host   *host
+	record *record
+	checks []*Check // by ID, with the results that the node has told
+	// passes is set if the instance is reachable and passing.
+	passes bool
+	// verdicts are for a service without an instance that passes, and for one with it.
+	verdicts [2]verdict
+}
+
+func (h *host) bucket(i int) *bucket {
+	if h.buckets[i] == nil {
+		h.buckets[i] = &bucket{}
+	}
+	return h.buckets[i]
+}
+
+// offer makes what the catalogue shows of a record. guard is [Config.Guard].
+func (h *host) offer(r *record, c *content, guard bool) *offer {
+	o := &offer{host: h, record: r}
+	for i := range r.Checks {
+		o.checks = append(o.checks, h.check(r, &r.Checks[i], c))
+	}
+	sortChecks(o.checks)
+	meta := r.Service.Meta
+	s := situation{
+		reach: h.reach, status: Passing, lapsed: true,
+		guard: meta[GuardMeta] == "true" || guard && meta[GuardMeta] != "false", keep: meta[KeepMeta] == "true",
+	}
+	for _, checks := range [][]*Check{h.checksOf(""), o.checks} {
+		for _, k := range checks {
+			if k.status().Worse(s.status) {
+				s.status = k.status()
+			}
+			s.lapsed = s.lapsed && (k.Status != Critical || k.lapsed)
+		}
+	}
+	o.passes = s.reach == reachable && s.status == Passing
+	o.verdicts[0] = s.verdict()
+	s.servicePasses = true
+	o.verdicts[1] = s.verdict()
+	return o
+}
+
+func (h *host) check(r *record, d *checkRecord, c *content) *Check {
+	k := &Check{
+		Node: h.node.Name, ID: d.ID, Name: d.Name, Type: string(d.Type), Notes: d.Notes, Status: Passing, Output: c.output[d.ID],
+		ServiceID: r.Service.ID, ServiceName: r.Service.Name, ServiceTags: r.Service.Tags,
+		Created: d.Created, Changed: d.Created,
+	}
+	if m, marked := c.marks[d.ID]; marked {
+		k.Status, k.Changed, k.lapsed = m.status, max(m.since, d.Created), m.lapsed
+	} else if was := checkByID(h.checksOf(r.Service.ID), d.ID); was != nil && was.Status == Passing {
+		k.Changed = max(k.Changed, was.Changed) // encodeHealth omits the oldest passing marks
+	}
+	if d.Type == KindMaintenance {
+		k.Status = Critical
+	}
+	return k
+}
+
+// checksOf returns the checks of a service, or of the node for "", as the node has told them.
+func (h *host) checksOf(serviceID string) []*Check {
+	if o := h.offers[serviceID]; o != nil {
+		return o.checks
+	}
+	return nil
+}
+
+func sortChecks(checks []*Check) {
+	slices.SortFunc(checks, func(a, b *Check) int { return strings.Compare(a.ID, b.ID) })
+}
+
+// checkByID finds a check among sorted ones; nil if it is not there.
+func checkByID(checks []*Check, id string) *Check {
+	if i, found := slices.BinarySearchFunc(checks, id, func(k *Check, id string) int { return strings.Compare(k.ID, id) }); found {
+		return checks[i]
+	}
+	return nil
+}
+
+// The check that every member has. Clients of Consul know it by these names.
+const (
+	memberCheckID   = "serfHealth"
+	memberCheckName = "Serf Health Status"
+)
+
+// nodeChecks returns the checks of the node itself, by ID, as they are if it is reachable.
+func (h *host) nodeChecks() []*Check {
+	checks := slices.Clone(h.checksOf(""))
+	if !h.node.Member.IsZero() {
+		checks = append(checks, &Check{
+			Node: h.node.Name, ID: memberCheckID, Name: memberCheckName, Status: Passing, Output: "Member is alive and reachable",
+			Created: h.node.Created, Changed: h.node.Changed,
+		})
+		sortChecks(checks)
+	}
+	return checks
+}
+
+// present returns checks of the host as they are now: critical, unless it is reachable.
+func (h *host) present(checks []*Check) []*Check {
+	if h.reach == reachable {
+		return checks
+	}
+	out, why := make([]*Check, len(checks)), h.absence()
+	for i, k := range checks {
+		failed := *k
+		failed.Status, failed.Output = Critical, why
+		out[i] = &failed
+	}
+	return out
+}
+
+// absence says why the host is not reachable.
+func (h *host) absence() string {
+	state := "unreachable"
+	if h.node.State.Gone() {
+		state = "dead"
+	}
+	return fmt.Sprintf("Node %s is %s: no member has reached it since %s", h.node.Name, state, h.node.Since.UTC().Format(time.RFC3339))
+}
+
+// instance returns the offer as answers show it.
+func (o *offer) instance(v verdict) Instance {
+	in := Instance{Node: o.host.node, Service: &o.record.Service, Checks: append(o.host.nodeChecks(), o.checks...), Held: v.isLastResort()}
+	doubt := ""
+	switch v {
+	case lost, asLost:
+		in.Checks = o.host.present(in.Checks)
+	case resortPartition:
+		doubt = "Node " + in.Node.Name + " may be on the other side of a network partition"
+	case resortGuard:
+		_, doubt = aggregate(in.Checks)
+		for i, k := range in.Checks {
+			if k.Status == Critical {
+				excused := *k
+				excused.Status = Passing
+				in.Checks[i] = &excused
+			}
+		}
+	}
+	in.Status, in.Reason = aggregate(in.Checks)
+	in.Reason = cmp.Or(doubt, in.Reason)
+	return in
+}
+
+// services returns the offers ordered by ID, without the one that holds the node's own checks.
+func (h *host) services() []*offer {
+	all := make([]*offer, 0, len(h.offers))
+	for _, id := range sortedKeys(h.offers) {
+		if id != "" {
+			all = append(all, h.offers[id])
+		}
+	}
+	return all
+}
+
+// sameChecks reports whether two lists of checks look the same in answers.
+func sameChecks(a, b []*Check) bool {
+	return slices.EqualFunc(a, b, func(a, b *Check) bool {
+		return a.ID == b.ID && a.Status == b.Status && a.Output == b.Output && a.Created == b.Created && a.Changed == b.Changed &&
+			a.Name == b.Name && a.Notes == b.Notes && a.Type == b.Type && a.Node == b.Node &&
+			a.ServiceName == b.ServiceName && slices.Equal(a.ServiceTags, b.ServiceTags)
+	})
+}
+
+// sameService reports whether two services look the same in answers.
+func sameService(a, b *Service) bool {
+	return a == b || a.ID == b.ID && a.Name == b.Name && a.Address == b.Address && a.Port == b.Port && a.SocketPath == b.SocketPath &&
+		a.Weights == b.Weights && a.EnableTagOverride == b.EnableTagOverride && a.Created == b.Created && a.Changed == b.Changed &&
+		slices.Equal(a.Tags, b.Tags) && slices.Equal(a.Ports, b.Ports) && maps.Equal(a.Tagged, b.Tagged) && maps.Equal(a.Meta, b.Meta)
+}
+
+// sameNode reports whether two views of a node look the same in answers.
+func sameNode(a, b *Node) bool {
+	return a.ID == b.ID && a.Name == b.Name && a.Address == b.Address && a.Datacenter == b.Datacenter &&
+		a.Created == b.Created && a.Changed == b.Changed && a.State.Gone() == b.State.Gone() &&
+		maps.Equal(a.Tagged, b.Tagged) && maps.Equal(a.Meta, b.Meta)
+}
+
+// status returns the status that a check gives to an instance.
+func (k *Check) status() Status {
+	if k.Type == string(KindMaintenance) {
+		return Maintenance
+	}
+	return k.Status
+}
+
+// aggregate returns the worst status of checks, and the reason in words.
+func aggregate(checks []*Check) (Status, string) {
+	worst, reason := Passing, ""
+	for _, k := range checks {
+		if s := k.status(); s.Worse(worst) {
+			worst, reason = s, fmt.Sprintf("%s: %s", cmp.Or(k.Name, k.ID), firstLine(cmp.Or(k.Output, k.Notes, string(k.Status))))
+		}
+	}
+	return worst, reason
+}
+
+func firstLine(s string) string {
+	s, _, _ = strings.Cut(strings.TrimSpace(s), "\n")
+	return s
+}

@@ -1,0 +1,252 @@
+package services
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/hearsay-gossip/hearsay/member"
+)
+
+// hosts are all nodes with what they offer.
+type hosts struct {
+	*step
+	indexes  *indexes
+	listings *listings
+	guard    bool // see Config
+
+	byKey  map[string]*host
+	byName map[string][]*host
+	self   *host
+	doubts int // hosts that are doubtful, hidden ones too
+}
+
+// show makes content what a host offers in a bucket.
+func (s *hosts) show(h *host, i int, c content) {
+	b := h.bucket(i)
+	old := b.shown.records
+	b.shown = c
+	stays := make(map[string]bool, len(c.records))
+	for _, r := range c.records {
+		stays[r.Service.ID] = true
+	}
+	nodeChecks := h.checksOf("")
+	for _, r := range old {
+		if !stays[r.Service.ID] {
+			s.place(h, r.Service.ID, nil, false)
+		}
+	}
+	for _, r := range c.records {
+		if o := h.offers[r.Service.ID]; o == nil || !o.has(r, &c) {
+			s.offer(h, r, &b.shown, false)
+		}
+	}
+	if now := h.checksOf(""); !slices.Equal(nodeChecks, now) {
+		s.renew(h, !sameChecks(nodeChecks, now))
+	}
+}
+
+// has reports whether an offer was made from a record, and has the results that content has for it.
+func (o *offer) has(r *record, c *content) bool {
+	return o.record == r && !slices.ContainsFunc(o.checks, func(k *Check) bool {
+		m, marked := c.marks[k.ID]
+		return k.Output != c.output[k.ID] || marked && m != mark{k.Status, k.Changed, k.lapsed} || !marked && k.Status != Passing
+	})
+}
+
+// offer shows a record, unless its host is hidden or its lease has ended. The services of a host that
+// returns are shown again. changed is that of place.
+func (s *hosts) offer(h *host, r *record, c *content, changed bool) {
+	var end time.Time
+	if lease := r.lease(); h.reach == missing && r.Service.ID != "" && lease > 0 {
+		end = h.node.Since.Add(lease)
+	}
+	if h.hidden || s.due(end) {
+		s.place(h, r.Service.ID, nil, changed)
+		return
+	}
+	s.place(h, r.Service.ID, h.offer(r, c, s.guard), changed)
+	if !end.IsZero() {
+		s.timers.set(&h.timer, earliest(h.timer.at, end))
+	}
+}
+
+// renew makes all offers of a host again, after a change of what they have in common. changed says
+// whether that change shows in answers.
+func (s *hosts) renew(h *host, changed bool) {
+	s.timers.set(&h.timer, time.Time{})
+	if h.reach == doubtful {
+		s.timers.set(&h.timer, h.since.Add(LastResortMax))
+	}
+	for _, nodeChecks := range []bool{true, false} { // services depend on the checks of their node
+		for _, b := range h.buckets {
+			if b == nil {
+				continue
+			}
+			for _, r := range b.shown.records {
+				if (r.Service.ID == "") == nodeChecks {
+					s.offer(h, r, &b.shown, changed)
+				}
+			}
+		}
+	}
+}
+
+// place sets the service of a host with an ID, or removes it if now is nil. It raises the index of all
+// that may look different then; changed says that the instance does for another reason.
+func (s *hosts) place(h *host, id string, now *offer, changed bool) {
+	was, checks := h.offers[id], h.checksOf(id)
+	switch {
+	case was == nil && now == nil:
+		return
+	case now == nil:
+		delete(h.offers, id)
+	default:
+		h.offers[id] = now
+	}
+	registered := was == nil || now == nil || !sameService(&was.record.Service, &now.record.Service)
+	checked := !sameChecks(checks, h.checksOf(id))
+	if registered || checked {
+		s.touchNode(h.node)
+	}
+	if checked {
+		s.indexes.touch(TopicChecks())
+	}
+	if id == "" {
+		return
+	}
+	if registered || (was.verdicts[0] == lost) != (now.verdicts[0] == lost) {
+		s.indexes.touch(TopicInstances())
+	}
+	s.listings.replace(was, now, changed || registered || checked || was.verdicts != now.verdicts)
+}
+
+// touchNode raises the index of a node, which readers ask for by its name or its ID.
+func (s *hosts) touchNode(n *Node) { s.indexes.touch(TopicNode(n.Name), TopicNode(n.ID)) }
+
+// set adds a host, or gives one another description or reach.
+func (s *hosts) set(key string, n *Node, r reach) *host {
+	h := s.byKey[key]
+	if h == nil {
+		h = &host{key: key, offers: make(map[string]*offer)}
+		h.timer.fire = func() {
+			s.set(key, h.node, h.reach)
+			s.renew(h, false)
+		}
+		s.byKey[key] = h
+	}
+	if r == reachable {
+		h.since = time.Time{}
+	} else if h.since.IsZero() {
+		h.since = s.now
+	}
+	if r == doubtful && s.due(h.since.Add(LastResortMax)) {
+		r = missing
+	}
+	if h.node != nil && h.reach == r && sameNode(h.node, n) && (h.node.State == member.Left) == (n.State == member.Left) {
+		return h
+	}
+	s.unlist(h)
+	h.hidden = r != reachable && (n.State == member.Left || h.hidden && h.node.Created == n.Created)
+	h.node, h.reach = n, r
+	s.list(h)
+	for _, rival := range s.byName[n.Name] {
+		if !rival.hidden && rival.reach != reachable && slices.ContainsFunc(s.byName[n.Name], rival.isReplacedBy) {
+			rival.hidden = true
+			s.touchNode(rival.node)
+			s.renew(rival, true)
+		}
+	}
+	s.renew(h, true)
+	return h
+}
+
+// isReplacedBy reports whether another host with the same name has taken the place of one that is not
+// reachable.
+func (h *host) isReplacedBy(other *host) bool {
+	return other.reach == reachable || other.node.Since.After(h.node.Since) && (!other.hidden || other.node.State == member.Left)
+}
+
+// list makes a host known by its name.
+func (s *hosts) list(h *host) {
+	s.byName[h.node.Name] = append(s.byName[h.node.Name], h)
+	s.indexes.filled(TopicNode(h.node.Name))
+	s.indexes.filled(TopicNode(h.node.ID))
+	if h.reach == doubtful {
+		s.doubts++
+	}
+	s.touchHost(h)
+}
+
+// unlist undoes list.
+func (s *hosts) unlist(h *host) {
+	if h.node == nil {
+		return
+	}
+	s.touchHost(h)
+	if h.reach == doubtful {
+		s.doubts--
+	}
+	name := h.node.Name
+	if s.byName[name] = slices.DeleteFunc(s.byName[name], func(o *host) bool { return o == h }); len(s.byName[name]) == 0 {
+		delete(s.byName, name)
+		s.indexes.emptied(TopicNode(name))
+	}
+	s.indexes.emptied(TopicNode(h.node.ID))
+}
+
+// touchHost raises the indexes of the lists that show the description of a host.
+func (s *hosts) touchHost(h *host) {
+	s.touchNode(h.node)
+	s.indexes.touch(TopicNodes(), TopicChecks())
+	if len(h.offers) > 0 {
+		s.indexes.touch(TopicInstances())
+	}
+}
+
+// drop removes a host with all that it offers.
+func (s *hosts) drop(key string) {
+	if h := s.byKey[key]; h != nil {
+		h.hidden = true
+		s.renew(h, true)
+		s.timers.set(&h.timer, time.Time{})
+		s.unlist(h)
+		delete(s.byKey, key)
+	}
+}
+
+// find returns the host of a name or an ID; nil if there is none.
+func (s *hosts) find(nameOrID string) *host {
+	found := slices.DeleteFunc(slices.Clone(s.byName[nameOrID]), func(h *host) bool { return h.hidden })
+	if len(found) == 0 && nameOrID != "" {
+		for _, h := range s.byKey { //purity:ok the least is taken
+			if !h.hidden && strings.EqualFold(h.node.ID, nameOrID) {
+				found = append(found, h)
+			}
+		}
+	}
+	if len(found) == 0 {
+		return nil
+	}
+	return slices.MinFunc(found, compareHosts)
+}
+
+// sorted returns the hosts that are not hidden, ordered by name.
+func (s *hosts) sorted() []*host {
+	all := make([]*host, 0, len(s.byKey))
+	for _, h := range s.byKey { //purity:ok sorted below
+		if !h.hidden {
+			all = append(all, h)
+		}
+	}
+	slices.SortFunc(all, compareHosts)
+	return all
+}
+
+func compareHosts(a, b *host) int {
+	if by := strings.Compare(a.node.Name, b.node.Name); by != 0 {
+		return by
+	}
+	return cmp.Or(strings.Compare(a.node.ID, b.node.ID), strings.Compare(a.key, b.key))
+}

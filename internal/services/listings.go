@@ -1,0 +1,123 @@
+package services
+
+import "sync/atomic"
+
+// listings are the instances of each service, by its name.
+type listings struct {
+	*step
+	indexes *indexes
+
+	byName  map[string]*listing
+	changed []*listing // in this step
+}
+
+// listing is all that is known of a service name. It counts for both cases of offer.verdicts, so that
+// a change of one instance takes no look at the others.
+type listing struct {
+	name    string
+	offers  map[*offer]struct{}
+	passing int
+	resorts int               // instances that are a last resort if none passes
+	count   [2]int            // instances that are not lost
+	tags    map[string][2]int // how many of these have a tag
+
+	queued, resorting bool                   // it is in listings.changed; the log says that it has last resorts
+	answer            atomic.Pointer[Answer] // set by readers; nil after a change
+}
+
+// side returns which of the two verdicts of its instances apply.
+func (l *listing) side() int { return min(l.passing, 1) }
+
+// held returns how many instances are offered as a last resort.
+func (l *listing) held() int { return l.resorts * (1 - l.side()) }
+
+// replace changes an instance. Either offer may be nil. shows says whether answers may differ by it.
+func (s *listings) replace(was, now *offer, shows bool) {
+	if now != nil { // first, so that a tag that stays is never counted as 0
+		s.count(now, 1, shows)
+	}
+	if was != nil {
+		s.count(was, -1, shows)
+	}
+}
+
+// count adds an instance to the listing of its service, or removes it if by is -1.
+func (s *listings) count(o *offer, by int, shows bool) {
+	l := s.listing(o.record.Service.Name)
+	side := l.side()
+	if o.passes {
+		l.passing += by
+	}
+	if o.verdicts[0].isLastResort() {
+		l.resorts += by
+	}
+	for i, v := range o.verdicts {
+		if v != lost && l.countOn(i, o.record.Service.Tags, by) && i == side {
+			s.indexes.touch(TopicNames())
+		}
+	}
+	if side != l.side() && l.count[0] != l.count[1] {
+		s.indexes.touch(TopicNames(), TopicInstances())
+	}
+	if shows {
+		l.answer.Store(nil)
+		s.indexes.touch(TopicService(l.name), TopicServices())
+	}
+	if !l.queued {
+		l.queued, s.changed = true, append(s.changed, l)
+	}
+	if by > 0 {
+		l.offers[o] = struct{}{}
+	} else {
+		delete(l.offers, o)
+	}
+}
+
+// countOn counts an instance on one side, and reports whether the service or a tag has come or gone.
+func (l *listing) countOn(side int, tags []string, by int) (changed bool) {
+	add := func(n *int) {
+		changed = changed || *n == 0 || *n+by == 0
+		*n += by
+	}
+	add(&l.count[side])
+	for _, t := range tags {
+		if l.tags == nil {
+			l.tags = make(map[string][2]int)
+		}
+		n := l.tags[t]
+		add(&n[side])
+		if l.tags[t] = n; n == [2]int{} {
+			delete(l.tags, t)
+		}
+	}
+	return changed
+}
+
+// listing returns the listing of a name, which may be new.
+func (s *listings) listing(name string) *listing {
+	l := s.byName[name]
+	if l == nil {
+		l = &listing{name: name, offers: make(map[*offer]struct{})}
+		s.byName[name] = l
+		s.indexes.filled(TopicService(name))
+	}
+	return l
+}
+
+// finish ends a step: it notes where last resorts have begun or ended, and drops empty listings.
+func (s *listings) finish() {
+	for _, l := range s.changed {
+		switch held := l.held(); {
+		case held > 0 && !l.resorting:
+			s.note(Note{Kind: LastResortBegan, Service: l.name, Count: held})
+		case held == 0 && l.resorting:
+			s.note(Note{Kind: LastResortEnded, Service: l.name})
+		}
+		l.queued, l.resorting = false, l.held() > 0
+		if len(l.offers) == 0 {
+			delete(s.byName, l.name)
+			s.indexes.emptied(TopicService(l.name))
+		}
+	}
+	s.changed = nil
+}

@@ -1,0 +1,85 @@
+package services
+
+import (
+	"iter"
+	"time"
+
+	"github.com/hearsay-gossip/hearsay/view"
+)
+
+// Config configures a machine.
+type Config struct {
+	// Self is this node, and Meta the metadata that it has already.
+	Self view.Member
+	Meta map[string][]byte
+	// Saved is what [Machine.Export] has returned in an earlier run; nil if there was none.
+	Saved iter.Seq[[]byte]
+	// Guard treats instances without [GuardMeta] as if it were "true".
+	Guard bool
+}
+
+// Machine is the catalogue as one node knows it. It connects the parts, and has their exported methods.
+type Machine struct {
+	step
+	*reader
+	*members
+	*externals
+	*outbox
+	*results
+	*own
+}
+
+// New returns a machine in its first step, which ends with [Machine.Drain]. Error: [ErrSaved].
+func New(now time.Time, cfg Config) (*Machine, error) {
+	reserved, saved, err := readSaved(cfg.Saved)
+	if err != nil {
+		return nil, err
+	}
+	m := &Machine{step: step{now: now}}
+	m.connect(cfg.Guard)
+	m.own.indexes.begin(reserved)
+	m.own.hosts.self = m.own.hosts.set(string(cfg.Self.ID[:]), nodeOf(&cfg.Self), reachable)
+	m.adopt(cfg.Meta)
+	for _, id := range sortedKeys(saved) {
+		m.restore(saved[id])
+	}
+	return m, nil
+}
+
+// connect makes the parts, and gives each of them the parts that it uses.
+func (m *Machine) connect(guard bool) {
+	s := &m.step
+	x := &indexes{step: s, topics: make(map[Topic]uint64)}
+	l := &listings{step: s, indexes: x, byName: make(map[string]*listing)}
+	h := &hosts{step: s, indexes: x, listings: l, guard: guard, byKey: make(map[string]*host), byName: make(map[string][]*host)}
+	m.reader = &reader{indexes: x, listings: l, hosts: h}
+	m.externals = &externals{step: s, hosts: h}
+
+	r := &registry{entries: map[string]*entry{"": newEntry(new(Service))}, checks: make(map[string]*ownCheck)}
+	m.outbox = &outbox{step: s, hosts: h, registry: r, hashes: make(map[string]uint64), others: make(map[string]bool)}
+	m.pause.fire, m.retry.fire = func() {}, m.writeAgain
+	m.members = &members{step: s, indexes: x, hosts: h, outbox: m.outbox}
+	p := &publisher{step: s, indexes: x, hosts: h, registry: r, outbox: m.outbox}
+	m.results = &results{step: s, indexes: x, registry: r, publisher: p}
+	a := &aliases{step: s, indexes: x, hosts: h, results: m.results}
+	m.own = &own{step: s, indexes: x, hosts: h, registry: r, publisher: p, results: m.results, aliases: a}
+}
+
+// Advance begins a step: it sets the time, which must not go back, and does what is due.
+func (m *Machine) Advance(now time.Time) {
+	m.now = now
+	m.timers.fire(now)
+}
+
+// Drain ends a step, and returns what the driver must do.
+func (m *Machine) Drain() Output {
+	m.aliases.finish()
+	m.listings.finish()
+	m.outbox.finish()
+	out := m.out
+	m.out, m.own.indexes.taken = Output{}, false
+	return out
+}
+
+// Deadline returns when the next step is due even without input; zero if none is.
+func (m *Machine) Deadline() time.Time { return m.timers.next() }

@@ -1,0 +1,215 @@
+package services
+
+import (
+	"cmp"
+	"maps"
+	"strings"
+	"unicode/utf8"
+
+	"github.com/hearsay-gossip/hearsay/member"
+	"github.com/hearsay-gossip/hearsay/view"
+)
+
+// DefaultDatacenter is the datacenter of members without a zone.
+const DefaultDatacenter = "dc1"
+
+// Cluster is what a node knows of the members now.
+type Cluster interface {
+	Members() []view.Member
+	LookupID(id member.NodeID) (view.Member, bool)
+	LastMetaOf(id member.NodeID) map[string][]byte
+}
+
+// members reads the members and their metadata into the hosts.
+type members struct {
+	*step
+	indexes *indexes
+	hosts   *hosts
+	outbox  *outbox
+}
+
+// OnEvent takes an event of the node. It needs those about flapping members, too. After a
+// [view.Resync] the driver must call [Machine.ReadMember] for all of [Machine.Members].
+func (s *members) OnEvent(c Cluster, e *view.Event) {
+	id := e.Member.ID
+	switch e.Kind {
+	case view.MetaSet, view.MetaDeleted:
+		h := s.hosts.byKey[string(id[:])]
+		if h == nil || e.Key == zoneKey {
+			h = s.onMember(c, id)
+		}
+		if h != nil {
+			s.onKey(h, e.Key, e.Value, e.Kind == view.MetaDeleted)
+		}
+	case view.Left, view.Forgotten: // its metadata is dropped without events, and it may be back by now
+		s.ReadMember(c, id)
+	case view.PartitionSuspected, view.PartitionOver:
+		for _, id := range s.Members(c) {
+			s.onMember(c, id)
+		}
+	default:
+		if !id.IsZero() {
+			s.onMember(c, id)
+		}
+	}
+}
+
+// zoneKey is the key of metadata that is also [view.Member.Zone].
+const zoneKey = "zone"
+
+// Members returns the members that the node or the catalogue knows.
+func (s *members) Members(c Cluster) (ids []member.NodeID) {
+	listed := make(map[member.NodeID]bool)
+	for _, m := range c.Members() {
+		ids, listed[m.ID] = append(ids, m.ID), true
+	}
+	for _, key := range sortedKeys(s.hosts.byKey) {
+		if id := s.hosts.byKey[key].node.Member; !id.IsZero() && !listed[id] {
+			ids = append(ids, id)
+		}
+	}
+	return ids
+}
+
+// ReadMember reads the state and all metadata of a member.
+func (s *members) ReadMember(c Cluster, id member.NodeID) {
+	h := s.onMember(c, id)
+	if h == nil {
+		return
+	}
+	meta := c.LastMetaOf(id)
+	keys := append(sortedKeys(h.node.Meta), VersionKey, DNSKey)
+	if h == s.hosts.self {
+		keys = append(keys, sortedKeys(s.outbox.others)...)
+	}
+	for _, key := range keys {
+		if _, there := meta[key]; !there {
+			s.onKey(h, key, nil, true)
+		}
+	}
+	for _, key := range sortedKeys(meta) {
+		if _, i, ours := parseKey(key); !ours {
+			s.onKey(h, key, meta[key], false)
+		} else if h != s.hosts.self {
+			h.bucket(i)
+		}
+	}
+	for i, b := range h.buckets {
+		if b != nil && h != s.hosts.self {
+			for _, prefix := range []string{healthPrefix, servicesPrefix, outputPrefix} {
+				s.receive(h, prefix, i, meta[keyOf(prefix, i)])
+			}
+		}
+	}
+	if h != s.hosts.self {
+		s.showAll(h)
+	}
+}
+
+// onMember reads the present state of a member. It returns nil if the node does not know it.
+func (s *members) onMember(c Cluster, id member.NodeID) *host {
+	key := string(id[:])
+	m, known := c.LookupID(id)
+	if !known {
+		s.hosts.drop(key)
+		return nil
+	}
+	n := nodeOf(&m)
+	if h := s.hosts.byKey[key]; h != nil {
+		n.Meta = h.node.Meta
+	}
+	return s.hosts.set(key, n, reachOf(&m))
+}
+
+// reachOf says whether clients can be sent to a member. Flapping plays no part: a member that is alive
+// again is offered at once.
+func reachOf(m *view.Member) reach {
+	switch {
+	case m.Self, m.Live() && !m.Unreachable:
+		return reachable
+	case m.Held, m.Live() && !m.Abandoned:
+		return doubtful
+	}
+	return missing
+}
+
+// nodeOf returns a member as the catalogue shows it.
+func nodeOf(m *view.Member) *Node {
+	n := &Node{
+		ID: UUIDOf(m.ID), Name: m.Name, Address: m.Addr.Addr().String(), Datacenter: cmp.Or(m.Zone, DefaultDatacenter),
+		Member: m.ID, State: m.State, Since: m.Since, Created: m.Epoch, Changed: m.Epoch,
+	}
+	family := "ipv6"
+	if m.Addr.Addr().Unmap().Is4() {
+		family = "ipv4"
+	}
+	n.Tagged = map[string]string{"lan": n.Address, "wan": n.Address, "lan_" + family: n.Address, "wan_" + family: n.Address}
+	return n
+}
+
+// UUIDOf returns the ID of a member in the form that tools for Consul know.
+func UUIDOf(id member.NodeID) string {
+	text := id.String()
+	return strings.Join([]string{text[:8], text[8:12], text[12:16], text[16:20], text[20:]}, "-")
+}
+
+// onKey takes a key that a member has changed.
+func (s *members) onKey(h *host, key string, value []byte, deleted bool) {
+	prefix, i, ours := parseKey(key)
+	if h == s.hosts.self && !ours {
+		s.outbox.onOtherKey(key, deleted)
+	}
+	switch {
+	case key == keyringKey:
+	case key == VersionKey:
+		h.version = string(value)
+	case key == DNSKey:
+		if h.names == deleted {
+			h.names = !deleted
+			s.indexes.touch(TopicNodes())
+		}
+	case !ours:
+		s.onPlainKey(h, key, value, deleted)
+	case h == s.hosts.self: // the publisher has shown this node's services already
+	default:
+		s.receive(h, prefix, i, value)
+		s.hosts.show(h, i, h.next(i))
+		if i == bucketOf("") || h.nodeChecksLinger() { // other buckets wait for it, or it for them
+			s.showAll(h)
+		}
+	}
+}
+
+func (s *members) receive(h *host, prefix string, i int, value []byte) {
+	if err := h.bucket(i).receive(prefix, i, value); err != nil {
+		s.note(Note{Kind: Unreadable, Node: h.node.Name, Text: keyOf(prefix, i) + ": " + err.Error()})
+	}
+}
+
+// showAll shows all buckets of a host, first the one with the checks of the node.
+func (s *members) showAll(h *host) {
+	for n := range buckets {
+		if i := (bucketOf("") + n) % buckets; h.buckets[i] != nil {
+			s.hosts.show(h, i, h.next(i))
+		}
+	}
+}
+
+// onPlainKey takes metadata of applications. The catalogue shows it with the node if it is short
+// text.
+func (s *members) onPlainKey(h *host, key string, value []byte, deleted bool) {
+	shown := !deleted && len(key) <= MetaKeyMax && len(value) <= MetaValueMax && utf8.ValidString(key) && utf8.Valid(value)
+	old, there := h.node.Meta[key]
+	if shown == there && old == string(value) || !shown && !there {
+		return
+	}
+	n := *h.node
+	n.Meta = make(map[string]string, len(n.Meta)+1)
+	maps.Copy(n.Meta, h.node.Meta)
+	if shown {
+		n.Meta[key] = string(value)
+	} else {
+		delete(n.Meta, key)
+	}
+	s.hosts.set(h.key, &n, h.reach)
+}

@@ -1,0 +1,155 @@
+package services
+
+import (
+	"bytes"
+	"maps"
+	"slices"
+	"time"
+)
+
+const (
+	// publishPause is the least time between two rounds of writing. If services are registered one
+	// after another, those of one bucket share a write.
+	publishPause = 20 * time.Millisecond
+	// publishRate is how many bytes a second are written at most, in the long run.
+	publishRate = 4 << 20
+	// roundBytes ends a round, so that a change of health does not wait long for large registrations.
+	roundBytes = 256 << 10
+	// publishRetry is when a bucket is written again after that has failed.
+	publishRetry = 5 * time.Second
+)
+
+// Write sets a key of this node's metadata, or deletes it if Value is empty.
+type Write struct {
+	Key   string
+	Value []byte
+	// Err is for the driver to set. It is no error to delete a key that does not exist.
+	Err error
+}
+
+// outbox writes the services of this node into its metadata, from where the other members read them.
+type outbox struct {
+	*step
+	hosts    *hosts
+	registry *registry
+
+	dirty  []int // the buckets whose metadata is outdated, oldest first
+	failed []int // those to write again at retry
+	busy   bool  // the driver is writing a round
+	pause  timer // set while the next round must wait
+	retry  timer
+
+	hashes map[string]uint64        // of the values that were written, by key
+	marks  [buckets]map[string]mark // that were written
+	others map[string]bool          // the other keys of this node
+}
+
+// put marks a bucket as outdated.
+func (o *outbox) put(i int) {
+	if !slices.Contains(o.dirty, i) {
+		o.dirty = append(o.dirty, i)
+	}
+}
+
+// adopt takes over the metadata that the node has already, perhaps from an earlier catalogue.
+func (o *outbox) adopt(meta map[string][]byte) {
+	for _, key := range sortedKeys(meta) {
+		prefix, i, ours := parseKey(key)
+		if !ours {
+			o.others[key] = true
+			continue
+		}
+		if o.hashes[key] = hashOf(meta[key]); prefix == healthPrefix {
+			o.marks[i], _ = decodeMap[mark](meta[key]) // without them, nothing is kept for older agents
+		}
+		o.put(i)
+	}
+}
+
+// onOtherKey counts the keys that leave less room for buckets.
+func (o *outbox) onOtherKey(key string, deleted bool) {
+	if deleted {
+		delete(o.others, key)
+	} else {
+		o.others[key] = true
+	}
+}
+
+// finish ends a step: it begins a round of writes, if it is time for one.
+func (o *outbox) finish() {
+	if o.busy || !o.pause.at.IsZero() {
+		return
+	}
+	for size := 0; len(o.dirty) > 0 && size < roundBytes; o.dirty = o.dirty[1:] {
+		size += o.writeBucket(o.dirty[0])
+	}
+	o.busy = len(o.out.Writes) > 0
+}
+
+// writeBucket writes a bucket, and returns how many bytes that takes. Older agents know no stamps, and
+// show each key when it comes. For them the output is written before the marks, and marks are written
+// before their services and deleted after them.
+func (o *outbox) writeBucket(i int) (size int) {
+	self := o.hosts.self
+	c := &self.bucket(i).shown
+	var records, output, health []byte
+	marks := make(map[string]mark)
+	if len(c.records) > 0 { // then all three keys are written, so that none can be refused later
+		texts := make([][]byte, len(c.records))
+		for n, r := range c.records {
+			texts[n] = o.registry.entries[r.Service.ID].text
+		}
+		records, output = slices.Concat([]byte("["), bytes.Join(texts, []byte(",")), []byte("]")), encodeOutput(c.output)
+		maps.Copy(marks, c.marks)
+		marks[stampID] = stampFor(hashOf(records), hashOf(output), self.offers[""] != nil)
+		health = encodeHealth(marks)
+	}
+	both := health
+	if hashOf(records) != o.hashes[keyOf(servicesPrefix, i)] && len(o.marks[i]) > 0 {
+		maps.Copy(o.marks[i], marks)
+		if text := encodeHealth(o.marks[i]); len(text) <= valueMax {
+			both = text
+		}
+	}
+	o.marks[i] = marks
+	for _, w := range []Write{
+		{Key: keyOf(outputPrefix, i), Value: output},
+		{Key: keyOf(healthPrefix, i), Value: both},
+		{Key: keyOf(servicesPrefix, i), Value: records},
+		{Key: keyOf(healthPrefix, i), Value: health},
+	} {
+		if hash := hashOf(w.Value); hash != o.hashes[w.Key] {
+			o.hashes[w.Key], o.out.Writes = hash, append(o.out.Writes, w)
+			size += len(w.Value)
+		}
+	}
+	return size
+}
+
+// Wrote ends a round. It takes the Writes of an [Output], with their errors.
+func (o *outbox) Wrote(writes []Write) {
+	size := 0
+	for _, w := range writes {
+		if size += len(w.Value); w.Err == nil {
+			continue
+		}
+		_, i, _ := parseKey(w.Key)
+		o.hashes[w.Key]++ // no longer that of any value
+		if o.failed = append(o.failed, i); o.retry.at.IsZero() {
+			o.note(Note{Kind: NotPublished, Text: w.Err.Error()})
+			o.timers.set(&o.retry, o.now.Add(publishRetry))
+		}
+	}
+	o.busy = false
+	o.timers.set(&o.pause, o.now.Add(publishPause+time.Duration(size)*time.Second/publishRate))
+}
+
+func (o *outbox) writeAgain() {
+	for _, i := range o.failed {
+		o.put(i)
+	}
+	o.failed = nil
+}
+
+// Published reports whether the metadata of this node has all that it offers.
+func (o *outbox) Published() bool { return !o.busy && len(o.dirty)+len(o.failed) == 0 }

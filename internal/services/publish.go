@@ -1,0 +1,112 @@
+package services
+
+import (
+	"fmt"
+	"math"
+	"slices"
+	"strings"
+	"time"
+)
+
+// publisher shows what this node offers in the catalogue here, and publishes it for the other
+// members.
+type publisher struct {
+	*step
+	indexes  *indexes
+	hosts    *hosts
+	registry *registry
+	outbox   *outbox
+}
+
+// recordOf returns the record of a service with checks.
+func recordOf(s *Service, checks map[string]*ownCheck, edition uint64) *record {
+	r := &record{Edition: edition, Service: *s}
+	for _, k := range sortedChecks(checks) {
+		d := &k.definition
+		r.Checks = append(r.Checks, checkRecord{
+			ID: d.ID, Name: d.Name, Type: k.kind, Notes: d.Notes, Created: k.created, Lease: int64(d.DeregisterAfter / time.Second),
+		})
+	}
+	return r
+}
+
+// publish publishes a service, or the checks of the node, after a change of its registration. A service
+// that is no longer in the registry is withdrawn.
+func (p *publisher) publish(e *entry) {
+	id, self := e.service.ID, p.hosts.self
+	i, hadNodeChecks := bucketOf(id), self.offers[""] != nil
+	records := slices.DeleteFunc(slices.Clone(self.bucket(i).shown.records), func(r *record) bool { return r == e.record })
+	e.record, e.text = nil, nil
+	if p.registry.entries[id] == e && (id != "" || len(e.checks) > 0) {
+		e.record = recordOf(e.service, e.checks, p.indexes.present())
+		e.text = e.record.encode()
+		at, _ := slices.BinarySearchFunc(records, id, func(r *record, id string) int { return strings.Compare(r.Service.ID, id) })
+		records = slices.Insert(records, at, e.record)
+	}
+	p.show(i, records)
+	p.save(e)
+	if hadNodeChecks != (self.offers[""] != nil) { // all stamps say so
+		for i, b := range self.buckets {
+			if b != nil {
+				p.outbox.put(i)
+			}
+		}
+	}
+}
+
+// publishResult publishes the status and the output of a check.
+func (p *publisher) publishResult(k *ownCheck) {
+	i := bucketOf(k.definition.ServiceID)
+	p.show(i, p.hosts.self.bucket(i).shown.records)
+}
+
+// show shows the records of a bucket with the present results of their checks.
+func (p *publisher) show(i int, records []*record) {
+	c := content{records: records, marks: make(map[string]mark), output: make(map[string]string)}
+	for _, r := range records {
+		for n := range r.Checks {
+			id := r.Checks[n].ID
+			k := p.registry.checks[id]
+			if c.marks[id] = (mark{k.status, k.changed, !k.lapsed.IsZero()}); k.told != "" {
+				c.output[id] = k.told
+			}
+		}
+	}
+	p.hosts.show(p.hosts.self, i, c)
+	p.outbox.put(i)
+}
+
+// save notes a change of an entry that must be on disk before it is acknowledged.
+func (p *publisher) save(e *entry) {
+	e.saved, p.out.Save = nil, true
+	p.registry.revision++
+}
+
+// fits returns [ErrFull] if a service with checks could not be published, in a bucket of at most the
+// given bytes.
+func (p *publisher) fits(s *Service, checks map[string]*ownCheck, most int) error {
+	self := p.hosts.self
+	records := self.bucket(bucketOf(s.ID)).shown.records
+	size := len(recordOf(s, checks, math.MaxInt64).encode()) + len("[]")
+	for _, r := range records {
+		if r.Service.ID != s.ID {
+			size += len(p.registry.entries[r.Service.ID].text) + len(",")
+		}
+	}
+	if size > most {
+		return fmt.Errorf("%w: the services in the bucket of %q would take %d bytes, at most %d are possible", ErrFull, s.ID, size, most)
+	}
+	if len(records) > 0 {
+		return nil
+	}
+	keys := len(p.outbox.others) + 3
+	for _, b := range self.buckets {
+		if b != nil && len(b.shown.records) > 0 {
+			keys += 3
+		}
+	}
+	if keys > keysMax {
+		return fmt.Errorf("%w: its metadata has no room for three more keys beside %d of applications", ErrFull, len(p.outbox.others))
+	}
+	return nil
+}

@@ -1,0 +1,178 @@
+package services
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+
+	"github.com/hearsay-gossip/hearsay/member"
+)
+
+// reader answers questions about the whole catalogue. Callers must not change what it returns. The
+// methods are described with those of package agent/catalog.
+type reader struct {
+	indexes  *indexes
+	listings *listings
+	hosts    *hosts
+}
+
+// Answer is the instances of a service, ordered by the names of their nodes and then by their
+// IDs.
+type Answer struct {
+	Instances []Instance
+	// Index is the index of [TopicService].
+	Index uint64
+	// Held is how many instances are a last resort; see [Instance.Held].
+	Held int
+}
+
+// Index returns the present index of a topic.
+func (r *reader) Index(t Topic) uint64 { return r.indexes.Index(t) }
+
+// Service returns the instances of a service. It returns the same answer until they change.
+func (r *reader) Service(name string) *Answer {
+	l := r.listings.byName[name]
+	if l == nil {
+		return &Answer{Index: r.Index(TopicService(name))}
+	}
+	a := l.answer.Load()
+	if a == nil {
+		a = &Answer{Instances: l.instances(false), Index: r.Index(TopicService(name)), Held: l.held()}
+		l.answer.Store(a)
+	}
+	return a
+}
+
+// instances returns either the instances that are lost, or all others.
+func (l *listing) instances(areLost bool) (found []Instance) {
+	for o := range l.offers { //purity:ok sorted below
+		if v := o.verdicts[l.side()]; (v == lost) == areLost {
+			found = append(found, o.instance(v))
+		}
+	}
+	slices.SortFunc(found, func(a, b Instance) int {
+		return cmp.Or(strings.Compare(a.Node.Name, b.Node.Name), strings.Compare(a.Service.ID, b.Service.ID), strings.Compare(a.Node.ID, b.Node.ID))
+	})
+	return found
+}
+
+// Lost returns the instances that Service leaves out; those of all services for "".
+func (r *reader) Lost(name string) (found []Instance) {
+	names := []string{name}
+	if name == "" {
+		names = sortedKeys(r.listings.byName)
+	}
+	for _, name := range names {
+		if l := r.listings.byName[name]; l != nil && l.count[l.side()] < len(l.offers) {
+			found = append(found, l.instances(true)...)
+		}
+	}
+	return found
+}
+
+// Held returns how many instances of all services are a last resort.
+func (r *reader) Held() (held int) {
+	for _, l := range r.listings.byName { //purity:ok a sum
+		held += l.held()
+	}
+	return held
+}
+
+// Doubts returns how many members may be on the other side of a partition.
+func (r *reader) Doubts() int { return r.hosts.doubts }
+
+// Changed returns the names of the services whose index is above one that was seen.
+func (r *reader) Changed(seen uint64, known map[string]bool) (names []string) {
+	add := func(name string) {
+		if r.Index(TopicService(name)) > seen {
+			names = append(names, name)
+		}
+	}
+	for name, l := range r.listings.byName { //purity:ok sorted below
+		if l.count[l.side()] > 0 || known[name] {
+			add(name)
+		}
+	}
+	for name := range known { //purity:ok sorted below
+		if r.listings.byName[name] == nil {
+			add(name)
+		}
+	}
+	slices.Sort(names)
+	return names
+}
+
+// Versions returns the releases of the agents of all members that publish them.
+func (r *reader) Versions() map[member.NodeID]string {
+	all := make(map[member.NodeID]string, len(r.hosts.byKey))
+	for _, h := range r.hosts.byKey { //purity:ok fills a map
+		if h.version != "" {
+			all[h.node.Member] = h.version
+		}
+	}
+	return all
+}
+
+// NameServers returns the reachable nodes whose agents answer DNS to other hosts, by name.
+func (r *reader) NameServers() (nodes []*Node) {
+	for _, h := range r.hosts.sorted() {
+		if h.names && h.reach == reachable {
+			nodes = append(nodes, h.node)
+		}
+	}
+	return nodes
+}
+
+// Names returns the names of all services that have instances, with the sorted tags of these.
+func (r *reader) Names() map[string][]string {
+	names := make(map[string][]string, len(r.listings.byName))
+	for name, l := range r.listings.byName { //purity:ok fills a map
+		if side := l.side(); l.count[side] > 0 {
+			names[name] = slices.DeleteFunc(sortedKeys(l.tags), func(t string) bool { return l.tags[t][side] == 0 })
+		}
+	}
+	return names
+}
+
+// Nodes returns all nodes by name.
+func (r *reader) Nodes() []*Node {
+	nodes := make([]*Node, 0, len(r.hosts.byKey))
+	for _, h := range r.hosts.sorted() {
+		nodes = append(nodes, h.node)
+	}
+	return nodes
+}
+
+// NodeView is a node with all that runs on it, by ID. The services of a dead node are
+// there until their lease ends.
+type NodeView struct {
+	Node     *Node
+	Services []*Service
+	Checks   []*Check // the node's first, then those of the services
+}
+
+// Node returns a node by name or ID; nil if there is none.
+func (r *reader) Node(nameOrID string) *NodeView {
+	if h := r.hosts.find(nameOrID); h != nil {
+		return h.view()
+	}
+	return nil
+}
+
+func (h *host) view() *NodeView {
+	v := &NodeView{Node: h.node, Checks: h.nodeChecks()}
+	for _, o := range h.services() {
+		v.Services = append(v.Services, &o.record.Service)
+		v.Checks = append(v.Checks, o.checks...)
+	}
+	v.Checks = h.present(v.Checks)
+	return v
+}
+
+// Checks returns all checks of all nodes, ordered by node, service and ID.
+func (r *reader) Checks() (checks []*Check) {
+	for _, h := range r.hosts.sorted() {
+		checks = append(checks, h.view().Checks...)
+	}
+	return checks
+}

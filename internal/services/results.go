@@ -1,0 +1,142 @@
+package services
+
+import (
+	"fmt"
+	"time"
+)
+
+const (
+	// outputEvery is how often the output of a check reaches the catalogue while its status stays the
+	// same. Output often has a time in it, and would wake all watchers at each run.
+	outputEvery = 5 * time.Minute
+	// keptShare says when a TTL report that changes nothing else is saved: when the report on disk is
+	// older than this part of the TTL. After a crash the check expires that much too early at most.
+	keptShare = 8
+)
+
+// results takes the results of the checks of this node: from the runner, from applications, and from
+// the passing of time.
+type results struct {
+	*step
+	indexes   *indexes
+	registry  *registry
+	publisher *publisher
+}
+
+// Observe takes a result from the runner. It ignores checks that do not exist any more, and runs that
+// were replaced. Serial 0 stands for the present run.
+func (r *results) Observe(checkID string, serial uint64, s Status, output string) {
+	k := r.registry.checks[checkID]
+	if k == nil || k.kind == KindMaintenance || serial != 0 && serial != k.serial || !s.Valid() {
+		return
+	}
+	// Until enough runs have failed, a runner repeats the status that it began with.
+	k.results++
+	k.passed = k.passed || s == Passing && (k.status != Passing || k.results >= k.definition.FailuresBeforeCritical)
+	k.heard, k.soon = r.now, false
+	r.take(k, s, output, true)
+}
+
+// Report takes a result of a TTL check from its application. Errors: [ErrUnknownCheck],
+// [ErrNotTTL], [ErrInvalid].
+func (r *results) Report(checkID string, s Status, output string) error {
+	if !s.Valid() {
+		return invalid("Status %q is not passing, warning or critical", s)
+	}
+	k, err := r.registry.check(checkID)
+	if err != nil {
+		return err
+	}
+	if k.kind != KindTTL {
+		return fmt.Errorf("%w: %q is of kind %s", ErrNotTTL, checkID, k.kind)
+	}
+	k.passed = s == Passing || k.passed && s == Warning
+	r.renew(k)
+	r.take(k, s, output, false)
+	return nil
+}
+
+// renew lets the TTL of a check begin again.
+func (r *results) renew(k *ownCheck) {
+	k.heard, k.expires = r.now, r.now.Add(k.definition.TTL)
+	r.registry.entries[k.definition.ServiceID].saved = nil
+	if r.now.Sub(k.kept) >= k.definition.TTL/keptShare {
+		r.out.Save = true
+	}
+}
+
+// take takes a result. found is set if this node has found it out, and nobody has reported it.
+func (r *results) take(k *ownCheck, s Status, output string, found bool) {
+	e, changed, lapsed := r.registry.entries[k.definition.ServiceID], s != k.status, k.lapsed
+	k.output, e.saved = cut(output, OutputMax), nil
+	switch {
+	case s != Critical:
+		k.critical, k.failing, k.lapsed = time.Time{}, time.Time{}, time.Time{}
+	case !found:
+		k.lapsed = time.Time{}
+	case changed && k.passed:
+		k.lapsed = r.now
+	}
+	if s == Critical {
+		k.critical, k.failing = earliest(k.critical, r.now), earliest(k.failing, r.now)
+	}
+	if changed {
+		k.status, k.changed = s, r.indexes.present()
+		r.publisher.save(e)
+		r.note(Note{Kind: StatusChanged, Service: e.service.ID, Check: k.definition.ID, Status: s, Text: cut(firstLine(output), publishedMax)})
+	}
+	r.tell(k, changed || lapsed.IsZero() != k.lapsed.IsZero())
+}
+
+// tell publishes the result of a check if it has changed, or if that of its output is due.
+func (r *results) tell(k *ownCheck, changed bool) {
+	if k.told != k.output && (changed || k.toldAt.IsZero() || r.due(k.toldAt.Add(outputEvery))) {
+		k.told, k.toldAt, changed = k.output, r.now, true
+	}
+	if changed {
+		r.publisher.publishResult(k)
+	}
+	r.arm(k)
+}
+
+// arm sets the timer of a check.
+func (r *results) arm(k *ownCheck) {
+	at := earliest(k.expires, k.reapAt(), after(k.lapsed, LastResortMax))
+	if k.told != k.output {
+		at = earliest(at, after(k.toldAt, outputEvery))
+	}
+	r.timers.set(&k.timer, at)
+}
+
+// after returns the time d after t; zero if t is.
+func after(t time.Time, d time.Duration) time.Time {
+	if t.IsZero() {
+		return t
+	}
+	return t.Add(d)
+}
+
+// reapAt returns when the service of a check is deregistered; zero: never. A check of the node is never
+// removed, since its services would pass then.
+func (k *ownCheck) reapAt() time.Time {
+	if k.definition.DeregisterAfter == 0 || k.definition.ServiceID == "" {
+		return time.Time{}
+	}
+	return after(k.failing, k.definition.DeregisterAfter)
+}
+
+// onTimer does what is due for a check, other than deregistering its service.
+func (r *results) onTimer(k *ownCheck) {
+	if r.due(k.expires) {
+		output := k.output
+		if k.expires = (time.Time{}); k.status != Critical {
+			output = fmt.Sprintf("TTL of %v expired; the last report was: %s", k.definition.TTL, k.output)
+		}
+		r.take(k, Critical, output, true)
+	}
+	ended := r.due(after(k.lapsed, LastResortMax))
+	if ended {
+		k.lapsed = time.Time{}
+	}
+	r.tell(k, ended)
+}

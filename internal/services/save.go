@@ -1,0 +1,136 @@
+package services
+
+import (
+	"encoding/json"
+	"fmt"
+	"iter"
+	"time"
+)
+
+// savedRecord is one service with its checks, or the node's own checks, as they are saved. The
+// first record has only the reserved index.
+type savedRecord struct {
+	Reserved uint64       `json:"reserved,omitempty"`
+	Service  *Service     `json:"service,omitempty"`
+	Source   string       `json:"source,omitempty"`
+	Checks   []savedCheck `json:"checks,omitempty"`
+}
+
+type savedCheck struct {
+	Definition Definition `json:"definition"`
+	Status     Status     `json:"status"`
+	Output     string     `json:"output,omitempty"`
+	Created    uint64     `json:"created"`
+	Changed    uint64     `json:"changed"`
+	Critical   time.Time  `json:"critical,omitzero"`
+	Heard      time.Time  `json:"heard,omitzero"`
+	// Maintenance is set for the check of a maintenance mode.
+	Maintenance bool `json:"maintenance,omitempty"`
+}
+
+// Revision counts the changes that must be on disk before they are acknowledged: registrations,
+// maintenance modes and changes of status.
+func (o *own) Revision() uint64 { return o.registry.revision }
+
+// Export returns the records to save for [Config.Saved] of the next run. Only those that have changed
+// are encoded again.
+func (o *own) Export() [][]byte {
+	first, _ := json.Marshal(savedRecord{ // cannot fail: only a number
+		Reserved: max(o.indexes.last, stampOf(o.now)) + reservedIndexes,
+	})
+	texts := append(make([][]byte, 0, 1+len(o.registry.entries)), first)
+	for _, e := range o.registry.entries { //purity:ok readSaved sorts them
+		if e.saved == nil && e.record != nil {
+			e.saved = e.export()
+		}
+		if e.saved != nil {
+			texts = append(texts, e.saved)
+		}
+	}
+	return texts
+}
+
+func (e *entry) export() []byte {
+	r := savedRecord{Source: e.source}
+	if e.service.ID != "" {
+		r.Service = e.service
+	}
+	for _, k := range sortedChecks(e.checks) {
+		k.kept = k.heard
+		r.Checks = append(r.Checks, savedCheck{
+			Definition: k.definition, Status: k.status, Output: k.output, Created: k.created, Changed: k.changed,
+			Critical: k.critical, Heard: k.heard, Maintenance: k.kind == KindMaintenance,
+		})
+	}
+	text, _ := json.Marshal(&r) // cannot fail before the year 10,000
+	return text
+}
+
+// readSaved returns the reserved index, and the records by service ID. Error: [ErrSaved].
+func readSaved(from iter.Seq[[]byte]) (reserved uint64, records map[string]*savedRecord, err error) {
+	records = make(map[string]*savedRecord)
+	if from == nil {
+		return 0, records, nil
+	}
+	for text := range from {
+		r := &savedRecord{Service: new(Service)}
+		if err := json.Unmarshal(text, r); err != nil {
+			return 0, nil, fmt.Errorf("%w: %w", ErrSaved, err)
+		}
+		if reserved = max(reserved, r.Reserved); r.Service != nil && (r.Service.ID != "" || len(r.Checks) > 0) {
+			records[r.Service.ID] = r
+		}
+	}
+	return reserved, records, nil
+}
+
+// restore registers a saved service again.
+func (o *own) restore(r *savedRecord) {
+	e := newEntry(r.Service)
+	e.source = r.Source
+	var checks []*ownCheck
+	for i := range r.Checks {
+		checks = append(checks, o.restoreCheck(&r.Checks[i], r.Service.ID))
+	}
+	for _, k := range checks {
+		if k.kind == KindMaintenance && o.publisher.fits(e.service, e.with(checks...), valueMax) != nil {
+			k.definition.Notes = "" // older agents accepted reasons that did not fit
+		}
+	}
+	if err := o.publisher.fits(e.service, e.with(checks...), valueMax); err != nil {
+		o.note(Note{Kind: NotRestored, Service: e.service.ID, Text: err.Error()})
+		return
+	}
+	o.registry.entries[e.service.ID] = e
+	for _, k := range checks {
+		o.add(k)
+	}
+	o.publisher.publish(e)
+}
+
+// restoreCheck returns a saved check. Its result counts only while it is younger than its TTL or
+// interval. The time for which the agent was down does not count towards DeregisterAfter, since the
+// application may have been down with it. A drain ends when it was meant to.
+func (o *own) restoreCheck(s *savedCheck, serviceID string) *ownCheck {
+	k := &ownCheck{
+		definition: s.Definition, kind: s.Definition.Kind(), created: s.Created, soon: true,
+		status: s.Status, changed: s.Changed, critical: s.Critical, output: s.Output, heard: earliest(s.Heard, o.now),
+	}
+	d, stale := &k.definition, ""
+	d.ServiceID = serviceID
+	switch age := o.now.Sub(s.Heard).Abs(); { // the clock may have been set back
+	case s.Maintenance:
+		k.kind, k.failing = KindMaintenance, earliest(s.Critical, o.now)
+	case k.kind == KindTTL && age < d.TTL:
+		k.expires = k.heard.Add(d.TTL)
+	case k.kind == KindTTL:
+		k.expires, stale = o.now.Add(d.TTL), fmt.Sprintf("TTL of %v expired; the last report was: %s", d.TTL, s.Output)
+	case age >= d.Interval:
+		stale = firstOutput + " since the agent started"
+	}
+	if !k.status.Valid() || stale != "" && k.status != Critical {
+		k.status, k.changed, k.critical, k.output = Critical, o.indexes.present(), o.now, cut(stale, OutputMax)
+	}
+	k.told = k.output
+	return k
+}
