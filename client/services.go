@@ -24,7 +24,8 @@ func (c *Client) Instances(ctx context.Context, service string) ([]api.ServiceEn
 	return ask[[]api.ServiceEntry](ctx, c, http.MethodGet, "/v1/health/service/"+segment(service), nil)
 }
 
-// InstancesNow returns the instances of a service with their effective status, those with a problem first.
+// InstancesNow returns the instances of a service with their effective status, those with a problem
+// first. Unlike [Client.Instances] it includes those that were lost with their nodes.
 func (c *Client) InstancesNow(ctx context.Context, service string) ([]api.ServiceInstance, error) {
 	return ask[[]api.ServiceInstance](ctx, c, http.MethodGet, api.Prefix+"services/"+segment(service)+"/instances", nil)
 }

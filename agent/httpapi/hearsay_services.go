@@ -101,30 +101,65 @@ func (h *hearsayServices) newsOf(a *ask, name string) api.ServiceNews {
 	return api.ServiceNews{Kind: api.NewsService, Service: name, Index: index, Held: held, Instances: entryShapes(found)}
 }
 
-// summaries counts the instances of each service by status.
+// summaries counts the instances of each service by status, the lost ones included.
 func (h *hearsayServices) summaries(w http.ResponseWriter, r *http.Request) error {
 	if err := h.catalogue.ready(); err != nil {
 		return err
 	}
 	tags, _ := h.catalogue.Names()
-	out := make([]api.ServiceSummary, 0, len(tags))
-	for _, name := range slices.Sorted(maps.Keys(tags)) {
-		if !callerOf(r).sees(acl.Service, name) {
+	lost := make(map[string][]catalog.Instance, len(tags))
+	for name := range tags {
+		lost[name] = nil
+	}
+	for _, i := range h.catalogue.Lost("") {
+		lost[i.Service.Name] = append(lost[i.Service.Name], i)
+	}
+	out, caller := make([]api.ServiceSummary, 0, len(lost)), callerOf(r)
+	for _, name := range slices.Sorted(maps.Keys(lost)) {
+		if !caller.sees(acl.Service, name) {
 			continue
 		}
 		sum := api.ServiceSummary{Name: name, Tags: append([]string{}, tags[name]...)}
-		for _, i := range h.catalogue.Service(name).Instances {
-			if callerOf(r).seesInstance(&i) {
-				*countOf(&sum, i.Status)++
-			}
+		listed, gone := h.withLost(caller, name, lost[name])
+		for n := range listed {
+			*countOf(&sum, &listed[n])++
 		}
-		out = append(out, sum)
+		for n := range gone {
+			sum.Lost, sum.Tags = sum.Lost+1, append(sum.Tags, gone[n].Service.Tags...)
+		}
+		slices.Sort(sum.Tags)
+		sum.Tags = slices.Compact(sum.Tags)
+		if _, named := tags[name]; named || sum.Lost > 0 {
+			out = append(out, sum)
+		}
 	}
 	return ok(w, out)
 }
 
-func countOf(sum *api.ServiceSummary, status catalog.Status) *int {
-	switch status {
+// withLost returns the instances of a service that a caller sees: those that the catalogue lists,
+// and those of lost. An instance that runs again on a node of the same name is not lost.
+func (h *hearsayServices) withLost(c *caller, name string, lost []catalog.Instance) (listed, gone []catalog.Instance) {
+	listed, _, _ = h.catalogue.instances(&ask{caller: c}, name)
+	if len(lost) == 0 {
+		return listed, nil
+	}
+	counted := make(map[[2]string]bool)
+	for n := range listed {
+		counted[[2]string{listed[n].Node.Name, listed[n].Service.ID}] = true
+	}
+	for n := range lost {
+		if key := [2]string{lost[n].Node.Name, lost[n].Service.ID}; !counted[key] && c.seesInstance(&lost[n]) {
+			counted[key], gone = true, append(gone, lost[n])
+		}
+	}
+	return listed, gone
+}
+
+func countOf(sum *api.ServiceSummary, i *catalog.Instance) *int {
+	if i.Held {
+		return &sum.LastResort
+	}
+	switch i.Status {
 	case catalog.Passing:
 		return &sum.Passing
 	case catalog.Warning:
@@ -135,25 +170,29 @@ func countOf(sum *api.ServiceSummary, status catalog.Status) *int {
 	return &sum.Critical
 }
 
-// instances lists the instances of a service, those with a problem first.
+// instances lists the instances of a service, the lost ones included, those with a problem first.
 func (h *hearsayServices) instances(w http.ResponseWriter, r *http.Request) error {
 	if err := h.catalogue.ready(); err != nil {
 		return err
 	}
-	found, _, _ := h.catalogue.instances(&ask{caller: callerOf(r)}, r.PathValue("name"))
+	name := r.PathValue("name")
+	listed, gone := h.withLost(callerOf(r), name, h.catalogue.Lost(name))
+	found := slices.Concat(gone, listed)
 	out := make([]api.ServiceInstance, len(found))
 	for n := range found {
 		i := &found[n]
 		out[n] = api.ServiceInstance{
 			ID: i.Service.ID, Node: i.Node.Name, Address: net.JoinHostPort(i.Address(), strconv.Itoa(i.Service.Port)),
-			Tags: append([]string{}, i.Service.Tags...), Meta: maps.Clone(i.Service.Meta), Status: string(i.Status), Reason: i.Reason, Held: i.Held,
+			Tags: append([]string{}, i.Service.Tags...), Meta: maps.Clone(i.Service.Meta), Status: string(i.Status), Reason: i.Reason,
+			Held: i.Held, Lost: n < len(gone),
 		}
 	}
+	fine := func(i api.ServiceInstance) bool { return i.Status == string(catalog.Passing) && !i.Held }
 	slices.SortStableFunc(out, func(a, b api.ServiceInstance) int {
 		switch {
-		case (a.Status == string(catalog.Passing)) == (b.Status == string(catalog.Passing)):
+		case fine(a) == fine(b):
 			return 0
-		case a.Status == string(catalog.Passing):
+		case fine(a):
 			return 1
 		}
 		return -1

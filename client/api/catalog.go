@@ -183,7 +183,7 @@ type ServiceNews struct {
 	Kind    string `json:"kind"`
 	Service string `json:"service"`
 	Index   uint64 `json:"index"`
-	// Held is how many instances are shown with the status that they had before a mass failure.
+	// Held is how many instances are offered only as a last resort.
 	Held      int            `json:"held"`
 	Instances []ServiceEntry `json:"instances"`
 }

@@ -15,22 +15,26 @@ import (
 
 type servicesCmd struct {
 	connection
-	JSON bool   `name:"json" help:"Print JSON."`
-	Name string `arg:"" optional:"" help:"Show the instances of this service."`
+	JSON   bool   `name:"json" help:"Print JSON: the tags of each service, or the instances of one."`
+	Counts bool   `help:"Print the counts of instances by status as JSON."`
+	Name   string `arg:"" optional:"" help:"Show the instances of this service."`
 }
 
 func (c *servicesCmd) Run(t *terminal) error {
-	if c.Name != "" {
-		return c.instances(t)
-	}
-	if c.JSON {
-		names, err := ask(t, &c.connection, func(ctx context.Context, cl *client.Client) (map[string][]string, error) {
+	switch {
+	case c.JSON && !c.Counts:
+		answer, err := ask(t, &c.connection, func(ctx context.Context, cl *client.Client) (any, error) {
+			if c.Name != "" {
+				return cl.Instances(ctx, c.Name)
+			}
 			return cl.Services(ctx)
 		})
 		if err != nil {
 			return err
 		}
-		return printJSON(t.stdout, names)
+		return printJSON(t.stdout, answer)
+	case c.Name != "" && !c.Counts:
+		return c.instances(t)
 	}
 	services, err := ask(t, &c.connection, func(ctx context.Context, cl *client.Client) ([]api.ServiceSummary, error) {
 		return cl.ServiceSummaries(ctx)
@@ -38,91 +42,92 @@ func (c *servicesCmd) Run(t *terminal) error {
 	if err != nil {
 		return err
 	}
-	rows := [][]string{{"SERVICE", "TAGS", "PASSING", "WARNING", "CRITICAL", "MAINTENANCE"}}
-	for i := range services {
-		s := &services[i]
-		row := []string{s.Name, strings.Join(s.Tags, ",")}
-		for _, n := range []int{s.Passing, s.Warning, s.Critical, s.Maintenance} {
-			row = append(row, strconv.Itoa(n))
-		}
-		rows = append(rows, row)
+	if c.Counts {
+		return printJSON(t.stdout, slices.DeleteFunc(services, func(s api.ServiceSummary) bool {
+			return c.Name != "" && !strings.EqualFold(s.Name, c.Name)
+		}))
 	}
-	return table(t.stdout, rows)
+	return table(t.stdout, summaryRows(services))
+}
+
+// summaryRows returns the table of all services. The columns of lost and last-resort instances are
+// there only if there are any.
+func summaryRows(services []api.ServiceSummary) [][]string {
+	rows := [][]string{{"SERVICE", "TAGS"}}
+	for _, s := range services {
+		rows = append(rows, []string{s.Name, strings.Join(s.Tags, ",")})
+	}
+	for _, column := range []struct {
+		head   string
+		always bool
+		count  func(api.ServiceSummary) int
+	}{
+		{"PASSING", true, func(s api.ServiceSummary) int { return s.Passing }},
+		{"WARNING", true, func(s api.ServiceSummary) int { return s.Warning }},
+		{"CRITICAL", true, func(s api.ServiceSummary) int { return s.Critical }},
+		{"MAINTENANCE", true, func(s api.ServiceSummary) int { return s.Maintenance }},
+		{"LOST", false, func(s api.ServiceSummary) int { return s.Lost }},
+		{"LAST RESORT", false, func(s api.ServiceSummary) int { return s.LastResort }},
+	} {
+		if !column.always && !slices.ContainsFunc(services, func(s api.ServiceSummary) bool { return column.count(s) > 0 }) {
+			continue
+		}
+		rows[0] = append(rows[0], column.head)
+		for i, s := range services {
+			rows[i+1] = append(rows[i+1], strconv.Itoa(column.count(s)))
+		}
+	}
+	return rows
 }
 
 func (c *servicesCmd) instances(t *terminal) error {
-	found, err := ask(t, &c.connection, func(ctx context.Context, cl *client.Client) ([]api.ServiceEntry, error) {
-		return cl.Instances(ctx, c.Name)
+	found, err := ask(t, &c.connection, func(ctx context.Context, cl *client.Client) ([]api.ServiceInstance, error) {
+		return cl.InstancesNow(ctx, c.Name)
 	})
 	if err != nil {
 		return err
-	}
-	if c.JSON {
-		return printJSON(t.stdout, found)
 	}
 	if len(found) == 0 {
 		return fmt.Errorf("service %q has no instances", c.Name)
 	}
-	held, err := c.held(t)
-	if err != nil {
-		return err
-	}
-	rows := [][]string{{"NODE", "ID", "ADDRESS", "TAGS", "STATUS", "REASON"}}
-	for i := range found {
-		e := &found[i]
-		status, reason := worst(e.Checks)
-		if held[[2]string{e.Node.Node, e.Service.ID}] {
-			reason = "most instances failed at once: this is the status from before"
-		}
-		address := cmp.Or(e.Service.Address, e.Node.Address)
-		if e.Service.Port != 0 {
-			address = net.JoinHostPort(address, strconv.Itoa(e.Service.Port))
-		}
-		rows = append(rows, []string{e.Node.Node, e.Service.ID, address, strings.Join(e.Service.Tags, ","), status, reason})
-	}
-	return table(t.stdout, rows)
+	return table(t.stdout, instanceRows(found))
 }
 
-// held returns the instances, by node and ID, whose status the agent holds at what it was before
-// most instances failed together.
-func (c *servicesCmd) held(t *terminal) (map[[2]string]bool, error) {
-	all, err := ask(t, &c.connection, func(ctx context.Context, cl *client.Client) ([]api.ServiceInstance, error) {
-		return cl.InstancesNow(ctx, c.Name)
-	})
-	held := make(map[[2]string]bool)
-	for i := range all {
-		if all[i].Held {
-			held[[2]string{all[i].Node, all[i].ID}] = true
+// instanceRows returns the table of one service, ordered by node and ID.
+func instanceRows(found []api.ServiceInstance) [][]string {
+	slices.SortFunc(found, func(a, b api.ServiceInstance) int { return cmp.Or(cmp.Compare(a.Node, b.Node), cmp.Compare(a.ID, b.ID)) })
+	rows := [][]string{{"NODE", "ID", "ADDRESS", "TAGS", "STATUS", "REASON"}}
+	for _, i := range found {
+		address, status, reason := i.Address, i.Status, brief(i.Reason, reasonMax)
+		if host, port, _ := net.SplitHostPort(address); port == "0" {
+			address = host
 		}
+		switch {
+		case i.Held:
+			status = "last resort"
+		case i.Lost:
+			reason = "lost with its node: " + reason
+		case status == "maintenance": // the name of the check says no more than the status
+			if _, why, named := strings.Cut(reason, ": "); named {
+				reason = why
+			}
+		}
+		rows = append(rows, []string{i.Node, i.ID, address, strings.Join(i.Tags, ","), status, reason})
 	}
-	return held, err
+	return rows
 }
 
 // severity orders the statuses of checks.
 var severity = map[string]int{"passing": 0, "warning": 1, "critical": 2}
 
-// worst returns the status of an instance, and which check has it.
-func worst(checks []api.HealthCheck) (status, reason string) {
-	status = "passing"
-	for _, k := range checks {
-		if k.Type == "maintenance" {
-			return "maintenance", k.Notes
-		}
-		if severity[k.Status] > severity[status] {
-			status, reason = k.Status, k.Name+": "+brief(cmp.Or(k.Output, k.Notes))
-		}
-	}
-	return status, reason
-}
-
-// briefMax is how much of an output fits into a line of a table.
-const briefMax = 80
+// How much fits into a line of a table: of an output, and of a reason, which names its check, too.
+const outputMax, reasonMax = 80, 120
 
 // brief returns the beginning of the first line of a text.
-func brief(text string) string {
+func brief(text string, most int) string {
 	line, _, more := strings.Cut(strings.TrimSpace(text), "\n")
-	if runes := []rune(line); len(runes) > briefMax {
-		line, more = string(runes[:briefMax]), true
+	if runes := []rune(line); len(runes) > most {
+		line, more = string(runes[:most]), true
 	}
 	if more {
 		line += " …"
@@ -162,7 +167,7 @@ func (c *checksCmd) Run(t *terminal) error {
 	rows := [][]string{{"NODE", "SERVICE", "CHECK", "STATUS", "OUTPUT"}}
 	for i := range checks {
 		k := &checks[i]
-		rows = append(rows, []string{k.Node, cmp.Or(k.ServiceID, "-"), k.CheckID, k.Status, brief(cmp.Or(k.Output, k.Notes))})
+		rows = append(rows, []string{k.Node, cmp.Or(k.ServiceID, "-"), k.CheckID, k.Status, brief(cmp.Or(k.Output, k.Notes), outputMax)})
 	}
 	return table(t.stdout, rows)
 }

@@ -4,10 +4,13 @@ import (
 	"context"
 	"errors"
 	"net/http"
+	"strings"
+	"testing"
 
 	"github.com/rogpeppe/go-internal/testscript"
 
 	"github.com/hearsay-gossip/hearsay/client"
+	"github.com/hearsay-gossip/hearsay/client/api"
 )
 
 // found NAME SERVICE waits until an agent knows instances of a service.
@@ -20,4 +23,24 @@ func cmdFound(ts *testscript.TestScript, _ bool, args []string) {
 		}
 		return len(instances) > 0, err
 	})
+}
+
+func TestALastResortIsNotShownAsPassing(t *testing.T) {
+	var out strings.Builder
+	for _, rows := range [][][]string{
+		summaryRows([]api.ServiceSummary{{Name: "web", LastResort: 1}}),
+		instanceRows([]api.ServiceInstance{{ID: "web", Node: "a", Address: "[::1]:0", Status: "passing", Held: true, Reason: "a partition is likely"}}),
+	} {
+		for _, row := range rows {
+			out.WriteString(strings.Join(row, "|") + "\n")
+		}
+	}
+	const want = `SERVICE|TAGS|PASSING|WARNING|CRITICAL|MAINTENANCE|LAST RESORT
+web||0|0|0|0|1
+NODE|ID|ADDRESS|TAGS|STATUS|REASON
+a|web|::1||last resort|a partition is likely
+`
+	if out.String() != want {
+		t.Errorf("got\n%s", &out)
+	}
 }

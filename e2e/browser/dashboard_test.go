@@ -19,12 +19,16 @@ func TestDashboard(t *testing.T) {
 	first.put(t, "/v1/agent/check/fail/c?note="+escaped(hostile), "")
 	first.put(t, "/v1/kv/config/"+escaped(hostile), hostile)
 	first.put(t, "/v1/hearsay/meta/owner", `{"value": `+quote(hostile)+`}`)
+	for _, a := range []*agent{all[1], victim} {
+		a.put(t, "/v1/agent/service/register", `{"Name": "db", "Port": 5432}`)
+	}
+	victim.put(t, "/v1/agent/service/register", `{"Name": "backup", "Tags": ["nightly"]}`)
 
 	p := open(t, first)
 	p.shows("n1 sees 25 living members")
 	p.shows("web is critical.")
 	p.accessible("cluster")
-	p.visit("services", "web", "1 critical", hostile)
+	p.visit("services", "web", "1 critical", hostile, "2 passing", "backup")
 	p.accessible("services")
 	p.visit("service/web", hostile, "critical")
 	p.accessible("service")
@@ -44,6 +48,10 @@ func TestDashboard(t *testing.T) {
 	victim.kill(t)
 	p.visit("", "It does not answer any member.")
 	p.visit("member/"+victim.name, "It is dead")
+	p.visit("services", "1 passing, 1 lost", "backup", "nightly")
+	p.accessible("services with lost instances")
+	p.visit("service/db", "2 instances, 1 lost with its node", victim.name)
+	p.accessible("a service with a lost instance")
 	p.blameless()
 
 	// An open page keeps working after its agent restarts.

@@ -4,11 +4,13 @@ import { get, repeat } from "../agent.js";
 import { fill, h, list, table } from "../dom.js";
 import { counted } from "../format.js";
 
-/** @typedef {{ name: string, tags: string[], passing: number, warning: number, critical: number, maintenance: number }} Summary */
-/** @typedef {{ id: string, node: string, address: string, tags: string[], status: string, reason: string, held: boolean }} Instance */
+/** @typedef {{ name: string, tags: string[], passing: number, warning: number, critical: number, maintenance: number, lost: number, last_resort: number }} Summary */
+/** @typedef {{ id: string, node: string, address: string, tags: string[], status: string, reason: string, held: boolean, lost: boolean }} Instance */
 
 /** @type {Record<string, string>} */
-const moods = { passing: "alive", warning: "suspect", critical: "dead", maintenance: "left" };
+const moods = { passing: "alive", warning: "suspect", critical: "dead", maintenance: "left", lost: "dead", "last resort": "suspect" };
+/** @type {Record<string, string>} */
+const phrases = { maintenance: "in maintenance", "last resort": "as a last resort" };
 
 /** @type {import("../main.js").Page} */
 export function servicesPage({ root, signal }) {
@@ -40,17 +42,17 @@ export function servicesPage({ root, signal }) {
 
 /** @param {Summary} s */
 function trouble(s) {
-	return s.critical > 0 ? 2 : s.warning > 0 ? 1 : 0;
+	return s.critical + s.lost + s.last_resort > 0 ? 2 : s.warning > 0 ? 1 : 0;
 }
 
 /** @param {Summary} s */
 function parts(s) {
-	return /** @type {[string, number][]} */ ([["passing", s.passing], ["warning", s.warning], ["critical", s.critical], ["maintenance", s.maintenance]]).filter(([, n]) => n > 0);
+	return /** @type {[string, number][]} */ ([["passing", s.passing], ["warning", s.warning], ["last resort", s.last_resort], ["critical", s.critical], ["lost", s.lost], ["maintenance", s.maintenance]]).filter(([, n]) => n > 0);
 }
 
 /** @param {Summary} s */
 function words(s) {
-	return parts(s).map(([status, n]) => `${n} ${status === "maintenance" ? "in maintenance" : status}`).join(", ") || "no instances";
+	return parts(s).map(([status, n]) => `${n} ${phrases[status] ?? status}`).join(", ") || "no instances";
 }
 
 /**
@@ -63,6 +65,22 @@ function bar(s) {
 	return h("div", { class: "bar", "aria-hidden": "true" }, ...pieces);
 }
 
+/** @param {Instance} i */
+function statusOf(i) {
+	return i.lost ? "lost" : i.held ? "last resort" : i.status;
+}
+
+/** @param {Instance[]} found */
+function overview(found) {
+	const lost = found.filter((i) => i.lost).length;
+	const held = found.filter((i) => i.held).length;
+	return [
+		counted(found.length, "instance"),
+		lost > 0 && `${lost} lost with ${lost === 1 ? "its node" : "their nodes"}`,
+		held > 0 && `${held} offered only as a last resort`,
+	].filter(Boolean).join(", ");
+}
+
 /** @type {import("../main.js").Page} */
 export async function servicePage({ root, name, signal }) {
 	const head = h("p", { class: "quiet", role: "status" });
@@ -70,10 +88,10 @@ export async function servicePage({ root, name, signal }) {
 	root.append(h("h1", {}, name), head, h("section", { class: "panel" }, instances.table));
 	const path = `/v1/hearsay/services/${encodeURIComponent(name)}/instances`;
 	const show = (/** @type {Instance[]} */ found) => {
-		fill(head, [found.length === 0 ? "Nobody offers it." : `${counted(found.length, "instance")}${found.some((i) => i.held) ? ". Some are shown as they were before many failed at once." : ""}`]);
+		fill(head, [found.length === 0 ? "Nobody offers it." : overview(found)]);
 		instances.table.hidden = found.length === 0;
 		list(instances.body, found.slice(0, 1000), (i) => `${i.node}/${i.id}`, (i) => [
-			h("td", { class: moods[i.status] }, h("span", { class: "mark" }), h("span", { class: "word" }, i.status), i.reason && h("div", { class: "quiet" }, i.reason)),
+			h("td", { class: moods[statusOf(i)] }, h("span", { class: "mark" }), h("span", { class: "word" }, statusOf(i)), i.reason && h("div", { class: "quiet" }, i.reason)),
 			h("td", {}, h("a", { href: `#/member/${encodeURIComponent(i.node)}` }, i.node)),
 			h("td", { class: "code" }, i.address),
 			h("td", {}, ...i.tags.map((t) => h("span", { class: "tag" }, t))),
