@@ -68,8 +68,7 @@ func (m *Machine) deliverEvents(now Time) {
 			m.clocks.forget(e.ID)
 			m.facts.OnMember(e.ID)
 		case effect.MemberJoined, effect.MemberUpdated, effect.MemberRefuted:
-			m.messages.EpochBegan(now, e.ID, e.Former, e.Claim.Epoch)
-			m.messages.Returned(now, e.ID) // if it was listed as dead, this node may have been cut off from it
+			m.messages.Arrived(now, e.ID, e.Former, e.Claim.Epoch)
 			m.facts.OnMember(e.ID)
 		case effect.MemberUnreachable: // this node may go on without it
 			m.facts.OnMember(e.ID)

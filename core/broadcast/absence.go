@@ -1,54 +1,59 @@
 package broadcast
 
 import (
+	"math"
+	"slices"
 	"time"
 
 	"github.com/hearsay-gossip/hearsay/core/draw"
 	"github.com/hearsay-gossip/hearsay/member"
-	"github.com/hearsay-gossip/hearsay/wire"
 )
 
 // Members keep a broadcast for one window. A node that was away for longer cannot get all that it
-// missed, but must report how many broadcasts it missed. So it asks some of the others for the last
-// number of every origin, including origins that have published nothing since, and epochs that have
-// ended.
+// missed, but must report how many broadcasts it missed. So members that meet, again or for the
+// first time, tell each other the last number of every origin. That includes origins that have
+// published nothing since, and epochs that have ended.
 
 // absences is what this node knows of members that it could not reach for some time.
 type absences struct {
 	*common
-	links *links
 
 	// absent has the members that were or are absent.
 	absent map[member.NodeID]absence
-	// until ends the period in which broadcasts that other members know of but no longer keep are
-	// counted as missed. since is the earliest time from which members that are back may lack
-	// broadcasts.
+	// until ends the period after a return in which this node may have been the one that was cut
+	// off. since is the earliest time from which members that are back may lack broadcasts.
 	until, since member.Time
-	// back are members that this node can reach again. It asks some of them what it has missed.
-	// asks is the number of requests still to send, and askAt is the time of the next one.
-	back  []member.NodeID
-	asks  int
-	askAt member.Time
+	// meetings are the members to which a digest is still to be sent.
+	meetings []meeting
 }
 
 // absence says from which time on a member may lack broadcasts, and until when that matters.
 type absence struct{ since, until member.Time }
 
+// meeting is a member that is to be told of all broadcasts that came after a time.
+type meeting struct {
+	id       member.NodeID
+	since    member.Time
+	at       member.Time // when to tell it
+	repeated bool        // it was told once
+}
+
 const (
-	// asksAfterAbsence is how many members are asked, a second apart. Each of them knows as much as
-	// the others on its side of the partition. The second and the third are asked in case an answer
-	// is lost.
-	asksAfterAbsence = 3
-	askEvery         = time.Second
-	// absenceMatters is the length of the period after a member's return in which members exchange
-	// the last numbers of broadcasts that are no longer kept, and count these broadcasts as missed.
+	// meetingsMax is about how many members tell one that arrives, however large the cluster is.
+	// It is also the most that this node tells at a time. Those that learn something pass it on.
+	meetingsMax = 8
+	// meetingDelay lets the records of the other side arrive first. The digest is sent again after
+	// meetingRepeat, since it may get lost, or the member may still list this node as dead.
+	meetingDelay  = 500 * time.Millisecond
+	meetingRepeat = 2 * time.Second
+	// absenceMatters is the length of the period after a member's return in which answers to it
+	// include the last numbers of broadcasts that are no longer kept.
 	absenceMatters = 30 * time.Second
 	// dropPatience is how long this node waits for missing broadcasts after a peer has said that it
-	// no longer keeps them, since another peer may still have them. It equals the time needed to
-	// ask asksAfterAbsence members.
-	dropPatience = asksAfterAbsence * askEvery
-	// backMax bounds the length of absences.back.
-	backMax = 64
+	// no longer keeps them, since another peer may still have them. It is longer than a meeting.
+	dropPatience = 3 * time.Second
+	// ever is a time before all others.
+	ever = member.Time(math.MinInt64)
 )
 
 // lost is [Machine.Lost].
@@ -56,21 +61,24 @@ func (ab *absences) lost(now member.Time, id member.NodeID) {
 	if ab.absent == nil {
 		ab.absent = make(map[member.NodeID]absence)
 	}
-	ab.absent[id] = absence{since: now.Add(-ab.cfg.Timing.Window), until: member.Never}
+	since := now.Add(-ab.cfg.Timing.Window)
+	if a, lost := ab.absent[id]; lost && now < a.until { // it may not have been told since its last absence
+		since = a.since
+	}
+	ab.absent[id] = absence{since: since, until: member.Never}
 }
 
-// returned is [Machine.Returned].
+// returned takes note that a member is live. If it was declared dead, this node may have been the one
+// that was cut off.
 func (ab *absences) returned(now member.Time, id member.NodeID) {
 	a, lost := ab.absent[id]
-	if !lost {
+	if !lost || a.until != member.Never {
 		return
 	}
 	a.until = now.Add(absenceMatters)
 	ab.absent[id] = a
-	if !ab.wasAway(now) || a.since < ab.since {
-		ab.since = a.since
-	}
-	ab.catchUp(now, id)
+	ab.wasAwaySince(now, a.since)
+	ab.mayMeet(now, id, a.since)
 }
 
 // woke is [Machine.Woke].
@@ -78,50 +86,65 @@ func (ab *absences) woke(now member.Time, elapsed time.Duration) {
 	if elapsed < ab.cfg.Timing.Window/2 {
 		return
 	}
-	for range asksAfterAbsence {
-		if ab.randomPeers(1) == 1 {
-			ab.catchUp(now, ab.picked[0].ID)
-		}
+	since := now.Add(-elapsed - ab.cfg.Timing.Window)
+	ab.wasAwaySince(now, since)
+	for i := range ab.randomPeers(2) {
+		ab.meet(now, ab.picked[i].ID, since)
 	}
 }
 
-// catchUp adds a member that can tell what this node has missed.
-func (ab *absences) catchUp(now member.Time, id member.NodeID) {
-	if ab.asks == 0 {
-		ab.back = ab.back[:0]
-		ab.askAt = now.Add(askEvery) // others may be back as well by then
+// wasAwaySince takes note that this node and others may have missed each other's broadcasts.
+func (ab *absences) wasAwaySince(now, since member.Time) {
+	if !ab.wasAway(now) || since < ab.since {
+		ab.since = since
 	}
-	ab.asks = asksAfterAbsence
-	ab.countMissed(now)
-	if len(ab.back) < backMax {
-		ab.back = append(ab.back, id)
+	ab.until = now.Add(absenceMatters)
+}
+
+// mayMeet calls meet with a probability that makes about meetingsMax members do so.
+func (ab *absences) mayMeet(now member.Time, id member.NodeID, since member.Time) {
+	if live := len(ab.cfg.Members.Live()); live <= meetingsMax || draw.Below(ab.cfg.Rand, live) < meetingsMax {
+		ab.meet(now, id, since)
+	}
+}
+
+// meet plans to tell a member of all broadcasts that came after a time.
+func (ab *absences) meet(now member.Time, id member.NodeID, since member.Time) {
+	m := meeting{id: id, since: since, at: now.Add(meetingDelay)}
+	switch i := slices.IndexFunc(ab.meetings, func(m meeting) bool { return m.id == id }); {
+	case i >= 0:
+		m.since = min(since, ab.meetings[i].since)
+		ab.meetings[i] = m
+	case len(ab.meetings) < meetingsMax:
+		ab.meetings = append(ab.meetings, m)
+	default:
+		ab.meetings[draw.Below(ab.cfg.Rand, meetingsMax)] = m
+	}
+}
+
+// next returns a meeting that is due; false if there is none.
+func (ab *absences) next(now member.Time) (meeting, bool) {
+	i := slices.IndexFunc(ab.meetings, func(m meeting) bool { return now >= m.at })
+	if i < 0 {
+		return meeting{}, false
+	}
+	m := ab.meetings[i]
+	if m.repeated {
+		ab.meetings = slices.Delete(ab.meetings, i, i+1)
 	} else {
-		ab.back[draw.Below(ab.cfg.Rand, backMax)] = id
+		ab.meetings[i].at, ab.meetings[i].repeated = now.Add(meetingRepeat), true
 	}
+	return m, true
 }
 
-// tick asks one of the members that are back, if it is time to.
-func (ab *absences) tick(now member.Time) {
-	if ab.asks == 0 || now < ab.askAt {
-		return
-	}
-	if p := ab.livePeer(ab.back[draw.Below(ab.cfg.Rand, len(ab.back))]); p != nil {
-		ab.links.tell(ab.links.linkTo(*p), ab.links.msg.digest.begin().message(wire.Heard{Ask: true}))
-	}
-	ab.asks--
-	ab.askAt = now.Add(askEvery)
-}
-
-// due returns when to call tick.
+// due returns when the next meeting is due.
 func (ab *absences) due() member.Time {
-	if ab.asks == 0 {
-		return member.Never
+	at := member.Never
+	for i := range ab.meetings {
+		at = min(at, ab.meetings[i].at)
 	}
-	return ab.askAt
+	return at
 }
-
-// countMissed lets this node count broadcasts as missed that no member keeps any more.
-func (ab *absences) countMissed(now member.Time) { ab.until = now.Add(absenceMatters) }
 
 // forget is [Machine.Forget].
 func (ab *absences) forget(id member.NodeID) { delete(ab.absent, id) }
@@ -130,16 +153,18 @@ func (ab *absences) forget(id member.NodeID) { delete(ab.absent, id) }
 func (ab *absences) wasAway(now member.Time) bool { return now < ab.until }
 
 // absentSince returns the time from which on a peer may lack broadcasts that are no longer kept;
-// false if it was not away lately. If this node itself was cut off, any peer may lack some,
+// [member.Never] if it was not away lately. If this node itself was cut off, any peer may lack some,
 // since members that have started on the other side were never reported lost here.
-func (ab *absences) absentSince(now member.Time, id member.NodeID) (member.Time, bool) {
+func (ab *absences) absentSince(now member.Time, id member.NodeID) member.Time {
 	a, lost := ab.absent[id]
-	if lost && now >= a.until {
+	switch {
+	case lost && now < a.until:
+		return a.since
+	case lost:
 		delete(ab.absent, id)
-		lost = false
 	}
-	if !lost {
-		return ab.since, ab.wasAway(now)
+	if ab.wasAway(now) {
+		return ab.since
 	}
-	return a.since, true
+	return member.Never
 }

@@ -12,9 +12,12 @@ import (
 // Lost takes note that a member was declared dead.
 func (m *Machine) Lost(now member.Time, id member.NodeID) { m.away.lost(now, id) }
 
-// Returned takes note that a member has refuted that it is suspect or dead. If it was declared
-// dead, this node may have been the one that was cut off.
-func (m *Machine) Returned(now member.Time, id member.NodeID) { m.away.returned(now, id) }
+// Arrived takes note that a member is live in an epoch: it has joined or restarted, or has refuted
+// that it is suspect or dead. former is the epoch in which this node knew it before; 0 if there is
+// none.
+func (m *Machine) Arrived(now member.Time, id member.NodeID, former, epoch member.Epoch) {
+	m.digests.arrived(now, id, former, epoch)
+}
 
 // Woke takes note that this node did not run for some time.
 func (m *Machine) Woke(now member.Time, elapsed time.Duration) { m.away.woke(now, elapsed) }
@@ -66,28 +69,21 @@ func (m *Machine) AppendHeard(b []byte, ask bool) []byte { return m.digests.appe
 // other members have and it lacks.
 func (m *Machine) Joined(now member.Time, contact member.NodeID) { m.digests.joined(now, contact) }
 
-// Root returns a hash of all broadcasts that were heard. It returns false if no broadcasts are
-// kept, so that pings need not carry it.
+// Root returns a hash of all broadcasts that were heard. It returns false if there is nothing
+// to compare, so that pings need not carry it.
 func (m *Machine) Root() (uint64, bool) { return m.digests.root() }
 
-// AppendHeardBefore appends which broadcasts of other members were heard, for [Config.Heard] when
+// AppendHeardBefore appends which broadcasts were heard, for [Config.Heard] when
 // this node starts again.
 func (m *Machine) AppendHeardBefore(b []byte) []byte { return m.digests.appendHeardBefore(b) }
 
 // Forget takes note that a member is no longer in the member table. The machine still remembers
-// which of its broadcasts have come, until forgottenMax others were forgotten after it. The member may
-// come back in the same epoch: a full table may forget one that is only away, and an old packet
-// may list one again.
+// which of its broadcasts have come. The member may come back in the same epoch: a full table may
+// forget one that is only away, and an old packet may list one again.
 func (m *Machine) Forget(now member.Time, id member.NodeID) {
 	m.away.forget(id)
 	m.directs.forget(id)
 	m.heard.forget(now, id)
-}
-
-// EpochBegan takes note that a member is in an epoch. former is the one in which this node knew it before; 0
-// if there is none.
-func (m *Machine) EpochBegan(now member.Time, id member.NodeID, former, epoch member.Epoch) {
-	m.heard.onEpoch(now, id, former, epoch)
 }
 
 // EndQuery ends a query of this node before its timeout.

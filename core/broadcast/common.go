@@ -11,12 +11,11 @@ import (
 // common is what every part of a [Machine] knows: the configuration, the time of the last call,
 // and the counters.
 type common struct {
-	cfg     Config
-	started member.Time
-	now     member.Time // as of the last call
-	stats   Stats
-	drops   [dropEnd]uint64
-	topics  topics
+	cfg    Config
+	now    member.Time // as of the last call
+	stats  Stats
+	drops  [dropEnd]uint64
+	topics topics
 
 	stranger member.NodeID // origin of a message that was refused because the origin's record is missing; see [Machine.Stranger]
 

@@ -21,7 +21,7 @@ func (in *intake) accept(now member.Time, b *broadcast) {
 	b.ordered = c.Ordered
 	o.mark(b.seq)
 	in.digests.announce(now, o)
-	in.repairs.got(now, o)
+	in.repairs.got(now, o, b.seq)
 	switch {
 	case !b.ordered:
 		in.deliverContent(now, b, &c)
@@ -115,6 +115,9 @@ func (in *intake) giveUp(now member.Time, o *origin, to uint64) {
 			in.evict(now, b)
 		}
 	}
+	if to > o.base {
+		o.cameAt = now
+	}
 	missed := uint64(0)
 	for o.base < to && len(o.above) > 0 {
 		heard := o.has(o.base + 1)
@@ -130,11 +133,18 @@ func (in *intake) giveUp(now member.Time, o *origin, to uint64) {
 		o.startAt(to)
 	}
 	o.raiseTop(o.base)
+	o.raiseFloor(to)
 	if missed > 0 {
 		in.miss(o, missed)
+		o.newsUntil = max(o.newsUntil, now.Add(lossNews))
 	}
 	in.advance(now, o)
 }
+
+// lossNews is how long a node tells others of broadcasts that it has missed, since they may have
+// missed them as well. It is enough for ten comparisons, each of which more than doubles the number
+// of members that know.
+const lossNews = 10 * exchangeEvery
 
 // miss reports how many broadcasts will never be delivered.
 func (in *intake) miss(o *origin, missed uint64) {
@@ -142,11 +152,10 @@ func (in *intake) miss(o *origin, missed uint64) {
 	in.cfg.Out.Report(effect.Event{Kind: effect.MessageMissed, ID: o.id, Epoch: o.epoch, Count: int(min(missed, 1<<31-1))})
 }
 
-// excuse must be called before the first broadcast of an origin is marked. If this node has started
-// less than Timing.Window ago, broadcasts up to a number do not count as missed, since they were
-// published before.
+// excuse takes note that broadcasts up to a number were published before this node joined, and do
+// not count as missed. It does so only while this node is new, and has none of the origin.
 func (in *intake) excuse(now member.Time, o *origin, upTo uint64) {
-	if o.top == 0 && now.Sub(in.started) < in.cfg.Timing.Window {
-		o.excused = upTo
+	if o.base == 0 && len(o.above) == 0 && in.digests.isNew(now) {
+		o.excused = max(o.excused, upTo)
 	}
 }

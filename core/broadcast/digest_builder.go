@@ -44,7 +44,12 @@ func (d *digestBuilder) add(o *origin) {
 // addLast adds an origin of which all broadcasts up to a number were heard or given up, and none
 // is kept.
 func (d *digestBuilder) addLast(id member.NodeID, epoch member.Epoch, last uint64) {
-	d.entries = wire.AppendHeardEntry(d.entries, &wire.HeardEntry{Origin: id, Epoch: epoch, Floor: last, Base: last}, 0)
+	d.addEntry(&wire.HeardEntry{Origin: id, Epoch: epoch, Floor: last, Base: last})
+}
+
+// addEntry adds an entry without runs.
+func (d *digestBuilder) addEntry(e *wire.HeardEntry) {
+	d.entries = wire.AppendHeardEntry(d.entries, e, 0)
 }
 
 // message returns the message with the entries so far. flags has its other fields. The message is

@@ -15,6 +15,9 @@ const (
 	// exchangeSettle is how long a comparison waits after the last new broadcast.
 	exchangeEvery  = time.Second
 	exchangeSettle = 300 * time.Millisecond
+	// newFor is how long a node counts as new after it has first met a member. It is as long as a
+	// join may take. What a new node hears of broadcasts that are no longer kept is history.
+	newFor = 10 * time.Second
 )
 
 // digests tells peers which broadcasts this node has heard, and compares their digests with that.
@@ -34,6 +37,10 @@ type digests struct {
 	informed     bool // this node has joined, and a contact has told it which broadcasts were published before
 	recalled     bool // this node knows which broadcasts it had heard before it was restarted
 	lastExchange member.Time
+	met          member.Time // when this node first met a member; member.Never before that
+	// partial has the epoch of each member in Config.Heard, if an earlier release has written that;
+	// see mayHaveHeard.
+	partial map[member.NodeID]member.Epoch
 }
 
 // announce adds an origin to the next digest, since one of its broadcasts has come, or other
@@ -54,8 +61,32 @@ func (dg *digests) announce(now member.Time, o *origin) {
 // so that the origin is not added again for a relay that is still queued.
 func (dg *digests) withdraw(o *origin) { dg.news = without(dg.news, o) }
 
-// tick sends a digest of the origins with new broadcasts, if it is due.
+// isNew reports whether this node has only just come to the cluster, and knows nothing from before.
+func (dg *digests) isNew(now member.Time) bool {
+	return !dg.recalled && (dg.met == member.Never || now.Sub(dg.met) < newFor)
+}
+
+// arrived is [Machine.Arrived].
+func (dg *digests) arrived(now member.Time, id member.NodeID, former, epoch member.Epoch) {
+	if id == dg.cfg.ID {
+		return
+	}
+	dg.met = min(dg.met, now)
+	dg.heard.onEpoch(now, id, epoch)
+	dg.away.returned(now, id)
+	if former == 0 && len(dg.heard.origins)+len(dg.heard.ended) > 0 { // it may have been behind a partition all along
+		dg.away.mayMeet(now, id, ever)
+	}
+}
+
+// tick sends the digests that are due: those for members that have arrived, and one of the origins
+// with new broadcasts.
 func (dg *digests) tick(now member.Time) {
+	for m, due := dg.away.next(now); due; m, due = dg.away.next(now) {
+		if p := dg.livePeer(m.id); p != nil {
+			dg.tellAll(now, dg.links.linkTo(*p), m.since, true)
+		}
+	}
 	if now < dg.due {
 		return
 	}
@@ -80,20 +111,34 @@ func (dg *digests) tick(now member.Time) {
 func (dg *digests) addBaseline() {
 	d := dg.links.msg.digest.begin()
 	for _, o := range dg.heard.origins {
-		if !o.forgotten && (o.base > 0 || len(o.above) > 0) {
+		if o.base > 0 || len(o.above) > 0 {
 			d.add(o)
 		}
+	}
+	for i := range dg.heard.ended {
+		dg.addEnding(d, &dg.heard.ended[i])
 	}
 	if d.size() > 0 {
 		dg.cfg.Out.Add(d.message(wire.Heard{Baseline: true}))
 	}
 }
 
+// addEnding adds an epoch that has ended to a digest. Earlier releases give up at once what its
+// origin says it does not keep, in any epoch. So this node says that of its own epochs only when
+// others cannot keep their broadcasts any more.
+func (dg *digests) addEnding(d *digestBuilder, e *ending) {
+	entry := wire.HeardEntry{Origin: e.id, Epoch: e.epoch, Floor: e.last, Base: e.last}
+	if e.id == dg.cfg.ID && dg.now.Sub(e.cameAt) < dg.cfg.Timing.Window {
+		entry.Floor = 0
+	}
+	d.addEntry(&entry)
+}
+
 // appendHeard is [Machine.AppendHeard].
 func (dg *digests) appendHeard(b []byte, ask bool) []byte {
 	d := dg.links.msg.digest.begin()
 	for _, o := range dg.heard.origins {
-		if o.kept > 0 {
+		if o.recent(dg.now) {
 			d.add(o)
 		}
 	}
@@ -109,8 +154,9 @@ func (dg *digests) setJoining(joining bool) { dg.joining = joining }
 // joined is [Machine.Joined].
 func (dg *digests) joined(now member.Time, contact member.NodeID) {
 	if dg.recalled && !dg.informed {
-		dg.away.catchUp(now, contact) // it asks for what was published since this node has stopped
-		dg.heard.removeStrangers()
+		dg.away.wasAwaySince(now, now)
+		dg.away.meet(now, contact, ever) // it may not know the last broadcasts of this node
+		dg.heard.retireStrangers(now)
 	}
 	dg.informed = true
 }
@@ -119,7 +165,7 @@ func (dg *digests) joined(now member.Time, contact member.NodeID) {
 func (dg *digests) root() (uint64, bool) {
 	root, any := uint64(0), false
 	for _, o := range dg.heard.origins {
-		if o.kept > 0 {
+		if o.recent(dg.now) {
 			root ^= wire.HashHeard(o.id, o.epoch, o.base, o.first, o.above)
 			any = true
 		}
@@ -140,13 +186,12 @@ func (dg *digests) onRoot(now member.Time, l *link, r *wire.HeardRoot) {
 		return // broadcasts are still on their way
 	}
 	dg.lastExchange = now
-	dg.tellAll(now, l, true)
+	dg.tellAll(now, l, dg.away.absentSince(now, l.peer.ID), true)
 }
 
-// tellAll sends a peer a digest of all origins of which broadcasts are kept. A peer that was away
-// also gets the last numbers of other origins, and of epochs that have ended since.
-func (dg *digests) tellAll(now member.Time, l *link, ask bool) {
-	since, away := dg.away.absentSince(now, l.peer.ID)
+// tellAll sends a peer a digest of all recent origins, and the last numbers of all other origins
+// and ended epochs of which this node has learnt something after a time.
+func (dg *digests) tellAll(now member.Time, l *link, since member.Time, ask bool) {
 	d := dg.links.msg.digest.begin()
 	send := func(ask bool) {
 		dg.links.tell(l, d.message(wire.Heard{Ask: ask}))
@@ -159,15 +204,15 @@ func (dg *digests) tellAll(now member.Time, l *link, ask bool) {
 		}
 	}
 	for _, o := range dg.heard.origins {
-		if o.kept > 0 || away && o.cameAt > since {
+		if o.recent(now) || o.top > 0 && o.cameAt > since {
 			makeRoom()
 			d.add(o)
 		}
 	}
-	for i := 0; away && i < len(dg.heard.ended.list); i++ {
-		if e := &dg.heard.ended.list[i]; e.cameAt > since {
+	for i := 0; since != member.Never && i < len(dg.heard.ended); i++ {
+		if e := &dg.heard.ended[i]; e.cameAt > since {
 			makeRoom()
-			d.addLast(e.id, e.epoch, e.last)
+			dg.addEnding(d, e)
 		}
 	}
 	send(ask)
@@ -180,14 +225,18 @@ func (dg *digests) onHeard(now member.Time, l *link, h *wire.Heard) {
 		dg.drops[dropBaseline]++
 		return
 	}
-	if h.Baseline && dg.recalled {
-		dg.away.countMissed(now)
-	}
+	awaitsBaseline := !dg.informed && dg.isNew(now)
 	for e := (wire.HeardEntry{}); h.Next(&e); {
-		o := dg.heard.originOf(now, e.Origin, e.Epoch)
-		switch {
-		case o == nil || o.id == dg.cfg.ID:
-		case h.Baseline && !dg.informed && !dg.recalled:
+		if e.Origin == dg.cfg.ID {
+			dg.heard.listedOwn(now, &e)
+			continue
+		}
+		if _, known := dg.epochOf(e.Origin); !known && awaitsBaseline && dg.joining && !h.Baseline {
+			continue // the record is on its way, and the baseline with it
+		}
+		switch o := dg.heard.listed(now, &e); {
+		case o == nil:
+		case h.Baseline && awaitsBaseline || dg.mayHaveHeard(now, &e):
 			dg.takeBaseline(now, o, &e)
 		default:
 			dg.compare(now, l, o, &e)
@@ -196,7 +245,7 @@ func (dg *digests) onHeard(now member.Time, l *link, h *wire.Heard) {
 	if h.Ask {
 		// lastExchange stays, since the peer asked: this node may still have to ask another
 		// one. If the peer joined lately, it keeps fewer broadcasts than others do.
-		dg.tellAll(now, l, false)
+		dg.tellAll(now, l, dg.away.absentSince(now, l.peer.ID), false)
 	}
 }
 
@@ -207,34 +256,22 @@ func (dg *digests) takeBaseline(now member.Time, o *origin, e *wire.HeardEntry) 
 		return // this node has broadcasts of the origin already
 	}
 	o.startWith(e, now)
-	if !o.complete() {
-		dg.repairs.expect(now, o, o.top)
-	}
+	dg.repairs.end(o)
+	dg.repairs.expect(now, o, o.top)
 }
 
 // compare finds the broadcasts that a peer has and this node lacks, and remembers the peer as a
 // source.
 func (dg *digests) compare(now member.Time, l *link, o *origin, e *wire.HeardEntry) {
-	if e.Origin == l.peer.ID {
-		// The origin no longer keeps these broadcasts, and others drop them as early. A peer that
-		// is not the origin may lack them only because it joined later.
-		dg.intake.excuse(now, o, e.Floor)
-		if e.Floor > o.base {
-			dg.intake.giveUp(now, o, e.Floor)
-		}
-	}
-	from := max(o.base, e.Floor)
-	if dg.away.wasAway(now) { // broadcasts that the peer no longer keeps were missed
-		from = o.base
-		if e.Floor > o.base+aheadMax {
-			dg.intake.giveUp(now, o, e.Floor)
-		}
+	dg.intake.excuse(now, o, e.Floor)
+	// What the origin no longer keeps, others drop as early. Any other peer may lack broadcasts only
+	// because it joined later.
+	present := dg.heard.index[o.id] == o
+	if e.Floor > o.base && present && e.Origin == l.peer.ID || e.Floor > o.base+aheadMax {
+		dg.intake.giveUp(now, o, e.Floor)
 	}
 	top := e.Base
-	hole := false
-	if run, ok := o.nextHole(from, e.Base); ok && run.After < e.Base {
-		hole = true
-	}
+	_, hole := o.nextHole(o.base, e.Base)
 	for run := (wire.Run{}); e.Above.Next(&run); {
 		if _, ok := o.nextHole(max(run.After, o.base), run.To); ok {
 			hole = true
@@ -246,9 +283,5 @@ func (dg *digests) compare(now member.Time, l *link, o *origin, e *wire.HeardEnt
 	}
 	top = min(top, o.base+aheadMax)
 	o.raiseTop(top)
-	dropped := uint64(0)
-	if dg.away.wasAway(now) {
-		dropped = e.Floor
-	}
-	dg.repairs.offered(now, o, ad{l, e.Floor, top}, dropped)
+	dg.repairs.offered(now, o, ad{l, e.Floor, top})
 }

@@ -10,11 +10,12 @@
 // was given up, and a bitmap of the broadcasts above it. So it recognises every duplicate, and its
 // memory grows with the number of origins and not of broadcasts.
 //
-// A broadcast is accepted if its epoch is that of its origin's signed record. For a while after its
-// origin has restarted, broadcasts of earlier epochs that this node may have missed are accepted as
-// well (past.go). Broadcasts themselves are not signed. Sessions between members are authenticated,
-// so only a member can forge the broadcasts of another; docs/divergence.md says why that is
-// accepted.
+// A broadcast is accepted if its epoch is that of its origin's signed record, or an earlier one that
+// this node has known or that a digest lists (past.go). Every broadcast that a digest lists is
+// delivered or reported as missed, unless it was published before this node joined.
+//
+// Broadcasts themselves are not signed. Sessions between members are authenticated, so only a
+// member can forge the broadcasts of another; docs/divergence.md says why that is accepted.
 //
 // # Parts
 //
@@ -33,10 +34,10 @@
 //	intake    takes in broadcasts: joins their chunks, keeps them in the        intake.go, chunks.go,
 //	          window, delivers them                                             delivery.go
 //	heard     which broadcasts have come, by origin and epoch                   origin.go, heard.go,
-//	                                                                            past.go
+//	                                                                            past.go, endings.go
 //	repairs   which broadcasts are missing; pulls for them, and answers to      holes.go, repair.go,
 //	          the pulls of others                                               pull_answers.go
-//	absences  members that were away, or that can tell what was missed          absence.go
+//	absences  members that were away or are new, and when to tell them          absence.go
 //	digests   what was heard, sent to peers and compared with their digests     digests.go,
 //	          or read again after a restart                                     digest_builder.go,
 //	                                                                            heard_before.go

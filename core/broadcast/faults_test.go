@@ -582,31 +582,43 @@ func TestANewEpochCountsAnew(t *testing.T) {
 		}
 		other.checkInvariants(t)
 		other.Forget(w.now, n.id)
-		if len(other.window.broadcasts) != 0 {
-			t.Errorf("node %d keeps %d broadcasts of a forgotten member", other.n, len(other.window.broadcasts))
+		w.after(other)
+	}
+	w.runFor(3 * time.Minute)
+	for _, other := range w.nodes[1:] {
+		if s := other.Stats(); s.Window != 0 || s.Origins != 0 {
+			t.Errorf("node %d keeps %d broadcasts and %d origins of a forgotten member", other.n, s.Window, s.Origins)
 		}
 	}
 }
 
-// A node remembers which broadcasts it received from up to forgottenMax forgotten members.
+// A node remembers which broadcasts it received in up to endingsMax ended epochs: those that began last.
 func TestTheForgottenAreBounded(t *testing.T) {
+	const members = endingsMax + 10
 	w := newWorld(t, 1, 1)
 	n := w.nodes[0]
-	n.cfg.Members = viewOf(forgottenMax + 10)
-	for i := range forgottenMax + 10 {
-		if i != n.n {
-			n.heard.originOf(w.now, idOf(i), 1).startAt(7)
-			n.Forget(w.now, idOf(i))
-		}
+	n.view.epochs = map[member.NodeID]member.Epoch{}
+	for i := members; i > 0; i-- {
+		n.view.epochs[idOf(i)] = member.Epoch(i)
+		n.heard.originOf(w.now, idOf(i), member.Epoch(i)).startAt(7)
+		n.Forget(w.now, idOf(i))
 	}
-	if len(n.heard.forgotten) != forgottenMax || len(n.heard.origins) != forgottenMax || len(n.heard.index) != forgottenMax {
-		t.Errorf("%d gone, %d origins, %d in the index", len(n.heard.forgotten), len(n.heard.origins), len(n.heard.index))
+	if len(n.heard.pasts) != pastsMax || len(n.heard.origins) != pastsMax || len(n.heard.index) != 0 {
+		t.Errorf("%d pasts, %d origins, %d in the index", len(n.heard.pasts), len(n.heard.origins), len(n.heard.index))
 	}
-	if o := n.heard.originOf(w.now, idOf(forgottenMax), 1); o.base != 7 {
+	w.after(n)
+	w.runFor(3 * time.Minute)
+	if len(n.heard.ended) != endingsMax || len(n.heard.origins) != 0 {
+		t.Errorf("%d endings and %d origins", len(n.heard.ended), len(n.heard.origins))
+	}
+	if o := n.heard.listed(w.now, &wire.HeardEntry{Origin: idOf(members + 1), Epoch: 10, Floor: 7, Base: 7}); o != nil {
+		t.Error("an epoch that may have been dropped is taken for news")
+	}
+	if o := n.heard.originOf(w.now, idOf(11), 11); o.base != 7 {
 		t.Errorf("a member that is back begins at %d", o.base)
 	}
-	if o := n.heard.originOf(w.now, idOf(1), 1); o.base != 0 {
-		t.Errorf("the member that was forgotten first is known up to %d", o.base)
+	if o := n.heard.originOf(w.now, idOf(10), 10); o.base != 0 {
+		t.Errorf("the epoch that was dropped is known up to %d", o.base)
 	}
 }
 
@@ -627,8 +639,8 @@ func TestBroadcastsOfAForgottenMemberAreNotDeliveredAgain(t *testing.T) {
 		t.Errorf("the other node got %v, want [1 2 3]", got)
 	}
 	other.checkInvariants(t)
-	if len(other.heard.forgotten) != 0 || len(other.heard.origins) != 1 {
-		t.Errorf("%d of %d origins are marked as forgotten after the member came back", len(other.heard.forgotten), len(other.heard.origins))
+	if len(other.heard.pasts) != 0 || len(other.heard.origins) != 1 {
+		t.Errorf("%d of %d origins are pasts after the member came back", len(other.heard.pasts), len(other.heard.origins))
 	}
 }
 

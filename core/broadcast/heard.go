@@ -7,102 +7,120 @@ import (
 	"github.com/hearsay-gossip/hearsay/wire"
 )
 
-// heard knows which broadcasts have come, by origin and epoch.
+// heard knows which broadcasts have come, by origin and epoch. Each epoch of a node is in at most
+// one of index, pasts and ended.
 type heard struct {
 	*common
 	intake *intake
 
-	origins   []*origin                 // in order of arrival, those of earlier epochs included
-	index     map[member.NodeID]*origin // those of the present epochs
-	forgotten []*origin                 // origins that are no longer in the member table, the oldest first
-	pasts     []*past                   // broadcasts of earlier epochs
-	ended     endings
+	origins []*origin                 // those of index and pasts, in order of arrival
+	index   map[member.NodeID]*origin // members in their present epochs
+	pasts   map[life]*origin          // other epochs whose broadcasts may still be kept somewhere (past.go)
+	pastDue member.Time               // when to look for pasts that can end
+	ended   endings
 }
 
 // originOf returns what was heard from a member in an epoch. It returns nil, and counts a drop,
-// if the member is unknown, or the epoch is neither its present one nor in its [past].
+// if the member is unknown, or the epoch is neither its present one nor one of its pasts.
 func (h *heard) originOf(now member.Time, id member.NodeID, epoch member.Epoch) *origin {
-	o := h.index[id]
-	version := h.cfg.Members.Version()
-	if o != nil && o.epoch == epoch && o.checked == version && !o.forgotten {
+	if o := h.present(now, id, epoch); o != nil {
 		return o
 	}
 	present, known := h.epochOf(id)
-	if known && o != nil && o.epoch < present && !o.forgotten {
-		h.retire(now, o)
-		o = nil
-	}
+	o := h.pasts[life{epoch, id}]
 	switch {
 	case !known:
 		h.drops[dropUnknownOrigin]++
 		return nil
-	case present != epoch:
-		former := h.former(id, epoch, present)
-		if former == nil {
-			h.drops[dropOtherEpoch]++
-		}
-		return former
-	case o != nil && o.epoch != epoch:
-		h.intake.clear(now, o)
-		o = h.renew(o, epoch)
-	case o == nil:
-		o = h.begin(id, epoch)
+	case o == nil || epoch > present:
+		h.drops[dropOtherEpoch]++
+		return nil
 	}
-	if o.forgotten { // the member is back in the same epoch
-		h.recall(o)
+	o.overtaken = h.index[id] != nil && h.index[id].orderedSeen
+	return o
+}
+
+// present returns the origin of a member if the member's record has the given epoch; otherwise nil.
+func (h *heard) present(now member.Time, id member.NodeID, epoch member.Epoch) *origin {
+	o := h.index[id]
+	version := h.cfg.Members.Version()
+	if o != nil && o.epoch == epoch && o.checked == version {
+		return o
+	}
+	present, known := h.epochOf(id)
+	if o != nil && (!known || o.epoch != present) {
+		h.retire(now, o)
+		o = nil
+	}
+	if !known || present != epoch {
+		return nil
+	}
+	if o == nil {
+		o = h.take(life{epoch, id})
+		h.index[id] = o
 	}
 	o.checked = version
 	return o
 }
 
-// begin adds a new origin.
-func (h *heard) begin(id member.NodeID, epoch member.Epoch) *origin {
-	o := &origin{id: id, epoch: epoch}
-	h.index[id] = o
+// take returns the origin of an epoch that is not in the index, with all that is remembered of it.
+// The caller puts it into the index or the pasts.
+func (h *heard) take(l life) *origin {
+	if o := h.pasts[l]; o != nil {
+		delete(h.pasts, l)
+		o.overtaken = false
+		return o
+	}
+	o := &origin{id: l.id, epoch: l.epoch}
+	if e, found := h.ended.remove(l); found {
+		o.startWith(&wire.HeardEntry{Base: e.last}, e.cameAt)
+	}
 	h.origins = append(h.origins, o)
 	return o
 }
 
-// renew replaces an origin whose epoch has ended by a new one. The old origin stays with its
-// epoch, since broadcasts that are queued for peers may still refer to it.
-func (h *heard) renew(old *origin, epoch member.Epoch) *origin {
-	o := &origin{id: old.id, epoch: epoch}
-	h.index[o.id] = o
-	h.origins[slices.Index(h.origins, old)] = o
-	h.forgotten = without(h.forgotten, old)
+// listed returns the origin of an entry of a digest. Unlike a broadcast, an entry needs no record of
+// its origin, since a loss must be reported even if the record never comes. listed returns nil if
+// the entry has no news of an epoch that has ended, or if there is no room.
+func (h *heard) listed(now member.Time, e *wire.HeardEntry) *origin {
+	if o := h.present(now, e.Origin, e.Epoch); o != nil {
+		return o
+	}
+	l := life{e.Epoch, e.Origin}
+	if o := h.pasts[l]; o != nil {
+		return o
+	}
+	if h.ended.covers(e) || len(h.pasts) >= pastsMax {
+		return nil
+	}
+	o := h.take(l)
+	h.addPast(now, o)
 	return o
 }
 
-// forgottenMax bounds the origins that are remembered after they have left the member table, at some
-// 200 B each.
-const forgottenMax = 1024
+// listedOwn remembers the last number of an earlier epoch of this node, from an entry of a digest.
+// This node may be the only one left to tell others of it.
+func (h *heard) listedOwn(now member.Time, e *wire.HeardEntry) {
+	l := life{e.Epoch, e.Origin}
+	if e.Epoch >= h.cfg.Epoch || h.pasts[l] != nil || h.ended.covers(e) {
+		return
+	}
+	h.ended.remove(l)
+	h.ended.add(ending{l, topOf(e), now})
+}
 
 // forget is [Machine.Forget].
 func (h *heard) forget(now member.Time, id member.NodeID) {
-	h.endPasts(now, func(p *past) bool { return p.id == id })
-	o := h.index[id]
-	if o == nil || o.forgotten {
-		return
-	}
-	h.intake.clear(now, o)
-	o.forget()
-	h.forgotten = append(h.forgotten, o)
-	if len(h.forgotten) > forgottenMax {
-		h.remove(h.forgotten[0])
+	if o := h.index[id]; o != nil {
+		h.retire(now, o)
 	}
 }
 
-// recall takes note that a member that was forgotten is back in the same epoch.
-func (h *heard) recall(o *origin) {
-	o.forgotten = false
-	h.forgotten = without(h.forgotten, o)
-}
-
-// remove removes an origin of which no broadcasts are kept.
-func (h *heard) remove(o *origin) {
-	delete(h.index, o.id)
-	h.origins = without(h.origins, o)
-	h.forgotten = without(h.forgotten, o)
+// onEpoch takes note that a member is in an epoch.
+func (h *heard) onEpoch(now member.Time, id member.NodeID, epoch member.Epoch) {
+	if o := h.index[id]; o != nil && o.epoch != epoch {
+		h.retire(now, o)
+	}
 }
 
 func without[T comparable](list []T, x T) []T {
@@ -110,27 +128,4 @@ func without[T comparable](list []T, x T) []T {
 		return slices.Delete(list, i, i+1)
 	}
 	return list
-}
-
-// restore marks the broadcasts of an origin as heard that this node had heard before it was
-// restarted.
-func (h *heard) restore(e *wire.HeardEntry) {
-	if e.Origin == h.cfg.ID || h.index[e.Origin] != nil {
-		return
-	}
-	h.begin(e.Origin, e.Epoch).startWith(e, 0)
-}
-
-// removeStrangers removes the origins that are not in the member table. It is only called before
-// any of their broadcasts are kept.
-func (h *heard) removeStrangers() {
-	var strangers []*origin
-	for _, o := range h.origins {
-		if _, known := h.epochOf(o.id); !known {
-			strangers = append(strangers, o)
-		}
-	}
-	for _, o := range strangers {
-		h.remove(o)
-	}
 }

@@ -35,28 +35,31 @@ func (rp *repairs) expect(now member.Time, o *origin, top uint64) {
 }
 
 // offered takes note that a peer has missing broadcasts of an origin, and no longer keeps those up to
-// dropped.
-func (rp *repairs) offered(now member.Time, o *origin, a ad, dropped uint64) {
+// its floor.
+func (rp *repairs) offered(now member.Time, o *origin, a ad) {
 	rp.expect(now, o, a.top)
 	r := o.repair
 	if r == nil {
 		return
 	}
 	r.advertise(now, a)
-	if dropped > o.base {
-		r.noLongerKept(now, dropped)
+	if a.floor > o.base {
+		r.noLongerKept(now, a.floor)
 	}
 	rp.due = min(rp.due, r.due)
 }
 
 // got takes note that a broadcast has come. If it was the last one that a pull asked for, and more
 // broadcasts of the origin are missing, the next pull is due at once.
-func (rp *repairs) got(now member.Time, o *origin) {
+func (rp *repairs) got(now member.Time, o *origin, seq uint64) {
 	r := o.repair
 	if r == nil {
 		return
 	}
 	r.tries = 0
+	if seq <= r.dropped { // another peer still keeps them
+		r.dropAt = now.Add(dropPatience)
+	}
 	if r.asked > 0 {
 		if r.asked--; r.asked == 0 {
 			r.retry, r.due = now, now

@@ -73,6 +73,7 @@ func (in *intake) keep(now member.Time, o *origin, seq uint64, size int) *broadc
 // makeRoom evicts broadcasts until size more bytes of an origin fit into the window.
 func (in *intake) makeRoom(now member.Time, o *origin, size int) {
 	for b := in.window.victim(o, size); b != nil; b = in.window.victim(o, size) {
+		b.origin.newsUntil = max(b.origin.newsUntil, b.born.Add(in.cfg.Timing.Window))
 		in.evict(now, b)
 	}
 }
@@ -100,10 +101,8 @@ func (in *intake) expire(now member.Time) {
 	in.window.shrink()
 }
 
-// clear drops all broadcasts of an origin whose epoch has ended. Ordered broadcasts that wait for
-// earlier ones are delivered first, since the earlier ones will not come any more.
+// clear drops all broadcasts of an origin whose epoch has ended.
 func (in *intake) clear(now member.Time, o *origin) {
-	in.deliverHeld(now, o)
 	for o.oldest != nil {
 		in.evict(now, o.oldest)
 	}

@@ -45,7 +45,7 @@ type inbound struct {
 // Config.Rand before there is something to send.
 func New(now member.Time, cfg Config) *Machine {
 	cfg.setDefaults()
-	m := &Machine{common: common{cfg: cfg, started: now, now: now}}
+	m := &Machine{common: common{cfg: cfg, now: now}}
 	s := &m.common
 	m.window = window{common: s}
 	m.links = links{common: s, window: &m.window, flushAt: member.Never, laneDue: member.Never}
@@ -53,17 +53,17 @@ func New(now member.Time, cfg Config) *Machine {
 	m.directs = directs{common: s, links: &m.links, idleAt: member.Never}
 	m.queries = queries{common: s, links: &m.links}
 	m.intake = intake{common: s, window: &m.window, queries: &m.queries, digests: &m.digests, repairs: &m.repairs}
-	m.heard = heard{common: s, intake: &m.intake, index: make(map[member.NodeID]*origin)}
+	m.heard = heard{common: s, intake: &m.intake, index: make(map[member.NodeID]*origin), pastDue: member.Never}
 	m.repairs = repairs{
 		common: s, links: &m.links, window: &m.window, intake: &m.intake, heard: &m.heard, due: member.Never, chunksDue: member.Never,
 	}
-	m.away = absences{common: s, links: &m.links}
+	m.away = absences{common: s}
 	m.digests = digests{
 		common: s, links: &m.links, intake: &m.intake, heard: &m.heard, repairs: &m.repairs, away: &m.away,
-		due: member.Never, lastExchange: now,
+		due: member.Never, lastExchange: now, met: member.Never,
 	}
 	m.tree = tree{common: s, links: &m.links, receipts: &m.receipts, directs: &m.directs, digests: &m.digests}
-	m.digests.restore(cfg.Heard)
+	m.digests.restore(now, cfg.Heard)
 	return m
 }
 
@@ -71,7 +71,7 @@ func New(now member.Time, cfg Config) *Machine {
 // past while there is something to send. The driver should first hand in what else has arrived
 // and then call Tick, so that all of it shares packets.
 func (m *Machine) Deadline() member.Time {
-	return min(m.links.flushAt, m.links.laneDue, m.directs.idleAt, m.window.due(), m.heard.pastsEnd(),
+	return min(m.links.flushAt, m.links.laneDue, m.directs.idleAt, m.window.due(), m.heard.pastDue,
 		m.repairs.due, m.repairs.chunksDue, m.away.due(), m.digests.due)
 }
 
@@ -80,7 +80,6 @@ func (m *Machine) Tick(now member.Time) {
 	m.now = now
 	m.intake.expire(now)
 	m.heard.tickPasts(now)
-	m.away.tick(now)
 	m.queries.expire(now)
 	m.tree.tickLanes(now)
 	m.repairs.tick(now)

@@ -21,7 +21,7 @@ type origin struct {
 	above  []uint64
 	top    uint64      // highest number known to exist; >= base
 	floor  uint64      // no broadcast up to this number is kept
-	cameAt member.Time // when the last broadcast came (intake)
+	cameAt member.Time // when the last broadcast came or was given up (intake)
 
 	// kept is the number of its broadcasts in the window, unfinished ones included. They are linked
 	// from the oldest to the newest, in the order in which they came, and bytes is their total size
@@ -30,17 +30,21 @@ type origin struct {
 	oldest, newest *broadcast
 	held           int // complete ordered broadcasts that wait for earlier ones (intake)
 
+	// newsUntil is the time until which digests list the origin even if none of its broadcasts is
+	// kept (intake).
+	newsUntil member.Time
+
 	// excused is the last number that was published before this node joined. Broadcasts up to it do
 	// not count as missed (intake).
 	excused     uint64
 	orderedSeen bool // an ordered broadcast was delivered (intake)
 	overtaken   bool // an ordered broadcast of a later epoch was delivered, so it is too late for those of this one (heard)
 
-	checked   uint64  // version of the members at which epoch was checked (heard)
-	forgotten bool    // no longer in the member table; in heard.forgotten (heard)
-	announced bool    // in digests.news (digests)
-	source    *link   // the peer that sent one of its broadcasts last
-	repair    *repair // which broadcasts are missing; nil if none are (repairs)
+	checked   uint64      // version of the members at which epoch was checked (heard)
+	pastUntil member.Time // if it is a past: the earliest time at which it ends (heard)
+	announced bool        // in digests.news (digests)
+	source    *link       // the peer that sent one of its broadcasts last
+	repair    *repair     // which broadcasts are missing; nil if none are (repairs)
 }
 
 // aheadMax is how far above the base a broadcast is accepted. The bitmap then takes 8 KiB, which is
@@ -63,10 +67,17 @@ func (o *origin) raiseTop(seq uint64) { o.top = max(o.top, seq) }
 // cameFrom takes note that a peer has sent a broadcast.
 func (o *origin) cameFrom(l *link) { o.source = l }
 
-// forget takes note that the member is no longer in the member table. None of its broadcasts is kept.
-func (o *origin) forget() {
-	o.source, o.announced, o.held = nil, false, 0
-	o.forgotten, o.checked = true, 0
+// recent reports whether digests and the root list the origin: some of its broadcasts are kept, or
+// other members may not know yet that they have missed some.
+func (o *origin) recent(now member.Time) bool { return o.kept > 0 || now < o.newsUntil }
+
+// raiseFloor takes note that no broadcasts up to a number will come any more. The floor rises to
+// that number, or to the first broadcast that is kept.
+func (o *origin) raiseFloor(to uint64) {
+	for b := o.oldest; b != nil && to > o.floor; b = b.next {
+		to = min(to, b.seq-1)
+	}
+	o.floor = max(o.floor, to)
 }
 
 // mark notes that a broadcast has come. It must be above the base and at most aheadMax ahead.

@@ -1,8 +1,10 @@
 package broadcast
 
 import (
+	"slices"
 	"time"
 
+	"github.com/hearsay-gossip/hearsay/core/effect"
 	"github.com/hearsay-gossip/hearsay/member"
 	"github.com/hearsay-gossip/hearsay/wire"
 )
@@ -108,8 +110,11 @@ func (rp *repairs) tickOrigin(now member.Time, o *origin) {
 		}
 	}
 	if r.dropped > 0 && now >= r.dropAt {
-		rp.intake.giveUp(now, o, r.dropped)
-		r.dropped = 0
+		r.dropAt = now.Add(dropPatience)
+		if !rp.mayStillCome(o) {
+			rp.intake.giveUp(now, o, r.dropped)
+			r.dropped = 0
+		}
 	}
 	if o.repair == nil {
 		return
@@ -134,6 +139,20 @@ func (rp *repairs) tickOrigin(now member.Time, o *origin) {
 	}
 }
 
+// mayStillCome reports whether it is worth waiting for broadcasts that a peer no longer keeps. So it
+// is if their origin is live, since it answers a pull with them or with its own floor. It is also
+// if another peer has offered them, and only the record of the origin is missing here.
+func (rp *repairs) mayStillCome(o *origin) bool {
+	r := o.repair
+	if r == nil {
+		return false
+	}
+	if epoch, known := rp.epochOf(o.id); known && epoch >= o.epoch {
+		return rp.liveOrigin(o) != nil
+	}
+	return slices.ContainsFunc(r.ads[:r.adCount], func(a ad) bool { return a.floor < min(a.top, r.dropped) })
+}
+
 // pull asks one peer for the missing broadcasts up to a number. It takes turns among the peers that
 // have advertised them, the origin, and the peer that sent the last broadcast of the origin.
 func (rp *repairs) pull(now member.Time, o *origin, ripe uint64) {
@@ -143,7 +162,7 @@ func (rp *repairs) pull(now member.Time, o *origin, ripe uint64) {
 	var last [2]ad
 	n := 0
 	longest := pullSeldom
-	if p := rp.livePeer(o.id); p != nil {
+	if p := rp.liveOrigin(o); p != nil {
 		last[n] = ad{rp.links.linkTo(*p), 0, ripe}
 		n++
 		longest = pullEvery
@@ -165,6 +184,15 @@ func (rp *repairs) pull(now member.Time, o *origin, ripe uint64) {
 		}
 	}
 	r.retry = now.Add(r.patience(rp.links.timeout(), longest))
+}
+
+// liveOrigin returns the member that has published the broadcasts of an origin; nil if it is not
+// live, or is in another epoch.
+func (rp *repairs) liveOrigin(o *origin) *effect.Contact {
+	if epoch, _ := rp.epochOf(o.id); epoch != o.epoch {
+		return nil
+	}
+	return rp.livePeer(o.id)
 }
 
 // patience returns how long to wait for the answer to a pull: one round trip at first, so that
@@ -240,7 +268,7 @@ func (rp *repairs) pullChunks(now member.Time, b *broadcast) {
 	if p.source != nil && rp.livePeer(p.source.peer.ID) != nil {
 		sources = append(sources, p.source)
 	}
-	if peer := rp.livePeer(o.id); peer != nil {
+	if peer := rp.liveOrigin(o); peer != nil {
 		sources = append(sources, rp.links.linkTo(*peer))
 	}
 	if r := o.repair; r != nil {

@@ -20,8 +20,8 @@ import (
 //	B3  after an ordered message nothing earlier of its origin is delivered
 //	B4  the memory for messages is bounded, and released in time
 //	B5  a receipt never counts more members than have the message, and never decreases
-//	B6  if the sender of a message goes on, each member that stays gets it or
-//	    reports it as missed
+//	B6  each member that stays gets a message or reports it as missed, if its sender
+//	    goes on or another member that stays has got it
 type Messages struct {
 	*Checker
 	limits  broadcast.Limits
@@ -58,17 +58,14 @@ type message struct {
 	reached int
 	live    int
 	done    bool
-	// members holds the life of each node that knew its origin's epoch when it was
-	// published, 0 for others.
-	members []int
 }
 
 // inbox holds the messages that a node has seen in its present life.
 type inbox struct {
 	life    int // 0: never ran
 	running bool
-	began   time.Duration
 	joined  time.Duration // when its first contact had answered; 0: it had none
+	met     time.Duration // when it first knew another member; 0: not yet
 	stood   bool          // its clock was stopped for a while, so its age is overestimated
 	got     map[messageID]struct{}
 	from    map[source]*record
@@ -79,7 +76,6 @@ type record struct {
 	count   uint64 // delivered
 	ordered uint64 // highest ordered
 	missed  uint64
-	met     time.Duration // since when it has known the origin without a break
 }
 
 // pending holds receipts that arrived before the number of their message was known.
@@ -99,9 +95,9 @@ func NewMessages(c *Checker, limits broadcast.Limits, window time.Duration) *Mes
 }
 
 // Started notes that a node runs in a new epoch, and has seen no messages.
-func (m *Messages) Started(node int, now time.Duration, epoch member.Epoch) {
+func (m *Messages) Started(node int, _ time.Duration, epoch member.Epoch) {
 	m.inboxes[node] = inbox{
-		life: m.inboxes[node].life + 1, running: true, began: now,
+		life: m.inboxes[node].life + 1, running: true,
 		got: make(map[messageID]struct{}), from: make(map[source]*record),
 	}
 	if again := &m.again[node]; epoch <= m.highest[node] {
@@ -141,15 +137,7 @@ func (m *Messages) Published(node int, seq uint64, payload []byte, ordered, quer
 	}
 	msg := &message{
 		messageID: id, hashes: []uint64{hashOf(payload)}, at: m.cluster.Now(), life: m.inboxes[node].life,
-		ordered: ordered, query: query, reached: 1, live: live, members: make([]int, len(m.inboxes)),
-	}
-	for other := range m.inboxes {
-		if machine := m.cluster.Machine(other); machine != nil && other != node {
-			v, known := machine.Lookup(m.cluster.ID(node))
-			if known && v.Claim.Epoch == id.epoch && v.Claim.State != member.Left {
-				msg.members[other] = m.inboxes[other].life
-			}
-		}
+		ordered: ordered, query: query, reached: 1, live: live,
 	}
 	m.sent[id] = msg
 	m.spoken[id.source] = max(m.spoken[id.source], seq)
@@ -187,8 +175,10 @@ func (m *Messages) Stepped(node int, now time.Duration, out *core.Output) {
 			m.onMissed(node, now, e)
 		case effect.ReceiptUpdated:
 			m.onReceipt(node, now, e)
-		case effect.MemberForgotten:
-			m.forgotten(node, now, e.ID)
+		case effect.MemberJoined:
+			if box := &m.inboxes[node]; box.met == 0 {
+				box.met = now
+			}
 			continue
 		case effect.JoinDone:
 			if box := &m.inboxes[node]; box.joined == 0 {
@@ -210,21 +200,10 @@ func (m *Messages) recordOf(node int, s source) *record {
 	box := &m.inboxes[node]
 	r := box.from[s]
 	if r == nil {
-		r = &record{met: box.began}
+		r = new(record)
 		box.from[s] = r
 	}
 	return r
-}
-
-// forgotten records that a node has forgotten another one.
-func (m *Messages) forgotten(node int, now time.Duration, id member.NodeID) {
-	origin, known := m.cluster.Index(id)
-	if !known {
-		return
-	}
-	for epoch := member.Epoch(1); epoch <= m.highest[origin]; epoch++ {
-		m.recordOf(node, source{origin, epoch}).met = now
-	}
 }
 
 func (m *Messages) onDelivery(node int, now time.Duration, e *core.Event) {
@@ -279,7 +258,7 @@ func (m *Messages) onMissed(node int, now time.Duration, e *core.Event) {
 
 // checkSum checks that a node reports no message as missed that it has, or that never existed.
 func (m *Messages) checkSum(node int, now time.Duration, s source, r *record) {
-	if m.reused(s) || r.met > m.inboxes[node].began {
+	if m.reused(s) {
 		return
 	}
 	m.counts[B2]++
@@ -328,7 +307,7 @@ func (m *Messages) onReceipt(node int, now time.Duration, e *core.Event) {
 // slack is how far clocks may differ over the time that payloads are kept.
 const slack = 5 * time.Second
 
-// goneMax bounds the origins that a node remembers after they are no longer members.
+// goneMax bounds the origins that a node at rest remembers beside those of members.
 const goneMax = 1024
 
 // aheadMax bounds what a node remembers of one origin: core/broadcast takes messages up to 65,536
@@ -390,15 +369,22 @@ type Loss struct {
 // Silent reports whether the node lacks more messages than it has reported as missed.
 func (l *Loss) Silent() bool { return l.Lacks > l.Missed }
 
-// Losses reports, for each pair of nodes, the messages of one that the other never got. Only
-// messages count that were published since a time, in the present epochs of both nodes, while the
-// other node knew the origin. If grown is set, that node must also have been up for longer than
-// payloads are kept. A younger one may be told of messages that are no longer kept, and cannot know
-// whether they were sent before it joined.
+// Losses reports, for each node and source, the messages published since a time that the node never
+// got. A message counts if one of the nodes knows of it: its origin, which has not restarted since,
+// or one that has delivered it in its present life. It is owed to a node that had joined by then,
+// whether or not that knew the origin.
+//
+// If grown is set, the node must also have been a member for some time. A new one may be told of
+// messages that are no longer kept, and cannot know whether they were sent before it joined.
 func (m *Messages) Losses(nodes []int, since time.Duration, grown bool, visit func(*Loss)) {
-	losses := make(map[[2]int]*Loss)
+	type pair struct {
+		node int
+		source
+	}
+	var losses []*Loss
+	index := make(map[pair]*Loss)
 	for _, msg := range m.order {
-		if msg.at < since || msg.query || !slices.Contains(nodes, msg.origin) || !m.goesOn(msg) {
+		if msg.at < since || msg.query || !m.known(msg, nodes) {
 			continue
 		}
 		for _, node := range nodes {
@@ -406,41 +392,53 @@ func (m *Messages) Losses(nodes []int, since time.Duration, grown bool, visit fu
 				continue
 			}
 			m.counts[B6]++
-			if _, got := m.inboxes[node].got[msg.messageID]; got {
+			if m.has(node, msg) {
 				continue
 			}
-			key := [2]int{node, msg.origin}
-			l := losses[key]
+			l := index[pair{node, msg.source}]
 			if l == nil {
 				l = &Loss{Node: node, Origin: msg.origin, Epoch: msg.epoch, Seq: msg.seq, At: msg.at, Missed: m.recordOf(node, msg.source).missed}
-				losses[key] = l
+				index[pair{node, msg.source}], losses = l, append(losses, l)
 			}
 			l.Lacks++
 		}
 	}
-	for _, node := range nodes {
-		for _, origin := range nodes {
-			if l := losses[[2]int{node, origin}]; l != nil {
-				visit(l)
-			}
-		}
+	slices.SortStableFunc(losses, func(a, b *Loss) int { return a.Node - b.Node })
+	for _, l := range losses {
+		visit(l)
 	}
+}
+
+// has reports whether a node has delivered a message in its present life.
+func (m *Messages) has(node int, msg *message) bool {
+	_, got := m.inboxes[node].got[msg.messageID]
+	return got
+}
+
+// known reports whether one of some nodes can tell the others of a message.
+func (m *Messages) known(msg *message, nodes []int) bool {
+	return !m.reused(msg.source) && slices.ContainsFunc(nodes, func(node int) bool {
+		return node == msg.origin && m.goesOn(msg) || m.inboxes[node].running && m.has(node, msg)
+	})
 }
 
 // goesOn reports whether the origin of a message has not restarted since.
 func (m *Messages) goesOn(msg *message) bool {
 	machine := m.cluster.Machine(msg.origin)
-	return machine != nil && !m.reused(msg.source) && msg.life == m.inboxes[msg.origin].life && machine.Member(0).Claim.Epoch == msg.epoch
+	return machine != nil && msg.life == m.inboxes[msg.origin].life && machine.Member(0).Claim.Epoch == msg.epoch
 }
+
+// newFor is how long a node takes what is no longer kept for history, after it has first met a member.
+const newFor = 10 * time.Second
 
 // should reports whether a node should have a message. It need not if it was published before the
 // node had joined.
 func (m *Messages) should(msg *message, node int, grown bool) bool {
 	box := &m.inboxes[node]
-	if !box.running || msg.members[node] != box.life || max(m.recordOf(node, msg.source).met, box.joined) > msg.at {
+	if !box.running || box.met == 0 || max(box.met, box.joined) > msg.at {
 		return false
 	}
-	return !grown || msg.at-box.began > m.window+slack && !m.warped[node] && !box.stood
+	return !grown || msg.at-box.met > newFor+slack && !m.warped[node] && !box.stood
 }
 
 // Receipt returns how far a message came, by its receipt.

@@ -18,6 +18,7 @@ func listeners(t *testing.T, n int) (c *cast) {
 	m := NewMessages(checker, limits, time.Minute)
 	for node := range n {
 		m.Started(node, 0, 1)
+		m.Stepped(node, cluster.Now(), &core.Output{Events: []core.Event{{Kind: effect.MemberJoined}}})
 	}
 	return &cast{t: t, m: m, publish: func(node int, payload string, ordered bool) uint64 {
 		in := core.Publish{Topic: "t", Payload: []byte(payload), Ordered: ordered}
@@ -106,7 +107,7 @@ func TestLossesAreWhatIsNeitherDeliveredNorMissed(t *testing.T) {
 		t.Errorf("%+v, want %+v", got, want)
 	}
 	if losses(0, true); len(got) != 0 {
-		t.Errorf("losses %+v for nodes younger than the window, want none", got)
+		t.Errorf("losses %+v for new nodes, want none", got)
 	}
 	if losses(c.m.cluster.Now()+1, false); len(got) != 0 {
 		t.Errorf("losses %+v since a time in the future, want none", got)
@@ -115,7 +116,14 @@ func TestLossesAreWhatIsNeitherDeliveredNorMissed(t *testing.T) {
 	if losses(0, false); len(got) != 1 {
 		t.Errorf("losses %+v after node 4 restarted, want one", got)
 	}
-	c.says(2, core.Event{Kind: effect.MemberForgotten, ID: c.m.cluster.ID(0)})
+	c.m.Started(0, c.m.cluster.Now(), 2)
+	if losses(0, false); len(got) != 1 {
+		t.Errorf("losses %+v after the sender restarted, want one: node 2 has its messages", got)
+	}
+	c.m.Started(1, c.m.cluster.Now(), 2)
+	if losses(0, false); len(got) != 0 {
+		t.Errorf("losses %+v of a message that no node has, want none", got)
+	}
 	c.m.cluster.Run(time.Second)
 	if v := c.m.Violation(); v != nil {
 		t.Error(v)
