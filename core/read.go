@@ -127,6 +127,13 @@ func (m *Machine) SharedSnapshot() sorted.View[*facts.Entry] { return m.facts.Sn
 // from before; otherwise they are those of SharedSnapshot.
 func (m *Machine) SharedShown() sorted.View[*facts.Entry] { return m.facts.Shown() }
 
+// SharedExpiring reports whether [Machine.SharedShown] may have a value with a TTL. Such a value
+// is marked as expired only by a later step, so readers must compare it with [Machine.Wall].
+func (m *Machine) SharedExpiring() bool { return m.facts.Expiring() }
+
+// SharedOverdue reports whether a value may have expired since the last step. Any step hides it.
+func (m *Machine) SharedOverdue(now Time) bool { return m.facts.Overdue(now) }
+
 // SharedEdition returns the edition of [Machine.SharedShown], which grows with each change.
 func (m *Machine) SharedEdition() uint64 { return m.facts.Edition() }
 

@@ -3,6 +3,7 @@ package sim
 import (
 	"cmp"
 	"context"
+	"time"
 
 	"github.com/hearsay-gossip/hearsay/core"
 	"github.com/hearsay-gossip/hearsay/core/facts"
@@ -286,10 +287,22 @@ type replica struct{ *Node }
 // Shared implements [view.Replica].
 func (r replica) Shared() sorted.View[*facts.Entry] { return r.machine.SharedShown() }
 
+// SharedNow is like Shared, and also returns the time by which values expire, in milliseconds since
+// 1970. A node that is slow or frozen is late in hiding them.
+func (r replica) SharedNow() (sorted.View[*facts.Entry], uint64) {
+	return r.Shared(), uint64(max(r.machine.Wall(r.now()), 0) / int64(time.Millisecond))
+}
+
+// now returns the time on which the protocol of the node runs.
+func (r replica) now() member.Time { return member.Time(r.lab.cluster.Clock(r.index)) }
+
 // Write implements [view.Replica].
 func (r replica) Write(ctx context.Context, f func(view.Machine, func(core.Input))) error {
 	if err := r.writable(ctx); err != nil {
 		return err
+	}
+	if r.machine.SharedOverdue(r.now()) { // f must not read a value that has expired
+		r.lab.cluster.Step(r.index, core.Flush{})
 	}
 	f(r.machine, func(in core.Input) { r.lab.cluster.Step(r.index, in) })
 	return nil

@@ -154,6 +154,15 @@ func (s *Store) SetWall(now member.Time, wall int64) {
 	s.keys.tickExpiries(now)
 }
 
+// Expire hides the values whose time has passed. Tick does that as well.
+func (s *Store) Expire(now member.Time) { s.keys.tickExpiries(now) }
+
+// Overdue reports whether Expire has something to do.
+func (s *Store) Overdue(now member.Time) bool { return now >= s.keys.expiresAt() }
+
+// Expiring reports whether [Store.Shown] may have a value with a TTL.
+func (s *Store) Expiring() bool { return len(s.keys.expiries.heap) > 0 || s.readers.holding() }
+
 // Lookup returns the entry of a key, nil if the key has no value.
 func (s *Store) Lookup(key string) *Entry {
 	if e, ok := s.keys.Get(key); ok && e.Visible() {

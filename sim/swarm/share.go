@@ -27,7 +27,7 @@ func newSharing(p *play, values *values) *sharing {
 		}
 	}
 	sh := &sharing{play: p, values: values, facts: check.NewSharedFacts(p.c.Len(), report)}
-	sh.facts.Overdue(time.Duration(p.s.Horizon)) // nodes may be frozen for long
+	sh.facts.Overdue(0) // every step hides what has expired
 	return sh
 }
 
@@ -94,6 +94,7 @@ func (sh *sharing) hasExpired(core []int) bool {
 	for _, slot := range core {
 		sh.facts.Look(slot)
 	}
+	sh.facts.Overdue(0)
 	if len(sh.s.Leftovers) == 0 {
 		sh.facts.Kept(core)
 	}

@@ -40,12 +40,13 @@ type Driver struct {
 	frames   chan streams.Frame
 	commands chan func(*Loop)
 
-	members   atomic.Pointer[membership.Snapshot]
-	published atomic.Pointer[publishedFacts]
-	ready     atomic.Bool // see Ready
-	joined    latch       // see Joined
-	valve     backpressure.Valve
-	traffic   traffic
+	members    atomic.Pointer[membership.Snapshot]
+	published  atomic.Pointer[publishedFacts]
+	factsClock atomic.Pointer[factsClock]
+	ready      atomic.Bool // see Ready
+	joined     latch       // see Joined
+	valve      backpressure.Valve
+	traffic    traffic
 
 	ctx     context.Context // ends when the node is to stop
 	cancel  context.CancelFunc

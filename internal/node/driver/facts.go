@@ -17,12 +17,13 @@ const factsInterval = 10 * time.Millisecond
 // PublishFacts lets readers see the present facts. Call it before anything about the facts is told
 // to a caller or a peer, which may read them next.
 func (l *Loop) PublishFacts() {
+	l.publishClock()
 	old := l.driver.published.Load()
 	if old != nil && l.Machine.SharedEdition() == old.facts.Edition() {
 		return
 	}
 	now := l.Machine.SharedShown()
-	l.driver.published.Store(&publishedFacts{now, make(chan struct{})})
+	l.driver.published.Store(&publishedFacts{now, l.Machine.SharedExpiring(), make(chan struct{})})
 	if old != nil {
 		close(old.replaced)
 	}
@@ -31,6 +32,7 @@ func (l *Loop) PublishFacts() {
 // publishedFacts is the snapshot of the shared facts that readers see.
 type publishedFacts struct {
 	facts    sorted.View[*facts.Entry]
+	expiring bool          // some of them may have a TTL
 	replaced chan struct{} // closed when a newer snapshot is published
 }
 
@@ -43,9 +45,47 @@ type replica struct{ *Driver }
 // Shared implements [view.Replica].
 func (r replica) Shared() sorted.View[*facts.Entry] { return r.published.Load().facts }
 
+// SharedNow is like Shared, and also returns the time by which values expire, in milliseconds since
+// 1970; 0 if none of them does. The loop may be late in hiding them, for example after a pause.
+func (r replica) SharedNow() (sorted.View[*facts.Entry], uint64) {
+	p := r.published.Load()
+	if !p.expiring {
+		return p.facts, 0
+	}
+	return p.facts, uint64(max(r.factsClock.Load().read(r.base), 0) / int64(time.Millisecond))
+}
+
+// factsClock lets readers tell the time by which facts expire, without asking the loop.
+type factsClock struct {
+	zero int64 // what it showed at time 0 of the machine, in nanoseconds since 1970
+	host bool  // it is the wall clock of this host, since that agrees with the other members
+}
+
+// read returns the time in nanoseconds since 1970. base is time 0 of the machine.
+func (c *factsClock) read(base time.Time) int64 {
+	now := time.Now()
+	wall := c.zero + int64(now.Sub(base))
+	if c.host && now.UnixNano()-wall > int64(clockSlack) {
+		return now.UnixNano() // the host was suspended, and the loop has not noticed that yet
+	}
+	return wall
+}
+
+// publishClock gives readers the clock by which facts expire, if it has changed.
+func (l *Loop) publishClock() {
+	zero := l.Machine.Wall(0)
+	c := factsClock{zero, time.Duration(zero-l.clocks.told.UnixNano()).Abs() < clockSlack}
+	if old := l.driver.factsClock.Load(); old == nil || *old != c {
+		l.driver.factsClock.Store(&factsClock{c.zero, c.host})
+	}
+}
+
 // Write implements [view.Replica].
 func (r replica) Write(ctx context.Context, f func(view.Machine, func(core.Input))) error {
 	return r.Driver.Write(ctx, func(l *Loop) error {
+		if l.Machine.SharedOverdue(l.Now()) { // f must not read a value that has expired
+			l.Step(core.Flush{})
+		}
 		f(l.Machine, l.Step)
 		l.PublishFacts()
 		return nil

@@ -245,6 +245,7 @@ func (l *Loop) Step(in core.Input) {
 // flush publishes what has changed, and sets the timer.
 func (l *Loop) flush() {
 	now := l.Now()
+	l.publishClock()
 	due := l.Machine.Deadline()
 	due = min(due, l.members.Flush(now), l.joins.seeding.Next(), l.place.next, l.driver.Reports.Next())
 	if dirty := l.Machine.SharedEdition() != l.driver.published.Load().facts.Edition(); dirty && now < l.nextFacts {
