@@ -32,6 +32,9 @@ const (
 	// keyringKey is where package rotation publishes which keys the agent has.
 	keyringKey = Prefix + "keys"
 
+	// aclKey is where an agent publishes whether it enforces policies and tokens.
+	aclKey = Prefix + "acl"
+
 	// buckets is the number of buckets. Each has three keys, which leaves 640 of the 1,024 keys of
 	// a node to applications. With 10,000 services a bucket has some 30 kB, of at most 64.
 	buckets = 128
@@ -58,7 +61,7 @@ func keyOf(prefix string, bucket int) string { return prefix + strconv.Itoa(buck
 // Applications may use all others.
 func OwnsKey(key string) bool {
 	_, _, ours := parseKey(key)
-	return ours || key == VersionKey || key == DNSKey
+	return ours || key == VersionKey || key == DNSKey || key == aclKey
 }
 
 // parseKey splits a key of the catalogue.
