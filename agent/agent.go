@@ -24,6 +24,8 @@ import (
 	"github.com/hearsay-gossip/hearsay/agent/state"
 	"github.com/hearsay-gossip/hearsay/agent/telemetry"
 	"github.com/hearsay-gossip/hearsay/client/api"
+	"github.com/hearsay-gossip/hearsay/internal/audit"
+	"github.com/hearsay-gossip/hearsay/internal/tokens"
 	"github.com/hearsay-gossip/hearsay/member"
 	"github.com/hearsay-gossip/hearsay/rotation"
 	"github.com/hearsay-gossip/hearsay/seal"
@@ -46,6 +48,8 @@ type Agent struct {
 	http     *httpapi.Server
 	dns      *dns.Server // nil: none
 	log      *logtail.Tail
+	tokens   *tokens.Store  // nil if rules are off
+	audit    *audit.Log     // nil: none
 	recent   *recent.Log    // messages
 	addr     netip.AddrPort // of the HTTP interface; zero if it has only Unix sockets
 	at       string         // all its addresses
@@ -83,6 +87,9 @@ func Start(ctx context.Context, cfg Config) (*Agent, error) {
 	a.cfg.Logger = slog.New(handler)
 	a.disk.log = a.cfg.Logger
 	a.ctx, a.cancel = context.WithCancel(context.Background())
+	if err := a.openAudit(cfg.Logger.Handler()); err != nil {
+		return nil, errors.Join(err, a.Close())
+	}
 	if err := a.start(ctx); err != nil {
 		return nil, errors.Join(err, a.Close())
 	}
@@ -155,6 +162,9 @@ func (a *Agent) open(ctx context.Context, cfg hearsay.Config, files *ringFiles, 
 	if err := a.startCatalog(); err != nil {
 		return err
 	}
+	if err := a.startTokens(token); err != nil {
+		return err
+	}
 	if err := a.serveNames(ctx); err != nil {
 		return err
 	}
@@ -190,6 +200,7 @@ func (a *Agent) openState() (hearsay.Config, error) {
 		}
 	}
 	n.Meta = a.published(kept)
+	n.Meta[tokens.ModeKey] = []byte(a.cfg.ACL)
 	n.Peers, n.PeerNames = seedsOf(kept), namesOf(kept)
 	if kept.Left && len(kept.Peers) > 0 {
 		a.cfg.Logger.Info("not joining the peers of the last run, since this node has left the cluster", "peers", len(kept.Peers))
@@ -234,6 +245,7 @@ func (a *Agent) serve(at listeners, token string) error {
 		MessageMax: a.cfg.MaxMessageSize, LastMetaOf: a.node.LastMetaOf,
 		Catalog: a.catalog, SaveServices: a.disk.saveServices, Reload: a.cfg.OnReload, Log: a.log, Keys: keys,
 		ListLeft: a.cfg.ListLeft, Hosts: a.cfg.HTTPHosts, RequireToken: a.cfg.RequireToken, Pprof: a.cfg.Pprof, Demo: a.cfg.Demo,
+		Tokens: a.tokens, Audit: a.audit,
 	})
 	a.http.SetToken(token)
 	for _, l := range at {
@@ -265,7 +277,7 @@ func (a *Agent) warn(at listeners) {
 		log.Warn("development mode: the key is public; any process on this host can read and forge the traffic")
 	}
 	for _, addr := range at.exposed(&a.cfg) {
-		if a.cfg.TokenFile == "" {
+		if a.cfg.TokenFile == "" && a.cfg.ACL != ACLEnforce {
 			log.Warn("http interface is open to other hosts: they can read; only this host can write, since token-file is not set", "http", addr)
 		} else {
 			log.Warn("http interface is open to other hosts, without TLS: anybody on the way can read its traffic and the token", "http", addr)
@@ -396,7 +408,7 @@ func (a *Agent) close() error {
 		errs = append(errs, a.node.Close(), a.disk.saveHeard(a.node.ExportHeard()))
 	}
 	a.running.Wait()
-	return errors.Join(errs...)
+	return errors.Join(append(errs, a.audit.Close())...)
 }
 
 // Run runs an agent until it is made to leave, or until its context ends: then it says goodbye,

@@ -129,6 +129,16 @@ type Config struct {
 	RequireToken bool
 	Pprof        bool // serve profiles to this host
 
+	// ACL says whether policies and tokens decide what clients may do. Then TokenFile holds the
+	// management token. Default [ACLOff].
+	ACL ACL
+	// ACLDefaultTokenFile holds the token for DNS and for requests without one. Empty: the anonymous
+	// token.
+	ACLDefaultTokenFile string
+	// AuditLog is where a line for each write over HTTP and each refusal goes: a file, [AuditToLog]
+	// or [NoAudit]. Default: Logger, unless ACL is off.
+	AuditLog string
+
 	// OnReload is called when a client of the HTTP interface asks for a reload. It reads the
 	// settings again, and applies them by [Agent.Reload]. Nil: such requests are refused.
 	OnReload func() error
@@ -206,7 +216,7 @@ func (c Config) Validate() error {
 			errs = append(errs, errors.New("a dev node cannot advertise an address, since it uses only the loopback interface"))
 		}
 	}
-	errs = append(errs, c.validateHTTP(), c.validateDNS())
+	errs = append(errs, c.validateHTTP(), c.validateDNS(), c.validateACL())
 	if c.RequireToken && c.TokenFile == "" {
 		errs = append(errs, errors.New("require-token needs a token-file"))
 	}
@@ -277,6 +287,7 @@ func (c Config) filled() (Config, error) {
 	if c.Network = Network(strings.ToLower(string(c.Network))); c.Network == "" {
 		c.Network = LAN
 	}
+	c.ACL = cmp.Or(ACL(strings.ToLower(string(c.ACL))), ACLOff)
 	if strings.EqualFold(c.DNS, NoDNS) {
 		c.DNS = NoDNS
 	}

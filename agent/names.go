@@ -40,7 +40,7 @@ func (a *Agent) serveNames(ctx context.Context) error {
 	a.dns, err = dns.Listen(ctx, addr, dns.Config{
 		Catalog: a.catalog.Reader, Name: a.node.Self().Name, Synced: synced, Complete: a.catalog.Synced,
 		Logger: a.cfg.Logger, PacketMax: a.cfg.DNSPacketMax,
-		Other: a.cfg.DNSDomain, Recursors: a.cfg.DNSRecursors, TTLs: ttls,
+		Other: a.cfg.DNSDomain, Recursors: a.cfg.DNSRecursors, TTLs: ttls, Tokens: a.tokens, Audit: a.audit,
 	})
 	switch {
 	case err == nil:

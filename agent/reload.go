@@ -16,6 +16,8 @@ type Reload struct {
 	Seeds []string
 	// TokenFile is read again; empty: writes need no token any more.
 	TokenFile string
+	// ACLDefaultTokenFile is read again; empty: the anonymous token applies.
+	ACLDefaultTokenFile string
 }
 
 // reloadJoin bounds the join of new seeds.
@@ -28,7 +30,7 @@ func (a *Agent) Reload(r Reload) error {
 	if err := a.reloadToken(r.TokenFile); err != nil {
 		errs = append(errs, err)
 	}
-	errs = append(errs, a.certs.reload())
+	errs = append(errs, a.certs.reload(), a.loadDefaultToken(r.ACLDefaultTokenFile), a.audit.Reopen())
 	if a.keys != nil {
 		a.keys.Look()
 	}

@@ -55,6 +55,9 @@ type file struct {
 	TLSClientCA   *string  `toml:"tls-client-ca"`
 	TokenFile     *string  `toml:"token-file"`
 	RequireToken  *bool    `toml:"require-token"`
+	ACL           *string  `toml:"acl"`
+	ACLDefault    *string  `toml:"acl-default-token-file"`
+	AuditLog      *string  `toml:"audit-log"`
 	Pprof         *bool    `toml:"pprof"`
 	DNS           *string  `toml:"dns"`
 	DNSDomain     *string  `toml:"dns-domain"`

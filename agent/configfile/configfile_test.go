@@ -36,6 +36,9 @@ check-ca = "cca"
 check-cert = "cc"
 check-key = "ck"
 token-file = "token"
+acl = "log"
+acl-default-token-file = "default"
+audit-log = "audit.json"
 require-token = true
 pprof = false
 dns = "127.0.0.1:8600"
@@ -64,6 +67,7 @@ func TestEveryKeyIsRead(t *testing.T) {
 		"network": "wan", "zone": "rack-7", "pair-waits": "true", "stream-only": "true", "members-max": "100", "max-message-size": "65536", "secret": "secret", "data": "data",
 		"dev": "false", "insecure": "false", "http": "127.0.0.1:8500,https://:8501", "http-socket-mode": "0660", "http-hosts": "web-1.example.org",
 		"token-file": "token", "require-token": "true", "pprof": "false",
+		"acl": "log", "acl-default-token-file": "default", "audit-log": "audit.json",
 		"tls-cert": "c", "tls-key": "k", "tls-client-ca": "ca", "check-ca": "cca", "check-cert": "cc", "check-key": "ck",
 		"dns": "127.0.0.1:8600", "dns-domain": "example.org", "dns-recursors": "10.0.0.53:53", "dns-ttls": "web=10s,*=5s", "dns-packet-max": "2048",
 		"service-dir": "services", "service-guard": "true", "check-commands": "true", "check-networks": "10.0.0.0/8,::1", "leave-timeout": "2s", "list-left": "12h",

@@ -57,9 +57,13 @@ type agentCmd struct {
 	TLSCert      string   `name:"tls-cert" placeholder:"FILE" env:"HEARSAY_TLS_CERT" help:"Certificate for the https addresses in --http, with those of intermediate CAs."`
 	TLSKey       string   `name:"tls-key" placeholder:"FILE" env:"HEARSAY_TLS_KEY" help:"Private key of that certificate (default: in the same file)."`
 	TLSClientCA  string   `name:"tls-client-ca" placeholder:"FILE" env:"HEARSAY_TLS_CLIENT_CA" help:"Require client certificates at the https addresses, signed by a CA in this file."`
-	TokenFile    string   `placeholder:"FILE" env:"HEARSAY_TOKEN_FILE" help:"File with the token that clients need for writes."`
+	TokenFile    string   `placeholder:"FILE" env:"HEARSAY_TOKEN_FILE" help:"File with the token that clients need for writes; with --acl, the management token."`
 	RequireToken bool     `env:"HEARSAY_REQUIRE_TOKEN" help:"Require the token for reads as well."`
 	Pprof        bool     `env:"HEARSAY_PPROF" help:"Serve profiles of this process below /debug/pprof/, to this host only."`
+
+	ACL                 string `name:"acl" enum:"off,log,enforce" default:"off" env:"HEARSAY_ACL" help:"What to do with policies and tokens: ${enum}. With enforce, what no rule allows is denied."`
+	ACLDefaultTokenFile string `name:"acl-default-token-file" placeholder:"FILE" env:"HEARSAY_ACL_DEFAULT_TOKEN_FILE" help:"File with the token for DNS and for requests without a token."`
+	AuditLog            string `placeholder:"FILE" env:"HEARSAY_AUDIT_LOG" help:"Where to record writes and refusals: a file, log, or off (default: log, unless --acl is off)."`
 
 	DNS          string   `name:"dns" placeholder:"HOST:PORT" env:"HEARSAY_DNS" help:"Address of the DNS server for names such as web.service.consul, or off (default ${default_dns})."`
 	DNSDomain    string   `name:"dns-domain" placeholder:"DOMAIN" env:"HEARSAY_DNS_DOMAIN" help:"Another domain to answer for, besides consul."`
@@ -136,6 +140,7 @@ func (c *agentCmd) config() (agent.Config, error) {
 		SecretDir: c.Secret, DataDir: c.Data,
 		HTTP: c.HTTP, HTTPHosts: list(c.HTTPHosts), TokenFile: c.TokenFile, RequireToken: c.RequireToken, Pprof: c.Pprof,
 		TLSCert: c.TLSCert, TLSKey: c.TLSKey, TLSClientCA: c.TLSClientCA, CheckCA: c.CheckCA, CheckCert: c.CheckCert, CheckKey: c.CheckKey,
+		ACL: agent.ACL(c.ACL), ACLDefaultTokenFile: c.ACLDefaultTokenFile, AuditLog: c.AuditLog,
 		DNS: c.DNS, DNSDomain: c.DNSDomain, DNSRecursors: list(c.DNSRecursors), DNSTTLs: list(c.DNSTTLs), DNSPacketMax: c.DNSPacketMax,
 		ServiceDir: c.ServiceDir, ServiceGuard: c.ServiceGuard, CheckCommands: c.CheckCommands, CheckNetworks: list(c.CheckNetworks),
 		LeaveTimeout: c.LeaveTimeout, ListLeft: c.ListLeft, Version: version(),
@@ -256,7 +261,7 @@ func reload(t *terminal, a *agent.Agent, level *slog.LevelVar) error {
 	c := &cli.Agent
 	return errors.Join(
 		level.UnmarshalText([]byte(c.LogLevel)),
-		a.Reload(agent.Reload{Seeds: list(c.Join), TokenFile: c.TokenFile}),
+		a.Reload(agent.Reload{Seeds: list(c.Join), TokenFile: c.TokenFile, ACLDefaultTokenFile: c.ACLDefaultTokenFile}),
 	)
 }
 

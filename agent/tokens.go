@@ -1,0 +1,82 @@
+package agent
+
+import (
+	"errors"
+	"fmt"
+	"log/slog"
+
+	"github.com/hearsay-gossip/hearsay/internal/audit"
+	"github.com/hearsay-gossip/hearsay/internal/tokens"
+)
+
+// ACL says what an agent does with policies and tokens.
+type ACL string
+
+// The modes.
+const (
+	// ACLOff ignores them: there is one token, for writes.
+	ACLOff ACL = tokens.Off
+	// ACLLog refuses nothing that ACLOff allows, and accepts every valid token. What ACLEnforce would
+	// refuse or hide goes to the audit log.
+	ACLLog ACL = tokens.Log
+	// ACLEnforce denies what no rule allows.
+	ACLEnforce ACL = tokens.Enforce
+)
+
+// The values of [Config].AuditLog that name no file.
+const (
+	AuditToLog = "log"
+	NoAudit    = "off"
+)
+
+// validateACL returns what is wrong with the settings for policies and tokens.
+func (c *Config) validateACL() error {
+	switch {
+	case c.ACL != ACLOff && c.ACL != ACLLog && c.ACL != ACLEnforce:
+		return fmt.Errorf("acl %q: want off, log or enforce", c.ACL)
+	case c.ACL == ACLOff && c.ACLDefaultTokenFile != "":
+		return errors.New("acl-default-token-file needs acl to be log or enforce")
+	}
+	return nil
+}
+
+// openAudit opens the audit log. Its lines go to the handler of the configuration and not to the
+// agent's own logger, whose lines every client with agent:read may follow.
+func (a *Agent) openAudit(to slog.Handler) (err error) {
+	switch where := a.cfg.AuditLog; {
+	case where == NoAudit, where == "" && a.cfg.ACL == ACLOff:
+	case where == AuditToLog, where == "":
+		a.audit = audit.To(to)
+	default:
+		a.audit, err = audit.Open(where, a.cfg.Logger)
+	}
+	return err
+}
+
+// startTokens begins to follow the policies and tokens of the cluster, unless rules are off.
+func (a *Agent) startTokens(management string) error {
+	if a.cfg.ACL == ACLOff {
+		return nil
+	}
+	a.tokens = tokens.New(tokens.Config{
+		Node: a.node, Mode: string(a.cfg.ACL), Loaded: a.catalog.Loading, Save: surface{a}.SaveFacts, Logger: a.cfg.Logger,
+	})
+	a.tokens.SetManagement(management)
+	a.running.Go(func() { a.tokens.Run(a.ctx) })
+	return a.loadDefaultToken(a.cfg.ACLDefaultTokenFile)
+}
+
+// loadDefaultToken reads the token for DNS and for requests without one; no file: the anonymous one.
+func (a *Agent) loadDefaultToken(file string) (err error) {
+	if a.tokens == nil {
+		return nil
+	}
+	secret := ""
+	if file != "" {
+		if secret, err = LoadToken(file); err != nil {
+			return err
+		}
+	}
+	a.tokens.SetDefault(secret)
+	return nil
+}
