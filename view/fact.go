@@ -83,7 +83,15 @@ func sortLatest(facts []Fact) {
 type FactSnapshot struct {
 	scope
 	view sorted.View[*facts.Entry]
+	wall uint64 // that moment, in milliseconds since 1970; 0: only the entries say what has expired
 }
+
+// shows reports whether an entry has a value at the moment of the snapshot.
+func (s *FactSnapshot) shows(e *facts.Entry) bool { return e.Visible() && !s.overdue(e) }
+
+// overdue reports whether the TTL of an entry has passed. Its node may be late in marking it, for
+// example after a pause or while it catches up.
+func (s *FactSnapshot) overdue(e *facts.Entry) bool { return e.Expires() != 0 && e.Expires() <= s.wall }
 
 // Get returns the fact under a key.
 func (s FactSnapshot) Get(key string) (f Fact, found bool) {
@@ -95,7 +103,7 @@ func (s FactSnapshot) Get(key string) (f Fact, found bool) {
 // instead would copy it, which takes a good part of the time of a read.
 func (s *FactSnapshot) get(key string, f *Fact) bool {
 	e, revision := s.find(key)
-	if revision == 0 || !e.Visible() {
+	if revision == 0 || !s.shows(e) {
 		return false
 	}
 	f.read(e, revision, &s.scope)
@@ -116,7 +124,7 @@ func (s *FactSnapshot) find(key string) (*facts.Entry, uint64) {
 func (s FactSnapshot) entries(start string) iter.Seq2[*facts.Entry, uint64] {
 	return func(yield func(*facts.Entry, uint64) bool) {
 		for e, revision := range s.view.Below(s.prefix + start) {
-			if e.Visible() && s.reaches(e.Key()) && !yield(e, revision) {
+			if s.shows(e) && s.reaches(e.Key()) && !yield(e, revision) {
 				return
 			}
 		}
@@ -132,7 +140,7 @@ func (s FactSnapshot) All() iter.Seq[Fact] { return s.Below("") }
 func (s FactSnapshot) Below(start string) iter.Seq[Fact] {
 	return func(yield func(Fact) bool) {
 		for e, revision := range s.view.Below(s.prefix + start) {
-			if e.Visible() && s.hasFact(e.Key()) && !yield(factOf(e, revision, &s.scope)) {
+			if s.shows(e) && s.hasFact(e.Key()) && !yield(factOf(e, revision, &s.scope)) {
 				return
 			}
 		}
@@ -145,7 +153,7 @@ func (s FactSnapshot) Below(start string) iter.Seq[Fact] {
 // may grow at any time, and it always grows when the key gets a value.
 func (s FactSnapshot) Revision(key string) uint64 {
 	e, revision := s.find(key)
-	if revision == 0 || !e.Visible() {
+	if revision == 0 || !s.shows(e) {
 		return max(revision, s.view.Lost())
 	}
 	return revision

@@ -88,7 +88,20 @@ func (f Facts) On(terms Terms) Facts {
 }
 
 // Snapshot returns the facts as they are now. All that is read from it is of the same moment.
-func (f Facts) Snapshot() FactSnapshot { return FactSnapshot{f.scope, f.replica.Shared()} }
+func (f Facts) Snapshot() FactSnapshot {
+	if r, ok := f.replica.(clocked); ok {
+		view, wall := r.SharedNow()
+		return FactSnapshot{f.scope, view, wall}
+	}
+	return FactSnapshot{scope: f.scope, view: f.replica.Shared()}
+}
+
+// clocked is a [Replica] that knows the time. Real and simulated nodes do.
+type clocked interface {
+	// SharedNow is like Shared, and also returns the time by which values expire, in milliseconds
+	// since 1970. It may return 0 if none of them has a TTL.
+	SharedNow() (sorted.View[*facts.Entry], uint64)
+}
 
 // Next waits until the facts have changed since the given snapshot, and returns a new snapshot. It
 // returns false if ctx or the node ends first.

@@ -142,10 +142,10 @@ func (w *watcher) marker(kind ChangeKind) Change {
 func (w *watcher) tellEach(yield func(Change) bool) bool {
 	for e, revision := range w.entries() {
 		w.last = e.Key()
-		if w.all && !e.Visible() || !w.now.reaches(e.Key()) {
+		if w.all && !w.now.shows(e) || !w.now.reaches(e.Key()) {
 			continue
 		}
-		c := changeOf(e, revision, &w.now.scope)
+		c := changeOf(e, revision, &w.now)
 		if w.alone && c.Fact.Key != w.start {
 			break // the key and its parts come first
 		}
@@ -174,16 +174,16 @@ func (w *watcher) entries() iter.Seq2[*facts.Entry, uint64] {
 	return w.now.view.SinceAfter(since, below, w.last)
 }
 
-func changeOf(e *facts.Entry, revision uint64, s *scope) Change {
+func changeOf(e *facts.Entry, revision uint64, s *FactSnapshot) Change {
 	key, _, part := strings.Cut(e.Key()[len(s.prefix):], partMark)
 	if part && !s.internal() {
 		return Change{ChangeMerged, Fact{Key: key, Revision: revision}}
 	}
 	kind := ChangeDeleted
 	switch {
-	case e.Visible():
-		return Change{ChangeSet, factOf(e, revision, s)}
-	case e.Expired():
+	case s.shows(e):
+		return Change{ChangeSet, factOf(e, revision, &s.scope)}
+	case e.Expired(), e.Visible() && s.overdue(e):
 		kind = ChangeExpired
 	case e.Voided():
 		kind = ChangeVoided
