@@ -107,9 +107,13 @@ func (a *Agent) startKeys(files *ringFiles) (err error) {
 			former = append(former, hearsay.Member{ID: p.ID, Name: string(p.Name), State: member.Dead, Addr: p.Addr})
 		}
 	}
+	remembered, err := files.remembered()
+	if err != nil {
+		return err
+	}
 	a.keys, err = rotation.Start(a.ctx, a.node, rotation.Config{
-		Former: former,
-		Ring:   a.ring, Save: files.save, File: files.changed, Logger: a.cfg.Logger,
+		Former: former, Remember: files.remember, Remembered: remembered,
+		Ring: a.ring, Save: files.save, File: files.changed, Logger: a.cfg.Logger,
 	})
 	return err
 }

@@ -13,7 +13,7 @@ const MetaKey = "hearsay/keys"
 
 // Bounds of what other members may publish.
 const (
-	accountMax = 32 << 10 // bytes
+	accountMax = 64 << 10 // bytes: the largest value of metadata
 	planMax    = 1024     // keys
 )
 
@@ -24,6 +24,12 @@ type account struct {
 	plan    plan
 	problem string // why the member could not take the last step; empty if it could
 	assumed bool   // the member has replied to a key delivery; its own account has not arrived
+
+	// Releases without expulsions publish none of these.
+	proofs map[seal.KeyID][]byte // by proofOf, for each of the keys
+	exclusions
+
+	proven []seal.KeyID // the keys of the reader's ring whose proofs hold
 }
 
 // writtenAccount is the JSON form of an account. Times are in seconds since 1970.
@@ -33,10 +39,12 @@ type writtenAccount struct {
 	Used      map[seal.KeyID]uint64 `json:"used,omitempty"`
 	Removed   map[seal.KeyID]uint64 `json:"removed,omitempty"`
 	Problem   string                `json:"problem,omitempty"`
+	Proofs    map[seal.KeyID][]byte `json:"proofs,omitempty"`
+	exclusions
 }
 
 func (a *account) encode() []byte {
-	w := writtenAccount{Keys: a.keys, Problem: a.problem}
+	w := writtenAccount{Keys: a.keys, Problem: a.problem, Proofs: a.proofs, exclusions: a.exclusions}
 	for id, s := range a.plan {
 		switch {
 		case s.isRemoved():
@@ -48,11 +56,11 @@ func (a *account) encode() []byte {
 		}
 	}
 	slices.SortFunc(w.Installed, compare)
-	text, err := json.Marshal(w)
-	if err != nil {
-		panic(err) // all its values can be encoded
+	if text := encodeJSON(w); len(text) <= accountMax {
+		return text
 	}
-	return text
+	w.Recipients = nil // some 3,000 fit; in larger clusters an expulsion goes on only where it was begun
+	return encodeJSON(w)
 }
 
 func put(into *map[seal.KeyID]uint64, id seal.KeyID, s stage) {
@@ -68,10 +76,10 @@ func decodeAccount(text []byte) *account {
 	if len(text) > accountMax || json.Unmarshal(text, &w) != nil || len(w.Keys) == 0 {
 		return nil
 	}
-	if len(w.Installed)+len(w.Used)+len(w.Removed) > planMax {
+	if len(w.Installed)+len(w.Used)+len(w.Removed) > planMax || len(w.Bans) > 2*bansMax || len(w.Leaked) > leakedMax {
 		return nil
 	}
-	a := &account{keys: w.Keys, problem: w.Problem, plan: make(plan)}
+	a := &account{keys: w.Keys, problem: w.Problem, plan: make(plan), proofs: w.Proofs, exclusions: w.exclusions}
 	for _, id := range w.Installed {
 		a.plan[id] = installed
 	}

@@ -14,6 +14,7 @@ import (
 	"go.uber.org/goleak"
 
 	"github.com/hearsay-gossip/hearsay"
+	"github.com/hearsay-gossip/hearsay/member"
 	"github.com/hearsay-gossip/hearsay/seal"
 	"github.com/hearsay-gossip/hearsay/transport/mem"
 )
@@ -36,12 +37,15 @@ type cluster struct {
 type node struct {
 	*hearsay.Node
 	*Keyring
-	index int
+	index  int
+	former []hearsay.Member // whom it knew when it last had members
+	plain  bool             // it starts without a keyring
 
 	mu   sync.Mutex
 	disk *seal.Ring
 	file *seal.Ring // what an operator has written since the last read
 	full error      // of the disk
+	memo []byte
 }
 
 func newCluster(t *testing.T, size int) *cluster {
@@ -72,6 +76,14 @@ func addrOf(i int) netip.AddrPort {
 func (c *cluster) start(i int) {
 	c.t.Helper()
 	n := c.nodes[i]
+	if n.Node != nil && len(n.Members()) > 1 {
+		n.former = nil
+		for _, m := range n.Members()[1:] {
+			if m.State != member.Left {
+				n.former = append(n.former, hearsay.Member{ID: m.ID, Name: m.Name, State: member.Dead})
+			}
+		}
+	}
 	place, err := c.network.Listen(addrOf(i))
 	if err != nil {
 		c.t.Fatal(err)
@@ -90,7 +102,12 @@ func (c *cluster) start(i int) {
 	}
 	started := n.Node
 	c.t.Cleanup(func() { _ = started.Close() })
-	n.Keyring, err = Start(c.t.Context(), n.Node, Config{Ring: n.disk, Save: n.save, File: n.changed, Logger: cfg.Logger})
+	if n.plain {
+		return
+	}
+	n.Keyring, err = Start(c.t.Context(), n.Node, Config{
+		Ring: n.disk, Save: n.save, File: n.changed, Logger: cfg.Logger, Former: n.former, Remember: n.remember, Remembered: n.memo,
+	})
 	if err != nil {
 		c.t.Fatal(err)
 	}
@@ -101,6 +118,15 @@ func (n *node) save(ring *seal.Ring) error {
 	defer n.mu.Unlock()
 	if n.full == nil {
 		n.disk = ring
+	}
+	return n.full
+}
+
+func (n *node) remember(memo []byte) error {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	if n.full == nil {
+		n.memo = memo
 	}
 	return n.full
 }

@@ -29,8 +29,15 @@ type Config struct {
 	// follow.
 	File func() (*seal.Ring, error)
 	// Former are the members that the node knew in an earlier run. They count as dead until the
-	// node hears of them.
+	// node hears of them. A node that was away while the key was replaced takes the new one only
+	// from a member that it knows.
 	Former []hearsay.Member
+	// Remember makes durable which nodes were expelled or left out, as a text without secrets. It
+	// is called when that changes, and before Save. Nil: a node that starts again has to learn it
+	// from the other members.
+	Remember func([]byte) error
+	// Remembered is the last text that Remember got in an earlier run; nil if there is none.
+	Remembered []byte
 	// Logger logs each step; default [slog.Default].
 	Logger *slog.Logger
 }
@@ -51,6 +58,9 @@ type Keyring struct {
 	waiting  string     // the member for which the file has to wait, as logged last
 	stranded seal.KeyID // the key that the cluster uses and this node lacks, as logged last
 	changed  chan struct{}
+
+	remembered []byte // the memo that was saved last
+	shared     []byte // the exclusions that were saved and published last
 }
 
 // Start makes a node take part in rotations until ctx ends or the node is closed. If the node's
@@ -63,7 +73,13 @@ func Start(ctx context.Context, node *hearsay.Node, cfg Config) (*Keyring, error
 		cfg.Logger = slog.Default()
 	}
 	k := &Keyring{node: node, cfg: cfg, machine: newMachine(cfg.Ring, nil), changed: make(chan struct{})}
-	k.machine.former = slices.Clone(cfg.Former)
+	k.machine.self, k.machine.former = node.Self().ID, slices.Clone(cfg.Former)
+	if cfg.Remembered != nil {
+		if err := k.machine.recall(cfg.Remembered); err != nil {
+			return nil, fmt.Errorf("rotation: %w", err)
+		}
+	}
+	k.remembered, k.shared = k.machine.memo(), encodeJSON(k.machine.exclusions)
 	if former := decodeAccount(node.MetaOf(node.Self().ID)[MetaKey]); former != nil {
 		k.machine.resume(former)
 	}
@@ -157,15 +173,20 @@ func (k *Keyring) wake() {
 
 // catchUp takes the steps that other members have begun.
 func (k *Keyring) catchUp() {
-	if next := k.machine.due(); next != k.machine.ring {
-		if err := k.commit(next, k.machine.plan); err != nil {
-			k.fail(err)
+	for next := k.machine.due(); next != k.machine.ring; next = k.machine.due() {
+		if !k.settle(next) {
+			return
 		}
 	}
+	k.share()
 }
 
 // commit saves a ring, uses it, and publishes that.
 func (k *Keyring) commit(ring *seal.Ring, p plan) error {
+	k.machine.outdate(ring, k.node.Members())
+	if err := k.remember(); err != nil {
+		return err
+	}
 	if !ring.Equal(k.machine.ring) {
 		if k.cfg.Save != nil {
 			if err := k.cfg.Save(ring); err != nil {
@@ -177,7 +198,12 @@ func (k *Keyring) commit(ring *seal.Ring, p plan) error {
 		}
 		k.cfg.Logger.Info("ring keys changed", "primary", ring.Primary(), "keys", ring.KeyIDs())
 	}
-	k.machine.ring, k.machine.plan, k.problem = ring, p, ""
+	k.machine.adopt(ring, p)
+	k.machine.tidy(k.node.Members(), time.Now())
+	if err := k.remember(); err != nil {
+		return err
+	}
+	k.problem, k.shared = "", encodeJSON(k.machine.exclusions)
 	if err := k.publish(); err != nil && !errors.Is(err, hearsay.ErrLeft) {
 		return err
 	}
@@ -206,6 +232,9 @@ func (k *Keyring) Look() {
 	k.catchUp()
 	k.retire()
 	k.followFile()
+	if err := k.remember(); err != nil {
+		k.fail(err)
+	}
 	k.warnStranded()
 	k.wake()
 }
@@ -232,7 +261,7 @@ func (k *Keyring) readFile() {
 
 // retire publishes which keys were replaced by restarts, so that they can be removed.
 func (k *Keyring) retire() {
-	if k.node.Ready() != nil {
+	if k.node.Ready() != nil || k.machine.pending() {
 		return
 	}
 	if p := k.machine.retire(k.node.Members(), time.Now()); !maps.Equal(p, k.machine.plan) {
@@ -245,7 +274,7 @@ func (k *Keyring) retire() {
 // followFile takes the steps that lead to the ring in the operator's file, as far as the other
 // members are ready.
 func (k *Keyring) followFile() {
-	if k.file == nil || k.node.Ready() != nil {
+	if k.file == nil || k.node.Ready() != nil || k.machine.pending() {
 		return
 	}
 	for {
@@ -286,32 +315,20 @@ func (k *Keyring) warnStranded() {
 // lacks returns the key that other nodes of the cluster use and this node does not have. It
 // returns false if there is none, or if this node reaches other members all the same.
 func (k *Keyring) lacks() (id seal.KeyID, stranded bool) {
-	if !k.alone() {
+	if !alone(k.node.Members()) {
 		return id, false
 	}
 	id, lacked := k.node.LackedKey()
 	return id, lacked
 }
 
-func (k *Keyring) alone() bool {
-	return !slices.ContainsFunc(k.node.Members(), func(m view.Member) bool { return !m.Self && m.Live() })
-}
-
-var (
-	errUnproven = errors.New("this node has other members, and none of the keys that the sender has")
-	errRemoved  = errors.New("the key was removed from this cluster")
-)
-
 // take accepts a key that another member delivers.
 func (k *Keyring) take(from member.NodeID, proven bool, delivered *seal.Ring) error {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	id := delivered.Primary()
-	switch {
-	case k.machine.plan[id].isRemoved():
-		return errRemoved
-	case !proven && !k.alone():
-		return errUnproven
+	if err := k.machine.refuses(from, proven, id, k.node.Members()); err != nil {
+		return err
 	}
 	secret, _ := delivered.Secret(id)
 	ring, err := k.machine.ring.WithSuite(secret, delivered.Suite())
@@ -323,5 +340,7 @@ func (k *Keyring) take(from member.NodeID, proven bool, delivered *seal.Ring) er
 		return err
 	}
 	k.cfg.Logger.Info("ring key installed", "key", id, "from", from)
+	k.catchUp()
+	k.wake()
 	return nil
 }

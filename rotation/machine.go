@@ -1,6 +1,7 @@
 package rotation
 
 import (
+	"maps"
 	"slices"
 	"time"
 
@@ -13,8 +14,13 @@ import (
 // so the simulator can run it. Its owner first saves a ring, then commits it, and then publishes
 // the account.
 type machine struct {
+	self member.NodeID
 	ring *seal.Ring
 	plan plan
+	exclusions
+	// outdated are the members that were not known to have the primary key when this one removed a
+	// key, and have not shown it since.
+	outdated nodeSet
 	// peers are the last accounts of the other members, including those that have died since.
 	peers map[member.NodeID]*account
 	// former are members that this one knew in an earlier run. A node that starts while it is
@@ -39,16 +45,16 @@ func (m *machine) hear(from member.NodeID, text []byte) bool {
 		return false
 	}
 	m.peers[from] = a
-	m.plan = m.plan.merge(a.plan)
-	m.noteSealed(a)
+	m.believe(from, a)
 	return true
 }
 
 // resume continues from the account of an earlier run. Keys that were added to the ring since
 // count as installed.
 func (m *machine) resume(former *account) {
-	m.plan = former.plan
+	m.plan = m.plan.merge(former.plan)
 	m.noteSealed(former)
+	m.restore(&former.exclusions)
 	for _, id := range m.ring.KeyIDs()[1:] {
 		if !slices.Contains(former.keys, id) {
 			m.plan = m.plan.with(id, installed)
@@ -77,11 +83,27 @@ func (m *machine) retire(members []view.Member, now time.Time) plan {
 }
 
 // due returns the ring that the plan asks for. It is the present one if there is nothing to do.
-func (m *machine) due() *seal.Ring { return m.plan.apply(m.ring) }
+func (m *machine) due() *seal.Ring { return m.dueBy(m.plan) }
+
+// dueBy returns the ring that a plan asks for. No use of a leaked key counts.
+func (m *machine) dueBy(p plan) *seal.Ring {
+	if len(m.Leaked) > 0 {
+		p = p.clone()
+		maps.DeleteFunc(p, func(id seal.KeyID, s stage) bool { return s.isUsed() && m.isLeaked(id) })
+	}
+	return p.apply(m.ring)
+}
 
 // account returns what this member publishes.
 func (m *machine) account(problem string, now time.Time) []byte {
-	a := account{keys: m.ring.KeyIDs(), plan: m.plan.recent(now), problem: problem}
+	a := account{keys: m.ring.KeyIDs(), plan: m.plan.recent(now), problem: problem, exclusions: m.exclusions, proofs: make(map[seal.KeyID][]byte)}
+	for _, id := range a.keys {
+		secret, _ := m.ring.Secret(id)
+		a.proofs[id] = proofOf(secret, m.self)
+	}
+	for _, b := range m.Bans { // the stage of its key says who may lift a ban
+		a.plan = a.plan.with(b.Key, m.plan[b.Key])
+	}
 	return a.encode()
 }
 
@@ -93,6 +115,12 @@ func (m *machine) delivered(to member.NodeID, id seal.KeyID) {
 	}
 	a.problem = ""
 	m.peers[to] = &a
+	if id == m.ring.Primary() {
+		m.outdated = slices.DeleteFunc(m.outdated, func(other member.NodeID) bool { return other == to })
+	}
+	m.lift(func(b *ban) bool {
+		return b.Node == to && !b.Expelled && (b.Key == id || id == m.ring.Primary() && m.plan[b.Key].isRemoved())
+	})
 }
 
 // refused notes why a member has refused a key, before the member publishes that itself.
@@ -133,23 +161,46 @@ const (
 	ReasonBehind = "does not seal with the primary key yet"
 	// ReasonSeals: the member seals with the key that is to be removed.
 	ReasonSeals = "still seals with the key"
+	// ReasonKeeps: the member has not removed a key yet.
+	ReasonKeeps = "still has the key"
+	// ReasonLeftOut: the member gets a key only by [Keyring.Readmit].
+	ReasonLeftOut = "was left out of a key replacement, and gets a key only if it is named"
+	// ReasonTooOld: the member would not keep an expelled node out.
+	ReasonTooOld = "is too old to follow an expulsion: upgrade it"
+	// ReasonUnaware: the member has not published that it knows of an expulsion.
+	ReasonUnaware = "has not confirmed the expulsion"
+	// ReasonUnreachable: the member is dead, or behind a partition.
+	ReasonUnreachable = "is unreachable"
 )
 
-// counted returns the other members that a step must not lock out. It leaves out those that have
-// left, and dead members whose name a live one has.
-func (m *machine) counted(members []view.Member, omit Members) []view.Member {
-	var all []view.Member
+// remembered returns the members together with the former ones. The slice must not be changed.
+func (m *machine) remembered(members []view.Member) []view.Member {
+	if len(m.former) == 0 {
+		return slices.Clip(members)
+	}
+	listed := make(map[member.NodeID]bool, len(members))
+	for i := range members {
+		listed[members[i].ID] = true
+	}
 	members = slices.Clip(members)
 	for _, old := range m.former {
-		if !slices.ContainsFunc(members, func(mem view.Member) bool { return mem.ID == old.ID }) {
+		if !listed[old.ID] {
 			members = append(members, old)
 		}
 	}
+	return members
+}
+
+// counted returns the other members that a step must not lock out. It leaves out those that have
+// left or are expelled, and dead members whose name a live one has.
+func (m *machine) counted(members []view.Member, omit Members) []view.Member {
+	var all []view.Member
+	members = m.remembered(members)
 	for _, mem := range members {
 		replaced := mem.State == member.Dead && slices.ContainsFunc(members, func(other view.Member) bool {
 			return other.Live() && other.Name == mem.Name
 		})
-		if !mem.Self && mem.State != member.Left && !replaced && !omit.has(&mem) {
+		if !mem.Self && mem.State != member.Left && !replaced && !omit.has(&mem) && !m.expelled(mem.ID) {
 			all = append(all, mem)
 		}
 	}
@@ -159,8 +210,12 @@ func (m *machine) counted(members []view.Member, omit Members) []view.Member {
 // check returns the members that do not meet a condition, or are not known to. claim returns the
 // reason for an account; empty means that the member meets the condition.
 func (m *machine) check(members []view.Member, omit Members, claim func(*account) (unless string)) []Missing {
+	return m.checkEach(m.counted(members, omit), claim)
+}
+
+func (m *machine) checkEach(members []view.Member, claim func(*account) (unless string)) []Missing {
 	var missing []Missing
-	for _, mem := range m.counted(members, omit) {
+	for _, mem := range members {
 		a := m.peers[mem.ID]
 		var reason string
 		switch {
@@ -171,15 +226,19 @@ func (m *machine) check(members []view.Member, omit Members, claim func(*account
 		default:
 			reason = ReasonUnknown
 		}
-		if reason == "" {
-			continue
+		if reason != "" {
+			missing = append(missing, missingFor(&mem, a, reason))
 		}
-		if a != nil && a.problem != "" {
-			reason += ": " + a.problem
-		}
-		missing = append(missing, Missing{mem, reason})
 	}
 	return missing
+}
+
+// missingFor adds to a reason the problem that the member reports in its account, which may be nil.
+func missingFor(mem *view.Member, a *account, reason string) Missing {
+	if a != nil && a.problem != "" {
+		reason += ": " + a.problem
+	}
+	return Missing{*mem, reason}
 }
 
 // lacking returns the members that do not have a key, so that they could not open what is sealed
@@ -230,7 +289,7 @@ func (m *machine) parted(members []view.Member, omit Members) bool {
 func (m *machine) keeping(id seal.KeyID, members []view.Member, omit Members) []Missing {
 	return m.check(members, omit, func(a *account) string {
 		if slices.Contains(a.keys, id) {
-			return "still has the key"
+			return ReasonKeeps
 		}
 		return ""
 	})

@@ -1,8 +1,10 @@
 package rotation
 
 import (
+	"bytes"
 	"flag"
 	"fmt"
+	"maps"
 	"math/rand/v2"
 	"slices"
 	"testing"
@@ -29,10 +31,13 @@ type play struct {
 // host is a member of a play, and what is on its disk.
 type host struct {
 	*machine
-	node *sim.Node
-	disk *seal.Ring
-	plan plan
-	met  map[member.NodeID]sim.Member
+	node   *sim.Node
+	disk   *seal.Ring
+	plan   plan
+	kept   []byte // its memo
+	said   []byte // its account
+	forges bool   // it is the intruder's, and publishes what it likes
+	met    map[member.NodeID]sim.Member
 }
 
 // Meddle implements sim.Meddler: a datagram needs the primary key of its sender, a stream any
@@ -53,12 +58,13 @@ func share(a, b *seal.Ring) bool {
 	return slices.ContainsFunc(a.KeyIDs(), func(id seal.KeyID) bool { _, has := b.Secret(id); return has })
 }
 
-func newPlay(t *testing.T, size int, seed uint64) *play {
+// newPlay starts a cluster. Further hosts can be started later.
+func newPlay(t *testing.T, size, further int, seed uint64) *play {
 	p := &play{t: t, drawn: rand.New(rand.NewPCG(seed, 1))}
-	for range size {
+	for range size + further {
 		p.hosts = append(p.hosts, &host{disk: seal.DevRing("test"), met: make(map[member.NodeID]sim.Member)})
 	}
-	p.lab = sim.Prepare(t, sim.Options{Nodes: size, Seed: seed, Meddle: p})
+	p.lab = sim.Prepare(t, sim.Options{Nodes: size + further, Seed: seed, Meddle: p})
 	p.lab.OnStart(p.start)
 	for i := range size {
 		p.lab.Start(i)
@@ -71,7 +77,13 @@ func newPlay(t *testing.T, size int, seed uint64) *play {
 func (p *play) start(n *sim.Node) {
 	h := p.hosts[n.Index()]
 	h.node, h.machine = n, newMachine(h.disk, h.plan)
-	for _, m := range h.met {
+	if h.self, h.said = n.ID(), nil; h.kept != nil {
+		if err := h.recall(h.kept); err != nil {
+			p.t.Fatal(err)
+		}
+	}
+	for _, id := range slices.SortedFunc(maps.Keys(h.met), member.NodeID.Compare) {
+		m := h.met[id]
 		m.State = member.Dead
 		h.former = append(h.former, m)
 	}
@@ -82,18 +94,28 @@ func (p *play) start(n *sim.Node) {
 		}
 		if e.Kind == sim.MetaSet && e.Key == MetaKey && e.Member.ID != n.ID() {
 			h.hear(e.Member.ID, e.Value)
-			if next := h.due(); next != h.ring {
-				p.commit(h, next, h.machine.plan)
-			}
+			p.commit(h, h.due(), h.machine.plan)
 		}
 	})
 }
 
 // commit is the commit function of a keyring: it writes the disk first, and tells others last.
 func (p *play) commit(h *host, ring *seal.Ring, steps plan) {
-	h.disk, h.plan = ring, steps
-	h.ring, h.machine.plan = ring, steps
-	if err := h.node.Meta().Set(p.t.Context(), MetaKey, h.account("", p.now())); err != nil {
+	h.outdate(ring, h.node.Members())
+	h.adopt(ring, steps)
+	h.tidy(h.node.Members(), p.now())
+	h.disk, h.plan, h.kept = ring, h.machine.plan, h.memo()
+	if text := h.account("", p.now()); !h.forges && !bytes.Equal(text, h.said) {
+		p.publish(h, text)
+	}
+	if next := h.due(); next != ring {
+		p.commit(h, next, h.machine.plan)
+	}
+}
+
+func (p *play) publish(h *host, text []byte) {
+	h.said = text
+	if err := h.node.Meta().Set(p.t.Context(), MetaKey, text); err != nil {
 		p.t.Fatal(err)
 	}
 }
@@ -173,7 +195,7 @@ func TestNoLegalOrderOfStepsPartsMembers(t *testing.T) {
 	for seed := range uint64(*seeds) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			const size = 5
-			p := newPlay(t, size, seed)
+			p := newPlay(t, size, 0, seed)
 			var story []string
 			for range 60 {
 				i := p.drawn.IntN(size)

@@ -54,12 +54,17 @@ func (k *Keyring) keys() []Key {
 // Status is what a node knows of the keys of its cluster.
 type Status struct {
 	Keys    []Key
-	Members []MemberStatus // this node first, then by name; without those that have left
+	Members []MemberStatus // this node first, then by name; without those that have left or are expelled
 	// Lacks is the key that the cluster uses and this node does not have, because it was away
 	// when the key came into use; zero if there is none.
 	Lacks seal.KeyID
 	// Problem is why this node could not take the last step; empty if it could.
 	Problem string
+	// Expelled are the nodes that get no key, by name. Those that this node has forgotten have only
+	// an ID and a name.
+	Expelled []view.Member
+	// Expelling is true while this node has a key that one of them may have; see [Keyring.Expel].
+	Expelling bool
 }
 
 // MemberStatus says which keys a member has.
@@ -69,6 +74,9 @@ type MemberStatus struct {
 	// none if the member takes no part in rotations, or was gone before this node heard of it.
 	Keys    []seal.KeyID
 	Problem string
+	// LeftOut is true if an operator has left the member out of a key, or a key was removed before it
+	// had the next one.
+	LeftOut bool
 }
 
 // Status returns what this node knows of the keys of its cluster.
@@ -80,12 +88,19 @@ func (k *Keyring) Status() Status {
 	members := k.node.Members()
 	s.Members = []MemberStatus{{Member: members[0], Keys: k.machine.ring.KeyIDs(), Problem: k.problem}}
 	for _, m := range k.machine.counted(members, nil) {
-		row := MemberStatus{Member: m}
+		row := MemberStatus{Member: m, LeftOut: k.machine.shutOut(m.ID)}
 		if a := k.machine.peers[m.ID]; a != nil {
 			row.Keys, row.Problem = slices.Clone(a.keys), a.problem
 		}
 		s.Members = append(s.Members, row)
 	}
 	slices.SortFunc(s.Members[1:], func(a, b MemberStatus) int { return strings.Compare(a.Member.Name, b.Member.Name) })
+	for _, b := range k.machine.Bans {
+		if b.Expelled && !b.Lifted && !containsMember(s.Expelled, b.Node) {
+			s.Expelled = append(s.Expelled, k.machine.find(b.Node.String(), members)...)
+		}
+	}
+	slices.SortStableFunc(s.Expelled, func(a, b view.Member) int { return strings.Compare(a.Name, b.Name) })
+	s.Expelling = k.machine.pending()
 	return s
 }

@@ -1,6 +1,7 @@
 package rotation
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"errors"
@@ -69,6 +70,8 @@ type KeyID = seal.KeyID
 var (
 	// ErrUnknownKey: this node has no such key.
 	ErrUnknownKey = seal.ErrRingKey
+	// ErrKeyRefused: the member does not take the key from this node. The error says why.
+	ErrKeyRefused = seal.ErrKeyRefused
 	// ErrPrimary: all members seal with the key. Use another one before you remove it.
 	ErrPrimary = errors.New("key is in use: use another key first")
 	// ErrRemoved: the key was removed, and cannot be used again.
@@ -78,24 +81,40 @@ var (
 // Install gives a key to every member, so that all can open what is sealed with it. It returns
 // when all members have the key on disk, or ctx ends. A zero ID stands for the key that was
 // installed last and is not in use yet, or for a new key if there is none. Members in omit get
-// nothing.
+// nothing, and neither do those that are expelled or were left out of an earlier key.
 func (k *Keyring) Install(ctx context.Context, id seal.KeyID, omit Members) (Step, error) {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	m := k.machine
 	id, err := k.chooseKey(id)
 	if err != nil {
 		return Step{Key: id}, fmt.Errorf("install key: %w", err)
 	}
-	k.deliverAll(ctx, id, omit)
+	m.leaveOut(id, k.node.Members(), omit, time.Now())
+	k.share()
+	var give []view.Member
+	for _, miss := range m.lacking(id, k.node.Members(), omit) {
+		if miss.Member.Live() && m.withholds(miss.Member.ID, id) == "" {
+			give = append(give, miss.Member)
+		}
+	}
+	k.mu.Unlock()
+	k.deliverAll(ctx, id, give)
 	k.mu.Lock()
-	defer k.mu.Unlock()
-	return k.step(id, omit, k.machine.lacking), nil
+	s := k.step(id, omit, m.lacking)
+	for i, miss := range s.Missing {
+		s.Missing[i].Reason = cmp.Or(m.withholds(miss.Member.ID, id), miss.Reason)
+	}
+	return s, nil
 }
 
 // chooseKey returns the key to install. It makes a new one if the ID is zero and no installed
 // key waits for its use.
 func (k *Keyring) chooseKey(id seal.KeyID) (seal.KeyID, error) {
-	k.mu.Lock()
-	defer k.mu.Unlock()
 	m := k.machine
+	if m.pending() {
+		return id, ErrExpelling
+	}
 	if id != (seal.KeyID{}) {
 		switch _, has := m.ring.Secret(id); {
 		case m.plan[id].isRemoved():
@@ -110,18 +129,28 @@ func (k *Keyring) chooseKey(id seal.KeyID) (seal.KeyID, error) {
 			return id, k.rewrite()
 		}
 	}
+	ring, id, err := k.mint()
+	if err != nil {
+		return id, err
+	}
+	return id, k.commit(ring, m.plan.with(id, installed))
+}
+
+// mint returns the ring with a new key, whose ID no former key has had.
+func (k *Keyring) mint() (*seal.Ring, seal.KeyID, error) {
+	m := k.machine
 	for {
 		secret, err := seal.NewKey(rand.Reader)
 		if err != nil {
-			return id, err
+			return nil, seal.KeyID{}, err
 		}
 		ring, err := m.ring.With(secret)
 		if err != nil {
-			return id, err
+			return nil, seal.KeyID{}, err
 		}
 		ids := ring.KeyIDs()
-		if id = ids[len(ids)-1]; m.plan[id] == unknown { // else a former key had the same ID
-			return id, k.commit(ring, m.plan.with(id, installed))
+		if id := ids[len(ids)-1]; m.plan[id] == unknown && !m.isLeaked(id) {
+			return ring, id, nil
 		}
 	}
 }
@@ -134,24 +163,18 @@ func (k *Keyring) rewrite() error {
 	return k.cfg.Save(k.machine.ring)
 }
 
-// deliverAll gives a key to the live members that lack it. It tries each again until the member
-// has the key, refuses it, or dies.
-func (k *Keyring) deliverAll(ctx context.Context, id seal.KeyID, omit Members) {
+// deliverAll gives a key to some members. It tries each again until the member has the key, refuses
+// it, or dies.
+func (k *Keyring) deliverAll(ctx context.Context, id seal.KeyID, to []view.Member) {
 	var running sync.WaitGroup
 	places := make(chan struct{}, deliveries)
-	k.mu.Lock()
-	lacking := k.machine.lacking(id, k.node.Members(), omit)
-	k.mu.Unlock()
-	for _, m := range lacking {
-		if !m.Member.Live() {
-			continue
-		}
+	for _, m := range to {
 		running.Go(func() {
 			for ctx.Err() == nil {
 				places <- struct{}{}
-				err := k.deliver(ctx, &m.Member, id)
+				err := k.deliver(ctx, &m, id)
 				<-places
-				if now, known := k.node.LookupID(m.Member.ID); err == nil || isFinal(err) || !known || !now.Live() {
+				if now, known := k.node.LookupID(m.ID); err == nil || isFinal(err) || !known || !now.Live() {
 					return
 				}
 				select {
@@ -164,19 +187,26 @@ func (k *Keyring) deliverAll(ctx context.Context, id seal.KeyID, omit Members) {
 	running.Wait()
 }
 
-// isFinal reports whether the error is an answer of the member, so that another attempt is of no
-// use.
+// isFinal reports whether the error is a decision, so that another attempt is of no use.
 func isFinal(err error) bool {
-	return errors.Is(err, seal.ErrNoKeys) || errors.Is(err, seal.ErrKeyRefused)
+	return errors.Is(err, seal.ErrNoKeys) || errors.Is(err, seal.ErrKeyRefused) || errors.Is(err, ErrExpelled) || errors.Is(err, ErrExpelling)
 }
 
+// deliver is the only way by which a key leaves this node.
 func (k *Keyring) deliver(ctx context.Context, to *view.Member, id seal.KeyID) error {
-	err := k.node.DeliverKey(ctx, to.ID, id)
+	k.mu.Lock()
+	err := k.machine.forbids(to.ID, id)
+	k.mu.Unlock()
+	if err != nil {
+		return fmt.Errorf("give key %s to %q: %w", id, to.Name, err)
+	}
+	err = k.node.DeliverKey(ctx, to.ID, id)
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	switch {
 	case err == nil:
 		k.machine.delivered(to.ID, id)
+		k.share()
 		k.wake()
 	case errors.Is(err, seal.ErrKeyRefused):
 		_, why, _ := strings.Cut(err.Error(), seal.ErrKeyRefused.Error()+": ")
@@ -186,18 +216,32 @@ func (k *Keyring) deliver(ctx context.Context, to *view.Member, id seal.KeyID) e
 }
 
 // Readmit gives the primary key to a member that was away while the key came into use. The
-// member can then join by itself.
+// member can then join by itself. It takes the key only if it remembers this node, and has not left
+// it out. Errors: [hearsay.ErrUnknownMember], [ErrAmbiguous], [ErrExpelled], [ErrExpelling], and those
+// of [hearsay.Node.DeliverKey].
 func (k *Keyring) Readmit(ctx context.Context, nameOrID string) (Step, error) {
-	primary := k.Ring().Primary()
-	for _, m := range k.node.Members() {
-		if !m.Self && (Members{nameOrID}).has(&m) {
-			if err := k.deliver(ctx, &m, primary); err != nil {
-				return Step{Key: primary}, err
-			}
-			return Step{Key: primary, Confirmed: []view.Member{m}}, nil
-		}
+	k.mu.Lock()
+	m := k.machine
+	s, found := Step{Key: m.ring.Primary()}, m.find(nameOrID, k.node.Members())
+	found = slices.DeleteFunc(found, func(mem view.Member) bool { return mem.Self })
+	if rest := slices.DeleteFunc(slices.Clone(found), func(mem view.Member) bool { return m.expelled(mem.ID) }); len(rest) > 0 {
+		found = rest
 	}
-	return Step{Key: primary}, fmt.Errorf("give key %s to %q: %w", primary, nameOrID, hearsay.ErrUnknownMember)
+	pending := m.pending()
+	k.mu.Unlock()
+	switch {
+	case len(found) == 0:
+		return s, fmt.Errorf("give key %s to %q: %w", s.Key, nameOrID, hearsay.ErrUnknownMember)
+	case pending:
+		return s, fmt.Errorf("give key %s to %q: %w", s.Key, nameOrID, ErrExpelling)
+	case len(found) > 1:
+		return s, ambiguous(nameOrID, found)
+	}
+	if err := k.deliver(ctx, &found[0], s.Key); err != nil {
+		return s, err
+	}
+	s.Confirmed = found
+	return s, nil
 }
 
 // Use makes all members seal with a key. It returns when all live members do, or ctx ends. The
@@ -208,6 +252,8 @@ func (k *Keyring) Use(ctx context.Context, id seal.KeyID, omit Members) (Step, e
 	defer k.mu.Unlock()
 	m := k.machine
 	switch _, has := m.ring.Secret(id); {
+	case m.pending():
+		return Step{Key: id}, fmt.Errorf("use key %s: %w", id, ErrExpelling)
 	case m.plan[id].isRemoved():
 		return Step{Key: id}, fmt.Errorf("use key %s: %w", id, ErrRemoved)
 	case !has:
@@ -217,8 +263,9 @@ func (k *Keyring) Use(ctx context.Context, id seal.KeyID, omit Members) (Step, e
 		if missing := k.clear(ctx, func() []Missing { return m.lacking(id, k.node.Members(), omit) }); len(missing) > 0 {
 			return Step{Key: id}, &Blocked{id, missing}
 		}
+		m.leaveOut(id, k.node.Members(), omit, time.Now())
 		p := m.plan.use(id, m.ring.Primary(), time.Now())
-		if err := k.commit(p.apply(m.ring), p); err != nil {
+		if err := k.commit(m.dueBy(p), p); err != nil {
 			return Step{Key: id}, fmt.Errorf("use key %s: %w", id, err)
 		}
 	}
@@ -234,6 +281,8 @@ func (k *Keyring) Remove(ctx context.Context, id seal.KeyID, omit Members) (Step
 	m := k.machine
 	_, has := m.ring.Secret(id)
 	switch {
+	case m.pending():
+		return Step{Key: id}, fmt.Errorf("remove key %s: %w", id, ErrExpelling)
 	case id == m.ring.Primary():
 		return Step{Key: id}, fmt.Errorf("remove key %s: %w", id, ErrPrimary)
 	case !has && !m.plan[id].isRemoved():
@@ -242,8 +291,9 @@ func (k *Keyring) Remove(ctx context.Context, id seal.KeyID, omit Members) (Step
 		if missing := k.clear(ctx, func() []Missing { return m.needing(id, k.node.Members(), omit) }); len(missing) > 0 {
 			return Step{Key: id}, &Blocked{id, missing}
 		}
+		m.leaveOut(m.ring.Primary(), k.node.Members(), omit, time.Now())
 		p := m.plan.remove(id, time.Now())
-		if err := k.commit(p.apply(m.ring), p); err != nil {
+		if err := k.commit(m.dueBy(p), p); err != nil {
 			return Step{Key: id}, fmt.Errorf("remove key %s: %w", id, err)
 		}
 	}

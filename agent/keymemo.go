@@ -1,0 +1,63 @@
+package agent
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"runtime"
+)
+
+// memoFile says which nodes were expelled or left out of a key replacement. It is beside the ring
+// that the agent writes, and is missing until there is such a node.
+const memoFile = "ring.expelled"
+
+// remembered returns what remember has got last, or nil.
+func (f *ringFiles) remembered() ([]byte, error) {
+	if f.secret == "" {
+		return nil, nil
+	}
+	text, err := os.ReadFile(filepath.Join(cmp.Or(f.data, f.secret), memoFile))
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil, nil
+	}
+	return text, err
+}
+
+// remember replaces the memo file. An agent without any directory that it may write to learns the
+// expulsions from the other members at each start.
+func (f *ringFiles) remember(text []byte) error {
+	if f.secret == "" {
+		return nil
+	}
+	err := replaceFile(cmp.Or(f.data, f.secret), memoFile, text)
+	if err == nil || f.data == "" && (errors.Is(err, fs.ErrPermission) || isReadOnly(err)) {
+		return nil
+	}
+	return fmt.Errorf("save %s: %w", memoFile, err)
+}
+
+// replaceFile writes a file that, after a power cut, is either the old or the new one.
+func replaceFile(dir, name string, text []byte) error {
+	draft, err := os.CreateTemp(dir, "."+name+"-*")
+	if err != nil {
+		return err
+	}
+	_, err = draft.Write(text)
+	if err = errors.Join(err, draft.Sync(), draft.Close()); err == nil {
+		err = os.Rename(draft.Name(), filepath.Join(dir, name))
+	}
+	if err != nil {
+		return errors.Join(err, os.Remove(draft.Name()))
+	}
+	if runtime.GOOS == "windows" { // it cannot sync a directory, and journals them itself
+		return nil
+	}
+	d, err := os.Open(dir)
+	if err != nil {
+		return err
+	}
+	return errors.Join(d.Sync(), d.Close())
+}

@@ -1,0 +1,94 @@
+package rotation
+
+import (
+	"bytes"
+	"encoding/json"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/hearsay-gossip/hearsay/seal"
+)
+
+// memo is what a member keeps on disk beside its ring, as JSON.
+type memo struct {
+	Cluster string `json:"cluster"`
+	exclusions
+	Outdated nodeSet `json:"outdated,omitempty"`
+	// Stages is the plan while there are bans. It says who may lift them, and tells a banned node that
+	// returns which of its keys are gone.
+	Stages plan `json:"stages,omitempty"`
+}
+
+// memo returns what the member must not forget.
+func (m *machine) memo() []byte {
+	kept := memo{Cluster: m.ring.Cluster().String(), exclusions: m.exclusions, Outdated: m.outdated}
+	if len(m.Bans) > 0 {
+		kept.Stages = m.plan
+	}
+	return encodeJSON(kept)
+}
+
+// recall takes what memo has returned in an earlier run, unless that was in another cluster.
+func (m *machine) recall(text []byte) error {
+	var kept memo
+	if err := json.Unmarshal(text, &kept); err != nil {
+		return fmt.Errorf("read the remembered expulsions: %w", err)
+	}
+	if kept.Cluster == m.ring.Cluster().String() {
+		m.restore(&kept.exclusions)
+		m.outdated, m.plan = kept.Outdated, m.plan.merge(kept.Stages)
+	}
+	return nil
+}
+
+// restore adds exclusions that this member has had in an earlier run.
+func (m *machine) restore(e *exclusions) {
+	for _, b := range e.Bans {
+		if m.add(b); b.Lifted {
+			m.lift(func(own *ban) bool { return compareBans(*own, b) == 0 })
+		}
+	}
+	m.leak(e.Leaked...)
+	if len(e.Recipients) > 0 {
+		m.Recipients = slices.Clone(e.Recipients)
+	}
+}
+
+// remember saves the exclusions if they have changed.
+func (k *Keyring) remember() error {
+	text := k.machine.memo()
+	if k.cfg.Remember == nil || bytes.Equal(text, k.remembered) {
+		return nil
+	}
+	if err := k.cfg.Remember(text); err != nil {
+		return err
+	}
+	k.remembered = text
+	return nil
+}
+
+// share saves and publishes the exclusions if they have changed.
+func (k *Keyring) share() {
+	k.machine.tidy(k.node.Members(), time.Now())
+	if !bytes.Equal(encodeJSON(k.machine.exclusions), k.shared) {
+		k.settle(k.machine.ring)
+	}
+}
+
+// settle commits a ring with the present plan, or publishes why it cannot and returns false.
+func (k *Keyring) settle(ring *seal.Ring) bool {
+	err := k.commit(ring, k.machine.plan)
+	if err != nil {
+		k.fail(err)
+	}
+	return err == nil
+}
+
+func encodeJSON(v any) []byte {
+	text, err := json.Marshal(v)
+	if err != nil {
+		panic(err) // all values of this package can be encoded
+	}
+	return text
+}

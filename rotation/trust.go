@@ -1,0 +1,231 @@
+package rotation
+
+import (
+	"crypto/hmac"
+	"crypto/sha256"
+	"errors"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/hearsay-gossip/hearsay/member"
+	"github.com/hearsay-gossip/hearsay/seal"
+	"github.com/hearsay-gossip/hearsay/view"
+)
+
+// This file decides whom a member believes, from whom it takes keys, and to whom it gives them.
+//
+// Until its key is removed, an expelled node can write any shared fact, and join under other node
+// keys. But it cannot forge the account of another member, and it cannot prove the new key. So
+// exclusions are in accounts, and whatever makes them weaker must come with such a proof.
+
+// proofSize is the length of a proof in bytes, half of an HMAC-SHA256.
+const proofSize = 16
+
+// proofOf returns what a node publishes to show that it has a key. It is useless to other nodes,
+// since each signs its own metadata.
+func proofOf(secret seal.Key, holder member.NodeID) []byte {
+	mac := hmac.New(sha256.New, secret[:])
+	mac.Write([]byte("hearsay key holder"))
+	mac.Write(holder[:])
+	return mac.Sum(nil)[:proofSize]
+}
+
+// pending reports whether an expulsion is unfinished here: the ring has a leaked key.
+func (m *machine) pending() bool { return slices.ContainsFunc(m.ring.KeyIDs(), m.isLeaked) }
+
+// guarded reports whether only members count that prove a key, which releases without expulsions
+// do not.
+func (m *machine) guarded() bool {
+	return m.pending() || m.any(func(b *ban) bool { return b.Expelled })
+}
+
+// trusts reports whether no expelled node is supposed to have a key.
+func (m *machine) trusts(key seal.KeyID) bool { return !m.isLeaked(key) && !m.plan[key].isRemoved() }
+
+// trusted reports whether the writer of an account has proven a key that this member trusts.
+func (m *machine) trusted(a *account) bool {
+	return a != nil && slices.ContainsFunc(a.proven, m.trusts)
+}
+
+// successor returns the new key of the unfinished expulsion, or false if this member has none.
+func (m *machine) successor() (seal.KeyID, bool) {
+	ids := m.ring.KeyIDs()
+	i := slices.IndexFunc(ids, func(id seal.KeyID) bool { return m.trusts(id) && m.expels(id) })
+	if i < 0 || !m.pending() {
+		return seal.KeyID{}, false
+	}
+	return ids[i], true
+}
+
+// believe takes from an account what its writer may decide.
+func (m *machine) believe(from member.NodeID, a *account) {
+	a.proven = slices.DeleteFunc(m.ring.KeyIDs(), func(id seal.KeyID) bool {
+		secret, _ := m.ring.Secret(id)
+		return !hmac.Equal(a.proofs[id], proofOf(secret, from))
+	})
+	if m.expelled(from) {
+		return
+	}
+	if m.mayExpel(from, a) {
+		for _, b := range a.Bans {
+			m.add(b)
+		}
+		m.leak(a.Leaked...)
+	}
+	if m.guarded() && !m.trusted(a) {
+		return
+	}
+	m.plan = m.plan.merge(a.plan)
+	m.noteSealed(a)
+	m.lift(func(b *ban) bool {
+		hasKey := slices.Contains(a.proven, b.Key) && m.trusts(b.Key) || m.plan[b.Key].isRemoved() && m.trusted(a)
+		return hasKey && (b.Node == from && !b.Expelled || slices.ContainsFunc(a.Bans, func(o ban) bool { return o.Lifted && compareBans(o, *b) == 0 }))
+	})
+	if m.outdated.has(from) && slices.Contains(a.keys, m.ring.Primary()) {
+		m.outdated = slices.DeleteFunc(m.outdated, func(id member.NodeID) bool { return id == from })
+	}
+}
+
+// mayExpel reports whether the writer of an account may begin an expulsion. Any member may. But once
+// the key of an unfinished one is here, only its recipients may.
+func (m *machine) mayExpel(from member.NodeID, a *account) bool {
+	if _, has := m.successor(); !has || len(a.proven) == 0 || m.trusted(a) {
+		return len(a.proven) > 0
+	}
+	lists := m.lists(nil)
+	return len(lists) > 0 && every(lists, func(list nodeSet) bool { return list.has(from) })
+}
+
+// adopt makes a ring and a plan the present ones, once the ring is on disk. With other keys, other
+// accounts can be believed.
+func (m *machine) adopt(ring *seal.Ring, p plan) {
+	same := ring.Equal(m.ring)
+	if m.ring, m.plan = ring, p; same {
+		return
+	}
+	for _, id := range slices.SortedFunc(maps.Keys(m.peers), member.NodeID.Compare) {
+		m.believe(id, m.peers[id])
+	}
+}
+
+// outdate notes the members that a change of the ring leaves behind, whatever the reason: the next
+// ring lacks a key of the present one, and they are not known to have its primary key.
+func (m *machine) outdate(next *seal.Ring, members []view.Member) {
+	if !slices.ContainsFunc(m.ring.KeyIDs(), func(id seal.KeyID) bool { _, kept := next.Secret(id); return !kept }) {
+		return
+	}
+	guarded := m.guarded()
+	for _, mem := range m.remembered(members) {
+		a := m.peers[mem.ID]
+		if !mem.Self && (a == nil || !slices.Contains(a.keys, next.Primary()) || guarded && !m.trusted(a)) {
+			m.outdated = m.outdated.with(mem.ID)
+		}
+	}
+}
+
+// leaveOut bans the members in omit that lack a key from it. If there is no room for a ban, the
+// member still becomes outdated.
+func (m *machine) leaveOut(key seal.KeyID, members []view.Member, omit Members, now time.Time) {
+	for _, mem := range m.remembered(members) {
+		if a := m.peers[mem.ID]; !mem.Self && omit.has(&mem) && (a == nil || !slices.Contains(a.keys, key)) {
+			m.add(ban{Node: mem.ID, Key: key, Time: now.Unix()})
+		}
+	}
+}
+
+// shutOut reports whether a node was left out of a key replacement, and has not got the key since.
+func (m *machine) shutOut(id member.NodeID) bool {
+	return m.outdated.has(id) || m.any(func(b *ban) bool { return b.Node == id })
+}
+
+// tidy forgets what has no effect any more. It must run before each account is published, or members
+// would teach each other again what they have just forgotten.
+func (m *machine) tidy(members []view.Member, now time.Time) {
+	m.Leaked = slices.DeleteFunc(m.Leaked, func(id seal.KeyID) bool {
+		_, has := m.ring.Secret(id)
+		return !has && m.plan[id].isRemoved()
+	})
+	if !m.pending() {
+		m.Recipients = nil
+	}
+	if len(m.Bans)+len(m.outdated) == 0 {
+		return
+	}
+	known := make(map[member.NodeID]bool)
+	for _, mem := range m.remembered(members) {
+		known[mem.ID] = true
+	}
+	m.outdated = slices.DeleteFunc(m.outdated, func(id member.NodeID) bool { return !known[id] })
+	m.Bans = slices.DeleteFunc(m.Bans, func(b ban) bool {
+		old := now.Sub(time.Unix(b.Time, 0)) > banMemory
+		if b.Expelled {
+			return old && b.Lifted && !known[b.Node]
+		}
+		return old && (b.Lifted || !known[b.Node])
+	})
+}
+
+// Why a member refuses a key. The operator at the sender reads them.
+var (
+	errUnproven = errors.New("this node has other members, and none of the keys that the sender has")
+	errRemoved  = errors.New("the key was removed from this cluster")
+	errStranger = errors.New("this node does not remember the sender as a member: try from another member, or copy ring.key to this node")
+	errShutOut  = errors.New("this node has left the sender out of a key replacement: try from another member, or copy ring.key to this node")
+	errPending  = errors.New("a member is being expelled: this node takes no other key until that is finished")
+)
+
+// refuses returns why this member does not take a key from a node, or nil. proven says whether the
+// sender has a key of this member's ring.
+func (m *machine) refuses(from member.NodeID, proven bool, key seal.KeyID, members []view.Member) error {
+	_, hasSuccessor := m.successor()
+	switch {
+	case !m.trusts(key):
+		return errRemoved
+	case m.any(func(b *ban) bool { return b.Node == from }):
+		return errShutOut
+	case proven && m.pending() && (hasSuccessor || !m.expels(key)) && !m.trusted(m.peers[from]):
+		return errPending
+	case proven:
+		return nil
+	case !alone(members):
+		return errUnproven
+	case m.shutOut(from):
+		return errShutOut
+	case !slices.ContainsFunc(m.remembered(members), func(mem view.Member) bool { return mem.ID == from && mem.State != member.Left }):
+		return errStranger
+	}
+	return nil
+}
+
+func alone(members []view.Member) bool {
+	return !slices.ContainsFunc(members, func(m view.Member) bool { return !m.Self && m.Live() })
+}
+
+// forbids returns why no command may give a key to a node, or nil.
+func (m *machine) forbids(to member.NodeID, key seal.KeyID) error {
+	switch successor, has := m.successor(); {
+	case m.expelled(to):
+		return ErrExpelled
+	case m.pending() && (!has || key != successor || !m.Recipients.has(to)):
+		return ErrExpelling
+	}
+	return nil
+}
+
+// withholds returns why a node gets a key only from an operator who names it. It is empty if the
+// node gets the key together with all others. A node that is cut off is listed as alive for a
+// while, and a delivery reaches it.
+func (m *machine) withholds(to member.NodeID, key seal.KeyID) string {
+	switch a := m.peers[to]; {
+	case m.outdated.has(to) || m.any(func(b *ban) bool { return b.Node == to && b.Key != key }):
+		return ReasonLeftOut
+	case !m.guarded() || m.trusted(a):
+		return ""
+	case a == nil:
+		return ReasonOld
+	case len(a.proofs) == 0:
+		return ReasonTooOld
+	}
+	return ReasonLeftOut
+}
