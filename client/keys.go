@@ -41,3 +41,14 @@ func (c *Client) RemoveRingKey(ctx context.Context, r api.RingRequest) (api.Ring
 func (c *Client) Readmit(ctx context.Context, nameOrID string) (api.RingStep, error) {
 	return ask[api.RingStep](ctx, c, http.MethodPost, keysPath+"/readmit", api.RetireRequest{Member: nameOrID})
 }
+
+// Expel replaces the ring key by one that some members do not get, now or later. Repeat it until the
+// answer says that it is done.
+func (c *Client) Expel(ctx context.Context, r api.ExpelRequest) (api.Expulsion, error) {
+	return ask[api.Expulsion](ctx, c, http.MethodPost, keysPath+"/expel", r)
+}
+
+// Pardon ends the expulsion of a node, by name or ID. [Client.Readmit] can then give it the key.
+func (c *Client) Pardon(ctx context.Context, nameOrID string) (api.RingNode, error) {
+	return ask[api.RingNode](ctx, c, http.MethodPost, keysPath+"/pardon", api.RetireRequest{Member: nameOrID})
+}

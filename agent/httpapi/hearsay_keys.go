@@ -2,7 +2,6 @@ package httpapi
 
 import (
 	"context"
-	"errors"
 	"net/http"
 	"slices"
 	"time"
@@ -58,12 +57,13 @@ func (h *hearsayKeys) status(w http.ResponseWriter, _ *http.Request) error {
 	}
 	status := h.keys.Status()
 	out := api.RingStatus{Keys: ringKeysOf(status.Keys), Members: make([]api.RingMember, len(status.Members)), Problem: status.Problem}
+	out.Expelled, out.Expelling = ringNodesOf(status.Expelled), status.Expelling
 	if status.Lacks != (rotation.KeyID{}) {
 		out.Lacks = status.Lacks.String()
 	}
 	for i := range status.Members {
 		m := &status.Members[i]
-		row := api.RingMember{Member: m.Member.Name, ID: m.Member.ID.String(), State: m.Member.State.String(), Keys: []string{}, Problem: m.Problem}
+		row := api.RingMember{Member: m.Member.Name, ID: m.Member.ID.String(), State: m.Member.State.String(), Keys: []string{}, Problem: m.Problem, LeftOut: m.LeftOut}
 		for _, id := range m.Keys {
 			row.Keys = append(row.Keys, id.String())
 		}
@@ -102,17 +102,36 @@ func (h *hearsayKeys) step(w http.ResponseWriter, r *http.Request, mints bool,
 			return refuse(http.StatusBadRequest, api.ReasonBadRequest, quote(req.ID)+" is not the ID of a ring key: want 8 hexadecimal digits")
 		}
 	}
-	counted := h.keys.Status().Members // includes members known only from an earlier run
-	for _, name := range req.Without {
-		_, err := lookup(h.node, name)
-		if err != nil && !slices.ContainsFunc(counted, func(m rotation.MemberStatus) bool { return m.Member.Name == name || m.Member.ID.String() == name }) {
-			return err
-		}
+	omit, err := h.omitted(req.Without)
+	if err != nil {
+		return err
 	}
 	ctx, cancel := context.WithTimeout(r.Context(), keyStepTimeout)
 	defer cancel()
-	step, err := take(h.keys, ctx, id, req.Without)
+	step, err := take(h.keys, ctx, id, omit)
 	return answerStep(w, &step, err)
+}
+
+// omitted returns the members that a step leaves out. The beginning of an ID is replaced by the whole
+// one.
+func (h *hearsayKeys) omitted(names []string) (rotation.Members, error) {
+	var known []string // includes members known only from an earlier run
+	status := h.keys.Status()
+	for i := range status.Members {
+		known = append(known, status.Members[i].Member.Name, status.Members[i].Member.ID.String())
+	}
+	omit := slices.Clone(names)
+	for i, name := range names {
+		if slices.Contains(known, name) {
+			continue
+		}
+		m, err := lookup(h.node, name)
+		if err != nil {
+			return nil, err
+		}
+		omit[i] = m.ID.String()
+	}
+	return omit, nil
 }
 
 func (h *hearsayKeys) readmit(w http.ResponseWriter, r *http.Request) error {
@@ -128,22 +147,21 @@ func (h *hearsayKeys) readmit(w http.ResponseWriter, r *http.Request) error {
 }
 
 func answerStep(w http.ResponseWriter, step *rotation.Step, err error) error {
-	var blocked *rotation.Blocked
-	switch {
-	case errors.As(err, &blocked):
-		return refuse(http.StatusConflict, api.ReasonBlocked, err.Error())
-	case err != nil:
-		return err
+	if err != nil {
+		return keyRefusal(err)
 	}
-	out := api.RingStep{ID: step.Key.String(), Confirmed: []string{}, Missing: []api.RingMissing{}}
+	out := api.RingStep{ID: step.Key.String(), Confirmed: []string{}, Missing: ringMissingOf(step.Missing)}
 	for i := range step.Confirmed {
 		out.Confirmed = append(out.Confirmed, step.Confirmed[i].Name)
 	}
-	for i := range step.Missing {
-		m := &step.Missing[i]
-		out.Missing = append(out.Missing, api.RingMissing{
-			Member: m.Member.Name, ID: m.Member.ID.String(), State: m.Member.State.String(), Reason: m.Reason,
-		})
-	}
 	return ok(w, out)
+}
+
+func ringMissingOf(missing []rotation.Missing) []api.RingMissing {
+	out := make([]api.RingMissing, len(missing))
+	for i := range missing {
+		m := &missing[i]
+		out[i] = api.RingMissing{Member: m.Member.Name, ID: m.Member.ID.String(), State: m.Member.State.String(), Reason: m.Reason}
+	}
+	return out
 }

@@ -43,6 +43,10 @@ type RingStatus struct {
 	// away while the key came into use.
 	Lacks   string `json:"lacks,omitempty"`
 	Problem string `json:"problem,omitempty"` // why this agent's last step failed
+	// Expelled are the nodes that get no key. They are not among the members.
+	Expelled []RingNode `json:"expelled,omitempty"`
+	// Expelling is true while this agent has a key that one of them may have.
+	Expelling bool `json:"expelling,omitempty"`
 }
 
 // RingMember is a member with its keys, the sealing key first. It has none if it takes no part in
@@ -53,4 +57,63 @@ type RingMember struct {
 	State   string   `json:"state"`
 	Keys    []string `json:"keys"`
 	Problem string   `json:"problem,omitempty"`
+	// LeftOut is true if the member was left out of a key, and has not got it since.
+	LeftOut bool `json:"left_out,omitempty"`
+}
+
+// Reasons for which requests about expulsions are refused, with status 409.
+const (
+	ReasonExpelled  Reason = "expelled"  // the member gets no key until it is readmitted
+	ReasonExpelling Reason = "expelling" // an expulsion has to be finished or repeated first
+)
+
+// RingNode is a node that an expulsion concerns.
+type RingNode struct {
+	Member string `json:"member"` // name
+	ID     string `json:"id"`
+	State  string `json:"state"`
+	Addr   string `json:"addr,omitempty"`
+}
+
+// ExpelRequest begins an expulsion, or goes on with it.
+type ExpelRequest struct {
+	// Members are the nodes to expel, by name or ID.
+	Members []string `json:"members"`
+	// Without names members not to wait for. They are cut off.
+	Without []string `json:"without,omitempty"`
+	// Recipients are the IDs of the recipients of a dry run. If there are any, no other node gets the
+	// key.
+	Recipients []string `json:"recipients,omitempty"`
+	// Restart fixes the recipients of an unfinished expulsion again, if the agent does not know them.
+	Restart bool `json:"restart,omitempty"`
+	// DryRun changes nothing.
+	DryRun bool `json:"dry_run,omitempty"`
+}
+
+// Expulsion says how far an expulsion has come.
+type Expulsion struct {
+	// Key is the ID of the new key. A dry run has none if a key would be made.
+	Key string `json:"key,omitempty"`
+	// Done is true if all recipients have removed the keys that the expelled nodes have.
+	Done       bool       `json:"done"`
+	Expelled   []RingNode `json:"expelled"`
+	Recipients []RingNode `json:"recipients"`
+	// CutOff are members that do not get the key: they were left out, or have joined after the start.
+	CutOff []RingNode `json:"cut_off"`
+	// Missing are the recipients that hold the expulsion up.
+	Missing []RingMissing `json:"missing"`
+	// Facts and ExternalNodes are what the expelled nodes wrote last: at most 10,000 of each. More
+	// is the number of further writes.
+	Facts         []WrittenFact `json:"facts"`
+	ExternalNodes []string      `json:"external_nodes"`
+	More          int           `json:"more,omitempty"`
+}
+
+// WrittenFact is a shared fact whose last write is by an expelled node.
+type WrittenFact struct {
+	// Namespace is set for data of hearsay itself, such as "acl".
+	Namespace string    `json:"namespace,omitempty"`
+	Key       string    `json:"key"`
+	Time      time.Time `json:"time"` // by the clock of that node
+	Deleted   bool      `json:"deleted,omitempty"`
 }

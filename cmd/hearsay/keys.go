@@ -19,11 +19,12 @@ type keysCmd struct {
 	Use     keysUseCmd     `cmd:"" help:"Make all members seal with a key."`
 	Remove  keysRemoveCmd  `cmd:"" help:"Make all members forget a key."`
 	Status  keysStatusCmd  `cmd:"" help:"Show which member has which keys, and what comes next."`
+	Readmit keysReadmitCmd `cmd:"" help:"End the expulsion of a node, and give it the key in use."`
 }
 
 // Help is shown below the line of the command.
 func (keysCmd) Help() string {
-	return "To replace the key, run install, then use with the ID of the new key, then remove with the ID of the old one. Each step can be repeated, on any agent."
+	return "To replace the key, run install, then use with the ID of the new key, then remove with the ID of the old one. Each step can be repeated, on any agent. To lock a member out, use hearsay expel."
 }
 
 // keysForm holds the flags that these commands share: which ring to change, and how to print.
@@ -77,11 +78,17 @@ func (c *keysInstallCmd) Run(t *terminal) error {
 		}
 		return cl.InstallRingKey(ctx, api.RingRequest{ID: c.ID, Without: list(c.Without)})
 	})
-	next := "next: hearsay keys use " + step.ID
+	without := withoutFlag(list(c.Without))
+	if err == nil {
+		if s, known := c.status(t, c.Without); known {
+			without = withoutFlag(append(list(c.Without), leftOut(&s)...))
+		}
+	}
+	next := "next: hearsay keys use " + step.ID + without
 	if c.To != "" {
 		next = ""
 	}
-	return c.report(t, &step, err, "installed on", "hearsay keys install "+step.ID, next)
+	return c.report(t, &step, err, "installed on", "hearsay keys install "+step.ID+without, next)
 }
 
 type keysUseCmd struct {
@@ -99,9 +106,7 @@ func (c *keysUseCmd) Run(t *terminal) error {
 	})
 	next := ""
 	if err == nil {
-		// Ask for the status only to suggest the next step, removing the old key. An error is
-		// ignored, since this step has already succeeded.
-		if s, err := ask(t, &c.connection, func(ctx context.Context, cl *client.Client) (api.RingStatus, error) { return cl.RingStatus(ctx) }); err == nil {
+		if s, known := c.status(t, c.Without); known {
 			next = nextKeyStep(&s)
 		}
 	}
@@ -124,6 +129,18 @@ func (c *keysRemoveCmd) Run(t *terminal) error {
 	return c.report(t, &step, err, "removed from", "", "")
 }
 
+// status returns the status for advice after a step that has succeeded, or false if the agent does not
+// answer. Older agents do not remember who was left out of that step, so it is marked here.
+func (c *keysForm) status(t *terminal, without []string) (api.RingStatus, bool) {
+	s, err := ask(t, &c.connection, func(ctx context.Context, cl *client.Client) (api.RingStatus, error) { return cl.RingStatus(ctx) })
+	names := list(without)
+	for i := range s.Members {
+		m := &s.Members[i]
+		m.LeftOut = m.LeftOut || slices.Contains(names, m.Member) || slices.Contains(names, m.ID)
+	}
+	return s, err == nil
+}
+
 // changed changes a file, and prints the key and the next step.
 func (c *keysForm) changed(t *terminal, change func() (id string, err error)) error {
 	id, err := change()
@@ -143,6 +160,10 @@ func (c *keysForm) report(t *terminal, step *api.RingStep, err error, done, agai
 	switch {
 	case client.ReasonOf(err) == api.ReasonBlocked:
 		return fmt.Errorf("%w\nnothing was changed: wait for these members, retire those that will not come back (hearsay force-leave), or name them in --without", err)
+	case client.ReasonOf(err) == api.ReasonExpelled:
+		return fmt.Errorf("%w\nif the node can be trusted again, run hearsay keys readmit", err)
+	case client.ReasonOf(err) == api.ReasonExpelling:
+		return fmt.Errorf("%w\nrepeat hearsay expel; hearsay keys status shows for whom", err)
 	case errors.Is(err, errLate):
 		return fmt.Errorf("%w; the agent may still finish the step: see hearsay keys status", err)
 	case err != nil:
@@ -190,42 +211,92 @@ func (c *keysStatusCmd) Run(t *terminal) error {
 		if len(m.Keys) > 0 {
 			row[2], row[3] = m.Keys[0], cmp.Or(strings.Join(m.Keys[1:], " "), "-")
 		}
+		if m.LeftOut && m.Problem == "" {
+			row[4] = "left out"
+		}
 		rows = append(rows, row)
 	}
-	if err := table(t.stdout, rows); err != nil {
+	if err := errors.Join(table(t.stdout, rows), printNodes(t.stdout, "expelled:", status.Expelled)); err != nil {
 		return err
 	}
-	_, err = fmt.Fprintln(t.stdout, nextKeyStep(&status))
+	_, err = fmt.Fprintln(t.stdout, escape(nextKeyStep(&status)))
 	return err
 }
 
-// nextKeyStep says how a rotation goes on.
+// nextKeyStep says how a rotation goes on. No command that it names gives a key to a member that
+// was left out.
 func nextKeyStep(s *api.RingStatus) string {
-	if s.Lacks != "" {
+	without := withoutFlag(leftOut(s))
+	switch used := primaries(s.Members); {
+	case len(s.Members) > 0 && slices.Contains(nodeIDs(s.Expelled), s.Members[0].ID):
+		return "this node is expelled: if it can be trusted again, run hearsay keys readmit " + s.Members[0].ID + " on a member"
+	case s.Lacks != "":
 		return fmt.Sprintf("this node lacks key %s, which its cluster uses: on a member, run hearsay keys install --to %s; or copy ring.key from there", s.Lacks, s.Members[0].Member)
-	}
-	if used := primaries(s.Members); len(used) > 1 {
-		return fmt.Sprintf("members seal with different keys, %s: to make all seal with the newer one, run hearsay keys use ID", strings.Join(used, " and "))
+	case s.Expelling:
+		return "an expulsion is not finished; next: hearsay expel " + strings.Join(nodeIDs(s.Expelled), " ")
+	case len(used) > 1:
+		return fmt.Sprintf("members seal with different keys, %s: to make all seal with the newer one, run hearsay keys use ID%s", strings.Join(used, " and "), without)
 	}
 	for _, k := range s.Keys {
 		switch k.State {
 		case "installed":
-			if slices.ContainsFunc(s.Members, func(m api.RingMember) bool { return !slices.Contains(m.Keys, k.ID) }) {
-				return fmt.Sprintf("next: hearsay keys install %s, since not all members have it, then hearsay keys use %[1]s", k.ID)
-			}
-			return "next: hearsay keys use " + k.ID
+			return afterInstall(s, k.ID, without)
 		case "retiring":
-			return "next: hearsay keys remove " + k.ID
+			return "next: hearsay keys remove " + k.ID + without
 		}
 	}
 	return "no rotation is under way"
 }
 
-// primaries returns the keys with which live members seal.
+// afterInstall says how to go on with a key that is installed. A live member that lacks it may have
+// joined with a leaked key, or was left out at an agent that does not remember that.
+func afterInstall(s *api.RingStatus, id, without string) string {
+	var live []string
+	lacked := false
+	for _, m := range s.Members {
+		if !m.LeftOut && !slices.Contains(m.Keys, id) {
+			if lacked = true; m.State != "dead" {
+				live = append(live, m.Member)
+			}
+		}
+	}
+	install, use := "hearsay keys install "+id+without, "hearsay keys use "+id+without
+	switch {
+	case len(live) > 0:
+		return fmt.Sprintf("key %s is missing on %s: if one is a stranger, run hearsay expel; if you trust all, run %s, then %s", id, strings.Join(live, ", "), install, use)
+	case lacked:
+		return fmt.Sprintf("next: %s, since not all members have it, then %s", install, use)
+	}
+	return "next: " + use
+}
+
+// leftOut returns the names of the members that were left out; the ID where another has the name, too.
+func leftOut(s *api.RingStatus) (names []string) {
+	for _, m := range s.Members {
+		switch {
+		case !m.LeftOut:
+		case slices.ContainsFunc(s.Members, func(o api.RingMember) bool { return !o.LeftOut && o.Member == m.Member }):
+			names = append(names, m.ID)
+		default:
+			names = append(names, m.Member)
+		}
+	}
+	return names
+}
+
+// withoutFlag returns the flag that leaves members out, after a space; empty if there are none.
+func withoutFlag(names []string) string {
+	if len(names) == 0 {
+		return ""
+	}
+	return " --without " + escape(strings.Join(slices.Compact(slices.Sorted(slices.Values(names))), ","))
+}
+
+// primaries returns the keys with which live members seal, except those that were left out.
 func primaries(members []api.RingMember) []string {
 	var used []string
 	for _, m := range members {
-		if m.State != "dead" && len(m.Keys) > 0 && !slices.Contains(used, m.Keys[0]) {
+		if m.State != "dead" && !m.LeftOut && len(m.Keys) > 0 && !slices.Contains(used, m.Keys[0]) {
 			used = append(used, m.Keys[0])
 		}
 	}

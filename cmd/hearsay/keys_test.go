@@ -8,6 +8,7 @@ import (
 
 func TestTheNextStepOfAKeyIsNamed(t *testing.T) {
 	member := func(state string, keys ...string) api.RingMember { return api.RingMember{State: state, Keys: keys} }
+	out := api.RingMember{Member: "x", ID: "0123", State: "alive", Keys: []string{"a"}, LeftOut: true}
 	pending := []api.RingKey{{ID: "a", State: "primary"}, {ID: "b", State: "installed"}}
 	for _, tt := range []struct {
 		name    string
@@ -29,6 +30,27 @@ func TestTheNextStepOfAKeyIsNamed(t *testing.T) {
 			"one lacks it", pending,
 			[]api.RingMember{member("alive", "a", "b"), member("dead", "a")},
 			"next: hearsay keys install b, since not all members have it, then hearsay keys use b",
+		},
+		{
+			"a live member lacks it", pending,
+			[]api.RingMember{member("alive", "a", "b"), {Member: "x", State: "alive", Keys: []string{"a"}}},
+			"key b is missing on x: if one is a stranger, run hearsay expel; if you trust all, run hearsay keys install b, then hearsay keys use b",
+		},
+		{
+			"one was left out", pending,
+			[]api.RingMember{member("alive", "a", "b"), out},
+			"next: hearsay keys use b --without x",
+		},
+		{
+			"one was left out, and another has its name", pending,
+			[]api.RingMember{member("alive", "a", "b"), out, {Member: "x", State: "dead", Keys: []string{"a"}}},
+			"next: hearsay keys install b --without 0123, since not all members have it, then hearsay keys use b --without 0123",
+		},
+		{
+			"all but the one that was left out use it",
+			[]api.RingKey{{ID: "b", State: "primary"}, {ID: "a", State: "retiring"}},
+			[]api.RingMember{member("alive", "b", "a"), out},
+			"next: hearsay keys remove a --without x",
 		},
 		{
 			"two primary keys", pending,

@@ -1,0 +1,159 @@
+package httpapi
+
+import (
+	"context"
+	"errors"
+	"net/http"
+	"net/url"
+	"slices"
+	"strings"
+
+	"github.com/hearsay-gossip/hearsay"
+	"github.com/hearsay-gossip/hearsay/agent/catalog"
+	"github.com/hearsay-gossip/hearsay/client/api"
+	"github.com/hearsay-gossip/hearsay/member"
+	"github.com/hearsay-gossip/hearsay/rotation"
+	"github.com/hearsay-gossip/hearsay/view"
+)
+
+// expeller is what expulsions need of a [rotation.Keyring], beside [Keys].
+type expeller interface {
+	Expel(ctx context.Context, order rotation.Order) (rotation.Expulsion, error)
+	Pardon(nameOrID string) (hearsay.Member, error)
+}
+
+// writtenMax bounds the facts, and the external nodes, that the answer to an expulsion lists.
+const writtenMax = 10_000
+
+func (h *hearsayKeys) expeller() (expeller, error) {
+	if h.keys == nil {
+		return nil, errPlaintext
+	}
+	e, can := h.keys.(expeller)
+	if !can {
+		return nil, refuse(http.StatusConflict, api.ReasonBadRequest, "this program cannot expel members")
+	}
+	return e, nil
+}
+
+func (h *hearsayKeys) expel(w http.ResponseWriter, r *http.Request) error {
+	keys, err := h.expeller()
+	if err != nil {
+		return err
+	}
+	var req api.ExpelRequest
+	if err := decode(r, &req); err != nil {
+		return err
+	}
+	order, err := h.orderOf(&req)
+	if err != nil {
+		return err
+	}
+	ctx, cancel := context.WithTimeout(r.Context(), keyStepTimeout)
+	defer cancel()
+	e, err := keys.Expel(ctx, order)
+	if err != nil {
+		return keyRefusal(err)
+	}
+	out := api.Expulsion{
+		Done: !req.DryRun && len(e.Missing) == 0, Missing: ringMissingOf(e.Missing),
+		Expelled: ringNodesOf(e.Expelled), Recipients: ringNodesOf(e.Recipients), CutOff: ringNodesOf(e.CutOff),
+	}
+	if e.Key != (rotation.KeyID{}) {
+		out.Key = e.Key.String()
+	}
+	h.listWritten(&out, e.Expelled)
+	return ok(w, out)
+}
+
+func (h *hearsayKeys) orderOf(req *api.ExpelRequest) (order rotation.Order, err error) {
+	if len(req.Members) == 0 {
+		return order, refuse(http.StatusBadRequest, api.ReasonBadRequest, "members: missing")
+	}
+	order = rotation.Order{Members: req.Members, Restart: req.Restart, Preview: req.DryRun}
+	for _, text := range req.Recipients {
+		id, err := member.ParseNodeID(text)
+		if err != nil {
+			return order, refuse(http.StatusBadRequest, api.ReasonBadRequest, "recipients: "+quote(text)+" is not the ID of a node")
+		}
+		order.Only = append(order.Only, id)
+	}
+	order.Without, err = h.omitted(req.Without)
+	return order, err
+}
+
+// listWritten adds what some nodes wrote last to an answer.
+func (h *hearsayKeys) listWritten(out *api.Expulsion, writers []hearsay.Member) {
+	out.Facts, out.ExternalNodes = []api.WrittenFact{}, []string{}
+	wrote := func(id member.NodeID) bool {
+		return slices.ContainsFunc(writers, func(m hearsay.Member) bool { return m.ID == id })
+	}
+	var last view.Written
+	for f := range view.WrittenBy(h.node.Facts(""), wrote) {
+		rest, external := strings.CutPrefix(f.Key, catalog.ExternalPrefix+"/")
+		if external = external && f.Namespace == ""; external {
+			rest, _, _ = strings.Cut(rest, "/")
+			f.Key = catalog.ExternalPrefix + "/" + rest // its services and checks count as one
+		}
+		switch {
+		case f.Key == last.Key && f.Namespace == last.Namespace:
+		case external && len(out.ExternalNodes) < writtenMax:
+			if name, err := url.PathUnescape(rest); err == nil {
+				rest = name
+			}
+			out.ExternalNodes = append(out.ExternalNodes, rest)
+		case !external && len(out.Facts) < writtenMax:
+			out.Facts = append(out.Facts, api.WrittenFact{Namespace: f.Namespace, Key: f.Key, Time: f.Time.UTC(), Deleted: f.Deleted})
+		default:
+			out.More++
+		}
+		last = f
+	}
+}
+
+func (h *hearsayKeys) pardon(w http.ResponseWriter, r *http.Request) error {
+	keys, err := h.expeller()
+	if err != nil {
+		return err
+	}
+	var req api.RetireRequest
+	if err := decode(r, &req); err != nil {
+		return err
+	}
+	m, err := keys.Pardon(req.Member)
+	if err != nil {
+		return keyRefusal(err)
+	}
+	return ok(w, ringNodesOf([]hearsay.Member{m})[0])
+}
+
+func ringNodesOf(members []hearsay.Member) []api.RingNode {
+	out := make([]api.RingNode, len(members))
+	for i := range members {
+		m := &members[i]
+		out[i] = api.RingNode{Member: m.Name, ID: m.ID.String(), State: m.State.String()}
+		if m.Addr.IsValid() {
+			out[i].Addr = m.Addr.String()
+		}
+	}
+	return out
+}
+
+// keyRefusal gives an error of package rotation its status and reason.
+func keyRefusal(err error) error {
+	var blocked *rotation.Blocked
+	switch {
+	case errors.As(err, &blocked):
+		return refuse(http.StatusConflict, api.ReasonBlocked, err.Error())
+	case errors.Is(err, rotation.ErrExpelled):
+		return refuse(http.StatusConflict, api.ReasonExpelled, err.Error())
+	case errors.Is(err, rotation.ErrExpelling), errors.Is(err, rotation.ErrSuperseded):
+		return refuse(http.StatusConflict, api.ReasonExpelling, err.Error())
+	case errors.Is(err, rotation.ErrAmbiguous):
+		return refuse(http.StatusConflict, api.ReasonAmbiguous, err.Error())
+	case errors.Is(err, rotation.ErrSelf), errors.Is(err, rotation.ErrNotExpelled), errors.Is(err, rotation.ErrExpulsions),
+		errors.Is(err, rotation.ErrKeyRefused):
+		return refuse(http.StatusConflict, api.ReasonBadRequest, err.Error())
+	}
+	return err
+}

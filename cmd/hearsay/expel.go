@@ -1,0 +1,179 @@
+package main
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/hearsay-gossip/hearsay/client"
+	"github.com/hearsay-gossip/hearsay/client/api"
+)
+
+type expelCmd struct {
+	connection
+	Without []string `placeholder:"MEMBER" help:"Do not wait for these members. They are cut off until you run hearsay keys install --to for them."`
+	Restart bool     `help:"Fix the recipients again, if the agent at which an unfinished expulsion was begun is lost. Check them with --dry-run first."`
+	DryRun  bool     `help:"Show who would get the new key, and what the node wrote last. Change nothing."`
+	JSON    bool     `name:"json" help:"Print JSON."`
+	Nodes   []string `arg:"" name:"node" help:"Name or ID of each member to expel."`
+}
+
+// Help is shown below the line of the command.
+func (expelCmd) Help() string {
+	return "The new key goes to the members that are listed when the command first runs, and to no other. " +
+		"If it cannot finish, it names the reason and exits with 1: repeat it. " +
+		"All members remember the node, and give it no key until you run hearsay keys readmit."
+}
+
+func (c *expelCmd) Run(t *terminal) error {
+	request := api.ExpelRequest{Members: c.Nodes, Without: list(c.Without), Restart: c.Restart, DryRun: true}
+	expel := func(ctx context.Context, cl *client.Client) (api.Expulsion, error) { return cl.Expel(ctx, request) }
+	e, err := ask(t, &c.connection, expel)
+	switch {
+	case client.ReasonOf(err) == api.ReasonNotFound:
+		return fmt.Errorf("this agent is too old to expel members: upgrade it: %w", err)
+	case client.ReasonOf(err) == api.ReasonExpelling:
+		return fmt.Errorf("%w\nif that agent is lost, add --restart, and check the recipients with --dry-run first", err)
+	case err != nil:
+		return err
+	case !c.JSON:
+		if err := printRecipients(t.stdout, &e); err != nil {
+			return err
+		}
+	}
+	shown := e.CutOff
+	if !c.DryRun {
+		request.DryRun, request.Members, request.Recipients = false, nodeIDs(e.Expelled), nodeIDs(e.Recipients)
+		if e, err = ask(t, &c.connection, expel); errors.Is(err, errLate) {
+			return fmt.Errorf("%w; the expulsion may not be finished: repeat the command", err)
+		} else if err != nil {
+			return err
+		}
+	}
+	if c.JSON {
+		err = printJSON(t.stdout, e)
+	} else {
+		err = c.printResult(t.stdout, &e, shown)
+	}
+	if err != nil || e.Done || c.DryRun {
+		return err
+	}
+	var missing []string
+	for _, m := range e.Missing {
+		missing = append(missing, m.Member)
+	}
+	return fmt.Errorf("not finished: %s may still read and write\nrepeat the command when these members are ready, or cut them off with --without %s",
+		escape(strings.Join(nodeNames(e.Expelled), ", ")), escape(strings.Join(append(list(c.Without), missing...), ",")))
+}
+
+func nodeIDs(nodes []api.RingNode) (ids []string) {
+	for _, n := range nodes {
+		ids = append(ids, n.ID)
+	}
+	return ids
+}
+
+// nodeNames returns the name of each node, or its ID if the name is not known.
+func nodeNames(nodes []api.RingNode) (names []string) {
+	for _, n := range nodes {
+		names = append(names, cmp.Or(n.Member, n.ID))
+	}
+	return names
+}
+
+func printRecipients(w io.Writer, e *api.Expulsion) error {
+	return errors.Join(
+		printNodes(w, "to expel:", e.Expelled),
+		printNodes(w, "the new key goes to "+counted(len(e.Recipients), "member")+"; expel any that you do not know:", e.Recipients),
+		printNodes(w, "cut off, since they were left out or have joined after the start:", e.CutOff),
+	)
+}
+
+func printNodes(w io.Writer, title string, nodes []api.RingNode) error {
+	var rows [][]string
+	for _, n := range nodes {
+		rows = append(rows, []string{"  " + n.Member, n.ID, cmp.Or(n.Addr, "-"), n.State})
+	}
+	return printSection(w, title, rows)
+}
+
+// printSection prints a table under a title, unless it is empty.
+func printSection(w io.Writer, title string, rows [][]string) error {
+	if len(rows) == 0 {
+		return nil
+	}
+	fmt.Fprintln(w, title)
+	return table(w, rows)
+}
+
+// printResult prints what follows the recipients. shown are the members that were listed as cut off
+// with them.
+func (c *expelCmd) printResult(w io.Writer, e *api.Expulsion, shown []api.RingNode) error {
+	var facts, externals, missing [][]string
+	for _, f := range e.Facts {
+		row := []string{"  " + f.Key, "written", f.Time.Local().Format(time.DateTime)}
+		if f.Namespace != "" {
+			row[0] = "  (" + f.Namespace + ") " + f.Key
+		}
+		if f.Deleted {
+			row[1] = "deleted"
+		}
+		facts = append(facts, row)
+	}
+	for _, name := range e.ExternalNodes {
+		externals = append(externals, []string{"  " + name})
+	}
+	for _, m := range e.Missing {
+		missing = append(missing, []string{"  " + m.Member, m.State, m.Reason})
+	}
+	known := nodeIDs(shown)
+	late := slices.DeleteFunc(slices.Clone(e.CutOff), func(n api.RingNode) bool { return slices.Contains(known, n.ID) })
+	names := escape(strings.Join(nodeNames(e.Expelled), ", "))
+	err := errors.Join(
+		printNodes(w, "cut off, since they have joined meanwhile:", late),
+		printSection(w, "facts that "+names+" wrote last:", facts),
+		printSection(w, "external nodes that "+names+" wrote last:", externals),
+	)
+	switch {
+	case e.More > 0:
+		fmt.Fprintf(w, "and %d more\n", e.More)
+	case len(facts)+len(externals) == 0:
+		fmt.Fprintf(w, "no fact or external node was written last by %s\n", names)
+	}
+	err = errors.Join(err, printSection(w, "not ready:", missing))
+	switch {
+	case c.DryRun:
+		fmt.Fprintln(w, "nothing was changed")
+	case e.Done:
+		fmt.Fprintf(w, "expelled %s: all former keys are removed, and key %s is used by %s\n", names, escape(e.Key), counted(len(e.Recipients), "member"))
+	}
+	return err
+}
+
+type keysReadmitCmd struct {
+	connection
+	JSON bool   `name:"json" help:"Print JSON."`
+	Node string `arg:"" help:"Name or ID of the expelled node."`
+}
+
+func (c *keysReadmitCmd) Run(t *terminal) error {
+	node, err := ask(t, &c.connection, func(ctx context.Context, cl *client.Client) (api.RingNode, error) { return cl.Pardon(ctx, c.Node) })
+	if err != nil {
+		return err
+	}
+	name := escape(cmp.Or(node.Member, node.ID))
+	step, err := ask(t, &c.connection, func(ctx context.Context, cl *client.Client) (api.RingStep, error) { return cl.Readmit(ctx, node.ID) })
+	switch {
+	case err != nil:
+		return fmt.Errorf("%s is no longer expelled, but did not get the key: %w\nnext: hearsay keys install --to %s, or copy ring.key to it", name, err, escape(node.ID))
+	case c.JSON:
+		return printJSON(t.stdout, step)
+	}
+	_, err = fmt.Fprintf(t.stdout, "%s is no longer expelled, and has key %s\n", name, escape(step.ID))
+	return err
+}
