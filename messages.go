@@ -190,9 +190,9 @@ func topicOrAll(topic string) []string {
 	return []string{topic}
 }
 
-// ExportHeard returns which messages of other members this node has had, for [Config.Heard] of
-// its next epoch. Call it after [Node.Close], when no more messages are delivered. It returns nil
-// if the node has stopped because of a panic.
+// ExportHeard returns which messages this node has had and sent, for [Config.Heard] of its next
+// epoch. Call it after [Node.Close], when no more messages are delivered. It returns nil if the node
+// has never met another member, or has stopped because of a panic.
 func (n *Node) ExportHeard() (heard []byte) {
 	n.driver.Read(func(l *driver.Loop) { heard = l.Machine.HeardBefore() })
 	return heard

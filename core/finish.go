@@ -68,7 +68,7 @@ func (m *Machine) deliverEvents(now Time) {
 			m.clocks.forget(e.ID)
 			m.facts.OnMember(e.ID)
 		case effect.MemberJoined, effect.MemberUpdated, effect.MemberRefuted:
-			m.messages.Arrived(now, e.ID, e.Former, e.Claim.Epoch)
+			m.messages.Arrived(now, e.ID, e.Claim.Epoch, e.Kind == effect.MemberJoined || e.Former == 0)
 			m.facts.OnMember(e.ID)
 		case effect.MemberUnreachable: // this node may go on without it
 			m.facts.OnMember(e.ID)

@@ -68,17 +68,18 @@ func (ab *absences) lost(now member.Time, id member.NodeID) {
 	ab.absent[id] = absence{since: since, until: member.Never}
 }
 
-// returned takes note that a member is live. If it was declared dead, this node may have been the one
-// that was cut off.
-func (ab *absences) returned(now member.Time, id member.NodeID) {
+// returned takes note that a member is live, and reports whether it was declared dead. If so, this
+// node may have been the one that was cut off.
+func (ab *absences) returned(now member.Time, id member.NodeID) bool {
 	a, lost := ab.absent[id]
 	if !lost || a.until != member.Never {
-		return
+		return false
 	}
 	a.until = now.Add(absenceMatters)
 	ab.absent[id] = a
 	ab.wasAwaySince(now, a.since)
 	ab.mayMeet(now, id, a.since)
+	return true
 }
 
 // woke is [Machine.Woke].

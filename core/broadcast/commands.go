@@ -13,10 +13,10 @@ import (
 func (m *Machine) Lost(now member.Time, id member.NodeID) { m.away.lost(now, id) }
 
 // Arrived takes note that a member is live in an epoch: it has joined or restarted, or has refuted
-// that it is suspect or dead. former is the epoch in which this node knew it before; 0 if there is
-// none.
-func (m *Machine) Arrived(now member.Time, id member.NodeID, former, epoch member.Epoch) {
-	m.digests.arrived(now, id, former, epoch)
+// that it is suspect or dead. joined is set if this node has not known it as a live member, or it had
+// left.
+func (m *Machine) Arrived(now member.Time, id member.NodeID, epoch member.Epoch, joined bool) {
+	m.digests.arrived(now, id, epoch, joined)
 }
 
 // Woke takes note that this node did not run for some time.

@@ -27,7 +27,7 @@ func (in *intake) accept(now member.Time, b *broadcast) {
 		in.deliverContent(now, b, &c)
 	case o.overtaken:
 		b.delivered = true
-		in.miss(o, 1)
+		in.miss(o.life(), 1)
 	case o.base+1 == b.seq:
 		in.deliverContent(now, b, &c)
 	default:
@@ -135,7 +135,7 @@ func (in *intake) giveUp(now member.Time, o *origin, to uint64) {
 	o.raiseTop(o.base)
 	o.raiseFloor(to)
 	if missed > 0 {
-		in.miss(o, missed)
+		in.miss(o.life(), missed)
 		o.newsUntil = max(o.newsUntil, now.Add(lossNews))
 	}
 	in.advance(now, o)
@@ -147,9 +147,9 @@ func (in *intake) giveUp(now member.Time, o *origin, to uint64) {
 const lossNews = 10 * exchangeEvery
 
 // miss reports how many broadcasts will never be delivered.
-func (in *intake) miss(o *origin, missed uint64) {
+func (in *intake) miss(l life, missed uint64) {
 	in.stats.Missed += missed
-	in.cfg.Out.Report(effect.Event{Kind: effect.MessageMissed, ID: o.id, Epoch: o.epoch, Count: int(min(missed, 1<<31-1))})
+	in.cfg.Out.Report(effect.Event{Kind: effect.MessageMissed, ID: l.id, Epoch: l.epoch, Count: int(min(missed, 1<<31-1))})
 }
 
 // excuse takes note that broadcasts up to a number were published before this node joined, and do

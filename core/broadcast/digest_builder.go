@@ -1,9 +1,6 @@
 package broadcast
 
-import (
-	"github.com/hearsay-gossip/hearsay/member"
-	"github.com/hearsay-gossip/hearsay/wire"
-)
+import "github.com/hearsay-gossip/hearsay/wire"
 
 // digestBuilder makes a [wire.Heard], which says which broadcasts of some origins were heard.
 // The buffers are reused.
@@ -39,12 +36,6 @@ func (d *digestBuilder) add(o *origin) {
 	}
 	e.Above = wire.NewRuns(d.runs, o.base)
 	d.entries = wire.AppendHeardEntry(d.entries, &e, n)
-}
-
-// addLast adds an origin of which all broadcasts up to a number were heard or given up, and none
-// is kept.
-func (d *digestBuilder) addLast(id member.NodeID, epoch member.Epoch, last uint64) {
-	d.addEntry(&wire.HeardEntry{Origin: id, Epoch: epoch, Floor: last, Base: last})
 }
 
 // addEntry adds an entry without runs.

@@ -40,7 +40,8 @@ type digests struct {
 	met          member.Time // when this node first met a member; member.Never before that
 	// partial has the epoch of each member in Config.Heard, if an earlier release has written that;
 	// see mayHaveHeard.
-	partial map[member.NodeID]member.Epoch
+	partial    map[member.NodeID]member.Epoch
+	unreported map[life]uint64 // see reportGaps
 }
 
 // announce adds an origin to the next digest, since one of its broadcasts has come, or other
@@ -67,14 +68,15 @@ func (dg *digests) isNew(now member.Time) bool {
 }
 
 // arrived is [Machine.Arrived].
-func (dg *digests) arrived(now member.Time, id member.NodeID, former, epoch member.Epoch) {
+func (dg *digests) arrived(now member.Time, id member.NodeID, epoch member.Epoch, joined bool) {
 	if id == dg.cfg.ID {
 		return
 	}
 	dg.met = min(dg.met, now)
 	dg.heard.onEpoch(now, id, epoch)
-	dg.away.returned(now, id)
-	if former == 0 && len(dg.heard.origins)+len(dg.heard.ended) > 0 { // it may have been behind a partition all along
+	dg.reportGaps()
+	// A member that joins may have been behind a partition all along, or may be back from a leave.
+	if lost := dg.away.returned(now, id); !lost && joined && len(dg.heard.origins)+len(dg.heard.ended) > 0 {
 		dg.away.mayMeet(now, id, ever)
 	}
 }

@@ -1,6 +1,7 @@
 package broadcast
 
 import (
+	"maps"
 	"slices"
 
 	"github.com/hearsay-gossip/hearsay/member"
@@ -12,37 +13,57 @@ import (
 // gets those that others still keep, reports the rest as missed, and delivers none twice.
 //
 // The list is a [wire.Heard]. If it has the flag Baseline, it includes ended epochs and those of
-// this node. Earlier releases write it without these, and read only the first entry of each member.
+// this node, and the floor of an entry is how many broadcasts are still to be reported as missed.
+// Earlier releases write it without these, and read only the first entry of each member.
 
 // appendHeardBefore is [Machine.AppendHeardBefore]. The latest epochs come first.
 func (dg *digests) appendHeardBefore(b []byte) []byte {
+	if dg.met == member.Never && !dg.recalled {
+		return b // nothing is owed to a node that has never been a member
+	}
 	origins := slices.SortedFunc(slices.Values(dg.heard.origins), func(a, b *origin) int {
-		return life{b.epoch, b.id}.compare(life{a.epoch, a.id})
+		return b.life().compare(a.life())
 	})
 	d, ended := dg.links.msg.digest.begin(), dg.heard.ended
 	addEnded := func(after life) {
 		for ; len(ended) > 0 && ended[len(ended)-1].compare(after) > 0; ended = ended[:len(ended)-1] {
 			e := &ended[len(ended)-1]
-			d.addLast(e.id, e.epoch, e.last)
+			d.addEntry(&wire.HeardEntry{Origin: e.id, Epoch: e.epoch, Floor: dg.unreported[e.life], Base: e.last})
 		}
 	}
 	for _, o := range origins {
-		addEnded(life{o.epoch, o.id})
-		switch {
-		case o.top == 0:
-		case o.scattered():
-			d.addLast(o.id, o.epoch, o.top)
-		default:
-			d.add(o)
+		addEnded(o.life())
+		if o.top > 0 {
+			done, lost := o.delivered()
+			done.floor = lost + dg.unreported[o.life()]
+			d.add(&done)
 		}
 	}
 	addEnded(life{})
 	return d.message(wire.Heard{Baseline: true}).AppendBody(b)
 }
 
+// delivered returns a copy of an origin that has only the broadcasts that must not come again.
+// Ordered ones that wait for earlier ones are not among them. If the rest is scattered, the gaps are
+// given up; lost is how many broadcasts that are.
+func (o *origin) delivered() (done origin, lost uint64) {
+	done = origin{id: o.id, epoch: o.epoch, base: o.base, first: o.first, above: slices.Clone(o.above)}
+	for b := o.oldest; b != nil && o.held > 0; b = b.next {
+		if b.ordered && !b.delivered && b.seq > o.base {
+			done.above[(b.seq-o.first)/64] &^= 1 << (b.seq % 64)
+		}
+	}
+	if done.scattered() {
+		for hole, ok := done.nextHole(0, o.top); ok; hole, ok = done.nextHole(hole.To, o.top) {
+			lost += hole.To - hole.After
+		}
+		done.startAt(o.top)
+	}
+	return done, lost
+}
+
 // scattered reports whether the heard broadcasts of an origin form more runs than an entry can
-// hold. The gaps between them are then given up, so that nothing is delivered twice after the
-// restart.
+// hold.
 func (o *origin) scattered() bool {
 	last := o.base
 	for range runsTold + 1 {
@@ -61,7 +82,7 @@ func (dg *digests) restore(now member.Time, encoded []byte) {
 	if len(encoded) == 0 || before.Decode(encoded) != nil {
 		return
 	}
-	dg.recalled = true
+	dg.recalled, dg.unreported = true, make(map[life]uint64)
 	if !before.Baseline {
 		dg.partial = make(map[member.NodeID]member.Epoch)
 	}
@@ -69,8 +90,22 @@ func (dg *digests) restore(now member.Time, encoded []byte) {
 		dg.heard.restore(now, &e)
 		if dg.partial != nil {
 			dg.partial[e.Origin] = e.Epoch
+		} else if e.Floor > 0 {
+			dg.unreported[life{e.Epoch, e.Origin}] = e.Floor
 		}
 	}
+}
+
+// reportGaps reports the broadcasts as missed that were given up when the list was written. It is
+// called when a member arrives, since the application has subscribed by then.
+func (dg *digests) reportGaps() {
+	if dg.unreported == nil {
+		return
+	}
+	for _, l := range slices.SortedFunc(maps.Keys(dg.unreported), life.compare) { //purity:ok sorted
+		dg.intake.miss(l, dg.unreported[l])
+	}
+	dg.unreported = nil
 }
 
 // restore adds an entry of the list. The latest epoch of each member counts as its present one,
@@ -104,7 +139,7 @@ func (h *heard) retireStrangers(now member.Time) {
 // restart without knowing it, since an earlier release has left ended epochs out of its list. That
 // matters until no member keeps these broadcasts any more.
 func (dg *digests) mayHaveHeard(now member.Time, e *wire.HeardEntry) bool {
-	if dg.informed && now.Sub(dg.met) > dg.cfg.Timing.Window {
+	if dg.met != member.Never && now.Sub(dg.met) > dg.cfg.Timing.Window {
 		dg.partial = nil
 	}
 	if dg.partial == nil {

@@ -52,6 +52,8 @@ type origin struct {
 // when the base has moved.
 const aheadMax = 1 << 16
 
+func (o *origin) life() life { return life{o.epoch, o.id} }
+
 // has reports whether a broadcast has come or was given up.
 func (o *origin) has(seq uint64) bool {
 	if seq <= o.base {

@@ -31,7 +31,7 @@ func (h *heard) addPast(now member.Time, o *origin) {
 	if h.pasts == nil {
 		h.pasts = make(map[life]*origin)
 	}
-	h.pasts[life{o.epoch, o.id}] = o
+	h.pasts[o.life()] = o
 	o.checked, o.pastUntil = 0, now.Add(h.cfg.Timing.Window)
 	h.pastDue = min(h.pastDue, o.pastUntil)
 }
@@ -45,7 +45,7 @@ func (h *heard) tickPasts(now member.Time) {
 		if h.index[o.id] == o || now < o.pastUntil || o.repair != nil || o.recent(now) {
 			return false
 		}
-		delete(h.pasts, life{o.epoch, o.id})
+		delete(h.pasts, o.life())
 		h.end(now, o)
 		return true
 	})
@@ -60,5 +60,5 @@ func (h *heard) tickPasts(now member.Time) {
 func (h *heard) end(now member.Time, o *origin) {
 	h.intake.giveUp(now, o, o.top)
 	h.intake.clear(now, o)
-	h.ended.add(ending{life{o.epoch, o.id}, o.base, o.cameAt})
+	h.ended.add(ending{o.life(), o.base, o.cameAt})
 }

@@ -22,7 +22,7 @@ func TestBroadcastsOfAnEarlierEpochAreRepaired(t *testing.T) {
 	first.view.epochs = map[member.NodeID]member.Epoch{first.id: 2}
 	first.view.version++
 	for _, n := range w.nodes[1:] {
-		n.Arrived(w.now, first.id, 1, 2)
+		n.Arrived(w.now, first.id, 2, false)
 	}
 	w.runFor(time.Second)
 	w.cut = nil
