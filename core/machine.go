@@ -135,7 +135,9 @@ func (m *Machine) Step(now Time, in Input) *Output {
 	if gap := now.Sub(m.swimDeadline); gap > m.pauseMin() {
 		m.swim.OnPause(now, gap)
 	}
-	m.facts.Expire(now) // the Tick for that may wait behind other input
+	if _, corrects := in.(*Clock); !corrects {
+		m.facts.Expire(now) // the Tick for that may wait behind other input
+	}
 	switch in := in.(type) {
 	case *Receive:
 		m.receive(now, in)

@@ -65,8 +65,8 @@ type factsClock struct {
 func (c *factsClock) read(base time.Time) int64 {
 	now := time.Now()
 	wall := c.zero + int64(now.Sub(base))
-	if c.host && now.UnixNano()-wall > int64(clockSlack) {
-		return now.UnixNano() // the host was suspended, and the loop has not noticed that yet
+	if c.host && time.Duration(now.UnixNano()-wall).Abs() > clockSlack {
+		return now.UnixNano() // the host was suspended or its clock was set, and the loop has not noticed that yet
 	}
 	return wall
 }

@@ -221,6 +221,10 @@ func (l *Loop) tick() {
 // Step gives one input to the machine, and does what the machine asks for.
 func (l *Loop) Step(in core.Input) {
 	now := l.Now()
+	if l.Machine.SharedOverdue(now) { // values must not expire by a clock that has jumped
+		l.clocks.compare(now)
+		now = l.Now() // that may have been a step
+	}
 	out := l.Machine.Step(now, in)
 	if len(out.Packets) > 0 { // they may tell others of facts that readers here do not see yet
 		l.PublishFacts()
