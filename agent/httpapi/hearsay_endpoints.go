@@ -63,6 +63,8 @@ func (s *Server) endpoints() []endpoint {
 		{"POST", v1 + "keys/use", keys.use, keyringWrite, "Make all members seal with a ring key", "", api.RingRequest{}, api.RingStep{}},
 		{"POST", v1 + "keys/remove", keys.remove, keyringWrite, "Make all members forget a ring key", "", api.RingRequest{}, api.RingStep{}},
 		{"POST", v1 + "keys/readmit", keys.readmit, keyringWrite, "Give the primary ring key to a member that was away when the key changed", "", api.RetireRequest{}, api.RingStep{}},
+		{"POST", v1 + "keys/expel", keys.expel, keyringWrite, "Replace the ring key by one that some members never get", "", api.ExpelRequest{}, api.Expulsion{}},
+		{"POST", v1 + "keys/pardon", keys.pardon, keyringWrite, "End the expulsion of a node", "", api.RetireRequest{}, api.RingNode{}},
 		{"GET", v1 + "acl/status", rules.on(rules.status), aclRead, "Which agents enforce rules, and whether they have the same ones", "revoked", nil, []api.ACLMember{}},
 		{"GET", v1 + "openapi.json", s.document.serve, anyone, "This document", "", nil, nil},
 		{"GET", "/healthz", health.healthy, anyone, "Status 200 while the node runs", "", nil, nil},

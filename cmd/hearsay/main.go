@@ -49,6 +49,7 @@ type commands struct {
 	Checks     checksCmd     `cmd:"" help:"List the health checks of the cluster with their results."`
 	Mirror     mirrorCmd     `cmd:"" help:"Copy the services of a Consul agent while you replace it."`
 	Keys       keysCmd       `cmd:"" help:"Replace the key that seals the traffic of the cluster."`
+	Expel      expelCmd      `cmd:"" help:"Lock a member out by replacing the key without it."`
 	Lag        lagCmd        `cmd:"" help:"Show which writes of shared facts some members may lack."`
 	Message    messageCmd    `cmd:"" help:"Send messages to members, and print those that arrive."`
 	Event      messageCmd    `cmd:"" help:"Deprecated: the older name of hearsay message."`
