@@ -12,6 +12,8 @@ import (
 	"github.com/envoyproxy/go-control-plane/pkg/cache/v3"
 	"github.com/envoyproxy/go-control-plane/pkg/resource/v3"
 	"google.golang.org/protobuf/proto"
+
+	"github.com/hearsay-gossip/hearsay/client/api"
 )
 
 // absentMax is how many services without instances are remembered; see [feed.absent].
@@ -46,7 +48,7 @@ func newFeed(wanted []string, log *slog.Logger) *feed {
 }
 
 // take changes the feed by news of the agent.
-func (f *feed) take(n *news) {
+func (f *feed) take(n *api.ServiceNews) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	switch n.Kind {
@@ -60,7 +62,7 @@ func (f *feed) take(n *news) {
 	}
 }
 
-func (f *feed) takeService(n *news) {
+func (f *feed) takeService(n *api.ServiceNews) {
 	if len(f.wanted) > 0 && !slices.Contains(f.wanted, n.Service) {
 		return
 	}

@@ -25,10 +25,13 @@ import (
 
 // settings are the flags of the command.
 type settings struct {
-	Listen    string   `default:"127.0.0.1:18000" placeholder:"HOST:PORT" env:"HEARSAY_XDS" help:"Address on which Envoy can connect. The traffic is not encrypted (default ${default})."`
-	HTTP      string   `name:"http" default:"127.0.0.1:8500" placeholder:"HOST:PORT" env:"HEARSAY_HTTP" help:"HTTP interface of the agent, or unix:///path (default ${default})."`
-	TokenFile string   `placeholder:"FILE" env:"HEARSAY_TOKEN_FILE" help:"File with the token, if the agent requires one for reads."`
-	Service   []string `placeholder:"NAME" help:"Serve only this service; may be repeated."`
+	Listen     string   `default:"127.0.0.1:18000" placeholder:"HOST:PORT" env:"HEARSAY_XDS" help:"Address on which Envoy can connect. The traffic is not encrypted (default ${default})."`
+	HTTP       string   `name:"http" default:"127.0.0.1:8500" placeholder:"HOST:PORT" env:"HEARSAY_HTTP" help:"HTTP interface of the agent: host:port, https://host:port or unix:///path (default ${default})."`
+	TokenFile  string   `placeholder:"FILE" env:"HEARSAY_TOKEN_FILE" help:"File with the token, if the agent requires one for reads."`
+	CAFile     string   `name:"ca-file" placeholder:"FILE" env:"HEARSAY_CA_FILE" help:"CAs that may sign the certificate of the agent (default: those of the system)."`
+	ClientCert string   `placeholder:"FILE" env:"HEARSAY_CLIENT_CERT" help:"Client certificate, for an agent that requires one."`
+	ClientKey  string   `placeholder:"FILE" env:"HEARSAY_CLIENT_KEY" help:"Private key of that certificate (default: in the same file)."`
+	Service    []string `placeholder:"NAME" help:"Serve only this service; may be repeated."`
 }
 
 func main() {
@@ -58,7 +61,7 @@ func run(ctx context.Context, s *settings, log *slog.Logger) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	following.Go(func() { from.follow(ctx, feed, log) })
-	log.Info("waiting for the catalogue", "agent", from.addr, "xds", listener.Addr())
+	log.Info("waiting for the catalogue", "agent", from.Addr(), "xds", listener.Addr())
 	select {
 	case <-feed.ready: // before that, a proxy would think that there are no services
 	case <-ctx.Done():

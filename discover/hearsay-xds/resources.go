@@ -14,6 +14,8 @@ import (
 	percent "github.com/envoyproxy/go-control-plane/envoy/type/v3"
 	"google.golang.org/protobuf/types/known/durationpb"
 	"google.golang.org/protobuf/types/known/wrapperspb"
+
+	"github.com/hearsay-gossip/hearsay/client/api"
 )
 
 // connectTimeout is for how long a proxy tries to reach an endpoint.
@@ -46,7 +48,7 @@ func clusterOf(name string) *cluster.Cluster {
 
 // endpointsOf returns the endpoints of a service by zone, and how many of its instances cannot be among them,
 // since their address is no IP address with a port. Critical instances are left out.
-func endpointsOf(name string, instances []instance) (all *endpoint.ClusterLoadAssignment, unreachable int) {
+func endpointsOf(name string, instances []api.ServiceEntry) (all *endpoint.ClusterLoadAssignment, unreachable int) {
 	found := make(map[netip.AddrPort]*target)
 	for i := range instances {
 		t, at, ok := targetOf(&instances[i])
@@ -91,8 +93,8 @@ var healths = map[health]core.HealthStatus{
 	passing: core.HealthStatus_HEALTHY, warning: core.HealthStatus_DEGRADED, draining: core.HealthStatus_DRAINING,
 }
 
-// health returns the worst result of an instance's checks.
-func (i *instance) health() health {
+// healthOf returns the worst result of an instance's checks.
+func healthOf(i *api.ServiceEntry) health {
 	worst := passing
 	for _, c := range i.Checks {
 		switch {
@@ -115,12 +117,12 @@ type target struct {
 }
 
 // targetOf returns an instance as an endpoint. ok is false for one whose address is no IP address with a port.
-func targetOf(i *instance) (t *target, at netip.AddrPort, ok bool) {
+func targetOf(i *api.ServiceEntry) (t *target, at netip.AddrPort, ok bool) {
 	addr, err := netip.ParseAddr(cmp.Or(i.Service.Address, i.Node.Address))
 	if err != nil || i.Service.Port < 1 || i.Service.Port > 65535 {
 		return nil, at, false
 	}
-	t = &target{zone: i.Node.Datacenter, health: i.health()}
+	t = &target{zone: i.Node.Datacenter, health: healthOf(i)}
 	switch t.health {
 	case passing:
 		t.weight = i.Service.Weights.Passing

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"crypto/tls"
 	"fmt"
 	"log/slog"
 	"net"
@@ -13,6 +14,9 @@ import (
 
 	discovery "github.com/envoyproxy/go-control-plane/envoy/service/discovery/v3"
 	"github.com/envoyproxy/go-control-plane/pkg/resource/v3"
+
+	"github.com/hearsay-gossip/hearsay/client/api"
+	"github.com/hearsay-gossip/hearsay/internal/lab/certs"
 )
 
 // catalogue is a fake agent that sends the events that a test gives it.
@@ -191,13 +195,13 @@ func TestServicesThatAreNotThereAreForgotten(t *testing.T) {
 }
 
 func TestInstancesWithoutAnAddressAreLeftOut(t *testing.T) {
-	at := func(address string, port, weight int, status string) (i instance) {
+	at := func(address string, port, weight int, status string) (i api.ServiceEntry) {
 		i.Node.Address, i.Service.Address, i.Service.Port = "10.0.0.1", address, port
 		i.Service.Weights.Passing = weight
-		i.Checks = append(i.Checks, struct{ Type, Status string }{"ttl", status})
+		i.Checks = append(i.Checks, api.HealthCheck{Type: "ttl", Status: status})
 		return i
 	}
-	all, unreachable := endpointsOf("web", []instance{
+	all, unreachable := endpointsOf("web", []api.ServiceEntry{
 		at("", 80, 1, "passing"), at("10.0.0.1", 80, 1, "warning"), // the same address
 		at("db.example.com", 80, 1, "passing"), at("", 0, 1, "passing"), at("", 70000, 1, "passing"), at("10.0.0.999", 80, 1, "passing"),
 		at("2001:db8::1", 80, 1, "passing"), at("::ffff:10.0.0.2", 80, 1, "passing"), at("10.0.0.3", 80, 0, "passing"), at("10.0.0.4", 80, 1, "odd"),
@@ -227,7 +231,24 @@ func TestAnAgentIsReadOverASocket(t *testing.T) {
 		t.Fatal(err)
 	}
 	heard := ""
-	if err := a.read(t.Context(), func(n *news) { heard += n.Kind }); heard != "resync" {
+	if err := a.read(t.Context(), func(n *api.ServiceNews) { heard += n.Kind }); heard != "resync" {
+		t.Errorf("heard %q, %v", heard, err)
+	}
+}
+
+func TestAnAgentIsReadOverTLS(t *testing.T) {
+	ca := certs.CA(t, "ca")
+	server := httptest.NewUnstartedServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { fmt.Fprintf(w, "data: %s\n\n", resync) }))
+	server.TLS = &tls.Config{Certificates: ca.Issue(t, "agent").Pair(), ClientCAs: ca.Pool(), ClientAuth: tls.RequireAndVerifyClientCert}
+	server.StartTLS()
+	defer server.Close()
+	own := ca.Issue(t, "xds")
+	a, err := newAgent(&settings{HTTP: server.URL, CAFile: ca.CertFile, ClientCert: own.CertFile, ClientKey: own.KeyFile})
+	if err != nil {
+		t.Fatal(err)
+	}
+	heard := ""
+	if err := a.read(t.Context(), func(n *api.ServiceNews) { heard += n.Kind }); heard != "resync" {
 		t.Errorf("heard %q, %v", heard, err)
 	}
 }
