@@ -37,7 +37,7 @@ var mistaken = map[string]string{
 	kindKey:                   "a private key",
 	kindEncrypted:             "a private key that is encrypted with a passphrase; decrypt it with `openssl pkey -in FILE -out NEW`",
 	kindPKCS12:                "a PKCS #12 archive; convert it with `openssl pkcs12 -in FILE -nodes -out NEW`",
-	"PKCS7":                   "a PKCS #7 bundle; convert it with `openssl pkcs7 -in FILE -print_certs -out NEW`",
+	"PKCS7":                   "a PKCS #7 bundle; convert it with `openssl pkcs7 -in FILE -print_certs -out NEW`, and `-inform der` if it is binary",
 	"CERTIFICATE REQUEST":     "a certificate request, which a CA has yet to sign",
 	"NEW CERTIFICATE REQUEST": "a certificate request, which a CA has yet to sign",
 	"OPENSSH PRIVATE KEY":     "a key for SSH",
