@@ -31,7 +31,7 @@ modules: ## the tests of the modules for users, with the root module of the chec
 	tools/checkout discover/grpcdiscover test ./...
 	tools/checkout discover/hearsay-xds test ./...
 
-api: ## programs and JSON of the last release; needs its commit in the history
+api: ## programs and JSON of every release; needs their commits in the history
 	cd tools && $(GO) test -count=1 -v ./api
 
 compat: ## compat/memberlist, and the tests of five programs on it; needs root, unshare and ip

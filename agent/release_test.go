@@ -1,6 +1,8 @@
 package agent
 
 import (
+	"context"
+	"fmt"
 	"io/fs"
 	"maps"
 	"os"
@@ -10,14 +12,15 @@ import (
 	"testing"
 
 	"github.com/hearsay-gossip/hearsay/client/api"
+	"github.com/hearsay-gossip/hearsay/internal/lab/releases"
 )
 
-// lastRelease copies the files that two agents of the last release left when they
-// crashed, and returns their configurations. See testdata/release/make.go.
-func lastRelease(t *testing.T) (a, b Config) {
+// leftBy copies the files that two agents of a release left when they crashed, and returns their
+// configurations. See testdata/release/make.go.
+func leftBy(t *testing.T, release string) (a, b Config) {
 	t.Helper()
 	dir := filepath.Join(t.TempDir(), "release")
-	if err := os.CopyFS(dir, os.DirFS(filepath.Join("testdata", "release"))); err != nil {
+	if err := os.CopyFS(dir, os.DirFS(filepath.Join("testdata", "release", release))); err != nil {
 		t.Fatal(err)
 	}
 	err := filepath.WalkDir(dir, func(path string, d fs.DirEntry, err error) error {
@@ -34,16 +37,37 @@ func lastRelease(t *testing.T) (a, b Config) {
 	}
 	a, b = config("a", filepath.Join(dir, "secret")), config("b", filepath.Join(dir, "secret"))
 	a.DataDir, b.DataDir = filepath.Join(dir, "a"), filepath.Join(dir, "b")
+	a.DNS, b.DNS = NoDNS, NoDNS
+	a.CheckNetworks = []string{"192.0.2.0/24"} // so that no restored check connects
 	return a, b
 }
 
-// A data directory of the last release is read completely: the node's identity, its
+// written has, for each release, the beginning of the ID of node a, and a test of what its more.go wrote.
+var written = map[string]struct {
+	id    string
+	check func(t *testing.T, a *Agent)
+}{
+	"58a7e58": {"9caed089", func(*testing.T, *Agent) {}},
+	"c49ee70": {"ad8ace47", func(t *testing.T, a *Agent) { checkServices(t, a); checkKeys(t, a) }},
+}
+
+// A data directory of any release is read completely: the node's identity, its
 // metadata, the members that it knew, and the shared facts, deletions included.
-func TestDataOfTheLastReleaseIsWhole(t *testing.T) {
-	cfgA, cfgB := lastRelease(t)
+func TestDataOfEveryReleaseIsWhole(t *testing.T) {
+	for _, release := range releases.All(t) {
+		t.Run(release, func(t *testing.T) {
+			t.Parallel()
+			checkRelease(t, release)
+		})
+	}
+}
+
+func checkRelease(t *testing.T, release string) {
+	cfgA, cfgB := leftBy(t, release)
+	want := written[release]
 	a := start(t, cfgA)
-	if self := a.Node().Self(); !strings.HasPrefix(self.ID.String(), "9caed089") || self.Epoch <= 1 {
-		t.Errorf("%s is in epoch %d, want node 9caed089 in one after the first", self.ID, self.Epoch)
+	if self := a.Node().Self(); !strings.HasPrefix(self.ID.String(), want.id) || self.Epoch <= 1 {
+		t.Errorf("%s is in epoch %d, want node %s in one after the first", self.ID, self.Epoch, want.id)
 	}
 	if len(a.disk.known) != 1 || a.disk.known[0].Name != "b" {
 		t.Errorf("it remembers %+v, want b", a.disk.known)
@@ -57,6 +81,59 @@ func TestDataOfTheLastReleaseIsWhole(t *testing.T) {
 	await(t, b, has("a", "alive"))
 	checkShared(t, b, "last/a", "last/b")
 	checkOwn(t, b, map[string]string{"role": "role of b", "region": "region of b"})
+	want.check(t, a)
+}
+
+// checkServices checks the services of both agents, and a node without an agent.
+func checkServices(t *testing.T, a *Agent) {
+	t.Helper()
+	c := clientOf(t, a)
+	own, err := c.OwnServices(t.Context())
+	web := own["web-1"]
+	got := fmt.Sprint(len(own), " ", web.Service, web.Port, web.Tags, web.Address, web.Meta, web.Weights, web.TaggedAddresses["wan"])
+	if want := "1 web8080 [v1 blue]192.0.2.1map[rack:r7] {5 2} {192.0.2.2 80}"; err != nil || got != want {
+		t.Errorf("its own service is %s, %v, want %s", got, err, want)
+	}
+	checks, err := c.OwnChecks(t.Context())
+	alive, page := checks["alive"], checks["page"]
+	got = fmt.Sprintln(len(checks), checks["disk"].Type, alive.Type, alive.ServiceID, alive.Notes, page.Name, page.Interval, page.Timeout,
+		page.Definition.HTTP, page.Definition.Method, page.Definition.TLSServerName)
+	if want := "3 ttl ttl web-1 from the application front page 24h0m0s 3s https://127.0.0.1:1/health HEAD web.test\n"; err != nil || got != want {
+		t.Errorf("its checks are %s, %v, want %s", got, err, want)
+	}
+
+	ctx, cancel := context.WithTimeout(t.Context(), patience)
+	defer cancel()
+	a.Catalog().WaitSynced(ctx)
+	all := make(map[string]string)
+	for news, err := range c.ServiceNews(ctx) {
+		if err != nil {
+			t.Fatalf("the catalogue is %q: %v", all, err)
+		}
+		for _, i := range news.Instances {
+			all[news.Service] = fmt.Sprint(i.Node.Node, ":", i.Service.Port)
+			if slices.ContainsFunc(i.Checks, func(c api.HealthCheck) bool { return c.Notes == "new disk" }) {
+				all[news.Service] += " in maintenance"
+			}
+		}
+		if maps.Equal(all, map[string]string{"web": "a:8080", "db": "b:5432 in maintenance", "ipp": "printer:631"}) {
+			return
+		}
+	}
+}
+
+// checkKeys checks that the keys are those of the unfinished replacement, and not the one in the
+// secret directory.
+func checkKeys(t *testing.T, a *Agent) {
+	t.Helper()
+	keys, err := clientOf(t, a).RingKeys(t.Context())
+	got := make(map[string]string)
+	for _, k := range keys {
+		got[k.ID] = k.State
+	}
+	if want := map[string]string{"3f7c1a5b": "primary", "44e67852": "installed"}; err != nil || !maps.Equal(got, want) {
+		t.Errorf("the keys are %q, %v, want %q", got, err, want)
+	}
 }
 
 func checkOwn(t *testing.T, a *Agent, want map[string]string) {

@@ -11,7 +11,6 @@ import (
 	"os/exec"
 	"path/filepath"
 	"slices"
-	"strings"
 	"sync"
 	"syscall"
 	"testing"
@@ -24,40 +23,38 @@ import (
 // TestRollingUpgrade replaces the agents of the last release with the current build,
 // one after the other, and then downgrades them the same way. The running agents write,
 // delete, send events and query each other all the time, whatever their release, and no
-// data is lost. A new ring key that is installed meanwhile waits for the end of the
-// upgrade.
+// data or service is lost. The ring key is replaced while both releases run, by an agent
+// of each, and once more before the way back.
 func TestRollingUpgrade(t *testing.T) {
 	old := lastRelease(t)
 	plans := keyed(t, 3)
 	for i := range plans {
-		plans[i].program, plans[i].more = old, nil
+		plans[i].program = old
 	}
 	f := fleet{t: t, agents: cluster(t, plans), facts: make(map[string]string), meta: make(map[string]map[string]string)}
 	for _, a := range f.agents {
 		f.answer(a)
 	}
 	f.replace(0, binary, "upgrade")
-	early := f.agents[0].step(t, "install")
-	if len(early.Confirmed) != 1 || len(early.Missing) != 2 || !strings.Contains(early.Missing[0].Reason, "older release") {
-		t.Errorf("install a key beside agents of the last release: %+v", early)
-	}
+	f.replaceKey(f.agents[0])
 	f.replace(1, binary, "upgrade")
+	f.replaceKey(f.agents[2])
 	f.replace(2, binary, "upgrade")
-	f.replaceKey(early.ID)
+	f.replaceKey(f.agents[1])
 	for i := range f.agents {
 		f.replace(i, old, "roll back")
 	}
 }
 
-// replaceKey makes all agents use a key that some already have, and remove the current
-// one.
-func (f *fleet) replaceKey(id string) {
+// replaceKey replaces the ring key of all agents, by commands to one of them.
+func (f *fleet) replaceKey(at *agent) {
 	t := f.t
 	t.Helper()
-	keys, err := ask(f.agents[1].RingKeys)
+	keys, err := ask(at.RingKeys)
 	must(t, err)
+	id := at.step(t, "install").ID
 	for _, step := range [][]string{{"install", id}, {"use", id}, {"remove", keys[0].ID}} {
-		if s := f.agents[0].step(t, step...); len(s.Confirmed) != len(f.agents) || len(s.Missing) != 0 {
+		if s := at.step(t, step...); len(s.Confirmed) != len(f.agents) || len(s.Missing) != 0 {
 			t.Errorf("keys %v: %+v", step, s)
 		}
 	}
@@ -90,6 +87,7 @@ type fleet struct {
 	mu    sync.Mutex
 	facts map[string]string            // shared ones, by key
 	meta  map[string]map[string]string // by node id and key
+	ports []int                        // of the instances of the service web, in order
 	steps int
 }
 
@@ -104,9 +102,10 @@ func (f *fleet) replace(i int, program, what string) {
 	stay := others(f.agents, gone)
 	f.steps = 0
 	rest := f.work(stay)
+	f.offer(gone)
 	how := "killed"
-	if gone.plan.program != binary {
-		gone.kill() // the last release loses its metadata when it leaves
+	if i == 1 {
+		gone.kill()
 	} else {
 		how = "stopped"
 		gone.signal(t, syscall.SIGTERM)
@@ -128,6 +127,31 @@ func (f *fleet) replace(i int, program, what string) {
 		}
 	}
 	t.Logf("%s: %s %s; the others took %d steps", what, p.name, how, f.steps)
+}
+
+// offer registers one more instance of a service at an agent.
+func (f *fleet) offer(a *agent) {
+	f.t.Helper()
+	port := 8000 + f.phase
+	must(f.t, a.Register(f.t.Context(), api.ServiceRegistration{
+		ID: fmt.Sprint("web-", port), Name: "web", Port: port, Check: &api.CheckRegistration{TTL: "1h", Status: "passing"},
+	}))
+	f.ports = append(f.ports, port)
+}
+
+// offered returns nil if an agent lists all instances as passing.
+func (f *fleet) offered(a *agent) error {
+	found, err := ask(func(ctx context.Context) ([]api.ServiceEntry, error) { return a.Instances(ctx, "web") })
+	var ports []int
+	for _, i := range found {
+		if !slices.ContainsFunc(i.Checks, func(c api.HealthCheck) bool { return c.Status != "passing" }) {
+			ports = append(ports, i.Service.Port)
+		}
+	}
+	if slices.Sort(ports); err == nil && !slices.Equal(ports, f.ports) {
+		err = fmt.Errorf("%s: web passes on the ports %v, want %v", a.plan.name, ports, f.ports)
+	}
+	return err
 }
 
 func (f *fleet) topic() string { return fmt.Sprintf("phase-%d", f.phase) }
@@ -267,7 +291,7 @@ func (f *fleet) whole() error {
 		if err == nil && !maps.Equal(got, f.facts) {
 			err = fmt.Errorf("facts are %v, want %v", got, f.facts)
 		}
-		errs = append(errs, err)
+		errs = append(errs, err, f.offered(a))
 		for id, want := range f.meta {
 			facts, err := ask(func(ctx context.Context) ([]api.MetaEntry, error) { return a.MetaOf(ctx, id) })
 			if err == nil && !slices.ContainsFunc(facts, func(fact api.MetaEntry) bool { return string(fact.Value) == want["step"] }) {

@@ -8,13 +8,21 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+
+	"github.com/hearsay-gossip/hearsay/internal/lab/releases"
 )
 
 var placeholder = regexp.MustCompile(`\{[^}]*\}`)
 
-// Each endpoint of the last release still exists, so tools written for it keep working.
-func TestEndpointsOfTheLastReleaseAreThere(t *testing.T) {
-	text, err := os.ReadFile(filepath.Join("testdata", "release", "endpoints.txt"))
+// Each endpoint of every release still exists, so tools written for it keep working.
+func TestEndpointsOfEveryReleaseAreThere(t *testing.T) {
+	for _, name := range releases.All(t) {
+		t.Run(name, func(t *testing.T) { checkEndpoints(t, name) })
+	}
+}
+
+func checkEndpoints(t *testing.T, release string) {
+	text, err := os.ReadFile(filepath.Join("testdata", "release", release+".txt"))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -40,6 +48,7 @@ func TestEndpointsOfTheLastReleaseAreThere(t *testing.T) {
 	}
 	for line := range strings.Lines(string(text)) {
 		method, path, _ := strings.Cut(strings.TrimSpace(line), " ")
+		path = strings.Replace(path, "{address}", "127.0.0.1:0", 1) // a name would be looked up
 		if missing(method, placeholder.ReplaceAllString(path, "x")) {
 			t.Errorf("%s %s is gone", method, path)
 		}

@@ -12,9 +12,11 @@ import (
 	"testing"
 
 	"github.com/alecthomas/kong"
+
+	"github.com/hearsay-gossip/hearsay/internal/lab/releases"
 )
 
-var extend = flag.Bool("extend", false, "write what the commands offer now as the promise of a release")
+var record = flag.String("record", "", "write what the commands offer now as the promise of the release with this name")
 
 // offers lists what scripts may use of a command and its subcommands, one item a line: "hearsay kv
 // get", its flags with their types, variables and values, and its arguments, which are text. needs
@@ -58,27 +60,32 @@ func offers(command string, n *kong.Node) (offered, needs []string) {
 	return offered, needs
 }
 
-// formerArguments has the names that arguments had in the last release. Only the help shows the name
+// formerArguments has the names that arguments had in the first release. Only the help shows the name
 // of an argument; scripts pass it by position.
 var formerArguments = map[string]string{"topic": "name"}
 
-// Scripts and units written for the last release work with this one: each command, flag, variable,
+// Scripts and units written for any release work with this one: each command, flag, variable,
 // value and argument still exists with the same type, and no command has new required ones.
-func TestCommandsOfTheLastReleaseWork(t *testing.T) {
+func TestCommandsOfEveryReleaseWork(t *testing.T) {
 	parser, err := newParser(new(commands), &terminal{ctx: context.Background()}, func(int) {})
 	if err != nil {
 		t.Fatal(err)
 	}
 	offered, needs := offers("hearsay", parser.Model.Node)
-	file := filepath.Join("testdata", "release", "commands.txt")
-	if *extend {
-		if err := os.MkdirAll(filepath.Dir(file), 0o755); err != nil {
-			t.Fatal(err)
-		}
-		if err := os.WriteFile(file, []byte(strings.Join(append(offered, needs...), "\n")+"\n"), 0o644); err != nil {
+	dir := filepath.Join("testdata", "release")
+	if *record != "" {
+		if err := os.WriteFile(filepath.Join(dir, *record+".txt"), []byte(strings.Join(append(offered, needs...), "\n")+"\n"), 0o644); err != nil {
 			t.Fatal(err)
 		}
 	}
+	for _, name := range releases.All(t) {
+		t.Run(name, func(t *testing.T) { checkPromised(t, filepath.Join(dir, name+".txt"), offered, needs) })
+	}
+}
+
+// checkPromised compares what the commands offer and need with the record of a release.
+func checkPromised(t *testing.T, file string, offered, needs []string) {
+	t.Helper()
 	text, err := os.ReadFile(file)
 	if err != nil {
 		t.Fatal(err)
@@ -92,7 +99,7 @@ func TestCommandsOfTheLastReleaseWork(t *testing.T) {
 	for _, line := range needs {
 		command := line[:strings.IndexAny(line, "-<")-1]
 		if slices.Contains(promised, command) && !slices.Contains(promised, line) {
-			t.Errorf("%s, but scripts for the last release do not pass it", line)
+			t.Errorf("%s, but scripts for that release do not pass it", line)
 		}
 	}
 }

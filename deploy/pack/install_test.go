@@ -35,12 +35,12 @@ func TestPackageThroughItsLife(t *testing.T) {
 	d.run("hearsay", "init", "--dir", "/etc/hearsay")
 	// Free ports, since other agents may run on this machine.
 	d.append("/etc/hearsay/hearsay.toml", "bind = \"127.0.0.1:0\"\nhttp = \"127.0.0.1:0\"\n")
-	old := d.start(false)
+	old := d.start()
 	old.run("kv", "put", "config/mode", "dark")
 	old.stop()
 
 	d.install(after)
-	service := d.start(true)
+	service := d.start()
 	if mode := service.run("kv", "get", "config/mode"); strings.TrimSpace(mode) != "dark" || service.id != old.id {
 		t.Errorf("after the upgrade the value is %q, and node %s is %s; want %q and the same node", mode, old.id, service.id, "dark")
 	}
@@ -174,7 +174,7 @@ var announced = regexp.MustCompile(`^node \S+  id (\S+)  gossip \S+  http (\S+) 
 
 // start does what systemd does with the settings of the unit that the test is about: user,
 // state directory, credentials, command and notification.
-func (h host) start(notifies bool) *service {
+func (h host) start() *service {
 	h.t.Helper()
 	s := &service{host: h}
 	unit := h.unit()
@@ -196,12 +196,10 @@ func (h host) start(notifies bool) *service {
 	s.cmd.SysProcAttr = &syscall.SysProcAttr{
 		Chroot: h.root, Credential: &syscall.Credential{Uid: uint32(user), Gid: uint32(group)}, Pdeathsig: syscall.SIGKILL,
 	}
-	if notifies {
-		if unit["Type"] != "notify" {
-			h.t.Errorf("Type=%s, want notify", unit["Type"])
-		}
-		s.listen(user)
+	if unit["Type"] != "notify" {
+		h.t.Errorf("Type=%s, want notify", unit["Type"])
 	}
+	s.listen(user)
 	output, err := s.cmd.StdoutPipe()
 	must(h.t, err)
 	runtime.LockOSThread() // the process is killed when the thread that started it ends
@@ -263,9 +261,6 @@ func (s *service) listen(user int) {
 // told waits until the agent sends systemd the wanted notification.
 func (s *service) told(want string) {
 	s.t.Helper()
-	if s.notify == nil {
-		return
-	}
 	message := make([]byte, 1024)
 	n, err := s.notify.Read(message)
 	if err != nil || !strings.HasPrefix(string(message[:n]), want) {

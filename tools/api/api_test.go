@@ -1,6 +1,6 @@
-// Package api checks that programs written for the last release still compile, and
+// Package api checks that programs written for any release still compile, and
 // still understand the JSON they get: it compares the exported packages of today with
-// those of the release.
+// those of each release.
 package api
 
 import (
@@ -47,24 +47,39 @@ func promised(path string) bool {
 	return !strings.Contains(path, "/internal/")
 }
 
-func TestProgramsOfTheLastReleaseCompile(t *testing.T) {
-	source := t.TempDir()
-	if out, err := exec.CommandContext(t.Context(), "../release", source).CombinedOutput(); err != nil {
-		if os.Getenv("CI") != "true" {
-			t.Skipf("%s", out)
-		}
-		t.Fatalf("%v: %s", err, out)
+func TestProgramsOfEveryReleaseCompile(t *testing.T) {
+	names, err := exec.CommandContext(t.Context(), "../release").Output()
+	if err != nil {
+		t.Fatal(err)
 	}
-	released, present := load(t, source), load(t, "../..")
+	present, found := load(t, "../.."), make(map[string]bool)
+	for _, name := range strings.Fields(string(names)) {
+		source := t.TempDir()
+		if out, err := exec.CommandContext(t.Context(), "../release", source, name).CombinedOutput(); err != nil {
+			if os.Getenv("CI") != "true" {
+				t.Skipf("%s", out)
+			}
+			t.Fatalf("%v: %s", err, out)
+		}
+		compare(t, load(t, source), present, func(path, message string) {
+			change := strings.TrimPrefix(path, "github.com/hearsay-gossip/") + ": " + message
+			found[change] = true
+			if corrections[change] == "" {
+				t.Errorf("since %s: %s", name, change)
+			}
+		})
+	}
+	for change := range corrections {
+		if !found[change] {
+			t.Errorf("corrections[%q] matches no change", change)
+		}
+	}
+}
+
+// compare calls breaks for each incompatible change between two versions of the packages.
+func compare(t *testing.T, released, present map[string]*types.Package, breaks func(path, message string)) {
+	t.Helper()
 	shown := shownTypes(released)
-	found := make(map[string]bool)
-	breaks := func(path, message string) {
-		change := strings.TrimPrefix(path, "github.com/hearsay-gossip/") + ": " + message
-		found[change] = true
-		if corrections[change] == "" {
-			t.Error(change)
-		}
-	}
 	compared := 0
 	for path, old := range released {
 		if !promised(path) && shown[path] == nil || old.Name() == "main" {
@@ -87,11 +102,6 @@ func TestProgramsOfTheLastReleaseCompile(t *testing.T) {
 	}
 	if compared < 20 {
 		t.Errorf("compared %d packages only", compared)
-	}
-	for change := range corrections {
-		if !found[change] {
-			t.Errorf("corrections[%q] matches no change", change)
-		}
 	}
 }
 

@@ -15,6 +15,9 @@ import (
 	"github.com/hearsay-gossip/hearsay/client"
 )
 
+// more writes what not all releases have. The more.go of a release sets it.
+var more = func(ctx context.Context, a *agent.Agent, askA, askB *client.Client) {}
+
 func main() {
 	ctx, cancel := context.WithTimeout(context.Background(), 5*time.Minute)
 	defer cancel()
@@ -34,8 +37,12 @@ func write(ctx context.Context, out string) error {
 	}
 	defer os.RemoveAll(live)
 	start := func(name string, seeds ...string) (*agent.Agent, *client.Client) {
+		// Agents write new keys into a copy, so the secret stays as an operator has installed it.
+		own := filepath.Join(live, "secret-"+name)
+		must(os.CopyFS(own, os.DirFS(secret)))
+		must(os.Chmod(filepath.Join(own, "ring.key"), 0o600))
 		a, err := agent.Start(ctx, agent.Config{
-			Name: name, Bind: "127.0.0.1:0", HTTP: "127.0.0.1:0", SecretDir: secret,
+			Name: name, Bind: "127.0.0.1:0", HTTP: "127.0.0.1:0", SecretDir: own,
 			DataDir: filepath.Join(live, name), Network: agent.Local, Seeds: seeds, Logger: slog.Default(),
 		})
 		must(err)
@@ -86,6 +93,8 @@ func write(ctx context.Context, out string) error {
 		written(facts.Set("tags").Add(ctx, "both"))
 		written(facts.Register("owner").Put(ctx, n.Self().Name))
 	}
+
+	more(ctx, a, askA, askB)
 
 	// An event.
 	r, err := a.Node().Broadcast(ctx, hearsay.Message{Topic: "deploy", Payload: []byte("v1")})
