@@ -56,10 +56,7 @@ func TestRenderedObjectsFitTheirTypes(t *testing.T) {
 			"nodeSelector":   map[string]any{"kubernetes.io/os": "linux"},
 			"podAnnotations": map[string]any{"prometheus.io/scrape": "true"},
 		}))
-		env := make(map[string]string)
-		for _, v := range objects.pod.Spec.Containers[0].Env {
-			env[v.Name] = v.Value
-		}
+		env := envOf(objects.pod.Spec.Containers[0])
 		if env["HEARSAY_LOG_LEVEL"] != "debug" || env["HEARSAY_MEMBERS_MAX"] != "100" {
 			t.Errorf("%s: settings are %v", kind, env)
 		}
@@ -67,6 +64,61 @@ func TestRenderedObjectsFitTheirTypes(t *testing.T) {
 			t.Errorf("%s: %d services, want 2", kind, got)
 		}
 	}
+}
+
+// With TLS, pods reach only the ports that were asked for, the files are where the agent looks for
+// them, and the kubelet can run the probes.
+func TestChartServesTLS(t *testing.T) {
+	for _, c := range []struct {
+		tls                map[string]any
+		http, ports, ready string
+	}{
+		{map[string]any{"secret": "own"}, "127.0.0.1:8500,https://:8501", "https dns dns-tcp", "HTTPS https"},
+		{map[string]any{"secret": "own", "plaintext": true, "clientCA": true}, ":8500,https://:8501", "http https dns dns-tcp", " http"},
+		{map[string]any{"secret": "own", "clientCA": true}, "127.0.0.1:8500,https://:8501", "https dns dns-tcp", "/usr/bin/hearsay info --ready"},
+	} {
+		objects := decode(t, render(t, map[string]any{"tls": c.tls}))
+		spec, agent := objects.pod.Spec, objects.pod.Spec.Containers[0]
+		env := envOf(agent)
+		var ports []string
+		for _, p := range objects.services[1].Spec.Ports {
+			if slices.ContainsFunc(agent.Ports, func(own corev1.ContainerPort) bool { return own.Name == p.TargetPort.StrVal }) {
+				ports = append(ports, p.Name)
+			}
+		}
+		ready := ""
+		if get := agent.ReadinessProbe.HTTPGet; get != nil {
+			ready = string(get.Scheme) + " " + get.Port.StrVal
+		} else {
+			ready = strings.Join(agent.ReadinessProbe.Exec.Command, " ")
+		}
+		if env["HEARSAY_HTTP"] != c.http || strings.Join(ports, " ") != c.ports || ready != c.ready {
+			t.Errorf("%v: http %s, ports %v, readiness %q", c.tls, env["HEARSAY_HTTP"], ports, ready)
+		}
+		dir := agent.VolumeMounts[1].MountPath
+		if volume := spec.Volumes[1]; volume.Name != agent.VolumeMounts[1].Name || volume.Secret.SecretName != "own" ||
+			env["HEARSAY_TLS_CERT"] != dir+"/tls.crt" || env["HEARSAY_TLS_KEY"] != dir+"/tls.key" ||
+			(env["HEARSAY_TLS_CLIENT_CA"] == dir+"/ca.crt") != (c.tls["clientCA"] == true) {
+			t.Errorf("%v: %+v is mounted at %s, and the settings are %v", c.tls, volume, dir, env)
+		}
+	}
+}
+
+func TestChartSetsTheModeOfRules(t *testing.T) {
+	for mode, want := range map[any]string{false: " ", "off": " ", "log": "log /etc/hearsay/default-token", "enforce": "enforce /etc/hearsay/default-token"} {
+		env := envOf(decode(t, render(t, map[string]any{"acl": mode, "aclDefaultToken": true})).pod.Spec.Containers[0])
+		if got := env["HEARSAY_ACL"] + " " + env["HEARSAY_ACL_DEFAULT_TOKEN_FILE"]; got != want {
+			t.Errorf("acl %v: %q, want %q", mode, got, want)
+		}
+	}
+}
+
+func envOf(c corev1.Container) map[string]string {
+	env := make(map[string]string)
+	for _, v := range c.Env {
+		env[v.Name] = v.Value
+	}
+	return env
 }
 
 // render returns what helm install hearsay would send to Kubernetes.

@@ -17,6 +17,21 @@ image:
 #   kubectl create secret generic hearsay --from-file=secret
 secret: hearsay
 
+# With a secret of type kubernetes.io/tls, such as cert-manager makes, pods reach the agents at https://hearsay:8501.
+# Its certificate needs the names of that service. Agents take a renewed one without a restart.
+tls:
+  secret: ""
+  # Clients need a certificate that a CA in ca.crt of that secret has signed.
+  clientCA: false
+  # Keep http://hearsay:8500 open to pods, until all of them use TLS.
+  plaintext: false
+
+# What agents do with policies and tokens: off, log or enforce (docs/tokens.md). The token in the secret is the
+# management token.
+acl: "off"
+# DNS and requests without a token get the rights of default-token in the secret, not those of the anonymous token.
+aclDefaultToken: false
+
 # Further settings of the agent, by their names in docs/settings.md, such as log-level: debug.
 settings: {}
 

@@ -25,6 +25,11 @@ spec:
   {{- end }}
   selector: {{- include "selector" . | nindent 4 }}
   ports:
+    {{- if include "plaintext" . }}
     - {name: http, port: 8500, targetPort: http, protocol: TCP}
+    {{- end }}
+    {{- if .Values.tls.secret }}
+    - {name: https, port: 8501, targetPort: https, protocol: TCP}
+    {{- end }}
     - {name: dns, port: 53, targetPort: dns, protocol: UDP}
     - {name: dns-tcp, port: 53, targetPort: dns-tcp, protocol: TCP}
