@@ -89,7 +89,7 @@ type agent struct {
 	host   *netlab.Host // where it runs; nil: on this one
 }
 
-var announced = regexp.MustCompile(`gossip (\S+)\s+http (\S+)`)
+var announced = regexp.MustCompile(`gossip (\S+)\s+http ([^\s,]+)`)
 
 // start runs the agent. On a restart it uses the same addresses as before.
 func (a *agent) start() {

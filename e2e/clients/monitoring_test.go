@@ -2,6 +2,7 @@ package clients
 
 import (
 	"context"
+	"crypto/x509"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -32,6 +33,8 @@ import (
 	"github.com/prometheus/prometheus/tsdb/chunkenc"
 	"github.com/prometheus/prometheus/tsdb/chunks"
 	"github.com/prometheus/prometheus/util/annotations"
+
+	"github.com/hearsay-gossip/hearsay/internal/lab/certs"
 )
 
 // These tests evaluate the alert rules and the dashboard on the metrics of real agents. One scrape is reused
@@ -378,6 +381,32 @@ func TestAlertsFireForFaultsOfOneAgent(t *testing.T) {
 	await(t, "silence", "true", func() string { return fmt.Sprint(a.metric("hearsay_deaf_seconds") > 2) })
 	if got := firing(t, history{well, scrapeAll(t, a)}); !slices.Contains(got, "HearsayAgentCutOff") {
 		t.Errorf("an agent that is cut off: %q fire", got)
+	}
+}
+
+func TestAlertsFireBeforeACertificateExpires(t *testing.T) {
+	const day = 24 * time.Hour
+	ca := certs.CA(t, "ca")
+	for _, c := range []struct {
+		lifetime, left time.Duration
+		want           []string
+	}{
+		{365 * day, 15 * day, nil},
+		{365 * day, 13 * day, []string{"HearsayCertificateExpiring"}},
+		{day, 7 * time.Hour, nil},
+		{day, 4 * time.Hour, []string{"HearsayCertificateExpiring"}},
+		{day, -time.Minute, []string{"HearsayCertificateExpired"}},
+	} {
+		own := ca.Issue(t, "a", func(cert *x509.Certificate) {
+			cert.NotAfter = time.Now().Add(c.left)
+			cert.NotBefore = cert.NotAfter.Add(-c.lifetime)
+		})
+		a := &agent{t: t, name: "a", args: []string{
+			"--dev", "--bind", "127.0.0.1:0", "--dns", "off", "--http", "127.0.0.1:0,https://127.0.0.1:0", "--tls-cert", own.CertFile, "--tls-key", own.KeyFile,
+		}}
+		a.begin()
+		expect(t, fmt.Sprint(c.left, " of ", c.lifetime), firing(t, history{scrapeAll(t, a)}), c.want...)
+		a.kill()
 	}
 }
 
