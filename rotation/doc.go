@@ -28,6 +28,11 @@
 // key, the later stage wins. So members that missed steps take them when they hear of them, in any
 // order.
 //
-// The reasons are in docs/adr/0013-rotation.md. The model in the folder "model" checks all orders
+// [Keyring.Expel] takes all steps without a member that must not get a key again. Members keep that
+// ban on disk ([Config.Remember]) and in their accounts, where no other member can change it. An
+// account also proves which keys its writer has. While a node is expelled, members follow only
+// accounts that prove a key which that node lacks.
+//
+// The reasons are in docs/adr/0013-rotation.md. The models in the folder "model" check all orders
 // of steps, partitions and restarts.
 package rotation

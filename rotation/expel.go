@@ -30,6 +30,9 @@ var (
 	ErrSuperseded = errors.New("another expulsion has begun meanwhile: repeat this one")
 	// ErrNoRecipients: this node lacks the new key or the list of recipients. See [Order].Restart.
 	ErrNoRecipients = fmt.Errorf("%w, and this node does not know its recipients: run the command where it was begun", ErrExpelling)
+	// ErrLeftOut: a member was left out of a replacement that is not finished. An expulsion would
+	// have to guess whether it is a stranger.
+	ErrLeftOut = errors.New("member was left out of a key, and is still inside: expel it too, leave it out again, or give it that key first")
 	// ErrSelf: a node cannot expel itself, since it would make the new key.
 	ErrSelf = errors.New("a member cannot expel itself: ask another one")
 	// ErrAmbiguous: several nodes have the name. The error lists their IDs.
@@ -190,7 +193,7 @@ func (k *Keyring) expulsion(r *roster, missing []Missing) Expulsion {
 		switch {
 		case r.recipients.has(mem.ID):
 			e.Recipients = append(e.Recipients, mem)
-		case mem.State != member.Left && !containsMember(r.targets, mem.ID) && !k.machine.expelled(mem.ID):
+		case mem.State != member.Left && !containsMember(r.targets, mem.ID) && (mem.Live() || !k.machine.expelled(mem.ID)):
 			e.CutOff = append(e.CutOff, mem)
 		}
 	}

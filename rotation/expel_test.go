@@ -262,7 +262,7 @@ func TestAStrangerAmongTheRecipientsTakesAnotherKey(t *testing.T) {
 		first := c.nodes[0].expel(t, Order{Members: Members{"n4"}}, "n2 is unreachable")
 		twin := c.join(c.nodes[4].Ring())
 		e := c.nodes[1].expel(t, Order{Members: Members{"n3"}, Without: Members{"n2"}})
-		if e.Key == first.Key || namesOf(e.Recipients) != "n0 n1" || namesOf(e.CutOff) != "n2 n5" {
+		if e.Key == first.Key || namesOf(e.Recipients) != "n0 n1" || namesOf(e.CutOff) != "n2 n4 n5" {
 			t.Errorf("%+v", e)
 		}
 		wantKey(t, e.Key, c.nodes[:2]...)
@@ -273,6 +273,10 @@ func TestAStrangerAmongTheRecipientsTakesAnotherKey(t *testing.T) {
 			_ = n.Close()
 		}
 		c.start(2)
+		// An expelled node gives it a key, by which it would get back in.
+		if err := c.nodes[2].take(c.nodes[4].Self().ID, true, seal.RingOf(twin.Ring().Cluster(), seal.Key{9})); err != nil {
+			t.Fatal(err)
+		}
 		if _, err := c.nodes[0].Readmit(t.Context(), "n2"); err != nil {
 			t.Fatal(err)
 		}
@@ -471,6 +475,23 @@ func TestAMemberThatWasLeftOutGetsNoLaterKeyUnlessItIsNamed(t *testing.T) {
 		if step, err = c.nodes[1].Install(t.Context(), step.Key, nil); err != nil || len(step.Missing) != 0 {
 			t.Errorf("install again: %+v, %v", step, err)
 		}
+	})
+}
+
+func TestAnExpulsionDoesNotGuessWhyAMemberWasLeftOut(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newCluster(t, 4)
+		order := Order{Members: Members{"n3"}}
+		time.Sleep(time.Second)
+		c.nodes[3].forge(t, func(a *account) { a.add(ban{Node: c.nodes[2].Self().ID, Key: seal.KeyID{1}, Time: time.Now().Unix()}) })
+		if _, err := c.nodes[0].Expel(t.Context(), order); !errors.Is(err, ErrLeftOut) {
+			t.Fatal(err)
+		}
+		if _, err := c.nodes[1].Readmit(t.Context(), "n2"); err != nil {
+			t.Fatal(err)
+		}
+		time.Sleep(time.Second)
+		wantKey(t, c.nodes[0].expel(t, order).Key, c.nodes[:3]...)
 	})
 }
 

@@ -109,13 +109,23 @@ func (m *machine) prepare(order *Order, members []view.Member) (r roster, err er
 		candidates = m.counted(members, nil)
 	}
 	for _, mem := range candidates {
-		if !mem.Self && mem.State != member.Left && !containsMember(r.targets, mem.ID) && !order.Without.has(&mem) && !m.shutOut(mem.ID) &&
-			every(lists, func(list nodeSet) bool { return list.has(mem.ID) }) && (order.Only == nil || slices.Contains(order.Only, mem.ID)) {
+		switch {
+		case mem.Self || mem.State == member.Left || containsMember(r.targets, mem.ID) || m.expelled(mem.ID) || order.Without.has(&mem):
+		case !every(lists, func(list nodeSet) bool { return list.has(mem.ID) }) || order.Only != nil && !slices.Contains(order.Only, mem.ID):
+		case !m.shutOut(mem.ID):
 			r.recipients = r.recipients.with(mem.ID)
+		case !m.pending() && r.key == (seal.KeyID{}) && mem.Live() && m.hasPrimary(mem.ID): // only the operator knows why it was left out
+			return r, fmt.Errorf("%q: %w", mem.Name, ErrLeftOut)
 		}
 	}
 	r.recipients = r.recipients.with(m.self)
 	return r, nil
+}
+
+// hasPrimary reports whether a member says that it has the key with which this one seals.
+func (m *machine) hasPrimary(id member.NodeID) bool {
+	a := m.peers[id]
+	return a != nil && slices.Contains(a.keys, m.ring.Primary())
 }
 
 func every[T any](all []T, holds func(T) bool) bool {

@@ -332,6 +332,17 @@ func (k *Keyring) take(from member.NodeID, proven bool, delivered *seal.Ring) er
 	}
 	secret, _ := delivered.Secret(id)
 	ring, err := k.machine.ring.WithSuite(secret, delivered.Suite())
+	if err == nil && !proven {
+		// The cluster has none of this node's keys any more. Only nodes that it has left out may, and
+		// one of them may have added a key that no member would ever remove.
+		ring, err = ring.Use(id)
+		for _, old := range k.machine.ring.KeyIDs() {
+			if err == nil && old != id {
+				ring, err = ring.Without(old)
+			}
+		}
+		k.file = nil
+	}
 	if err == nil {
 		err = k.commit(ring, k.machine.plan.with(id, installed))
 	}

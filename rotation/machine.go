@@ -119,7 +119,8 @@ func (m *machine) delivered(to member.NodeID, id seal.KeyID) {
 		m.outdated = slices.DeleteFunc(m.outdated, func(other member.NodeID) bool { return other == to })
 	}
 	m.lift(func(b *ban) bool {
-		return b.Node == to && !b.Expelled && (b.Key == id || id == m.ring.Primary() && m.plan[b.Key].isRemoved())
+		_, has := m.ring.Secret(b.Key)
+		return b.Node == to && !b.Expelled && (b.Key == id || id == m.ring.Primary() && !has)
 	})
 }
 

@@ -3,6 +3,7 @@ package rotation
 import (
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/hearsay-gossip/hearsay/member"
 	"github.com/hearsay-gossip/hearsay/seal"
@@ -53,5 +54,50 @@ func TestAnAnswerCountsBeforeTheAccount(t *testing.T) {
 	m.hear(bob.ID, nil) // it was restarted with an older release
 	if missing := m.lacking(fresh, members, nil); len(missing) != 1 || missing[0].Reason != ReasonOld {
 		t.Errorf("after the account was deleted: %v", missing)
+	}
+}
+
+// The intruder is the first to tell a member of its ban, as one that is lifted, and does not say that
+// the old key has leaked.
+func TestOnlyTheNewKeyLiftsABan(t *testing.T) {
+	first, out := seal.DevRing("lifted"), member.NodeID{2}
+	both, err := first.With(seal.Key{7})
+	if err != nil {
+		t.Fatal(err)
+	}
+	for ring, want := range map[*seal.Ring]bool{first: true, both: false} {
+		m, writer := newMachine(both, nil), newMachine(ring, nil)
+		writer.self, writer.Bans = member.NodeID{3}, []ban{{Node: out, Key: both.KeyIDs()[1], Expelled: true, Lifted: true}}
+		if m.hear(writer.self, writer.account("", time.Time{})); m.expelled(out) != want {
+			t.Errorf("after an account with the keys %v: expelled is %v", ring.KeyIDs(), !want)
+		}
+	}
+}
+
+// A member has removed the old key when it first hears of a node that has joined with it.
+func TestAfterAnExpulsionKeysGoOnlyToMembersThatProveOne(t *testing.T) {
+	first, id := seal.DevRing("proof"), member.NodeID{3}
+	ring := seal.RingOf(first.Cluster(), seal.Key{7})
+	accountOf := func(self member.NodeID, ring *seal.Ring) []byte {
+		writer := newMachine(ring, nil)
+		writer.self = self
+		return writer.account("", time.Time{})
+	}
+	for name, tt := range map[string]struct {
+		account []byte
+		want    string
+	}{
+		"a proof":              {accountOf(id, ring), ""},
+		"the old key":          {accountOf(id, first), ReasonLeftOut},
+		"the proof of another": {accountOf(member.NodeID{4}, ring), ReasonLeftOut},
+		"no proof":             {(&account{keys: ring.KeyIDs()}).encode(), ReasonTooOld},
+		"no account":           {nil, ReasonOld},
+	} {
+		m := newMachine(ring, nil)
+		m.add(ban{Node: member.NodeID{2}, Key: ring.Primary(), Expelled: true})
+		m.hear(id, tt.account)
+		if got := m.withholds(id, seal.KeyID{9}); got != tt.want {
+			t.Errorf("with %s: %q, want %q", name, got, tt.want)
+		}
 	}
 }

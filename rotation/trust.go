@@ -78,13 +78,25 @@ func (m *machine) believe(from member.NodeID, a *account) {
 	}
 	m.plan = m.plan.merge(a.plan)
 	m.noteSealed(a)
-	m.lift(func(b *ban) bool {
-		hasKey := slices.Contains(a.proven, b.Key) && m.trusts(b.Key) || m.plan[b.Key].isRemoved() && m.trusted(a)
-		return hasKey && (b.Node == from && !b.Expelled || slices.ContainsFunc(a.Bans, func(o ban) bool { return o.Lifted && compareBans(o, *b) == 0 }))
-	})
+	m.lift(func(b *ban) bool { return m.lifts(from, a, b) })
 	if m.outdated.has(from) && slices.Contains(a.keys, m.ring.Primary()) {
 		m.outdated = slices.DeleteFunc(m.outdated, func(id member.NodeID) bool { return id == from })
 	}
+}
+
+// lifts reports whether an account ends a ban.
+func (m *machine) lifts(from member.NodeID, a *account, b *ban) bool {
+	// A key that was removed is proven by one that came after it.
+	proves := slices.Contains(a.proven, b.Key) && m.trusts(b.Key) || m.plan[b.Key].isRemoved() && m.trusted(a)
+	says := slices.ContainsFunc(a.Bans, func(o ban) bool { return o.Lifted && compareBans(o, *b) == 0 })
+	_, has := m.ring.Secret(b.Key)
+	switch {
+	case b.Expelled:
+		return says && proves
+	case b.Node == from:
+		return proves
+	}
+	return says && (proves || !has && m.trusted(a)) // the key may be one that never came into use
 }
 
 // mayExpel reports whether the writer of an account may begin an expulsion. Any member may. But once

@@ -152,7 +152,7 @@ func keyRefusal(err error) error {
 	case errors.Is(err, rotation.ErrAmbiguous):
 		return refuse(http.StatusConflict, api.ReasonAmbiguous, err.Error())
 	case errors.Is(err, rotation.ErrSelf), errors.Is(err, rotation.ErrNotExpelled), errors.Is(err, rotation.ErrExpulsions),
-		errors.Is(err, rotation.ErrKeyRefused):
+		errors.Is(err, rotation.ErrLeftOut), errors.Is(err, rotation.ErrKeyRefused):
 		return refuse(http.StatusConflict, api.ReasonBadRequest, err.Error())
 	}
 	return err

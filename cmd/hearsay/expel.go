@@ -90,7 +90,7 @@ func printRecipients(w io.Writer, e *api.Expulsion) error {
 	return errors.Join(
 		printNodes(w, "to expel:", e.Expelled),
 		printNodes(w, "the new key goes to "+counted(len(e.Recipients), "member")+"; expel any that you do not know:", e.Recipients),
-		printNodes(w, "cut off, since they were left out or have joined after the start:", e.CutOff),
+		printNodes(w, "cut off, since they were left out, expelled before, or have joined after the start:", e.CutOff),
 	)
 }
 
