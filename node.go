@@ -23,7 +23,7 @@ type Node struct {
 	log            *slog.Logger
 	closable       core.Time // Close waits until then, so that the next start gets a larger epoch
 	probeRTT       Histogram // belongs to the loop of the driver
-	loader         loader
+	loader         *loader
 }
 
 // Start makes a node. The node joins its seeds in the background, and tries again until one of
@@ -60,7 +60,7 @@ func newNode(ctx context.Context, cfg Config) (*Node, error) {
 		return nil, err
 	}
 	cfg = cfg.filled()
-	n := &Node{maxMessageSize: cfg.MaxMessageSize, resolver: cfg.Resolver, log: cfg.Logger.With("node", cfg.Name)}
+	n := &Node{maxMessageSize: cfg.MaxMessageSize, resolver: cfg.Resolver, log: cfg.Logger.With("node", cfg.Name), loader: new(loader)}
 	if cfg.Epoch == 0 {
 		n.closable = core.Time(member.EpochResolution)
 	}
