@@ -12,6 +12,7 @@ import (
 	"github.com/hearsay-gossip/hearsay/client/api"
 	"github.com/hearsay-gossip/hearsay/internal/acl"
 	"github.com/hearsay-gossip/hearsay/internal/audit"
+	"github.com/hearsay-gossip/hearsay/internal/loading"
 )
 
 // filteredHeader tells the holder of a token that a list lacks entries.
@@ -49,6 +50,7 @@ func (s *Server) attempt(w http.ResponseWriter, r *http.Request, next http.Handl
 	if s.cfg.Tokens == nil || !s.cfg.Tokens.Enforces() || s.cfg.RequireToken {
 		c.unruled = s.authorizeOne(r)
 	}
+	s.awaitRules(c, r)
 	ctx, cancel := context.WithCancel(context.WithValue(r.Context(), callerKey{}, c))
 	defer cancel()
 	c.cancel = cancel
@@ -64,6 +66,21 @@ func (s *Server) attempt(w http.ResponseWriter, r *http.Request, next http.Handl
 	}
 	s.record(c, r, out)
 	return false
+}
+
+// awaitRules gives an agent that has just started a moment to load the rules, if a request cannot be
+// decided without them. The times are those of [Server.whenLoaded].
+func (s *Server) awaitRules(c *caller, r *http.Request) {
+	if s.cfg.Catalog == nil || s.cfg.Catalog.Synced() || isOpen(r) || !c.judge().undecided() {
+		return
+	}
+	wait := catalogueWait
+	if loadedNeed(r) != loading.Everything {
+		wait = factsWait
+	}
+	ctx, cancel := context.WithTimeout(r.Context(), wait)
+	defer cancel()
+	s.cfg.Catalog.WaitSynced(ctx)
 }
 
 // judge returns the present standing of the caller's token.

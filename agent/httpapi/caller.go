@@ -2,6 +2,7 @@ package httpapi
 
 import (
 	"context"
+	"errors"
 	"net/http"
 	"slices"
 	"sync/atomic"
@@ -10,6 +11,7 @@ import (
 	"github.com/hearsay-gossip/hearsay/agent/catalog"
 	"github.com/hearsay-gossip/hearsay/client/api"
 	"github.com/hearsay-gossip/hearsay/internal/acl"
+	"github.com/hearsay-gossip/hearsay/internal/tokens"
 )
 
 // caller is the client of one request with its rights. Handlers ask it what they may do and show.
@@ -43,6 +45,9 @@ type standing struct {
 	// lenient lets pass what no rule allows, except changes and reads of the rules themselves.
 	lenient bool
 }
+
+// undecided reports whether the request must be refused because rules are not loaded.
+func (st *standing) undecided() bool { return !st.lenient && errors.Is(st.err, tokens.ErrLoading) }
 
 type callerKey struct{}
 

@@ -124,6 +124,11 @@ func isRead(r *http.Request) bool {
 	return r.Method == http.MethodGet || r.Method == http.MethodHead || r.Method == http.MethodOptions
 }
 
+// isOpen reports whether a path is for supervisors, or a file of the dashboard. No setting closes these.
+func isOpen(r *http.Request) bool {
+	return r.URL.Path == "/healthz" || r.URL.Path == "/readyz" || r.URL.Path == "/" || strings.HasPrefix(r.URL.Path, ui.Path)
+}
+
 // authorize decides whether a request may go on to its endpoint. If rules are on, that checks the
 // permission.
 func (s *Server) authorize(r *http.Request) error {
@@ -131,6 +136,9 @@ func (s *Server) authorize(r *http.Request) error {
 		return s.authorizeOne(r)
 	}
 	c := callerOf(r)
+	if c.standing.Load().undecided() && !isOpen(r) {
+		return c.known()
+	}
 	if !s.cfg.RequireToken || c.unruled == nil || c.standing.Load().holder {
 		return nil
 	}
@@ -142,8 +150,7 @@ func (s *Server) authorize(r *http.Request) error {
 
 // authorizeOne decides who may read and who may write while rules are off, and there is one token.
 func (s *Server) authorizeOne(r *http.Request) error {
-	read := isRead(r)
-	open := r.URL.Path == "/healthz" || r.URL.Path == "/readyz" || r.URL.Path == "/" || strings.HasPrefix(r.URL.Path, ui.Path)
+	read, open := isRead(r), isOpen(r)
 	denied := http.StatusUnauthorized
 	if isConsul(r.URL.Path) && !isEarlier(r.URL.Path) {
 		denied = http.StatusForbidden // the only one that Consul's clients know

@@ -33,7 +33,8 @@ var ErrLoading = errors.New("policies and tokens are not loaded yet")
 type Config struct {
 	Node *hearsay.Node
 	Mode string // Log or Enforce
-	// Loaded returns nil once the node has the shared facts of its cluster, and else why not.
+	// Loaded returns nil while the node has the shared facts of its cluster, and else why not. It is
+	// called for each request.
 	Loaded func() error
 	// Save waits until the shared facts are on disk.
 	Save   func(context.Context) error
@@ -148,14 +149,14 @@ func (s *Store) SetDefault(secret string) {
 // ready returns nil once the directory has what the cluster knew when the agent joined it. What is
 // on disk is not enough: a token may have been revoked since.
 func (s *Store) ready() error {
-	if s.loaded.Load() {
-		return nil
-	}
 	if err := s.cfg.Loaded(); err != nil {
+		s.loaded.Store(false)
 		return fmt.Errorf("%w: %w", ErrLoading, err)
 	}
-	s.readAll() // Run may be behind
-	s.loaded.Store(true)
+	if !s.loaded.Load() {
+		s.readAll() // Run may be behind
+		s.loaded.Store(true)
+	}
 	return nil
 }
 

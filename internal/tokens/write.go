@@ -132,6 +132,7 @@ func (s *Store) Revoke(ctx context.Context, kind, id string) (Receipt, error) {
 	if err := acl.CheckID("ID", id); err != nil {
 		return Receipt{}, err
 	}
+	ctx = context.WithoutCancel(ctx) // the revocation may end its own request
 	return s.write(ctx, kind+id, func() (hearsay.Dot, error) {
 		var terms hearsay.Terms
 		if err := s.View(func(d *acl.Directory) error {
@@ -170,7 +171,7 @@ func (s *Store) write(ctx context.Context, key string, do func() (hearsay.Dot, e
 	if err != nil {
 		return r, err
 	}
-	ctx = context.WithoutCancel(ctx) // the write may have revoked the token of its own request
+	ctx = context.WithoutCancel(ctx) // the write may have taken the right for its own request
 	spreading, cancel := context.WithTimeout(ctx, spreadWait)
 	defer cancel()
 	if s.cfg.Node.WaitReplicated(spreading, dot, hearsay.Everybody) != nil {
