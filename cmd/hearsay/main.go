@@ -22,6 +22,7 @@ import (
 	"github.com/hearsay-gossip/hearsay/agent"
 	"github.com/hearsay-gossip/hearsay/client"
 	"github.com/hearsay-gossip/hearsay/client/api"
+	"github.com/hearsay-gossip/hearsay/internal/acl"
 	"github.com/hearsay-gossip/hearsay/snapshot"
 )
 
@@ -50,6 +51,7 @@ type commands struct {
 	Mirror     mirrorCmd     `cmd:"" help:"Copy the services of a Consul agent while you replace it."`
 	Keys       keysCmd       `cmd:"" help:"Replace the key that seals the traffic of the cluster."`
 	Expel      expelCmd      `cmd:"" help:"Lock a member out by replacing the key without it."`
+	ACL        aclCmd        `cmd:"" name:"acl" help:"Manage the policies and tokens that say what clients may do."`
 	Lag        lagCmd        `cmd:"" help:"Show which writes of shared facts some members may lack."`
 	Message    messageCmd    `cmd:"" help:"Send messages to members, and print those that arrive."`
 	Event      messageCmd    `cmd:"" help:"Deprecated: the older name of hearsay message."`
@@ -242,8 +244,13 @@ func report(t *terminal, err error) int {
 		return exitDone
 	}
 	text := err.Error()
-	if client.ReasonOf(err) == api.ReasonToken {
+	switch reason := client.ReasonOf(err); {
+	case reason == api.ReasonToken && strings.HasSuffix(text, acl.ErrNotFound.Error()):
+		text += ": the token is unknown, revoked or expired"
+	case reason == api.ReasonToken:
 		text += ": name its file with --token-file, or set HEARSAY_TOKEN"
+	case reason == api.ReasonACLOff:
+		text += ": the agent needs --acl log or --acl enforce"
 	}
 	for line := range strings.Lines(text) {
 		fmt.Fprintf(t.stderr, "hearsay: %s\n", escape(strings.TrimSuffix(line, "\n")))
