@@ -191,6 +191,9 @@ func (h *consulACL) self(w http.ResponseWriter, r *http.Request) error {
 	if st.err != nil {
 		return st.err
 	}
+	if c.secret == "" && st.Accessor == acl.AnonymousToken {
+		return acl.ErrNotFound
+	}
 	if st.Accessor != acl.ManagementToken {
 		return h.readToken(w, r, st.Accessor, secret)
 	}

@@ -6,7 +6,6 @@ import (
 	"hash/fnv"
 	"log/slog"
 	"net/http"
-	"slices"
 	"strconv"
 	"strings"
 
@@ -228,7 +227,6 @@ func (h *consulAgentServices) health(w http.ResponseWriter, r *http.Request, is 
 				return err
 			}
 			health := healthOf(c, of.ID)
-			health.Checks = slices.DeleteFunc(health.Checks, func(k api.HealthCheck) bool { return k.ServiceID == "" && !callerOf(r).sees(acl.Node, k.Node) })
 			all = append(all, health)
 			if status := catalog.Status(health.AggregatedStatus); status.Worse(worst) {
 				worst = status

@@ -48,7 +48,7 @@ func (s *Server) consulEndpoints() []endpoint {
 		{"GET", v1 + "query/{name}/execute", queries.execute, readableInstances, "Passing instances of a service, nearest first", "near limit dc", nil, api.QueryResult{}},
 
 		{"GET", v1 + "status/leader", status.leader, anyone, "The address of this agent", "", nil, ""},
-		{"GET", v1 + "status/peers", status.peers, readableNodes, "The addresses of all live members", "", nil, []string{}},
+		{"GET", v1 + "status/peers", status.peers, anyone, "The addresses of all live members", "", nil, []string{}},
 
 		{"GET", v1 + "agent/self", agent.self, agentRead, "This agent", "", nil, api.AgentSelf{}},
 		{"GET", v1 + "agent/members", agent.members, readableNodes, "All members", "filter pretty", nil, []api.AgentMember{}},

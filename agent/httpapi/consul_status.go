@@ -9,11 +9,11 @@ import (
 type consulStatus struct{ node Node }
 
 // peers lists the addresses of all live members, since each of them is what Consul calls a
-// server.
+// server. It needs no token, as at Consul, but then shows only this agent.
 func (h *consulStatus) peers(w http.ResponseWriter, r *http.Request) error {
 	peers := []string{}
 	for _, m := range h.node.Members() {
-		if m.Live() && callerOf(r).seesMember(m) {
+		if m.Live() && (m.Self || callerOf(r).seesMember(m)) {
 			peers = append(peers, m.Addr.String())
 		}
 	}

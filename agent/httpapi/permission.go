@@ -53,7 +53,7 @@ func onSelf(resource acl.Resource, level acl.Level) permission {
 
 // onAll needs a level on all objects of a resource.
 func onAll(resource acl.Resource, level acl.Level) permission {
-	return permission{aboutOf(resource, level) + " on all", func(c *caller, _ *http.Request) error {
+	return permission{aboutOf(resource, level) + " for the whole cluster", func(c *caller, _ *http.Request) error {
 		return c.needAccess(acl.Access{Resource: resource, Level: level, Below: true})
 	}}
 }

@@ -98,7 +98,7 @@ func (b *builder) add(f *field) error {
 		if err != nil {
 			return fmt.Errorf("%s: %w", f.name, err)
 		}
-		b.rules.add(resource, "", false, level)
+		b.rules.add(resource, "", true, level)
 		return nil
 	}
 	if f.kind != isObject {
