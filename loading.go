@@ -13,8 +13,9 @@ import (
 
 // Loading reports whether the node knows what its cluster knew when it started: the members, their
 // metadata and the shared facts. The sequence has the present state and then its changes: nil when
-// the node is loaded, and otherwise the reason. It ends when the node will stay loaded, or with ctx
-// or the node. A slow reader gets only the latest state.
+// the node is loaded, and otherwise the reason. It ends when the node will stay loaded, with ctx, or
+// when the node leaves or is closed; the last reason is then [ErrLeft] or [ErrClosed], unless it was
+// loaded. A slow reader gets only the latest state.
 //
 // The first call makes the node ask a member for all that it has. Until that has arrived, the node
 // publishes the metadata "hearsay/loading", so that others do not load from it.
@@ -35,8 +36,6 @@ func (n *Node) Loading(ctx context.Context) iter.Seq[error] {
 			select {
 			case <-s.replaced:
 			case <-ctx.Done():
-				return
-			case <-n.Done():
 				return
 			}
 		}
@@ -70,7 +69,6 @@ func (n *Node) keepLoading(machine *loading.Machine, pause time.Duration) {
 		select {
 		case <-time.After(pause):
 		case <-n.Done():
-			return
 		}
 	}
 }
@@ -89,10 +87,13 @@ func (n *Node) load(machine *loading.Machine) (pause time.Duration) {
 		}
 		return nil
 	})
-	if err != nil { // the node has left or is closed, and keeps its last state
-		return 0
+	old := n.loader.state.Load()
+	if err != nil { // the node has left or is closed
+		if d.Final = true; old.err != nil {
+			d.Err = loading.Error{Cause: err}
+		}
 	}
-	if old := n.loader.state.Load(); old.err != d.Err || d.Final { //nolint:errorlint // the errors of a decision are plain values
+	if old.err != d.Err || d.Final { //nolint:errorlint // the errors of a decision are plain values
 		n.loader.state.Store(&loadState{d.Err, d.Final, make(chan struct{})})
 		close(old.replaced)
 	}

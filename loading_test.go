@@ -84,3 +84,13 @@ func TestNodesWithTheSameSeedsStartAClusterAtOnce(t *testing.T) {
 		}
 	})
 }
+
+func TestLoadingEndsWithTheNode(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		n := newVirtual(t).start(2, func(c *Config) { c.Seeds = []string{addrOf(1).String()} })
+		time.AfterFunc(time.Second, func() { closeNode(t, n) })
+		if took, reason := loadedAfter(t, n); took != time.Second || !errors.Is(reason, ErrClosed) {
+			t.Errorf("ended after %v: %v", took, reason)
+		}
+	})
+}
