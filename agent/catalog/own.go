@@ -87,6 +87,13 @@ func (o *Own) OwnService(id string) (s OwnService, checks []OwnCheck, found bool
 	return o.machine.OwnService(id)
 }
 
+// OwnCheck returns one check of this node or of its services.
+func (o *Own) OwnCheck(id string) (c OwnCheck, found bool) {
+	o.mu.RLock()
+	defer o.mu.RUnlock()
+	return o.machine.OwnCheck(id)
+}
+
 // OwnChecks returns the checks of this node and of its services by ID.
 func (o *Own) OwnChecks() []OwnCheck {
 	o.mu.RLock()

@@ -43,10 +43,8 @@ func mayChangeService(r *http.Request) func(*catalog.Catalog) error {
 func mayChangeCheck(r *http.Request) func(*catalog.Catalog) error {
 	return func(c *catalog.Catalog) error {
 		if who := callerOf(r); who != nil {
-			for _, k := range c.OwnChecks() {
-				if k.ID == r.PathValue("id") {
-					return who.needOwner(k.Node, k.ServiceName)
-				}
+			if k, found := c.OwnCheck(r.PathValue("id")); found {
+				return who.needOwner(k.Node, k.ServiceName)
 			}
 		}
 		return nil

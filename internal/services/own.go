@@ -270,6 +270,15 @@ func (o *own) OwnService(id string) (s OwnService, checks []OwnCheck, found bool
 // OwnChecks returns the checks of this node and of its services by ID.
 func (o *own) OwnChecks() []OwnCheck { return o.ownChecks(o.registry.checks) }
 
+// OwnCheck returns one check of this node or of its services.
+func (o *own) OwnCheck(id string) (c OwnCheck, found bool) {
+	k := o.registry.checks[id]
+	if k == nil {
+		return c, false
+	}
+	return o.ownChecks(map[string]*ownCheck{id: k})[0], true
+}
+
 func (o *own) ownChecks(byID map[string]*ownCheck) []OwnCheck {
 	checks := make([]OwnCheck, 0, len(byID))
 	for _, k := range sortedChecks(byID) {
