@@ -124,7 +124,8 @@ func (i *Instance) Addr() string { return net.JoinHostPort(i.Address, strconv.It
 
 // Find returns the instances of a service to talk to, ordered by node and ID: those that have all
 // of the tags and are not Failing. It leaves out instances on nodes that are dead or in
-// maintenance. It does not use the network.
+// maintenance. It does not use the network, but after the start of the node it waits while that
+// is loading; see [Services.Loading].
 func (s *Services) Find(name string, tags ...string) []Instance {
 	return slices.DeleteFunc(s.All(name), func(i Instance) bool { return i.Health == Failing || !i.has(tags) })
 }
@@ -135,6 +136,7 @@ func (i *Instance) has(tags []string) bool {
 
 // All returns all instances of a service, also those that are Failing.
 func (s *Services) All(name string) []Instance {
+	s.awaitLoaded()
 	found := s.catalog.Service(name).Instances
 	all := make([]Instance, 0, len(found))
 	for k := range found {
@@ -153,6 +155,7 @@ func (s *Services) All(name string) []Instance {
 
 // Names returns the names of all services that have instances.
 func (s *Services) Names() []string {
+	s.awaitLoaded()
 	tags, _ := s.catalog.Names()
 	names := make([]string, 0, len(tags))
 	for name := range tags {
