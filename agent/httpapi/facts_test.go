@@ -75,7 +75,7 @@ func TestKVRequestsReachOnlyTheKeysOfUsers(t *testing.T) {
 		{"PUT", db + "service/forged", "{}", 400, "reserved"},
 		{"DELETE", db + "check/up", "", 400, "reserved"},
 		{"DELETE", db + "node?copies=1", "", 400, "reserved"},
-		{"POST", "/v1/hearsay/kv?prefix=hearsay/nodes", `[{"key": "db/node", "value": ""}]`, 400, "reserved"},
+		{"POST", "/v1/hearsay/kv?prefix=hearsay/nodes", `[{"key": "db/node", "value": ""}]`, 200, `"written":0,"unchanged":0,"expired":0,"leased":0,"reserved":1`},
 		{"POST", "/v1/hearsay/kv?prefix=%00itest", `[{"key": "k", "value": ""}]`, 400, "byte 0"},
 		{"PUT", "/v1/kv/hearsay/mine", "", 200, "true"},
 		{"PUT", "/v1/kv/hearsay/nodes/list", "", 200, "true"},

@@ -157,7 +157,8 @@ func unread(err error) error {
 	return refuse(http.StatusBadRequest, api.ReasonBadJSON, err.Error())
 }
 
-// add takes an entry. It counts and drops those that have expired or have a lease.
+// add takes an entry. It counts and drops those that have expired or have a lease, and those of
+// external nodes, which exports of the last release contain.
 func (in *intake) add(e *api.KVEntry) error {
 	if err := in.caller.need(acl.Key, acl.Write, in.prefix+e.Key); err != nil {
 		return err
@@ -167,6 +168,9 @@ func (in *intake) add(e *api.KVEntry) error {
 		terms.TTL = time.Until(e.Expires)
 	}
 	switch {
+	case isExternal(in.prefix + e.Key):
+		in.report.Reserved++
+		return nil
 	case e.Leased:
 		in.report.Leased++
 		return nil

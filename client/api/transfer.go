@@ -22,6 +22,7 @@ type ImportReport struct {
 	Unchanged int `json:"unchanged"` // the key already had this value
 	Expired   int `json:"expired"`   // skipped, since they have expired
 	Leased    int `json:"leased"`    // skipped, since they were bound to their writers
+	Reserved  int `json:"reserved"`  // skipped, since the keys are those of external nodes
 	// Problem says why the agent cannot save the facts on disk.
 	Problem string `json:"problem,omitempty"`
 }

@@ -101,7 +101,7 @@ func imported(r *api.ImportReport) string {
 	for _, rest := range []struct {
 		count int
 		what  string
-	}{{r.Unchanged, "unchanged"}, {r.Expired, "expired"}, {r.Leased, "leased and left out"}} {
+	}{{r.Unchanged, "unchanged"}, {r.Expired, "expired"}, {r.Leased, "leased and left out"}, {r.Reserved, "of external nodes and left out"}} {
 		if rest.count > 0 {
 			text += fmt.Sprintf(", %d %s", rest.count, rest.what)
 		}
