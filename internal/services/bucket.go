@@ -1,6 +1,7 @@
 package services
 
 import (
+	"bytes"
 	"hash/fnv"
 	"slices"
 )
@@ -13,6 +14,9 @@ import (
 // stampID is the ID under which the stamp stands among the marks. No check has it, so older agents
 // ignore it. They write none.
 const stampID = ""
+
+// stampedStart begins a list of services that has a stamp. Older agents skip the null.
+const stampedStart = "[null,"
 
 // hashOf returns the hash of a value of metadata; 0 if there is none.
 func hashOf(value []byte) uint64 {
@@ -46,6 +50,7 @@ type bucket struct {
 	shown                   content
 	received                content // the last value of each key
 	recordsHash, outputHash uint64
+	stamped                 bool // the records say that they have a stamp
 	marksDeleted            bool // they still hold for the records that came with them
 }
 
@@ -55,7 +60,7 @@ func (b *bucket) receive(prefix string, i int, value []byte) (err error) {
 	switch prefix {
 	case servicesPrefix:
 		if hash := hashOf(value); hash != b.recordsHash {
-			b.recordsHash = hash
+			b.recordsHash, b.stamped = hash, bytes.HasPrefix(value, []byte(stampedStart))
 			if b.received.records, err = decodeRecords(value, i); b.marksDeleted {
 				b.received.marks = nil
 			}
@@ -83,7 +88,8 @@ func (b *bucket) whole() bool {
 	if stamp, stamped := b.received.marks[stampID]; stamped {
 		return stamp.since == stampFor(b.recordsHash, b.outputHash, false).since
 	}
-	return b.received.marks != nil || !slices.ContainsFunc(b.received.records, func(r *record) bool { return len(r.Checks) > 0 })
+	checked := slices.ContainsFunc(b.received.records, func(r *record) bool { return len(r.Checks) > 0 })
+	return !b.stamped && (b.received.marks != nil || !checked)
 }
 
 // needsNodeChecks reports whether the services of a bucket were published while their node had checks.

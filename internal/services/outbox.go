@@ -99,7 +99,7 @@ func (o *outbox) writeBucket(i int) (size int) {
 		for n, r := range c.records {
 			texts[n] = o.registry.entries[r.Service.ID].text
 		}
-		records, output = slices.Concat([]byte("["), bytes.Join(texts, []byte(",")), []byte("]")), encodeOutput(c.output)
+		records, output = slices.Concat([]byte(stampedStart), bytes.Join(texts, []byte(",")), []byte("]")), encodeOutput(c.output)
 		maps.Copy(marks, c.marks)
 		marks[stampID] = stampFor(hashOf(records), hashOf(output), self.offers[""] != nil)
 		health = encodeHealth(marks)

@@ -87,7 +87,7 @@ func (p *publisher) save(e *entry) {
 func (p *publisher) fits(s *Service, checks map[string]*ownCheck, most int) error {
 	self := p.hosts.self
 	records := self.bucket(bucketOf(s.ID)).shown.records
-	size := len(recordOf(s, checks, math.MaxInt64).encode()) + len("[]")
+	size := len(recordOf(s, checks, math.MaxInt64).encode()) + len(stampedStart+"]")
 	for _, r := range records {
 		if r.Service.ID != s.ID {
 			size += len(p.registry.entries[r.Service.ID].text) + len(",")

@@ -1,0 +1,149 @@
+package services
+
+import (
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/hearsay-gossip/hearsay/member"
+	"github.com/hearsay-gossip/hearsay/view"
+)
+
+func TestInstancesBehindAPartitionAreALastResort(t *testing.T) {
+	for name, missing := range map[string]func(*view.Member){
+		"held": held, "unreachable": func(m *view.Member) { m.State, m.Unreachable = member.Suspect, true },
+	} {
+		r := newRig(t, "near", "far")
+		near, far := r.agents[0], r.agents[1]
+		near.register("web-1", ttl)
+		near.report("web-1", Passing)
+		far.register("web-2")
+		far.register("web-3", ttl)
+		far.register("db")
+		r.pass(time.Second)
+		r.change(far, missing)
+		near.want(name, "web", "web-1=passing")
+		near.want(name, "db", "db=passing?")
+		if lost := near.Lost("web"); len(lost) != 2 || lost[0].Status != Critical || near.Doubts() != 1 {
+			t.Errorf("%s: lost are %+v, with %d members in doubt", name, lost, near.Doubts())
+		}
+		near.report("web-1", Critical)
+		near.want("no instance passes", "web", "web-2=passing? web-1=critical")
+		near.report("web-1", Passing)
+		near.want("one passes again", "web", "web-1=passing")
+		r.pass(LastResortMax - 1)
+		near.want("just in time", "db", "db=passing?")
+		index := near.Index(TopicNames())
+		r.pass(1)
+		if near.want("after ten minutes", "db", ""); near.Index(TopicNames()) == index || len(near.Names()) != 1 || near.Doubts() != 0 {
+			t.Errorf("%s: the services are %v", name, near.Names())
+		}
+		r.change(far, func(m *view.Member) { m.Flapping = true })
+		near.want("alive again", "web", "web-2=passing web-3=critical web-1=passing")
+	}
+}
+
+func TestTheGuardIsALastResortForThoseWhoAsk(t *testing.T) {
+	for _, c := range []struct {
+		name    string
+		setting bool
+		meta    string
+		check   Definition
+		fail    func(a *agent)
+		want    string
+	}{
+		{"not asked for", false, "", tcp, failRun, "web=critical"},
+		{"by the service", false, "true", tcp, failRun, "web=passing?"},
+		{"by the agent", true, "", tcp, failRun, "web=passing?"},
+		{"forbidden by the service", true, "false", tcp, failRun, "web=critical"},
+		{"never passed", true, "", tcp, func(a *agent) { a.observe("web", Critical) }, "web=critical"},
+		{
+			"passing only by its registration", true, "",
+			Definition{TCP: "localhost:1", Interval: time.Second, Status: Passing, FailuresBeforeCritical: 2},
+			func(a *agent) { a.observe("web", Passing); a.observe("web", Critical) }, "web=critical",
+		},
+		{"expired", true, "", ttl, expire, "web=passing?"},
+		{"reported", true, "", ttl, func(a *agent) { a.report("web", Passing); a.report("web", Critical) }, "web=critical"},
+		{"expired, then reported", true, "", ttl, func(a *agent) { expire(a); a.report("web", Critical) }, "web=critical"},
+		{"in maintenance", true, "", tcp, func(a *agent) {
+			failRun(a)
+			a.do(func(m *Machine) error { return m.Maintain("", true, "") })
+		}, "web=maintenance"},
+		{"beside a passing one", true, "", tcp, func(a *agent) { failRun(a); a.register("web-2") }, "web=critical web-2=passing"},
+		{"after ten minutes", true, "", tcp, func(a *agent) { failRun(a); a.r.pass(LastResortMax) }, "web=critical"},
+	} {
+		r := newRig(t, "owner")
+		owner := r.agents[0]
+		owner.do(func(m *Machine) error {
+			return m.Register(Registration{Service: Service{Name: "web", Meta: map[string]string{GuardMeta: c.meta}}, Checks: []Definition{c.check}}, true)
+		})
+		c.fail(owner)
+		r.pass(time.Second)
+		late := r.join("late") // it has not seen the failure happen
+		late.start(Config{Guard: c.setting})
+		r.resync()
+		late.want(c.name, "web", c.want)
+	}
+}
+
+func failRun(a *agent) {
+	a.observe("web", Passing)
+	a.observe("web", Critical)
+}
+
+func expire(a *agent) {
+	a.report("web", Passing)
+	a.r.pass(ttl.TTL)
+}
+
+func TestServicesReturnWithTheirNodeAfterTheirLease(t *testing.T) {
+	r := newRig(t, "near", "far")
+	near, far := r.agents[0], r.agents[1]
+	far.register("web", Definition{TTL: time.Hour, Status: Passing, DeregisterAfter: time.Minute})
+	r.pass(time.Second)
+	r.change(far, dead)
+	r.pass(time.Minute - 1)
+	if len(near.Lost("")) != 1 {
+		t.Error("the instance is gone before its lease has ended")
+	}
+	if r.pass(1); len(near.Lost("")) != 0 || len(near.Node("far").Services) != 0 {
+		t.Error("the instance outlasts its lease")
+	}
+	r.change(far, alive)
+	near.want("alive again", "web", "web=passing")
+}
+
+func TestANameMeansTheNodeThatHasTakenIt(t *testing.T) {
+	r := newRig(t, "reader", "host")
+	reader, old := r.agents[0], r.agents[1]
+	old.register("old", ttl)
+	r.pass(time.Second)
+	r.change(old, dead)
+	r.pass(time.Second)
+	listed := func(when string, want ...*agent) {
+		t.Helper()
+		var ids, wanted []member.NodeID
+		for _, n := range reader.Nodes() {
+			ids = append(ids, n.Member)
+		}
+		for _, a := range append(want, reader) {
+			wanted = append(wanted, a.self.ID)
+		}
+		if shown := len(reader.Lost("old"))+len(reader.Service("old").Instances) > 0; !slices.Equal(ids, wanted) || shown != slices.Contains(want, old) {
+			t.Errorf("%s: the nodes are %v, want %v; the old service is shown: %v", when, ids, wanted, shown)
+		}
+	}
+	listed("dead", old)
+	heir := r.join("host")
+	listed("replaced", heir)
+	if checks := reader.Checks(); slices.ContainsFunc(checks, func(k *Check) bool { return k.Status != Passing }) {
+		t.Errorf("checks of the old node are left: %+v", checks)
+	}
+	r.pass(time.Second)
+	r.change(heir, dead)
+	listed("both are dead", heir)
+	r.change(heir, func(m *view.Member) { m.State = member.Left })
+	listed("the new one has left")
+	r.change(old, alive)
+	listed("the old one is back", old)
+}
