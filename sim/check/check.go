@@ -77,7 +77,19 @@ const (
 	Count // of all invariants
 )
 
-var invariantNames = [Count]string{
+// The invariants of the catalogue of services, see docs/testing.md. They come after Count, which sets the
+// size of exported arrays, so their checks are not counted.
+const (
+	D1 Invariant = Count + 1 + iota
+	D2
+	D3
+	D4
+	D5
+	D6
+)
+
+var invariantNames = [...]string{
+	D1: "D1", D2: "D2", D3: "D3", D4: "D4", D5: "D5", D6: "D6",
 	M1: "M1", M2: "M2", M3: "M3", M4: "M4", M5: "M5", F1: "F1", F2: "F2", F3: "F3", X1: "X1", X5: "X5",
 	C1: "C1", C3: "C3", C4: "C4", C8: "C8", E2: "E2", E5: "E5", X4: "X4",
 	B1: "B1", B2: "B2", B3: "B3", B4: "B4", B5: "B5", B6: "B6",

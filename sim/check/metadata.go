@@ -2,6 +2,7 @@ package check
 
 import (
 	"hash/fnv"
+	"strings"
 	"time"
 
 	"github.com/hearsay-gossip/hearsay/core"
@@ -90,6 +91,9 @@ func (o *author) reused(g wire.Generation) bool {
 	return o.reusedTo > 0 && g >= metadata.FirstGeneration(o.reusedFrom) && g < metadata.FirstGeneration(o.reusedTo)
 }
 
+// agentPrefix begins the keys of agents. They repeat values, so C3 and C4 cannot be checked for them.
+const agentPrefix = "hearsay/"
+
 // Stepped implements [sim.Watcher].
 func (c *Metadata) Stepped(node int, now time.Duration, out *core.Output) {
 	c.Checker.Stepped(node, now, out)
@@ -105,7 +109,9 @@ func (c *Metadata) Stepped(node int, now time.Duration, out *core.Output) {
 		case effect.MemberLeft, effect.MemberForgotten:
 			*r = replica{}
 		case effect.MetaSet:
-			c.onSet(node, owner, now, r, e)
+			if !strings.HasPrefix(e.Key, agentPrefix) {
+				c.onSet(node, owner, now, r, e)
+			}
 		case effect.MetaDeleted:
 			c.onDeleted(owner, r, e)
 		}

@@ -25,7 +25,8 @@
 //	schedule.go   Schedule: what happens in a run; parse.go reads it from a file
 //	config.go     the configuration and the time limits that follow from it
 //	random.go     random draws, and the luck of each packet
-//	draw.go       Draw; drawtalk.go: messages and queries; drawshare.go: shared facts
+//	draw.go       Draw; drawtalk.go: messages and queries; drawshare.go: shared facts;
+//	              drawservices.go: services
 //
 //	play.go       play: what all parts share, and how time passes; Options
 //	roster.go     roster: which node has which place in the cluster; starts nodes
@@ -38,6 +39,8 @@
 //	values.go     values: what nodes write
 //	talk.go       talk: messages, queries and answers
 //	share.go      sharing: shared facts
+//	agent.go      agent: drives the catalogue of services on one node
+//	discovery.go  discovery: agents with disks, and acts on services; answers.go: checks what they show
 //	workload.go   workload: what applications do
 //
 //	agreement.go  agreement: whether the nodes without faults agree

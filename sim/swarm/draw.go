@@ -11,6 +11,8 @@ import (
 type Limits struct {
 	Nodes   int           // at most; 0: drawn, up to NodesMax
 	Horizon time.Duration // at most; 0: half an hour
+	// Services makes the nodes of every schedule agents with services; otherwise a third of the schedules.
+	Services bool
 }
 
 const (
@@ -41,6 +43,7 @@ func Draw(seed Seed, limits Limits) *Schedule {
 	}
 	(&drawing{dice: newDice(seed, "messages"), s: d.s}).talk(sunny)
 	(&drawing{dice: newDice(seed, "shared facts"), s: d.s, next: d.next}).common(sunny)
+	(&drawing{dice: newDice(seed, "services"), s: d.s}).services(limits.Services)
 	d.s.Network.Refuse = newDice(seed, "hosts").percent(50)
 	return d.s
 }

@@ -15,10 +15,11 @@ import (
 // faults makes nodes fail, and hands faults on links to the meddler.
 type faults struct {
 	*play
-	roster  *roster
-	tale    *Tale // nil if none is written
-	meddler *meddler
-	said    *check.Messages
+	roster    *roster
+	tale      *Tale // nil if none is written
+	meddler   *meddler
+	said      *check.Messages
+	discovery *discovery
 
 	leaps []leap // of clocks, in order
 }
@@ -99,6 +100,7 @@ func (fs *faults) rollback(i int, starts member.Epoch) {
 	if starts > 0 {
 		fs.c.Rollback(slot, starts)
 		fs.checker.RolledBack(slot)
+		fs.discovery.rollback(slot, starts > 2)
 	}
 	fs.roster.start(i)
 }

@@ -20,6 +20,7 @@ type liveness struct {
 	sharing    *sharing
 	agreement  *agreement
 	workload   *workload
+	discovery  *discovery
 	promises   *promises
 	departures *departures
 
@@ -36,6 +37,7 @@ type liveness struct {
 //	B6  each message that members kept has reached them, or is reported as missed
 //	L4  they have the same view of all members, and the same metadata
 //	S1  and the same shared facts
+//	D3  and the same services
 //	L5  after that their views do not change
 //	L6  and no rumor is being spread
 //	L7  a goodbye is heard, and confirmed
@@ -59,7 +61,7 @@ func (lv *liveness) run() {
 	}
 	lv.healed = lv.c.Now() - begun
 	lv.tale.fault("the core agrees")
-	if lv.promises.kept(core) {
+	if lv.discovery.settle(core, limit) && lv.promises.kept(core) {
 		lv.stays(core)
 	}
 }

@@ -25,6 +25,7 @@ type run struct {
 	damage     *damage
 	talk       *talk
 	sharing    *sharing
+	discovery  *discovery
 	workload   *workload
 	departures *departures
 	promises   *promises
@@ -81,7 +82,8 @@ func (r *run) connect(cfg config) {
 	if tale != nil {
 		tale.attach(r.roster)
 	}
-	r.faults = &faults{play: p, roster: r.roster, tale: tale, meddler: r.meddler, said: r.said}
+	r.discovery = newDiscovery(p, r.roster)
+	r.faults = &faults{play: p, roster: r.roster, tale: tale, meddler: r.meddler, said: r.said, discovery: r.discovery}
 
 	r.marker = &marker{play: p, roster: r.roster, dead: make(map[[2]int]bool)}
 	r.damage = &damage{play: p, marker: r.marker}
@@ -92,13 +94,13 @@ func (r *run) connect(cfg config) {
 		replies: make(map[reply]bool), mended: make([]uint64, slots),
 	}
 	r.sharing = newSharing(p, values)
-	r.workload = &workload{play: p, roster: r.roster, values: values, talk: r.talk, sharing: r.sharing}
+	r.workload = &workload{play: p, roster: r.roster, values: values, talk: r.talk, sharing: r.sharing, discovery: r.discovery}
 
 	r.departures = &departures{play: p, roster: r.roster, gone: make(map[[2]int]moment), acked: make([]int, slots)}
 	r.promises = &promises{play: p, roster: r.roster, said: r.said, faults: r.faults, talk: r.talk}
 	r.liveness = &liveness{
 		play: p, roster: r.roster, tale: tale, faults: r.faults, sharing: r.sharing, workload: r.workload,
-		departures: r.departures, promises: r.promises,
+		departures: r.departures, promises: r.promises, discovery: r.discovery,
 		agreement: &agreement{play: p, roster: r.roster, metadata: r.metadata, sharing: r.sharing},
 	}
 }
@@ -192,6 +194,7 @@ func (r *run) Started(slot int, now time.Duration, epoch member.Epoch) {
 	if r.opts.Watch != nil {
 		r.opts.Watch.Started(slot, now, epoch)
 	}
+	r.discovery.started(slot) // last, since it steps the node
 }
 
 // Stopping implements [sim.Watcher].
@@ -199,6 +202,7 @@ func (r *run) Stopping(slot int, now time.Duration) {
 	r.roster.stopping(slot, now)
 	r.metadata.Stopping(slot, now)
 	r.said.Stopping(slot)
+	r.discovery.stopping(slot)
 	r.sharing.facts.Stopping(slot)
 	r.talk.ended(slot)
 	if r.opts.Watch != nil {
@@ -215,6 +219,7 @@ func (r *run) Stepped(slot int, now time.Duration, out *core.Output) {
 	r.said.Stepped(slot, now, out)
 	r.sharing.stepped(slot, out)
 	r.talk.stepped(slot, out)
+	r.discovery.stepped(slot, out)
 	r.damage.stepped(slot)
 	r.marker.stepped(slot, out)
 	r.departures.stepped(slot, out)

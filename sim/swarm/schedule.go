@@ -67,7 +67,7 @@ func (n Network) wrong() []error {
 type Write struct {
 	At    Duration `json:"at"`
 	Node  int      `json:"node"`
-	Do    string   `json:"do"` // put, delete, retire, send, ask, share or erase
+	Do    string   `json:"do"` // put, delete, retire, send, ask, share, erase, or an act of drawservices.go
 	Key   string   `json:"key,omitempty"`
 	Len   int      `json:"len,omitempty"`   // of the value or payload
 	About int      `json:"about,omitempty"` // the member to retire, if it is dead
@@ -214,6 +214,10 @@ func (s *Schedule) Validate() error {
 		node(what, w.Node)
 		switch w.Do {
 		case put, remove, send, ask, share, erase:
+		case register, deregister, pass, warn, fail, maintain:
+			if (w.Key != "" || w.Do != maintain) && !instanceID.MatchString(w.Key) {
+				wrong("%s: key %q, want one of the letters %s and a number", what, w.Key, serviceNames)
+			}
 		case retire:
 			node(what, w.About)
 		default:

@@ -42,6 +42,18 @@ func TestSwarm(t *testing.T) {
 	}
 }
 
+// Agents with services, restarted from kept, old and empty disks, give no wrong answer.
+func TestSwarmWithServices(t *testing.T) {
+	s := Swarm{Seed: 26, Runs: testRuns, Limits: Limits{Nodes: 6, Horizon: small.Horizon, Services: true}, Workers: 2, Twice: 10, Done: func(o Outcome) {
+		if v := o.Result.Violation; v != nil || !o.Schedule.hasServices() {
+			t.Errorf("seed %v: %v", o.Schedule.Seed, v)
+		}
+	}}
+	if total := s.Run(t.Context()); total.Runs != testRuns || total.Faults[Rollback] == 0 || total.Faults[Wipe] == 0 {
+		t.Errorf("%d runs, with the faults %v", total.Runs, total.Faults)
+	}
+}
+
 // A run that is told to stop, or takes too long, ends there and proves nothing.
 func TestRunsAreGivenUp(t *testing.T) {
 	s := Draw(3, small)

@@ -5,10 +5,11 @@ import "github.com/hearsay-gossip/hearsay/core"
 // workload runs what the applications of the nodes do.
 type workload struct {
 	*play
-	roster  *roster
-	values  *values
-	talk    *talk
-	sharing *sharing
+	roster    *roster
+	values    *values
+	talk      *talk
+	sharing   *sharing
+	discovery *discovery
 }
 
 // act runs an act, unless its node is down or frozen.
@@ -32,6 +33,8 @@ func (wl *workload) act(w *Write) {
 		wl.talk.ask(slot, w.Len)
 	case share, erase:
 		wl.sharing.write(slot, w)
+	default:
+		wl.discovery.act(slot, w)
 	}
 }
 

@@ -1,0 +1,191 @@
+package swarm
+
+import (
+	"slices"
+	"time"
+
+	"github.com/hearsay-gossip/hearsay/core"
+	"github.com/hearsay-gossip/hearsay/internal/loading"
+	"github.com/hearsay-gossip/hearsay/internal/services"
+	"github.com/hearsay-gossip/hearsay/member"
+	"github.com/hearsay-gossip/hearsay/view"
+)
+
+// agent drives the catalogue of one run of a node, as package agent/catalog does on a real one.
+type agent struct {
+	*play
+	slot    int
+	lens    view.Lens
+	machine *services.Machine
+	// stepped is called after each step of the catalogue, and wrote around each round of writes.
+	stepped func(out *services.Output)
+	wrote   func(done bool)
+	onLoad  func()
+
+	ended  bool
+	loaded bool
+	events []view.Event // that wait for the catalogue
+	regard bool         // the guard against partitions has to look at the members
+	timers [2]time.Time // for the catalogue, and for that guard
+}
+
+// newAgent returns the agent of a node that has just started. Its clock begins as the wall clock, and
+// then goes as the monotonic one.
+func newAgent(p *play, slot int) *agent {
+	a := &agent{play: p, slot: slot}
+	zero := p.c.Wall(slot).Add(-p.c.Clock(slot))
+	a.lens = view.Lens{
+		ID: p.c.ID(slot), Machine: p.c.Machine(slot), Guard: new(view.Guard),
+		Wall: func(t member.Time) time.Time { return zero.Add(time.Duration(t)) },
+	}
+	return a
+}
+
+func (a *agent) now() time.Time { return a.lens.Wall(member.Time(a.c.Clock(a.slot))) }
+
+// later calls f when d has passed and the node is not frozen, unless the agent ends first.
+func (a *agent) later(d time.Duration, f func()) {
+	a.c.After(d, func() {
+		switch {
+		case a.ended:
+		case a.c.Paused(a.slot):
+			a.later(time.Second, f)
+		default:
+			f()
+		}
+	})
+}
+
+// at calls f at a time of the agent's clock, unless the timer is set again before.
+func (a *agent) at(timer *time.Time, at time.Time, f func()) {
+	if at.IsZero() || at.Equal(*timer) {
+		return
+	}
+	*timer = at
+	a.later(max(at.Sub(a.now()), 0), func() {
+		if at.Equal(*timer) {
+			*timer = time.Time{}
+			f()
+		}
+	})
+}
+
+// step lets f change the catalogue, and does what that then asks for.
+func (a *agent) step(f func(*services.Machine)) {
+	a.machine.Advance(a.now())
+	f(a.machine)
+	out := a.machine.Drain()
+	a.stepped(&out)
+	if len(out.Writes) > 0 {
+		a.write(out.Writes)
+	}
+	a.at(&a.timers[0], a.machine.Deadline(), a.tick)
+}
+
+func (a *agent) tick() { a.step(func(*services.Machine) {}) }
+
+func (a *agent) write(writes []services.Write) {
+	a.wrote(false)
+	for i := range writes {
+		if w := &writes[i]; len(w.Value) == 0 {
+			a.c.Step(a.slot, &core.Delete{Key: w.Key})
+		} else {
+			in := core.Put{Key: w.Key, Value: w.Value}
+			a.c.Step(a.slot, &in)
+			w.Err = in.Err
+		}
+	}
+	a.wrote(true)
+	a.step(func(m *services.Machine) { m.Wrote(writes) })
+}
+
+// eventDelay is how long events wait for the catalogue: the least time between two snapshots of a node.
+const eventDelay = 10 * time.Millisecond
+
+// hear queues the events of a step of the node.
+func (a *agent) hear(out *core.Output) {
+	for i := range out.Events {
+		if e, shown := a.lens.UndampedEvent(a.now(), &out.Events[i]); shown {
+			a.regard = a.regard || e.Kind != view.MetaSet && e.Kind != view.MetaDeleted
+			a.queue(e)
+		}
+	}
+}
+
+func (a *agent) queue(e view.Event) {
+	if a.events = append(a.events, e); len(a.events) == 1 {
+		a.later(eventDelay, a.deliver)
+	}
+}
+
+// deliver hands the waiting events to the catalogue, one in each step.
+func (a *agent) deliver() {
+	if a.regard {
+		a.lookForPartition()
+	}
+	for len(a.events) > 0 {
+		e := a.events[0]
+		a.events = a.events[1:]
+		a.step(func(m *services.Machine) { m.OnEvent(a, &e) })
+	}
+}
+
+func (a *agent) lookForPartition() {
+	a.regard = false
+	all := a.Members()
+	changed, next := a.lens.Guard.Look(a.now(), func(yield func(*view.Member) bool) {
+		for i := 0; i < len(all) && yield(&all[i]); i++ {
+		}
+	})
+	if changed {
+		a.queue(view.Event{Kind: view.PartitionSuspected})
+	}
+	a.at(&a.timers[1], next, a.lookForPartition)
+}
+
+// load decides whether the node is loaded, again and again until that is final. It looks less often
+// after the first seconds, since a node that is alone does so for ever.
+func (a *agent) load(m *loading.Machine, seeded bool, peers []string, pause time.Duration) {
+	seeded = seeded && a.lens.Machine.Live() < 2
+	d := a.lens.Load(member.Time(a.c.Clock(a.slot)), m, seeded, peers, func(in core.Input) { a.c.Step(a.slot, in) })
+	was := a.loaded
+	if a.loaded = d.Err == nil; a.loaded && !was {
+		a.deliver()
+		for _, id := range a.machine.Members(a) {
+			a.step(func(m *services.Machine) { m.ReadMember(a, id) })
+		}
+		a.onLoad()
+	}
+	if !d.Final {
+		a.later(pause, func() { a.load(m, seeded, peers, min(pause+pause/16, time.Second)) })
+	}
+}
+
+// peers returns the names of the other members that an agent would remember.
+func (a *agent) peers() (names []string) {
+	for _, m := range a.Members()[1:] {
+		if m.Live() && !slices.Contains(names, m.Name) {
+			names = append(names, m.Name)
+		}
+	}
+	return names
+}
+
+// Members implements [services.Cluster].
+func (a *agent) Members() []view.Member {
+	all := make([]view.Member, a.lens.Machine.Len())
+	for i := range all {
+		all[i] = a.lens.At(i)
+	}
+	return all
+}
+
+// LookupID implements [services.Cluster].
+func (a *agent) LookupID(id member.NodeID) (view.Member, bool) { return a.lens.Lookup(id) }
+
+// LastMetaOf implements [services.Cluster].
+func (a *agent) LastMetaOf(id member.NodeID) map[string][]byte {
+	all := make(map[string][]byte)
+	a.lens.Machine.EachMeta(id, func(key string, value []byte) { all[key] = value })
+	return all
+}
