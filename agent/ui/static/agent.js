@@ -18,14 +18,24 @@ const tokenKey = "hearsay-token";
  * @type {Promise<void> | undefined} */
 let asking;
 
-/** @param {boolean} again whether there was one, which is wrong */
-function askToken(again) {
+/** The stream without which no page works. */
+const livePath = "/v1/hearsay/live";
+
+/** Asks for another token. */
+export function changeToken() {
+	return askToken("");
+}
+
+/** @param {string} why what is wrong with the last one */
+function askToken(why) {
 	asking ??= new Promise((resolve) => {
 		const dialog = /** @type {HTMLDialogElement} */ (document.getElementById("token"));
-		/** @type {HTMLElement} */ (dialog.querySelector("[role=alert]")).textContent = again ? "That is not the token of this agent." : "";
+		/** @type {HTMLElement} */ (dialog.querySelector("[role=alert]")).textContent = why;
 		const input = /** @type {HTMLInputElement} */ (dialog.querySelector("input"));
 		dialog.addEventListener("close", () => {
-			sessionStorage.setItem(tokenKey, input.value);
+			if (input.value) { // else the dialog was dismissed
+				sessionStorage.setItem(tokenKey, input.value.trim());
+			}
 			input.value = "";
 			asking = undefined;
 			resolve();
@@ -45,27 +55,32 @@ export async function ask(path, signal, request) {
 	for (;;) {
 		const token = sessionStorage.getItem(tokenKey);
 		const answer = await fetch(path, { ...request, signal, headers: token ? { Authorization: `Bearer ${token}` } : {} });
-		if (answer.status === 401 || (answer.status === 403 && path.startsWith("/v1/") && !path.startsWith("/v1/hearsay/"))) {
-			await askToken(token !== null);
+		if (token || answer.status === 403) {
+			/** @type {HTMLElement} */ (document.getElementById("change-token")).hidden = false;
+		}
+		if (answer.ok) {
+			return answer;
+		}
+		const { error, reason = answer.headers.get("X-Hearsay-Reason") } = problemIn(await answer.text());
+		if (reason === "token_required" || (reason === "permission_denied" && path === livePath)) {
+			if (token === sessionStorage.getItem(tokenKey)) { // else another one was entered meanwhile
+				await askToken(!token ? "" : reason === "token_required" ? "This agent does not know that token." : error);
+			}
 			continue;
 		}
-		if (!answer.ok) {
-			const text = await answer.text();
-			throw new Refused(answer.status, errorIn(text));
-		}
-		return answer;
+		throw new Refused(answer.status, error);
 	}
 }
 
 /**
  * @param {string} text
- * @returns {string} the error in an answer, which is JSON or plain text
+ * @returns {{ error: string, reason?: string | null }} the error in an answer, which is JSON or plain text
  */
-function errorIn(text) {
+function problemIn(text) {
 	try {
-		return JSON.parse(text).error ?? text;
+		return { error: text, ...JSON.parse(text) };
 	} catch {
-		return text.trim();
+		return { error: text.trim() };
 	}
 }
 

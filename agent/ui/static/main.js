@@ -1,6 +1,6 @@
 // The frame around the pages: navigation, the state of the agent, and what needs attention on every page.
 
-import { Refused } from "./agent.js";
+import { changeToken, Refused } from "./agent.js";
 import { Cluster } from "./cluster.js";
 import { h, list } from "./dom.js";
 import { counted, duration } from "./format.js";
@@ -127,6 +127,10 @@ cluster.addEventListener("pulse", () => {
 	showLink();
 	showNotes();
 	showDemo();
+});
+element("change-token").addEventListener("click", async () => {
+	await changeToken();
+	location.reload(); // open streams have the rights of the earlier token
 });
 addEventListener("hashchange", async () => {
 	await open();

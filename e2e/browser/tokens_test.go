@@ -1,0 +1,63 @@
+package browser
+
+import (
+	"os"
+	"path/filepath"
+	"testing"
+
+	"github.com/chromedp/chromedp"
+)
+
+// With rules on, the dashboard asks for a token once, shows what that may read, and says what it lacks.
+func TestTheDashboardWorksWithRules(t *testing.T) {
+	const management, reader, weak = "the-management-token", "aaaaaaaa-2222-4333-8444-555555555555", "bbbbbbbb-2222-4333-8444-555555555555"
+	dir := t.TempDir()
+	binary, file := filepath.Join(dir, "hearsay"), filepath.Join(dir, "token")
+	run(t, filepath.Join("..", ".."), "go", "build", "-o", binary, "./cmd/hearsay")
+	if err := os.WriteFile(file, []byte(management), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	a := &agent{name: "n1", args: []string{
+		binary, "agent", "--dev", "--name", "n1", "--dns", "off", "--bind", "127.0.0.1:0", "--http", "127.0.0.1:0", "--acl", "enforce", "--token-file", file,
+	}}
+	a.start(t)
+	t.Cleanup(func() { a.kill(t) })
+	const rules = `agent_prefix "" { policy = "read" } node "n1" { policy = "read" } service "web" { policy = "read" } key_prefix "open" { policy = "read" }`
+	for _, write := range [][2]string{
+		{"acl/policy", `{"Name": "p", "Rules": ` + quote(rules) + `}`},
+		{"acl/token", `{"SecretID": "` + reader + `", "Policies": [{"Name": "p"}]}`},
+		{"acl/token", `{"SecretID": "` + weak + `"}`},
+		{"agent/service/register", `{"Name": "web"}`},
+		{"agent/service/register", `{"Name": "hidden"}`},
+		{"kv/open-key", "1"},
+		{"kv/hidden", "1"},
+	} {
+		a.put(t, "/v1/"+write[0]+"?token="+management, write[1])
+	}
+
+	p := open(t, a)
+	enter := func(token, why string) {
+		t.Helper()
+		p.wait("the page asks for a token: "+why, `document.querySelector("#token[open] [role=alert]")?.textContent.includes(`+quote(why)+`)`)
+		do(p, "enter a token", chromedp.Evaluate[bool](`document.querySelector("#token input").value = `+quote(token)+`; document.querySelector("#token button").click(); true`))
+	}
+	enter("wrong", "")
+	enter(weak, "does not know")
+	enter(reader, `lacks read on agent "n1"`)
+	p.shows("n1 sees 1 living member")
+	for page, text := range map[string]string{"services": "web", "facts": "open-key"} {
+		p.visit(page, text)
+		p.wait("nothing hidden is shown", `!document.body.innerText.includes("hidden")`)
+	}
+	p.visit("member/other", `lacks read on node "other"`)
+	p.wait("the page does not ask again", `!document.querySelector("#token").open`)
+	p.visit("services", "web")
+	do(p, "change the token", chromedp.Evaluate[bool](`document.querySelector("#change-token").click(); true`))
+	enter(management, "")
+	for range 3 { // the page is loaded again, which ends a poll
+		if shown, _ := chromedp.Run(p.ctx, chromedp.Poll[bool](`document.body.innerText.includes("hidden")`, chromedp.WithPollingTimeout(pageTimeout))); shown {
+			return
+		}
+	}
+	t.Error("the page does not show what the new token may read")
+}
