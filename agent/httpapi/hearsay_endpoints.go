@@ -15,7 +15,7 @@ func (s *Server) endpoints() []endpoint {
 	events := &hearsayEvents{node: node, recent: s.cfg.Recent, messageMax: s.cfg.MessageMax, waiters: s.waiters}
 	messages := &hearsayMessages{node: node}
 	queries := &hearsayQueries{node: node, waiters: s.waiters}
-	facts := &hearsayFacts{node: node, reader: s.facts, waiters: s.waiters}
+	facts := &hearsayFacts{node: node, reader: s.facts, waiters: s.waiters, hold: s.holdStream}
 	services := &hearsayServices{catalogue: s.catalogue, waiters: s.waiters}
 	kv := &hearsayKV{node: node, reader: s.facts, agent: agent}
 	meta := &hearsayMeta{node: node, agent: agent, lastMetaOf: s.cfg.LastMetaOf}

@@ -16,6 +16,7 @@ type hearsayFacts struct {
 	node    Node
 	reader  *factReader
 	waiters *waiters
+	hold    func(http.ResponseWriter) (wait func(context.Context) bool) // see Server.holdStream
 }
 
 // watch streams shared facts as server-sent events: first all whose keys begin with ?prefix=, or
@@ -35,7 +36,11 @@ func (h *hearsayFacts) watch(w http.ResponseWriter, r *http.Request) error {
 			return err
 		}
 	}
+	loaded := h.hold(w)
 	return h.waiters.stream(w, r, func(ctx context.Context, events chan<- any) {
+		if !loaded(ctx) {
+			return
+		}
 		for c := range watch(ctx, start) {
 			if c.Kind != hearsay.ChangeResync && c.Kind != hearsay.ChangeCurrent && !callerOf(r).sees(acl.Key, c.Fact.Key) {
 				continue

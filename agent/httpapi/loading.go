@@ -28,7 +28,7 @@ func loadedNeed(r *http.Request) loading.Shows {
 			return loading.Nothing
 		}
 		return loading.Facts
-	case path == own+transferPath, path == own+"watch", path == own+"conflicts",
+	case path == own+transferPath, path == own+"conflicts",
 		path == "/v1/catalog/register", path == "/v1/catalog/deregister":
 		return loading.Facts
 	case r.Method != http.MethodGet && r.Method != http.MethodHead:
@@ -76,6 +76,19 @@ func (s *Server) whenLoaded(next http.Handler) http.Handler {
 		next.ServeHTTP(&doubted, r)
 		doubted.begin(nil)
 	})
+}
+
+// holdStream is for a stream that is open while the agent loads, since its readers follow it for
+// long and may not ask again. It says in a header why nothing comes yet, and returns a function that
+// waits until the agent is loaded. That reports false if the request or the agent ends first.
+func (s *Server) holdStream(w http.ResponseWriter) (wait func(context.Context) bool) {
+	if c := s.cfg.Catalog; c != nil {
+		if err := c.Loading(); err != nil {
+			w.Header().Add(api.ProblemHeader, "the stream begins when the agent is loaded: "+err.Error())
+			return c.WaitSynced
+		}
+	}
+	return func(context.Context) bool { return true }
 }
 
 func refuseLoading(w http.ResponseWriter, r *http.Request, cause error) {

@@ -61,7 +61,9 @@ func whileLoading(t *testing.T, test func(t *testing.T, set func(error), ask fun
 		}
 		test(t, set, func(request string) *httptest.ResponseRecorder {
 			method, path, _ := strings.Cut(request, " ")
-			r, w := httptest.NewRequestWithContext(t.Context(), method, "http://localhost"+path, nil), httptest.NewRecorder()
+			ctx, cancel := context.WithTimeout(t.Context(), time.Minute) // ends streams
+			defer cancel()
+			r, w := httptest.NewRequestWithContext(ctx, method, "http://localhost"+path, nil), httptest.NewRecorder()
 			r.RemoteAddr = "127.0.0.1:1"
 			s.ServeHTTP(w, r)
 			return w
@@ -85,7 +87,7 @@ func TestAnAgentThatIsNotLoadedSaysSo(t *testing.T) {
 
 				"GET /v1/kv/none": never, "HEAD /v1/kv/none": never, "GET /v1/kv/none?keys": never, "GET /v1/hearsay/kv?prefix=none": never,
 				"GET /v1/health/service/db": never, "GET /v1/catalog/node/b": never, "GET " + targetsPath + "?service=db": never,
-				"GET /v1/query/db/execute": never, "GET /v1/hearsay/watch": never, "GET /v1/hearsay/services/watch": never,
+				"GET /v1/query/db/execute": never, "GET /v1/hearsay/services/watch": never,
 			} {
 				w := ask(request)
 				problem := strings.Contains(w.Header().Get(api.ProblemHeader), "no seed")
@@ -93,6 +95,22 @@ func TestAnAgentThatIsNotLoadedSaysSo(t *testing.T) {
 					shows >= from && (w.Code != http.StatusOK || problem != (from != always)) {
 					t.Errorf("%s, showing %d: %d %q, problem: %v", request, shows, w.Code, w.Body, problem)
 				}
+			}
+		}
+	})
+}
+
+func TestAWatchOfFactsBeginsWhenTheAgentIsLoaded(t *testing.T) {
+	whileLoading(t, func(t *testing.T, set func(error), ask func(string) *httptest.ResponseRecorder) {
+		set(loading.Error{Cause: loading.ErrNoSeed, Shows: loading.Everything})
+		for _, loads := range []bool{false, true} {
+			if loads {
+				time.AfterFunc(30*time.Second, func() { set(nil) })
+			}
+			w := ask("GET /v1/hearsay/watch")
+			problem, body := w.Header().Get(api.ProblemHeader), w.Body.String()
+			if w.Code != http.StatusOK || !strings.Contains(problem, "no seed") || strings.Contains(body, `"current"`) != loads {
+				t.Errorf("loads: %v: status %d, problem %q, body %q", loads, w.Code, problem, body)
 			}
 		}
 	})
