@@ -122,7 +122,7 @@ func (ls listeners) tcp() netip.AddrPort {
 // TLS do not if clients need a token or a certificate.
 func (ls listeners) exposed(c *Config) (all []netip.AddrPort) {
 	for _, l := range ls {
-		guarded := l.tls != nil && c.TokenFile+c.TLSClientCA != ""
+		guarded := l.tls != nil && (c.TokenFile+c.TLSClientCA != "" || c.ACL == ACLEnforce)
 		if addr, ok := l.Addr().(*net.TCPAddr); ok && !addr.IP.IsLoopback() && !guarded {
 			all = append(all, addr.AddrPort())
 		}

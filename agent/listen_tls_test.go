@@ -211,3 +211,20 @@ func TestIncompleteSettingsForTLSAreRefused(t *testing.T) {
 		}
 	}
 }
+
+// everywhere is a listener that claims to be open to all hosts.
+type everywhere struct{ net.Listener }
+
+func (everywhere) Addr() net.Addr { return &net.TCPAddr{IP: net.IPv4zero, Port: 1} }
+
+func TestAnOpenAddressGetsAWarningUnlessItHasTLSAndAsksWhoCalls(t *testing.T) {
+	plain, secured := listeners{{Listener: everywhere{}}}, listeners{{everywhere{}, new(tls.Config)}}
+	for name, cfg := range map[string]Config{"token": {TokenFile: "t"}, "certificate": {TLSClientCA: "ca"}, "rules": {ACL: ACLEnforce}} {
+		if len(plain.exposed(&cfg)) != 1 || len(secured.exposed(&cfg)) != 0 {
+			t.Errorf("%s: warns of %v without TLS, and of %v with it", name, plain.exposed(&cfg), secured.exposed(&cfg))
+		}
+	}
+	if len(secured.exposed(&Config{ACL: ACLLog})) != 1 {
+		t.Error("no warning, although everybody may read")
+	}
+}
