@@ -18,8 +18,9 @@ import (
 	"github.com/hearsay-gossip/hearsay/internal/lab/certs"
 )
 
-// overHTTP2 serves a fake over TLS, and returns a function that sends requests over one connection.
-func overHTTP2(t *testing.T, set func(*Config)) (do func(path string, body io.Reader) *http.Response, f *fake) {
+// overHTTP2 serves a fake over TLS, and returns a function that sends requests over one connection,
+// expects a status, and returns the body of the response.
+func overHTTP2(t *testing.T, set func(*Config)) (do func(path string, body io.Reader, status int) io.ReadCloser, f *fake) {
 	f = newFake()
 	cfg := Config{Node: f, Agent: f, Metrics: http.NotFoundHandler(), Logger: discard}
 	set(&cfg)
@@ -39,30 +40,30 @@ func overHTTP2(t *testing.T, set func(*Config)) (do func(path string, body io.Re
 			t.Error(err)
 		}
 	})
-	return func(path string, body io.Reader) *http.Response {
+	return func(path string, body io.Reader, status int) io.ReadCloser {
 		t.Helper()
 		r, err := http.NewRequestWithContext(t.Context(), http.MethodGet, "https://localhost"+path, body)
 		if err != nil {
 			t.Fatal(err)
 		}
 		resp, err := transport.RoundTrip(r)
-		if err != nil || resp.ProtoMajor != 2 {
-			t.Fatalf("%s: %v, %v", path, resp, err)
+		if err != nil || resp.ProtoMajor != 2 || resp.StatusCode != status {
+			t.Fatalf("%s: %v, %v, want status %d", path, resp, err, status)
 		}
-		return resp
+		return resp.Body
 	}, f
 }
 
 func TestAQuietStreamStaysOpenOverHTTP2(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		do, f := overHTTP2(t, func(*Config) {})
-		resp := do(api.Prefix+"events", nil)
-		defer resp.Body.Close()
+		events := do(api.Prefix+"events", nil, http.StatusOK)
+		defer events.Close()
 		go func() {
 			time.Sleep(10 * time.Minute)
 			f.events <- hearsay.Event{Kind: hearsay.MetaSet, Member: f.Self(), Key: "late"}
 		}()
-		lines := bufio.NewScanner(resp.Body)
+		lines := bufio.NewScanner(events)
 		for !strings.Contains(lines.Text(), "late") {
 			if !lines.Scan() {
 				t.Fatalf("the stream has ended: %v", lines.Err())
@@ -88,27 +89,19 @@ func TestAHandlerMayPauseBetweenReadsOverHTTP2(t *testing.T) {
 			time.Sleep(time.Minute + time.Second)
 			sender.CloseWithError(err)
 		}()
-		do("/metrics", body).Body.Close()
+		do("/metrics", body, http.StatusOK).Close()
 	})
 }
 
 func TestRequestsOverHTTP2CountAsConnections(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		do, _ := overHTTP2(t, func(c *Config) { c.connsHere = 3 })
-		status := func(path string, want int) io.Closer {
-			t.Helper()
-			resp := do(path, nil)
-			if resp.StatusCode != want {
-				t.Fatalf("%s: %s, want %d", path, resp.Status, want)
-			}
-			return resp.Body
-		}
-		first := status(api.Prefix+"events", http.StatusOK)
-		defer status(api.Prefix+"events", http.StatusOK).Close()
-		status(api.Prefix+"events", http.StatusServiceUnavailable).Close()
-		status("/healthz", http.StatusOK).Close()
+		first := do(api.Prefix+"events", nil, http.StatusOK)
+		defer do(api.Prefix+"events", nil, http.StatusOK).Close()
+		do(api.Prefix+"events", nil, http.StatusServiceUnavailable).Close()
+		do("/healthz", nil, http.StatusOK).Close()
 		first.Close()
 		synctest.Wait()
-		status(api.Prefix+"events", http.StatusOK).Close()
+		do(api.Prefix+"events", nil, http.StatusOK).Close()
 	})
 }
