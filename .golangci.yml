@@ -59,6 +59,15 @@ linters:
             github.com/hearsay-gossip/hearsay/internal/glob$, github.com/hearsay-gossip/hearsay/internal/index$,
             github.com/hearsay-gossip/hearsay/member,
             github.com/hearsay-gossip/hearsay/wire]
+        services: # the catalogue's state machine
+          list-mode: lax
+          files: ["**/internal/services/**", "!$test"]
+          deny:
+            - {pkg: context, desc: the machine never waits}
+            - {pkg: log, desc: the machine writes notes that its driver logs}
+            - {pkg: os, desc: the machine does no I/O}
+            - {pkg: sync$, desc: the driver has the lock}
+            - {pkg: github.com/hearsay-gossip/hearsay$, desc: the simulator runs the machine}
         core:
           list-mode: strict
           files: ["**/core/*.go", "!$test"]
@@ -108,7 +117,7 @@ linters:
             - {pkg: github.com/hearsay-gossip/hearsay/transport, desc: the simulator is its own network}
         embeddable: # what an application imports brings no third-party module along
           list-mode: strict
-          files: ["${base-path}/*.go", "**/agent/catalog/**", "**/core/**", "**/discover/*.go", "**/epidemic/*.go", "**/internal/{index,node}/**",
+          files: ["${base-path}/*.go", "**/agent/catalog/**", "**/core/**", "**/discover/*.go", "**/epidemic/*.go", "**/internal/{index,loading,node,services}/**",
             "**/ring/*.go", "**/seal/**", "**/sim/*.go",
             "**/snapshot/**", "**/transport/**", "**/view/**", "!$test", "!**/*test/**"]
           allow: [$gostd, github.com/hearsay-gossip/hearsay, golang.org/x/net, golang.org/x/sys]
@@ -201,7 +210,7 @@ linters:
     generated: strict
     rules:
       # the clock and the generator are handed in here, and owned elsewhere
-      - {linters: [forbidigo], path-except: "^(core|member|sim|wire)/"}
+      - {linters: [forbidigo], path-except: "^(core|internal/services|member|sim|wire)/"}
       # a command shows how long it has taken
       - {linters: [forbidigo], path: "^sim/[a-z]+/run/"}
       # a test may time itself; internal/lab/tidy forbids it to sleep

@@ -41,7 +41,7 @@ func clusterOf(name string) *cluster.Cluster {
 			},
 		},
 		// Turn off Envoy's panic mode, which sends traffic to draining endpoints once most
-		// endpoints drain. The catalogue has its own guard against mass failures.
+		// endpoints drain. The catalogue decides which instances are a last resort.
 		CommonLbConfig: &cluster.Cluster_CommonLbConfig{HealthyPanicThreshold: &percent.Percent{}},
 	}
 }

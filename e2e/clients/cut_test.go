@@ -69,8 +69,8 @@ func (a *agent) held() string {
 	return fmt.Sprint(answer.Held)
 }
 
-// When a quarter of all members are lost at once, clients on both sides of the cut keep the instances of the
-// other side (see docs/discovery.md). After the cut they learn of all changes on the other side. If only one
+// When a quarter of all members are lost at once, clients on each side of the cut get the instances of their
+// own side, although the agents hold the members of the other (see docs/discovery.md). After the cut they learn of all changes on the other side. If only one
 // host of six is lost, the others declare it dead.
 func TestClientsOnBothSidesOfACut(t *testing.T) {
 	lab, err := netlab.New(t, 6)
@@ -103,8 +103,8 @@ func TestClientsOnBothSidesOfACut(t *testing.T) {
 	}
 	must(t, all[1].client.Agent().UpdateTTL("alive-n2", "disk full", api.HealthCritical))
 	must(t, all[4].client.Agent().ServiceDeregister("web-n5"))
-	left.expect("during the cut", "8001 8003 8004 8005 8006")
-	right.expect("during the cut", "8001 8002 8003 8004 8006")
+	left.expect("during the cut", "8001 8003")
+	right.expect("during the cut", "8004 8006")
 	must(t, lab.Heal())
 	left.expect("after the cut", "8001 8003 8004 8006")
 	right.expect("after the cut", "8001 8003 8004 8006")
@@ -116,7 +116,6 @@ func TestClientsOnBothSidesOfACut(t *testing.T) {
 	must(t, lab.CutBoth([]int{5}, []int{0, 1, 2, 3, 4}))
 	left.expect("without one host", "8001 8003 8004")
 	right.expect("without one host", "8001 8003 8004")
-	all[5].waitForWeb(4) // it reaches no member, so it declares none dead
 	must(t, lab.Heal())
 	left.expect("in the end", "8001 8003 8004 8006")
 	right.expect("in the end", "8001 8003 8004 8006")

@@ -63,6 +63,7 @@ func TestTheGuardIsALastResortForThoseWhoAsk(t *testing.T) {
 			func(a *agent) { a.observe("web", Passing); a.observe("web", Critical) }, "web=critical",
 		},
 		{"expired", true, "", ttl, expire, "web=passing?"},
+		{"registered as passing, and expired", true, "", Definition{TTL: time.Second, Status: Passing}, func(*agent) {}, "web=passing?"},
 		{"reported", true, "", ttl, func(a *agent) { a.report("web", Passing); a.report("web", Critical) }, "web=critical"},
 		{"expired, then reported", true, "", ttl, func(a *agent) { expire(a); a.report("web", Critical) }, "web=critical"},
 		{"in maintenance", true, "", tcp, func(a *agent) {

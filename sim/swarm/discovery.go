@@ -228,8 +228,8 @@ func (d *discovery) witnesses(since time.Duration, wanted func(slot int) bool) (
 	return all
 }
 
-// settle checks, after the faults, that all that the core offers reaches all of it in the time in which
-// metadata does. Then it ends the agents, so that the cluster comes to rest.
+// settle checks, after the faults, that all that the core offers reaches all of it within the limit for
+// metadata and the time for loading, as docs/discovery.md says. Then it ends the agents, so that the cluster comes to rest.
 func (d *discovery) settle(core []int, limit time.Duration) bool {
 	if d == nil {
 		return true

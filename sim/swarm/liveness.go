@@ -61,7 +61,7 @@ func (lv *liveness) run() {
 	}
 	lv.healed = lv.c.Now() - begun
 	lv.tale.fault("the core agrees")
-	if lv.discovery.settle(core, limit) && lv.promises.kept(core) {
+	if lv.discovery.settle(core, limit-lv.healed) && lv.promises.kept(core) {
 		lv.stays(core)
 	}
 }
