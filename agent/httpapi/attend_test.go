@@ -101,14 +101,14 @@ func TestARevocationEndsOpenRequestsAtOtherAgents(t *testing.T) {
 
 func TestABlockingQueryGetsWhatItsNewRightsShow(t *testing.T) {
 	a := ruledAgent(t, "a", tokens.Enforce, nil)
-	a.must("PUT", "/v1/kv/a", "1")
-	a.must("PUT", "/v1/kv/b", "1")
+	a.must("PUT", "/v1/kv/app/a", "1")
+	a.must("PUT", "/v1/kv/app/b", "1")
 	h := a.holderOf(readAll)
 	a.awaitOpen(0)
-	answer := a.block(h.secret, "/v1/kv/?keys")
+	answer := a.block(h.secret, "/v1/kv/app/?keys")
 	a.awaitOpen(1)
-	a.setRules(h, `key "b" { policy = "read" }`)
-	if got := <-answer; got.status != http.StatusOK || got.text != `["b"]`+"\n" || got.header.Get(filteredHeader) != "true" {
+	a.setRules(h, `key "app/b" { policy = "read" }`)
+	if got := <-answer; got.status != http.StatusOK || got.text != `["app/b"]`+"\n" || got.header.Get(filteredHeader) != "true" {
 		t.Errorf("%+v", got)
 	}
 }
