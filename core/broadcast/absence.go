@@ -1,7 +1,6 @@
 package broadcast
 
 import (
-	"math"
 	"slices"
 	"time"
 
@@ -53,7 +52,7 @@ const (
 	// no longer keeps them, since another peer may still have them. It is longer than a meeting.
 	dropPatience = 3 * time.Second
 	// ever is a time before all others.
-	ever = member.Time(math.MinInt64)
+	ever = -member.Never
 )
 
 // lost is [Machine.Lost].

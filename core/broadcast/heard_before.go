@@ -102,7 +102,7 @@ func (dg *digests) reportGaps() {
 	if dg.unreported == nil {
 		return
 	}
-	for _, l := range slices.SortedFunc(maps.Keys(dg.unreported), life.compare) { //purity:ok sorted
+	for _, l := range slices.SortedFunc(maps.Keys(dg.unreported), life.compare) {
 		dg.intake.miss(l, dg.unreported[l])
 	}
 	dg.unreported = nil
