@@ -109,6 +109,7 @@ type node struct {
 	id      member.NodeID
 	epoch   member.Epoch
 	machine *core.Machine
+	guard   *view.Guard // of the node of a Lab; nil without one
 	life    uint64      // number of starts and stops; events scheduled before the last one are ignored
 	wakeAt  member.Time // of the wake event that counts; others are stale
 	clock   clock
@@ -204,6 +205,7 @@ func (c *Cluster) Start(i int, contacts ...int) {
 		ID: n.id, PublicKey: n.keys.public, Name: n.name, Epoch: n.epoch, Addrs: []netip.AddrPort{n.addr},
 		Anchor: anchor(c.seed, i, n.life),
 		Timing: c.opts.Timing, PairWaits: c.opts.PairWaits, MembersMax: c.opts.MembersMax, PayloadMax: c.opts.PayloadMax, Keys: n.keys, Admit: admit,
+		Held:            func(id member.NodeID) bool { return n.guard != nil && n.guard.Holds(id) },
 		BroadcastLimits: limits, Broadcasts: c.opts.Events, Wall: c.Wall(i).UnixNano() - int64(n.clock.read(c.now)),
 		Rand: stream(c.seed, fmt.Sprintf("node/%d/%d", i, n.epoch)),
 	})

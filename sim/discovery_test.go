@@ -53,6 +53,22 @@ func TestACutEmptiesNoCatalogue(t *testing.T) {
 	}
 }
 
+// Deaths in a partition are no flaps: otherwise a hash ring that has kept the members would drop them
+// when they return.
+func TestMembersStayInDiscoveryOverRepeatedPartitions(t *testing.T) {
+	l := New(t, Options{Nodes: 8, Seed: 1})
+	seen := l.Node(0).Discovery()
+	for round := range 3 {
+		l.Cut(Span(0, 5), Span(5, 8))
+		l.AdvanceUntil(2*time.Minute, "three deaths", func() bool { return seen.Held() == 3 })
+		l.Heal()
+		l.AdvanceUntil(2*time.Minute, "a whole cluster", l.Converged)
+		if n := len(seen.Members()); n != 8 {
+			t.Fatalf("%d members are discovered after partition %d", n, round+1)
+		}
+	}
+}
+
 // Half of a cluster dies for good. Discovery drops these members only after ten minutes.
 func TestAPartitionSuspectedIsBelievedInTheEnd(t *testing.T) {
 	l := New(t, Options{Nodes: 8, Seed: 1})

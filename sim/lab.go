@@ -185,6 +185,7 @@ func (l *Lab) Start(i int, contacts ...int) *Node {
 	}
 	n := &Node{lab: l, index: i}
 	l.nodes[i] = n
+	l.cluster.nodes[i].guard = &n.guard
 	l.cluster.Start(i, contacts...)
 	n.machine = l.cluster.Machine(i)
 	l.changed = true

@@ -7,19 +7,23 @@ import (
 	"time"
 )
 
-// Each partition ends in deaths, so from the second on the members count as flapping.
+// Each partition ends in deaths. A single member that is cut off again and again counts as flapping, and
+// ordinary subscribers hear nothing of it.
 func TestInstancesAreBackAtOnceAfterEachPartition(t *testing.T) {
 	inCluster(t, 5, func(t *testing.T, c *cluster) {
 		for i, one := range c.all {
 			c.must(one.Register(Registration{Service: Service{Name: "web", ID: fmt.Sprint("web-", i)}}, false))
 		}
 		c.must(c.all[4].Register(Registration{Service: Service{Name: "db"}}, false))
-		for round := range 3 {
+		for round, near := range []int{3, 3, 4, 4, 4} {
 			c.await("all instances", func() bool { return len(c.status("web")) == 5 && len(c.status("db")) == 1 })
-			c.partition(3)
-			c.await("the instances of this side", func() bool { return len(c.status("web")) == 3 && c.Unreachable() == 2 })
-			if a := c.Service("db"); a.Held != 1 || !maps.Equal(c.status("db"), map[string]Status{"db": Passing}) || c.Service("web").Held != 0 {
-				t.Fatalf("partition %d: the only db is not a last resort: %+v", round, a)
+			c.partition(int32(near))
+			c.await("the instances of this side", func() bool { return len(c.status("web")) == near })
+			if near == 3 {
+				c.await("a suspected partition", func() bool { return c.Unreachable() == 2 })
+				if a := c.Service("db"); a.Held != 1 || !maps.Equal(c.status("db"), map[string]Status{"db": Passing}) || c.Service("web").Held != 0 {
+					t.Fatalf("partition %d: the only db is not a last resort: %+v", round, a)
+				}
 			}
 			c.partition(0)
 			c.await("live members", func() bool { return c.nodes[0].Stats().Alive == 5 })
@@ -27,6 +31,9 @@ func TestInstancesAreBackAtOnceAfterEachPartition(t *testing.T) {
 			if got := c.status("web"); len(got) != 5 || c.Held() != 0 || c.Unreachable() != 0 {
 				t.Fatalf("a second after partition %d: %v, %d as a last resort", round, got, c.Held())
 			}
+		}
+		if c.nodes[0].Stats().Flapping != 1 {
+			t.Error("the last member does not count as flapping")
 		}
 	})
 }

@@ -42,6 +42,10 @@ func (fs *flaps) onDeath(now member.Time, e *entry) (known bool) {
 // onReturn decides when applications are told that a dead member lives.
 func (fs *flaps) onReturn(now member.Time, e *entry) {
 	f := &e.flapping
+	if fs.cfg.Held != nil && fs.cfg.Held(e.ID()) {
+		f.losses = max(f.losses-1, 0) // the network was at fault, and applications have kept the member
+		return
+	}
 	if f.losses < 2 || fs.cfg.off(RuleFlap) {
 		return
 	}

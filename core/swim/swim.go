@@ -58,6 +58,8 @@ type Config struct {
 	// set, returns the zone of a member, or "" if it is not known.
 	RTT  func(member.NodeID) (time.Duration, bool)
 	Zone func(member.NodeID) string
+	// Held reports whether a dead member is taken to be behind a partition; nil: none is.
+	Held func(member.NodeID) bool
 	// PairWaits applies when only two members are left and the other one becomes unreachable. If
 	// PairWaits is set, this node goes on alone only once the other is declared dead; otherwise it
 	// does so at once.

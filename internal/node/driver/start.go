@@ -102,7 +102,8 @@ func (d *Driver) assemble(ctx context.Context, cfg *Config) error {
 // newLoop makes the loop and its machine.
 func (d *Driver) newLoop(cfg *Config, at place) (*Loop, error) {
 	var l *Loop
-	machine, err := d.newMachine(cfg, at.addr, d.admission(cfg, &l))
+	guard := &view.Guard{Share: cfg.GuardShare, Limit: cfg.GuardLimit}
+	machine, err := d.newMachine(cfg, at.addr, guard, d.admission(cfg, &l))
 	if err != nil {
 		return nil, err
 	}
@@ -123,7 +124,7 @@ func (d *Driver) newLoop(cfg *Config, at place) (*Loop, error) {
 			id: id, Now: d.Now, start: wall, Machine: machine, log: d.log, background: d.background,
 			Lens: view.Lens{
 				ID: id, Machine: machine, Wall: func(t core.Time) time.Time { return wall.Add(time.Duration(t)) },
-				Guard: &view.Guard{Share: cfg.GuardShare, Limit: cfg.GuardLimit},
+				Guard: guard,
 			},
 		},
 		driver: d, name: cfg.Name, onProbe: cfg.OnProbe, box: d.Box, timer: time.NewTimer(time.Hour), armed: core.Time(time.Hour),
@@ -164,7 +165,7 @@ func (d *Driver) admission(cfg *Config, l **Loop) func(member.NodeID) error {
 }
 
 // newMachine makes the protocol of the node, with the metadata that it starts with.
-func (d *Driver) newMachine(cfg *Config, addr netip.AddrPort, admit func(member.NodeID) error) (*core.Machine, error) {
+func (d *Driver) newMachine(cfg *Config, addr netip.AddrPort, guard *view.Guard, admit func(member.NodeID) error) (*core.Machine, error) {
 	anchor := d.Box.Anchor()
 	if cfg.Insecure { // sessions need no anchor then, but the numbers of writes follow from it
 		if _, err := crand.Read(anchor[:]); err != nil {
@@ -178,7 +179,7 @@ func (d *Driver) newMachine(cfg *Config, addr netip.AddrPort, admit func(member.
 		Addrs: []netip.AddrPort{addr}, Anchor: anchor, Timing: cfg.Timing, PairWaits: cfg.PairWaits, MembersMax: cfg.MembersMax,
 		PayloadMax:      wire.DatagramMax - cfg.Ring.MaxOverhead(),
 		BroadcastLimits: broadcast.Limits{MessageSize: cfg.MaxMessageSize}, Keys: keys{cfg.Identity}, Wall: d.base.UnixNano(),
-		Shared: cfg.Facts, Heard: cfg.Heard, Admit: admit,
+		Shared: cfg.Facts, Heard: cfg.Heard, Admit: admit, Held: guard.Holds,
 		Rand: rand.New(rand.NewPCG(cfg.RandomSeed, binary.BigEndian.Uint64(id[:]))),
 	})
 	if err != nil {
