@@ -135,6 +135,7 @@ func (b *bucket) badNews() content {
 			id := r.Checks[i].ID
 			was, marked := b.shown.marks[id]
 			if now, told := b.received.marks[id]; told && now.status != Passing && (!marked || !was.status.Worse(now.status)) {
+				now.lapsed = now == was && was.lapsed // it may be about a newer registration, which has passed
 				c.marks[id] = now
 			} else if marked {
 				c.marks[id] = was
