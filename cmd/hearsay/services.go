@@ -95,7 +95,9 @@ func (c *servicesCmd) instances(t *terminal) error {
 
 // instanceRows returns the table of one service, ordered by node and ID.
 func instanceRows(found []api.ServiceInstance) [][]string {
-	slices.SortFunc(found, func(a, b api.ServiceInstance) int { return cmp.Or(cmp.Compare(a.Node, b.Node), cmp.Compare(a.ID, b.ID)) })
+	slices.SortFunc(found, func(a, b api.ServiceInstance) int {
+		return cmp.Or(cmp.Compare(a.Node, b.Node), cmp.Compare(a.ID, b.ID))
+	})
 	rows := [][]string{{"NODE", "ID", "ADDRESS", "TAGS", "STATUS", "REASON"}}
 	for _, i := range found {
 		address, status, reason := i.Address, i.Status, brief(i.Reason, reasonMax)
