@@ -44,7 +44,7 @@ func (a *ruled) until(done func() bool) {
 // block begins a blocking query that nothing ends for minutes, and returns its answer later.
 func (a *ruled) block(secret, path string) <-chan answered {
 	w := httptest.NewRecorder() // unlike a request over the network, this one has left when it returns
-	a.server.ServeHTTP(w, httptest.NewRequest("GET", "http://localhost"+path+"&token="+secret, http.NoBody))
+	a.server.ServeHTTP(w, httptest.NewRequest(http.MethodGet, "http://localhost"+path+"&token="+secret, http.NoBody))
 	h := w.Header()
 	out := make(chan answered, 1)
 	go func() {
@@ -132,7 +132,7 @@ func TestASlowBodyDoesNotOutlastItsToken(t *testing.T) {
 	w, done := httptest.NewRecorder(), make(chan struct{})
 	go func() {
 		defer close(done)
-		a.server.ServeHTTP(w, httptest.NewRequest("PUT", "http://localhost/v1/kv/k?token="+h.secret, from))
+		a.server.ServeHTTP(w, httptest.NewRequest(http.MethodPut, "http://localhost/v1/kv/k?token="+h.secret, from))
 	}()
 	_, _ = io.WriteString(to, "begin")
 	a.must("DELETE", "/v1/acl/token/"+h.accessor, "")
@@ -326,7 +326,7 @@ func TestRequireTokenRefusesTheDefaultToken(t *testing.T) {
 func TestTheAuditLogWorksWithoutRules(t *testing.T) {
 	a := ruledAgent(t, "a", tokens.Off, nil)
 	for _, secret := range []string{master, someSecret} {
-		r := httptest.NewRequest("PUT", "http://localhost"+api.KVPath+"k?token="+secret, strings.NewReader("the-value"))
+		r := httptest.NewRequest(http.MethodPut, "http://localhost"+api.KVPath+"k?token="+secret, strings.NewReader("the-value"))
 		r.RemoteAddr = "127.0.0.1:1"
 		a.server.ServeHTTP(httptest.NewRecorder(), r)
 	}

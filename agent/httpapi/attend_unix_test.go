@@ -82,7 +82,7 @@ func BenchmarkReadsWithRules(b *testing.B) {
 					for range turn {
 						must(conn.WriteString("GET /v1/" + path + " HTTP/1.1\r\nHost: localhost\r\nX-Consul-Token: " + someSecret + "\r\n\r\n"))
 						must(0, conn.Flush())
-						resp := must(http.ReadResponse(conn.Reader, nil))
+						resp := must(http.ReadResponse(conn.Reader, nil)) //nolint:bodyclose // in the next line
 						if n := must(io.Copy(io.Discard, resp.Body)); resp.Body.Close() != nil || resp.StatusCode != http.StatusOK || n < 100 {
 							b.Fatalf("%s with %d bytes", resp.Status, n)
 						}

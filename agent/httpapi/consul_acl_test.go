@@ -133,7 +133,7 @@ func FuzzPoliciesAndTokens(f *testing.F) {
 	f.Fuzz(func(t *testing.T, body string) {
 		a := ruledAgent(t, "a", tokens.Enforce, nil)
 		for _, path := range []string{"policy", "token/" + acl.AnonymousToken, "token"} {
-			r := httptest.NewRequest("PUT", "http://localhost/v1/acl/"+path+"?token="+master, strings.NewReader(body))
+			r := httptest.NewRequest(http.MethodPut, "http://localhost/v1/acl/"+path+"?token="+master, strings.NewReader(body))
 			w := httptest.NewRecorder()
 			a.server.ServeHTTP(w, r)
 			var made api.ACLToken

@@ -201,7 +201,7 @@ func revoke(t *terminal, c *connection, remove func(context.Context, *client.Cli
 	members, err := ask(t, c, func(ctx context.Context, cl *client.Client) ([]api.ACLMember, error) { return cl.ACLStatus(ctx, id) })
 	if err != nil { // as when a token has revoked itself
 		t.warn("deleted, but which agents have that is not known: " + err.Error())
-		return nil
+		return nil //nolint:nilerr // the deletion has succeeded
 	}
 	confirmed := 0
 	for _, m := range members {

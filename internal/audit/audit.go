@@ -91,8 +91,13 @@ func (l *Log) Write(e *Entry) {
 	}
 	r := slog.NewRecord(time.Now(), slog.LevelInfo, "audit", 0)
 	for _, f := range [][2]string{
-		{"accessor", e.Accessor}, {"client", e.Client}, {"method", e.Method}, {"path", e.Path}, {"object", e.Object},
-		{"outcome", string(e.Outcome)}, {"reason", e.Reason},
+		{"accessor", e.Accessor},
+		{"client", e.Client},
+		{"method", e.Method},
+		{"path", e.Path},
+		{"object", e.Object},
+		{"outcome", string(e.Outcome)},
+		{"reason", e.Reason},
 	} {
 		if f[1] != "" {
 			r.AddAttrs(slog.String(f[0], f[1]))
