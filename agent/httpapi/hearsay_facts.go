@@ -3,6 +3,7 @@ package httpapi
 import (
 	"context"
 	"fmt"
+	"iter"
 	"net/http"
 	"strings"
 
@@ -16,7 +17,7 @@ type hearsayFacts struct {
 	node    Node
 	reader  *factReader
 	waiters *waiters
-	hold    func(http.ResponseWriter) (wait func(context.Context) bool) // see Server.holdStream
+	hold    func(http.ResponseWriter) (wait func(context.Context, func() bool) bool) // see Server.holdStream
 }
 
 // watch streams shared facts as server-sent events: first all whose keys begin with ?prefix=, or
@@ -36,9 +37,9 @@ func (h *hearsayFacts) watch(w http.ResponseWriter, r *http.Request) error {
 			return err
 		}
 	}
-	loaded := h.hold(w)
+	begin := h.hold(w)
 	return h.waiters.stream(w, r, func(ctx context.Context, events chan<- any) {
-		if !loaded(ctx) {
+		if !begin(ctx, func() bool { return listsAny(watch(ctx, start), r) }) {
 			return
 		}
 		for c := range watch(ctx, start) {
@@ -52,6 +53,19 @@ func (h *hearsayFacts) watch(w http.ResponseWriter, r *http.Request) error {
 			}
 		}
 	})
+}
+
+// listsAny reports whether the first list of a watch has a fact that the request may see.
+func listsAny(watch iter.Seq[hearsay.Change], r *http.Request) bool {
+	for c := range watch {
+		if c.Kind == hearsay.ChangeCurrent {
+			break
+		}
+		if c.Kind != hearsay.ChangeResync && callerOf(r).sees(acl.Key, c.Fact.Key) {
+			return true
+		}
+	}
+	return false
 }
 
 func changeOf(facts hearsay.Facts, c *hearsay.Change) api.Change {

@@ -18,6 +18,9 @@ const (
 	factsWait     = loading.FactsAfter + 200*time.Millisecond
 )
 
+// reasonEvery is how often a waiting request asks why the agent is not loaded.
+const reasonEvery = 50 * time.Millisecond
+
 // loadedNeed returns what an agent that is not loaded must be allowed to show for a request. It
 // returns loading.Nothing if the answer does not depend on what other members know.
 func loadedNeed(r *http.Request) loading.Shows {
@@ -65,7 +68,7 @@ func (s *Server) whenLoaded(next http.Handler) http.Handler {
 				wait = factsWait
 			}
 			ctx, cancel := context.WithTimeout(r.Context(), wait)
-			c.WaitSynced(ctx)
+			s.awaitLoaded(ctx, func(err error) bool { return loading.Allows(err, need) })
 			cancel()
 			if err = c.Loading(); !loading.Allows(err, need) {
 				refuseLoading(w, r, err)
@@ -78,17 +81,35 @@ func (s *Server) whenLoaded(next http.Handler) http.Handler {
 	})
 }
 
-// holdStream is for a stream that is open while the agent loads, since its readers follow it for
-// long and may not ask again. It says in a header why nothing comes yet, and returns a function that
-// waits until the agent is loaded. That reports false if the request or the agent ends first.
-func (s *Server) holdStream(w http.ResponseWriter) (wait func(context.Context) bool) {
-	if c := s.cfg.Catalog; c != nil {
+// holdStream is for a stream of facts that is open while the agent loads, since its readers follow it
+// for long and may not ask again. It gives the reason in a header, and returns a function that waits
+// until a read of the same facts would be answered: the agent is loaded, or may show its disk and
+// hasFacts finds some. That function reports false if the request or the agent ends first.
+func (s *Server) holdStream(w http.ResponseWriter) (wait func(ctx context.Context, hasFacts func() bool) bool) {
+	c := s.cfg.Catalog
+	if c != nil {
 		if err := c.Loading(); err != nil {
-			w.Header().Add(api.ProblemHeader, "the stream begins when the agent is loaded: "+err.Error())
-			return c.WaitSynced
+			w.Header().Add(api.ProblemHeader, "the first list may be late or incomplete: "+err.Error())
+			return func(ctx context.Context, hasFacts func() bool) bool {
+				return s.awaitLoaded(ctx, func(err error) bool { return loading.Allows(err, loading.Facts) && hasFacts() })
+			}
 		}
 	}
-	return func(context.Context) bool { return true }
+	return func(context.Context, func() bool) bool { return true }
+}
+
+// awaitLoaded waits until the agent is loaded, or enough accepts the reason why it is not. It reports
+// false if ctx or the agent ends first.
+func (s *Server) awaitLoaded(ctx context.Context, enough func(error) bool) bool {
+	c := s.cfg.Catalog
+	for err := c.Loading(); err != nil && !enough(err); err = c.Loading() {
+		pause, cancel := context.WithTimeout(ctx, reasonEvery)
+		closed := !c.WaitSynced(pause) && pause.Err() == nil
+		if cancel(); closed || ctx.Err() != nil {
+			return false
+		}
+	}
+	return true
 }
 
 func refuseLoading(w http.ResponseWriter, r *http.Request, cause error) {

@@ -100,18 +100,40 @@ func TestAnAgentThatIsNotLoadedSaysSo(t *testing.T) {
 	})
 }
 
-func TestAWatchOfFactsBeginsWhenTheAgentIsLoaded(t *testing.T) {
+func TestAWatchOfFactsBeginsWhenAReadWouldBeAnswered(t *testing.T) {
+	busy, cutOff := loading.Error{Cause: loading.ErrNoSeed}, loading.Error{Cause: loading.ErrNoSeed, Shows: loading.Facts}
 	whileLoading(t, func(t *testing.T, set func(error), ask func(string) *httptest.ResponseRecorder) {
-		set(loading.Error{Cause: loading.ErrNoSeed, Shows: loading.Everything})
-		for _, loads := range []bool{false, true} {
-			if loads {
-				time.AfterFunc(30*time.Second, func() { set(nil) })
-			}
-			w := ask("GET /v1/hearsay/watch")
+		for _, c := range []struct {
+			query  string
+			later  error
+			begins bool
+		}{
+			{"prefix=", busy, false},
+			{"prefix=", cutOff, true},
+			{"key=k", cutOff, true},
+			{"prefix=none", cutOff, false},
+			{"key=none", cutOff, false},
+			{"prefix=", nil, true},
+			{"prefix=none", nil, true},
+		} {
+			set(busy)
+			time.AfterFunc(30*time.Second, func() { set(c.later) })
+			w := ask("GET /v1/hearsay/watch?" + c.query)
 			problem, body := w.Header().Get(api.ProblemHeader), w.Body.String()
-			if w.Code != http.StatusOK || !strings.Contains(problem, "no seed") || strings.Contains(body, `"current"`) != loads {
-				t.Errorf("loads: %v: status %d, problem %q, body %q", loads, w.Code, problem, body)
+			if w.Code != http.StatusOK || !strings.Contains(problem, "no seed") || strings.Contains(body, `"current"`) != c.begins {
+				t.Errorf("%+v: status %d, problem %q, body %q", c, w.Code, problem, body)
 			}
+		}
+	})
+}
+
+func TestAWaitingReadIsAnsweredOnceTheDiskMayBeShown(t *testing.T) {
+	whileLoading(t, func(t *testing.T, set func(error), ask func(string) *httptest.ResponseRecorder) {
+		set(loading.Error{Cause: loading.ErrNoSeed})
+		time.AfterFunc(time.Second, func() { set(loading.Error{Cause: loading.ErrNoSeed, Shows: loading.Facts}) })
+		begun := time.Now()
+		if w := ask("GET /v1/kv/k"); w.Code != http.StatusOK || time.Since(begun) > time.Second+reasonEvery {
+			t.Errorf("status %d after %v", w.Code, time.Since(begun))
 		}
 	})
 }
