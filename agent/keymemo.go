@@ -10,9 +10,9 @@ import (
 	"runtime"
 )
 
-// memoFile says which nodes were expelled or left out of a key replacement. It is beside the ring
-// that the agent writes, and is missing until there is such a node.
-const memoFile = "ring.expelled"
+// memoFile says which keys were used or removed, and which nodes were expelled or left out. It is
+// beside the ring that the agent writes, and is missing until the first key replacement.
+const memoFile = "ring.memo"
 
 // remembered returns what remember has got last, or nil.
 func (f *ringFiles) remembered() ([]byte, error) {
@@ -26,8 +26,8 @@ func (f *ringFiles) remembered() ([]byte, error) {
 	return text, err
 }
 
-// remember replaces the memo file. An agent without any directory that it may write to learns the
-// expulsions from the other members at each start.
+// remember replaces the memo file. An agent without any directory that it may write to learns its
+// contents from the other members at each start.
 func (f *ringFiles) remember(text []byte) error {
 	if f.secret == "" {
 		return nil

@@ -32,9 +32,9 @@ type Config struct {
 	// node hears of them. A node that was away while the key was replaced takes the new one only
 	// from a member that it knows.
 	Former []hearsay.Member
-	// Remember makes durable which nodes were expelled or left out, as a text without secrets. It
-	// is called when that changes, and before Save. Nil: a node that starts again has to learn it
-	// from the other members.
+	// Remember makes durable which keys were used or removed, and which nodes were expelled or left
+	// out, as a text without secrets. It is called when that changes, and before Save. Nil: a node
+	// that starts again has to learn it from the other members.
 	Remember func([]byte) error
 	// Remembered is the last text that Remember got in an earlier run; nil if there is none.
 	Remembered []byte
@@ -79,7 +79,7 @@ func Start(ctx context.Context, node *hearsay.Node, cfg Config) (*Keyring, error
 			return nil, fmt.Errorf("rotation: %w", err)
 		}
 	}
-	k.remembered, k.shared = k.machine.memo(), encodeJSON(k.machine.exclusions)
+	k.remembered, k.shared = k.machine.memo(k.machine.plan, time.Now()), encodeJSON(k.machine.exclusions)
 	if former := decodeAccount(node.MetaOf(node.Self().ID)[MetaKey]); former != nil {
 		k.machine.resume(former)
 	}
@@ -184,7 +184,7 @@ func (k *Keyring) catchUp() {
 // commit saves a ring, uses it, and publishes that.
 func (k *Keyring) commit(ring *seal.Ring, p plan) error {
 	k.machine.outdate(ring, k.node.Members())
-	if err := k.remember(); err != nil {
+	if err := k.remember(p); err != nil {
 		return err
 	}
 	if !ring.Equal(k.machine.ring) {
@@ -200,7 +200,7 @@ func (k *Keyring) commit(ring *seal.Ring, p plan) error {
 	}
 	k.machine.adopt(ring, p)
 	k.machine.tidy(k.node.Members(), time.Now())
-	if err := k.remember(); err != nil {
+	if err := k.remember(k.machine.plan); err != nil {
 		return err
 	}
 	k.problem, k.shared = "", encodeJSON(k.machine.exclusions)
@@ -232,7 +232,7 @@ func (k *Keyring) Look() {
 	k.catchUp()
 	k.retire()
 	k.followFile()
-	if err := k.remember(); err != nil {
+	if err := k.remember(k.machine.plan); err != nil {
 		k.fail(err)
 	}
 	k.warnStranded()

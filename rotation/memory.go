@@ -15,16 +15,16 @@ type memo struct {
 	Cluster string `json:"cluster"`
 	exclusions
 	Outdated nodeSet `json:"outdated,omitempty"`
-	// Stages is the plan while there are bans. It says who may lift them, and tells a banned node that
-	// returns which of its keys are gone.
+	// Stages is the plan, so that an older file of the operator undoes no step after a crash. It also
+	// says who may lift bans, and tells a banned node that returns which of its keys are gone.
 	Stages plan `json:"stages,omitempty"`
 }
 
-// memo returns what the member must not forget.
-func (m *machine) memo() []byte {
-	kept := memo{Cluster: m.ring.Cluster().String(), exclusions: m.exclusions, Outdated: m.outdated}
-	if len(m.Bans) > 0 {
-		kept.Stages = m.plan
+// memo returns what the member must not forget once it follows a plan.
+func (m *machine) memo(p plan, now time.Time) []byte {
+	kept := memo{Cluster: m.ring.Cluster().String(), exclusions: m.exclusions, Outdated: m.outdated, Stages: p}
+	if len(m.Bans) == 0 {
+		kept.Stages = p.recent(now)
 	}
 	return encodeJSON(kept)
 }
@@ -33,7 +33,7 @@ func (m *machine) memo() []byte {
 func (m *machine) recall(text []byte) error {
 	var kept memo
 	if err := json.Unmarshal(text, &kept); err != nil {
-		return fmt.Errorf("read the remembered expulsions: %w", err)
+		return fmt.Errorf("read the remembered key steps and expulsions: %w", err)
 	}
 	if kept.Cluster == m.ring.Cluster().String() {
 		m.restore(&kept.exclusions)
@@ -55,9 +55,9 @@ func (m *machine) restore(e *exclusions) {
 	}
 }
 
-// remember saves the exclusions if they have changed.
-func (k *Keyring) remember() error {
-	text := k.machine.memo()
+// remember saves the exclusions and a plan if they have changed.
+func (k *Keyring) remember(p plan) error {
+	text := k.machine.memo(p, time.Now())
 	if k.cfg.Remember == nil || bytes.Equal(text, k.remembered) {
 		return nil
 	}

@@ -98,3 +98,43 @@ func TestAnInstallGoesOnWithTheKeyOfAFile(t *testing.T) {
 		}
 	})
 }
+
+// A node crashes as soon as it has saved a step, so that its metadata is lost. It starts with an older
+// file of the operator, and has no member that could tell it the plan.
+func TestAnOlderFileUndoesNoStepAfterACrash(t *testing.T) {
+	for name, removes := range map[string]bool{"use": false, "remove": true} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				c := newCluster(t, 1)
+				n := c.nodes[0]
+				first := n.Ring()
+				var memo []byte // what was on disk when the last ring was saved
+				n.Keyring.mu.Lock()
+				n.cfg.Save = func(ring *seal.Ring) error {
+					memo = n.memo
+					return n.save(ring)
+				}
+				n.Keyring.mu.Unlock()
+				step, err := n.Install(t.Context(), seal.KeyID{}, nil)
+				if err == nil {
+					_, err = n.Use(t.Context(), step.Key, nil)
+				}
+				if err == nil && removes {
+					_, err = n.Remove(t.Context(), first.Primary(), nil)
+				}
+				if err != nil {
+					t.Fatal(err)
+				}
+				want := n.Ring().KeyIDs()
+				c.crash(0)
+				synctest.Wait()
+				n.memo, n.file = memo, first
+				c.start(0)
+				time.Sleep(time.Minute)
+				if !c.all(want...)() {
+					t.Errorf("keys %v, want %v", n.Ring().KeyIDs(), want)
+				}
+			})
+		})
+	}
+}

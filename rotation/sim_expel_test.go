@@ -145,7 +145,7 @@ func TestNoOrderOfStepsGivesAnExpelledNodeTheKey(t *testing.T) {
 				p.lab.Advance(time.Duration(p.drawn.IntN(2000)) * time.Millisecond)
 				for i, h := range p.hosts[:honest] {
 					if _, has := h.ring.Secret(old); !has && (share(h.ring, p.hosts[outlaw].ring) || share(h.ring, p.hosts[twin].ring) || !h.expelled(p.hosts[outlaw].self)) {
-						t.Fatalf("host %d has removed the old key, and the intruder is not out: %s", i, h.memo())
+						t.Fatalf("host %d has removed the old key, and the intruder is not out: %s", i, h.kept)
 					}
 				}
 			}
@@ -158,12 +158,12 @@ func TestNoOrderOfStepsGivesAnExpelledNodeTheKey(t *testing.T) {
 			}
 			for round := 0; !p.expel(round%honest) || slices.ContainsFunc(p.hosts[:honest], func(h *host) bool { return h.pending() }); round++ {
 				if p.lab.Advance(2 * time.Second); round == 300 {
-					t.Fatalf("the expulsion does not finish: %s", p.hosts[0].memo())
+					t.Fatalf("the expulsion does not finish: %s", p.hosts[0].kept)
 				}
 			}
 			for i, h := range p.hosts[:honest] {
 				if h.ring.Primary() != p.hosts[0].ring.Primary() || share(h.ring, p.hosts[outlaw].ring) || !h.expelled(p.hosts[outlaw].self) {
-					t.Errorf("host %d ends with the keys %v: %s", i, h.ring.KeyIDs(), h.memo())
+					t.Errorf("host %d ends with the keys %v: %s", i, h.ring.KeyIDs(), h.kept)
 				}
 			}
 		})

@@ -104,7 +104,7 @@ func (p *play) commit(h *host, ring *seal.Ring, steps plan) {
 	h.outdate(ring, h.node.Members())
 	h.adopt(ring, steps)
 	h.tidy(h.node.Members(), p.now())
-	h.disk, h.plan, h.kept = ring, h.machine.plan, h.memo()
+	h.disk, h.plan, h.kept = ring, h.machine.plan, h.memo(h.machine.plan, p.now())
 	if text := h.account("", p.now()); !h.forges && !bytes.Equal(text, h.said) {
 		p.publish(h, text)
 	}
