@@ -50,9 +50,13 @@ func TestAnIndexGrowsWheneverItsAnswerChanges(t *testing.T) {
 		func() (_, _, _ string) {
 			return "PUT", "agent/service/register", fmt.Sprintf(`{%s,"Check":{"TTL":"1h","Notes":"%s"}}`, service("Name"), n())
 		},
-		func() (_, _, _ string) { return "PUT", "agent/service/register?replace-existing-checks", "{" + service("Name") + "}" },
+		func() (_, _, _ string) {
+			return "PUT", "agent/service/register?replace-existing-checks", "{" + service("Name") + "}"
+		},
 		func() (_, _, _ string) { return "PUT", "agent/service/deregister/s" + n(), "" },
-		func() (_, _, _ string) { return "PUT", "agent/check/register", `{"Name":"disk","TTL":"1h","Notes":"` + n() + `"}` },
+		func() (_, _, _ string) {
+			return "PUT", "agent/check/register", `{"Name":"disk","TTL":"1h","Notes":"` + n() + `"}`
+		},
 		func() (_, _, _ string) { return "PUT", "agent/check/deregister/disk", "" },
 		func() (_, _, _ string) {
 			return "PUT", "agent/check/" + pick("pass/", "pass/", "warn/", "fail/") + pick("disk", "service:s0", "service:s1") + "?note=" + n(), ""

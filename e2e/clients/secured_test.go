@@ -102,13 +102,9 @@ func TestProgramsWorkOverTLSWithAReadOnlyToken(t *testing.T) {
 	}
 }
 
-// The commands of the program consul manage policies and tokens over TLS. The test needs that program
-// on the path.
+// The commands of the program consul manage policies and tokens over TLS.
 func TestConsulsCommandsManageTokensOverTLS(t *testing.T) {
-	program, err := exec.LookPath("consul")
-	if err != nil {
-		t.Skip(err)
-	}
+	program := realConsul(t)
 	s := startSecured(t)
 	run := func(token, want string, args ...string) string {
 		t.Helper()
