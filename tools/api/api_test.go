@@ -79,7 +79,7 @@ func TestProgramsOfEveryReleaseCompile(t *testing.T) {
 // compare calls breaks for each incompatible change between two versions of the packages.
 func compare(t *testing.T, released, present map[string]*types.Package, breaks func(path, message string)) {
 	t.Helper()
-	shown := shownTypes(released)
+	shown, moved := shownTypes(released), movedTypes(released, present)
 	compared := 0
 	for path, old := range released {
 		if !promised(path) && shown[path] == nil || old.Name() == "main" {
@@ -92,9 +92,12 @@ func compare(t *testing.T, released, present map[string]*types.Package, breaks f
 			continue
 		}
 		for _, change := range apidiff.Changes(old, now).Changes {
-			if !change.Compatible && (promised(path) || shown[path][subject(change.Message)]) {
+			if !change.Compatible && (promised(path) || shown[path][subject(change.Message)]) && !moved.explain(change.Message) {
 				breaks(path, change.Message)
 			}
+		}
+		for _, message := range moved.changes(old) {
+			breaks(path, message)
 		}
 		for _, message := range fieldsLost(old, now) {
 			breaks(path, message)
