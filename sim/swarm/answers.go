@@ -34,7 +34,7 @@ func (d *discovery) look(slot int, out *services.Output) {
 	d.offers.Settled(slot, a.now(), answers, func(owner int) offers.Standing {
 		m, known := a.LookupID(d.c.ID(owner))
 		return offers.Standing{
-			Version: d.version(slot, owner), Reachable: known && (m.Self || m.Live() && !m.Unreachable),
+			Version: d.version(slot, owner), Known: known, Reachable: known && (m.Self || m.Live() && !m.Unreachable),
 			Doubted: known && (m.Held || m.Unreachable && !m.Abandoned), Namesake: d.isNamesake(owner),
 		}
 	})

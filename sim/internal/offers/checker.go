@@ -34,7 +34,7 @@ type Version struct{ Generation, Version uint64 }
 type Standing struct {
 	Version Version
 	// Reachable: alive, or a suspect that somebody may reach. Doubted: a partition is suspected.
-	Reachable, Doubted bool
+	Known, Reachable, Doubted bool
 	// Namesake: another node has had its name, and may have replaced it while it was not reachable.
 	Namesake bool
 }
@@ -156,7 +156,7 @@ func (c *Checker) Settled(node int, now time.Time, answers []Shown, standing fun
 			continue
 		}
 		st := standing(i)
-		if st.Reachable {
+		if st.Reachable || !st.Known {
 			r.doubted[i] = time.Time{}
 		} else if r.doubted[i].IsZero() {
 			r.doubted[i] = now
