@@ -40,6 +40,7 @@ type Machine struct {
 	members int         // in the last step
 	changed member.Time // when that number last changed
 	company member.Time // when it last rose from 0
+	metAll  bool        // the peers of the last run have all been members in this one
 
 	loaded  []member.NodeID // the loaded members in the last step that had any
 	present bool            // the last step had some
@@ -65,6 +66,7 @@ func (m *Machine) Step(now member.Time, s Sight) Decision {
 		}
 		m.members, m.changed = len(s.Members), now
 	}
+	m.metAll = m.metAll || s.Missing == 0
 	loaded := idsOf(s.Members, func(o Member) bool { return o.Mark == Unmarked })
 	if present := len(loaded) > 0; present != m.present {
 		m.present, m.metAt, m.fetcher = present, now, fetcher{turn: m.fetcher.turn}
@@ -136,7 +138,7 @@ func (m *Machine) expected(s *Sight) error {
 		return ErrLost
 	case s.NoSeed:
 		return ErrNoSeed
-	case s.Missing > 0:
+	case s.Missing > 0 && (!m.metAll || len(s.Members) == 0): // a peer that came and died is not late
 		return ErrPeers
 	}
 	return nil

@@ -117,6 +117,18 @@ func TestWhenANodeIsLoaded(t *testing.T) {
 			}
 			return Sight{Members: with(Starting, Starting, Starting), Fetch: done}
 		}, "0s peers, 2s starting, 2.3s loading, 2.6s first"},
+		"all restart, and one dies again": {func(now, _ time.Duration, _ byte) Sight {
+			if now < 2*s {
+				return Sight{Members: with(Starting, Searching)}
+			}
+			return Sight{Missing: 1, Members: with(Starting), Fetch: done}
+		}, "0s starting, 2.3s loading, 2.4s first"},
+		"all restart, and the node is cut off": {func(now, _ time.Duration, _ byte) Sight {
+			if now < 2*s {
+				return Sight{Members: with(Starting, Searching)}
+			}
+			return Sight{Missing: 2}
+		}, "0s starting, 2s peers, 5s peers+facts, 30s first"},
 		"a first node meets a cluster that knows more": {func(now, _ time.Duration, _ byte) Sight {
 			if now < 9*s {
 				return Sight{}
