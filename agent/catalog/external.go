@@ -17,6 +17,7 @@ type externals struct{ *common }
 func (s *externals) RegisterNode(ctx context.Context, e External) error {
 	s.mu.RLock()
 	writes, err := s.machine.ExternalWrites(&e)
+	before := s.machine.Node(e.Node.Name)
 	s.mu.RUnlock()
 	if err != nil {
 		return err
@@ -28,7 +29,7 @@ func (s *externals) RegisterNode(ctx context.Context, e External) error {
 	s.step(func(m *services.Machine) {
 		m.ReadExternal(e.Node.Name, s.factsOf(e.Node.Name)) // so that this agent answers with it at once
 		if changed > 0 {
-			m.NoteRegistered(&e)
+			m.NoteRegistered(&e, before)
 		}
 	})
 	return nil

@@ -22,10 +22,13 @@ func log(l *slog.Logger, n *services.Note) {
 	case services.MaintenanceEnded:
 		l.Info("maintenance mode is off", "service", n.Service)
 	case services.NodeRegistered:
-		l.Info("external node registered", "node", n.Node, "service", n.Service)
+		l.Info("external node registered", "external", n.Node, "service", n.Service)
 	case services.NodeDeregistered:
-		l.Info("external node deregistered", "node", n.Node, "service", n.Service, "check", n.Check)
+		l.Info("external node deregistered", "external", n.Node, "service", n.Service, "check", n.Check)
 	case services.StatusChanged:
+		if n.Node != "" {
+			l = l.With("external", n.Node)
+		}
 		if n.Status == Passing {
 			l.Info("check is passing", "check", n.Check, "service", n.Service, "status", n.Status, "output", n.Text)
 		} else {
@@ -38,7 +41,7 @@ func log(l *slog.Logger, n *services.Note) {
 	case services.NotRestored:
 		l.Warn("saved service cannot be restored", "service", n.Service, "err", n.Text)
 	case services.Unreadable:
-		l.Warn("cannot read the services of a member", "node", n.Node, "err", n.Text)
+		l.Warn("cannot read the services of a member", "peer", n.Node, "err", n.Text)
 	case services.NotPublished:
 		l.Warn("services are not published", "err", n.Text)
 	case services.Suppressed:

@@ -6,6 +6,7 @@ import (
 
 	"github.com/hearsay-gossip/hearsay"
 	"github.com/hearsay-gossip/hearsay/agent/catalog"
+	"github.com/hearsay-gossip/hearsay/internal/services"
 	"github.com/hearsay-gossip/hearsay/view"
 )
 
@@ -31,20 +32,19 @@ func (f *factReader) wait(ctx context.Context) {
 
 // userFacts returns the facts below a prefix that requests may read and write.
 func userFacts(node Node, prefix string) hearsay.Facts {
-	return view.WithoutKeys(node.Facts(prefix), isExternal)
+	return view.WithoutKeys(node.Facts(prefix), func(key string) bool { return isExternal(node, key) })
 }
 
-// isExternal reports whether a key belongs to the registration of an external node:
-// hearsay/nodes/NODE/node, service or check, with whatever follows a further slash. Such nodes are
-// not in a namespace of internal facts, since agents of the last release look for them there.
-func isExternal(key string) bool {
-	rest, below := strings.CutPrefix(key, catalog.ExternalPrefix+"/")
-	if !below {
+// isExternal reports whether a key is reserved for external nodes: hearsay/nodes/NODE/node, service/ID
+// or check/ID, unless an application has stored something else there. Such nodes are not in a
+// namespace of internal facts, since agents of the last release look for them there.
+func isExternal(node Node, key string) bool {
+	key, below := strings.CutPrefix(key, catalog.ExternalPrefix+"/")
+	if !below || !services.IsExternalKey(key) {
 		return false
 	}
-	_, rest, _ = strings.Cut(rest, "/")
-	kind, _, _ := strings.Cut(rest, "/")
-	return kind == "node" || kind == "service" || kind == "check"
+	f, found := node.Facts(catalog.ExternalPrefix).Get(key)
+	return !found || services.IsExternal(&f)
 }
 
 // userKeys returns how many of all the keys of a node belong to users.
@@ -54,7 +54,7 @@ func userKeys(node Node, all int) int {
 	}
 	facts := node.Facts("")
 	for f := range facts.Snapshot().Below(catalog.ExternalPrefix + "/") {
-		if isExternal(f.Key) {
+		if isExternal(node, f.Key) {
 			all--
 		}
 	}

@@ -102,3 +102,18 @@ func TestKVRequestsReachOnlyTheKeysOfUsers(t *testing.T) {
 		}
 	}
 }
+
+// Before these keys were reserved, an application could store anything under them.
+func TestAnApplicationKeepsItsValueUnderAKeyOfExternalNodes(t *testing.T) {
+	const key = catalog.ExternalPrefix + "/web1/service/port"
+	n, _, addr := agentWith(t, "a", func(*Config, *hearsay.Node) {})
+	_, err := n.Facts("").Put(t.Context(), key, "80")
+	check(t, err)
+	checkRows(t, addr, []row{
+		{"", "GET", "/v1/kv/?keys", "", 200, `=["` + key + `"]`},
+		{"", "PUT", "/v1/kv/" + key, "81", 200, "=true"},
+		{"", "GET", "/v1/kv/" + key + "?raw", "", 200, "=81"},
+		{"", "DELETE", "/v1/kv/" + key, "", 200, "=true"},
+		{"", "PUT", "/v1/kv/" + key, "82", 400, "reserved"},
+	})
+}

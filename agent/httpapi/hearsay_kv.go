@@ -70,7 +70,7 @@ func (h *hearsayKV) importAll(w http.ResponseWriter, r *http.Request) error {
 		return err
 	}
 	h.reader.wait(r.Context()) // needed to skip the keys that already have the imported value
-	in := intake{ctx: r.Context(), caller: callerOf(r), prefix: q.Get("prefix"), facts: userFacts(h.node, q.Get("prefix"))}
+	in := intake{ctx: r.Context(), node: h.node, caller: callerOf(r), prefix: q.Get("prefix"), facts: userFacts(h.node, q.Get("prefix"))}
 	if in.prefix != "" {
 		in.prefix = strings.TrimSuffix(in.prefix, "/") + "/" // as facts has it
 	}
@@ -98,6 +98,7 @@ const (
 // intake is an import under way.
 type intake struct {
 	ctx    context.Context
+	node   Node
 	caller *caller
 	prefix string // what facts puts before each key
 	facts  hearsay.Facts
@@ -168,7 +169,7 @@ func (in *intake) add(e *api.KVEntry) error {
 		terms.TTL = time.Until(e.Expires)
 	}
 	switch {
-	case isExternal(in.prefix + e.Key):
+	case isExternal(in.node, in.prefix+e.Key):
 		in.report.Reserved++
 		return nil
 	case e.Leased:

@@ -112,7 +112,7 @@ func (s *externals) parts(e *External) ([]externalWrite, error) {
 		return nil, invalid("a node needs a name")
 	}
 	h := s.hosts.byKey[externalHostKey(n.Name)]
-	if slices.ContainsFunc(s.hosts.byName[n.Name], func(o *host) bool { return o != h && o.reach != missing }) {
+	if slices.ContainsFunc(s.hosts.byName[n.Name], func(o *host) bool { return o != h && !o.hidden && o.reach != missing }) {
 		return nil, invalid("node %q is a member of the cluster: register its services with its own agent", n.Name)
 	}
 	if n.Address == "" && h == nil {
@@ -161,12 +161,12 @@ func ExternalDeletes(facts iter.Seq[view.Fact], serviceID, checkID string) []str
 	var node, services, checks []string
 	whole := serviceID == "" && checkID == ""
 	for f := range facts {
-		switch kind, id := splitExternal(f.Key); {
-		case kind == "node" && id == "" && whole:
+		switch kind, id := splitExternal(&f); {
+		case kind == "node" && whole:
 			node = append(node, f.Key)
-		case kind == "service" && id != "" && (whole || id == serviceID):
+		case kind == "service" && (whole || id == serviceID):
 			services = append(services, f.Key)
-		case kind == "check" && id != "":
+		case kind == "check":
 			var k externalCheck
 			_ = json.Unmarshal([]byte(f.Value), &k) // after an error, k.ServiceID is empty
 			if whole || serviceID != "" && k.ServiceID == serviceID || serviceID == "" && id == checkID {
@@ -177,13 +177,20 @@ func ExternalDeletes(facts iter.Seq[view.Fact], serviceID, checkID string) []str
 	return slices.Concat(node, services, checks)
 }
 
-// NoteRegistered notes that this agent has written a registration of a node from outside.
-func (s *externals) NoteRegistered(e *External) {
+// NoteRegistered notes that this agent has written a registration of a node from outside. before is
+// the node until then; nil if it is new.
+func (s *externals) NoteRegistered(e *External, before *NodeView) {
 	n := Note{Kind: NodeRegistered, Node: e.Node.Name}
 	if e.Service != nil {
 		n.Service = cmp.Or(e.Service.ID, e.Service.Name)
 	}
 	s.note(n)
+	for _, k := range e.Checks {
+		id := cmp.Or(k.ID, k.Name)
+		if before == nil || !slices.ContainsFunc(before.Checks, func(was *Check) bool { return was.ID == id && was.Status == k.Status }) {
+			s.note(statusNote(n.Node, k.ServiceID, id, k.Status, k.Output))
+		}
+	}
 }
 
 // NoteDeregistered notes that this agent has deleted a node from outside, or a part of it.
@@ -191,12 +198,38 @@ func (s *externals) NoteDeregistered(node, serviceID, checkID string) {
 	s.note(Note{Kind: NodeDeregistered, Node: node, Service: serviceID, Check: checkID})
 }
 
-// splitExternal returns what a key is about: "node", "service" or "check", and its ID.
-func splitExternal(key string) (kind, id string) {
-	_, rest, _ := strings.Cut(key, "/")
+// firstFields returns the fields with which a registration under a key may begin; none if no
+// registration has such a key.
+func firstFields(key string) []string {
+	switch parts := strings.Split(key, "/"); {
+	case len(parts) == 2 && parts[1] == "node":
+		return []string{"id", "address"}
+	case len(parts) == 3 && parts[1] == "service":
+		return []string{"id"}
+	case len(parts) == 3 && parts[1] == "check":
+		return []string{"name", "type", "notes", "status"}
+	}
+	return nil
+}
+
+// splitExternal returns what a fact is about: "node", "service" or "check", and its ID. The kind is empty
+// for other facts, which applications may have put below [ExternalPrefix].
+func splitExternal(f *view.Fact) (kind, id string) {
+	if !IsExternal(f) {
+		return "", ""
+	}
+	_, rest, _ := strings.Cut(f.Key, "/")
 	kind, id, _ = strings.Cut(rest, "/")
 	id, _ = url.PathUnescape(id)
 	return kind, id
+}
+
+// IsExternalKey reports whether a registration may have a key below [ExternalPrefix].
+func IsExternalKey(key string) bool { return firstFields(key) != nil }
+
+// IsExternal reports whether a fact below [ExternalPrefix] is a part of a registration.
+func IsExternal(f *view.Fact) bool {
+	return slices.ContainsFunc(firstFields(f.Key), func(field string) bool { return strings.HasPrefix(f.Value, `{"`+field+`":"`) })
 }
 
 // ExternalOf returns the name of the node that a key is about.
@@ -215,8 +248,8 @@ func externalID(name string) string {
 
 // Externals returns the names of the nodes from outside.
 func (s *externals) Externals() (names []string) {
-	for _, h := range s.hosts.sorted() {
-		if h.node.Member.IsZero() {
+	for _, key := range sortedKeys(s.hosts.byKey) {
+		if h := s.hosts.byKey[key]; h.node.Member.IsZero() {
 			names = append(names, h.node.Name)
 		}
 	}
@@ -261,13 +294,13 @@ func (s *externals) decode(name string, facts iter.Seq[view.Fact]) externalHost 
 	var checks []view.Fact // added last, since their keys sort before those of their services
 	for f := range facts {
 		var err error
-		switch kind, id := splitExternal(f.Key); {
-		case kind == "node" && id == "":
+		switch kind, id := splitExternal(&f); {
+		case kind == "node":
 			var n externalNode
 			if err = json.Unmarshal([]byte(f.Value), &n); err == nil {
 				is.node, is.since = &n, stampOf(f.Time)
 			}
-		case kind == "service" && id != "":
+		case kind == "service":
 			r := new(record)
 			if err = json.Unmarshal([]byte(f.Value), &r.Service); err == nil {
 				err = r.Service.validate()
@@ -276,7 +309,7 @@ func (s *externals) decode(name string, facts iter.Seq[view.Fact]) externalHost 
 				r.Service.Created, r.Service.Changed = stampOf(f.Time), stampOf(f.Time)
 				is.records[id] = r
 			}
-		case kind == "check" && id != "":
+		case kind == "check":
 			checks = append(checks, f)
 		}
 		if err != nil {
@@ -292,7 +325,7 @@ func (s *externals) decode(name string, facts iter.Seq[view.Fact]) externalHost 
 // add adds a check. It ignores checks of unknown services, and those that it does not understand.
 func (is *externalHost) add(f *view.Fact) {
 	var k externalCheck
-	_, id := splitExternal(f.Key)
+	_, id := splitExternal(f)
 	if json.Unmarshal([]byte(f.Value), &k) != nil || !k.Status.Valid() {
 		return
 	}

@@ -19,8 +19,7 @@ type host struct {
 
 	reach reach
 	since time.Time // when it stopped being reachable; zero while it is
-	// hidden is set if the member has left, or is not reachable and another node has taken its name.
-	// No answer shows it.
+	// hidden is set if the member has left, or another node has taken its name. No answer shows it.
 	hidden bool
 	timer  timer // for the end of the doubt, and of leases
 

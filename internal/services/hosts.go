@@ -148,23 +148,38 @@ func (s *hosts) set(key string, n *Node, r reach) *host {
 		return h
 	}
 	s.unlist(h)
+	if h.node != nil && h.node.Name != n.Name {
+		s.settleName(h.node.Name)
+	}
 	h.hidden = r != reachable && (n.State == member.Left || h.hidden && h.node.Created == n.Created)
 	h.node, h.reach = n, r
 	s.list(h)
-	for _, rival := range s.byName[n.Name] {
-		if !rival.hidden && rival.reach != reachable && slices.ContainsFunc(s.byName[n.Name], rival.isReplacedBy) {
-			rival.hidden = true
-			s.touchNode(rival.node)
-			s.renew(rival, true)
-		}
-	}
+	s.settleName(n.Name)
 	s.renew(h, true)
 	return h
 }
 
-// isReplacedBy reports whether another host with the same name has taken the place of one that is not
-// reachable.
+// settleName hides the hosts of a name that another one has replaced. A member stays hidden until it
+// is reachable again, a node from outside only while a member has its name.
+func (s *hosts) settleName(name string) {
+	for _, h := range s.byName[name] {
+		hidden := slices.ContainsFunc(s.byName[name], h.isReplacedBy)
+		if hidden != h.hidden && (hidden || h.node.Member.IsZero()) {
+			h.hidden = hidden
+			s.touchHost(h)
+			s.renew(h, true)
+		}
+	}
+}
+
+// isReplacedBy reports whether another host with the same name has taken the place of h.
 func (h *host) isReplacedBy(other *host) bool {
+	switch {
+	case h.node.Member.IsZero():
+		return other != h && other.reach == reachable
+	case h.reach == reachable:
+		return false
+	}
 	return other.reach == reachable || other.node.Since.After(h.node.Since) && (!other.hidden || other.node.State == member.Left)
 }
 
@@ -213,6 +228,7 @@ func (s *hosts) drop(key string) {
 		s.timers.set(&h.timer, time.Time{})
 		s.unlist(h)
 		delete(s.byKey, key)
+		s.settleName(h.node.Name)
 	}
 }
 

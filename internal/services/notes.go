@@ -26,7 +26,7 @@ const (
 	NodeDeregistered                        // Node, Service, Check: the same
 	NotRestored                             // Service; Text is the cause
 
-	StatusChanged   // Service, Check, Status; Text is the first line of the output
+	StatusChanged   // Service, Check, Status, and Node if that has no agent; Text is the output
 	LastResortBegan // Service, Count instances
 	LastResortEnded // Service
 	Unreadable      // Node; Text is the key and the cause
@@ -75,4 +75,8 @@ func (s *step) note(n Note) {
 func (s *step) noteSuppressed() {
 	s.out.Notes = append(s.out.Notes, Note{Kind: Suppressed, Count: s.notes.suppressed})
 	s.notes.suppressed = 0
+}
+
+func statusNote(node, service, check string, s Status, output string) Note {
+	return Note{Kind: StatusChanged, Node: node, Service: service, Check: check, Status: s, Text: cut(firstLine(output), publishedMax)}
 }

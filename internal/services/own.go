@@ -161,9 +161,7 @@ func (o *own) add(k *ownCheck) {
 	k.timer.fire = func() { o.onTimer(k) }
 	o.results.arm(k)
 	switch k.kind {
-	case KindTTL:
-		k.passed = k.status == Passing // only its application can have said so
-	case KindMaintenance:
+	case KindTTL, KindMaintenance:
 	case KindAlias:
 		k.soon, o.aliases.checks = true, append(o.aliases.checks, k)
 	default:

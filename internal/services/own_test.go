@@ -109,6 +109,9 @@ func TestAResultSurvivesARestartWhileItIsFresh(t *testing.T) {
 		index := a.Index(TopicService("web"))
 		a.crash(c.down)
 		a.want(fmt.Sprint(c.check.Kind(), " ", c.result, " ", c.down), "web", c.want)
+		if last := a.notes[len(a.notes)-1]; "web="+string(last.Status) != c.want {
+			t.Errorf("%+v: the log ends with %+v", c, last)
+		}
 		if a.Index(TopicService("web")) <= index || c.check.TTL == 0 && (len(a.runs) != 1 || !a.runs[0].Soon) {
 			t.Errorf("%+v: index %d after %d, runs %+v", c, a.Index(TopicService("web")), index, a.runs)
 		}

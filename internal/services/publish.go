@@ -2,7 +2,6 @@ package services
 
 import (
 	"fmt"
-	"math"
 	"slices"
 	"strings"
 	"time"
@@ -82,16 +81,26 @@ func (p *publisher) save(e *entry) {
 	p.registry.revision++
 }
 
+// An agent of c49ee70 counts this much more for each record of a bucket, and for each check of one of them,
+// when it restores its services. A registration leaves that room, so that going back loses none.
+const (
+	olderRecordExtra = 27
+	olderCheckExtra  = 19
+)
+
 // fits returns [ErrFull] if a service with checks could not be published, in a bucket of at most the
 // given bytes.
 func (p *publisher) fits(s *Service, checks map[string]*ownCheck, most int) error {
 	self := p.hosts.self
 	records := self.bucket(bucketOf(s.ID)).shown.records
-	size := len(recordOf(s, checks, math.MaxInt64).encode()) + len(stampedStart+"]")
+	size, checksMax := len(recordOf(s, checks, p.indexes.present()).encode())+len(stampedStart+"]"), len(checks)
 	for _, r := range records {
 		if r.Service.ID != s.ID {
-			size += len(p.registry.entries[r.Service.ID].text) + len(",")
+			size, checksMax = size+len(p.registry.entries[r.Service.ID].text)+len(","), max(checksMax, len(r.Checks))
 		}
+	}
+	if most == recordsMax {
+		size += (len(records)+1)*olderRecordExtra + checksMax*olderCheckExtra
 	}
 	if size > most {
 		return fmt.Errorf("%w: the services in the bucket of %q would take %d bytes, at most %d are possible", ErrFull, s.ID, size, most)

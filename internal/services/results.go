@@ -50,7 +50,7 @@ func (r *results) Report(checkID string, s Status, output string) error {
 	if k.kind != KindTTL {
 		return fmt.Errorf("%w: %q is of kind %s", ErrNotTTL, checkID, k.kind)
 	}
-	k.passed = s == Passing || k.passed && s == Warning
+	k.passed = s == Passing
 	r.renew(k)
 	r.take(k, s, output, false)
 	return nil
@@ -83,7 +83,7 @@ func (r *results) take(k *ownCheck, s Status, output string, found bool) {
 	if changed {
 		k.status, k.changed = s, r.indexes.present()
 		r.publisher.save(e)
-		r.note(Note{Kind: StatusChanged, Service: e.service.ID, Check: k.definition.ID, Status: s, Text: cut(firstLine(output), publishedMax)})
+		r.note(statusNote("", e.service.ID, k.definition.ID, s, output))
 	}
 	r.tell(k, changed || lapsed.IsZero() != k.lapsed.IsZero())
 }

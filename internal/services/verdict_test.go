@@ -63,7 +63,8 @@ func TestTheGuardIsALastResortForThoseWhoAsk(t *testing.T) {
 			func(a *agent) { a.observe("web", Passing); a.observe("web", Critical) }, "web=critical",
 		},
 		{"expired", true, "", ttl, expire, "web=passing?"},
-		{"registered as passing, and expired", true, "", Definition{TTL: time.Second, Status: Passing}, func(*agent) {}, "web=passing?"},
+		{"registered as passing, and expired", true, "", Definition{TTL: time.Second, Status: Passing}, func(*agent) {}, "web=critical"},
+		{"warned, then expired", true, "", ttl, func(a *agent) { a.report("web", Passing); a.report("web", Warning); a.r.pass(ttl.TTL) }, "web=critical"},
 		{"reported", true, "", ttl, func(a *agent) { a.report("web", Passing); a.report("web", Critical) }, "web=critical"},
 		{"expired, then reported", true, "", ttl, func(a *agent) { expire(a); a.report("web", Critical) }, "web=critical"},
 		{"in maintenance", true, "", tcp, func(a *agent) {
@@ -147,4 +148,27 @@ func TestANameMeansTheNodeThatHasTakenIt(t *testing.T) {
 	listed("the new one has left")
 	r.change(old, alive)
 	listed("the old one is back", old)
+}
+
+func TestAMemberHidesTheNodeFromOutsideThatHasItsName(t *testing.T) {
+	r := newRig(t, "reader")
+	reader := r.agents[0]
+	reader.do(func(m *Machine) error {
+		m.ReadExternal("db", slices.Values([]view.Fact{
+			{Key: "db/node", Value: `{"address":"10.0.0.9"}`},
+			{Key: "db/service/notes", Value: "an application's own"},
+			{Key: "db/service/pg", Value: `{"id":"pg","name":"pg"}`},
+		}))
+		return nil
+	})
+	db := r.join("db")
+	db.register("pg", ttl)
+	r.pass(time.Second)
+	if reader.want("an agent runs there", "pg", "pg=critical"); len(reader.Nodes()) != 2 || len(reader.Externals()) != 1 || len(reader.notes) != 0 {
+		t.Errorf("the nodes are %+v, the notes %+v", reader.Nodes(), reader.notes)
+	}
+	r.change(db, dead)
+	if reader.want("the agent is dead", "pg", "pg=passing"); len(reader.Nodes()) != 2 {
+		t.Errorf("the nodes are %+v", reader.Nodes())
+	}
 }

@@ -64,7 +64,7 @@ func (a *App) Deregister(id string) { delete(a.services, id) }
 func (a *App) Result(now time.Time, id, status string) {
 	s := a.services[id]
 	s.Status, s.heard, s.mayFail = status, now, time.Time{}
-	s.passed = status == Passing || s.passed && (s.TTL == 0 || status != Critical)
+	s.passed = status == Passing || s.passed && s.TTL == 0
 	a.services[id] = s
 }
 
