@@ -188,7 +188,7 @@ func (c *agentCmd) Run(t *terminal, parsed *kong.Context) error {
 	var running atomic.Pointer[agent.Agent]
 	cfg.OnReload = func() error {
 		if a := running.Load(); a != nil {
-			return reload(t, a, &level)
+			return reload(t, parsed, a, &level, cfg.Logger)
 		}
 		return errors.New("the agent is not running yet")
 	}
@@ -196,7 +196,7 @@ func (c *agentCmd) Run(t *terminal, parsed *kong.Context) error {
 		running.Store(a)
 		hangups := make(chan os.Signal, 1)
 		signal.Notify(hangups, syscall.SIGHUP)
-		go reloadOn(ended, hangups, manager, func() error { return reload(t, a, &level) }, cfg.Logger)
+		go reloadOn(ended, hangups, manager, func() error { return reload(t, parsed, a, &level, cfg.Logger) }, cfg.Logger)
 		self := a.Node().Self()
 		line := fmt.Sprintf("node %s  id %s  gossip %s  http %s  cluster %s",
 			self.Name, self.ID, self.Addr, a.HTTPAddrs(), a.Cluster())
@@ -248,15 +248,19 @@ func reloadOn(ctx context.Context, hangups chan os.Signal, manager *systemd, rel
 	}
 }
 
-// reload reads flags, environment and file once more.
-func reload(t *terminal, a *agent.Agent, level *slog.LevelVar) error {
+// reload reads flags, environment and file once more. It warns of changes that need a restart.
+func reload(t *terminal, started *kong.Context, a *agent.Agent, level *slog.LevelVar, log *slog.Logger) error {
 	var cli commands
 	parser, err := newParser(&cli, t, func(int) {})
 	if err != nil {
 		return err
 	}
-	if _, err := parser.Parse(t.args); err != nil {
+	now, err := parser.Parse(t.args)
+	if err != nil {
 		return err
+	}
+	if names := needRestart(fixedSettings(started), now); len(names) > 0 {
+		log.Warn("some settings were not reloaded", "err", "restart the agent to change "+strings.Join(names, ", "))
 	}
 	c := &cli.Agent
 	return errors.Join(
@@ -264,6 +268,33 @@ func reload(t *terminal, a *agent.Agent, level *slog.LevelVar) error {
 		a.Reload(agent.Reload{Seeds: list(c.Join), TokenFile: c.TokenFile, ACLDefaultTokenFile: c.ACLDefaultTokenFile}),
 	)
 }
+
+// fixedSettings returns the values of the settings that a reload does not apply, by name.
+func fixedSettings(started *kong.Context) map[string]string {
+	fixed := make(map[string]string)
+	for _, f := range started.Flags() {
+		fixed[f.Name] = settingOf(f)
+	}
+	delete(fixed, "log-level")
+	delete(fixed, "join")
+	delete(fixed, "token-file")
+	if fixed["acl"] != string(agent.ACLOff) {
+		delete(fixed, "acl-default-token-file")
+	}
+	return fixed
+}
+
+// needRestart returns the names of the fixed settings that have another value now.
+func needRestart(fixed map[string]string, now *kong.Context) (names []string) {
+	for _, f := range now.Flags() {
+		if was, is := fixed[f.Name]; is && was != settingOf(f) {
+			names = append(names, f.Name)
+		}
+	}
+	return names
+}
+
+func settingOf(f *kong.Flag) string { return fmt.Sprint(f.Target.Interface()) }
 
 // logger returns the logger on standard error.
 func (c *agentCmd) logger(t *terminal, level *slog.LevelVar) *slog.Logger {
