@@ -204,8 +204,11 @@ func revoke(t *terminal, c *connection, remove func(context.Context, *client.Cli
 		return nil //nolint:nilerr // the deletion has succeeded
 	}
 	confirmed := 0
+	var stopped []string
 	for _, m := range members {
 		switch {
+		case m.Mode == tokens.Unknown:
+			stopped = append(stopped, m.Member)
 		case m.Mode != tokens.Enforce:
 			t.warn(fmt.Sprintf("%s does not enforce rules (%s)", m.Member, m.Mode))
 		case !m.Revoked:
@@ -214,6 +217,9 @@ func revoke(t *terminal, c *connection, remove func(context.Context, *client.Cli
 		if m.Revoked {
 			confirmed++
 		}
+	}
+	if len(stopped) > 0 {
+		t.warn(fmt.Sprintf("stopped agents have not confirmed it: %s; see hearsay acl status --revoked %s", tokens.ListOf(stopped), id))
 	}
 	_, err = fmt.Fprintf(t.stdout, "deleted at %d of %s\n", confirmed, counted(len(members), "agent"))
 	return err

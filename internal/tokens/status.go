@@ -19,16 +19,18 @@ const (
 	// ModeKey is where an agent publishes its mode, in its metadata. It is not saved, so it is gone
 	// when the agent goes back to a release without tokens.
 	ModeKey = catalog.Prefix + "acl"
+	// Unknown stands for the mode of a member that has left, since its metadata is gone.
+	Unknown = "unknown"
 	// statusTopic is the topic of the query behind [Store.Status]. Its payload is an ID, or empty.
 	statusTopic = "hearsay/acl"
 	// patience is how long Status waits for answers. Members behind a partition never answer.
 	patience = 2 * time.Second
 )
 
-// modeOf returns the mode of a member; empty if it is no agent, or has left.
+// modeOf returns the mode of a member; empty if it is no agent.
 func modeOf(node *hearsay.Node, m *hearsay.Member) string {
 	if m.State == member.Left {
-		return ""
+		return Unknown
 	}
 	meta := node.LastMetaOf(m.ID)
 	if mode, is := meta[ModeKey]; is {
@@ -40,8 +42,8 @@ func modeOf(node *hearsay.Node, m *hearsay.Member) string {
 	return ""
 }
 
-// agents returns the members that are agents, with their modes. It leaves out dead ones whose name
-// a live member has taken over.
+// agents returns the members that are agents or have left, with their modes. It leaves out those
+// whose name a live member has taken over.
 func agents(node *hearsay.Node) (all []api.ACLMember) {
 	for _, m := range node.Members() {
 		holder, _ := node.Lookup(m.Name)
@@ -85,9 +87,13 @@ func (s *Store) answer(_ context.Context, q hearsay.Question) ([]byte, error) {
 }
 
 // Status returns the mode of each agent, and whether it has the same records as this one. With the
-// ID of a token or a policy it also says whether each has its revocation.
+// ID of a token or a policy it also says whether each has its revocation, and includes the members
+// that have left: they may start again without it.
 func (s *Store) Status(ctx context.Context, revoked string) ([]api.ACLMember, error) {
 	all, own := agents(s.cfg.Node), s.report(revoked)
+	if revoked == "" {
+		all = slices.DeleteFunc(all, func(a api.ACLMember) bool { return a.Mode == Unknown })
+	}
 	awaited := make(map[string]*api.ACLMember)
 	for i := range all {
 		if a := &all[i]; a.Mode == Log || a.Mode == Enforce {

@@ -70,7 +70,7 @@ func (s *Store) putPolicy(ctx context.Context, p *acl.Policy, prepare func(*acl.
 // CreateToken stores a new token, and fills in its indexes. A further error is [ErrOldAgents].
 func (s *Store) CreateToken(ctx context.Context, t *acl.Token) (Receipt, error) {
 	if old := oldAgents(s.cfg.Node); len(old) > 0 {
-		return Receipt{}, fmt.Errorf("%w, since they would ignore it: upgrade %s, or use hearsay force-leave if they are gone", ErrOldAgents, listOf(old))
+		return Receipt{}, fmt.Errorf("%w, since they would ignore it: upgrade %s, or use hearsay force-leave if they are gone", ErrOldAgents, ListOf(old))
 	}
 	return s.putToken(ctx, t, func(d *acl.Directory, now time.Time) error {
 		if _, found := d.Token(t.Accessor, now); found {
@@ -188,8 +188,8 @@ func (s *Store) write(ctx context.Context, key string, do func() (hearsay.Dot, e
 // saveWait bounds the wait for a disk that hangs.
 const saveWait = 10 * time.Second
 
-// listOf names a few members for an error.
-func listOf(names []string) string {
+// ListOf names a few members for an error or a warning.
+func ListOf(names []string) string {
 	const most = 8
 	if len(names) > most {
 		return fmt.Sprintf("%s and %d more", strings.Join(names[:most], ", "), len(names)-most)
