@@ -24,6 +24,7 @@ func (s surface) Describe() api.Info {
 	if s.disk.state != nil {
 		info.Problem = cmp.Or(s.disk.state.Problem(), s.disk.facts.Problem(), s.disk.services.Problem())
 	}
+	info.Problem = cmp.Or(info.Problem, s.audit.Problem())
 	return info
 }
 

@@ -8,6 +8,7 @@ import (
 	"log/slog"
 	"os"
 	"sync"
+	"sync/atomic"
 	"time"
 )
 
@@ -37,10 +38,13 @@ type Log struct {
 	path string
 	warn *slog.Logger
 
-	mu      sync.Mutex
-	to      slog.Handler
-	file    *os.File // nil: to is a handler of the caller
-	failing bool
+	mu   sync.Mutex
+	to   slog.Handler
+	file *os.File // nil: to is a handler of the caller
+
+	// These are read without the lock, so that a disk that hangs does not block health checks.
+	failure atomic.Pointer[string] // why the last line was lost
+	lost    atomic.Uint64
 }
 
 // To returns a log that writes to a handler, whatever level that has.
@@ -109,8 +113,32 @@ func (l *Log) Write(e *Entry) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	err := l.to.Handle(context.Background(), r)
-	if err != nil && !l.failing && l.warn != nil && !errors.Is(err, os.ErrClosed) {
-		l.warn.Error("audit log cannot be written: its lines are lost", "err", err)
+	if err != nil {
+		if l.failure.Load() == nil && l.warn != nil && !errors.Is(err, os.ErrClosed) {
+			l.warn.Error("audit log cannot be written: its lines are lost", "err", err)
+		}
+		l.lost.Add(1)
+		l.failure.Store(new("audit log: " + err.Error()))
+		return
 	}
-	l.failing = err != nil
+	l.failure.Store(nil)
+}
+
+// Problem returns why the last line was lost, empty if it was not.
+func (l *Log) Problem() string {
+	if l == nil {
+		return ""
+	}
+	if p := l.failure.Load(); p != nil {
+		return *p
+	}
+	return ""
+}
+
+// Lost returns how many lines could not be written.
+func (l *Log) Lost() uint64 {
+	if l == nil {
+		return 0
+	}
+	return l.lost.Load()
 }
