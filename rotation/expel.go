@@ -67,6 +67,9 @@ type Expulsion struct {
 	Recipients []view.Member
 	// CutOff are the other members. They were left out, or have joined after the start.
 	CutOff []view.Member
+	// Left are the members that have said goodbye, as at a reboot, and lack the key. Nothing waits for
+	// them. One that returns is cut off until [Keyring.Readmit] gives it the key.
+	Left []view.Member
 	// Missing are the recipients for which the expulsion waits. Unless this is a preview, it is
 	// finished if there are none. Until then the expelled nodes can read and write.
 	Missing []Missing
@@ -197,6 +200,7 @@ func (k *Keyring) expulsion(r *roster, missing []Missing) Expulsion {
 			e.CutOff = append(e.CutOff, mem)
 		}
 	}
+	e.Left = slices.DeleteFunc(k.machine.leftWithout(r.key, k.node.Members()), func(mem view.Member) bool { return containsMember(r.targets, mem.ID) })
 	for i := range e.Missing {
 		if miss := &e.Missing[i]; !miss.Member.Live() && miss.Reason != ReasonUnreachable {
 			miss.Reason = ReasonUnreachable + ", and " + miss.Reason

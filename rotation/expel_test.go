@@ -542,3 +542,39 @@ func FuzzAccount(f *testing.F) {
 		}
 	})
 }
+
+func TestMembersThatHaveLeftWithoutTheKeyAreNamed(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newCluster(t, 5)
+		first := c.nodes[0]
+		stop := func(i int) {
+			_, err := c.nodes[i].Leave(t.Context())
+			if err = errors.Join(err, c.nodes[i].Close()); err != nil {
+				t.Fatal(err)
+			}
+			time.Sleep(time.Second)
+		}
+		time.Sleep(time.Second)
+		stop(3)
+		stop(4)
+		if left := namesOf(first.Status().Left); left != "" {
+			t.Errorf("before any replacement, %s lack the key", left)
+		}
+		for _, preview := range []bool{true, false} {
+			if e := first.expel(t, Order{Members: Members{"n4"}, Preview: preview}); namesOf(e.Left) != "n3" {
+				t.Errorf("preview %v: left %q, want n3", preview, namesOf(e.Left))
+			}
+		}
+		stop(2) // it has the new key
+		if left := namesOf(c.nodes[1].Status().Left); left != "n3" {
+			t.Errorf("status: left %q, want n3", left)
+		}
+		c.start(3)
+		if _, err := first.Readmit(t.Context(), "n3"); err != nil {
+			t.Fatal(err)
+		}
+		if left := namesOf(first.Status().Left); left != "" {
+			t.Errorf("after the delivery, %s lack the key", left)
+		}
+	})
+}

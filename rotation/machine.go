@@ -1,6 +1,7 @@
 package rotation
 
 import (
+	"cmp"
 	"maps"
 	"slices"
 	"time"
@@ -206,6 +207,21 @@ func (m *machine) counted(members []view.Member, omit Members) []view.Member {
 		}
 	}
 	return all
+}
+
+// leftWithout returns the members that have left and are not known to have a key, by name. It omits
+// those that are expelled, or whose name a live member has.
+func (m *machine) leftWithout(key seal.KeyID, members []view.Member) (left []view.Member) {
+	for _, mem := range members {
+		if a := m.peers[mem.ID]; mem.State != member.Left || mem.Self || m.expelled(mem.ID) || a != nil && slices.Contains(a.keys, key) {
+			continue
+		}
+		if !slices.ContainsFunc(members, func(other view.Member) bool { return other.Live() && other.Name == mem.Name }) {
+			left = append(left, mem)
+		}
+	}
+	slices.SortStableFunc(left, func(a, b view.Member) int { return cmp.Compare(a.Name, b.Name) })
+	return left
 }
 
 // check returns the members that do not meet a condition, or are not known to. claim returns the

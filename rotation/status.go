@@ -65,6 +65,9 @@ type Status struct {
 	Expelled []view.Member
 	// Expelling is true while this node has a key that one of them may have; see [Keyring.Expel].
 	Expelling bool
+	// Left are the members that have said goodbye and lack the primary key, by name. One that returns
+	// is cut off until [Keyring.Readmit] gives it the key.
+	Left []view.Member
 }
 
 // MemberStatus says which keys a member has.
@@ -102,5 +105,8 @@ func (k *Keyring) Status() Status {
 	}
 	slices.SortStableFunc(s.Expelled, func(a, b view.Member) int { return strings.Compare(a.Name, b.Name) })
 	s.Expelling = k.machine.pending()
+	s.Left = slices.DeleteFunc(k.machine.leftWithout(k.machine.ring.Primary(), members), func(m view.Member) bool {
+		return k.machine.peers[m.ID] == nil && !k.machine.shutOut(m.ID) // its keys are unknown
+	})
 	return s
 }

@@ -57,7 +57,7 @@ func (h *hearsayKeys) status(w http.ResponseWriter, _ *http.Request) error {
 	}
 	status := h.keys.Status()
 	out := api.RingStatus{Keys: ringKeysOf(status.Keys), Members: make([]api.RingMember, len(status.Members)), Problem: status.Problem}
-	out.Expelled, out.Expelling = ringNodesOf(status.Expelled), status.Expelling
+	out.Expelled, out.Expelling, out.Left = ringNodesOf(status.Expelled), status.Expelling, ringNodesOf(status.Left)
 	if status.Lacks != (rotation.KeyID{}) {
 		out.Lacks = status.Lacks.String()
 	}

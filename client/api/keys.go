@@ -47,6 +47,8 @@ type RingStatus struct {
 	Expelled []RingNode `json:"expelled,omitempty"`
 	// Expelling is true while this agent has a key that one of them may have.
 	Expelling bool `json:"expelling,omitempty"`
+	// Left are the members that have said goodbye and lack the primary key. They need it when they return.
+	Left []RingNode `json:"left,omitempty"`
 }
 
 // RingMember is a member with its keys, the sealing key first. It has none if it takes no part in
@@ -100,6 +102,8 @@ type Expulsion struct {
 	Recipients []RingNode `json:"recipients"`
 	// CutOff are members that do not get the key: they were left out, or have joined after the start.
 	CutOff []RingNode `json:"cut_off"`
+	// Left are members that have said goodbye, and do not get the key either. They need it when they return.
+	Left []RingNode `json:"left,omitempty"`
 	// Missing are the recipients that hold the expulsion up.
 	Missing []RingMissing `json:"missing"`
 	// Facts and ExternalNodes are what the expelled nodes wrote last: at most 10,000 of each. More

@@ -94,6 +94,11 @@ func printRecipients(w io.Writer, e *api.Expulsion) error {
 	)
 }
 
+// printLeft prints the members that have left without the key. No step waits for them.
+func printLeft(w io.Writer, nodes []api.RingNode) error {
+	return printNodes(w, "stopped, and cut off without the new key; when one is back, run hearsay keys install --to NODE:", nodes)
+}
+
 func printNodes(w io.Writer, title string, nodes []api.RingNode) error {
 	var rows [][]string
 	for _, n := range nodes {
@@ -136,6 +141,7 @@ func (c *expelCmd) printResult(w io.Writer, e *api.Expulsion, shown []api.RingNo
 	names := escape(strings.Join(nodeNames(e.Expelled), ", "))
 	err := errors.Join(
 		printNodes(w, "cut off, since they have joined meanwhile:", late),
+		printLeft(w, e.Left),
 		printSection(w, "facts that "+names+" wrote last:", facts),
 		printSection(w, "external nodes that "+names+" wrote last:", externals),
 	)

@@ -186,6 +186,11 @@ func (c *keysForm) report(t *terminal, step *api.RingStep, err error, done, agai
 			next = "next: " + again
 		}
 	}
+	if s, known := c.status(t, nil); known {
+		if err := printLeft(t.stdout, s.Left); err != nil {
+			return err
+		}
+	}
 	if next != "" {
 		fmt.Fprintln(t.stdout, next)
 	}
@@ -216,7 +221,7 @@ func (c *keysStatusCmd) Run(t *terminal) error {
 		}
 		rows = append(rows, row)
 	}
-	if err := errors.Join(table(t.stdout, rows), printNodes(t.stdout, "expelled:", status.Expelled)); err != nil {
+	if err := errors.Join(table(t.stdout, rows), printNodes(t.stdout, "expelled:", status.Expelled), printLeft(t.stdout, status.Left)); err != nil {
 		return err
 	}
 	_, err = fmt.Fprintln(t.stdout, escape(nextKeyStep(&status)))
