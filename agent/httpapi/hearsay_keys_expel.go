@@ -11,6 +11,7 @@ import (
 	"github.com/hearsay-gossip/hearsay"
 	"github.com/hearsay-gossip/hearsay/agent/catalog"
 	"github.com/hearsay-gossip/hearsay/client/api"
+	"github.com/hearsay-gossip/hearsay/internal/acl"
 	"github.com/hearsay-gossip/hearsay/member"
 	"github.com/hearsay-gossip/hearsay/rotation"
 	"github.com/hearsay-gossip/hearsay/view"
@@ -62,7 +63,7 @@ func (h *hearsayKeys) expel(w http.ResponseWriter, r *http.Request) error {
 	if e.Key != (rotation.KeyID{}) {
 		out.Key = e.Key.String()
 	}
-	h.listWritten(&out, e.Expelled)
+	h.listWritten(callerOf(r), &out, e.Expelled)
 	return ok(w, out)
 }
 
@@ -82,8 +83,8 @@ func (h *hearsayKeys) orderOf(req *api.ExpelRequest) (order rotation.Order, err 
 	return order, err
 }
 
-// listWritten adds what some nodes wrote last to an answer.
-func (h *hearsayKeys) listWritten(out *api.Expulsion, writers []hearsay.Member) {
+// listWritten adds what some nodes wrote last to an answer, and counts what the caller may not read.
+func (h *hearsayKeys) listWritten(c *caller, out *api.Expulsion, writers []hearsay.Member) {
 	out.Facts, out.ExternalNodes = []api.WrittenFact{}, []string{}
 	wrote := func(id member.NodeID) bool {
 		return slices.ContainsFunc(writers, func(m hearsay.Member) bool { return m.ID == id })
@@ -91,16 +92,23 @@ func (h *hearsayKeys) listWritten(out *api.Expulsion, writers []hearsay.Member) 
 	var last view.Written
 	for f := range view.WrittenBy(h.node.Facts(""), wrote) {
 		rest, external := strings.CutPrefix(f.Key, catalog.ExternalPrefix+"/")
-		if external = external && f.Namespace == ""; external {
+		read := acl.Access{Resource: acl.Key, Level: acl.Read, Name: f.Key}
+		switch external = external && f.Namespace == ""; {
+		case external:
 			rest, _, _ = strings.Cut(rest, "/")
 			f.Key = catalog.ExternalPrefix + "/" + rest // its services and checks count as one
-		}
-		switch {
-		case f.Key == last.Key && f.Namespace == last.Namespace:
-		case external && len(out.ExternalNodes) < writtenMax:
 			if name, err := url.PathUnescape(rest); err == nil {
 				rest = name
 			}
+			read.Resource, read.Name = acl.Node, rest
+		case f.Namespace != "":
+			read.Resource, read.Name = acl.ACL, ""
+		}
+		switch {
+		case f.Key == last.Key && f.Namespace == last.Namespace:
+		case !c.has(read) && c.standing.Load().refusal(read) != nil: // not c.sees: the audit log is about the expulsion
+			out.Hidden++
+		case external && len(out.ExternalNodes) < writtenMax:
 			out.ExternalNodes = append(out.ExternalNodes, rest)
 		case !external && len(out.Facts) < writtenMax:
 			out.Facts = append(out.Facts, api.WrittenFact{Namespace: f.Namespace, Key: f.Key, Time: f.Time.UTC(), Deleted: f.Deleted})

@@ -111,6 +111,8 @@ type Expulsion struct {
 	Facts         []WrittenFact `json:"facts"`
 	ExternalNodes []string      `json:"external_nodes"`
 	More          int           `json:"more,omitempty"`
+	// Hidden is the number of facts and external nodes that the token may not read. They are not listed.
+	Hidden int `json:"hidden,omitempty"`
 }
 
 // WrittenFact is a shared fact whose last write is by an expelled node.

@@ -148,8 +148,11 @@ func (c *expelCmd) printResult(w io.Writer, e *api.Expulsion, shown []api.RingNo
 	switch {
 	case e.More > 0:
 		fmt.Fprintf(w, "and %d more\n", e.More)
-	case len(facts)+len(externals) == 0:
+	case len(facts)+len(externals)+e.Hidden == 0:
 		fmt.Fprintf(w, "no fact or external node was written last by %s\n", names)
+	}
+	if e.Hidden > 0 {
+		fmt.Fprintf(w, "not shown: %s by %s that this token may not read\n", counted(e.Hidden, "write"), names)
 	}
 	err = errors.Join(err, printSection(w, "not ready:", missing))
 	switch {
