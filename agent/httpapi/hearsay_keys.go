@@ -142,6 +142,7 @@ func (h *hearsayKeys) readmit(w http.ResponseWriter, r *http.Request) error {
 	if err := decode(r, &req); err != nil {
 		return err
 	}
+	h.noteNodes(r, false, req.Member)
 	step, err := h.keys.Readmit(r.Context(), req.Member)
 	return answerStep(w, &step, err)
 }

@@ -1,6 +1,7 @@
 package httpapi
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"net/http"
@@ -46,6 +47,7 @@ func (h *hearsayKeys) expel(w http.ResponseWriter, r *http.Request) error {
 	if err := decode(r, &req); err != nil {
 		return err
 	}
+	h.noteNodes(r, req.DryRun, req.Members...)
 	order, err := h.orderOf(&req)
 	if err != nil {
 		return err
@@ -128,11 +130,34 @@ func (h *hearsayKeys) pardon(w http.ResponseWriter, r *http.Request) error {
 	if err := decode(r, &req); err != nil {
 		return err
 	}
+	h.noteNodes(r, false, req.Member)
 	m, err := keys.Pardon(req.Member)
 	if err != nil {
 		return keyRefusal(err)
 	}
 	return ok(w, ringNodesOf([]hearsay.Member{m})[0])
+}
+
+// noteNodes tells the audit log which nodes a request is about, by name where an ID is known.
+func (h *hearsayKeys) noteNodes(r *http.Request, dryRun bool, namesOrIDs ...string) {
+	const most = 128 // as many as can be expelled
+	c := callerOf(r)
+	if c == nil || len(namesOrIDs) == 0 {
+		return
+	}
+	known := slices.Concat(h.node.Members(), h.keys.Status().Expelled)
+	var objects []string
+	for _, name := range namesOrIDs[:min(len(namesOrIDs), most)] {
+		if i := slices.IndexFunc(known, func(m hearsay.Member) bool { return m.ID.String() == name }); i >= 0 {
+			name = cmp.Or(known[i].Name, name)
+		}
+		objects = append(objects, acl.Access{Resource: acl.Node, Name: name}.Object())
+	}
+	object := strings.Join(objects, ", ")
+	if dryRun {
+		object += " (dry run)"
+	}
+	c.object.Store(&object)
 }
 
 func ringNodesOf(members []hearsay.Member) []api.RingNode {

@@ -90,3 +90,24 @@ func TestAnExpulsionListsOnlyWhatTheTokenMayRead(t *testing.T) {
 		}
 	}
 }
+
+func TestTheAuditLogNamesTheNodeOfAnExpulsion(t *testing.T) {
+	for _, mode := range []string{tokens.Enforce, tokens.Log} {
+		a := expellingAgent(t, mode)
+		a.must("PUT", "/v1/kv/hidden", "1")
+		h, id := a.holderOf(`keyring = "write"`), a.node.Self().ID.String()
+		a.audit.take()
+		for _, tt := range []struct{ path, body, want string }{
+			{"expel", `{"members": ["a"], "dry_run": true}`, `[node "a" (dry run)] allowed 200`},
+			{"expel", `{"members": ["` + id + `", "b\n"]}`, `[node "a", node "b\n"] allowed 200`},
+			{"pardon", `{"member": "a"}`, `[node "a"] allowed 200`},
+			{"readmit", `{"member": "` + id + `"}`, `[node "a"] failed 404`},
+		} {
+			path := "/v1/hearsay/keys/" + tt.path
+			a.do(h.secret, "POST", path, tt.body)
+			if got, want := a.audited(h), "H POST "+path+" "+tt.want+"\n"; got != want {
+				t.Errorf("%s, %s: %q, want %q", mode, tt.body, got, want)
+			}
+		}
+	}
+}
