@@ -178,13 +178,18 @@ func (m *machine) tidy(members []view.Member, now time.Time) {
 	})
 }
 
+// copyRing is the way that is left when a node takes no key. A running agent would wait for the
+// members that it remembers before it used the key of the file, and at a start the ring in the data
+// directory wins.
+const copyRing = "stop the receiver, delete any ring.key in its data directory, copy ring.key to it from a member, and start it again"
+
 // Why a member refuses a key. The operator at the sender reads them.
 var (
-	errUnproven = errors.New("this node has other members, and none of the keys that the sender has")
+	errUnproven = errors.New("the receiver shares no key with the sender, and still lists other members as alive or suspect: " + copyRing)
 	errRemoved  = errors.New("the key was removed from this cluster")
-	errStranger = errors.New("this node does not remember the sender as a member: try from another member, or copy ring.key to this node")
-	errShutOut  = errors.New("this node has left the sender out of a key replacement: try from another member, or copy ring.key to this node")
-	errPending  = errors.New("a member is being expelled: this node takes no other key until that is finished")
+	errStranger = errors.New("the receiver does not remember the sender as a member: try from another member; or " + copyRing)
+	errShutOut  = errors.New("the receiver has left the sender out of a key replacement: try from another member; or " + copyRing)
+	errPending  = errors.New("a member is being expelled: the receiver takes no other key until that is finished")
 )
 
 // refuses returns why this member does not take a key from a node, or nil. proven says whether the
