@@ -85,7 +85,8 @@ type ACLMember struct {
 	Member string `json:"member"`
 	ID     string `json:"id"`
 	State  string `json:"state"`
-	// Mode is "enforce", "log", "off" or [ACLUnsupported].
+	// Mode is "enforce", "log", "off" or [ACLUnsupported]. It is "unknown" for a member that has
+	// left; those are listed only if the request names a revocation.
 	Mode string `json:"mode"`
 	// Rules compares its policies and tokens with those of the agent that was asked. It is empty if
 	// the member does not use them.

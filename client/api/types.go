@@ -66,7 +66,7 @@ type Info struct {
 	Ready             bool         `json:"ready"`
 	NotReady          string       `json:"not_ready,omitempty"` // why it is not ready
 	Durable           bool         `json:"durable"`             // state is kept in a data directory
-	Problem           string       `json:"problem,omitempty"`   // why the state was last not saved
+	Problem           string       `json:"problem,omitempty"`   // why the state or the audit log was last not saved
 	Twin              string       `json:"twin,omitempty"`      // address of another process that runs with the key of this node
 	Build             Build        `json:"build"`
 	Demo              bool         `json:"demo,omitempty"` // the agent belongs to hearsay demo, whose page has buttons
