@@ -220,7 +220,7 @@ func (a *Agent) serve(at listeners, token string) error {
 	}
 	source.Replaced = func() int { return len(httpapi.Replaced(a.node.Members())) }
 	source.Refused = func() map[string]uint64 { return a.http.Refused() }
-	source.Certificates = a.certs.expiries
+	source.Certificates, source.AuditLost = a.certs.expiries, a.audit.Lost
 	source.HeldInstances, source.Checks = a.catalog.Held, a.catalog.Statuses
 	if a.dns != nil {
 		source.DNS = a.dns.Counts

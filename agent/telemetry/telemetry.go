@@ -47,6 +47,8 @@ type Source struct {
 	// Keys returns how many ring keys the node accepts, and for how long it has sealed with
 	// the present one; nil where traffic is plaintext.
 	Keys func() (accepted int, age time.Duration)
+	// AuditLost returns how many lines of the audit log could not be written. It may be nil.
+	AuditLost func() uint64
 	// Certificates returns the certificate that expires first in each file for TLS. It may be nil.
 	Certificates func() []Certificate
 	Version      string
@@ -181,6 +183,7 @@ var (
 
 	stateSaves    = desc("state_saves_total", "Times that the state was saved to the data directory.")
 	stateFailures = desc("state_save_failures_total", "Times that the state could not be saved.")
+	auditLost     = desc("audit_lines_lost_total", "Lines of the audit log that could not be written.")
 )
 
 // The kinds of metrics, for the table below.
@@ -345,6 +348,9 @@ func (c collector) collectAgent(send func(*prometheus.Desc, prometheus.ValueType
 		accepted, age := c.Keys()
 		send(ringKeys, gauge, float64(accepted))
 		send(ringKeyAge, gauge, age.Seconds())
+	}
+	if c.AuditLost != nil {
+		send(auditLost, count, float64(c.AuditLost()))
 	}
 	if c.Saves != nil {
 		done, failed := c.Saves()

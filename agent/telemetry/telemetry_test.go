@@ -67,6 +67,7 @@ func source() Source {
 		DNS: func() (queries, answers map[string]uint64, truncated, refusedConns uint64) {
 			return map[string]uint64{"SRV": 601}, map[string]uint64{"nxdomain": 602}, 603, 604
 		},
+		AuditLost:    func() uint64 { return 703 },
 		Certificates: func() []Certificate { return []Certificate{{"tls-cert", 701 * time.Second, 702 * time.Second}} },
 		Checks: func() map[catalog.Status]int {
 			return map[catalog.Status]int{catalog.Passing: 606, catalog.Critical: 607}

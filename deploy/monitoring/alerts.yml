@@ -22,11 +22,11 @@ groups:
         annotations:
           summary: "many members went missing together: the network may be cut"
       - alert: HearsayDiskFailing
-        expr: increase(hearsay_state_save_failures_total[5m]) > 0
+        expr: increase(hearsay_state_save_failures_total[5m]) > 0 or increase(hearsay_audit_lines_lost_total[5m]) > 0
         for: 2m
         labels: {severity: critical}
         annotations:
-          summary: "{{ $labels.instance }} cannot write its data directory"
+          summary: "{{ $labels.instance }} cannot write its data directory or its audit log"
       - alert: HearsayClockWrong
         expr: hearsay_clock_ahead_seconds != 0
         for: 5m
