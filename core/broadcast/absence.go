@@ -24,6 +24,9 @@ type absences struct {
 	until, since member.Time
 	// meetings are the members to which a digest is still to be sent.
 	meetings []meeting
+	// owed has meeting.since for each member that has answered no probe since a meeting was planned.
+	// A member can be heard while it hears nothing, and then gets none of the digests.
+	owed map[member.NodeID]member.Time
 }
 
 // absence says from which time on a member may lack broadcasts, and until when that matters.
@@ -108,10 +111,41 @@ func (ab *absences) mayMeet(now member.Time, id member.NodeID, since member.Time
 	}
 }
 
-// meet plans to tell a member of all broadcasts that came after a time.
+// meet plans to tell a member of all broadcasts that came after a time: soon, and again when it has
+// shown that it hears this node.
 func (ab *absences) meet(now member.Time, id member.NodeID, since member.Time) {
+	if ab.owed == nil {
+		ab.owed = make(map[member.NodeID]member.Time)
+	}
+	if earlier, owed := ab.owed[id]; owed {
+		since = min(since, earlier)
+	}
+	ab.owed[id] = since
+	ab.plan(now, id, since)
+}
+
+// answered takes note that a member has answered a probe. If all digests of its meeting were sent
+// before that, the meeting is held again.
+func (ab *absences) answered(now member.Time, id member.NodeID) {
+	since, owed := ab.owed[id]
+	if !owed || ab.livePeer(id) == nil {
+		return
+	}
+	delete(ab.owed, id)
+	if ab.meetingWith(id) < 0 {
+		ab.plan(now, id, since)
+	}
+}
+
+// meetingWith returns the index of the meeting with a member; -1 if there is none.
+func (ab *absences) meetingWith(id member.NodeID) int {
+	return slices.IndexFunc(ab.meetings, func(m meeting) bool { return m.id == id })
+}
+
+// plan adds a meeting, or starts the one with the same member again.
+func (ab *absences) plan(now member.Time, id member.NodeID, since member.Time) {
 	m := meeting{id: id, since: since, at: now.Add(meetingDelay)}
-	switch i := slices.IndexFunc(ab.meetings, func(m meeting) bool { return m.id == id }); {
+	switch i := ab.meetingWith(id); {
 	case i >= 0:
 		m.since = min(since, ab.meetings[i].since)
 		ab.meetings[i] = m
@@ -147,7 +181,10 @@ func (ab *absences) due() member.Time {
 }
 
 // forget is [Machine.Forget].
-func (ab *absences) forget(id member.NodeID) { delete(ab.absent, id) }
+func (ab *absences) forget(id member.NodeID) {
+	delete(ab.absent, id)
+	delete(ab.owed, id)
+}
 
 // wasAway reports whether this node may have missed broadcasts that no member keeps any more.
 func (ab *absences) wasAway(now member.Time) bool { return now < ab.until }

@@ -22,8 +22,12 @@ func (m *Machine) Arrived(now member.Time, id member.NodeID, epoch member.Epoch,
 // Woke takes note that this node did not run for some time.
 func (m *Machine) Woke(now member.Time, elapsed time.Duration) { m.away.woke(now, elapsed) }
 
-// OnProbe takes a round trip that the failure detector has measured.
-func (m *Machine) OnProbe(id member.NodeID, elapsed time.Duration) { m.links.probed(id, elapsed) }
+// OnProbe takes a round trip that the failure detector has measured. It also shows that the member
+// hears this node.
+func (m *Machine) OnProbe(id member.NodeID, elapsed time.Duration) {
+	m.links.probed(id, elapsed)
+	m.away.answered(m.now, id) // m.now may be old, which only makes the first digest due sooner
+}
 
 // Send sends a message to one member, and repeats it until the member acknowledges it. It
 // returns the number of the message. The event SendEnded reports the outcome. If the member is
