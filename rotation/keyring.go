@@ -306,7 +306,7 @@ func (k *Keyring) warnWaiting(missing []Missing) {
 func (k *Keyring) warnStranded() {
 	lacks, _ := k.lacks()
 	if lacks != k.stranded && lacks != (seal.KeyID{}) {
-		k.cfg.Logger.Error("this node lacks the ring key that its cluster uses: on a member, run hearsay keys install --to with the name of this node, or copy ring.key from there",
+		k.cfg.Logger.Error("this node lacks the ring key that its cluster uses: on a member, run hearsay keys install --to with the name of this node, or see \"A node that was away\" in the manual",
 			"key", lacks, "has", k.machine.ring.KeyIDs(), "name", k.node.Self().Name)
 	}
 	k.stranded = lacks
