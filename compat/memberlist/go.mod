@@ -5,7 +5,7 @@ go 1.26.0
 
 require (
 	github.com/hashicorp/go-metrics v0.5.4
-	github.com/hearsay-gossip/hearsay v0.0.0-20261225185014-d576f3854d48
+	github.com/hearsay-gossip/hearsay v0.0.0-20261226061508-2746b2adf366
 )
 
 require (

@@ -3,7 +3,7 @@ module github.com/hearsay-gossip/hearsay/discover/grpcdiscover
 go 1.26.0
 
 require (
-	github.com/hearsay-gossip/hearsay v0.0.0-20261220071812-20e575e3003c
+	github.com/hearsay-gossip/hearsay v0.0.0-20261226061508-2746b2adf366
 	google.golang.org/grpc v1.63.2
 )
 

@@ -6,7 +6,7 @@ require (
 	github.com/alecthomas/kong v1.17.0
 	github.com/envoyproxy/go-control-plane v0.15.0
 	github.com/envoyproxy/go-control-plane/envoy v1.40.0
-	github.com/hearsay-gossip/hearsay v0.0.0-20261226044302-167fdcb6d820
+	github.com/hearsay-gossip/hearsay v0.0.0-20261226061508-2746b2adf366
 	google.golang.org/grpc v1.84.0
 	google.golang.org/protobuf v1.36.12
 )

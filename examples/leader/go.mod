@@ -5,7 +5,7 @@ go 1.26.0
 
 require (
 	github.com/hashicorp/raft v1.7.3
-	github.com/hearsay-gossip/hearsay v0.0.0-20261220071812-20e575e3003c
+	github.com/hearsay-gossip/hearsay v0.0.0-20261226061508-2746b2adf366
 )
 
 require (
