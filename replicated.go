@@ -17,7 +17,9 @@ type (
 	//	type Lag struct {
 	//		// Facts is the number of keys that have a value, where each part of a counter, a set or a
 	//		// register counts as one. Root is a hash of all of them: nodes with the same Root have the
-	//		// same facts. While many facts arrive at once, both are ahead of what readers see.
+	//		// same facts. While many facts arrive at once, both are ahead of what readers see. Root also
+	//		// covers hidden leases until they are deleted, so it can differ for a moment although readers
+	//		// see the same.
 	//		Facts int
 	//		Root  uint64
 	//		// Loading is set while a node that has started without facts gets those of a member, for 10 s at

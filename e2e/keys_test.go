@@ -77,6 +77,8 @@ func TestALeakedKeyIsReplacedWhileAHostIsDown(t *testing.T) {
 	keys, err := ask(agents[0].RingKeys)
 	must(t, err)
 	old := keys[0].ID
+	// This saves its members at once. It takes a key only from one that it remembers.
+	succeed(t, "meta", "set", "rack", "7", "--http", agents[3].web)
 	agents[3].kill()
 	seesAlive(agents[0], 3)
 

@@ -64,3 +64,19 @@ func TestAChangeTouchesItsSetsAlone(t *testing.T) {
 		}
 	})
 }
+
+// A client keeps its index when its agent starts again without a disk, and so with lower ones.
+func TestAReaderWithAnIndexFromTheFutureIsAnsweredWhileChangesGoOn(t *testing.T) {
+	inCluster(t, 1, func(t *testing.T, c *cluster) {
+		c.must(c.Register(webService("web"), false))
+		woken := make(chan uint64, 1)
+		go func() { woken <- c.Wait(t.Context(), TopicService("web"), c.Index(TopicService("web"))+1<<40) }()
+		for i := range 4 {
+			c.pass(futureWait / 2)
+			c.must(c.Report("service:web", []Status{Passing, Critical}[i%2], ""))
+		}
+		if len(woken) == 0 {
+			t.Error("the reader still waits")
+		}
+	})
+}

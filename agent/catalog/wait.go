@@ -55,27 +55,25 @@ func (c *common) wake(now time.Time, changed []Topic) {
 }
 
 // Wait waits until the index of a topic is larger than seen, or the context ends, and returns the
-// index. If seen is larger than the topic's present index, it waits for a second at most after the
-// last change of the topic.
+// index. If seen is larger than the topic's present index, it waits for the next change, and for a second
+// at most.
 func (r *Reader) Wait(ctx context.Context, t Topic, seen uint64) uint64 {
-	for {
-		index, readers := r.await(t, seen)
-		if readers == nil {
-			return index
-		}
-		var enough <-chan time.Time
-		if seen > index {
-			enough = time.After(futureWait)
-		}
-		select {
-		case <-readers.changed:
-			continue
-		case <-ctx.Done():
-		case <-r.ctx.Done():
-		case <-enough:
-		}
-		return r.leave(t, readers)
+	index, readers := r.await(t, seen)
+	if readers == nil {
+		return index
 	}
+	var enough <-chan time.Time
+	if seen > index {
+		enough = time.After(futureWait)
+	}
+	select {
+	case <-readers.changed:
+		return r.Index(t)
+	case <-ctx.Done():
+	case <-r.ctx.Done():
+	case <-enough:
+	}
+	return r.leave(t, readers)
 }
 
 // await returns the index of a topic. Unless that is above seen, it counts the caller among the readers
