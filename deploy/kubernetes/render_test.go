@@ -86,7 +86,7 @@ func TestChartServesTLS(t *testing.T) {
 				ports = append(ports, p.Name)
 			}
 		}
-		ready := ""
+		var ready string
 		if get := agent.ReadinessProbe.HTTPGet; get != nil {
 			ready = string(get.Scheme) + " " + get.Port.StrVal
 		} else {
