@@ -1,6 +1,7 @@
 package swarm
 
 import (
+	"fmt"
 	"slices"
 	"time"
 
@@ -196,20 +197,31 @@ func (lv *liveness) rests(core []int, timing core.Timing) bool {
 	if !lv.forgets(core, timing) {
 		return lv.goesOn()
 	}
-	before := lv.c.Stats()
-	const periods = 20
-	if !lv.pass(periods * timing.ProbePeriod) {
-		return false
+	noise := lv.noise(len(core), timing)
+	// A node repeats what a member has missed once that answers its probe, which may take two rounds.
+	if noise != "" && lv.pass(time.Duration(2*len(core))*timing.ProbePeriod) {
+		noise = lv.noise(len(core), timing)
 	}
-	after := lv.c.Stats()
 	lv.checker.Noted(check.E5)
-	if frames := after.Frames - before.Frames; frames > 0 {
-		lv.checker.Fail(check.E5, core[0], "%d frames sent by a cluster at rest", frames)
-	}
-	if packets, most := after.Packets-before.Packets, uint64(2*(periods+1)*len(core)); packets > most {
-		lv.checker.Fail(check.E5, core[0], "%d packets in %d periods of rest, at most %d", packets, periods, most)
+	if noise != "" && lv.goesOn() {
+		lv.checker.Fail(check.E5, core[0], "%s", noise)
 	}
 	return lv.goesOn()
+}
+
+// noise lets some probe periods pass, and says what the nodes have sent beside probes; empty if nothing.
+func (lv *liveness) noise(nodes int, timing core.Timing) string {
+	const periods = 20
+	before := lv.c.Stats()
+	lv.pass(periods * timing.ProbePeriod)
+	after := lv.c.Stats()
+	if frames := after.Frames - before.Frames; frames > 0 {
+		return fmt.Sprintf("%d frames sent by a cluster at rest", frames)
+	}
+	if packets, most := after.Packets-before.Packets, uint64(2*(periods+1)*nodes); packets > most {
+		return fmt.Sprintf("%d packets in %d periods of rest, at most %d", packets, periods, most)
+	}
+	return ""
 }
 
 // forgets waits until no node of the core has deletions of shared facts to forget, since members
