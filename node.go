@@ -104,3 +104,6 @@ func (n *Node) Done() <-chan struct{} { return n.driver.Done() }
 // Err returns why the node stopped by itself: its transport broke or was closed by somebody
 // else, or the node panicked. It is nil while the node runs, and after Close.
 func (n *Node) Err() error { return n.driver.Err() }
+
+// Logger returns the logger of the node, for packages that build on it.
+func (n *Node) Logger() *slog.Logger { return n.log }

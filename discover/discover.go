@@ -40,7 +40,7 @@ func New(node *hearsay.Node) (*Services, error) {
 	if node == nil {
 		return nil, errors.New("discover: no node")
 	}
-	c, err := catalog.Start(catalog.Config{Node: node})
+	c, err := catalog.Start(catalog.Config{Node: node, Logger: node.Logger()})
 	if err != nil {
 		return nil, err
 	}

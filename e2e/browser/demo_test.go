@@ -60,7 +60,7 @@ func TestDemo(t *testing.T) {
 	p.press("service", "bob offers the service web")
 	p.visit("services", "web", "1 passing")
 	p.press("kill", "bob has crashed")
-	p.shows("Nobody offers a service yet.")
+	p.shows("1 lost")
 	p.visit("", "ada sees 24 living members")
 	p.shows("It does not answer any member.")
 	p.press("restart", "bob is back")
