@@ -1,6 +1,8 @@
 package broadcast
 
 import (
+	"time"
+
 	"github.com/hearsay-gossip/hearsay/member"
 	"github.com/hearsay-gossip/hearsay/wire"
 )
@@ -73,7 +75,7 @@ func (in *intake) keep(now member.Time, o *origin, seq uint64, size int) *broadc
 // makeRoom evicts broadcasts until size more bytes of an origin fit into the window.
 func (in *intake) makeRoom(now member.Time, o *origin, size int) {
 	for b := in.window.victim(o, size); b != nil; b = in.window.victim(o, size) {
-		b.origin.newsUntil = max(b.origin.newsUntil, b.born.Add(in.cfg.Timing.Window))
+		in.keepNews(b)
 		in.evict(now, b)
 	}
 }
@@ -96,6 +98,7 @@ func (in *intake) evict(now member.Time, b *broadcast) {
 // expire evicts the broadcasts that are older than Timing.Window.
 func (in *intake) expire(now member.Time) {
 	for b := in.window.expired(now); b != nil; b = in.window.expired(now) {
+		in.keepNews(b)
 		in.evict(now, b)
 	}
 	in.window.shrink()
@@ -108,4 +111,13 @@ func (in *intake) clear(now member.Time, o *origin) {
 	}
 	in.repairs.end(o)
 	in.digests.withdraw(o)
+}
+
+// newsMin is how long members compare what they have heard of a broadcast, even if its payload is kept
+// for less. By then a member that is cut off has usually been declared dead, and is told on its return.
+const newsMin = time.Minute
+
+// keepNews lets digests go on listing the origin of a broadcast that is about to be evicted.
+func (in *intake) keepNews(b *broadcast) {
+	b.origin.newsUntil = max(b.origin.newsUntil, b.born.Add(max(in.cfg.Timing.Window, newsMin)))
 }
