@@ -71,8 +71,12 @@ func (c *factsClock) read(base time.Time) int64 {
 	return wall
 }
 
-// publishClock gives readers the clock by which facts expire, if it has changed.
+// publishClock gives readers the clock by which facts expire, if it has changed. They read it only
+// while some value has a TTL.
 func (l *Loop) publishClock() {
+	if !l.Machine.SharedExpiring() && l.driver.factsClock.Load() != nil {
+		return
+	}
 	zero := l.Machine.Wall(0)
 	c := factsClock{zero, time.Duration(zero-l.clocks.told.UnixNano()).Abs() < clockSlack}
 	if old := l.driver.factsClock.Load(); old == nil || *old != c {
