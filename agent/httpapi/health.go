@@ -7,12 +7,27 @@ import (
 	"strings"
 
 	"github.com/hearsay-gossip/hearsay/client/api"
+	"github.com/hearsay-gossip/hearsay/internal/agent/acl"
 )
 
 // ownHealth reports the health of this agent to supervisors and load balancers.
 type ownHealth struct {
-	node  Node
-	agent Agent
+	node     Node
+	agent    Agent
+	problems func(all bool) []api.AgentProblem // see [Config]
+}
+
+func (h *ownHealth) list(w http.ResponseWriter, r *http.Request) error {
+	all, err := flagOf(r.URL.Query(), "all")
+	if err != nil {
+		return err
+	}
+	if all { // a filtered list would pass for that of a healthy cluster
+		if err := callerOf(r).needAccess(acl.Access{Resource: acl.Agent, Level: acl.Read, Below: true}); err != nil {
+			return err
+		}
+	}
+	return ok(w, append([]api.AgentProblem{}, h.problems(all)...))
 }
 
 func (h *ownHealth) healthy(w http.ResponseWriter, _ *http.Request) error {

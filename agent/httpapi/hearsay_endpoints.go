@@ -11,7 +11,7 @@ func (s *Server) endpoints() []endpoint {
 	node, agent := s.cfg.Node, s.cfg.Agent
 	members := &hearsayMembers{node: node, agent: agent, catalog: s.cfg.Catalog, listLeft: s.cfg.ListLeft}
 	self := &hearsaySelf{node: node, agent: agent, listLeft: s.cfg.ListLeft, waiters: s.waiters}
-	health := &ownHealth{node: node, agent: agent}
+	health := &ownHealth{node: node, agent: agent, problems: s.cfg.Problems}
 	events := &hearsayEvents{node: node, recent: s.cfg.Recent, messageMax: s.cfg.MessageMax, waiters: s.waiters}
 	messages := &hearsayMessages{node: node}
 	queries := &hearsayQueries{node: node, waiters: s.waiters}
@@ -28,6 +28,7 @@ func (s *Server) endpoints() []endpoint {
 		{"GET", v1 + "explain/{member}", members.explain, onMembers("member"), "Why this agent lists a member as alive, suspect or dead", "", nil, api.Explanation{}},
 		{"GET", v1 + "rtt/{from}/{to}", members.rtt, onMembers("from", "to"), "The estimated round-trip time between two members", "", nil, api.RTT{}},
 		{"GET", v1 + "self", self.show, agentRead, "This agent", "", nil, api.Info{}},
+		{"GET", v1 + "problems", health.list, agentRead, "What is wrong with this agent, or with all agents", "all", nil, []api.AgentProblem{}},
 		{"GET", v1 + "stats", self.stats, agentRead, "Counters of the node", "", nil, api.Stats{}},
 		{"GET", v1 + "events", events.stream, byHandler("lists what has node:read, event:read or key:read"), "Events about members, metadata and messages, as server-sent events", "kind topic recent", nil, nil},
 		{"POST", v1 + "join", members.join, agentWrite, "Join the cluster of other nodes", "", api.JoinRequest{}, api.JoinReport{}},

@@ -81,6 +81,8 @@ var demands = []demand{
 	{"agent read self", "", []string{
 		"GET /metrics", "GET agent/self", "GET agent/metrics", "GET agent/monitor", "GET hearsay/self", "GET hearsay/stats", "GET hearsay/lag", "GET hearsay/live",
 	}},
+	{"agent read self", "", []string{"GET hearsay/problems"}},
+	{"agent_prefix read ", "", []string{"GET hearsay/problems?all"}},
 	{"agent write self", "", []string{
 		"PUT agent/join/127.0.0.1:99999", "PUT agent/leave", "PUT agent/reload", "POST hearsay/join {}", "POST hearsay/leave {}", "POST hearsay/report {}", "POST hearsay/profile/none",
 	}},

@@ -91,6 +91,8 @@ type Config struct {
 	Node    Node
 	Agent   Agent
 	Metrics http.Handler // serves /metrics
+	// Problems returns what is wrong with this agent, or with all agents; nil: nothing.
+	Problems func(all bool) []api.AgentProblem
 	// Recent are the last messages that reached the node.
 	Recent *recent.Log
 	// MessageMax is the largest payload of a message, in bytes.
@@ -175,6 +177,9 @@ func New(cfg Config) *Server {
 	}
 	if cfg.Queries == nil && cfg.Catalog != nil {
 		cfg.Queries = storedquery.New(storedquery.Config{Node: cfg.Node, Catalog: cfg.Catalog.Reader, Logger: cfg.Logger, Federation: cfg.Federation})
+	}
+	if cfg.Problems == nil {
+		cfg.Problems = func(bool) []api.AgentProblem { return nil }
 	}
 	refused := newRefusals(cfg.Logger)
 	s := &Server{
