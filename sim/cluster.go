@@ -114,6 +114,7 @@ type node struct {
 	epoch   member.Epoch
 	machine *core.Machine
 	disk    [][]byte    // its shared facts while it is down; see Options.KeepDisk
+	hung    bool        // its disk finishes no write, and keeps what it had before
 	guard   *view.Guard // of the node of a Lab; nil without one
 	life    uint64      // number of starts and stops; events scheduled before the last one are ignored
 	wakeAt  member.Time // of the wake event that counts; others are stale

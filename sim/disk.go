@@ -12,13 +12,44 @@ import (
 // ErrNoDataDir is the error of [Node.Sync] without [Options.KeepDisk].
 var ErrNoDataDir = view.ErrNoDataDir
 
-// Sync returns nil, since a simulated disk has each fact at once and survives [Lab.Kill] whole.
-// Errors: [ErrNoDataDir], [ErrClosed], [ErrPaused], and that of the context.
+// Sync returns at once, since a simulated disk has each fact at once and survives [Lab.Kill] whole.
+// While the disk hangs, it lets time pass. Errors: [ErrNoDataDir], and those of [Node.WaitJoined].
 func (n *Node) Sync(ctx context.Context) error {
 	if !n.lab.cluster.opts.KeepDisk {
 		return ErrNoDataDir
 	}
-	return cmp.Or(ctx.Err(), n.usable())
+	if err := cmp.Or(ctx.Err(), n.usable()); err != nil {
+		return err
+	}
+	return n.wait(ctx, func() bool { return !n.closed && !n.lab.cluster.nodes[n.index].hung })
+}
+
+// HangDisk makes the disk of a node finish no write until [Cluster.ResumeDisk]; see [Options.KeepDisk].
+// A node that stops meanwhile starts again with the shared facts that it has now.
+func (c *Cluster) HangDisk(i int) {
+	n := c.nodes[i]
+	if n.machine != nil {
+		c.saveDisk(n)
+	}
+	n.hung = true
+}
+
+// ResumeDisk lets the disk of a node work again.
+func (c *Cluster) ResumeDisk(i int) { c.nodes[i].hung = false }
+
+// HangDisk makes the disk of a node finish no write until [Lab.ResumeDisk]; see [Options.KeepDisk].
+// [Node.Sync] waits, and a node that stops meanwhile starts again with the shared facts that it has now.
+func (l *Lab) HangDisk(i int) {
+	l.t.Helper()
+	l.check(i)
+	l.cluster.HangDisk(i)
+}
+
+// ResumeDisk lets the disk of a node work again.
+func (l *Lab) ResumeDisk(i int) {
+	l.t.Helper()
+	l.check(i)
+	l.cluster.ResumeDisk(i)
 }
 
 // WipeDisk empties the disk of a node that is down; see [Options.KeepDisk]. The node keeps its
@@ -32,11 +63,12 @@ func (l *Lab) WipeDisk(i int) {
 	l.cluster.nodes[i].disk = nil
 }
 
-// saveDisk saves the shared facts of a node that stops, if nodes have disks.
+// saveDisk saves the shared facts of a running node, if it has a disk that works.
 func (c *Cluster) saveDisk(n *node) {
-	if !c.opts.KeepDisk {
+	if !c.opts.KeepDisk || n.hung {
 		return
 	}
+	n.disk = nil
 	state := n.machine.SharedState()
 	for record := range state.Records() {
 		n.disk = append(n.disk, slices.Clone(record))
@@ -46,7 +78,10 @@ func (c *Cluster) saveDisk(n *node) {
 // takeDisk returns the shared facts for a node that starts; nil if it has none.
 func (n *node) takeDisk() iter.Seq[[]byte] {
 	records := n.disk
-	if n.disk = nil; records == nil {
+	if !n.hung {
+		n.disk = nil
+	}
+	if records == nil {
 		return nil
 	}
 	return slices.Values(records)

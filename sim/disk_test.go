@@ -1,6 +1,7 @@
 package sim_test
 
 import (
+	"context"
 	"errors"
 	"testing"
 	"time"
@@ -31,5 +32,29 @@ func TestFactsOutliveTheWholeClusterOnlyOnDisks(t *testing.T) {
 		if _, found := lab.Node(2).Facts("app").Get("mode"); found != keep {
 			t.Errorf("disks %t: the wiped node gets the fact: %t", keep, found)
 		}
+	}
+}
+
+func TestAHungDiskKeepsOnlyWhatItHadBefore(t *testing.T) {
+	lab := sim.New(t, sim.Options{Nodes: 1, KeepDisk: true})
+	put := func(key string) { must(t, done(lab.Node(0).Facts("").Put(t.Context(), key, "x"))) }
+	survives := func(key string) bool {
+		_, found := lab.Restart(0).Facts("").Get(key)
+		return found
+	}
+	put("before")
+	lab.HangDisk(0)
+	put("during")
+	if err := lab.Node(0).Sync(t.Context()); !errors.Is(err, context.DeadlineExceeded) {
+		t.Errorf("Sync returns %v", err)
+	}
+	if survives("during") || !survives("before") {
+		t.Error("the disk has changed while it hung")
+	}
+	put("later")
+	lab.After(time.Second, func() { lab.ResumeDisk(0) })
+	must(t, lab.Node(0).Sync(t.Context()))
+	if !survives("later") {
+		t.Error("a write is lost after Sync")
 	}
 }

@@ -265,7 +265,7 @@ func (l *Lab) CutOneWay(from, to []int) {
 	l.cluster.Cut(from, to)
 }
 
-// Heal ends all cuts.
+// Heal ends all cuts and link faults.
 func (l *Lab) Heal() { l.cluster.Heal() }
 
 // SetNetwork changes the network for all packets from now on.

@@ -40,7 +40,7 @@ func (c *Cluster) meddle(from, to int, p *core.Packet) (*core.Packet, time.Durat
 	case f.Refused && p.Lane == core.Stream:
 		c.refuseStream(from, to, 2*(c.net.model.Latency+f.Delay))
 	case f.Lost && p.Lane == core.Stream:
-		c.breakStream(from, to)
+		c.breakStream(from, to, brokenAfter)
 	case f.Lost || f.Refused:
 		c.stats.Lost++
 	}

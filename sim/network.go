@@ -59,12 +59,17 @@ type network struct {
 	n     int
 
 	limited map[int]*limited // links that have a bandwidth, by node
+
+	faults      map[int]LinkFault   // per link; none is zero
+	mapped      map[int]member.Time // per link with a NAT: until when datagrams pass
+	connections map[int]*connection // per link, from the side that has dialled
 }
 
 func newNetwork(n int, model Network) *network {
 	net := &network{
 		n: n, cut: make([]bool, n*n), lossy: make(map[int]uint32),
 		sent: make([]uint32, n*n), pipes: make(map[int]member.Time),
+		faults: make(map[int]LinkFault), mapped: make(map[int]member.Time), connections: make(map[int]*connection),
 	}
 	net.set(model)
 	return net
@@ -107,7 +112,8 @@ func (c *Cluster) send(from, to int, p *core.Packet) {
 		return
 	}
 	wait, overflows := net.transmit(c.now, from, to, len(p.Payload), false)
-	if f.hits(loss) || overflows {
+	blocked := !net.passes(c.now, from, to, len(p.Payload))
+	if f.hits(loss) || overflows || blocked {
 		c.stats.Lost++
 		return
 	}
@@ -129,12 +135,19 @@ func (c *Cluster) sendStream(from, to int, p *core.Packet, delay time.Duration, 
 		delay += retransmit
 	}
 	there := &c.nodes[to].id
-	if c.net.model.Refuse && c.nodes[to].machine == nil && c.net.open(from, to) && c.net.open(to, from) {
+	cut := !c.net.open(from, to) || !c.net.open(to, from)
+	if !cut && !c.connect(from, to, p, delay) {
+		c.stats.Lost++
+		return
+	}
+	if c.net.model.Refuse && c.nodes[to].machine == nil && !cut {
+		c.net.disconnect(from, to)
 		c.refuseStream(from, to, delay/2) // after the first of its round trips
 		return
 	}
-	if !c.net.open(from, to) || !c.net.open(to, from) || c.nodes[to].machine == nil || !p.To.IsZero() && p.To != *there {
-		c.breakStream(from, to)
+	if cut || c.nodes[to].machine == nil || !p.To.IsZero() && p.To != *there {
+		c.net.disconnect(from, to)
+		c.breakStream(from, to, brokenAfter)
 		return
 	}
 	link := c.net.link(from, to)
@@ -145,8 +158,8 @@ func (c *Cluster) sendStream(from, to int, p *core.Packet, delay time.Duration, 
 }
 
 // breakStream tells a sender after a while that its stream failed.
-func (c *Cluster) breakStream(from, to int) {
-	c.queue.Add(c.now.Add(brokenAfter), event{kind: eventBroken, node: int32(from), from: int32(to), arg: c.nodes[from].life})
+func (c *Cluster) breakStream(from, to int, delay time.Duration) {
+	c.queue.Add(c.now.Add(delay), event{kind: eventBroken, node: int32(from), from: int32(to), arg: c.nodes[from].life})
 }
 
 // refuseStream tells a sender that the host of the other refuses its stream.
@@ -204,8 +217,11 @@ func (c *Cluster) Mend(from, to []int) { c.setCut(from, to, false) }
 // Open reports whether no cut stops packets from one node to another.
 func (c *Cluster) Open(from, to int) bool { return from == to || c.net.open(from, to) }
 
-// Heal ends all cuts and all loss of single links.
+// Heal ends all cuts, all link faults and all loss of single links.
 func (c *Cluster) Heal() {
+	for link := range c.net.faults {
+		c.net.setFault(link/c.net.n, link%c.net.n, LinkFault{})
+	}
 	clear(c.net.cut)
 	clear(c.net.lossy)
 }

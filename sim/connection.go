@@ -1,0 +1,143 @@
+package sim
+
+import (
+	"time"
+
+	"github.com/hearsay-gossip/hearsay/core"
+	"github.com/hearsay-gossip/hearsay/member"
+)
+
+// This file keeps track of connections as internal/node/streams does, since what a [LinkFault] does to a
+// frame depends on which side has opened its connection.
+
+// The limits of the real driver.
+const (
+	dialTimeout  = 5 * time.Second // for the dial and the handshake
+	idleDialled  = 3 * time.Second
+	idleAccepted = 2 * idleDialled
+)
+
+// The sides of a connection.
+const (
+	dialler = iota
+	acceptor
+)
+
+// connection is the last connection that one node has opened to another. Its arrays are by side.
+type connection struct {
+	opened member.Time
+	life   [2]uint64      // of the node when it was opened
+	idleAt [2]member.Time // when the side closes it, unless it writes or reads before
+	hung   [2]bool        // what the side writes does not arrive
+	// failsAt is when the dial fails, 0 if it has succeeded. Frames that are sent until then wait for it
+	// and are lost.
+	failsAt member.Time
+}
+
+// connect finds or opens the connection for a frame, and reports whether the frame will arrive. If a
+// dial fails, the sender is told. If an open connection hangs, nobody is.
+func (c *Cluster) connect(from, to int, p *core.Packet, delay time.Duration) bool {
+	conn, side := c.openConnection(from, to)
+	if conn == nil || p.To.IsZero() { // a join always has a connection of its own
+		conn, side = c.dial(from, to, delay), dialler
+	}
+	if conn.failsAt != 0 {
+		return false
+	}
+	size := min(len(p.Payload)+frameOverhead, ethernetMTU)
+	if !c.net.faults[c.net.link(from, to)].fits(size) || c.net.dropsAll(from, to, side) {
+		conn.hung[side] = true
+	}
+	conn.use(side, c.now) // a write succeeds as long as the socket's buffer has room
+	if conn.hung[side] {
+		return false
+	}
+	conn.use(1-side, c.now.Add(delay))
+	return true
+}
+
+func (conn *connection) use(side int, at member.Time) {
+	idle := idleDialled
+	if side == acceptor {
+		idle = idleAccepted
+	}
+	conn.idleAt[side] = max(conn.idleAt[side], at.Add(idle))
+}
+
+// dropsAll reports whether a fault drops all segments of a connection, of which from is the side.
+func (net *network) dropsAll(from, to, side int) bool {
+	if side == acceptor {
+		from, to = to, from
+	}
+	f := net.faults[net.link(from, to)]
+	return f.TCP == TCPDropped || f.NAT
+}
+
+// openConnection returns the newest connection that one node has with another, and the side of that node
+// in it. It returns nil if there is none.
+func (c *Cluster) openConnection(from, to int) (*connection, int) {
+	own, theirs := c.stillOpen(from, to, dialler), c.stillOpen(to, from, acceptor)
+	if own == nil || theirs != nil && theirs.opened > own.opened {
+		return theirs, acceptor
+	}
+	return own, dialler
+}
+
+// stillOpen returns the connection that one node has opened to another, if a side takes it for open.
+func (c *Cluster) stillOpen(from, to, side int) *connection {
+	link := c.net.link(from, to)
+	conn := c.net.connections[link]
+	if conn == nil || conn.failsAt != 0 {
+		return nil
+	}
+	ended := func(side, node int) bool { return c.now >= conn.idleAt[side] || conn.life[side] != c.nodes[node].life }
+	closed := [2]bool{ended(dialler, from), ended(acceptor, to)}
+	told := closed[1-side] && !c.net.dropsAll(from, to, dialler)
+	if closed[side] || told || c.net.faults[link].TCP == TCPRefused {
+		return nil
+	}
+	return conn
+}
+
+// dial opens a connection, or returns the dial that is under way. delay is how long the first frame
+// would take.
+func (c *Cluster) dial(from, to int, delay time.Duration) *connection {
+	link := c.net.link(from, to)
+	conn := c.net.connections[link]
+	if conn == nil {
+		conn = new(connection)
+		c.net.connections[link] = conn
+	}
+	if c.now < conn.failsAt && conn.life[dialler] == c.nodes[from].life {
+		return conn
+	}
+	*conn = connection{opened: c.now, life: [2]uint64{c.nodes[from].life, c.nodes[to].life}}
+	there, back := c.net.faults[link], c.net.faults[c.net.link(to, from)]
+	// A host refuses before the handshake, whose size then does not matter.
+	stalls := c.nodes[to].machine != nil && (!there.fits(ethernetMTU) || !back.fits(ethernetMTU))
+	switch {
+	case there.TCP == TCPRefused:
+		conn.failsAt = c.now.Add(delay / 2)
+		c.refuseStream(from, to, delay/2)
+	case there.TCP != 0 || there.NAT || stalls:
+		conn.failsAt = c.now.Add(dialTimeout)
+		c.breakStream(from, to, dialTimeout)
+	}
+	return conn
+}
+
+// closeHung forgets the connections between two nodes that hang or wait for their dial to fail.
+func (net *network) closeHung(a, b int) {
+	for _, link := range []int{net.link(a, b), net.link(b, a)} {
+		conn := net.connections[link]
+		if conn != nil && (conn.failsAt != 0 || conn.hung != [2]bool{}) {
+			delete(net.connections, link)
+		}
+	}
+}
+
+// disconnect forgets the connections between two nodes.
+func (net *network) disconnect(a, b int) {
+	delete(net.connections, net.link(a, b))
+	delete(net.connections, net.link(b, a))
+}
