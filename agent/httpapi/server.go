@@ -8,6 +8,7 @@ import (
 	"math"
 	"net"
 	"net/http"
+	"slices"
 	"strings"
 	"time"
 
@@ -199,7 +200,7 @@ func New(cfg Config) *Server {
 		go s.callers.follow(ctx, cfg.Tokens.Changed)
 	}
 	s.http = http.Server{
-		Handler:           s.count(pace(closeSpare(s.countRequests(s.mendURL(s.attend(s.protect(s.forward(s.whenLoaded(http.HandlerFunc(s.route)))))))))),
+		Handler:           s.pipeline(),
 		ReadHeaderTimeout: headerTimeout,
 		ReadTimeout:       bodyTimeout,
 		IdleTimeout:       idleTimeout,
@@ -211,6 +212,26 @@ func New(cfg Config) *Server {
 		ErrorLog:          slog.NewLogLogger(cfg.Logger.Handler(), slog.LevelDebug),
 	}
 	return s
+}
+
+// pipeline returns the handler of all requests. A request passes the wrappers from top to bottom.
+func (s *Server) pipeline() http.Handler {
+	wrappers := []func(http.Handler) http.Handler{
+		s.count,         // first, so that it counts the refusals of all others
+		pace,            // before anything is read or written, since a refusal needs a deadline, too
+		closeSpare,      // before any answer, so that each one ends a spare connection
+		s.countRequests, // before anything that waits, so that waiting requests are bounded
+		s.mendURL,       // before the path and the query decide anything, such as which token counts
+		s.attend,        // finds the caller for protect, and writes its refusals to the audit log
+		s.protect,       // before a request has any effect, here or in another datacenter
+		s.forward,       // before the state of this agent matters: another datacenter judges its own data
+		s.whenLoaded,    // last, so that only admitted requests for this datacenter wait
+	}
+	var h http.Handler = http.HandlerFunc(s.route)
+	for _, wrap := range slices.Backward(wrappers) {
+		h = wrap(h)
+	}
+	return h
 }
 
 // ServeHTTP implements http.Handler.
