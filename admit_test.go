@@ -33,7 +33,7 @@ func TestARuleDecidesWhoIsAMember(t *testing.T) {
 		logs := &recorder{}
 		a := v.start(1, withRule(databases))
 		b := v.start(2, withRule(databases))
-		v.awaitState(a, b.id, member.Alive)
+		v.awaitState(a, b.Self().ID, member.Alive)
 
 		c := v.start(3, func(c *Config) { c.Logger = logs.logger() })
 		if _, err := c.Join(t.Context(), addrOf(1).String()); !errors.Is(err, ErrNotAdmitted) || !strings.Contains(err.Error(), "only databases may join") {
@@ -48,7 +48,7 @@ func TestARuleDecidesWhoIsAMember(t *testing.T) {
 			t.Error("the refused node has not logged the reason once")
 		}
 		for _, n := range []*Node{a, b} {
-			if _, listed := n.LookupID(c.id); listed || len(n.Members()) != 2 {
+			if _, listed := n.LookupID(c.Self().ID); listed || len(n.Members()) != 2 {
 				t.Errorf("%s lists %d members", n.Self().Name, len(n.Members()))
 			}
 		}
@@ -56,8 +56,8 @@ func TestARuleDecidesWhoIsAMember(t *testing.T) {
 		if err := c.Meta().Set(t.Context(), "role", []byte("db")); err != nil { // the node retries the join by itself
 			t.Fatal(err)
 		}
-		v.awaitState(a, c.id, member.Alive)
-		v.awaitState(b, c.id, member.Alive)
+		v.awaitState(a, c.Self().ID, member.Alive)
+		v.awaitState(b, c.Self().ID, member.Alive)
 	})
 }
 
@@ -73,7 +73,7 @@ func TestAChangedRuleAppliesToThoseWhoAreHere(t *testing.T) {
 		}
 		nodes := []*Node{v.start(1, withRule(rule)), v.start(2, withRule(rule)), v.start(3, withRule(rule))}
 		for _, n := range nodes {
-			v.awaitState(n, nodes[2].id, member.Alive)
+			v.awaitState(n, nodes[2].Self().ID, member.Alive)
 		}
 		events := nodes[0].EventChannel(t.Context())
 		reconsider := func(name string) {
@@ -94,12 +94,12 @@ func TestAChangedRuleAppliesToThoseWhoAreHere(t *testing.T) {
 			t.Errorf("the event is %v of %s (%s)", e.Kind, e.Member.Name, e.Reason)
 		}
 		time.Sleep(time.Minute)
-		if _, listed := nodes[0].LookupID(nodes[2].id); listed {
+		if _, listed := nodes[0].LookupID(nodes[2].Self().ID); listed {
 			t.Error("a banned member is listed again")
 		}
 		reconsider("")
-		v.awaitState(nodes[0], nodes[2].id, member.Alive)
-		v.awaitState(nodes[1], nodes[2].id, member.Alive)
+		v.awaitState(nodes[0], nodes[2].Self().ID, member.Alive)
+		v.awaitState(nodes[1], nodes[2].Self().ID, member.Alive)
 	})
 }
 
@@ -117,11 +117,11 @@ func TestRefusedMembersAreGoneWhenReconsiderReturns(t *testing.T) {
 		others := []*Node{v.start(2), v.start(3)}
 		v.await("both members", func() bool { return judge.Stats().Alive == 3 })
 		for _, n := range others {
-			banned.Store(n.id, true)
+			banned.Store(n.Self().ID, true)
 			if err := judge.Reconsider(t.Context()); err != nil {
 				t.Fatal(err)
 			}
-			if m, listed := judge.LookupID(n.id); listed {
+			if m, listed := judge.LookupID(n.Self().ID); listed {
 				t.Errorf("%s is still listed", m.Name)
 			}
 		}
@@ -138,7 +138,7 @@ func TestASlowRuleHoldsUpNobody(t *testing.T) {
 		})
 		nodes := []*Node{v.start(2), v.start(3)}
 		for _, n := range nodes {
-			v.awaitState(a, n.id, member.Alive)
+			v.awaitState(a, n.Self().ID, member.Alive)
 		}
 		if logs.count("the rule for new members is slow: a node has to try again") == 0 {
 			t.Error("the slow rule was not logged")
@@ -184,10 +184,10 @@ func TestARuleThatChangesItsMindIsAskedAgain(t *testing.T) {
 		time.Sleep(10 * time.Second)
 		c := v.start(3) // its seed admits it
 		time.Sleep(20 * time.Second)
-		if _, listed := b.LookupID(c.id); listed {
+		if _, listed := b.LookupID(c.Self().ID); listed {
 			t.Error("a refused node is listed")
 		}
-		v.awaitState(b, c.id, member.Alive)
+		v.awaitState(b, c.Self().ID, member.Alive)
 		if late := time.Since(free); late > 70*time.Second {
 			t.Errorf("the node was admitted only %v after the rule began to allow it", late)
 		}

@@ -16,14 +16,14 @@ func TestANewAddressOfANameIsTold(t *testing.T) {
 		resolver := &changingResolver{answers: fakeResolver{"node.example": {addrOf(2).Addr().String()}}}
 		a := v.start(1)
 		b := v.start(2, func(c *Config) { c.Advertise, c.Resolver = "node.example", resolver })
-		if m := v.awaitState(a, b.id, 1); m.Addr != addrOf(2) {
+		if m := v.awaitState(a, b.Self().ID, 1); m.Addr != addrOf(2) {
 			t.Fatalf("b is at %s", m.Addr)
 		}
 		resolver.set(fakeResolver{}) // for a while, the name does not resolve
 		time.Sleep(2 * seeding.Interval)
 		resolver.set(fakeResolver{"node.example": {"10.7.7.7"}})
 		v.await("the new address", func() bool {
-			m, _ := a.LookupID(b.id)
+			m, _ := a.LookupID(b.Self().ID)
 			return m.Addr.Addr().String() == "10.7.7.7" && b.Self().Addr == m.Addr
 		})
 	})

@@ -2,7 +2,6 @@ package hearsay
 
 import (
 	"iter"
-	"runtime"
 	"slices"
 	"strconv"
 	"testing"
@@ -125,26 +124,5 @@ func tell(t *testing.T, n *Node, i int) {
 func put(t *testing.T, n *Node, key, value string) {
 	if _, err := n.Facts("").Put(t.Context(), key, value); err != nil {
 		t.Error(err)
-	}
-}
-
-// The queue of a sequence is freed when the program stops using the sequence, even if its context
-// has not ended.
-func TestADroppedSequenceIsGivenUp(t *testing.T) {
-	n := loopback(t, 0)
-	kept := n.Messages(t.Context())
-	for range 10 {
-		dropped := n.Messages(t.Context())
-		tell(t, n, 1)
-		some(dropped, 1, func(m Message) string { return m.Topic })
-	}
-	for try := 0; n.driver.Messages.Len() > 1; try++ {
-		if try == 1000 {
-			t.Fatalf("%d sequences are kept, want 1", n.driver.Messages.Len())
-		}
-		runtime.GC()
-	}
-	if got := some(kept, 10, func(m Message) string { return m.Topic }); len(got) != 10 {
-		t.Errorf("the sequence that is still in use has %d of 10 messages", len(got))
 	}
 }

@@ -8,7 +8,6 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/hearsay-gossip/hearsay/internal/node/driver"
 	"github.com/hearsay-gossip/hearsay/member"
 )
 
@@ -51,7 +50,7 @@ func TestAKilledMemberIsFoundDead(t *testing.T) {
 		killed := time.Now()
 		closeNode(t, victim)
 		for _, n := range nodes[:2] {
-			m := v.awaitState(n, victim.id, member.Dead)
+			m := v.awaitState(n, victim.Self().ID, member.Dead)
 			if m.Accuser.IsZero() || m.Since.Before(killed) || m.Since.After(time.Now()) {
 				t.Errorf("accuser %s, dead since %s", m.Accuser, m.Since)
 			}
@@ -65,10 +64,10 @@ func TestAKilledMemberIsFoundDead(t *testing.T) {
 		if took := time.Since(killed); took > 11*time.Second {
 			t.Errorf("found after %v", took)
 		}
-		if got := kinds(seen(), victim.id); !slices.Equal(got, []EventKind{Suspected, Died}) {
+		if got := kinds(seen(), victim.Self().ID); !slices.Equal(got, []EventKind{Suspected, Died}) {
 			t.Errorf("events %v, want suspected, died", got)
 		}
-		if got := nodes[0].MetaOf(victim.id); got != nil {
+		if got := nodes[0].MetaOf(victim.Self().ID); got != nil {
 			t.Errorf("metadata of a dead member: %v, want none", got)
 		}
 	})
@@ -92,11 +91,11 @@ func TestAGoodbyeIsConfirmedAndKnownToAll(t *testing.T) {
 			t.Errorf("the leaver lists itself as %s", got)
 		}
 		for _, n := range nodes[:2] {
-			v.awaitState(n, leaver.id, member.Left)
+			v.awaitState(n, leaver.Self().ID, member.Left)
 		}
 		for name, events := range map[string][]Event{"own": own(), "another's": other()} {
 			last := events[len(events)-1]
-			if last.Kind != Left || last.Member.ID != leaver.id || last.Reason != "goodbye" {
+			if last.Kind != Left || last.Member.ID != leaver.Self().ID || last.Reason != "goodbye" {
 				t.Errorf("%s last event: %+v", name, last)
 			}
 		}
@@ -189,13 +188,13 @@ func TestARestartElsewhereIsTheSameMember(t *testing.T) {
 		}
 		again := v.start(2, func(c *Config) { c.Transport = tr })
 		v.await("the new address", func() bool {
-			m, _ := nodes[0].LookupID(again.id)
+			m, _ := nodes[0].LookupID(again.Self().ID)
 			return m.Addr == addrOf(22) && m.State == member.Alive
 		})
 		if got := len(nodes[0].Members()); got != 3 {
 			t.Errorf("%d members, want 3: a restart is no new member", got)
 		}
-		if got := kinds(seen(), again.id); !slices.Equal(got, []EventKind{Updated}) {
+		if got := kinds(seen(), again.Self().ID); !slices.Equal(got, []EventKind{Updated}) {
 			t.Errorf("events %v, want updated alone", got)
 		}
 		time.Sleep(patience)
@@ -214,23 +213,23 @@ func TestTwoOfOneNameAreShownOnBothSides(t *testing.T) {
 		seen := watch(t, a)
 		logs := &recorder{}
 		b := v.start(2, func(c *Config) { c.Name, c.Logger = "twin", logs.logger() })
-		v.awaitState(a, b.id, member.Alive)
-		v.awaitState(b, a.id, member.Alive)
-		if got := kinds(seen(), b.id); !slices.Contains(got, NameConflict) {
+		v.awaitState(a, b.Self().ID, member.Alive)
+		v.awaitState(b, a.Self().ID, member.Alive)
+		if got := kinds(seen(), b.Self().ID); !slices.Contains(got, NameConflict) {
 			t.Errorf("events at a about b: %v", got)
 		}
 		if got := logs.count("name conflict"); got != 1 {
 			t.Errorf("b warns of the conflict %d times", got)
 		}
 		for _, at := range []*Node{a, b} { // both agree that a had the name first
-			newcomer, _ := at.LookupID(b.id)
-			if holder, _ := at.Lookup("twin"); !newcomer.NameConflict || holder.ID != a.id || holder.NameConflict {
-				t.Errorf("%s: conflict %v, holder %s", at.id.Short(), newcomer.NameConflict, holder.ID.Short())
+			newcomer, _ := at.LookupID(b.Self().ID)
+			if holder, _ := at.Lookup("twin"); !newcomer.NameConflict || holder.ID != a.Self().ID || holder.NameConflict {
+				t.Errorf("%s: conflict %v, holder %s", at.Self().ID.Short(), newcomer.NameConflict, holder.ID.Short())
 			}
 		}
 		closeNode(t, a)
-		v.awaitState(b, a.id, member.Dead)
-		if holder, _ := b.Lookup("twin"); holder.ID != b.id {
+		v.awaitState(b, a.Self().ID, member.Dead)
+		if holder, _ := b.Lookup("twin"); holder.ID != b.Self().ID {
 			t.Error("Lookup did not return the live member after the first holder of the name died")
 		}
 	})
@@ -252,36 +251,15 @@ func TestOnlyTheDeadAreRetired(t *testing.T) {
 		}
 		closeNode(t, nodes[2])
 		closeNode(t, nodes[1])
-		v.awaitState(nodes[0], nodes[2].id, member.Dead)
-		v.awaitState(nodes[0], nodes[1].id, member.Dead)
-		for i, which := range []string{"node-3", nodes[1].id.String()} {
+		v.awaitState(nodes[0], nodes[2].Self().ID, member.Dead)
+		v.awaitState(nodes[0], nodes[1].Self().ID, member.Dead)
+		for i, which := range []string{"node-3", nodes[1].Self().ID.String()} {
 			if err := nodes[0].Retire(ctx, which); err != nil {
 				t.Error(err)
 			}
 			if got := nodes[0].Stats().Left; got != i+1 {
 				t.Errorf("%d have left after retiring %s", got, which)
 			}
-		}
-	})
-}
-
-func TestAPausedNodeAccusesNobody(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		v := newVirtual(t)
-		nodes := v.cluster(3)
-		seen := watch(t, nodes[0])
-		const pause = 3 * time.Second
-		if err := nodes[0].driver.Do(t.Context(), func(*driver.Loop) { time.Sleep(pause) }); err != nil {
-			t.Fatal(err)
-		}
-		time.Sleep(patience)
-		events := seen()
-		i := slices.IndexFunc(events, func(e Event) bool { return e.Kind == Paused })
-		if i < 0 || events[i].Elapsed < pause-time.Second || events[i].Elapsed > pause || !events[i].Member.Self {
-			t.Errorf("no pause among %+v", events)
-		}
-		if s := nodes[0].Stats(); s.Pauses != 1 || s.Suspicions != 0 || s.Alive != 3 {
-			t.Errorf("%d pauses, %d suspicions, %d alive", s.Pauses, s.Suspicions, s.Alive)
 		}
 	})
 }

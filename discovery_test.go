@@ -19,7 +19,7 @@ func TestDiscoveryKeepsWhoFailedTogether(t *testing.T) {
 			t.Fatal(err)
 		}
 		found := nodes[0].Discovery()
-		v.await("the service", func() bool { return len(found.MetaOf(nodes[7].id)) == 1 })
+		v.await("the service", func() bool { return len(found.MetaOf(nodes[7].Self().ID)) == 1 })
 		for _, n := range nodes[4:] {
 			closeNode(t, n)
 		}
@@ -27,15 +27,15 @@ func TestDiscoveryKeepsWhoFailedTogether(t *testing.T) {
 		if n := len(found.Members()); n != 8 || found.Held() != 4 || nodes[0].Stats().Held != 4 {
 			t.Errorf("%d members are discovered, %d of them held", n, found.Held())
 		}
-		if m, known := found.LookupID(nodes[7].id); !known || m.State != member.Suspect || !m.Held {
+		if m, known := found.LookupID(nodes[7].Self().ID); !known || m.State != member.Suspect || !m.Held {
 			t.Errorf("discovery shows a crashed member as %+v, %v, want a held suspect", m, known)
 		}
-		if meta := found.MetaOf(nodes[7].id); string(meta["service"]) != "db" {
+		if meta := found.MetaOf(nodes[7].Self().ID); string(meta["service"]) != "db" {
 			t.Errorf("discovery shows the metadata %v for the crashed member", meta)
 		}
 		time.Sleep(10 * time.Minute)
 		synctest.Wait()
-		if _, known := found.LookupID(nodes[7].id); known || found.Held() != 0 || found.MetaOf(nodes[7].id) != nil {
+		if _, known := found.LookupID(nodes[7].Self().ID); known || found.Held() != 0 || found.MetaOf(nodes[7].Self().ID) != nil {
 			t.Error("the crashed member is still discovered after ten minutes")
 		}
 		var failures []Event
@@ -59,7 +59,7 @@ func TestAMemberShowsItsZone(t *testing.T) {
 			t.Errorf("the node's own zone is %q", zone)
 		}
 		zone := func() string {
-			m, _ := b.LookupID(a.id)
+			m, _ := b.LookupID(a.Self().ID)
 			return m.Zone
 		}
 		v.await("the zone", func() bool { return zone() == "rack-7" })

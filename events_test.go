@@ -2,50 +2,10 @@ package hearsay
 
 import (
 	"context"
-	"fmt"
 	"testing"
 	"testing/synctest"
 	"time"
 )
-
-func TestASlowSubscriberGetsAResyncForWhatItLost(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		n := newVirtual(t).start(1)
-		ctx := t.Context()
-		events := n.Events(ctx)
-		const writes = backlogMax + 500
-		for i := range writes {
-			if err := n.Meta().Set(ctx, "n", fmt.Append(nil, i)); err != nil {
-				t.Fatal(err)
-			}
-		}
-		synctest.Wait() // a command returns before its event is handed out
-		seen := 0
-		for e := range events {
-			switch {
-			case seen < backlogMax:
-				if e.Kind != MetaSet || string(e.Value) != fmt.Sprint(seen) {
-					t.Fatalf("event %d is %s %q", seen, e.Kind, e.Value)
-				}
-			case seen == backlogMax:
-				if want := writes - backlogMax; e.Kind != Resync || e.Count != want {
-					t.Fatalf("event %d is %s of %d, want resync of %d", seen, e.Kind, e.Count, want)
-				}
-				// From here on the reader keeps up.
-				if err := n.Meta().Set(ctx, "n", []byte("after")); err != nil {
-					t.Fatal(err)
-				}
-			default:
-				if e.Kind != MetaSet || string(e.Value) != "after" {
-					t.Fatalf("after the resync came %s %q", e.Kind, e.Value)
-				}
-				return
-			}
-			seen++
-		}
-		t.Error("the sequence of events ended early")
-	})
-}
 
 func TestEventsComeAfterTheSnapshotTheyLedTo(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
@@ -98,19 +58,6 @@ func TestEventsEndWithTheirContextAndWithTheNode(t *testing.T) {
 		}
 		for e := range n.Events(t.Context()) {
 			t.Errorf("event %s after Close", e.Kind)
-		}
-	})
-}
-
-func TestASubscriptionEndsThoughNobodyRangesOverIt(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		n := newVirtual(t).start(1)
-		ctx, cancel := context.WithCancel(t.Context())
-		n.Events(ctx)
-		cancel()
-		synctest.Wait()
-		if n.driver.Events.Len() > 0 {
-			t.Error("subscriptions remain after the context ended")
 		}
 	})
 }

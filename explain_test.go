@@ -16,10 +16,10 @@ func TestANodeExplainsADeath(t *testing.T) {
 		nodes := v.cluster(4)
 		killed := time.Now()
 		closeNode(t, nodes[3])
-		v.awaitState(nodes[0], nodes[3].id, member.Dead)
-		for _, name := range []string{nodes[3].Self().Name, nodes[3].id.String()} {
+		v.awaitState(nodes[0], nodes[3].Self().ID, member.Dead)
+		for _, name := range []string{nodes[3].Self().Name, nodes[3].Self().ID.String()} {
 			x, err := nodes[0].Explain(name)
-			if err != nil || x.Member.ID != nodes[3].id || len(x.Steps) < 2 {
+			if err != nil || x.Member.ID != nodes[3].Self().ID || len(x.Steps) < 2 {
 				t.Fatalf("Explain(%q) = %+v, %v", name, x, err)
 			}
 			last := killed
@@ -43,10 +43,10 @@ func TestANodeExplainsARestart(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		v := newVirtual(t)
 		first, second := v.start(1), v.start(2)
-		v.awaitState(first, second.id, member.Alive)
+		v.awaitState(first, second.Self().ID, member.Alive)
 		closeNode(t, second)
 		second = v.start(2)
-		v.await("its new epoch", func() bool { m, _ := first.LookupID(second.id); return m.Epoch == 3 })
+		v.await("its new epoch", func() bool { m, _ := first.LookupID(second.Self().ID); return m.Epoch == 3 })
 		x, err := first.Explain(second.Self().Name)
 		if err != nil || len(x.Steps) != 1 || x.Steps[0].Epoch != 3 {
 			t.Errorf("Explain = %+v, %v", x, err)
@@ -59,10 +59,10 @@ func TestANodeExplainsThatAReportHasEnded(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		v := newVirtual(t)
 		nodes := v.cluster(3)
-		nodes[0].Report(nodes[1].id, Failing, "put")
+		nodes[0].Report(nodes[1].Self().ID, Failing, "put")
 		for _, over := range []bool{false, true} {
 			time.Sleep(2 * time.Second)
-			x, err := nodes[0].Explain(nodes[1].id.String())
+			x, err := nodes[0].Explain(nodes[1].Self().ID.String())
 			if err != nil || len(x.Steps) != 1 || strings.HasSuffix(x.Steps[0].Text, "; this report has ended") != over {
 				t.Errorf("over: %v, Explain = %+v, %v", over, x, err)
 			}
@@ -77,22 +77,22 @@ func TestANodeGuessesRoundTrips(t *testing.T) {
 		v := newVirtual(t)
 		nodes := v.cluster(4)
 		v.await("an estimate between others", func() bool {
-			_, known := nodes[0].RTT(nodes[1].id, nodes[2].id)
+			_, known := nodes[0].RTT(nodes[1].Self().ID, nodes[2].Self().ID)
 			return known
 		})
 		time.Sleep(time.Minute)
-		rtt, _ := nodes[0].RTT(nodes[1].id, nodes[2].id)
+		rtt, _ := nodes[0].RTT(nodes[1].Self().ID, nodes[2].Self().ID)
 		if rtt < 1500*time.Microsecond || rtt > 2500*time.Microsecond {
 			t.Errorf("%v, want about 2 ms", rtt)
 		}
 		closeNode(t, nodes[3])
-		v.awaitState(nodes[0], nodes[3].id, member.Dead)
+		v.awaitState(nodes[0], nodes[3].Self().ID, member.Dead)
 		all := nodes[0].Coordinates()
-		from, to := all[nodes[1].id], all[nodes[2].id]
-		if same, _ := nodes[0].RTT(nodes[1].id, nodes[2].id); from.RTT(&to) != same {
+		from, to := all[nodes[1].Self().ID], all[nodes[2].Self().ID]
+		if same, _ := nodes[0].RTT(nodes[1].Self().ID, nodes[2].Self().ID); from.RTT(&to) != same {
 			t.Errorf("%v by the coordinates, %v by the node", from.RTT(&to), same)
 		}
-		if _, listed := all[nodes[3].id]; listed || len(all) != 3 {
+		if _, listed := all[nodes[3].Self().ID]; listed || len(all) != 3 {
 			t.Errorf("coordinates of %d members, the dead one listed: %v", len(all), listed)
 		}
 	})

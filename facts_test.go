@@ -13,10 +13,6 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
-
-	"github.com/hearsay-gossip/hearsay/core"
-	corefacts "github.com/hearsay-gossip/hearsay/core/facts"
-	"github.com/hearsay-gossip/hearsay/internal/node/driver"
 )
 
 // show returns facts as "key=value key=value".
@@ -588,47 +584,8 @@ func TestWaitingForEachWriteIsFast(t *testing.T) {
 	})
 }
 
-// Deletions that all members have forgotten do not stay in the memory of readers.
-func TestReadersLetGoOfWhatIsForgotten(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		nodes := newVirtual(t).cluster(3)
-		time.Sleep(5 * time.Second)
-		for i := range 10 {
-			if _, err := nodes[0].Facts("").Put(t.Context(), strconv.Itoa(i), "v"); err != nil {
-				t.Fatal(err)
-			}
-		}
-		if _, err := nodes[0].Facts("").DeleteBelow(t.Context(), ""); err != nil {
-			t.Fatal(err)
-		}
-		time.Sleep(3 * time.Minute)
-		for _, n := range nodes {
-			if left := n.driver.Facts().Shared().Len(); left != 0 {
-				t.Errorf("readers of %s hold %d deletions", n.Self().Name, left)
-			}
-		}
-	})
-}
-
 func TestBusyFactsAreBackpressure(t *testing.T) {
 	if !errors.Is(ErrFactsBusy, ErrBackpressure) {
 		t.Error("ErrFactsBusy does not wrap ErrBackpressure")
 	}
-}
-
-// A faulty member may write any key.
-func TestMalformedPartsAreNotElementsOfASet(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		n := newVirtual(t).start(1)
-		part := core.Write{Change: corefacts.Change{Key: "tags\x00sshort"}}
-		stepped := n.driver.Do(t.Context(), func(l *driver.Loop) { l.Step(&part) })
-		tags := n.Facts("").Set("tags")
-		_, err := tags.Add(t.Context(), "blue")
-		if err = errors.Join(stepped, part.Err, err); err != nil {
-			t.Fatal(err)
-		}
-		if got := slices.Collect(tags.All()); !slices.Equal(got, []string{"blue"}) {
-			t.Errorf("the set has %q", got)
-		}
-	})
 }

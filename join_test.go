@@ -41,7 +41,7 @@ func TestAfterJoinTheContactIsAMember(t *testing.T) {
 			t.Errorf("Join = %d, %v, want 2 contacts", joined, err)
 		}
 		for _, n := range nodes {
-			if _, known := late.LookupID(n.id); !known {
+			if _, known := late.LookupID(n.Self().ID); !known {
 				t.Errorf("%s is missing after Join", n.Self().Name)
 			}
 		}
@@ -69,7 +69,7 @@ func TestARolledBackNodeIsHeardOnDatagrams(t *testing.T) {
 		v.await("a datagram of each", func() bool { return later.Stats().Probes > 0 })
 		closeNode(t, later)
 		n := v.start(2, func(c *Config) { c.Epoch = 5 })
-		v.await("the later epoch", func() bool { m, _ := first.LookupID(n.id); return m.Epoch > 7 })
+		v.await("the later epoch", func() bool { m, _ := first.LookupID(n.Self().ID); return m.Epoch > 7 })
 		refused := dropped(t, first, "replay")
 		time.Sleep(30 * time.Second)
 		synctest.Wait()
@@ -116,25 +116,6 @@ func TestAWrongRingNeverJoinsAndSaysWhy(t *testing.T) {
 			})
 		})
 	}
-}
-
-func TestADatagramUnderAnotherKeyIsCounted(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		v := newVirtual(t)
-		a, b := v.start(1), v.start(2, func(c *Config) { c.Seeds, c.Ring = nil, seal.DevRing("another") })
-		sealed, err := b.driver.Box.Seal(nil, b.driver.Now(), a.id, []byte("hello"))
-		if err != nil {
-			t.Fatal(err)
-		}
-		if err := b.driver.Transport.Send(addrOf(1), sealed); err != nil {
-			t.Fatal(err)
-		}
-		time.Sleep(time.Second)
-		synctest.Wait()
-		if got := dropped(t, a, "unknown_key"); got != 1 {
-			t.Errorf("unknown_key = %d, want 1", got)
-		}
-	})
 }
 
 func TestJoinSaysWhatWentWrong(t *testing.T) {

@@ -62,7 +62,7 @@ func TestChannelsCarryWhatSubscriptionsDo(t *testing.T) {
 		handled := make(chan Event, 10)
 		n.HandleEvents(t.Context(), func(_ context.Context, e Event) { handled <- e })
 		other := v.start(2)
-		if e := <-events; e.Kind != Joined || e.Member.ID != other.id {
+		if e := <-events; e.Kind != Joined || e.Member.ID != other.Self().ID {
 			t.Errorf("got %+v", e)
 		}
 		if e := <-handled; e.Kind != Joined {
@@ -71,7 +71,7 @@ func TestChannelsCarryWhatSubscriptionsDo(t *testing.T) {
 		if err := other.WaitJoined(t.Context()); err != nil {
 			t.Fatal(err)
 		}
-		if err := other.Send(t.Context(), n.id, "t", []byte("x")); err != nil {
+		if err := other.Send(t.Context(), n.Self().ID, "t", []byte("x")); err != nil {
 			t.Fatal(err)
 		}
 		if m := <-messages; string(m.Payload) != "x" {
@@ -117,7 +117,7 @@ func TestLeaveWithAnEndedContextSaysNothing(t *testing.T) {
 			t.Errorf("%+v, %v", report, err)
 		}
 		time.Sleep(10 * time.Second)
-		if m, _ := nodes[1].LookupID(nodes[0].id); !m.Live() {
+		if m, _ := nodes[1].LookupID(nodes[0].Self().ID); !m.Live() {
 			t.Errorf("the other node lists the node as %s, want it live", m.State)
 		}
 		if _, err := nodes[0].Leave(t.Context()); err != nil {

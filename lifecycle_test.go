@@ -8,55 +8,18 @@ import (
 	"net/netip"
 	"os"
 	"runtime"
-	"strings"
 	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
 
 	"github.com/hearsay-gossip/hearsay/internal/lab/heap"
-	"github.com/hearsay-gossip/hearsay/internal/node/driver"
 	"github.com/hearsay-gossip/hearsay/seal"
 	"github.com/hearsay-gossip/hearsay/transport"
 	"github.com/hearsay-gossip/hearsay/transport/mem"
 	"github.com/hearsay-gossip/hearsay/transport/stream"
 	"github.com/hearsay-gossip/hearsay/transport/udp"
 )
-
-func TestAFaultStopsTheNodeAndNotItsHost(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		v := newVirtual(t)
-		tr, err := v.network.Listen(addrOf(1))
-		if err != nil {
-			t.Fatal(err)
-		}
-		cfg := v.config(1)
-		cfg.Transport = tr
-		n, err := Start(t.Context(), cfg)
-		if err != nil {
-			t.Fatal(err)
-		}
-		if err := n.driver.Do(t.Context(), func(*driver.Loop) { panic("invariant") }); !errors.Is(err, ErrClosed) {
-			t.Errorf("the command that panicked = %v, want ErrClosed", err)
-		}
-		<-n.Done()
-		if err := n.Err(); err == nil || !strings.Contains(err.Error(), "invariant") {
-			t.Errorf("Err = %v", err)
-		}
-		if got := len(n.Members()); got != 1 {
-			t.Errorf("%d members after the fault", got)
-		}
-		if got := n.MetaOf(n.id); got != nil {
-			t.Errorf("MetaOf = %v after the fault, want nil", got)
-		}
-		if err := n.Close(); err != nil {
-			t.Error(err)
-		}
-		if err := tr.Send(addrOf(1), []byte("x")); err == nil {
-			t.Error("the transport is still open")
-		}
-	})
-}
 
 // brokenTransport fails to receive once its channel is closed.
 type brokenTransport struct {

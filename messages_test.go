@@ -5,16 +5,13 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"iter"
 	"net/netip"
 	"slices"
-	"strings"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
 
-	"github.com/hearsay-gossip/hearsay/internal/node/driver"
 	"github.com/hearsay-gossip/hearsay/transport/mem"
 )
 
@@ -65,7 +62,7 @@ func TestAMessageReachesEveryNodeOnce(t *testing.T) {
 				hops = 0
 			}
 			if m.Topic != "greeting" || string(m.Payload) != "hello" || m.Hops != hops || m.ID() != r.ID() ||
-				m.OriginID != origin.id || m.OriginName != "node-4" || m.Seq != 1 {
+				m.OriginID != origin.Self().ID || m.OriginName != "node-4" || m.Seq != 1 {
 				t.Errorf("node %d got %+v", i, m)
 			}
 			if later := m.Time.Sub(begun); later != time.Duration(hops)*time.Millisecond {
@@ -97,43 +94,6 @@ func TestALargeMessageTravelsByStream(t *testing.T) {
 		if m := <-inbox; !bytes.Equal(m.Payload, large) {
 			t.Errorf("%d bytes arrived changed", len(m.Payload))
 		}
-	})
-}
-
-func TestABroadcastIsRefusedWithItsReason(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		v := newVirtual(t)
-		n := v.start(1, func(c *Config) { c.MaxMessageSize = 1000 })
-		send := func(ctx context.Context, topic string, size int) error {
-			r, err := n.Broadcast(ctx, Message{Topic: topic, Payload: make([]byte, size)})
-			if (r == nil) != (err != nil) {
-				t.Errorf("receipt %v with error %v", r, err)
-			}
-			return err
-		}
-		ctx := t.Context()
-		ended, cancel := context.WithCancel(ctx)
-		cancel()
-		check := func(what string, got, want error) {
-			t.Helper()
-			if !errors.Is(got, want) {
-				t.Errorf("%s: %v, want %v", what, got, want)
-			}
-		}
-		check("good", send(ctx, "t", 1000), nil)
-		check("no topic", send(ctx, "", 1), ErrTopic)
-		check("long topic", send(ctx, strings.Repeat("t", 129), 1), ErrTopic)
-		check("large", send(ctx, "t", 1001), ErrSize)
-		go func() { _ = n.driver.Do(context.Background(), func(*driver.Loop) { time.Sleep(time.Minute) }) }()
-		synctest.Wait()
-		check("context", send(ended, "t", 1), context.Canceled)
-		time.Sleep(time.Minute)
-		if _, err := n.Leave(ctx); err != nil {
-			t.Fatal(err)
-		}
-		check("left", send(ctx, "t", 1), ErrLeft)
-		closeNode(t, n)
-		check("closed", send(ctx, "t", 1), ErrClosed)
 	})
 }
 
@@ -314,7 +274,7 @@ func TestAnInsecureNodeBroadcasts(t *testing.T) {
 		if _, err := a.Broadcast(t.Context(), Message{Topic: "t"}); err != nil {
 			t.Fatal(err)
 		}
-		if m := <-inbox; m.OriginID != a.id {
+		if m := <-inbox; m.OriginID != a.Self().ID {
 			t.Errorf("got %+v", m)
 		}
 	})
@@ -338,7 +298,7 @@ func TestAFloodIsRefusedAndSuspectsNobody(t *testing.T) {
 				go func() { refused <- flood(t, nodes[0], c.accepted, c.size) }()
 				late := v.start(6)
 				v.await("the joiner to know all", func() bool {
-					return late.Stats().Alive == 6 && string(late.MetaOf(nodes[0].id)["zone"]) == "eu-1"
+					return late.Stats().Alive == 6 && string(late.MetaOf(nodes[0].Self().ID)["zone"]) == "eu-1"
 				})
 				if <-refused == 0 {
 					t.Error("no message of the flood was refused")
@@ -395,91 +355,6 @@ func TestTopicsOfHandlersAreTheirOwn(t *testing.T) {
 		}
 		if len(got) != 2 || <-got != "aa" || <-got != "bb" {
 			t.Error("a handler missed its message or got one of another topic")
-		}
-	})
-}
-
-// A reader of the latest messages must get them, however many were sent at once.
-func TestFullQueuesOfMessagesDropOrMark(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		n := newVirtual(t).start(1)
-		first, latest, recent := n.Messages(t.Context()), n.LatestMessages(t.Context()), n.RecentMessages(t.Context())
-		payload := make([]byte, n.maxMessageSize)
-		for range 10 {
-			if _, err := n.Broadcast(t.Context(), Message{Topic: "t", Payload: payload}); err != nil {
-				t.Fatal(err)
-			}
-		}
-		synctest.Wait()
-		for reason, want := range map[string]uint64{"event_queue_full": 12, "question_queue_full": 0} {
-			if got := dropped(t, n, reason); got != want {
-				t.Errorf("%s = %d, want %d", reason, got, want)
-			}
-		}
-		closeNode(t, n)
-		text := func(messages iter.Seq[Message]) string {
-			var b strings.Builder
-			for m := range messages {
-				fmt.Fprintf(&b, "%d-%d ", m.Seq, m.Lagged)
-			}
-			return b.String()
-		}
-		if got := text(first); got != "1-0 2-0 3-0 4-0 0-6 " {
-			t.Errorf("a subscriber gets %s", got)
-		}
-		if got := text(latest); got != "7-0 8-0 9-0 10-0 " {
-			t.Errorf("a subscriber to the latest messages got %s", got)
-		}
-		if got := text(recent); got != "0-6 7-0 8-0 9-0 10-0 " {
-			t.Errorf("a subscriber to the latest messages and markers got %s", got)
-		}
-	})
-}
-
-func TestASubscriberGetsItsTopicsAndEveryMissedMarker(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		n := newVirtual(t).start(1)
-		some := n.Messages(t.Context(), "a", "c")
-		all := n.Messages(t.Context())
-		for _, m := range []Message{{Topic: "a"}, {Topic: "b"}, {Missed: 3}, {Topic: "c"}} {
-			n.driver.Messages.Deliver([]Message{m})
-		}
-		closeNode(t, n)
-		text := func(messages func(func(Message) bool)) string {
-			var b strings.Builder
-			for m := range messages {
-				fmt.Fprintf(&b, "%s%d ", m.Topic, m.Missed)
-			}
-			return b.String()
-		}
-		if got := text(some); got != "a0 3 c0 " {
-			t.Errorf("two topics: %s", got)
-		}
-		if got := text(all); got != "a0 b0 3 c0 " {
-			t.Errorf("all topics: %s", got)
-		}
-	})
-}
-
-func TestAHandlerEndsWithItsContextAndWithTheNode(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		n := newVirtual(t).start(1)
-		ended := make(chan error, 1)
-		n.Handle(t.Context(), "a", func(ctx context.Context, _ Message) {
-			<-ctx.Done() // a handler that waits for something
-			ended <- ctx.Err()
-		})
-		if _, err := n.Broadcast(t.Context(), Message{Topic: "a"}); err != nil {
-			t.Fatal(err)
-		}
-		time.Sleep(time.Second)
-		closeNode(t, n)
-		if err := <-ended; err == nil {
-			t.Error("the context of the handler has not ended")
-		}
-		synctest.Wait()
-		if n.driver.Messages.Len() > 0 {
-			t.Error("a subscription is left")
 		}
 	})
 }

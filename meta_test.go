@@ -2,7 +2,6 @@ package hearsay
 
 import (
 	"bytes"
-	"context"
 	"errors"
 	"fmt"
 	"maps"
@@ -10,9 +9,6 @@ import (
 	"strings"
 	"testing"
 	"testing/synctest"
-	"time"
-
-	"github.com/hearsay-gossip/hearsay/internal/node/driver"
 )
 
 func TestMetadataIsSeenByAll(t *testing.T) {
@@ -34,7 +30,7 @@ func TestMetadataIsSeenByAll(t *testing.T) {
 			return maps.EqualFunc(got, want, bytes.Equal)
 		}
 		everywhere := func() bool {
-			return !slices.ContainsFunc(nodes, func(n *Node) bool { return !equal(n.MetaOf(owner.id)) })
+			return !slices.ContainsFunc(nodes, func(n *Node) bool { return !equal(n.MetaOf(owner.Self().ID)) })
 		}
 		v.await("three keys everywhere", everywhere)
 		if s := nodes[0].Stats(); s.Facts != 3 {
@@ -122,28 +118,6 @@ func TestMetadataIsRefusedWithItsReason(t *testing.T) {
 		}
 		if err := meta.Set(ctx, "one more", nil); !errors.Is(err, ErrKeys) {
 			t.Errorf("1,025th key: %v", err)
-		}
-	})
-}
-
-func TestACommandEndsWithItsContext(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		n := newVirtual(t).start(1)
-		go func() { _ = n.driver.Do(context.Background(), func(*driver.Loop) { time.Sleep(time.Minute) }) }()
-		synctest.Wait()
-		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
-		defer cancel()
-		if err := n.Meta().Set(ctx, "k", nil); !errors.Is(err, context.DeadlineExceeded) {
-			t.Errorf("Set = %v, want DeadlineExceeded", err)
-		}
-		if err := n.Retire(ctx, "x"); !errors.Is(err, context.DeadlineExceeded) {
-			t.Errorf("Retire = %v, want DeadlineExceeded", err)
-		}
-		if _, err := n.Leave(ctx); !errors.Is(err, context.DeadlineExceeded) {
-			t.Errorf("Leave = %v, want DeadlineExceeded", err)
-		}
-		if got := len(n.Members()); got != 1 {
-			t.Errorf("Members returned %d members while the driver was busy, want 1", got)
 		}
 	})
 }

@@ -13,7 +13,7 @@ func TestReportsDegradeAMember(t *testing.T) {
 		v := newVirtual(t)
 		nodes := v.cluster(6)
 		seen := watch(t, nodes[0])
-		gray := nodes[5].id
+		gray := nodes[5].Self().ID
 		degraded := func() bool {
 			m, _ := nodes[0].LookupID(gray)
 			return m.Degraded == "application"

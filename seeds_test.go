@@ -147,11 +147,11 @@ func TestSeedsAreCalledWhenEverybodyIsGone(t *testing.T) {
 		v := newVirtual(t)
 		nodes := v.cluster(2)
 		closeNode(t, nodes[0])
-		v.awaitState(nodes[1], nodes[0].id, member.Dead)
+		v.awaitState(nodes[1], nodes[0].Self().ID, member.Dead)
 		// Another node has the seed's address now, and knows no members.
 		other := v.start(1, func(c *Config) { c.Identity, c.Name, c.Seeds = identity(9), "other", nil })
-		v.awaitState(other, nodes[1].id, member.Alive)
-		if !slices.ContainsFunc(nodes[1].Members(), func(m Member) bool { return m.ID == other.id }) {
+		v.awaitState(other, nodes[1].Self().ID, member.Alive)
+		if !slices.ContainsFunc(nodes[1].Members(), func(m Member) bool { return m.ID == other.Self().ID }) {
 			t.Error("the node that contacted the seed address does not list the new node there")
 		}
 	})
@@ -248,7 +248,7 @@ func TestANodeIsReadyAfterItsOnlySeedHasAnsweredAndLeft(t *testing.T) {
 		if _, err := nodes[0].Leave(t.Context()); err != nil {
 			t.Fatal(err)
 		}
-		v.awaitState(nodes[1], nodes[0].id, member.Left)
+		v.awaitState(nodes[1], nodes[0].Self().ID, member.Left)
 		if err := nodes[1].Ready(); err != nil {
 			t.Error(err)
 		}

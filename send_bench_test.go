@@ -39,7 +39,7 @@ func benchmarkSend(b *testing.B, size, senders int) {
 	for range senders {
 		running.Go(func() {
 			for range turns {
-				if err := nodes[0].Send(b.Context(), nodes[1].id, "bench", payload); err != nil {
+				if err := nodes[0].Send(b.Context(), nodes[1].Self().ID, "bench", payload); err != nil {
 					b.Error(err)
 				}
 			}

@@ -21,16 +21,16 @@ func TestAMessageToOneMemberComesFromItsSender(t *testing.T) {
 		inbox, other := inboxOf(t.Context(), nodes[1]), inboxOf(t.Context(), nodes[2])
 		large := bytes.Repeat([]byte("0123456789abcdef"), 256<<10) // the default limit
 		for _, payload := range [][]byte{[]byte("hello"), nil, large} {
-			if err := nodes[0].Send(t.Context(), nodes[1].id, "greeting", payload); err != nil {
+			if err := nodes[0].Send(t.Context(), nodes[1].Self().ID, "greeting", payload); err != nil {
 				t.Fatal(err)
 			}
 			m := <-inbox
-			if m.Topic != "greeting" || !bytes.Equal(m.Payload, payload) || m.OriginID != nodes[0].id || m.OriginName != "node-1" ||
+			if m.Topic != "greeting" || !bytes.Equal(m.Payload, payload) || m.OriginID != nodes[0].Self().ID || m.OriginName != "node-1" ||
 				!m.Direct || m.Hops != 1 || m.ID() == (MessageID{}) {
 				t.Errorf("got %s with %d bytes from %s, direct %t", m.Topic, len(m.Payload), m.OriginName, m.Direct)
 			}
 		}
-		if err := nodes[0].SendUnreliable(nodes[1].id, "tick", []byte("tock")); err != nil {
+		if err := nodes[0].SendUnreliable(nodes[1].Self().ID, "tick", []byte("tock")); err != nil {
 			t.Fatal(err)
 		}
 		if m := <-inbox; m.Topic != "tick" || !m.Direct {
@@ -56,7 +56,7 @@ func TestAMessageToOneselfArrivesWhileItsSenderGoesOn(t *testing.T) {
 			got <- m
 		})
 		mu.Lock()
-		err := n.Send(t.Context(), n.id, "note", []byte("self"))
+		err := n.Send(t.Context(), n.Self().ID, "note", []byte("self"))
 		mu.Unlock()
 		if m := <-got; err != nil || string(m.Payload) != "self" || m.OriginName != "node-1" || !m.Direct || m.Hops != 0 {
 			t.Errorf("%v, got %+v", err, m)
@@ -71,7 +71,7 @@ func TestMessagesSentInTurnArriveInOrder(t *testing.T) {
 		for i := range 50 {
 			payload := make([]byte, 1+i%5*40_000) // by datagram and by stream
 			payload[0] = byte(i)
-			if err := nodes[0].Send(t.Context(), nodes[1].id, "t", payload); err != nil {
+			if err := nodes[0].Send(t.Context(), nodes[1].Self().ID, "t", payload); err != nil {
 				t.Fatal(err)
 			}
 		}
@@ -88,7 +88,7 @@ func TestSendSaysWhyAMemberCannotBeReached(t *testing.T) {
 		v := newVirtual(t)
 		nodes := v.cluster(3)
 		small := v.start(4, func(c *Config) { c.MaxMessageSize = 1000 })
-		v.awaitState(nodes[0], small.id, member.Alive)
+		v.awaitState(nodes[0], small.Self().ID, member.Alive)
 		check := func(what string, got, want error) {
 			t.Helper()
 			if !errors.Is(got, want) {
@@ -99,24 +99,24 @@ func TestSendSaysWhyAMemberCannotBeReached(t *testing.T) {
 			return nodes[0].Send(t.Context(), to, "t", make([]byte, size))
 		}
 		check("nobody", send(member.NodeID{1}, 1), ErrUnknownMember)
-		check("no topic", nodes[0].Send(t.Context(), nodes[1].id, "", nil), ErrTopic)
-		check("too large", send(nodes[1].id, 4<<20+1), ErrSize)
-		check("too large for its receiver", send(small.id, 1<<20), ErrRefused)
-		check("too large for a datagram", nodes[0].SendUnreliable(nodes[1].id, "t", make([]byte, 1400)), ErrSize)
+		check("no topic", nodes[0].Send(t.Context(), nodes[1].Self().ID, "", nil), ErrTopic)
+		check("too large", send(nodes[1].Self().ID, 4<<20+1), ErrSize)
+		check("too large for its receiver", send(small.Self().ID, 1<<20), ErrRefused)
+		check("too large for a datagram", nodes[0].SendUnreliable(nodes[1].Self().ID, "t", make([]byte, 1400)), ErrSize)
 
 		ended := make(chan error)
 		closeNode(t, nodes[2])
-		go func() { ended <- send(nodes[2].id, 1) }()
+		go func() { ended <- send(nodes[2].Self().ID, 1) }()
 		check("dies meanwhile", <-ended, ErrGone)
-		check("dead", send(nodes[2].id, 1), ErrGone)
-		check("dead, unreliable", nodes[0].SendUnreliable(nodes[2].id, "t", nil), ErrGone)
+		check("dead", send(nodes[2].Self().ID, 1), ErrGone)
+		check("dead, unreliable", nodes[0].SendUnreliable(nodes[2].Self().ID, "t", nil), ErrGone)
 
 		if _, err := nodes[0].Leave(t.Context()); err != nil {
 			t.Fatal(err)
 		}
-		check("has left itself", send(nodes[1].id, 1), ErrLeft)
+		check("has left itself", send(nodes[1].Self().ID, 1), ErrLeft)
 		closeNode(t, nodes[0])
-		check("closed", send(nodes[1].id, 1), ErrClosed)
+		check("closed", send(nodes[1].Self().ID, 1), ErrClosed)
 	})
 }
 
@@ -131,7 +131,7 @@ func TestACancelledSendReturnsAtOnce(t *testing.T) {
 				ctx, cancel := context.WithTimeout(t.Context(), time.Duration(i+1)*10*time.Millisecond)
 				defer cancel()
 				begun := time.Now()
-				err := nodes[0].Send(ctx, nodes[1].id, "t", make([]byte, 1<<20))
+				err := nodes[0].Send(ctx, nodes[1].Self().ID, "t", make([]byte, 1<<20))
 				if took := time.Since(begun); !errors.Is(err, context.DeadlineExceeded) || took != time.Duration(i+1)*10*time.Millisecond {
 					t.Errorf("send %d: %v after %v", i, err, took)
 				}
@@ -150,7 +150,7 @@ func TestManySendersShareOneMember(t *testing.T) {
 		for i := range senders {
 			wg.Go(func() {
 				for j := range each {
-					if err := nodes[0].Send(t.Context(), nodes[1].id, "t", fmt.Appendf(nil, "%d.%d", i, j)); err != nil {
+					if err := nodes[0].Send(t.Context(), nodes[1].Self().ID, "t", fmt.Appendf(nil, "%d.%d", i, j)); err != nil {
 						t.Error(err)
 					}
 				}

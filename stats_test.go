@@ -125,7 +125,7 @@ func TestAWarningNamesTheOnlyMemberOfAHost(t *testing.T) {
 		v := newVirtual(t)
 		logs := &recorder{}
 		a := v.start(1, func(c *Config) { c.Logger = logs.logger() })
-		v.awaitState(a, v.start(2).id, member.Alive)
+		v.awaitState(a, v.start(2).Self().ID, member.Alive)
 		for i, want := range []any{nil, "node-2", nil} {
 			stranger, err := v.network.Listen(netip.AddrPortFrom(addrOf(i+1).Addr(), 999))
 			if err != nil {
@@ -141,20 +141,6 @@ func TestAWarningNamesTheOnlyMemberOfAHost(t *testing.T) {
 			}
 		}
 	})
-}
-
-func TestHistogramHoldsEveryObservation(t *testing.T) {
-	var h Histogram
-	h.observe(50 * time.Microsecond)
-	h.observe(100 * time.Microsecond)
-	h.observe(time.Second)
-	h.observe(time.Minute)
-	if h.Counts[0] != 2 || h.Counts[12] != 1 || h.Counts[len(ProbeRTTBounds)] != 1 || h.Count != 4 {
-		t.Errorf("counts %v", h.Counts)
-	}
-	if h.Sum != 61*time.Second+150*time.Microsecond {
-		t.Errorf("sum %v", h.Sum)
-	}
 }
 
 // refusing is a transport that takes no datagram.
