@@ -1,4 +1,4 @@
-package hearsay
+package apitest
 
 import (
 	"iter"
@@ -7,6 +7,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	. "github.com/hearsay-gossip/hearsay"
 )
 
 // some returns the first values of a sequence.

@@ -1,4 +1,4 @@
-package hearsay
+package apitest
 
 import (
 	"errors"
@@ -7,6 +7,8 @@ import (
 	"sync/atomic"
 	"testing"
 	"time"
+
+	. "github.com/hearsay-gossip/hearsay"
 )
 
 // sockets starts nodes on real sockets of this machine and waits until each

@@ -1,10 +1,11 @@
-package hearsay
+package apitest
 
 import (
 	"testing"
 	"testing/synctest"
 	"time"
 
+	. "github.com/hearsay-gossip/hearsay"
 	"github.com/hearsay-gossip/hearsay/member"
 )
 

@@ -1,4 +1,4 @@
-package hearsay
+package apitest
 
 import (
 	"bufio"
@@ -16,6 +16,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	. "github.com/hearsay-gossip/hearsay"
 	"github.com/hearsay-gossip/hearsay/seal"
 	"github.com/hearsay-gossip/hearsay/snapshot"
 )

@@ -1,4 +1,4 @@
-package hearsay
+package apitest
 
 import (
 	"context"
@@ -13,6 +13,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	. "github.com/hearsay-gossip/hearsay"
 )
 
 // show returns facts as "key=value key=value".

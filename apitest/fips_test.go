@@ -1,4 +1,4 @@
-package hearsay
+package apitest
 
 import (
 	"bytes"
@@ -9,6 +9,7 @@ import (
 	"os/exec"
 	"testing"
 
+	. "github.com/hearsay-gossip/hearsay"
 	"github.com/hearsay-gossip/hearsay/seal"
 )
 

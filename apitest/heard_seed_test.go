@@ -1,10 +1,12 @@
-package hearsay
+package apitest
 
 import (
 	"context"
 	"testing"
 	"testing/synctest"
 	"time"
+
+	. "github.com/hearsay-gossip/hearsay"
 )
 
 // A seed that restarts joins nobody: the others come to it. It still learns what it has missed.

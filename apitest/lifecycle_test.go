@@ -1,4 +1,4 @@
-package hearsay
+package apitest
 
 import (
 	"errors"
@@ -13,6 +13,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	. "github.com/hearsay-gossip/hearsay"
 	"github.com/hearsay-gossip/hearsay/internal/lab/heap"
 	"github.com/hearsay-gossip/hearsay/seal"
 	"github.com/hearsay-gossip/hearsay/transport"

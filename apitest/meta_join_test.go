@@ -1,4 +1,4 @@
-package hearsay
+package apitest
 
 import (
 	"bytes"
@@ -7,6 +7,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	. "github.com/hearsay-gossip/hearsay"
 )
 
 // A member's metadata can be read as soon as the member is seen, whether the metadata fits into the

@@ -1,4 +1,4 @@
-package hearsay
+package apitest
 
 import (
 	"bytes"
@@ -9,6 +9,8 @@ import (
 	"strings"
 	"testing"
 	"testing/synctest"
+
+	. "github.com/hearsay-gossip/hearsay"
 )
 
 func TestMetadataIsSeenByAll(t *testing.T) {

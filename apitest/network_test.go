@@ -1,4 +1,4 @@
-package hearsay
+package apitest
 
 import (
 	"fmt"
@@ -11,6 +11,7 @@ import (
 
 	"go.uber.org/goleak"
 
+	. "github.com/hearsay-gossip/hearsay"
 	"github.com/hearsay-gossip/hearsay/core"
 	"github.com/hearsay-gossip/hearsay/member"
 	"github.com/hearsay-gossip/hearsay/seal"

@@ -1,4 +1,4 @@
-package hearsay
+package apitest
 
 import (
 	"context"
@@ -9,6 +9,8 @@ import (
 	"sync/atomic"
 	"testing"
 	"time"
+
+	. "github.com/hearsay-gossip/hearsay"
 )
 
 // BenchmarkQuery has one node ask all members of its cluster, itself included, and

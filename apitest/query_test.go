@@ -1,4 +1,4 @@
-package hearsay
+package apitest
 
 import (
 	"bytes"
@@ -10,6 +10,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	. "github.com/hearsay-gossip/hearsay"
 )
 
 // answering makes all nodes answer with their names to questions about a topic.

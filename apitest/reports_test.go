@@ -1,10 +1,12 @@
-package hearsay
+package apitest
 
 import (
 	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
+
+	. "github.com/hearsay-gossip/hearsay"
 )
 
 // Three applications cannot use a member that answers every probe.

@@ -1,4 +1,4 @@
-package hearsay
+package apitest
 
 import (
 	"context"
@@ -13,6 +13,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	. "github.com/hearsay-gossip/hearsay"
 	"github.com/hearsay-gossip/hearsay/internal/node/seeding"
 	"github.com/hearsay-gossip/hearsay/member"
 )

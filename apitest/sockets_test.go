@@ -1,4 +1,4 @@
-package hearsay
+package apitest
 
 import (
 	"context"
@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	. "github.com/hearsay-gossip/hearsay"
 	"github.com/hearsay-gossip/hearsay/seal"
 )
 
@@ -78,7 +79,7 @@ func TestNodesJoinOverSockets(t *testing.T) {
 				t.Errorf("b reads zone %q of a", got)
 			}
 			left := b.Events(ctx)
-			if report, err := a.Leave(ctx); err != nil || report != (LeaveReport{1, 1}) {
+			if report, err := a.Leave(ctx); err != nil || report != (LeaveReport{Asked: 1, Acked: 1}) {
 				t.Errorf("Leave = %+v, %v", report, err)
 			}
 			if e := awaitEvent(t, left, Left); e.Member.ID != a.Self().ID || e.Reason != "goodbye" {

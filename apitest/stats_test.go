@@ -1,4 +1,4 @@
-package hearsay
+package apitest
 
 import (
 	"net"
@@ -11,6 +11,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	. "github.com/hearsay-gossip/hearsay"
 	"github.com/hearsay-gossip/hearsay/internal/node/drops"
 	"github.com/hearsay-gossip/hearsay/member"
 	"github.com/hearsay-gossip/hearsay/seal"
@@ -42,7 +43,7 @@ func TestEveryReasonIsListedOnce(t *testing.T) {
 
 // docs/metrics.md says of each reason what it means and what to do.
 func TestEveryReasonIsExplained(t *testing.T) {
-	page, err := os.ReadFile("docs/metrics.md")
+	page, err := os.ReadFile("../docs/metrics.md")
 	if err != nil {
 		t.Fatal(err)
 	}

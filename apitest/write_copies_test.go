@@ -1,9 +1,10 @@
-package hearsay
+package apitest
 
 import (
 	"strings"
 	"testing"
 
+	. "github.com/hearsay-gossip/hearsay"
 	"github.com/hearsay-gossip/hearsay/internal/lab/heap"
 )
 

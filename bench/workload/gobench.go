@@ -15,8 +15,8 @@ import (
 // benchmarks are those of hearsay's own packages that the manual quotes: package, pattern, and
 // how long to run.
 var benchmarks = map[string][3]string{
-	"query":          {".", "Query", "50000x"},
-	"facts-read":     {".", "FactsGet", "1s"},
+	"query":          {"./apitest", "Query", "50000x"},
+	"facts-read":     {"./apitest", "FactsGet", "1s"},
 	"facts-join":     {".", "FactsJoin", "1s"},
 	"facts-burst":    {".", "FactsBurst", "1s"},
 	"facts-import":   {"./agent/httpapi", "Import", "3x"},
