@@ -131,6 +131,9 @@ const (
 	MemberRejected
 	// SelfRejected: By does not admit this node. Reason is the text from the application of By.
 	SelfRejected
+	// MetaOverdue: ID has published metadata that this node has not got for some seconds. With Done, it
+	// has arrived, or no longer counts.
+	MetaOverdue
 	kindEnd
 )
 
@@ -150,6 +153,7 @@ var kindNames = [...]string{
 	SharedOrphaned: "shared-orphaned", ClockChecked: "clock-checked",
 	SendEnded:      "send-ended",
 	SelfMisplaced:  "self-misplaced",
+	MetaOverdue:    "meta-overdue",
 	MemberRejected: "member-rejected", SelfRejected: "self-rejected",
 	MemberReported: "member-reported", MemberDefended: "member-defended",
 	MemberDegraded: "member-degraded", MemberMended: "member-mended",

@@ -43,6 +43,7 @@ type Driver struct {
 	members    atomic.Pointer[membership.Snapshot]
 	published  atomic.Pointer[publishedFacts]
 	factsClock atomic.Pointer[factsClock]
+	freshness  publishedFreshness
 	ready      atomic.Bool // see Ready
 	joined     latch       // see Joined
 	valve      backpressure.Valve

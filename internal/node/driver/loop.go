@@ -266,6 +266,7 @@ func (l *Loop) flush() {
 		l.nextFacts = now.Add(factsInterval)
 		l.PublishFacts()
 	}
+	l.publishFreshness()
 	l.replications.look()
 	l.messages.Deliver()
 	l.questions.Deliver()

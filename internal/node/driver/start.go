@@ -48,6 +48,7 @@ func New(ctx context.Context, cfg *Config) (*Driver, error) {
 	}
 	d.loop.hooks = trace.From(ctx)
 	d.loop.PublishFacts()
+	d.loop.publishFreshness()
 	return d, nil
 }
 

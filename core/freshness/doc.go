@@ -1,0 +1,2 @@
+// Package freshness keeps the evidence that a node lacks nothing that its peers have.
+package freshness

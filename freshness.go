@@ -1,0 +1,75 @@
+package hearsay
+
+import (
+	"github.com/hearsay-gossip/hearsay/internal/node/driver"
+	"github.com/hearsay-gossip/hearsay/view"
+)
+
+// Freshness says how old the metadata and the shared facts of a node may be. It rests on
+// comparisons with other members, and never on the absence of errors.
+//
+//	type Freshness struct {
+//		// Age is the time since the node last had evidence that it lacked nothing that its peers had.
+//		// It is 0 while the node is current, which means that this was at most three probe periods ago.
+//		// With the cause [StaleNeverSynced] the age is not known, and is given as a year.
+//		Age time.Duration
+//		// Cause says why the node is not current; it is empty while it is.
+//		Cause StaleCause
+//		// Missing are the members that may be behind a partition: they are suspect or dead, and there
+//		// is no proof of a crash. A node that is current may miss members, too. Do not change the slice.
+//		Missing []member.NodeID
+//		// Behind are the members that have data which the node lacks and has not got in three probe
+//		// periods. Do not change the slice.
+//		Behind []member.NodeID
+//	}
+type Freshness = view.Freshness
+
+// StaleCause says why a node is not current.
+type StaleCause = view.StaleCause
+
+// The causes.
+const (
+	// StaleNeverSynced: the node has not compared its data with any member since its start.
+	StaleNeverSynced = view.StaleNeverSynced
+	// StaleNoContact: no comparison with a member has succeeded lately.
+	StaleNoContact = view.StaleNoContact
+	// StaleMinority: the node has lost at least as many members at once as it has kept, itself
+	// included, so it may be on the smaller side of a partition.
+	StaleMinority = view.StaleMinority
+	// StaleBehind: a member has data that the node lacks.
+	StaleBehind = view.StaleBehind
+)
+
+// BrokenPath is a way to a live member that has failed every test for some seconds. The node
+// sends around it where it can.
+//
+//	type BrokenPath struct {
+//		Peer  member.NodeID
+//		Fault PathFault
+//		Since time.Time
+//	}
+type BrokenPath = view.BrokenPath
+
+// PathFault says what does not work between a node and a member, in one direction or in both.
+type PathFault = view.PathFault
+
+// The faults.
+const (
+	// PathNoUDP: datagrams get no answer.
+	PathNoUDP = view.PathNoUDP
+	// PathNoTCP: streams are refused, cannot be opened, or carry nothing.
+	PathNoTCP = view.PathNoTCP
+	// PathNoLargePackets: small datagrams arrive, while large ones and streams do not.
+	PathNoLargePackets = view.PathNoLargePackets
+)
+
+// Freshness says how old the metadata and the shared facts of this node may be. It takes no lock,
+// so it may be called for each request.
+func (n *Node) Freshness() Freshness { return n.driver.Freshness() }
+
+// BrokenPaths returns what does not work between this node and live members. A fault of UDP shows
+// within seconds. So does one of TCP when a stream is needed; see docs/limits.md for idle nodes.
+func (n *Node) BrokenPaths() (broken []BrokenPath) {
+	n.driver.Read(func(l *driver.Loop) { broken = l.Lens.BrokenPaths() })
+	return broken
+}

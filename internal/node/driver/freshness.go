@@ -1,0 +1,38 @@
+package driver
+
+import (
+	"slices"
+	"sync/atomic"
+
+	"github.com/hearsay-gossip/hearsay/core"
+	"github.com/hearsay-gossip/hearsay/core/freshness"
+	"github.com/hearsay-gossip/hearsay/view"
+)
+
+// publishedFreshness lets readers tell the age of the data without asking the loop, which may hang.
+// The time of the last evidence changes every second. It is kept apart, so that an idle node
+// allocates nothing.
+type publishedFreshness struct {
+	proven atomic.Int64
+	rest   atomic.Pointer[freshness.Status]
+}
+
+// publishFreshness must follow the publication of the facts that it speaks of.
+func (l *Loop) publishFreshness() {
+	p, s := &l.driver.freshness, l.Machine.Freshness()
+	p.proven.Store(int64(s.Proven))
+	old := p.rest.Load()
+	if old == nil || old.Cause != s.Cause || !slices.Equal(old.Missing, s.Missing) || !slices.Equal(old.Behind, s.Behind) {
+		p.rest.Store(new(s))
+	}
+}
+
+// Freshness says how old the data of the node may be.
+func (d *Driver) Freshness() view.Freshness {
+	s := freshness.Status{Cause: freshness.NeverSynced}
+	if published := d.freshness.rest.Load(); published != nil {
+		s = *published
+	}
+	s.Proven = core.Time(d.freshness.proven.Load())
+	return view.FreshnessAt(d.Now(), s)
+}

@@ -1,0 +1,12 @@
+package sim
+
+import "github.com/hearsay-gossip/hearsay/view"
+
+// Freshness says how old the metadata and the shared facts of this node may be.
+func (n *Node) Freshness() view.Freshness {
+	c := n.lab.cluster
+	return view.FreshnessAt(c.nodes[n.index].clock.read(c.now), n.machine.Freshness())
+}
+
+// BrokenPaths returns what does not work between this node and live members.
+func (n *Node) BrokenPaths() []view.BrokenPath { return n.lens().BrokenPaths() }

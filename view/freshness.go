@@ -1,0 +1,88 @@
+package view
+
+import (
+	"time"
+
+	"github.com/hearsay-gossip/hearsay/core/freshness"
+	"github.com/hearsay-gossip/hearsay/core/route"
+	"github.com/hearsay-gossip/hearsay/member"
+)
+
+// Freshness says how old the metadata and the shared facts of a node may be. It rests on
+// comparisons with other members, and never on the absence of errors.
+type Freshness struct {
+	// Age is the time since the node last had evidence that it lacked nothing that its peers had.
+	// It is 0 while the node is current, which means that this was at most three probe periods ago.
+	// With the cause [StaleNeverSynced] the age is not known, and is given as a year.
+	Age time.Duration
+	// Cause says why the node is not current; it is empty while it is.
+	Cause StaleCause
+	// Missing are the members that may be behind a partition: they are suspect or dead, and there
+	// is no proof of a crash. A node that is current may miss members, too. Do not change the slice.
+	Missing []member.NodeID
+	// Behind are the members that have data which the node lacks and has not got in three probe
+	// periods. Do not change the slice.
+	Behind []member.NodeID
+}
+
+// StaleCause says why a node is not current.
+type StaleCause string
+
+// The causes.
+const (
+	// StaleNeverSynced: the node has not compared its data with any member since its start.
+	StaleNeverSynced StaleCause = "never-synced"
+	// StaleNoContact: no comparison with a member has succeeded lately.
+	StaleNoContact StaleCause = "no-contact"
+	// StaleMinority: the node has lost at least as many members at once as it has kept, itself
+	// included, so it may be on the smaller side of a partition.
+	StaleMinority StaleCause = "minority"
+	// StaleBehind: a member has data that the node lacks.
+	StaleBehind StaleCause = "behind"
+)
+
+var staleCauses = [...]StaleCause{
+	freshness.NoContact: StaleNoContact, freshness.NeverSynced: StaleNeverSynced, freshness.Minority: StaleMinority, freshness.Behind: StaleBehind,
+}
+
+// FreshnessAt converts what a machine knows of the age of its data. It is for drivers;
+// applications do not need it.
+func FreshnessAt(now member.Time, s freshness.Status) Freshness {
+	f := Freshness{Age: s.Age(now), Missing: s.Missing, Behind: s.Behind}
+	if f.Age > 0 {
+		f.Cause = staleCauses[s.Cause]
+	}
+	return f
+}
+
+// BrokenPath is a way to a live member that has failed every test for some seconds. The node
+// sends around it where it can.
+type BrokenPath struct {
+	Peer  member.NodeID
+	Fault PathFault
+	Since time.Time
+}
+
+// PathFault says what does not work between a node and a member, in one direction or in both.
+type PathFault string
+
+// The faults.
+const (
+	// PathNoUDP: datagrams get no answer.
+	PathNoUDP PathFault = "udp"
+	// PathNoTCP: streams are refused, cannot be opened, or carry nothing.
+	PathNoTCP PathFault = "tcp"
+	// PathNoLargePackets: small datagrams arrive, while large ones and streams do not.
+	PathNoLargePackets PathFault = "large-packets"
+)
+
+var pathFaults = [...]PathFault{route.NoDatagrams: PathNoUDP, route.NoStreams: PathNoTCP, route.NoLargePackets: PathNoLargePackets}
+
+// BrokenPaths returns the broken paths from the node to live members.
+func (l Lens) BrokenPaths() []BrokenPath {
+	var broken []BrokenPath
+	for _, b := range l.Machine.BrokenPaths() {
+		broken = append(broken, BrokenPath{b.Peer, pathFaults[b.Fault], l.Wall(b.Since)})
+	}
+	return broken
+}
