@@ -12,7 +12,6 @@ import (
 	"github.com/hearsay-gossip/hearsay/client/api"
 	"github.com/hearsay-gossip/hearsay/internal/agent/acl"
 	"github.com/hearsay-gossip/hearsay/internal/agent/audit"
-	"github.com/hearsay-gossip/hearsay/internal/loading"
 )
 
 // filteredHeader tells the holder of a token that a list lacks entries.
@@ -69,16 +68,16 @@ func (s *Server) attempt(w http.ResponseWriter, r *http.Request, next http.Handl
 }
 
 // awaitRules gives an agent that has just started a moment to load the rules, if a request cannot be
-// decided without them. The times are those of [Server.whenLoaded].
+// decided without them. The times are those of [Server.vouch].
 func (s *Server) awaitRules(c *caller, r *http.Request) {
 	if s.cfg.Catalog == nil || s.cfg.Catalog.Synced() || isOpen(r) || !c.judge().undecided() {
 		return
 	}
-	wait := catalogueWait
-	if loadedNeed(r) != loading.Everything {
-		wait = factsWait
+	from := someFacts
+	if e, _, _ := s.table.find(r.Method, r.URL.Path); e != nil {
+		from = e.from
 	}
-	ctx, cancel := context.WithTimeout(r.Context(), wait)
+	ctx, cancel := context.WithTimeout(r.Context(), loadingWait(from))
 	defer cancel()
 	s.cfg.Catalog.WaitSynced(ctx)
 }

@@ -50,7 +50,7 @@ func (s *Server) consul(w http.ResponseWriter, r *http.Request) error {
 				return err
 			}
 		}
-		return e.handle(w, r)
+		return s.handle(e, w, r)
 	case allowed == nil:
 		if err := unsupported(w, r); err != nil {
 			return err

@@ -31,7 +31,7 @@ func (h *consulCatalog) services(w http.ResponseWriter, r *http.Request) error {
 	} else if q.Has("node-meta") || q.Get("dc") != "" {
 		topic = catalog.TopicInstances
 	}
-	return h.reads.answer(w, r, topic, func(a *ask) (any, uint64, error) {
+	return h.reads.answer(w, r, topic, func(a *ask) (result, error) {
 		if topic == catalog.TopicNames {
 			names, index := h.catalogue.Names()
 			if _, there := names[services.StandInName]; !there && a.consul {
@@ -43,7 +43,7 @@ func (h *consulCatalog) services(w http.ResponseWriter, r *http.Request) error {
 					out[name] = listed(tags)
 				}
 			}
-			return out, index, nil
+			return namesResult(out, index), nil
 		}
 		index := h.catalogue.Index(topic) // read first, so that a watcher misses no change
 		var found []api.CatalogService
@@ -67,25 +67,34 @@ func (h *consulCatalog) services(w http.ResponseWriter, r *http.Request) error {
 			slices.Sort(tags)
 			out[name] = slices.Compact(tags)
 		}
-		return out, index, err
+		return namesResult(out, index), err
 	})
+}
+
+// namesResult returns the tags of services by their names. The service "consul" is always there, and
+// does not count as found.
+func namesResult(tags map[string][]string, index uint64) result {
+	others := len(tags)
+	if _, there := tags[services.StandInName]; there {
+		others--
+	}
+	return result{body: tags, index: index, found: others > 0}
 }
 
 func (h *consulCatalog) service(w http.ResponseWriter, r *http.Request) error {
 	name := r.PathValue("name")
-	return h.reads.answer(w, r, catalog.TopicService(name), func(a *ask) (any, uint64, error) {
+	return h.reads.answer(w, r, catalog.TopicService(name), func(a *ask) (result, error) {
 		found, index, held := h.catalogue.instances(a, name)
 		out := make([]api.CatalogService, len(found))
 		for i := range found {
 			out[i] = instanceShape(&found[i])
 		}
-		out, err := filtered(a.filter, out)
-		return heldAnswer{out, held}, index, err
+		return listResult(a, out, index, held)
 	})
 }
 
 func (h *consulCatalog) nodes(w http.ResponseWriter, r *http.Request) error {
-	return h.reads.answer(w, r, catalog.TopicNodes, func(a *ask) (any, uint64, error) {
+	return h.reads.answer(w, r, catalog.TopicNodes, func(a *ask) (result, error) {
 		nodes, index := h.catalogue.Nodes()
 		nodes = slices.DeleteFunc(nodes, func(n *catalog.Node) bool { return !a.wantsNode(n) || !a.caller.sees(acl.Node, n.Name) })
 		sortNear(h.node, a.near, nodes, func(n **catalog.Node) member.NodeID { return (*n).Member })
@@ -93,8 +102,7 @@ func (h *consulCatalog) nodes(w http.ResponseWriter, r *http.Request) error {
 		for i, n := range nodes {
 			out[i] = nodeShape(n)
 		}
-		out, err := filtered(a.filter, out)
-		return out, index, err
+		return listResult(a, out, index, 0)
 	})
 }
 
@@ -120,12 +128,12 @@ func (h *consulCatalog) nodeServices(w http.ResponseWriter, r *http.Request) err
 
 func (h *consulCatalog) readNode(w http.ResponseWriter, r *http.Request, shape func(*api.Node, []api.AgentService) any) error {
 	name := r.PathValue("node")
-	return h.reads.answer(w, r, catalog.TopicNode(name), func(a *ask) (any, uint64, error) {
+	return h.reads.answer(w, r, catalog.TopicNode(name), func(a *ask) (result, error) {
 		v, index := h.catalogue.Node(name)
 		services := []api.AgentService{}
 		if v == nil || !a.caller.sees(acl.Node, v.Node.Name) {
 			_, err := filtered(a.filter, services)
-			return shape(nil, services), index, err
+			return result{body: shape(nil, services), index: index}, err
 		}
 		for _, of := range h.servicesOf(v) {
 			if a.caller.sees(acl.Service, of.Name) {
@@ -134,7 +142,7 @@ func (h *consulCatalog) readNode(w http.ResponseWriter, r *http.Request, shape f
 		}
 		services, err := filtered(a.filter, services)
 		n := nodeShape(v.Node)
-		return shape(&n, services), index, err
+		return result{body: shape(&n, services), index: index, found: len(services) > 0}, err
 	})
 }
 

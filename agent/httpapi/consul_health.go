@@ -20,10 +20,9 @@ type consulHealth struct {
 // service returns the instances of a service with their nodes and checks.
 func (h *consulHealth) service(w http.ResponseWriter, r *http.Request) error {
 	name := r.PathValue("name")
-	return h.reads.answer(w, r, catalog.TopicService(name), func(a *ask) (any, uint64, error) {
+	return h.reads.answer(w, r, catalog.TopicService(name), func(a *ask) (result, error) {
 		found, index, held := h.catalogue.instances(a, name)
-		out, err := filtered(a.filter, entryShapes(found))
-		return heldAnswer{out, held}, index, err
+		return listResult(a, entryShapes(found), index, held)
 	})
 }
 
@@ -38,23 +37,21 @@ func entryShapes(found []catalog.Instance) []api.ServiceEntry {
 // checks returns the checks of a service, without those of its nodes.
 func (h *consulHealth) checks(w http.ResponseWriter, r *http.Request) error {
 	name := r.PathValue("name")
-	return h.reads.answer(w, r, catalog.TopicServiceChecks(name), func(a *ask) (any, uint64, error) {
+	return h.reads.answer(w, r, catalog.TopicServiceChecks(name), func(a *ask) (result, error) {
 		checks, index := h.catalogue.ServiceChecks(name)
-		out, index, err := h.wanted(a, checks, index)
-		return heldAnswer{out, heldFor(a.caller, name, h.catalogue.Service(name))}, index, err
+		return listResult(a, h.wanted(a, checks), index, heldFor(a.caller, name, h.catalogue.Service(name)))
 	})
 }
 
 // nodeChecks returns the checks of a node and of all that runs there.
 func (h *consulHealth) nodeChecks(w http.ResponseWriter, r *http.Request) error {
 	name := r.PathValue("node")
-	return h.reads.answer(w, r, catalog.TopicNode(name), func(a *ask) (any, uint64, error) {
+	return h.reads.answer(w, r, catalog.TopicNode(name), func(a *ask) (result, error) {
 		v, index := h.catalogue.Node(name)
 		if v == nil {
 			v = &catalog.NodeView{}
 		}
-		out, err := filtered(a.filter, checkShapes(seen(v.Checks, a.caller.seesCheck)))
-		return out, index, err
+		return listResult(a, checkShapes(seen(v.Checks, a.caller.seesCheck)), index, 0)
 	})
 }
 
@@ -64,17 +61,17 @@ func (h *consulHealth) state(w http.ResponseWriter, r *http.Request) error {
 	if state != "any" && !state.Valid() {
 		return refuse(http.StatusBadRequest, api.ReasonBadRequest, "want any, passing, warning or critical, not "+quote(string(state)))
 	}
-	return h.reads.answer(w, r, catalog.TopicChecks, func(a *ask) (any, uint64, error) {
+	return h.reads.answer(w, r, catalog.TopicChecks, func(a *ask) (result, error) {
 		checks, index := h.catalogue.Checks()
 		if state != "any" {
 			checks = slices.DeleteFunc(checks, func(c *catalog.Check) bool { return c.Status != state })
 		}
-		return h.wanted(a, checks, index)
+		return listResult(a, h.wanted(a, checks), index, 0)
 	})
 }
 
 // wanted returns the checks on those nodes that a reader asks for.
-func (h *consulHealth) wanted(a *ask, checks []*catalog.Check, index uint64) (any, uint64, error) {
+func (h *consulHealth) wanted(a *ask, checks []*catalog.Check) []api.HealthCheck {
 	if len(a.meta) > 0 || a.dc != "" || a.near != "" {
 		nodes, _ := h.catalogue.Nodes()
 		byName := make(map[string]*catalog.Node, len(nodes))
@@ -84,6 +81,5 @@ func (h *consulHealth) wanted(a *ask, checks []*catalog.Check, index uint64) (an
 		checks = slices.DeleteFunc(slices.Clone(checks), func(c *catalog.Check) bool { n := byName[c.Node]; return n == nil || !a.wantsNode(n) })
 		sortNear(h.node, a.near, checks, func(c **catalog.Check) member.NodeID { return byName[(*c).Node].Member })
 	}
-	out, err := filtered(a.filter, checkShapes(seen(checks, a.caller.seesCheck)))
-	return out, index, err
+	return checkShapes(seen(checks, a.caller.seesCheck))
 }

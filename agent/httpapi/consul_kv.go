@@ -30,9 +30,9 @@ type consulKV struct {
 func (h *consulKV) endpoints() []endpoint {
 	const path = api.KVPath + "{key}"
 	return []endpoint{
-		{"GET", path, h.read, byHandler("key:read; a list has what has key:read"), "A key, or all that begin with it", "index wait recurse keys separator raw", nil, []api.KVPair{}},
-		{"PUT", path, h.write, onPath(acl.Key, acl.Write, "key"), "Write the body as the value of a key", "flags ttl lease copies wait", anyBytes, true},
-		{"DELETE", path, h.delete, byHandler("key:write; with recurse on all below"), "Delete a key, or all that begin with it", "recurse copies wait", nil, true},
+		{"GET", path, h.read, byHandler("key:read; a list has what has key:read"), someFacts, "A key, or all that begin with it", "index wait recurse keys separator raw", nil, []api.KVPair{}},
+		{"PUT", path, h.write, onPath(acl.Key, acl.Write, "key"), ownState, "Write the body as the value of a key", "flags ttl lease copies wait", anyBytes, true},
+		{"DELETE", path, h.delete, byHandler("key:write; with recurse on all below"), allFacts, "Delete a key, or all that begin with it", "recurse copies wait", nil, true},
 	}
 }
 
@@ -42,7 +42,7 @@ func (s *Server) serveKV(w http.ResponseWriter, r *http.Request) error {
 	r.SetPathValue("key", strings.TrimPrefix(r.URL.Path, api.KVPath))
 	for i := range s.kv {
 		if e := &s.kv[i]; e.method == r.Method || e.method == http.MethodGet && r.Method == http.MethodHead {
-			return e.handle(w, r)
+			return s.handle(e, w, r)
 		}
 	}
 	const allowed = "DELETE, GET, HEAD, PUT"
@@ -108,6 +108,7 @@ func (h *consulKV) read(w http.ResponseWriter, r *http.Request) error {
 	consulHeaders(w, read.index(now))
 	if read.keys {
 		keys := listed(view.Folders(now, key, read.separator, func(key string) bool { return callerOf(r).sees(acl.Key, key) }))
+		noteFound(w, len(keys) > 0)
 		if len(keys) == 0 && key != "" {
 			w.WriteHeader(http.StatusNotFound)
 			return nil
@@ -118,6 +119,7 @@ func (h *consulKV) read(w http.ResponseWriter, r *http.Request) error {
 		return writePairs(w, seenFacts(callerOf(r), now, key))
 	}
 	f, found := now.Get(key)
+	noteFound(w, found)
 	switch {
 	case !found:
 		w.WriteHeader(http.StatusNotFound)
@@ -159,6 +161,7 @@ func writePairs(w http.ResponseWriter, facts iter.Seq[hearsay.Fact]) error {
 			return err
 		}
 		if separator == "[" {
+			noteFound(w, true)
 			w.Header().Set("Content-Type", "application/json")
 		}
 		if _, err = io.WriteString(w, separator); err == nil {

@@ -50,5 +50,6 @@ func (h *consulQueries) execute(w http.ResponseWriter, r *http.Request) error {
 	}
 	consulHeaders(w, index)
 	h.catalogue.doubts(w, held)
+	noteFound(w, len(found) > 0)
 	return ok(w, api.QueryResult{Service: name, Nodes: entryShapes(found), Datacenter: datacenterNames(h.node)[0]})
 }

@@ -13,8 +13,22 @@ import (
 	"github.com/hearsay-gossip/hearsay/internal/agent/acl"
 )
 
-// reader makes the answer to a read, and returns the index of the topic at that moment.
-type reader func(a *ask) (answer any, index uint64, err error)
+// reader makes the answer to a read.
+type reader func(a *ask) (result, error)
+
+// result is the answer to a read.
+type result struct {
+	body  any
+	index uint64 // of the topic at that moment
+	found bool   // see [noteFound]
+	held  int    // how many instances are a last resort
+}
+
+// listResult returns the items that match the filter of a read.
+func listResult[T any](a *ask, items []T, index uint64, held int) (result, error) {
+	items, err := filtered(a.filter, items)
+	return result{body: items, index: index, found: len(items) > 0, held: held}, err
+}
 
 // consulReads answers the reads of the catalogue.
 type consulReads struct {
@@ -47,27 +61,24 @@ func (h *consulReads) answer(w http.ResponseWriter, r *http.Request, topic catal
 			return h.write(w, r, e)
 		}
 	}
-	answer, index, err := read(&a)
+	res, err := read(&a)
 	if err != nil {
 		return err
 	}
-	e := &encoded{index: index}
+	e := &encoded{index: res.index, found: res.found, held: res.held}
 	if a.caller != nil {
 		e.hidden = a.caller.missed.Load()
 	}
-	if held, ok := answer.(heldAnswer); ok {
-		answer, e.held = held.answer, held.count
-	}
 	if a.pretty {
-		e.text, err = json.MarshalIndent(answer, "", "    ")
+		e.text, err = json.MarshalIndent(res.body, "", "    ")
 	} else {
-		e.text, err = json.Marshal(answer)
+		e.text, err = json.Marshal(res.body)
 	}
 	if err != nil {
 		return err
 	}
 	e.text = append(e.text, '\n')
-	e.indexText, e.length = []string{strconv.FormatUint(index, 10)}, []string{strconv.Itoa(len(e.text))}
+	e.indexText, e.length = []string{strconv.FormatUint(res.index, 10)}, []string{strconv.Itoa(len(e.text))}
 	if key != "" {
 		h.encoded.put(key, e)
 	}
@@ -95,15 +106,10 @@ func (h *consulReads) await(ctx context.Context, topic catalog.Topic, a *ask) er
 	return nil
 }
 
-// heldAnswer is an answer in which count instances are a last resort.
-type heldAnswer struct {
-	answer any
-	count  int
-}
-
 // encoded is an answer as it goes to readers.
 type encoded struct {
 	index  uint64
+	found  bool
 	held   int
 	hidden *acl.Access // the first object that the reader may not see, if there is one
 	text   []byte
@@ -121,6 +127,7 @@ func (h *consulReads) write(w http.ResponseWriter, r *http.Request, e *encoded) 
 	maps.Copy(header, readHeaders)
 	header["X-Consul-Index"], header["Content-Length"] = e.indexText, e.length
 	h.catalogue.doubts(w, e.held)
+	noteFound(w, e.found)
 	writeWhole(w, r, e.text)
 	return nil
 }

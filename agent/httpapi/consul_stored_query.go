@@ -65,7 +65,9 @@ func (h *storedQueries) list(w http.ResponseWriter, r *http.Request) error {
 		}
 		all = all[at : at+1]
 	}
-	return answerPretty(w, r.URL.Query().Has("pretty"), seen(all, func(q api.StoredQuery) bool { return callerOf(r).sees(acl.Query, q.Name) }))
+	all = seen(all, func(q api.StoredQuery) bool { return callerOf(r).sees(acl.Query, q.Name) })
+	noteFound(w, len(all) > 0)
+	return answerPretty(w, r.URL.Query().Has("pretty"), all)
 }
 
 func (h *storedQueries) await(ctx context.Context, index uint64, wait time.Duration) error {
@@ -89,6 +91,7 @@ func (h *storedQueries) explain(w http.ResponseWriter, r *http.Request) error {
 		return err
 	}
 	consulHeaders(w, q.ModifyIndex)
+	noteFound(w, true)
 	return answerPretty(w, r.URL.Query().Has("pretty"), api.QueryExplanation{Query: q})
 }
 
@@ -176,6 +179,7 @@ func (h *consulQueries) executeStored(w http.ResponseWriter, r *http.Request, li
 		}
 	}
 	consulHeaders(w, found.Index)
+	noteFound(w, len(entries) > 0)
 	if h.catalogue.doubts(w, 0); found.Held {
 		w.Header().Set(panicHeader, "true")
 	}

@@ -35,5 +35,6 @@
 // finds the endpoint, and in consul_parameters.go, consul_body.go, consul_read.go (blocking reads),
 // consul_filter.go and consul_shapes.go. What all endpoints share is in files without a prefix:
 // answer.go for answers and errors, parameters.go, lookup.go for members, catalogue.go for services,
-// facts.go for shared facts, and stream.go for requests that stay open.
+// facts.go for shared facts, and stream.go for requests that stay open. Each endpoint names the data that
+// it depends on (source.go), and vouch.go decides whether the agent's copy is good enough.
 package httpapi

@@ -114,6 +114,7 @@ func (h *hearsayKV) keys(w http.ResponseWriter, r *http.Request) error {
 			noteEntry(&out[len(out)-1], &e)
 		}
 	}
+	noteFound(w, len(out) > 0)
 	return ok(w, out)
 }
 

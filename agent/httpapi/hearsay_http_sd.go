@@ -41,6 +41,7 @@ func (h *hearsayServices) targets(w http.ResponseWriter, r *http.Request) error 
 		}
 	}
 	h.catalogue.doubts(w, held)
+	noteFound(w, len(out) > 0)
 	return ok(w, out)
 }
 

@@ -63,6 +63,7 @@ func (h *hearsayMembers) discovery(w http.ResponseWriter, r *http.Request) error
 		}
 	}
 	out.Members = membersOf(found)
+	noteFound(w, len(found) > 0)
 	if out.Held > 0 {
 		w.Header().Set(heldHeader, strconv.Itoa(out.Held))
 	}

@@ -135,6 +135,7 @@ func (h *hearsayServices) summaries(w http.ResponseWriter, r *http.Request) erro
 			out = append(out, sum)
 		}
 	}
+	noteFound(w, len(out) > 0)
 	return ok(w, out)
 }
 
@@ -199,6 +200,7 @@ func (h *hearsayServices) instances(w http.ResponseWriter, r *http.Request) erro
 		}
 		return -1
 	})
+	noteFound(w, len(out) > 0)
 	return ok(w, out)
 }
 

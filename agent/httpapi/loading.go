@@ -1,11 +1,8 @@
 package httpapi
 
 import (
-	"bytes"
 	"context"
 	"net/http"
-	"slices"
-	"strings"
 	"time"
 
 	"github.com/hearsay-gossip/hearsay/client/api"
@@ -22,65 +19,24 @@ const (
 // reasonEvery is how often a waiting request asks why the agent is not loaded.
 const reasonEvery = 50 * time.Millisecond
 
-// loadedNeed returns what an agent that is not loaded must be allowed to show for a request. It
-// returns loading.Nothing if the answer does not depend on what other members know.
-func loadedNeed(r *http.Request) loading.Shows {
-	const own = api.Prefix
-	switch path := r.URL.Path; {
-	case strings.HasPrefix(path, api.KVPath):
-		if r.Method == http.MethodPut || r.Method == http.MethodOptions {
-			return loading.Nothing
-		}
-		return loading.Facts
-	case strings.HasPrefix(path, own+transferPath), path == own+"conflicts",
-		path == "/v1/catalog/register", path == "/v1/catalog/deregister",
-		path == api.StoredQueryPath, strings.HasPrefix(path, api.StoredQueryPath+"/") && !isRead(r):
-		return loading.Facts
-	case r.Method != http.MethodGet && r.Method != http.MethodHead:
-		return loading.Nothing
-	case strings.HasPrefix(path, "/v1/catalog/"), strings.HasPrefix(path, "/v1/health/"), strings.HasPrefix(path, "/v1/query/"),
-		strings.HasPrefix(path, own+"services"), path == targetsPath:
-		return loading.Everything
+// loadingWait returns how long a request for some data waits.
+func loadingWait(from source) time.Duration {
+	if from.shows == loading.Everything {
+		return catalogueWait
 	}
-	return loading.Nothing
+	return factsWait
 }
 
-// whenLoaded wraps a handler, so that an agent that is loading gives no partial answer as a complete
-// one. A request waits a little, and then fails with 500 and the reason. An agent that has given up
-// waiting for its cluster answers with what it has and a header, but never that it has nothing.
-func (s *Server) whenLoaded(next http.Handler) http.Handler {
-	c := s.cfg.Catalog
-	if c == nil {
-		return next
+// unloaded returns why the agent is not loaded; nil if it is.
+func (s *Server) unloaded() error {
+	if s.cfg.Catalog == nil {
+		return nil
 	}
-	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		err := c.Loading()
-		if err == nil && !strings.Contains(r.URL.RawQuery, "index=") { // during a blocking query, loading may begin again
-			next.ServeHTTP(w, r)
-			return
-		}
-		need := loadedNeed(r)
-		if need == loading.Nothing {
-			next.ServeHTTP(w, r)
-			return
-		}
-		if !loading.Allows(err, need) {
-			wait := catalogueWait
-			if need == loading.Facts {
-				wait = factsWait
-			}
-			ctx, cancel := context.WithTimeout(r.Context(), wait)
-			s.awaitLoaded(ctx, func(err error) bool { return loading.Allows(err, need) })
-			cancel()
-			if err = c.Loading(); !loading.Allows(err, need) {
-				refuseLoading(w, r, err)
-				return
-			}
-		}
-		doubted := doubtedWriter{ResponseWriter: w, request: r, need: need, loading: c.Loading, status: http.StatusOK}
-		next.ServeHTTP(&doubted, r)
-		doubted.begin(nil)
-	})
+	return s.cfg.Catalog.Loading()
+}
+
+func notLoaded(cause error) error {
+	return refuse(http.StatusInternalServerError, api.ReasonNotReady, "the agent is not loaded: "+cause.Error())
 }
 
 // holdStream is for a stream of facts that is open while the agent loads, since its readers follow it
@@ -88,16 +44,14 @@ func (s *Server) whenLoaded(next http.Handler) http.Handler {
 // until a read of the same facts would be answered: the agent is loaded, or may show its disk and
 // hasFacts finds some. That function reports false if the request or the agent ends first.
 func (s *Server) holdStream(w http.ResponseWriter) (wait func(ctx context.Context, hasFacts func() bool) bool) {
-	c := s.cfg.Catalog
-	if c != nil {
-		if err := c.Loading(); err != nil {
-			w.Header().Add(api.ProblemHeader, "the first list may be late or incomplete: "+err.Error())
-			return func(ctx context.Context, hasFacts func() bool) bool {
-				return s.awaitLoaded(ctx, func(err error) bool { return loading.Allows(err, loading.Facts) && hasFacts() })
-			}
-		}
+	err := s.unloaded()
+	if err == nil {
+		return func(context.Context, func() bool) bool { return true }
 	}
-	return func(context.Context, func() bool) bool { return true }
+	w.Header().Add(api.ProblemHeader, "the first list may be late or incomplete: "+err.Error())
+	return func(ctx context.Context, hasFacts func() bool) bool {
+		return s.awaitLoaded(ctx, func(err error) bool { return someFacts.allows(err) && hasFacts() })
+	}
 }
 
 // awaitLoaded waits until the agent is loaded, or enough accepts the reason why it is not. It reports
@@ -113,82 +67,3 @@ func (s *Server) awaitLoaded(ctx context.Context, enough func(error) bool) bool 
 	}
 	return true
 }
-
-func refuseLoading(w http.ResponseWriter, r *http.Request, cause error) {
-	refused := func(http.ResponseWriter, *http.Request) error {
-		return refuse(http.StatusInternalServerError, api.ReasonNotReady, "the agent is not loaded: "+cause.Error())
-	}
-	if strings.HasPrefix(r.URL.Path, api.Prefix) {
-		handler(refused).ServeHTTP(w, r)
-		return
-	}
-	plainly(refused).ServeHTTP(w, r)
-}
-
-// doubtedWriter holds back the status of an answer until its body begins, and then decides whether
-// the answer may be given.
-type doubtedWriter struct {
-	http.ResponseWriter
-	request *http.Request
-	need    loading.Shows
-	loading func() error
-
-	status         int
-	begun, refused bool
-}
-
-// begin sends the status, or a refusal in place of the answer. body is the first part of the body.
-func (w *doubtedWriter) begin(body []byte) {
-	if w.begun {
-		return
-	}
-	w.begun = true
-	err := w.loading()
-	switch {
-	case err == nil || w.status >= http.StatusBadRequest && w.status != http.StatusNotFound:
-	case !loading.Allows(err, w.need) || w.mayBeEmpty(body):
-		w.refused = true
-		w.Header().Del("Content-Length")
-		w.Header().Del("X-Consul-Index")
-		refuseLoading(w.ResponseWriter, w.request, err)
-		return
-	default:
-		w.Header().Add(api.ProblemHeader, "the answer may be incomplete: "+err.Error())
-	}
-	w.ResponseWriter.WriteHeader(w.status)
-}
-
-// mayBeEmpty reports whether an answer that begins with body may say that something does not exist.
-// That is so for any stream, and for JSON without content, which handlers write in one piece. The
-// service "consul" is always there, and does not count.
-func (w *doubtedWriter) mayBeEmpty(body []byte) bool {
-	switch w.Header().Get("Content-Type") {
-	case "text/event-stream":
-		return true
-	case "application/json":
-		if len(body) < 64 && slices.Contains([]string{"[]", "{}", "null", `{"consul":[]}`}, string(bytes.Join(bytes.Fields(body), nil))) {
-			return true
-		}
-	}
-	return w.status == http.StatusNotFound
-}
-
-// WriteHeader implements http.ResponseWriter.
-func (w *doubtedWriter) WriteHeader(status int) { w.status = status }
-
-// Write implements http.ResponseWriter.
-func (w *doubtedWriter) Write(b []byte) (int, error) {
-	if w.begin(b); w.refused {
-		return 0, http.ErrBodyNotAllowed
-	}
-	return w.ResponseWriter.Write(b)
-}
-
-// FlushError is for http.ResponseController.
-func (w *doubtedWriter) FlushError() error {
-	w.begin(nil)
-	return http.NewResponseController(w.ResponseWriter).Flush()
-}
-
-// Unwrap is for http.ResponseController.
-func (w *doubtedWriter) Unwrap() http.ResponseWriter { return w.ResponseWriter }

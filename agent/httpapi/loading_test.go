@@ -77,14 +77,17 @@ func TestAnAgentThatIsNotLoadedSaysSo(t *testing.T) {
 		for shows := loading.Nothing; shows < never; shows++ {
 			set(loading.Error{Cause: loading.ErrNoSeed, Shows: shows})
 			for request, from := range map[string]loading.Shows{
-				"PUT /v1/kv/new": always, "GET /v1/agent/services": always, "GET /v1/hearsay/members": always,
+				"PUT /v1/kv/new": always, "GET /v1/agent/services": always,
 
 				"GET /v1/kv/k": loading.Facts, "GET /v1/kv/k?raw": loading.Facts, "GET /v1/kv/?keys": loading.Facts, "GET /v1/kv/?recurse": loading.Facts,
-				"DELETE /v1/kv/x?recurse": loading.Facts, "GET /v1/hearsay/kv": loading.Facts,
+				"GET /v1/hearsay/kv/keys": loading.Facts,
 
 				"GET /v1/health/service/web": loading.Everything, "GET /v1/catalog/nodes": loading.Everything, "GET " + targetsPath: loading.Everything,
-				"GET /v1/hearsay/services": loading.Everything, "GET /v1/query/web/execute": loading.Everything,
+				"GET /v1/hearsay/discovery": loading.Everything, "GET /v1/hearsay/services": loading.Everything, "GET /v1/query/web/execute": loading.Everything,
 
+				"GET /v1/hearsay/kv": never, "GET /v1/hearsay/kv/backup": never, "HEAD /v1/hearsay/kv/backup": never, "GET /v1/hearsay/conflicts": never,
+				"POST /v1/hearsay/kv": never, "POST /v1/hearsay/kv/restore": never, "DELETE /v1/kv/x": never, "DELETE /v1/kv/x?recurse": never,
+				"PUT /v1/catalog/deregister": never, "DELETE /v1/query/x": never, "GET /v1/query?pretty": never, "GET /v1/catalog/node-services/b": never,
 				"GET /v1/kv/none": never, "HEAD /v1/kv/none": never, "GET /v1/kv/none?keys": never, "GET /v1/hearsay/kv?prefix=none": never,
 				"GET /v1/health/service/db": never, "GET /v1/catalog/node/b": never, "GET " + targetsPath + "?service=db": never,
 				"GET /v1/catalog/services?pretty&filter=ServiceName!=web": never,
@@ -96,6 +99,17 @@ func TestAnAgentThatIsNotLoadedSaysSo(t *testing.T) {
 					shows >= from && (w.Code != http.StatusOK || problem != (from != always)) {
 					t.Errorf("%s, showing %d: %d %q, problem: %v", request, shows, w.Code, w.Body, problem)
 				}
+			}
+		}
+	})
+}
+
+func TestListsOfMembersAreServedWhileLoadingWithAWarning(t *testing.T) {
+	whileLoading(t, func(t *testing.T, set func(error), ask func(string) *httptest.ResponseRecorder) {
+		set(loading.Error{Cause: loading.ErrNoSeed})
+		for _, path := range strings.Fields("hearsay/members hearsay/members/b hearsay/meta-of/a agent/members status/peers coordinate/nodes operator/keyring") {
+			if w := ask("GET /v1/" + path); w.Code >= http.StatusInternalServerError || !strings.Contains(w.Header().Get(api.ProblemHeader), "no seed") {
+				t.Errorf("%s: %d %v", path, w.Code, w.Header())
 			}
 		}
 	})

@@ -74,16 +74,3 @@ func onMembers(values ...string) permission {
 		return nil
 	}}
 }
-
-// handle serves a request if its token has the permission of the endpoint. All requests pass here.
-func (e *endpoint) handle(w http.ResponseWriter, r *http.Request) error {
-	if e.needs.check == nil {
-		panic("endpoint " + e.method + " " + e.path + " names no permission")
-	}
-	if c := callerOf(r); c != nil {
-		if err := e.needs.check(c, r); err != nil {
-			return err
-		}
-	}
-	return e.serve(w, r)
-}

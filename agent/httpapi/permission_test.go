@@ -257,7 +257,7 @@ func TestAllRequestsPassTheTablesOfEndpoints(t *testing.T) {
 			source += string(text)
 		}
 	}
-	if handles, serves := strings.Count(source, "mux.Handle(")+strings.Count(source, "mux.HandleFunc("), strings.Count(source, " e.serve("); handles != 1 || serves != 1 {
-		t.Errorf("%d places register paths and %d call endpoints, want one each: use endpoint.handle", handles, serves)
+	if handles, serves := strings.Count(source, "mux.Handle(")+strings.Count(source, "mux.HandleFunc("), strings.Count(source, " e.serve"); handles != 1 || serves != 1 {
+		t.Errorf("%d places register paths and %d call endpoints, want one each: use Server.handle", handles, serves)
 	}
 }

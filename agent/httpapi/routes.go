@@ -23,7 +23,8 @@ func (s *Server) routes() {
 		s.table.add(&consul[i])
 	}
 	for _, e := range slices.Concat(own, s.otherEndpoints()) {
-		s.mux.Handle(strings.TrimSpace(e.method+" "+e.path), handler(e.handle))
+		serve := func(w http.ResponseWriter, r *http.Request) error { return s.handle(&e, w, r) }
+		s.mux.Handle(strings.TrimSpace(e.method+" "+e.path), handler(serve))
 	}
 	s.kv = (&consulKV{node: s.cfg.Node, reader: s.facts, agent: s.cfg.Agent, waiters: s.waiters}).endpoints()
 	s.document.endpoints = slices.Concat(consul, own, s.kv)
@@ -35,16 +36,16 @@ func (s *Server) otherEndpoints() []endpoint {
 	all := []endpoint{
 		{method: "PUT", path: api.Prefix + "meta/{$}", serve: noKey, needs: selfWrite},
 		{method: "DELETE", path: api.Prefix + "meta/{$}", serve: noKey, needs: selfWrite},
-		{method: "GET", path: "/metrics", serve: serving(s.cfg.Metrics), needs: agentRead},
-		{method: "GET", path: ui.Path, serve: serving(ui.Handler()), needs: anyone},
-		{method: "GET", path: "/{$}", serve: serving(http.RedirectHandler(ui.Path, http.StatusTemporaryRedirect)), needs: anyone},
+		{method: "GET", path: "/metrics", serve: serving(s.cfg.Metrics), needs: agentRead, from: diagnosis},
+		{method: "GET", path: ui.Path, serve: serving(ui.Handler()), needs: anyone, from: diagnosis},
+		{method: "GET", path: "/{$}", serve: serving(http.RedirectHandler(ui.Path, http.StatusTemporaryRedirect)), needs: anyone, from: diagnosis},
 	}
 	if s.cfg.Demo != nil {
 		all = append(all, endpoint{path: DemoPath, serve: serving(s.cfg.Demo), needs: operatorWrite})
 	}
 	if s.cfg.Pprof {
 		for name, h := range map[string]http.HandlerFunc{"": pprof.Index, "profile": pprof.Profile, "trace": pprof.Trace, "symbol": pprof.Symbol} {
-			all = append(all, endpoint{method: "GET", path: "/debug/pprof/" + name, serve: local(h), needs: operatorRead})
+			all = append(all, endpoint{method: "GET", path: "/debug/pprof/" + name, serve: local(h), needs: operatorRead, from: diagnosis})
 		}
 	}
 	return all
@@ -99,6 +100,20 @@ func (s *Server) route(w http.ResponseWriter, r *http.Request) {
 	writeError(w, err)
 }
 
+// handle serves a request if its token has the permission of the endpoint, and the agent has the data.
+// All requests for this datacenter pass here.
+func (s *Server) handle(e *endpoint, w http.ResponseWriter, r *http.Request) error {
+	if e.needs.check == nil {
+		panic("endpoint " + e.method + " " + e.path + " names no permission")
+	}
+	if c := callerOf(r); c != nil {
+		if err := e.needs.check(c, r); err != nil {
+			return err
+		}
+	}
+	return s.vouch(e.from, e.serve, w, r)
+}
+
 // statusOnly keeps the headers and status of an answer, and drops its text.
 type statusOnly struct {
 	header http.Header
@@ -118,6 +133,7 @@ type endpoint struct {
 	path  string
 	serve handler
 	needs permission
+	from  source
 	about string
 	// params are the names of the query parameters, separated by spaces.
 	params string

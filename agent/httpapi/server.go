@@ -224,8 +224,7 @@ func (s *Server) pipeline() http.Handler {
 		s.mendURL,       // before the path and the query decide anything, such as which token counts
 		s.attend,        // finds the caller for protect, and writes its refusals to the audit log
 		s.protect,       // before a request has any effect, here or in another datacenter
-		s.forward,       // before the state of this agent matters: another datacenter judges its own data
-		s.whenLoaded,    // last, so that only admitted requests for this datacenter wait
+		s.forward,       // before the endpoint, since another datacenter judges its own permissions and data
 	}
 	var h http.Handler = http.HandlerFunc(s.route)
 	for _, wrap := range slices.Backward(wrappers) {

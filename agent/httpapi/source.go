@@ -1,0 +1,47 @@
+package httpapi
+
+import "github.com/hearsay-gossip/hearsay/internal/loading"
+
+// source is the data on which the answer of an endpoint depends. It decides what the endpoint does
+// while the agent is not loaded: see [Server.vouch].
+type source struct {
+	// shows is what an agent that is not loaded must be allowed to show. With loading.Nothing the
+	// endpoint is served at any time.
+	shows loading.Shows
+	// whole is set if the endpoint needs a loaded agent, whatever that may show.
+	whole bool
+	// warns is set if the answer of an agent that is not loaded may lack something, and says so.
+	warns bool
+}
+
+// The sources.
+var (
+	// ownState is what this agent has or does by itself, such as its services, or a write that
+	// depends on no earlier one.
+	ownState = source{}
+	// diagnosis is what operators need to find out what is wrong.
+	diagnosis = source{}
+	// memberView is a diagnosis that lists members, or what they have said.
+	memberView = source{warns: true}
+	// metadata is what members have published.
+	metadata = source{warns: true}
+
+	// someFacts and someCatalog are for reads that an agent which has given up waiting for its cluster
+	// may answer, if they have found something: see [noteFound].
+	someFacts   = source{shows: loading.Facts, warns: true}
+	someCatalog = source{shows: loading.Everything, warns: true}
+	// allFacts and allCatalog are for copies of all data, and for writes that do nothing about what the
+	// agent lacks, such as a deletion. On partial data they would report a false success.
+	allFacts   = source{shows: loading.Facts, whole: true}
+	allCatalog = source{shows: loading.Everything, whole: true}
+	// guardedFacts is for handlers that wait for a loaded agent, or refuse, by themselves.
+	guardedFacts = source{}
+)
+
+// allows reports whether the endpoint may be served, where unloaded is why the agent is not loaded.
+func (s source) allows(unloaded error) bool {
+	if unloaded == nil || s.shows == loading.Nothing {
+		return true
+	}
+	return !s.whole && loading.Allows(unloaded, s.shows)
+}
