@@ -101,7 +101,8 @@ const (
 	PartitionOver = view.PartitionOver
 	// Resync: Count events were lost here because the subscriber was slow. Read
 	// the members and their metadata again.
-	Resync = view.Resync
+	Resync  = view.Resync
+	Crashed = view.Crashed
 )
 
 // Former names of kinds.

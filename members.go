@@ -35,6 +35,9 @@ import (
 //		// Abandoned is set for an unreachable suspect that was the only other live member. Nobody
 //		// else can say whether it is dead, so this node goes on without it.
 //		Abandoned bool
+//		// Crashed is set for a dead member whose host refuses connections to its port. So its process
+//		// has ended, and is not behind a partition. A firewall that rejects connections looks the same.
+//		Crashed bool
 //		// Degraded says in one word why a live member does its work badly: "probes" if many members
 //		// fail to reach it, "application" if three applications report failures. It is empty if the
 //		// member works well.
@@ -43,7 +46,7 @@ import (
 //		// report its return only when it has stayed for a while.
 //		Flapping bool
 //		// Held is set for a dead member that went missing together with so many others that a cut of
-//		// the network is more likely; see [view.Guard].
+//		// the network is more likely; see [view.Guard]. A member that has crashed is never held.
 //		Held bool
 //		// Self is set for the observing node itself.
 //		Self bool

@@ -61,6 +61,7 @@ const (
 	Mended             = view.Mended
 	PartitionSuspected = view.PartitionSuspected
 	PartitionOver      = view.PartitionOver
+	Crashed            = view.Crashed
 	// Resync: Count events were lost since [Node.Events] was not called. Handlers never get it.
 	Resync = view.Resync
 )

@@ -74,6 +74,9 @@ const (
 	// Resync: Count events were lost here because the subscriber was slow. Read
 	// the members and their metadata again.
 	Resync
+	// Crashed: Member was dead already, and is now known to have crashed. If that is known when
+	// it dies, there is only Died, with Member.Crashed set.
+	Crashed
 	eventKindEnd
 )
 
@@ -90,7 +93,7 @@ var eventKindNames = [eventKindEnd]string{
 	Left: "left", Forgotten: "forgotten", NameConflict: "name-conflict", NameResolved: "name-resolved",
 	MetaSet: "fact-set", MetaDeleted: "fact-deleted", FactOrphaned: "fact-orphaned", SelfRefuted: "self-refuted",
 	IdentityOutdated: "identity-outdated", Paused: "paused", HealthChanged: "health-changed",
-	Degraded: "degraded", Mended: "mended",
+	Degraded: "degraded", Mended: "mended", Crashed: "crashed",
 	PartitionSuspected: "partition-suspected", PartitionOver: "partition-over", Resync: "resync",
 }
 
@@ -109,7 +112,7 @@ var eventKinds = map[effect.Kind]EventKind{
 	effect.MemberForgotten: Forgotten, effect.NameConflict: NameConflict, effect.NameResolved: NameResolved,
 	effect.MetaSet: MetaSet, effect.MetaDeleted: MetaDeleted, effect.SharedOrphaned: FactOrphaned, effect.SelfRefuted: SelfRefuted,
 	effect.SelfOutdated: IdentityOutdated, effect.Paused: Paused, effect.HealthChanged: HealthChanged,
-	effect.MemberDegraded: Degraded, effect.MemberMended: Mended,
+	effect.MemberDegraded: Degraded, effect.MemberMended: Mended, effect.MemberCrashed: Crashed,
 }
 
 // Event is one thing that happened. The comment of its kind says which fields have a meaning

@@ -127,6 +127,7 @@ var sentences = map[effect.Kind]func(s *Step, own bool) string{
 	effect.MemberDied: func(*Step, bool) string {
 		return "is dead: it was not reached, and did not refute the suspicion in time"
 	},
+	effect.MemberCrashed: func(*Step, bool) string { return "has crashed: its host refuses TCP connections" },
 	effect.MemberLeft:    func(*Step, bool) string { return "has left" },
 	effect.MemberSettled: func(*Step, bool) string { return "has stayed for long enough to be relied on again" },
 	effect.MemberJoined: func(s *Step, _ bool) string {

@@ -13,7 +13,7 @@ import (
 // likely than the death of a quarter of a cluster in one moment. Without a guard each side of
 // the cut would drop the other: a hash ring would move half of its keys, and a catalogue lose
 // its services, for nothing. So members that were declared dead together are held for a while;
-// see [Member.Held].
+// see [Member.Held]. Members that are proven to have crashed are not missing, and never held.
 //
 // A Guard belongs to the driver of a machine, which calls [Guard.Look] when members have
 // changed, and at the time that Look has returned. The zero value of a field means its default.
@@ -80,7 +80,7 @@ func (g *Guard) Look(now time.Time, members iter.Seq[*Member]) (changed bool, ne
 
 // census is how many of the members are missing.
 type census struct {
-	all     int // without members that have left, died earlier, or were replaced
+	all     int // without members that have left or crashed, died earlier, or were replaced
 	missing int // suspect, unreachable or dead
 	lost    int // of these, unreachable or dead
 	dead    map[member.NodeID]bool
@@ -119,6 +119,9 @@ func (g *Guard) count(now time.Time, members iter.Seq[*Member]) (c census) {
 		}
 	}
 	for _, m := range lost {
+		if m.Crashed {
+			continue
+		}
 		c.all++
 		c.missing++
 		c.lost++

@@ -41,7 +41,7 @@ func (l Lens) show(v *core.View) Member {
 		Addr: v.Addr, Addrs: v.Addrs(), Since: l.Wall(v.Since),
 		Accuser: v.By, NameConflict: v.Rival, Zone: l.Machine.Zone(v.ID), Self: v.ID == l.ID,
 		Unreachable: v.Unreachable, Abandoned: v.Abandoned, Flapping: v.Flapping, Degraded: l.Machine.Degraded(v),
-		Held: l.Guard != nil && v.Claim.State == member.Dead && l.Guard.Holds(v.ID),
+		Crashed: v.Crashed, Held: l.Guard != nil && v.Claim.State == member.Dead && !v.Crashed && l.Guard.Holds(v.ID),
 	}
 }
 

@@ -37,6 +37,9 @@ type Member struct {
 	// Abandoned is set for an unreachable suspect that was the only other live member. Nobody
 	// else can say whether it is dead, so this node goes on without it.
 	Abandoned bool
+	// Crashed is set for a dead member whose host refuses connections to its port. So its process
+	// has ended, and is not behind a partition. A firewall that rejects connections looks the same.
+	Crashed bool
 	// Degraded says in one word why a live member does its work badly: "probes" if many members
 	// fail to reach it, "application" if three applications report failures. It is empty if the
 	// member works well.
@@ -45,7 +48,7 @@ type Member struct {
 	// report its return only when it has stayed for a while.
 	Flapping bool
 	// Held is set for a dead member that went missing together with so many others that a cut of
-	// the network is more likely; see [Guard].
+	// the network is more likely; see [Guard]. A member that has crashed is never held.
 	Held bool
 	// Self is set for the observing node itself.
 	Self bool
@@ -68,7 +71,7 @@ func (m *Member) Equal(o *Member) bool {
 		m.Addr == o.Addr && slices.Equal(m.Addrs, o.Addrs) &&
 		m.Since.Equal(o.Since) && m.Accuser == o.Accuser && m.NameConflict == o.NameConflict &&
 		m.Zone == o.Zone && m.Unreachable == o.Unreachable && m.Abandoned == o.Abandoned && m.Degraded == o.Degraded &&
-		m.Flapping == o.Flapping && m.Held == o.Held && m.Self == o.Self
+		m.Crashed == o.Crashed && m.Flapping == o.Flapping && m.Held == o.Held && m.Self == o.Self
 }
 
 // Live reports whether the member is expected to answer: alive or suspect.

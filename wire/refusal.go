@@ -12,6 +12,7 @@ type Refusal struct {
 	Subject member.NodeID
 	// Claim has the epoch and incarnation that this is about. Its state is Alive while only a
 	// few members are told, and Suspect when everybody is. Then it is an accusation as well.
+	// Dead says that the crash is proven; Accuser is then the member that passes this on.
 	Claim   member.Claim
 	Accuser member.NodeID // the member whose connection was refused
 }

@@ -70,7 +70,7 @@ const (
 	MetaWrite
 	// SharedWrite: a new write of a shared fact, which has roots of its own.
 	SharedWrite
-	// Refusal: the host of a suspect refuses streams; not part of the root.
+	// Refusal: the host of a suspect or dead member refuses streams; not part of the root.
 	Refusal
 	// Lateness: a suspect answers late, so it is alive; not part of the root.
 	Lateness

@@ -134,12 +134,16 @@ const (
 	// MetaOverdue: ID has published metadata that this node has not got for some seconds. With Done, it
 	// has arrived, or no longer counts.
 	MetaOverdue
+	// MemberCrashed: ID was dead already, and is now proven to have crashed. If the proof comes
+	// with the verdict, there is only MemberDied.
+	MemberCrashed
 	kindEnd
 )
 
 var kindNames = [...]string{
 	MemberJoined: "member-joined", MemberUpdated: "member-updated", MemberSuspected: "member-suspected",
 	MemberUnreachable: "member-unreachable",
+	MemberCrashed:     "member-crashed",
 	MemberSettled:     "member-settled",
 	MemberRefuted:     "member-refuted", MemberDied: "member-died", MemberLeft: "member-left",
 	MemberForgotten: "member-forgotten", NameConflict: "name-conflict", NameResolved: "name-resolved",

@@ -86,8 +86,8 @@ func (c *claims) revive(now member.Time, via effect.Peer, e *entry, rec *wire.Re
 		former = 0
 	}
 	// If the member refutes although its host refused streams, the refusals came from a firewall.
-	e.shielded = before.Epoch == rec.Claim.Epoch && (e.shielded || e.refused)
-	e.refused = false
+	e.shielded = before.Epoch == rec.Claim.Epoch && (e.shielded || e.refused || e.ended)
+	e.refused, e.ended = false, false
 	c.renew(e, rec, body)
 	if before.State.Gone() {
 		c.table.listLive(e)
@@ -138,7 +138,7 @@ func (c *claims) admit(now member.Time, via effect.Peer, rec *wire.Record, body 
 	}
 	if state.Gone() {
 		c.table.accuse(e, early.Accuser, now.Add(-early.Age))
-		e.foundGone = true
+		e.foundGone, c.payload.foundGone = true, e
 		e.died(now)
 		c.table.insert(e)
 		return // it was gone before this node knew it: it is listed, but neither reported nor spread
@@ -258,6 +258,7 @@ func (m *Machine) AddStanding(now member.Time, id member.NodeID) {
 	if e, known := m.table.find(id); known {
 		m.send.verdict(now, e)
 		m.cfg.Out.AddRecord(e.SignedRecord)
+		m.send.crash(e)
 	}
 }
 

@@ -67,11 +67,30 @@ func (h *heal) tick(now member.Time) {
 func (h *heal) overdue(now member.Time) []*entry {
 	h.pool = h.pool[:0]
 	for _, e := range h.table.gone {
-		if e.state == member.Dead && now.Sub(e.retried) >= h.retryInterval(h.deadFor(now, e)) && !h.isTaken(e.Addr()) {
+		if h.isDue(now, e) {
 			h.pool = append(h.pool, e)
 		}
 	}
 	return h.pool
+}
+
+// isDue reports whether a member is dead, and should be tried again.
+func (h *heal) isDue(now member.Time, e *entry) bool {
+	return e.state == member.Dead && now.Sub(e.retried) >= h.retryInterval(h.deadFor(now, e)) && !h.isTaken(e.Addr())
+}
+
+// tryUnproven opens a stream to a dead member whose crash is not proven. It is called when the host
+// of a dead member has refused one. So members that have crashed together are found one after the
+// other at once, and the first silent host ends the search.
+func (h *heal) tryUnproven(now member.Time) {
+	gone := h.table.gone
+	start := draw.Below(h.cfg.Rand, len(gone))
+	for i := range gone {
+		if e := gone[(start+i)%len(gone)]; e.lacksProof() && h.isDue(now, e) {
+			h.contact(now, e, effect.Stream)
+			return
+		}
+	}
 }
 
 // isTaken reports whether a live member has an address. A dead member's address is taken if

@@ -30,6 +30,8 @@ type payload struct {
 	early wire.Accuse
 	// refuses is a member whose host refuses the streams of the sender. A ping-req about it follows.
 	refuses *entry
+	// foundGone is a member that was not known, and is gone. The proof of its crash may follow.
+	foundGone *entry
 }
 
 // Heard tells the machine that an authentic payload came from a member itself, which proves
@@ -95,18 +97,38 @@ func (m *Machine) OnRefused(now member.Time, addr netip.AddrPort) {
 	}
 	m.prober.onRefused(now, addr)
 	m.relays.onRefused(addr)
+	if m.crashes.onRefused(addr) {
+		m.heal.tryUnproven(now)
+	}
 }
 
 // OnRefusal handles the report of a member that the host of another one refuses its streams.
 func (m *Machine) OnRefusal(now member.Time, via effect.Peer, r *wire.Refusal) {
 	e, known := m.table.find(r.Subject)
-	if !known || e == m.table.self || e.state.Gone() || !r.Claim.SameIncarnation(e.claim()) || m.table.discredited(r.Accuser) || m.cfg.off(RuleRefusal) {
+	if !known || e == m.table.self || !r.Claim.SameIncarnation(e.claim()) || m.cfg.off(RuleRefusal) {
 		return
 	}
-	if r.Claim.State != member.Suspect && r.Accuser == via.ID {
-		m.payload.refuses = e
+	direct := r.Claim.State == member.Alive && r.Accuser == via.ID
+	switch {
+	case r.Claim.State == member.Dead:
+		if !m.Ignores(via.ID) {
+			m.crashes.onProof(via, e)
+		}
+	case m.table.discredited(r.Accuser):
+	case e.hasCrashed() && direct:
+		m.send.reply(via)
+		m.send.crash(e)
+	case e.lacksProof():
+		m.crashes.addRefuser(e, r.Accuser)
+		if direct && e.lacksProof() && e.mayNotify(now) {
+			m.heal.contact(now, e, effect.Stream)
+		}
+	case !e.state.Gone():
+		if direct {
+			m.payload.refuses = e
+		}
+		m.judge.onRefusal(now, via, e, r)
 	}
-	m.judge.onRefusal(now, via, e, r)
 }
 
 // OnRecord handles the signed record of a member; via is the member that passed it on. body is

@@ -59,6 +59,14 @@ func (j *judge) addRefuser(e *entry, by member.NodeID) bool {
 	return true
 }
 
+// firstRefuser returns a member that was refused; zero if none was.
+func (s *suspicion) firstRefuser() member.NodeID {
+	if len(s.refusers) == 0 {
+		return member.NodeID{}
+	}
+	return s.refusers[0]
+}
+
 // publishRefusal tells all members that the host of a suspect refuses one of them.
 func (j *judge) publishRefusal(e *entry, by member.NodeID) {
 	e.refused = true

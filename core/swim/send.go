@@ -87,10 +87,12 @@ func (s *sender) refusal(e *entry, by member.NodeID) {
 	s.cfg.Out.Add(&s.refusals)
 }
 
-// standing adds all that is known of a member: the verdict on it, its record and its metadata.
+// standing adds all that is known of a member: the verdict on it, its record, its metadata, and
+// whether it has crashed.
 func (s *sender) standing(now member.Time, e *entry) {
 	s.verdict(now, e)
 	s.introduce(e)
+	s.crash(e)
 }
 
 // verdict adds an accusation if a member is dead or has left, since its record may not say so.

@@ -48,6 +48,7 @@ type judge struct {
 	forming   *forming
 	flaps     *flaps
 	witnesses *witnesses
+	crashes   *crashes
 	suspects  []*entry // with a suspicion, quiet or not
 }
 
@@ -335,23 +336,24 @@ func (j *judge) clear(e *entry) {
 // becomeGone changes the state of a member to dead or left, as claim c says, and spreads that. by
 // is the accuser, or the member itself. age is how long ago it happened, as far as others know.
 func (j *judge) becomeGone(now member.Time, e *entry, c member.Claim, by member.NodeID, age time.Duration) {
+	refuser, confirmed := e.suspicion.firstRefuser(), j.isRefused(e)
 	j.clear(e)
 	if !e.state.Gone() {
 		j.evidence.moveToGone(now, e)
 	}
 	j.table.set(e, e.SignedRecord, c.State)
 	j.table.accuse(e, by, now.Add(-age))
-	if c.State == member.Dead {
-		e.died(now)
-	}
 	j.spreadVerdict(now, e)
 	j.table.passOnName(e)
 	if c.State == member.Left {
 		j.flaps.release(e)
 		j.cfg.Out.Report(effect.Event{Kind: effect.MemberLeft, ID: e.ID(), Name: e.Name(), Claim: e.claim(), By: by})
-		return
+	} else {
+		e.died(now)
+		j.crashes.onDeath(e, refuser, confirmed)
+		j.cfg.Out.Report(effect.Event{Kind: effect.MemberDied, ID: e.ID(), Name: e.Name(), Claim: e.claim(), By: by, Damped: j.flaps.onDeath(now, e)})
 	}
-	j.cfg.Out.Report(effect.Event{Kind: effect.MemberDied, ID: e.ID(), Name: e.Name(), Claim: e.claim(), By: by, Damped: j.flaps.onDeath(now, e)})
+	j.crashes.onGone()
 }
 
 func (j *judge) spreadVerdict(now member.Time, e *entry) {

@@ -21,7 +21,8 @@
 //     probe under way, and how long it waits for an answer;
 //   - relay.go: probes for others;
 //   - suspicion.go, witness.go, refusal.go: the judge, which decides which members are dead, the
-//     witnesses that it asks, and what follows if a host refuses a stream;
+//     witnesses that it asks, and what follows if a host refuses a stream; crash.go: which dead
+//     members are proven to have crashed;
 //   - evidence.go, late.go, forming.go: when a missing answer is no evidence, because this node
 //     was cut off, a member is busy, or many members join at once;
 //   - claims.go: the records of members, and their accusations of each other;
@@ -97,6 +98,7 @@ type Machine struct {
 	flaps     flaps
 	degraded  degraded
 	witnesses witnesses
+	crashes   crashes
 	judge     judge
 	prober    prober
 	relays    relays
@@ -138,9 +140,10 @@ func (m *Machine) connect() {
 	m.flaps = flaps{cfg: cfg, table: table}
 	m.degraded = degraded{cfg: cfg, table: table, send: send}
 	m.witnesses = witnesses{cfg: cfg, table: table}
+	m.crashes = crashes{cfg: cfg, table: table, send: send, payload: &m.payload}
 	m.judge = judge{
 		cfg: cfg, table: table, send: send, schedule: &m.schedule, evidence: &m.evidence,
-		forming: &m.forming, answers: &m.answers, flaps: &m.flaps, witnesses: &m.witnesses,
+		forming: &m.forming, answers: &m.answers, flaps: &m.flaps, witnesses: &m.witnesses, crashes: &m.crashes,
 	}
 	m.prober = prober{
 		cfg: cfg, table: table, send: send, health: &m.health, schedule: &m.schedule,

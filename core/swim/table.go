@@ -26,6 +26,7 @@ type entry struct {
 	state       member.State       // see claim
 	refused     bool               // it is accused because its host refuses streams
 	shielded    bool               // its host refused streams in this epoch although the member was alive
+	ended       bool               // its process is proven to have ended; see crashes
 	unreached   bool               // the last probe did not reach it directly; see tellObserved
 	rival       bool               // its name is held by another
 }
@@ -45,6 +46,7 @@ type problems struct {
 	complaints complaints
 	flapping   flapping
 	by         member.NodeID // see [entry.accuser]
+	refuser    member.NodeID // if it is dead: a member whose stream its host has refused; zero if none
 	watched    bool          // there are complaints, or it is degraded
 	foundGone  bool          // it was gone when this node learnt of it; see [entry.takeFoundGone]
 	lateUntil  member.Time   // before this time its silence is no evidence, since it answers late

@@ -23,6 +23,9 @@ type View struct {
 	// Abandoned: this node goes on without it. It was the only other member that was left, and
 	// is unreachable.
 	Abandoned bool
+	// Crashed: it is dead, and its host refuses connections to its port. So its process has ended,
+	// and is not behind a partition.
+	Crashed bool
 	// Degraded: it is alive, and many members fail to reach it.
 	Degraded bool
 	// Flapping: it is back after it was lost several times. Applications are told when it has
@@ -72,7 +75,7 @@ func (t *table) view(e *entry) View {
 	v := View{
 		ID: e.ID(), Name: e.Name(), Addr: e.Addr(), Record: e.SignedRecord, Claim: e.claim(),
 		Since: e.since, By: e.accuser(), Rival: e.rival, Unreachable: e.suspicion.unreachable, Abandoned: e.suspicion.abandoned,
-		Degraded: e.complaints.degraded != 0, Flapping: e.flapping.until != 0,
+		Degraded: e.complaints.degraded != 0, Flapping: e.flapping.until != 0, Crashed: e.hasCrashed(),
 	}
 	if e == t.self {
 		v.Addr = t.cfg.Addrs[0] // with its IPv6 zone, which means something on this host alone

@@ -44,6 +44,8 @@ func (l *Log) Event(e *view.Event) {
 		l.Info("member recovered", peer, id, "incarnation", e.Member.Incarnation)
 	case view.Died:
 		l.Info("member died", peer, id, "reason", e.Reason, "by", e.By.Short())
+	case view.Crashed:
+		l.Info("dead member has crashed: its host refuses connections", peer, id)
 	case view.Left:
 		l.Info("member left", peer, id, "reason", e.Reason)
 	case view.Forgotten:

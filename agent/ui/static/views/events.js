@@ -129,6 +129,7 @@ function sentence(e, cluster) {
 	case "unreachable": return `${who} is unreachable: dead, or behind a partition`;
 	case "recovered": return `${who} is back`;
 	case "died": return `${who} is dead: ${e.reason}`;
+	case "crashed": return `${who} has crashed: its host refuses connections`;
 	case "left": return `${who} has left (${e.reason === "goodbye" ? "graceful leave" : e.reason})`;
 	case "forgotten": return `${who} is no longer listed`;
 	case "name-conflict": return `${who} claims a name that ${by} has`;
