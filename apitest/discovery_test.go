@@ -1,19 +1,24 @@
 package apitest
 
 import (
+	"net/netip"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
 
 	. "github.com/hearsay-gossip/hearsay"
 	"github.com/hearsay-gossip/hearsay/member"
+	"github.com/hearsay-gossip/hearsay/transport/mem"
 )
 
-// Half of the cluster crashes at once. The node lists these members as dead, but service
+// Half of the hosts lose power at once. The node lists these members as dead, but service
 // discovery shows them as suspects until it is clear that they do not come back.
 func TestDiscoveryKeepsWhoFailedTogether(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		v := newVirtual(t)
+		var dark atomic.Bool
+		v.network = mem.NewNetwork(mem.Options{Ignore: func(_, to netip.AddrPort) bool { return dark.Load() && to.Compare(addrOf(4)) > 0 }})
 		nodes := v.cluster(8)
 		seen := watch(t, nodes[0])
 		if err := nodes[7].Meta().Set(t.Context(), "service", []byte("db")); err != nil {
@@ -21,6 +26,7 @@ func TestDiscoveryKeepsWhoFailedTogether(t *testing.T) {
 		}
 		found := nodes[0].Discovery()
 		v.await("the service", func() bool { return len(found.MetaOf(nodes[7].Self().ID)) == 1 })
+		dark.Store(true)
 		for _, n := range nodes[4:] {
 			closeNode(t, n)
 		}
@@ -29,15 +35,15 @@ func TestDiscoveryKeepsWhoFailedTogether(t *testing.T) {
 			t.Errorf("%d members are discovered, %d of them held", n, found.Held())
 		}
 		if m, known := found.LookupID(nodes[7].Self().ID); !known || m.State != member.Suspect || !m.Held {
-			t.Errorf("discovery shows a crashed member as %+v, %v, want a held suspect", m, known)
+			t.Errorf("discovery shows a silent member as %+v, %v, want a held suspect", m, known)
 		}
 		if meta := found.MetaOf(nodes[7].Self().ID); string(meta["service"]) != "db" {
-			t.Errorf("discovery shows the metadata %v for the crashed member", meta)
+			t.Errorf("discovery shows the metadata %v for the silent member", meta)
 		}
 		time.Sleep(10 * time.Minute)
 		synctest.Wait()
 		if _, known := found.LookupID(nodes[7].Self().ID); known || found.Held() != 0 || found.MetaOf(nodes[7].Self().ID) != nil {
-			t.Error("the crashed member is still discovered after ten minutes")
+			t.Error("the silent member is still discovered after ten minutes")
 		}
 		var failures []Event
 		for _, e := range seen() {
@@ -47,6 +53,23 @@ func TestDiscoveryKeepsWhoFailedTogether(t *testing.T) {
 		}
 		if n := len(failures); n < 2 || failures[n-2].Count != 4 || failures[n-1].Kind != PartitionOver || !failures[0].Member.ID.IsZero() {
 			t.Errorf("events %+v", failures)
+		}
+	})
+}
+
+// Two of six processes end, and their hosts refuse connections.
+func TestDiscoveryLeavesOutWhoCrashed(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		v := newVirtual(t)
+		nodes := v.cluster(6)
+		for _, n := range nodes[4:] {
+			closeNode(t, n)
+		}
+		v.await("both deaths", func() bool { return nodes[0].Stats().Dead == 2 })
+		time.Sleep(time.Second)
+		m, _ := nodes[0].LookupID(nodes[5].Self().ID)
+		if live := len(nodes[0].LiveMembers()); live != 4 || !m.Crashed || m.Held {
+			t.Errorf("%d members to talk to; a crashed one is %+v", live, m)
 		}
 	})
 }

@@ -72,7 +72,7 @@ func inCluster(t *testing.T, size int, test func(t *testing.T, c *cluster)) {
 		c.network = mem.NewNetwork(mem.Options{
 			Latency: func(_, _ netip.AddrPort) time.Duration { return time.Millisecond },
 			Lose:    func(from, to netip.AddrPort, _ []byte) bool { return c.apart(from, to) },
-			Refuse:  c.apart,
+			Ignore:  c.apart,
 		})
 		for range size {
 			c.start()

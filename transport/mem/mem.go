@@ -47,8 +47,11 @@ type Options struct {
 	// sender does not learn of the loss, as on a real network.
 	Lose func(from, to netip.AddrPort, packet []byte) bool
 	// Refuse reports whether a dial is refused; nil: none. Streams that are
-	// open stay open.
+	// open stay open. Nodes take a refusal as a sign that a process has ended.
 	Refuse func(from, to netip.AddrPort) bool
+	// Ignore reports whether a dial gets no answer until its context ends, as in a partition or
+	// from a host without power; nil: none. Streams that are open stay open.
+	Ignore func(from, to netip.AddrPort) bool
 	// Queue is how many datagrams may be under way to or waiting at one
 	// transport; 0 means [DefaultQueue]. More are dropped and counted there.
 	Queue int
@@ -204,6 +207,9 @@ func (t *Transport) Dial(ctx context.Context, to netip.AddrPort) (net.Conn, erro
 	if err := t.travel(ctx, there); err != nil {
 		return nil, err
 	}
+	if ignore := t.network.options.Ignore; ignore != nil && ignore(t.addr, to) {
+		return nil, t.wait(ctx)
+	}
 	conn := t.knock(to)
 	if err := t.travel(ctx, back); err != nil {
 		if conn != nil {
@@ -218,6 +224,16 @@ func (t *Transport) Dial(ctx context.Context, to netip.AddrPort) (net.Conn, erro
 		}
 	}
 	return conn, nil
+}
+
+// wait returns an error when ctx ends or the transport is closed.
+func (t *Transport) wait(ctx context.Context) error {
+	select {
+	case <-ctx.Done():
+		return ctx.Err()
+	case <-t.closed.Done():
+		return net.ErrClosed
+	}
 }
 
 // travel waits for d. It returns early, with an error, if ctx ends or the transport is closed.
