@@ -1,4 +1,4 @@
-package memberlist_test
+package behaviour
 
 import (
 	"slices"

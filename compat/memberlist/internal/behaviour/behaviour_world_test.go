@@ -1,6 +1,6 @@
-package memberlist_test
+package behaviour
 
-// The files behaviour_*_test.go use only memberlist's exported API. Here they run on this package,
+// The files behaviour_*_test.go use only memberlist's exported API. Here they run on compat/memberlist,
 // with memberlist's protocol on and off. tools/compat runs them on memberlist v0.7.0.
 
 import (
@@ -19,7 +19,7 @@ import (
 	"github.com/hearsay-gossip/hearsay/compat/memberlist"
 )
 
-// speaker is what this package's nodes have, and memberlist's do not.
+// speaker is what our nodes have, and memberlist's do not.
 type speaker interface{ Protocol() string }
 
 var _, ours = any((*memberlist.Memberlist)(nil)).(speaker)
