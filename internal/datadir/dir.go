@@ -12,6 +12,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/hearsay-gossip/hearsay/internal/hang"
 	"github.com/hearsay-gossip/hearsay/seal"
 	"github.com/hearsay-gossip/hearsay/snapshot"
 )
@@ -20,6 +21,8 @@ import (
 type Dir struct {
 	State *Keeper
 	Facts *Records
+	// Watch has the operations on the disk that are under way.
+	Watch *hang.Watch
 	// KeepsMeta says which keys of the node's metadata are saved; nil: none.
 	KeepsMeta func(key string) bool
 
@@ -53,7 +56,9 @@ func Identity(dir string) (*seal.Identity, error) {
 
 // Open locks a data directory, and reads it. Errors are those of [OpenState] and [OpenFacts].
 func Open(dir string, owner snapshot.Identity, log *slog.Logger) (d *Dir, err error) {
-	d = &Dir{cfg: Config{FS: snapshot.OS(), Dir: dir, Owner: owner, Logger: log, Wall: time.Now().UnixNano(), Random: rand.Uint64()}}
+	d = &Dir{Watch: new(hang.Watch)}
+	system, _ := snapshot.OS().(snapshot.AppendFS) // it is one
+	d.cfg = Config{FS: watchedFS{system, d.Watch}, Dir: dir, Owner: owner, Logger: log, Wall: time.Now().UnixNano(), Random: rand.Uint64()}
 	if d.State, d.Kept, err = OpenState(d.cfg); err != nil {
 		return nil, fmt.Errorf("data directory %s: %w", dir, err)
 	}
