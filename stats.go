@@ -59,6 +59,9 @@ type Stats struct {
 	Syncs        uint64 // anti-entropy exchanges that this node has started
 	Joins        uint64 // joins at a contact that succeeded
 	JoinFailures uint64
+	// JoinProblem is a gauge: why the node has not joined its cluster yet, as text for people. It is
+	// empty once the node has joined, and if there is nobody to join.
+	JoinProblem string
 
 	Messages MessageStats // of messages and queries
 
@@ -128,8 +131,11 @@ var ProbeRTTBounds = [...]float64{
 
 // SharedStats are the numbers for shared facts.
 type SharedStats struct {
-	Keys        int    // gauge: keys with a value; each part of a counter, a set or a register counts as one
-	Bytes       int    // gauge: of keys and values
+	Keys  int // gauge: keys with a value; each part of a counter, a set or a register counts as one
+	Bytes int // gauge: of keys and values
+	// PercentFull is a gauge: how much is used of the room for all facts, or of the room for those
+	// that this node has written, whichever is more. At 100 writes fail with [ErrFactsFull].
+	PercentFull int
 	Divergences uint64 // peers that had seen the same writes and had other values; the difference was repaired
 	Missing     uint64 // gauge: writes that are known to exist and are not here
 	Unspread    int    // gauge: writes of this node that are not known to be at all members
@@ -219,10 +225,10 @@ func (s *Stats) fill(l *driver.Loop) {
 	s.Probes, s.ProbeFailures, s.Reports, s.Misplaced = c.Probes, c.ProbeFailures, c.Reports, c.Misplaced
 	s.Suspicions, s.Deaths, s.FalseDeaths, s.Refutations = c.Suspicions, c.Deaths, c.FalseDeaths, c.Refutations
 	s.Pauses, s.Syncs, s.Joins, s.JoinFailures = c.Pauses, c.Syncs, c.Joins, c.JoinFailures
-	s.Messages = m.Broadcasts()
+	s.Messages, s.JoinProblem = m.Broadcasts(), l.JoinProblem()
 	lag, held := m.Lag(), m.SharedStats()
 	s.Shared = SharedStats{
-		Keys: held.Keys, Bytes: held.Bytes, Divergences: held.Divergences,
+		Keys: held.Keys, Bytes: held.Bytes, PercentFull: held.PercentFull, Divergences: held.Divergences,
 		Unspread: lag.Writes, Spread: lag.Spread, InStep: m.InStep(l.Now()),
 	}
 	for i := range lag.Members {

@@ -98,3 +98,10 @@ func (k *keys) refuses(e *Entry) bool {
 // timeMax is the latest time that a write may have, in the year 2527. Clocks do not show such
 // times. If one were accepted, no later write of the key might be possible.
 const timeMax = Time(1<<44) << counterBits
+
+// percentFull returns how much is used of the nearest of the limits that fits checks.
+func (k *keys) percentFull() int {
+	percent := func(used, limit int) int { return int(100 * int64(used) / int64(max(limit, 1))) }
+	limits := &k.cfg.Limits
+	return max(percent(k.bytes, limits.Bytes), percent(k.own.bytes, limits.OriginBytes), percent(k.expiredBytes, limits.Bytes))
+}

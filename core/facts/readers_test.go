@@ -60,6 +60,9 @@ func TestAValueCanBeReplacedInAFullStore(t *testing.T) {
 	if err := put("k", 900); err != nil {
 		t.Fatal(err)
 	}
+	if full := n.Stats().PercentFull; full < 90 || full > 99 {
+		t.Errorf("%d %% full", full)
+	}
 	if err := put("other", 200); !errors.Is(err, ErrFull) {
 		t.Errorf("another value: %v", err)
 	}

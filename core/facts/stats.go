@@ -9,6 +9,8 @@ import (
 type Stats struct {
 	Keys  int // how many keys have a value for readers
 	Bytes int // size of keys and values, including tombstones and expired values that are still kept
+	// PercentFull is how much is used of the limit that is nearest to refusing a write of this node.
+	PercentFull int
 	// Divergences counts the comparisons in which a peer knew the same writes and held other
 	// values. Each is a fault, and is repaired.
 	Divergences uint64
@@ -16,7 +18,7 @@ type Stats struct {
 
 // Stats returns the present numbers.
 func (s *Store) Stats() Stats {
-	return Stats{Keys: s.keys.visible, Bytes: s.keys.bytes + s.keys.expiredBytes, Divergences: s.diverged}
+	return Stats{Keys: s.keys.visible, Bytes: s.keys.bytes + s.keys.expiredBytes, PercentFull: s.keys.percentFull(), Divergences: s.diverged}
 }
 
 // Missing returns how many writes of a node are missing here: those between two known ones. The

@@ -44,7 +44,7 @@ func (l *Loop) onEvent(e *core.Event) {
 		l.box.Forget(e.ID)
 	case effect.SelfOutdated:
 		l.box.Advance(l.Machine.Member(0).Claim.Epoch)
-		if e.Addr.IsValid() && !l.joins.own[e.Addr] {
+		if e.Addr.IsValid() && !l.joins.seeding.IsOwn(e.Addr) {
 			l.twin, l.twinSeen = e.Addr, l.Now()
 		}
 	case effect.Paused:

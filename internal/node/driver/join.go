@@ -71,6 +71,14 @@ func (d *Driver) Ready() bool {
 // SeedError returns why the seeds did not let the node join; nil if that is not known.
 func (l *Loop) SeedError() error { return l.joins.seeding.Cause() }
 
+// JoinProblem says why the node has not joined its cluster; see [seeding.Search.Problem].
+func (l *Loop) JoinProblem() string {
+	if l.joins.done > 0 { // also at an address that the application has named
+		return ""
+	}
+	return l.joins.seeding.Problem()
+}
+
 // joins are the attempts of this node to join its cluster.
 type joins struct {
 	*protocol
@@ -81,7 +89,7 @@ type joins struct {
 
 	seeding      *seeding.Search
 	pending      map[netip.AddrPort]*joining
-	own          map[netip.AddrPort]bool  // addresses found to be this node's
+	own          map[netip.AddrPort]bool  // the address that this node advertises
 	rejections   map[member.NodeID]string // why members do not admit this node
 	done, failed uint64
 }
@@ -112,8 +120,13 @@ func (s *joins) seeded(res resolve.Resolution) {
 		return
 	}
 	var errs []error
+	left := len(contacts)
 	s.join(contacts, func(err error) {
-		if errs = append(errs, err); len(errs) == len(contacts) {
+		if !errors.Is(err, streams.ErrSelf) {
+			errs = append(errs, err)
+		}
+		left--
+		if left == 0 {
 			s.seeding.Asked(s.Now(), errs)
 		}
 	})
@@ -124,6 +137,7 @@ type joining struct {
 	begun core.Time
 	cause error         // why the stream to the contact failed
 	then  []func(error) // called with the outcome
+	loops int           // how often the address has led back to this node
 }
 
 // join starts to join at some addresses. It calls then once for each address when the outcome is
@@ -159,8 +173,11 @@ func (s *joins) ended(addr netip.AddrPort, err error) {
 		} else {
 			err = fmt.Errorf("%s: %w", addr, err)
 		}
-		s.failed++
+		if !errors.Is(err, streams.ErrSelf) {
+			s.failed++
+		}
 	} else {
+		s.seeding.LedOn(addr)
 		s.done++
 		s.members.Publish()
 		s.ready.Store(true)
@@ -181,16 +198,34 @@ func (s *joins) moved(from, to netip.AddrPort) {
 // unreachable takes note that no stream to an address could be opened, or that it ended without
 // an answer.
 func (s *joins) unreachable(addr netip.AddrPort, err error) {
-	if errors.Is(err, streams.ErrSelf) {
-		s.own[addr] = true
-	}
-	if j := s.pending[addr]; j != nil {
+	j := s.pending[addr]
+	if j != nil {
 		j.cause = err
+	}
+	if errors.Is(err, streams.ErrSelf) {
+		if j != nil && j.loops < loopsMax && !s.seeding.IsOwn(addr) {
+			j.loops++
+			s.joinAgain(addr, j)
+			return
+		}
+		s.seeding.LedBack(s.Now(), addr)
 	}
 	s.Step(&core.Unreachable{Addr: addr, Refused: transport.Refused(err)})
 }
 
+// joinAgain ends the machine's attempt at an address and begins another, without telling the callers.
+func (s *joins) joinAgain(addr netip.AddrPort, j *joining) {
+	delete(s.pending, addr)
+	s.Step(&core.Unreachable{Addr: addr})
+	s.pending[addr], j.cause = j, nil
+	s.Step(&core.Join{Addrs: []netip.AddrPort{addr}})
+}
+
 const (
+	// loopsMax is how often a join is repeated at once at an address that leads back to this node. A
+	// load balancer that chooses at random between this node and one other does so each time in one
+	// of 2,048 joins.
+	loopsMax = 10
 	// undecidedPause is the time between two attempts to join at a contact whose rule for new
 	// members is slow. undecidedMax is when this node gives up.
 	undecidedPause = 50 * time.Millisecond

@@ -8,6 +8,7 @@ import (
 	"net/netip"
 	"os/exec"
 	"runtime"
+	"slices"
 	"strings"
 	"time"
 
@@ -84,7 +85,7 @@ func (s Seed) run(ctx context.Context, r Resolver) (all []netip.AddrPort, err er
 	for _, word := range plaintext.List(text) {
 		printed, invalid := ParseSeed(word, s.port)
 		if invalid != nil || printed.command != "" {
-			return nil, fmt.Errorf("it printed %.80q, which is no address", word)
+			return nil, fmt.Errorf("it printed %w, which is no address", quotedOutput(fmt.Sprintf("%.80q", word)))
 		}
 		addrs, failed := printed.resolve(ctx, r)
 		if all = append(all, addrs...); failed != nil && errors.Is(err, ErrNoAddress) {
@@ -115,8 +116,27 @@ func output(ctx context.Context, command string) (string, error) {
 	case ctx.Err() != nil:
 		return "", fmt.Errorf("it did not end within %v: %w", commandTimeout, ctx.Err())
 	default:
-		return "", fmt.Errorf("%w: %q", err, bytes.TrimSpace(stderr.text.Bytes()))
+		return "", fmt.Errorf("%w: %w", err, quotedOutput(fmt.Sprintf("%q", bytes.TrimSpace(stderr.text.Bytes()))))
 	}
+}
+
+// quotedOutput is the part of an error that a command has printed.
+type quotedOutput string
+
+// Error implements error.
+func (q quotedOutput) Error() string { return string(q) }
+
+// WithoutOutput returns errors of seeds without what their commands have printed, for readers that may
+// not see the log.
+func WithoutOutput(errs []error) []error {
+	out := slices.Clone(errs)
+	for i, err := range errs {
+		var printed quotedOutput
+		if errors.As(err, &printed) {
+			out[i] = errors.New(strings.ReplaceAll(err.Error(), string(printed), "(see the log)"))
+		}
+	}
+	return out
 }
 
 var errOutput = fmt.Errorf("it printed more than %d bytes", outputMax)

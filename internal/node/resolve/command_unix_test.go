@@ -36,6 +36,20 @@ func TestACommandListsSeeds(t *testing.T) {
 	}
 }
 
+func TestTheOutputOfACommandCanBeLeftOutOfItsError(t *testing.T) {
+	for _, command := range []string{"echo password >&2; exit 3", "echo pass=word"} {
+		s, err := ParseSeed("exec:"+command, 7946)
+		if err != nil {
+			t.Fatal(err)
+		}
+		errs := Seeds(t.Context(), nil, []Seed{s.Local()}).Errs
+		public := WithoutOutput(errs)[0].Error()
+		if !strings.Contains(errs[0].Error(), "word") || strings.Contains(public, "word") || !strings.Contains(public, "exec:echo") {
+			t.Errorf("%q has become %q", errs[0], public)
+		}
+	}
+}
+
 func TestACommandRunsOnlyFromTheSettings(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "ran")
 	s, err := ParseSeed("exec:touch '"+file+"'", 7946)

@@ -33,6 +33,11 @@ const (
 	// contactsMax is how many addresses one attempt uses. A name may stand for a thousand nodes,
 	// and any of them knows the others.
 	contactsMax = 5
+	// RecheckAlone and Recheck are how long an address that has led back to the node is left out,
+	// while the node knows no other live member and while it does. Most such addresses are aliases,
+	// for which each attempt is a wasted handshake.
+	RecheckAlone = 10 * time.Second
+	Recheck      = 5 * time.Minute
 )
 
 // Machine is what a search needs to know of the protocol.
@@ -49,7 +54,7 @@ type Config struct {
 	Peers   []string // addresses of members in an earlier epoch, which are asked as well
 	Port    uint16   // for seeds without a port
 	Machine Machine
-	Own     map[netip.AddrPort]bool // addresses of the node itself; the caller may add some
+	Own     map[netip.AddrPort]bool // the address that the node advertises; the caller keeps it current
 	Speaks  func(netip.Addr) bool   // reports whether the node can send to an address
 	Log     *slog.Logger
 }
@@ -72,11 +77,19 @@ type Search struct {
 	problem  string // the error of name resolution that was logged last
 	refusal  string // the error of joining that was logged last
 	cause    error  // refusal as an error, joined from those of all contacts
+	lookup   string // problem without what commands have printed
+	resolved bool   // Resolved has been called
+	alone    bool   // as Resolved has returned it last
+
+	begun member.Time // when this round was due
+	// ledBack has the addresses that led to this node when they were last tried, with that time. They
+	// count as its own, but are tried again: a load balancer may choose another node next.
+	ledBack map[netip.AddrPort]member.Time
 }
 
 // New returns a search that begins at once, or never if there are no seeds.
 func New(c Config) (*Search, error) {
-	s := &Search{Config: c, next: member.Never, listed: len(c.Seeds)}
+	s := &Search{Config: c, next: member.Never, listed: len(c.Seeds), ledBack: make(map[netip.AddrPort]member.Time)}
 	for i, text := range slices.Concat(c.Seeds, c.Peers) {
 		one, err := resolve.ParseSeed(text, c.Port)
 		if err != nil {
@@ -104,7 +117,7 @@ func (s *Search) Next() member.Time { return s.next }
 // Begin begins a round, and returns the seeds to resolve. Commands do not run while the node is in a
 // cluster: a thousand nodes would exceed the rate limit of a cloud's API.
 func (s *Search) Begin() []resolve.Seed {
-	s.next = member.Never
+	s.begun, s.next = s.next, member.Never
 	if !s.joined || s.Machine.Live() == 1 {
 		return s.seeds
 	}
@@ -122,6 +135,50 @@ func (s *Search) Stop() { s.next, s.stopped = member.Never, true }
 // not known.
 func (s *Search) Cause() error { return s.cause }
 
+// Problem says why the node has not joined its cluster. It is empty if it has, or if there is none to
+// join. It leaves out what commands have printed, which may be secret.
+func (s *Search) Problem() string {
+	if s.joined || s.alone || s.stopped || len(s.seeds) == 0 {
+		return ""
+	}
+	known := slices.DeleteFunc([]string{s.refusal, s.lookup}, func(text string) bool { return text == "" })
+	switch {
+	case len(known) > 0:
+		return strings.Join(known, "; ")
+	case s.resolved:
+		return "the seeds have not answered yet"
+	}
+	return "the lookup of the seeds has not ended"
+}
+
+// LedBack notes that an address has led to the node itself.
+func (s *Search) LedBack(now member.Time, addr netip.AddrPort) { s.ledBack[addr] = now }
+
+// LedOn notes that an address has led to another node.
+func (s *Search) LedOn(addr netip.AddrPort) { delete(s.ledBack, addr) }
+
+// IsOwn reports whether an address is that of the node, or led to it when it was last tried.
+func (s *Search) IsOwn(addr netip.AddrPort) bool {
+	_, back := s.ledBack[addr]
+	return back || s.Own[addr]
+}
+
+// rechecks returns the seeds that have led back to the node, and should be tried again now.
+func (s *Search) rechecks() []netip.AddrPort {
+	pause := Recheck
+	if s.Machine.Live() == 1 {
+		pause = RecheckAlone
+	}
+	var due []netip.AddrPort
+	for _, addr := range resolve.Distinct(s.found) {
+		tried, back := s.ledBack[addr]
+		if back && !s.Own[addr] && s.begun.Sub(tried) >= pause && len(due) < contactsMax {
+			s.ledBack[addr], due = s.begun, append(due, addr)
+		}
+	}
+	return due
+}
+
 // Resolved takes the addresses of the seeds. A seed whose name could not be resolved now keeps
 // those that it had.
 //
@@ -137,6 +194,7 @@ func (s *Search) Resolved(res resolve.Resolution) (others, contacts []netip.Addr
 			s.Log.Warn("seeds not resolved, retrying", "addrs", len(res.Addrs), "err", problem)
 		}
 	}
+	s.resolved, s.lookup = true, describe(resolve.WithoutOutput(res.Errs))
 	unknown := false
 	for i, err := range res.Errs {
 		if err == nil || errors.Is(err, resolve.ErrNoAddress) {
@@ -149,7 +207,11 @@ func (s *Search) Resolved(res resolve.Resolution) (others, contacts []netip.Addr
 	if !s.joined && !s.stopped {
 		contacts = s.contacts(others)
 	}
+	if len(s.ledBack) > 0 && !s.stopped {
+		contacts = append(contacts, s.rechecks()...)
+	}
 	alone = !unknown && len(s.others(s.found[:s.listed])) == 0
+	s.alone = alone
 	s.met, s.direct = s.met || alone, len(contacts) > 0 && slices.Contains(others, contacts[0])
 	return others, contacts, alone
 }
@@ -170,7 +232,7 @@ func (s *Search) NoSeed(members iter.Seq[netip.AddrPort]) bool {
 // others returns the distinct addresses that are not the node's own. It leaves out addresses to
 // which the node cannot send, if there are others.
 func (s *Search) others(found [][]netip.AddrPort) []netip.AddrPort {
-	addrs := slices.DeleteFunc(resolve.Distinct(found), func(a netip.AddrPort) bool { return s.Own[a] })
+	addrs := slices.DeleteFunc(resolve.Distinct(found), s.IsOwn)
 	within := func(a netip.AddrPort) bool { return s.Speaks(a.Addr()) }
 	if slices.ContainsFunc(addrs, within) {
 		addrs = slices.DeleteFunc(addrs, func(a netip.AddrPort) bool { return !within(a) })
@@ -193,8 +255,8 @@ func (s *Search) contacts(seeds []netip.AddrPort) []netip.AddrPort {
 	return few[:min(len(few), contactsMax)]
 }
 
-// Asked ends a round. errs has the outcome of the join at each contact, nil for success, and is
-// empty if there were no contacts.
+// Asked ends a round. errs has the outcome of the join at each contact that is another node, nil for
+// success.
 //
 // The next round begins after half to one and a half times the usual pause, so that nodes which
 // start together do not ask together for ever.
