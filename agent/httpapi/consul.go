@@ -19,8 +19,8 @@ func isConsul(path string) bool {
 }
 
 // isEarlier reports whether a path of Consul's interface existed in release 58a7e58. These paths
-// keep their old behavior: they ignore ?dc=, and answer a missing token with 401 and JSON. The
-// other paths answer it with 403 and text.
+// keep their old behavior: they answer a missing token with 401 and JSON. The other paths
+// answer it with 403 and text.
 func isEarlier(path string) bool {
 	return slices.ContainsFunc([]string{"kv/", "event/", "coordinate/", "session/", "txn"}, func(p string) bool {
 		return strings.HasPrefix(path, consulPath+p)
@@ -44,11 +44,6 @@ func (s *Server) consul(w http.ResponseWriter, r *http.Request) error {
 			}
 			of, _, _ = strings.Cut(of, "}")
 			r.SetPathValue(of, name)
-		}
-		if r.Method != http.MethodGet && r.Method != http.MethodHead && !isEarlier(r.URL.Path) { // reads check this themselves
-			if err := checkPlace(s.cfg.Node, r.URL.Query()); err != nil {
-				return err
-			}
 		}
 		return s.handle(e, w, r)
 	case allowed == nil:

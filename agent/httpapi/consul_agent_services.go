@@ -33,7 +33,7 @@ func (h *consulAgentServices) list(w http.ResponseWriter, r *http.Request) error
 				all = append(all, serviceShape(of.Service))
 			}
 		}
-		return answerByID(h.node, w, r, all, func(a *api.AgentService) string { return a.ID })
+		return answerByID(w, r, all, func(a *api.AgentService) string { return a.ID })
 	})
 }
 
@@ -46,16 +46,13 @@ func (h *consulAgentServices) checks(w http.ResponseWriter, r *http.Request) err
 				all = append(all, ownCheckShape(&of))
 			}
 		}
-		return answerByID(h.node, w, r, all, func(a *api.AgentCheck) string { return a.CheckID })
+		return answerByID(w, r, all, func(a *api.AgentCheck) string { return a.CheckID })
 	})
 }
 
 // answerByID answers with the items that match ?filter=, by their IDs.
-func answerByID[T any](node Node, w http.ResponseWriter, r *http.Request, items []T, id func(*T) string) error {
+func answerByID[T any](w http.ResponseWriter, r *http.Request, items []T, id func(*T) string) error {
 	q := r.URL.Query()
-	if err := checkPlace(node, q); err != nil {
-		return err
-	}
 	if text := q.Get("filter"); text != "" {
 		f, err := filterOfText(text)
 		if err != nil {

@@ -20,6 +20,11 @@ func registrationOf[T any](log *slog.Logger, w http.ResponseWriter, r *http.Requ
 	if err != nil {
 		return what, bodyRefusal(err, "body", api.ReasonBodyLimit)
 	}
+	if text, err := plaintext.Decode(body); err == nil { // else read says why
+		if err := checkPlaceInBody(text); err != nil {
+			return what, err
+		}
+	}
 	var wrong *definition.Error
 	what, warnings, err := read(body)
 	for _, warning := range warnings {
@@ -40,7 +45,7 @@ func registrationOf[T any](log *slog.Logger, w http.ResponseWriter, r *http.Requ
 }
 
 // decodeConsul reads a small body as Consul does: with any Content-Type, with names in any case,
-// and ignoring unknown names.
+// and ignoring unknown names, except those of places.
 func decodeConsul(r *http.Request, into any) error {
 	body, err := io.ReadAll(r.Body)
 	if err != nil {
@@ -62,5 +67,5 @@ func decodeConsul(r *http.Request, into any) error {
 	if err != nil {
 		return refuse(http.StatusBadRequest, api.ReasonBadJSON, "Request decode failed: "+err.Error())
 	}
-	return nil
+	return checkPlaceInBody(text)
 }

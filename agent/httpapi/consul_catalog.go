@@ -211,7 +211,8 @@ func (h *consulCatalog) deregister(w http.ResponseWriter, r *http.Request) error
 	if body.Node == "" {
 		return refuse(http.StatusBadRequest, api.ReasonBadRequest, "Node is missing")
 	}
-	if err := checkZone(h.node, body.Datacenter); err != nil {
+	dc := cmp.Or(r.URL.Query().Get("dc"), body.Datacenter)
+	if err := checkZone(h.node, dc); err != nil {
 		return err
 	}
 	h.reader.wait(r.Context()) // only keys that this agent has are deleted
@@ -219,6 +220,9 @@ func (h *consulCatalog) deregister(w http.ResponseWriter, r *http.Request) error
 		body.Node = c.ExternalName(body.Node)
 		if err := mayDeregisterNode(callerOf(r), c, body.Node, body.ServiceID, body.CheckID); err != nil {
 			return err
+		}
+		if n := c.NodeNamed(body.Node); n != nil && dc != "" && n.Datacenter != dc {
+			return refuse(http.StatusBadRequest, api.ReasonBadRequest, "node "+quote(n.Name)+" is in "+quote(n.Datacenter)+", not in "+quote(dc))
 		}
 		return c.DeregisterNode(r.Context(), body.Node, body.ServiceID, body.CheckID)
 	}); err != nil {

@@ -330,7 +330,7 @@ func TestRowsOfParameters(t *testing.T) {
 		{"Q13", "GET", web + "ns=other", "", 400, "only the default"},
 		{"Q13", "GET", web + "peer=other", "", 400, "only the default"},
 		{"Q14", "GET", web + "pretty", "", 200, "\n        \"Node\": {"},
-		{"Q15", "GET", web + "wan&segment=x&connect&merge-central-config&global", "", 200, "web/1"},
+		{"Q15", "GET", web + "connect&merge-central-config&global", "", 200, "web/1"},
 	})
 	if got := consul(t, "GET", addr, web+"passing", ""); strings.Contains(got.text, "web 2") || !strings.Contains(got.text, "web/1") {
 		t.Errorf("Q10: ?passing gives %s", got.text)

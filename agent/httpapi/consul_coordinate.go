@@ -94,7 +94,7 @@ func (h *consulCoordinates) nodes(w http.ResponseWriter, r *http.Request) error 
 	if err != nil {
 		return err
 	}
-	return ok(w, entriesOf(areas))
+	return ok(w, entriesOf(areas, r.URL.Query().Get("dc")))
 }
 
 func (h *consulCoordinates) one(w http.ResponseWriter, r *http.Request) error {
@@ -102,18 +102,21 @@ func (h *consulCoordinates) one(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return err
 	}
-	entries := slices.DeleteFunc(entriesOf(areas), func(e api.CoordinateEntry) bool { return !strings.EqualFold(e.Node, r.PathValue("node")) })
+	entries := slices.DeleteFunc(entriesOf(areas, r.URL.Query().Get("dc")), func(e api.CoordinateEntry) bool { return !strings.EqualFold(e.Node, r.PathValue("node")) })
 	if len(entries) == 0 {
 		return refuse(http.StatusNotFound, api.ReasonUnknownMember, "no coordinate is known for node "+quote(r.PathValue("node")))
 	}
 	return ok(w, entries)
 }
 
-// entriesOf returns the coordinates of all zones in one list, ordered by name.
-func entriesOf(areas []api.CoordinateArea) []api.CoordinateEntry {
+// entriesOf returns the coordinates of a datacenter in one list, ordered by name. The empty name
+// stands for all.
+func entriesOf(areas []api.CoordinateArea, dc string) []api.CoordinateEntry {
 	all := []api.CoordinateEntry{}
 	for _, a := range areas {
-		all = append(all, a.Coordinates...)
+		if dc == "" || a.Datacenter == dc {
+			all = append(all, a.Coordinates...)
+		}
 	}
 	slices.SortFunc(all, byNode)
 	return all

@@ -23,7 +23,7 @@ func (s *Server) consulEndpoints() []endpoint {
 	catalogue := &consulCatalog{node: node, catalogue: s.catalogue, reader: s.facts, reads: reads, log: log}
 	health := &consulHealth{node: node, catalogue: s.catalogue, reads: reads}
 	queries := &consulQueries{node: node, catalogue: s.catalogue, store: s.cfg.Queries}
-	stored := &storedQueries{store: s.cfg.Queries, node: node, agent: s.cfg.Agent, waiters: s.waiters}
+	stored := &storedQueries{store: s.cfg.Queries, agent: s.cfg.Agent, waiters: s.waiters}
 	status := &consulStatus{node: node}
 	agent := &consulAgent{node: node, agent: s.cfg.Agent, catalog: s.cfg.Catalog, listLeft: s.cfg.ListLeft, prometheus: s.cfg.Metrics, onReload: s.cfg.Reload}
 	services := &consulAgentServices{node: node, catalogue: s.catalogue, log: log, waiters: s.waiters}

@@ -77,8 +77,8 @@ const roomEvery = 10 * time.Millisecond
 const nobody = " "
 
 // filtersOf returns filters that together choose the members of an event. ?node=, ?service= and ?tag=
-// are regular expressions. A filter has 16 names or patterns, and cannot ask for services. So this agent
-// finds the members itself, unless patterns choose the same ones.
+// are regular expressions, and ?dc= may be a zone. A filter has 16 names or patterns, and cannot ask for
+// services. So this agent finds the members itself, unless patterns choose the same ones.
 func (h *consulEvents) filtersOf(q url.Values) (filters []hearsay.Filter, err error) {
 	var all regexps
 	is := make(map[string]*regexp.Regexp)
@@ -88,6 +88,8 @@ func (h *consulEvents) filtersOf(q url.Values) (filters []hearsay.Filter, err er
 		}
 	}
 	byService, byTag := q.Get("service") != "", q.Get("tag") != ""
+	dc := q.Get("dc")
+	byZone := isPartOfCluster(h.node, dc)
 	chosen := make(map[string]bool)
 	switch patterns, possible := patternsOf(q.Get("node")); {
 	case byTag && !byService:
@@ -101,11 +103,18 @@ func (h *consulEvents) filtersOf(q url.Values) (filters []hearsay.Filter, err er
 				chosen[i.Node.Name] = true
 			}
 		}
-	case possible:
+	case possible && !byZone:
 		return []hearsay.Filter{{Names: patterns}}, nil
 	default:
 		for _, m := range h.node.Members() {
 			chosen[m.Name] = true
+		}
+	}
+	if byZone {
+		for _, m := range h.node.Members() {
+			if m.Live() && datacenterOf(h.node, &m) != dc {
+				delete(chosen, m.Name)
+			}
 		}
 	}
 	maps.DeleteFunc(chosen, func(name string, _ bool) bool { return !is["node"].MatchString(name) })

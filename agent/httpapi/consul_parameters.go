@@ -32,12 +32,11 @@ type ask struct {
 	key string
 }
 
-// askOf reads the parameters of a read. It refuses contradictory ones, and datacenters and
-// namespaces that this cluster does not have.
+// askOf reads the parameters of a read.
 func (h *consulReads) askOf(r *http.Request) (a ask, err error) {
 	q := r.URL.Query()
 	a.caller, a.consul = callerOf(r), !q.Has("registered")
-	if err = checkPlace(h.node, q); err != nil {
+	if err = checkConsistency(q); err != nil {
 		return a, err
 	}
 	if a.index, a.wait, err = h.waiters.blocking(r, q); err != nil {
@@ -63,23 +62,14 @@ func (h *consulReads) askOf(r *http.Request) (a ask, err error) {
 	return a, nil
 }
 
-// checkPlace refuses contradictory parameters, and namespaces, partitions, peers and datacenters
-// that do not exist here.
-func checkPlace(node Node, q url.Values) error {
-	if len(q) == 0 {
-		return nil
-	}
+// checkConsistency refuses contradictory parameters.
+func checkConsistency(q url.Values) error {
 	for _, other := range []string{"stale", "cached"} {
 		if q.Has("consistent") && q.Has(other) {
 			return refuse(http.StatusBadRequest, api.ReasonBadRequest, "consistent and "+other+" cannot be used together")
 		}
 	}
-	for _, name := range []string{"ns", "partition", "peer", "sameness-group"} {
-		if text := q.Get(name); text != "" && text != "default" {
-			return refuse(http.StatusBadRequest, api.ReasonBadRequest, name+": there is only the default one, not "+quote(text))
-		}
-	}
-	return checkZone(node, q.Get("dc"))
+	return nil
 }
 
 // wantsNode reports whether a node has the datacenter and the metadata that were asked for.

@@ -11,9 +11,6 @@ type consulStatus struct{ node Node }
 // peers lists the addresses of all live members, since each of them is what Consul calls a
 // server. It needs no token, as at Consul, but then shows only this agent.
 func (h *consulStatus) peers(w http.ResponseWriter, r *http.Request) error {
-	if err := checkZone(h.node, r.URL.Query().Get("dc")); err != nil {
-		return err
-	}
 	peers := []string{}
 	for _, m := range h.node.Members() {
 		if m.Live() && (m.Self || callerOf(r).seesMember(m)) {
@@ -26,9 +23,6 @@ func (h *consulStatus) peers(w http.ResponseWriter, r *http.Request) error {
 
 // leader returns the address of this agent. Clients ask for the leader to find out whether
 // the cluster works, and every agent can answer all requests.
-func (h *consulStatus) leader(w http.ResponseWriter, r *http.Request) error {
-	if err := checkZone(h.node, r.URL.Query().Get("dc")); err != nil {
-		return err
-	}
+func (h *consulStatus) leader(w http.ResponseWriter, _ *http.Request) error {
 	return ok(w, h.node.Self().Addr.String())
 }

@@ -17,7 +17,6 @@ import (
 // storedQueries serves the definitions of stored queries.
 type storedQueries struct {
 	store   *storedquery.Store // nil if the agent has no catalog
-	node    Node
 	agent   Agent
 	waiters *waiters
 }
@@ -27,9 +26,6 @@ func (h *storedQueries) on(serve handler) handler {
 	return func(w http.ResponseWriter, r *http.Request) error {
 		if h.store == nil {
 			return errNoCatalogue
-		}
-		if err := checkPlace(h.node, r.URL.Query()); err != nil {
-			return err
 		}
 		err := serve(w, r)
 		switch {
@@ -113,9 +109,6 @@ func (h *storedQueries) put(w http.ResponseWriter, r *http.Request) error {
 	}
 	failover := &q.Service.Failover
 	for _, target := range failover.Targets {
-		if target.Peer != "" {
-			return lacks(w, "peering", "trust between clusters needs certificates, on which all agents of a cluster have to agree")
-		}
 		failover.Datacenters = append(failover.Datacenters, target.Datacenter)
 	}
 	failover.Targets = nil

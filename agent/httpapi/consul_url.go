@@ -19,6 +19,7 @@ func (s *Server) mendURL(next http.Handler) http.Handler {
 		if isConsul(path) {
 			query = withLiteralValues(query)
 		}
+		query = withShortDatacenter(query)
 		if path != r.URL.Path || query != r.URL.RawQuery {
 			mended := r.Clone(r.Context())
 			mended.URL.Path, mended.URL.RawPath, mended.URL.RawQuery = path, "", query

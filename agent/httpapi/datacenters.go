@@ -97,7 +97,7 @@ func (s *Server) forward(next http.Handler) http.Handler {
 				writePlainError(w, err)
 			}
 		default:
-			writeError(w, cmp.Or(checkZone(s.cfg.Node, dc), refuse(http.StatusBadRequest, api.ReasonBadRequest, "this endpoint serves only the agent's own datacenter")))
+			writeError(w, cmp.Or(checkZone(s.cfg.Node, dc), errWholeCluster))
 		}
 	})
 }
@@ -158,7 +158,11 @@ func (s *Server) requestFor(dc string, r *http.Request) (req federation.Request,
 	if err != nil {
 		return req, refuse(http.StatusBadRequest, api.ReasonBadRequest, "the query of the URL is malformed: "+err.Error())
 	}
+	if err := checkPlace(q, r.Header); err != nil { // headers do not cross a link
+		return req, err
+	}
 	q.Del("dc")
+	q.Del("datacenter")
 	q.Del("token")
 	req = federation.Request{Datacenter: dc, Method: r.Method, Path: r.URL.EscapedPath(), Token: tokenOf(r)}
 	if !isRead(r) {
@@ -177,7 +181,7 @@ func (s *Server) requestFor(dc string, r *http.Request) (req federation.Request,
 		req.Index = 0 // it never blocks
 	}
 	req.Follow, req.Stale = q.Has("cached"), q.Has("stale") || q.Has("cached") || q.Has("max_stale")
-	err = checkPlace(s.cfg.Node, q)
+	err = checkConsistency(q)
 	for _, name := range []string{"index", "wait", "stale", "max_stale", "cached", "consistent"} {
 		q.Del(name)
 	}

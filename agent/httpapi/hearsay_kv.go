@@ -2,6 +2,7 @@ package httpapi
 
 import (
 	"bufio"
+	"cmp"
 	"context"
 	"encoding/base64"
 	"encoding/json"
@@ -121,11 +122,17 @@ func (in *intake) read(body io.Reader) error {
 		return unread(err)
 	}
 	for d.More() {
-		var e api.KVEntry
+		var e struct {
+			api.KVEntry
+			Namespace, Partition string // in exports of Consul Enterprise
+		}
 		if err := d.Decode(&e); err != nil {
 			return unread(err)
 		}
-		if err := in.add(&e); err != nil {
+		if err := cmp.Or(checkPlaceField("namespace", e.Namespace), checkPlaceField("partition", e.Partition)); err != nil {
+			return err
+		}
+		if err := in.add(&e.KVEntry); err != nil {
 			return err
 		}
 		text.left = api.KVEntryMax
@@ -148,7 +155,7 @@ func unread(err error) error {
 	case errors.Is(err, errEntry):
 		return refuse(http.StatusRequestEntityTooLarge, api.ReasonValueLimit, err.Error())
 	case errors.As(err, &kind):
-		err = fmt.Errorf("field %s of an entry must not be of type %s", kind.Field, kind.Value)
+		err = fmt.Errorf("field %s of an entry must not be of type %s", strings.TrimPrefix(kind.Field, "KVEntry."), kind.Value)
 	case errors.As(err, &encoding):
 		err = fmt.Errorf("value of an entry: invalid base64: %w", err)
 	case errors.As(err, &syntax), errors.Is(err, errNoList), errors.Is(err, plaintext.ErrEncoding):

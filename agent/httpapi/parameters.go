@@ -14,11 +14,11 @@ import (
 	"github.com/hearsay-gossip/hearsay/internal/plaintext"
 )
 
-// known refuses all parameters except the named ones. If a mistyped filter were ignored, the
-// request would match everything.
+// known refuses all parameters except the named ones, and those that all endpoints have. If a
+// mistyped filter were ignored, the request would match everything.
 func known(q url.Values, names ...string) error {
 	for _, name := range slices.Sorted(maps.Keys(q)) {
-		if !slices.Contains(names, name) {
+		if !slices.Contains(names, name) && !isPlace(name) {
 			return refuse(http.StatusBadRequest, api.ReasonBadRequest,
 				"no such parameter: "+quote(name)+"; there are "+strings.Join(names, ", "))
 		}

@@ -1,6 +1,7 @@
 package httpapi
 
 import (
+	"cmp"
 	"context"
 	"net/http"
 	"net/http/pprof"
@@ -100,8 +101,8 @@ func (s *Server) route(w http.ResponseWriter, r *http.Request) {
 	writeError(w, err)
 }
 
-// handle serves a request if its token has the permission of the endpoint, and the agent has the data.
-// All requests for this datacenter pass here.
+// handle serves a request if its token has the permission of the endpoint, the place that it names
+// exists, and the agent has the data. All requests for this datacenter pass here.
 func (s *Server) handle(e *endpoint, w http.ResponseWriter, r *http.Request) error {
 	if e.needs.check == nil {
 		panic("endpoint " + e.method + " " + e.path + " names no permission")
@@ -110,6 +111,10 @@ func (s *Server) handle(e *endpoint, w http.ResponseWriter, r *http.Request) err
 		if err := e.needs.check(c, r); err != nil {
 			return err
 		}
+	}
+	q := r.URL.Query()
+	if err := cmp.Or(checkPlace(q, r.Header), checkDatacenter(s.cfg.Node, r.URL.Path, q.Get("dc"))); err != nil {
+		return err
 	}
 	return s.vouch(e.from, e.serve, w, r)
 }

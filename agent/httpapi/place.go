@@ -1,0 +1,140 @@
+package httpapi
+
+import (
+	"encoding/json"
+	"maps"
+	"net/http"
+	"net/url"
+	"slices"
+	"strings"
+
+	"github.com/hearsay-gossip/hearsay"
+	"github.com/hearsay-gossip/hearsay/client/api"
+)
+
+// A request that names a place is served there, or refused. If the name were ignored, a client would
+// read, overwrite or delete what belongs to others.
+
+// placeKind is a way in which Consul divides its data, and hearsay does not. Datacenters are the one way
+// that both have: see [checkDatacenter].
+type placeKind struct {
+	params, fields []string // its names in a query, and in lower case in a body
+	header         string
+	here           []string // the values that mean this cluster
+}
+
+var placeKinds = []placeKind{
+	{[]string{"ns", "namespace"}, []string{"namespace"}, "X-Consul-Namespace", []string{"", "default"}},
+	{[]string{"partition", "ap"}, []string{"partition"}, "X-Consul-Partition", []string{"", "default"}},
+	{[]string{"peer"}, []string{"peer", "peername"}, "", []string{""}},
+	{[]string{"sameness-group"}, []string{"samenessgroup"}, "", []string{""}},
+	{[]string{"segment"}, nil, "", []string{"", "_all"}},
+	{[]string{"wan"}, nil, "", []string{"0", "false"}}, // the gossip pool between datacenters
+}
+
+// check refuses the values that do not mean this cluster.
+func (p *placeKind) check(name string, values ...string) error {
+	for _, value := range values {
+		if !slices.Contains(p.here, value) {
+			return refuse(http.StatusBadRequest, api.ReasonBadRequest, name+": there is only the default one, not "+quote(value))
+		}
+	}
+	return nil
+}
+
+// isPlace reports whether a parameter names a place.
+func isPlace(param string) bool {
+	return param == "dc" || param == "datacenter" || slices.ContainsFunc(placeKinds, func(p placeKind) bool { return slices.Contains(p.params, param) })
+}
+
+// checkPlace refuses a request whose query or headers name a place that does not exist.
+func checkPlace(q url.Values, header http.Header) error {
+	for i := range placeKinds {
+		p := &placeKinds[i]
+		for _, name := range p.params {
+			if err := p.check(name, q[name]...); err != nil {
+				return err
+			}
+		}
+		if err := p.check(p.header, header[p.header]...); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// checkDatacenter refuses a datacenter that does not exist. Consul's endpoints honour any other one: a zone
+// has its own nodes, and shares the rest with all zones. hearsay's endpoints are about the whole
+// cluster, and refuse the name of a part of it.
+func checkDatacenter(node Node, path, dc string) error {
+	if err := checkZone(node, dc); err != nil || dc == "" || isConsul(path) {
+		return err
+	}
+	if isPartOfCluster(node, dc) {
+		return errWholeCluster
+	}
+	return nil
+}
+
+var errWholeCluster = refuse(http.StatusBadRequest, api.ReasonBadRequest, "dc: this endpoint serves only the agent's own cluster, with all its zones")
+
+// isPartOfCluster reports whether a datacenter leaves out some members. The empty name stands for all.
+func isPartOfCluster(node Node, dc string) bool {
+	return dc != "" && slices.ContainsFunc(node.Members(), func(m hearsay.Member) bool { return datacenterOf(node, &m) != dc })
+}
+
+// withShortDatacenter returns a query in which ?datacenter= is spelled ?dc=, as all handlers read it.
+func withShortDatacenter(query string) string {
+	if !strings.Contains(query, "datacenter=") && !strings.Contains(query, "%") {
+		return query
+	}
+	q, _ := url.ParseQuery(query) // the endpoint says what is malformed
+	if q.Get("dc") != "" || q.Get("datacenter") == "" {
+		return query
+	}
+	return "dc=" + url.QueryEscape(q.Get("datacenter")) + "&" + query
+}
+
+// placedParts are the fields of Consul's bodies whose objects may name a place themselves. Other
+// objects, such as Meta, have keys that users choose.
+var placedParts = []string{"service", "check", "checks", "failover", "targets"}
+
+// checkPlaceInBody refuses a body of Consul's interface that names a place which does not exist. It
+// leaves all other mistakes to the endpoint.
+func checkPlaceInBody(text string) error {
+	var body any
+	_ = json.Unmarshal([]byte(text), &body)
+	return checkPlaceIn(body)
+}
+
+func checkPlaceIn(value any) error {
+	switch value := value.(type) {
+	case []any:
+		for _, item := range value {
+			if err := checkPlaceIn(item); err != nil {
+				return err
+			}
+		}
+	case map[string]any:
+		for _, name := range slices.Sorted(maps.Keys(value)) {
+			if err := checkPlaceField(name, value[name]); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+func checkPlaceField(name string, value any) error {
+	field := strings.ReplaceAll(strings.ToLower(name), "_", "")
+	if slices.Contains(placedParts, field) {
+		return checkPlaceIn(value)
+	}
+	text, _ := value.(string)
+	for i := range placeKinds {
+		if slices.Contains(placeKinds[i].fields, field) {
+			return placeKinds[i].check(name, text)
+		}
+	}
+	return nil
+}

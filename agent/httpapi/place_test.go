@@ -1,0 +1,106 @@
+package httpapi
+
+import (
+	"cmp"
+	"io"
+	"net/http"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/hearsay-gossip/hearsay"
+	"github.com/hearsay-gossip/hearsay/internal/agent/tokens"
+)
+
+// allEndpoints returns the endpoints of a server, each with a method and a path that lead to it.
+func allEndpoints(s *Server) []endpoint {
+	all := slices.Concat(s.consulEndpoints(), s.endpoints(), s.otherEndpoints(), s.kv)
+	for i := range all {
+		all[i].method = cmp.Or(all[i].method, "POST")
+		all[i].path = regexp.MustCompile(`\{\w+\}`).ReplaceAllString(strings.TrimSuffix(all[i].path, "{$}"), "x")
+	}
+	return all
+}
+
+func TestEachEndpointRefusesAPlaceThatDoesNotExist(t *testing.T) {
+	a := ruledAgent(t, "self", tokens.Enforce, func(c *Config) { c.Pprof, c.Demo = true, http.NotFoundHandler() })
+	for _, e := range allEndpoints(a.server) {
+		refuses := func(query, header, body string, status int, why string) {
+			t.Helper()
+			r, err := http.NewRequestWithContext(t.Context(), e.method, "http://"+a.addr+e.path+"?"+query, strings.NewReader(body))
+			check(t, err)
+			r.Header.Set("Authorization", "Bearer "+master)
+			r.Header.Set(cmp.Or(header, "X-None"), "team")
+			resp, err := http.DefaultTransport.RoundTrip(r)
+			check(t, err)
+			defer resp.Body.Close()
+			var text []byte
+			if resp.StatusCode == status { // else it may be a stream
+				text, _ = io.ReadAll(resp.Body)
+			}
+			if !strings.Contains(string(text), why) {
+				t.Errorf("%s %s with %s: %d %s", e.method, e.path, query+header+body, resp.StatusCode, text)
+			}
+		}
+		const only = "there is only the default one"
+		for _, query := range strings.Fields("ns=team ns=&ns=team %6es=team namespace=team partition=p ap=p peer=p peer=default sameness-group=g segment=s wan=1 wan") {
+			refuses(query, "", "", http.StatusBadRequest, only)
+		}
+		refuses("", "X-Consul-Namespace", "", http.StatusBadRequest, only)
+		refuses("", "X-Consul-Partition", "", http.StatusBadRequest, only)
+		refuses("dc=mars", "", "", http.StatusInternalServerError, "No path to datacenter")
+		refuses("datacenter=mars", "", "", http.StatusInternalServerError, "No path to datacenter")
+		if isConsul(e.path) && e.body != nil && e.body != anyBytes {
+			for _, field := range []string{"Namespace", "partition", "PeerName", "sameness_group"} {
+				refuses("", "", `{"Name": "x", "Node": "x", "TTL": "1h", "`+field+`": "team"}`, http.StatusBadRequest, only)
+			}
+		}
+	}
+}
+
+func TestPlacesInsideBodiesAreRefusedAndTheDefaultOnesWork(t *testing.T) {
+	_, addr := offering(t)
+	const only, here = "there is only the default one", "ns=default&partition=&segment=_all&wan=false&datacenter=dc1"
+	checkRows(t, addr, []row{
+		{"", "PUT", "/v1/kv/k?" + here, "mine", 200, "true"},
+		{"", "DELETE", "/v1/kv/?recurse&ns=team", "", 400, only},
+		{"", "GET", "/v1/kv/k?raw&" + here, "", 200, "=mine"},
+		{"", "GET", "/v1/hearsay/kv?" + here, "", 200, `"key":"k"`},
+		{"", "POST", "/v1/hearsay/kv", `[{"key": "k", "namespace": "team", "value": "eA=="}]`, 400, only},
+		{"", "POST", "/v1/hearsay/kv", `[{"key": "new", "namespace": "default", "partition": "default"}]`, 200, `"written":1`},
+		{"", "GET", "/v1/kv/k?raw", "", 200, "=mine"},
+		{"", "POST", "/v1/query", `{"Service": {"Service": "web", "Namespace": "team"}}`, 400, only},
+		{"", "POST", "/v1/query", `{"Service": {"Service": "web", "Peer": "other"}}`, 400, only},
+		{"", "POST", "/v1/query", `{"Service": {"Service": "web", "Failover": {"Targets": [{"Peer": "other"}]}}}`, 400, only},
+		{"", "PUT", "/v1/catalog/register", `{"Node": "nas", "Address": "10.0.0.9", "Checks": [{"Name": "up", "Namespace": "team"}]}`, 400, only},
+		{"", "PUT", "/v1/agent/service/register", `{"Name": "x", "Namespace": "default", "Meta": {"namespace": "team"}}`, 200, ""},
+	})
+}
+
+// zoned is a node that knows of a member in the zone "far".
+type zoned struct{ Node }
+
+func (n zoned) Members() []hearsay.Member {
+	return append(n.Node.Members(), hearsay.Member{ID: id(9), Name: "other", Zone: "far"})
+}
+
+func TestAZoneIsHonouredOrRefused(t *testing.T) {
+	a := ruledAgent(t, "self", tokens.Off, func(c *Config) { c.Node = zoned{c.Node} })
+	a.check([]step{
+		{master, "PUT", "/v1/kv/k?dc=far", "shared", 200, ""},
+		{master, "GET", "/v1/kv/k?raw&dc=dc1", "", 200, "=shared"},
+		{master, "GET", "/v1/catalog/nodes?datacenter=far", "", 200, "=[]"},
+		{master, "GET", "/v1/coordinate/nodes?dc=dc1", "", 200, "self"},
+		{master, "GET", "/v1/coordinate/nodes?dc=far", "", 200, "=[]"},
+		{master, "GET", "/v1/hearsay/services?dc=far", "", 400, "all its zones"},
+		{master, "PUT", "/v1/catalog/register?dc=far", `{"Node": "nas", "Address": "10.0.0.9"}`, 200, ""},
+		{master, "PUT", "/v1/catalog/deregister?dc=dc1", `{"Node": "nas"}`, 400, `is in "far"`},
+		{master, "PUT", "/v1/catalog/deregister", `{"Node": "nas", "Datacenter": "dc1"}`, 400, `is in "far"`},
+		{master, "PUT", "/v1/catalog/deregister?dc=far", `{"Node": "nas"}`, 200, ""},
+		{master, "PUT", "/v1/event/fire/there?dc=far", "", 200, ""},
+		{master, "PUT", "/v1/event/fire/here?dc=dc1", "", 200, ""},
+		{master, "GET", "/v1/event/list?name=here&index=1", "", 200, "here"},
+		{master, "GET", "/v1/event/list", "", 200, "!there"},
+	})
+}
