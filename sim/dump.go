@@ -16,16 +16,19 @@ const (
 	valueShown = 40
 )
 
-// Dump returns the state of the lab as text: which nodes run, which links are cut, in which state
-// nodes see each other, and which metadata they see. Nodes with equal views share a line.
+// Dump returns the state of the lab as text: which nodes run, which links are cut or faulty, in which
+// state nodes see each other, and which metadata they see. Nodes with equal views share a line.
 func (l *Lab) Dump() string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "at %v, random seed %d, trace hash %016x\n", l.Now(), l.cluster.seed, l.Hash())
-	var nodes, cuts, views groups
+	var nodes, cuts, faults, views groups
 	for i := range l.nodes {
 		nodes.add(l.status(i), i)
 		if out := l.cutFrom(i); out != nil {
 			cuts.add("to "+l.names(out), i)
+		}
+		if out := l.faultsFrom(i); out != "" {
+			faults.add(out, i)
 		}
 		if l.cluster.Machine(i) != nil {
 			views.add(l.view(i), i)
@@ -33,6 +36,7 @@ func (l *Lab) Dump() string {
 	}
 	l.section(&b, "nodes", &nodes)
 	l.section(&b, "cuts", &cuts)
+	l.section(&b, "link faults", &faults)
 	l.section(&b, "views", &views)
 	l.dumpMeta(&b)
 	return b.String()
@@ -72,6 +76,21 @@ func (l *Lab) cutFrom(i int) []int {
 		}
 	}
 	return out
+}
+
+// faultsFrom lists the faults of the links from a node; "" if there are none.
+func (l *Lab) faultsFrom(i int) string {
+	var g groups
+	for to := range l.nodes {
+		if f, faulty := l.cluster.net.faults[l.cluster.net.link(i, to)]; faulty {
+			g.add(f.describe(), to)
+		}
+	}
+	var parts []string
+	for _, word := range g.words {
+		parts = append(parts, word+" to "+l.names(g.nodes[word]))
+	}
+	return strings.Join(parts, "; ")
 }
 
 // view lists the members by the state that a node gives them.

@@ -1,6 +1,8 @@
 package sim
 
 import (
+	"fmt"
+	"strings"
 	"time"
 
 	"github.com/hearsay-gossip/hearsay/member"
@@ -97,3 +99,22 @@ func (net *network) passes(now member.Time, from, to, size int) bool {
 
 // fits reports whether an IP packet of a size passes.
 func (f LinkFault) fits(size int) bool { return f.MTU <= 0 || size <= f.MTU }
+
+var tcpFaults = map[TCPFault]string{TCPRefused: "TCP refused", TCPDropped: "TCP dropped", TCPStalled: "TCP stalled"}
+
+func (f LinkFault) describe() string {
+	var parts []string
+	if f.NoUDP {
+		parts = append(parts, "no UDP")
+	}
+	if f.TCP != 0 {
+		parts = append(parts, tcpFaults[f.TCP])
+	}
+	if f.MTU > 0 {
+		parts = append(parts, fmt.Sprint("MTU ", f.MTU))
+	}
+	if f.NAT {
+		parts = append(parts, "NAT")
+	}
+	return strings.Join(parts, ", ")
+}

@@ -2,6 +2,7 @@ package sim
 
 import (
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -99,5 +100,14 @@ func TestLinkFaultsActAsRealNetworksDo(t *testing.T) {
 				t.Errorf("after Heal: %q", got)
 			}
 		})
+	}
+}
+
+func TestTheDumpNamesLinkFaults(t *testing.T) {
+	lab := Prepare(t, Options{Nodes: 3})
+	lab.SetLinkFault(Span(0, 3), []int{0}, LinkFault{NoUDP: true, TCP: TCPStalled, MTU: 1280, NAT: true})
+	const want = "link faults:\n\tn1, n2: no UDP, TCP stalled, MTU 1280, NAT to n0\n"
+	if dump := lab.Dump(); !strings.Contains(dump, want) {
+		t.Errorf("the dump lacks %q:\n%s", want, dump)
 	}
 }

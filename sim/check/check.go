@@ -88,7 +88,17 @@ const (
 	D6
 )
 
+// The invariants of ages and paths, see docs/testing.md. Their checks are not counted either.
+const (
+	A1 Invariant = D6 + 1 + iota
+	A2
+	A3
+	A4
+	A5
+)
+
 var invariantNames = [...]string{
+	A1: "A1", A2: "A2", A3: "A3", A4: "A4", A5: "A5",
 	D1: "D1", D2: "D2", D3: "D3", D4: "D4", D5: "D5", D6: "D6",
 	M1: "M1", M2: "M2", M3: "M3", M4: "M4", M5: "M5", F1: "F1", F2: "F2", F3: "F3", X1: "X1", X5: "X5",
 	C1: "C1", C3: "C3", C4: "C4", C8: "C8", E2: "E2", E5: "E5", X4: "X4",
@@ -155,6 +165,8 @@ type subject struct {
 	// reused: two processes of the node had the same epoch, so that it does not identify one of
 	// them.
 	reused bool
+	// firewalled: streams to it have been refused while it may have run.
+	firewalled bool
 }
 
 // begin records a life, unless a later one of the same epoch is known.
@@ -221,6 +233,15 @@ func (c *Checker) Warped(node int) { c.warped[node] = true }
 // has been before.
 func (c *Checker) RolledBack(node int) {
 	c.subjects[node].rolledBack, c.subjects[node].reused = true, true
+}
+
+// Firewalled notes that a firewall refuses streams to a node. Others may then take the node for crashed.
+func (c *Checker) Firewalled(node int) { c.subjects[node].firewalled = true }
+
+// MayRefuse reports whether streams to a node in some epoch may have been refused, which others take as
+// proof of a crash.
+func (c *Checker) MayRefuse(node int, epoch member.Epoch) bool {
+	return c.subjects[node].firewalled || c.cluster.Network().Refuse && c.ended(node, epoch)
 }
 
 // Attach sets the cluster to check. Call it before any node runs.

@@ -85,7 +85,7 @@ func (c *Checker) checkOrder(node, who int, now time.Duration, b *belief, e *cor
 // could deny that. A process that has ended may be declared dead sooner, if its host refuses
 // streams.
 func (c *Checker) onDied(node, who int, now time.Duration, b *belief, e *core.Event) {
-	if c.warped[node] || c.cluster.Network().Refuse && c.ended(who, e.Claim.Epoch) {
+	if c.warped[node] || c.MayRefuse(who, e.Claim.Epoch) {
 		return
 	}
 	c.counts[F1]++

@@ -96,6 +96,18 @@ func (a *leave) run(r *runner) {
 	}
 }
 
+// describe returns the nodes that a pair has stood for, as a script would name them.
+func (p *pair) describe(from, to []int) string {
+	arrow, others := "|", describe(to)
+	if p.oneWay {
+		arrow = "->"
+	}
+	if p.rest {
+		others = "rest"
+	}
+	return describe(from) + " " + arrow + " " + others
+}
+
 type cut struct {
 	pair
 	forTime
@@ -103,15 +115,8 @@ type cut struct {
 
 func (a *cut) run(r *runner) {
 	from, to := a.pair.nodes(r)
-	arrow := "|"
-	if a.oneWay {
-		arrow = "->"
-	}
-	others := describe(to)
-	if a.rest {
-		others = "rest"
-	}
-	r.say("cut %s %s %s%s", describe(from), arrow, others, suffix(" for ", a.lasts()))
+	links := a.pair.describe(from, to)
+	r.say("cut %s%s", links, suffix(" for ", a.lasts()))
 	r.faulty()
 	r.cluster.Cut(from, to)
 	if !a.oneWay {
@@ -119,7 +124,7 @@ func (a *cut) run(r *runner) {
 	}
 	r.ledger.regroup(r.cluster.Now())
 	a.undo(r, func() {
-		r.say("mend %s %s %s", describe(from), arrow, others)
+		r.say("mend %s", links)
 		r.cluster.Mend(from, to)
 		if !a.oneWay {
 			r.cluster.Mend(to, from)
@@ -170,11 +175,7 @@ func (a *loss) run(r *runner) {
 		return
 	}
 	from, to := a.links.nodes(r)
-	others := describe(to)
-	if a.links.rest {
-		others = "rest"
-	}
-	r.say("loss %s %s -> %s%s", percent(a.share), describe(from), others, suffix(" for ", a.lasts()))
+	r.say("loss %s %s%s", percent(a.share), a.links.describe(from, to), suffix(" for ", a.lasts()))
 	r.cluster.LossOn(from, to, a.share)
 	a.undo(r, func() { r.cluster.LossOff(from, to) })
 }

@@ -35,7 +35,10 @@
 //	cut SET | SET [for 20s]         no packet passes between them, either way
 //	cut SET -> SET [for 20s]        none passes from the first to the second
 //	isolate SET [for 20s]           cut SET | rest
-//	heal                            end all cuts and all loss of single links
+//	block udp SET | SET [for 20s]   links fail in part; with ->, one way. Also
+//	                                tcp, tcp-refused, tcp-stalled, unasked (NAT)
+//	                                and above 1280 (bytes of an IP packet)
+//	heal                            end all cuts, blocks and loss of single links
 //	slow SET by 50ms [for 20s]      each input takes that long; 0s ends it
 //	loss 20% [for 20s]              of all datagrams; 0% ends it
 //	loss 20% SET -> SET [for 20s]   of those from the first to the second

@@ -43,6 +43,7 @@ func TestMistakesAreNamedWithLineAndColumn(t *testing.T) {
 		"at 1s kill 3 for 0s":                     "test:1:18: for wants a duration above 0",
 		"at 1s kill 3 now":                        `test:1:14: the line should end here, found "now"`,
 		"at 1s kill \"3\"":                        "test:1:12: want nodes, found a text in quotes",
+		"at 1s block upd 3 | 4":                   `test:1:13: cannot block "upd"; did you mean "udp"?`,
 		"at 1s cut 3 4":                           `test:1:13: want | or -> and other nodes, found "4"`,
 		"at 1s loss half":                         `test:1:12: "half" is not a share`,
 		"at 1s loss 5% 3 | 4":                     "test:1:15: loss is one way",

@@ -32,6 +32,7 @@ func init() { // the tables refer to functions that refer to the tables
 		"leave":     func(p *parser) action { return &leave{p.set()} },
 		"cut":       func(p *parser) action { return &cut{p.sides(), p.lasting()} },
 		"isolate":   func(p *parser) action { return &cut{pair{a: p.set(), rest: true}, p.lasting()} },
+		"block":     readBlock,
 		"heal":      func(*parser) action { return heal{} },
 		"slow":      readSlow,
 		"loss":      readLoss,

@@ -58,6 +58,7 @@ func TestEveryWordWorks(t *testing.T) {
 		"nodes 8\nat 1s leave 3\nat 3s expect left 3\nat 20s expect converged\nthen expect verdicts = 0",
 		"nodes 8\nat 1s cut first 4 | last 4\nat 1m expect converged\nthen expect dead {5..8} within 0s\nthen end",
 		"nodes 8\nat 1s cut 1 -> rest for 4s\nat 20s expect converged\nat 30s isolate {1, 2}\nat 2m expect converged\nthen heal\nthen expect converged within 1m\nthen expect false-positives = 0",
+		"nodes 8\nat 1s block udp 1 | rest for 20s\nat 20s expect verdicts = 0\nat 30s block above 20 1 -> rest\nthen expect dead 1 within 1m\nthen heal\nthen expect alive all within 1m",
 		"nodes 8\nat 1s slow 3 by 2s for 1m\nat 1m10s expect suspicions > 0\nthen expect converged within 2m",
 		"nodes 8\nat 1s loss 100% for 20s\nat 10s loss 30% 1 -> {2, 3} for 5s\nat 21s expect suspicions > 0\nthen expect converged within 1m",
 		"nodes 8\nat 1s latency 3s jitter 1ms\nat 20s expect suspicions > 0\nthen latency 1ms\nthen expect converged within 1m",
