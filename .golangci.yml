@@ -81,9 +81,9 @@ linters:
           files: ["$all", "!${base-path}/*.go", "!**/internal/node/{driver,drops,membership,misplaced,outgoing}/**", "!**/internal/datadir/**", "!**/core/**", "!**/sim/**", "!**/view/**", "!**/examples/maelstrom/**", "!**/rotation/sim_test.go"]
           deny:
             - {pkg: github.com/hearsay-gossip/hearsay/core, desc: only the node and sim drive the machine}
-        node-wing: # see internal/node; agent/recent queues messages as the node does, with feed
+        node-wing: # see internal/node; agent/recent queues messages as the node does, and the doctor resolves seeds as it does
           list-mode: lax
-          files: ["$all", "!${base-path}/*.go", "!**/internal/node/**", "!**/agent/recent/recent.go"]
+          files: ["$all", "!${base-path}/*.go", "!**/internal/node/**", "!**/agent/recent/recent.go", "!${base-path}/agent/doctor.go"]
           deny:
             - {pkg: github.com/hearsay-gossip/hearsay/internal/node, desc: see the node through the root API}
         below-root:

@@ -8,6 +8,7 @@ import (
 	"net/netip"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"syscall"
 	"time"
 
@@ -22,6 +23,7 @@ import (
 	"github.com/hearsay-gossip/hearsay/agent/telemetry"
 	"github.com/hearsay-gossip/hearsay/client/api"
 	"github.com/hearsay-gossip/hearsay/internal/agent/audit"
+	"github.com/hearsay-gossip/hearsay/internal/agent/doctor"
 	"github.com/hearsay-gossip/hearsay/internal/agent/federation"
 	"github.com/hearsay-gossip/hearsay/internal/agent/services"
 	"github.com/hearsay-gossip/hearsay/internal/agent/storedquery"
@@ -61,6 +63,9 @@ type Agent struct {
 
 	federation *federation.Federation // nil without the setting datacenter
 	queries    *storedquery.Store
+
+	doctor *doctor.Doctor
+	seeds  atomic.Pointer[[]string] // as of the last reload
 
 	ctx      context.Context // ends with Close
 	cancel   context.CancelFunc
@@ -168,6 +173,7 @@ func (a *Agent) open(ctx context.Context, cfg hearsay.Config, files *ringFiles, 
 	if err := a.serveNames(ctx); err != nil {
 		return err
 	}
+	a.startDoctor(&cfg)
 	return a.serve(at, token)
 }
 
@@ -247,7 +253,7 @@ func (a *Agent) serve(at listeners, token string) error {
 		Catalog: a.catalog, SaveServices: a.disk.saveServices, Reload: a.cfg.OnReload, Log: a.log, Keys: keys,
 		ListLeft: a.cfg.ListLeft, Hosts: a.cfg.HTTPHosts, RequireToken: a.cfg.RequireToken, Pprof: a.cfg.Pprof, Demo: a.cfg.Demo,
 		Tokens: a.tokens, Audit: a.audit, ConnsPerClient: a.cfg.HTTPMaxConnsPerClient,
-		Federation: a.federation, Queries: a.queries,
+		Federation: a.federation, Queries: a.queries, Diagnose: a.doctor.Diagnose,
 	})
 	a.http.SetToken(token)
 	a.serveGateway()

@@ -40,7 +40,10 @@ func (a *Agent) Reload(r Reload) error {
 	fresh := slices.DeleteFunc(slices.Clone(r.Seeds), func(s string) bool { return slices.Contains(a.cfg.Seeds, s) })
 	if err := (hearsay.Config{Name: a.cfg.Name, Insecure: true, Seeds: fresh}).Validate(); err != nil {
 		errs = append(errs, fmt.Errorf("%w: %w", ErrConfig, err))
-	} else if len(fresh) > 0 {
+		return errors.Join(errs...)
+	}
+	a.seeds.Store(new(slices.Clone(r.Seeds)))
+	if len(fresh) > 0 {
 		a.running.Go(func() { a.joinFresh(fresh) })
 	}
 	return errors.Join(errs...)

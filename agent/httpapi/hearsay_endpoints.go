@@ -12,6 +12,7 @@ func (s *Server) endpoints() []endpoint {
 	members := &hearsayMembers{node: node, agent: agent, catalog: s.cfg.Catalog, listLeft: s.cfg.ListLeft}
 	self := &hearsaySelf{node: node, agent: agent, listLeft: s.cfg.ListLeft, waiters: s.waiters}
 	health := &ownHealth{node: node, agent: agent, problems: s.cfg.Problems}
+	doctor := &hearsayDoctor{diagnose: s.cfg.Diagnose, tail: s.cfg.Log}
 	events := &hearsayEvents{node: node, recent: s.cfg.Recent, messageMax: s.cfg.MessageMax, waiters: s.waiters}
 	messages := &hearsayMessages{node: node}
 	queries := &hearsayQueries{node: node, waiters: s.waiters}
@@ -30,6 +31,8 @@ func (s *Server) endpoints() []endpoint {
 		{"GET", v1 + "self", self.show, agentRead, diagnosis, "This agent", "", nil, api.Info{}},
 		{"GET", v1 + "problems", health.list, agentRead, diagnosis, "What is wrong with this agent, or with all agents", "all", nil, []api.AgentProblem{}},
 		{"GET", v1 + "stats", self.stats, agentRead, diagnosis, "Counters of the node", "", nil, api.Stats{}},
+		{"POST", v1 + "doctor", doctor.examine, onAll(acl.Agent, acl.Write), diagnosis, "Try the paths between members and their disks, and list what is wrong", "", struct{}{}, api.Diagnosis{}},
+		{"GET", v1 + "log", doctor.recentLog, agentRead, diagnosis, "The last lines of the log, as text", "", nil, nil},
 		{"GET", v1 + "events", events.stream, byHandler("lists what has node:read, event:read or key:read"), ownState, "Events about members, metadata and messages, as server-sent events", "kind topic recent", nil, nil},
 		{"POST", v1 + "join", members.join, agentWrite, ownState, "Join the cluster of other nodes", "", api.JoinRequest{}, api.JoinReport{}},
 		{"POST", v1 + "leave", members.leave, agentWrite, ownState, "Leave the cluster and stop the agent", "", struct{}{}, api.LeaveReport{}},

@@ -86,6 +86,8 @@ var demands = []demand{
 	{"agent write self", "", []string{
 		"PUT agent/join/127.0.0.1:99999", "PUT agent/leave", "PUT agent/reload", "POST hearsay/join {}", "POST hearsay/leave {}", "POST hearsay/report {}", "POST hearsay/profile/none",
 	}},
+	{"agent read self", "", []string{"GET hearsay/log"}},
+	{"agent_prefix write ", "", []string{"POST hearsay/doctor {}"}},
 	{"operator read", "", []string{"GET agent/host", "GET /debug/pprof/", "HEAD /debug/pprof/symbol", "GET /debug/pprof/profile?seconds=1", "GET /debug/pprof/trace?seconds=0.001"}},
 	{"operator write", "", []string{"PUT agent/force-leave/none", "POST hearsay/retire {}", "POST hearsay/demo/"}},
 	{"keyring read", "", []string{"GET operator/keyring", "GET hearsay/keys", "GET hearsay/keys/status"}},

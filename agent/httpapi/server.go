@@ -126,6 +126,8 @@ type Config struct {
 	SaveServices func(context.Context) error
 	// Reload reads the settings of the agent again. It is nil if the agent cannot do that.
 	Reload func() error
+	// Diagnose makes the trials of hearsay doctor. It may be nil.
+	Diagnose func(context.Context) (api.Diagnosis, error)
 	// Log is where the log of the agent can be followed, or nil.
 	Log *logtail.Tail
 	// Keys replaces the ring keys of the cluster; nil: traffic is plaintext.

@@ -1,4 +1,5 @@
-// Package logtail lets readers follow the log of a program while they are connected.
+// Package logtail lets readers follow the log of a program while they are connected, and keeps its
+// last lines.
 //
 // [New] wraps the handler of a logger. Records go to that handler as before. Each follower gets the
 // records of its own level, even if they are too detailed for the log.
@@ -22,13 +23,15 @@ type Tail struct {
 	least atomic.Int64 // the least level that a follower wants
 	mu    sync.RWMutex
 	all   map[*Follower]bool
+
+	recent recent
 }
 
 // New returns a handler that passes records on to another one, and the tail to follow them.
 func New(next slog.Handler) (slog.Handler, *Tail) {
 	t := &Tail{all: make(map[*Follower]bool)}
 	t.least.Store(math.MaxInt64)
-	return &handler{next: next, tail: t}, t
+	return &handler{next: next, keep: slog.NewTextHandler(&t.recent, nil), tail: t}, t
 }
 
 // Follower gets the lines of a log as they are written.
@@ -93,6 +96,7 @@ var _ io.Writer = (*Follower)(nil)
 // handler passes records on, and gives them to followers.
 type handler struct {
 	next slog.Handler
+	keep slog.Handler // writes the recent lines
 	tail *Tail
 	// with are the attributes and groups that a logger was given, in their order.
 	with []func(slog.Handler) slog.Handler
@@ -100,13 +104,16 @@ type handler struct {
 
 // Enabled implements [slog.Handler].
 func (h *handler) Enabled(ctx context.Context, level slog.Level) bool {
-	return int64(level) >= h.tail.least.Load() || h.next.Enabled(ctx, level)
+	return level >= recentLevel || int64(level) >= h.tail.least.Load() || h.next.Enabled(ctx, level)
 }
 
 // Handle implements [slog.Handler].
 func (h *handler) Handle(ctx context.Context, r slog.Record) error {
 	if int64(r.Level) >= h.tail.least.Load() {
 		h.tell(ctx, r)
+	}
+	if r.Level >= recentLevel {
+		_ = h.keep.Handle(ctx, r) // Write cannot fail
 	}
 	if !h.next.Enabled(ctx, r.Level) {
 		return nil
@@ -140,5 +147,5 @@ func (h *handler) WithGroup(name string) slog.Handler {
 }
 
 func (h *handler) and(next slog.Handler, with func(slog.Handler) slog.Handler) slog.Handler {
-	return &handler{next: next, tail: h.tail, with: append(h.with[:len(h.with):len(h.with)], with)}
+	return &handler{next: next, keep: with(h.keep), tail: h.tail, with: append(h.with[:len(h.with):len(h.with)], with)}
 }

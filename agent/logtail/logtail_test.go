@@ -42,3 +42,21 @@ func TestASlowFollowerLosesLinesAndHoldsNobodyUp(t *testing.T) {
 		t.Errorf("%d lines are kept", len(f.Lines))
 	}
 }
+
+func TestTheLastLinesAreKeptWithinABound(t *testing.T) {
+	h, tail := New(slog.DiscardHandler)
+	logger := slog.New(h).With("node", "a")
+	logger.Info("first")
+	logger.Debug("details")
+	if text := string(tail.Recent()); !strings.HasSuffix(text, "level=INFO msg=first node=a\n") {
+		t.Errorf("kept: %q", text)
+	}
+	for i := range 5000 {
+		logger.Warn("line", "number", i)
+	}
+	logger.Error(strings.Repeat("x", 2*recentMax))
+	text := string(tail.Recent())
+	if len(text) > recentMax || strings.Contains(text, "first") || !strings.HasPrefix(text, "time=") || !strings.Contains(text, "number=4999\n") {
+		t.Errorf("%d bytes are kept, from %.80q", len(text), text)
+	}
+}

@@ -27,8 +27,9 @@ type debugCmd struct {
 
 // Help is shown below the line of the command.
 func (debugCmd) Help() string {
-	return "Writes an archive (tar.gz) for a bug report: versions, members and the reasons for their state, metrics, profiles, and a " +
-		"detailed log of a few seconds. It contains names and addresses of members, but no keys, tokens, metadata or values."
+	return "Writes an archive (tar.gz) for a bug report: versions, members and the reasons for their state, metrics, profiles, the " +
+		"findings of hearsay doctor, the recent log, and a detailed log of a few seconds. " +
+		"It contains names and addresses of members, but no keys, tokens, metadata or values."
 }
 
 func (c *debugCmd) Run(t *terminal) error {
@@ -60,6 +61,7 @@ const explainMax = 32
 // collect asks the agent for all that a report needs.
 func (c *debugCmd) collect(ctx context.Context, cl *client.Client, b *bundle) {
 	b.json("command.json", map[string]string{"version": version(), "revision": revision(), "go": runtime.Version(), "platform": runtime.GOOS + "/" + runtime.GOARCH})
+	get(b, "log-recent.txt", func() ([]byte, error) { return cl.RecentLog(ctx) })
 	get(b, "metrics-begin.txt", func() ([]byte, error) { return cl.Metrics(ctx) })
 	var both sync.WaitGroup
 	both.Go(func() { get(b, "log.txt", func() ([]byte, error) { return logFor(ctx, cl, c.For) }) })
@@ -83,6 +85,18 @@ func (c *debugCmd) collect(ctx context.Context, cl *client.Client, b *bundle) {
 			}
 		}
 	}
+	diagnose(ctx, cl, b) // last, so that the profile and the metrics do not show its trials
+}
+
+// diagnose adds the output of hearsay doctor, as text and as JSON.
+func diagnose(ctx context.Context, cl *client.Client, b *bundle) {
+	diagnosis, err := cl.Doctor(ctx)
+	var text bytes.Buffer
+	if err == nil {
+		b.json("doctor.json", diagnosis)
+		err = printDiagnosis(&text, &diagnosis)
+	}
+	b.add("doctor.txt", text.Bytes(), err)
 }
 
 // logFor returns all lines that the agent logs during a time, at level debug.

@@ -144,6 +144,11 @@ func TestReportHoldsNoSecrets(t *testing.T) {
 			t.Errorf("no %s; %s", name, files[missingFile])
 		}
 	}
+	for name, want := range map[string]string{"log-recent.txt": `msg="node started"`, "doctor.txt": "no findings; tried a", "doctor.json": `"findings": []`} {
+		if !strings.Contains(string(files[name]), want) {
+			t.Errorf("%s lacks %s: %q; %s", name, want, files[name], files[missingFile])
+		}
+	}
 	key, _ := ring.Secret(ring.Primary())
 	hidden := map[string][][]byte{
 		"ring key": append(keysIn(t, filepath.Join(secrets, "ring.key")), key[:]), "node key": keysIn(t, filepath.Join(data, "node.key")),

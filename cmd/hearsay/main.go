@@ -38,6 +38,7 @@ type commands struct {
 	Leave      leaveCmd      `cmd:"" help:"Make the agent leave the cluster and stop."`
 	ForceLeave forceLeaveCmd `cmd:"" help:"Mark a dead member as left."`
 	Info       infoCmd       `cmd:"" help:"Show the state of the agent."`
+	Doctor     doctorCmd     `cmd:"" help:"Find what is wrong with the cluster, or with this host."`
 	Explain    explainCmd    `cmd:"" help:"Explain why the agent lists a member as alive, suspect or dead."`
 	Reach      reachCmd      `cmd:"" help:"Show which members can reach each other."`
 	Report     reportCmd     `cmd:"" help:"Report whether a request to a member succeeded."`

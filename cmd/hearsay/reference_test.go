@@ -47,7 +47,7 @@ func TestReferenceOfCommandsIsCurrent(t *testing.T) {
 type reference struct {
 	strings.Builder
 	connection []string // rows of the flags that all clients of an agent have
-	agent      []string // rows of the flags of the agent, which validate has as well
+	agent      []string // rows of the flags of the agent, which validate and doctor have as well
 }
 
 func referenceOf(root *kong.Node) string {
@@ -89,7 +89,7 @@ func (r *reference) command(level, name string, n *kong.Node) {
 		}
 	}
 	rows = append(rows, flagRows(n)...)
-	if name == "hearsay validate" {
+	if name == "hearsay validate" || name == "hearsay doctor" {
 		rows = slices.DeleteFunc(rows, func(own string) bool { return slices.Contains(r.agent, own) })
 		usage += " [flags of hearsay agent]"
 	}

@@ -75,8 +75,8 @@ type Result struct {
 
 	// Peer is the node that answered; zero if none did.
 	Peer Peer
-	// ClockAhead is how far the peer's clock is ahead of this host's, if HasClock is set. Only an
-	// ack on UDP tells the time.
+	// ClockAhead is how far the peer's clock is ahead of this host's at least, whatever the round
+	// trip took; negative if it is behind. It holds if HasClock is set: only an ack on UDP tells the time.
 	ClockAhead time.Duration
 	HasClock   bool
 }
@@ -151,8 +151,9 @@ func resultOf(udp, tcp attempt) Result {
 		}
 	}
 	if !udp.reply.clock.IsZero() && udp.fault != OtherNode {
-		halfway := udp.sent.Add(udp.reply.arrived.Sub(udp.sent) / 2)
-		r.ClockAhead, r.HasClock = udp.reply.clock.Sub(halfway), true
+		ahead := max(udp.reply.clock.Sub(udp.reply.arrived), 0)
+		behind := max(udp.sent.Sub(udp.reply.clock), 0)
+		r.ClockAhead, r.HasClock = ahead-behind, true
 	}
 	return r
 }

@@ -159,10 +159,12 @@ func TestAnInterruptedTrialBlamesNoPath(t *testing.T) {
 	}
 }
 
-func TestTheClockWasReadHalfARoundTripAgo(t *testing.T) {
+func TestASlowRoundTripMakesNoClockWrong(t *testing.T) {
 	sent := time.Unix(1000, 0)
-	udp := attempt{sent: sent, reply: reply{arrived: sent.Add(2 * time.Second), clock: sent.Add(-4 * time.Second)}}
-	if r := resultOf(udp, attempt{}); !r.HasClock || r.ClockAhead != -5*time.Second {
-		t.Errorf("result: %+v", r)
+	for shows, want := range map[int]int{-4: -4, 0: 0, 3: 0, 5: 2} {
+		udp := attempt{sent: sent, reply: reply{arrived: sent.Add(3 * time.Second), clock: sent.Add(time.Duration(shows) * time.Second)}}
+		if r := resultOf(udp, attempt{}); !r.HasClock || r.ClockAhead != time.Duration(want)*time.Second {
+			t.Errorf("a clock that shows %d: %+v", shows, r)
+		}
 	}
 }

@@ -1,0 +1,110 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/alecthomas/kong"
+
+	"github.com/hearsay-gossip/hearsay/agent"
+	"github.com/hearsay-gossip/hearsay/client"
+	"github.com/hearsay-gossip/hearsay/client/api"
+)
+
+// doctorCmd takes all settings of the agent, and the flags of a connection that are none of them.
+type doctorCmd struct {
+	JSON       bool          `name:"json" help:"Print JSON."`
+	CAFile     string        `name:"ca-file" placeholder:"FILE" env:"HEARSAY_CA_FILE" help:"CAs that may sign the certificate of the agent (default: those of the system)."`
+	ClientCert string        `placeholder:"FILE" env:"HEARSAY_CLIENT_CERT" help:"Client certificate, for an agent that requires one."`
+	ClientKey  string        `placeholder:"FILE" env:"HEARSAY_CLIENT_KEY" help:"Private key of that certificate (default: in the same file)."`
+	Timeout    time.Duration `default:"20s" env:"HEARSAY_TIMEOUT" help:"How long to wait for the agent."`
+	agentCmd
+}
+
+// Help is shown below the line of the command.
+func (doctorCmd) Help() string {
+	return "Prints the problems of all agents. It also has the agent at --http, and a sample of up to 15 other members, try UDP, TCP and large packets " +
+		"to each other, and checks clocks, keys, versions and disks. Each finding has its remedy. Exits with 1 if there is one.\n\n" +
+		"With the flag --join it needs no agent. It takes the flags, variables and configuration file of hearsay agent, and tries the files, the disk, " +
+		"the ports and the seeds from this host, without becoming a member. It does the same if no agent answers and the settings name seeds."
+}
+
+func (c *doctorCmd) Run(t *terminal, parsed *kong.Context) error {
+	diagnosis, err := c.diagnose(t, parsed)
+	if err != nil {
+		return err
+	}
+	if c.JSON {
+		err = printJSON(t.stdout, diagnosis)
+	} else {
+		err = printDiagnosis(t.stdout, &diagnosis)
+	}
+	if err == nil && len(diagnosis.Findings) > 0 {
+		return silent{errors.New("there are findings")}
+	}
+	return err
+}
+
+func (c *doctorCmd) diagnose(t *terminal, parsed *kong.Context) (api.Diagnosis, error) {
+	// Seeds in a variable or a file are there for the agent, so only the flag chooses.
+	if slices.ContainsFunc(parsed.Path, func(p *kong.Path) bool { return p.Flag != nil && p.Flag.Name == "join" && !p.Resolved }) {
+		return c.diagnoseHost(t)
+	}
+	at := connection{HTTP: c.HTTP, TokenFile: c.TokenFile, CAFile: c.CAFile, ClientCert: c.ClientCert, ClientKey: c.ClientKey, Timeout: c.Timeout}
+	if err := at.Validate(); err != nil {
+		return api.Diagnosis{}, fmt.Errorf("%w%w", err, silent{errUsage})
+	}
+	diagnosis, unanswered := ask(t, &at, func(ctx context.Context, cl *client.Client) (api.Diagnosis, error) { return cl.Doctor(ctx) })
+	switch {
+	case !errors.Is(unanswered, client.ErrUnavailable):
+		return diagnosis, unanswered
+	case len(c.Join) == 0:
+		return diagnosis, fmt.Errorf("%w\nto examine this host without an agent, add --join ADDRESS and the agent's settings", unanswered)
+	}
+	diagnosis, err := c.diagnoseHost(t)
+	absent := api.Finding{Code: api.FindingNotTried, Members: []string{}, Cause: unanswered.Error(), Remedy: "Start the agent, or correct --http."}
+	diagnosis.Findings = slices.Insert(diagnosis.Findings, 0, absent)
+	return diagnosis, err
+}
+
+func (c *doctorCmd) diagnoseHost(t *terminal) (api.Diagnosis, error) {
+	cfg, err := c.config()
+	if err != nil {
+		return api.Diagnosis{}, err
+	}
+	return agent.Diagnose(t.ctx, cfg)
+}
+
+// printDiagnosis prints a line for each finding and each note, and a summary.
+func printDiagnosis(w io.Writer, d *api.Diagnosis) error {
+	var text strings.Builder
+	for _, f := range d.Findings {
+		fmt.Fprintln(&text, escape(fmt.Sprintf("[%s] %s: %s", f.Code, f.Cause, continued(f.Remedy))))
+	}
+	for _, note := range d.Notes {
+		fmt.Fprintln(&text, escape("note: "+note))
+	}
+	summary := "no findings"
+	if len(d.Findings) > 0 {
+		summary = counted(len(d.Findings), "finding")
+	}
+	if len(d.Tried) > 0 {
+		summary += "; tried " + strings.Join(d.Tried, ", ")
+	}
+	_, err := fmt.Fprintln(w, text.String()+escape(summary))
+	return err
+}
+
+// continued returns a sentence as the second half of another. An abbreviation keeps its capitals.
+func continued(sentence string) string {
+	word, _, _ := strings.Cut(sentence, " ")
+	if word == "" || word[1:] != strings.ToLower(word[1:]) {
+		return sentence
+	}
+	return strings.ToLower(word) + sentence[len(word):]
+}
