@@ -28,7 +28,8 @@
 // its namespaces. What a crashed run left behind is removed by the next run,
 // which knows it by its name and by the missing process that owned it.
 //
-// The package does not route, translate addresses, shape bandwidth or move
+// [Lab.SetFirewall] makes faults of single protocols and packet sizes, and
+// translates addresses. The package does not route, shape bandwidth or move
 // clocks, and it works on Linux only: elsewhere every constructor answers
 // [ErrUnsupported].
 package netlab
