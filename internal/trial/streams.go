@@ -8,6 +8,7 @@ import (
 	"net/netip"
 	"sync"
 	"syscall"
+	"time"
 
 	"github.com/hearsay-gossip/hearsay/internal/errno"
 	"github.com/hearsay-gossip/hearsay/member"
@@ -28,42 +29,82 @@ const (
 // MTU of a tunnel, the least one of IPv6, and one that nearly every path carries.
 var packetSizes = []int{1400, 1280, 1000}
 
-// streams tries a connection, and once more if that fails. A connection that stalls is also tried
-// with smaller packets. That tells a path that drops large packets from a proxy that does not answer.
+// streams tries a connection, and a second one if that fails or is slow. Beside a slow one it also tries
+// smaller packets. That tells a path that drops large packets from a proxy that does not answer.
 func (t *trial) streams(ctx context.Context) attempt {
 	proof, err := seal.NewStreams(seal.StreamConfig{Identity: t.identity, Ring: t.Ring, Insecure: t.Insecure})
 	if err != nil {
 		return attempt{fault: Untried, err: err}
 	}
-	first := t.stream(ctx, proof, 0)
-	if first.fault == "" {
-		return first
-	}
-	limits := []int{0}
-	if first.fault == Stalled && canLimitPackets {
-		limits = append(limits, packetSizes...)
-	}
-	again := make([]attempt, len(limits))
 	var all sync.WaitGroup
-	for i, limit := range limits {
-		all.Go(func() { again[i] = t.stream(ctx, proof, limit) })
+	defer all.Wait()
+	ctx, cancel := context.WithTimeout(ctx, 2*t.Patience)
+	defer cancel()
+	ended := make(chan attempt, 2+len(packetSizes))
+	begin := func(limit int) {
+		all.Go(func() {
+			begun := time.Now()
+			a := t.stream(ctx, proof, limit)
+			a.limit, a.quick = limit, time.Since(begun) < t.Patience/2
+			ended <- a
+		})
 	}
-	all.Wait()
-	if again[0].fault == Stalled {
-		for i, a := range again {
-			if a.fault == "" {
-				return attempt{fault: TooLarge, passes: limits[i], reply: a.reply}
+
+	begin(0)
+	running := 1
+	select {
+	case first := <-ended:
+		if first.fault == "" {
+			return first
+		}
+	case <-time.After(t.Patience / 2):
+		running++
+		if canLimitPackets {
+			for _, limit := range packetSizes {
+				begin(limit)
+			}
+			running += len(packetSizes)
+		}
+	}
+	begin(0)
+	var attempts []attempt
+	for range running {
+		a := <-ended
+		if a.limit == 0 && a.fault == "" {
+			return a
+		}
+		attempts = append(attempts, a)
+	}
+	return verdict(attempts)
+}
+
+// verdict says why the connections without a limit have failed. The packet size is to blame only if a
+// connection with smaller packets was answered quickly. A slow answer may as well be luck on a host
+// that is overloaded.
+func verdict(attempts []attempt) attempt {
+	var usual, largest attempt
+	quick := false
+	for _, a := range attempts {
+		switch {
+		case a.limit == 0:
+			usual = a
+		case a.fault == "":
+			quick = quick || a.quick
+			if a.limit > largest.limit {
+				largest = a
 			}
 		}
 	}
-	return again[0]
+	if usual.fault == Stalled && quick {
+		largest.fault = TooLarge
+		return largest
+	}
+	return usual
 }
 
 // stream pings the node on one connection, whose IP packets have at most limit bytes; 0 sets no
 // limit.
 func (t *trial) stream(ctx context.Context, proof *seal.Streams, limit int) attempt {
-	ctx, cancel := context.WithTimeout(ctx, t.Patience)
-	defer cancel()
 	var dialer net.Dialer
 	if t.From.IsValid() {
 		dialer.LocalAddr = net.TCPAddrFromAddrPort(netip.AddrPortFrom(t.From, 0))
@@ -77,11 +118,12 @@ func (t *trial) stream(ctx context.Context, proof *seal.Streams, limit int) atte
 	}
 	defer raw.Close()
 	defer context.AfterFunc(ctx, func() { _ = raw.Close() })() // ends a read or a write
+	connected := time.Now()
 	r, err := t.exchange(ctx, proof, raw)
 	switch {
 	case err == nil:
 		return attempt{reply: r}
-	case ctx.Err() != nil:
+	case ctx.Err() != nil, time.Since(connected) > t.Patience: // a node closes a connection that stalls
 		return attempt{fault: Stalled}
 	}
 	return attempt{fault: exchangeFault(err), err: err}

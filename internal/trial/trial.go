@@ -51,8 +51,8 @@ const (
 	OtherProtocol Fault = "other-protocol"
 )
 
-// Patience is the default of [Config].Patience. It allows for two lost SYNs, which are repeated
-// after one and three seconds.
+// Patience is the default of [Config].Patience. A TCP connection then has time for three lost SYNs,
+// which are repeated after one, three and seven seconds.
 const Patience = 4 * time.Second
 
 // Config has the settings of the node in whose place trials are made.
@@ -61,7 +61,7 @@ type Config struct {
 	Insecure   bool
 	StreamOnly bool       // UDP is not tried
 	From       netip.Addr // source address; zero: the system chooses
-	// Patience bounds one attempt. A trial takes at most twice as long.
+	// Patience is how long datagrams of one size are tried. A trial takes at most twice as long.
 	Patience time.Duration
 }
 
@@ -124,11 +124,12 @@ type trial struct {
 
 // attempt is the outcome for one protocol.
 type attempt struct {
-	fault  Fault
-	err    error
-	passes int
-	reply  reply
-	sent   time.Time // when the ping was sent that reply answers
+	fault Fault
+	err   error
+	limit int  // of the size of packets; 0: none
+	quick bool // it took less than half of the patience
+	reply reply
+	sent  time.Time // when the ping was sent that reply answers
 }
 
 // from returns the attempt as failed if another node than the wanted one has answered.
@@ -141,7 +142,7 @@ func (a attempt) from(want member.NodeID) attempt {
 }
 
 func resultOf(udp, tcp attempt) Result {
-	r := Result{UDP: udp.fault, TCP: tcp.fault, Passes: tcp.passes}
+	r := Result{UDP: udp.fault, TCP: tcp.fault, Passes: tcp.limit}
 	for _, a := range []attempt{udp, tcp} {
 		if a.err != nil {
 			r.Detail = a.err.Error()

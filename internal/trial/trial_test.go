@@ -168,3 +168,20 @@ func TestASlowRoundTripMakesNoClockWrong(t *testing.T) {
 		}
 	}
 }
+
+func TestOnlyAQuickAnswerToSmallPacketsBlamesTheSize(t *testing.T) {
+	stalled := attempt{fault: Stalled}
+	for _, c := range []struct {
+		attempts []attempt
+		want     attempt
+	}{
+		{[]attempt{{limit: 1000, quick: true}, {limit: 1280}, {limit: 1400, fault: Stalled}, stalled}, attempt{fault: TooLarge, limit: 1280}},
+		{[]attempt{{limit: 1000}, {limit: 1400}, stalled}, stalled},
+		{[]attempt{{limit: 1000, quick: true, fault: Closed}, stalled}, stalled},
+		{[]attempt{{limit: 1000, quick: true}, {fault: Dropped}}, attempt{fault: Dropped}},
+	} {
+		if got := verdict(c.attempts); got != c.want {
+			t.Errorf("%+v: %+v", c.attempts, got)
+		}
+	}
+}
