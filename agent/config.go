@@ -191,6 +191,11 @@ type Config struct {
 	// service that asks for one. Without CheckKey, the key is in CheckCert.
 	CheckCert, CheckKey string
 
+	// MaxStale makes the agent refuse reads of replicated data, over HTTP and DNS, while that is older:
+	// see [hearsay.Freshness]. Tokens other than the management token are then good only for diagnosis.
+	// 0 sets no limit.
+	MaxStale time.Duration
+
 	// LeaveTimeout bounds the goodbye at the end of Run. Default 5 s. A longer time changes little:
 	// members that have not confirmed by then are gone.
 	LeaveTimeout time.Duration
@@ -239,6 +244,9 @@ func (c Config) Validate() error {
 	}
 	if c.LeaveTimeout < 0 {
 		errs = append(errs, fmt.Errorf("leave-timeout %v: want a positive duration", c.LeaveTimeout))
+	}
+	if c.MaxStale < 0 {
+		errs = append(errs, fmt.Errorf("max-stale %v: want a positive duration, or 0 for no limit", c.MaxStale))
 	}
 	if c.ListLeft < 0 {
 		errs = append(errs, fmt.Errorf("list-left %v: want a positive duration", c.ListLeft))

@@ -70,6 +70,7 @@ func (a *Agent) startDatacenters(ctx context.Context) error {
 		}
 		a.federation = federation.Start(federation.Config{
 			Datacenter: a.cfg.Datacenter, Node: a.node, MessageMax: a.cfg.MaxMessageSize, Logger: a.cfg.Logger, Gateway: gateway,
+			MaxStale: a.cfg.MaxStale,
 		})
 	}
 	a.queries = storedquery.New(storedquery.Config{Node: a.node, Catalog: a.catalog.Reader, Logger: a.cfg.Logger, Federation: a.federation})
@@ -92,6 +93,7 @@ func (a *Agent) openGateway(ctx context.Context) (g *federation.GatewayConfig, e
 		s := a.node.Stats()
 		return s.Deaf > 0 || s.Missing >= max(s.Alive, 1)
 	}
+	g.Stale = func() string { return string(a.node.Freshness().Cause) }
 	if g.Remotes, err = federation.ParseRemotes(a.cfg.Datacenter, a.cfg.Remotes, a.cfg.GatewayAllow); err != nil {
 		return nil, err
 	}

@@ -213,7 +213,7 @@ func TestWatchersOutliveGatewaysAndNeverGetAnEmptyList(t *testing.T) {
 	}
 	eu.resolves("web.service.us", "10.2.0.1")
 	eu.resolves("other.service.us", "SERVFAIL")
-	eu.write("GET", path+"&max_stale=1ns", "", "older than the request allows")
+	eu.write("GET", path+"&max_stale=1ns", "", "old (unreachable: it does not answer), and max_stale allows 1ns")
 	eu.write("GET", path+"&max_stale=1h", "", `"Port":3,`)
 	eu.resolves("site.query", "SERVFAIL")
 	eu.reads("/v1/catalog/datacenters", `["eu","us"]`)

@@ -38,9 +38,8 @@ func (a *Agent) serveNames(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	synced := func() bool { return loading.Allows(a.catalog.Loading(), loading.Everything) }
 	a.dns, err = dns.Listen(ctx, addr, dns.Config{
-		Catalog: a.catalog.Reader, Name: a.node.Self().Name, Synced: synced, Complete: a.catalog.Synced,
+		Catalog: a.catalog.Reader, Name: a.node.Self().Name, Synced: a.mayServeNames, Complete: a.catalog.Synced,
 		Logger: a.cfg.Logger, PacketMax: a.cfg.DNSPacketMax,
 		Other: a.cfg.DNSDomain, Recursors: a.cfg.DNSRecursors, TTLs: ttls, Tokens: a.tokens, Audit: a.audit,
 		Federation: a.federation, Queries: a.queries,
@@ -53,6 +52,15 @@ func (a *Agent) serveNames(ctx context.Context) error {
 		return nil
 	}
 	return explainBind("dns", addr, err)
+}
+
+// mayServeNames reports whether the catalog is good enough for DNS. With a limit on its age the agent
+// must be loaded, as for HTTP.
+func (a *Agent) mayServeNames() bool {
+	if a.cfg.MaxStale == 0 {
+		return loading.Allows(a.catalog.Loading(), loading.Everything)
+	}
+	return a.catalog.Loading() == nil && a.node.Freshness().Age <= a.cfg.MaxStale
 }
 
 // publishNames tells other members the address of the DNS server, if they can reach it.

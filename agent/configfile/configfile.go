@@ -78,6 +78,7 @@ type file struct {
 	CheckCA       *string  `toml:"check-ca"`
 	CheckCert     *string  `toml:"check-cert"`
 	CheckKey      *string  `toml:"check-key"`
+	MaxStale      *string  `toml:"max-stale"`
 	LeaveTimeout  *string  `toml:"leave-timeout"`
 	ListLeft      *string  `toml:"list-left"`
 	LogLevel      *string  `toml:"log-level"`
@@ -100,6 +101,7 @@ var checks = map[string]func(string) error{
 	"join":          func(v string) error { return node(hearsay.Config{Seeds: []string{v}}) },
 	"http-hosts":    hostName,
 	"zone":          func(v string) error { return node(hearsay.Config{Zone: v}) },
+	"max-stale":     notNegative,
 	"leave-timeout": positive,
 	"list-left":     positive,
 	"network":       oneOf("lan", "wan", "local"),
@@ -295,6 +297,13 @@ func oneOf(choices ...string) func(string) error {
 		}
 		return nil
 	}
+}
+
+func notNegative(v string) error {
+	if d, err := time.ParseDuration(v); err != nil || d < 0 {
+		return errors.New("want a duration such as 30s, or 0 for no limit")
+	}
+	return nil
 }
 
 func positive(v string) error {

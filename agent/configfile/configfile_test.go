@@ -56,6 +56,7 @@ service-dir = "services"
 service-guard = true
 check-commands = true
 check-networks = ["10.0.0.0/8", "::1"]
+max-stale = "30s"
 leave-timeout = "2s"
 list-left = "12h"
 log-level = "debug"
@@ -78,7 +79,7 @@ func TestEveryKeyIsRead(t *testing.T) {
 		"tls-cert": "c", "tls-key": "k", "tls-client-ca": "ca", "check-ca": "cca", "check-cert": "cc", "check-key": "ck",
 		"dns": "127.0.0.1:8600", "dns-domain": "example.org", "dns-recursors": "10.0.0.53:53", "dns-ttls": "web=10s,*=5s", "dns-packet-max": "2048",
 		"service-dir": "services", "service-guard": "true", "check-commands": "true", "check-networks": "10.0.0.0/8,::1", "leave-timeout": "2s", "list-left": "12h",
-		"log-level": "debug", "log-format": "json",
+		"max-stale": "30s", "log-level": "debug", "log-format": "json",
 	}
 	if !maps.Equal(got, want) {
 		t.Errorf("settings are %v, want %v", got, want)
@@ -135,6 +136,7 @@ func TestFaultsNameFileAndLine(t *testing.T) {
 		{"network = \"moon\"\n", `x.toml:1: network "moon": want one of lan, wan, local`},
 		{"http-hosts = [\"a,b\"]\n", `x.toml:1: http-hosts "a,b": want a host name`},
 		{"leave-timeout = \"-1s\"\n", `x.toml:1: leave-timeout "-1s": want a positive duration`},
+		{"max-stale = \"30\"\n", `x.toml:1: max-stale "30": want a duration`},
 		{"log-level = \"loud\"\n", `x.toml:1: log-level "loud": want one of debug`},
 		{"log-format = \"xml\"\n", `x.toml:1: log-format "xml": want one of text, json`},
 		{"name = \"a\"\n\nhttp = 8500\n", "x.toml:3: http: want a string in quotes"},

@@ -40,12 +40,12 @@ func (r *records) remote(q question, domain string, kind uint16) found {
 		}
 		return r.queryAnswer(l.Instances, q, domain, kind, r.queryTTL(l.Service, l.TTL))
 	case q.kind == kindService:
-		l, current, err := f.Service(ctx, ask)
+		l, receipt, err := f.Service(ctx, ask)
 		if err != nil {
 			return found{failed: true}
 		}
 		out := r.instances(nil, l.Instances, q, domain, kind, r.cfg.serviceTTL(q.name))
-		out.from = origin{service: q.name, answer: weak.Make(&l.Answer), current: current}
+		out.from = origin{service: q.name, answer: weak.Make(&l.Answer), current: receipt.Current}
 		out.exists = out.exists || q.name == "_tcp" // see hasBelow
 		return out
 	}

@@ -39,8 +39,8 @@ const (
 type Config struct {
 	Catalog *catalog.Reader
 	Name    string // of this node
-	// Synced reports whether the catalogue has been read from a peer. Until then all answers are
-	// failures. Nil: it has.
+	// Synced reports whether the catalogue has been read from a peer, and is recent enough. While it is
+	// not, all answers are failures, cached ones included. Nil: it is.
 	Synced func() bool
 	// Complete reports whether the catalogue has all that the cluster has. Until then a name without
 	// records is a failure, which resolvers do not cache. Nil: it has.

@@ -116,6 +116,17 @@ func (c *caller) needOwner(node, service string) error {
 	return c.need(acl.Service, acl.Write, service)
 }
 
+// reliesOnRules reports whether the request needs what the cluster's policies and tokens say. Call it
+// after the permission of the endpoint has been checked.
+func (c *caller) reliesOnRules() bool {
+	if c == nil || c.server.cfg.Tokens == nil || !c.looked.Load() || c.standing.Load().Accessor == acl.ManagementToken {
+		return false
+	}
+	asked := c.asked.Load()
+	aboutRules := asked != nil && asked.Resource == acl.ACL // never allowed without a rule
+	return c.server.cfg.Tokens.Enforces() || c.unruled != nil || aboutRules
+}
+
 // has reports whether a rule allows an access. Unlike the other methods it leaves no trace.
 func (c *caller) has(a acl.Access) bool { return c == nil || c.standing.Load().Allows(a) }
 

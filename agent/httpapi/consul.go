@@ -124,10 +124,7 @@ func writePlainError(w http.ResponseWriter, err error) {
 	http.Error(w, strings.ReplaceAll(refused.Problem.Error, "\n", "; "), refused.status)
 }
 
-// consulHeaders sets the headers that Consul's clients read.
-func consulHeaders(w http.ResponseWriter, index uint64) {
-	h := w.Header()
-	h.Set("X-Consul-Index", strconv.FormatUint(index, 10))
-	h.Set("X-Consul-LastContact", "0")
-	h.Set("X-Consul-KnownLeader", "true")
+// setIndex sets the index of an answer, with which clients wait for a change.
+func setIndex(w http.ResponseWriter, index uint64) {
+	w.Header().Set("X-Consul-Index", strconv.FormatUint(index, 10))
 }

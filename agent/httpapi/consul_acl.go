@@ -84,7 +84,7 @@ func (h *consulACL) read(w http.ResponseWriter, r *http.Request, look func(*acl.
 	}); err != nil {
 		return err
 	}
-	consulHeaders(w, index)
+	setIndex(w, index)
 	return answerPretty(w, q.Has("pretty"), answer)
 }
 

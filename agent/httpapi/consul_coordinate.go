@@ -141,7 +141,7 @@ func (h *consulCoordinates) await(w http.ResponseWriter, r *http.Request) ([]api
 			next.Stop()
 		}
 	}
-	consulHeaders(w, index)
+	setIndex(w, index)
 	return seenAreas(callerOf(r), areas), nil
 }
 

@@ -8,7 +8,7 @@ import (
 
 // Groups of parameters.
 const (
-	paramsBlocking = "index wait stale consistent dc pretty filter node-meta near"
+	paramsBlocking = "index wait stale max_stale consistent dc pretty filter node-meta near"
 	paramsACL      = "index wait pretty"
 	paramsService  = paramsBlocking + " tag"
 )

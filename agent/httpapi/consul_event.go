@@ -151,7 +151,7 @@ func (h *consulEvents) list(w http.ResponseWriter, r *http.Request) error {
 		for i := range messages {
 			out[i] = userEventOf(&messages[i])
 		}
-		consulHeaders(w, now)
+		setIndex(w, now)
 		return ok(w, out)
 	}
 }

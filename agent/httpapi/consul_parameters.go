@@ -11,7 +11,6 @@ import (
 	"time"
 
 	"github.com/hearsay-gossip/hearsay/agent/catalog"
-	"github.com/hearsay-gossip/hearsay/client/api"
 	"github.com/hearsay-gossip/hearsay/member"
 )
 
@@ -36,9 +35,6 @@ type ask struct {
 func (h *consulReads) askOf(r *http.Request) (a ask, err error) {
 	q := r.URL.Query()
 	a.caller, a.consul = callerOf(r), !q.Has("registered")
-	if err = checkConsistency(q); err != nil {
-		return a, err
-	}
 	if a.index, a.wait, err = h.waiters.blocking(r, q); err != nil {
 		return a, err
 	}
@@ -60,16 +56,6 @@ func (h *consulReads) askOf(r *http.Request) (a ask, err error) {
 		a.key = strings.Join(slices.Concat([]string{strconv.FormatBool(a.passing), strconv.FormatBool(a.pretty), strconv.FormatBool(a.consul), a.dc, text}, a.tags, []string{""}, a.meta), "\x00")
 	}
 	return a, nil
-}
-
-// checkConsistency refuses contradictory parameters.
-func checkConsistency(q url.Values) error {
-	for _, other := range []string{"stale", "cached"} {
-		if q.Has("consistent") && q.Has(other) {
-			return refuse(http.StatusBadRequest, api.ReasonBadRequest, "consistent and "+other+" cannot be used together")
-		}
-	}
-	return nil
 }
 
 // wantsNode reports whether a node has the datacenter and the metadata that were asked for.

@@ -48,7 +48,7 @@ func (h *consulQueries) execute(w http.ResponseWriter, r *http.Request) error {
 	if limit > 0 {
 		found = found[:min(limit, len(found))]
 	}
-	consulHeaders(w, index)
+	setIndex(w, index)
 	h.catalogue.doubts(w, held)
 	noteFound(w, len(found) > 0)
 	return ok(w, api.QueryResult{Service: name, Nodes: entryShapes(found), Datacenter: datacenterNames(h.node)[0]})

@@ -118,9 +118,7 @@ type encoded struct {
 }
 
 // readHeaders are the same in all responses to reads.
-var readHeaders = http.Header{
-	"X-Consul-Lastcontact": {"0"}, "X-Consul-Knownleader": {"true"}, "X-Consul-Effective-Consistency": {"stale"}, "Content-Type": {"application/json"},
-}
+var readHeaders = http.Header{"X-Consul-Effective-Consistency": {"stale"}, "Content-Type": {"application/json"}}
 
 func (h *consulReads) write(w http.ResponseWriter, r *http.Request, e *encoded) error {
 	header := w.Header()

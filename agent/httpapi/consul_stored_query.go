@@ -50,7 +50,7 @@ func (h *storedQueries) list(w http.ResponseWriter, r *http.Request) error {
 		return err
 	}
 	all, index := h.store.List()
-	consulHeaders(w, index)
+	setIndex(w, index)
 	if id := r.PathValue("id"); id != "" {
 		at := slices.IndexFunc(all, func(q api.StoredQuery) bool { return strings.EqualFold(q.ID, id) })
 		if at < 0 {
@@ -86,7 +86,7 @@ func (h *storedQueries) explain(w http.ResponseWriter, r *http.Request) error {
 	if err := callerOf(r).need(acl.Query, acl.Read, q.Name); err != nil {
 		return err
 	}
-	consulHeaders(w, q.ModifyIndex)
+	setIndex(w, q.ModifyIndex)
 	noteFound(w, true)
 	return answerPretty(w, r.URL.Query().Has("pretty"), api.QueryExplanation{Query: q})
 }
@@ -171,8 +171,11 @@ func (h *consulQueries) executeStored(w http.ResponseWriter, r *http.Request, li
 			entries[i] = entryShape(in)
 		}
 	}
-	consulHeaders(w, found.Index)
+	setIndex(w, found.Index)
 	noteFound(w, len(entries) > 0)
+	if found.Remote != nil {
+		noteRemote(w, found.Datacenter, found.Staleness)
+	}
 	if h.catalogue.doubts(w, 0); found.Held {
 		w.Header().Set(panicHeader, "true")
 	}

@@ -10,7 +10,6 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"time"
 
 	"github.com/hearsay-gossip/hearsay"
 	"github.com/hearsay-gossip/hearsay/client/api"
@@ -123,12 +122,18 @@ func (s *Server) sendTo(dc string, w http.ResponseWriter, r *http.Request) error
 	if err != nil {
 		return err
 	}
+	var limit ageLimit
+	if isRead(r) {
+		if limit, err = s.limitOf(r.URL.Query(), r.Header); err != nil {
+			return err
+		}
+	}
 	resp, err := s.cfg.Federation.Do(r.Context(), req)
 	if err != nil {
 		return remoteRefusal(err)
 	}
-	if resp.Age > 0 && resp.Age > acceptedAge(r) {
-		return refuse(http.StatusInternalServerError, api.ReasonUnreachable, "datacenter "+dc+" is unreachable, and its last response is older than the request allows")
+	if err := limit.check("datacenter "+dc, resp.Staleness); err != nil {
+		return err
 	}
 	h := w.Header()
 	for name, values := range resp.Header {
@@ -138,11 +143,10 @@ func (s *Server) sendTo(dc string, w http.ResponseWriter, r *http.Request) error
 		h.Set("Location", path+"?"+r.URL.RawQuery)
 	}
 	if resp.Index != 0 {
-		consulHeaders(w, resp.Index)
+		setIndex(w, resp.Index)
+		setAge(h, resp.Staleness)
 	}
 	if resp.Age > 0 {
-		h.Set("X-Consul-LastContact", strconv.FormatInt(resp.Age.Milliseconds(), 10))
-		h.Set("X-Consul-KnownLeader", "false")
 		h.Set("Age", strconv.Itoa(int(resp.Age.Seconds())))
 	}
 	h.Set("Content-Length", strconv.Itoa(len(resp.Body)))
@@ -181,28 +185,11 @@ func (s *Server) requestFor(dc string, r *http.Request) (req federation.Request,
 		req.Index = 0 // it never blocks
 	}
 	req.Follow, req.Stale = q.Has("cached"), q.Has("stale") || q.Has("cached") || q.Has("max_stale")
-	err = checkConsistency(q)
 	for _, name := range []string{"index", "wait", "stale", "max_stale", "cached", "consistent"} {
 		q.Del(name)
 	}
 	req.Query = q.Encode()
-	return req, err
-}
-
-// acceptedAge returns how old a stale response may be for a client.
-func acceptedAge(r *http.Request) time.Duration {
-	if most, err := time.ParseDuration(r.URL.Query().Get("max_stale")); err == nil {
-		return most
-	}
-	for _, name := range []string{"stale-if-error=", "max-age="} {
-		for directive := range strings.SplitSeq(strings.ToLower(r.Header.Get("Cache-Control")), ",") {
-			text, found := strings.CutPrefix(strings.TrimSpace(directive), name)
-			if seconds, err := strconv.ParseUint(text, 10, 32); found && err == nil {
-				return time.Duration(seconds) * time.Second
-			}
-		}
-	}
-	return federation.StaleMax
+	return req, nil
 }
 
 // remoteRefusal returns the error for a datacenter that gives no response. Its status is 500, as in

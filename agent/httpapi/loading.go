@@ -48,9 +48,13 @@ func (s *Server) holdStream(w http.ResponseWriter) (wait func(ctx context.Contex
 	if err == nil {
 		return func(context.Context, func() bool) bool { return true }
 	}
+	needs := someFacts
+	if out, is := w.(*vouchedWriter); is {
+		needs.whole = out.needs().whole
+	}
 	w.Header().Add(api.ProblemHeader, "the first list may be late or incomplete: "+err.Error())
 	return func(ctx context.Context, hasFacts func() bool) bool {
-		return s.awaitLoaded(ctx, func(err error) bool { return someFacts.allows(err) && hasFacts() })
+		return s.awaitLoaded(ctx, func(err error) bool { return needs.allows(err) && hasFacts() })
 	}
 }
 

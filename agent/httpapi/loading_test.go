@@ -88,7 +88,7 @@ func TestAnAgentThatIsNotLoadedSaysSo(t *testing.T) {
 				"GET /v1/hearsay/kv": never, "GET /v1/hearsay/kv/backup": never, "HEAD /v1/hearsay/kv/backup": never, "GET /v1/hearsay/conflicts": never,
 				"POST /v1/hearsay/kv": never, "POST /v1/hearsay/kv/restore": never, "DELETE /v1/kv/x": never, "DELETE /v1/kv/x?recurse": never,
 				"PUT /v1/catalog/deregister": never, "DELETE /v1/query/x": never, "GET /v1/query?pretty": never, "GET /v1/catalog/node-services/b": never,
-				"GET /v1/kv/none": never, "HEAD /v1/kv/none": never, "GET /v1/kv/none?keys": never, "GET /v1/hearsay/kv?prefix=none": never,
+				"GET /v1/kv/k?max_stale=1h": never, "GET /v1/health/service/web?consistent": never, "GET /v1/kv/none": never, "HEAD /v1/kv/none": never, "GET /v1/kv/none?keys": never, "GET /v1/hearsay/kv?prefix=none": never,
 				"GET /v1/health/service/db": never, "GET /v1/catalog/node/b": never, "GET " + targetsPath + "?service=db": never,
 				"GET /v1/catalog/services?pretty&filter=ServiceName!=web": never,
 				"GET /v1/query/db/execute":                                never, "GET /v1/hearsay/services/watch": never,

@@ -18,7 +18,7 @@ import (
 // mistyped filter were ignored, the request would match everything.
 func known(q url.Values, names ...string) error {
 	for _, name := range slices.Sorted(maps.Keys(q)) {
-		if !slices.Contains(names, name) && !isPlace(name) {
+		if !slices.Contains(names, name) && !isPlace(name) && !slices.Contains(ageParams, name) {
 			return refuse(http.StatusBadRequest, api.ReasonBadRequest,
 				"no such parameter: "+quote(name)+"; there are "+strings.Join(names, ", "))
 		}

@@ -116,7 +116,7 @@ func (s *Server) handle(e *endpoint, w http.ResponseWriter, r *http.Request) err
 	if err := cmp.Or(checkPlace(q, r.Header), checkDatacenter(s.cfg.Node, r.URL.Path, q.Get("dc"))); err != nil {
 		return err
 	}
-	return s.vouch(e.from, e.serve, w, r)
+	return s.vouch(e.from, e.serve, w, r, q)
 }
 
 // statusOnly keeps the headers and status of an answer, and drops its text.

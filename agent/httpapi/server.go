@@ -113,6 +113,11 @@ type Config struct {
 	ListLeft time.Duration
 	// RequireToken asks for the token on reads, too.
 	RequireToken bool
+	// Freshness says how old the data of the node is; nil: it is always current.
+	Freshness func() hearsay.Freshness
+	// MaxStale makes all reads of replicated data fail while that is older. Policies and tokens are then
+	// good only for diagnosis. 0 sets no limit.
+	MaxStale time.Duration
 	// Catalog is what the node knows of services; nil: endpoints for them answer 501.
 	Catalog *catalog.Catalog
 	// Synced can hold back reads of the catalogue for longer than [catalog.Catalog.Loading] does, up

@@ -3,7 +3,7 @@ package httpapi
 import "github.com/hearsay-gossip/hearsay/internal/loading"
 
 // source is the data on which the answer of an endpoint depends. It decides what the endpoint does
-// while the agent is not loaded: see [Server.vouch].
+// while the agent is not loaded, or not current: see [Server.vouch].
 type source struct {
 	// shows is what an agent that is not loaded must be allowed to show. With loading.Nothing the
 	// endpoint is served at any time.
@@ -12,6 +12,10 @@ type source struct {
 	whole bool
 	// warns is set if the answer of an agent that is not loaded may lack something, and says so.
 	warns bool
+	// replicated is set if reads fail when the data is older than they allow.
+	replicated bool
+	// diagnostic is set if the endpoint accepts tokens by policies that are older than [Config].MaxStale.
+	diagnostic bool
 }
 
 // The sources.
@@ -20,22 +24,22 @@ var (
 	// depends on no earlier one.
 	ownState = source{}
 	// diagnosis is what operators need to find out what is wrong.
-	diagnosis = source{}
+	diagnosis = source{diagnostic: true}
 	// memberView is a diagnosis that lists members, or what they have said.
-	memberView = source{warns: true}
+	memberView = source{diagnostic: true, warns: true}
 	// metadata is what members have published.
-	metadata = source{warns: true}
+	metadata = source{replicated: true, warns: true}
 
 	// someFacts and someCatalog are for reads that an agent which has given up waiting for its cluster
 	// may answer, if they have found something: see [noteFound].
-	someFacts   = source{shows: loading.Facts, warns: true}
-	someCatalog = source{shows: loading.Everything, warns: true}
+	someFacts   = source{replicated: true, shows: loading.Facts, warns: true}
+	someCatalog = source{replicated: true, shows: loading.Everything, warns: true}
 	// allFacts and allCatalog are for copies of all data, and for writes that do nothing about what the
 	// agent lacks, such as a deletion. On partial data they would report a false success.
-	allFacts   = source{shows: loading.Facts, whole: true}
-	allCatalog = source{shows: loading.Everything, whole: true}
+	allFacts   = source{replicated: true, shows: loading.Facts, whole: true}
+	allCatalog = source{replicated: true, shows: loading.Everything, whole: true}
 	// guardedFacts is for handlers that wait for a loaded agent, or refuse, by themselves.
-	guardedFacts = source{}
+	guardedFacts = source{replicated: true}
 )
 
 // allows reports whether the endpoint may be served, where unloaded is why the agent is not loaded.

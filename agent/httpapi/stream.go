@@ -68,9 +68,18 @@ type eventStream struct {
 	control *http.ResponseController
 }
 
+// reviewEvery is how often a stream with a limit on the age of its data checks it. The stream then ends,
+// since its reader would take silence for the absence of changes.
+const reviewEvery = time.Second
+
 func (s *eventStream) run(ctx context.Context, events <-chan any) {
 	alive := time.NewTicker(keepAlive)
 	defer alive.Stop()
+	var review <-chan time.Time
+	vouched, is := s.w.(*vouchedWriter)
+	if is && vouched.isLimited() {
+		review = time.Tick(reviewEvery)
+	}
 	err := s.flush("") // the headers tell that the stream is open
 	for err == nil {
 		select {
@@ -81,6 +90,8 @@ func (s *eventStream) run(ctx context.Context, events <-chan any) {
 			err = s.write(e)
 		case <-alive.C:
 			err = s.flush(": alive\n\n")
+		case <-review:
+			err = vouched.checkAge()
 		case <-ctx.Done():
 			return
 		}

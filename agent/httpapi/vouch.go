@@ -4,27 +4,37 @@ import (
 	"context"
 	"maps"
 	"net/http"
+	"net/url"
 
 	"github.com/hearsay-gossip/hearsay/client/api"
 	"github.com/hearsay-gossip/hearsay/internal/loading"
 )
 
 // vouch serves a request if the data of the agent is good enough for it, so that no partial answer
-// passes for a complete one. A write is judged before it begins. A read is judged again when it
-// answers, since it may have waited for long.
-func (s *Server) vouch(from source, serve handler, w http.ResponseWriter, r *http.Request) error {
-	if !from.allows(s.unloaded()) {
+// passes for a complete one, and no old one for a current one. A request is judged before it begins.
+// A read is judged again when it answers, since it may have waited for long.
+func (s *Server) vouch(from source, serve handler, w http.ResponseWriter, r *http.Request, q url.Values) error {
+	out := &vouchedWriter{ResponseWriter: w, server: s, from: from, byRules: !from.diagnostic && callerOf(r).reliesOnRules()}
+	if from.replicated && isRead(r) {
+		var err error
+		if out.limit, err = s.limitOf(q, r.Header); err != nil {
+			return err
+		}
+	}
+	if !out.needs().allows(s.unloaded()) {
 		ctx, cancel := context.WithTimeout(r.Context(), loadingWait(from))
-		s.awaitLoaded(ctx, from.allows)
+		s.awaitLoaded(ctx, out.needs().allows)
 		cancel()
-		if err := s.unloaded(); !from.allows(err) {
+		if err := s.unloaded(); !out.needs().allows(err) {
 			return notLoaded(err)
 		}
+	}
+	if err := out.checkAge(); err != nil {
+		return err
 	}
 	if !isRead(r) {
 		return serve(w, r)
 	}
-	out := &vouchedWriter{ResponseWriter: w, server: s, from: from}
 	err := serve(out, r)
 	if err != nil && refusalOf(err).status != http.StatusNotFound {
 		return err
@@ -44,39 +54,98 @@ func noteFound(w http.ResponseWriter, something bool) {
 	}
 }
 
+// noteRemote is how a handler tells, before it answers, that its answer has data of another datacenter.
+func noteRemote(w http.ResponseWriter, datacenter string, data staleness) {
+	if out, is := w.(*vouchedWriter); is {
+		out.remote, out.remoteData = datacenter, data
+	}
+}
+
 // vouchedWriter decides whether the answer to a read may be given, when that begins. If not, it drops
 // the answer.
 type vouchedWriter struct {
 	http.ResponseWriter
-	server *Server
-	from   source
-	found  bool
+	server  *Server
+	from    source
+	limit   ageLimit
+	byRules bool // the request is allowed by policies and tokens, which may be too old as well
+
+	// What the handler has told.
+	found      bool
+	remote     string
+	remoteData staleness
 
 	begun   bool
 	refusal error
 }
 
+// needs returns what the request needs. One with a limit needs a loaded agent, since nobody knows the
+// age of what is on a disk.
+func (w *vouchedWriter) needs() source {
+	from := w.from
+	from.whole = from.whole || w.limit.isSet()
+	return from
+}
+
+// isLimited reports whether the request fails if the agent grows too old.
+func (w *vouchedWriter) isLimited() bool {
+	return w.limit.isSet() || w.byRules && w.server.ownLimit().isSet()
+}
+
+// checkAge refuses the request if the data on which it depends is too old now.
+func (w *vouchedWriter) checkAge() error {
+	if !w.isLimited() {
+		return nil
+	}
+	own := w.server.staleness()
+	if err := w.limit.check("this agent", own); err != nil {
+		return err
+	}
+	if err := w.server.ownLimit().check("this agent", own); err != nil && w.byRules {
+		return refuse(http.StatusInternalServerError, api.ReasonStale, "only the management token is accepted for this request: "+err.Error())
+	}
+	if w.remote != "" {
+		return w.limit.check("datacenter "+w.remote, w.remoteData)
+	}
+	return nil
+}
+
 // begin returns the refusal that takes the place of the answer, if there is one.
 func (w *vouchedWriter) begin() error {
-	if !w.begun {
-		w.begun, w.refusal = true, w.judgeLoading()
+	if w.begun {
+		return w.refusal
+	}
+	w.begun = true
+	unloaded := w.server.unloaded()
+	deniesExistence := w.from.shows != loading.Nothing && !w.found
+	if unloaded != nil && (deniesExistence || !w.needs().allows(unloaded)) {
+		w.refusal = notLoaded(unloaded)
+	} else {
+		w.refusal = w.checkAge()
+	}
+	if w.refusal == nil {
+		w.label(unloaded)
 	}
 	return w.refusal
 }
 
-func (w *vouchedWriter) judgeLoading() error {
-	unloaded := w.server.unloaded()
-	if unloaded == nil {
-		return nil
+// label sets the headers that say what may be wrong with an answer.
+func (w *vouchedWriter) label(unloaded error) {
+	h := w.Header()
+	if unloaded != nil && w.from.warns {
+		h.Add(api.ProblemHeader, "the answer may be incomplete: "+unloaded.Error())
 	}
-	deniesExistence := w.from.shows != loading.Nothing && !w.found
-	if deniesExistence || !w.from.allows(unloaded) {
-		return notLoaded(unloaded)
+	if !w.from.replicated && h["X-Consul-Index"] == nil { // Consul's clients expect an age with each index
+		return
 	}
-	if w.from.warns {
-		w.Header().Add(api.ProblemHeader, "the answer may be incomplete: "+unloaded.Error())
+	data := w.server.staleness()
+	if data.Age > 0 && w.from.whole { // whoever keeps a copy is told by the command
+		h.Add(api.ProblemHeader, describeAge("this agent", data))
 	}
-	return nil
+	if w.remoteData.Age > data.Age {
+		data = w.remoteData
+	}
+	setAge(h, data)
 }
 
 // WriteHeader implements http.ResponseWriter.

@@ -80,6 +80,7 @@ type agentCmd struct {
 	CheckCert     string   `placeholder:"FILE" env:"HEARSAY_CHECK_CERT" help:"Client certificate for checks over TLS."`
 	CheckKey      string   `placeholder:"FILE" env:"HEARSAY_CHECK_KEY" help:"Private key of that certificate (default: in the same file)."`
 
+	MaxStale     time.Duration `placeholder:"DURATION" env:"HEARSAY_MAX_STALE" help:"Refuse reads, DNS queries and tokens while the data of the agent is older than this, as in a partition (default: no limit)."`
 	LeaveTimeout time.Duration `default:"5s" env:"HEARSAY_LEAVE_TIMEOUT" help:"How long the agent may take to leave the cluster when it stops."`
 	ListLeft     time.Duration `default:"24h" env:"HEARSAY_LIST_LEFT" help:"How long lists show members that have left or were replaced."`
 	LogLevel     string        `enum:"debug,info,warn,error" default:"info" env:"HEARSAY_LOG_LEVEL" help:"Lowest level to log: ${enum}."`
@@ -145,7 +146,7 @@ func (c *agentCmd) config() (agent.Config, error) {
 		Datacenter: c.Datacenter, Gateway: c.Gateway, Remotes: list(c.Remote), GatewayCA: c.GatewayCA, GatewayAllow: list(c.GatewayAllow),
 		DNS: c.DNS, DNSDomain: c.DNSDomain, DNSRecursors: list(c.DNSRecursors), DNSTTLs: list(c.DNSTTLs), DNSPacketMax: c.DNSPacketMax,
 		ServiceDir: c.ServiceDir, ServiceGuard: c.ServiceGuard, CheckCommands: c.CheckCommands, CheckNetworks: list(c.CheckNetworks),
-		LeaveTimeout: c.LeaveTimeout, ListLeft: c.ListLeft, Version: version(),
+		MaxStale: c.MaxStale, LeaveTimeout: c.LeaveTimeout, ListLeft: c.ListLeft, Version: version(),
 	}
 	if c.HTTPMode != "" {
 		mode, err := strconv.ParseUint(c.HTTPMode, 8, 9)

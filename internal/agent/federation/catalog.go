@@ -37,9 +37,16 @@ type Listing struct {
 	Service, TTL string
 }
 
-// Service returns all instances of a service. current reports whether a stale lookup would return the
-// same; it is cheap, and keeps the blocking query going.
-func (f *Federation) Service(ctx context.Context, l Lookup) (_ *Listing, current func() bool, err error) {
+// Receipt says how old the result of a lookup is.
+type Receipt struct {
+	Staleness
+	// Current reports whether a stale lookup would return the same. It is cheap, and keeps the blocking
+	// query going.
+	Current func() bool
+}
+
+// Service returns all instances of a service.
+func (f *Federation) Service(ctx context.Context, l Lookup) (*Listing, Receipt, error) {
 	return lookup(ctx, f, l, "/v1/health/service/", "", func(resp *Response, entries []api.ServiceEntry) *Listing { return listingOf(resp, entries) })
 }
 
@@ -66,16 +73,20 @@ func (f *Federation) Node(ctx context.Context, l Lookup) (*services.Node, error)
 }
 
 // lookup reads a path, and converts each version of the response once.
-func lookup[In, Out any](ctx context.Context, f *Federation, l Lookup, before, after string, convert func(*Response, In) *Out) (*Out, func() bool, error) {
+func lookup[In, Out any](ctx context.Context, f *Federation, l Lookup, before, after string, convert func(*Response, In) *Out) (*Out, Receipt, error) {
 	req := Request{Datacenter: l.Datacenter, Method: http.MethodGet, Path: before + url.PathEscape(l.Name) + after, Token: l.Token, Follow: true, Stale: l.Stale}
 	if err := f.prepare(&req); err != nil {
-		return nil, nil, err
+		return nil, Receipt{}, err
 	}
 	ctx, cancel := context.WithTimeout(ctx, lookupTimeout)
 	defer cancel()
-	w, last, _, err := f.watches.read(ctx, req)
+	w, last, staleness, err := f.watches.read(ctx, req)
 	if err != nil {
-		return nil, nil, unreachable(l.Datacenter, err)
+		return nil, Receipt{}, unreachable(l.Datacenter, err)
+	}
+	if !f.accepts(staleness) {
+		return nil, Receipt{}, fmt.Errorf("the data of datacenter %s is %v old (%s), and the agent's max-stale allows %v",
+			l.Datacenter, staleness.Age.Round(time.Millisecond), staleness.Cause, f.cfg.MaxStale)
 	}
 	last.decode.Do(func() {
 		var in In
@@ -87,10 +98,16 @@ func lookup[In, Out any](ctx context.Context, f *Federation, l Lookup, before, a
 		last.value = convert(&last.Response, in)
 	})
 	if last.invalid != nil {
-		return nil, nil, fmt.Errorf("datacenter %s: %w", l.Datacenter, last.invalid)
+		return nil, Receipt{}, fmt.Errorf("datacenter %s: %w", l.Datacenter, last.invalid)
 	}
-	return last.value.(*Out), func() bool { return f.watches.isCurrent(w, last) }, nil
+	current := func() bool {
+		now, same := f.watches.isCurrent(w, last)
+		return same && f.accepts(now)
+	}
+	return last.value.(*Out), Receipt{staleness, current}, nil
 }
+
+func (f *Federation) accepts(s Staleness) bool { return f.cfg.MaxStale == 0 || s.Age <= f.cfg.MaxStale }
 
 func listingOf(resp *Response, entries []api.ServiceEntry) *Listing {
 	out := &Listing{Answer: services.Answer{Index: resp.Index}, Entries: make(map[*services.Service]*api.ServiceEntry, len(entries))}

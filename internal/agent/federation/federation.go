@@ -8,19 +8,22 @@ import (
 	"log/slog"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"github.com/hearsay-gossip/hearsay"
 	"github.com/hearsay-gossip/hearsay/client/api"
 	"github.com/hearsay-gossip/hearsay/member"
 )
 
-// Config configures the federation of an agent. All fields but Gateway are required.
+// Config configures the federation of an agent. All fields but Gateway and MaxStale are required.
 type Config struct {
 	Datacenter string
 	Node       *hearsay.Node
 	MessageMax int // the largest payload of a message
 	Logger     *slog.Logger
 	Gateway    *GatewayConfig // nil: this agent is none
+	// MaxStale makes a [Lookup] fail if its result is older; 0 sets no limit.
+	MaxStale time.Duration
 }
 
 // Federation is the other datacenters as one agent sees them. It is safe for concurrent use.

@@ -28,6 +28,9 @@ type GatewayConfig struct {
 	// CutOff reports whether this agent seems to be partitioned from most of its cluster. Other
 	// datacenters then ask it only if they reach no better gateway.
 	CutOff func() bool
+	// Stale returns why the data of this agent is not current, or "". Such an
+	// agent, too, is asked only if there is no better one.
+	Stale func() string
 }
 
 // ownGateway is the part of an agent that talks to other datacenters.

@@ -56,7 +56,8 @@ type peer struct {
 	addr    string
 	conn    *http.ClientConn // nil unless the last probe has succeeded
 	trips   []time.Duration
-	cutOff  bool // by its last probe
+	cutOff  bool   // by its last probe
+	phase   *phase // set before conn is
 	problem string
 }
 
@@ -95,8 +96,8 @@ func (l *link) connect(ctx context.Context, p *peer) error {
 		if err != nil {
 			return err
 		}
-		if l.hasBetter(p, resp.Header.Get(cutOffHeader) != "") {
-			return errors.New("it is partitioned from its cluster")
+		if l.hasBetter(p, resp) {
+			return errors.New("it is partitioned from its cluster, or its data is not current")
 		}
 		if l.report(p, conn, time.Since(begun), nil); !pause(ctx, probeEvery) {
 			return ctx.Err()
@@ -104,13 +105,14 @@ func (l *link) connect(ctx context.Context, p *peer) error {
 	}
 }
 
-// hasBetter notes whether a remote gateway is cut off, and reports whether another should be used
-// in its place.
-func (l *link) hasBetter(p *peer, cutOff bool) bool {
+// hasBetter notes whether a remote gateway is cut off or stale, and reports whether another should be
+// used in its place.
+func (l *link) hasBetter(p *peer, probe *Response) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	p.cutOff = cutOff
-	return cutOff && slices.ContainsFunc(l.peers, func(other *peer) bool { return other.conn != nil && !other.cutOff })
+	p.phase = p.phase.next(probe.isStale())
+	p.cutOff = probe.isStale() || probe.Header.Get(cutOffHeader) != ""
+	return p.cutOff && slices.ContainsFunc(l.peers, func(other *peer) bool { return other.conn != nil && !other.cutOff })
 }
 
 // report takes the result of a probe.
@@ -163,12 +165,13 @@ func (l *link) state() linkState {
 	return s
 }
 
-func (l *link) connections() (all []*http.ClientConn) {
+// connections returns copies of the peers that can be asked.
+func (l *link) connections() (all []peer) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	for _, p := range l.peers {
 		if p.conn != nil && p.conn.Err() == nil {
-			all = append(all, p.conn)
+			all = append(all, *p)
 		}
 	}
 	return all
@@ -177,11 +180,10 @@ func (l *link) connections() (all []*http.ClientConn) {
 // do is a [doer]. It repeats a read at the other remote gateways if one fails, but never a write.
 func (l *link) do(ctx context.Context, req Request) (resp *Response, err error) {
 	err = errors.New("its link is down")
-	for _, conn := range l.connections() {
+	for _, p := range l.connections() {
 		l.requests.Add(1)
-		trying, cancel := context.WithTimeout(ctx, req.timeout())
-		resp, err = l.exchange(trying, conn, req)
-		if cancel(); err == nil && isUnavailable(resp) {
+		resp, err = l.ask(ctx, &p, req)
+		if err == nil && isUnavailable(resp) {
 			err = errors.New(textOf(resp))
 		}
 		if err == nil || !isRead(req.Method) || ctx.Err() != nil {
@@ -191,10 +193,27 @@ func (l *link) do(ctx context.Context, req Request) (resp *Response, err error) 
 	return resp, err
 }
 
-// isUnavailable reports whether a response says that its agent is loading or stopping.
+// ask sends a request to one remote gateway. A blocking query waits only while that is as current or as
+// stale as it was for the last response.
+func (l *link) ask(ctx context.Context, p *peer, req Request) (*Response, error) {
+	ctx, cancel := context.WithTimeout(ctx, req.timeout())
+	defer cancel()
+	if req.Index != 0 && req.wasStale == p.phase.stale {
+		blocking, interrupt := context.WithCancel(ctx)
+		defer interrupt()
+		defer context.AfterFunc(p.phase.over, interrupt)()
+		if resp, err := l.exchange(blocking, p.conn, req); err == nil || p.phase.over.Err() == nil {
+			return resp, err
+		}
+	}
+	req.Index = 0
+	return l.exchange(ctx, p.conn, req)
+}
+
+// isUnavailable reports whether a response says that its agent is loading, too old or stopping.
 func isUnavailable(resp *Response) bool {
 	reason := api.Reason(resp.Header.Get(api.ReasonHeader))
-	return resp.Status >= http.StatusInternalServerError && (reason == api.ReasonNotReady || reason == api.ReasonClosed)
+	return resp.Status >= http.StatusInternalServerError && (reason == api.ReasonNotReady || reason == api.ReasonStale || reason == api.ReasonClosed)
 }
 
 func textOf(resp *Response) string {

@@ -3,19 +3,25 @@ package federation
 import (
 	"net/http"
 	"testing"
+
+	"github.com/hearsay-gossip/hearsay/client/api"
 )
 
 func TestAGatewayThatIsCutOffIsTheLastChoice(t *testing.T) {
 	a, b := &peer{conn: new(http.ClientConn)}, &peer{}
 	l := &link{peers: []*peer{a, b}}
-	if l.hasBetter(a, true) {
+	cutOff := &Response{Header: http.Header{cutOffHeader: {"true"}}}
+	if l.hasBetter(a, cutOff) {
 		t.Error("the only connected gateway is given up")
 	}
 	b.conn = new(http.ClientConn)
-	if l.hasBetter(b, true) {
+	if l.hasBetter(b, cutOff) {
 		t.Error("a gateway is given up for one that is cut off too")
 	}
-	if l.hasBetter(b, false) || !l.hasBetter(a, true) {
+	if l.hasBetter(b, &Response{}) || !l.hasBetter(a, cutOff) {
 		t.Error("the gateway that reaches its cluster is not preferred")
+	}
+	if !l.hasBetter(a, &Response{Header: http.Header{api.StaleHeader: {"behind"}}}) {
+		t.Error("the gateway that is current is not preferred")
 	}
 }

@@ -43,6 +43,8 @@ type Request struct {
 	Follow bool
 	// Stale accepts the last response while the datacenter is unreachable.
 	Stale bool `json:"-"`
+	// wasStale says that the response with that Index came from a gateway that was not current.
+	wasStale bool
 }
 
 // timeout returns how long a remote gateway may take. Agents add up to a sixteenth to a wait.
@@ -60,8 +62,8 @@ type Response struct {
 	Body   []byte `json:"-"`
 	Index  uint64 // 0: none
 	Source string // identifies the agent, and its run, to which the index belongs
-	// Age is for how long a stale response has not been confirmed; 0 if it is current.
-	Age time.Duration `json:"-"`
+	// Staleness is set by the last stage. Between stages it travels in Header.
+	Staleness `json:"-"`
 }
 
 // watchable reports whether a response is a state that a blocking query can follow.

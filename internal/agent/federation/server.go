@@ -34,6 +34,7 @@ type server struct {
 	remotes map[string]*Remote
 	ready   func() error
 	cutOff  func() bool
+	stale   func() string
 	log     *slog.Logger
 	source  string
 	local   http.Handler
@@ -46,7 +47,10 @@ type server struct {
 }
 
 func newServer(cfg *Config) *server {
-	s := &server{own: cfg.Datacenter, remotes: cfg.Gateway.Remotes, ready: cfg.Gateway.Ready, cutOff: cfg.Gateway.CutOff, log: cfg.Logger, source: rand.Text()}
+	s := &server{
+		own: cfg.Datacenter, remotes: cfg.Gateway.Remotes, ready: cfg.Gateway.Ready, cutOff: cfg.Gateway.CutOff, stale: cfg.Gateway.Stale,
+		log: cfg.Logger, source: rand.Text(),
+	}
 	s.http = http.Server{
 		Handler: s, ReadHeaderTimeout: probeTimeout, IdleTimeout: time.Minute, MaxHeaderBytes: 64 << 10,
 		HTTP2:    &http.HTTP2Config{MaxConcurrentStreams: streamsMax, SendPingTimeout: readTimeout, PingTimeout: readTimeout},
@@ -90,6 +94,9 @@ func (s *server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	if r.URL.Path == probePath {
 		if s.cutOff() {
 			w.Header().Set(cutOffHeader, "true")
+		}
+		if cause := s.stale(); cause != "" {
+			w.Header().Set(api.StaleHeader, cause)
 		}
 		if err := s.ready(); err != nil {
 			http.Error(w, "the agent is not loaded: "+err.Error(), http.StatusServiceUnavailable)

@@ -60,7 +60,8 @@ func (k *watchKey) size() int { return len(k.path) + len(k.query) + len(k.token)
 type watch struct {
 	key       watchKey
 	last      *kept     // nil before the first response
-	confirmed time.Time // when last was known to be current
+	confirmed time.Time // when the datacenter was known to answer with last
+	currentAt time.Time // when its data was last current, if last is stale
 	used      time.Time
 	waiters   int
 	changed   chan struct{} // closed and replaced at each change
@@ -96,17 +97,20 @@ func (ws *watches) do(ctx context.Context, req Request) (*Response, error) {
 	if !isRead(req.Method) {
 		return ws.next(ctx, req)
 	}
-	_, last, age, err := ws.read(ctx, req)
+	_, last, staleness, err := ws.read(ctx, req)
 	if err != nil {
 		return nil, err
 	}
 	resp := last.Response
-	resp.Age = age
+	resp.Staleness = staleness
+	if staleness.Age > 0 {
+		resp.Header = withAge(resp.Header, staleness.Age)
+	}
 	return &resp, nil
 }
 
 // read returns the response to a read, with its watch and its age.
-func (ws *watches) read(ctx context.Context, req Request) (w *watch, last *kept, age time.Duration, err error) {
+func (ws *watches) read(ctx context.Context, req Request) (w *watch, last *kept, _ Staleness, err error) {
 	follow := req.Follow || req.Index != 0
 	if req.Source != "" && req.Source != ws.source {
 		req.Index = 0
@@ -114,7 +118,7 @@ func (ws *watches) read(ctx context.Context, req Request) (w *watch, last *kept,
 	ws.mu.Lock()
 	defer ws.mu.Unlock()
 	if w, err = ws.watchOf(watchKey{req.Datacenter, req.Path, req.Query, req.Token}); err != nil {
-		return nil, nil, 0, err
+		return nil, nil, Staleness{}, err
 	}
 	w.waiters++
 	if follow {
@@ -124,10 +128,10 @@ func (ws *watches) read(ctx context.Context, req Request) (w *watch, last *kept,
 	}
 	w.waiters--
 	w.used = time.Now()
-	if err != nil && req.Stale && w.hasStale() {
-		return w, w.last, max(time.Since(w.confirmed), time.Millisecond), nil
+	if err != nil && (!req.Stale || !w.hasStale()) {
+		return nil, nil, Staleness{}, err
 	}
-	return w, w.last, 0, err
+	return w, w.last, w.staleness(err == nil), nil
 }
 
 func (w *watch) request() Request {
@@ -138,13 +142,13 @@ func (w *watch) hasStale() bool {
 	return w.last != nil && w.last.watchable() && time.Since(w.confirmed) < StaleMax
 }
 
-// isCurrent reports whether a read with Follow and Stale would return a response again, and counts as
-// such a read.
-func (ws *watches) isCurrent(w *watch, last *kept) bool {
+// isCurrent reports whether a read with Follow and Stale would return a response again, and how old
+// that is. It counts as such a read.
+func (ws *watches) isCurrent(w *watch, last *kept) (Staleness, bool) {
 	ws.mu.Lock()
 	defer ws.mu.Unlock()
 	w.used = time.Now()
-	return w.last == last && w.stop != nil && (w.live || w.hasStale())
+	return w.staleness(w.live), w.last == last && w.stop != nil && (w.live || w.hasStale())
 }
 
 // The methods below are called with the lock. Those that wait release it meanwhile.
@@ -201,8 +205,11 @@ func (ws *watches) fetch(ctx context.Context, w *watch, req Request) error {
 	now.Source = ws.source
 	if last := w.last; last != nil && last.watchable() && resp.watchable() {
 		overtaken := last != before && resp.Index < last.nextIndex
-		same := resp.Index == last.nextIndex && resp.Status == last.Status && bytes.Equal(resp.Body, last.Body) && maps.EqualFunc(resp.Header, last.Header, slices.Equal)
+		same := resp.Index == last.nextIndex && resp.Status == last.Status && bytes.Equal(resp.Body, last.Body) && sameButForAge(resp.Header, last.Header)
 		if resp.Source == last.nextSource && (overtaken || same) {
+			if same {
+				w.currentAt = resp.currentAt(w.confirmed)
+			}
 			return nil
 		}
 		now.Index = max(resp.Index, last.Index+1)
@@ -210,7 +217,7 @@ func (ws *watches) fetch(ctx context.Context, w *watch, req Request) error {
 	if ws.all[w.key] == w {
 		ws.bytes += len(now.Body) - w.bodySize()
 	}
-	w.last = now
+	w.last, w.currentAt = now, resp.currentAt(w.confirmed)
 	w.wake()
 	if !now.watchable() { // as when the token was revoked; the next client asks again
 		ws.drop(w)
@@ -226,7 +233,9 @@ func (ws *watches) follow(ctx context.Context, w *watch) {
 	for rest := time.Duration(0); pause(ctx, rest); {
 		ws.mu.Lock()
 		req, begun := w.request(), time.Now()
-		if req.Follow = true; w.live {
+		req.Follow = true
+		if w.live {
+			req.wasStale = w.last.isStale()
 			req.Index, req.Source, req.Wait = w.last.nextIndex, w.last.nextSource, followWait
 		}
 		err := ws.fetch(ctx, w, req)

@@ -8,6 +8,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/hearsay-gossip/hearsay/client/api"
 )
 
 // far is the next stage of watches: one value that blocking queries can follow.
@@ -78,6 +80,32 @@ func begin(t *testing.T, ws *watches, req Request) <-chan result {
 		out <- result{resp, err}
 	}()
 	return out
+}
+
+func TestAKeptResponseOfAStaleDatacenterGoesOnAging(t *testing.T) {
+	withWatches(t, func(t *testing.T, ws *watches, f *far) {
+		aged := func(millis string) Response {
+			resp := version("a", 100, "one")
+			resp.Header = http.Header{api.AgeHeader: {millis}, api.StaleHeader: {"minority"}}
+			return resp
+		}
+		f.set(aged("5000"), nil)
+		waiting := begin(t, ws, Request{Index: 100})
+		time.Sleep(10 * time.Second)
+		r := <-begin(t, ws, Request{Follow: true})
+		if r.Staleness != (Staleness{15 * time.Second, "minority"}) || r.Header.Get(api.AgeHeader) != "15000" {
+			t.Errorf("%+v", r.Response)
+		}
+		f.set(aged("6000"), nil)
+		if r := <-begin(t, ws, Request{Follow: true}); r.Age != 6*time.Second || len(waiting) > 0 {
+			t.Errorf("another age counts as a change, or is not taken: %+v", r.Response)
+		}
+		f.set(Response{}, errors.New("down"))
+		time.Sleep(time.Second)
+		if r := <-begin(t, ws, Request{Follow: true, Stale: true}); r.Staleness != (Staleness{7 * time.Second, api.StaleUnreachable}) {
+			t.Errorf("%+v", r.Response)
+		}
+	})
 }
 
 func TestEqualBlockingQueriesShareOneRequest(t *testing.T) {

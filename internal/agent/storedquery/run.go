@@ -45,6 +45,8 @@ type Outcome struct {
 	Sorted bool
 	// Remote is set if the instances are in another cluster.
 	Remote *federation.Listing
+	// Staleness says how old Remote is.
+	Staleness federation.Staleness
 }
 
 // Run executes a query. It fails if it finds nothing and a datacenter is unreachable.
@@ -61,7 +63,7 @@ func (s *Store) Run(ctx context.Context, q *api.ServiceQuery, call Call) (out Ou
 		}
 		return slices.DeleteFunc(Zones(s.cfg.Node), func(zone string) bool { return zone == in.first })
 	}
-	remote := make(map[string]*federation.Listing)
+	remote, staleness := make(map[string]*federation.Listing), make(map[string]federation.Staleness)
 	in.instances = func(name string) ([]services.Instance, error) {
 		if q.Service == "" { // a template has made it so
 			return nil, nil
@@ -71,11 +73,11 @@ func (s *Store) Run(ctx context.Context, q *api.ServiceQuery, call Call) (out Ou
 				return !everywhere && i.Node.Datacenter != name || !call.Sees(&i)
 			}), nil
 		}
-		l, _, err := fed.Service(ctx, federation.Lookup{Datacenter: name, Name: q.Service, Token: call.Token})
+		l, receipt, err := fed.Service(ctx, federation.Lookup{Datacenter: name, Name: q.Service, Token: call.Token})
 		if err != nil {
 			return nil, err
 		}
-		remote[name] = l
+		remote[name], staleness[name] = l, receipt.Staleness
 		return l.Instances, nil
 	}
 	if out.Result, err = search(q, in); err == nil && len(out.Instances) == 0 && fed != nil && hasFailover(q) {
@@ -84,7 +86,7 @@ func (s *Store) Run(ctx context.Context, q *api.ServiceQuery, call Call) (out Ou
 	if err != nil {
 		return out, err
 	}
-	out.Index, out.Remote = local.Index, remote[out.Datacenter]
+	out.Index, out.Remote, out.Staleness = local.Index, remote[out.Datacenter], staleness[out.Datacenter]
 	rand.Shuffle(len(out.Instances), func(i, j int) { out.Instances[i], out.Instances[j] = out.Instances[j], out.Instances[i] })
 	if from := s.nearest(cmp.Or(call.Near, q.Near), call.Client); !from.IsZero() && out.Remote == nil {
 		s.sortByDistance(from, out.Instances)
