@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"log/slog"
 	"net/netip"
-	"slices"
 	"sync"
 	"sync/atomic"
 	"syscall"
@@ -30,6 +29,7 @@ import (
 	"github.com/hearsay-gossip/hearsay/internal/agent/tokens"
 	"github.com/hearsay-gossip/hearsay/internal/datadir"
 	"github.com/hearsay-gossip/hearsay/internal/errno"
+	"github.com/hearsay-gossip/hearsay/internal/hang"
 	"github.com/hearsay-gossip/hearsay/member"
 	"github.com/hearsay-gossip/hearsay/rotation"
 	"github.com/hearsay-gossip/hearsay/seal"
@@ -61,6 +61,11 @@ type Agent struct {
 	begun    time.Time
 	rival    member.NodeID // the other member in the name conflict logged last; only for watchNode
 
+	problems *problems
+	watches  watches
+	reads    reads
+	output   hang.Log // of the log
+
 	federation *federation.Federation // nil without the setting datacenter
 	queries    *storedquery.Store
 
@@ -91,8 +96,9 @@ func Start(ctx context.Context, cfg Config) (*Agent, error) {
 		return nil, err
 	}
 	a := &Agent{cfg: cfg, disk: disk{dir: cfg.DataDir}, build: cfg.build(), begun: time.Now(), done: make(chan struct{})}
+	a.output = hang.NewLog(&a.watches.log, cfg.Logger.Handler())
 	var handler slog.Handler
-	handler, a.log = logtail.New(cfg.Logger.Handler())
+	handler, a.log = logtail.New(a.output)
 	a.cfg.Logger = slog.New(handler)
 	a.disk.log = a.cfg.Logger
 	a.ctx, a.cancel = context.WithCancel(context.Background())
@@ -123,10 +129,12 @@ func (a *Agent) start(ctx context.Context) error {
 	if a.certs, err = a.cfg.certificates(); err != nil {
 		return err
 	}
+	a.certs.watch(&a.watches.files)
 	nodeCfg, err := a.openState()
 	if err != nil {
 		return err
 	}
+	files.secretWatch, files.dataWatch = &a.watches.files, a.disk.watch()
 	at, err := a.cfg.listen(ctx, a.certs)
 	if err != nil {
 		return err
@@ -137,6 +145,7 @@ func (a *Agent) start(ctx context.Context) error {
 	}
 	a.warn(at)
 	a.running.Go(a.watchNode)
+	a.running.Go(a.watchProblems)
 	return nil
 }
 
@@ -173,6 +182,7 @@ func (a *Agent) open(ctx context.Context, cfg hearsay.Config, files *ringFiles, 
 	if err := a.serveNames(ctx); err != nil {
 		return err
 	}
+	a.startProblems()
 	a.startDoctor(&cfg)
 	return a.serve(at, token)
 }
@@ -217,17 +227,18 @@ func (a *Agent) openState() (hearsay.Config, error) {
 // serve starts the HTTP interface.
 func (a *Agent) serve(at listeners, token string) error {
 	source := telemetry.Source{
-		Stats: a.stats, Version: a.build.Version,
+		Stats: a.reads.stats, Problems: a.problems.metrics, Version: a.build.Version,
 		Cluster: a.ring.Cluster().String(), Insecure: a.cfg.Security == Insecure,
 	}
 	source.HTTP = func() ([6]uint64, int) {
 		c := a.http.Counts()
 		return c.Answers, c.Streams
 	}
+	source.DataAge = func() time.Duration { return a.node.Freshness().Age }
 	source.Replaced = func() int { return len(httpapi.Replaced(a.node.Members())) }
 	source.Refused = func() map[string]uint64 { return a.http.Refused() }
-	source.Certificates, source.AuditLost = a.certs.expiries, a.audit.Lost
-	source.HeldInstances, source.Checks = a.catalog.Held, a.catalog.Statuses
+	source.Certificates, source.AuditLost = a.reads.certificates, a.audit.Lost
+	source.HeldInstances, source.Checks = a.reads.held, a.reads.checks
 	source.Datacenters = a.linkMetrics
 	if a.dns != nil {
 		source.DNS = a.dns.Counts
@@ -236,7 +247,10 @@ func (a *Agent) serve(at listeners, token string) error {
 		source.Saves = a.disk.saves
 	}
 	if a.keys != nil {
-		source.Keys = a.keyAge
+		source.Keys = func() (int, time.Duration) {
+			k := a.reads.keys()
+			return k.accepted, k.age
+		}
 	}
 	metrics, err := telemetry.Handler(source)
 	if err != nil {
@@ -248,9 +262,10 @@ func (a *Agent) serve(at listeners, token string) error {
 		keys = a.keys
 	}
 	a.http = httpapi.New(httpapi.Config{
-		Node: federation.Quiet{Node: a.node}, Agent: surface{a}, Metrics: metrics, Recent: a.recent, Logger: a.cfg.Logger, Certified: a.certs.server.Covers,
+		Node: reporting{federation.Quiet{Node: a.node}, &a.reads}, Agent: surface{a}, Problems: a.listProblems,
+		Metrics: metrics, Recent: a.recent, Logger: a.cfg.Logger, Certified: a.certs.server.Covers,
 		MessageMax: a.cfg.MaxMessageSize, LastMetaOf: a.node.LastMetaOf,
-		Catalog: a.catalog, SaveServices: a.disk.saveServices, Reload: a.cfg.OnReload, Log: a.log, Keys: keys,
+		Catalog: a.catalog, SaveServices: a.disk.saveServices, Reload: a.onReload(), Log: a.log, Keys: keys,
 		ListLeft: a.cfg.ListLeft, Hosts: a.cfg.HTTPHosts, RequireToken: a.cfg.RequireToken, Pprof: a.cfg.Pprof, Demo: a.cfg.Demo,
 		Tokens: a.tokens, Audit: a.audit, ConnsPerClient: a.cfg.HTTPMaxConnsPerClient,
 		Federation: a.federation, Queries: a.queries, Diagnose: a.doctor.Diagnose,
@@ -319,20 +334,15 @@ func (a *Agent) onEvent(kind hearsay.EventKind) {
 func (a *Agent) warnOfRival() {
 	members := a.node.Members()
 	self := members[0]
-	holder, _ := a.node.Lookup(self.Name)
-	rival := slices.IndexFunc(members, func(m hearsay.Member) bool { return m.NameConflict && m.Live() && m.Name == self.Name })
-	if rival < 0 {
+	other, found := rivalOf(members)
+	if !found {
 		a.rival = member.NodeID{}
 		return
-	}
-	other := members[rival]
-	if other.Self {
-		other = holder
 	}
 	if a.rival != other.ID {
 		a.rival = other.ID
 		a.cfg.Logger.Warn("another node has the name of this one; rename one of them",
-			"name", self.Name, "other", other.ID, "addr", other.Addr, "holder", holder.Self)
+			"name", self.Name, "other", other.ID, "addr", other.Addr, "holder", !self.NameConflict)
 	}
 }
 
@@ -406,7 +416,9 @@ func (a *Agent) close() error {
 	a.closeCatalog()
 	errs = append(errs, a.disk.close(a.node))
 	a.running.Wait()
-	return errors.Join(append(errs, a.audit.Close())...)
+	errs = append(errs, a.audit.Close())
+	a.output.Flush()
+	return errors.Join(errs...)
 }
 
 // Run runs an agent until it is made to leave, or until its context ends: then it says goodbye,

@@ -1,12 +1,18 @@
 package agent
 
 import (
+	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"log/slog"
+	"sync"
+	"sync/atomic"
+	"time"
 
 	"github.com/hearsay-gossip/hearsay"
 	"github.com/hearsay-gossip/hearsay/internal/datadir"
+	"github.com/hearsay-gossip/hearsay/internal/hang"
 	"github.com/hearsay-gossip/hearsay/snapshot"
 )
 
@@ -24,6 +30,17 @@ type disk struct {
 	// What an earlier run has left.
 	known      []datadir.Peer // the members that it knew
 	registered [][]byte       // its services, until the catalog has them
+
+	probed  time.Time                   // when the last probe began; only for probeIfDue
+	probing atomic.Bool                 // a probe is under way
+	failed  atomic.Pointer[failedProbe] // nil if the last probe has succeeded
+	none    hang.Watch                  // of an agent without a directory
+}
+
+// failedProbe counts until a later probe or save succeeds.
+type failedProbe struct {
+	err   error
+	saves uint64 // that had succeeded before it
 }
 
 // open locks the directory, and fills in the node's configuration from the saved state.
@@ -70,5 +87,68 @@ func (d *disk) saveServices(ctx context.Context) error {
 	if d.services == nil {
 		return nil
 	}
-	return d.services.Flush(ctx)
+	return d.await(ctx, d.services.Flush)
+}
+
+// await calls a function that waits for a save, and ends the wait if the disk hangs.
+func (d *disk) await(ctx context.Context, flush func(context.Context) error) error {
+	err := d.watch().Await(ctx, flush)
+	if errors.Is(err, hang.ErrHung) {
+		return degraded(err)
+	}
+	return err
+}
+
+// degraded returns the error of a hang as that of a disk that fails, which clients know.
+func degraded(hung error) error { return fmt.Errorf("%w: %w", snapshot.ErrDegraded, hung) }
+
+// watch returns what is under way on the disk.
+func (d *disk) watch() *hang.Watch {
+	if d.opened == nil {
+		return &d.none
+	}
+	return d.opened.Watch
+}
+
+// probeEvery is how often the agent writes to its disk to see that it works. A hang is then listed
+// within 25 s. It is a little less than three looks at the problems, which are not exactly on time.
+const probeEvery = 14 * time.Second
+
+// probeIfDue begins to probe the disk, if it is time to, or if the last probe has failed.
+func (d *disk) probeIfDue(running *sync.WaitGroup) {
+	due := time.Since(d.probed) >= probeEvery || d.failed.Load() != nil
+	if d.opened == nil || !due || d.probing.Swap(true) {
+		return
+	}
+	d.probed = time.Now()
+	running.Go(func() {
+		defer d.probing.Store(false)
+		if err := d.opened.Probe(); err != nil {
+			saves, _ := d.saves()
+			d.failed.Store(&failedProbe{err, saves})
+		} else {
+			d.failed.Store(nil)
+		}
+	})
+}
+
+// failure returns why the last write to the disk has failed; empty if it has not.
+func (d *disk) failure() string {
+	if d.opened == nil {
+		return ""
+	}
+	probe := ""
+	saves, _ := d.saves()
+	if f := d.failed.Load(); f != nil && f.saves == saves {
+		probe = f.err.Error()
+	}
+	return cmp.Or(d.state.Problem(), d.facts.Problem(), d.services.Problem(), probe)
+}
+
+// unsaved returns why a change would not reach the disk now; empty if it would.
+func (d *disk) unsaved() string {
+	if err := d.watch().Err(); err != nil {
+		return degraded(err).Error()
+	}
+	return d.failure()
 }

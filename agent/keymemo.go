@@ -32,7 +32,11 @@ func (f *ringFiles) remember(text []byte) error {
 	if f.secret == "" {
 		return nil
 	}
-	err := replaceFile(cmp.Or(f.data, f.secret), memoFile, text)
+	dir, watch := f.data, f.dataWatch
+	if dir == "" {
+		dir, watch = f.secret, f.secretWatch
+	}
+	err := watch.Do("write "+filepath.Join(dir, memoFile), func() error { return replaceFile(dir, memoFile, text) })
 	if err == nil || f.data == "" && (errors.Is(err, fs.ErrPermission) || isReadOnly(err)) {
 		return nil
 	}

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/hearsay-gossip/hearsay"
+	"github.com/hearsay-gossip/hearsay/internal/hang"
 	"github.com/hearsay-gossip/hearsay/member"
 	"github.com/hearsay-gossip/hearsay/rotation"
 	"github.com/hearsay-gossip/hearsay/seal"
@@ -21,10 +22,12 @@ type ringFiles struct {
 	secret, data string     // the two directories; empty: there is none
 	from         string     // the directory whose ring the agent started with
 	read         *seal.Ring // what was in the operator's file when the agent last read or wrote it
+
+	secretWatch, dataWatch *hang.Watch // of the two directories
 }
 
 func (c Config) ringFiles() *ringFiles {
-	f := &ringFiles{secret: c.SecretDir, data: c.DataDir}
+	f := &ringFiles{secret: c.SecretDir, data: c.DataDir, secretWatch: new(hang.Watch), dataWatch: new(hang.Watch)}
 	if f.secret == "" {
 		return &ringFiles{} // the key of --dev is derived
 	}
@@ -63,15 +66,15 @@ func (f *ringFiles) save(ring *seal.Ring) error {
 	if f.secret == "" {
 		return errNoKeyFile
 	}
-	err := seal.ReplaceRing(f.secret, ring)
+	err := replaceRing(f.secretWatch, f.secret, ring)
 	if err == nil {
 		f.read = ring // so that changed does not report this write as an edit by the operator
 	}
 	if f.data != "" {
-		return seal.ReplaceRing(f.data, ring)
+		return replaceRing(f.dataWatch, f.data, ring)
 	}
 	if errors.Is(err, fs.ErrPermission) || isReadOnly(err) {
-		if there, unread := seal.LoadRing(f.secret); unread == nil && there.Equal(ring) {
+		if there, unread := f.loadSecret(); unread == nil && there.Equal(ring) {
 			return nil
 		}
 		return fmt.Errorf("cannot write %s, and there is no data directory: set --data, or replace the file yourself, which the agent will notice: %w",
@@ -80,13 +83,24 @@ func (f *ringFiles) save(ring *seal.Ring) error {
 	return err
 }
 
+// replaceRing writes a ring, and gives up if that hangs: the keyring waits with its lock held. A write
+// that ends later leaves what a crash just after it would have left.
+func replaceRing(w *hang.Watch, dir string, ring *seal.Ring) error {
+	return w.Do("write "+filepath.Join(dir, seal.RingFile), func() error { return seal.ReplaceRing(dir, ring) })
+}
+
+func (f *ringFiles) loadSecret() (*seal.Ring, error) {
+	return hang.Call(f.secretWatch, "read "+filepath.Join(f.secret, seal.RingFile), func() (*seal.Ring, error) { return seal.LoadRing(f.secret) })
+}
+
 // changed returns the ring of the operator's file if that has changed, and else nil.
 func (f *ringFiles) changed() (*seal.Ring, error) {
 	if f.secret == "" {
 		return nil, nil //nolint:nilnil // there is nothing to follow
 	}
-	ring, err := seal.LoadRing(f.secret)
-	if errors.Is(err, fs.ErrNotExist) || err == nil && f.read != nil && ring.Equal(f.read) {
+	ring, err := f.loadSecret()
+	unchanged := err == nil && f.read != nil && ring.Equal(f.read)
+	if unchanged || errors.Is(err, fs.ErrNotExist) || errors.Is(err, hang.ErrHung) { // the list of problems has a hang
 		return nil, nil //nolint:nilnil // nothing new
 	}
 	if err != nil {

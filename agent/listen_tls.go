@@ -7,6 +7,7 @@ import (
 
 	"github.com/hearsay-gossip/hearsay/agent/telemetry"
 	"github.com/hearsay-gossip/hearsay/internal/agent/tlsfiles"
+	"github.com/hearsay-gossip/hearsay/internal/hang"
 )
 
 // certificates are the files that an agent uses for TLS.
@@ -53,6 +54,13 @@ func (c *Config) certificates() (out certificates, err error) {
 		out.gateway, err = c.gatewayFiles()
 	}
 	return out, err
+}
+
+// watch makes later reads of the files operations of a watch.
+func (c certificates) watch(w *hang.Watch) {
+	for _, store := range []*tlsfiles.Store{c.server, c.checks, c.gateway} {
+		store.Watch(w)
+	}
 }
 
 // reload reads the files now.

@@ -26,6 +26,7 @@ const reloadJoin = 10 * time.Second
 // Reload applies new settings, and reads the definitions of services, the files for TLS and the file
 // of the ring again. If one of these fails, it stays as it was.
 func (a *Agent) Reload(r Reload) error {
+	defer a.watches.files.Begin("a reload of the settings")()
 	var errs []error
 	if err := a.reloadToken(r.TokenFile); err != nil {
 		errs = append(errs, err)
@@ -47,6 +48,14 @@ func (a *Agent) Reload(r Reload) error {
 		a.running.Go(func() { a.joinFresh(fresh) })
 	}
 	return errors.Join(errs...)
+}
+
+// onReload returns [Config.OnReload] for requests, which must get an answer also if a file hangs.
+func (a *Agent) onReload() func() error {
+	if a.cfg.OnReload == nil {
+		return nil
+	}
+	return func() error { return a.watches.files.Do("a reload of the settings", a.cfg.OnReload) }
 }
 
 func (a *Agent) reloadToken(file string) error {

@@ -2,6 +2,7 @@ package agent
 
 import (
 	"github.com/hearsay-gossip/hearsay/agent/catalog"
+	"github.com/hearsay-gossip/hearsay/internal/agent/problem"
 	"github.com/hearsay-gossip/hearsay/internal/datadir"
 	"github.com/hearsay-gossip/hearsay/internal/loading"
 )
@@ -26,5 +27,7 @@ func (a *Agent) published(kept datadir.State) map[string][]byte {
 }
 
 // keepsMeta reports whether a key of the node's metadata is saved. Those of the catalog are saved as
-// services, and the mark of loading is true only of this run.
-func keepsMeta(key string) bool { return !catalog.OwnsKey(key) && key != loading.Key }
+// services, and the mark of loading and the problems are true only of this run.
+func keepsMeta(key string) bool {
+	return !catalog.OwnsKey(key) && key != loading.Key && key != problem.Key
+}

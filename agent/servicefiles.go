@@ -14,6 +14,7 @@ import (
 
 	"github.com/hearsay-gossip/hearsay/agent/catalog"
 	"github.com/hearsay-gossip/hearsay/agent/definition"
+	"github.com/hearsay-gossip/hearsay/internal/hang"
 )
 
 // filesEvery is how often the agent checks whether the files of services have changed.
@@ -213,7 +214,7 @@ func (f *serviceFiles) offerChecks(set *definition.Set, present, unfit map[strin
 
 // follow loads the files again when they have changed. It first waits until they stay the same
 // for a while, so that it does not read a file that is being written.
-func (f *serviceFiles) follow(ctx context.Context) {
+func (f *serviceFiles) follow(ctx context.Context, watch *hang.Watch) {
 	ticker := time.NewTicker(filesEvery)
 	defer ticker.Stop()
 	before := ""
@@ -223,6 +224,7 @@ func (f *serviceFiles) follow(ctx context.Context) {
 		case <-ctx.Done():
 			return
 		}
+		end := watch.Begin("read " + f.dir)
 		_, stamp, err := f.list()
 		f.mu.Lock()
 		changed := err == nil && stamp != f.stamp
@@ -234,6 +236,7 @@ func (f *serviceFiles) follow(ctx context.Context) {
 				f.log.Info("definitions of services reloaded", "dir", f.dir)
 			}
 		}
+		end()
 		before = stamp
 	}
 }

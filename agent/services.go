@@ -35,7 +35,7 @@ func (a *Agent) startCatalog() (err error) {
 	// The indexes of this run are reserved before any is served. The keeper logs a failure, and retries.
 	_ = a.disk.saveServices(a.ctx)
 	if a.cfg.ServiceDir != "" {
-		a.running.Go(func() { a.files.follow(a.ctx) })
+		a.running.Go(func() { a.files.follow(a.ctx, &a.watches.files) })
 	}
 	return nil
 }

@@ -22,10 +22,9 @@ func (s surface) Describe() api.Info {
 		Durable: s.disk.state != nil, Build: s.build, Demo: s.cfg.Demo != nil,
 		Datacenter: s.cfg.Datacenter, Links: s.links(),
 	}
-	if s.disk.state != nil {
-		info.Problem = cmp.Or(s.disk.state.Problem(), s.disk.facts.Problem(), s.disk.services.Problem())
-	}
-	info.Problem = cmp.Or(info.Problem, s.audit.Problem())
+	fresh := s.node.Freshness()
+	info.DataAgeSeconds, info.StaleCause = fresh.Age.Seconds(), string(fresh.Cause)
+	info.Problem = cmp.Or(s.disk.unsaved(), s.audit.Problem())
 	return info
 }
 
@@ -43,12 +42,23 @@ func (s surface) Ready() error {
 		return nil
 	}
 	if err := s.node.Ready(); err != nil {
-		return err
+		return s.withJoinProblem(err)
 	}
 	ctx, cancel := context.WithTimeout(s.ctx, readyWait)
 	defer cancel()
 	s.catalog.WaitSynced(ctx)
-	return s.catalog.Loading()
+	return s.withJoinProblem(s.catalog.Loading())
+}
+
+// withJoinProblem adds why the joins fail to an error that says that no seed has answered.
+func (s surface) withJoinProblem(err error) error {
+	if !errors.Is(err, hearsay.ErrAlone) {
+		return err
+	}
+	if problem := s.reads.stats().JoinProblem; problem != "" {
+		return fmt.Errorf("%w: %s", err, problem)
+	}
+	return err
 }
 
 // readyWait is how long Ready waits for an agent that has found its cluster and is loading. That is
@@ -112,7 +122,7 @@ func (s surface) SaveFacts(ctx context.Context) error {
 	if s.disk.facts == nil {
 		return nil
 	}
-	return s.disk.facts.Flush(ctx)
+	return s.disk.await(ctx, s.disk.facts.Flush)
 }
 
 // saved waits until what was written is on disk.
@@ -120,7 +130,7 @@ func (s surface) saved(ctx context.Context) api.WriteReport {
 	if s.disk.state == nil {
 		return api.WriteReport{}
 	}
-	if err := s.disk.state.Flush(ctx); err != nil {
+	if err := s.disk.await(ctx, s.disk.state.Flush); err != nil {
 		return api.WriteReport{Problem: err.Error()}
 	}
 	return api.WriteReport{Durable: true}

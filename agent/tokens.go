@@ -48,7 +48,7 @@ func (a *Agent) openAudit(to slog.Handler) (err error) {
 	case where == AuditToLog, where == "":
 		a.audit = audit.To(to)
 	default:
-		a.audit, err = audit.Open(where, a.cfg.Logger)
+		a.audit, err = audit.Open(where)
 	}
 	return err
 }

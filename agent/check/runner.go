@@ -173,7 +173,7 @@ func (r *Runner) begin(now time.Time) (wait time.Duration, any bool) {
 
 // once runs a check, and schedules its next run.
 func (r *Runner) once(j *job) {
-	status, output := j.verdict.take(r.ask(j.ctx, &j.definition))
+	status, output := j.verdict.take(r.askInTime(j))
 	if j.ctx.Err() == nil {
 		j.observe(status, output)
 	}

@@ -162,3 +162,28 @@ func TestChecksInDoubtRunSoonAndThenApart(t *testing.T) {
 		}
 	})
 }
+
+func TestACheckThatCannotBeStoppedIsCritical(t *testing.T) {
+	const timeout = 3 * time.Second
+	runs := 0
+	ask := func(context.Context, *catalog.Definition) result {
+		if runs++; runs == 2 {
+			time.Sleep(time.Hour)
+		}
+		return passing("fine")
+	}
+	inTime(t, 0, ask, func(r *Runner, l *ledger) {
+		r.Start(catalog.Definition{ID: "c", HTTP: "x", Interval: time.Second, Timeout: timeout})
+		for _, step := range []struct {
+			after time.Duration
+			want  catalog.Status
+		}{{timeout, catalog.Passing}, {10 * time.Second, catalog.Critical}, {time.Hour, catalog.Passing}} {
+			time.Sleep(step.after)
+			l.Lock()
+			if l.last["c"] != step.want {
+				t.Errorf("%v later: %v, %q", step.after, l.last["c"], l.outputs["c"])
+			}
+			l.Unlock()
+		}
+	})
+}

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/hearsay-gossip/hearsay/agent/catalog"
+	"github.com/hearsay-gossip/hearsay/internal/hang"
 )
 
 // result is what one run has found.
@@ -59,12 +60,7 @@ const (
 
 // askKind runs a check once, by the method for its kind.
 func (r *Runner) askKind(ctx context.Context, d *catalog.Definition) result {
-	timeout := d.Timeout
-	if timeout == 0 {
-		if timeout = askTimeout; d.Kind() == catalog.KindCommand {
-			timeout = commandTimeout
-		}
-	}
+	timeout := timeoutOf(d)
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	switch d.Kind() {
@@ -80,4 +76,33 @@ func (r *Runner) askKind(ctx context.Context, d *catalog.Definition) result {
 		return r.runCommand(ctx, d, timeout)
 	}
 	return critical("Checks of kind %q cannot be run", d.Kind())
+}
+
+func timeoutOf(d *catalog.Definition) time.Duration {
+	switch {
+	case d.Timeout != 0:
+		return d.Timeout
+	case d.Kind() == catalog.KindCommand:
+		return commandTimeout
+	}
+	return askTimeout
+}
+
+// askInTime runs a check. A run can outlast its timeout: a command that waits for a lost volume cannot
+// be killed. The check is then critical at once, since no further run begins before this one ends.
+func (r *Runner) askInTime(j *job) result {
+	timeout := timeoutOf(&j.definition)
+	reported := make(chan struct{})
+	overdue := time.AfterFunc(timeout+hang.Limit, func() {
+		defer close(reported)
+		if j.ctx.Err() == nil {
+			j.verdict.status, j.verdict.successes, j.verdict.failures = catalog.Critical, 0, j.definition.FailuresBeforeCritical
+			j.observe(catalog.Critical, fmt.Sprintf("The check hangs: it could not be stopped after its timeout of %v", timeout))
+		}
+	})
+	found := r.ask(j.ctx, &j.definition)
+	if !overdue.Stop() {
+		<-reported
+	}
+	return found
 }

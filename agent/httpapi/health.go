@@ -1,7 +1,6 @@
 package httpapi
 
 import (
-	"fmt"
 	"net/http"
 	"slices"
 	"strings"
@@ -12,7 +11,6 @@ import (
 
 // ownHealth reports the health of this agent to supervisors and load balancers.
 type ownHealth struct {
-	node     Node
 	agent    Agent
 	problems func(all bool) []api.AgentProblem // see [Config]
 }
@@ -30,32 +28,34 @@ func (h *ownHealth) list(w http.ResponseWriter, r *http.Request) error {
 	return ok(w, append([]api.AgentProblem{}, h.problems(all)...))
 }
 
+// healthy fails only for what a restart would mend. Other problems are in the body.
 func (h *ownHealth) healthy(w http.ResponseWriter, _ *http.Request) error {
 	if err := h.agent.Healthy(); err != nil {
 		return refuse(http.StatusServiceUnavailable, api.ReasonClosed, err.Error())
 	}
-	return ok(w, status{"ok", h.problem()})
+	return answerHealth(w, "ok", h.problems(false))
 }
 
 func (h *ownHealth) ready(w http.ResponseWriter, _ *http.Request) error {
 	if err := h.agent.Ready(); err != nil {
 		return refuse(http.StatusServiceUnavailable, api.ReasonNotReady, err.Error())
 	}
-	return ok(w, status{"ready", h.problem()})
+	return answerHealth(w, "ready", h.problems(false))
 }
 
-// problem returns faults that do not make the agent unhealthy, since a restart would not mend them.
-func (h *ownHealth) problem() string {
-	lag := h.node.Lag()
-	problems := []string{h.agent.Describe().Problem, lag.Problem()}
-	if twin := h.node.Stats().Twin; twin.IsValid() {
-		problems = append(problems, fmt.Sprintf(
-			"another process, at %v, runs with the key of this node: remove node.key from the data directory of the copy", twin))
+func answerHealth(w http.ResponseWriter, word string, problems []api.AgentProblem) error {
+	if i := slices.IndexFunc(problems, func(p api.AgentProblem) bool { return p.Code == api.ProblemAgentHung }); i >= 0 {
+		return refuse(http.StatusServiceUnavailable, api.ReasonClosed, string(problems[i].Code)+": "+problems[i].Cause)
 	}
-	return strings.Join(slices.DeleteFunc(problems, func(p string) bool { return p == "" }), "; ")
+	causes := make([]string, len(problems))
+	for i, p := range problems {
+		causes[i] = p.Cause
+	}
+	return ok(w, status{word, strings.Join(causes, "; "), problems})
 }
 
 type status struct {
-	Status  string `json:"status"`
-	Problem string `json:"problem,omitempty"`
+	Status   string             `json:"status"`
+	Problem  string             `json:"problem,omitempty"` // the causes of all problems
+	Problems []api.AgentProblem `json:"problems,omitempty"`
 }

@@ -10,8 +10,8 @@ func (s *Server) endpoints() []endpoint {
 	const v1 = api.Prefix
 	node, agent := s.cfg.Node, s.cfg.Agent
 	members := &hearsayMembers{node: node, agent: agent, catalog: s.cfg.Catalog, listLeft: s.cfg.ListLeft}
-	self := &hearsaySelf{node: node, agent: agent, listLeft: s.cfg.ListLeft, waiters: s.waiters}
-	health := &ownHealth{node: node, agent: agent, problems: s.cfg.Problems}
+	self := &hearsaySelf{node: node, agent: agent, problems: s.cfg.Problems, listLeft: s.cfg.ListLeft, waiters: s.waiters}
+	health := &ownHealth{agent: agent, problems: s.cfg.Problems}
 	doctor := &hearsayDoctor{diagnose: s.cfg.Diagnose, tail: s.cfg.Log}
 	events := &hearsayEvents{node: node, recent: s.cfg.Recent, messageMax: s.cfg.MessageMax, waiters: s.waiters}
 	messages := &hearsayMessages{node: node}

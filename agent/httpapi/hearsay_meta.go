@@ -8,6 +8,7 @@ import (
 	"github.com/hearsay-gossip/hearsay"
 	"github.com/hearsay-gossip/hearsay/agent/catalog"
 	"github.com/hearsay-gossip/hearsay/client/api"
+	"github.com/hearsay-gossip/hearsay/internal/agent/problem"
 	"github.com/hearsay-gossip/hearsay/internal/loading"
 	"github.com/hearsay-gossip/hearsay/member"
 	"github.com/hearsay-gossip/hearsay/rotation"
@@ -53,7 +54,7 @@ func metaEntries(all map[string][]byte) []api.MetaEntry {
 
 // isOurs reports whether a key of metadata belongs to the agent.
 func isOurs(key string) bool {
-	return catalog.OwnsKey(key) || key == rotation.MetaKey || key == loading.Key
+	return catalog.OwnsKey(key) || key == rotation.MetaKey || key == loading.Key || key == problem.Key
 }
 
 func refuseOurs() error {

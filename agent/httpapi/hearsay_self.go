@@ -17,6 +17,7 @@ type hearsaySelf struct {
 	agent    Agent
 	listLeft time.Duration // see [Config]
 	waiters  *waiters
+	problems func(all bool) []api.AgentProblem
 }
 
 func (h *hearsaySelf) show(w http.ResponseWriter, _ *http.Request) error { return ok(w, h.info()) }
@@ -25,7 +26,7 @@ func (h *hearsaySelf) info() api.Info {
 	info := h.agent.Describe()
 	self, stats := h.node.Self(), h.node.Stats()
 	_, hidden := listedMembers(h.node, h.listLeft)
-	info.Self = memberOf(&self)
+	info.Self, info.Problems = memberOf(&self), append([]api.AgentProblem{}, h.problems(false)...)
 	info.Root, info.Health, info.Counts = rootOf(&stats), stats.Health, countsOf(&stats)
 	info.Counts.Dead -= hidden[member.Dead]
 	info.Counts.Left -= hidden[member.Left]

@@ -23,6 +23,10 @@ import (
 // same time.
 type Source struct {
 	Stats func() hearsay.Stats
+	// Problems returns each kind of problem, and whether the agent has it. It may be nil.
+	Problems func() []Problem
+	// DataAge returns the Age of [hearsay.Node.Freshness]. It may be nil.
+	DataAge func() time.Duration
 	// Saves returns how often state was saved, and how often that failed; nil
 	// without a data directory.
 	Saves func() (done, failed uint64)
@@ -57,6 +61,12 @@ type Source struct {
 	// Cluster is the cluster's ID. Insecure is set where traffic is plaintext.
 	Cluster  string
 	Insecure bool
+}
+
+// Problem is a kind of problem that an agent can have.
+type Problem struct {
+	Code, Severity string
+	Present        bool
 }
 
 // Certificate is a certificate that the agent uses or trusts.
@@ -102,6 +112,8 @@ func desc(name, help string, labels ...string) *prometheus.Desc {
 var (
 	buildInfo   = desc("build_info", "Always 1; the labels say which program runs.", "version", "go")
 	clusterInfo = desc("cluster_info", "Always 1; the labels say which cluster, and whether its traffic is encrypted.", "cluster", "sealed")
+	problem     = desc("problem", "1 while the agent has the problem with this code; hearsay info shows its cause and its remedy.", "code", "severity")
+	dataAge     = desc("data_age_seconds", "Time since this node last had evidence that it lacked nothing that its peers had; 0 while it is current.")
 	members     = desc("members", "Members that this node knows, including itself.", "state")
 	replaced    = desc("members_replaced", "Dead members whose name a live member has.")
 	twin        = desc("twin", "1 while another process runs with the key of this node.")
@@ -304,7 +316,25 @@ func (c collector) Collect(metrics chan<- prometheus.Metric) {
 	metrics <- prometheus.MustNewConstHistogram(probeRTT, s.ProbeRTT.Count, s.ProbeRTT.Sum.Seconds(), cumulative(&s.ProbeRTT))
 	metrics <- doubling(messageLatency, s.Messages.Latency.Counts[:], s.Messages.Latency.Sum, s.Messages.Latency.Bound)
 	metrics <- doubling(sharedSpread, s.Shared.Spread.Counts[:], s.Shared.Spread.Sum, s.Shared.Spread.Bound)
+	c.collectProblems(send)
 	c.collectAgent(send)
+}
+
+// collectProblems sends what is wrong with the agent.
+func (c collector) collectProblems(send func(*prometheus.Desc, prometheus.ValueType, float64, ...string)) {
+	if c.DataAge != nil {
+		send(dataAge, gauge, c.DataAge().Seconds())
+	}
+	if c.Problems == nil {
+		return
+	}
+	for _, p := range c.Problems() {
+		present := 0.0
+		if p.Present {
+			present = 1
+		}
+		send(problem, gauge, present, p.Code, p.Severity)
+	}
 }
 
 // collectAgent sends the metrics of what the agent has besides its node.

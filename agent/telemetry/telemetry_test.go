@@ -68,6 +68,8 @@ func source() Source {
 		DNS: func() (queries, answers map[string]uint64, truncated, refusedConns uint64) {
 			return map[string]uint64{"SRV": 601}, map[string]uint64{"nxdomain": 602}, 603, 604
 		},
+		Problems:     func() []Problem { return []Problem{{"disk-hung", "critical", true}, {"slow", "warning", false}} },
+		DataAge:      func() time.Duration { return 901 * time.Second },
 		AuditLost:    func() uint64 { return 703 },
 		Certificates: func() []Certificate { return []Certificate{{"tls-cert", 701 * time.Second, 702 * time.Second}} },
 		Datacenters: func() Datacenters {

@@ -21,16 +21,54 @@ type AgentProblem struct {
 // docs/troubleshooting.md explains each.
 type ProblemCode string
 
-// The codes.
+// The codes for the network and the data that it carries.
 const (
-	ProblemUDPBlocked       ProblemCode = "udp-blocked"
-	ProblemTCPBlocked       ProblemCode = "tcp-blocked"
-	ProblemLargePacketsLost ProblemCode = "large-packets-lost"
-	ProblemJoinFailing      ProblemCode = "join-failing"
-	ProblemDataStale        ProblemCode = "data-stale"
-	ProblemPartition        ProblemCode = "partition"
-	ProblemClockWrong       ProblemCode = "clock-wrong"
-	ProblemDiskFailing      ProblemCode = "disk-failing"
+	ProblemJoinFailing           ProblemCode = "join-failing"
+	ProblemSyncStalled           ProblemCode = "initial-sync-stalled"
+	ProblemCutOff                ProblemCode = "cut-off"
+	ProblemDataStale             ProblemCode = "data-stale"
+	ProblemPartition             ProblemCode = "partition"
+	ProblemMembersMissing        ProblemCode = "members-missing"
+	ProblemMembersDead           ProblemCode = "members-dead"
+	ProblemUDPBlocked            ProblemCode = "udp-blocked"
+	ProblemTCPBlocked            ProblemCode = "tcp-blocked"
+	ProblemLargePacketsLost      ProblemCode = "large-packets-lost"
+	ProblemAddressUnreachable    ProblemCode = "address-unreachable"
+	ProblemDatacenterUnreachable ProblemCode = "datacenter-unreachable"
+	ProblemFactsDiffer           ProblemCode = "facts-differ"
+	ProblemStoreNearlyFull       ProblemCode = "store-nearly-full"
+	ProblemLastResort            ProblemCode = "last-resort"
+)
+
+// The codes for the host and the process.
+const (
+	ProblemAgentHung        ProblemCode = "agent-hung"
 	ProblemDiskHung         ProblemCode = "disk-hung"
-	ProblemStoreNearlyFull  ProblemCode = "store-nearly-full"
+	ProblemDiskFailing      ProblemCode = "disk-failing"
+	ProblemAuditLogHung     ProblemCode = "audit-log-hung"
+	ProblemAuditLogFailing  ProblemCode = "audit-log-failing"
+	ProblemLogHung          ProblemCode = "log-hung"
+	ProblemFilesHung        ProblemCode = "files-hung"
+	ProblemClockWrong       ProblemCode = "clock-wrong"
+	ProblemMemberClockWrong ProblemCode = "member-clock-wrong"
+	ProblemSlow             ProblemCode = "slow"
+	ProblemDegraded         ProblemCode = "degraded"
+)
+
+// The codes for identities, keys and certificates.
+const (
+	ProblemTwin                ProblemCode = "twin"
+	ProblemNameConflict        ProblemCode = "name-conflict"
+	ProblemKeyMissing          ProblemCode = "key-missing"
+	ProblemKeyOld              ProblemCode = "key-old"
+	ProblemRotationUnfinished  ProblemCode = "rotation-unfinished"
+	ProblemForeignTraffic      ProblemCode = "foreign-traffic"
+	ProblemCertificateExpiring ProblemCode = "certificate-expiring"
+	ProblemCertificateExpired  ProblemCode = "certificate-expired"
+)
+
+// The values of [AgentProblem.Severity].
+const (
+	SeverityCritical = "critical"
+	SeverityWarning  = "warning"
 )

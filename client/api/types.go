@@ -69,6 +69,13 @@ type Info struct {
 	Problem           string       `json:"problem,omitempty"`   // why the state or the audit log was last not saved
 	Twin              string       `json:"twin,omitempty"`      // address of another process that runs with the key of this node
 	Build             Build        `json:"build"`
+	// Problems is all that is wrong with the agent. Agents of older releases leave it nil.
+	Problems []AgentProblem `json:"problems"`
+	// DataAgeSeconds is the time since the agent last had evidence that it lacked nothing that its
+	// peers had; 0 while it is current. StaleCause says why it is not: never-synced, no-contact,
+	// minority or behind.
+	DataAgeSeconds float64 `json:"data_age_seconds"`
+	StaleCause     string  `json:"stale_cause,omitempty"`
 	// Datacenter is empty unless the agent has that setting. Links are those of all gateways of its cluster.
 	Datacenter string `json:"datacenter,omitempty"`
 	Links      []Link `json:"links,omitempty"`

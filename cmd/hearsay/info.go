@@ -4,9 +4,11 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"slices"
 	"strconv"
 	"time"
 
+	"github.com/hearsay-gossip/hearsay"
 	"github.com/hearsay-gossip/hearsay/client"
 	"github.com/hearsay-gossip/hearsay/client/api"
 )
@@ -36,42 +38,58 @@ func (c *infoCmd) Run(t *terminal) error {
 		{"id", info.Self.ID},
 		{"address", info.Self.Address},
 		{"zone", cmp.Or(info.Self.Zone, "-")},
-		{"state", info.Self.State + trouble(&info)},
+		{"state", info.Self.State},
 		{"epoch", strconv.FormatUint(info.Self.Epoch, 10)},
 		{"incarnation", strconv.FormatUint(info.Self.Incarnation, 10)},
 		{"cluster", info.Cluster},
 		{"security", info.Security},
 		{"state hash", info.Root},
-		{"health", health(info.Health)},
+		{"health", health(&info)},
 		{"members", fmt.Sprintf("%d alive, %d suspect, %d dead, %d left", n.Alive, n.Suspect, n.Dead, n.Left)},
-		{"network", network(&info)},
-		{"clock", clock(&info)},
 		{"metadata", strconv.Itoa(info.Facts) + " keys of all members"},
 		{"shared facts", strconv.Itoa(info.SharedFacts) + " keys"},
 		{"gossip queue", strconv.Itoa(info.HotRumors)},
 		{"ready", ready(&info)},
+		{"age of data", dataAge(&info)},
 		{"data", data(&info)},
 		{"version", info.Build.Version + " (" + info.Build.Go + ")"},
 	}
-	return table(t.stdout, append(rows, datacenterRows(&info)...))
+	return table(t.stdout, slices.Concat(rows, datacenterRows(&info), problemRows(info.Problems)))
 }
 
-// network says whether the network seems to be partitioned.
-func network(info *api.Info) string {
+// problemRows returns two rows for each problem: what it is, and what to do.
+func problemRows(problems []api.AgentProblem) (rows [][]string) {
+	for _, p := range problems {
+		what := fmt.Sprintf("%s (%s, since %s): %s", p.Code, p.Severity, p.Since.Format(time.RFC3339), p.Cause)
+		rows = append(rows, []string{"problem", what}, []string{"  remedy", p.Remedy})
+	}
+	return rows
+}
+
+// olderAgent stands for what an agent without a list of problems does not tell.
+const olderAgent = "unknown: the agent has an older release; see --json"
+
+func health(info *api.Info) string {
 	switch {
-	case info.DeafSeconds > 0:
-		return fmt.Sprintf("silent: this agent has not heard from any other member for %.0f s", info.DeafSeconds)
-	case info.Missing > 0:
-		together := ""
-		if info.Missing > 1 {
-			together = " together"
-		}
-		return fmt.Sprintf("partition suspected: %s went missing%s; discovery keeps %d that are dead", counted(info.Missing, "member"), together, info.Held)
+	case info.Problems == nil:
+		return olderAgent
+	case len(info.Problems) == 0:
+		return "ok"
 	}
-	if !info.Ready && info.Counts.Alive <= 1 {
-		return "unknown"
+	return counted(len(info.Problems), "problem") + ", see below"
+}
+
+// dataAge says how old the data of the agent may be.
+func dataAge(info *api.Info) string {
+	switch {
+	case info.Problems == nil:
+		return olderAgent
+	case info.DataAgeSeconds == 0:
+		return "current"
+	case info.StaleCause == string(hearsay.StaleNeverSynced):
+		return "unknown (" + info.StaleCause + ")"
 	}
-	return "no partition suspected"
+	return fmt.Sprintf("%.0f s (%s)", info.DataAgeSeconds, info.StaleCause)
 }
 
 // ready says whether the agent has found its cluster, and if not, why.
@@ -81,51 +99,6 @@ func ready(info *api.Info) string {
 		text += ": " + info.NotReady
 	}
 	return text
-}
-
-// clock says which clocks are wrong.
-func clock(info *api.Info) string {
-	text := "in sync"
-	if info.ClockAheadSeconds != 0 {
-		text = "wrong, " + off(info.ClockAheadSeconds) + ": shared facts use the clocks of the other members"
-	}
-	for _, c := range info.WrongClocks {
-		if c.ID != info.Self.ID {
-			text += "; that of " + c.Name + " is " + off(c.AheadSeconds)
-		}
-	}
-	return text
-}
-
-// off says how far a clock is ahead.
-func off(ahead float64) string {
-	d := time.Duration(ahead * float64(time.Second)).Round(100 * time.Millisecond)
-	if d < 0 {
-		return (-d).String() + " behind"
-	}
-	return d.String() + " ahead"
-}
-
-// trouble says what is wrong with this node in the view of others.
-func trouble(info *api.Info) string {
-	self, text := &info.Self, ""
-	if info.Twin != "" {
-		text += ", another process at " + info.Twin + " runs with its key"
-	}
-	if self.Conflict {
-		text += ", another member has its name"
-	}
-	if self.Degraded != "" {
-		text += ", degraded: many members fail to reach it"
-	}
-	return text
-}
-
-func health(score int) string {
-	if score == 0 {
-		return "0 (healthy)"
-	}
-	return strconv.Itoa(score) + " (slow; timeouts are longer)"
 }
 
 func data(info *api.Info) string {

@@ -78,7 +78,16 @@ func TestOneWriteIsNoPlural(t *testing.T) {
 	if got := counted(1, "shared fact") + ", " + counted(0, "shared fact"); got != "1 shared fact, 0 shared facts" {
 		t.Error(got)
 	}
-	if got := network(&api.Info{Missing: 1, Held: 1}); !strings.Contains(got, " 1 member went missing;") {
+	if got := health(&api.Info{Problems: make([]api.AgentProblem, 1)}); got != "1 problem, see below" {
+		t.Error(got)
+	}
+}
+
+func TestInfoDoesNotTakeAnOlderAgentForHealthy(t *testing.T) {
+	if got := health(&api.Info{}) + dataAge(&api.Info{}); got != olderAgent+olderAgent {
+		t.Error(got)
+	}
+	if got := dataAge(&api.Info{Problems: []api.AgentProblem{}, DataAgeSeconds: 41.6, StaleCause: "minority"}); got != "42 s (minority)" {
 		t.Error(got)
 	}
 }

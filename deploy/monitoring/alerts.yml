@@ -3,6 +3,20 @@
 groups:
   - name: hearsay
     rules:
+      # Each problem that hearsay info can show has an alert. This one is for those without their own below, and has
+      # the severity of the problem. The others use metrics that older releases have, too.
+      - alert: HearsayProblem
+        expr: >-
+          hearsay_problem{code!~"cut-off|data-stale|partition|members-dead|datacenter-unreachable|last-resort|disk-failing|audit-log-failing|clock-wrong|member-clock-wrong|twin|key-old|rotation-unfinished|foreign-traffic|certificate-expir(ing|ed)"} > 0
+        for: 1m
+        annotations:
+          summary: "{{ $labels.instance }} has the problem {{ $labels.code }}: hearsay info there shows the cause and the remedy"
+      - alert: HearsayDataStale
+        expr: hearsay_data_age_seconds > 10
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "the data of {{ $labels.instance }} may be {{ $value | humanizeDuration }} old"
       - alert: HearsayAgentCutOff
         expr: hearsay_deaf_seconds > 0
         for: 1m
@@ -22,7 +36,7 @@ groups:
         annotations:
           summary: "many members went missing together: the network may be partitioned"
       - alert: HearsayDiskFailing
-        expr: increase(hearsay_state_save_failures_total[5m]) > 0 or increase(hearsay_audit_lines_lost_total[5m]) > 0
+        expr: increase(hearsay_state_save_failures_total[5m]) > 0 or increase(hearsay_audit_lines_lost_total[5m]) > 0 or max without (code, severity) (hearsay_problem{code=~"disk-failing|audit-log-failing"}) > 0
         for: 2m
         labels: {severity: critical}
         annotations:

@@ -271,7 +271,7 @@ func quiet(t *testing.T, agents ...*agent) (s scrape) {
 		s = scrapeAll(t, agents...)
 		deaf := 0.0
 		for _, one := range s {
-			if one.labels.Get("__name__") == "hearsay_deaf_seconds" {
+			if name := one.labels.Get("__name__"); name == "hearsay_deaf_seconds" || name == "hearsay_data_age_seconds" {
 				deaf += one.value
 			}
 		}
@@ -382,6 +382,26 @@ func TestAlertsFireForFaultsOfOneAgent(t *testing.T) {
 	if got := firing(t, history{well, scrapeAll(t, a)}); !slices.Contains(got, "HearsayAgentCutOff") {
 		t.Errorf("an agent that is cut off: %q fire", got)
 	}
+}
+
+// The metrics are faked here. Tests of the agent show that real faults set them.
+func TestAlertsFireForAProblemAndForOldData(t *testing.T) {
+	a := &agent{t: t, name: "a", args: []string{"--bind", "127.0.0.1:0", "--http", "127.0.0.1:0", "--dns", "off", "--dev"}}
+	well := quiet(t, a.begin())
+	with := func(name, code string, value float64) history {
+		ill := maps.Clone(well)
+		for key, s := range ill {
+			if s.labels.Get("__name__") == name && s.labels.Get("code") == code {
+				ill[key] = series{s.labels, value}
+			}
+		}
+		return history{well, ill}
+	}
+	for _, code := range []string{"disk-hung", "agent-hung", "join-failing", "udp-blocked", "tcp-blocked", "large-packets-lost", "store-nearly-full", "members-missing"} {
+		expect(t, code, firing(t, with("hearsay_problem", code, 1)), "HearsayProblem")
+	}
+	expect(t, "a failed probe of the disk", firing(t, with("hearsay_problem", "disk-failing", 1)), "HearsayDiskFailing")
+	expect(t, "old data", firing(t, with("hearsay_data_age_seconds", "", 20)), "HearsayDataStale")
 }
 
 func TestAlertsFireBeforeACertificateExpires(t *testing.T) {

@@ -35,12 +35,14 @@ import { followRegistrations } from "./registrations.js";
  * @property {number} received_bytes
  */
 
+/** @typedef {{ code: string, severity: string, cause: string, since: string, remedy: string }} AgentProblem */
+
 /**
  * @typedef {object} Pulse
  * @property {string} time
  * @property {{ self: Member, cluster: string, health: number, counts: Record<string, number>, missing: number, held: number,
  *   deaf_seconds: number, clock_ahead_seconds: number, wrong_clocks?: { id: string, name: string, ahead_seconds: number }[],
- *   ready: boolean, shared_facts: number, problem?: string, twin?: string, build: { version: string }, demo?: boolean,
+ *   ready: boolean, shared_facts: number, problems: AgentProblem[], build: { version: string }, demo?: boolean,
  *   datacenter?: string, links?: { datacenter: string, gateway: string, state: string, rtt_seconds: number, problem?: string }[] }} info
  * @property {{ hot_rumors: number, datagrams: Traffic, frames: Traffic, probes: number, probe_failures: number,
  *   drops: Record<string, number> }} stats

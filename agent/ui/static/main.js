@@ -3,7 +3,7 @@
 import { changeToken, Refused } from "./agent.js";
 import { Cluster } from "./cluster.js";
 import { h, list } from "./dom.js";
-import { counted, duration } from "./format.js";
+import { counted } from "./format.js";
 import { clusterPage } from "./views/cluster.js";
 import { eventsPage } from "./views/events.js";
 import { factsPage } from "./views/facts.js";
@@ -91,23 +91,16 @@ function showLink() {
 	}
 }
 
-/** Tells what is wrong with the agent or the network, on each page. */
+/** Shows the problems of the agent, on each page. */
 function showNotes() {
 	const pulse = cluster.pulse;
 	if (!pulse) {
 		return;
 	}
-	const { info, lag } = pulse;
-	const notes = [
-		info.missing > 0 && `The network may be partitioned: ${info.missing === 1 ? "1 member is still missing" : `${counted(info.missing, "member")} went missing together`}.`,
-		info.deaf_seconds > 0 && `This agent has not heard from any other member for ${duration(info.deaf_seconds)}.`,
-		info.twin && `Another process, at ${info.twin}, runs with the key of this agent. Remove node.key from the data directory of the copy.`,
-		info.clock_ahead_seconds !== 0 && `The clock of this host is ${duration(Math.abs(info.clock_ahead_seconds))} ${info.clock_ahead_seconds > 0 ? "ahead" : "behind"}.`,
-		info.problem && `The disk: ${info.problem}`,
-		lag.problem && `Shared facts: ${lag.problem}`,
-		info.health > 2 && "This agent is slow, or its network is: it gives others more time before it suspects them.",
-	].filter((note) => typeof note === "string");
-	list(element("notes"), notes, (note) => note, (note) => [note], () => h("li"));
+	list(element("notes"), pulse.info.problems, (p) => p.code, (p) => [
+		h("strong", {}, p.cause.charAt(0).toUpperCase() + p.cause.slice(1)), `. ${p.remedy}`,
+		h("small", {}, `${p.code}, ${p.severity}, since ${new Date(p.since).toLocaleString()}`),
+	], (p) => h("li", { class: p.severity === "critical" ? "critical-problem" : "" }));
 }
 
 /** Shows the buttons of a demonstration, if this is one. */

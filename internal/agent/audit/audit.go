@@ -10,6 +10,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"github.com/hearsay-gossip/hearsay/internal/hang"
 )
 
 // Outcome says how a request ended.
@@ -35,8 +37,9 @@ type Entry struct {
 
 // Log writes entries. It is safe for concurrent use. A nil Log drops them.
 type Log struct {
-	path string
-	warn *slog.Logger
+	path  string
+	watch hang.Watch
+	queue hang.Queue
 
 	mu   sync.Mutex
 	to   slog.Handler
@@ -47,12 +50,21 @@ type Log struct {
 	lost    atomic.Uint64
 }
 
-// To returns a log that writes to a handler, whatever level that has.
-func To(h slog.Handler) *Log { return &Log{to: h} }
+// patience is how long a request waits for its line. After that the line waits in a queue.
+const patience = time.Second
 
-// Open returns a log that appends lines of JSON to a file. Errors of writing go to warn.
-func Open(path string, warn *slog.Logger) (*Log, error) {
-	l := &Log{path: path, warn: warn}
+func newLog(path string, to slog.Handler) *Log {
+	l := &Log{path: path, to: to}
+	l.queue = hang.Queue{Watch: &l.watch, What: "a write to the audit log", Patience: patience}
+	return l
+}
+
+// To returns a log that writes to a handler, whatever level that has.
+func To(h slog.Handler) *Log { return newLog("", h) }
+
+// Open returns a log that appends lines of JSON to a file.
+func Open(path string) (*Log, error) {
+	l := newLog(path, nil)
 	if err := l.Reopen(); err != nil {
 		return nil, err
 	}
@@ -78,9 +90,15 @@ func (l *Log) Reopen() error {
 	return nil
 }
 
-// Close closes the file, if there is one.
+// Close waits for the lines in the queue, and closes the file, if there is one.
 func (l *Log) Close() error {
-	if l == nil || l.path == "" {
+	if l == nil {
+		return nil
+	}
+	if !l.queue.Flush() {
+		return fmt.Errorf("audit-log: the last lines are lost: a write %w", hang.ErrHung)
+	}
+	if l.path == "" {
 		return nil
 	}
 	l.mu.Lock()
@@ -110,18 +128,32 @@ func (l *Log) Write(e *Entry) {
 	if e.Status != 0 {
 		r.AddAttrs(slog.Int("status", e.Status))
 	}
+	if !l.queue.Do(func() { l.write(r) }) {
+		l.lose(errors.New("too many lines wait to be written"))
+	}
+}
+
+func (l *Log) write(r slog.Record) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	err := l.to.Handle(context.Background(), r)
-	if err != nil {
-		if l.failure.Load() == nil && l.warn != nil && !errors.Is(err, os.ErrClosed) {
-			l.warn.Error("audit log cannot be written: its lines are lost", "err", err)
-		}
-		l.lost.Add(1)
-		l.failure.Store(new("audit log: " + err.Error()))
+	if err := l.to.Handle(context.Background(), r); err != nil {
+		l.lose(err)
 		return
 	}
 	l.failure.Store(nil)
+}
+
+func (l *Log) lose(err error) {
+	l.lost.Add(1)
+	l.failure.Store(new("audit log: " + err.Error()))
+}
+
+// Busy returns the write that is under way; zero if there is none.
+func (l *Log) Busy() (o hang.Operation) {
+	if l != nil {
+		o, _ = l.watch.Oldest()
+	}
+	return o
 }
 
 // Problem returns why the last line was lost, empty if it was not.

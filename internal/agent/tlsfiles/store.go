@@ -16,6 +16,8 @@ import (
 	"time"
 
 	"github.com/hearsay-gossip/hearsay/internal/secretfile"
+
+	"github.com/hearsay-gossip/hearsay/internal/hang"
 )
 
 const (
@@ -59,6 +61,7 @@ type Store struct {
 	cfg Config
 
 	mu      sync.Mutex
+	watch   *hang.Watch // nil: a read may take any time
 	looked  time.Time
 	read    map[string]content // by path
 	held    *credentials
@@ -96,6 +99,21 @@ func Open(cfg Config) (*Store, error) {
 	return s, nil
 }
 
+// Watch makes further reads operations of a watch. One that hangs then fails, and holds up handshakes
+// only once.
+func (s *Store) Watch(w *hang.Watch) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.watch = w
+}
+
+func (s *Store) readFile(path string) (content, error) {
+	if s.watch == nil {
+		return readFile(path)
+	}
+	return hang.Call(s.watch, "read "+path, func() (content, error) { return readFile(path) })
+}
+
 // Reload reads the files now.
 func (s *Store) Reload() error {
 	s.mu.Lock()
@@ -124,7 +142,7 @@ func (s *Store) load() error {
 	var from [3][]byte
 	for i, f := range []File{s.cfg.Cert, s.cfg.Key, s.cfg.CA} {
 		if f.Path != "" && !s.read[f.Path].pipe {
-			c, err := readFile(f.Path)
+			c, err := s.readFile(f.Path)
 			if err != nil {
 				return f.fail(err)
 			}

@@ -1,0 +1,102 @@
+package agent
+
+import (
+	"cmp"
+	"context"
+	"log/slog"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/hearsay-gossip/hearsay"
+	"github.com/hearsay-gossip/hearsay/agent/telemetry"
+	"github.com/hearsay-gossip/hearsay/client/api"
+	"github.com/hearsay-gossip/hearsay/internal/agent/problem"
+)
+
+// problems drives the list of an agent's problems.
+type problems struct {
+	sight func() *problem.Sight
+	log   *slog.Logger
+
+	mu   sync.Mutex // held during a look, so that sights reach the list in their order
+	list problem.List
+}
+
+// look returns the problems as they are now, and logs those that have begun or ended.
+func (p *problems) look() []api.AgentProblem {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	sight := p.sight()
+	changes := p.list.Step(sight)
+	for _, one := range changes.Ended {
+		p.log.Info("problem ended", "code", one.Code, "lasted", sight.Now.Sub(one.Since).Truncate(time.Second))
+	}
+	for _, one := range changes.Began {
+		p.log.Warn("problem began", "code", one.Code, "severity", one.Severity, "cause", one.Cause, "remedy", one.Remedy)
+	}
+	return p.list.Problems()
+}
+
+// metrics returns each kind of problem, and whether the agent has it.
+func (p *problems) metrics() []telemetry.Problem {
+	now := p.look()
+	all := make([]telemetry.Problem, len(problem.Kinds))
+	for i, k := range problem.Kinds {
+		present := slices.ContainsFunc(now, func(one api.AgentProblem) bool { return one.Code == k.Code })
+		all[i] = telemetry.Problem{Code: string(k.Code), Severity: k.Severity, Present: present}
+	}
+	return all
+}
+
+// watchProblems keeps the list current, and tells the other members, until the agent is closed.
+func (a *Agent) watchProblems() {
+	var publisher problem.Publisher
+	a.problems.look() // patience counts from here
+	ticker := time.NewTicker(problem.Every)
+	defer ticker.Stop()
+	for {
+		select {
+		case <-ticker.C:
+		case <-a.ctx.Done():
+			return
+		}
+		a.disk.probeIfDue(&a.running)
+		// A write fails only if the node hangs, has left, or has no room. The next one may work.
+		_ = publisher.Publish(time.Now(), a.problems.look(), a.publishProblems)
+	}
+}
+
+func (a *Agent) publishProblems(value []byte) error {
+	ctx, cancel := context.WithTimeout(a.ctx, problem.Every)
+	defer cancel()
+	if value == nil {
+		return a.node.Meta().Delete(ctx, problem.Key)
+	}
+	return a.node.Meta().Set(ctx, problem.Key, value)
+}
+
+// listProblems returns the problems of this agent. With all, it adds those that the other live members
+// have published.
+func (a *Agent) listProblems(all bool) []api.AgentProblem {
+	list := a.problems.look()
+	if !all {
+		return list
+	}
+	list = append(list, a.reads.published()...)
+	slices.SortStableFunc(list, func(p, q api.AgentProblem) int {
+		return cmp.Or(strings.Compare(p.Node, q.Node), strings.Compare(p.NodeID, q.NodeID))
+	})
+	return list
+}
+
+// publishedProblems returns what the other live members have published.
+func publishedProblems(node *hearsay.Node) (all []api.AgentProblem) {
+	for _, m := range node.Members() {
+		if !m.Self && m.Live() {
+			all = append(all, problem.Decode(&m, node.MetaOf(m.ID)[problem.Key])...)
+		}
+	}
+	return all
+}

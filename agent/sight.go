@@ -1,0 +1,150 @@
+package agent
+
+import (
+	"slices"
+	"time"
+
+	"github.com/hearsay-gossip/hearsay"
+	"github.com/hearsay-gossip/hearsay/agent/catalog"
+	"github.com/hearsay-gossip/hearsay/agent/httpapi"
+	"github.com/hearsay-gossip/hearsay/agent/telemetry"
+	"github.com/hearsay-gossip/hearsay/client/api"
+	"github.com/hearsay-gossip/hearsay/internal/agent/federation"
+	"github.com/hearsay-gossip/hearsay/internal/agent/problem"
+	"github.com/hearsay-gossip/hearsay/internal/hang"
+	"github.com/hearsay-gossip/hearsay/member"
+)
+
+// watches know what is under way on the resources that can hang; see [problem.Busy]. The data directory
+// and the audit log have their own.
+type watches struct{ agent, log, files hang.Watch }
+
+// reads are the reads of an agent's parts that wait for a goroutine or a lock. While a part hangs they
+// return its last state, so that the agent can still report that.
+type reads struct {
+	stats        func() hearsay.Stats
+	lag          func() hearsay.Lag
+	published    func() []api.AgentProblem
+	held         func() int
+	checks       func() map[catalog.Status]int
+	keys         func() keyState
+	certificates func() []telemetry.Certificate
+	parts        func() parts
+}
+
+type keyState struct {
+	accepted int
+	age      time.Duration
+}
+
+// parts is what the list of problems needs of the node and the catalog. It is read in one go, since
+// each read that may hang costs a goroutine, also on an idle agent.
+type parts struct {
+	stats  hearsay.Stats
+	lag    string
+	broken []hearsay.BrokenPath
+	held   int
+}
+
+// startProblems makes the list of problems, which needs all parts but the HTTP interface.
+func (a *Agent) startProblems() {
+	const node, services = "the loop of the node", "the catalog"
+	w := &a.watches
+	a.reads = reads{
+		stats:     hang.Latest(&w.agent, node, a.stats),
+		lag:       hang.Latest(&w.agent, node, a.node.Lag),
+		published: hang.Latest(&w.agent, node, func() []api.AgentProblem { return publishedProblems(a.node) }),
+		held:      hang.Latest(&w.agent, services, a.catalog.Held),
+		checks:    hang.Latest(&w.agent, services, a.catalog.Statuses),
+		parts: hang.Latest(&w.agent, "the loop of the node, or the catalog,", func() parts {
+			return parts{a.node.Stats(), a.node.Lag().Problem(), a.node.BrokenPaths(), a.catalog.Held()}
+		}),
+		keys:         func() keyState { return keyState{} },
+		certificates: func() []telemetry.Certificate { return nil },
+	}
+	if a.keys != nil {
+		a.reads.keys = hang.Latest(&w.files, "a read of the ring keys", func() (k keyState) {
+			k.accepted, k.age = a.keyAge()
+			return k
+		})
+	}
+	if len(a.certs.expiries()) > 0 {
+		a.reads.certificates = hang.Latest(&w.files, "a read of the certificates", a.certs.expiries)
+	}
+	a.problems = &problems{sight: a.sight, log: a.cfg.Logger}
+}
+
+// reporting is the node for the HTTP interface, which must say what is wrong also while the node hangs.
+type reporting struct {
+	federation.Quiet
+	reads *reads
+}
+
+// Stats implements httpapi.Node.
+func (r reporting) Stats() hearsay.Stats { return r.reads.stats() }
+
+// Lag implements httpapi.Node.
+func (r reporting) Lag() hearsay.Lag { return r.reads.lag() }
+
+// sight gathers what the agent observes.
+func (a *Agent) sight() *problem.Sight {
+	p, keys := a.reads.parts(), a.reads.keys()
+	s := &problem.Sight{
+		Self: a.node.Self(), NameOf: a.nameOf, Loading: a.catalog.Loading(), Freshness: a.node.Freshness(),
+		Broken: p.broken, Lag: p.lag, Links: a.links(), LastResort: p.held, Keys: keys.accepted, KeyAge: keys.age,
+		DiskFailure: a.disk.failure(), AuditFailure: a.audit.Problem(),
+	}
+	a.seeNode(s, &p.stats)
+	for _, c := range a.reads.certificates() {
+		s.Certificates = append(s.Certificates, problem.Certificate(c))
+	}
+	s.Busy.Agent, _ = a.watches.agent.Oldest()
+	s.Busy.Log, _ = a.watches.log.Oldest()
+	s.Busy.Files, _ = a.watches.files.Oldest()
+	s.Busy.Disk, _ = a.disk.watch().Oldest()
+	s.Busy.Audit = a.audit.Busy()
+	s.Now = time.Now()
+	return s
+}
+
+// seeNode adds what follows from the statistics and the members of the node.
+func (a *Agent) seeNode(s *problem.Sight, stats *hearsay.Stats) {
+	s.JoinProblem, s.Deaf, s.LostTogether, s.Twin = stats.JoinProblem, stats.Deaf, stats.Missing, stats.Twin
+	s.WrongClocks, s.LocalHealth, s.PercentFull, s.Misplaced = stats.WrongClocks, stats.Health, stats.Shared.PercentFull, stats.Misplaced
+	for _, d := range stats.Drops {
+		if d.Reason == "unknown_key" || d.Reason == "wrong_cluster" {
+			s.Foreign += d.Count
+		}
+	}
+	if key, lacked := a.node.LackedKey(); lacked && stats.Alive+stats.Suspect == 1 {
+		s.LackedKey = key.String()
+	}
+	members := a.node.Members()
+	if rival, found := rivalOf(members); found {
+		s.Rival = rival.Addr
+	}
+	if stats.Dead > 0 {
+		replaced := httpapi.Replaced(members)
+		for i := range members {
+			if m := &members[i]; m.State == member.Dead && !replaced[m.ID] {
+				s.Dead = append(s.Dead, m.ID)
+			}
+		}
+		s.Freshness.Missing = slices.DeleteFunc(slices.Clone(s.Freshness.Missing), func(id member.NodeID) bool { return replaced[id] })
+	}
+}
+
+func (a *Agent) nameOf(id member.NodeID) string {
+	m, _ := a.node.LookupID(id)
+	return m.Name
+}
+
+// rivalOf returns another live member with the name of this node, which is the first of the members.
+func rivalOf(members []hearsay.Member) (hearsay.Member, bool) {
+	for _, m := range members[1:] {
+		if m.Live() && m.Name == members[0].Name {
+			return m, true
+		}
+	}
+	return hearsay.Member{}, false
+}

@@ -1,0 +1,14 @@
+// Package problem decides what is wrong with an agent. Its list is what the HTTP interface, the log,
+// the metrics and the dashboard show.
+//
+//	Sight ── rules ──> findings ── List ──> problems ── Encode ──> metadata for the other members
+//
+// The package does no I/O. The agent gathers a [Sight] every few seconds and for each request, and
+// gives it to [List.Step]. The files, in reading order:
+//
+//	kinds.go    each code with its severity, its patience, its rule and its remedy
+//	sight.go    what the agent observes
+//	rules.go    when an observation is a finding, and how its cause is worded
+//	list.go     when a finding has lasted long enough to be a problem
+//	publish.go  how other members learn of it
+package problem

@@ -1,0 +1,301 @@
+package problem
+
+import (
+	"errors"
+	"fmt"
+	"net/netip"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+	"unicode"
+	"unicode/utf8"
+
+	"github.com/hearsay-gossip/hearsay/client/api"
+	"github.com/hearsay-gossip/hearsay/internal/hang"
+	"github.com/hearsay-gossip/hearsay/internal/loading"
+	"github.com/hearsay-gossip/hearsay/member"
+	"github.com/hearsay-gossip/hearsay/view"
+)
+
+var (
+	begin      = time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC)
+	self, b, c = member.NodeID{'a'}, member.NodeID{'b'}, member.NodeID{'c'}
+	somewhere  = netip.MustParseAddrPort("10.0.0.9:7946")
+)
+
+// rig steps a list as an agent does.
+type rig struct {
+	List
+	now          time.Time
+	began, ended []api.AgentProblem
+}
+
+// started returns the list of an agent that has been healthy for two days.
+func started() *rig {
+	r := &rig{now: begin}
+	r.run(0, func(*Sight) {})
+	r.awake = begin.Add(-2 * day)
+	return r
+}
+
+// run makes a step now, and further ones for a while, and returns the codes that are listed then.
+func (r *rig) run(d time.Duration, fault func(*Sight)) string {
+	for end := r.now.Add(d); ; r.now = r.now.Add(min(Every, end.Sub(r.now))) {
+		s := Sight{Now: r.now, Self: view.Member{ID: self, Name: "a"}, NameOf: func(id member.NodeID) string { return string(id[:1]) }}
+		fault(&s)
+		changes := r.Step(&s)
+		r.began, r.ended = append(r.began, changes.Began...), append(r.ended, changes.Ended...)
+		if r.now.Equal(end) {
+			break
+		}
+	}
+	var codes []string
+	for _, p := range r.Problems() {
+		codes = append(codes, string(p.Code))
+	}
+	return strings.Join(codes, " ")
+}
+
+func broken(fault view.PathFault) func(*Sight) {
+	return func(s *Sight) {
+		s.Broken = []view.BrokenPath{{Peer: c, Fault: fault, Since: begin.Add(time.Second)}, {Peer: b, Fault: fault, Since: begin}}
+	}
+}
+
+var stuck = hang.Operation{What: "sync x", Since: begin}
+
+// faults has a fault for each code, which begins at the time begin, and a part of its cause.
+var faults = map[api.ProblemCode]struct {
+	cause string
+	fault func(*Sight)
+}{
+	api.ProblemAgentHung:       {"sync x hangs", func(s *Sight) { s.Busy.Agent = stuck }},
+	api.ProblemDiskHung:        {"sync x hangs", func(s *Sight) { s.Busy.Disk = stuck }},
+	api.ProblemAuditLogHung:    {"sync x hangs", func(s *Sight) { s.Busy.Audit = stuck }},
+	api.ProblemLogHung:         {"sync x hangs", func(s *Sight) { s.Busy.Log = stuck }},
+	api.ProblemFilesHung:       {"sync x hangs", func(s *Sight) { s.Busy.Files = stuck }},
+	api.ProblemDiskFailing:     {"no space; left\ufffd[2J", func(s *Sight) { s.DiskFailure = "no space\nleft\x1b[2J" }},
+	api.ProblemAuditLogFailing: {"no space", func(s *Sight) { s.AuditFailure = "no space" }},
+	api.ProblemTwin:            {"10.0.0.9:7946", func(s *Sight) { s.Twin = somewhere }},
+	api.ProblemNameConflict:    {"10.0.0.9:7946", func(s *Sight) { s.Rival = somewhere }},
+	api.ProblemKeyMissing:      {"ring key 12ab", func(s *Sight) { s.LackedKey = "12ab" }},
+	api.ProblemJoinFailing:     {"wrong_cluster", func(s *Sight) { s.JoinProblem = "wrong_cluster" }},
+	api.ProblemSyncStalled:     {"no member answers", func(s *Sight) { s.Loading = loading.Error{Cause: loading.ErrStalled} }},
+	api.ProblemCutOff:          {"no other member", func(s *Sight) { s.Deaf = s.Now.Sub(begin) }},
+	api.ProblemPartition: {"missing: b, c", func(s *Sight) {
+		s.LostTogether, s.Freshness.Missing, s.Dead = 2, []member.NodeID{c, b}, []member.NodeID{b, c}
+	}},
+	api.ProblemMembersMissing: {"partition: b", func(s *Sight) { s.Freshness.Missing = []member.NodeID{b} }},
+	api.ProblemMembersDead:    {"not replaced: b", func(s *Sight) { s.Dead = []member.NodeID{b} }},
+	api.ProblemDataStale: {"cannot get; newer data is at c", func(s *Sight) {
+		s.Freshness = view.Freshness{Age: s.Now.Sub(begin), Cause: view.StaleBehind, Behind: []member.NodeID{c}}
+	}},
+	api.ProblemDatacenterUnreachable: {"reaches us (refused)", func(s *Sight) {
+		s.Links = []api.Link{
+			{Datacenter: "eu", State: api.LinkUp}, {Datacenter: "eu", State: api.LinkDown}, {Datacenter: "us", State: api.LinkDown, Problem: "refused"},
+		}
+	}},
+	api.ProblemCertificateExpired: {"in tls-cert", func(s *Sight) { s.Certificates = []Certificate{{"tls-cert", -time.Hour, day}} }},
+	api.ProblemCertificateExpiring: {"soon in tls-cert", func(s *Sight) {
+		s.Certificates = []Certificate{{"check-ca", 15 * day, 365 * day}, {"check-cert", 7 * time.Hour, day}, {"tls-cert", 4 * time.Hour, day}}
+	}},
+	api.ProblemLastResort:       {"last resort: 2", func(s *Sight) { s.LastResort = 2 }},
+	api.ProblemUDPBlocked:       {"UDP does not get through to or from b, c", broken(view.PathNoUDP)},
+	api.ProblemTCPBlocked:       {"TCP does not get through to or from b, c", broken(view.PathNoTCP)},
+	api.ProblemLargePacketsLost: {"lost to or from b, c", broken(view.PathNoLargePackets)},
+	api.ProblemStoreNearlyFull:  {"80 % full", func(s *Sight) { s.PercentFull = 80 }},
+	api.ProblemFactsDiffer:      {"held by b", func(s *Sight) { s.Lag = "held by b" }},
+	api.ProblemClockWrong:       {"7s behind", func(s *Sight) { s.WrongClocks = []view.WrongClock{{ID: self, Ahead: -7 * time.Second}} }},
+	api.ProblemMemberClockWrong: {"b (1m0s ahead)", func(s *Sight) { s.WrongClocks = []view.WrongClock{{ID: b, Name: "b", Ahead: time.Minute}} }},
+	api.ProblemDegraded:         {"probes", func(s *Sight) { s.Self.Degraded = "probes" }},
+	api.ProblemSlow:             {"slow", func(s *Sight) { s.LocalHealth = 3 }},
+	api.ProblemKeyOld:           {"a year", func(s *Sight) { s.KeyAge = 366 * day }},
+
+	api.ProblemRotationUnfinished: {"2 ring keys", func(s *Sight) { s.Keys = 2 }},
+	api.ProblemAddressUnreachable: {"another address", func(s *Sight) { s.Misplaced = uint64(s.Now.Unix()) }},
+	api.ProblemForeignTraffic:     {"another ring key", func(s *Sight) { s.Foreign = uint64(s.Now.Unix()) }},
+}
+
+func TestEachFaultIsListedAfterItsPatienceAndLoggedOnce(t *testing.T) {
+	for _, k := range Kinds {
+		t.Run(string(k.Code), func(t *testing.T) {
+			r, f := started(), faults[k.Code]
+			if k.patience > 0 {
+				if got := r.run(k.patience-time.Second, f.fault); got != "" {
+					t.Fatalf("too early: %s", got)
+				}
+			}
+			if got := r.run(2*Every, f.fault); got != string(k.Code) {
+				t.Fatalf("listed: %q", got)
+			}
+			p := r.Problems()[0]
+			if !strings.Contains(p.Cause, f.cause) || p.Since.Before(begin) || p.Since.After(begin.Add(Every)) || p.Node != "a" || p.Remedy == "" {
+				t.Errorf("%+v", p)
+			}
+			r.run(time.Minute, f.fault)
+			if got := r.run(2*time.Minute, func(*Sight) {}); got != "" || len(r.began) != 1 || len(r.ended) != 1 {
+				t.Errorf("afterwards %q is listed; began: %v, ended: %v", got, r.began, r.ended)
+			}
+		})
+	}
+}
+
+func TestWhatIsNormalIsNoProblem(t *testing.T) {
+	for what, normal := range map[string]func(*Sight){
+		"a disk that is always busy": func(s *Sight) { s.Busy.Disk = hang.Operation{What: "write", Since: s.Now.Add(-3 * time.Second)} },
+		"a store below 80 %":         func(s *Sight) { s.PercentFull = 79 },
+		"a few stray packets":        func(s *Sight) { s.Foreign, s.Misplaced = 7, uint64(s.Now.Sub(begin)/(5*time.Minute)) },
+		"a long initial sync": func(s *Sight) {
+			s.Loading, s.Freshness = loading.Error{Cause: loading.ErrLoading}, view.Freshness{Age: 365 * day, Cause: view.StaleNeverSynced}
+		},
+		"members that restart in turn": func(s *Sight) {
+			if s.Now.Sub(begin)%(3*Every) != 0 {
+				s.Freshness.Missing, s.Rival, s.JoinProblem = []member.NodeID{b}, somewhere, "refused"
+			}
+		},
+	} {
+		r := started()
+		if r.run(time.Hour, normal); len(r.began) > 0 {
+			t.Errorf("%s: %v", what, r.began)
+		}
+	}
+}
+
+func TestAPauseOfTheProcessDoesNotCount(t *testing.T) {
+	r, hung := started(), faults[api.ProblemDiskHung].fault
+	r.now = r.now.Add(time.Hour)
+	if got := r.run(Every, hung); got != "" {
+		t.Errorf("just after the pause: %s", got)
+	}
+	if got := r.run(Every, hung); got != "disk-hung" {
+		t.Errorf("later: %q", got)
+	}
+}
+
+func TestDataOfUnknownAgeIsStaleSinceItWasNoticed(t *testing.T) {
+	r := started()
+	r.run(time.Minute, func(s *Sight) { s.Freshness = view.Freshness{Age: 365 * day, Cause: view.StaleNeverSynced} })
+	if all := r.Problems(); len(all) != 1 || !all[0].Since.Equal(begin) {
+		t.Errorf("%+v", all)
+	}
+}
+
+func TestACauseNamesAFewOfManyMembers(t *testing.T) {
+	r := started()
+	r.run(time.Minute, func(s *Sight) {
+		for i := range byte(20) {
+			s.Freshness.Missing = append(s.Freshness.Missing, member.NodeID{'z' - i})
+		}
+	})
+	if cause := r.Problems()[0].Cause; !strings.HasSuffix(cause, ": g, h, i, j, k and 15 more") {
+		t.Error(cause)
+	}
+}
+
+// writes records what a publisher writes.
+type writes struct {
+	Publisher
+	values [][]byte
+	err    error
+}
+
+func (w *writes) publish(after time.Duration, problems ...api.AgentProblem) int {
+	_ = w.Publish(begin.Add(after), problems, func(value []byte) error { // the error is w.err
+		if w.err == nil {
+			w.values = append(w.values, value)
+		}
+		return w.err
+	})
+	return len(w.values)
+}
+
+func one(code api.ProblemCode, cause string) api.AgentProblem {
+	k := kindOf(code)
+	return api.AgentProblem{Node: "a", NodeID: self.String(), Code: code, Severity: k.Severity, Cause: cause, Since: begin, Remedy: k.Remedy}
+}
+
+func TestOnlyChangesArePublished(t *testing.T) {
+	var w writes
+	disk, udp := one(api.ProblemDiskHung, "sync hangs"), one(api.ProblemUDPBlocked, "to b")
+	reworded := one(api.ProblemDiskHung, "write hangs")
+	counts := []int{
+		w.publish(0), w.publish(time.Second, one(api.ProblemPartition, "all see it")),
+		w.publish(2*time.Second, disk), w.publish(time.Minute, reworded), w.publish(2*time.Minute, reworded), w.publish(time.Hour, reworded),
+	}
+	w.err = errors.New("busy")
+	counts = append(counts, w.publish(time.Hour, disk, udp))
+	w.err = nil
+	counts = append(counts, w.publish(time.Hour, disk, udp), w.publish(time.Hour), w.publish(day))
+	if want := []int{0, 0, 1, 1, 2, 2, 2, 3, 4, 4}; !slices.Equal(counts, want) || w.values[3] != nil {
+		t.Fatalf("writes so far: %v, want %v: %q", counts, want, w.values)
+	}
+	if got := Decode(&view.Member{ID: self, Name: "a"}, w.values[2]); !slices.Equal(got, []api.AgentProblem{disk, udp}) {
+		t.Errorf("%+v", got)
+	}
+}
+
+func TestAllProblemsAtOnceFitIntoADatagram(t *testing.T) {
+	var all []api.AgentProblem
+	for _, k := range Kinds {
+		all = append(all, one(k.Code, strings.Repeat("ü", causeMax/2)))
+	}
+	var w writes
+	w.publish(0, all...)
+	value := w.values[0]
+	got := Decode(&view.Member{}, value)
+	if len(value) > valueMax || utf8.Valid(value) || len(got) != publishedMax || !strings.HasSuffix(got[publishedMax-1].Cause, "ü…") {
+		t.Errorf("%d bytes: %+v", len(value), got)
+	}
+}
+
+func TestACodeOfALaterReleaseIsShown(t *testing.T) {
+	got := Decode(&view.Member{}, []byte("\xffnonsense\nfan-broken c 5 it rattles\n"))
+	if len(got) != 1 || got[0].Code != "fan-broken" || got[0].Severity != critical || got[0].Cause != "it rattles" || got[0].Remedy != unknownRemedy {
+		t.Errorf("%+v", got)
+	}
+}
+
+func FuzzDecode(f *testing.F) {
+	f.Add(encode([]api.AgentProblem{one(api.ProblemDiskHung, "sync hangs")}))
+	f.Add([]byte("\xffx w 99999999999 \x1b[2J\r\xc3\n"))
+	f.Fuzz(func(t *testing.T, value []byte) {
+		for i, p := range Decode(&view.Member{}, value) {
+			unsafe := strings.ContainsFunc(p.Cause+string(p.Code), func(r rune) bool { return !unicode.IsPrint(r) })
+			if unsafe || i >= publishedMax || !utf8.ValidString(p.Cause) || p.Since.Year() > 9999 {
+				t.Errorf("problem %d: %+v", i, p)
+			}
+		}
+	})
+}
+
+func TestTheManualHasARowForEachCode(t *testing.T) {
+	manual, err := os.ReadFile(filepath.Join("..", "..", "..", "docs", "troubleshooting.md"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	var rows, kinds, common []string
+	for _, row := range regexp.MustCompile("(?m)^\\| `([a-z-]+)` \\| (critical|warning) \\| ([^|]+) \\|").FindAllStringSubmatch(string(manual), -1) {
+		after, err := time.ParseDuration(strings.NewReplacer(" min", "m", " ", "").Replace(row[3]))
+		if err != nil {
+			t.Fatal(err)
+		}
+		rows = append(rows, fmt.Sprintln(row[1], row[2], after))
+	}
+	for _, k := range Kinds {
+		kinds = append(kinds, fmt.Sprintln(k.Code, k.Severity, k.patience))
+		if k.common {
+			common = append(common, "`"+string(k.Code)+"`")
+		}
+	}
+	if !slices.Equal(rows, kinds) {
+		t.Errorf("the manual has\n%v\nwant\n%v", rows, kinds)
+	}
+	last := len(common) - 1
+	if want := "not published: " + strings.Join(common[:last], ", ") + " and " + common[last]; !strings.Contains(string(manual), want) {
+		t.Errorf("the manual does not say %q", want)
+	}
+}

@@ -1,0 +1,113 @@
+package problem
+
+import (
+	"bytes"
+	"fmt"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/hearsay-gossip/hearsay/client/api"
+	"github.com/hearsay-gossip/hearsay/view"
+)
+
+// Key is the key of metadata under which an agent publishes its problems. An agent without any has no
+// such key. The value is the byte 0xff and a line for each problem, with the first letter of its
+// severity and the seconds since 1970:
+//
+//	disk-hung c 1798316449 sync /var/lib/hearsay/probe hangs
+//
+// That byte is not valid UTF-8, so no release shows the value among the metadata of a node in the catalog.
+const Key = "hearsay/problems"
+
+const (
+	mark = "\xff"
+	// valueMax bounds the value. With its key, its signature and the headers it fits into a datagram
+	// on a path that carries only 1,280 bytes, since TCP or large packets may be what is broken.
+	valueMax = 700
+	// publishedMax bounds the problems in the value, so that each has some room for its cause.
+	publishedMax = 10
+	// rewordEvery is how often an agent publishes other causes for the same codes.
+	rewordEvery = time.Minute
+
+	unknownRemedy = "Run hearsay info on that host, whose release is newer."
+)
+
+// Publisher decides when an agent writes [Key]. Its zero value has published nothing.
+type Publisher struct {
+	value []byte
+	codes []api.ProblemCode
+	at    time.Time
+}
+
+// Publish calls write if the other members should learn of a change. The value is nil if the key is to
+// be deleted. After an error the next call tries again.
+func (p *Publisher) Publish(now time.Time, problems []api.AgentProblem, write func(value []byte) error) error {
+	own := slices.DeleteFunc(slices.Clone(problems), func(one api.AgentProblem) bool { return kindOf(one.Code).common })
+	own = own[:min(len(own), publishedMax)]
+	var codes []api.ProblemCode
+	for _, one := range own {
+		codes = append(codes, one.Code)
+	}
+	value := encode(own)
+	onlyReworded := slices.Equal(codes, p.codes) && now.Sub(p.at) < rewordEvery
+	if onlyReworded || bytes.Equal(value, p.value) {
+		return nil
+	}
+	if err := write(value); err != nil {
+		return err
+	}
+	*p = Publisher{value, codes, now}
+	return nil
+}
+
+// encode shares the room among the causes. What one does not need is left to those after it.
+func encode(problems []api.AgentProblem) []byte {
+	if len(problems) == 0 {
+		return nil
+	}
+	heads, room := make([]string, len(problems)), valueMax-len(mark)
+	for i, p := range problems {
+		heads[i] = fmt.Sprintf("%s %.1s %d ", p.Code, p.Severity, max(p.Since.Unix(), 0))
+		room -= len(heads[i]) + len("\n")
+	}
+	value := []byte(mark)
+	for i, p := range problems {
+		cause := oneLine(p.Cause, room/(len(problems)-i))
+		room -= len(cause)
+		value = append(value, heads[i]+cause+"\n"...)
+	}
+	return value
+}
+
+var line = regexp.MustCompile(`^([a-z][a-z0-9-]{0,39}) ([a-z]) ([0-9]{1,11}) (.*)\n$`)
+
+// Decode returns the problems in the value that a member has published under [Key]. It skips what it
+// cannot read.
+func Decode(of *view.Member, value []byte) (all []api.AgentProblem) {
+	text, marked := strings.CutPrefix(string(value[:min(len(value), valueMax)]), mark)
+	if !marked {
+		return nil
+	}
+	for one := range strings.Lines(text) {
+		fields := line.FindStringSubmatch(one)
+		if fields == nil || len(all) == publishedMax {
+			continue
+		}
+		seconds, _ := strconv.ParseInt(fields[3], 10, 64) // the pattern allows only numbers that fit
+		p := api.AgentProblem{
+			Node: of.Name, NodeID: of.ID.String(), Code: api.ProblemCode(fields[1]), Severity: warning,
+			Cause: oneLine(fields[4], causeMax), Since: time.Unix(seconds, 0).UTC(), Remedy: unknownRemedy,
+		}
+		if fields[2] == critical[:1] {
+			p.Severity = critical
+		}
+		if k := kindOf(p.Code); k != nil {
+			p.Remedy = k.Remedy
+		}
+		all = append(all, p)
+	}
+	return all
+}

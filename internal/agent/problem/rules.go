@@ -1,0 +1,266 @@
+package problem
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/hearsay-gossip/hearsay/client/api"
+	"github.com/hearsay-gossip/hearsay/internal/hang"
+	"github.com/hearsay-gossip/hearsay/internal/loading"
+	"github.com/hearsay-gossip/hearsay/member"
+	"github.com/hearsay-gossip/hearsay/view"
+)
+
+// finding is what a rule sees in one sight.
+type finding struct {
+	// cause is empty if all is well. It should not say for how long, so that it stays the same.
+	cause string
+	// since is when it began; zero if the sight does not tell.
+	since time.Time
+}
+
+func found(format string, args ...any) finding { return finding{cause: fmt.Sprintf(format, args...)} }
+
+// foundIf returns a finding if a condition holds.
+func foundIf(holds bool, format string, args ...any) finding {
+	if !holds {
+		return finding{}
+	}
+	return found(format, args...)
+}
+
+const (
+	// namesMax is how many names a cause lists.
+	namesMax = 5
+	// nearlyFull, in percent, leaves an operator time to act before writes fail.
+	nearlyFull = 80
+	// slowScore is the local health score from which a node is slow. One lost probe raises it by one.
+	slowScore = 3
+	keyAgeMax = 365 * day
+	// A certificate is due two weeks ahead. One with a short life is renewed later than that, usually
+	// after two thirds of it, so it is due in the last fifth.
+	renewAhead, renewShare = 14 * day, 5
+)
+
+// listed returns some items in order, and how many more there are.
+func listed(items []string) string {
+	slices.Sort(items)
+	if more := len(items) - namesMax; more > 0 {
+		return fmt.Sprintf("%s and %d more", strings.Join(items[:namesMax], ", "), more)
+	}
+	return strings.Join(items, ", ")
+}
+
+func (s *Sight) names(ids []member.NodeID) string {
+	names := make([]string, len(ids))
+	for i, id := range ids {
+		names[i] = cmp.Or(s.NameOf(id), id.Short())
+	}
+	return listed(names)
+}
+
+// hung finds any operation that is under way. The patience of its kind tells those that hang.
+func hung(o hang.Operation) finding {
+	if o.What == "" {
+		return finding{}
+	}
+	return finding{o.Err().Error(), o.Since}
+}
+
+func twin(s *Sight) finding {
+	return foundIf(s.Twin.IsValid(), "another process, at %v, runs with the key of this node", s.Twin)
+}
+
+func nameConflict(s *Sight) finding {
+	return foundIf(s.Rival.IsValid(), "another member, at %v, has the name of this node", s.Rival)
+}
+
+func keyMissing(s *Sight) finding {
+	return foundIf(s.LackedKey != "", "the cluster encrypts with the ring key %s, which this node lacks", s.LackedKey)
+}
+
+func syncStalled(s *Sight) finding {
+	return foundIf(errors.Is(s.Loading, loading.ErrStalled) || errors.Is(s.Loading, loading.ErrLost), "%v", s.Loading)
+}
+
+func cutOff(s *Sight) finding {
+	if s.Deaf == 0 {
+		return finding{}
+	}
+	return finding{"this agent hears from no other member", s.Now.Add(-s.Deaf)}
+}
+
+func partition(s *Sight) finding {
+	switch {
+	case s.LostTogether == 0:
+		return finding{}
+	case len(s.Freshness.Missing) == 0:
+		return found("the network may be partitioned; members that went missing together: %d", s.LostTogether)
+	}
+	return found("the network may be partitioned; missing: %s", s.names(s.Freshness.Missing))
+}
+
+func membersMissing(s *Sight) finding {
+	if s.LostTogether > 0 || len(s.Freshness.Missing) == 0 {
+		return finding{}
+	}
+	return found("silent, and perhaps behind a partition: %s", s.names(s.Freshness.Missing))
+}
+
+func membersDead(s *Sight) finding {
+	crashed := slices.DeleteFunc(slices.Clone(s.Dead), func(id member.NodeID) bool { return slices.Contains(s.Freshness.Missing, id) })
+	if len(crashed) == 0 {
+		return finding{}
+	}
+	return found("crashed, and not replaced: %s", s.names(crashed))
+}
+
+// dataStale finds old data with which the agent answers. One that is loading refuses to answer.
+func dataStale(s *Sight) finding {
+	f := &s.Freshness
+	if f.Age == 0 || !loading.Allows(s.Loading, loading.Everything) {
+		return finding{}
+	}
+	out := finding{since: s.Now.Add(-f.Age)}
+	switch f.Cause {
+	case view.StaleNeverSynced:
+		out = found("this agent has not compared its data with any member since its start")
+	case view.StaleNoContact:
+		out.cause = "this agent cannot compare its data with any member"
+	case view.StaleMinority:
+		out.cause = "this agent may be on the smaller side of a partition"
+	case view.StaleBehind:
+		out.cause = "this agent lacks data that it cannot get"
+	}
+	if len(f.Behind) > 0 {
+		out.cause += "; newer data is at " + s.names(f.Behind)
+	}
+	if len(f.Missing) > 0 {
+		out.cause += "; missing: " + s.names(f.Missing)
+	}
+	return out
+}
+
+// brokenPaths returns the rule for one fault, whose cause is a text and the names of the peers.
+func brokenPaths(fault view.PathFault, text string) func(*Sight) finding {
+	return func(s *Sight) (out finding) {
+		var peers []member.NodeID
+		for _, b := range s.Broken {
+			if b.Fault != fault {
+				continue
+			}
+			peers = append(peers, b.Peer)
+			if out.since.IsZero() || b.Since.Before(out.since) {
+				out.since = b.Since
+			}
+		}
+		if len(peers) > 0 {
+			out.cause = text + s.names(peers)
+		}
+		return out
+	}
+}
+
+func addressUnreachable(s *Sight) finding {
+	return foundIf(s.misplaced, "members cannot reach this agent at %v, and get its packets from another address", s.Self.Addr)
+}
+
+func foreignTraffic(s *Sight) finding {
+	return foundIf(s.foreign, "this agent keeps getting packets that are encrypted with another ring key")
+}
+
+// datacenterUnreachable finds the datacenters to which the links of all gateways are down.
+func datacenterUnreachable(s *Sight) finding {
+	reasons := make(map[string]string)
+	for _, l := range s.Links {
+		if l.State == api.LinkDown {
+			reasons[l.Datacenter] = l.Problem
+		}
+	}
+	for _, l := range s.Links {
+		if l.State == api.LinkUp {
+			delete(reasons, l.Datacenter)
+		}
+	}
+	var down []string
+	for name, reason := range reasons {
+		down = append(down, name+" ("+reason+")")
+	}
+	return foundIf(len(down) > 0, "no gateway reaches %s", listed(down))
+}
+
+func lastResort(s *Sight) finding {
+	return foundIf(s.LastResort > 0, "a service has no passing instance; offered as a last resort: %d", s.LastResort)
+}
+
+func storeNearlyFull(s *Sight) finding {
+	return foundIf(s.PercentFull >= nearlyFull, "the KV store, or the share of it that one agent may write, is %d %% full", s.PercentFull)
+}
+
+// off says how far a clock is wrong.
+func off(ahead time.Duration) string {
+	if ahead < 0 {
+		return (-ahead).Round(time.Second).String() + " behind"
+	}
+	return ahead.Round(time.Second).String() + " ahead"
+}
+
+func clockWrong(s *Sight) finding {
+	for _, c := range s.WrongClocks {
+		if c.ID == s.Self.ID {
+			return found("the clock of this host is %s", off(c.Ahead))
+		}
+	}
+	return finding{}
+}
+
+func memberClockWrong(s *Sight) finding {
+	var wrong []string
+	for _, c := range s.WrongClocks {
+		if c.ID != s.Self.ID {
+			wrong = append(wrong, c.Name+" ("+off(c.Ahead)+")")
+		}
+	}
+	return foundIf(len(wrong) > 0, "the clock is wrong on %s", listed(wrong))
+}
+
+func degraded(s *Sight) finding {
+	return foundIf(s.Self.Degraded != "", "many members report failures of this node: %s", s.Self.Degraded)
+}
+
+func slow(s *Sight) finding {
+	return foundIf(s.LocalHealth >= slowScore, "this agent or its network is slow, so it gives other members more time to answer")
+}
+
+func keyOld(s *Sight) finding {
+	return foundIf(s.KeyAge > keyAgeMax, "the ring key has been in use for more than a year")
+}
+
+func rotationUnfinished(s *Sight) finding {
+	return foundIf(s.Keys > 1, "a key rotation is unfinished: the agent accepts %d ring keys", s.Keys)
+}
+
+// settings lists the settings whose certificates match.
+func (s *Sight) settings(match func(Certificate) bool) string {
+	var names []string
+	for _, c := range s.Certificates {
+		if match(c) {
+			names = append(names, c.Setting)
+		}
+	}
+	return listed(names)
+}
+
+func certificateExpired(s *Sight) finding {
+	names := s.settings(func(c Certificate) bool { return c.Left <= 0 })
+	return foundIf(names != "", "a certificate has expired in %s", names)
+}
+
+func certificateExpiring(s *Sight) finding {
+	names := s.settings(func(c Certificate) bool { return c.Left > 0 && c.Left < min(c.Lifetime/renewShare, renewAhead) })
+	return foundIf(names != "", "a certificate expires soon in %s", names)
+}

@@ -1,0 +1,70 @@
+package problem
+
+import (
+	"net/netip"
+	"time"
+
+	"github.com/hearsay-gossip/hearsay/client/api"
+	"github.com/hearsay-gossip/hearsay/internal/hang"
+	"github.com/hearsay-gossip/hearsay/member"
+	"github.com/hearsay-gossip/hearsay/view"
+)
+
+// Sight is what an agent observes at one moment. The zero value of each field is healthy.
+type Sight struct {
+	Now time.Time
+
+	Self view.Member
+	// NameOf returns the name of a member; empty if it is not known. It may be nil while no field has an ID.
+	NameOf func(member.NodeID) string
+	// Dead are the dead members whose names no live member has taken.
+	Dead []member.NodeID
+	// Rival is the address of another live member with the name of this node.
+	Rival netip.AddrPort
+
+	// Loading is why the node has not finished its initial sync, as package loading says it.
+	Loading   error
+	Freshness view.Freshness
+	Broken    []view.BrokenPath
+	Lag       string // see [view.Lag.Problem]
+	Links     []api.Link
+
+	// These are numbers from the Stats of the node.
+	JoinProblem  string
+	Deaf         time.Duration
+	LostTogether int
+	Twin         netip.AddrPort
+	WrongClocks  []view.WrongClock
+	LocalHealth  int
+	PercentFull  int
+	Misplaced    uint64 // since the start
+	Foreign      uint64 // packets since the start that were encrypted with another key
+
+	// LastResort is how many instances are offered since no instance of their service passes.
+	LastResort int
+
+	DiskFailure, AuditFailure string // why the last write failed
+	Busy                      Busy
+
+	Keys         int           // ring keys that the node accepts
+	KeyAge       time.Duration // of the primary one
+	LackedKey    string        // the ID of the key that its cluster uses, if the node lacks it and is alone
+	Certificates []Certificate
+
+	misplaced, foreign bool // the counter has risen lately; set by the list
+}
+
+// Busy has the oldest operation that is under way on each resource; zero if there is none.
+type Busy struct {
+	Agent hang.Operation // reads of the node and the catalog
+	Disk  hang.Operation // the data directory
+	Audit hang.Operation
+	Log   hang.Operation
+	Files hang.Operation // keys, certificates and definitions of services
+}
+
+// Certificate is the one that expires first in the file of a setting.
+type Certificate struct {
+	Setting        string
+	Left, Lifetime time.Duration
+}
