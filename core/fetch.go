@@ -4,7 +4,7 @@ import (
 	"bytes"
 	"slices"
 
-	"github.com/hearsay-gossip/hearsay/core/effect"
+	"github.com/hearsay-gossip/hearsay/core/freshness"
 	"github.com/hearsay-gossip/hearsay/member"
 	"github.com/hearsay-gossip/hearsay/wire"
 )
@@ -34,6 +34,7 @@ type Fetched struct {
 //	B  records and metadata; its vector, which names the writes that A must get
 type fetch struct {
 	from    member.NodeID
+	began   Time
 	stage   fetchStage
 	target  []byte          // the body of the member's vector
 	partial bool            // the member has more batches of records and metadata to send
@@ -57,6 +58,11 @@ const (
 
 const allSlices = ^uint64(0)
 
+// awaitsVector reports whether the next vector of the member may be for the fetch.
+func (f *fetch) awaitsVector(now Time) bool {
+	return (f.stage == fetchEntries || f.stage == fetchVector) && now.Sub(f.began) < questionMax
+}
+
 // startFetch begins a fetch that is wanted, as soon as no transfer of members is arriving. If the
 // member is unknown, no answer will come.
 func (m *Machine) startFetch(now Time) {
@@ -66,8 +72,7 @@ func (m *Machine) startFetch(now Time) {
 	}
 	f.stage = fetchEntries
 	if addr, known := m.swim.Addr(f.from); known {
-		m.sync.start(now, f.from, addr)
-		m.out.Last().Lane = effect.Stream
+		m.sync.start(now, Peer{ID: f.from, Addr: addr, Lane: Stream})
 		m.out.Add(&wire.Vector{Want: true})
 	}
 }
@@ -127,6 +132,8 @@ func (m *Machine) Fetched() Fetched {
 		var v wire.Vector
 		if len(f.pending) == 0 && !f.partial && v.Decode(f.target) == nil && m.facts.ShowsAll(v) {
 			f.stage, f.target = fetchComplete, nil
+			m.ledger.Prove(f.began, freshness.Metadata, f.from, f.began)
+			m.ledger.Prove(f.began, freshness.Facts, f.from, f.began)
 		}
 	}
 	return Fetched{Answered: f.stage >= fetchWrites, Complete: f.stage == fetchComplete, Progress: f.progress}

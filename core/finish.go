@@ -27,6 +27,9 @@ func (m *Machine) finish(now Time) {
 	m.sync.noteRoot(now)
 	m.gossip.push(now)
 	m.writes.send(now, &m.out)
+	m.ledgerNode.onEvents(now)
+	m.routes.Choose(now)
+	m.notePings(now)
 	m.output.reset(now)
 	budget := rumor.Budget(m.swim.Live())
 	for i := range m.out.Sends {
@@ -57,6 +60,7 @@ func (m *Machine) deliverEvents(now Time) {
 			m.swim.Rezoned()
 		}
 		m.writes.onMember(now, e)
+		m.routeEvent(now, e)
 		switch e.Kind {
 		case effect.ProbeAcked:
 			m.messages.OnProbe(e.ID, e.Elapsed)

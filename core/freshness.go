@@ -1,16 +1,153 @@
 package core
 
 import (
+	"net/netip"
+	"slices"
+
+	"github.com/hearsay-gossip/hearsay/core/effect"
 	"github.com/hearsay-gossip/hearsay/core/freshness"
-	"github.com/hearsay-gossip/hearsay/core/route"
+	"github.com/hearsay-gossip/hearsay/core/metadata"
 	"github.com/hearsay-gossip/hearsay/member"
+	"github.com/hearsay-gossip/hearsay/wire"
 )
 
 // Freshness returns what this node knows of the age of its data.
-func (m *Machine) Freshness() freshness.Status { return freshness.Status{Proven: member.Never} }
+func (m *Machine) Freshness() freshness.Status { return m.ledger.Status() }
 
 // MetaOverdue reports whether a member has published metadata that this node cannot get.
-func (m *Machine) MetaOverdue(member.NodeID) bool { return false }
+func (m *Machine) MetaOverdue(id member.NodeID) bool { return m.ledger.Overdue(id) }
 
-// BrokenPaths returns the faults that tests of the paths to live members have confirmed.
-func (m *Machine) BrokenPaths() []route.Broken { return nil }
+// ledgerNode gives the ledger of freshness what it needs of the other parts; see [freshness.Node].
+// compare.go tells the ledger what peers answer.
+type ledgerNode struct {
+	m *Machine
+
+	met     bool             // this node has known another member
+	members int              // in the table, as of the last step
+	seeds   []netip.AddrPort // as the driver gave them last
+	refused []netip.AddrPort // seeds at which no process listens
+	asks    int              // for metadata, so far
+	turn    uint32           // see anybody
+}
+
+// onEvents tells the ledger if the members have changed in this step.
+func (n *ledgerNode) onEvents(now Time) {
+	m := n.m
+	changed := m.swim.Len() != n.members // members that died long ago are added without an event
+	for i := range m.out.Events {
+		changed = changed || m.out.Events[i].Claim.State.Valid()
+	}
+	if changed {
+		n.members = m.swim.Len()
+		n.met = n.met || n.members > 1
+		m.ledger.OnMembers(now)
+	}
+}
+
+func (n *ledgerNode) setSeeds(now Time, seeds []netip.AddrPort) {
+	n.seeds = seeds
+	n.refused = slices.DeleteFunc(n.refused, func(a netip.AddrPort) bool { return !slices.Contains(seeds, a) })
+	n.m.ledger.OnMembers(now)
+}
+
+func (n *ledgerNode) unreachable(now Time, in *Unreachable) {
+	if n.met || !slices.Contains(n.seeds, in.Addr) {
+		return
+	}
+	n.refused = slices.DeleteFunc(n.refused, func(a netip.AddrPort) bool { return a == in.Addr })
+	if in.Refused {
+		n.refused = append(n.refused, in.Addr)
+	}
+	n.m.ledger.OnMembers(now)
+}
+
+func (n *ledgerNode) Unanswered() bool {
+	return !n.met && slices.ContainsFunc(n.seeds, func(a netip.AddrPort) bool { return !slices.Contains(n.refused, a) })
+}
+
+func (n *ledgerNode) Absent(dst []freshness.Absence) ([]freshness.Absence, int) {
+	alive := n.m.swim.Live()
+	if n.m.swim.IsGone(n.m.cfg.ID) {
+		alive++
+	}
+	n.m.swim.EachAbsent(func(v View) {
+		if v.Claim.State == member.Suspect {
+			alive--
+		}
+		dst = append(dst, freshness.Absence{ID: v.ID, Since: v.Since, Explained: v.Claim.State == member.Left || v.Crashed})
+	})
+	return dst, alive
+}
+
+func (n *ledgerNode) IsAlive(id member.NodeID) bool {
+	_, state, _ := n.m.swim.Reach(id)
+	return state == member.Alive
+}
+
+func (n *ledgerNode) Loading(now Time) bool {
+	_, writes := n.m.facts.Coming(now)
+	return writes > 0 || n.m.facts.Holding() || n.m.sync.incoming.Busy(now)
+}
+
+func (n *ledgerNode) HasMetadata(owner member.NodeID, v freshness.Version) bool {
+	m := n.m
+	if m.metadata.Compare(&wire.Stamp{ID: owner, Generation: v.Generation, Version: v.Version}) <= 0 {
+		return true
+	}
+	if _, rejected := m.admission.epochOf(owner); rejected || owner == m.cfg.ID {
+		return true
+	}
+	if _, epoch, current := m.swim.Owner(owner); current {
+		return v.Generation < metadata.FirstGeneration(epoch) // it is from before a restart
+	}
+	return m.swim.IsGone(owner) // it has left
+}
+
+func (n *ledgerNode) HasFacts(vector []byte) bool {
+	var v wire.Vector
+	return v.Decode(vector) == nil && n.m.facts.ShowsAll(v)
+}
+
+// AskMetadata asks the owner and other members in turn. Once the metadata is overdue, it compares
+// with the owner, whose answer confirms that there is more.
+func (n *ledgerNode) AskMetadata(now Time, owner member.NodeID, overdue bool) {
+	m := n.m
+	addr, state, known := m.swim.Reach(owner)
+	if !known || m.swim.Busy(now, owner) || m.swim.Isolated(now) {
+		return
+	}
+	to := effect.Contact{ID: owner, Addr: addr}
+	n.asks++
+	if state != member.Alive || !overdue && n.asks%2 == 0 {
+		to, known = n.anybody()
+	}
+	switch {
+	case !known:
+	case overdue:
+		m.sync.start(now, Peer{ID: to.ID, Addr: to.Addr})
+	default:
+		m.metaSync.ask(now, Peer{ID: to.ID, Addr: to.Addr}, owner)
+	}
+}
+
+func (n *ledgerNode) AskFacts(now Time, peer member.NodeID) {
+	m := n.m
+	if addr, _ := m.swim.Addr(peer); !m.swim.Busy(now, peer) && !m.swim.Isolated(now) && !n.Loading(now) {
+		m.swim.Ping(peer, m.routes.Lane(peer))
+		m.facts.Compare(now, Peer{ID: peer, Addr: addr})
+	}
+}
+
+// anybody returns another member each time. The step is a prime above the size of any cluster, so all
+// have their turn.
+func (n *ledgerNode) anybody() (effect.Contact, bool) {
+	n.turn += 131_101
+	return n.m.swim.InTurn(n.turn)
+}
+
+func (n *ledgerNode) AskAnybody(now Time) {
+	m := n.m
+	if c, ok := n.anybody(); ok && n.IsAlive(c.ID) && !m.swim.Busy(now, c.ID) && !m.swim.Isolated(now) {
+		m.swim.Ping(c.ID, m.routes.Lane(c.ID))
+	}
+}

@@ -7,9 +7,11 @@ import (
 	"github.com/hearsay-gossip/hearsay/core/coordinate"
 	"github.com/hearsay-gossip/hearsay/core/effect"
 	"github.com/hearsay-gossip/hearsay/core/facts"
+	"github.com/hearsay-gossip/hearsay/core/freshness"
 	"github.com/hearsay-gossip/hearsay/core/internal/flow"
 	"github.com/hearsay-gossip/hearsay/core/metadata"
 	"github.com/hearsay-gossip/hearsay/core/opinion"
+	"github.com/hearsay-gossip/hearsay/core/route"
 	"github.com/hearsay-gossip/hearsay/core/swim"
 	"github.com/hearsay-gossip/hearsay/member"
 	"github.com/hearsay-gossip/hearsay/wire"
@@ -32,19 +34,23 @@ type Machine struct {
 	messages *broadcast.Machine
 	space    *coordinate.Space
 	opinions *opinion.Machine
+	routes   *route.Router
+	ledger   *freshness.Ledger
 
 	// What connects them. Each part has a file.
-	gossip    gossip
-	sync      sync
-	metaSync  metaSync
-	admission admission
-	joins     joins
-	newcomers *newcomers
-	fetch     fetch
-	writes    writeBroadcasts
-	clocks    clocks
-	zones     zones
-	stranger  stranger
+	gossip     gossip
+	sync       sync
+	metaSync   metaSync
+	admission  admission
+	joins      joins
+	newcomers  *newcomers
+	fetch      fetch
+	writes     writeBroadcasts
+	clocks     clocks
+	zones      zones
+	stranger   stranger
+	compare    *comparisons
+	ledgerNode *ledgerNode
 
 	out    effect.Out
 	output Output
@@ -96,6 +102,9 @@ func (m *Machine) start(now Time) {
 		Keys: cfg.Keys, Rand: cfg.Rand, Out: &m.out, Root: m.sync.hash,
 		Wall: cfg.Wall, RTT: m.space.RTT, Zone: m.Zone, Held: cfg.Held, Intern: cfg.Intern,
 	})
+	m.routes = route.New(route.Config{Members: m.swim, Out: &m.out, Rand: cfg.Rand, Period: cfg.Timing.ProbePeriod, PayloadMax: cfg.PayloadMax})
+	m.compare, m.ledgerNode = &comparisons{lastSeq: m.swim.LastSeq()}, &ledgerNode{m: m}
+	m.ledger = freshness.New(now, freshness.Config{Node: m.ledgerNode, Out: &m.out, Period: cfg.Timing.ProbePeriod, Window: 3 * cfg.Timing.SuspicionMax})
 	members, electorate := &roster{swim: m.swim, rejected: m.admission.epochOf}, &electorate{swim: m.swim}
 	if cfg.Broadcasts.RTOStart == 0 {
 		cfg.Broadcasts.RTOStart = cfg.Timing.ProbeTimeout
@@ -103,7 +112,7 @@ func (m *Machine) start(now Time) {
 	m.messages = broadcast.New(now, broadcast.Config{
 		ID: cfg.ID, Epoch: cfg.Epoch, Name: cfg.Name, Members: members, Out: &m.out, Rand: cfg.Rand,
 		Meta:  func(key string) ([]byte, bool) { return m.metadata.Lookup(cfg.ID, key) },
-		Named: members.Named, Protocol: m.swim.Protocol,
+		Named: members.Named, Protocol: m.swim.Protocol, Unanswered: m.routes.Doubt,
 		Timing: cfg.Broadcasts, Limits: cfg.BroadcastLimits, PayloadMax: cfg.PayloadMax, Heard: cfg.Heard,
 	})
 	m.facts = facts.New(now, facts.Config{
@@ -113,7 +122,7 @@ func (m *Machine) start(now Time) {
 	})
 	m.opinions = opinion.New(cfg.ID, &detector{swim: m.swim}, &m.out)
 
-	m.metaSync = metaSync{swim: m.swim, metadata: m.metadata, out: &m.out, drops: &m.drops, in: &m.in, payloadMax: cfg.PayloadMax, putOff: m.sync.putOff}
+	m.metaSync = metaSync{swim: m.swim, metadata: m.metadata, out: &m.out, drops: &m.drops, in: &m.in, payloadMax: cfg.PayloadMax, putOff: m.sync.putOff, ledger: m.ledger}
 	m.out.AddMetadata = m.metaSync.add
 	m.joins = joins{swim: m.swim, messages: m.messages, out: &m.out, seq: seq}
 	m.gossip = gossip{swim: m.swim, out: &m.out, interval: cfg.Timing.GossipInterval, fanout: cfg.Timing.Fanout}
@@ -123,7 +132,7 @@ func (m *Machine) start(now Time) {
 	}
 	m.sync = sync{
 		interval: cfg.Timing.SyncInterval, swim: m.swim, metadata: m.metadata, rumors: &m.gossip.rumors, out: &m.out,
-		admission: &m.admission, incoming: flow.Receiver{Out: &m.out},
+		admission: &m.admission, ledger: m.ledger, asked: &m.compare.digests, incoming: flow.Receiver{Out: &m.out},
 		reply: &reply{
 			swim: m.swim, metadata: m.metadata, metaSync: &m.metaSync, out: &m.out, endJoin: m.acceptJoin,
 			flow: flow.Sender{Subject: wire.FlowMembers, Out: &m.out, Protocol: m.swim.Protocol},
@@ -133,7 +142,7 @@ func (m *Machine) start(now Time) {
 	m.clocks = clocks{swim: m.swim, out: &m.out, apply: m.facts.SetWall, own: cfg.Wall}
 	m.stranger = stranger{out: &m.out}
 	m.writes = writeBroadcasts{swim: m.swim, facts: m.facts, metaSync: &m.metaSync, drops: &m.drops}
-	m.writes.start(now, cfg, members)
+	m.writes.start(now, cfg, members, m.routes.Doubt)
 }
 
 // Step tells the machine one thing, and returns the packets and events that follow from it. They
@@ -145,14 +154,16 @@ func (m *Machine) Step(now Time, in Input) *Output {
 	m.admission.judgedEvents = 0
 	if gap := now.Sub(m.swimDeadline); gap > m.pauseMin() {
 		m.swim.OnPause(now, gap)
+		m.routes.OnPause(now)
+		m.ledger.OnPause(now)
+		m.compare.woke = now
 	}
 	if _, corrects := in.(*Clock); !corrects {
 		m.facts.Expire(now) // the Tick for that may wait behind other input
 	}
 	switch in := in.(type) {
 	case *Receive:
-		m.receive(now, in)
-		m.sync.reply.end(now)
+		m.unwrap(now, in)
 	case *Outdated:
 		m.swim.TellOutdated(now, in.From)
 	case Tick:
@@ -165,16 +176,19 @@ func (m *Machine) Step(now Time, in Input) *Output {
 	case *Join:
 		m.joins.start(now, in.Addrs)
 	case *Fetch:
-		m.fetch = fetch{from: in.From, stage: fetchWanted, known: m.knowledge(), progress: m.fetch.progress}
+		m.fetch = fetch{from: in.From, began: now, stage: fetchWanted, known: m.knowledge(), progress: m.fetch.progress}
 	case *Unreachable:
 		m.joins.unreachable(in.Addr)
 		m.sync.reply.flow.Unreachable(in.Addr)
 		m.facts.Unreachable(in.Addr)
+		m.routes.Unreachable(now, in.Addr)
+		m.ledgerNode.unreachable(now, in)
 		if in.Refused {
 			m.swim.OnRefused(now, in.Addr)
 		}
 	case *Seeds:
 		m.swim.SetSeeds(in.Addrs)
+		m.ledgerNode.setSeeds(now, in.Addrs)
 	case *Addresses:
 		m.swim.SetAddrs(in.Addrs)
 	case *Report:
@@ -240,6 +254,8 @@ func (m *Machine) tick(now Time) {
 	m.writes.tick(now)
 	m.facts.Tick(now)
 	m.opinions.Tick(now)
+	m.routes.Tick(now)
+	m.ledger.Tick(now)
 }
 
 // Deadline returns when the machine next wants a Tick. It is in the past while messages wait to
@@ -247,5 +263,5 @@ func (m *Machine) tick(now Time) {
 // follows from it can share packets.
 func (m *Machine) Deadline() Time {
 	return min(m.swimDeadline, m.gossip.deadline(), m.sync.deadline(), m.joins.deadline(), m.newcomers.deadline(),
-		m.messages.Deadline(), m.writes.deadline(), m.facts.Deadline(), m.opinions.Deadline())
+		m.messages.Deadline(), m.writes.deadline(), m.facts.Deadline(), m.opinions.Deadline(), m.routes.Deadline(), m.ledger.Deadline())
 }

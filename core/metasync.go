@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/hearsay-gossip/hearsay/core/effect"
+	"github.com/hearsay-gossip/hearsay/core/freshness"
 	"github.com/hearsay-gossip/hearsay/core/metadata"
 	"github.com/hearsay-gossip/hearsay/core/swim"
 	"github.com/hearsay-gossip/hearsay/member"
@@ -26,6 +27,7 @@ type metaSync struct {
 	drops      *drops
 	in         *inbound // to decode into
 	payloadMax int
+	ledger     *freshness.Ledger
 	putOff     func(Time) bool // see sync.putOff
 
 	announced map[member.NodeID]announcement // metadata that exists, and may not have arrived yet
@@ -98,6 +100,7 @@ func (d *metaSync) isBroadcast() bool { return d.swim.LeastProtocol() >= wire.Pr
 func (d *metaSync) onOutcome(now Time, from Peer, f *wire.MetaWrite, outcome metadata.Outcome) {
 	switch outcome {
 	case metadata.Gap:
+		d.ledger.Lacks(now, f.Owner, freshness.Version{Generation: f.Generation, Version: f.Entry.Version})
 		d.ask(now, from, f.Owner)
 	case metadata.Outdated:
 		d.swim.Outrank(now, metadata.EpochOf(f.Generation))
@@ -140,6 +143,7 @@ func (d *metaSync) ask(now Time, from Peer, owner member.NodeID) {
 // note records that a member has published metadata up to a version, unless a later version was
 // announced before.
 func (d *metaSync) note(now Time, id member.NodeID, g wire.Generation, v wire.Version) {
+	d.ledger.Lacks(now, id, freshness.Version{Generation: g, Version: v})
 	a := d.announced[id]
 	if g > a.generation || g == a.generation && v > a.version {
 		if d.announced == nil {

@@ -34,6 +34,9 @@ type Packet struct {
 	Addr    netip.AddrPort
 	Lane    Lane
 	Payload []byte
+	// Knock asks for a connection to Addr that is closed at once, without a handshake or a payload. If
+	// it cannot be made, the driver answers with [Unreachable].
+	Knock bool
 	// Tail is the rest of the payload, if a frame ends with a part of a large message. So that
 	// part need not be copied. It never changes.
 	Tail []byte

@@ -9,37 +9,47 @@ import (
 // of wire.MessagesMax is for rumors.
 const ownMessagesMax = 8
 
-// assemble makes a packet of a send. If that is too large for a datagram, it goes on a stream.
+// assemble makes a packet of a send whose lane is chosen.
 func (m *Machine) assemble(s *effect.Send, budget int) {
-	if s.Size() > m.cfg.PayloadMax {
-		s.Lane = effect.Stream
+	if s.Lane == Stream {
+		if addr, ok := m.swim.Addr(s.To); ok {
+			s.Addr = addr // the address at which the peer listens, not the port from which it connected
+		}
 	}
-	if s.Lane == effect.Stream {
-		m.assembleFrame(s)
-		return
+	switch o := &m.output; {
+	case s.Use == effect.Tunnelled:
+	case s.Use == effect.Knock:
+		o.addWhole(s, nil, nil)
+		o.Packets[len(o.Packets)-1].Knock = true
+	case s.Use == effect.Detoured, s.Lane == Datagram && (s.Use == effect.Data || s.Use == effect.Test):
+		m.assembleDatagram(s, budget)
+	case s.Size() > 0: // no rumors are added, so it need not be copied
+		head, tail := m.out.Parts(s)
+		o.addWhole(s, head, tail)
 	}
+}
+
+// assembleDatagram adds roots and rumors to a send.
+func (m *Machine) assembleDatagram(s *effect.Send, budget int) {
 	o, payload := &m.output, m.out.Payload(s)
-	if len(payload) > 0 && !isProbe(payload) && m.gossip.rumors.Len() == 0 { // nothing is added, so it need not be copied
+	marked := s.Use == effect.Detoured && m.swim.Protocol(s.To) >= wire.ProtocolRoutes
+	if len(payload) > 0 && !isProbe(payload) && m.gossip.rumors.Len() == 0 && !marked { // nothing is added, so it need not be copied
 		o.addWhole(s, payload, nil)
 		return
+	}
+	start := len(o.arena)
+	if marked {
+		o.arena = wire.Append(o.arena, &wire.Detour{})
 	}
 	before := len(o.arena)
 	o.arena = append(o.arena, payload...)
 	o.arena = m.addRoots(o.arena, before)
 	o.arena, _ = m.gossip.rumors.Fill(o.arena, m.cfg.PayloadMax-(len(o.arena)-before), wire.MessagesMax-ownMessagesMax, budget)
-	if len(o.arena) > before {
-		o.add(s)
+	if len(o.arena) == before {
+		o.arena = o.arena[:start]
+		return
 	}
-}
-
-// assembleFrame makes a packet for a stream. No rumors are added to it, so it need not be copied.
-func (m *Machine) assembleFrame(s *effect.Send) {
-	if addr, ok := m.swim.Addr(s.To); ok {
-		s.Addr = addr // the address at which the peer listens, not the port from which it connected
-	}
-	if payload, tail := m.out.Parts(s); len(payload) > 0 {
-		m.output.addWhole(s, payload, tail)
-	}
+	o.add(s)
 }
 
 // addRoots adds roots to a packet that begins with a ping or an ack, so that the receiver notices

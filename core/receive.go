@@ -65,17 +65,18 @@ type drops [dropEnd]uint64
 
 // receive handles the messages of a payload one by one. A malformed message ends that, since the
 // next one may not begin where it seems to.
-func (m *Machine) receive(now Time, in *Receive) {
-	m.swim.Heard(now, in.From.ID)
+func (m *Machine) receive(now Time, from Peer, payload []byte) {
+	defer m.sync.reply.end(now)
+	m.swim.Heard(now, from.ID)
 	count, broadcasts := 0, m.messages
-	for rest := in.Payload; len(rest) > 0; {
+	for rest := payload; len(rest) > 0; {
 		t, body, after, err := wire.Next(rest)
 		if err != nil {
 			m.drops[dropMalformed]++
 			return
 		}
 		rest = after
-		if count++; count > wire.MessagesMax && in.From.Lane == Datagram {
+		if count++; count > wire.MessagesMax && from.Lane == Datagram {
 			m.drops[dropTooMany]++
 			return
 		}
@@ -87,21 +88,21 @@ func (m *Machine) receive(now Time, in *Receive) {
 			broadcasts = m.writes.broadcasts
 			continue
 		}
-		if m.swim.Ignores(in.From.ID) && !m.takesFromGone(in.From.ID, t) {
-			m.swim.TellGone(now, in.From)
+		if m.swim.Ignores(from.ID) && !m.takesFromGone(from.ID, t) {
+			m.swim.TellGone(now, from)
 			continue
 		}
-		if !m.admission.screen(now, in.From, t, body) || m.fetchTakes(now, in.From, t, body) {
+		if !m.admission.screen(now, from, t, body) || m.fetchTakes(now, from, t, body) {
 			continue
 		}
-		if err := m.dispatch(now, in.From, broadcasts, t, body); err != nil {
+		if err := m.dispatch(now, from, broadcasts, t, body, rest); err != nil {
 			m.drops[dropMalformed]++
 			return
 		}
 	}
 	m.admission.judge(now)
-	m.swim.Confront(now, in.From)
-	if in.From.Lane == Stream {
+	m.swim.Confront(now, from)
+	if from.Lane == Stream {
 		m.in = inbound{} // the decoded messages point into the frame, and would keep it in memory
 	}
 }
@@ -121,14 +122,15 @@ func (m *Machine) takesFromGone(id member.NodeID, t wire.Type) bool {
 }
 
 // dispatch decodes one message and hands it to the part that handles it. Messages about broadcasts
-// go to the machine given, which is that of the application or that of writes. The error is that of
-// the decoder.
-func (m *Machine) dispatch(now Time, from Peer, broadcasts *broadcast.Machine, t wire.Type, body []byte) (err error) {
+// go to the machine given, which is that of the application or that of writes. rest is what follows
+// the message in its payload. The error is that of the decoder.
+func (m *Machine) dispatch(now Time, from Peer, broadcasts *broadcast.Machine, t wire.Type, body, rest []byte) (err error) {
 	in := &m.in
 	switch t {
 	case wire.TypePing:
 		if err = in.ping.Decode(body); err == nil {
 			m.swim.OnPing(from, &in.ping)
+			m.comparePing(now, from, rest)
 			m.addCoordinate(from)
 			m.clocks.addClock(now, from)
 			m.sync.onRoot(now, from, in.ping.Root, false)
@@ -137,6 +139,20 @@ func (m *Machine) dispatch(now Time, from Peer, broadcasts *broadcast.Machine, t
 		if err = in.ack.Decode(body); err == nil {
 			m.swim.OnAck(now, from, &in.ack)
 			m.sync.onRoot(now, from, in.ack.Root, true)
+			m.compareAck(now, from, &in.ack, rest)
+			if !in.ack.Relayed {
+				m.routes.OnAck(now, from, in.ack.Seq)
+			}
+		}
+	case wire.TypeContext: // the ack before it has taken it
+		err = m.compare.context.Decode(body)
+	case wire.TypePadding:
+	case wire.TypeDetour, wire.TypeFragment: // they count only at the beginning of a payload; see unwrap
+		m.drops[dropMalformed]++
+	case wire.TypeFragmentAck:
+		var a wire.FragmentAck
+		if err = a.Decode(body); err == nil {
+			m.routes.OnFragmentAck(now, from.ID, &a)
 		}
 	case wire.TypeCoordinate:
 		if err = in.coordinate.Decode(body); err == nil {
@@ -212,6 +228,7 @@ func (m *Machine) dispatch(now Time, from Peer, broadcasts *broadcast.Machine, t
 		}
 	case wire.TypeJoin:
 		if err = in.join.Decode(body); err == nil {
+			m.routes.Forget(from.ID) // its stream works, and it knows no tunnel
 			m.onJoin(now, from, &in.join)
 		}
 	case wire.TypeJoinAck:
@@ -237,7 +254,11 @@ func (m *Machine) dispatch(now Time, from Peer, broadcasts *broadcast.Machine, t
 			m.facts.OnRoots(now, from, &in.roots)
 			m.compareRoots(now, from, in.roots)
 		}
-	case wire.TypeFactWrite, wire.TypeVector, wire.TypeRange, wire.TypeSketchWant, wire.TypeSketch, wire.TypeDots, wire.TypeRound,
+	case wire.TypeVector:
+		if !m.takesVector(now, from, body) {
+			err = m.facts.Receive(now, from, t, body)
+		}
+	case wire.TypeFactWrite, wire.TypeRange, wire.TypeSketchWant, wire.TypeSketch, wire.TypeDots, wire.TypeRound,
 		wire.TypeSlices, wire.TypeGist:
 		err = m.facts.Receive(now, from, t, body)
 	default:
@@ -304,6 +325,7 @@ func (m *Machine) Drops(visit func(reason string, count uint64)) {
 	visit("limit_relays", m.swim.Drops(swim.DropRelays))
 	visit("limit_keys", m.metadata.DroppedKeys())
 	visit("queue_full", m.gossip.rumors.Evicted())
+	visit("tunnel_lost", m.routes.Dropped())
 	m.dropsOfBroadcasts(visit)
 	m.facts.Drops(visit)
 }

@@ -1,6 +1,7 @@
 package core
 
 import (
+	"github.com/hearsay-gossip/hearsay/core/freshness"
 	"github.com/hearsay-gossip/hearsay/core/metadata"
 	"github.com/hearsay-gossip/hearsay/wire"
 )
@@ -93,6 +94,9 @@ func (s *sync) onEntries(now Time, from Peer, e *wire.Entries) {
 			s.reply.add(now, item{id: s.swim.IDOf(i), standing: true, metadata: true})
 		}
 	}
+	if asOf, asked := s.asked.take(now, from.ID, 0); asked {
+		s.ledger.Prove(now, freshness.Metadata, from.ID, asOf)
+	}
 }
 
 // answerStamp handles one member that the peer has listed. It sends what the peer lacks of that
@@ -116,6 +120,7 @@ func (s *sync) answerStamp(now Time, theirs *wire.Stamp) {
 	case c < 0:
 		s.reply.add(now, item{id: theirs.ID, metadata: true, gen: theirs.Generation, from: theirs.Version})
 	case c > 0:
+		s.ledger.Lacks(now, theirs.ID, freshness.Version{Generation: theirs.Generation, Version: theirs.Version})
 		w.Metadata = true
 		w.Generation, w.From = s.metadata.Wanted(theirs.ID)
 	}
@@ -146,7 +151,7 @@ func (s *sync) onFlow(now Time, from Peer, f *wire.Flow) {
 	}
 	s.incoming.Receive(now, from, f)
 	if s.owed && !s.incoming.Busy(now) {
-		s.start(now, from.ID, from.Addr)
+		s.start(now, Peer{ID: from.ID, Addr: from.Addr})
 	}
 }
 

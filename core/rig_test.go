@@ -175,7 +175,10 @@ func checkPacket(t interface {
 	if p.Lane == Datagram {
 		limit = m.cfg.PayloadMax
 	}
-	if len(p.Payload) == 0 || len(p.Payload) > limit {
+	if _, padded := find(p.Payload, wire.TypePadding); padded {
+		limit = wire.DatagramAcceptMax
+	}
+	if (len(p.Payload) == 0) != p.Knock || len(p.Payload) > limit {
 		t.Fatalf("a %s of %d bytes, limit %d", p.Lane, len(p.Payload), limit)
 	}
 	count := 0

@@ -23,7 +23,7 @@ func (k *talk) expect(d *datadriven.TestData) {
 		}
 		at := pattern(line).FindStringIndex(rest)
 		if at == nil {
-			k.t.Fatalf("%s: the output lacks %q at the expected position", d.Pos, line)
+			k.t.Fatalf("%s: the output lacks %q at the expected position:\n%s", d.Pos, line, all)
 		}
 		rest = rest[at[1]:]
 	}

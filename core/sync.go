@@ -2,11 +2,11 @@ package core
 
 import (
 	"encoding/binary"
-	"net/netip"
 	"time"
 
 	"github.com/hearsay-gossip/hearsay/core/agreement"
 	"github.com/hearsay-gossip/hearsay/core/effect"
+	"github.com/hearsay-gossip/hearsay/core/freshness"
 	"github.com/hearsay-gossip/hearsay/core/internal/flow"
 	"github.com/hearsay-gossip/hearsay/core/metadata"
 	"github.com/hearsay-gossip/hearsay/core/rumor"
@@ -34,12 +34,14 @@ type sync struct {
 	rumors    *rumor.Queue
 	out       *effect.Out
 	admission *admission
+	ledger    *freshness.Ledger
 
-	root    wire.Root // as of the last step
-	changed Time      // when the root last changed
-	agreed  int       // how many contacts in a row had the same root
-	last    Time      // when this node last began an exchange
-	pass    uint32    // numbers the exchanges, for swim.Mark
+	root    wire.Root  // as of the last step
+	changed Time       // when the root last changed
+	agreed  int        // how many contacts in a row had the same root
+	last    Time       // when this node last began an exchange
+	asked   *questions // the digests that have no answer yet
+	pass    uint32     // numbers the exchanges, for swim.Mark
 
 	burst burst
 
@@ -101,7 +103,7 @@ func (s *sync) onRoot(now Time, from Peer, root wire.Root, answered bool) {
 	case root != mine:
 		s.agreed = 0
 		if answered && s.due(now) {
-			s.start(now, from.ID, from.Addr)
+			s.start(now, from)
 		}
 	}
 }
@@ -121,7 +123,7 @@ func (s *sync) stretch(wait time.Duration) time.Duration {
 }
 
 // start opens an exchange with a member, unless a transfer is arriving.
-func (s *sync) start(now Time, id member.NodeID, addr netip.AddrPort) {
+func (s *sync) start(now Time, with Peer) {
 	if s.putOff(now) {
 		return
 	}
@@ -133,11 +135,13 @@ func (s *sync) start(now Time, id member.NodeID, addr netip.AddrPort) {
 	}
 	s.encoded = encoded
 	s.digest.SetHashes(encoded)
+	id, addr := with.ID, with.Addr
 	if known, ok := s.swim.Addr(id); ok {
 		addr = known // the address at which it listens, not the port from which it connected
 	}
 	s.swim.Comparing(now, id)
-	s.out.Open(id, addr, effect.Datagram)
+	s.asked.add(now, question{peer: id, at: now})
+	s.out.Open(id, addr, with.Lane)
 	s.out.Add(&s.digest)
 	s.out.Report(effect.Event{Kind: effect.SyncStarted, ID: id})
 }
@@ -162,11 +166,11 @@ func (s *sync) tick(now Time) {
 	s.burst.pause *= 2
 	s.burst.next = now.Add(s.stretch(s.burst.pause))
 	if c := s.burst.contact; s.burst.left >= burstCount-burstContact && s.mayAskAgain(c) {
-		s.start(now, c.ID, c.Addr)
+		s.start(now, Peer{ID: c.ID, Addr: c.Addr})
 		return
 	}
 	if c, ok := s.swim.Anybody(); ok {
-		s.start(now, c.ID, c.Addr)
+		s.start(now, Peer{ID: c.ID, Addr: c.Addr})
 	}
 }
 

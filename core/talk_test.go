@@ -522,7 +522,7 @@ func chatter(t *testing.T, payload []byte) bool {
 		rest = after
 		switch typ {
 		case wire.TypeAck, wire.TypeRecord, wire.TypeAccuse, wire.TypeMetaWrite, wire.TypeHeardRoot, wire.TypeCoordinate, wire.TypeClock,
-			wire.TypeFactWrite, wire.TypeRoots:
+			wire.TypeFactWrite, wire.TypeRoots, wire.TypeContext:
 		default:
 			return false
 		}
@@ -547,7 +547,13 @@ func (k *talk) show(note string, p *parcel) {
 		if t == wire.TypeCoordinate || t == wire.TypeClock { // numbers that follow from the clock alone
 			continue
 		}
+		if t == wire.TypeContext && len(body) == 0 { // nearly every ack has it
+			continue
+		}
 		messages = append(messages, describe(k.t, t, body))
+	}
+	if len(messages) == 0 {
+		messages = []string{"knock"}
 	}
 	arrow := "->"
 	if p.lane == core.Stream {
@@ -572,6 +578,7 @@ func describe(t *testing.T, typ wire.Type, body []byte) string {
 		wire.TypeVector: &wire.Vector{}, wire.TypeRange: &wire.Range{},
 		wire.TypeGist: &wire.Gist{}, wire.TypeSketchWant: &wire.SketchWant{}, wire.TypeSketch: &wire.Sketch{}, wire.TypeDots: &wire.Dots{},
 		wire.TypeRound: &wire.Round{}, wire.TypeWriteBroadcasts: &wire.WriteBroadcasts{}, wire.TypeSlices: &wire.SliceHashes{},
+		wire.TypeDetour: &wire.Detour{}, wire.TypeFragment: &wire.Fragment{}, wire.TypeFragmentAck: &wire.FragmentAck{}, wire.TypePadding: &wire.Padding{}, wire.TypeContext: &wire.Context{},
 	}[typ]
 	if err := m.Decode(body); err != nil {
 		t.Fatal(err)

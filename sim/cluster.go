@@ -423,6 +423,10 @@ func (c *Cluster) apply(n *node, out *core.Output) {
 	out.Join()
 	for i := range out.Packets {
 		p := &out.Packets[i]
+		if p.Knock {
+			c.knock(n.index, p.Addr)
+			continue
+		}
 		n.sent.add(p)
 		if p.Lane == core.Stream {
 			c.stats.Frames++

@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"net/netip"
 	"time"
 
 	"github.com/hearsay-gossip/hearsay/core"
@@ -13,6 +14,7 @@ import (
 // The limits of the real driver.
 const (
 	dialTimeout  = 5 * time.Second // for the dial and the handshake
+	knockTimeout = 2500 * time.Millisecond
 	idleDialled  = 3 * time.Second
 	idleAccepted = 2 * idleDialled
 )
@@ -124,6 +126,23 @@ func (c *Cluster) dial(from, to int, delay time.Duration) *connection {
 		c.breakStream(from, to, dialTimeout)
 	}
 	return conn
+}
+
+// knock tells a node if no connection to an address can be made. A knock has no handshake, so it
+// gets through a proxy without a target, and where large packets are lost.
+func (c *Cluster) knock(from int, addr netip.AddrPort) {
+	to, known := c.addrs[addr]
+	if !known {
+		return
+	}
+	fault, down := c.net.faults[c.net.link(from, to)], c.nodes[to].machine == nil
+	cut := !c.net.open(from, to) || !c.net.open(to, from)
+	switch {
+	case !cut && (fault.TCP == TCPRefused || down && c.net.model.Refuse):
+		c.refuseStream(from, to, 2*c.net.model.Latency)
+	case cut || down || fault.TCP == TCPDropped || fault.NAT:
+		c.breakStream(from, to, knockTimeout)
+	}
 }
 
 // closeHung forgets the connections between two nodes that hang or wait for their dial to fail.

@@ -42,15 +42,20 @@ func FuzzPull(f *testing.F)      { fuzzBody(f, wire.TypePull) }
 func FuzzAnswer(f *testing.F)    { fuzzBody(f, wire.TypeAnswer) }
 func FuzzDirect(f *testing.F)    { fuzzBody(f, wire.TypeDirect) }
 
-func FuzzHeardRoot(f *testing.F)  { fuzzBody(f, wire.TypeHeardRoot) }
-func FuzzRefusal(f *testing.F)    { fuzzBody(f, wire.TypeRefusal) }
-func FuzzFlow(f *testing.F)       { fuzzBody(f, wire.TypeFlow) }
-func FuzzLate(f *testing.F)       { fuzzBody(f, wire.TypeLate) }
-func FuzzOpinion(f *testing.F)    { fuzzBody(f, wire.TypeOpinion) }
-func FuzzCoordinate(f *testing.F) { fuzzBody(f, wire.TypeCoordinate) }
-func FuzzObserved(f *testing.F)   { fuzzBody(f, wire.TypeObserved) }
-func FuzzRejection(f *testing.F)  { fuzzBody(f, wire.TypeRejection) }
-func FuzzClock(f *testing.F)      { fuzzBody(f, wire.TypeClock) }
+func FuzzHeardRoot(f *testing.F)   { fuzzBody(f, wire.TypeHeardRoot) }
+func FuzzRefusal(f *testing.F)     { fuzzBody(f, wire.TypeRefusal) }
+func FuzzDetour(f *testing.F)      { fuzzBody(f, wire.TypeDetour) }
+func FuzzFragment(f *testing.F)    { fuzzBody(f, wire.TypeFragment) }
+func FuzzFragmentAck(f *testing.F) { fuzzBody(f, wire.TypeFragmentAck) }
+func FuzzPadding(f *testing.F)     { fuzzBody(f, wire.TypePadding) }
+func FuzzContext(f *testing.F)     { fuzzBody(f, wire.TypeContext) }
+func FuzzFlow(f *testing.F)        { fuzzBody(f, wire.TypeFlow) }
+func FuzzLate(f *testing.F)        { fuzzBody(f, wire.TypeLate) }
+func FuzzOpinion(f *testing.F)     { fuzzBody(f, wire.TypeOpinion) }
+func FuzzCoordinate(f *testing.F)  { fuzzBody(f, wire.TypeCoordinate) }
+func FuzzObserved(f *testing.F)    { fuzzBody(f, wire.TypeObserved) }
+func FuzzRejection(f *testing.F)   { fuzzBody(f, wire.TypeRejection) }
+func FuzzClock(f *testing.F)       { fuzzBody(f, wire.TypeClock) }
 
 func FuzzFactWrite(f *testing.F) { fuzzBody(f, wire.TypeFactWrite) }
 func FuzzRoots(f *testing.F)     { fuzzBody(f, wire.TypeRoots) }

@@ -84,6 +84,16 @@ func blank(t wire.Type) decoder {
 		return new(wire.Opinion)
 	case wire.TypeRefusal:
 		return new(wire.Refusal)
+	case wire.TypeDetour:
+		return new(wire.Detour)
+	case wire.TypeFragment:
+		return new(wire.Fragment)
+	case wire.TypeFragmentAck:
+		return new(wire.FragmentAck)
+	case wire.TypePadding:
+		return new(wire.Padding)
+	case wire.TypeContext:
+		return new(wire.Context)
 	case wire.TypeFlow:
 		return new(wire.Flow)
 	case wire.TypeLate:
@@ -141,7 +151,7 @@ type golden struct {
 
 // goldens returns all goldens, in the order of the types.
 func goldens() []golden {
-	return slices.Concat(probeGoldens, recordGoldens, metadataGoldens, syncGoldens, joinGoldens, broadcastGoldens, coordinateGoldens, opinionGoldens, sharedGoldens, clockGoldens, refusalGoldens, lateGoldens, observedGoldens, rejectionGoldens, flowGoldens)
+	return slices.Concat(probeGoldens, recordGoldens, metadataGoldens, syncGoldens, joinGoldens, broadcastGoldens, coordinateGoldens, opinionGoldens, sharedGoldens, clockGoldens, refusalGoldens, lateGoldens, observedGoldens, rejectionGoldens, flowGoldens, routeGoldens)
 }
 
 func goldenNamed(tb testing.TB, name string) golden {

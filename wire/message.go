@@ -51,6 +51,11 @@ const (
 	TypeObserved
 	TypeRejection
 	TypeFlow
+	TypeDetour
+	TypeFragment
+	TypeFragmentAck
+	TypePadding
+	TypeContext
 	typeEnd
 )
 
@@ -73,6 +78,7 @@ var typeNames = [...]string{
 	TypeObserved:        "observed",
 	TypeRejection:       "rejection",
 	TypeFlow:            "flow",
+	TypeDetour:          "detour", TypeFragment: "fragment", TypeFragmentAck: "fragment-ack", TypePadding: "padding", TypeContext: "context",
 }
 
 // Known reports whether this version can decode messages of the type.

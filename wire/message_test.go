@@ -143,6 +143,10 @@ func TestSmallestBodies(t *testing.T) {
 		{&wire.Opinion{}, 35},
 		{&wire.Refusal{Claim: member.Claim{State: member.Suspect}}, 35},
 		{&wire.Flow{}, 4},
+		{&wire.Fragment{}, 6},
+		{&wire.FragmentAck{}, 6},
+		{&wire.Context{}, 0},
+		{&wire.Context{Root: 1, Sliced: true}, 264},
 		{&wire.Late{Claim: member.Claim{State: member.Suspect}}, 20},
 		{&wire.FactWrite{Item: wire.Item{Dot: wire.Dot{Origin: alice, Seq: 1}, Tombstone: true, Key: []byte("k")}}, 30},
 		{vectorOf(wire.Vector{}), 13},
@@ -175,6 +179,7 @@ func TestTypeNumbers(t *testing.T) {
 		25: "fact", 26: "roots", 27: "vector", 28: "range",
 		29: "sketch-want", 30: "sketch", 31: "dots", 32: "round", 33: "opinion", 34: "write-broadcasts", 35: "slices", 36: "gist", 37: "clock",
 		38: "refusal", 39: "direct", 40: "late", 41: "observed", 42: "rejection", 43: "flow",
+		44: "detour", 45: "fragment", 46: "fragment-ack", 47: "padding", 48: "context",
 	}
 	for n := range 256 {
 		typ := wire.Type(n)

@@ -186,6 +186,24 @@ func anyOf(typ wire.Type) *rapid.Generator[decoder] {
 				Stage:   wire.FlowStage(rapid.IntRange(0, int(wire.FlowHold)).Draw(t, "stage")),
 				Batch:   rapid.Uint64().Draw(t, "batch"), Left: rapid.Uint64().Draw(t, "left"),
 			}
+		case wire.TypeDetour:
+			rapid.Bool().Draw(t, "nothing")
+			return &wire.Detour{}
+		case wire.TypeFragment:
+			return &wire.Fragment{
+				Tunnel: rapid.Uint32().Draw(t, "tunnel"), Seq: rapid.Uint64().Draw(t, "seq"), Last: rapid.Bool().Draw(t, "last"),
+				Data: rapid.SliceOfN(rapid.Byte(), 1, 100).Draw(t, "data"),
+			}
+		case wire.TypeFragmentAck:
+			return &wire.FragmentAck{Tunnel: rapid.Uint32().Draw(t, "tunnel"), Next: rapid.Uint64().Draw(t, "next"), Beyond: rapid.Uint64().Draw(t, "beyond")}
+		case wire.TypePadding:
+			return &wire.Padding{Filler: rapid.SliceOfN(rapid.Byte(), 1, 100).Draw(t, "filler")}
+		case wire.TypeContext:
+			c := &wire.Context{Root: rapid.Uint64().Draw(t, "root")}
+			if c.Root != 0 && rapid.Bool().Draw(t, "sliced") {
+				c.Sliced, c.Slices[7] = true, rapid.Uint32().Draw(t, "hash")
+			}
+			return c
 		case wire.TypeObserved:
 			return &wire.Observed{Addr: anyAddr.Draw(t, "address")}
 		case wire.TypeRejection:
@@ -296,7 +314,7 @@ func anyWant(t *rapid.T) decoder {
 }
 
 var anyMessage = rapid.Custom(func(t *rapid.T) decoder {
-	typ := wire.Type(rapid.IntRange(int(wire.TypePing), int(wire.TypeRejection)).Draw(t, "type"))
+	typ := wire.Type(rapid.IntRange(int(wire.TypePing), int(wire.TypeContext)).Draw(t, "type"))
 	return anyOf(typ).Draw(t, "message")
 })
 

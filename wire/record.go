@@ -30,7 +30,9 @@ type Record struct {
 // version understand all messages of the earlier ones.
 const (
 	// ProtocolVersion is what this code puts in [Record.Protocol].
-	ProtocolVersion = ProtocolFlow
+	ProtocolVersion = ProtocolRoutes
+	// ProtocolRoutes is the first version that understands a [Detour], a [Fragment] and a [Context].
+	ProtocolRoutes = 4
 	// ProtocolFlow is the first version that understands a [Flow].
 	ProtocolFlow = 3
 	// ProtocolDirect is the first version that understands a [Direct].

@@ -118,6 +118,9 @@ func (tr *tree) overdue(now member.Time, l *link, which wire.Lane, n wire.Number
 	if which == wire.LaneBulk && lane.fallSilent(p) {
 		tr.receipts.releaseQueued(lane)
 	}
+	if unanswered := tr.links.cfg.Unanswered; unanswered != nil && which != wire.LaneBulk && p.tries >= delegateTries {
+		unanswered(now, l.peer.ID)
+	}
 	hopeless := p.tries >= controlTries
 	if p.kind == relayPiece {
 		hopeless = p.tries > leafTries || p.tries == leafTries && now.Sub(p.first) >= leafPatience

@@ -59,6 +59,8 @@ type Members interface {
 // Config has the settings of a Machine. ID, Members, Out and Rand are required. The zero value
 // of any other field means its default.
 type Config struct {
+	// Unanswered, if set, is told of a member that has not acknowledged a datagram in several attempts.
+	Unanswered func(now member.Time, id member.NodeID)
 	// Superseded reports whether the contents of missing broadcasts are arriving in another way, so that
 	// they are given up and not pulled. It may be nil.
 	Superseded func(member.Time) bool

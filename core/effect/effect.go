@@ -39,11 +39,33 @@ func (l Lane) String() string {
 	return "datagram"
 }
 
+// Use says what a send is for, which decides whether it may take another lane; see package route.
+type Use uint8
+
+// The uses.
+const (
+	// Data takes whichever lane works.
+	Data Use = iota
+	// Test is a ping or its ack. It keeps its lane, so that it shows whether the lane works.
+	Test
+	// LargeTest is a Test in a datagram that is larger than all others.
+	LargeTest
+	// Knock has no payload. It only asks whether a connection can be made.
+	Knock
+	// Fixed is a datagram of a tunnel, to which nothing is added.
+	Fixed
+	// Detoured is a datagram of Data that goes over a stream.
+	Detoured
+	// Tunnelled is a frame of Data that a tunnel has taken.
+	Tunnelled
+)
+
 // Send is one payload for one peer.
 type Send struct {
 	To         member.NodeID // zero: any node that answers at Addr
 	Addr       netip.AddrPort
 	Lane       Lane
+	Use        Use
 	start, end int
 	tail       []byte // the rest of the payload, which is not in the arena
 }

@@ -102,15 +102,19 @@ const sliceOrigins = 100
 // allSlices is the bit set that contains all 64 slices.
 const allSlices = ^uint64(0)
 
-// onSlices asks for the vector of the slices that differ.
-func (x *exchange) onSlices(from effect.Peer, theirs *wire.SliceHashes) {
-	differ := uint64(0)
+// differ returns the slices whose hashes are not those of a peer, as a bit set.
+func (x *exchange) differ(theirs *wire.SliceHashes) (differ uint64) {
 	for i, h := range x.context.sliceHashes() {
 		if h != theirs[i] {
 			differ |= 1 << i
 		}
 	}
-	if differ != 0 {
+	return differ
+}
+
+// onSlices asks for the vector of the slices that differ.
+func (x *exchange) onSlices(from effect.Peer, theirs *wire.SliceHashes) {
+	if differ := x.differ(theirs); differ != 0 {
 		x.cfg.Out.Open(from.ID, from.Addr, from.Lane)
 		x.cfg.Out.Add(&wire.Vector{Want: true, Covered: differ})
 	}

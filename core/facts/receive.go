@@ -131,6 +131,21 @@ func (s *Store) onAgreement(now member.Time, from effect.Peer, content uint64) {
 // Compare begins an exchange with a peer.
 func (s *Store) Compare(now member.Time, with effect.Peer) { s.exchange.begin(now, with) }
 
+// OnDifference begins an exchange with a peer that knows other writes, unless they may be on their way.
+func (s *Store) OnDifference(now member.Time, with effect.Peer) { s.exchange.onDifference(now, with) }
+
+// Slices returns a hash for each slice of the origins; false if there are so few that a whole vector is
+// as short.
+func (s *Store) Slices() (wire.SliceHashes, bool) {
+	if len(s.context.origins) <= sliceOrigins {
+		return wire.SliceHashes{}, false
+	}
+	return s.context.sliceHashes(), true
+}
+
+// Differ returns the slices in which a peer knows other writes, as a bit set.
+func (s *Store) Differ(theirs *wire.SliceHashes) uint64 { return s.exchange.differ(theirs) }
+
 // onRange handles a range of writes that this node lacked.
 func (s *Store) onRange(now member.Time, from effect.Peer, m *wire.Range) {
 	if m.Epoch == wire.PastEpoch && m.Memory != s.context.memory {

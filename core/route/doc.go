@@ -1,2 +1,14 @@
-// Package route sends a payload over whichever lane works to a peer.
+// Package route sends a payload over whichever lane works to a peer. The other parts of the core
+// choose a lane by the size and the purpose of a payload, and need not know that it is broken.
+//
+// A lane counts as working when a ping on it was answered on it. Pings and acks therefore never
+// change their lane. A lane is tested when there is a sign of trouble, and a stream also while it
+// is in use, since it may hang without an error.
+//
+//   - route.go: the Router, and the choice of a lane;
+//   - path.go: the tests of the two lanes to one peer;
+//   - tunnel.go: frames in datagrams, for a peer that streams do not reach;
+//   - fault.go: what is reported.
+//
+// If neither lane works, the other members carry the data: each of them has all of it.
 package route

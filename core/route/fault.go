@@ -18,3 +18,23 @@ type Broken struct {
 	Fault Fault
 	Since member.Time
 }
+
+// Broken returns the faults of the paths to members that are alive.
+func (r *Router) Broken() (all []Broken) {
+	for _, p := range r.paths {
+		if _, state, _ := r.cfg.Members.Reach(p.peer); state != member.Alive {
+			continue
+		}
+		if d := &p.datagram; d.health == confirmed {
+			all = append(all, Broken{p.peer, NoDatagrams, d.since})
+		}
+		switch s := &p.stream; {
+		case s.health != confirmed:
+		case s.largeTests == largeTestsMax && !s.largeAnswered && p.datagram.health == working:
+			all = append(all, Broken{p.peer, NoLargePackets, s.since})
+		default:
+			all = append(all, Broken{p.peer, NoStreams, s.since})
+		}
+	}
+	return all
+}

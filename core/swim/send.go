@@ -46,6 +46,7 @@ func (s *sender) reply(to effect.Peer) { s.cfg.Out.Open(to.ID, to.Addr, to.Lane)
 func (s *sender) ping(seq wire.Seq) {
 	s.pings = wire.Ping{Seq: seq, Root: s.cfg.Root()}
 	s.cfg.Out.Add(&s.pings)
+	s.cfg.Out.Last().Use = effect.Test
 }
 
 // ack answers a ping. A relayed ack says that another member is alive, which this node was
@@ -53,6 +54,9 @@ func (s *sender) ping(seq wire.Seq) {
 func (s *sender) ack(seq wire.Seq, relayed bool) {
 	s.acks = wire.Ack{Seq: seq, Root: s.cfg.Root(), Relayed: relayed}
 	s.cfg.Out.Add(&s.acks)
+	if !relayed {
+		s.cfg.Out.Last().Use = effect.Test
+	}
 }
 
 // pingReq asks for a ping of a member within a time.

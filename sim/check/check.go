@@ -372,6 +372,9 @@ func (c *Checker) checkSize(node int, now time.Duration, p *core.Packet) {
 	if p.Lane == core.Stream {
 		limit = wire.FrameMax
 	}
+	if _, _, rest, err := wire.Next(p.Payload); err == nil && len(rest) > 0 && wire.Type(rest[0]) == wire.TypePadding {
+		limit = wire.DatagramAcceptMax // a ping that tests whether large packets pass
+	}
 	c.counts[M5]++
 	if len(p.Payload) > limit {
 		c.fail(M5, node, now, "%v of %d bytes, at most %d", p.Lane, len(p.Payload), limit)

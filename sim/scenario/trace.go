@@ -109,6 +109,9 @@ func (t *trace) event(node int, now time.Duration, e *core.Event) {
 }
 
 func (t *trace) packet(node int, now time.Duration, p *core.Packet) {
+	if p.Knock {
+		return
+	}
 	r := record{Kind: "send", Node: node + 1, Lane: p.Lane.String(), Bytes: len(p.Payload)}
 	if to, ok := t.cluster.At(p.Addr); ok {
 		r.To = to + 1

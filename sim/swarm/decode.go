@@ -54,6 +54,12 @@ var decoders = map[wire.Type]func() decoder{
 	wire.TypeVector:    func() decoder { return new(wire.Vector) },
 	wire.TypeRange:     func() decoder { return new(wire.Range) },
 
+	wire.TypeDetour:      func() decoder { return new(wire.Detour) },
+	wire.TypeFragment:    func() decoder { return new(wire.Fragment) },
+	wire.TypeFragmentAck: func() decoder { return new(wire.FragmentAck) },
+	wire.TypePadding:     func() decoder { return new(wire.Padding) },
+	wire.TypeContext:     func() decoder { return new(wire.Context) },
+
 	wire.TypeGist:            func() decoder { return new(wire.Gist) },
 	wire.TypeSketchWant:      func() decoder { return new(wire.SketchWant) },
 	wire.TypeSketch:          func() decoder { return new(wire.Sketch) },

@@ -105,7 +105,7 @@ func (mk *marker) stepped(slot int, out *core.Output) {
 	}
 	for i := range out.Packets {
 		p := &out.Packets[i]
-		if p.Lane == core.Stream {
+		if p.Lane == core.Stream && !p.Knock {
 			mk.marks[markStream]++
 		}
 		if len(p.Payload) > 0 && wire.Type(p.Payload[0]) == wire.TypePingReq {

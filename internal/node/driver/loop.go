@@ -237,9 +237,12 @@ func (l *Loop) Step(in core.Input) {
 		l.PublishFacts()
 	}
 	for i := range out.Packets {
-		if p := &out.Packets[i]; p.Lane == core.Stream {
+		switch p := &out.Packets[i]; {
+		case p.Knock:
+			l.driver.streams.Knock(p.Addr)
+		case p.Lane == core.Stream:
 			l.driver.streams.Send(p.To, p.Addr, p.Payload, p.Tail)
-		} else {
+		default:
 			l.sendDatagram(now, p)
 			l.traceSent(p)
 		}

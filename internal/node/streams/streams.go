@@ -281,7 +281,11 @@ func (s *Pool) serve(raw net.Conn) {
 		s.mu.Unlock()
 	}()
 	from := remote(raw)
-	conn, err := s.cfg.Proof.Server(s.cfg.Context, raw)
+	first := &firstRead{Conn: raw}
+	conn, err := s.cfg.Proof.Server(s.cfg.Context, first)
+	if errors.Is(err, seal.StreamClosed) && !first.any {
+		return // a member has knocked, or a load balancer has checked the port
+	}
 	if errors.Is(err, seal.ErrDelivery) {
 		return // the stream only delivered a ring key, which was passed to the key handler
 	}

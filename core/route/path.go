@@ -1,0 +1,292 @@
+package route
+
+import (
+	"time"
+
+	"github.com/hearsay-gossip/hearsay/core/effect"
+	"github.com/hearsay-gossip/hearsay/member"
+	"github.com/hearsay-gossip/hearsay/wire"
+)
+
+// path is what is known of the two lanes to one peer. Payloads go around a lane at the first good
+// sign that it is broken, which costs little if that is wrong. A fault is reported only after
+// seconds of failed tests. One answer on a lane ends both.
+type path struct {
+	r     *Router
+	peer  member.NodeID
+	epoch member.Epoch // of the peer
+	used  member.Time  // when a payload or a doubt last concerned it
+	next  member.Time  // of the next test
+
+	datagram datagramLane
+	stream   streamLane
+
+	out *tunnel     // nil unless frames go in datagrams
+	in  *reassembly // nil unless frames come in datagrams
+}
+
+// health is how far the tests of a lane have gone.
+type health uint8
+
+const (
+	working   health = iota
+	doubted          // it is being tested, and is still used
+	avoided          // the other lane is used
+	confirmed        // as avoided, and reported
+)
+
+type datagramLane struct {
+	health   health
+	since    member.Time // of the first doubt, unless it is working
+	tests    int         // pings without an answer
+	due      member.Time // of the next ping, unless it is working
+	answered member.Time
+}
+
+type streamLane struct {
+	health   health      // never doubted: a stream is tested while it is used
+	since    member.Time // of the first failure, unless it is working
+	waiting  member.Time // since when a ping has no answer; 0: none is under way
+	tested   member.Time // of the last ping, or the beginning of the present use
+	due      member.Time // of the next ping, unless it is working or waiting
+	used     member.Time // when data last went over it
+	heard    member.Time // when any frame came last
+	answered member.Time
+
+	// While streams fail, large datagrams tell whether their size is the cause.
+	largeTests    int
+	largeSeqs     [largeTestsMax]wire.Seq
+	largeAnswered bool
+}
+
+const (
+	// Datagrams are tested four times a period. After askStream pings without an answer, the stream
+	// is tested as well. After datagramTestsMax the fault is reported: if each packet is lost with
+	// 20 %, that happens by chance once in a billion times.
+	askStream        = 2
+	datagramTestsMax = 20
+	// recheckPeriods is the pause between pings after that, in periods.
+	recheckPeriods = 2
+
+	// useTest is the pause between pings on a stream that carries data. The receiver of a long
+	// transfer sends them, too, which tells the sender that the stream makes progress.
+	useTest = 2 * time.Second
+	// useRun is after how long without data a stream no longer counts as in use.
+	useRun = 10 * time.Second
+	// streamPatience is how long a ping on a stream may take while nothing at all comes over it. It is
+	// above the 5 s in which a driver gives up opening one.
+	streamPatience = 8 * time.Second
+	// streamConfirm is for how long tests of streams must fail before that is reported.
+	streamConfirm = 4 * time.Second
+	// streamRecheck is the pause between tests after that. Both ends close an idle stream sooner, so
+	// each test gets a new connection, and not one that hangs.
+	streamRecheck = 8 * time.Second
+
+	// largePadding makes a packet of about 1,480 bytes, nearly the size of a full segment of TCP.
+	largePadding  = 1360
+	largeTestsMax = 8
+
+	// trustOwn is for how long an answer to an own test outweighs the detour of a peer.
+	trustOwn = 2 * streamRecheck
+)
+
+func (p *path) works() bool {
+	return p.datagram.health == working && p.stream.health == working && p.stream.waiting == 0 && !p.out.busy()
+}
+
+func (p *path) speaksRoutes() bool { return p.r.cfg.Members.Protocol(p.peer) >= wire.ProtocolRoutes }
+
+// detours reports whether datagrams go over a stream.
+func (p *path) detours() bool { return p.datagram.health >= avoided && p.stream.health == working }
+
+// tunnels reports whether frames go in datagrams. They do so until the tunnel is empty, to stay in order.
+func (p *path) tunnels() bool {
+	return p.out.busy() || p.stream.health >= avoided && p.datagram.health < avoided && p.speaksRoutes()
+}
+
+// open begins a send to the peer.
+func (p *path) open(lane effect.Lane) {
+	addr, _, _ := p.r.cfg.Members.Reach(p.peer)
+	p.r.cfg.Out.Open(p.peer, addr, lane)
+}
+
+// wake makes sure that tick is called at some time.
+func (p *path) wake(at member.Time) {
+	p.next = min(p.next, at)
+	p.r.due = min(p.r.due, at)
+}
+
+func (p *path) doubtDatagrams(now member.Time) {
+	if d := &p.datagram; d.health == working {
+		d.health, d.since, d.tests, d.due = doubted, now, 0, now
+		p.wake(now)
+	}
+}
+
+func (p *path) onDetour(now member.Time) {
+	d := &p.datagram
+	if d.health < avoided && (d.answered == 0 || now.Sub(d.answered) >= p.r.cfg.Period) {
+		p.doubtDatagrams(now)
+		d.health = avoided
+	}
+}
+
+func (p *path) onTunnelUse(now member.Time) {
+	s := &p.stream
+	if s.health == working && (s.answered == 0 || now.Sub(s.answered) >= trustOwn) {
+		p.onStreamFailed(now)
+	}
+}
+
+// onStreamUse tests a stream that has carried data for a while. A short exchange needs no test:
+// its stream is new, and the driver tells if it cannot be opened.
+func (p *path) onStreamUse(now member.Time) {
+	s := &p.stream
+	if s.used == 0 || now.Sub(s.used) >= useRun {
+		s.tested = now
+	}
+	s.used = now
+	if s.health == working && now.Sub(s.tested) >= useTest {
+		p.testStream(now)
+	}
+}
+
+func (p *path) testStream(now member.Time) {
+	s := &p.stream
+	p.r.cfg.Members.Ping(p.peer, effect.Stream)
+	s.tested = now
+	if s.waiting == 0 {
+		s.waiting = now
+	}
+	p.wake(s.waiting.Add(streamPatience))
+}
+
+func (p *path) onStreamFailed(now member.Time) {
+	s := &p.stream
+	s.waiting = 0
+	switch {
+	case s.health == working:
+		s.health, s.since, s.due = avoided, now, now
+		s.largeTests, s.largeAnswered = 0, false
+		p.doubtDatagrams(now)
+	case s.health == avoided && now.Sub(s.since) < streamConfirm:
+		s.due = s.since.Add(streamConfirm)
+	case p.judgeable(now):
+		s.health, s.due = confirmed, now.Add(streamRecheck)
+	default:
+		s.due = now.Add(streamRecheck)
+	}
+	p.wake(now)
+}
+
+func (p *path) onAck(now member.Time, lane effect.Lane, seq wire.Seq) {
+	d, s := &p.datagram, &p.stream
+	if lane == effect.Stream {
+		s.health, s.waiting, s.answered = working, 0, now
+		if d.health == doubted && d.tests >= askStream {
+			d.health = avoided
+		}
+		return
+	}
+	d.health, d.answered = working, now
+	for _, large := range s.largeSeqs[:s.largeTests] {
+		s.largeAnswered = s.largeAnswered || large == seq
+	}
+}
+
+// judgeable reports whether silence is the fault of the path. It is not if the peer may have
+// failed, or is busy.
+func (p *path) judgeable(now member.Time) bool {
+	_, state, _ := p.r.cfg.Members.Reach(p.peer)
+	return state == member.Alive && !p.r.cfg.Members.Busy(now, p.peer)
+}
+
+// restart begins the count of failed tests again.
+func (p *path) restart(now member.Time) {
+	d, s := &p.datagram, &p.stream
+	d.tests, d.health = min(d.tests, askStream), min(d.health, avoided)
+	if s.health != working {
+		s.health, s.since = avoided, now
+	}
+	if s.waiting != 0 {
+		s.waiting = now
+	}
+}
+
+func (p *path) tick(now member.Time) {
+	if now < p.next {
+		p.wake(p.next)
+		return
+	}
+	p.next = member.Never
+	if p.r.cfg.Members.Isolated(now) {
+		p.restart(now)
+		p.wake(now.Add(p.r.cfg.Period))
+		return
+	}
+	p.tickDatagrams(now)
+	p.tickStream(now)
+	p.tickLarge(now)
+	p.tickTunnel(now)
+}
+
+func (p *path) tickDatagrams(now member.Time) {
+	d, period := &p.datagram, p.r.cfg.Period
+	if d.health == working {
+		return
+	}
+	if now < d.due {
+		p.wake(d.due)
+		return
+	}
+	p.r.cfg.Members.Ping(p.peer, effect.Datagram)
+	d.tests++
+	d.due = now.Add(period / 4)
+	streamUnknown := p.stream.health == working && p.stream.waiting == 0
+	if d.health == doubted && d.tests >= askStream && streamUnknown {
+		p.testStream(now)
+	}
+	switch {
+	case d.tests > askStream && !p.judgeable(now):
+		d.tests, d.health, d.due = askStream, min(d.health, avoided), now.Add(period)
+	case d.tests > datagramTestsMax:
+		d.health, d.due = confirmed, now.Add(recheckPeriods*period)
+	}
+	p.wake(d.due)
+}
+
+func (p *path) tickStream(now member.Time) {
+	s := &p.stream
+	switch timeout := max(s.waiting, s.heard).Add(streamPatience); {
+	case s.waiting != 0 && now >= timeout:
+		p.onStreamFailed(now)
+	case s.waiting != 0:
+		p.wake(timeout)
+	case s.health == working:
+	case now >= s.due:
+		p.testStream(now)
+	default:
+		p.wake(s.due)
+	}
+}
+
+// tickLarge sends large pings while streams fail and small datagrams arrive.
+func (p *path) tickLarge(now member.Time) {
+	s := &p.stream
+	if s.health == working || s.largeAnswered || s.largeTests == largeTestsMax || !p.speaksRoutes() {
+		return
+	}
+	at := s.since.Add(time.Duration(s.largeTests+1) * streamConfirm / (largeTestsMax + 2))
+	if now >= at && p.datagram.health == working {
+		s.largeSeqs[s.largeTests] = p.r.cfg.Members.Ping(p.peer, effect.Datagram)
+		s.largeTests++
+		p.r.cfg.Out.Add(&wire.Padding{Filler: make([]byte, largePadding)})
+		p.r.cfg.Out.Last().Use = effect.LargeTest
+	}
+	if now >= at {
+		at = now.Add(streamConfirm / (largeTestsMax + 2))
+	}
+	if p.datagram.health < avoided {
+		p.wake(at)
+	}
+}

@@ -1,0 +1,272 @@
+package route
+
+import (
+	"math/rand/v2"
+	"net/netip"
+	"slices"
+	"time"
+
+	"github.com/hearsay-gossip/hearsay/core/effect"
+	"github.com/hearsay-gossip/hearsay/member"
+	"github.com/hearsay-gossip/hearsay/wire"
+)
+
+// Members is what a Router needs of the failure detector.
+type Members interface {
+	// Reach returns the address and the state of a member; false if it is not known.
+	Reach(id member.NodeID) (netip.AddrPort, member.State, bool)
+	// EpochOf returns the epoch of a member; false if it is not known.
+	EpochOf(id member.NodeID) (member.Epoch, bool)
+	// Protocol returns the version of the protocol that a member speaks.
+	Protocol(id member.NodeID) uint8
+	// Busy reports whether a missing answer of a member is more likely due to load than to a fault.
+	Busy(now member.Time, id member.NodeID) bool
+	// Isolated reports whether this node hears nobody.
+	Isolated(now member.Time) bool
+	// Ping opens a send with a ping, and returns its number.
+	Ping(id member.NodeID, lane effect.Lane) wire.Seq
+}
+
+// Config holds what a Router needs. All fields are required.
+type Config struct {
+	Members    Members
+	Out        *effect.Out
+	Rand       *rand.Rand
+	Period     time.Duration // of probes
+	PayloadMax int
+}
+
+// Router knows which lanes work to which peers. Not for concurrent use.
+type Router struct {
+	cfg Config
+
+	// Only peers with a stream in use or a lane in doubt have a path. An idle node has none.
+	paths []*path
+	byID  map[member.NodeID]*path
+	due   member.Time // no path is due before
+
+	queued  int    // bytes in all tunnels
+	dropped uint64 // frames that no tunnel has carried
+	msg     struct {
+		fragment wire.Fragment
+		ack      wire.FragmentAck
+	}
+}
+
+const (
+	// watchedMax is how many broken paths are tested although nothing is sent over them. A host
+	// whose firewall is wrong would otherwise test all members of a large cluster.
+	watchedMax = 32
+	// unusedMax is after how long without use a broken path beyond watchedMax is forgotten.
+	unusedMax = 30 * time.Second
+)
+
+// New returns a router that takes all lanes to work.
+func New(cfg Config) *Router { return &Router{cfg: cfg, due: member.Never} }
+
+// pathTo returns the path to a live member, and makes one if need be; nil for other nodes.
+func (r *Router) pathTo(now member.Time, id member.NodeID) *path {
+	p := r.byID[id]
+	if p == nil {
+		if _, state, known := r.cfg.Members.Reach(id); !known || state.Gone() {
+			return nil
+		}
+		if r.byID == nil {
+			r.byID = make(map[member.NodeID]*path)
+		}
+		epoch, _ := r.cfg.Members.EpochOf(id)
+		p = &path{r: r, peer: id, epoch: epoch, next: member.Never}
+		r.byID[id], r.paths = p, append(r.paths, p)
+	}
+	p.used = now
+	return p
+}
+
+// OnMember forgets the way to a member that is gone, or has started again.
+func (r *Router) OnMember(id member.NodeID, c member.Claim) {
+	if p := r.byID[id]; p != nil && (c.State.Gone() || c.Epoch != p.epoch) {
+		r.Forget(id)
+	}
+}
+
+// Forget drops what is known of the way to a member.
+func (r *Router) Forget(id member.NodeID) {
+	if p := r.byID[id]; p != nil {
+		r.remove(func(other *path) bool { return other == p })
+	}
+}
+
+func (r *Router) remove(obsolete func(*path) bool) {
+	r.paths = slices.DeleteFunc(r.paths, func(p *path) bool {
+		if !obsolete(p) {
+			return false
+		}
+		p.closeTunnel()
+		delete(r.byID, p.peer)
+		return true
+	})
+	if len(r.paths) == 0 {
+		r.paths, r.byID = nil, nil
+	}
+}
+
+// Lane returns the lane on which a small payload is most likely to reach a member.
+func (r *Router) Lane(id member.NodeID) effect.Lane {
+	if p := r.byID[id]; p != nil && p.detours() {
+		return effect.Stream
+	}
+	return effect.Datagram
+}
+
+// Choose decides how each send of this step travels, and sets its Lane and its Use. It may add sends.
+func (r *Router) Choose(now member.Time) {
+	out := r.cfg.Out
+	for i := range len(out.Sends) {
+		s := &out.Sends[i]
+		if s.Size() > r.cfg.PayloadMax && s.Use != effect.LargeTest {
+			s.Lane = effect.Stream
+		}
+		switch {
+		case s.Use != effect.Data:
+		case s.Lane == effect.Stream:
+			r.chooseForFrame(now, s)
+		case len(r.paths) > 0 && r.Lane(s.To) == effect.Stream:
+			s.Lane, s.Use = effect.Stream, effect.Detoured
+			r.byID[s.To].used = now
+		}
+	}
+}
+
+// chooseForFrame puts a frame into a tunnel if streams do not work. s is not valid afterwards.
+func (r *Router) chooseForFrame(now member.Time, s *effect.Send) {
+	p := r.pathTo(now, s.To)
+	switch {
+	case p == nil || s.Size() == 0:
+	case p.tunnels():
+		s.Use = effect.Tunnelled
+		head, tail := r.cfg.Out.Parts(s)
+		p.enqueue(now, slices.Concat(head, tail))
+	default:
+		p.onStreamUse(now)
+	}
+}
+
+// Doubt tests whether datagrams reach a member, after some got no answer.
+func (r *Router) Doubt(now member.Time, id member.NodeID) {
+	if r.cfg.Members.Busy(now, id) {
+		return
+	}
+	if p := r.pathTo(now, id); p != nil {
+		p.doubtDatagrams(now)
+	}
+}
+
+// Knock connects to the port of a member without a handshake, which finds a firewall at a twentieth
+// of the cost of a stream. If that fails, the driver says so; see Unreachable. With whole, it opens a
+// stream and pings on it, which also finds a proxy without a target, and the loss of large packets.
+func (r *Router) Knock(now member.Time, id member.NodeID, whole bool) {
+	if r.byID[id] != nil || r.cfg.Members.Busy(now, id) {
+		return
+	}
+	switch p := r.pathTo(now, id); {
+	case p == nil:
+	case whole:
+		p.testStream(now)
+	case p.speaksRoutes(): // earlier versions would count a failed handshake
+		p.open(effect.Stream)
+		r.cfg.Out.Last().Use = effect.Knock
+	}
+}
+
+// Unreachable tells the router that no stream to an address could be opened.
+func (r *Router) Unreachable(now member.Time, addr netip.AddrPort) {
+	for _, p := range r.paths {
+		if at, _, _ := r.cfg.Members.Reach(p.peer); at == addr {
+			p.onStreamFailed(now)
+		}
+	}
+}
+
+// OnAck takes the answer of a member to a ping, on the lane that the ping took.
+func (r *Router) OnAck(now member.Time, from effect.Peer, seq wire.Seq) {
+	if p := r.byID[from.ID]; p != nil {
+		p.onAck(now, from.Lane, seq)
+	}
+}
+
+// OnFrame takes a frame that came on a stream. isTest says that it is a ping or an ack.
+func (r *Router) OnFrame(now member.Time, from member.NodeID, isTest bool) {
+	p := r.byID[from]
+	if !isTest {
+		p = r.pathTo(now, from)
+	}
+	if p == nil {
+		return
+	}
+	p.stream.heard = now
+	if !isTest {
+		p.onStreamUse(now)
+	}
+}
+
+// OnDetour takes a datagram that came on a stream. Its answer probably has to go that way, too.
+func (r *Router) OnDetour(now member.Time, from member.NodeID) {
+	if p := r.pathTo(now, from); p != nil {
+		p.onDetour(now)
+	}
+}
+
+// OnFragment takes a fragment, and returns the frames that are complete with it.
+func (r *Router) OnFragment(now member.Time, from effect.Peer, f *wire.Fragment) [][]byte {
+	p := r.pathTo(now, from.ID)
+	if p == nil {
+		return nil
+	}
+	p.onTunnelUse(now)
+	if p.in == nil || p.in.id != f.Tunnel {
+		p.in = &reassembly{id: f.Tunnel}
+	}
+	frames := p.in.take(f)
+	r.msg.ack = p.in.ack()
+	r.cfg.Out.Open(from.ID, from.Addr, effect.Datagram)
+	r.cfg.Out.Add(&r.msg.ack)
+	r.cfg.Out.Last().Use = effect.Fixed
+	return frames
+}
+
+// OnFragmentAck takes the answer to a fragment.
+func (r *Router) OnFragmentAck(now member.Time, from member.NodeID, a *wire.FragmentAck) {
+	if p := r.byID[from]; p != nil && p.out != nil && p.out.id == a.Tunnel {
+		p.onFragmentAck(now, a)
+	}
+}
+
+// OnPause drops the tests under way, since this node was not running to read their answers.
+func (r *Router) OnPause(now member.Time) {
+	for _, p := range r.paths {
+		p.restart(now)
+	}
+}
+
+// Tick sends the tests and the fragments that are due, and forgets paths that work.
+func (r *Router) Tick(now member.Time) {
+	if len(r.paths) == 0 {
+		r.due = member.Never
+		return
+	}
+	crowded := len(r.paths) > watchedMax
+	r.remove(func(p *path) bool {
+		unused := now.Sub(p.used)
+		return unused >= useRun && p.works() || unused >= unusedMax && crowded
+	})
+	r.due = member.Never
+	for _, p := range r.paths {
+		p.tick(now)
+	}
+}
+
+// Deadline returns when Tick has something to do.
+func (r *Router) Deadline() member.Time { return r.due }
+
+// Dropped returns how many frames were lost since a tunnel was full or got no answer.
+func (r *Router) Dropped() uint64 { return r.dropped }

@@ -1,0 +1,74 @@
+package core
+
+import (
+	"github.com/hearsay-gossip/hearsay/core/effect"
+	"github.com/hearsay-gossip/hearsay/core/route"
+	"github.com/hearsay-gossip/hearsay/wire"
+)
+
+// BrokenPaths returns the faults that tests of the paths to live members have confirmed.
+func (m *Machine) BrokenPaths() []route.Broken { return m.routes.Broken() }
+
+// An idle node needs no stream, so it would not notice that none works. It knocks at the member that it
+// probes in every knockPeriods-th period. All do so in the same period, so each is reached once. Every
+// wholeKnocks-th time it opens a stream. Both numbers are prime, so that the members change. Together
+// they add 8 % to the traffic of an idle node.
+const (
+	knockPeriods = 19
+	wholeKnocks  = 61
+)
+
+// routeEvent tells the router what an event says about the way to a member.
+func (m *Machine) routeEvent(now Time, e *Event) {
+	switch e.Kind {
+	case effect.ProbeAcked:
+		if period := m.swim.Period(now); period%knockPeriods == 0 {
+			m.routes.Knock(now, e.ID, period/knockPeriods%wholeKnocks == wholeKnocks-1)
+		}
+	case effect.ProbeLate:
+		if e.Path != effect.PathRepeated {
+			m.routes.Doubt(now, e.ID)
+		}
+	case effect.MemberVouched:
+		if e.By != e.ID {
+			m.routes.Doubt(now, e.ID)
+		}
+	case effect.MemberUpdated, effect.MemberRefuted, effect.MemberDied, effect.MemberLeft, effect.MemberForgotten:
+		m.routes.OnMember(e.ID, e.Claim)
+	}
+}
+
+// unwrap hands a payload to receive as its sender meant it: a datagram that came on a stream as a
+// datagram, and a frame that came in datagrams as a frame.
+func (m *Machine) unwrap(now Time, in *Receive) {
+	from := in.From
+	t, body, rest, err := wire.Next(in.Payload)
+	if from.Lane == Stream {
+		m.routes.OnFrame(now, from.ID, t == wire.TypePing || t == wire.TypeAck)
+	}
+	switch {
+	case err == nil && t == wire.TypeDetour && from.Lane == Stream:
+		m.routes.OnDetour(now, from.ID)
+		from.Lane = Datagram
+		m.receive(now, from, rest)
+	case err == nil && t == wire.TypeFragment && from.Lane == Datagram:
+		m.receiveFragment(now, from, body)
+	default:
+		m.receive(now, from, in.Payload)
+	}
+}
+
+func (m *Machine) receiveFragment(now Time, from Peer, body []byte) {
+	var f wire.Fragment
+	if f.Decode(body) != nil {
+		m.drops[dropMalformed]++
+		return
+	}
+	m.swim.Heard(now, from.ID)
+	frames := m.routes.OnFragment(now, from, &f)
+	from.Addr, _ = m.swim.Addr(from.ID)
+	from.Lane = Stream
+	for _, frame := range frames {
+		m.receive(now, from, frame)
+	}
+}

@@ -1,0 +1,75 @@
+package swim
+
+import (
+	"net/netip"
+
+	"github.com/hearsay-gossip/hearsay/core/effect"
+	"github.com/hearsay-gossip/hearsay/member"
+	"github.com/hearsay-gossip/hearsay/wire"
+)
+
+// Other parts of the core ping members, too: to test a lane, or to compare roots. A missing answer to
+// such a ping accuses nobody.
+
+// Ping opens a send with a ping to a known member, and returns the number of the ping.
+func (m *Machine) Ping(id member.NodeID, lane effect.Lane) wire.Seq {
+	addr, _ := m.table.Addr(id)
+	m.cfg.Out.Open(id, addr, lane)
+	m.send.ping(m.send.nextSeq())
+	return m.send.seq
+}
+
+// LastSeq returns the number of the last ping. Pings are numbered one after the other.
+func (m *Machine) LastSeq() wire.Seq { return m.send.seq }
+
+// InTurn returns the live member that is some places after this node in the order of IDs, around the
+// ring and without this node; false if there is none.
+func (t *table) InTurn(places uint32) (effect.Contact, bool) {
+	if len(t.live) < 2 {
+		return effect.Contact{}, false
+	}
+	e := t.live[(t.livePlace(t.self)+1+int(places%uint32(len(t.live)-1)))%len(t.live)]
+	return effect.Contact{ID: e.ID(), Addr: e.Addr()}, e != t.self
+}
+
+// Reach returns the address and the state of a member; false if it is not known.
+func (t *table) Reach(id member.NodeID) (netip.AddrPort, member.State, bool) {
+	e, known := t.find(id)
+	if !known {
+		return netip.AddrPort{}, 0, false
+	}
+	return e.Addr(), e.state, true
+}
+
+// Busy reports whether a missing answer of a member is more likely due to load than to a fault: the
+// cluster is forming, or the member answers late. It is also true while this node leaves.
+func (m *Machine) Busy(now member.Time, id member.NodeID) bool {
+	e, known := m.table.find(id)
+	return m.leaving.active || m.forming.underway(now) || known && e.isLate(now)
+}
+
+// Isolated reports whether this node has heard nobody for two and a half periods. More pings would not help it, and
+// would keep others from noticing that nothing reaches it.
+func (m *Machine) Isolated(now member.Time) bool {
+	return now.Sub(m.evidence.heard) >= m.cfg.Timing.ProbePeriod*5/2
+}
+
+// Period returns the number of the present probe period, by the wall clock. Each member is probed by
+// one other in a period.
+func (m *Machine) Period(now member.Time) uint64 {
+	return uint64(m.schedule.wall+int64(now)) / uint64(m.cfg.Timing.ProbePeriod)
+}
+
+// EachAbsent calls visit for each other member that is suspect, dead or has left.
+func (m *Machine) EachAbsent(visit func(View)) {
+	for _, e := range m.judge.suspects {
+		if e.state == member.Suspect {
+			visit(m.table.view(e))
+		}
+	}
+	for _, e := range m.table.gone {
+		if e != m.table.self {
+			visit(m.table.view(e))
+		}
+	}
+}

@@ -1,0 +1,53 @@
+package wire_test
+
+import (
+	"testing"
+
+	"github.com/hearsay-gossip/hearsay/wire"
+)
+
+var routeGoldens = []golden{
+	{
+		name: "detour", message: &wire.Detour{}, size: 2, describe: "detour",
+		text: `
+			2c ; type
+			00 ; length, uvarint`,
+	},
+	{
+		name: "fragment", message: &wire.Fragment{Tunnel: 0x01020304, Seq: 300, Last: true, Data: []byte("end")}, size: 12,
+		describe: "fragment 300 of 3 bytes, last", open: true, ends: []int{7, 8, 9},
+		text: `
+			2d ; type
+			0a ; length, uvarint
+			01 02 03 04 ; tunnel
+			ac 02 ; seq, uvarint
+			01 ; last
+			65 6e 64 ; data`,
+	},
+	{
+		name: "fragment-ack", message: &wire.FragmentAck{Tunnel: 0x01020304, Next: 298, Beyond: 4}, size: 9,
+		describe: "fragment-ack before 298, beyond 100",
+		text: `
+			2e ; type
+			07 ; length, uvarint
+			01 02 03 04 ; tunnel
+			aa 02 ; next, uvarint
+			04 ; beyond, uvarint`,
+	},
+	{
+		name: "padding", message: &wire.Padding{Filler: make([]byte, 3)}, size: 5, describe: "padding of 3 bytes", open: true, ends: []int{0, 1, 2},
+		text: `
+			2f ; type
+			03 ; length, uvarint
+			00 00 00 ; filler`,
+	},
+	{
+		name: "context", message: &wire.Context{Root: 0x1122334455667788}, size: 10, describe: "context 1122", ends: []int{0},
+		text: `
+			30 ; type
+			08 ; length, uvarint
+			11 22 33 44 55 66 77 88 ; root`,
+	},
+}
+
+func TestRouteGoldens(t *testing.T) { checkGoldens(t, routeGoldens) }
