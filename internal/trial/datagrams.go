@@ -2,6 +2,7 @@ package trial
 
 import (
 	"context"
+	crand "crypto/rand"
 	"net"
 	"net/netip"
 	"time"
@@ -18,13 +19,17 @@ const pingsMax = 16
 
 // datagrams tries a small datagram, and then one of the largest size that nodes send.
 func (t *trial) datagrams(ctx context.Context) attempt {
-	box, err := seal.NewBox(seal.Config{Identity: t.identity, Ring: t.Ring, Epoch: 1, Insecure: t.Insecure})
+	identity, err := seal.NewIdentity(crand.Reader)
 	if err != nil {
-		return attempt{fault: Untried, err: err}
+		return attempt{fault: Untried}
+	}
+	box, err := seal.NewBox(seal.Config{Identity: identity, Ring: t.Ring, Epoch: 1, Insecure: t.Insecure})
+	if err != nil {
+		return attempt{fault: Untried}
 	}
 	conn, err := net.ListenUDP("udp", net.UDPAddrFromAddrPort(netip.AddrPortFrom(t.From, 0)))
 	if err != nil {
-		return attempt{fault: Untried, err: err}
+		return attempt{fault: Untried}
 	}
 	defer conn.Close()
 	defer context.AfterFunc(ctx, func() { _ = conn.Close() })() // ends a read
@@ -52,20 +57,19 @@ func (p *pinger) now() member.Time { return member.Time(time.Since(p.begun)) }
 // try sends pings with payloads of a size until one is answered.
 func (p *pinger) try(ctx context.Context, size int) attempt {
 	sent := make(map[wire.Seq]time.Time)
-	failed := attempt{fault: Dropped}
 	for len(sent) < pingsMax && ctx.Err() == nil {
-		payload, seq := p.ping(size)
+		payload, seq := ping(size)
 		packet, err := p.box.Seal(nil, p.now(), member.NodeID{}, payload)
 		if err != nil {
-			return attempt{fault: Untried, err: err}
+			return attempt{fault: Untried}
 		}
 		sent[seq] = time.Now()
-		_, failed.err = p.conn.WriteToUDPAddrPort(packet, p.addr) // a firewall on this host makes it fail
+		_, _ = p.conn.WriteToUDPAddrPort(packet, p.addr) // an error is a drop by the firewall or the routes of this host
 		if r, answered := p.await(sent); answered {
 			return attempt{reply: r, sent: sent[r.seq]}
 		}
 	}
-	return failed
+	return attempt{fault: Dropped}
 }
 
 // await waits for an ack of one of the pings, until the next ping is due.

@@ -2,6 +2,7 @@ package trial
 
 import (
 	"context"
+	crand "crypto/rand"
 	"errors"
 	"io"
 	"net"
@@ -32,10 +33,6 @@ var packetSizes = []int{1400, 1280, 1000}
 // streams tries a connection, and a second one if that fails or is slow. Beside a slow one it also tries
 // smaller packets. That tells a path that drops large packets from a proxy that does not answer.
 func (t *trial) streams(ctx context.Context) attempt {
-	proof, err := seal.NewStreams(seal.StreamConfig{Identity: t.identity, Ring: t.Ring, Insecure: t.Insecure})
-	if err != nil {
-		return attempt{fault: Untried, err: err}
-	}
 	var all sync.WaitGroup
 	defer all.Wait()
 	ctx, cancel := context.WithTimeout(ctx, 2*t.Patience)
@@ -44,7 +41,7 @@ func (t *trial) streams(ctx context.Context) attempt {
 	begin := func(limit int) {
 		all.Go(func() {
 			begun := time.Now()
-			a := t.stream(ctx, proof, limit)
+			a := t.stream(ctx, limit)
 			a.limit, a.quick = limit, time.Since(begun) < t.Patience/2
 			ended <- a
 		})
@@ -103,8 +100,17 @@ func verdict(attempts []attempt) attempt {
 }
 
 // stream pings the node on one connection, whose IP packets have at most limit bytes; 0 sets no
-// limit.
-func (t *trial) stream(ctx context.Context, proof *seal.Streams, limit int) attempt {
+// limit. Each connection has an identity of its own, since a node answers on its newest connection
+// to a peer.
+func (t *trial) stream(ctx context.Context, limit int) attempt {
+	identity, err := seal.NewIdentity(crand.Reader)
+	if err != nil {
+		return attempt{fault: Untried}
+	}
+	proof, err := seal.NewStreams(seal.StreamConfig{Identity: identity, Ring: t.Ring, Insecure: t.Insecure})
+	if err != nil {
+		return attempt{fault: Untried}
+	}
 	var dialer net.Dialer
 	if t.From.IsValid() {
 		dialer.LocalAddr = net.TCPAddrFromAddrPort(netip.AddrPortFrom(t.From, 0))
@@ -114,7 +120,7 @@ func (t *trial) stream(ctx context.Context, proof *seal.Streams, limit int) atte
 	}
 	raw, err := dialer.DialContext(ctx, "tcp", t.addr.String())
 	if err != nil {
-		return attempt{fault: dialFault(err), err: err}
+		return attempt{fault: dialFault(err)}
 	}
 	defer raw.Close()
 	defer context.AfterFunc(ctx, func() { _ = raw.Close() })() // ends a read or a write
@@ -126,7 +132,7 @@ func (t *trial) stream(ctx context.Context, proof *seal.Streams, limit int) atte
 	case ctx.Err() != nil, time.Since(connected) > t.Patience: // a node closes a connection that stalls
 		return attempt{fault: Stalled}
 	}
-	return attempt{fault: exchangeFault(err), err: err}
+	return attempt{fault: exchangeFault(err)}
 }
 
 // headerSize returns the size of the IP and TCP headers, without options.
@@ -148,7 +154,7 @@ func (t *trial) exchange(ctx context.Context, proof *seal.Streams, raw net.Conn)
 	if err != nil {
 		return reply{}, err
 	}
-	payload, seq := t.ping(frameSize)
+	payload, seq := ping(frameSize)
 	if _, err := conn.Write(append(wire.AppendFrameHeader(nil, len(payload)), payload...)); err != nil {
 		return reply{}, err
 	}

@@ -1,13 +1,12 @@
 // Package trial finds out what the network lets through to the gossip port of a node.
 //
 // A node answers a ping of anybody who holds its ring key, on UDP and on a stream. A trial sends
-// such pings under a new identity, from sockets of its own. So it sees the raw path, which a running
+// such pings under new identities, from sockets of its own. So it sees the raw path, which a running
 // node may be working around. It sends no record, so it never becomes a member.
 package trial
 
 import (
 	"context"
-	crand "crypto/rand"
 	"math/rand/v2"
 	"net/netip"
 	"sync"
@@ -70,8 +69,6 @@ type Result struct {
 	UDP, TCP Fault
 	// Passes is the size of the largest IP packet that was answered, if TCP is [TooLarge].
 	Passes int
-	// Detail is the error that led to the fault, or empty.
-	Detail string
 
 	// Peer is the node that answered; zero if none did.
 	Peer Peer
@@ -97,11 +94,7 @@ func (c Config) Try(ctx context.Context, addr netip.AddrPort, want member.NodeID
 	if c.From.IsUnspecified() || c.From.Is4() != addr.Addr().Is4() {
 		c.From = netip.Addr{}
 	}
-	identity, err := seal.NewIdentity(crand.Reader)
-	if err != nil {
-		return Result{UDP: Untried, TCP: Untried, Detail: err.Error()}
-	}
-	t := &trial{Config: c, identity: identity, addr: addr}
+	t := &trial{Config: c, addr: addr}
 	var udp, tcp attempt
 	var both sync.WaitGroup
 	if !c.StreamOnly {
@@ -109,8 +102,8 @@ func (c Config) Try(ctx context.Context, addr netip.AddrPort, want member.NodeID
 	}
 	both.Go(func() { tcp = t.streams(ctx) })
 	both.Wait()
-	if err := ctx.Err(); err != nil {
-		return Result{UDP: Untried, TCP: Untried, Detail: err.Error()}
+	if ctx.Err() != nil {
+		return Result{UDP: Untried, TCP: Untried}
 	}
 	return resultOf(udp.from(want), tcp.from(want))
 }
@@ -118,14 +111,12 @@ func (c Config) Try(ctx context.Context, addr netip.AddrPort, want member.NodeID
 // trial is one call of Try.
 type trial struct {
 	Config
-	identity *seal.Identity
-	addr     netip.AddrPort
+	addr netip.AddrPort
 }
 
 // attempt is the outcome for one protocol.
 type attempt struct {
 	fault Fault
-	err   error
 	limit int  // of the size of packets; 0: none
 	quick bool // it took less than half of the patience
 	reply reply
@@ -144,9 +135,6 @@ func (a attempt) from(want member.NodeID) attempt {
 func resultOf(udp, tcp attempt) Result {
 	r := Result{UDP: udp.fault, TCP: tcp.fault, Passes: tcp.limit}
 	for _, a := range []attempt{udp, tcp} {
-		if a.err != nil {
-			r.Detail = a.err.Error()
-		}
 		if !a.reply.peer.ID.IsZero() {
 			r.Peer = a.reply.peer
 		}
@@ -160,12 +148,12 @@ func resultOf(udp, tcp attempt) Result {
 }
 
 // ping returns a payload with a ping, of nearly size bytes, or of only the ping if size is 0. The
-// padding asks for the record of the trial's own identity, which no node has. Nodes ignore that,
-// while they would count an unknown message as a drop.
-func (t *trial) ping(size int) ([]byte, wire.Seq) {
+// padding asks for the record of a member that does not exist. Nodes ignore that, while they
+// would count an unknown message as a drop.
+func ping(size int) ([]byte, wire.Seq) {
 	seq := wire.Seq(rand.Uint32())
 	payload := wire.Append(nil, &wire.Ping{Seq: seq})
-	padding := wire.Append(nil, &wire.Want{ID: t.identity.ID(), Record: true})
+	padding := wire.Append(nil, &wire.Want{ID: member.NodeID{1}, Record: true})
 	for len(payload)+len(padding) <= size {
 		payload = append(payload, padding...)
 	}

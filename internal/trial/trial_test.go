@@ -7,6 +7,7 @@ import (
 	"log/slog"
 	"net"
 	"net/netip"
+	"sync"
 	"testing"
 	"time"
 
@@ -97,10 +98,6 @@ func TestFaultsAreToldApart(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	identity, err := seal.NewIdentity(crand.Reader)
-	if err != nil {
-		t.Fatal(err)
-	}
 	read := func(c net.Conn) { _, _ = io.Copy(io.Discard, c) }
 	for _, c := range []struct {
 		addr netip.AddrPort
@@ -114,12 +111,12 @@ func TestFaultsAreToldApart(t *testing.T) {
 		{node(t, Config{Ring: seal.RingOf(ring.Cluster(), key)}).Self().Addr, OtherKey},
 	} {
 		t.Run(string(c.want), func(t *testing.T) {
-			tr := &trial{Config: Config{Ring: ring, Patience: Patience}, identity: identity, addr: c.addr}
+			tr := &trial{Config: Config{Ring: ring, Patience: Patience}, addr: c.addr}
 			if c.want == Stalled {
 				tr.Patience = brief
 			}
 			if got := tr.streams(t.Context()); got.fault != c.want {
-				t.Errorf("%s: %v", got.fault, got.err)
+				t.Errorf("%+v", got)
 			}
 		})
 	}
@@ -141,6 +138,20 @@ func TestAProxyForTCPAloneDropsUDP(t *testing.T) {
 	if r := c.Try(t.Context(), proxy, member.NodeID{}); r.UDP != Dropped || r.TCP != "" || r.Peer.Addr != self.Addr || r.HasClock {
 		t.Errorf("result: %+v", r)
 	}
+}
+
+func TestConnectionsOfOneTrialEachGetTheirAnswer(t *testing.T) {
+	c := Config{Ring: newRing(t), Patience: Patience}
+	tr := &trial{Config: c, addr: node(t, c).Self().Addr}
+	var all sync.WaitGroup
+	for range 8 {
+		all.Go(func() {
+			if a := tr.stream(t.Context(), 0); a.fault != "" {
+				t.Errorf("%+v", a)
+			}
+		})
+	}
+	all.Wait()
 }
 
 func TestAnotherNodeAtTheAddressIsNamed(t *testing.T) {
