@@ -101,8 +101,11 @@ const (
 	PartitionOver = view.PartitionOver
 	// Resync: Count events were lost here because the subscriber was slow. Read
 	// the members and their metadata again.
-	Resync  = view.Resync
-	Crashed = view.Crashed
+	Resync      = view.Resync
+	Crashed     = view.Crashed
+	Confirmed   = view.Confirmed
+	MetaOverdue = view.MetaOverdue
+	MetaCurrent = view.MetaCurrent
 )
 
 // Former names of kinds.

@@ -62,6 +62,9 @@ const (
 	PartitionSuspected = view.PartitionSuspected
 	PartitionOver      = view.PartitionOver
 	Crashed            = view.Crashed
+	Confirmed          = view.Confirmed
+	MetaOverdue        = view.MetaOverdue
+	MetaCurrent        = view.MetaCurrent
 	// Resync: Count events were lost since [Node.Events] was not called. Handlers never get it.
 	Resync = view.Resync
 )

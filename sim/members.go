@@ -28,6 +28,9 @@ import (
 //		// Zone is the member's metadata under "zone": a group of nodes that may fail together, such as
 //		// a rack or a data centre. Empty means none.
 //		Zone string
+//		// Confirmed is set for a suspect that so many members have failed to reach that it is declared
+//		// dead unless it refutes.
+//		Confirmed bool
 //		// Unreachable is set for a suspect that no member could reach during a whole suspicion,
 //		// while too few members answered to declare it dead. It may be on the other side of a cut of
 //		// the network.
@@ -48,6 +51,9 @@ import (
 //		// Held is set for a dead member that went missing together with so many others that a cut of
 //		// the network is more likely; see [view.Guard]. A member that has crashed is never held.
 //		Held bool
+//		// MetaOverdue is set while this node knows that it lacks metadata of the member, and has not got
+//		// it for some seconds. What it has may be outdated.
+//		MetaOverdue bool
 //		// Self is set for the observing node itself.
 //		Self bool
 //	}

@@ -77,6 +77,13 @@ const (
 	// Crashed: Member was dead already, and is now known to have crashed. If that is known when
 	// it dies, there is only Died, with Member.Crashed set.
 	Crashed
+	// Confirmed: Member was a suspect already, and now has enough accusers to be declared dead. If
+	// they come with the suspicion, there is only Suspected, with Member.Confirmed set.
+	Confirmed
+	// MetaOverdue: this node cannot get metadata that Member has published.
+	MetaOverdue
+	// MetaCurrent: the metadata of Member is no longer overdue.
+	MetaCurrent
 	eventKindEnd
 )
 
@@ -93,7 +100,8 @@ var eventKindNames = [eventKindEnd]string{
 	Left: "left", Forgotten: "forgotten", NameConflict: "name-conflict", NameResolved: "name-resolved",
 	MetaSet: "fact-set", MetaDeleted: "fact-deleted", FactOrphaned: "fact-orphaned", SelfRefuted: "self-refuted",
 	IdentityOutdated: "identity-outdated", Paused: "paused", HealthChanged: "health-changed",
-	Degraded: "degraded", Mended: "mended", Crashed: "crashed",
+	Degraded: "degraded", Mended: "mended", Crashed: "crashed", Confirmed: "confirmed",
+	MetaOverdue: "meta-overdue", MetaCurrent: "meta-current",
 	PartitionSuspected: "partition-suspected", PartitionOver: "partition-over", Resync: "resync",
 }
 
@@ -113,6 +121,7 @@ var eventKinds = map[effect.Kind]EventKind{
 	effect.MetaSet: MetaSet, effect.MetaDeleted: MetaDeleted, effect.SharedOrphaned: FactOrphaned, effect.SelfRefuted: SelfRefuted,
 	effect.SelfOutdated: IdentityOutdated, effect.Paused: Paused, effect.HealthChanged: HealthChanged,
 	effect.MemberDegraded: Degraded, effect.MemberMended: Mended, effect.MemberCrashed: Crashed,
+	effect.SuspicionConfirmed: Confirmed, effect.MetaOverdue: MetaOverdue,
 }
 
 // Event is one thing that happened. The comment of its kind says which fields have a meaning

@@ -41,7 +41,8 @@ func (l Lens) show(v *core.View) Member {
 		Addr: v.Addr, Addrs: v.Addrs(), Since: l.Wall(v.Since),
 		Accuser: v.By, NameConflict: v.Rival, Zone: l.Machine.Zone(v.ID), Self: v.ID == l.ID,
 		Unreachable: v.Unreachable, Abandoned: v.Abandoned, Flapping: v.Flapping, Degraded: l.Machine.Degraded(v),
-		Crashed: v.Crashed, Held: l.Guard != nil && v.Claim.State == member.Dead && !v.Crashed && l.Guard.Holds(v.ID),
+		Confirmed: v.Confirmed, Crashed: v.Crashed, MetaOverdue: l.Machine.MetaOverdue(v.ID),
+		Held: l.Guard != nil && v.Claim.State == member.Dead && !v.Crashed && l.Guard.Holds(v.ID),
 	}
 }
 
@@ -59,6 +60,9 @@ func (l Lens) UndampedEvent(at time.Time, e *core.Event) (Event, bool) {
 	kind, shown := eventKinds[e.Kind]
 	if !shown {
 		return Event{}, false
+	}
+	if kind == MetaOverdue && e.Done {
+		kind = MetaCurrent
 	}
 	out := Event{
 		Kind: kind, Time: at, Key: e.Key, Value: e.Value, Hops: int(e.Hops),

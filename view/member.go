@@ -30,6 +30,9 @@ type Member struct {
 	// Zone is the member's metadata under "zone": a group of nodes that may fail together, such as
 	// a rack or a data centre. Empty means none.
 	Zone string
+	// Confirmed is set for a suspect that so many members have failed to reach that it is declared
+	// dead unless it refutes.
+	Confirmed bool
 	// Unreachable is set for a suspect that no member could reach during a whole suspicion,
 	// while too few members answered to declare it dead. It may be on the other side of a cut of
 	// the network.
@@ -50,6 +53,9 @@ type Member struct {
 	// Held is set for a dead member that went missing together with so many others that a cut of
 	// the network is more likely; see [Guard]. A member that has crashed is never held.
 	Held bool
+	// MetaOverdue is set while this node knows that it lacks metadata of the member, and has not got
+	// it for some seconds. What it has may be outdated.
+	MetaOverdue bool
 	// Self is set for the observing node itself.
 	Self bool
 }
@@ -71,7 +77,8 @@ func (m *Member) Equal(o *Member) bool {
 		m.Addr == o.Addr && slices.Equal(m.Addrs, o.Addrs) &&
 		m.Since.Equal(o.Since) && m.Accuser == o.Accuser && m.NameConflict == o.NameConflict &&
 		m.Zone == o.Zone && m.Unreachable == o.Unreachable && m.Abandoned == o.Abandoned && m.Degraded == o.Degraded &&
-		m.Crashed == o.Crashed && m.Flapping == o.Flapping && m.Held == o.Held && m.Self == o.Self
+		m.Confirmed == o.Confirmed && m.Crashed == o.Crashed && m.MetaOverdue == o.MetaOverdue &&
+		m.Flapping == o.Flapping && m.Held == o.Held && m.Self == o.Self
 }
 
 // Live reports whether the member is expected to answer: alive or suspect.

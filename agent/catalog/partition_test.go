@@ -37,3 +37,20 @@ func TestInstancesAreBackAtOnceAfterEachPartition(t *testing.T) {
 		}
 	})
 }
+
+func TestTheInstanceOfASilentHostIsCriticalBeforeItsDeath(t *testing.T) {
+	inCluster(t, 5, func(t *testing.T, c *cluster) {
+		for i, one := range c.all {
+			c.must(one.Register(Registration{Service: Service{Name: "web", ID: fmt.Sprint("web-", i)}}, false))
+		}
+		c.await("all instances", func() bool { return len(c.status("web")) == 5 })
+		c.pass(10 * time.Second)
+		c.partition(4)
+		c.await("a critical instance", func() bool { return c.status("web")["web-4"] == Critical })
+		if s := c.nodes[0].Stats(); s.Suspect != 1 || len(c.nodes[0].LiveMembers()) != 5 {
+			t.Errorf("%d suspects, and %d members to talk to", s.Suspect, len(c.nodes[0].LiveMembers()))
+		}
+		c.partition(0)
+		c.await("a passing instance", func() bool { return c.status("web")["web-4"] == Passing })
+	})
+}

@@ -137,15 +137,18 @@ const (
 	// MemberCrashed: ID was dead already, and is now proven to have crashed. If the proof comes
 	// with the verdict, there is only MemberDied.
 	MemberCrashed
+	// SuspicionConfirmed: ID was a suspect already, and now has enough accusers for a verdict. If
+	// they come with the suspicion, there is only MemberSuspected.
+	SuspicionConfirmed
 	kindEnd
 )
 
 var kindNames = [...]string{
 	MemberJoined: "member-joined", MemberUpdated: "member-updated", MemberSuspected: "member-suspected",
 	MemberUnreachable: "member-unreachable",
-	MemberCrashed:     "member-crashed",
-	MemberSettled:     "member-settled",
-	MemberRefuted:     "member-refuted", MemberDied: "member-died", MemberLeft: "member-left",
+	MemberCrashed:     "member-crashed", SuspicionConfirmed: "suspicion-confirmed",
+	MemberSettled: "member-settled",
+	MemberRefuted: "member-refuted", MemberDied: "member-died", MemberLeft: "member-left",
 	MemberForgotten: "member-forgotten", NameConflict: "name-conflict", NameResolved: "name-resolved",
 	SelfRefuted: "self-refuted", SelfOutdated: "self-outdated", MetaSet: "fact-set", MetaDeleted: "fact-deleted",
 	ProbeAcked: "probe-acked", ProbeFailed: "probe-failed", HealthChanged: "health-changed", Paused: "paused",

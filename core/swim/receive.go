@@ -60,8 +60,13 @@ func (m *Machine) OnPing(from effect.Peer, p *wire.Ping) {
 
 // OnAck handles the answer to a ping of a probe, of a suspicion, or of a relay.
 func (m *Machine) OnAck(now member.Time, from effect.Peer, a *wire.Ack) {
-	if e, known := m.table.find(from.ID); known && !a.Relayed && from.Lane == effect.Datagram {
-		m.answers.onAck(now, e, a.Seq)
+	if e, known := m.table.find(from.ID); known && !a.Relayed {
+		if from.Lane == effect.Datagram {
+			m.answers.onAck(now, e, a.Seq)
+		}
+		if e.suspicion.open() { // an answer to any ping counts, also a late one to the probe that failed
+			m.judge.onDenial(from, e)
+		}
 	}
 	if m.prober.onAck(now, from, a) {
 		return

@@ -26,6 +26,7 @@ type suspicion struct {
 	denials     int             // witnesses that reached the member
 	denier      member.NodeID   // the last of them
 	abandoned   bool            // this node goes on without it, see Config.PairWaits
+	confirmed   bool            // see [judge.confirm]
 	unreachable bool            // the member was reported as unreachable
 	refusers    []member.NodeID // members whose streams the suspect's host has refused
 	heardBy     member.Time     // if the member is alive, something must have come from it by this time
@@ -177,6 +178,23 @@ func (j *judge) corroborated(e *entry) bool {
 	return count >= j.witnesses.needed(e)
 }
 
+// confirm marks a public suspicion that has enough accusers for a verdict, so that only a refutation
+// can save the member. Other suspicions say little: after a partition, each report of a death on the
+// other side begins one.
+func (j *judge) confirm(now member.Time, e *entry) {
+	s := &e.suspicion
+	if s.public == 0 || s.confirmed || e.isLate(now) || !j.corroborated(e) {
+		return
+	}
+	s.confirmed = true
+	toldNow := slices.ContainsFunc(j.cfg.Out.Events, func(told effect.Event) bool {
+		return told.Kind == effect.MemberSuspected && told.ID == e.ID()
+	})
+	if !toldNow {
+		j.cfg.Out.Report(effect.Event{Kind: effect.SuspicionConfirmed, ID: e.ID(), Name: e.Name(), Claim: e.claim(), Damped: e.flapping.until != 0})
+	}
+}
+
 // consider moves a suspicion on, as far as its time and its accusers allow, and sets when to look
 // at it again:
 //
@@ -189,6 +207,7 @@ func (j *judge) corroborated(e *entry) bool {
 // Both times begin with the first accusation. Before a member is declared dead, the suspicion must
 // also have been public for half of Suspicion, so that the member has heard of it.
 func (j *judge) consider(now member.Time, e *entry) {
+	defer j.confirm(now, e)
 	if j.considerRefused(now, e) {
 		return
 	}

@@ -17,6 +17,9 @@ type View struct {
 	Since  member.Time   // when the state began
 	By     member.NodeID // the first accuser of a suspect or dead member
 	Rival  bool          // another member holds the name
+	// Confirmed: it is a suspect, and so many members have failed to reach it that it is declared dead
+	// unless it refutes.
+	Confirmed bool
 	// Unreachable: it is a suspect, and no member could reach it for a whole suspicion, but
 	// too few of its witnesses answered to declare it dead.
 	Unreachable bool
@@ -75,7 +78,7 @@ func (t *table) view(e *entry) View {
 	v := View{
 		ID: e.ID(), Name: e.Name(), Addr: e.Addr(), Record: e.SignedRecord, Claim: e.claim(),
 		Since: e.since, By: e.accuser(), Rival: e.rival, Unreachable: e.suspicion.unreachable, Abandoned: e.suspicion.abandoned,
-		Degraded: e.complaints.degraded != 0, Flapping: e.flapping.until != 0, Crashed: e.hasCrashed(),
+		Degraded: e.complaints.degraded != 0, Flapping: e.flapping.until != 0, Confirmed: e.suspicion.confirmed, Crashed: e.hasCrashed(),
 	}
 	if e == t.self {
 		v.Addr = t.cfg.Addrs[0] // with its IPv6 zone, which means something on this host alone

@@ -60,7 +60,7 @@ func TestEveryWordWorks(t *testing.T) {
 		"nodes 8\nat 1s cut 1 -> rest for 4s\nat 20s expect converged\nat 30s isolate {1, 2}\nat 2m expect converged\nthen heal\nthen expect converged within 1m\nthen expect false-positives = 0",
 		"nodes 8\nat 1s block udp 1 | rest for 20s\nat 20s expect verdicts = 0\nat 30s block above 20 1 -> rest\nthen expect dead 1 within 1m\nthen heal\nthen expect alive all within 1m",
 		"nodes 8\nat 1s slow 3 by 2s for 1m\nat 1m10s expect suspicions > 0\nthen expect converged within 2m",
-		"nodes 8\nat 1s loss 100% for 20s\nat 10s loss 30% 1 -> {2, 3} for 5s\nat 21s expect suspicions > 0\nthen expect converged within 1m",
+		"nodes 8\nat 1s loss 100% for 20s\nat 1s block tcp 1 | rest for 20s\nat 10s loss 30% 1 -> {2, 3} for 5s\nat 21s expect suspicions > 0\nthen expect converged within 1m",
 		"nodes 8\nat 1s latency 3s jitter 1ms\nat 20s expect suspicions > 0\nthen latency 1ms\nthen expect converged within 1m",
 		"nodes 8\nat 1s churn any 1 of {2..8} every 10s down 2s until 35s\nat 45s expect converged within 5s",
 		"nodes 8\nat 1s let some = {5..7}\nthen kill 5\nthen kill any 2 of some\nthen expect dead some within 2m",
@@ -172,7 +172,7 @@ func TestVerdictsAcrossACutAreNotFalse(t *testing.T) {
 		t.Errorf("%d false, %d across the cut, converged %v", res.FalsePositives, res.CutVerdicts, res.Converged)
 	}
 	// Node 1 can send but receives nothing. The other nodes are healthy.
-	res = play(t, "nodes 10\nat 1s loss 100% {2..n} -> 1\nat 2m end")
+	res = play(t, "nodes 10\nat 1s loss 100% {2..n} -> 1\nat 1s block tcp 1 | rest\nat 2m end")
 	if res.FalsePositives == 0 || res.CutVerdicts != 0 {
 		t.Errorf("%d false verdicts and %d across a cut, want some and 0", res.FalsePositives, res.CutVerdicts)
 	}

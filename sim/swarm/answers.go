@@ -33,9 +33,10 @@ func (d *discovery) look(slot int, out *services.Output) {
 	}
 	d.offers.Settled(slot, a.now(), answers, func(owner int) offers.Standing {
 		m, known := a.LookupID(d.c.ID(owner))
+		inDoubt := m.Unreachable || m.MetaOverdue
 		return offers.Standing{
-			Version: d.version(slot, owner), Known: known, Reachable: known && (m.Self || m.Live() && !m.Unreachable),
-			Doubted: known && (m.Held || m.Unreachable && !m.Abandoned), Namesake: d.isNamesake(owner),
+			Version: d.version(slot, owner), Known: known, Reachable: m.Self || known && m.Live() && !inDoubt,
+			Suspected: m.Confirmed, Doubted: m.Held || m.Live() && inDoubt && !m.Abandoned, Namesake: d.isNamesake(owner),
 		}
 	})
 	d.lookAtIndexes(slot)
@@ -75,11 +76,16 @@ func (d *discovery) shown(a *agent, lost bool) (all []offers.Shown) {
 		for _, in := range found {
 			all = append(all, offers.Shown{
 				Owner: d.roster.indexOf(in.Node.Member), ID: in.Service.ID, Name: in.Service.Name, Port: in.Service.Port,
-				Status: string(in.Status), LastResort: in.Held,
+				Status: string(in.Status), LastResort: in.Held, Suspect: isSuspect(&in),
 			})
 		}
 	}
 	return all
+}
+
+// isSuspect reports whether the check of its member makes an instance critical.
+func isSuspect(in *services.Instance) bool {
+	return slices.ContainsFunc(in.Checks, func(k *services.Check) bool { return k.ID == "serfHealth" && k.Status == services.Critical })
 }
 
 // listsMax is the largest cluster whose lists of all nodes and checks are looked at. In larger ones

@@ -8,6 +8,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/hearsay-gossip/hearsay/member"
 )
 
 // host is a node with its services and checks, as this node knows it. The nodes, offers, records and
@@ -18,8 +20,9 @@ type host struct {
 	version string // the release that its agent publishes
 	names   bool   // its agent answers DNS queries from other hosts
 
-	reach reach
-	since time.Time // when it stopped being reachable; zero while it is
+	reach     reach
+	suspected bool      // see situation
+	since     time.Time // when it stopped being reachable; zero while it is
 	// hidden is set if the member has left, or another node has taken its name. No answer shows it.
 	hidden bool
 	timer  timer // for the end of the doubt, and of leases
@@ -35,8 +38,8 @@ type offer struct {
 	checks []*Check // by ID, with the results that the node has told
 	// passes is set if the instance is reachable and passing.
 	passes bool
-	// verdicts are for a service without an instance that passes, and for one with it.
-	verdicts [2]verdict
+	// verdicts has one for each supply of its service.
+	verdicts [supplies]verdict
 }
 
 func (h *host) bucket(i int) *bucket {
@@ -55,7 +58,7 @@ func (h *host) offer(r *record, c *content, guard bool) *offer {
 	sortChecks(o.checks)
 	meta := r.Service.Meta
 	s := situation{
-		reach: h.reach, status: Passing, lapsed: true,
+		reach: h.reach, suspected: h.suspected && h.reach == reachable, status: Passing, lapsed: true,
 		guard: meta[GuardMeta] == "true" || guard && meta[GuardMeta] != "false", keep: meta[KeepMeta] == "true",
 	}
 	for _, checks := range [][]*Check{h.checksOf(""), o.checks} {
@@ -67,9 +70,9 @@ func (h *host) offer(r *record, c *content, guard bool) *offer {
 		}
 	}
 	o.passes = s.reach == reachable && s.status == Passing
-	o.verdicts[0] = s.verdict()
-	s.servicePasses = true
-	o.verdicts[1] = s.verdict()
+	for s.supply = range supplies {
+		o.verdicts[s.supply] = s.verdict()
+	}
 	return o
 }
 
@@ -143,8 +146,14 @@ func (h *host) present(checks []*Check) []*Check {
 	return out
 }
 
+// isOutdated reports whether the host is in doubt only because its news does not arrive.
+func (h *host) isOutdated() bool { return h.reach != reachable && h.node.State == member.Alive }
+
 // absence says why the host is not reachable.
 func (h *host) absence() string {
+	if h.isOutdated() {
+		return "Node " + h.node.Name + " is alive, but its latest changes do not reach this agent"
+	}
 	state := "unreachable"
 	if h.node.State.Gone() {
 		state = "dead"
@@ -159,8 +168,16 @@ func (o *offer) instance(v verdict) Instance {
 	switch v {
 	case lost, asLost:
 		in.Checks = o.host.present(in.Checks)
+	case asSuspect:
+		i := slices.IndexFunc(in.Checks, func(k *Check) bool { return k.ID == memberCheckID })
+		failed := *in.Checks[i]
+		failed.Status, failed.Output = Critical, "Node "+in.Node.Name+" is suspected: it does not answer other members"
+		in.Checks[i] = &failed
 	case resortPartition:
 		doubt = "Node " + in.Node.Name + " may be on the other side of a network partition"
+		if o.host.isOutdated() {
+			doubt = o.host.absence()
+		}
 	case resortGuard:
 		_, doubt = aggregate(in.Checks)
 		for i, k := range in.Checks {

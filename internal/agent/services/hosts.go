@@ -66,6 +66,9 @@ func (s *hosts) offer(h *host, r *record, c *content, changed bool) {
 	var end time.Time
 	if lease := r.lease(); h.reach == missing && r.Service.ID != "" && lease > 0 {
 		end = h.node.Since.Add(lease)
+		if h.isOutdated() {
+			end = h.since.Add(lease)
+		}
 	}
 	if h.hidden || s.due(end) {
 		s.place(h, r.Service.ID, nil, changed)
@@ -121,7 +124,7 @@ func (s *hosts) place(h *host, id string, now *offer, changed bool) {
 	if id == "" {
 		return
 	}
-	if registered || (was.verdicts[0] == lost) != (now.verdicts[0] == lost) {
+	if registered || (was.verdicts[nonePasses] == lost) != (now.verdicts[nonePasses] == lost) {
 		s.indexes.touch(TopicInstances())
 	}
 	s.listings.replace(was, now, changed || registered || checked || was.verdicts != now.verdicts)
@@ -149,7 +152,7 @@ func (s *hosts) set(key string, n *Node, r reach) *host {
 	if r == doubtful && s.due(h.since.Add(LastResortMax)) {
 		r = missing
 	}
-	if h.node != nil && h.reach == r && sameNode(h.node, n) && (h.node.State == member.Left) == (n.State == member.Left) {
+	if h.node != nil && h.reach == r && sameNode(h.node, n) && (r == reachable || h.node.State == n.State) {
 		return h
 	}
 	s.unlist(h)
@@ -162,6 +165,14 @@ func (s *hosts) set(key string, n *Node, r reach) *host {
 	s.settleName(n.Name)
 	s.renew(h, true)
 	return h
+}
+
+// suspect says whether a host is suspected. That shows only in answers about its services.
+func (s *hosts) suspect(h *host, suspected bool) {
+	if h.suspected != suspected {
+		h.suspected = suspected
+		s.renew(h, false)
+	}
 }
 
 // settleName hides the hosts of a name that another one has replaced. A member stays hidden until it

@@ -11,15 +11,17 @@ type listings struct {
 	changed []*listing // in this step
 }
 
-// listing is all that is known of a service name. It counts for both cases of offer.verdicts, so that
-// a change of one instance takes no look at the others.
+// listing is all that is known of a service name. It counts for both sides, without and with an
+// instance that passes, so that a change of one instance takes no look at the others.
 type listing struct {
-	name      string // as its first instance had it
-	offers    map[*offer]struct{}
-	passing   int
-	resorts   int                  // instances that are a last resort if none passes
-	count     [2]int               // instances that are not lost
-	spellings map[string]*spelling // of those, by their exact name
+	name        string // as its first instance had it
+	offers      map[*offer]struct{}
+	passing     int
+	unsuspected int                  // of those that pass
+	suspects    int                  // instances that are critical if enough others pass
+	resorts     int                  // instances that are a last resort if none passes
+	count       [2]int               // instances that are not lost
+	spellings   map[string]*spelling // of those, by their exact name
 
 	queued, resorting bool                   // it is in listings.changed; the log says that it has last resorts
 	answer            atomic.Pointer[Answer] // set by readers; nil after a change
@@ -31,8 +33,19 @@ type spelling struct {
 	tags  map[string][2]int // how many of them have a tag
 }
 
-// side returns which of the two verdicts of its instances apply.
-func (l *listing) side() int { return min(l.passing, 1) }
+// supply returns which verdicts of its instances apply.
+func (l *listing) supply() supply {
+	switch {
+	case l.passing == 0:
+		return nonePasses
+	case l.unsuspected < l.suspects:
+		return somePass
+	}
+	return enoughPass
+}
+
+// side returns which of its counts apply. The same instances are listed however many pass.
+func (l *listing) side() int { return int(min(l.supply(), somePass)) }
 
 // held returns how many instances are offered as a last resort.
 func (l *listing) held() int { return l.resorts * (1 - l.side()) }
@@ -54,10 +67,15 @@ func (s *listings) count(o *offer, by int, shows bool) {
 	if o.passes {
 		l.passing += by
 	}
-	if o.verdicts[0].isLastResort() {
+	if o.verdicts[enoughPass] == asSuspect {
+		l.suspects += by
+	} else if o.passes {
+		l.unsuspected += by
+	}
+	if o.verdicts[nonePasses].isLastResort() {
 		l.resorts += by
 	}
-	for i, v := range o.verdicts {
+	for i, v := range o.verdicts[:len(l.count)] {
 		if v != lost && l.countOn(i, &o.record.Service, by) && i == side {
 			s.indexes.touch(TopicNames())
 		}

@@ -120,14 +120,16 @@ func (s *members) onMember(c Cluster, id member.NodeID) *host {
 	if h := s.hosts.byKey[key]; h != nil {
 		n.Meta = h.node.Meta
 	}
-	return s.hosts.set(key, n, reachOf(&m))
+	h := s.hosts.set(key, n, reachOf(&m))
+	s.hosts.suspect(h, m.Confirmed)
+	return h
 }
 
 // reachOf says whether clients can be sent to a member. Flapping plays no part: a member that is alive
 // again is offered at once.
 func reachOf(m *view.Member) reach {
 	switch {
-	case m.Self, m.Live() && !m.Unreachable:
+	case m.Self, m.Live() && !m.Unreachable && !m.MetaOverdue:
 		return reachable
 	case m.Held, m.Live() && !m.Abandoned:
 		return doubtful

@@ -46,7 +46,7 @@ func (r *reader) Service(name string) *Answer {
 // instances returns either the instances that are lost, or all others.
 func (l *listing) instances(areLost bool) (found []Instance) {
 	for o := range l.offers { //purity:ok sorted below
-		if v := o.verdicts[l.side()]; (v == lost) == areLost {
+		if v := o.verdicts[l.supply()]; (v == lost) == areLost {
 			found = append(found, o.instance(v))
 		}
 	}
@@ -78,7 +78,7 @@ func (r *reader) Held() (held int) {
 	return held
 }
 
-// Doubts returns how many members may be on the other side of a partition.
+// Doubts returns how many members may be on the other side of a partition, or have news that does not arrive.
 func (r *reader) Doubts() int { return r.hosts.doubts }
 
 // Changed returns the names of the services whose index is above one that was seen.

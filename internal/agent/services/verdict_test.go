@@ -172,3 +172,70 @@ func TestAMemberHidesTheNodeFromOutsideThatHasItsName(t *testing.T) {
 		t.Errorf("the nodes are %+v", reader.Nodes())
 	}
 }
+
+func suspect(m *view.Member) { m.State, m.Confirmed = member.Suspect, true }
+
+func TestSuspicionTakesAwayHalfOfAServiceAtMost(t *testing.T) {
+	r := newRig(t, "a", "b", "c", "d")
+	a, b, c, d := r.agents[0], r.agents[1], r.agents[2], r.agents[3]
+	for _, one := range r.agents {
+		one.register("web-"+one.self.Name, Definition{TTL: time.Hour, Status: Passing})
+	}
+	d.register("db")
+	a.register("proxy", Definition{AliasNode: "d"})
+	r.pass(time.Second)
+	others := func() []uint64 {
+		return []uint64{a.Index(TopicNames()), a.Index(TopicNodes()), a.Index(TopicChecks()), a.Index(TopicInstances())}
+	}
+	before, index := others(), a.Index(TopicService("web"))
+	want := func(when, want string) {
+		t.Helper()
+		if a.want(when, "web", want); a.Service("web").Index <= index {
+			t.Errorf("%s: the index has not grown", when)
+		}
+		index = a.Service("web").Index
+	}
+	r.change(d, func(m *view.Member) { m.State = member.Suspect })
+	a.want("too few accusers", "web", "web-a=passing web-b=passing web-c=passing web-d=passing")
+	r.change(d, suspect)
+	want("one of four", "web-a=passing web-b=passing web-c=passing web-d=critical")
+	a.want("the only instance", "db", "db=passing")
+	a.want("an alias", "proxy", "proxy=passing")
+	if k := a.Service("web").Instances[3].Checks; k[0].ID != memberCheckID || k[0].Status != Critical || k[1].Status != Passing {
+		t.Errorf("the checks of a suspect are %+v and %+v", k[0], k[1])
+	}
+	r.change(c, suspect)
+	want("two of four", "web-a=passing web-b=passing web-c=critical web-d=critical")
+	r.change(b, suspect)
+	want("three of four", "web-a=passing web-b=passing web-c=passing web-d=passing")
+	r.change(b, alive)
+	want("one has refuted", "web-a=passing web-b=passing web-c=critical web-d=critical")
+	if !slices.Equal(before, others()) {
+		t.Errorf("the indexes of lists that have not changed went from %v to %v", before, others())
+	}
+	a.report("web-a", Warning)
+	want("one of the others warns", "web-a=warning web-b=passing web-c=passing web-d=passing")
+	r.change(d, dead)
+	want("one is dead", "web-a=warning web-b=passing web-c=critical")
+}
+
+func TestAMemberWhoseNewsDoesNotArriveIsALastResort(t *testing.T) {
+	r := newRig(t, "near", "far")
+	near, far := r.agents[0], r.agents[1]
+	near.register("web-1")
+	far.register("web-2")
+	far.register("db", Definition{TTL: 24 * time.Hour, Status: Passing, DeregisterAfter: time.Hour})
+	r.pass(2 * time.Hour)
+	r.change(far, func(m *view.Member) { m.MetaOverdue, m.Since = true, far.self.Since })
+	near.want("beside a passing one", "web", "web-1=passing")
+	near.want("the only one", "db", "db=passing?")
+	if reason := near.Service("db").Instances[0].Reason; reason != "Node far is alive, but its latest changes do not reach this agent" {
+		t.Errorf("the reason is %q", reason)
+	}
+	r.pass(LastResortMax)
+	if near.want("after ten minutes", "db", ""); len(near.Lost("db")) != 1 {
+		t.Error("the lease has run from the start of the member")
+	}
+	r.change(far, alive)
+	near.want("the news has arrived", "web", "web-2=passing web-1=passing")
+}

@@ -46,6 +46,10 @@ func (l *Log) Event(e *view.Event) {
 		l.Info("member died", peer, id, "reason", e.Reason, "by", e.By.Short())
 	case view.Crashed:
 		l.Info("dead member has crashed: its host refuses connections", peer, id)
+	case view.MetaOverdue:
+		l.Warn("metadata of a member does not arrive", peer, id)
+	case view.MetaCurrent:
+		l.Info("metadata of a member is no longer overdue", peer, id)
 	case view.Left:
 		l.Info("member left", peer, id, "reason", e.Reason)
 	case view.Forgotten:

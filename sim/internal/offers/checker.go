@@ -18,6 +18,7 @@ type Shown struct {
 	Port       int
 	Status     string
 	LastResort bool
+	Suspect    bool // it is critical because its node is suspected
 }
 
 // String describes the instance.
@@ -33,8 +34,9 @@ type Version struct{ Generation, Version uint64 }
 // Standing is what the protocol of one node says of another.
 type Standing struct {
 	Version Version
-	// Reachable: alive, or a suspect that somebody may reach. Doubted: a partition is suspected.
-	Known, Reachable, Doubted bool
+	// Reachable: alive, or a suspect that somebody may reach. Doubted: a partition is suspected, or its
+	// metadata is overdue. Suspected: enough members accuse it for a verdict.
+	Known, Reachable, Doubted, Suspected bool
 	// Namesake: another node has had its name, and may have replaced it while it was not reachable.
 	Namesake bool
 }
@@ -132,6 +134,9 @@ func (c *Checker) Look(node int, answers []Shown) {
 		if s.LastResort && passes(answers, s.Name) {
 			c.fail(check.D4, node, "it shows %v beside an instance that passes", s)
 		}
+		if s.Suspect && count(answers, s.Name, isSuspect) > count(answers, s.Name, isPassing) {
+			c.fail(check.D4, node, "suspicion takes away more than half of service %s", s.Name)
+		}
 	}
 }
 
@@ -152,18 +157,45 @@ func explains(a *App, s Shown) bool {
 func (s Service) excusable() bool { return s.Guard && s.passed && s.status(false) == Critical }
 
 // passes reports whether a service has an instance that passes, and is no last resort.
-func passes(answers []Shown, name string) bool {
-	return slices.ContainsFunc(answers, func(s Shown) bool { return s.Name == name && s.Status == Passing && !s.LastResort })
+func passes(answers []Shown, name string) bool { return count(answers, name, isPassing) > 0 }
+
+func isPassing(s Shown) bool { return s.Status == Passing && !s.LastResort }
+
+func isSuspect(s Shown) bool { return s.Suspect }
+
+// count counts the instances of a service for which is holds.
+func count(answers []Shown, name string, is func(Shown) bool) (n int) {
+	for _, s := range answers {
+		if s.Name == name && is(s) {
+			n++
+		}
+	}
+	return n
+}
+
+// compareSuspects checks that exactly the instances of suspects are taken away, where half of their
+// service stays.
+func (c *Checker) compareSuspects(node int, answers []Shown, suspected []bool) {
+	usable := func(s Shown) bool { return suspected[s.Owner] && !s.LastResort && (s.usable() || s.Suspect) }
+	sound := func(s Shown) bool { return !suspected[s.Owner] && isPassing(s) }
+	for _, s := range answers {
+		want := usable(s) && count(answers, s.Name, usable) <= count(answers, s.Name, sound)
+		if s.Suspect != want {
+			c.fail(check.D4, node, "it shows %v; critical as a suspect: %v, want %v", s, s.Suspect, want)
+		}
+	}
 }
 
 // Settled checks answers of an agent that has handled all events. now is by its clock.
 func (c *Checker) Settled(node int, now time.Time, answers []Shown, standing func(owner int) Standing) {
 	r := &c.readers[node]
+	suspected := make([]bool, len(c.owners))
 	for i := range c.owners {
 		if c.owners[i].published == nil {
 			continue
 		}
 		st := standing(i)
+		suspected[i] = st.Reachable && st.Suspected
 		if st.Reachable || !st.Known {
 			r.doubted[i] = time.Time{}
 		} else if r.doubted[i].IsZero() {
@@ -187,6 +219,7 @@ func (c *Checker) Settled(node int, now time.Time, answers []Shown, standing fun
 			c.compare(node, &c.owners[i].states[state], st, mine, answers)
 		}
 	}
+	c.compareSuspects(node, answers, suspected)
 	c.Look(node, answers)
 }
 
@@ -205,6 +238,7 @@ func (c *Checker) compare(node int, a *App, st Standing, mine, answers []Shown) 
 			if a.Maintained || !is.excusable() {
 				c.fail(check.D4, node, "it shows %v, which is %s", mine[j], want)
 			}
+		case mine[j].Suspect && (want == Passing || want == Warning):
 		case mine[j].Status != want:
 			c.fail(check.D3, node, "it shows %v, which is %s", mine[j], want)
 		}

@@ -126,6 +126,9 @@ function sentence(e, cluster) {
 	case "joined": return `${who} has joined`;
 	case "updated": return `${who} has started again, or has another name or address`;
 	case "suspected": return `${who} is suspected: ${by} could not reach it`;
+	case "confirmed": return `${who} will be declared dead unless it answers`;
+	case "meta-overdue": return `The metadata of ${who} does not arrive`;
+	case "meta-current": return `The metadata of ${who} is no longer overdue`;
 	case "unreachable": return `${who} is unreachable: dead, or behind a partition`;
 	case "recovered": return `${who} is back`;
 	case "died": return `${who} is dead: ${e.reason}`;
