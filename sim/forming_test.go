@@ -102,3 +102,27 @@ func TestAProcessThatEndsAfterARushIsKnownAtOnce(t *testing.T) {
 		}
 	}
 }
+
+// All members are late for a moment, while they still take the cluster for forming. Then a process ends.
+func TestACrashAfterAStallInAYoungCluster(t *testing.T) {
+	const first, n = 40, 64
+	for seed := range uint64(3) {
+		c := newCluster(t, Options{Nodes: n, Seed: seed, Network: hostsRefuse()})
+		c.Start(0)
+		for i := 1; i < n; i++ {
+			c.Start(i, 0)
+			if i >= first { // stragglers prolong the forming
+				c.Run(250 * time.Millisecond)
+			}
+		}
+		c.Run(10 * time.Second)
+		stalled := hostsRefuse()
+		stalled.Latency = 150 * time.Millisecond
+		c.SetNetwork(stalled)
+		c.Run(2 * time.Second)
+		c.SetNetwork(hostsRefuse())
+		c.Run(time.Duration(seed) * 200 * time.Millisecond)
+		c.Kill(n - 1)
+		until(t, c, 2*time.Second, "dead everywhere", func() bool { return c.All(member.Dead, n-1) })
+	}
+}

@@ -21,7 +21,8 @@ import (
 // crowd.
 //
 // A refused stream is no sign of load. So refusals count all the while, and a node looks for them
-// as soon as its own probes are answered in time again (see calm).
+// as soon as its own probes are answered in time again. It stays calm until the next crowd: if a late
+// answer ended that, one busy moment would hide a crash from all members for formingPrompt periods.
 type forming struct {
 	cfg         *Config
 	table       *table
@@ -29,7 +30,7 @@ type forming struct {
 	first, last member.Time // when the first and the last crowd came; last is 0 if there is none
 	began       member.Time // when the present count began
 	count       int         // of members that have arrived in this probe period
-	calmUntil   member.Time // see calm
+	calm        bool        // formingPrompt probes in a row were answered in time since the last crowd
 	prompt      int         // how many probes in a row were answered in time since the last crowd
 }
 
@@ -94,7 +95,7 @@ func (f *forming) arrived(now member.Time) {
 	if f.count++; f.count <= crowd {
 		return
 	}
-	if f.last, f.prompt, f.calmUntil = now, 0, 0; !more {
+	if f.last, f.prompt, f.calm = now, 0, false; !more {
 		f.first = now
 	}
 }
@@ -106,13 +107,10 @@ func (f *forming) probed(now member.Time, inTime bool) {
 		return
 	}
 	if f.prompt++; f.prompt >= formingPrompt {
-		f.calmUntil = now.Add(2 * f.cfg.Timing.ProbePeriod)
+		f.calm = true
 		f.agree(now)
 	}
 }
-
-// calm reports whether the probes before the present one were answered in time.
-func (f *forming) calm(now member.Time) bool { return now < f.calmUntil }
 
 // agree notes that several contacts in a row have the same view as this node. That ends the
 // forming, unless local health is poor or the crowd has only just arrived.

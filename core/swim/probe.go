@@ -68,7 +68,7 @@ func (pr *prober) tick(now member.Time) {
 			p.stage, p.next = repeated, now.Add(pr.timeoutOf(p.target))
 			p.again, p.resent = pr.send.nextSeq(), now
 			pr.ping(now, p.target, p.again, effect.Datagram)
-			if !p.late && (!p.early || pr.forming.calm(now)) {
+			if !p.late && (!p.early || pr.forming.calm) {
 				pr.ping(now, p.target, p.seq, effect.Stream)
 			}
 		case repeated:

@@ -27,7 +27,7 @@ const (
 
 // refused handles a stream from this node that the host of a member has refused.
 func (j *judge) refused(now member.Time, e *entry) {
-	if j.impaired() || j.forming.underway(now) && !j.forming.calm(now) || j.schedule.heardInBeat(now, e) {
+	if j.impaired() || j.forming.underway(now) && !j.forming.calm || j.schedule.heardInBeat(now, e) {
 		return
 	}
 	news := j.addAccuser(now, e, j.table.self.ID())
