@@ -1,6 +1,7 @@
 package core
 
 import (
+	"cmp"
 	"time"
 
 	"github.com/hearsay-gossip/hearsay/core/freshness"
@@ -32,6 +33,9 @@ type comparisons struct {
 type questions struct {
 	open [4]question
 	next int
+	// acked is the time of the latest ping whose ack was handled. While input waits for this node, an
+	// answer may be to a question that was given up, and is then no newer than that.
+	acked Time
 }
 
 type question struct {
@@ -62,7 +66,7 @@ func (qs *questions) take(now Time, peer member.NodeID, covered uint64) (Time, b
 	for i, q := range qs.open {
 		if q.peer == peer && q.covered == covered {
 			qs.open[i] = question{}
-			return q.at, now.Sub(q.at) < questionMax
+			return min(q.at, cmp.Or(qs.acked, q.at)), now.Sub(q.at) < questionMax
 		}
 	}
 	return 0, false
@@ -122,6 +126,8 @@ func (m *Machine) compareAck(now Time, from Peer, a *wire.Ack, rest []byte) {
 		return
 	}
 	asOf := c.pinged[int(a.Seq%wire.Seq(len(c.pinged)))]
+	c.digests.acked = max(c.digests.acked, asOf)
+	c.vectors.acked = c.digests.acked
 	m.ledger.Answered(now)
 	switch {
 	case a.Root == m.sync.hash():

@@ -74,7 +74,7 @@ func (n *ledgerNode) Absent(dst []freshness.Absence) ([]freshness.Absence, int) 
 		if v.Claim.State == member.Suspect {
 			alive--
 		}
-		dst = append(dst, freshness.Absence{ID: v.ID, Since: v.Since, Explained: v.Claim.State == member.Left || v.Crashed})
+		dst = append(dst, freshness.Absence{ID: v.ID, Since: v.Since, Explained: v.Claim.State == member.Left || v.Crashed || n.m.swim.Replaced(&v)})
 	})
 	return dst, alive
 }

@@ -93,6 +93,9 @@ func (l *Ledger) reviewLacks(now member.Time) {
 			k.overdue = overdue
 			l.cfg.Out.Report(effect.Event{Kind: effect.MetaOverdue, ID: k.owner, Done: !overdue})
 		}
+		if ended && !l.cfg.Node.HasMetadata(k.owner, k.first.Version) { // the evidence since then had this exception
+			l.proven[Metadata] = min(l.proven[Metadata], k.first.proven)
+		}
 		if ended {
 			delete(l.lackOf, k.owner)
 		}

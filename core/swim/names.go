@@ -85,3 +85,9 @@ func (t *table) passOnName(e *entry) {
 		}
 	}
 }
+
+// Replaced reports whether another member has taken the name and the address of one that is gone.
+func (t *table) Replaced(v *View) bool {
+	holder := t.holder(v.Name)
+	return v.Claim.State.Gone() && holder != nil && holder.ID() != v.ID && holder.Addr() == v.Addr
+}
