@@ -36,7 +36,7 @@ func (a *Agent) startDoctor(node *hearsay.Config) {
 	a.doctor = &doctor.Doctor{
 		Node: a.node, Disk: doctor.NewDisk(a.cfg.DataDir), Try: a.trials(node),
 		Seeds:    func(ctx context.Context) []doctor.Seed { return resolveSeeds(ctx, resolver, *a.seeds.Load(), false) },
-		Problems: func() []api.AgentProblem { return nil },
+		Problems: func() []api.AgentProblem { return a.listProblems(true) },
 	}
 	if a.keys != nil {
 		a.doctor.Keys = a.keys.Status

@@ -25,7 +25,6 @@ type Finding struct {
 const (
 	FindingUnreachable    ProblemCode = "unreachable"
 	FindingWrongPeer      ProblemCode = "wrong-peer"
-	FindingMemberDead     ProblemCode = "member-dead"
 	FindingSeedUnusable   ProblemCode = "seed-unusable"
 	FindingKeysDiffer     ProblemCode = "keys-differ"
 	FindingVersionsDiffer ProblemCode = "versions-differ"

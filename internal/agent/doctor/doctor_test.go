@@ -229,7 +229,7 @@ func TestDeadMembersAreNamedUnlessReplacedOrExplained(t *testing.T) {
 		{Name: "c", State: member.Dead},
 		{Name: "d", State: member.Dead},
 	})
-	want(t, deadFindings(members, []link{{to: end{name: "c"}, path: path{TCP: trial.Refused}}}), "member-dead: the cluster lists d as dead")
+	want(t, deadFindings(members, []link{{to: end{name: "c"}, path: path{TCP: trial.Refused}}}), "members-dead: the cluster lists d as dead")
 }
 
 func TestTheClockOfTheMinorityIsWrong(t *testing.T) {

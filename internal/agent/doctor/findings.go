@@ -55,7 +55,7 @@ func deadFindings(members []hearsay.Member, links []link) []api.Finding {
 		explained[l.to.name] = explained[l.to.name] || l.path != path{}
 	}
 	dead := slices.DeleteFunc(slices.Clone(members), func(m hearsay.Member) bool { return m.Live() || m.Self || explained[m.Name] })
-	return about(namesOf(dead), api.FindingMemberDead, "the cluster lists %s as dead", "Start the agent there, or run hearsay force-leave if it is gone for good.")
+	return about(namesOf(dead), api.ProblemMembersDead, "the cluster lists %s as dead", "Start the agent there, or run hearsay force-leave if it is gone for good.")
 }
 
 func silentFindings(names []string) []api.Finding {
@@ -123,7 +123,7 @@ func keyFindings(s rotation.Status) []api.Finding {
 		expelling = []string{self.Member.Name}
 	}
 	return slices.Concat(
-		about(lacking, api.FindingKeysDiffer, "the ring key in use is missing on %s", "Run hearsay keys readmit for each, on a member that has the key."),
+		about(lacking, api.FindingKeysDiffer, "the ring key in use is missing on %s", "On a member that has the key, run hearsay keys install --to for each."),
 		about(differing, api.FindingKeysDiffer, "the ring keys of %s differ from those of this agent", finish),
 		about(failing, api.FindingKeysDiffer, "the last step of a key rotation has failed on %s", finish),
 		about(expelling, api.FindingKeysDiffer, "%s still accepts a key that an expelled member may have", "Repeat hearsay expel until it is done."),
