@@ -7,6 +7,7 @@ import (
 	"log/slog"
 	"net/http"
 	"reflect"
+	"strings"
 
 	"github.com/hearsay-gossip/hearsay/agent/definition"
 	"github.com/hearsay-gossip/hearsay/client/api"
@@ -35,7 +36,7 @@ func registrationOf[T any](log *slog.Logger, w http.ResponseWriter, r *http.Requ
 	}
 	switch {
 	case errors.Is(err, definition.ErrMesh):
-		return what, lacks(w, "connect", "a service mesh needs a certificate authority and access rules, on which all agents have to agree")
+		return what, noMesh(w)
 	case errors.As(err, &wrong):
 		return what, refuse(http.StatusBadRequest, api.ReasonBadJSON, "Request decode failed: "+wrong.Error())
 	case errors.Is(err, plaintext.ErrEncoding):
@@ -46,7 +47,10 @@ func registrationOf[T any](log *slog.Logger, w http.ResponseWriter, r *http.Requ
 
 // decodeConsul reads a small body as Consul does: with any Content-Type, with names in any case,
 // and ignoring unknown names, except those of places.
-func decodeConsul(r *http.Request, into any) error {
+func decodeConsul(r *http.Request, into any) error { return decodeKnown(r, into, nil) }
+
+// decodeKnown is decodeConsul that refuses the fields which known lacks, unless that is nil.
+func decodeKnown(r *http.Request, into, known any) error {
 	body, err := io.ReadAll(r.Body)
 	if err != nil {
 		return bodyRefusal(err, "body", api.ReasonBodyLimit)
@@ -54,6 +58,16 @@ func decodeConsul(r *http.Request, into any) error {
 	text, err := plaintext.Decode(body)
 	if err == nil {
 		err = json.Unmarshal([]byte(text), into)
+	}
+	if err == nil {
+		if err := checkPlaceInBody(text); err != nil {
+			return err
+		}
+	}
+	if err == nil && known != nil {
+		strict := json.NewDecoder(strings.NewReader(text))
+		strict.DisallowUnknownFields()
+		err = strict.Decode(known)
 	}
 	var wrong *json.UnmarshalTypeError
 	switch {
@@ -67,5 +81,5 @@ func decodeConsul(r *http.Request, into any) error {
 	if err != nil {
 		return refuse(http.StatusBadRequest, api.ReasonBadJSON, "Request decode failed: "+err.Error())
 	}
-	return checkPlaceInBody(text)
+	return nil
 }

@@ -25,9 +25,15 @@ func (h *consulQueries) execute(w http.ResponseWriter, r *http.Request) error {
 		return err
 	}
 	q := r.URL.Query()
+	connect, err := flagOf(q, "connect")
+	if err != nil {
+		return err
+	}
+	if connect {
+		return noMesh(w)
+	}
 	limit := 0
 	if text := q.Get("limit"); text != "" {
-		var err error
 		if limit, err = strconv.Atoi(text); err != nil || limit < 0 {
 			return invalid("limit", text)
 		}

@@ -91,17 +91,32 @@ func (h *storedQueries) explain(w http.ResponseWriter, r *http.Request) error {
 	return answerPretty(w, r.URL.Query().Has("pretty"), api.QueryExplanation{Query: q})
 }
 
+// queryFields are the fields that clients of Consul send in a query. Others are refused: without a
+// misplaced or misspelled condition, a query would return instances that it should leave out.
+type queryFields struct {
+	api.StoredQuery
+	RaftIndex any
+	Service   struct {
+		api.ServiceQuery
+		Namespace, Partition, Peer, SamenessGroup string
+		Failover                                  struct {
+			api.QueryFailover
+			Targets []struct{ Datacenter, Namespace, Partition, Peer string }
+		}
+	}
+}
+
 // put creates a query, or replaces the one with the {id} of the path.
 func (h *storedQueries) put(w http.ResponseWriter, r *http.Request) error {
 	var q api.StoredQuery
-	if err := decodeConsul(r, &q); err != nil {
+	if err := decodeKnown(r, &q, new(queryFields)); err != nil {
 		return err
 	}
 	switch id := r.PathValue("id"); {
 	case q.Session != "":
 		return lacks(w, "sessions", "a lock needs agreement on who holds it")
 	case q.Service.Connect:
-		return lacks(w, "connect", "a service mesh needs a certificate authority and access rules, on which all agents have to agree")
+		return noMesh(w)
 	case id == "" && q.ID != "":
 		return refuse(http.StatusInternalServerError, api.ReasonBadRequest, "ID must be empty when creating a new prepared query")
 	default:

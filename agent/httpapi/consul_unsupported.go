@@ -12,6 +12,8 @@ import (
 // unsupportedHeader names the feature of Consul that an answer with 501 is about.
 const unsupportedHeader = "X-Hearsay-Unsupported"
 
+const meshReason = "a service mesh needs a certificate authority and access rules, on which all agents have to agree"
+
 // lacking are the features of Consul that need agreement, by the beginnings of their paths
 // below /v1/. A path that ends with a slash stands for all below it, and for itself without the
 // slash.
@@ -21,7 +23,7 @@ var lacking = []struct{ feature, paths, reason string }{
 	{"acl", "acl/ agent/token/", "hearsay has policies and tokens only: no roles, no login, and the tokens of an agent are in its files"},
 	{
 		"connect", "connect/ agent/connect/ health/connect/ health/ingress/ catalog/connect/ catalog/gateway-services/ config config/ discovery-chain/ internal/",
-		"a service mesh needs a certificate authority and access rules, on which all agents have to agree",
+		meshReason,
 	},
 	{"snapshot", "snapshot operator/raft/ operator/autopilot/ operator/utilization operator/usage operator/license", "hearsay has no replicated log and no leader"},
 	{"peering", "peering peering/ peerings exported-services imported-services", "trust between clusters needs certificates, on which all agents of a cluster have to agree"},
@@ -44,6 +46,8 @@ func lacks(w http.ResponseWriter, feature, reason string) error {
 	w.Header().Set(unsupportedHeader, feature)
 	return refuse(http.StatusNotImplemented, api.ReasonNeedsConsensus, feature+": not supported, since "+reason+": "+hearsay.ErrConsensus.Error())
 }
+
+func noMesh(w http.ResponseWriter) error { return lacks(w, "connect", meshReason) }
 
 // undecided refuses writes with cas, acquire or release: of several such writes only one may
 // succeed, which takes agreement.
