@@ -75,7 +75,7 @@ var sentinels = []struct {
 	{catalog.ErrCommand, http.StatusForbidden, api.ReasonBadRequest},
 	{catalog.ErrFull, http.StatusInsufficientStorage, api.ReasonFactsFull},
 	{catalog.ErrClosed, http.StatusInternalServerError, api.ReasonClosed},
-	{acl.ErrNotFound, http.StatusForbidden, api.ReasonUnknownACL},
+	{acl.ErrNotFound, http.StatusNotFound, api.ReasonUnknownACL},
 	{acl.ErrInvalid, http.StatusBadRequest, api.ReasonBadRequest},
 	{acl.ErrTooLarge, http.StatusRequestEntityTooLarge, api.ReasonACLLimit},
 	{acl.ErrFull, http.StatusInsufficientStorage, api.ReasonACLLimit},

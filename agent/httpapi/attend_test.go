@@ -269,7 +269,6 @@ H GET /v1/kv/other [key "other"] denied 403
 unknown GET /v1/catalog/nodes [] denied 403
 anonymous PUT /v1/agent/service/register [service "web"] denied 403
 H PUT /v1/acl/token [acl] denied 403
-management GET /v1/acl/token [acl] denied 403
 management DELETE /v1/acl/token [token "H"] allowed 200
 `,
 		tokens.Log: `H PUT /v1/kv/app/a [key "app/a"] allowed 200
@@ -280,7 +279,6 @@ H GET /v1/catalog/nodes [node "a"] would_deny 200
 unknown GET /v1/catalog/nodes [node "a"] would_deny 200
 anonymous PUT /v1/agent/service/register [service "web"] denied 403
 H PUT /v1/acl/token [acl] denied 403
-management GET /v1/acl/token [acl] denied 403
 management DELETE /v1/acl/token [token "H"] allowed 200
 `,
 	} {

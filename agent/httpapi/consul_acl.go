@@ -198,7 +198,7 @@ func (h *consulACL) self(w http.ResponseWriter, r *http.Request) error {
 		return st.err
 	}
 	if c.secret == "" && st.Accessor == acl.AnonymousToken {
-		return acl.ErrNotFound
+		return refuse(http.StatusForbidden, api.ReasonUnknownACL, acl.ErrNotFound.Error())
 	}
 	if st.Accessor != acl.ManagementToken {
 		return h.readToken(w, r, st.Accessor, secret)
@@ -210,6 +210,14 @@ func (h *consulACL) self(w http.ResponseWriter, r *http.Request) error {
 }
 
 func (h *consulACL) readToken(w http.ResponseWriter, r *http.Request, accessor, secret string) error {
+	expanded, err := flagOf(r.URL.Query(), "expanded")
+	if err != nil {
+		return err
+	}
+	if expanded {
+		w.Header().Set(unsupportedHeader, "acl")
+		return refuse(http.StatusNotImplemented, api.ReasonBadRequest, "expanded: not supported; read each policy of the token by its ID")
+	}
 	return h.read(w, r, func(d *acl.Directory) (any, error) {
 		t, found := d.Token(accessor, time.Now())
 		if !found {

@@ -12,7 +12,7 @@ const ACLPath = "/v1/acl/"
 // Reasons of refusals that concern policies and tokens. An unknown token is [ReasonToken].
 const (
 	ReasonPermission Reason = "permission_denied" // 403: no rule allows the request
-	ReasonUnknownACL Reason = "unknown_acl"       // 403: no policy or token has the ID or name
+	ReasonUnknownACL Reason = "unknown_acl"       // 404: no policy or token has the ID or name
 	ReasonACLOff     Reason = "acl_off"           // 401: the agent runs with --acl off
 	ReasonACLLimit   Reason = "limit_acl"         // 413: a policy or token is too large; 507: there are too many
 	ReasonOldAgents  Reason = "old_agents"        // 409: some agents run a release without tokens
