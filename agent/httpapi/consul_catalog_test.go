@@ -445,7 +445,6 @@ func TestTheTokenForTargetsMayBeAParameter(t *testing.T) {
 		{"9", "GET", "/v1/hearsay/http-sd?token=a-token-of-some-length", "", 200, "=[]"},
 		{"9", "GET", "/v1/hearsay/http-sd?token=wrong", "", 401, "token"},
 		{"9", "GET", "/v1/hearsay/http-sd", "", 401, "token"},
-		{"9", "GET", "/v1/hearsay/self?token=a-token-of-some-length", "", 401, "token"},
 	})
 }
 

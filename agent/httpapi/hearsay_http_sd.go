@@ -21,7 +21,7 @@ const targetsPath = api.Prefix + "http-sd"
 // its consul_sd gives, so that relabelling carries over.
 func (h *hearsayServices) targets(w http.ResponseWriter, r *http.Request) error {
 	q := r.URL.Query()
-	if err := known(q, "service", "tag", "passing", "token"); err != nil {
+	if err := known(q, "service", "tag", "passing"); err != nil {
 		return err
 	}
 	passing, err := flagOf(q, "passing")

@@ -18,12 +18,17 @@ import (
 // mistyped filter were ignored, the request would match everything.
 func known(q url.Values, names ...string) error {
 	for _, name := range slices.Sorted(maps.Keys(q)) {
-		if !slices.Contains(names, name) && !isPlace(name) && !slices.Contains(ageParams, name) {
+		if !slices.Contains(names, name) && !isCommon(name) {
 			return refuse(http.StatusBadRequest, api.ReasonBadRequest,
 				"no such parameter: "+quote(name)+"; there are "+strings.Join(names, ", "))
 		}
 	}
 	return nil
+}
+
+// isCommon reports whether all endpoints have a parameter.
+func isCommon(param string) bool {
+	return param == "token" || isPlace(param) || slices.Contains(ageParams, param)
 }
 
 // flagOf reads a parameter that is true, false, or bare for true.

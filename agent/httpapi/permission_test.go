@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"iter"
 	"net/http"
+	"net/http/httptest"
 	"os"
 	"path/filepath"
 	"slices"
@@ -204,6 +205,29 @@ func TestEachEndpointAsksForItsPermission(t *testing.T) {
 	for _, e := range slices.Concat(s.consulEndpoints(), s.endpoints(), s.otherEndpoints(), s.kv) {
 		if e.needs.check == nil || !walked[strings.TrimSpace(e.method+" "+e.path)] {
 			t.Errorf("%s %s names no permission, or has no request in demands", e.method, e.path)
+		}
+	}
+}
+
+func TestEachEndpointFindsTheTokenInTheSameOrder(t *testing.T) {
+	a := ruledAgent(t, "self", tokens.Enforce, nil)
+	weak := a.holderOf("").secret
+	for _, e := range allEndpoints(a.server) {
+		if e.needs.about == anyone.about {
+			continue
+		}
+		// The token that counts is unknown, and those after it are known.
+		for _, sent := range [][3]string{{someSecret, weak, weak}, {"", someSecret, weak}, {"", "", someSecret}} {
+			r := httptest.NewRequestWithContext(t.Context(), e.method, "http://localhost"+e.path+"?token="+sent[0], http.NoBody)
+			r.Header.Set(api.TokenHeader, sent[1])
+			r.Header.Set("Authorization", "Bearer "+sent[2])
+			ctx, cancel := context.WithCancel(t.Context())
+			cancel() // ends a stream that was wrongly opened
+			w := httptest.NewRecorder()
+			a.server.ServeHTTP(w, r.WithContext(ctx))
+			if w.Code != http.StatusForbidden || !strings.Contains(w.Body.String(), "ACL not found") {
+				t.Errorf("%s %s with %q: %d %s", e.method, e.path, sent, w.Code, w.Body)
+			}
 		}
 	}
 }

@@ -145,23 +145,22 @@ func (s *Server) authorizeOne(r *http.Request) error {
 	return nil
 }
 
-// tokenOf returns the token of a request. It takes the first of these: ?token= (only for Consul's
-// endpoints and Prometheus' http_sd), the Authorization header, and [api.TokenHeader]. Consul's
-// endpoints prefer the latter header to the former, except those of [isEarlier].
+// tokenOf returns the token of a request. As Consul does, it takes the first of these: ?token=,
+// [api.TokenHeader], and the Authorization header.
 func tokenOf(r *http.Request) string {
-	if (isConsul(r.URL.Path) || r.URL.Path == targetsPath) && strings.Contains(r.URL.RawQuery, "token=") {
+	if strings.Contains(r.URL.RawQuery, "token=") {
 		if text := r.URL.Query().Get("token"); text != "" {
 			return text
 		}
 	}
-	if text := r.Header.Get(api.TokenHeader); text != "" && isConsul(r.URL.Path) && !isEarlier(r.URL.Path) {
+	if text := r.Header.Get(api.TokenHeader); text != "" {
 		return text
 	}
 	const scheme = "Bearer "
 	if a := r.Header.Get("Authorization"); len(a) > len(scheme) && strings.EqualFold(a[:len(scheme)], scheme) {
 		return a[len(scheme):]
 	}
-	return r.Header.Get(api.TokenHeader)
+	return ""
 }
 
 // token holds the hash of the token that writes need. Comparing hashes takes the same time for all
