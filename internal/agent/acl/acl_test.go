@@ -57,6 +57,20 @@ func TestTheClosestRuleDecides(t *testing.T) {
 }
 
 // An access below a prefix is allowed exactly if it is for each name there.
+func TestRulesAreReadAsByConsul(t *testing.T) {
+	for text, want := range map[string]bool{
+		"acl = \"write\"\nacl = \"read\"": false, "acl = \"write\"\nacl = \"\"": false, `{"acl": "deny", "acl": "write",}`: true,
+	} {
+		_, warnings, err := Parse(text)
+		if r := rightsOf(t, text); len(warnings) != 1 || r.Allows(Access{ACL, Write, "", false}) != want {
+			t.Errorf("%s: %q, %v; want write to be %t, and a warning", text, warnings, err, want)
+		}
+	}
+	if r := rightsOf(t, `{"key": [{"a\",}": {"policy": "read", }, }, ], }`); !r.Reads(Key, `a",}`) {
+		t.Error("a trailing comma changes a name")
+	}
+}
+
 func TestBelowMeansEachName(t *testing.T) {
 	names := []string{""}
 	for i := 0; len(names[i]) < 4; i++ {

@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -75,8 +76,13 @@ type builder struct {
 var foreignWords = []string{"intentions", "mesh", "peering"}
 
 func (b *builder) ignore(word string) {
-	warning := fmt.Sprintf("%.64q is not a word of the rule language, and is ignored", word)
-	if !slices.Contains(foreignWords, word) && !slices.Contains(b.warnings, warning) && len(b.warnings) < warningsMax {
+	if !slices.Contains(foreignWords, word) {
+		b.warn(fmt.Sprintf("%.64q is not a word of the rule language, and is ignored", word))
+	}
+}
+
+func (b *builder) warn(warning string) {
+	if !slices.Contains(b.warnings, warning) && len(b.warnings) < warningsMax {
 		b.warnings = append(b.warnings, warning)
 	}
 }
@@ -91,6 +97,10 @@ func (b *builder) add(f *field) error {
 	}
 	resource := Resource(at)
 	if !resource.hasNames() {
+		if b.rules.tables[resource].exact != nil { // as in Consul, the last of these rules counts
+			b.warn(fmt.Sprintf("%s is set several times, and only the last value counts", word))
+			b.rules.tables[resource] = table{}
+		}
 		if f.kind == isText && f.text == "" {
 			return nil
 		}
@@ -143,7 +153,11 @@ func levelOf(f *field, resource Resource) (Level, error) {
 	return Level(at), nil
 }
 
+// stringOrLastComma matches a string, or a comma before a closing bracket, which Consul allows.
+var stringOrLastComma = regexp.MustCompile(`("(?:[^"\\]|\\.)*")|,(\s*[\]}])`)
+
 func readJSON(text string) ([]field, error) {
+	text = stringOrLastComma.ReplaceAllString(text, "$1$2")
 	if err := json.Unmarshal([]byte(text), new(json.RawMessage)); err != nil {
 		return nil, err
 	}
