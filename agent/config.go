@@ -182,6 +182,8 @@ type Config struct {
 	ServiceGuard bool
 	// CheckCommands allows checks in ServiceDir to run commands.
 	CheckCommands bool
+	// CheckRedirects makes HTTP checks follow redirects, as in Consul, unless they have disable_redirects.
+	CheckRedirects bool
 	// CheckNetworks are the networks that checks of services may reach, such as "10.0.0.0/8".
 	// Empty: all but link-local and multicast addresses.
 	CheckNetworks []string

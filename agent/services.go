@@ -26,7 +26,9 @@ func (a *Agent) startCatalog() (err error) {
 	if err != nil {
 		return err
 	}
-	a.checks = check.New(check.Config{Observe: a.catalog.Observe, Commands: a.cfg.CheckCommands, Networks: networks, TLS: a.certs.checks.Client})
+	a.checks = check.New(check.Config{
+		Observe: a.catalog.Observe, Commands: a.cfg.CheckCommands, Redirects: a.cfg.CheckRedirects, Networks: networks, TLS: a.certs.checks.Client,
+	})
 	a.files = serviceFiles{dir: a.cfg.ServiceDir, own: a.catalog.Own, log: a.cfg.Logger}
 	if err := a.files.load(); err != nil {
 		return fmt.Errorf("%w: %w", ErrConfig, err)

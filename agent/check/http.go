@@ -15,7 +15,7 @@ import (
 const (
 	// bodyMax is how much of an answer is read at most. Its end is kept.
 	bodyMax = 1 << 20
-	// redirectsMax is how many redirects are followed where a definition asks for that.
+	// redirectsMax is how many redirects are followed where a definition or the agent asks for that.
 	redirectsMax = 10
 	// userAgent is that of Consul: servers admit checks by it, and keep them out of their logs.
 	userAgent = "Consul Health Check"
@@ -39,8 +39,9 @@ func (r *Runner) askHTTP(ctx context.Context, d *catalog.Definition) result {
 	}
 	req.Host = req.Header.Get("Host") // empty: that of the URL
 	client := http.Client{Transport: r.tlsDialer(d).Transport(&http.Transport{DisableKeepAlives: true})}
+	follows := (r.cfg.Redirects || d.FollowRedirects) && !d.DisableRedirects
 	client.CheckRedirect = func(_ *http.Request, before []*http.Request) error {
-		if !d.FollowRedirects || d.DisableRedirects || len(before) > redirectsMax {
+		if !follows || len(before) > redirectsMax {
 			return http.ErrUseLastResponse
 		}
 		return nil

@@ -62,6 +62,8 @@ func TestHTTPStatusDecides(t *testing.T) {
 		expect(t, once(t, Config{}, catalog.Definition{HTTP: server.URL + path}), want, "HTTP GET "+server.URL+path)
 	}
 	expect(t, once(t, Config{}, catalog.Definition{HTTP: server.URL + "/moved", FollowRedirects: true}), catalog.Passing, "200 OK")
+	expect(t, once(t, Config{Redirects: true}, catalog.Definition{HTTP: server.URL + "/moved"}), catalog.Passing, "200 OK")
+	expect(t, once(t, Config{Redirects: true}, catalog.Definition{HTTP: server.URL + "/moved", DisableRedirects: true}), catalog.Critical, "302")
 	long := once(t, Config{}, catalog.Definition{HTTP: server.URL + "/long"})
 	expect(t, long, catalog.Passing, "xend")
 	if strings.Contains(long.output, "beginning") {

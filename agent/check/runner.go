@@ -23,6 +23,8 @@ type Config struct {
 	Observe func(id string, s catalog.Status, output string)
 	// Commands allows checks that run a command.
 	Commands bool
+	// Redirects makes HTTP checks follow redirects unless their definition forbids it.
+	Redirects bool
 	// Networks are the networks that checks may reach. Empty: all but link-local and multicast
 	// addresses, where clouds hand out the credentials of a host.
 	Networks []netip.Prefix

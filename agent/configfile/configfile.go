@@ -74,6 +74,7 @@ type file struct {
 	ServiceDir    *string  `toml:"service-dir"`
 	ServiceGuard  *bool    `toml:"service-guard"`
 	CheckCommands *bool    `toml:"check-commands"`
+	Redirects     *bool    `toml:"check-redirects"`
 	CheckNetworks []string `toml:"check-networks"`
 	CheckCA       *string  `toml:"check-ca"`
 	CheckCert     *string  `toml:"check-cert"`

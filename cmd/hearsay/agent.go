@@ -75,6 +75,7 @@ type agentCmd struct {
 	ServiceDir    string   `placeholder:"DIR" env:"HEARSAY_SERVICE_DIR" help:"Directory with definitions of services, in Consul's JSON or HCL."`
 	ServiceGuard  bool     `env:"HEARSAY_SERVICE_GUARD" help:"While no instance of a service passes, offer those whose checks failed in the last ten minutes."`
 	CheckCommands bool     `env:"HEARSAY_CHECK_COMMANDS" help:"Let checks that are defined in --service-dir run commands."`
+	Redirects     bool     `name:"check-redirects" env:"HEARSAY_CHECK_REDIRECTS" help:"Let HTTP checks follow redirects, as in Consul."`
 	CheckNetworks []string `placeholder:"CIDR" env:"HEARSAY_CHECK_NETWORKS" help:"Networks that checks may reach (default: all but link-local)."`
 	CheckCA       string   `name:"check-ca" placeholder:"FILE" env:"HEARSAY_CHECK_CA" help:"CAs that checks over TLS trust, besides those of the system."`
 	CheckCert     string   `placeholder:"FILE" env:"HEARSAY_CHECK_CERT" help:"Client certificate for checks over TLS."`
@@ -146,7 +147,7 @@ func (c *agentCmd) config() (agent.Config, error) {
 		Datacenter: c.Datacenter, Gateway: c.Gateway, Remotes: list(c.Remote), GatewayCA: c.GatewayCA, GatewayAllow: list(c.GatewayAllow),
 		DNS: c.DNS, DNSDomain: c.DNSDomain, DNSRecursors: list(c.DNSRecursors), DNSTTLs: list(c.DNSTTLs), DNSPacketMax: c.DNSPacketMax,
 		ServiceDir: c.ServiceDir, ServiceGuard: c.ServiceGuard, CheckCommands: c.CheckCommands, CheckNetworks: list(c.CheckNetworks),
-		MaxStale: c.MaxStale, LeaveTimeout: c.LeaveTimeout, ListLeft: c.ListLeft, Version: version(),
+		CheckRedirects: c.Redirects, MaxStale: c.MaxStale, LeaveTimeout: c.LeaveTimeout, ListLeft: c.ListLeft, Version: version(),
 	}
 	if c.HTTPMode != "" {
 		mode, err := strconv.ParseUint(c.HTTPMode, 8, 9)

@@ -111,7 +111,7 @@ func (s *survey) agent(ctx context.Context, f *folder) {
 	}
 	addAny(&s.Works, "Services that applications have registered with this agent", registered, "hearsay mirror copies them until they register with hearsay.")
 	addAny(&s.Blocks, "Checks that run commands and are in no file that was read", commands, "hearsay takes commands from files only: define them there.")
-	addAny(&s.Differs, "HTTP checks", redirects, "They follow redirects only with follow_redirects = true, and are critical on status 3xx without it.")
+	addAny(&s.Differs, "HTTP checks", redirects, "They follow redirects only with follow_redirects = true or the setting check-redirects, and are critical on status 3xx without either.")
 	meta := nodeMeta(s.self.Meta)
 	if zone, set := meta[zoneKey]; set && zone != s.Datacenter {
 		add(&s.Differs, "node_meta has zone = %q. In hearsay that key holds the datacenter: give yours another name.", zone)
