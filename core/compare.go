@@ -74,7 +74,7 @@ func (qs *questions) take(now Time, peer member.NodeID, covered uint64) (Time, b
 
 // notePings notes the time of the pings of this step.
 func (m *Machine) notePings(now Time) {
-	for c := m.compare; c.lastSeq != m.swim.LastSeq(); {
+	for c := &m.compare; c.lastSeq != m.swim.LastSeq(); {
 		c.lastSeq++
 		c.pinged[int(c.lastSeq%wire.Seq(len(c.pinged)))] = now
 	}
@@ -100,7 +100,7 @@ func (m *Machine) comparePing(now Time, from Peer, rest []byte) {
 		*theirs = wire.Roots{}
 	}
 	mine, _ := m.facts.Roots()
-	c := m.compare
+	c := &m.compare
 	switch protocol := m.swim.Protocol(from.ID); {
 	case protocol >= wire.ProtocolRoutes && m.out.Reopen(from.ID, from.Addr, from.Lane):
 		c.context = wire.Context{}
@@ -121,14 +121,14 @@ func (m *Machine) comparePing(now Time, from Peer, rest []byte) {
 // compareAck takes the ack of a peer as evidence, or asks what the peer has. rest is what follows the
 // ack in its payload.
 func (m *Machine) compareAck(now Time, from Peer, a *wire.Ack, rest []byte) {
-	c := m.compare
+	c := &m.compare
 	if a.Relayed || c.lastSeq-a.Seq >= wire.Seq(len(c.pinged)) {
 		return
 	}
 	asOf := c.pinged[int(a.Seq%wire.Seq(len(c.pinged)))]
 	c.digests.acked = max(c.digests.acked, asOf)
 	c.vectors.acked = c.digests.acked
-	m.ledger.Answered(now)
+	m.ledger.Answered(now, asOf)
 	switch {
 	case a.Root == m.sync.hash():
 		m.ledger.Prove(now, freshness.Metadata, from.ID, asOf)
@@ -154,7 +154,7 @@ func (m *Machine) compareAck(now Time, from Peer, a *wire.Ack, rest []byte) {
 // askVector asks a peer which writes of facts it knows, in some slices. It does so once a period,
 // unless the evidence is running out.
 func (m *Machine) askVector(now Time, peer Peer, covered uint64) {
-	c := m.compare
+	c := &m.compare
 	due := now.Sub(c.asked) >= m.cfg.Timing.ProbePeriod || m.ledger.Needs(now, freshness.Facts)
 	busy := m.swim.Busy(now, peer.ID) || m.ledgerNode.Loading(now) || m.fetch.awaitsVector(now)
 	if !due || busy || covered == 0 || !m.ledger.WantsVector(now, peer.ID) {
@@ -165,22 +165,36 @@ func (m *Machine) askVector(now Time, peer Peer, covered uint64) {
 	c.want = wire.Vector{Want: true, Covered: covered}
 	m.out.Open(peer.ID, peer.Addr, peer.Lane)
 	m.out.Add(&c.want)
+	if m.swim.Protocol(peer.ID) >= wire.ProtocolRoutes {
+		m.out.Add(&wire.Context{})
+	}
 }
 
-// takesVector reports whether a vector answers askVector, and so needs no other handling. It must
-// not count as a request for writes, which its sender may be getting from another member.
-func (m *Machine) takesVector(now Time, from Peer, body []byte) bool {
+// onVector hands a vector to the facts, unless it answers askVector. Such an answer must not count as a
+// request for writes, which its sender may be getting from another member. Members that know
+// [wire.Context] mark the question and the answer with one; from others, the next vector is the answer.
+func (m *Machine) onVector(now Time, from Peer, body, rest []byte) error {
 	var v wire.Vector
-	if v.Decode(body) != nil || v.Want || !v.Ask || m.fetch.awaitsVector(now) {
-		return false
+	if err := v.Decode(body); err != nil {
+		return err
 	}
-	asOf, asked := m.compare.vectors.take(now, from.ID, v.Covered)
-	if !asked {
-		return false
+	marked := len(rest) > 0 && wire.Type(rest[0]) == wire.TypeContext
+	unmarking := m.swim.Protocol(from.ID) < wire.ProtocolRoutes && !m.fetch.awaitsVector(now)
+	if v.Ask && (marked || unmarking) {
+		asOf, asked := m.compare.vectors.take(now, from.ID, v.Covered)
+		if asked {
+			m.ledger.Owes(now, from.ID, asOf, body)
+		}
+		if asked && from.Lane == Stream && m.routes.Lane(from.ID) == Stream { // no ping with roots reaches this peer
+			m.facts.OnDifference(now, from)
+		}
+		if asked || marked {
+			return nil
+		}
 	}
-	m.ledger.Owes(now, from.ID, asOf, body)
-	if from.Lane == Stream && m.routes.Lane(from.ID) == Stream { // no ping with roots reaches this peer
-		m.facts.OnDifference(now, from)
+	err := m.facts.Receive(now, from, wire.TypeVector, body)
+	if v.Want && marked && m.out.Reopen(from.ID, from.Addr, from.Lane) {
+		m.out.Add(&wire.Context{})
 	}
-	return true
+	return err
 }

@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"slices"
 
-	"github.com/hearsay-gossip/hearsay/core/freshness"
 	"github.com/hearsay-gossip/hearsay/member"
 	"github.com/hearsay-gossip/hearsay/wire"
 )
@@ -36,8 +35,8 @@ type fetch struct {
 	from    member.NodeID
 	began   Time
 	stage   fetchStage
-	target  []byte          // the body of the member's vector
 	partial bool            // the member has more batches of records and metadata to send
+	target  []byte          // the body of the member's vector
 	pending []member.NodeID // members whose metadata was announced and not here when the vector came
 
 	arrived  bool   // a stream has brought data since the last look
@@ -132,8 +131,7 @@ func (m *Machine) Fetched() Fetched {
 		var v wire.Vector
 		if len(f.pending) == 0 && !f.partial && v.Decode(f.target) == nil && m.facts.ShowsAll(v) {
 			f.stage, f.target = fetchComplete, nil
-			m.ledger.Prove(f.began, freshness.Metadata, f.from, f.began)
-			m.ledger.Prove(f.began, freshness.Facts, f.from, f.began)
+			m.ledger.Fetched(f.began)
 		}
 	}
 	return Fetched{Answered: f.stage >= fetchWrites, Complete: f.stage == fetchComplete, Progress: f.progress}

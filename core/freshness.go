@@ -11,6 +11,13 @@ import (
 	"github.com/hearsay-gossip/hearsay/wire"
 )
 
+// aging is the parts of a Machine that find out how old its data is.
+type aging struct {
+	ledger     *freshness.Ledger
+	ledgerNode ledgerNode
+	compare    comparisons
+}
+
 // Freshness returns what this node knows of the age of its data.
 func (m *Machine) Freshness() freshness.Status { return m.ledger.Status() }
 
@@ -47,7 +54,9 @@ func (n *ledgerNode) onEvents(now Time) {
 func (n *ledgerNode) setSeeds(now Time, seeds []netip.AddrPort) {
 	n.seeds = seeds
 	n.refused = slices.DeleteFunc(n.refused, func(a netip.AddrPort) bool { return !slices.Contains(seeds, a) })
-	n.m.ledger.OnMembers(now)
+	if !n.met {
+		n.m.ledger.OnMembers(now)
+	}
 }
 
 func (n *ledgerNode) unreachable(now Time, in *Unreachable) {
@@ -132,10 +141,12 @@ func (n *ledgerNode) AskMetadata(now Time, owner member.NodeID, overdue bool) {
 
 func (n *ledgerNode) AskFacts(now Time, peer member.NodeID) {
 	m := n.m
-	if addr, _ := m.swim.Addr(peer); !m.swim.Busy(now, peer) && !m.swim.Isolated(now) && !n.Loading(now) {
-		m.swim.Ping(peer, m.routes.Lane(peer))
-		m.facts.Compare(now, Peer{ID: peer, Addr: addr})
+	if m.swim.Busy(now, peer) || m.swim.Isolated(now) || n.Loading(now) {
+		return
 	}
+	addr, _ := m.swim.Addr(peer)
+	m.swim.Ping(peer, m.routes.Lane(peer))
+	m.facts.OnDifference(now, Peer{ID: peer, Addr: addr})
 }
 
 // anybody returns another member each time. The step is a prime above the size of any cluster, so all

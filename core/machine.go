@@ -35,22 +35,20 @@ type Machine struct {
 	space    *coordinate.Space
 	opinions *opinion.Machine
 	routes   *route.Router
-	ledger   *freshness.Ledger
 
 	// What connects them. Each part has a file.
-	gossip     gossip
-	sync       sync
-	metaSync   metaSync
-	admission  admission
-	joins      joins
-	newcomers  *newcomers
-	fetch      fetch
-	writes     writeBroadcasts
-	clocks     clocks
-	zones      zones
-	stranger   stranger
-	compare    *comparisons
-	ledgerNode *ledgerNode
+	gossip    gossip
+	sync      sync
+	metaSync  metaSync
+	admission admission
+	joins     joins
+	newcomers *newcomers
+	fetch     fetch
+	writes    writeBroadcasts
+	clocks    clocks
+	zones     zones
+	stranger  stranger
+	*aging
 
 	out    effect.Out
 	output Output
@@ -103,8 +101,8 @@ func (m *Machine) start(now Time) {
 		Wall: cfg.Wall, RTT: m.space.RTT, Zone: m.Zone, Held: cfg.Held, Intern: cfg.Intern,
 	})
 	m.routes = route.New(route.Config{Members: m.swim, Out: &m.out, Rand: cfg.Rand, Period: cfg.Timing.ProbePeriod, PayloadMax: cfg.PayloadMax})
-	m.compare, m.ledgerNode = &comparisons{lastSeq: m.swim.LastSeq()}, &ledgerNode{m: m}
-	m.ledger = freshness.New(now, freshness.Config{Node: m.ledgerNode, Out: &m.out, Period: cfg.Timing.ProbePeriod, Window: 3 * cfg.Timing.SuspicionMax})
+	m.aging = &aging{compare: comparisons{lastSeq: m.swim.LastSeq()}, ledgerNode: ledgerNode{m: m}}
+	m.ledger = freshness.New(now, freshness.Config{Node: &m.ledgerNode, Out: &m.out, Period: cfg.Timing.ProbePeriod, Window: 3 * cfg.Timing.SuspicionMax})
 	members, electorate := &roster{swim: m.swim, rejected: m.admission.epochOf}, &electorate{swim: m.swim}
 	if cfg.Broadcasts.RTOStart == 0 {
 		cfg.Broadcasts.RTOStart = cfg.Timing.ProbeTimeout

@@ -144,7 +144,7 @@ func (m *Machine) dispatch(now Time, from Peer, broadcasts *broadcast.Machine, t
 				m.routes.OnAck(now, from, in.ack.Seq)
 			}
 		}
-	case wire.TypeContext: // the ack before it has taken it
+	case wire.TypeContext: // it belongs to the ack or the vector before it
 		err = m.compare.context.Decode(body)
 	case wire.TypePadding:
 	case wire.TypeDetour, wire.TypeFragment: // they count only at the beginning of a payload; see unwrap
@@ -255,9 +255,7 @@ func (m *Machine) dispatch(now Time, from Peer, broadcasts *broadcast.Machine, t
 			m.compareRoots(now, from, in.roots)
 		}
 	case wire.TypeVector:
-		if !m.takesVector(now, from, body) {
-			err = m.facts.Receive(now, from, t, body)
-		}
+		err = m.onVector(now, from, body, rest)
 	case wire.TypeFactWrite, wire.TypeRange, wire.TypeSketchWant, wire.TypeSketch, wire.TypeDots, wire.TypeRound,
 		wire.TypeSlices, wire.TypeGist:
 		err = m.facts.Receive(now, from, t, body)

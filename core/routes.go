@@ -34,7 +34,7 @@ func (m *Machine) routeEvent(now Time, e *Event) {
 			m.routes.Doubt(now, e.ID)
 		}
 	case effect.MemberUpdated, effect.MemberRefuted, effect.MemberDied, effect.MemberLeft, effect.MemberForgotten:
-		m.routes.OnMember(e.ID, e.Claim)
+		m.routes.OnMember(now, e.ID, e.Claim, e.Kind == effect.MemberRefuted)
 	}
 }
 

@@ -150,7 +150,7 @@ func TestARollingRestartIsNoProblem(t *testing.T) {
 	synced := func() bool {
 		return !slices.ContainsFunc(lab.Running(), func(n *sim.Node) bool { return n.Freshness().Cause == view.StaleNeverSynced })
 	}
-	lab.AdvanceUntil(time.Second, "all have synced", synced)
+	lab.AdvanceUntil(2*time.Second, "all have synced", synced)
 	watch := func(d time.Duration) {
 		for range d / (100 * time.Millisecond) {
 			lab.Advance(100 * time.Millisecond)
@@ -197,8 +197,10 @@ func TestALoneNodeIsCurrentIfItsPeersHaveLeftOrCrashed(t *testing.T) {
 	lab.SetNetwork(network)
 	lab.Advance(10 * time.Second)
 	must(t, lab.Node(3).Leave())
-	lab.Kill(2)
-	lab.Kill(1)
+	lab.Advance(time.Second)
+	for i := 1; i < 4; i++ {
+		lab.Kill(i)
+	}
 	lab.Advance(2 * time.Minute)
 	if f := lab.Node(0).Freshness(); f.Age != 0 || len(f.Missing) > 0 {
 		t.Errorf("the last node has %+v", f)

@@ -34,7 +34,11 @@ func (w *tally) Stepped(node int, now time.Duration, out *core.Output) {
 	if node != w.c.Stepping() || now != w.c.Now() {
 		w.t.Errorf("step of node %d at %v, the cluster says %d at %v", node, now, w.c.Stepping(), w.c.Now())
 	}
-	w.packets += uint64(len(out.Packets))
+	for _, p := range out.Packets {
+		if !p.Knock {
+			w.packets++
+		}
+	}
 	w.events += len(out.Events)
 }
 

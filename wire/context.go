@@ -5,8 +5,8 @@ import (
 	"fmt"
 )
 
-// Context follows an [Ack], and says which writes of shared facts its sender knows. It has one of
-// three lengths.
+// Context follows an [Ack], and says which writes of shared facts its sender knows. An empty one
+// also marks the [Vector] before it as part of a comparison, which asks for no writes.
 type Context struct {
 	// Root is [Roots.Context]. It is 0, and the body is empty, if the sender knows no write that the
 	// sender of the ping lacked.

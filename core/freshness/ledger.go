@@ -59,6 +59,7 @@ type Ledger struct {
 
 	proven   [kinds]member.Time // the latest evidence, or none
 	answered member.Time        // when a peer last answered a ping
+	sluggish bool               // that answer was late, so more pings would only add to a queue
 	held     member.Time        // the earliest evidence that a lack or the debt holds on to; member.Never if none does
 
 	lacks  []*lack
@@ -123,8 +124,15 @@ func (l *Ledger) Status() Status {
 	return s
 }
 
-// Answered notes that a peer has answered a ping.
-func (l *Ledger) Answered(now member.Time) { l.answered = now }
+// Answered notes that a peer has answered the ping that was sent at some time.
+func (l *Ledger) Answered(now, asked member.Time) {
+	l.answered, l.sluggish = now, now.Sub(asked) >= l.cfg.Period/2
+}
+
+// Fetched notes that all is here that a peer had at some time.
+func (l *Ledger) Fetched(asOf member.Time) {
+	l.proven = [kinds]member.Time{max(l.proven[Metadata], asOf), max(l.proven[Facts], asOf)}
+}
 
 // Prove notes that a peer had nothing of a kind at some time that is not here now, apart from the
 // lacks that were noted. That proves nothing while a large transfer shows that another peer has more.
@@ -144,7 +152,7 @@ func (l *Ledger) Owes(now member.Time, peer member.NodeID, asOf member.Time, vec
 	case l.cfg.Node.HasFacts(vector):
 		l.Prove(now, Facts, peer, asOf)
 	case d.vector == nil:
-		*d = debt{peer, slices.Clone(vector), asOf, now, now, l.proven[Facts], now.Add(l.cfg.Period / 4)}
+		*d = debt{peer, slices.Clone(vector), asOf, now, now, l.proven[Facts], now.Add(l.cfg.Period / 2)}
 		l.held = min(l.held, d.proven)
 		l.soon(now)
 	case l.WantsVector(now, peer):
@@ -199,7 +207,8 @@ func (l *Ledger) hurryAt() member.Time {
 	if !l.company {
 		return member.Never
 	}
-	needed, pause := l.neededAt(l.evidence()), l.cfg.Period
+	// The exchanges that follow a join come first.
+	needed, pause := max(l.neededAt(l.evidence()), l.joined.Add(l.cfg.Period/2)), l.cfg.Period
 	if l.hurried == none {
 		return needed
 	}
@@ -225,11 +234,19 @@ func (l *Ledger) Tick(now member.Time) {
 	l.reviewDebt(now)
 	l.summarize(now)
 	if now >= l.hurryAt() {
-		l.hurried = now
+		l.hurry(now)
+	}
+}
+
+// hurry pings a member for want of evidence, and two in the last period in which this node is current.
+func (l *Ledger) hurry(now member.Time) {
+	l.hurried = now
+	if l.sluggish {
+		return
+	}
+	l.cfg.Node.AskAnybody(now)
+	if age := now.Sub(l.evidence()); l.evidence() != none && age > l.periods(2) && age < l.status.Grace {
 		l.cfg.Node.AskAnybody(now)
-		if age := now.Sub(l.evidence()); l.evidence() != none && age > l.periods(2) && age < l.status.Grace { // the last chances
-			l.cfg.Node.AskAnybody(now)
-		}
 	}
 }
 
@@ -269,7 +286,7 @@ func (l *Ledger) reviewDebt(now member.Time) {
 	case !l.cfg.Node.IsAlive(d.peer) || now.Sub(d.got) >= l.periods(debtKept):
 		*d = debt{}
 	case now >= d.ask:
-		d.ask = now.Add(l.cfg.Period / 4)
+		d.ask = now.Add(l.cfg.Period / 2)
 		if now.Sub(d.since) >= l.status.Grace {
 			d.ask = now.Add(l.periods(2))
 		}

@@ -17,6 +17,9 @@ type path struct {
 	epoch member.Epoch // of the peer
 	used  member.Time  // when a payload or a doubt last concerned it
 	next  member.Time  // of the next test
+	// unsure is when the peer or this node last seemed to be cut off altogether. A stream that was opened
+	// then says nothing about the lane.
+	unsure member.Time
 
 	datagram datagramLane
 	stream   streamLane
@@ -44,7 +47,7 @@ type datagramLane struct {
 }
 
 type streamLane struct {
-	health   health      // never doubted: a stream is tested while it is used
+	health   health
 	since    member.Time // of the first failure, unless it is working
 	waiting  member.Time // since when a ping has no answer; 0: none is under way
 	tested   member.Time // of the last ping, or the beginning of the present use
@@ -60,11 +63,10 @@ type streamLane struct {
 }
 
 const (
-	// Datagrams are tested four times a period. After askStream pings without an answer, the stream
-	// is tested as well. After datagramTestsMax the fault is reported: if each packet is lost with
-	// 20 %, that happens by chance once in a billion times.
+	// After askStream datagrams without an answer, the stream is tested as well. After datagramTestsMax
+	// the fault is reported: if 20 % of the packets are lost, that happens to one doubt in a million.
 	askStream        = 2
-	datagramTestsMax = 20
+	datagramTestsMax = 14
 	// recheckPeriods is the pause between pings after that, in periods.
 	recheckPeriods = 2
 
@@ -73,8 +75,9 @@ const (
 	useTest = 2 * time.Second
 	// useRun is after how long without data a stream no longer counts as in use.
 	useRun = 10 * time.Second
-	// streamPatience is how long a ping on a stream may take while nothing at all comes over it. It is
-	// above the 5 s in which a driver gives up opening one.
+	// dialMax is a little more than the time after which a driver gives up opening a stream.
+	dialMax = 6 * time.Second
+	// streamPatience is how long a ping on a stream may take while nothing at all comes over it.
 	streamPatience = 8 * time.Second
 	// streamConfirm is for how long tests of streams must fail before that is reported.
 	streamConfirm = 4 * time.Second
@@ -97,7 +100,7 @@ func (p *path) works() bool {
 func (p *path) speaksRoutes() bool { return p.r.cfg.Members.Protocol(p.peer) >= wire.ProtocolRoutes }
 
 // detours reports whether datagrams go over a stream.
-func (p *path) detours() bool { return p.datagram.health >= avoided && p.stream.health == working }
+func (p *path) detours() bool { return p.datagram.health >= avoided && p.stream.health < avoided }
 
 // tunnels reports whether frames go in datagrams. They do so until the tunnel is empty, to stay in order.
 func (p *path) tunnels() bool {
@@ -133,7 +136,9 @@ func (p *path) onDetour(now member.Time) {
 
 func (p *path) onTunnelUse(now member.Time) {
 	s := &p.stream
-	if s.health == working && (s.answered == 0 || now.Sub(s.answered) >= trustOwn) {
+	proven := s.answered != 0 && now.Sub(s.answered) < trustOwn
+	inUse := s.heard != 0 && now.Sub(s.heard) < useTest
+	if s.health < avoided && !proven && !inUse {
 		p.onStreamFailed(now)
 	}
 }
@@ -165,7 +170,11 @@ func (p *path) onStreamFailed(now member.Time) {
 	s := &p.stream
 	s.waiting = 0
 	switch {
-	case s.health == working:
+	case s.health < avoided && p.r.cfg.Members.Busy(now, p.peer):
+		s.health = working
+	case s.health < avoided && (!p.judgeable(now) || p.unsure != 0 && now.Sub(p.unsure) < dialMax):
+		s.health, s.due = doubted, now.Add(p.r.cfg.Period)
+	case s.health < avoided:
 		s.health, s.since, s.due = avoided, now, now
 		s.largeTests, s.largeAnswered = 0, false
 		p.doubtDatagrams(now)
@@ -195,19 +204,20 @@ func (p *path) onAck(now member.Time, lane effect.Lane, seq wire.Seq) {
 }
 
 // judgeable reports whether silence is the fault of the path. It is not if the peer may have
-// failed, or is busy.
+// failed or is busy, or this node hears nobody.
 func (p *path) judgeable(now member.Time) bool {
 	_, state, _ := p.r.cfg.Members.Reach(p.peer)
-	return state == member.Alive && !p.r.cfg.Members.Busy(now, p.peer)
+	return state == member.Alive && !p.r.cfg.Members.Isolated(now) && !p.r.cfg.Members.Busy(now, p.peer)
 }
 
 // restart begins the count of failed tests again.
 func (p *path) restart(now member.Time) {
 	d, s := &p.datagram, &p.stream
 	d.tests, d.health = min(d.tests, askStream), min(d.health, avoided)
-	if s.health != working {
+	if s.health >= avoided {
 		s.health, s.since = avoided, now
 	}
+	p.unsure = now
 	if s.waiting != 0 {
 		s.waiting = now
 	}
@@ -239,18 +249,28 @@ func (p *path) tickDatagrams(now member.Time) {
 		p.wake(d.due)
 		return
 	}
+	if p.r.cfg.Members.Busy(now, p.peer) && d.health == doubted { // pings would only add to its queue
+		d.health = working
+		return
+	}
 	p.r.cfg.Members.Ping(p.peer, effect.Datagram)
 	d.tests++
-	d.due = now.Add(period / 4)
 	streamUnknown := p.stream.health == working && p.stream.waiting == 0
 	if d.health == doubted && d.tests >= askStream && streamUnknown {
 		p.testStream(now)
 	}
+	if d.tests > askStream && !p.judgeable(now) {
+		d.tests, d.health = askStream, min(d.health, avoided)
+	}
 	switch {
-	case d.tests > askStream && !p.judgeable(now):
-		d.tests, d.health, d.due = askStream, min(d.health, avoided), now.Add(period)
 	case d.tests > datagramTestsMax:
 		d.health, d.due = confirmed, now.Add(recheckPeriods*period)
+	case d.tests < askStream:
+		d.due = now.Add(period / 4)
+	case d.health == avoided: // the peer answers on a stream, so it is not too busy
+		d.due = now.Add(period / 2)
+	default:
+		d.due = now.Add(period)
 	}
 	p.wake(d.due)
 }
@@ -273,7 +293,7 @@ func (p *path) tickStream(now member.Time) {
 // tickLarge sends large pings while streams fail and small datagrams arrive.
 func (p *path) tickLarge(now member.Time) {
 	s := &p.stream
-	if s.health == working || s.largeAnswered || s.largeTests == largeTestsMax || !p.speaksRoutes() {
+	if s.health < avoided || s.largeAnswered || s.largeTests == largeTestsMax || !p.speaksRoutes() {
 		return
 	}
 	at := s.since.Add(time.Duration(s.largeTests+1) * streamConfirm / (largeTestsMax + 2))

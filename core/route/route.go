@@ -82,10 +82,15 @@ func (r *Router) pathTo(now member.Time, id member.NodeID) *path {
 	return p
 }
 
-// OnMember forgets the way to a member that is gone, or has started again.
-func (r *Router) OnMember(id member.NodeID, c member.Claim) {
-	if p := r.byID[id]; p != nil && (c.State.Gone() || c.Epoch != p.epoch) {
+// OnMember forgets the way to a member that is gone, or has started again. refuted says that it was
+// suspected until now.
+func (r *Router) OnMember(now member.Time, id member.NodeID, c member.Claim, refuted bool) {
+	switch p := r.byID[id]; {
+	case p == nil:
+	case c.State.Gone() || c.Epoch != p.epoch:
 		r.Forget(id)
+	case refuted:
+		p.unsure = now
 	}
 }
 
