@@ -198,7 +198,7 @@ func (l *Ledger) OnPause(now member.Time) {
 
 // soon makes a review due, at most four times a period.
 func (l *Ledger) soon(now member.Time) {
-	l.review = min(l.review, max(now, l.last.Add(l.cfg.Period/4)))
+	l.review = min(l.review, max(now+1, l.last.Add(l.cfg.Period/4)))
 }
 
 // hurryAt returns when to ping next for want of evidence: four times a period while the node is

@@ -113,7 +113,7 @@ func (p *path) open(lane effect.Lane) {
 	p.r.cfg.Out.Open(p.peer, addr, lane)
 }
 
-// wake makes sure that tick is called at some time.
+// wake makes sure that tick is called at some time, which must be after the present step.
 func (p *path) wake(at member.Time) {
 	p.next = min(p.next, at)
 	p.r.due = min(p.r.due, at)
@@ -122,7 +122,7 @@ func (p *path) wake(at member.Time) {
 func (p *path) doubtDatagrams(now member.Time) {
 	if d := &p.datagram; d.health == working {
 		d.health, d.since, d.tests, d.due = doubted, now, 0, now
-		p.wake(now)
+		p.wake(now + 1)
 	}
 }
 
@@ -185,7 +185,7 @@ func (p *path) onStreamFailed(now member.Time) {
 	default:
 		s.due = now.Add(streamRecheck)
 	}
-	p.wake(now)
+	p.wake(now + 1)
 }
 
 func (p *path) onAck(now member.Time, lane effect.Lane, seq wire.Seq) {
