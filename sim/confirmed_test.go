@@ -1,6 +1,8 @@
 package sim
 
 import (
+	"fmt"
+	"slices"
 	"testing"
 	"time"
 )
@@ -42,6 +44,27 @@ func TestNobodyIsDoubtedOnItsOwnSideOfAPartition(t *testing.T) {
 		l.Advance(lasts)
 		l.Heal()
 		l.Advance(time.Minute)
+	}
+}
+
+func TestEventsTellOfOverdueMetadata(t *testing.T) {
+	l := New(t, Options{Nodes: 4, Seed: 1})
+	l.Advance(10 * time.Second)
+	var told []string
+	l.Node(1).OnEvent(func(e Event) {
+		if e.Kind == MetaOverdue || e.Kind == MetaCurrent {
+			told = append(told, fmt.Sprint(e.Kind, " ", e.Member.Name, " ", e.Member.MetaOverdue))
+		}
+	})
+	l.SetLinkFault([]int{0}, Span(1, 4), LinkFault{MTU: 700})
+	if err := l.Node(0).SetMeta(t.Context(), "tags", make([]byte, 2000)); err != nil {
+		t.Fatal(err)
+	}
+	l.Advance(time.Minute)
+	l.Heal()
+	l.Advance(2 * time.Minute)
+	if want := []string{"meta-overdue n0 true", "meta-current n0 false"}; !slices.Equal(told, want) {
+		t.Errorf("events %q, want %q", told, want)
 	}
 }
 

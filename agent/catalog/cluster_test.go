@@ -27,7 +27,8 @@ type cluster struct {
 	all []*Catalog
 	// near is the number of the last node on the first side of a partition; 0: there is none.
 	near    atomic.Int32
-	streams sync.Map // all that were dialled, as keys
+	narrow  atomic.Bool // the partition lets small datagrams pass
+	streams sync.Map    // all that were dialled, as keys
 }
 
 // partition separates the first nodes from the others, and breaks all streams. 0 heals it.
@@ -71,8 +72,11 @@ func inCluster(t *testing.T, size int, test func(t *testing.T, c *cluster)) {
 		c := &cluster{t: t}
 		c.network = mem.NewNetwork(mem.Options{
 			Latency: func(_, _ netip.AddrPort) time.Duration { return time.Millisecond },
-			Lose:    func(from, to netip.AddrPort, _ []byte) bool { return c.apart(from, to) },
-			Ignore:  c.apart,
+			Lose: func(from, to netip.AddrPort, packet []byte) bool {
+				passes := c.narrow.Load() && len(packet) < 700
+				return c.apart(from, to) && !passes
+			},
+			Ignore: c.apart,
 		})
 		for range size {
 			c.start()

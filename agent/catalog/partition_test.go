@@ -3,6 +3,7 @@ package catalog
 import (
 	"fmt"
 	"maps"
+	"strings"
 	"testing"
 	"time"
 )
@@ -52,5 +53,30 @@ func TestTheInstanceOfASilentHostIsCriticalBeforeItsDeath(t *testing.T) {
 		}
 		c.partition(0)
 		c.await("a passing instance", func() bool { return c.status("web")["web-4"] == Passing })
+	})
+}
+
+// No path can carry the large registration of the last node, so the others cannot know its checks.
+func TestInstancesAreALastResortWhileTheirNewsIsStuck(t *testing.T) {
+	inCluster(t, 4, func(t *testing.T, c *cluster) {
+		far := c.all[3]
+		c.must(c.Register(Registration{Service: Service{Name: "web", ID: "near"}}, false))
+		c.must(far.Register(Registration{Service: Service{Name: "web", ID: "far"}}, false))
+		c.must(far.Register(Registration{Service: Service{Name: "db"}}, false))
+		c.await("all instances", func() bool { return len(c.status("web")) == 2 && len(c.status("db")) == 1 })
+		c.pass(10 * time.Second)
+		c.narrow.Store(true)
+		c.partition(3)
+		var tags []string
+		for i := range 20 {
+			tags = append(tags, fmt.Sprint(i, strings.Repeat("x", 100)))
+		}
+		c.must(far.Register(Registration{Service: Service{Name: "large", Tags: tags}}, false))
+		c.await("a doubt", func() bool { return len(c.status("web")) == 1 })
+		if m, _ := c.nodes[0].Lookup("node-4"); !m.MetaOverdue || c.nodes[0].Stats().Alive != 4 || c.Service("db").Held != 1 {
+			t.Errorf("the member is %+v, and its only instance %+v", m, c.Service("db"))
+		}
+		c.partition(0)
+		c.await("the news", func() bool { return len(c.status("large")) == 1 && len(c.status("web")) == 2 && c.Held() == 0 })
 	})
 }

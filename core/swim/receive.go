@@ -38,10 +38,15 @@ type payload struct {
 // better than any ack that the member is alive. It must be called before the messages of the
 // payload are handled.
 func (m *Machine) Heard(now member.Time, id member.NodeID) {
-	m.evidence.onHeard(now)
 	m.payload = payload{}
-	if e, known := m.table.find(id); known {
+	e, known := m.table.find(id)
+	if known {
 		e.heard = now
+	}
+	// A seed that has left may still answer now and then. Each answer would begin a new silence, in
+	// which suspicions do not age.
+	if !known || e.state != member.Left {
+		m.evidence.onHeard(now)
 	}
 	m.relays.confirmAlive(id)
 	m.prober.heard(id)
