@@ -24,7 +24,7 @@ race: ## the same under the race detector; needs a C compiler
 lint: ## the rules of .golangci.yml; the first run builds the linter
 	tools/lint $(PKG)
 
-install: ## the committed modules, installed outside the checkout as users do
+install: ## the documented commands that install the committed modules, outside the checkout
 	cd tools && $(GO) test -count=1 -v ./install
 
 modules: ## the tests of the modules for users, with the root module that they pin and with that of the checkout

@@ -1,23 +1,18 @@
-// Package install checks that users can install the modules of this repository:
-// from a module proxy, whose zip files follow the rules of golang.org/x/mod/zip,
-// and from git. It sees what is committed, and needs nothing from outside but the
-// dependencies of the modules.
+// Package install runs the commands by which users install hearsay. It takes them from the
+// documentation word for word, and fetches the modules from a git URL. It sees what is committed,
+// and needs nothing from outside but the dependencies of the modules.
 package install
 
 import (
 	"bytes"
-	"encoding/json"
 	"fmt"
 	"os"
 	"os/exec"
 	"path"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
-	"time"
-
-	"golang.org/x/mod/module"
-	"golang.org/x/mod/zip"
 )
 
 const (
@@ -25,164 +20,161 @@ const (
 	repository = "../.."
 )
 
-// clone returns a clone of the repository whose branch main is the present commit.
-func clone(t *testing.T) string {
-	t.Helper()
-	dir := filepath.Join(t.TempDir(), "hearsay")
-	run(t, nil, ".", "git", "clone", "--quiet", "--no-checkout", "file://"+absolute(t, repository), dir)
-	run(t, nil, dir, "git", "update-ref", "refs/heads/main", revision(t, "HEAD"))
-	run(t, nil, dir, "git", "symbolic-ref", "HEAD", "refs/heads/main")
-	return dir
+// uses has, for each package that the documentation tells users to fetch, what such a user does
+// before and after the documented commands.
+var uses = map[string]func(u user, commands []string){
+	root:                            user.embedsANode,
+	root + "/cmd/hearsay":           user.installsTheAgent,
+	root + "/compat/memberlist":     user.replacesMemberlist,
+	root + "/discover/grpcdiscover": user.resolvesForGRPC,
+	root + "/discover/hearsay-xds":  user.installsXDS,
 }
 
-func TestModulesInstallFromAProxy(t *testing.T) {
-	from, dir := clone(t), t.TempDir()
-	latest := make(map[string]string)
-	for _, m := range userModules(t) {
-		latest[m.path] = serve(t, from, dir, m, "HEAD")
-		if m.root != "" {
-			serve(t, from, dir, nested{path: root}, revision(t, m.root))
+func TestUsersCanInstall(t *testing.T) {
+	env := environment(t)
+	documented := make(map[string]bool)
+	for _, r := range recipes(t) {
+		documented[r.target] = true
+		t.Run(r.page+" "+path.Base(r.target), func(t *testing.T) {
+			use, known := uses[r.target]
+			if !known {
+				t.Fatalf("%q fetches %s, which is not in uses", r.commands, r.target)
+			}
+			use(newUser(t, env), r.commands)
+		})
+	}
+	for target := range uses {
+		if !documented[target] {
+			t.Errorf("no page says how to fetch %s", target)
 		}
 	}
-	// What the machine has downloaded before comes from there, the rest from its proxy.
-	u := newUser(t, map[string]string{
-		"GOPROXY":   "file://" + dir + ",file://" + goEnv(t, "GOMODCACHE") + "/cache/download," + goEnv(t, "GOPROXY"),
-		"GONOSUMDB": root,
-	})
-	u.installs(latest)
+	for _, m := range userModules(t) {
+		if !documented[m.path] {
+			t.Run(m.dir, func(t *testing.T) { newUser(t, env).run("go", "install", m.path+"/...@latest") })
+		}
+	}
 }
 
-func TestModulesInstallFromGit(t *testing.T) {
-	u := newUser(t, map[string]string{
+func (u user) embedsANode(commands []string) {
+	u.writes("library")
+	u.types(commands)
+	u.builds("primary\n")
+	for line := range strings.Lines(u.run("go", "version", "-m", "app")) {
+		f := strings.Fields(line)
+		if f[0] == "dep" && f[1] != root && !strings.HasPrefix(f[1], "golang.org/x/") {
+			u.t.Errorf("a program that embeds a node is built with %s, too", f[1])
+		}
+	}
+}
+
+func (u user) installsTheAgent(commands []string) {
+	u.types(commands)
+	hearsay := filepath.Join(u.dir, "hearsay")
+	if out := u.run(hearsay, "version"); !strings.HasPrefix(out, "hearsay v0.") {
+		u.t.Errorf("hearsay version: %q", out)
+	}
+	if out := u.run(hearsay, "demo", "--story"); !strings.Contains(out, "The whole story took") {
+		u.t.Errorf("the demo ends with\n%s", out[max(0, len(out)-500):])
+	}
+}
+
+func (u user) replacesMemberlist(commands []string) {
+	u.writes("memberlist")
+	u.run("go", "get", "github.com/hashicorp/memberlist@v0.7.0")
+	u.types(commands)
+	u.builds("members: 1 replaced: true\n")
+	u.run("go", "mod", "vendor")
+}
+
+func (u user) resolvesForGRPC(commands []string) {
+	u.writes("grpc")
+	u.types(commands)
+	u.builds("hearsay\n")
+}
+
+func (u user) installsXDS(commands []string) {
+	u.types(commands)
+	u.run(filepath.Join(u.dir, "hearsay-xds"), "--help")
+}
+
+// environment is that of a machine with an empty module cache, on which the repository's URL leads
+// to a clone of the present commit.
+func environment(t *testing.T) (env []string) {
+	t.Helper()
+	for _, v := range os.Environ() {
+		if !strings.HasPrefix(v, "HEARSAY_") {
+			env = append(env, v)
+		}
+	}
+	for name, value := range map[string]string{
+		"GOPATH": t.TempDir(), "GOMODCACHE": "", "GOWORK": "off",
+		// -trimpath lets the build cache serve the next run, whose folders differ
+		"GOFLAGS": "-modcacherw -trimpath",
+		// What the machine has downloaded before comes from there, the rest from its proxy.
 		"GOPROXY":            "file://" + goEnv(t, "GOMODCACHE") + "/cache/download," + goEnv(t, "GOPROXY"),
 		"GOPRIVATE":          root, // fetched from git, not from a proxy
 		"GIT_CONFIG_COUNT":   "1",
 		"GIT_CONFIG_KEY_0":   "url.file://" + clone(t) + ".insteadOf",
 		"GIT_CONFIG_VALUE_0": "https://" + root,
-	})
-	commit := make(map[string]string)
-	for _, m := range userModules(t) {
-		commit[m.path] = revision(t, "HEAD")
+	} {
+		env = append(env, name+"="+value)
 	}
-	u.installs(commit)
+	return env
 }
 
-// user is somebody with an empty module cache, in an empty folder.
+// clone returns a clone of the repository whose branch main is the present commit.
+func clone(t *testing.T) string {
+	t.Helper()
+	dir := filepath.Join(t.TempDir(), "hearsay")
+	head := strings.TrimSpace(run(t, nil, repository, "git", "rev-parse", "HEAD"))
+	run(t, nil, ".", "git", "clone", "--quiet", "--no-checkout", "file://"+absolute(t, repository), dir)
+	run(t, nil, dir, "git", "update-ref", "refs/heads/main", head)
+	run(t, nil, dir, "git", "symbolic-ref", "HEAD", "refs/heads/main")
+	return dir
+}
+
+// user works in an empty folder, into which go install puts programs, too.
 type user struct {
 	t   *testing.T
 	dir string
 	env []string
 }
 
-func newUser(t *testing.T, env map[string]string) user {
-	u := user{t: t, dir: t.TempDir()}
-	for _, v := range os.Environ() {
-		if !strings.HasPrefix(v, "HEARSAY_") {
-			u.env = append(u.env, v)
-		}
-	}
-	for name, value := range map[string]string{
-		"GOPATH": filepath.Join(u.dir, "go"), "GOMODCACHE": "", "GOBIN": "", "GOWORK": "off",
-		// -trimpath shares what is built between this package's tests
-		"GOFLAGS": "-modcacherw -trimpath",
-	} {
-		u.env = append(u.env, name+"="+value)
-	}
-	for name, value := range env {
-		u.env = append(u.env, name+"="+value)
-	}
-	return u
+func newUser(t *testing.T, env []string) user {
+	dir := t.TempDir()
+	return user{t: t, dir: dir, env: append(slices.Clone(env), "GOBIN="+dir)}
 }
 
-func (u user) run(dir, name string, args ...string) string {
+func (u user) run(name string, args ...string) string {
 	u.t.Helper()
-	return run(u.t, u.env, filepath.Join(u.dir, dir), name, args...)
+	return run(u.t, u.env, u.dir, name, args...)
 }
 
-// installs follows the first steps of the README, with a version for each module.
-func (u user) installs(versions map[string]string) {
-	t := u.t
-	t.Helper()
-	u.run("", "go", "install", root+"/cmd/hearsay@"+versions[root])
-	hearsay := filepath.Join(u.dir, "go", "bin", "hearsay")
-	if out := u.run("", hearsay, "version"); !strings.HasPrefix(out, "hearsay v0.") {
-		t.Errorf("hearsay version: %q", out)
-	}
-	if out := u.run("", hearsay, "demo", "--story"); !strings.Contains(out, "The whole story took") {
-		t.Errorf("the demo ends with\n%s", out[max(0, len(out)-500):])
-	}
-
-	source, err := os.ReadFile(filepath.Join("testdata", "embed.go"))
-	if err != nil {
-		t.Fatal(err)
-	}
-	embed := filepath.Join(u.dir, "embed")
-	if err := os.Mkdir(embed, 0o755); err != nil {
-		t.Fatal(err)
-	}
-	if err := os.WriteFile(filepath.Join(embed, "main.go"), source, 0o644); err != nil {
-		t.Fatal(err)
-	}
-	u.run("embed", "go", "mod", "init", "example.com/embed")
-	for module, version := range versions {
-		u.run("embed", "go", "get", module+"@"+version)
-		if module != root {
-			u.run("embed", "go", "install", module+"/...@"+version)
-		}
-	}
-	u.run("embed", "go", "build", "-o", "embed", ".")
-	if out, want := u.run("embed", "./embed"), "primary\n"; out != want {
-		t.Errorf("the embedding program prints %q, want %q", out, want)
-	}
-	for line := range strings.Lines(u.run("embed", "go", "version", "-m", "embed")) {
-		if f := strings.Fields(line); f[0] == "dep" && f[1] != root && !strings.HasPrefix(f[1], "golang.org/x/") {
-			t.Errorf("a program that embeds a node is built with %s, too", f[1])
-		}
+// types gives command lines to a shell.
+func (u user) types(commands []string) {
+	u.t.Helper()
+	for _, command := range commands {
+		u.t.Log(command)
+		u.run("sh", "-c", command)
 	}
 }
 
-// serve adds a commit of a module to a proxy's folder and returns its version.
-func serve(t *testing.T, from, proxy string, m nested, commit string) string {
-	t.Helper()
-	commit = revision(t, commit)
-	when, err := time.Parse(time.RFC3339, strings.TrimSpace(run(t, nil, repository, "git", "show", "-s", "--format=%cI", commit)))
-	if err != nil {
-		t.Fatal(err)
+// writes begins a module with a program of testdata.
+func (u user) writes(program string) {
+	u.t.Helper()
+	if err := os.CopyFS(u.dir, os.DirFS(filepath.Join("testdata", program))); err != nil {
+		u.t.Fatal(err)
 	}
-	version := module.PseudoVersion("v0", "", when.UTC(), commit[:12])
-	var packed bytes.Buffer
-	if err := zip.CreateFromVCS(&packed, module.Version{Path: m.path, Version: version}, from, commit, m.dir); err != nil {
-		t.Fatal(err)
-	}
-	info, err := json.Marshal(map[string]any{"Version": version, "Time": when.UTC()})
-	if err != nil {
-		t.Fatal(err)
-	}
-	dir := filepath.Join(proxy, filepath.FromSlash(m.path), "@v")
-	if err := os.MkdirAll(dir, 0o755); err != nil {
-		t.Fatal(err)
-	}
-	for name, data := range map[string][]byte{
-		"list":            nil,
-		version + ".info": info,
-		version + ".mod":  []byte(run(t, nil, repository, "git", "show", commit+":"+path.Join(m.dir, "go.mod"))),
-		version + ".zip":  packed.Bytes(),
-		"../@latest":      info,
-	} {
-		if err := os.WriteFile(filepath.Join(dir, name), data, 0o644); err != nil {
-			t.Fatal(err)
-		}
-	}
-	return version
+	u.run("go", "mod", "init", "example.com/app")
 }
 
-// revision returns the whole hash of a commit, or of that in a pseudo-version.
-func revision(t *testing.T, name string) string {
-	t.Helper()
-	if rev, err := module.PseudoVersionRev(name); err == nil {
-		name = rev
+// builds builds the user's program, and checks what it prints.
+func (u user) builds(want string) {
+	u.t.Helper()
+	u.run("go", "build")
+	if out := u.run("./app"); out != want {
+		u.t.Errorf("the program prints %q, want %q", out, want)
 	}
-	return strings.TrimSpace(run(t, nil, repository, "git", "rev-parse", "--verify", name+"^{commit}"))
 }
 
 func goEnv(t *testing.T, name string) string {

@@ -28,7 +28,6 @@ var checkoutOnly = map[string]string{
 type nested struct {
 	path string // its module path
 	dir  string // relative to the root, which is ""
-	root string // version of the root module that it requires, if any
 }
 
 // userModules returns the modules that users install, the root first.
@@ -84,13 +83,13 @@ func installable(dir string, text []byte, published func(commit string) bool) (n
 		return m, fmt.Errorf("%s/go.mod: users cannot install a module with a replace directive", dir)
 	}
 	if i := slices.IndexFunc(f.Require, func(r *modfile.Require) bool { return r.Mod.Path == root }); i >= 0 {
-		m.root = f.Require[i].Mod.Version
-		commit, err := module.PseudoVersionRev(m.root)
+		version := f.Require[i].Mod.Version
+		commit, err := module.PseudoVersionRev(version)
 		if err != nil {
-			commit = m.root // a tag
+			commit = version // a tag
 		}
 		if !published(commit) {
-			return m, fmt.Errorf("%s/go.mod: requires %s of the root, which is not on main", dir, m.root)
+			return m, fmt.Errorf("%s/go.mod: requires %s of the root, which is not on main", dir, version)
 		}
 	}
 	return m, nil
