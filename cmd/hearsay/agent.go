@@ -180,6 +180,9 @@ func (c *agentCmd) Run(t *terminal, parsed *kong.Context) error {
 	for _, name := range unknownVariables(parsed.Model.Node) {
 		cfg.Logger.Warn("environment variable is not a setting", "name", name)
 	}
+	if err := abortOnCrash(); err != nil {
+		cfg.Logger.Warn("a crash will exit with code 2, as wrong settings do", "err", err)
+	}
 	manager, err := underSystemd()
 	if err != nil {
 		return err

@@ -1,0 +1,54 @@
+package main
+
+import (
+	"bufio"
+	"context"
+	"os"
+	"os/exec"
+	"strings"
+	"syscall"
+	"testing"
+)
+
+// A supervisor must be able to tell a crash from wrong settings, and the agent's keys must not reach
+// the disk, even where core dumps are asked for.
+func TestACrashedAgentAbortsWithoutACoreDump(t *testing.T) {
+	for name, c := range map[string]struct {
+		signal    syscall.Signal
+		traceback string
+	}{
+		"watchdog":        {signal: syscall.SIGABRT},
+		"fault":           {signal: syscall.SIGSEGV},
+		"dumps asked for": {signal: syscall.SIGABRT, traceback: "crash"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			ctx, cancel := context.WithTimeout(t.Context(), scriptTime)
+			defer cancel()
+			cmd := exec.CommandContext(ctx, "sh", "-c",
+				`ulimit -c "$(ulimit -Hc)" && exec hearsay agent --dev --name a --bind 127.0.0.1:0 --http 127.0.0.1:0 --dns off`)
+			var log strings.Builder
+			cmd.Dir, cmd.Env, cmd.Stderr = t.TempDir(), append(os.Environ(), "GOTRACEBACK="+c.traceback), &log
+			out, err := cmd.StdoutPipe()
+			if err != nil {
+				t.Fatal(err)
+			}
+			if err := cmd.Start(); err != nil {
+				t.Fatal(err)
+			}
+			if _, err := bufio.NewReader(out).ReadString('\n'); err != nil {
+				t.Errorf("the agent does not start: %v", err)
+			}
+			if err := cmd.Process.Signal(c.signal); err != nil {
+				t.Error(err)
+			}
+			ended := cmd.Wait()
+			status := cmd.ProcessState.Sys().(syscall.WaitStatus)
+			if status.Signal() != syscall.SIGABRT || status.CoreDump() {
+				t.Errorf("the agent ends with %v, want SIGABRT and no core dump", ended)
+			}
+			if !strings.Contains(log.String(), "\ngoroutine 1 ") {
+				t.Errorf("the log lacks the stacks:\n%s", &log)
+			}
+		})
+	}
+}
