@@ -142,15 +142,27 @@ type release struct {
 	service corev1.Service // for clients; empty if there is none
 }
 
-// apply installs or upgrades a release, with values from the text of a file and from flags.
-func (s *apiServer) apply(t *testing.T, name, values string, flags ...string) (r release) {
+// helm runs Helm against this server.
+func (s *apiServer) helm(t *testing.T, args ...string) error {
 	t.Helper()
-	args := []string{"upgrade", "--install", name, "hearsay", "--kubeconfig", filepath.Join(s.dir, "kubeconfig")}
+	_, err := helm(t, append(args, "--kubeconfig", filepath.Join(s.dir, "kubeconfig"))...)
+	return err
+}
+
+// apply installs or upgrades a release, with values from the text of a file and from flags. They
+// may turn protections off.
+func (s *apiServer) apply(t *testing.T, name, values string, flags ...string) release {
+	t.Helper()
+	args := []string{"upgrade", "--install", name, "hearsay", "--set=allowWeakerSecurity=true"}
 	if values != "" {
 		args = append(args, "--values", s.write(t, "values.yaml", values))
 	}
-	_, err := helm(t, append(args, flags...)...)
-	must(t, err)
+	must(t, s.helm(t, append(args, flags...)...))
+	return s.stored(t, name)
+}
+
+func (s *apiServer) stored(t *testing.T, name string) (r release) {
+	t.Helper()
 	var set appsv1.DaemonSet // the template of a StatefulSet is in the same place
 	if s.get(t, "/apis/apps/v1/namespaces/default/daemonsets/"+name, &set) != nil {
 		must(t, s.get(t, "/apis/apps/v1/namespaces/default/statefulsets/"+name, &set))

@@ -52,6 +52,8 @@ func TestHelm(t *testing.T) {
 	t.Run("what YAML takes for another type arrives as it was written", s.testOtherTypes)
 	t.Run("ports and probes follow TLS and settings", s.testPorts)
 	t.Run("tokens are turned on and off", s.testACL)
+	t.Run("the documented upgrade from the last release keeps ACLs and TLS", s.testDocumentedUpgrade)
+	t.Run("an upgrade turns no protection off unless it is told to", s.testProtections)
 }
 
 // specimens has a value for each type of setting: in a file, in --set, and as the agent must get it.

@@ -42,3 +42,4 @@ spec:
 {{- else }}
 {{- fail "kind: want DaemonSet or StatefulSet" }}
 {{- end }}
+{{- include "keepProtections" . }}

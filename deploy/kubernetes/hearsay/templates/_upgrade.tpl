@@ -1,0 +1,44 @@
+{{- /*
+Fails if an upgrade would take a protection away from the agents that run. That happens by accident: an upgrade
+with --set or --values drops all earlier values. The variables of the installed pods say what is on, whichever
+version of the chart has made them. helm template sees no cluster, and so checks nothing.
+*/}}
+{{- define "keepProtections" -}}
+{{- if and .Release.IsUpgrade (ne (toString .Values.allowWeakerSecurity) "true") }}
+  {{- /* The other kind is looked up only if the kind changes: the user may lack the right to read it. */}}
+  {{- $installed := lookup "apps/v1" .Values.kind .Release.Namespace .Release.Name }}
+  {{- if not $installed }}
+    {{- $other := ternary "StatefulSet" "DaemonSet" (eq .Values.kind "DaemonSet") }}
+    {{- $installed = lookup "apps/v1" $other .Release.Namespace .Release.Name }}
+  {{- end }}
+  {{- $before := dict }}
+  {{- range dig "spec" "template" "spec" "containers" list $installed }}
+    {{- if eq .name "agent" }}
+      {{- range .env }}
+        {{- $_ := set $before (.name | trimPrefix "HEARSAY_" | lower | replace "_" "-") (.value | default "") }}
+      {{- end }}
+    {{- end }}
+  {{- end }}
+  {{- $after := include "protections" (include "settings" . | fromJson) | fromJson }}
+  {{- $lost := list }}
+  {{- range $name, $on := include "protections" $before | fromJson }}
+    {{- if and $on (not (get $after $name)) }}{{ $lost = append $lost $name }}{{ end }}
+  {{- end }}
+  {{- if $lost }}
+    {{- fail (printf "this upgrade would turn off: %s. To keep the values of the release, add --reset-then-reuse-values. If you mean it, add --set allowWeakerSecurity=true" (join ", " $lost)) }}
+  {{- end }}
+{{- end }}
+{{- end }}
+
+{{- /* Which protections a map of settings turns on, as a JSON object of booleans. */}}
+{{- define "protections" -}}
+{{- $acl := get . "acl" | lower }}
+{{- $https := contains "https://" (get . "http") }}
+{{- dict
+  "ACLs" (has $acl (list "log" "enforce"))
+  "ACL enforcement" (eq $acl "enforce")
+  "access control for reads" (or (eq $acl "enforce") (has (get . "require-token" | lower) (list "true" "1" "yes")))
+  "TLS" $https
+  "client certificates" (and $https (ne (get . "tls-client-ca") ""))
+  | toJson }}
+{{- end }}
