@@ -11,6 +11,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/hearsay-gossip/hearsay/client"
 	"github.com/hearsay-gossip/hearsay/client/api"
 	"github.com/hearsay-gossip/hearsay/internal/lab/releases"
 )
@@ -48,7 +49,12 @@ var written = map[string]struct {
 	check func(t *testing.T, a *Agent)
 }{
 	"58a7e58": {"9caed089", func(*testing.T, *Agent) {}},
-	"c49ee70": {"ad8ace47", func(t *testing.T, a *Agent) { checkServices(t, a); checkKeys(t, a) }},
+	"c49ee70": {"ad8ace47", func(t *testing.T, a *Agent) { checkServices(t, a); checkKeys(t, a, "3f7c1a5b", "44e67852") }},
+	"5441aec": {"74c3e556", func(t *testing.T, a *Agent) {
+		checkServices(t, a)
+		checkKeys(t, a, "c693b2e3", "a4fd8a03")
+		checkStoredQuery(t, a)
+	}},
 }
 
 // A data directory of any release is read completely: the node's identity, its
@@ -101,12 +107,17 @@ func checkServices(t *testing.T, a *Agent) {
 	if want := "3 ttl ttl web-1 from the application front page 24h0m0s 3s https://127.0.0.1:1/health HEAD web.test\n"; err != nil || got != want {
 		t.Errorf("its checks are %s, %v, want %s", got, err, want)
 	}
+	awaitCatalog(t, a, map[string]string{"web": "a:8080", "db": "b:5432 in maintenance", "ipp": "printer:631"})
+}
 
+// awaitCatalog waits until the catalog has these services, each with its node and port.
+func awaitCatalog(t *testing.T, a *Agent, want map[string]string) {
+	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), patience)
 	defer cancel()
 	a.Catalog().WaitSynced(ctx)
 	all := make(map[string]string)
-	for news, err := range c.ServiceNews(ctx) {
+	for news, err := range clientOf(t, a).ServiceNews(ctx) {
 		if err != nil {
 			t.Fatalf("the catalogue is %q: %v", all, err)
 		}
@@ -116,7 +127,7 @@ func checkServices(t *testing.T, a *Agent) {
 				all[news.Service] += " in maintenance"
 			}
 		}
-		if maps.Equal(all, map[string]string{"web": "a:8080", "db": "b:5432 in maintenance", "ipp": "printer:631"}) {
+		if maps.Equal(all, want) {
 			return
 		}
 	}
@@ -124,15 +135,82 @@ func checkServices(t *testing.T, a *Agent) {
 
 // checkKeys checks that the keys are those of the unfinished replacement, and not the one in the
 // secret directory.
-func checkKeys(t *testing.T, a *Agent) {
+func checkKeys(t *testing.T, a *Agent, primary, installed string) {
 	t.Helper()
 	keys, err := clientOf(t, a).RingKeys(t.Context())
 	got := make(map[string]string)
 	for _, k := range keys {
 		got[k.ID] = k.State
 	}
-	if want := map[string]string{"3f7c1a5b": "primary", "44e67852": "installed"}; err != nil || !maps.Equal(got, want) {
+	if want := map[string]string{primary: "primary", installed: "installed"}; err != nil || !maps.Equal(got, want) {
 		t.Errorf("the keys are %q, %v, want %q", got, err, want)
+	}
+}
+
+func checkStoredQuery(t *testing.T, a *Agent) {
+	t.Helper()
+	q, err := clientOf(t, a).ExplainStoredQuery(t.Context(), "front")
+	if err != nil || q.Service.Service != "web" || !slices.Equal(q.Service.Tags, []string{"blue"}) {
+		t.Errorf("the stored query is %+v, %v, want one for web with the tag blue", q, err)
+	}
+}
+
+// recentReleases returns the releases that have ACLs and backups.
+func recentReleases(t *testing.T) []string {
+	t.Helper()
+	all := releases.All(t)
+	return all[slices.Index(all, "5441aec"):]
+}
+
+// A token that a release has stored keeps the rights of its policy, and a revoked one stays revoked.
+func TestTokensOfEveryReleaseKeepTheirRights(t *testing.T) {
+	const reader, revoked = "11111111-1111-4111-8111-111111111111", "22222222-2222-4222-8222-222222222222"
+	for _, release := range recentReleases(t) {
+		t.Run(release, func(t *testing.T) {
+			t.Parallel()
+			cfgA, cfgB := leftBy(t, release)
+			cfgA.ACL, cfgA.TokenFile = ACLEnforce, filepath.Join(t.TempDir(), "token")
+			if err := os.WriteFile(cfgA.TokenFile, []byte("the-management-token-of-the-test"), 0o600); err != nil {
+				t.Fatal(err)
+			}
+			a := start(t, cfgA)
+			cfgB.Seeds = []string{gossipOf(a)}
+			start(t, cfgB)
+			for _, c := range []struct {
+				token, key string
+				allowed    bool
+			}{{reader, "config/mode", true}, {reader, "last/a", false}, {revoked, "config/mode", false}} {
+				holder, err := client.New(a.HTTPAddr().String(), client.Options{Token: c.token})
+				if err != nil {
+					t.Fatal(err)
+				}
+				t.Cleanup(holder.CloseIdle)
+				if _, err := holder.Pair(t.Context(), c.key); (err == nil) != c.allowed {
+					t.Errorf("%s reads %s: %v, want allowed: %v", c.token, c.key, err, c.allowed)
+				}
+			}
+		})
+	}
+}
+
+func TestBackupsOfEveryReleaseAreRestored(t *testing.T) {
+	for _, release := range recentReleases(t) {
+		t.Run(release, func(t *testing.T) {
+			t.Parallel()
+			cfg, _ := leftBy(t, release)
+			cfg.DataDir = ""
+			a := start(t, cfg)
+			backup, err := os.Open(filepath.Join("testdata", "release", release, "backup.json"))
+			if err != nil {
+				t.Fatal(err)
+			}
+			defer backup.Close()
+			if _, err := clientOf(t, a).Restore(t.Context(), backup, client.RestoreOptions{}); err != nil {
+				t.Fatal(err)
+			}
+			checkShared(t, a)
+			awaitCatalog(t, a, map[string]string{"ipp": "printer:631"})
+		})
 	}
 }
 

@@ -116,9 +116,6 @@ func (f *fleet) replace(i int, program, what string) {
 	}
 	p := gone.plan
 	p.program, p.seeds = program, []string{stay[0].gossip}
-	if how == "killed" && program != binary {
-		p.compact(t)
-	}
 	f.agents[i] = p.run(t)
 	f.answer(f.agents[i])
 	await(t, patience, "all are alive", agree(alive(f.agents...), f.agents...))
@@ -133,22 +130,6 @@ func (f *fleet) replace(i int, program, what string) {
 		})
 	}
 	t.Logf("%s: %s %s; the others took %d steps", what, p.name, how, f.steps)
-}
-
-// compact prepares the data directory of a killed agent for the last release. That must refuse the
-// directory until the current build has started and stopped once.
-func (p plan) compact(t *testing.T) {
-	t.Helper()
-	old := p.begin(t)
-	if code := old.exit(t, patience); code == exitDone || contains(old.tail(), "format is unknown to this release") != nil {
-		t.Fatalf("the last release on changes that it cannot read: exit code %d, %s", code, old.tail())
-	}
-	p.program = binary
-	a := p.run(t)
-	a.signal(t, syscall.SIGTERM)
-	if code := a.exit(t, patience); code != exitDone {
-		t.Fatalf("exit code %d after SIGTERM", code)
-	}
 }
 
 // offer registers one more instance of a service at an agent.

@@ -18,6 +18,9 @@ import (
 // more writes what not all releases have. The more.go of a release sets it.
 var more = func(ctx context.Context, a *agent.Agent, askA, askB *client.Client) {}
 
+// configure changes the settings of each agent and its client, for what more needs.
+var configure = func(*agent.Config, *client.Options) {}
+
 func main() {
 	ctx, cancel := context.WithTimeout(context.Background(), 5*time.Minute)
 	defer cancel()
@@ -41,12 +44,15 @@ func write(ctx context.Context, out string) error {
 		own := filepath.Join(live, "secret-"+name)
 		must(os.CopyFS(own, os.DirFS(secret)))
 		must(os.Chmod(filepath.Join(own, "ring.key"), 0o600))
-		a, err := agent.Start(ctx, agent.Config{
+		cfg := agent.Config{
 			Name: name, Bind: "127.0.0.1:0", HTTP: "127.0.0.1:0", SecretDir: own,
 			DataDir: filepath.Join(live, name), Network: agent.Local, Seeds: seeds, Logger: slog.Default(),
-		})
+		}
+		var options client.Options
+		configure(&cfg, &options)
+		a, err := agent.Start(ctx, cfg)
 		must(err)
-		c, err := client.New(a.HTTPAddr().String(), client.Options{})
+		c, err := client.New(a.HTTPAddr().String(), options)
 		must(err)
 		return a, c
 	}
