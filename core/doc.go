@@ -25,6 +25,8 @@
 //	  - core/broadcast carries messages and queries to all members, and repairs losses.
 //	  - core/coordinate estimates round-trip times between members.
 //	  - core/opinion collects what applications report about members.
+//   - core/route sends each payload over a lane that works.
+//   - core/freshness keeps the evidence for the age of the data.
 //
 // This package connects them. A step begins in machine.go, or for a packet in receive.go, and
 // ends in finish.go, where each part learns what the others have found out. The parts are
@@ -42,6 +44,8 @@
 //   - strangers.go: asks for the record of a node that sends messages and is not known here.
 //   - zones.go: knows the zone of each member, for the choice of helpers and witnesses.
 //   - clocks.go: compares wall clocks.
+//   - routes.go: tells core/route of signs of trouble, and unwraps what came another way.
+//   - compare.go: turns the answers of peers into evidence; freshness.go gives core/freshness the rest.
 //
 // packets.go makes the packets of a step, and coordinates.go adds the coordinate of this node to
 // acks. members.go gives core/broadcast, core/facts and core/opinion what they need of the member

@@ -26,6 +26,7 @@
 //   - evidence.go, late.go, forming.go: when a missing answer is no evidence, because this node
 //     was cut off, a member is busy, or many members join at once;
 //   - claims.go: the records of members, and their accusations of each other;
+//   - routes.go: pings for other parts of the core;
 //   - degraded.go, flap.go: members that many fail to reach, or that come and go;
 //   - heal.go, leave.go, twin.go, address.go: contact with dead members and seeds, goodbyes, a
 //     copy of this node, and a wrong address.
