@@ -9,7 +9,6 @@ import (
 	"net"
 	"net/netip"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"github.com/hearsay-gossip/hearsay/transport"
@@ -17,7 +16,7 @@ import (
 
 // A link carries hearsay's datagrams to one peer over a stream, each prefixed with a 2-byte length. A
 // datagram is lost if the queue is full or the stream breaks, as it may be in any network. Links
-// are used on a program's transport, and beside UDP while that seems to be blocked.
+// are used on a program's transport. Nodes of earlier releases also open them while UDP seems to be blocked.
 //
 // A link begins with a header, which has the address of the node that has opened it. So does each
 // stream of hearsay on a program's transport.
@@ -33,10 +32,6 @@ const (
 	linkQueue = 256
 	// linkIdle is how long a link stays open without a datagram.
 	linkIdle = 15 * time.Second
-	// firstAnswerWait is how long a node that has never got a packet waits for one after it has sent
-	// one. Later it waits blockedPeriods probe periods, in each of which a live member answers.
-	firstAnswerWait = 250 * time.Millisecond
-	blockedPeriods  = 3
 )
 
 // datagram is a received datagram with its sender.
@@ -50,32 +45,6 @@ type datagram struct {
 type links struct {
 	mu     sync.Mutex
 	queues map[netip.AddrPort]chan []byte
-
-	everHeard  atomic.Bool
-	unanswered atomic.Pointer[time.Time] // when the first packet since the last one that came was sent
-	blocked    sync.Map                  // when each peer last said that it gets no packets
-}
-
-// heard notes that a packet has come by UDP.
-func (l *links) heard() {
-	l.everHeard.Store(true)
-	l.unanswered.Store(nil)
-}
-
-// needed reports whether a datagram should also go over a link, and with which use.
-func (l *links) needed(to netip.AddrPort, now time.Time, probePeriod time.Duration) (use, bool) {
-	wait := blockedPeriods * probePeriod
-	at, said := l.blocked.Load(to)
-	said = said && now.Sub(at.(time.Time)) < wait
-	if !l.everHeard.Load() {
-		wait = min(wait, firstAnswerWait)
-	}
-	if since := l.unanswered.Load(); since == nil {
-		l.unanswered.Store(&now)
-	} else if now.Sub(*since) > wait {
-		return useBlocked, true
-	}
-	return useDatagrams, said
 }
 
 func linkHeader(what use, from netip.AddrPort) []byte {
@@ -102,7 +71,7 @@ func readSender(r io.Reader) (from netip.AddrPort, err error) {
 	return netip.AddrPortFrom(ip.Unmap(), binary.BigEndian.Uint16(b[size:])), nil
 }
 
-func (p *port) sendOverLink(to netip.AddrPort, packet []byte, what use) error {
+func (p *port) sendOverLink(to netip.AddrPort, packet []byte) error {
 	framed := append(binary.BigEndian.AppendUint16(make([]byte, 0, 2+len(packet)), uint16(len(packet))), packet...)
 	l := &p.links
 	l.mu.Lock()
@@ -112,7 +81,7 @@ func (p *port) sendOverLink(to netip.AddrPort, packet []byte, what use) error {
 			l.queues = make(map[netip.AddrPort]chan []byte)
 		}
 		l.queues[to] = make(chan []byte, linkQueue)
-		go p.writeLink(l.queues[to], to, what)
+		go p.writeLink(l.queues[to], to)
 	}
 	select {
 	case l.queues[to] <- framed:
@@ -124,13 +93,13 @@ func (p *port) sendOverLink(to netip.AddrPort, packet []byte, what use) error {
 
 // writeLink dials a peer and writes the queued datagrams, until the stream fails or is idle for
 // linkIdle.
-func (p *port) writeLink(queue chan []byte, to netip.AddrPort, what use) {
+func (p *port) writeLink(queue chan []byte, to netip.AddrPort) {
 	defer func() {
 		p.links.mu.Lock()
 		defer p.links.mu.Unlock()
 		delete(p.links.queues, to)
 	}()
-	conn, err := p.open(p.ctx, to, what)
+	conn, err := p.open(p.ctx, to, useDatagrams)
 	if err != nil {
 		return
 	}
@@ -155,8 +124,7 @@ func (p *port) writeLink(queue chan []byte, to netip.AddrPort, what use) {
 }
 
 // readLink takes what comes over a link.
-func (p *port) readLink(conn net.Conn, from netip.AddrPort, what use) {
-	defer p.links.blocked.Delete(from)
+func (p *port) readLink(conn net.Conn, from netip.AddrPort) {
 	for r := bufio.NewReader(conn); ; {
 		var size [2]byte
 		if _, err := io.ReadFull(r, size[:]); err != nil {
@@ -165,9 +133,6 @@ func (p *port) readLink(conn net.Conn, from netip.AddrPort, what use) {
 		data := make([]byte, binary.BigEndian.Uint16(size[:]))
 		if _, err := io.ReadFull(r, data); err != nil {
 			return
-		}
-		if what == useBlocked {
-			p.links.blocked.Store(from, time.Now())
 		}
 		select {
 		case p.datagrams <- datagram{from: from, data: data}:

@@ -63,7 +63,7 @@ const (
 	useJoin      use = 'j'
 	useStream    use = 's'
 	useDatagrams use = 'd'
-	useBlocked   use = 'u' // datagrams of a node that gets none by UDP
+	useBlocked   use = 'u' // the same, from a node of an earlier release that gets none by UDP
 )
 
 var errOriginal = errors.New("the node speaks only memberlist's protocol")
@@ -244,7 +244,7 @@ func (p *port) sort(raw net.Conn) {
 	switch {
 	case err != nil:
 	case what == useDatagrams, what == useBlocked:
-		p.readLink(conn, from, what)
+		p.readLink(conn, from)
 	case what == useJoin:
 		forLegacy, in.wrapping = p.legacyStreams, overHearsay
 	case legacyBegins(byte(what)):
@@ -361,10 +361,7 @@ func (p *port) Send(to netip.AddrPort, packet []byte) error {
 	}
 	p.m.add(metricPacketSent, len(packet))
 	if p.under != nil {
-		return p.sendOverLink(to, packet, useDatagrams)
-	}
-	if what, needed := p.links.needed(to, time.Now(), p.m.probePeriod); needed {
-		p.sendOverLink(to, packet, what) //nolint:errcheck // UDP may work all the same
+		return p.sendOverLink(to, packet)
 	}
 	_, err := p.sockets.udp.WriteToUDPAddrPort(packet, to)
 	return err
@@ -401,7 +398,6 @@ func (p *port) next() (datagram, error) {
 	for p.under == nil && len(p.datagrams) == 0 {
 		n, from, err := p.sockets.read(p.buf)
 		if !errors.Is(err, os.ErrDeadlineExceeded) {
-			p.links.heard()
 			return datagram{from, p.buf[:n], true}, err
 		}
 		p.sockets.udp.SetReadDeadline(time.Time{}) //nolint:errcheck // the next read fails, too
