@@ -1,6 +1,6 @@
 // Package e2e tests clusters of real "hearsay agent" processes: on loopback, in
-// network namespaces with cuts and loss, against bad input, kills and full
-// disks. It has tests only, behind the build tag e2e:
+// network namespaces with cuts, loss and half failures, against bad input,
+// kills and full disks. It has tests only, behind the build tag e2e:
 //
 //	go test -tags e2e -v ./e2e
 //
