@@ -71,7 +71,8 @@ export function clusterPage({ root, cluster, signal }) {
 			h("a", { href: t.href, class: t.mood }, h("span", { class: "mark" }), h("b", {}, t.name), h("span", { class: "word" }, t.mood), h("small", {}, t.text)),
 		], () => h("li"));
 		fine.textContent = found.length > troublesMax ? `and ${found.length - troublesMax} more` : !cluster.failing ? "The results of checks are not known yet."
-			: found.length === 0 && cluster.pulse ? "Nothing. All members are alive, and all checks pass." : "";
+			: found.length > 0 || !cluster.pulse ? ""
+			: cluster.pulse.info.problems.length > 0 ? "The problems of this agent, at the top of the page." : "Nothing. All members are alive, and all checks pass.";
 	};
 	cluster.watchCalmly(["members", "pulse", "checks"], signal, show);
 	followChecks(cluster, signal);
