@@ -15,7 +15,7 @@ type Meddler interface {
 
 // Fate says what happens to a packet. The zero value changes nothing.
 type Fate struct {
-	// Lost datagrams vanish; a lost frame breaks its stream.
+	// Lost datagrams vanish; a lost frame breaks its stream, with the frames that follow it at once.
 	Lost bool
 	// Refused: the host refuses the stream of a frame, as firewalls may. A datagram is lost.
 	Refused bool
@@ -34,6 +34,12 @@ func (c *Cluster) meddle(from, to int, p *core.Packet) (*core.Packet, time.Durat
 	if p.Lane == core.Datagram {
 		for _, later := range f.Copies {
 			c.deliverAfter(later, from, to, p)
+		}
+	}
+	if link := c.net.link(from, to); p.Lane == core.Stream {
+		f.Lost = f.Lost || c.net.broken[link] == c.now
+		if f.Lost {
+			c.net.broken[link] = c.now
 		}
 	}
 	switch {

@@ -63,6 +63,7 @@ type network struct {
 	faults      map[int]LinkFault   // per link; none is zero
 	mapped      map[int]member.Time // per link with a NAT: until when datagrams pass
 	connections map[int]*connection // per link, from the side that has dialled
+	broken      map[int]member.Time // per link: when a meddler last lost a frame
 }
 
 func newNetwork(n int, model Network) *network {
@@ -70,6 +71,7 @@ func newNetwork(n int, model Network) *network {
 		n: n, cut: make([]bool, n*n), lossy: make(map[int]uint32),
 		sent: make([]uint32, n*n), pipes: make(map[int]member.Time),
 		faults: make(map[int]LinkFault), mapped: make(map[int]member.Time), connections: make(map[int]*connection),
+		broken: make(map[int]member.Time),
 	}
 	net.set(model)
 	return net

@@ -133,6 +133,13 @@ func (s *Schedule) healLimit() time.Duration {
 	return 10*t.HealPeriod + 4*t.SuspicionMax + time.Duration(probes)*period + 20*t.SyncInterval + 20*t.GossipInterval + s.backlog()
 }
 
+// patience is how long a cut or a half failure may last before nodes must have got around it, or say that
+// they have not: 30 s with the usual timing of a LAN.
+func (s *Schedule) patience() time.Duration {
+	t := s.config().timing
+	return max(30*time.Second, 30*t.ProbePeriod, 20*t.SyncInterval, 20*t.GossipInterval)
+}
+
 // waitingMax is how many inputs package sim lets wait for a slow node.
 const waitingMax = 256
 

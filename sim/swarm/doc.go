@@ -26,13 +26,14 @@
 //	config.go     the configuration and the time limits that follow from it
 //	random.go     random draws, and the luck of each packet
 //	draw.go       Draw; drawtalk.go: messages and queries; drawshare.go: shared facts;
-//	              drawservices.go: services
+//	              drawservices.go: services; drawhalf.go: half failures and hung disks
 //
 //	play.go       play: what all parts share, and how time passes; Options
 //	roster.go     roster: which node has which place in the cluster; starts nodes
 //	tale.go       Tale: writes down what happens; decode.go: what packets say
 //	meddle.go     meddler: faults on links
-//	faults.go     faults: all faults, and those of nodes
+//	paths.go      paths: half failures of links, and who can reach whom
+//	calm.go       calm: for how long the faults have stayed the same
 //
 //	marks.go      marker: counts situations that some runs must reach
 //	damage.go     damage: checks that nodes drop damaged packets
@@ -42,6 +43,11 @@
 //	agent.go      agent: drives the catalogue of services on one node
 //	discovery.go  discovery: agents with disks, and acts on services; answers.go: checks what they show
 //	workload.go   workload: what applications do
+//	disks.go      disks: hung disks of agents
+//	faults.go     faults: all faults, and those of nodes
+//
+//	history.go    history: all writes, and since when each node has them
+//	age.go        ages: whether nodes have what they can get, and know how old their data is
 //
 //	agreement.go  agreement: whether the nodes without faults agree
 //	goodbye.go    departures: whether members that are gone are forgotten, and goodbyes heard

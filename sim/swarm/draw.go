@@ -45,6 +45,7 @@ func Draw(seed Seed, limits Limits) *Schedule {
 	(&drawing{dice: newDice(seed, "shared facts"), s: d.s, next: d.next}).common(sunny)
 	(&drawing{dice: newDice(seed, "services"), s: d.s}).services(limits.Services)
 	(&drawing{dice: newDice(seed, "links"), s: d.s, next: 1}).narrowLinks(sunny)
+	(&drawing{dice: newDice(seed, "half failures"), s: d.s, next: 1}).halfFailures(sunny)
 	d.s.Network.Refuse = newDice(seed, "hosts").percent(50)
 	return d.s
 }

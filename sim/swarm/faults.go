@@ -13,12 +13,15 @@ import (
 	"github.com/hearsay-gossip/hearsay/sim/check"
 )
 
-// faults makes nodes fail, and hands faults on links to the meddler.
+// faults makes nodes fail, and hands faults on links to the meddler or to paths.
 type faults struct {
 	*play
 	roster    *roster
 	tale      *Tale // nil if none is written
 	meddler   *meddler
+	paths     *paths
+	disks     *disks
+	calm      *calm
 	said      *check.Messages
 	discovery *discovery
 
@@ -34,8 +37,9 @@ type leap struct {
 // inflict begins a fault.
 func (fs *faults) inflict(f *Fault) {
 	fs.tale.fault("fault %d: %s", f.ID, f.Describe())
+	fs.calm.inflicted(f, fs.paths.active)
 	if slices.Contains(onLinks, f.Op) {
-		fs.meddler.open(f)
+		fs.onLinks(f)
 		return
 	}
 	i := f.Node - 1
@@ -48,6 +52,7 @@ func (fs *faults) inflict(f *Fault) {
 		fs.after(length, func() { fs.roster.start(i) })
 	case Wipe:
 		fs.roster.replace(i)
+		fs.paths.apply()
 		fs.after(length, func() { fs.roster.start(i) })
 	case Rollback:
 		fs.c.Kill(slot)
@@ -72,12 +77,24 @@ func (fs *faults) inflict(f *Fault) {
 		fs.checker.Warped(slot)
 		fs.c.Drift(slot, f.Count)
 		fs.after(length, func() { fs.c.Drift(slot, 0) })
+	case HungDisk:
+		fs.disks.hang(slot, length)
 	case Skew:
 		fs.c.Skew(slot, time.Duration(f.Count)*time.Second)
 	case Jump:
 		fs.checker.Warped(slot)
 		fs.c.Jump(slot, time.Duration(f.Delay))
 		fs.leaps = append(fs.leaps, leap{slot, fs.c.Now(), time.Duration(f.Delay)})
+	}
+}
+
+func (fs *faults) onLinks(f *Fault) {
+	half := slices.Contains(halfFailures, f.Op)
+	if half || f.Op == Cut {
+		fs.paths.open(f)
+	}
+	if !half {
+		fs.meddler.open(f)
 	}
 }
 
@@ -137,10 +154,13 @@ func (fs *faults) leave(i int, ends, back time.Duration) {
 	fs.after(back, func() { fs.roster.start(i) })
 }
 
-// end ends all faults on links, and lets no fault begin any more.
+// end ends all faults on links and disks, and lets no fault begin any more.
 func (fs *faults) end() {
 	fs.endSafety()
 	fs.meddler.close()
+	fs.paths.close()
+	fs.disks.resume()
+	fs.calm.disturb(0)
 	fs.c.SetNetwork(fs.s.Network.calm())
 }
 

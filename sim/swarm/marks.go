@@ -47,7 +47,20 @@ const (
 	markEnd
 )
 
-var markNames = [markEnd]string{
+// Later marks. They are not in [Marks], since the size of an exported array cannot change.
+const (
+	markUnsaved = markEnd + iota
+	markAged
+	markHalfFailed
+	markSides
+	markBrokenPath
+	markLaterEnd
+)
+
+// laterMarks counts the marks from markEnd on.
+type laterMarks [markLaterEnd - markEnd]uint64
+
+var markNames = [markLaterEnd]string{
 	markRevived: "refuted after being declared dead", markSkipped: "an incarnation skipped",
 	markRepaired: "anti-entropy repaired metadata", markRelayed: "a relay used",
 	markOutdated: "rollback detected", markNameConflict: "name conflict", markNameResolved: "name conflict resolved",
@@ -60,6 +73,8 @@ var markNames = [markEnd]string{
 	markPulledLarge: "chunked message completed after loss", markHeld: "ordered message held",
 	markPassedOn: "span delegated again", markMissed: "message given up and reported", markLazy: "eager turned lazy",
 	markRefused: "publisher held back", markAnswered: "query answered",
+	markUnsaved: "crash with a hung disk", markAged: "age of a stale node checked", markHalfFailed: "flow checked under a lasting fault",
+	markSides: "sides of a partition checked", markBrokenPath: "naming of a broken host checked",
 }
 
 // String says what happened.
@@ -91,7 +106,7 @@ type marker struct {
 	*play
 	roster *roster
 
-	marks Marks
+	marks [markLaterEnd]uint64
 	dead  map[[2]int]bool // [node, member]: lists it as dead
 }
 

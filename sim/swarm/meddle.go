@@ -17,20 +17,19 @@ type window struct {
 }
 
 func newWindow(f *Fault, nodes int, now time.Duration) *window {
-	set := func(list []int) []bool {
-		s := make([]bool, nodes)
-		for i := range s {
-			s[i] = len(list) == 0
-		}
-		for _, n := range list {
-			s[n-1] = true
-		}
-		return s
-	}
 	return &window{
-		Fault: f, from: set(f.From), to: set(f.To), packets: make([]uint32, nodes*nodes),
+		Fault: f, from: among(f.From, nodes), to: among(f.To, nodes), packets: make([]uint32, nodes*nodes),
 		ends: now + time.Duration(f.For),
 	}
+}
+
+// among returns which nodes, from 0, a list of a fault stands for.
+func among(list []int, nodes int) []bool {
+	set := slices.Repeat([]bool{len(list) == 0}, nodes)
+	for _, n := range list {
+		set[n-1] = true
+	}
+	return set
 }
 
 // meddler applies all windows to packets. It implements [sim.Meddler] for a run.
@@ -80,9 +79,6 @@ func (m *meddler) Meddle(from, to int, p *core.Packet) sim.Fate {
 }
 
 const (
-	// overhead is what IPv4, UDP and the seal of a running session add to a
-	// payload.
-	overhead = 20 + 8 + 35
 	// resend is how much later the lost segment of a stream arrives, and
 	// resends how often one may be lost before the stream breaks.
 	resend  = 200 * time.Millisecond
@@ -120,12 +116,6 @@ func (m *meddler) apply(w *window, l *luck, p *core.Packet, fate *sim.Fate) {
 		fate.Delay += max(w.ends-m.c.Now(), 0) + l.within(Duration(5*time.Millisecond))
 	case Cut:
 		fate.Lost = true
-	case Hole:
-		fate.Lost = fate.Lost || datagram && len(p.Payload)+overhead > w.Size
-	case NoUDP:
-		fate.Lost = fate.Lost || datagram
-	case NoTCP:
-		fate.Lost = fate.Lost || !datagram
 	}
 }
 

@@ -21,6 +21,8 @@ type Result struct {
 	Stats     sim.Stats
 	Healed    time.Duration // how long the liveness phase needed to agree
 	Missed    uint64        // messages that a member reported as missed although their origin went on
+
+	later laterMarks
 }
 
 // Unfinished reports whether a run ended before it could show anything.

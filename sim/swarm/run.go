@@ -20,7 +20,10 @@ type run struct {
 
 	roster     *roster
 	meddler    *meddler
+	disks      *disks
 	faults     *faults
+	history    *history
+	ages       *ages
 	marker     *marker
 	damage     *damage
 	talk       *talk
@@ -83,10 +86,21 @@ func (r *run) connect(cfg config) {
 		tale.attach(r.roster)
 	}
 	r.discovery = newDiscovery(p, r.roster)
-	r.faults = &faults{play: p, roster: r.roster, tale: tale, meddler: r.meddler, said: r.said, discovery: r.discovery}
-
 	r.marker = &marker{play: p, roster: r.roster, dead: make(map[[2]int]bool)}
 	r.damage = &damage{play: p, marker: r.marker}
+
+	paths, calm := newPaths(p, r.roster), &calm{play: p, roster: r.roster}
+	r.disks = &disks{play: p, discovery: r.discovery, marker: r.marker, hung: make(map[int]*disk)}
+	r.faults = &faults{
+		play: p, roster: r.roster, tale: tale, meddler: r.meddler, paths: paths, disks: r.disks, calm: calm,
+		said: r.said, discovery: r.discovery,
+	}
+	r.history = newHistory(p, r.roster)
+	r.ages = &ages{
+		play: p, roster: r.roster, paths: paths, history: r.history, calm: calm, marker: r.marker,
+		alone: make([]int, slots), named: make([]time.Duration, slots),
+		period: cfg.timing.ProbePeriod, patience: p.s.patience(),
+	}
 
 	values := new(values)
 	r.talk = &talk{
@@ -124,8 +138,12 @@ func (r *run) begin() {
 	}
 	for i := range r.s.Workload {
 		w := &r.s.Workload[i]
-		r.after(time.Duration(w.At), func() { r.workload.act(w) })
+		r.after(time.Duration(w.At), func() {
+			r.workload.act(w)
+			r.ages.calm.acted(w)
+		})
 	}
+	r.ages.watch()
 }
 
 // ended is the value of a panic that stops a run at once, even if the protocol is in a loop.
@@ -170,7 +188,8 @@ func (r *run) finish() *Result {
 	res := &Result{
 		Violation: r.checker.Violation(), Slow: r.slow, Cut: r.cut,
 		Hash: r.c.Hash(), Time: r.c.Now(), NodeTime: r.roster.up,
-		Marks: r.marker.marks, Stats: r.c.Stats(), Healed: r.liveness.healed, Missed: r.promises.missed,
+		Marks: Marks(r.marker.marks[:markEnd]), later: laterMarks(r.marker.marks[markEnd:]),
+		Stats: r.c.Stats(), Healed: r.liveness.healed, Missed: r.promises.missed,
 	}
 	for i := range res.Checks {
 		res.Checks[i] = r.checker.Checks(check.Invariant(i))
@@ -191,6 +210,7 @@ func (r *run) Started(slot int, now time.Duration, epoch member.Epoch) {
 	r.sharing.facts.Started(slot, check.ReplicaOf(r.c, slot))
 	r.departures.started(slot)
 	r.talk.started(slot)
+	r.history.started(slot)
 	if r.opts.Watch != nil {
 		r.opts.Watch.Started(slot, now, epoch)
 	}
@@ -203,6 +223,8 @@ func (r *run) Stopping(slot int, now time.Duration) {
 	r.metadata.Stopping(slot, now)
 	r.said.Stopping(slot)
 	r.discovery.stopping(slot)
+	r.disks.stopped(slot)
+	r.history.stopping(slot)
 	r.sharing.facts.Stopping(slot)
 	r.talk.ended(slot)
 	if r.opts.Watch != nil {
@@ -219,6 +241,7 @@ func (r *run) Stepped(slot int, now time.Duration, out *core.Output) {
 	r.said.Stepped(slot, now, out)
 	r.sharing.stepped(slot, out)
 	r.talk.stepped(slot, out)
+	r.history.stepped(slot, out)
 	r.discovery.stepped(slot, out)
 	r.damage.stepped(slot)
 	r.marker.stepped(slot, out)

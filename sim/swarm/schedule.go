@@ -123,9 +123,6 @@ const (
 	Damage    Op = "damage"    // a share arrives with a flipped bit or cut short; plaintext only
 	Clog      Op = "clog"      // links hold everything back until the end
 	Cut       Op = "cut"       // links lose everything, one way
-	Hole      Op = "hole"      // links lose datagrams above size
-	NoUDP     Op = "no-udp"    // links carry streams only
-	NoTCP     Op = "no-tcp"    // links carry datagrams only
 	Crash     Op = "crash"     // down for a time, then a new epoch
 	Pause     Op = "pause"     // frozen
 	Slow      Op = "slow"      // each input takes delay
@@ -140,11 +137,22 @@ const (
 	Skew      Op = "skew"      // the wall clock is count seconds ahead
 )
 
+// The ops that leave a part working; see [sim.LinkFault] for those on links.
+const (
+	Hole       Op = "hole"        // links lose IP packets above size
+	NoUDP      Op = "no-udp"      // links lose datagrams
+	NoTCP      Op = "no-tcp"      // links lose the segments of connections opened over them
+	RefusedTCP Op = "refused-tcp" // links refuse connections
+	StalledTCP Op = "stalled-tcp" // links accept connections and deliver nothing
+	NAT        Op = "nat"         // links carry only replies
+	HungDisk   Op = "hung-disk"   // the disk of an agent finishes no write
+)
+
 // onLinks are the ops that say what becomes of packets.
-var onLinks = []Op{Loss, Slowness, Tail, Duplicate, Replay, Damage, Clog, Cut, Hole, NoUDP, NoTCP}
+var onLinks = []Op{Loss, Slowness, Tail, Duplicate, Replay, Damage, Clog, Cut, Hole, NoUDP, NoTCP, RefusedTCP, StalledTCP, NAT}
 
 // onNodes are the ops that happen to one node.
-var onNodes = []Op{Crash, Pause, Slow, Narrow, Wipe, Rollback, Move, Leave, Drift, Jump, Suspend, Skew}
+var onNodes = []Op{Crash, Pause, Slow, Narrow, Wipe, Rollback, Move, Leave, Drift, Jump, Suspend, Skew, HungDisk}
 
 // NodesMax bounds a schedule: 300 nodes are 11 s of CPU time for three virtual
 // minutes, and the cost grows with their square.

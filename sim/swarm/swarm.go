@@ -2,6 +2,7 @@ package swarm
 
 import (
 	"context"
+	"slices"
 	"sync"
 	"time"
 
@@ -40,7 +41,12 @@ type Total struct {
 	Marks              Marks
 	Steps              uint64
 	Missed             uint64 // messages, see [Result]
+
+	later laterMarks
 }
+
+// Reached returns how often each mark was reached, indexed by [Mark]. It has more marks than [Marks].
+func (t *Total) Reached() []uint64 { return slices.Concat(t.Marks[:], t.later[:]) }
 
 // SeedOf returns the random seed of run i of a swarm: what Draw is given. The
 // first is the swarm's own, so that one run repeats one seed.
@@ -128,6 +134,9 @@ func (t *Total) add(s *Schedule, r *Result, twice bool) {
 	t.Steps += r.Stats.Steps
 	t.Missed += r.Missed
 	t.Marks.Add(&r.Marks)
+	for i := range t.later {
+		t.later[i] += r.later[i]
+	}
 	for i := range t.Checks {
 		t.Checks[i] += r.Checks[i]
 	}

@@ -59,11 +59,12 @@ func newReport(seed swarm.Seed, t *swarm.Total, took time.Duration) *report {
 			r.checks = append(r.checks, name)
 		}
 	}
-	for i, count := range t.Marks {
-		r.Marks[swarm.Mark(i).String()] = count
-	}
-	for _, m := range t.Marks.Missing() {
-		r.Missing = append(r.Missing, m.String())
+	for i, count := range t.Reached() {
+		name := swarm.Mark(i).String()
+		r.Marks[name] = count
+		if count == 0 {
+			r.Missing = append(r.Missing, name)
+		}
 	}
 	return r
 }

@@ -1,0 +1,159 @@
+package swarm
+
+import (
+	"slices"
+	"time"
+
+	"github.com/hearsay-gossip/hearsay/sim"
+)
+
+// halfFailures are the ops that make links fail in part. The simulator's network applies them.
+var halfFailures = []Op{Hole, NoUDP, NoTCP, RefusedTCP, StalledTCP, NAT}
+
+// paths sets the half failures of links, and knows which nodes can still reach each other.
+type paths struct {
+	*play
+	roster *roster
+
+	active []*Fault // half failures and cuts
+	links  []link   // [from*nodes+to], by node from 0
+}
+
+// link is the state of one direction between two nodes.
+type link struct {
+	sim.LinkFault
+	cut bool
+}
+
+func newPaths(p *play, r *roster) *paths {
+	return &paths{play: p, roster: r, links: make([]link, p.s.Nodes*p.s.Nodes)}
+}
+
+// open begins a half failure, or notes a cut, which the meddler applies.
+func (ps *paths) open(f *Fault) {
+	ps.active = append(ps.active, f)
+	ps.apply()
+	ps.after(time.Duration(f.For), func() {
+		ps.active = slices.DeleteFunc(ps.active, func(other *Fault) bool { return other == f })
+		ps.apply()
+	})
+}
+
+// close ends all half failures.
+func (ps *paths) close() {
+	ps.active = nil
+	ps.apply()
+}
+
+// apply gives each link the sum of its faults. It must be called again when a node gets another slot.
+func (ps *paths) apply() {
+	n := ps.s.Nodes
+	clear(ps.links)
+	for _, f := range ps.active {
+		from, to := among(f.From, n), among(f.To, n)
+		for i := range ps.links {
+			if from[i/n] && to[i%n] && i/n != i%n {
+				ps.links[i].add(f)
+			}
+		}
+	}
+	for i, l := range ps.links {
+		from, to := ps.roster.slots[i/n], ps.roster.slots[i%n]
+		ps.c.SetLinkFault([]int{from}, []int{to}, l.LinkFault)
+		if l.TCP == sim.TCPRefused {
+			ps.checker.Firewalled(to)
+		}
+	}
+}
+
+func (l *link) add(f *Fault) {
+	switch f.Op {
+	case Cut:
+		l.cut = true
+	case Hole:
+		if l.MTU == 0 || f.Size < l.MTU {
+			l.MTU = f.Size
+		}
+	case NoUDP:
+		l.NoUDP = true
+	case NoTCP:
+		l.TCP = sim.TCPDropped
+	case RefusedTCP:
+		l.TCP = sim.TCPRefused
+	case StalledTCP:
+		l.TCP = sim.TCPStalled
+	case NAT:
+		l.NAT = true
+	}
+}
+
+// between returns both directions between two nodes.
+func (ps *paths) between(a, b int) (there, back link) {
+	return ps.links[a*ps.s.Nodes+b], ps.links[b*ps.s.Nodes+a]
+}
+
+// sound reports whether nothing is wrong between two nodes.
+func (ps *paths) sound(a, b int) bool {
+	there, back := ps.between(a, b)
+	return there == link{} && back == link{}
+}
+
+// severed reports whether no packet passes between two nodes, either way.
+func (ps *paths) severed(a, b int) bool {
+	there, back := ps.between(a, b)
+	return there.cut && back.cut
+}
+
+// mtuMin is the MTU that nodes need for their datagrams: the least of IPv6.
+const mtuMin = 1280
+
+// usable reports whether one of two nodes can begin an exchange of any size with the other.
+func (ps *paths) usable(a, b int) bool { return ps.carries(a, b, mtuMin) }
+
+// audible reports whether one of two nodes can ping the other.
+func (ps *paths) audible(a, b int) bool { return ps.carries(a, b, 0) }
+
+// carries reports whether one of two nodes can begin an exchange with the other, over TCP or in UDP packets
+// of a size.
+func (ps *paths) carries(a, b, size int) bool {
+	there, back := ps.between(a, b)
+	passes := func(l link) bool { return !l.NoUDP && (l.MTU == 0 || l.MTU >= size) }
+	dials := func(l link) bool { return l.TCP == 0 && !l.NAT }
+	udp := passes(there) && passes(back) && (!there.NAT || !back.NAT)
+	tcp := (dials(there) || dials(back)) && there.MTU == 0 && back.MTU == 0
+	return !there.cut && !back.cut && (udp || tcp)
+}
+
+// firewalled reports whether all paths of a node are usable, and block UDP or the opening of connections.
+// An idle node meets these faults, unlike those that need a handshake.
+func (ps *paths) firewalled(a int) bool {
+	blocks := func(l link) bool { return l.NoUDP || l.NAT || l.TCP == sim.TCPDropped || l.TCP == sim.TCPRefused }
+	for b := range ps.s.Nodes {
+		there, back := ps.between(a, b)
+		blocked := blocks(there) || blocks(back)
+		if a != b && (!blocked || !ps.usable(a, b)) {
+			return false
+		}
+	}
+	return ps.s.Nodes > 1
+}
+
+// groups returns, for each node, the lowest node to which a chain of joined pairs leads.
+func (ps *paths) groups(joined func(a, b int) bool) []int {
+	group := slices.Repeat([]int{-1}, ps.s.Nodes)
+	var visit func(a, first int)
+	visit = func(a, first int) {
+		group[a] = first
+		for b := range group {
+			if group[b] < 0 && joined(a, b) {
+				visit(b, first)
+			}
+		}
+	}
+	for a := range group {
+		if group[a] < 0 {
+			visit(a, a)
+		}
+	}
+	return group
+}
