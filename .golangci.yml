@@ -78,12 +78,12 @@ linters:
             github.com/hearsay-gossip/hearsay/wire]
         core-importers: # the machine has two drivers; view shows it, one example drives a part of it, and one test loses its packets
           list-mode: lax
-          files: ["$all", "!${base-path}/*.go", "!**/internal/node/{driver,drops,membership,misplaced,outgoing}/**", "!**/internal/datadir/**", "!**/core/**", "!**/sim/**", "!**/view/**", "!**/examples/maelstrom/**", "!**/rotation/sim_test.go"]
+          files: ["$all", "!${base-path}/*.go", "!${base-path}/apitest/**", "!**/internal/node/{driver,drops,membership,misplaced,outgoing}/**", "!**/internal/datadir/**", "!**/core/**", "!**/sim/**", "!**/view/**", "!**/examples/maelstrom/**", "!**/rotation/sim_test.go"]
           deny:
             - {pkg: github.com/hearsay-gossip/hearsay/core, desc: only the node and sim drive the machine}
         node-wing: # see internal/node; agent/recent queues messages as the node does, and the doctor resolves seeds as it does
           list-mode: lax
-          files: ["$all", "!${base-path}/*.go", "!**/internal/node/**", "!**/agent/recent/recent.go", "!${base-path}/agent/doctor.go"]
+          files: ["$all", "!${base-path}/*.go", "!${base-path}/apitest/**", "!**/internal/node/**", "!**/agent/recent/recent.go", "!${base-path}/agent/doctor.go"]
           deny:
             - {pkg: github.com/hearsay-gossip/hearsay/internal/node, desc: see the node through the root API}
         below-root:

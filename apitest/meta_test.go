@@ -35,8 +35,8 @@ func TestMetadataIsSeenByAll(t *testing.T) {
 			return !slices.ContainsFunc(nodes, func(n *Node) bool { return !equal(n.MetaOf(owner.Self().ID)) })
 		}
 		v.await("three keys everywhere", everywhere)
-		if s := nodes[0].Stats(); s.Facts != 3 {
-			t.Errorf("%d facts, want 3", s.Facts)
+		if s := nodes[0].Stats(); s.MetaKeys != 3 || s.Facts != 3 { //nolint:staticcheck // the deprecated field must go on working
+			t.Errorf("stats %+v, want 3 keys of metadata", s)
 		}
 		delete(want, "zone")
 		if err := meta.Delete(ctx, "zone"); err != nil {

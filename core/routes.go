@@ -11,8 +11,8 @@ func (m *Machine) BrokenPaths() []route.Broken { return m.routes.Broken() }
 
 // An idle node needs no stream, so it would not notice that none works. It knocks at the member that it
 // probes in every knockPeriods-th period. All do so in the same period, so each is reached once. Every
-// wholeKnocks-th time it opens a stream. Both numbers are prime, so that the members change. Together
-// they add 8 % to the traffic of an idle node.
+// wholeKnocks-th time it opens a stream. Both numbers are prime, so that the members change in
+// clusters of most sizes.
 const (
 	knockPeriods = 19
 	wholeKnocks  = 61

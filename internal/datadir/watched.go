@@ -41,6 +41,7 @@ func (w watchedFS) List(dir string) ([]string, error) {
 }
 
 func (w watchedFS) Create(name string) (snapshot.File, error) { return w.open(name, w.AppendFS.Create) }
+
 func (w watchedFS) Append(name string) (snapshot.File, error) { return w.open(name, w.AppendFS.Append) }
 
 func (w watchedFS) open(name string, open func(string) (snapshot.File, error)) (snapshot.File, error) {

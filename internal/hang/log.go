@@ -52,7 +52,9 @@ func (l Log) Handle(ctx context.Context, r slog.Record) error {
 }
 
 // WithAttrs implements [slog.Handler].
-func (l Log) WithAttrs(attrs []slog.Attr) slog.Handler { return Log{l.next.WithAttrs(attrs), l.backlog} }
+func (l Log) WithAttrs(attrs []slog.Attr) slog.Handler {
+	return Log{l.next.WithAttrs(attrs), l.backlog}
+}
 
 // WithGroup implements [slog.Handler].
 func (l Log) WithGroup(name string) slog.Handler { return Log{l.next.WithGroup(name), l.backlog} }
