@@ -8,23 +8,23 @@
 // So nothing in it may depend on a clock, on the order of a map, on floating
 // point or on a random generator of its own.
 //
-//			          Receive, Tick, commands
-//			                    │
-//			    ┌───────────────▼────────────────┐
-//			    │            Machine             │
-//			    │ swim rumor  metadata broadcast │   these do not know each other;
-//			    │ facts  coordinate  opinion     │   the machine connects them
-//			    └───────────────┬────────────────┘
-//			                    ▼
-//			            packets, events
+//		          Receive, Tick, commands
+//		                    │
+//		    ┌───────────────▼────────────────┐
+//		    │            Machine             │
+//		    │ swim rumor  metadata broadcast │   these do not know each other;
+//		    │ facts  coordinate  opinion     │   the machine connects them
+//		    └───────────────┬────────────────┘
+//		                    ▼
+//		            packets, events
 //
-//		  - core/swim decides which members are alive: probes, suspicion, refutation, healing.
-//		  - core/rumor chooses the changes that ride on the next packet.
-//		  - core/metadata holds metadata: what each member publishes about itself.
-//		  - core/facts holds facts, which all members may write.
-//		  - core/broadcast carries messages and queries to all members, and repairs losses.
-//		  - core/coordinate estimates round-trip times between members.
-//		  - core/opinion collects what applications report about members.
+//	  - core/swim decides which members are alive: probes, suspicion, refutation, healing.
+//	  - core/rumor chooses the changes that ride on the next packet.
+//	  - core/metadata holds metadata: what each member publishes about itself.
+//	  - core/facts holds facts, which all members may write.
+//	  - core/broadcast carries messages and queries to all members, and repairs losses.
+//	  - core/coordinate estimates round-trip times between members.
+//	  - core/opinion collects what applications report about members.
 //	  - core/route sends each payload over a lane that works.
 //	  - core/freshness keeps the evidence for the age of the data.
 //
