@@ -3,7 +3,7 @@ module github.com/hearsay-gossip/hearsay/discover/grpcdiscover
 go 1.26.0
 
 require (
-	github.com/hearsay-gossip/hearsay v0.0.0-20261226145551-f31b8d3791e9
+	github.com/hearsay-gossip/hearsay v0.0.0-20261226225853-02624388227a
 	google.golang.org/grpc v1.63.2
 )
 
