@@ -102,7 +102,9 @@ func (m *Machine) start(now Time) {
 	})
 	m.routes = route.New(route.Config{Members: m.swim, Out: &m.out, Rand: cfg.Rand, Period: cfg.Timing.ProbePeriod, PayloadMax: cfg.PayloadMax})
 	m.aging = &aging{compare: comparisons{lastSeq: m.swim.LastSeq()}, ledgerNode: ledgerNode{m: m}}
-	m.ledger = freshness.New(now, freshness.Config{Node: &m.ledgerNode, Out: &m.out, Period: cfg.Timing.ProbePeriod, Window: 3 * cfg.Timing.SuspicionMax})
+	// However short suspicions are, it takes many probes to find all members behind a partition.
+	window := max(3*cfg.Timing.SuspicionMax, 60*cfg.Timing.ProbePeriod)
+	m.ledger = freshness.New(now, freshness.Config{Node: &m.ledgerNode, Out: &m.out, Period: cfg.Timing.ProbePeriod, Window: window})
 	members, electorate := &roster{swim: m.swim, rejected: m.admission.epochOf}, &electorate{swim: m.swim}
 	if cfg.Broadcasts.RTOStart == 0 {
 		cfg.Broadcasts.RTOStart = cfg.Timing.ProbeTimeout

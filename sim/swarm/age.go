@@ -139,7 +139,8 @@ func (a *ages) lastOne(slot int) bool {
 
 // awaitsSeed reports whether a node that lists no other member has a seed that it cannot take for down.
 func (a *ages) awaitsSeed(slot int) bool {
-	if a.s.Seedless || a.s.buggified(shortRetention) || a.s.Network.Refuse {
+	forgetful := a.s.buggified(shortRetention) || a.s.uses(Jump)
+	if a.s.Seedless || forgetful || a.s.Network.Refuse {
 		return false
 	}
 	return slices.ContainsFunc(a.roster.slots[:a.s.Seeds], func(seed int) bool { return seed != slot && !a.checker.MayRefuse(seed, 0) })
@@ -208,10 +209,12 @@ func (a *ages) sidesKnow() {
 	}
 }
 
-// listedAlive counts the nodes that one lists as alive, and itself.
+// listedAlive counts the nodes that one lists as alive, or did a probe period ago, and itself.
 func (a *ages) listedAlive(slot int) (alive int) {
 	for _, other := range a.roster.slots {
-		if a.c.StateOf(slot, other) == member.Alive {
+		v, _ := a.c.Machine(slot).Lookup(a.c.ID(other))
+		justSuspected := v.Claim.State == member.Suspect && a.c.Clock(slot)-time.Duration(v.Since) < a.period
+		if v.Claim.State == member.Alive || justSuspected {
 			alive++
 		}
 	}
