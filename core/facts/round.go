@@ -111,12 +111,14 @@ func (r *round) tick(now member.Time) {
 	}
 }
 
-// deadline returns when tick has something to do: never if there is nothing to forget.
+// deadline returns when tick has something to do: never if there is nothing to forget. But a node that
+// has taken part in a round follows it to its end, or it would accept writes of members that the
+// others have given up then.
 func (r *round) deadline() member.Time {
 	switch {
 	case r.excess():
 		return 0
-	case r.keys.garbage == 0 || r.cfg.Members == nil:
+	case r.keys.garbage == 0 && (r.parts == nil || r.done) || r.cfg.Members == nil:
 		return member.Never
 	}
 	return r.next
@@ -232,6 +234,7 @@ func (r *round) receive(now member.Time, from effect.Peer, m *wire.Round) {
 	}
 	if r.set != hash || m.Number > r.number || r.parts == nil {
 		r.begin(now, hash, len(members), m.Number)
+		r.next = now.Add(roundStep)
 	}
 	if m.Number == r.number && !r.done {
 		r.join(m)
