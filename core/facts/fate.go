@@ -153,3 +153,22 @@ func (c *context) withdrawDeletions() {
 		c.forgetReplaced(void)
 	}
 }
+
+// withdrawLeases removes the tombstones of the leases of this node that have ended before another member
+// had seen them. They would replace values here that hold their keys on all other nodes.
+func (c *context) withdrawLeases() {
+	void := make(map[string]*Entry)
+	for _, o := range c.origins {
+		if len(o.reported) == 0 {
+			continue
+		}
+		for e := range o.log.from(0) {
+			if e.Deleted() && c.keys.holds(e) && o.reported.has(e.seq) {
+				void[e.Key()] = e
+			}
+		}
+	}
+	if len(void) > 0 {
+		c.forgetReplaced(void)
+	}
+}

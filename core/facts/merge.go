@@ -100,6 +100,9 @@ func (m *merger) takeRange(now member.Time, r *wire.Range) outcome {
 		claimed = m.takeRecords(now, o, r, claimed, refused)
 	}
 	result := m.learnClaimed(now, o, claimed)
+	if o.id == m.cfg.ID {
+		m.context.withdrawLeases()
+	}
 	if ownPast {
 		m.context.withdrawDeletions()
 	}

@@ -71,6 +71,7 @@ type replicaOf struct {
 	recorded map[*write]bool         // the deletions that it has a record of
 	awaited  map[*write]bool         // writes that it no longer counts as seen, and gets again
 	wall     uint64                  // the latest that its clock has shown, in milliseconds since 1970
+	company  bool                    // it has counted another node as a member
 	before   int                     // how many writes had been made when its life began
 	again    member.Epoch            // epochs before this one may be used for the second time
 }

@@ -51,7 +51,7 @@ func (s *SharedFacts) meet(node int, r *replicaOf) {
 		e, exists := r.Snapshot().Get(w.key)
 		r.had[w] = later != nil && later.compare(w) > 0 || exists && uint64(e.Time()) > w.time ||
 			w.deletes && !w.dead && (s.member(node, w, func(other *replicaOf) bool { return other.had[w] }) > 0 || s.heardBefore(node, w)) ||
-			w.leased && !w.lost // the lease of a life that is over ends for good
+			w.leased && !w.lost && s.spread(w) // the lease of a life that is over ends for good
 		if r.had[w] || w.dead {
 			continue
 		}
@@ -63,6 +63,11 @@ func (s *SharedFacts) meet(node int, r *replicaOf) {
 			s.report(S9, node, "it gives up %v of %q, which node %d holds", w.dot, w.key, holder)
 		}
 	}
+}
+
+// spread reports whether a node other than its writer has a write.
+func (s *SharedFacts) spread(w *write) bool {
+	return slices.ContainsFunc(s.replicas, func(r *replicaOf) bool { return r != nil && r.had[w] && r.Self().ID != w.dot.Origin })
 }
 
 // member looks for another node that node counts as a member, and for which has is true. It returns
@@ -80,17 +85,8 @@ func (s *SharedFacts) member(node int, w *write, has func(*replicaOf) bool) int 
 // heardBefore reports whether a node that has just started, and knows no member yet, hears of a
 // deletion that all others have seen. It cannot check that.
 func (s *SharedFacts) heardBefore(node int, w *write) bool {
-	had := false
-	for i, other := range s.replicas {
-		if other == nil || i == node {
-			continue
-		}
-		if s.replicas[node].Counts(other.Self()) {
-			return false
-		}
-		had = had || other.had[w]
-	}
-	return had
+	r := s.replicas[node]
+	return !r.company && slices.ContainsFunc(s.replicas, func(other *replicaOf) bool { return other != nil && other != r && other.had[w] })
 }
 
 // allHave checks that all members have seen a deletion when a node forgets it. If a node is in an

@@ -15,6 +15,7 @@ func (s *SharedFacts) Look(node int) {
 	r.wall = max(r.wall, r.Wall())
 	self := r.Self()
 	s.next[self.ID] = max(s.next[self.ID], self.Epoch+1)
+	r.company = r.company || slices.ContainsFunc(s.replicas, func(other *replicaOf) bool { return other != nil && other != r && r.Counts(other.Self()) })
 	s.hiddenAgain(node, r)
 	s.meet(node, r)
 	for _, key := range s.writes.keys {
