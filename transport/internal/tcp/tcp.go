@@ -124,7 +124,7 @@ func (e *Endpoint) Dial(ctx context.Context, to netip.AddrPort) (net.Conn, error
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	defer context.AfterFunc(e.closed, cancel)()
-	conn, err := e.dialer.DialContext(ctx, "tcp", transport.Unmap(to).String())
+	conn, err := dial(ctx, e.dialer, transport.Unmap(to).String())
 	if e.closed.Err() == nil {
 		return conn, err
 	}
