@@ -72,6 +72,7 @@ type Config struct {
 	Peers []string
 	// PeerNames are the names of the members of an earlier epoch. If the whole cluster restarts,
 	// [Node.Loading] waits for them.
+	// Until it has found most of them, or a member that has, it does not know the age of its data.
 	PeerNames []string
 
 	// Zone names a group of nodes that may fail together, such as a rack or a datacenter. It may

@@ -143,14 +143,18 @@ func (d *disk) collect(n *Node) datadir.State {
 			}
 		}
 	}
+	fresh := n.Freshness()
 	for _, m := range n.Members() {
+		if fresh.Cause == StaleMinority && slices.Contains(fresh.Missing, m.ID) {
+			m.State = member.Suspect // so that the node still expects it after a restart
+		}
 		if !m.Self {
 			s.Peers = append(s.Peers, datadir.Peer{
 				ID: m.ID, Name: member.Name(m.Name), Epoch: member.Epoch(m.Epoch), State: m.State, Addr: m.Addr,
 			})
 		}
 	}
-	s.Peers = d.dir.Kept.Remember(s.Peers)
+	s.Peers = d.dir.Kept.Remember(s.Peers, fresh.Unmet)
 	if n.Err() != nil { // a failed node returns no metadata, so s is incomplete
 		return datadir.State{}
 	}

@@ -89,7 +89,7 @@ func newNode(ctx context.Context, cfg Config) (_ *Node, err error) {
 		return nil, err
 	}
 	n.driver, err = driver.New(ctx, &driver.Config{
-		Name: cfg.Name, Advertise: cfg.Advertise, Seeds: cfg.Seeds, Peers: cfg.Peers, Port: DefaultPort, Meta: cfg.firstMeta(),
+		Name: cfg.Name, Advertise: cfg.Advertise, Seeds: cfg.Seeds, Peers: cfg.Peers, PeerNames: cfg.PeerNames, Port: DefaultPort, Meta: cfg.firstMeta(),
 		GuardShare: cfg.GuardShare, GuardLimit: cfg.GuardLimit, PairWaits: cfg.PairWaits, Admit: cfg.Admit,
 		Identity: cfg.Identity, Epoch: member.Epoch(cfg.Epoch), Ring: cfg.Ring, Insecure: cfg.Insecure,
 		Timing: cfg.Timing, MembersMax: cfg.MembersMax, Facts: cfg.Facts, Heard: cfg.Heard, MaxMessageSize: cfg.MaxMessageSize,

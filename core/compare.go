@@ -20,16 +20,102 @@ type comparisons struct {
 	pinged  [64]Time
 	lastSeq wire.Seq
 
+	base uint32 // of the values of echoes, so that another process of this node uses others
+
 	digests questions // see sync.start
 	vectors questions
 	asked   Time // when the last vector was asked for
 	woke    Time // when the last pause of this node ended
 
-	context wire.Context // reused
+	// Reused.
+	context wire.Context
 	want    wire.Vector
+	echo    wire.Echo
 }
 
-// questions are the last few of one kind that have no answer yet.
+// echoMax is how late an answer may be.
+const echoMax = time.Minute
+
+// addEcho adds the time of a question to it, and reports whether the peer will repeat that.
+func (m *Machine) addEcho(now Time, peer member.NodeID) bool {
+	if m.swim.Protocol(peer) < wire.ProtocolRoutes {
+		return false
+	}
+	m.compare.echo.Value = m.compare.base + uint32(now/Time(time.Millisecond))
+	m.out.Add(&m.compare.echo)
+	return true
+}
+
+// repeatEcho adds the echo of a question to the answer that was just made, if both exist. rest is
+// what follows the question.
+func (m *Machine) repeatEcho(from Peer, rest []byte) {
+	if body, found := echoOf(rest); found && m.compare.echo.Decode(body) == nil && m.out.Reopen(from.ID, from.Addr, from.Lane) {
+		m.out.Add(&m.compare.echo)
+		m.addUnsure(from.ID)
+	}
+}
+
+// addUnsure marks an answer that its receiver must not take as evidence.
+func (m *Machine) addUnsure(to member.NodeID) {
+	if m.ledger.Unsure(to) {
+		m.out.Add(&wire.Unsure{})
+	}
+}
+
+// echoOf returns the body of the echo with which rest begins.
+func echoOf(rest []byte) ([]byte, bool) {
+	t, body, _, err := wire.Next(rest)
+	return body, err == nil && t == wire.TypeEcho
+}
+
+// askedAt returns when this node asked the question that a message answers; false if it did not.
+// rest is what follows the answer. Members of earlier versions repeat no echo, so open has to tell.
+func (m *Machine) askedAt(now Time, from Peer, rest []byte, open *questions, covered uint64) (Time, bool) {
+	body, found := echoOf(rest)
+	if !found {
+		return open.take(now, from.ID, covered)
+	}
+	c, millis := &m.compare, now/Time(time.Millisecond)
+	if c.echo.Decode(body) != nil {
+		return 0, false
+	}
+	asOf := (millis - Time(c.base+uint32(millis)-c.echo.Value)) * Time(time.Millisecond)
+	return asOf, asOf >= 0 && now.Sub(asOf) < echoMax
+}
+
+// weigh returns as of which time an answer is evidence, if its question was asked at asOf.
+func (m *Machine) weigh(now Time, from Peer, rest []byte, asOf Time) Time {
+	_, unsure := find(rest, wire.TypeUnsure)
+	if !unsure && m.expected.former != nil { // the peer knows better who belongs to the cluster
+		m.expected.former = nil
+		m.ledger.OnMembers(now)
+	}
+	return m.ledger.Weigh(now, from.ID, asOf, unsure)
+}
+
+// onDigest answers a digest. rest is what follows it.
+func (m *Machine) onDigest(now Time, from Peer, d *wire.Digest, rest []byte) {
+	if m.sync.onDigest(now, from, d) {
+		m.repeatEcho(from, rest)
+	}
+}
+
+// onEntries takes the answer to a digest. rest is what follows it.
+func (m *Machine) onEntries(now Time, from Peer, e *wire.Entries, rest []byte) {
+	m.sync.onEntries(now, from, e)
+	if asOf, asked := m.askedAt(now, from, rest, &m.compare.digests, 0); asked {
+		m.ledger.Prove(now, freshness.Metadata, from.ID, m.weigh(now, from, rest, asOf))
+	}
+}
+
+// askedDigest is called when a digest has been added to a send.
+func (m *Machine) askedDigest(now Time, peer member.NodeID) {
+	if !m.addEcho(now, peer) {
+		m.compare.digests.add(now, question{peer: peer, at: now})
+	}
+}
+
+// questions are the last few of one kind that members of earlier versions have not answered yet.
 type questions struct {
 	open [4]question
 	next int
@@ -109,12 +195,13 @@ func (m *Machine) comparePing(now Time, from Peer, rest []byte) {
 			c.context.Slices, c.context.Sliced = m.facts.Slices()
 		}
 		m.out.Add(&c.context)
+		m.addUnsure(from.ID)
 	case protocol == 0 || protocol >= wire.ProtocolRoutes || from.Lane == Stream:
 	// The acks of earlier versions say nothing of facts, so their pings have to do.
 	case theirs.Context != 0 && theirs.Context != mine.Context:
 		m.askVector(now, from, allSlices)
 	case c.woke == 0 || now.Sub(c.woke) >= m.cfg.Timing.ProbePeriod: // otherwise the ping may have waited for long
-		m.ledger.Prove(now, freshness.Facts, from.ID, now)
+		m.ledger.Prove(now, freshness.Facts, from.ID, m.ledger.Weigh(now, from.ID, now, false))
 	}
 }
 
@@ -129,6 +216,7 @@ func (m *Machine) compareAck(now Time, from Peer, a *wire.Ack, rest []byte) {
 	c.digests.acked = max(c.digests.acked, asOf)
 	c.vectors.acked = c.digests.acked
 	m.ledger.Answered(now, asOf)
+	asOf = m.weigh(now, from, rest, asOf)
 	switch {
 	case a.Root == m.sync.hash():
 		m.ledger.Prove(now, freshness.Metadata, from.ID, asOf)
@@ -156,34 +244,35 @@ func (m *Machine) compareAck(now Time, from Peer, a *wire.Ack, rest []byte) {
 func (m *Machine) askVector(now Time, peer Peer, covered uint64) {
 	c := &m.compare
 	due := now.Sub(c.asked) >= m.cfg.Timing.ProbePeriod || m.ledger.Needs(now, freshness.Facts)
-	busy := m.swim.Busy(now, peer.ID) || m.ledgerNode.Loading(now) || m.fetch.awaitsVector(now)
+	// The vector of an earlier version would be taken for a request, while a transfer is under way.
+	confusable := m.swim.Protocol(peer.ID) < wire.ProtocolRoutes && m.ledgerNode.Loading(now)
+	busy := m.swim.Busy(now, peer.ID) || confusable || m.fetch.awaitsVector(now)
 	if !due || busy || covered == 0 || !m.ledger.WantsVector(now, peer.ID) {
 		return
 	}
 	c.asked = now
-	c.vectors.add(now, question{peer.ID, now, covered})
 	c.want = wire.Vector{Want: true, Covered: covered}
 	m.out.Open(peer.ID, peer.Addr, peer.Lane)
 	m.out.Add(&c.want)
-	if m.swim.Protocol(peer.ID) >= wire.ProtocolRoutes {
-		m.out.Add(&wire.Context{})
+	if !m.addEcho(now, peer.ID) {
+		c.vectors.add(now, question{peer.ID, now, covered})
 	}
 }
 
 // onVector hands a vector to the facts, unless it answers askVector. Such an answer must not count as a
-// request for writes, which its sender may be getting from another member. Members that know
-// [wire.Context] mark the question and the answer with one; from others, the next vector is the answer.
+// request for writes, which its sender may be getting from another member. It has an echo; from members
+// of earlier versions, the next vector is the answer.
 func (m *Machine) onVector(now Time, from Peer, body, rest []byte) error {
 	var v wire.Vector
 	if err := v.Decode(body); err != nil {
 		return err
 	}
-	marked := len(rest) > 0 && wire.Type(rest[0]) == wire.TypeContext
+	_, marked := echoOf(rest)
 	unmarking := m.swim.Protocol(from.ID) < wire.ProtocolRoutes && !m.fetch.awaitsVector(now)
 	if v.Ask && (marked || unmarking) {
-		asOf, asked := m.compare.vectors.take(now, from.ID, v.Covered)
+		asOf, asked := m.askedAt(now, from, rest, &m.compare.vectors, v.Covered)
 		if asked {
-			m.ledger.Owes(now, from.ID, asOf, body)
+			m.ledger.Owes(now, from.ID, m.weigh(now, from, rest, asOf), body)
 		}
 		if asked && from.Lane == Stream && m.routes.Lane(from.ID) == Stream { // no ping with roots reaches this peer
 			m.facts.OnDifference(now, from)
@@ -193,8 +282,8 @@ func (m *Machine) onVector(now Time, from Peer, body, rest []byte) error {
 		}
 	}
 	err := m.facts.Receive(now, from, wire.TypeVector, body)
-	if v.Want && marked && m.out.Reopen(from.ID, from.Addr, from.Lane) {
-		m.out.Add(&wire.Context{})
+	if v.Want {
+		m.repeatEcho(from, rest)
 	}
 	return err
 }

@@ -1,9 +1,6 @@
 package core
 
 import (
-	"net/netip"
-	"slices"
-
 	"github.com/hearsay-gossip/hearsay/core/effect"
 	"github.com/hearsay-gossip/hearsay/core/freshness"
 	"github.com/hearsay-gossip/hearsay/core/metadata"
@@ -16,6 +13,7 @@ type aging struct {
 	ledger     *freshness.Ledger
 	ledgerNode ledgerNode
 	compare    comparisons
+	expected   expected
 }
 
 // Freshness returns what this node knows of the age of its data.
@@ -28,13 +26,11 @@ func (m *Machine) MetaOverdue(id member.NodeID) bool { return m.ledger.Overdue(i
 // compare.go tells the ledger what peers answer.
 type ledgerNode struct {
 	m *Machine
+	*expected
 
-	met     bool             // this node has known another member
-	members int              // in the table, as of the last step
-	seeds   []netip.AddrPort // as the driver gave them last
-	refused []netip.AddrPort // seeds at which no process listens
-	asks    int              // for metadata, so far
-	turn    uint32           // see anybody
+	members int    // in the table, as of the last step
+	asks    int    // for metadata, so far
+	turn    uint32 // see anybody
 }
 
 // onEvents tells the ledger if the members have changed in this step.
@@ -44,34 +40,23 @@ func (n *ledgerNode) onEvents(now Time) {
 	for i := range m.out.Events {
 		changed = changed || m.out.Events[i].Claim.State.Valid()
 	}
+	if n.former != nil && now >= n.until {
+		n.former, changed = nil, true
+	}
 	if changed {
 		n.members = m.swim.Len()
-		n.met = n.met || n.members > 1
+		n.met = n.met || m.swim.Live() > 1
 		m.ledger.OnMembers(now)
 	}
 }
 
-func (n *ledgerNode) setSeeds(now Time, seeds []netip.AddrPort) {
-	n.seeds = seeds
-	n.refused = slices.DeleteFunc(n.refused, func(a netip.AddrPort) bool { return !slices.Contains(seeds, a) })
-	if !n.met {
-		n.m.ledger.OnMembers(now)
+// retireFormer stops waiting for a member of an earlier epoch, and reports whether it was one.
+func (m *Machine) retireFormer(now Time, name member.Name) bool {
+	if !m.expected.retire(name) {
+		return false
 	}
-}
-
-func (n *ledgerNode) unreachable(now Time, in *Unreachable) {
-	if n.met || !slices.Contains(n.seeds, in.Addr) {
-		return
-	}
-	n.refused = slices.DeleteFunc(n.refused, func(a netip.AddrPort) bool { return a == in.Addr })
-	if in.Refused {
-		n.refused = append(n.refused, in.Addr)
-	}
-	n.m.ledger.OnMembers(now)
-}
-
-func (n *ledgerNode) Unanswered() bool {
-	return !n.met && slices.ContainsFunc(n.seeds, func(a netip.AddrPort) bool { return !slices.Contains(n.refused, a) })
+	m.ledger.OnMembers(now)
+	return true
 }
 
 func (n *ledgerNode) Absent(dst []freshness.Absence) ([]freshness.Absence, int) {
@@ -83,7 +68,7 @@ func (n *ledgerNode) Absent(dst []freshness.Absence) ([]freshness.Absence, int) 
 		if v.Claim.State == member.Suspect {
 			alive--
 		}
-		dst = append(dst, freshness.Absence{ID: v.ID, Since: v.Since, Explained: v.Claim.State == member.Left || v.Crashed || n.m.swim.Replaced(&v)})
+		dst = append(dst, freshness.Absence{ID: v.ID, Since: v.Since, Explained: explained(n.m.swim, &v)})
 	})
 	return dst, alive
 }

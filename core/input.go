@@ -46,8 +46,15 @@ type Unreachable struct {
 }
 
 // Seeds replaces the addresses at which the cluster may be found when no other member is known
-// to live. The slice is kept.
-type Seeds struct{ Addrs []netip.AddrPort }
+// to live. The slice is kept. Unresolved is set if there are seeds whose addresses are not known.
+type Seeds struct {
+	Addrs      []netip.AddrPort
+	Unresolved bool
+}
+
+// Former names the members that this node counted on before it was restarted: the live ones, and on the
+// smaller side of a partition also those that it missed. It must be the first input. The slice is kept.
+type Former struct{ Names []member.Name }
 
 // Addresses says where others reach this node from now on, best first. The slice is
 // kept.
@@ -73,10 +80,11 @@ type Delete struct {
 type Leave struct{ Asked int }
 
 // Retire turns a dead member into one that has left. The step sets OK to false if the member is
-// unknown or not dead.
+// unknown or not dead. With a Name instead of an ID, it is one of [Former] that is not in the table.
 type Retire struct {
-	ID member.NodeID
-	OK bool
+	ID   member.NodeID
+	Name member.Name
+	OK   bool
 }
 
 // Reconsider asks [Config.Admit] about all members again. With an ID, it lets only that
@@ -207,6 +215,7 @@ func (Tick) input()         {}
 func (Flush) input()        {}
 func (*Join) input()        {}
 func (*Unreachable) input() {}
+func (*Former) input()      {}
 func (*Seeds) input()       {}
 func (*Addresses) input()   {}
 func (*Put) input()         {}

@@ -101,7 +101,11 @@ func (m *Machine) start(now Time) {
 		Wall: cfg.Wall, RTT: m.space.RTT, Zone: m.Zone, Held: cfg.Held, Intern: cfg.Intern,
 	})
 	m.routes = route.New(route.Config{Members: m.swim, Out: &m.out, Rand: cfg.Rand, Period: cfg.Timing.ProbePeriod, PayloadMax: cfg.PayloadMax})
-	m.aging = &aging{compare: comparisons{lastSeq: m.swim.LastSeq()}, ledgerNode: ledgerNode{m: m}}
+	m.aging = &aging{
+		compare:  comparisons{lastSeq: m.swim.LastSeq(), base: uint32(m.swim.LastSeq())}, // which is random
+		expected: expected{swim: m.swim},
+	}
+	m.ledgerNode = ledgerNode{m: m, expected: &m.expected}
 	// However short suspicions are, it takes many probes to find all members behind a partition.
 	window := max(3*cfg.Timing.SuspicionMax, 60*cfg.Timing.ProbePeriod)
 	m.ledger = freshness.New(now, freshness.Config{Node: &m.ledgerNode, Out: &m.out, Period: cfg.Timing.ProbePeriod, Window: window})
@@ -132,7 +136,7 @@ func (m *Machine) start(now Time) {
 	}
 	m.sync = sync{
 		interval: cfg.Timing.SyncInterval, swim: m.swim, metadata: m.metadata, rumors: &m.gossip.rumors, out: &m.out,
-		admission: &m.admission, ledger: m.ledger, asked: &m.compare.digests, incoming: flow.Receiver{Out: &m.out},
+		admission: &m.admission, ledger: m.ledger, asked: m.askedDigest, incoming: flow.Receiver{Out: &m.out},
 		reply: &reply{
 			swim: m.swim, metadata: m.metadata, metaSync: &m.metaSync, out: &m.out, endJoin: m.acceptJoin,
 			flow: flow.Sender{Subject: wire.FlowMembers, Out: &m.out, Protocol: m.swim.Protocol},
@@ -182,13 +186,20 @@ func (m *Machine) Step(now Time, in Input) *Output {
 		m.sync.reply.flow.Unreachable(in.Addr)
 		m.facts.Unreachable(in.Addr)
 		m.routes.Unreachable(now, in.Addr)
-		m.ledgerNode.unreachable(now, in)
+		if m.expected.unreachable(in) {
+			m.ledger.OnMembers(now)
+		}
 		if in.Refused {
 			m.swim.OnRefused(now, in.Addr)
 		}
+	case *Former:
+		m.expected.former, m.expected.until = in.Names, now.Add(m.cfg.Timing.DeadRetention)
+		m.ledger.OnMembers(now)
 	case *Seeds:
 		m.swim.SetSeeds(in.Addrs)
-		m.ledgerNode.setSeeds(now, in.Addrs)
+		if m.expected.setSeeds(in) {
+			m.ledger.OnMembers(now)
+		}
 	case *Addresses:
 		m.swim.SetAddrs(in.Addrs)
 	case *Report:
@@ -233,7 +244,7 @@ func (m *Machine) Step(now Time, in Input) *Output {
 	case *Leave:
 		in.Asked = m.swim.Leave(now)
 	case *Retire:
-		in.OK = m.swim.Retire(now, in.ID)
+		in.OK = m.swim.Retire(now, in.ID) || m.retireFormer(now, in.Name)
 	}
 	m.finish(now)
 	return &m.output

@@ -144,9 +144,11 @@ func (m *Machine) dispatch(now Time, from Peer, broadcasts *broadcast.Machine, t
 				m.routes.OnAck(now, from, in.ack.Seq)
 			}
 		}
-	case wire.TypeContext: // it belongs to the ack or the vector before it
+	case wire.TypeContext: // it belongs to the ack before it
 		err = m.compare.context.Decode(body)
-	case wire.TypePadding:
+	case wire.TypeEcho: // it belongs to the question or the answer before it
+		err = m.compare.echo.Decode(body)
+	case wire.TypePadding, wire.TypeUnsure:
 	case wire.TypeDetour, wire.TypeFragment: // they count only at the beginning of a payload; see unwrap
 		m.drops[dropMalformed]++
 	case wire.TypeFragmentAck:
@@ -212,11 +214,11 @@ func (m *Machine) dispatch(now Time, from Peer, broadcasts *broadcast.Machine, t
 		}
 	case wire.TypeDigest:
 		if err = in.digest.Decode(body); err == nil {
-			m.sync.onDigest(now, from, &in.digest)
+			m.onDigest(now, from, &in.digest, rest)
 		}
 	case wire.TypeEntries:
 		if err = in.entries.Decode(body); err == nil {
-			m.sync.onEntries(now, from, &in.entries)
+			m.onEntries(now, from, &in.entries, rest)
 		}
 	case wire.TypeWant:
 		if err = in.want.Decode(body); err == nil {

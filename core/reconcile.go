@@ -32,10 +32,11 @@ func (s *sync) bucketHashes(n int) []uint64 {
 	return hashes
 }
 
-// onDigest answers with what this node knows of the members in the buckets that differ.
-func (s *sync) onDigest(now Time, from Peer, d *wire.Digest) {
+// onDigest answers with what this node knows of the members in the buckets that differ, and reports
+// whether it has answered.
+func (s *sync) onDigest(now Time, from Peer, d *wire.Digest) bool {
 	if s.putOff(now) { // the peer would send what is on its way from another
-		return
+		return false
 	}
 	n := d.Buckets()
 	mine := s.bucketHashes(n)
@@ -48,7 +49,7 @@ func (s *sync) onDigest(now Time, from Peer, d *wire.Digest) {
 		}
 	}
 	if !differ {
-		return
+		return false
 	}
 	encoded := s.encoded[:0]
 	for i := range s.swim.Len() {
@@ -62,6 +63,7 @@ func (s *sync) onDigest(now Time, from Peer, d *wire.Digest) {
 	s.entries.SetStamps(encoded)
 	s.out.Open(from.ID, from.Addr, from.Lane)
 	s.out.Add(&s.entries)
+	return true
 }
 
 // stamp returns how much this node knows of member i: the claim about it, and the version of its
@@ -93,9 +95,6 @@ func (s *sync) onEntries(now Time, from Peer, e *wire.Entries) {
 		if e.Covers(s.swim.BucketOf(i, e.Buckets())) && !s.swim.Marked(i, s.pass) {
 			s.reply.add(now, item{id: s.swim.IDOf(i), standing: true, metadata: true})
 		}
-	}
-	if asOf, asked := s.asked.take(now, from.ID, 0); asked {
-		s.ledger.Prove(now, freshness.Metadata, from.ID, asOf)
 	}
 }
 

@@ -9,10 +9,9 @@ import (
 // BrokenPaths returns the faults that tests of the paths to live members have confirmed.
 func (m *Machine) BrokenPaths() []route.Broken { return m.routes.Broken() }
 
-// An idle node needs no stream, so it would not notice that none works. It knocks at the member that it
-// probes in every knockPeriods-th period. All do so in the same period, so each is reached once. Every
-// wholeKnocks-th time it opens a stream. Both numbers are prime, so that the members change in
-// clusters of most sizes.
+// An idle node needs no stream, so it would not notice that none works. It knocks at one member after the
+// other, in every knockPeriods-th period. All do so in the same period, so each is reached once. Every
+// wholeKnocks-th time it opens a stream.
 const (
 	knockPeriods = 19
 	wholeKnocks  = 61
@@ -22,9 +21,7 @@ const (
 func (m *Machine) routeEvent(now Time, e *Event) {
 	switch e.Kind {
 	case effect.ProbeAcked:
-		if period := m.swim.Period(now); period%knockPeriods == 0 {
-			m.routes.Knock(now, e.ID, period/knockPeriods%wholeKnocks == wholeKnocks-1)
-		}
+		m.knock(now)
 	case effect.ProbeLate:
 		if e.Path != effect.PathRepeated {
 			m.routes.Doubt(now, e.ID)
@@ -35,6 +32,18 @@ func (m *Machine) routeEvent(now Time, e *Event) {
 		}
 	case effect.MemberUpdated, effect.MemberRefuted, effect.MemberDied, effect.MemberLeft, effect.MemberForgotten:
 		m.routes.OnMember(now, e.ID, e.Claim, e.Kind == effect.MemberRefuted)
+	}
+}
+
+// knock knocks at a member if this is a period for that.
+func (m *Machine) knock(now Time) {
+	period := m.swim.Period(now)
+	if period%knockPeriods != 0 {
+		return
+	}
+	turn := period / knockPeriods
+	if c, ok := m.swim.InTurn(uint32(turn)); ok {
+		m.routes.Knock(now, c.ID, turn%wholeKnocks == wholeKnocks-1)
 	}
 }
 

@@ -35,13 +35,13 @@ type sync struct {
 	out       *effect.Out
 	admission *admission
 	ledger    *freshness.Ledger
+	asked     func(now Time, peer member.NodeID) // is called when a digest has been added to a send
 
-	root    wire.Root  // as of the last step
-	changed Time       // when the root last changed
-	agreed  int        // how many contacts in a row had the same root
-	last    Time       // when this node last began an exchange
-	asked   *questions // the digests that have no answer yet
-	pass    uint32     // numbers the exchanges, for swim.Mark
+	root    wire.Root // as of the last step
+	changed Time      // when the root last changed
+	agreed  int       // how many contacts in a row had the same root
+	last    Time      // when this node last began an exchange
+	pass    uint32    // numbers the exchanges, for swim.Mark
 
 	burst burst
 
@@ -140,9 +140,9 @@ func (s *sync) start(now Time, with Peer) {
 		addr = known // the address at which it listens, not the port from which it connected
 	}
 	s.swim.Comparing(now, id)
-	s.asked.add(now, question{peer: id, at: now})
 	s.out.Open(id, addr, with.Lane)
 	s.out.Add(&s.digest)
+	s.asked(now, id)
 	s.out.Report(effect.Event{Kind: effect.SyncStarted, ID: id})
 }
 

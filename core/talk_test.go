@@ -522,7 +522,7 @@ func chatter(t *testing.T, payload []byte) bool {
 		rest = after
 		switch typ {
 		case wire.TypeAck, wire.TypeRecord, wire.TypeAccuse, wire.TypeMetaWrite, wire.TypeHeardRoot, wire.TypeCoordinate, wire.TypeClock,
-			wire.TypeFactWrite, wire.TypeRoots, wire.TypeContext:
+			wire.TypeFactWrite, wire.TypeRoots, wire.TypeContext, wire.TypeUnsure:
 		default:
 			return false
 		}
@@ -544,7 +544,7 @@ func (k *talk) show(note string, p *parcel) {
 			k.t.Fatal(err)
 		}
 		rest = after
-		if t == wire.TypeCoordinate || t == wire.TypeClock { // numbers that follow from the clock alone
+		if t == wire.TypeCoordinate || t == wire.TypeClock || t == wire.TypeEcho { // numbers that follow from the clock alone
 			continue
 		}
 		if t == wire.TypeContext && len(body) == 0 { // nearly every ack has it
@@ -579,6 +579,7 @@ func describe(t *testing.T, typ wire.Type, body []byte) string {
 		wire.TypeGist: &wire.Gist{}, wire.TypeSketchWant: &wire.SketchWant{}, wire.TypeSketch: &wire.Sketch{}, wire.TypeDots: &wire.Dots{},
 		wire.TypeRound: &wire.Round{}, wire.TypeWriteBroadcasts: &wire.WriteBroadcasts{}, wire.TypeSlices: &wire.SliceHashes{},
 		wire.TypeDetour: &wire.Detour{}, wire.TypeFragment: &wire.Fragment{}, wire.TypeFragmentAck: &wire.FragmentAck{}, wire.TypePadding: &wire.Padding{}, wire.TypeContext: &wire.Context{},
+		wire.TypeUnsure: &wire.Unsure{},
 	}[typ]
 	if err := m.Decode(body); err != nil {
 		t.Fatal(err)

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"net/netip"
+	"slices"
 	"time"
 
 	"github.com/hearsay-gossip/hearsay/core"
@@ -113,11 +114,12 @@ type node struct {
 	id      member.NodeID
 	epoch   member.Epoch
 	machine *core.Machine
-	disk    [][]byte    // its shared facts while it is down; see Options.KeepDisk
-	hung    bool        // its disk finishes no write, and keeps what it had before
-	guard   *view.Guard // of the node of a Lab; nil without one
-	life    uint64      // number of starts and stops; events scheduled before the last one are ignored
-	wakeAt  member.Time // of the wake event that counts; others are stale
+	disk    [][]byte      // its shared facts while it is down; see Options.KeepDisk
+	former  []member.Name // the members that it expects after a restart
+	hung    bool          // its disk finishes no write, and keeps what it had before
+	guard   *view.Guard   // of the node of a Lab; nil without one
+	life    uint64        // number of starts and stops; events scheduled before the last one are ignored
+	wakeAt  member.Time   // of the wake event that counts; others are stale
 	clock   clock
 	moved   bool          // the wall clock and the monotonic clock have moved apart, and the machine has not been told
 	skew    time.Duration // of its wall clock
@@ -223,6 +225,9 @@ func (c *Cluster) Start(i int, contacts ...int) {
 	if c.opts.Watch != nil {
 		c.opts.Watch.Started(i, c.Now(), n.epoch)
 	}
+	if len(n.former) > 0 {
+		c.Step(i, &core.Former{Names: slices.Clone(n.former)})
+	}
 	if len(contacts) > 0 {
 		var addrs []netip.AddrPort
 		for _, contact := range contacts {
@@ -261,7 +266,7 @@ func (c *Cluster) StartAll(spread time.Duration) {
 	}
 }
 
-// Kill stops a node at once. It keeps only its identity and epoch, and its disk if it has one.
+// Kill stops a node at once. It keeps only its identity, its epoch, the names of its peers, and its disk if it has one.
 func (c *Cluster) Kill(i int) {
 	n := c.nodes[i]
 	if n.machine != nil {
@@ -271,6 +276,7 @@ func (c *Cluster) Kill(i int) {
 		// The node may have raised its epoch itself, and must not go back.
 		n.epoch = max(n.epoch, n.machine.Member(0).Claim.Epoch)
 		c.saveDisk(n)
+		n.former = formerOf(n.machine)
 	}
 	n.machine = nil
 	n.life++

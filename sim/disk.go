@@ -6,6 +6,9 @@ import (
 	"iter"
 	"slices"
 
+	"github.com/hearsay-gossip/hearsay/core"
+	"github.com/hearsay-gossip/hearsay/core/freshness"
+	"github.com/hearsay-gossip/hearsay/member"
 	"github.com/hearsay-gossip/hearsay/view"
 )
 
@@ -60,7 +63,7 @@ func (l *Lab) WipeDisk(i int) {
 	if l.cluster.Machine(i) != nil {
 		l.t.Fatalf("sim: wipe of the disk of node %d: it runs", i)
 	}
-	l.cluster.nodes[i].disk = nil
+	l.cluster.nodes[i].disk, l.cluster.nodes[i].former = nil, nil
 }
 
 // saveDisk saves the shared facts of a running node, if it has a disk that works.
@@ -73,6 +76,19 @@ func (c *Cluster) saveDisk(n *node) {
 	for record := range state.Records() {
 		n.disk = append(n.disk, slices.Clone(record))
 	}
+}
+
+// formerOf returns the members that a node expects after a restart; see [core.Former].
+func formerOf(m *core.Machine) []member.Name {
+	f := m.Freshness()
+	names := slices.Clone(f.Unmet)
+	for i := 1; i < m.Len(); i++ {
+		v := m.Member(i)
+		if !v.Claim.State.Gone() || f.Cause == freshness.Minority && slices.Contains(f.Missing, v.ID) {
+			names = append(names, v.Name)
+		}
+	}
+	return names
 }
 
 // takeDisk returns the shared facts for a node that starts; nil if it has none.

@@ -265,3 +265,67 @@ func TestNodesThatCannotGetAWriteSaySo(t *testing.T) {
 		requireHealthy(t, lab)
 	}
 }
+
+func TestNodesThatRestartTogetherInAPartitionAreNotCurrent(t *testing.T) {
+	for _, waited := range []time.Duration{0, 5 * time.Minute} { // before and after the others were declared dead
+		lab := sim.New(t, sim.Options{Nodes: 5, Seed: 11})
+		lab.Advance(10 * time.Second)
+		lab.Cut([]int{0, 1}, sim.Span(2, 5))
+		lab.Advance(waited)
+		for range 2 {
+			lab.Kill(0)
+			lab.Kill(1)
+			lab.Start(0, 1)
+			lab.Start(1, 0, 2)
+			for range 120 {
+				lab.Advance(time.Second / 2)
+				for _, n := range lab.Running()[:2] {
+					if f := n.Freshness(); f.Cause != view.StaleNeverSynced || len(f.Unmet) < 3 {
+						t.Fatalf("restarted %v after the cut: %s has %+v", waited, n.Name(), f)
+					}
+				}
+			}
+		}
+		lab.Heal()
+		lab.Advance(time.Minute)
+		requireHealthy(t, lab)
+	}
+}
+
+func TestANodeThatReturnsToAShrunkenClusterIsCurrent(t *testing.T) {
+	lab := sim.New(t, sim.Options{Nodes: 8, Seed: 12})
+	lab.Advance(10 * time.Second)
+	lab.Kill(0)
+	for i := 2; i < 8; i++ {
+		must(t, lab.Node(i).Leave())
+		lab.Advance(time.Second)
+		lab.Kill(i)
+	}
+	lab.Advance(25 * time.Hour) // those that left are forgotten
+	lab.Start(0, 1)
+	lab.Advance(5 * time.Second)
+	if f := lab.Node(0).Freshness(); f.Age != 0 {
+		t.Errorf("it has %+v", f)
+	}
+}
+
+func TestTheSmallerSideIsCurrentOnlyWhenItHasCaughtUp(t *testing.T) {
+	for seed := range uint64(20) {
+		lab := sim.New(t, sim.Options{Nodes: 7, Seed: seed})
+		lab.Advance(10 * time.Second)
+		lab.Cut(sim.Span(0, 3), sim.Span(3, 7))
+		lab.Advance(time.Minute)
+		must(t, done(lab.Node(6).Facts("").Put(t.Context(), "revoked", "yes")))
+		lab.Advance(time.Minute)
+		lab.Heal()
+		for range 2000 {
+			lab.Advance(20 * time.Millisecond)
+			for _, n := range lab.Running()[:3] {
+				if _, has := n.Facts("").Get("revoked"); !has && n.Freshness().Age == 0 {
+					t.Fatalf("seed %d: %s is current, and lacks a write of the larger side", seed, n.Name())
+				}
+			}
+		}
+		requireHealthy(t, lab)
+	}
+}

@@ -23,6 +23,9 @@ type Freshness struct {
 	// Behind are the members that have data which the node lacks and has not got in three probe
 	// periods. Do not change the slice.
 	Behind []member.NodeID
+	// Unmet are the names of the members that the node knew before its restart and has not found again,
+	// if they are at least half of its cluster. The cause is then [StaleNeverSynced]. Do not change the slice.
+	Unmet []member.Name
 }
 
 // StaleCause says why a node is not current.
@@ -30,7 +33,8 @@ type StaleCause string
 
 // The causes.
 const (
-	// StaleNeverSynced: the node has not compared its data with any member since its start.
+	// StaleNeverSynced: the node has not compared its data with any member since its start, or
+	// only with members that are as unsure as itself.
 	StaleNeverSynced StaleCause = "never-synced"
 	// StaleNoContact: no comparison with a member has succeeded lately.
 	StaleNoContact StaleCause = "no-contact"
@@ -48,7 +52,7 @@ var staleCauses = [...]StaleCause{
 // FreshnessAt converts what a machine knows of the age of its data. It is for drivers;
 // applications do not need it.
 func FreshnessAt(now member.Time, s freshness.Status) Freshness {
-	f := Freshness{Age: s.Age(now), Missing: s.Missing, Behind: s.Behind}
+	f := Freshness{Age: s.Age(now), Missing: s.Missing, Behind: s.Behind, Unmet: s.Unmet}
 	if f.Age > 0 {
 		f.Cause = staleCauses[s.Cause]
 	}

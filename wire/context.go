@@ -5,8 +5,7 @@ import (
 	"fmt"
 )
 
-// Context follows an [Ack], and says which writes of shared facts its sender knows. An empty one
-// also marks the [Vector] before it as part of a comparison, which asks for no writes.
+// Context follows an [Ack], and says which writes of shared facts its sender knows.
 type Context struct {
 	// Root is [Roots.Context]. It is 0, and the body is empty, if the sender knows no write that the
 	// sender of the ping lacked.
@@ -56,3 +55,42 @@ func (m *Context) Describe() string {
 	}
 	return fmt.Sprintf("context %04x", m.Root>>48)
 }
+
+// Echo follows a [Digest], or a [Vector] that is wanted only for a comparison, and again the message
+// that answers it. So the asker can tell when it has asked, however late the answer is.
+type Echo struct{ Value uint32 }
+
+// Type implements [Message].
+func (*Echo) Type() Type { return TypeEcho }
+
+// AppendBody implements [Message].
+func (m *Echo) AppendBody(b []byte) []byte { return binary.BigEndian.AppendUint32(b, m.Value) }
+
+// Decode reads a body; the error is a [*DecodeError].
+func (m *Echo) Decode(body []byte) error {
+	r := reader{b: body}
+	m.Value = r.u32("echo value")
+	return r.done()
+}
+
+// Describe implements [Message].
+func (*Echo) Describe() string { return "echo" }
+
+// Unsure follows a [Context] or the [Echo] of an answer. Its sender may lack data itself, so the answer
+// is no evidence.
+type Unsure struct{}
+
+// Type implements [Message].
+func (*Unsure) Type() Type { return TypeUnsure }
+
+// AppendBody implements [Message].
+func (*Unsure) AppendBody(b []byte) []byte { return b }
+
+// Decode reads a body, which is empty; the error is a [*DecodeError].
+func (*Unsure) Decode(body []byte) error {
+	r := reader{b: body}
+	return r.done()
+}
+
+// Describe implements [Message].
+func (*Unsure) Describe() string { return "unsure" }

@@ -48,6 +48,8 @@ func FuzzDetour(f *testing.F)      { fuzzBody(f, wire.TypeDetour) }
 func FuzzFragment(f *testing.F)    { fuzzBody(f, wire.TypeFragment) }
 func FuzzFragmentAck(f *testing.F) { fuzzBody(f, wire.TypeFragmentAck) }
 func FuzzPadding(f *testing.F)     { fuzzBody(f, wire.TypePadding) }
+func FuzzEcho(f *testing.F)        { fuzzBody(f, wire.TypeEcho) }
+func FuzzUnsure(f *testing.F)      { fuzzBody(f, wire.TypeUnsure) }
 func FuzzContext(f *testing.F)     { fuzzBody(f, wire.TypeContext) }
 func FuzzFlow(f *testing.F)        { fuzzBody(f, wire.TypeFlow) }
 func FuzzLate(f *testing.F)        { fuzzBody(f, wire.TypeLate) }

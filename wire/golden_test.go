@@ -92,6 +92,10 @@ func blank(t wire.Type) decoder {
 		return new(wire.FragmentAck)
 	case wire.TypePadding:
 		return new(wire.Padding)
+	case wire.TypeEcho:
+		return new(wire.Echo)
+	case wire.TypeUnsure:
+		return new(wire.Unsure)
 	case wire.TypeContext:
 		return new(wire.Context)
 	case wire.TypeFlow:

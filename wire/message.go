@@ -56,6 +56,8 @@ const (
 	TypeFragmentAck
 	TypePadding
 	TypeContext
+	TypeEcho
+	TypeUnsure
 	typeEnd
 )
 
@@ -79,6 +81,7 @@ var typeNames = [...]string{
 	TypeRejection:       "rejection",
 	TypeFlow:            "flow",
 	TypeDetour:          "detour", TypeFragment: "fragment", TypeFragmentAck: "fragment-ack", TypePadding: "padding", TypeContext: "context",
+	TypeEcho: "echo", TypeUnsure: "unsure",
 }
 
 // Known reports whether this version can decode messages of the type.

@@ -186,6 +186,11 @@ func anyOf(typ wire.Type) *rapid.Generator[decoder] {
 				Stage:   wire.FlowStage(rapid.IntRange(0, int(wire.FlowHold)).Draw(t, "stage")),
 				Batch:   rapid.Uint64().Draw(t, "batch"), Left: rapid.Uint64().Draw(t, "left"),
 			}
+		case wire.TypeEcho:
+			return &wire.Echo{Value: rapid.Uint32().Draw(t, "value")}
+		case wire.TypeUnsure:
+			rapid.Bool().Draw(t, "nothing")
+			return &wire.Unsure{}
 		case wire.TypeDetour:
 			rapid.Bool().Draw(t, "nothing")
 			return &wire.Detour{}
@@ -314,7 +319,7 @@ func anyWant(t *rapid.T) decoder {
 }
 
 var anyMessage = rapid.Custom(func(t *rapid.T) decoder {
-	typ := wire.Type(rapid.IntRange(int(wire.TypePing), int(wire.TypeContext)).Draw(t, "type"))
+	typ := wire.Type(rapid.IntRange(int(wire.TypePing), int(wire.TypeUnsure)).Draw(t, "type"))
 	return anyOf(typ).Draw(t, "message")
 })
 

@@ -48,6 +48,19 @@ var routeGoldens = []golden{
 			08 ; length, uvarint
 			11 22 33 44 55 66 77 88 ; root`,
 	},
+	{
+		name: "echo", message: &wire.Echo{Value: 0x11223344}, size: 6, describe: "echo",
+		text: `
+			31 ; type
+			04 ; length, uvarint
+			11 22 33 44 ; value`,
+	},
+	{
+		name: "unsure", message: &wire.Unsure{}, size: 2, describe: "unsure",
+		text: `
+			32 ; type
+			00 ; length, uvarint`,
+	},
 }
 
 func TestRouteGoldens(t *testing.T) { checkGoldens(t, routeGoldens) }

@@ -21,6 +21,8 @@ type Node interface {
 	Absent(dst []Absence) (absent []Absence, alive int)
 	// Unanswered reports whether this node has met no member yet, and has a seed that may be one.
 	Unanswered() bool
+	// Unmet returns what Status.Unmet says.
+	Unmet() []member.Name
 
 	// AskMetadata asks for the metadata of an owner that is missing.
 	AskMetadata(now member.Time, owner member.NodeID, overdue bool)
@@ -60,6 +62,7 @@ type Ledger struct {
 	proven   [kinds]member.Time // the latest evidence, or none
 	answered member.Time        // when a peer last answered a ping
 	sluggish bool               // that answer was late, so more pings would only add to a queue
+	warned   member.Time        // when a peer last answered that it is unsure
 	held     member.Time        // the earliest evidence that a lack or the debt holds on to; member.Never if none does
 
 	lacks  []*lack
@@ -70,10 +73,14 @@ type Ledger struct {
 	company bool        // another member is alive
 	joined  member.Time // since when it has company
 	cutOff  member.Time // since when this node is on the smaller side; member.Never if it is not
-	changed bool        // members have changed since the last review
-	review  member.Time // when the next one is due
-	last    member.Time // of the last one
-	hurried member.Time // when this node last pinged for want of evidence
+	// away are the members that were missing then. After the partition, the node is unsure until it has
+	// compared with one of them, or with a member that is sure: those of its own side have no more than it.
+	away     []member.NodeID
+	returned member.Time // when the partition ended
+	changed  bool        // members have changed since the last review
+	review   member.Time // when the next one is due
+	last     member.Time // of the last one
+	hurried  member.Time // when this node last pinged for want of evidence
 }
 
 // debt is the writes of facts that one peer had, while some of them are not here.
@@ -98,7 +105,7 @@ const (
 
 // New returns the ledger of a node that knows only itself.
 func New(now member.Time, cfg Config) *Ledger {
-	l := &Ledger{cfg: cfg, held: member.Never, cutOff: member.Never, review: member.Never, proven: [kinds]member.Time{none, none}, hurried: none}
+	l := &Ledger{cfg: cfg, held: member.Never, cutOff: member.Never, review: member.Never, proven: [kinds]member.Time{none, none}, hurried: none, warned: none}
 	l.status.Grace = l.periods(gracePeriods)
 	l.reviewMembers(now)
 	return l
@@ -116,7 +123,7 @@ func (l *Ledger) Status() Status {
 	switch {
 	case l.alone:
 		s.Proven = member.Never
-	case min(l.evidence(), l.held) == none:
+	case min(l.evidence(), l.held) == none || s.Unmet != nil:
 		s.Cause = NeverSynced
 	case l.cutOff != member.Never:
 		s.Cause = Minority
@@ -129,8 +136,32 @@ func (l *Ledger) Answered(now, asked member.Time) {
 	l.answered, l.sluggish = now, now.Sub(asked) >= l.cfg.Period/2
 }
 
+// apart reports whether this node may be cut off from most members, or has not caught up with them since.
+func (l *Ledger) apart() bool { return l.away != nil || l.status.Unmet != nil }
+
+// Unsure reports whether this node may lack data that a peer lacks, too. Its answers are then no evidence
+// for that peer.
+func (l *Ledger) Unsure(peer member.NodeID) bool {
+	return l.apart() || slices.ContainsFunc(l.status.Behind, func(id member.NodeID) bool { return id != peer })
+}
+
+// Weigh returns the time to pass to Prove or Owes for an answer to a question that was asked at asOf.
+func (l *Ledger) Weigh(now member.Time, peer member.NodeID, asOf member.Time, unsure bool) member.Time {
+	if l.changed && l.apart() { // the peer may just have returned
+		l.reviewMembers(now)
+	}
+	if unsure && !slices.Contains(l.away, peer) {
+		l.warned = now
+		return none
+	}
+	return asOf
+}
+
 // Fetched notes that all is here that a peer had at some time.
 func (l *Ledger) Fetched(asOf member.Time) {
+	if l.apart() {
+		return
+	}
 	l.proven = [kinds]member.Time{max(l.proven[Metadata], asOf), max(l.proven[Facts], asOf)}
 }
 
@@ -143,6 +174,9 @@ func (l *Ledger) Prove(now member.Time, kind Kind, peer member.NodeID, asOf memb
 	l.proven[kind] = max(l.proven[kind], asOf)
 	if d := &l.debt; kind == Facts && d.vector != nil && d.peer == peer && asOf >= d.asOf {
 		*d = debt{}
+	}
+	if l.cutOff == member.Never && l.away != nil && l.evidence() >= l.returned {
+		l.away = nil
 	}
 }
 
@@ -262,15 +296,21 @@ func (l *Ledger) reviewMembers(now member.Time) {
 		l.proven = [kinds]member.Time{now, now}
 	}
 	since, smaller := smallerSide(absent, alive, l.cfg.Window)
-	if smaller {
-		l.cutOff = min(l.cutOff, since.Add(-l.cfg.Period)) // a probe has failed before the first suspicion
-	} else {
-		l.cutOff = member.Never
+	switch {
+	case smaller:
+		l.cutOff, l.away = min(l.cutOff, since.Add(-l.cfg.Period)), missing // a probe has failed before the first suspicion
+	case !slices.ContainsFunc(l.away, l.cfg.Node.IsAlive):
+		l.cutOff, l.away = member.Never, nil
+	case l.cutOff != member.Never:
+		l.proven = [kinds]member.Time{min(l.proven[Metadata], l.cutOff), min(l.proven[Facts], l.cutOff)}
+		l.cutOff, l.returned = member.Never, now
 	}
-	unanswered := l.cfg.Node.Unanswered()
-	if unanswered {
+	unmet := l.cfg.Node.Unmet()
+	unanswered := l.cfg.Node.Unanswered() || unmet != nil
+	if unanswered || l.status.Unmet != nil {
 		l.proven = [kinds]member.Time{none, none}
 	}
+	l.status.Unmet = unmet
 	if !l.company {
 		l.joined = now
 	}
@@ -314,7 +354,8 @@ func (l *Ledger) summarize(now member.Time) {
 		l.soon(now)
 	}
 	l.status.Behind, l.status.Cause = behind, NoContact
-	if inContact := now.Sub(l.answered) < l.status.Grace; inContact && (l.held != member.Never || l.cfg.Node.Loading(now)) {
+	warned := l.warned != none && now.Sub(l.warned) < l.status.Grace
+	if inContact := now.Sub(l.answered) < l.status.Grace; inContact && (warned || l.held != member.Never || l.cfg.Node.Loading(now)) {
 		l.status.Cause = Behind
 	}
 }

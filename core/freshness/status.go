@@ -18,6 +18,9 @@ type Status struct {
 	// Missing members are suspect or dead without proof of a crash. The members in Behind have data
 	// that is overdue here. Both slices are replaced, never changed.
 	Missing, Behind []member.NodeID
+	// Unmet are the members of an earlier epoch that the node has not found again, if they are at least as
+	// many as those that it has. It then takes no evidence, until a member that is sure of its data answers.
+	Unmet []member.Name
 }
 
 // Cause says what keeps Status.Proven from advancing.

@@ -166,9 +166,9 @@ func (r *Router) Doubt(now member.Time, id member.NodeID) {
 	}
 }
 
-// Knock connects to the port of a member without a handshake, which finds a firewall at a twentieth
+// Knock connects to the port of a member without a handshake, which finds a firewall or a proxy that hangs up, at a twentieth
 // of the cost of a stream. If that fails, the driver says so; see Unreachable. With whole, it opens a
-// stream and pings on it, which also finds a proxy without a target, and the loss of large packets.
+// stream and pings on it, which also finds a proxy that stays silent, and the loss of large packets.
 func (r *Router) Knock(now member.Time, id member.NodeID, whole bool) {
 	if r.byID[id] != nil || r.cfg.Members.Busy(now, id) {
 		return

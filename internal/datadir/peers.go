@@ -51,14 +51,13 @@ func (s *State) Names() []string {
 }
 
 // Remember returns the peers to be saved, the best contacts first. met are the other members that the
-// node knows now, and s is the state with which it has started.
-func (s *State) Remember(met []Peer) []Peer {
+// node knows now, and s is the state with which it has started. Of that it keeps the peers with the
+// names in unmet, which may be behind a partition.
+func (s *State) Remember(met []Peer, unmet []member.Name) []Peer {
 	slices.SortStableFunc(met, func(a, b Peer) int { return cmp.Compare(a.State, b.State) })
-	if len(met) > 0 && met[0].State <= member.Suspect {
-		return met
-	}
-	// Keep the addresses of the earlier run until the node has joined, in case it crashes before.
+	// Keep all of the earlier run until the node has joined, in case it crashes before.
+	joined := len(met) > 0 && met[0].State <= member.Suspect
 	return append(met, slices.DeleteFunc(slices.Clone(s.Peers), func(p Peer) bool {
-		return slices.ContainsFunc(met, func(m Peer) bool { return m.ID == p.ID })
+		return joined && !slices.Contains(unmet, p.Name) || slices.ContainsFunc(met, func(m Peer) bool { return m.ID == p.ID })
 	})...)
 }

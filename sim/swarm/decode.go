@@ -58,6 +58,8 @@ var decoders = map[wire.Type]func() decoder{
 	wire.TypeFragment:    func() decoder { return new(wire.Fragment) },
 	wire.TypeFragmentAck: func() decoder { return new(wire.FragmentAck) },
 	wire.TypePadding:     func() decoder { return new(wire.Padding) },
+	wire.TypeEcho:        func() decoder { return new(wire.Echo) },
+	wire.TypeUnsure:      func() decoder { return new(wire.Unsure) },
 	wire.TypeContext:     func() decoder { return new(wire.Context) },
 
 	wire.TypeGist:            func() decoder { return new(wire.Gist) },

@@ -86,7 +86,7 @@ var Kinds = []Kind{
 	},
 	{
 		Code: api.ProblemDataStale, Severity: critical, patience: brief, rule: dataStale,
-		Remedy: "Repair the network to the other members; hearsay reach shows where it fails. Until then answers may be outdated.",
+		Remedy: "Repair the network to the other members; hearsay reach shows where it fails. Run hearsay force-leave for those that are gone for good.",
 	},
 	{
 		Code: api.ProblemDatacenterUnreachable, Severity: critical, patience: startup, common: true, rule: datacenterUnreachable,

@@ -136,6 +136,13 @@ func dataStale(s *Sight) finding {
 	case view.StaleBehind:
 		out.cause = "this agent lacks data that it cannot get"
 	}
+	if len(f.Unmet) > 0 {
+		names := make([]string, len(f.Unmet))
+		for i, name := range f.Unmet {
+			names[i] = string(name)
+		}
+		out.cause = "since its start this agent has found at most half of its cluster; not found: " + listed(names)
+	}
 	if len(f.Behind) > 0 {
 		out.cause += "; newer data is at " + s.names(f.Behind)
 	}

@@ -19,6 +19,7 @@ type Config struct {
 	Name           string
 	Advertise      string
 	Seeds, Peers   []string
+	PeerNames      []string
 	Port           uint16            // of seeds that are given without one
 	Meta           map[string][]byte // with the zone among its keys
 	GuardShare     int

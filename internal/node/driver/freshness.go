@@ -22,7 +22,7 @@ func (l *Loop) publishFreshness() {
 	p, s := &l.driver.freshness, l.Machine.Freshness()
 	p.proven.Store(int64(s.Proven))
 	old := p.rest.Load()
-	if old == nil || old.Cause != s.Cause || !slices.Equal(old.Missing, s.Missing) || !slices.Equal(old.Behind, s.Behind) {
+	if old == nil || old.Cause != s.Cause || !slices.Equal(old.Missing, s.Missing) || !slices.Equal(old.Behind, s.Behind) || !slices.Equal(old.Unmet, s.Unmet) {
 		p.rest.Store(new(s))
 	}
 }

@@ -76,6 +76,9 @@ func (l *Loop) JoinProblem() string {
 	if l.joins.done > 0 { // also at an address that the application has named
 		return ""
 	}
+	if l.Machine.Live() > 1 && !l.NoSeed() { // it has found its cluster over UDP
+		return ""
+	}
 	return l.joins.seeding.Problem()
 }
 
@@ -114,7 +117,7 @@ func (s *joins) seeded(res resolve.Resolution) {
 		s.ready.Store(true)
 		s.joined.close()
 	}
-	s.Step(&core.Seeds{Addrs: others})
+	s.Step(&core.Seeds{Addrs: others, Unresolved: s.seeding.Unresolved()})
 	if len(contacts) == 0 {
 		s.seeding.Asked(s.Now(), nil)
 		return

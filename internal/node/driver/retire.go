@@ -24,7 +24,7 @@ func (l *Loop) Retire(nameOrID string) error {
 		}
 	}
 	if !found {
-		return l.whyNotDead(nameOrID)
+		return l.retireFormer(nameOrID)
 	}
 	in := core.Retire{ID: id}
 	l.Step(&in)
@@ -35,13 +35,17 @@ func (l *Loop) Retire(nameOrID string) error {
 	return nil
 }
 
-// whyNotDead returns the error for a name that no dead member has: a live member has it, or
-// nobody does.
-func (l *Loop) whyNotDead(name string) error {
+// retireFormer handles a name that no dead member has: a live member has it, one that this node knew
+// before its restart, or nobody.
+func (l *Loop) retireFormer(name string) error {
 	for i := range l.Machine.Len() {
 		if string(l.Machine.Member(i).Name) == name {
 			return ErrNotDead
 		}
 	}
-	return view.ErrUnknownMember
+	in := core.Retire{Name: member.Name(name)}
+	if l.Step(&in); !in.OK {
+		return view.ErrUnknownMember
+	}
+	return nil
 }

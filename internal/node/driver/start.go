@@ -120,6 +120,8 @@ func (d *Driver) newLoop(cfg *Config, at place) (*Loop, error) {
 	if search.Next() == member.Never { // there are no seeds
 		d.ready.Store(true)
 		d.joined.close()
+	} else {
+		machine.Step(0, &core.Seeds{Unresolved: true})
 	}
 	id, wall := cfg.Identity.ID(), d.base.Round(0)
 	l = &Loop{
@@ -188,6 +190,11 @@ func (d *Driver) newMachine(cfg *Config, addr netip.AddrPort, guard *view.Guard,
 	if err != nil {
 		return nil, err
 	}
+	var former core.Former
+	for _, name := range cfg.PeerNames {
+		former.Names = append(former.Names, member.Name(name))
+	}
+	machine.Step(0, &former)
 	for _, key := range slices.Sorted(maps.Keys(cfg.Meta)) {
 		in := core.Put{Key: key, Value: cfg.Meta[key]}
 		if machine.Step(0, &in); in.Err != nil {

@@ -72,6 +72,7 @@ type Search struct {
 	stopped  bool
 	joined   bool
 	met      bool   // a configured seed was met, or there is none to meet
+	unknown  bool   // the last lookup of a configured seed has failed
 	direct   bool   // the contacts of this round are seeds or earlier peers
 	failures int    // failed rounds so far, until the node has joined
 	problem  string // the error of name resolution that was logged last
@@ -195,12 +196,12 @@ func (s *Search) Resolved(res resolve.Resolution) (others, contacts []netip.Addr
 		}
 	}
 	s.resolved, s.lookup = true, describe(resolve.WithoutOutput(res.Errs))
-	unknown := false
+	s.unknown = false
 	for i, err := range res.Errs {
 		if err == nil || errors.Is(err, resolve.ErrNoAddress) {
 			s.found[i] = res.Found[i]
 		} else {
-			unknown = unknown || i < s.listed
+			s.unknown = s.unknown || i < s.listed
 		}
 	}
 	others = s.others(s.found)
@@ -210,11 +211,14 @@ func (s *Search) Resolved(res resolve.Resolution) (others, contacts []netip.Addr
 	if len(s.ledBack) > 0 && !s.stopped {
 		contacts = append(contacts, s.rechecks()...)
 	}
-	alone = !unknown && len(s.others(s.found[:s.listed])) == 0
+	alone = !s.unknown && len(s.others(s.found[:s.listed])) == 0
 	s.alone = alone
 	s.met, s.direct = s.met || alone, len(contacts) > 0 && slices.Contains(others, contacts[0])
 	return others, contacts, alone
 }
+
+// Unresolved reports whether the last lookup of a configured seed has failed.
+func (s *Search) Unresolved() bool { return s.unknown }
 
 // NoSeed reports whether the node has configured seeds other than itself, and has met none of them.
 // It has met one if a seed or an earlier peer has answered its join, or if one of the addresses of

@@ -183,3 +183,26 @@ func TestTooMuchForOnePeerIsCounted(t *testing.T) {
 		}
 	})
 }
+
+func TestAKnockFindsAProxyThatHangsUp(t *testing.T) {
+	for _, hangsUp := range []bool{false, true} {
+		synctest.Test(t, func(t *testing.T) {
+			pool, other := start(t)
+			failed := false
+			pool.cfg.Unreachable = func(netip.AddrPort, error) { failed = true }
+			pool.Knock(addrOf(9))
+			conn, err := other.Accept()
+			if err != nil {
+				t.Fatal(err)
+			}
+			if !hangsUp {
+				_, _ = io.Copy(io.Discard, conn) // until the knock ends
+			}
+			_ = conn.Close()
+			synctest.Wait()
+			if failed != hangsUp {
+				t.Errorf("the other end hangs up: %v; the knock has failed: %v", hangsUp, failed)
+			}
+		})
+	}
+}
