@@ -239,6 +239,8 @@ func TestMetricsHaveTheirNamesAndLabels(t *testing.T) {
 			all[0].say("x")
 			w.must(all[2].Shutdown())
 			w.wait(time.Minute)
+			w.must(all[1].Shutdown()) // only a probe without a helper is sure to change the score of health
+			w.wait(time.Minute)
 		})
 		for _, name := range []string{
 			"counter msg.alive", "counter msg.suspect", "counter msg.dead", "counter tcp.accept", "counter tcp.connect", "counter tcp.sent",

@@ -138,9 +138,9 @@ func TestEachWayOfSendingGoesByTheAddress(t *testing.T) {
 			"SendToAddress":  func(b []byte) error { return a.SendToAddress(misnamed.FullAddress(), b) },
 			"SendBestEffort": func(b []byte) error { return a.SendBestEffort(&misnamed, b) },
 			"SendReliable":   func(b []byte) error { return a.SendReliable(&misnamed, b) },
-			"SendTo":         func(b []byte) error { return a.SendTo(all[1].host.addr, b) },
-			"SendToUDP":      func(b []byte) error { return a.SendToUDP(&misnamed, b) },
-			"SendToTCP":      func(b []byte) error { return a.SendToTCP(&misnamed, b) },
+			"SendTo":         func(b []byte) error { return a.SendTo(all[1].host.addr, b) }, //nolint:staticcheck // programs still call it
+			"SendToUDP":      func(b []byte) error { return a.SendToUDP(&misnamed, b) },     //nolint:staticcheck // programs still call it
+			"SendToTCP":      func(b []byte) error { return a.SendToTCP(&misnamed, b) },     //nolint:staticcheck // programs still call it
 		} {
 			w.must(send([]byte(what + ".")))
 			w.wait(time.Second)
