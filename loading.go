@@ -2,6 +2,7 @@ package hearsay
 
 import (
 	"context"
+	"errors"
 	"iter"
 	"sync"
 	"sync/atomic"
@@ -22,7 +23,8 @@ import (
 //
 // If no member is loaded, the node waits up to 30 s for its seeds and [Config.PeerNames]. It then
 // counts as loaded, unless it is alone although it has seeds other than itself. Such a first node
-// loads again if it later meets a cluster that knows more.
+// loads again if it later meets a cluster that knows more. A node without facts or peers of an earlier run
+// is never first while [Node.LackedKey] shows that its cluster exists.
 func (n *Node) Loading(ctx context.Context) iter.Seq[error] {
 	n.loader.start.Do(func() {
 		machine := loading.New(n.driver.Now())
@@ -47,6 +49,12 @@ type loader struct {
 	peers []string
 	start sync.Once
 	state atomic.Pointer[loadState]
+}
+
+// refused reports whether the node waits outside a cluster whose key it lacks.
+func (l *loader) refused() bool {
+	s := l.state.Load()
+	return s != nil && errors.Is(s.err, loading.ErrRefused)
 }
 
 // loadState is a decision as readers see it.
@@ -77,6 +85,9 @@ func (n *Node) keepLoading(machine *loading.Machine, pause time.Duration) {
 func (n *Node) load(machine *loading.Machine) (pause time.Duration) {
 	var d loading.Decision
 	err := n.driver.Write(context.Background(), func(l *driver.Loop) error {
+		_, lacked := n.LackedKey()
+		hasFacts := l.Machine.SharedRoots().Context != 0
+		machine.Refuse(lacked && !hasFacts && len(n.loader.peers) == 0)
 		d = l.Lens.Load(l.Now(), machine, l.NoSeed(), n.loader.peers, l.Step)
 		if pause = loadEvery; l.Machine.Live() < 2 && (d.Err == nil || loading.Allows(d.Err, loading.Facts)) {
 			pause = aloneEvery

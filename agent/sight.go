@@ -1,6 +1,7 @@
 package agent
 
 import (
+	"errors"
 	"slices"
 	"time"
 
@@ -12,6 +13,7 @@ import (
 	"github.com/hearsay-gossip/hearsay/internal/agent/federation"
 	"github.com/hearsay-gossip/hearsay/internal/agent/problem"
 	"github.com/hearsay-gossip/hearsay/internal/hang"
+	"github.com/hearsay-gossip/hearsay/internal/loading"
 	"github.com/hearsay-gossip/hearsay/member"
 )
 
@@ -116,7 +118,7 @@ func (a *Agent) seeNode(s *problem.Sight, stats *hearsay.Stats) {
 			s.Foreign += d.Count
 		}
 	}
-	if key, lacked := a.node.LackedKey(); lacked && stats.Alive+stats.Suspect == 1 {
+	if key, lacked := a.node.LackedKey(); lacked && (stats.Alive+stats.Suspect == 1 || errors.Is(s.Loading, loading.ErrRefused)) {
 		s.LackedKey = key.String()
 	}
 	members := a.node.Members()

@@ -33,9 +33,10 @@ const (
 
 // Machine decides whether one run of a node is loaded. It is not safe for concurrent use.
 type Machine struct {
-	begun member.Time
-	first bool // the node has counted as loaded without having met a loaded member
-	final bool
+	begun   member.Time
+	first   bool // the node has counted as loaded without having met a loaded member
+	final   bool
+	refused bool // see Refuse
 
 	members int         // in the last step
 	changed member.Time // when that number last changed
@@ -53,6 +54,10 @@ type Machine struct {
 
 // New returns the machine of a node that starts now.
 func New(now member.Time) *Machine { return &Machine{begun: now, lastMet: now} }
+
+// Refuse says whether a node that has never been in a cluster was refused for a key that it lacks. It then
+// does not become first, nor do those that it meets. The refusal is not authenticated, so it ends no readiness.
+func (m *Machine) Refuse(refused bool) { m.refused = refused }
 
 // Step decides. Call it at once after New, and then every few ten milliseconds until the decision is
 // final. now must not go backwards.
@@ -112,6 +117,10 @@ func (m *Machine) begin(now member.Time, s *Sight) Decision {
 	}
 	expected := m.expected(s)
 	switch {
+	case m.refused:
+		return Decision{Err: Error{ErrRefused, Nothing}, Mark: Refused}
+	case slices.ContainsFunc(s.Members, func(o Member) bool { return o.Mark == Refused }):
+		return Decision{Err: Error{ErrRefused, Nothing}, Mark: Starting}
 	case expected != nil && now.Sub(m.lastMet) < Patience:
 		return Decision{Err: Error{expected, shows}, Mark: Searching}
 	case alone && (s.NoSeed || m.loaded != nil):

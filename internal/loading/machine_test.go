@@ -153,3 +153,26 @@ func TestWhenANodeIsLoaded(t *testing.T) {
 		}
 	}
 }
+
+func TestARefusedNodeFoundsNoCluster(t *testing.T) {
+	for name, tt := range map[string]struct {
+		refusedFrom time.Duration // 0: never
+		members     []Member
+		want        error
+	}{
+		"alone":                       {s / 10, nil, ErrRefused},
+		"with others that start":      {s / 10, with(Starting, Starting), ErrRefused},
+		"beside one that was refused": {0, with(Starting, Refused), ErrRefused},
+		"when it was first already":   {time.Minute, with(Starting), nil},
+	} {
+		m := New(0)
+		var d Decision
+		for now := time.Duration(0); now < time.Hour; now += s / 10 {
+			m.Refuse(tt.refusedFrom != 0 && now >= tt.refusedFrom)
+			d = m.Step(member.Time(now), Sight{NoSeed: tt.members == nil, Members: tt.members, Fetch: Fetch{Answered: true, Complete: true}})
+		}
+		if !errors.Is(d.Err, tt.want) || tt.want != nil && Allows(d.Err, Facts) {
+			t.Errorf("%s: %+v, want %v", name, d, tt.want)
+		}
+	}
+}

@@ -48,6 +48,8 @@ const (
 	Unmarked Mark = ""
 	// Searching is a node that expects members which it has not met.
 	Searching Mark = "\xffsearching"
+	// Refused is a node that knows of a cluster whose ring key it lacks.
+	Refused Mark = "\xffrefused"
 	// Starting is any other node that is not loaded.
 	Starting Mark = "\xffstarting"
 )
@@ -106,6 +108,7 @@ func Allows(err error, kind Shows) bool {
 // The causes of an [Error].
 var (
 	ErrNoSeed   = errors.New("no seed has answered yet")
+	ErrRefused  = errors.New("the cluster uses a ring key that this node lacks")
 	ErrPeers    = errors.New("waiting for the peers of the last run")
 	ErrStarting = errors.New("waiting for other members that are starting, too")
 	ErrLoading  = errors.New("loading members and shared facts from the cluster")

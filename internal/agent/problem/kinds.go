@@ -66,7 +66,7 @@ var Kinds = []Kind{
 	},
 	{
 		Code: api.ProblemKeyMissing, Severity: critical, patience: brief, rule: keyMissing,
-		Remedy: "On a member, run hearsay keys install --to with the name of this node.",
+		Remedy: "Give a new host the current ring.key. For a former member, run hearsay keys install --to with its name on a member.",
 	},
 	{
 		Code: api.ProblemJoinFailing, Severity: critical, patience: startup, rule: func(s *Sight) finding { return finding{cause: s.JoinProblem} },

@@ -48,7 +48,7 @@ type Sight struct {
 
 	Keys         int           // ring keys that the node accepts
 	KeyAge       time.Duration // of the primary one
-	LackedKey    string        // the ID of the key that its cluster uses, if the node lacks it and is alone
+	LackedKey    string        // the ID of the key that its cluster uses, if the node lacks it and is outside
 	Certificates []Certificate
 
 	misplaced, foreign bool // the counter has risen lately; set by the list
