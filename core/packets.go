@@ -23,6 +23,10 @@ func (m *Machine) assemble(s *effect.Send, budget int) {
 		o.Packets[len(o.Packets)-1].Knock = true
 	case s.Use == effect.Detoured, s.Lane == Datagram && (s.Use == effect.Data || s.Use == effect.Test):
 		m.assembleDatagram(s, budget)
+	case s.Lane == Stream && s.Use == effect.Test && isProbe(m.out.Payload(s)): // the only probes of a member without UDP
+		start := len(o.arena)
+		o.arena = m.addHeardRoot(append(o.arena, m.out.Payload(s)...), start)
+		o.add(s)
 	case s.Size() > 0: // no rumors are added, so it need not be copied
 		head, tail := m.out.Parts(s)
 		o.addWhole(s, head, tail)
@@ -61,15 +65,23 @@ func (m *Machine) addRoots(b []byte, start int) []byte {
 		return b
 	}
 	isPing := wire.Type(b[start]) == wire.TypePing
-	if root, any := m.messages.Root(); any && len(b)-start+heardRootSize <= m.cfg.PayloadMax {
-		m.msg.heardRoot.Root = root
-		b = wire.Append(b, &m.msg.heardRoot)
-	}
+	b = m.addHeardRoot(b, start)
 	if roots, any := m.facts.Roots(); any && isPing && !m.facts.Holding() && len(b)-start+rootsSize <= m.cfg.PayloadMax {
 		m.msg.roots = roots
 		b = wire.Append(b, &m.msg.roots)
 	}
 	return b
+}
+
+// addHeardRoot adds the root of the messages that were heard to the payload that begins at start, if
+// members may lack some.
+func (m *Machine) addHeardRoot(b []byte, start int) []byte {
+	root, any := m.messages.Root()
+	if !any || len(b)-start+heardRootSize > m.cfg.PayloadMax {
+		return b
+	}
+	m.msg.heardRoot.Root = root
+	return wire.Append(b, &m.msg.heardRoot)
 }
 
 // isProbe reports whether a payload begins with a ping or an ack.

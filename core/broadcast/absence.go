@@ -54,6 +54,8 @@ const (
 	// dropPatience is how long this node waits for missing broadcasts after a peer has said that it
 	// no longer keeps them, since another peer may still have them. It is longer than a meeting.
 	dropPatience = 3 * time.Second
+	// noticeMax is how long the smaller side of a partition may take to declare a member dead.
+	noticeMax = 5 * time.Minute
 	// ever is a time before all others.
 	ever = -member.Never
 )
@@ -63,7 +65,7 @@ func (ab *absences) lost(now member.Time, id member.NodeID) {
 	if ab.absent == nil {
 		ab.absent = make(map[member.NodeID]absence)
 	}
-	since := now.Add(-ab.cfg.Timing.Window)
+	since := now.Add(-ab.cfg.Timing.Window - noticeMax)
 	if a, lost := ab.absent[id]; lost && now < a.until { // it may not have been told since its last absence
 		since = a.since
 	}

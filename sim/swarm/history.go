@@ -2,6 +2,7 @@ package swarm
 
 import (
 	"fmt"
+	"maps"
 	"slices"
 	"time"
 
@@ -57,6 +58,9 @@ func (h *history) stopping(slot int) { h.holders[slot] = holder{changed: h.ticks
 func (h *history) stepped(slot int, out *core.Output) {
 	for i := range out.Events {
 		e := &out.Events[i]
+		if e.Kind == effect.MemberForgotten { // with its metadata, which the node may get again later
+			maps.DeleteFunc(h.holders[slot].got, func(w *written, _ int) bool { return w.version > 0 && h.c.ID(w.slot) == e.ID })
+		}
 		meta := e.Kind == effect.MetaSet || e.Kind == effect.MetaDeleted
 		if !meta && e.Kind != effect.SharedSet && e.Kind != effect.SharedDeleted || e.ID != h.c.ID(slot) {
 			continue

@@ -217,7 +217,7 @@ func (lv *liveness) noise(nodes int, timing core.Timing) string {
 	before := lv.c.Stats()
 	lv.pass(periods * timing.ProbePeriod)
 	after := lv.c.Stats()
-	if frames := after.Frames - before.Frames; frames > 0 {
+	if frames := after.Frames - before.Frames; frames > uint64(2*nodes) { // each tests a stream now and then, by a ping and its ack
 		return fmt.Sprintf("%d frames sent by a cluster at rest", frames)
 	}
 	if packets, most := after.Packets-before.Packets, uint64(2*(periods+1)*nodes); packets > most {
