@@ -65,24 +65,29 @@ type electorate struct {
 	version uint64
 	hash    uint64
 	members []facts.Member
-	here    bool
+	present []facts.Member // those of them that are not dead; the same slice if none is
 }
 
 // Set implements [facts.Members].
-func (e *electorate) Set() (hash uint64, members []facts.Member, here bool) {
+func (e *electorate) Set() (hash uint64, members, present []facts.Member) {
 	if v := e.swim.LiveVersion(); v == e.version && e.members != nil {
-		return e.hash, e.members, e.here
+		return e.hash, e.members, e.present
 	}
-	e.version, e.hash, e.members, e.here = e.swim.LiveVersion(), 0, e.members[:0], true
+	e.version, e.hash, e.members = e.swim.LiveVersion(), 0, e.members[:0]
+	dead := false
 	for i := range e.swim.Len() {
 		if v := e.swim.Member(i); v.Claim.State != member.Left {
 			e.members = append(e.members, facts.Member{ID: v.ID, Epoch: v.Claim.Epoch})
 			e.hash ^= uint64(wire.RefOf(v.ID, v.Claim.Epoch))
-			e.here = e.here && v.Claim.State != member.Dead
+			dead = dead || v.Claim.State == member.Dead
 		}
 	}
 	slices.SortFunc(e.members, func(a, b facts.Member) int { return a.ID.Compare(b.ID) })
-	return e.hash, e.members, e.here
+	e.present = e.members
+	if dead {
+		e.present = slices.DeleteFunc(slices.Clone(e.members), func(m facts.Member) bool { return e.swim.IsGone(m.ID) })
+	}
+	return e.hash, e.members, e.present
 }
 
 // Live implements [facts.Members].

@@ -2,6 +2,7 @@ package view
 
 import (
 	"fmt"
+	"github.com/hearsay-gossip/hearsay/core/facts"
 	"strings"
 )
 
@@ -22,7 +23,7 @@ type scope struct {
 // To a release without namespaces that is a part of the empty key, which it replicates and saves,
 // and neither lists nor watches. It cannot write such a key either: it overlooks the byte 0 in a
 // prefix, but not at the end.
-const internalMark = partMark + "i"
+const internalMark = facts.InternalPrefix
 
 // InternalFacts returns a namespace of the node that f belongs to, for the data of hearsay itself.
 // Its facts are replicated and saved with all others, but no other Facts reads or writes them,

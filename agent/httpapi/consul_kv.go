@@ -3,6 +3,7 @@ package httpapi
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"io"
 	"iter"
 	"net/http"
@@ -24,6 +25,7 @@ type consulKV struct {
 	reader  *factReader
 	agent   Agent
 	waiters *waiters
+	largest largestPrefixes
 }
 
 // endpoints returns the endpoints below [api.KVPath].
@@ -239,6 +241,9 @@ func (h *consulKV) write(w http.ResponseWriter, r *http.Request) error {
 		return bodyRefusal(err, "value", api.ReasonValueLimit)
 	}
 	dot, err := userFacts(h.node, "").On(terms).Put(r.Context(), key, string(value))
+	if errors.Is(err, hearsay.ErrFactsFull) {
+		return h.largest.explain(err, userFacts(h.node, ""), callerOf(r).has)
+	}
 	if err != nil {
 		return err
 	}

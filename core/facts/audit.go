@@ -259,7 +259,11 @@ func (a *audit) onDots(now member.Time, from effect.Peer, m *wire.Dots) {
 		for _, e := range dead {
 			if a.keys.holds(e) && !e.Deleted() && !(a.own.muted && e.origin == a.own.origin) {
 				a.readers.hold(now, from.ID) // the key may hold another value elsewhere, which is still on its way
-				deadByKey[e.Key()] = e
+				// An expired value is dropped before dead members have seen it. Its tombstone must stay, since
+				// they may have older writes of the key.
+				if expired := e.expires != 0 && m.Fate == wire.FateDead && e.origin.known.top() < wire.SeqMax; !expired {
+					deadByKey[e.Key()] = e
+				}
 				a.keys.deleteDead(e)
 			}
 		}

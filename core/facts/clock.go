@@ -57,9 +57,9 @@ func (c *clock) tooLate(now member.Time, t Time) bool {
 	return t.Millis() > c.wall(now).Millis()+c.maxDrift.Milliseconds()
 }
 
-// passed reports whether a moment, in milliseconds since 1970, was at least this long ago.
-func (c *clock) passed(now member.Time, millis uint64, by time.Duration) bool {
-	return uint64(c.wall(now).Millis()) >= millis+uint64(by.Milliseconds())
+// passed reports whether a moment has come, in milliseconds since 1970.
+func (c *clock) passed(now member.Time, millis uint64) bool {
+	return uint64(c.wall(now).Millis()) >= millis
 }
 
 // set sets the wall clock, in nanoseconds since 1970. If the clock was far ahead before, so is the

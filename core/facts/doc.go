@@ -52,7 +52,8 @@
 //	answer.go     sends them, in ranges
 //	audit.go      finds entries that should have been deleted
 //	quorum.go     says whether enough members are here to forget
-//	round.go      finds what all members have seen, and forgets it
+//	absent.go     keeps what dead members have seen
+//	round.go      finds what all members have seen, and forgets it (collect.go)
 //
 //	store.go      connects the parts, and answers what is asked of a store
 //	receive.go    passes on what peers send

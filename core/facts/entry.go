@@ -27,11 +27,10 @@ type state uint8
 const (
 	tombstone state = 1 << iota
 	leased
-	expired       // it has expired by this node's clock
-	voided        // leased, and its writer is gone
-	replaced      // a later write holds its key: only the log still has this one, without its value
-	expiredForAll // it has expired by all clocks that are wrong by less than Config.MaxDrift
-	recent        // this node has written it since it started
+	expired  // it has expired by this node's clock
+	voided   // leased, and its writer is gone
+	replaced // a later write holds its key: only the log still has this one, without its value
+	recent   // this node has written it since it started
 
 	// forgotten: it is the record of a deletion that all members have seen. Only the log has it;
 	// see forgottenDeletions.
@@ -92,7 +91,7 @@ func (e *Entry) Visible() bool { return e.state&(tombstone|expired|voided|replac
 
 // spent reports whether the entry can be forgotten once all members have seen it.
 func (e *Entry) spent() bool {
-	return e.state&(replaced|tombstone|expiredForAll) != 0 && !e.forgotten()
+	return e.state&(replaced|tombstone|expired) != 0 && !e.forgotten()
 }
 
 // beats reports whether e replaces other in their key. The later write wins; if both have the same

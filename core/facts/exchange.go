@@ -123,17 +123,21 @@ func (x *exchange) onSlices(from effect.Peer, theirs *wire.SliceHashes) {
 // sendVector tells a peer which writes are known here, for the covered slices. With ask, the peer
 // answers with its own vector if it lacks some of them.
 func (x *exchange) sendVector(to effect.Peer, ask bool, covered uint64) {
-	encoded := x.buffer[:0]
-	for _, o := range x.context.origins {
-		if len(o.known) > 0 && !o.over && covered>>o.ref.Slice()&1 == 1 {
-			encoded = appendVector(encoded, o.ref, o.known)
-		}
-	}
-	x.buffer = encoded
+	x.buffer = x.context.appendKnown(x.buffer[:0], covered)
 	v := wire.Vector{Ask: ask, Covered: covered, Memory: x.context.memory}
-	v.SetEntries(encoded)
+	v.SetEntries(x.buffer)
 	x.cfg.Out.Open(to.ID, to.Addr, to.Lane)
 	x.cfg.Out.Add(&v)
+}
+
+// appendKnown appends the entries of a [wire.Vector] of the known writes, for the covered slices.
+func (c *context) appendKnown(b []byte, covered uint64) []byte {
+	for _, o := range c.origins {
+		if len(o.known) > 0 && !o.over && covered>>o.ref.Slice()&1 == 1 {
+			b = appendVector(b, o.ref, o.known)
+		}
+	}
+	return b
 }
 
 // appendVector appends the entry of a [wire.Vector] for one origin.

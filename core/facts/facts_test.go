@@ -625,7 +625,7 @@ func TestRunsAreASet(t *testing.T) {
 	})
 }
 
-// A member is dead for days, and stops all forgetting. What the others write meanwhile must
+// A member is dead for days, and holds back all that it has not seen. What the others write meanwhile must
 // take no more memory with each write. When the member is back, it has what they have.
 func TestReplacedWritesTakeNoMoreMemoryForADeadMember(t *testing.T) {
 	r := newRig(3)
@@ -644,7 +644,8 @@ func TestReplacedWritesTakeNoMoreMemoryForADeadMember(t *testing.T) {
 	away, all := r.nodes[2], r.nodes
 	r.nodes = all[:2]
 	for _, n := range r.nodes {
-		n.cfg.Members.(*club).dead = true
+		n.cfg.Members.(*club).fixed = []Member{{all[0].peer.ID, all[0].own.epoch}, {all[1].peer.ID, all[1].own.epoch}, {away.peer.ID, away.own.epoch}}
+		n.cfg.Members.(*club).dead = []member.NodeID{away.peer.ID}
 	}
 	r.nodes[1].erase(r.now, "gone")
 	for turn := range 200 {
@@ -658,7 +659,7 @@ func TestReplacedWritesTakeNoMoreMemoryForADeadMember(t *testing.T) {
 	}
 	r.nodes = all
 	for _, n := range r.nodes {
-		n.cfg.Members.(*club).dead = false
+		n.cfg.Members.(*club).dead = nil
 	}
 	r.settle(5)
 	if want := all[0].held(); away.held() != want || strings.Contains(want, "gone") {

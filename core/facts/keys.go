@@ -27,10 +27,10 @@ type keys struct {
 	sketch       *sketch.Encoder // of all entries but tombstones
 	bytes        int             // size of the entries that have not expired
 	expiredBytes int             // size of those that have
+	firstExpired uint64          // none of those has expired earlier, in milliseconds since 1970
 	visible      int             // keys that have a value for readers
 
 	expiries expiries // entries that will expire
-	expired  expiries // entries that have expired here, and perhaps not yet on other nodes
 
 	garbage   int // how many records in the logs are spent; see Entry.spent
 	forgotten forgottenDeletions
@@ -72,7 +72,7 @@ func (k *keys) place(now member.Time, e *Entry, hops uint8) bool {
 	k.record(e)
 	k.count(e)
 	if exists {
-		if old.expires == 0 || !k.clock.passed(now, old.expires, 0) { // or readers have seen the key without a value
+		if old.expires == 0 || !k.clock.passed(now, old.expires) { // or readers have seen the key without a value
 			e.follows(old, k.Edition()-edition)
 		}
 		k.discount(old)
@@ -139,12 +139,7 @@ func (k *keys) deleteDead(e *Entry) {
 	if e.Deleted() {
 		return
 	}
-	k.discount(e)
-	gone := *e
-	gone.text, gone.state, gone.expires, gone.flags, gone.same = strings.Clone(e.Key()), tombstone, 0, 0, 0
-	k.Set(&gone)
-	k.count(&gone)
-	k.record(&gone)
+	gone := k.bury(e)
 	if o := e.origin; o.id == k.cfg.ID && e.Visible() && !o.acked.has(e.seq) {
 		k.cfg.Out.Report(effect.Event{
 			Kind: effect.SharedOrphaned, ID: e.origin.id, Epoch: e.origin.epoch, Seq: e.seq, Key: e.Key(), Value: []byte(e.Value()),
@@ -153,8 +148,19 @@ func (k *keys) deleteDead(e *Entry) {
 		o.reported.add(it)
 		o.acked.add(it)
 	} else if e.Visible() {
-		k.report(&gone, 0)
+		k.report(gone, 0)
 	}
+}
+
+// bury replaces an entry by a tombstone with the same dot and time, and returns that.
+func (k *keys) bury(e *Entry) *Entry {
+	k.discount(e)
+	gone := *e
+	gone.text, gone.state, gone.expires, gone.flags, gone.same = strings.Clone(e.Key()), tombstone, 0, 0, 0
+	k.Set(&gone)
+	k.count(&gone)
+	k.record(&gone)
+	return &gone
 }
 
 // remove removes an entry and its key.

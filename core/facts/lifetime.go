@@ -56,9 +56,10 @@ func (h *expiries) next() (at uint64, any bool) {
 	return h.heap[0].expires, true
 }
 
-// addExpiry adds an entry to a heap. If the heap is full, it first removes the entries that no
+// addExpiry adds an entry to the heap. If the heap is full, it first removes the entries that no
 // longer hold their key.
-func (k *keys) addExpiry(h *expiries, e *Entry) {
+func (k *keys) addExpiry(e *Entry) {
+	h := &k.expiries
 	if len(h.heap) >= h.most {
 		h.heap = slices.DeleteFunc(h.heap, func(e *Entry) bool { return !k.holds(e) })
 		slices.SortStableFunc(h.heap, func(a, b *Entry) int { return cmp.Compare(a.expires, b.expires) })
@@ -71,13 +72,10 @@ func (k *keys) addExpiry(h *expiries, e *Entry) {
 func (k *keys) setVisibility(now member.Time, e *Entry) {
 	switch {
 	case e.expires == 0:
-	case k.clock.passed(now, e.expires, k.cfg.MaxDrift):
-		e.state |= expired | expiredForAll
-	case k.clock.passed(now, e.expires, 0):
+	case k.clock.passed(now, e.expires):
 		e.state |= expired
-		k.addExpiry(&k.expired, e)
 	default:
-		k.addExpiry(&k.expiries, e)
+		k.addExpiry(e)
 	}
 	if e.Leased() {
 		e.state |= k.leaseState(e.origin)
@@ -85,41 +83,36 @@ func (k *keys) setVisibility(now member.Time, e *Entry) {
 	}
 }
 
-// tickExpiries hides entries that have expired by the clock of this node. Those that have expired
-// by the clocks of all members get the state expiredForAll, and can be forgotten. That must not
-// happen earlier, since a node that has forgotten an entry tells the others that it is dead.
+// tickExpiries hides entries that have expired by the clock of this node.
 func (k *keys) tickExpiries(now member.Time) {
-	for len(k.expiries.heap) > 0 && k.clock.passed(now, k.expiries.heap[0].expires, 0) {
-		if e := k.expiries.pop(); k.mark(e, expired) {
-			k.addExpiry(&k.expired, e)
+	for len(k.expiries.heap) > 0 && k.clock.passed(now, k.expiries.heap[0].expires) {
+		e := k.expiries.pop()
+		if current, exists := k.Get(e.Key()); exists && current.is(e) {
+			k.show(current, current.state|expired)
 		}
-	}
-	for len(k.expired.heap) > 0 && k.clock.passed(now, k.expired.heap[0].expires, k.cfg.MaxDrift) {
-		k.mark(k.expired.pop(), expiredForAll)
 	}
 }
 
 // expiresAt returns when tickExpiries has something to do.
 func (k *keys) expiresAt() member.Time {
-	at := member.Never
 	if expires, any := k.expiries.next(); any {
-		at = k.clock.when(expires)
+		return k.clock.when(expires)
 	}
-	if expires, any := k.expired.next(); any {
-		at = min(at, k.clock.when(expires).Add(k.cfg.MaxDrift))
-	}
-	return at
+	return member.Never
 }
 
-// mark adds to the state of an entry, and reports whether the entry still holds its key. If not, it
-// does nothing.
-func (k *keys) mark(e *Entry, as state) bool {
-	current, exists := k.Get(e.Key())
-	if !exists || !current.is(e) {
-		return false
+// dropExpired drops the values of an origin that had expired by a time, which the clocks of other members
+// must have reached, too: a node that lacks a value tells the others that it is dead.
+func (k *keys) dropExpired(o *origin, wall uint64) {
+	for e := range o.log.from(0) {
+		switch {
+		case !e.Expired() || !k.holds(e):
+		case e.expires <= wall:
+			k.bury(e)
+		default:
+			k.firstExpired = min(k.firstExpired, e.expires)
+		}
 	}
-	k.show(current, current.state|as)
-	return true
 }
 
 // leaseState returns the state that the leases of an origin have: voided, or 0 if the writer is

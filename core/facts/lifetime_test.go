@@ -77,3 +77,31 @@ func TestKeysWithoutAValueDoNotCount(t *testing.T) {
 		t.Errorf("%d keys have a value, want 1", keys)
 	}
 }
+
+func TestAFullStoreTakesDeletionsAndInternalFacts(t *testing.T) {
+	fills := map[string]Change{
+		"large values":   {Value: strings.Repeat("v", 100)},
+		"tiny keys":      {},
+		"expired values": {Value: strings.Repeat("v", 1000), TTL: time.Millisecond},
+	}
+	for name, c := range fills {
+		r := newRig(1)
+		n := r.nodes[0]
+		n.cfg.Limits.Bytes, n.cfg.Limits.OriginBytes = 100_000, 100_000
+		var err error
+		for i := 0; err == nil; i++ {
+			r.now = r.now.Add(2 * time.Millisecond)
+			n.Expire(r.now)
+			c.Key = fmt.Sprint(i)
+			_, err = n.Put(r.now, c)
+		}
+		if !errors.Is(err, ErrFull) || n.keys.memory() > 201_000 || n.Stats().PercentFull < 99 {
+			t.Errorf("%s: %v with %d bytes of memory, %d %% full", name, err, n.keys.memory(), n.Stats().PercentFull)
+		}
+		_, revoked := n.Put(r.now, Change{Key: InternalPrefix + "token", Value: strings.Repeat("v", 1000)})
+		_, erased := n.EraseAnyway(r.now, "elsewhere")
+		if revoked != nil || erased != nil {
+			t.Errorf("%s: an internal fact: %v; a deletion: %v", name, revoked, erased)
+		}
+	}
+}

@@ -3,6 +3,7 @@ package facts
 import (
 	"cmp"
 	"fmt"
+	"strings"
 )
 
 // Limits bound memory and traffic. The zero value of a field means its default; all nodes
@@ -41,34 +42,58 @@ func (l *Limits) setDefaults() {
 }
 
 // weigh adds size, which may be negative, to the byte counts that the entry belongs to. Expired
-// entries have a limit of their own, of the same size: they are kept until they have expired by all
-// clocks, and the application cannot delete them to make room.
+// entries have a limit of their own, of the same size: they are kept until a round has shown that they have
+// expired by all clocks, and the application cannot delete them to make room.
 func (k *keys) weigh(e *Entry, size int) {
 	if e.state&expired != 0 {
 		k.expiredBytes += size
+		if size > 0 {
+			k.firstExpired = min(k.firstExpired, e.expires)
+		}
 		return
 	}
 	k.bytes += size
 	e.origin.bytes += size
 }
 
-// fits returns an error if there is no room for this node to write size bytes to a key. The present
-// value of the key does not count, since it will be replaced.
-func (k *keys) fits(key string, size int) error {
-	room, own := 0, 0
-	if old, exists := k.Get(key); exists && old.state&expired == 0 {
+// InternalPrefix begins the keys of hearsay's own data, such as tokens and their revocations.
+const InternalPrefix = "\x00i"
+
+// EntryCost is about what an entry takes in memory beside its key and value, in bytes.
+const EntryCost = 160
+
+// memory returns about how much the entries take, without the values that have expired. Its limit is twice
+// Limits.Bytes, and binds only the writes of this node, so that a store from an earlier release still syncs.
+func (k *keys) memory() int { return k.bytes + EntryCost*k.Len() }
+
+// fits returns an error if there is no room for this node to make a write. The present value of the key
+// does not count, since it will be replaced. Deletions and hearsay's own data may go a sixteenth beyond
+// each limit, so that an operator can still act. That is half of what other members allow.
+func (k *keys) fits(e *Entry) error {
+	size, room, own := len(e.text), 0, 0
+	old, exists := k.Get(e.Key())
+	if exists && old.state&expired == 0 {
 		if room = len(old.text); old.origin == k.own.origin {
 			own = room
 		}
 	}
 	limits := &k.cfg.Limits
+	over := func(used, limit int) bool {
+		if e.Deleted() || strings.HasPrefix(e.text, InternalPrefix) {
+			return used-limit > limit/16
+		}
+		return used > limit
+	}
 	switch {
-	case k.bytes+size-room > limits.Bytes && size > room:
+	case over(k.bytes+size-room, limits.Bytes) && size > room:
 		return fmt.Errorf("%d bytes held, limit %d: %w", k.bytes, limits.Bytes, ErrFull)
-	case k.own.bytes+size-own > limits.OriginBytes && size > own:
+	case over(k.own.bytes+size-own, limits.OriginBytes) && size > own:
 		return fmt.Errorf("%d bytes held by this node, limit %d: %w", k.own.bytes, limits.OriginBytes, ErrFull)
-	case k.expiredBytes > limits.Bytes:
-		return fmt.Errorf("%d bytes of expired values, kept until all clocks agree that they have expired: %w", k.expiredBytes, ErrFull)
+	case over(k.memory()/2, limits.Bytes) && (!exists || size > room):
+		const text = "%d keys and %d records of deleted ones take %d bytes of memory, limit %d: %w"
+		return fmt.Errorf(text, k.visible, k.Len()-k.visible, k.memory(), 2*int64(limits.Bytes), ErrFull)
+	case e.expires != 0 && over(k.expiredBytes, limits.Bytes):
+		return fmt.Errorf("%d bytes of expired values are not dropped yet, limit %d for writes with a TTL: %w", k.expiredBytes, limits.Bytes, ErrFull)
 	}
 	return nil
 }
@@ -103,5 +128,5 @@ const timeMax = Time(1<<44) << counterBits
 func (k *keys) percentFull() int {
 	percent := func(used, limit int) int { return int(100 * int64(used) / int64(max(limit, 1))) }
 	limits := &k.cfg.Limits
-	return max(percent(k.bytes, limits.Bytes), percent(k.own.bytes, limits.OriginBytes), percent(k.expiredBytes, limits.Bytes))
+	return max(percent(k.bytes, limits.Bytes), percent(k.own.bytes, limits.OriginBytes), percent(k.expiredBytes, limits.Bytes), percent(k.memory()/2, limits.Bytes))
 }

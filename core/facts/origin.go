@@ -23,6 +23,7 @@ type origin struct {
 	known runs
 	hash  uint64 // of known
 	over  bool   // the epoch is over, and belongs to the past of the writer; see past.go
+	ended uint64 // the first round after the end of the epoch; 0: none. See type absent.
 	// log has the entries of these writes, and records of those that were replaced. Some known
 	// writes have none: what all members have seen is forgotten.
 	log log

@@ -79,7 +79,8 @@ func (s *Store) Take(now member.Time, body []byte) (shown bool, err error) {
 		return false, err
 	}
 	s.merger.takeWrite(now, &m)
-	return !s.Holding() && s.Has(m.Dot), nil
+	givenUp := s.Has(wire.Dot{Origin: m.Origin, Epoch: m.Epoch, Seq: wire.SeqMax})
+	return !s.Holding() && s.Has(m.Dot) && !givenUp, nil
 }
 
 // onWrite handles a write that came as a rumor, and spreads it if it holds its key now.
@@ -119,6 +120,9 @@ func (s *Store) OnRoots(now member.Time, from effect.Peer, r *wire.Roots) {
 func (s *Store) onAgreement(now member.Time, from effect.Peer, content uint64) {
 	if s.context.agreed++; s.context.agreed == 1 && s.own.known.top() < wire.SeqMax { // the peer has all writes of this node
 		s.own.acked = slices.Clone(s.own.known)
+	}
+	if s.keys.garbage > 0 {
+		s.round.absent.onAgreement(from.ID)
 	}
 	if content != s.keys.hash {
 		s.diverged++

@@ -35,10 +35,10 @@ type club struct {
 	turn  int
 	fixed []Member
 	seeks bool
-	dead  bool // one of the members is dead
+	dead  []member.NodeID
 }
 
-func (c *club) Set() (hash uint64, members []Member, here bool) {
+func (c *club) Set() (hash uint64, members, present []Member) {
 	members = c.fixed
 	if members == nil {
 		for _, n := range c.r.nodes {
@@ -48,12 +48,12 @@ func (c *club) Set() (hash uint64, members []Member, here bool) {
 	for _, l := range members {
 		hash = hash*31 + uint64(l.ID[0]) + uint64(l.Epoch)<<8
 	}
-	return hash, members, !c.dead
+	return hash, members, slices.DeleteFunc(slices.Clone(members), func(m Member) bool { return slices.Contains(c.dead, m.ID) })
 }
 
 func (c *club) Live() int {
-	_, members, _ := c.Set()
-	return len(members)
+	_, _, present := c.Set()
+	return len(present)
 }
 
 func (c *club) Seeking() bool { return c.seeks }

@@ -10,55 +10,42 @@ import (
 	"github.com/hearsay-gossip/hearsay/wire"
 )
 
-// Members tells the store which members must have seen a deletion before it is forgotten: all that
-// have not left. Dead members are among them until the member table forgets them.
-type Members interface {
-	// Set returns these members ordered by ID, this node included, and a hash of their IDs and
-	// epochs. here is false while one of them is dead. The slice is valid until the next call.
-	Set() (hash uint64, members []Member, here bool)
-	// Random returns a member that is alive, other than this node; false if there is
-	// none.
-	Random() (effect.Contact, bool)
-	// Live returns how many members are alive, this node included.
-	Live() int
-	// Seeking reports whether there are addresses at which other nodes may be, but no live
-	// member is known there.
-	Seeking() bool
-}
-
-// Member is a member in one of its epochs.
-type Member struct {
-	ID    member.NodeID
-	Epoch member.Epoch
-}
-
-func byNode(m Member, id member.NodeID) int { return m.ID.Compare(id) }
-
 // round finds out which writes all members know, so that tombstones and records can be forgotten.
 // The members pass on a message with the number of the round, the members that have taken part, and
 // for each origin which writes all of them know, and which any of them knows. Each member adds what
-// it knows once. When all have taken part, each of them can forget.
+// it knows once. When all that are not dead have taken part, each of them can forget what the dead
+// ones have seen, too; see type absent.
 type round struct {
 	cfg     *Config
 	clock   *clock
 	keys    *keys
 	context *context
 
-	set     uint64                  // hash of the members that must take part; see Members.Set
-	number  uint64                  // of the present round
-	wall    uint64                  // the earliest time that one of their clocks showed, in milliseconds since 1970
-	members []byte                  // bitmap of those that have taken part
-	parts   map[wire.Ref]*knowledge // what they know, by origin
-	next    member.Time             // no step before
-	begun   member.Time
-	done    bool
-	quorum  quorum
+	set    uint64                  // hash of the members, and of which must take part; see round.members
+	number uint64                  // of the present round
+	wall   uint64                  // the earliest time that one of their clocks showed, in milliseconds since 1970
+	taken  []byte                  // bitmap of those that have taken part
+	parts  map[wire.Ref]*knowledge // what they know, by origin
+	next   member.Time             // no step before
+	begun  member.Time
+	done   bool
+	quorum quorum
 	// abstainUntil is the time until which this node takes no part in rounds; see abstain.
 	abstainUntil member.Time
 	seen         seen
+	absent       absent
+	// settled is how things stood at the end of the last round, if all knew the same. lag is by how many
+	// milliseconds the slowest clock was behind this one.
+	settled standing
+	lag     int64
+	// trusted is the offset of the wall clock when most members were last alive, and would have corrected it.
+	trusted int64
 	// enough is how many records were left after the last trim; see excess.
 	enough int
 }
+
+// standing is all that the result of a round depends on.
+type standing struct{ set, context uint64 }
 
 // knowledge says which writes of an origin are known to all members that have taken part in a
 // round, and which to any of them.
@@ -88,26 +75,50 @@ func (r *round) tick(now member.Time) {
 		r.next = now.Add(roundEvery)
 		return
 	}
-	hash, members, here := r.cfg.Members.Set()
-	r.seen.note(hash, members)
+	hash, members, present := r.members()
 	if now < r.abstainUntil {
 		r.next = r.abstainUntil
 		return
 	}
-	if !here || !r.quorum.met(now, len(members), r.unmet(members)) { // nothing is forgotten, but writes go on
+	if r.useless(now, hash) || !r.possible(members, present) || !r.quorum.met(now, len(members), r.unmet(members)) { // writes go on
 		r.next = now.Add(roundEvery)
 		return
 	}
 	r.next = now.Add(roundStep)
 	if r.done || r.set != hash || r.parts == nil || now.Sub(r.begun) > roundMax {
-		r.begin(now, hash, len(members), r.number+1)
+		r.begin(now, hash, len(present), r.number+1)
 	}
-	r.takePart(now, members)
-	if r.end(now, members) {
+	r.takePart(now, present)
+	if r.end(now, members, present) {
 		return
 	}
 	if to, ok := r.cfg.Members.Random(); ok {
 		r.send(effect.Peer{ID: to.ID, Addr: to.Addr})
+	}
+}
+
+// members returns the members, those of them that must take part in a round, and a hash of both lists.
+func (r *round) members() (hash uint64, members, present []Member) {
+	hash, members, present = r.cfg.Members.Set()
+	r.seen.note(hash, members)
+	if len(present) < len(members) {
+		for _, m := range present {
+			hash += uint64(wire.RefOf(m.ID, m.Epoch))
+		}
+	}
+	return hash, members, present
+}
+
+// possible reports whether a round can end. Earlier versions take part only while no member is dead.
+func (r *round) possible(members, present []Member) bool {
+	old := func(m Member) bool { return m.ID != r.cfg.ID && r.cfg.Protocol(m.ID) < wire.ProtocolRoutes }
+	return len(present) == len(members) || r.cfg.Protocol == nil || !slices.ContainsFunc(present, old)
+}
+
+// noteClock is called when the members or the wall clock have changed.
+func (r *round) noteClock() {
+	if r.cfg.Members != nil && r.quorum.most(r.cfg.Members.Live()) {
+		r.trusted = r.clock.offset
 	}
 }
 
@@ -125,7 +136,7 @@ func (r *round) deadline() member.Time {
 }
 
 // excess reports whether there are too many records in the logs. That can happen while a member is
-// dead, which stops all rounds, perhaps for days.
+// dead, which holds them back, perhaps for days.
 func (r *round) excess() bool {
 	return r.keys.garbage > max(r.cfg.Limits.Records, r.keys.Len(), 2*r.enough)
 }
@@ -157,17 +168,17 @@ func (r *round) unmet(members []Member) bool { return len(members) == 1 && r.cfg
 // begin begins a round, in which nobody has taken part yet.
 func (r *round) begin(now member.Time, set uint64, size int, number uint64) {
 	r.begun, r.set, r.number, r.done, r.wall = now, set, number, false, ^uint64(0)
-	r.members, r.parts = make([]byte, (size+7)/8), make(map[wire.Ref]*knowledge)
+	r.taken, r.parts = make([]byte, (size+7)/8), make(map[wire.Ref]*knowledge)
 }
 
 // takePart adds what this node knows to the round, unless it has done so before.
 func (r *round) takePart(now member.Time, members []Member) {
 	at, found := slices.BinarySearchFunc(members, r.cfg.ID, byNode)
-	if !found || r.members[at/8]>>(at%8)&1 == 1 {
+	if !found || r.taken[at/8]>>(at%8)&1 == 1 {
 		return
 	}
-	first := !slices.ContainsFunc(r.members, func(b byte) bool { return b != 0 })
-	r.members[at/8] |= 1 << (at % 8)
+	first := !slices.ContainsFunc(r.taken, func(b byte) bool { return b != 0 })
+	r.taken[at/8] |= 1 << (at % 8)
 	r.wall = min(r.wall, uint64(r.clock.wall(now).Millis()))
 	for _, o := range r.context.origins {
 		k := r.parts[o.ref]
@@ -213,7 +224,7 @@ func (r *round) send(to effect.Peer) {
 		e := wire.RoundEntry{Ref: ref, Common: k.common.encode(0), Some: some.encode(0)}
 		encoded = wire.AppendRoundEntry(encoded, &e, len(k.common), len(some))
 	}
-	m := wire.Round{Set: r.set, Number: r.number, Wall: r.wall, Members: r.members}
+	m := wire.Round{Set: r.set, Number: r.number, Wall: r.wall, Members: r.taken}
 	m.SetEntries(encoded)
 	r.cfg.Out.Open(to.ID, to.Addr, to.Lane)
 	r.cfg.Out.Add(&m)
@@ -225,24 +236,24 @@ func (r *round) receive(now member.Time, from effect.Peer, m *wire.Round) {
 	if r.cfg.Members == nil {
 		return
 	}
-	hash, members, _ := r.cfg.Members.Set()
-	if m.Set != hash || len(m.Members) != (len(members)+7)/8 || now < r.abstainUntil || !r.quorum.met(now, len(members), r.unmet(members)) {
+	hash, members, present := r.members()
+	if m.Set != hash || len(m.Members) != (len(present)+7)/8 || now < r.abstainUntil || !r.quorum.met(now, len(members), r.unmet(members)) {
 		return // this node or the peer does not yet know all members, or which values hold
 	}
 	if r.set == hash && m.Number > r.number+roundLeap {
 		return
 	}
 	if r.set != hash || m.Number > r.number || r.parts == nil {
-		r.begin(now, hash, len(members), m.Number)
+		r.begin(now, hash, len(present), m.Number)
 		r.next = now.Add(roundStep)
 	}
 	if m.Number == r.number && !r.done {
 		r.join(m)
-		r.takePart(now, members)
-		r.end(now, members)
+		r.takePart(now, present)
+		r.end(now, members, present)
 	}
 	for i, b := range m.Members {
-		if m.Number < r.number || r.members[i]&^b != 0 {
+		if m.Number < r.number || r.taken[i]&^b != 0 {
 			r.send(from)
 			return
 		}
@@ -251,7 +262,7 @@ func (r *round) receive(now member.Time, from effect.Peer, m *wire.Round) {
 
 // join joins the knowledge in a message with that of this node.
 func (r *round) join(m *wire.Round) {
-	fresh := !slices.ContainsFunc(r.members, func(b byte) bool { return b != 0 })
+	fresh := !slices.ContainsFunc(r.taken, func(b byte) bool { return b != 0 })
 	met := make(map[wire.Ref]bool)
 	for e := (wire.RoundEntry{}); m.Next(&e); {
 		common := decodeRuns(nil, e.Common)
@@ -273,19 +284,19 @@ func (r *round) join(m *wire.Round) {
 		}
 	}
 	for i, b := range m.Members {
-		r.members[i] |= b
+		r.taken[i] |= b
 	}
 	r.wall = min(r.wall, m.Wall)
 }
 
-// end ends the round if all members have taken part, and this node knows every write that any of
+// end ends the round if all present members have taken part, and this node knows every write that any of
 // them knew. It then forgets what all members have seen. It reports whether the round is over.
-func (r *round) end(now member.Time, members []Member) bool {
+func (r *round) end(now member.Time, members, present []Member) bool {
 	taken := 0
-	for i := range members {
-		taken += int(r.members[i/8] >> (i % 8) & 1)
+	for i := range present {
+		taken += int(r.taken[i/8] >> (i % 8) & 1)
 	}
-	if taken < len(members) || r.done {
+	if taken < len(present) || r.done {
 		return r.done
 	}
 	for ref, k := range r.parts { //purity:ok true if it is so of each
@@ -293,79 +304,36 @@ func (r *round) end(now member.Time, members []Member) bool {
 			return false // a missing write may be older than a deletion, and must not arrive after that is forgotten
 		}
 	}
-	r.quorum.electorate = len(members)
-	r.collect()
-	r.retire(members)
+	if len(present) < len(members) && !r.quorum.most(len(present)) { // too few to correct a wrong clock
+		r.wall = min(r.wall, uint64(max(int64(now)+r.trusted, 0)/int64(time.Millisecond)))
+	}
+	r.quorum.onRound(len(members), len(present))
+	complete := r.absent.onRound(r.parts, present, members, r.seen.departed(members))
+	over := r.absent.release(complete)
+	r.collect(r.absent.seenByAll(r.parts, present, members))
+	r.retire(members, over, complete)
+	r.settle(now)
 	r.done, r.next = true, now.Add(roundEvery)
 	return true
 }
 
-// collect forgets the deletions that all members have seen, and the records of replaced writes.
-func (r *round) collect() {
-	for _, o := range r.context.origins {
-		r.keys.sweep(o, r.remains)
-		if k := r.parts[o.ref]; k != nil {
-			o.trimmed = o.trimmed.without(nil, k.common)
-		}
+// settle notes how things stand after a round, if all that took part knew the same writes as this node does now.
+func (r *round) settle(now member.Time) {
+	differs := func(o *origin) bool {
+		k := r.parts[o.ref]
+		return !o.over && len(o.known) > 0 && (k == nil || len(o.known.without(nil, k.common)) > 0)
 	}
-	r.enough = 0
-	r.keys.forgotten.trim(r.cfg.Limits.Forgotten)
+	r.settled, r.lag = standing{}, r.clock.wall(now).Millis()-int64(r.wall)
+	if !slices.ContainsFunc(r.context.origins, differs) {
+		r.settled = standing{r.set, r.context.hash}
+	}
 }
 
-// remains returns what the log keeps of an entry after a round, nil for nothing. The record of a
-// replaced write is dropped only if all members have also seen the write that holds the key.
-// Otherwise a member could know the dot of the earlier write, and miss the later one.
-func (r *round) remains(e *Entry) *Entry {
-	if !e.spent() || !r.stable(e) || e.state&expiredForAll != 0 && e.expires > r.wall { // a clock may be wrong by hours
-		return e
-	}
-	holder, exists := r.keys.Get(e.Key())
-	if e.state&replaced != 0 {
-		if exists && !r.stable(holder) {
-			return e
-		}
-		return nil
-	}
-	r.keys.remove(e)
-	if e.time <= r.clock.last { // otherwise it was too far ahead to move the clocks, and later writes may have earlier times
-		r.keys.forgotten.horizon = max(r.keys.forgotten.horizon, e.time)
-	}
-	if r.cfg.Limits.Forgotten == 0 {
-		return nil
-	}
-	e = e.asForgotten()
-	r.keys.forgotten.add(e)
-	return e
-}
-
-// stable reports whether all members have seen a write.
-func (r *round) stable(e *Entry) bool {
-	o, seq := e.origin, e.seq
-	if o.over {
-		o, seq = r.context.pastOf(o.id), uint64(o.epoch)
-	}
-	k := r.parts[o.ref]
-	return k != nil && k.common.has(seq)
-}
-
-// retire gives up the epochs of members that are gone or have restarted. All members know the same
-// writes of these epochs now. If such a node returns with other writes, they are dead.
-func (r *round) retire(members []Member) {
-	for _, m := range r.seen.departed(members) {
-		r.context.noteDeparted(m)
-	}
-	for _, o := range slices.Clone(r.context.origins) {
-		if o.over || o.epoch == wire.PastEpoch || !o.met {
-			continue
-		}
-		at, found := slices.BinarySearchFunc(members, o.id, byNode)
-		switch {
-		case found && members[at].Epoch > o.epoch:
-			r.context.endEpochs(o.id, o.epoch, members[at].Epoch-1)
-		case !found:
-			r.context.endEpochs(o.id, o.epoch, o.epoch)
-		}
-	}
+// useless reports whether another round would forget nothing: what is left waits for a dead member, or for
+// the slowest clock.
+func (r *round) useless(now member.Time, set uint64) bool {
+	lapsed := r.keys.expiredBytes > 0 && r.clock.wall(now).Millis()-r.lag >= int64(r.keys.firstExpired)
+	return r.done && r.settled == standing{set, r.context.hash} && !lapsed
 }
 
 // abstain keeps this node out of rounds for a while. It has just heard that epochs of

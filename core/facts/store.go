@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"iter"
+	"math"
 	"strings"
 	"time"
 
@@ -51,9 +52,8 @@ type Config struct {
 	// Arriving reports whether broadcasts of writes wait for the link of this node. It may be nil.
 	Arriving func(member.Time) bool
 	// MaxDrift is how far ahead the clock of a writer may be and still move the hybrid clock of
-	// this node. Writes from further ahead are accepted as well, but do not move it. Expired
-	// entries are kept for MaxDrift after they have expired. With the default of 30 minutes, the
-	// clocks of members may be wrong by ten minutes in either direction.
+	// this node. Writes from further ahead are accepted as well, but do not move it. With the
+	// default of 30 minutes, the clocks of members may be wrong by ten minutes in either direction.
 	MaxDrift time.Duration
 	// State is what [Store.State] returned before the node restarted, as records; nil for none.
 	State  iter.Seq[[]byte]
@@ -144,7 +144,7 @@ func (s *Store) connect(now member.Time) {
 		outgoing: flow.Sender{Subject: wire.FlowFacts, Out: cfg.Out, Protocol: cfg.Protocol}, incoming: flow.Receiver{Out: cfg.Out},
 	}
 	s.audit = audit{cfg: cfg, own: &s.own, keys: &s.keys, context: &s.context, readers: &s.readers}
-	s.round = round{cfg: cfg, clock: &s.clock, keys: &s.keys, context: &s.context}
+	s.round = round{cfg: cfg, clock: &s.clock, keys: &s.keys, context: &s.context, absent: absent{context: &s.context}, trusted: math.MinInt64 / 2}
 }
 
 // editionAt returns the first edition of a store that starts at a wall time, in
@@ -158,6 +158,7 @@ func editionAt(wall int64) uint64 {
 // SetWall sets the wall clock, in nanoseconds since 1970.
 func (s *Store) SetWall(now member.Time, wall int64) {
 	s.clock.set(now, wall)
+	s.round.noteClock()
 	s.keys.tickExpiries(now)
 }
 
@@ -248,6 +249,7 @@ func (s *Store) OnMember(id member.NodeID) {
 	if s.cfg.Members != nil {
 		s.round.quorum.grow(s.cfg.Members.Live())
 	}
+	s.round.noteClock()
 	s.context.endDeparted(id)
 	for _, o := range s.context.origins {
 		if o.id != id {
@@ -257,6 +259,12 @@ func (s *Store) OnMember(id member.NodeID) {
 		s.keys.judgeLeases(o)
 	}
 }
+
+// OnGoodbye tells the store that a member has left by its own word. No quorum waits for it any more.
+func (s *Store) OnGoodbye() { s.round.quorum.left++ }
+
+// Acked notes that another member has a write of this node, with the given number in the present epoch.
+func (s *Store) Acked(seq uint64) { s.own.acked.add(wire.Run{After: seq - 1, To: seq}) }
 
 // Shown returns the keys as readers should see them now; see type readers. It always includes the
 // writes of this node.

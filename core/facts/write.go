@@ -30,15 +30,15 @@ func (s *Store) Put(now member.Time, c Change) (wire.Dot, error) {
 	case c.TTL < 0:
 		return wire.Dot{}, fmt.Errorf("put %q for %s: %w", c.Key, c.TTL, ErrTTL)
 	}
-	if err := s.writer.admit(now, c.Key, len(c.Key)+len(c.Value)); err != nil {
-		return wire.Dot{}, fmt.Errorf("put %q: %w", c.Key, err)
-	}
 	e := &Entry{text: c.Key + c.Value, keyLen: uint16(len(c.Key)), flags: c.Flags}
 	if c.Lease {
 		e.state |= leased
 	}
 	if c.TTL > 0 {
 		e.expires = uint64(s.clock.wall(now).Millis() + max(c.TTL.Milliseconds(), 1))
+	}
+	if err := s.writer.admit(now, e); err != nil {
+		return wire.Dot{}, fmt.Errorf("put %q: %w", c.Key, err)
 	}
 	return s.writer.write(now, e), nil
 }
@@ -61,10 +61,11 @@ func (s *Store) EraseAnyway(now member.Time, key string) (wire.Dot, error) {
 	if !validKey(key) || s.Lookup(key) != nil {
 		return s.Erase(now, key)
 	}
-	if err := s.writer.admit(now, key, len(key)); err != nil {
+	e := &Entry{text: strings.Clone(key), keyLen: uint16(len(key)), state: tombstone}
+	if err := s.writer.admit(now, e); err != nil {
 		return wire.Dot{}, fmt.Errorf("delete %q: %w", key, err)
 	}
-	return s.writer.write(now, &Entry{text: strings.Clone(key), keyLen: uint16(len(key)), state: tombstone}), nil
+	return s.writer.write(now, e), nil
 }
 
 func validKey(key string) bool {
@@ -85,12 +86,12 @@ type writer struct {
 	message wire.FactWrite // reused
 }
 
-// admit returns an error if this node must not write size bytes to a key now.
-func (w *writer) admit(now member.Time, key string, size int) error {
-	if err := w.keys.fits(key, size); err != nil {
+// admit returns an error if this node must not make a write now.
+func (w *writer) admit(now member.Time, e *Entry) error {
+	if err := w.keys.fits(e); err != nil {
 		return err
 	}
-	if !w.pace.admit(now, size) {
+	if !w.pace.admit(now, len(e.text)) {
 		return fmt.Errorf("limit is %d bytes a second for now: %w", w.pace.rate, ErrBackpressure)
 	}
 	return nil

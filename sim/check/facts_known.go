@@ -50,7 +50,7 @@ func (s *SharedFacts) meet(node int, r *replicaOf) {
 		later := s.writes.newest(w.key, r.had)
 		e, exists := r.Snapshot().Get(w.key)
 		r.had[w] = later != nil && later.compare(w) > 0 || exists && uint64(e.Time()) > w.time ||
-			w.deletes && !w.dead && (s.member(node, w, func(other *replicaOf) bool { return other.had[w] }) > 0 || s.heardBefore(node, w)) ||
+			(w.deletes || w.lapsed) && !w.dead && (s.member(node, w, func(other *replicaOf) bool { return other.had[w] }) > 0 || s.heardBefore(node, w)) ||
 			w.leased && !w.lost && s.spread(w) // the lease of a life that is over ends for good
 		if r.had[w] || w.dead {
 			continue
@@ -91,11 +91,16 @@ func (s *SharedFacts) heardBefore(node int, w *write) bool {
 
 // allHave checks that all members have seen a deletion when a node forgets it. If a node is in an
 // epoch for the second time, what it had seen in the first time counts until it notices that. Then
-// it is told what it has missed.
+// it is told what it has missed. A member that has started after the deletion and is dead is not waited for.
 func (s *SharedFacts) allHave(node int, w *write) {
 	s.report(S9, node, "")
 	for i, other := range s.replicas {
-		if other != nil && s.replicas[node].Counts(other.Self()) && !other.had[w] && other.Self().Epoch >= other.again {
+		if other == nil || other.had[w] || !s.replicas[node].Counts(other.Self()) {
+			continue
+		}
+		self := other.Self()
+		fleeting := !s.replicas[node].Alive(self.ID, self.Epoch) && slices.Contains(s.writes.all[:other.before], w)
+		if self.Epoch >= other.again && !fleeting {
 			s.report(S9, node, "it forgets the deletion %v of %q, which node %d has not seen", w.dot, w.key, i+1)
 		}
 	}

@@ -18,6 +18,7 @@ func (s *SharedFacts) Look(node int) {
 	r.company = r.company || slices.ContainsFunc(s.replicas, func(other *replicaOf) bool { return other != nil && other != r && r.Counts(other.Self()) })
 	s.hiddenAgain(node, r)
 	s.meet(node, r)
+	s.noteLapsed(r)
 	for _, key := range s.writes.keys {
 		e, exists := r.Snapshot().Get(key)
 		want := s.newest(node, key, e)
@@ -46,6 +47,19 @@ func (s *SharedFacts) Look(node int) {
 	}
 	s.report(S2, node, "")
 	s.report(S5, node, "")
+}
+
+// noteLapsed marks the values at a node that have expired by the clocks of all
+// members that this node lists as alive. They are then over for members with slower clocks, too.
+func (s *SharedFacts) noteLapsed(r *replicaOf) {
+	for _, w := range r.held {
+		if w == nil || w.expires == 0 || w.lapsed || r.wall+drift < w.expires {
+			continue
+		}
+		w.lapsed = !slices.ContainsFunc(s.replicas, func(other *replicaOf) bool {
+			return other != nil && r.Alive(other.Self().ID, other.Self().Epoch) && max(other.wall, other.Wall())+drift < w.expires
+		})
+	}
 }
 
 // InParts says that the facts are so large that an answer takes several payloads. A node may then
@@ -112,7 +126,7 @@ func (s *SharedFacts) newest(node int, key string, e *facts.Entry) *write {
 // over reports whether a node may hide a write, since it has expired or its lease has ended, or
 // since its writer is back in a life that was given up.
 func (s *SharedFacts) over(r *replicaOf, w *write) bool {
-	return w.expires > 0 && r.wall+drift >= w.expires || w.leased && (!r.Alive(w.dot.Origin, w.dot.Epoch) || r.Has(last(w.dot)))
+	return w.lapsed || w.expires > 0 && r.wall+drift >= w.expires || w.leased && (!r.Alive(w.dot.Origin, w.dot.Epoch) || r.Has(last(w.dot)))
 }
 
 // ended reports whether a node knows of a later write of which no record is left. It may not have

@@ -16,6 +16,7 @@ type write struct {
 	time    uint64 // by the author's hybrid clock
 	expires uint64 // in milliseconds since 1970; 0: never
 	deletes bool
+	lapsed  bool // see noteLapsed
 	leased  bool
 	// lost: the last node that was known to have it has lost its memory.
 	lost bool

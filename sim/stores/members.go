@@ -38,17 +38,18 @@ func (n *node) Counts(l facts.Member) bool {
 }
 
 // Set implements [facts.Members]. Identities are in the order of indices.
-func (n *node) Set() (hash uint64, lives []facts.Member, here bool) {
-	here = true
+func (n *node) Set() (hash uint64, lives, present []facts.Member) {
 	for i := range n.peers {
 		if a := &n.peers[i]; a.epoch > 0 && a.state != member.Left {
 			l := facts.Member{ID: n.run.nodes[i].peer.ID, Epoch: a.epoch}
 			lives = append(lives, l)
 			hash ^= uint64(wire.RefOf(l.ID, l.Epoch))
-			here = here && a.state == member.Alive
+			if a.state == member.Alive {
+				present = append(present, l)
+			}
 		}
 	}
-	return hash, lives, here
+	return hash, lives, present
 }
 
 // Live implements [facts.Members].

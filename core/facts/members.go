@@ -1,0 +1,30 @@
+package facts
+
+import (
+	"github.com/hearsay-gossip/hearsay/core/effect"
+	"github.com/hearsay-gossip/hearsay/member"
+)
+
+// Members tells the store which members must have seen a deletion before it is forgotten: all that
+// have not left. Dead members are among them until the member table forgets them.
+type Members interface {
+	// Set returns these members ordered by ID, this node included, those of them that are not dead,
+	// and a hash of the IDs and epochs of the former. The slices are valid until the next call.
+	Set() (hash uint64, members, present []Member)
+	// Random returns a member that is alive, other than this node; false if there is
+	// none.
+	Random() (effect.Contact, bool)
+	// Live returns how many members are alive, this node included.
+	Live() int
+	// Seeking reports whether there are addresses at which other nodes may be, but no live
+	// member is known there.
+	Seeking() bool
+}
+
+// Member is a member in one of its epochs.
+type Member struct {
+	ID    member.NodeID
+	Epoch member.Epoch
+}
+
+func byNode(m Member, id member.NodeID) int { return m.ID.Compare(id) }

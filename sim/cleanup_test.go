@@ -1,0 +1,131 @@
+package sim_test
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/hearsay-gossip/hearsay/core"
+	"github.com/hearsay-gossip/hearsay/sim"
+	"github.com/hearsay-gossip/hearsay/view"
+)
+
+// tombstones returns how many bytes the records of deletions and the expired values take on the running
+// node that has most. All other keys must have been deleted.
+func tombstones(lab *sim.Lab) (most int) {
+	for _, n := range lab.Running() {
+		most = max(most, n.FactBytes())
+	}
+	return most
+}
+
+// churnKeys writes 50 keys of 10 bytes, and deletes them.
+func churnKeys(t *testing.T, lab *sim.Lab, batch int) {
+	t.Helper()
+	store := lab.Running()[0].Facts("")
+	for i := range 50 {
+		key := fmt.Sprintf("%04d/%05d", batch, i)
+		must(t, done(store.Put(t.Context(), key, "v")))
+		must(t, done(store.Delete(t.Context(), key)))
+	}
+}
+
+func TestADeadMemberHoldsBackOnlyWhatItHasNotSeen(t *testing.T) {
+	lab := sim.New(t, sim.Options{Nodes: 5, Seed: 1, KeepDisk: true})
+	must(t, done(lab.Node(0).Facts("").Put(t.Context(), "0001/00000", "old")))
+	lab.Advance(10 * time.Second)
+	churnKeys(t, lab, 0)
+	lab.Advance(10 * time.Second)
+	lab.Kill(4)
+	churnKeys(t, lab, 1)
+	lab.Advance(3 * time.Minute)
+	if got := tombstones(lab); got != 500 {
+		t.Errorf("%d bytes are held, want the 500 of the deletions after the crash", got)
+	}
+	before := lab.Stats().Bytes
+	lab.Advance(10 * time.Minute)
+	held := lab.Stats().Bytes - before
+
+	lab.Start(4)
+	lab.Advance(3 * time.Minute)
+	if _, back := lab.Node(4).Facts("").Get("0001/00000"); back || tombstones(lab) != 0 || !lab.Converged() {
+		t.Errorf("after the return, a deleted key is back: %v; %d bytes are held", back, tombstones(lab))
+	}
+	before = lab.Stats().Bytes
+	lab.Advance(10 * time.Minute)
+	if idle := lab.Stats().Bytes - before; held > idle*3/2 {
+		t.Errorf("four nodes that wait for a dead one send %d bytes, and five idle ones %d", held, idle)
+	}
+}
+
+func TestExpiredValuesGoWithinAMinuteWhoeverIsDead(t *testing.T) {
+	for dead := range 3 {
+		lab := sim.New(t, sim.Options{Nodes: 3, Seed: 2})
+		lab.Advance(10 * time.Second)
+		for i := range dead {
+			lab.Kill(2 - i)
+		}
+		lab.Advance(2 * time.Minute)
+		must(t, done(lab.Node(0).Facts("").On(view.Terms{TTL: time.Minute}).Put(t.Context(), "k", strings.Repeat("x", 1000))))
+		lab.Advance(2 * time.Minute)
+		if got := tombstones(lab); got > len("k") {
+			t.Errorf("%d dead: %d bytes are held a minute after the expiry", dead, got)
+		}
+	}
+}
+
+func TestCleanupGoesOnAfterAScaleIn(t *testing.T) {
+	lab := sim.New(t, sim.Options{Nodes: 10, Seed: 3})
+	lab.Advance(10 * time.Second)
+	for i := 2; i < 10; i++ {
+		must(t, lab.Node(i).Leave())
+		lab.Advance(time.Second)
+		lab.Kill(i)
+	}
+	churnKeys(t, lab, 0)
+	lab.Advance(2 * time.Minute)
+	if got := tombstones(lab); got != 0 {
+		t.Errorf("%d bytes are held", got)
+	}
+}
+
+// One host is lost each day, so some member is always dead. Every second one dies as it starts.
+func TestDeletionsDoNotAddUpInAFleetThatLosesHosts(t *testing.T) {
+	const steady, days, simulatedDay = 3, 20, 10 * time.Minute
+	timing := core.LAN()
+	timing.DeadRetention = 3 * simulatedDay
+	lab := sim.Prepare(t, sim.Options{Nodes: steady + days, Seed: 4, Timing: timing})
+	for i := range steady {
+		lab.Start(i)
+	}
+	for day := range days {
+		lab.Start(steady+day, 0)
+		lab.Advance(time.Second + time.Duration(day%2)*time.Minute)
+		lab.Kill(steady + day)
+		churnKeys(t, lab, day)
+		lab.Advance(simulatedDay)
+		if got := tombstones(lab); got > 7*500 {
+			t.Fatalf("on day %d, the deletions of %d days are held", day, got/500)
+		}
+	}
+}
+
+func TestAConfirmedDeletionIsNotReportedAsLost(t *testing.T) {
+	lab := sim.New(t, sim.Options{Nodes: 3, Seed: 5, KeepDisk: true})
+	must(t, done(lab.Node(1).Facts("").Put(t.Context(), "k", "v")))
+	lab.Advance(10 * time.Second)
+	must(t, done(lab.Node(0).Facts("").Delete(t.Context(), "k")))
+	lab.Advance(20 * time.Millisecond) // the receipts have come, and no probe
+	must(t, lab.Node(0).Leave())
+	lab.Advance(20 * time.Millisecond)
+	lab.Kill(0)
+	lab.Advance(3 * time.Minute)
+	n := lab.Start(0)
+	lab.Advance(time.Minute)
+	for _, e := range n.Events() {
+		if e.Kind == view.FactOrphaned {
+			t.Errorf("the write of %q is reported as lost", e.Key)
+		}
+	}
+}
