@@ -103,6 +103,7 @@ func (k *Keyring) Install(ctx context.Context, id seal.KeyID, omit Members) (Ste
 	k.share()
 	for {
 		away := k.restarting(id, omit)
+		k.awaitAccounts(ctx, id, omit)
 		k.giveToLive(ctx, id, omit)
 		if away = append(away, k.restarting(id, omit)...); !k.awaitReturn(ctx, away) {
 			break
@@ -113,6 +114,22 @@ func (k *Keyring) Install(ctx context.Context, id seal.KeyID, omit Members) (Ste
 		s.Missing[i].Reason = cmp.Or(m.withholds(miss.Member.ID, id), miss.Reason)
 	}
 	return s, nil
+}
+
+// awaitAccounts waits while a member that has just come back would get no key. Its account may still be that
+// of its last run, which does not prove the present key. The caller holds mu, which is released meanwhile.
+func (k *Keyring) awaitAccounts(ctx context.Context, id seal.KeyID, omit Members) {
+	ctx, cancel := context.WithTimeout(ctx, clearance)
+	defer cancel()
+	justBack := func(miss Missing) bool {
+		m := &miss.Member
+		return m.Live() && time.Since(m.Since) < clearance && k.machine.withholds(m.ID, id) != ""
+	}
+	for slices.ContainsFunc(k.machine.lacking(id, k.node.Members(), omit), justBack) {
+		if !k.wait(ctx) {
+			return
+		}
+	}
 }
 
 // giveToLive delivers a key to the live members that lack it. The caller holds mu, which is released

@@ -170,7 +170,7 @@ func (c *keysForm) report(t *terminal, step *api.RingStep, err error, done, agai
 	case err != nil:
 		return err
 	case c.JSON:
-		return printJSON(t.stdout, step)
+		return errors.Join(printJSON(t.stdout, step), unfinished(step))
 	}
 	fmt.Fprintf(t.stdout, "key %s %s %s\n", step.ID, done, counted(len(step.Confirmed), "member"))
 	if len(step.Missing) > 0 {
@@ -194,6 +194,16 @@ func (c *keysForm) report(t *terminal, step *api.RingStep, err error, done, agai
 	}
 	if next != "" {
 		fmt.Fprintln(t.stdout, next)
+	}
+	return unfinished(step)
+}
+
+// unfinished returns an error if a live member has not taken a step, unless it is left out on purpose.
+func unfinished(step *api.RingStep) error {
+	for _, m := range step.Missing {
+		if m.State == "alive" && m.Reason != rotation.ReasonLeftOut {
+			return fmt.Errorf("%s is alive, and has not confirmed the step", escape(m.Member))
+		}
 	}
 	return nil
 }

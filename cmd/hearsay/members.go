@@ -207,7 +207,16 @@ func (c *leaveCmd) Run(t *terminal) error {
 
 type forceLeaveCmd struct {
 	connection
-	Member string `arg:"" help:"Name or ID of a dead member."`
+	AllDead bool     `help:"Mark all members that are dead now. Make sure that they are not behind a partition."`
+	Member  []string `arg:"" optional:"" help:"Names or IDs of dead members."`
+}
+
+// Validate is called by the parser of the command line.
+func (c *forceLeaveCmd) Validate() error {
+	if c.AllDead == (len(c.Member) > 0) {
+		return errors.New("name members, or give --all-dead")
+	}
+	return nil
 }
 
 // Help is shown below the line of the command.
@@ -216,26 +225,49 @@ func (forceLeaveCmd) Help() string {
 }
 
 func (c *forceLeaveCmd) Run(t *terminal) error {
-	_, err := ask(t, &c.connection, func(ctx context.Context, cl *client.Client) (struct{}, error) {
-		return struct{}{}, c.refused(ctx, cl, cl.Retire(ctx, c.Member))
-	})
-	if err != nil {
+	type target struct{ name, nameOrID string }
+	var targets []target
+	for _, given := range c.Member {
+		targets = append(targets, target{given, given})
+	}
+	if c.AllDead {
+		members, err := ask(t, &c.connection, func(ctx context.Context, cl *client.Client) ([]api.Member, error) { return cl.Members(ctx) })
+		if err != nil {
+			return err
+		}
+		for _, m := range members {
+			if m.State == "dead" {
+				targets = append(targets, target{m.Name, m.ID})
+			}
+		}
+	}
+	if len(targets) == 0 {
+		_, err := fmt.Fprintln(t.stdout, "no member is dead")
 		return err
 	}
-	_, err = fmt.Fprintf(t.stdout, "marked as left: %s\n", escape(c.Member))
-	return err
+	var errs []error
+	for _, m := range targets {
+		_, err := ask(t, &c.connection, func(ctx context.Context, cl *client.Client) (struct{}, error) {
+			return struct{}{}, notRetired(ctx, cl, m.nameOrID, cl.Retire(ctx, m.nameOrID))
+		})
+		if err == nil {
+			_, err = fmt.Fprintf(t.stdout, "marked as left: %s\n", escape(m.name))
+		}
+		errs = append(errs, err)
+	}
+	return errors.Join(errs...)
 }
 
-// refused explains, in terms of this command, why the agent refused to retire a member.
-func (c *forceLeaveCmd) refused(ctx context.Context, cl *client.Client, err error) error {
+// notRetired explains, in terms of force-leave, why the agent refused to retire a member.
+func notRetired(ctx context.Context, cl *client.Client, name string, err error) error {
 	switch client.ReasonOf(err) {
 	case api.ReasonUnknownMember:
-		return fmt.Errorf("force-leave %q: no such member", c.Member)
+		return fmt.Errorf("force-leave %q: no such member", name)
 	case api.ReasonNotDead:
-		if m, err := cl.Member(ctx, c.Member); err == nil && m.State == "left" {
-			return fmt.Errorf("force-leave %q: it has left already", c.Member)
+		if m, err := cl.Member(ctx, name); err == nil && m.State == "left" {
+			return fmt.Errorf("force-leave %q: it has left already", name)
 		}
-		return fmt.Errorf("force-leave %q: member is not dead", c.Member)
+		return fmt.Errorf("force-leave %q: member is not dead", name)
 	}
 	return err
 }
