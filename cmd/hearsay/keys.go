@@ -16,6 +16,7 @@ import (
 
 type keysCmd struct {
 	List    keysListCmd    `cmd:"" help:"List the IDs of the keys that the agent has."`
+	Rotate  keysRotateCmd  `cmd:"" help:"Replace the key: install a new one, use it, and remove the old one."`
 	Install keysInstallCmd `cmd:"" help:"Give all members a new key. They do not encrypt with it yet."`
 	Use     keysUseCmd     `cmd:"" help:"Make all members encrypt with a key."`
 	Remove  keysRemoveCmd  `cmd:"" help:"Make all members forget a key."`
@@ -25,7 +26,7 @@ type keysCmd struct {
 
 // Help is shown below the line of the command.
 func (keysCmd) Help() string {
-	return "To replace the key, run install, then use with the ID of the new key, then remove with the ID of the old one. Each step can be repeated, on any agent. To lock a member out, use hearsay expel."
+	return "To replace the key, run rotate. It takes the steps install, use with the ID of the new key, and remove with the ID of the old one. Each step can be repeated, on any agent. To lock a member out, use hearsay expel."
 }
 
 // keysForm holds the flags that these commands share: which ring to change, and how to print.

@@ -1,0 +1,98 @@
+package main
+
+import (
+	"bufio"
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+
+	"github.com/hearsay-gossip/hearsay/client"
+	"github.com/hearsay-gossip/hearsay/client/api"
+)
+
+type keysRotateCmd struct {
+	connection
+	Without []string `placeholder:"MEMBER" help:"Leave these members out. They are locked out until they get the key."`
+	Yes     bool     `help:"Do not ask whether images and secrets have the new key."`
+}
+
+// Help is shown below the line of the command.
+func (keysRotateCmd) Help() string {
+	return "Before the new key comes into use, the command waits until you confirm that whatever provisions new hosts has the new ring.key. Run it again to continue a rotation that was interrupted."
+}
+
+func (c *keysRotateCmd) Run(t *terminal) error {
+	retiring, err := c.keysIn(t, "retiring")
+	if len(retiring) > 0 {
+		fmt.Fprintln(t.stdout, "finishing an earlier rotation, whose key is in use already; repeat the command for another key")
+	} else if err == nil {
+		if err = c.installAndUse(t); err == nil {
+			retiring, err = c.keysIn(t, "retiring")
+		}
+	}
+	if err != nil {
+		return err
+	}
+	for _, id := range retiring {
+		if _, err := c.step(t, (*client.Client).RemoveRingKey, id, "removed from"); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (c *keysRotateCmd) installAndUse(t *terminal) error {
+	id, err := c.step(t, (*client.Client).InstallRingKey, "", "installed on")
+	if err != nil {
+		return err
+	}
+	if !c.Yes && !confirmed(t, "Copy the ring.key of an agent into the images and secrets of new hosts. Type yes when that is done: ") {
+		return errors.New("the new key is installed, and not in use yet: run hearsay keys rotate again when new hosts get it")
+	}
+	_, err = c.step(t, (*client.Client).UseRingKey, id, "used by")
+	return err
+}
+
+// step takes one step, and returns its key.
+func (c *keysRotateCmd) step(t *terminal, take func(*client.Client, context.Context, api.RingRequest) (api.RingStep, error), id, done string) (string, error) {
+	step, err := ask(t, &c.connection, func(ctx context.Context, cl *client.Client) (api.RingStep, error) {
+		return take(cl, ctx, api.RingRequest{ID: id, Without: list(c.Without)})
+	})
+	again := ""
+	if id == "" {
+		again = "hearsay keys rotate" + withoutFlag(list(c.Without))
+	}
+	form := keysForm{connection: c.connection}
+	return step.ID, form.report(t, &step, err, done, again, "")
+}
+
+// keysIn returns the IDs of the agent's keys that have a state.
+func (c *keysRotateCmd) keysIn(t *terminal, state string) (ids []string, err error) {
+	keys, err := ask(t, &c.connection, func(ctx context.Context, cl *client.Client) ([]api.RingKey, error) { return cl.RingKeys(ctx) })
+	for _, k := range keys {
+		if k.State == state {
+			ids = append(ids, k.ID)
+		}
+	}
+	return ids, err
+}
+
+// confirmed asks a question, and reports whether the answer is yes. An interrupt is a no.
+func confirmed(t *terminal, question string) bool {
+	fmt.Fprint(t.stderr, question)
+	answer := make(chan string, 1)
+	go func() {
+		line, _ := bufio.NewReader(t.stdin).ReadString('\n') // the end of the input is a no, too
+		answer <- strings.TrimSpace(line)
+	}()
+	select {
+	case line := <-answer:
+		if line == "" {
+			fmt.Fprintln(t.stderr)
+		}
+		return line == "yes"
+	case <-t.ctx.Done():
+		return false
+	}
+}
