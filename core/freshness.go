@@ -29,16 +29,21 @@ type ledgerNode struct {
 	*expected
 
 	members int    // in the table, as of the last step
+	memory  uint32 // of the facts, as of the last step
 	asks    int    // for metadata, so far
 	turn    uint32 // see anybody
 }
 
-// onEvents tells the ledger if the members have changed in this step.
+// onEvents tells the ledger if the members have changed in this step, or known writes have become unknown.
 func (n *ledgerNode) onEvents(now Time) {
 	m := n.m
 	changed := m.swim.Len() != n.members // members that died long ago are added without an event
 	for i := range m.out.Events {
 		changed = changed || m.out.Events[i].Claim.State.Valid()
+	}
+	if memory := m.facts.Memory(); memory != n.memory {
+		n.memory = memory
+		m.ledger.Retract(freshness.Facts)
 	}
 	if n.former != nil && now >= n.until {
 		n.former, changed = nil, true

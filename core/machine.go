@@ -124,6 +124,7 @@ func (m *Machine) start(now Time) {
 		Broadcast: m.writes.add, Alive: electorate.alive, Protocol: m.swim.Protocol,
 		Arriving: m.writes.arriving, Wall: cfg.Wall, PayloadMax: cfg.PayloadMax, State: cfg.Shared, Limits: cfg.SharedLimits,
 	})
+	m.ledgerNode.memory = m.facts.Memory()
 	m.opinions = opinion.New(cfg.ID, &detector{swim: m.swim}, &m.out)
 
 	m.metaSync = metaSync{swim: m.swim, metadata: m.metadata, out: &m.out, drops: &m.drops, in: &m.in, payloadMax: cfg.PayloadMax, putOff: m.sync.putOff, ledger: m.ledger}

@@ -148,7 +148,9 @@ func (m *Machine) dispatch(now Time, from Peer, broadcasts *broadcast.Machine, t
 		err = m.compare.context.Decode(body)
 	case wire.TypeEcho: // it belongs to the question or the answer before it
 		err = m.compare.echo.Decode(body)
-	case wire.TypePadding, wire.TypeUnsure:
+	case wire.TypeUnsure:
+		err = new(wire.Unsure).Decode(body)
+	case wire.TypePadding:
 	case wire.TypeDetour, wire.TypeFragment: // they count only at the beginning of a payload; see unwrap
 		m.drops[dropMalformed]++
 	case wire.TypeFragmentAck:

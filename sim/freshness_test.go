@@ -329,3 +329,22 @@ func TestTheSmallerSideIsCurrentOnlyWhenItHasCaughtUp(t *testing.T) {
 		requireHealthy(t, lab)
 	}
 }
+
+// The blocked node keeps a stream open, on which the pings of the other one are answered.
+func TestTCPThatIsBlockedOneWayStaysNamed(t *testing.T) {
+	for _, fault := range []sim.TCPFault{sim.TCPRefused, sim.TCPDropped} {
+		lab := sim.New(t, sim.Options{Nodes: 2, Seed: 13})
+		lab.Advance(10 * time.Second)
+		lab.SetLinkFault([]int{0}, []int{1}, sim.LinkFault{TCP: fault})
+		for second := range 120 {
+			must(t, done(lab.Node(1).Facts("").Put(t.Context(), "large", strings.Repeat("x", 5000))))
+			lab.Advance(time.Second)
+			if got := faultsOf(lab.Node(0)); second >= 30 && !slices.Equal(got, []string{"tcp to n1"}) {
+				t.Fatalf("fault %d, after %d s: %v", fault, second, got)
+			}
+		}
+		lab.Heal()
+		lab.Advance(20 * time.Second)
+		requireHealthy(t, lab)
+	}
+}

@@ -304,11 +304,15 @@ func (r *round) end(now member.Time, members, present []Member) bool {
 			return false // a missing write may be older than a deletion, and must not arrive after that is forgotten
 		}
 	}
-	if len(present) < len(members) && !r.quorum.most(len(present)) { // too few to correct a wrong clock
+	few := len(present) < len(members) && !r.quorum.most(len(present))
+	if few { // they cannot correct a wrong clock
 		r.wall = min(r.wall, uint64(max(int64(now)+r.trusted, 0)/int64(time.Millisecond)))
 	}
 	r.quorum.onRound(len(members), len(present))
 	complete := r.absent.onRound(r.parts, present, members, r.seen.departed(members))
+	if few { // a member that has departed here may be back on the other side
+		complete = 0
+	}
 	over := r.absent.release(complete)
 	r.collect(r.absent.seenByAll(r.parts, present, members))
 	r.retire(members, over, complete)

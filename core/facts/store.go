@@ -225,6 +225,9 @@ func (s *Store) Wrote(d wire.Dot) bool {
 // later write, or was deleted since.
 func (s *Store) Has(d wire.Dot) bool { return s.context.has(d) }
 
+// Memory returns a number that changes whenever known writes become unknown again.
+func (s *Store) Memory() uint32 { return s.context.memory }
+
 // Drops calls visit with each reason for dropping a write or a request, and how often that has
 // happened, in a fixed order.
 func (s *Store) Drops(visit func(reason string, count uint64)) {

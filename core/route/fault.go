@@ -29,6 +29,8 @@ func (r *Router) Broken() (all []Broken) {
 			all = append(all, Broken{p.peer, NoDatagrams, d.since})
 		}
 		switch s := &p.stream; {
+		case s.health != confirmed && p.dials.failures == dialFailuresMax:
+			all = append(all, Broken{p.peer, NoStreams, p.dials.since})
 		case s.health != confirmed:
 		case s.largeTests == largeTestsMax && !s.largeAnswered && p.datagram.health == working:
 			all = append(all, Broken{p.peer, NoLargePackets, s.since})

@@ -23,6 +23,7 @@ type path struct {
 
 	datagram datagramLane
 	stream   streamLane
+	dials    dials
 
 	out *tunnel     // nil unless frames go in datagrams
 	in  *reassembly // nil unless frames come in datagrams
@@ -94,7 +95,7 @@ const (
 )
 
 func (p *path) works() bool {
-	return p.datagram.health == working && p.stream.health == working && p.stream.waiting == 0 && !p.out.busy()
+	return p.datagram.health == working && p.stream.health == working && p.stream.waiting == 0 && p.dials.failures == 0 && !p.out.busy()
 }
 
 func (p *path) speaksRoutes() bool { return p.r.cfg.Members.Protocol(p.peer) >= wire.ProtocolRoutes }
@@ -217,7 +218,7 @@ func (p *path) restart(now member.Time) {
 	if s.health >= avoided {
 		s.health, s.since = avoided, now
 	}
-	p.unsure = now
+	p.unsure, p.dials = now, dials{}
 	if s.waiting != 0 {
 		s.waiting = now
 	}
@@ -236,6 +237,7 @@ func (p *path) tick(now member.Time) {
 	}
 	p.tickDatagrams(now)
 	p.tickStream(now)
+	p.tickDials(now)
 	p.tickLarge(now)
 	p.tickTunnel(now)
 }

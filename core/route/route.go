@@ -170,7 +170,7 @@ func (r *Router) Doubt(now member.Time, id member.NodeID) {
 // of the cost of a stream. If that fails, the driver says so; see Unreachable. With whole, it opens a
 // stream and pings on it, which also finds a proxy that stays silent, and the loss of large packets.
 func (r *Router) Knock(now member.Time, id member.NodeID, whole bool) {
-	if r.byID[id] != nil || r.cfg.Members.Busy(now, id) {
+	if p := r.byID[id]; p != nil && !p.works() || r.cfg.Members.Busy(now, id) {
 		return
 	}
 	switch p := r.pathTo(now, id); {
@@ -178,8 +178,7 @@ func (r *Router) Knock(now member.Time, id member.NodeID, whole bool) {
 	case whole:
 		p.testStream(now)
 	case p.speaksRoutes(): // earlier versions would count a failed handshake
-		p.open(effect.Stream)
-		r.cfg.Out.Last().Use = effect.Knock
+		p.knock()
 	}
 }
 
@@ -187,6 +186,7 @@ func (r *Router) Knock(now member.Time, id member.NodeID, whole bool) {
 func (r *Router) Unreachable(now member.Time, addr netip.AddrPort) {
 	for _, p := range r.paths {
 		if at, _, _ := r.cfg.Members.Reach(p.peer); at == addr {
+			p.onDialFailed(now)
 			p.onStreamFailed(now)
 		}
 	}

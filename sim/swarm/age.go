@@ -262,8 +262,7 @@ func (a *ages) noteNamed() {
 	}
 }
 
-// hostsAreNamed checks A6. A path need not stay named: if TCP is blocked one way, it works while the other
-// side has a connection open.
+// hostsAreNamed checks A6.
 func (a *ages) hostsAreNamed() {
 	for i, slot := range a.roster.slots {
 		if !a.paths.firewalled(i) || !a.c.All(member.Alive, slot) {

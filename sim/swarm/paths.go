@@ -61,7 +61,17 @@ func (ps *paths) apply() {
 		from, to := ps.roster.slots[i/n], ps.roster.slots[i%n]
 		ps.c.SetLinkFault([]int{from}, []int{to}, l.LinkFault)
 		if l.TCP == sim.TCPRefused {
-			ps.checker.Firewalled(to)
+			ps.firewall(i % n)
+		}
+	}
+}
+
+// firewall tells the checker that streams to a node are refused, also to its identities before a wipe, which
+// had the same address.
+func (ps *paths) firewall(node int) {
+	for slot, of := range ps.roster.nodes {
+		if of == node {
+			ps.checker.Firewalled(slot)
 		}
 	}
 }
