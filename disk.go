@@ -143,9 +143,9 @@ func (d *disk) collect(n *Node) datadir.State {
 			}
 		}
 	}
-	fresh := n.Freshness()
+	fresh, apart := n.Freshness(), n.driver.Apart()
 	for _, m := range n.Members() {
-		if fresh.Cause == StaleMinority && slices.Contains(fresh.Missing, m.ID) {
+		if apart && slices.Contains(fresh.Missing, m.ID) {
 			m.State = member.Suspect // so that the node still expects it after a restart
 		}
 		if !m.Self && !n.loader.refused() { // those are outside the cluster, too

@@ -215,7 +215,7 @@ func (m *Machine) compareAck(now Time, from Peer, a *wire.Ack, rest []byte) {
 	asOf := c.pinged[int(a.Seq%wire.Seq(len(c.pinged)))]
 	c.digests.acked = max(c.digests.acked, asOf)
 	c.vectors.acked = c.digests.acked
-	m.ledger.Answered(now, asOf)
+	m.ledger.Answered(now, from.ID, asOf)
 	asOf = m.weigh(now, from, rest, asOf)
 	switch {
 	case a.Root == m.sync.hash():

@@ -1,6 +1,9 @@
 package core
 
 import (
+	"net/netip"
+	"slices"
+
 	"github.com/hearsay-gossip/hearsay/core/effect"
 	"github.com/hearsay-gossip/hearsay/core/freshness"
 	"github.com/hearsay-gossip/hearsay/core/metadata"
@@ -28,10 +31,12 @@ type ledgerNode struct {
 	m *Machine
 	*expected
 
-	members int    // in the table, as of the last step
-	memory  uint32 // of the facts, as of the last step
-	asks    int    // for metadata, so far
-	turn    uint32 // see anybody
+	members int // in the table, as of the last step
+	// refusing are the addresses whose hosts have refused streams since this node last heard anybody.
+	refusing []netip.AddrPort
+	memory   uint32 // of the facts, as of the last step
+	asks     int    // for metadata, so far
+	turn     uint32 // see anybody
 }
 
 // onEvents tells the ledger if the members have changed in this step, or known writes have become unknown.
@@ -39,7 +44,12 @@ func (n *ledgerNode) onEvents(now Time) {
 	m := n.m
 	changed := m.swim.Len() != n.members // members that died long ago are added without an event
 	for i := range m.out.Events {
-		changed = changed || m.out.Events[i].Claim.State.Valid()
+		e := &m.out.Events[i]
+		changed = changed || e.Claim.State.Valid()
+		accuses := (e.Kind == effect.MemberAccused || e.Kind == effect.MemberSuspected) && e.By == m.cfg.ID
+		if accuses && m.swim.Health() > 0 && !m.swim.Busy(now, e.ID) && !m.swim.Isolated(now) {
+			m.ledger.OnProbeFailed(now)
+		}
 	}
 	if memory := m.facts.Memory(); memory != n.memory {
 		n.memory = memory
@@ -64,18 +74,82 @@ func (m *Machine) retireFormer(now Time, name member.Name) bool {
 	return true
 }
 
+// onUnreachable notes that a stream has failed.
+func (n *ledgerNode) onUnreachable(now Time, in *Unreachable) {
+	refused := in.Refused && !slices.Contains(n.refusing, in.Addr)
+	if refused {
+		n.refusing = append(n.refusing, in.Addr)
+	}
+	if n.unreachable(in) || refused && len(n.refusing) >= n.m.swim.Live()-1 {
+		n.m.ledger.OnMembers(now)
+	}
+}
+
+// onReceive notes that some node was heard.
+func (n *ledgerNode) onReceive(now Time) {
+	if len(n.refusing) > 0 {
+		n.refusing = nil
+		n.m.ledger.OnMembers(now)
+	}
+}
+
+// isLast reports whether the hosts of all other live members refuse streams. No member is left to confirm
+// their crashes then, so they are declared dead only after half a minute or more.
+func (n *ledgerNode) isLast() bool {
+	table := n.m.swim
+	if len(n.refusing) == 0 || len(n.refusing) < table.Live()-1 {
+		return false
+	}
+	for i := 1; i < table.Len(); i++ {
+		if v := table.Member(i); !v.Claim.State.Gone() && !slices.Contains(n.refusing, v.Addr) {
+			return false
+		}
+	}
+	return true
+}
+
 func (n *ledgerNode) Absent(dst []freshness.Absence) ([]freshness.Absence, int) {
-	alive := n.m.swim.Live()
-	if n.m.swim.IsGone(n.m.cfg.ID) {
+	table, last := n.m.swim, n.isLast()
+	alive := table.Live()
+	if table.IsGone(n.m.cfg.ID) {
 		alive++
 	}
-	n.m.swim.EachAbsent(func(v View) {
+	table.EachAbsent(func(v View) {
 		if v.Claim.State == member.Suspect {
 			alive--
 		}
-		dst = append(dst, freshness.Absence{ID: v.ID, Since: v.Since, Explained: explained(n.m.swim, &v)})
+		ended := explained(table, &v) || last && slices.Contains(n.refusing, v.Addr)
+		if !ended || !table.HasSuccessor(&v) { // a host that was replaced counts once
+			dst = append(dst, freshness.Absence{ID: v.ID, Since: v.Since, Explained: ended})
+		}
 	})
+	for ; last && alive > 1; alive-- {
+		dst = append(dst, freshness.Absence{Since: member.Never, Explained: true})
+	}
 	return dst, alive
+}
+
+func (n *ledgerNode) Sample(most int) (ids []member.NodeID) {
+	for range n.m.swim.Live() - 1 {
+		if c, ok := n.anybody(); ok && n.IsAlive(c.ID) && !slices.Contains(ids, c.ID) {
+			ids = append(ids, c.ID)
+		}
+		if len(ids) == most {
+			break
+		}
+	}
+	return ids
+}
+
+func (n *ledgerNode) Ping(now Time, id member.NodeID, stream bool) {
+	if n.m.swim.Isolated(now) {
+		return
+	}
+	lane := n.m.routes.Lane(id)
+	if stream {
+		lane = Stream
+	}
+	n.m.swim.Ping(id, lane)
 }
 
 func (n *ledgerNode) IsAlive(id member.NodeID) bool {

@@ -168,6 +168,7 @@ func (m *Machine) Step(now Time, in Input) *Output {
 	}
 	switch in := in.(type) {
 	case *Receive:
+		m.ledgerNode.onReceive(now)
 		m.unwrap(now, in)
 	case *Outdated:
 		m.swim.TellOutdated(now, in.From)
@@ -187,9 +188,7 @@ func (m *Machine) Step(now Time, in Input) *Output {
 		m.sync.reply.flow.Unreachable(in.Addr)
 		m.facts.Unreachable(in.Addr)
 		m.routes.Unreachable(now, in.Addr)
-		if m.expected.unreachable(in) {
-			m.ledger.OnMembers(now)
-		}
+		m.ledgerNode.onUnreachable(now, in)
 		if in.Refused {
 			m.swim.OnRefused(now, in.Addr)
 		}

@@ -7,7 +7,6 @@ import (
 	"slices"
 
 	"github.com/hearsay-gossip/hearsay/core"
-	"github.com/hearsay-gossip/hearsay/core/freshness"
 	"github.com/hearsay-gossip/hearsay/member"
 	"github.com/hearsay-gossip/hearsay/view"
 )
@@ -84,7 +83,7 @@ func formerOf(m *core.Machine) []member.Name {
 	names := slices.Clone(f.Unmet)
 	for i := 1; i < m.Len(); i++ {
 		v := m.Member(i)
-		if !v.Claim.State.Gone() || f.Cause == freshness.Minority && slices.Contains(f.Missing, v.ID) {
+		if !v.Claim.State.Gone() || f.Apart && slices.Contains(f.Missing, v.ID) {
 			names = append(names, v.Name)
 		}
 	}

@@ -272,6 +272,10 @@ func TestNodesThatRestartTogetherInAPartitionAreNotCurrent(t *testing.T) {
 		lab.Advance(10 * time.Second)
 		lab.Cut([]int{0, 1}, sim.Span(2, 5))
 		lab.Advance(waited)
+		for i := range 2 { // one after the other, which brings each the list of the dead
+			lab.Restart(i, 1-i)
+			lab.Advance(10 * time.Second)
+		}
 		for range 2 {
 			lab.Kill(0)
 			lab.Kill(1)
@@ -346,5 +350,48 @@ func TestTCPThatIsBlockedOneWayStaysNamed(t *testing.T) {
 		lab.Heal()
 		lab.Advance(20 * time.Second)
 		requireHealthy(t, lab)
+	}
+}
+
+func TestTheSmallerSideFindsOutSoon(t *testing.T) {
+	for _, size := range [][2]int{{2, 5}, {3, 6}, {3, 26}} {
+		for seed := range uint64(5) {
+			small, all := size[0], size[1]
+			lab := sim.New(t, sim.Options{Nodes: all, Seed: seed})
+			lab.Advance(30 * time.Second)
+			for range 3 { // each cut finds the nodes slower, by their local health
+				lab.Cut(sim.Span(0, small), sim.Span(small, all))
+				lab.Advance(15 * time.Second)
+				for passed := 15 * time.Second; passed < 40*time.Second; passed += time.Second / 2 {
+					if slices.ContainsFunc(lab.Running()[:small], func(n *sim.Node) bool { return n.Freshness().Age == 0 }) {
+						t.Errorf("%d of %d, seed %d: a node is current %v after the cut", small, all, seed, passed)
+					}
+					lab.Advance(time.Second / 2)
+				}
+				lab.Heal()
+				lab.AdvanceUntil(time.Minute, "all are back", lab.Full)
+				lab.Advance(3 * time.Second)
+			}
+		}
+	}
+}
+
+func TestTheLastSurvivorIsCurrentWithinSeconds(t *testing.T) {
+	network := sim.DefaultNetwork()
+	network.Refuse = true
+	for nodes := 2; nodes <= 4; nodes++ {
+		lab := sim.New(t, sim.Options{Nodes: nodes, Seed: 14})
+		lab.SetNetwork(network)
+		lab.Advance(30 * time.Second)
+		for i := 1; i < nodes; i++ {
+			lab.Kill(i)
+		}
+		lab.Advance(8 * time.Second)
+		for range 120 {
+			if f := lab.Node(0).Freshness(); f.Age != 0 {
+				t.Fatalf("the last of %d at %v: %+v", nodes, lab.Now(), f)
+			}
+			lab.Advance(time.Second)
+		}
 	}
 }

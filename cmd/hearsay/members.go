@@ -221,7 +221,7 @@ func (c *forceLeaveCmd) Validate() error {
 
 // Help is shown below the line of the command.
 func (forceLeaveCmd) Help() string {
-	return "The other members then stop trying to reach it. Use it for a member that will not come back."
+	return "The other members then stop trying to reach it. Use it only for a member that will not come back: if it runs behind a partition, what it has written there is lost."
 }
 
 func (c *forceLeaveCmd) Run(t *terminal) error {

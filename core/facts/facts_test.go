@@ -457,7 +457,7 @@ func TestEpochsAreNotMissing(t *testing.T) {
 func TestNobodyTakesMoreThanThereIsRoomFor(t *testing.T) {
 	r := newRig(2)
 	for _, n := range r.nodes {
-		n.cfg.Limits.Bytes, n.cfg.Limits.OriginBytes = 10_000, 12_000
+		n.cfg.Limits.Bytes, n.cfg.Limits.OriginBytes = 5_000, 14_000
 	}
 	r.nodes[0].cfg.Limits.Bytes = 20_000
 	var err error

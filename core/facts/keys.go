@@ -23,12 +23,13 @@ type keys struct {
 	drops *drops
 	own   *own // leases of this node always hold
 
-	hash         uint64          // exclusive or over the hashes of all entries: the content root
-	sketch       *sketch.Encoder // of all entries but tombstones
-	bytes        int             // size of the entries that have not expired
-	expiredBytes int             // size of those that have
-	firstExpired uint64          // none of those has expired earlier, in milliseconds since 1970
-	visible      int             // keys that have a value for readers
+	hash          uint64          // exclusive or over the hashes of all entries: the content root
+	sketch        *sketch.Encoder // of all entries but tombstones
+	bytes         int             // size of the entries that have not expired
+	internalBytes int             // of those, the entries with InternalPrefix
+	expiredBytes  int             // size of the entries that have expired
+	firstExpired  uint64          // none of those has expired earlier, in milliseconds since 1970
+	visible       int             // keys that have a value for readers
 
 	expiries expiries // entries that will expire
 

@@ -105,3 +105,20 @@ func TestAFullStoreTakesDeletionsAndInternalFacts(t *testing.T) {
 		}
 	}
 }
+
+func TestTwoFullStoresMerge(t *testing.T) {
+	r := newRig(2)
+	for i, n := range r.nodes {
+		n.cfg.Limits.Bytes, n.cfg.Limits.OriginBytes = 100_000, 100_000
+		for k := range 99 {
+			n.put(r.now, Change{Key: fmt.Sprint(i, "/", k), Value: strings.Repeat("v", 1000)})
+		}
+	}
+	r.settle(20)
+	for i, n := range r.nodes {
+		_, err := n.Put(r.now, Change{Key: InternalPrefix + "revoked", Value: "token"})
+		if keys := n.Stats().Keys; err != nil || keys != 2*99+1 {
+			t.Errorf("node %d has %d keys; an internal fact: %v", i, keys, err)
+		}
+	}
+}

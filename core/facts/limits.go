@@ -9,9 +9,9 @@ import (
 // Limits bound memory and traffic. The zero value of a field means its default; all nodes
 // of a cluster should have the same.
 type Limits struct {
-	// Bytes bounds the size of all keys and values together; default 256 MiB. A node accepts an
-	// eighth more from others than its own application may write. So the writer gets an error
-	// before other members have to refuse its writes.
+	// Bytes bounds the size of all keys and values together; default 256 MiB. A node accepts a
+	// little more than twice that from others, since both sides of a partition may have filled their
+	// stores. Writes that it refuses would hold up the deletions and revocations behind them.
 	Bytes int
 	// OriginBytes bounds the size of the keys and values that one node has written in one epoch;
 	// default half of Bytes. So a node that writes too much leaves room for the others.
@@ -53,6 +53,9 @@ func (k *keys) weigh(e *Entry, size int) {
 		return
 	}
 	k.bytes += size
+	if strings.HasPrefix(e.text, InternalPrefix) {
+		k.internalBytes += size
+	}
 	e.origin.bytes += size
 }
 
@@ -68,7 +71,8 @@ func (k *keys) memory() int { return k.bytes + EntryCost*k.Len() }
 
 // fits returns an error if there is no room for this node to make a write. The present value of the key
 // does not count, since it will be replaced. Deletions and hearsay's own data may go a sixteenth beyond
-// each limit, so that an operator can still act. That is half of what other members allow.
+// each limit, so that an operator can still act. The latter have that much room even in a store that
+// is overfull after a partition.
 func (k *keys) fits(e *Entry) error {
 	size, room, own := len(e.text), 0, 0
 	old, exists := k.Get(e.Key())
@@ -78,8 +82,12 @@ func (k *keys) fits(e *Entry) error {
 		}
 	}
 	limits := &k.cfg.Limits
+	internal := strings.HasPrefix(e.text, InternalPrefix)
+	if internal && k.internalBytes+size <= limits.OriginBytes/16 {
+		return nil
+	}
 	over := func(used, limit int) bool {
-		if e.Deleted() || strings.HasPrefix(e.text, InternalPrefix) {
+		if e.Deleted() || internal {
 			return used-limit > limit/16
 		}
 		return used > limit
@@ -109,7 +117,7 @@ func (k *keys) refuses(e *Entry) bool {
 		return true
 	}
 	l := &k.cfg.Limits
-	if !e.Deleted() && (k.bytes+len(e.text) > l.Bytes+l.Bytes/8 || e.origin.bytes+len(e.text) > l.OriginBytes+l.OriginBytes/8) {
+	if !e.Deleted() && ((k.bytes+len(e.text))/2 > l.Bytes+l.Bytes/8 || e.origin.bytes+len(e.text) > l.OriginBytes+l.OriginBytes/8) {
 		k.drops[dropFull]++
 		return true
 	}

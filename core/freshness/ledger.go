@@ -30,6 +30,10 @@ type Node interface {
 	AskFacts(now member.Time, peer member.NodeID)
 	// AskAnybody pings some member, whose answer may be evidence.
 	AskAnybody(now member.Time)
+	// Sample returns some other members that are alive; all of them if there are no more than that.
+	Sample(most int) []member.NodeID
+	// Ping pings a member, on a stream or on the lane that is likely to work.
+	Ping(now member.Time, id member.NodeID, stream bool)
 }
 
 // Config holds what a Ledger needs. All fields are required.
@@ -68,6 +72,7 @@ type Ledger struct {
 	lacks  []*lack
 	lackOf map[member.NodeID]*lack
 	debt   debt
+	call   rollCall
 
 	alone   bool        // no other member is alive, and none may be elsewhere
 	company bool        // another member is alive
@@ -106,6 +111,7 @@ const (
 // New returns the ledger of a node that knows only itself.
 func New(now member.Time, cfg Config) *Ledger {
 	l := &Ledger{cfg: cfg, held: member.Never, cutOff: member.Never, review: member.Never, proven: [kinds]member.Time{none, none}, hurried: none, warned: none}
+	l.call.next = member.Never
 	l.status.Grace = l.periods(gracePeriods)
 	l.reviewMembers(now)
 	return l
@@ -119,6 +125,7 @@ func (l *Ledger) evidence() member.Time { return min(l.proven[Metadata], l.prove
 // Status returns the result. It takes no longer in a large cluster.
 func (l *Ledger) Status() Status {
 	s := l.status
+	s.Apart = l.cutOff != member.Never || s.Unmet != nil
 	s.Proven = min(l.evidence(), l.held, l.cutOff)
 	switch {
 	case l.alone:
@@ -132,22 +139,25 @@ func (l *Ledger) Status() Status {
 }
 
 // Answered notes that a peer has answered the ping that was sent at some time.
-func (l *Ledger) Answered(now, asked member.Time) {
+func (l *Ledger) Answered(now member.Time, peer member.NodeID, asked member.Time) {
+	if l.call.answered(peer) {
+		l.OnMembers(now)
+	}
 	l.answered, l.sluggish = now, now.Sub(asked) >= l.cfg.Period/2
 }
 
-// apart reports whether this node may be cut off from most members, or has not caught up with them since.
-func (l *Ledger) apart() bool { return l.away != nil || l.status.Unmet != nil }
+// behindMost reports whether this node may be cut off from most members, or has not caught up with them since.
+func (l *Ledger) behindMost() bool { return l.away != nil || l.status.Unmet != nil }
 
 // Unsure reports whether this node may lack data that a peer lacks, too. Its answers are then no evidence
 // for that peer.
 func (l *Ledger) Unsure(peer member.NodeID) bool {
-	return l.apart() || slices.ContainsFunc(l.status.Behind, func(id member.NodeID) bool { return id != peer })
+	return l.behindMost() || slices.ContainsFunc(l.status.Behind, func(id member.NodeID) bool { return id != peer })
 }
 
 // Weigh returns the time to pass to Prove or Owes for an answer to a question that was asked at asOf.
 func (l *Ledger) Weigh(now member.Time, peer member.NodeID, asOf member.Time, unsure bool) member.Time {
-	if l.changed && l.apart() { // the peer may just have returned
+	if l.changed && l.behindMost() { // the peer may just have returned
 		l.reviewMembers(now)
 	}
 	if unsure && !slices.Contains(l.away, peer) {
@@ -159,7 +169,7 @@ func (l *Ledger) Weigh(now member.Time, peer member.NodeID, asOf member.Time, un
 
 // Fetched notes that all is here that a peer had at some time.
 func (l *Ledger) Fetched(asOf member.Time) {
-	if l.apart() {
+	if l.behindMost() {
 		return
 	}
 	l.proven = [kinds]member.Time{max(l.proven[Metadata], asOf), max(l.proven[Facts], asOf)}
@@ -228,6 +238,7 @@ func (l *Ledger) OnMembers(now member.Time) {
 
 // OnPause notes that this node was not running, and could get nothing.
 func (l *Ledger) OnPause(now member.Time) {
+	l.call.tries = 0
 	for _, k := range l.lacks {
 		k.first.at, k.latest.at, k.confirmed = now, now, now
 	}
@@ -256,7 +267,7 @@ func (l *Ledger) hurryAt() member.Time {
 }
 
 // Deadline returns when Tick has something to do.
-func (l *Ledger) Deadline() member.Time { return min(l.review, l.hurryAt()) }
+func (l *Ledger) Deadline() member.Time { return min(l.review, l.hurryAt(), l.call.deadline()) }
 
 // Tick reviews what holds the evidence back, and looks for new evidence.
 func (l *Ledger) Tick(now member.Time) {
@@ -264,6 +275,7 @@ func (l *Ledger) Tick(now member.Time) {
 		return
 	}
 	l.last, l.review = now, member.Never
+	l.tickCall(now)
 	if l.changed {
 		l.reviewMembers(now)
 	}
@@ -289,16 +301,10 @@ func (l *Ledger) hurry(now member.Time) {
 
 func (l *Ledger) reviewMembers(now member.Time) {
 	absent, alive := l.cfg.Node.Absent(nil)
-	var missing []member.NodeID
-	for _, a := range absent {
-		if !a.Explained {
-			missing = append(missing, a.ID)
-		}
-	}
 	if l.alone {
 		l.proven = [kinds]member.Time{now, now}
 	}
-	since, smaller := smallerSide(absent, alive, l.cfg.Window)
+	since, smaller, missing := l.side(absent, alive)
 	switch {
 	case smaller:
 		l.cutOff, l.away = min(l.cutOff, since.Add(-l.cfg.Period)), missing // a probe has failed before the first suspicion

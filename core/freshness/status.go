@@ -21,6 +21,8 @@ type Status struct {
 	// Unmet are the members of an earlier epoch that the node has not found again, if they are at least as
 	// many as those that it has. It then takes no evidence, until a member that is sure of its data answers.
 	Unmet []member.Name
+	// Apart is set while the node may be on the smaller side of a partition, whatever the Cause is.
+	Apart bool
 }
 
 // Cause says what keeps Status.Proven from advancing.

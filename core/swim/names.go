@@ -86,8 +86,11 @@ func (t *table) passOnName(e *entry) {
 	}
 }
 
-// Replaced reports whether another member has taken the name and the address of one that is gone.
-func (t *table) Replaced(v *View) bool {
+// HasSuccessor reports whether another member has taken the name of one that is gone.
+func (t *table) HasSuccessor(v *View) bool {
 	holder := t.holder(v.Name)
-	return v.Claim.State.Gone() && holder != nil && holder.ID() != v.ID && holder.Addr() == v.Addr
+	return v.Claim.State.Gone() && holder != nil && holder.ID() != v.ID
 }
+
+// Replaced reports whether another member has taken the name and the address of one that is gone.
+func (t *table) Replaced(v *View) bool { return t.HasSuccessor(v) && t.holder(v.Name).Addr() == v.Addr }

@@ -22,9 +22,15 @@ func (l *Loop) publishFreshness() {
 	p, s := &l.driver.freshness, l.Machine.Freshness()
 	p.proven.Store(int64(s.Proven))
 	old := p.rest.Load()
-	if old == nil || old.Cause != s.Cause || !slices.Equal(old.Missing, s.Missing) || !slices.Equal(old.Behind, s.Behind) || !slices.Equal(old.Unmet, s.Unmet) {
+	if old == nil || old.Cause != s.Cause || old.Apart != s.Apart || !slices.Equal(old.Missing, s.Missing) || !slices.Equal(old.Behind, s.Behind) || !slices.Equal(old.Unmet, s.Unmet) {
 		p.rest.Store(new(s))
 	}
+}
+
+// Apart reports whether the node may be on the smaller side of a partition.
+func (d *Driver) Apart() bool {
+	s := d.freshness.rest.Load()
+	return s != nil && s.Apart
 }
 
 // Freshness says how old the data of the node may be.
