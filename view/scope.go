@@ -2,8 +2,9 @@ package view
 
 import (
 	"fmt"
-	"github.com/hearsay-gossip/hearsay/core/facts"
 	"strings"
+
+	"github.com/hearsay-gossip/hearsay/core/facts"
 )
 
 // scope says which entries of the store a [Facts] reaches, and under which keys.

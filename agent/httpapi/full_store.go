@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"github.com/hearsay-gossip/hearsay"
-	"github.com/hearsay-gossip/hearsay/core/facts"
 	"github.com/hearsay-gossip/hearsay/internal/agent/acl"
 )
 
@@ -29,6 +28,8 @@ type prefixUse struct {
 }
 
 const (
+	// keyWeight is about what a key takes beside its bytes, so that many tiny keys rank high.
+	keyWeight     = 160
 	prefixesNamed = 3
 	prefixesKept  = 10 * time.Second
 )
@@ -83,4 +84,4 @@ func largestOf(now hearsay.FactSnapshot) (largest []prefixUse) {
 	return largest
 }
 
-func (u prefixUse) memory() int { return u.bytes + u.keys*facts.EntryCost }
+func (u prefixUse) memory() int { return u.bytes + u.keys*keyWeight }

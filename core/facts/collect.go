@@ -1,7 +1,6 @@
 package facts
 
 import (
-	"math"
 	"slices"
 
 	"github.com/hearsay-gossip/hearsay/wire"
@@ -15,7 +14,7 @@ type stable map[wire.Ref]runs
 // collect forgets the deletions that all members have seen, and the records of replaced writes. Values that
 // have expired by the clocks of all that took part become deletions.
 func (r *round) collect(all stable) {
-	r.keys.firstExpired = math.MaxUint64
+	r.keys.firstExpired = ^uint64(0)
 	for _, o := range r.context.origins {
 		r.keys.dropExpired(o, r.wall)
 		r.keys.sweep(o, func(e *Entry) *Entry { return r.remains(all, e) })

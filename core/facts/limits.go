@@ -62,12 +62,12 @@ func (k *keys) weigh(e *Entry, size int) {
 // InternalPrefix begins the keys of hearsay's own data, such as tokens and their revocations.
 const InternalPrefix = "\x00i"
 
-// EntryCost is about what an entry takes in memory beside its key and value, in bytes.
-const EntryCost = 160
+// entryCost is about what an entry takes in memory beside its key and value, in bytes.
+const entryCost = 160
 
 // memory returns about how much the entries take, without the values that have expired. Its limit is twice
 // Limits.Bytes, and binds only the writes of this node, so that a store from an earlier release still syncs.
-func (k *keys) memory() int { return k.bytes + EntryCost*k.Len() }
+func (k *keys) memory() int { return k.bytes + entryCost*k.Len() }
 
 // fits returns an error if there is no room for this node to make a write. The present value of the key
 // does not count, since it will be replaced. Deletions and hearsay's own data may go a sixteenth beyond

@@ -59,6 +59,8 @@ const (
 	// roundMax is how long a round may take before a new one begins. A round cannot end if a
 	// member has added a write that no other member can get.
 	roundMax = 10 * time.Minute
+	// untrusted is an offset of the wall clock by which no value has expired.
+	untrusted = -1 << 62
 	// roundLeap is how much larger than the last one the number of a round may be.
 	roundLeap = 1 << 32
 )

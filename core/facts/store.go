@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"iter"
-	"math"
 	"strings"
 	"time"
 
@@ -144,7 +143,7 @@ func (s *Store) connect(now member.Time) {
 		outgoing: flow.Sender{Subject: wire.FlowFacts, Out: cfg.Out, Protocol: cfg.Protocol}, incoming: flow.Receiver{Out: cfg.Out},
 	}
 	s.audit = audit{cfg: cfg, own: &s.own, keys: &s.keys, context: &s.context, readers: &s.readers}
-	s.round = round{cfg: cfg, clock: &s.clock, keys: &s.keys, context: &s.context, absent: absent{context: &s.context}, trusted: math.MinInt64 / 2}
+	s.round = round{cfg: cfg, clock: &s.clock, keys: &s.keys, context: &s.context, absent: absent{context: &s.context}, trusted: untrusted}
 }
 
 // editionAt returns the first edition of a store that starts at a wall time, in
