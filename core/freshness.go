@@ -34,6 +34,7 @@ type ledgerNode struct {
 	members int // in the table, as of the last step
 	// refusing are the addresses whose hosts have refused streams since this node last heard anybody.
 	refusing []netip.AddrPort
+	last     bool   // see isLast; as of the last step
 	memory   uint32 // of the facts, as of the last step
 	asks     int    // for metadata, so far
 	turn     uint32 // see anybody
@@ -54,6 +55,9 @@ func (n *ledgerNode) onEvents(now Time) {
 	if memory := m.facts.Memory(); memory != n.memory {
 		n.memory = memory
 		m.ledger.Retract(freshness.Facts)
+	}
+	if last := n.isLast(now); last != n.last {
+		n.last, changed = last, true
 	}
 	if n.former != nil && now >= n.until {
 		n.former, changed = nil, true
@@ -76,32 +80,26 @@ func (m *Machine) retireFormer(now Time, name member.Name) bool {
 
 // onUnreachable notes that a stream has failed.
 func (n *ledgerNode) onUnreachable(now Time, in *Unreachable) {
-	refused := in.Refused && !slices.Contains(n.refusing, in.Addr)
-	if refused {
+	n.refusing = slices.DeleteFunc(n.refusing, func(a netip.AddrPort) bool { return a == in.Addr })
+	if in.Refused {
 		n.refusing = append(n.refusing, in.Addr)
 	}
-	if n.unreachable(in) || refused && len(n.refusing) >= n.m.swim.Live()-1 {
+	if n.unreachable(in) {
 		n.m.ledger.OnMembers(now)
 	}
 }
 
-// onReceive notes that some node was heard.
-func (n *ledgerNode) onReceive(now Time) {
-	if len(n.refusing) > 0 {
-		n.refusing = nil
-		n.m.ledger.OnMembers(now)
-	}
-}
-
-// isLast reports whether the hosts of all other live members refuse streams. No member is left to confirm
-// their crashes then, so they are declared dead only after half a minute or more.
-func (n *ledgerNode) isLast() bool {
+// isLast reports whether this node hears nobody, and the hosts of all other live members refuse streams, as
+// they did not while they were heard. No member is left to confirm those crashes, so the verdicts take half a
+// minute or more.
+func (n *ledgerNode) isLast(now Time) bool {
 	table := n.m.swim
-	if len(n.refusing) == 0 || len(n.refusing) < table.Live()-1 {
+	if len(n.refusing) == 0 || len(n.refusing) < table.Live()-1 || !table.Isolated(now) {
 		return false
 	}
 	for i := 1; i < table.Len(); i++ {
-		if v := table.Member(i); !v.Claim.State.Gone() && !slices.Contains(n.refusing, v.Addr) {
+		v := table.Member(i)
+		if !v.Claim.State.Gone() && (v.Shielded || n.m.routes.Refuses(v.ID) || !slices.Contains(n.refusing, v.Addr)) {
 			return false
 		}
 	}
@@ -109,7 +107,7 @@ func (n *ledgerNode) isLast() bool {
 }
 
 func (n *ledgerNode) Absent(dst []freshness.Absence) ([]freshness.Absence, int) {
-	table, last := n.m.swim, n.isLast()
+	table, last := n.m.swim, n.last
 	alive := table.Live()
 	if table.IsGone(n.m.cfg.ID) {
 		alive++
@@ -173,7 +171,8 @@ func (n *ledgerNode) HasMetadata(owner member.NodeID, v freshness.Version) bool 
 	if _, epoch, current := m.swim.Owner(owner); current {
 		return v.Generation < metadata.FirstGeneration(epoch) // it is from before a restart
 	}
-	return m.swim.IsGone(owner) // it has left
+	epoch, _ := m.swim.EpochOf(owner)
+	return m.swim.IsGone(owner) && v.Generation < metadata.FirstGeneration(epoch+1) // it has left, and not come back
 }
 
 func (n *ledgerNode) HasFacts(vector []byte) bool {

@@ -168,7 +168,7 @@ func (m *Machine) Step(now Time, in Input) *Output {
 	}
 	switch in := in.(type) {
 	case *Receive:
-		m.ledgerNode.onReceive(now)
+		m.ledgerNode.refusing = nil
 		m.unwrap(now, in)
 	case *Outdated:
 		m.swim.TellOutdated(now, in.From)

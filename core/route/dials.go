@@ -23,6 +23,12 @@ const (
 	dialFailuresMax = 3
 )
 
+// Refuses reports whether dials to a member have failed again and again while its datagrams arrived.
+func (r *Router) Refuses(id member.NodeID) bool {
+	p := r.byID[id]
+	return p != nil && p.firewalled
+}
+
 func (p *path) onDialFailed(now member.Time) {
 	d := &p.dials
 	switch {
@@ -33,6 +39,7 @@ func (p *path) onDialFailed(now member.Time) {
 		p.wake(d.due)
 	case d.knocked:
 		d.failures, d.knocked = min(d.failures+1, dialFailuresMax), false
+		p.firewalled = p.firewalled || d.failures == dialFailuresMax
 	}
 }
 

@@ -21,9 +21,10 @@ type path struct {
 	// then says nothing about the lane.
 	unsure member.Time
 
-	datagram datagramLane
-	stream   streamLane
-	dials    dials
+	datagram   datagramLane
+	stream     streamLane
+	firewalled bool // see Router.Refuses
+	dials      dials
 
 	out *tunnel     // nil unless frames go in datagrams
 	in  *reassembly // nil unless frames come in datagrams

@@ -29,6 +29,8 @@ type View struct {
 	// Crashed: it is dead, and its host refuses connections to its port. So its process has ended,
 	// and is not behind a partition.
 	Crashed bool
+	// Shielded: it has outlived refusals of its host, so a firewall makes them.
+	Shielded bool
 	// Degraded: it is alive, and many members fail to reach it.
 	Degraded bool
 	// Flapping: it is back after it was lost several times. Applications are told when it has
@@ -79,6 +81,7 @@ func (t *table) view(e *entry) View {
 		ID: e.ID(), Name: e.Name(), Addr: e.Addr(), Record: e.SignedRecord, Claim: e.claim(),
 		Since: e.since, By: e.accuser(), Rival: e.rival, Unreachable: e.suspicion.unreachable, Abandoned: e.suspicion.abandoned,
 		Degraded: e.complaints.degraded != 0, Flapping: e.flapping.until != 0, Confirmed: e.suspicion.confirmed, Crashed: e.hasCrashed(),
+		Shielded: e.shielded,
 	}
 	if e == t.self {
 		v.Addr = t.cfg.Addrs[0] // with its IPv6 zone, which means something on this host alone
