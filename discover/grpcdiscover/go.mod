@@ -3,7 +3,7 @@ module github.com/hearsay-gossip/hearsay/discover/grpcdiscover
 go 1.26.0
 
 require (
-	github.com/hearsay-gossip/hearsay v0.0.0-20261226225853-02624388227a
+	github.com/hearsay-gossip/hearsay v0.0.0-20261227005640-1396b74cdfbc
 	google.golang.org/grpc v1.63.2
 )
 
