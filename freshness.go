@@ -21,6 +21,9 @@ import (
 //		// Behind are the members that have data which the node lacks and has not got in three probe
 //		// periods. Do not change the slice.
 //		Behind []member.NodeID
+//		// Unmet are the names of the members that the node knew before its restart and has not found again,
+//		// if they are at least half of its cluster. The cause is then [StaleNeverSynced]. Do not change the slice.
+//		Unmet []member.Name
 //	}
 type Freshness = view.Freshness
 
@@ -29,7 +32,8 @@ type StaleCause = view.StaleCause
 
 // The causes.
 const (
-	// StaleNeverSynced: the node has not compared its data with any member since its start.
+	// StaleNeverSynced: the node has not compared its data with any member since its start, or
+	// only with members that are as unsure as itself.
 	StaleNeverSynced = view.StaleNeverSynced
 	// StaleNoContact: no comparison with a member has succeeded lately.
 	StaleNoContact = view.StaleNoContact
