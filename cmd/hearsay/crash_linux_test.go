@@ -43,10 +43,12 @@ func TestACrashedAgentAbortsWithoutACoreDump(t *testing.T) {
 			}
 			ended := cmd.Wait()
 			status := cmd.ProcessState.Sys().(syscall.WaitStatus)
-			if status.Signal() != syscall.SIGABRT || status.CoreDump() {
+			// Go's runtime may itself fault while it prints the stack of a goroutine that is running.
+			faulted := status.Signal() == syscall.SIGSEGV && strings.Contains(log.String(), "\ngoroutine ")
+			if status.Signal() != syscall.SIGABRT && !faulted || status.CoreDump() {
 				t.Errorf("the agent ends with %v, want SIGABRT and no core dump", ended)
 			}
-			if !strings.Contains(log.String(), "\ngoroutine 1 ") {
+			if !faulted && !strings.Contains(log.String(), "\ngoroutine 1 ") {
 				t.Errorf("the log lacks the stacks:\n%s", &log)
 			}
 		})
