@@ -51,7 +51,7 @@ func (s *SharedFacts) meet(node int, r *replicaOf) {
 		e, exists := r.Snapshot().Get(w.key)
 		r.had[w] = later != nil && later.compare(w) > 0 || exists && uint64(e.Time()) > w.time ||
 			(w.deletes || w.lapsed) && !w.dead && (s.member(node, w, func(other *replicaOf) bool { return other.had[w] }) > 0 || s.heardBefore(node, w)) ||
-			w.leased && !w.lost && s.spread(w) // the lease of a life that is over ends for good
+			w.leased && !w.lost && s.spread(w) || s.leaseEnded(node, w) // the lease of a life that is over ends for good
 		if r.had[w] || w.dead {
 			continue
 		}
@@ -68,6 +68,11 @@ func (s *SharedFacts) meet(node int, r *replicaOf) {
 // spread reports whether a node other than its writer has a write.
 func (s *SharedFacts) spread(w *write) bool {
 	return slices.ContainsFunc(s.replicas, func(r *replicaOf) bool { return r != nil && r.had[w] && r.Self().ID != w.dot.Origin })
+}
+
+// leaseEnded reports whether a member has had a leased write, and has given up the life that made it.
+func (s *SharedFacts) leaseEnded(node int, w *write) bool {
+	return w.leased && s.member(node, w, func(other *replicaOf) bool { return other.had[w] && other.Has(last(w.dot)) }) > 0
 }
 
 // member looks for another node that node counts as a member, and for which has is true. It returns

@@ -126,8 +126,8 @@ func (a *ages) lastOne(slot int) bool {
 		other := a.roster.indexOf(v.ID)
 		replaced := !slices.Contains(a.roster.slots, other)
 		switch {
-		case v.Claim.State == member.Alive && a.hasEnded(other, v.Claim.Epoch) && a.checker.MayRefuse(other, v.Claim.Epoch):
-			ended = member.Never // nobody is left to confirm this crash
+		case v.Claim.State == member.Alive && a.checker.MayRefuse(other, v.Claim.Epoch):
+			ended = member.Never // nobody is left to confirm this crash, or to tell it from a firewall that resets connections
 		case v.Claim.State == member.Alive:
 			return false
 		case v.Claim.State == member.Left || replaced || a.checker.MayRefuse(other, v.Claim.Epoch):
@@ -137,12 +137,6 @@ func (a *ages) lastOne(slot int) bool {
 		}
 	}
 	return silent <= ended
-}
-
-// hasEnded reports whether the run of a node in some epoch is over.
-func (a *ages) hasEnded(slot int, epoch member.Epoch) bool {
-	m := a.c.Machine(slot)
-	return m == nil || m.Member(0).Claim.Epoch != epoch
 }
 
 // awaitsSeed reports whether a node that lists no other member has a seed that it cannot take for down.

@@ -126,14 +126,14 @@ func (h *history) has(slot int, w *written) bool {
 
 // void reports whether a write no longer counts for a node. A shared fact does not if the node has given up
 // the epoch of its writer, and so claims all its dots. Metadata does not if its owner has left or started
-// again, or if the node may have no room for the owner.
+// again, if the node may have no room for the owner, or if the owner is down and may be too long dead to be listed.
 func (h *history) void(slot int, w *written) bool {
 	if w.version == 0 {
 		return h.c.Machine(slot).SharedHas(wire.Dot{Origin: w.dot.Origin, Epoch: w.dot.Epoch, Seq: wire.SeqMax})
 	}
 	v, known := h.c.Machine(slot).Lookup(h.c.ID(w.slot))
 	if !known {
-		return h.s.buggified(tightMembers)
+		return h.s.buggified(tightMembers) || h.s.buggified(shortRetention) && h.c.Machine(w.slot) == nil
 	}
 	return v.Claim.Epoch > w.epoch || v.Claim.Epoch == w.epoch && v.Claim.State == member.Left
 }
