@@ -39,6 +39,10 @@ func (n *Node) DeliverKey(ctx context.Context, to member.NodeID, id seal.KeyID) 
 // [seal.KeyHandler]. Without one the node refuses them.
 func (n *Node) HandleKeys(f seal.KeyHandler) { n.driver.Proof.HandleKeys(f) }
 
+// HandleReturns sets the functions by which members that have missed a key get it when they return; see
+// [seal.Returns]. Without them the node neither offers nor takes one.
+func (n *Node) HandleReturns(r *seal.Returns) { n.driver.Proof.HandleReturns(r) }
+
 // LackedKey returns a ring key that another node of the cluster uses and this node does not
 // have. The node learns this when a connection between the two is refused. It returns false if
 // there is no such key.

@@ -120,6 +120,9 @@ func (a *Agent) start(ctx context.Context) error {
 	if a.ring, err = files.load(ring); err != nil {
 		return err
 	}
+	if err := files.loadMemo(); err != nil {
+		return err
+	}
 	token := ""
 	if a.cfg.TokenFile != "" {
 		if token, err = LoadToken(a.cfg.TokenFile); err != nil {
@@ -130,7 +133,7 @@ func (a *Agent) start(ctx context.Context) error {
 		return err
 	}
 	a.certs.watch(&a.watches.files)
-	nodeCfg, err := a.openState()
+	nodeCfg, err := a.openState(rotation.Exposed(files.memo, a.ring))
 	if err != nil {
 		return err
 	}
@@ -197,7 +200,7 @@ func explainBind(which, addr string, err error) error {
 
 // openState locks the data directory, if there is one, and returns the node's
 // configuration with what was remembered.
-func (a *Agent) openState() (hearsay.Config, error) {
+func (a *Agent) openState(exposed bool) (hearsay.Config, error) {
 	n := a.cfg.node()
 	n.Ring, n.Insecure = a.ring, a.cfg.Security == Insecure
 	var kept datadir.State
@@ -207,7 +210,7 @@ func (a *Agent) openState() (hearsay.Config, error) {
 	}
 	n.Identity = identity
 	if a.cfg.DataDir != "" {
-		kept, err = a.disk.open(&n)
+		kept, err = a.disk.open(&n, exposed)
 		if err != nil {
 			return n, err
 		}
@@ -422,7 +425,8 @@ func (a *Agent) close() error {
 }
 
 // Run runs an agent until it is made to leave, or until its context ends: then it says goodbye,
-// within the leave timeout. It calls started, unless that is nil, when all sockets are open.
+// within the leave timeout. It calls started, unless that is nil, when all sockets are open. Call it again if
+// the error is [ErrRestart].
 func Run(ctx context.Context, cfg Config, started func(*Agent)) error {
 	a, err := Start(ctx, cfg)
 	if err != nil {

@@ -43,9 +43,14 @@ type failedProbe struct {
 	saves uint64 // that had succeeded before it
 }
 
-// open locks the directory, and fills in the node's configuration from the saved state.
-func (d *disk) open(n *hearsay.Config) (kept datadir.State, err error) {
-	if d.opened, err = datadir.Open(d.dir, snapshot.Identity{Cluster: n.Ring.Cluster(), Node: n.Identity.ID()}, d.log); err != nil {
+// open locks the directory, and fills in the node's configuration from the saved state. An exposed node gives
+// up its shared facts.
+func (d *disk) open(n *hearsay.Config, exposed bool) (kept datadir.State, err error) {
+	open := datadir.Open
+	if exposed {
+		open = datadir.OpenAfresh
+	}
+	if d.opened, err = open(d.dir, snapshot.Identity{Cluster: n.Ring.Cluster(), Node: n.Identity.ID()}, d.log); err != nil {
 		return kept, err
 	}
 	d.opened.KeepsMeta, kept = keepsMeta, d.opened.Kept

@@ -14,16 +14,17 @@ import (
 // beside the ring that the agent writes, and is missing until the first key replacement.
 const memoFile = "ring.memo"
 
-// remembered returns what remember has got last, or nil.
-func (f *ringFiles) remembered() ([]byte, error) {
+func (f *ringFiles) memoPath() string { return filepath.Join(cmp.Or(f.data, f.secret), memoFile) }
+
+// loadMemo reads what remember has got last.
+func (f *ringFiles) loadMemo() (err error) {
 	if f.secret == "" {
-		return nil, nil
+		return nil
 	}
-	text, err := os.ReadFile(filepath.Join(cmp.Or(f.data, f.secret), memoFile))
-	if errors.Is(err, fs.ErrNotExist) {
-		return nil, nil
+	if f.memo, err = os.ReadFile(f.memoPath()); errors.Is(err, fs.ErrNotExist) {
+		return nil
 	}
-	return text, err
+	return err
 }
 
 // remember replaces the memo file. An agent without any directory that it may write to learns its

@@ -1,6 +1,7 @@
 package agent
 
 import (
+	"encoding/json"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -22,6 +23,7 @@ type ringFiles struct {
 	secret, data string     // the two directories; empty: there is none
 	from         string     // the directory whose ring the agent started with
 	read         *seal.Ring // what was in the operator's file when the agent last read or wrote it
+	memo         []byte     // of the last run; nil if there is none
 
 	secretWatch, dataWatch *hang.Watch // of the two directories
 }
@@ -122,16 +124,19 @@ func (a *Agent) startKeys(files *ringFiles) (err error) {
 			former = append(former, hearsay.Member{ID: p.ID, Name: string(p.Name), State: member.Dead, Addr: p.Addr})
 		}
 	}
-	remembered, err := files.remembered()
-	if err != nil {
-		return err
-	}
 	a.keys, err = rotation.Start(a.ctx, a.node, rotation.Config{
-		Former: former, Remember: files.remember, Remembered: remembered,
+		Former: former, Remember: files.remember, Remembered: files.memo, Restart: func() { a.end(ErrRestart) },
 		Ring: a.ring, Save: files.save, File: files.changed, RestartWait: restartWait, Logger: a.cfg.Logger,
 	})
+	if _, damaged := errors.AsType[*json.SyntaxError](err); damaged {
+		return fmt.Errorf("%s is damaged: delete it, and the agent learns its contents from the other members: %w", files.memoPath(), err)
+	}
 	return err
 }
+
+// ErrRestart ends an agent that must be started again. It has got the ring key after an absence in which it may
+// have met an expelled node, and gives up its shared facts at the next start.
+var ErrRestart = errors.New("the agent has a new ring key, and must start again")
 
 // restartWait is how long the installation of a key waits for an agent that has just stopped. A
 // service manager restarts one well within that time.

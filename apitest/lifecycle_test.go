@@ -1,6 +1,7 @@
 package apitest
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -213,14 +214,21 @@ func footprint() process {
 	return p
 }
 
+// inBubble counts the goroutines in bubbles of synctest. NumGoroutine also has those of the runtime and of
+// earlier tests, and those that are just ending.
+func inBubble() int {
+	stacks := make([]byte, 8<<20)
+	return bytes.Count(stacks[:runtime.Stack(stacks, true)], []byte(", synctest bubble "))
+}
+
 func TestAnIdleNodeHasAtMostThreeGoroutines(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		v := newVirtual(t)
-		before := runtime.NumGoroutine()
+		before := inBubble()
 		v.cluster(10)
 		time.Sleep(time.Minute) // until streams have closed and seeding is idle
 		synctest.Wait()
-		if got := runtime.NumGoroutine() - before; got > 30 {
+		if got := inBubble() - before; got > 30 {
 			t.Errorf("%d goroutines for ten nodes, want at most 30", got)
 		}
 	})

@@ -6,6 +6,7 @@ package main
 import (
 	"github.com/hearsay-gossip/hearsay/bench/consul"
 	"github.com/hearsay-gossip/hearsay/bench/detector"
+	"github.com/hearsay-gossip/hearsay/bench/soak"
 	"github.com/hearsay-gossip/hearsay/bench/workload"
 	"github.com/hearsay-gossip/hearsay/internal/lab/harness"
 )
@@ -14,6 +15,6 @@ func main() {
 	harness.Main(
 		workload.Cluster(), detector.Workload(), workload.Latency(), workload.Rate(), workload.Loss(),
 		workload.Services(), workload.Catalog(), workload.Sizing(), consul.Discovery(), consul.Disk(),
-		workload.Datacenters(), workload.SlowLink(), workload.Alone(),
+		workload.Datacenters(), workload.SlowLink(), workload.Alone(), soak.Workload(),
 	)
 }

@@ -147,7 +147,11 @@ func TestKeysBesideAMountedSecret(t *testing.T) {
 	if code, _, stderr := command(t, "keys", "install", "--http", b.web); code != 1 || !strings.Contains(stderr, "set --data") {
 		t.Errorf("install without a data directory: %d %s", code, stderr)
 	}
-	fresh := a.step(t, "install")
+	code, stdout, _ := command(t, "keys", "install", "--json", "--http", a.web)
+	var fresh api.RingStep
+	if err := json.Unmarshal([]byte(stdout), &fresh); err != nil || code != 1 {
+		t.Fatalf("install with a member that cannot save the key: %d %s", code, stdout)
+	}
 	if len(fresh.Missing) != 1 || !strings.Contains(fresh.Missing[0].Reason, "cannot write") {
 		t.Errorf("install: %+v", fresh)
 	}

@@ -28,6 +28,7 @@ type account struct {
 	// Releases without expulsions publish none of these.
 	proofs map[seal.KeyID][]byte // by proofOf, for each of the keys
 	exclusions
+	returns bool // the writer takes a key that comes with a refusal
 
 	proven []seal.KeyID // the keys of the reader's ring whose proofs hold
 }
@@ -40,11 +41,12 @@ type writtenAccount struct {
 	Removed   map[seal.KeyID]uint64 `json:"removed,omitempty"`
 	Problem   string                `json:"problem,omitempty"`
 	Proofs    map[seal.KeyID][]byte `json:"proofs,omitempty"`
+	Returns   bool                  `json:"returns,omitempty"`
 	exclusions
 }
 
 func (a *account) encode() []byte {
-	w := writtenAccount{Keys: a.keys, Problem: a.problem, Proofs: a.proofs, exclusions: a.exclusions}
+	w := writtenAccount{Keys: a.keys, Problem: a.problem, Proofs: a.proofs, Returns: a.returns, exclusions: a.exclusions}
 	for id, s := range a.plan {
 		switch {
 		case s.isRemoved():
@@ -59,7 +61,11 @@ func (a *account) encode() []byte {
 	if text := encodeJSON(w); len(text) <= accountMax {
 		return text
 	}
-	w.Recipients = nil // some 3,000 fit; in larger clusters an expulsion goes on only where it was begun
+	w.Recipients = nil // some 2,000 fit; in larger clusters an expulsion goes on only where it was begun
+	if text := encodeJSON(w); len(text) <= accountMax {
+		return text
+	}
+	w.Absent = nil // this member still knows them
 	return encodeJSON(w)
 }
 
@@ -79,7 +85,7 @@ func decodeAccount(text []byte) *account {
 	if len(w.Installed)+len(w.Used)+len(w.Removed) > planMax || len(w.Bans) > 2*bansMax || len(w.Leaked) > leakedMax {
 		return nil
 	}
-	a := &account{keys: w.Keys, problem: w.Problem, plan: make(plan), proofs: w.Proofs, exclusions: w.exclusions}
+	a := &account{keys: w.Keys, problem: w.Problem, plan: make(plan), proofs: w.Proofs, returns: w.Returns, exclusions: w.exclusions}
 	for _, id := range w.Installed {
 		a.plan[id] = installed
 	}

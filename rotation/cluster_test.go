@@ -1,12 +1,14 @@
 package rotation
 
 import (
+	"context"
 	"fmt"
 	"log/slog"
 	"math/rand/v2"
 	"net/netip"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -32,6 +34,7 @@ type cluster struct {
 
 	mu    sync.Mutex
 	drawn *rand.Rand
+	walls func(a, b int) bool // whether nothing passes between two nodes; nil: all does
 }
 
 // node is a member with what it has on disk.
@@ -41,6 +44,9 @@ type node struct {
 	index  int
 	former []hearsay.Member // whom it knew when it last had members
 	plain  bool             // it starts without a keyring
+	facts  [][]byte         // as of its last call of stop
+	peers  []hearsay.Member // the same for its members
+	again  atomic.Bool      // its keyring has asked for a restart
 
 	mu   sync.Mutex
 	disk *seal.Ring
@@ -53,7 +59,11 @@ func newCluster(t *testing.T, size int) *cluster {
 	c := &cluster{t: t, drawn: rand.New(rand.NewPCG(1, 2))}
 	c.network = mem.NewNetwork(mem.Options{
 		Latency: func(_, _ netip.AddrPort) time.Duration { return time.Millisecond },
-		Lose: func(_, _ netip.AddrPort, _ []byte) bool {
+		Ignore:  c.walled,
+		Lose: func(from, to netip.AddrPort, _ []byte) bool {
+			if c.walled(from, to) {
+				return true
+			}
 			c.mu.Lock()
 			defer c.mu.Unlock()
 			return c.drawn.Float64() < c.loss
@@ -69,6 +79,18 @@ func newCluster(t *testing.T, size int) *cluster {
 	return c
 }
 
+func (c *cluster) walled(from, to netip.AddrPort) bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.walls != nil && c.walls(int(from.Addr().As4()[3]), int(to.Addr().As4()[3]))
+}
+
+func (c *cluster) wall(between func(a, b int) bool) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.walls = between
+}
+
 func addrOf(i int) netip.AddrPort {
 	return netip.AddrPortFrom(netip.AddrFrom4([4]byte{10, 0, byte(i >> 8), byte(i)}), hearsay.DefaultPort)
 }
@@ -77,7 +99,12 @@ func addrOf(i int) netip.AddrPort {
 func (c *cluster) start(i int) {
 	c.t.Helper()
 	n := c.nodes[i]
-	if n.Node != nil && len(n.Members()) > 1 {
+	if n.peers != nil {
+		n.former = slices.Clone(n.peers)
+		for i := range n.former {
+			n.former[i].State = member.Dead
+		}
+	} else if n.Node != nil && len(n.Members()) > 1 {
 		n.former = nil
 		for _, m := range n.Members()[1:] {
 			if m.State != member.Left {
@@ -98,6 +125,15 @@ func (c *cluster) start(i int) {
 	} else if len(c.nodes) > 1 {
 		cfg.Seeds = []string{addrOf(1).String()}
 	}
+	for _, m := range n.peers {
+		cfg.Peers = append(cfg.Peers, m.Addr.String())
+		if m.Live() {
+			cfg.PeerNames = append(cfg.PeerNames, m.Name)
+		}
+	}
+	if n.facts != nil && !Exposed(n.memo, n.disk) {
+		cfg.Facts = slices.Values(n.facts)
+	}
 	if n.Node, err = hearsay.Start(c.t.Context(), cfg); err != nil {
 		c.t.Fatal(err)
 	}
@@ -106,12 +142,47 @@ func (c *cluster) start(i int) {
 	if n.plain {
 		return
 	}
+	var restart func()
+	if n.peers != nil {
+		restart = func() { n.again.Store(true) }
+	}
 	n.Keyring, err = Start(c.t.Context(), n.Node, Config{
 		Ring: n.disk, Save: n.save, File: n.changed, Logger: cfg.Logger, Former: n.former, Remember: n.remember, Remembered: n.memo,
-		RestartWait: c.restartWait,
+		RestartWait: c.restartWait, Restart: restart,
 	})
 	if err != nil {
 		c.t.Fatal(err)
+	}
+}
+
+// stop ends a node, and keeps its facts and peers as a data directory would.
+func (c *cluster) stop(i int, gracefully bool) {
+	n := c.nodes[i]
+	n.facts = nil
+	for record := range n.ExportFacts() {
+		n.facts = append(n.facts, slices.Clone(record))
+	}
+	met := slices.DeleteFunc(slices.Clone(n.Members()), func(m hearsay.Member) bool { return m.Self || m.State == member.Left })
+	if n.peers == nil || !n.apart() && !n.isAlone() {
+		n.peers = met
+	}
+	if gracefully {
+		ctx, cancel := context.WithTimeout(c.t.Context(), time.Second)
+		defer cancel()
+		_, _ = n.Leave(ctx) // it may have nobody to tell
+	}
+	_ = n.Close()
+	synctest.Wait()
+	n.again.Store(false)
+}
+
+// serveRestarts starts the nodes again whose keyrings have asked for it.
+func (c *cluster) serveRestarts() {
+	for i, n := range c.nodes {
+		if n.again.Load() {
+			c.stop(i, false)
+			c.start(i)
+		}
 	}
 }
 
@@ -154,6 +225,10 @@ func (n *node) breakDisk(err error) {
 	n.full = err
 }
 
+func (n *node) isAlone() bool {
+	return !slices.ContainsFunc(n.Members(), func(m hearsay.Member) bool { return !m.Self && m.Live() })
+}
+
 // crash ends a node without a goodbye, and waits until the others know.
 func (c *cluster) crash(i int) {
 	c.t.Helper()
@@ -171,13 +246,20 @@ func (c *cluster) await(what string, holds func() bool) time.Duration {
 	c.t.Helper()
 	begun := time.Now()
 	for time.Since(begun) < patience {
-		if synctest.Wait(); holds() {
+		synctest.Wait()
+		c.serveRestarts()
+		if holds() {
 			return time.Since(begun)
 		}
 		time.Sleep(10 * time.Millisecond)
 	}
 	for _, n := range c.nodes {
-		c.t.Logf("n%d: alive %d, status %+v", n.index, n.Stats().Alive, n.Status())
+		var members []string
+		for _, m := range n.Members()[1:] {
+			members = append(members, m.Name+" "+m.State.String())
+		}
+		s := n.Status()
+		c.t.Logf("n%d: %q, keys %v, lacks %v, awaits %q, %s %s", n.index, members, n.Ring().KeyIDs(), s.Lacks, namesOf(s.Awaited), n.Freshness().Cause, s.Problem)
 	}
 	c.t.Fatalf("%s: not within %v", what, patience)
 	return 0

@@ -18,12 +18,12 @@
 //	removed    no     no
 //
 // Members that are cut off or dead count like all others, since they may come back. An operator can
-// leave some out by name, or retire them ([hearsay.Node.Retire]). An interrupted step can be
+// leave some out by name, skip all with [Dead], or retire them ([hearsay.Node.Retire]). An interrupted step can be
 // repeated at any member. Two operators may work at once: if they put different keys to use at the
 // same time, all members choose the same one.
 //
-// Keys travel on TLS connections of their own ([hearsay.Node.DeliverKey]), and only when an
-// operator installs one. Everything else is metadata: each member publishes an account, which has
+// Keys travel on TLS connections that carry nothing else: when an operator installs one, and when a
+// member returns that was away at that time ([Config.Restart] has a duty for the program then). Everything else is metadata: each member publishes an account, which has
 // the IDs of its keys and the stage of each key of the cluster. If two accounts disagree about a
 // key, the later stage wins. So members that missed steps take them when they hear of them, in any
 // order.

@@ -58,6 +58,9 @@ type exclusions struct {
 	// Recipients are the nodes that may get the key of an unfinished expulsion. Only members at
 	// which an operator has run it have them.
 	Recipients nodeSet `json:"recipients,omitempty"`
+	// Absent are the nodes that get a key when they return. Only the member at which an operator has
+	// put it to use has them.
+	Absent *absentees `json:"absent,omitempty"`
 }
 
 // add adds a ban that is not lifted, unless it is there. It returns false if there is no room.

@@ -48,8 +48,8 @@ type Order struct {
 	Members Members
 	// Without are members not to wait for. They are cut off, until [Keyring.Readmit] gives them the key.
 	Without Members
-	// Only limits the recipients to those of a preview, so that no node becomes one after the
-	// operator has seen the list. Nil: no limit.
+	// Only limits the recipients and the awaited members to those of a preview, so that no node becomes
+	// one after the operator has seen the list. Nil: no limit.
 	Only []member.NodeID
 	// Restart lets a node that does not know the recipients of an unfinished expulsion fix them again,
 	// with another key. They may then include nodes that have joined since its start.
@@ -68,8 +68,10 @@ type Expulsion struct {
 	// CutOff are the other members. They were left out, or have joined after the start.
 	CutOff []view.Member
 	// Left are the members that have said goodbye, as at a reboot, and lack the key. Nothing waits for
-	// them. One that returns is cut off until [Keyring.Readmit] gives it the key.
+	// them. One that returns is cut off until it has the key.
 	Left []view.Member
+	// Awaited are those of them that get the key by themselves. The others need [Keyring.Readmit].
+	Awaited []view.Member
 	// Missing are the recipients for which the expulsion waits. Unless this is a preview, it is
 	// finished if there are none. Until then the expelled nodes can read and write.
 	Missing []Missing
@@ -201,6 +203,7 @@ func (k *Keyring) expulsion(r *roster, missing []Missing) Expulsion {
 		}
 	}
 	e.Left = slices.DeleteFunc(k.machine.leftWithout(r.key, k.node.Members()), func(mem view.Member) bool { return containsMember(r.targets, mem.ID) })
+	e.Awaited = slices.DeleteFunc(slices.Clone(e.Left), func(mem view.Member) bool { return !containsMember(r.stopped, mem.ID) && !r.recipients.has(mem.ID) })
 	for i := range e.Missing {
 		if miss := &e.Missing[i]; !miss.Member.Live() && miss.Reason != ReasonUnreachable {
 			miss.Reason = ReasonUnreachable + ", and " + miss.Reason

@@ -158,7 +158,7 @@ func TestAPardonedNodeComesBackByItsNodeKey(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newCluster(t, 3)
 		e := c.nodes[0].expel(t, Order{Members: Members{"n2"}})
-		c.await("the verdicts", func() bool { return alone(c.nodes[2].Members()) })
+		c.await("the verdicts", func() bool { return c.nodes[2].isAlone() })
 		if _, err := c.nodes[1].Pardon("n2"); err != nil {
 			t.Fatal(err)
 		}
@@ -438,7 +438,7 @@ func TestALoneNodeTakesNoKeyFromAMemberThatItLeftBehind(t *testing.T) {
 				n := c.nodes[0]
 				leaveBehind(t, c)
 				_ = c.nodes[1].Close()
-				c.await("solitude", func() bool { return alone(n.Members()) })
+				c.await("solitude", func() bool { return n.isAlone() })
 				own := seal.RingOf(n.Ring().Cluster(), seal.Key{9})
 				for range 2 {
 					for _, from := range []member.NodeID{c.nodes[2].Self().ID, {42}} {
@@ -467,7 +467,7 @@ func TestAMemberThatWasLeftOutGetsNoLaterKeyUnlessItIsNamed(t *testing.T) {
 			t.Errorf("install: %+v, %v", step, err)
 		}
 		c.nodes[2].HandleKeys(c.nodes[2].take)
-		c.await("solitude", func() bool { return alone(c.nodes[2].Members()) })
+		c.await("solitude", func() bool { return c.nodes[2].isAlone() })
 		if _, err := c.nodes[0].Readmit(t.Context(), "n2"); err != nil {
 			t.Fatal(err)
 		}

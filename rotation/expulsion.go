@@ -22,13 +22,14 @@ import (
 type roster struct {
 	targets    []view.Member
 	recipients nodeSet
-	key        seal.KeyID // to go on with; zero if a new one is needed
+	stopped    []view.Member // get the key when they return
+	key        seal.KeyID    // to go on with; zero if a new one is needed
 }
 
 // find returns the nodes that a name or an ID stands for. A name stands for all nodes that have
 // had it.
 func (m *machine) find(nameOrID string, members []view.Member) (found []view.Member) {
-	all := m.remembered(members)
+	all := m.nameable(members)
 	for _, b := range m.Bans {
 		if b.Expelled && !b.Lifted && !slices.ContainsFunc(all, func(mem view.Member) bool { return mem.ID == b.Node }) {
 			all = append(all, view.Member{ID: b.Node, Name: b.Name, State: member.Left})
@@ -119,7 +120,19 @@ func (m *machine) prepare(order *Order, members []view.Member) (r roster, err er
 		}
 	}
 	r.recipients = r.recipients.with(m.self)
+	r.stopped = m.stopped(order, r.targets, members)
 	return r, nil
+}
+
+// stopped returns the members that have left, and get the key of an expulsion when they return. The operator
+// sees them in the preview. If another expulsion is unfinished, they must be on its list.
+func (m *machine) stopped(order *Order, targets, members []view.Member) []view.Member {
+	return slices.DeleteFunc(m.leftWithout(seal.KeyID{}, members), func(mem view.Member) bool {
+		_, awaited := slices.BinarySearchFunc(m.awaited, mem.ID, byNode)
+		trusted := awaited || !m.pending() && m.inside(mem.ID)
+		shown := order.Only == nil || slices.Contains(order.Only, mem.ID)
+		return !trusted || !shown || m.banned(mem.ID) || containsMember(targets, mem.ID) || order.Without.has(&mem)
+	})
 }
 
 // hasPrimary reports whether a member says that it has the key with which this one seals.
@@ -178,6 +191,8 @@ func (m *machine) begin(r *roster, key seal.KeyID, members []view.Member, now ti
 	m.leak(m.ring.KeyIDs()...)
 	r.key, m.Recipients = key, r.recipients
 	m.leakOthers(key, members)
+	m.awaited = nil
+	m.expect(key, r.stopped, now)
 	return nil
 }
 
@@ -225,6 +240,7 @@ func (m *machine) advance(key seal.KeyID, members []view.Member, now time.Time) 
 		return next, nil
 	}
 	if !m.plan[key].isUsed() {
+		m.expect(key, slices.DeleteFunc(m.leftWithout(key, members), func(mem view.Member) bool { return !m.Recipients.has(mem.ID) }), now)
 		// It needs no later time than the leaked keys have, which the expelled node may have chosen.
 		at := stage(max(now.Unix(), int64(installed)+2)) //nolint:gosec // positive
 		return move{plan: m.plan.with(m.ring.Primary(), at-1).with(key, at)}, nil

@@ -38,8 +38,13 @@ type Config struct {
 	Remember func([]byte) error
 	// Remembered is the last text that Remember got in an earlier run; nil if there is none.
 	Remembered []byte
+	// Restart makes the program close the node and start it again, with the saved ring. It must not wait for
+	// that. It is called when the node has got the key after an absence in which it may have met an expelled
+	// node; [Exposed] is true at the next start. Nil: such a node gets the key only by [Keyring.Readmit], and
+	// brings in all that it was told.
+	Restart func()
 	// RestartWait is how long after its graceful leave a member may still be restarting. [Keyring.Install]
-	// waits that long for it, since it would be locked out without the key. 0: Install does not wait.
+	// waits that long for it. 0: Install does not wait.
 	RestartWait time.Duration
 	// Logger logs each step; default [slog.Default].
 	Logger *slog.Logger
@@ -58,9 +63,15 @@ type Keyring struct {
 	machine  *machine
 	problem  string     // why the last step failed; empty if it did not
 	file     *seal.Ring // the ring in the operator's file; nil until it changes
+	foreign  *seal.Ring // the same, while it has none of this node's keys and the node may be outside
+	restarts bool       // the next start has another ring, so nothing more is saved
 	waiting  string     // the member for which the file has to wait, as logged last
 	stranded seal.KeyID // the key that the cluster uses and this node lacks, as logged last
 	changed  chan struct{}
+
+	begun      time.Time
+	heard      uint64 // what the node had received at the last look
+	wasOutside bool   // at the last look
 
 	remembered []byte // the memo that was saved last
 	shared     []byte // the exclusions that were saved and published last
@@ -75,19 +86,16 @@ func Start(ctx context.Context, node *hearsay.Node, cfg Config) (*Keyring, error
 	if cfg.Logger == nil {
 		cfg.Logger = slog.Default()
 	}
-	k := &Keyring{node: node, cfg: cfg, machine: newMachine(cfg.Ring, nil), changed: make(chan struct{})}
-	k.machine.self, k.machine.former = node.Self().ID, slices.Clone(cfg.Former)
-	if cfg.Remembered != nil {
-		if err := k.machine.recall(cfg.Remembered); err != nil {
+	k := &Keyring{node: node, cfg: cfg, begun: time.Now(), machine: newMachine(cfg.Ring, nil), changed: make(chan struct{})}
+	k.machine.self = node.Self().ID
+	if !Exposed(cfg.Remembered, cfg.Ring) { // otherwise an expelled node may have told it of members, keys and bans
+		if err := k.resume(); err != nil {
 			return nil, fmt.Errorf("rotation: %w", err)
 		}
 	}
-	k.remembered, k.shared = k.machine.memo(k.machine.plan, time.Now()), encodeJSON(k.machine.exclusions)
-	if former := decodeAccount(node.MetaOf(node.Self().ID)[MetaKey]); former != nil {
-		k.machine.resume(former)
-	}
 	events := node.Events(ctx) // subscribe before reading the members, so that nothing is missed
 	node.HandleKeys(k.take)
+	node.HandleReturns(&seal.Returns{Offer: k.offer, Take: k.takeOffer})
 	k.mu.Lock()
 	k.hearAll()
 	k.readFile()
@@ -97,28 +105,46 @@ func Start(ctx context.Context, node *hearsay.Node, cfg Config) (*Keyring, error
 	if err != nil {
 		return nil, fmt.Errorf("rotation: %w", err)
 	}
-	ended := make(chan struct{})
+	running, end := context.WithCancel(ctx)
 	go func() {
-		defer close(ended)
+		defer end()
 		for e := range events {
 			k.onEvent(&e)
 		}
 		node.HandleKeys(nil)
+		node.HandleReturns(nil)
 	}()
-	go k.look(ended)
+	go k.look(running)
 	return k, nil
 }
 
-// look calls Look periodically, until ended is closed.
-func (k *Keyring) look(ended <-chan struct{}) {
+// resume continues where an earlier run has ended.
+func (k *Keyring) resume() error {
+	m := k.machine
+	m.former = slices.Clone(k.cfg.Former)
+	if k.cfg.Remembered != nil {
+		if err := m.recall(k.cfg.Remembered); err != nil {
+			return err
+		}
+	}
+	k.remembered, k.shared = m.memo(m.plan, time.Now()), encodeJSON(m.exclusions)
+	if former := decodeAccount(k.node.MetaOf(m.self)[MetaKey]); former != nil {
+		m.resume(former)
+	}
+	return nil
+}
+
+// look calls Look periodically, until ctx ends.
+func (k *Keyring) look(ctx context.Context) {
 	ticker := time.NewTicker(lookEvery)
 	defer ticker.Stop()
 	for {
 		select {
-		case <-ended:
+		case <-ctx.Done():
 			return
 		case <-ticker.C:
 			k.Look()
+			k.giveOwed(ctx)
 		}
 	}
 }
@@ -148,6 +174,9 @@ func (k *Keyring) onEvent(e *hearsay.Event) {
 		k.machine.former = slices.DeleteFunc(k.machine.former, func(m view.Member) bool { return m.ID == id })
 	default:
 		k.hearMember(id)
+	}
+	if e.Kind == hearsay.Joined || e.Kind == hearsay.MetaSet {
+		k.met()
 	}
 	k.catchUp()
 	k.wake()
@@ -186,7 +215,13 @@ func (k *Keyring) catchUp() {
 
 // commit saves a ring, uses it, and publishes that.
 func (k *Keyring) commit(ring *seal.Ring, p plan) error {
-	k.machine.outdate(ring, k.node.Members())
+	if k.restarts {
+		return errRestarting
+	}
+	if slices.ContainsFunc(ring.KeyIDs(), k.machine.has) { // otherwise this node was outside, and knows nothing of the others
+		k.machine.enroll(ring, k.node.Members())
+		k.machine.outdate(ring, k.node.Members())
+	}
 	if err := k.remember(p); err != nil {
 		return err
 	}
@@ -215,7 +250,7 @@ func (k *Keyring) commit(ring *seal.Ring, p plan) error {
 
 // fail publishes why this member could not take a step, since other members wait for it.
 func (k *Keyring) fail(err error) {
-	if k.problem == err.Error() {
+	if k.problem == err.Error() || k.restarts {
 		return
 	}
 	k.problem = err.Error()
@@ -231,7 +266,9 @@ func (k *Keyring) publish() error {
 func (k *Keyring) Look() {
 	k.mu.Lock()
 	defer k.mu.Unlock()
+	k.noteCompany()
 	k.readFile()
+	k.enterByFile()
 	k.catchUp()
 	k.retire()
 	k.followFile()
@@ -251,8 +288,16 @@ func (k *Keyring) readFile() {
 	if err == nil && file != nil && file.Cluster() != k.machine.ring.Cluster() {
 		err = fmt.Errorf("the ring's file is that of another cluster, %s: to move there, restart with an empty data directory", file.Cluster())
 	}
+	if err == nil && file == nil {
+		file = k.foreign
+	}
 	if err == nil && file != nil {
-		k.file = file
+		// With both rings, a node that is outside would connect its cluster with an expelled node.
+		if !slices.ContainsFunc(file.KeyIDs(), k.machine.has) && (k.machine.unsure || k.outside() || k.node.Freshness().Age > 0) {
+			k.file, k.foreign = nil, file
+			return
+		}
+		k.file, k.foreign = file, nil
 		if ring := k.machine.learn(file); ring != k.machine.ring {
 			err = k.commit(ring, k.machine.added(ring))
 		}
@@ -309,16 +354,16 @@ func (k *Keyring) warnWaiting(missing []Missing) {
 func (k *Keyring) warnStranded() {
 	lacks, _ := k.lacks()
 	if lacks != k.stranded && lacks != (seal.KeyID{}) {
-		k.cfg.Logger.Error("this node lacks the ring key that its cluster uses: on a member, run hearsay keys install --to with the name of this node, or see \"A node that was away\" in the manual",
+		k.cfg.Logger.Error("this node lacks the ring key that its cluster uses, and no member that it remembers has offered it: on a member, run hearsay keys install --to with the name of this node, or see \"A node that was away\" in the manual",
 			"key", lacks, "has", k.machine.ring.KeyIDs(), "name", k.node.Self().Name)
 	}
 	k.stranded = lacks
 }
 
 // lacks returns the key that other nodes of the cluster use and this node does not have. It
-// returns false if there is none, or if this node reaches other members all the same.
+// returns false if there is none, or if this node reaches most members all the same.
 func (k *Keyring) lacks() (id seal.KeyID, stranded bool) {
-	if !alone(k.node.Members()) {
+	if !k.apart() && !k.machine.alone(k.node.Members()) {
 		return id, false
 	}
 	id, lacked := k.node.LackedKey()
@@ -330,22 +375,15 @@ func (k *Keyring) take(from member.NodeID, proven bool, delivered *seal.Ring) er
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	id := delivered.Primary()
-	if err := k.machine.refuses(from, proven, id, k.node.Members()); err != nil {
+	if err := k.machine.refuses(from, proven, id, k.node.Members(), k.apart()); err != nil {
 		return err
+	}
+	if !proven && !k.machine.has(id) {
+		k.noteCompany()
+		return k.enter(delivered, installed, k.machine.strayed || k.machine.unsure)
 	}
 	secret, _ := delivered.Secret(id)
 	ring, err := k.machine.ring.WithSuite(secret, delivered.Suite())
-	if err == nil && !proven {
-		// The cluster has none of this node's keys any more. Only nodes that it has left out may, and
-		// one of them may have added a key that no member would ever remove.
-		ring, err = ring.Use(id)
-		for _, old := range k.machine.ring.KeyIDs() {
-			if err == nil && old != id {
-				ring, err = ring.Without(old)
-			}
-		}
-		k.file = nil
-	}
 	if err == nil {
 		err = k.commit(ring, k.machine.plan.with(id, installed))
 	}

@@ -120,7 +120,7 @@ func TestAStrangerWithALeakedKeyIsLeftBehind(t *testing.T) {
 	})
 }
 
-func TestAMemberThatWasAwaySaysWhatItLacksAndComesBack(t *testing.T) {
+func TestAMemberThatWasLeftOutSaysWhatItLacksAndComesBack(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newCluster(t, 4)
 		old := c.nodes[0].Ring().Primary()
@@ -134,13 +134,14 @@ func TestAMemberThatWasAwaySaysWhatItLacksAndComesBack(t *testing.T) {
 		if err != nil || len(step.Missing) != 0 {
 			t.Fatalf("install: %+v, %v", step, err)
 		}
-		if _, err := c.nodes[0].Use(t.Context(), step.Key, nil); err != nil {
+		if _, err := c.nodes[0].Use(t.Context(), step.Key, Members{"n3"}); err != nil {
 			t.Fatal(err)
 		}
 		if _, err := c.nodes[0].Remove(t.Context(), old, nil); err != nil {
 			t.Fatal(err)
 		}
 		c.start(3)
+		time.Sleep(time.Minute)
 		c.await("the missing key to be known", func() bool { return away.Status().Lacks == step.Key })
 		if _, err := c.nodes[1].Readmit(t.Context(), "n3"); err != nil {
 			t.Fatal(err)

@@ -22,6 +22,13 @@ type machine struct {
 	// outdated are the members that were not known to have the primary key when this one removed a
 	// key, and have not shown it since.
 	outdated nodeSet
+	// enrolled were members when the ring last got a key, and awaited get the primary key when they
+	// return; see absent.go. awaited is ordered by ID.
+	enrolled nodeSet
+	awaited  []awaited
+	// strayed: this member has heard from another node while it was cut off from its cluster. unsure: it
+	// has while it could not rule that out.
+	strayed, unsure bool
 	// peers are the last accounts of the other members, including those that have died since.
 	peers map[member.NodeID]*account
 	// former are members that this one knew in an earlier run. A node that starts while it is
@@ -97,7 +104,7 @@ func (m *machine) dueBy(p plan) *seal.Ring {
 
 // account returns what this member publishes.
 func (m *machine) account(problem string, now time.Time) []byte {
-	a := account{keys: m.ring.KeyIDs(), plan: m.plan.recent(now), problem: problem, exclusions: m.exclusions, proofs: make(map[seal.KeyID][]byte)}
+	a := account{keys: m.ring.KeyIDs(), plan: m.plan.recent(now), problem: problem, exclusions: m.exclusions, returns: true, proofs: make(map[seal.KeyID][]byte)}
 	for _, id := range a.keys {
 		secret, _ := m.ring.Secret(id)
 		a.proofs[id] = proofOf(secret, m.self)
@@ -198,7 +205,11 @@ func (m *machine) remembered(members []view.Member) []view.Member {
 func (m *machine) counted(members []view.Member, omit Members) []view.Member {
 	var all []view.Member
 	members = m.remembered(members)
+	skipDead := slices.Contains(omit, Dead)
 	for _, mem := range members {
+		if skipDead && m.catchesUp(&mem) {
+			continue
+		}
 		replaced := mem.State == member.Dead && slices.ContainsFunc(members, func(other view.Member) bool {
 			return other.Live() && other.Name == mem.Name
 		})

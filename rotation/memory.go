@@ -2,6 +2,7 @@ package rotation
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"slices"
@@ -14,7 +15,12 @@ import (
 type memo struct {
 	Cluster string `json:"cluster"`
 	exclusions
-	Outdated nodeSet `json:"outdated,omitempty"`
+	Outdated nodeSet   `json:"outdated,omitempty"`
+	Enrolled nodeSet   `json:"enrolled,omitempty"`
+	Awaited  []awaited `json:"awaited,omitempty"`
+	// Strayed are the keys of the ring while machine.strayed holds.
+	Strayed []seal.KeyID `json:"strayed,omitempty"`
+	Unsure  bool         `json:"unsure,omitempty"`
 	// Stages is the plan, so that an older file of the operator undoes no step after a crash. It also
 	// says who may lift bans, and tells a banned node that returns which of its keys are gone.
 	Stages plan `json:"stages,omitempty"`
@@ -22,7 +28,10 @@ type memo struct {
 
 // memo returns what the member must not forget once it follows a plan.
 func (m *machine) memo(p plan, now time.Time) []byte {
-	kept := memo{Cluster: m.ring.Cluster().String(), exclusions: m.exclusions, Outdated: m.outdated, Stages: p}
+	kept := memo{Cluster: m.ring.Cluster().String(), exclusions: m.exclusions, Outdated: m.outdated, Enrolled: m.enrolled, Awaited: m.awaited, Unsure: m.unsure, Stages: p}
+	if m.strayed {
+		kept.Strayed = m.ring.KeyIDs()
+	}
 	if len(m.Bans) == 0 {
 		kept.Stages = p.recent(now)
 	}
@@ -38,6 +47,8 @@ func (m *machine) recall(text []byte) error {
 	if kept.Cluster == m.ring.Cluster().String() {
 		m.restore(&kept.exclusions)
 		m.outdated, m.plan = kept.Outdated, m.plan.merge(kept.Stages)
+		m.enrolled, m.awaited = kept.Enrolled, kept.Awaited
+		m.strayed, m.unsure = len(kept.Strayed) > 0, kept.Unsure
 	}
 	return nil
 }
@@ -53,12 +64,13 @@ func (m *machine) restore(e *exclusions) {
 	if len(e.Recipients) > 0 {
 		m.Recipients = slices.Clone(e.Recipients)
 	}
+	m.Absent = cmp.Or(m.Absent, e.Absent)
 }
 
 // remember saves the exclusions and a plan if they have changed.
 func (k *Keyring) remember(p plan) error {
 	text := k.machine.memo(p, time.Now())
-	if k.cfg.Remember == nil || bytes.Equal(text, k.remembered) {
+	if k.cfg.Remember == nil || k.restarts || bytes.Equal(text, k.remembered) {
 		return nil
 	}
 	if err := k.cfg.Remember(text); err != nil {

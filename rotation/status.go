@@ -66,8 +66,11 @@ type Status struct {
 	// Expelling is true while this node has a key that one of them may have; see [Keyring.Expel].
 	Expelling bool
 	// Left are the members that have said goodbye and lack the primary key, by name. One that returns
-	// is cut off until [Keyring.Readmit] gives it the key.
+	// is cut off until it has the key.
 	Left []view.Member
+	// Awaited are the nodes that get the primary key by themselves when they return, by name. Others need
+	// [Keyring.Readmit]. Those that this node has forgotten have only an ID and a name.
+	Awaited []view.Member
 }
 
 // MemberStatus says which keys a member has.
@@ -78,7 +81,7 @@ type MemberStatus struct {
 	Keys    []seal.KeyID
 	Problem string
 	// LeftOut is true if an operator has left the member out of a key, or a key was removed before it
-	// had the next one.
+	// had the next one and it is not awaited.
 	LeftOut bool
 }
 
@@ -91,7 +94,7 @@ func (k *Keyring) Status() Status {
 	members := k.node.Members()
 	s.Members = []MemberStatus{{Member: members[0], Keys: k.machine.ring.KeyIDs(), Problem: k.problem}}
 	for _, m := range k.machine.counted(members, nil) {
-		row := MemberStatus{Member: m, LeftOut: k.machine.shutOut(m.ID)}
+		row := MemberStatus{Member: m, LeftOut: k.machine.shutOut(m.ID) && !k.machine.entitled(m.ID)}
 		if a := k.machine.peers[m.ID]; a != nil {
 			row.Keys, row.Problem = slices.Clone(a.keys), a.problem
 		}
@@ -108,5 +111,9 @@ func (k *Keyring) Status() Status {
 	s.Left = slices.DeleteFunc(k.machine.leftWithout(k.machine.ring.Primary(), members), func(m view.Member) bool {
 		return k.machine.peers[m.ID] == nil && !k.machine.shutOut(m.ID) // its keys are unknown
 	})
+	s.Awaited = slices.DeleteFunc(slices.Clone(k.machine.nameable(members)), func(m view.Member) bool {
+		return m.Live() || !k.machine.entitled(m.ID) || k.machine.hasPrimary(m.ID) && !k.machine.peers[m.ID].assumed
+	})
+	slices.SortStableFunc(s.Awaited, func(a, b view.Member) int { return strings.Compare(a.Name, b.Name) })
 	return s
 }

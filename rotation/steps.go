@@ -94,7 +94,7 @@ var (
 func (k *Keyring) Install(ctx context.Context, id seal.KeyID, omit Members) (Step, error) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	m := k.machine
+	m, omit := k.machine, k.waitedFor(omit)
 	id, err := k.chooseKey(id)
 	if err != nil {
 		return Step{Key: id}, fmt.Errorf("install key: %w", err)
@@ -149,7 +149,8 @@ func (k *Keyring) giveToLive(ctx context.Context, id seal.KeyID, omit Members) {
 // restarting returns the members that have left without a key within [Config.RestartWait].
 func (k *Keyring) restarting(id seal.KeyID, omit Members) []view.Member {
 	return slices.DeleteFunc(k.machine.leftWithout(id, k.node.Members()), func(m view.Member) bool {
-		return omit.has(&m) || time.Since(m.Since) >= k.cfg.RestartWait
+		returns := slices.Contains(omit, Dead) && k.machine.catchesUp(&m)
+		return returns || omit.has(&m) || time.Since(m.Since) >= k.cfg.RestartWait
 	})
 }
 
@@ -283,7 +284,7 @@ func (k *Keyring) deliver(ctx context.Context, to *view.Member, id seal.KeyID) e
 	return err
 }
 
-// Readmit gives the primary key to a member that was away while the key came into use. The
+// Readmit gives the primary key to a member that lacks it, and does not get it by itself. The
 // member can then join by itself. It takes the key only if it remembers this node, and has not left
 // it out. Errors: [hearsay.ErrUnknownMember], [ErrAmbiguous], [ErrExpelled], [ErrExpelling], and those
 // of [hearsay.Node.DeliverKey].
@@ -314,11 +315,12 @@ func (k *Keyring) Readmit(ctx context.Context, nameOrID string) (Step, error) {
 
 // Use makes all members seal with a key. It returns when all live members do, or ctx ends. The
 // error is [Blocked] if a member does not have the key. Members that have left, and those in
-// omit, do not count.
+// omit, do not count. Unless omit names them, they get the key when they return within 30 days, if they were members when it
+// was installed.
 func (k *Keyring) Use(ctx context.Context, id seal.KeyID, omit Members) (Step, error) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	m := k.machine
+	m, omit := k.machine, k.waitedFor(omit)
 	switch _, has := m.ring.Secret(id); {
 	case m.pending():
 		return Step{Key: id}, fmt.Errorf("use key %s: %w", id, ErrExpelling)
@@ -332,6 +334,7 @@ func (k *Keyring) Use(ctx context.Context, id seal.KeyID, omit Members) (Step, e
 			return Step{Key: id}, &Blocked{id, missing}
 		}
 		m.leaveOut(id, k.node.Members(), omit, time.Now())
+		m.expectEnrolled(id, k.node.Members(), time.Now())
 		p := m.plan.use(id, m.ring.Primary(), time.Now())
 		if err := k.commit(m.dueBy(p), p); err != nil {
 			return Step{Key: id}, fmt.Errorf("use key %s: %w", id, err)
@@ -346,7 +349,7 @@ func (k *Keyring) Use(ctx context.Context, id seal.KeyID, omit Members) (Step, e
 func (k *Keyring) Remove(ctx context.Context, id seal.KeyID, omit Members) (Step, error) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	m := k.machine
+	m, omit := k.machine, k.waitedFor(omit)
 	_, has := m.ring.Secret(id)
 	switch {
 	case m.pending():

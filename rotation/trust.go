@@ -71,6 +71,9 @@ func (m *machine) believe(from member.NodeID, a *account) {
 		for _, b := range a.Bans {
 			m.add(b)
 		}
+		if slices.ContainsFunc(a.Leaked, func(id seal.KeyID) bool { return m.has(id) && !m.isLeaked(id) }) {
+			m.awaited = nil // the expelled node may have put others of its own on a list
+		}
 		m.leak(a.Leaked...)
 	}
 	if m.guarded() && !m.trusted(a) {
@@ -78,6 +81,9 @@ func (m *machine) believe(from member.NodeID, a *account) {
 	}
 	m.plan = m.plan.merge(a.plan)
 	m.noteSealed(a)
+	if a.Absent != nil && slices.Contains(a.proven, a.Absent.Key) && m.trusts(a.Absent.Key) {
+		m.await(a.Absent)
+	}
 	m.lift(func(b *ban) bool { return m.lifts(from, a, b) })
 	if m.outdated.has(from) && slices.Contains(a.keys, m.ring.Primary()) {
 		m.outdated = slices.DeleteFunc(m.outdated, func(id member.NodeID) bool { return id == from })
@@ -139,7 +145,7 @@ func (m *machine) outdate(next *seal.Ring, members []view.Member) {
 // leaveOut bans the members in omit that lack a key from it. If there is no room for a ban, the
 // member still becomes outdated.
 func (m *machine) leaveOut(key seal.KeyID, members []view.Member, omit Members, now time.Time) {
-	for _, mem := range m.remembered(members) {
+	for _, mem := range m.nameable(members) {
 		if a := m.peers[mem.ID]; !mem.Self && omit.has(&mem) && (a == nil || !slices.Contains(a.keys, key)) {
 			m.add(ban{Node: mem.ID, Key: key, Time: now.Unix()})
 		}
@@ -148,7 +154,7 @@ func (m *machine) leaveOut(key seal.KeyID, members []view.Member, omit Members, 
 
 // shutOut reports whether a node was left out of a key replacement, and has not got the key since.
 func (m *machine) shutOut(id member.NodeID) bool {
-	return m.outdated.has(id) || m.any(func(b *ban) bool { return b.Node == id })
+	return m.outdated.has(id) || m.banned(id)
 }
 
 // tidy forgets what has no effect any more. It must run before each account is published, or members
@@ -161,6 +167,7 @@ func (m *machine) tidy(members []view.Member, now time.Time) {
 	if !m.pending() {
 		m.Recipients = nil
 	}
+	m.tidyAwaited(members, now)
 	if len(m.Bans)+len(m.outdated) == 0 {
 		return
 	}
@@ -193,19 +200,19 @@ var (
 )
 
 // refuses returns why this member does not take a key from a node, or nil. proven says whether the
-// sender has a key of this member's ring.
-func (m *machine) refuses(from member.NodeID, proven bool, key seal.KeyID, members []view.Member) error {
+// sender has a key of this member's ring, and apart whether this member is cut off from most others.
+func (m *machine) refuses(from member.NodeID, proven bool, key seal.KeyID, members []view.Member, apart bool) error {
 	_, hasSuccessor := m.successor()
 	switch {
 	case !m.trusts(key):
 		return errRemoved
-	case m.any(func(b *ban) bool { return b.Node == from }):
+	case m.banned(from):
 		return errShutOut
 	case proven && m.pending() && (hasSuccessor || !m.expels(key)) && !m.trusted(m.peers[from]):
 		return errPending
 	case proven:
 		return nil
-	case !alone(members):
+	case !apart && !m.alone(members) && !m.lost(from, members):
 		return errUnproven
 	case m.shutOut(from):
 		return errShutOut
@@ -215,8 +222,23 @@ func (m *machine) refuses(from member.NodeID, proven bool, key seal.KeyID, membe
 	return nil
 }
 
-func alone(members []view.Member) bool {
-	return !slices.ContainsFunc(members, func(m view.Member) bool { return !m.Self && m.Live() })
+// alone reports whether no other member is live, except expelled ones.
+func (m *machine) alone(members []view.Member) bool {
+	return !slices.ContainsFunc(members, func(o view.Member) bool { return !o.Self && o.Live() && !m.expelled(o.ID) })
+}
+
+// lost reports whether a node was inside when this member last knew of it, and is out of reach since. The
+// members that have missed a key may be the larger part, so that they do not count as cut off.
+func (m *machine) lost(id member.NodeID, members []view.Member) bool {
+	former := containsMember(m.former, id)
+	i := slices.IndexFunc(members, func(mem view.Member) bool { return mem.ID == id })
+	if i < 0 {
+		return former
+	}
+	_, recipient := m.successor()
+	a := m.peers[id]
+	proven := a != nil && len(a.proven) > 0
+	return !members[i].Live() && proven && !recipient && (former || !m.pending())
 }
 
 // forbids returns why no command may give a key to a node, or nil.
@@ -235,6 +257,8 @@ func (m *machine) forbids(to member.NodeID, key seal.KeyID) error {
 // while, and a delivery reaches it.
 func (m *machine) withholds(to member.NodeID, key seal.KeyID) string {
 	switch a := m.peers[to]; {
+	case m.entitled(to):
+		return ""
 	case m.outdated.has(to) || m.any(func(b *ban) bool { return b.Node == to && b.Key != key }):
 		return ReasonLeftOut
 	case !m.guarded() || m.trusted(a):

@@ -104,7 +104,7 @@ func (s *Streams) deliver(conn net.Conn, to member.NodeID, ring *Ring, k *ringKe
 		p := own.proof(ring.cluster, roleClient, channel)
 		text = append(text, p[:]...)
 	}
-	text = appendSized(text, (&Ring{cluster: ring.cluster, keys: []*ringKey{k}}).encode())
+	text = appendSized(text, ring.only(k).encode())
 	if _, err := secure.Write(text); err != nil {
 		return nil, err
 	}
@@ -168,18 +168,27 @@ func readDelivery(from io.Reader, ring *Ring, channel []byte) (key *Ring, proven
 	if proven, err = readProofs(from, ring, channel); err != nil {
 		return nil, false, err
 	}
+	key, err = readKey(from, ring.cluster)
+	return key, proven, err
+}
+
+// only returns the ring with one of its keys.
+func (r *Ring) only(k *ringKey) *Ring { return &Ring{cluster: r.cluster, keys: []*ringKey{k}} }
+
+// readKey reads a ring file of a cluster behind its size.
+func readKey(from io.Reader, cluster ClusterID) (*Ring, error) {
 	text, err := readSized(from, keyFileMax)
 	if err != nil {
-		return nil, false, err
+		return nil, err
 	}
-	key, err = decodeRing(text)
+	key, err := decodeRing(text)
 	switch {
 	case err != nil:
-		return nil, false, fmt.Errorf("%w: %w", Malformed, err)
-	case key.cluster != ring.cluster:
-		return nil, false, WrongCluster
+		return nil, fmt.Errorf("%w: %w", Malformed, err)
+	case key.cluster != cluster:
+		return nil, WrongCluster
 	}
-	return key, proven, nil
+	return key, nil
 }
 
 // readProofs reads the proofs of a client, and reports whether one of them holds.

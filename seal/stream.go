@@ -53,6 +53,7 @@ type Streams struct {
 	common   *commonKeys
 	lacked   atomic.Pointer[KeyID]
 	receive  atomic.Pointer[KeyHandler]
+	returns  atomic.Pointer[Returns]
 }
 
 // Conn is a proven stream.
@@ -251,7 +252,8 @@ func (s *Streams) call(conn net.Conn) (*Conn, error) {
 	}
 	theirs, err := readProof(secure, ring, roleServer, channel)
 	if _, judged := ReasonOf(err); judged && theirs.withheld() && ClusterID(theirs[1:]) == ring.cluster {
-		return nil, s.refused(peer, ring, mine.key(), theirs.key())
+		err = s.refused(peer, ring, mine.key(), theirs.key())
+		s.takeOffer(secure, ring.cluster, peer)
 	}
 	if err != nil {
 		return nil, err
@@ -271,7 +273,8 @@ func (s *Streams) refused(peer member.NodeID, ring *Ring, ours, theirs KeyID) er
 }
 
 // answer is the server's side. A client whose proof fails gets no proof from the server. It gets
-// only the IDs of the server's cluster and primary key, so that its operator sees the reason.
+// only the IDs of the server's cluster and primary key, so that its operator sees the reason, unless
+// [Returns] has more for it.
 func (s *Streams) answer(conn net.Conn) (*Conn, error) {
 	if s.insecure {
 		proven, err := s.readHello(conn)
@@ -301,7 +304,11 @@ func (s *Streams) answer(conn net.Conn) (*Conn, error) {
 	if refused != nil {
 		mine.withhold()
 	}
-	if _, err := secure.Write(mine[:]); err != nil || refused != nil {
+	text := mine[:]
+	if errors.Is(refused, UnknownKey) {
+		text = s.appendOffer(text, ring, peer)
+	}
+	if _, err := secure.Write(text); err != nil || refused != nil {
 		return nil, errors.Join(refused, err)
 	}
 	return &Conn{Conn: secure, peer: peer, key: new(theirs.key())}, nil

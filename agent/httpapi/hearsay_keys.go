@@ -58,6 +58,7 @@ func (h *hearsayKeys) status(w http.ResponseWriter, _ *http.Request) error {
 	status := h.keys.Status()
 	out := api.RingStatus{Keys: ringKeysOf(status.Keys), Members: make([]api.RingMember, len(status.Members)), Problem: status.Problem}
 	out.Expelled, out.Expelling, out.Left = ringNodesOf(status.Expelled), status.Expelling, ringNodesOf(status.Left)
+	out.Awaited = ringNodesOf(status.Awaited)
 	if status.Lacks != (rotation.KeyID{}) {
 		out.Lacks = status.Lacks.String()
 	}
@@ -106,6 +107,9 @@ func (h *hearsayKeys) step(w http.ResponseWriter, r *http.Request, mints bool,
 	if err != nil {
 		return err
 	}
+	if req.SkipDead {
+		omit = append(omit, rotation.Dead)
+	}
 	ctx, cancel := context.WithTimeout(r.Context(), keyStepTimeout)
 	defer cancel()
 	step, err := take(h.keys, ctx, id, omit)
@@ -119,6 +123,9 @@ func (h *hearsayKeys) omitted(names []string) (rotation.Members, error) {
 	status := h.keys.Status()
 	for i := range status.Members {
 		known = append(known, status.Members[i].Member.Name, status.Members[i].Member.ID.String())
+	}
+	for i := range status.Awaited {
+		known = append(known, status.Awaited[i].Name, status.Awaited[i].ID.String())
 	}
 	omit := slices.Clone(names)
 	for i, name := range names {

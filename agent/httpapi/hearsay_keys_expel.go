@@ -61,6 +61,7 @@ func (h *hearsayKeys) expel(w http.ResponseWriter, r *http.Request) error {
 	out := api.Expulsion{
 		Done: !req.DryRun && len(e.Missing) == 0, Missing: ringMissingOf(e.Missing),
 		Expelled: ringNodesOf(e.Expelled), Recipients: ringNodesOf(e.Recipients), CutOff: ringNodesOf(e.CutOff), Left: ringNodesOf(e.Left),
+		Awaited: ringNodesOf(e.Awaited),
 	}
 	if e.Key != (rotation.KeyID{}) {
 		out.Key = e.Key.String()

@@ -17,6 +17,8 @@ type RingRequest struct {
 	ID string `json:"id,omitempty"` // of the key; to install, empty means a new one
 	// Without names members, by name or ID, that the step leaves out.
 	Without []string `json:"without,omitempty"`
+	// SkipDead: the step does not wait for dead members that get the key by themselves when they return.
+	SkipDead bool `json:"skip_dead,omitempty"`
 }
 
 // RingStep says how far such a step has come.
@@ -49,6 +51,8 @@ type RingStatus struct {
 	Expelling bool `json:"expelling,omitempty"`
 	// Left are the members that have said goodbye and lack the primary key. They need it when they return.
 	Left []RingNode `json:"left,omitempty"`
+	// Awaited are the nodes that get the primary key by themselves when they return.
+	Awaited []RingNode `json:"awaited,omitempty"`
 }
 
 // RingMember is a member with its keys, the sealing key first. It has none if it takes no part in
@@ -83,7 +87,7 @@ type ExpelRequest struct {
 	Members []string `json:"members"`
 	// Without names members not to wait for. They are cut off.
 	Without []string `json:"without,omitempty"`
-	// Recipients are the IDs of the recipients of a dry run. If there are any, no other node gets the
+	// Recipients are the IDs of the recipients and the awaited nodes of a dry run. If there are any, no other node gets the
 	// key.
 	Recipients []string `json:"recipients,omitempty"`
 	// Restart fixes the recipients of an unfinished expulsion again, if the agent does not know them.
@@ -104,6 +108,8 @@ type Expulsion struct {
 	CutOff []RingNode `json:"cut_off"`
 	// Left are members that have said goodbye, and do not get the key either. They need it when they return.
 	Left []RingNode `json:"left,omitempty"`
+	// Awaited are those of them that get it by themselves.
+	Awaited []RingNode `json:"awaited,omitempty"`
 	// Missing are the recipients that hold the expulsion up.
 	Missing []RingMissing `json:"missing"`
 	// Facts and ExternalNodes are what the expelled nodes wrote last: at most 10,000 of each. More

@@ -199,17 +199,25 @@ func (c *agentCmd) Run(t *terminal, parsed *kong.Context) error {
 		}
 		return errors.New("the agent is not running yet")
 	}
-	return agent.Run(t.ctx, cfg, func(a *agent.Agent) {
-		running.Store(a)
-		hangups := make(chan os.Signal, 1)
-		signal.Notify(hangups, syscall.SIGHUP)
-		go reloadOn(ended, hangups, manager, func() error { return reload(t, parsed, a, &level, cfg.Logger) }, cfg.Logger)
+	started := func(a *agent.Agent) {
 		self := a.Node().Self()
 		line := fmt.Sprintf("node %s  id %s  gossip %s  http %s  cluster %s",
 			self.Name, self.ID, self.Addr, a.HTTPAddrs(), a.Cluster())
-		fmt.Fprintln(t.stdout, priority(t.stdout, slog.LevelInfo)+line)
+		if running.Swap(a) == nil {
+			hangups := make(chan os.Signal, 1)
+			signal.Notify(hangups, syscall.SIGHUP)
+			go reloadOn(ended, hangups, manager, cfg.OnReload, cfg.Logger)
+			fmt.Fprintln(t.stdout, priority(t.stdout, slog.LevelInfo)+line)
+		} else if err := cfg.OnReload(); err != nil { // cfg lacks what earlier reloads have changed
+			cfg.Logger.Warn("some settings were not reloaded", "err", err)
+		}
 		following.Go(func() { manager.follow(ended, t.ctx, a, line, cfg.Logger) })
-	})
+	}
+	for {
+		if err := agent.Run(t.ctx, cfg, started); !errors.Is(err, agent.ErrRestart) {
+			return err
+		}
+	}
 }
 
 // echo is how soon a second signal must come to be ignored as a copy of the first: some wrappers

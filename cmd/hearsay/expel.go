@@ -48,7 +48,7 @@ func (c *expelCmd) Run(t *terminal) error {
 	}
 	shown := e.CutOff
 	if !c.DryRun {
-		request.DryRun, request.Members, request.Recipients = false, nodeIDs(e.Expelled), nodeIDs(e.Recipients)
+		request.DryRun, request.Members, request.Recipients = false, nodeIDs(e.Expelled), nodeIDs(slices.Concat(e.Recipients, e.Awaited))
 		if e, err = ask(t, &c.connection, expel); errors.Is(err, errLate) {
 			return fmt.Errorf("%w; the expulsion may not be finished: repeat the command", err)
 		} else if err != nil {
@@ -90,13 +90,24 @@ func printRecipients(w io.Writer, e *api.Expulsion) error {
 	return errors.Join(
 		printNodes(w, "to expel:", e.Expelled),
 		printNodes(w, "the new key goes to "+counted(len(e.Recipients), "member")+"; expel any that you do not know:", e.Recipients),
+		printNodes(w, "stopped, and get the new key when they return; expel any that you do not know:", e.Awaited),
 		printNodes(w, "locked out, since they were left out, expelled before, or have joined after the start:", e.CutOff),
 	)
 }
 
-// printLeft prints the members that have left without the key. No step waits for them.
-func printLeft(w io.Writer, nodes []api.RingNode) error {
-	return printNodes(w, "stopped, and locked out without the new key; when one is back, run hearsay keys install --to NODE:", nodes)
+// printLeft prints the members that have left without the key, and do not get it by themselves.
+func printLeft(w io.Writer, left, awaited []api.RingNode) error {
+	ids := nodeIDs(awaited)
+	left = slices.DeleteFunc(slices.Clone(left), func(n api.RingNode) bool { return slices.Contains(ids, n.ID) })
+	return printNodes(w, "stopped, and locked out without the new key; when one is back, run hearsay keys install --to NODE:", left)
+}
+
+// printAbsent prints the members that are away and lack the key in use.
+func printAbsent(w io.Writer, s *api.RingStatus) error {
+	return errors.Join(
+		printNodes(w, "away, and get the key when they return; expel any whose disk may be in other hands:", s.Awaited),
+		printLeft(w, s.Left, s.Awaited),
+	)
 }
 
 func printNodes(w io.Writer, title string, nodes []api.RingNode) error {
@@ -141,7 +152,7 @@ func (c *expelCmd) printResult(w io.Writer, e *api.Expulsion, shown []api.RingNo
 	names := escape(strings.Join(nodeNames(e.Expelled), ", "))
 	err := errors.Join(
 		printNodes(w, "locked out, since they have joined meanwhile:", late),
-		printLeft(w, e.Left),
+		printLeft(w, e.Left, e.Awaited),
 		printSection(w, "facts that "+names+" wrote last:", facts),
 		printSection(w, "external nodes that "+names+" wrote last:", externals),
 	)

@@ -34,6 +34,8 @@ type keysForm struct {
 	connection
 	Dir  string `placeholder:"DIR" help:"Read or change the ring.key in this directory instead of asking an agent, for example for a Kubernetes secret."`
 	JSON bool   `name:"json" help:"Print JSON."`
+
+	partial bool // further steps follow, so absent members are listed later
 }
 
 type keysListCmd struct{ keysForm }
@@ -66,7 +68,7 @@ func (c *keysListCmd) Run(t *terminal) error {
 type keysInstallCmd struct {
 	keysForm
 	Without []string `placeholder:"MEMBER" help:"Give the key to all but these members."`
-	To      string   `placeholder:"MEMBER" help:"Give the key in use to this member only, which was away when that key came into use."`
+	To      string   `placeholder:"MEMBER" help:"Give the key in use to this member only, which was left out, or away for more than 30 days."`
 	ID      string   `arg:"" optional:"" help:"ID of the key to give to members that lack it (default: the key that is not in use yet, or else a new one)."`
 }
 
@@ -188,8 +190,8 @@ func (c *keysForm) report(t *terminal, step *api.RingStep, err error, done, agai
 			next = "next: " + again
 		}
 	}
-	if s, known := c.status(t, nil); known {
-		if err := printLeft(t.stdout, s.Left); err != nil {
+	if !c.partial {
+		if err := c.printAbsent(t); err != nil {
 			return err
 		}
 	}
@@ -197,6 +199,13 @@ func (c *keysForm) report(t *terminal, step *api.RingStep, err error, done, agai
 		fmt.Fprintln(t.stdout, next)
 	}
 	return unfinished(step)
+}
+
+func (c *keysForm) printAbsent(t *terminal) error {
+	if s, known := c.status(t, nil); known {
+		return printAbsent(t.stdout, &s)
+	}
+	return nil
 }
 
 // unfinished returns an error if a live member has not taken a step, unless it is left out on purpose.
@@ -238,7 +247,7 @@ func (c *keysStatusCmd) Run(t *terminal) error {
 		}
 		rows = append(rows, row)
 	}
-	if err := errors.Join(table(t.stdout, rows), printNodes(t.stdout, "expelled:", status.Expelled), printLeft(t.stdout, status.Left)); err != nil {
+	if err := errors.Join(table(t.stdout, rows), printNodes(t.stdout, "expelled:", status.Expelled), printAbsent(t.stdout, &status)); err != nil {
 		return err
 	}
 	_, err = fmt.Fprintln(t.stdout, escape(nextKeyStep(&status)))

@@ -19,7 +19,7 @@ type keysRotateCmd struct {
 
 // Help is shown below the line of the command.
 func (keysRotateCmd) Help() string {
-	return "Before the new key comes into use, the command waits until you confirm that whatever provisions new hosts has the new ring.key. Run it again to continue a rotation that was interrupted."
+	return "Before the new key comes into use, the command waits until you confirm that whatever provisions new hosts has the new ring.key. It does not wait for members that are dead or stopped: they get the key when they return. Run it again to continue a rotation that was interrupted."
 }
 
 func (c *keysRotateCmd) Run(t *terminal) error {
@@ -39,7 +39,7 @@ func (c *keysRotateCmd) Run(t *terminal) error {
 			return err
 		}
 	}
-	return nil
+	return c.form().printAbsent(t)
 }
 
 func (c *keysRotateCmd) installAndUse(t *terminal) error {
@@ -47,8 +47,13 @@ func (c *keysRotateCmd) installAndUse(t *terminal) error {
 	if err != nil {
 		return err
 	}
-	if !c.Yes && !confirmed(t, "Copy the ring.key of an agent into the images and secrets of new hosts. Type yes when that is done: ") {
-		return errors.New("the new key is installed, and not in use yet: run hearsay keys rotate again when new hosts get it")
+	if !c.Yes {
+		if !confirmed(t, "Copy the ring.key of an agent into the images and secrets of new hosts. Type yes when that is done: ") {
+			return errors.New("the new key is installed, and not in use yet: run hearsay keys rotate again when new hosts get it")
+		}
+		if _, err := c.step(t, (*client.Client).InstallRingKey, id, "installed on"); err != nil { // members may have returned meanwhile
+			return err
+		}
 	}
 	_, err = c.step(t, (*client.Client).UseRingKey, id, "used by")
 	return err
@@ -57,15 +62,16 @@ func (c *keysRotateCmd) installAndUse(t *terminal) error {
 // step takes one step, and returns its key.
 func (c *keysRotateCmd) step(t *terminal, take func(*client.Client, context.Context, api.RingRequest) (api.RingStep, error), id, done string) (string, error) {
 	step, err := ask(t, &c.connection, func(ctx context.Context, cl *client.Client) (api.RingStep, error) {
-		return take(cl, ctx, api.RingRequest{ID: id, Without: list(c.Without)})
+		return take(cl, ctx, api.RingRequest{ID: id, Without: list(c.Without), SkipDead: true})
 	})
 	again := ""
 	if id == "" {
 		again = "hearsay keys rotate" + withoutFlag(list(c.Without))
 	}
-	form := keysForm{connection: c.connection}
-	return step.ID, form.report(t, &step, err, done, again, "")
+	return step.ID, c.form().report(t, &step, err, done, again, "")
 }
+
+func (c *keysRotateCmd) form() *keysForm { return &keysForm{connection: c.connection, partial: true} }
 
 // keysIn returns the IDs of the agent's keys that have a state.
 func (c *keysRotateCmd) keysIn(t *terminal, state string) (ids []string, err error) {

@@ -71,6 +71,9 @@ func (s *systemd) follow(ended, signalled context.Context, a *agent.Agent, statu
 			continue
 		case <-signalled.Done():
 		case <-a.Done():
+			if errors.Is(a.Err(), agent.ErrRestart) {
+				return
+			}
 		case <-ended.Done():
 		}
 		err = s.notify("STOPPING=1")

@@ -9,6 +9,7 @@ import (
 	"iter"
 	"log/slog"
 	"math/rand/v2"
+	"path/filepath"
 	"sync"
 	"time"
 
@@ -55,14 +56,31 @@ func Identity(dir string) (*seal.Identity, error) {
 }
 
 // Open locks a data directory, and reads it. Errors are those of [OpenState] and [OpenFacts].
-func Open(dir string, owner snapshot.Identity, log *slog.Logger) (d *Dir, err error) {
+func Open(dir string, owner snapshot.Identity, log *slog.Logger) (*Dir, error) {
+	return openDir(dir, owner, log, "")
+}
+
+// OpenAfresh is [Open] for a node that must not keep its shared facts. It moves them into a new directory
+// below dir, which can be opened as a data directory.
+func OpenAfresh(dir string, owner snapshot.Identity, log *slog.Logger) (*Dir, error) {
+	return openDir(dir, owner, log, filepath.Join(dir, "given-up-"+time.Now().UTC().Format("20060102T150405.000")))
+}
+
+// openDir moves the facts to aside first, unless that is empty.
+func openDir(dir string, owner snapshot.Identity, log *slog.Logger, aside string) (d *Dir, err error) {
 	d = &Dir{Watch: new(hang.Watch)}
 	system, _ := snapshot.OS().(snapshot.AppendFS) // it is one
 	d.cfg = Config{FS: watchedFS{system, d.Watch}, Dir: dir, Owner: owner, Logger: log, Wall: time.Now().UnixNano(), Random: rand.Uint64()}
 	if d.State, d.Kept, err = OpenState(d.cfg); err != nil {
 		return nil, fmt.Errorf("data directory %s: %w", dir, err)
 	}
-	if d.Facts, d.facts, err = OpenFacts(d.cfg); err != nil {
+	if aside != "" {
+		err = moveFacts(d.cfg, aside)
+	}
+	if err == nil {
+		d.Facts, d.facts, err = OpenFacts(d.cfg)
+	}
+	if err != nil {
 		return nil, errors.Join(fmt.Errorf("shared facts in data directory %s: %w", dir, err), d.State.Close())
 	}
 	d.Heard = d.takeHeard()

@@ -2,8 +2,10 @@ package datadir
 
 import (
 	"errors"
+	"io/fs"
 	"iter"
 	"log/slog"
+	"os"
 	"path/filepath"
 	"slices"
 
@@ -56,6 +58,22 @@ func OpenFacts(cfg Config) (*Records, iter.Seq[[]byte], error) {
 	cfg.Logger.Warn("shared facts were damaged; missing ones come back only from other members", "dir", cfg.Dir, "err", err)
 	r.store.Unbase()
 	return r, facts.Salvage(payloads), nil
+}
+
+// moveFacts moves the saved facts into a new data directory, if there are any.
+func moveFacts(cfg Config, to string) error {
+	from := filepath.Join(cfg.Dir, factsDir)
+	if _, err := os.Stat(from); errors.Is(err, fs.ErrNotExist) {
+		return nil
+	}
+	if err := cfg.FS.MkdirAll(to); err != nil {
+		return err
+	}
+	if err := cfg.FS.Rename(from, filepath.Join(to, factsDir)); err != nil {
+		return err
+	}
+	cfg.Logger.Warn("shared facts given up, since they may come from an expelled node; loading those of the cluster", "copy", to)
+	return errors.Join(cfg.FS.SyncDir(to), cfg.FS.SyncDir(cfg.Dir))
 }
 
 // OpenServices locks the place of the services in a data directory, and returns the records of the

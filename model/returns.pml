@@ -1,0 +1,122 @@
+/*
+ * A member that was away gets the key by itself: the rules of rotation/absent.go and
+ * rotation/return.go. See README.md for what is and is not in it.
+ *
+ * An operator replaces the key at member 0, as a rotation or as an expulsion. Member 1 gets the key
+ * and hears of the steps at any time. A third member is stopped before that, and starts, crashes and
+ * meets anybody who shares its key. The intruder has the old key. Its twin joins after the start and
+ * stops again, and it publishes a list of absent members of its own.
+ */
+
+#define AWAY 1                         /* sets of nodes */
+#define TWIN 2
+
+bool expulsion;                        /* else the intruder has only a leaked key, and was no member */
+byte step;                             /* 0 before, 1 installed, 2 used, 3 the old key is removed */
+bool has[2];                           /* the new key */
+bool leaked[2];                        /* it knows that the old key has leaked */
+bool done[2];                          /* it has removed the old key */
+byte sees[2];                          /* the absent nodes in its member table */
+byte enrolled;                         /* those of member 0 when it made the key */
+byte list;                             /* what member 0 publishes */
+byte awaited[2];
+
+bool up, back;                         /* the member that was away runs; it has the new key */
+bool met, metOnDisk;                   /* it has had company without that key */
+bool tainted;                          /* it has a write that the expelled node made afterwards */
+bool twinHasKey, poisoned;
+byte m;
+
+/* The rules. None is ever set: pan prints the name of that which fails. */
+hidden byte stranger_lacks_key, later_writes_stay_out, member_returns;
+
+#define OFFERS(m, n) (done[m] && (awaited[m] & (n)))
+
+/* hear: member 1 follows what member 0 has published. */
+inline hear() {
+	if
+	:: expulsion && step > 0 && !leaked[1] ->
+		leaked[1] = true;
+#ifndef LISTS_SURVIVE_EXPULSION
+		awaited[1] = 0
+#endif
+	:: else -> skip
+	fi;
+	has[1] = step > 0;
+#ifdef LIST_FROM_OWN_VIEW
+	awaited[1] = awaited[1] | (has[1] -> sees[1] : 0);
+#else
+	awaited[1] = awaited[1] | (has[1] -> list : 0);
+#endif
+	done[1] = step == 3
+}
+
+/* next: the operator takes a step, if member 1 is ready for it. */
+inline next() {
+	if
+	:: step == 0 ->
+		step = 1; has[0] = true; enrolled = sees[0];
+		if
+		:: expulsion -> leaked[0] = true; list = enrolled; awaited[0] = list
+		:: else -> skip
+		fi
+	:: step == 1 && has[1] ->
+		step = 2;
+#ifdef LIST_AT_USE
+		list = sees[0];
+#else
+		list = enrolled;
+#endif
+		awaited[0] = awaited[0] | list
+	:: step == 2 -> step = 3; done[0] = true
+	:: else -> skip
+	fi
+}
+
+/* enter: the member that was away takes the key, and syncs. */
+inline enter() {
+#ifndef KEEPS_ITS_DATA
+	tainted = tainted && !(expulsion && met);
+#endif
+	back = true; poisoned = tainted
+}
+
+active proctype world() {
+	atomic {
+		if
+		:: expulsion = true
+		:: expulsion = false
+		fi;
+		sees[0] = AWAY; sees[1] = AWAY
+	}
+	do
+	:: atomic {
+		select(m : 0 .. 1);
+		if
+		:: m == 0 -> next()
+		:: m == 1 -> hear()
+		:: step > 0 && !done[m] -> sees[m] = sees[m] | TWIN
+		/* The list of a member counts if it proves a key that is trusted. */
+		:: expulsion && !leaked[m] -> awaited[m] = awaited[m] | TWIN
+#ifdef KEY_FOR_OLD_KEY
+		:: done[m] -> twinHasKey = true
+#else
+		:: OFFERS(m, TWIN) -> twinHasKey = true
+#endif
+		:: step == 3 && !up -> up = true; met = metOnDisk
+		:: up && !back -> up = false
+		:: up && !back && expulsion ->
+			met = true; tainted = true;
+#ifndef COMPANY_NOT_ON_DISK
+			metOnDisk = true
+#endif
+		:: up && !back && OFFERS(m, AWAY) -> enter()
+		fi;
+		m = 0;
+		assert(!twinHasKey || stranger_lacks_key);
+		assert(!poisoned || later_writes_stay_out)
+	}
+	/* The end: the operator has finished, and is gone with member 0. */
+	:: d_step { step == 3 -> hear(); assert(OFFERS(1, AWAY) || member_returns) } break
+	od
+}

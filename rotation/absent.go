@@ -1,0 +1,201 @@
+package rotation
+
+import (
+	"cmp"
+	"encoding/json"
+	"slices"
+	"time"
+
+	"github.com/hearsay-gossip/hearsay/member"
+	"github.com/hearsay-gossip/hearsay/seal"
+	"github.com/hearsay-gossip/hearsay/view"
+)
+
+// This file decides who gets a key without an operator: a member that was away when it came into use.
+//
+// Invariant: such a node is on a list that was fixed at the member where an operator took the step. No other
+// member adds to it, since its own view may have nodes that joined with a leaked key later.
+
+// Dead stands in the omitted [Members] of a step for all dead members that will get the key by
+// themselves when they return. A node that may be on the smaller side of a partition ignores it.
+const Dead = "(dead)"
+
+const (
+	// awaitFor is how long a member may be away and still get the key by itself. It is no longer than
+	// banMemory, so a ban outlasts the right that it takes away.
+	awaitFor = banMemory
+	// absentMax bounds the list of one step, which takes a third of an account then.
+	absentMax = 1024
+	// awaitedMax bounds the nodes of all lists that a member keeps.
+	awaitedMax = 4 * absentMax
+)
+
+// absentees are the members that were away when a key came into use. The member that has taken the
+// step publishes them for as long as it has the key.
+type absentees struct {
+	Key   seal.KeyID `json:"key"`
+	Time  int64      `json:"time"` // seconds since 1970
+	Nodes nodeSet    `json:"nodes"`
+}
+
+// awaited is a node that gets the primary key when it returns, unless it is banned by then.
+type awaited struct {
+	Node member.NodeID `json:"node"`
+	Name string        `json:"name,omitempty"`
+	Time int64         `json:"time"`
+	// Expulsion: the key that it has missed is that of an expulsion.
+	Expulsion bool `json:"expulsion,omitempty"`
+}
+
+func byNode(a awaited, id member.NodeID) int { return a.Node.Compare(id) }
+
+// enroll notes who is a member when the ring gets a key.
+func (m *machine) enroll(next *seal.Ring, members []view.Member) {
+	if !slices.ContainsFunc(next.KeyIDs(), func(id seal.KeyID) bool { return !m.has(id) }) {
+		return
+	}
+	m.enrolled = nil
+	for _, mem := range m.remembered(members) {
+		if !mem.Self && m.inside(mem.ID) {
+			m.enrolled = m.enrolled.with(mem.ID)
+		}
+	}
+}
+
+// inside reports whether nothing speaks against giving a member the next key.
+func (m *machine) inside(id member.NodeID) bool {
+	return !m.shutOut(id) && (!m.guarded() || m.trusted(m.peers[id]))
+}
+
+// expect adds to the list of a key the candidates that lack it, and are not banned. If there are too
+// many, those that went last have the best chance to return.
+func (m *machine) expect(key seal.KeyID, candidates []view.Member, now time.Time) {
+	away := slices.DeleteFunc(slices.Clone(candidates), func(mem view.Member) bool {
+		a := m.peers[mem.ID]
+		return m.banned(mem.ID) || a != nil && slices.Contains(a.keys, key)
+	})
+	if len(away) == 0 {
+		return
+	}
+	slices.SortStableFunc(away, func(a, b view.Member) int { return b.Since.Compare(a.Since) })
+	if m.Absent == nil || m.Absent.Key != key {
+		m.Absent = &absentees{Key: key, Time: now.Unix()}
+	}
+	for _, mem := range away[:min(len(away), absentMax-len(m.Absent.Nodes))] {
+		m.Absent.Nodes = m.Absent.Nodes.with(mem.ID)
+	}
+	m.await(m.Absent)
+}
+
+// expectEnrolled fixes the list of a key that an operator puts to use.
+func (m *machine) expectEnrolled(key seal.KeyID, members []view.Member, now time.Time) {
+	m.expect(key, slices.DeleteFunc(slices.Clone(m.remembered(members)), func(mem view.Member) bool { return !m.enrolled.has(mem.ID) }), now)
+}
+
+// await adds the nodes of a list to those that get the key.
+func (m *machine) await(list *absentees) {
+	for _, id := range list.Nodes[:min(len(list.Nodes), absentMax)] {
+		i, found := slices.BinarySearchFunc(m.awaited, id, byNode)
+		if !found {
+			m.awaited = slices.Insert(m.awaited, i, awaited{Node: id})
+		}
+		if a := &m.awaited[i]; a.Time <= list.Time {
+			a.Time, a.Expulsion = list.Time, m.expels(list.Key)
+		}
+	}
+}
+
+// tidyAwaited forgets the nodes that were away for too long, and notes the names of the others, by which an
+// operator can still expel them when they are no longer listed.
+func (m *machine) tidyAwaited(members []view.Member, now time.Time) {
+	oldest := now.Add(-awaitFor).Unix()
+	if list := m.Absent; list != nil && (list.Time < oldest || !m.has(list.Key) || !m.trusts(list.Key)) {
+		m.Absent = nil
+	}
+	if len(m.awaited) == 0 {
+		return
+	}
+	m.awaited = slices.DeleteFunc(m.awaited, func(a awaited) bool { return a.Time < oldest })
+	if len(m.awaited) > awaitedMax {
+		slices.SortStableFunc(m.awaited, func(a, b awaited) int { return cmp.Compare(b.Time, a.Time) })
+		m.awaited = m.awaited[:awaitedMax]
+		slices.SortFunc(m.awaited, func(a, b awaited) int { return byNode(a, b.Node) })
+	}
+	for _, mem := range m.remembered(members) {
+		if i, found := slices.BinarySearchFunc(m.awaited, mem.ID, byNode); found {
+			m.awaited[i].Name = mem.Name
+		}
+	}
+}
+
+// nameable returns the nodes that an operator can name in a step: the remembered and the awaited ones.
+func (m *machine) nameable(members []view.Member) []view.Member {
+	all := m.remembered(members)
+	listed := make(map[member.NodeID]bool, len(all))
+	for i := range all {
+		listed[all[i].ID] = true
+	}
+	for _, a := range m.awaited {
+		if !listed[a.Node] {
+			all = append(all, view.Member{ID: a.Node, Name: a.Name, State: member.Left})
+		}
+	}
+	return all
+}
+
+// entitled reports whether a node gets the primary key without an operator. If there is no room for
+// bans, a node may have been left out without one, so that nobody is.
+func (m *machine) entitled(id member.NodeID) bool {
+	_, listed := slices.BinarySearchFunc(m.awaited, id, byNode)
+	return listed && !m.banned(id) && !m.pending() && m.room(false) > 0
+}
+
+// owed returns the live members that are entitled to the primary key, and lack it. They have returned
+// before their key was removed, so no handshake refuses them.
+func (m *machine) owed(members []view.Member) []view.Member {
+	return slices.DeleteFunc(slices.Clone(members), func(mem view.Member) bool {
+		return mem.Self || !mem.Live() || !m.entitled(mem.ID) || m.peers[mem.ID] == nil || m.hasPrimary(mem.ID)
+	})
+}
+
+// offer is what a returning node is told with the key.
+type offer struct {
+	// Used is the stage of the key. Nodes that were away offer their keys, too, and the later one must win.
+	Used stage `json:"used"`
+	// Expulsion: the node has missed one, so that its data may come from an expelled node.
+	Expulsion bool `json:"expulsion,omitempty"`
+}
+
+// offerTo returns the note that goes with the primary key to a node that this member has refused, or false if
+// the node gets none.
+func (m *machine) offerTo(id member.NodeID) ([]byte, bool) {
+	if !m.entitled(id) {
+		return nil, false
+	}
+	i, _ := slices.BinarySearchFunc(m.awaited, id, byNode)
+	return encodeJSON(offer{Used: m.plan[m.ring.Primary()], Expulsion: m.awaited[i].Expulsion}), true
+}
+
+// wants returns the note of an offer, or false if the key is not later than the primary one.
+func (m *machine) wants(key seal.KeyID, note []byte) (o offer, wanted bool) {
+	if json.Unmarshal(note, &o) != nil || !o.Used.isUsed() || o.Used >= stageTimeMax || m.has(key) {
+		return o, false
+	}
+	primary := m.ring.Primary()
+	return o, o.Used > m.plan[primary] || !m.trusts(primary)
+}
+
+// catchesUp reports whether a member that is gone would get a key by itself, as far as is known.
+func (m *machine) catchesUp(mem *view.Member) bool {
+	a := m.peers[mem.ID]
+	return !mem.Live() && (a == nil || a.returns)
+}
+
+func (m *machine) has(key seal.KeyID) bool {
+	_, has := m.ring.Secret(key)
+	return has
+}
+
+func (m *machine) banned(id member.NodeID) bool {
+	return m.any(func(b *ban) bool { return b.Node == id })
+}

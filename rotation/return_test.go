@@ -1,0 +1,259 @@
+package rotation
+
+import (
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/hearsay-gossip/hearsay"
+	"github.com/hearsay-gossip/hearsay/member"
+	"github.com/hearsay-gossip/hearsay/seal"
+)
+
+// rotate takes all three steps at a node, as hearsay keys rotate does, and returns the new key.
+func (n *node) rotate(t *testing.T, omit ...string) seal.KeyID {
+	t.Helper()
+	old := n.Ring().Primary()
+	omit = append(omit, Dead)
+	step, err := n.Install(t.Context(), seal.KeyID{}, omit)
+	if err == nil {
+		_, err = n.Use(t.Context(), step.Key, omit)
+	}
+	if err == nil {
+		_, err = n.Remove(t.Context(), old, omit)
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	return step.Key
+}
+
+func (n *node) put(t *testing.T, key string) {
+	t.Helper()
+	if _, err := n.Facts("").Put(t.Context(), key, "1"); err != nil {
+		t.Fatal(err)
+	}
+}
+
+func (n *node) knows(key string) bool {
+	_, found := n.Facts("").Get(key)
+	return found
+}
+
+// awaitLive waits until some nodes list so many members as alive, and none as suspect.
+func (c *cluster) awaitLive(count int, at ...*node) time.Duration {
+	c.t.Helper()
+	return c.await(fmt.Sprint(count, " live members"), func() bool {
+		return !slices.ContainsFunc(at, func(n *node) bool { s := n.Stats(); return s.Alive != count || s.Suspect > 0 })
+	})
+}
+
+func TestMembersThatMissedRotationsGetTheKeyByThemselves(t *testing.T) {
+	for _, away := range []int{1, 3, 6} {
+		t.Run(fmt.Sprint(away, " of 8"), func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				c := newCluster(t, 8)
+				stay := c.nodes[:8-away]
+				for i := 7; i >= len(stay); i-- {
+					c.stop(i, i != 7)
+				}
+				c.awaitLive(len(stay), stay...)
+				var key seal.KeyID
+				for i := range 3 {
+					key = stay[i%2].rotate(t)
+				}
+				stay[0].put(t, "meanwhile")
+				if got := len(stay[1].Status().Awaited); got != away {
+					t.Errorf("%d members are awaited", got)
+				}
+				for i := len(stay); i < 8; i++ {
+					c.start(i)
+					c.nodes[i].put(t, fmt.Sprint("own", i))
+				}
+				c.awaitLive(8, c.nodes...)
+				c.await("the key", c.all(key))
+				c.await("all data", func() bool { return c.nodes[7].knows("meanwhile") && stay[0].knows("own7") })
+				if s := stay[0].Status(); len(s.Awaited) > 0 || slices.ContainsFunc(s.Members, func(m MemberStatus) bool { return m.LeftOut }) {
+					t.Errorf("status: %+v", s)
+				}
+			})
+		})
+	}
+}
+
+func TestAMemberThatStopsAsSoonAsItHasTheKeyGetsTheNextOneToo(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newCluster(t, 4)
+		for range 3 {
+			c.stop(3, true)
+			key := c.nodes[0].rotate(t)
+			c.start(3)
+			c.await("the key", c.all(key))
+			c.awaitLive(4, c.nodes[0])
+		}
+	})
+}
+
+func TestAMemberThatReturnsBeforeTheOldKeyIsRemovedGetsTheNewOne(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newCluster(t, 4)
+		old := c.nodes[0].Ring().Primary()
+		c.stop(3, true)
+		step, _ := c.nodes[0].Install(t.Context(), seal.KeyID{}, nil)
+		if _, err := c.nodes[0].Use(t.Context(), step.Key, nil); err != nil {
+			t.Fatal(err)
+		}
+		c.start(3)
+		c.await("the key", c.all(step.Key, old))
+	})
+}
+
+func TestOnlyTheLargerSideOfAPartitionRotatesAndTheOtherLosesNothing(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newCluster(t, 5)
+		time.Sleep(time.Minute) // until the streams have closed, which pass walls
+		c.wall(func(a, b int) bool { return a < 3 != (b < 3) })
+		c.await("verdicts", func() bool { return c.nodes[0].Stats().Dead == 2 && c.nodes[4].Stats().Dead == 3 })
+		step, _ := c.nodes[4].Install(t.Context(), seal.KeyID{}, Members{Dead})
+		var blocked *Blocked
+		if _, err := c.nodes[4].Use(t.Context(), step.Key, Members{Dead}); !errors.As(err, &blocked) {
+			t.Fatalf("use on the smaller side: %v", err)
+		}
+		c.nodes[4].put(t, "apart")
+		key := c.nodes[0].rotate(t)
+		c.wall(nil)
+		c.await("the write of the smaller side", func() bool { return c.all(key)() && c.nodes[0].knows("apart") })
+	})
+}
+
+func TestNoOtherNodeGetsTheKeyByItself(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newCluster(t, 5)
+		first, old := c.nodes[0], c.nodes[0].Ring()
+		c.stop(3, true)
+		c.stop(4, true)
+		step, _ := first.Install(t.Context(), seal.KeyID{}, Members{"n4"})
+		late := c.join(old) // with a leaked key
+		c.awaitLive(4, first, late)
+		c.stop(late.index, true)
+		if _, err := first.Use(t.Context(), step.Key, nil); err != nil {
+			t.Fatal(err)
+		}
+		if _, err := first.Remove(t.Context(), old.Primary(), nil); err != nil {
+			t.Fatal(err)
+		}
+		c.nodes[1].rotate(t)
+		if got := namesOf(c.nodes[2].Status().Awaited); got != "n3" {
+			t.Errorf("awaited: %s", got)
+		}
+		first.expel(t, Order{Members: Members{"n3"}}) // its disk was stolen
+		stranger := &node{index: len(c.nodes), disk: old}
+		c.nodes = append(c.nodes, stranger)
+		for i := 3; i <= stranger.index; i++ {
+			c.start(i)
+		}
+		time.Sleep(2 * time.Minute)
+		wantKey(t, old.Primary(), c.nodes[3], c.nodes[4], late, stranger)
+	})
+}
+
+func TestTheRightToAKeyEndsAfterThirtyDaysAndCanBeTakenAwayUntilThen(t *testing.T) {
+	m, now := newMachine(seal.DevRing("test"), nil), time.Unix(1e9, 0)
+	gone := hearsay.Member{ID: member.NodeID{1}, Name: "gone", State: member.Left}
+	m.expect(m.ring.Primary(), []hearsay.Member{gone}, now)
+	m.tidy([]hearsay.Member{gone}, now)
+	m.tidy(nil, now.Add(awaitFor))
+	if found := m.find("gone", nil); !m.entitled(gone.ID) || len(found) != 1 {
+		t.Fatalf("after 30 days: %+v, found %+v", m.awaited, found)
+	}
+	m.tidy(nil, now.Add(awaitFor+time.Second))
+	if m.entitled(gone.ID) || m.Absent != nil {
+		t.Errorf("a second later: %+v, %+v", m.awaited, m.Absent)
+	}
+}
+
+// Members are stopped while one is expelled. They then start and stop in any order, reach the cluster or only the
+// expelled node and each other, and get the key by themselves, from an operator, or in a file. The expelled node
+// writes all the time. It never gets a key, and nothing that it writes gets in.
+func TestNothingThatAnExpelledNodeWritesAfterwardsGetsIn(t *testing.T) {
+	for seed := range uint64(*seeds) {
+		t.Run(fmt.Sprint(seed), func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) { playReturns(t, rand.New(rand.NewPCG(seed, 7))) })
+		})
+	}
+}
+
+func playReturns(t *testing.T, drawn *rand.Rand) {
+	inside, away := 1+drawn.IntN(3), 1+drawn.IntN(3)
+	c := newCluster(t, inside+away+1)
+	first, outlaw, old := c.nodes[0], c.nodes[inside+away], c.nodes[0].Ring()
+	first.put(t, "before")
+	time.Sleep(time.Second)
+	running, cut := make([]bool, len(c.nodes)), make([]bool, len(c.nodes))
+	for i := inside; i < inside+away; i++ {
+		c.stop(i, true)
+	}
+	first.expel(t, Order{Members: Members{outlaw.Self().Name}})
+	var story []string
+	setWalls := func() {
+		cut := slices.Clone(cut)
+		c.wall(func(a, b int) bool { return a < inside && cut[b] || b < inside && cut[a] })
+	}
+	for step := range 16 {
+		outlaw.put(t, fmt.Sprint("after", step))
+		i := inside + drawn.IntN(away)
+		n, what := c.nodes[i], drawn.IntN(6)
+		story = append(story, fmt.Sprintf("n%d:%d", i, what))
+		switch {
+		case !running[i]:
+			if what == 0 && away < inside { // otherwise the operator has to delete its facts
+				n.write(first.Ring())
+			}
+			running[i], cut[i] = true, drawn.IntN(3) > 0
+			setWalls()
+			c.start(i)
+		case what < 2:
+			running[i] = false
+			c.stop(i, what == 0)
+		case what == 2:
+			cut[i] = false
+			setWalls()
+		case what == 3:
+			_, _ = first.Readmit(t.Context(), n.Self().Name) // it may be out of reach
+		case what == 4:
+			n.offerFile(first.Ring())
+		}
+		pause, begun := time.Duration(drawn.IntN(4000))*time.Millisecond, time.Now()
+		c.await("a pause", func() bool { return time.Since(begun) >= pause })
+	}
+	c.wall(nil)
+	for i := inside; i < inside+away; i++ {
+		if !running[i] {
+			c.start(i)
+		}
+	}
+	c.await(fmt.Sprint("all back after ", story), func() bool {
+		return !slices.ContainsFunc(c.nodes[:inside+away], func(n *node) bool { return !n.Ring().Equal(first.Ring()) || !n.knows("before") })
+	})
+	time.Sleep(10 * time.Second)
+	for _, n := range c.nodes[:inside+away] {
+		for f := range n.Facts("").All() {
+			if strings.HasPrefix(f.Key, "after") {
+				t.Fatalf("n%d has %s after %v", n.index, f.Key, story)
+			}
+		}
+	}
+	wantKey(t, old.Primary(), outlaw)
+}
+
+// offerFile replaces the operator's file, and not the node's own copy of the ring.
+func (n *node) offerFile(ring *seal.Ring) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	n.file = ring
+}
