@@ -11,7 +11,7 @@ PKG  ?= ./...
 # Property tests draw the same cases in each run. RAPID_SEED=0 draws others.
 export RAPID_SEED ?= 20261220
 
-.PHONY: test race lint install modules api compat vuln fuzz sim stores swarm canary mutants model twice bench benchstat e2e golden docs cross test32 picture packages fmt
+.PHONY: test race lint install modules api compat vuln fuzz sim stores fleet swarm canary mutants model twice bench benchstat e2e golden docs cross test32 picture packages fmt
 
 test: ## every gate that needs only Go
 	$(GO) test $(PKG)
@@ -50,6 +50,11 @@ sim: ## the whole simulation corpus
 
 stores: ## stores of shared facts alone, 1,500 random seeds
 	$(GO) run ./sim/stores/run -runs=1500
+
+WEEKS ?= 5
+FLEET ?= 10
+fleet: ## WEEKS in the life of FLEET members, of which a third is replaced each day
+	$(GO) test ./sim -count=1 -timeout=0 -v -run TestAFleetDoesNotGrow -args -weeks=$(WEEKS) -fleet=$(FLEET)
 
 swarm: ## random faults for five minutes, on seeds that follow from the commit
 	$(GO) run ./cmd/hearsay sim swarm --seed=$$(tools/seed) --for=5m --marks

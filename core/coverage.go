@@ -143,6 +143,16 @@ func (c *coverage) uncovered() (writes int, oldest Time) {
 	return writes, oldest
 }
 
+// newcomers returns the live members that may lack writes from before they joined or returned.
+func (c *coverage) newcomers() (ids []member.NodeID) {
+	for i := 1; i < c.swim.Len(); i++ {
+		if v := c.swim.Member(i); !v.Claim.State.Gone() && c.peers[v.ID].lacks > 0 {
+			ids = append(ids, v.ID)
+		}
+	}
+	return ids
+}
+
 // eachReached calls visit with the number of each write that another member has by a receipt.
 func (c *coverage) eachReached(e *Event, visit func(seq uint64)) {
 	for i := range c.pending {

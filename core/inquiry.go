@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/hearsay-gossip/hearsay/core/broadcast"
+	"github.com/hearsay-gossip/hearsay/core/effect"
 	"github.com/hearsay-gossip/hearsay/core/facts"
 	"github.com/hearsay-gossip/hearsay/core/swim"
 	"github.com/hearsay-gossip/hearsay/member"
@@ -39,6 +40,10 @@ const (
 	// inquiryShare is how much longer the pause is for each live member, since all of them may
 	// ask.
 	inquiryShare = 10 * time.Millisecond
+	// inquiryPings is how many members are asked one by one, until the pause is longer than inquiryPingPause. Under
+	// steady writes roots are seldom the same.
+	inquiryPings     = 16
+	inquiryPingPause = 4 * time.Second
 	// inquiryTimeout is how long answers may take.
 	inquiryTimeout = 5 * time.Second
 )
@@ -64,13 +69,27 @@ func (q *inquiry) tick(now Time) {
 	live := q.swim.Live()
 	q.pause = min(max(2*q.pause, inquiryPause), inquiryPauseMax)
 	q.next = now.Add(q.pause + time.Duration(live)*inquiryShare)
-	if live < 2 {
+	if live < 2 || q.pause <= inquiryPingPause && q.pingNewcomers() {
 		return
 	}
 	seq, _, err := q.broadcasts.Ask(now, broadcast.Query{Topic: writeTopic, Payload: q.facts.AppendOwn(nil), Timeout: inquiryTimeout})
 	if err == nil { // otherwise too much is under way, and the next query will do
 		q.seq, q.own = seq, q.coverage.lastWrite()
 	}
+}
+
+// pingNewcomers pings the members that may lack earlier writes, if these are few, and all that is left. An ack
+// with the same roots confirms the writes. If all writers sent a query, each join would cost the square of the
+// number of members.
+func (q *inquiry) pingNewcomers() bool {
+	newcomers := q.coverage.newcomers()
+	if q.coverage.spreading() > 0 || len(newcomers) > inquiryPings {
+		return false
+	}
+	for _, id := range newcomers {
+		q.swim.Ping(id, effect.Datagram)
+	}
+	return true
 }
 
 // answer handles a member's query. It replies only if readers here see all writes that the query

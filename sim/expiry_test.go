@@ -33,3 +33,21 @@ func TestLateNodesShowNoExpiredValue(t *testing.T) {
 		t.Fatal(err)
 	}
 }
+
+func TestAnElementStaysUntilItsLastAdditionEnds(t *testing.T) {
+	hour, minute, leased := Terms{TTL: time.Hour}, Terms{TTL: time.Minute}, Terms{Lease: true}
+	for _, terms := range [][2]Terms{{leased, leased}, {{}, leased}, {hour, leased}, {leased, minute}, {{}, minute}, {hour, minute}} {
+		lab := New(t, Options{Nodes: 3, Seed: 1})
+		for i := range terms {
+			if _, err := lab.Node(i).Facts("").On(terms[i]).Set("online").Add(t.Context(), "ann"); err != nil {
+				t.Fatal(err)
+			}
+			lab.Advance(time.Second)
+		}
+		lab.Kill(1)
+		lab.Advance(2 * time.Minute)
+		if !lab.Node(2).Facts("").Set("online").Has("ann") {
+			t.Errorf("the element added with %+v has ended with the one added with %+v", terms[0], terms[1])
+		}
+	}
+}

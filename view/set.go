@@ -24,18 +24,28 @@ func (f Facts) Set(key string) Set { return Set{f, key} }
 // that added it.
 const setMark = partMark + "s"
 
-// Add adds an element, with the terms of the [Facts] that the set belongs to. Errors are those
+// Add adds an element, with the terms of the [Facts] that the set belongs to. They replace those of this node's
+// earlier addition. If several nodes add an element, it stays until the last lease or TTL has ended. Errors are those
 // of [Facts.Put]. The key with its prefix and the element may have 1,016 bytes together.
 func (s Set) Add(ctx context.Context, element string) (Dot, error) {
 	dot, err := s.facts.parts(ctx, s.key, func(p *partWriter) {
 		known := p.added(element)
-		p.put(setMark+element+p.tag(), "")
-		p.erase(known)
+		part := setMark + element + p.tag()
+		p.put(part, "")
+		if added := p.machine.Shared(p.key + part); added != nil {
+			p.erase(slices.DeleteFunc(known, func(old *facts.Entry) bool { return !supersedes(added, old) }))
+		}
 	})
 	if err != nil {
 		return Dot{}, fmt.Errorf("add to set %q: %w", s.key, err)
 	}
 	return dot, nil
+}
+
+// supersedes reports whether an addition makes an earlier one needless.
+func supersedes(added, old *facts.Entry) bool {
+	outlasts := added.Expires() == 0 || old.Expires() != 0 && old.Expires() <= added.Expires()
+	return added.Dot().Origin == old.Dot().Origin || outlasts && !added.Leased()
 }
 
 // Remove removes an element. It is no error if the element is not in the set.

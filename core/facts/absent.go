@@ -44,7 +44,10 @@ type departed struct {
 // onAgreement notes that a member knows the same writes as this node.
 func (a *absent) onAgreement(id member.NodeID) {
 	if a.current == nil || a.hash != a.context.hash {
-		a.current, a.hash = &vector{a.context.appendKnown(nil, allSlices)}, a.context.hash
+		a.current, a.hash = new(vector), a.context.hash
+		for _, o := range a.context.active() {
+			a.current.entries = appendVector(a.current.entries, o.ref, o.known)
+		}
 	}
 	p := a.of[id]
 	p.agreed = a.current
@@ -108,10 +111,7 @@ func (a *absent) release(round uint64) (over []Member) {
 
 // seenByAll returns what all present members know, without the writes that an absent one may lack.
 func (a *absent) seenByAll(parts map[wire.Ref]*knowledge, present, members []Member) stable {
-	all := make(stable, len(parts))
-	for ref, k := range parts { //purity:ok each is copied by itself
-		all[ref] = k.common
-	}
+	all := commonOf(parts)
 	done := make(map[proof]bool)
 	for _, m := range members {
 		if !includes(present, m) {

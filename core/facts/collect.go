@@ -2,38 +2,76 @@ package facts
 
 import (
 	"slices"
+	"time"
 
+	"github.com/hearsay-gossip/hearsay/member"
 	"github.com/hearsay-gossip/hearsay/wire"
 )
 
 // This file is what a node does at the end of a round.
 
-// stable says of each origin which writes all members have seen, the dead ones included.
+// stable says of each origin which writes some members have all seen.
 type stable map[wire.Ref]runs
+
+// A node knows nothing of members that died before it joined. Where all hosts are young, that would hold back
+// everything for ever. So two waits have a bound.
+const (
+	// holdMax is for how long absent members hold back a deletion. One that is still remembered has had a day to
+	// see it.
+	holdMax = missingMax + 24*time.Hour
+	// endMax is for how long they hold back the end of an epoch. Some host must live that long.
+	endMax = 48 * time.Hour
+)
+
+// forgettable says which writes a round lets a node forget.
+type forgettable struct {
+	context *context
+	all     stable // the absent members have seen these, too
+	present stable // nil if they are too few to go on without the others
+	before  int64  // writes before this time wait for no absent member, in milliseconds since 1970
+}
+
+func (f *forgettable) has(e *Entry) bool {
+	old := e.origin.over || e.time != 0 && e.time.Millis() < f.before // the record of a replaced write has no time
+	return f.all.has(f.context, e) || old && f.present.has(f.context, e)
+}
 
 // collect forgets the deletions that all members have seen, and the records of replaced writes. Values that
 // have expired by the clocks of all that took part become deletions.
-func (r *round) collect(all stable) {
+func (r *round) collect(all stable, few bool) {
+	f := forgettable{context: r.context, all: all, before: int64(r.wall) - holdMax.Milliseconds()}
+	if !few {
+		f.present = commonOf(r.parts)
+	}
 	r.keys.firstExpired = ^uint64(0)
 	for _, o := range r.context.origins {
 		r.keys.dropExpired(o, r.wall)
-		r.keys.sweep(o, func(e *Entry) *Entry { return r.remains(all, e) })
+		r.keys.sweep(o, func(e *Entry) *Entry { return r.remains(&f, e) })
 		o.trimmed = o.trimmed.without(nil, all[o.ref])
 	}
 	r.enough = 0
 	r.keys.forgotten.trim(r.cfg.Limits.Forgotten)
 }
 
+// commonOf returns what all that took part in a round have seen.
+func commonOf(parts map[wire.Ref]*knowledge) stable {
+	all := make(stable, len(parts))
+	for ref, k := range parts { //purity:ok each is copied by itself
+		all[ref] = k.common
+	}
+	return all
+}
+
 // remains returns what the log keeps of an entry after a round, nil for nothing. The record of a
 // replaced write is dropped only if all members have also seen the write that holds the key.
 // Otherwise a member could know the dot of the earlier write, and miss the later one.
-func (r *round) remains(all stable, e *Entry) *Entry {
-	if !e.spent() || e.Expired() || !all.has(r.context, e) {
+func (r *round) remains(all *forgettable, e *Entry) *Entry {
+	if !e.spent() || e.Expired() || !all.has(e) {
 		return e
 	}
 	holder, exists := r.keys.Get(e.Key())
 	if e.state&replaced != 0 {
-		if exists && !all.has(r.context, holder) {
+		if exists && !holder.origin.over && !all.has(holder) {
 			return e
 		}
 		return nil
@@ -61,12 +99,12 @@ func (s stable) has(c *context, e *Entry) bool {
 
 // retire gives up the epochs of members that were gone or had restarted by a round that no dead member has
 // missed. All members know the same writes of these epochs now. If such a node returns with other writes, they are dead.
-func (r *round) retire(members, over []Member, complete uint64) {
+func (r *round) retire(now member.Time, members, over []Member, complete uint64, few bool) {
 	for _, m := range over {
 		r.context.noteDeparted(m)
 	}
 	for _, o := range slices.Clone(r.context.origins) {
-		if o.over || o.epoch == wire.PastEpoch || !o.met {
+		if o.over || o.epoch == wire.PastEpoch {
 			continue
 		}
 		at, found := slices.BinarySearchFunc(members, o.id, byNode)
@@ -75,13 +113,13 @@ func (r *round) retire(members, over []Member, complete uint64) {
 			continue
 		}
 		if o.ended == 0 {
-			o.ended = r.absent.rounds
+			o.ended, o.endedAt = r.absent.rounds, now
 		}
+		agreed, overdue := o.met && o.ended <= complete, !few && now.Sub(o.endedAt) >= endMax
 		switch {
-		case o.ended > complete:
-		case found && complete == r.absent.rounds:
+		case agreed && found && complete == r.absent.rounds:
 			r.context.endEpochs(o.id, o.epoch, members[at].Epoch-1)
-		default:
+		case agreed || overdue:
 			r.context.endEpochs(o.id, o.epoch, o.epoch)
 		}
 	}

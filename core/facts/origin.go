@@ -15,15 +15,18 @@ type origin struct {
 	ref   wire.Ref
 
 	// met: since this node started, it has seen the writer alive in this epoch. Only then can it
-	// conclude that the epoch is over when the writer is no longer a member. Otherwise this node
+	// conclude at once that the epoch is over when the writer is no longer a member. Otherwise this node
 	// may have restarted during a partition, and not have met the writer yet.
 	met bool
 
 	// known are the numbers of the writes that this node has seen, and never applies again.
-	known runs
-	hash  uint64 // of known
-	over  bool   // the epoch is over, and belongs to the past of the writer; see past.go
-	ended uint64 // the first round after the end of the epoch; 0: none. See type absent.
+	known   runs
+	hash    uint64      // of known
+	over    bool        // the epoch is over, and belongs to the past of the writer; see past.go
+	ended   uint64      // the first round after the end of the epoch; 0: none. See type absent.
+	endedAt member.Time // when that round ended
+	// wanted: this is a past, and a member has missed it in the last round; see context.active.
+	wanted bool
 	// log has the entries of these writes, and records of those that were replaced. Some known
 	// writes have none: what all members have seen is forgotten.
 	log log

@@ -25,6 +25,39 @@ func (c *context) endedOrigin(past *origin, epoch uint64) *origin {
 	return c.byRef[wire.RefOf(past.id, member.Epoch(epoch))]
 }
 
+// active returns the origins that a round is about: all but the pasts of nodes of which nothing is left to forget. A
+// fleet gets one of those with each host that it replaces. A member that still has such entries names the past, and
+// if that finds it missing at others, all include it in the next round.
+func (c *context) active() []*origin {
+	var active []*origin
+	for rest := c.origins; len(rest) > 0; {
+		n, entries := 0, false
+		for ; n < len(rest) && rest[n].id == rest[0].id; n++ {
+			entries = entries || rest[n].over && !rest[n].tidy()
+		}
+		for _, o := range rest[:n] {
+			if !o.over && len(o.known) > 0 && (o.epoch != wire.PastEpoch || entries || o.wanted) {
+				active = append(active, o)
+			}
+		}
+		rest = rest[n:]
+	}
+	return active
+}
+
+// tidy reports whether the log has only values. It does not search a long one, of which there are few.
+func (o *origin) tidy() bool {
+	const searchMax = 64
+	searched := 0
+	for e := range o.log.from(0) {
+		searched++
+		if e.spent() || searched > searchMax {
+			return false
+		}
+	}
+	return true
+}
+
 // endEpochs gives up a node's epochs in the range [from, to].
 func (c *context) endEpochs(id member.NodeID, from, to member.Epoch) {
 	past := c.originOf(id, wire.PastEpoch)

@@ -28,6 +28,7 @@ type round struct {
 	parts  map[wire.Ref]*knowledge // what they know, by origin
 	next   member.Time             // no step before
 	begun  member.Time
+	moved  member.Time // when this node last heard of another member that has taken part
 	done   bool
 	quorum quorum
 	// abstainUntil is the time until which this node takes no part in rounds; see abstain.
@@ -86,10 +87,10 @@ func (r *round) tick(now member.Time) {
 		r.next = now.Add(roundEvery)
 		return
 	}
-	r.next = now.Add(roundStep)
 	if r.done || r.set != hash || r.parts == nil || now.Sub(r.begun) > roundMax {
 		r.begin(now, hash, len(present), r.number+1)
 	}
+	r.next = now.Add(max(roundStep, now.Sub(r.moved)/2)) // it may wait for a member that does not answer
 	r.takePart(now, present)
 	if r.end(now, members, present) {
 		return
@@ -169,7 +170,7 @@ func (r *round) unmet(members []Member) bool { return len(members) == 1 && r.cfg
 
 // begin begins a round, in which nobody has taken part yet.
 func (r *round) begin(now member.Time, set uint64, size int, number uint64) {
-	r.begun, r.set, r.number, r.done, r.wall = now, set, number, false, ^uint64(0)
+	r.begun, r.moved, r.set, r.number, r.done, r.wall = now, now, set, number, false, ^uint64(0)
 	r.taken, r.parts = make([]byte, (size+7)/8), make(map[wire.Ref]*knowledge)
 }
 
@@ -182,24 +183,20 @@ func (r *round) takePart(now member.Time, members []Member) {
 	first := !slices.ContainsFunc(r.taken, func(b byte) bool { return b != 0 })
 	r.taken[at/8] |= 1 << (at % 8)
 	r.wall = min(r.wall, uint64(r.clock.wall(now).Millis()))
-	for _, o := range r.context.origins {
-		k := r.parts[o.ref]
-		switch {
-		case len(o.known) == 0 || o.over:
-		case k == nil && first:
-			r.parts[o.ref] = &knowledge{slices.Clone(o.known), slices.Clone(o.known)}
-		case k == nil:
-			r.parts[o.ref] = &knowledge{nil, slices.Clone(o.known)}
-		default:
-			k.join(o.known, o.known)
-		}
-	}
-	if first {
-		return
-	}
 	for ref, k := range r.parts { //purity:ok each is changed by itself
 		if o := r.context.byRef[ref]; o == nil || len(o.known) == 0 { // an origin without known writes is one whose writes were refused
 			k.common = nil
+		} else if !o.over {
+			k.join(o.known, o.known)
+		}
+	}
+	for _, o := range r.context.active() {
+		switch {
+		case r.parts[o.ref] != nil:
+		case first:
+			r.parts[o.ref] = &knowledge{slices.Clone(o.known), slices.Clone(o.known)}
+		default:
+			r.parts[o.ref] = &knowledge{nil, slices.Clone(o.known)}
 		}
 	}
 }
@@ -250,7 +247,7 @@ func (r *round) receive(now member.Time, from effect.Peer, m *wire.Round) {
 		r.next = now.Add(roundStep)
 	}
 	if m.Number == r.number && !r.done {
-		r.join(m)
+		r.join(now, m)
 		r.takePart(now, present)
 		r.end(now, members, present)
 	}
@@ -263,7 +260,7 @@ func (r *round) receive(now member.Time, from effect.Peer, m *wire.Round) {
 }
 
 // join joins the knowledge in a message with that of this node.
-func (r *round) join(m *wire.Round) {
+func (r *round) join(now member.Time, m *wire.Round) {
 	fresh := !slices.ContainsFunc(r.taken, func(b byte) bool { return b != 0 })
 	met := make(map[wire.Ref]bool)
 	for e := (wire.RoundEntry{}); m.Next(&e); {
@@ -286,7 +283,9 @@ func (r *round) join(m *wire.Round) {
 		}
 	}
 	for i, b := range m.Members {
-		r.taken[i] |= b
+		if b&^r.taken[i] != 0 {
+			r.taken[i], r.moved, r.next = r.taken[i]|b, now, min(r.next, now.Add(roundStep))
+		}
 	}
 	r.wall = min(r.wall, m.Wall)
 }
@@ -316,8 +315,8 @@ func (r *round) end(now member.Time, members, present []Member) bool {
 		complete = 0
 	}
 	over := r.absent.release(complete)
-	r.collect(r.absent.seenByAll(r.parts, present, members))
-	r.retire(members, over, complete)
+	r.collect(r.absent.seenByAll(r.parts, present, members), few)
+	r.retire(now, members, over, complete, few)
 	r.settle(now)
 	r.done, r.next = true, now.Add(roundEvery)
 	return true
@@ -327,10 +326,13 @@ func (r *round) end(now member.Time, members, present []Member) bool {
 func (r *round) settle(now member.Time) {
 	differs := func(o *origin) bool {
 		k := r.parts[o.ref]
-		return !o.over && len(o.known) > 0 && (k == nil || len(o.known.without(nil, k.common)) > 0)
+		return k == nil || len(o.known.without(nil, k.common)) > 0
+	}
+	for _, o := range r.context.origins {
+		o.wanted = o.epoch == wire.PastEpoch && r.parts[o.ref] != nil && differs(o)
 	}
 	r.settled, r.lag = standing{}, r.clock.wall(now).Millis()-int64(r.wall)
-	if !slices.ContainsFunc(r.context.origins, differs) {
+	if !slices.ContainsFunc(r.context.active(), differs) {
 		r.settled = standing{r.set, r.context.hash}
 	}
 }

@@ -59,9 +59,11 @@ func (s *SharedFacts) Counted(node int, name string, dot wire.Dot, delta int64) 
 	}
 }
 
-// Added notes the write by which a node has added an element to a set.
+// Added notes the write by which a node has added an element to a set. With a lease it replaces only the node's
+// own additions.
 func (s *SharedFacts) Added(node int, name, element string, dot wire.Dot) {
-	s.Removed(node, name, element)
+	leased := s.writes.byDot[dot] != nil && s.writes.byDot[dot].leased
+	s.end(node, func(p *part) bool { return p.name == name && p.text == element && (!leased || p.dot.Origin == dot.Origin) })
 	if p := s.part(node, name, dot); p != nil {
 		p.text = element
 	}
@@ -120,9 +122,11 @@ func (s *SharedFacts) Shows(node int, name string, sum int64, texts []string) {
 	for _, p := range s.parts {
 		switch {
 		case p.name != name:
-		case !p.heldBy(r) || s.over(r, p.write):
-		case r.behind[p.key] || s.ended(p.write):
+		case r.behind[p.key]:
 			return // it is just finding out
+		case !p.heldBy(r) || s.over(r, p.write):
+		case s.ended(p.write):
+			return
 		default:
 			there = append(there, p)
 			maps.Copy(hidden, p.replaces)
@@ -166,7 +170,7 @@ func (s *SharedFacts) Replaced(node int, name string, texts []string) {
 func (s *SharedFacts) stay(node int) {
 	r := s.replicas[node]
 	for _, p := range s.parts {
-		if !p.over && !p.lost && !p.dead && !p.leased && !p.heldBy(r) {
+		if !p.over && !p.lost && !p.dead && !s.over(r, p.write) && !p.heldBy(r) {
 			s.report(S17, node, "%v of %s is gone, and nobody who knew of it has removed it", p.dot, p.name)
 		}
 	}
