@@ -25,7 +25,7 @@
 // The package uses the exported API of hearsay and nothing below it. Its decisions are made by code
 // without locks, clocks or I/O:
 //
-//	internal/legacy   memberlist's protocol; compiled here as legacy_bundle.go
+//	legacy_*.go       memberlist's protocol
 //	roster.go         the members that the program sees, and which protocol is in use
 //	processes.go      which of hearsay's members has a name
 //	echoes.go         which queued messages all members have already

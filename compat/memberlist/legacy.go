@@ -7,8 +7,15 @@ import (
 	"time"
 )
 
-// This file drives the state machine of memberlist's protocol; see package internal/legacy, whose
-// names have the prefix "legacy" here.
+// This file drives memberlist's protocol. The files legacy_*.go are that protocol, without a socket, a goroutine or
+// a clock. They are no package of their own, since this one cannot import its subpackages under a replace line.
+//
+//	legacy_message.go    the messages, in MessagePack (legacy_msgpack.go)
+//	legacy_envelope.go   label, encryption, checksum and compression (legacy_snappy.go) around them
+//	legacy_machine.go    the table of members, and what drives the rest
+//	legacy_claims.go     which claim about a member wins; suspicion (SWIM §4.2, Lifeguard §IV-B)
+//	legacy_probe.go      direct, indirect and stream pings (SWIM §3.1, Lifeguard §IV-A)
+//	legacy_rumors.go     claims that are still being spread (SWIM §4.1)
 
 // dualVersion is the highest protocol version that this package advertises in memberlist's protocol.
 // It tells such nodes from the originals, which accept and pass on any value. Programs never see it.

@@ -52,9 +52,3 @@ func TestTheOriginalPassesTheBehaviourSuite(t *testing.T) {
 		t.Errorf("tests are missing or skipped:\n%s", out)
 	}
 }
-
-func TestTheBundleIsUpToDate(t *testing.T) {
-	if command(t, ".", "../bundle") != read(t, compatDir+"/legacy_bundle.go") {
-		t.Error("run tools/bundle >compat/memberlist/legacy_bundle.go")
-	}
-}

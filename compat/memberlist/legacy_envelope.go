@@ -1,4 +1,4 @@
-package legacy
+package memberlist
 
 import (
 	"bytes"
@@ -14,7 +14,7 @@ import (
 	"slices"
 )
 
-// Envelope wraps and unwraps messages. The layers, from the outside in, are each optional:
+// legacyEnvelope wraps and unwraps messages. The layers, from the outside in, are each optional:
 //
 //	label        244, length (1), label
 //	encryption   version (1), nonce (12), AES-GCM; on a stream after 10 and a length (4)
@@ -23,7 +23,7 @@ import (
 //	compound     7, count (1), a length (2) for each part, the parts; packets only
 //
 // The caller adds and removes the label. Here it is only authenticated.
-type Envelope struct {
+type legacyEnvelope struct {
 	Label string
 	// Keys have 16, 24 or 32 bytes. The first one encrypts; any of them decrypts.
 	Keys [][]byte
@@ -39,41 +39,41 @@ type Envelope struct {
 
 // Errors of unwrapping.
 var (
-	ErrKey       = errors.New("message is encrypted with a key that this node does not have")
-	ErrPlaintext = errors.New("message is not encrypted, and this node has a key")
-	ErrChecksum  = errors.New("checksum does not match")
+	legacyErrKey       = errors.New("message is encrypted with a key that this node does not have")
+	legacyErrPlaintext = errors.New("message is not encrypted, and this node has a key")
+	legacyErrChecksum  = errors.New("checksum does not match")
 )
 
 const (
-	// PartOverhead is what a message costs in a compound packet beside its own bytes.
-	PartOverhead = 2
-	// compoundOverhead is the type and the count of parts.
-	compoundOverhead = 2
-	// cipherOverhead is the version, the nonce and the tag.
-	cipherOverhead = 1 + 12 + 16
-	// compressMin spares pings and acks the compression, which does not make them shorter.
-	compressMin = 256
+	// legacyPartOverhead is what a message costs in a compound packet beside its own bytes.
+	legacyPartOverhead = 2
+	// legacyCompoundOverhead is the type and the count of parts.
+	legacyCompoundOverhead = 2
+	// legacyCipherOverhead is the version, the nonce and the tag.
+	legacyCipherOverhead = 1 + 12 + 16
+	// legacyCompressMin spares pings and acks the compression, which does not make them shorter.
+	legacyCompressMin = 256
 
-	algorithmLZW    = 0
-	algorithmSnappy = 1 // of Grafana's fork
+	legacyAlgorithmLZW    = 0
+	legacyAlgorithmSnappy = 1 // of Grafana's fork
 )
 
-func (e *Envelope) encrypts() bool { return len(e.Keys) > 0 && !e.SendPlaintext }
+func (e *legacyEnvelope) encrypts() bool { return len(e.Keys) > 0 && !e.SendPlaintext }
 
 // Room returns how many bytes of parts fit into a packet of the given size.
-func (e *Envelope) Room(size int) int {
-	size -= compoundOverhead
+func (e *legacyEnvelope) Room(size int) int {
+	size -= legacyCompoundOverhead
 	if e.Label != "" {
 		size -= 2 + len(e.Label)
 	}
 	if e.encrypts() {
-		size -= cipherOverhead
+		size -= legacyCipherOverhead
 	}
 	return size
 }
 
 // Packets wraps encoded messages, in one packet unless they are too many or too long for a compound.
-func (e *Envelope) Packets(parts [][]byte, checksum bool) (packets [][]byte) {
+func (e *legacyEnvelope) Packets(parts [][]byte, checksum bool) (packets [][]byte) {
 	for len(parts) > 0 {
 		n := 0
 		for n < min(len(parts), math.MaxUint8) && len(parts[n]) <= math.MaxUint16 {
@@ -81,12 +81,12 @@ func (e *Envelope) Packets(parts [][]byte, checksum bool) (packets [][]byte) {
 		}
 		b := parts[0]
 		if n > 1 {
-			b = compound(parts[:n])
+			b = legacyCompound(parts[:n])
 		}
 		parts = parts[max(n, 1):]
 		b = e.compress(b)
 		if checksum {
-			b = append(binary.BigEndian.AppendUint32([]byte{byte(typeChecksum)}, crc32.ChecksumIEEE(b)), b...)
+			b = append(binary.BigEndian.AppendUint32([]byte{byte(legacyTypeChecksum)}, crc32.ChecksumIEEE(b)), b...)
 		}
 		if e.encrypts() {
 			b = e.encrypt(nil, b)
@@ -96,8 +96,8 @@ func (e *Envelope) Packets(parts [][]byte, checksum bool) (packets [][]byte) {
 	return packets
 }
 
-func compound(parts [][]byte) []byte {
-	b := []byte{byte(typeCompound), byte(len(parts))}
+func legacyCompound(parts [][]byte) []byte {
+	b := []byte{byte(legacyTypeCompound), byte(len(parts))}
 	for _, part := range parts {
 		b = binary.BigEndian.AppendUint16(b, uint16(len(part)))
 	}
@@ -108,16 +108,16 @@ func compound(parts [][]byte) []byte {
 }
 
 // Stream wraps the one message that a side sends on a stream.
-func (e *Envelope) Stream(m *Message) []byte {
+func (e *legacyEnvelope) Stream(m *legacyMessage) []byte {
 	b := e.compress(m.EncodeForStream())
 	if !e.encrypts() {
 		return b
 	}
-	return e.encrypt(binary.BigEndian.AppendUint32([]byte{byte(typeEncrypted)}, uint32(len(b)+cipherOverhead)), b)
+	return e.encrypt(binary.BigEndian.AppendUint32([]byte{byte(legacyTypeEncrypted)}, uint32(len(b)+legacyCipherOverhead)), b)
 }
 
-func (e *Envelope) compress(b []byte) []byte {
-	if !e.Compress || len(b) < compressMin {
+func (e *legacyEnvelope) compress(b []byte) []byte {
+	if !e.Compress || len(b) < legacyCompressMin {
 		return b
 	}
 	var packed bytes.Buffer
@@ -125,15 +125,15 @@ func (e *Envelope) compress(b []byte) []byte {
 	if _, err := w.Write(b); err != nil || w.Close() != nil {
 		return b
 	}
-	small := newFields([]byte{byte(typeCompressed)}).number("Algo", algorithmLZW).raw("Buf", packed.Bytes()).b
+	small := legacyNewFields([]byte{byte(legacyTypeCompressed)}).number("Algo", legacyAlgorithmLZW).raw("Buf", packed.Bytes()).b
 	if len(small) >= len(b) {
 		return b
 	}
 	return small
 }
 
-// aead returns the cipher of a key. It writes a random nonce before each ciphertext.
-func aead(key []byte) cipher.AEAD {
+// legacyAead returns the cipher of a key. It writes a random nonce before each ciphertext.
+func legacyAead(key []byte) cipher.AEAD {
 	block, err := aes.NewCipher(key)
 	if err != nil {
 		panic(err) // keyrings check the length
@@ -146,31 +146,31 @@ func aead(key []byte) cipher.AEAD {
 }
 
 // encrypt appends the encrypted bytes to a header, which it authenticates together with the label.
-func (e *Envelope) encrypt(header, b []byte) []byte {
-	return aead(e.Keys[0]).Seal(append(header, 1), nil, b, slices.Concat(header, []byte(e.Label)))
+func (e *legacyEnvelope) encrypt(header, b []byte) []byte {
+	return legacyAead(e.Keys[0]).Seal(append(header, 1), nil, b, slices.Concat(header, []byte(e.Label)))
 }
 
-func (e *Envelope) decrypt(header, b []byte) ([]byte, error) {
-	if len(b) < cipherOverhead || b[0] > 1 {
-		return nil, ErrPlaintext
+func (e *legacyEnvelope) decrypt(header, b []byte) ([]byte, error) {
+	if len(b) < legacyCipherOverhead || b[0] > 1 {
+		return nil, legacyErrPlaintext
 	}
 	for _, key := range e.Keys {
-		plain, err := aead(key).Open(nil, nil, b[1:], slices.Concat(header, []byte(e.Label)))
+		plain, err := legacyAead(key).Open(nil, nil, b[1:], slices.Concat(header, []byte(e.Label)))
 		switch n := len(plain); {
 		case err != nil:
 		case b[0] == 1:
 			return plain, nil
 		case n == 0 || int(plain[n-1]) > n: // version 0 pads as PKCS #7 does
-			return nil, fmt.Errorf("%w: wrong padding", ErrMalformed)
+			return nil, fmt.Errorf("%w: wrong padding", legacyErrMalformed)
 		default:
 			return plain[:n-int(plain[n-1])], nil
 		}
 	}
-	return nil, ErrKey
+	return nil, legacyErrKey
 }
 
 // OpenPacket returns the messages of a packet. After an error it returns those before the damage.
-func (e *Envelope) OpenPacket(b []byte) ([]*Message, error) {
+func (e *legacyEnvelope) OpenPacket(b []byte) ([]*legacyMessage, error) {
 	if len(e.Keys) > 0 {
 		if plain, err := e.decrypt(nil, b); err == nil {
 			b = plain
@@ -178,49 +178,49 @@ func (e *Envelope) OpenPacket(b []byte) ([]*Message, error) {
 			return nil, err
 		}
 	}
-	u := unpacker{left: e.Limit}
+	u := legacyUnpacker{left: e.Limit}
 	err := u.unpack(b, 0)
 	return u.messages, err
 }
 
-// unpacker takes the layers of a packet apart.
-type unpacker struct {
+// legacyUnpacker takes the layers of a packet apart.
+type legacyUnpacker struct {
 	left     int // bytes that decompression may still produce
-	messages []*Message
+	messages []*legacyMessage
 }
 
-// messagesMax bounds the messages of one packet. A compound has 255 at most, and memberlist does
+// legacyMessagesMax bounds the messages of one packet. A compound has 255 at most, and memberlist does
 // not nest them.
-const messagesMax = 1 << 12
+const legacyMessagesMax = 1 << 12
 
-func (u *unpacker) unpack(b []byte, depth int) error {
+func (u *legacyUnpacker) unpack(b []byte, depth int) error {
 	switch {
 	case len(b) == 0:
-		return fmt.Errorf("%w: empty", ErrMalformed)
-	case depth > depthMax || len(u.messages) >= messagesMax:
-		return fmt.Errorf("%w: too many layers or parts", ErrLimit)
+		return fmt.Errorf("%w: empty", legacyErrMalformed)
+	case depth > legacyDepthMax || len(u.messages) >= legacyMessagesMax:
+		return fmt.Errorf("%w: too many layers or parts", legacyErrLimit)
 	}
-	t, body := Type(b[0]), b[1:]
-	d := decoder{from: bytes.NewReader(body), left: len(body)}
+	t, body := legacyType(b[0]), b[1:]
+	d := legacyDecoder{from: bytes.NewReader(body), left: len(body)}
 	switch t {
-	case typeChecksum:
+	case legacyTypeChecksum:
 		if len(body) < 4 || binary.BigEndian.Uint32(body) != crc32.ChecksumIEEE(body[4:]) {
-			return ErrChecksum
+			return legacyErrChecksum
 		}
 		return u.unpack(body[4:], depth+1)
-	case typeCompressed:
+	case legacyTypeCompressed:
 		inner, err := d.decompress(u.left)
 		if err != nil {
 			return err
 		}
 		u.left -= len(inner)
 		return u.unpack(inner, depth+1)
-	case typeCompound:
+	case legacyTypeCompound:
 		return u.unpackParts(body, depth+1)
-	case TypeUser:
-		u.messages = append(u.messages, &Message{Type: t, Payload: bytes.Clone(body)})
-	case TypePushPull, TypeError:
-		return fmt.Errorf("%w: type %d in a packet", ErrMalformed, t)
+	case legacyTypeUser:
+		u.messages = append(u.messages, &legacyMessage{Type: t, Payload: bytes.Clone(body)})
+	case legacyTypePushPull, legacyTypeError:
+		return fmt.Errorf("%w: type %d in a packet", legacyErrMalformed, t)
 	default:
 		if m := d.message(t); d.err == nil {
 			u.messages = append(u.messages, m)
@@ -229,15 +229,15 @@ func (u *unpacker) unpack(b []byte, depth int) error {
 	return d.err
 }
 
-func (u *unpacker) unpackParts(b []byte, depth int) error {
+func (u *legacyUnpacker) unpackParts(b []byte, depth int) error {
 	if len(b) == 0 || len(b) < 1+2*int(b[0]) {
-		return fmt.Errorf("%w: compound ends in its header", ErrMalformed)
+		return fmt.Errorf("%w: compound ends in its header", legacyErrMalformed)
 	}
 	end := 1 + 2*int(b[0])
 	for sizes, rest := b[1:end], b[end:]; len(sizes) > 0; sizes = sizes[2:] {
 		size := int(binary.BigEndian.Uint16(sizes))
 		if size > len(rest) {
-			return fmt.Errorf("%w: compound ends in a part", ErrMalformed)
+			return fmt.Errorf("%w: compound ends in a part", legacyErrMalformed)
 		}
 		if err := u.unpack(rest[:size], depth); err != nil {
 			return err
@@ -248,14 +248,14 @@ func (u *unpacker) unpackParts(b []byte, depth int) error {
 }
 
 // ReadStream reads the one message that the other side sends on a stream.
-func (e *Envelope) ReadStream(from Source) (*Message, error) {
-	d := &decoder{from: from, left: e.Limit}
-	t := Type(d.fixed(1))
+func (e *legacyEnvelope) ReadStream(from legacySource) (*legacyMessage, error) {
+	d := &legacyDecoder{from: from, left: e.Limit}
+	t := legacyType(d.fixed(1))
 	enter := func(inner []byte, err error) {
-		d = &decoder{from: bytes.NewReader(inner), left: len(inner), err: err}
-		t = Type(d.fixed(1))
+		d = &legacyDecoder{from: bytes.NewReader(inner), left: len(inner), err: err}
+		t = legacyType(d.fixed(1))
 	}
-	if t == typeEncrypted {
+	if t == legacyTypeEncrypted {
 		size := d.fixed(4)
 		if e.BlockLimit > 0 {
 			d.left = min(d.left, e.BlockLimit)
@@ -264,9 +264,9 @@ func (e *Envelope) ReadStream(from Source) (*Message, error) {
 			enter(e.decrypt(binary.BigEndian.AppendUint32([]byte{byte(t)}, uint32(size)), block))
 		}
 	} else if len(e.Keys) > 0 && !e.AcceptPlaintext {
-		d.fail(ErrPlaintext)
+		d.fail(legacyErrPlaintext)
 	}
-	if t == typeCompressed {
+	if t == legacyTypeCompressed {
 		enter(d.decompress(e.Limit))
 	}
 	if m := d.message(t); d.err == nil {
@@ -276,7 +276,7 @@ func (e *Envelope) ReadStream(from Source) (*Message, error) {
 }
 
 // decompress reads the layer of compression, and returns up to limit bytes that were in it.
-func (d *decoder) decompress(limit int) ([]byte, error) {
+func (d *legacyDecoder) decompress(limit int) ([]byte, error) {
 	var algorithm uint64
 	var packed []byte
 	d.entries(func(key string) bool {
@@ -293,17 +293,17 @@ func (d *decoder) decompress(limit int) ([]byte, error) {
 	switch {
 	case d.err != nil:
 		return nil, d.err
-	case algorithm == algorithmSnappy:
-		return unsnap(packed, limit)
-	case algorithm != algorithmLZW:
-		return nil, fmt.Errorf("%w: unknown compression %d", ErrMalformed, algorithm)
+	case algorithm == legacyAlgorithmSnappy:
+		return legacyUnsnap(packed, limit)
+	case algorithm != legacyAlgorithmLZW:
+		return nil, fmt.Errorf("%w: unknown compression %d", legacyErrMalformed, algorithm)
 	}
 	b, err := io.ReadAll(io.LimitReader(lzw.NewReader(bytes.NewReader(packed), lzw.LSB, 8), int64(limit)+1))
 	switch {
 	case err != nil:
-		return nil, fmt.Errorf("%w: %w", ErrMalformed, err)
+		return nil, fmt.Errorf("%w: %w", legacyErrMalformed, err)
 	case len(b) > limit:
-		return nil, fmt.Errorf("%w: more than %d bytes after decompression", ErrLimit, limit)
+		return nil, fmt.Errorf("%w: more than %d bytes after decompression", legacyErrLimit, limit)
 	}
 	return b, nil
 }

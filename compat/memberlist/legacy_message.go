@@ -1,4 +1,4 @@
-package legacy
+package memberlist
 
 import (
 	"fmt"
@@ -7,79 +7,81 @@ import (
 	"time"
 )
 
-// Type is the first byte of a message, or of a layer around messages.
-type Type byte
+// legacyType is the first byte of a message, or of a layer around messages.
+type legacyType byte
 
 // The types. Their numbers are those on the wire.
 const (
-	TypePing Type = iota
-	TypeIndirectPing
-	TypeAck
-	TypeSuspect
-	TypeAlive
-	TypeDead
-	TypePushPull
-	typeCompound
-	TypeUser
-	typeCompressed
-	typeEncrypted
-	TypeNack
-	typeChecksum
-	TypeError
-	typeLabel Type = 244
+	legacyTypePing legacyType = iota
+	legacyTypeIndirectPing
+	legacyTypeAck
+	legacyTypeSuspect
+	legacyTypeAlive
+	legacyTypeDead
+	legacyTypePushPull
+	legacyTypeCompound
+	legacyTypeUser
+	legacyTypeCompressed
+	legacyTypeEncrypted
+	legacyTypeNack
+	legacyTypeChecksum
+	legacyTypeError
+	legacyTypeLabel legacyType = 244
 )
 
-// Begins reports whether a packet or stream of this protocol may begin with a byte.
-func Begins(first byte) bool { return Type(first) <= TypeError || Type(first) == typeLabel }
+// legacyBegins reports whether a packet or stream of this protocol may begin with a byte.
+func legacyBegins(first byte) bool {
+	return legacyType(first) <= legacyTypeError || legacyType(first) == legacyTypeLabel
+}
 
 // Limits of the decoder, beside the size that its caller gives.
 const (
-	// MembersMax bounds the table of members, and the list in a push/pull. It is six times the
+	// legacyMembersMax bounds the table of members, and the list in a push/pull. It is six times the
 	// largest clusters that memberlist is known to run.
-	MembersMax = 1 << 16
-	// textMax bounds names, metadata and texts of errors. Metadata should have 512 bytes at most,
+	legacyMembersMax = 1 << 16
+	// legacyTextMax bounds names, metadata and texts of errors. Metadata should have 512 bytes at most,
 	// but memberlist does not check what programs write into their own node.
-	textMax = 1 << 14
+	legacyTextMax = 1 << 14
 )
 
-// State is what is claimed about a member.
-type State uint8
+// legacyState is what is claimed about a member.
+type legacyState uint8
 
 // The states. Their numbers are those on the wire.
 const (
-	Alive State = iota
-	Suspect
-	Dead
-	Left
+	legacyAlive legacyState = iota
+	legacySuspect
+	legacyDead
+	legacyLeft
 )
 
 // Live reports whether the member is expected to answer.
-func (s State) Live() bool { return s <= Suspect }
+func (s legacyState) Live() bool { return s <= legacySuspect }
 
-// Versions are the lowest, highest and current version of the protocol, and then those of the
+// legacyVersions are the lowest, highest and current version of the protocol, and then those of the
 // program.
-type Versions [6]byte
+type legacyVersions [6]byte
 
-// Member is a claim about a node. Values that a [Machine] returns never change.
-type Member struct {
+// legacyMember is a claim about a node. Values that a [Machine] returns never change.
+type legacyMember struct {
 	Name string
 	// Addr keeps the form, of 4 or 16 bytes, in which the node gave its IPv4 address. Old nodes
 	// take the other form for another address.
 	Addr        netip.AddrPort
 	Meta        []byte
-	Versions    Versions
+	Versions    legacyVersions
 	Incarnation uint32
-	State       State
+	State       legacyState
 	Since       time.Time // when it entered State; not on the wire
 }
 
-// Message is any message. Fields that its type does not have are zero.
-type Message struct {
-	Type Type
+// legacyMessage is any message. Fields that its type does not have are zero.
+type legacyMessage struct {
+	Type legacyType
 	// Seq pairs an ack or nack with its ping.
 	Seq uint32
 	// Member is the target of a ping, or the subject of an alive, suspect or dead message.
-	Member Member
+	Member legacyMember
 	// From is the accuser of Member, or the node that waits for the ack at Source.
 	From   string
 	Source netip.AddrPort
@@ -89,13 +91,13 @@ type Message struct {
 	Payload []byte
 
 	// Members, Join and Greeting are those of a push/pull.
-	Members  []Member
+	Members  []legacyMember
 	Join     bool
-	Greeting Greeting
+	Greeting legacyGreeting
 }
 
-// Greeting is what nodes that also speak hearsay's protocol add to a push/pull. Old nodes ignore it.
-type Greeting struct {
+// legacyGreeting is what nodes that also speak hearsay's protocol add to a push/pull. Old nodes ignore it.
+type legacyGreeting struct {
 	ID      string // of the sender in hearsay; empty for an old node
 	Name    string // of the sender
 	To      string // if set, a receiver with another name refuses
@@ -104,45 +106,45 @@ type Greeting struct {
 }
 
 // Encode returns a message as it is in a packet.
-func (m *Message) Encode() []byte {
-	if m.Type == TypeUser {
-		return append([]byte{byte(TypeUser)}, m.Payload...)
+func (m *legacyMessage) Encode() []byte {
+	if m.Type == legacyTypeUser {
+		return append([]byte{byte(legacyTypeUser)}, m.Payload...)
 	}
 	return m.EncodeForStream()
 }
 
 // EncodeForStream returns a message as it is on a stream.
-func (m *Message) EncodeForStream() []byte {
-	f, who := newFields([]byte{byte(m.Type)}), &m.Member
+func (m *legacyMessage) EncodeForStream() []byte {
+	f, who := legacyNewFields([]byte{byte(m.Type)}), &m.Member
 	switch m.Type {
-	case TypeIndirectPing:
+	case legacyTypeIndirectPing:
 		f.address("Target", "Port", who.Addr).flag("Nack", m.Nack)
 		fallthrough
-	case TypePing:
+	case legacyTypePing:
 		f.number("SeqNo", m.Seq).text("Node", who.Name)
 		if m.Source.IsValid() {
 			f.address("SourceAddr", "SourcePort", m.Source).text("SourceNode", m.From)
 		}
-	case TypeAck:
+	case legacyTypeAck:
 		f.number("SeqNo", m.Seq).raw("Payload", m.Payload)
-	case TypeNack:
+	case legacyTypeNack:
 		f.number("SeqNo", m.Seq)
-	case TypeSuspect, TypeDead:
+	case legacyTypeSuspect, legacyTypeDead:
 		f.number("Incarnation", who.Incarnation).text("Node", who.Name).text("From", m.From)
-	case TypeAlive:
+	case legacyTypeAlive:
 		f.member("Node", who)
-	case TypeError:
+	case legacyTypeError:
 		f.text("Error", string(m.Payload))
-	case TypeUser:
+	case legacyTypeUser:
 		return append(f.number("UserMsgLen", uint32(len(m.Payload))).b, m.Payload...)
-	case TypePushPull:
+	case legacyTypePushPull:
 		f.number("Nodes", uint32(len(m.Members))).number("UserStateLen", uint32(len(m.Payload))).flag("Join", m.Join)
-		if g := m.Greeting; g != (Greeting{}) {
+		if g := m.Greeting; g != (legacyGreeting{}) {
 			f.text("HearsayID", g.ID).text("HearsayName", g.Name).text("HearsayTo", g.To)
 			f.flag("HearsayBare", g.Bare).text("HearsayRefusal", g.Refusal)
 		}
 		for i := range m.Members {
-			f = newFields(f.b).member("Name", &m.Members[i]).number("State", uint32(m.Members[i].State))
+			f = legacyNewFields(f.b).member("Name", &m.Members[i]).number("State", uint32(m.Members[i].State))
 		}
 		return append(f.b, m.Payload...)
 	default:
@@ -151,22 +153,22 @@ func (m *Message) EncodeForStream() []byte {
 	return f.b
 }
 
-func (f *fields) address(ipKey, portKey string, addr netip.AddrPort) *fields {
+func (f *legacyFields) address(ipKey, portKey string, addr netip.AddrPort) *legacyFields {
 	return f.raw(ipKey, addr.Addr().AsSlice()).number(portKey, uint32(addr.Port()))
 }
 
-func (f *fields) member(nameKey string, m *Member) *fields {
+func (f *legacyFields) member(nameKey string, m *legacyMember) *legacyFields {
 	f.text(nameKey, m.Name).address("Addr", "Port", m.Addr).raw("Meta", m.Meta)
 	return f.number("Incarnation", m.Incarnation).raw("Vsn", m.Versions[:])
 }
 
 // message reads what follows the type of a message on a stream. Packets differ only in user messages.
-func (d *decoder) message(t Type) *Message {
-	m := &Message{Type: t}
+func (d *legacyDecoder) message(t legacyType) *legacyMessage {
+	m := &legacyMessage{Type: t}
 	switch t {
-	case TypePing, TypeIndirectPing, TypeAck, TypeNack, TypeSuspect, TypeAlive, TypeDead, TypePushPull, TypeUser, TypeError:
+	case legacyTypePing, legacyTypeIndirectPing, legacyTypeAck, legacyTypeNack, legacyTypeSuspect, legacyTypeAlive, legacyTypeDead, legacyTypePushPull, legacyTypeUser, legacyTypeError:
 	default:
-		d.fail(fmt.Errorf("%w: unknown type %d", ErrMalformed, t))
+		d.fail(fmt.Errorf("%w: unknown type %d", legacyErrMalformed, t))
 	}
 	var members, size uint64
 	d.entries(func(key string) bool {
@@ -184,9 +186,9 @@ func (d *decoder) message(t Type) *Message {
 		case "Payload":
 			m.Payload = d.raw(math.MaxUint32)
 		case "Error":
-			m.Payload = d.raw(textMax)
+			m.Payload = d.raw(legacyTextMax)
 		case "Nodes":
-			members = d.number(MembersMax)
+			members = d.number(legacyMembersMax)
 		case "UserStateLen", "UserMsgLen":
 			size = d.number(math.MaxUint32)
 		case "Join":
@@ -196,18 +198,18 @@ func (d *decoder) message(t Type) *Message {
 		}
 		return true
 	})
-	for ; t == TypePushPull && members > 0 && d.err == nil; members-- {
-		var listed Member
+	for ; t == legacyTypePushPull && members > 0 && d.err == nil; members-- {
+		var listed legacyMember
 		d.entries(func(key string) bool { return d.memberField(key, &listed) })
 		m.Members = append(m.Members, listed)
 	}
-	if t == TypePushPull || t == TypeUser {
+	if t == legacyTypePushPull || t == legacyTypeUser {
 		m.Payload = d.take(size)
 	}
 	return m
 }
 
-func (d *decoder) memberField(key string, m *Member) bool {
+func (d *legacyDecoder) memberField(key string, m *legacyMember) bool {
 	switch key {
 	case "Node", "Name":
 		m.Name = d.text()
@@ -216,20 +218,20 @@ func (d *decoder) memberField(key string, m *Member) bool {
 	case "Port":
 		d.port(&m.Addr)
 	case "Meta":
-		m.Meta = d.raw(textMax)
+		m.Meta = d.raw(legacyTextMax)
 	case "Vsn":
-		copy(m.Versions[:], d.raw(textMax))
+		copy(m.Versions[:], d.raw(legacyTextMax))
 	case "Incarnation":
 		m.Incarnation = uint32(d.number(math.MaxUint32))
 	case "State":
-		m.State = State(d.number(uint64(Left)))
+		m.State = legacyState(d.number(uint64(legacyLeft)))
 	default:
 		return false
 	}
 	return true
 }
 
-func (d *decoder) greetingField(key string, g *Greeting) bool {
+func (d *legacyDecoder) greetingField(key string, g *legacyGreeting) bool {
 	switch key {
 	case "HearsayID":
 		g.ID = d.text()
@@ -248,11 +250,11 @@ func (d *decoder) greetingField(key string, g *Greeting) bool {
 }
 
 // ip reads an address. One that has neither 4 nor 16 bytes is not valid.
-func (d *decoder) ip(into *netip.AddrPort) {
+func (d *legacyDecoder) ip(into *netip.AddrPort) {
 	ip, _ := netip.AddrFromSlice(d.raw(16))
 	*into = netip.AddrPortFrom(ip, into.Port())
 }
 
-func (d *decoder) port(into *netip.AddrPort) {
+func (d *legacyDecoder) port(into *netip.AddrPort) {
 	*into = netip.AddrPortFrom(into.Addr(), uint16(d.number(math.MaxUint16)))
 }

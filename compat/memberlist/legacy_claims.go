@@ -1,4 +1,4 @@
-package legacy
+package memberlist
 
 import (
 	"bytes"
@@ -10,79 +10,79 @@ import (
 )
 
 // store makes a claim the present one, and passes it on. by is the accuser, if there is one.
-func (m *Machine) store(claim *Member, by string) {
-	if before := m.members[claim.Name]; before != nil && before.State == Suspect {
-		m.suspicions = slices.DeleteFunc(m.suspicions, func(s *suspicion) bool { return s.name == claim.Name })
+func (m *legacyMachine) store(claim *legacyMember, by string) {
+	if before := m.members[claim.Name]; before != nil && before.State == legacySuspect {
+		m.suspicions = slices.DeleteFunc(m.suspicions, func(s *legacySuspicion) bool { return s.name == claim.Name })
 	}
 	m.members[claim.Name] = claim
-	m.rumors.add(claim.Name, encodeClaim(claim, by))
+	m.rumors.add(claim.Name, legacyEncodeClaim(claim, by))
 	if claim.Name != m.self {
-		m.emit(Event{Kind: Changed, Member: claim})
+		m.emit(legacyEvent{Kind: legacyChanged, Member: claim})
 	}
 }
 
-func encodeClaim(claim *Member, by string) []byte {
-	t := [...]Type{Alive: TypeAlive, Suspect: TypeSuspect, Dead: TypeDead, Left: TypeDead}[claim.State]
-	return (&Message{Type: t, Member: *claim, From: by}).Encode()
+func legacyEncodeClaim(claim *legacyMember, by string) []byte {
+	t := [...]legacyType{legacyAlive: legacyTypeAlive, legacySuspect: legacyTypeSuspect, legacyDead: legacyTypeDead, legacyLeft: legacyTypeDead}[claim.State]
+	return (&legacyMessage{Type: t, Member: *claim, From: by}).Encode()
 }
 
-// SameAddress reports whether two addresses are equal but for their form.
-func SameAddress(a, b netip.AddrPort) bool {
+// legacySameAddress reports whether two addresses are equal but for their form.
+func legacySameAddress(a, b netip.AddrPort) bool {
 	return a.Addr().Unmap() == b.Addr().Unmap() && a.Port() == b.Port()
 }
 
 // Announce publishes new metadata and versions of this node, unless it has left.
-func (m *Machine) Announce(meta []byte, versions Versions) {
-	if self := *m.Self(); self.State == Alive {
+func (m *legacyMachine) Announce(meta []byte, versions legacyVersions) {
+	if self := *m.Self(); self.State == legacyAlive {
 		self.Meta, self.Versions = meta, versions
 		self.Incarnation++
 		m.store(&self, "")
 	}
 }
 
-// Leave tells the cluster that this node has left. [Machine.Spreading] says when that is done.
-func (m *Machine) Leave(now time.Time) {
+// Leave tells the cluster that this node has left. [legacyMachine.Spreading] says when that is done.
+func (m *legacyMachine) Leave(now time.Time) {
 	self := *m.Self()
-	self.State, self.Since = Left, now
+	self.State, self.Since = legacyLeft, now
 	m.store(&self, m.self)
 }
 
 // refute answers a claim about this node with a higher incarnation. To be accused counts against
 // the node's health, since it may have been slow.
-func (m *Machine) refute(self Member, incarnation uint32) {
-	if self.State == Left || incarnation == math.MaxUint32 { // nothing is higher
+func (m *legacyMachine) refute(self legacyMember, incarnation uint32) {
+	if self.State == legacyLeft || incarnation == math.MaxUint32 { // nothing is higher
 		return
 	}
 	self.Incarnation = incarnation + 1
 	m.store(&self, "")
 	m.addHealth(1)
-	m.emit(Event{Kind: Refuted, Member: &self})
+	m.emit(legacyEvent{Kind: legacyRefuted, Member: &self})
 }
 
-func (m *Machine) onAlive(now time.Time, claim Member) {
+func (m *legacyMachine) onAlive(now time.Time, claim legacyMember) {
 	if v := claim.Versions; v[0] == 0 || v[0] > v[1] || !claim.Addr.IsValid() {
 		return
 	}
 	if claim.Addr.Port() == 0 { // version 1 has one port for the whole cluster
 		claim.Addr = netip.AddrPortFrom(claim.Addr.Addr(), m.Self().Addr.Port())
 	}
-	claim.State, claim.Since = Alive, now
+	claim.State, claim.Since = legacyAlive, now
 	switch known := m.members[claim.Name]; {
 	case known == nil:
-		if len(m.members) < MembersMax {
+		if len(m.members) < legacyMembersMax {
 			m.insert(claim.Name)
 			m.store(&claim, "")
 		}
-	case !SameAddress(known.Addr, claim.Addr):
+	case !legacySameAddress(known.Addr, claim.Addr):
 		if claim.Name != m.self && m.reclaimable(now, known) {
 			m.store(&claim, "")
 		} else {
-			m.emit(Event{Kind: Conflict, Member: known, Other: &claim})
+			m.emit(legacyEvent{Kind: legacyConflict, Member: known, Other: &claim})
 		}
 	case claim.Name == m.self:
 		m.onOwnAlive(&claim)
 	case claim.Incarnation > known.Incarnation:
-		if known.State == Alive {
+		if known.State == legacyAlive {
 			claim.Since = known.Since
 		}
 		m.store(&claim, "")
@@ -90,7 +90,7 @@ func (m *Machine) onAlive(now time.Time, claim Member) {
 }
 
 // onOwnAlive takes a claim about this node, which may stem from an earlier process.
-func (m *Machine) onOwnAlive(claim *Member) {
+func (m *legacyMachine) onOwnAlive(claim *legacyMember) {
 	self := *m.Self()
 	same := claim.Addr == self.Addr && claim.Versions == self.Versions && bytes.Equal(claim.Meta, self.Meta)
 	if claim.Incarnation > self.Incarnation || claim.Incarnation == self.Incarnation && !same {
@@ -100,13 +100,13 @@ func (m *Machine) onOwnAlive(claim *Member) {
 }
 
 // reclaimable reports whether a node at another address may take the name of a member.
-func (m *Machine) reclaimable(now time.Time, known *Member) bool {
+func (m *legacyMachine) reclaimable(now time.Time, known *legacyMember) bool {
 	after := m.Settings.DeadNodeReclaimTime
-	return known.State == Left || known.State == Dead && after > 0 && now.Sub(known.Since) > after
+	return known.State == legacyLeft || known.State == legacyDead && after > 0 && now.Sub(known.Since) > after
 }
 
 // insert gives a new member a random place in the order of probes.
-func (m *Machine) insert(name string) {
+func (m *legacyMachine) insert(name string) {
 	m.order = append(m.order, name)
 	i, last := m.random.IntN(len(m.order)), len(m.order)-1
 	m.order[i], m.order[last] = m.order[last], m.order[i]
@@ -114,7 +114,7 @@ func (m *Machine) insert(name string) {
 
 // accused returns a copy of the live member that an accusation is about, with the accusation's
 // incarnation. It returns nil if the accusation is outdated, or was about this node.
-func (m *Machine) accused(claim *Member) *Member {
+func (m *legacyMachine) accused(claim *legacyMember) *legacyMember {
 	known := m.members[claim.Name]
 	if known == nil || !known.State.Live() || claim.Incarnation < known.Incarnation {
 		return nil
@@ -128,34 +128,34 @@ func (m *Machine) accused(claim *Member) *Member {
 	return &changed
 }
 
-func (m *Machine) onSuspect(now time.Time, claim Member, by string) {
+func (m *legacyMachine) onSuspect(now time.Time, claim legacyMember, by string) {
 	switch o := m.accused(&claim); {
 	case o == nil:
-	case o.State == Alive:
-		o.State, o.Since = Suspect, now
+	case o.State == legacyAlive:
+		o.State, o.Since = legacySuspect, now
 		m.store(o, by)
 		m.suspicions = append(m.suspicions, m.newSuspicion(now, o.Name, by))
 	default:
-		s := m.suspicions[slices.IndexFunc(m.suspicions, func(s *suspicion) bool { return s.name == o.Name })]
+		s := m.suspicions[slices.IndexFunc(m.suspicions, func(s *legacySuspicion) bool { return s.name == o.Name })]
 		if len(s.accusers) <= s.wanted && !slices.Contains(s.accusers, by) {
 			s.accusers = append(s.accusers, by)
-			m.rumors.add(o.Name, encodeClaim(o, by))
+			m.rumors.add(o.Name, legacyEncodeClaim(o, by))
 		}
 	}
 }
 
-func (m *Machine) onDead(now time.Time, claim Member, by string) {
+func (m *legacyMachine) onDead(now time.Time, claim legacyMember, by string) {
 	if o := m.accused(&claim); o != nil {
-		o.State, o.Since = Dead, now
+		o.State, o.Since = legacyDead, now
 		if by == o.Name {
-			o.State = Left
+			o.State = legacyLeft
 		}
 		m.store(o, by)
 	}
 }
 
-// suspicion is the time that a suspect has to refute. There is one for each member in that state.
-type suspicion struct {
+// legacySuspicion is the time that a suspect has to refute. There is one for each member in that state.
+type legacySuspicion struct {
 	name        string
 	start       time.Time
 	least, most time.Duration
@@ -163,9 +163,9 @@ type suspicion struct {
 	accusers    []string // the first one, and those that have confirmed
 }
 
-func (m *Machine) newSuspicion(now time.Time, name, by string) *suspicion {
+func (m *legacyMachine) newSuspicion(now time.Time, name, by string) *legacySuspicion {
 	c, n := &m.Settings, len(m.members)
-	s := &suspicion{name: name, start: now, accusers: []string{by}}
+	s := &legacySuspicion{name: name, start: now, accusers: []string{by}}
 	s.least = time.Duration(float64(c.SuspicionMult) * max(1, math.Log10(float64(n))) * float64(c.ProbeInterval))
 	s.most = time.Duration(c.SuspicionMaxTimeoutMult) * s.least
 	if wanted := c.SuspicionMult - 2; wanted > 0 && wanted <= n-2 {
@@ -175,7 +175,7 @@ func (m *Machine) newSuspicion(now time.Time, name, by string) *suspicion {
 }
 
 // deadline falls with the logarithm of the confirmations (Lifeguard §IV-B).
-func (s *suspicion) deadline() time.Time {
+func (s *legacySuspicion) deadline() time.Time {
 	if s.wanted == 0 {
 		return s.start.Add(s.least)
 	}
@@ -183,25 +183,25 @@ func (s *suspicion) deadline() time.Time {
 	return s.start.Add(max(s.least, s.most-time.Duration(share*float64(s.most-s.least))))
 }
 
-func (m *Machine) tickSuspicions(now time.Time) {
+func (m *legacyMachine) tickSuspicions(now time.Time) {
 	for _, s := range slices.Clone(m.suspicions) {
 		if now.Before(s.deadline()) {
 			continue
 		}
 		if len(s.accusers) <= s.wanted {
-			m.emit(Event{Kind: Unconfirmed, Member: m.members[s.name]})
+			m.emit(legacyEvent{Kind: legacyUnconfirmed, Member: m.members[s.name]})
 		}
 		m.onDead(now, *m.members[s.name], m.self)
 	}
 }
 
-// CheckVersions returns an error unless the current versions of all members lie within the ranges
+// legacyCheckVersions returns an error unless the current versions of all members lie within the ranges
 // of all that are alive. A push/pull that fails it is not merged.
-func CheckVersions(members []Member) error {
+func legacyCheckVersions(members []legacyMember) error {
 	for i, what := range []string{"protocol", "delegate protocol"} {
 		lowest, highest := byte(0), byte(math.MaxUint8)
 		for _, o := range members {
-			if o.State == Alive {
+			if o.State == legacyAlive {
 				lowest, highest = max(lowest, o.Versions[3*i]), min(highest, o.Versions[3*i+1])
 			}
 		}
