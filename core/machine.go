@@ -242,6 +242,7 @@ func (m *Machine) Step(now Time, in Input) *Output {
 		m.clocks.set(now, in.Wall)
 		m.swim.SetWall(now, in.Wall)
 	case *Leave:
+		m.messages.Flush(now) // nothing repeats a message that is sent once
 		in.Asked = m.swim.Leave(now)
 	case *Retire:
 		in.OK = m.swim.Retire(now, in.ID) || m.retireFormer(now, in.Name)

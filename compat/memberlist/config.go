@@ -40,6 +40,17 @@ type Config struct {
 	// longer join. HEARSAY_MEMBERLIST_LEGACY=off in the environment does the same. memberlist has no
 	// such field.
 	DisableLegacyProtocol bool
+	// OnlyLegacyProtocol turns hearsay's protocol off. The others take the node for one that runs
+	// memberlist itself, so its cluster stays on that protocol. HEARSAY_MEMBERLIST_LEGACY=only does the
+	// same. memberlist has no such field.
+	OnlyLegacyProtocol bool
+	// BroadcastToAll changes two things while hearsay's protocol is in use. A queued message goes to
+	// all members at once, and is repeated until it has arrived. SendReliable returns when the member
+	// has the message. Programs gain whose messages are rare and concern everybody. Programs lose that
+	// queue a message again to retry it, rely on Invalidates to merge frequent updates, or forward
+	// from another goroutine than that of NotifyMsg. HEARSAY_MEMBERLIST_BROADCAST=all does the same, and
+	// nodes may differ in it. memberlist has no such field.
+	BroadcastToAll bool
 
 	// Label separates clusters: nodes with different labels do not talk.
 	Label string
@@ -95,11 +106,10 @@ type Config struct {
 	// slow itself.
 	AwarenessMaxMultiplier int
 
-	// GossipInterval is how often Delegate.GetBroadcasts is called. With hearsay's protocol it is
-	// also called at once when a [TransmitLimitedQueue] gets a message.
+	// GossipInterval is how often Delegate.GetBroadcasts is called. With hearsay's protocol the calls
+	// of the next interval are made at once when a [TransmitLimitedQueue] gets a message.
 	GossipInterval time.Duration
-	// GossipNodes is how many members get gossip in each interval. With hearsay's protocol a new
-	// message goes to all members.
+	// GossipNodes is how many members get gossip in each interval.
 	GossipNodes int
 	// GossipToTheDeadTime is how long a dead member is remembered, and its name kept for it. hearsay
 	// keeps trying to reach it for a day.
@@ -141,7 +151,7 @@ type Config struct {
 	Logger    *log.Logger
 
 	// HandoffQueueDepth is how many messages from packets may wait for Delegate.NotifyMsg.
-	// More may wait of those that hearsay's protocol has sent to all members.
+	// More may wait of those that were queued for all members.
 	HandoffQueueDepth int
 	// UDPBufferSize is the size of a packet of gossip, from which the limit of Delegate.GetBroadcasts
 	// follows.

@@ -11,14 +11,13 @@
 //
 // # What hearsay's protocol changes
 //
-//   - A message that a program queues goes to all members at once, one copy for each, and is
-//     repeated until it has arrived. It does not wait for a gossip interval. One that is queued
-//     within a second of a received one may go to a few members, as with memberlist. So programs
-//     must still pass on what they receive.
+//   - A message that a program queues does not wait for the next gossip interval. It still goes to a
+//     few members, within memberlist's limits on traffic, unless [Config.BroadcastToAll] is set.
+//   - Crashes are found sooner, and slow members are less often taken for dead.
 //   - States of the delegates may have any size up to [Config.StateLimit].
 //   - The two sides of a healed partition find each other, without a rejoin by the program.
-//   - With a key, packets are encrypted with session keys and cannot be replayed. States and long
-//     messages go over TLS 1.3.
+//   - With a key, and memberlist's protocol off, packets are encrypted with session keys and cannot be
+//     replayed. States and long messages go over TLS 1.3.
 //
 // # Inside
 //
@@ -28,18 +27,19 @@
 //	legacy_*.go       memberlist's protocol
 //	roster.go         the members that the program sees, and which protocol is in use
 //	processes.go      which of hearsay's members has a name
-//	echoes.go         which queued messages all members have already
+//	budget.go         how many packets of gossip may be sent now
+//	echoes.go which queued messages all members have already
 //
 // The rest drives them:
 //
-//	memberlist.go     start and end; the one lock around the first three
+//	memberlist.go     start and end; the one lock around the first three of these
 //	port.go           one address for both protocols (sockets.go, link.go)
 //	legacy.go         packets and timers of memberlist's protocol (stream.go)
 //	watch.go          hearsay's events
 //	upkeep.go         members that only one protocol reaches; metrics
 //	join.go           Join (pushpull.go)
-//	gossip.go         messages for all members
-//	send.go           messages to one member (receive.go, inbox.go)
+//	gossip.go         messages for all members (broadcast.go)
+//	send.go           messages to one member (outbox.go, receive.go, inbox.go)
 //	exchange.go       states of the delegates (parcel.go)
 //	members.go        what the program is told (notifier.go)
 package memberlist

@@ -6,7 +6,7 @@ import (
 )
 
 // memberlist hands a message to a few members only. So that it reaches the others, programs
-// queue each message that they receive. With hearsay's protocol a message goes to all members at
+// queue each message that they receive. With Config.BroadcastToAll a message goes to all members at
 // once, and what a program queues because of it is an echo. If each echo went to all members, a
 // message would cost the square of their number. echoes chooses the route of each message:
 //

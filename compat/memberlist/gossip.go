@@ -2,32 +2,29 @@ package memberlist
 
 import (
 	"context"
-	"errors"
 	"math/rand/v2"
 	"sync"
 	"time"
-
-	"github.com/hearsay-gossip/hearsay"
 )
 
 const (
-	// gossipPause is the least time between two rounds: messages that are queued meanwhile
+	// gossipPause is the least time between two rounds that do not wait for the interval: messages that are queued meanwhile
 	// share a packet.
 	gossipPause = 2 * time.Millisecond
-	// pollsMax bounds the calls of Delegate.GetBroadcasts in a round. A queue returns each
-	// message a dozen times at most.
-	pollsMax = 64
-	// drainMax bounds the rounds before a leave, since a program may always have a message.
-	drainMax = 1024
+	// lastRounds is how many rounds a leave may use at once. memberlist takes about that many to tell of it.
+	lastRounds = 4
+	// datagramRoom is how many bytes of a batch fit into a datagram of hearsay.
+	datagramRoom = 1000
 	// messageOverhead is what a message of the program costs in a packet: its length and its type.
 	messageOverhead = legacyPartOverhead + 1
 )
 
-// gossiper sends what the program has queued for all members, by the protocol in use. Each call of
-// GetBroadcasts uses up a transmission, so only one protocol calls it.
+// gossiper sends what the program has queued for all members. Each call of GetBroadcasts uses up a
+// transmission, and gives one packet for one member, as in memberlist. With hearsay's protocol the
+// packets of a round may be sent early; see [budget].
 type gossiper struct {
 	m      *Memberlist
-	wake   chan struct{} // there may be messages for hearsay's protocol
+	wake   chan struct{} // a queue has got a message
 	urgent chan struct{} // there is a claim that should not wait for the interval
 	tasks  chan func()
 
@@ -35,12 +32,12 @@ type gossiper struct {
 	echoes echoes
 
 	// The rest belongs to the goroutine of run.
-	pending []byte           // a batch that the node could not take yet
-	receipt *hearsay.Receipt // of the latest one that went to all members
-	unpaced bool             // that one came from no queue of ours: the program may have a message for each call
-	targets []*Node          // of relays, in a random order
-	version int              // of the roster, when targets were chosen
-	relayed int              // count of relays since then
+	broadcasts
+	budget  budget
+	asked   bool    // memberlist would have called GetBroadcasts by now; before that the program may have no queue
+	targets []*Node // in a random order
+	version int     // of the roster, when targets were chosen
+	turn    int     // how many were used since then
 }
 
 func newGossiper(m *Memberlist) *gossiper {
@@ -62,17 +59,20 @@ func (g *gossiper) run(interval time.Duration) {
 	}
 	ticker := time.NewTicker(interval)
 	defer ticker.Stop()
-	for ticks := ticker.C; ; {
+	for {
 		var arrived <-chan struct{}
 		if g.receipt != nil && !g.unpaced {
 			arrived = g.receipt.Done()
 		}
 		select {
 		case <-g.wake:
+			g.budget.onQueued()
 		case <-arrived:
 			g.receipt = nil
-		case <-ticks:
+		case <-ticker.C:
 			g.legacyRound(true, m.sendLater)
+			g.asked = g.asked || m.size() > 1
+			g.budget.onInterval(interval, m.probePeriod)
 		case <-g.urgent:
 			g.legacyRound(false, m.sendLater)
 		case task := <-g.tasks:
@@ -80,15 +80,118 @@ func (g *gossiper) run(interval time.Duration) {
 		case <-m.ctx.Done():
 			return
 		}
-		if ticks = nil; m.dual || m.size() > 1 && m.config.Delegate != nil {
-			ticks = ticker.C
+		if g.asked {
+			g.send()
 		}
-		if start := time.Now(); g.round() {
+	}
+}
+
+// fanout returns how many members get a packet in a round.
+func (g *gossiper) fanout() int { return min(max(g.m.config.GossipNodes, 1), g.m.size()-1) }
+
+// send sends what is due by hearsay's rules.
+func (g *gossiper) send() {
+	m, start := g.m, time.Now()
+	switch {
+	case !m.toAll:
+		if g.budget.spend(g.fanout(), g.round) > 0 {
 			m.since(metricGossip, start)
-			select {
-			case <-time.After(gossipPause):
-			case <-m.ctx.Done():
-			}
+		}
+	case g.broadcastRound():
+		m.since(metricGossip, start)
+		select {
+		case <-time.After(gossipPause):
+		case <-m.ctx.Done():
+		}
+	}
+}
+
+// mayPoll reports whether the program's messages are for hearsay's protocol now. Otherwise they stay
+// in its queue.
+func (g *gossiper) mayPoll() bool {
+	m := g.m
+	d := m.config.Delegate
+	if d != nil && m.left.Load() && !m.dual && len(d.GetBroadcasts(messageOverhead, m.room())) > 0 {
+		m.warn("messages not sent, since this node has left")
+	}
+	return d != nil && !m.left.Load() && view(m, func() bool { return m.roster.shown > 0 && m.protocol() == byHearsay })
+}
+
+// round sends at most so many packets, and returns how many the program had messages for.
+func (g *gossiper) round(most int) (packets int) {
+	m := g.m
+	if !g.mayPoll() {
+		return 0
+	}
+	g.chooseTargets()
+	if m.config.NodeSelection != nil {
+		most = min(most, len(g.targets))
+	}
+	for ; packets < most && len(g.targets) > 0; packets++ {
+		messages := m.config.Delegate.GetBroadcasts(messageOverhead, m.room())
+		if len(messages) == 0 {
+			break
+		}
+		g.sendTo(g.nextTarget(), messages)
+	}
+	return packets
+}
+
+// drain sends what is queued before a leave.
+func (g *gossiper) drain(ctx context.Context) {
+	if g.m.toAll {
+		g.drainToAll(ctx)
+		return
+	}
+	g.round(lastRounds * g.fanout())
+}
+
+// chooseTargets orders the members anew if they have changed, or the program may prefer one for each round.
+func (g *gossiper) chooseTargets() {
+	m := g.m
+	if version := view(m, func() int { return m.version }); g.targets == nil || version != g.version || m.config.NodeSelection != nil {
+		g.targets, g.turn, g.version = m.pick(m.size()), 0, version
+	}
+}
+
+// nextTarget goes round the members, so that the transmissions of a message reach as many as they can. It
+// returns nil if there is none.
+func (g *gossiper) nextTarget() *Node {
+	if len(g.targets) == 0 {
+		return nil
+	}
+	g.turn++
+	return g.targets[(g.turn-1)%len(g.targets)]
+}
+
+// sendTo sends the messages of one packet to a member.
+func (g *gossiper) sendTo(to *Node, messages [][]byte) {
+	m := g.m
+	if m.carrier(to.addrPort()) == nil && m.dual {
+		if err := m.writeLegacy(to.addrPort(), to.Name, legacyUserParts(messages)); err != nil && m.ctx.Err() == nil {
+			m.warn("gossip not sent", "node", to.Name, "err", err)
+		}
+		return
+	}
+	var batch []byte
+	for _, message := range messages {
+		if len(batch) > 0 && len(batch)+len(message)+messageOverhead > datagramRoom {
+			g.relay(to, batch)
+			batch = nil
+		}
+		batch = appendMessage(batch, message)
+	}
+	g.relay(to, batch)
+}
+
+// relay hands a batch to one member by hearsay's protocol.
+func (g *gossiper) relay(to *Node, batch []byte) {
+	if to == nil {
+		return
+	}
+	if p := g.m.route(to.addrPort()); p != nil {
+		if err := g.m.sendSoon(p.id, topicRelay, batch); err != nil {
+			g.m.log.Debug("gossip not sent", "node", to.Name, "err", err)
 		}
 	}
 }
@@ -131,128 +234,6 @@ func (g *gossiper) legacyRound(messages bool, send func(write func())) {
 				m.warn("gossip not sent", "node", to.Name, "err", err)
 			}
 		})
-	}
-}
-
-// round takes messages for hearsay's protocol until the program has no more, or some are on their
-// way, and reports whether there were any. The next round begins when these have arrived. So a
-// queue, which returns each message several times, calls Broadcast.Finished when all members have it.
-func (g *gossiper) round() (busy bool) {
-	m := g.m
-	if m.left.Load() {
-		if d := m.config.Delegate; !m.dual && d != nil && len(d.GetBroadcasts(messageOverhead, m.room())) > 0 {
-			m.warn("messages not sent, since this node has left")
-		}
-		return false
-	}
-	if !g.flush() {
-		return false
-	}
-	if view(m, func() bool { return m.roster.shown == 0 || m.protocol() == byLegacy }) || m.config.Delegate == nil {
-		return false // they stay in the program's queue
-	}
-	relays := max(m.config.GossipNodes, 1)
-	if m.config.NodeSelection != nil {
-		g.targets = nil // it may prefer a member for each round
-	}
-	for range pollsMax {
-		messages := m.config.Delegate.GetBroadcasts(messageOverhead, min(m.room(), messageMax/2))
-		if len(messages) == 0 {
-			return busy
-		}
-		busy = true
-		all, some := g.batches(messages, m.config.NodeSelection != nil)
-		if len(some) > 0 {
-			g.relay(some)
-			relays--
-		}
-		g.pending = all
-		g.with(func(e *echoes) { g.unpaced = e.find(messages[0]) == nil })
-		if !g.flush() || len(all) > 0 || relays == 0 {
-			break
-		}
-	}
-	return true
-}
-
-// drain sends all that is queued for hearsay's protocol, and waits until it has arrived or ctx ends.
-func (g *gossiper) drain(ctx context.Context) {
-	var receipts []*hearsay.Receipt
-	for i, more := 0, true; i < drainMax && more && ctx.Err() == nil; i++ {
-		more = g.round()
-		if g.receipt != nil {
-			receipts, g.receipt = append(receipts, g.receipt), nil
-		}
-	}
-	for _, r := range receipts {
-		r.Wait(ctx) //nolint:errcheck // members that have the message repair the others
-	}
-}
-
-// relay hands messages to one member, which passes them on. It goes round the members, so that the
-// transmissions of a message reach as many as they can.
-func (g *gossiper) relay(batch []byte) {
-	m := g.m
-	if version := view(m, func() int { return m.version }); g.targets == nil || version != g.version {
-		g.targets, g.relayed, g.version = m.pick(m.size()), 0, version
-	}
-	for range g.targets {
-		p := m.route(g.targets[g.relayed%len(g.targets)].addrPort())
-		if g.relayed++; p == nil {
-			continue
-		}
-		if err := m.sendSoon(p.id, topicRelay, batch); err != nil {
-			m.log.Debug("gossip not sent", "node", p.node.Name, "err", err)
-		}
-		return
-	}
-}
-
-// batches puts messages together by their routes.
-func (g *gossiper) batches(messages [][]byte, selected bool) (all, some []byte) {
-	now := time.Now()
-	g.with(func(e *echoes) {
-		for _, message := range messages {
-			to := routeSome
-			if !selected {
-				to = e.sort(message, now)
-			}
-			switch to {
-			case routeAll:
-				all = appendMessage(all, message)
-			case routeSome:
-				some = appendMessage(some, message)
-			case routeNone:
-			}
-		}
-	})
-	return all, some
-}
-
-// flush sends the pending batch to all members, and reports whether none is left.
-func (g *gossiper) flush() bool {
-	if len(g.pending) == 0 {
-		return true
-	}
-	receipt, err := g.m.node.Broadcast(g.m.ctx, hearsay.Message{Topic: topicGossip, Payload: g.pending})
-	if errors.Is(err, hearsay.ErrBackpressure) {
-		return false
-	}
-	if err != nil && g.m.ctx.Err() == nil {
-		g.m.warn("messages not sent", "err", err)
-	}
-	g.pending, g.receipt = nil, receipt
-	return true
-}
-
-// copyToHearsay gives messages that go by memberlist's protocol to the members that do not speak it.
-// That is needed for a moment when a node joins them that hearsay does not list yet.
-func (g *gossiper) copyToHearsay(messages [][]byte) {
-	all, some := g.batches(messages, false)
-	if batch := append(all, some...); len(batch) > 0 && !g.m.left.Load() {
-		if _, err := g.m.node.Broadcast(g.m.ctx, hearsay.Message{Topic: topicGossip, Payload: batch}); err != nil {
-			g.m.warn("messages not sent", "err", err)
-		}
 	}
 }
 

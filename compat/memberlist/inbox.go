@@ -9,16 +9,18 @@ import (
 // letter is a message for Delegate.NotifyMsg.
 type letter struct {
 	message   []byte
-	gossip    bool // it was queued for all members, and came by hearsay's protocol
+	gossip    bool // it was queued for all members, as far as is known
 	everybody bool // all members get it
 }
 
 // inbox holds messages until Delegate.NotifyMsg has taken them. As in memberlist, packets are taken
 // one after another, the newest first, and reliable messages do not wait for each other.
 type inbox struct {
-	reliable chan []byte
+	mu           sync.Mutex
+	reliable     [][]byte
+	reliableSize int // bytes in them
+	moreReliable chan struct{}
 
-	mu      sync.Mutex
 	packets []letter
 	size    int  // bytes in them
 	held    bool // whether packets wait, see hold
@@ -27,10 +29,10 @@ type inbox struct {
 }
 
 const (
-	// burstMax and burstBytes bound the gossip that may wait beyond [Config.HandoffQueueDepth]. With
-	// hearsay's protocol a full queue arrives in a second, where memberlist's takes minutes.
+	// burstMax and burstBytes bound the gossip that may wait beyond [Config.HandoffQueueDepth]. Members
+	// may send a round early, and with BroadcastToAll a full queue in a second.
 	burstMax, burstBytes = 1 << 17, 64 << 20
-	// reliableMax is how many reliable messages may wait, and how many may be in the delegate.
+	// reliableMax is how many reliable messages may be in the delegate.
 	reliableMax = 1024
 	// reliableLead is how long a call of the delegate has before the next reliable message is given
 	// to it. So a quick delegate gets them in order, and a slow call holds up no other.
@@ -38,7 +40,7 @@ const (
 )
 
 func newInbox() *inbox {
-	return &inbox{reliable: make(chan []byte, reliableMax), more: make(chan struct{}, 1)}
+	return &inbox{moreReliable: make(chan struct{}, 1), more: make(chan struct{}, 1)}
 }
 
 // putPackets adds messages that may get lost, and returns how many find no room.
@@ -56,12 +58,28 @@ func (b *inbox) putPackets(limit int, letters ...letter) (dropped int) {
 	return dropped
 }
 
-// putReliable adds a message that must not get lost. It waits for room.
-func (b *inbox) putReliable(ctx context.Context, message []byte) {
-	select {
-	case b.reliable <- message:
-	case <-ctx.Done():
+// putReliable adds a message that must not get lost, unless limit bytes wait already. To wait for room would hold
+// up the messages behind it, which their senders take for delivered.
+func (b *inbox) putReliable(limit int, message []byte) bool {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if b.reliableSize >= limit {
+		return false
 	}
+	b.reliable, b.reliableSize = append(b.reliable, message), b.reliableSize+len(message)
+	signal(b.moreReliable)
+	return true
+}
+
+func (b *inbox) takeReliable() (message []byte, ok bool) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if len(b.reliable) == 0 {
+		return nil, false
+	}
+	message, b.reliable[0] = b.reliable[0], nil
+	b.reliable, b.reliableSize = b.reliable[1:], b.reliableSize-len(message)
+	return message, true
 }
 
 func (b *inbox) take() (l letter, ok bool) {
@@ -112,11 +130,14 @@ func (b *inbox) runPackets(ctx context.Context, notify func(letter)) {
 func (b *inbox) runReliable(ctx context.Context, notify func(letter)) {
 	calls := make(chan struct{}, reliableMax)
 	for {
-		var message []byte
-		select {
-		case message = <-b.reliable:
-		case <-ctx.Done():
-			return
+		message, ok := b.takeReliable()
+		if !ok {
+			select {
+			case <-b.moreReliable:
+				continue
+			case <-ctx.Done():
+				return
+			}
 		}
 		select {
 		case calls <- struct{}{}:

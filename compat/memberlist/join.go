@@ -121,7 +121,7 @@ func (m *Memberlist) joinAt(c contact) error {
 			m.mergeState(answer.Payload, true)
 			m.upgrade(c, answer.Greeting)
 		}
-		if !errors.Is(err, errClosed) || m.lateKey.Load() {
+		if !errors.Is(err, errClosed) || m.held || m.lateKey.Load() {
 			return err
 		}
 		errs = append(errs, err)
@@ -145,7 +145,7 @@ func (m *Memberlist) joinAt(c contact) error {
 
 // upgrade joins a node by hearsay's protocol, too, if it speaks that. The upkeep tries again later.
 func (m *Memberlist) upgrade(c contact, g legacyGreeting) {
-	if g.ID == "" || m.left.Load() {
+	if g.ID == "" || m.held || m.left.Load() {
 		return
 	}
 	ctx, cancel := m.within(min(upgradeWait, m.patience()))

@@ -47,15 +47,17 @@ func nodeOf(c *legacyMember) *Node {
 }
 
 // ownClaim returns what this node says about itself in memberlist's protocol.
-func ownClaim(self *Node) legacyMember {
+func (m *Memberlist) ownClaim(self *Node) legacyMember {
 	claim := claimOf(self)
-	claim.Versions[1] = dualVersion
+	if !m.held {
+		claim.Versions[1] = dualVersion
+	}
 	return claim
 }
 
 // startLegacy makes the state machine.
 func (m *Memberlist) startLegacy() {
-	m.old = legacyNew(time.Now(), ownClaim(m.self), m.settings, rand.New(rand.NewPCG(rand.Uint64(), rand.Uint64())))
+	m.old = legacyNew(time.Now(), m.ownClaim(m.self), m.settings, rand.New(rand.NewPCG(rand.Uint64(), rand.Uint64())))
 }
 
 // envelope returns how packets and streams are wrapped now.
@@ -117,7 +119,7 @@ func (m *Memberlist) receiveLegacy(p *Packet) {
 	for _, msg := range messages {
 		switch {
 		case msg.Type == legacyTypeUser:
-			m.receivePackets(letter{message: msg.Payload})
+			m.receivePackets(letter{message: msg.Payload, gossip: len(messages) > 1})
 		case msg.Type != legacyTypeAlive || m.acceptsClaim(&msg.Member):
 			m.change(func(now time.Time) { m.old.Receive(now, from, msg) })
 		}
@@ -179,7 +181,7 @@ func (m *Memberlist) takeLegacy(now time.Time) []legacyPacket {
 
 // onClaim reports a change of a member to the roster. The lock is held.
 func (m *Memberlist) onClaim(c *legacyMember, now time.Time) {
-	original := c.Versions[1] != dualVersion
+	original := m.held || c.Versions[1] != dualVersion
 	m.port.mute(unmapped(c.Addr), original && c.State.Live())
 	switch c.State {
 	case legacyAlive:
@@ -225,12 +227,18 @@ func (m *Memberlist) withGossip(parts [][]byte, messages bool) [][]byte {
 	parts = append(parts, claims...)
 	if d := m.config.Delegate; messages && d != nil {
 		polled := d.GetBroadcasts(messageOverhead, room)
-		for _, message := range polled {
-			parts = append(parts, (&legacyMessage{Type: legacyTypeUser, Payload: message}).Encode())
-		}
+		parts = append(parts, legacyUserParts(polled)...)
 		if others && !m.lateKey.Load() {
 			m.gossiper.copyToHearsay(polled)
 		}
+	}
+	return parts
+}
+
+// legacyUserParts encodes messages of the program for a packet.
+func legacyUserParts(messages [][]byte) (parts [][]byte) {
+	for _, message := range messages {
+		parts = append(parts, (&legacyMessage{Type: legacyTypeUser, Payload: message}).Encode())
 	}
 	return parts
 }

@@ -33,7 +33,8 @@ type legacyMachine struct {
 	probe     *legacyProbe // nil between probes
 	nextProbe time.Time
 	relays    []legacyRelay
-	health    int // Lifeguard's local health multiplier; 0 is healthy
+	rests     bool // it begins no probe
+	health    int  // Lifeguard's local health multiplier; 0 is healthy
 
 	packets []legacyPacket
 	events  []legacyEvent
@@ -164,6 +165,9 @@ func (m *legacyMachine) Deadline(now time.Time) time.Time {
 	}
 	return first
 }
+
+// Rest stops or resumes probes. The machine still answers those of others.
+func (m *legacyMachine) Rest(rests bool) { m.rests = rests }
 
 // Self returns this node.
 func (m *legacyMachine) Self() *legacyMember { return m.members[m.self] }

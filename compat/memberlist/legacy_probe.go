@@ -58,7 +58,7 @@ func (m *legacyMachine) tickProbe(now time.Time) {
 	}
 	if m.probe == nil && m.Settings.ProbeInterval > 0 && !now.Before(m.nextProbe) {
 		m.nextProbe = now.Add(m.Settings.ProbeInterval)
-		if target := m.nextTarget(now); target != nil {
+		if target := m.nextTarget(now); target != nil && !m.rests {
 			m.startProbe(now, target)
 		}
 	}

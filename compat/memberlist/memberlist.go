@@ -26,6 +26,8 @@ type Memberlist struct {
 	meter
 
 	dual      bool        // whether it speaks memberlist's protocol beside hearsay's
+	held      bool        // whether it speaks only that
+	toAll     bool        // see Config.BroadcastToAll
 	encrypted bool        // whether it was started with a key
 	lateKey   atomic.Bool // set if it got its first key later; hearsay's half is then not used
 	left      atomic.Bool
@@ -60,8 +62,8 @@ type Memberlist struct {
 	exchanges *exchanges
 	pings     *pings
 	earlier   chan struct{} // the machine needs a tick before due
-	streams   chan struct{} // semaphore for the large packets in flight
-	writing   chan struct{} // and for packets of memberlist's protocol
+	outbox    *outbox
+	writing   chan struct{} // semaphore for packets of memberlist's protocol
 
 	ctx      context.Context // of the node's life
 	cancel   context.CancelFunc
@@ -78,12 +80,14 @@ func Create(conf *Config) (*Memberlist, error) {
 	}
 	m := &Memberlist{
 		config: conf, name: conf.Name, label: conf.Label, log: slog.New(conf.logger()), meter: conf.MetricLabels,
-		dual: conf.legacy(), encrypted: conf.EncryptionEnabled(),
-		settings: conf.settings(), roster: &roster{self: conf.Name, hold: conf.nameHold()}, doubts: make(map[member.NodeID]*doubt),
+		dual: conf.legacySetting() != legacyOff, held: conf.legacySetting() == legacyOnly, toAll: conf.toAll(),
+		encrypted: conf.EncryptionEnabled(),
+		settings:  conf.settings(), roster: &roster{self: conf.Name, hold: conf.nameHold()}, doubts: make(map[member.NodeID]*doubt),
 		notifier: newNotifier(), inbox: newInbox(),
-		earlier: make(chan struct{}, 1), streams: make(chan struct{}, streamsMax), writing: make(chan struct{}, writingMax),
+		earlier: make(chan struct{}, 1), writing: make(chan struct{}, writingMax),
 	}
 	m.processes, m.gossiper, m.exchanges, m.pings = newProcesses(m.roster), newGossiper(m), newExchanges(m), &pings{m: m}
+	m.outbox = &outbox{m: m}
 	m.ctx, m.cancel = context.WithCancel(context.Background())
 	if err := m.start(); err != nil {
 		m.cancel()
@@ -161,7 +165,7 @@ func (m *Memberlist) run() {
 		m.unfollow = c.Keyring.follow(m.keysChanged)
 		m.keysChanged() // the keyring may have changed while the node started
 	}
-	m.log.Info("started", "legacy", m.legacySetting())
+	m.log.Info("started", "legacy", c.legacySetting())
 	go m.notifier.run(m.ctx)
 	if m.accepts(m.self.clone()) {
 		m.tell(change{kind: NodeJoin, node: m.self})
@@ -194,7 +198,7 @@ func (m *Memberlist) change(f func(now time.Time)) {
 		m.tell(c)
 		m.version++
 	}
-	if len(m.roster.changes) > 0 || before != m.protocol() {
+	if m.toAll && (len(m.roster.changes) > 0 || before != m.protocol()) {
 		signal(m.gossiper.wake)
 	}
 	m.roster.changes = nil
@@ -244,7 +248,7 @@ func (m *Memberlist) publish(self *Node, event bool) error {
 			m.tell(change{kind: NodeUpdate, node: self})
 		}
 		if m.self = self; m.dual {
-			m.old.Announce(self.Meta, ownClaim(self).Versions)
+			m.old.Announce(self.Meta, m.ownClaim(self).Versions)
 		}
 	})
 	signal(m.gossiper.urgent)
@@ -260,7 +264,6 @@ func (m *Memberlist) reread() {
 			m.old.Settings = m.settings
 		}
 	})
-	signal(m.gossiper.wake)
 	if !m.encrypted && m.config.Keyring != nil {
 		m.keysChanged()
 	}
@@ -328,6 +331,7 @@ func (m *Memberlist) Leave(timeout time.Duration) error {
 	limited, stop := context.WithTimeout(ctx, wait)
 	defer stop()
 	m.gossiper.do(limited, func() { m.gossiper.drain(limited) })
+	m.outbox.wait(limited)
 	if m.left.Swap(true) {
 		return nil
 	}
@@ -368,6 +372,9 @@ func (m *Memberlist) Shutdown() (err error) {
 			m.unfollow()
 		}
 		gossipers.Delete(m.gossiper)
+		ctx, cancel := m.within(leaveWait) // what memberlist has sent is with the kernel by now
+		defer cancel()
+		m.outbox.wait(ctx)
 		m.cancel()
 		err = m.node.Close()
 	})

@@ -242,7 +242,7 @@ func (p *port) sort(raw net.Conn) {
 	var forLegacy chan inbound
 	in := inbound{conn, overLegacy}
 	switch {
-	case err != nil:
+	case err != nil, p.m.held && !legacyBegins(byte(what)):
 	case what == useDatagrams, what == useBlocked:
 		p.readLink(conn, from)
 	case what == useJoin:
@@ -380,6 +380,7 @@ func (p *port) Receive(buf []byte) (int, netip.AddrPort, error) {
 			default:
 				p.m.warn("packet dropped, since this node is slow", "from", d.from)
 			}
+		case p.m.held:
 		case !p.allows(d.from.Addr().AsSlice()):
 			p.m.warn("packet from outside of CIDRsAllowed dropped", "from", d.from)
 		case len(d.data) == 0:

@@ -20,7 +20,10 @@ var noID member.NodeID
 // offer completes this node's side of a push/pull, whose state is already there.
 func (m *Memberlist) offer(msg *legacyMessage, w wrapping) *legacyMessage {
 	offer := *msg
-	offer.Type, offer.Greeting.ID, offer.Greeting.Name = legacyTypePushPull, m.id.String(), m.name
+	offer.Type = legacyTypePushPull
+	if !m.held {
+		offer.Greeting.ID, offer.Greeting.Name = m.id.String(), m.name
+	}
 	offer.Members = m.claims(w)
 	return &offer
 }

@@ -50,6 +50,12 @@ func (m *Memberlist) receivePackets(letters ...letter) {
 	}
 }
 
+func (m *Memberlist) receiveReliable(message []byte) {
+	if !m.inbox.putReliable(m.stateLimit(), message) {
+		m.warn("reliable message dropped, since the delegate has not taken the StateLimit of bytes before it")
+	}
+}
+
 func (m *Memberlist) receiveParcel(parcels *assembler, msg *hearsay.Message) {
 	p, err := decodeParcel(msg.Payload)
 	if err != nil {
@@ -70,7 +76,7 @@ func (m *Memberlist) receiveParcel(parcels *assembler, msg *hearsay.Message) {
 		m.exchanges.waiting.answer(p.id, exchangeResult{done: complete, state: payload})
 	case !complete:
 	case p.kind == kindMessage:
-		m.inbox.putReliable(m.ctx, payload)
+		m.receiveReliable(payload)
 	case p.kind == kindAsk:
 		go m.exchanges.answer(msg.OriginID, p.id, p.flags, payload)
 	case p.kind == kindRefusal:
@@ -84,7 +90,7 @@ func (m *Memberlist) notify(l letter) {
 	if d == nil {
 		return
 	}
-	if l.everybody {
+	if l.everybody && m.toAll {
 		m.gossiper.with(func(e *echoes) { e.deliver(l.message, time.Now()) })
 		defer m.gossiper.with((*echoes).delivered)
 	}

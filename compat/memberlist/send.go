@@ -2,7 +2,6 @@ package memberlist
 
 import (
 	"bytes"
-	"context"
 	"errors"
 	"fmt"
 	"math/rand/v2"
@@ -24,8 +23,9 @@ const (
 )
 
 const (
-	// streamsMax is how many packets that exceed a datagram may be on their way at a time.
-	streamsMax = 64
+	// legacyReliableMax is the longest reliable message that goes by memberlist's protocol if hearsay's
+	// is there, too. memberlist takes 20 MiB.
+	legacyReliableMax = 16 << 20
 	// writingMax is how many packets of memberlist's protocol may wait for the transport.
 	writingMax = 1024
 )
@@ -38,13 +38,16 @@ func (m *Memberlist) SendBestEffort(to *Node, msg []byte) error {
 	return m.sendPacket(to.FullAddress(), msg)
 }
 
-// SendReliable sends a message of up to [Config.StateLimit] bytes to a member. With hearsay's protocol
-// it returns when the message has arrived, and with memberlist's when it is written to a stream.
+// SendReliable sends a message of up to [Config.StateLimit] bytes to a member. It returns when the
+// member's host has taken a connection, and the message is on its way; but see [Config.BroadcastToAll].
 func (m *Memberlist) SendReliable(to *Node, msg []byte) error {
 	if len(msg) > m.stateLimit() { // the receiver would drop it
 		return fmt.Errorf("send %d bytes: StateLimit is %d", len(msg), m.stateLimit())
 	}
 	p, err := m.recipient(to.FullAddress())
+	if len(msg) > legacyReliableMax {
+		p = m.route(to.addrPort())
+	}
 	switch {
 	case err != nil:
 		return err
@@ -58,10 +61,20 @@ func (m *Memberlist) SendReliable(to *Node, msg []byte) error {
 	case len(msg) == 0: // memberlist does not deliver it
 		return nil
 	case p.self:
-		m.inbox.putReliable(m.ctx, bytes.Clone(msg))
+		m.receiveReliable(bytes.Clone(msg))
 		return nil
+	case m.toAll || len(msg) > parcelSize: // no kernel would buffer it
+		return m.sendWhole(p.id, kindMessage, 0, rand.Uint64(), msg)
 	}
-	return m.sendWhole(p.id, kindMessage, 0, rand.Uint64(), msg)
+	conn, err := m.port.dial(m.ctx, to.FullAddress(), m.patience()) // it fails at once if the process has ended
+	if err != nil {
+		return err
+	}
+	conn.Close() //nolint:errcheck // nothing was written
+	for part := range split(kindMessage, 0, rand.Uint64(), msg, m.config.EnableCompression) {
+		err = m.outbox.put(p.id, topicParcel, part, m.patience())
+	}
+	return err
 }
 
 // SendToAddress is [Memberlist.SendBestEffort] for a member that is known by its address.
@@ -90,10 +103,20 @@ func (m *Memberlist) recipient(a Address) (*process, error) {
 	if a.Name == "" && m.config.RequireNodeNames {
 		return nil, fmt.Errorf("send to %s: %w", a.Addr, errNoName)
 	}
-	if p := m.routeText(a.Addr); p != nil || m.dual {
+	addr, _ := netip.ParseAddrPort(a.Addr) // no process is at a name
+	if p := m.carrier(unmapped(addr)); p != nil || m.dual {
 		return p, nil
 	}
 	return nil, fmt.Errorf("send to %s: no member has this address", &a)
+}
+
+// carrier is route for the program's own messages. They keep memberlist's packets and streams for as long as
+// both nodes speak that protocol, so they cost and block exactly as much as before.
+func (m *Memberlist) carrier(addr netip.AddrPort) *process {
+	if p := m.route(addr); p != nil && (!m.dual || p.only || m.toAll) {
+		return p
+	}
+	return nil
 }
 
 // route returns the process at an address if hearsay's protocol is the way to it, and otherwise nil.
@@ -149,20 +172,9 @@ func (m *Memberlist) sendSoon(to member.NodeID, topic string, payload []byte) er
 	if err := m.node.SendUnreliable(to, topic, payload); !errors.Is(err, hearsay.ErrSize) {
 		return err
 	}
-	select {
-	case m.streams <- struct{}{}:
-	default:
-		return fmt.Errorf("send: %d large packets are on their way already", streamsMax)
+	if err := m.outbox.put(to, topic, bytes.Clone(payload), 0); err != nil {
+		m.warn("packet dropped", "peer", to, "err", err)
 	}
-	payload = bytes.Clone(payload)
-	go func() {
-		defer func() { <-m.streams }()
-		ctx, cancel := context.WithTimeout(m.ctx, m.patience())
-		defer cancel()
-		if err := m.node.Send(ctx, to, topic, payload); err != nil {
-			m.log.Debug("packet lost", "peer", to, "err", err)
-		}
-	}()
 	return nil
 }
 

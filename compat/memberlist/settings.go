@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"slices"
 	"strings"
 	"time"
 
@@ -31,19 +32,39 @@ func (c *Config) check() error {
 			errs = append(errs, err)
 		}
 	}
-	if v := os.Getenv(legacyVariable); v != "" && v != legacyOn && v != legacyOff {
-		errs = append(errs, fmt.Errorf("%s is %q: want %s or %s", legacyVariable, v, legacyOn, legacyOff))
+	switch v := os.Getenv(legacyVariable); {
+	case !slices.Contains([]string{"", legacyOnly, legacyOn, legacyOff}, v):
+		errs = append(errs, fmt.Errorf("%s is %q: want %s, %s or %s", legacyVariable, v, legacyOnly, legacyOn, legacyOff))
+	case (c.DisableLegacyProtocol || v == legacyOff) && (c.OnlyLegacyProtocol || v == legacyOnly):
+		errs = append(errs, fmt.Errorf("memberlist's protocol is both off and the only one: see %s, DisableLegacyProtocol and OnlyLegacyProtocol", legacyVariable))
+	}
+	if v := os.Getenv(broadcastVariable); v != "" && v != "few" && v != "all" {
+		errs = append(errs, fmt.Errorf("%s is %q: want few or all", broadcastVariable, v))
 	}
 	return errors.Join(append(errs, c.installSecretKey())...)
 }
 
-// legacyVariable is the environment variable for [Config.DisableLegacyProtocol].
-const legacyVariable = "HEARSAY_MEMBERLIST_LEGACY"
+// Environment variables.
+const (
+	legacyVariable    = "HEARSAY_MEMBERLIST_LEGACY"    // see [Config.DisableLegacyProtocol] and [Config.OnlyLegacyProtocol]
+	broadcastVariable = "HEARSAY_MEMBERLIST_BROADCAST" // see [Config.BroadcastToAll]
+)
 
-// legacy reports whether the node speaks memberlist's protocol.
-func (c *Config) legacy() bool {
-	return !c.DisableLegacyProtocol && os.Getenv(legacyVariable) != legacyOff
+// legacyOnly is a value of legacyVariable, beside legacyOn and legacyOff.
+const legacyOnly = "only"
+
+// legacySetting says whether the node speaks memberlist's protocol.
+func (c *Config) legacySetting() string {
+	switch {
+	case c.DisableLegacyProtocol:
+		return legacyOff
+	case c.OnlyLegacyProtocol:
+		return legacyOnly
+	}
+	return cmp.Or(os.Getenv(legacyVariable), legacyOn)
 }
+
+func (c *Config) toAll() bool { return c.BroadcastToAll || os.Getenv(broadcastVariable) == "all" }
 
 // settings returns those of memberlist's protocol.
 func (c *Config) settings() legacySettings {

@@ -23,7 +23,7 @@ func (m *Memberlist) Protocol() string {
 
 // protocol is the logic of [Memberlist.Protocol]. The lock is held.
 func (m *Memberlist) protocol() detector {
-	if m.dual && (m.left.Load() || m.lateKey.Load()) { // hearsay's half cannot send, or must not
+	if m.dual && (m.held || m.left.Load() || m.lateKey.Load()) { // hearsay's half cannot send, or must not
 		return byLegacy
 	}
 	return m.roster.protocol()
@@ -60,6 +60,9 @@ func (u *upkeep) run() {
 		m.change(func(now time.Time) {
 			m.roster.expire(now)
 			gaps = m.gaps()
+			if m.dual { // one detector is enough while both list the same members
+				m.old.Rest(m.protocol() == byHearsay && len(gaps)+len(m.doubts) == 0 && m.config.Ping == nil)
+			}
 		})
 		for _, g := range u.retries.due(gaps) {
 			go m.bridge(g)

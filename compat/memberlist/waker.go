@@ -13,7 +13,9 @@ var gossipers sync.Map // of *gossiper
 func announceQueued(message []byte) {
 	now := time.Now()
 	gossipers.Range(func(key, _ any) bool {
-		key.(*gossiper).with(func(e *echoes) { e.onQueued(message, now) })
+		if g := key.(*gossiper); g.m.toAll {
+			g.with(func(e *echoes) { e.onQueued(message, now) })
+		}
 		return true
 	})
 }

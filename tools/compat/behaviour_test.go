@@ -1,6 +1,7 @@
 package compat
 
 import (
+	"fmt"
 	"os"
 	"path/filepath"
 	"strings"
@@ -50,5 +51,54 @@ func TestTheOriginalPassesTheBehaviourSuite(t *testing.T) {
 	passed := strings.Count(out, "\n--- PASS")
 	if t.Logf("%d tests pass", passed); passed < 50 || strings.Contains(out, "--- SKIP") {
 		t.Errorf("tests are missing or skipped:\n%s", out)
+	}
+}
+
+// outcomes runs the generated programs, and returns what each has done, by its seed.
+func outcomes(t *testing.T, out string) map[string][]outcome {
+	t.Helper()
+	all := make(map[string][]outcome)
+	for line := range strings.Lines(out) {
+		if _, text, found := strings.Cut(line, "outcome "); found {
+			var seed string
+			var o outcome
+			if _, err := fmt.Sscan(text, &seed, &o.delivered, &o.bytes, &o.blocked); err != nil {
+				t.Fatalf("%q: %v", line, err)
+			}
+			all[seed] = append(all[seed], o)
+		}
+	}
+	return all
+}
+
+type outcome struct{ delivered, bytes, blocked int64 }
+
+// Both libraries draw their own random numbers, which moves the deliveries of a small program by a third. So the
+// sums of all programs are compared closely, and each program loosely.
+func TestGeneratedProgramsAreNoWorseOff(t *testing.T) {
+	t.Parallel()
+	run := func(on ...string) map[string][]outcome {
+		dir := module(t, compatDir+"/internal/behaviour/behaviour_*_test.go")
+		return outcomes(t, onHearsay(t, append(on, dir, "test", "-count=1", "-vet=off", "-v", "-run=Generated", ".", "-programs=16")...))
+	}
+	original, ours := run("--on", "itself"), run()
+	for i, setting := range []string{"on", "off"} {
+		var sum, theirSum outcome
+		for seed, theirs := range original {
+			if len(ours[seed]) != 2 {
+				t.Fatalf("program %s has run with %d settings", seed, len(ours[seed]))
+			}
+			const join = 50_000 // bytes, of TLS handshakes
+			o, their := ours[seed][i], theirs[0]
+			if 2*o.delivered < their.delivered || o.bytes > 2*their.bytes+join || o.blocked > their.blocked {
+				t.Errorf("program %s, legacy=%s: %+v, and on the original %+v", seed, setting, o, their)
+			}
+			sum.delivered, sum.bytes = sum.delivered+o.delivered, sum.bytes+o.bytes
+			theirSum.delivered, theirSum.bytes = theirSum.delivered+their.delivered, theirSum.bytes+their.bytes
+		}
+		t.Logf("legacy=%s: %+v, and on the original %+v", setting, sum, theirSum)
+		if sum.delivered == 0 || sum.delivered < theirSum.delivered || 10*sum.bytes > 12*theirSum.bytes {
+			t.Errorf("legacy=%s: want no fewer deliveries, and at most 1.2 times the bytes", setting)
+		}
 	}
 }

@@ -279,7 +279,7 @@ func TestMembersStayWhenAllPacketsAreLost(t *testing.T) {
 		w.mu.Unlock()
 		w.wait(time.Minute)
 		w.equal("events", all[0].events(), "[]")
-		w.equal("DisableTcpPingsForNode is asked", asked.has("b"), !w.off)
+		w.equal("DisableTcpPingsForNode is asked", asked.has("b"), !ours)
 	})
 }
 

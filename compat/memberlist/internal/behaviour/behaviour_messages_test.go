@@ -8,6 +8,7 @@ import (
 	"slices"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/hearsay-gossip/hearsay/compat/memberlist"
@@ -90,6 +91,44 @@ func TestAMessageThatIsQueuedBeforeLeaveArrives(t *testing.T) {
 		w.wait(time.Millisecond)
 		w.must(all[0].Shutdown())
 		w.until("the message", time.Second, func() bool { return all[1].has("msg last word") })
+	})
+}
+
+func TestAMessageThatIsQueuedAgainGoesOnCirculating(t *testing.T) {
+	each(t, func(w *world) {
+		all := w.cluster(3, func(a *app, _ *memberlist.Config) {
+			a.queue.RetransmitMult, a.onMsg = 1, func(b []byte) { a.say(string(b)) }
+		})
+		all[0].say("for the leader")
+		w.wait(10 * time.Second)
+		all[2].clear()
+		w.until("the message", time.Minute, func() bool { return all[2].has("msg for the leader") })
+	})
+}
+
+func TestJoinDoesNotAskForBroadcasts(t *testing.T) {
+	each(t, func(w *world) {
+		a, b := w.start("a"), w.start("b")
+		b.say("early")
+		b.join(a)
+		a.say("wakes")
+		w.wait(time.Millisecond)
+		w.equal("asked", b.has("poll"), false)
+	})
+}
+
+func TestABurstOfReliableMessagesWaitsForASlowDelegate(t *testing.T) {
+	each(t, func(w *world) {
+		release := make(chan struct{})
+		all := w.cluster(2, func(a *app, _ *memberlist.Config) { a.onMsg = func([]byte) { <-release } })
+		start := time.Now()
+		for i := range 3000 {
+			w.must(all[0].SendReliable(all[1].LocalNode(), fmt.Append(nil, i)))
+			synctest.Wait()
+		}
+		w.equal("time", time.Since(start), "0s")
+		close(release)
+		w.until("all messages", time.Minute, func() bool { return len(all[1].with("msg")) == 3000 })
 	})
 }
 

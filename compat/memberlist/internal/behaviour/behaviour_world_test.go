@@ -12,6 +12,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -75,6 +76,18 @@ type world struct {
 	loss   float64 // of packets
 	random *rand.Rand
 	pipes  []pipe
+	sent   atomic.Int64 // bytes, in packets and on streams
+}
+
+// metered is one end of a stream.
+type metered struct {
+	net.Conn
+	sent *atomic.Int64
+}
+
+func (c metered) Write(b []byte) (int, error) {
+	c.sent.Add(int64(len(b)))
+	return c.Conn.Write(b)
 }
 
 type pipe struct {
@@ -167,6 +180,7 @@ func (h *host) DialTimeout(string, time.Duration) (net.Conn, error) {
 func (h *host) WriteToAddress(b []byte, a memberlist.Address) (time.Time, error) {
 	h.calls.add("write %s %s", a.Name, a.Addr)
 	w := h.w
+	w.sent.Add(int64(len(b)))
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if to := w.hosts[a.Addr]; to != nil && (w.cut == nil || !w.cut(h.name, to.name)) && w.random.Float64() >= w.loss {
@@ -189,9 +203,9 @@ func (h *host) DialAddressTimeout(a memberlist.Address, timeout time.Duration) (
 	}
 	here, there := net.Pipe()
 	select {
-	case to.streams <- there:
+	case to.streams <- metered{there, &w.sent}:
 		w.pipes = append(w.pipes, pipe{h.name, to.name, [2]net.Conn{here, there}})
-		return here, nil
+		return metered{here, &w.sent}, nil
 	default:
 		return nil, errors.New("backlog is full")
 	}

@@ -53,9 +53,60 @@ func TestTheProtocolFollowsTheMembersWithoutAnEvent(t *testing.T) {
 	})
 }
 
-func TestAMessageGoesOnceToEachMemberAtOnce(t *testing.T) {
+func toAll(_ *app, c *memberlist.Config) { c.BroadcastToAll = true }
+
+func TestNodesMayDifferInHowTheyBroadcast(t *testing.T) {
 	each(t, func(w *world) {
-		all := w.cluster(6, forwards)
+		all := w.cluster(4, forwards, func(a *app, c *memberlist.Config) { c.BroadcastToAll = a.name < "c" })
+		all[0].say("first")
+		all[3].say("second")
+		w.wait(2 * time.Second)
+		for _, a := range all[1:3] {
+			w.equal(a.name, []bool{a.has("msg first"), a.has("msg second")}, "[true true]")
+		}
+	})
+}
+
+func TestANewMessageDoesNotWaitForTheInterval(t *testing.T) {
+	each(t, func(w *world) {
+		all := w.cluster(4)
+		all[0].say("news")
+		w.wait(time.Millisecond)
+		for _, a := range all[1:] {
+			w.equal(a.name, a.with("msg"), "[msg news]")
+		}
+	})
+}
+
+func TestOneNodeHoldsItsClusterOnTheLegacyProtocol(t *testing.T) {
+	only := func(_ *app, c *memberlist.Config) { c.OnlyLegacyProtocol = true }
+	virtual(t, false, func(w *world) {
+		all := w.cluster(3, only)
+		for _, step := range []struct {
+			options []option
+			after   string
+		}{{nil, memberlist.ProtocolHearsay}, {[]option{only}, memberlist.ProtocolMemberlist}} {
+			for i, a := range all {
+				w.wait(time.Minute)
+				if i > 0 || step.options == nil {
+					w.speak(memberlist.ProtocolMemberlist, all...)
+				}
+				w.must(a.Leave(time.Minute))
+				w.must(a.Shutdown())
+				all[i] = w.start(a.name, step.options...)
+				all[i].join(all[(i+1)%3])
+				w.agree(all...)
+				all[i].say("back")
+				w.until("the message", 5*time.Second, func() bool { return all[(i+1)%3].has("msg back") })
+			}
+			w.speak(step.after, all...)
+		}
+	})
+}
+
+func TestWithBroadcastToAllAMessageGoesOnceToEachMemberAtOnce(t *testing.T) {
+	each(t, func(w *world) {
+		all := w.cluster(6, forwards, toAll)
 		all[0].say("news")
 		for _, pause := range []time.Duration{10 * time.Millisecond, time.Minute} {
 			w.wait(pause)

@@ -1,0 +1,111 @@
+package memberlist
+
+import (
+	"context"
+	"errors"
+	"sync"
+	"time"
+
+	"github.com/hearsay-gossip/hearsay/member"
+)
+
+// outbox stands in for the kernel's buffers. It takes a message for hearsay's reliable delivery without waiting
+// for the member, so one that pauses holds up neither the program nor the messages to others.
+type outbox struct {
+	m *Memberlist
+
+	mu      sync.Mutex
+	members map[member.NodeID]*backlog // those with messages on their way
+	changed chan struct{}              // if not nil, it is closed when one of these has ended
+}
+
+// backlog is the messages on their way to one member.
+type backlog struct {
+	size int           // their bytes, and outboxEach for each
+	last chan struct{} // closed when the latest one has ended
+}
+
+const (
+	// outboxBytes bounds a backlog. outboxEach is about what a goroutine takes.
+	outboxBytes, outboxEach = 32 << 20, 4 << 10
+	// outboxLead is how long a message waits for the one before it. So they arrive in order at a quick member.
+	outboxLead = 20 * time.Millisecond
+)
+
+var errBacklog = errors.New("the member has not taken the earlier messages")
+
+// put sends a payload, which it keeps, in the background. It waits for room for at most the timeout.
+func (o *outbox) put(to member.NodeID, topic string, payload []byte, timeout time.Duration) error {
+	ctx, cancel := context.WithTimeout(o.m.ctx, timeout)
+	defer cancel()
+	var before chan struct{}
+	size, done := len(payload)+outboxEach, make(chan struct{})
+	taken := o.until(ctx, func() bool {
+		if o.members == nil {
+			o.members = make(map[member.NodeID]*backlog)
+		}
+		if o.members[to] == nil {
+			o.members[to] = new(backlog)
+		}
+		b := o.members[to]
+		if b.size >= outboxBytes {
+			return false
+		}
+		before, b.last, b.size = b.last, done, b.size+size
+		return true
+	})
+	if !taken {
+		return errBacklog
+	}
+	go func() {
+		defer o.end(to, size, done)
+		if before != nil {
+			select {
+			case <-before:
+			case <-time.After(outboxLead):
+			}
+		}
+		if err := o.m.node.Send(o.m.ctx, to, topic, payload); err != nil && o.m.ctx.Err() == nil {
+			o.m.warn("message lost", "peer", to, "err", err)
+		}
+	}()
+	return nil
+}
+
+func (o *outbox) end(to member.NodeID, size int, done chan struct{}) {
+	close(done)
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	o.members[to].size -= size
+	if o.members[to].size == 0 {
+		delete(o.members, to)
+	}
+	if o.changed != nil {
+		close(o.changed)
+		o.changed = nil
+	}
+}
+
+// wait returns when all messages have ended, or ctx has.
+func (o *outbox) wait(ctx context.Context) { o.until(ctx, func() bool { return len(o.members) == 0 }) }
+
+// until waits until done, which is called with the lock, returns true. It returns false if ctx ends first.
+func (o *outbox) until(ctx context.Context, done func() bool) bool {
+	for {
+		o.mu.Lock()
+		if done() {
+			o.mu.Unlock()
+			return true
+		}
+		if o.changed == nil {
+			o.changed = make(chan struct{})
+		}
+		changed := o.changed
+		o.mu.Unlock()
+		select {
+		case <-changed:
+		case <-ctx.Done():
+			return false
+		}
+	}
+}
