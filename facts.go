@@ -220,7 +220,8 @@ type (
 	// element while another one adds it, the element stays. Methods that change the set return a
 	// [Dot] as those of a [Counter] do.
 	//
-	//	// Add adds an element, with the terms of the [Facts] that the set belongs to. Errors are those
+	//	// Add adds an element, with the terms of the [Facts] that the set belongs to. They replace those of this node's
+	//	// earlier addition. If several nodes add an element, it stays until the last lease or TTL has ended. Errors are those
 	//	// of [Facts.Put]. The key with its prefix and the element may have 1,016 bytes together.
 	//	func (s Set) Add(ctx context.Context, element string) (Dot, error)
 	//
