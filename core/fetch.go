@@ -34,6 +34,7 @@ type Fetched struct {
 type fetch struct {
 	from    member.NodeID
 	began   Time
+	asOf    Time // no answer is older
 	stage   fetchStage
 	partial bool            // the member has more batches of records and metadata to send
 	target  []byte          // the body of the member's vector
@@ -56,6 +57,16 @@ const (
 )
 
 const allSlices = ^uint64(0)
+
+// next returns the fetch that replaces f. Answers do not say which fetch they are for, so they may be
+// those that f has waited for.
+func (f *fetch) next(now Time, from member.NodeID, known uint64) fetch {
+	next := fetch{from: from, began: now, asOf: now, stage: fetchWanted, known: known, progress: f.progress}
+	if f.stage != fetchIdle && f.stage != fetchComplete {
+		next.asOf = f.asOf
+	}
+	return next
+}
 
 // awaitsVector reports whether the next vector of the member may be for the fetch.
 func (f *fetch) awaitsVector(now Time) bool {
@@ -131,7 +142,7 @@ func (m *Machine) Fetched() Fetched {
 		var v wire.Vector
 		if len(f.pending) == 0 && !f.partial && v.Decode(f.target) == nil && m.facts.ShowsAll(v) {
 			f.stage, f.target = fetchComplete, nil
-			m.ledger.Fetched(f.began)
+			m.ledger.Fetched(f.asOf)
 		}
 	}
 	return Fetched{Answered: f.stage >= fetchWrites, Complete: f.stage == fetchComplete, Progress: f.progress}

@@ -182,7 +182,7 @@ func (m *Machine) Step(now Time, in Input) *Output {
 	case *Join:
 		m.joins.start(now, in.Addrs)
 	case *Fetch:
-		m.fetch = fetch{from: in.From, began: now, stage: fetchWanted, known: m.knowledge(), progress: m.fetch.progress}
+		m.fetch = m.fetch.next(now, in.From, m.knowledge())
 	case *Unreachable:
 		m.joins.unreachable(in.Addr)
 		m.sync.reply.flow.Unreachable(in.Addr)

@@ -2,6 +2,7 @@ package rotation
 
 import (
 	"context"
+	cryptorand "crypto/rand"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -95,14 +96,28 @@ func (k *Keyring) takeOffer(from member.NodeID, key *seal.Ring, note []byte) {
 	if !wanted || m.refuses(from, false, key.Primary(), members, k.apart()) != nil {
 		return
 	}
-	k.noteCompany()
-	exposed := o.Expulsion && (m.strayed || m.unsure || len(members) > 1)
-	if exposed && k.cfg.Restart == nil {
+	exposed := o.Expulsion && k.hadCompany()
+	if (exposed && k.cfg.Restart == nil) || k.enter(key, o.Used, exposed) != nil {
+		_ = k.node.SetRing(m.ring) // it has had this ring
 		return
 	}
-	if k.enter(key, o.Used, exposed) == nil {
-		k.cfg.Logger.Info("ring key received after an absence", "key", key.Primary(), "from", from)
+	k.cfg.Logger.Info("ring key received after an absence", "key", key.Primary(), "from", from)
+}
+
+// hadCompany reports whether a node that the cluster refuses may have heard from another one. Together they
+// may have been the larger side, so it does not matter whether it has noticed that it was outside.
+//
+// If it knows of none, it first gives the node a key that nobody else has: a stream may be under way.
+func (k *Keyring) hadCompany() bool {
+	k.noteCompany()
+	if k.machine.strayed || k.machine.unsure || len(k.node.Members()) > 1 {
+		return true
 	}
+	key, err := seal.NewKey(cryptorand.Reader)
+	if err == nil {
+		err = k.node.SetRing(seal.RingOf(k.machine.ring.Cluster(), key))
+	}
+	return err != nil || k.node.Stats().StreamsOpened > 0
 }
 
 // enterByFile makes the node use the operator's file, if that has the key for which the node is refused, and
@@ -112,8 +127,10 @@ func (k *Keyring) enterByFile() {
 	if k.foreign == nil || !lacked || !slices.Contains(k.foreign.KeyIDs(), id) || !k.machine.trusts(id) {
 		return
 	}
-	k.noteCompany()
-	_ = k.enter(k.foreign, installed, k.machine.strayed) // it publishes a failure, and the next look tries again
+	// A file does not say whether its key is that of an expulsion.
+	if k.enter(k.foreign, installed, k.hadCompany()) != nil { // it publishes a failure, and the next look tries again
+		_ = k.node.SetRing(k.machine.ring) // it has had this ring
+	}
 }
 
 // enter replaces all keys of this node. The cluster has none of them any more. Only nodes that it has left out

@@ -63,7 +63,9 @@ func (s *SharedFacts) Counted(node int, name string, dot wire.Dot, delta int64) 
 // own additions.
 func (s *SharedFacts) Added(node int, name, element string, dot wire.Dot) {
 	leased := s.writes.byDot[dot] != nil && s.writes.byDot[dot].leased
-	s.end(node, func(p *part) bool { return p.name == name && p.text == element && (!leased || p.dot.Origin == dot.Origin) })
+	s.end(node, func(p *part) bool {
+		return p.name == name && p.text == element && (!leased || p.dot.Origin == dot.Origin)
+	})
 	if p := s.part(node, name, dot); p != nil {
 		p.text = element
 	}
