@@ -184,6 +184,7 @@ linters:
         - {module: github.com/bits-and-blooms/bloom/v3}
         - {module: github.com/cockroachdb/datadriven}
         - {module: github.com/hashicorp/go-bexpr}
+        - {module: github.com/hashicorp/go-sockaddr}
         - {module: github.com/hashicorp/hcl}
         - {module: github.com/miekg/dns}
         - {module: github.com/pelletier/go-toml/v2}

@@ -2,6 +2,9 @@ package hearsay
 
 import (
 	"context"
+	"errors"
+	"slices"
+	"time"
 
 	"github.com/hearsay-gossip/hearsay/member"
 )
@@ -33,6 +36,72 @@ type AnyNode interface {
 
 	Handle(ctx context.Context, topic string, f func(context.Context, Message))
 	HandleQueries(ctx context.Context, topic string, f func(context.Context, Question) ([]byte, error))
+
+	// These do not wait for other members, so handlers can call them.
+	Publish(ctx context.Context, m Message) error
+	Tell(ctx context.Context, to member.NodeID, topic string, payload []byte, done func(error))
+	Ask(ctx context.Context, q Query, each func(Answer), done func()) error
+
+	Now() time.Time
+	After(d time.Duration, f func())
+	Shutdown(ctx context.Context) error
+}
+
+// Publish is [Node.Broadcast] without the receipt.
+func (n *Node) Publish(ctx context.Context, m Message) error {
+	_, err := n.Broadcast(ctx, m)
+	return err
+}
+
+// Tell is [Node.Send] that returns at once, and calls done with the result. done may be nil. To keep two
+// messages in order, send the second one from done.
+func (n *Node) Tell(ctx context.Context, to member.NodeID, topic string, payload []byte, done func(error)) {
+	payload = slices.Clone(payload)
+	go func() {
+		err := n.Send(ctx, to, topic, payload)
+		if done != nil {
+			done(err)
+		}
+	}()
+}
+
+// Ask is [Node.Query] that calls each with the answers, one after another, and then done, when the
+// query has ended. done may be nil.
+func (n *Node) Ask(ctx context.Context, q Query, each func(Answer), done func()) error {
+	answers, err := n.Query(ctx, q)
+	if err != nil {
+		return err
+	}
+	go func() {
+		for a := range answers.All() {
+			each(a)
+		}
+		if done != nil {
+			done()
+		}
+	}()
+	return nil
+}
+
+// Now returns the time, for an application that also runs in the simulator.
+func (n *Node) Now() time.Time { return time.Now() }
+
+// After calls f in a goroutine of its own when d has passed, unless the node has stopped by then.
+func (n *Node) After(d time.Duration, f func()) {
+	go func() {
+		select {
+		case <-time.After(d):
+			f()
+		case <-n.Done():
+		}
+	}()
+}
+
+// Shutdown leaves the cluster and closes the node. It leaves also if ctx has ended, as after a signal,
+// which takes six seconds at most. Errors are those of [Node.Leave] and [Node.Close].
+func (n *Node) Shutdown(ctx context.Context) error {
+	_, err := n.Leave(context.WithoutCancel(ctx))
+	return errors.Join(err, n.Close())
 }
 
 // SetMeta is short for n.Meta().Set; see [Meta.Set].

@@ -53,9 +53,8 @@ type disk struct {
 }
 
 // openDisk opens the data directory, and fills in what the configuration takes from it. It returns nil
-// if there is none.
-func openDisk(ctx context.Context, cfg *Config, log *slog.Logger) (_ *disk, err error) {
-	dir := datadir.Lent(ctx) // an agent, which has filled in the rest
+// if there is none. An agent gives it as dir, and has filled in the rest.
+func openDisk(dir *datadir.Dir, cfg *Config, log *slog.Logger) (_ *disk, err error) {
 	if dir == nil {
 		if cfg.DataDir == "" {
 			return nil, nil

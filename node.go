@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/hearsay-gossip/hearsay/core"
+	"github.com/hearsay-gossip/hearsay/internal/datadir"
 	"github.com/hearsay-gossip/hearsay/internal/node/driver"
 	"github.com/hearsay-gossip/hearsay/member"
 )
@@ -35,8 +36,13 @@ type Node struct {
 // opening the data directory and the sockets, and from looking for an address to advertise.
 //
 // A node has three goroutines, two more for each stream in use, and four for a data directory.
-func Start(ctx context.Context, cfg Config) (*Node, error) {
-	n, err := newNode(ctx, cfg)
+func Start(ctx context.Context, cfg Config) (*Node, error) { return start(ctx, cfg, nil) }
+
+func init() { datadir.Start = start }
+
+// start is [Start] with an open data directory, if dir is not nil.
+func start(ctx context.Context, cfg Config, dir *datadir.Dir) (*Node, error) {
+	n, err := newNode(ctx, cfg, dir)
 	if err != nil {
 		if cfg.Transport != nil {
 			err = errors.Join(err, cfg.Transport.Close())
@@ -63,13 +69,13 @@ func Start(ctx context.Context, cfg Config) (*Node, error) {
 }
 
 // newNode makes a node that has opened its sockets, but does not run yet.
-func newNode(ctx context.Context, cfg Config) (_ *Node, err error) {
+func newNode(ctx context.Context, cfg Config, dir *datadir.Dir) (_ *Node, err error) {
 	if err := cfg.Validate(); err != nil {
 		return nil, err
 	}
 	cfg = cfg.filled()
 	n := &Node{maxMessageSize: cfg.MaxMessageSize, resolver: cfg.Resolver, log: cfg.Logger.With("node", cfg.Name), loader: new(loader)}
-	if n.disk, err = openDisk(ctx, &cfg, n.log); err != nil {
+	if n.disk, err = openDisk(dir, &cfg, n.log); err != nil {
 		return nil, err
 	}
 	defer func() {

@@ -4,8 +4,10 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"iter"
 	"log/slog"
 	"net/netip"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"syscall"
@@ -167,7 +169,7 @@ func (a *Agent) open(ctx context.Context, cfg hearsay.Config, files *ringFiles, 
 			subscribe(n)
 		}
 	}
-	if a.node, err = hearsay.Start(a.disk.lend(ctx), cfg); err != nil {
+	if a.node, err = a.disk.startNode(ctx, cfg); err != nil {
 		return explainBind("gossip", a.cfg.Bind, err)
 	}
 	if err := a.startKeys(files); err != nil {
@@ -242,6 +244,7 @@ func (a *Agent) serve(at listeners, token string) error {
 	source.Refused = func() map[string]uint64 { return a.http.Refused() }
 	source.Certificates, source.AuditLost = a.reads.certificates, a.audit.Lost
 	source.HeldInstances, source.Checks = a.reads.held, a.reads.checks
+	source.Instances = func() iter.Seq[catalog.Instance] { return slices.Values(a.reads.instances()) }
 	source.Datacenters = a.linkMetrics
 	if a.dns != nil {
 		source.DNS = a.dns.Counts

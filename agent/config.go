@@ -145,6 +145,9 @@ type Config struct {
 	// Datacenter makes the cluster one datacenter with this name. Give all its agents the same one.
 	// Empty: the zone of each node is reported as its datacenter.
 	Datacenter string
+	// PrimaryDatacenter owns the policies, and the tokens that are not local. They are written there, and the
+	// gateways of the others copy them. Give all agents the same one. Empty: each datacenter has its own.
+	PrimaryDatacenter string
 	// Gateway is where the gateways of other datacenters connect, "host:port". It needs Datacenter,
 	// GatewayCA, and a TLSCert with the name gateway.DATACENTER.consul. Empty: the agent is no gateway.
 	Gateway string
@@ -155,6 +158,9 @@ type Config struct {
 	// GatewayAllow says what other datacenters may do besides reading the catalog: "keys" and "writes"
 	// for all of them, or "name=keys" and "name=writes" for one.
 	GatewayAllow []string
+
+	// StrictQueries keeps the name of a service from working as a prepared query, as in Consul.
+	StrictQueries bool
 
 	// OnReload is called when a client of the HTTP interface asks for a reload. It reads the
 	// settings again, and applies them by [Agent.Reload]. Nil: such requests are refused.
@@ -315,7 +321,7 @@ func (c Config) filled() (Config, error) {
 		c.Network = LAN
 	}
 	c.ACL = cmp.Or(ACL(strings.ToLower(string(c.ACL))), ACLOff)
-	c.Datacenter = strings.ToLower(c.Datacenter)
+	c.Datacenter, c.PrimaryDatacenter = strings.ToLower(c.Datacenter), strings.ToLower(c.PrimaryDatacenter)
 	if strings.EqualFold(c.DNS, NoDNS) {
 		c.DNS = NoDNS
 	}

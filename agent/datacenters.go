@@ -2,6 +2,7 @@ package agent
 
 import (
 	"context"
+	"crypto/x509"
 	"errors"
 	"fmt"
 	"net"
@@ -24,6 +25,12 @@ func (c *Config) validateDatacenter() error {
 	if err := federation.CheckName(c.Datacenter); c.Datacenter != "" && err != nil {
 		errs = append(errs, fmt.Errorf("datacenter %q: %w", c.Datacenter, err))
 	}
+	if err := federation.CheckName(c.PrimaryDatacenter); c.PrimaryDatacenter != "" && err != nil {
+		errs = append(errs, fmt.Errorf("primary-datacenter %q: %w", c.PrimaryDatacenter, err))
+	}
+	if c.PrimaryDatacenter != "" && (c.Datacenter == "" || c.ACL == ACLOff) {
+		errs = append(errs, errors.New("primary-datacenter needs datacenter and acl"))
+	}
 	if c.Gateway == "" {
 		if len(c.Remotes)+len(c.GatewayAllow) > 0 || c.GatewayCA != "" {
 			errs = append(errs, errors.New("remote, gateway-ca and gateway-allow have no effect without gateway; other agents need only datacenter"))
@@ -38,8 +45,15 @@ func (c *Config) validateDatacenter() error {
 	if c.Datacenter == "" || c.TLSCert == "" || c.GatewayCA == "" {
 		errs = append(errs, errors.New("gateway needs datacenter, tls-cert and gateway-ca; hearsay gateway-certs makes certificates for a trial"))
 	}
-	_, err := federation.ParseRemotes(c.Datacenter, c.Remotes, c.GatewayAllow)
+	remotes, err := federation.ParseRemotes(c.Datacenter, c.Remotes, c.GatewayAllow)
+	if err == nil && c.copiesTokens() && remotes[c.PrimaryDatacenter] == nil {
+		err = fmt.Errorf("primary-datacenter %q: no remote has this name", c.PrimaryDatacenter)
+	}
 	return errors.Join(append(errs, err)...)
+}
+
+func (c *Config) copiesTokens() bool {
+	return c.PrimaryDatacenter != "" && c.PrimaryDatacenter != c.Datacenter
 }
 
 // gatewayFiles reads the certificate of the gateway and the CAs of the others. Without a gateway the
@@ -50,15 +64,19 @@ func (c *Config) gatewayFiles() (*tlsfiles.Store, error) {
 	}
 	files, _ := c.tlsFiles()
 	files.CA = tlsfiles.File{Setting: "gateway-ca", Path: c.GatewayCA}
-	store, err := tlsfiles.Open(files)
-	if err != nil {
-		return nil, err
+	files.Accept = func(leaf *x509.Certificate) error {
+		name := federation.CertificateName(c.Datacenter)
+		if !slices.ContainsFunc(leaf.DNSNames, func(n string) bool { return strings.EqualFold(n, name) }) {
+			return fmt.Errorf("a gateway needs the DNS name %s, but the certificate has %q", name, leaf.DNSNames)
+		}
+		for _, use := range []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth, x509.ExtKeyUsageClientAuth} {
+			if len(leaf.ExtKeyUsage) > 0 && !slices.Contains(leaf.ExtKeyUsage, use) && !slices.Contains(leaf.ExtKeyUsage, x509.ExtKeyUsageAny) {
+				return errors.New("a gateway needs a certificate for use by both servers and clients")
+			}
+		}
+		return nil
 	}
-	name, has := federation.CertificateName(c.Datacenter), store.Client().Certificates[0].Leaf.DNSNames
-	if !slices.ContainsFunc(has, func(n string) bool { return strings.EqualFold(n, name) }) {
-		return nil, fmt.Errorf("%w: tls-cert %q: a gateway needs the DNS name %s, but the certificate has %q", ErrConfig, c.TLSCert, name, has)
-	}
-	return store, nil
+	return tlsfiles.Open(files)
 }
 
 // startDatacenters begins to follow the other datacenters and the stored queries.
@@ -70,10 +88,10 @@ func (a *Agent) startDatacenters(ctx context.Context) error {
 		}
 		a.federation = federation.Start(federation.Config{
 			Datacenter: a.cfg.Datacenter, Node: a.node, MessageMax: a.cfg.MaxMessageSize, Logger: a.cfg.Logger, Gateway: gateway,
-			MaxStale: a.cfg.MaxStale,
+			MaxStale: a.cfg.MaxStale, Primary: a.cfg.PrimaryDatacenter, View: a.viewOf,
 		})
 	}
-	a.queries = storedquery.New(storedquery.Config{Node: a.node, Catalog: a.catalog.Reader, Logger: a.cfg.Logger, Federation: a.federation})
+	a.queries = storedquery.New(storedquery.Config{Node: a.node, Catalog: a.catalog.Reader, Logger: a.cfg.Logger, Federation: a.federation, Strict: a.cfg.StrictQueries})
 	a.running.Go(func() { a.queries.Watch(a.ctx) })
 	return nil
 }
@@ -107,9 +125,26 @@ func (a *Agent) openGateway(ctx context.Context) (g *federation.GatewayConfig, e
 
 // serveGateway lets other datacenters use the HTTP interface, if the agent is a gateway.
 func (a *Agent) serveGateway() {
-	if a.federation != nil {
-		a.federation.Serve(http.HandlerFunc(a.http.ServeForwarded), func(err error) { a.end(fmt.Errorf("gateway: %w", err)) })
+	if a.cfg.Gateway == "" {
+		return
 	}
+	local := federation.Local{Handler: http.HandlerFunc(a.http.ServeForwarded), Rights: a.http.ForwardedRights}
+	if a.cfg.PrimaryDatacenter == a.cfg.Datacenter {
+		local.Feed = a.tokens.ServeFeed
+	}
+	a.federation.Serve(local, func(err error) { a.end(fmt.Errorf("gateway: %w", err)) })
+	if a.cfg.copiesTokens() {
+		a.running.Go(func() { a.tokens.CopyFrom(a.ctx, a.federation, a.cfg.PrimaryDatacenter) })
+	}
+}
+
+// viewOf returns a text that changes with the rights of a token at this agent.
+func (a *Agent) viewOf(secret string) string {
+	if a.tokens == nil {
+		return ""
+	}
+	grant, _ := a.tokens.Resolve(secret) // zero if it is unknown
+	return grant.Accessor + grant.ID()
 }
 
 // links returns the links of all gateways of the cluster.

@@ -60,8 +60,10 @@ func (d *disk) open(n *hearsay.Config, exposed bool) (kept datadir.State, err er
 	return kept, err
 }
 
-// lend returns the context with which the node takes the directory.
-func (d *disk) lend(ctx context.Context) context.Context { return datadir.Lend(ctx, d.opened) }
+// startNode starts a node that takes the directory.
+func (d *disk) startNode(ctx context.Context, cfg hearsay.Config) (*hearsay.Node, error) {
+	return datadir.Start.(func(context.Context, hearsay.Config, *datadir.Dir) (*hearsay.Node, error))(ctx, cfg, d.opened)
+}
 
 // close stops the node, which may be nil, saves what has changed, and unlocks the directory.
 func (d *disk) close(node *hearsay.Node) error {

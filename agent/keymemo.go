@@ -7,7 +7,8 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
-	"runtime"
+
+	"github.com/hearsay-gossip/hearsay/internal/errno"
 )
 
 // memoFile says which keys were used or removed, and which nodes were expelled or left out. It is
@@ -57,12 +58,5 @@ func replaceFile(dir, name string, text []byte) error {
 	if err != nil {
 		return errors.Join(err, os.Remove(draft.Name()))
 	}
-	if runtime.GOOS == "windows" { // it cannot sync a directory, and journals them itself
-		return nil
-	}
-	d, err := os.Open(dir)
-	if err != nil {
-		return err
-	}
-	return errors.Join(d.Sync(), d.Close())
+	return errno.SyncDir(dir)
 }

@@ -1,7 +1,6 @@
 package agent
 
 import (
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -128,7 +127,7 @@ func (a *Agent) startKeys(files *ringFiles) (err error) {
 		Former: former, Remember: files.remember, Remembered: files.memo, Restart: func() { a.end(ErrRestart) },
 		Ring: a.ring, Save: files.save, File: files.changed, RestartWait: restartWait, Logger: a.cfg.Logger,
 	})
-	if _, damaged := errors.AsType[*json.SyntaxError](err); damaged {
+	if errors.Is(err, rotation.ErrRemembered) {
 		return fmt.Errorf("%s is damaged: delete it, and the agent learns its contents from the other members: %w", files.memoPath(), err)
 	}
 	return err

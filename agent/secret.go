@@ -8,6 +8,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"regexp"
 	"strings"
 
 	"github.com/hearsay-gossip/hearsay/internal/datadir"
@@ -117,8 +118,11 @@ var (
 	errTokenText   = errors.New("want printable ASCII without spaces")
 )
 
-// LoadToken reads the token on the first line of a file that nobody outside this
-// service can read.
+// assignment matches a line of a file of variables. No token in base64 does: its = is at the end.
+var assignment = regexp.MustCompile(`^(?:export +)?[A-Z_]*(?:TOKEN|SECRET)[A-Z_]* *= *([^=].*)$`)
+
+// LoadToken reads the token on the first line of a file that nobody outside this service can read. The
+// token may be in quotes, and may follow the name of a variable, as in HEARSAY_TOKEN=.
 func LoadToken(file string) (string, error) { return readToken(file, secretfile.Exposed) }
 
 // LoadTokenOf reads the token file of an agent for a program that talks to it. Unlike [LoadToken]
@@ -158,6 +162,12 @@ func loadToken(file string, exposed func(*os.File) (string, error)) (string, err
 	}
 	line, _, _ := strings.Cut(text, "\n")
 	line = plaintext.Trim(line)
+	if m := assignment.FindStringSubmatch(line); m != nil {
+		line = m[1]
+	}
+	if n := len(line); n >= 2 && line[0] == line[n-1] && (line[0] == '"' || line[0] == '\'') {
+		line = line[1 : n-1]
+	}
 	if len(line) < tokenMin || len(line) > tokenMax {
 		return "", errTokenLength
 	}

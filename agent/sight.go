@@ -28,6 +28,7 @@ type reads struct {
 	lag          func() hearsay.Lag
 	published    func() []api.AgentProblem
 	held         func() int
+	instances    func() []catalog.Instance
 	checks       func() map[catalog.Status]int
 	keys         func() keyState
 	certificates func() []telemetry.Certificate
@@ -57,6 +58,7 @@ func (a *Agent) startProblems() {
 		lag:       hang.Latest(&w.agent, node, a.node.Lag),
 		published: hang.Latest(&w.agent, node, func() []api.AgentProblem { return publishedProblems(a.node) }),
 		held:      hang.Latest(&w.agent, services, a.catalog.Held),
+		instances: hang.Latest(&w.agent, services, func() []catalog.Instance { return slices.Collect(a.catalog.Instances()) }),
 		checks:    hang.Latest(&w.agent, services, a.catalog.Statuses),
 		parts: hang.Latest(&w.agent, "the loop of the node, or the catalog,", func() parts {
 			return parts{a.node.Stats(), a.node.Lag().Problem(), a.node.BrokenPaths(), a.catalog.Held()}

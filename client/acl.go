@@ -71,3 +71,8 @@ func (c *Client) DeleteToken(ctx context.Context, accessor string) error {
 func (c *Client) ACLStatus(ctx context.Context, revoked string) ([]api.ACLMember, error) {
 	return ask[[]api.ACLMember](ctx, c, http.MethodGet, api.Prefix+"acl/status?revoked="+url.QueryEscape(revoked), nil)
 }
+
+// ACLReplication returns how current the policies and tokens are that come from the primary datacenter.
+func (c *Client) ACLReplication(ctx context.Context) (api.ACLReplication, error) {
+	return ask[api.ACLReplication](ctx, c, http.MethodGet, api.ACLPath+"replication", nil)
+}

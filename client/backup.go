@@ -12,7 +12,8 @@ import (
 	"github.com/hearsay-gossip/hearsay/client/api"
 )
 
-// Backup writes an [api.Backup] in JSON, for [Client.Restore].
+// Backup writes an [api.Backup] in JSON, for [Client.Restore]. If the token may not read some
+// records, they are left out, and [Client.OnProblem] says so.
 func (c *Client) Backup(ctx context.Context, to io.Writer) error {
 	resp, err := c.exchange(ctx, http.MethodGet, api.Prefix+"kv/backup", "", nil)
 	if err != nil {
@@ -29,6 +30,8 @@ func (c *Client) Backup(ctx context.Context, to io.Writer) error {
 type RestoreOptions struct {
 	DryRun     bool // only report what would change
 	KeepOthers bool // do not delete the keys that the backup lacks
+	KeysOnly   bool // leave policies, tokens and prepared queries as they are
+	Unrevoke   bool // bring back policies and tokens that the cluster has revoked
 }
 
 // Restore makes the shared facts equal to a backup. A backup that is malformed or truncated changes
@@ -36,6 +39,11 @@ type RestoreOptions struct {
 func (c *Client) Restore(ctx context.Context, from io.Reader, o RestoreOptions) (api.RestoreReport, error) {
 	var report api.RestoreReport
 	q := url.Values{"dry-run": {strconv.FormatBool(o.DryRun)}, "keep-others": {strconv.FormatBool(o.KeepOthers)}}
+	for name, set := range map[string]bool{"keys-only": o.KeysOnly, "unrevoke": o.Unrevoke} {
+		if set { // earlier agents refuse them
+			q.Set(name, "true")
+		}
+	}
 	resp, err := c.exchange(ctx, http.MethodPost, api.Prefix+"kv/restore?"+q.Encode(), "application/json", io.NopCloser(from))
 	if err != nil {
 		return report, err

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"cmp"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"slices"
 	"time"
@@ -38,11 +39,14 @@ func (m *machine) memo(p plan, now time.Time) []byte {
 	return encodeJSON(kept)
 }
 
+// ErrRemembered is returned by [Start] if [Config].Remembered is damaged.
+var ErrRemembered = errors.New("read the remembered key steps and expulsions")
+
 // recall takes what memo has returned in an earlier run, unless that was in another cluster.
 func (m *machine) recall(text []byte) error {
 	var kept memo
 	if err := json.Unmarshal(text, &kept); err != nil {
-		return fmt.Errorf("read the remembered key steps and expulsions: %w", err)
+		return fmt.Errorf("%w: %w", ErrRemembered, err)
 	}
 	if kept.Cluster == m.ring.Cluster().String() {
 		m.restore(&kept.exclusions)

@@ -7,8 +7,8 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
-	"runtime"
 
+	"github.com/hearsay-gossip/hearsay/internal/errno"
 	"github.com/hearsay-gossip/hearsay/internal/secretfile"
 )
 
@@ -83,14 +83,21 @@ func install(dir, name string, text []byte, move func(draft, path string) error)
 		return err
 	}
 	defer func() { _ = os.Remove(draft.Name()) }() // needed after a link or an error; a no-op after a rename
-	_, err = draft.Write(text)
+	exposed, err := secretfile.Exposed(draft)
+	if exposed != "" { // no later start would read the file
+		err = fmt.Errorf("%s: %w: this file system does not keep modes, and shows a new file as open to others; "+
+			"use another directory, or mount it with a mode such as file_mode=0600", dir, ErrKeyFileMode)
+	}
+	if err == nil {
+		_, err = draft.Write(text)
+	}
 	if err = errors.Join(err, draft.Sync(), draft.Close()); err != nil {
 		return err
 	}
 	if err := move(draft.Name(), filepath.Join(dir, name)); err != nil {
 		return err
 	}
-	return syncDir(dir)
+	return errno.SyncDir(dir)
 }
 
 // publish gives a finished draft its name. [os.Link] fails if the file exists already. File
@@ -105,17 +112,4 @@ func publish(draft, path string) error {
 		return &fs.PathError{Op: "create", Path: path, Err: fs.ErrExist}
 	}
 	return os.Rename(draft, path)
-}
-
-// syncDir makes a new directory entry durable. Windows cannot open directories
-// for that, and journals them itself.
-func syncDir(dir string) error {
-	if runtime.GOOS == "windows" {
-		return nil
-	}
-	d, err := os.Open(dir)
-	if err != nil {
-		return err
-	}
-	return errors.Join(d.Sync(), d.Close())
 }

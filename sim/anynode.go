@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -119,4 +120,49 @@ func (n *Node) wait(ctx context.Context, done func() bool) error {
 		}
 	}
 	return nil
+}
+
+// Publish is [Node.Broadcast] without the receipt.
+func (n *Node) Publish(ctx context.Context, m Message) error {
+	_, err := n.Broadcast(ctx, m)
+	return err
+}
+
+// Tell is [Node.Send] that calls done with the result, as a handler. done may be nil.
+func (n *Node) Tell(ctx context.Context, to member.NodeID, topic string, payload []byte, done func(error)) {
+	s, err := n.Send(ctx, to, topic, payload)
+	switch {
+	case done == nil:
+	case err != nil || s.ended:
+		n.After(0, func() { done(err) })
+	default:
+		s.done = done
+	}
+}
+
+// Ask is [Node.Query] that calls each with the answers, and then done, as handlers. done may be nil.
+func (n *Node) Ask(ctx context.Context, q Query, each func(Answer), done func()) error {
+	a, err := n.Query(ctx, q)
+	if err != nil {
+		return err
+	}
+	a.arrived = func() {
+		for answer := range a.All() {
+			each(answer)
+		}
+	}
+	n.After(0, a.arrived)
+	if done != nil {
+		n.After(cmp.Or(max(q.Timeout, 0), view.QueryTimeout), func() { a.arrived(); done() })
+	}
+	return nil
+}
+
+// Shutdown leaves the cluster, and closes the node a second later, as time passes.
+func (n *Node) Shutdown(context.Context) error {
+	err := n.Leave()
+	if err == nil {
+		n.After(time.Second, func() { _ = n.Close() }) // it is running
+	}
+	return err
 }

@@ -118,6 +118,7 @@ type Answers struct {
 	receipt Receipt
 	untaken []Answer
 	stats   QueryStats
+	arrived func() // see [Node.Ask]
 }
 
 // All returns the answers that have arrived and were not returned before. It never waits. A second
@@ -186,6 +187,9 @@ func (n *Node) onAnswer(e *core.Event) {
 	case e.Done:
 		a.stats.Answers++
 		a.untaken = append(a.untaken, n.lens().Answer(n.lab.cluster.now.Sub(a.receipt.begun), e))
+		if a.arrived != nil {
+			n.After(0, a.arrived)
+		}
 	default:
 		a.stats.Acks++
 	}

@@ -22,6 +22,7 @@ var (
 type Sending struct {
 	ended bool
 	err   error
+	done  func(error) // see [Node.Tell]
 }
 
 // Ended reports whether the outcome is known, and why the message did not arrive: [ErrGone] or
@@ -69,5 +70,8 @@ func (n *Node) onSendEnded(e *core.Event) {
 		s.err = ErrRefused
 	default:
 		s.err = ErrGone
+	}
+	if s.done != nil {
+		n.After(0, func() { s.done(s.err) })
 	}
 }

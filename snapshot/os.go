@@ -6,6 +6,8 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+
+	"github.com/hearsay-gossip/hearsay/internal/errno"
 )
 
 // OS returns the file system of the operating system. Folders are made with mode 0700 and
@@ -27,7 +29,7 @@ func (o osFS) MkdirAll(dir string) error {
 	if err := os.Mkdir(dir, 0o700); err != nil {
 		return err
 	}
-	return syncDir(parent)
+	return errno.SyncDir(parent)
 }
 
 func (osFS) List(dir string) ([]string, error) {
@@ -81,7 +83,7 @@ func (osFS) Rename(oldName, newName string) error { return os.Rename(oldName, ne
 
 func (osFS) Remove(name string) error { return os.Remove(name) }
 
-func (osFS) SyncDir(dir string) error { return syncDir(dir) }
+func (osFS) SyncDir(dir string) error { return errno.SyncDir(dir) }
 
 func (osFS) Lock(name string) (io.Closer, error) {
 	f, err := os.OpenFile(name, os.O_RDWR|os.O_CREATE, 0o600)

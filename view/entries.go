@@ -81,8 +81,11 @@ func registerEntries(s *FactSnapshot, key string) (values []Entry) {
 
 // AddEntry writes an entry with the Type, Share, Key and Value of e, and the terms of f. It replaces
 // the value of a fact, or the same share of a counter: a share counts once, however many nodes write it.
-// It stands beside the other entries of a set or a register. Errors are those of [Facts.Put].
+// It stands beside the other entries of a set or a register. It is meant for restoring a backup, so the
+// store takes it up to twice its limit, and however much this node has written. Errors are those of
+// [Facts.Put].
 func AddEntry(ctx context.Context, f Facts, e Entry) error {
+	f.restores = true
 	var change func(*partWriter)
 	switch e.Type {
 	case "value":

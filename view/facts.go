@@ -29,7 +29,8 @@ import (
 type Facts struct {
 	replica Replica
 	scope
-	terms Terms
+	terms    Terms
+	restores bool // see [AddEntry]
 }
 
 // Terms say how long a written value lasts. The zero value means until it is replaced or
@@ -231,7 +232,7 @@ func (f Facts) CompareAndSwap(_ context.Context, key string, _, _ string) error 
 // write returns the input that writes a value with the terms of f.
 func (f Facts) write(key, value string) (core.Write, error) {
 	in := core.Write{Change: facts.Change{
-		Key: f.stored(key), Value: value, Flags: f.terms.Flags, TTL: f.terms.TTL, Lease: f.terms.Lease,
+		Key: f.stored(key), Value: value, Flags: f.terms.Flags, TTL: f.terms.TTL, Lease: f.terms.Lease, Restores: f.restores,
 	}}
 	if in.TTL < 0 {
 		return in, ErrTTL

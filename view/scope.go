@@ -1,10 +1,13 @@
 package view
 
 import (
+	"context"
 	"fmt"
 	"strings"
 
+	"github.com/hearsay-gossip/hearsay/core"
 	"github.com/hearsay-gossip/hearsay/core/facts"
+	"github.com/hearsay-gossip/hearsay/internal/limit"
 )
 
 // scope says which entries of the store a [Facts] reaches, and under which keys.
@@ -51,6 +54,16 @@ func CountInternal(f Facts) (count int) {
 	return count
 }
 
+// LastWrite returns the dot before that of the next write of the node that f belongs to. The agent
+// uses it; applications do not need it, since each write returns its dot.
+func LastWrite(ctx context.Context, f Facts) (last Dot) {
+	_ = f.replica.Write(ctx, func(m Machine, _ func(core.Input)) { // a node that has stopped has none
+		last = dotOf(m.SharedDot())
+		last.Seq--
+	})
+	return last
+}
+
 func (s *scope) internal() bool { return s.suffix != "" }
 
 // stored returns the key under which a fact is stored.
@@ -73,14 +86,10 @@ func (s *scope) hasFact(stored string) bool {
 // keyOf returns the key of a fact for the key under which it is stored.
 func (s *scope) keyOf(stored string) string { return stored[len(s.prefix) : len(stored)-len(s.suffix)] }
 
-// factKeyMax is the longest key of an application, its prefix included. The core accepts longer
-// ones, for the names of parts.
-const factKeyMax = 512
-
 // checkKey returns why a key cannot be written.
 func (s *scope) checkKey(key string) error {
 	switch {
-	case key == "" || len(s.prefix)+len(key) > factKeyMax || isPart(key) || !s.internal() && isPart(s.prefix):
+	case key == "" || len(s.prefix)+len(key) > limit.FactKey || isPart(key) || !s.internal() && isPart(s.prefix):
 		return ErrFactKey
 	case s.reserved != nil && (*s.reserved)(s.stored(key)):
 		return reservedError(s.stored(key))

@@ -8,6 +8,7 @@ import (
 	"sync"
 
 	"github.com/hearsay-gossip/hearsay"
+	"github.com/hearsay-gossip/hearsay/internal/agent/records"
 	"github.com/hearsay-gossip/hearsay/internal/agent/services"
 	"github.com/hearsay-gossip/hearsay/view"
 )
@@ -30,7 +31,7 @@ func (s *externals) RegisterNode(ctx context.Context, e External) error {
 	if err != nil {
 		return err
 	}
-	_, changed, err := s.cfg.Node.Facts(ExternalPrefix).PutAll(ctx, writes)
+	_, changed, err := records.Externals.Facts(s.cfg.Node).PutAll(ctx, writes)
 	if err != nil {
 		return fmt.Errorf("register node %q: %w", e.Node.Name, err)
 	}
@@ -47,7 +48,7 @@ func (s *externals) DeregisterNode(ctx context.Context, node, serviceID, checkID
 	node = s.ExternalName(node)
 	keys := services.ExternalDeletes(s.factsOf(node), serviceID, checkID)
 	for _, key := range keys {
-		if _, err := s.cfg.Node.Facts(ExternalPrefix).Delete(ctx, key); err != nil {
+		if _, err := records.Externals.Facts(s.cfg.Node).Delete(ctx, key); err != nil {
 			return fmt.Errorf("deregister node %q: %w", node, err)
 		}
 	}
@@ -68,13 +69,13 @@ func (s *externals) ExternalName(name string) string {
 
 // factsOf returns the present facts about a node.
 func (s *externals) factsOf(name string) iter.Seq[hearsay.Fact] {
-	return s.cfg.Node.Facts(ExternalPrefix).Snapshot().Below(services.ExternalKeys(name))
+	return records.Externals.Facts(s.cfg.Node).Snapshot().Below(services.ExternalKeys(name))
 }
 
 // follow updates the nodes when their shared facts change.
 func (s *externals) follow() {
 	for more := true; more; {
-		_, more = s.cfg.Node.Facts(ExternalPrefix).Next(s.ctx, s.catchUp())
+		_, more = records.Externals.Facts(s.cfg.Node).Next(s.ctx, s.catchUp())
 	}
 }
 
@@ -82,7 +83,7 @@ func (s *externals) follow() {
 func (s *externals) catchUp() hearsay.FactSnapshot {
 	s.reading.Lock()
 	defer s.reading.Unlock()
-	now := s.cfg.Node.Facts(ExternalPrefix).Snapshot()
+	now := records.Externals.Facts(s.cfg.Node).Snapshot()
 	changed, edition, complete := view.ChangedSince(now, s.seen)
 	if s.seen = edition; !complete {
 		s.readAll(now)

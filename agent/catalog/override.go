@@ -2,16 +2,13 @@ package catalog
 
 import (
 	"context"
-	"encoding/json"
 	"fmt"
 	"slices"
 	"strings"
-	"time"
 
-	"github.com/hearsay-gossip/hearsay"
+	"github.com/hearsay-gossip/hearsay/internal/agent/records"
 	"github.com/hearsay-gossip/hearsay/internal/agent/services"
 	"github.com/hearsay-gossip/hearsay/member"
-	"github.com/hearsay-gossip/hearsay/view"
 )
 
 // overrides changes the tags of services that have EnableTagOverride. Only the node of a service can
@@ -21,11 +18,8 @@ type overrides struct {
 	reader *Reader
 }
 
-// overrideWait is how long a request to change tags is valid, and is waited for.
-const overrideWait = 10 * time.Second
-
-func (s *overrides) requests() hearsay.Facts {
-	return view.InternalFacts(s.cfg.Node.Facts(""), "tags").On(hearsay.Terms{TTL: overrideWait})
+func (s *overrides) requests() *records.Table[services.TagOverride] {
+	return records.New(records.Tags, s.cfg.Node, records.JSON[services.TagOverride], nil)
 }
 
 func overrideKey(node member.NodeID, serviceID string) string { return node.String() + "/" + serviceID }
@@ -37,7 +31,7 @@ func overrideKey(node member.NodeID, serviceID string) string { return node.Stri
 // Errors: [ErrInvalid], [context.DeadlineExceeded] if the member does not follow within ten seconds,
 // and those of a write of shared facts.
 func (s *overrides) OverrideTags(ctx context.Context, node member.NodeID, serviceID string, tags []string) error {
-	ctx, cancel := context.WithTimeout(ctx, overrideWait)
+	ctx, cancel := context.WithTimeout(ctx, records.Tags.TTL)
 	defer cancel()
 	for asked := uint64(0); ctx.Err() == nil && s.ctx.Err() == nil; {
 		v, index := s.reader.Node(UUIDOf(node))
@@ -54,8 +48,7 @@ func (s *overrides) OverrideTags(ctx context.Context, node member.NodeID, servic
 		}
 		if request.Changed != asked {
 			asked = request.Changed
-			text, _ := json.Marshal(request) // cannot fail: only strings and a number
-			if _, err := s.requests().Put(ctx, overrideKey(node, serviceID), string(text)); err != nil {
+			if err := s.requests().Put(ctx, overrideKey(node, serviceID), request); err != nil {
 				return fmt.Errorf("override tags: %w", err)
 			}
 		}
@@ -68,13 +61,8 @@ func (s *overrides) OverrideTags(ctx context.Context, node member.NodeID, servic
 // follow grants the requests that are for this node.
 func (s *overrides) follow() {
 	start := overrideKey(s.cfg.Node.Self().ID, "")
-	for change := range s.requests().Watch(s.ctx, start) {
-		var request services.TagOverride
-		if change.Kind == hearsay.ChangeSet && json.Unmarshal([]byte(change.Fact.Value), &request) == nil {
-			// The member that asked sees that the tags stay, and tells its client.
-			_ = s.try(func(m *services.Machine) error {
-				return m.OverrideTags(strings.TrimPrefix(change.Fact.Key, start), request)
-			})
-		}
-	}
+	s.requests().Follow(s.ctx, start, func(key string, request services.TagOverride) {
+		// The member that asked sees that the tags stay, and tells its client.
+		_ = s.try(func(m *services.Machine) error { return m.OverrideTags(strings.TrimPrefix(key, start), request) })
+	})
 }

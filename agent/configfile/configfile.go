@@ -67,6 +67,8 @@ type file struct {
 	GatewayAllow  []string `toml:"gateway-allow"`
 	Pprof         *bool    `toml:"pprof"`
 	DNS           *string  `toml:"dns"`
+	Primary       *string  `toml:"primary-datacenter"`
+	StrictQueries *bool    `toml:"strict-queries"`
 	DNSDomain     *string  `toml:"dns-domain"`
 	DNSRecursors  []string `toml:"dns-recursors"`
 	DNSTTLs       []string `toml:"dns-ttls"`

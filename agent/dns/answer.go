@@ -39,7 +39,7 @@ type turns struct {
 
 // fill puts what was found into an answer, and leaves in f.items those that fit. The turn says which
 // is first, so that clients which take the first one share the load. If not all fit, the answer has
-// the flag TC, and a client always gets the same part of them.
+// the flag TC, and a client always gets the same part of them, or the nearest ones.
 func (c *turns) fill(m *miekg.Msg, f *found, most int, client netip.Addr, turn uint64) {
 	fits := func(items []item) bool {
 		put(m, f.chain, items)
@@ -48,16 +48,9 @@ func (c *turns) fill(m *miekg.Msg, f *found, most int, client netip.Addr, turn u
 	if fits(rotated(f.items, turn)) {
 		return
 	}
-	ranks := make(map[string]uint64, len(f.items))
-	host := maphash.Comparable(c.seed, client.As16())
-	for _, of := range f.items {
-		// One hash over both texts is not enough: maphash may order the records alike for all
-		// clients.
-		ranks[of.ranking] = rand.NewPCG(host, maphash.String(c.seed, of.ranking)).Uint64()
+	if !f.sorted {
+		c.rank(f.items, client)
 	}
-	slices.SortStableFunc(f.items, func(a, b item) int {
-		return cmp.Or(cmp.Compare(ranks[a.ranking], ranks[b.ranking]), cmp.Compare(a.ranking, b.ranking))
-	})
 	f.items = f.items[:sort.Search(len(f.items)-1, func(i int) bool { return !fits(f.items[:i+1]) })]
 	// The order changes how well names compress, and a chain may be too long by itself.
 	part := rotated(f.items, turn)
@@ -68,6 +61,20 @@ func (c *turns) fill(m *miekg.Msg, f *found, most int, client netip.Addr, turn u
 		m.Answer = m.Answer[:len(m.Answer)-1]
 	}
 	m.Truncated = true
+}
+
+// rank sorts items in an order that differs from client to client.
+func (c *turns) rank(items []item, client netip.Addr) {
+	ranks := make(map[string]uint64, len(items))
+	host := maphash.Comparable(c.seed, client.As16())
+	for _, of := range items {
+		// One hash over both texts is not enough: maphash may order the records alike for all
+		// clients.
+		ranks[of.ranking] = rand.NewPCG(host, maphash.String(c.seed, of.ranking)).Uint64()
+	}
+	slices.SortStableFunc(items, func(a, b item) int {
+		return cmp.Or(cmp.Compare(ranks[a.ranking], ranks[b.ranking]), cmp.Compare(a.ranking, b.ranking))
+	})
 }
 
 // rotated returns the items, beginning with the one whose turn it is.

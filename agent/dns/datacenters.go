@@ -52,16 +52,16 @@ func (r *records) remote(q question, domain string, kind uint16) found {
 	return found{exists: true}
 }
 
-// query answers a stored query. If there is none, the name is that of a service.
+// query answers a stored query. If there is none, the name may be that of a service.
 func (r *records) query(v *viewer, q question, domain string, kind uint16) found {
 	store := r.cfg.Queries
-	if store == nil || !store.Has(q.name) {
+	if store == nil || store.IsService(q.name) {
 		if strings.Contains(q.name, ".") {
 			return found{}
 		}
 		out := r.service(v, q, domain, kind)
 		if from := out.from; store != nil {
-			out.from.current = func() bool { return !store.Has(q.name) && r.isCurrent(&from) }
+			out.from.current = func() bool { return store.IsService(q.name) && r.isCurrent(&from) }
 		}
 		return out
 	}
@@ -75,7 +75,7 @@ func (r *records) query(v *viewer, q question, domain string, kind uint16) found
 		return found{failed: true}
 	}
 	out := r.queryAnswer(result.Instances, q, domain, kind, r.queryTTL(stored.Service.Service, stored.DNS.TTL))
-	out.sorted = result.Sorted
+	out.sorted, out.byClient = result.Sorted, result.ByClient
 	return out
 }
 

@@ -27,12 +27,13 @@ type item struct {
 // found is the result of a lookup. Its items are either all CNAMEs, of which an answer takes one, or
 // none is.
 type found struct {
-	exists bool
-	failed bool       // a datacenter is unreachable, so the records are unknown
-	sorted bool       // the nearest item is first, and stays so
-	chain  []miekg.RR // the CNAMEs that lead to the items
-	items  []item
-	from   origin
+	exists   bool
+	failed   bool       // a datacenter is unreachable, so the records are unknown
+	byClient bool       // the order depends on the subnet of the client
+	sorted   bool       // the nearest item is first, and stays so
+	chain    []miekg.RR // the CNAMEs that lead to the items
+	items    []item
+	from     origin
 }
 
 // origin is the answer of the catalogue from which records were made.
@@ -55,7 +56,7 @@ func (r *records) lookup(of *query, name, domain string, kind uint16) found {
 	labels := labelsOf(name)
 	labels = labels[:len(labels)-miekg.CountLabel(domain)]
 	q := parse(labels)
-	q.full, q.client = name, of.client.Addr()
+	q.full, q.client = name, of.subnet()
 	v := of.viewer
 	var out found
 	switch {

@@ -32,7 +32,7 @@ type question struct {
 	zone string // empty: all
 	full string // the whole name, in lower case and with its final dot
 
-	client netip.Addr
+	client netip.Prefix
 	chosen bool // a prepared query has decided which instances are healthy
 }
 

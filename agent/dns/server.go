@@ -262,6 +262,9 @@ func (s *Server) compose(q *query) (*miekg.Msg, origin) {
 		negative(m, f.exists, domain)
 		return m, origin{}
 	}
+	if subnet := subnetOf(m); subnet != nil && f.byClient { // RFC 7871, 7.2.1
+		subnet.SourceScope = subnet.SourceNetmask
+	}
 	turn := q.turn
 	if f.sorted {
 		turn = 0
@@ -319,6 +322,28 @@ func (s *Server) extend(m, req *miekg.Msg) bool {
 		}
 	}
 	return true
+}
+
+// subnetOf returns the option of a message that names the subnet of the client, or nil.
+func subnetOf(m *miekg.Msg) *miekg.EDNS0_SUBNET {
+	if opt := m.IsEdns0(); opt != nil {
+		for _, o := range opt.Option {
+			if subnet, is := o.(*miekg.EDNS0_SUBNET); is {
+				return subnet
+			}
+		}
+	}
+	return nil
+}
+
+// subnet returns where the client is: what a resolver says of it, or else the sender of the query.
+func (q *query) subnet() netip.Prefix {
+	if s := subnetOf(q.Msg); s != nil && s.SourceNetmask > 0 {
+		addr, _ := netip.AddrFromSlice(s.Address) // the library has checked it
+		return netip.PrefixFrom(addr.Unmap(), int(s.SourceNetmask))
+	}
+	addr := q.client.Addr().Unmap()
+	return netip.PrefixFrom(addr, addr.BitLen())
 }
 
 // domainOf returns the domain of this server that a name is in, or "". If one domain is inside the

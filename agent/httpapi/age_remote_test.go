@@ -55,7 +55,7 @@ func linkedGateways(t *testing.T, maxStale time.Duration) (eu, us *agedGateway) 
 			c.Federation, c.Freshness, c.MaxStale = g.federation, g.age.freshness, maxStale
 		})
 		t.Cleanup(g.federation.Close)
-		g.federation.Serve(http.HandlerFunc(g.server.ServeForwarded), func(err error) { t.Error(err) })
+		g.federation.Serve(federation.Local{Handler: http.HandlerFunc(g.server.ServeForwarded), Rights: g.server.ForwardedRights}, func(err error) { t.Error(err) })
 		return g
 	}
 	return start(0, maxStale), start(1, 0)
@@ -96,10 +96,10 @@ func TestTheAgeOfTheDatacenterThatAnswersCounts(t *testing.T) {
 	// No data changes, so only a probe can end the blocking queries that keep responses.
 	us.age.set(10 * time.Minute)
 	eu.until(path+"&cached&max_stale=1m", "the data of datacenter us is 10m")
+	eu.until(execute+"?max_stale=1m", "the data of datacenter us is 10m") // its lane has its own probes
 	eu.check([]step{
 		{"", "GET", path + "&consistent", "", 500, "(minority: "},
 		{"", "GET", path + "&consistent&index=" + first.header.Get("X-Consul-Index"), "", 500, "(minority: "},
-		{"", "GET", execute + "?max_stale=1m", "", 500, "the data of datacenter us is 10m"},
 	})
 	for _, path := range []string{path, path + "&cached", execute} {
 		got := eu.do("", "GET", path, "")
@@ -114,7 +114,7 @@ func TestTheAgeOfTheDatacenterThatAnswersCounts(t *testing.T) {
 
 	us.age.set(2 * time.Hour)
 	eu.until(path+"&cached", "the agent's max-stale allows 1h")
-	eu.check([]step{{"", "GET", execute, "", 500, "the agent's max-stale allows 1h"}})
+	eu.until(execute, "the agent's max-stale allows 1h")
 	if _, _, err := eu.federation.Service(t.Context(), federation.Lookup{Datacenter: "us", Name: "web", Stale: true}); err == nil || receipt.Current() {
 		t.Errorf("a lookup for DNS beyond max-stale: %v", err)
 	}

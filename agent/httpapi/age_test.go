@@ -53,7 +53,7 @@ func hasAnyPrefix(path, prefixes string) bool {
 func readsReplicated(e *endpoint) bool {
 	const paths = "kv/ catalog/service catalog/node health/ query acl/ hearsay/kv hearsay/watch hearsay/conflicts hearsay/services hearsay/http-sd " +
 		"hearsay/discovery hearsay/meta-of/"
-	return e.method == http.MethodGet && hasAnyPrefix(e.path, paths)
+	return e.method == http.MethodGet && hasAnyPrefix(e.path, paths) && e.path != "/v1/acl/replication"
 }
 
 func TestEachReadOfReplicatedDataHasAnAgeAndObeysItsLimit(t *testing.T) {

@@ -57,6 +57,12 @@ func (h *consulACL) on(serve handler) handler {
 		if h.store == nil {
 			return errACLOff
 		}
+		if id := r.PathValue("id"); id != "" {
+			_ = h.store.View(func(d *acl.Directory) error { // while it fails, so does the request
+				r.SetPathValue("id", d.Spelled(id))
+				return nil
+			})
+		}
 		return serve(w, r)
 	}
 }
@@ -91,7 +97,7 @@ func (h *consulACL) read(w http.ResponseWriter, r *http.Request, look func(*acl.
 // written answers a write.
 func written(w http.ResponseWriter, receipt tokens.Receipt, answer any) error {
 	for _, problem := range receipt.Problems {
-		w.Header().Add(api.ProblemHeader, strings.ReplaceAll(problem, "\n", "; "))
+		addProblem(w, problem)
 	}
 	return ok(w, answer)
 }
@@ -142,7 +148,7 @@ func (h *consulACL) putPolicy(w http.ResponseWriter, r *http.Request) error {
 	switch {
 	case p.ID == "" && body.ID != "":
 		return badACL("a new policy cannot have an ID")
-	case body.ID != "" && body.ID != p.ID:
+	case body.ID != "" && !strings.EqualFold(body.ID, p.ID):
 		return badACL("the IDs in the path and in the body differ")
 	case p.ID == "":
 		put = h.store.CreatePolicy
@@ -250,7 +256,7 @@ func (h *consulACL) tokenOfBody(w http.ResponseWriter, r *http.Request) (body to
 	}
 	err = h.store.View(func(d *acl.Directory) (err error) {
 		for _, link := range body.Policies[:min(len(body.Policies), acl.LinksMax+1)] {
-			p, found := d.Policy(link.ID)
+			p, found := d.Policy(strings.ToLower(link.ID))
 			if link.ID == "" {
 				if p, err = d.PolicyNamed(link.Name); err != nil && !errors.Is(err, acl.ErrNotFound) {
 					return err
@@ -329,7 +335,7 @@ func (h *consulACL) updateToken(w http.ResponseWriter, r *http.Request) error {
 	switch {
 	case err != nil:
 		return err
-	case body.AccessorID != "" && body.AccessorID != t.Accessor:
+	case body.AccessorID != "" && !strings.EqualFold(body.AccessorID, t.Accessor):
 		return badACL("the accessors in the path and in the body differ")
 	case body.ExpirationTTL != 0:
 		return badACL("ExpirationTime cannot be changed")

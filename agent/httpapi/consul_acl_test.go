@@ -23,6 +23,7 @@ func TestPoliciesAreThoseOfConsul(t *testing.T) {
 	check(t, json.Unmarshal([]byte(a.must("PUT", "/v1/acl/policy", `{"name": "app", "rules": "key_prefix \"app/\" { policy = \"read\" }"}`)), &p))
 	a.must("PUT", "/v1/acl/token", `{"SecretID": "`+someSecret+`", "Policies": [{"Name": "app"}]}`)
 	a.check([]step{
+		{"", "GET", "/v1/acl/replication", "", 200, `"Enabled":false`},
 		{master, "PUT", "/v1/acl/bootstrap", "", 403, "ACL bootstrap no longer allowed"},
 		{master, "GET", "/v1/acl/policies", "", 200, `"Name":"global-management"`},
 		{master, "GET", "/v1/acl/policies", "", 200, `!Rules`},

@@ -19,6 +19,7 @@ import (
 
 // consulAgent serves what concerns this agent and its list of members.
 type consulAgent struct {
+	confirm    confirmer
 	node       Node
 	agent      Agent
 	catalog    *catalog.Catalog // may be nil

@@ -3,13 +3,12 @@ package httpapi
 import (
 	"context"
 	"net/http"
-	"strconv"
 	"time"
 
 	"github.com/hearsay-gossip/hearsay"
 	"github.com/hearsay-gossip/hearsay/client/api"
+	"github.com/hearsay-gossip/hearsay/internal/agent/records"
 	"github.com/hearsay-gossip/hearsay/member"
-	"github.com/hearsay-gossip/hearsay/view"
 )
 
 const (
@@ -17,8 +16,6 @@ const (
 	// after they have stopped a host. On a LAN a frozen agent is dead after some six seconds.
 	verdictWait  = 10 * time.Second
 	verdictEvery = 50 * time.Millisecond
-	// prunedFor outlasts the time for which a node remembers a member that has left.
-	prunedFor = 72 * time.Hour
 )
 
 // forceLeave marks a dead member as left on all members. With ?prune their lists no longer show it. As
@@ -39,7 +36,8 @@ func (h *consulAgent) forceLeave(w http.ResponseWriter, r *http.Request) error {
 		err = h.node.Retire(r.Context(), m.ID.String())
 	}
 	if err == nil && prune {
-		_, err = pruned(h.node).Put(r.Context(), m.ID.String(), strconv.FormatUint(m.Epoch, 10))
+		err = pruned(h.node).Put(r.Context(), m.ID.String(), m.Epoch)
+		h.confirm(w, r)
 	}
 	if err != nil {
 		return refuse(http.StatusInternalServerError, refusalOf(err).Reason, err.Error())
@@ -79,14 +77,14 @@ func (h *consulAgent) toRetire(ctx context.Context, nameOrID string) (hearsay.Me
 }
 
 // pruned holds the members that lists leave out: the epoch in which they were pruned, by their IDs.
-func pruned(node Node) hearsay.Facts {
-	return view.InternalFacts(node.Facts(""), "pruned").On(hearsay.Terms{TTL: prunedFor})
+func pruned(node Node) *records.Table[uint64] {
+	return records.New(records.Pruned, node, records.JSON[uint64], nil)
 }
 
 func isPruned(node Node, m *hearsay.Member) bool {
 	if m.State != member.Left && !m.Unreachable {
 		return false
 	}
-	f, found := pruned(node).Get(m.ID.String())
-	return found && f.Value == strconv.FormatUint(m.Epoch, 10)
+	epoch, found := pruned(node).Get(m.ID.String())
+	return found && epoch == m.Epoch
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/hearsay-gossip/hearsay/agent/definition"
 	"github.com/hearsay-gossip/hearsay/client/api"
 	"github.com/hearsay-gossip/hearsay/internal/agent/acl"
+	"github.com/hearsay-gossip/hearsay/internal/agent/records"
 	"github.com/hearsay-gossip/hearsay/internal/agent/services"
 	"github.com/hearsay-gossip/hearsay/member"
 )
@@ -21,6 +22,7 @@ type consulCatalog struct {
 	reader    *factReader // nodes without an agent are shared facts
 	reads     *consulReads
 	log       *slog.Logger
+	confirm   confirmer
 }
 
 // services lists the names of all services with the tags of their instances.
@@ -188,6 +190,7 @@ func (h *consulCatalog) register(w http.ResponseWriter, r *http.Request) error {
 	}); err != nil {
 		return err
 	}
+	h.confirm(w, r)
 	return ok(w, true)
 }
 
@@ -224,9 +227,18 @@ func (h *consulCatalog) deregister(w http.ResponseWriter, r *http.Request) error
 		if n := c.NodeNamed(body.Node); n != nil && dc != "" && n.Datacenter != dc {
 			return refuse(http.StatusBadRequest, api.ReasonBadRequest, "node "+quote(n.Name)+" is in "+quote(n.Datacenter)+", not in "+quote(dc))
 		}
+		if !hasExternal(h.node, &body) { // Consul answers true all the same
+			addProblem(w, "nothing was removed: no node without an agent has that; members remove their own services")
+		}
 		return c.DeregisterNode(r.Context(), body.Node, body.ServiceID, body.CheckID)
 	}); err != nil {
 		return err
 	}
+	h.confirm(w, r)
 	return ok(w, true)
+}
+
+func hasExternal(node Node, d *api.NodeDeregistration) bool {
+	facts := records.Externals.Facts(node).Snapshot().Below(services.ExternalKeys(d.Node))
+	return len(services.ExternalDeletes(facts, d.ServiceID, d.CheckID)) > 0
 }

@@ -20,12 +20,12 @@ func (s *Server) consulEndpoints() []endpoint {
 	const v1 = consulPath
 	node, log := s.cfg.Node, s.cfg.Logger
 	reads := &consulReads{node: node, catalogue: s.catalogue, waiters: s.waiters}
-	catalogue := &consulCatalog{node: node, catalogue: s.catalogue, reader: s.facts, reads: reads, log: log}
+	catalogue := &consulCatalog{node: node, catalogue: s.catalogue, reader: s.facts, reads: reads, log: log, confirm: s.confirm}
 	health := &consulHealth{node: node, catalogue: s.catalogue, reads: reads}
 	queries := &consulQueries{node: node, catalogue: s.catalogue, store: s.cfg.Queries}
-	stored := &storedQueries{store: s.cfg.Queries, agent: s.cfg.Agent, waiters: s.waiters}
+	stored := &storedQueries{store: s.cfg.Queries, confirm: s.confirm, waiters: s.waiters}
 	status := &consulStatus{node: node}
-	agent := &consulAgent{node: node, agent: s.cfg.Agent, catalog: s.cfg.Catalog, listLeft: s.cfg.ListLeft, prometheus: s.cfg.Metrics, onReload: s.cfg.Reload}
+	agent := &consulAgent{node: node, confirm: s.confirm, agent: s.cfg.Agent, catalog: s.cfg.Catalog, listLeft: s.cfg.ListLeft, prometheus: s.cfg.Metrics, onReload: s.cfg.Reload}
 	services := &consulAgentServices{node: node, catalogue: s.catalogue, log: log, waiters: s.waiters}
 	monitor := &consulAgentMonitor{tail: s.cfg.Log, waiters: s.waiters}
 	events := &consulEvents{node: node, catalog: s.cfg.Catalog, recent: s.cfg.Recent, waiters: s.waiters}
@@ -94,6 +94,7 @@ func (s *Server) consulEndpoints() []endpoint {
 		{"DELETE", v1 + "operator/keyring", changeKeyring, keyringWrite, ownState, "Answers 501: see hearsay keys", "", nil, nil},
 
 		{"PUT", api.ACLPath + "bootstrap", rules.on(rules.bootstrap), anyone, ownState, "Answers 403: the token of --token-file is the first one", "", nil, nil},
+		{"GET", api.ACLPath + "replication", rules.on(s.replication), anyone, diagnosis, "How current the copies from the primary datacenter are", "pretty", nil, api.ACLReplication{}},
 		{"GET", api.ACLPath + "policies", rules.on(rules.policies), aclRead, guardedFacts, "All policies, without their rules", paramsACL, nil, []api.ACLPolicy{}},
 		{"PUT", api.ACLPath + "policy", rules.on(rules.putPolicy), aclWrite, guardedFacts, "Create a policy", "", api.ACLPolicy{}, api.ACLPolicy{}},
 		{"GET", api.ACLPath + "policy/{id}", rules.on(rules.policy), aclRead, guardedFacts, "One policy", paramsACL, nil, api.ACLPolicy{}},

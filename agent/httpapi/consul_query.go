@@ -18,7 +18,7 @@ type consulQueries struct {
 	store     *storedquery.Store
 }
 
-// execute answers a prepared query. If no stored one matches, the name of a service works as a query,
+// execute answers a prepared query. If no stored one has or had it, the name of a service works as a query,
 // which returns the passing instances, nearest first.
 func (h *consulQueries) execute(w http.ResponseWriter, r *http.Request) error {
 	if err := h.catalogue.ready(); err != nil {
@@ -39,7 +39,7 @@ func (h *consulQueries) execute(w http.ResponseWriter, r *http.Request) error {
 		}
 	}
 	name := r.PathValue("name")
-	if h.store.Has(name) {
+	if !h.store.IsService(name) {
 		return h.executeStored(w, r, limit)
 	}
 	all := h.catalogue.Resolve(name).Instances

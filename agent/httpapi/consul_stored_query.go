@@ -17,7 +17,7 @@ import (
 // storedQueries serves the definitions of stored queries.
 type storedQueries struct {
 	store   *storedquery.Store // nil if the agent has no catalog
-	agent   Agent
+	confirm confirmer
 	waiters *waiters
 }
 
@@ -131,7 +131,11 @@ func (h *storedQueries) put(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return err
 	}
-	if h.save(w, r); q.ID != "" {
+	h.confirm(w, r)
+	if unknown := h.store.Unknown(&q.Service); len(unknown) > 0 {
+		addProblem(w, "failover skips datacenters that are not known here: "+quote(strings.Join(unknown, ", ")))
+	}
+	if q.ID != "" {
 		return nil
 	}
 	return ok(w, struct{ ID string }{id})
@@ -141,7 +145,7 @@ func (h *storedQueries) delete(w http.ResponseWriter, r *http.Request) error {
 	if err := h.store.Delete(r.Context(), r.PathValue("id"), mayWriteQuery(r)); err != nil {
 		return err
 	}
-	h.save(w, r)
+	h.confirm(w, r)
 	return nil
 }
 
@@ -154,13 +158,6 @@ func mayWriteQuery(r *http.Request) func(name string) error {
 	}
 }
 
-// save waits until a change is on disk. If that fails, the change is in effect all the same.
-func (h *storedQueries) save(w http.ResponseWriter, r *http.Request) {
-	if err := h.agent.SaveFacts(r.Context()); err != nil {
-		w.Header().Add(api.ProblemHeader, strings.ReplaceAll(err.Error(), "\n", "; "))
-	}
-}
-
 // executeStored answers with the result of a stored query. A limit of 0 is none.
 func (h *consulQueries) executeStored(w http.ResponseWriter, r *http.Request, limit int) error {
 	q, err := h.store.Resolve(r.PathValue("name"))
@@ -169,8 +166,13 @@ func (h *consulQueries) executeStored(w http.ResponseWriter, r *http.Request, li
 	}
 	params := r.URL.Query()
 	client, _ := netip.ParseAddrPort(r.RemoteAddr) // zero for a Unix socket and for a link
+	near := client.Addr()
+	first, _, _ := strings.Cut(r.Header.Get("X-Forwarded-For"), ",")
+	if behind, err := netip.ParseAddr(strings.TrimSpace(first)); err == nil { // it decides only about the order
+		near = behind
+	}
 	found, err := h.store.Run(r.Context(), &q.Service, storedquery.Call{
-		Zone: params.Get("dc"), Near: params.Get("near"), Client: client.Addr(), Token: tokenOf(r), Sees: callerOf(r).seesInstance,
+		Zone: params.Get("dc"), Near: params.Get("near"), Client: netip.PrefixFrom(near.Unmap(), near.Unmap().BitLen()), Token: tokenOf(r), Sees: callerOf(r).seesInstance,
 	})
 	if err != nil {
 		return remoteRefusal(err)

@@ -86,7 +86,12 @@ func (s *Server) forward(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		path, dc := r.URL.Path, s.otherDatacenter(r)
 		if (path == "/v1/catalog/register" || path == "/v1/catalog/deregister") && r.URL.Query().Get("dc") == "" {
-			dc = datacenterInBody(r)
+			var body struct{ Datacenter string }
+			peekBody(r, &body)
+			dc = body.Datacenter
+		}
+		if dc == "" && s.isForPrimary(r) {
+			dc = s.cfg.Federation.Primary()
 		}
 		switch {
 		case dc == "" || dc == s.cfg.Federation.Datacenter() || isAboutAgent(path) && s.cfg.Federation.Knows(dc):
@@ -101,16 +106,13 @@ func (s *Server) forward(next http.Handler) http.Handler {
 	})
 }
 
-// datacenterInBody returns the datacenter that a registration names, and leaves the body to be read.
-// If it cannot be read, the endpoint says why.
-func datacenterInBody(r *http.Request) string {
+// peekBody decodes the body of a request, and leaves it to be read. If it cannot be read, the endpoint says why.
+func peekBody(r *http.Request, into any) {
 	var seen bytes.Buffer
-	var body struct{ Datacenter string }
 	peek := *r
 	peek.Body = io.NopCloser(io.TeeReader(r.Body, &seen))
-	_ = decodeConsul(&peek, &body)
+	_ = decodeConsul(&peek, into)
 	r.Body = io.NopCloser(io.MultiReader(&seen, r.Body))
-	return body.Datacenter
 }
 
 // sendTo answers a request with the response of another datacenter.
@@ -128,9 +130,13 @@ func (s *Server) sendTo(dc string, w http.ResponseWriter, r *http.Request) error
 			return err
 		}
 	}
+	copied := s.awaitCopy(dc, r)
 	resp, err := s.cfg.Federation.Do(r.Context(), req)
 	if err != nil {
 		return remoteRefusal(err)
+	}
+	if resp.Status == http.StatusOK {
+		copied()
 	}
 	if err := limit.check("datacenter "+dc, resp.Staleness); err != nil {
 		return err

@@ -1,6 +1,7 @@
 package httpapi
 
 import (
+	"cmp"
 	"errors"
 	"net/http"
 	"slices"
@@ -11,6 +12,9 @@ import (
 	"github.com/hearsay-gossip/hearsay/client/api"
 	"github.com/hearsay-gossip/hearsay/internal/agent/acl"
 	"github.com/hearsay-gossip/hearsay/internal/agent/backup"
+	"github.com/hearsay-gossip/hearsay/internal/agent/records"
+	"github.com/hearsay-gossip/hearsay/internal/agent/storedquery"
+	"github.com/hearsay-gossip/hearsay/internal/agent/tokens"
 	"github.com/hearsay-gossip/hearsay/view"
 )
 
@@ -30,46 +34,112 @@ func onAllFacts(level acl.Level) permission {
 	}}
 }
 
-// backup writes all shared facts of one moment.
-func (h *hearsayKV) backup(w http.ResponseWriter, r *http.Request) error {
+// backups serves backups and restores.
+type backups struct {
+	node    Node
+	reader  *factReader
+	agent   Agent
+	tokens  *tokens.Store      // nil: rules are off
+	queries *storedquery.Store // nil if the agent has no catalog
+	confirm confirmer
+}
+
+// rightOn returns the access to all records of a kind.
+func rightOn(kind string, level acl.Level) acl.Access {
+	if kind == records.ACL.Name {
+		return acl.Access{Resource: acl.ACL, Level: level}
+	}
+	return acl.Access{Resource: acl.Query, Level: level, Below: true}
+}
+
+// backup writes all shared facts of one moment, and the records that the caller may read.
+func (h *backups) backup(w http.ResponseWriter, r *http.Request) error {
 	if err := known(r.URL.Query()); err != nil {
 		return err
 	}
 	h.reader.wait(r.Context())
+	included := make(map[string]view.FactSnapshot)
+	for _, kind := range records.Backed {
+		now, right := kind.Facts(h.node).Snapshot(), rightOn(kind.Name, acl.Read)
+		switch {
+		case kind == records.ACL && h.tokens == nil:
+			for range now.All() {
+				addProblem(w, "the backup has no policies and tokens, since this agent runs with acl off")
+				break
+			}
+		case callerOf(r).has(right):
+			included[kind.Name] = now
+		case kind == records.ACL:
+			addProblem(w, "the backup has no policies and tokens, since the token lacks "+right.String())
+		case kind == records.Queries:
+			addProblem(w, "the backup has no prepared queries, since the token lacks "+right.String())
+		}
+	}
 	w.Header().Set("Content-Type", "application/json")
 	if r.Method != http.MethodHead {
-		_ = backup.Write(w, h.node.Facts("").Snapshot(), time.Now()) // an error means that the client is gone
+		_ = backup.Write(w, h.node.Facts("").Snapshot(), included, time.Now()) // an error means that the client is gone
 	}
 	return nil
 }
 
-// restore makes the shared facts equal to the backup in the body.
-func (h *hearsayKV) restore(w http.ResponseWriter, r *http.Request) error {
+// restore makes the shared facts and the records equal to the backup in the body.
+func (h *backups) restore(w http.ResponseWriter, r *http.Request) error {
 	q := r.URL.Query()
 	dryRun, errDry := flagOf(q, "dry-run")
 	keepOthers, errKeep := flagOf(q, "keep-others")
-	for _, err := range []error{known(q, "dry-run", "keep-others"), errDry, errKeep} {
-		if err != nil {
-			return err
-		}
+	keysOnly, errOnly := flagOf(q, "keys-only")
+	unrevoke, errUnrevoke := flagOf(q, "unrevoke")
+	if err := cmp.Or(known(q, "dry-run", "keep-others", "keys-only", "unrevoke"), errDry, errKeep, errOnly, errUnrevoke); err != nil {
+		return err
 	}
-	entries, err := backup.Read(http.MaxBytesReader(w, r.Body, backup.SizeMax))
+	b, err := backup.Read(r.Body)
 	if errors.Is(err, backup.ErrInvalid) {
 		return refuse(http.StatusBadRequest, api.ReasonBadJSON, err.Error()+"; nothing was changed")
 	} else if err != nil {
 		return bodyRefusal(err, "backup", api.ReasonBodyLimit)
 	}
+	if keysOnly {
+		b.Records = nil
+	}
+	if err := h.mayRestore(callerOf(r), b); err != nil {
+		refused := refusalOf(err)
+		return refuse(refused.status, refused.Reason, refused.Problem.Error+"; nothing was changed, and keys-only restores the rest")
+	}
 	h.reader.wait(r.Context())
-	facts := h.node.Facts("")
-	plan := backup.NewPlan(facts.Snapshot(), entries, time.Now(), keepOthers)
-	if !dryRun {
-		if err := plan.Apply(r.Context(), facts, time.Now); err != nil {
-			refused := refusalOf(err)
-			return refuse(refused.status, refused.Reason, refused.Problem.Error+"; the restore is incomplete and can be repeated")
+	if _, has := b.Records[records.Queries.Name]; has && h.queries != nil && !dryRun && !keepOthers {
+		if err := h.queries.RememberNames(r.Context()); err != nil {
+			return err
 		}
 	}
-	plan.Report.Problem = h.agent.Describe().Problem
-	return ok(w, plan.Report)
+	report, err := backup.Restore(r.Context(), h.node, b, backup.Options{DryRun: dryRun, KeepOthers: keepOthers, Unrevoke: unrevoke}, time.Now)
+	if err != nil {
+		refused := refusalOf(err)
+		return refuse(refused.status, refused.Reason, refused.Problem.Error+"; the restore is incomplete: remove the cause, and repeat it")
+	}
+	if !dryRun {
+		h.confirm(w, r)
+	}
+	report.Problem = h.agent.Describe().Problem
+	return ok(w, report)
+}
+
+// mayRestore refuses a backup with records that the caller must not write.
+func (h *backups) mayRestore(c *caller, b *api.Backup) error {
+	for _, kind := range records.Backed {
+		entries, has := b.Records[kind.Name]
+		switch {
+		case !has:
+		case kind != records.ACL || h.tokens != nil:
+			if err := c.needAccess(rightOn(kind.Name, acl.Write)); err != nil {
+				return err
+			}
+		case len(entries) > 0:
+			return refuse(http.StatusUnauthorized, api.ReasonACLOff, "the backup has policies and tokens, and this agent runs with acl off")
+		default:
+			delete(b.Records, kind.Name)
+		}
+	}
+	return nil
 }
 
 // keys lists the keys of all types that begin with ?prefix=, with their last writers. ?search= keeps

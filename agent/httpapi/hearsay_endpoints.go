@@ -18,6 +18,7 @@ func (s *Server) endpoints() []endpoint {
 	queries := &hearsayQueries{node: node, waiters: s.waiters}
 	facts := &hearsayFacts{node: node, reader: s.facts, waiters: s.waiters, hold: s.holdStream}
 	services := &hearsayServices{catalogue: s.catalogue, waiters: s.waiters}
+	backups := &backups{node: node, reader: s.facts, agent: agent, tokens: s.cfg.Tokens, queries: s.cfg.Queries, confirm: s.confirm}
 	kv := &hearsayKV{node: node, reader: s.facts, agent: agent}
 	meta := &hearsayMeta{node: node, agent: agent, lastMetaOf: s.cfg.LastMetaOf}
 	keys := &hearsayKeys{node: node, keys: s.cfg.Keys}
@@ -48,8 +49,8 @@ func (s *Server) endpoints() []endpoint {
 		{"GET", v1 + transferPath, kv.exportAll, readableKeys, allFacts, "All shared facts as they are at one moment", "prefix", nil, []api.KVEntry{}},
 		{"POST", v1 + transferPath, kv.importAll, byHandler("key:write"), allFacts, "Write many shared facts", "prefix", []api.KVEntry{}, api.ImportReport{}},
 		{"GET", v1 + transferPath + "/keys", kv.keys, readableKeys, someFacts, "Keys of all types, with their last writers", "prefix search merged separator limit", nil, []api.KVKey{}},
-		{"GET", v1 + transferPath + "/backup", kv.backup, onAllFacts(acl.Read), allFacts, "A backup of all shared facts and external nodes", "", nil, api.Backup{}},
-		{"POST", v1 + restorePath, kv.restore, onAllFacts(acl.Write), allFacts, "Make the shared facts and external nodes equal to a backup", "dry-run keep-others", api.Backup{}, api.RestoreReport{}},
+		{"GET", v1 + transferPath + "/backup", backups.backup, onAllFacts(acl.Read), allFacts, "A backup of all shared facts, external nodes, policies, tokens and prepared queries", "", nil, api.Backup{}},
+		{"POST", v1 + restorePath, backups.restore, onAllFacts(acl.Write), allFacts, "Make all that a backup has equal to it", "dry-run keep-others keys-only unrevoke", api.Backup{}, api.RestoreReport{}},
 		{"GET", v1 + "conflicts", facts.conflicts, readableKeys, allFacts, "Registers with several values, which were written at the same time", "prefix", nil, []api.Conflict{}},
 		{"GET", v1 + "lag", facts.lag, agentRead, memberView, "Which writes of shared facts some members may lack", "", nil, api.Lag{}},
 		{"PUT", v1 + messagesPath + "{topic}", messages.send, onPath(acl.Event, acl.Write, "topic"), ownState, "Publish the body as a message to all members", "wait ordered node tag zone", anyBytes, api.SendReport{}},

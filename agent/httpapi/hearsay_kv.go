@@ -39,9 +39,16 @@ func (h *hearsayKV) exportAll(w http.ResponseWriter, r *http.Request) error {
 	if r.Method == http.MethodHead {
 		return nil
 	}
+	now := h.reader.facts(r.Context()).Snapshot()
+	for f := range now.Below(q.Get("prefix")) {
+		if !callerOf(r).sees(acl.Key, f.Key) {
+			addProblem(w, "the export is incomplete: it leaves out keys that the token may not read")
+			break
+		}
+	}
 	out := bufio.NewWriterSize(w, partMax)
 	separator := "[\n"
-	for f := range seenFacts(callerOf(r), h.reader.facts(r.Context()).Snapshot(), q.Get("prefix")) {
+	for f := range seenFacts(callerOf(r), now, q.Get("prefix")) {
 		text, err := json.Marshal(api.KVEntry{Key: f.Key, Flags: f.Flags, Value: []byte(f.Value), Expires: f.Expires.UTC(), Leased: f.Leased})
 		if err != nil {
 			return err

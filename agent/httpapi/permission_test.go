@@ -31,7 +31,7 @@ type demand struct {
 
 // demands has a request for each endpoint. Paths are below /v1/ unless they begin with a slash.
 var demands = []demand{
-	{"", "", []string{"GET /healthz", "GET /readyz", "GET /", "GET /ui/", "GET hearsay/openapi.json", "GET status/leader", "GET status/peers", "GET catalog/datacenters", "PUT acl/bootstrap"}},
+	{"", "", []string{"GET /healthz", "GET /readyz", "GET /", "GET /ui/", "GET hearsay/openapi.json", "GET status/leader", "GET status/peers", "GET catalog/datacenters", "PUT acl/bootstrap", "GET acl/replication"}},
 	{"known", "", []string{"GET agent/version", "GET acl/token/self"}},
 	{"key read color", "", []string{"GET kv/color", "GET hearsay/watch?key=color"}},
 	{"key read color", "color", []string{"GET kv/?recurse", "GET kv/?keys", "GET hearsay/kv", "GET hearsay/kv/keys", "GET hearsay/watch"}},

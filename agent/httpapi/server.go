@@ -29,8 +29,10 @@ import (
 const (
 	headerTimeout = 5 * time.Second
 	bodyTimeout   = 15 * time.Second // for a body that no handler reads
-	idleTimeout   = time.Minute
-	headerMax     = 12 << 10 // net/http adds 4 KiB of slack: 16 KiB in all
+	// idleTimeout outlasts those of clients and proxies, which are 60 to 120 s, and is no round period: a
+	// request that meets the closing of its connection is lost, and clients do not repeat a write.
+	idleTimeout = 433 * time.Second
+	headerMax   = 12 << 10 // net/http adds 4 KiB of slack: 16 KiB in all
 	// joinTimeout bounds a join: a dial and a handshake of five seconds each.
 	joinTimeout = 10 * time.Second
 	// leaveTimeout bounds a graceful leave. Members that have not confirmed it by then

@@ -2,10 +2,11 @@
 // reads [hearsay.Stats] once, so that all numbers of a page belong to one moment.
 //
 // Labels are a state, a lane or a reason, each from a fixed set that is complete
-// from the first scrape on. Peers, addresses and keys are never labels.
+// from the first scrape on. Peers, addresses and keys are never labels, and the names of at most 100 services are.
 package telemetry
 
 import (
+	"iter"
 	"net/http"
 	"runtime"
 	"strconv"
@@ -43,6 +44,8 @@ type Source struct {
 	// HeldInstances returns how many instances of services are offered as a last resort; nil without a
 	// catalogue.
 	HeldInstances func() int
+	// Instances returns the instances of all services of the cluster; nil without a catalogue.
+	Instances func() iter.Seq[catalog.Instance]
 	// Checks counts the checks of this agent by status; nil without a catalogue.
 	Checks func() map[catalog.Status]int
 	// Replaced returns how many dead members have a live successor of the same name; nil: the
@@ -362,6 +365,9 @@ func (c collector) collectAgent(send func(*prometheus.Desc, prometheus.ValueType
 	}
 	if c.HeldInstances != nil {
 		send(heldInstances, gauge, float64(c.HeldInstances()))
+	}
+	if c.Instances != nil {
+		collectServices(c.Instances(), send)
 	}
 	if c.Checks != nil {
 		for status, n := range c.Checks() {

@@ -80,6 +80,19 @@ func (d *ACLDuration) UnmarshalJSON(data []byte) error {
 	return nil
 }
 
+// ACLReplication says how current the policies and tokens are that come from the primary datacenter.
+type ACLReplication struct {
+	Enabled          bool // the agent has another datacenter as its primary
+	Running          bool // a gateway copies from it
+	SourceDatacenter string
+	ReplicationType  string // "tokens", which includes policies
+	// LastSuccess is when the copies were last complete; zero if that is not known.
+	LastSuccess time.Time
+	// LastError is the present time while they are not, and LastErrorMessage says why.
+	LastError        time.Time
+	LastErrorMessage string
+}
+
 // ACLMember says what one agent does with policies and tokens.
 type ACLMember struct {
 	Member string `json:"member"`

@@ -17,6 +17,11 @@ type Backup struct {
 	Format  int           `json:"hearsay_backup"` // 1
 	Time    time.Time     `json:"time"`
 	Entries []BackupEntry `json:"entries"`
+	// Records has the agent's own records by kind: "acl", "queries" and "query-names". A restore leaves
+	// a kind alone that is missing here.
+	Records map[string][]BackupEntry `json:"records,omitempty"`
+	// SHA256 is the checksum of entries and records. A backup without one is not checked.
+	SHA256 string `json:"sha256,omitempty"`
 }
 
 // BackupEntry is a value, one node's share of a counter, an element of a set, or a value of a register.
@@ -42,6 +47,15 @@ type RestoreReport struct {
 	Leased  int `json:"leased"`
 	// Changes has the first [RestoreChangesMax] keys of each action, in the order of the keys.
 	Changes []RestoreChange `json:"changes"`
+	// Records has the first changes of each kind of [Backup].Records in the same way. Their Key is the kind,
+	// a slash, and the key of the record.
+	Records []RestoreChange `json:"records,omitempty"`
+	// RecordsChanged counts all such changes, and Revoked the policies and tokens that were left out
+	// because this cluster has revoked them.
+	RecordsChanged int `json:"records_changed,omitempty"`
+	Revoked        int `json:"revoked,omitempty"`
+	// Time is when the backup was taken.
+	Time time.Time `json:"time,omitzero"`
 	// Problem says why the agent cannot save the facts on disk.
 	Problem string `json:"problem,omitempty"`
 }

@@ -417,6 +417,18 @@ func (c *aclStatusCmd) Run(t *terminal) error {
 	if err != nil {
 		return err
 	}
+	copies, _ := ask(t, &c.connection, func(ctx context.Context, cl *client.Client) (api.ACLReplication, error) {
+		return cl.ACLReplication(ctx) // earlier agents and those without ACLs have none
+	})
+	switch from := "copies from " + escape(copies.SourceDatacenter); {
+	case !copies.Enabled:
+	case copies.LastErrorMessage != "" && copies.LastSuccess.IsZero():
+		t.warn(from + ": lag unknown: " + copies.LastErrorMessage)
+	case copies.LastErrorMessage != "":
+		t.warn(fmt.Sprintf("%s: lag %v: %s", from, copies.LastError.Sub(copies.LastSuccess).Round(time.Second), copies.LastErrorMessage))
+	case !c.JSON:
+		fmt.Fprintln(t.stdout, from+": lag 0s")
+	}
 	if c.JSON {
 		return printJSON(t.stdout, members)
 	}

@@ -61,10 +61,13 @@ type agentCmd struct {
 	AuditLog            string `placeholder:"FILE" env:"HEARSAY_AUDIT_LOG" help:"Where to record writes and refusals: a file, log, or off (default: log, unless --acl is off)."`
 
 	Datacenter   string   `placeholder:"NAME" env:"HEARSAY_DATACENTER" help:"Name of the datacenter that this cluster is, the same on all its agents (default: each zone is reported as one)."`
+	Primary      string   `name:"primary-datacenter" placeholder:"NAME" env:"HEARSAY_PRIMARY_DATACENTER" help:"Datacenter that owns policies and tokens, which the others copy (default: each has its own)."`
 	Gateway      string   `placeholder:"HOST:PORT" env:"HEARSAY_GATEWAY" help:"Be a gateway: listen here for the gateways of other datacenters. --tls-cert must name gateway.NAME.consul."`
 	Remote       []string `placeholder:"NAME=HOST:PORT" env:"HEARSAY_REMOTE" help:"A gateway of another datacenter; repeat it for each."`
 	GatewayCA    string   `name:"gateway-ca" placeholder:"FILE" env:"HEARSAY_GATEWAY_CA" help:"CAs that sign the certificates of other gateways."`
 	GatewayAllow []string `placeholder:"[NAME=]WHAT" env:"HEARSAY_GATEWAY_ALLOW" help:"What other datacenters, or one of them, may do besides reading the catalog: keys, writes."`
+
+	StrictQueries bool `env:"HEARSAY_STRICT_QUERIES" help:"Answer NAME.query.consul only by a prepared query, as Consul does, and never by the service NAME."`
 
 	DNS          string   `name:"dns" placeholder:"HOST:PORT" env:"HEARSAY_DNS" help:"Address of the DNS server, which resolves web.service.consul, or off (default ${default_dns})."`
 	DNSDomain    string   `name:"dns-domain" placeholder:"DOMAIN" env:"HEARSAY_DNS_DOMAIN" help:"Another domain to answer for, besides consul."`
@@ -144,10 +147,16 @@ func (c *agentCmd) config() (agent.Config, error) {
 		HTTP: c.HTTP, HTTPHosts: list(c.HTTPHosts), HTTPMaxConnsPerClient: int(c.HTTPConns), TokenFile: c.TokenFile, RequireToken: c.RequireToken, Pprof: c.Pprof,
 		TLSCert: c.TLSCert, TLSKey: c.TLSKey, TLSClientCA: c.TLSClientCA, CheckCA: c.CheckCA, CheckCert: c.CheckCert, CheckKey: c.CheckKey,
 		ACL: agent.ACL(c.ACL), ACLDefaultTokenFile: c.ACLDefaultTokenFile, AuditLog: c.AuditLog,
-		Datacenter: c.Datacenter, Gateway: c.Gateway, Remotes: list(c.Remote), GatewayCA: c.GatewayCA, GatewayAllow: list(c.GatewayAllow),
+		Datacenter: c.Datacenter, PrimaryDatacenter: c.Primary, Gateway: c.Gateway, Remotes: list(c.Remote), GatewayCA: c.GatewayCA, GatewayAllow: list(c.GatewayAllow),
 		DNS: c.DNS, DNSDomain: c.DNSDomain, DNSRecursors: list(c.DNSRecursors), DNSTTLs: list(c.DNSTTLs), DNSPacketMax: c.DNSPacketMax,
 		ServiceDir: c.ServiceDir, ServiceGuard: c.ServiceGuard, CheckCommands: c.CheckCommands, CheckNetworks: list(c.CheckNetworks),
-		CheckRedirects: c.Redirects, MaxStale: c.MaxStale, LeaveTimeout: c.LeaveTimeout, ListLeft: c.ListLeft, Version: version(),
+		StrictQueries: c.StrictQueries, CheckRedirects: c.Redirects, MaxStale: c.MaxStale, LeaveTimeout: c.LeaveTimeout, ListLeft: c.ListLeft, Version: version(),
+	}
+	var errBind, errAdvertise error
+	cfg.Bind, errBind = expandAddress("bind", c.Bind)
+	cfg.Advertise, errAdvertise = expandAddress("advertise", c.Advertise)
+	if err := errors.Join(errBind, errAdvertise); err != nil {
+		return cfg, err
 	}
 	if c.HTTPMode != "" {
 		mode, err := strconv.ParseUint(c.HTTPMode, 8, 9)

@@ -20,7 +20,7 @@ const killDelay = time.Second
 func execute(ctx context.Context, t *terminal, command string, q *api.Question) ([]byte, error) {
 	cmd := exec.CommandContext(ctx, shell[0], append(shell[1:], command)...)
 	cmd.WaitDelay = killDelay
-	cmd.Stdin = bytes.NewReader(q.Payload)
+	cmd.Stdin = bytes.NewReader(asLine(q.Payload))
 	cmd.Stderr = t.stderr
 	cmd.Env = append(os.Environ(), "HEARSAY_QUERY_NAME="+q.Topic, "HEARSAY_QUERY_ASKER="+q.AskerName)
 	var out bytes.Buffer

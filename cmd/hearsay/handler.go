@@ -129,12 +129,20 @@ func (h *handler) describe(ctx context.Context, e *api.Event) (env []string, inp
 	if m := e.Message; m != nil {
 		env = append(env, "HEARSAY_EVENT_NAME="+m.Topic, "SERF_USER_EVENT="+m.Topic, "HEARSAY_EVENT_ID="+m.ID, "HEARSAY_EVENT_ORIGIN="+m.OriginName)
 		if m.Payload != nil {
-			input = *m.Payload
+			input = asLine(*m.Payload)
 		}
 		return env, input
 	}
 	env = append(env, "HEARSAY_EVENT_NAME="+e.Member.Name, "HEARSAY_EVENT_ID="+e.Member.ID)
 	return env, h.line(ctx, e.Member)
+}
+
+// asLine ends a payload with a newline, as Serf does. Without one, the read of a shell fails.
+func asLine(payload []byte) []byte {
+	if len(payload) == 0 || bytes.HasSuffix(payload, []byte("\n")) {
+		return payload
+	}
+	return append(slices.Clip(payload), '\n')
 }
 
 // line describes a member as Serf does: its name, address, role and tags, with tabs between them.

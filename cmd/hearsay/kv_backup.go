@@ -20,7 +20,7 @@ type kvBackupCmd struct{ connection }
 // Help is shown below the line of the command.
 func (kvBackupCmd) Help() string {
 	return "Prints a snapshot of the KV store, in JSON: values, counters, sets, registers and external nodes, with their flags and times of expiry. " +
-		"Policies, tokens and prepared queries are not in it."
+		"It also has policies, tokens and prepared queries, if the token may read them."
 }
 
 func (c *kvBackupCmd) Run(t *terminal) error {
@@ -37,13 +37,15 @@ type kvRestoreCmd struct {
 	connection
 	DryRun     bool   `help:"Only list what would change."`
 	KeepOthers bool   `help:"Do not delete the keys that the backup lacks."`
+	KeysOnly   bool   `help:"Leave policies, tokens and prepared queries as they are."`
+	Unrevoke   bool   `help:"Bring back policies and tokens that this cluster has revoked."`
 	JSON       bool   `name:"json" help:"Print JSON."`
 	File       source `arg:"" help:"The file of the backup, or - for standard input."`
 }
 
 // Help is shown below the line of the command.
 func (kvRestoreCmd) Help() string {
-	return "Makes the KV store of the whole cluster equal to the output of \"kv backup\". This deletes the keys and external nodes that the backup lacks: try --dry-run first. " +
+	return "Makes the whole cluster equal to the output of \"kv backup\", which may be compressed with gzip. This deletes the keys, external nodes, policies, tokens and prepared queries that the backup lacks: try --dry-run first. " +
 		"A malformed or truncated backup changes nothing. If a restore is interrupted, repeat it. Values with a lease are neither restored nor deleted."
 }
 
@@ -71,12 +73,18 @@ func (c *kvRestoreCmd) Run(t *terminal) error {
 	}
 	p := newProgress(t.ctx, c.Timeout)
 	defer p.end()
-	report, err := cl.Restore(p.ctx, &pacedInput{&earning{begun, p}, p}, client.RestoreOptions{DryRun: c.DryRun, KeepOthers: c.KeepOthers})
+	report, err := cl.Restore(p.ctx, &pacedInput{&earning{begun, p}, p}, client.RestoreOptions{DryRun: c.DryRun, KeepOthers: c.KeepOthers, KeysOnly: c.KeysOnly, Unrevoke: c.Unrevoke})
 	if err = p.result(err); err != nil {
 		return err
 	}
 	if report.Problem != "" {
 		t.warn(report.Problem)
+	}
+	if report.Revoked > 0 {
+		t.warn(fmt.Sprintf("policies and tokens that this cluster has revoked are left out (%d); --unrevoke brings them back", report.Revoked))
+	}
+	if age := time.Since(report.Time); !report.Time.IsZero() && age >= time.Minute {
+		t.warn(fmt.Sprintf("the backup is %v old: it was taken at %s", age.Round(time.Minute), report.Time.Format(time.RFC3339)))
 	}
 	if c.JSON {
 		return printJSON(t.stdout, report)
@@ -104,13 +112,19 @@ func (c *kvRestoreCmd) print(w io.Writer, r *api.RestoreReport) error {
 		for _, change := range r.Changes {
 			fmt.Fprintf(w, "%s  %s\n", change.Action, escape(string(change.Key)))
 		}
-		if more := r.Created + r.Changed + r.Deleted - len(r.Changes); more > 0 {
+		for _, change := range r.Records {
+			fmt.Fprintf(w, "%s  record %s\n", change.Action, escape(string(change.Key)))
+		}
+		if more := r.Created + r.Changed + r.Deleted + r.RecordsChanged - len(r.Changes) - len(r.Records); more > 0 {
 			fmt.Fprintf(w, "and %d more\n", more)
 		}
 	}
 	text += fmt.Sprintf(": %s created, %d changed, %d deleted, %d unchanged", counted(r.Created, "key"), r.Changed, r.Deleted, r.Unchanged)
 	if r.Expired+r.Leased > 0 {
 		text += fmt.Sprintf("; left out: %d expired, %d leased", r.Expired, r.Leased)
+	}
+	if r.RecordsChanged > 0 {
+		text += "; " + counted(r.RecordsChanged, "record") + " of policies, tokens and prepared queries changed"
 	}
 	_, err := fmt.Fprintln(w, text)
 	return err

@@ -29,49 +29,56 @@ import (
 
 // commands is where every command is mounted: one field, one type, one file.
 type commands struct {
-	Init       initCmd       `cmd:"" help:"Create a cluster: its ID and its gossip encryption key (ring.key)."`
-	Agent      agentCmd      `cmd:"" help:"Run an agent: gossip, health checks, HTTP and DNS."`
-	Validate   validateCmd   `cmd:"" help:"Check the settings and service definitions of an agent without starting it."`
-	Demo       demoCmd       `cmd:"" help:"Run a small cluster on this machine, and make nodes fail."`
-	Members    membersCmd    `cmd:"" help:"List the members of the cluster."`
-	Join       joinCmd       `cmd:"" help:"Make the agent join the cluster of other nodes."`
-	Leave      leaveCmd      `cmd:"" help:"Make the agent leave the cluster and stop."`
-	ForceLeave forceLeaveCmd `cmd:"" help:"Mark a dead member as left."`
-	Info       infoCmd       `cmd:"" help:"Show the state of the agent."`
-	Doctor     doctorCmd     `cmd:"" help:"Find what is wrong with the cluster, or with this host."`
-	Explain    explainCmd    `cmd:"" help:"Explain why the agent lists a member as alive, suspect or dead."`
-	Reach      reachCmd      `cmd:"" help:"Show which members can reach each other."`
-	Report     reportCmd     `cmd:"" help:"Report whether a request to a member succeeded."`
-	RTT        rttCmd        `cmd:"" name:"rtt" help:"Estimate the round-trip time between two members."`
-	Meta       metaCmd       `cmd:"" help:"Read and write the metadata of members."`
-	KV         kvCmd         `cmd:"" name:"kv" help:"Read, write and watch the replicated KV store."`
-	Services   servicesCmd   `cmd:"" help:"List the services of the cluster, or the instances of one."`
-	Register   registerCmd   `cmd:"" help:"Register a service with the agent."`
-	Check      checkCmd      `cmd:"" help:"Report the status of a service that has a TTL check."`
-	Deregister deregisterCmd `cmd:"" help:"Remove a service from the agent."`
-	Maint      maintCmd      `cmd:"" help:"Put services into maintenance mode, or end it."`
-	Checks     checksCmd     `cmd:"" help:"List the health checks of the cluster with their results."`
-	Migrate    migrateCmd    `cmd:"" help:"Prepare the move from a running Consul."`
-	Mirror     mirrorCmd     `cmd:"" help:"Copy the services of a Consul agent while you replace it."`
-	Keys       keysCmd       `cmd:"" help:"Rotate the key that encrypts the traffic of the cluster."`
-	Expel      expelCmd      `cmd:"" help:"Lock a member out by replacing the key without it."`
-	ACL        aclCmd        `cmd:"" name:"acl" help:"Manage the policies and tokens that say what clients may do."`
+	Demo     demoCmd     `cmd:"" group:"Start" help:"Run a small cluster on this machine, and make nodes fail."`
+	Init     initCmd     `cmd:"" group:"Start" help:"Create a cluster: its ID and its gossip encryption key (ring.key)."`
+	Agent    agentCmd    `cmd:"" group:"Start" help:"Run an agent: gossip, health checks, HTTP and DNS."`
+	Validate validateCmd `cmd:"" group:"Start" help:"Check the settings and service definitions of an agent without starting it."`
 
-	StoredQuery  storedQueryCmd  `cmd:"" help:"Manage prepared queries, which find a service with failover to other datacenters."`
-	GatewayCerts gatewayCertsCmd `cmd:"" help:"Make certificates for a trial of gateways."`
+	Members    membersCmd    `cmd:"" group:"Members" help:"List the members of the cluster."`
+	Join       joinCmd       `cmd:"" group:"Members" help:"Make the agent join the cluster of other nodes."`
+	Leave      leaveCmd      `cmd:"" group:"Members" help:"Make the agent leave the cluster and stop."`
+	ForceLeave forceLeaveCmd `cmd:"" group:"Members" help:"Mark a dead member as left."`
+	Meta       metaCmd       `cmd:"" group:"Members" help:"Read and write the metadata of members."`
 
-	Lag        lagCmd        `cmd:"" help:"Show the replication lag of the KV store."`
-	Message    messageCmd    `cmd:"" help:"Send messages to members, and print those that arrive."`
-	Event      messageCmd    `cmd:"" help:"Deprecated: the older name of hearsay message."`
-	Query      queryCmd      `cmd:"" help:"Send a query to members, and print their answers."`
-	Answer     answerCmd     `cmd:"" help:"Answer the queries that reach this agent."`
-	Monitor    monitorCmd    `cmd:"" help:"Show the log of the agent, at any level."`
-	Debug      debugCmd      `cmd:"" help:"Write an archive about the agent, for a bug report."`
-	Sim        simCmd        `cmd:"" help:"Simulate gossip."`
-	Bench      benchCmd      `cmd:"" help:"Measure the cost of gossip on this machine."`
-	Version    versionCmd    `cmd:"" help:"Show the version of this program."`
-	Help       helpCmd       `cmd:"" help:"Show the help of a command."`
-	Completion completionCmd `cmd:"" help:"Print a completion script for a shell."`
+	Services      servicesCmd    `cmd:"" group:"Services" help:"List the services of the cluster, or the instances of one."`
+	Checks        checksCmd      `cmd:"" group:"Services" help:"List the health checks of the cluster with their results."`
+	Register      registerCmd    `cmd:"" group:"Services" help:"Register a service with the agent."`
+	Deregister    deregisterCmd  `cmd:"" group:"Services" help:"Remove a service from the agent."`
+	Check         checkCmd       `cmd:"" group:"Services" help:"Report the status of a service that has a TTL check."`
+	Maint         maintCmd       `cmd:"" group:"Services" help:"Put services into maintenance mode, or end it."`
+	PreparedQuery storedQueryCmd `cmd:"" group:"Services" help:"Manage prepared queries, which find a service with failover to other datacenters."`
+	StoredQuery   storedQueryCmd `cmd:"" hidden:"" help:"Deprecated: the older name of hearsay prepared-query."`
+
+	KV      kvCmd      `cmd:"" group:"Data and messages" name:"kv" help:"Read, write and watch the replicated KV store."`
+	Message messageCmd `cmd:"" group:"Data and messages" help:"Send messages to members, and print those that arrive."`
+	Event   messageCmd `cmd:"" group:"Data and messages" hidden:"" help:"Deprecated: the older name of hearsay message."`
+	Query   queryCmd   `cmd:"" group:"Data and messages" help:"Send a query to members, and print their answers."`
+	Answer  answerCmd  `cmd:"" group:"Data and messages" help:"Answer the queries that reach this agent."`
+
+	Info    infoCmd    `cmd:"" group:"Diagnosis" help:"Show the state of the agent."`
+	Doctor  doctorCmd  `cmd:"" group:"Diagnosis" help:"Find what is wrong with the cluster, or with this host."`
+	Explain explainCmd `cmd:"" group:"Diagnosis" help:"Explain why the agent lists a member as alive, suspect or dead."`
+	Reach   reachCmd   `cmd:"" group:"Diagnosis" help:"Show which members can reach each other."`
+	RTT     rttCmd     `cmd:"" group:"Diagnosis" name:"rtt" help:"Estimate the round-trip time between two members."`
+	Lag     lagCmd     `cmd:"" group:"Diagnosis" help:"Show the replication lag of the KV store."`
+	Report  reportCmd  `cmd:"" group:"Diagnosis" help:"Report whether a request to a member succeeded."`
+	Monitor monitorCmd `cmd:"" group:"Diagnosis" help:"Show the log of the agent, at any level."`
+	Debug   debugCmd   `cmd:"" group:"Diagnosis" help:"Write an archive about the agent, for a bug report."`
+
+	Keys         keysCmd         `cmd:"" group:"Security" help:"Rotate the key that encrypts the traffic of the cluster."`
+	Expel        expelCmd        `cmd:"" group:"Security" help:"Lock a member out by replacing the key without it."`
+	ACL          aclCmd          `cmd:"" group:"Security" name:"acl" help:"Manage the policies and tokens that say what clients may do."`
+	GatewayCerts gatewayCertsCmd `cmd:"" group:"Security" help:"Make certificates for a trial of gateways."`
+
+	Migrate migrateCmd `cmd:"" group:"From Consul" help:"Prepare the move from a running Consul."`
+	Mirror  mirrorCmd  `cmd:"" group:"From Consul" help:"Copy the services of a Consul agent while you replace it."`
+
+	Sim   simCmd   `cmd:"" group:"Sizing" help:"Simulate gossip."`
+	Bench benchCmd `cmd:"" group:"Sizing" help:"Measure the cost of gossip on this machine."`
+
+	Version    versionCmd    `cmd:"" group:"This program" help:"Show the version of this program."`
+	Help       helpCmd       `cmd:"" group:"This program" help:"Show the help of a command."`
+	Completion completionCmd `cmd:"" group:"This program" help:"Print a completion script for a shell."`
 }
 
 const description = "Gossip for Go: membership, failure detection, metadata, messages and shared facts of a cluster without servers."

@@ -1,10 +1,13 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"os"
+	"path/filepath"
+	"slices"
 	"strings"
 	"time"
 
@@ -15,7 +18,8 @@ import (
 type migrateCmd struct {
 	Check   migrateCheckCmd   `cmd:"" help:"List what will work, what will differ and what blocks the move, with settings for the agent."`
 	Nodes   migrateNodesCmd   `cmd:"" help:"Copy the external nodes of Consul, with their services and checks."`
-	Compare migrateCompareCmd `cmd:"" help:"Check that clients get the same instances and keys from Consul and from hearsay."`
+	Records migrateRecordsCmd `cmd:"" help:"Copy the policies, tokens and prepared queries of Consul."`
+	Compare migrateCompareCmd `cmd:"" help:"Check that clients get the same instances, keys and rights from Consul and from hearsay."`
 }
 
 // consulAccess ends the help of the commands that read from Consul.
@@ -49,7 +53,7 @@ func within[T any](t *terminal, limit time.Duration, call func(context.Context) 
 
 type migrateCheckCmd struct {
 	ConfigDir string        `placeholder:"DIR" help:"Consul's configuration directory on this host (default: /etc/consul.d, if it exists)."`
-	Write     string        `placeholder:"FILE" help:"Also write the settings to this file, which must not exist."`
+	Write     string        `placeholder:"FILE" help:"Also write the settings to this file, which must not exist, and Consul's default token to FILE.token."`
 	JSON      bool          `name:"json" help:"Print JSON."`
 	Timeout   time.Duration `default:"20s" help:"How long to wait for each response of Consul."`
 	From      string        `arg:"" name:"address" help:"HTTP interface of the Consul agent on this host."`
@@ -76,13 +80,20 @@ func (c *migrateCheckCmd) Run(t *terminal) error {
 	if _, err := os.Stat(usualConfigDir); c.ConfigDir == "" && err == nil {
 		c.ConfigDir = usualConfigDir
 	}
-	r, err := migrate.Check(t.ctx, from, c.ConfigDir)
+	tokenFile, err := filepath.Abs(cmp.Or(c.Write, "/etc/hearsay/hearsay.toml") + ".token")
+	if err != nil {
+		return err
+	}
+	r, err := migrate.Check(t.ctx, from, c.ConfigDir, tokenFile)
 	if err != nil {
 		return err
 	}
 	errs := []error{c.print(t, r)}
 	if c.Write != "" {
-		errs = append(errs, create(c.Write, r.Settings))
+		errs = append(errs, create(c.Write, r.Settings, 0o644)) // the user of the agent has to read it
+	}
+	if c.Write != "" && r.DefaultToken != "" {
+		errs = append(errs, create(tokenFile, r.DefaultToken+"\n", 0o600))
 	}
 	if n := len(r.Blocks); n > 0 {
 		errs = append(errs, fmt.Errorf("the move is blocked by %s", counted(n, "finding")))
@@ -118,9 +129,9 @@ func (c *migrateCheckCmd) print(t *terminal, r *migrate.Report) error {
 	return nil
 }
 
-// create writes a new file that all may read, as the user of the agent has to.
-func create(path, text string) error {
-	f, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o644)
+// create writes a new file.
+func create(path, text string, mode os.FileMode) error {
+	f, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_EXCL, mode)
 	if err != nil {
 		return err
 	}
@@ -156,6 +167,60 @@ func (c *migrateNodesCmd) Run(t *terminal) error {
 	return err
 }
 
+type migrateRecordsCmd struct {
+	connection
+	Every time.Duration `placeholder:"TIME" help:"Go on copying at this interval, so that what Consul revokes is revoked in hearsay."`
+	From  string        `arg:"" name:"address" help:"HTTP interface of any Consul agent."`
+}
+
+// Help is shown below the line of the command.
+func (migrateRecordsCmd) Help() string {
+	return "Tokens keep their secrets, and get what their roles and identities give. Run this command for each datacenter. " +
+		"When it is repeated, it also deletes the copies of what Consul no longer has. It exits with 1 if something cannot be copied. " + consulAccess
+}
+
+func (c *migrateRecordsCmd) Run(t *terminal) error {
+	from, to, err := c.both(t, c.From)
+	if err != nil {
+		return err
+	}
+	defer from.Close()
+	for first := true; ; first = false {
+		err := c.copy(t, from, to, first)
+		if c.Every <= 0 {
+			return err
+		}
+		if err != nil && t.ctx.Err() == nil {
+			t.warn(err.Error())
+		}
+		select {
+		case <-time.After(c.Every):
+		case <-t.ctx.Done():
+			return nil
+		}
+	}
+}
+
+// copy copies the records once. Unless that is the first time, it is silent while nothing changes.
+func (c *migrateRecordsCmd) copy(t *terminal, from *migrate.Consul, to *client.Client, first bool) error {
+	r, err := migrate.ReadRecords(t.ctx, from)
+	if err != nil {
+		return err
+	}
+	changes, err := within(t, c.Timeout, func(ctx context.Context) ([]string, error) { return r.Copy(ctx, to, false) })
+	if err != nil || (!first && len(changes) == 0) {
+		return err
+	}
+	for _, finding := range slices.Concat(r.Differs, r.Blocks) {
+		t.warn(finding)
+	}
+	fmt.Fprintf(t.stdout, "copied: policies %d, tokens %d, prepared queries %d; %s\n", r.Policies, r.Tokens, r.Queries, counted(len(changes), "change"))
+	if len(r.Blocks) > 0 {
+		return fmt.Errorf("%s could not be copied", counted(len(r.Blocks), "record"))
+	}
+	return nil
+}
+
 type migrateCompareCmd struct {
 	connection
 	Wait time.Duration `placeholder:"TIME" help:"Compare again until there is no difference, for at most this long."`
@@ -164,7 +229,7 @@ type migrateCompareCmd struct {
 
 // Help is shown below the line of the command.
 func (migrateCompareCmd) Help() string {
-	return "Compares the passing instances of each service by node, ID, address, port and tags, and each key of Consul by value and flags. " +
+	return "Compares the passing instances of each service by node, ID, address, port and tags, each key of Consul by value and flags, and its policies, tokens and prepared queries. " +
 		"It prints the differences, and exits with 1 if there are any. " + consulAccess
 }
 
@@ -178,7 +243,7 @@ func (c *migrateCompareCmd) Run(t *terminal) error {
 		found, err := migrate.Compare(t.ctx, from, to)
 		switch {
 		case err == nil && len(found.Differences) == 0:
-			_, err := fmt.Fprintf(t.stdout, "the same: %s, %s\n", counted(found.Instances, "passing instance"), counted(found.Keys, "key"))
+			_, err := fmt.Fprintf(t.stdout, "the same: %s, %s, %s\n", counted(found.Instances, "passing instance"), counted(found.Keys, "key"), counted(found.Records, "record"))
 			return err
 		case time.Now().Before(end) && (err == nil || isTemporary(err)):
 		case err != nil:

@@ -3,7 +3,10 @@ package facts
 import (
 	"cmp"
 	"fmt"
+	"slices"
 	"strings"
+
+	"github.com/hearsay-gossip/hearsay/wire"
 )
 
 // Limits bound memory and traffic. The zero value of a field means its default; all nodes
@@ -95,8 +98,8 @@ func (k *keys) fits(e *Entry) error {
 	switch {
 	case over(k.bytes+size-room, limits.Bytes) && size > room:
 		return fmt.Errorf("%d bytes held, limit %d: %w", k.bytes, limits.Bytes, ErrFull)
-	case over(k.own.bytes+size-own, limits.OriginBytes) && size > own:
-		return fmt.Errorf("%d bytes held by this node, limit %d: %w", k.own.bytes, limits.OriginBytes, ErrFull)
+	case over(k.ownBytes()+size-own, limits.OriginBytes) && size > own:
+		return fmt.Errorf("%d bytes held by this node, limit %d: %w", k.ownBytes(), limits.OriginBytes, ErrFull)
 	case over(k.memory()/2, limits.Bytes) && (!exists || size > room):
 		const text = "%d keys and %d records of deleted ones take %d bytes of memory, limit %d: %w"
 		return fmt.Errorf(text, k.visible, k.Len()-k.visible, k.memory(), 2*int64(limits.Bytes), ErrFull)
@@ -104,6 +107,21 @@ func (k *keys) fits(e *Entry) error {
 		return fmt.Errorf("%d bytes of expired values are not dropped yet, limit %d for writes with a TTL: %w", k.expiredBytes, limits.Bytes, ErrFull)
 	}
 	return nil
+}
+
+// ownBytes returns what counts against Limits.OriginBytes.
+func (k *keys) ownBytes() int { return max(k.own.bytes-k.own.restored, 0) }
+
+// fitsRestored is fits for a value from a backup. Its limit is what other nodes accept.
+func (k *keys) fitsRestored(e *Entry) error {
+	if k.isOverfull(e) {
+		return fmt.Errorf("%d bytes held, more than twice the limit of %d: %w", k.bytes, k.cfg.Limits.Bytes, ErrFull)
+	}
+	return nil
+}
+
+func (k *keys) isOverfull(e *Entry) bool {
+	return (k.bytes+len(e.text))/2 > k.cfg.Limits.Bytes+k.cfg.Limits.Bytes/8
 }
 
 // refuses reports whether there is no room for a write of another node. The write then stays
@@ -117,7 +135,7 @@ func (k *keys) refuses(e *Entry) bool {
 		return true
 	}
 	l := &k.cfg.Limits
-	if !e.Deleted() && ((k.bytes+len(e.text))/2 > l.Bytes+l.Bytes/8 || e.origin.bytes+len(e.text) > l.OriginBytes+l.OriginBytes/8) {
+	if !e.Deleted() && k.isOverfull(e) {
 		k.drops[dropFull]++
 		return true
 	}
@@ -136,5 +154,20 @@ const timeMax = Time(1<<44) << counterBits
 func (k *keys) percentFull() int {
 	percent := func(used, limit int) int { return int(100 * int64(used) / int64(max(limit, 1))) }
 	limits := &k.cfg.Limits
-	return max(percent(k.bytes, limits.Bytes), percent(k.own.bytes, limits.OriginBytes), percent(k.expiredBytes, limits.Bytes), percent(k.memory()/2, limits.Bytes))
+	return max(percent(k.bytes, limits.Bytes), percent(k.ownBytes(), limits.OriginBytes), percent(k.expiredBytes, limits.Bytes), percent(k.memory()/2, limits.Bytes))
+}
+
+// allRestore reports whether all members accept any number of bytes from one writer. Earlier versions
+// refuse more than Limits.OriginBytes, and with it all later writes of this node.
+func (s *Store) allRestore() bool {
+	if s.cfg.Members == nil || s.cfg.Protocol == nil {
+		return true
+	}
+	_, _, present := s.cfg.Members.Set()
+	return !s.cfg.hasEarlier(present)
+}
+
+// hasEarlier reports whether some members run a version before [wire.ProtocolRoutes].
+func (c *Config) hasEarlier(members []Member) bool {
+	return slices.ContainsFunc(members, func(m Member) bool { return m.ID != c.ID && c.Protocol(m.ID) < wire.ProtocolRoutes })
 }

@@ -12,6 +12,7 @@ type own struct {
 	*origin               // nil until the store has its epoch
 	seq      uint64       // of the last write
 	first    uint64       // the first write of this epoch has the number first+1
+	restored int          // bytes that it has written from backups in this epoch
 	conflict bool         // another process of this node has written in the same epoch
 	muted    bool         // the others listen to another process until this one begins a new epoch
 	later    member.Epoch // the latest epoch of this node that others say is over; see noteLater
@@ -27,7 +28,7 @@ func (s *Store) SetEpoch(now member.Time, epoch member.Epoch) {
 	s.own.origin = s.context.originOf(s.cfg.ID, epoch)
 	s.own.first = wire.Start(s.cfg.Anchor, epoch)
 	s.own.seq = s.own.first
-	s.own.conflict = false
+	s.own.conflict, s.own.restored = false, 0
 	s.own.noteWrites(s.own.origin, s.own.known) // from the disk
 	// If all writes of the former epoch are known up to SeqMax, the other members have given it up.
 	if former != nil && former.known.top() < wire.SeqMax {

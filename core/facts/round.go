@@ -114,8 +114,7 @@ func (r *round) members() (hash uint64, members, present []Member) {
 
 // possible reports whether a round can end. Earlier versions take part only while no member is dead.
 func (r *round) possible(members, present []Member) bool {
-	old := func(m Member) bool { return m.ID != r.cfg.ID && r.cfg.Protocol(m.ID) < wire.ProtocolRoutes }
-	return len(present) == len(members) || r.cfg.Protocol == nil || !slices.ContainsFunc(present, old)
+	return len(present) == len(members) || r.cfg.Protocol == nil || !r.cfg.hasEarlier(present)
 }
 
 // noteClock is called when the members or the wall clock have changed.

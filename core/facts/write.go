@@ -17,6 +17,9 @@ type Change struct {
 	Flags uint64        // any number; the store does not use it
 	TTL   time.Duration // how long the value is kept; 0: for ever
 	Lease bool          // whether the value is hidden when this node is gone
+	// Restores says that the value comes from a backup. All members had written that together, so it
+	// does not count as this node's, and it may stand beside what it is going to replace.
+	Restores bool
 }
 
 // Put writes a key, and returns the dot of the write. The error is [ErrKey], [ErrValue], [ErrTTL],
@@ -37,8 +40,15 @@ func (s *Store) Put(now member.Time, c Change) (wire.Dot, error) {
 	if c.TTL > 0 {
 		e.expires = uint64(s.clock.wall(now).Millis() + max(c.TTL.Milliseconds(), 1))
 	}
-	if err := s.writer.admit(now, e); err != nil {
+	fits, restores := s.keys.fits, c.Restores && s.allRestore()
+	if restores {
+		fits = s.keys.fitsRestored
+	}
+	if err := s.writer.admit(now, e, fits); err != nil {
 		return wire.Dot{}, fmt.Errorf("put %q: %w", c.Key, err)
+	}
+	if restores {
+		s.own.restored = min(s.own.restored, s.own.bytes) + len(e.text)
 	}
 	return s.writer.write(now, e), nil
 }
@@ -62,7 +72,7 @@ func (s *Store) EraseAnyway(now member.Time, key string) (wire.Dot, error) {
 		return s.Erase(now, key)
 	}
 	e := &Entry{text: strings.Clone(key), keyLen: uint16(len(key)), state: tombstone}
-	if err := s.writer.admit(now, e); err != nil {
+	if err := s.writer.admit(now, e, s.keys.fits); err != nil {
 		return wire.Dot{}, fmt.Errorf("delete %q: %w", key, err)
 	}
 	return s.writer.write(now, e), nil
@@ -87,8 +97,8 @@ type writer struct {
 }
 
 // admit returns an error if this node must not make a write now.
-func (w *writer) admit(now member.Time, e *Entry) error {
-	if err := w.keys.fits(e); err != nil {
+func (w *writer) admit(now member.Time, e *Entry, fits func(*Entry) error) error {
+	if err := fits(e); err != nil {
 		return err
 	}
 	if !w.pace.admit(now, len(e.text)) {

@@ -1,5 +1,5 @@
 # Alert rules for Prometheus over the metrics of hearsay agents. Load them with rule_files; what to do about each
-# alert is in docs/operations.md, under its name.
+# alert is in docs/monitoring.md, under its name.
 groups:
   - name: hearsay
     rules:
@@ -96,11 +96,20 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} lacks {{ $value }} writes to the shared facts"
       - alert: HearsayServiceFailing
-        expr: max by (job) (hearsay_service_instances_held) > 0
+        expr: >-
+          max by (job, service) (sum without (status) (hearsay_service_instances{status!="critical"})) == 0
+          or max by (job) (hearsay_service_instances_held unless on (job, instance) hearsay_services) > 0
         for: 2m
         labels: {severity: critical}
         annotations:
-          summary: "a service has no passing instance; {{ $value }} are offered as a last resort"
+          summary: "the service {{ $labels.service }} has no healthy instance"
+      # No other rule can fire for an agent that is not scraped. A job counts if it has had agents, or is named for them.
+      - alert: HearsayScrapeFailing
+        expr: up == 0 and on (job) (last_over_time(hearsay_build_info[1d]) or up{job=~".*hearsay.*"})
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "Prometheus cannot scrape {{ $labels.instance }}"
       - alert: HearsayFalseDeaths
         expr: increase(hearsay_false_deaths_total[1h]) > 2
         labels: {severity: warning}

@@ -1,6 +1,7 @@
 package pack
 
 import (
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -9,21 +10,24 @@ import (
 
 // documents are the texts that go with every program.
 type documents struct {
-	licence   []byte // of hearsay
-	notices   []byte // of the modules in it
-	changelog []byte
+	licence           []byte // of hearsay
+	notices           []byte // of the modules in it
+	changelog         []byte
+	alerts, dashboard []byte // for Prometheus and Grafana
 }
 
 func documentsOf(checkout string, p Program, modules []dependency) (documents, error) {
-	licence, err := os.ReadFile(filepath.Join(checkout, "LICENSE"))
-	if err != nil {
-		return documents{}, err
+	var errs []error
+	read := func(name string) []byte {
+		text, err := os.ReadFile(filepath.Join(checkout, name))
+		errs = append(errs, err)
+		return text
 	}
-	changelog, err := os.ReadFile(filepath.Join(checkout, "CHANGELOG.md"))
-	if err != nil {
-		return documents{}, err
+	d := documents{
+		licence: read("LICENSE"), notices: notices(p, modules), changelog: read("CHANGELOG.md"),
+		alerts: read("deploy/monitoring/alerts.yml"), dashboard: read("deploy/monitoring/dashboard.json"),
 	}
-	return documents{licence: licence, notices: notices(p, modules), changelog: changelog}, nil
+	return d, errors.Join(errs...)
 }
 
 // notices prints the licences of all modules. A text that several have stands there once.

@@ -122,7 +122,7 @@ func targetOf(i *api.ServiceEntry) (t *target, at netip.AddrPort, ok bool) {
 	if err != nil || i.Service.Port < 1 || i.Service.Port > 65535 {
 		return nil, at, false
 	}
-	t = &target{zone: i.Node.Datacenter, health: healthOf(i)}
+	t = &target{zone: cmp.Or(i.Node.Meta["zone"], i.Node.Datacenter), health: healthOf(i)}
 	switch t.health {
 	case passing:
 		t.weight = i.Service.Weights.Passing

@@ -1,7 +1,6 @@
 package datadir
 
 import (
-	"context"
 	crand "crypto/rand"
 	"errors"
 	"fmt"
@@ -104,7 +103,14 @@ func (d *Dir) TakeFacts(instead iter.Seq[[]byte]) iter.Seq[[]byte] {
 
 // OpenServices is the function of that name for this directory. The caller closes the result.
 func (d *Dir) OpenServices() (*Records, [][]byte, error) {
-	r, saved, err := OpenServices(d.cfg)
+	cfg := d.cfg
+	system, _ := snapshot.OS().(snapshot.AppendFS) // it is one
+	noting := notingFS{system, cfg.Dir}
+	if path := noting.missing(); path != "" {
+		cfg.Logger.Warn("services were damaged; register those again that are missing", "dir", cfg.Dir, "err", path+" is gone")
+	}
+	cfg.FS = watchedFS{noting, d.Watch}
+	r, saved, err := OpenServices(cfg)
 	if err != nil {
 		return nil, nil, fmt.Errorf("services in data directory %s: %w", d.cfg.Dir, err)
 	}
@@ -133,15 +139,7 @@ func (d *Dir) Close(heard []byte) (err error) {
 	return err
 }
 
-type lentKey struct{}
-
-// Lend returns a context with which the Start of the root package takes an open directory, in the
-// place of opening one. An agent needs that, since it reads the directory before its node starts, and
-// the API of the root package cannot name an internal type.
-func Lend(ctx context.Context, d *Dir) context.Context { return context.WithValue(ctx, lentKey{}, d) }
-
-// Lent returns the directory that was given to [Lend]; nil if there is none.
-func Lent(ctx context.Context) *Dir {
-	d, _ := ctx.Value(lentKey{}).(*Dir)
-	return d
-}
+// Start is the Start of the root package with an open directory, in the place of opening one. An agent reads
+// its directory before its node starts, and the API of the root package cannot name an internal type. The root
+// package sets it, to a func(context.Context, hearsay.Config, *Dir) (*hearsay.Node, error).
+var Start any

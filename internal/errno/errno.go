@@ -1,4 +1,4 @@
-// Package errno recognises errors of sockets on every system. On Windows, names such as
+// Package errno recognises errors of sockets and directories on every system. On Windows, names such as
 // syscall.EADDRINUSE are numbers that Go has made up, and sockets fail with those of Winsock.
 package errno
 

@@ -21,3 +21,11 @@ func TestAnAddressInUseIsRecognisedOnEverySystem(t *testing.T) {
 		}
 	}
 }
+
+func TestOnlyARefusalToSyncADirectoryIsNoError(t *testing.T) {
+	for errno, fails := range map[syscall.Errno]bool{syscall.EINVAL: false, syscall.ENOSYS: false, syscall.EIO: true, syscall.ENOSPC: true} {
+		if err := unlessRefused(&os.PathError{Op: "sync", Err: errno}); (err != nil) != fails {
+			t.Errorf("%v: %v", errno, err)
+		}
+	}
+}

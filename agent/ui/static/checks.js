@@ -20,7 +20,8 @@ export function statusOf(c) {
  * @param {Check} b
  */
 export function worstFirst(a, b) {
-	return severity[statusOf(a)] - severity[statusOf(b)];
+	const rank = (/** @type {Check} */ c) => c.CheckID === "_node_maintenance" ? -1 : severity[statusOf(c)]; // it explains the others
+	return rank(a) - rank(b);
 }
 
 /**

@@ -27,6 +27,8 @@ type Directory struct {
 	tokens   map[string]*token
 	byHash   map[Hash][]string // accessors, sorted; several if agents took the same secret at once
 	sums     map[string]Hash   // of all records by key, also of those that cannot be read
+	revised  map[string]bool   // the keys of the records that may have taken a right
+	revision Hash              // the exclusive or of their sums
 	digest   Hash              // the exclusive or of sums
 }
 
@@ -65,6 +67,7 @@ func NewDirectory() *Directory {
 	return &Directory{
 		policies: map[string]*policy{ManagementPolicy: {management, rules}},
 		tokens:   make(map[string]*token), byHash: make(map[Hash][]string), sums: make(map[string]Hash),
+		revised: make(map[string]bool),
 	}
 }
 
@@ -91,8 +94,26 @@ func (d *Directory) Set(key, value string) (changed bool, err error) {
 	} else if id, is := strings.CutPrefix(key, TokenKey); is {
 		err = d.setToken(id, value)
 	}
+	if d.revised[key] {
+		subtle.XORBytes(d.revision[:], d.revision[:], old[:])
+		delete(d.revised, key)
+	}
+	if value != "" && !d.isNew(key) {
+		subtle.XORBytes(d.revision[:], d.revision[:], sum[:])
+		d.revised[key] = true
+	}
 	return true, err
 }
+
+// isNew reports whether a record is a token that has never been changed, and so has taken no right.
+func (d *Directory) isNew(key string) bool {
+	id, isToken := strings.CutPrefix(key, TokenKey)
+	t := d.tokens[id]
+	return isToken && t != nil && t.Created == t.Changed && id != AnonymousToken
+}
+
+// Revision is like [Directory.Digest], but stays the same when tokens are created.
+func (d *Directory) Revision() Hash { return d.revision }
 
 func (d *Directory) setPolicy(id, value string) (err error) {
 	delete(d.policies, id)
@@ -150,6 +171,23 @@ func (d *Directory) Digest() Hash { return d.digest }
 func (d *Directory) Revoked(id string) bool {
 	_, is := d.sums[RevokedKey+id]
 	return is && !strings.HasPrefix(id, reservedIDs)
+}
+
+// Spelled returns an ID as its policy or token spells it, or else in lower case. IDs have no case, but
+// clients may have chosen that of an accessor.
+func (d *Directory) Spelled(id string) string {
+	if d.policies[id] != nil || d.tokens[id] != nil {
+		return id
+	}
+	lower := strings.ToLower(id)
+	if d.policies[lower] == nil && d.tokens[lower] == nil {
+		for accessor := range d.tokens {
+			if strings.EqualFold(accessor, id) && !d.Revoked(accessor) {
+				return accessor
+			}
+		}
+	}
+	return lower
 }
 
 // Policy returns the policy with an ID.

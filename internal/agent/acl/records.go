@@ -39,6 +39,9 @@ const (
 	reservedIDs = "00000000-0000-0000-0000-0000000000"
 )
 
+// IsBuiltIn reports whether an ID is reserved for what is built in.
+func IsBuiltIn(id string) bool { return strings.HasPrefix(id, reservedIDs) }
+
 // NameOf returns an accessor for the audit log: a word for those that are built in, and for none.
 func NameOf(accessor string) string {
 	switch accessor {

@@ -2,6 +2,7 @@ package backup
 
 import (
 	"bytes"
+	"compress/gzip"
 	"errors"
 	"fmt"
 	"reflect"
@@ -11,6 +12,7 @@ import (
 	"time"
 
 	"github.com/hearsay-gossip/hearsay/client/api"
+	"github.com/hearsay-gossip/hearsay/internal/agent/records"
 	"github.com/hearsay-gossip/hearsay/sim"
 	"github.com/hearsay-gossip/hearsay/view"
 )
@@ -52,7 +54,7 @@ func (c cluster) fill() string {
 	c.must(view.InternalFacts(a, "acl").Put(ctx, "token", "secret"))
 	c.Advance(time.Second)
 	var out bytes.Buffer
-	if err := Write(&out, a.Snapshot(), c.now()); err != nil {
+	if err := Write(&out, a.Snapshot(), nil, c.now()); err != nil {
 		c.t.Fatal(err)
 	}
 	return out.String()
@@ -75,16 +77,22 @@ func (c cluster) state() (lines []string) {
 
 func (c cluster) restore(text string, keepOthers bool) api.RestoreReport {
 	c.t.Helper()
-	entries, err := Read(strings.NewReader(text))
+	report := c.restoreAt(0, text, Options{KeepOthers: keepOthers})
+	report.Changes, report.Time = nil, time.Time{}
+	return report
+}
+
+func (c cluster) restoreAt(node int, text string, o Options) api.RestoreReport {
+	c.t.Helper()
+	b, err := Read(strings.NewReader(text))
 	if err != nil {
 		c.t.Fatal(err)
 	}
-	p := NewPlan(c.facts(0).Snapshot(), entries, c.now(), keepOthers)
-	if err := p.Apply(c.t.Context(), c.facts(0), c.now); err != nil {
+	report, err := Restore(c.t.Context(), c.Node(node), b, o, c.now)
+	if err != nil {
 		c.t.Fatal(err)
 	}
-	p.Report.Changes = nil
-	return p.Report
+	return report
 }
 
 func TestARestoreGivesAnotherClusterTheSameFacts(t *testing.T) {
@@ -134,16 +142,11 @@ func TestARestoreUndoesLaterChanges(t *testing.T) {
 }
 
 func TestARestoreOnBothSidesOfAPartitionCountsOnce(t *testing.T) {
-	entries, err := Read(strings.NewReader(newCluster(t, 1).fill()))
-	if err != nil {
-		t.Fatal(err)
-	}
+	text := newCluster(t, 1).fill()
 	c := newCluster(t, 2)
 	c.Cut([]int{0}, []int{1})
 	for i := range 2 {
-		if err := NewPlan(c.facts(i).Snapshot(), entries, c.now(), false).Apply(t.Context(), c.facts(i), c.now); err != nil {
-			t.Fatal(err)
-		}
+		c.restoreAt(i, text, Options{})
 	}
 	c.Heal()
 	c.Advance(time.Minute)
@@ -167,6 +170,67 @@ func TestADamagedBackupIsRefused(t *testing.T) {
 	for _, text := range bad {
 		if _, err := Read(strings.NewReader(text)); !errors.Is(err, ErrInvalid) {
 			t.Errorf("%q: %v", text, err)
+		}
+	}
+}
+
+func TestARefusalNamesItsCause(t *testing.T) {
+	text := newCluster(t, 1).fill()
+	compress := func(text string) string {
+		var out bytes.Buffer
+		z := gzip.NewWriter(&out)
+		fmt.Fprint(z, text)
+		if err := z.Close(); err != nil {
+			t.Fatal(err)
+		}
+		return out.String()
+	}
+	for _, c := range []struct{ text, want string }{
+		{compress(text), "<nil>"},
+		{strings.ReplaceAll(text, ",", " ,\r\n"), "<nil>"},
+		{compress(text)[:100], "ends too early"},
+		{strings.Replace(text, `"50"`, `"51"`, 1), "checksum"},
+		{strings.Replace(text, `"flags"`, `"flag"`, 1), `unknown field "flag"`},
+		{strings.Replace(text, `"records"`, `"record"`, 1), `unknown field "record"`},
+		{compress("meta.json\x00\x00\x00"), "snapshot of Consul"},
+		{`[]`, "kv import"},
+	} {
+		if _, err := Read(strings.NewReader(c.text)); !strings.Contains(fmt.Sprint(err), c.want) {
+			t.Errorf("%v, want %s", err, c.want)
+		}
+	}
+}
+
+func TestARestoreUndoesARevocationOnlyIfToldTo(t *testing.T) {
+	c, ctx := newCluster(t, 1), t.Context()
+	rules := records.ACL.Facts(c.Node(0))
+	c.must(rules.Put(ctx, "token/a", "1"))
+	c.must(rules.Put(ctx, "token/b", "1"))
+	var text strings.Builder
+	if err := Write(&text, c.facts(0).Snapshot(), map[string]view.FactSnapshot{"acl": rules.Snapshot()}, c.now()); err != nil {
+		t.Fatal(err)
+	}
+	c.must(rules.Delete(ctx, "token/a"))
+	c.must(rules.Delete(ctx, "token/b"))
+	for _, key := range []string{"revoked/a", "revoked/later", "token/new"} {
+		c.must(rules.Put(ctx, key, "1"))
+	}
+	for _, step := range []struct {
+		o       Options
+		revoked int
+		want    string
+	}{
+		{Options{KeepOthers: true}, 1, "revoked/a revoked/later token/b token/new"},
+		{Options{}, 1, "revoked/a revoked/later token/b"},
+		{Options{Unrevoke: true}, 0, "revoked/later token/a token/b"},
+	} {
+		report := c.restoreAt(0, text.String(), step.o)
+		var keys []string
+		for f := range rules.All() {
+			keys = append(keys, f.Key)
+		}
+		if got := strings.Join(keys, " "); got != step.want || report.Revoked != step.revoked {
+			t.Errorf("%+v: %s, and %d left out", step.o, got, report.Revoked)
 		}
 	}
 }

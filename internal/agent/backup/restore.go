@@ -37,9 +37,9 @@ type content struct {
 // keyState is how a key differs between the facts and a backup.
 type keyState struct{ present, wanted, differs bool }
 
-// NewPlan compares a snapshot with the entries of a backup. With keepOthers it leaves the keys alone
-// that the backup does not have.
-func NewPlan(s view.FactSnapshot, entries []api.BackupEntry, now time.Time, keepOthers bool) *Plan {
+// NewPlan compares a snapshot with the entries of a backup. stays says which keys are left alone if the
+// backup does not have them.
+func NewPlan(s view.FactSnapshot, entries []api.BackupEntry, now time.Time, stays func(key string) bool) *Plan {
 	p := &Plan{Report: api.RestoreReport{Changes: []api.RestoreChange{}}}
 	keys := make(map[string]keyState)
 	var present []view.Entry
@@ -74,7 +74,7 @@ func NewPlan(s view.FactSnapshot, entries []api.BackupEntry, now time.Time, keep
 	}
 	for i, e := range present {
 		state := keys[e.Key]
-		if matched[i] || keepOthers && !state.wanted {
+		if matched[i] || (!state.wanted && stays(e.Key)) {
 			continue
 		}
 		if !filled[slot{e.Key, e.Type, e.Share}] { // else the write replaces it
@@ -106,9 +106,25 @@ func (p *Plan) count(key string, state keyState) {
 	}
 }
 
-// Apply carries out a plan. It deletes last, so an interruption loses nothing.
+// Apply carries out a plan. It deletes last, so an interruption loses nothing, unless there is no room
+// before that.
 func (p *Plan) Apply(ctx context.Context, f view.Facts, now func() time.Time) error {
-	for _, e := range p.adds {
+	err := p.add(ctx, f, now)
+	if err != nil && !errors.Is(err, view.ErrFactsFull) {
+		return err
+	}
+	for _, e := range p.deletes {
+		if err := patiently(ctx, func() error { return view.DeleteEntry(ctx, f, e) }); err != nil {
+			return err
+		}
+	}
+	return p.add(ctx, f, now)
+}
+
+// add writes the entries that are not written yet, and frees their memory.
+func (p *Plan) add(ctx context.Context, f view.Facts, now func() time.Time) error {
+	for ; len(p.adds) > 0; p.adds = p.adds[1:] {
+		e := p.adds[0]
 		entry := view.Entry{Type: e.Type, Share: e.Share, Fact: view.Fact{Key: string(e.Key), Value: string(e.Value)}}
 		err := patiently(ctx, func() error {
 			terms := view.Terms{Flags: e.Flags}
@@ -120,11 +136,7 @@ func (p *Plan) Apply(ctx context.Context, f view.Facts, now func() time.Time) er
 		if err != nil {
 			return err
 		}
-	}
-	for _, e := range p.deletes {
-		if err := patiently(ctx, func() error { return view.DeleteEntry(ctx, f, e) }); err != nil {
-			return err
-		}
+		e.Value = nil
 	}
 	return nil
 }

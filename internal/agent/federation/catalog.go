@@ -74,13 +74,14 @@ func (f *Federation) Node(ctx context.Context, l Lookup) (*services.Node, error)
 
 // lookup reads a path, and converts each version of the response once.
 func lookup[In, Out any](ctx context.Context, f *Federation, l Lookup, before, after string, convert func(*Response, In) *Out) (*Out, Receipt, error) {
-	req := Request{Datacenter: l.Datacenter, Method: http.MethodGet, Path: before + url.PathEscape(l.Name) + after, Token: l.Token, Follow: true, Stale: l.Stale}
+	req := Request{Datacenter: l.Datacenter, Method: http.MethodGet, Path: before + url.PathEscape(l.Name) + after, Token: l.Token, Follow: true, Stale: l.Stale, Lane: Urgent}
 	if err := f.prepare(&req); err != nil {
 		return nil, Receipt{}, err
 	}
 	ctx, cancel := context.WithTimeout(ctx, lookupTimeout)
 	defer cancel()
-	w, last, staleness, err := f.watches.read(ctx, req)
+	last, isCurrent, err := f.watches.read(ctx, req)
+	staleness := last.Staleness
 	if err != nil {
 		return nil, Receipt{}, unreachable(l.Datacenter, err)
 	}
@@ -88,23 +89,23 @@ func lookup[In, Out any](ctx context.Context, f *Federation, l Lookup, before, a
 		return nil, Receipt{}, fmt.Errorf("the data of datacenter %s is %v old (%s), and the agent's max-stale allows %v",
 			l.Datacenter, staleness.Age.Round(time.Millisecond), staleness.Cause, f.cfg.MaxStale)
 	}
-	last.decode.Do(func() {
+	last.Decode.Do(func() {
 		var in In
 		if last.Status == http.StatusOK {
-			last.invalid = json.Unmarshal(last.Body, &in)
+			last.Invalid = json.Unmarshal(last.Body, &in)
 		} else if last.Status != http.StatusNotFound {
-			last.invalid = errors.New(textOf(&last.Response))
+			last.Invalid = errors.New(textOf(&last.Response))
 		}
-		last.value = convert(&last.Response, in)
+		last.Value = convert(&last.Response, in)
 	})
-	if last.invalid != nil {
-		return nil, Receipt{}, fmt.Errorf("datacenter %s: %w", l.Datacenter, last.invalid)
+	if last.Invalid != nil {
+		return nil, Receipt{}, fmt.Errorf("datacenter %s: %w", l.Datacenter, last.Invalid)
 	}
 	current := func() bool {
-		now, same := f.watches.isCurrent(w, last)
+		now, same := isCurrent()
 		return same && f.accepts(now)
 	}
-	return last.value.(*Out), Receipt{staleness, current}, nil
+	return last.Value.(*Out), Receipt{staleness, current}, nil
 }
 
 func (f *Federation) accepts(s Staleness) bool { return f.cfg.MaxStale == 0 || s.Age <= f.cfg.MaxStale }

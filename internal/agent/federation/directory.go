@@ -3,6 +3,7 @@ package federation
 import (
 	"cmp"
 	"context"
+	"crypto/sha256"
 	"encoding/json"
 	"fmt"
 	"log/slog"
@@ -23,6 +24,14 @@ type advert struct {
 	// Run changes when the gateway may have lost requests.
 	Run   string               `json:"run"`
 	Links map[string]linkState `json:"links"`
+	Copy  Copy                 `json:"copy,omitzero"`
+}
+
+// Copy says how current the policies and tokens are that a gateway copies from the primary datacenter.
+type Copy struct {
+	Current bool      `json:"current,omitempty"`
+	Since   time.Time `json:"since,omitzero"` // when they last were; zero: not since the gateway has started
+	Problem string    `json:"problem,omitempty"`
 }
 
 // linkState is the state of one gateway's link to one datacenter.
@@ -41,8 +50,9 @@ type gateway struct {
 
 // session lasts as long as requests that were sent to a gateway can be expected to be answered.
 type session struct {
-	ctx context.Context
-	end context.CancelFunc
+	ctx   context.Context
+	end   context.CancelFunc
+	lines sync.Map // of *line, by datacenter
 }
 
 // link returns the state of the link to a datacenter as other members must see it.
@@ -57,6 +67,7 @@ func (g *gateway) link(datacenter string) (linkState, bool) {
 // directory knows the gateways of this cluster. It is safe for concurrent use.
 type directory struct {
 	ctx  context.Context
+	self member.NodeID
 	own  string
 	node *hearsay.Node
 	log  *slog.Logger
@@ -173,10 +184,11 @@ func (d *directory) summarize() {
 }
 
 // choose returns a gateway whose link to a datacenter is up and whose session was not tried, or nil. A
-// gateway chooses itself, and all other agents choose the same one, so that they share requests.
+// gateway chooses itself. Other agents spread over the gateways, and each stays with its own.
 func (d *directory) choose(datacenter string, tried []*session) (chosen *gateway) {
 	rank := func(g *gateway) string {
-		return fmt.Sprint(!g.Self, g.State != member.Alive || g.Unreachable, g.ID) // "false" sorts first
+		draw := sha256.Sum256(slices.Concat(d.self[:], g.ID[:]))
+		return fmt.Sprint(!g.Self, g.State != member.Alive || g.Unreachable, string(draw[:8])) // "false" sorts first
 	}
 	d.mu.RLock()
 	defer d.mu.RUnlock()
@@ -221,6 +233,9 @@ func (d *directory) links() (all []api.Link) {
 		before := len(all)
 		for _, g := range d.gateways {
 			if l, has := g.link(name); has {
+				if own, used := g.lines.Load(name); used && l.State == api.LinkUp && own.(*line).isSilent() {
+					l = linkState{State: api.LinkDown, Problem: "this agent gets no response from the gateway"}
+				}
 				all = append(all, api.Link{Datacenter: name, Gateway: g.Name, State: l.State, RTTSeconds: l.RTT.Seconds(), Problem: l.Problem})
 			}
 		}
@@ -232,4 +247,32 @@ func (d *directory) links() (all []api.Link) {
 		return cmp.Or(strings.Compare(a.Datacenter, b.Datacenter), strings.Compare(a.Gateway, b.Gateway), strings.Compare(a.State, b.State))
 	})
 	return all
+}
+
+// Turn returns how many gateways that copy from a datacenter come before this one.
+func (f *Federation) Turn(datacenter string) (before int) {
+	d := f.directory
+	d.mu.RLock()
+	defer d.mu.RUnlock()
+	for _, g := range d.gateways {
+		if l, _ := g.link(datacenter); l.State == api.LinkUp && g.Copy.Current && g.ID.Compare(d.self) < 0 {
+			before++
+		}
+	}
+	return before
+}
+
+// CopyState returns the best state of the live gateways that copy from the primary, and whether there is one.
+func (f *Federation) CopyState() (best Copy, running bool) {
+	d := f.directory
+	d.mu.RLock()
+	defer d.mu.RUnlock()
+	best.Problem = "no live gateway has the settings primary-datacenter and acl"
+	for _, g := range d.gateways {
+		better := !running || g.Copy.Current || (!best.Current && g.Copy.Since.After(best.Since))
+		if g.Live() && g.Copy != (Copy{}) && better {
+			best, running = g.Copy, true
+		}
+	}
+	return best, running
 }

@@ -3,7 +3,6 @@ package federation
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"log/slog"
 	"sync"
@@ -15,7 +14,7 @@ import (
 	"github.com/hearsay-gossip/hearsay/member"
 )
 
-// Config configures the federation of an agent. All fields but Gateway and MaxStale are required.
+// Config configures the federation of an agent. Datacenter, Node, MessageMax and Logger are required.
 type Config struct {
 	Datacenter string
 	Node       *hearsay.Node
@@ -24,6 +23,10 @@ type Config struct {
 	Gateway    *GatewayConfig // nil: this agent is none
 	// MaxStale makes a [Lookup] fail if its result is older; 0 sets no limit.
 	MaxStale time.Duration
+	// Primary is the datacenter that owns policies and tokens, if there is one.
+	Primary string
+	// View returns a text that changes with the rights of a token at this agent.
+	View func(token string) string
 }
 
 // Federation is the other datacenters as one agent sees them. It is safe for concurrent use.
@@ -31,7 +34,7 @@ type Federation struct {
 	cfg       Config
 	directory *directory
 	relay     *relay
-	watches   *watches
+	watches   *stage
 	gateway   *ownGateway // nil: this agent is none
 	token     atomic.Pointer[string]
 
@@ -46,17 +49,18 @@ func Start(cfg Config) *Federation {
 	f.ctx, f.cancel = context.WithCancel(context.Background())
 	f.token.Store(new(string))
 	f.directory = &directory{
-		ctx: f.ctx, own: cfg.Datacenter, node: cfg.Node, log: cfg.Logger,
+		ctx: f.ctx, self: cfg.Node.Self().ID, own: cfg.Datacenter, node: cfg.Node, log: cfg.Logger,
 		gateways: make(map[member.NodeID]*gateway), warned: make(map[string]bool),
 	}
 	f.relay = &relay{
 		ctx: f.ctx, node: cfg.Node, messageMax: cfg.MessageMax, onLoss: func() {}, running: &f.running,
 		asked: make(map[callKey]chan []byte), serving: make(map[callKey]context.CancelFunc),
 	}
-	f.watches = newWatches(f.ctx, &f.running, f.route)
+	f.watches = newStage(f.ctx, &f.running, f.route)
+	f.watches.view = cfg.View
 	if cfg.Gateway != nil {
 		f.startGateway()
-		f.relay.serve = f.gateway.watches.do
+		f.relay.serve = f.gateway.serve
 		f.relay.onLoss = func() { f.gateway.lost.Store(true); f.gateway.touch() }
 	}
 	messages := cfg.Node.Messages(f.ctx, relayTopic)
@@ -77,6 +81,9 @@ func (f *Federation) Close() {
 
 // Datacenter returns the name of this datacenter.
 func (f *Federation) Datacenter() string { return f.cfg.Datacenter }
+
+// Primary returns the datacenter that owns policies and tokens, or "".
+func (f *Federation) Primary() string { return f.cfg.Primary }
 
 // Datacenters returns the names of all datacenters: this one, the reachable ones by round trip, and
 // then the rest.
@@ -140,41 +147,4 @@ func (f *Federation) prepare(req *Request) error {
 
 func unreachable(datacenter string, cause error) error {
 	return fmt.Errorf("datacenter %s is %w: %s", datacenter, ErrUnreachable, cause.Error())
-}
-
-// route is a [doer]. It repeats a read at the other gateways of the cluster if one fails, but never a
-// write.
-func (f *Federation) route(ctx context.Context, req Request) (resp *Response, err error) {
-	var tried []*session
-	for g := f.directory.choose(req.Datacenter, nil); g != nil; g = f.directory.choose(req.Datacenter, tried) {
-		if resp, err = f.ask(ctx, g, req); err == nil {
-			return resp, nil
-		}
-		if err = fmt.Errorf("gateway %s: %w", g.Name, err); !isRead(req.Method) {
-			return nil, fmt.Errorf("%w; the write may or may not have been made", err)
-		}
-		if tried = append(tried, g.session); ctx.Err() != nil || f.ctx.Err() != nil {
-			break
-		}
-	}
-	if err == nil {
-		l, _ := f.directory.state(req.Datacenter)
-		err = errors.New(cmp.Or(l.Problem, "no link is up yet"))
-	}
-	return nil, err
-}
-
-func (f *Federation) ask(ctx context.Context, g *gateway, req Request) (resp *Response, err error) {
-	ctx, cancel := context.WithTimeout(ctx, req.timeout()+readTimeout)
-	defer cancel()
-	defer context.AfterFunc(g.ctx, cancel)()
-	if g.Self && f.gateway != nil {
-		resp, err = f.gateway.watches.do(ctx, req)
-	} else {
-		resp, err = f.relay.call(ctx, g.ID, req)
-	}
-	if err != nil && ctx.Err() != nil {
-		err = errors.New("no response")
-	}
-	return resp, err
 }

@@ -9,9 +9,11 @@ import (
 	"maps"
 	"net"
 	"net/http"
+	"strings"
 	"sync/atomic"
 	"time"
 
+	"github.com/hearsay-gossip/hearsay/internal/agent/federation/watch"
 	"github.com/hearsay-gossip/hearsay/internal/agent/services"
 	"github.com/hearsay-gossip/hearsay/internal/agent/tlsfiles"
 )
@@ -36,29 +38,39 @@ type GatewayConfig struct {
 // ownGateway is the part of an agent that talks to other datacenters.
 type ownGateway struct {
 	links   map[string]*link
-	watches *watches
+	watches *stage
 	server  *server
 	changed chan struct{} // the advert may be outdated
 	lost    atomic.Bool   // requests were dropped since it was published
+	copy    atomic.Pointer[Copy]
 }
 
 func (f *Federation) startGateway() {
 	cfg := f.cfg.Gateway
 	g := &ownGateway{links: make(map[string]*link), server: newServer(&f.cfg), changed: make(chan struct{}, 1)}
-	g.watches = newWatches(f.ctx, &f.running, g.cross)
+	g.watches = newStage(f.ctx, &f.running, g.cross)
 	for name, remote := range cfg.Remotes {
-		l := &link{own: f.cfg.Datacenter, name: name, files: cfg.Files, log: f.cfg.Logger, changed: g.touch}
+		l := &link{own: f.cfg.Datacenter, name: name, files: cfg.Files, log: f.cfg.Logger, running: &f.running, changed: g.touch}
+		l.revised = func(revision string) { g.watches.noteRevision(name, revision) }
 		for _, addr := range remote.Addrs {
-			l.peers = append(l.peers, &peer{addr: addr})
+			l.peers = append(l.peers, &peer{addr: addr, lane: watch.Urgent}, &peer{addr: addr, lane: watch.Bulk})
 		}
 		g.links[name] = l
 	}
+	g.copy.Store(new(Copy))
 	f.gateway = g
 }
 
-// Serve starts the gateway, if the agent has one. local answers the requests of other datacenters.
-// failed is called if the listener fails.
-func (f *Federation) Serve(local http.Handler, failed func(error)) {
+// Local is how this agent answers other datacenters.
+type Local struct {
+	Handler http.Handler
+	Rights  func(token string) Rights
+	// Feed serves [FeedPath]. It is nil unless this is the primary datacenter.
+	Feed http.HandlerFunc
+}
+
+// Serve starts the gateway, if the agent has one. failed is called if the listener fails.
+func (f *Federation) Serve(local Local, failed func(error)) {
 	g := f.gateway
 	if g == nil {
 		return
@@ -79,12 +91,26 @@ func (f *Federation) Serve(local http.Handler, failed func(error)) {
 	f.running.Go(f.advertise)
 }
 
-// cross is a [doer].
-func (g *ownGateway) cross(ctx context.Context, req Request) (*Response, error) {
-	if l := g.links[req.Datacenter]; l != nil {
-		return l.do(ctx, req)
+var errNoLink = errors.New("it has no such link")
+
+// serve answers an agent of this cluster.
+func (g *ownGateway) serve(ctx context.Context, req Request) (*Response, error) {
+	if g.links[req.Datacenter] == nil {
+		return nil, errNoLink
 	}
-	return nil, errors.New("it has no such link")
+	return g.watches.do(ctx, req)
+}
+
+// cross is a [carrier].
+func (g *ownGateway) cross(ctx context.Context, c *watch.Call, arriving func()) (*Response, error) {
+	return g.links[c.Datacenter].carry(ctx, c, arriving)
+}
+
+// NoteCopy publishes the state of this gateway's copies.
+func (f *Federation) NoteCopy(c Copy) {
+	c.Problem = strings.ToValidUTF8(c.Problem[:min(len(c.Problem), problemMax)], "")
+	f.gateway.copy.Store(&c)
+	f.gateway.touch()
 }
 
 func (g *ownGateway) touch() {
@@ -99,14 +125,14 @@ func (f *Federation) advertise() {
 	g := f.gateway
 	var last advert
 	for {
-		now := advert{Run: last.Run, Links: make(map[string]linkState)}
+		now := advert{Run: last.Run, Links: make(map[string]linkState), Copy: *g.copy.Load()}
 		if g.lost.Swap(false) || now.Run == "" {
 			now.Run = rand.Text()
 		}
 		for name, l := range g.links {
 			now.Links[name] = l.state()
 		}
-		if now.Run != last.Run || !maps.EqualFunc(now.Links, last.Links, similar) {
+		if now.Run != last.Run || now.Copy != last.Copy || !maps.EqualFunc(now.Links, last.Links, similar) {
 			text, _ := json.Marshal(now) //nolint:errchkjson // it can be encoded
 			// This fails once the node has left, or while its metadata is full. The next probe tries again.
 			if f.cfg.Node.Meta().Set(f.ctx, services.GatewayKey, text) == nil {

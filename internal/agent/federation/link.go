@@ -1,42 +1,35 @@
 package federation
 
 import (
-	"bytes"
 	"context"
-	"crypto/tls"
 	"errors"
-	"fmt"
-	"io"
 	"log/slog"
 	"net/http"
-	"net/url"
 	"slices"
-	"strconv"
 	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
 
 	"github.com/hearsay-gossip/hearsay/client/api"
+	"github.com/hearsay-gossip/hearsay/internal/agent/federation/watch"
 	"github.com/hearsay-gossip/hearsay/internal/agent/tlsfiles"
 )
 
 const (
-	// probePath is requested once in probeEvery from each remote gateway. One that does not answer within
+	// probePath is requested once in probeEvery from each remote gateway. One from which nothing arrives within
 	// probeTimeout is given up, with all its requests. That leaves room for three lost packets in a row
 	// between continents.
 	probePath    = api.Prefix + "link"
 	probeEvery   = time.Second
 	probeTimeout = 3 * time.Second
+	// bulkTimeout takes the place of probeTimeout on the bulk lane, which loses many packets when it fills the
+	// link. It is also how often that lane is probed while it has no requests.
+	bulkTimeout = 10 * time.Second
 	// rttSamples is how many probes the round trip is the least of. Queues only ever add to it.
 	rttSamples = 5
 	// problemMax bounds the text of a problem, which a gateway publishes.
 	problemMax = 300
-
-	fromHeader   = "X-Hearsay-Datacenter" // of the gateway that asks
-	sourceHeader = "X-Hearsay-Source"
-	cutOffHeader = "X-Hearsay-Cut-Off" // in the response to a probe; see [GatewayConfig]
-	indexHeader  = "X-Consul-Index"
 )
 
 // link is the way from this gateway to those of another datacenter. It is safe for concurrent use.
@@ -44,65 +37,101 @@ type link struct {
 	own, name string
 	files     *tlsfiles.Store
 	log       *slog.Logger
-	changed   func() // is called after each probe
+	running   *sync.WaitGroup
+	changed   func()                // is called after each probe
+	revised   func(revision string) // with that of the remote gateway in use
 	requests  atomic.Uint64
 
 	mu    sync.Mutex
-	peers []*peer // the one in use is the first that has a connection
+	peers []*peer // the one in use for a lane is the first that has a path
 }
 
-// peer is a remote gateway. The lock of the link guards it.
+// peer is one lane to a remote gateway. The urgent one decides about the state of the link. The lock of the
+// link guards it.
 type peer struct {
 	addr    string
-	conn    *http.ClientConn // nil unless the last probe has succeeded
+	lane    watch.Lane
+	path    *linkPath // nil unless the last probe has succeeded
 	trips   []time.Duration
-	cutOff  bool   // by its last probe
-	phase   *phase // set before conn is
+	cutOff  bool // by its last probe
 	problem string
+}
+
+// linkPath is a connection, for as long as the remote gateway stays current, or stays stale. Its end makes
+// watches load their responses again, which then have the age.
+type linkPath struct {
+	proof
+	*conn
+	stale bool
 }
 
 // keep keeps a connection to a remote gateway until ctx ends.
 func (l *link) keep(ctx context.Context, p *peer) {
 	for rest := time.Duration(0); pause(ctx, rest); rest = probeEvery {
 		if err := l.connect(ctx, p); ctx.Err() == nil {
-			l.report(p, nil, 0, err)
+			l.lose(p, err)
 		}
 	}
 }
 
 // connect opens a connection, and probes it until that fails.
 func (l *link) connect(ctx context.Context, p *peer) error {
-	transport := &http.Transport{TLSClientConfig: l.files.Client(), Protocols: new(http.Protocols), DisableCompression: true}
-	transport.Protocols.SetHTTP2(true)
-	transport.TLSClientConfig.ServerName = CertificateName(l.name)
-	// By default a certificate of a CA that the server does not name is withheld, and its log would say that there is none.
-	own := &transport.TLSClientConfig.Certificates[0]
-	transport.TLSClientConfig.GetClientCertificate = func(*tls.CertificateRequestInfo) (*tls.Certificate, error) { return own, nil }
-	transport.TLSClientConfig.VerifyConnection = func(s tls.ConnectionState) error { return checkCertificate(&s, l.name) }
-	dialing, cancel := context.WithTimeout(ctx, probeTimeout)
-	defer cancel()
-	conn, err := transport.NewClientConn(dialing, "https", p.addr)
+	c, err := l.dial(ctx, p.addr)
 	if err != nil {
 		return err
 	}
-	defer conn.Close()
-	for {
+	defer func() { _ = c.http.Close() }() // an error means that it is closed already
+	silence := probeTimeout
+	if p.lane == watch.Bulk {
+		silence = bulkTimeout
+	}
+	var renewed time.Time
+	for rest := time.Duration(0); pause(ctx, rest); rest = probeEvery {
 		begun := time.Now()
-		probing, cancel := context.WithTimeout(ctx, probeTimeout)
-		resp, err := l.exchange(probing, conn, Request{Method: http.MethodGet, Path: probePath})
-		if cancel(); err == nil && resp.Status != http.StatusOK {
-			err = errors.New(textOf(resp))
+		isIdle := p.lane == watch.Bulk && c.http.InFlight() == 0 && c.http.Err() == nil && begun.Sub(*c.probed.Load()) < bulkTimeout
+		if isIdle && c.ours == certificateOf(l.files.Client()) {
+			continue
 		}
+		resp, err := c.probe(ctx, silence)
 		if err != nil {
 			return err
 		}
 		if l.hasBetter(p, resp) {
 			return errors.New("it is partitioned from its cluster, or its data is not current")
 		}
-		if l.report(p, conn, time.Since(begun), nil); !pause(ctx, probeEvery) {
-			return ctx.Err()
+		l.prove(ctx, p, c, resp, begun)
+		theirs := resp.Header.Get(certHeader)
+		outdated := c.ours != certificateOf(l.files.Client()) || (theirs != "" && theirs != c.theirs)
+		if outdated && time.Since(renewed) >= bulkTimeout {
+			c, renewed = l.renew(ctx, p, c), time.Now()
 		}
 	}
+	return ctx.Err()
+}
+
+// renew returns a connection with the present certificates, or else the old one. Requests on that may finish.
+func (l *link) renew(ctx context.Context, p *peer, old *conn) *conn {
+	c, err := l.dial(ctx, p.addr)
+	if err == nil {
+		begun := time.Now()
+		var resp *Response
+		if resp, err = c.probe(ctx, probeTimeout); err == nil {
+			l.prove(ctx, p, c, resp, begun)
+		} else {
+			_ = c.http.Close() // it has failed anyway
+		}
+	}
+	if err != nil {
+		l.log.Warn("the link cannot use a new certificate, and keeps the old one", "datacenter", l.name, "addr", p.addr, "err", problemOf(err))
+		return old
+	}
+	l.running.Go(func() {
+		end := time.Now().Add(callMax)
+		for pause(ctx, probeEvery) && old.http.InFlight() > 0 && time.Now().Before(end) {
+		}
+		_ = old.http.Close() // nothing uses it
+	})
+	return c
 }
 
 // hasBetter notes whether a remote gateway is cut off or stale, and reports whether another should be
@@ -110,30 +139,62 @@ func (l *link) connect(ctx context.Context, p *peer) error {
 func (l *link) hasBetter(p *peer, probe *Response) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	p.phase = p.phase.next(probe.isStale())
-	p.cutOff = probe.isStale() || probe.Header.Get(cutOffHeader) != ""
-	return p.cutOff && slices.ContainsFunc(l.peers, func(other *peer) bool { return other.conn != nil && !other.cutOff })
+	p.cutOff = probe.IsStale() || probe.Header.Get(cutOffHeader) != ""
+	return p.cutOff && slices.ContainsFunc(l.peers, func(other *peer) bool {
+		return other.addr != p.addr && other.lane == watch.Urgent && other.path != nil && !other.cutOff
+	})
 }
 
-// report takes the result of a probe.
-func (l *link) report(p *peer, conn *http.ClientConn, trip time.Duration, err error) {
+// prove takes the answer to a probe.
+func (l *link) prove(ctx context.Context, p *peer, c *conn, probe *Response, sent time.Time) {
+	trip := time.Since(sent)
+	l.mu.Lock()
+	if p.path == nil {
+		if p.lane == watch.Urgent {
+			l.log.Info("connected to a remote gateway", "datacenter", l.name, "addr", p.addr, "rtt", trip)
+		}
+		// It goes to the end, so that the link stays with the gateway in use.
+		l.peers = append(slices.DeleteFunc(l.peers, func(other *peer) bool { return other == p }), p)
+	}
+	if was := p.path; was == nil || was.conn != c || was.stale != probe.IsStale() {
+		p.path = &linkPath{conn: c, stale: probe.IsStale()}
+		p.path.begin(ctx)
+		if was != nil {
+			was.end()
+		}
+	}
+	p.path.set(sent, sent)
+	p.problem, p.trips = "", append(p.trips[max(len(p.trips)+1-rttSamples, 0):], trip)
+	inUse := p == l.peers[slices.IndexFunc(l.peers, func(other *peer) bool { return other.lane == p.lane && other.path != nil })]
+	l.mu.Unlock()
+	if inUse && p.lane == watch.Urgent {
+		l.revised(probe.Rights.Revision)
+	}
+	l.changed()
+}
+
+// lose takes the end of a connection. That of the urgent lane ends the other one, too.
+func (l *link) lose(p *peer, err error) {
 	defer l.changed()
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if err == nil {
-		if p.conn == nil {
-			l.log.Info("connected to a remote gateway", "datacenter", l.name, "addr", p.addr, "rtt", trip)
-			// It goes to the end, so that the link stays with the gateway in use.
-			l.peers = append(slices.DeleteFunc(l.peers, func(other *peer) bool { return other == p }), p)
-		}
-		p.conn, p.problem, p.trips = conn, "", append(p.trips[max(len(p.trips)+1-rttSamples, 0):], trip)
-		return
-	}
 	problem := problemOf(err)
-	if problem != p.problem {
+	if problem != p.problem && p.lane == watch.Urgent {
 		l.log.Warn("remote gateway cannot be used", "datacenter", l.name, "addr", p.addr, "err", problem)
 	}
-	p.conn, p.problem, p.trips = nil, problem, nil
+	for _, other := range l.peers {
+		follows := p.lane == watch.Urgent && p.path != nil && other.addr == p.addr && other != p
+		if follows && other.path != nil {
+			old := other.path
+			l.running.Go(func() { _ = old.http.Close() }) // which may wait for a peer that is gone
+			old.end()
+			other.path = nil
+		}
+	}
+	if p.path != nil {
+		p.path.end()
+	}
+	p.path, p.problem, p.trips = nil, problem, nil
 }
 
 // problemOf returns a text that stays the same while the cause does: it has no local port.
@@ -154,7 +215,8 @@ func (l *link) state() linkState {
 	s := linkState{State: api.LinkDown}
 	for _, p := range l.peers {
 		switch {
-		case p.conn != nil:
+		case p.lane != watch.Urgent:
+		case p.path != nil:
 			return linkState{State: api.LinkUp, RTT: slices.Min(p.trips).Round(time.Microsecond)}
 		case p.problem == "":
 			s.State = api.LinkConnecting
@@ -165,49 +227,53 @@ func (l *link) state() linkState {
 	return s
 }
 
-// connections returns copies of the peers that can be asked.
-func (l *link) connections() (all []peer) {
+// paths returns those that a request can take: the ones of its lane, and then the others.
+func (l *link) paths(lane watch.Lane) (all []*linkPath) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	for _, p := range l.peers {
-		if p.conn != nil && p.conn.Err() == nil {
-			all = append(all, *p)
+	for _, own := range []bool{true, false} {
+		for _, p := range l.peers {
+			if (p.lane == lane) == own && p.path != nil && p.path.http.Err() == nil {
+				all = append(all, p.path)
+			}
+		}
+		if len(all) > 0 {
+			break
 		}
 	}
 	return all
 }
 
-// do is a [doer]. It repeats a read at the other remote gateways if one fails, but never a write.
-func (l *link) do(ctx context.Context, req Request) (resp *Response, err error) {
+// carry is the [carrier] of a gateway. It repeats a read at the other remote gateways if one fails, but never a write.
+func (l *link) carry(ctx context.Context, c *watch.Call, arriving func()) (resp *Response, err error) {
+	paths := l.paths(c.Lane)
+	if c.Path != nil {
+		p := c.Path.(*linkPath)
+		if !slices.Contains(paths, p) { // it has ended, or was borrowed from the other lane
+			return nil, errors.New("its connection has changed")
+		}
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithCancel(ctx)
+		defer cancel()
+		defer context.AfterFunc(p.over, cancel)()
+		paths = []*linkPath{p}
+	}
 	err = errors.New("its link is down")
-	for _, p := range l.connections() {
+	for _, p := range paths {
 		l.requests.Add(1)
-		resp, err = l.ask(ctx, &p, req)
+		resp, err = p.ask(ctx, c.Request, arriving)
 		if err == nil && isUnavailable(resp) {
 			err = errors.New(textOf(resp))
 		}
-		if err == nil || !isRead(req.Method) || ctx.Err() != nil {
+		c.Path = p
+		if err == nil { // the next probe may not notice that it was stale for a moment
+			resp.Poll = resp.IsStale() != p.stale
+		}
+		if err == nil || !isRead(c.Method) || ctx.Err() != nil {
 			break
 		}
 	}
 	return resp, err
-}
-
-// ask sends a request to one remote gateway. A blocking query waits only while that is as current or as
-// stale as it was for the last response.
-func (l *link) ask(ctx context.Context, p *peer, req Request) (*Response, error) {
-	ctx, cancel := context.WithTimeout(ctx, req.timeout())
-	defer cancel()
-	if req.Index != 0 && req.wasStale == p.phase.stale {
-		blocking, interrupt := context.WithCancel(ctx)
-		defer interrupt()
-		defer context.AfterFunc(p.phase.over, interrupt)()
-		if resp, err := l.exchange(blocking, p.conn, req); err == nil || p.phase.over.Err() == nil {
-			return resp, err
-		}
-	}
-	req.Index = 0
-	return l.exchange(ctx, p.conn, req)
 }
 
 // isUnavailable reports whether a response says that its agent is loading, too old or stopping.
@@ -218,44 +284,4 @@ func isUnavailable(resp *Response) bool {
 
 func textOf(resp *Response) string {
 	return strings.TrimSpace(string(resp.Body[:min(len(resp.Body), problemMax)]))
-}
-
-func (l *link) exchange(ctx context.Context, conn *http.ClientConn, req Request) (*Response, error) {
-	query := req.Query
-	if req.Index != 0 {
-		query = strings.TrimPrefix(query+"&"+url.Values{"index": {strconv.FormatUint(req.Index, 10)}, "wait": {req.Wait.String()}}.Encode(), "&")
-	}
-	out, err := http.NewRequestWithContext(ctx, req.Method, "https://"+CertificateName(l.name)+req.Path+"?"+query, bytes.NewReader(req.Body))
-	if err != nil {
-		return nil, errors.New("the request is malformed") // the cause would show its path
-	}
-	out.Header = http.Header{fromHeader: {l.own}, sourceHeader: {req.Source}, http.CanonicalHeaderKey(api.TokenHeader): {req.Token}}
-	in, err := conn.RoundTrip(out)
-	if err != nil {
-		return nil, err
-	}
-	defer in.Body.Close()
-	resp := &Response{Status: in.StatusCode, Header: in.Header, Source: in.Header.Get(sourceHeader)}
-	if resp.Body, err = io.ReadAll(io.LimitReader(in.Body, bodyMax+1)); err != nil {
-		return nil, err
-	}
-	if len(resp.Body) > bodyMax {
-		return &Response{
-			Status: http.StatusInternalServerError, Header: http.Header{"Content-Type": {"text/plain; charset=utf-8"}},
-			Body: fmt.Appendf(nil, "the response has more than %d bytes, which is too much for a link\n", bodyMax),
-		}, nil
-	}
-	resp.Index, _ = strconv.ParseUint(in.Header.Get(indexHeader), 10, 64) // 0 if there is none
-	for name := range resp.Header {
-		if !isPassedOn(name) {
-			delete(resp.Header, name)
-		}
-	}
-	return resp, nil
-}
-
-// isPassedOn reports whether clients get a header of a remote gateway.
-func isPassedOn(name string) bool {
-	return name == "Content-Type" || name == "Location" || name == "Allow" ||
-		name != indexHeader && name != sourceHeader && (strings.HasPrefix(name, "X-Consul-") || strings.HasPrefix(name, "X-Hearsay-"))
 }

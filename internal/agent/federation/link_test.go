@@ -8,13 +8,13 @@ import (
 )
 
 func TestAGatewayThatIsCutOffIsTheLastChoice(t *testing.T) {
-	a, b := &peer{conn: new(http.ClientConn)}, &peer{}
+	a, b := &peer{addr: "a", lane: Urgent, path: new(linkPath)}, &peer{addr: "b", lane: Urgent}
 	l := &link{peers: []*peer{a, b}}
 	cutOff := &Response{Header: http.Header{cutOffHeader: {"true"}}}
 	if l.hasBetter(a, cutOff) {
 		t.Error("the only connected gateway is given up")
 	}
-	b.conn = new(http.ClientConn)
+	b.path = new(linkPath)
 	if l.hasBetter(b, cutOff) {
 		t.Error("a gateway is given up for one that is cut off too")
 	}

@@ -34,6 +34,8 @@ const (
 	letterMax = bodyMax + 1<<20
 	// callsMax bounds the requests that a gateway serves for its cluster at one time.
 	callsMax = 1 << 17
+	// resendPause follows a response that could not be sent.
+	resendPause = 500 * time.Millisecond
 )
 
 // reply is the JSON of a response.
@@ -205,7 +207,7 @@ func (r *relay) answer(ctx context.Context, key callKey, letter []byte, busy boo
 	ctx, cancel := context.WithTimeout(ctx, readTimeout)
 	defer cancel()
 	for ctx.Err() == nil && r.send(ctx, kindResponse, key, letter) != nil {
-		pause(ctx, retryPause)
+		pause(ctx, resendPause)
 	}
 }
 

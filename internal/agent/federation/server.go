@@ -4,6 +4,7 @@ import (
 	"context"
 	"crypto/rand"
 	"crypto/tls"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"log"
@@ -17,6 +18,7 @@ import (
 	"time"
 
 	"github.com/hearsay-gossip/hearsay/client/api"
+	"github.com/hearsay-gossip/hearsay/internal/agent/tlsfiles"
 )
 
 const (
@@ -28,6 +30,10 @@ const (
 	refusalsPeriod = time.Minute
 )
 
+// FeedPath is where the gateways of the primary datacenter serve its policies and tokens to other gateways.
+// No client of the HTTP interface can send a request there.
+const FeedPath = probePath + "/acl"
+
 // server answers the gateways of other datacenters.
 type server struct {
 	own     string
@@ -37,7 +43,8 @@ type server struct {
 	stale   func() string
 	log     *slog.Logger
 	source  string
-	local   http.Handler
+	files   *tlsfiles.Store
+	local   Local
 	http    http.Server
 	refused atomic.Uint64
 
@@ -49,7 +56,7 @@ type server struct {
 func newServer(cfg *Config) *server {
 	s := &server{
 		own: cfg.Datacenter, remotes: cfg.Gateway.Remotes, ready: cfg.Gateway.Ready, cutOff: cfg.Gateway.CutOff, stale: cfg.Gateway.Stale,
-		log: cfg.Logger, source: rand.Text(),
+		files: cfg.Gateway.Files, log: cfg.Logger, source: rand.Text(),
 	}
 	s.http = http.Server{
 		Handler: s, ReadHeaderTimeout: probeTimeout, IdleTimeout: time.Minute, MaxHeaderBytes: 64 << 10,
@@ -91,7 +98,11 @@ func (s *server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	w.Header().Set(sourceHeader, s.source)
+	token := r.Header.Get(api.TokenHeader)
+	rights := s.local.Rights(token)
 	if r.URL.Path == probePath {
+		setRights(w, &rights)
+		w.Header().Set(certHeader, certificateOf(s.files.Client()))
 		if s.cutOff() {
 			w.Header().Set(cutOffHeader, "true")
 		}
@@ -107,12 +118,31 @@ func (s *server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	// This is no IP address, so the request never has the rights of this host.
 	inner.RemoteAddr, inner.Host = "datacenter "+from+" at "+r.RemoteAddr, "localhost"
 	inner.Header = make(http.Header)
-	inner.Header.Set(api.TokenHeader, r.Header.Get(api.TokenHeader))
+	inner.Header.Set(api.TokenHeader, token)
 	if q := r.URL.Query(); q.Has("index") && r.Header.Get(sourceHeader) != s.source {
 		q.Del("index")
 		inner.URL.RawQuery = q.Encode()
 	}
-	s.local.ServeHTTP(w, inner)
+	out := &buffer{header: w.Header()}
+	if r.URL.Path != FeedPath {
+		s.local.Handler.ServeHTTP(out, inner)
+	} else {
+		s.local.Feed(out, inner)
+		if cause := s.stale(); cause != "" {
+			w.Header().Set(api.StaleHeader, cause)
+		}
+	}
+	after := s.local.Rights(token)
+	if after.View != rights.View { // the response may be for either
+		after.View = ""
+	}
+	setRights(w, &after)
+	out.send(w, r)
+}
+
+func setRights(w http.ResponseWriter, r *Rights) {
+	text, _ := json.Marshal(r) //nolint:errchkjson // a token expires within 100 years
+	w.Header().Set(rightsHeader, string(text))
 }
 
 func (s *server) admit(from string, r *http.Request) error {
@@ -122,6 +152,12 @@ func (s *server) admit(from string, r *http.Request) error {
 	}
 	if err := checkCertificate(r.TLS, from); err != nil || r.URL.Path == probePath {
 		return err
+	}
+	if r.URL.Path == FeedPath || strings.HasPrefix(r.URL.Path, api.ACLPath) {
+		if s.local.Feed == nil {
+			return errors.New("policies and tokens cross a link only to gateways that have acl, and their own datacenter as primary-datacenter")
+		}
+		return nil
 	}
 	return remote.Allows.check(r.Method, r.URL.Path)
 }

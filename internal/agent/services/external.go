@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/hearsay-gossip/hearsay/internal/limit"
 	"github.com/hearsay-gossip/hearsay/member"
 	"github.com/hearsay-gossip/hearsay/view"
 )
@@ -82,11 +83,8 @@ func externalKey(parts ...string) string {
 	return strings.Join(parts, "/")
 }
 
-// The limits of a shared fact.
-const (
-	factKeyMax   = 512
-	factValueMax = 512 << 10
-)
+// factValueMax bounds the value of a shared fact.
+const factValueMax = 512 << 10
 
 // ExternalWrites returns the shared facts, below [ExternalPrefix], that register a node from outside.
 // Their order lets a service appear after its checks, and a new node after both. Error: [ErrInvalid].
@@ -99,7 +97,7 @@ func (s *externals) ExternalWrites(e *External) ([]view.FactWrite, error) {
 	for _, p := range slices.Backward(parts) {
 		text, _ := json.Marshal(p.value) // cannot fail: only strings and numbers
 		if err := errors.Join(
-			long("the name of the node with an ID, escaped as in a URL,", p.key, factKeyMax-len(ExternalPrefix+"/")),
+			long("the name of the node with an ID, escaped as in a URL,", p.key, limit.FactKey-len(ExternalPrefix+"/")),
 			long("the registration", string(text), factValueMax),
 		); err != nil {
 			return nil, err

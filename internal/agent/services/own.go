@@ -38,8 +38,8 @@ type OwnCheck struct {
 // the address of that Consul.
 const MirrorMeta = "hearsay-mirror"
 
-// firstOutput is what a check shows before its first result.
-const firstOutput = "No result yet"
+// FirstOutput is what a check shows before its first result.
+const FirstOutput = "No result yet"
 
 // Register offers a service. Errors: [ErrInvalid], [ErrFull].
 func (o *own) Register(r Registration, replaceChecks bool) error {
@@ -143,7 +143,7 @@ func (o *own) change(e *entry, s *Service, source string, checks map[string]*own
 func (o *own) define(d Definition) *ownCheck {
 	index := o.indexes.present()
 	k := &ownCheck{
-		definition: d, kind: d.Kind(), created: index, status: d.Status, changed: index, output: firstOutput, told: firstOutput, heard: o.now,
+		definition: d, kind: d.Kind(), created: index, status: d.Status, changed: index, output: FirstOutput, told: FirstOutput, heard: o.now,
 	}
 	switch former := o.registry.checks[d.ID]; {
 	case former == nil && k.status == Critical:

@@ -2,6 +2,7 @@ package services
 
 import (
 	"fmt"
+	"strings"
 	"time"
 )
 
@@ -68,6 +69,7 @@ func (r *results) renew(k *ownCheck) {
 // take takes a result. found is set if this node has found it out, and nobody has reported it.
 func (r *results) take(k *ownCheck, s Status, output string, found bool) {
 	e, changed, lapsed := r.registry.entries[k.definition.ServiceID], s != k.status, k.lapsed
+	first := k.output == FirstOutput // it begins as critical, so its first failure is no change
 	k.output = cut(output, OutputMax)
 	r.registry.touch(e)
 	switch {
@@ -84,6 +86,8 @@ func (r *results) take(k *ownCheck, s Status, output string, found bool) {
 	if changed {
 		k.status, k.changed = s, r.indexes.present()
 		r.publisher.save(e)
+	}
+	if changed || (first && s != Passing) {
 		r.note(statusNote("", e.service.ID, k.definition.ID, s, output))
 	}
 	r.tell(k, changed || lapsed.IsZero() != k.lapsed.IsZero())
@@ -131,7 +135,7 @@ func (r *results) onTimer(k *ownCheck) {
 	if r.due(k.expires) {
 		output := k.output
 		if k.expires = (time.Time{}); k.status != Critical {
-			output = fmt.Sprintf("TTL of %v expired; the last report was: %s", k.definition.TTL, k.output)
+			output = expiredOutput(k.definition.TTL, k.output)
 		}
 		r.take(k, Critical, output, true)
 	}
@@ -141,3 +145,13 @@ func (r *results) onTimer(k *ownCheck) {
 	}
 	r.tell(k, ended)
 }
+
+// expiredStart begins the output of a TTL check that has expired. Consul's interface has no field for that.
+const expiredStart = "TTL of "
+
+func expiredOutput(ttl time.Duration, last string) string {
+	return fmt.Sprintf("%s%v expired; the last report was: %s", expiredStart, ttl, last)
+}
+
+// HasExpired reports whether an output is that of a TTL check that has expired.
+func HasExpired(output string) bool { return strings.HasPrefix(output, expiredStart) }

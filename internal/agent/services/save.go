@@ -178,9 +178,9 @@ func (o *own) restoreCheck(s *savedCheck, serviceID string) *ownCheck {
 	case k.kind == KindTTL && age < d.TTL:
 		k.expires = k.heard.Add(d.TTL)
 	case k.kind == KindTTL:
-		k.expires, stale = o.now.Add(d.TTL), fmt.Sprintf("TTL of %v expired; the last report was: %s", d.TTL, s.Output)
+		k.expires, stale = o.now.Add(d.TTL), expiredOutput(d.TTL, s.Output)
 	case age >= d.Interval:
-		stale = firstOutput + " since the agent started"
+		stale = FirstOutput + " since the agent started"
 	}
 	if !k.status.Valid() || stale != "" && k.status != Critical {
 		k.status, k.changed, k.critical, k.output = Critical, o.indexes.present(), o.now, cut(stale, OutputMax)

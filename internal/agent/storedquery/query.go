@@ -2,8 +2,8 @@
 // of a service, with filters and failover.
 //
 // query.go checks definitions and fills in templates, set.go finds the query for a name, and
-// failover.go chooses instances; these do no I/O. store.go keeps the definitions as internal shared
-// facts, and run.go gives a query the catalog and the other datacenters.
+// failover.go chooses instances; these do no I/O. store.go keeps the definitions as records,
+// former.go the names that they have had, and run.go gives a query the catalog and the other datacenters.
 package storedquery
 
 import (
@@ -25,8 +25,7 @@ var (
 )
 
 const (
-	// Max bounds the number of stored queries, and SizeMax the JSON of each in bytes.
-	Max     = 4096
+	// SizeMax bounds the JSON of a query in bytes.
 	SizeMax = 16 << 10
 	// nameMax is the length of the longest name in DNS. It also bounds what a template is filled with.
 	nameMax = 255

@@ -30,9 +30,9 @@ type Call struct {
 	// Zone is where the search begins, if zones take the place of datacenters. If it is empty, a query
 	// with failover begins in the agent's zone, and one without covers all zones.
 	Zone   string
-	Near   string     // replaces that of the query
-	Client netip.Addr // for Near "_ip"
-	Token  string     // for other datacenters
+	Near   string       // replaces that of the query
+	Client netip.Prefix // for Near "_ip"
+	Token  string       // for other datacenters
 	// Sees reports whether the client may see an instance of this cluster.
 	Sees func(*services.Instance) bool
 }
@@ -43,6 +43,8 @@ type Outcome struct {
 	Index uint64 // of the service in this cluster
 	// Sorted is set if the nearest instances come first. Otherwise their order is random.
 	Sorted bool
+	// ByClient is set if the order depends on [Call].Client.
+	ByClient bool
 	// Remote is set if the instances are in another cluster.
 	Remote *federation.Listing
 	// Staleness says how old Remote is.
@@ -87,6 +89,7 @@ func (s *Store) Run(ctx context.Context, q *api.ServiceQuery, call Call) (out Ou
 		return out, err
 	}
 	out.Index, out.Remote, out.Staleness = local.Index, remote[out.Datacenter], staleness[out.Datacenter]
+	out.ByClient = cmp.Or(call.Near, q.Near) == "_ip"
 	rand.Shuffle(len(out.Instances), func(i, j int) { out.Instances[i], out.Instances[j] = out.Instances[j], out.Instances[i] })
 	if from := s.nearest(cmp.Or(call.Near, q.Near), call.Client); !from.IsZero() && out.Remote == nil {
 		s.sortByDistance(from, out.Instances)
@@ -96,14 +99,14 @@ func (s *Store) Run(ctx context.Context, q *api.ServiceQuery, call Call) (out Ou
 }
 
 // nearest returns the member that Near stands for; zero if there is none.
-func (s *Store) nearest(near string, client netip.Addr) (id member.NodeID) {
+func (s *Store) nearest(near string, client netip.Prefix) (id member.NodeID) {
 	switch {
 	case near == "":
-	case near == "_agent", near == "_ip" && client.IsLoopback():
+	case near == "_agent", near == "_ip" && client.Addr().IsLoopback():
 		id = s.cfg.Node.Self().ID
 	case near == "_ip":
 		for _, m := range s.cfg.Node.Members() {
-			if m.Live() && m.Addr.Addr().Unmap() == client.Unmap() {
+			if m.Live() && client.Contains(m.Addr.Addr().Unmap().WithZone("")) {
 				return m.ID
 			}
 		}

@@ -1,7 +1,6 @@
 package storedquery
 
 import (
-	"fmt"
 	"strings"
 
 	"github.com/hearsay-gossip/hearsay/client/api"
@@ -13,11 +12,10 @@ type set struct {
 	all    []*query // by ID
 	byID   map[string]*query
 	byName map[string]*query // in lower case
-	byText map[string]*query // by their JSON, so that the next set need not compile them again
 }
 
 func newSet(index uint64) *set {
-	return &set{index: index, byID: make(map[string]*query), byName: make(map[string]*query), byText: make(map[string]*query)}
+	return &set{index: index, byID: make(map[string]*query), byName: make(map[string]*query)}
 }
 
 // add adds a query whose ID is larger than all before. If two agents have given a name at the same
@@ -70,8 +68,6 @@ func (s *set) admit(q *query) error {
 		return invalid("name %q aliases an existing query name", q.Name)
 	case s.byID[name] != nil:
 		return invalid("name %q aliases an existing query ID", q.Name)
-	case s.byID[q.ID] == nil && len(s.all) >= Max:
-		return fmt.Errorf("%w: there are %d queries already; a template answers many names", ErrInvalid, Max)
 	}
 	return nil
 }

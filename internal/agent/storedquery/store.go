@@ -3,34 +3,37 @@ package storedquery
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"log/slog"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
 
-	"github.com/hearsay-gossip/hearsay"
 	"github.com/hearsay-gossip/hearsay/agent/catalog"
 	"github.com/hearsay-gossip/hearsay/client/api"
 	"github.com/hearsay-gossip/hearsay/internal/agent/federation"
+	"github.com/hearsay-gossip/hearsay/internal/agent/records"
 	"github.com/hearsay-gossip/hearsay/internal/agent/tokens"
-	"github.com/hearsay-gossip/hearsay/view"
 )
 
-// Config configures a store. All fields but Federation are required.
+// Config configures a store. Node, Catalog and Logger are required.
 type Config struct {
 	Node    Node
 	Catalog *catalog.Reader
 	Logger  *slog.Logger
 	// Federation has the other datacenters. If it is nil, zones take their place.
 	Federation *federation.Federation
+	// Strict keeps the name of a service from working as a query.
+	Strict bool
 }
 
-// Store has the queries of a cluster, each as one internal fact under its ID. It is safe for concurrent
-// use.
+// Store has the queries of a cluster, each as one record under its ID. It is safe for concurrent use.
 type Store struct {
 	cfg      Config
-	facts    hearsay.Facts
+	queries  *records.Table[*query]
+	former   formerNames
 	writing  sync.Mutex // makes the checks of a write and the write one step, on this agent
 	building sync.Mutex
 	built    atomic.Pointer[set]
@@ -38,59 +41,47 @@ type Store struct {
 
 // New returns a store.
 func New(cfg Config) *Store {
-	s := &Store{cfg: cfg, facts: view.InternalFacts(cfg.Node.Facts(""), "queries")}
+	s := &Store{
+		cfg: cfg, queries: records.New(records.Queries, cfg.Node, decode, cfg.Logger),
+		former: formerNames{records.New(records.QueryNames, cfg.Node, records.JSON[bool], cfg.Logger)},
+	}
 	s.built.Store(newSet(0))
 	return s
 }
 
-// Watch logs conflicts of names when they arise, and not only at the next lookup, until ctx ends.
-func (s *Store) Watch(ctx context.Context) {
-	for range s.facts.Watch(ctx, "") {
-		s.current()
+func decode(id, text string) (*query, error) {
+	d, err := records.JSON[api.StoredQuery](id, text)
+	if err != nil {
+		return nil, err
 	}
+	d.ID = id
+	return compile(&d)
 }
 
-func indexOf(now hearsay.FactSnapshot) uint64 { return max(now.RevisionBelow(""), 1) }
+// Watch logs conflicts of names when they arise, and not only at the next lookup, until ctx ends.
+func (s *Store) Watch(ctx context.Context) {
+	s.queries.Follow(ctx, "", func(string, *query) { s.current() })
+}
 
 // current returns the queries as the node has them now.
 func (s *Store) current() *set {
-	if built := s.built.Load(); built.index == indexOf(s.facts.Snapshot()) {
+	if built := s.built.Load(); built.index == s.queries.Rows().Index {
 		return built
 	}
 	s.building.Lock()
 	defer s.building.Unlock()
-	now, old := s.facts.Snapshot(), s.built.Load()
-	if old.index == indexOf(now) {
+	rows, old := s.queries.Rows(), s.built.Load()
+	if old.index == rows.Index {
 		return old
 	}
-	fresh := newSet(indexOf(now))
-	for f := range now.Below("") {
-		q, known := old.byText[f.Value]
-		if !known {
-			q = s.decode(&f)
-		}
-		if fresh.byText[f.Value] = q; q == nil {
-			continue
-		}
-		if holder := fresh.add(q); holder != nil && (!known || old.byID[holder.ID] != holder) {
+	fresh := newSet(rows.Index)
+	for _, q := range rows.All {
+		if holder := fresh.add(q); holder != nil && (old.byID[q.ID] != q || old.byID[holder.ID] != holder) {
 			s.cfg.Logger.Warn("two prepared queries have the same name; delete one of them", "name", q.Name, "used", holder.ID, "ignored", q.ID)
 		}
 	}
 	s.built.Store(fresh)
 	return fresh
-}
-
-func (s *Store) decode(f *hearsay.Fact) (q *query) {
-	var d api.StoredQuery
-	err := json.Unmarshal([]byte(f.Value), &d)
-	if d.ID = f.Key; err == nil {
-		q, err = compile(&d)
-	}
-	if err != nil {
-		s.cfg.Logger.Warn("prepared query cannot be read, and is ignored", "id", f.Key, "err", err)
-		return nil
-	}
-	return q
 }
 
 // List returns all queries by ID, and an index that grows when one changes.
@@ -104,22 +95,13 @@ func (s *Store) List() ([]api.StoredQuery, uint64) {
 }
 
 // Wait waits until the index of [Store.List] is not seen, or ctx ends.
-func (s *Store) Wait(ctx context.Context, seen uint64) {
-	for now, newer := s.facts.Snapshot(), true; newer && indexOf(now) == seen; {
-		now, newer = s.facts.Next(ctx, now)
-	}
-}
+func (s *Store) Wait(ctx context.Context, seen uint64) { s.queries.Wait(ctx, seen) }
 
-// Get returns the query with an ID. Error: [ErrNotFound].
-func (s *Store) Get(id string) (api.StoredQuery, error) {
-	if q := s.current().byID[strings.ToLower(id)]; q != nil {
-		return q.StoredQuery, nil
-	}
-	return api.StoredQuery{}, ErrNotFound
+// IsService reports whether the service with a name answers in the place of a query. It does not if a
+// query has or had the name: the service may have instances that the query left out, such as replicas.
+func (s *Store) IsService(name string) bool {
+	return !s.cfg.Strict && s.current().find(name) == nil && !s.former.has(name)
 }
-
-// Has reports whether a query answers a name or ID.
-func (s *Store) Has(nameOrID string) bool { return s.current().find(nameOrID) != nil }
 
 // Resolve returns the query that answers a name or ID, with its template filled in. Errors:
 // [ErrNotFound], [ErrInvalid].
@@ -140,42 +122,79 @@ func (s *Store) Put(ctx context.Context, d api.StoredQuery, may func(name string
 	if d.ID == "" {
 		d.ID, d.CreateIndex = tokens.NewID(), d.ModifyIndex
 	} else {
-		old, err := s.changed(d.ID, may)
+		old, err := s.release(ctx, d.ID, may)
 		if err != nil {
 			return "", err
 		}
 		d.ID, d.CreateIndex, d.ModifyIndex = old.ID, old.CreateIndex, max(d.ModifyIndex, old.ModifyIndex+1)
 	}
-	text, err := json.Marshal(d)
-	if err != nil || len(text) > SizeMax {
-		return "", invalid("it has more than %d bytes", SizeMax)
-	}
 	q, err := compile(&d)
 	if err == nil {
-		err = s.current().admit(q)
+		err = errors.Join(checkSize(&d), s.current().admit(q))
 	}
 	if err == nil {
-		_, err = s.facts.Put(ctx, d.ID, string(text))
+		err = s.queries.Put(ctx, d.ID, d)
+	}
+	if errors.Is(err, records.ErrFull) {
+		err = invalid("there are %d queries already; a template answers many names", records.Queries.Max)
 	}
 	return d.ID, err
+}
+
+// Check returns an [ErrInvalid] unless a query can be stored.
+func Check(d *api.StoredQuery) error {
+	_, err := compile(d)
+	return errors.Join(err, checkSize(d))
+}
+
+func checkSize(d *api.StoredQuery) error {
+	if text, err := json.Marshal(d); err != nil || len(text) > SizeMax {
+		return invalid("it has more than %d bytes", SizeMax)
+	}
+	return nil
 }
 
 // Delete deletes a query. Errors are those of [Store.Put].
 func (s *Store) Delete(ctx context.Context, id string, may func(name string) error) error {
 	s.writing.Lock()
 	defer s.writing.Unlock()
-	old, err := s.changed(id, may)
+	_, err := s.release(ctx, id, may)
 	if err == nil {
-		_, err = s.facts.Delete(ctx, old.ID)
+		err = s.queries.Delete(ctx, id)
 	}
 	return err
 }
 
-// changed returns a query that is about to be changed.
-func (s *Store) changed(id string, may func(name string) error) (api.StoredQuery, error) {
-	old, err := s.Get(id)
-	if err == nil {
-		err = may(old.Name)
+// release returns a query that is about to be replaced or deleted, and remembers its name.
+func (s *Store) release(ctx context.Context, id string, may func(name string) error) (*query, error) {
+	old := s.current().byID[strings.ToLower(id)]
+	if old == nil {
+		return nil, ErrNotFound
 	}
-	return old, err
+	if err := may(old.Name); err != nil {
+		return nil, err
+	}
+	return old, s.former.add(ctx, old)
+}
+
+// RememberNames remembers the names of all queries, before a restore may delete them.
+func (s *Store) RememberNames(ctx context.Context) error {
+	for _, q := range s.current().all {
+		if err := s.former.add(ctx, q); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// Unknown returns the datacenters in the failover of a query that this agent does not know.
+func (s *Store) Unknown(q *api.ServiceQuery) []string {
+	known := Zones(s.cfg.Node)
+	if s.cfg.Federation != nil {
+		known = s.cfg.Federation.Datacenters()
+	}
+	return slices.DeleteFunc(slices.Clone(q.Failover.Datacenters), func(name string) bool {
+		isVariable := strings.Contains(name, "${")
+		return isVariable || slices.ContainsFunc(known, func(k string) bool { return strings.EqualFold(k, name) })
+	})
 }

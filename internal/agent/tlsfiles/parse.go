@@ -4,6 +4,8 @@ import (
 	"bytes"
 	"cmp"
 	"crypto"
+	"crypto/ecdsa"
+	"crypto/rsa"
 	"crypto/tls"
 	"crypto/x509"
 	"encoding/asn1"
@@ -172,6 +174,37 @@ func parseCertificates(data []byte) (all []*x509.Certificate, err error) {
 		}
 	}
 	return all, err
+}
+
+// parseCAs is like parseCertificates, but skips those that cannot be used as long as one can, as OpenSSL does.
+func parseCAs(data []byte) (all []*x509.Certificate, skipped []error, err error) {
+	found, err := pick(data, kindCertificate)
+	for i, der := range found {
+		if cert, err := x509.ParseCertificate(der); err != nil {
+			skipped = append(skipped, fmt.Errorf("certificate %d of %d: %w", i+1, len(found), err))
+		} else if !slices.ContainsFunc(all, cert.Equal) {
+			all = append(all, cert)
+		}
+	}
+	if err == nil && len(all) == 0 {
+		err = skipped[0]
+	}
+	return all, skipped, err
+}
+
+// checkKey returns why no handshake would succeed with a key.
+func checkKey(key crypto.Signer) error {
+	switch public := key.Public().(type) {
+	case *ecdsa.PublicKey:
+		if size := public.Params().BitSize; size < 256 {
+			return fmt.Errorf("TLS has no signature for a key on the curve P-%d; use P-256 or P-384", size)
+		}
+	case *rsa.PublicKey:
+		if size := public.N.BitLen(); size < 1024 {
+			return fmt.Errorf("an RSA key of %d bits is too short for TLS; use 2,048 or more", size)
+		}
+	}
+	return nil
 }
 
 // parseKey returns the first private key in a file.

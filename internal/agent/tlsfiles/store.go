@@ -42,6 +42,8 @@ type Config struct {
 	// SystemCAs makes a client trust the CAs of the system besides those in CA. Without a path in
 	// CA it always does.
 	SystemCAs bool
+	// Accept returns why the own certificate cannot be used, or nil. It may be nil.
+	Accept func(*x509.Certificate) error
 	// Logger is told of changed files and of problems; nil: nobody is.
 	Logger *slog.Logger
 }
@@ -81,6 +83,7 @@ type credentials struct {
 	pair       *tls.Certificate
 	pool       *x509.CertPool
 	chain, cas []*x509.Certificate
+	skipped    []error // why some CAs are not among cas
 }
 
 // Open reads the files. Its errors name the setting, the file and the cause.
@@ -201,17 +204,25 @@ func (c Config) parse(from [3][]byte) (_ *credentials, err error) {
 			return nil, c.Cert.fail(err)
 		}
 		key, err := parseKey(from[1])
+		if err == nil {
+			err = checkKey(key)
+		}
 		if err != nil {
 			return nil, c.Key.fail(err)
 		}
 		if out.pair = pairOf(out.chain, key); out.pair == nil {
 			return nil, c.Key.fail(fmt.Errorf("the key does not match the certificate of %q in %q", out.chain[0].Subject, c.Cert.Path))
 		}
+		if c.Accept != nil {
+			if err := c.Accept(out.pair.Leaf); err != nil {
+				return nil, c.Cert.fail(err)
+			}
+		}
 	}
 	if c.CA.Path == "" {
 		return out, nil
 	}
-	if out.cas, err = parseCertificates(from[2]); err != nil {
+	if out.cas, out.skipped, err = parseCAs(from[2]); err != nil {
 		return nil, c.CA.fail(err)
 	}
 	out.pool = x509.NewCertPool()
@@ -246,6 +257,9 @@ func (s *Store) warn() {
 	}
 	dates(s.cfg.Cert, s.held.chain)
 	dates(s.cfg.CA, s.held.cas)
+	for _, err := range s.held.skipped {
+		report(s.cfg.CA, "skipped: %w", err)
+	}
 }
 
 // Server returns the configuration of a server for HTTP/2 and HTTP/1.1. It follows the files. With a
@@ -281,13 +295,17 @@ func (s *Store) Covers(host string) bool {
 }
 
 // Expiring calls yield with the setting of each file of certificates, and the certificate in that
-// file that expires first.
+// file that expires first. CAs that have expired count only if all have: bundles keep old ones.
 func (s *Store) Expiring(yield func(setting string, first *x509.Certificate) bool) {
 	now := s.current()
 	each := func(f File, all []*x509.Certificate) bool {
 		return len(all) == 0 || yield(f.Setting, slices.MinFunc(all, func(a, b *x509.Certificate) int { return a.NotAfter.Compare(b.NotAfter) }))
 	}
+	cas := slices.DeleteFunc(slices.Clone(now.cas), func(c *x509.Certificate) bool { return time.Now().After(c.NotAfter) })
+	if len(cas) == 0 {
+		cas = now.cas
+	}
 	if each(s.cfg.Cert, now.chain) {
-		each(s.cfg.CA, now.cas)
+		each(s.cfg.CA, cas)
 	}
 }

@@ -6,6 +6,7 @@ import (
 	"cmp"
 	"context"
 	"crypto/subtle"
+	"encoding/hex"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -16,7 +17,7 @@ import (
 
 	"github.com/hearsay-gossip/hearsay"
 	"github.com/hearsay-gossip/hearsay/internal/agent/acl"
-	"github.com/hearsay-gossip/hearsay/view"
+	"github.com/hearsay-gossip/hearsay/internal/agent/records"
 )
 
 // The modes of an agent.
@@ -48,6 +49,7 @@ type Store struct {
 	cfg     Config
 	facts   hearsay.Facts
 	loaded  atomic.Bool
+	feed    feed
 	writing sync.Mutex // makes the checks of a write and the write one step, on this agent
 
 	mu         sync.RWMutex
@@ -61,7 +63,7 @@ type Store struct {
 // New returns a store. It follows the cluster while [Store.Run] runs.
 func New(cfg Config) *Store {
 	return &Store{
-		cfg: cfg, facts: view.InternalFacts(cfg.Node.Facts(""), "acl"), directory: acl.NewDirectory(),
+		cfg: cfg, facts: records.ACL.Facts(cfg.Node), directory: acl.NewDirectory(),
 		standard: acl.HashOf(acl.AnonymousSecret), index: uint64(time.Now().UnixMilli()), changed: make(chan struct{}),
 	}
 }
@@ -125,6 +127,14 @@ func (s *Store) Changed() (index uint64, next <-chan struct{}) {
 	s.mu.RLock()
 	defer s.mu.RUnlock()
 	return s.index, s.changed
+}
+
+// Revision returns a text that changes when a token may have lost a right. It is the same on all agents.
+func (s *Store) Revision() string {
+	s.mu.RLock()
+	defer s.mu.RUnlock()
+	sum := s.directory.Revision()
+	return hex.EncodeToString(sum[:8])
 }
 
 // Enforces reports whether the mode is Enforce.

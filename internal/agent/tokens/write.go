@@ -11,16 +11,12 @@ import (
 
 	"github.com/hearsay-gossip/hearsay"
 	"github.com/hearsay-gossip/hearsay/internal/agent/acl"
+	"github.com/hearsay-gossip/hearsay/internal/agent/records"
 )
 
-const (
-	// spreadWait is how long a write waits until all live members have it, so that a new token works
-	// everywhere when its creator gets it. Only a member that hangs takes that long.
-	spreadWait = time.Second
-	// revokedSlack is how long the revocation of a token outlasts the token's expiry. It covers
-	// members with a wrong clock.
-	revokedSlack = 24 * time.Hour
-)
+// revokedSlack is how long the revocation of a token outlasts the token's expiry. It covers members
+// with a wrong clock.
+const revokedSlack = 24 * time.Hour
 
 // ErrOldAgents is returned for a new token while some members cannot know of tokens.
 var ErrOldAgents = errors.New("no token is issued while agents of a release without tokens are members")
@@ -73,7 +69,7 @@ func (s *Store) CreateToken(ctx context.Context, t *acl.Token) (Receipt, error) 
 		return Receipt{}, fmt.Errorf("%w, since they would ignore it: upgrade %s, or use hearsay force-leave if they are gone", ErrOldAgents, ListOf(old))
 	}
 	return s.putToken(ctx, t, func(d *acl.Directory, now time.Time) error {
-		if _, found := d.Token(t.Accessor, now); found {
+		if _, found := d.Token(d.Spelled(t.Accessor), now); found {
 			return fmt.Errorf("%w: AccessorID is already in use", acl.ErrInvalid)
 		}
 		return nil
@@ -113,27 +109,30 @@ func (s *Store) putToken(ctx context.Context, t *acl.Token, prepare func(*acl.Di
 
 // put writes the record that compose returns.
 func (s *Store) put(ctx context.Context, key string, compose func(*acl.Directory, time.Time) (string, time.Duration, error)) (Receipt, error) {
-	return s.write(ctx, key, func() (hearsay.Dot, error) {
+	return s.write(ctx, key, func() error {
 		var record string
 		var terms hearsay.Terms
 		if err := s.View(func(d *acl.Directory) (err error) {
 			record, terms.TTL, err = compose(d, time.Now())
 			return err
 		}); err != nil {
-			return hearsay.Dot{}, err
+			return err
 		}
-		return s.facts.On(terms).Put(ctx, key, record)
+		_, err := s.facts.On(terms).Put(ctx, key, record)
+		return err
 	})
 }
 
-// Revoke deletes a policy or a token for good; kind is [acl.PolicyKey] or [acl.TokenKey]. It does
-// so even if this agent does not know the ID, since the record may be on its way here.
+// Revoke deletes a policy or a token for good; kind is [acl.PolicyKey] or [acl.TokenKey]. If this
+// agent does not know the ID, the error is [acl.ErrNotFound]. The ID is revoked all the same, since the
+// record may be on its way here.
 func (s *Store) Revoke(ctx context.Context, kind, id string) (Receipt, error) {
 	if err := acl.CheckID("ID", id); err != nil {
 		return Receipt{}, err
 	}
 	ctx = context.WithoutCancel(ctx) // the revocation may end its own request
-	return s.write(ctx, kind+id, func() (hearsay.Dot, error) {
+	known := false
+	receipt, err := s.write(ctx, kind+id, func() error {
 		var terms hearsay.Terms
 		if err := s.View(func(d *acl.Directory) error {
 			now := time.Now()
@@ -145,48 +144,39 @@ func (s *Store) Revoke(ctx context.Context, kind, id string) (Receipt, error) {
 			if isToken && kind != acl.TokenKey || isPolicy && kind != acl.PolicyKey {
 				return acl.ErrNotFound
 			}
+			known = isToken || isPolicy
 			if !t.Expires.IsZero() {
 				terms.TTL = max(t.Expires.Add(revokedSlack).Sub(now), revokedSlack)
 			}
 			return nil
 		}); err != nil {
-			return hearsay.Dot{}, err
+			return err
 		}
 		mark := func() (hearsay.Dot, error) { return s.facts.On(terms).Put(ctx, acl.RevokedKey+id, "1") }
-		dot, err := mark()
+		_, err := mark()
 		_, deleted := s.facts.Delete(ctx, kind+id)
 		if errors.Is(err, hearsay.ErrFactsFull) { // the deletion may have made room
-			dot, err = mark()
+			_, err = mark()
 		}
-		return dot, cmp.Or(err, deleted)
+		return cmp.Or(err, deleted)
 	})
+	if err == nil && !known {
+		err = acl.ErrNotFound
+	}
+	return receipt, err
 }
 
 // write makes a write, and waits until it is in effect here, on disk, and at the other members.
-func (s *Store) write(ctx context.Context, key string, do func() (hearsay.Dot, error)) (r Receipt, err error) {
+func (s *Store) write(ctx context.Context, key string, do func() error) (Receipt, error) {
 	s.writing.Lock()
-	dot, err := do()
+	err := do()
 	s.read(key)
 	s.writing.Unlock()
 	if err != nil {
-		return r, err
+		return Receipt{}, err
 	}
-	ctx = context.WithoutCancel(ctx) // the write may have taken the right for its own request
-	spreading, cancel := context.WithTimeout(ctx, spreadWait)
-	defer cancel()
-	if s.cfg.Node.WaitReplicated(spreading, dot, hearsay.Everybody) != nil {
-		r.Problems = append(r.Problems, "some members do not have this change yet: hearsay acl status shows which")
-	}
-	saving, cancel := context.WithTimeout(ctx, saveWait)
-	defer cancel()
-	if err := s.cfg.Save(saving); err != nil {
-		r.Problems = append(r.Problems, err.Error())
-	}
-	return r, nil
+	return Receipt{records.Confirm(ctx, s.cfg.Node, s.cfg.Save)}, nil
 }
-
-// saveWait bounds the wait for a disk that hangs.
-const saveWait = 10 * time.Second
 
 // ListOf names a few members for an error or a warning.
 func ListOf(names []string) string {

@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"github.com/hearsay-gossip/hearsay/client/api"
+	"github.com/hearsay-gossip/hearsay/internal/agent/acl"
 	"github.com/hearsay-gossip/hearsay/member"
 )
 
@@ -25,6 +26,8 @@ type Report struct {
 	Unchecked []string `json:"unchecked"`
 	// Settings is a configuration file for hearsay agent on this host.
 	Settings string `json:"settings"`
+	// DefaultToken is the secret for the file that Settings names, if Consul's agent has a default token.
+	DefaultToken string `json:"-"`
 }
 
 // survey makes a report.
@@ -39,8 +42,8 @@ func add(list *[]string, format string, args ...any) {
 }
 
 // Check examines a running Consul, and the configuration files in dir unless that is empty. It fails
-// only if the agent cannot be read at all.
-func Check(ctx context.Context, from *Consul, dir string) (*Report, error) {
+// only if the agent cannot be read at all. tokenFile is where the default token is going to be.
+func Check(ctx context.Context, from *Consul, dir, tokenFile string) (*Report, error) {
 	me, err := get[self](ctx, from, "agent/self")
 	if err != nil {
 		return nil, err
@@ -58,7 +61,7 @@ func Check(ctx context.Context, from *Consul, dir string) (*Report, error) {
 	s.keys(ctx)
 	s.consensus(ctx)
 	s.access(ctx)
-	s.Settings = s.settings(ctx, folder)
+	s.Settings = s.settings(ctx, folder, tokenFile)
 	return &s.Report, ctx.Err()
 }
 
@@ -92,7 +95,7 @@ func addAny(list *[]string, what string, names []string, advice string) {
 
 // agent examines what was registered with this agent over HTTP, and its settings.
 func (s *survey) agent(ctx context.Context, f *folder) {
-	var registered, commands, redirects []string
+	var registered, commands []string
 	offered := look[map[string]service](ctx, s, "agent/services")
 	for id, one := range offered {
 		if !f.services[id] && !one.isProxy() {
@@ -105,18 +108,11 @@ func (s *survey) agent(ctx context.Context, f *folder) {
 		if k.Type == "script" && !f.checks[id] {
 			commands = append(commands, id)
 		}
-		if k.Type == "http" {
-			redirects = append(redirects, id)
-		}
 	}
 	addAny(&s.Works, "Services that applications have registered with this agent", registered, "hearsay mirror copies them until they register with hearsay.")
 	addAny(&s.Blocks, "Checks that run commands and are in no file that was read", commands, "hearsay takes commands from files only: define them there.")
-	addAny(&s.Differs, "HTTP checks", redirects, "They follow redirects only with follow_redirects = true or the setting check-redirects, and are critical on status 3xx without either.")
 	meta := nodeMeta(s.self.Meta)
-	if zone, set := meta[zoneKey]; set && zone != s.Datacenter {
-		add(&s.Differs, "node_meta has zone = %q. In hearsay that key holds the datacenter: give yours another name.", zone)
-	}
-	delete(meta, zoneKey)
+	delete(meta, zoneKey) // it becomes a setting
 	addAny(&s.Works, "Keys of node_meta", slices.Collect(maps.Keys(meta)), "hearsay mirror copies them.")
 	config := &s.self.DebugConfig
 	for _, setting := range []struct {
@@ -144,7 +140,7 @@ func (s *survey) catalog(ctx context.Context) {
 		add(&s.Unchecked, "%v", err)
 		return
 	}
-	var agents, external, misnamed, mesh, foreign []string
+	var agents, external, misnamed, mesh, foreign, unfit []string
 	names := make(map[string]bool)
 	for _, n := range c.nodes {
 		if c.isExternal(n.Node) {
@@ -163,6 +159,9 @@ func (s *survey) catalog(ctx context.Context) {
 			} else if one.Service != "consul" {
 				names[one.Service] = true
 			}
+			if err := one.check(); err != nil {
+				unfit = append(unfit, fmt.Sprintf("%s on %s (%v)", one.ID, n.Node, err))
+			}
 		}
 		for _, k := range c.checks[n.Node] {
 			if slices.Contains([]string{"docker", "h2ping", "os_service"}, k.Type) {
@@ -178,9 +177,8 @@ func (s *survey) catalog(ctx context.Context) {
 	}
 	addAny(&s.Differs, "Nodes that need another name", misnamed, "A name has up to 128 of A-Z a-z 0-9 . _ -.")
 	addAny(&s.Blocks, "Instances in the service mesh", mesh, "hearsay has no mesh.")
+	addAny(&s.Blocks, "Instances above a limit of hearsay", unfit, "Change them in Consul.")
 	addAny(&s.Blocks, "Checks of kinds that hearsay lacks", foreign, "Use http, tcp, grpc or a command.")
-	others := slices.DeleteFunc(look[[]string](ctx, s, "catalog/datacenters"), func(dc string) bool { return dc == s.Datacenter })
-	addAny(&s.Differs, "Other datacenters", others, "Give each its own cluster of hearsay with the setting datacenter, and connect them by gateways.")
 }
 
 func (s *survey) keys(ctx context.Context) {
@@ -212,28 +210,38 @@ func (s *survey) consensus(ctx context.Context) {
 		"hearsay has no locks: move their owners to another store, or keep Consul for them.")
 	addAny(&s.Blocks, "Intentions of the service mesh", list("connect/intentions", func(n named) string { return n.SourceName + " -> " + n.DestinationName }),
 		"hearsay has no mesh.")
-	addAny(&s.Blocks, "Prepared queries", list("query", plainly), "They are not copied: create them again with hearsay stored-query create, or POST them to /v1/query without ID and Token.")
+	for _, places := range []string{"namespaces", "partitions"} {
+		addAny(&s.Blocks, "Further "+places, slices.DeleteFunc(list(places, plainly), isDefault), "hearsay has only the default one, and copies nothing from the others.")
+	}
 	if s.self.DebugConfig.ACLsEnabled {
 		addAny(&s.Blocks, "ACL auth methods", list("acl/auth-methods", plainly), "hearsay has no login: give these clients tokens.")
-		addAny(&s.Differs, "ACL roles", list("acl/roles", plainly), "Give their policies to the tokens directly.")
 	}
 }
 
-// globalManagement is the ID of the policy that allows everything.
-const globalManagement = "00000000-0000-0000-0000-000000000001"
-
+// access examines policies, tokens and prepared queries.
 func (s *survey) access(ctx context.Context) {
+	if r, err := ReadRecords(ctx, s.from); err != nil {
+		add(&s.Unchecked, "%v", err)
+	} else {
+		s.Differs, s.Blocks = append(s.Differs, r.Differs...), append(s.Blocks, r.Blocks...)
+		if r.Policies+r.Tokens+r.Queries > 0 {
+			add(&s.Works, "Policies (%d), tokens (%d) and prepared queries (%d). hearsay migrate records copies them.", r.Policies, r.Tokens, r.Queries)
+		}
+	}
 	config := &s.self.DebugConfig
 	if !config.ACLsEnabled {
 		return
 	}
-	add(&s.Differs, "ACL policies and tokens are not copied. Create them with the same rules and SecretID; then change acl from log to enforce.")
 	if cmp.Or(config.ACLResolverSettings.ACLDefaultPolicy, config.ACLDefaultPolicy) == "allow" {
-		add(&s.Differs, "default_policy is allow. hearsay denies what no rule allows.")
+		add(&s.Blocks, "default_policy is allow. hearsay denies what no rule allows: give each token, and the anonymous one, a policy for all that it does.")
 	}
-	type policy struct{ ID string }
-	token, err := get[struct{ Policies []policy }](ctx, s.from, "acl/token/self")
-	if err != nil || !slices.Contains(token.Policies, policy{globalManagement}) {
-		add(&s.Unchecked, "Consul hides what the token may not read: set CONSUL_HTTP_TOKEN to a token with the policy global-management.")
+	nobody := *s.from
+	nobody.token, nobody.tokenFile = "", ""
+	token, err := get[consulToken](ctx, &nobody, "acl/token/self")
+	switch {
+	case err != nil && !hasStatus(err, http.StatusForbidden):
+		add(&s.Unchecked, "The default token: %v", err)
+	case err == nil && token.AccessorID != acl.AnonymousToken:
+		s.DefaultToken = token.SecretID
 	}
 }

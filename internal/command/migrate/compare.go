@@ -19,11 +19,11 @@ import (
 
 // Comparison says whether clients get the same from Consul and from hearsay.
 type Comparison struct {
-	Instances, Keys int // that both have
-	Differences     []string
+	Instances, Keys, Records int // that both have
+	Differences              []string
 }
 
-// Compare compares the passing instances of all services of Consul, and its keys. Services and keys
+// Compare compares the passing instances of all services of Consul, its keys and its records. Those
 // that only hearsay has are no difference: no client of Consul can miss them.
 func Compare(ctx context.Context, from *Consul, to *client.Client) (*Comparison, error) {
 	names, err := get[map[string][]string](ctx, from, "catalog/services")
@@ -40,7 +40,18 @@ func Compare(ctx context.Context, from *Consul, to *client.Client) (*Comparison,
 			return nil, err
 		}
 	}
-	return c, c.keys(ctx, from, to)
+	if err := c.keys(ctx, from, to); err != nil {
+		return nil, err
+	}
+	r, err := ReadRecords(ctx, from)
+	if err != nil {
+		return nil, err
+	}
+	ctx, cancel := context.WithTimeout(ctx, from.http.Timeout)
+	defer cancel()
+	changes, err := r.Copy(ctx, to, true)
+	c.Records, c.Differences = r.Policies+r.Tokens+r.Queries, slices.Concat(c.Differences, changes, r.Blocks)
+	return c, err
 }
 
 // instance is what counts of an instance.

@@ -21,6 +21,7 @@ import (
 
 	"github.com/hearsay-gossip/hearsay/client"
 	"github.com/hearsay-gossip/hearsay/client/api"
+	"github.com/hearsay-gossip/hearsay/internal/agent/services"
 	"github.com/hearsay-gossip/hearsay/internal/agent/tlsfiles"
 	"github.com/hearsay-gossip/hearsay/internal/plaintext"
 )
@@ -221,6 +222,8 @@ type self struct {
 		ACLDefaultPolicy    string
 		ACLResolverSettings struct{ ACLDefaultPolicy string } // since 1.11
 
+		PrimaryDatacenter string
+
 		AdvertiseAddrLAN, BindAddr      string
 		HTTPAddrs, HTTPSAddrs, DNSAddrs []string
 
@@ -263,6 +266,12 @@ type service struct {
 
 // isProxy reports whether the service is a proxy or a gateway of the mesh.
 func (s *service) isProxy() bool { return s.Kind != "" && s.Kind != "typical" }
+
+// check returns why hearsay would refuse the service.
+func (s *service) check() error {
+	r := services.Registration{Service: services.Service{ID: s.ID, Name: s.Service, Tags: s.Tags, Meta: s.Meta, Port: s.Port}}
+	return r.Fill()
+}
 
 // check is a check as Consul lists it.
 type check struct {

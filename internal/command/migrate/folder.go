@@ -3,6 +3,7 @@ package migrate
 import (
 	"cmp"
 	"fmt"
+	"maps"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -19,11 +20,13 @@ type folder struct {
 	services, checks map[string]bool // by ID
 	commands         bool            // some check runs a command
 	watches          int
+	// settings has the values of the agent's settings by names such as "acl.tokens.default". Later files win.
+	settings map[string]any
 }
 
 // folder examines the configuration files.
 func (s *survey) folder(dir string) *folder {
-	f := &folder{services: make(map[string]bool), checks: make(map[string]bool)}
+	f := &folder{services: make(map[string]bool), checks: make(map[string]bool), settings: make(map[string]any)}
 	if dir == "" {
 		add(&s.Unchecked, "Consul's configuration files were not read: name their directory with --config-dir.")
 		return f
@@ -36,7 +39,6 @@ func (s *survey) folder(dir string) *folder {
 		add(&s.Unchecked, "%v", err)
 	}
 	var files []*definition.File
-	var settings []string
 	for _, path := range paths {
 		file := s.file(path)
 		if file == nil {
@@ -46,8 +48,8 @@ func (s *survey) folder(dir string) *folder {
 		for _, setting := range file.Settings {
 			if setting.Name == "watches" {
 				f.watches += s.watches(path, setting)
-			} else if !slices.Contains(carried, setting.Name) {
-				settings = append(settings, setting.Name)
+			} else {
+				f.note(setting.Name, setting.Value)
 			}
 		}
 	}
@@ -69,16 +71,57 @@ func (s *survey) folder(dir string) *folder {
 		}
 	}
 	addAny(&s.Works, "Services in files", ids, "hearsay reads the same files.")
-	addAny(&s.Differs, "Settings of Consul that are not carried over", settings, "hearsay ignores them.")
+	if dropped := slices.DeleteFunc(slices.Sorted(maps.Keys(f.settings)), isCarried); len(dropped) > 0 {
+		add(&s.Differs, "Settings of Consul that are not carried over (%d): %s. hearsay ignores them.", len(dropped), strings.Join(dropped, ", "))
+	}
 	addAny(&s.Blocks, "Files that Consul reads and hearsay skips", hidden(dir), "Remove the dot from their names.")
 	return f
 }
 
-// carried are the settings of Consul that the report deals with, or that a cluster without servers
-// has no use for.
-var carried = strings.Fields(`acl addresses advertise_addr alt_domain autopilot bind_addr bootstrap bootstrap_expect client_addr data_dir
-	datacenter disable_update_check dns_config domain enable_local_script_checks enable_script_checks encrypt node_id node_meta node_name performance ports
-	primary_datacenter raft_protocol recursors retry_join server start_join`)
+// note adds a setting, or each one in a block.
+func (f *folder) note(name string, value any) {
+	list, isList := value.([]any)
+	block, isBlock := value.(map[string]any)
+	switch {
+	case isBlock:
+		for key, inner := range block {
+			f.note(name+"."+key, inner)
+		}
+	case isList && len(textsOf(list)) == 0: // blocks of HCL
+		for _, item := range list {
+			f.note(name, item)
+		}
+	case isList: // Consul joins the lists of its files
+		earlier, _ := f.settings[name].([]any)
+		f.settings[name] = append(earlier, list...)
+	default:
+		f.settings[name] = value
+	}
+}
+
+// text returns the first of some settings that is set.
+func (f *folder) text(names ...string) string {
+	for _, name := range names {
+		if value, set := f.settings[name]; set {
+			return fmt.Sprint(value)
+		}
+	}
+	return ""
+}
+
+// carried are the settings and blocks of Consul that the report deals with, or that a cluster without
+// servers has no use for.
+var carried = strings.Fields(`acl.enabled acl.default_policy acl.tokens acl.enable_token_replication acl.enable_token_persistence
+	addresses advertise_addr alt_domain autopilot bind_addr bootstrap bootstrap_expect client_addr data_dir datacenter disable_update_check
+	dns_config.node_ttl dns_config.only_passing dns_config.service_ttl domain enable_local_script_checks enable_script_checks encrypt
+	node_id node_meta node_name performance ports primary_datacenter raft_protocol recursors retry_join retry_join_wan server start_join
+	ca_file cert_file key_file verify_incoming verify_incoming_https verify_incoming_rpc verify_outgoing verify_server_hostname tls.internal_rpc
+	tls.defaults.ca_file tls.defaults.cert_file tls.defaults.key_file tls.defaults.verify_incoming tls.defaults.verify_outgoing
+	tls.https.ca_file tls.https.cert_file tls.https.key_file tls.https.verify_incoming`)
+
+func isCarried(setting string) bool {
+	return slices.ContainsFunc(carried, func(name string) bool { return setting == name || strings.HasPrefix(setting, name+".") })
+}
 
 // file reads one file. It returns nil if the agent would not start with it.
 func (s *survey) file(path string) *definition.File {

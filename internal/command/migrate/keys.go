@@ -11,15 +11,12 @@ import (
 	"strings"
 
 	"github.com/hearsay-gossip/hearsay/client/api"
+	"github.com/hearsay-gossip/hearsay/internal/limit"
 	"github.com/hearsay-gossip/hearsay/internal/plaintext"
 )
 
-const (
-	// keyMax bounds the key of a shared fact in bytes.
-	keyMax = 512
-	// entryMax bounds the memory for one entry. Consul's values are 512 KiB unless that was raised.
-	entryMax = 32 << 20
-)
+// entryMax bounds the memory for one entry. Consul's values are 512 KiB unless that was raised.
+const entryMax = 32 << 20
 
 // LeftOut is an entry of an export that hearsay cannot store.
 type LeftOut struct {
@@ -30,8 +27,8 @@ type LeftOut struct {
 // keyProblem says why a key cannot be stored, and is empty if it can.
 func keyProblem(key string) string {
 	switch {
-	case len(key) > keyMax:
-		return fmt.Sprintf("the key has %d bytes, at most %d are possible", len(key), keyMax)
+	case len(key) > limit.FactKey:
+		return fmt.Sprintf("the key has %d bytes, at most %d are possible", len(key), limit.FactKey)
 	case strings.ContainsRune(key, 0):
 		return "the key contains a zero byte"
 	}
@@ -126,7 +123,7 @@ func (s *Sieve) end(err error) {
 }
 
 func (s *Sieve) judge(raw json.RawMessage) (left LeftOut, out bool) {
-	if len(s.prefix)+len(raw) <= keyMax && !bytes.Contains(raw, []byte(`\u0000`)) {
+	if len(s.prefix)+len(raw) <= limit.FactKey && !bytes.Contains(raw, []byte(`\u0000`)) {
 		return left, false
 	}
 	var e api.KVEntry

@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/hearsay-gossip/hearsay/client/api"
+	"github.com/hearsay-gossip/hearsay/internal/limit"
 )
 
 func TestTheSievePassesWhatCanBeStored(t *testing.T) {
@@ -15,7 +16,7 @@ func TestTheSievePassesWhatCanBeStored(t *testing.T) {
 		text, _ := json.Marshal(api.KVEntry{Key: key, Value: make([]byte, size)})
 		return string(text)
 	}
-	fits, long := strings.Repeat("k", keyMax-len("p/")), strings.Repeat("k", keyMax-len("p/")+1)
+	fits, long := strings.Repeat("k", limit.FactKey-len("p/")), strings.Repeat("k", limit.FactKey-len("p/")+1)
 	for export, want := range map[string]string{
 		"[]": "passed [], left out [], <nil>",
 		"[" + entry(long, 1) + "," + entry(fits, 1) + "]":                                "passed [510], left out [513], <nil>",

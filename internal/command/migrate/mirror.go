@@ -348,8 +348,8 @@ func (r *round) copyCheck(ctx context.Context, k *check) error {
 // isReported reports whether an application tells hearsay the status of a TTL check. The same check
 // in Consul then expires, which means nothing. If the reports go to Consul again, ours expires.
 func isReported(ours *api.AgentCheck, theirs *check) bool {
-	expired := strings.HasPrefix(ours.Output, "TTL of ")
-	return !strings.Contains(ours.Output, mark) && ours.Output != "No result yet" && (!expired || statusOf(theirs) == "critical")
+	expired := services.HasExpired(ours.Output)
+	return !strings.Contains(ours.Output, mark) && ours.Output != services.FirstOutput && (!expired || statusOf(theirs) == "critical")
 }
 
 // removeStale removes what the mirror has made, and Consul has no more.
@@ -381,7 +381,7 @@ func (r *round) removeStale(ctx context.Context) {
 	}
 }
 
-// zoneKey is the key of the metadata that holds the datacenter of a node of hearsay.
+// zoneKey is the key of the metadata that holds the zone of a node of hearsay.
 const zoneKey = "zone"
 
 // copyNode copies the metadata of the node, and warns if clients would see another node.
@@ -398,7 +398,7 @@ func (r *round) copyNode(ctx context.Context) error {
 		r.Warn(fmt.Sprintf("the node is %q in Consul and %q in hearsay: start the agent with --name %s", name, info.Self.Name, name))
 	}
 	if dc := theirs.Config.Datacenter; dc != cmp.Or(info.Datacenter, info.Self.Zone, "dc1") {
-		r.Warn(fmt.Sprintf("the datacenter is %q in Consul, and hearsay does not know that name: start the agent with --zone %s", dc, dc))
+		r.Warn(fmt.Sprintf("the datacenter is %q in Consul, and hearsay does not know that name: start the agent with --datacenter %s", dc, dc))
 	}
 	ours, err := r.To.Meta(ctx)
 	if err != nil {

@@ -10,6 +10,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/hashicorp/go-sockaddr"
 	"github.com/pelletier/go-toml/v2"
 
 	"github.com/hearsay-gossip/hearsay"
@@ -17,7 +18,7 @@ import (
 )
 
 // The ports of hearsay while Consul has the usual ones.
-const httpPort, dnsPort = "9500", "9600"
+const httpPort, httpsPort, dnsPort = "9500", "9501", "9600"
 
 // seedsMax is how many members become seeds.
 const seedsMax = 5
@@ -25,38 +26,45 @@ const seedsMax = 5
 // settings are keys of the configuration file of hearsay agent.
 type settings struct {
 	Name          string   `toml:"name,omitempty"`
-	Zone          string   `toml:"zone"`
+	Datacenter    string   `toml:"datacenter"`
+	Primary       string   `toml:"primary-datacenter,omitempty"`
+	Zone          string   `toml:"zone,omitempty"`
 	Bind          string   `toml:"bind,omitempty"`
 	Advertise     string   `toml:"advertise,omitempty"`
 	Join          []string `toml:"join,omitempty"`
 	Data          string   `toml:"data"`
 	HTTP          string   `toml:"http"`
+	TLSCert       string   `toml:"tls-cert,omitempty"`
+	TLSKey        string   `toml:"tls-key,omitempty"`
+	TLSClientCA   string   `toml:"tls-client-ca,omitempty"`
 	DNS           string   `toml:"dns"`
 	DNSDomain     string   `toml:"dns-domain,omitempty"`
 	DNSRecursors  []string `toml:"dns-recursors,omitempty"`
 	DNSTTLs       []string `toml:"dns-ttls,omitempty"`
 	ServiceDir    string   `toml:"service-dir,omitempty"`
 	CheckCommands bool     `toml:"check-commands,omitempty"`
+	Redirects     bool     `toml:"check-redirects"`
+	StrictQueries bool     `toml:"strict-queries"`
 	ACL           string   `toml:"acl,omitempty"`
 	TokenFile     string   `toml:"token-file,omitempty"`
+	DefaultToken  string   `toml:"acl-default-token-file,omitempty"`
 }
 
 // settings returns a configuration file with which hearsay runs beside this agent, and gives the
-// same responses.
-func (s *survey) settings(ctx context.Context, f *folder) string {
+// same responses. They never let in more than Consul does.
+func (s *survey) settings(ctx context.Context, f *folder, tokenFile string) string {
 	config := &s.self.DebugConfig
 	out := settings{
-		Zone: s.Datacenter, Advertise: config.AdvertiseAddrLAN, Join: s.seeds(ctx), Data: "/var/lib/hearsay", DNS: "off",
+		Datacenter: s.Datacenter, Join: append(s.seeds(ctx), s.seedNames(f)...), Redirects: true, StrictQueries: true, Data: "/var/lib/hearsay", DNS: "off",
 		DNSRecursors: config.DNSRecursors, ServiceDir: f.dir,
 		CheckCommands: f.commands && (config.EnableLocalScriptChecks || config.EnableRemoteScriptChecks),
 	}
 	if member.Name(s.Node).Validate() == nil {
 		out.Name = s.Node
 	}
-	if a, err := netip.ParseAddr(config.BindAddr); err == nil && !a.IsUnspecified() {
-		out.Bind = net.JoinHostPort(config.BindAddr, strconv.Itoa(hearsay.DefaultPort))
-	}
-	s.listeners(&out)
+	out.Zone = s.self.Meta[zoneKey]
+	s.addresses(&out, f)
+	s.listeners(&out, f)
 	domains := slices.DeleteFunc([]string{strings.Trim(config.DNSDomain, "."), strings.Trim(config.DNSAltDomain, ".")},
 		func(domain string) bool { return domain == "" || domain == "consul" })
 	if len(domains) > 0 {
@@ -69,38 +77,96 @@ func (s *survey) settings(ctx context.Context, f *folder) string {
 	if ttl := config.DNSNodeTTL; ttl != "" && ttl != "0s" {
 		out.DNSTTLs = append(out.DNSTTLs, "node.="+ttl)
 	}
+	others := slices.DeleteFunc(look[[]string](ctx, s, "catalog/datacenters"), func(dc string) bool { return dc == s.Datacenter })
+	addAny(&s.Differs, "Other datacenters", others, "Each becomes a cluster with its own ring.key. Requests for them fail until gateways connect the clusters.")
 	if config.ACLsEnabled {
-		out.ACL, out.TokenFile = "log", "/etc/hearsay/token"
+		out.ACL, out.TokenFile = "enforce", "/etc/hearsay/token"
 		add(&s.Differs, "Write a management token of your choice into %s, the same on all hosts.", out.TokenFile)
+		if len(others) > 0 {
+			out.Primary = config.PrimaryDatacenter
+		}
+	}
+	if s.DefaultToken != "" {
+		out.DefaultToken = tokenFile
+		add(&s.Works, "The default token (acl.tokens.default). With --write it goes into %s, which the agent's user must own.", tokenFile)
 	}
 	text, _ := toml.Marshal(out) // cannot fail: strings and booleans
 	return string(text)
 }
 
-// listeners sets the addresses of HTTP and DNS. The settings never let in more than Consul does, so an
-// agent with ACLs or TLS stays on loopback until its user has set these up.
-func (s *survey) listeners(out *settings) {
+// addresses sets bind and advertise. What Consul derives at each start is derived in the same way.
+func (s *survey) addresses(out *settings, f *folder) {
 	config := &s.self.DebugConfig
-	web, names := hostsOf(config.HTTPAddrs), hostsOf(config.DNSAddrs)
-	if len(config.HTTPSAddrs) > 0 {
-		add(&s.Differs, "Consul serves HTTPS. Add an https address to http, with tls-cert and tls-key, and tls-client-ca for verify_incoming.")
+	bind, advertise := cmp.Or(f.text("bind_addr"), config.BindAddr), f.text("advertise_addr")
+	port := strconv.Itoa(hearsay.DefaultPort)
+	switch a, err := netip.ParseAddr(strings.Trim(config.BindAddr, "[]")); {
+	case err != nil || a.IsUnspecified():
+	case strings.Contains(bind, "{{"):
+		out.Bind = bind + ":" + port
+	default:
+		out.Bind = net.JoinHostPort(a.String(), port)
+	}
+	private, _ := sockaddr.GetPrivateIP() // empty if there is none
+	switch {
+	case strings.Contains(advertise, "{{"):
+		out.Advertise = advertise
+	case advertise == "" && config.AdvertiseAddrLAN == config.BindAddr:
+	case advertise == "" && config.AdvertiseAddrLAN == private:
+		out.Advertise = "{{ GetPrivateIP }}" // Consul's default
+	default:
+		out.Advertise = config.AdvertiseAddrLAN
+	}
+	if (f.text("bind_addr") == "" && out.Bind != "") || (advertise == "" && out.Advertise == config.AdvertiseAddrLAN) {
+		add(&s.Differs, "bind or advertise has the present address of this host. If Consul's command line has a template for it, use that.")
+	}
+}
+
+// seedNames returns the names in retry_join and start_join, which outlast the present members.
+func (s *survey) seedNames(f *folder) (names []string) {
+	for _, seed := range slices.Concat(textsOf(f.settings["retry_join"]), textsOf(f.settings["start_join"])) {
+		host := seed
+		if h, _, err := net.SplitHostPort(seed); err == nil {
+			host = h
+		}
+		if _, err := netip.ParseAddr(host); err == nil {
+			continue
+		}
+		if strings.Contains(seed, "provider=") || strings.Contains(seed, "{{") { // it may have a secret
+			add(&s.Differs, "retry_join finds members by a cloud provider or a template. Add exec:COMMAND or srv:NAME to join.")
+			continue
+		}
+		names = append(names, net.JoinHostPort(host, strconv.Itoa(hearsay.DefaultPort)))
+	}
+	return names
+}
+
+// listeners sets the addresses of HTTP and DNS.
+func (s *survey) listeners(out *settings, f *folder) {
+	config := &s.self.DebugConfig
+	plain, secure, names := hostsOf(config.HTTPAddrs), hostsOf(config.HTTPSAddrs), hostsOf(config.DNSAddrs)
+	if len(secure) > 0 && !s.certificates(out, f) {
+		secure = nil
 	}
 	if slices.ContainsFunc(config.HTTPAddrs, func(addr string) bool { return strings.HasPrefix(addr, "unix://") }) {
-		add(&s.Differs, "Consul listens on a Unix socket. Add one to http; the settings have TCP in its place.")
+		add(&s.Differs, "Consul listens on a Unix socket. Add one to http, and remove the TCP address if other users of this host must stay out.")
 	}
-	switch open := slices.ContainsFunc(slices.Concat(web, names), func(a netip.Addr) bool { return !a.IsLoopback() }); {
-	case open && config.ACLsEnabled:
-		web, names = nil, []netip.Addr{loopback}
-		add(&s.Differs, "Consul serves other hosts. The settings have loopback addresses: change http and dns once acl is enforce.")
-	case open:
+	open := slices.ContainsFunc(slices.Concat(plain, secure), func(a netip.Addr) bool { return !a.IsLoopback() })
+	if open && !config.ACLsEnabled {
 		add(&s.Differs, "Consul serves other hosts. In hearsay they may read, but need a token to write: set token-file.")
 	}
-	if !slices.ContainsFunc(web, func(a netip.Addr) bool { return a == loopback || a.IsUnspecified() }) {
-		web = slices.Insert(web, 0, loopback) // for the commands of the guide
+	local := &plain // where the commands of the guide connect
+	if len(plain) == 0 && len(secure) > 0 {
+		local = &secure
+	}
+	if !slices.ContainsFunc(*local, func(a netip.Addr) bool { return a == loopback || a.IsUnspecified() }) {
+		*local = slices.Insert(*local, 0, loopback)
 	}
 	var addrs []string
-	for _, a := range web {
+	for _, a := range plain {
 		addrs = append(addrs, net.JoinHostPort(a.String(), httpPort))
+	}
+	for _, a := range secure {
+		addrs = append(addrs, "https://"+net.JoinHostPort(a.String(), httpsPort))
 	}
 	out.HTTP = strings.Join(addrs, ",")
 	if len(names) > 0 {
@@ -109,6 +175,24 @@ func (s *survey) listeners(out *settings) {
 	if len(names) > 1 {
 		add(&s.Differs, "Consul serves DNS on %v. hearsay listens on one address, which may be 0.0.0.0.", names)
 	}
+}
+
+// certificates sets the files for HTTPS, and reports whether Consul's files name all that are needed.
+func (s *survey) certificates(out *settings, f *folder) bool {
+	setting := func(name string) string { return f.text("tls.https."+name, "tls.defaults."+name, name) }
+	cert, key, ca := setting("cert_file"), setting("key_file"), setting("ca_file")
+	verifies := setting("verify_incoming") == "true" || f.text("verify_incoming_https") == "true"
+	if cert == "" || key == "" || (verifies && ca == "") {
+		add(&s.Blocks, "Consul serves HTTPS, and its files do not name cert_file, key_file and ca_file. Change http to an https address, "+
+			"with tls-cert and tls-key, and tls-client-ca for verify_incoming.")
+		return false
+	}
+	out.TLSCert, out.TLSKey = cert, key
+	if verifies {
+		out.TLSClientCA = ca
+	}
+	add(&s.Works, "Consul serves HTTPS. hearsay does so on port %s with the same files, which its user must be able to read.", httpsPort)
+	return true
 }
 
 var loopback = netip.AddrFrom4([4]byte{127, 0, 0, 1})

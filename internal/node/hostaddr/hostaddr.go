@@ -8,10 +8,13 @@ package hostaddr
 
 import (
 	"cmp"
+	"encoding/hex"
 	"errors"
 	"net"
 	"net/netip"
+	"os"
 	"slices"
+	"strconv"
 	"strings"
 )
 
@@ -164,5 +167,32 @@ func addrsOf(i *net.Interface) ([]netip.Addr, error) {
 			addrs = append(addrs, p.Addr().Unmap())
 		}
 	}
+	fleeting := fleetingAddrs()
+	if lasting := slices.DeleteFunc(slices.Clone(addrs), func(a netip.Addr) bool { return fleeting[a] }); pick(lasting, false, true).IsValid() {
+		return lasting, nil
+	}
 	return addrs, nil
+}
+
+// fleetingAddrs returns the addresses that will not last, as far as the system says.
+func fleetingAddrs() map[netip.Addr]bool {
+	table, _ := os.ReadFile("/proc/net/if_inet6") // only Linux has it
+	return fleetingIn(string(table))
+}
+
+// fleetingIn reads lines of address, interface, length, scope and flags, all hexadecimal.
+func fleetingIn(table string) map[netip.Addr]bool {
+	const temporary, duplicate, deprecated, tentative = 0x01, 0x08, 0x20, 0x40 // linux/if_addr.h
+	fleeting := make(map[netip.Addr]bool)
+	for line := range strings.Lines(table) {
+		f := strings.Fields(line)
+		if len(f) < 5 {
+			continue
+		}
+		bytes, _ := hex.DecodeString(f[0])
+		addr, _ := netip.AddrFromSlice(bytes) // zero if it is damaged
+		flags, _ := strconv.ParseUint(f[4], 16, 32)
+		fleeting[addr] = flags&(temporary|duplicate|deprecated|tentative) != 0
+	}
+	return fleeting
 }

@@ -105,3 +105,16 @@ func TestFindReturnsAnAddressOfThisHost(t *testing.T) {
 		t.Errorf("%s is none of %v", got, all)
 	}
 }
+
+func TestTemporaryAndDeprecatedAddressesDoNotLast(t *testing.T) {
+	got := fleetingIn(`20010db8000000000000000000000001 02 40 00 01     eth0
+20010db8000000000000000000000002 02 40 00 00     eth0
+20010db8000000000000000000000003 02 40 00 a0     eth0
+20010db8000000000000000000000004 02 40 00 80     eth0
+`)
+	for text, want := range map[string]bool{"2001:db8::1": true, "2001:db8::2": false, "2001:db8::3": true, "2001:db8::4": false} {
+		if got[netip.MustParseAddr(text)] != want {
+			t.Errorf("%s: want %v", text, want)
+		}
+	}
+}

@@ -70,7 +70,8 @@ export function clusterPage({ root, cluster, signal }) {
 		list(troubles, found.slice(0, troublesMax), (t) => t.key, (t) => [
 			h("a", { href: t.href, class: t.mood }, h("span", { class: "mark" }), h("b", {}, t.name), h("span", { class: "word" }, t.mood), h("small", {}, t.text)),
 		], () => h("li"));
-		fine.textContent = found.length > troublesMax ? `and ${found.length - troublesMax} more` : !cluster.failing ? "The results of checks are not known yet."
+		const unseen = cluster.pulse ? "This token may read no member. Enter one with node:read." : "The agent has shown nothing yet. If it has ACLs, enter a token.";
+		fine.textContent = members.length === 0 ? unseen : found.length > troublesMax ? `and ${found.length - troublesMax} more` : !cluster.failing ? "The results of checks are not known yet."
 			: found.length > 0 || !cluster.pulse ? ""
 			: cluster.pulse.info.problems.length > 0 ? "The problems of this agent, at the top of the page." : "Nothing. All members are alive, and all checks pass.";
 	};
@@ -138,7 +139,7 @@ function numbers(cluster, members, services) {
 	const parts = (services ?? []).flatMap(partsOf);
 	const sum = (/** @type {[string, number][]} */ some) => some.reduce((total, [, n]) => total + n, 0);
 	return [
-		tile("member", "members", members.length, tally([...moods].reverse(), members.map((m) => moodOf(m, cluster.checksOf(m))))),
+		tile("member", "members", members.length || undefined, tally([...moods].reverse(), members.map((m) => moodOf(m, cluster.checksOf(m))))),
 		tile("service", "services", services?.length, tally(statuses, (services ?? []).map((s) => partsOf(s)[0]?.[0]))),
 		tile("instance", "services", services && sum(parts), statuses.map((status) => [status, sum(parts.filter(([s]) => s === status))])),
 		tile("fact", "facts", cluster.pulse?.info.shared_facts, []),

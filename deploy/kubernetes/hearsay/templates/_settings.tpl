@@ -57,6 +57,8 @@ A list becomes a,b and a map a=1,b=2.
   "http-hosts" (printf "%s %s %s.svc %s.svc.cluster.local" $name $service $service $service)
   "dns" ":8600"
 }}
+{{- /* Otherwise the zone label of a pod would become the name of its datacenter. */}}
+{{- if not (hasKey $given "zone") }}{{ $_ := set $all "datacenter" "dc1" }}{{ end }}
 {{- $tls := .Values.tls | default dict }}
 {{- if $tls.secret }}
   {{- /* Commands in the container use the first address. */}}

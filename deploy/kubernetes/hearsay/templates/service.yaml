@@ -38,3 +38,17 @@ spec:
     - {name: dns-tcp, port: 53, targetPort: dns-tcp, protocol: TCP}
     {{- end }}
 {{- end }}
+{{- if and $ports.dns (eq .Values.kind "DaemonSet") }}
+---
+# DNS at any agent, for CoreDNS, which also runs on nodes that have none.
+apiVersion: v1
+kind: Service
+metadata:
+  name: {{ .Release.Name }}-dns
+  labels: {{- include "labels" . | nindent 4 }}
+spec:
+  selector: {{- include "selector" . | nindent 4 }}
+  ports:
+    - {name: dns, port: 53, targetPort: dns, protocol: UDP}
+    - {name: dns-tcp, port: 53, targetPort: dns-tcp, protocol: TCP}
+{{- end }}

@@ -24,7 +24,7 @@ type Spread struct {
 func (Spread) Help() string {
 	return `Without flags it runs a small example: seven nodes A-G, fanout 3, three rounds, one update at A; each round
 prints what every node knows. Its nodes act one after another and pass on what reached
-them earlier in the same round (--order turn); both orders are shown, each beside its theory.
+them earlier in the same round (--order turn). --theory adds both orders, each beside its theory.
 With --nodes or --trials nodes act all at once on what they knew when the round began
 (--order sync), and theory describes that alone beyond seven nodes.
 
@@ -36,6 +36,7 @@ type Once struct {
 	Model
 	Output
 	Protocol epidemic.Protocol `default:"push" help:"push, pull, push-pull, infect-and-die, feedback-counter, feedback-coin, blind-counter, blind-coin, median-counter or digest (default: ${default})." placeholder:"NAME"`
+	Theory   bool              `help:"After a single small run, show averages and theory for both orders."`
 	Chart    string            `default:"coverage" enum:"coverage,rounds,copies,residue" help:"What to tabulate and to --plot: ${enum}; rounds and copies are shown by cluster size."`
 }
 
@@ -71,7 +72,7 @@ func (o *Once) Run(ctx context.Context, app *kong.Kong) error {
 	case o.CSV:
 		return errors.Join(run.writeCSV(app.Stdout), err)
 	case run.tale != nil:
-		return errors.Join(run.tale.write(app.Stdout), err)
+		return errors.Join(run.tale.write(app.Stdout, o.Theory), err)
 	default:
 		return errors.Join(run.write(app.Stdout), err)
 	}

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 	"math/bits"
+	"slices"
 	"strings"
 
 	"github.com/hearsay-gossip/hearsay/epidemic"
@@ -55,13 +56,17 @@ func tell(ctx context.Context, cfg epidemic.Config) (*tale, error) {
 	return t, nil
 }
 
-// write prints the run, then both orders side by side.
-func (t *tale) write(w io.Writer) error {
+// write prints the run, and on request both orders side by side.
+func (t *tale) write(w io.Writer, theory bool) error {
 	p := &tabular.Printer{W: w}
 	p.Printf("%s\n", title(t.cfg))
 	p.Printf("%s\n", t.opening())
 	for _, chapter := range t.chapters {
 		p.Printf("\n%s", t.chapter(chapter))
+	}
+	if !theory {
+		p.Printf("\n--theory shows what such runs do on average\n")
+		return p.Err
 	}
 	p.Printf("\nthe same in order %v, after each round\n%s", epidemic.Turn-t.cfg.Order, t.grid(t.other))
 	p.Printf("\n%s\n%s", t.compared(), t.closing())
@@ -103,6 +108,10 @@ func (t *tale) chapter(c epidemic.Chapter) string {
 		out.WriteString("before round 1\n")
 	} else {
 		fmt.Fprintf(&out, "round %d\n", c.Round)
+	}
+	if len(c.Sent) > 0 && !slices.ContainsFunc(c.Sent, func(s epidemic.Contact) bool { return s.Lost || s.Fresh != 0 }) {
+		fmt.Fprintf(&out, "  %d messages, all to nodes that knew\n", len(c.Sent))
+		c.Sent = nil
 	}
 	for i := 0; i < len(c.Sent); {
 		from, told := c.Sent[i].From, []string(nil)

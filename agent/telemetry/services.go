@@ -1,0 +1,58 @@
+package telemetry
+
+import (
+	"cmp"
+	"iter"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/prometheus/client_golang/prometheus"
+
+	"github.com/hearsay-gossip/hearsay/agent/catalog"
+)
+
+// servicesMax bounds the services that have series of their own. Every agent reports all of the cluster.
+const servicesMax = 100
+
+var (
+	serviceInstances = desc("service_instances", "Instances of a service in the cluster, by status; a last resort is critical. "+
+		"At most 100 services have it, the least healthy ones first.", "service", "status")
+	serviceTotals = desc("services", "Services in the cluster, by the status of their best instance.", "status")
+)
+
+var statuses = []catalog.Status{catalog.Passing, catalog.Warning, catalog.Critical}
+
+// tally counts the instances of a service, in the order of statuses.
+type tally [3]int
+
+func (t tally) best() int { return slices.IndexFunc(t[:], func(n int) bool { return n > 0 }) }
+
+func collectServices(all iter.Seq[catalog.Instance], send func(*prometheus.Desc, prometheus.ValueType, float64, ...string)) {
+	services := make(map[string]tally)
+	for i := range all {
+		name, at := strings.ToValidUTF8(i.Service.Name, "?"), slices.Index(statuses, i.Status)
+		if i.Held || at < 0 {
+			at = slices.Index(statuses, catalog.Critical)
+		}
+		t := services[name]
+		t[at]++
+		services[name] = t
+	}
+	names := slices.SortedFunc(maps.Keys(services), func(a, b string) int {
+		x, y := services[a], services[b]
+		return cmp.Or(cmp.Compare(y.best(), x.best()), cmp.Compare(min(y[2], 1), min(x[2], 1)), strings.Compare(a, b))
+	})
+	var totals tally
+	for n, name := range names {
+		totals[services[name].best()]++
+		for at, status := range statuses {
+			if n < servicesMax {
+				send(serviceInstances, gauge, float64(services[name][at]), name, string(status))
+			}
+		}
+	}
+	for at, status := range statuses {
+		send(serviceTotals, gauge, float64(totals[at]), string(status))
+	}
+}

@@ -1,0 +1,104 @@
+// Package records stores the agent's own replicated data as shared facts: policies and tokens, prepared
+// queries, external nodes, requests to override tags, and pruned members. A [Kind] says where and for
+// how long, a [Table] reads and writes one kind, and [Confirm] ends each request that has written.
+//
+// Policies and tokens, and external nodes, have no Table: the index of their records is the
+// acl.Directory and the catalog, which take facts directly.
+package records
+
+import (
+	"context"
+	"errors"
+	"strings"
+	"time"
+
+	"github.com/hearsay-gossip/hearsay/view"
+)
+
+// Kind is one kind of records. Its Name and the keys of its records are stored, so they never change.
+type Kind struct {
+	Name string
+	// Visible kinds are stored under their name as a prefix of the KV store, and are in a backup with that.
+	// Others are internal facts.
+	Visible bool
+	// TTL is how long a record lasts; 0: until it is deleted, or as its writer says.
+	TTL time.Duration
+	// Lower is set if keys have no case.
+	Lower bool
+	// Max bounds the number of records; 0: the user of the kind does that.
+	Max int
+}
+
+// The kinds.
+var (
+	ACL     = Kind{Name: "acl"}
+	Queries = Kind{Name: "queries", Lower: true, Max: 4096}
+	// QueryNames are the names that prepared queries have had.
+	QueryNames = Kind{Name: "query-names", Lower: true, Max: 16384}
+	Externals  = Kind{Name: "hearsay/nodes", Visible: true}
+	Tags       = Kind{Name: "tags", TTL: 10 * time.Second}
+	// Pruned outlast the time for which a node remembers a member that has left.
+	Pruned = Kind{Name: "pruned", TTL: 72 * time.Hour, Lower: true}
+)
+
+// Backed are the internal kinds that a backup has: those that do not expire.
+var Backed = []Kind{ACL, Queries, QueryNames}
+
+// Node has the shared facts.
+type Node interface {
+	Facts(prefix string) view.Facts
+}
+
+// Facts returns the facts in which a node keeps the kind.
+func (k Kind) Facts(node Node) view.Facts {
+	if k.Visible {
+		return node.Facts(k.Name)
+	}
+	return view.InternalFacts(node.Facts(""), k.Name).On(view.Terms{TTL: k.TTL})
+}
+
+func (k Kind) key(key string) string {
+	if k.Lower {
+		return strings.ToLower(key)
+	}
+	return key
+}
+
+// Errors of writes, beside those of shared facts.
+var (
+	ErrNotFound = errors.New("no such record")
+	ErrFull     = errors.New("limit reached")
+)
+
+const (
+	// spreadWait is how long a write waits until all live members have it, so that a new token works
+	// everywhere when its creator gets it. Only a member that hangs takes that long.
+	spreadWait = time.Second
+	// saveWait bounds the wait for a disk that hangs.
+	saveWait = 10 * time.Second
+)
+
+// Member is a node that knows which others have its writes.
+type Member interface {
+	Node
+	WaitReplicated(ctx context.Context, dot view.Dot, members int) error
+}
+
+// Confirm waits until the writes that a node has made so far are on its disk, by save, and at all live
+// members. It returns what is missing of that; the writes are in effect all the same. It goes on when
+// ctx ends, since a write may take the right for its own request.
+func Confirm(ctx context.Context, node Member, save func(context.Context) error) (problems []string) {
+	saving, cancel := context.WithTimeout(context.WithoutCancel(ctx), saveWait)
+	defer cancel()
+	if err := save(saving); err != nil {
+		problems = append(problems, err.Error())
+	}
+	spreading, cancel := context.WithTimeout(context.WithoutCancel(ctx), spreadWait)
+	defer cancel()
+	const everybody = 0
+	err := node.WaitReplicated(spreading, view.LastWrite(spreading, node.Facts("")), everybody)
+	if err != nil && !errors.Is(err, view.ErrDot) { // ErrDot: the node has written nothing yet
+		problems = append(problems, "some members do not have this change yet")
+	}
+	return problems
+}
