@@ -57,6 +57,7 @@ func (m *Machine) deliverEvents(now Time) {
 	for i := range m.out.Events {
 		e := &m.out.Events[i]
 		if m.zones.note(e) {
+			m.roster.rezoned++
 			m.swim.Rezoned()
 		}
 		m.writes.onMember(now, e)

@@ -47,6 +47,7 @@ type Machine struct {
 	writes    writeBroadcasts
 	clocks    clocks
 	zones     zones
+	roster    *roster
 	stranger  stranger
 	*aging
 
@@ -113,10 +114,11 @@ func (m *Machine) start(now Time) {
 	if cfg.Broadcasts.RTOStart == 0 {
 		cfg.Broadcasts.RTOStart = cfg.Timing.ProbeTimeout
 	}
+	m.roster = members
 	m.messages = broadcast.New(now, broadcast.Config{
 		ID: cfg.ID, Epoch: cfg.Epoch, Name: cfg.Name, Members: members, Out: &m.out, Rand: cfg.Rand,
 		Meta:  func(key string) ([]byte, bool) { return m.metadata.Lookup(cfg.ID, key) },
-		Named: members.Named, Protocol: m.swim.Protocol, Unanswered: m.routes.Doubt,
+		Named: members.Named, Zone: m.Zone, Protocol: m.swim.Protocol, Unanswered: m.routes.Doubt,
 		Timing: cfg.Broadcasts, Limits: cfg.BroadcastLimits, PayloadMax: cfg.PayloadMax, Heard: cfg.Heard,
 	})
 	m.facts = facts.New(now, facts.Config{
@@ -147,7 +149,7 @@ func (m *Machine) start(now Time) {
 	m.clocks = clocks{swim: m.swim, out: &m.out, apply: m.facts.SetWall, own: cfg.Wall}
 	m.stranger = stranger{out: &m.out}
 	m.writes = writeBroadcasts{swim: m.swim, facts: m.facts, metaSync: &m.metaSync, drops: &m.drops}
-	m.writes.start(now, cfg, members, m.routes.Doubt)
+	m.writes.start(now, cfg, members, m.Zone, m.routes.Doubt)
 }
 
 // Step tells the machine one thing, and returns the packets and events that follow from it. They

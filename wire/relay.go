@@ -9,7 +9,23 @@ import (
 // Span is the members whose places are in the interval (After, To]. The place of a member is the
 // first 8 bytes of its ID, big endian, and 0 follows the highest place. If both bounds are equal,
 // the span is all members.
-type Span struct{ After, To uint64 }
+type Span struct {
+	After, To uint64
+	// Zone, unless it is 0, leaves out the members of other zones. Only [ProtocolRoutes] understands that.
+	Zone Zone
+}
+
+// Zone stands for the name of a zone.
+type Zone uint32
+
+// ZoneOf returns the FNV-1a hash of a name, with its lowest bit set. Zones with the same one are taken for one.
+func ZoneOf(name string) Zone {
+	h := Zone(2166136261)
+	for i := range len(name) {
+		h = (h ^ Zone(name[i])) * 16777619
+	}
+	return h | 1
+}
 
 // Number counts what is sent in one lane of a link, from a random start. Acks and reports refer
 // to it.
@@ -39,6 +55,7 @@ const (
 	relayDelegate = 1 << iota
 	relayChunked
 	relayRepair
+	relayZone
 )
 
 // ageMaxMillis bounds the age on the wire. An hour is longer than any payload is kept.
@@ -52,7 +69,8 @@ func (*Relay) Type() Type { return TypeRelay }
 
 // AppendBody implements [Message].
 func (m *Relay) AppendBody(b []byte) []byte {
-	b = append(b, flag(m.Delegate)*relayDelegate|flag(m.Chunked)*relayChunked|flag(m.Repair)*relayRepair)
+	zoned := m.Delegate && m.Span.Zone != 0
+	b = append(b, flag(m.Delegate)*relayDelegate|flag(m.Chunked)*relayChunked|flag(m.Repair)*relayRepair|flag(zoned)*relayZone)
 	if !m.Repair {
 		b = binary.BigEndian.AppendUint32(b, uint32(m.Number))
 	}
@@ -62,6 +80,9 @@ func (m *Relay) AppendBody(b []byte) []byte {
 	if m.Delegate {
 		b = binary.BigEndian.AppendUint64(b, m.Span.After)
 		b = binary.BigEndian.AppendUint64(b, m.Span.To)
+	}
+	if zoned {
+		b = binary.BigEndian.AppendUint32(b, uint32(m.Span.Zone))
 	}
 	if m.Chunked {
 		b = binary.AppendUvarint(b, uint64(m.Chunk))
@@ -75,7 +96,7 @@ func (m *Relay) AppendBody(b []byte) []byte {
 func (m *Relay) Decode(body []byte) error {
 	r := reader{b: body}
 	flags := r.u8("relay flags")
-	if flags > relayDelegate|relayChunked|relayRepair || flags&relayRepair != 0 && flags&relayDelegate != 0 {
+	if flags > relayDelegate|relayChunked|relayRepair|relayZone || flags&relayRepair != 0 && flags&relayDelegate != 0 {
 		r.fail("relay flags")
 	}
 	*m = Relay{Delegate: flags&relayDelegate != 0, Chunked: flags&relayChunked != 0, Repair: flags&relayRepair != 0}
@@ -87,6 +108,12 @@ func (m *Relay) Decode(body []byte) error {
 	m.Age = time.Duration(r.length(ageMaxMillis, "relay age")) * time.Millisecond
 	if m.Delegate {
 		m.Span = Span{After: r.u64("relay span"), To: r.u64("relay span")}
+	}
+	if flags&relayZone != 0 {
+		m.Span.Zone = Zone(r.u32("relay zone"))
+		if !m.Delegate || m.Span.Zone == 0 {
+			r.fail("relay zone")
+		}
 	}
 	if !m.Chunked {
 		start := r.off
@@ -118,6 +145,9 @@ func (m *Relay) Describe() string {
 	s += fmt.Sprintf(" hops=%d", m.Hops)
 	if m.Delegate {
 		s += fmt.Sprintf(" span=%08x..%08x", m.Span.After>>32, m.Span.To>>32)
+	}
+	if m.Delegate && m.Span.Zone != 0 {
+		s += fmt.Sprintf(" zone=%08x", m.Span.Zone)
 	}
 	if m.Chunked {
 		return s + fmt.Sprintf(" chunk=%d/%d", m.Chunk, Chunks(m.Size))

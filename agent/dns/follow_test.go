@@ -6,6 +6,7 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	miekg "github.com/miekg/dns"
@@ -166,7 +167,7 @@ func TestOnlyAVerdictOnTheNameEndsTheSearch(t *testing.T) {
 			t.Errorf("after %s: %s, want %s", miekg.RcodeToString[code], got, want)
 		}
 	}
-	if got := newServer(Config{Recursors: []string{"::1", "127.0.0.1"}}).recursors.addrs; fmt.Sprint(got) != "[[::1]:53 127.0.0.1:53]" {
+	if got := newServer(Config{Recursors: []string{"::1", "127.0.0.1"}}).recursors.all; got[0].addr != "[::1]:53" || got[1].addr != "127.0.0.1:53" {
 		t.Errorf("recursors without a port are %v", got)
 	}
 }
@@ -190,4 +191,30 @@ func TestASilentRecursorHoldsUpNoOtherQuery(t *testing.T) {
 			t.Fatalf("%v, %v, want %s", m, err, want)
 		}
 	}
+}
+
+func TestASilentRecursorIsAskedLastUntilItAnswers(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := newRecursors(&Config{Recursors: []string{"127.0.0.1", "127.0.0.2"}})
+		defer r.cancel()
+		first := r.all[0]
+		want := func(when string, leads bool) {
+			if (r.order()[0] == first) != leads {
+				t.Errorf("%s: want the first one to lead: %v", when, leads)
+			}
+		}
+		r.note(first, false)
+		time.Sleep(time.Second)
+		want("one slow name", true)
+		for range silentAfter {
+			r.note(first, false)
+		}
+		want("many queries without an answer", false)
+		time.Sleep(2 * recurseTimeout)
+		want("its next chance", true)
+		r.note(first, false)
+		want("meanwhile", false)
+		r.note(first, true)
+		want("after an answer", true)
+	})
 }

@@ -25,7 +25,7 @@ const (
 // recursors answer queries about other domains. They are safe for concurrent use.
 type recursors struct {
 	cfg     *Config
-	all     []*recursor
+	all     []*upstream
 	ctx     context.Context // ends when the server is closed
 	cancel  context.CancelFunc
 	running sync.WaitGroup
@@ -37,25 +37,25 @@ type recursors struct {
 	swept time.Time // when old lookups were last removed
 }
 
-// recursor is one server. The lock of the recursors guards it.
-type recursor struct {
+// upstream is one server. The lock of the recursors guards it.
+type upstream struct {
 	addr        string    // host:port
 	unanswered  int       // queries since its last answer
 	first, last time.Time // when those were sent
 }
 
-func (s *recursor) isSilent(now time.Time) bool {
+func (s *upstream) isSilent(now time.Time) bool {
 	quiet := now.Sub(s.first)
 	return s.unanswered > 0 && (quiet >= recurseTimeout || (quiet >= silentSoon && s.unanswered >= silentAfter))
 }
 
 // order returns the recursors as they are configured, but the silent ones last. One query in each two
 // timeouts finds out whether such a one is back.
-func (r *recursors) order() []*recursor {
+func (r *recursors) order() []*upstream {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	now := time.Now()
-	var good, silent []*recursor
+	var good, silent []*upstream
 	for _, s := range r.all {
 		if s.isSilent(now) && now.Sub(s.last) < 2*recurseTimeout {
 			silent = append(silent, s)
@@ -67,7 +67,7 @@ func (r *recursors) order() []*recursor {
 }
 
 // note records that a recursor is being asked, or has answered.
-func (r *recursors) note(s *recursor, answered bool) {
+func (r *recursors) note(s *upstream, answered bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if answered {
@@ -86,7 +86,7 @@ func newRecursors(cfg *Config) *recursors {
 	r.ctx, r.cancel = context.WithCancel(context.Background())
 	for _, text := range cfg.Recursors {
 		if addr, err := dnsaddr.Recursor(text); err == nil { // otherwise it would never answer
-			r.all = append(r.all, &recursor{addr: addr})
+			r.all = append(r.all, &upstream{addr: addr})
 		}
 	}
 	return r

@@ -111,6 +111,7 @@ func TestTheAgeOfTheDatacenterThatAnswersCounts(t *testing.T) {
 
 	us.age.set(0)
 	eu.until(path+"&cached&max_stale=1ms", `"Service":"web"`)
+	eu.until(execute+"?max_stale=1ms", `"Service":"web"`)
 
 	us.age.set(2 * time.Hour)
 	eu.until(path+"&cached", "the agent's max-stale allows 1h")

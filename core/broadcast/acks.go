@@ -49,6 +49,7 @@ func (tr *tree) acked(now member.Time, l *link, which wire.Lane, p *piece, kind 
 	lane := &l.lanes[which]
 	if which == wire.LaneBulk {
 		lane.congestion.acked(now, p)
+		tr.links.bulkAcked = now
 	}
 	lane.acked(now, p)
 	// A repeated piece gives no round trip, since its ack may be for the first copy (Karn's

@@ -3,7 +3,6 @@ package broadcast
 import (
 	"slices"
 
-	"github.com/hearsay-gossip/hearsay/core/draw"
 	"github.com/hearsay-gossip/hearsay/core/effect"
 	"github.com/hearsay-gossip/hearsay/member"
 )
@@ -16,6 +15,7 @@ type common struct {
 	stats  Stats
 	drops  [dropEnd]uint64
 	topics topics
+	zones  zones // see zoning
 
 	stranger member.NodeID // origin of a message that was refused because the origin's record is missing; see [Machine.Stranger]
 
@@ -48,7 +48,7 @@ func (s *common) randomPeers(k int) int {
 	live := s.cfg.Members.Live()
 	s.picked = s.picked[:0]
 	for tries := 0; tries < 8*k && len(s.picked) < k && len(live) > 0; tries++ {
-		p := live[draw.Below(s.cfg.Rand, len(live))]
+		p := live[s.randomPeer()]
 		if p.ID == s.cfg.ID || len(s.picked) > 0 && s.picked[0].ID == p.ID {
 			continue
 		}

@@ -84,6 +84,8 @@ type Config struct {
 	// speak the present one.
 	Protocol func(id member.NodeID) uint8
 
+	// Zone returns the zone of a member or of this node. The version of Members changes with it. It may be nil.
+	Zone    func(id member.NodeID) string
 	Members Members
 	Out     *effect.Out
 	Rand    *rand.Rand

@@ -13,6 +13,8 @@ import (
 const (
 	// queueMax is how long chunks should wait for a link. Probes wait in the same queue.
 	queueMax = 250 * time.Millisecond
+	// gapsMax is after how many times the usual gap between chunks the missing ones count as lost.
+	gapsMax = 16
 	// bulkWindowFirst is the window before the first ack. TCP itself takes four round trips to send it.
 	bulkWindowFirst = 4 * wire.ChunkSize
 )
@@ -57,9 +59,10 @@ func (l *lane) queuedUntil(p *piece, timeout time.Duration) member.Time {
 
 // backlog tells a receiver that its senders have more chunks for it than its link has taken so far.
 type backlog struct {
-	last   member.Time // when a chunk came last that was not asked for
-	until  member.Time // no chunks are asked for before
-	pulled member.Time // when a chunk came last that was asked for
+	last   member.Time   // when a chunk came last that was not asked for
+	gap    time.Duration // the mean time between such chunks
+	until  member.Time   // no chunks are asked for before
+	pulled member.Time   // when a chunk came last that was asked for
 }
 
 // repeatAt returns the earliest time to ask again for what has not come. While other chunks arrive that
@@ -73,8 +76,12 @@ func (rp *repairs) repeatAt() member.Time {
 
 // pushed notes a chunk that was not asked for. age is how long it had waited when it was sent.
 func (b *backlog) pushed(now member.Time, age time.Duration) {
+	if gap := now.Sub(b.last); b.last != 0 && gap <= max(age, queueMax) { // otherwise it is the first of a broadcast
+		b.gap += (gap - b.gap) / 16
+	}
+	// One slow delegate must not keep this node from asking others, so a single long gap counts little.
 	if age >= queueMax {
-		b.until = now.Add(min(max(4*now.Sub(b.last), time.Second), bulkTimeoutMax))
+		b.until = now.Add(min(max(gapsMax*b.gap, bulkTimeoutMin), bulkTimeoutMax))
 	}
 	b.last = now
 }

@@ -43,10 +43,10 @@
 //	          or read again after a restart                                     digest_builder.go,
 //	                                                                            heard_before.go
 //	tree      the spans of IDs and their delegates, and what to do when         tree.go, push.go,
-//	          a delegate is silent                                              acks.go
+//	          a delegate is silent                                              acks.go, zones.go
 //
-// There is one exception to the order: intake tells digests which broadcasts are new, and repairs
-// which are missing.
+// There are two exceptions to the order. intake tells digests which broadcasts are new, and repairs
+// which are missing. And repairs tells tree when a pull shows that a delegate is silent.
 //
 // All parts use the counters and buffers of type common. Three records belong to no single part,
 // since several work on them: a link with its lanes and pieces (link.go, lane.go), a broadcast
@@ -69,4 +69,7 @@
 // span. When all members of the span have answered or were given up, the delegate sends a
 // [wire.Report] with their number. If a delegate is silent, others get its span. Members that
 // still lack the broadcast learn of it from digests and pull it.
+//
+// Where members have zones, each other zone gets one copy, with a span that ends at its border. A
+// large broadcast is sent by its origin only once: each chunk goes to another member, with all IDs.
 package broadcast

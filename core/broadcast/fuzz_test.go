@@ -131,7 +131,8 @@ func TestHostileMembersAreBounded(t *testing.T) {
 		t.Errorf("%d unfinished broadcasts", len(n.intake.partials))
 	}
 	// A pull for everything, over and over.
-	w.publish(0, string(make([]byte, 1000)), false)
+	w.publish(0, string(make([]byte, 1000)), false) // in chunks, which are not queued twice
+	w.publish(0, string(make([]byte, 100)), false)
 	for range 3000 {
 		tell(&wire.Pull{Origin: idOf(0), Epoch: 1, Runs: wire.NewRuns(wire.AppendRun(nil, 0, wire.Run{To: 1 << 40}), 0)})
 	}

@@ -21,8 +21,9 @@ type links struct {
 	flushAt member.Time        // when the first listed link is to be flushed
 	laneDue member.Time        // no piece on any lane is overdue before
 
-	scratch []byte
-	msg     outbound
+	bulkAcked member.Time // when a chunk was last acknowledged, by any peer
+	scratch   []byte
+	msg       outbound
 }
 
 // outbound holds one message of each type to be sent. They are reused.

@@ -55,7 +55,7 @@ func New(now member.Time, cfg Config) *Machine {
 	m.intake = intake{common: s, window: &m.window, queries: &m.queries, digests: &m.digests, repairs: &m.repairs}
 	m.heard = heard{common: s, intake: &m.intake, index: make(map[member.NodeID]*origin), pastDue: member.Never}
 	m.repairs = repairs{
-		common: s, links: &m.links, window: &m.window, intake: &m.intake, heard: &m.heard, due: member.Never, chunksDue: member.Never,
+		common: s, links: &m.links, window: &m.window, intake: &m.intake, heard: &m.heard, tree: &m.tree, due: member.Never, chunksDue: member.Never,
 	}
 	m.away = absences{common: s}
 	m.digests = digests{

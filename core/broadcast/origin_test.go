@@ -85,7 +85,7 @@ func TestSpansWithinSpans(t *testing.T) {
 	}
 }
 
-// The pieces of a plan cover their span without overlaps. So each member lies in exactly one, even if
+// The pieces of a plan cover their span without overlaps. So each other member lies in exactly one, even if
 // the node that makes the plan does not know it.
 func TestPlansTileTheRing(t *testing.T) {
 	for _, n := range []int{26, 100, 1000, 5000} {
@@ -107,7 +107,7 @@ func TestPlansTileTheRing(t *testing.T) {
 				t.Fatalf("n=%d: the delegate is outside its span", n)
 			}
 		}
-		if after != at || reached != n-1 {
+		if after != at-1 || reached != n-1 {
 			t.Errorf("n=%d: %d pieces of %d members, the last ends at %x", n, len(plan), reached, after)
 		}
 	}

@@ -190,8 +190,8 @@ const sharedMin = 4 << 10
 
 const (
 	// relayOverhead is the most that a relay of a whole content adds to it: 4 of
-	// envelope, flags, number, origin, epoch, seq, hops, age and span. A chunk
-	// goes by stream, where a little more does no harm.
+	// envelope, flags, number, origin, epoch, seq, hops, age and span. A zone fits in what
+	// seq leaves. A chunk goes by stream, where a little more does no harm.
 	relayOverhead = 4 + 1 + 4 + 16 + 10 + 9 + 1 + 4 + 16
 	// answerOverhead is the most that an answer adds to its payload.
 	answerOverhead = 1 + 4 + 10 + 9 + 10

@@ -19,7 +19,7 @@ func (rp *repairs) onPull(now member.Time, l *link, p *wire.Pull) {
 	if o == nil {
 		return
 	}
-	give := giver{common: rp.common, l: l, bytes: repairBytes, chunks: repairChunks}
+	give := giver{common: rp.common, links: rp.links, tree: rp.tree, l: l, bytes: repairBytes, chunks: repairChunks}
 	for run := (wire.Run{}); p.Runs.Next(&run); {
 		if p.Chunks {
 			give.chunksOf(rp.window.find(o, p.Seq), run)
@@ -41,6 +41,8 @@ func (rp *repairs) onPull(now member.Time, l *link, p *wire.Pull) {
 // giver queues the answer to one pull. bytes and chunks are what may still be added.
 type giver struct {
 	*common
+	links  *links
+	tree   *tree
 	l      *link
 	bytes  int
 	chunks int
@@ -51,6 +53,7 @@ func (g *giver) broadcast(b *broadcast) {
 	switch {
 	case b == nil || b.content == nil:
 		g.lacks = true
+	case b.chunked && g.isOnItsWay(b, small):
 	case b.chunked: // the peer asks for the other chunks if they are not on their way
 		g.chunk(b, 0)
 	case g.bytes < b.size || len(g.l.repairs) >= repairsMax:
@@ -75,10 +78,58 @@ func (g *giver) chunk(b *broadcast, i int) {
 	switch {
 	case b.chunk(i) == nil:
 		g.lacks = true
+	case g.isOnItsWay(b, i), g.takeBack(b, i):
 	case g.chunks == 0 || len(g.l.repairs) >= repairsMax:
 		g.drops[dropPull]++
 	default:
 		g.chunks--
 		g.l.queueRepair(b, i)
 	}
+}
+
+// isOnItsWay reports whether a chunk, or any if that is small, still waits here: for the peer, or at its
+// origin for a delegate while other chunks are being acknowledged. A copy would only lengthen the queue in which it waits.
+func (g *giver) isOnItsWay(b *broadcast, chunk int) bool {
+	if b.refs <= 1 { // the window has one
+		return false
+	}
+	for _, l := range g.links.all {
+		lane := &l.lanes[wire.LaneBulk]
+		for n := lane.first; n != lane.next && !lane.silent; n++ {
+			p := lane.at(n)
+			if p.broadcast != b || (chunk != small && int(p.chunk) != chunk) {
+				continue
+			}
+			forPeer := l == g.l && (p.state == queued || !p.lapsed)
+			if forPeer || (p.delegate && b.hops == 0 && g.isSending(b)) {
+				return true
+			}
+		}
+	}
+	return false
+}
+
+// isSending reports whether the uplink of this node may still be busy with a broadcast.
+func (g *giver) isSending(b *broadcast) bool {
+	return g.now.Sub(max(g.links.bulkAcked, b.born)) < bulkTimeoutMin
+}
+
+// takeBack gives a chunk to others if its delegate for all members has not acknowledged it, and reports
+// whether it has done so. Every member lacks that chunk, so it is too much to answer each one.
+func (g *giver) takeBack(b *broadcast, chunk int) bool {
+	if b.hops > 0 || b.refs <= 1 || g.cfg.Members.Count() <= 2 {
+		return false
+	}
+	for _, l := range g.links.all {
+		lane := &l.lanes[wire.LaneBulk]
+		for n := lane.first; n != lane.next; n++ {
+			p := lane.at(n)
+			forAll := p.broadcast == b && int(p.chunk) == chunk && p.delegate && !p.orphan && p.span.After == p.span.To
+			if forAll && l != g.l && !g.isSending(b) {
+				g.tree.passOn(g.now, l, p)
+				return true
+			}
+		}
+	}
+	return false
 }

@@ -84,6 +84,9 @@ const servedMax = 256
 
 // within reports whether one span lies in another.
 func within(inner, outer wire.Span) bool {
+	if outer.Zone != 0 && outer.Zone != inner.Zone {
+		return false
+	}
 	if outer.After == outer.To {
 		return true
 	}
@@ -149,14 +152,36 @@ func (tr *tree) send(now member.Time, b *broadcast) (live int) {
 	live = t.live
 	at := position(tr.cfg.ID)
 	p := push{broadcast: b, chunk: small, tally: t}
-	if b.chunked {
+	all := wire.Span{After: at, To: at}
+	switch helpers := tr.helpers(b); {
+	case !b.chunked:
+		tr.spread(now, p, all, nil)
+	case len(helpers) > 0:
 		for p.chunk = range wire.Chunks(b.size) {
-			tr.spread(now, p, wire.Span{After: at, To: at}, nil)
+			tr.entrust(now, p, helpers, 0, nil)
 		}
-	} else {
-		tr.spread(now, p, wire.Span{After: at, To: at}, nil)
+	default:
+		for p.chunk = range wire.Chunks(b.size) {
+			tr.spread(now, p, all, nil)
+		}
 	}
 	tr.receipts.unblock(t)
 	tr.receipts.closePiece(now, t)
 	return live
+}
+
+// helpers returns the members that share the chunks of a broadcast of this node, or none if it passes them on itself.
+func (tr *tree) helpers(b *broadcast) []int {
+	if !b.chunked || wire.Chunks(b.size) < onceMin || tr.cfg.Hub {
+		return nil
+	}
+	z := tr.zoning()
+	helpers, least := tr.members(wire.Span{}), 2
+	if z.usable { // each sends a copy to every zone
+		helpers, least = z.all[0].members, len(z.all)
+	}
+	if len(helpers) < least {
+		return nil
+	}
+	return helpers
 }

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/hearsay-gossip/hearsay/core/draw"
 	"github.com/hearsay-gossip/hearsay/core/effect"
 	"github.com/hearsay-gossip/hearsay/member"
 	"github.com/hearsay-gossip/hearsay/wire"
@@ -16,6 +17,7 @@ type repairs struct {
 	window *window
 	intake *intake
 	heard  *heard
+	tree   *tree // for a delegate that a pull shows to be silent
 
 	origins   []*origin   // those of which broadcasts are missing
 	due       member.Time // when the first of these origins is due
@@ -182,12 +184,21 @@ func (rp *repairs) pull(now member.Time, o *origin, ripe uint64) {
 		if i < r.adCount {
 			a = r.ads[i]
 		}
-		if rp.ask(o, a, min(ripe, a.top)) {
+		if rp.ask(o, rp.somePartOf(o, a), min(ripe, a.top)) || rp.ask(o, a, min(ripe, a.top)) {
 			r.retry = now.Add(r.patience(rp.links.timeoutOf(a.from, wire.LaneSmall), longest))
 			return
 		}
 	}
 	r.retry = now.Add(r.patience(rp.links.timeout(), longest))
+}
+
+// somePartOf returns what a peer offers, or after pulls in vain a random end of that: the first broadcasts
+// that are missing may be lost for good, and would fill every pull.
+func (rp *repairs) somePartOf(o *origin, a ad) ad {
+	if from := max(o.base, a.floor); o.repair.tries > 2 && a.top > from+pullRuns {
+		a.floor = max(from+uint64(draw.Below(rp.cfg.Rand, int(min(a.top-from, aheadMax))+pullRuns)), from+pullRuns) - pullRuns
+	}
+	return a
 }
 
 // liveOrigin returns the member that has published the broadcasts of an origin; nil if it is not
@@ -268,26 +279,33 @@ func (rp *repairs) tickChunks(now member.Time) {
 	}
 }
 
-// pullChunks asks one peer for missing chunks of a broadcast. It takes turns among the peer that
-// sent the last chunk, the origin, and the peers that have advertised the broadcast.
+// pullChunks asks one peer for missing chunks of a broadcast. It takes turns among the peers that have
+// advertised the broadcast, random ones, the origin, and the peer that sent the last chunk, which may have no other.
+// Most members have a chunk that one delegate has failed to pass on, and all of them would ask the origin at once.
 func (rp *repairs) pullChunks(now member.Time, b *broadcast) {
 	p, o := b.parts, b.origin
 	sources := rp.sources[:0]
-	if p.source != nil && rp.livePeer(p.source.peer.ID) != nil {
-		sources = append(sources, p.source)
-	}
-	if peer := rp.liveOrigin(o); peer != nil {
-		sources = append(sources, rp.links.linkTo(*peer))
-	}
 	if r := o.repair; r != nil {
 		for _, a := range r.ads[:r.adCount] {
-			if a.top >= b.seq && a.floor < b.seq {
+			if a.top >= b.seq && a.floor < b.seq && a.from.peer.ID != o.id {
 				sources = append(sources, a.from)
 			}
 		}
 	}
+	if rp.cfg.Members.Count() > starMax {
+		rp.randomPeers(2)
+		for _, peer := range rp.picked {
+			sources = append(sources, rp.links.linkTo(peer))
+		}
+	}
+	if peer := rp.liveOrigin(o); peer != nil {
+		sources = append(sources, rp.links.linkTo(*peer))
+	}
+	if p.source != nil && rp.livePeer(p.source.peer.ID) != nil {
+		sources = append(sources, p.source)
+	}
 	rp.sources = sources
-	p.due = now.Add(rp.stallWait() << min(max(p.fruitless-1, 0), 3))
+	p.due = now.Add(rp.stallWait() << min(max(p.fruitless-len(sources), 0), 3))
 	p.fruitless++
 	if len(sources) == 0 {
 		return

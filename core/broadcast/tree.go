@@ -59,7 +59,9 @@ const (
 	// fanoutBytes bounds how many bytes a node sends at once for one broadcast.
 	fanoutBytes = 64 << 10
 	fanoutMin   = 3
-	// stripes is the number of different trees, which share the load of being a delegate.
+	// onceMin is the number of chunks from which the origin sends each one only once. That costs a hop.
+	onceMin = 4
+	// stripes is the number of different trees for small broadcasts, which share the load of being a delegate.
 	// stripeBroadcasts is how many consecutive broadcasts use the same tree, and so share packets.
 	stripes          = 4
 	stripeBroadcasts = 64
@@ -76,6 +78,10 @@ const (
 // broadcast by repair.
 func (tr *tree) spread(now member.Time, p push, span wire.Span, from *link) {
 	if tr.cfg.Hub && from == nil && tr.toHub(now, p, span) {
+		return
+	}
+	if span.After == span.To && span.Zone == 0 && tr.zoning().usable {
+		tr.toZones(now, p, from)
 		return
 	}
 	for _, t := range tr.plan(p, span) {
@@ -129,10 +135,10 @@ func (tr *tree) failed(now member.Time, p push, span wire.Span, to *link) {
 	p.depth++
 	tr.stats.Redelegations++
 	at := position(to.peer.ID)
-	if before := (wire.Span{After: span.After, To: at - 1}); before.After != before.To {
+	if before := (wire.Span{After: span.After, To: at - 1, Zone: span.Zone}); before.After != before.To {
 		tr.handOver(now, p, before)
 	}
-	if after := (wire.Span{After: at, To: span.To}); after.After != after.To {
+	if after := (wire.Span{After: at, To: span.To, Zone: span.Zone}); after.After != after.To {
 		tr.handOver(now, p, after)
 	}
 }
@@ -158,8 +164,13 @@ func (tr *tree) plan(p push, span wire.Span) []target {
 	if !p.own() {
 		key.depth = 1
 	}
-	if key.stripe = uint8(p.broadcast.seq / stripeBroadcasts % stripes); p.chunk != small {
-		key.stripe = uint8(p.chunk % stripes)
+	key.stripe = uint8(p.broadcast.seq / stripeBroadcasts % stripes)
+	if p.chunk != small {
+		key.stripe = uint8(p.chunk)
+	}
+	// If every member has its turn several times, the load is most even when each serves all others.
+	if n := tr.cfg.Members.Count(); p.chunk != small && n <= starMax && wire.Chunks(p.broadcast.size) >= 2*n {
+		key.fanout = starMax
 	}
 	plan, ok := tr.plans[key]
 	if !ok {
@@ -209,13 +220,18 @@ func pow(k, power int) int {
 func (tr *tree) cut(key planKey) []target {
 	members := tr.members(key.span)
 	n := len(members)
+	if n == 0 {
+		return nil
+	}
 	at := position(tr.cfg.ID)
 	before := tr.before(members, key.span, at)
-	left := wire.Span{After: key.span.After, To: at - 1}
-	right := wire.Span{After: at, To: key.span.To}
+	left := wire.Span{After: key.span.After, To: at - 1, Zone: key.span.Zone}
+	right := wire.Span{After: at, To: key.span.To, Zone: key.span.Zone}
 	k := fanout(n, int(key.depth), key.fanout)
 	plan := make([]target, 0, k+1)
 	switch {
+	case key.span.After == at && key.span.To == at: // without its own place, so that no piece has equal bounds
+		return tr.pieces(plan, key, members, left, k)
 	case key.span.After == at, !inside(at, key.span):
 		return tr.pieces(plan, key, members, key.span, k)
 	case before == 0:
@@ -250,7 +266,7 @@ func (tr *tree) pieces(plan []target, key planKey, members []int, whole wire.Spa
 	after := whole.After
 	for i := range k {
 		piece := members[i*n/k : (i+1)*n/k]
-		span := wire.Span{After: after, To: position(live[piece[len(piece)-1]].ID)}
+		span := wire.Span{After: after, To: position(live[piece[len(piece)-1]].ID), Zone: whole.Zone}
 		if i == k-1 {
 			span.To = whole.To
 		}
@@ -272,6 +288,7 @@ func (tr *tree) pieces(plan []target, key planKey, members []int, whole wire.Spa
 // the order of IDs. The slice is valid until the next call.
 func (tr *tree) members(span wire.Span) []int {
 	live := tr.cfg.Members.Live()
+	zones := tr.zoning()
 	tr.order = tr.order[:0]
 	start, _ := slices.BinarySearchFunc(live, span.After, func(p effect.Contact, at uint64) int {
 		if position(p.ID) <= at {
@@ -288,7 +305,7 @@ func (tr *tree) members(span wire.Span) []int {
 		if span.After != span.To && at-span.After-1 >= span.To-span.After {
 			break
 		}
-		if live[j].ID != tr.cfg.ID {
+		if live[j].ID != tr.cfg.ID && zones.covers(span, j) {
 			tr.order = append(tr.order, j)
 		}
 	}

@@ -5,6 +5,7 @@ import (
 	"net"
 	"net/netip"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/hearsay-gossip/hearsay/core"
@@ -100,7 +101,11 @@ func (p *pair) deliver() bool {
 	return some
 }
 
-func TestAnIdleNodeAllocatesNextToNothing(t *testing.T) {
+// The clock is fixed: the time of day says when a node tests its streams, and after that this pair, which has
+// none, is not idle.
+func TestAnIdleNodeAllocatesNextToNothing(t *testing.T) { synctest.Test(t, measureIdlePair) }
+
+func measureIdlePair(t *testing.T) {
 	p := newPair(t)
 	for range 100 {
 		p.second()

@@ -27,8 +27,9 @@ func run(ctx context.Context, args ...string) (stdout string, err error) {
 // golden holds command lines by the name of their golden file.
 var golden = map[string]string{
 	"toy":             "",
-	"toy-updates":     "--updates 3 --start C --loss 20% --dead 15% --rounds 2",
-	"toy-once":        "--protocol infect-and-die --order sync",
+	"toy-theory":      "--theory",
+	"toy-updates":     "--theory --updates 3 --start C --loss 20% --dead 15% --rounds 2",
+	"toy-once":        "--theory --protocol infect-and-die --order sync",
 	"toy-json":        "--json",
 	"toy-csv":         "--rounds 5 --csv",
 	"push":            "--nodes 1000 --fanout 1 --trials 200",
@@ -320,7 +321,7 @@ func TestReportSaysWhyTurnHasNoTheory(t *testing.T) {
 		"--nodes 7 --order turn --updates 3":       "order turn has no theory for --updates 3;",
 		"--nodes 7 --order turn --protocol digest": "order turn has no theory for digest;",
 	} {
-		if out, err := run(t.Context(), strings.Fields(line)...); err != nil || !strings.Contains(out, want) {
+		if out, err := run(t.Context(), strings.Fields(line+" --theory")...); err != nil || !strings.Contains(out, want) {
 			t.Errorf("%s: %v, want %q in\n%s", line, err, want, out)
 		}
 	}
