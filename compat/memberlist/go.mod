@@ -5,7 +5,7 @@ go 1.26.0
 
 require (
 	github.com/hashicorp/go-metrics v0.5.4
-	github.com/hearsay-gossip/hearsay v0.0.0-20261227005640-1396b74cdfbc
+	github.com/hearsay-gossip/hearsay v0.0.0-20261227065220-2ecd1f5d5f9f
 )
 
 require (

@@ -38,6 +38,23 @@ spec:
     - {name: dns, port: 53, targetPort: dns, protocol: UDP}
     - {name: dns-tcp, port: 53, targetPort: dns-tcp, protocol: TCP}
 ---
+# DNS at any agent, for CoreDNS, which also runs on nodes that have none.
+apiVersion: v1
+kind: Service
+metadata:
+  name: hearsay-dns
+  labels:
+    app.kubernetes.io/name: hearsay
+    app.kubernetes.io/instance: hearsay
+    app.kubernetes.io/managed-by: Helm
+spec:
+  selector:
+    app.kubernetes.io/name: hearsay
+    app.kubernetes.io/instance: hearsay
+  ports:
+    - {name: dns, port: 53, targetPort: dns, protocol: UDP}
+    - {name: dns-tcp, port: 53, targetPort: dns-tcp, protocol: TCP}
+---
 apiVersion: apps/v1
 kind: DaemonSet
 metadata:
@@ -82,6 +99,7 @@ spec:
             - name: HEARSAY_ZONE
               valueFrom: {fieldRef: {fieldPath: "metadata.labels['topology.kubernetes.io/zone']"}}
             - {name: HEARSAY_DATA, value: "/var/lib/hearsay"}
+            - {name: HEARSAY_DATACENTER, value: "dc1"}
             - {name: HEARSAY_DNS, value: ":8600"}
             - {name: HEARSAY_HTTP, value: ":8500"}
             - {name: HEARSAY_HTTP_HOSTS, value: "hearsay hearsay.default hearsay.default.svc hearsay.default.svc.cluster.local"}

@@ -110,6 +110,7 @@ spec:
             - name: HEARSAY_ZONE
               valueFrom: {fieldRef: {fieldPath: "metadata.labels['topology.kubernetes.io/zone']"}}
             - {name: HEARSAY_DATA, value: "/var/lib/hearsay"}
+            - {name: HEARSAY_DATACENTER, value: "dc1"}
             - {name: HEARSAY_DNS, value: ":8600"}
             - {name: HEARSAY_HTTP, value: ":8500"}
             - {name: HEARSAY_HTTP_HOSTS, value: "hearsay hearsay.default hearsay.default.svc hearsay.default.svc.cluster.local"}

@@ -3,7 +3,7 @@ module github.com/hearsay-gossip/hearsay/discover/grpcdiscover
 go 1.26.0
 
 require (
-	github.com/hearsay-gossip/hearsay v0.0.0-20261227005640-1396b74cdfbc
+	github.com/hearsay-gossip/hearsay v0.0.0-20261227065220-2ecd1f5d5f9f
 	google.golang.org/grpc v1.63.2
 )
 
