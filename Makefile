@@ -11,7 +11,7 @@ PKG  ?= ./...
 # Property tests draw the same cases in each run. RAPID_SEED=0 draws others.
 export RAPID_SEED ?= 20261220
 
-.PHONY: test race lint install modules api compat vuln fuzz sim stores fleet swarm canary mutants model twice bench benchstat e2e golden docs cross test32 picture packages fmt
+.PHONY: test race lint install modules api compat vuln fuzz sim stores fleet swarm canary mutants model twice bench benchstat e2e golden docs cross test32 picture packages tag fmt
 
 test: ## every gate that needs only Go
 	$(GO) test $(PKG)
@@ -94,6 +94,9 @@ test32: ## the core where int has 32 bits, emulated: not every amd64 kernel runs
 
 picture: ## the pictures in the documentation; needs chromium and npm
 	cd e2e/browser && npm ci --no-audit --no-fund && $(GO) test -count=1 -run 'TestDemo|TestExplorer' . -args -pictures=../../docs
+
+tag: ## make tag VERSION=v1.2.3 tags all modules, and pushes nothing
+	tools/tag $(VERSION)
 
 packages: ## what operators install, for eight platforms, in dist/
 	cd deploy && $(GO) run .

@@ -31,7 +31,7 @@ import (
 func TestTurningOnTLSAndTokens(t *testing.T) {
 	t.Parallel()
 	netlab.Require(t)
-	steps := commandsOf(t, "Turn on TLS and tokens",
+	steps := commandsOf(t, "securing.md",
 		"ca", "certificate", "add", "management token", "policies", "try", "enforce", "status", "expel")
 	hosts := packagedHosts(t, 5)
 	first, last := hosts[0], hosts[4]
@@ -91,16 +91,14 @@ func TestTurningOnTLSAndTokens(t *testing.T) {
 	}
 }
 
-// commandsOf returns the blocks of commands in a section of docs/operations.md, by the given names.
-func commandsOf(t *testing.T, title string, names ...string) map[string]string {
+// commandsOf returns the blocks of commands in a page of the manual, by the given names.
+func commandsOf(t *testing.T, page string, names ...string) map[string]string {
 	t.Helper()
-	manual, err := os.ReadFile(filepath.Join("..", "docs", "operations.md"))
+	manual, err := os.ReadFile(filepath.Join("..", "docs", page))
 	must(t, err)
-	_, section, _ := strings.Cut(string(manual), "\n## "+title+"\n")
-	section, _, _ = strings.Cut(section, "\n## ")
-	blocks := regexp.MustCompile("(?s)```sh\n(.*?)```").FindAllStringSubmatch(section, -1)
+	blocks := regexp.MustCompile("(?s)```sh\n(.*?)```").FindAllStringSubmatch(string(manual), -1)
 	if len(blocks) != len(names) {
-		t.Fatalf("%q has %d blocks of commands, want %q", title, len(blocks), names)
+		t.Fatalf("%q has %d blocks of commands, want %q", page, len(blocks), names)
 	}
 	all := make(map[string]string)
 	for i, name := range names {

@@ -34,6 +34,8 @@ var ErrNoBase = errors.New("changes need a snapshot first")
 //
 // A file of changes is never written again after an error or a restart, since its end may not be
 // durable although it can be read. The next save is a snapshot then.
+//
+// Nodes use it for their data directory; applications do not need it.
 type Log struct {
 	directory
 	generation uint64   // the highest that was used

@@ -32,6 +32,7 @@ const internalMark = facts.InternalPrefix
 // InternalFacts returns a namespace of the node that f belongs to, for the data of hearsay itself.
 // Its facts are replicated and saved with all others, but no other Facts reads or writes them,
 // whatever its prefix. It has no counters, sets or registers. The name must not contain a slash.
+// The agent uses it; applications do not need it.
 func InternalFacts(f Facts, name string) Facts {
 	return Facts{replica: f.replica, scope: scope{prefix: internalMark + name + "/", suffix: partMark}}
 }

@@ -59,7 +59,7 @@ func warnings(t *testing.T) map[string]string {
 }
 
 func TestManualSaysWhatToDoAboutEachWarning(t *testing.T) {
-	manual, err := os.ReadFile(filepath.Join("..", "..", "docs", "operations.md"))
+	manual, err := os.ReadFile(filepath.Join("..", "..", "docs", "monitoring.md"))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -79,7 +79,7 @@ func TestManualSaysWhatToDoAboutEachWarning(t *testing.T) {
 	}
 	for message, path := range all {
 		if !slices.ContainsFunc(told, func(begin string) bool { return strings.HasPrefix(message, begin) }) {
-			t.Errorf("%s logs %q: docs/operations.md does not say what to do", path, message)
+			t.Errorf("%s logs %q: docs/monitoring.md does not say what to do", path, message)
 		}
 	}
 }

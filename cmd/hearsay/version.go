@@ -1,9 +1,11 @@
 package main
 
 import (
+	_ "embed"
 	"fmt"
 	"runtime"
 	"runtime/debug"
+	"strings"
 )
 
 type versionCmd struct {
@@ -13,15 +15,32 @@ type versionCmd struct {
 // release is set by the linker: -ldflags "-X main.release=v1.2.3".
 var release string
 
+// next is the number of the release that this source leads to.
+//
+//go:embed version.txt
+var next string
+
 // version returns the release, else what the go command knows.
 func version() string {
 	if release != "" {
 		return release
 	}
-	if info, ok := debug.ReadBuildInfo(); ok && info.Main.Version != "" {
-		return info.Main.Version
+	if info, ok := debug.ReadBuildInfo(); ok {
+		return numbered(info.Main.Version)
 	}
-	return "(devel)"
+	return numbered("")
+}
+
+// numbered gives a version the number of the next release if the go command has found no tag for it.
+func numbered(version string) string {
+	dev := "v" + strings.TrimSpace(next) + "-dev"
+	if commit, untagged := strings.CutPrefix(version, "v0.0.0-"); untagged {
+		return dev + ".0." + commit
+	}
+	if version == "" || version == "(devel)" {
+		return dev
+	}
+	return version
 }
 
 func (c *versionCmd) Run(t *terminal) error {

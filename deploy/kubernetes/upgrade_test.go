@@ -15,7 +15,7 @@ const chartDir = "deploy/kubernetes/hearsay"
 // documented returns the arguments of a Helm command in the manual, with the chart of a source tree.
 func documented(t *testing.T, verb, tree string) []string {
 	t.Helper()
-	page, err := os.ReadFile("../../docs/operations.md")
+	page, err := os.ReadFile("../../docs/" + verb + ".md")
 	must(t, err)
 	found := regexp.MustCompile("helm (" + verb + " hearsay [^`\n]*)").FindSubmatch(page)
 	if found == nil {

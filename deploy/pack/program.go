@@ -24,12 +24,12 @@ var Platforms = []string{
 
 // Commit is what is packed.
 type Commit struct {
-	Version string // 1.2.3, or for one without a tag 0.0.0-20261220101010-58a7e58216f7
+	Version string // 1.2.3, or for one without a tag 1.2.3-dev.0.20261220101010-58a7e58216f7
 	Time    time.Time
 }
 
-// CommitOf returns the commit that a checkout has, with the version that the go command gives
-// it. Changes that are not committed show as "+dirty".
+// CommitOf returns the commit that a checkout has, with a version that sorts before the release
+// that it leads to. Changes that are not committed show as "+dirty".
 func CommitOf(ctx context.Context, checkout string) (Commit, error) {
 	git := func(args ...string) (string, error) {
 		text, err := exec.CommandContext(ctx, "git", append([]string{"-C", checkout}, args...)...).Output()
@@ -53,7 +53,15 @@ func CommitOf(ctx context.Context, checkout string) (Commit, error) {
 		return Commit{}, err
 	}
 	newest, _, _ := strings.Cut(tags, "\n")
-	version := module.PseudoVersion(semver.Major(newest), newest, at, hash[:12])
+	next, err := os.ReadFile(filepath.Join(checkout, "cmd", "hearsay", "version.txt"))
+	if err != nil {
+		return Commit{}, err
+	}
+	base := "v" + strings.TrimSpace(string(next)) + "-dev"
+	if semver.Compare(newest, base) > 0 {
+		base = newest
+	}
+	version := module.PseudoVersion(semver.Major(base), base, at, hash[:12])
 	if newest != "" {
 		if tagged, err := git("rev-list", "-1", newest); err != nil {
 			return Commit{}, err

@@ -469,7 +469,7 @@ func TestDashboardAsksForWhatAgentsTell(t *testing.T) {
 
 // The manual has a section about each alert.
 func TestManualExplainsEachAlert(t *testing.T) {
-	file, err := os.Open(filepath.Join("..", "..", "docs", "operations.md"))
+	file, err := os.Open(filepath.Join("..", "..", "docs", "monitoring.md"))
 	must(t, err)
 	defer file.Close()
 	manual, err := io.ReadAll(file)

@@ -31,7 +31,7 @@ var uses = map[string]func(u user, commands []string){
 }
 
 func TestUsersCanInstall(t *testing.T) {
-	env := environment(t)
+	env := environmentOf(t, clone(t))
 	documented := make(map[string]bool)
 	for _, r := range recipes(t) {
 		documented[r.target] = true
@@ -97,9 +97,9 @@ func (u user) installsXDS(commands []string) {
 	u.run(filepath.Join(u.dir, "hearsay-xds"), "--help")
 }
 
-// environment is that of a machine with an empty module cache, on which the repository's URL leads
-// to a clone of the present commit.
-func environment(t *testing.T) (env []string) {
+// environmentOf returns that of a machine with an empty module cache, on which the repository's URL leads
+// to a clone.
+func environmentOf(t *testing.T, dir string) (env []string) {
 	t.Helper()
 	for _, v := range os.Environ() {
 		if !strings.HasPrefix(v, "HEARSAY_") {
@@ -114,7 +114,7 @@ func environment(t *testing.T) (env []string) {
 		"GOPROXY":            "file://" + goEnv(t, "GOMODCACHE") + "/cache/download," + goEnv(t, "GOPROXY"),
 		"GOPRIVATE":          root, // fetched from git, not from a proxy
 		"GIT_CONFIG_COUNT":   "1",
-		"GIT_CONFIG_KEY_0":   "url.file://" + clone(t) + ".insteadOf",
+		"GIT_CONFIG_KEY_0":   "url.file://" + dir + ".insteadOf",
 		"GIT_CONFIG_VALUE_0": "https://" + root,
 	} {
 		env = append(env, name+"="+value)

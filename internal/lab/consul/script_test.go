@@ -122,14 +122,12 @@ func parse(t *testing.T, file, script string) (steps []*step) {
 	return steps
 }
 
-// differences returns the section of the manual that lists the differences from Consul.
+// differences returns the page of the manual that lists the differences from Consul.
 func differences(t *testing.T) string {
 	t.Helper()
-	text, err := os.ReadFile("../../../docs/discovery.md")
+	text, err := os.ReadFile("../../../docs/consul-differences.md")
 	must(t, err)
-	_, section, _ := strings.Cut(string(text), "\n## Differences from Consul\n")
-	section, _, _ = strings.Cut(section, "\n## ")
-	return section
+	return string(text)
 }
 
 // player plays a script to one agent.
