@@ -39,6 +39,7 @@ func InternalFacts(f Facts, name string) Facts {
 
 // WithoutKeys returns f without the keys for which reserved returns true: reads do not find them,
 // and writes fail with [ErrFactKey]. reserved is called with keys that include the prefix of f.
+// The agent uses it; applications do not need it.
 func WithoutKeys(f Facts, reserved func(key string) bool) Facts {
 	f.reserved = &reserved
 	return f

@@ -3,6 +3,7 @@ package clients
 import (
 	"bufio"
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -77,16 +78,17 @@ func launch(t *testing.T, name string, args ...string) *exec.Cmd {
 
 // agent is a process of the cluster.
 type agent struct {
-	t      *testing.T
-	name   string
-	args   []string
-	cmd    *exec.Cmd
-	gossip string
-	http   string
-	dns    string
-	log    *bytes.Buffer
-	client *api.Client
-	host   *netlab.Host // where it runs; nil: on this one
+	t       *testing.T
+	name    string
+	args    []string
+	cmd     *exec.Cmd
+	gossip  string
+	http    string
+	dns     string
+	log     *bytes.Buffer
+	client  *api.Client
+	host    *netlab.Host // where it runs; nil: on this one
+	program string       // empty: that of the checkout
 }
 
 var announced = regexp.MustCompile(`gossip (\S+)\s+http ([^\s,]+)`)
@@ -98,6 +100,7 @@ func (a *agent) start() {
 	if err != nil {
 		a.t.Fatal(err)
 	}
+	path = cmp.Or(a.program, path)
 	args := append([]string{"agent", "--name", a.name, "--network", "local"}, a.args...)
 	if a.cmd = exec.Command(path, args...); a.host != nil {
 		a.cmd = a.host.Command(context.Background(), path, args...)

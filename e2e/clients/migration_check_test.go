@@ -66,7 +66,7 @@ func TestMigrationReadsAConsulWithACLsAndTLS(t *testing.T) {
 		{check, managementSecret, 1, []string{
 			`Sessions in use (1): "patroni" on a.`, "Instances in the service mesh (1): web-sidecar-proxy.", "Keys above 512 bytes",
 			`line 2: the agent runs no watches. Run this as a service: hearsay kv watch app/ --exec "/bin/true 'two words'"`,
-			"zone = 'fra1'", "dns-recursors = ['127.0.0.72']", "acl = 'log'", "Consul serves HTTPS", "the move is blocked by 4 findings",
+			"datacenter = 'fra1'", "dns-recursors = ['127.0.0.72']", "acl = 'enforce'", "Consul serves HTTPS", "the move is blocked by 4 findings",
 		}},
 	} {
 		run := exec.Command(hearsay, append(strings.Fields(c.command), host+":8571")...)

@@ -56,7 +56,13 @@ func scrapeAll(t *testing.T, agents ...*agent) scrape {
 	all := make(scrape)
 	for _, a := range agents {
 		resp, err := http.Get("http://" + a.http + "/metrics")
-		must(t, err)
+		up := 0.0
+		all.add(a.http, "up", &dto.Metric{Gauge: &dto.Gauge{Value: &up}})
+		if err != nil {
+			continue
+		}
+		up = 1
+		all.add(a.http, "up", &dto.Metric{Gauge: &dto.Gauge{Value: &up}})
 		text := expfmt.NewTextParser(model.LegacyValidation)
 		families, err := text.TextToMetricFamilies(resp.Body)
 		must(t, errors.Join(err, resp.Body.Close()))
@@ -196,12 +202,15 @@ func rulesOf(t *testing.T) []rulefmt.Rule {
 }
 
 // firing returns, in order, the alerts that fire at some time in a history: those whose expression holds for
-// the duration that the rule requires.
-func firing(t *testing.T, h history) []string {
+// the duration that the rule requires. If only has names, it evaluates no other rule.
+func firing(t *testing.T, h history, only ...string) []string {
 	t.Helper()
 	engine := newEngine()
 	var names []string
 	for _, r := range rulesOf(t) {
+		if len(only) > 0 && !slices.Contains(only, r.Alert) {
+			continue
+		}
 		q, err := engine.NewRangeQuery(t.Context(), h, nil, r.Expr, historyBegin, h.end().Add(-scrapeEvery), scrapeEvery)
 		must(t, err)
 		result := q.Exec(t.Context())

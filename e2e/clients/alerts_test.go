@@ -1,0 +1,108 @@
+package clients
+
+import (
+	"fmt"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"syscall"
+	"testing"
+
+	"github.com/hashicorp/consul/api"
+
+	"github.com/hearsay-gossip/hearsay/internal/lab/certs"
+)
+
+// The number of phases for which a fault lasts.
+const forAPhase, forADay = 1, 49
+
+// fires waits until the metrics of agents would raise an alert that those of well have not raised.
+func fires(t *testing.T, alert string, well scrape, phases int, agents ...*agent) {
+	t.Helper()
+	expect(t, "before the fault", firing(t, slices.Repeat(history{well}, phases), alert))
+	await(t, "the alerts", "["+alert+"]", func() string {
+		return fmt.Sprint(firing(t, append(history{well}, slices.Repeat(history{scrapeAll(t, agents...)}, phases)...), alert))
+	})
+}
+
+func command(t *testing.T, args ...string) {
+	t.Helper()
+	path, err := binary()
+	must(t, err)
+	if out, err := exec.Command(path, args...).CombinedOutput(); err != nil {
+		t.Fatalf("%v: %v: %s", args, err, out)
+	}
+}
+
+// another starts an agent without a data directory.
+func another(t *testing.T, name, program string, args ...string) *agent {
+	t.Helper()
+	args = append(args, "--bind", "127.0.0.1:0", "--http", "127.0.0.1:0", "--dns", "off")
+	return (&agent{t: t, name: name, program: program, args: args}).begin()
+}
+
+func TestAlertsFireForFaultsOfTheCluster(t *testing.T) {
+	dir, all := trio(t)
+	a, well := all[0], quiet(t, all...)
+
+	for _, one := range all {
+		must(t, one.client.Agent().ServiceRegister(&api.AgentServiceRegistration{Name: "web", Check: &api.AgentServiceCheck{TTL: "1h"}}))
+	}
+	fires(t, "HearsayServiceFailing", well, forAPhase, all...)
+
+	command(t, "keys", "install", "--http", a.http)
+	fires(t, "HearsayKeysUnfinished", well, forADay, all...)
+
+	foreign := t.TempDir()
+	command(t, "init", "--dir", foreign)
+	stranger := another(t, "stranger", "", "--secret", foreign, "--join", a.gossip)
+	fires(t, "HearsayForeignTraffic", well, forAPhase, a)
+	fires(t, "HearsayProblem", well, forAPhase, stranger)
+	stranger.kill()
+
+	older := filepath.Join(t.TempDir(), "hearsay")
+	if out, err := exec.Command("go", "build", "-C", "../..", "-ldflags=-X main.release=v0.0.1", "-o", older, "./cmd/hearsay").CombinedOutput(); err != nil {
+		t.Fatalf("go build: %v: %s", err, out)
+	}
+	old := another(t, "old", older, "--secret", filepath.Join(dir, "secret"), "--join", a.gossip)
+	fires(t, "HearsayVersionsDiffer", well, forADay, a, old)
+
+	all[2].kill()
+	fires(t, "HearsayScrapeFailing", well, forAPhase, all...)
+}
+
+func TestAlertsFireForMembersThatFreeze(t *testing.T) {
+	dir, all := trio(t)
+	a, well := all[0], quiet(t, all...)
+	for range 4 {
+		all[2].signal(syscall.SIGSTOP)
+		await(t, "the death", "1", func() string { return a.count("dead") })
+		all[2].signal(syscall.SIGCONT)
+		await(t, "the return", "3", func() string { return a.count("alive") })
+	}
+	fires(t, "HearsayFalseDeaths", well, forAPhase, a)
+
+	for i := range 4 {
+		all = append(all, another(t, fmt.Sprint("more-", i), "", "--secret", filepath.Join(dir, "secret"), "--join", a.gossip))
+	}
+	await(t, "more members", "7", func() string { return a.count("alive") })
+	for _, other := range all[2:] {
+		other.signal(syscall.SIGSTOP)
+	}
+	fires(t, "HearsayPartition", well, forAPhase, all[:2]...)
+	fires(t, "HearsayDataStale", well, forAPhase, all[:2]...)
+}
+
+func TestAnAlertFiresForADatacenterThatIsGone(t *testing.T) {
+	ca := certs.CA(t, "ca")
+	gateway := func(name, listen, remote string) *agent {
+		own := ca.Issue(t, "gateway."+name+".consul")
+		return another(t, name, "", "--dev", "--datacenter", name, "--gateway", listen, "--remote", remote,
+			"--gateway-ca", ca.CertFile, "--tls-cert", own.CertFile, "--tls-key", own.KeyFile)
+	}
+	eu, us := gateway("eu", "127.0.0.81:8443", "us=127.0.0.82:8443"), gateway("us", "127.0.0.82:8443", "eu=127.0.0.81:8443")
+	await(t, "the link", "1", func() string { return fmt.Sprint(eu.metric("hearsay_links_up")) })
+	well := scrapeAll(t, eu)
+	us.kill()
+	fires(t, "HearsayDatacenterUnreachable", well, forAPhase, eu)
+}
