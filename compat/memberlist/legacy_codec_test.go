@@ -167,7 +167,7 @@ func TestLegacyInputOverALimitIsRefusedWithLittleMemory(t *testing.T) {
 		"LZW packet": packet(bomb),
 		"layers":     packet(nested),
 	} {
-		if !errors.Is(err, legacyErrLimit) {
+		if !errors.Is(err, errLegacyLimit) {
 			t.Errorf("%s: %v", name, err)
 		}
 	}

@@ -39,9 +39,9 @@ type legacyEnvelope struct {
 
 // Errors of unwrapping.
 var (
-	legacyErrKey       = errors.New("message is encrypted with a key that this node does not have")
-	legacyErrPlaintext = errors.New("message is not encrypted, and this node has a key")
-	legacyErrChecksum  = errors.New("checksum does not match")
+	errLegacyKey       = errors.New("message is encrypted with a key that this node does not have")
+	errLegacyPlaintext = errors.New("message is not encrypted, and this node has a key")
+	errLegacyChecksum  = errors.New("checksum does not match")
 )
 
 const (
@@ -152,7 +152,7 @@ func (e *legacyEnvelope) encrypt(header, b []byte) []byte {
 
 func (e *legacyEnvelope) decrypt(header, b []byte) ([]byte, error) {
 	if len(b) < legacyCipherOverhead || b[0] > 1 {
-		return nil, legacyErrPlaintext
+		return nil, errLegacyPlaintext
 	}
 	for _, key := range e.Keys {
 		plain, err := legacyAead(key).Open(nil, nil, b[1:], slices.Concat(header, []byte(e.Label)))
@@ -161,12 +161,12 @@ func (e *legacyEnvelope) decrypt(header, b []byte) ([]byte, error) {
 		case b[0] == 1:
 			return plain, nil
 		case n == 0 || int(plain[n-1]) > n: // version 0 pads as PKCS #7 does
-			return nil, fmt.Errorf("%w: wrong padding", legacyErrMalformed)
+			return nil, fmt.Errorf("%w: wrong padding", errLegacyMalformed)
 		default:
 			return plain[:n-int(plain[n-1])], nil
 		}
 	}
-	return nil, legacyErrKey
+	return nil, errLegacyKey
 }
 
 // OpenPacket returns the messages of a packet. After an error it returns those before the damage.
@@ -196,16 +196,16 @@ const legacyMessagesMax = 1 << 12
 func (u *legacyUnpacker) unpack(b []byte, depth int) error {
 	switch {
 	case len(b) == 0:
-		return fmt.Errorf("%w: empty", legacyErrMalformed)
+		return fmt.Errorf("%w: empty", errLegacyMalformed)
 	case depth > legacyDepthMax || len(u.messages) >= legacyMessagesMax:
-		return fmt.Errorf("%w: too many layers or parts", legacyErrLimit)
+		return fmt.Errorf("%w: too many layers or parts", errLegacyLimit)
 	}
 	t, body := legacyType(b[0]), b[1:]
 	d := legacyDecoder{from: bytes.NewReader(body), left: len(body)}
 	switch t {
 	case legacyTypeChecksum:
 		if len(body) < 4 || binary.BigEndian.Uint32(body) != crc32.ChecksumIEEE(body[4:]) {
-			return legacyErrChecksum
+			return errLegacyChecksum
 		}
 		return u.unpack(body[4:], depth+1)
 	case legacyTypeCompressed:
@@ -220,7 +220,7 @@ func (u *legacyUnpacker) unpack(b []byte, depth int) error {
 	case legacyTypeUser:
 		u.messages = append(u.messages, &legacyMessage{Type: t, Payload: bytes.Clone(body)})
 	case legacyTypePushPull, legacyTypeError:
-		return fmt.Errorf("%w: type %d in a packet", legacyErrMalformed, t)
+		return fmt.Errorf("%w: type %d in a packet", errLegacyMalformed, t)
 	default:
 		if m := d.message(t); d.err == nil {
 			u.messages = append(u.messages, m)
@@ -231,13 +231,13 @@ func (u *legacyUnpacker) unpack(b []byte, depth int) error {
 
 func (u *legacyUnpacker) unpackParts(b []byte, depth int) error {
 	if len(b) == 0 || len(b) < 1+2*int(b[0]) {
-		return fmt.Errorf("%w: compound ends in its header", legacyErrMalformed)
+		return fmt.Errorf("%w: compound ends in its header", errLegacyMalformed)
 	}
 	end := 1 + 2*int(b[0])
 	for sizes, rest := b[1:end], b[end:]; len(sizes) > 0; sizes = sizes[2:] {
 		size := int(binary.BigEndian.Uint16(sizes))
 		if size > len(rest) {
-			return fmt.Errorf("%w: compound ends in a part", legacyErrMalformed)
+			return fmt.Errorf("%w: compound ends in a part", errLegacyMalformed)
 		}
 		if err := u.unpack(rest[:size], depth); err != nil {
 			return err
@@ -264,7 +264,7 @@ func (e *legacyEnvelope) ReadStream(from legacySource) (*legacyMessage, error) {
 			enter(e.decrypt(binary.BigEndian.AppendUint32([]byte{byte(t)}, uint32(size)), block))
 		}
 	} else if len(e.Keys) > 0 && !e.AcceptPlaintext {
-		d.fail(legacyErrPlaintext)
+		d.fail(errLegacyPlaintext)
 	}
 	if t == legacyTypeCompressed {
 		enter(d.decompress(e.Limit))
@@ -296,14 +296,14 @@ func (d *legacyDecoder) decompress(limit int) ([]byte, error) {
 	case algorithm == legacyAlgorithmSnappy:
 		return legacyUnsnap(packed, limit)
 	case algorithm != legacyAlgorithmLZW:
-		return nil, fmt.Errorf("%w: unknown compression %d", legacyErrMalformed, algorithm)
+		return nil, fmt.Errorf("%w: unknown compression %d", errLegacyMalformed, algorithm)
 	}
 	b, err := io.ReadAll(io.LimitReader(lzw.NewReader(bytes.NewReader(packed), lzw.LSB, 8), int64(limit)+1))
 	switch {
 	case err != nil:
-		return nil, fmt.Errorf("%w: %w", legacyErrMalformed, err)
+		return nil, fmt.Errorf("%w: %w", errLegacyMalformed, err)
 	case len(b) > limit:
-		return nil, fmt.Errorf("%w: more than %d bytes after decompression", legacyErrLimit, limit)
+		return nil, fmt.Errorf("%w: more than %d bytes after decompression", errLegacyLimit, limit)
 	}
 	return b, nil
 }

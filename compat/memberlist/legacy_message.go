@@ -168,7 +168,7 @@ func (d *legacyDecoder) message(t legacyType) *legacyMessage {
 	switch t {
 	case legacyTypePing, legacyTypeIndirectPing, legacyTypeAck, legacyTypeNack, legacyTypeSuspect, legacyTypeAlive, legacyTypeDead, legacyTypePushPull, legacyTypeUser, legacyTypeError:
 	default:
-		d.fail(fmt.Errorf("%w: unknown type %d", legacyErrMalformed, t))
+		d.fail(fmt.Errorf("%w: unknown type %d", errLegacyMalformed, t))
 	}
 	var members, size uint64
 	d.entries(func(key string) bool {

@@ -71,8 +71,8 @@ type legacySource interface {
 
 // Errors of decoding.
 var (
-	legacyErrMalformed = errors.New("malformed message")
-	legacyErrLimit     = errors.New("message is over a limit")
+	errLegacyMalformed = errors.New("malformed message")
+	errLegacyLimit     = errors.New("message is over a limit")
 )
 
 // legacyDepthMax bounds the nesting of unknown values, and of packets in packets. memberlist nests three
@@ -94,7 +94,7 @@ func (d *legacyDecoder) fail(err error) {
 
 func (d *legacyDecoder) spend(n uint64) bool {
 	if n > uint64(d.left) {
-		d.fail(fmt.Errorf("%w: %d more bytes, with room for %d", legacyErrLimit, n, d.left))
+		d.fail(fmt.Errorf("%w: %d more bytes, with room for %d", errLegacyLimit, n, d.left))
 	}
 	if d.err != nil {
 		return false
@@ -189,9 +189,9 @@ func (d *legacyDecoder) expect(want legacyShape, limit uint64) uint64 {
 	s, n := d.head()
 	switch {
 	case s != want && s != legacyShapeNil:
-		d.fail(fmt.Errorf("%w: a value has the wrong type", legacyErrMalformed))
+		d.fail(fmt.Errorf("%w: a value has the wrong type", errLegacyMalformed))
 	case n > limit:
-		d.fail(fmt.Errorf("%w: %d, at most %d", legacyErrLimit, n, limit))
+		d.fail(fmt.Errorf("%w: %d, at most %d", errLegacyLimit, n, limit))
 	}
 	if d.err != nil {
 		return 0
@@ -216,7 +216,7 @@ func (d *legacyDecoder) entries(value func(key string) bool) {
 
 func (d *legacyDecoder) skip(depth int) {
 	if depth > legacyDepthMax {
-		d.fail(fmt.Errorf("%w: nested more than %d deep", legacyErrLimit, legacyDepthMax))
+		d.fail(fmt.Errorf("%w: nested more than %d deep", errLegacyLimit, legacyDepthMax))
 	}
 	switch s, n := d.head(); s {
 	case legacyShapeRaw, legacyShapeOpaque:

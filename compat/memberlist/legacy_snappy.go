@@ -8,13 +8,13 @@ import (
 // legacyUnsnap decodes a block of Snappy, of up to limit bytes. A block is its decoded length, and then
 // elements: literal bytes, or copies of earlier output. The two low bits of a tag say which.
 func legacyUnsnap(b []byte, limit int) ([]byte, error) {
-	damaged := fmt.Errorf("%w: damaged Snappy block", legacyErrMalformed)
+	damaged := fmt.Errorf("%w: damaged Snappy block", errLegacyMalformed)
 	total, n := binary.Uvarint(b)
 	if n <= 0 {
 		return nil, damaged
 	}
 	if total > uint64(limit) {
-		return nil, fmt.Errorf("%w: more than %d bytes after decompression", legacyErrLimit, limit)
+		return nil, fmt.Errorf("%w: more than %d bytes after decompression", errLegacyLimit, limit)
 	}
 	var out []byte
 	for b = b[n:]; len(b) > 0; {

@@ -25,7 +25,7 @@ func (m *Memberlist) receive(messages iter.Seq[hearsay.Message]) {
 			m.exchanges.soon(nil)
 		case msg.OriginID == m.id:
 		case m.dual && m.refusesPlaintext():
-			m.warn("message dropped", "peer", msg.OriginName, "err", legacyErrPlaintext)
+			m.warn("message dropped", "peer", msg.OriginName, "err", errLegacyPlaintext)
 		case msg.Topic == topicGossip, msg.Topic == topicRelay:
 			var letters []letter
 			for _, message := range messagesOf(msg.Payload) {

@@ -91,7 +91,7 @@ func (s *stream) ask(msg *legacyMessage) (answer *legacyMessage, err error) {
 		return nil, fmt.Errorf("the other node answers %q", answer.Payload)
 	case err == nil, errors.As(err, &timeout) && timeout.Timeout():
 		return answer, err
-	case s.read == 0, errors.Is(err, legacyErrMalformed) && s.read < 64: // such as an alert of TLS
+	case s.read == 0, errors.Is(err, errLegacyMalformed) && s.read < 64: // such as an alert of TLS
 		return nil, fmt.Errorf("%w: %w", errClosed, err)
 	}
 	return nil, err
