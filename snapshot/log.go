@@ -199,7 +199,7 @@ func (l *Log) openChanges() error {
 	if err != nil {
 		return degraded("open", name(l.generation), err)
 	}
-	l.changes = &changes{file: f, w: bufio.NewWriterSize(f, readStep), seed: frameSeed(l.id, l.generation), size: headerSize}
+	l.changes = &changes{file: f, w: bufio.NewWriterSize(f, writeBuffer), seed: frameSeed(l.id, l.generation), size: headerSize}
 	return nil
 }
 

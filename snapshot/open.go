@@ -1,8 +1,10 @@
 package snapshot
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
+	"io"
 	iofs "io/fs"
 	"path/filepath"
 	"slices"
@@ -87,9 +89,9 @@ func ClusterOf(fs FS, dir string) (cluster [16]byte, err error) {
 			continue
 		}
 		if f, err := fs.Open(filepath.Join(dir, n)); err == nil {
-			cluster, err = newDecoder(f).cluster()
-			_ = f.Close() // read only
-			if err == nil {
+			header, _ := io.ReadAll(io.LimitReader(f, headerSize)) // too short after an error
+			_ = f.Close()                                          // read only
+			if cluster, err = clusterIn(header); err == nil {
 				return cluster, nil
 			}
 		}
@@ -202,18 +204,38 @@ func (s *Store) read(generation uint64) ([]Record, member.NodeID, *Damage, error
 		return nil, member.NodeID{}, nil, degraded("open", name(generation), err)
 	}
 	defer f.Close()
-	d := newDecoder(f)
-	by, err := d.header(s.id, s.heir, generation)
+	b, readErr := readAll(f)
+	kind, by, err := parseHeader(b, s.id, generation)
+	switch {
+	case kind == formatChanges:
+		err = fmt.Errorf("format %d: %w", kind, ErrFormat)
+	case err == nil && by != s.id.Node && !s.heir:
+		err = fmt.Errorf("cluster %x, node %v: %w", s.id.Cluster, by, ErrIdentity)
+	}
 	if errors.Is(err, ErrIdentity) || errors.Is(err, ErrFormat) {
 		return nil, by, nil, fmt.Errorf("%s: %w", name(generation), err)
 	} else if err != nil {
-		return nil, by, &Damage{name(generation), 0, err}, nil
+		return nil, by, &Damage{name(generation), 0, cmp.Or(readErr, err)}, nil
 	}
-	records, err := d.records()
-	if err != nil {
-		return records, by, &Damage{name(generation), d.offset, err}, nil
+	records, offset, err := parseSnapshot(b)
+	if err == nil && readErr == nil {
+		return records, by, nil, nil
+	} else if err == nil {
+		offset, readErr = int64(len(b)), errors.Join(ErrTrailing, readErr)
 	}
-	return records, by, nil, nil
+	return recordsBefore(records, offset), by, &Damage{name(generation), offset, cmp.Or(readErr, err)}, nil
+}
+
+// recordsBefore returns the records of a snapshot that end before an offset.
+func recordsBefore(records []Record, offset int64) []Record {
+	const frame = 5 + 4 // length and type, and checksum
+	end := int64(headerSize)
+	for i, r := range records {
+		if end += frame + int64(len(r.Payload)); end > offset {
+			return records[:i]
+		}
+	}
+	return records
 }
 
 // name returns the file name of a generation. All have the same length, so that names sort like

@@ -193,7 +193,7 @@ func readAll(r io.Reader) ([]byte, error) {
 // parseHeader returns the format of a file, and the node that wrote it. ErrFormat and ErrIdentity mean
 // that the header is valid but not of use here; other errors mean that it is damaged.
 func parseHeader(b []byte, id Identity, generation uint64) (kind uint32, by member.NodeID, err error) {
-	cluster, err := newDecoder(bytes.NewReader(b)).cluster()
+	cluster, err := clusterIn(b)
 	if err != nil {
 		return 0, by, err
 	}

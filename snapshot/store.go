@@ -48,7 +48,7 @@ type directory struct {
 }
 
 // Store is the open state directory of one node. It is not safe for concurrent use. It should
-// have a goroutine of its own, since disks are slow.
+// have a goroutine of its own, since disks are slow. Nodes use a [Log] instead.
 type Store struct {
 	directory
 	heir bool // accept records of other nodes of the cluster

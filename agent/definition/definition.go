@@ -195,7 +195,7 @@ func (r *reader) check(o *object) catalog.Definition {
 // error would keep all services of the file from being registered.
 func (r *reader) lacking(at position, problem string) string {
 	if r.isFile {
-		r.warn(at, "%s; until this is changed, the check is critical", problem)
+		r.repeat(at, "%s; until this is changed, the check is critical", problem)
 	}
 	return at.errorf("%s", problem).Error()
 }

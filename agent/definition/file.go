@@ -135,7 +135,7 @@ func (r *fileReader) addService(o *object) {
 	}
 	if err := s.Fill(); err != nil {
 		r.out.Unfit = append(r.out.Unfit, Unfit{s.Service.ID, errorAt(o.at, err)})
-		r.warn(o.at, "%s; until this is changed, this definition has no effect", problemOf(err))
+		r.repeat(o.at, "%s; until this is changed, this definition has no effect", problemOf(err))
 		return
 	}
 	inner := make([]position, len(s.Checks))
@@ -198,7 +198,7 @@ func (r *fileReader) settings(o *object) {
 			named[f.name], names = true, append(names, f.name)
 		}
 	}
-	r.warn(rest[0].at, "these settings have no effect in a file of services: %s", strings.Join(names, ", "))
+	r.repeat(rest[0].at, "these settings have no effect in a file of services: %s", strings.Join(names, ", "))
 }
 
 // badByte returns the position of the first byte that is not UTF-8.

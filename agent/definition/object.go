@@ -24,6 +24,8 @@ type reader struct {
 type Warning struct {
 	Line, Column int
 	Problem      string
+	// Repeats is set if the [File] has the same fact elsewhere: in Unfit, in Settings, or in a check that cannot run.
+	Repeats bool
 }
 
 // String returns line, column and problem.
@@ -34,11 +36,19 @@ func (r *reader) fail(at position, format string, args ...any) {
 }
 
 func (r *reader) warn(at position, format string, args ...any) {
-	w := Warning{at.line, at.column, fmt.Sprintf(format, args...)}
+	r.note(Warning{Line: at.line, Column: at.column, Problem: fmt.Sprintf(format, args...)})
+}
+
+// repeat warns of something that the result has elsewhere.
+func (r *reader) repeat(at position, format string, args ...any) {
+	r.note(Warning{Line: at.line, Column: at.column, Problem: fmt.Sprintf(format, args...), Repeats: true})
+}
+
+func (r *reader) note(w Warning) {
 	switch {
 	case len(r.warnings) > reportedMax, slices.Contains(r.warnings, w): // a field may be asked for twice
 	case len(r.warnings) == reportedMax:
-		r.warnings = append(r.warnings, Warning{at.line, at.column, "further warnings are left out"})
+		r.warnings = append(r.warnings, Warning{Line: w.Line, Column: w.Column, Problem: "further warnings are left out"})
 	default:
 		r.warnings = append(r.warnings, w)
 	}

@@ -141,8 +141,7 @@ func (s *survey) file(path string) *definition.File {
 		add(&s.Blocks, "%s: %v", path, u.Err)
 	}
 	for _, w := range file.Warnings {
-		// The others have findings of their own.
-		if !strings.Contains(w.Problem, "until this is changed") && !strings.HasPrefix(w.Problem, "these settings") {
+		if !w.Repeats { // those have findings of their own
 			add(&s.Differs, "%s: %v", path, w)
 		}
 	}

@@ -132,22 +132,6 @@ func TestShapesOfCuts(t *testing.T) {
 	}
 }
 
-func TestTopologies(t *testing.T) {
-	names := strings.Fields("a b c d e")
-	for kind, want := range map[string]string{
-		"line":  "map[a:[b] b:[a c] c:[b d] d:[c e] e:[d]]",
-		"grid":  "map[a:[b d] b:[a c e] c:[b] d:[a e] e:[b d]]",
-		"tree2": "map[a:[b c] b:[a d e] c:[a] d:[b] e:[b]]",
-		"tree3": "map[a:[b c d] b:[a e] c:[a] d:[a] e:[b]]",
-		"tree4": "map[a:[b c d e] b:[a] c:[a] d:[a] e:[a]]",
-		"total": "map[a:[b c d e] b:[a c d e] c:[a b d e] d:[a b c e] e:[a b c d]]",
-	} {
-		if got := fmt.Sprint(topology(kind, names)); got != want {
-			t.Errorf("%s: %s, want %s", kind, got, want)
-		}
-	}
-}
-
 func TestLinesThatAreNoMessages(t *testing.T) {
 	for _, line := range []string{
 		``, `[]`, `hello`, `{"src":"a","dest":"b"}`, `{"src":"a","dest":"b","body":7}`, `{"src":"a","dest":"b","body":{}}`,

@@ -30,9 +30,6 @@ type Options struct {
 	// Partitions says that the network is partitioned and healed in turn, each after up to twenty
 	// seconds.
 	Partitions bool
-	// Topology is "line", "grid", "tree2", "tree3", "tree4" or "total"; "" is
-	// grid. Nodes are told and may ignore it.
-	Topology string
 	// Seed determines load, delays, losses and cuts.
 	Seed uint64
 }
@@ -54,7 +51,6 @@ const (
 func (o Options) withDefaults() Options {
 	o.Workload = orDefault(o.Workload, "broadcast")
 	o.Dist = orDefault(o.Dist, "constant")
-	o.Topology = orDefault(o.Topology, "grid")
 	o.Nodes = orDefault(o.Nodes, 5)
 	o.Rate = orDefault(o.Rate, 5)
 	o.TimeLimit = orDefault(o.TimeLimit, time.Minute)
@@ -79,7 +75,6 @@ func (o Options) check() error {
 	}
 	ensure(workloads[o.Workload] != nil, "no workload %q", o.Workload)
 	ensure(slices.Contains([]string{"constant", "uniform", "exponential"}, o.Dist), "no distribution %q", o.Dist)
-	ensure(neighbours[o.Topology] != nil, "no topology %q", o.Topology)
 	ensure(o.Nodes > 0 && o.Nodes <= 1000, "%d nodes, want 1 to 1000", o.Nodes)
 	ensure(o.Rate > 0 && o.Rate <= 1e6, "rate %v, want above 0, at most a million", o.Rate)
 	ensure(o.TimeLimit > 0, "time limit %v, want more than 0", o.TimeLimit)

@@ -7,7 +7,7 @@ import (
 	"time"
 )
 
-// run is one run, whatever its clock and its nodes are.
+// run is one run.
 type run struct {
 	opts     Options
 	workload *workload
@@ -84,9 +84,12 @@ func (r *run) setUp() {
 			r.load()
 			return
 		}
-		of := topology(r.opts.Topology, r.names)
+		line := make(map[string][]string)
+		for i, name := range r.names[1:] {
+			line[name], line[r.names[i]] = []string{r.names[i]}, append(line[r.names[i]], name)
+		}
 		r.tellAll(callTimeout, "topology_ok", func(string) request {
-			return request{kind: "topology", body: map[string]any{"topology": of}}
+			return request{kind: "topology", body: map[string]any{"topology": line}}
 		}, r.load)
 	})
 }

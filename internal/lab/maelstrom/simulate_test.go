@@ -124,8 +124,8 @@ func TestOtherWorkloads(t *testing.T) {
 }
 
 func TestOptionsAreCheckedAtOnce(t *testing.T) {
-	_, err := Simulate(Options{Workload: "kafka", Topology: "star", Dist: "wild", Loss: 1, Latency: -1}, nil)
-	if !errors.Is(err, ErrOptions) || strings.Count(err.Error(), "\n") != 4 {
-		t.Errorf("%v, want five problems", err)
+	_, err := Simulate(Options{Workload: "kafka", Dist: "wild", Loss: 1, Latency: -1}, nil)
+	if !errors.Is(err, ErrOptions) || strings.Count(err.Error(), "\n") != 3 {
+		t.Errorf("%v, want four problems", err)
 	}
 }
