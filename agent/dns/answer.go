@@ -90,10 +90,7 @@ func rotated(items []item, turn uint64) []item {
 func put(m *miekg.Msg, chain []miekg.RR, items []item) {
 	name := m.Question[0].Name
 	m.Answer = append(m.Answer[:0], chain...)
-	extra := m.Extra[:0]
-	if o := m.IsEdns0(); o != nil {
-		extra = []miekg.RR{o}
-	}
+	opt, extra := m.IsEdns0(), m.Extra[:0]
 	var owners map[string]int // the first item that has records of a name
 	for i, of := range items {
 		m.Answer = append(m.Answer, named(of.answer, name))
@@ -106,6 +103,9 @@ func put(m *miekg.Msg, chain []miekg.RR, items []item) {
 				extra = append(extra, glue)
 			}
 		}
+	}
+	if opt != nil { // last, since HAProxy ignores the addresses behind it
+		extra = append(extra, opt)
 	}
 	m.Extra = extra
 }

@@ -334,6 +334,8 @@ func TestTheClientDecidesHowLargeAnAnswerIs(t *testing.T) {
 	m := s.reply(new(miekg.Msg).SetQuestion("_web._tcp.service.consul.", miekg.TypeSRV).SetEdns0(8192, false), false, client)
 	if m.Truncated || len(m.Answer) != 60 || len(m.Extra) != 61 {
 		t.Errorf("%d records and %d additional ones, truncated is %t", len(m.Answer), len(m.Extra), m.Truncated)
+	} else if last := m.Extra[60]; last.Header().Rrtype != miekg.TypeOPT {
+		t.Errorf("%v is behind the OPT record, where HAProxy ignores it", last)
 	}
 }
 

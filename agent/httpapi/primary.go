@@ -91,9 +91,8 @@ func (s *Server) ForwardedRights(secret string) federation.Rights {
 	case err != nil, grant.Accessor == acl.ManagementToken: // a file changes that without a revision
 	case s.cfg.RequireToken && grant.Accessor == acl.AnonymousToken:
 	default:
-		sum := sha256.Sum256([]byte(grant.ID()))
-		out.View = hex.EncodeToString(sum[:16])
-		out.Catalog = grant.Allows(allServices) && grant.Allows(acl.Access{Resource: acl.Node, Level: acl.Read, Below: true})
+		all, catalog := sha256.Sum256([]byte(grant.ID())), sha256.Sum256([]byte("catalog "+grant.CatalogID()))
+		out.View, out.Catalog = hex.EncodeToString(all[:16]), hex.EncodeToString(catalog[:16])
 	}
 	out.Expires = grant.Expires
 	return out

@@ -257,14 +257,15 @@ func (r *tokenRights) given() bool { return len(list(r.Policy))+len(list(r.Servi
 type tokenCreateCmd struct {
 	connection
 	tokenRights
-	TTL time.Duration `name:"ttl" placeholder:"TIME" help:"Let the token expire after this time."`
+	TTL   time.Duration `name:"ttl" placeholder:"TIME" help:"Let the token expire after this time."`
+	Local bool          `help:"Do not copy the token to other datacenters."`
 }
 
 func (c *tokenCreateCmd) Run(t *terminal) error {
 	if !c.given() {
 		return fmt.Errorf("want --policy or --service%w", silent{errUsage})
 	}
-	token := api.ACLToken{ExpirationTTL: api.ACLDuration(c.TTL)}
+	token := api.ACLToken{ExpirationTTL: api.ACLDuration(c.TTL), Local: c.Local}
 	c.apply(&token)
 	setIf(&token.Description, c.Description)
 	token, err := ask(t, &c.connection, func(ctx context.Context, cl *client.Client) (api.ACLToken, error) { return cl.CreateToken(ctx, token) })

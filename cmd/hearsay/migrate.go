@@ -207,7 +207,11 @@ func (c *migrateRecordsCmd) copy(t *terminal, from *migrate.Consul, to *client.C
 	if err != nil {
 		return err
 	}
-	changes, err := within(t, c.Timeout, func(ctx context.Context) ([]string, error) { return r.Copy(ctx, to, false) })
+	changes, err := within(t, c.Timeout, func(ctx context.Context) ([]string, error) {
+		changes, conflicts, err := r.Copy(ctx, to, false)
+		r.Blocks = append(r.Blocks, conflicts...)
+		return changes, err
+	})
 	if err != nil || (!first && len(changes) == 0) {
 		return err
 	}

@@ -87,7 +87,7 @@ type Token struct {
 	Description string     `json:"description,omitempty"`
 	Policies    []string   `json:"policies,omitempty"` // IDs
 	Services    []Identity `json:"services,omitempty"`
-	Local       bool       `json:"local,omitempty"` // kept for Consul's clients; it has no effect
+	Local       bool       `json:"local,omitempty"` // it is not copied to other datacenters
 	Expires     time.Time  `json:"expires,omitzero"`
 	Created     uint64     `json:"created"` // as those of Policy
 	Changed     uint64     `json:"changed"`

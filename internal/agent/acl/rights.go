@@ -28,6 +28,19 @@ func RightsOf(rules ...*Rules) Rights {
 // ID returns a key for caches. Rights with the same ID allow the same.
 func (r *Rights) ID() string { return r.id }
 
+// CatalogID is like [Rights.ID] for what may be read of services and nodes. Other rules do not change it.
+func (r *Rights) CatalogID() string {
+	if r.Allows(Access{Resource: Service, Level: Read, Below: true}) && r.Allows(Access{Resource: Node, Level: Read, Below: true}) {
+		return "*"
+	}
+	digests := []string{""}
+	for _, of := range r.rules {
+		digests = append(digests, of.catalogDigest())
+	}
+	slices.Sort(digests)
+	return strings.Join(slices.Compact(digests), "")
+}
+
 // Allows decides about an access. An exact rule beats prefixes, and a longer prefix beats a shorter
 // one. Among rules for the same name, deny beats write, which beats read. Without a rule the access
 // is denied.

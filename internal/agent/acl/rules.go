@@ -1,9 +1,13 @@
 package acl
 
 import (
+	"crypto/sha256"
+	"encoding/json"
+	"fmt"
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
 )
 
 // Resource is a kind of object that rules are about.
@@ -80,6 +84,21 @@ type Rules struct {
 	tables [resources]table
 	// folded has the rules for services and nodes with their names in lower case.
 	folded [resources]table
+
+	summed  sync.Once
+	catalog string // see catalogDigest
+}
+
+// catalogDigest returns a hash of the rules for services and nodes, or "" if there are none.
+func (r *Rules) catalogDigest() string {
+	r.summed.Do(func() {
+		s, n := &r.tables[Service], &r.tables[Node]
+		if len(s.exact)+len(s.prefixes)+len(n.exact)+len(n.prefixes) > 0 {
+			text, _ := json.Marshal([]map[string]Level{s.exact, s.prefixes, n.exact, n.prefixes}) // cannot fail
+			r.catalog = fmt.Sprintf("%x", sha256.Sum256(text))
+		}
+	})
+	return r.catalog
 }
 
 func (r *Rules) add(resource Resource, name string, isPrefix bool, level Level) {

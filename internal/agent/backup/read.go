@@ -3,6 +3,7 @@ package backup
 import (
 	"bufio"
 	"bytes"
+	"cmp"
 	"compress/gzip"
 	"encoding/hex"
 	"encoding/json"
@@ -14,7 +15,9 @@ import (
 	"strings"
 
 	"github.com/hearsay-gossip/hearsay/client/api"
+	"github.com/hearsay-gossip/hearsay/internal/agent/acl"
 	"github.com/hearsay-gossip/hearsay/internal/agent/records"
+	"github.com/hearsay-gossip/hearsay/internal/agent/storedquery"
 	"github.com/hearsay-gossip/hearsay/internal/limit"
 	"github.com/hearsay-gossip/hearsay/internal/plaintext"
 	"github.com/hearsay-gossip/hearsay/view"
@@ -207,6 +210,25 @@ func (p *parser) finish() error {
 		return errOther
 	case b.SHA256 != "" && b.SHA256 != p.sum.String():
 		return errors.New(`its checksum is wrong, so it is damaged; if you have edited it, remove the field "sha256"`)
+	case b.SHA256 == "": // one that an agent has written may have records of a later release
+		return checkRecords(b)
+	}
+	return nil
+}
+
+// checkRecords returns an error if a policy, a token or a prepared query cannot be read.
+func checkRecords(b *api.Backup) error {
+	directory := acl.NewDirectory()
+	for _, e := range b.Records[records.ACL.Name] {
+		if _, err := directory.Set(string(e.Key), string(e.Value)); err != nil {
+			return fmt.Errorf("record %.60q: %w", e.Key, err)
+		}
+	}
+	for _, e := range b.Records[records.Queries.Name] {
+		var q api.StoredQuery
+		if err := cmp.Or(json.Unmarshal(e.Value, &q), storedquery.Check(&q)); err != nil {
+			return fmt.Errorf("prepared query %.60q: %w", e.Key, err)
+		}
 	}
 	return nil
 }

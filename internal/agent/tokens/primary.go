@@ -156,10 +156,8 @@ func (c *copier) round(ctx context.Context) error {
 	if err := cmp.Or(c.fetch(ctx, c.index), c.ready()); err != nil {
 		return err
 	}
-	if !slices.ContainsFunc(c.buckets[:], func(b bucket) bool { return b.Sum != "" }) {
-		if _, deletes := c.differences(); len(deletes) > 0 {
-			return errors.New("the primary has no policies and tokens, as if it had lost its data; the copies stay")
-		}
+	if c.hasLostAll() {
+		return errors.New("the primary has none of the copied policies and tokens, as if it had lost its data; the copies stay until it is restored")
 	}
 	puts, deletes := c.differences()
 	if turn := c.federation.Turn(c.primary); turn > 0 && len(puts)+len(deletes) > 0 {
@@ -209,13 +207,35 @@ func (c *copier) fetch(ctx context.Context, index uint64) error {
 	}
 }
 
+// hasLostAll reports whether there are copies, and the primary has neither one of them nor its revocation.
+func (c *copier) hasLostAll() (lost bool) {
+	known := make(map[string]bool)
+	for i := range c.buckets {
+		for _, r := range c.buckets[i].Records {
+			_, id, _ := strings.Cut(r.Key, "/")
+			known[id] = true
+		}
+	}
+	for f := range c.facts.Snapshot().All() {
+		_, id, _ := strings.Cut(f.Key, "/")
+		switch {
+		case f.Flags != copiedFlag || acl.IsBuiltIn(id): // every primary has those
+		case known[id]:
+			return false
+		case f.Expires.IsZero(): // others may just have expired there
+			lost = true
+		}
+	}
+	return lost
+}
+
 // differences returns what makes the records equal to the primary's. A revocation is never taken back.
 func (c *copier) differences() (puts []feedRecord, deletes []string) {
 	now, wanted := c.facts.Snapshot(), make(map[string]bool)
 	for i := range c.buckets {
 		for _, r := range c.buckets[i].Records {
 			wanted[r.Key] = true
-			if f, _ := now.Get(r.Key); f.Value != r.Value && (r.Expires.IsZero() || time.Until(r.Expires) > 0) {
+			if f, _ := now.Get(r.Key); (f.Value != r.Value || f.Flags != copiedFlag) && (r.Expires.IsZero() || time.Until(r.Expires) > 0) {
 				puts = append(puts, r)
 			}
 		}

@@ -77,7 +77,7 @@ func (s *Store) CreateToken(ctx context.Context, t *acl.Token) (Receipt, error) 
 }
 
 // UpdateToken replaces the description and the policies of the token with the accessor of t. The
-// hash and the expiry of t must be zero or those of that token; it fills them in.
+// hash, Local and the expiry of t must be zero or those of that token; it fills them in.
 func (s *Store) UpdateToken(ctx context.Context, t *acl.Token) (Receipt, error) {
 	return s.putToken(ctx, t, func(d *acl.Directory, now time.Time) error {
 		old, found := d.Token(t.Accessor, now)
@@ -86,10 +86,12 @@ func (s *Store) UpdateToken(ctx context.Context, t *acl.Token) (Receipt, error) 
 			return acl.ErrNotFound
 		case t.Hash != acl.Hash{} && t.Hash != old.Hash:
 			return fmt.Errorf("%w: SecretID cannot be changed", acl.ErrInvalid)
+		case t.Local && !old.Local:
+			return fmt.Errorf("%w: Local cannot be changed", acl.ErrInvalid)
 		case !t.Expires.IsZero() && !t.Expires.Equal(old.Expires):
 			return fmt.Errorf("%w: ExpirationTime cannot be changed", acl.ErrInvalid)
 		}
-		t.Hash, t.Expires, t.Created, t.Changed = old.Hash, old.Expires, old.Created, max(t.Changed, old.Changed+1)
+		t.Hash, t.Local, t.Expires, t.Created, t.Changed = old.Hash, old.Local, old.Expires, old.Created, max(t.Changed, old.Changed+1)
 		return nil
 	})
 }

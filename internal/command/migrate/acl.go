@@ -169,6 +169,7 @@ func (c *converter) addToken(from *consulToken) {
 		return
 	}
 	c.store(acl.TokenKey+t.Accessor, title, record, t.Expires)
+	c.local[acl.TokenKey+t.Accessor] = t.Local
 	c.Tokens++
 }
 
@@ -189,16 +190,16 @@ func (c *converter) grant(t *acl.Token, g *grants) error {
 		t.Services = append(t.Services, acl.Identity{Service: i.ServiceName, Zones: i.Datacenters})
 	}
 	for _, i := range g.NodeIdentities {
-		link(c.identity("node-"+i.NodeName, nodeRules(i.NodeName), []string{i.Datacenter}))
+		link(c.identity(t, "node-"+i.NodeName, nodeRules(i.NodeName), []string{i.Datacenter}))
 	}
 	for _, p := range g.TemplatedPolicies {
 		switch name := p.TemplateVariables.Name; p.TemplateName {
 		case "builtin/service":
 			t.Services = append(t.Services, acl.Identity{Service: name, Zones: p.Datacenters})
 		case "builtin/node":
-			link(c.identity("node-"+name, nodeRules(name), p.Datacenters))
+			link(c.identity(t, "node-"+name, nodeRules(name), p.Datacenters))
 		case "builtin/dns":
-			link(c.identity("dns", dnsRules, p.Datacenters))
+			link(c.identity(t, "dns", dnsRules, p.Datacenters))
 		default:
 			return fmt.Errorf("it has the templated policy %q; give it a plain policy in Consul", p.TemplateName)
 		}
@@ -226,8 +227,13 @@ func nodeRules(node string) string {
 }
 
 // identity adds a policy with some rules, and returns its ID.
-func (c *converter) identity(name, rules string, datacenters []string) string {
+// That of a local token is this datacenter's own, since the primary may have no such policy.
+func (c *converter) identity(t *acl.Token, name, rules string, datacenters []string) string {
 	id := derivedID(rules + strings.Join(datacenters, ","))
+	if t.Local {
+		id = derivedID(id + c.datacenter)
+		c.local[acl.PolicyKey+id] = true
+	}
 	c.addPolicy(&acl.Policy{ID: id, Name: fmt.Sprintf("%.100s-%.8s", name, id), Description: identityPolicy, Rules: rules, Zones: datacenters})
 	return id
 }

@@ -49,8 +49,8 @@ func Compare(ctx context.Context, from *Consul, to *client.Client) (*Comparison,
 	}
 	ctx, cancel := context.WithTimeout(ctx, from.http.Timeout)
 	defer cancel()
-	changes, err := r.Copy(ctx, to, true)
-	c.Records, c.Differences = r.Policies+r.Tokens+r.Queries, slices.Concat(c.Differences, changes, r.Blocks)
+	changes, conflicts, err := r.Copy(ctx, to, true)
+	c.Records, c.Differences = r.Policies+r.Tokens+r.Queries, slices.Concat(c.Differences, changes, conflicts, r.Blocks)
 	return c, err
 }
 

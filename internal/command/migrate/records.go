@@ -1,18 +1,13 @@
 package migrate
 
 import (
-	"bytes"
 	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
-	"maps"
-	"slices"
 	"strings"
 
-	"github.com/hearsay-gossip/hearsay/client"
 	"github.com/hearsay-gossip/hearsay/client/api"
-	"github.com/hearsay-gossip/hearsay/internal/agent/acl"
 	"github.com/hearsay-gossip/hearsay/internal/agent/records"
 	"github.com/hearsay-gossip/hearsay/internal/agent/storedquery"
 )
@@ -28,8 +23,10 @@ type Records struct {
 	// Differs has what is copied with a change, and Blocks what is left out, each as a sentence.
 	Differs, Blocks []string
 
-	backup api.Backup
-	titles map[string]string // by kind, a slash, and key
+	datacenter string
+	backup     api.Backup
+	titles     map[string]string // by kind, a slash, and key
+	local      map[string]bool   // the keys of local tokens, and of the policies that stand for their identities
 }
 
 // ReadRecords reads all records. It fails if Consul may hide some.
@@ -40,6 +37,7 @@ func ReadRecords(ctx context.Context, from *Consul) (*Records, error) {
 	}
 	r := &Records{
 		backup: api.Backup{Format: 1, Entries: []api.BackupEntry{}, Records: make(map[string][]api.BackupEntry)}, titles: make(map[string]string),
+		datacenter: me.Config.Datacenter, local: make(map[string]bool),
 	}
 	if me.DebugConfig.ACLsEnabled {
 		if err := r.readACL(ctx, from); err != nil {
@@ -94,60 +92,3 @@ func (r *Records) addQuery(from *consulQuery) {
 }
 
 func isDefault(place string) bool { return place == "" || place == "default" }
-
-// Copy writes the records to hearsay, and deletes the copies of those that Consul no longer has. It returns
-// a line for each change. With dryRun it changes nothing.
-func (r *Records) Copy(ctx context.Context, to *client.Client, dryRun bool) (changes []string, err error) {
-	var report api.RestoreReport
-	if len(r.backup.Records) > 0 { // otherwise a comparison needs no right to write
-		text, _ := json.Marshal(r.backup) // cannot fail: strings and times
-		report, err = to.Restore(ctx, bytes.NewReader(text), client.RestoreOptions{DryRun: dryRun, KeepOthers: true})
-	}
-	if client.ReasonOf(err) == api.ReasonACLOff {
-		return nil, errors.New("the Consul has ACLs, and hearsay has not: start its agents with --acl enforce")
-	} else if err != nil {
-		return nil, err
-	}
-	for _, c := range report.Records {
-		add(&changes, "%s: %s", r.titles[string(c.Key)], map[string]string{"create": "only in Consul", "change": "differs"}[c.Action])
-	}
-	if more := report.RecordsChanged - len(report.Records); more > 0 {
-		add(&changes, "%d more records differ", more)
-	}
-	gone, err := r.gone(ctx, to)
-	for _, title := range slices.Sorted(maps.Keys(gone)) {
-		if err == nil && !dryRun {
-			err = gone[title]()
-		}
-		add(&changes, "%s: deleted in Consul", title)
-	}
-	return changes, err
-}
-
-// gone returns the copies in hearsay whose originals are gone, each with the call that deletes it.
-func (r *Records) gone(ctx context.Context, to *client.Client) (map[string]func() error, error) {
-	all := make(map[string]func() error)
-	note := func(kind records.Kind, prefix, what, id string, index uint64, remove func(context.Context, string) error) {
-		if index == copyIndex && !acl.IsBuiltIn(id) && r.titles[kind.Name+"/"+prefix+id] == "" {
-			all[what+" "+id] = func() error { return remove(ctx, id) }
-		}
-	}
-	queries, err := to.StoredQueries(ctx)
-	for i := range queries {
-		note(records.Queries, "", "prepared query", queries[i].ID, queries[i].ModifyIndex, to.DeleteStoredQuery)
-	}
-	if _, hasACL := r.backup.Records[records.ACL.Name]; err != nil || !hasACL {
-		return all, err
-	}
-	tokens, errTokens := to.Tokens(ctx)
-	for i := range tokens {
-		note(records.ACL, acl.TokenKey, "token", tokens[i].AccessorID, tokens[i].ModifyIndex, to.DeleteToken)
-	}
-	policies, errPolicies := to.Policies(ctx)
-	for i := range policies {
-		if p := &policies[i]; p.Description != identityPolicy { // another token may get that identity later
-			note(records.ACL, acl.PolicyKey, "policy", p.ID, p.ModifyIndex, to.DeletePolicy)
-		}
-	}
-	return all, errors.Join(errTokens, errPolicies)
-}

@@ -85,15 +85,15 @@ type Rights struct {
 	Revision string
 	// View is equal for tokens that get the same responses; empty if the token shares none.
 	View string
-	// Catalog is set if the token reads all nodes and services.
-	Catalog bool
+	// Catalog, unless it is empty, takes the place of View for nodes and services.
+	Catalog string
 	Expires time.Time `json:",omitzero"`
 }
 
 // Class returns a text that is equal for tokens that get the same responses for a path, or "".
 func (r *Rights) Class(path string) string {
-	if r.Catalog && r.View != "" && (strings.HasPrefix(path, "/v1/health/") || strings.HasPrefix(path, "/v1/catalog/")) {
-		return "catalog"
+	if r.Catalog != "" && r.View != "" && (strings.HasPrefix(path, "/v1/health/") || strings.HasPrefix(path, "/v1/catalog/")) {
+		return r.Catalog
 	}
 	return r.View
 }

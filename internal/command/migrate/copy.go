@@ -1,0 +1,143 @@
+package migrate
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/hearsay-gossip/hearsay/client"
+	"github.com/hearsay-gossip/hearsay/client/api"
+	"github.com/hearsay-gossip/hearsay/internal/agent/acl"
+	"github.com/hearsay-gossip/hearsay/internal/agent/records"
+)
+
+// Copy writes the records to hearsay, and deletes the copies of those that Consul no longer has. It returns
+// a line for each change, and for each difference that it cannot remove. With dryRun it changes nothing.
+func (r *Records) Copy(ctx context.Context, to *client.Client, dryRun bool) (changes, conflicts []string, err error) {
+	c := copier{Records: r, to: to, gone: make(map[string]func() error), written: make(map[string]bool)}
+	if len(r.backup.Records) > 0 { // otherwise a comparison needs no right to write
+		err = c.write(ctx, dryRun)
+	}
+	if client.ReasonOf(err) == api.ReasonACLOff {
+		return nil, nil, errors.New("the Consul has ACLs, and hearsay has not: start its agents with --acl enforce")
+	} else if err != nil {
+		return nil, nil, err
+	}
+	errs := []error{c.readBack(ctx)}
+	for _, title := range slices.Sorted(maps.Keys(c.gone)) {
+		add(&c.changes, "%s: deleted in Consul", title)
+		if dryRun {
+			continue
+		}
+		if err := c.gone[title](); err != nil {
+			errs = append(errs, fmt.Errorf("%s is still valid in hearsay: %w", title, err))
+		}
+	}
+	return c.changes, c.conflicts, errors.Join(errs...)
+}
+
+// copier is one round of copying.
+type copier struct {
+	*Records
+	to *client.Client
+	// secondary is set if hearsay gets all but local tokens from its primary datacenter. A second writer would
+	// leave copies that the primary does not know, and so never revokes.
+	secondary          bool
+	gone               map[string]func() error // the copies whose originals are gone, each with the call that deletes it
+	written            map[string]bool         // by kind, a slash, and key
+	changes, conflicts []string
+}
+
+func (c *copier) hasACL() bool {
+	_, has := c.backup.Records[records.ACL.Name]
+	return has
+}
+
+func (c *copier) write(ctx context.Context, dryRun bool) error {
+	info, err := c.to.Info(ctx)
+	if err != nil {
+		return err
+	}
+	if info.Datacenter != "" && !strings.EqualFold(info.Datacenter, c.datacenter) {
+		return fmt.Errorf("this Consul is of the datacenter %s, and this hearsay of %s: name a Consul agent of %[2]s", c.datacenter, info.Datacenter)
+	}
+	b := c.backup
+	if c.hasACL() {
+		replication, err := c.to.ACLReplication(ctx)
+		if err != nil {
+			return err
+		}
+		if c.secondary = replication.Enabled; c.secondary {
+			b.Records = maps.Clone(b.Records)
+			b.Records[records.ACL.Name] = slices.DeleteFunc(slices.Clone(b.Records[records.ACL.Name]),
+				func(e api.BackupEntry) bool { return !c.local[string(e.Key)] })
+		}
+	}
+	text, _ := json.Marshal(b) // cannot fail: strings and times
+	report, err := c.to.Restore(ctx, bytes.NewReader(text), client.RestoreOptions{DryRun: dryRun, KeepOthers: true})
+	for _, change := range report.Records {
+		c.written[string(change.Key)] = true
+		add(&c.changes, "%s: %s", c.titles[string(change.Key)], map[string]string{"create": "only in Consul", "change": "differs"}[change.Action])
+	}
+	if more := report.RecordsChanged - len(report.Records); more > 0 {
+		add(&c.changes, "%d more records differ", more)
+	}
+	return err
+}
+
+// readBack compares what hearsay lists with the originals.
+func (c *copier) readBack(ctx context.Context) error {
+	listed, names := make(map[string]bool), make(map[string]string)
+	// note takes a record. remove is nil unless this copier may delete it.
+	note := func(key, what, name, id string, index uint64, remove func(context.Context, string) error) {
+		listed[key] = true
+		if remove != nil && index == copyIndex && !acl.IsBuiltIn(id) && c.titles[key] == "" {
+			c.gone[what+" "+id] = func() error { return remove(ctx, id) }
+			return
+		}
+		if other := names[what+strings.ToLower(name)]; name != "" && other != "" {
+			add(&c.conflicts, "%s %q: both %s and %s have this name in hearsay; delete or rename one", what, name, other, id)
+		}
+		names[what+strings.ToLower(name)] = id
+	}
+	queries, err := c.to.StoredQueries(ctx)
+	for i := range queries {
+		q := &queries[i]
+		note(records.Queries.Name+"/"+q.ID, "prepared query", q.Name, q.ID, q.ModifyIndex, c.to.DeleteStoredQuery)
+	}
+	if err != nil || !c.hasACL() {
+		return err
+	}
+	prefix := records.ACL.Name + "/"
+	tokens, errTokens := c.to.Tokens(ctx)
+	for i := range tokens {
+		t, remove := &tokens[i], c.to.DeleteToken
+		if c.secondary && !t.Local {
+			remove = nil
+		}
+		note(prefix+acl.TokenKey+t.AccessorID, "token", "", t.AccessorID, t.ModifyIndex, remove)
+	}
+	policies, errPolicies := c.to.Policies(ctx)
+	for i := range policies {
+		p, remove := &policies[i], c.to.DeletePolicy
+		if c.secondary || p.Description == identityPolicy { // another token may get that identity later
+			remove = nil
+		}
+		note(prefix+acl.PolicyKey+p.ID, "policy", p.Name, p.ID, p.ModifyIndex, remove)
+	}
+	if err := cmp.Or(errTokens, errPolicies); err != nil {
+		return err
+	}
+	for _, key := range slices.Sorted(maps.Keys(c.titles)) {
+		if strings.HasPrefix(key, prefix) && !listed[key] && !c.written[key] {
+			add(&c.conflicts, "%s: hearsay has revoked it, or lacks it in its primary datacenter", c.titles[key])
+		}
+	}
+	return nil
+}
