@@ -20,6 +20,7 @@ var checkoutOnly = map[string]string{
 	"bench":          "measures the code of the checkout, beside other libraries",
 	"bench/programs": "the same, with what programs do on memberlist",
 	"deploy":         "makes packages",
+	"e2e/browser":    "tests in a browser",
 	"e2e/clients":    "tests with programs that were written for Consul",
 	"tools":          "linters, and tests of the repository",
 }
