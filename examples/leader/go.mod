@@ -5,7 +5,7 @@ go 1.26.0
 
 require (
 	github.com/hashicorp/raft v1.7.3
-	github.com/hearsay-gossip/hearsay v0.0.0-20261227065220-2ecd1f5d5f9f
+	github.com/hearsay-gossip/hearsay v0.0.0-20261227073623-d161aa3042f9
 )
 
 require (
