@@ -41,6 +41,7 @@ type Stats struct {
 	DatagramBytesSent, DatagramBytesReceived uint64 // with the seal, without the headers of UDP and IP
 	FramesSent, FramesReceived               uint64
 	StreamBytesSent, StreamBytesReceived     uint64 // frames before TLS
+	OtherZoneBytesSent                       uint64 // of both kinds, before encryption
 	StreamsOpened                            uint64
 	StreamsOpen                              uint64 // gauge
 
@@ -221,7 +222,7 @@ func (s *Stats) fill(l *driver.Loop) {
 	for i := range m.Len() {
 		s.MetaKeys += m.MetaCount(m.Member(i).ID)
 	}
-	s.Facts = s.MetaKeys
+	s.Facts, s.OtherZoneBytesSent = s.MetaKeys, m.SentToOtherZones()
 	s.Probes, s.ProbeFailures, s.Reports, s.Misplaced = c.Probes, c.ProbeFailures, c.Reports, c.Misplaced
 	s.Suspicions, s.Deaths, s.FalseDeaths, s.Refutations = c.Suspicions, c.Deaths, c.FalseDeaths, c.Refutations
 	s.Pauses, s.Syncs, s.Joins, s.JoinFailures = c.Pauses, c.Syncs, c.Joins, c.JoinFailures

@@ -36,6 +36,7 @@ func (m *Machine) finish(now Time) {
 		m.assemble(&m.out.Sends[i], budget)
 	}
 	m.output.finish()
+	m.zones.count(m.cfg.ID, m.output.Packets)
 	m.output.Events = m.out.Events
 	m.swimDeadline = m.swim.Deadline()
 }
@@ -56,8 +57,7 @@ func (m *Machine) keepEpoch(now Time) {
 func (m *Machine) deliverEvents(now Time) {
 	for i := range m.out.Events {
 		e := &m.out.Events[i]
-		if m.zones.note(e) {
-			m.roster.rezoned++
+		if m.zones.note(now, e) {
 			m.swim.Rezoned()
 		}
 		m.writes.onMember(now, e)

@@ -46,8 +46,7 @@ type Machine struct {
 	fetch     fetch
 	writes    writeBroadcasts
 	clocks    clocks
-	zones     zones
-	roster    *roster
+	zones     *zones
 	stranger  stranger
 	*aging
 
@@ -89,7 +88,7 @@ func New(now Time, cfg Config) (*Machine, error) {
 func (m *Machine) start(now Time) {
 	cfg := &m.cfg
 	seq := wire.Seq(cfg.Rand.Uint32())
-	m.zones = make(zones)
+	m.zones = &zones{of: make(map[member.NodeID]broadcast.Place)}
 	m.space = coordinate.New(cfg.ID)
 	m.metadata = metadata.New(metadata.Config{
 		ID: cfg.ID, Epoch: cfg.Epoch, Anchor: cfg.Anchor, Cluster: cfg.Cluster, Keys: cfg.Keys, Out: &m.out,
@@ -110,15 +109,14 @@ func (m *Machine) start(now Time) {
 	// However short suspicions are, it takes many probes to find all members behind a partition.
 	window := max(3*cfg.Timing.SuspicionMax, 60*cfg.Timing.ProbePeriod)
 	m.ledger = freshness.New(now, freshness.Config{Node: &m.ledgerNode, Out: &m.out, Period: cfg.Timing.ProbePeriod, Window: window})
-	members, electorate := &roster{swim: m.swim, rejected: m.admission.epochOf}, &electorate{swim: m.swim}
+	members, electorate := &roster{swim: m.swim, zones: m.zones, rejected: m.admission.epochOf}, &electorate{swim: m.swim}
 	if cfg.Broadcasts.RTOStart == 0 {
 		cfg.Broadcasts.RTOStart = cfg.Timing.ProbeTimeout
 	}
-	m.roster = members
 	m.messages = broadcast.New(now, broadcast.Config{
 		ID: cfg.ID, Epoch: cfg.Epoch, Name: cfg.Name, Members: members, Out: &m.out, Rand: cfg.Rand,
 		Meta:  func(key string) ([]byte, bool) { return m.metadata.Lookup(cfg.ID, key) },
-		Named: members.Named, Zone: m.Zone, Protocol: m.swim.Protocol, Unanswered: m.routes.Doubt,
+		Named: members.Named, Place: m.zones.place, Protocol: m.swim.Protocol, Unanswered: m.routes.Doubt,
 		Timing: cfg.Broadcasts, Limits: cfg.BroadcastLimits, PayloadMax: cfg.PayloadMax, Heard: cfg.Heard,
 	})
 	m.facts = facts.New(now, facts.Config{
@@ -147,9 +145,8 @@ func (m *Machine) start(now Time) {
 	}
 	m.newcomers = &newcomers{reply: m.sync.reply, gossip: &m.gossip}
 	m.clocks = clocks{swim: m.swim, out: &m.out, apply: m.facts.SetWall, own: cfg.Wall}
-	m.stranger = stranger{out: &m.out}
 	m.writes = writeBroadcasts{swim: m.swim, facts: m.facts, metaSync: &m.metaSync, drops: &m.drops}
-	m.writes.start(now, cfg, members, m.Zone, m.routes.Doubt)
+	m.writes.start(now, cfg, members, m.zones, m.routes.Doubt)
 }
 
 // Step tells the machine one thing, and returns the packets and events that follow from it. They

@@ -18,13 +18,13 @@ import (
 type roster struct {
 	swim     *swim.Machine
 	rejected func(member.NodeID) (member.Epoch, bool) // see admission.epochOf: their messages are passed on
-	rezoned  uint64                                   // how often a zone has changed
+	zones    *zones
 	version  uint64
 	live     []effect.Contact
 }
 
 // Version implements [broadcast.Members].
-func (r *roster) Version() uint64 { return r.swim.LiveVersion() + r.rezoned }
+func (r *roster) Version() uint64 { return r.swim.LiveVersion() + r.zones.changes }
 
 // Live implements [broadcast.Members].
 func (r *roster) Live() []effect.Contact {

@@ -95,7 +95,10 @@ func (m *Machine) Degraded(v *View) string {
 
 // Zone returns the zone of a member; "" if its metadata names none. The zone of a dead member stays
 // known until the member is forgotten.
-func (m *Machine) Zone(id member.NodeID) string { return m.zones[id] }
+func (m *Machine) Zone(id member.NodeID) string { return m.zones.of[id].Zone }
+
+// SentToOtherZones returns the bytes of all payloads for members in another zone than this node.
+func (m *Machine) SentToOtherZones() uint64 { return m.zones.sentFar }
 
 // Coordinate returns the network coordinate of a member; false if the member has not sent one.
 func (m *Machine) Coordinate(id member.NodeID) (wire.Coordinate, bool) { return m.space.Of(id) }

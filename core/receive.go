@@ -249,10 +249,10 @@ func (m *Machine) dispatch(now Time, from Peer, broadcasts *broadcast.Machine, t
 		}
 	case wire.TypeRelay, wire.TypeRelayAck, wire.TypeReport, wire.TypeHeard, wire.TypeHeardRoot, wire.TypePull, wire.TypeAnswer:
 		err = broadcasts.Receive(now, from, t, body)
-		m.stranger.ask(now, from, broadcasts)
+		m.stranger.ask(now, from, broadcasts, &m.out)
 	case wire.TypeDirect:
 		err = m.messages.Receive(now, from, t, body)
-		m.stranger.ask(now, from, m.messages)
+		m.stranger.ask(now, from, m.messages, &m.out)
 	case wire.TypeRoots:
 		if err = in.roots.Decode(body); err == nil {
 			m.facts.OnRoots(now, from, &in.roots)

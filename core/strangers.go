@@ -11,7 +11,6 @@ import (
 
 // stranger asks for the record of a node that sends messages and is not known here.
 type stranger struct {
-	out   *effect.Out
 	id    member.NodeID // the node that was asked about last
 	again Time          // earliest time to ask about it again
 	want  wire.Want
@@ -25,13 +24,13 @@ const strangerPatience = 100 * time.Millisecond
 // not known here. It may have just joined or restarted. With the record, the message is accepted
 // when the peer repeats it. Otherwise it would be refused until anti-entropy has brought the
 // record.
-func (s *stranger) ask(now Time, from Peer, broadcasts *broadcast.Machine) {
+func (s *stranger) ask(now Time, from Peer, broadcasts *broadcast.Machine, out *effect.Out) {
 	id, strange := broadcasts.Stranger()
 	if !strange || id == s.id && now < s.again {
 		return
 	}
 	s.id, s.again = id, now.Add(strangerPatience)
 	s.want = wire.Want{ID: id, Record: true}
-	s.out.Open(from.ID, from.Addr, from.Lane)
-	s.out.Add(&s.want)
+	out.Open(from.ID, from.Addr, from.Lane)
+	out.Add(&s.want)
 }

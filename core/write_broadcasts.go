@@ -112,12 +112,12 @@ func (b *batch) publish(now Time, to *broadcast.Machine) (seq uint64, ok bool) {
 
 // start makes the broadcast machine. It has the timing of messages, but keeps writes for a
 // shorter time, and sends no digests of what was heard: comparing roots serves the same purpose.
-func (w *writeBroadcasts) start(now Time, cfg *Config, members broadcast.Members, zone func(member.NodeID) string, unanswered func(Time, member.NodeID)) {
+func (w *writeBroadcasts) start(now Time, cfg *Config, members broadcast.Members, zones *zones, unanswered func(Time, member.NodeID)) {
 	timing := cfg.Broadcasts
 	timing.Window, timing.HeardDelay = writesWindow, -1
 	w.broadcasts = broadcast.New(now, broadcast.Config{
 		ID: cfg.ID, Epoch: cfg.Epoch, Members: members, Out: &w.out, Rand: cfg.Rand, Timing: timing, Take: w.take, Unanswered: unanswered,
-		Zone: zone, Protocol: w.swim.Protocol,
+		Place: zones.place, Protocol: w.swim.Protocol,
 		Limits:     broadcast.Limits{MessageSize: broadcastMax, WindowBytes: writesBytes, InFlightBytes: writesBytes},
 		PayloadMax: cfg.PayloadMax - markSize,
 		Superseded: func(now Time) bool {

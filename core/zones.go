@@ -8,19 +8,43 @@ import (
 
 // zones has the zone of each member. It is copied from the metadata, since it is needed whenever
 // helpers and witnesses are chosen.
-type zones map[member.NodeID]string
+type zones struct {
+	of      map[member.NodeID]broadcast.Place
+	changes uint64
+	sentFar uint64 // bytes for members of other zones
+}
+
+func (z *zones) place(id member.NodeID) broadcast.Place { return z.of[id] }
 
 // note handles an event, and reports whether it changes the zone of a member.
-func (z zones) note(e *effect.Event) bool {
-	before := z[e.ID]
+func (z *zones) note(now Time, e *effect.Event) bool {
+	before := z.of[e.ID].Zone
 	switch {
 	case e.Kind == effect.MemberLeft, e.Kind == effect.MemberForgotten:
-		delete(z, e.ID)
+		delete(z.of, e.ID)
 	case e.Key != broadcast.ZoneKey:
-	case e.Kind == effect.MetaSet:
-		z[e.ID] = string(e.Value)
-	case e.Kind == effect.MetaDeleted:
-		delete(z, e.ID)
+	case e.Kind == effect.MetaSet && string(e.Value) != before:
+		z.of[e.ID] = broadcast.Place{Zone: string(e.Value), Former: before, Since: now}
+	case e.Kind == effect.MetaDeleted && before != "":
+		z.of[e.ID] = broadcast.Place{Former: before, Since: now}
 	}
-	return z[e.ID] != before
+	changed := z.of[e.ID].Zone != before
+	if changed {
+		z.changes++
+	}
+	return changed
+}
+
+// count adds up the packets for members that are known to be in another zone than self.
+func (z *zones) count(self member.NodeID, packets []Packet) {
+	own := z.of[self].Zone
+	if own == "" {
+		return
+	}
+	for i := range packets {
+		p := &packets[i]
+		if zone := z.of[p.To].Zone; zone != "" && zone != own {
+			z.sentFar += uint64(len(p.Payload) + len(p.Tail))
+		}
+	}
 }

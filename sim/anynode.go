@@ -133,10 +133,10 @@ func (n *Node) Tell(ctx context.Context, to member.NodeID, topic string, payload
 	s, err := n.Send(ctx, to, topic, payload)
 	switch {
 	case done == nil:
-	case err != nil || s.ended:
-		n.After(0, func() { done(err) })
+	case err != nil || s.ended: // also on a node that has stopped, whose timers do not fire
+		n.lab.After(0, func() { done(err) })
 	default:
-		s.done = done
+		s.done = &done
 	}
 }
 

@@ -75,6 +75,25 @@ func TestExpiredValuesGoWithinAMinuteWhoeverIsDead(t *testing.T) {
 	}
 }
 
+func TestExpiredValuesGoWithoutAQuorum(t *testing.T) {
+	lab := sim.New(t, sim.Options{Nodes: 5, Seed: 2, KeepDisk: true})
+	must(t, done(lab.Node(0).Facts("").Put(t.Context(), "a", "b")))
+	lab.Advance(time.Minute)
+	for i := range 5 {
+		lab.Kill(i)
+	}
+	lab.Start(0)
+	for i := 1; i < 4; i++ {
+		lab.Start(i, 0)
+	}
+	lab.Advance(time.Minute)
+	must(t, done(lab.Node(0).Facts("").On(view.Terms{TTL: time.Minute}).Put(t.Context(), "k", strings.Repeat("x", 1000))))
+	lab.Advance(2 * time.Minute)
+	if got := tombstones(lab); got > 100 {
+		t.Errorf("%d bytes are held a minute after the value has expired", got)
+	}
+}
+
 func TestCleanupGoesOnAfterAScaleIn(t *testing.T) {
 	lab := sim.New(t, sim.Options{Nodes: 10, Seed: 3})
 	lab.Advance(10 * time.Second)

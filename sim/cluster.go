@@ -361,6 +361,8 @@ func (c *Cluster) happen(at member.Time, e event) {
 		f := c.calls[e.arg]
 		c.calls[e.arg] = nil
 		f()
+	case eventShare:
+		c.share()
 	case eventWake:
 		c.wake(n, e)
 	case eventBroken:

@@ -9,6 +9,6 @@
 // and computes a hash of everything that happens. Time passes only in [Cluster.Run] and similar
 // methods. An hour of an idle cluster of a hundred nodes takes seconds.
 //
-// Not modelled are encryption (senders do not lie about who they are), bandwidth, processing time
+// Not modelled are encryption (senders do not lie about who they are), processing time
 // beyond [Network.Processing], and TCP beyond order, delay, and connections that break or hang.
 package sim

@@ -18,4 +18,5 @@ const (
 	eventDeliver
 	eventBroken // a stream could not be opened or kept
 	eventCall
+	eventShare // a round of [Cluster.share]
 )

@@ -1,6 +1,9 @@
 package sim
 
-import "github.com/hearsay-gossip/hearsay/member"
+import (
+	"github.com/hearsay-gossip/hearsay/core"
+	"github.com/hearsay-gossip/hearsay/member"
+)
 
 // Rollback is [Cluster.Rollback].
 func (l *Lab) Rollback(i int, starts member.Epoch) { l.cluster.Rollback(i, starts) }
@@ -16,3 +19,6 @@ func (n *Node) Kept() (entries, disk int) {
 	}
 	return n.machine.SharedSnapshot().Len(), disk
 }
+
+// MachineOf returns the machine of a running node.
+func (l *Lab) MachineOf(node int) *core.Machine { return l.cluster.Machine(node) }

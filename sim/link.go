@@ -8,7 +8,7 @@ import (
 
 // Link is what connects one node to the network. The zero value has no limit.
 type Link struct {
-	// Bandwidth is in bytes a second, in each direction.
+	// Bandwidth is in bytes a second, in each direction. Connections share it evenly, as with TCP.
 	Bandwidth int
 	// Queue is how long a packet may wait for the link; 0 means 50 ms. Streams keep the queue full
 	// while they have data, and so delay datagrams by that much. Datagrams are lost if they alone
@@ -23,7 +23,7 @@ const (
 	segment, segmentHead = 1448, 66
 )
 
-// SetLink limits the link of a node from now on. What is under way keeps its time of arrival.
+// SetLink limits the link of a node from now on.
 func (c *Cluster) SetLink(i int, l Link) {
 	if l.Bandwidth <= 0 {
 		delete(c.net.limited, i)
@@ -48,39 +48,60 @@ func (l *Lab) SetLink(node int, link Link) {
 // limited is a link with a bandwidth.
 type limited struct{ up, down direction }
 
-// direction is one direction of a link. It says when the link will have sent all that it was given.
+// direction is one direction of a link. Packets go first, and streams share what they leave.
 type direction struct {
 	Link
-	packets member.Time // datagrams, and frames of one segment
-	streams member.Time // larger frames, in the time that the packets leave them
+	packets member.Time // when it will have sent its datagrams, and frames of one segment
+
+	owed int64 // what these have taken and flows have not yet made room for
+
+	// As of the last round of [Cluster.share]. Amounts are in millionths of a byte.
+	round   member.Time
+	spare   int64 // of this round's bandwidth
+	users   int64 // flows that want more of it
+	portion int64 // for each of them
+	backlog int64 // what flows have yet to send
 }
 
-// transmit returns how long a payload takes to pass the links of two nodes, and whether a datagram of
-// that size is lost. The slower link decides.
+// transmit returns how long a packet takes to pass the links of two nodes, and whether it is lost. The
+// slower link decides.
 func (net *network) transmit(now member.Time, from, to, size int, stream bool) (wait time.Duration, lost bool) {
-	if l := net.limited[from]; l != nil {
-		wait, lost = l.up.pass(now, size, stream)
+	for _, d := range net.directions(from, to) {
+		if d == nil {
+			continue
+		}
+		if !stream && d.packets.Sub(now) > d.Queue {
+			return 0, true
+		}
+		wait = max(wait, d.pass(now, size))
 	}
-	if l := net.limited[to]; l != nil && !lost {
-		var down time.Duration
-		down, lost = l.down.pass(now, size, stream)
-		wait = max(wait, down)
-	}
-	return wait, lost
+	return wait, false
 }
 
-func (d *direction) pass(now member.Time, size int, stream bool) (wait time.Duration, lost bool) {
-	size += (1 + size/segment) * segmentHead
-	takes := time.Duration(size) * time.Second / time.Duration(d.Bandwidth)
-	d.packets, d.streams = max(d.packets, now), max(d.streams, now)
-	if stream && size > segment {
-		d.streams = max(d.streams, d.packets).Add(takes)
-		return d.streams.Sub(now), false
+// directions returns the uplink of one node and the downlink of another; nil for one without a limit.
+func (net *network) directions(from, to int) (both [2]*direction) {
+	if l := net.limited[from]; l != nil {
+		both[0] = &l.up
 	}
-	if !stream && d.packets.Sub(now) > d.Queue {
-		return 0, true
+	if l := net.limited[to]; l != nil {
+		both[1] = &l.down
 	}
-	ahead := max(d.packets.Sub(now), min(d.streams.Sub(now), d.Queue))
-	d.packets, d.streams = d.packets.Add(takes), d.streams.Add(takes)
-	return ahead + takes, false
+	return both
 }
+
+func (d *direction) pass(now member.Time, size int) time.Duration {
+	takes := time.Duration(onWire(size)) * time.Second / time.Duration(d.Bandwidth)
+	if d.packets.Add(shareEvery) < now {
+		d.owed = 0
+	}
+	d.packets, d.owed = max(d.packets, now), d.owed+onWire(size)*millionth
+	ahead := d.packets.Sub(now)
+	if full := d.spare <= d.perRound()/16; full && now.Sub(d.round) <= shareEvery {
+		ahead = max(ahead, min(time.Duration(d.backlog/int64(d.Bandwidth))*time.Microsecond, d.Queue))
+	}
+	d.packets = d.packets.Add(takes)
+	return ahead + takes
+}
+
+// onWire returns the bytes that a payload takes on a link.
+func onWire(size int) int64 { return int64(size + (1+size/segment)*segmentHead) }

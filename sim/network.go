@@ -59,6 +59,9 @@ type network struct {
 	n     int
 
 	limited map[int]*limited // links that have a bandwidth, by node
+	flows   []*flow          // in the order in which they began
+	flowOn  map[int]*flow    // per link
+	hungry  []*flow          // scratch
 
 	faults      map[int]LinkFault   // per link; none is zero
 	mapped      map[int]member.Time // per link with a NAT: until when datagrams pass
@@ -71,7 +74,7 @@ func newNetwork(n int, model Network) *network {
 		n: n, cut: make([]bool, n*n), lossy: make(map[int]uint32),
 		sent: make([]uint32, n*n), pipes: make(map[int]member.Time),
 		faults: make(map[int]LinkFault), mapped: make(map[int]member.Time), connections: make(map[int]*connection),
-		broken: make(map[int]member.Time),
+		broken: make(map[int]member.Time), flowOn: make(map[int]*flow),
 	}
 	net.set(model)
 	return net
@@ -152,11 +155,18 @@ func (c *Cluster) sendStream(from, to int, p *core.Packet, delay time.Duration, 
 		c.breakStream(from, to, brokenAfter)
 		return
 	}
+	if !c.queueFrame(from, to, p, delay) {
+		wait, _ := c.net.transmit(c.now, from, to, len(p.Payload), true)
+		c.deliverFrame(delay+wait, from, to, c.deliveryOf(p))
+	}
+}
+
+// deliverFrame lets a frame arrive after a delay, but not before those that were sent earlier.
+func (c *Cluster) deliverFrame(delay time.Duration, from, to int, d *delivery) {
 	link := c.net.link(from, to)
-	wait, _ := c.net.transmit(c.now, from, to, len(p.Payload), true)
-	at := max(c.now.Add(delay+wait), c.net.pipes[link]+1)
+	at := max(c.now.Add(delay), c.net.pipes[link]+1)
 	c.net.pipes[link] = at
-	c.deliverAfter(at.Sub(c.now), from, to, p)
+	c.queue.Add(at, event{kind: eventDeliver, node: int32(to), from: int32(from), data: d})
 }
 
 // breakStream tells a sender after a while that its stream failed.
@@ -170,10 +180,14 @@ func (c *Cluster) refuseStream(from, to int, delay time.Duration) {
 }
 
 func (c *Cluster) deliverAfter(delay time.Duration, from, to int, p *core.Packet) {
+	c.queue.Add(c.now.Add(delay), event{kind: eventDeliver, node: int32(to), from: int32(from), data: c.deliveryOf(p)})
+}
+
+func (c *Cluster) deliveryOf(p *core.Packet) *delivery {
 	d := c.newDelivery()
 	d.to, d.lane = p.To, p.Lane
 	d.payload = append(d.payload[:0], p.Payload...)
-	c.queue.Add(c.now.Add(delay), event{kind: eventDeliver, node: int32(to), from: int32(from), data: d})
+	return d
 }
 
 // recycle keeps a delivery for reuse, unless it is large or enough are kept: a burst of joins would

@@ -22,7 +22,7 @@ var (
 type Sending struct {
 	ended bool
 	err   error
-	done  func(error) // see [Node.Tell]
+	done  *func(error) // a pointer keeps the type comparable; see [Node.Tell]
 }
 
 // Ended reports whether the outcome is known, and why the message did not arrive: [ErrGone] or
@@ -72,6 +72,6 @@ func (n *Node) onSendEnded(e *core.Event) {
 		s.err = ErrGone
 	}
 	if s.done != nil {
-		n.After(0, func() { s.done(s.err) })
+		n.After(0, func() { (*s.done)(s.err) })
 	}
 }

@@ -355,7 +355,8 @@ func TestRelayLimits(t *testing.T) {
 	const flags, size, body = "flags", "size", "bytes of the content"
 	checkVariants(t, []variant{
 		{"repair for a span", "relay", []string{flags, "05"}, "relay flags"},
-		{"flag of a later version", "relay", []string{flags, "10"}, "relay flags"},
+		{"flag of a later version", "relay", []string{flags, "20"}, "relay flags"},
+		{"a notice in chunks", "relay", []string{flags, "12"}, "relay flags"},
 		{"number 0 of a broadcast", "relay", []string{"seq", "00"}, "relay broadcast"},
 		{"the highest broadcast", "relay", []string{"seq", "80 80 80 80 80 80 80 80 01"}, ""},
 		{"one higher", "relay", []string{"seq", "81 80 80 80 80 80 80 80 01"}, "relay broadcast"},

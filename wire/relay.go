@@ -43,6 +43,9 @@ type Relay struct {
 	// Delegate: the receiver passes the broadcast on to the members of Span.
 	Delegate bool
 	Span     Span
+	// Notice: Body lacks the payload, since the filter names another zone than the receiver's. Only
+	// [ProtocolRoutes] understands that.
+	Notice bool
 	// Chunked: Body is one chunk of a content of Size bytes, which is cut every [ChunkSize]
 	// bytes. Otherwise Body is a whole content.
 	Chunked bool
@@ -56,6 +59,7 @@ const (
 	relayChunked
 	relayRepair
 	relayZone
+	relayNotice
 )
 
 // ageMaxMillis bounds the age on the wire. An hour is longer than any payload is kept.
@@ -70,7 +74,8 @@ func (*Relay) Type() Type { return TypeRelay }
 // AppendBody implements [Message].
 func (m *Relay) AppendBody(b []byte) []byte {
 	zoned := m.Delegate && m.Span.Zone != 0
-	b = append(b, flag(m.Delegate)*relayDelegate|flag(m.Chunked)*relayChunked|flag(m.Repair)*relayRepair|flag(zoned)*relayZone)
+	b = append(b, flag(m.Delegate)*relayDelegate|flag(m.Chunked)*relayChunked|flag(m.Repair)*relayRepair|
+		flag(zoned)*relayZone|flag(m.Notice)*relayNotice)
 	if !m.Repair {
 		b = binary.BigEndian.AppendUint32(b, uint32(m.Number))
 	}
@@ -96,10 +101,10 @@ func (m *Relay) AppendBody(b []byte) []byte {
 func (m *Relay) Decode(body []byte) error {
 	r := reader{b: body}
 	flags := r.u8("relay flags")
-	if flags > relayDelegate|relayChunked|relayRepair|relayZone || flags&relayRepair != 0 && flags&relayDelegate != 0 {
+	*m = Relay{Delegate: flags&relayDelegate != 0, Chunked: flags&relayChunked != 0, Repair: flags&relayRepair != 0, Notice: flags&relayNotice != 0}
+	if flags >= relayNotice<<1 || (m.Repair && m.Delegate) || (m.Notice && m.Chunked) {
 		r.fail("relay flags")
 	}
-	*m = Relay{Delegate: flags&relayDelegate != 0, Chunked: flags&relayChunked != 0, Repair: flags&relayRepair != 0}
 	if !m.Repair {
 		m.Number = Number(r.u32("relay number"))
 	}
@@ -148,6 +153,9 @@ func (m *Relay) Describe() string {
 	}
 	if m.Delegate && m.Span.Zone != 0 {
 		s += fmt.Sprintf(" zone=%08x", m.Span.Zone)
+	}
+	if m.Notice {
+		s += " notice"
 	}
 	if m.Chunked {
 		return s + fmt.Sprintf(" chunk=%d/%d", m.Chunk, Chunks(m.Size))

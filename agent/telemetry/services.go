@@ -16,7 +16,7 @@ import (
 const servicesMax = 100
 
 var (
-	serviceInstances = desc("service_instances", "Instances of a service in the cluster, by status; a last resort is critical. "+
+	serviceInstances = desc("service_instances", "Instances of a service in the cluster, by status; a last resort is critical, and so is one on a dead member. "+
 		"At most 100 services have it, the least healthy ones first.", "service", "status")
 	serviceTotals = desc("services", "Services in the cluster, by the status of their best instance.", "status")
 )

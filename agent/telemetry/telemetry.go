@@ -134,6 +134,7 @@ var (
 	snapshotAge = desc("members_age_seconds", "Age of the list of members that readers see.")
 
 	wireSent        = desc("wire_sent_bytes_total", "Bytes sent: encrypted datagrams, and frames before TLS.", "lane")
+	zonesSent       = desc("other_zones_sent_bytes_total", "Bytes sent to members of other zones, before encryption.")
 	wireReceived    = desc("wire_received_bytes_total", "Bytes received, including refused datagrams.", "lane")
 	packetsSent     = desc("packets_sent_total", "Datagrams sent.")
 	packetsReceived = desc("packets_received_total", "Datagrams received.")
@@ -237,6 +238,7 @@ func valuesOf(s *hearsay.Stats) []value {
 		{snapshotAge, gauge, s.SnapshotAge.Seconds(), ""},
 		{wireSent, count, float64(s.DatagramBytesSent), "datagram"},
 		{wireSent, count, float64(s.StreamBytesSent), "stream"},
+		{zonesSent, count, float64(s.OtherZoneBytesSent), ""},
 		{wireReceived, count, float64(s.DatagramBytesReceived), "datagram"},
 		{wireReceived, count, float64(s.StreamBytesReceived), "stream"},
 		{packetsSent, count, float64(s.DatagramsSent), ""},

@@ -41,15 +41,20 @@ func (tr *tree) onAck(now member.Time, l *link, a *wire.RelayAck) {
 			}
 		}
 	}
+	if a.Lane == wire.LaneBulk {
+		tr.dropLate(now, l)
+	}
 	lane.trim()
 	tr.links.resume(l, lane)
+	tr.handOut(now)
 }
 
 func (tr *tree) acked(now member.Time, l *link, which wire.Lane, p *piece, kind wire.AckKind) {
 	lane := &l.lanes[which]
 	if which == wire.LaneBulk {
 		lane.congestion.acked(now, p)
-		tr.links.bulkAcked = now
+		tr.links.pace.acked(now, now.Sub(p.first))
+		tr.handouts.settle(now, p, tr.links.rtt.Mean)
 	}
 	lane.acked(now, p)
 	// A repeated piece gives no round trip, since its ack may be for the first copy (Karn's
@@ -100,6 +105,7 @@ func (tr *tree) onReport(now member.Time, l *link, r *wire.Report) {
 // tickLanes repeats or gives up the pieces that are overdue.
 func (tr *tree) tickLanes(now member.Time) {
 	tr.links.eachOverdue(now, func(l *link, which wire.Lane, n wire.Number) { tr.overdue(now, l, which, n) })
+	tr.handOut(now)
 }
 
 // overdue decides what to do about a piece whose ack or report is overdue: give its span to
@@ -110,6 +116,14 @@ func (tr *tree) overdue(now member.Time, l *link, which wire.Lane, n wire.Number
 	if p.state == entrusted {
 		tr.receipts.close(now, lane, p)
 		return
+	}
+	if which == wire.LaneBulk {
+		tr.relieve(now, l, p)
+		if p = lane.at(n); now < p.sent.Add(tr.links.patience(l, which, p)) {
+			tr.links.await(now, l, which, p)
+			return
+		}
+		tr.handouts.settleLane(now, lane, tr.links.rtt.Mean)
 	}
 	tr.receipts.releasePublisher(p)
 	if until := lane.queuedUntil(p, tr.links.timeoutOf(l, which)); which == wire.LaneBulk && now < until {

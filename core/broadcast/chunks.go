@@ -3,6 +3,7 @@ package broadcast
 import (
 	"github.com/hearsay-gossip/hearsay/member"
 	"github.com/hearsay-gossip/hearsay/wire"
+	"iter"
 )
 
 // chunks is a content that comes in chunks. Each chunk is copied to its place in the content, and
@@ -60,6 +61,21 @@ func (b *broadcast) chunkSize(chunk int) int {
 	}
 	return min(wire.ChunkSize, b.size-chunk*wire.ChunkSize)
 }
+
+// pieces yields the numbers of the chunks of a broadcast, or [small] if it has none.
+func (b *broadcast) pieces() iter.Seq[int] {
+	return func(yield func(int) bool) {
+		if !b.chunked {
+			yield(small)
+			return
+		}
+		for i := 0; i < wire.Chunks(b.size) && yield(i); i++ {
+		}
+	}
+}
+
+// isShared reports whether the origin sends each chunk only once, to members that share the work of passing them on.
+func (b *broadcast) isShared() bool { return b.chunked && wire.Chunks(b.size) >= onceMin }
 
 // chunk returns a chunk of a broadcast; nil if this node does not have it.
 func (b *broadcast) chunk(i int) []byte {

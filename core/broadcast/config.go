@@ -77,15 +77,15 @@ type Config struct {
 	Take func(now member.Time, e *effect.Event) bool
 
 	// Named returns the live members, other than this node, that have one of the given names. The
-	// second result is false if a name has a wildcard, or belongs to no known member. If Named is
+	// second result is false if a name has a wildcard, or belongs to no live member. If Named is
 	// nil, each message is sent to all members, whatever its filter.
 	Named func(names []string) ([]effect.Contact, bool)
 	// Protocol returns the version of the protocol that a member speaks. Nil means that all
 	// speak the present one.
 	Protocol func(id member.NodeID) uint8
 
-	// Zone returns the zone of a member or of this node. The version of Members changes with it. It may be nil.
-	Zone    func(id member.NodeID) string
+	// Place returns the zone of a member or of this node. The version of Members changes with it. It may be nil.
+	Place   func(id member.NodeID) Place
 	Members Members
 	Out     *effect.Out
 	Rand    *rand.Rand

@@ -61,6 +61,8 @@ func (l *lane) queuedUntil(p *piece, timeout time.Duration) member.Time {
 type backlog struct {
 	last   member.Time   // when a chunk came last that was not asked for
 	gap    time.Duration // the mean time between such chunks
+	gaps   int           // of which that is the mean, up to gapsMax
+	burst  member.Time   // since when they have come without a pause
 	until  member.Time   // no chunks are asked for before
 	pulled member.Time   // when a chunk came last that was asked for
 }
@@ -71,20 +73,38 @@ func (rp *repairs) repeatAt() member.Time {
 	if rp.backlog.pulled == 0 {
 		return 0
 	}
-	return rp.backlog.pulled.Add(rp.stallWait())
+	return rp.backlog.pulled.Add(max(rp.stallWait(), rp.backlog.patience()))
 }
 
-// pushed notes a chunk that was not asked for. age is how long it had waited when it was sent.
-func (b *backlog) pushed(now member.Time, age time.Duration) {
-	if gap := now.Sub(b.last); b.last != 0 && gap <= max(age, queueMax) { // otherwise it is the first of a broadcast
-		b.gap += (gap - b.gap) / 16
+// patience returns for how long no chunk may come although more are on their way. Connections share a link, so
+// their chunks arrive in bunches.
+func (b *backlog) patience() time.Duration {
+	return min(max(gapsMax*b.gap, bulkTimeoutMin), bulkTimeoutMax)
+}
+
+// pushed notes a chunk that was not asked for. age is how long it had waited when it was sent, and first says
+// whether it is the first of its broadcast here.
+func (b *backlog) pushed(now member.Time, age time.Duration, first bool) {
+	if gap := now.Sub(b.last); b.last != 0 && (gap <= max(age, queueMax) || (!first && b.gaps < gapsMax)) {
+		b.gaps = min(b.gaps+1, gapsMax)
+		b.gap += (gap - b.gap) / time.Duration(b.gaps)
 	}
 	// One slow delegate must not keep this node from asking others, so a single long gap counts little.
-	if age >= queueMax {
-		b.until = now.Add(min(max(gapsMax*b.gap, bulkTimeoutMin), bulkTimeoutMax))
+	if age >= queueMax || b.patience() > bulkTimeoutMin {
+		b.until = now.Add(b.patience())
+	}
+	if b.last == 0 || now.Sub(b.last) >= bulkTimeoutMin {
+		b.burst = now
 	}
 	b.last = now
 }
 
-// Backlogged reports whether chunks for this node wait for a slow link.
-func (m *Machine) Backlogged(now member.Time) bool { return now < m.repairs.backlog.until }
+// burstMax is for how long chunks that keep coming count as a burst. Steady writes must not hold off anti-entropy.
+const burstMax = 10 * time.Second
+
+// Backlogged reports whether chunks for this node wait for a slow link, or a burst of them is arriving.
+func (m *Machine) Backlogged(now member.Time) bool {
+	b := &m.repairs.backlog
+	bursts := len(m.intake.partials) > 0 && now.Sub(b.last) < bulkTimeoutMin && now.Sub(b.burst) < burstMax
+	return bursts || now < b.until
+}

@@ -43,7 +43,8 @@
 //	          or read again after a restart                                     digest_builder.go,
 //	                                                                            heard_before.go
 //	tree      the spans of IDs and their delegates, and what to do when         tree.go, push.go,
-//	          a delegate is silent                                              acks.go, zones.go
+//	          a delegate is silent                                              acks.go, zones.go,
+//	                                                                            handout.go, slow.go
 //
 // There are two exceptions to the order. intake tells digests which broadcasts are new, and repairs
 // which are missing. And repairs tells tree when a pull shows that a delegate is silent.
@@ -70,6 +71,7 @@
 // [wire.Report] with their number. If a delegate is silent, others get its span. Members that
 // still lack the broadcast learn of it from digests and pull it.
 //
-// Where members have zones, each other zone gets one copy, with a span that ends at its border. A
-// large broadcast is sent by its origin only once: each chunk goes to another member, with all IDs.
+// Where members have zones, each other zone gets one copy, with a span that ends at its border; of a
+// broadcast for one zone the others get only a notice, without the payload. A large
+// broadcast is sent by its origin only once: each chunk goes to another member, with all IDs.
 package broadcast

@@ -546,14 +546,14 @@ func TestAFullLaneShedsReportsFirst(t *testing.T) {
 			t.Fatal("the lane was full too early")
 		}
 	}
-	if n.tree.push(w.now, l, p, true, wire.Span{}) || n.Stats().Lazy != 1 || !l.busy(small) {
+	if n.tree.push(w.now, l, p, true, wire.Span{}) || n.Stats().Lazy != 1 || !l.busy(w.now, small) {
 		t.Fatal("a lane full of queued relays accepted another one")
 	}
 	for i := lane.first; i != lane.next; i++ {
 		lane.at(i).state = entrusted
 	}
 	lane.unsent = lane.next
-	if l.busy(small) || !n.tree.push(w.now, l, p, false, wire.Span{}) || n.Stats().Lazy != 1 {
+	if l.busy(w.now, small) || !n.tree.push(w.now, l, p, false, wire.Span{}) || n.Stats().Lazy != 1 {
 		t.Error("a relay was refused because the lane is waiting for late reports")
 	}
 	if lane.open() != piecesMax || p.tally.open != 1+piecesMax {

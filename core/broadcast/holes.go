@@ -85,7 +85,7 @@ func (rp *repairs) gotChunk(now member.Time, p *parts, from *link, r *wire.Relay
 	switch {
 	case !r.Repair:
 		p.asked = 0
-		rp.backlog.pushed(now, r.Age)
+		rp.backlog.pushed(now, r.Age, first)
 	case first || p.asked == 1:
 		p.asked, p.due = 0, now
 	case p.asked > 0:

@@ -24,7 +24,7 @@ type intake struct {
 const contentOverhead = 16 << 10
 
 // take stores the broadcast or chunk of a relay. fresh reports whether it is new here. ok is false
-// if it was refused, which is counted as a drop; then it must not be acknowledged. b is nil if
+// if it was refused; then it must not be acknowledged. b is nil if
 // the broadcast is no longer kept.
 func (in *intake) take(now member.Time, o *origin, r *wire.Relay, from *link) (b *broadcast, fresh, ok bool) {
 	if r.Seq > o.base+aheadMax && in.cfg.Timing.HeardDelay < 0 {
@@ -36,6 +36,8 @@ func (in *intake) take(now member.Time, o *origin, r *wire.Relay, from *link) (b
 		size = r.Size
 	}
 	switch {
+	case b != nil && b.notice != r.Notice && r.Delegate, in.isNoticeForHere(r):
+		return nil, false, false // another delegate will get the span
 	case o.has(r.Seq):
 		return b, false, true
 	case r.Seq > o.base+aheadMax:
@@ -48,7 +50,7 @@ func (in *intake) take(now member.Time, o *origin, r *wire.Relay, from *link) (b
 		return in.takeChunk(now, o, b, r, from)
 	}
 	b = in.keep(now, o, r.Seq, size)
-	b.born, b.hops, b.repaired = now.Add(-r.Age), r.Hops, r.Repair
+	b.born, b.hops, b.repaired, b.notice = now.Add(-r.Age), r.Hops, r.Repair, r.Notice
 	b.content = append(make([]byte, 0, size), r.Body...)
 	in.accept(now, b)
 	return b, true, true

@@ -41,7 +41,8 @@ type piece struct {
 	tries     uint8
 	depth     uint8 // how often its span was taken from a silent delegate
 	chunk     int32
-	bytes     int32 // its size on the wire, while it is not acknowledged
+	turn      uint32 // among the handouts; 0 if it is none, or is settled (tree)
+	bytes     int32  // its size on the wire, while it is not acknowledged
 	span      wire.Span
 	broadcast *broadcast // nil if it carries none, or no longer needs its content (receipts)
 	tally     *tally     // nil if nobody counts who has it (receipts)

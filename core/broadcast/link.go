@@ -21,9 +21,9 @@ type links struct {
 	flushAt member.Time        // when the first listed link is to be flushed
 	laneDue member.Time        // no piece on any lane is overdue before
 
-	bulkAcked member.Time // when a chunk was last acknowledged, by any peer
-	scratch   []byte
-	msg       outbound
+	pace    pace
+	scratch []byte
+	msg     outbound
 }
 
 // outbound holds one message of each type to be sent. They are reused.
@@ -42,6 +42,8 @@ type link struct {
 	checked uint64 // version of the members at which peer.Addr was looked up
 	lanes   [wire.LaneEnd]lane
 	out     *outbox // messages to this peer alone; nil if there are none (directs)
+
+	slowUntil member.Time // until when it is given chunks to pass on only if no other can take them (tree)
 
 	// What waits for the next flush, in the order in which it is sent.
 	acks    []ackRun
@@ -66,13 +68,25 @@ type repairItem struct {
 }
 
 // busy reports whether another member of a span should get a broadcast in place of this peer, since
-// the peer is silent or has a long queue.
-func (l *link) busy(chunk int) bool {
+// the peer is slow or silent, or has a long queue.
+func (l *link) busy(now member.Time, chunk int) bool {
 	lane := &l.lanes[wire.LaneSmall]
 	if chunk != small {
 		lane = &l.lanes[wire.LaneBulk]
 	}
-	return lane.silent || lane.waiting() >= busyQueue || lane.open() == piecesMax && lane.at(lane.first).state != entrusted
+	return chunk != small && now < l.slowUntil || lane.silent || lane.waiting() >= busyQueue || lane.open() == piecesMax && lane.at(lane.first).state != entrusted
+}
+
+// load says how long a broadcast or chunk would wait for this peer, in an order only: 0 is best.
+func (l *link) load(now member.Time, chunk int) int {
+	lane := &l.lanes[wire.LaneBulk]
+	switch {
+	case l.busy(now, chunk):
+		return piecesMax
+	case chunk == small:
+		return 0
+	}
+	return wire.Chunks(lane.inFlight) + lane.waiting()
 }
 
 // busyQueue is how many relays may wait for room on a lane before another member gets the span.

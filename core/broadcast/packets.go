@@ -148,7 +148,7 @@ func (w *writer) piece(now member.Time, which wire.Lane, n wire.Number, p *piece
 	}
 	lane := &w.l.lanes[which]
 	lane.wrote(now, p, size)
-	ls.setDue(lane, p, now.Add(ls.patience(w.l, which, p)))
+	ls.await(now, w.l, which, p)
 }
 
 // relay completes the relay in links.msg with a broadcast or a chunk, writes it, and returns its
@@ -159,7 +159,7 @@ func (w *writer) relay(now member.Time, b *broadcast, chunk int) int {
 	r.Dot = wire.Dot{Origin: b.origin.id, Epoch: b.origin.epoch, Seq: b.seq}
 	r.Hops = min(b.hops, 254) + 1
 	r.Age = now.Sub(b.born)
-	r.Body = b.content
+	r.Body, r.Notice = b.content, b.notice
 	if chunk != small {
 		r.Chunked, r.Chunk, r.Size = true, chunk, b.size
 		r.Body = b.chunk(chunk)

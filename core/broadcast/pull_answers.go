@@ -51,7 +51,7 @@ type giver struct {
 
 func (g *giver) broadcast(b *broadcast) {
 	switch {
-	case b == nil || b.content == nil:
+	case b == nil || b.content == nil, b.notice && g.cfg.Protocol != nil && g.cfg.Protocol(g.l.peer.ID) < wire.ProtocolRoutes:
 		g.lacks = true
 	case b.chunked && g.isOnItsWay(b, small):
 	case b.chunked: // the peer asks for the other chunks if they are not on their way
@@ -93,6 +93,9 @@ func (g *giver) isOnItsWay(b *broadcast, chunk int) bool {
 	if b.refs <= 1 { // the window has one
 		return false
 	}
+	if g.tree.handouts.holds(b, chunk) {
+		return true
+	}
 	for _, l := range g.links.all {
 		lane := &l.lanes[wire.LaneBulk]
 		for n := lane.first; n != lane.next && !lane.silent; n++ {
@@ -111,7 +114,7 @@ func (g *giver) isOnItsWay(b *broadcast, chunk int) bool {
 
 // isSending reports whether the uplink of this node may still be busy with a broadcast.
 func (g *giver) isSending(b *broadcast) bool {
-	return g.now.Sub(max(g.links.bulkAcked, b.born)) < bulkTimeoutMin
+	return g.now.Sub(max(g.links.pace.last, b.born)) < bulkTimeoutMin
 }
 
 // takeBack gives a chunk to others if its delegate for all members has not acknowledged it, and reports

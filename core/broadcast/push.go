@@ -12,7 +12,8 @@ type push struct {
 	broadcast *broadcast
 	chunk     int
 	tally     *tally
-	depth     uint8 // how often its span was taken from a silent delegate
+	depth     uint8  // how often its span was taken from a silent delegate
+	turn      uint32 // see [handouts]
 }
 
 // own reports whether the broadcast was sent by this node.
@@ -35,7 +36,7 @@ func (tr *tree) push(now member.Time, l *link, p push, delegate bool, span wire.
 		tr.digests.announce(now, p.broadcast.origin)
 		return false
 	}
-	q.chunk, q.delegate, q.span, q.depth = int32(p.chunk), delegate, span, p.depth
+	q.chunk, q.delegate, q.span, q.depth, q.turn = int32(p.chunk), delegate, span, p.depth, p.turn
 	tr.receipts.attach(q, p.broadcast, p.tally, lane.silent)
 	tr.stats.QueueBytes += p.broadcast.chunkSize(p.chunk)
 	tr.links.wake(l, tr.cfg.Timing.BatchWindow)
@@ -153,35 +154,16 @@ func (tr *tree) send(now member.Time, b *broadcast) (live int) {
 	at := position(tr.cfg.ID)
 	p := push{broadcast: b, chunk: small, tally: t}
 	all := wire.Span{After: at, To: at}
-	switch helpers := tr.helpers(b); {
-	case !b.chunked:
-		tr.spread(now, p, all, nil)
-	case len(helpers) > 0:
-		for p.chunk = range wire.Chunks(b.size) {
-			tr.entrust(now, p, helpers, 0, nil)
-		}
+	switch {
+	case tr.toOneZone(now, p):
+	case b.isShared() && len(tr.helpers(0)) > 0:
+		tr.share(now, p, 0)
 	default:
-		for p.chunk = range wire.Chunks(b.size) {
+		for p.chunk = range b.pieces() {
 			tr.spread(now, p, all, nil)
 		}
 	}
 	tr.receipts.unblock(t)
 	tr.receipts.closePiece(now, t)
 	return live
-}
-
-// helpers returns the members that share the chunks of a broadcast of this node, or none if it passes them on itself.
-func (tr *tree) helpers(b *broadcast) []int {
-	if !b.chunked || wire.Chunks(b.size) < onceMin || tr.cfg.Hub {
-		return nil
-	}
-	z := tr.zoning()
-	helpers, least := tr.members(wire.Span{}), 2
-	if z.usable { // each sends a copy to every zone
-		helpers, least = z.all[0].members, len(z.all)
-	}
-	if len(helpers) < least {
-		return nil
-	}
-	return helpers
 }

@@ -70,6 +70,15 @@ func (ls *links) setDue(lane *lane, p *piece, due member.Time) {
 	ls.laneDue = min(ls.laneDue, due)
 }
 
+// await sets when to look at a piece that was sent, if its ack has not come by then.
+func (ls *links) await(now member.Time, l *link, which wire.Lane, p *piece) {
+	due := p.sent.Add(ls.patience(l, which, p))
+	if which == wire.LaneBulk && p.holdsUp() { // see relieve
+		due = min(due, max(p.sent.Add(ls.pace.limit()), now.Add(slowMin/4)))
+	}
+	ls.setDue(&l.lanes[which], p, due)
+}
+
 // entrust takes note that a delegate has acknowledged a piece, so that only its report is still to
 // come.
 func (ls *links) entrust(now member.Time, l *link, which wire.Lane, p *piece) {

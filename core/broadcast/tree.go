@@ -22,9 +22,8 @@ type tree struct {
 	directs  *directs // for acks of messages to single members, which use the same lanes
 	digests  *digests // for broadcasts that members have to get by repair
 
-	version uint64 // of the members from which the plans were made
-	plans   map[planKey][]target
-	order   []int // of the members being cut; scratch
+	handouts handouts
+	order    []int // of the members being cut; scratch
 }
 
 // planKey has everything on which a plan depends, except the members. Consecutive broadcasts have
@@ -94,9 +93,9 @@ func (tr *tree) spread(now member.Time, p push, span wire.Span, from *link) {
 func (tr *tree) sendTo(now member.Time, p push, t target, from *link) {
 	has := func(l *link) bool { return l == from || l.peer.ID == p.broadcast.origin.id }
 	to := t.to
-	if t.delegate && (has(to) || to.busy(p.chunk)) {
+	if t.delegate && (has(to) || to.busy(now, p.chunk)) {
 		for _, other := range t.others {
-			if !has(other) && (has(to) || !other.busy(p.chunk)) {
+			if !has(other) && (has(to) || !other.busy(now, p.chunk)) {
 				to = other
 				break
 			}
@@ -156,8 +155,9 @@ func (tr *tree) handOver(now member.Time, p push, span wire.Span) {
 
 // plan returns the targets for a broadcast in a span, in the order of IDs.
 func (tr *tree) plan(p push, span wire.Span) []target {
-	if v := tr.cfg.Members.Version(); v != tr.version || tr.plans == nil || len(tr.plans) >= plansMax {
-		tr.version, tr.plans = v, make(map[planKey][]target)
+	z := tr.zoning()
+	if z.plans == nil || len(z.plans) >= plansMax {
+		z.plans = make(map[planKey][]target)
 	}
 	key := planKey{span: span, fanout: max(fanoutBytes/max(p.broadcast.chunkSize(p.chunk), 1), fanoutMin)}
 	key.fanout = min(key.fanout, 2*leavesMax) // so that all small broadcasts have the same key
@@ -172,10 +172,10 @@ func (tr *tree) plan(p push, span wire.Span) []target {
 	if n := tr.cfg.Members.Count(); p.chunk != small && n <= starMax && wire.Chunks(p.broadcast.size) >= 2*n {
 		key.fanout = starMax
 	}
-	plan, ok := tr.plans[key]
+	plan, ok := z.plans[key]
 	if !ok {
 		plan = tr.cut(key)
-		tr.plans[key] = plan
+		z.plans[key] = plan
 	}
 	return plan
 }

@@ -25,6 +25,7 @@ type broadcast struct {
 	delivered bool // also set if it never will be: own, filtered out, invalid or too late
 	refused   bool // Config.Take has returned false for it
 	chunked   bool // sent in chunks, since it does not fit into a datagram
+	notice    bool // without its payload, which is for another zone
 	kept      bool // in the window (window)
 	repaired  bool // at least a part of it came as an answer to a pull
 

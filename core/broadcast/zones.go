@@ -2,6 +2,8 @@ package broadcast
 
 import (
 	"slices"
+	"strings"
+	"time"
 
 	"github.com/hearsay-gossip/hearsay/core/draw"
 	"github.com/hearsay-gossip/hearsay/core/effect"
@@ -13,16 +15,27 @@ import (
 // them are taken for racks, and ignored.
 const zonesMax = starMax
 
+// Place is the zone of a member, and the one in which it was before a time.
+type Place struct {
+	Zone, Former string
+	Since        member.Time // 0 if it has always been there
+}
+
+// moveTime is how long members may disagree about the zone of one that has changed it. For so long it belongs
+// to both zones, so that the tree of the former one has it whether or not a delegate knows of the change.
+const moveTime = 2 * time.Second
+
 // zones says in which zone the live members are, as of one version of the members. Members without a zone form
 // one. It is empty while all are in the same zone.
 type zones struct {
 	version uint64
-	known   bool
+	until   member.Time // when the first move is over; 0 before the members were read
 	own     wire.Zone
-	of      []wire.Zone // by the index of a live member
-	all     []zone
-	// usable is set if there are few enough zones, and all members understand a span with a zone.
+	of      [][2]wire.Zone // the present and the former zone, by the index of a live member
+	all     []zone         // the own one first
+	// usable is set if there are few enough zones and moves, and all members understand a span with a zone.
 	usable bool
+	plans  map[planKey][]target // made from these members (tree)
 }
 
 type zone struct {
@@ -33,37 +46,62 @@ type zone struct {
 // zoning returns the zones as they are now.
 func (s *common) zoning() *zones {
 	z := &s.zones
-	if v := s.cfg.Members.Version(); !z.known || v != z.version {
-		*z = zones{version: v, known: true}
-		if s.cfg.Zone != nil {
-			z.read(&s.cfg)
+	if v := s.cfg.Members.Version(); s.now >= z.until || v != z.version {
+		*z = zones{version: v, until: member.Never}
+		if s.cfg.Place != nil {
+			z.read(s.now, &s.cfg)
 		}
 	}
 	return z
 }
 
-func (z *zones) read(cfg *Config) {
-	live, name := cfg.Members.Live(), cfg.Zone(cfg.ID)
-	z.own = wire.ZoneOf(name)
-	if !slices.ContainsFunc(live, func(c effect.Contact) bool { return cfg.Zone(c.ID) != name }) {
+func (z *zones) read(now member.Time, cfg *Config) {
+	live, own := cfg.Members.Live(), cfg.Place(cfg.ID)
+	z.own = wire.ZoneOf(own.Zone)
+	moving := func(p Place) bool { return p.Since != 0 && now.Sub(p.Since) < moveTime }
+	if !slices.ContainsFunc(live, func(c effect.Contact) bool { p := cfg.Place(c.ID); return p.Zone != own.Zone || moving(p) }) {
 		return
 	}
-	z.of, z.all, z.usable = make([]wire.Zone, len(live)), []zone{{key: z.own}}, true
+	z.of, z.all, z.usable = make([][2]wire.Zone, len(live)), []zone{{key: z.own}}, true
+	moves := 0
 	for i, c := range live {
-		z.of[i] = wire.ZoneOf(cfg.Zone(c.ID))
 		if c.ID == cfg.ID {
 			continue
 		}
-		at := slices.IndexFunc(z.all, func(known zone) bool { return known.key == z.of[i] })
-		if at < 0 && len(z.all) < zonesMax {
-			at, z.all = len(z.all), append(z.all, zone{key: z.of[i]})
+		p := cfg.Place(c.ID)
+		z.of[i][0] = z.add(p.Zone, i)
+		if moving(p) {
+			z.of[i][1] = z.add(p.Former, i)
+			z.until = min(z.until, p.Since.Add(moveTime))
+			moves++
 		}
-		if at < 0 || (cfg.Protocol != nil && cfg.Protocol(c.ID) < wire.ProtocolRoutes) {
+		if cfg.Protocol != nil && cfg.Protocol(c.ID) < wire.ProtocolRoutes {
 			z.usable = false
-			continue
 		}
-		z.all[at].members = append(z.all[at].members, i)
 	}
+	z.usable = z.usable && moves <= len(live)/4 // each of them gets two copies
+}
+
+// add adds the live member with an index to a zone.
+func (z *zones) add(name string, i int) wire.Zone {
+	key := wire.ZoneOf(name)
+	switch known := z.find(key); {
+	case known != nil:
+		known.members = append(known.members, i)
+	case len(z.all) < zonesMax:
+		z.all = append(z.all, zone{key, []int{i}})
+	default:
+		z.usable = false
+	}
+	return key
+}
+
+// find returns a zone, or nil.
+func (z *zones) find(key wire.Zone) *zone {
+	if at := slices.IndexFunc(z.all, func(known zone) bool { return known.key == key }); at >= 0 {
+		return &z.all[at]
+	}
+	return nil
 }
 
 // covers reports whether the live member with an index belongs to the zone of a span.
@@ -71,7 +109,7 @@ func (z *zones) covers(span wire.Span, i int) bool {
 	if z.of == nil {
 		return span.Zone == 0 || span.Zone == z.own
 	}
-	return span.Zone == 0 || span.Zone == z.of[i]
+	return span.Zone == 0 || slices.Contains(z.of[i][:], span.Zone)
 }
 
 // farEvery is the share of digests that go to any member, and not to one of this zone: one in so many. A zone
@@ -88,17 +126,61 @@ func (s *common) randomPeer() int {
 
 // toZones gives each other zone one copy, and passes it on in this one.
 func (tr *tree) toZones(now member.Time, p push, from *link) {
-	z, at := tr.zoning(), position(tr.cfg.ID)
-	for _, other := range z.all[1:] {
-		tr.entrust(now, p, other.members, other.key, from)
-	}
-	if len(z.all[0].members) > 0 {
-		tr.spread(now, p, wire.Span{After: at, To: at, Zone: z.own}, from)
+	all := tr.zoning().all
+	for i := range all {
+		tr.toZone(now, p, &all[len(all)-1-i], from) // the own zone last, since the others have a hop more to go
 	}
 }
 
-// entrust gives one of some members all of a zone, or all members if that is 0. They take turns, chunk by chunk.
-func (tr *tree) entrust(now member.Time, p push, members []int, key wire.Zone, from *link) {
+func (tr *tree) toZone(now member.Time, p push, to *zone, from *link) {
+	if to.key != tr.zoning().own {
+		tr.entrust(now, p, to.members, to.key, from)
+	} else if at := position(tr.cfg.ID); len(to.members) > 0 {
+		tr.spread(now, p, wire.Span{After: at, To: at, Zone: to.key}, from)
+	}
+}
+
+// toOneZone sends a broadcast of this node whose filter names a zone to that zone, and to the others a notice: its
+// content without the payload. That keeps them from asking for it, and from reporting it as missed. toOneZone
+// returns false if the broadcast has to go to all.
+func (tr *tree) toOneZone(now member.Time, p push) bool {
+	z, b := tr.zoning(), p.broadcast
+	var c wire.Content
+	if !z.usable || z.until != member.Never || c.Decode(b.content) != nil {
+		return false
+	}
+	name, head := c.Filter().Zone, b.content[:b.size-len(c.Payload)]
+	if name == "" || strings.Contains(name, "*") || len(head)+relayOverhead > tr.cfg.PayloadMax {
+		return false
+	}
+	notice := &broadcast{origin: b.origin, seq: b.seq, content: head, size: len(head), born: b.born, notice: true}
+	notice.ref()
+	defer tr.links.window.unref(notice)
+	for i := range z.all {
+		switch to := &z.all[i]; {
+		case to.key != wire.ZoneOf(name) && to.key != wire.ZoneOf(""): // the zone of a new member may not be known yet
+			tr.toZone(now, push{broadcast: notice, chunk: small, tally: p.tally}, to, nil)
+		case b.isShared() && len(tr.helpers(to.key)) > 0:
+			tr.share(now, p, to.key)
+		default:
+			for p.chunk = range b.pieces() {
+				tr.toZone(now, p, to, nil)
+			}
+		}
+	}
+	return true
+}
+
+// isNoticeForHere reports whether a relay lacks a payload that this node needs: its sender takes it for a member
+// of another zone.
+func (s *common) isNoticeForHere(r *wire.Relay) bool {
+	var c wire.Content
+	return r.Notice && (c.Decode(r.Body) != nil || s.Matches(&Filter{Zone: c.Filter().Zone}))
+}
+
+// entrust gives one of some members all of a zone, or all members if that is 0. They take turns, chunk by chunk,
+// but one that has less to acknowledge goes first. entrust returns false if none got it.
+func (tr *tree) entrust(now member.Time, p push, members []int, key wire.Zone, from *link) bool {
 	turn := scramble(position(p.broadcast.origin.id)) >> 1
 	if p.chunk == small {
 		turn += p.broadcast.seq / stripeBroadcasts
@@ -107,14 +189,21 @@ func (tr *tree) entrust(now member.Time, p push, members []int, key wire.Zone, f
 	}
 	live := tr.cfg.Members.Live()
 	var to *link
-	for i := range uint64(min(len(members), 3)) {
+	for i := range uint64(min(len(members), candidatesMax)) {
 		l := tr.links.linkTo(live[members[(turn+i)%uint64(len(members))]])
-		if has := l == from || l.peer.ID == p.broadcast.origin.id; !has && (to == nil || (to.busy(p.chunk) && !l.busy(p.chunk))) {
+		if has := l == from || l.peer.ID == p.broadcast.origin.id; !has && (to == nil || l.load(now, p.chunk) < to.load(now, p.chunk)) {
 			to = l
 		}
+		if to != nil && to.load(now, p.chunk) == 0 {
+			break
+		}
 	}
-	if to != nil {
-		at := position(to.peer.ID)
-		tr.push(now, to, p, true, wire.Span{After: at, To: at, Zone: key})
+	if to == nil {
+		return false
 	}
+	at := position(to.peer.ID)
+	return tr.push(now, to, p, true, wire.Span{After: at, To: at, Zone: key})
 }
+
+// candidatesMax is among how many members entrust chooses.
+const candidatesMax = 8

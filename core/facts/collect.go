@@ -53,6 +53,23 @@ func (r *round) collect(all stable, few bool) {
 	r.keys.forgotten.trim(r.cfg.Limits.Forgotten)
 }
 
+// clockDoubt is by how much a node that has no round allows the clocks of others to be behind its own. Members
+// correct larger differences.
+const clockDoubt = 20 * time.Second
+
+// expireAlone turns expired values into deletions while too few members are known for a round. That may last for
+// days, and the values would fill the store. It goes by the clock as most members have last confirmed it.
+func (r *round) expireAlone(now member.Time) {
+	wall := min(r.clock.wall(now).Millis(), (int64(now)+r.trusted)/int64(time.Millisecond)) - clockDoubt.Milliseconds()
+	if r.keys.expiredBytes == 0 || wall <= 0 {
+		return
+	}
+	r.keys.firstExpired = ^uint64(0)
+	for _, o := range r.context.origins {
+		r.keys.dropExpired(o, uint64(wall))
+	}
+}
+
 // commonOf returns what all that took part in a round have seen.
 func commonOf(parts map[wire.Ref]*knowledge) stable {
 	all := make(stable, len(parts))

@@ -83,7 +83,12 @@ func (r *round) tick(now member.Time) {
 		r.next = r.abstainUntil
 		return
 	}
-	if r.useless(now, hash) || !r.possible(members, present) || !r.quorum.met(now, len(members), r.unmet(members)) { // writes go on
+	if r.useless(now, hash) || !r.possible(members, present) { // writes go on
+		r.next = now.Add(roundEvery)
+		return
+	}
+	if !r.quorum.met(now, len(members), r.unmet(members)) {
+		r.expireAlone(now)
 		r.next = now.Add(roundEvery)
 		return
 	}

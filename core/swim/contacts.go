@@ -77,10 +77,10 @@ func (t *table) AppendLive(dst []effect.Contact) []effect.Contact {
 
 // AppendNamed appends the contacts of the members that have one of the given names and are not
 // gone, this node excepted. It returns false, and appends nothing, if any of the names belongs to
-// no known member.
+// no live member: a broadcast is kept for one that returns.
 func (t *table) AppendNamed(dst []effect.Contact, names []string) ([]effect.Contact, bool) {
 	for _, name := range names {
-		if t.holder(member.Name(name)) == nil {
+		if e := t.holder(member.Name(name)); e == nil || (e != t.self && !slices.Contains(t.live, e)) {
 			return dst, false
 		}
 	}

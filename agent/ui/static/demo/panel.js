@@ -11,7 +11,8 @@ import { Trails } from "./trails.js";
  */
 
 const path = "/v1/hearsay/demo/";
-const welcome = "These are real nodes on this computer. None is in charge. Do something to them, and watch who tells whom.";
+const welcome = "These are real nodes on this computer. None is in charge. Do something to them, and watch who tells whom. " +
+	"A fact travels down a tree, which costs one copy for each node. Suspicions and repairs go to random peers, since they matter just when the tree is broken.";
 const losses = [0, 0.1, 0.3, 0.5];
 
 /** Each button: what it asks for, its text, and whether it can do anything.

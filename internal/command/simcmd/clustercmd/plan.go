@@ -23,8 +23,10 @@ import (
 type Plan struct {
 	Nodes int `default:"100" help:"Nodes of the cluster that is planned (default: ${default})." placeholder:"N"`
 	Conditions
-	Seeds *int `help:"Random seeds to simulate; more narrow the confidence intervals (default: 10; fewer for large clusters)." placeholder:"N"`
-	JSON  bool `help:"Print JSON."`
+	Seeds     *int    `help:"Random seeds to simulate; more narrow the confidence intervals (default: 10; fewer for large clusters)." placeholder:"N"`
+	Zones     int     `default:"1" help:"Spread the nodes over so many zones, and give the bytes between them." placeholder:"N"`
+	Bandwidth float64 `help:"Megabits a second of each node's link, for the time of a large message (default: no limit)." placeholder:"MBIT"`
+	JSON      bool    `help:"Print JSON."`
 
 	setting
 }
@@ -53,6 +55,8 @@ func (p *Plan) Validate() error {
 	return errors.Join(
 		p.Conditions.check(),
 		argument.Range(p.Nodes >= 2 && p.Nodes <= scenario.NodesLimit, "nodes", p.Nodes, fmt.Sprintf("2 to %d", scenario.NodesLimit)),
+		argument.Range(p.Zones >= 1 && p.Zones <= max(p.Nodes, 1), "zones", p.Zones, "1 to the number of nodes"),
+		argument.Range(p.Bandwidth == 0 || (p.Bandwidth >= 1 && p.Bandwidth <= 100_000), "bandwidth", p.Bandwidth, "1 to 100000"),
 		argument.Range(*p.Seeds >= 2 && *p.Seeds <= seedsMax, "seeds", *p.Seeds, fmt.Sprintf("2 to %d: one has no spread", seedsMax)),
 	)
 }
@@ -77,6 +81,11 @@ func (p *Plan) Run(ctx context.Context, app *kong.Kong) error {
 		return err
 	}
 	rows := p.rows(results, memory)
+	if err == nil {
+		var more []row
+		more, err = p.linkRows(ctx)
+		rows = append(rows, more...)
+	}
 	if p.JSON {
 		return errors.Join(p.writeJSON(app.Stdout, rows, len(results)), err)
 	}

@@ -1,0 +1,123 @@
+package broadcast
+
+import (
+	"time"
+
+	"github.com/hearsay-gossip/hearsay/member"
+	"github.com/hearsay-gossip/hearsay/wire"
+)
+
+// handouts gives the chunks of this node's large broadcasts to helpers, which pass them on. Only a few are under
+// way at a time: connections share the uplink evenly, so if all chunks were sent at once, all would arrive at the
+// end, and only then could the helpers begin. And a slow helper, which has yet to acknowledge, gets no more.
+type handouts struct {
+	waiting []handout
+	given   uint32 // chunks so far; each has its number as [piece.turn]
+	settled uint32 // the highest turn that was acknowledged or is overdue, so that no silent helper holds up others
+	extra   int    // what the window has beyond handoutsMin
+}
+
+// handout is a broadcast of which chunks are left, from push.chunk on. They are for one zone, or for all if that is 0.
+type handout struct {
+	push
+	zone wire.Zone
+}
+
+const (
+	// handoutsMin and handoutsMax bound the window of chunks under way.
+	handoutsMin, handoutsMax = 24, 512
+	// handoutQueue is how long a chunk may wait for the uplink before the window shrinks.
+	handoutQueue = 300 * time.Millisecond
+)
+
+// share adds a broadcast to the handouts. Its tally stays open until the last chunk is given.
+func (tr *tree) share(now member.Time, p push, zone wire.Zone) {
+	p.chunk = 0
+	p.broadcast.ref()
+	p.tally.open++
+	p.tally.prompt++
+	tr.stats.QueueBytes += p.broadcast.size
+	tr.handouts.waiting = append(tr.handouts.waiting, handout{p, zone})
+	tr.handOut(now)
+}
+
+// handOut gives out as many chunks as the window allows.
+func (tr *tree) handOut(now member.Time) {
+	hs := &tr.handouts
+	for len(hs.waiting) > 0 && int(hs.given-hs.settled) < handoutsMin+hs.extra {
+		h := &hs.waiting[0]
+		b := h.broadcast
+		tr.stats.QueueBytes -= b.chunkSize(h.chunk)
+		p, at := h.push, position(tr.cfg.ID)
+		p.turn = hs.given + 1
+		if tr.entrust(now, p, tr.helpers(h.zone), h.zone, nil) {
+			hs.given++
+		} else { // the helpers have gone, or have no room
+			tr.spread(now, h.push, wire.Span{After: at, To: at, Zone: h.zone}, nil)
+		}
+		if h.chunk++; h.chunk == wire.Chunks(b.size) {
+			tr.receipts.unblock(h.tally)
+			tr.receipts.closePiece(now, h.tally)
+			tr.links.window.unref(b)
+			*h = handout{}
+			hs.waiting = hs.waiting[1:]
+		}
+	}
+}
+
+// settle takes note that a piece was acknowledged or is overdue. Opening a connection takes three round trips.
+func (hs *handouts) settle(now member.Time, p *piece, roundTrip time.Duration) {
+	if p.turn == 0 {
+		return
+	}
+	if int32(p.turn-hs.settled) > 0 {
+		hs.settled = p.turn
+	}
+	p.turn = 0
+	switch {
+	case now.Sub(p.first) > handoutQueue+3*roundTrip:
+		hs.extra = max(hs.extra-1, 0)
+	case len(hs.waiting) > 0:
+		hs.extra = min(hs.extra+1, handoutsMax-handoutsMin)
+	}
+}
+
+// settleLane settles the handouts on a lane whose peer is late, also those that wait behind others.
+func (hs *handouts) settleLane(now member.Time, l *lane, roundTrip time.Duration) {
+	for n := l.first; n != l.next && hs.settled != hs.given; n++ {
+		hs.settle(now, l.at(n), roundTrip)
+	}
+}
+
+// holds reports whether a chunk of a broadcast, or any if that is small, has yet to be given out.
+func (hs *handouts) holds(b *broadcast, chunk int) bool {
+	for i := range hs.waiting {
+		if h := &hs.waiting[i]; h.broadcast == b && (chunk == small || chunk >= h.chunk) {
+			return true
+		}
+	}
+	return false
+}
+
+// helpers returns the members that share the chunks for a zone, or for all if that is 0. It returns none if
+// they are too few to be worth the hop.
+func (tr *tree) helpers(key wire.Zone) []int {
+	z := tr.zoning()
+	var helpers []int
+	least := 2
+	switch {
+	case tr.cfg.Hub:
+	case key != 0:
+		if to := z.find(key); to != nil {
+			helpers = to.members
+		}
+	case z.usable: // each sends a copy to every zone
+		helpers, least = z.all[0].members, max(least, len(z.all))
+	default:
+		helpers = tr.members(wire.Span{})
+	}
+	if len(helpers) < least {
+		return nil
+	}
+	return helpers
+}

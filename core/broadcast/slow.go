@@ -1,0 +1,89 @@
+package broadcast
+
+import (
+	"time"
+
+	"github.com/hearsay-gossip/hearsay/member"
+	"github.com/hearsay-gossip/hearsay/wire"
+)
+
+// Every member passes on some chunks of every large broadcast, so one that is slow or dead would delay them all.
+// A timeout cannot tell that early, since it has to allow for this node's own uplink. A comparison with the other
+// peers can.
+
+const (
+	// A peer is slow if a chunk takes slowTimes as long to it as to the others, and at least slowMin.
+	slowTimes = 3
+	slowMin   = 400 * time.Millisecond
+	// slowMemory is how long a slow peer is spared from passing chunks on.
+	slowMemory = time.Minute
+)
+
+// pace is how quickly chunks are acknowledged, over all peers.
+type pace struct {
+	last member.Time // of the last ack
+	mean time.Duration
+}
+
+func (pc *pace) acked(now member.Time, elapsed time.Duration) {
+	if pc.last == 0 {
+		pc.mean = elapsed
+	}
+	pc.last, pc.mean = now, pc.mean+(min(elapsed, pc.limit())-pc.mean)/8
+}
+
+// limit returns from which time to its ack a chunk shows that the peer is slow.
+func (pc *pace) limit() time.Duration { return max(slowTimes*pc.mean, slowMin) }
+
+// holdsUp reports whether others wait for a piece, since its receiver has to pass it on.
+func (p *piece) holdsUp() bool {
+	return p.kind == relayPiece && p.delegate && !p.orphan && (p.state == queued || p.state == sent)
+}
+
+// relieve gives the spans of a peer's chunks to others, if one of the chunks shows the peer to be slow.
+func (tr *tree) relieve(now member.Time, l *link, p *piece) {
+	if pc := &tr.links.pace; !p.holdsUp() || pc.last <= p.sent || now.Sub(p.sent) < pc.limit() {
+		return
+	}
+	l.slowUntil = now.Add(slowMemory)
+	lane := &l.lanes[wire.LaneBulk]
+	tr.handouts.settleLane(now, lane, tr.links.rtt.Mean)
+	for n, end := lane.first, lane.next; n != end; n++ {
+		if lane.at(n).holdsUp() {
+			tr.passOn(now, l, lane.at(n))
+			p := lane.at(n) // the lane may have grown
+			p.delegate = p.state == sent
+		}
+	}
+}
+
+// dropLate gives up the chunks for a peer that have waited too long to be of use: the peer would not keep them. If
+// contents have another way, a slow peer gets them by that much earlier, so that they do not come by both.
+func (tr *tree) dropLate(now member.Time, l *link) {
+	lane, patience := &l.lanes[wire.LaneBulk], tr.cfg.Timing.Window
+	if tr.cfg.Superseded != nil && lane.waiting() > 0 && tr.isBehindMost(l) {
+		patience = slowMin
+	}
+	for n, end := lane.unsent, lane.next; n != end; n++ {
+		switch p := lane.at(n); {
+		case p.state != queued || p.kind != relayPiece:
+		case now.Sub(p.broadcast.born) < patience:
+			return
+		default:
+			tr.handouts.settle(now, p, 0)
+			tr.leave(now, l, n)
+		}
+	}
+}
+
+// isBehindMost reports whether most other peers have all their chunks, so that this node's uplink is not what a
+// peer waits for.
+func (tr *tree) isBehindMost(l *link) bool {
+	served := 0
+	for _, other := range tr.links.all {
+		if lane := &other.lanes[wire.LaneBulk]; other != l && lane.inFlight == 0 && lane.waiting() == 0 {
+			served++
+		}
+	}
+	return 2*served > len(tr.links.all)
+}

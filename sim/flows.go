@@ -1,0 +1,126 @@
+package sim
+
+import (
+	"slices"
+	"time"
+
+	"github.com/hearsay-gossip/hearsay/core"
+	"github.com/hearsay-gossip/hearsay/member"
+)
+
+// flow is the frames that one node is sending to another, over at least one link with a bandwidth.
+type flow struct {
+	from, to int
+	frames   []frame
+	links    [2]*direction
+	left     int64 // of all frames, in millionths of a byte
+	sent     int64 // of the first frame
+}
+
+type frame struct {
+	*delivery
+	size  int64         // in millionths of a byte
+	delay time.Duration // from its last byte to its arrival
+}
+
+const (
+	// shareEvery is the time between two rounds of [Cluster.share].
+	shareEvery = 2 * time.Millisecond
+	// sharePasses is how often a round hands out what flows could not use, because their other link is slower.
+	sharePasses = 4
+	millionth   = 1_000_000
+)
+
+// queueFrame adds a frame to its flow, and returns false if it need not wait for one.
+func (c *Cluster) queueFrame(from, to int, p *core.Packet, delay time.Duration) bool {
+	net := c.net
+	f := net.flowOn[net.link(from, to)]
+	if f == nil {
+		if len(p.Payload) <= segment || net.directions(from, to) == [2]*direction{} {
+			return false
+		}
+		if len(net.flows) == 0 {
+			c.queue.Add(c.now.Add(shareEvery), event{kind: eventShare})
+		}
+		f = &flow{from: from, to: to}
+		net.flows, net.flowOn[net.link(from, to)] = append(net.flows, f), f
+	}
+	size := onWire(len(p.Payload)) * millionth
+	f.frames, f.left = append(f.frames, frame{c.deliveryOf(p), size, delay}), f.left+size
+	return true
+}
+
+// share divides the bandwidth of one round among the flows, so that none could get more without taking from
+// one that has less (max-min fairness).
+func (c *Cluster) share() {
+	net := c.net
+	for _, f := range net.flows {
+		f.links = net.directions(f.from, f.to)
+		f.each(func(d *direction) {
+			if d.round != c.now {
+				d.round, d.spare, d.backlog = c.now, d.perRound()-d.packetsIn(c.now), 0
+			}
+			d.backlog += f.left
+		})
+	}
+	for range sharePasses {
+		net.sharePass()
+	}
+	net.flows = slices.DeleteFunc(net.flows, func(f *flow) bool {
+		for len(f.frames) > 0 && f.sent >= f.frames[0].size {
+			first := f.frames[0]
+			f.frames, f.sent = f.frames[1:], f.sent-first.size
+			c.deliverFrame(first.delay, f.from, f.to, first.delivery)
+		}
+		if len(f.frames) == 0 {
+			delete(net.flowOn, net.link(f.from, f.to))
+		}
+		return len(f.frames) == 0
+	})
+	if len(net.flows) > 0 {
+		c.queue.Add(c.now.Add(shareEvery), event{kind: eventShare})
+	}
+}
+
+// sharePass gives each flow an equal part of what its links have to spare.
+func (net *network) sharePass() {
+	hungry := net.hungry[:0]
+	for _, f := range net.flows {
+		wants := f.left > 0
+		f.each(func(d *direction) { d.users, wants = 0, wants && d.spare >= millionth })
+		if wants {
+			hungry = append(hungry, f)
+		}
+	}
+	for _, f := range hungry {
+		f.each(func(d *direction) { d.users++; d.portion = d.spare / d.users })
+	}
+	for _, f := range hungry {
+		part := f.left
+		f.each(func(d *direction) { part = min(part, d.portion) })
+		f.each(func(d *direction) { d.spare -= part })
+		f.left, f.sent = f.left-part, f.sent+part
+	}
+	net.hungry = hungry
+}
+
+// each calls visit for the links of a flow that have a bandwidth.
+func (f *flow) each(visit func(*direction)) {
+	for _, d := range f.links {
+		if d != nil {
+			visit(d)
+		}
+	}
+}
+
+func (d *direction) perRound() int64 { return int64(d.Bandwidth) * shareEvery.Microseconds() }
+
+// packetsIn returns how much of the round that ends now packets have taken.
+func (d *direction) packetsIn(now member.Time) int64 {
+	taken := min(d.owed, d.perRound())
+	if d.packets.Add(shareEvery) < now { // the link has been idle since
+		taken, d.owed = 0, 0
+	}
+	d.owed -= taken
+	return taken
+}
