@@ -71,7 +71,7 @@ func (g *gossiper) run(interval time.Duration) {
 			g.receipt = nil
 		case <-ticker.C:
 			g.legacyRound(true, m.sendLater)
-			g.asked = g.asked || m.size() > 1
+			g.asked = g.asked || (m.size() > 1 && !m.isEntering())
 			g.budget.onInterval(interval, m.probePeriod)
 		case <-g.urgent:
 			g.legacyRound(false, m.sendLater)
@@ -159,6 +159,9 @@ func (g *gossiper) chooseTargets() {
 func (g *gossiper) nextTarget() *Node {
 	if len(g.targets) == 0 {
 		return nil
+	}
+	if g.turn > 0 && g.turn%len(g.targets) == 0 { // or a queue that fills a whole number of laps would repeat each message to one member
+		rand.Shuffle(len(g.targets), func(i, j int) { g.targets[i], g.targets[j] = g.targets[j], g.targets[i] })
 	}
 	g.turn++
 	return g.targets[(g.turn-1)%len(g.targets)]

@@ -36,6 +36,9 @@ func (m *Memberlist) Join(existing []string) (int, error) {
 	if m.reread(); m.lateKey.Load() && !m.dual {
 		return 0, fmt.Errorf("join: %w", errPlain)
 	}
+	if until := time.Now().Add(2 * upgradeWait); m.size() == 1 && m.entering.CompareAndSwap(nil, &until) {
+		defer m.entering.Store(new(time.Time))
+	}
 	m.inbox.hold()
 	defer m.inbox.release()
 	contacts, errs := m.resolve(existing)
@@ -63,6 +66,13 @@ func (m *Memberlist) Join(existing []string) (int, error) {
 		return joined, nil
 	}
 	return 0, errors.Join(errs...)
+}
+
+// isEntering reports whether the first Join has just begun. It knows members for longer before it returns than
+// memberlist's does, and many programs make their queue only afterwards.
+func (m *Memberlist) isEntering() bool {
+	until := m.entering.Load()
+	return until != nil && time.Now().Before(*until)
 }
 
 // resolve returns the contacts that texts stand for.

@@ -221,7 +221,7 @@ func (m *Memberlist) withGossip(parts [][]byte, messages bool) [][]byte {
 	}
 	m.mu.Lock()
 	claims, room := m.old.Rumors(room)
-	messages = messages && m.protocol() == byLegacy && room > messageOverhead
+	messages = messages && !m.isEntering() && m.protocol() == byLegacy && room > messageOverhead
 	others := m.roster.hearsayOnly > 0
 	m.mu.Unlock()
 	parts = append(parts, claims...)

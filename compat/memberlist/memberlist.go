@@ -25,11 +25,12 @@ type Memberlist struct {
 	warnings    throttle
 	meter
 
-	dual      bool        // whether it speaks memberlist's protocol beside hearsay's
-	held      bool        // whether it speaks only that
-	toAll     bool        // see Config.BroadcastToAll
-	encrypted bool        // whether it was started with a key
-	lateKey   atomic.Bool // set if it got its first key later; hearsay's half is then not used
+	dual      bool                      // whether it speaks memberlist's protocol beside hearsay's
+	held      bool                      // whether it speaks only that
+	toAll     bool                      // see Config.BroadcastToAll
+	encrypted bool                      // whether it was started with a key
+	entering  atomic.Pointer[time.Time] // see isEntering; nil before the first Join
+	lateKey   atomic.Bool               // set if it got its first key later; hearsay's half is then not used
 	left      atomic.Bool
 
 	port   *port
