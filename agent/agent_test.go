@@ -619,7 +619,10 @@ func TestTokenFiles(t *testing.T) {
 		}
 		return file
 	}
-	for name, text := range map[string]string{"lf": "0123456789abcdef\n", "crlf": "0123456789abcdef\r\nnote\n", "bare": "0123456789abcdef"} {
+	for name, text := range map[string]string{
+		"lf": "0123456789abcdef\n", "crlf": "0123456789abcdef\r\nnote\n", "bare": "0123456789abcdef",
+		"digits": "export K8S_TOKEN='0123456789abcdef'\n", "lower": "token = \"0123456789abcdef\"\n", "key": "API_KEY=0123456789abcdef",
+	} {
 		if token, err := LoadToken(write(name, text, 0o600)); err != nil || token != "0123456789abcdef" {
 			t.Errorf("%s: %q, %v", name, token, err)
 		}

@@ -119,7 +119,7 @@ var (
 )
 
 // assignment matches a line of a file of variables. No token in base64 does: its = is at the end.
-var assignment = regexp.MustCompile(`^(?:export +)?[A-Z_]*(?:TOKEN|SECRET)[A-Z_]* *= *([^=].*)$`)
+var assignment = regexp.MustCompile(`^(?:export +)?(?i:\w*(?:TOKEN|SECRET|KEY|ACL)\w*) *= *([^=].*)$`)
 
 // LoadToken reads the token on the first line of a file that nobody outside this service can read. The
 // token may be in quotes, and may follow the name of a variable, as in HEARSAY_TOKEN=.

@@ -58,8 +58,10 @@ func (a *Agent) startProblems() {
 		lag:       hang.Latest(&w.agent, node, a.node.Lag),
 		published: hang.Latest(&w.agent, node, func() []api.AgentProblem { return publishedProblems(a.node) }),
 		held:      hang.Latest(&w.agent, services, a.catalog.Held),
-		instances: hang.Latest(&w.agent, services, func() []catalog.Instance { return slices.Collect(a.catalog.Instances()) }),
-		checks:    hang.Latest(&w.agent, services, a.catalog.Statuses),
+		instances: hang.Latest(&w.agent, services, func() []catalog.Instance {
+			return slices.AppendSeq(a.catalog.Lost(""), a.catalog.Instances())
+		}),
+		checks: hang.Latest(&w.agent, services, a.catalog.Statuses),
 		parts: hang.Latest(&w.agent, "the loop of the node, or the catalog,", func() parts {
 			return parts{a.node.Stats(), a.node.Lag().Problem(), a.node.BrokenPaths(), a.catalog.Held()}
 		}),

@@ -35,7 +35,10 @@ func converse(t *testing.T, a, b hearsay.AnyNode, pass func(time.Duration)) {
 		say("reply ", string(m.Payload))
 		err := a.Ask(ctx, hearsay.Query{Topic: "load", Timeout: time.Second},
 			func(answer hearsay.Answer) { say("answer ", string(answer.Payload)) },
-			func() { say("left ", a.Shutdown(ctx)) })
+			func() {
+				say("left ", a.Shutdown(ctx))
+				a.Tell(context.WithoutCancel(ctx), b.Self().ID, "late", nil, func(err error) { say("too late ", err != nil) })
+			})
 		say("asked ", err)
 	})
 	a.After(time.Second, func() {
@@ -46,7 +49,7 @@ func converse(t *testing.T, a, b hearsay.AnyNode, pass func(time.Duration)) {
 
 	mu.Lock()
 	defer mu.Unlock()
-	want := []string{"answer low", "asked <nil>", "left <nil>", "news hello", "published after 1s <nil>", "reply thanks", "told <nil>"}
+	want := []string{"answer low", "asked <nil>", "left <nil>", "news hello", "published after 1s <nil>", "reply thanks", "told <nil>", "too late true"}
 	if slices.Sort(said); !slices.Equal(said, want) {
 		t.Errorf("got %q, want %q", said, want)
 	}

@@ -29,9 +29,12 @@ func log(l *slog.Logger, n *services.Note) {
 		if n.Node != "" {
 			l = l.With("external", n.Node)
 		}
-		if n.Status == Passing {
+		switch {
+		case n.Status == Passing:
 			l.Info("check is passing", "check", n.Check, "service", n.Service, "status", n.Status, "output", n.Text)
-		} else {
+		case n.Text == services.RestartOutput:
+			l.Info("check is critical until its next run", "check", n.Check, "service", n.Service)
+		default:
 			l.Warn("check is failing", "check", n.Check, "service", n.Service, "status", n.Status, "output", n.Text)
 		}
 	case services.LastResortBegan:

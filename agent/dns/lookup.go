@@ -237,6 +237,9 @@ func targetOf(n *catalog.Node, domain string) (string, bool) {
 	if !ok || !valid || len(name)+len(zone)+len(domain) > 240 {
 		return "", false
 	}
+	if strings.Contains(n.Datacenter, ".") || kindOf(strings.ToLower(n.Datacenter)) != kindNone { // no question could name that zone
+		zone = ""
+	}
 	return name + "node." + zone + domain, true
 }
 

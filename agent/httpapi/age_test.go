@@ -145,3 +145,14 @@ func TestMaxStaleRefusesNoWriteThatNeedsNoRule(t *testing.T) {
 		})
 	}
 }
+
+func TestAStaleAgentRefusesARestore(t *testing.T) {
+	var age setAged
+	a := ruledAgent(t, "self", tokens.Enforce, func(c *Config) { c.Freshness = age.freshness })
+	backup := a.must("GET", "/v1/hearsay/kv/backup", "")
+	a.must("PUT", "/v1/kv/k", "v")
+	age.set(time.Second)
+	a.check([]step{{master, "POST", "/v1/hearsay/kv/restore", backup, 500, "nothing was changed"}, {master, "GET", "/v1/kv/k?raw", "", 200, "=v"}})
+	age.set(0)
+	a.check([]step{{master, "POST", "/v1/hearsay/kv/restore", backup, 200, ""}})
+}

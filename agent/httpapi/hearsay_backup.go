@@ -42,6 +42,7 @@ type backups struct {
 	tokens  *tokens.Store      // nil: rules are off
 	queries *storedquery.Store // nil if the agent has no catalog
 	confirm confirmer
+	age     func() staleness
 }
 
 // rightOn returns the access to all records of a kind.
@@ -104,6 +105,10 @@ func (h *backups) restore(w http.ResponseWriter, r *http.Request) error {
 	if err := h.mayRestore(callerOf(r), b); err != nil {
 		refused := refusalOf(err)
 		return refuse(refused.status, refused.Reason, refused.Problem.Error+"; nothing was changed, and keys-only restores the rest")
+	}
+	if data := h.age(); data.Age > 0 { // it would leave in place the writes that it does not know
+		return refuse(http.StatusInternalServerError, api.ReasonStale, describeAge("this agent", data)+
+			"; nothing was changed: restore at an agent that is current, or first retire lost members with hearsay force-leave")
 	}
 	h.reader.wait(r.Context())
 	if _, has := b.Records[records.Queries.Name]; has && h.queries != nil && !dryRun && !keepOthers {

@@ -18,7 +18,7 @@ func (s *Server) endpoints() []endpoint {
 	queries := &hearsayQueries{node: node, waiters: s.waiters}
 	facts := &hearsayFacts{node: node, reader: s.facts, waiters: s.waiters, hold: s.holdStream}
 	services := &hearsayServices{catalogue: s.catalogue, waiters: s.waiters}
-	backups := &backups{node: node, reader: s.facts, agent: agent, tokens: s.cfg.Tokens, queries: s.cfg.Queries, confirm: s.confirm}
+	backups := &backups{node: node, reader: s.facts, agent: agent, tokens: s.cfg.Tokens, queries: s.cfg.Queries, confirm: s.confirm, age: s.staleness}
 	kv := &hearsayKV{node: node, reader: s.facts, agent: agent}
 	meta := &hearsayMeta{node: node, agent: agent, lastMetaOf: s.cfg.LastMetaOf}
 	keys := &hearsayKeys{node: node, keys: s.cfg.Keys}

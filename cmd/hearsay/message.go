@@ -88,6 +88,10 @@ func (c *messageSendCmd) Run(t *terminal) error {
 		return err
 	}
 	warnOfNobody(t, report.Matched)
+	absent := c.absent(&report)
+	if absent > 0 && *report.Matched > 0 {
+		fmt.Fprintf(t.stderr, "hearsay: warning: %d of the names belong to no live member\n", absent)
+	}
 	switch {
 	case c.JSON:
 		err = printJSON(t.stdout, report)
@@ -105,7 +109,18 @@ func (c *messageSendCmd) Run(t *terminal) error {
 		}
 		err = fmt.Errorf("%d of %d members %s", report.Live-report.Reached, report.Live, why)
 	}
+	if err == nil && c.Wait > 0 && absent > 0 && *report.Matched > 0 {
+		err = errors.New("not all members that are named have it")
+	}
 	return err
+}
+
+// absent returns how many members that are named are not live, if nothing but their names chooses them.
+func (c *messageSendCmd) absent(r *api.SendReport) int {
+	if r.Matched == nil || len(c.Tag) > 0 || c.Zone != "" || strings.Contains(strings.Join(c.Node, ""), "*") {
+		return 0
+	}
+	return max(len(slices.Compact(slices.Sorted(slices.Values(c.Node))))-*r.Matched, 0)
 }
 
 // warnOfNobody warns if a filter matches no member that the agent knows.
@@ -118,7 +133,7 @@ func warnOfNobody(t *terminal, matched *int) {
 // describe says how many members have a message.
 func (c *messageSendCmd) describe(r *api.SendReport) string {
 	have := "have it"
-	if !c.direct() && (len(c.Node)+len(c.Tag) > 0 || c.Zone != "") {
+	if (!c.direct() || c.absent(r) > 0) && (len(c.Node)+len(c.Tag) > 0 || c.Zone != "") {
 		have = "have it, to deliver it or to pass it on,"
 	}
 	if r.Done && r.Reached < r.Live {

@@ -2,11 +2,13 @@ package clients
 
 import (
 	"fmt"
+	"net"
 	"os/exec"
 	"path/filepath"
 	"slices"
 	"syscall"
 	"testing"
+	"time"
 
 	"github.com/hashicorp/consul/api"
 
@@ -49,6 +51,20 @@ func TestAlertsFireForFaultsOfTheCluster(t *testing.T) {
 		must(t, one.client.Agent().ServiceRegister(&api.AgentServiceRegistration{Name: "web", Check: &api.AgentServiceCheck{TTL: "1h"}}))
 	}
 	fires(t, "HearsayServiceFailing", well, forAPhase, all...)
+
+	host := another(t, "host", "", "--secret", filepath.Join(dir, "secret"), "--join", a.gossip)
+	for _, one := range all {
+		must(t, one.client.Agent().ServiceDeregister("web"))
+	}
+	must(t, host.client.Agent().ServiceRegister(&api.AgentServiceRegistration{Name: "db"}))
+	await(t, "the service", "1", func() string {
+		found, _, _ := a.client.Health().Service("db", "", true, nil)
+		return fmt.Sprint(len(found))
+	})
+	host.kill()
+	await(t, "the death", "1", func() string { return a.count("dead") })
+	fires(t, "HearsayServiceFailing", well, forAPhase, a)
+	command(t, "force-leave", "--all-dead", "--http", a.http)
 
 	command(t, "keys", "install", "--http", a.http)
 	fires(t, "HearsayKeysUnfinished", well, forADay, all...)
@@ -105,4 +121,51 @@ func TestAnAlertFiresForADatacenterThatIsGone(t *testing.T) {
 	well := scrapeAll(t, eu)
 	us.kill()
 	fires(t, "HearsayDatacenterUnreachable", well, forAPhase, eu)
+}
+
+// throttle passes connections on at 160 kB/s.
+func throttle(t *testing.T, listen, to string) {
+	t.Helper()
+	l, err := net.Listen("tcp", listen)
+	must(t, err)
+	t.Cleanup(func() { l.Close() })
+	pass := func(to, from net.Conn) {
+		defer to.Close()
+		for buffer := make([]byte, 16<<10); ; {
+			n, err := from.Read(buffer)
+			if _, failed := to.Write(buffer[:n]); err != nil || failed != nil {
+				return
+			}
+			<-time.After(time.Duration(n) * time.Second / (160 << 10))
+		}
+	}
+	go func() {
+		for in, err := l.Accept(); err == nil; in, err = l.Accept() {
+			out, err := net.Dial("tcp", to)
+			if err != nil {
+				in.Close()
+				continue
+			}
+			go pass(out, in)
+			go pass(in, out)
+		}
+	}()
+}
+
+func TestAnAlertFiresForFactsThatTakeLongToCome(t *testing.T) {
+	secret := t.TempDir()
+	command(t, "init", "--dir", secret)
+	behindSlowLink := func(name, bind, advertise string, args ...string) *agent {
+		throttle(t, advertise, bind)
+		args = append(args, "--secret", secret, "--bind", bind, "--advertise", advertise, "--http", "127.0.0.1:0", "--dns", "off")
+		return (&agent{t: t, name: name, args: args}).begin()
+	}
+	a := behindSlowLink("a", "127.0.0.83:7946", "127.0.0.84:7946")
+	well := scrapeAll(t, a)
+	for i := range 150 {
+		_, err := a.client.KV().Put(&api.KVPair{Key: fmt.Sprint(i), Value: make([]byte, 100<<10)}, nil)
+		must(t, err)
+	}
+	b := behindSlowLink("b", "127.0.0.85:7946", "127.0.0.86:7946", "--join", "127.0.0.84:7946")
+	fires(t, "HearsayFactsBehind", well, forAPhase, b)
 }

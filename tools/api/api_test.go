@@ -64,7 +64,9 @@ func TestProgramsOfEveryReleaseCompile(t *testing.T) {
 		compare(t, load(t, source), present, func(path, message string) {
 			change := strings.TrimPrefix(path, "github.com/hearsay-gossip/") + ": " + message
 			found[change] = true
-			if corrections[change] == "" {
+			// Since its first release, the comment of AnyNode says that it may gain methods.
+			grown := strings.HasPrefix(change, "hearsay: AnyNode.") && strings.HasSuffix(change, ": added")
+			if corrections[change] == "" && !grown {
 				t.Errorf("since %s: %s", name, change)
 			}
 		})

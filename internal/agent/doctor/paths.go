@@ -64,7 +64,7 @@ var answerers = map[trial.Fault]symptom{
 	},
 	trial.OtherKey: {
 		api.FindingKeysDiffer, "connections %s fail, since the two share no ring key",
-		"On a member, run hearsay keys install --to for the node that missed a rotation, or give that the current ring.key.",
+		"Unless the node was expelled, run hearsay keys install --to for it on a member, or give it the current ring.key.",
 	},
 	trial.OtherNode: {
 		api.FindingWrongPeer, "packets %s reach another node",

@@ -41,6 +41,9 @@ const MirrorMeta = "hearsay-mirror"
 // FirstOutput is what a check shows before its first result.
 const FirstOutput = "No result yet"
 
+// RestartOutput is what a check shows whose saved result is too old.
+const RestartOutput = FirstOutput + " since the agent started"
+
 // Register offers a service. Errors: [ErrInvalid], [ErrFull].
 func (o *own) Register(r Registration, replaceChecks bool) error {
 	if err := r.Fill(); err != nil {

@@ -69,7 +69,7 @@ func (r *results) renew(k *ownCheck) {
 // take takes a result. found is set if this node has found it out, and nobody has reported it.
 func (r *results) take(k *ownCheck, s Status, output string, found bool) {
 	e, changed, lapsed := r.registry.entries[k.definition.ServiceID], s != k.status, k.lapsed
-	first := k.output == FirstOutput // it begins as critical, so its first failure is no change
+	first := k.output == FirstOutput || k.output == RestartOutput // it begins as critical, so its first failure is no change
 	k.output = cut(output, OutputMax)
 	r.registry.touch(e)
 	switch {

@@ -180,7 +180,7 @@ func (o *own) restoreCheck(s *savedCheck, serviceID string) *ownCheck {
 	case k.kind == KindTTL:
 		k.expires, stale = o.now.Add(d.TTL), expiredOutput(d.TTL, s.Output)
 	case age >= d.Interval:
-		stale = FirstOutput + " since the agent started"
+		stale = RestartOutput
 	}
 	if !k.status.Valid() || stale != "" && k.status != Critical {
 		k.status, k.changed, k.critical, k.output = Critical, o.indexes.present(), o.now, cut(stale, OutputMax)

@@ -53,9 +53,12 @@ type Driver struct {
 	cancel  context.CancelFunc
 	running sync.WaitGroup // all goroutines except the loop
 	done    chan struct{}
+	// halted is closed when the loop takes no more commands. done follows when the goroutines have ended, which
+	// may be in a callback that gives one.
+	halted chan struct{}
 
 	mu       sync.Mutex
-	loop     *Loop // used by its own goroutine, and after done by the holder of mu
+	loop     *Loop // used by its own goroutine, and after halted by the holder of mu
 	err      error // why the node stopped by itself
 	closeErr error
 }
@@ -85,13 +88,13 @@ func (d *Driver) Do(ctx context.Context, f func(*Loop)) error {
 	case d.commands <- command:
 	case <-ctx.Done():
 		return ctx.Err()
-	case <-d.done:
+	case <-d.halted:
 		return view.ErrClosed
 	}
 	select {
 	case <-ran:
 		return nil
-	case <-d.done:
+	case <-d.halted:
 	}
 	select {
 	case <-ran: // the node has stopped right after f
@@ -167,13 +170,16 @@ func (d *Driver) fail(err error) {
 // stop ends everything that belongs to the node. It is the last thing that the loop does.
 func (d *Driver) stop() {
 	d.cancel()
+	close(d.halted)
 	d.closeErr = d.Transport.Close()
 	d.streams.Close()
 	d.running.Wait()
+	d.mu.Lock()
 	d.loop.timer.Stop()
 	d.loop.underway.endReceipts()
 	d.loop.underway.endQueries()
 	d.loop.outgoing.Close()
+	d.mu.Unlock()
 	d.Events.End()
 	d.Messages.End()
 	d.Questions.End()

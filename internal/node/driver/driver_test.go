@@ -77,6 +77,22 @@ func startTwo(t *testing.T) (a, b *Driver, log *strings.Builder) {
 	return a, b, log
 }
 
+// Callbacks of a ring run in goroutines for which Close waits.
+func TestAGoroutineOfTheNodeMayReadWhileItStops(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		d, _ := start(t, mem.NewNetwork(mem.Options{}), 1)
+		read := false
+		d.running.Go(func() {
+			<-d.ctx.Done()
+			time.Sleep(time.Second)
+			d.Read(func(*Loop) { read = true })
+		})
+		if err := d.Close(); err != nil || !read {
+			t.Errorf("read %t, %v", read, err)
+		}
+	})
+}
+
 // A caller of Events first and Members second misses nothing, also between an
 // event and the snapshot that shows it.
 func TestASubscriberBeforeTheSnapshotGetsTheEvent(t *testing.T) {

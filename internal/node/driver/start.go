@@ -40,7 +40,7 @@ func New(ctx context.Context, cfg *Config) (*Driver, error) {
 	d := &Driver{
 		Transport: cfg.Transport, Drops: drops.NewCounter(), Reports: reports.New(), base: time.Now(), log: cfg.Log,
 		inbox: make(chan *packet, inboxSize), frames: make(chan streams.Frame), commands: make(chan func(*Loop)),
-		joined: newLatch(), done: make(chan struct{}),
+		joined: newLatch(), done: make(chan struct{}), halted: make(chan struct{}),
 	}
 	d.ctx, d.cancel = context.WithCancel(context.Background())
 	if err := d.assemble(ctx, cfg); err != nil {
