@@ -5,7 +5,7 @@ go 1.26.0
 
 require (
 	github.com/hashicorp/go-metrics v0.5.4
-	github.com/hearsay-gossip/hearsay v0.0.0-20261227073623-d161aa3042f9
+	github.com/hearsay-gossip/hearsay v0.0.0-20261227092409-e9cc025beadb
 )
 
 require (
