@@ -103,7 +103,7 @@ func TestABroadcastCrossesEachZoneOnce(t *testing.T) {
 			t.Errorf("node %d has missed %d", i, missed)
 		}
 	}
-	if counted := lab.MachineOf(0).SentToOtherZones(); counted < size || counted > 2*size {
+	if counted := lab.Node(0).OtherZoneBytesSent(); counted < size || counted > 2*size {
 		t.Errorf("the sender counts %d bytes to other zones, and has sent one message to another itself", counted)
 	}
 }

@@ -218,3 +218,11 @@ func (n *Node) emitMessage(m Message) {
 		n.call(func() { f(&m) })
 	}
 }
+
+// OtherZoneBytesSent returns the bytes of all payloads that the node has sent to members of other zones since its start.
+func (n *Node) OtherZoneBytesSent() uint64 {
+	if n.machine == nil {
+		return 0
+	}
+	return n.machine.SentToOtherZones()
+}

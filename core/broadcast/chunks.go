@@ -1,9 +1,10 @@
 package broadcast
 
 import (
+	"iter"
+
 	"github.com/hearsay-gossip/hearsay/member"
 	"github.com/hearsay-gossip/hearsay/wire"
-	"iter"
 )
 
 // chunks is a content that comes in chunks. Each chunk is copied to its place in the content, and

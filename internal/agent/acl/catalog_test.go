@@ -21,8 +21,11 @@ func TestOnlyRulesForServicesAndNodesChangeTheCatalogID(t *testing.T) {
 	}
 	seen := map[string]bool{idOf(web): true}
 	for _, other := range [][]string{
-		{key}, {`service_prefix "web" { policy = "read" }`}, {`node "web" { policy = "read" }`},
-		{`service "web" { policy = "deny" }`}, {web, `service "web" { policy = "deny" }`},
+		{key},
+		{`service_prefix "web" { policy = "read" }`},
+		{`node "web" { policy = "read" }`},
+		{`service "web" { policy = "deny" }`},
+		{web, `service "web" { policy = "deny" }`},
 	} {
 		if seen[idOf(other...)] {
 			t.Errorf("%q has the ID of other rights", other)

@@ -51,6 +51,7 @@ func TestOutputIsGolden(t *testing.T) {
 		"list":            "cluster --list",
 		"show":            "cluster --show crash",
 		"plan":            "plan --nodes 16 --seeds 4 --loss 2%",
+		"plan-zones":      "plan --nodes 12 --seeds 2 --zones 3 --bandwidth 20",
 		"plan-json":       "plan --nodes 8 --seeds 2 --profile local --json",
 		"cluster-help":    "cluster --help",
 		"plan-help":       "plan --help",
@@ -110,6 +111,8 @@ func TestNonsenseIsRefusedWithAClearError(t *testing.T) {
 		"plan --nodes 1":                       "--nodes out of range: 1, want 2 to 5000",
 		"plan --nodes 1000000":                 "--nodes out of range: 1000000",
 		"plan --seeds 1":                       "--seeds out of range: 1, want 2 to 100000: one has no spread",
+		"plan --zones 0":                       "--zones out of range: 0",
+		"plan --bandwidth 0.1":                 "--bandwidth out of range: 0.1",
 		"plan --loss 2":                        "--loss out of range: 200%",
 		"plan --loss 100%":                     "--loss out of range: 100%",
 	}, run)

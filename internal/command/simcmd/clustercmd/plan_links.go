@@ -8,20 +8,8 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/hearsay-gossip/hearsay/core"
 	"github.com/hearsay-gossip/hearsay/sim"
 )
-
-// crossings counts the bytes between zones. A node's zone is its index modulo their number.
-type crossings struct{ zones, bytes int }
-
-// Meddle implements [sim.Meddler].
-func (c *crossings) Meddle(from, to int, p *core.Packet) sim.Fate {
-	if from%c.zones != to%c.zones {
-		c.bytes += len(p.Payload) + len(p.Tail)
-	}
-	return sim.Fate{}
-}
 
 // linkFigures are the results of one seed. All but the time are bytes between zones.
 type linkFigures struct{ idle, write, small, large, largeSeconds float64 }
@@ -59,9 +47,8 @@ func (p *Plan) linkRows(ctx context.Context) (rows []row, err error) {
 }
 
 func (p *Plan) simulateLinks(ctx context.Context, run int) (f linkFigures, err error) {
-	count := &crossings{zones: p.Zones}
 	opts := p.options(p.Nodes, p.Seed)
-	lab := sim.New(nil, sim.Options{Nodes: p.Nodes, Seed: opts.Seed + uint64(run), Timing: p.profile.Timing(), Network: p.network, Meddle: count})
+	lab := sim.New(nil, sim.Options{Nodes: p.Nodes, Seed: opts.Seed + uint64(run), Timing: p.profile.Timing(), Network: p.network})
 	for i := range p.Nodes {
 		err = errors.Join(err, lab.Node(i).SetMeta(ctx, "zone", []byte(strconv.Itoa(i%p.Zones))))
 		lab.SetLink(i, sim.Link{Bandwidth: int(p.Bandwidth * 125_000)})
@@ -74,14 +61,13 @@ func (p *Plan) simulateLinks(ctx context.Context, run int) (f linkFigures, err e
 	// cost returns the bytes for each of so many calls, ten a second, beyond those of the idle cluster.
 	const window = 30 * time.Second
 	cost := func(calls int, do func(i int) error) float64 {
-		began := lab.Now()
-		count.bytes = 0
+		began, before := lab.Now(), crossed(lab)
 		for i := 0; i < calls && err == nil; i++ {
 			err = errors.Join(ctx.Err(), do(i))
 			lab.Advance(100 * time.Millisecond)
 		}
 		lab.Advance(window - (lab.Now() - began))
-		return max(float64(count.bytes)-f.idle*window.Seconds(), 0) / float64(max(calls, 1))
+		return max(crossed(lab)-before-f.idle*window.Seconds(), 0) / float64(max(calls, 1))
 	}
 	sender := lab.Node(0)
 	send := func(size int) func(int) error {
@@ -105,4 +91,12 @@ func (p *Plan) simulateLinks(ctx context.Context, run int) (f linkFigures, err e
 	}
 	f.large = cost(1, send(p.largeSize()))
 	return f, err
+}
+
+// crossed returns the bytes between zones so far.
+func crossed(lab *sim.Lab) (bytes float64) {
+	for _, n := range lab.Running() {
+		bytes += float64(n.OtherZoneBytesSent())
+	}
+	return bytes
 }
