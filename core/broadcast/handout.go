@@ -25,7 +25,7 @@ type handout struct {
 
 const (
 	// handoutsMin and handoutsMax bound the window of chunks under way.
-	handoutsMin, handoutsMax = 24, 512
+	handoutsMin, handoutsMax = 16, 512
 	// handoutQueue is how long a chunk may wait for the uplink before the window shrinks.
 	handoutQueue = 300 * time.Millisecond
 )

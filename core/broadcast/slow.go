@@ -45,6 +45,9 @@ func (tr *tree) relieve(now member.Time, l *link, p *piece) {
 	if pc := &tr.links.pace; !p.holdsUp() || pc.last <= p.sent || now.Sub(p.sent) < pc.limit() {
 		return
 	}
+	if now >= l.slowUntil && tr.manyAreSlow(now) {
+		return
+	}
 	l.slowUntil = now.Add(slowMemory)
 	lane := &l.lanes[wire.LaneBulk]
 	tr.handouts.settleLane(now, lane, tr.links.rtt.Mean)
@@ -55,6 +58,18 @@ func (tr *tree) relieve(now member.Time, l *link, p *piece) {
 			p.delegate = p.state == sent
 		}
 	}
+}
+
+// manyAreSlow reports whether so many peers seem slow that the cause is rather this node's uplink. There, connections
+// lose segments by chance, and more copies would make that worse.
+func (tr *tree) manyAreSlow(now member.Time) bool {
+	slow := 0
+	for _, l := range tr.links.all {
+		if now < l.slowUntil && tr.livePeer(l.peer.ID) != nil {
+			slow++
+		}
+	}
+	return slow > len(tr.links.all)/8
 }
 
 // dropLate gives up the chunks for a peer that have waited too long to be of use: the peer would not keep them. If
