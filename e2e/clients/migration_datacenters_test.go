@@ -77,8 +77,10 @@ func TestTwoDatacentersMoveWithTheirTokens(t *testing.T) {
 	await(t, "failover", "<nil>", func() string { return fmt.Sprint(eu.callDB(newPort)) })
 	port.Store(newPort)
 
-	update, _, err := us.client(newPort, "management-of-us-0123456789").ACL().TokenUpdate(&api.ACLToken{AccessorID: accessorOf(localInUS),
-		Policies: []*api.ACLLink{{Name: "all"}}}, nil)
+	update, _, err := us.client(newPort, "management-of-us-0123456789").ACL().TokenUpdate(&api.ACLToken{
+		AccessorID: accessorOf(localInUS),
+		Policies:   []*api.ACLLink{{Name: "all"}},
+	}, nil)
 	if err != nil || !update.Local {
 		t.Errorf("an update without Local: %+v, %v", update, err)
 	}
