@@ -109,7 +109,7 @@ func (c *messageSendCmd) Run(t *terminal) error {
 		}
 		err = fmt.Errorf("%d of %d members %s", report.Live-report.Reached, report.Live, why)
 	}
-	if err == nil && c.Wait > 0 && absent > 0 && *report.Matched > 0 {
+	if err == nil && c.Wait > 0 && absent > 0 {
 		err = errors.New("not all members that are named have it")
 	}
 	return err
