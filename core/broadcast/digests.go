@@ -273,17 +273,17 @@ func (dg *digests) compare(now member.Time, l *link, o *origin, e *wire.HeardEnt
 		dg.intake.giveUp(now, o, e.Floor)
 	}
 	top := e.Base
-	_, hole := o.nextHole(o.base, e.Base)
+	first, found := o.nextHole(o.base, e.Base)
 	for run := (wire.Run{}); e.Above.Next(&run); {
-		if _, ok := o.nextHole(max(run.After, o.base), run.To); ok {
-			hole = true
+		if !found {
+			first, found = o.nextHole(max(run.After, o.base), run.To)
 		}
 		top = run.To
 	}
-	if !hole {
+	if !found {
 		return
 	}
 	top = min(top, o.base+aheadMax)
 	o.raiseTop(top)
-	dg.repairs.offered(now, o, ad{l, e.Floor, top})
+	dg.repairs.offered(now, o, ad{l, e.Floor, first.After, top})
 }

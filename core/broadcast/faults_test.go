@@ -155,6 +155,37 @@ func TestAPartitionIsRepairedAfterItHeals(t *testing.T) {
 	w.checkOrder()
 }
 
+// A sender has died after a burst, of which one member got a scattered part. Another member gets all of
+// that, though it lies behind many broadcasts that nobody has, and has more gaps than a digest lists.
+func TestScatteredBroadcastsOfADeadOriginAreRepaired(t *testing.T) {
+	for seed := range uint64(10) {
+		w := newWorld(t, 3, seed)
+		w.acquainted(2 * time.Millisecond)
+		w.publish(0, "1", false)
+		w.runFor(70 * time.Second) // until no node counts as a newcomer
+		sender, witness, late := w.nodes[0], w.nodes[1], w.nodes[2]
+		w.cut = func(from, to *node) bool { return from == sender || to != witness }
+		var kept []uint64
+		for i := range 1000 {
+			seq := w.publish(0, "payload", false)
+			if i > 2*pullBroadcasts && i%5 == 0 {
+				relay := wire.Relay{Repair: true, Body: sender.window.find(sender.heard.index[sender.id], seq).content}
+				relay.Origin, relay.Epoch, relay.Seq = sender.id, 1, seq
+				witness.onRelay(w.now, witness.links.linkTo(peerOf(0)), &relay)
+				w.after(witness)
+				kept = append(kept, seq)
+			}
+		}
+		sender.dead, w.cut = true, nil
+		survivors := sender.view.without(sender.id)
+		witness.cfg.Members, late.cfg.Members = survivors, survivors
+		w.probeFor(20)
+		if i := slices.IndexFunc(kept, func(seq uint64) bool { return late.has(0, seq) != 1 }); i >= 0 {
+			t.Errorf("seed %d: broadcast %d has not come", seed, kept[i])
+		}
+	}
+}
+
 // probeFor lets some seconds pass, in each of which every node probes another.
 func (w *world) probeFor(seconds int) {
 	for range seconds {

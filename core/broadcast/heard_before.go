@@ -53,27 +53,13 @@ func (o *origin) delivered() (done origin, lost uint64) {
 			done.above[(b.seq-o.first)/64] &^= 1 << (b.seq % 64)
 		}
 	}
-	if done.scattered() {
+	if done.runs() > runsTold {
 		for hole, ok := done.nextHole(0, o.top); ok; hole, ok = done.nextHole(hole.To, o.top) {
 			lost += hole.To - hole.After
 		}
 		done.startAt(o.top)
 	}
 	return done, lost
-}
-
-// scattered reports whether the heard broadcasts of an origin form more runs than an entry can
-// hold.
-func (o *origin) scattered() bool {
-	last := o.base
-	for range runsTold + 1 {
-		run, more := o.nextHeard(last)
-		if !more {
-			return false
-		}
-		last = run.To
-	}
-	return true
 }
 
 // restore marks the broadcasts as heard that this node had heard before it was restarted.

@@ -49,6 +49,7 @@ func New(now member.Time, cfg Config) *Machine {
 	s := &m.common
 	m.window = window{common: s}
 	m.links = links{common: s, window: &m.window, flushAt: member.Never, laneDue: member.Never}
+	m.links.msg.digest.rand = cfg.Rand
 	m.receipts = receipts{common: s, links: &m.links, window: &m.window}
 	m.directs = directs{common: s, links: &m.links, idleAt: member.Never}
 	m.queries = queries{common: s, links: &m.links}

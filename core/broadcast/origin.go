@@ -161,6 +161,14 @@ func (o *origin) nextHeard(after uint64) (wire.Run, bool) {
 	return wire.Run{After: start - 1, To: o.next(start, false) - 1}, true
 }
 
+// runs returns the number of runs of broadcasts above the base that have come.
+func (o *origin) runs() (n int) {
+	for run, ok := o.nextHeard(o.base); ok; run, ok = o.nextHeard(run.To) {
+		n++
+	}
+	return n
+}
+
 // nextHole returns the first run of numbers in (after, to] that have not come; false if there is
 // none.
 func (o *origin) nextHole(after, to uint64) (wire.Run, bool) {

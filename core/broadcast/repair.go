@@ -4,7 +4,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/hearsay-gossip/hearsay/core/draw"
 	"github.com/hearsay-gossip/hearsay/core/effect"
 	"github.com/hearsay-gossip/hearsay/member"
 	"github.com/hearsay-gossip/hearsay/wire"
@@ -55,10 +54,11 @@ type mark struct {
 	at  member.Time
 }
 
-// ad is a peer's advertisement: it has broadcasts in (floor, top] that this node lacks.
+// ad is a peer's advertisement: it has broadcasts in (floor, top] that this node lacks. The first that it
+// has listed follows after. Those before may be lost for good, and would fill every pull.
 type ad struct {
-	from       *link
-	floor, top uint64
+	from              *link
+	floor, after, top uint64
 }
 
 const (
@@ -169,12 +169,12 @@ func (rp *repairs) pull(now member.Time, o *origin, ripe uint64) {
 	n := 0
 	longest := pullSeldom
 	if p := rp.liveOrigin(o); p != nil {
-		last[n] = ad{rp.links.linkTo(*p), 0, ripe}
+		last[n] = ad{rp.links.linkTo(*p), 0, 0, ripe}
 		n++
 		longest = pullEvery
 	}
 	if o.source != nil && rp.livePeer(o.source.peer.ID) != nil {
-		last[n] = ad{o.source, 0, ripe}
+		last[n] = ad{o.source, 0, 0, ripe}
 		n++
 	}
 	for range r.adCount + n {
@@ -184,21 +184,12 @@ func (rp *repairs) pull(now member.Time, o *origin, ripe uint64) {
 		if i < r.adCount {
 			a = r.ads[i]
 		}
-		if rp.ask(o, rp.somePartOf(o, a), min(ripe, a.top)) || rp.ask(o, a, min(ripe, a.top)) {
+		if to := min(ripe, a.top); rp.ask(o, a.from, max(a.floor, a.after), to) || rp.ask(o, a.from, a.floor, to) {
 			r.retry = now.Add(r.patience(rp.links.timeoutOf(a.from, wire.LaneSmall), longest))
 			return
 		}
 	}
 	r.retry = now.Add(r.patience(rp.links.timeout(), longest))
-}
-
-// somePartOf returns what a peer offers, or after pulls in vain a random end of that: the first broadcasts
-// that are missing may be lost for good, and would fill every pull.
-func (rp *repairs) somePartOf(o *origin, a ad) ad {
-	if from := max(o.base, a.floor); o.repair.tries > 2 && a.top > from+pullRuns {
-		a.floor = max(from+uint64(draw.Below(rp.cfg.Rand, int(min(a.top-from, aheadMax))+pullRuns)), from+pullRuns) - pullRuns
-	}
-	return a
 }
 
 // liveOrigin returns the member that has published the broadcasts of an origin; nil if it is not
@@ -216,12 +207,11 @@ func (r *repair) patience(timeout, longest time.Duration) time.Duration {
 	return max(timeout, min(timeout<<min(max(r.tries-quickTries, 0), 10), longest))
 }
 
-// ask sends a pull for the missing broadcasts that a peer has. It returns false if the peer has
-// none of them.
-func (rp *repairs) ask(o *origin, a ad, to uint64) bool {
+// ask sends a pull for the missing broadcasts in (after, to]. It returns false if there are none.
+func (rp *repairs) ask(o *origin, peer *link, after, to uint64) bool {
 	encoded := rp.runs[:0]
 	last, runs, left := uint64(0), 0, uint64(pullBroadcasts)
-	for at := max(o.base, a.floor); runs < pullRuns && left > 0; {
+	for at := max(o.base, after); runs < pullRuns && left > 0; {
 		hole, ok := o.nextHole(at, to)
 		if !ok {
 			break
@@ -243,7 +233,7 @@ func (rp *repairs) ask(o *origin, a ad, to uint64) bool {
 		return false
 	}
 	rp.request = wire.Pull{Origin: o.id, Epoch: o.epoch, Runs: wire.NewRuns(encoded, 0)}
-	rp.links.tell(a.from, &rp.request)
+	rp.links.tell(peer, &rp.request)
 	rp.stats.Pulls++
 	o.repair.asked = pullBroadcasts - int(left)
 	return true
