@@ -294,6 +294,9 @@ func (k *Keyring) readFile() {
 	if err == nil && file != nil {
 		// With both rings, a node that is outside would connect its cluster with an expelled node.
 		if !slices.ContainsFunc(file.KeyIDs(), k.machine.has) && (k.machine.unsure || k.outside() || k.node.Freshness().Age > 0) {
+			if k.foreign != file {
+				k.cfg.Logger.Warn("the ring's file has none of this node's keys, and some members are out of reach; to rotate, first write a file with the old and the new key", "key", file.Primary())
+			}
 			k.file, k.foreign = nil, file
 			return
 		}
@@ -326,7 +329,7 @@ func (k *Keyring) followFile() {
 		return
 	}
 	for {
-		ring, p, missing := k.machine.follow(k.file, k.node.Members(), time.Now())
+		ring, p, missing := k.machine.follow(k.file, k.node.Members(), k.waitedFor(Members{Dead}), time.Now())
 		k.warnWaiting(missing)
 		if ring == k.machine.ring {
 			return

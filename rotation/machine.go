@@ -34,6 +34,8 @@ type machine struct {
 	// former are members that this one knew in an earlier run. A node that starts while it is
 	// cut off knows no others, and must not take a step as if there were none.
 	former []view.Member
+	// departed have left within the last day, the latest first.
+	departed []departed
 	// sealed are the keys of the ring with which another member has sealed, or this one in an
 	// earlier run.
 	sealed map[seal.KeyID]bool
@@ -182,9 +184,9 @@ const (
 	ReasonUnreachable = "is unreachable"
 )
 
-// remembered returns the members together with the former ones. The slice must not be changed.
+// remembered returns the members together with the former and the departed ones. The slice must not be changed.
 func (m *machine) remembered(members []view.Member) []view.Member {
-	if len(m.former) == 0 {
+	if len(m.former)+len(m.departed) == 0 {
 		return slices.Clip(members)
 	}
 	listed := make(map[member.NodeID]bool, len(members))
@@ -194,7 +196,12 @@ func (m *machine) remembered(members []view.Member) []view.Member {
 	members = slices.Clip(members)
 	for _, old := range m.former {
 		if !listed[old.ID] {
-			members = append(members, old)
+			members, listed[old.ID] = append(members, old), true
+		}
+	}
+	for _, d := range m.departed {
+		if !listed[d.Node] {
+			members = append(members, view.Member{ID: d.Node, Name: d.Name, State: member.Left, Since: time.Unix(d.Time, 0)})
 		}
 	}
 	return members
@@ -350,21 +357,22 @@ func (m *machine) added(ring *seal.Ring) plan {
 // follow returns the ring and the plan after the next step towards the ring in the operator's
 // file. If members are not ready for that step, it returns these, and nothing changes. The ring
 // must have all keys of the file. A file that is older than the ring changes nothing.
-func (m *machine) follow(file *seal.Ring, members []view.Member, now time.Time) (ring *seal.Ring, p plan, missing []Missing) {
+func (m *machine) follow(file *seal.Ring, members []view.Member, omit Members, now time.Time) (ring *seal.Ring, p plan, missing []Missing) {
 	ring, p = m.ring, m.plan
 	wanted := file.Primary()
 	if p[wanted].isRemoved() || p[wanted].isUsed() && wanted != ring.Primary() {
 		return ring, p, nil
 	}
 	if wanted != ring.Primary() {
-		if missing = m.lacking(wanted, members, nil); len(missing) == 0 {
+		if missing = m.lacking(wanted, members, omit); len(missing) == 0 {
+			m.expectEnrolled(wanted, members, now)
 			p = p.use(wanted, ring.Primary(), now)
 		}
 		return p.apply(ring), p, missing
 	}
 	for _, id := range ring.KeyIDs() {
 		if _, kept := file.Secret(id); !kept && p[id].isUsed() {
-			if missing = m.needing(id, members, nil); len(missing) == 0 {
+			if missing = m.needing(id, members, omit); len(missing) == 0 {
 				p = p.remove(id, now)
 			}
 		}

@@ -16,9 +16,10 @@ import (
 type memo struct {
 	Cluster string `json:"cluster"`
 	exclusions
-	Outdated nodeSet   `json:"outdated,omitempty"`
-	Enrolled nodeSet   `json:"enrolled,omitempty"`
-	Awaited  []awaited `json:"awaited,omitempty"`
+	Outdated nodeSet    `json:"outdated,omitempty"`
+	Enrolled nodeSet    `json:"enrolled,omitempty"`
+	Awaited  []awaited  `json:"awaited,omitempty"`
+	Departed []departed `json:"departed,omitempty"`
 	// Strayed are the keys of the ring while machine.strayed holds.
 	Strayed []seal.KeyID `json:"strayed,omitempty"`
 	Unsure  bool         `json:"unsure,omitempty"`
@@ -29,7 +30,7 @@ type memo struct {
 
 // memo returns what the member must not forget once it follows a plan.
 func (m *machine) memo(p plan, now time.Time) []byte {
-	kept := memo{Cluster: m.ring.Cluster().String(), exclusions: m.exclusions, Outdated: m.outdated, Enrolled: m.enrolled, Awaited: m.awaited, Unsure: m.unsure, Stages: p}
+	kept := memo{Cluster: m.ring.Cluster().String(), exclusions: m.exclusions, Outdated: m.outdated, Enrolled: m.enrolled, Awaited: m.awaited, Departed: m.departed, Unsure: m.unsure, Stages: p}
 	if m.strayed {
 		kept.Strayed = m.ring.KeyIDs()
 	}
@@ -51,7 +52,7 @@ func (m *machine) recall(text []byte) error {
 	if kept.Cluster == m.ring.Cluster().String() {
 		m.restore(&kept.exclusions)
 		m.outdated, m.plan = kept.Outdated, m.plan.merge(kept.Stages)
-		m.enrolled, m.awaited = kept.Enrolled, kept.Awaited
+		m.enrolled, m.awaited, m.departed = kept.Enrolled, kept.Awaited, kept.Departed
 		m.strayed, m.unsure = len(kept.Strayed) > 0, kept.Unsure
 	}
 	return nil

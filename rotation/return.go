@@ -140,7 +140,7 @@ func (k *Keyring) enter(ring *seal.Ring, at stage, exposed bool) (err error) {
 	if m.strayed = exposed && k.cfg.Restart != nil; m.strayed {
 		err = k.restartWith(ring)
 	} else {
-		m.awaited, m.enrolled = nil, nil // it may have missed the bans of these
+		m.awaited, m.enrolled, m.departed = nil, nil, nil // it may have missed the bans of these
 		err = k.commit(ring, m.plan.with(ring.Primary(), at))
 	}
 	if err != nil {

@@ -99,6 +99,77 @@ func TestAMemberThatStopsAsSoonAsItHasTheKeyGetsTheNextOneToo(t *testing.T) {
 	})
 }
 
+func TestAStoppedMemberGetsTheKeyThoughAllOthersHaveRestarted(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newCluster(t, 4)
+		stay := c.nodes[:3]
+		c.stop(3, true)
+		for range 2 {
+			time.Sleep(2 * lookEvery)
+			for i := range stay {
+				c.stop(i, false)
+			}
+			for i := range stay {
+				c.start(i)
+			}
+			c.awaitLive(3, stay...)
+			c.await("the keys of all", func() bool { return len(c.nodes[0].Status().Members) == 3 && c.nodes[0].Freshness().Age == 0 })
+		}
+		key := c.nodes[0].rotate(t)
+		c.start(3)
+		c.await("the key", c.all(key))
+	})
+}
+
+func TestAMemberThatLeftMoreThanADayAgoGetsOnNoList(t *testing.T) {
+	m, now := newMachine(seal.DevRing("test"), nil), time.Unix(1e9, 0)
+	m.tidy([]hearsay.Member{{ID: member.NodeID{1}, Name: "gone", State: member.Left, Since: now}}, now)
+	for i, want := range []int{1, 0} {
+		m.tidy(nil, now.Add(departedFor+time.Duration(i)*time.Second))
+		if got := m.remembered(nil); len(got) != want {
+			t.Errorf("%d s after a day: %+v", i, got)
+		}
+	}
+}
+
+// The member that is away has crashed or is cut off, and its own file is replaced or not.
+func TestKeysFromFilesDoNotWaitForTheDead(t *testing.T) {
+	for i := range 4 {
+		crashed, replaced := i&1 != 0, i&2 != 0
+		t.Run(fmt.Sprintf("crashed=%v,replaced=%v", crashed, replaced), func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				c := newCluster(t, 4)
+				stay, away := c.nodes[:3], c.nodes[3]
+				time.Sleep(time.Minute) // until the streams have closed, which pass walls
+				if crashed {
+					c.stop(3, false)
+				} else {
+					c.wall(func(a, b int) bool { return a == 3 != (b == 3) })
+				}
+				c.awaitLive(3, stay...)
+				fresh := seal.RingOf(away.Ring().Cluster(), seal.Key{7})
+				both, _ := away.Ring().With(seal.Key{7})
+				for _, file := range []*seal.Ring{both, fresh} {
+					for _, n := range c.nodes {
+						if n != away || replaced {
+							n.offerFile(file)
+						}
+					}
+					time.Sleep(2 * lookEvery)
+				}
+				c.await("the new key alone", func() bool {
+					return !slices.ContainsFunc(stay, func(n *node) bool { return !n.Ring().Equal(fresh) })
+				})
+				if c.wall(nil); crashed {
+					c.start(3)
+				}
+				c.await("the key", c.all(fresh.Primary()))
+				c.awaitLive(4, c.nodes...)
+			})
+		})
+	}
+}
+
 func TestAMemberThatReturnsBeforeTheOldKeyIsRemovedGetsTheNewOne(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newCluster(t, 4)

@@ -167,6 +167,7 @@ func (m *machine) tidy(members []view.Member, now time.Time) {
 	if !m.pending() {
 		m.Recipients = nil
 	}
+	m.noteDeparted(members, now)
 	m.tidyAwaited(members, now)
 	if len(m.Bans)+len(m.outdated) == 0 {
 		return
