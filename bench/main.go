@@ -4,6 +4,7 @@
 package main
 
 import (
+	"github.com/hearsay-gossip/hearsay/bench/blocks"
 	"github.com/hearsay-gossip/hearsay/bench/consul"
 	"github.com/hearsay-gossip/hearsay/bench/detector"
 	"github.com/hearsay-gossip/hearsay/bench/soak"
@@ -13,7 +14,7 @@ import (
 
 func main() {
 	harness.Main(
-		workload.Cluster(), detector.Workload(), workload.Latency(), workload.Rate(), workload.Loss(),
+		workload.Cluster(), detector.Workload(), workload.Latency(), workload.Rate(), workload.Loss(), blocks.Workload(),
 		workload.Services(), workload.Catalog(), workload.Sizing(), consul.Discovery(), consul.Disk(),
 		workload.Datacenters(), workload.SlowLink(), workload.Alone(), soak.Workload(),
 	)

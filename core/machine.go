@@ -122,7 +122,7 @@ func (m *Machine) start(now Time) {
 	m.facts = facts.New(now, facts.Config{
 		ID: cfg.ID, Epoch: cfg.Epoch, Anchor: cfg.Anchor, Cluster: cfg.Cluster, Out: &m.out, Members: electorate,
 		Broadcast: m.writes.add, Alive: electorate.alive, Protocol: m.swim.Protocol,
-		Arriving: m.writes.arriving, Wall: cfg.Wall, PayloadMax: cfg.PayloadMax, State: cfg.Shared, Limits: cfg.SharedLimits,
+		Arriving: m.writes.arriving, Source: m.source, Wall: cfg.Wall, PayloadMax: cfg.PayloadMax, State: cfg.Shared, Limits: cfg.SharedLimits,
 	})
 	m.ledgerNode.memory = m.facts.Memory()
 	m.opinions = opinion.New(cfg.ID, &detector{swim: m.swim}, &m.out)

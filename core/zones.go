@@ -3,6 +3,7 @@ package core
 import (
 	"github.com/hearsay-gossip/hearsay/core/broadcast"
 	"github.com/hearsay-gossip/hearsay/core/effect"
+	"github.com/hearsay-gossip/hearsay/internal/loading"
 	"github.com/hearsay-gossip/hearsay/member"
 )
 
@@ -47,4 +48,25 @@ func (z *zones) count(self member.NodeID, packets []Packet) {
 			z.sentFar += uint64(len(p.Payload) + len(p.Tail))
 		}
 	}
+}
+
+// source returns from whom a new node loads the shared facts: its contact, unless that is in another zone, and a
+// member of its own is loaded. It reads the metadata, since that may have come in the same payload.
+func (m *Machine) source(contact Peer) Peer {
+	zoneOf := func(id member.NodeID) string {
+		zone, _ := m.metadata.Lookup(id, broadcast.ZoneKey)
+		return string(zone)
+	}
+	own := zoneOf(m.cfg.ID)
+	if own == "" || zoneOf(contact.ID) == own {
+		return contact
+	}
+	for i := 1; i < m.swim.Len(); i++ {
+		v := m.Member(i)
+		if _, starting := m.metadata.Lookup(v.ID, loading.Key); !starting && v.Claim.State == member.Alive && zoneOf(v.ID) == own {
+			addr, _ := m.swim.Addr(v.ID)
+			return Peer{ID: v.ID, Addr: addr, Lane: Stream}
+		}
+	}
+	return contact
 }

@@ -3,6 +3,7 @@ package sim_test
 import (
 	"fmt"
 	"strconv"
+	"strings"
 	"testing"
 	"time"
 
@@ -105,6 +106,32 @@ func TestABroadcastCrossesEachZoneOnce(t *testing.T) {
 	}
 	if counted := lab.Node(0).OtherZoneBytesSent(); counted < size || counted > 2*size {
 		t.Errorf("the sender counts %d bytes to other zones, and has sent one message to another itself", counted)
+	}
+}
+
+func TestANewNodeLoadsTheFactsFromItsOwnZone(t *testing.T) {
+	const nodes, facts, size = 9, 1000, 1000
+	for _, neighbors := range []string{"well", "silent"} {
+		var sent traffic
+		lab := sim.New(t, sim.Options{Nodes: nodes, Seed: 1, Meddle: &sent})
+		for i := range nodes {
+			must(t, lab.Node(i).SetMeta(t.Context(), "zone", []byte(strconv.Itoa(i%3))))
+		}
+		for i := range facts {
+			must(t, done(lab.Node(0).Facts("old").Put(t.Context(), strconv.Itoa(i), strings.Repeat("v", size))))
+			lab.Advance(time.Millisecond)
+		}
+		lab.Kill(nodes - 1)
+		lab.Advance(2 * time.Minute)
+		if sent = (traffic{}); neighbors == "silent" {
+			lab.Cut([]int{2, 5}, sim.Span(0, nodes))
+		}
+		n := lab.Start(nodes-1, 0)
+		must(t, n.SetMeta(t.Context(), "zone", []byte("2")))
+		lab.AdvanceUntil(20*time.Second, "it is loaded", allNil(loads(t, lab, n, facts, 1, true)))
+		if lab.Advance(10 * time.Second); neighbors == "well" && sent.crossing > facts*size/10 {
+			t.Errorf("%d bytes between zones, for %d of facts", sent.crossing, facts*size)
+		}
 	}
 }
 

@@ -14,7 +14,7 @@ import (
 )
 
 // must fails a test over a refused write.
-func must(t *testing.T, err error) {
+func must(t testing.TB, err error) {
 	t.Helper()
 	if err != nil {
 		t.Fatal(err)

@@ -11,13 +11,19 @@ import (
 // the node's last run.
 func (l Lens) Load(now member.Time, m *loading.Machine, noSeed bool, peers []string, step func(core.Input)) loading.Decision {
 	s := loading.Sight{NoSeed: noSeed, Mark: l.markOf(l.ID), Fetch: loading.Fetch(l.Machine.Fetched())}
-	live := make(map[string]bool)
+	live, zone := make(map[string]bool), l.Machine.Zone(l.ID)
+	var far []loading.Member
 	for i := 1; i < l.Machine.Len(); i++ {
 		if v := l.Machine.Member(i); !v.Claim.State.Gone() {
-			s.Members = append(s.Members, loading.Member{ID: v.ID, Mark: l.markOf(v.ID)})
+			if one := (loading.Member{ID: v.ID, Mark: l.markOf(v.ID)}); zone == "" || l.Machine.Zone(v.ID) == zone {
+				s.Members = append(s.Members, one)
+			} else {
+				far = append(far, one)
+			}
 			live[string(v.Name)] = true
 		}
 	}
+	s.Members = append(s.Members, far...)
 	for _, name := range peers {
 		if !live[name] {
 			s.Missing++

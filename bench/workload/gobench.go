@@ -25,6 +25,8 @@ var benchmarks = map[string][3]string{
 	"facts-spread":   {"./sim", "Write", "1x"},
 	"catalog-join":   {"./agent/catalog", "Memory", "50x"},
 	"health-spread":  {"./sim", "Health", "1x"},
+	"blocks":         {"./sim", "Blocks", "100x"},
+	"zones":          {"./sim", "Zones", "30x"},
 	"coordinates":    {"./sim", "Coordinates", "1x"},
 	"session-claims": {"./seal", "Claims", "1s"},
 }

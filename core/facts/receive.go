@@ -109,6 +109,9 @@ func (s *Store) OnRoots(now member.Time, from effect.Peer, r *wire.Roots) {
 	case r.Context == s.context.hash:
 		s.onAgreement(now, from, r.Content)
 	case begins && from.Lane == effect.Stream: // the answer to a join: ask at once, also if this node has just written
+		if s.cfg.Source != nil {
+			from = s.cfg.Source(from)
+		}
 		s.exchange.begin(now, from)
 	default:
 		s.exchange.onDifference(now, from)

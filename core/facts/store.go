@@ -50,6 +50,8 @@ type Config struct {
 	Protocol func(member.NodeID) uint8
 	// Arriving reports whether broadcasts of writes wait for the link of this node. It may be nil.
 	Arriving func(member.Time) bool
+	// Source returns whom to ask for the first facts of this node, which has joined through a contact. Nil: the contact.
+	Source func(contact effect.Peer) effect.Peer
 	// MaxDrift is how far ahead the clock of a writer may be and still move the hybrid clock of
 	// this node. Writes from further ahead are accepted as well, but do not move it. With the
 	// default of 30 minutes, the clocks of members may be wrong by ten minutes in either direction.

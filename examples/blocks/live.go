@@ -9,6 +9,7 @@ import (
 
 	"github.com/hearsay-gossip/hearsay"
 	"github.com/hearsay-gossip/hearsay/seal"
+	"github.com/hearsay-gossip/hearsay/transport/udp"
 )
 
 // liveNode makes a hearsay.Node a Network.
@@ -66,10 +67,17 @@ var ring = seal.DevRing("blocks-example")
 // catchUp is how often a node asks another for its last block, and for transactions.
 const catchUp = time.Second
 
-// start runs a node, which knows the cluster by the addresses of seeds alone.
-func start(ctx context.Context, name string, news func(name string, b Block), seeds ...string) (*live, error) {
+// start runs a node, which knows the cluster by the addresses of seeds alone. It sends at mbit Mbit/s, unless that is 0.
+func start(ctx context.Context, name string, mbit int, news func(name string, b Block), seeds ...string) (*live, error) {
 	cfg := hearsay.Local()
 	cfg.Name, cfg.Ring, cfg.Seeds, cfg.Logger = name, ring, seeds, slog.New(slog.DiscardHandler)
+	if mbit > 0 {
+		sockets, err := udp.Listen(ctx, cfg.Bind)
+		if err != nil {
+			return nil, fmt.Errorf("start %s: %w", name, err)
+		}
+		cfg.Transport = &uplink{Transport: sockets, mbit: mbit}
+	}
 	n, err := hearsay.Start(ctx, cfg)
 	if err != nil {
 		return nil, fmt.Errorf("start %s: %w", name, err)

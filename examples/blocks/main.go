@@ -34,6 +34,7 @@ func main() {
 	flag.IntVar(&p.nodes, "nodes", 10, "nodes, beside one that joins late")
 	flag.IntVar(&p.blocks, "blocks", 5, "blocks that they make, one after another")
 	flag.Var(&p.size, "size", "payload of a block: 1MB, 64KB, 500B")
+	flag.IntVar(&p.mbit, "mbit", 20, "bandwidth at which each node sends, in Mbit/s; 0: no limit")
 	flag.Parse()
 	ctx, cancel := signal.NotifyContext(context.Background(), os.Interrupt)
 	defer cancel()
@@ -57,6 +58,9 @@ func (p *plan) check() error {
 	}
 	if p.blocks < 1 || p.blocks > blocksMax {
 		errs = append(errs, fmt.Errorf("-blocks %w: %d, want 1 to %d", errFlag, p.blocks, blocksMax))
+	}
+	if p.mbit < 0 {
+		errs = append(errs, fmt.Errorf("-mbit %w: %d, want 0 or more", errFlag, p.mbit))
 	}
 	return errors.Join(errs...)
 }

@@ -13,6 +13,7 @@ import (
 // plan is what the flags say.
 type plan struct {
 	nodes, blocks int
+	mbit          int
 	size          size
 }
 
@@ -59,6 +60,9 @@ func story(ctx context.Context, out io.Writer, p plan) (err error) {
 		return err
 	}
 	fmt.Fprintf(out, "%d nodes, each told of no other but the one before it, know each other after %s\n", p.nodes, since(began))
+	if p.mbit > 0 {
+		fmt.Fprintf(out, "each sends at %d Mbit/s, so one copy of a block takes %s\n", p.mbit, millis(timeFor(int(p.size), p.mbit)))
+	}
 	return s.play()
 }
 
@@ -68,7 +72,7 @@ func (s *stage) enter(name string) error {
 	if k := len(s.peers); k > 0 {
 		seeds = []string{s.peers[k-1].node.Self().Addr.String()}
 	}
-	peer, err := start(s.ctx, name, func(name string, b Block) { s.arrivals <- arrival{name, b.Height, time.Now()} }, seeds...)
+	peer, err := start(s.ctx, name, s.mbit, func(name string, b Block) { s.arrivals <- arrival{name, b.Height, time.Now()} }, seeds...)
 	if err == nil {
 		s.peers = append(s.peers, peer)
 	}

@@ -2,8 +2,13 @@ package main
 
 import (
 	"context"
+	"errors"
+	"io"
+	"net"
 	"strings"
+	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 )
 
@@ -15,10 +20,10 @@ func TestStoryEndsWell(t *testing.T) {
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
 	var out strings.Builder
-	if err := story(ctx, &out, plan{nodes: 4, blocks: 3, size: 50_000}); err != nil {
+	if err := story(ctx, &out, plan{nodes: 4, blocks: 3, size: 50_000, mbit: 20}); err != nil {
 		t.Fatalf("%v\n%s", err, out.String())
 	}
-	for _, want := range []string{"node-1 makes block 1", "50 KB", "late joins", "all 5 nodes hold the same chain of 3 blocks"} {
+	for _, want := range []string{"node-1 makes block 1", "50 KB", "takes 20.0 ms", "late joins", "all 5 nodes hold the same chain of 3 blocks"} {
 		if !strings.Contains(out.String(), want) {
 			t.Errorf("the output lacks %q:\n%s", want, out.String())
 		}
@@ -57,4 +62,23 @@ func TestFlagsOutOfRangeAreNamedAtOnce(t *testing.T) {
 	if err := p.check(); err == nil || strings.Count(err.Error(), "\n") != 1 {
 		t.Errorf("error %v, want two lines", err)
 	}
+}
+
+func TestStreamsShareAnUplink(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		link, began := &uplink{mbit: 8}, time.Now()
+		var writers sync.WaitGroup
+		for range 2 {
+			near, far := net.Pipe()
+			writers.Go(func() { _, _ = io.Copy(io.Discard, far) })
+			writers.Go(func() {
+				if n, err := (stream{near, link}).Write(make([]byte, 500_000)); n != 500_000 || errors.Join(err, near.Close()) != nil {
+					t.Errorf("wrote %d: %v", n, err)
+				}
+			})
+		}
+		if writers.Wait(); time.Since(began) != time.Second-slack {
+			t.Errorf("a megabyte took %v", time.Since(began))
+		}
+	})
 }

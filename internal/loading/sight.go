@@ -14,7 +14,7 @@ type Sight struct {
 	Missing int
 	// Mark is what the node has published.
 	Mark Mark
-	// Members are the other live members, in the order in which the node met them.
+	// Members are the other live members, those of its zone first, in the order in which the node met them.
 	Members []Member
 	// Fetch is the state of the last fetch that a [Decision] has asked for.
 	Fetch Fetch

@@ -29,7 +29,7 @@
 // which knows it by its name and by the missing process that owned it.
 //
 // [Lab.SetFirewall] makes faults of single protocols and packet sizes, and
-// translates addresses. The package does not route, shape bandwidth or move
+// translates addresses. [Lab.Limit] sets a bandwidth. The package does not route or move
 // clocks, and it works on Linux only: elsewhere every constructor answers
 // [ErrUnsupported].
 package netlab

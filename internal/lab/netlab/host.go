@@ -34,6 +34,9 @@ func newHost(ns namespace, i int, ipv6 bool, running context.Context) *Host {
 	return h
 }
 
+// Addr returns the IPv4 address of host i of every lab.
+func Addr(i int) netip.Addr { return hostAddr(i) }
+
 // Addr returns the host's IPv4 address. It means nothing outside the lab.
 func (h *Host) Addr() netip.Addr { return h.addr }
 

@@ -34,6 +34,21 @@ type TB interface {
 	Cleanup(func())
 }
 
+// Quiet is the TB of a program that is no test. It has to close its lab itself.
+type Quiet struct{}
+
+// Helper implements [TB].
+func (Quiet) Helper() {}
+
+// Logf implements [TB].
+func (Quiet) Logf(string, ...any) {}
+
+// Errorf implements [TB].
+func (Quiet) Errorf(string, ...any) {}
+
+// Cleanup implements [TB].
+func (Quiet) Cleanup(func()) {}
+
 // fabric is a switch of either kind. Arguments are checked by the Lab.
 type fabric interface {
 	// ready reports whether every host is connected.
@@ -53,6 +68,7 @@ type builder func(name labName, hosts []namespace) (fabric, error)
 // several goroutines, but faults that race take effect in any order.
 type Lab struct {
 	t      TB
+	name   labName
 	hosts  []*Host
 	fabric fabric
 
@@ -115,6 +131,7 @@ func build(t TB, n int, newFabric builder) (*Lab, error) {
 // assemble stops at the first error; teardown copes with what exists by then.
 func (l *Lab) assemble(n int, newFabric builder) error {
 	name := labName{owner: os.Getpid(), random: rand.Uint32()}
+	l.name = name
 	_, err := os.Stat("/proc/net/if_inet6")
 	ipv6 := err == nil
 
