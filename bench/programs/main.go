@@ -18,14 +18,19 @@ func main() { harness.Main(facts.Workload(), programs) }
 var libraries = map[string]string{
 	"silences": "github.com/hashicorp/memberlist@v0.7.0",
 	"rings":    "github.com/grafana/memberlist@v0.3.1-0.20260515134459-1798cf41aca7",
+	"idle":     "github.com/hashicorp/memberlist@v0.7.0",
 	"tables":   "github.com/hashicorp/memberlist@v0.7.0",
 }
+
+// legacyOff is the system hearsay with memberlist's protocol turned off.
+const legacyOff = "hearsay-alone"
 
 // programs builds what Alertmanager, dskit and Docker's networkdb do with memberlist twice, once
 // with compat/memberlist in its place. Package task measures them.
 var programs = harness.Workload{
 	Name: "programs", About: "programs written for memberlist, on memberlist and on hearsay",
-	Systems: []string{"memberlist", "hearsay"}, Cases: []string{"silences", "rings", "tables"}, Nodes: []int{16, 100}, Runs: 3, Isolated: true,
+	Systems: []string{"memberlist", "hearsay"}, More: []string{legacyOff}, Cases: []string{"silences", "rings", "tables", "idle"},
+	Nodes: []int{16, 100}, Runs: 3, Isolated: true,
 	Build: func(ctx context.Context, j harness.Job) error {
 		args := []string{".", "build", "-o", j.Program, "./" + j.Case}
 		if j.System == "memberlist" {
@@ -35,7 +40,11 @@ var programs = harness.Workload{
 		return err
 	},
 	Measure: func(ctx context.Context, j harness.Job, f *harness.Figures) error {
-		out, err := harness.Output(exec.CommandContext(ctx, j.Program, strconv.Itoa(j.Nodes)))
+		cmd := exec.CommandContext(ctx, j.Program, strconv.Itoa(j.Nodes))
+		if j.System == legacyOff {
+			cmd.Env = append(cmd.Environ(), "HEARSAY_MEMBERLIST_LEGACY=off")
+		}
+		out, err := harness.Output(cmd)
 		if err != nil {
 			return err
 		}

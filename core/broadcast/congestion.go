@@ -14,7 +14,7 @@ const (
 	// queueMax is how long chunks should wait for a link. Probes wait in the same queue.
 	queueMax = 250 * time.Millisecond
 	// gapsMax is after how many times the usual gap between chunks the missing ones count as lost.
-	gapsMax = 16
+	gapsMax = 32
 	// bulkWindowFirst is the window before the first ack. TCP itself takes four round trips to send it.
 	bulkWindowFirst = 4 * wire.ChunkSize
 )

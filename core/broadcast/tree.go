@@ -31,6 +31,9 @@ type tree struct {
 type planKey struct {
 	span   wire.Span
 	stripe uint8
+	// turned: the first member of each piece is its delegate. The trees of all helpers are then one tree, turned
+	// around the order of IDs, so that each member has each place equally often.
+	turned bool
 	depth  uint8 // 0 at the origin
 	fanout int
 }
@@ -168,6 +171,9 @@ func (tr *tree) plan(p push, span wire.Span) []target {
 	if p.chunk != small {
 		key.stripe = uint8(p.chunk)
 	}
+	if p.broadcast.isShared() {
+		key.stripe, key.turned = 0, true
+	}
 	// If every member has its turn several times, the load is most even when each serves all others.
 	if n := tr.cfg.Members.Count(); p.chunk != small && n <= starMax && wire.Chunks(p.broadcast.size) >= 2*n {
 		key.fanout = starMax
@@ -271,7 +277,10 @@ func (tr *tree) pieces(plan []target, key planKey, members []int, whole wire.Spa
 			span.To = whole.To
 		}
 		after = span.To
-		pick := choose(span, uint64(key.stripe), len(piece))
+		pick := 0
+		if !key.turned {
+			pick = choose(span, uint64(key.stripe), len(piece))
+		}
 		t := target{to: tr.links.linkTo(live[piece[pick]]), delegate: len(piece) > 1 && span.After != span.To, span: span}
 		if i == 0 && k == 1 { // one piece for the whole span, which may have all IDs
 			t.delegate = n > 1

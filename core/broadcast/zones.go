@@ -185,7 +185,7 @@ func (tr *tree) entrust(now member.Time, p push, members []int, key wire.Zone, f
 	if p.chunk == small {
 		turn += p.broadcast.seq / stripeBroadcasts
 	} else {
-		turn += p.broadcast.seq*uint64(wire.Chunks(p.broadcast.size)) + uint64(p.chunk)
+		turn += (p.broadcast.seq*uint64(wire.Chunks(p.broadcast.size)) + uint64(p.chunk)) * stride(len(members))
 	}
 	live := tr.cfg.Members.Live()
 	var to *link
@@ -207,3 +207,17 @@ func (tr *tree) entrust(now member.Time, p push, members []int, key wire.Zone, f
 
 // candidatesMax is among how many members entrust chooses.
 const candidatesMax = 8
+
+// stride returns a step that visits each of n places once, with consecutive ones far apart: the trees of
+// neighbours have the same busy members. It is near n divided by the golden ratio.
+func stride(n int) uint64 {
+	for step := max(n*618/1000, 1); ; step++ {
+		a, b := n, step
+		for b > 0 {
+			a, b = b, a%b
+		}
+		if a == 1 {
+			return uint64(step)
+		}
+	}
+}

@@ -47,14 +47,19 @@ type Start func(ctx context.Context, index int, addr, seed string, seen func(num
 
 // Main runs as many nodes as the first argument says, and prints the figures as JSON. The harness
 // has given it a network namespace of its own.
-func Main(start Start) {
-	if err := run(context.Background(), start, os.Args[1:]); err != nil {
+func Main(start Start) { exit(run(context.Background(), start, os.Args[1:], measure)) }
+
+// Idle is [Main] for nodes that make no changes, and may be nil.
+func Idle(start Start) { exit(run(context.Background(), start, os.Args[1:], rest)) }
+
+func exit(err error) {
+	if err != nil {
 		fmt.Fprintln(os.Stderr, err)
 		os.Exit(1)
 	}
 }
 
-func run(ctx context.Context, start Start, args []string) error {
+func run(ctx context.Context, start Start, args []string, work func(context.Context, []Node, *watch) (harness.Figures, error)) error {
 	if len(args) != 1 {
 		return errors.New("want the number of nodes; this program is started by bench/programs")
 	}
@@ -65,14 +70,6 @@ func run(ctx context.Context, start Start, args []string) error {
 	if err := benchcluster.RaiseFiles(count); err != nil {
 		return err
 	}
-	r, err := measure(ctx, start, count)
-	if err != nil {
-		return err
-	}
-	return json.NewEncoder(os.Stdout).Encode(r)
-}
-
-func measure(ctx context.Context, start Start, count int) (r harness.Figures, err error) {
 	watch := newWatch(count)
 	nodes := make([]Node, count)
 	addr := func(i int) string { return fmt.Sprintf("127.0.0.1:%d", basePort+i) }
@@ -82,12 +79,30 @@ func measure(ctx context.Context, start Start, count int) (r harness.Figures, er
 			seed = addr(0)
 		}
 		if nodes[i], err = start(ctx, i, addr(i), seed, func(number int) { watch.saw(i, number) }); err != nil {
-			return r, fmt.Errorf("node %d: %w", i, err)
+			return fmt.Errorf("node %d: %w", i, err)
 		}
 	}
+	r, err := work(ctx, nodes, watch)
+	if err != nil {
+		return err
+	}
+	return json.NewEncoder(os.Stdout).Encode(r)
+}
+
+// rest measures for as long as the interval of push/pull among 100 nodes, after as long a time.
+func rest(ctx context.Context, nodes []Node, _ *watch) (r harness.Figures, err error) {
+	const span = 90 * time.Second
+	time.Sleep(span)
+	cost, err := loopback.Measure(func() error { return harness.Sleep(ctx, span) })
+	r.Add("traffic of a node", "B/s", harness.Per(cost.Bytes, len(nodes))/span.Seconds())
+	r.Add("CPU of a node", "ms/s", 1e3*cost.Processor.Seconds()/float64(len(nodes))/span.Seconds())
+	return r, err
+}
+
+func measure(ctx context.Context, nodes []Node, watch *watch) (r harness.Figures, err error) {
 	time.Sleep(settle)
 	change := func(number int) error {
-		origin := rand.IntN(count)
+		origin := rand.IntN(len(nodes))
 		watch.saw(origin, number)
 		return nodes[origin].Change(ctx, number)
 	}
@@ -96,7 +111,7 @@ func measure(ctx context.Context, start Start, count int) (r harness.Figures, er
 			return r, err
 		}
 	}
-	var times []time.Duration
+	var times, halves []time.Duration
 	begin := time.Now()
 	cost, err := loopback.Measure(func() error {
 		for i := range Changes {
@@ -104,12 +119,13 @@ func measure(ctx context.Context, start Start, count int) (r harness.Figures, er
 			if err != nil {
 				return err
 			}
-			times = append(times, took)
+			times, halves = append(times, took), append(halves, watch.toHalf())
 			time.Sleep(pause)
 		}
 		return nil
 	})
 	span := time.Since(begin).Seconds()
+	r.Millis("a change at half of the nodes, median", harness.Quantile(halves, Changes, 0.5, 0))
 	r.Millis("a change at all nodes, median", harness.Quantile(times, Changes, 0.5, 0))
 	r.Millis("a change at all nodes, slowest", harness.Quantile(times, Changes, 1, 0))
 	r.Add("traffic of all nodes", "kB/s", float64(cost.Bytes)/1e3/span)
@@ -119,11 +135,12 @@ func measure(ctx context.Context, start Start, count int) (r harness.Figures, er
 
 // watch knows which nodes have seen the change that is on its way.
 type watch struct {
-	mu      sync.Mutex
-	nodes   int
-	number  int
-	seen    map[int]bool
-	reached chan struct{} // closed when all have seen it
+	mu          sync.Mutex
+	nodes       int
+	number      int
+	seen        map[int]bool
+	begun, half time.Time     // when it was made, and when half of the nodes had seen it
+	reached     chan struct{} // closed when all have seen it
 }
 
 func newWatch(nodes int) *watch { return &watch{nodes: nodes, number: -1} }
@@ -135,18 +152,28 @@ func (w *watch) saw(node, number int) {
 		return
 	}
 	w.seen[node] = true
+	if len(w.seen) == (w.nodes+1)/2 {
+		w.half = time.Now()
+	}
 	if len(w.seen) == w.nodes {
 		close(w.reached)
 	}
+}
+
+// toHalf returns after which time half of the nodes had the last change.
+func (w *watch) toHalf() time.Duration {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return w.half.Sub(w.begun)
 }
 
 // follow makes a change, and returns after which time all nodes had it.
 func (w *watch) follow(number int, change func(int) error) (time.Duration, error) {
 	w.mu.Lock()
 	w.number, w.seen, w.reached = number, make(map[int]bool), make(chan struct{})
-	reached := w.reached
+	reached, begin := w.reached, time.Now()
+	w.begun = begin
 	w.mu.Unlock()
-	begin := time.Now()
 	if err := change(number); err != nil {
 		return 0, fmt.Errorf("change %d: %w", number, err)
 	}
