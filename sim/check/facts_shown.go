@@ -113,7 +113,7 @@ func (s *SharedFacts) newest(node int, key string, e *facts.Entry) *write {
 		}
 		expired := w.expires > 0 && !r.Has(last(w.dot)) // that makes it a deletion, too
 		if w.dead && !w.deletes && (e == nil || e.Dot() != w.dot || e.Deleted() && !expired) {
-			if r.had[w] = false; w.dot.Origin == r.Self().ID && !w.told && r.held[key] == w && !s.over(r, w) {
+			if r.had[w] = false; w.dot.Origin == r.Self().ID && !w.told && r.held[key] == w && !s.over(r, w) && !s.blank { // see silent
 				s.report(S4, node, "its write %v of %q was given up, and it was not told", w.dot, key)
 			}
 			s.uncover(r, w)
