@@ -82,7 +82,12 @@ func (d *disk) start(n *Node) {
 	ctx, facts := context.Background(), n.Facts("") // both loops end with the node
 	events, now := n.Events(ctx), facts.Snapshot()
 	d.watching.Go(func() {
+		knowsNobody := len(d.dir.Kept.Peers) == 0
 		for e := range events {
+			if knowsNobody && e.Kind == Joined && e.Member.ID != n.id { // a node takes a missed key only from a member that it remembers
+				knowsNobody = false
+				d.dir.State.Hurry()
+			}
 			if d.outdates(&e, n.id) {
 				d.dir.State.Touch()
 			}

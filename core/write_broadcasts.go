@@ -157,8 +157,13 @@ func (w *writeBroadcasts) add(now Time, e *facts.Entry) bool {
 
 // addMetadata broadcasts a write of this node's metadata. It returns false if the write has to
 // spread as a rumor as well, since a member runs an earlier version, or there is no room.
+//
+// Members fetch a large value, so that they skip one that was replaced meanwhile. But where there are zones,
+// each would fetch it across them.
 func (w *writeBroadcasts) addMetadata(now Time, f *wire.MetaWrite) bool {
-	if w.metadataBatch.full() {
+	large := len(f.Entry.Key)+len(f.Entry.Value) > effect.InlineMax
+	zone, _ := w.metaSync.metadata.Lookup(f.Owner, broadcast.ZoneKey)
+	if w.metadataBatch.full() || large && (len(zone) == 0 || w.swim.LeastProtocol() < wire.ProtocolRoutes) {
 		return false
 	}
 	w.metadataBatch.content = wire.Append(w.metadataBatch.begun(len(f.Entry.Key)+len(f.Entry.Value)+wire.SignatureSize), f)

@@ -67,9 +67,7 @@ func BenchmarkZones(b *testing.B) {
 		b.Run(fmt.Sprintf("%s/%dB/every-%v", c.what, c.size, c.pause), func(b *testing.B) {
 			var sent traffic
 			lab := sim.New(b, sim.Options{Nodes: nodes, Seed: 1, Meddle: &sent})
-			for i := range nodes {
-				must(b, lab.Node(i).SetMeta(b.Context(), "zone", []byte(strconv.Itoa(i%3))))
-			}
+			inZones(b, lab, 3)
 			lab.Advance(2 * time.Minute)
 			sent = traffic{}
 			lab.Advance(time.Minute)

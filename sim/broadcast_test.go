@@ -2,6 +2,7 @@ package sim_test
 
 import (
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 	"testing"
@@ -73,6 +74,82 @@ func TestALargeBroadcastRunsAtTheSpeedOfTheLinks(t *testing.T) {
 	}
 }
 
+// inZones gives the nodes their zones in turn.
+func inZones(t testing.TB, lab *sim.Lab, zones int) {
+	for i := range lab.Len() {
+		must(t, lab.Node(i).SetMeta(t.Context(), "zone", []byte(strconv.Itoa(i%zones))))
+	}
+	lab.Advance(20 * time.Second)
+}
+
+func TestTheSenderIsNoBottleneckOnSlowLinksOrInSmallZones(t *testing.T) {
+	for _, c := range []struct {
+		nodes, zones, size, mbit int
+		times, copies            float64
+	}{
+		{16, 1, 4 << 20, 4, 1.5, 1.1},
+		{16, 1, 1 << 20, 2, 3, 2},
+		{9, 3, 4 << 20, 20, 2, 1.1},
+		{30, 24, 4 << 20, 20, 2.5, 1.1},
+		{30, 1, 30_000, 10, 15, 3.5}, // a single chunk, which goes down a tree
+	} {
+		var sent traffic
+		lab := sim.New(t, sim.Options{Nodes: c.nodes, Seed: 1, Meddle: &sent, Timing: core.WAN(), Network: sim.Network{Latency: 5 * time.Millisecond}})
+		inZones(t, lab, c.zones)
+		got, bandwidth := 0, c.mbit*125_000
+		for i := range c.nodes {
+			lab.Node(i).OnMessage(func(m sim.Message) { got += len(m.Payload) / c.size })
+			lab.SetLink(i, sim.Link{Bandwidth: bandwidth})
+		}
+		sent = traffic{}
+		must(t, lab.Node(0).Publish(t.Context(), sim.Message{Topic: "block", Payload: make([]byte, c.size)}))
+		took := lab.AdvanceUntil(time.Minute, "all have it", func() bool { return got == c.nodes })
+		lab.Advance(5 * time.Second)
+		if times, copies := took.Seconds()*float64(bandwidth)/float64(c.size), float64(sent.first)/float64(c.size); times > c.times || copies > c.copies {
+			t.Errorf("%+v: %.2f times the time of one copy, and %.2f copies from the sender", c, times, copies)
+		}
+	}
+}
+
+func TestLargeMetadataCrossesEachZoneOnce(t *testing.T) {
+	const nodes, size = 30, 60_000
+	var sent traffic
+	lab := sim.New(t, sim.Options{Nodes: nodes, Seed: 1, Meddle: &sent})
+	inZones(t, lab, 3)
+	sent = traffic{}
+	must(t, lab.Node(0).SetMeta(t.Context(), "large", make([]byte, size)))
+	if lab.Advance(5 * time.Second); sent.crossing/size != 2 {
+		t.Errorf("%d bytes between zones", sent.crossing)
+	}
+	for _, n := range lab.Running() {
+		if got := len(n.MetaOf(lab.Node(0).ID())["large"]); got != size {
+			t.Errorf("%s has %d bytes", n.Name(), got)
+		}
+	}
+}
+
+// Members of both zones are cut off, and the sender dies meanwhile.
+func TestAMessageForOneZoneIsRepairedWithinIt(t *testing.T) {
+	const nodes, size = 12, 1 << 20
+	for seed := range uint64(5) {
+		var sent traffic
+		lab := sim.New(t, sim.Options{Nodes: nodes, Seed: seed, Meddle: &sent})
+		inZones(t, lab, 3)
+		got := 0
+		lab.Node(3).OnMessage(func(m sim.Message) { got += len(m.Payload) })
+		lab.Cut([]int{1, 3}, slices.Concat([]int{0, 2}, sim.Span(4, nodes)))
+		sent = traffic{}
+		must(t, lab.Node(0).Publish(t.Context(), sim.Message{Topic: "t", Payload: make([]byte, size), Filter: sim.Filter{Zone: "0"}}))
+		lab.Advance(8 * time.Second)
+		lab.Kill(0)
+		lab.Advance(8 * time.Second)
+		lab.Heal()
+		if lab.Advance(25 * time.Second); got != size || sent.crossing > size/4 || lab.MachineOf(1).Broadcasts().Missed > 0 {
+			t.Errorf("seed %d: %d bytes have come, and %d have crossed zones", seed, got, sent.crossing)
+		}
+	}
+}
+
 func TestABroadcastCrossesEachZoneOnce(t *testing.T) {
 	const nodes, size = 30, 1 << 20
 	var sent traffic
@@ -114,9 +191,7 @@ func TestANewNodeLoadsTheFactsFromItsOwnZone(t *testing.T) {
 	for _, neighbors := range []string{"well", "silent"} {
 		var sent traffic
 		lab := sim.New(t, sim.Options{Nodes: nodes, Seed: 1, Meddle: &sent})
-		for i := range nodes {
-			must(t, lab.Node(i).SetMeta(t.Context(), "zone", []byte(strconv.Itoa(i%3))))
-		}
+		inZones(t, lab, 3)
 		for i := range facts {
 			must(t, done(lab.Node(0).Facts("old").Put(t.Context(), strconv.Itoa(i), strings.Repeat("v", size))))
 			lab.Advance(time.Millisecond)

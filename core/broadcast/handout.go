@@ -1,6 +1,7 @@
 package broadcast
 
 import (
+	"slices"
 	"time"
 
 	"github.com/hearsay-gossip/hearsay/member"
@@ -89,14 +90,9 @@ func (hs *handouts) settleLane(now member.Time, l *lane, roundTrip time.Duration
 	}
 }
 
-// holds reports whether a chunk of a broadcast, or any if that is small, has yet to be given out.
-func (hs *handouts) holds(b *broadcast, chunk int) bool {
-	for i := range hs.waiting {
-		if h := &hs.waiting[i]; h.broadcast == b && (chunk == small || chunk >= h.chunk) {
-			return true
-		}
-	}
-	return false
+// holds reports whether chunks of a broadcast have yet to be given out.
+func (hs *handouts) holds(b *broadcast) bool {
+	return slices.ContainsFunc(hs.waiting, func(h handout) bool { return h.broadcast == b })
 }
 
 // helpers returns the members that share the chunks for a zone, or for all if that is 0. It returns none if
@@ -104,19 +100,19 @@ func (hs *handouts) holds(b *broadcast, chunk int) bool {
 func (tr *tree) helpers(key wire.Zone) []int {
 	z := tr.zoning()
 	var helpers []int
-	least := 2
 	switch {
 	case tr.cfg.Hub:
 	case key != 0:
 		if to := z.find(key); to != nil {
 			helpers = to.members
 		}
-	case z.usable: // each sends a copy to every zone
-		helpers, least = z.all[0].members, max(least, len(z.all))
+	case z.usable && len(z.all) > 1 && 2*len(z.all[0].members) >= len(z.all)-1:
+		// Each sends a copy to every other zone. If they are too few for that, one more crossing costs less than their time.
+		return z.all[0].members
 	default:
 		helpers = tr.members(wire.Span{})
 	}
-	if len(helpers) < least {
+	if len(helpers) < 2 {
 		return nil
 	}
 	return helpers

@@ -12,6 +12,9 @@ const (
 	repairsMax   = 1024 // queued for one peer
 )
 
+// hopsMax is how many times the time of one hop a chunk may take to a member, before its origin sends it again.
+const hopsMax = 6
+
 // onPull sends a peer the broadcasts that it asks for. If some of them are not kept here, it also
 // sends a digest of their origin, so that the peer asks others.
 func (rp *repairs) onPull(now member.Time, l *link, p *wire.Pull) {
@@ -50,8 +53,11 @@ type giver struct {
 }
 
 func (g *giver) broadcast(b *broadcast) {
+	if b != nil && b.content != nil {
+		b = g.shareOf(b, g.l.peer.ID)
+	}
 	switch {
-	case b == nil || b.content == nil, b.notice && g.cfg.Protocol != nil && g.cfg.Protocol(g.l.peer.ID) < wire.ProtocolRoutes:
+	case b == nil || b.content == nil:
 		g.lacks = true
 	case b.chunked && g.isOnItsWay(b, small):
 	case b.chunked: // the peer asks for the other chunks if they are not on their way
@@ -89,12 +95,13 @@ func (g *giver) chunk(b *broadcast, i int) {
 
 // isOnItsWay reports whether a chunk, or any if that is small, still waits here: for the peer, or at its
 // origin for a delegate while other chunks are being acknowledged. A copy would only lengthen the queue in which it waits.
+// The origin also takes for granted what its delegates may still be passing on.
 func (g *giver) isOnItsWay(b *broadcast, chunk int) bool {
+	if b.hops == 0 && (g.tree.handouts.holds(b) || g.now.Sub(b.born) < min(hopsMax*g.links.pace.mean, bulkTimeoutStart)) {
+		return true
+	}
 	if b.refs <= 1 { // the window has one
 		return false
-	}
-	if g.tree.handouts.holds(b, chunk) {
-		return true
 	}
 	for _, l := range g.links.all {
 		lane := &l.lanes[wire.LaneBulk]

@@ -177,6 +177,11 @@ func (rp *repairs) pull(now member.Time, o *origin, ripe uint64) {
 		last[n] = ad{o.source, 0, 0, ripe}
 		n++
 	}
+	// Members of other zones may advertise a broadcast of which they have only a notice.
+	if p := rp.neighbor(); p != nil && r.tries%2 == 0 && rp.ask(o, rp.links.linkTo(*p), 0, ripe) {
+		r.retry = now.Add(r.patience(rp.links.timeout(), longest))
+		return
+	}
 	for range r.adCount + n {
 		i := r.turn % (r.adCount + n)
 		r.turn++

@@ -145,20 +145,15 @@ func (tr *tree) toZone(now member.Time, p push, to *zone, from *link) {
 // returns false if the broadcast has to go to all.
 func (tr *tree) toOneZone(now member.Time, p push) bool {
 	z, b := tr.zoning(), p.broadcast
-	var c wire.Content
-	if !z.usable || z.until != member.Never || c.Decode(b.content) != nil {
+	notice, name := tr.noticeOf(b)
+	if notice == nil || !z.usable {
 		return false
 	}
-	name, head := c.Filter().Zone, b.content[:b.size-len(c.Payload)]
-	if name == "" || strings.Contains(name, "*") || len(head)+relayOverhead > tr.cfg.PayloadMax {
-		return false
-	}
-	notice := &broadcast{origin: b.origin, seq: b.seq, content: head, size: len(head), born: b.born, notice: true}
 	notice.ref()
 	defer tr.links.window.unref(notice)
 	for i := range z.all {
 		switch to := &z.all[i]; {
-		case to.key != wire.ZoneOf(name) && to.key != wire.ZoneOf(""): // the zone of a new member may not be known yet
+		case to.key != wire.ZoneOf(name) && !z.hasUnplaced(to):
 			tr.toZone(now, push{broadcast: notice, chunk: small, tally: p.tally}, to, nil)
 		case b.isShared() && len(tr.helpers(to.key)) > 0:
 			tr.share(now, p, to.key)
@@ -169,6 +164,48 @@ func (tr *tree) toOneZone(now member.Time, p push) bool {
 		}
 	}
 	return true
+}
+
+// hasUnplaced reports whether a zone is that of the members without one, and not only the former one of some. They
+// may be new members, whose zone is not known yet.
+func (z *zones) hasUnplaced(to *zone) bool {
+	return to.key == wire.ZoneOf("") && slices.ContainsFunc(to.members, func(i int) bool { return z.of[i][0] == to.key })
+}
+
+// noticeOf returns a broadcast without its payload, and the zone that its filter names; nil if it names none.
+func (s *common) noticeOf(b *broadcast) (notice *broadcast, zone string) {
+	var c wire.Content
+	if s.zoning().of == nil || c.Decode(b.content) != nil {
+		return nil, ""
+	}
+	zone, head := c.Filter().Zone, b.content[:b.size-len(c.Payload)]
+	if zone == "" || strings.Contains(zone, "*") || len(head)+relayOverhead > s.cfg.PayloadMax {
+		return nil, ""
+	}
+	return &broadcast{origin: b.origin, seq: b.seq, content: head, size: len(head), born: b.born, hops: b.hops, notice: true}, zone
+}
+
+// shareOf returns what a peer gets of a broadcast by repair: a notice if that is for another zone. It returns nil if
+// there is only a notice, and the peer needs more.
+func (s *common) shareOf(b *broadcast, id member.NodeID) *broadcast {
+	notice, name := s.noticeOf(b)
+	old := s.cfg.Protocol != nil && s.cfg.Protocol(id) < wire.ProtocolRoutes
+	switch {
+	case b.notice && (old || notice != nil && s.cfg.Place(id).Zone == name):
+		return nil
+	case notice != nil && !old && !slices.Contains([]string{"", name}, s.cfg.Place(id).Zone):
+		return notice
+	}
+	return b
+}
+
+// neighbor returns a random other member of this zone; nil if there is none, or all are.
+func (s *common) neighbor() *effect.Contact {
+	z := s.zoning()
+	if !z.usable || len(z.all[0].members) == 0 {
+		return nil
+	}
+	return &s.cfg.Members.Live()[z.all[0].members[draw.Below(s.cfg.Rand, len(z.all[0].members))]]
 }
 
 // isNoticeForHere reports whether a relay lacks a payload that this node needs: its sender takes it for a member

@@ -222,7 +222,7 @@ func (f *follower) extend(o *owner, g wire.Generation, entries []wire.Entry, lat
 		if seen || !e.Tombstone() { // otherwise it deletes a key that had no value here
 			f.report(o.id, e, hops)
 		}
-		if came == rumored || !fits(&entries[i]) { // a large one that was fetched is announced to others
+		if came == rumored || came == fetched && !fits(&entries[i]) { // a large one that was fetched is announced to others
 			f.spread(o, &entries[i], hops)
 		}
 	}

@@ -46,8 +46,8 @@ type Config struct {
 	Cluster [16]byte
 	Keys    effect.Keys
 	Out     *effect.Out
-	// Broadcast, if set, sends a write of this node that fits into one message to all members. It
-	// returns false if the write has to spread as a rumor as well. f is valid during the call.
+	// Broadcast, if set, sends a write of this node to all members. It returns false if the write
+	// has to spread as a rumor or an announcement as well. f is valid during the call.
 	Broadcast func(now member.Time, f *wire.MetaWrite) bool
 }
 

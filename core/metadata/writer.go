@@ -106,10 +106,9 @@ func (w *writer) write(now member.Time, m *wire.Entry) {
 	w.report(w.own.id, e, 0)
 }
 
-// broadcast sends a write of this node to all members, if it is small. It reports whether all of
-// them get it in this way.
+// broadcast sends a write of this node to all members. It reports whether all of them get it in this way.
 func (w *writer) broadcast(now member.Time, m *wire.Entry) bool {
-	if w.cfg.Broadcast == nil || !fits(m) {
+	if w.cfg.Broadcast == nil {
 		return false
 	}
 	w.message = wire.MetaWrite{Owner: w.own.id, Generation: w.own.current.generation, Entry: *m}

@@ -44,6 +44,7 @@ type Saver struct {
 	compaction chan struct{} // closed when the last compaction has ended; nil before the first
 	last       error         // of the save that Close has asked for
 	touched    chan struct{}
+	hurried    chan struct{}
 	flushes    chan chan error
 	closing    chan struct{}
 	done       chan struct{}
@@ -57,7 +58,7 @@ type Saver struct {
 func newSaver(store *snapshot.Log, cfg Config) *Saver {
 	return &Saver{
 		store: store, log: cfg.Logger.With("dir", cfg.Dir),
-		touched: make(chan struct{}, 1), flushes: make(chan chan error),
+		touched: make(chan struct{}, 1), hurried: make(chan struct{}, 1), flushes: make(chan chan error),
 		closing: make(chan struct{}), done: make(chan struct{}),
 	}
 }
@@ -66,6 +67,14 @@ func newSaver(store *snapshot.Log, cfg Config) *Saver {
 func (s *Saver) Touch() {
 	select {
 	case s.touched <- struct{}{}:
+	default: // a signal is already pending
+	}
+}
+
+// Hurry is Touch for a change that is written at once. It does not wait for that.
+func (s *Saver) Hurry() {
+	select {
+	case s.hurried <- struct{}{}:
 	default: // a signal is already pending
 	}
 }
@@ -149,6 +158,8 @@ func (s *Saver) run() {
 				timer.Reset(pause)
 				pending = true
 			}
+		case <-s.hurried:
+			_ = save()
 		case <-timer.C:
 			_ = save() // save counts and logs a failure, and schedules a retry
 		case result := <-s.flushes:

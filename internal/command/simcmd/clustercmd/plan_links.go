@@ -38,10 +38,10 @@ func (p *Plan) linkRows(ctx context.Context) (rows []row, err error) {
 	large := fmt.Sprintf("a message of %d KiB", p.largeSize()>>10)
 	add("large_t100_s", large+" reaches all nodes (s)", 2, func(f linkFigures) float64 { return f.largeSeconds })
 	if p.Zones > 1 {
-		add("zones_idle_bytes_s", "bytes between zones, of all idle nodes (1/s)", 0, func(f linkFigures) float64 { return f.idle })
-		add("zones_write_bytes", "for a write of 100 B", 0, func(f linkFigures) float64 { return f.write })
-		add("zones_small_bytes", "for a message of 1,000 B", 0, func(f linkFigures) float64 { return f.small })
-		add("zones_large_bytes", "for "+large, 0, func(f linkFigures) float64 { return f.large })
+		add("zones_idle_bytes_s", "bytes between zones, of all idle nodes (B/s)", 0, func(f linkFigures) float64 { return f.idle })
+		add("zones_write_bytes", "for each write of 100 B (B)", 0, func(f linkFigures) float64 { return f.write })
+		add("zones_small_bytes", "for each message of 1,000 B (B)", 0, func(f linkFigures) float64 { return f.small })
+		add("zones_large_bytes", "for "+large+" (B)", 0, func(f linkFigures) float64 { return f.large })
 	}
 	return rows, nil
 }
