@@ -119,8 +119,8 @@ func (a *Agent) startKeys(files *ringFiles) (err error) {
 	a.firstKey = a.keySince(files.from)
 	var former []hearsay.Member
 	for _, p := range a.disk.known {
-		if p.State != member.Left && p.ID != a.node.Self().ID {
-			former = append(former, hearsay.Member{ID: p.ID, Name: string(p.Name), State: member.Dead, Addr: p.Addr})
+		if p.ID != a.node.Self().ID {
+			former = append(former, hearsay.Member{ID: p.ID, Name: string(p.Name), State: max(p.State, member.Dead), Addr: p.Addr})
 		}
 	}
 	a.keys, err = rotation.Start(a.ctx, a.node, rotation.Config{

@@ -97,6 +97,24 @@ func TestFactsReachTheDiskWithoutSync(t *testing.T) {
 	})
 }
 
+// It takes a key that it has missed only from a member that it remembers.
+func TestTheFirstPeerReachesTheDiskAtOnce(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		v, dir := newVirtual(t), t.TempDir()
+		v.start(1)
+		n := v.start(2, onDisk(dir))
+		mustSucceed(t, n.WaitJoined(t.Context()))
+		synctest.Wait()
+		copied := crashed(t, dir)
+		mustSucceed(t, n.Close())
+		n = v.start(2, onDisk(copied), withoutSeeds)
+		time.Sleep(time.Second)
+		if m, _ := n.Lookup("node-1"); !m.Live() {
+			t.Errorf("the node has not returned to its peer: %+v", m)
+		}
+	})
+}
+
 func TestAWriteAddsLittleToTheDisk(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		dir := t.TempDir()

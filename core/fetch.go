@@ -22,6 +22,8 @@ type Fetched struct {
 	Answered, Complete bool
 	// Progress grows, across fetches, when a stream has brought something that was missing.
 	Progress uint64
+	// Arriving is set while a batch of shared facts is on its way, from any member.
+	Arriving bool
 }
 
 // fetch is anti-entropy with a known end. All its messages go by stream, where a member answers them
@@ -130,7 +132,7 @@ func (m *Machine) fetchTakes(now Time, from Peer, t wire.Type, body []byte) bool
 }
 
 // Fetched returns the state of the last [Fetch].
-func (m *Machine) Fetched() Fetched {
+func (m *Machine) Fetched(now Time) Fetched {
 	f := &m.fetch
 	if known := m.knowledge(); f.arrived && known != f.known {
 		f.known = known
@@ -145,5 +147,6 @@ func (m *Machine) Fetched() Fetched {
 			m.ledger.Fetched(f.asOf)
 		}
 	}
-	return Fetched{Answered: f.stage >= fetchWrites, Complete: f.stage == fetchComplete, Progress: f.progress}
+	_, coming := m.facts.Coming(now)
+	return Fetched{Answered: f.stage >= fetchWrites, Complete: f.stage == fetchComplete, Progress: f.progress, Arriving: coming > 0}
 }

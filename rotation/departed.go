@@ -31,7 +31,7 @@ func (m *machine) noteDeparted(members []view.Member, now time.Time) {
 		if _, known := noted[mem.ID]; mem.State != member.Left || mem.Self {
 			delete(noted, mem.ID)
 		} else if !known {
-			noted[mem.ID] = departed{mem.ID, mem.Name, mem.Since.Unix()}
+			noted[mem.ID] = departed{mem.ID, mem.Name, cmp.Or(mem.Since, now).Unix()}
 		}
 	}
 	m.departed = m.departed[:0]
@@ -42,4 +42,9 @@ func (m *machine) noteDeparted(members []view.Member, now time.Time) {
 	}
 	slices.SortFunc(m.departed, func(a, b departed) int { return cmp.Or(cmp.Compare(b.Time, a.Time), a.Node.Compare(b.Node)) })
 	m.departed = m.departed[:min(len(m.departed), absentMax)]
+}
+
+// isHidden reports whether a member would get on the list of the next key, although it is not among the members.
+func (m *machine) isHidden(id member.NodeID, members []view.Member) bool {
+	return slices.ContainsFunc(m.departed, func(d departed) bool { return d.Node == id }) && !containsMember(members, id) && m.inside(id)
 }

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/hearsay-gossip/hearsay"
@@ -136,7 +137,13 @@ func (k *Keyring) beginExpulsion(r *roster, without Members) error {
 func (k *Keyring) runExpulsion(ctx context.Context, key seal.KeyID) ([]Missing, error) {
 	m := k.machine
 	patience, cancel := context.WithCancel(ctx)
-	defer cancel()
+	var giving sync.WaitGroup // one member that takes its time must not keep the key from those that confirm later
+	defer func() {
+		cancel()
+		k.mu.Unlock()
+		defer k.mu.Lock()
+		giving.Wait()
+	}()
 	stalled := time.AfterFunc(stall, cancel)
 	defer stalled.Stop()
 	tried, waiting := make(map[member.NodeID]bool), 0
@@ -163,9 +170,7 @@ func (k *Keyring) runExpulsion(ctx context.Context, key seal.KeyID) ([]Missing, 
 			for i := range give {
 				tried[give[i].ID] = true
 			}
-			k.mu.Unlock()
-			k.deliverAll(patience, key, give)
-			k.mu.Lock()
+			giving.Go(func() { k.deliverAll(patience, key, give) })
 			stalled.Reset(stall)
 		default:
 			k.wait(patience)

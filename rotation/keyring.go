@@ -30,7 +30,8 @@ type Config struct {
 	File func() (*seal.Ring, error)
 	// Former are the members that the node knew in an earlier run. They count as dead until the
 	// node hears of them. A node that was away while the key was replaced takes the new one only
-	// from a member that it knows.
+	// from a member that it knows. Those with the state Left hold up no step, and get a key that comes into
+	// use within a day.
 	Former []hearsay.Member
 	// Remember makes durable which keys were used or removed, and which nodes were expelled or left
 	// out, as a text without secrets. It is called when that changes, and before Save. Nil: a node
@@ -121,13 +122,14 @@ func Start(ctx context.Context, node *hearsay.Node, cfg Config) (*Keyring, error
 // resume continues where an earlier run has ended.
 func (k *Keyring) resume() error {
 	m := k.machine
-	m.former = slices.Clone(k.cfg.Former)
+	m.former = slices.DeleteFunc(slices.Clone(k.cfg.Former), func(mem view.Member) bool { return mem.State == member.Left })
 	if k.cfg.Remembered != nil {
 		if err := m.recall(k.cfg.Remembered); err != nil {
 			return err
 		}
 	}
 	k.remembered, k.shared = m.memo(m.plan, time.Now()), encodeJSON(m.exclusions)
+	m.noteDeparted(k.cfg.Former, time.Now())
 	if former := decodeAccount(k.node.MetaOf(m.self)[MetaKey]); former != nil {
 		m.resume(former)
 	}

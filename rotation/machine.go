@@ -230,7 +230,7 @@ func (m *machine) counted(members []view.Member, omit Members) []view.Member {
 // leftWithout returns the members that have left and are not known to have a key, by name. It omits
 // those that are expelled, or whose name a live member has.
 func (m *machine) leftWithout(key seal.KeyID, members []view.Member) (left []view.Member) {
-	for _, mem := range members {
+	for _, mem := range m.remembered(members) {
 		if a := m.peers[mem.ID]; mem.State != member.Left || mem.Self || m.expelled(mem.ID) || a != nil && slices.Contains(a.keys, key) {
 			continue
 		}

@@ -115,9 +115,24 @@ func TestAStoppedMemberGetsTheKeyThoughAllOthersHaveRestarted(t *testing.T) {
 			c.awaitLive(3, stay...)
 			c.await("the keys of all", func() bool { return len(c.nodes[0].Status().Members) == 3 && c.nodes[0].Freshness().Age == 0 })
 		}
+		preview, err := c.nodes[0].Expel(t.Context(), Order{Members: Members{"n2"}, Preview: true})
+		if shown := namesOf(c.nodes[0].Status().Awaited); shown != "n3" || namesOf(preview.Awaited) != "n3" {
+			t.Errorf("the status shows %q, and the preview of an expulsion %+v, %v", shown, preview.Awaited, err)
+		}
 		key := c.nodes[0].rotate(t)
 		c.start(3)
 		c.await("the key", c.all(key))
+	})
+}
+
+func TestAMemberThatLeftAtTheLastMomentIsRemembered(t *testing.T) {
+	gone := hearsay.Member{ID: member.NodeID{1}, Name: "gone", State: member.Left}
+	synctest.Test(t, func(t *testing.T) {
+		n := newCluster(t, 1).nodes[0]
+		k, err := Start(t.Context(), n.Node, Config{Ring: n.Ring(), Former: []hearsay.Member{gone}})
+		if err != nil || namesOf(k.Status().Awaited) != "gone" || len(k.Status().Members) != 1 {
+			t.Fatalf("%+v, %v", k.Status(), err)
+		}
 	})
 }
 

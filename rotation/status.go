@@ -69,7 +69,8 @@ type Status struct {
 	// is cut off until it has the key.
 	Left []view.Member
 	// Awaited are the nodes that get the primary key by themselves when they return, by name. Others need
-	// [Keyring.Readmit]. Those that this node has forgotten have only an ID and a name.
+	// [Keyring.Readmit]. Those that this node has forgotten have only an ID and a name. The list also has
+	// stopped members that will get the next key, and that the node does not list since its restart.
 	Awaited []view.Member
 }
 
@@ -112,6 +113,9 @@ func (k *Keyring) Status() Status {
 		return k.machine.peers[m.ID] == nil && !k.machine.shutOut(m.ID) // its keys are unknown
 	})
 	s.Awaited = slices.DeleteFunc(slices.Clone(k.machine.nameable(members)), func(m view.Member) bool {
+		if k.machine.isHidden(m.ID, members) {
+			return false
+		}
 		return m.Live() || !k.machine.entitled(m.ID) || k.machine.hasPrimary(m.ID) && !k.machine.peers[m.ID].assumed
 	})
 	slices.SortStableFunc(s.Awaited, func(a, b view.Member) int { return strings.Compare(a.Name, b.Name) })

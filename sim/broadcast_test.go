@@ -188,7 +188,7 @@ func TestABroadcastCrossesEachZoneOnce(t *testing.T) {
 
 func TestANewNodeLoadsTheFactsFromItsOwnZone(t *testing.T) {
 	const nodes, facts, size = 9, 1000, 1000
-	for _, neighbors := range []string{"well", "silent"} {
+	for _, neighbors := range []string{"well", "silent", "slow"} {
 		var sent traffic
 		lab := sim.New(t, sim.Options{Nodes: nodes, Seed: 1, Meddle: &sent})
 		inZones(t, lab, 3)
@@ -200,6 +200,10 @@ func TestANewNodeLoadsTheFactsFromItsOwnZone(t *testing.T) {
 		lab.Advance(2 * time.Minute)
 		if sent = (traffic{}); neighbors == "silent" {
 			lab.Cut([]int{2, 5}, sim.Span(0, nodes))
+		}
+		if neighbors == "slow" {
+			lab.SetLink(2, sim.Link{Bandwidth: 25_000})
+			lab.SetLink(5, sim.Link{Bandwidth: 25_000})
 		}
 		n := lab.Start(nodes-1, 0)
 		must(t, n.SetMeta(t.Context(), "zone", []byte("2")))

@@ -31,6 +31,20 @@ func allNil(states ...*error) func() bool {
 	return func() bool { return !slices.ContainsFunc(states, func(err *error) bool { return *err != nil }) }
 }
 
+// One value takes longer on the link of the seed than a node waits for progress, and other members answer meanwhile.
+func TestANodeIsNotLoadedWhileABatchIsOnItsWay(t *testing.T) {
+	const facts = 3
+	lab := withFacts(t, 5, 0)
+	for i := range facts {
+		must(t, done(lab.Node(0).Facts("old").Put(t.Context(), strconv.Itoa(i), strings.Repeat("v", 450_000))))
+		lab.Advance(5 * time.Second)
+	}
+	lab.Kill(4)
+	lab.Advance(time.Minute)
+	lab.SetLink(1, sim.Link{Bandwidth: 12_000})
+	lab.AdvanceUntil(5*time.Minute, "it is loaded", allNil(loads(t, lab, lab.Start(4, 1), facts, 0, true)))
+}
+
 func TestALoadedNodeHasAllFactsAndMetadata(t *testing.T) {
 	for _, tt := range []struct {
 		name        string

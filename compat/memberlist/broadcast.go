@@ -43,7 +43,7 @@ func (g *gossiper) broadcastRound() (busy bool) {
 		busy = true
 		all, some := g.batches(messages, m.config.NodeSelection != nil)
 		if len(some) > 0 {
-			g.relay(g.nextTarget(), some)
+			g.relay(g.nextTarget(0), some)
 			relays--
 		}
 		g.pending = all

@@ -133,11 +133,12 @@ const wantedPause = 200 * time.Millisecond
 // run exchanges states with random members in each interval, and with others on request.
 func (e *exchanges) run(interval time.Duration) {
 	m := e.m
-	// The jitter keeps nodes that started together from exchanging at the same time.
+	// The jitter keeps nodes that started together from exchanging at the same time. As in memberlist, the first
+	// exchange comes after one to two intervals.
 	pause := func() time.Duration {
 		return time.Duration((0.5 + rand.Float64()) * float64(interval) * stretch(m.size()))
 	}
-	for turn := time.NewTimer(pause()); interval > 0; {
+	for turn := time.NewTimer(interval/2 + pause()); interval > 0; {
 		var with []*Node
 		select {
 		case <-turn.C:

@@ -54,6 +54,7 @@ func (g *gossiper) with(f func(*echoes)) {
 // got one.
 func (g *gossiper) run(interval time.Duration) {
 	m := g.m
+	rounds := interval > 0 && m.config.GossipNodes > 0
 	if interval <= 0 {
 		interval = time.Second
 	}
@@ -70,7 +71,7 @@ func (g *gossiper) run(interval time.Duration) {
 		case <-arrived:
 			g.receipt = nil
 		case <-ticker.C:
-			g.legacyRound(true, m.sendLater)
+			g.legacyRound(rounds, m.sendLater)
 			g.asked = g.asked || (m.size() > 1 && !m.isEntering())
 			g.budget.onInterval(interval, m.probePeriod)
 		case <-g.urgent:
@@ -86,8 +87,14 @@ func (g *gossiper) run(interval time.Duration) {
 	}
 }
 
-// fanout returns how many members get a packet in a round.
-func (g *gossiper) fanout() int { return min(max(g.m.config.GossipNodes, 1), g.m.size()-1) }
+// fanout returns how many members get a packet in a round. If that is 0, messages go only in the place of pings and acks.
+func (g *gossiper) fanout() int {
+	c := g.m.config
+	if !g.m.toAll && (c.GossipInterval <= 0 || c.GossipNodes <= 0) {
+		return 0
+	}
+	return min(max(c.GossipNodes, 1), g.m.size()-1)
+}
 
 // send sends what is due by hearsay's rules.
 func (g *gossiper) send() {
@@ -132,7 +139,7 @@ func (g *gossiper) round(most int) (packets int) {
 		if len(messages) == 0 {
 			break
 		}
-		g.sendTo(g.nextTarget(), messages)
+		g.sendTo(g.nextTarget(packets), messages)
 	}
 	return packets
 }
@@ -154,14 +161,16 @@ func (g *gossiper) chooseTargets() {
 	}
 }
 
-// nextTarget goes round the members, so that the transmissions of a message reach as many as they can. It
-// returns nil if there is none.
-func (g *gossiper) nextTarget() *Node {
-	if len(g.targets) == 0 {
+// nextTarget goes round the members, so that the transmissions of a message reach as many as they can. Those that
+// this round has served come last in a new lap. It returns nil if there is none.
+func (g *gossiper) nextTarget(served int) *Node {
+	n := len(g.targets)
+	if n == 0 {
 		return nil
 	}
-	if g.turn > 0 && g.turn%len(g.targets) == 0 { // or a queue that fills a whole number of laps would repeat each message to one member
-		rand.Shuffle(len(g.targets), func(i, j int) { g.targets[i], g.targets[j] = g.targets[j], g.targets[i] })
+	if g.turn > 0 && g.turn%n == 0 { // or a queue that fills a whole number of laps would repeat each message to one member
+		mixed := n - served%n
+		rand.Shuffle(mixed, func(i, j int) { g.targets[i], g.targets[j] = g.targets[j], g.targets[i] })
 	}
 	g.turn++
 	return g.targets[(g.turn-1)%len(g.targets)]

@@ -18,7 +18,7 @@ import (
 const (
 	// joinsMax is how many addresses are joined at a time.
 	joinsMax = 16
-	// upgradeWait is how long Join waits for hearsay's members after a push/pull has succeeded.
+	// upgradeWait is how long to wait for hearsay's members after a push/pull has succeeded.
 	upgradeWait = time.Second
 )
 
@@ -36,8 +36,9 @@ func (m *Memberlist) Join(existing []string) (int, error) {
 	if m.reread(); m.lateKey.Load() && !m.dual {
 		return 0, fmt.Errorf("join: %w", errPlain)
 	}
-	if until := time.Now().Add(2 * upgradeWait); m.size() == 1 && m.entering.CompareAndSwap(nil, &until) {
-		defer m.entering.Store(new(time.Time))
+	if until := time.Now().Add(2 * upgradeWait); m.size() == 1 {
+		m.entering.Store(&until)
+		defer m.entering.CompareAndSwap(&until, nil)
 	}
 	m.inbox.hold()
 	defer m.inbox.release()
@@ -68,7 +69,7 @@ func (m *Memberlist) Join(existing []string) (int, error) {
 	return 0, errors.Join(errs...)
 }
 
-// isEntering reports whether the first Join has just begun. It knows members for longer before it returns than
+// isEntering reports whether a Join of a lone node has just begun. It knows members for longer before it returns than
 // memberlist's does, and many programs make their queue only afterwards.
 func (m *Memberlist) isEntering() bool {
 	until := m.entering.Load()
@@ -129,7 +130,7 @@ func (m *Memberlist) joinAt(c contact) error {
 		answer, err := m.pushPull(m.ctx, c.addr, c.name, overLegacy, own)
 		if err == nil {
 			m.mergeState(answer.Payload, true)
-			m.upgrade(c, answer.Greeting)
+			go m.upgrade(c, answer.Greeting)
 		}
 		if !errors.Is(err, errClosed) || m.held || m.lateKey.Load() {
 			return err
@@ -185,6 +186,8 @@ func (m *Memberlist) enter(ctx context.Context, c contact) error {
 	if _, err := m.node.Join(ctx, c.addr.String()); err != nil && !errors.Is(err, hearsay.ErrSelf) {
 		return err
 	}
+	until := time.Now().Add(2 * upgradeWait)
+	m.unknown.Store(&until)
 	m.updateAll()
 	return nil
 }

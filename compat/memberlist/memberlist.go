@@ -29,7 +29,8 @@ type Memberlist struct {
 	held      bool                      // whether it speaks only that
 	toAll     bool                      // see Config.BroadcastToAll
 	encrypted bool                      // whether it was started with a key
-	entering  atomic.Pointer[time.Time] // see isEntering; nil before the first Join
+	entering  atomic.Pointer[time.Time] // see isEntering
+	unknown   atomic.Pointer[time.Time] // until when members may not know this node, which has joined
 	lateKey   atomic.Bool               // set if it got its first key later; hearsay's half is then not used
 	left      atomic.Bool
 
@@ -178,7 +179,10 @@ func (m *Memberlist) run() {
 	go m.receive(messages)
 	go m.runLegacy()
 	go m.serveStreams()
-	go m.inbox.runPackets(m.ctx, m.notify)
+	go m.inbox.runPackets(m.ctx, func(l letter) {
+		m.notifier.catchUp(m.ctx) // memberlist tells of a member before it takes the next packet
+		m.notify(l)
+	})
 	go m.inbox.runReliable(m.ctx, m.notify)
 	go m.gossiper.run(c.GossipInterval)
 	go m.exchanges.run(c.PushPullInterval)
@@ -252,7 +256,9 @@ func (m *Memberlist) publish(self *Node, event bool) error {
 			m.old.Announce(self.Meta, m.ownClaim(self).Versions)
 		}
 	})
-	signal(m.gossiper.urgent)
+	if m.Protocol() == ProtocolMemberlist {
+		signal(m.gossiper.urgent)
+	}
 	return m.node.Meta().Set(m.ctx, recordKey, encodeRecord(self))
 }
 
@@ -292,17 +298,17 @@ func (m *Memberlist) UpdateNode(timeout time.Duration) error {
 		return fmt.Errorf("update node: %w", err)
 	}
 	m.notifier.settle(ctx)
-	if m.Protocol() == ProtocolMemberlist && !m.spread(ctx) {
+	if m.Protocol() == ProtocolMemberlist && !m.spread(ctx, false) {
 		return fmt.Errorf("update node: %w", ctx.Err())
 	}
 	return nil
 }
 
 // spread gossips by memberlist's protocol until this node's latest claim about itself was sent often
-// enough, and reports whether that was before ctx ended. The program's messages go along.
-func (m *Memberlist) spread(ctx context.Context) bool {
+// enough, and reports whether that was before ctx ended. The program's messages go along if they are wanted.
+func (m *Memberlist) spread(ctx context.Context, messages bool) bool {
 	for view(m, m.old.Spreading) && ctx.Err() == nil {
-		m.gossiper.do(ctx, func() { m.gossiper.legacyRound(true, func(write func()) { write() }) })
+		m.gossiper.do(ctx, func() { m.gossiper.legacyRound(messages, func(write func()) { write() }) })
 		if view(m, m.old.Spreading) {
 			select {
 			case <-time.After(gossipPause):
@@ -344,17 +350,31 @@ func (m *Memberlist) Leave(timeout time.Duration) error {
 			m.old.Leave(now)
 		}
 	})
-	told := !m.dual || m.spread(ctx)
-	limited, stop = context.WithTimeout(m.ctx, wait)
-	defer stop()
-	if _, err := m.node.Leave(limited); err != nil && m.size() > 1 {
-		m.log.Debug("no member has confirmed the leave", "err", err)
-	}
+	told := !m.dual || m.spread(ctx, true)
+	m.sayGoodbye(wait)
 	m.notifier.settle(ctx)
 	if !told {
 		return fmt.Errorf("leave: %w", ctx.Err())
 	}
 	return nil
+}
+
+// sayGoodbye leaves by hearsay's protocol. A member that has just crashed never confirms that, so it returns after one
+// GossipInterval at the latest, which memberlist needs, too. The goodbye is repeated until the timeout, or Shutdown.
+func (m *Memberlist) sayGoodbye(timeout time.Duration) {
+	done := make(chan struct{})
+	go func() {
+		defer close(done)
+		ctx, cancel := m.within(timeout)
+		defer cancel()
+		if _, err := m.node.Leave(ctx); err != nil && m.size() > 1 {
+			m.log.Debug("no member has confirmed the leave", "err", err)
+		}
+	}()
+	select {
+	case <-done:
+	case <-time.After(max(m.config.GossipInterval, probePeriodMin)):
+	}
 }
 
 // within returns a context that ends after a timeout, if there is one.

@@ -34,12 +34,12 @@ const (
 
 var errBacklog = errors.New("the member has not taken the earlier messages")
 
-// put sends a payload, which it keeps, in the background. It waits for room for at most the timeout.
-func (o *outbox) put(to member.NodeID, topic string, payload []byte, timeout time.Duration) error {
+// put sends a message of some bytes in the background. It waits for room for at most the timeout.
+func (o *outbox) put(to member.NodeID, bytes int, timeout time.Duration, send func() error) error {
 	ctx, cancel := context.WithTimeout(o.m.ctx, timeout)
 	defer cancel()
 	var before chan struct{}
-	size, done := len(payload)+outboxEach, make(chan struct{})
+	size, done := bytes+outboxEach, make(chan struct{})
 	taken := o.until(ctx, func() bool {
 		if o.members == nil {
 			o.members = make(map[member.NodeID]*backlog)
@@ -65,7 +65,7 @@ func (o *outbox) put(to member.NodeID, topic string, payload []byte, timeout tim
 			case <-time.After(outboxLead):
 			}
 		}
-		if err := o.m.node.Send(o.m.ctx, to, topic, payload); err != nil && o.m.ctx.Err() == nil {
+		if err := send(); err != nil && o.m.ctx.Err() == nil {
 			o.m.warn("message lost", "peer", to, "err", err)
 		}
 	}()

@@ -66,6 +66,10 @@ const (
 	useBlocked   use = 'u' // the same, from a node of an earlier release that gets none by UDP
 )
 
+// divertedMax is how many packets of memberlist's protocol may wait to be opened. They are taken from the kernel at
+// once, so it is more than the kernel's buffer holds for memberlist.
+const divertedMax = 8192
+
 var errOriginal = errors.New("the node speaks only memberlist's protocol")
 
 // listen opens the port, and returns the address to advertise if it knows one. If the port number in
@@ -93,7 +97,7 @@ func (m *Memberlist) listen() (advertised netip.AddrPort, err error) {
 	if p.sockets, err = openSockets(c.BindAddr, c.BindPort); err != nil {
 		return advertised, err
 	}
-	p.addr, p.buf, p.diverted = p.sockets.addr(), make([]byte, packetMax), make(chan *Packet, linkQueue)
+	p.addr, p.buf, p.diverted = p.sockets.addr(), make([]byte, packetMax), make(chan *Packet, divertedMax)
 	if p.addr.Addr().IsUnspecified() && c.BindAddr == "0.0.0.0" { // the socket takes IPv6, too
 		p.addr = netip.AddrPortFrom(netip.IPv4Unspecified(), p.addr.Port())
 	}

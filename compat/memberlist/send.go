@@ -7,6 +7,8 @@ import (
 	"math/rand/v2"
 	"net"
 	"net/netip"
+	"slices"
+	"time"
 
 	"github.com/hearsay-gossip/hearsay"
 	"github.com/hearsay-gossip/hearsay/member"
@@ -30,7 +32,11 @@ const (
 	writingMax = 1024
 )
 
-var errNoName = errors.New("address without the name of the node")
+var (
+	errNoName      = errors.New("address without the name of the node")
+	errNoMember    = errors.New("no member has this address")
+	errUnconfirmed = errors.New("the member was declared dead before it confirmed the message")
+)
 
 // SendBestEffort sends a message to a member, which may get lost. It may be as long as
 // [Config.UDPBufferSize].
@@ -49,6 +55,8 @@ func (m *Memberlist) SendReliable(to *Node, msg []byte) error {
 		p = m.route(to.addrPort())
 	}
 	switch {
+	case errors.Is(err, errNoMember), p != nil && !p.self && m.left.Load():
+		return m.sendOnStream(to.FullAddress(), msg, noID)
 	case err != nil:
 		return err
 	case p == nil:
@@ -63,17 +71,45 @@ func (m *Memberlist) SendReliable(to *Node, msg []byte) error {
 	case p.self:
 		m.receiveReliable(bytes.Clone(msg))
 		return nil
-	case m.toAll || len(msg) > parcelSize: // no kernel would buffer it
+	case m.toAll:
 		return m.sendWhole(p.id, kindMessage, 0, rand.Uint64(), msg)
 	}
-	conn, err := m.port.dial(m.ctx, to.FullAddress(), m.patience()) // it fails at once if the process has ended
+	addr := to.FullAddress()
+	conn, err := m.port.dial(m.ctx, addr, m.patience()) // it fails at once if the process has ended
 	if err != nil {
 		return err
 	}
 	conn.Close() //nolint:errcheck // nothing was written
-	for part := range split(kindMessage, 0, rand.Uint64(), msg, m.config.EnableCompression) {
-		err = m.outbox.put(p.id, topicParcel, part, m.patience())
+	msg = bytes.Clone(msg)
+	return m.outbox.put(p.id, len(msg), m.patience(), func() error { return m.deliver(p.id, addr, msg) })
+}
+
+// deliver sends a reliable message to a process, for as long as that is a member. Then it tries the address, at
+// which a new process may run.
+func (m *Memberlist) deliver(to member.NodeID, addr Address, msg []byte) error {
+	parts := slices.Collect(split(kindMessage, 0, rand.Uint64(), msg, m.config.EnableCompression))
+	for i, part := range parts {
+		if err := m.node.Send(m.ctx, to, topicParcel, part); err != nil {
+			if i < len(parts)-1 { // it cannot have the message
+				to = noID
+			}
+			return m.sendOnStream(addr, msg, to)
+		}
 	}
+	return nil
+}
+
+// sendOnStream sends a reliable message to whichever process has an address, but not to one that may have it already.
+func (m *Memberlist) sendOnStream(to Address, msg []byte, except member.NodeID) error {
+	s, err := m.openStream(m.ctx, to, overHearsay, m.patience())
+	if err != nil {
+		return err
+	}
+	defer s.close()
+	if s.peer == except {
+		return errUnconfirmed
+	}
+	_, err = s.ask(&legacyMessage{Type: legacyTypeUser, Payload: msg})
 	return err
 }
 
@@ -107,7 +143,7 @@ func (m *Memberlist) recipient(a Address) (*process, error) {
 	if p := m.carrier(unmapped(addr)); p != nil || m.dual {
 		return p, nil
 	}
-	return nil, fmt.Errorf("send to %s: no member has this address", &a)
+	return nil, fmt.Errorf("send to %s: %w", &a, errNoMember)
 }
 
 // carrier is route for the program's own messages. They keep memberlist's packets and streams for as long as
@@ -167,12 +203,15 @@ func (m *Memberlist) sendLater(send func()) {
 }
 
 // sendSoon sends a payload without waiting for the receiver: as a datagram or, if it
-// exceeds one, over a stream.
+// exceeds one, over a stream. Members drop a datagram of a node that they do not know yet, so a new one repeats it.
 func (m *Memberlist) sendSoon(to member.NodeID, topic string, payload []byte) error {
-	if err := m.node.SendUnreliable(to, topic, payload); !errors.Is(err, hearsay.ErrSize) {
-		return err
+	if until := m.unknown.Load(); until == nil || time.Now().After(*until) {
+		if err := m.node.SendUnreliable(to, topic, payload); !errors.Is(err, hearsay.ErrSize) {
+			return err
+		}
 	}
-	if err := m.outbox.put(to, topic, bytes.Clone(payload), 0); err != nil {
+	payload = bytes.Clone(payload)
+	if err := m.outbox.put(to, len(payload), 0, func() error { return m.node.Send(m.ctx, to, topic, payload) }); err != nil {
 		m.warn("packet dropped", "peer", to, "err", err)
 	}
 	return nil

@@ -7,6 +7,9 @@ import (
 	"fmt"
 	"net"
 	"time"
+
+	"github.com/hearsay-gossip/hearsay/member"
+	"github.com/hearsay-gossip/hearsay/seal"
 )
 
 // wrapping is what protects a stream that carries messages in memberlist's encoding.
@@ -15,8 +18,8 @@ type wrapping int
 const (
 	// overLegacy is memberlist's protocol, with its label and encryption.
 	overLegacy wrapping = iota
-	// overHearsay is one of hearsay's authenticated streams. It carries only the push/pull of a
-	// join, so that the delegates are called in memberlist's order also without that protocol.
+	// overHearsay is one of hearsay's authenticated streams. It carries the push/pull of a join, so that the
+	// delegates are called in memberlist's order also without that protocol, and reliable messages to nodes that are no members.
 	overHearsay
 )
 
@@ -38,6 +41,7 @@ var errClosed = errors.New("the other node closed the stream")
 // stream carries one message, and for some types an answer.
 type stream struct {
 	conn     net.Conn
+	peer     member.NodeID // which this node has dialed, with overHearsay
 	envelope *legacyEnvelope
 	patience time.Duration
 	read     int // bytes
@@ -115,7 +119,10 @@ func (m *Memberlist) openStream(ctx context.Context, to Address, w wrapping, pat
 		err = AddLabelHeaderToStream(conn, m.label)
 	} else if _, err = conn.Write([]byte{byte(useJoin)}); err == nil {
 		s.envelope = &legacyEnvelope{Compress: m.config.EnableCompression, Limit: m.streamLimit()}
-		s.conn, err = m.secure.Client(ctx, conn, noID)
+		var proven *seal.Conn
+		if proven, err = m.secure.Client(ctx, conn, noID); err == nil {
+			s.conn, s.peer = proven, proven.Peer()
+		}
 	}
 	if err != nil {
 		s.close()
@@ -165,7 +172,10 @@ func (m *Memberlist) serveStream(in inbound, reading chan struct{}) error {
 		return err
 	case msg.Type == legacyTypePushPull:
 		return m.answerPushPull(s, msg, in.wrapping)
-	case msg.Type == legacyTypeUser && in.wrapping == overLegacy:
+	case msg.Type == legacyTypeUser:
+		if in.wrapping == overHearsay { // earlier releases drop it, and do not answer
+			s.send(&legacyMessage{Type: legacyTypeAck}) //nolint:errcheck // the sender reports it
+		}
 		s.close()
 		if len(msg.Payload) > 0 {
 			m.notify(letter{message: msg.Payload})

@@ -19,6 +19,30 @@ type loading struct {
 	bytes int         // of the ranges so far
 	until member.Time // when it ends unless more ranges come; 0: it has not begun, or is complete
 	limit member.Time // when it ends at the latest
+
+	// contact is whom to ask instead of neighbor if that is slow, which is judged from judgeAt on; 0: it is not.
+	contact  effect.Peer
+	neighbor member.NodeID
+	judgeAt  member.Time
+}
+
+// A neighbor is slow if fewer than trialBytes have come from it in trialTime.
+const (
+	trialTime  = 5 * time.Second
+	trialBytes = 1 << 20
+)
+
+// prefer notes that a neighbor is asked in the place of the contact.
+func (l *loading) prefer(now member.Time, neighbor member.NodeID, contact effect.Peer) {
+	l.contact, l.neighbor, l.judgeAt = contact, neighbor, now.Add(trialTime)
+}
+
+// isSlow reports whether the source of the present transfer is a neighbor that has proven slow.
+func (l *loading) isSlow(now member.Time, source member.NodeID) bool {
+	if l.bytes >= trialBytes || l.want == l.context.hash {
+		l.judgeAt = 0
+	}
+	return l.judgeAt != 0 && now >= l.judgeAt && source == l.neighbor
 }
 
 // smallPause is how long loading goes on after a small answer. Such an answer is one payload, but
@@ -38,11 +62,14 @@ func (l *loading) onRoots(now member.Time, from effect.Peer, root uint64) (begin
 
 // onRange notes a range that was merged, and its size in bytes.
 func (l *loading) onRange(now member.Time, size int) {
+	if now < l.until || now < l.judgeAt {
+		l.bytes += size
+	}
 	if now >= l.until {
 		return
 	}
 	pause := smallPause
-	if l.bytes += size; l.bytes >= bulk {
+	if l.bytes >= bulk {
 		pause = pauseMax
 	}
 	l.until = min(now.Add(pause), l.limit)

@@ -105,14 +105,23 @@ func (s *Store) OnRoots(now member.Time, from effect.Peer, r *wire.Roots) {
 		hash, members, _ := s.cfg.Members.Set()
 		s.round.seen.note(hash, members)
 	}
-	switch begins := s.loading.onRoots(now, from, r.Context); {
+	source, _ := s.Coming(now)
+	begins := s.loading.onRoots(now, from, r.Context)
+	switch slow := s.loading.isSlow(now, source); {
 	case r.Context == s.context.hash:
 		s.onAgreement(now, from, r.Content)
 	case begins && from.Lane == effect.Stream: // the answer to a join: ask at once, also if this node has just written
+		first := from
 		if s.cfg.Source != nil {
-			from = s.cfg.Source(from)
+			first = s.cfg.Source(from)
 		}
-		s.exchange.begin(now, from)
+		if first.ID != from.ID {
+			s.loading.prefer(now, first.ID, from)
+		}
+		s.exchange.begin(now, first)
+	case slow:
+		s.exchange.incoming.Drop(source)
+		s.exchange.begin(now, s.loading.contact)
 	default:
 		s.exchange.onDifference(now, from)
 	}

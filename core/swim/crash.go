@@ -2,6 +2,7 @@ package swim
 
 import (
 	"net/netip"
+	"slices"
 
 	"github.com/hearsay-gossip/hearsay/core/effect"
 	"github.com/hearsay-gossip/hearsay/member"
@@ -81,6 +82,9 @@ func (c *crashes) onRefused(addr netip.AddrPort) (dead bool) {
 		if e.state != member.Dead || e.Addr() != addr {
 			continue
 		}
+		if e.lacksProof() && c.isTaken(addr) {
+			return false // a firewall may refuse it; those who tried the dead member there would blame their path to the live one
+		}
 		dead = true
 		if e.lacksProof() {
 			c.addRefuser(e, c.table.self.ID())
@@ -90,6 +94,11 @@ func (c *crashes) onRefused(addr netip.AddrPort) (dead bool) {
 		}
 	}
 	return dead
+}
+
+// isTaken reports whether a member that is alive has an address.
+func (c *crashes) isTaken(addr netip.AddrPort) bool {
+	return slices.ContainsFunc(c.table.live, func(e *entry) bool { return e.state == member.Alive && e.Addr() == addr })
 }
 
 // askOthers tells a few members that the host of a dead one refuses this node. They answer with

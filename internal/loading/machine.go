@@ -93,7 +93,7 @@ func (m *Machine) follow(now member.Time, s *Sight, loaded []member.NodeID) (d D
 	d.Fetch, complete = f.step(now, s.Fetch, loaded)
 	stalled := f.stalled(now)
 	switch {
-	case complete, stalled && f.fruitless >= fruitlessMax:
+	case complete, stalled && f.fruitless >= fruitlessMax && !s.Fetch.Arriving:
 		m.final = true
 		return Decision{Final: true}
 	case m.first && (!f.received || now.Sub(m.metAt) < grace || stalled):
@@ -207,7 +207,7 @@ func (f *fetcher) step(now member.Time, state Fetch, candidates []member.NodeID)
 		if state.Complete || now.Sub(since) < f.pause && now.Sub(f.asked) < Patience {
 			return member.NodeID{}, state.Complete
 		}
-		if state.Answered {
+		if state.Answered && !state.Arriving {
 			f.fruitless++
 		}
 		f.turn, f.pause = f.turn+1, min(2*f.pause, retryMax)

@@ -33,6 +33,8 @@ type Fetch struct {
 	Answered, Complete bool
 	// Progress grows, across fetches, whenever something that was missing arrives.
 	Progress uint64
+	// Arriving is set while a batch is on its way. On a slow link one may take longer than [Patience].
+	Arriving bool
 }
 
 // Key is the key of metadata under which a node publishes its [Mark].

@@ -261,11 +261,16 @@ func store(secure bool) program {
 
 func TestAClusterRollsToHearsayAndBack(t *testing.T) {
 	t.Parallel()
-	source, last := module(t, "testdata/store/*.go"), t.TempDir()
-	command(t, ".", "../release", last, "c49ee70")
-	first := filepath.Join(t.TempDir(), "c49ee70")
-	command(t, ".", filepath.Join(last, "tools/onhearsay"), source, "build", "-ldflags=-w", "-o", first, ".")
+	source := module(t, "testdata/store/*.go")
+	released := func(commit string) string {
+		dir, binary := t.TempDir(), filepath.Join(t.TempDir(), commit)
+		command(t, ".", "../release", dir, commit)
+		command(t, ".", filepath.Join(dir, "tools/onhearsay"), source, "build", "-ldflags=-w", "-o", binary, ".")
+		return binary
+	}
+	first, last := released("c49ee70"), release{released("5441aec"), nil, "hearsay"}
 	on, off := ourReleases(built(t, "hearsay", []string{source}, "."))
+	toAll := release{on.binary, []string{"HEARSAY_MEMBERLIST_BROADCAST=all"}, "hearsay"}
 	original := release{binary: built(t, "memberlist", []string{"--on", "itself", source}, ".")}
 	fork := release{binary: built(t, "fork", []string{"--on", originals["fork"], source}, ".")}
 	var rolls sync.WaitGroup
@@ -277,6 +282,7 @@ func TestAClusterRollsToHearsayAndBack(t *testing.T) {
 		"v0.7.0":             {false, []release{original, on, original, on, off}},
 		"v0.7.0 with a key":  {true, []release{original, on, original, on, off}},
 		"the fork":           {true, []release{fork, on, fork}},
+		"5441aec":            {true, []release{last, on, toAll, last}},
 		"c49ee70":            {false, []release{{binary: first}, on, {binary: first}}},
 		"c49ee70 with a key": {true, []release{{binary: first}, off, {binary: first}}},
 	} {

@@ -206,7 +206,7 @@ func TestANodeSendsToOneThatIsNoMember(t *testing.T) {
 		_, pingErr := a.Ping("b", b.host.addr)
 		w.wait(time.Second)
 		if w.off { // a documented difference
-			w.equal("errors", []bool{err != nil, pingErr != nil}, "[true true]")
+			w.equal("errors, messages", []any{err != nil, pingErr != nil, b.with("msg")}, "[true true [msg 1]]")
 			return
 		}
 		w.equal("errors, messages", []any{err, pingErr, len(b.with("msg"))}, "[<nil> <nil> 2]")
