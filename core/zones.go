@@ -3,8 +3,8 @@ package core
 import (
 	"github.com/hearsay-gossip/hearsay/core/broadcast"
 	"github.com/hearsay-gossip/hearsay/core/effect"
-	"github.com/hearsay-gossip/hearsay/internal/loading"
 	"github.com/hearsay-gossip/hearsay/member"
+	"github.com/hearsay-gossip/hearsay/wire"
 )
 
 // zones has the zone of each member. It is copied from the metadata, since it is needed whenever
@@ -63,7 +63,7 @@ func (m *Machine) source(contact Peer) Peer {
 	}
 	for i := 1; i < m.swim.Len(); i++ {
 		v := m.Member(i)
-		if _, starting := m.metadata.Lookup(v.ID, loading.Key); !starting && v.Claim.State == member.Alive && zoneOf(v.ID) == own {
+		if _, starting := m.metadata.Lookup(v.ID, wire.LoadingKey); !starting && v.Claim.State == member.Alive && zoneOf(v.ID) == own {
 			addr, _ := m.swim.Addr(v.ID)
 			return Peer{ID: v.ID, Addr: addr, Lane: Stream}
 		}

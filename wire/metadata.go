@@ -169,6 +169,9 @@ func (m *MetaWrite) Describe() string {
 	return fmt.Sprintf("meta %s/%d %s hops=%d", m.Owner.Short(), m.Generation, m.Entry.describe(), m.Hops)
 }
 
+// LoadingKey is the key of metadata that a node has while others cannot load the cluster's data from it.
+const LoadingKey = "hearsay/loading"
+
 // Advert announces a new version of an owner's metadata, in place of a [MetaWrite] that is too large
 // for a datagram. A receiver that lacks it asks the sender by [Want].
 type Advert struct {

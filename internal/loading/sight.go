@@ -4,6 +4,7 @@ import (
 	"errors"
 
 	"github.com/hearsay-gossip/hearsay/member"
+	"github.com/hearsay-gossip/hearsay/wire"
 )
 
 // Sight is what a node knows at one moment.
@@ -38,7 +39,7 @@ type Fetch struct {
 }
 
 // Key is the key of metadata under which a node publishes its [Mark].
-const Key = "hearsay/loading"
+const Key = wire.LoadingKey
 
 // Mark tells other members why they cannot rely on a node yet. It is the value under [Key]. No mark
 // is valid UTF-8, so that no release shows it among the metadata of a node in the catalogue.
