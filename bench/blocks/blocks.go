@@ -32,7 +32,7 @@ func Workload() harness.Workload {
 		Flags: func(flags *flag.FlagSet) {
 			flags.IntVar(&s.size, "size", 4<<20, "`bytes` of a payload")
 			flags.IntVar(&s.messages, "broadcasts", 3, "messages of each run")
-			flags.DurationVar(&s.timeout, "timeout", 5*time.Minute, "for a message to reach all nodes, and the links to fall silent")
+			flags.DurationVar(&s.timeout, "timeout", 3*time.Minute, "for a message to reach all nodes, and the links to fall silent")
 		},
 		Measure: func(ctx context.Context, j harness.Job, f *harness.Figures) error {
 			if s.size < 1 || s.messages < 1 || j.Nodes < 2 {
@@ -86,7 +86,10 @@ func (s settings) measure(ctx context.Context, j harness.Job, f *harness.Figures
 		if err := s.within(ctx, func(ctx context.Context) (err error) {
 			took, sent, err = c.broadcast(ctx, origin)
 			return err
-		}); err != nil {
+		}); errors.Is(err, context.DeadlineExceeded) {
+			f.Never("to all nodes", "s")
+			return nil
+		} else if err != nil {
 			return fmt.Errorf("message %d: %w", i+1, err)
 		}
 		times, copies = append(times, took.Seconds()), append(copies, harness.Per(sent[origin], s.size))
