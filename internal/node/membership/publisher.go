@@ -32,6 +32,7 @@ type Publisher struct {
 
 	events    feed.Batch[view.Event] // delivered after the next snapshot is published
 	outdated  outdated
+	turn      int                             // the row that was read again last
 	next      core.Time                       // no snapshot is published before, unless by Publish
 	nextGuard core.Time                       // when to check again which members are held
 	hidden    map[member.NodeID]*hiddenMember // members that are not shown yet
@@ -57,11 +58,14 @@ const (
 	intervalShare = 50
 	intervalMax   = 500 * time.Millisecond
 
-	// rereadInterval is how often a snapshot reads every member again. The snapshots
+	// rereadInterval is how often a snapshot reads members again. The snapshots
 	// in between read only members that an event was about, so a change without an
 	// event, such as how long ago others noticed a death, shows after this time at
 	// the latest.
 	rereadInterval = 5 * time.Second
+	// rereadMax bounds how many members that are alive it reads then. All nodes do so at once, at the first
+	// death after a quiet time.
+	rereadMax = 128
 )
 
 // New returns a publisher that has published the first snapshot.
@@ -82,7 +86,10 @@ func (p *Publisher) Publish() {
 	now, old, machine := p.now(), p.latest.Load(), p.lens.Machine
 	s := &Snapshot{at: p.wall(), rows: make([]*row, 0, machine.Len())}
 	if old != nil && !p.outdated.all {
-		s.rows, s.count = append(s.rows, old.rows...), old.count
+		s.rows, s.count, s.places = append(s.rows, old.rows...), old.count, old.places
+	}
+	if len(s.rows) != machine.Len() {
+		s.places = new(places)
 	}
 	for i := len(s.rows); i < machine.Len(); i++ {
 		r := p.row(i)
@@ -91,12 +98,11 @@ func (p *Publisher) Publish() {
 	}
 	if now.Sub(p.outdated.read) >= rereadInterval {
 		p.outdated.read = now
-		p.reread(s)
-	} else {
-		for _, id := range p.outdated.members {
-			if i, known := machine.IndexOf(id); known {
-				s.set(i, p.row(i))
-			}
+		p.rereadSome(s)
+	}
+	for _, id := range p.outdated.members {
+		if i, known := machine.IndexOf(id); known {
+			s.set(i, p.row(i))
 		}
 	}
 	for id := range p.hidden {
@@ -122,6 +128,19 @@ func (p *Publisher) row(i int) row {
 func (p *Publisher) reread(s *Snapshot) {
 	for i := range s.rows {
 		s.set(i, p.row(i))
+	}
+}
+
+// rereadSome reads the members again that are not alive, and the next rereadMax of all.
+func (p *Publisher) rereadSome(s *Snapshot) {
+	for range min(rereadMax, len(s.rows)) {
+		p.turn = (p.turn + 1) % len(s.rows)
+		s.set(p.turn, p.row(p.turn))
+	}
+	for i, r := range s.rows {
+		if len(s.rows) > rereadMax && r.rest.Value().state != member.Alive {
+			s.set(i, p.row(i))
+		}
 	}
 }
 

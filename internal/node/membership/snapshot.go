@@ -27,8 +27,14 @@ type Snapshot struct {
 	discovered  []view.Member
 
 	indexing sync.Once
-	byID     map[member.NodeID]*row
 	byName   map[string]*row
+	places   *places
+}
+
+// places says in which row each member is. Snapshots share it for as long as no member is added or removed.
+type places struct {
+	once sync.Once
+	of   map[member.NodeID]int
 }
 
 // Time returns when the snapshot was made, by the wall clock of the node's host.
@@ -78,8 +84,16 @@ func (s *Snapshot) Lookup(name string) (view.Member, bool) {
 
 // LookupID returns a member by its ID.
 func (s *Snapshot) LookupID(id member.NodeID) (view.Member, bool) {
-	s.index()
-	return found(s.byID[id])
+	s.places.once.Do(func() {
+		s.places.of = make(map[member.NodeID]int, len(s.rows))
+		for i, r := range s.rows {
+			s.places.of[r.record.ID()] = i
+		}
+	})
+	if i, known := s.places.of[id]; known && !s.hidden[id] {
+		return s.rows[i].member(), true
+	}
+	return view.Member{}, false
 }
 
 func found(r *row) (view.Member, bool) {
@@ -117,13 +131,11 @@ func (s *Snapshot) hides(r *row) bool { return len(s.hidden) > 0 && s.hidden[r.r
 
 func (s *Snapshot) index() {
 	s.indexing.Do(func() {
-		s.byID = make(map[member.NodeID]*row, len(s.rows))
 		s.byName = make(map[string]*row, len(s.rows))
 		for _, r := range s.rows {
 			if s.hides(r) {
 				continue
 			}
-			s.byID[r.record.ID()] = r
 			name := string(r.record.Name())
 			if old := s.byName[name]; old == nil || r.namedBefore(old) {
 				s.byName[name] = r
