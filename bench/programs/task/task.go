@@ -21,8 +21,8 @@ import (
 const (
 	// Changes is how many are made, one after another, each by a random node.
 	Changes = 30
-	// pause is between two of them, so that each travels alone.
-	pause = time.Second
+	// period is from one to the next, so that each travels alone, and both libraries get as many a second.
+	period = 1500 * time.Millisecond
 	// warmup is how many changes come before those that count. They show that the cluster
 	// is complete.
 	warmup = 3
@@ -120,7 +120,7 @@ func measure(ctx context.Context, nodes []Node, watch *watch) (r harness.Figures
 				return err
 			}
 			times, halves = append(times, took), append(halves, watch.toHalf())
-			time.Sleep(pause)
+			time.Sleep(time.Until(begin.Add(time.Duration(i+1) * period)))
 		}
 		return nil
 	})
