@@ -45,6 +45,9 @@ func BenchmarkBlocks(b *testing.B) {
 						lab.Start(i)
 					}
 					lab.Advance(10 * time.Second)
+					for _, n := range lab.Running() {
+						n.Messages() // or it keeps them
+					}
 				}
 				slices.Sort(times)
 				b.ReportMetric(0, "ns/op")
