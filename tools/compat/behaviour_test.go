@@ -47,7 +47,7 @@ func write(t *testing.T, name, text string) {
 // include, says what memberlist does.
 func TestTheOriginalPassesTheBehaviourSuite(t *testing.T) {
 	t.Parallel()
-	out := onHearsay(t, "--on", "itself", module(t, compatDir+"/internal/behaviour/behaviour_*_test.go"), "test", "-count=1", "-vet=off", "-v", ".")
+	out := onHearsay(t, "--on", "itself", module(t, compatDir+"/internal/behaviour/behaviour_*_test.go"), "test", "-count=1", "-timeout=3m", "-vet=off", "-v", ".")
 	passed := strings.Count(out, "\n--- PASS")
 	if t.Logf("%d tests pass", passed); passed < 50 || strings.Contains(out, "--- SKIP") {
 		t.Errorf("tests are missing or skipped:\n%s", out)

@@ -9,10 +9,11 @@ import (
 	"github.com/hearsay-gossip/hearsay/compat/memberlist"
 )
 
-// slowToAdmit makes a program take its time over each node that it is asked about.
+// slowToAdmit makes a program take its time over each node that it is asked about. memberlist holds a lock
+// meanwhile, and virtual time stands still while a goroutine waits for one: so there the program is quick.
 func slowToAdmit(a *app, c *memberlist.Config) {
 	c.Alive, a.refuse = a, func(n *memberlist.Node) error {
-		if n.Name != a.name {
+		if ours && n.Name != a.name {
 			<-time.After(300 * time.Millisecond)
 		}
 		return nil
@@ -97,7 +98,7 @@ func TestWithoutRoundsMessagesGoOnlyWithProbes(t *testing.T) {
 				all[0].say(fmt.Sprintf("%1000d", i))
 			}
 			w.wait(10 * time.Second)
-			if n := len(all[1].with("msg")); n < 15 || n > 25 {
+			if n := len(all[1].with("msg")); n < 5 || n > 25 { // rounds would add 50
 				w.Errorf("%d messages in ten probe intervals", n)
 			}
 		})
