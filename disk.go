@@ -86,7 +86,7 @@ func (d *disk) start(n *Node) {
 		for e := range events {
 			if knowsNobody && e.Kind == Joined && e.Member.ID != n.id { // a node takes a missed key only from a member that it remembers
 				knowsNobody = false
-				d.dir.State.Hurry()
+				datadir.Hurry(d.dir.State.Saver)
 			}
 			if d.outdates(&e, n.id) {
 				d.dir.State.Touch()

@@ -71,8 +71,9 @@ func (s *Saver) Touch() {
 	}
 }
 
-// Hurry is Touch for a change that is written at once. It does not wait for that.
-func (s *Saver) Hurry() {
+// Hurry is [Saver.Touch] for a change that is written at once. It does not wait for that. It is no method, since
+// exported types embed Saver.
+func Hurry(s *Saver) {
 	select {
 	case s.hurried <- struct{}{}:
 	default: // a signal is already pending
