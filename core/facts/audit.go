@@ -259,9 +259,7 @@ func (a *audit) onDots(now member.Time, from effect.Peer, m *wire.Dots) {
 		for _, e := range dead {
 			if a.keys.holds(e) && !e.Deleted() && !(a.own.muted && e.origin == a.own.origin) {
 				a.readers.hold(now, from.ID) // the key may hold another value elsewhere, which is still on its way
-				// An expired value is dropped before dead members have seen it. Its tombstone must stay, since
-				// they may have older writes of the key.
-				if expired := e.expires != 0 && m.Fate == wire.FateDead && e.origin.known.top() < wire.SeqMax; !expired {
+				if !a.endsAsDeletion(e, m.Fate) {
 					deadByKey[e.Key()] = e
 				}
 				a.keys.deleteDead(e)
@@ -272,4 +270,15 @@ func (a *audit) onDots(now member.Time, from effect.Peer, m *wire.Dots) {
 	if len(deadByKey) > 0 {
 		a.context.forgetReplaced(deadByKey)
 	}
+}
+
+// endsAsDeletion reports whether a dead value leaves a tombstone, so that the writes that it has replaced stay dead.
+func (a *audit) endsAsDeletion(e *Entry, fate wire.Fate) bool {
+	if fate == wire.FateGivenUp {
+		// Other nodes that had this lease may have ended it before they heard that it was given up. They then
+		// tell everybody that the earlier values are dead.
+		return e.Leased() && e.origin.id != a.cfg.ID
+	}
+	// An expired value is dropped before dead members have seen it, and they may have older writes of the key.
+	return e.expires != 0 && e.origin.known.top() < wire.SeqMax
 }

@@ -59,10 +59,16 @@ func (s *SharedFacts) meet(node int, r *replicaOf) {
 		s.report(S9, node, "")
 		// If a later write holds the key elsewhere, this one is over, even if the node has not
 		// heard of it yet.
-		if holder := s.member(node, w, func(other *replicaOf) bool { return other.held[w.key] == w }); holder > 0 && !w.lost {
+		if holder := s.member(node, w, func(other *replicaOf) bool { return other.holds(w) }); holder > 0 && !w.lost {
 			s.report(S9, node, "it gives up %v of %q, which node %d holds", w.dot, w.key, holder)
 		}
 	}
+}
+
+// holds reports whether w is the latest write of its key that r has had, and r has not been told that its value is dead.
+func (r *replicaOf) holds(w *write) bool {
+	e, exists := r.Snapshot().Get(w.key)
+	return r.held[w.key] == w && (w.deletes || exists && !e.Deleted())
 }
 
 // spread reports whether a node other than its writer has a write.
@@ -96,7 +102,8 @@ func (s *SharedFacts) heardBefore(node int, w *write) bool {
 
 // allHave checks that all members have seen a deletion when a node forgets it. If a node is in an
 // epoch for the second time, what it had seen in the first time counts until it notices that. Then
-// it is told what it has missed. A member that has started after the deletion and is dead is not waited for.
+// it is told what it has missed. A member that has started after the deletion and is dead is not waited for,
+// nor one that has given up the life of its writer and has nothing to delete.
 func (s *SharedFacts) allHave(node int, w *write) {
 	s.report(S9, node, "")
 	for i, other := range s.replicas {
@@ -105,7 +112,9 @@ func (s *SharedFacts) allHave(node int, w *write) {
 		}
 		self := other.Self()
 		fleeting := !s.replicas[node].Alive(self.ID, self.Epoch) && slices.Contains(s.writes.all[:other.before], w)
-		if self.Epoch >= other.again && !fleeting {
+		held, holds := other.Snapshot().Get(w.key)
+		needless := other.Has(last(w.dot)) && (!holds || held.Deleted() || uint64(held.Time()) > w.time)
+		if self.Epoch >= other.again && !fleeting && !needless {
 			s.report(S9, node, "it forgets the deletion %v of %q, which node %d has not seen", w.dot, w.key, i+1)
 		}
 	}

@@ -112,6 +112,7 @@ func (s *SharedFacts) newest(node int, key string, e *facts.Entry) *write {
 			continue
 		}
 		expired := w.expires > 0 && !r.Has(last(w.dot)) // that makes it a deletion, too
+		w.buried = w.buried || expired && e != nil && e.Dot() == w.dot && e.Deleted()
 		if w.dead && !w.deletes && (e == nil || e.Dot() != w.dot || e.Deleted() && !expired) {
 			if r.had[w] = false; w.dot.Origin == r.Self().ID && !w.told && r.held[key] == w && !s.over(r, w) && !s.blank { // see silent
 				s.report(S4, node, "its write %v of %q was given up, and it was not told", w.dot, key)
@@ -125,9 +126,10 @@ func (s *SharedFacts) newest(node int, key string, e *facts.Entry) *write {
 }
 
 // over reports whether a node may hide a write, since it has expired or its lease has ended, or
-// since its writer is back in a life that was given up.
+// since its writer is back in a life that some node has given up.
 func (s *SharedFacts) over(r *replicaOf, w *write) bool {
-	return w.lapsed || w.expires > 0 && r.wall+drift >= w.expires || w.leased && (!r.Alive(w.dot.Origin, w.dot.Epoch) || r.Has(last(w.dot)))
+	givenUp := func(other *replicaOf) bool { return other != nil && other.Has(last(w.dot)) }
+	return w.lapsed || w.expires > 0 && r.wall+drift >= w.expires || w.leased && (!r.Alive(w.dot.Origin, w.dot.Epoch) || slices.ContainsFunc(s.replicas, givenUp))
 }
 
 // ended reports whether a node knows of a later write of which no record is left. It may not have
@@ -138,7 +140,7 @@ func (s *SharedFacts) ended(w *write) bool {
 			return false
 		}
 		return slices.ContainsFunc(s.writes.byKey[w.key], func(later *write) bool {
-			return later.compare(w) > 0 && other.had[later] && (later.deletes || s.over(other, later))
+			return later.compare(w) > 0 && (later.buried || other.had[later] && (later.deletes || s.over(other, later)))
 		})
 	})
 }
