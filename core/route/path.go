@@ -171,10 +171,13 @@ func (p *path) testStream(now member.Time) {
 func (p *path) onStreamFailed(now member.Time) {
 	s := &p.stream
 	s.waiting = 0
+	unsure := !p.judgeable(now) || p.unsure != 0 && now.Sub(p.unsure) < dialMax
+	// A peer that few members reach is suspected again and again, so one that answers here gets only a second chance.
+	again := s.health == doubted && p.datagram.answered != 0 && now.Sub(p.datagram.answered) < dialMax
 	switch {
 	case s.health < avoided && p.r.cfg.Members.Busy(now, p.peer):
 		s.health = working
-	case s.health < avoided && (!p.judgeable(now) || p.unsure != 0 && now.Sub(p.unsure) < dialMax):
+	case s.health < avoided && unsure && !again:
 		s.health, s.due = doubted, now.Add(p.r.cfg.Period)
 	case s.health < avoided:
 		s.health, s.since, s.due = avoided, now, now
