@@ -28,9 +28,11 @@ type comparisons struct {
 	woke    Time // when the last pause of this node ended
 
 	// Reused.
-	context wire.Context
-	want    wire.Vector
-	echo    wire.Echo
+	context   wire.Context
+	want      wire.Vector
+	echo      wire.Echo
+	unsure    wire.Unsure
+	published wire.Published
 }
 
 // echoMax is how late an answer may be.
@@ -48,17 +50,18 @@ func (m *Machine) addEcho(now Time, peer member.NodeID) bool {
 
 // repeatEcho adds the echo of a question to the answer that was just made, if both exist. rest is
 // what follows the question.
-func (m *Machine) repeatEcho(from Peer, rest []byte) {
+func (m *Machine) repeatEcho(now Time, from Peer, rest []byte) {
 	if body, found := echoOf(rest); found && m.compare.echo.Decode(body) == nil && m.out.Reopen(from.ID, from.Addr, from.Lane) {
 		m.out.Add(&m.compare.echo)
-		m.addUnsure(from.ID)
+		m.addUnsure(now, from.ID)
 	}
 }
 
 // addUnsure marks an answer that its receiver must not take as evidence.
-func (m *Machine) addUnsure(to member.NodeID) {
+func (m *Machine) addUnsure(now Time, to member.NodeID) {
 	if m.ledger.Unsure(to) {
-		m.out.Add(&wire.Unsure{})
+		m.compare.unsure = m.ledger.Explain(now, to)
+		m.out.Add(&m.compare.unsure)
 	}
 }
 
@@ -85,7 +88,10 @@ func (m *Machine) askedAt(now Time, from Peer, rest []byte, open *questions, cov
 
 // weigh returns as of which time an answer is evidence, if its question was asked at asOf.
 func (m *Machine) weigh(now Time, from Peer, rest []byte, asOf Time) Time {
-	_, unsure := find(rest, wire.TypeUnsure)
+	body, unsure := find(rest, wire.TypeUnsure)
+	if u := &m.compare.unsure; unsure && u.Decode(body) == nil {
+		m.ledger.Told(now, asOf, u)
+	}
 	if !unsure && m.expected.former != nil { // the peer knows better who belongs to the cluster
 		m.expected.former = nil
 		m.ledger.OnMembers(now)
@@ -96,7 +102,7 @@ func (m *Machine) weigh(now Time, from Peer, rest []byte, asOf Time) Time {
 // onDigest answers a digest. rest is what follows it.
 func (m *Machine) onDigest(now Time, from Peer, d *wire.Digest, rest []byte) {
 	if m.sync.onDigest(now, from, d) {
-		m.repeatEcho(from, rest)
+		m.repeatEcho(now, from, rest)
 	}
 }
 
@@ -178,8 +184,8 @@ func find(payload []byte, want wire.Type) (body []byte, found bool) {
 	return nil, false
 }
 
-// comparePing adds to the ack of a ping which writes of facts this node knows. rest is what follows
-// the ping in its payload.
+// comparePing adds to the ack of a ping which writes of facts this node knows, and which metadata it has
+// published. rest is what follows the ping in its payload.
 func (m *Machine) comparePing(now Time, from Peer, rest []byte) {
 	theirs := &m.in.roots
 	if body, found := find(rest, wire.TypeRoots); !found || theirs.Decode(body) != nil {
@@ -195,7 +201,12 @@ func (m *Machine) comparePing(now Time, from Peer, rest []byte) {
 			c.context.Slices, c.context.Sliced = m.facts.Slices()
 		}
 		m.out.Add(&c.context)
-		m.addUnsure(from.ID)
+		m.addUnsure(now, from.ID)
+		if p := &c.published; m.in.ping.Root != m.sync.hash() {
+			if p.Generation, p.Version = m.metadata.Stamp(m.cfg.ID); p.Version > 0 {
+				m.out.Add(p)
+			}
+		}
 	case protocol == 0 || protocol >= wire.ProtocolRoutes || from.Lane == Stream:
 	// The acks of earlier versions say nothing of facts, so their pings have to do.
 	case theirs.Context != 0 && theirs.Context != mine.Context:
@@ -203,6 +214,18 @@ func (m *Machine) comparePing(now Time, from Peer, rest []byte) {
 	case c.woke == 0 || now.Sub(c.woke) >= m.cfg.Timing.ProbePeriod: // otherwise the ping may have waited for long
 		m.ledger.Prove(now, freshness.Facts, from.ID, m.ledger.Weigh(now, from.ID, now, false))
 	}
+}
+
+// onPublished notes that a peer has written metadata, if that is not here.
+func (m *Machine) onPublished(now Time, from Peer, body []byte) error {
+	p := &m.compare.published
+	if err := p.Decode(body); err != nil {
+		return err
+	}
+	if v := (freshness.Version{Generation: p.Generation, Version: p.Version}); m.ledgerNode.IsAlive(from.ID) && !m.ledgerNode.HasMetadata(from.ID, v) {
+		m.ledger.Lacks(now, from.ID, v)
+	}
+	return nil
 }
 
 // compareAck takes the ack of a peer as evidence, or asks what the peer has. rest is what follows the
@@ -283,7 +306,7 @@ func (m *Machine) onVector(now Time, from Peer, body, rest []byte) error {
 	}
 	err := m.facts.Receive(now, from, wire.TypeVector, body)
 	if v.Want {
-		m.repeatEcho(from, rest)
+		m.repeatEcho(now, from, rest)
 	}
 	return err
 }

@@ -180,6 +180,14 @@ func (n *ledgerNode) HasFacts(vector []byte) bool {
 	return v.Decode(vector) == nil && n.m.facts.ShowsAll(v)
 }
 
+func (n *ledgerNode) MissingFact(vector []byte) (wire.Ref, uint64, bool) {
+	var v wire.Vector
+	if v.Decode(vector) != nil {
+		return 0, 0, false
+	}
+	return n.m.facts.FirstMissing(v)
+}
+
 // AskMetadata asks the owner and other members in turn. Once the metadata is overdue, it compares
 // with the owner, whose answer confirms that there is more.
 func (n *ledgerNode) AskMetadata(now Time, owner member.NodeID, overdue bool) {
@@ -196,6 +204,7 @@ func (n *ledgerNode) AskMetadata(now Time, owner member.NodeID, overdue bool) {
 	switch {
 	case !known:
 	case overdue:
+		m.swim.Ping(to.ID, m.routes.Lane(to.ID)) // its ack is small
 		m.sync.start(now, Peer{ID: to.ID, Addr: to.Addr})
 	default:
 		m.metaSync.ask(now, Peer{ID: to.ID, Addr: to.Addr}, owner)

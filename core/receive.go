@@ -149,7 +149,9 @@ func (m *Machine) dispatch(now Time, from Peer, broadcasts *broadcast.Machine, t
 	case wire.TypeEcho: // it belongs to the question or the answer before it
 		err = m.compare.echo.Decode(body)
 	case wire.TypeUnsure:
-		err = new(wire.Unsure).Decode(body)
+		err = m.compare.unsure.Decode(body)
+	case wire.TypePublished:
+		err = m.onPublished(now, from, body)
 	case wire.TypePadding:
 	case wire.TypeDetour, wire.TypeFragment: // they count only at the beginning of a payload; see unwrap
 		m.drops[dropMalformed]++

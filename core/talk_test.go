@@ -522,7 +522,7 @@ func chatter(t *testing.T, payload []byte) bool {
 		rest = after
 		switch typ {
 		case wire.TypeAck, wire.TypeRecord, wire.TypeAccuse, wire.TypeMetaWrite, wire.TypeHeardRoot, wire.TypeCoordinate, wire.TypeClock,
-			wire.TypeFactWrite, wire.TypeRoots, wire.TypeContext, wire.TypeUnsure:
+			wire.TypeFactWrite, wire.TypeRoots, wire.TypeContext, wire.TypeUnsure, wire.TypePublished:
 		default:
 			return false
 		}
@@ -579,7 +579,7 @@ func describe(t *testing.T, typ wire.Type, body []byte) string {
 		wire.TypeGist: &wire.Gist{}, wire.TypeSketchWant: &wire.SketchWant{}, wire.TypeSketch: &wire.Sketch{}, wire.TypeDots: &wire.Dots{},
 		wire.TypeRound: &wire.Round{}, wire.TypeWriteBroadcasts: &wire.WriteBroadcasts{}, wire.TypeSlices: &wire.SliceHashes{},
 		wire.TypeDetour: &wire.Detour{}, wire.TypeFragment: &wire.Fragment{}, wire.TypeFragmentAck: &wire.FragmentAck{}, wire.TypePadding: &wire.Padding{}, wire.TypeContext: &wire.Context{},
-		wire.TypeUnsure: &wire.Unsure{},
+		wire.TypeUnsure: &wire.Unsure{}, wire.TypePublished: &wire.Published{},
 	}[typ]
 	if err := m.Decode(body); err != nil {
 		t.Fatal(err)

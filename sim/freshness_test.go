@@ -242,16 +242,19 @@ func TestNodesThatCannotGetAWriteSaySo(t *testing.T) {
 			return done(n.Facts("").Put(t.Context(), "large", strings.Repeat("x", 2000)))
 		},
 	}
-	for name, write := range writes {
+	play := func(name string, unreached []int) {
 		lab := sim.New(t, sim.Options{Nodes: 4, Seed: 10})
 		lab.Advance(10 * time.Second)
 		lab.SetLinkFault([]int{0}, sim.Span(1, 4), sim.LinkFault{MTU: 700})
-		must(t, write(lab.Node(0)))
+		if unreached != nil {
+			lab.SetLinkFault([]int{0}, unreached, sim.LinkFault{MTU: 700, NoUDP: true})
+		}
+		must(t, writes[name](lab.Node(0)))
 		lab.Advance(15 * time.Second)
 		for passed := 15 * time.Second; passed < 3*time.Minute; passed += time.Second {
 			for _, n := range lab.Running()[1:] {
 				f := n.Freshness()
-				if f.Cause != view.StaleBehind || f.Age < passed-5*time.Second || len(f.Behind) != 1 || f.Behind[0] != lab.Node(0).ID() {
+				if f.Cause != view.StaleBehind || f.Age < passed-time.Duration(5+3*len(unreached))*time.Second || len(f.Behind) != 1 || f.Behind[0] != lab.Node(0).ID() {
 					t.Fatalf("%s, after %v: %s has %+v", name, passed, n.Name(), f)
 				}
 			}
@@ -263,6 +266,10 @@ func TestNodesThatCannotGetAWriteSaySo(t *testing.T) {
 			t.Errorf("%s: no agreement after the fault", name)
 		}
 		requireHealthy(t, lab)
+	}
+	for name := range writes {
+		play(name, nil)
+		play(name, []int{2, 3}) // these hear of the write only from the fourth node
 	}
 }
 

@@ -3,6 +3,8 @@ package wire
 import (
 	"encoding/binary"
 	"fmt"
+
+	"github.com/hearsay-gossip/hearsay/member"
 )
 
 // Context follows an [Ack], and says which writes of shared facts its sender knows.
@@ -77,20 +79,94 @@ func (m *Echo) Decode(body []byte) error {
 func (*Echo) Describe() string { return "echo" }
 
 // Unsure follows a [Context] or the [Echo] of an answer. Its sender may lack data itself, so the answer
-// is no evidence.
-type Unsure struct{}
+// is no evidence. It may name some of that data, for members that have no path to its holder.
+type Unsure struct {
+	// Holder has data that is overdue at the sender. If it is zero, the body is empty.
+	Holder member.NodeID
+	// AgeMillis is how long ago a member last saw that.
+	AgeMillis uint64
+	// Facts says that the data is write Seq of Ref. Otherwise it is a version of the holder's metadata.
+	Facts      bool
+	Ref        Ref
+	Seq        uint64
+	Generation Generation
+	Version    Version
+}
 
 // Type implements [Message].
 func (*Unsure) Type() Type { return TypeUnsure }
 
 // AppendBody implements [Message].
-func (*Unsure) AppendBody(b []byte) []byte { return b }
+func (m *Unsure) AppendBody(b []byte) []byte {
+	if m.Holder == (member.NodeID{}) {
+		return b
+	}
+	b = append(b, m.Holder[:]...)
+	b = binary.AppendUvarint(b, m.AgeMillis)
+	b = append(b, flag(m.Facts))
+	if m.Facts {
+		return binary.AppendUvarint(binary.BigEndian.AppendUint64(b, uint64(m.Ref)), m.Seq)
+	}
+	return binary.AppendUvarint(binary.AppendUvarint(b, uint64(m.Generation)), uint64(m.Version))
+}
 
-// Decode reads a body, which is empty; the error is a [*DecodeError].
-func (*Unsure) Decode(body []byte) error {
+// Decode reads a body; the error is a [*DecodeError].
+func (m *Unsure) Decode(body []byte) error {
+	*m = Unsure{}
+	if len(body) == 0 {
+		return nil
+	}
 	r := reader{b: body}
+	if m.Holder = r.id("unsure holder"); m.Holder == (member.NodeID{}) {
+		r.fail("unsure holder")
+	}
+	m.AgeMillis = r.uvarint("unsure age")
+	switch r.u8("unsure kind") {
+	case 0:
+		m.Generation, m.Version = Generation(r.uvarint("unsure generation")), Version(r.uvarint("unsure version"))
+	case 1:
+		m.Facts, m.Ref = true, Ref(r.u64("unsure ref"))
+		if m.Seq = r.uvarint("unsure seq"); m.Seq == 0 || m.Seq > SeqMax {
+			r.fail("unsure seq")
+		}
+	default:
+		r.fail("unsure kind")
+	}
 	return r.done()
 }
 
 // Describe implements [Message].
-func (*Unsure) Describe() string { return "unsure" }
+func (m *Unsure) Describe() string {
+	switch {
+	case m.Holder == (member.NodeID{}):
+		return "unsure"
+	case m.Facts:
+		return "unsure of facts at " + m.Holder.Short()
+	}
+	return "unsure of metadata at " + m.Holder.Short()
+}
+
+// Published follows the [Ack] of a ping with another root, and names the latest metadata of its sender. So a
+// member finds out what it lacks even if the path loses the larger answer to a [Digest].
+type Published struct {
+	Generation Generation
+	Version    Version
+}
+
+// Type implements [Message].
+func (*Published) Type() Type { return TypePublished }
+
+// AppendBody implements [Message].
+func (m *Published) AppendBody(b []byte) []byte {
+	return binary.AppendUvarint(binary.AppendUvarint(b, uint64(m.Generation)), uint64(m.Version))
+}
+
+// Decode reads a body; the error is a [*DecodeError].
+func (m *Published) Decode(body []byte) error {
+	r := reader{b: body}
+	m.Generation, m.Version = Generation(r.uvarint("published generation")), Version(r.uvarint("published version"))
+	return r.done()
+}
+
+// Describe implements [Message].
+func (m *Published) Describe() string { return fmt.Sprintf("published %d@%d", m.Generation, m.Version) }

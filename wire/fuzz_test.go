@@ -49,6 +49,7 @@ func FuzzFragment(f *testing.F)    { fuzzBody(f, wire.TypeFragment) }
 func FuzzFragmentAck(f *testing.F) { fuzzBody(f, wire.TypeFragmentAck) }
 func FuzzPadding(f *testing.F)     { fuzzBody(f, wire.TypePadding) }
 func FuzzEcho(f *testing.F)        { fuzzBody(f, wire.TypeEcho) }
+func FuzzPublished(f *testing.F)   { fuzzBody(f, wire.TypePublished) }
 func FuzzUnsure(f *testing.F)      { fuzzBody(f, wire.TypeUnsure) }
 func FuzzContext(f *testing.F)     { fuzzBody(f, wire.TypeContext) }
 func FuzzFlow(f *testing.F)        { fuzzBody(f, wire.TypeFlow) }

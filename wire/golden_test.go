@@ -96,6 +96,8 @@ func blank(t wire.Type) decoder {
 		return new(wire.Echo)
 	case wire.TypeUnsure:
 		return new(wire.Unsure)
+	case wire.TypePublished:
+		return new(wire.Published)
 	case wire.TypeContext:
 		return new(wire.Context)
 	case wire.TypeFlow:

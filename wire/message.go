@@ -58,6 +58,7 @@ const (
 	TypeContext
 	TypeEcho
 	TypeUnsure
+	TypePublished
 	typeEnd
 )
 
@@ -81,7 +82,7 @@ var typeNames = [...]string{
 	TypeRejection:       "rejection",
 	TypeFlow:            "flow",
 	TypeDetour:          "detour", TypeFragment: "fragment", TypeFragmentAck: "fragment-ack", TypePadding: "padding", TypeContext: "context",
-	TypeEcho: "echo", TypeUnsure: "unsure",
+	TypeEcho: "echo", TypeUnsure: "unsure", TypePublished: "published",
 }
 
 // Known reports whether this version can decode messages of the type.

@@ -188,6 +188,8 @@ func anyOf(typ wire.Type) *rapid.Generator[decoder] {
 			}
 		case wire.TypeEcho:
 			return &wire.Echo{Value: rapid.Uint32().Draw(t, "value")}
+		case wire.TypePublished:
+			return &wire.Published{Generation: wire.Generation(rapid.Uint64().Draw(t, "generation")), Version: wire.Version(rapid.Uint64().Draw(t, "version"))}
 		case wire.TypeUnsure:
 			rapid.Bool().Draw(t, "nothing")
 			return &wire.Unsure{}
@@ -319,7 +321,7 @@ func anyWant(t *rapid.T) decoder {
 }
 
 var anyMessage = rapid.Custom(func(t *rapid.T) decoder {
-	typ := wire.Type(rapid.IntRange(int(wire.TypePing), int(wire.TypeUnsure)).Draw(t, "type"))
+	typ := wire.Type(rapid.IntRange(int(wire.TypePing), int(wire.TypePublished)).Draw(t, "type"))
 	return anyOf(typ).Draw(t, "message")
 })
 

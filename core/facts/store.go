@@ -287,12 +287,22 @@ func (s *Store) LoadingUntil() member.Time { return s.loading.until }
 // ShowsAll reports whether readers see each write that a vector names, or a later one of the same
 // key.
 func (s *Store) ShowsAll(v wire.Vector) bool {
+	_, _, missing := s.FirstMissing(v)
+	return !missing && !s.Holding()
+}
+
+// FirstMissing returns the first write that a vector names and this node does not know.
+func (s *Store) FirstMissing(v wire.Vector) (ref wire.Ref, seq uint64, missing bool) {
 	for e := (wire.VectorEntry{}); v.Next(&e); {
-		if o := s.context.byRef[e.Ref]; o == nil || len(runsOf(&e).without(nil, o.known)) > 0 {
-			return false
+		lacked := runsOf(&e)
+		if o := s.context.byRef[e.Ref]; o != nil {
+			lacked = lacked.without(nil, o.known)
+		}
+		if len(lacked) > 0 {
+			return e.Ref, lacked[0].After + 1, true
 		}
 	}
-	return !s.Holding()
+	return 0, 0, false
 }
 
 // AppendOwn appends a [wire.Vector] that names all writes of this node in its present epoch.

@@ -50,18 +50,23 @@ const asksMax = 4
 
 // Lacks notes that a peer has metadata of an owner that is not here.
 func (l *Ledger) Lacks(now member.Time, owner member.NodeID, v Version) {
+	l.noteLack(now, now, owner, v)
+}
+
+// noteLack is Lacks for metadata that some member saw at an earlier time.
+func (l *Ledger) noteLack(now, confirmed member.Time, owner member.NodeID, v Version) {
 	seen := sighting{v, now, l.proven[Metadata]}
 	k := l.lackOf[owner]
 	if k == nil {
 		if l.lackOf == nil {
 			l.lackOf = make(map[member.NodeID]*lack)
 		}
-		k = &lack{owner: owner, first: seen, latest: seen, ask: now.Add(l.cfg.Period / 2)}
+		k = &lack{owner: owner, first: seen, latest: seen, confirmed: confirmed, ask: now.Add(l.cfg.Period / 2)}
 		l.lackOf[owner], l.lacks = k, append(l.lacks, k)
 		l.held = min(l.held, seen.proven)
 		l.soon(now)
 	}
-	k.confirmed = now
+	k.confirmed = max(k.confirmed, confirmed)
 	switch {
 	case !v.after(k.latest.Version):
 	case k.latest == k.first:

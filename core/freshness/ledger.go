@@ -6,6 +6,7 @@ import (
 
 	"github.com/hearsay-gossip/hearsay/core/effect"
 	"github.com/hearsay-gossip/hearsay/member"
+	"github.com/hearsay-gossip/hearsay/wire"
 )
 
 // Node is what a Ledger needs of its node.
@@ -14,6 +15,8 @@ type Node interface {
 	HasMetadata(owner member.NodeID, v Version) bool
 	// HasFacts reports whether readers see all writes that the body of a vector names.
 	HasFacts(vector []byte) bool
+	// MissingFact returns a write that the body of a vector names, and that is not known here.
+	MissingFact(vector []byte) (ref wire.Ref, seq uint64, missing bool)
 	// Loading reports whether a large transfer is arriving.
 	Loading(now member.Time) bool
 	IsAlive(id member.NodeID) bool
@@ -73,6 +76,7 @@ type Ledger struct {
 	lackOf map[member.NodeID]*lack
 	debt   debt
 	call   rollCall
+	turn   int // see Explain
 
 	alone   bool        // no other member is alive, and none may be elsewhere
 	company bool        // another member is alive

@@ -59,6 +59,7 @@ var decoders = map[wire.Type]func() decoder{
 	wire.TypeFragmentAck: func() decoder { return new(wire.FragmentAck) },
 	wire.TypePadding:     func() decoder { return new(wire.Padding) },
 	wire.TypeEcho:        func() decoder { return new(wire.Echo) },
+	wire.TypePublished:   func() decoder { return new(wire.Published) },
 	wire.TypeUnsure:      func() decoder { return new(wire.Unsure) },
 	wire.TypeContext:     func() decoder { return new(wire.Context) },
 
