@@ -53,6 +53,7 @@ func (tr *tree) acked(now member.Time, l *link, which wire.Lane, p *piece, kind 
 	lane := &l.lanes[which]
 	if which == wire.LaneBulk {
 		lane.congestion.acked(now, p)
+		lane.slow = now.Sub(p.first) >= tr.links.pace.limit()
 		tr.links.pace.acked(now, now.Sub(p.first))
 		tr.handouts.settle(now, p, tr.links.rtt.Mean)
 	}

@@ -66,6 +66,7 @@ type lane struct {
 	inFlight            int           // bytes that were sent and are not acknowledged
 	blocked             bool          // pieces wait because the window is full
 	silent              bool          // the peer has acknowledged nothing since an overdue piece was sent; only for bulk
+	slow                bool          // the last ack took much longer than those of other peers; only for bulk
 	answered            member.Time   // when the last ack came
 	rtt                 roundtrip.Estimate
 	congestion          congestion  // only for bulk

@@ -76,7 +76,7 @@ func (tr *tree) manyAreSlow(now member.Time) bool {
 // contents have another way, a slow peer gets them by that much earlier, so that they do not come by both.
 func (tr *tree) dropLate(now member.Time, l *link) {
 	lane, patience := &l.lanes[wire.LaneBulk], tr.cfg.Timing.Window
-	if tr.cfg.Superseded != nil && lane.waiting() > 0 && tr.isBehindMost(l) {
+	if tr.cfg.Superseded != nil && lane.waiting() > 0 && lane.slow && tr.isBehindMost(l) {
 		patience = slowMin
 	}
 	for n, end := lane.unsent, lane.next; n != end; n++ {
