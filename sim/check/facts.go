@@ -70,10 +70,12 @@ type replicaOf struct {
 	compared map[*write]*facts.Entry // the entry that was found to have the value of a write
 	recorded map[*write]bool         // the deletions that it has a record of
 	awaited  map[*write]bool         // writes that it no longer counts as seen, and gets again
-	wall     uint64                  // the latest that its clock has shown, in milliseconds since 1970
-	company  bool                    // it has counted another node as a member
-	before   int                     // how many writes had been made when its life began
-	again    member.Epoch            // epochs before this one may be used for the second time
+	looked   look
+	settled  []bool       // by the index of the key: it was timeless at the last look
+	wall     uint64       // the latest that its clock has shown, in milliseconds since 1970
+	company  bool         // it has counted another node as a member
+	before   int          // how many writes had been made when its life began
+	again    member.Epoch // epochs before this one may be used for the second time
 }
 
 const (
@@ -196,6 +198,7 @@ func (s *SharedFacts) Orphaned(node int, dot wire.Dot) {
 	}
 	w.told = true
 	r := s.replicas[node]
+	r.looked = look{}
 	taken := func(other *replicaOf) bool { return other != nil && other != r && other.had[w] }
 	if w.deletes && !slices.ContainsFunc(s.replicas, taken) { // otherwise the others took it after all
 		w.dead, r.had[w] = true, false

@@ -16,10 +16,22 @@ func (s *SharedFacts) Look(node int) {
 	self := r.Self()
 	s.next[self.ID] = max(s.next[self.ID], self.Epoch+1)
 	r.company = r.company || slices.ContainsFunc(s.replicas, func(other *replicaOf) bool { return other != nil && other != r && r.Counts(other.Self()) })
-	s.hiddenAgain(node, r)
-	s.meet(node, r)
-	s.noteLapsed(r)
-	for _, key := range s.writes.keys {
+	if !r.unchanged(len(s.writes.all)) {
+		s.hiddenAgain(node, r)
+		r.settled = r.settled[:0]
+	}
+	unmet := len(r.unmet)
+	if s.meet(node, r); len(r.unmet) != unmet {
+		r.settled = r.settled[:0]
+	}
+	r.settled = append(r.settled, make([]bool, len(s.writes.keys)-len(r.settled))...)
+	if slices.Contains(r.settled, false) {
+		s.noteLapsed(r)
+	}
+	for i, key := range s.writes.keys {
+		if r.settled[i] {
+			continue
+		}
 		e, exists := r.Snapshot().Get(key)
 		want := s.newest(node, key, e)
 		before := r.held[key]
@@ -44,9 +56,40 @@ func (s *SharedFacts) Look(node int) {
 			}
 		}
 		s.compare(node, key, shown, want)
+		r.settled[i] = timeless(e, shown, want)
 	}
 	s.report(S2, node, "")
 	s.report(S5, node, "")
+}
+
+// look is what must stay the same for a timeless key to need no further check.
+type look struct {
+	edition uint64
+	roots   wire.Roots
+	writes  int
+}
+
+// unchanged reports whether the store is as it was at the last call, and no write was made since. Most steps
+// change nothing, and looking at all keys after each took a third of a swarm's time.
+func (r *replicaOf) unchanged(writes int) bool {
+	machine, ok := r.Replica.(whole)
+	if !ok {
+		return false
+	}
+	last := r.looked
+	r.looked = look{r.Snapshot().Edition(), machine.SharedRoots(), writes}
+	return r.looked == last
+}
+
+// timeless reports whether a key is right in a way that depends neither on the time nor on other nodes.
+func timeless(e, shown *facts.Entry, want *write) bool {
+	switch {
+	case want == nil:
+		return e == nil
+	case want.deletes:
+		return shown == nil && (e == nil || e.Deleted())
+	}
+	return shown != nil && shown.Dot() == want.dot && want.expires == 0 && !want.leased
 }
 
 // noteLapsed marks the values at a node that have expired by the clocks of all
