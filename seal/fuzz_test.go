@@ -69,6 +69,9 @@ func FuzzPlainOpen(f *testing.F) {
 	f.Add(sealTo(f, a, 0, b, "words"))
 	f.Add(sealTo(f, a, 0, b, ""))
 	f.Add(sealTo(f, testBox(f, 1, 1), 0, b, "sealed"))
+	short := Introduction{PublicKey: [32]byte(b.identity.Public()), Epoch: 1, ShortPlaintext: true}
+	a.Introduce(0, short)
+	f.Add(sealTo(f, a, 0, b, "words"))
 	f.Fuzz(func(t *testing.T, data []byte) {
 		payload, peer, err := b.Open(nil, 0, origin, data)
 		if err != nil {
@@ -80,7 +83,13 @@ func FuzzPlainOpen(f *testing.F) {
 		sender := &Box{identity: &Identity{id: peer.ID}}
 		sender.epoch.Store(uint64(peer.Epoch))
 		sender.ring.Store(DevRing("test"))
-		to := member.NodeID(data[1+clusterIDSize+member.NodeIDSize+8:])
+		sender.peers.init(1)
+		to := b.identity.ID()
+		if data[0]&0x0f == kindShort {
+			sender.Introduce(0, short)
+		} else {
+			to = member.NodeID(data[1+clusterIDSize+member.NodeIDSize+8:])
+		}
 		if again := sender.wrap(nil, to, payload); !bytes.Equal(again, data) {
 			t.Fatalf("%x becomes %x", data, again)
 		}

@@ -32,6 +32,9 @@ type Introduction struct {
 	// Mutual is set if the other node also calls [Box.Introduce] for this node, as all releases
 	// with that method do. It then needs no claim for the first session of this box.
 	Mutual bool
+	// ShortPlaintext is set if the other node reads the short form of insecure packets, as releases
+	// from 0.4 on do. That saves 40 bytes, and leaves [Peer.Epoch] zero at the receiver.
+	ShortPlaintext bool
 }
 
 // Introduce tells the box of another node, from a record that the node has signed. The box
@@ -41,11 +44,15 @@ type Introduction struct {
 // Call it for each member, whenever its record has a new epoch.
 func (b *Box) Introduce(now member.Time, i Introduction) {
 	id := IDOf(i.PublicKey[:])
-	if b.insecure || id == b.identity.ID() {
+	if id == b.identity.ID() {
 		return
 	}
 	b.in.Lock() // Open looks at sessions without the lock of the table
 	defer b.in.Unlock()
+	if b.insecure && !i.ShortPlaintext { // its table has just the members that get short packets
+		b.peers.dismiss(id)
+		return
+	}
 	b.peers.introduce(id, &i, secondOf(now))
 }
 

@@ -19,6 +19,8 @@ const (
 	kindWanted = 2
 	// kindPlain is not sealed at all: only insecure boxes speak it.
 	kindPlain = 3
+	// kindShort is kindPlain without what the receiver knows already.
+	kindShort = 4
 )
 
 // Sizes of the parts of a sealed packet, in bytes.
@@ -76,7 +78,7 @@ func parseHeader(packet []byte) (h header, why Reason) {
 		return header{}, why
 	}
 	h.kind = packet[0] & 0x0f
-	if h.kind == kindPlain {
+	if h.kind >= kindPlain {
 		return header{}, BadMagic
 	}
 	if len(packet) < headerSize+plaintextMin+tagSize {
@@ -100,7 +102,7 @@ func checkKind(packet []byte) Reason {
 		return Oversize
 	case packet[0]>>4 != version:
 		return BadVersion
-	case packet[0]&0x0f > kindPlain:
+	case packet[0]&0x0f > kindShort:
 		return BadMagic
 	}
 	return 0

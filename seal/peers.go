@@ -115,6 +115,13 @@ func (t *peers) knownTo(p *peer, now second) bool {
 	return t.ownNumber == 0 && p.standing == mutual && now-p.learnt >= secondOf(member.Time(introductionTime))
 }
 
+// has reports whether a node is in the table.
+func (t *peers) has(id member.NodeID) bool {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return t.lookup(id) != nil
+}
+
 // membersKnown returns how many members were introduced.
 func (t *peers) membersKnown() int {
 	t.mu.Lock()

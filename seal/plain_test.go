@@ -73,3 +73,33 @@ func TestPlainAndSealedPacketsDoNotMix(t *testing.T) {
 		t.Error("an insecure box asks for a claim")
 	}
 }
+
+func TestShortPacketsGoOnlyToMembersThatReadThem(t *testing.T) {
+	a, b := testBox(t, 1, 1, insecurely), testBox(t, 2, 1, insecurely)
+	record := Introduction{PublicKey: [32]byte(b.identity.Public()), Epoch: 1, ShortPlaintext: true}
+	a.Introduce(0, record)
+	packet := sealTo(t, a, 0, b, "words")
+
+	sender, receiver, cluster := a.identity.ID(), b.identity.ID(), b.ring.Load().Cluster()
+	want := slices.Concat([]byte{0x14}, sender[:], []byte("words"))
+	want = binary.BigEndian.AppendUint32(want, crc32.Checksum(slices.Concat(want, cluster[:], receiver[:]), castagnoli))
+	if !bytes.Equal(packet, want) {
+		t.Errorf("\n got %x\nwant %x", packet, want)
+	}
+	if peer := mustOpen(t, b, 0, packet, "words"); peer.ID != sender {
+		t.Errorf("sender is %v", peer)
+	}
+	mustRefuse(t, a, 0, packet, WrongReceiver)
+	mustRefuse(t, testBox(t, 3, 1, insecurely), 0, packet, WrongReceiver)
+	mustRefuse(t, testBox(t, 2, 1, insecurely, onRing(DevRing("other"))), 0, packet, WrongReceiver)
+	mustRefuse(t, testBox(t, 2, 1), 0, packet, BadMagic)
+	for n := range shortOverhead {
+		mustRefuse(t, b, 0, packet[:n], Malformed)
+	}
+
+	record.Epoch, record.ShortPlaintext = 2, false
+	a.Introduce(0, record)
+	if got := len(sealTo(t, a, 0, b, "")); got != plainOverhead {
+		t.Errorf("%d bytes to a member that was downgraded, want %d", got, plainOverhead)
+	}
+}

@@ -31,7 +31,8 @@ type Record struct {
 const (
 	// ProtocolVersion is what this code puts in [Record.Protocol].
 	ProtocolVersion = ProtocolRoutes
-	// ProtocolRoutes is the first version that understands a [Detour], a [Fragment] and a [Context].
+	// ProtocolRoutes is the first version that understands a [Detour], a [Fragment], a [Context],
+	// and the short plaintext packets of package seal.
 	ProtocolRoutes = 4
 	// ProtocolFlow is the first version that understands a [Flow].
 	ProtocolFlow = 3

@@ -14,7 +14,9 @@ import (
 func (l *Loop) introduce(id member.NodeID) {
 	if v, known := l.Machine.Lookup(id); known {
 		l.box.Introduce(l.Now(), seal.Introduction{
-			PublicKey: v.Record.PublicKey(), Epoch: v.Claim.Epoch, Anchor: v.Record.Anchor(), Mutual: v.Record.Protocol() >= wire.ProtocolIntroduction,
+			PublicKey: v.Record.PublicKey(), Epoch: v.Claim.Epoch, Anchor: v.Record.Anchor(),
+			Mutual:         v.Record.Protocol() >= wire.ProtocolIntroduction,
+			ShortPlaintext: v.Record.Protocol() >= wire.ProtocolRoutes,
 		})
 	}
 }
