@@ -62,12 +62,12 @@ func (l *Lab) advance(limit time.Duration, condition func() bool) bool {
 // happen runs the next event, and notes whether it changed something that a condition may depend
 // on: an event or call of an application, or what a node knows.
 func (l *Lab) happen() {
-	l.t.Helper()
 	at, e := l.cluster.queue.Take()
 	l.cluster.happen(at, e)
 	if e.kind == eventCall {
 		l.changed = true
 		if l.calls++; l.calls > callsMax {
+			l.t.Helper() // too slow to be called for each event
 			l.t.Fatalf("sim: over %d handlers and timers at %v: one of them causes itself again\n%s", callsMax, l.Now(), l.Dump())
 		}
 		return

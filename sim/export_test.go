@@ -22,3 +22,6 @@ func (n *Node) Kept() (entries, disk int) {
 
 // MachineOf returns the machine of a running node.
 func (l *Lab) MachineOf(node int) *core.Machine { return l.cluster.Machine(node) }
+
+// Discard frees the last run of a node that is down.
+func (l *Lab) Discard(node int) { l.nodes[node], l.cluster.nodes[node].guard = nil, nil }

@@ -60,6 +60,7 @@ func (f *fleet) remove(gracefully bool) {
 		f.lab.Advance(time.Second)
 	}
 	f.lab.Kill(f.hosts[0])
+	f.lab.Discard(f.hosts[0]) // the 8,000 hosts of a year would not fit into memory
 	f.hosts = f.hosts[1:]
 }
 

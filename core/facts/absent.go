@@ -70,9 +70,9 @@ func (a *absent) onRound(parts map[wire.Ref]*knowledge, present, members, over [
 		of[d.ID] = a.proofOf(d.ID)
 	}
 	common := new(vector)
-	for _, o := range a.context.origins {
-		if k := parts[o.ref]; k != nil && len(k.common) > 0 {
-			common.entries = appendVector(common.entries, o.ref, k.common)
+	for _, ref := range refsOf(parts) {
+		if k := parts[ref]; len(k.common) > 0 {
+			common.entries = appendVector(common.entries, ref, k.common)
 		}
 	}
 	complete = a.rounds

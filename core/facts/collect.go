@@ -45,9 +45,13 @@ func (r *round) collect(all stable, few bool) {
 	}
 	r.keys.firstExpired = ^uint64(0)
 	for _, o := range r.context.origins {
-		r.keys.dropExpired(o, r.wall)
-		r.keys.sweep(o, func(e *Entry) *Entry { return r.remains(&f, e) })
-		o.trimmed = o.trimmed.without(nil, all[o.ref])
+		if o.garbage > 0 {
+			r.keys.dropExpired(o, r.wall)
+			r.keys.sweep(o, func(e *Entry) *Entry { return r.remains(&f, e) })
+		}
+		if len(o.trimmed) > 0 {
+			o.trimmed = o.trimmed.without(nil, all[o.ref])
+		}
 	}
 	r.enough = 0
 	r.keys.forgotten.trim(r.cfg.Limits.Forgotten)

@@ -23,9 +23,10 @@ type context struct {
 	byRef   map[wire.Ref]*origin
 	latest  *origin // the last one that was looked up: the next one is often the same
 
-	hash    uint64      // of all known dots: the context root
-	agreed  int         // how many peers in a row had the same hash
-	changed member.Time // when a write last became known
+	hash    uint64           // of all known dots: the context root
+	sliced  wire.SliceHashes // the same for each slice of the origins; see exchange
+	agreed  int              // how many peers in a row had the same hash
+	changed member.Time      // when a write last became known
 	// memory changes whenever known writes become unknown again. Peers repeat it in their answers,
 	// so that this node can ignore an answer that relies on what it knew before.
 	memory   uint32
@@ -57,6 +58,16 @@ func (c *context) originOf(id member.NodeID, epoch member.Epoch) *origin {
 		c.endEpochs(id, epoch, epoch)
 	}
 	return o
+}
+
+// originsOf returns the origins of one node. A fleet has thousands of others, one or two for each former host.
+func (c *context) originsOf(id member.NodeID) []*origin {
+	first, _ := slices.BinarySearchFunc(c.origins, id, func(o *origin, id member.NodeID) int { return o.id.Compare(id) })
+	end := first
+	for end < len(c.origins) && c.origins[end].id == id {
+		end++
+	}
+	return c.origins[first:end]
 }
 
 // has reports whether a write is known, or the epoch in which it was made is over.
@@ -92,25 +103,19 @@ func (c *context) learn(o *origin, r wire.Run) bool {
 // know sets the known writes of an origin, and updates the hash.
 func (c *context) know(o *origin, known runs) {
 	o.known, c.agreed = known, 0
-	c.hash ^= o.hash
-	if o.hash = 0; !o.over {
-		o.hash = wire.HashRuns(o.ref, known)
+	var hash uint64
+	if !o.over {
+		hash = wire.HashRuns(o.ref, known)
 	}
-	c.hash ^= o.hash
+	c.hash ^= o.hash ^ hash
+	c.sliced[o.ref.Slice()] ^= uint32(o.hash ^ hash)
+	o.hash = hash
 }
 
 // forget makes some writes of an origin unknown again.
 func (c *context) forget(o *origin, gone runs) {
 	c.know(o, o.known.without(nil, gone))
 	c.memory++
-}
-
-// sliceHashes returns a hash for each slice of the origins; see exchange.
-func (c *context) sliceHashes() (h wire.SliceHashes) {
-	for _, o := range c.origins {
-		h[o.ref.Slice()] ^= uint32(o.hash)
-	}
-	return h
 }
 
 // entryOf converts a decoded item to a new entry.

@@ -65,7 +65,7 @@ func (x *exchange) begin(now member.Time, with effect.Peer) {
 	}
 	x.last = now
 	if len(x.context.origins) > sliceOrigins {
-		hashes := x.context.sliceHashes()
+		hashes := x.context.sliced
 		x.cfg.Out.Open(with.ID, with.Addr, with.Lane)
 		x.cfg.Out.Add(&hashes)
 		return
@@ -104,7 +104,7 @@ const allSlices = ^uint64(0)
 
 // differ returns the slices whose hashes are not those of a peer, as a bit set.
 func (x *exchange) differ(theirs *wire.SliceHashes) (differ uint64) {
-	for i, h := range x.context.sliceHashes() {
+	for i, h := range x.context.sliced {
 		if h != theirs[i] {
 			differ |= 1 << i
 		}

@@ -138,8 +138,8 @@ func (c *context) forgetReplaced(deadByKey map[string]*Entry) {
 // seen are found by an audit.
 func (c *context) withdrawDeletions() {
 	void := make(map[string]*Entry)
-	for _, o := range c.origins {
-		if o.id != c.cfg.ID || !o.over {
+	for _, o := range c.originsOf(c.cfg.ID) {
+		if !o.over {
 			continue
 		}
 		for e := range o.log.from(0) {

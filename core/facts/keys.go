@@ -89,11 +89,16 @@ func (k *keys) place(now member.Time, e *Entry, hops uint8) bool {
 // write.
 func (k *keys) record(e *Entry) {
 	if e.spent() {
-		k.garbage++
+		k.addGarbage(e.origin, 1)
 	}
 	if old := e.origin.log.put(e); old != nil && old.spent() {
-		k.garbage--
+		k.addGarbage(e.origin, -1)
 	}
+}
+
+func (k *keys) addGarbage(o *origin, records int) {
+	k.garbage += records
+	o.garbage += records
 }
 
 // sweep replaces each record e in the log of an origin by remains(e), or removes it if that is nil.
@@ -101,7 +106,7 @@ func (k *keys) sweep(o *origin, remains func(*Entry) *Entry) {
 	o.log.keep(func(e *Entry) *Entry {
 		left := remains(e)
 		if e.spent() && (left == nil || !left.spent()) {
-			k.garbage--
+			k.addGarbage(o, -1)
 		}
 		return left
 	})

@@ -27,6 +27,8 @@ type origin struct {
 	endedAt member.Time // when that round ended
 	// wanted: this is a past, and a member has missed it in the last round; see context.active.
 	wanted bool
+	// garbage is how many records of the log are spent. A round skips a log that has none.
+	garbage int
 	// log has the entries of these writes, and records of those that were replaced. Some known
 	// writes have none: what all members have seen is forgotten.
 	log log

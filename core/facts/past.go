@@ -33,7 +33,7 @@ func (c *context) active() []*origin {
 	for rest := c.origins; len(rest) > 0; {
 		n, entries := 0, false
 		for ; n < len(rest) && rest[n].id == rest[0].id; n++ {
-			entries = entries || rest[n].over && !rest[n].tidy()
+			entries = entries || rest[n].over && rest[n].garbage > 0
 		}
 		for _, o := range rest[:n] {
 			if !o.over && len(o.known) > 0 && (o.epoch != wire.PastEpoch || entries || o.wanted) {
@@ -43,19 +43,6 @@ func (c *context) active() []*origin {
 		rest = rest[n:]
 	}
 	return active
-}
-
-// tidy reports whether the log has only values. It does not search a long one, of which there are few.
-func (o *origin) tidy() bool {
-	const searchMax = 64
-	searched := 0
-	for e := range o.log.from(0) {
-		searched++
-		if e.spent() || searched > searchMax {
-			return false
-		}
-	}
-	return true
 }
 
 // endEpochs gives up a node's epochs in the range [from, to].
@@ -74,8 +61,8 @@ func (c *context) giveUp(past *origin) {
 			c.originOf(m.ID, m.Epoch)
 		}
 	}
-	for _, o := range c.origins {
-		if o.id == past.id && o != past && !o.over && past.known.has(uint64(o.epoch)) {
+	for _, o := range c.originsOf(past.id) {
+		if o != past && !o.over && past.known.has(uint64(o.epoch)) {
 			o.over = true
 			c.learn(o, wire.Run{To: wire.SeqMax})
 		}

@@ -156,7 +156,7 @@ func (s *Store) Slices() (wire.SliceHashes, bool) {
 	if len(s.context.origins) <= sliceOrigins {
 		return wire.SliceHashes{}, false
 	}
-	return s.context.sliceHashes(), true
+	return s.context.sliced, true
 }
 
 // Differ returns the slices in which a peer knows other writes, as a bit set.

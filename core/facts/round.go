@@ -1,7 +1,6 @@
 package facts
 
 import (
-	"cmp"
 	"slices"
 	"time"
 
@@ -208,20 +207,27 @@ func (r *round) takePart(now member.Time, members []Member) {
 // join adds what further members know. All of them know the writes in common, and at least one of
 // them knows each write in some.
 func (k *knowledge) join(common, some runs) {
-	k.common = k.common.both(common)
+	if !slices.Equal(k.common, common) {
+		k.common = k.common.both(common)
+	}
 	for _, r := range some {
 		k.any.add(r)
 	}
 }
 
-func (r *round) send(to effect.Peer) {
-	refs := make([]wire.Ref, 0, len(r.parts))
-	for ref := range r.parts { //purity:ok sorted below
+// refsOf returns the origins of the parts in order.
+func refsOf(parts map[wire.Ref]*knowledge) []wire.Ref {
+	refs := make([]wire.Ref, 0, len(parts))
+	for ref := range parts { //purity:ok sorted below
 		refs = append(refs, ref)
 	}
-	slices.SortFunc(refs, cmp.Compare[wire.Ref])
+	slices.Sort(refs)
+	return refs
+}
+
+func (r *round) send(to effect.Peer) {
 	var encoded []byte
-	for _, ref := range refs {
+	for _, ref := range refsOf(r.parts) {
 		k := r.parts[ref]
 		some := k.any.without(nil, k.common)
 		e := wire.RoundEntry{Ref: ref, Common: k.common.encode(0), Some: some.encode(0)}
@@ -251,22 +257,31 @@ func (r *round) receive(now member.Time, from effect.Peer, m *wire.Round) {
 		r.next = now.Add(roundStep)
 	}
 	if m.Number == r.number && !r.done {
-		r.join(now, m)
+		if exceeds(m.Members, r.taken) { // otherwise each of its parts is here already
+			r.join(now, m)
+		}
 		r.takePart(now, present)
 		r.end(now, members, present)
 	}
-	for i, b := range m.Members {
-		if m.Number < r.number || r.taken[i]&^b != 0 {
-			r.send(from)
-			return
+	if m.Number < r.number || exceeds(r.taken, m.Members) {
+		r.send(from)
+	}
+}
+
+// exceeds reports whether bitmap a has a member that b lacks. Both have the same length.
+func exceeds(a, b []byte) bool {
+	for i := range a {
+		if a[i]&^b[i] != 0 {
+			return true
 		}
 	}
+	return false
 }
 
 // join joins the knowledge in a message with that of this node.
 func (r *round) join(now member.Time, m *wire.Round) {
 	fresh := !slices.ContainsFunc(r.taken, func(b byte) bool { return b != 0 })
-	met := make(map[wire.Ref]bool)
+	met := make(map[wire.Ref]bool, len(r.parts))
 	for e := (wire.RoundEntry{}); m.Next(&e); {
 		common := decodeRuns(nil, e.Common)
 		some := decodeRuns(slices.Clone(common), e.Some)

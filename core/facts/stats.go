@@ -26,8 +26,8 @@ func (s *Store) Stats() Stats {
 // as well. For earlier epochs, that number is not known, and a write that the last peer lacked, too,
 // is not counted: it was lost in a crash of its writer.
 func (s *Store) Missing(id member.NodeID, present member.Epoch, start uint64) (missing uint64) {
-	for _, o := range s.context.origins {
-		if o.id != id || o.epoch == wire.PastEpoch || len(o.known) == 0 || o.known.top() == wire.SeqMax {
+	for _, o := range s.context.originsOf(id) {
+		if o.epoch == wire.PastEpoch || len(o.known) == 0 || o.known.top() == wire.SeqMax {
 			continue
 		}
 		if o.epoch != present && s.context.agreed > 0 {

@@ -255,10 +255,7 @@ func (s *Store) OnMember(id member.NodeID) {
 	}
 	s.round.noteClock()
 	s.context.endDeparted(id)
-	for _, o := range s.context.origins {
-		if o.id != id {
-			continue
-		}
+	for _, o := range s.context.originsOf(id) {
 		o.met = o.met || s.cfg.Alive != nil && s.cfg.Alive(id, o.epoch)
 		s.keys.judgeLeases(o)
 	}
