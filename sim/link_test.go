@@ -203,17 +203,14 @@ func TestLargeMessagesPassASlowLinkOnce(t *testing.T) {
 					}
 					must(t, err)
 				}
-				times, bytes := 1.5, copies+0.3
-				if !direct && link.mbit == 1 { // the first chunks are so late that they are asked for
-					times, bytes = 2, copies+3
-				}
-				lab.require(times, bytes, func() bool { return got == link.values })
+				lab.require(1.5, copies+0.3, func() bool { return got == link.values })
 			})
 		}
 	}
 }
 
-// A burst of writes is broadcast to four members. The slow one may get a part of it by anti-entropy, too.
+// A burst of writes is broadcast to four members. The slow one is left to anti-entropy, and gets twice only what was
+// under way by then. On the fastest link the writing itself takes 1.5 times the least time.
 func TestWritesReachAMemberBehindASlowLink(t *testing.T) {
 	for _, link := range slowLinks {
 		t.Run(link.String(), func(t *testing.T) {
@@ -222,7 +219,7 @@ func TestWritesReachAMemberBehindASlowLink(t *testing.T) {
 			lab.Advance(20 * time.Second)
 			lab.begin()
 			lab.write()
-			lab.require(2, far+1.3, lab.hasFacts)
+			lab.require(1.6, 1.1*far, lab.hasFacts)
 		})
 	}
 }

@@ -23,8 +23,8 @@ import (
 )
 
 type settings struct {
-	program, from        string
-	lasts, churn, rotate time.Duration
+	program, from                string
+	lasts, churn, rotate, forget time.Duration
 }
 
 // Workload returns the soak.
@@ -39,6 +39,7 @@ func Workload() harness.Workload {
 			flags.DurationVar(&s.lasts, "for", 2*time.Hour, "how long to run")
 			flags.DurationVar(&s.churn, "churn", time.Minute, "time between two replaced hosts")
 			flags.DurationVar(&s.rotate, "rotate", 10*time.Minute, "time between two key rotations, in each of which a quarter of the agents is stopped")
+			flags.DurationVar(&s.forget, "forget", 10*time.Minute, "time until a crashed host is retired, which stands for the three days after which agents forget it")
 		},
 		Build: func(ctx context.Context, j harness.Job) (err error) {
 			if s.program == "" {
@@ -59,8 +60,14 @@ type run struct {
 	lookups, failedLookups, failedCalls, failedWrites atomic.Int64
 
 	replaced, rotations int
+	crashed             []crash // not retired yet, the oldest first
 	slowestReturn       time.Duration
 	peaks               [4]use // of the lasting agents, in each quarter of the time
+}
+
+type crash struct {
+	name string
+	at   time.Time
 }
 
 func (s *settings) measure(ctx context.Context, j harness.Job, f *harness.Figures) (err error) {
@@ -121,7 +128,21 @@ func (r *run) loaded(ctx context.Context) error {
 	if err := r.upgrade(ctx); err != nil {
 		return err
 	}
+	if err := r.age(ctx); err != nil {
+		return err
+	}
 	return r.operate(ctx)
+}
+
+// age makes as many deletions as an agent keeps records of. The clients would take three hours to fill that table.
+func (r *run) age(ctx context.Context) error {
+	for i := range 10_000 {
+		if _, err := call(ctx, http.MethodPut, r.hosts[0].url(fmt.Sprint("/v1/kv/past/", i)), nil); err != nil {
+			return err
+		}
+	}
+	_, err := call(ctx, http.MethodDelete, r.hosts[0].url("/v1/kv/past/?recurse"), nil)
+	return err
 }
 
 func (r *run) every(ctx context.Context, pause time.Duration, do func(i int)) {
@@ -195,6 +216,9 @@ func (r *run) operate(ctx context.Context) (err error) {
 			err = r.rotateKey(ctx)
 		case passed >= time.Duration(r.replaced+1)*r.churn:
 			err = r.replace(ctx)
+		case len(r.crashed) > 0 && time.Since(r.crashed[0].at) >= r.forget:
+			_, err = harness.Output(exec.CommandContext(ctx, r.program, "force-leave", r.crashed[0].name, "--http", r.hosts[0].url("")))
+			r.crashed = r.crashed[1:]
 		default:
 			err = harness.Sleep(ctx, time.Second)
 		}
@@ -211,6 +235,9 @@ func (r *run) replace(ctx context.Context) error {
 	i := lasting + r.drawn.IntN(len(r.hosts)-lasting)
 	if err := r.hosts[i].remove(ending(r.replaced)); err != nil {
 		return err
+	}
+	if ending(r.replaced) == syscall.SIGKILL {
+		r.crashed = append(r.crashed, crash{filepath.Base(r.hosts[i].dir), time.Now()})
 	}
 	r.replaced++
 	h, err := r.add(ctx, r.program)

@@ -67,6 +67,7 @@ type lane struct {
 	blocked             bool          // pieces wait because the window is full
 	silent              bool          // the peer has acknowledged nothing since an overdue piece was sent; only for bulk
 	slow                bool          // the last ack took much longer than those of other peers; only for bulk
+	spared              member.Time   // until when the peer gets no chunks; see dropLate
 	answered            member.Time   // when the last ack came
 	rtt                 roundtrip.Estimate
 	congestion          congestion  // only for bulk

@@ -84,13 +84,20 @@ func (g *giver) chunk(b *broadcast, i int) {
 	switch {
 	case b.chunk(i) == nil:
 		g.lacks = true
-	case g.isOnItsWay(b, i), g.takeBack(b, i):
+	case g.isOnItsWay(b, i), g.takeBack(b, i), g.hasBetterWay():
 	case g.chunks == 0 || len(g.l.repairs) >= repairsMax:
 		g.drops[dropPull]++
 	default:
 		g.chunks--
 		g.l.queueRepair(b, i)
 	}
+}
+
+// hasBetterWay reports whether the peer's link is full, and contents have another way, which waits for the link.
+// Answers to pulls do not.
+func (g *giver) hasBetterWay() bool {
+	lane := &g.l.lanes[wire.LaneBulk]
+	return g.cfg.Superseded != nil && (lane.inFlight > 0 || g.now < lane.spared)
 }
 
 // isOnItsWay reports whether a chunk, or any if that is small, still waits here: for the peer, or at its

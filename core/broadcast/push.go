@@ -20,16 +20,19 @@ type push struct {
 func (p push) own() bool { return p.broadcast.hops == 0 }
 
 // push queues a broadcast for a peer. If delegate is set, the peer has to pass it on to a span.
-// push returns false if there is no room on the lane; then the peer has to get the broadcast by
-// repair.
+// push returns false if there is no room on the lane, or the peer is spared; then it has to get the
+// broadcast by repair.
 func (tr *tree) push(now member.Time, l *link, p push, delegate bool, span wire.Span) bool {
 	lane := &l.lanes[wire.LaneSmall]
 	if p.chunk != small {
 		lane = &l.lanes[wire.LaneBulk]
 	}
-	q := lane.add()
-	if q == nil && tr.shed(now, lane) {
+	var q *piece
+	if delegate || now >= lane.spared { // others depend on a delegate
 		q = lane.add()
+		if q == nil && tr.shed(now, lane) {
+			q = lane.add()
+		}
 	}
 	if q == nil {
 		tr.stats.Lazy++

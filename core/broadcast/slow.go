@@ -73,7 +73,8 @@ func (tr *tree) manyAreSlow(now member.Time) bool {
 }
 
 // dropLate gives up the chunks for a peer that have waited too long to be of use: the peer would not keep them. If
-// contents have another way, a slow peer gets them by that much earlier, so that they do not come by both.
+// contents have another way, a slow peer is left to that much earlier, and gets no chunks for a while: those that
+// came in time would be parts of broadcasts that it never completes.
 func (tr *tree) dropLate(now member.Time, l *link) {
 	lane, patience := &l.lanes[wire.LaneBulk], tr.cfg.Timing.Window
 	if tr.cfg.Superseded != nil && lane.waiting() > 0 && lane.slow && tr.isBehindMost(l) {
@@ -82,9 +83,12 @@ func (tr *tree) dropLate(now member.Time, l *link) {
 	for n, end := lane.unsent, lane.next; n != end; n++ {
 		switch p := lane.at(n); {
 		case p.state != queued || p.kind != relayPiece:
-		case now.Sub(p.broadcast.born) < patience:
+		case now.Sub(p.broadcast.born) < patience && now >= lane.spared:
 			return
 		default:
+			if tr.cfg.Superseded != nil {
+				lane.spared, l.slowUntil = now.Add(tr.cfg.Timing.Window), now.Add(slowMemory)
+			}
 			tr.handouts.settle(now, p, 0)
 			tr.leave(now, l, n)
 		}
