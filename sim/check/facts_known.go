@@ -58,8 +58,8 @@ func (s *SharedFacts) meet(node int, r *replicaOf) {
 		w.dead = true
 		s.report(S9, node, "")
 		// If a later write holds the key elsewhere, this one is over, even if the node has not
-		// heard of it yet.
-		if holder := s.member(node, w, func(other *replicaOf) bool { return other.holds(w) }); holder > 0 && !w.lost {
+		// heard of it yet. A late write was made after its life was given up, so nobody could wait for it.
+		if holder := s.member(node, w, func(other *replicaOf) bool { return other.holds(w) }); holder > 0 && !w.lost && !w.late {
 			s.report(S9, node, "it gives up %v of %q, which node %d holds", w.dot, w.key, holder)
 		}
 	}

@@ -40,8 +40,13 @@ func (s *SharedFacts) holds(r *replicaOf, key string) *write {
 }
 
 // catching reports whether a key still holds a value that is over, since the node has not found
-// that out yet. Expired values are also kept for a while, and hidden.
-func (r *replicaOf) catching(key string) bool { return r.behind[key] && r.Lookup(key) != nil }
+// that out yet. Expired values are also kept for a while, and hidden. A lease that was given up may
+// have reached none of the nodes, so they need only agree on whether the value before it stays.
+func (r *replicaOf) catching(key string) bool {
+	w := r.held[key]
+	givenUp := w != nil && w.leased && r.Has(last(w.dot))
+	return r.behind[key] && r.Lookup(key) != nil && !givenUp
+}
 
 // Clean checks that nodes have forgotten deletions, if they had the time for it.
 func (s *SharedFacts) Clean(nodes []int) {
