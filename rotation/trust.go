@@ -189,7 +189,7 @@ func (m *machine) tidy(members []view.Member, now time.Time) {
 // copyRing is the way that is left when a node takes no key. A running agent would wait for the
 // members that it remembers before it used the key of the file, and at a start the ring in the data
 // directory wins.
-const copyRing = "stop the receiver, delete any ring.key in its data directory, copy ring.key to it from a member, and start it again"
+const copyRing = "stop the receiver, delete any ring.key in its data directory (after an expulsion also facts), copy ring.key to it from a member, and start it again"
 
 // Why a member refuses a key. The operator at the sender reads them.
 var (

@@ -45,7 +45,7 @@ func (s *Store) Put(now member.Time, c Change) (wire.Dot, error) {
 		fits = s.keys.fitsRestored
 	}
 	if err := s.writer.admit(now, e, fits); err != nil {
-		return wire.Dot{}, fmt.Errorf("put %q: %w", c.Key, err)
+		return wire.Dot{}, err
 	}
 	if restores {
 		s.own.restored = min(s.own.restored, s.own.bytes) + len(e.text)

@@ -74,7 +74,7 @@ func (d *Doctor) Diagnose(ctx context.Context) (api.Diagnosis, error) {
 	if d.Keys != nil {
 		findings = append(findings, keyFindings(d.Keys())...)
 	}
-	findings = slices.Concat(findings, versionFindings(d.versions(members)), silentFindings(silent), problemFindings(d.Problems()))
+	findings = slices.Concat(findings, versionFindings(d.versions(members)), silentFindings(silent, links), problemFindings(d.Problems()))
 
 	notes := seedNotes
 	if len(sample) < len(members) {

@@ -138,6 +138,9 @@ func TestWhatWasNotTriedIsSaid(t *testing.T) {
 		if len(d.Notes) != 1 || !strings.HasSuffix(d.Notes[0], "no agents: d.") {
 			t.Errorf("notes: %q", d.Notes)
 		}
+		if got := silentFindings([]string{"c"}, []link{{to: end{name: "c"}, path: path{UDP: trial.Dropped, TCP: trial.Dropped}}}); got != nil {
+			t.Errorf("an unreachable agent is named twice: %+v", got)
+		}
 		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 		defer cancel()
 		if d, err := c.doctors[0].Diagnose(ctx); err == nil {

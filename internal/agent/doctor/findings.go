@@ -58,7 +58,11 @@ func deadFindings(members []hearsay.Member, links []link) []api.Finding {
 	return about(namesOf(dead), api.ProblemMembersDead, "the cluster lists %s as dead", "Start the agent there, or run hearsay force-leave if it is gone for good.")
 }
 
-func silentFindings(names []string) []api.Finding {
+// silentFindings names the agents without a report, but for those that no trial has reached either.
+func silentFindings(names []string, links []link) []api.Finding {
+	names = slices.DeleteFunc(names, func(name string) bool {
+		return !slices.ContainsFunc(links, func(l link) bool { return l.to.name == name && (l.UDP == "" || l.TCP == "") })
+	})
 	return about(names, api.FindingNotTried, "no results came from %s, so the disks and the paths from there are untried",
 		"Upgrade agents of an older release, and run hearsay doctor on the hosts of others.")
 }

@@ -64,7 +64,7 @@ var answerers = map[trial.Fault]symptom{
 	},
 	trial.OtherKey: {
 		api.FindingKeysDiffer, "connections %s fail, since the two share no ring key",
-		"Unless the node was expelled, run hearsay keys install --to for it on a member, or give it the current ring.key.",
+		"Give a new host the current ring.key. For a former member that was not expelled, run hearsay keys install --to on a member.",
 	},
 	trial.OtherNode: {
 		api.FindingWrongPeer, "packets %s reach another node",

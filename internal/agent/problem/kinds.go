@@ -118,7 +118,7 @@ var Kinds = []Kind{
 	},
 	{
 		Code: api.ProblemMembersMissing, Severity: warning, patience: brief, common: true, rule: membersMissing,
-		Remedy: "Check those hosts and the network to them. Run hearsay force-leave for one that is gone for good.",
+		Remedy: "Run hearsay doctor to try the paths to them. Run hearsay force-leave for one that is expelled or gone for good.",
 	},
 	{
 		Code: api.ProblemMembersDead, Severity: warning, patience: 5 * time.Minute, common: true, rule: membersDead,

@@ -239,8 +239,9 @@ func degraded(s *Sight) finding {
 	return foundIf(s.Self.Degraded != "", "many members report failures of this node: %s", s.Self.Degraded)
 }
 
+// slow leaves out an agent that is cut off, whose probes all fail.
 func slow(s *Sight) finding {
-	return foundIf(s.LocalHealth >= slowScore, "this agent or its network is slow, so it gives other members more time to answer")
+	return foundIf(s.LocalHealth >= slowScore && s.Deaf == 0, "this agent or its network is slow, so it gives other members more time to answer")
 }
 
 func keyOld(s *Sight) finding {
