@@ -12,13 +12,18 @@ import (
 	"github.com/hearsay-gossip/hearsay/sim"
 )
 
-// BenchmarkBlocks sends b.N messages of 4 MiB on links of 20 Mbit/s. It gives the time until all that are well have one, in
+// BenchmarkBlocks sends b.N messages of 4 MiB on limited links. It gives the time until all that are well have one, in
 // times of one copy. The dead have just died, and are back for the next message.
 func BenchmarkBlocks(b *testing.B) {
-	const size, bandwidth = 4 << 20, 2_500_000
-	for _, nodes := range []int{16, 100} {
-		for _, fault := range []string{"none", "slow", "dead"} {
-			b.Run(fmt.Sprintf("%d/%s", nodes, fault), func(b *testing.B) {
+	const size = 4 << 20
+	faults := []string{"none", "slow", "dead"}
+	for _, c := range []struct {
+		nodes, mbit int
+		faults      []string
+	}{{16, 10, faults[:1]}, {16, 50, faults[:1]}, {16, 20, faults}, {100, 20, faults}} {
+		nodes, bandwidth := c.nodes, c.mbit*125_000
+		for _, fault := range c.faults {
+			b.Run(fmt.Sprintf("%d/%dMbit/%s", nodes, c.mbit, fault), func(b *testing.B) {
 				var sent traffic
 				lab := sim.New(b, sim.Options{Nodes: nodes, Seed: 1, Meddle: &sent, Timing: core.WAN(), Network: sim.Network{Latency: 5 * time.Millisecond}})
 				well, got := nodes-map[string]int{"slow": 1, "dead": (nodes + 10) / 20}[fault], 0
@@ -39,7 +44,7 @@ func BenchmarkBlocks(b *testing.B) {
 					got = 0
 					must(b, lab.Node(0).Publish(b.Context(), sim.Message{Topic: "block", Payload: make([]byte, size)}))
 					took := lab.AdvanceUntil(5*time.Minute, "the others have it", func() bool { return got == well })
-					times = append(times, took.Seconds()*bandwidth/size)
+					times = append(times, took.Seconds()*float64(bandwidth)/size)
 					lab.Advance(30 * time.Second)
 					for i := well; i < nodes && fault == "dead"; i++ {
 						lab.Start(i)

@@ -4,6 +4,8 @@ import (
 	"slices"
 	"time"
 
+	"github.com/hearsay-gossip/hearsay/core"
+	"github.com/hearsay-gossip/hearsay/core/effect"
 	"github.com/hearsay-gossip/hearsay/member"
 	"github.com/hearsay-gossip/hearsay/sim/check"
 	"github.com/hearsay-gossip/hearsay/view"
@@ -70,6 +72,16 @@ func (a *ages) watch() {
 	}
 	if lasted >= 2*a.patience {
 		a.hostsAreNamed()
+	}
+}
+
+// stepped notes a node that has become the last member, which it may no longer be at the next tick.
+func (a *ages) stepped(slot int, out *core.Output) {
+	for i := range out.Events {
+		kind := out.Events[i].Kind
+		if gone := kind == effect.MemberForgotten || kind == effect.MemberLeft || kind == effect.MemberDied; gone && a.lastOne(slot) {
+			a.alone[slot] = a.history.ticks
+		}
 	}
 }
 

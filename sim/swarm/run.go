@@ -242,6 +242,7 @@ func (r *run) Stepped(slot int, now time.Duration, out *core.Output) {
 	r.sharing.stepped(slot, out)
 	r.talk.stepped(slot, out)
 	r.history.stepped(slot, out)
+	r.ages.stepped(slot, out)
 	r.discovery.stepped(slot, out)
 	r.damage.stepped(slot)
 	r.marker.stepped(slot, out)
