@@ -56,6 +56,9 @@ func (k *keys) weigh(e *Entry, size int) {
 		return
 	}
 	k.bytes += size
+	if e.Voided() {
+		k.voidedBytes += size
+	}
 	if strings.HasPrefix(e.text, InternalPrefix) {
 		k.internalBytes += size
 	}
@@ -97,7 +100,7 @@ func (k *keys) fits(e *Entry) error {
 	}
 	switch {
 	case over(k.bytes+size-room, limits.Bytes) && size > room:
-		return fmt.Errorf("%d bytes held, limit %d: %w", k.bytes, limits.Bytes, ErrFull)
+		return fmt.Errorf("%s, limit %d: %w", k.describeBytes(), limits.Bytes, ErrFull)
 	case over(k.ownBytes()+size-own, limits.OriginBytes) && size > own:
 		return fmt.Errorf("%d bytes held by this node, limit %d: %w", k.ownBytes(), limits.OriginBytes, ErrFull)
 	case over(k.memory()/2, limits.Bytes) && (!exists || size > room):
@@ -107,6 +110,14 @@ func (k *keys) fits(e *Entry) error {
 		return fmt.Errorf("%d bytes of expired values are not dropped yet, limit %d for writes with a TTL: %w", k.expiredBytes, limits.Bytes, ErrFull)
 	}
 	return nil
+}
+
+// describeBytes says how much is held, and how much of that no reader sees.
+func (k *keys) describeBytes() string {
+	if k.voidedBytes == 0 {
+		return fmt.Sprintf("%d bytes held", k.bytes)
+	}
+	return fmt.Sprintf("%d bytes held (%d by leases of absent members, which end when no member is listed as dead)", k.bytes, k.voidedBytes)
 }
 
 // ownBytes returns what counts against Limits.OriginBytes.

@@ -59,6 +59,8 @@ const (
 	// roundMax is how long a round may take before a new one begins. A round cannot end if a
 	// member has added a write that no other member can get.
 	roundMax = 10 * time.Minute
+	// roundAgain is the pause between two rounds while nothing changes. Some waits end by time alone; see holdMax.
+	roundAgain = 24 * time.Hour
 	// untrusted is an offset of the wall clock by which no value has expired.
 	untrusted = -1 << 62
 	// roundLeap is how much larger than the last one the number of a round may be.
@@ -135,7 +137,7 @@ func (r *round) deadline() member.Time {
 	switch {
 	case r.excess():
 		return 0
-	case r.keys.garbage == 0 && (r.parts == nil || r.done) || r.cfg.Members == nil:
+	case r.keys.garbage+r.keys.voidedBytes == 0 && (r.parts == nil || r.done) || r.cfg.Members == nil:
 		return member.Never
 	}
 	return r.next
@@ -360,7 +362,8 @@ func (r *round) settle(now member.Time) {
 // the slowest clock.
 func (r *round) useless(now member.Time, set uint64) bool {
 	lapsed := r.keys.expiredBytes > 0 && r.clock.wall(now).Millis()-r.lag >= int64(r.keys.firstExpired)
-	return r.done && r.settled == standing{set, r.context.hash} && !lapsed
+	aged := now.Sub(r.begun) >= roundAgain
+	return r.done && r.settled == standing{set, r.context.hash} && !lapsed && !aged
 }
 
 // abstain keeps this node out of rounds for a while. It has just heard that epochs of

@@ -1,0 +1,22 @@
+package sim_test
+
+import (
+	"testing"
+	"time"
+
+	"github.com/hearsay-gossip/hearsay/sim"
+	"github.com/hearsay-gossip/hearsay/view"
+)
+
+func TestLeasesOfADepartedMemberFreeTheirRoomInAnIdleStore(t *testing.T) {
+	lab := sim.New(t, sim.Options{Nodes: 3, Seed: 1})
+	must(t, done(lab.Node(2).Facts("").On(view.Terms{Lease: true}).Put(t.Context(), "k", "v")))
+	lab.Advance(time.Second)
+	must(t, lab.Node(2).Leave())
+	lab.Advance(time.Second)
+	lab.Kill(2)
+	lab.Advance(3 * time.Minute)
+	if entries, _ := lab.Node(0).Kept(); entries != 0 {
+		t.Errorf("%d entries are left", entries)
+	}
+}
