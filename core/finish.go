@@ -75,6 +75,9 @@ func (m *Machine) deliverEvents(now Time) {
 			m.facts.OnMember(e.ID)
 		case effect.MemberJoined, effect.MemberUpdated, effect.MemberRefuted:
 			m.messages.Arrived(now, e.ID, e.Claim.Epoch, e.Kind == effect.MemberJoined || e.Former == 0)
+			if e.Kind == effect.MemberRefuted {
+				m.messages.Recovered(now, e.ID)
+			}
 			m.facts.OnMember(e.ID)
 		case effect.MemberUnreachable: // this node may go on without it
 			m.facts.OnMember(e.ID)

@@ -248,3 +248,40 @@ func TestAMessageForANamedMemberThatIsDeadWaitsForIt(t *testing.T) {
 	lab.Heal()
 	lab.AdvanceUntil(time.Minute, "the message", func() bool { return got == 1 })
 }
+
+func TestAMessageForOneZoneGoesAroundACutToIt(t *testing.T) {
+	for _, size := range []int{10, 1 << 20} {
+		lab := sim.New(t, sim.Options{Nodes: 6, Seed: 1})
+		inZones(t, lab, 2)
+		lab.Cut([]int{0}, []int{1, 3, 5})
+		lab.Advance(10 * time.Second)
+		got := 0
+		lab.OnStart(func(n *sim.Node) { n.OnMessage(func(m sim.Message) { got += len(m.Payload) / size }) })
+		must(t, lab.Node(0).Publish(t.Context(), sim.Message{Topic: "t", Payload: make([]byte, size), Filter: sim.Filter{Zone: "1"}}))
+		lab.Advance(30 * time.Second)
+		if got != 3 {
+			t.Errorf("%d bytes: %d members have them, want the 3 of the zone", size, got)
+		}
+	}
+}
+
+func TestMessagesToAMemberFlowSoonAfterItsAbsence(t *testing.T) {
+	lab := sim.New(t, sim.Options{Nodes: 5, Seed: 1})
+	got := 0
+	lab.Node(4).OnMessage(func(sim.Message) { got++ })
+	send := func() {
+		_, err := lab.Node(0).Send(t.Context(), lab.Node(4).ID(), "t", make([]byte, 2000))
+		must(t, err)
+	}
+	lab.Pause(4)
+	send() // its ack comes late
+	lab.Advance(time.Second)
+	lab.SetLinkFault([]int{0}, []int{4}, sim.LinkFault{TCP: sim.TCPRefused})
+	for range 200 {
+		send()
+	}
+	lab.Advance(3 * time.Second)
+	lab.SetLinkFault([]int{0}, []int{4}, sim.LinkFault{})
+	lab.Resume(4)
+	lab.AdvanceUntil(3*time.Second, "all messages", func() bool { return got == 201 })
+}

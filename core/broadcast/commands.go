@@ -34,6 +34,13 @@ func (m *Machine) OnProbe(id member.NodeID, elapsed time.Duration) {
 	m.away.answered(m.now, id) // m.now may be old, which only makes the first digest due sooner
 }
 
+// Recovered says that a suspect has answered.
+func (m *Machine) Recovered(now member.Time, id member.NodeID) {
+	if l, ok := m.links.byID[id]; ok {
+		m.links.restartBulk(now, l)
+	}
+}
+
 // Send sends a message to one member, and repeats it until the member acknowledges it. It
 // returns the number of the message. The event SendEnded reports the outcome. If the member is
 // this node, the message has arrived when Send returns: arrived is set, and there is no event.

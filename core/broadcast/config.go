@@ -61,6 +61,8 @@ type Members interface {
 type Config struct {
 	// Unanswered, if set, is told of a member that has not acknowledged a datagram in several attempts.
 	Unanswered func(now member.Time, id member.NodeID)
+	// Cut reports whether no payload passes directly to a member; nil if that is never known.
+	Cut func(member.NodeID) bool
 	// Superseded reports whether the contents of missing broadcasts are arriving in another way, so that
 	// they are given up and not pulled. It may be nil.
 	Superseded func(member.Time) bool

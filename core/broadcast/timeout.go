@@ -63,6 +63,19 @@ func (ls *links) measured(lane *lane, which wire.Lane, elapsed time.Duration) {
 	}
 }
 
+// restartBulk treats the messages to a peer that it has not acknowledged as just sent. Its pause says nothing about the
+// link, and would stretch each later wait to bulkTimeoutMax. Its stream may have been closed with some of them.
+func (ls *links) restartBulk(now member.Time, l *link) {
+	lane := &l.lanes[wire.LaneBulk]
+	lane.rtt = roundtrip.Estimate{}
+	for n := lane.first; n != lane.unsent; n++ {
+		if p := lane.at(n); p.state == sent && !p.again && p.kind == directPiece {
+			p.first, p.sent, p.tries = now, now, 1
+			ls.setDue(lane, p, now.Add(bulkTimeoutMin))
+		}
+	}
+}
+
 // setDue sets when the ack or the report of a piece is overdue.
 func (ls *links) setDue(lane *lane, p *piece, due member.Time) {
 	p.due = due

@@ -146,7 +146,7 @@ func (tr *tree) toZone(now member.Time, p push, to *zone, from *link) {
 func (tr *tree) toOneZone(now member.Time, p push) bool {
 	z, b := tr.zoning(), p.broadcast
 	notice, name := tr.noticeOf(b)
-	if notice == nil || !z.usable {
+	if notice == nil || !z.usable || tr.isCutFrom(z.find(wire.ZoneOf(name))) {
 		return false
 	}
 	notice.ref()
@@ -164,6 +164,24 @@ func (tr *tree) toOneZone(now member.Time, p push) bool {
 		}
 	}
 	return true
+}
+
+// cutEnough is how many members stand for a large zone, in which most paths were not tested lately.
+const cutEnough = 3
+
+// isCutFrom reports whether this node has no path to a zone, which may be nil. Other zones then need the payload,
+// so that its members can get it there.
+func (tr *tree) isCutFrom(to *zone) bool {
+	if to == nil || tr.cfg.Cut == nil {
+		return false
+	}
+	live, cut := tr.cfg.Members.Live(), 0
+	for _, i := range to.members {
+		if tr.cfg.Cut(live[i].ID) {
+			cut++
+		}
+	}
+	return cut > 0 && cut >= min(len(to.members), cutEnough)
 }
 
 // hasUnplaced reports whether a zone is that of the members without one, and not only the former one of some. They

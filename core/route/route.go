@@ -123,6 +123,15 @@ func (r *Router) Lane(id member.NodeID) effect.Lane {
 	return effect.Datagram
 }
 
+// Cut reports whether tests on both lanes to a member get no answer.
+func (r *Router) Cut(id member.NodeID) bool {
+	p := r.byID[id]
+	if p == nil || p.datagram.health == working || p.datagram.tests < askStream {
+		return false
+	}
+	return p.stream.health != working || (p.stream.waiting != 0 && p.datagram.health == doubted)
+}
+
 // Choose decides how each send of this step travels, and sets its Lane and its Use. It may add sends.
 func (r *Router) Choose(now member.Time) {
 	out := r.cfg.Out
