@@ -297,9 +297,17 @@ func (m *Memberlist) UpdateNode(timeout time.Duration) error {
 	if err := m.publish(self, true); err != nil {
 		return fmt.Errorf("update node: %w", err)
 	}
+	ahead := time.After(min(m.config.GossipInterval, m.probePeriod) / 2)
 	m.notifier.settle(ctx)
 	if m.Protocol() == ProtocolMemberlist && !m.spread(ctx, false) {
 		return fmt.Errorf("update node: %w", ctx.Err())
+	}
+	// Programs rely on the update being ahead of their next message. memberlist waits for one round of gossip or more.
+	if m.size() > 1 {
+		select {
+		case <-ahead:
+		case <-ctx.Done():
+		}
 	}
 	return nil
 }

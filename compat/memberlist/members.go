@@ -5,13 +5,15 @@ import (
 	"cmp"
 	"slices"
 	"sync"
+	"time"
 )
 
 // listing has the nodes that the program gets. As in memberlist there is one [Node] for each member,
 // which changes in place: programs keep the pointer. The rest of this package never reads them.
 //
 // [Memberlist.Members] shows a join or a leave only after the [EventDelegate] was told of it:
-// programs wait for a change of the members, and then read what their delegate has written.
+// programs wait for a change of the members, and then read what their delegate has written. Meanwhile it
+// waits, as for memberlist's lock: the delegate may have woken a worker that reads the members.
 type listing struct {
 	local *Node
 
@@ -19,6 +21,8 @@ type listing struct {
 	nodes     map[string]*Node // by name
 	sorted    []*Node          // nil: to be made
 	localMeta []byte           // a copy of local.Meta, to notice a write of the program
+	telling   chan struct{}    // not nil from write to list, which closes it
+	reentrant bool             // a reader has waited in vain, so the delegate itself reads, and none waits again
 }
 
 func newListing(self *Node) *listing {
@@ -36,6 +40,7 @@ func (n *Node) clone() *Node {
 func (l *listing) write(n *Node) *Node {
 	l.mu.Lock()
 	defer l.mu.Unlock()
+	l.telling = make(chan struct{})
 	to := l.nodes[n.Name]
 	if n.Name == l.local.Name {
 		to, l.localMeta = l.local, n.Meta
@@ -62,7 +67,8 @@ func (l *listing) write(n *Node) *Node {
 func (l *listing) list(name string, n *Node, live bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.sorted = nil
+	close(l.telling)
+	l.sorted, l.telling = nil, nil
 	if live {
 		l.nodes[name] = n
 	} else {
@@ -81,8 +87,26 @@ func (l *listing) edited() (meta []byte, edited bool) {
 	return l.localMeta, true
 }
 
+// awaitDelegate waits until the change is listed of which the delegate is being told.
+func (l *listing) awaitDelegate() {
+	l.mu.Lock()
+	telling, reentrant := l.telling, l.reentrant
+	l.mu.Unlock()
+	if telling == nil || reentrant {
+		return
+	}
+	select {
+	case <-telling:
+	case <-time.After(catchUpMax):
+		l.mu.Lock()
+		defer l.mu.Unlock()
+		l.reentrant = true
+	}
+}
+
 // all returns the nodes by name. The slice must not be changed.
 func (l *listing) all() []*Node {
+	l.awaitDelegate()
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.sorted == nil {

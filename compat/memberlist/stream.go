@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"net"
 	"time"
 
@@ -166,6 +167,8 @@ func (m *Memberlist) serveStream(in inbound, reading chan struct{}) error {
 	msg, err := m.readRequest(s, in.wrapping)
 	<-reading
 	switch {
+	case errors.Is(err, io.EOF): // as after a check of the port
+		return nil
 	case err != nil && s.envelope != nil:
 		return s.refuse(err)
 	case err != nil:

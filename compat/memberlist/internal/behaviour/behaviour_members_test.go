@@ -2,6 +2,7 @@ package behaviour
 
 import (
 	"errors"
+	"runtime"
 	"slices"
 	"strings"
 	"sync"
@@ -379,5 +380,39 @@ func TestAChannelGetsTheEvents(t *testing.T) {
 		for _, want := range []memberlist.NodeEventType{memberlist.NodeJoin, memberlist.NodeJoin, memberlist.NodeUpdate, memberlist.NodeLeave} {
 			w.equal("event", (<-events).Event, want)
 		}
+	})
+}
+
+func TestMembersHaveAnUpdateWhenUpdateNodeReturns(t *testing.T) {
+	each(t, func(w *world) {
+		all := w.cluster(3)
+		all[0].meta = []byte("new")
+		w.must(all[0].UpdateNode(time.Minute))
+		for _, a := range all[1:] {
+			w.equal("the update is at "+a.name, a.has("update a new"), true)
+		}
+	})
+}
+
+func TestAWorkerThatAnEventWakesFindsTheChangeInMembers(t *testing.T) {
+	each(t, func(w *world) {
+		joined, found := make(chan struct{}), make(chan int)
+		a := w.start("a", func(a *app, _ *memberlist.Config) {
+			a.onEvent = func(kind string, n *memberlist.Node) {
+				if kind != "join" || n.Name != "b" {
+					return
+				}
+				close(joined)
+				for range 1000 { // virtual time stands still while the worker waits for the original's mutex
+					runtime.Gosched()
+				}
+			}
+		})
+		go func() {
+			<-joined
+			found <- a.NumMembers()
+		}()
+		w.start("b").join(a)
+		w.equal("members", <-found, 2)
 	})
 }
