@@ -27,6 +27,7 @@ import (
 // is never first while [Node.LackedKey] shows that its cluster exists.
 func (n *Node) Loading(ctx context.Context) iter.Seq[error] {
 	n.loader.start.Do(func() {
+		n.driver.Read(func(l *driver.Loop) { n.loader.blank = l.Machine.SharedRoots().Context == 0 && len(n.loader.peers) == 0 })
 		machine := loading.New(n.driver.Now())
 		n.loader.state.Store(&loadState{err: ErrClosed, replaced: make(chan struct{})})
 		if pause := n.load(machine); pause > 0 {
@@ -47,6 +48,7 @@ func (n *Node) Loading(ctx context.Context) iter.Seq[error] {
 // loader is the part of a node that [Node.Loading] starts.
 type loader struct {
 	peers []string
+	blank bool // the node had no facts or peers when it began to load; what clients write later makes it no member
 	start sync.Once
 	state atomic.Pointer[loadState]
 }
@@ -86,8 +88,7 @@ func (n *Node) load(machine *loading.Machine) (pause time.Duration) {
 	var d loading.Decision
 	err := n.driver.Write(context.Background(), func(l *driver.Loop) error {
 		_, lacked := n.LackedKey()
-		hasFacts := l.Machine.SharedRoots().Context != 0
-		machine.Refuse(lacked && !hasFacts && len(n.loader.peers) == 0)
+		machine.Refuse(lacked && n.loader.blank)
 		d = l.Lens.Load(l.Now(), machine, l.NoSeed(), n.loader.peers, l.Step)
 		if pause = loadEvery; l.Machine.Live() < 2 && (d.Err == nil || loading.Allows(d.Err, loading.Facts)) {
 			pause = aloneEvery

@@ -8,6 +8,7 @@ import (
 
 	. "github.com/hearsay-gossip/hearsay"
 	"github.com/hearsay-gossip/hearsay/internal/loading"
+	"github.com/hearsay-gossip/hearsay/seal"
 )
 
 // loadedAfter returns how long a node takes to be loaded, and its last reason before that.
@@ -92,6 +93,32 @@ func TestLoadingEndsWithTheNode(t *testing.T) {
 		time.AfterFunc(time.Second, func() { closeNode(t, n) })
 		if took, reason := loadedAfter(t, n); took != time.Second || !errors.Is(reason, ErrClosed) {
 			t.Errorf("ended after %v: %v", took, reason)
+		}
+	})
+}
+
+func TestAWriteMakesNoClusterOfNodesWithAnOldKey(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		v, old := newVirtual(t), seal.DevRing("test")
+		v.start(1, func(c *Config) { c.Seeds, c.Ring = nil, seal.RingOf(old.Cluster(), seal.Key{1}) })
+		var n *Node
+		for i := 2; i <= 3; i++ {
+			n = v.start(i, func(c *Config) {
+				c.Seeds, c.Ring = []string{addrOf(1).String(), addrOf(2).String()}, old
+				c.Meta = map[string][]byte{loading.Key: []byte(loading.Searching)}
+			})
+			n.Loading(t.Context())
+			time.Sleep(time.Second)
+		}
+		if _, err := n.Facts("").Put(t.Context(), "k", "v"); err != nil {
+			t.Fatal(err)
+		}
+		time.Sleep(3 * loading.Patience)
+		for err := range n.Loading(t.Context()) {
+			if !errors.Is(err, loading.ErrRefused) {
+				t.Errorf("the reason is %v", err)
+			}
+			break
 		}
 	})
 }

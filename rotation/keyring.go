@@ -371,8 +371,10 @@ func (k *Keyring) lacks() (id seal.KeyID, stranded bool) {
 	if !k.apart() && !k.machine.alone(k.node.Members()) {
 		return id, false
 	}
-	id, lacked := k.node.LackedKey()
-	return id, lacked
+	if id, lacked := k.node.LackedKey(); lacked && k.machine.trusts(id) { // otherwise the other node is the one that is behind
+		return id, true
+	}
+	return seal.KeyID{}, false
 }
 
 // take accepts a key that another member delivers.

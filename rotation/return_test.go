@@ -343,3 +343,19 @@ func (n *node) offerFile(ring *seal.Ring) {
 	defer n.mu.Unlock()
 	n.file = ring
 }
+
+func TestTheLastMemberIsNotToldThatItLacksARemovedKey(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newCluster(t, 2)
+		c.stop(1, true)
+		c.nodes[0].expel(t, Order{Members: Members{"n1"}})
+		c.start(1)
+		if _, err := c.nodes[0].Join(t.Context(), c.nodes[1].Self().Addr.String()); err == nil {
+			t.Fatal("it has joined the expelled node")
+		}
+		c.await("a refusal", func() bool { _, lacked := c.nodes[0].LackedKey(); return lacked })
+		if lacks := c.nodes[0].Status().Lacks; lacks != (seal.KeyID{}) {
+			t.Errorf("it lacks %s", lacks)
+		}
+	})
+}
