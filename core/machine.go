@@ -183,14 +183,7 @@ func (m *Machine) Step(now Time, in Input) *Output {
 	case *Fetch:
 		m.fetch = m.fetch.next(now, in.From, m.knowledge())
 	case *Unreachable:
-		m.joins.unreachable(in.Addr)
-		m.sync.reply.flow.Unreachable(in.Addr)
-		m.facts.Unreachable(in.Addr)
-		m.routes.Unreachable(now, in.Addr)
-		m.ledgerNode.onUnreachable(now, in)
-		if in.Refused {
-			m.swim.OnRefused(now, in.Addr)
-		}
+		m.onUnreachable(now, in)
 	case *Former:
 		m.expected.former, m.expected.until = in.Names, now.Add(m.cfg.Timing.DeadRetention)
 		m.ledger.OnMembers(now)

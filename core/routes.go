@@ -47,6 +47,20 @@ func (m *Machine) knock(now Time) {
 	}
 }
 
+// onUnreachable takes the news that no stream to an address could be opened.
+func (m *Machine) onUnreachable(now Time, in *Unreachable) {
+	m.joins.unreachable(in.Addr)
+	if !m.routes.Tunneling(in.Addr) { // otherwise only a test has failed, and batches are still on their way
+		m.sync.reply.flow.Unreachable(in.Addr)
+		m.facts.Unreachable(in.Addr)
+	}
+	m.routes.Unreachable(now, in.Addr)
+	m.ledgerNode.onUnreachable(now, in)
+	if in.Refused {
+		m.swim.OnRefused(now, in.Addr)
+	}
+}
+
 // unwrap hands a payload to receive as its sender meant it: a datagram that came on a stream as a
 // datagram, and a frame that came in datagrams as a frame.
 func (m *Machine) unwrap(now Time, in *Receive) {

@@ -223,3 +223,13 @@ func TestWritesReachAMemberBehindASlowLink(t *testing.T) {
 		})
 	}
 }
+
+func TestWritesReachAMemberBehindASlowLinkWithoutTCP(t *testing.T) {
+	link := slowLink{mbit: 1, queue: 300 * time.Millisecond, values: 30, size: 250_000}
+	lab := &slowLab{Lab: sim.New(t, sim.Options{Nodes: far + 1, Seed: 1}), t: t, link: link}
+	lab.SetLink(far, sim.Link{Bandwidth: link.mbit * 125_000, Queue: link.queue})
+	lab.SetLinkFault(sim.Span(0, far), []int{far}, sim.LinkFault{TCP: sim.TCPDropped})
+	lab.SetLinkFault([]int{far}, sim.Span(0, far), sim.LinkFault{TCP: sim.TCPDropped})
+	lab.write()
+	t.Log(lab.AdvanceUntil(7*link.least()/4, "all facts", lab.hasFacts))
+}

@@ -201,6 +201,14 @@ func (r *Router) Unreachable(now member.Time, addr netip.AddrPort) {
 	}
 }
 
+// Tunneling reports whether frames are on their way to an address in datagrams.
+func (r *Router) Tunneling(addr netip.AddrPort) bool {
+	return slices.ContainsFunc(r.paths, func(p *path) bool {
+		at, _, _ := r.cfg.Members.Reach(p.peer)
+		return at == addr && p.out.busy()
+	})
+}
+
 // OnAck takes the answer of a member to a ping, on the lane that the ping took.
 func (r *Router) OnAck(now member.Time, from effect.Peer, seq wire.Seq) {
 	if p := r.byID[from.ID]; p != nil {
