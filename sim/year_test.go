@@ -23,8 +23,9 @@ var (
 // its part of the counter.
 const perHost = 150
 
-// perForgotten bounds the bytes of each of the last 10,000 forgotten deletions.
-const perForgotten = 35
+// perForgotten bounds the bytes of each of the last 10,000 forgotten deletions. Their keys have the number of a day or
+// a host, which gets two digits longer in a year.
+const perForgotten = 37
 
 // fleet is a cluster whose hosts come and go.
 type fleet struct {
@@ -164,7 +165,7 @@ func TestAFleetDoesNotGrowWithItsAge(t *testing.T) {
 			second = most
 		}
 		if week > 1 && (10*most.members > 11*second.members || 10*most.entries > 11*second.entries || 10*most.disk > 11*second.disk) {
-			t.Fatalf("week %d: %+v, against %+v in the second", week+1, most, second)
+			t.Errorf("week %d: %+v, against %+v in the second", week+1, most, second)
 		}
 	}
 	if f.heard == 0 {

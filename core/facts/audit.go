@@ -280,5 +280,6 @@ func (a *audit) endsAsDeletion(e *Entry, fate wire.Fate) bool {
 		return e.Leased() && e.origin.id != a.cfg.ID
 	}
 	// An expired value is dropped before dead members have seen it, and they may have older writes of the key.
-	return e.expires != 0 && e.origin.known.top() < wire.SeqMax
+	// In an epoch that is over, it may have been given up instead, unless members had seen it.
+	return e.expires != 0 && (e.origin.known.top() < wire.SeqMax || (e.Expired() && e.origin.acked.has(e.seq)))
 }

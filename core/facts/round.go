@@ -84,7 +84,7 @@ func (r *round) tick(now member.Time) {
 		r.next = r.abstainUntil
 		return
 	}
-	if r.useless(now, hash) || !r.possible(members, present) { // writes go on
+	if r.useless(now, hash) || r.needless(members) || !r.possible(members, present) { // writes go on
 		r.next = now.Add(roundEvery)
 		return
 	}
@@ -137,10 +137,19 @@ func (r *round) deadline() member.Time {
 	switch {
 	case r.excess():
 		return 0
-	case r.keys.garbage+r.keys.voidedBytes == 0 && (r.parts == nil || r.done) || r.cfg.Members == nil:
+	case r.idle() && r.keys.voidedBytes == 0, r.cfg.Members == nil:
 		return member.Never
 	}
 	return r.next
+}
+
+// idle reports whether no round is under way, and no record waits for one.
+func (r *round) idle() bool { return r.keys.garbage == 0 && (r.parts == nil || r.done) }
+
+// needless reports whether there are only void leases, whose writers may yet return.
+func (r *round) needless(members []Member) bool {
+	departed := func(o *origin) bool { return o.leases > 0 && !o.over && !includes(members, Member{o.id, o.epoch}) }
+	return r.idle() && !slices.ContainsFunc(r.context.origins, departed)
 }
 
 // excess reports whether there are too many records in the logs. That can happen while a member is
