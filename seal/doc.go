@@ -49,6 +49,9 @@
 // plaintext to 16 bytes, so that a packet is never shorter than the request for a claim that may
 // answer it.
 //
+// A short plaintext packet has the first byte, the sender's ID, the payload, and a CRC32C of these
+// followed by the cluster's ID and the receiver's.
+//
 // # Claims
 //
 // A claim says which node a session belongs to.

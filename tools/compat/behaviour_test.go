@@ -90,7 +90,10 @@ func TestGeneratedProgramsAreNoWorseOff(t *testing.T) {
 			}
 			const join = 50_000 // bytes, of TLS handshakes
 			o, their := ours[seed][i], theirs[0]
-			if 2*o.delivered < their.delivered || o.bytes > 2*their.bytes+join || o.blocked > their.blocked {
+			// A program that forwards pays for each further delivery. Without the old protocol, packets have larger headers.
+			tenths := map[string]int64{"on": 14, "off": 17}[setting]
+			most := min(their.bytes*tenths/10*max(o.delivered, their.delivered)/their.delivered, 2*their.bytes)
+			if 2*o.delivered < their.delivered || o.bytes > most+join || o.blocked > their.blocked {
 				t.Errorf("program %s, legacy=%s: %+v, and on the original %+v", seed, setting, o, their)
 			}
 			sum.delivered, sum.bytes = sum.delivered+o.delivered, sum.bytes+o.bytes
