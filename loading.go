@@ -27,7 +27,9 @@ import (
 // is never first while [Node.LackedKey] shows that its cluster exists.
 func (n *Node) Loading(ctx context.Context) iter.Seq[error] {
 	n.loader.start.Do(func() {
-		n.driver.Read(func(l *driver.Loop) { n.loader.blank = l.Machine.SharedRoots().Context == 0 && len(n.loader.peers) == 0 })
+		n.driver.Read(func(l *driver.Loop) {
+			n.loader.blank = l.Machine.SharedRoots().Context == 0 && len(n.loader.peers) == 0
+		})
 		machine := loading.New(n.driver.Now())
 		n.loader.state.Store(&loadState{err: ErrClosed, replaced: make(chan struct{})})
 		if pause := n.load(machine); pause > 0 {

@@ -86,5 +86,5 @@ func (e *expected) retire(name member.Name) bool {
 
 // explained reports whether a member that is not alive writes nothing elsewhere.
 func explained(table *swim.Machine, v *View) bool {
-	return v.Claim.State == member.Left || v.Crashed || table.Replaced(v)
+	return v.Claim.State == member.Left || v.Crashed || table.HasSuccessor(v)
 }

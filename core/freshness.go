@@ -117,7 +117,7 @@ func (n *ledgerNode) Absent(dst []freshness.Absence) ([]freshness.Absence, int) 
 			alive--
 		}
 		ended := explained(table, &v) || last && slices.Contains(n.refusing, v.Addr)
-		if !ended || !table.HasSuccessor(&v) { // a host that was replaced counts once
+		if !table.HasSuccessor(&v) { // a host that was replaced counts once
 			dst = append(dst, freshness.Absence{ID: v.ID, Since: v.Since, Explained: ended})
 		}
 	})

@@ -91,6 +91,3 @@ func (t *table) HasSuccessor(v *View) bool {
 	holder := t.holder(v.Name)
 	return v.Claim.State.Gone() && holder != nil && holder.ID() != v.ID
 }
-
-// Replaced reports whether another member has taken the name and the address of one that is gone.
-func (t *table) Replaced(v *View) bool { return t.HasSuccessor(v) && t.holder(v.Name).Addr() == v.Addr }
