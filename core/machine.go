@@ -248,6 +248,9 @@ func (m *Machine) Step(now Time, in Input) *Output {
 func (m *Machine) pauseMin() time.Duration { return max(m.cfg.Timing.ProbePeriod, time.Second) }
 
 func (m *Machine) tick(now Time) {
+	for _, addr := range m.routes.Stalled(now) {
+		m.endTransfers(addr)
+	}
 	m.swim.Tick(now)
 	m.joins.tick(now)
 	m.newcomers.tick(now)

@@ -1,6 +1,8 @@
 package core
 
 import (
+	"net/netip"
+
 	"github.com/hearsay-gossip/hearsay/core/effect"
 	"github.com/hearsay-gossip/hearsay/core/route"
 	"github.com/hearsay-gossip/hearsay/wire"
@@ -51,14 +53,19 @@ func (m *Machine) knock(now Time) {
 func (m *Machine) onUnreachable(now Time, in *Unreachable) {
 	m.joins.unreachable(in.Addr)
 	if !m.routes.Tunneling(in.Addr) { // otherwise only a test has failed, and batches are still on their way
-		m.sync.reply.flow.Unreachable(in.Addr)
-		m.facts.Unreachable(in.Addr)
+		m.endTransfers(in.Addr)
 	}
 	m.routes.Unreachable(now, in.Addr)
 	m.ledgerNode.onUnreachable(now, in)
 	if in.Refused {
 		m.swim.OnRefused(now, in.Addr)
 	}
+}
+
+// endTransfers stops telling a peer that batches are coming, so that it asks another member.
+func (m *Machine) endTransfers(addr netip.AddrPort) {
+	m.sync.reply.flow.Unreachable(addr)
+	m.facts.Unreachable(addr)
 }
 
 // unwrap hands a payload to receive as its sender meant it: a datagram that came on a stream as a

@@ -76,7 +76,7 @@ func (x *exchange) begin(now member.Time, with effect.Peer) {
 // mayAsk reports whether a peer may be asked for writes: not while they are coming from another one,
 // or as broadcasts.
 func (x *exchange) mayAsk(now member.Time, id member.NodeID) bool {
-	if source, _, busy := x.incoming.Source(now); busy {
+	if source, busy := x.incoming.Reliable(now); busy {
 		return source == id
 	}
 	return x.cfg.Arriving == nil || !x.cfg.Arriving(now)

@@ -209,6 +209,17 @@ func (r *Router) Tunneling(addr netip.AddrPort) bool {
 	})
 }
 
+// Stalled returns the addresses to which datagrams with frames have not got through for some seconds.
+func (r *Router) Stalled(now member.Time) (addrs []netip.AddrPort) {
+	for _, p := range r.paths {
+		if p.out.busy() && now.Sub(p.out.progress) >= tunnelStall {
+			addr, _, _ := r.cfg.Members.Reach(p.peer)
+			addrs = append(addrs, addr)
+		}
+	}
+	return addrs
+}
+
 // OnAck takes the answer of a member to a ping, on the lane that the ping took.
 func (r *Router) OnAck(now member.Time, from effect.Peer, seq wire.Seq) {
 	if p := r.byID[from.ID]; p != nil {

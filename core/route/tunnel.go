@@ -47,6 +47,8 @@ const (
 
 	// resendMin allows for a peer that reads a batch of other datagrams first.
 	resendMin = 30 * time.Millisecond
+	// tunnelStall is after how long without progress the peer should ask others. A fragment has had three tries then.
+	tunnelStall = 3 * time.Second
 	// tunnelPatience is after how long without progress a tunnel is given up.
 	tunnelPatience = 10 * time.Second
 )

@@ -21,7 +21,16 @@ const (
 type Receiver struct {
 	Out *effect.Out
 
-	sources []source // in the order in which they began
+	sources  []source // in the order in which they began
+	promises []promise
+}
+
+// promise is the first batch that a peer has announced since one of its batches last arrived.
+type promise struct {
+	id     member.NodeID
+	batch  uint64
+	until  member.Time // when it is forgotten
+	broken bool        // the peer has given it up, and announced a later one
 }
 
 // source is a peer that has sent a [wire.Flow] lately.
@@ -50,6 +59,7 @@ func (r *Receiver) Receive(now member.Time, from effect.Peer, m *wire.Flow) (arr
 	case m.Batch == s.taken: // a late reminder
 		return false
 	}
+	r.notePromise(now, from.ID, m, s.taken)
 	s.until, s.left = now.Add(silenceMax), m.Left
 	if m.Stage == wire.FlowHold {
 		s.until = now.Add(holdMax)
@@ -65,6 +75,28 @@ func (r *Receiver) Receive(now member.Time, from effect.Peer, m *wire.Flow) (arr
 		r.Out.Add(&wire.Flow{Subject: m.Subject, Stage: answer, Batch: m.Batch})
 	}
 	return arrived
+}
+
+func (r *Receiver) notePromise(now member.Time, from member.NodeID, m *wire.Flow, taken uint64) {
+	r.promises = slices.DeleteFunc(r.promises, func(p promise) bool { return now >= p.until || (p.id == from && m.Stage == wire.FlowSent) })
+	switch i := slices.IndexFunc(r.promises, func(p promise) bool { return p.id == from }); {
+	case m.Stage != wire.FlowComing || m.Batch < taken:
+	case i < 0:
+		r.promises = append(r.promises, promise{id: from, batch: m.Batch, until: now.Add(giveUpAfter)})
+	case m.Batch > r.promises[i].batch:
+		r.promises[i].broken = true
+	}
+}
+
+// Reliable is [Receiver.Source] without the peers whose batches do not arrive. To wait for one of them
+// again would keep a node from those with a working path.
+func (r *Receiver) Reliable(now member.Time) (id member.NodeID, ok bool) {
+	for _, s := range r.sources {
+		if s.open && now < s.until && !slices.ContainsFunc(r.promises, func(p promise) bool { return p.id == s.id && p.broken }) {
+			return s.id, true
+		}
+	}
+	return id, false
 }
 
 // Source returns the peer that has been sending batches longest, and how much follows its present
