@@ -137,7 +137,7 @@ func (m *Machine) start(now Time) {
 	}
 	m.sync = sync{
 		interval: cfg.Timing.SyncInterval, swim: m.swim, metadata: m.metadata, rumors: &m.gossip.rumors, out: &m.out,
-		admission: &m.admission, ledger: m.ledger, asked: m.askedDigest, incoming: flow.Receiver{Out: &m.out},
+		admission: &m.admission, ledger: m.ledger, asked: m.askedDigest, incoming: &flow.Receiver{Out: &m.out},
 		reply: &reply{
 			swim: m.swim, metadata: m.metadata, metaSync: &m.metaSync, out: &m.out, endJoin: m.acceptJoin,
 			flow: flow.Sender{Subject: wire.FlowMembers, Out: &m.out, Protocol: m.swim.Protocol},

@@ -46,7 +46,7 @@ type sync struct {
 	burst burst
 
 	reply    *reply
-	incoming flow.Receiver
+	incoming *flow.Receiver
 	owed     bool // a question was put off until the incoming transfer ends
 
 	// Reused.
