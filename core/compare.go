@@ -101,7 +101,7 @@ func (m *Machine) weigh(now Time, from Peer, rest []byte, asOf Time) Time {
 
 // onDigest answers a digest. rest is what follows it.
 func (m *Machine) onDigest(now Time, from Peer, d *wire.Digest, rest []byte) {
-	if m.sync.onDigest(now, from, d) {
+	if _, waits := echoOf(rest); m.sync.onDigest(now, from, d, waits) {
 		m.repeatEcho(now, from, rest)
 	}
 }
@@ -254,6 +254,9 @@ func (m *Machine) compareAck(now Time, from Peer, a *wire.Ack, rest []byte) {
 			m.askVector(now, from, allSlices)
 		}
 	case theirs.Root == 0 || theirs.Root == mine.Context:
+		if theirs.Root != 0 {
+			m.facts.CaughtUp()
+		}
 		m.ledger.Prove(now, freshness.Facts, from.ID, asOf)
 	case theirs.Sliced:
 		m.askVector(now, from, m.facts.Differ(&theirs.Slices))

@@ -97,6 +97,9 @@ func (n *ledgerNode) isLast(now Time) bool {
 	if len(n.refusing) == 0 || len(n.refusing) < table.Live()-1 || !table.Isolated(now) {
 		return false
 	}
+	if n.m.ledger.Status().Cause == freshness.NeverSynced { // it may know only some of the members
+		return false
+	}
 	for i := 1; i < table.Len(); i++ {
 		v := table.Member(i)
 		if !v.Claim.State.Gone() && (v.Shielded || n.m.routes.Refuses(v.ID) || !slices.Contains(n.refusing, v.Addr)) {

@@ -158,6 +158,9 @@ func (m *Machine) SharedForgetting() bool { return m.facts.Forgetting() }
 // SharedHas reports whether a write of a shared fact is known here.
 func (m *Machine) SharedHas(d wire.Dot) bool { return m.facts.Has(d) }
 
+// SharedForgotten reports whether a write is the last deletion of a key that this node has forgotten.
+func (m *Machine) SharedForgotten(key string, d wire.Dot) bool { return m.facts.Forgotten(key, d) }
+
 // SharedRoots returns a hash of the writes of shared facts that are known here, and one of the
 // present values. Two machines with the same roots agree.
 func (m *Machine) SharedRoots() wire.Roots {

@@ -33,8 +33,8 @@ func (s *sync) bucketHashes(n int) []uint64 {
 }
 
 // onDigest answers with what this node knows of the members in the buckets that differ, and reports
-// whether it has answered.
-func (s *sync) onDigest(now Time, from Peer, d *wire.Digest) bool {
+// whether it has answered. A peer that waits for evidence also gets an answer if none differs.
+func (s *sync) onDigest(now Time, from Peer, d *wire.Digest, waits bool) bool {
 	if s.putOff(now) { // the peer would send what is on its way from another
 		return false
 	}
@@ -48,7 +48,7 @@ func (s *sync) onDigest(now Time, from Peer, d *wire.Digest) bool {
 			differ = true
 		}
 	}
-	if !differ {
+	if !differ && !waits {
 		return false
 	}
 	encoded := s.encoded[:0]

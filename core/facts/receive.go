@@ -127,6 +127,9 @@ func (s *Store) OnRoots(now member.Time, from effect.Peer, r *wire.Roots) {
 	}
 }
 
+// CaughtUp notes that a peer knows the same writes as this node, so that readers need not wait for more.
+func (s *Store) CaughtUp() { s.readers.release() }
+
 // onAgreement handles the roots of a peer that knows the same writes. Its keys must then hold the
 // same values. If they do not, an audit finds the entries that differ.
 func (s *Store) onAgreement(now member.Time, from effect.Peer, content uint64) {

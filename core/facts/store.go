@@ -226,6 +226,12 @@ func (s *Store) Wrote(d wire.Dot) bool {
 // later write, or was deleted since.
 func (s *Store) Has(d wire.Dot) bool { return s.context.has(d) }
 
+// Forgotten reports whether a write is the last deletion of a key that this node has forgotten.
+func (s *Store) Forgotten(key string, d wire.Dot) bool {
+	e := s.keys.forgotten.byKey[key]
+	return e != nil && e.Dot() == d
+}
+
 // Memory returns a number that changes whenever known writes become unknown again.
 func (s *Store) Memory() uint32 { return s.context.memory }
 

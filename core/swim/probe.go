@@ -25,16 +25,17 @@ const (
 type probe struct {
 	stage  stage
 	target *entry
-	seq    wire.Seq    // of the first ping, and of what is asked of helpers
-	sent   member.Time // of the first ping
-	again  wire.Seq    // of the second ping, so that it is known which is answered; seq until then
-	resent member.Time // of the second ping
-	next   member.Time // when the stage times out
-	asked  int         // how many helpers were asked
-	nacks  int         // how many of them sent a nack
-	late   bool        // a timer fired so late that the fault may be this node's
-	early  bool        // the cluster was forming, so silence proves nothing
-	acked  bool        // the target itself has answered a ping
+	epoch  member.Epoch // of the target, when the probe began
+	seq    wire.Seq     // of the first ping, and of what is asked of helpers
+	sent   member.Time  // of the first ping
+	again  wire.Seq     // of the second ping, so that it is known which is answered; seq until then
+	resent member.Time  // of the second ping
+	next   member.Time  // when the stage times out
+	asked  int          // how many helpers were asked
+	nacks  int          // how many of them sent a nack
+	late   bool         // a timer fired so late that the fault may be this node's
+	early  bool         // the cluster was forming, so silence proves nothing
+	acked  bool         // the target itself has answered a ping
 }
 
 func (p *probe) waiting() bool { return p.stage != idle && p.stage != answered }
@@ -95,7 +96,7 @@ func (pr *prober) start(now member.Time) {
 	}
 	seq := pr.send.nextSeq()
 	target.unreached = false
-	pr.probe = probe{stage: direct, target: target, seq: seq, again: seq, sent: now, next: now.Add(pr.timeoutOf(target))}
+	pr.probe = probe{stage: direct, target: target, epoch: target.claim().Epoch, seq: seq, again: seq, sent: now, next: now.Add(pr.timeoutOf(target))}
 	pr.ping(now, target, pr.probe.seq, effect.Datagram)
 }
 
@@ -266,7 +267,7 @@ func (pr *prober) onRefused(now member.Time, addr netip.AddrPort) {
 		return
 	}
 	pr.cfg.Out.Report(effect.Event{Kind: effect.ProbeFailed, ID: e.ID(), Name: e.Name(), Claim: e.claim(), Path: effect.PathRefused})
-	if !p.late {
+	if !p.late && p.epoch == e.claim().Epoch { // otherwise the host may have refused before the new process listened
 		pr.judge.refused(now, e)
 	}
 }

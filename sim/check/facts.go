@@ -68,7 +68,7 @@ type replicaOf struct {
 	behind   map[string]bool
 	shown    map[string]*write       // the value that each key showed last
 	compared map[*write]*facts.Entry // the entry that was found to have the value of a write
-	recorded map[*write]bool         // the deletions that it has a record of
+	recorded map[*write][]*replicaOf // the deletions that it has a record of, and its members when it got each
 	awaited  map[*write]bool         // writes that it no longer counts as seen, and gets again
 	looked   look
 	settled  []bool       // by the index of the key: it was timeless at the last look
@@ -100,7 +100,7 @@ func (s *SharedFacts) Started(node int, r Replica) {
 	s.replicas[node] = &replicaOf{
 		compared: make(map[*write]*facts.Entry),
 		Replica:  r, had: make(map[*write]bool), held: make(map[string]*write), behind: make(map[string]bool),
-		shown: make(map[string]*write), recorded: make(map[*write]bool), awaited: make(map[*write]bool), before: len(s.writes.all), again: s.next[r.Self().ID],
+		shown: make(map[string]*write), recorded: make(map[*write][]*replicaOf), awaited: make(map[*write]bool), before: len(s.writes.all), again: s.next[r.Self().ID],
 	}
 	for _, w := range s.writes.all {
 		if r.Has(w.dot) && !w.dead {

@@ -39,7 +39,7 @@ func (s *SharedFacts) meet(node int, r *replicaOf) {
 		switch {
 		case exists && e.Dot() == w.dot && (w.deletes || !e.Deleted()):
 			r.had[w], w.lost = true, false // if it was lost, it was under way
-		case r.Has(last(w.dot)):
+		case r.Has(last(w.dot)) && (w.dead || !r.forgot(w)):
 			doubtful = append(doubtful, w)
 		default:
 			r.had[w] = true
@@ -63,6 +63,12 @@ func (s *SharedFacts) meet(node int, r *replicaOf) {
 			s.report(S9, node, "it gives up %v of %q, which node %d holds", w.dot, w.key, holder)
 		}
 	}
+}
+
+// forgot reports whether r has the record of w as a forgotten deletion.
+func (r *replicaOf) forgot(w *write) bool {
+	machine, ok := r.Replica.(whole)
+	return ok && machine.SharedForgotten(w.key, w.dot)
 }
 
 // holds reports whether w is the latest write of its key that r has had, and r has not been told that its value is dead.
@@ -102,18 +108,34 @@ func (s *SharedFacts) heardBefore(node int, w *write) bool {
 	return !r.company && slices.ContainsFunc(s.replicas, func(other *replicaOf) bool { return other != nil && other != r && other.had[w] })
 }
 
+// followDeletion notes whether a node has a record of a deletion, and checks it when the record goes.
+func (s *SharedFacts) followDeletion(node int, w *write, recorded bool) {
+	r := s.replicas[node]
+	switch _, before := r.recorded[w]; {
+	case recorded && !before:
+		r.recorded[w] = slices.DeleteFunc(slices.Clone(s.replicas), func(other *replicaOf) bool { return other == nil || !r.Counts(other.Self()) })
+	case before && !recorded:
+		if !w.late {
+			s.allHave(node, w)
+		}
+		delete(r.recorded, w)
+	}
+}
+
 // allHave checks that all members have seen a deletion when a node forgets it. If a node is in an
 // epoch for the second time, what it had seen in the first time counts until it notices that. Then
-// it is told what it has missed. A member that has started after the deletion and is dead is not waited for,
-// nor one that has given up the life of its writer and has nothing to delete.
+// it is told what it has missed. A dead member is not waited for if it came after the deletion, or the life of
+// the writer is given up. Nor is one that has given up that life and has nothing to delete.
 func (s *SharedFacts) allHave(node int, w *write) {
+	r := s.replicas[node]
 	s.report(S9, node, "")
 	for i, other := range s.replicas {
-		if other == nil || other.had[w] || !s.replicas[node].Counts(other.Self()) {
+		if other == nil || other.had[w] || !r.Counts(other.Self()) {
 			continue
 		}
 		self := other.Self()
-		fleeting := !s.replicas[node].Alive(self.ID, self.Epoch) && slices.Contains(s.writes.all[:other.before], w)
+		later := slices.Contains(s.writes.all[:other.before], w) || !slices.Contains(r.recorded[w], other)
+		fleeting := !r.Alive(self.ID, self.Epoch) && (later || r.Has(last(w.dot)))
 		held, holds := other.Snapshot().Get(w.key)
 		needless := other.Has(last(w.dot)) && (!holds || held.Deleted() || uint64(held.Time()) > w.time)
 		if self.Epoch >= other.again && !fleeting && !needless {
@@ -128,6 +150,9 @@ func (s *SharedFacts) uncover(r *replicaOf, gone *write) {
 	for _, old := range s.writes.byKey[gone.key] {
 		if old.compare(gone) >= 0 || r.Has(old.dot) {
 			continue
+		}
+		if r.held[gone.key] == old {
+			delete(r.held, gone.key)
 		}
 		if r.had[old] {
 			r.had[old] = false

@@ -52,10 +52,8 @@ func (s *SharedFacts) Look(node int) {
 		if r.behind[key] || stands || inParts && s.lacksLater(r, e, want) {
 			continue
 		}
-		if want != nil && want.deletes && r.recorded[want] != exists {
-			if r.recorded[want] = exists; !exists && !want.late {
-				s.allHave(node, want)
-			}
+		if want != nil && want.deletes {
+			s.followDeletion(node, want, exists)
 		}
 		s.compare(node, key, shown, want)
 		r.settled[i] = timeless(e, shown, want)
@@ -157,7 +155,8 @@ func (s *SharedFacts) newest(node int, key string, e *facts.Entry) *write {
 			continue
 		}
 		expired := w.expires > 0 && !r.Has(last(w.dot)) // that makes it a deletion, too
-		w.buried = w.buried || expired && e != nil && e.Dot() == w.dot && e.Deleted()
+		ended := w.leased && w.dot.Origin != r.Self().ID
+		w.buried = w.buried || (expired || ended) && e != nil && e.Dot() == w.dot && e.Deleted()
 		if w.dead && !w.deletes && (e == nil || e.Dot() != w.dot || e.Deleted() && !expired) {
 			if r.had[w] = false; w.dot.Origin == r.Self().ID && !w.told && r.held[key] == w && !s.over(r, w) && !s.blank { // see silent
 				s.report(S4, node, "its write %v of %q was given up, and it was not told", w.dot, key)

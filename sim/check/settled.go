@@ -25,12 +25,15 @@ func (s *SharedFacts) Agree(nodes []int) bool {
 	return true
 }
 
-// holds returns the latest write of a key that a node knows. If the write is of a life that the
+// holds returns the latest write of a key that a node knows, nil for a deletion. If the write is of a life that the
 // node has given up, it may never have had it. Then the value that it holds counts, unless that
 // expires, since clocks differ.
 func (s *SharedFacts) holds(r *replicaOf, key string) *write {
 	w := r.held[key]
-	if w == nil || !r.Has(last(w.dot)) {
+	if w == nil || w.deletes && !r.Has(last(w.dot)) {
+		return nil
+	}
+	if !r.Has(last(w.dot)) {
 		return w
 	}
 	if e, exists := r.Snapshot().Get(key); exists && !e.Deleted() && e.Expires() == 0 {

@@ -17,7 +17,7 @@ type write struct {
 	expires uint64 // in milliseconds since 1970; 0: never
 	deletes bool
 	lapsed  bool // see noteLapsed
-	buried  bool // it has expired, and a node has turned it into a deletion before it gave up its life
+	buried  bool // a node has turned it into a deletion: it expired before its life was given up, or its lease ended
 	leased  bool
 	// lost: the last node that was known to have it has lost its memory.
 	lost bool
