@@ -22,6 +22,7 @@ const absentMax = 4096
 // feed holds the resources for proxies. Versions change only with the content.
 type feed struct {
 	log                 *slog.Logger
+	prefix              string   // of all versions
 	wanted              []string // services; none: all
 	clusters, endpoints *cache.LinearCache
 	ready               chan struct{} // closed when the catalogue has been read for the first time
@@ -39,9 +40,10 @@ type feed struct {
 
 func newFeed(wanted []string, log *slog.Logger) *feed {
 	// A proxy may have versions of an earlier run, whose numbers mean something else.
-	run := cache.WithVersionPrefix(strconv.FormatInt(time.Now().UnixNano(), 36) + "-")
+	prefix := strconv.FormatInt(time.Now().UnixNano(), 36) + "-"
+	run := cache.WithVersionPrefix(prefix)
 	return &feed{
-		log: log, wanted: wanted, ready: make(chan struct{}),
+		log: log, prefix: prefix, wanted: wanted, ready: make(chan struct{}),
 		services: make(map[string]*endpoint.ClusterLoadAssignment), absent: make(map[string]bool),
 		clusters: cache.NewLinearCache(resource.ClusterType, run), endpoints: cache.NewLinearCache(resource.EndpointType, run),
 	}

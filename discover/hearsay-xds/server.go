@@ -40,6 +40,10 @@ func (f *feed) serve(ctx context.Context, listener net.Listener) error {
 	}
 	xds := server.NewServer(ctx, content, server.CallbackFuncs{
 		StreamRequestFunc: func(_ context.Context, _ int64, r *discovery.DiscoveryRequest) error {
+			if refusal := r.GetErrorDetail(); refusal != nil {
+				f.log.Warn("a proxy has rejected a response", "type", r.GetTypeUrl(), "err", refusal.GetMessage())
+				r.VersionInfo = f.prefix // without a version of this run, the cache would send the same again at once
+			}
 			return f.expect(r.GetTypeUrl(), r.GetResourceNames())
 		},
 		StreamDeltaRequestFunc: func(_ context.Context, _ int64, r *discovery.DeltaDiscoveryRequest) error {

@@ -18,6 +18,8 @@ import (
 
 	discovery "github.com/envoyproxy/go-control-plane/envoy/service/discovery/v3"
 	"github.com/envoyproxy/go-control-plane/pkg/resource/v3"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
 
 	"github.com/hearsay-gossip/hearsay/client/api"
 	"github.com/hearsay-gossip/hearsay/internal/lab/certs"
@@ -280,5 +282,39 @@ func TestAReplacedTokenIsReadAgain(t *testing.T) {
 	write("new")
 	if a.follow(ctx, nil, slog.New(slog.DiscardHandler)); !errors.Is(ctx.Err(), context.Canceled) {
 		t.Error("the new token was never sent")
+	}
+}
+
+func TestARejectedResponseIsNotSentAgain(t *testing.T) {
+	from := newCatalogue(t)
+	conn := served(t, from.addr())
+	from.tell(resync, service("web", "80 passing"), current)
+	stream, err := discovery.NewAggregatedDiscoveryServiceClient(conn).StreamAggregatedResources(t.Context())
+	if err != nil {
+		t.Fatal(err)
+	}
+	ask := func(requests ...*discovery.DiscoveryRequest) *discovery.DiscoveryResponse {
+		for _, r := range requests {
+			if err := stream.Send(r); err != nil {
+				t.Fatal(err)
+			}
+		}
+		answer, err := stream.Recv()
+		if err != nil {
+			t.Fatal(err)
+		}
+		return answer
+	}
+	first := ask(&discovery.DiscoveryRequest{Node: node(1), TypeUrl: resource.ClusterType})
+	rejection := &discovery.DiscoveryRequest{
+		TypeUrl: resource.ClusterType, ResponseNonce: first.GetNonce(), ErrorDetail: status.New(codes.Internal, "no").Proto(),
+	}
+	endpoints := &discovery.DiscoveryRequest{TypeUrl: resource.EndpointType, ResourceNames: []string{"web"}}
+	if got := ask(rejection, endpoints); got.GetTypeUrl() != resource.EndpointType {
+		t.Fatalf("after the rejection: %v", got)
+	}
+	from.tell(service("db", "90 passing"))
+	if got := ask(); len(got.GetResources()) != 2 {
+		t.Errorf("after a change: %v", got)
 	}
 }
