@@ -33,6 +33,8 @@ type serviceFiles struct {
 	own  *catalog.Own
 	log  *slog.Logger
 	tags atomic.Pointer[map[string][]string] // of the services by ID, for readers that must not wait for a file
+	// invalid: the last load has refused a definition. unlisted: the last poll could not read the directory.
+	invalid, unlisted atomic.Bool
 
 	mu       sync.Mutex
 	read     map[string]serviceFile           // by path
@@ -85,7 +87,21 @@ func (f *serviceFiles) update(restore bool) error {
 	removable := func(source string) bool {
 		return source != "" && allRead && !slices.Contains(pending, source)
 	}
-	return errors.Join(append(errs, f.offer(set, unfitOf(files), removable, restore))...)
+	unfit := unfitOf(files)
+	err = errors.Join(append(errs, f.offer(set, unfit, removable, restore))...)
+	f.invalid.Store(err != nil || len(unfit) > 0)
+	return err
+}
+
+// problem says why the services may differ from the files. It quotes no file, since all members get the text.
+func (f *serviceFiles) problem() string {
+	switch {
+	case f.unlisted.Load():
+		return "service-dir cannot be read"
+	case f.invalid.Load():
+		return "a definition in service-dir is not accepted"
+	}
+	return ""
 }
 
 func (f *serviceFiles) warn(problem error) {
@@ -276,19 +292,17 @@ func (f *serviceFiles) follow(ctx context.Context, watch *hang.Watch) {
 
 // polled is what one poll leaves for the next.
 type polled struct {
-	stamp  string
-	failed bool
-	whole  time.Time // when no file was being rewritten
+	stamp string
+	whole time.Time // when no file was being rewritten
 }
 
 // poll loads the files again if they have changed. It first waits until they stay the same
 // for a while, so that it does not read a file that is being written.
 func (f *serviceFiles) poll(now time.Time, last *polled) {
 	_, stamp, err := f.list()
-	if err != nil && !last.failed {
+	if before := f.unlisted.Swap(err != nil); err != nil && !before {
 		f.log.Warn("some definitions of services were not accepted", "err", err)
 	}
-	last.failed = err != nil
 	f.mu.Lock()
 	changed := err == nil && stamp != f.stamp
 	rewriting := changed && len(f.rewriting()) > 0

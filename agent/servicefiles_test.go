@@ -292,3 +292,15 @@ func TestAFileWithTheSameSizeAndTimeIsNoticed(t *testing.T) {
 		t.Errorf("the services are %q", ids)
 	}
 }
+
+func TestABrokenFileIsAProblemUntilItIsCorrected(t *testing.T) {
+	cfg, write := serviceDir(t)
+	a := start(t, cfg)
+	for _, port := range []string{"80", "eighty", "81"} {
+		write("web.hcl", `service { name = "web", port = `+port+` }`)
+		err := a.files.load()
+		if got := a.sight().FilesFailure; (got != "") != (port == "eighty") {
+			t.Errorf("port %s: error %v, problem %q", port, err, got)
+		}
+	}
+}

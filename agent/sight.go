@@ -98,7 +98,7 @@ func (a *Agent) sight() *problem.Sight {
 	s := &problem.Sight{
 		Self: a.node.Self(), NameOf: a.nameOf, Loading: a.catalog.Loading(), Freshness: a.node.Freshness(),
 		Broken: p.broken, Lag: p.lag, Links: a.links(), LastResort: p.held, Keys: keys.accepted, KeyAge: keys.age,
-		DiskFailure: a.disk.failure(), AuditFailure: a.audit.Problem(), TokenFailure: a.tokenFailure(),
+		DiskFailure: a.disk.failure(), AuditFailure: a.audit.Problem(), TokenFailure: a.tokenFailure(), FilesFailure: a.files.problem(),
 	}
 	a.seeNode(s, &p.stats)
 	for _, c := range a.reads.certificates() {

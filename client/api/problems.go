@@ -49,6 +49,7 @@ const (
 	ProblemAuditLogFailing  ProblemCode = "audit-log-failing"
 	ProblemTokenInvalid     ProblemCode = "token-invalid"
 	ProblemLogHung          ProblemCode = "log-hung"
+	ProblemServiceFiles     ProblemCode = "service-files-invalid"
 	ProblemFilesHung        ProblemCode = "files-hung"
 	ProblemClockWrong       ProblemCode = "clock-wrong"
 	ProblemMemberClockWrong ProblemCode = "member-clock-wrong"

@@ -141,6 +141,10 @@ var Kinds = []Kind{
 		Remedy: "Check what reads the standard error of the agent. hearsay monitor still shows the log.",
 	},
 	{
+		Code: api.ProblemServiceFiles, Severity: warning, patience: brief, rule: func(s *Sight) finding { return finding{cause: s.FilesFailure} },
+		Remedy: "Correct the file that the log names. Until then, services may stay that were removed from the files.",
+	},
+	{
 		Code: api.ProblemFilesHung, Severity: warning, patience: hang.Limit, rule: func(s *Sight) finding { return hung(s.Busy.Files) },
 		Remedy: "Check the volume of that file. The agent keeps the keys, certificates and services that it has read.",
 	},

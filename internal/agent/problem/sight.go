@@ -45,6 +45,7 @@ type Sight struct {
 
 	DiskFailure, AuditFailure string // why the last write failed
 	TokenFailure              string // why the default token does not work
+	FilesFailure              string // why the services differ from their files
 	Busy                      Busy
 
 	Keys         int           // ring keys that the node accepts
