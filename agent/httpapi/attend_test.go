@@ -357,3 +357,20 @@ func TestAnAliasNeedsToReadItsTarget(t *testing.T) {
 		{h.secret, "PUT", "/v1/agent/check/register", `{"Name": "k", "ServiceID": "web", "AliasNode": "other"}`, 403, "other"},
 	})
 }
+
+// withFiles is an agent whose files define a service.
+type withFiles struct{ Agent }
+
+func (withFiles) Describe() api.Info {
+	return api.Info{FileServices: map[string][]string{"payroll": {}}}
+}
+
+func TestTheServicesOfFilesNeedTheRightToReadAll(t *testing.T) {
+	a := ruledAgent(t, "a", tokens.Enforce, func(c *Config) { c.Agent = withFiles{c.Agent} })
+	for rules, want := range map[string]bool{readAll: true, `agent_prefix "" { policy = "read" }`: false} {
+		got := a.do(a.holderOf(rules).secret, "GET", "/v1/hearsay/self", "")
+		if !strings.Contains(got.text, `"self"`) || strings.Contains(got.text, "payroll") != want {
+			t.Errorf("%s: %s", rules, got.text)
+		}
+	}
+}

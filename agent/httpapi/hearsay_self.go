@@ -20,7 +20,13 @@ type hearsaySelf struct {
 	problems func(all bool) []api.AgentProblem
 }
 
-func (h *hearsaySelf) show(w http.ResponseWriter, _ *http.Request) error { return ok(w, h.info()) }
+func (h *hearsaySelf) show(w http.ResponseWriter, r *http.Request) error {
+	info := h.info()
+	if !callerOf(r).has(allServices) {
+		info.FileServices = nil
+	}
+	return ok(w, info)
+}
 
 func (h *hearsaySelf) info() api.Info {
 	info := h.agent.Describe()
