@@ -173,6 +173,10 @@ type Config struct {
 	// messages and questions miss nothing, not even messages that waited for this node while it
 	// was stopped. Start returns after it. It runs in a goroutine of its own, and may call all
 	// methods of the node but those that wait for other members.
+	//
+	// Broadcasts that these subscriptions have not read when the node stops are reported after the
+	// restart ([Message.Missed]), given DataDir or Heard. That includes a subscription whose context
+	// has ended in the minute before, as after a signal.
 	Subscribe func(*Node)
 
 	// MaxMessageSize is the largest payload of a message, in bytes. Default 4 MiB, at most 64 MiB.

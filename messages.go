@@ -10,6 +10,7 @@ import (
 	"github.com/hearsay-gossip/hearsay/internal/node/driver"
 	"github.com/hearsay-gossip/hearsay/internal/node/drops"
 	"github.com/hearsay-gossip/hearsay/internal/node/feed"
+	"github.com/hearsay-gossip/hearsay/member"
 	"github.com/hearsay-gossip/hearsay/view"
 )
 
@@ -129,7 +130,7 @@ func (n *Node) checkSize(size int) error {
 // not fit ([Message.Lagged]). Another kind of marker counts messages that never reached this
 // node ([Message.Missed]); all subscribers get it, whatever their topics.
 func (n *Node) Messages(ctx context.Context, topics ...string) iter.Seq[Message] {
-	return n.subscribe(ctx, feed.Messages(n.maxMessageSize), topics)
+	return n.subscribe(ctx, feed.Messages(n.maxMessageSize), topics, false)
 }
 
 // LatestMessages is like [Node.Messages], but for a subscriber that only needs the latest
@@ -139,7 +140,7 @@ func (n *Node) Messages(ctx context.Context, topics ...string) iter.Seq[Message]
 func (n *Node) LatestMessages(ctx context.Context, topics ...string) iter.Seq[Message] {
 	l := feed.Messages(n.maxMessageSize)
 	l.Marker = nil
-	return n.subscribe(ctx, l, topics)
+	return n.subscribe(ctx, l, topics, false)
 }
 
 // RecentMessages is like [Node.LatestMessages], but a marker ([Message.Lagged]) counts the messages
@@ -147,23 +148,29 @@ func (n *Node) LatestMessages(ctx context.Context, topics ...string) iter.Seq[Me
 func (n *Node) RecentMessages(ctx context.Context, topics ...string) iter.Seq[Message] {
 	l := feed.Messages(n.maxMessageSize)
 	l.Latest = true
-	return n.subscribe(ctx, l, topics)
+	return n.subscribe(ctx, l, topics, false)
 }
 
-func (n *Node) subscribe(ctx context.Context, l *feed.Limit[Message], topics []string) iter.Seq[Message] {
+func (n *Node) subscribe(ctx context.Context, l *feed.Limit[Message], topics []string, forwards bool) iter.Seq[Message] {
 	wants := func(m *Message) bool { return m.Missed > 0 || slices.Contains(topics, m.Topic) }
 	if len(topics) == 0 {
 		wants = nil
 	} else {
 		topics = slices.Clone(topics)
 	}
-	return n.driver.Messages.Subscribe(ctx, feed.New(l, n.driver.Drops.Of(drops.Message), wants))
+	q := feed.New(l, n.driver.Drops.Of(drops.Message), wants)
+	if l.Marker != nil && !n.started.Load() {
+		n.unread.Follow(q, forwards)
+	}
+	return n.driver.Messages.Subscribe(ctx, q)
 }
 
 // MessageChannel is [Node.Messages] as a channel, for a select. It is closed when ctx ends
 // or the node is closed.
 func (n *Node) MessageChannel(ctx context.Context, topics ...string) <-chan Message {
-	return channel(ctx, n, func(ctx context.Context) iter.Seq[Message] { return n.Messages(ctx, topics...) })
+	return channel(ctx, n, func(ctx context.Context) iter.Seq[Message] {
+		return n.subscribe(ctx, feed.Messages(n.maxMessageSize), topics, true)
+	})
 }
 
 // Handle calls f with each message on a topic, or on all topics if that is empty, and with the
@@ -194,6 +201,10 @@ func topicOrAll(topic string) []string {
 // epoch. Call it after [Node.Close], when no more messages are delivered. It returns nil if the node
 // has never met another member, or has stopped because of a panic.
 func (n *Node) ExportHeard() (heard []byte) {
-	n.driver.Read(func(l *driver.Loop) { heard = l.Machine.HeardBefore() })
+	counts := n.unread.Count()
+	unread := func(id member.NodeID, epoch member.Epoch) uint64 {
+		return counts[MessageID{Origin: id, Epoch: uint64(epoch)}]
+	}
+	n.driver.Read(func(l *driver.Loop) { heard = l.Machine.HeardBefore(unread) })
 	return heard
 }

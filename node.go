@@ -6,11 +6,13 @@ import (
 	"fmt"
 	"log/slog"
 	"slices"
+	"sync/atomic"
 	"time"
 
 	"github.com/hearsay-gossip/hearsay/core"
 	"github.com/hearsay-gossip/hearsay/internal/datadir"
 	"github.com/hearsay-gossip/hearsay/internal/node/driver"
+	"github.com/hearsay-gossip/hearsay/internal/node/feed"
 	"github.com/hearsay-gossip/hearsay/member"
 )
 
@@ -25,7 +27,9 @@ type Node struct {
 	closable       core.Time // Close waits until then, so that the next start gets a larger epoch
 	probeRTT       Histogram // belongs to the loop of the driver
 	loader         *loader
-	disk           *disk // nil without a data directory
+	disk           *disk       // nil without a data directory
+	started        atomic.Bool // Config.Subscribe has returned
+	unread         feed.Unread // of the subscriptions before that
 }
 
 // Start makes a node. The node joins its seeds in the background, and tries again until one of
@@ -65,6 +69,7 @@ func start(ctx context.Context, cfg Config, dir *datadir.Dir) (*Node, error) {
 		}
 	}
 	n.driver.Start(first)
+	n.started.Store(true)
 	return n, nil
 }
 

@@ -62,7 +62,9 @@ func (m *Machine) Broadcasts() broadcast.Stats { return m.messages.Stats() }
 
 // HeardBefore returns which messages of other members have arrived, as [Config.Heard] needs it when
 // this node restarts.
-func (m *Machine) HeardBefore() []byte { return m.messages.AppendHeardBefore(nil) }
+func (m *Machine) HeardBefore(unread broadcast.Unread) []byte {
+	return m.messages.AppendHeardBefore(nil, unread)
+}
 
 // Freed returns how often a message of this node has made room for others; see
 // [broadcast.Machine.Freed].

@@ -81,7 +81,7 @@ type Info struct {
 	Links      []Link `json:"links,omitempty"`
 	Demo       bool   `json:"demo,omitempty"` // the agent belongs to hearsay demo, whose page has buttons
 	// FileServices has the tags that the agent's files give to each service, by ID, also for those that are deregistered. It is
-	// nil without service-dir, in a [Pulse], and from older agents.
+	// nil without service-dir, in a [Pulse], for a token that may not read all services, and from older agents.
 	FileServices map[string][]string `json:"file_services,omitzero"`
 }
 
@@ -161,6 +161,9 @@ type Event struct {
 	// ElapsedSeconds is how long the node was paused.
 	ElapsedSeconds float64  `json:"elapsed_seconds,omitempty"`
 	Message        *Message `json:"message,omitempty"`
+	// Epoch is that of the agent, in the resync that begins a stream. If it has grown by more than 1 since
+	// the last stream, messages may be missing without a marker. Agents of 0.3 leave it 0.
+	Epoch uint64 `json:"epoch,omitempty"`
 }
 
 // KindResync is the kind of events after which a reader should read the state again.

@@ -83,6 +83,7 @@ type told struct {
 	opened time.Time // when the agent opened the first stream, by its clock
 	latest time.Time // of the last message
 	again  bool      // the present stream is a later one
+	epoch  uint64    // of the agent; 0 if it has not told
 }
 
 // resync notes the time of a resync, with which each stream begins. It is before the first one only
@@ -91,6 +92,13 @@ func (o *told) resync(at time.Time) {
 	if o.opened.IsZero() || at.Before(o.opened) {
 		o.opened = at
 	}
+}
+
+// skips notes the epoch of a resync, and reports whether the agent has had another since the last one.
+func (o *told) skips(epoch uint64) bool {
+	before := o.epoch
+	o.epoch = cmp.Or(epoch, before)
+	return before != 0 && o.epoch != before && o.epoch != before+1
 }
 
 // toldMax is how many messages are remembered. An agent that is back repeats 256 at most.

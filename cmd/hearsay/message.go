@@ -247,7 +247,9 @@ func (c *messageWatchCmd) events(t *terminal, cl *client.Client) iter.Seq2[api.E
 				yield(e, err)
 				return
 			case e.Kind == api.KindResync:
-				known.resync(e.Time)
+				if known.resync(e.Time); known.skips(e.Epoch) {
+					fmt.Fprintln(t.stderr, "hearsay: warning: messages may be lost: the agent has restarted more than once, or without its data")
+				}
 				continue
 			case !known.first(e.Message) || e.Member != nil && !members.isNews(&e):
 				continue

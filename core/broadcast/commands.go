@@ -91,7 +91,9 @@ func (m *Machine) Root() (uint64, bool) { return m.digests.root() }
 
 // AppendHeardBefore appends which broadcasts were heard, for [Config.Heard] when
 // this node starts again.
-func (m *Machine) AppendHeardBefore(b []byte) []byte { return m.digests.appendHeardBefore(b) }
+func (m *Machine) AppendHeardBefore(b []byte, unread Unread) []byte {
+	return m.digests.appendHeardBefore(b, unread)
+}
 
 // Forget takes note that a member is no longer in the member table. The machine still remembers
 // which of its broadcasts have come. The member may come back in the same epoch: a full table may

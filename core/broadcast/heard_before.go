@@ -16,8 +16,11 @@ import (
 // this node, and the floor of an entry is how many broadcasts are still to be reported as missed.
 // Earlier releases write it without these, and read only the first entry of each member.
 
+// Unread returns how many broadcasts of a member's epoch were delivered, and have not reached the application.
+type Unread func(member.NodeID, member.Epoch) uint64
+
 // appendHeardBefore is [Machine.AppendHeardBefore]. The latest epochs come first.
-func (dg *digests) appendHeardBefore(b []byte) []byte {
+func (dg *digests) appendHeardBefore(b []byte, unread Unread) []byte {
 	if dg.met == member.Never && !dg.recalled {
 		return b // nothing is owed to a node that has never been a member
 	}
@@ -25,17 +28,18 @@ func (dg *digests) appendHeardBefore(b []byte) []byte {
 		return b.life().compare(a.life())
 	})
 	d, ended := dg.links.msg.digest.begin(), dg.heard.ended
+	missed := func(l life) uint64 { return dg.unreported[l] + unread(l.id, l.epoch) }
 	addEnded := func(after life) {
 		for ; len(ended) > 0 && ended[len(ended)-1].compare(after) > 0; ended = ended[:len(ended)-1] {
 			e := &ended[len(ended)-1]
-			d.addEntry(&wire.HeardEntry{Origin: e.id, Epoch: e.epoch, Floor: dg.unreported[e.life], Base: e.last})
+			d.addEntry(&wire.HeardEntry{Origin: e.id, Epoch: e.epoch, Floor: min(missed(e.life), e.last), Base: e.last})
 		}
 	}
 	for _, o := range origins {
 		addEnded(o.life())
 		if o.top > 0 {
-			done, lost := o.delivered()
-			done.floor = lost + dg.unreported[o.life()]
+			done, lost := o.delivered(missed(o.life()))
+			done.floor = min(lost, done.base)
 			d.add(&done)
 		}
 	}
@@ -44,16 +48,16 @@ func (dg *digests) appendHeardBefore(b []byte) []byte {
 }
 
 // delivered returns a copy of an origin that has only the broadcasts that must not come again.
-// Ordered ones that wait for earlier ones are not among them. If the rest is scattered, the gaps are
-// given up; lost is how many broadcasts that are.
-func (o *origin) delivered() (done origin, lost uint64) {
+// Ordered ones that wait for earlier ones are not among them. The gaps are given up if the rest is
+// scattered, or if more are missed than fit into the floor. lost is the missed ones and those given up.
+func (o *origin) delivered(missed uint64) (done origin, lost uint64) {
 	done = origin{id: o.id, epoch: o.epoch, base: o.base, first: o.first, above: slices.Clone(o.above)}
 	for b := o.oldest; b != nil && o.held > 0; b = b.next {
 		if b.ordered && !b.delivered && b.seq > o.base {
 			done.above[(b.seq-o.first)/64] &^= 1 << (b.seq % 64)
 		}
 	}
-	if done.runs() > runsTold {
+	if lost = missed; done.runs() > runsTold || missed > done.base {
 		for hole, ok := done.nextHole(0, o.top); ok; hole, ok = done.nextHole(hole.To, o.top) {
 			lost += hole.To - hole.After
 		}

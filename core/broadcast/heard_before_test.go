@@ -71,7 +71,7 @@ func TestARestartedNodeKnowsEndedEpochs(t *testing.T) {
 		sendAndRestart()
 		w.runFor(5 * time.Minute)
 		sendAndRestart()
-		heard := n.AppendHeardBefore(nil)
+		heard := n.AppendHeardBefore(nil, allRead)
 		n.dead = true
 		sendAndRestart()
 		w.runFor(c.away)
@@ -115,7 +115,7 @@ func TestTheListBeginsWithTheLatestEpochs(t *testing.T) {
 		}
 	}
 	var list wire.Heard
-	if err := list.Decode(w.nodes[2].AppendHeardBefore(nil)); err != nil {
+	if err := list.Decode(w.nodes[2].AppendHeardBefore(nil, allRead)); err != nil {
 		t.Fatal(err)
 	}
 	var epochs []member.Epoch
@@ -134,7 +134,7 @@ func TestASenderRemembersWhatNobodyGot(t *testing.T) {
 	w.cut = func(from, _ *node) bool { return from == sender }
 	w.publish(0, "payload", false)
 	w.publish(0, "payload", false)
-	heard := sender.AppendHeardBefore(nil)
+	heard := sender.AppendHeardBefore(nil, allRead)
 	w.cut = nil
 	w.restart(sender, heard, w.nodes[1])
 	w.runFor(2 * time.Minute)
@@ -167,7 +167,7 @@ func TestGapsAtAStopAreNotLostSilently(t *testing.T) {
 		}
 		n.out.Reset()
 		w.cut = nil
-		w.restart(n, n.AppendHeardBefore(nil), sender)
+		w.restart(n, n.AppendHeardBefore(nil, allRead), sender)
 		w.runFor(2 * time.Minute)
 		n.expect(t, c.got, c.missed)
 	}
@@ -192,3 +192,5 @@ func TestABroadcastThatWasEvictedEarlyIsReported(t *testing.T) {
 	w.runFor(10 * time.Second)
 	late.expect(t, 1, 1)
 }
+
+func allRead(member.NodeID, member.Epoch) uint64 { return 0 }

@@ -15,9 +15,10 @@ import (
 
 // Queue is the bounded queue of one subscriber. Its methods are safe for concurrent use.
 type Queue[T any] struct {
-	limit *Limit[T]
-	lost  *atomic.Uint64 // counts the values that markers stand for
-	wants func(*T) bool  // nil: everything
+	limit  *Limit[T]
+	lost   *atomic.Uint64 // counts the values that markers stand for
+	wants  func(*T) bool  // nil: everything
+	linger *lingering[T]  // nil: the queue ends with its subscription
 
 	mu      sync.Mutex
 	entries []entry[T]
@@ -65,7 +66,7 @@ func New[T any](l *Limit[T], lost *atomic.Uint64, wants func(*T) bool) *Queue[T]
 func (q *Queue[T]) Push(values []T) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	if q.ended {
+	if q.ended || q.lapsed() {
 		return
 	}
 	some := false
@@ -184,6 +185,9 @@ func (q *Queue[T]) Next() (v T, ok bool) {
 		return v, false
 	}
 	e := q.take()
+	if q.linger != nil && q.linger.forwards {
+		q.linger.taken = append(q.linger.taken, e)
+	}
 	if q.first < len(q.entries) && !q.ended {
 		q.signal() // another reader may be waiting, and this one has taken the token
 	}
@@ -221,6 +225,7 @@ func (q *Queue[T]) Each(ctx context.Context, yield func(T) bool) {
 			if !yield(v) {
 				return
 			}
+			q.passed()
 		case q.over():
 			return
 		default:
@@ -280,6 +285,10 @@ func (s *Subscribers[T]) add(q *Queue[T]) {
 }
 
 func (s *Subscribers[T]) remove(q *Queue[T]) {
+	if q.linger != nil {
+		q.abandon()
+		return
+	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if i := slices.Index(s.all, q); i >= 0 {
