@@ -22,10 +22,11 @@ type comparisons struct {
 
 	base uint32 // of the values of echoes, so that another process of this node uses others
 
-	digests questions // see sync.start
-	vectors questions
-	asked   Time // when the last vector was asked for
-	woke    Time // when the last pause of this node ended
+	digests  questions // see sync.start
+	vectors  questions
+	asked    Time          // when the last vector was asked for
+	woke     Time          // when the last pause of this node ended
+	differed member.NodeID // the last peer whose ping had another root, until its digest comes
 
 	// Reused.
 	context   wire.Context
@@ -101,7 +102,11 @@ func (m *Machine) weigh(now Time, from Peer, rest []byte, asOf Time) Time {
 
 // onDigest answers a digest. rest is what follows it.
 func (m *Machine) onDigest(now Time, from Peer, d *wire.Digest, rest []byte) {
-	if _, waits := echoOf(rest); m.sync.onDigest(now, from, d, waits) {
+	waits := m.compare.differed == from.ID // the write that made the difference may have come since
+	if waits {
+		m.compare.differed = member.NodeID{}
+	}
+	if m.sync.onDigest(now, from, d, waits) {
 		m.repeatEcho(now, from, rest)
 	}
 }
@@ -202,7 +207,11 @@ func (m *Machine) comparePing(now Time, from Peer, rest []byte) {
 		}
 		m.out.Add(&c.context)
 		m.addUnsure(now, from.ID)
+		if _, asks := find(rest, wire.TypeContext); asks && mine == *theirs { // see inquiry.pingNewcomers
+			m.out.Add(theirs)
+		}
 		if p := &c.published; m.in.ping.Root != m.sync.hash() {
+			c.differed = from.ID
 			if p.Generation, p.Version = m.metadata.Stamp(m.cfg.ID); p.Version > 0 {
 				m.out.Add(p)
 			}
@@ -238,6 +247,9 @@ func (m *Machine) compareAck(now Time, from Peer, a *wire.Ack, rest []byte) {
 	asOf := c.pinged[int(a.Seq%wire.Seq(len(c.pinged)))]
 	c.digests.acked = max(c.digests.acked, asOf)
 	c.vectors.acked = c.digests.acked
+	if from.Lane == Datagram {
+		m.swim.Answered(now, from.ID, asOf)
+	}
 	m.ledger.Answered(now, from.ID, asOf)
 	asOf = m.weigh(now, from, rest, asOf)
 	switch {

@@ -1,6 +1,7 @@
 package core
 
 import (
+	"slices"
 	"time"
 
 	"github.com/hearsay-gossip/hearsay/core/broadcast"
@@ -22,6 +23,7 @@ type inquiry struct {
 	facts      *facts.Store
 	broadcasts *broadcast.Machine
 	coverage   *coverage
+	out        *effect.Out // of swim
 
 	seq   uint64        // number of the last query
 	own   uint64        // number of the last write that it is about
@@ -83,11 +85,13 @@ func (q *inquiry) tick(now Time) {
 // number of members.
 func (q *inquiry) pingNewcomers() bool {
 	newcomers := q.coverage.newcomers()
-	if q.coverage.spreading() > 0 || len(newcomers) > inquiryPings {
+	earlier := func(id member.NodeID) bool { return q.swim.Protocol(id) < wire.ProtocolRoutes }
+	if q.coverage.spreading() > 0 || len(newcomers) > inquiryPings || slices.ContainsFunc(newcomers, earlier) {
 		return false
 	}
 	for _, id := range newcomers {
 		q.swim.Ping(id, effect.Datagram)
+		q.out.Add(&wire.Context{}) // it asks for roots, which other acks do not have
 	}
 	return true
 }

@@ -146,7 +146,7 @@ func (m *Machine) start(now Time) {
 	m.newcomers = &newcomers{reply: m.sync.reply, gossip: &m.gossip}
 	m.clocks = clocks{swim: m.swim, out: &m.out, apply: m.facts.SetWall, own: cfg.Wall}
 	m.writes = writeBroadcasts{swim: m.swim, facts: m.facts, metaSync: &m.metaSync, drops: &m.drops}
-	m.writes.start(now, cfg, members, m.zones, m.routes)
+	m.writes.start(now, cfg, &m.out, members, m.zones, m.routes)
 }
 
 // Step tells the machine one thing, and returns the packets and events that follow from it. They

@@ -144,7 +144,7 @@ func (m *Machine) dispatch(now Time, from Peer, broadcasts *broadcast.Machine, t
 				m.routes.OnAck(now, from, in.ack.Seq)
 			}
 		}
-	case wire.TypeContext: // it belongs to the ack before it
+	case wire.TypeContext: // it belongs to the ack or the ping before it
 		err = m.compare.context.Decode(body)
 	case wire.TypeEcho: // it belongs to the question or the answer before it
 		err = m.compare.echo.Decode(body)

@@ -113,7 +113,7 @@ func (b *batch) publish(now Time, to *broadcast.Machine) (seq uint64, ok bool) {
 
 // start makes the broadcast machine. It has the timing of messages, but keeps writes for a
 // shorter time, and sends no digests of what was heard: comparing roots serves the same purpose.
-func (w *writeBroadcasts) start(now Time, cfg *Config, members broadcast.Members, zones *zones, routes *route.Router) {
+func (w *writeBroadcasts) start(now Time, cfg *Config, out *effect.Out, members broadcast.Members, zones *zones, routes *route.Router) {
 	timing := cfg.Broadcasts
 	timing.Window, timing.HeardDelay = writesWindow, -1
 	w.broadcasts = broadcast.New(now, broadcast.Config{
@@ -130,7 +130,7 @@ func (w *writeBroadcasts) start(now Time, cfg *Config, members broadcast.Members
 	// Writes of metadata are ordered, since a member can apply one only after the previous one.
 	w.metadataBatch = newBatch(wire.Content{Topic: []byte(metaTopic), Ordered: true})
 	w.coverage.swim = w.swim
-	w.inquiry = inquiry{id: cfg.ID, swim: w.swim, facts: w.facts, broadcasts: w.broadcasts, coverage: &w.coverage}
+	w.inquiry = inquiry{id: cfg.ID, swim: w.swim, facts: w.facts, broadcasts: w.broadcasts, coverage: &w.coverage, out: out}
 }
 
 // markSize is the length of an encoded [wire.WriteBroadcasts].

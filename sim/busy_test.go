@@ -33,8 +33,9 @@ func TestANodeWithASlowProcessorIsNotHeldDead(t *testing.T) {
 	for _, tt := range []struct {
 		nodes, slow int
 		each        time.Duration
-	}{{8, 1, 250 * time.Millisecond}, {64, 4, 100 * time.Millisecond}} {
-		for seed := range uint64(3) {
+		seeds       uint64
+	}{{8, 1, 250 * time.Millisecond, 15}, {8, 1, 300 * time.Millisecond, 15}, {64, 4, 100 * time.Millisecond, 3}} {
+		for seed := range tt.seeds {
 			c := formed(t, tt.nodes, seed)
 			for i := range tt.slow {
 				c.Slow(i, tt.each)

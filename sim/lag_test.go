@@ -11,8 +11,15 @@ import (
 // Soon after a cut has healed, writers on both sides learn that all members have their writes,
 // because they ask. They do not report a write as replicated before it is.
 func TestAfterACutWritersSoonKnowThatAllIsEverywhere(t *testing.T) {
+	for seed := range uint64(5) {
+		writersKnowAfterACut(t, seed)
+	}
+}
+
+func writersKnowAfterACut(t *testing.T, seed uint64) {
+	t.Helper()
 	const nodes = 24
-	c := formed(t, nodes, 1)
+	c := formed(t, nodes, seed)
 	left, right := []int{}, []int{}
 	for i := range nodes {
 		if i%2 == 0 {

@@ -7,7 +7,8 @@ import (
 	"github.com/hearsay-gossip/hearsay/member"
 )
 
-// Context follows an [Ack], and says which writes of shared facts its sender knows.
+// Context follows an [Ack], and says which writes of shared facts its sender knows. After a [Ping] it is empty, and asks
+// for [Roots] with the ack if they are the same as those of the ping.
 type Context struct {
 	// Root is [Roots.Context]. It is 0, and the body is empty, if the sender knows no write that the
 	// sender of the ping lacked.

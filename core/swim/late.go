@@ -85,6 +85,18 @@ func (m *Machine) Compared(now member.Time, id member.NodeID) {
 	}
 }
 
+// Answered tells the machine that a member has answered the datagram with any ping, which was first sent at the time
+// asked. A member with a full queue loses many pings, so onAck seldom gets the answer that it waits for. A ping may be
+// repeated within a period, so only longer times count.
+func (m *Machine) Answered(now member.Time, id member.NodeID, asked member.Time) {
+	if now.Sub(asked) < 2*m.cfg.Timing.ProbePeriod {
+		return
+	}
+	if e, known := m.table.find(id); known {
+		m.answers.measure(now, e, asked)
+	}
+}
+
 // measure handles an answer to a request that was sent at the time asked. A late answer gives the
 // member more time to refute.
 func (a *answers) measure(now member.Time, e *entry, asked member.Time) {
