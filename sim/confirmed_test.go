@@ -36,8 +36,9 @@ func TestNobodyIsDoubtedInAnHourOfLoss(t *testing.T) {
 
 // After a partition each side hears from the other that its own members are dead.
 func TestNobodyIsDoubtedOnItsOwnSideOfAPartition(t *testing.T) {
-	for _, lasts := range []time.Duration{8 * time.Second, 90 * time.Second} {
-		l := New(t, Options{Nodes: 20, Seed: 1})
+	for seed := range uint64(24) {
+		lasts := []time.Duration{8 * time.Second, 90 * time.Second}[seed%2]
+		l := New(t, Options{Nodes: 20, Seed: seed / 2})
 		l.Advance(30 * time.Second)
 		forbidDoubts(t, l, func(observer, subject int) bool { return (observer < 10) == (subject < 10) })
 		l.Cut(Span(0, 10), Span(10, 20))

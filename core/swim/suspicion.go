@@ -186,6 +186,10 @@ func (j *judge) confirm(now member.Time, e *entry) {
 	if s.public == 0 || s.confirmed || e.isLate(now) || !j.corroborated(e) {
 		return
 	}
+	if left := j.cfg.Timing.ProbePeriod/2 - j.knownFor(now, e); left > 0 && j.mayBeHealing(now, e) {
+		s.next = min(s.next, now.Add(left))
+		return
+	}
 	s.confirmed = true
 	toldNow := slices.ContainsFunc(j.cfg.Out.Events, func(told effect.Event) bool {
 		return told.Kind == effect.MemberSuspected && told.ID == e.ID()
@@ -193,6 +197,15 @@ func (j *judge) confirm(now member.Time, e *entry) {
 	if !toldNow {
 		j.cfg.Out.Report(effect.Event{Kind: effect.SuspicionConfirmed, ID: e.ID(), Name: e.Name(), Claim: e.claim(), Damped: e.flapping.until != 0})
 	}
+}
+
+// mayBeHealing reports whether the accusers of a member may be from the other side of a partition that has just ended:
+// one of them is absent, or has only now refuted. The member then has not had the time to refute.
+func (j *judge) mayBeHealing(now member.Time, e *entry) bool {
+	return slices.ContainsFunc(e.suspicion.accusers, func(id member.NodeID) bool {
+		by, known := j.table.find(id)
+		return known && (by.state != member.Alive || by.claim().Incarnation > 0 && elapsed(now, by.since) < j.cfg.Timing.Suspicion)
+	})
 }
 
 // consider moves a suspicion on, as far as its time and its accusers allow, and sets when to look
