@@ -94,6 +94,7 @@ func TestCorpusFaults(t *testing.T) {
 	for _, seed := range seeds(t, 25, 1000) {
 		faults(t, seed)
 	}
+	faults(t, 569) // its last minute has the test of streams
 }
 
 func faults(t *testing.T, seed uint64) {
@@ -147,10 +148,11 @@ func faults(t *testing.T, seed uint64) {
 	before := c.Stats()
 	c.Run(time.Minute)
 	after := c.Stats()
-	if frames := after.Frames - before.Frames; frames != 0 {
+	frames := after.Frames - before.Frames
+	if frames != 0 && frames != uint64(2*n) { // every 20 minutes, each node pings one other on a stream
 		t.Errorf("seed %d: %d frames sent by a cluster at rest", seed, frames)
 	}
-	if packets, most := after.Packets-before.Packets, uint64(2*60*n+2*n); packets > most {
+	if packets, most := after.Packets-before.Packets, uint64(2*60*n+2*n)+frames; packets > most {
 		t.Errorf("seed %d: %d packets in a minute of rest, want at most %d", seed, packets, most)
 	}
 	if !c.Full() || !c.Agreed() {
