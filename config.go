@@ -176,7 +176,8 @@ type Config struct {
 	//
 	// Broadcasts that these subscriptions have not read when the node stops are reported after the
 	// restart ([Message.Missed]), given DataDir or Heard. That includes a subscription whose context
-	// has ended in the minute before, as after a signal.
+	// has ended in the minute before, as after a signal. With DataDir they are counted in [Node.Close],
+	// even if the program reads them after that.
 	Subscribe func(*Node)
 
 	// MaxMessageSize is the largest payload of a message, in bytes. Default 4 MiB, at most 64 MiB.

@@ -89,8 +89,8 @@ var (
 //
 // Members get the message over one to three hops. One that missed it gets it from any other
 // member that still keeps it: for a minute, or until 16 MiB of newer messages have come. Each
-// member delivers a message at most once. A member that joins later, or restarts meanwhile, may
-// not get it at all.
+// member delivers a message at most once. A member that joins later, or restarts meanwhile without
+// [Config.DataDir], may not get it at all.
 //
 // The context only bounds the wait for this node. Errors: [ErrTopic]; [ErrFilter]; [ErrSize]
 // above [Config.MaxMessageSize]; [ErrBackpressure] if 1,024 messages or 8 MiB of this node are

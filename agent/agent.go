@@ -40,28 +40,29 @@ import (
 // Agent is a running node with its HTTP interface. Its methods are safe for
 // concurrent use.
 type Agent struct {
-	cfg      Config // with defaults filled in
-	ring     *seal.Ring
-	node     *hearsay.Node
-	disk     disk
-	keys     *rotation.Keyring // nil if traffic is plaintext
-	firstKey keySince          // the key that the agent started with
-	catalog  *catalog.Catalog
-	checks   *check.Runner
-	files    serviceFiles
-	certs    certificates
-	http     *httpapi.Server
-	dns      *dns.Server // nil: none
-	log      *logtail.Tail
-	tokens   *tokens.Store  // nil if rules are off
-	audit    *audit.Log     // nil: none
-	recent   *recent.Log    // messages
-	addr     netip.AddrPort // of the HTTP interface; zero if it has only Unix sockets
-	at       string         // all its addresses
-	build    api.Build
-	running  sync.WaitGroup
-	begun    time.Time
-	rival    member.NodeID // the other member in the name conflict logged last; only for watchNode
+	cfg       Config // with defaults filled in
+	ring      *seal.Ring
+	node      *hearsay.Node
+	disk      disk
+	keys      *rotation.Keyring // nil if traffic is plaintext
+	firstKey  keySince          // the key that the agent started with
+	catalog   *catalog.Catalog
+	checks    *check.Runner
+	files     serviceFiles
+	certs     certificates
+	http      *httpapi.Server
+	dns       *dns.Server // nil: none
+	log       *logtail.Tail
+	tokens    *tokens.Store // nil if rules are off
+	audit     *audit.Log    // nil: none
+	recent    *recent.Log   // messages
+	endRecent context.CancelFunc
+	addr      netip.AddrPort // of the HTTP interface; zero if it has only Unix sockets
+	at        string         // all its addresses
+	build     api.Build
+	running   sync.WaitGroup
+	begun     time.Time
+	rival     member.NodeID // the other member in the name conflict logged last; only for watchNode
 
 	problems *problems
 	watches  watches
@@ -162,9 +163,7 @@ func (a *Agent) open(ctx context.Context, cfg hearsay.Config, files *ringFiles, 
 	}
 	subscribe := cfg.Subscribe
 	cfg.Subscribe = func(n *hearsay.Node) {
-		var remember func()
-		a.recent, remember = recent.Keep(a.ctx, federation.Quiet{Node: n})
-		a.running.Go(remember)
+		a.keepRecent(n)
 		if subscribe != nil {
 			subscribe(n)
 		}
@@ -408,6 +407,7 @@ func (a *Agent) Close() error {
 func (a *Agent) close() error {
 	var errs []error
 	if a.http != nil {
+		a.endRecent() // no reader gets later messages, so the next run has to report them
 		ctx, cancel := context.WithTimeout(context.Background(), closeTimeout)
 		defer cancel()
 		errs = append(errs, a.http.Shutdown(ctx))

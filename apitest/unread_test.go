@@ -2,6 +2,8 @@ package apitest
 
 import (
 	"context"
+	"errors"
+	"net"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -80,4 +82,55 @@ func missedAfterRestart(t *testing.T, v *virtual, n *Node) (missed int) {
 	time.Sleep(time.Minute)
 	synctest.Wait()
 	return missed
+}
+
+// collect makes a node count the messages that it gets.
+func collect(ctx context.Context, got *int) func(*Config) {
+	return func(cfg *Config) {
+		cfg.Subscribe = func(n *Node) {
+			n.Handle(ctx, "t", func(_ context.Context, m Message) { *got += len(m.Payload) })
+		}
+	}
+}
+
+func TestAFailedStartLosesNoMessages(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		v, dir := newVirtual(t), t.TempDir()
+		sender, n := v.start(1), v.start(2, onDisk(dir))
+		mustSucceed(t, n.WaitJoined(t.Context()), n.Shutdown(t.Context()))
+		_, err := sender.Broadcast(t.Context(), Message{Topic: "t", Payload: []byte{1}})
+		mustSucceed(t, err)
+		taken, err := new(net.ListenConfig).Listen(t.Context(), "tcp", "127.0.0.1:0")
+		mustSucceed(t, err)
+		defer taken.Close()
+		cfg := v.config(2)
+		onDisk(dir)(&cfg)
+		cfg.Bind = taken.Addr().String()
+		if _, err := Start(t.Context(), cfg); !errors.As(err, new(*net.OpError)) {
+			t.Fatalf("with a port that is taken: %v", err)
+		}
+		got := 0
+		v.start(2, onDisk(dir), collect(t.Context(), &got))
+		time.Sleep(10 * time.Second)
+		if synctest.Wait(); got != 1 {
+			t.Errorf("got %d messages", got)
+		}
+	})
+}
+
+func TestShutdownWaitsForBroadcastsFromBeforeTheJoin(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		v, got := newVirtual(t), 0
+		seed := v.start(1, collect(t.Context(), &got))
+		v.start(3)
+		time.Sleep(time.Minute)
+		n := v.start(2, withoutSeeds)
+		_, sent := n.Broadcast(t.Context(), Message{Topic: "t", Payload: []byte{1}})
+		_, joined := n.Join(t.Context(), seed.Self().Addr.String())
+		mustSucceed(t, sent, joined, n.Shutdown(t.Context()))
+		time.Sleep(10 * time.Second)
+		if synctest.Wait(); got != 1 {
+			t.Errorf("got %d messages", got)
+		}
+	})
 }

@@ -60,6 +60,11 @@ func (m *Machine) MetaCount(id member.NodeID) int { return m.metadata.Len(id) }
 // Broadcasts returns the statistics of messages and queries.
 func (m *Machine) Broadcasts() broadcast.Stats { return m.messages.Stats() }
 
+// BroadcastsUnderWay reports whether members may still need this node for some of its broadcasts.
+func (m *Machine) BroadcastsUnderWay(now Time) bool {
+	return m.messages.Stats().InFlight > 0 || m.messages.Fetching(now)
+}
+
 // HeardBefore returns which messages of other members have arrived, as [Config.Heard] needs it when
 // this node restarts.
 func (m *Machine) HeardBefore(unread broadcast.Unread) []byte {

@@ -111,7 +111,7 @@ func (h *hearsayEvents) stream(w http.ResponseWriter, r *http.Request) error {
 				}
 			})
 		}
-		if !send(api.Event{Kind: api.KindResync, Time: time.Now().UTC().Round(0), Epoch: h.node.Self().Epoch}) {
+		if !send(api.Event{Kind: api.KindResync, Time: time.Now().UTC().Round(0)}) {
 			return
 		}
 		for e := range happenings {

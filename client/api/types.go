@@ -161,9 +161,6 @@ type Event struct {
 	// ElapsedSeconds is how long the node was paused.
 	ElapsedSeconds float64  `json:"elapsed_seconds,omitempty"`
 	Message        *Message `json:"message,omitempty"`
-	// Epoch is that of the agent, in the resync that begins a stream. If it has grown by more than 1 since
-	// the last stream, messages may be missing without a marker. Agents of 0.3 leave it 0.
-	Epoch uint64 `json:"epoch,omitempty"`
 }
 
 // KindResync is the kind of events after which a reader should read the state again.

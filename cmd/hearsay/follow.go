@@ -81,9 +81,9 @@ type told struct {
 	last []string // oldest first
 
 	opened time.Time // when the agent opened the first stream, by its clock
-	latest time.Time // of the last message
+	latest time.Time // of the last message, or of the beginning of the last stream
 	again  bool      // the present stream is a later one
-	epoch  uint64    // of the agent; 0 if it has not told
+	fresh  bool      // it has had no resync yet
 }
 
 // resync notes the time of a resync, with which each stream begins. It is before the first one only
@@ -92,13 +92,9 @@ func (o *told) resync(at time.Time) {
 	if o.opened.IsZero() || at.Before(o.opened) {
 		o.opened = at
 	}
-}
-
-// skips notes the epoch of a resync, and reports whether the agent has had another since the last one.
-func (o *told) skips(epoch uint64) bool {
-	before := o.epoch
-	o.epoch = cmp.Or(epoch, before)
-	return before != 0 && o.epoch != before && o.epoch != before+1
+	if o.fresh {
+		o.latest, o.fresh = at, false
+	}
 }
 
 // toldMax is how many messages are remembered. An agent that is back repeats 256 at most.
@@ -116,7 +112,10 @@ func (o *told) first(m *api.Message) bool {
 	if o.ids == nil {
 		o.ids = make(map[string]bool)
 	}
-	o.ids[m.ID], o.latest = true, m.Time
+	o.ids[m.ID] = true
+	if m.Time.After(o.latest) {
+		o.latest = m.Time
+	}
 	if o.last = append(o.last, m.ID); len(o.last) > toldMax {
 		delete(o.ids, o.last[0])
 		o.last = o.last[1:]

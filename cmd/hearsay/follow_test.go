@@ -86,12 +86,3 @@ func TestAWatchThatReconnectsSkipsMessagesFromBeforeItBegan(t *testing.T) {
 	known.resync(time.Unix(50, 0))
 	want("after the clock was set back", 51, true)
 }
-
-func TestAWatchNoticesARunOfTheAgentThatItHasMissed(t *testing.T) {
-	var known told
-	for _, epoch := range []uint64{0, 5, 0, 5, 6, 8, 9, 2} {
-		if got := known.skips(epoch); got != (epoch == 8 || epoch == 2) {
-			t.Errorf("epoch %d: %t", epoch, got)
-		}
-	}
-}

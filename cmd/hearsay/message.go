@@ -235,8 +235,8 @@ func (c *messageWatchCmd) events(t *terminal, cl *client.Client) iter.Seq2[api.E
 	return func(yield func(api.Event, error) bool) {
 		known, members := told{}, lives{}
 		for e, err := range follow(t, func(ctx context.Context, again bool) iter.Seq2[api.Event, error] {
-			if known.again = again; again {
-				return cl.NewsSince(ctx, cmp.Or(known.latest, known.opened), kinds, c.Names)
+			if known.again, known.fresh = again, true; again {
+				return cl.NewsSince(ctx, known.latest, kinds, c.Names)
 			}
 			return cl.News(ctx, false, kinds, c.Names)
 		}) {
@@ -247,9 +247,7 @@ func (c *messageWatchCmd) events(t *terminal, cl *client.Client) iter.Seq2[api.E
 				yield(e, err)
 				return
 			case e.Kind == api.KindResync:
-				if known.resync(e.Time); known.skips(e.Epoch) {
-					fmt.Fprintln(t.stderr, "hearsay: warning: messages may be lost: the agent has restarted more than once, or without its data")
-				}
+				known.resync(e.Time)
 				continue
 			case !known.first(e.Message) || e.Member != nil && !members.isNews(&e):
 				continue

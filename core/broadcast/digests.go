@@ -36,6 +36,7 @@ type digests struct {
 	joining      bool // a contact is sending this node what it knows of the cluster
 	informed     bool // this node has joined, and a contact has told it which broadcasts were published before
 	recalled     bool // this node knows which broadcasts it had heard before it was restarted
+	early        bool // this node has published before it met a member
 	lastExchange member.Time
 	met          member.Time // when this node first met a member; member.Never before that
 	// partial has the epoch of each member in Config.Heard, if an earlier release has written that;

@@ -125,8 +125,16 @@ func (m *Machine) Publish(now member.Time, msg *Message) (seq uint64, live int, 
 	c.SetFilter(&msg.Filter)
 	if seq, live, err = m.publish(now, &c, msg.Topic, msg.Payload); err == nil {
 		msg.Payload = c.Payload
+		m.digests.early = m.digests.early || m.digests.met == member.Never
 	}
 	return seq, live, err
+}
+
+// Fetching reports whether members may still be fetching broadcasts that this node has published before it met any.
+// No receipt follows those.
+func (m *Machine) Fetching(now member.Time) bool {
+	dg := &m.digests
+	return dg.early && dg.met != member.Never && now.Sub(dg.met) < 2*exchangeEvery
 }
 
 // PublishContent is Publish for a message that is encoded as a [wire.Content], with a payload of

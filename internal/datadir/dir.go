@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/hearsay-gossip/hearsay/internal/hang"
+	"github.com/hearsay-gossip/hearsay/member"
 	"github.com/hearsay-gossip/hearsay/seal"
 	"github.com/hearsay-gossip/hearsay/snapshot"
 )
@@ -131,12 +132,24 @@ func (d *Dir) Run(collect func() State, export Export) {
 // if the node has not run. A second Close does nothing.
 func (d *Dir) Close(heard []byte) (err error) {
 	d.closed.Do(func() {
+		if !d.Facts.started.Load() && heard == nil {
+			heard = d.Heard // a start that has failed has delivered nothing
+		}
 		if err = d.Facts.Close(); err == nil && d.Facts.started.Load() {
 			err = d.State.store.Unfence()
 		}
 		err = errors.Join(err, d.saveHeard(heard), d.State.Close())
 	})
 	return err
+}
+
+// FormerStart returns when the last epoch of the previous run began; zero if there was none, or the clock was wrong.
+func (d *Dir) FormerStart() time.Time {
+	began := time.Unix(0, int64(d.State.former)*int64(member.EpochResolution))
+	if d.State.former == 0 || began.After(time.Now()) {
+		return time.Time{}
+	}
+	return began
 }
 
 // Start is the Start of the root package with an open directory, in the place of opening one. An agent reads

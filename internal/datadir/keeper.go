@@ -37,7 +37,8 @@ type Config struct {
 // Keeper keeps the [State] of a node. Its methods are safe for concurrent use.
 type Keeper struct {
 	*Saver
-	left atomic.Bool
+	left   atomic.Bool
+	former member.Epoch // the last one of the previous run; 0: none
 }
 
 // OpenState locks a directory, and returns its keeper and the state found there. State.Epoch is the new
@@ -59,6 +60,7 @@ func OpenState(cfg Config) (*Keeper, State, error) {
 		cfg.Logger.Info("data directory belonged to another node: its shared facts and peers are kept, its metadata is not",
 			"dir", cfg.Dir, "former", report.Former)
 	}
+	former := s.Epoch
 	if err == nil {
 		s.Epoch, err = nextEpoch(s.Epoch, cfg)
 	}
@@ -73,7 +75,7 @@ func OpenState(cfg Config) (*Keeper, State, error) {
 	if err := losses(cfg.Logger.With("dir", cfg.Dir), report); err != nil {
 		cfg.Logger.Warn("state was damaged", "dir", cfg.Dir, "err", err)
 	}
-	k := &Keeper{Saver: newSaver(store, cfg)}
+	k := &Keeper{Saver: newSaver(store, cfg), former: former}
 	k.saves.Add(1)
 	return k, s, nil
 }

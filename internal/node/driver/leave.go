@@ -49,14 +49,14 @@ func (d *Driver) spreadMessages(ctx context.Context) {
 	deadline, _ := ctx.Deadline()
 	ctx, cancel := context.WithTimeout(ctx, time.Until(deadline)/2)
 	defer cancel()
-	open := 0
-	for d.Do(ctx, func(l *Loop) { open = l.Machine.Broadcasts().InFlight }) == nil && open > 0 {
+	open := false
+	for d.Do(ctx, func(l *Loop) { open = l.Machine.BroadcastsUnderWay(l.Now()) }) == nil && open {
 		select {
 		case <-time.After(10 * time.Millisecond):
 		case <-ctx.Done():
 		}
 		if ctx.Err() != nil {
-			d.Read(func(l *Loop) { l.log.Warn("leaving while messages are under way", "count", open) })
+			d.Read(func(l *Loop) { l.log.Warn("leaving while messages are under way") })
 			return
 		}
 	}

@@ -95,6 +95,7 @@ func (q *Queue[T]) pushOne(v *T) {
 		return
 	}
 	q.lost.Add(1)
+	q.linger.drop(v)
 	if last := &q.entries[len(q.entries)-1]; last.lost > 0 {
 		last.lost++
 	} else {
@@ -107,6 +108,9 @@ func (q *Queue[T]) pushOne(v *T) {
 func (q *Queue[T]) dropOldest(size int) {
 	first, lost := q.entries[q.first].value, 0
 	for !q.fits(size) {
+		if oldest := &q.entries[q.first]; oldest.lost == 0 {
+			q.linger.drop(&oldest.value)
+		}
 		e := q.take()
 		if lost += max(e.lost, 1); e.lost == 0 && q.limit.Marker != nil {
 			q.lost.Add(1)
@@ -169,6 +173,9 @@ func (q *Queue[T]) allocate() {
 
 // release gives the memory of an empty queue back, so that another queue can use it.
 func (q *Queue[T]) release() {
+	if q.linger != nil {
+		clear(q.linger.dropped)
+	}
 	if q.buffer != nil && cap(q.entries) <= feedKeep {
 		q.buffer.entries = q.entries[:0]
 		q.limit.spare.Put(q.buffer)

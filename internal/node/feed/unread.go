@@ -1,6 +1,8 @@
 package feed
 
 import (
+	"maps"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -14,30 +16,35 @@ const lingerMax = time.Minute
 
 // lingering is the state of a queue that outlasts its subscription; see [Unread].
 type lingering[T any] struct {
-	gone  bool      // the subscriber is
-	since time.Time // of the first push after that
+	gone time.Time // when the subscriber went; zero while it is there
 	// If forwards is set, a value counts as read only when the subscriber has passed it on. Until then it is in taken.
 	forwards bool
 	taken    []entry[T]
+	// dropped counts the values for which there was no room, since the queue was last empty.
+	dropped Counts
+	count   func(Counts, *T)
+}
+
+// drop notes a value that a marker stands for. l may be nil.
+func (l *lingering[T]) drop(v *T) {
+	if l != nil {
+		l.count(l.dropped, v)
+	}
 }
 
 // abandon notes that the subscriber has gone.
 func (q *Queue[T]) abandon() {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	q.linger.gone, q.lost = true, new(atomic.Uint64) // nobody is too slow
+	if q.linger.gone.IsZero() {
+		q.linger.gone, q.lost = time.Now(), new(atomic.Uint64) // nobody is too slow
+	}
 }
 
 // lapsed reports whether a queue has lingered for long enough, and then empties it.
 func (q *Queue[T]) lapsed() bool {
 	l := q.linger
-	if l == nil || !l.gone {
-		return false
-	}
-	if l.since.IsZero() {
-		l.since = time.Now()
-	}
-	if time.Since(l.since) <= lingerMax {
+	if l == nil || l.gone.IsZero() || time.Since(l.gone) <= lingerMax {
 		return false
 	}
 	q.buffer, q.entries, q.first, l.taken = nil, nil, 0, nil
@@ -54,6 +61,15 @@ func (q *Queue[T]) passed() {
 	}
 }
 
+// Counts has a number of broadcasts for each origin and epoch. Its keys have no Seq.
+type Counts map[view.MessageID]uint64
+
+func (c Counts) add(m *view.Message) {
+	if !m.Direct {
+		c[view.MessageID{Origin: m.OriginID, Epoch: m.Epoch}] += uint64(max(m.Missed, 1))
+	}
+}
+
 // Unread finds the broadcasts that a node has delivered and its subscribers have not read. The zero value is
 // ready for use.
 type Unread struct {
@@ -66,30 +82,37 @@ type Unread struct {
 func (u *Unread) Follow(q *Queue[view.Message], forwards bool) {
 	u.mu.Lock()
 	defer u.mu.Unlock()
-	q.linger = &lingering[view.Message]{forwards: forwards}
+	q.linger = &lingering[view.Message]{forwards: forwards, dropped: make(Counts), count: Counts.add}
 	u.queues = append(u.queues, q)
 }
 
-// Count returns how many are unread of each origin and epoch; the keys have no Seq. A marker counts as all that it
-// stands for.
-func (u *Unread) Count() map[view.MessageID]uint64 {
+// Count returns the most that one subscriber has not read. The sum would be too much, since each of them gets the report.
+func (u *Unread) Count() Counts {
 	u.mu.Lock()
 	defer u.mu.Unlock()
-	counts := make(map[view.MessageID]uint64)
-	add := func(entries []entry[view.Message]) {
-		for i := range entries {
-			if m, lost := &entries[i].value, entries[i].lost; !m.Direct || lost > 1 {
-				counts[view.MessageID{Origin: m.OriginID, Epoch: m.Epoch}] += uint64(max(lost, 1) + max(m.Missed-1, 0))
-			}
+	most := make(Counts)
+	for _, q := range u.queues {
+		for origin, n := range unreadOf(q) {
+			most[origin] = max(most[origin], n)
 		}
 	}
-	for _, q := range u.queues {
-		q.mu.Lock()
-		if !q.lapsed() {
-			add(q.linger.taken)
-			add(q.entries[q.first:])
+	return most
+}
+
+func unreadOf(q *Queue[view.Message]) Counts {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	if q.lapsed() {
+		return nil
+	}
+	counts, entries := make(Counts), slices.Concat(q.linger.taken, q.entries[q.first:])
+	if slices.ContainsFunc(entries, func(e entry[view.Message]) bool { return e.lost > 0 }) {
+		maps.Copy(counts, q.linger.dropped)
+	}
+	for i := range entries {
+		if entries[i].lost == 0 {
+			counts.add(&entries[i].value)
 		}
-		q.mu.Unlock()
 	}
 	return counts
 }

@@ -1,0 +1,34 @@
+package agent
+
+import (
+	"testing"
+	"time"
+
+	"github.com/hearsay-gossip/hearsay"
+	"github.com/hearsay-gossip/hearsay/client/api"
+	"github.com/hearsay-gossip/hearsay/member"
+)
+
+func TestAReaderIsToldIfItHasMissedAWholeRun(t *testing.T) {
+	cfg := config("a", secret(t))
+	cfg.DataDir = t.TempDir()
+	a := start(t, cfg)
+	since := time.Now()
+	for _, want := range []string{api.KindMessage, api.KindLagged} {
+		stop(t, a)
+		time.Sleep(2 * member.EpochResolution)
+		a = start(t, cfg)
+		if _, err := a.Node().Broadcast(t.Context(), hearsay.Message{Topic: "t"}); err != nil {
+			t.Fatal(err)
+		}
+		for e, err := range clientOf(t, a).NewsSince(t.Context(), since, nil, []string{"t"}) {
+			if e.Kind == api.KindResync {
+				continue
+			}
+			if e.Kind != want {
+				t.Errorf("first comes %q, %v; want %q", e.Kind, err, want)
+			}
+			break
+		}
+	}
+}
