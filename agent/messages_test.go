@@ -1,6 +1,7 @@
 package agent
 
 import (
+	"runtime"
 	"testing"
 	"time"
 
@@ -16,7 +17,9 @@ func TestAReaderIsToldIfItHasMissedAWholeRun(t *testing.T) {
 	since := time.Now()
 	for _, want := range []string{api.KindMessage, api.KindLagged} {
 		stop(t, a)
-		time.Sleep(2 * member.EpochResolution)
+		for member.NextEpoch(0, time.Now().UnixNano(), 0) <= member.NextEpoch(0, since.UnixNano(), 0) {
+			runtime.Gosched() // the next run must begin in a later epoch of the clock
+		}
 		a = start(t, cfg)
 		if _, err := a.Node().Broadcast(t.Context(), hearsay.Message{Topic: "t"}); err != nil {
 			t.Fatal(err)
