@@ -63,7 +63,17 @@ func (c *context) givenUp(e *Entry) bool {
 	if e.Deleted() || !e.origin.known.has(e.seq) {
 		return false
 	}
-	return e.origin.reported.has(e.seq) || c.fate(e.origin.ref, e.seq) == wire.FateGivenUp
+	return e.origin.reported.has(e.seq) || c.fate(e.origin.ref, e.seq) == wire.FateGivenUp || c.vanished(e)
+}
+
+// vanished reports whether a value of an ended epoch has left no trace here, not even a later write of its key. A node
+// that has joined after the end cannot tell whether it was given up, and has to allow for that.
+func (c *context) vanished(e *Entry) bool {
+	if o := e.origin; o.known.top() < wire.SeqMax || o.log.get(e.seq) != nil {
+		return false
+	}
+	latest := c.keys.latestOf(e.Key())
+	return latest == nil || e.beats(latest)
 }
 
 // markGivenUp records that writes were given up, as a peer has said. Any node that had seen these
