@@ -3,7 +3,7 @@ module github.com/hearsay-gossip/hearsay/discover/grpcdiscover
 go 1.26.0
 
 require (
-	github.com/hearsay-gossip/hearsay v0.0.0-20261228175704-9b25bc36a8d5
+	github.com/hearsay-gossip/hearsay v0.0.0-20261228182118-6deb26af02bd
 	google.golang.org/grpc v1.63.2
 )
 

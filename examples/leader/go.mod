@@ -5,7 +5,7 @@ go 1.26.0
 
 require (
 	github.com/hashicorp/raft v1.7.3
-	github.com/hearsay-gossip/hearsay v0.0.0-20261228175704-9b25bc36a8d5
+	github.com/hearsay-gossip/hearsay v0.0.0-20261228182118-6deb26af02bd
 )
 
 require (
