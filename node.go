@@ -27,9 +27,9 @@ type Node struct {
 	closable       core.Time // Close waits until then, so that the next start gets a larger epoch
 	probeRTT       Histogram // belongs to the loop of the driver
 	loader         *loader
-	disk           *disk       // nil without a data directory
-	started        atomic.Bool // Config.Subscribe has returned
-	unread         feed.Unread // of the subscriptions before that
+	disk           *disk        // nil without a data directory
+	started        atomic.Bool  // Config.Subscribe has returned
+	unread         *feed.Unread // of the subscriptions before that
 }
 
 // Start makes a node. The node joins its seeds in the background, and tries again until one of
@@ -79,7 +79,7 @@ func newNode(ctx context.Context, cfg Config, dir *datadir.Dir) (_ *Node, err er
 		return nil, err
 	}
 	cfg = cfg.filled()
-	n := &Node{maxMessageSize: cfg.MaxMessageSize, resolver: cfg.Resolver, log: cfg.Logger.With("node", cfg.Name), loader: new(loader)}
+	n := &Node{maxMessageSize: cfg.MaxMessageSize, resolver: cfg.Resolver, log: cfg.Logger.With("node", cfg.Name), loader: new(loader), unread: new(feed.Unread)}
 	if n.disk, err = openDisk(dir, &cfg, n.log); err != nil {
 		return nil, err
 	}
