@@ -19,6 +19,7 @@ type comparisons struct {
 	// pinged has the times of the last pings, by their numbers modulo its length.
 	pinged  [64]Time
 	lastSeq wire.Seq
+	root    wire.Root // of this node at the last ping
 
 	base uint32 // of the values of echoes, so that another process of this node uses others
 
@@ -172,7 +173,7 @@ func (qs *questions) take(now Time, peer member.NodeID, covered uint64) (Time, b
 // notePings notes the time of the pings of this step.
 func (m *Machine) notePings(now Time) {
 	for c := &m.compare; c.lastSeq != m.swim.LastSeq(); {
-		c.lastSeq++
+		c.lastSeq, c.root = c.lastSeq+1, m.sync.hash()
 		c.pinged[int(c.lastSeq%wire.Seq(len(c.pinged)))] = now
 	}
 }
@@ -253,7 +254,7 @@ func (m *Machine) compareAck(now Time, from Peer, a *wire.Ack, rest []byte) {
 	m.ledger.Answered(now, from.ID, asOf)
 	asOf = m.weigh(now, from, rest, asOf)
 	switch {
-	case a.Root == m.sync.hash():
+	case a.Root == m.sync.hash(), a.Root == c.root: // in the second case, only this node has got more since
 		m.ledger.Prove(now, freshness.Metadata, from.ID, asOf)
 	case m.ledger.Needs(now, freshness.Metadata) && m.sync.last != now && !m.swim.Busy(now, from.ID):
 		m.sync.start(now, from)
