@@ -3,7 +3,10 @@ package agent
 import (
 	"os"
 	"path/filepath"
+	"runtime"
 	"testing"
+
+	"github.com/hearsay-gossip/hearsay/internal/agent/acl"
 )
 
 func TestAnUnknownDefaultTokenIsAProblem(t *testing.T) {
@@ -13,6 +16,9 @@ func TestAnUnknownDefaultTokenIsAProblem(t *testing.T) {
 		t.Fatal(err)
 	}
 	a := start(t, cfg)
+	for a.tokens.View(func(*acl.Directory) error { return nil }) != nil { // no token is unknown while they load
+		runtime.Gosched()
+	}
 	if a.sight().TokenFailure == "" {
 		t.Error("the token is taken for valid")
 	}
