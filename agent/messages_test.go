@@ -24,14 +24,17 @@ func TestAReaderIsToldIfItHasMissedAWholeRun(t *testing.T) {
 		if _, err := a.Node().Broadcast(t.Context(), hearsay.Message{Topic: "t"}); err != nil {
 			t.Fatal(err)
 		}
+		first := ""
 		for e, err := range clientOf(t, a).NewsSince(t.Context(), since, nil, []string{"t"}) {
-			if e.Kind == api.KindResync {
-				continue
+			if err != nil {
+				t.Fatal(err)
 			}
-			if e.Kind != want {
-				t.Errorf("first comes %q, %v; want %q", e.Kind, err, want)
+			if first = e.Kind; first != api.KindResync {
+				break
 			}
-			break
+		}
+		if first != want {
+			t.Errorf("first comes %q, want %q", first, want)
 		}
 	}
 }
