@@ -58,6 +58,7 @@ func (m *Memberlist) ownClaim(self *Node) legacyMember {
 // startLegacy makes the state machine.
 func (m *Memberlist) startLegacy() {
 	m.old = legacyNew(time.Now(), m.ownClaim(m.self), m.settings, rand.New(rand.NewPCG(rand.Uint64(), rand.Uint64())))
+	m.old.Released = func(now time.Time, claim *legacyMember) bool { return m.roster.releases(nodeOf(claim), now) }
 }
 
 // envelope returns how packets and streams are wrapped now.

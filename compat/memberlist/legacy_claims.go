@@ -74,7 +74,7 @@ func (m *legacyMachine) onAlive(now time.Time, claim legacyMember) {
 			m.store(&claim, "")
 		}
 	case !legacySameAddress(known.Addr, claim.Addr):
-		if claim.Name != m.self && m.reclaimable(now, known) {
+		if claim.Name != m.self && m.reclaimable(now, known, &claim) {
 			m.store(&claim, "")
 		} else {
 			m.emit(legacyEvent{Kind: legacyConflict, Member: known, Other: &claim})
@@ -100,7 +100,10 @@ func (m *legacyMachine) onOwnAlive(claim *legacyMember) {
 }
 
 // reclaimable reports whether a node at another address may take the name of a member.
-func (m *legacyMachine) reclaimable(now time.Time, known *legacyMember) bool {
+func (m *legacyMachine) reclaimable(now time.Time, known, claim *legacyMember) bool {
+	if m.Released != nil && m.Released(now, claim) {
+		return true
+	}
 	after := m.Settings.DeadNodeReclaimTime
 	return known.State == legacyLeft || known.State == legacyDead && after > 0 && now.Sub(known.Since) > after
 }

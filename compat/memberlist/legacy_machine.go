@@ -19,6 +19,9 @@ type legacySettings struct {
 // legacyMachine is one member of a cluster. It is not safe for concurrent use.
 type legacyMachine struct {
 	Settings legacySettings
+	// Released, if set, reports whether the name of a claim is free for its address, although this machine
+	// has not found the former holder dead, or only lately.
+	Released func(now time.Time, claim *legacyMember) bool
 
 	random  *rand.Rand
 	self    string

@@ -137,6 +137,19 @@ func (r *roster) holds(e *entry, now time.Time) bool {
 	return e.lost != nil && e.lost.State == StateDead && !e.lost.sameAddress(e.said[byHearsay].node) && now.Sub(e.lostAt) < r.hold
 }
 
+// releases reports whether a name belongs to a node by what the program was told. The reclaim time counts from
+// the program's leave event, even if the other detector finds the death later.
+func (r *roster) releases(to *Node, now time.Time) bool {
+	switch e := r.entries[to.Name]; {
+	case e == nil:
+		return false
+	case e.shown != nil:
+		return e.shown.sameAddress(to)
+	default:
+		return e.lost != nil && now.Sub(e.lostAt) >= r.hold
+	}
+}
+
 // show gives a member to a detector, and tells the program what that changes.
 func (r *roster) show(e *entry, d detector) {
 	node := e.said[d].node

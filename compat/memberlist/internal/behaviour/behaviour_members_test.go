@@ -341,7 +341,7 @@ func TestTheNameOfADeadNodeIsKeptForTheReclaimTime(t *testing.T) {
 			all := w.cluster(3, func(_ *app, c *memberlist.Config) { c.DeadNodeReclaimTime = reclaim })
 			w.must(all[2].Shutdown())
 			w.agree(all[:2]...)
-			w.wait(5 * time.Second)
+			w.wait(1100 * time.Millisecond) // just after the shorter reclaim time
 			moved := w.start("elsewhere", named("c"))
 			moved.join(all[0])
 			w.wait(2 * time.Second)
