@@ -45,6 +45,29 @@ func TestConnectionsShareALinkEvenly(t *testing.T) {
 	}
 }
 
+// uploads counts the bytes that each node sends.
+type uploads []int
+
+func (u uploads) Meddle(from, _ int, p *core.Packet) sim.Fate {
+	u[from] += len(p.Payload) + len(p.Tail)
+	return sim.Fate{}
+}
+
+func TestAllMembersPassOnEqualSharesOfALargeBroadcast(t *testing.T) {
+	const nodes, size = 31, 1_950_000 // two chunks for each helper
+	sent := make(uploads, nodes)
+	lab := sim.New(t, sim.Options{Nodes: nodes, Seed: 1, Meddle: sent, Timing: core.WAN(), Network: sim.Network{Latency: 5 * time.Millisecond}})
+	lab.Advance(time.Minute)
+	clear(sent)
+	must(t, lab.Node(0).Publish(t.Context(), sim.Message{Topic: "block", Payload: make([]byte, size)}))
+	lab.Advance(10 * time.Second)
+	for i, bytes := range sent {
+		if copies := float64(bytes) / size; copies < 0.9 || copies > 1.1 {
+			t.Errorf("node %d has sent %.2f copies", i, copies)
+		}
+	}
+}
+
 func TestALargeBroadcastRunsAtTheSpeedOfTheLinks(t *testing.T) {
 	const nodes, size, bandwidth = 16, 4 << 20, 2_500_000
 	for last, most := range map[string]struct{ times, copies float64 }{"well": {1.5, 1.1}, "dead": {3, 1.3}, "slow": {3, 2}} {

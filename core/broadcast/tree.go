@@ -34,6 +34,8 @@ type planKey struct {
 	// turned: the first member of each piece is its delegate. The trees of all helpers are then one tree, turned
 	// around the order of IDs, so that each member has each place equally often.
 	turned bool
+	// origin is left out of turned trees. It passes nothing on, so its neighbours would get the work of its places.
+	origin member.NodeID
 	depth  uint8 // 0 at the origin
 	fanout int
 }
@@ -172,7 +174,7 @@ func (tr *tree) plan(p push, span wire.Span) []target {
 		key.stripe = uint8(p.chunk)
 	}
 	if p.broadcast.isShared() {
-		key.stripe, key.turned = 0, true
+		key.stripe, key.turned, key.origin = 0, true, p.broadcast.origin.id
 	}
 	// If every member has its turn several times, the load is most even when each serves all others.
 	if n := tr.cfg.Members.Count(); p.chunk != small && n <= starMax && wire.Chunks(p.broadcast.size) >= 2*n {
@@ -225,6 +227,10 @@ func pow(k, power int) int {
 // members there get the broadcast by repair.
 func (tr *tree) cut(key planKey) []target {
 	members := tr.members(key.span)
+	if key.turned {
+		live := tr.cfg.Members.Live()
+		members = slices.DeleteFunc(members, func(i int) bool { return live[i].ID == key.origin })
+	}
 	n := len(members)
 	if n == 0 {
 		return nil
