@@ -125,7 +125,8 @@ func (s *SharedFacts) followDeletion(node int, w *write, recorded bool) {
 // allHave checks that all members have seen a deletion when a node forgets it. If a node is in an
 // epoch for the second time, what it had seen in the first time counts until it notices that. Then
 // it is told what it has missed. A dead member is not waited for if it came after the deletion, or the life of
-// the writer is given up. Nor is one that has given up that life and has nothing to delete.
+// the writer is given up. Nor is one that has nothing to delete, if it has given up that life, or has seen the
+// deletion before a write that was given up replaced it.
 func (s *SharedFacts) allHave(node int, w *write) {
 	r := s.replicas[node]
 	s.report(S9, node, "")
@@ -137,7 +138,8 @@ func (s *SharedFacts) allHave(node int, w *write) {
 		later := slices.Contains(s.writes.all[:other.before], w) || !slices.Contains(r.recorded[w], other)
 		fleeting := !r.Alive(self.ID, self.Epoch) && (later || r.Has(last(w.dot)))
 		held, holds := other.Snapshot().Get(w.key)
-		needless := other.Has(last(w.dot)) && (!holds || held.Deleted() || uint64(held.Time()) > w.time)
+		_, uncovered := other.awaited[w]
+		needless := (other.Has(last(w.dot)) || uncovered) && (!holds || held.Deleted() || uint64(held.Time()) > w.time)
 		if self.Epoch >= other.again && !fleeting && !needless {
 			s.report(S9, node, "it forgets the deletion %v of %q, which node %d has not seen", w.dot, w.key, i+1)
 		}
