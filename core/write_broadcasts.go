@@ -191,10 +191,11 @@ func (w *writeBroadcasts) publishShared(now Time) {
 	}
 }
 
-// sharedDue returns when to publish writes of shared facts: at once if no earlier one is under way.
+// sharedDue returns when to publish writes of shared facts: at once if no earlier one is under way, or
+// the batch is full.
 func (w *writeBroadcasts) sharedDue() Time {
 	due := w.sharedBatch.due()
-	if due != member.Never && !w.late && !w.coverage.underWay() {
+	if due != member.Never && !w.late && (!w.coverage.underWay() || w.sharedBatch.full()) {
 		return 0
 	}
 	return due
