@@ -273,17 +273,19 @@ func TestAMessageForANamedMemberThatIsDeadWaitsForIt(t *testing.T) {
 }
 
 func TestAMessageForOneZoneGoesAroundACutToIt(t *testing.T) {
-	for _, size := range []int{10, 1 << 20} {
-		lab := sim.New(t, sim.Options{Nodes: 6, Seed: 1})
-		inZones(t, lab, 2)
-		lab.Cut([]int{0}, []int{1, 3, 5})
-		lab.Advance(10 * time.Second)
-		got := 0
-		lab.OnStart(func(n *sim.Node) { n.OnMessage(func(m sim.Message) { got += len(m.Payload) / size }) })
-		must(t, lab.Node(0).Publish(t.Context(), sim.Message{Topic: "t", Payload: make([]byte, size), Filter: sim.Filter{Zone: "1"}}))
-		lab.Advance(30 * time.Second)
-		if got != 3 {
-			t.Errorf("%d bytes: %d members have them, want the 3 of the zone", size, got)
+	for zone, cut := range map[string][]int{"0": {2, 4}, "1": {1, 3, 5}} { // the first is the sender's own
+		for _, size := range []int{10, 1 << 20} {
+			lab := sim.New(t, sim.Options{Nodes: 6, Seed: 1})
+			inZones(t, lab, 2)
+			lab.Cut([]int{0}, cut)
+			lab.Advance(10 * time.Second)
+			got := 0
+			lab.OnStart(func(n *sim.Node) { n.OnMessage(func(m sim.Message) { got += len(m.Payload) / size }) })
+			must(t, lab.Node(0).Publish(t.Context(), sim.Message{Topic: "t", Payload: make([]byte, size), Filter: sim.Filter{Zone: zone}}))
+			lab.Advance(30 * time.Second)
+			if got != 3 {
+				t.Errorf("%d bytes: %d members have them, want the 3 of zone %s", size, got, zone)
+			}
 		}
 	}
 }
@@ -307,4 +309,30 @@ func TestMessagesToAMemberFlowSoonAfterItsAbsence(t *testing.T) {
 	lab.SetLinkFault([]int{0}, []int{4}, sim.LinkFault{})
 	lab.Resume(4)
 	lab.AdvanceUntil(3*time.Second, "all messages", func() bool { return got == 201 })
+}
+
+// A relay may arrive before the contact has said what was published before the join.
+func TestANodeThatHasCrashedGetsNoOldMessageAgain(t *testing.T) {
+	for seed := range uint64(20) {
+		lab := sim.New(t, sim.Options{Nodes: 6, Seed: seed, KeepDisk: true, Network: sim.Network{Latency: 2 * time.Millisecond, Jitter: time.Millisecond}})
+		old, again := uint64(0), 0
+		publish := func(messages int, pause time.Duration) {
+			for range messages {
+				must(t, lab.Node(0).Publish(t.Context(), sim.Message{Topic: "t"}))
+				lab.Advance(pause)
+			}
+		}
+		lab.Node(4).OnMessage(func(m sim.Message) { old = m.Seq })
+		publish(20, time.Second)
+		lab.Kill(4)
+		lab.Start(4).OnMessage(func(m sim.Message) {
+			if m.Seq <= old {
+				again++
+			}
+		})
+		publish(50, time.Millisecond)
+		if lab.Advance(10 * time.Second); old != 20 || again > 0 {
+			t.Errorf("seed %d: %d of %d messages came again, or as missed", seed, again, old)
+		}
+	}
 }

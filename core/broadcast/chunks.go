@@ -38,6 +38,8 @@ type parts struct {
 	chunks
 	source    *link       // the peer that sent the last chunk
 	due       member.Time // when to ask for the missing chunks
+	until     member.Time // the end of the backlog when the last chunk came unasked
+	overtaken bool        // a later broadcast has come whole, so the chunks of others say nothing about this one
 	asked     int         // chunks that were asked for and have not come
 	turn      int         // which peer to ask next
 	fruitless int         // pulls in a row without any chunk
@@ -118,7 +120,7 @@ func (in *intake) takeChunk(now member.Time, o *origin, b *broadcast, r *wire.Re
 		return b, false, true
 	}
 	b.repaired = b.repaired || r.Repair
-	in.repairs.gotChunk(now, p, from, r)
+	in.repairs.gotChunk(now, b, from, r)
 	if p.left == 0 {
 		in.complete(now, b)
 	}
@@ -139,6 +141,9 @@ func (in *intake) crowded() bool {
 func (in *intake) complete(now member.Time, b *broadcast) {
 	b.content = b.parts.content
 	in.partials = without(in.partials, b)
+	for _, other := range in.partials {
+		other.parts.overtaken = other.parts.overtaken || other.born < b.born
+	}
 	in.accept(now, b) // before makeRoom: broadcasts that waited for this one may be evicted after it
 	in.makeRoom(now, b.origin, b.size)
 	in.window.hold(b.origin, b.size)

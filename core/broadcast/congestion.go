@@ -48,6 +48,12 @@ func (c *congestion) acked(now member.Time, p *piece) {
 	}
 }
 
+// chunks returns how many chunks a bulk lane has that are not acknowledged.
+func (l *lane) chunks() int { return wire.Chunks(l.inFlight) + l.waiting() }
+
+// full reports whether another chunk on a bulk lane would have to wait for an ack.
+func (l *lane) full() bool { return l.inFlight+l.waiting()*wire.ChunkSize >= l.congestion.window() }
+
 // queuedUntil returns until when an overdue piece on a bulk lane counts as waiting for the link. It does
 // so while the peer acknowledges the pieces before it.
 func (l *lane) queuedUntil(p *piece, timeout time.Duration) member.Time {
@@ -62,6 +68,7 @@ type backlog struct {
 	last   member.Time   // when a chunk came last that was not asked for
 	gap    time.Duration // the mean time between such chunks
 	gaps   int           // of which that is the mean, up to gapsMax
+	delay  time.Duration // how long the first chunk of the latest broadcast has waited for the link, at least
 	burst  member.Time   // since when they have come without a pause
 	until  member.Time   // no chunks are asked for before
 	pulled member.Time   // when a chunk came last that was asked for
@@ -79,7 +86,7 @@ func (rp *repairs) repeatAt() member.Time {
 // patience returns for how long no chunk may come although more are on their way. Connections share a link, so
 // their chunks arrive in bunches.
 func (b *backlog) patience() time.Duration {
-	return min(max(gapsMax*b.gap, bulkTimeoutMin), bulkTimeoutMax)
+	return min(max(gapsMax*b.gap, 2*b.delay, bulkTimeoutMin), bulkTimeoutMax)
 }
 
 // pushed notes a chunk that was not asked for. age is how long it had waited when it was sent, and first says

@@ -37,6 +37,7 @@ type digests struct {
 	informed     bool // this node has joined, and a contact has told it which broadcasts were published before
 	recalled     bool // this node knows which broadcasts it had heard before it was restarted
 	early        bool // this node has published before it met a member
+	differed     bool // the last root of a peer was not that of this node
 	lastExchange member.Time
 	met          member.Time // when this node first met a member; member.Never before that
 	// partial has the epoch of each member in Config.Heard, if an earlier release has written that;
@@ -67,6 +68,9 @@ func (dg *digests) withdraw(o *origin) { dg.news = without(dg.news, o) }
 func (dg *digests) isNew(now member.Time) bool {
 	return !dg.recalled && (dg.met == member.Never || now.Sub(dg.met) < newFor)
 }
+
+// awaitsBaseline reports whether this node has yet to learn which broadcasts were published before it came.
+func (dg *digests) awaitsBaseline(now member.Time) bool { return !dg.informed && dg.isNew(now) }
 
 // arrived is [Machine.Arrived].
 func (dg *digests) arrived(now member.Time, id member.NodeID, epoch member.Epoch, joined bool) {
@@ -182,8 +186,13 @@ func (dg *digests) root() (uint64, bool) {
 func (dg *digests) onRoot(now member.Time, l *link, r *wire.HeardRoot) {
 	mine, _ := dg.root()
 	since := now.Sub(dg.lastExchange)
-	if r.Root == mine || since < exchangeEvery {
+	again := dg.differed
+	dg.differed = r.Root != mine
+	if !dg.differed || since < exchangeEvery {
 		return
+	}
+	if !again && dg.isFar(l.peer.ID) {
+		return // a broadcast that is on its way makes the roots differ once
 	}
 	if now.Sub(dg.lastNews) < exchangeSettle && since < 2*exchangeEvery {
 		return // broadcasts are still on their way
@@ -228,7 +237,7 @@ func (dg *digests) onHeard(now member.Time, l *link, h *wire.Heard) {
 		dg.drops[dropBaseline]++
 		return
 	}
-	awaitsBaseline := !dg.informed && dg.isNew(now)
+	awaitsBaseline := dg.awaitsBaseline(now)
 	for e := (wire.HeardEntry{}); h.Next(&e); {
 		if e.Origin == dg.cfg.ID {
 			dg.heard.listedOwn(now, &e)
@@ -256,7 +265,9 @@ func (dg *digests) onHeard(now member.Time, l *link, h *wire.Heard) {
 // not asked for, and do not count as missed.
 func (dg *digests) takeBaseline(now member.Time, o *origin, e *wire.HeardEntry) {
 	if o.base > 0 || o.kept > 0 {
-		return // this node has broadcasts of the origin already
+		// This node has broadcasts of the origin already, and goes on from the first of them.
+		dg.intake.giveUp(now, o, min(e.Base, o.excused))
+		return
 	}
 	o.startWith(e, now)
 	dg.repairs.end(o)

@@ -28,7 +28,9 @@ const (
 	// handoutsMin and handoutsMax bound the window of chunks under way.
 	handoutsMin, handoutsMax = 16, 512
 	// handoutQueue is how long a chunk may wait for the uplink before the window shrinks.
-	handoutQueue = 300 * time.Millisecond
+	handoutQueue = 100 * time.Millisecond
+	// pathMax is the longest round trip that counts as that of a path. Longer ones were spent in a queue.
+	pathMax = 300 * time.Millisecond
 )
 
 // share adds a broadcast to the handouts. Its tally stays open until the last chunk is given.
@@ -48,15 +50,20 @@ func (tr *tree) handOut(now member.Time) {
 	for len(hs.waiting) > 0 && int(hs.given-hs.settled) < handoutsMin+hs.extra {
 		h := &hs.waiting[0]
 		b := h.broadcast
-		tr.stats.QueueBytes -= b.chunkSize(h.chunk)
 		p, at := h.push, position(tr.cfg.ID)
+		to := tr.nextHelper(now, p, tr.helpers(h.zone), nil)
+		if to != nil && to.lanes[wire.LaneBulk].full() && hs.given-hs.settled >= handoutsMin {
+			return // it would wait for this helper, although another may have room sooner
+		}
+		tr.stats.QueueBytes -= b.chunkSize(h.chunk)
 		p.turn = hs.given + 1
-		if tr.entrust(now, p, tr.helpers(h.zone), h.zone, nil) {
+		if tr.entrust(now, p, to, h.zone) {
 			hs.given++
 		} else { // the helpers have gone, or have no room
 			tr.spread(now, h.push, wire.Span{After: at, To: at, Zone: h.zone}, nil)
 		}
 		if h.chunk++; h.chunk == wire.Chunks(b.size) {
+			b.handed = now
 			tr.receipts.unblock(h.tally)
 			tr.receipts.closePiece(now, h.tally)
 			tr.links.window.unref(b)
@@ -76,7 +83,7 @@ func (hs *handouts) settle(now member.Time, p *piece, roundTrip time.Duration) {
 	}
 	p.turn = 0
 	switch {
-	case now.Sub(p.first) > handoutQueue+3*roundTrip:
+	case now.Sub(p.first) > handoutQueue+3*min(roundTrip, pathMax):
 		hs.extra = max(hs.extra-1, 0)
 	case len(hs.waiting) > 0:
 		hs.extra = min(hs.extra+1, handoutsMax-handoutsMin)
@@ -106,7 +113,7 @@ func (tr *tree) helpers(key wire.Zone) []int {
 		if to := z.find(key); to != nil {
 			helpers = to.members
 		}
-	case z.usable && len(z.all) > 1 && 2*len(z.all[0].members) >= len(z.all)-1:
+	case z.usable && len(z.all) > 1 && 2*len(z.all[0].members) >= len(z.all)-1 && !tr.isCutFrom(&z.all[0]):
 		// Each sends a copy to every other zone. If they are too few for that, one more crossing costs less than their time.
 		return z.all[0].members
 	default:

@@ -75,8 +75,12 @@ func (rp *repairs) setRoom(o *origin, room bool) { o.repair.noRoom = !room }
 
 // gotChunk takes note that a chunk of an unfinished broadcast has come from a peer. If it was the last
 // one of a pull, and no chunks have come unasked meanwhile, the next pull need not wait.
-func (rp *repairs) gotChunk(now member.Time, p *parts, from *link, r *wire.Relay) {
+func (rp *repairs) gotChunk(now member.Time, b *broadcast, from *link, r *wire.Relay) {
+	p := b.parts
 	first := p.source == nil
+	if first { // digests pass the chunks in a queue
+		rp.backlog.delay = b.born.Sub(b.origin.repair.knownSince(now, b.seq))
+	}
 	p.source, p.fruitless = from, 0
 	p.due = now.Add(rp.stallWait())
 	if r.Repair {
@@ -86,6 +90,7 @@ func (rp *repairs) gotChunk(now member.Time, p *parts, from *link, r *wire.Relay
 	case !r.Repair:
 		p.asked = 0
 		rp.backlog.pushed(now, r.Age, first)
+		p.until = rp.backlog.until
 	case first || p.asked == 1:
 		p.asked, p.due = 0, now
 	case p.asked > 0:
@@ -110,6 +115,16 @@ func (rp *repairs) pullDelay() time.Duration {
 
 // stallWait returns how long to wait for the next chunk before asking for the missing ones.
 func (rp *repairs) stallWait() time.Duration { return max(4*rp.links.timeout(), bulkTimeoutMin) }
+
+// knownSince returns when this node learnt that a broadcast exists. r may be nil.
+func (r *repair) knownSince(now member.Time, seq uint64) member.Time {
+	for i := 0; r != nil && i < r.count; i++ {
+		if r.marks[i].top >= seq {
+			return r.marks[i].at
+		}
+	}
+	return now
+}
 
 // dropMarks drops the marks up to the base, since nothing is missing there.
 func (r *repair) dropMarks(base uint64) {

@@ -119,15 +119,12 @@ func TestASilentMemberPullsLargeMessagesLater(t *testing.T) {
 	n, silent := w.nodes[0], w.nodes[2]
 	w.cut = func(from, to *node) bool { return from == silent || to == silent }
 	w.flood(n, 2<<20, 20)
-	if n.Stats().Lazy == 0 {
-		t.Error("no relay was left to anti-entropy")
-	}
 	w.runFor(5 * time.Second)
 	w.cut = nil
 	w.probeFor(50)
 	w.checkEverybody(0, 20)
-	if silent.missed != 0 {
-		t.Errorf("%d missed", silent.missed)
+	if pulled := silent.Stats().Repaired; silent.missed != 0 || pulled == 0 {
+		t.Errorf("%d missed, %d pulled", silent.missed, pulled)
 	}
 	for _, e := range silent.events {
 		if e.Kind == effect.MessageReceived && len(e.Value) != 2<<20 {

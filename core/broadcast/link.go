@@ -1,6 +1,7 @@
 package broadcast
 
 import (
+	"math"
 	"time"
 
 	"github.com/hearsay-gossip/hearsay/core/effect"
@@ -82,11 +83,13 @@ func (l *link) load(now member.Time, chunk int) int {
 	lane := &l.lanes[wire.LaneBulk]
 	switch {
 	case l.busy(now, chunk):
-		return piecesMax
+		return math.MaxInt
 	case chunk == small:
 		return 0
+	case lane.full():
+		return piecesMax + lane.chunks()
 	}
-	return wire.Chunks(lane.inFlight) + lane.waiting()
+	return lane.chunks()
 }
 
 // busyQueue is how many relays may wait for room on a lane before another member gets the span.

@@ -12,8 +12,8 @@ const (
 	repairsMax   = 1024 // queued for one peer
 )
 
-// hopsMax is how many times the time of one hop a chunk may take to a member, before its origin sends it again.
-const hopsMax = 6
+// hopsMax is how many times the time of one hop the last chunk may take to a member, before its origin sends any again.
+const hopsMax = 4
 
 // onPull sends a peer the broadcasts that it asks for. If some of them are not kept here, it also
 // sends a digest of their origin, so that the peer asks others.
@@ -107,7 +107,8 @@ func (g *giver) hasBetterWay() bool {
 // origin for a delegate while other chunks are being acknowledged. A copy would only lengthen the queue in which it waits.
 // The origin also takes for granted what its delegates may still be passing on.
 func (g *giver) isOnItsWay(b *broadcast, chunk int) bool {
-	if b.hops == 0 && (g.tree.handouts.holds(b) || g.now.Sub(b.born) < min(hopsMax*g.links.pace.mean, bulkTimeoutStart)) {
+	spreading := g.now.Sub(max(b.born, b.handed)) < min(hopsMax*g.links.pace.mean, g.cfg.Timing.Window/2)
+	if b.hops == 0 && (spreading || g.tree.handouts.holds(b)) {
 		return true
 	}
 	if b.refs <= 1 { // the window has one

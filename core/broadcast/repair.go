@@ -134,7 +134,7 @@ func (rp *repairs) tickOrigin(now member.Time, o *origin) {
 		r.due = max(r.marks[0].at.Add(delay), now.Add(time.Millisecond))
 	case now < r.retry:
 		r.due = r.retry
-	case r.noRoom && rp.intake.crowded():
+	case r.noRoom && rp.intake.crowded(), rp.intake.digests.joining && rp.intake.digests.awaitsBaseline(now):
 		r.due = now.Add(delay)
 	default:
 		rp.pull(now, o, ripe)
@@ -263,7 +263,10 @@ func (rp *repairs) tickChunks(now member.Time) {
 	}
 	rp.chunksDue = member.Never
 	for _, b := range rp.intake.partials {
-		b.parts.due = max(b.parts.due, rp.backlog.until)
+		if !b.parts.overtaken {
+			b.parts.until = rp.backlog.until
+		}
+		b.parts.due = max(b.parts.due, b.parts.until)
 		if b.parts.asked > 0 {
 			b.parts.due = max(b.parts.due, rp.repeatAt())
 		}

@@ -31,12 +31,26 @@ func (ls *links) timeoutOf(l *link, which wire.Lane) time.Duration {
 		if d, ok := ackTimeout(&l.lanes[which].rtt, bulkTimeoutMin); ok {
 			return min(d, bulkTimeoutMax)
 		}
-		return bulkTimeoutStart
+		return min(bulkTimeoutStart+ls.sharedWait(l), bulkTimeoutMax)
 	}
 	if d, ok := ackTimeout(&l.lanes[wire.LaneSmall].rtt, ls.cfg.Timing.RTOMin); ok {
 		return min(d, timeoutMax)
 	}
 	return ls.timeout()
+}
+
+// uplinkMin is the slowest uplink, in bytes a second, on which first chunks are not repeated for being late.
+const uplinkMin = 125_000
+
+// sharedWait returns for how long the chunks to other peers may delay those to one, since all share the uplink.
+func (ls *links) sharedWait(l *link) time.Duration {
+	chunks := 0
+	for _, other := range ls.all {
+		if lane := &other.lanes[wire.LaneBulk]; other != l && !lane.silent {
+			chunks += wire.Chunks(lane.inFlight)
+		}
+	}
+	return time.Duration(chunks) * wire.ChunkSize * time.Second / uplinkMin
 }
 
 // timeout returns the timeout for a peer whose round trips were never measured.

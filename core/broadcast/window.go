@@ -19,6 +19,7 @@ type broadcast struct {
 	size    int         // of the content
 	parts   *parts      // the chunks; nil if the broadcast is complete
 	born    member.Time // when it was published, by the age in its relay
+	handed  member.Time // when this node gave its last chunk to a helper; 0 if it has not (tree)
 	hops    uint8       // how many times it was sent on the way to this node; 0 for one of this node
 
 	ordered   bool // to be delivered after all earlier ones of its origin

@@ -112,6 +112,12 @@ func (z *zones) covers(span wire.Span, i int) bool {
 	return span.Zone == 0 || slices.Contains(z.of[i][:], span.Zone)
 }
 
+// isFar reports whether a member is in another zone.
+func (s *common) isFar(id member.NodeID) bool {
+	z := s.zoning()
+	return z.usable && wire.ZoneOf(s.cfg.Place(id).Zone) != z.own
+}
+
 // farEvery is the share of digests that go to any member, and not to one of this zone: one in so many. A zone
 // whose copy was lost learns of that from them.
 const farEvery = 8
@@ -134,7 +140,7 @@ func (tr *tree) toZones(now member.Time, p push, from *link) {
 
 func (tr *tree) toZone(now member.Time, p push, to *zone, from *link) {
 	if to.key != tr.zoning().own {
-		tr.entrust(now, p, to.members, to.key, from)
+		tr.entrust(now, p, tr.nextHelper(now, p, to.members, from), to.key)
 	} else if at := position(tr.cfg.ID); len(to.members) > 0 {
 		tr.spread(now, p, wire.Span{After: at, To: at, Zone: to.key}, from)
 	}
@@ -171,13 +177,13 @@ const cutEnough = 3
 
 // isCutFrom reports whether this node has no path to a zone, which may be nil. Other zones then need the payload,
 // so that its members can get it there.
-func (tr *tree) isCutFrom(to *zone) bool {
-	if to == nil || tr.cfg.Cut == nil {
+func (s *common) isCutFrom(to *zone) bool {
+	if to == nil || s.cfg.Cut == nil {
 		return false
 	}
-	live, cut := tr.cfg.Members.Live(), 0
+	live, cut := s.cfg.Members.Live(), 0
 	for _, i := range to.members {
-		if tr.cfg.Cut(live[i].ID) {
+		if s.cfg.Cut(live[i].ID) {
 			cut++
 		}
 	}
@@ -211,6 +217,7 @@ func (s *common) shareOf(b *broadcast, id member.NodeID) *broadcast {
 	switch {
 	case b.notice && (old || notice != nil && s.cfg.Place(id).Zone == name):
 		return nil
+	case notice != nil && s.isCutFrom(s.zoning().find(wire.ZoneOf(name))): // the peer may have a path there
 	case notice != nil && !old && !slices.Contains([]string{"", name}, s.cfg.Place(id).Zone):
 		return notice
 	}
@@ -233,9 +240,19 @@ func (s *common) isNoticeForHere(r *wire.Relay) bool {
 	return r.Notice && (c.Decode(r.Body) != nil || s.Matches(&Filter{Zone: c.Filter().Zone}))
 }
 
-// entrust gives one of some members all of a zone, or all members if that is 0. They take turns, chunk by chunk,
-// but one that has less to acknowledge goes first. entrust returns false if none got it.
-func (tr *tree) entrust(now member.Time, p push, members []int, key wire.Zone, from *link) bool {
+// entrust gives a peer, which may be nil, all of a zone, or all members if that is 0. It returns false if the peer
+// did not get it.
+func (tr *tree) entrust(now member.Time, p push, to *link, key wire.Zone) bool {
+	if to == nil {
+		return false
+	}
+	at := position(to.peer.ID)
+	return tr.push(now, to, p, true, wire.Span{After: at, To: at, Zone: key})
+}
+
+// nextHelper returns the one of some members that is to pass a broadcast on; nil if all have it. They take turns,
+// chunk by chunk, but one that has less to acknowledge goes first.
+func (tr *tree) nextHelper(now member.Time, p push, members []int, from *link) *link {
 	turn := scramble(position(p.broadcast.origin.id)) >> 1
 	if p.chunk == small {
 		turn += p.broadcast.seq / stripeBroadcasts
@@ -253,14 +270,10 @@ func (tr *tree) entrust(now member.Time, p push, members []int, key wire.Zone, f
 			break
 		}
 	}
-	if to == nil {
-		return false
-	}
-	at := position(to.peer.ID)
-	return tr.push(now, to, p, true, wire.Span{After: at, To: at, Zone: key})
+	return to
 }
 
-// candidatesMax is among how many members entrust chooses.
+// candidatesMax is among how many members nextHelper chooses.
 const candidatesMax = 8
 
 // stride returns a step that visits each of n places once, with consecutive ones far apart: the trees of

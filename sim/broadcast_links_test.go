@@ -1,0 +1,107 @@
+package sim_test
+
+import (
+	"slices"
+	"strconv"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/hearsay-gossip/hearsay/core"
+	"github.com/hearsay-gossip/hearsay/sim"
+)
+
+// limitedLab is a cluster on limited links, whose last node may have a slower one.
+type limitedLab struct {
+	*sim.Lab
+	sent uploads
+	got  []int // messages, by node
+}
+
+func newLimitedLab(t *testing.T, seed uint64, nodes, bandwidth, last int) *limitedLab {
+	lab := &limitedLab{sent: make(uploads, nodes), got: make([]int, nodes)}
+	lab.Lab = sim.New(t, sim.Options{Nodes: nodes, Seed: seed, Meddle: lab.sent, Timing: core.WAN(), Network: sim.Network{Latency: 5 * time.Millisecond}})
+	for i := range nodes {
+		lab.SetLink(i, sim.Link{Bandwidth: bandwidth})
+		lab.Node(i).OnMessage(func(m sim.Message) { lab.got[i] += min(len(m.Payload), 1) })
+	}
+	lab.SetLink(nodes-1, sim.Link{Bandwidth: last})
+	lab.Advance(time.Minute)
+	return lab
+}
+
+// othersHave reports whether all nodes but the last have some messages.
+func (lab *limitedLab) othersHave(messages int) bool {
+	return slices.Min(lab.got[:lab.Len()-1]) == messages
+}
+
+// Those that have passed a message on have measured queues, which must not mislead them when they send.
+func TestSendersTakeTurnsOnLimitedLinks(t *testing.T) {
+	const size = 4 << 20
+	for _, c := range []struct {
+		nodes, mbit, slower int // the last node is so many times slower
+		times, copies       float64
+	}{
+		{nodes: 3, mbit: 20, slower: 10, times: 1.5, copies: 1.4},
+		{nodes: 4, mbit: 20, slower: 10, times: 1.5, copies: 1.3},
+		{nodes: 16, mbit: 50, slower: 10, times: 3, copies: 1.3},
+		{nodes: 16, mbit: 5, slower: 1, times: 1.5, copies: 1.1},
+		{nodes: 16, mbit: 1, slower: 1, times: 1.7, copies: 1.1},
+	} {
+		bandwidth := c.mbit * 125_000
+		lab := newLimitedLab(t, 1, c.nodes, bandwidth, bandwidth/c.slower)
+		for i := range 2 {
+			clear(lab.sent)
+			must(t, lab.Node(i).Publish(t.Context(), sim.Message{Topic: "block", Payload: make([]byte, size)}))
+			took := lab.AdvanceUntil(time.Minute, "the others have it", func() bool { return lab.othersHave(i + 1) })
+			lab.Advance(30 * time.Second)
+			if times, copies := took.Seconds()*float64(bandwidth)/size, float64(lab.sent[i])/size; times > c.times || copies > c.copies {
+				t.Errorf("%+v, sender %d: %.2f times the time of one copy, and %.2f copies from the sender", c, i, times, copies)
+			}
+		}
+	}
+}
+
+func TestASlowReceiverDoesNotAskForWhatWaitsForItsLink(t *testing.T) {
+	const nodes = 12
+	for size, seconds := range map[int]int{1 << 20: 20, 4 << 20: 45} {
+		lab := newLimitedLab(t, 1, nodes, 0, size/seconds)
+		must(t, lab.Node(0).Publish(t.Context(), sim.Message{Topic: "block", Payload: make([]byte, size)}))
+		if lab.Advance(time.Minute); lab.got[nodes-1] != 1 {
+			t.Errorf("%d bytes have not passed a link that needs %d s for them", size, seconds)
+		}
+	}
+}
+
+// A delegate that cannot keep up sends late chunks all the time. They must not keep others from asking for the rest.
+func TestAnOverloadedMemberDelaysNoOtherForLong(t *testing.T) {
+	const nodes, size, messages, behindMax = 12, 500_000, 30, 6
+	for seed := uint64(7); seed < 10; seed++ {
+		lab := newLimitedLab(t, seed, nodes, 2_500_000, 50_000)
+		for i := range messages {
+			must(t, lab.Node(0).Publish(t.Context(), sim.Message{Topic: "t", Payload: make([]byte, size), Ordered: true}))
+			if lab.Advance(time.Second); slices.Min(lab.got[:nodes-1]) < i-behindMax {
+				t.Fatalf("seed %d: the nodes have %v of %d messages", seed, lab.got, i+1)
+			}
+		}
+	}
+}
+
+func TestABurstOfFactsCrossesEachZoneOnce(t *testing.T) {
+	const nodes, facts, size = 24, 3000, 1000
+	var sent traffic
+	lab := sim.New(t, sim.Options{Nodes: nodes, Seed: 1, Meddle: &sent, Network: sim.Network{Latency: 5 * time.Millisecond}})
+	inZones(t, lab, 3)
+	sent = traffic{}
+	for i := range facts {
+		must(t, done(lab.Node(0).Facts("f").Put(t.Context(), strconv.Itoa(i), strings.Repeat("v", size))))
+	}
+	if lab.Advance(20 * time.Second); sent.crossing/(facts*size) != 2 {
+		t.Errorf("%d bytes between zones, for %d of facts", sent.crossing, facts*size)
+	}
+	for _, n := range lab.Running() {
+		if _, has := n.Facts("f").Get(strconv.Itoa(facts - 1)); !has {
+			t.Errorf("%s lacks the last fact", n.Name())
+		}
+	}
+}
