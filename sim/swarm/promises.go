@@ -83,7 +83,12 @@ func (p *promises) noLoss(core []int, since time.Duration, grown bool, format st
 		})
 		return found
 	}
-	if p.await(limit, func() bool { return !silent() }) {
+	settled := func() bool { return !silent() }
+	if p.await(limit, settled) {
+		return true
+	}
+	// A full table may have dropped the origin. The node then waits for its record for as long as others keep the message.
+	if p.goesOn() && p.s.buggified(tightMembers) && !p.lists(lost.Node, lost.Origin) && p.await(p.s.config().talk.Window, settled) {
 		return true
 	}
 	if p.goesOn() {
@@ -91,6 +96,12 @@ func (p *promises) noLoss(core []int, since time.Duration, grown bool, format st
 			limit, lost.Lacks, p.roster.nodes[lost.Origin]+1, lost.Seq, lost.Epoch, lost.At, lost.Missed)
 	}
 	return false
+}
+
+// lists reports whether a node has a record of another one.
+func (p *promises) lists(slot, other int) bool {
+	_, known := p.c.Machine(slot).Lookup(p.c.ID(other))
+	return known
 }
 
 // last is a message that must reach the core.
