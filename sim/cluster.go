@@ -365,6 +365,9 @@ func (c *Cluster) happen(at member.Time, e event) {
 		c.share()
 	case eventWake:
 		c.wake(n, e)
+	case eventRedial: // a node that has started meanwhile refuses nothing
+		e.kind, e.refused = eventBroken, c.nodes[e.from].machine == nil
+		c.happen(at, e)
 	case eventBroken:
 		switch {
 		case e.arg != n.life:

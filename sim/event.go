@@ -17,6 +17,7 @@ const (
 	eventWake eventKind = iota + 1
 	eventDeliver
 	eventBroken // a stream could not be opened or kept
+	eventRedial // a request for a connection, which was repeated or delayed, reaches a host whose node was down
 	eventCall
 	eventShare // a round of [Cluster.share]
 )

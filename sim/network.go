@@ -147,7 +147,11 @@ func (c *Cluster) sendStream(from, to int, p *core.Packet, delay time.Duration, 
 	}
 	if c.net.model.Refuse && c.nodes[to].machine == nil && !cut {
 		c.net.disconnect(from, to)
-		c.refuseStream(from, to, delay/2) // after the first of its round trips
+		if delay < retransmit {
+			c.refuseStream(from, to, delay/2) // after the first of its round trips
+		} else {
+			c.queue.Add(c.now.Add(delay/2), event{kind: eventRedial, node: int32(from), from: int32(to), arg: c.nodes[from].life})
+		}
 		return
 	}
 	if cut || c.nodes[to].machine == nil || !p.To.IsZero() && p.To != *there {
