@@ -29,8 +29,6 @@ const (
 	handoutsMin, handoutsMax = 16, 512
 	// handoutQueue is how long a chunk may wait for the uplink before the window shrinks.
 	handoutQueue = 100 * time.Millisecond
-	// pathMax is the longest round trip that counts as that of a path. Longer ones were spent in a queue.
-	pathMax = 300 * time.Millisecond
 )
 
 // share adds a broadcast to the handouts. Its tally stays open until the last chunk is given.
@@ -73,7 +71,7 @@ func (tr *tree) handOut(now member.Time) {
 	}
 }
 
-// settle takes note that a piece was acknowledged or is overdue. Opening a connection takes three round trips.
+// settle takes note that a piece was acknowledged or is overdue. Opening a connection takes three round trips, and the ack one more.
 func (hs *handouts) settle(now member.Time, p *piece, roundTrip time.Duration) {
 	if p.turn == 0 {
 		return
@@ -83,7 +81,7 @@ func (hs *handouts) settle(now member.Time, p *piece, roundTrip time.Duration) {
 	}
 	p.turn = 0
 	switch {
-	case now.Sub(p.first) > handoutQueue+3*min(roundTrip, pathMax):
+	case now.Sub(p.first) > handoutQueue+4*roundTrip:
 		hs.extra = max(hs.extra-1, 0)
 	case len(hs.waiting) > 0:
 		hs.extra = min(hs.extra+1, handoutsMax-handoutsMin)
