@@ -33,13 +33,22 @@ func (s *SharedFacts) holds(r *replicaOf, key string) *write {
 	if w == nil || w.deletes && !r.Has(last(w.dot)) {
 		return nil
 	}
-	if !r.Has(last(w.dot)) {
+	if !r.Has(last(w.dot)) && !s.deletedUnseen(r, w) {
 		return w
 	}
 	if e, exists := r.Snapshot().Get(key); exists && !e.Deleted() && e.Expires() == 0 {
 		return s.writes.byDot[e.Dot()]
 	}
 	return nil
+}
+
+// deletedUnseen reports whether a later deletion of w's key was made in a life that r has given up, and another
+// node has had it. r may then be told that w is dead, and never get the deletion.
+func (s *SharedFacts) deletedUnseen(r *replicaOf, w *write) bool {
+	return slices.ContainsFunc(s.writes.byKey[w.key], func(later *write) bool {
+		had := func(other *replicaOf) bool { return other != nil && other.had[later] }
+		return later.deletes && later.compare(w) > 0 && r.Has(last(later.dot)) && slices.ContainsFunc(s.replicas, had)
+	})
 }
 
 // catching reports whether a key still holds a value that is over, since the node has not found
