@@ -1,7 +1,6 @@
 package broadcast
 
 import (
-	"math"
 	"time"
 
 	"github.com/hearsay-gossip/hearsay/core/effect"
@@ -83,7 +82,7 @@ func (l *link) load(now member.Time, chunk int) int {
 	lane := &l.lanes[wire.LaneBulk]
 	switch {
 	case l.busy(now, chunk):
-		return math.MaxInt
+		return 3 * piecesMax
 	case chunk == small:
 		return 0
 	case lane.full():
