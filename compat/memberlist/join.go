@@ -199,14 +199,19 @@ func (m *Memberlist) awaitMembers(ctx context.Context, listed []legacyMember) {
 	defer cancel()
 	members := m.node.Members()
 	m.until(ctx, func() bool { //nolint:errcheck // the others are announced when they come
-		for len(listed) > 0 && m.processes.holders[listed[0].Name] != nil {
+		for len(listed) > 0 && (m.processes.holders[listed[0].Name] != nil || isAway(m.node.Lookup(listed[0].Name))) {
 			listed = listed[1:]
 		}
-		for len(members) > 0 && (!members[0].Live() || members[0].Unreachable || m.processes.known[members[0].ID] != nil || m.doubts[members[0].ID] != nil) {
+		for len(members) > 0 && (isAway(m.node.LookupID(members[0].ID)) || m.processes.known[members[0].ID] != nil || m.doubts[members[0].ID] != nil) {
 			members = members[1:]
 		}
 		return len(listed)+len(members) == 0
 	})
+}
+
+// isAway reports whether hearsay lists a member whose record will not come. It may have left during the join.
+func isAway(seen hearsay.Member, listed bool) bool {
+	return listed && (!seen.Live() || seen.Unreachable)
 }
 
 // joinFirstRelease joins a node of release c49ee70, which knows no push/pull over a stream.

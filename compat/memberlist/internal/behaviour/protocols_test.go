@@ -329,3 +329,23 @@ func chaos(w *world, random *rand.Rand, other []option) {
 		}
 	}
 }
+
+// The contact lists the member in its answer, and has heard its goodbye before hearsay's join.
+func TestAJoinDoesNotWaitForAMemberThatLeavesMeanwhile(t *testing.T) {
+	virtual(t, true, func(w *world) {
+		all := w.cluster(3, withoutLegacy)
+		late := w.start("late", withoutLegacy, func(_ *app, c *memberlist.Config) {
+			c.Merge = onMerge(func() { w.must(all[2].Leave(time.Minute)) })
+		})
+		start := time.Now()
+		late.join(all[0])
+		w.equal("members, waited", []any{late.names(), time.Since(start) >= time.Second}, "[[a b late] false]")
+	})
+}
+
+type onMerge func()
+
+func (f onMerge) NotifyMerge([]*memberlist.Node) error {
+	f()
+	return nil
+}
