@@ -78,7 +78,7 @@ func (rp *repairs) setRoom(o *origin, room bool) { o.repair.noRoom = !room }
 func (rp *repairs) gotChunk(now member.Time, b *broadcast, from *link, r *wire.Relay) {
 	p := b.parts
 	first := p.source == nil
-	if first { // digests pass the chunks in a queue
+	if first { // a digest may have told of the broadcast while this chunk waited for the link
 		rp.backlog.delay = b.born.Sub(b.origin.repair.knownSince(now, b.seq))
 	}
 	p.source, p.fruitless = from, 0

@@ -82,7 +82,7 @@ func (l *link) load(now member.Time, chunk int) int {
 	lane := &l.lanes[wire.LaneBulk]
 	switch {
 	case l.busy(now, chunk):
-		return 3 * piecesMax
+		return 3 * piecesMax // more than that of any full lane
 	case chunk == small:
 		return 0
 	case lane.full():
