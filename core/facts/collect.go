@@ -118,6 +118,36 @@ func (s stable) has(c *context, e *Entry) bool {
 	return s[o.ref].has(seq)
 }
 
+// tooLate reports whether a range has a write from a former process of its sender, which the round under way
+// does not name. This node has said what it knows, so the round would give up the write after readers had
+// seen it. If the sender's new process has the write, it names it when it takes part, and sends it again. One
+// that takes no part is not waited for.
+func (r *round) tooLate(now member.Time, sender member.NodeID, m *wire.Range) bool {
+	if r.parts == nil || r.done || now.Sub(r.moved) >= roundEvery {
+		return false
+	}
+	hash, members, _ := r.members()
+	if hash != r.set {
+		return false
+	}
+	walk := *m
+	for it := (wire.Item{}); walk.Next(&it); {
+		if it.Origin != sender || !hasEnded(members, Member{sender, it.Epoch}) || r.context.has(it.Dot) {
+			continue
+		}
+		if k := r.parts[wire.RefOf(sender, it.Epoch)]; k == nil || !k.any.has(it.Seq) {
+			return true
+		}
+	}
+	return false
+}
+
+// hasEnded reports whether a node is no member, or one in a later epoch.
+func hasEnded(members []Member, m Member) bool {
+	at, found := slices.BinarySearchFunc(members, m.ID, byNode)
+	return !found || members[at].Epoch > m.Epoch
+}
+
 // retire gives up the epochs of members that were gone or had restarted by a round that no dead member has
 // missed. All members know the same writes of these epochs now. If such a node returns with other writes, they are dead.
 func (r *round) retire(now member.Time, members, over []Member, complete uint64, few bool) {

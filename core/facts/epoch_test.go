@@ -145,3 +145,72 @@ func TestALaterEpochThatOthersRememberIsOutranked(t *testing.T) {
 		}
 	}
 }
+
+// lateRange lets the last of three nodes write a key that no other node gets, and returns the range that has it.
+// The first node has something to forget.
+func lateRange(r *rig) parcel {
+	writer := r.nodes[2]
+	writer.put(r.now, Change{Key: "early", Value: "1"})
+	r.nodes[0].put(r.now, Change{Key: "gone"})
+	r.nodes[0].erase(r.now, "gone")
+	r.settle(2)
+	writer.put(r.now, Change{Key: "late", Value: "1"})
+	writer.out.Reset()
+	r.nodes[0].Compare(r.now, writer.peer)
+	r.gather(0, 0)
+	r.deliver(r.wire[0])
+	r.gather(2, 2)
+	late := r.wire[1]
+	r.wire = nil
+	return late
+}
+
+// beginRound lets a node begin a round, of which the others hear nothing.
+func (r *rig) beginRound(n *node) {
+	r.now = r.now.Add(2 * roundEvery)
+	n.Tick(r.now)
+	n.out.Reset()
+}
+
+// A range waits in the network while its sender restarts. Readers do not see a write that the round could give up.
+func TestARoundKeepsOutLateWritesOfAFormerProcess(t *testing.T) {
+	for name, c := range map[string]struct{ inRound, onDisk, stays bool }{
+		"before the round":              {stays: true},
+		"in the round":                  {inRound: true},
+		"in the round, and on its disk": {inRound: true, onDisk: true, stays: true},
+	} {
+		r := newRig(3)
+		late := lateRange(r)
+		if !c.onDisk {
+			r.again(2, 2)
+		}
+		r.nodes[2].SetEpoch(r.now, 2)
+		r.nodes[2].out.Reset()
+		if c.inRound {
+			r.beginRound(r.nodes[0])
+		}
+		r.deliver(late)
+		if shown := r.nodes[0].Lookup("late") != nil; shown == c.inRound {
+			t.Errorf("%s: readers see the write at once: %t", name, shown)
+		}
+		r.settle(60)
+		for i, n := range r.nodes {
+			if stays := n.Lookup("late") != nil; stays != c.stays || n.Lookup("early") == nil {
+				t.Errorf("%s: %d holds %q", name, i, n.values())
+			}
+		}
+	}
+}
+
+// A writer that takes no part in a round cannot name its writes. They are taken when the round has stood still.
+func TestARoundThatStandsStillKeepsOutNoWrite(t *testing.T) {
+	r := newRig(3)
+	late := lateRange(r)
+	r.nodes[2].SetEpoch(r.now, 2)
+	r.beginRound(r.nodes[0])
+	r.now = r.now.Add(roundEvery)
+	r.deliver(late)
+	if r.nodes[0].Lookup("late") == nil {
+		t.Error("the write is still kept out")
+	}
+}

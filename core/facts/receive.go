@@ -172,6 +172,9 @@ func (s *Store) onRange(now member.Time, from effect.Peer, m *wire.Range) {
 		// it says about past epochs relies on those writes.
 		return
 	}
+	if s.round.tooLate(now, from.ID, m) {
+		return
+	}
 	if m.Epoch == wire.PastEpoch && !s.loading.empty && now >= s.loading.until {
 		s.context.noteEnded(m.Origin, member.Epoch(decodeRuns(nil, m.Runs).top()))
 	}
