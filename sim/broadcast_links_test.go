@@ -62,6 +62,22 @@ func TestSendersTakeTurnsOnLimitedLinks(t *testing.T) {
 	}
 }
 
+// Acks come unevenly when the links are full. A helper whose acks are quick must not get more than its uplink can pass on.
+func TestSeveralSendersAtOnceShareTheHelpersEvenly(t *testing.T) {
+	const size, bandwidth, senders = 4 << 20, 2_500_000, 3
+	lab := newLimitedLab(t, 1, 16, bandwidth, bandwidth)
+	for round := range 2 {
+		for i := range senders {
+			must(t, lab.Node(i).Publish(t.Context(), sim.Message{Topic: "block", Payload: make([]byte, size)}))
+		}
+		took := lab.AdvanceUntil(time.Minute, "all have them", func() bool { return slices.Min(lab.got) == senders*(round+1) })
+		if times := took.Seconds() * bandwidth / (senders * size); times > 1.6 {
+			t.Errorf("round %d: %.2f times the time of one copy of each", round, times)
+		}
+		lab.Advance(10 * time.Second)
+	}
+}
+
 func TestASlowReceiverDoesNotAskForWhatWaitsForItsLink(t *testing.T) {
 	const nodes = 12
 	for size, seconds := range map[int]int{1 << 20: 20, 4 << 20: 45} {

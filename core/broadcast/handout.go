@@ -15,6 +15,7 @@ type handouts struct {
 	waiting []handout
 	given   uint32 // chunks so far; each has its number as [piece.turn]
 	settled uint32 // the highest turn that was acknowledged or is overdue, so that no silent helper holds up others
+	total   uint64 // as given, but it never wraps around
 	extra   int    // what the window has beyond handoutsMin
 }
 
@@ -49,14 +50,15 @@ func (tr *tree) handOut(now member.Time) {
 		h := &hs.waiting[0]
 		b := h.broadcast
 		p, at := h.push, position(tr.cfg.ID)
-		to := tr.nextHelper(now, p, tr.helpers(h.zone), nil)
+		p.turn = hs.given + 1
+		helpers := tr.helpers(h.zone)
+		to := tr.nextHelper(now, p, helpers, nil)
 		if to != nil && to.lanes[wire.LaneBulk].full() && hs.given-hs.settled >= handoutsMin {
 			return // it would wait for this helper, although another may have room sooner
 		}
 		tr.stats.QueueBytes -= b.chunkSize(h.chunk)
-		p.turn = hs.given + 1
 		if tr.entrust(now, p, to, h.zone) {
-			hs.given++
+			hs.charge(to, len(helpers))
 		} else { // the helpers have gone, or have no room
 			tr.spread(now, h.push, wire.Span{After: at, To: at, Zone: h.zone}, nil)
 		}
@@ -69,6 +71,23 @@ func (tr *tree) handOut(now member.Time) {
 			hs.waiting = hs.waiting[1:]
 		}
 	}
+}
+
+// charge counts a chunk that one of some helpers got. It may take a third more than an equal share before it is ahead.
+func (hs *handouts) charge(to *link, helpers int) {
+	hs.given++
+	hs.total++
+	to.handed = max(to.handed, hs.total) + uint64(helpers)*3/4
+}
+
+// load is that of a helper's link, but one that is ahead of the others by more than a chunk comes after them. Its quick acks
+// say nothing about its uplink, on which each chunk goes out many times.
+func (hs *handouts) load(now member.Time, l *link, p *push, helpers int) int {
+	load := l.load(now, p.chunk)
+	if p.turn != 0 && l.handed > hs.total+uint64(helpers) {
+		load += 2 * piecesMax
+	}
+	return load
 }
 
 // settle takes note that a piece was acknowledged or is overdue. Opening a connection takes three round trips, and the ack one more.

@@ -43,6 +43,7 @@ type link struct {
 	lanes   [wire.LaneEnd]lane
 	out     *outbox // messages to this peer alone; nil if there are none (directs)
 
+	handed    uint64      // up to which handouts.total it has had its share of chunks (tree)
 	slowUntil member.Time // until when it is given chunks to pass on only if no other can take them (tree)
 
 	// What waits for the next flush, in the order in which it is sent.
@@ -82,7 +83,7 @@ func (l *link) load(now member.Time, chunk int) int {
 	lane := &l.lanes[wire.LaneBulk]
 	switch {
 	case l.busy(now, chunk):
-		return 3 * piecesMax // more than that of any full lane
+		return 5 * piecesMax // more than that of any other; see handouts.load
 	case chunk == small:
 		return 0
 	case lane.full():

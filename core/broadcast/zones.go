@@ -261,12 +261,14 @@ func (tr *tree) nextHelper(now member.Time, p push, members []int, from *link) *
 	}
 	live := tr.cfg.Members.Live()
 	var to *link
+	var least int
 	for i := range uint64(min(len(members), candidatesMax)) {
 		l := tr.links.linkTo(live[members[(turn+i)%uint64(len(members))]])
-		if has := l == from || l.peer.ID == p.broadcast.origin.id; !has && (to == nil || l.load(now, p.chunk) < to.load(now, p.chunk)) {
-			to = l
+		load := tr.handouts.load(now, l, &p, len(members))
+		if has := l == from || l.peer.ID == p.broadcast.origin.id; !has && (to == nil || load < least) {
+			to, least = l, load
 		}
-		if to != nil && to.load(now, p.chunk) == 0 {
+		if to != nil && least == 0 {
 			break
 		}
 	}
