@@ -230,6 +230,9 @@ func (h *consulKV) write(w http.ResponseWriter, r *http.Request) error {
 	case !utf8.ValidString(key): // in JSON, several such keys would look the same
 		return refuse(http.StatusBadRequest, api.ReasonBadKey, "key is not UTF-8")
 	}
+	if readsOtherKey(r, userFacts(h.node, "")) {
+		return refuse(http.StatusBadRequest, api.ReasonBadKey, "nothing was written: the key exists only without the leading or doubled slash")
+	}
 	terms, err := termsOf(q)
 	if err != nil {
 		return err
@@ -361,7 +364,7 @@ func (h *consulKV) delete(w http.ResponseWriter, r *http.Request) error {
 	// A deletion removes only the keys that this node knows, so it waits as a read does.
 	facts, dot := h.reader.facts(r.Context()), hearsay.Dot{}
 	switch {
-	case readsOtherKey(r, facts.Snapshot()):
+	case readsOtherKey(r, facts):
 		return refuse(http.StatusBadRequest, api.ReasonBadKey, "nothing was deleted: the key exists only without the leading or doubled slash")
 	case q.Has("recurse") && copies != 0:
 		return refuse(http.StatusBadRequest, api.ReasonBadRequest, "copies works for one key only, not with recurse")
@@ -380,11 +383,14 @@ func (h *consulKV) delete(w http.ResponseWriter, r *http.Request) error {
 	return h.answerWrite(w, r, dot, copies, wait)
 }
 
-// readsOtherKey reports whether a read of the same URL would be redirected, and then find something. A deletion
-// must not succeed and leave that. Nor may it follow: "//?recurse" would be the whole store.
-func readsOtherKey(r *http.Request, now hearsay.FactSnapshot) bool {
-	given := kvReadOf(r.URL.Query(), r.PathValue("key"))
-	if !strings.Contains(r.URL.EscapedPath(), "//") || given.finds(callerOf(r), now) {
+// readsOtherKey reports whether a read of the same URL would be redirected, and then find something. A write or
+// a deletion must not succeed and leave that. Nor may it follow: "//?recurse" would be the whole store.
+func readsOtherKey(r *http.Request, facts hearsay.Facts) bool {
+	if !strings.Contains(r.URL.EscapedPath(), "//") {
+		return false
+	}
+	given, now := kvReadOf(r.URL.Query(), r.PathValue("key")), facts.Snapshot()
+	if given.finds(callerOf(r), now) {
 		return false
 	}
 	given.key = strings.TrimPrefix(slashes.ReplaceAllString(given.key, "/"), "/")
