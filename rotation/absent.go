@@ -72,7 +72,7 @@ func (m *machine) inside(id member.NodeID) bool {
 func (m *machine) expect(key seal.KeyID, candidates []view.Member, now time.Time) {
 	away := slices.DeleteFunc(slices.Clone(candidates), func(mem view.Member) bool {
 		a := m.peers[mem.ID]
-		return m.banned(mem.ID) || m.standsBy(mem.ID) || a != nil && slices.Contains(a.keys, key)
+		return m.banned(mem.ID) || m.needsOperator(mem.ID, m.expels(key)) || a != nil && slices.Contains(a.keys, key)
 	})
 	if len(away) == 0 {
 		return
@@ -206,6 +206,12 @@ func (m *machine) noteBystanders(members []view.Member, now time.Time) {
 }
 
 func (m *machine) standsBy(id member.NodeID) bool { return m.peers[id] == nil && m.bystanders.has(id) }
+
+// needsOperator reports whether a member is known to take no key by itself after an absence, or none of an expulsion.
+func (m *machine) needsOperator(id member.NodeID, expulsion bool) bool {
+	a := m.peers[id]
+	return m.standsBy(id) || expulsion && a != nil && a.noRestart
+}
 
 func (m *machine) has(key seal.KeyID) bool {
 	_, has := m.ring.Secret(key)

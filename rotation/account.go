@@ -28,7 +28,8 @@ type account struct {
 	// Releases without expulsions publish none of these.
 	proofs map[seal.KeyID][]byte // by proofOf, for each of the keys
 	exclusions
-	returns bool // the writer takes a key that comes with a refusal
+	returns   bool // the writer takes a key that comes with a refusal
+	noRestart bool // it cannot start again without its facts, so it takes no such key after an expulsion
 
 	proven []seal.KeyID // the keys of the reader's ring whose proofs hold
 }
@@ -42,11 +43,12 @@ type writtenAccount struct {
 	Problem   string                `json:"problem,omitempty"`
 	Proofs    map[seal.KeyID][]byte `json:"proofs,omitempty"`
 	Returns   bool                  `json:"returns,omitempty"`
+	NoRestart bool                  `json:"no_restart,omitempty"`
 	exclusions
 }
 
 func (a *account) encode() []byte {
-	w := writtenAccount{Keys: a.keys, Problem: a.problem, Proofs: a.proofs, Returns: a.returns, exclusions: a.exclusions}
+	w := writtenAccount{Keys: a.keys, Problem: a.problem, Proofs: a.proofs, Returns: a.returns, NoRestart: a.noRestart, exclusions: a.exclusions}
 	for id, s := range a.plan {
 		switch {
 		case s.isRemoved():
@@ -85,7 +87,7 @@ func decodeAccount(text []byte) *account {
 	if len(w.Installed)+len(w.Used)+len(w.Removed) > planMax || len(w.Bans) > 2*bansMax || len(w.Leaked) > leakedMax {
 		return nil
 	}
-	a := &account{keys: w.Keys, problem: w.Problem, plan: make(plan), proofs: w.Proofs, returns: w.Returns, exclusions: w.exclusions}
+	a := &account{keys: w.Keys, problem: w.Problem, plan: make(plan), proofs: w.Proofs, returns: w.Returns, noRestart: w.NoRestart, exclusions: w.exclusions}
 	for _, id := range w.Installed {
 		a.plan[id] = installed
 	}

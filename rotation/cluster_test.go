@@ -142,13 +142,9 @@ func (c *cluster) start(i int) {
 	if n.plain {
 		return
 	}
-	var restart func()
-	if n.peers != nil {
-		restart = func() { n.again.Store(true) }
-	}
 	n.Keyring, err = Start(c.t.Context(), n.Node, Config{
 		Ring: n.disk, Save: n.save, File: n.changed, Logger: cfg.Logger, Former: n.former, Remember: n.remember, Remembered: n.memo,
-		RestartWait: c.restartWait, Restart: restart,
+		RestartWait: c.restartWait, Restart: func() { n.again.Store(true) },
 	})
 	if err != nil {
 		c.t.Fatal(err)

@@ -25,7 +25,7 @@ func TestAProgramWithADataDirectoryGetsAKeyThatItMissed(t *testing.T) {
 				t.Fatal(err)
 			}
 			t.Cleanup(func() { _ = node.Close() })
-			k, err := Start(t.Context(), node, Config{Ring: cfg.Ring, Logger: cfg.Logger})
+			k, err := Start(t.Context(), node, Config{Ring: cfg.Ring, Logger: cfg.Logger, Restart: func() { t.Error("it is to restart, and would keep its facts") }})
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -47,7 +47,10 @@ func TestAProgramWithADataDirectoryGetsAKeyThatItMissed(t *testing.T) {
 			t.Fatal(err)
 		}
 		c.awaitLive(3, c.nodes...)
-		c.nodes[0].expel(t, Order{Members: Members{"n2"}})
+		e := c.nodes[0].expel(t, Order{Members: Members{"n2"}})
+		if s := c.nodes[0].Status(); namesOf(e.Awaited) != "" || namesOf(e.Left) != "program" || namesOf(s.Awaited) != "" {
+			t.Errorf("awaited: %q and %q, stopped: %q", namesOf(e.Awaited), namesOf(s.Awaited), namesOf(e.Left))
+		}
 		c.stop(2, false)
 		cfg.Ring = k.Ring()
 		_, k = start()

@@ -208,7 +208,9 @@ func (k *Keyring) expulsion(r *roster, missing []Missing) Expulsion {
 		}
 	}
 	e.Left = slices.DeleteFunc(k.machine.leftWithout(r.key, k.node.Members()), func(mem view.Member) bool { return containsMember(r.targets, mem.ID) })
-	e.Awaited = slices.DeleteFunc(slices.Clone(e.Left), func(mem view.Member) bool { return !containsMember(r.stopped, mem.ID) && !r.recipients.has(mem.ID) })
+	e.Awaited = slices.DeleteFunc(slices.Clone(e.Left), func(mem view.Member) bool {
+		return !containsMember(r.stopped, mem.ID) && !r.recipients.has(mem.ID) || k.machine.needsOperator(mem.ID, true)
+	})
 	for i := range e.Missing {
 		if miss := &e.Missing[i]; !miss.Member.Live() && miss.Reason != ReasonUnreachable {
 			miss.Reason = ReasonUnreachable + ", and " + miss.Reason

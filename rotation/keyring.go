@@ -43,8 +43,8 @@ type Config struct {
 	Remembered []byte
 	// Restart makes the program close the node and start it again, with the saved ring. It must not wait for
 	// that. It is called when the node has got the key after an absence in which it may have met an expelled
-	// node; [Exposed] is true at the next start. Nil: such a node gets the key only by [Keyring.Readmit], and
-	// brings in all that it was told.
+	// node; [Exposed] is true at the next start. If it or Remember is nil, a node that has missed an expulsion gets
+	// the key only by [Keyring.Readmit], and brings in all that it was told.
 	Restart func()
 	// RestartWait is how long after its graceful leave a member may still be restarting. [Keyring.Install]
 	// waits that long for it. 0: Install does not wait.
@@ -92,8 +92,11 @@ func Start(ctx context.Context, node *hearsay.Node, cfg Config) (*Keyring, error
 	if cfg.Former == nil {
 		cfg.Former = savedMembers(node)
 	}
+	if cfg.Remember == nil { // the next start would not know that it is exposed
+		cfg.Restart = nil
+	}
 	k := &Keyring{node: node, cfg: cfg, begun: time.Now(), machine: newMachine(cfg.Ring, nil), changed: make(chan struct{})}
-	k.machine.self = node.Self().ID
+	k.machine.self, k.machine.noRestart = node.Self().ID, cfg.Restart == nil
 	if !Exposed(cfg.Remembered, cfg.Ring) { // otherwise an expelled node may have told it of members, keys and bans
 		if err := k.resume(); err != nil {
 			return nil, fmt.Errorf("rotation: %w", err)

@@ -16,8 +16,10 @@ import (
 // the account.
 type machine struct {
 	self member.NodeID
-	ring *seal.Ring
-	plan plan
+	// noRestart: the program cannot start this node again without its facts; see [Config.Restart].
+	noRestart bool
+	ring      *seal.Ring
+	plan      plan
 	exclusions
 	// outdated are the members that were not known to have the primary key when this one removed a
 	// key, and have not shown it since.
@@ -108,7 +110,8 @@ func (m *machine) dueBy(p plan) *seal.Ring {
 
 // account returns what this member publishes.
 func (m *machine) account(problem string, now time.Time) []byte {
-	a := account{keys: m.ring.KeyIDs(), plan: m.plan.recent(now), problem: problem, exclusions: m.exclusions, returns: true, proofs: make(map[seal.KeyID][]byte)}
+	a := account{keys: m.ring.KeyIDs(), plan: m.plan.recent(now), problem: problem, exclusions: m.exclusions, returns: true, noRestart: m.noRestart}
+	a.proofs = make(map[seal.KeyID][]byte)
 	for _, id := range a.keys {
 		secret, _ := m.ring.Secret(id)
 		a.proofs[id] = proofOf(secret, m.self)

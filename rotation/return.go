@@ -93,11 +93,10 @@ func (k *Keyring) takeOffer(from member.NodeID, key *seal.Ring, note []byte) {
 	defer k.mu.Unlock()
 	m, members := k.machine, k.node.Members()
 	o, wanted := m.wants(key.Primary(), note)
-	if !wanted || m.refuses(from, false, key.Primary(), members, k.apart()) != nil {
+	if !wanted || o.Expulsion && m.noRestart || m.refuses(from, false, key.Primary(), members, k.apart()) != nil {
 		return
 	}
-	exposed := o.Expulsion && (k.cfg.Remember == nil || k.hadCompany()) // without a memo, an earlier run may have had some
-	if (exposed && k.cfg.Restart == nil) || k.enter(key, o.Used, exposed) != nil {
+	if k.enter(key, o.Used, o.Expulsion && k.hadCompany()) != nil {
 		_ = k.node.SetRing(m.ring) // it has had this ring
 		return
 	}
