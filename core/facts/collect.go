@@ -132,10 +132,14 @@ func (r *round) tooLate(now member.Time, sender member.NodeID, m *wire.Range) bo
 	}
 	walk := *m
 	for it := (wire.Item{}); walk.Next(&it); {
-		if it.Origin != sender || !hasEnded(members, Member{sender, it.Epoch}) || r.context.has(it.Dot) {
+		if it.Origin != sender || !hasEnded(members, Member{sender, it.Epoch}) {
 			continue
 		}
-		if k := r.parts[wire.RefOf(sender, it.Epoch)]; k == nil || !k.any.has(it.Seq) {
+		o := r.context.byRef[wire.RefOf(sender, it.Epoch)]
+		if o == nil || !o.met || o.known.has(it.Seq) { // a new node gets old epochs, which no round names
+			continue
+		}
+		if k := r.parts[o.ref]; k == nil || !k.any.has(it.Seq) {
 			return true
 		}
 	}

@@ -192,6 +192,8 @@ func TestARoundKeepsOutLateWritesOfAFormerProcess(t *testing.T) {
 		r.deliver(late)
 		if shown := r.nodes[0].Lookup("late") != nil; shown == c.inRound {
 			t.Errorf("%s: readers see the write at once: %t", name, shown)
+		} else if counted := r.nodes[0].drops[dropLate] > 0; counted == shown {
+			t.Errorf("%s: a drop is counted: %t", name, counted)
 		}
 		r.settle(60)
 		for i, n := range r.nodes {
@@ -212,5 +214,36 @@ func TestARoundThatStandsStillKeepsOutNoWrite(t *testing.T) {
 	r.deliver(late)
 	if r.nodes[0].Lookup("late") == nil {
 		t.Error("the write is still kept out")
+	}
+}
+
+// A round names no epoch that is long over, and a new node has to load those, too.
+func TestARoundKeepsNoOldEpochFromANewNode(t *testing.T) {
+	r := newRig(3)
+	writer := r.nodes[2]
+	for i := range 100 { // for several ranges
+		writer.put(r.now, Change{Key: fmt.Sprint(i), Value: strings.Repeat("v", 4000)})
+	}
+	writer.SetEpoch(r.now, 2)
+	writer.out.Reset()
+	r.nodes[0].cfg.Alive = func(id member.NodeID, epoch member.Epoch) bool { return id != writer.peer.ID || epoch == 2 }
+	n := r.again(0, 1)
+	n.put(r.now, Change{Key: "gone"})
+	n.erase(r.now, "gone")
+	r.beginRound(n) // the first one is put off
+	r.beginRound(n)
+	if n.round.parts == nil || n.round.done {
+		t.Fatal("no round is under way")
+	}
+	n.Compare(r.now, writer.peer)
+	r.gather(0, 0)
+	for steps := 0; len(r.wire) > 0 && steps < 100; steps++ {
+		p := r.wire[0]
+		r.wire = r.wire[1:]
+		r.deliver(p)
+		r.gather(p.to, p.to)
+	}
+	if dropped := n.drops[dropLate]; dropped > 0 || n.count() != 100 {
+		t.Errorf("it has %d keys, and has dropped %d ranges", n.count(), dropped)
 	}
 }

@@ -173,6 +173,7 @@ func (s *Store) onRange(now member.Time, from effect.Peer, m *wire.Range) {
 		return
 	}
 	if s.round.tooLate(now, from.ID, m) {
+		s.drops[dropLate]++
 		return
 	}
 	if m.Epoch == wire.PastEpoch && !s.loading.empty && now >= s.loading.until {

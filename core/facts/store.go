@@ -97,6 +97,7 @@ const (
 	dropRecord
 	dropFull
 	dropBudget
+	dropLate
 	dropEnd
 )
 
@@ -243,6 +244,7 @@ func (s *Store) Drops(visit func(reason string, count uint64)) {
 	visit("damaged_record", s.drops[dropRecord])
 	visit("limit_facts", s.drops[dropFull])
 	visit("limit_peer", s.drops[dropBudget])
+	visit("former_process", s.drops[dropLate])
 }
 
 // Dropped returns the sum of all drops.
