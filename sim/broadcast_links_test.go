@@ -62,6 +62,23 @@ func TestSendersTakeTurnsOnLimitedLinks(t *testing.T) {
 	}
 }
 
+// Equal shares must not make the fast half of a cluster wait for the uplinks of the slow one.
+func TestSlowHelpersGetSmallerShares(t *testing.T) {
+	const size, bandwidth, fast = 4 << 20, 2_500_000, 4
+	lab := newLimitedLab(t, 1, 2*fast, bandwidth, bandwidth)
+	for i := range fast {
+		lab.SetLink(fast+i, sim.Link{Bandwidth: bandwidth / 3})
+	}
+	for sent := range 3 {
+		must(t, lab.Node(0).Publish(t.Context(), sim.Message{Topic: "block", Payload: make([]byte, size)}))
+		took := lab.AdvanceUntil(time.Minute, "the fast ones have it", func() bool { return slices.Min(lab.got[:fast]) == sent+1 })
+		if times := took.Seconds() * bandwidth / size; times > 2 {
+			t.Errorf("message %d: %.2f times the time of one copy", sent, times)
+		}
+		lab.Advance(10 * time.Second)
+	}
+}
+
 // Acks come unevenly when the links are full. A helper whose acks are quick must not get more than its uplink can pass on.
 func TestSeveralSendersAtOnceShareTheHelpersEvenly(t *testing.T) {
 	const size, bandwidth, senders = 4 << 20, 2_500_000, 3

@@ -54,6 +54,16 @@ func (l *lane) chunks() int { return wire.Chunks(l.inFlight) + l.waiting() }
 // full reports whether another chunk on a bulk lane would have to wait for an ack.
 func (l *lane) full() bool { return l.inFlight+l.waiting()*wire.ChunkSize >= l.congestion.window() }
 
+// delay returns how long acks take on a lane, or how long the oldest piece has waited for one, if that is longer.
+func (l *lane) delay(now member.Time) time.Duration {
+	for n := l.first; n != l.unsent; n++ {
+		if p := l.at(n); p.state == sent {
+			return max(l.rtt.Mean, now.Sub(p.first))
+		}
+	}
+	return l.rtt.Mean
+}
+
 // queuedUntil returns until when an overdue piece on a bulk lane counts as waiting for the link. It does
 // so while the peer acknowledges the pieces before it.
 func (l *lane) queuedUntil(p *piece, timeout time.Duration) member.Time {

@@ -1,6 +1,7 @@
 package broadcast
 
 import (
+	"cmp"
 	"slices"
 	"time"
 
@@ -50,13 +51,13 @@ func (tr *tree) handOut(now member.Time) {
 		h := &hs.waiting[0]
 		b := h.broadcast
 		p, at := h.push, position(tr.cfg.ID)
-		p.turn = hs.given + 1
 		helpers := tr.helpers(h.zone)
-		to := tr.nextHelper(now, p, helpers, nil)
+		to := tr.fairHelper(now, p, helpers)
 		if to != nil && to.lanes[wire.LaneBulk].full() && hs.given-hs.settled >= handoutsMin {
 			return // it would wait for this helper, although another may have room sooner
 		}
 		tr.stats.QueueBytes -= b.chunkSize(h.chunk)
+		p.turn = hs.given + 1
 		if tr.entrust(now, p, to, h.zone) {
 			hs.charge(to, len(helpers))
 		} else { // the helpers have gone, or have no room
@@ -80,14 +81,19 @@ func (hs *handouts) charge(to *link, helpers int) {
 	to.handed = max(to.handed, hs.total) + uint64(helpers)*3/4
 }
 
-// load is that of a helper's link, but one that is ahead of the others by more than a chunk comes after them. Its quick acks
-// say nothing about its uplink, on which each chunk goes out many times.
-func (hs *handouts) load(now member.Time, l *link, p *push, helpers int) int {
-	load := l.load(now, p.chunk)
-	if p.turn != 0 && l.handed > hs.total+uint64(helpers) {
-		load += 2 * piecesMax
+// fairHelper returns the helper for the next chunk. One that is ahead of the others by more than a chunk lets them go first: its
+// quick acks say nothing about its uplink, on which each chunk goes out many times. But those that take twice as long get less.
+func (tr *tree) fairHelper(now member.Time, p push, helpers []int) *link {
+	ahead := func(l *link) bool { return l.handed > tr.handouts.total+uint64(len(helpers)) }
+	best := tr.nextHelper(now, p, helpers, func(*link) bool { return false })
+	if best == nil || !ahead(best) {
+		return best
 	}
-	return load
+	limit := 2 * best.lanes[wire.LaneBulk].rtt.Mean
+	return cmp.Or(tr.nextHelper(now, p, helpers, func(l *link) bool {
+		lane := &l.lanes[wire.LaneBulk]
+		return ahead(l) || l.busy(now, p.chunk) || lane.full() && lane.delay(now) > limit
+	}), best)
 }
 
 // settle takes note that a piece was acknowledged or is overdue. Opening a connection takes three round trips, and the ack one more.

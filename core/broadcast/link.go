@@ -83,7 +83,7 @@ func (l *link) load(now member.Time, chunk int) int {
 	lane := &l.lanes[wire.LaneBulk]
 	switch {
 	case l.busy(now, chunk):
-		return 5 * piecesMax // more than that of any other; see handouts.load
+		return 3 * piecesMax // more than that of any full lane
 	case chunk == small:
 		return 0
 	case lane.full():

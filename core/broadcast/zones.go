@@ -140,7 +140,7 @@ func (tr *tree) toZones(now member.Time, p push, from *link) {
 
 func (tr *tree) toZone(now member.Time, p push, to *zone, from *link) {
 	if to.key != tr.zoning().own {
-		tr.entrust(now, p, tr.nextHelper(now, p, to.members, from), to.key)
+		tr.entrust(now, p, tr.nextHelper(now, p, to.members, func(l *link) bool { return l == from }), to.key)
 	} else if at := position(tr.cfg.ID); len(to.members) > 0 {
 		tr.spread(now, p, wire.Span{After: at, To: at, Zone: to.key}, from)
 	}
@@ -250,9 +250,9 @@ func (tr *tree) entrust(now member.Time, p push, to *link, key wire.Zone) bool {
 	return tr.push(now, to, p, true, wire.Span{After: at, To: at, Zone: key})
 }
 
-// nextHelper returns the one of some members that is to pass a broadcast on; nil if all have it. They take turns,
+// nextHelper returns the one of some members that is to pass a broadcast on; nil if all are skipped. They take turns,
 // chunk by chunk, but one that has less to acknowledge goes first.
-func (tr *tree) nextHelper(now member.Time, p push, members []int, from *link) *link {
+func (tr *tree) nextHelper(now member.Time, p push, members []int, skip func(*link) bool) *link {
 	turn := scramble(position(p.broadcast.origin.id)) >> 1
 	if p.chunk == small {
 		turn += p.broadcast.seq / stripeBroadcasts
@@ -261,14 +261,12 @@ func (tr *tree) nextHelper(now member.Time, p push, members []int, from *link) *
 	}
 	live := tr.cfg.Members.Live()
 	var to *link
-	var least int
 	for i := range uint64(min(len(members), candidatesMax)) {
 		l := tr.links.linkTo(live[members[(turn+i)%uint64(len(members))]])
-		load := tr.handouts.load(now, l, &p, len(members))
-		if has := l == from || l.peer.ID == p.broadcast.origin.id; !has && (to == nil || load < least) {
-			to, least = l, load
+		if l.peer.ID != p.broadcast.origin.id && !skip(l) && (to == nil || l.load(now, p.chunk) < to.load(now, p.chunk)) {
+			to = l
 		}
-		if to != nil && least == 0 {
+		if to != nil && to.load(now, p.chunk) == 0 {
 			break
 		}
 	}
