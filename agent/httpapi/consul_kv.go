@@ -230,7 +230,7 @@ func (h *consulKV) write(w http.ResponseWriter, r *http.Request) error {
 	case !utf8.ValidString(key): // in JSON, several such keys would look the same
 		return refuse(http.StatusBadRequest, api.ReasonBadKey, "key is not UTF-8")
 	}
-	if readsOtherKey(r, userFacts(h.node, "")) {
+	if h.readsOtherKey(r) {
 		return refuse(http.StatusBadRequest, api.ReasonBadKey, "nothing was written: the key exists only without the leading or doubled slash")
 	}
 	terms, err := termsOf(q)
@@ -364,7 +364,7 @@ func (h *consulKV) delete(w http.ResponseWriter, r *http.Request) error {
 	// A deletion removes only the keys that this node knows, so it waits as a read does.
 	facts, dot := h.reader.facts(r.Context()), hearsay.Dot{}
 	switch {
-	case readsOtherKey(r, facts):
+	case h.readsOtherKey(r):
 		return refuse(http.StatusBadRequest, api.ReasonBadKey, "nothing was deleted: the key exists only without the leading or doubled slash")
 	case q.Has("recurse") && copies != 0:
 		return refuse(http.StatusBadRequest, api.ReasonBadRequest, "copies works for one key only, not with recurse")
@@ -385,11 +385,11 @@ func (h *consulKV) delete(w http.ResponseWriter, r *http.Request) error {
 
 // readsOtherKey reports whether a read of the same URL would be redirected, and then find something. A write or
 // a deletion must not succeed and leave that. Nor may it follow: "//?recurse" would be the whole store.
-func readsOtherKey(r *http.Request, facts hearsay.Facts) bool {
+func (h *consulKV) readsOtherKey(r *http.Request) bool {
 	if !strings.Contains(r.URL.EscapedPath(), "//") {
 		return false
 	}
-	given, now := kvReadOf(r.URL.Query(), r.PathValue("key")), facts.Snapshot()
+	given, now := kvReadOf(r.URL.Query(), r.PathValue("key")), h.reader.facts(r.Context()).Snapshot()
 	if given.finds(callerOf(r), now) {
 		return false
 	}
