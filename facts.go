@@ -42,8 +42,8 @@ type (
 	//
 	//	// DeleteAnyway deletes a key even if this node knows of no value, since another member may have
 	//	// one that is still on its way here. So the Dot is never zero. Once WaitReplicated of the node
-	//	// has returned for all members, none of them has a value that was written before. Errors are
-	//	// those of [Facts.Put].
+	//	// has returned for all members, none of them has a value that was written before, by the clocks and
+	//	// to the millisecond. Errors are those of [Facts.Put].
 	//	func (f Facts) DeleteAnyway(ctx context.Context, key string) (Dot, error)
 	//
 	//	// DeleteBelow deletes all facts whose keys begin with start, and returns how many there were.

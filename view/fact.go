@@ -153,7 +153,10 @@ func (s FactSnapshot) Below(start string) iter.Seq[Fact] {
 // may grow at any time, and it always grows when the key gets a value.
 func (s FactSnapshot) Revision(key string) uint64 {
 	e, revision := s.find(key)
-	if revision == 0 || !s.shows(e) {
+	switch {
+	case revision != 0 && e.Deleted():
+		return max(s.revision(e, revision), s.view.Lost())
+	case revision == 0 || !s.shows(e):
 		return max(revision, s.view.Lost())
 	}
 	return s.revision(e, revision)

@@ -7,7 +7,8 @@ import (
 )
 
 // ByValue returns f with revisions that count only changes of what a key holds: a write of the value and
-// flags that the key has already leaves its revision as it is. It is for reads, not for watches.
+// flags that the key has already, or a second deletion, leaves its revision as it is. It is for reads,
+// not for watches.
 func ByValue(f Facts) Facts {
 	f.byValue = true
 	return f

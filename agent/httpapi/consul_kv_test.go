@@ -15,6 +15,7 @@ import (
 
 	"github.com/hearsay-gossip/hearsay/client"
 	"github.com/hearsay-gossip/hearsay/client/api"
+	"github.com/hearsay-gossip/hearsay/view"
 )
 
 func TestKeysAreThoseOfConsul(t *testing.T) {
@@ -165,6 +166,36 @@ func TestBlockingReadsWaitForAChange(t *testing.T) {
 	begun := time.Now()
 	if index, _ := read(t, addr, fmt.Sprint("/v1/kv/two?wait=50s&index=", uint64(1)<<62)); index > 1<<62 || time.Since(begun) > 20*time.Second {
 		t.Errorf("index %d after %v", index, time.Since(begun))
+	}
+}
+
+// Behind a load balancer, a deletion may come to an agent that the write has yet to reach.
+func TestADeletionRemovesAValueThatTheAgentHasNotGot(t *testing.T) {
+	a, atA, addr := agentOf(t, "a")
+	b, atB, _ := agentOf(t, "b")
+	check(t, atB.Put(t.Context(), "dir/key", []byte("1"), client.Terms{}))
+	for written := time.Now(); time.Now().UnixMilli() == written.UnixMilli(); { // clocks count milliseconds
+		time.Sleep(time.Millisecond)
+	}
+	check(t, atA.Delete(t.Context(), "dir/key", client.Terms{}))
+
+	// A watcher that deletes the key again must not wake itself.
+	for _, path := range []string{"/v1/kv/dir/key", "/v1/kv/dir?recurse"} {
+		before, _ := read(t, addr, path)
+		check(t, atA.Delete(t.Context(), "dir/key", client.Terms{}))
+		if after, _ := read(t, addr, path); after != before {
+			t.Errorf("%s: a second deletion changes index %d to %d", path, before, after)
+		}
+	}
+
+	_, err := a.Join(t.Context(), b.Self().Addr.String())
+	check(t, err)
+	check(t, a.WaitReplicated(t.Context(), view.LastWrite(t.Context(), a.Facts("")), 2))
+	if _, body := read(t, addr, "/v1/kv/dir/key?raw"); body != "" {
+		t.Errorf("a has %q", body)
+	}
+	for fact := range b.Facts("").Snapshot().Below("dir/") {
+		t.Errorf("b has %q", fact.Key)
 	}
 }
 

@@ -57,13 +57,14 @@ func (e *Entry) Expires() uint64 { return e.expires }
 // Flags returns the number that the application gave it.
 func (e *Entry) Flags() uint64 { return e.flags }
 
-// Unchanged returns for how many editions its key had shown the same value and flags when it was
-// stored; 0 if it has changed them.
+// Unchanged returns for how many editions its key had shown the same value and flags, or was deleted,
+// when it was stored; 0 if it has changed them.
 func (e *Entry) Unchanged() uint64 { return uint64(e.same) }
 
 // follows notes whether e repeats old, which was stored that many editions earlier.
 func (e *Entry) follows(old *Entry, editions uint64) {
-	if same := editions + old.Unchanged(); e.Visible() && old.Visible() && e.flags == old.flags && e.text == old.text && same < 1<<32 {
+	repeats := e.Deleted() && old.Deleted() || e.Visible() && old.Visible() && e.flags == old.flags && e.text == old.text
+	if same := editions + old.Unchanged(); repeats && same < 1<<32 {
 		e.same = uint32(same)
 	}
 }
