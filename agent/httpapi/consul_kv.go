@@ -230,8 +230,8 @@ func (h *consulKV) write(w http.ResponseWriter, r *http.Request) error {
 	case !utf8.ValidString(key): // in JSON, several such keys would look the same
 		return refuse(http.StatusBadRequest, api.ReasonBadKey, "key is not UTF-8")
 	}
-	if h.readsOtherKey(r) {
-		return refuse(http.StatusBadRequest, api.ReasonBadKey, "nothing was written: the key exists only without the leading or doubled slash")
+	if strings.HasPrefix(key, "/") && h.readsOtherKey(r) { // a//b is a key of its own, as in earlier releases
+		return refuse(http.StatusBadRequest, api.ReasonBadKey, "nothing was written: the key exists only without the leading slash")
 	}
 	terms, err := termsOf(q)
 	if err != nil {

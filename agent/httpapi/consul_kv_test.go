@@ -37,7 +37,6 @@ func TestKeysAreThoseOfConsul(t *testing.T) {
 		{"GET", "/v1/kv/web/?keys&separator=/", "", nil, 200, `["web//","web/color","web/empty","web/ports/"]`},
 		{"GET", "/v1/kv/web/p?recurse", "", nil, 200, `"Value":"NDQz"`},
 		{"PUT", "/v1/kv//web/color", "blue", nil, 400, "nothing was written"},
-		{"PUT", "/v1/kv/web//ports/http", "81", nil, 400, "nothing was written"},
 		{"PUT", "/v1/kv/%2Fweb/color", "blue", nil, 200, "true"},
 		{"PUT", "/v1/kv//web/color", "green", nil, 200, "true"},
 		{"DELETE", "/v1/kv//web/color", "", nil, 200, "true"},
