@@ -5,7 +5,7 @@ go 1.26.0
 
 require (
 	github.com/hashicorp/raft v1.7.3
-	github.com/hearsay-gossip/hearsay v0.0.0-20261229031247-a4986cb55c35
+	github.com/hearsay-gossip/hearsay v0.0.0-20261229031351-66e78c1459a3
 )
 
 require (
