@@ -118,8 +118,9 @@ func (c *Cache) keep(req Request) {
 	}
 	homes := c.ring().Replicas([]byte(req.Key)).Homes()
 	_, home := homes.Find(c.self)
+	_, hinted := homes.Find(req.For)
 	switch {
-	case !req.For.IsZero():
+	case hinted:
 		c.owe(h, req.For)
 	case !home: // the writer has another ring than we
 		for _, other := range homes {

@@ -430,6 +430,18 @@ func TestHistoryRepeats(t *testing.T) {
 }
 
 // The same cache over real nodes.
+// A writer that only suspects a member sends hints for it to nodes that list it as dead already.
+func TestAHintForAMemberThatHasLeftTheRingGoesToThePresentHomes(t *testing.T) {
+	w, others := newTown(t, 7, 1), sim.Span(0, 6)
+	dead := w.lab.Node(6).ID()
+	w.lab.Kill(6)
+	w.until(time.Minute, "a ring of six", func() bool { return w.agree(others) })
+	for _, i := range others {
+		w.of[i].Serve(Request{Key: "key", Store: &Entry{Version{Clock: 1}, []byte("v")}, For: dead})
+	}
+	w.until(10*time.Second, "six have settled", func() bool { return w.settled(others) })
+}
+
 func TestStory(t *testing.T) {
 	var out strings.Builder
 	if err := story(t.Context(), &out); err != nil {
