@@ -62,6 +62,24 @@ func TestSendersTakeTurnsOnLimitedLinks(t *testing.T) {
 	}
 }
 
+// Values that need a stream come at a steady pace. That is no slow link, and anti-entropy must go on: only it
+// tells a node that has restarted of the end of its former epoch.
+func TestSteadyLargeWritesDoNotHoldOffAntiEntropy(t *testing.T) {
+	for _, size := range []int{2000, 70_000} {
+		lab := sim.New(t, sim.Options{Nodes: 2, Seed: 1, KeepDisk: true})
+		must(t, done(lab.Node(0).Facts("").Put(t.Context(), "before", "1")))
+		lab.Advance(5 * time.Second)
+		lab.Restart(0)
+		for i := range 600 {
+			must(t, done(lab.Node(1).Facts("").Put(t.Context(), "steady", strconv.Itoa(i)+strings.Repeat("v", size))))
+			lab.Advance(200 * time.Millisecond)
+			if f := lab.Node(0).Freshness(); i > 25 && f.Age > 10*time.Second {
+				t.Fatalf("values of %d B: after %d writes the age is %v (%s)", size, i, f.Age, f.Cause)
+			}
+		}
+	}
+}
+
 // Equal shares must not make the fast half of a cluster wait for the uplinks of the slow one.
 func TestSlowHelpersGetSmallerShares(t *testing.T) {
 	const size, bandwidth, fast = 4 << 20, 2_500_000, 4
