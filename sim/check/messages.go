@@ -445,7 +445,11 @@ func (m *Messages) should(msg *message, node int, grown bool) bool {
 	if !box.running || box.met == 0 || max(box.met, box.joined) > msg.at {
 		return false
 	}
-	return !grown || msg.at-box.met > newFor+slack && !m.warped[node] && !box.stood
+	young := msg.at-box.met <= newFor+slack
+	if !grown {
+		return !young || m.goesOn(msg) // only its origin can refute a peer that calls it history
+	}
+	return !young && !m.warped[node] && !box.stood
 }
 
 // Receipt returns how far a message came, by its receipt.
