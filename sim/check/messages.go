@@ -24,15 +24,16 @@ import (
 //	    goes on or another member that stays has got it
 type Messages struct {
 	*Checker
-	limits  broadcast.Limits
-	window  time.Duration
-	sent    map[messageID]*message
-	order   []*message
-	spoken  map[source]uint64 // how many each has published
-	inboxes []inbox           // by node
-	highest []member.Epoch
-	again   [][2]member.Epoch // the first and last epochs that a node may have used twice
-	asking  *pending          // the node that publishes now
+	limits   broadcast.Limits
+	window   time.Duration
+	sent     map[messageID]*message
+	order    []*message
+	spoken   map[source]uint64 // how many each has published
+	inboxes  []inbox           // by node
+	arrivals []time.Duration   // each inbox.met so far
+	highest  []member.Epoch
+	again    [][2]member.Epoch // the first and last epochs that a node may have used twice
+	asking   *pending          // the node that publishes now
 }
 
 // source is a node in one of its epochs: it numbers its messages from 1.
@@ -177,7 +178,7 @@ func (m *Messages) Stepped(node int, now time.Duration, out *core.Output) {
 			m.onReceipt(node, now, e)
 		case effect.MemberJoined:
 			if box := &m.inboxes[node]; box.met == 0 {
-				box.met = now
+				box.met, m.arrivals = now, append(m.arrivals, now)
 			}
 			continue
 		case effect.JoinDone:
@@ -445,11 +446,12 @@ func (m *Messages) should(msg *message, node int, grown bool) bool {
 	if !box.running || box.met == 0 || max(box.met, box.joined) > msg.at {
 		return false
 	}
-	young := msg.at-box.met <= newFor+slack
-	if !grown {
-		return !young || m.goesOn(msg) // only its origin can refute a peer that calls it history
+	if grown {
+		return msg.at-box.met > newFor+slack && !m.warped[node] && !box.stood
 	}
-	return !young && !m.warped[node] && !box.stood
+	// A peer that came after the message calls it history. A new node believes that, unless the origin can still answer.
+	misleads := func(came time.Duration) bool { return came > msg.at && came-box.met <= newFor+slack }
+	return m.goesOn(msg) || !slices.ContainsFunc(m.arrivals, misleads)
 }
 
 // Receipt returns how far a message came, by its receipt.
