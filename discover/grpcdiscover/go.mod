@@ -3,7 +3,7 @@ module github.com/hearsay-gossip/hearsay/discover/grpcdiscover
 go 1.26.0
 
 require (
-	github.com/hearsay-gossip/hearsay v0.0.0-20261229041833-60dbe61c2262
+	github.com/hearsay-gossip/hearsay v0.0.0-20261229043447-339fabca4346
 	google.golang.org/grpc v1.63.2
 )
 
