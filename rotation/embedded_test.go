@@ -10,6 +10,15 @@ import (
 )
 
 func TestAProgramWithADataDirectoryGetsAKeyThatItMissed(t *testing.T) {
+	t.Run("no memo", func(t *testing.T) {
+		missKeys(t, Config{Restart: func() { t.Error("it is to restart, and would keep its facts") }})
+	})
+	t.Run("no restart", func(t *testing.T) { missKeys(t, Config{Remember: func([]byte) error { return nil }}) })
+}
+
+// missKeys keeps a program away during a rotation, whose key it must get, and during an expulsion, whose key it must not.
+func missKeys(t *testing.T, program Config) {
+	t.Helper()
 	synctest.Test(t, func(t *testing.T) {
 		c, cfg := newCluster(t, 3), hearsay.Local()
 		cfg.Name, cfg.Ring, cfg.DataDir = "program", c.nodes[0].Ring(), t.TempDir()
@@ -25,7 +34,8 @@ func TestAProgramWithADataDirectoryGetsAKeyThatItMissed(t *testing.T) {
 				t.Fatal(err)
 			}
 			t.Cleanup(func() { _ = node.Close() })
-			k, err := Start(t.Context(), node, Config{Ring: cfg.Ring, Logger: cfg.Logger, Restart: func() { t.Error("it is to restart, and would keep its facts") }})
+			program.Ring, program.Logger = cfg.Ring, cfg.Logger
+			k, err := Start(t.Context(), node, program)
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -41,7 +51,7 @@ func TestAProgramWithADataDirectoryGetsAKeyThatItMissed(t *testing.T) {
 		node, k := start()
 		c.await("the key", func() bool { return k.Ring().Primary() == key })
 
-		// It keeps no memo, so it cannot rule out that it has met a node that was expelled meanwhile.
+		// It could not give up what it has from a node that was expelled meanwhile.
 		time.Sleep(10 * time.Second)
 		if _, err := node.Leave(t.Context()); err != nil || node.Close() != nil {
 			t.Fatal(err)

@@ -3,13 +3,58 @@ package httpapi
 import (
 	"errors"
 	"fmt"
+	"net/http"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/hearsay-gossip/hearsay"
+	"github.com/hearsay-gossip/hearsay/client/api"
 	"github.com/hearsay-gossip/hearsay/internal/agent/acl"
 	"github.com/hearsay-gossip/hearsay/sim"
 )
+
+// storing is a node with the facts of a simulated one.
+type storing struct {
+	*fake
+	node *sim.Node
+}
+
+func (s storing) Facts(prefix string) hearsay.Facts { return s.node.Facts(prefix) }
+
+func TestADeletionWithoutRoomForItsTombstoneFailsOnlyIfItAsksForCopies(t *testing.T) {
+	lab := sim.New(t, sim.Options{Nodes: 1})
+	store := lab.Node(0).Facts("")
+	_, addr := start(t, newFake(), func(c *Config) { c.Node = storing{newFake(), lab.Node(0)} })
+	keys := 0
+	fill := func(until error, write func(key string) (hearsay.Dot, error)) {
+		for ; ; keys++ {
+			switch _, err := write(fmt.Sprintf("%0512d", keys)); {
+			case errors.Is(err, until):
+				return
+			case errors.Is(err, hearsay.ErrBackpressure):
+				lab.Advance(time.Second)
+			case err != nil:
+				t.Fatal(err)
+			}
+		}
+	}
+	deletes := func(status int) {
+		path := "/v1/kv/" + strings.Repeat("k", 512)
+		checkRows(t, addr, []row{
+			{method: "DELETE", path: path, status: http.StatusOK, want: "=true"},
+			{method: "DELETE", path: path + "?copies=1", status: status},
+		})
+	}
+	value := strings.Repeat("v", api.KVValueMax)
+	put := func(key string) (hearsay.Dot, error) { return store.Put(t.Context(), key, value) }
+
+	fill(hearsay.ErrBackpressure, put)
+	deletes(http.StatusTooManyRequests)
+	fill(hearsay.ErrFactsFull, put)
+	fill(hearsay.ErrFactsFull, func(key string) (hearsay.Dot, error) { return store.DeleteAnyway(t.Context(), key) })
+	deletes(http.StatusInsufficientStorage)
+}
 
 func TestAFullStoreNamesWhatFillsIt(t *testing.T) {
 	store := sim.New(t, sim.Options{Nodes: 1}).Node(0).Facts("")
