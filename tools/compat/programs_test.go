@@ -22,6 +22,10 @@ import (
 // Neither Alertmanager nor dskit can be given a key of memberlist. Both encrypt by TLS in a transport
 // of their own, so that is what the rolls use.
 
+// pushPull is the interval of state exchanges. A node that restarts misses the writes during its join, also on
+// memberlist, and each exchange may pick a member that lacks them, too. So many must fit into patience.
+const pushPull = "5s"
+
 var long = flag.Bool("long", false, "roll real Alertmanagers and dskit's store")
 
 func programOf(t *testing.T, name string) string {
@@ -65,7 +69,10 @@ func certificate(t *testing.T) (file string) {
 func TestDskitRolls(t *testing.T) {
 	rollBothWays(t, programOf(t, "dskit"), absolute(t, "testdata/dskit/main.go"), func(_ *testing.T, keyFile string) program {
 		args := func(ip, seed, _ string) []string {
-			args := []string{"-web=" + ip + ":" + webPort, "-memberlist.bind-addr=" + ip, "-memberlist.bind-port=" + gossipPort}
+			args := []string{
+				"-web=" + ip + ":" + webPort, "-memberlist.bind-addr=" + ip, "-memberlist.bind-port=" + gossipPort,
+				"-memberlist.pullpush-interval=" + pushPull,
+			}
 			if seed != "" {
 				args = append(args, "-memberlist.join="+seed)
 			}
@@ -124,6 +131,7 @@ func alertmanager(t *testing.T, keyFile string) program {
 			args := []string{
 				"--config.file=" + config, "--storage.path=" + dir, "--web.listen-address=" + ip + ":" + webPort, "--log.level=debug",
 				"--cluster.listen-address=" + ip + ":" + gossipPort, "--cluster.peer-timeout=" + peerTimeout.String(),
+				"--cluster.pushpull-interval=" + pushPull,
 			}
 			if seed != "" {
 				args = append(args, "--cluster.peer="+seed)
