@@ -361,7 +361,7 @@ func (h *consulKV) delete(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return err
 	}
-	// A recursive deletion removes only the keys that this node knows, so it waits as a read does.
+	// A deletion removes only the keys that this node knows, so it waits as a read does.
 	facts, dot := h.reader.facts(r.Context()), hearsay.Dot{}
 	switch {
 	case h.readsOtherKey(r):
@@ -372,11 +372,10 @@ func (h *consulKV) delete(w http.ResponseWriter, r *http.Request) error {
 		_, err = facts.DeleteBelow(r.Context(), key)
 	case key == "":
 		return refuse(http.StatusBadRequest, api.ReasonBadKey, "Missing key name")
-	default: // another member may have a value that this agent does not know of
+	case copies != 0: // another member may have a value that this agent does not know of
 		dot, err = facts.DeleteAnyway(r.Context(), key)
-		if copies == 0 && (errors.Is(err, hearsay.ErrFactsFull) || errors.Is(err, hearsay.ErrBackpressure)) {
-			dot, err = facts.Delete(r.Context(), key) // a script that makes room must not stop at a missing key
-		}
+	default: // a tombstone for a missing key could beat the client's next write at another agent
+		dot, err = facts.Delete(r.Context(), key)
 	}
 	if err != nil {
 		return err

@@ -37,6 +37,10 @@ func TestKeysAreThoseOfConsul(t *testing.T) {
 		{"GET", "/v1/kv/web/?keys&separator=/", "", nil, 200, `["web//","web/color","web/empty","web/ports/"]`},
 		{"GET", "/v1/kv/web/p?recurse", "", nil, 200, `"Value":"NDQz"`},
 		{"PUT", "/v1/kv//web/color", "blue", nil, 400, "nothing was written"},
+		{"PUT", "/v1/kv/web//ports/http", "81", nil, 200, "true"},
+		{"GET", "/v1/kv/web/ports/http?raw", "", nil, 200, "80"},
+		{"DELETE", "/v1/kv/web//ports/http", "", nil, 200, "true"},
+		{"DELETE", "/v1/kv/web//ports/http", "", nil, 400, "nothing was deleted"},
 		{"PUT", "/v1/kv/%2Fweb/color", "blue", nil, 200, "true"},
 		{"PUT", "/v1/kv//web/color", "green", nil, 200, "true"},
 		{"DELETE", "/v1/kv//web/color", "", nil, 200, "true"},
@@ -168,20 +172,33 @@ func TestBlockingReadsWaitForAChange(t *testing.T) {
 	}
 }
 
-// Behind a load balancer, a deletion may come to an agent that the write has yet to reach.
-func TestADeletionRemovesAValueThatTheAgentHasNotGot(t *testing.T) {
+// Behind a load balancer, a client may clear a key at one agent and write it at another, whose clock is behind.
+func TestAPlainDeletionOfAMissingKeyWritesNothing(t *testing.T) {
+	node, agent, addr := agentOf(t, "a")
+	changes := node.Facts("").Snapshot().RevisionBelow("")
+	before, _ := read(t, addr, "/v1/kv/dir/key")
+	check(t, agent.Delete(t.Context(), "dir/key", client.Terms{}))
+	if after, _ := read(t, addr, "/v1/kv/dir/key"); after != before {
+		t.Errorf("index %d becomes %d", before, after)
+	}
+	if now := node.Facts("").Snapshot().RevisionBelow(""); now != changes {
+		t.Errorf("watchers are woken: revision %d becomes %d", changes, now)
+	}
+}
+
+func TestADeletionWithCopiesRemovesAValueThatTheAgentHasNotGot(t *testing.T) {
 	a, atA, addr := agentOf(t, "a")
 	b, atB, _ := agentOf(t, "b")
 	check(t, atB.Put(t.Context(), "dir/key", []byte("1"), client.Terms{}))
 	for written := time.Now(); time.Now().UnixMilli() == written.UnixMilli(); { // clocks count milliseconds
 		time.Sleep(time.Millisecond)
 	}
-	check(t, atA.Delete(t.Context(), "dir/key", client.Terms{}))
+	check(t, atA.Delete(t.Context(), "dir/key", client.Terms{Copies: 1}))
 
-	// A watcher that deletes the key again must not wake itself.
+	// A blocking reader that deletes the key again must not wake itself.
 	for _, path := range []string{"/v1/kv/dir/key", "/v1/kv/dir?recurse"} {
 		before, _ := read(t, addr, path)
-		check(t, atA.Delete(t.Context(), "dir/key", client.Terms{}))
+		check(t, atA.Delete(t.Context(), "dir/key", client.Terms{Copies: 1}))
 		if after, _ := read(t, addr, path); after != before {
 			t.Errorf("%s: a second deletion changes index %d to %d", path, before, after)
 		}
