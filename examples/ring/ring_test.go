@@ -429,7 +429,6 @@ func TestHistoryRepeats(t *testing.T) {
 	}
 }
 
-// The same cache over real nodes.
 // A writer that only suspects a member sends hints for it to nodes that list it as dead already.
 func TestAHintForAMemberThatHasLeftTheRingGoesToThePresentHomes(t *testing.T) {
 	w, others := newTown(t, 7, 1), sim.Span(0, 6)
@@ -442,6 +441,7 @@ func TestAHintForAMemberThatHasLeftTheRingGoesToThePresentHomes(t *testing.T) {
 	w.until(10*time.Second, "six have settled", func() bool { return w.settled(others) })
 }
 
+// The same cache over real nodes.
 func TestStory(t *testing.T) {
 	var out strings.Builder
 	if err := story(t.Context(), &out); err != nil {
