@@ -66,6 +66,9 @@ func debian(t *testing.T) string {
 	if _, err := exec.LookPath("dpkg"); err != nil || os.Geteuid() != 0 {
 		skip(t, "needs Debian and root")
 	}
+	if _, err := exec.LookPath("systemd-notify"); err != nil {
+		skip(t, "needs systemd")
+	}
 	dir := t.TempDir()
 	root, changes, work := filepath.Join(dir, "root"), filepath.Join(dir, "memory", "changes"), filepath.Join(dir, "memory", "work")
 	must(t, os.Mkdir(root, 0o755), os.Mkdir(filepath.Dir(work), 0o755), syscall.Mount("hearsay", filepath.Dir(work), "tmpfs", 0, "mode=0755"))
@@ -219,7 +222,7 @@ func (h host) start() *service {
 	return s
 }
 
-// unit reads the settings of the installed unit. If a name is repeated, the last value wins.
+// unit reads the settings of the installed unit. The values of a repeated name are on lines of their own.
 func (h host) unit() map[string]string {
 	h.t.Helper()
 	text, err := os.ReadFile(h.path("/usr/lib/systemd/system/hearsay.service"))
@@ -227,7 +230,7 @@ func (h host) unit() map[string]string {
 	unit := make(map[string]string)
 	for line := range strings.Lines(string(text)) {
 		if name, value, found := strings.Cut(strings.TrimSpace(line), "="); found && !strings.HasPrefix(name, "#") {
-			unit[name] = value
+			unit[name] = strings.TrimSpace(unit[name] + "\n" + value)
 		}
 	}
 	if _, err := os.Stat(h.path(unit["AssertPathExists"])); err != nil {
@@ -246,11 +249,12 @@ func (h host) user(name string) (user, group int) {
 	return user, group
 }
 
+const notifySocket = "/run/notify"
+
 // listen opens the socket on which systemd receives notifications.
 func (s *service) listen(user int) {
 	s.t.Helper()
-	const name = "/run/notify"
-	path := s.path(name)
+	path := s.path(notifySocket)
 	if err := os.Remove(path); !errors.Is(err, os.ErrNotExist) {
 		must(s.t, err)
 	}
@@ -258,7 +262,7 @@ func (s *service) listen(user int) {
 	must(s.t, err, os.Chown(path, user, -1), conn.SetReadDeadline(time.Now().Add(patience)))
 	s.t.Cleanup(func() { conn.Close() })
 	s.notify = conn
-	s.cmd.Env = append(s.cmd.Env, "NOTIFY_SOCKET="+name)
+	s.cmd.Env = append(s.cmd.Env, "NOTIFY_SOCKET="+notifySocket)
 }
 
 // told waits until the agent sends systemd the wanted notification.
@@ -277,11 +281,20 @@ func (s *service) run(args ...string) string {
 	return s.host.run(append([]string{"hearsay"}, append(args, "--http", s.http)...)...)
 }
 
-// reload runs the unit's command on a host without /bin/kill, such as a minimal Debian.
+// reload runs the unit's commands on a host without /bin/kill, such as a minimal Debian. systemd must know of the
+// reload before they end, or it would not wait for the agent.
 func (s *service) reload() {
 	s.t.Helper()
 	must(s.t, os.RemoveAll(s.path("/bin/kill")), os.RemoveAll(s.path("/usr/bin/kill")))
-	s.host.run("sh", "-c", strings.ReplaceAll(s.unit()["ExecReload"], "${MAINPID}", strconv.Itoa(s.cmd.Process.Pid)))
+	unit := s.unit()
+	announce, signal, _ := strings.Cut(unit["ExecReload"], "\n")
+	if unit["NotifyAccess"] != "exec" {
+		s.t.Errorf("NotifyAccess=%s: systemd would ignore %s", unit["NotifyAccess"], announce)
+	}
+	// Without --no-block it would wait until this test has read the message.
+	s.host.run("sh", "-c", "NOTIFY_SOCKET="+notifySocket+" "+strings.TrimPrefix(announce, "-")+" --no-block")
+	s.told("RELOADING=1")
+	s.host.run("sh", "-c", strings.ReplaceAll(signal, "${MAINPID}", strconv.Itoa(s.cmd.Process.Pid)))
 	s.told("RELOADING=1")
 	s.told("READY=1")
 }
