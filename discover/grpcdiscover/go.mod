@@ -3,7 +3,7 @@ module github.com/hearsay-gossip/hearsay/discover/grpcdiscover
 go 1.26.0
 
 require (
-	github.com/hearsay-gossip/hearsay v0.0.0-20261229043447-339fabca4346
+	github.com/hearsay-gossip/hearsay v0.0.0-20261229065903-e839a96f50bb
 	google.golang.org/grpc v1.63.2
 )
 
