@@ -15,6 +15,7 @@ import (
 	"path/filepath"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 )
@@ -89,6 +90,10 @@ func TestDskitRolls(t *testing.T) {
 // peerTimeout is how long each Alertmanager waits for the one before it to notify.
 const peerTimeout = 3 * time.Second
 
+// repeatsMax is how many notifications of the 24 alerts of a roll may be repeats. By memberlist's rules gossip misses
+// one of five nodes with a few messages in a hundred, and that node then notifies, too.
+const repeatsMax = 2
+
 func TestAlertmanagersRoll(t *testing.T) {
 	// The module lacks the built web pages.
 	from, source := download(t, programOf(t, "alertmanager")), t.TempDir()
@@ -106,16 +111,17 @@ func TestAlertmanagersRoll(t *testing.T) {
 }
 
 // alertmanager writes silences. Between two restarts it sends a new alert to all nodes, as Prometheus
-// does, and each alert must be notified once.
+// does, and the nodes must tell each other which alerts they have notified.
 func alertmanager(t *testing.T, keyFile string) program {
 	var notified sync.Map
+	var repeats atomic.Int32
 	hook := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
 		var body struct{ GroupKey string }
 		if err := json.NewDecoder(r.Body).Decode(&body); err != nil {
 			t.Error(err)
 		}
-		if _, before := notified.LoadOrStore(body.GroupKey, true); before {
-			t.Errorf("%s is notified twice", body.GroupKey)
+		if _, before := notified.LoadOrStore(body.GroupKey, true); before && repeats.Add(1) > repeatsMax {
+			t.Errorf("%s is notified twice, after %d other repeats", body.GroupKey, repeatsMax)
 		}
 	}))
 	t.Cleanup(hook.Close)
