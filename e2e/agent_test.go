@@ -90,7 +90,7 @@ func (p plan) run(t testing.TB) *agent {
 // start starts an agent; ready must be called next.
 func (p plan) start(t testing.TB) *agent {
 	t.Helper()
-	a := &agent{process: p.begin(t), plan: p, http: new(http.Client)}
+	a := &agent{process: p.begin(t), plan: p, http: &http.Client{Transport: new(http.Transport)}}
 	if p.host != nil {
 		a.http = p.host.HTTPClient()
 	}
