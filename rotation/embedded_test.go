@@ -51,7 +51,7 @@ func missKeys(t *testing.T, program Config) {
 		node, k := start()
 		c.await("the key", func() bool { return k.Ring().Primary() == key })
 
-		// It could not give up what it has from a node that was expelled meanwhile.
+		// The program cannot discard facts that may come from an expelled node, so it must stay outside.
 		time.Sleep(10 * time.Second)
 		if _, err := node.Leave(t.Context()); err != nil || node.Close() != nil {
 			t.Fatal(err)

@@ -24,7 +24,7 @@ import (
 // of their own, so that is what the rolls use.
 
 // pushPull is the interval of state exchanges. A node that restarts misses the writes during its join, also on
-// memberlist, and each exchange may pick a member that lacks them, too. So many must fit into patience.
+// memberlist, and each exchange may pick a member that lacks them, too. So the wait for all writes must span many exchanges.
 const pushPull = "5s"
 
 var long = flag.Bool("long", false, "roll real Alertmanagers and dskit's store")
