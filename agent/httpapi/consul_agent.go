@@ -82,13 +82,16 @@ func (h *consulAgent) stats(info *api.Info) map[string]map[string]string {
 func (h *consulAgent) members(w http.ResponseWriter, r *http.Request) error {
 	out := []api.AgentMember{}
 	members, _ := listedMembers(h.node, h.listLeft)
+	q := r.URL.Query()
+	if wanPool.isOther(q) || segmentPool.isOther(q) {
+		members = nil
+	}
 	for _, m := range seen(members, callerOf(r).seesMember) {
 		out = append(out, agentMemberOf(h.node, &m))
 	}
 	slices.SortFunc(out, func(a, b api.AgentMember) int {
 		return cmp.Or(strings.Compare(a.Name, b.Name), strings.Compare(a.Tags["id"], b.Tags["id"]))
 	})
-	q := r.URL.Query()
 	if text := q.Get("filter"); text != "" {
 		f, err := filterOfText(text)
 		if err != nil {
@@ -157,6 +160,9 @@ func agentHost(w http.ResponseWriter, _ *http.Request) error {
 }
 
 func (h *consulAgent) join(_ http.ResponseWriter, r *http.Request) error {
+	if err := wanPool.checkQuery(r.URL.Query()); err != nil {
+		return err
+	}
 	ctx, cancel := context.WithTimeout(r.Context(), joinTimeout)
 	defer cancel()
 	if _, err := h.node.Join(ctx, r.PathValue("address")); err != nil {

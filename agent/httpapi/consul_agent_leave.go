@@ -27,7 +27,7 @@ const (
 // in Consul, it is no error if the member has left already, or stays since it is alive.
 func (h *consulAgent) forceLeave(w http.ResponseWriter, r *http.Request) error {
 	prune, err := flagOf(r.URL.Query(), "prune")
-	if err != nil {
+	if err := cmp.Or(err, wanPool.checkQuery(r.URL.Query())); err != nil {
 		return err
 	}
 	m, err := lookup(h.node, r.PathValue("node"))

@@ -3,6 +3,7 @@ package httpapi
 import (
 	"context"
 	"net/http"
+	"net/url"
 	"slices"
 	"strings"
 	"sync"
@@ -94,7 +95,7 @@ func (h *consulCoordinates) nodes(w http.ResponseWriter, r *http.Request) error 
 	if err != nil {
 		return err
 	}
-	return ok(w, entriesOf(areas, r.URL.Query().Get("dc")))
+	return ok(w, entriesOf(areas, r.URL.Query()))
 }
 
 func (h *consulCoordinates) one(w http.ResponseWriter, r *http.Request) error {
@@ -102,17 +103,20 @@ func (h *consulCoordinates) one(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return err
 	}
-	entries := slices.DeleteFunc(entriesOf(areas, r.URL.Query().Get("dc")), func(e api.CoordinateEntry) bool { return !strings.EqualFold(e.Node, r.PathValue("node")) })
+	entries := slices.DeleteFunc(entriesOf(areas, r.URL.Query()), func(e api.CoordinateEntry) bool { return !strings.EqualFold(e.Node, r.PathValue("node")) })
 	if len(entries) == 0 {
 		return refuse(http.StatusNotFound, api.ReasonUnknownMember, "no coordinate is known for node "+quote(r.PathValue("node")))
 	}
 	return ok(w, entries)
 }
 
-// entriesOf returns the coordinates of a datacenter in one list, ordered by name. The empty name
-// stands for all.
-func entriesOf(areas []api.CoordinateArea, dc string) []api.CoordinateEntry {
-	all := []api.CoordinateEntry{}
+// entriesOf returns the coordinates of the datacenter and the segment that a query names, or else of all, in one
+// list ordered by name.
+func entriesOf(areas []api.CoordinateArea, q url.Values) []api.CoordinateEntry {
+	all, dc := []api.CoordinateEntry{}, q.Get("dc")
+	if segmentPool.isOther(q) {
+		return all
+	}
 	for _, a := range areas {
 		if dc == "" || a.Datacenter == dc {
 			all = append(all, a.Coordinates...)

@@ -58,7 +58,7 @@ func (s *Server) consulEndpoints() []endpoint {
 		{"GET", v1 + "status/peers", status.peers, anyone, memberView, "The addresses of all live members", "", nil, []string{}},
 
 		{"GET", v1 + "agent/self", agent.self, agentRead, diagnosis, "This agent", "", nil, api.AgentSelf{}},
-		{"GET", v1 + "agent/members", agent.members, readableNodes, memberView, "All members", "filter pretty", nil, []api.AgentMember{}},
+		{"GET", v1 + "agent/members", agent.members, readableNodes, memberView, "All members; none with wan, or in a named segment", "filter pretty wan segment", nil, []api.AgentMember{}},
 		{"GET", v1 + "agent/services", services.list, readableServices, ownState, "Services of this agent by ID", "filter pretty", nil, map[string]api.AgentService{}},
 		{"GET", v1 + "agent/service/{id}", services.one, byHandler("service:read"), ownState, "A service of this agent", "hash wait pretty", nil, api.AgentService{}},
 		{"GET", v1 + "agent/checks", services.checks, readableInstances, ownState, "Checks of this agent by ID", "filter pretty", nil, map[string]api.AgentCheck{}},
@@ -85,8 +85,8 @@ func (s *Server) consulEndpoints() []endpoint {
 
 		{"PUT", firePath + "{name}", events.fire, onPath(acl.Event, acl.Write, "name"), ownState, "Publish the body as a message to all members", "node service tag", anyBytes, api.UserEvent{}},
 		{"GET", v1 + "event/list", events.list, readableEvents, ownState, "The last 256 messages", "index wait name", nil, []api.UserEvent{}},
-		{"GET", v1 + "coordinate/nodes", coordinates.nodes, readableNodes, memberView, "The coordinates of all members, from which round-trip times are estimated", "index wait", nil, []api.CoordinateEntry{}},
-		{"GET", v1 + "coordinate/node/{node}", coordinates.one, onPath(acl.Node, acl.Read, "node"), memberView, "The coordinate of one member", "index wait", nil, []api.CoordinateEntry{}},
+		{"GET", v1 + "coordinate/nodes", coordinates.nodes, readableNodes, memberView, "The coordinates of all members, from which round-trip times are estimated", "index wait segment", nil, []api.CoordinateEntry{}},
+		{"GET", v1 + "coordinate/node/{node}", coordinates.one, onPath(acl.Node, acl.Read, "node"), memberView, "The coordinate of one member", "index wait segment", nil, []api.CoordinateEntry{}},
 		{"GET", v1 + "coordinate/datacenters", coordinates.areas, readableNodes, memberView, "The coordinates of all members, by zone", "index wait", nil, []api.CoordinateArea{}},
 		{"GET", v1 + "operator/keyring", operator.keyring, keyringRead, memberView, "Fingerprints of the keys of the cluster", "", nil, []api.Keyring{}},
 		{"POST", v1 + "operator/keyring", changeKeyring, keyringWrite, ownState, "Answers 501: see hearsay keys", "", nil, nil},

@@ -1,6 +1,7 @@
 package httpapi
 
 import (
+	"cmp"
 	"encoding/json"
 	"maps"
 	"net/http"
@@ -28,9 +29,27 @@ var placeKinds = []placeKind{
 	{[]string{"partition", "ap"}, []string{"partition"}, "X-Consul-Partition", []string{"", "default"}},
 	{[]string{"peer"}, []string{"peer", "peername"}, "", []string{""}},
 	{[]string{"sameness-group"}, []string{"samenessgroup"}, "", []string{""}},
-	{[]string{"segment"}, nil, "", []string{"", "_all"}},
-	{[]string{"wan"}, nil, "", []string{"0", "false"}}, // the gossip pool between datacenters
 }
+
+// Consul's other gossip pools, that of its servers and the network segments, divide members and no data. Here they
+// have no members: a list of one is empty, a change is refused, and Consul's other endpoints ignore their names.
+var (
+	wanPool     = placeKind{params: []string{"wan"}, here: []string{"", "0", "false"}}
+	segmentPool = placeKind{params: []string{"segment"}, here: []string{"", "_all"}}
+)
+
+// checkQuery refuses a query that names another place of this kind.
+func (p *placeKind) checkQuery(q url.Values) error {
+	for _, name := range p.params {
+		if err := p.check(name, q[name]...); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// isOther reports whether a query names another place of this kind.
+func (p *placeKind) isOther(q url.Values) bool { return p.checkQuery(q) != nil }
 
 // check refuses the values that do not mean this cluster.
 func (p *placeKind) check(name string, values ...string) error {
@@ -44,19 +63,24 @@ func (p *placeKind) check(name string, values ...string) error {
 
 // isPlace reports whether a parameter names a place.
 func isPlace(param string) bool {
-	return param == "dc" || param == "datacenter" || slices.ContainsFunc(placeKinds, func(p placeKind) bool { return slices.Contains(p.params, param) })
+	has := func(p placeKind) bool { return slices.Contains(p.params, param) }
+	return param == "dc" || param == "datacenter" || has(wanPool) || has(segmentPool) || slices.ContainsFunc(placeKinds, has)
+}
+
+// checkPlaces refuses a request for this datacenter that names a place where it cannot be served.
+func checkPlaces(node Node, r *http.Request, q url.Values) error {
+	err := cmp.Or(checkPlace(q, r.Header), checkDatacenter(node, r.URL.Path, q.Get("dc")))
+	if strings.HasPrefix(r.URL.Path, api.Prefix) { // these refuse what they would have to ignore
+		return cmp.Or(err, wanPool.checkQuery(q), segmentPool.checkQuery(q))
+	}
+	return err
 }
 
 // checkPlace refuses a request whose query or headers name a place that does not exist.
 func checkPlace(q url.Values, header http.Header) error {
 	for i := range placeKinds {
 		p := &placeKinds[i]
-		for _, name := range p.params {
-			if err := p.check(name, q[name]...); err != nil {
-				return err
-			}
-		}
-		if err := p.check(p.header, header[p.header]...); err != nil {
+		if err := cmp.Or(p.checkQuery(q), p.check(p.header, header[p.header]...)); err != nil {
 			return err
 		}
 	}

@@ -44,7 +44,7 @@ func TestEachEndpointRefusesAPlaceThatDoesNotExist(t *testing.T) {
 			}
 		}
 		const only = "there is only the default one"
-		for _, query := range strings.Fields("ns=team ns=&ns=team %6es=team namespace=team partition=p ap=p peer=p peer=default sameness-group=g segment=s wan=1 wan") {
+		for _, query := range strings.Fields("ns=team ns=&ns=team %6es=team namespace=team partition=p ap=p peer=p peer=default sameness-group=g") {
 			refuses(query, "", "", http.StatusBadRequest, only)
 		}
 		refuses("", "X-Consul-Namespace", "", http.StatusBadRequest, only)
@@ -75,6 +75,23 @@ func TestPlacesInsideBodiesAreRefusedAndTheDefaultOnesWork(t *testing.T) {
 		{"", "POST", "/v1/query", `{"Service": {"Service": "web", "Failover": {"Targets": [{"Peer": "other"}]}}}`, 400, only},
 		{"", "PUT", "/v1/catalog/register", `{"Node": "nas", "Address": "10.0.0.9", "Checks": [{"Name": "up", "Namespace": "team"}]}`, 400, only},
 		{"", "PUT", "/v1/agent/service/register", `{"Name": "x", "Namespace": "default", "Meta": {"namespace": "team"}}`, 200, ""},
+	})
+}
+
+func TestOtherGossipPoolsHaveNoMembers(t *testing.T) {
+	_, addr := offering(t)
+	const only = "there is only the default one"
+	checkRows(t, addr, []row{
+		{"", "GET", "/v1/agent/members?wan=1", "", 200, "=[]"},
+		{"", "GET", "/v1/agent/members?segment=s", "", 200, "=[]"},
+		{"", "GET", "/v1/agent/members?wan=&segment=_all", "", 200, `"Name"`},
+		{"", "GET", "/v1/coordinate/nodes?segment=s", "", 200, "=[]"},
+		{"", "GET", "/v1/coordinate/nodes?wan=1", "", 200, `"Node"`},
+		{"", "GET", "/v1/catalog/nodes?wan=1&segment=s", "", 200, `"Node"`},
+		{"", "PUT", "/v1/agent/join/127.0.0.1:1?wan=1", "", 400, only},
+		{"", "PUT", "/v1/agent/force-leave/x?wan=1", "", 400, only},
+		{"", "GET", "/v1/hearsay/members?wan=1", "", 400, only},
+		{"", "GET", "/v1/hearsay/members?segment=s", "", 400, only},
 	})
 }
 

@@ -1,7 +1,6 @@
 package httpapi
 
 import (
-	"cmp"
 	"context"
 	"net/http"
 	"net/http/pprof"
@@ -113,7 +112,7 @@ func (s *Server) handle(e *endpoint, w http.ResponseWriter, r *http.Request) err
 		}
 	}
 	q := r.URL.Query()
-	if err := cmp.Or(checkPlace(q, r.Header), checkDatacenter(s.cfg.Node, r.URL.Path, q.Get("dc"))); err != nil {
+	if err := checkPlaces(s.cfg.Node, r, q); err != nil {
 		return err
 	}
 	return s.vouch(e.from, e.serve, w, r, q)
