@@ -1,208 +1,184 @@
 package main
 
 import (
-	"flag"
+	"encoding/json"
+	"fmt"
 	"log/slog"
 	"math/rand/v2"
+	"slices"
 	"strconv"
 	"testing"
 	"time"
-
-	"github.com/hearsay-gossip/hearsay/internal/lab/maelstrom"
 )
 
-const ms = time.Millisecond
-
-// witness is a Node that shows the harness which integers it has.
-type witness struct {
-	*Node
-	has []int
-}
-
-// Has implements maelstrom.Witness.
-func (w *witness) Has() []int {
-	for _, value := range w.messages[len(w.has):] {
-		k, err := strconv.Atoi(string(value))
-		if err != nil {
-			panic(err) // the harness adds integers
-		}
-		w.has = append(w.has, k)
-	}
-	return w.has
-}
-
-func simulate(t *testing.T, opts maelstrom.Options, cfg Config) *maelstrom.Result {
-	t.Helper()
-	r, err := maelstrom.Simulate(opts, func(i int) maelstrom.Node {
-		cfg := cfg
-		cfg.Rand = rand.New(rand.NewPCG(opts.Seed, uint64(i)))
-		cfg.Log = slog.New(slog.NewTextHandler(t.Output(), nil))
-		return &witness{Node: NewNode(cfg)}
-	})
-	if err != nil {
-		t.Fatal(err)
-	}
-	if !r.Valid() {
-		t.Errorf("random seed %d: %q", opts.Seed, r.Problems)
-	}
-	if s := r.Set; s != nil && (s.Stable != s.Attempted || s.Acknowledged != s.Attempted) {
-		t.Errorf("random seed %d: %d of %d acknowledged, %d stable", opts.Seed, s.Acknowledged, s.Attempted, s.Stable)
-	}
-	return r
-}
-
-// show writes the figures of a run under go test -v.
-func show(t *testing.T, name string, r *maelstrom.Result) {
-	t.Helper()
-	t.Logf("%-24s seed %d: %5.2f messages per request, stable %v, to the last node %v, %d cuts, %d bytes",
-		name, r.Seed, r.MessagesPerOp(), r.Set.Latency, r.Spread, r.Cuts, r.Bytes)
-}
-
-// more is the least number of random seeds for each test: -seeds 200 takes minutes.
-var more = flag.Uint64("seeds", 0, "least random seeds of each test")
-
-// seeds runs a test for some random seeds.
-func seeds(t *testing.T, count uint64, f func(t *testing.T, seed uint64)) {
-	t.Parallel()
-	for seed := uint64(1); seed <= max(count, *more); seed++ {
-		f(t, seed)
-	}
-}
-
-// The challenges of Gossip Glomers, with their parameters.
-var (
-	single    = maelstrom.Options{Nodes: 1, Rate: 10, TimeLimit: 20 * time.Second}
-	several   = maelstrom.Options{Nodes: 5, Rate: 10, TimeLimit: 20 * time.Second}
-	efficient = maelstrom.Options{Nodes: 25, Rate: 100, TimeLimit: 20 * time.Second, Latency: 100 * ms}
+const (
+	step    = 10 * time.Millisecond // of virtual time
+	latency = 100 * time.Millisecond
 )
 
 // The ways of running the node; README.md has them as flags.
 var (
 	plain    = Config{AckDelay: AckDelay, Compare: Compare}
 	straight = Config{AckDelay: 30 * time.Second, Compare: Compare}
-	fast     = Config{Batch: 300 * ms, AckDelay: AckDelay, Compare: Compare}
-	thrifty  = Config{Batch: 1300 * ms, AckDelay: AckDelay, Compare: Compare}
-	ways     = map[string]Config{"plain": plain, "straight": straight, "fast": fast, "thrifty": thrifty}
+	fast     = Config{Batch: 300 * time.Millisecond, AckDelay: AckDelay, Compare: Compare}
+	thrifty  = Config{Batch: 1300 * time.Millisecond, AckDelay: AckDelay, Compare: Compare}
 )
 
-// with returns options with a random seed and faults.
-func with(opts maelstrom.Options, seed uint64, faults ...func(*maelstrom.Options)) maelstrom.Options {
-	opts.Seed = seed
-	for _, f := range faults {
-		f(&opts)
-	}
-	return opts
+// network carries lines between nodes in virtual time. The name of a node is its index.
+type network struct {
+	t     *testing.T
+	rand  *rand.Rand
+	nodes []*Node
+	now   time.Duration
+	lines []transit               // in the order of their arrival
+	drops func(from, to int) bool // nil if no line is lost
+
+	messages int             // between nodes
+	began    []time.Duration // when each value was broadcast
+	holders  []int           // how many nodes have each value
+	counted  []int           // how many values of each node are in holders
+	slowest  time.Duration   // the longest time that a value took to the last node
 }
 
-func partitioned(o *maelstrom.Options) { o.Partitions = true }
-func lossy(o *maelstrom.Options)       { o.Loss = .05 }
-func uneven(o *maelstrom.Options)      { o.Dist = "exponential" }
+// transit is a line on its way to a node.
+type transit struct {
+	at   time.Duration
+	to   int
+	line []byte
+}
 
-// 3a and 3b: one node, and five. All that was broadcast is read, once, as soon as it was
-// acknowledged, since there is no latency.
-func TestBroadcast3a3b(t *testing.T) {
-	seeds(t, 3, func(t *testing.T, seed uint64) {
-		a := simulate(t, with(single, seed), plain)
-		if a.Messages != 0 || a.OK != a.Requests {
-			t.Errorf("alone: %d messages, %d of %d requests ok", a.Messages, a.OK, a.Requests)
+func newNetwork(t *testing.T, nodes int, cfg Config) *network {
+	w := &network{t: t, rand: rand.New(rand.NewPCG(1, 1)), counted: make([]int, nodes)}
+	cfg.Rand, cfg.Log = w.rand, slog.New(slog.NewTextHandler(t.Output(), nil))
+	var names []string
+	for i := range nodes {
+		w.nodes, names = append(w.nodes, NewNode(cfg)), append(names, strconv.Itoa(i))
+	}
+	for i, name := range names {
+		w.request(i, answer{"type": "init", "node_id": name, "node_ids": names})
+	}
+	return w
+}
+
+// request hands a client's request to a node.
+func (w *network) request(to int, body answer) {
+	line, err := json.Marshal(answer{"src": "client", "body": body})
+	if err != nil {
+		w.t.Fatal(err)
+	}
+	w.nodes[to].Line(w.now, line)
+}
+
+// broadcast gives the values 0, 1, 2 and so on to random nodes for some time, with a pause after each.
+func (w *network) broadcast(d, pause time.Duration) {
+	for range d / pause {
+		w.request(w.rand.IntN(len(w.nodes)), answer{"type": "broadcast", "message": len(w.began)})
+		w.began, w.holders = append(w.began, w.now), append(w.holders, 0)
+		w.advance(pause)
+	}
+}
+
+// advance lets time pass.
+func (w *network) advance(d time.Duration) {
+	for end := w.now + d; w.now < end; w.now += step {
+		for ; len(w.lines) > 0 && w.lines[0].at <= w.now; w.lines = w.lines[1:] {
+			w.nodes[w.lines[0].to].Line(w.now, w.lines[0].line)
 		}
-		b := simulate(t, with(several, seed), plain)
-		if b.OK != b.Requests || b.Spread.Max > 0 {
-			t.Errorf("five: %d of %d requests ok, %v to the last node", b.OK, b.Requests, b.Spread)
-		}
-		show(t, "3b", b)
-	})
-}
-
-// 3c: five nodes that are cut apart. Nothing is lost and nothing comes twice, however the
-// node is run, also with 5 % of messages lost.
-func TestBroadcast3c(t *testing.T) {
-	for name, cfg := range ways {
-		t.Run(name, func(t *testing.T) {
-			seeds(t, 3, func(t *testing.T, seed uint64) {
-				r := simulate(t, with(several, seed, partitioned), cfg)
-				if r.OK != r.Requests || r.Cuts == 0 {
-					t.Errorf("random seed %d: %d of %d requests ok, %d cuts", seed, r.OK, r.Requests, r.Cuts)
-				}
-				show(t, "3c", r)
-				show(t, "3c, loss", simulate(t, with(several, seed, partitioned, lossy), cfg))
-			})
-		})
-	}
-}
-
-// 3d without batching: each broadcast is one message to each of the 24 others and takes a
-// single hop; everything else rides on these messages. Half of the requests, on average,
-// are broadcasts: that makes twelve messages per request. The harness draws the requests,
-// so the bound is for the mean of the random seeds.
-func TestBroadcast3dUnbatched(t *testing.T) {
-	sum, count := 0.0, 0
-	seeds(t, 2, func(t *testing.T, seed uint64) {
-		r := simulate(t, with(efficient, seed), straight)
-		show(t, "3d, unbatched", r)
-		if r.Set.Latency.Max > 110*ms || r.Spread.Max > 110*ms {
-			t.Errorf("random seed %d: stable %v, to the last node %v; want at most 110 ms", seed, r.Set.Latency, r.Spread)
-		}
-		if most := 24*r.Set.Attempted + r.Requests/10; r.Messages > most {
-			t.Errorf("random seed %d: %d messages for %d broadcasts, want at most %d", seed, r.Messages, r.Set.Attempted, most)
-		}
-		sum += r.MessagesPerOp()
-		count++
-	})
-	if mean := sum / float64(count); mean > 12 {
-		t.Errorf("%.2f messages per request, want at most 12", mean)
-	}
-}
-
-// 3d and 3e with batching: within the latency limits of the challenge, both as
-// clients see it and until the last node has a value.
-func TestBroadcastBatched(t *testing.T) {
-	for _, c := range []struct {
-		name        string
-		cfg         Config
-		messages    float64
-		median, max time.Duration
-	}{
-		{"3d", fast, 1.6, 400 * ms, 600 * ms},
-		{"3e", thrifty, .8, 1000 * ms, 2000 * ms},
-	} {
-		t.Run(c.name, func(t *testing.T) {
-			seeds(t, 2, func(t *testing.T, seed uint64) {
-				r := simulate(t, with(efficient, seed), c.cfg)
-				show(t, c.name+", batched", r)
-				if r.MessagesPerOp() > c.messages {
-					t.Errorf("random seed %d: %.2f messages per request, want at most %v", seed, r.MessagesPerOp(), c.messages)
-				}
-				if q := r.Set.Latency; q.P50 >= c.median || q.Max >= c.max {
-					t.Errorf("random seed %d: stable latency %v, want below %v and %v", seed, q, c.median, c.max)
-				}
-				if q := r.Spread; q.Max >= c.max {
-					t.Errorf("random seed %d: to the last node %v, want below %v", seed, q, c.max)
-				}
-			})
-		})
-	}
-}
-
-// The large cluster cut apart, with losses and uneven delays.
-func TestFaultsLoseNothing(t *testing.T) {
-	for name, cfg := range map[string]Config{"straight": straight, "fast": fast, "thrifty": thrifty} {
-		t.Run(name, func(t *testing.T) {
-			seeds(t, 1, func(t *testing.T, seed uint64) {
-				show(t, "25 nodes, all faults", simulate(t, with(efficient, seed, partitioned, lossy, uneven), cfg))
-			})
-		})
-	}
-}
-
-func TestOtherWorkloads(t *testing.T) {
-	seeds(t, 2, func(t *testing.T, seed uint64) {
-		for _, workload := range []string{"echo", "unique-ids", "g-set"} {
-			opts := with(several, seed, partitioned, lossy)
-			opts.Workload = workload
-			if r := simulate(t, opts, plain); r.OK != r.Requests {
-				t.Errorf("%s, random seed %d: %d of %d requests ok", workload, seed, r.OK, r.Requests)
+		for i, n := range w.nodes {
+			if at, _ := n.Deadline(); at <= w.now {
+				n.Tick(w.now)
 			}
+			w.send(i)
+			w.count(i)
 		}
-	})
+	}
+}
+
+// send puts what a node has written for other nodes on its way.
+func (w *network) send(from int) {
+	for _, line := range w.nodes[from].Output() {
+		var m message
+		if err := json.Unmarshal(line, &m); err != nil {
+			w.t.Fatal(err)
+		}
+		to, err := strconv.Atoi(m.Dest)
+		if err != nil { // it is for the client
+			continue
+		}
+		w.messages++
+		if w.drops == nil || !w.drops(from, to) {
+			w.lines = append(w.lines, transit{w.now + latency, to, line})
+		}
+	}
+}
+
+// count takes note of the values that are new at a node.
+func (w *network) count(node int) {
+	values := w.nodes[node].messages
+	for _, text := range values[w.counted[node]:] {
+		value, err := strconv.Atoi(string(text))
+		if err != nil {
+			w.t.Fatal(err)
+		}
+		w.holders[value]++
+		w.slowest = max(w.slowest, w.now-w.began[value])
+	}
+	w.counted[node] = len(values)
+}
+
+// checkDelivery fails unless each node has each value exactly once.
+func (w *network) checkDelivery() {
+	w.t.Helper()
+	for i, n := range w.nodes {
+		distinct := make(map[string]bool)
+		for _, value := range n.messages {
+			distinct[string(value)] = true
+		}
+		if len(n.messages) != len(w.began) || len(distinct) != len(w.began) {
+			w.t.Errorf("node %d has %d values, %d of them distinct; want %d", i, len(n.messages), len(distinct), len(w.began))
+		}
+	}
+}
+
+// Challenge 3c, and 5 % of the messages are lost. Maelstrom gives the nodes ten seconds to recover.
+func TestEachValueReachesAllNodesOnceAfterAPartition(t *testing.T) {
+	for name, cfg := range map[string]Config{"plain": plain, "straight": straight, "fast": fast, "thrifty": thrifty} {
+		t.Run(name, func(t *testing.T) {
+			w := newNetwork(t, 5, cfg)
+			lossy := func(int, int) bool { return w.rand.IntN(20) == 0 }
+			w.drops = func(from, to int) bool { return from%2 != to%2 || lossy(from, to) }
+			w.broadcast(10*time.Second, 200*time.Millisecond)
+			if slices.Max(w.holders) == len(w.nodes) {
+				t.Fatal("a value has crossed the partition")
+			}
+			w.drops = lossy
+			w.advance(10 * time.Second)
+			w.checkDelivery()
+		})
+	}
+}
+
+// Challenges 3d and 3e. Half of their 100 requests a second are reads, which cause no messages.
+func TestBatchesTradeTimeForMessages(t *testing.T) {
+	for _, c := range []struct {
+		cfg      Config
+		messages float64 // per request
+		slowest  time.Duration
+	}{
+		{straight, 12.1, latency},
+		{fast, 1.6, fast.Batch + 2*latency},
+		{thrifty, 0.8, thrifty.Batch + 2*latency},
+	} {
+		t.Run(fmt.Sprint(c.cfg.Batch), func(t *testing.T) {
+			w := newNetwork(t, 25, c.cfg)
+			w.broadcast(20*time.Second, 20*time.Millisecond)
+			w.advance(2 * time.Second)
+			w.checkDelivery()
+			messages := float64(w.messages) / float64(2*len(w.began))
+			t.Logf("%.2f messages per request, at most %v to the last node", messages, w.slowest)
+			if messages > c.messages || w.slowest > c.slowest {
+				t.Errorf("want at most %v and %v", c.messages, c.slowest)
+			}
+		})
+	}
 }

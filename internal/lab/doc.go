@@ -1,6 +1,6 @@
 // Package lab has no code. The packages below it are test equipment: netlab and loopback run programs
-// in network namespaces, maelstrom plays the Maelstrom workbench, ports reserves ports, partition
-// cuts a network in memory, heap measures memory, and purity and tidy check the rules of the tree.
+// in network namespaces, ports reserves ports, partition cuts a network in memory, heap measures
+// memory, and purity and tidy check the rules of the tree.
 //
 // Only tests and benchmarks may import them, so nothing that users install contains them.
 package lab
