@@ -32,16 +32,25 @@ func TestAliasesAreDocumented(t *testing.T) {
 			a.declare(a.parse(t, file, nil), filepath.Base(dir))
 		}
 	}
-	for _, dir := range []string{".", "sim"} {
-		a.checkComments(t, dir)
+	a.checkComments(t)
+}
+
+// Package sim does not repeat the comments of the types that it shares with this package.
+func TestAliasesOfTheSimulatorLinkToTheirTypes(t *testing.T) {
+	a := aliases{fset: token.NewFileSet()}
+	for _, file := range sources(t, "sim") {
+		for _, d := range specsOf(a.parse(t, file, nil)) {
+			if of := d.aliasOf(); of != "" && d.kind == token.TYPE && !strings.Contains(d.comment.Text(), "["+of+"]") {
+				t.Errorf("%s: the comment of %s has no link to %s", file, d.name, of)
+			}
+		}
 	}
 }
 
-// checkComments compares the comments of a package's aliases with those of what they stand for.
-func (a *aliases) checkComments(t *testing.T, dir string) {
+// checkComments compares the comments of this package's aliases with those of what they stand for.
+func (a *aliases) checkComments(t *testing.T) {
 	t.Helper()
-	files := sources(t, dir)
-	clear(a.names)
+	files := sources(t, ".")
 	for _, file := range files {
 		for _, d := range specsOf(a.parse(t, file, nil)) {
 			if of := d.aliasOf(); of != "" {
@@ -79,7 +88,7 @@ func sources(t *testing.T, dir string) []string {
 // qualified by their package, as in view.Message.
 type aliases struct {
 	fset    *token.FileSet
-	names   map[string]string // in the package that is checked, by the name of the origin
+	names   map[string]string // in this package, by the name of the origin
 	specs   map[string]declared
 	methods map[string][]*ast.FuncDecl // exported ones, by type
 }
@@ -291,8 +300,6 @@ func (a *aliases) document(t *testing.T, file string, text []byte) []byte {
 		case !known, of.comment == nil, d.comment == nil:
 			continue
 		case d.kind == token.VAR: // errors say here which methods return them
-			continue
-		case d.kind == token.CONST && filepath.Dir(file) == "sim": // sim's subscribers lose different events
 			continue
 		}
 		pkg, name, _ := strings.Cut(d.aliasOf(), ".")

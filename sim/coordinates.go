@@ -7,20 +7,7 @@ import (
 	"github.com/hearsay-gossip/hearsay/view"
 )
 
-// Coordinate is the position of a member in a space in which the distance between two members is
-// their estimated round-trip time (Vivaldi). The distance is |a−b| over the axes, plus both
-// heights, plus both adjustments if the sum stays positive.
-//
-//	type Coordinate struct {
-//		Axes               [8]time.Duration
-//		Height, Adjustment time.Duration
-//		// Error is the relative error that the member expects: 0.1 means that estimates are wrong by
-//		// 10 %.
-//		Error float64
-//	}
-//
-//	// RTT returns the estimated round-trip time between two members at these coordinates.
-//	func (c *Coordinate) RTT(to *Coordinate) time.Duration
+// Coordinate is a member's position in the space of round-trip times; see [view.Coordinate].
 type Coordinate = view.Coordinate
 
 // RTT returns the estimated round trip time of two members; false if one of them

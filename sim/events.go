@@ -9,32 +9,9 @@ import (
 )
 
 type (
-	// Event is one thing that happened. The comment of its kind says which fields have a meaning
-	// beside Time and Member. Value is shared and must not be changed.
-	//
-	//	type Event struct {
-	//		Kind EventKind
-	//		// Time is when this node noticed, by the clock of its host.
-	//		Time time.Time
-	//		// Member is the member that the event is about, as it was then. It is this node for events
-	//		// about itself, and zero for Resync and for partitions.
-	//		Member  Member
-	//		Key     string
-	//		Value   []byte
-	//		Hops    int            // 0: written by this node
-	//		By      member.NodeID  // the member that said so, or the other one in a conflict
-	//		Addr    netip.AddrPort // IdentityOutdated: of the other process, if there is one
-	//		Reason  string         // one of a fixed set of words or phrases, for people
-	//		Count   int
-	//		Elapsed time.Duration
-	//		// Damped is set if Member is flapping, so that the event is held back from ordinary subscribers.
-	//		Damped bool
-	//	}
+	// Event is one thing that happened; see [view.Event].
 	Event = view.Event
-	// EventKind says what happened.
-	//
-	//	// String returns the kind in lower case, such as "name-conflict".
-	//	func (k EventKind) String() string
+	// EventKind says what happened; see [view.EventKind].
 	EventKind = view.EventKind
 )
 

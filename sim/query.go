@@ -13,102 +13,17 @@ import (
 )
 
 type (
-	// Query is a question to the members of a cluster, this node included.
-	//
-	//	type Query struct {
-	//		// Topic says what the query is about: 1 to 128 bytes. Query topics are separate from message
-	//		// topics.
-	//		Topic   string
-	//		Payload []byte
-	//		Filter  Filter
-	//		// Timeout is how long answers are accepted; 0 means [view.QueryTimeout].
-	//		Timeout time.Duration
-	//		// WantAck asks each member that matches the filter to confirm that at once, before it
-	//		// answers.
-	//		WantAck bool
-	//	}
+	// Query is a request to all members that match a filter; see [view.Query].
 	Query = view.Query
-	// Filter selects the members that a message or a query is for; the zero value selects all. One
-	// of Names, every one of Tags, and Zone must match; names and values may hold the wildcard *.
-	// Tags and Zone are compared with the metadata of the member.
-	//
-	//	type Filter struct {
-	//		Names []string
-	//		Tags  []Tag
-	//		Zone  string
-	//	}
-	//
-	//	// Clone returns a copy that shares no memory with f.
-	//	func (f *Filter) Clone() Filter
-	//
-	//	// Empty reports whether the filter matches everybody.
-	//	func (f *Filter) Empty() bool
-	//
-	//	// String returns the conditions on one line.
-	//	func (f *Filter) String() string
-	//
-	//	// Valid reports whether the filter is within its limits.
-	//	func (f *Filter) Valid() bool
+	// Filter selects members; see [view.Filter].
 	Filter = view.Filter
-	// Tag is one condition of a [Filter].
-	//
-	//	type Tag struct {
-	//		Key, Value string
-	//	}
+	// Tag is a condition on a member's metadata; see [view.Tag].
 	Tag = view.Tag
-	// Question is a query as it is shown to a member that may answer it.
-	//
-	//	type Question struct {
-	//		// Topic says what the query is about: 1 to 128 bytes. Queries and messages may use the same
-	//		// topics without getting in each other's way.
-	//		Topic string
-	//		// Payload is shared and must not be changed.
-	//		Payload []byte
-	//		// AskerID is the member that asks, and AskerName its name.
-	//		AskerID   member.NodeID
-	//		AskerName string
-	//		// Epoch and Seq identify the query among the messages of the asker.
-	//		Epoch, Seq uint64
-	//		// Deadline is when answers are no longer accepted, by the clock of this node's host.
-	//		Deadline time.Time
-	//
-	//		// Lagged is how many questions were lost here because nobody took them in time. If it is
-	//		// set, all other fields are zero.
-	//		Lagged int
-	//	}
+	// Question is a query as a member receives it; see [view.Question].
 	Question = view.Question
-	// Answer is what one member answered to a query.
-	//
-	//	type Answer struct {
-	//		// ID is the member that answered, and Name its name.
-	//		ID   member.NodeID
-	//		Name string
-	//		// Payload is shared and must not be changed.
-	//		Payload []byte
-	//		// Elapsed is the time since the query.
-	//		Elapsed time.Duration
-	//
-	//		// Lagged is how many answers were lost here because nobody took them in time. If it is set,
-	//		// all other fields are zero.
-	//		Lagged int
-	//	}
+	// Answer is what one member answered to a query; see [view.Answer].
 	Answer = view.Answer
-	// QueryStats says how far a query has come.
-	//
-	//	type QueryStats struct {
-	//		// Live and Reached are those of the query's [Progress]. Not all members that were reached
-	//		// match the filter.
-	//		Live, Reached int
-	//		// Acks is how many members have confirmed that they match the filter, if [Query.WantAck] is
-	//		// set.
-	//		Acks int
-	//		// Answers is how many answers have come.
-	//		Answers int
-	//		// Elapsed is the time from the query to now, or to its end.
-	//		Elapsed time.Duration
-	//		// Done is set when no more answers are accepted.
-	//		Done bool
-	//	}
+	// QueryStats says how far a query has come; see [view.QueryStats].
 	QueryStats = view.QueryStats
 )
 
