@@ -53,7 +53,12 @@ var written = map[string]struct {
 	"5441aec": {"74c3e556", func(t *testing.T, a *Agent) {
 		checkServices(t, a)
 		checkKeys(t, a, "c693b2e3", "a4fd8a03")
-		checkStoredQuery(t, a)
+		checkStoredQuery(t, clientOf(t, a))
+	}},
+	"22380f5": {"3edf56d8", func(t *testing.T, a *Agent) {
+		checkServices(t, a)
+		checkKeys(t, a, "8ba7251a", "2b8c7c34")
+		checkStoredQuery(t, clientOf(t, a))
 	}},
 }
 
@@ -147,69 +152,112 @@ func checkKeys(t *testing.T, a *Agent, primary, installed string) {
 	}
 }
 
-func checkStoredQuery(t *testing.T, a *Agent) {
+func checkStoredQuery(t *testing.T, c *client.Client) {
 	t.Helper()
-	q, err := clientOf(t, a).ExplainStoredQuery(t.Context(), "front")
+	q, err := c.ExplainStoredQuery(t.Context(), "front")
 	if err != nil || q.Service.Service != "web" || !slices.Equal(q.Service.Tags, []string{"blue"}) {
 		t.Errorf("the stored query is %+v, %v, want one for web with the tag blue", q, err)
 	}
 }
 
-// recentReleases returns the releases that have ACLs and backups.
-func recentReleases(t *testing.T) []string {
+// releasesSince returns a release and all later ones.
+func releasesSince(t *testing.T, first string) []string {
 	t.Helper()
 	all := releases.All(t)
-	return all[slices.Index(all, "5441aec"):]
+	return all[slices.Index(all, first):]
 }
 
-// A token that a release has stored keeps the rights of its policy, and a revoked one stays revoked.
-func TestTokensOfEveryReleaseKeepTheirRights(t *testing.T) {
+const managementToken = "the-management-token-of-the-test"
+
+// enforcing returns a configuration with ACLs.
+func enforcing(t *testing.T, cfg Config) Config {
+	t.Helper()
+	cfg.ACL, cfg.TokenFile = ACLEnforce, filepath.Join(t.TempDir(), "token")
+	if err := os.WriteFile(cfg.TokenFile, []byte(managementToken), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	return cfg
+}
+
+func holderOf(t *testing.T, a *Agent, token string) *client.Client {
+	t.Helper()
+	holder, err := client.New(a.HTTPAddr().String(), client.Options{Token: token})
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(holder.CloseIdle)
+	return holder
+}
+
+// checkTokens checks that a token has the rights of its policy, and that a revoked one has none.
+func checkTokens(t *testing.T, a *Agent) {
+	t.Helper()
 	const reader, revoked = "11111111-1111-4111-8111-111111111111", "22222222-2222-4222-8222-222222222222"
-	for _, release := range recentReleases(t) {
+	if err := holderOf(t, a, managementToken).Put(t.Context(), "other", nil, client.Terms{}); err != nil {
+		t.Fatal(err)
+	}
+	for _, c := range []struct {
+		token, key string
+		allowed    bool
+	}{{reader, "config/mode", true}, {reader, "other", false}, {revoked, "config/mode", false}} {
+		if _, err := holderOf(t, a, c.token).Pair(t.Context(), c.key); (err == nil) != c.allowed {
+			t.Errorf("%s reads %s: %v, want allowed: %v", c.token, c.key, err, c.allowed)
+		}
+	}
+}
+
+func TestTokensOfEveryReleaseKeepTheirRights(t *testing.T) {
+	for _, release := range releasesSince(t, "5441aec") {
 		t.Run(release, func(t *testing.T) {
 			t.Parallel()
 			cfgA, cfgB := leftBy(t, release)
-			cfgA.ACL, cfgA.TokenFile = ACLEnforce, filepath.Join(t.TempDir(), "token")
-			if err := os.WriteFile(cfgA.TokenFile, []byte("the-management-token-of-the-test"), 0o600); err != nil {
-				t.Fatal(err)
-			}
-			a := start(t, cfgA)
+			a := start(t, enforcing(t, cfgA))
 			cfgB.Seeds = []string{gossipOf(a)}
 			start(t, cfgB)
-			for _, c := range []struct {
-				token, key string
-				allowed    bool
-			}{{reader, "config/mode", true}, {reader, "last/a", false}, {revoked, "config/mode", false}} {
-				holder, err := client.New(a.HTTPAddr().String(), client.Options{Token: c.token})
-				if err != nil {
-					t.Fatal(err)
-				}
-				t.Cleanup(holder.CloseIdle)
-				if _, err := holder.Pair(t.Context(), c.key); (err == nil) != c.allowed {
-					t.Errorf("%s reads %s: %v, want allowed: %v", c.token, c.key, err, c.allowed)
-				}
-			}
+			checkTokens(t, a)
 		})
 	}
 }
 
+// restore restores the backup of a release.
+func restore(t *testing.T, c *client.Client, release string, options client.RestoreOptions) {
+	t.Helper()
+	backup, err := os.Open(filepath.Join("testdata", "release", release, "backup.json"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer backup.Close()
+	if _, err := c.Restore(t.Context(), backup, options); err != nil {
+		t.Fatal(err)
+	}
+}
+
 func TestBackupsOfEveryReleaseAreRestored(t *testing.T) {
-	for _, release := range recentReleases(t) {
+	for _, release := range releasesSince(t, "5441aec") {
 		t.Run(release, func(t *testing.T) {
 			t.Parallel()
 			cfg, _ := leftBy(t, release)
 			cfg.DataDir = ""
 			a := start(t, cfg)
-			backup, err := os.Open(filepath.Join("testdata", "release", release, "backup.json"))
-			if err != nil {
-				t.Fatal(err)
-			}
-			defer backup.Close()
-			if _, err := clientOf(t, a).Restore(t.Context(), backup, client.RestoreOptions{}); err != nil {
-				t.Fatal(err)
-			}
+			hasTokens := slices.Contains(releasesSince(t, "22380f5"), release) // which an agent without ACLs refuses
+			restore(t, clientOf(t, a), release, client.RestoreOptions{KeysOnly: hasTokens})
 			checkShared(t, a)
 			awaitCatalog(t, a, map[string]string{"ipp": "printer:631"})
+		})
+	}
+}
+
+func TestRecordsInBackupsOfEveryReleaseAreRestored(t *testing.T) {
+	for _, release := range releasesSince(t, "22380f5") {
+		t.Run(release, func(t *testing.T) {
+			t.Parallel()
+			cfg, _ := leftBy(t, release)
+			cfg.DataDir = ""
+			a := start(t, enforcing(t, cfg))
+			operator := holderOf(t, a, managementToken)
+			restore(t, operator, release, client.RestoreOptions{})
+			checkTokens(t, a)
+			checkStoredQuery(t, operator)
 		})
 	}
 }

@@ -109,8 +109,6 @@ func (f *fleet) replace(i int, program, what string) {
 		gone.kill()
 	} else {
 		how = "stopped"
-		// The client may have opened a connection that it never used, which makes 0.3 exit with 1.
-		gone.http.CloseIdleConnections()
 		gone.signal(t, syscall.SIGTERM)
 		if code := gone.exit(t, patience); code != exitDone {
 			t.Errorf("exit code %d of %s after SIGTERM", code, gone.plan.name)
