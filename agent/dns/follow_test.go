@@ -4,9 +4,9 @@ import (
 	"fmt"
 	"net"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	miekg "github.com/miekg/dns"
@@ -167,7 +167,7 @@ func TestOnlyAVerdictOnTheNameEndsTheSearch(t *testing.T) {
 			t.Errorf("after %s: %s, want %s", miekg.RcodeToString[code], got, want)
 		}
 	}
-	if got := newServer(Config{Recursors: []string{"::1", "127.0.0.1"}}).recursors.all; got[0].addr != "[::1]:53" || got[1].addr != "127.0.0.1:53" {
+	if got := newServer(Config{Recursors: []string{"::1", "127.0.0.1"}}).recursors.addrs; got[0] != "[::1]:53" || got[1] != "127.0.0.1:53" {
 		t.Errorf("recursors without a port are %v", got)
 	}
 }
@@ -193,28 +193,26 @@ func TestASilentRecursorHoldsUpNoOtherQuery(t *testing.T) {
 	}
 }
 
-func TestASilentRecursorIsAskedLastUntilItAnswers(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		r := newRecursors(&Config{Recursors: []string{"127.0.0.1", "127.0.0.2"}})
-		defer r.cancel()
-		first := r.all[0]
-		want := func(when string, leads bool) {
-			if (r.order()[0] == first) != leads {
-				t.Errorf("%s: want the first one to lead: %v", when, leads)
-			}
+// The first recursor knows inner names, and the second one denies them.
+func TestSlowNamesDoNotChangeTheOrderOfRecursors(t *testing.T) {
+	t.Parallel() // it waits for recurseTimeout
+	inner := recursor(t, func(m *miekg.Msg, q miekg.Question) {
+		if strings.HasPrefix(q.Name, "slow") {
+			<-t.Context().Done()
 		}
-		r.note(first, false)
-		time.Sleep(time.Second)
-		want("one slow name", true)
-		for range silentAfter {
-			r.note(first, false)
-		}
-		want("many queries without an answer", false)
-		time.Sleep(2 * recurseTimeout)
-		want("its next chance", true)
-		r.note(first, false)
-		want("meanwhile", false)
-		r.note(first, true)
-		want("after an answer", true)
+		example(m, q)
 	})
+	s := newServer(Config{Recursors: []string{inner, recursor(t, failing(miekg.RcodeNameError))}})
+	var slow sync.WaitGroup
+	for i := range 100 {
+		slow.Go(func() {
+			if got := told(s.ask(fmt.Sprintf("slow%d.example.com", i), miekg.TypeA)); got != "NXDOMAIN" {
+				t.Errorf("a slow name: %s, want the answer of the second recursor", got)
+			}
+		})
+	}
+	slow.Wait()
+	if got, want := told(s.ask("db.example.com", miekg.TypeA)), "NOERROR A 192.0.2.7"; got != want {
+		t.Errorf("an inner name after the slow ones: %s, want %s", got, want)
+	}
 }

@@ -15,7 +15,7 @@ const (
 	// resolveWindow is how many lookups one answer has in flight.
 	resolveWindow = 64
 	// waitingMax bounds the answers that wait for host names. Further ones take what is there.
-	waitingMax = 1024
+	waitingMax = recursing
 	// hostsKept is how long the result of a lookup is used again, unless its TTL is 0. Thousands of
 	// queries for a service then cost the recursors one for each host name, and no TTL needs adjusting.
 	hostsKept = time.Second
