@@ -2,7 +2,10 @@ package purity
 
 import (
 	"fmt"
+	"go/build"
+	"log"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -13,6 +16,16 @@ const module = "github.com/hearsay-gossip/hearsay"
 
 // pure are the folders whose packages, at any depth, must be pure.
 var pure = []string{"core", "internal/glob", "internal/index", "internal/agent/services", "member", "wire"}
+
+// TestMain tells go/build where the standard library is, which a build with -trimpath does not know.
+func TestMain(m *testing.M) {
+	goroot, err := exec.Command("go", "env", "GOROOT").Output()
+	if err != nil {
+		log.Fatal(err)
+	}
+	build.Default.GOROOT = strings.TrimSpace(string(goroot))
+	m.Run()
+}
 
 func loader(t *testing.T) *Loader {
 	t.Helper()
