@@ -19,6 +19,7 @@ import (
 	"github.com/hearsay-gossip/hearsay/client/api"
 	"github.com/hearsay-gossip/hearsay/internal/agent/federation"
 	"github.com/hearsay-gossip/hearsay/internal/lab/ports"
+	"github.com/hearsay-gossip/hearsay/internal/lab/testsize"
 )
 
 // site is an agent in a datacenter, with its log.
@@ -151,6 +152,7 @@ func (w *world) gateway(change func(*Config)) *site {
 }
 
 func TestWatchersOutliveGatewaysAndNeverGetAnEmptyList(t *testing.T) {
+	testsize.Slow(t)
 	t.Parallel()
 	w := newWorld(t, "us", "us", "eu", "eu")
 	gateways := []*site{w.gateway(nil), w.gateway(nil), w.gateway(nil), w.gateway(nil)}
@@ -263,6 +265,7 @@ func TestGatewayRefusesAndLogsStrangers(t *testing.T) {
 }
 
 func TestForwardedRequestsHaveOnlyTheRightsOfTheirToken(t *testing.T) {
+	testsize.Slow(t)
 	t.Parallel()
 	const token = "token-of-us-0123456789"
 	file := filepath.Join(t.TempDir(), "token")

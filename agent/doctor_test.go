@@ -11,6 +11,7 @@ import (
 	"github.com/hearsay-gossip/hearsay"
 	"github.com/hearsay-gossip/hearsay/client/api"
 	"github.com/hearsay-gossip/hearsay/internal/lab/ports"
+	"github.com/hearsay-gossip/hearsay/internal/lab/testsize"
 	"github.com/hearsay-gossip/hearsay/transport/udp"
 )
 
@@ -27,6 +28,7 @@ func wantFindings(t *testing.T, d api.Diagnosis, err error, want ...string) {
 }
 
 func TestDiagnoseSaysWhyAHostCannotStartOrJoin(t *testing.T) {
+	testsize.Slow(t)
 	t.Parallel()
 	ring := secret(t)
 	seed := config("seed", ring)
@@ -72,6 +74,7 @@ func TestDiagnoseSaysWhyAHostCannotStartOrJoin(t *testing.T) {
 }
 
 func TestDoctorTriesTheSeedsOfTheLastReload(t *testing.T) {
+	testsize.Slow(t)
 	t.Parallel()
 	nobody := ports.Addr(t)
 	a := start(t, config("a", secret(t)))

@@ -17,6 +17,7 @@ import (
 	"github.com/hearsay-gossip/hearsay/client"
 	"github.com/hearsay-gossip/hearsay/client/api"
 	"github.com/hearsay-gossip/hearsay/internal/lab/certs"
+	"github.com/hearsay-gossip/hearsay/internal/lab/testsize"
 )
 
 // withTLS returns an agent that has a plain address and one with TLS.
@@ -176,6 +177,7 @@ func TestAReloadTakesTheNewCertificate(t *testing.T) {
 }
 
 func TestChecksUseTheCAAndCertificateOfTheAgent(t *testing.T) {
+	testsize.Slow(t)
 	ca := certs.CA(t, "ca")
 	called := make(chan string, 100)
 	service := httptest.NewUnstartedServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {

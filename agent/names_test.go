@@ -10,10 +10,12 @@ import (
 	miekg "github.com/miekg/dns"
 
 	"github.com/hearsay-gossip/hearsay/agent/catalog"
+	"github.com/hearsay-gossip/hearsay/internal/lab/testsize"
 )
 
 // D7: all live agents that serve DNS are name servers of the domain.
 func TestAgentsNameEachOtherAsNameServers(t *testing.T) {
+	testsize.Slow(t)
 	dir := secret(t)
 	var agents []*Agent
 	for _, name := range []string{"a", "b", "c", "off"} {

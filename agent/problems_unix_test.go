@@ -21,6 +21,7 @@ import (
 	"github.com/hearsay-gossip/hearsay"
 	"github.com/hearsay-gossip/hearsay/client/api"
 	"github.com/hearsay-gossip/hearsay/internal/agent/problem"
+	"github.com/hearsay-gossip/hearsay/internal/lab/testsize"
 	"github.com/hearsay-gossip/hearsay/transport"
 	"github.com/hearsay-gossip/hearsay/transport/mem"
 )
@@ -102,6 +103,7 @@ func awaitProblems(t *testing.T, list func(context.Context) ([]api.AgentProblem,
 }
 
 func TestAnAgentWhoseFilesHangGoesOnAndTellsTheOthers(t *testing.T) {
+	testsize.Slow(t)
 	t.Parallel()
 	var log valve
 	dir := secret(t)
@@ -150,6 +152,7 @@ func TestAnAgentWhoseFilesHangGoesOnAndTellsTheOthers(t *testing.T) {
 }
 
 func TestAnAgentWhoseKeyFileHangsStillAnswers(t *testing.T) {
+	testsize.Slow(t)
 	t.Parallel()
 	cfg := config("a", secret(t))
 	a := start(t, cfg)
@@ -178,6 +181,7 @@ func (s stalling) Send(to netip.AddrPort, packet []byte) error {
 }
 
 func TestAnAgentWhoseNodeHangsSaysSo(t *testing.T) {
+	testsize.Slow(t)
 	t.Parallel()
 	var sends valve
 	network, dir := mem.NewNetwork(mem.Options{}), secret(t)

@@ -14,6 +14,7 @@ import (
 	"github.com/hearsay-gossip/hearsay/client"
 	"github.com/hearsay-gossip/hearsay/client/api"
 	"github.com/hearsay-gossip/hearsay/internal/lab/releases"
+	"github.com/hearsay-gossip/hearsay/internal/lab/testsize"
 )
 
 // leftBy copies the files that two agents of a release left when they crashed, and returns their
@@ -65,6 +66,7 @@ var written = map[string]struct {
 // A data directory of any release is read completely: the node's identity, its
 // metadata, the members that it knew, and the shared facts, deletions included.
 func TestDataOfEveryReleaseIsWhole(t *testing.T) {
+	testsize.Slow(t)
 	for _, release := range releases.All(t) {
 		t.Run(release, func(t *testing.T) {
 			t.Parallel()
@@ -207,6 +209,7 @@ func checkTokens(t *testing.T, a *Agent) {
 }
 
 func TestTokensOfEveryReleaseKeepTheirRights(t *testing.T) {
+	testsize.Slow(t)
 	for _, release := range releasesSince(t, "5441aec") {
 		t.Run(release, func(t *testing.T) {
 			t.Parallel()

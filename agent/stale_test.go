@@ -8,9 +8,11 @@ import (
 
 	"github.com/hearsay-gossip/hearsay"
 	"github.com/hearsay-gossip/hearsay/internal/lab/partition"
+	"github.com/hearsay-gossip/hearsay/internal/lab/testsize"
 )
 
 func TestMaxStaleStopsHTTPAndDNSUntilThePartitionHeals(t *testing.T) {
+	testsize.Slow(t)
 	t.Parallel()
 	var cut atomic.Bool
 	network := partition.New(func(_, _ netip.AddrPort) bool { return cut.Load() })

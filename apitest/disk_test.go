@@ -17,6 +17,7 @@ import (
 	"time"
 
 	. "github.com/hearsay-gossip/hearsay"
+	"github.com/hearsay-gossip/hearsay/internal/lab/testsize"
 	"github.com/hearsay-gossip/hearsay/seal"
 	"github.com/hearsay-gossip/hearsay/snapshot"
 )
@@ -287,6 +288,7 @@ func writeForEver(t *testing.T, dir string) {
 }
 
 func TestAKilledNodeLosesNothingThatWasSynced(t *testing.T) {
+	testsize.Slow(t)
 	if dir := os.Getenv(killedVariable); dir != "" {
 		writeForEver(t, dir)
 	}

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	. "github.com/hearsay-gossip/hearsay"
+	"github.com/hearsay-gossip/hearsay/internal/lab/testsize"
 	"github.com/hearsay-gossip/hearsay/internal/node/resolve"
 	"github.com/hearsay-gossip/hearsay/seal"
 	"github.com/hearsay-gossip/hearsay/transport/mem"
@@ -84,6 +85,7 @@ func TestARolledBackNodeIsHeardOnDatagrams(t *testing.T) {
 }
 
 func TestAWrongRingNeverJoinsAndSaysWhy(t *testing.T) {
+	testsize.Slow(t)
 	key := seal.Key{1}
 	for _, c := range []struct {
 		name string

@@ -16,6 +16,7 @@ import (
 
 	. "github.com/hearsay-gossip/hearsay"
 	"github.com/hearsay-gossip/hearsay/internal/lab/heap"
+	"github.com/hearsay-gossip/hearsay/internal/lab/testsize"
 	"github.com/hearsay-gossip/hearsay/seal"
 	"github.com/hearsay-gossip/hearsay/transport"
 	"github.com/hearsay-gossip/hearsay/transport/mem"
@@ -129,10 +130,7 @@ func TestCloseIsIdempotentAndConcurrent(t *testing.T) {
 // TestStartAndCloseLeaveNothingBehind compares the process before and after
 // many nodes, one in twenty of which joined a cluster.
 func TestStartAndCloseLeaveNothingBehind(t *testing.T) {
-	rounds := 10_000
-	if testing.Short() {
-		rounds = 500
-	}
+	rounds := testsize.Pick(500, 500, 10_000)
 	network := mem.NewNetwork(mem.Options{})
 	cycle := func(rounds int) {
 		for i := range rounds {
@@ -175,9 +173,7 @@ func startQuiet(t *testing.T, network *mem.Network, place, epoch int) *Node {
 }
 
 func TestStartAndCloseOverSocketsLeaveNothingBehind(t *testing.T) {
-	if testing.Short() {
-		t.Skip("real sockets")
-	}
+	testsize.Slow(t)
 	ctx := limited(t)
 	seed := loopback(t, 0)
 	cycle := func(rounds int) {

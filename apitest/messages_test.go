@@ -13,6 +13,7 @@ import (
 	"time"
 
 	. "github.com/hearsay-gossip/hearsay"
+	"github.com/hearsay-gossip/hearsay/internal/lab/testsize"
 	"github.com/hearsay-gossip/hearsay/transport/mem"
 )
 
@@ -284,6 +285,7 @@ func TestAnInsecureNodeBroadcasts(t *testing.T) {
 // A publisher that floods the cluster gets backpressure and does not disturb it. No member is
 // suspected, and a node that joins meanwhile soon catches up.
 func TestAFloodIsRefusedAndSuspectsNobody(t *testing.T) {
+	testsize.Slow(t)
 	for name, c := range map[string]struct{ accepted, size int }{
 		"datagrams": {5000, 512},
 		"streams":   {60, 256 << 10},

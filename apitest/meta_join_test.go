@@ -9,11 +9,13 @@ import (
 	"time"
 
 	. "github.com/hearsay-gossip/hearsay"
+	"github.com/hearsay-gossip/hearsay/internal/lab/testsize"
 )
 
 // A member's metadata can be read as soon as the member is seen, whether the metadata fits into the
 // packet with its record, has to be requested, or takes several frames.
 func TestAMemberIsNotSeenWithoutItsMetadata(t *testing.T) {
+	testsize.Slow(t)
 	for _, tt := range []struct{ keys, size int }{{1, 1}, {1, 500}, {1, 20_000}, {40, 100}, {3, 50_000}} {
 		t.Run(fmt.Sprintf("%dx%d", tt.keys, tt.size), func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {

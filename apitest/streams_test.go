@@ -9,6 +9,7 @@ import (
 	"time"
 
 	. "github.com/hearsay-gossip/hearsay"
+	"github.com/hearsay-gossip/hearsay/internal/lab/testsize"
 	"github.com/hearsay-gossip/hearsay/internal/node/streams"
 	"github.com/hearsay-gossip/hearsay/seal"
 	"github.com/hearsay-gossip/hearsay/transport/mem"
@@ -100,6 +101,7 @@ func TestStrangersWhoSayNothingAreWaitedFor(t *testing.T) {
 }
 
 func TestAnIdleStreamMakesRoom(t *testing.T) {
+	testsize.Slow(t)
 	synctest.Test(t, func(t *testing.T) {
 		v := newVirtual(t)
 		n, place := v.start(1), listenAt(t, v, 99)

@@ -6,11 +6,14 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/hearsay-gossip/hearsay/internal/lab/testsize"
 )
 
 // All nodes of a cluster may leave at the same time, in any order, and none waits for another
 // that leaves as well.
 func TestAllMayLeaveTogether(t *testing.T) {
+	testsize.Slow(t)
 	for _, size := range []int{2, 3, 5, 9, 20} {
 		for _, apart := range []time.Duration{0, 300 * time.Microsecond, time.Millisecond, 5 * time.Millisecond} {
 			t.Run(fmt.Sprintf("%d,%v", size, apart), func(t *testing.T) {

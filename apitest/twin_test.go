@@ -7,12 +7,14 @@ import (
 	"time"
 
 	. "github.com/hearsay-gossip/hearsay"
+	"github.com/hearsay-gossip/hearsay/internal/lab/testsize"
 	"github.com/hearsay-gossip/hearsay/member"
 )
 
 // Two processes run with the same node key, as after a machine was cloned. Each learns that, with
 // the address of the other. The writes of both reach all members, the other process included.
 func TestClonesAreToldApartAndLoseNothing(t *testing.T) {
+	testsize.Slow(t)
 	synctest.Test(t, func(t *testing.T) {
 		v := newVirtual(t)
 		nodes := v.cluster(3)

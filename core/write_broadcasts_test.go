@@ -9,6 +9,7 @@ import (
 
 	"github.com/hearsay-gossip/hearsay/core/facts"
 	"github.com/hearsay-gossip/hearsay/internal/lab/heap"
+	"github.com/hearsay-gossip/hearsay/internal/lab/testsize"
 	"github.com/hearsay-gossip/hearsay/wire"
 )
 
@@ -40,6 +41,7 @@ func TestALargeWriteLeavesNoMemoryBehind(t *testing.T) {
 
 // A batch that is too large could never be sent, and would hold up all later ones.
 func TestDeletionsOfLongKeysFitTheirBroadcast(t *testing.T) {
+	testsize.Slow(t)
 	for first := 1; first <= wire.SharedKeyMax; first += 16 { // moves the end of the batch
 		m := newMachine(t, 0)
 		m.writes.late, m.writes.sharedBatch.paced = true, Time(time.Hour)

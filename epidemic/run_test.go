@@ -13,6 +13,7 @@ import (
 	"testing"
 
 	"github.com/hearsay-gossip/hearsay/internal/lab/heap"
+	"github.com/hearsay-gossip/hearsay/internal/lab/testsize"
 )
 
 // mixed returns a Config that exercises loss, outages and several updates.
@@ -274,9 +275,7 @@ func TestNamesRoundTrip(t *testing.T) {
 }
 
 func TestMillionNodesFitInLittleMemory(t *testing.T) {
-	if testing.Short() {
-		t.Skip("a million nodes")
-	}
+	testsize.Slow(t)
 	used := heap.Allocated(func() {
 		if _, err := Run(t.Context(), base(1_000_000, 1, PushPull, 1), nil); err != nil {
 			t.Fatal(err)

@@ -6,6 +6,8 @@ import (
 	"math"
 	"sync"
 	"testing"
+
+	"github.com/hearsay-gossip/hearsay/internal/lab/testsize"
 )
 
 // effort multiplies the number of trials of the table tests, up to the number that
@@ -198,17 +200,13 @@ func (c cell) reproduce(t *testing.T) {
 	}
 }
 
-// skipIfLarge skips cells of a million nodes unless there is time for them, and all but the
-// small tables under the race detector, which makes them ten times slower and finds nothing
-// more there.
+// skipIfLarge skips the cells for which this run has no time.
 func (c *cell) skipIfLarge(t *testing.T) {
 	t.Helper()
-	switch n := c.cfg.Nodes; {
-	case testing.Short() && n > 100_000:
-		t.Skip("a million nodes")
-	case raceDetector && n > 100:
-		t.Skip("a large table under the race detector")
+	if c.cfg.Nodes > 100 {
+		testsize.Large(t)
 	}
+	testsize.Slow(t)
 }
 
 func TestTableWithoutFaultsIsReproduced(t *testing.T) {

@@ -3,6 +3,8 @@ package epidemic
 import (
 	"math"
 	"testing"
+
+	"github.com/hearsay-gossip/hearsay/internal/lab/testsize"
 )
 
 func near(t *testing.T, what string, got, want, within float64) {
@@ -80,6 +82,7 @@ func TestExactChainDescribesFaults(t *testing.T) {
 // The same in turn order, wherever the update starts: a node that acts late in the round
 // passes on less.
 func TestExactChainDescribesTurns(t *testing.T) {
+	testsize.Slow(t)
 	for _, protocol := range []Protocol{Push, Pull, PushPull, InfectAndDie} {
 		for _, start := range []int{0, 6} {
 			cfg := base(7, 2, protocol, 20_000)
@@ -124,6 +127,7 @@ func TestForwardOnceReachesAll(t *testing.T) {
 // Demers et al. in lockstep and one by one: residue and copies per node at a
 // thousand nodes. One by one is the ODE; lockstep does better per round.
 func TestRumorMongeringLeavesItsResidue(t *testing.T) {
+	testsize.Slow(t)
 	byTurn := []struct{ ode, s, m float64 }{
 		{.203, .202, 1.60}, {.0595, .059, 2.82}, {.0198, .0195, 3.92}, {.0070, .0066, 4.97}, {.0025, .0022, 5.99},
 	}

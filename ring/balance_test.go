@@ -6,6 +6,7 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/hearsay-gossip/hearsay/internal/lab/testsize"
 	"github.com/hearsay-gossip/hearsay/member"
 )
 
@@ -50,6 +51,7 @@ func shares(r *Ring) []float64 {
 
 // The figures of docs/adr/0007-own-hash-ring.md: go test ./ring -run Balance -v
 func TestBalance(t *testing.T) {
+	testsize.Slow(t)
 	for _, tt := range []struct {
 		rings, n, tokens            int
 		deviation, average, largest float64 // upper bounds, a little above what was measured

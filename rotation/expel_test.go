@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/hearsay-gossip/hearsay"
+	"github.com/hearsay-gossip/hearsay/internal/lab/testsize"
 	"github.com/hearsay-gossip/hearsay/member"
 	"github.com/hearsay-gossip/hearsay/seal"
 	"github.com/hearsay-gossip/hearsay/view"
@@ -178,6 +179,7 @@ func TestAPardonedNodeComesBackByItsNodeKey(t *testing.T) {
 // A dead member holds the expulsion up. Meanwhile the intruder joins under another name, and does all
 // that the old key lets it do.
 func TestAnIntruderCannotGetIntoAnUnfinishedExpulsion(t *testing.T) {
+	testsize.Slow(t)
 	for name, at := range map[string]int{"resumed after a restart": 0, "resumed at another member": 1} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {

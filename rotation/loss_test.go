@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/hearsay-gossip/hearsay"
+	"github.com/hearsay-gossip/hearsay/internal/lab/testsize"
 	"github.com/hearsay-gossip/hearsay/seal"
 )
 
@@ -15,6 +16,7 @@ var nodes = flag.Int("nodes", 20, "size of the cluster that replaces its key und
 // A cluster that loses one datagram in twenty replaces its key within half a minute. No member is
 // suspected, and no message is lost.
 func TestAKeyIsReplacedUnderLoss(t *testing.T) {
+	testsize.Slow(t)
 	synctest.Test(t, func(t *testing.T) {
 		const messages = 30
 		size := *nodes

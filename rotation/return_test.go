@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/hearsay-gossip/hearsay"
+	"github.com/hearsay-gossip/hearsay/internal/lab/testsize"
 	"github.com/hearsay-gossip/hearsay/member"
 	"github.com/hearsay-gossip/hearsay/seal"
 )
@@ -54,6 +55,7 @@ func (c *cluster) awaitLive(count int, at ...*node) time.Duration {
 }
 
 func TestMembersThatMissedRotationsGetTheKeyByThemselves(t *testing.T) {
+	testsize.Slow(t)
 	for _, away := range []int{1, 3, 6} {
 		t.Run(fmt.Sprint(away, " of 8"), func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
@@ -218,6 +220,7 @@ func TestOnlyTheLargerSideOfAPartitionRotatesAndTheOtherLosesNothing(t *testing.
 }
 
 func TestNoOtherNodeGetsTheKeyByItself(t *testing.T) {
+	testsize.Slow(t)
 	synctest.Test(t, func(t *testing.T) {
 		c := newCluster(t, 5)
 		first, old := c.nodes[0], c.nodes[0].Ring()
@@ -267,7 +270,7 @@ func TestTheRightToAKeyEndsAfterThirtyDaysAndCanBeTakenAwayUntilThen(t *testing.
 // expelled node and each other, and get the key by themselves, from an operator, or in a file. The expelled node
 // writes all the time. It never gets a key, and nothing that it writes gets in.
 func TestNothingThatAnExpelledNodeWritesAfterwardsGetsIn(t *testing.T) {
-	for seed := range uint64(*seeds) {
+	for seed := range schedules() {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) { playReturns(t, rand.New(rand.NewPCG(seed, 7))) })
 		})

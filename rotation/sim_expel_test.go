@@ -118,7 +118,7 @@ func (p *play) forge(i int, model *host) {
 // are cut off, crash and come back. The intruder forges accounts under both of its node keys. It
 // never gets a key, and a host that has removed the old one has none in common with it.
 func TestNoOrderOfStepsGivesAnExpelledNodeTheKey(t *testing.T) {
-	for seed := range uint64(*seeds) {
+	for seed := range schedules() {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			p := newPlay(t, honest+1, 1, seed)
 			p.lab.Advance(5 * time.Second)

@@ -1,6 +1,7 @@
 package rotation
 
 import (
+	"cmp"
 	"bytes"
 	"flag"
 	"fmt"
@@ -11,12 +12,15 @@ import (
 	"time"
 
 	"github.com/hearsay-gossip/hearsay/core"
+	"github.com/hearsay-gossip/hearsay/internal/lab/testsize"
 	"github.com/hearsay-gossip/hearsay/member"
 	"github.com/hearsay-gossip/hearsay/seal"
 	"github.com/hearsay-gossip/hearsay/sim"
 )
 
-var seeds = flag.Int("seeds", 20, "random schedules of the rotation in the simulator")
+var seeds = flag.Uint64("seeds", 0, "random schedules of the rotation in the simulator; default: by the size of the run")
+
+func schedules() uint64 { return cmp.Or(*seeds, testsize.Pick[uint64](1, 5, 20)) }
 
 // play is a cluster in the simulator whose packets are opened only with the right keys.
 type play struct {
@@ -203,7 +207,7 @@ func (p *play) settled(h *host) bool {
 // Operators at any host take any step that is not refused, while hosts are cut off, crash and
 // come back. In the end all hosts seal with one key, and none has a key that was removed.
 func TestNoLegalOrderOfStepsPartsMembers(t *testing.T) {
-	for seed := range uint64(*seeds) {
+	for seed := range schedules() {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			const size = 5
 			p := newPlay(t, size, 0, seed)

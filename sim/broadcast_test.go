@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/hearsay-gossip/hearsay/core"
+	"github.com/hearsay-gossip/hearsay/internal/lab/testsize"
 	"github.com/hearsay-gossip/hearsay/sim"
 )
 
@@ -69,6 +70,7 @@ func TestAllMembersPassOnEqualSharesOfALargeBroadcast(t *testing.T) {
 }
 
 func TestALargeBroadcastRunsAtTheSpeedOfTheLinks(t *testing.T) {
+	testsize.Slow(t)
 	const nodes, size, bandwidth = 16, 4 << 20, 2_500_000
 	for last, most := range map[string]struct{ times, copies float64 }{"well": {1.5, 1.1}, "dead": {3, 1.3}, "slow": {3, 2}} {
 		t.Run(last, func(t *testing.T) {
@@ -106,6 +108,7 @@ func inZones(t testing.TB, lab *sim.Lab, zones int) {
 }
 
 func TestTheSenderIsNoBottleneckOnSlowLinksOrInSmallZones(t *testing.T) {
+	testsize.Slow(t)
 	for _, c := range []struct {
 		nodes, zones, size, mbit int
 		times, copies            float64
@@ -174,6 +177,7 @@ func TestAMessageForOneZoneIsRepairedWithinIt(t *testing.T) {
 }
 
 func TestABroadcastCrossesEachZoneOnce(t *testing.T) {
+	testsize.Slow(t)
 	const nodes, size = 30, 1 << 20
 	var sent traffic
 	lab := sim.New(t, sim.Options{Nodes: nodes, Seed: 1, Meddle: &sent})
@@ -210,6 +214,7 @@ func TestABroadcastCrossesEachZoneOnce(t *testing.T) {
 }
 
 func TestANewNodeLoadsTheFactsFromItsOwnZone(t *testing.T) {
+	testsize.Slow(t)
 	const nodes, facts, size = 9, 1000, 1000
 	for _, neighbors := range []string{"well", "silent", "slow"} {
 		var sent traffic

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/hearsay-gossip/hearsay/core"
+	"github.com/hearsay-gossip/hearsay/internal/lab/testsize"
 	"github.com/hearsay-gossip/hearsay/sim"
 	"github.com/hearsay-gossip/hearsay/view"
 )
@@ -111,6 +112,7 @@ func TestCleanupGoesOnAfterAScaleIn(t *testing.T) {
 
 // One host is lost each day, so some member is always dead. Every second one dies as it starts.
 func TestDeletionsDoNotAddUpInAFleetThatLosesHosts(t *testing.T) {
+	testsize.Slow(t)
 	const steady, days, simulatedDay = 3, 20, 10 * time.Minute
 	timing := core.LAN()
 	timing.DeadRetention = 3 * simulatedDay

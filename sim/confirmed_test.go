@@ -5,6 +5,8 @@ import (
 	"slices"
 	"testing"
 	"time"
+
+	"github.com/hearsay-gossip/hearsay/internal/lab/testsize"
 )
 
 // The catalog of services stops offering the instances of a confirmed or unreachable suspect.
@@ -24,6 +26,7 @@ func forbidDoubts(t *testing.T, l *Lab, healthy func(observer, subject int) bool
 
 // Small clusters are the hardest case, since they have few witnesses.
 func TestNobodyIsDoubtedInAnHourOfLoss(t *testing.T) {
+	testsize.Slow(t)
 	for _, nodes := range []int{2, 3, 4, 10} {
 		l := New(t, Options{Nodes: nodes, Seed: 1})
 		forbidDoubts(t, l, func(_, _ int) bool { return true })
@@ -36,6 +39,7 @@ func TestNobodyIsDoubtedInAnHourOfLoss(t *testing.T) {
 
 // After a partition each side hears from the other that its own members are dead.
 func TestNobodyIsDoubtedOnItsOwnSideOfAPartition(t *testing.T) {
+	testsize.Slow(t)
 	for seed := range uint64(24) {
 		lasts := []time.Duration{8 * time.Second, 90 * time.Second}[seed%2]
 		l := New(t, Options{Nodes: 20, Seed: seed / 2})

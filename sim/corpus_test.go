@@ -8,6 +8,7 @@ import (
 
 	"github.com/hearsay-gossip/hearsay/core"
 	"github.com/hearsay-gossip/hearsay/core/draw"
+	"github.com/hearsay-gossip/hearsay/internal/lab/testsize"
 )
 
 // corpus is how much of the corpus runs: a little under go test, all of it under
@@ -15,10 +16,10 @@ import (
 //	go test ./sim -run TestCorpus -args -corpus=full
 var corpus = flag.String("corpus", "short", "short or full: how many random seeds the corpus runs")
 
-// seeds returns the random seeds of a corpus test.
+// seeds returns the random seeds of a corpus test. Only large runs have all of the short corpus.
 func seeds(t *testing.T, short, full int) []uint64 {
 	t.Helper()
-	n := short
+	n := testsize.Pick(short/10, max(1, short/5), short)
 	switch *corpus {
 	case "short":
 	case "full":
@@ -52,6 +53,7 @@ func TestCorpusJoins(t *testing.T) {
 // A half/half cut lasts ten minutes: far longer than every timeout. It heals within 30 s, and no
 // node is declared dead while it heals.
 func TestCorpusHeals(t *testing.T) {
+	testsize.Large(t)
 	t.Parallel()
 	for _, seed := range seeds(t, 1, 100) {
 		c := formed(t, 100, seed)

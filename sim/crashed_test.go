@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/hearsay-gossip/hearsay/core"
+	"github.com/hearsay-gossip/hearsay/internal/lab/testsize"
 	"github.com/hearsay-gossip/hearsay/member"
 	"github.com/hearsay-gossip/hearsay/wire"
 )
@@ -63,6 +64,7 @@ func TestCrashedMembersAreNeverHeld(t *testing.T) {
 
 // A quarter of the hosts are silent, as in a power cut, and then come back without their nodes.
 func TestACrashIsProvenAfterTheVerdict(t *testing.T) {
+	testsize.Slow(t)
 	for seed := range uint64(3) {
 		l := New(t, Options{Nodes: 40, Seed: seed})
 		l.Advance(10 * time.Second)

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/hearsay-gossip/hearsay/core"
+	"github.com/hearsay-gossip/hearsay/internal/lab/testsize"
 )
 
 // eventful runs a seed through everything that the simulator can do, and
@@ -66,6 +67,7 @@ var rewrite = flag.Bool("rewrite", false, "write the hashes of this build to tes
 // with and without the race detector, on 32 and on 64 bits. A change of the protocol changes the
 // file.
 func TestSameHashInEveryProcessAndBuild(t *testing.T) {
+	testsize.Slow(t)
 	const golden = "testdata/hashes.txt"
 	var got strings.Builder
 	for seed := range 3 {

@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/hearsay-gossip/hearsay/internal/lab/testsize"
 	"github.com/hearsay-gossip/hearsay/sim"
 	"github.com/hearsay-gossip/hearsay/view"
 )
@@ -192,6 +193,7 @@ func TestFactsEndOnTheirTerms(t *testing.T) {
 // A register and an element of a set are rewritten many times while a node is cut off. While the
 // node catches up, it shows the old values until it has all the new ones.
 func TestANodeThatCatchesUpShowsNoGap(t *testing.T) {
+	testsize.Slow(t)
 	lab := sim.New(t, sim.Options{Nodes: 5, Seed: 3, Network: sim.Network{Latency: 50 * time.Millisecond}})
 	lab.Advance(5 * time.Second)
 	writer, reader := lab.Node(0).Facts("app"), lab.Node(4).Facts("app")

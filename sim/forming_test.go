@@ -7,12 +7,14 @@ import (
 	"time"
 
 	"github.com/hearsay-gossip/hearsay/core"
+	"github.com/hearsay-gossip/hearsay/internal/lab/testsize"
 	"github.com/hearsay-gossip/hearsay/member"
 )
 
 // All nodes start at once, and then write metadata, as agents do with the results of health checks.
 // So no two views are equal for long, and yet a crash must not stay unnoticed.
 func TestACrashInTheFirstSeconds(t *testing.T) {
+	testsize.Slow(t)
 	const n, writes = 32, 20 // a second
 	for _, after := range []time.Duration{0, 3 * time.Second} {
 		for seed := range uint64(5) {
@@ -39,6 +41,7 @@ func TestACrashInTheFirstSeconds(t *testing.T) {
 
 // The contact sends each node those that join after it, so that they need not ask each other.
 func TestARushOfJoins(t *testing.T) {
+	testsize.Slow(t)
 	const n = 250
 	for _, contactDies := range []bool{false, true} {
 		c := newCluster(t, Options{Nodes: n, Seed: 1})
@@ -67,6 +70,7 @@ func TestARushOfJoins(t *testing.T) {
 
 // With metadata the views take several batches, which the later members have to follow.
 func TestARushOfJoinsWithLargeViews(t *testing.T) {
+	testsize.Slow(t)
 	const n = 150
 	c := newCluster(t, Options{Nodes: n, Seed: 1})
 	for i := range n {
@@ -87,6 +91,7 @@ func TestARushOfJoinsWithLargeViews(t *testing.T) {
 
 // After a long rush, silence is no evidence for a while. A refused stream is.
 func TestAProcessThatEndsAfterARushIsKnownAtOnce(t *testing.T) {
+	testsize.Slow(t)
 	const n = 150
 	network := DefaultNetwork()
 	network.Refuse = true
@@ -105,6 +110,7 @@ func TestAProcessThatEndsAfterARushIsKnownAtOnce(t *testing.T) {
 
 // All members are late for a moment, while they still take the cluster for forming. Then a process ends.
 func TestACrashAfterAStallInAYoungCluster(t *testing.T) {
+	testsize.Slow(t)
 	const first, n = 40, 64
 	for seed := range uint64(3) {
 		c := newCluster(t, Options{Nodes: n, Seed: seed, Network: hostsRefuse()})

@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/hearsay-gossip/hearsay/internal/lab/testsize"
 	"github.com/hearsay-gossip/hearsay/sim"
 	"github.com/hearsay-gossip/hearsay/view"
 )
@@ -47,6 +48,7 @@ func writeAll(t *testing.T, lab *sim.Lab) (spread func() bool) {
 }
 
 func TestDataTakesWhicheverPathWorks(t *testing.T) {
+	testsize.Slow(t)
 	host, others := []int{2}, []int{0, 1, 3, 4}
 	for _, tt := range []struct {
 		name    string
@@ -119,6 +121,7 @@ func TestATunnelCarriesLargeValuesUnderLoss(t *testing.T) {
 }
 
 func TestNodesStayCurrentUnderSteadyWrites(t *testing.T) {
+	testsize.Slow(t)
 	for name, network := range map[string]sim.Network{
 		"quiet": sim.DefaultNetwork(),
 		"far":   {Latency: 50 * time.Millisecond, Jitter: 20 * time.Millisecond},
@@ -167,6 +170,7 @@ func TestARollingRestartIsNoProblem(t *testing.T) {
 }
 
 func TestOnlyTheLargerSideOfAPartitionIsCurrent(t *testing.T) {
+	testsize.Slow(t)
 	for _, small := range []int{1, 2, 3} {
 		lab := sim.New(t, sim.Options{Nodes: 6, Seed: 6})
 		lab.Advance(10 * time.Second)
@@ -321,6 +325,7 @@ func TestANodeThatReturnsToAShrunkenClusterIsCurrent(t *testing.T) {
 }
 
 func TestTheSmallerSideIsCurrentOnlyWhenItHasCaughtUp(t *testing.T) {
+	testsize.Slow(t)
 	for seed := range uint64(20) {
 		lab := sim.New(t, sim.Options{Nodes: 7, Seed: seed})
 		lab.Advance(10 * time.Second)
@@ -361,6 +366,7 @@ func TestTCPThatIsBlockedOneWayStaysNamed(t *testing.T) {
 }
 
 func TestTheSmallerSideFindsOutSoon(t *testing.T) {
+	testsize.Slow(t)
 	for _, size := range [][2]int{{2, 5}, {3, 6}, {3, 26}} {
 		for seed := range uint64(5) {
 			small, all := size[0], size[1]

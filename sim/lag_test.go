@@ -6,11 +6,13 @@ import (
 
 	"github.com/hearsay-gossip/hearsay/core"
 	"github.com/hearsay-gossip/hearsay/core/facts"
+	"github.com/hearsay-gossip/hearsay/internal/lab/testsize"
 )
 
 // Soon after a cut has healed, writers on both sides learn that all members have their writes,
 // because they ask. They do not report a write as replicated before it is.
 func TestAfterACutWritersSoonKnowThatAllIsEverywhere(t *testing.T) {
+	testsize.Slow(t)
 	for seed := range uint64(5) {
 		writersKnowAfterACut(t, seed)
 	}

@@ -4,12 +4,14 @@ import (
 	"testing"
 	"time"
 
+	"github.com/hearsay-gossip/hearsay/internal/lab/testsize"
 	"github.com/hearsay-gossip/hearsay/member"
 )
 
 // The processes of nine in ten nodes are killed at once. The few that are left have few witnesses,
 // but the hosts of the killed processes refuse traffic, which reveals the crashes.
 func TestManyCrashesAtOnceAreKnownSoon(t *testing.T) {
+	testsize.Slow(t)
 	for _, dead := range []int{45, 25, 10} {
 		const all = 50
 		for seed := range uint64(4) {

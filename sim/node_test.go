@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/hearsay-gossip/hearsay/internal/lab/testsize"
 	"github.com/hearsay-gossip/hearsay/member"
 )
 
@@ -268,6 +269,7 @@ func transcript(t *testing.T, seed uint64) (log []string, hash uint64) {
 }
 
 func TestSameSeedSameOrderOfCallbacks(t *testing.T) {
+	testsize.Slow(t)
 	log, hash := transcript(t, 7)
 	again, hashAgain := transcript(t, 7)
 	if !slices.Equal(log, again) || hash != hashAgain {
@@ -374,6 +376,7 @@ func TestHandlerMustNotAdvanceTime(t *testing.T) {
 }
 
 func TestHandlerThatCausesItselfEndsTheTest(t *testing.T) {
+	testsize.Slow(t)
 	r := failing(t, func(tb TB) {
 		l := New(tb, Options{Nodes: 1, Seed: 1})
 		count := 0

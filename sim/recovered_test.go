@@ -4,12 +4,14 @@ import (
 	"testing"
 	"time"
 
+	"github.com/hearsay-gossip/hearsay/internal/lab/testsize"
 	"github.com/hearsay-gossip/hearsay/member"
 	"github.com/hearsay-gossip/hearsay/sim"
 )
 
 // The services of a member are in its metadata, and are offered as soon as it is alive again.
 func TestAMemberThatRecoversBringsItsMetadata(t *testing.T) {
+	testsize.Slow(t)
 	const nodes = 5
 	for seed := range uint64(30) {
 		lab := sim.New(t, sim.Options{Nodes: nodes, Seed: seed})

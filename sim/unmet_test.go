@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"testing"
 	"time"
+
+	"github.com/hearsay-gossip/hearsay/internal/lab/testsize"
 )
 
 // gotAndMissed returns how many messages a node got, and how many it was told that it missed,
@@ -27,6 +29,7 @@ func expectTally(t *testing.T, l *Lab, node, wantGot, wantMissed int) {
 // A node starts during a partition, sends three messages, and restarts or ends. The other side has
 // never seen it in that epoch. It gets the messages if they are still kept, or else their number.
 func TestMessagesOfASenderThatWasNeverMet(t *testing.T) {
+	testsize.Slow(t)
 	const sender = 5
 	restart := func(l *Lab) {
 		l.Kill(sender)

@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/hearsay-gossip/hearsay/internal/lab/testsize"
 	"github.com/hearsay-gossip/hearsay/sim"
 )
 
@@ -95,6 +96,7 @@ func after(lab *sim.Lab, has func(*sim.Node) bool) (times []time.Duration) {
 // The traffic of 100 nodes at rest does not depend on the number of facts: a ping carries 18 bytes
 // of roots.
 func TestFactsAtRestCostTheirRootsAlone(t *testing.T) {
+	testsize.Slow(t)
 	lab := sim.New(t, sim.Options{Nodes: 100, Seed: 1})
 	rest := func() float64 {
 		lab.Advance(time.Minute)

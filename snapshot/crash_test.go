@@ -8,6 +8,7 @@ import (
 	"syscall"
 	"testing"
 
+	"github.com/hearsay-gossip/hearsay/internal/lab/testsize"
 	"github.com/hearsay-gossip/hearsay/snapshot"
 	"github.com/hearsay-gossip/hearsay/snapshot/snapshottest"
 )
@@ -81,6 +82,7 @@ func number(records []snapshot.Record) (k uint64, whole bool) {
 // acknowledged or a later one that was being written, whole, and reports no
 // damage. The next process goes on from there, even if it crashes too.
 func TestCrashAtEveryCallLosesNothingAcknowledged(t *testing.T) {
+	testsize.Slow(t)
 	const saves, seeds = 5, 30
 	dry := snapshottest.NewDisk(0)
 	if err := new(history).live(dry, saves); err != nil {
@@ -118,6 +120,7 @@ func TestCrashAtEveryCallLosesNothingAcknowledged(t *testing.T) {
 // A failed sync may have dropped the pages. A crash any time after it must
 // still find an acknowledged state: the file that failed is not synced again.
 func TestRefusalThenCrashLosesNothingAcknowledged(t *testing.T) {
+	testsize.Slow(t)
 	for _, op := range []snapshottest.Op{
 		snapshottest.Create, snapshottest.Write, snapshottest.Sync, snapshottest.Rename, snapshottest.SyncDir, snapshottest.Remove,
 	} {

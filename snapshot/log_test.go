@@ -13,6 +13,7 @@ import (
 	"syscall"
 	"testing"
 
+	"github.com/hearsay-gossip/hearsay/internal/lab/testsize"
 	"github.com/hearsay-gossip/hearsay/snapshot"
 	"github.com/hearsay-gossip/hearsay/snapshot/snapshottest"
 )
@@ -136,6 +137,7 @@ func crashes(wrap func(*snapshottest.Disk) snapshot.FS) (runs int, err error) {
 }
 
 func TestLogLosesNothingAcknowledgedInACrashAtEveryCall(t *testing.T) {
+	testsize.Slow(t)
 	runs, err := crashes(func(d *snapshottest.Disk) snapshot.FS { return d })
 	if t.Logf("%d runs", runs); err != nil || runs < 1000 {
 		t.Error(err)
@@ -169,6 +171,7 @@ func TestCrashesFindALogThatSkipsASync(t *testing.T) {
 }
 
 func TestLogLosesNothingAcknowledgedIfAnyCallFails(t *testing.T) {
+	testsize.Slow(t)
 	for _, op := range []snapshottest.Op{
 		snapshottest.Create, snapshottest.Append, snapshottest.Write, snapshottest.Sync, snapshottest.Close,
 		snapshottest.Rename, snapshottest.Remove, snapshottest.SyncDir, snapshottest.List,
@@ -311,6 +314,7 @@ func TestLogKeepsTheFilesSinceTheSnapshotBeforeTheLast(t *testing.T) {
 }
 
 func TestLogIsLargeWhenItOutgrowsItsSnapshot(t *testing.T) {
+	testsize.Slow(t)
 	_, w := worked(t, "s")
 	w.size = 999_000
 	for _, want := range []int{9, 10} { // 16 MiB, and then the 20 MB of the snapshot

@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/hearsay-gossip/hearsay/internal/lab/heap"
+	"github.com/hearsay-gossip/hearsay/internal/lab/testsize"
 	"github.com/hearsay-gossip/hearsay/member"
 	"github.com/hearsay-gossip/hearsay/wire"
 )
@@ -65,6 +66,7 @@ func TestWalksDoNotAllocate(t *testing.T) {
 // TestHostileInputAllocatesInProportion checks that decoding any input allocates at
 // most 4 bytes per input byte, plus 64 KiB.
 func TestHostileInputAllocatesInProportion(t *testing.T) {
+	testsize.Slow(t)
 	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(1))
 	check := func(name string, input []byte, decode func()) {
 		if got, limit := heap.Allocated(decode), uint64(4*len(input)+64<<10); got > limit {

@@ -7,6 +7,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/hearsay-gossip/hearsay/internal/lab/testsize"
 )
 
 func TestEveryNodeFindsAService(t *testing.T) {
@@ -41,6 +43,7 @@ func TestEveryNodeFindsAService(t *testing.T) {
 // A change of health spreads as fast as a broadcast. It does not wait for gossip
 // rounds.
 func TestAChangeOfHealthIsEverywhereAtOnce(t *testing.T) {
+	testsize.Slow(t)
 	inCluster(t, 50, func(t *testing.T, c *cluster) {
 		c.must(c.Register(webService("web-1"), false))
 		c.pass(10 * time.Second)
@@ -101,6 +104,7 @@ func TestAStatusComesWithItsOutput(t *testing.T) {
 }
 
 func TestADeadNodesInstancesLeaveTheAnswers(t *testing.T) {
+	testsize.Slow(t)
 	inCluster(t, 5, func(t *testing.T, c *cluster) {
 		c.must(c.all[1].Register(webService("web-2"), false))
 		kept := webService("web-kept")

@@ -15,6 +15,7 @@ import (
 
 	"github.com/hearsay-gossip/hearsay/agent/catalog"
 	"github.com/hearsay-gossip/hearsay/internal/lab/ports"
+	"github.com/hearsay-gossip/hearsay/internal/lab/testsize"
 )
 
 // once runs a check once against what a test has set up.
@@ -127,6 +128,7 @@ func TestAnAddressWithoutAHostMeansThisHost(t *testing.T) {
 }
 
 func TestTheExitCodeDecidesWhileAChildHoldsTheOutput(t *testing.T) {
+	testsize.Slow(t)
 	if _, err := exec.LookPath("sh"); err != nil {
 		t.Skip(err)
 	}
@@ -158,6 +160,7 @@ func TestChecksStayWithinTheirNetworks(t *testing.T) {
 
 // K6: a command check runs only if commands are enabled. Its exit code decides the status.
 func TestCommandsRunOnlyWhereTheyAreEnabled(t *testing.T) {
+	testsize.Slow(t)
 	program, err := os.Executable()
 	if err != nil {
 		t.Fatal(err)

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/hearsay-gossip/hearsay/agent/catalog"
+	"github.com/hearsay-gossip/hearsay/internal/lab/testsize"
 )
 
 // ledger records the results that a runner has reported.
@@ -42,6 +43,7 @@ func inTime(t *testing.T, slots int, ask func(context.Context, *catalog.Definiti
 }
 
 func TestThousandsOfChecksKeepTheirIntervals(t *testing.T) {
+	testsize.Slow(t)
 	ask := func(context.Context, *catalog.Definition) result {
 		time.Sleep(20 * time.Millisecond)
 		return passing("fine")

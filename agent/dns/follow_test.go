@@ -12,6 +12,7 @@ import (
 	miekg "github.com/miekg/dns"
 
 	"github.com/hearsay-gossip/hearsay/agent/catalog"
+	"github.com/hearsay-gossip/hearsay/internal/lab/testsize"
 )
 
 // recursor serves over UDP and TCP until the test ends, and returns its address.
@@ -173,6 +174,7 @@ func TestOnlyAVerdictOnTheNameEndsTheSearch(t *testing.T) {
 }
 
 func TestASilentRecursorHoldsUpNoOtherQuery(t *testing.T) {
+	testsize.Slow(t)
 	silent, err := net.ListenPacket("udp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
@@ -195,6 +197,7 @@ func TestASilentRecursorHoldsUpNoOtherQuery(t *testing.T) {
 
 // The first recursor knows inner names, and the second one denies them.
 func TestSlowNamesDoNotChangeTheOrderOfRecursors(t *testing.T) {
+	testsize.Slow(t)
 	t.Parallel() // it waits for recurseTimeout
 	inner := recursor(t, func(m *miekg.Msg, q miekg.Question) {
 		if strings.HasPrefix(q.Name, "slow") {

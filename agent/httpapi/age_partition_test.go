@@ -15,6 +15,7 @@ import (
 	"github.com/hearsay-gossip/hearsay/agent/catalog"
 	"github.com/hearsay-gossip/hearsay/client/api"
 	"github.com/hearsay-gossip/hearsay/internal/lab/partition"
+	"github.com/hearsay-gossip/hearsay/internal/lab/testsize"
 	"github.com/hearsay-gossip/hearsay/seal"
 )
 
@@ -53,6 +54,7 @@ func sendAsync(ctx context.Context, s *Server, request string) <-chan *httptest.
 }
 
 func TestTheSmallerSideOfAPartitionSaysHowOldItIs(t *testing.T) {
+	testsize.Slow(t)
 	synctest.Test(t, func(t *testing.T) {
 		var cut atomic.Bool
 		all := threeAgents(t, &cut)

@@ -14,6 +14,7 @@ import (
 	"github.com/hearsay-gossip/hearsay/internal/agent/services"
 	"github.com/hearsay-gossip/hearsay/internal/agent/tlsfiles"
 	"github.com/hearsay-gossip/hearsay/internal/agent/tokens"
+	"github.com/hearsay-gossip/hearsay/internal/lab/testsize"
 )
 
 // agedGateway is the only agent of a datacenter.
@@ -76,6 +77,7 @@ func (g *agedGateway) until(path, want string) answered {
 }
 
 func TestTheAgeOfTheDatacenterThatAnswersCounts(t *testing.T) {
+	testsize.Slow(t)
 	t.Parallel()
 	eu, us := linkedGateways(t, time.Hour)
 	const path, execute = "/v1/health/service/web?dc=us", "/v1/query/site/execute"

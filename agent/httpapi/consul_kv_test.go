@@ -15,10 +15,12 @@ import (
 
 	"github.com/hearsay-gossip/hearsay/client"
 	"github.com/hearsay-gossip/hearsay/client/api"
+	"github.com/hearsay-gossip/hearsay/internal/lab/testsize"
 	"github.com/hearsay-gossip/hearsay/view"
 )
 
 func TestKeysAreThoseOfConsul(t *testing.T) {
+	testsize.Slow(t)
 	node, _, addr := agentOf(t, "a")
 	for _, q := range []request{
 		{"GET", "/v1/kv/none", "", nil, 404, ""},
@@ -131,6 +133,7 @@ func TestAWaitOfZeroIsTheUsualOne(t *testing.T) {
 // I5: a client that asks again with the last index gets each state once. It gets a state
 // twice only if a related key has changed.
 func TestBlockingReadsWaitForAChange(t *testing.T) {
+	testsize.Slow(t)
 	_, c, addr := agentOf(t, "a")
 	put := func(key, value string) {
 		t.Helper()

@@ -11,6 +11,7 @@ import (
 	"github.com/hearsay-gossip/hearsay"
 	"github.com/hearsay-gossip/hearsay/client/api"
 	"github.com/hearsay-gossip/hearsay/internal/agent/acl"
+	"github.com/hearsay-gossip/hearsay/internal/lab/testsize"
 	"github.com/hearsay-gossip/hearsay/sim"
 )
 
@@ -23,6 +24,7 @@ type storing struct {
 func (s storing) Facts(prefix string) hearsay.Facts { return s.node.Facts(prefix) }
 
 func TestADeletionWithoutRoomForItsTombstoneFailsOnlyIfItAsksForCopies(t *testing.T) {
+	testsize.Slow(t)
 	lab := sim.New(t, sim.Options{Nodes: 1})
 	store := lab.Node(0).Facts("")
 	_, addr := start(t, newFake(), func(c *Config) { c.Node = storing{newFake(), lab.Node(0)} })

@@ -13,6 +13,7 @@ import (
 
 	"github.com/hearsay-gossip/hearsay"
 	"github.com/hearsay-gossip/hearsay/client/api"
+	"github.com/hearsay-gossip/hearsay/internal/lab/testsize"
 )
 
 // writer serves a real node that has no peers.
@@ -100,6 +101,7 @@ func TestAnImportThatWasCutOffIsRepeated(t *testing.T) {
 
 // A client learns of a mistake at once, however much data follows it.
 func TestAnImportIsRefusedWhileItIsSent(t *testing.T) {
+	testsize.Slow(t)
 	_, url := writer(t)
 	rest := strings.Repeat(`{"key":"more"},`, 1<<17) + `{"key":"last"}]`
 	for body, want := range map[string]string{

@@ -14,6 +14,7 @@ import (
 	"github.com/hearsay-gossip/hearsay/agent/recent"
 	"github.com/hearsay-gossip/hearsay/client"
 	"github.com/hearsay-gossip/hearsay/client/api"
+	"github.com/hearsay-gossip/hearsay/internal/lab/testsize"
 	"github.com/hearsay-gossip/hearsay/seal"
 )
 
@@ -149,6 +150,7 @@ func TestRefusedMessages(t *testing.T) {
 }
 
 func TestQueriesAreAnsweredThroughAgents(t *testing.T) {
+	testsize.Slow(t)
 	a, b, _ := pair(t)
 	ctx, cancel := context.WithCancel(t.Context())
 	answered := make(chan error, 1)

@@ -17,6 +17,7 @@ import (
 	"github.com/hearsay-gossip/hearsay"
 	"github.com/hearsay-gossip/hearsay/client/api"
 	"github.com/hearsay-gossip/hearsay/internal/agent/tokens"
+	"github.com/hearsay-gossip/hearsay/internal/lab/testsize"
 )
 
 // demand says what the requests for some endpoints need.
@@ -151,6 +152,7 @@ func (a *ruled) peek(secret, method, path, body, shown string) (status int, text
 // Each endpoint is requested with no token, an unknown one, one that has all rights but one, and one
 // that has only those that it needs.
 func TestEachEndpointAsksForItsPermission(t *testing.T) {
+	testsize.Slow(t)
 	a := ruledAgent(t, "self", tokens.Enforce, func(c *Config) {
 		c.Pprof, c.Demo, c.Node = true, http.NotFoundHandler(), talkative{c.Node}
 	})

@@ -11,6 +11,7 @@ import (
 
 	"github.com/hearsay-gossip/hearsay"
 	"github.com/hearsay-gossip/hearsay/internal/agent/tokens"
+	"github.com/hearsay-gossip/hearsay/internal/lab/testsize"
 )
 
 // allEndpoints returns the endpoints of a server, each with a method and a path that lead to it.
@@ -24,6 +25,7 @@ func allEndpoints(s *Server) []endpoint {
 }
 
 func TestEachEndpointRefusesAPlaceThatDoesNotExist(t *testing.T) {
+	testsize.Slow(t)
 	a := ruledAgent(t, "self", tokens.Enforce, func(c *Config) { c.Pprof, c.Demo = true, http.NotFoundHandler() })
 	for _, e := range allEndpoints(a.server) {
 		refuses := func(query, header, body string, status int, why string) {

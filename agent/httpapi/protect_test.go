@@ -13,6 +13,7 @@ import (
 	"testing"
 
 	"github.com/hearsay-gossip/hearsay/client/api"
+	"github.com/hearsay-gossip/hearsay/internal/lab/testsize"
 )
 
 // DNS rebinding: a page of evil.example whose name resolves to this host.
@@ -145,6 +146,7 @@ func TestProfilesAreServedWhenAsked(t *testing.T) {
 }
 
 func TestLongHeadersAreRefused(t *testing.T) {
+	testsize.Slow(t)
 	_, addr := start(t, newFake(), nil)
 	req, err := http.NewRequestWithContext(t.Context(), http.MethodGet, "http://"+addr+"/healthz", nil)
 	if err != nil {

@@ -9,11 +9,14 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+
+	"github.com/hearsay-gossip/hearsay/internal/lab/testsize"
 )
 
 // A supervisor must be able to tell a crash from wrong settings, and the agent's keys must not reach
 // the disk, even where core dumps are asked for.
 func TestACrashedAgentAbortsWithoutACoreDump(t *testing.T) {
+	testsize.Slow(t)
 	for name, c := range map[string]struct {
 		signal    syscall.Signal
 		traceback string

@@ -20,6 +20,7 @@ import (
 
 	"github.com/hearsay-gossip/hearsay/agent"
 	"github.com/hearsay-gossip/hearsay/client"
+	"github.com/hearsay-gossip/hearsay/internal/lab/testsize"
 	"github.com/hearsay-gossip/hearsay/seal"
 )
 
@@ -100,6 +101,7 @@ func keysIn(t *testing.T, path string) (keys [][]byte) {
 }
 
 func TestReportHoldsNoSecrets(t *testing.T) {
+	testsize.Slow(t)
 	dir := t.TempDir()
 	secrets, data, token := filepath.Join(dir, "secret"), filepath.Join(dir, "data"), filepath.Join(dir, "token")
 	ring, err := seal.NewRing(bytes.NewReader(bytes.Repeat([]byte("ring key "), 1000)))

@@ -12,6 +12,8 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+
+	"github.com/hearsay-gossip/hearsay/internal/lab/testsize"
 )
 
 // warnings returns the constant messages that the packages of an agent log as warnings and errors, with the
@@ -59,6 +61,7 @@ func warnings(t *testing.T) map[string]string {
 }
 
 func TestManualSaysWhatToDoAboutEachWarning(t *testing.T) {
+	testsize.Slow(t)
 	manual, err := os.ReadFile(filepath.Join("..", "..", "docs", "monitoring.md"))
 	if err != nil {
 		t.Fatal(err)

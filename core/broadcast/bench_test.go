@@ -9,6 +9,7 @@ import (
 
 	"github.com/hearsay-gossip/hearsay/core/effect"
 	"github.com/hearsay-gossip/hearsay/internal/lab/heap"
+	"github.com/hearsay-gossip/hearsay/internal/lab/testsize"
 	"github.com/hearsay-gossip/hearsay/member"
 	"github.com/hearsay-gossip/hearsay/wire"
 )
@@ -107,6 +108,7 @@ func BenchmarkBurst(b *testing.B) {
 }
 
 func TestARelayedEventAllocatesItsContentAlone(t *testing.T) {
+	testsize.Slow(t)
 	m := newMesh(t, 16)
 	payload := make([]byte, 64)
 	for range 100 {

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/hearsay-gossip/hearsay/core/effect"
+	"github.com/hearsay-gossip/hearsay/internal/lab/testsize"
 	"github.com/hearsay-gossip/hearsay/wire"
 )
 
@@ -84,6 +85,7 @@ func (w *world) flood(n *node, size, count int) (longest time.Duration) {
 // A member that has crashed and is not yet declared dead delays a publisher of large messages by one
 // timeout, once. The messages that are kept for it stay within their limit.
 func TestACrashedMemberDoesNotStopLargeMessages(t *testing.T) {
+	testsize.Large(t)
 	for _, c := range []struct{ nodes, crashed int }{{2, 1}, {3, 1}, {6, 2}, {13, 3}} {
 		t.Run(fmt.Sprint(c.nodes), func(t *testing.T) {
 			w := newWorld(t, c.nodes, 3, func(cfg *Config) { cfg.Limits.WindowBytes = 256 << 20 })
@@ -136,6 +138,7 @@ func TestASilentMemberPullsLargeMessagesLater(t *testing.T) {
 // Unfinished broadcasts are not evicted to make room for others. A member without room takes a broadcast
 // later, and no member misses one, however many publish at once.
 func TestNoLargeMessageIsLostWhenManyPublishAtOnce(t *testing.T) {
+	testsize.Slow(t)
 	for _, c := range []struct{ publishers, size int }{{8, 4 << 20}, {16, 2 << 20}, {16, 4 << 20}} {
 		t.Run(fmt.Sprint(c.publishers, " of ", c.size>>20, " MiB"), func(t *testing.T) {
 			w := newWorld(t, 16, 1)

@@ -5,6 +5,8 @@ import (
 	"math/rand/v2"
 	"testing"
 	"time"
+
+	"github.com/hearsay-gossip/hearsay/internal/lab/testsize"
 )
 
 func milliseconds(least, spread int) func(*rand.Rand) time.Duration {
@@ -46,10 +48,7 @@ func TestACleanNetworkCarriesOneCopyToEach(t *testing.T) {
 // This checks the design's figures for 1,000 members with 50 ms of delay and 5 % loss.
 // 50 of the members have crashed but are still in the shared view.
 func TestLossAndTheDeadCostLittle(t *testing.T) {
-	seeds := uint64(4)
-	if testing.Short() {
-		seeds = 1
-	}
+	seeds := testsize.Pick[uint64](1, 4, 4)
 	for seed := range seeds {
 		w := newWorld(t, 1000, seed)
 		w.delay = milliseconds(50, 0)

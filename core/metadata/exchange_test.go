@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/hearsay-gossip/hearsay/core/effect"
+	"github.com/hearsay-gossip/hearsay/internal/lab/testsize"
 	"github.com/hearsay-gossip/hearsay/wire"
 )
 
@@ -317,6 +318,7 @@ func TestAnOwnerWithTooManyKeysIsRefused(t *testing.T) {
 
 // The most keys that an owner may hold, in the worst order of writes.
 func TestHonestOwnersStayWithinWhatReplicasHold(t *testing.T) {
+	testsize.Slow(t)
 	a := newRig(t, 1)
 	most := 0
 	for i := range wire.KeysMax {

@@ -3,11 +3,14 @@ package sketch
 import (
 	"slices"
 	"testing"
+
+	"github.com/hearsay-gossip/hearsay/internal/lab/testsize"
 )
 
 // A gist estimates the number of symbols well enough that one answer finds the difference. For
 // 1,000 differences that answer takes about 60 kB.
 func TestAGistTellsHowManySymbolsWillDo(t *testing.T) {
+	testsize.Slow(t)
 	shared := items(common, 1_000)
 	for _, differ := range [][2]int{{300, 0}, {500, 500}, {0, 1_000}, {5_000, 5_000}} {
 		all := differ[0] + differ[1]

@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	"github.com/hearsay-gossip/hearsay/internal/lab/heap"
+	"github.com/hearsay-gossip/hearsay/internal/lab/testsize"
 )
 
 type item struct {
@@ -81,6 +82,7 @@ func keyOf(n int) string {
 // After any sequence of writes the map equals a built-in Go map, and no view ever
 // changes.
 func TestMapAndViewsAreThoseOfAModel(t *testing.T) {
+	testsize.Slow(t)
 	for seed := range uint64(80) {
 		r := rand.New(rand.NewPCG(seed, 1))
 		keys, deletes := 1<<r.IntN(14), r.IntN(90)
@@ -122,6 +124,7 @@ func TestMapAndViewsAreThoseOfAModel(t *testing.T) {
 
 // A watcher that reads only the new items of some views still learns every item.
 func TestNewsAreEnough(t *testing.T) {
+	testsize.Slow(t)
 	prefixes := []string{"", "config/", "config/services/1", "a", "zzz"}
 	for seed := range uint64(40) {
 		r := rand.New(rand.NewPCG(seed, 2))

@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/hearsay-gossip/hearsay/internal/lab/testsize"
 	"github.com/hearsay-gossip/hearsay/sim"
 )
 
@@ -104,6 +105,7 @@ func (w *world) until(limit time.Duration, tip Block, nodes ...int) {
 // Under heavy loss, with a node that is cut off for a while and one that joins at the end,
 // all nodes end with the same chain.
 func TestAllHoldOneChain(t *testing.T) {
+	testsize.Slow(t)
 	const nodes, late, lost, size = 12, 11, 5, 100_000
 	for seed := range uint64(2) {
 		w := newWorld(t, sim.Options{Nodes: nodes, Seed: seed, Network: sim.Network{Latency: time.Millisecond, Jitter: time.Millisecond, Loss: .1}})

@@ -10,13 +10,13 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/hearsay-gossip/hearsay/internal/lab/testsize"
 )
 
 // The story runs on real sockets and checks its own outcome.
 func TestStoryEndsWell(t *testing.T) {
-	if testing.Short() {
-		t.Skip("opens sockets")
-	}
+	testsize.Slow(t)
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
 	var out strings.Builder

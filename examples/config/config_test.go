@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/hearsay-gossip/hearsay/internal/lab/testsize"
 	"github.com/hearsay-gossip/hearsay/sim"
 )
 
@@ -31,9 +32,7 @@ func everywhere(all []Switches, feature string, on bool) func() bool {
 // delegates. It also reaches all running nodes if 50 have just crashed and one
 // packet in twenty is lost.
 func TestAThousandNodesSeeAChange(t *testing.T) {
-	if testing.Short() {
-		t.Skip("a thousand nodes take a while to meet")
-	}
+	testsize.Large(t)
 	l, all := lab(t, sim.Options{Nodes: 1000, Seed: 1, Network: sim.Network{Latency: 50 * time.Millisecond}})
 	if err := all[700].Turn(t.Context(), "dark-mode", true); err != nil {
 		t.Fatal(err)
@@ -101,6 +100,7 @@ func TestFollowersAreToldOfEachTurn(t *testing.T) {
 
 // Fifty real nodes.
 func TestDemo(t *testing.T) {
+	testsize.Slow(t)
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
 	var out strings.Builder

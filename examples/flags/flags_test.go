@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/hearsay-gossip/hearsay/internal/lab/testsize"
 	"github.com/hearsay-gossip/hearsay/member"
 	"github.com/hearsay-gossip/hearsay/sim"
 )
@@ -75,6 +76,7 @@ func (b *boards) until(limit time.Duration, nodes []int, name, value string) {
 // Both halves of a cut cluster change one flag. Each half shows its own value. After
 // the cut heals, all nodes show the same one of the two values.
 func TestAllAgreeAfterAPartition(t *testing.T) {
+	testsize.Slow(t)
 	if first, again := partition(t, 1), partition(t, 1); !slices.Equal(first, again) {
 		t.Error("two runs with the same random seed saw different changes")
 	}

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/hearsay-gossip/hearsay"
+	"github.com/hearsay-gossip/hearsay/internal/lab/testsize"
 	"github.com/hearsay-gossip/hearsay/seal"
 	"github.com/hearsay-gossip/hearsay/sim"
 )
@@ -45,6 +46,7 @@ func allCount(limiters []*Limiter, want int64) func() bool {
 }
 
 func TestCountsSurviveAPartitionAndARestartOfAllNodes(t *testing.T) {
+	testsize.Slow(t)
 	lab := sim.New(t, sim.Options{Nodes: 20, Seed: 1, KeepDisk: true})
 	limiters := make([]*Limiter, lab.Len())
 	lab.OnStart(func(n *sim.Node) { limiters[n.Index()] = NewLimiter(n, n.Now) })
@@ -74,9 +76,7 @@ func TestCountsSurviveAPartitionAndARestartOfAllNodes(t *testing.T) {
 }
 
 func TestCountsSurviveARestartOfAllNodesOnSockets(t *testing.T) {
-	if testing.Short() {
-		t.Skip("real sockets")
-	}
+	testsize.Slow(t)
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
 	dir, now := t.TempDir(), time.Now() // one window, however long the test takes

@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/hearsay-gossip/hearsay/internal/lab/testsize"
 	"github.com/hearsay-gossip/hearsay/member"
 	"github.com/hearsay-gossip/hearsay/ring"
 	"github.com/hearsay-gossip/hearsay/sim"
@@ -210,6 +211,7 @@ func TestNothingAcknowledgedIsLostInACrash(t *testing.T) {
 // Both sides of a partition take writes, each by its own ring. When it heals, the
 // newer of two values stays, and no key is without one that was acknowledged.
 func TestNothingAcknowledgedIsLostInAPartition(t *testing.T) {
+	testsize.Slow(t)
 	for _, seed := range seeds {
 		w := newTown(t, 9, seed)
 		all, left, right := sim.Span(0, 9), sim.Span(0, 4), sim.Span(4, 9)
@@ -443,6 +445,7 @@ func TestAHintForAMemberThatHasLeftTheRingGoesToThePresentHomes(t *testing.T) {
 
 // The same cache over real nodes.
 func TestStory(t *testing.T) {
+	testsize.Slow(t)
 	var out strings.Builder
 	if err := story(t.Context(), &out); err != nil {
 		t.Fatalf("%v\n%s", err, out.String())

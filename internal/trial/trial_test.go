@@ -13,6 +13,7 @@ import (
 
 	"github.com/hearsay-gossip/hearsay"
 	"github.com/hearsay-gossip/hearsay/internal/lab/ports"
+	"github.com/hearsay-gossip/hearsay/internal/lab/testsize"
 	"github.com/hearsay-gossip/hearsay/member"
 	"github.com/hearsay-gossip/hearsay/seal"
 )
@@ -93,6 +94,7 @@ func TestANodeAnswersAndIsLeftAsItWas(t *testing.T) {
 }
 
 func TestFaultsAreToldApart(t *testing.T) {
+	testsize.Slow(t)
 	ring := newRing(t)
 	key, err := seal.NewKey(crand.Reader)
 	if err != nil {
@@ -123,6 +125,7 @@ func TestFaultsAreToldApart(t *testing.T) {
 }
 
 func TestAProxyForTCPAloneDropsUDP(t *testing.T) {
+	testsize.Slow(t)
 	t.Parallel()
 	c := Config{Ring: newRing(t)}
 	self := node(t, c).Self()

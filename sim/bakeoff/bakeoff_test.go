@@ -5,6 +5,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/hearsay-gossip/hearsay/internal/lab/testsize"
 )
 
 func outcome(t *testing.T, cell Cell, strategy string, seeds int) Outcome {
@@ -23,6 +25,7 @@ var everything = Cell{
 }
 
 func TestTheSameSeedGivesTheSameOutcome(t *testing.T) {
+	testsize.Slow(t)
 	for _, strategy := range Strategies() {
 		first, second := outcome(t, everything, strategy, 2), outcome(t, everything, strategy, 2)
 		if !reflect.DeepEqual(first, second) {
@@ -44,6 +47,7 @@ func TestUnknownStrategyIsRefused(t *testing.T) {
 // and the machine that nodes run keeps order, and counts no node that has not
 // got it.
 func TestEveryStrategyReachesAllInTheEnd(t *testing.T) {
+	testsize.Large(t)
 	for _, s := range Quick() {
 		rows, err := Play(s, Strategies(), nil, nil)
 		if err != nil {

@@ -9,6 +9,7 @@ import (
 
 	"github.com/hearsay-gossip/hearsay/core"
 	"github.com/hearsay-gossip/hearsay/core/effect"
+	"github.com/hearsay-gossip/hearsay/internal/lab/testsize"
 	"github.com/hearsay-gossip/hearsay/member"
 	"github.com/hearsay-gossip/hearsay/sim"
 	"github.com/hearsay-gossip/hearsay/wire"
@@ -54,6 +55,7 @@ func TestSunnyClusterViolatesNothing(t *testing.T) {
 // No invariant is violated under loss, cuts, crashes, restarts, freezes, goodbyes and writes, and
 // the invariants are really checked.
 func TestFaultsViolateNothing(t *testing.T) {
+	testsize.Slow(t)
 	var checks [invariants]uint64
 	for seed := range uint64(8) {
 		n := 6 + 4*int(seed)

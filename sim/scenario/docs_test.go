@@ -7,11 +7,14 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/hearsay-gossip/hearsay/internal/lab/testsize"
 )
 
 // docs/simulator.md names every word of the scenario language, and its example meets its own
 // expectations.
 func TestDocumentationIsComplete(t *testing.T) {
+	testsize.Slow(t)
 	data, err := os.ReadFile("../../docs/simulator.md")
 	if err != nil {
 		t.Fatal(err)

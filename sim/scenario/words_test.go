@@ -15,6 +15,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/hearsay-gossip/hearsay/internal/lab/testsize"
 	"github.com/hearsay-gossip/hearsay/sim/check"
 	"github.com/hearsay-gossip/hearsay/wire"
 )
@@ -266,6 +267,7 @@ func TestRefusedBroadcastsAreCounted(t *testing.T) {
 }
 
 func TestSameSeedSameRunOnAnyNumberOfJobs(t *testing.T) {
+	testsize.Slow(t)
 	text, err := Text("partition")
 	if err != nil {
 		t.Fatal(err)

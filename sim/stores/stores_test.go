@@ -9,18 +9,21 @@ import (
 	"testing"
 	"time"
 
+	"github.com/hearsay-gossip/hearsay/internal/lab/testsize"
 	"github.com/hearsay-gossip/hearsay/sim/check"
 	"github.com/hearsay-gossip/hearsay/sim/swarm"
 )
 
-// Some hundred random seeds; .ci/run plays thousands.
+// A few random seeds; make stores plays many.
 func TestStoresKeepTheirPromises(t *testing.T) {
-	sum := Search(Draw, 1, 200)
+	testsize.Slow(t)
+	const plans = 40
+	sum := Search(Draw, 1, plans)
 	if sum.Found != nil {
 		t.Error(sum.Found)
 	}
 	for _, rule := range []check.Invariant{check.S1, check.S2, check.S4, check.S5, check.S6, check.S12, check.S14, check.S17} {
-		if sum.Checks[rule] < 200 {
+		if sum.Checks[rule] < plans {
 			t.Errorf("%v was checked %d times", rule, sum.Checks[rule])
 		}
 	}

@@ -13,6 +13,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/hearsay-gossip/hearsay/internal/lab/testsize"
 	"github.com/hearsay-gossip/hearsay/sim/check"
 )
 
@@ -23,6 +24,7 @@ const testRuns = 30
 
 // Random schedules break nothing. The command sim swarm runs more of them.
 func TestSwarm(t *testing.T) {
+	testsize.Slow(t)
 	s := Swarm{Seed: 1, Runs: testRuns, Limits: small, Workers: 2, Twice: 10, Done: func(o Outcome) {
 		if v := o.Result.Violation; v != nil {
 			t.Error(v)
@@ -44,6 +46,7 @@ func TestSwarm(t *testing.T) {
 
 // Agents with services, restarted from kept, old and empty disks, give no wrong answer.
 func TestSwarmWithServices(t *testing.T) {
+	testsize.Slow(t)
 	s := Swarm{Seed: 26, Runs: testRuns, Limits: Limits{Nodes: 6, Horizon: small.Horizon, Services: true}, Workers: 2, Twice: 10, Done: func(o Outcome) {
 		if v := o.Result.Violation; v != nil || !o.Schedule.hasServices() {
 			t.Errorf("seed %v: %v", o.Schedule.Seed, v)
@@ -84,6 +87,7 @@ func TestRunsAreGivenUp(t *testing.T) {
 
 // Each seed gives the same hash here as in separate processes, on one and on two processors.
 func TestSameHashInEveryProcess(t *testing.T) {
+	testsize.Large(t)
 	want := hashes()
 	for _, procs := range []string{"1", "2"} {
 		cmd := exec.Command(os.Args[0])
@@ -122,6 +126,7 @@ func hashes() string {
 
 // Every schedule that ever failed now passes, and its file records why it failed.
 func TestRegressions(t *testing.T) {
+	testsize.Slow(t)
 	files, err := filepath.Glob("../testdata/regressions/*.json")
 	if err != nil || len(files) == 0 {
 		t.Fatal("no regressions", err)
@@ -149,6 +154,7 @@ func TestRegressions(t *testing.T) {
 }
 
 func TestDrawIsAFunctionOfTheSeed(t *testing.T) {
+	testsize.Slow(t)
 	sunny := 0
 	for seed := range Seed(300) {
 		s := Draw(seed, Limits{})

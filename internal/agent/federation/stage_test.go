@@ -12,6 +12,7 @@ import (
 
 	"github.com/hearsay-gossip/hearsay/client/api"
 	"github.com/hearsay-gossip/hearsay/internal/agent/federation/watch"
+	"github.com/hearsay-gossip/hearsay/internal/lab/testsize"
 )
 
 // far is the next stage: one value that blocking queries can follow.
@@ -269,6 +270,7 @@ func TestAKeptResponseNeedsTheRightsThatFetchedIt(t *testing.T) {
 }
 
 func TestAFullTableRefusesNothing(t *testing.T) {
+	testsize.Slow(t)
 	withWatches(t, func(t *testing.T, ws *stage, f *far) {
 		var all []<-chan result
 		for i := range watchesMax + 10 {

@@ -7,15 +7,14 @@ import (
 	"testing"
 	"time"
 
+	"github.com/hearsay-gossip/hearsay/internal/lab/testsize"
 	"github.com/hearsay-gossip/hearsay/member"
 	"github.com/hearsay-gossip/hearsay/transport"
 	"github.com/hearsay-gossip/hearsay/transport/udp"
 )
 
 func TestNodesBecomeFull(t *testing.T) {
-	if testing.Short() {
-		t.Skip("opens real sockets and waits for real timers")
-	}
+	testsize.Slow(t)
 	for name, setup := range map[string]Setup{"sealed": {Sealed: true}, "unsealed": {}, "with metadata": {Sealed: true, Metadata: 64}} {
 		t.Run(name, func(t *testing.T) {
 			r, err := Run(t.Context(), NewNodes(setup), Options{

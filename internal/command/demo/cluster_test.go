@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/hearsay-gossip/hearsay"
+	"github.com/hearsay-gossip/hearsay/internal/lab/testsize"
 	"github.com/hearsay-gossip/hearsay/member"
 )
 
@@ -86,6 +87,7 @@ func TestANodeThatLeftComesBack(t *testing.T) {
 }
 
 func TestAKilledNodeIsSeenDeadAndCounted(t *testing.T) {
+	testsize.Slow(t)
 	ctx, c := up(t)
 	id := c.places[1].identity.ID()
 	gone := c.journal.expect([]int{0, 2, 3, 4}, seesDead([]member.NodeID{id}))

@@ -11,6 +11,7 @@ import (
 
 	"github.com/hearsay-gossip/hearsay/agent"
 	"github.com/hearsay-gossip/hearsay/agent/httpapi"
+	"github.com/hearsay-gossip/hearsay/internal/lab/testsize"
 	"github.com/hearsay-gossip/hearsay/member"
 	"github.com/hearsay-gossip/hearsay/seal"
 )
@@ -58,6 +59,7 @@ func send(t *testing.T, c *cluster, action, body string, header ...string) (int,
 func idOf(c *cluster, i int) string { return `{"node": "` + c.places[i].identity.ID().String() + `"}` }
 
 func TestEachButtonDoesWhatItSays(t *testing.T) {
+	testsize.Slow(t)
 	ctx, c := served(t)
 	do := func(action, body, said string) outcome {
 		t.Helper()

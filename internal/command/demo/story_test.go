@@ -11,12 +11,12 @@ import (
 	"testing"
 	"time"
 	"unicode/utf8"
+
+	"github.com/hearsay-gossip/hearsay/internal/lab/testsize"
 )
 
 func TestTheStoryIsTrueOfRealNodes(t *testing.T) {
-	if testing.Short() {
-		t.Skip("real sockets")
-	}
+	testsize.Slow(t)
 	const nodes = NodesMin // the smallest cluster is the hardest case: two nodes on each side
 	var out bytes.Buffer
 	report, err := Story(t.Context(), nodes, &out, false)
@@ -133,9 +133,7 @@ type full struct{}
 func (full) Write([]byte) (int, error) { return 0, errFull }
 
 func TestAStoryNobodyCanReadEnds(t *testing.T) {
-	if testing.Short() {
-		t.Skip("real sockets")
-	}
+	testsize.Slow(t)
 	if _, err := Story(t.Context(), NodesMin, full{}, false); !errors.Is(err, errFull) {
 		t.Errorf("Story = %v, want the writer's error", err)
 	}

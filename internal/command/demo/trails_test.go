@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/hearsay-gossip/hearsay"
+	"github.com/hearsay-gossip/hearsay/internal/lab/testsize"
 	"github.com/hearsay-gossip/hearsay/internal/trace"
 	"github.com/hearsay-gossip/hearsay/member"
 )
@@ -117,6 +118,7 @@ func TestATrailShowsTheRepairAfterAPartition(t *testing.T) {
 }
 
 func TestADeathHasATrail(t *testing.T) {
+	testsize.Slow(t)
 	ctx, c := up(t)
 	gone := c.journal.expect([]int{0, 1, 3, 4}, seesDead([]member.NodeID{c.places[2].identity.ID()}))
 	if err := c.kill(2); err != nil {

@@ -18,6 +18,7 @@ import (
 
 	"github.com/hearsay-gossip/hearsay/agent"
 	"github.com/hearsay-gossip/hearsay/internal/lab/ports"
+	"github.com/hearsay-gossip/hearsay/internal/lab/testsize"
 )
 
 // setup is what both agents are started with.
@@ -133,6 +134,7 @@ func TestDatagramsHoldAllInstancesInChangingOrder(t *testing.T) {
 }
 
 func TestChecksGiveTheSameVerdicts(t *testing.T) {
+	testsize.Slow(t)
 	t.Parallel()
 	if _, err := exec.LookPath("sh"); err != nil {
 		t.Skip(err)

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/hearsay-gossip/hearsay"
+	"github.com/hearsay-gossip/hearsay/internal/lab/testsize"
 	"github.com/hearsay-gossip/hearsay/member"
 	"github.com/hearsay-gossip/hearsay/seal"
 )
@@ -26,6 +27,7 @@ func must(t *testing.T, err error) {
 }
 
 func TestTheFirstProgramCountsItsStartsAndLeaves(t *testing.T) {
+	testsize.Slow(t)
 	page, err := os.ReadFile(filepath.Join(root, "docs", "embedding.md"))
 	must(t, err)
 	dir := t.TempDir()

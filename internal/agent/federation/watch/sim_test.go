@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/hearsay-gossip/hearsay/internal/agent/federation/watch"
+	"github.com/hearsay-gossip/hearsay/internal/lab/testsize"
 )
 
 var schedules = flag.Int("schedules", 40, "random schedules of two datacenters")
@@ -21,6 +22,7 @@ var schedules = flag.Int("schedules", 40, "random schedules of two datacenters")
 // Three agents read values of another datacenter through two gateways on each side. Connections stall, are slow,
 // break and are renewed, and gateways restart. The checker knows only the history of the values.
 func TestNoAnswerIsOlderThanItSays(t *testing.T) {
+	testsize.Slow(t)
 	for seed := range uint64(*schedules) {
 		if err := play(seed); err != nil {
 			t.Errorf("schedule %d: %v", seed, err)

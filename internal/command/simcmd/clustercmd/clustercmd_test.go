@@ -19,6 +19,7 @@ import (
 
 	"github.com/hearsay-gossip/hearsay/internal/command/simcmd/clitest"
 	"github.com/hearsay-gossip/hearsay/internal/command/simcmd/meter"
+	"github.com/hearsay-gossip/hearsay/internal/lab/testsize"
 	"github.com/hearsay-gossip/hearsay/sim/scenario"
 )
 
@@ -35,6 +36,7 @@ func run(ctx context.Context, args ...string) (stdout string, err error) {
 var memory = regexp.MustCompile(`(in a node \(KiB\) +)[\d.,]+ ± [\d.]+|("memory_per_node_bytes": \{\s+"mean": )[\d.]+,\s+"margin_95": [\d.]+`)
 
 func TestOutputIsGolden(t *testing.T) {
+	testsize.Slow(t)
 	clitest.Golden(t, map[string]string{
 		"crash":           "cluster crash --nodes 8",
 		"crash-seeds":     "cluster --scenario crash --nodes 8 --seeds 3",
@@ -302,6 +304,7 @@ func TestTraceIsWritten(t *testing.T) {
 }
 
 func TestPicturesAreDrawn(t *testing.T) {
+	testsize.Slow(t)
 	dir := t.TempDir()
 	for name, c := range map[string]struct {
 		line  string

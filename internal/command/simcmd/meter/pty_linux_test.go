@@ -8,6 +8,8 @@ import (
 
 	"go.uber.org/goleak"
 	"golang.org/x/sys/unix"
+
+	"github.com/hearsay-gossip/hearsay/internal/lab/testsize"
 )
 
 // openTerminal returns both ends of a new pseudo-terminal of that size.
@@ -53,6 +55,7 @@ func readUntil(t *testing.T, master *os.File, seen *bytes.Buffer, text string) {
 // On a terminal of any reported size, the bar shows how much is done and is erased
 // at the end.
 func TestBarIsSeenOnTerminalsOfAnySize(t *testing.T) {
+	testsize.Slow(t)
 	for _, size := range []struct{ columns, rows uint16 }{{100, 30}, {30, 5}, {0, 0}, {0, 30}, {80, 0}} {
 		t.Run(fmt.Sprintf("%dx%d", size.columns, size.rows), func(t *testing.T) {
 			master, terminal := openTerminal(t, size.columns, size.rows)

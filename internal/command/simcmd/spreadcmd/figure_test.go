@@ -13,11 +13,14 @@ import (
 	"testing"
 
 	"gonum.org/v1/plot/plotter"
+
+	"github.com/hearsay-gossip/hearsay/internal/lab/testsize"
 )
 
 // Every kind of chart as PNG and SVG: of the right size, and with its title,
 // axes and legend in the text of the SVG.
 func TestChartsAreDrawn(t *testing.T) {
+	testsize.Slow(t)
 	dir := t.TempDir()
 	cases := []struct {
 		name, line string

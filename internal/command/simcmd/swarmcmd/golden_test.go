@@ -13,12 +13,14 @@ import (
 	"github.com/alecthomas/kong"
 
 	"github.com/hearsay-gossip/hearsay/internal/command/simcmd/clitest"
+	"github.com/hearsay-gossip/hearsay/internal/lab/testsize"
 	"github.com/hearsay-gossip/hearsay/sim/mutants"
 )
 
 // The output of a swarm for a correct build, and for one that never refutes: the failure, the
 // packets that lead to it, and that the correct build passes the same run.
 func TestGoldens(t *testing.T) {
+	testsize.Large(t)
 	dir := t.TempDir()
 	broken := victim(t, dir, "never-refute")
 	found := filepath.Join(dir, "L1-1.json")

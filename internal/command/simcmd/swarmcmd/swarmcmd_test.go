@@ -14,6 +14,7 @@ import (
 
 	"github.com/hearsay-gossip/hearsay/internal/command/simcmd/clitest"
 	"github.com/hearsay-gossip/hearsay/internal/command/simcmd/meter"
+	"github.com/hearsay-gossip/hearsay/internal/lab/testsize"
 	"github.com/hearsay-gossip/hearsay/sim/check"
 	"github.com/hearsay-gossip/hearsay/sim/swarm"
 )
@@ -33,6 +34,7 @@ func runCommand(ctx context.Context, args ...string) (string, error) {
 }
 
 func TestSwarmPrintsWhatItDid(t *testing.T) {
+	testsize.Slow(t)
 	dir := t.TempDir()
 	hashes := filepath.Join(dir, "hashes")
 	args := []string{"swarm", "--seed=7", "--runs=6", "--nodes=8", "--horizon=2m", "--twice=3", "--out", dir, "--hashes", hashes}

@@ -1,5 +1,0 @@
-//go:build race
-
-package epidemic
-
-const raceDetector = true
