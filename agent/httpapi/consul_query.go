@@ -29,7 +29,7 @@ func (h *consulQueries) execute(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return err
 	}
-	if connect {
+	if connect && q.Get("connect") != "" { // Consul ignores it without a value
 		return noMesh(w)
 	}
 	limit := 0

@@ -94,7 +94,7 @@ func (s *Server) forward(next http.Handler) http.Handler {
 			dc = s.cfg.Federation.Primary()
 		}
 		switch {
-		case dc == "" || dc == s.cfg.Federation.Datacenter() || isAboutAgent(path) && s.cfg.Federation.Knows(dc):
+		case dc == "" || dc == s.cfg.Federation.Datacenter() || isAboutAgent(path):
 			next.ServeHTTP(w, r)
 		case isConsul(path):
 			if err := s.sendTo(dc, w, r); err != nil {

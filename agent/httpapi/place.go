@@ -67,13 +67,24 @@ func isPlace(param string) bool {
 	return param == "dc" || param == "datacenter" || has(wanPool) || has(segmentPool) || slices.ContainsFunc(placeKinds, has)
 }
 
-// checkPlaces refuses a request for this datacenter that names a place where it cannot be served.
-func checkPlaces(node Node, r *http.Request, q url.Values) error {
-	err := cmp.Or(checkPlace(q, r.Header), checkDatacenter(node, r.URL.Path, q.Get("dc")))
-	if strings.HasPrefix(r.URL.Path, api.Prefix) { // these refuse what they would have to ignore
-		return cmp.Or(err, wanPool.checkQuery(q), segmentPool.checkQuery(q))
+// checkPlaces refuses a request for this datacenter that names a place where it cannot be served. Clients send the
+// same names with all requests. So, as in Consul, an endpoint ignores a kind of place that does not divide its data.
+func checkPlaces(node Node, e *endpoint, r *http.Request, q url.Values) error {
+	path := r.URL.Path
+	place, datacenter := checkPlace(q, r.Header), checkDatacenter(node, path, q.Get("dc"))
+	switch {
+	case strings.HasPrefix(path, api.Prefix): // hearsay's own endpoints ignore none
+		return cmp.Or(place, datacenter, wanPool.checkQuery(q), segmentPool.checkQuery(q))
+	case !isConsul(path): // probes, metrics and the dashboard
+		return nil
 	}
-	return err
+	if e.from.diagnostic || strings.HasPrefix(path, consulPath+"event/") || path == api.ACLPath+"token/self" {
+		place = nil
+	}
+	if isAboutAgent(path) && isRead(r) {
+		datacenter = nil
+	}
+	return cmp.Or(place, datacenter)
 }
 
 // checkPlace refuses a request whose query or headers name a place that does not exist.

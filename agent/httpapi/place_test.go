@@ -24,6 +24,13 @@ func allEndpoints(s *Server) []endpoint {
 	return all
 }
 
+// The endpoints of which Consul ignores the namespace, and those of which it ignores the datacenter, with those
+// that are in no API.
+var (
+	inNoNamespace  = regexp.MustCompile(`^/v1/(status|event|coordinate)/|^/v1/agent/(self|members|metrics|version|host|monitor)|catalog/datacenters|acl/(replication|token/self)|^/($|[^v])`)
+	inNoDatacenter = regexp.MustCompile(`^/v1/agent/|/datacenters$|event/list|^/($|[^v])`)
+)
+
 func TestEachEndpointRefusesAPlaceThatDoesNotExist(t *testing.T) {
 	testsize.Slow(t)
 	a := ruledAgent(t, "self", tokens.Enforce, func(c *Config) { c.Pprof, c.Demo = true, http.NotFoundHandler() })
@@ -46,13 +53,17 @@ func TestEachEndpointRefusesAPlaceThatDoesNotExist(t *testing.T) {
 			}
 		}
 		const only = "there is only the default one"
-		for _, query := range strings.Fields("ns=team ns=&ns=team %6es=team namespace=team partition=p ap=p peer=p peer=default sameness-group=g") {
-			refuses(query, "", "", http.StatusBadRequest, only)
+		if !inNoNamespace.MatchString(e.path) && e.method+" "+e.path != "GET /v1/operator/keyring" {
+			for _, query := range strings.Fields("ns=team ns=&ns=team %6es=team namespace=team partition=p ap=p peer=p peer=default sameness-group=g") {
+				refuses(query, "", "", http.StatusBadRequest, only)
+			}
+			refuses("", "X-Consul-Namespace", "", http.StatusBadRequest, only)
+			refuses("", "X-Consul-Partition", "", http.StatusBadRequest, only)
 		}
-		refuses("", "X-Consul-Namespace", "", http.StatusBadRequest, only)
-		refuses("", "X-Consul-Partition", "", http.StatusBadRequest, only)
-		refuses("dc=mars", "", "", http.StatusInternalServerError, "No path to datacenter")
-		refuses("datacenter=mars", "", "", http.StatusInternalServerError, "No path to datacenter")
+		if !inNoDatacenter.MatchString(e.path) || e.method != http.MethodGet {
+			refuses("dc=mars", "", "", http.StatusInternalServerError, "No path to datacenter")
+			refuses("datacenter=mars", "", "", http.StatusInternalServerError, "No path to datacenter")
+		}
 		if isConsul(e.path) && e.body != nil && e.body != anyBytes {
 			for _, field := range []string{"Namespace", "partition", "PeerName", "sameness_group"} {
 				refuses("", "", `{"Name": "x", "Node": "x", "TTL": "1h", "`+field+`": "team"}`, http.StatusBadRequest, only)

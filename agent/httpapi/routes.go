@@ -112,7 +112,7 @@ func (s *Server) handle(e *endpoint, w http.ResponseWriter, r *http.Request) err
 		}
 	}
 	q := r.URL.Query()
-	if err := checkPlaces(s.cfg.Node, r, q); err != nil {
+	if err := checkPlaces(s.cfg.Node, e, r, q); err != nil {
 		return err
 	}
 	return s.vouch(e.from, e.serve, w, r, q)
