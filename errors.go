@@ -70,7 +70,9 @@ var (
 	// later epoch of this node.
 	ErrRefused = view.ErrRefused
 	// ErrOldMember: the member runs a release that does not support messages to single members.
-	ErrOldMember = view.ErrOldMember
+	//
+	// Deprecated: nothing returns it, since a node of such a release is no member.
+	ErrOldMember = view.ErrOldMember //nolint:staticcheck // both are deprecated
 )
 
 // Errors of [Meta].

@@ -22,7 +22,7 @@ import (
 // to all. Further calls wait for their turn, so a slow member only slows down what is sent to
 // it.
 //
-// Errors: [ErrUnknownMember]; [ErrGone], also if the member dies meanwhile; [ErrOldMember];
+// Errors: [ErrUnknownMember]; [ErrGone], also if the member dies meanwhile;
 // [ErrRefused]; [ErrTopic]; [ErrSize] above [Config.MaxMessageSize]; [ErrLeft]; [ErrClosed]; and
 // that of the context.
 func (n *Node) Send(ctx context.Context, to member.NodeID, topic string, payload []byte) error {

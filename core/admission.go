@@ -21,6 +21,8 @@ import (
 // Other members may still list such a node. This node includes what they know of it in its own
 // root, since otherwise each comparison with them would find a difference. It also passes on the
 // messages of rejected nodes, since the others need them.
+//
+// Nodes whose protocol is too old are kept out in the same way, with or without a rule; see obsolete.go.
 type admission struct {
 	rule     func(member.NodeID) error // nil: all are admitted
 	swim     *swim.Machine
@@ -60,6 +62,7 @@ type rejected struct {
 	listed   uint32 // the exchange in which a member listed it last
 	retry    bool   // the rule is asked again when another member introduces the node
 	why      wire.Rejection
+	refused  member.Claim // of the newest record that was refused for its protocol; zero if the rule has rejected it
 }
 
 const (
@@ -97,6 +100,10 @@ func (a *admission) epochOf(id member.NodeID) (member.Epoch, bool) {
 // the nodes that earlier messages have introduced. From a rejected node, only its introduction and
 // its answers to probes are accepted.
 func (a *admission) screen(now Time, from Peer, t wire.Type, body []byte) bool {
+	r := a.rejected[from.ID]
+	if r.isObsolete() {
+		return a.screenObsolete(now, from, r, t, body)
+	}
 	if a.rule == nil {
 		return true
 	}
@@ -104,7 +111,7 @@ func (a *admission) screen(now Time, from Peer, t wire.Type, body []byte) bool {
 		return t != wire.TypeRecord || a.mayIntroduce(now, from, body)
 	}
 	a.judge(now)
-	r := a.rejected[from.ID]
+	r = a.rejected[from.ID]
 	if r == nil || t == wire.TypeAck || t == wire.TypeNack { // another member may have asked this node to probe it
 		return true
 	}
@@ -121,10 +128,13 @@ func (a *admission) screen(now Time, from Peer, t wire.Type, body []byte) bool {
 // rejectContact ends a join at a node that this one does not admit.
 func (a *admission) rejectContact(from Peer, r *rejected, body []byte) {
 	ack := &a.in.joinAck
-	if ack.Decode(body) != nil {
-		return
+	if ack.Decode(body) == nil {
+		a.endJoin(from, r, ack.Seq)
 	}
-	if addr, found := a.joins.end(ack.Seq); found {
+}
+
+func (a *admission) endJoin(from Peer, r *rejected, seq wire.Seq) {
+	if addr, found := a.joins.end(seq); found {
 		a.out.Report(effect.Event{Kind: effect.JoinRefused, ID: from.ID, Addr: addr, By: a.swim.IDOf(0), Reason: string(r.why.Reason)})
 	}
 }
@@ -138,7 +148,7 @@ func (a *admission) mayIntroduce(now Time, from Peer, body []byte) bool {
 		return true
 	}
 	r := a.rejected[rec.ID]
-	if r == nil {
+	if r == nil || r.isObsolete() {
 		return true
 	}
 	r.heard = now
@@ -152,6 +162,9 @@ func (a *admission) mayIntroduce(now Time, from Peer, body []byte) bool {
 // answerRejected tells a rejected node why it is not admitted. It also answers its probes.
 // Otherwise the node would report to other members that this node is dead. The ack has the root of
 // the rejected node, so that it finds no difference and begins no exchange.
+//
+// A node whose protocol was obsolete may have been upgraded since. It is asked for its record, and is
+// told why if that is refused again.
 func (a *admission) answerRejected(now Time, to Peer, r *rejected, t wire.Type, body []byte) {
 	ping, join := &a.in.ping, &a.in.join
 	isPing, isJoin := t == wire.TypePing && ping.Decode(body) == nil, t == wire.TypeJoin && join.Decode(body) == nil
@@ -165,9 +178,13 @@ func (a *admission) answerRejected(now Time, to Peer, r *rejected, t wire.Type, 
 	}
 	if due {
 		r.answered = now
-		a.out.Add(&r.why)
+		if r.isObsolete() {
+			a.out.Add(&wire.Want{ID: to.ID, Record: true})
+		} else {
+			a.out.Add(&r.why)
+		}
 	}
-	if isJoin { // earlier releases do not know wire.Rejection, but understand JoinFull
+	if isJoin { // this ends the join, and the rejection before it gives the reason
 		a.joinAck = wire.JoinAck{Seq: join.Seq, Status: wire.JoinFull}
 		a.out.Add(&a.joinAck)
 	}
@@ -235,25 +252,32 @@ func (a *admission) readmit(id member.NodeID) {
 // step.
 func (a *admission) reject(now Time, v *View, as introduction, reason string) {
 	delete(a.judged, v.ID)
-	r := a.rejected[v.ID]
-	news := r == nil || string(r.why.Reason) != reason[:min(len(reason), wire.ReasonMax)]
-	if r == nil {
-		r = new(rejected)
-		if a.rejected == nil {
-			a.rejected = make(map[member.NodeID]*rejected)
-		}
-		if len(a.rejected) < rejectedMax {
-			a.rejected[v.ID] = r
-		}
-	}
-	r.introduction, r.asked, r.heard, r.retry = as, now, now, false
-	r.why.Reason = []byte(reason[:min(len(reason), wire.ReasonMax)])
+	r, news := a.remember(now, v.ID, reason)
+	r.introduction = as
 	a.swim.Expel(now, v.ID, a.out.Retract(v.ID))
 	a.rumors.Forget(func(k effect.RumorKey) bool { return k.Subject == v.ID })
 	a.metadata.Drop(v.ID)
 	if news {
 		a.out.Report(effect.Event{Kind: effect.MemberRejected, ID: v.ID, Name: v.Name, Addr: as.addr, Reason: reason})
 	}
+}
+
+// remember notes that a node is rejected now. news is false if it was so before, for the same reason.
+func (a *admission) remember(now Time, id member.NodeID, reason string) (r *rejected, news bool) {
+	reason = reason[:min(len(reason), wire.ReasonMax)]
+	r = a.rejected[id]
+	news = r == nil || string(r.why.Reason) != reason
+	if r == nil {
+		r = new(rejected)
+		if a.rejected == nil {
+			a.rejected = make(map[member.NodeID]*rejected)
+		}
+		if len(a.rejected) < rejectedMax {
+			a.rejected[id] = r
+		}
+	}
+	r.asked, r.heard, r.retry, r.why.Reason = now, now, false, []byte(reason)
+	return r, news
 }
 
 // reconsider asks the rule about all members again, and forgets which nodes were rejected, so that
@@ -294,12 +318,17 @@ func (a *admission) tick(now Time) {
 	}
 }
 
-// noteListed records what another member knows of a rejected node.
+// noteListed records what another member knows of a rejected node. If that is listed here as gone,
+// its share takes the place of the one that this node has.
 func (a *admission) noteListed(s *wire.Stamp, exchange uint32) {
 	if r := a.rejected[s.ID]; r != nil {
 		r.listed = exchange
 		a.hash ^= r.hash
 		r.hash = wire.HashClaim(s.ID, s.Claim) ^ wire.HashMetadata(s.ID, s.Generation, s.Version)
+		if v, known := a.swim.Lookup(s.ID); known {
+			generation, version := a.metadata.Stamp(s.ID)
+			r.hash ^= wire.HashClaim(s.ID, v.Claim) ^ wire.HashMetadata(s.ID, generation, version)
+		}
 		a.hash ^= r.hash
 	}
 }
@@ -316,9 +345,12 @@ func (a *admission) noteUnlisted(e *wire.Entries, exchange uint32) {
 }
 
 // ignores reports whether there is nothing to say about a member that another one lists, since
-// it is rejected here.
+// it is rejected here. A node whose protocol is obsolete is listed once it is gone.
 func (a *admission) ignores(s *wire.Stamp) bool {
 	r := a.rejected[s.ID]
+	if r.isObsolete() && s.Claim.State.Gone() {
+		return false
+	}
 	return r != nil && !r.retry && s.Claim.Epoch <= r.epoch
 }
 

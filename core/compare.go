@@ -1,7 +1,6 @@
 package core
 
 import (
-	"cmp"
 	"time"
 
 	"github.com/hearsay-gossip/hearsay/core/freshness"
@@ -23,10 +22,7 @@ type comparisons struct {
 
 	base uint32 // of the values of echoes, so that another process of this node uses others
 
-	digests  questions // see sync.start
-	vectors  questions
 	asked    Time          // when the last vector was asked for
-	woke     Time          // when the last pause of this node ended
 	differed member.NodeID // the last peer whose ping had another root, until its digest comes
 
 	// Reused.
@@ -40,14 +36,10 @@ type comparisons struct {
 // echoMax is how late an answer may be.
 const echoMax = time.Minute
 
-// addEcho adds the time of a question to it, and reports whether the peer will repeat that.
-func (m *Machine) addEcho(now Time, peer member.NodeID) bool {
-	if m.swim.Protocol(peer) < wire.ProtocolRoutes {
-		return false
-	}
+// addEcho adds the time of a question to it. The peer repeats that in its answer.
+func (m *Machine) addEcho(now Time) {
 	m.compare.echo.Value = m.compare.base + uint32(now/Time(time.Millisecond))
 	m.out.Add(&m.compare.echo)
-	return true
 }
 
 // repeatEcho adds the echo of a question to the answer that was just made, if both exist. rest is
@@ -74,14 +66,11 @@ func echoOf(rest []byte) ([]byte, bool) {
 }
 
 // askedAt returns when this node asked the question that a message answers; false if it did not.
-// rest is what follows the answer. Members of earlier versions repeat no echo, so open has to tell.
-func (m *Machine) askedAt(now Time, from Peer, rest []byte, open *questions, covered uint64) (Time, bool) {
-	body, found := echoOf(rest)
-	if !found {
-		return open.take(now, from.ID, covered)
-	}
+// rest is what follows the answer.
+func (m *Machine) askedAt(now Time, rest []byte) (Time, bool) {
 	c, millis := &m.compare, now/Time(time.Millisecond)
-	if c.echo.Decode(body) != nil {
+	body, found := echoOf(rest)
+	if !found || c.echo.Decode(body) != nil {
 		return 0, false
 	}
 	asOf := (millis - Time(c.base+uint32(millis)-c.echo.Value)) * Time(time.Millisecond)
@@ -115,59 +104,9 @@ func (m *Machine) onDigest(now Time, from Peer, d *wire.Digest, rest []byte) {
 // onEntries takes the answer to a digest. rest is what follows it.
 func (m *Machine) onEntries(now Time, from Peer, e *wire.Entries, rest []byte) {
 	m.sync.onEntries(now, from, e)
-	if asOf, asked := m.askedAt(now, from, rest, &m.compare.digests, 0); asked {
+	if asOf, asked := m.askedAt(now, rest); asked {
 		m.ledger.Prove(now, freshness.Metadata, from.ID, m.weigh(now, from, rest, asOf))
 	}
-}
-
-// askedDigest is called when a digest has been added to a send.
-func (m *Machine) askedDigest(now Time, peer member.NodeID) {
-	if !m.addEcho(now, peer) {
-		m.compare.digests.add(now, question{peer: peer, at: now})
-	}
-}
-
-// questions are the last few of one kind that members of earlier versions have not answered yet.
-type questions struct {
-	open [4]question
-	next int
-	// acked is the time of the latest ping whose ack was handled. While input waits for this node, an
-	// answer may be to a question that was given up, and is then no newer than that.
-	acked Time
-}
-
-type question struct {
-	peer    member.NodeID
-	at      Time
-	covered uint64 // the slices of a vector
-}
-
-// questionMax is how long an answer is waited for.
-const questionMax = 5 * time.Second
-
-// add notes a question. If the peer was asked the same before, the earlier time stays, since it
-// is not known which of the two an answer is for.
-func (qs *questions) add(now Time, q question) {
-	for i := range qs.open {
-		if old := &qs.open[i]; old.peer == q.peer && old.covered == q.covered {
-			if now.Sub(old.at) >= questionMax {
-				*old = q
-			}
-			return
-		}
-	}
-	qs.open[qs.next], qs.next = q, (qs.next+1)%len(qs.open)
-}
-
-// take returns when a peer was asked, and forgets the question; false if it was not.
-func (qs *questions) take(now Time, peer member.NodeID, covered uint64) (Time, bool) {
-	for i, q := range qs.open {
-		if q.peer == peer && q.covered == covered {
-			qs.open[i] = question{}
-			return min(q.at, cmp.Or(qs.acked, q.at)), now.Sub(q.at) < questionMax
-		}
-	}
-	return 0, false
 }
 
 // notePings notes the time of the pings of this step.
@@ -191,38 +130,32 @@ func find(payload []byte, want wire.Type) (body []byte, found bool) {
 }
 
 // comparePing adds to the ack of a ping which writes of facts this node knows, and which metadata it has
-// published. rest is what follows the ping in its payload.
+// published. A node that is not known here is told neither. rest is what follows the ping in its payload.
 func (m *Machine) comparePing(now Time, from Peer, rest []byte) {
+	if !m.swim.Supports(from.ID, wire.FeatureEvidence) || !m.out.Reopen(from.ID, from.Addr, from.Lane) {
+		return
+	}
 	theirs := &m.in.roots
 	if body, found := find(rest, wire.TypeRoots); !found || theirs.Decode(body) != nil {
 		*theirs = wire.Roots{}
 	}
 	mine, _ := m.facts.Roots()
 	c := &m.compare
-	switch protocol := m.swim.Protocol(from.ID); {
-	case protocol >= wire.ProtocolRoutes && m.out.Reopen(from.ID, from.Addr, from.Lane):
-		c.context = wire.Context{}
-		if mine.Context != theirs.Context {
-			c.context.Root = mine.Context
-			c.context.Slices, c.context.Sliced = m.facts.Slices()
+	c.context = wire.Context{}
+	if mine.Context != theirs.Context {
+		c.context.Root = mine.Context
+		c.context.Slices, c.context.Sliced = m.facts.Slices()
+	}
+	m.out.Add(&c.context)
+	m.addUnsure(now, from.ID)
+	if _, asks := find(rest, wire.TypeContext); asks && mine == *theirs { // see inquiry.pingNewcomers
+		m.out.Add(theirs)
+	}
+	if p := &c.published; m.in.ping.Root != m.sync.hash() {
+		c.differed = from.ID
+		if p.Generation, p.Version = m.metadata.Stamp(m.cfg.ID); p.Version > 0 {
+			m.out.Add(p)
 		}
-		m.out.Add(&c.context)
-		m.addUnsure(now, from.ID)
-		if _, asks := find(rest, wire.TypeContext); asks && mine == *theirs { // see inquiry.pingNewcomers
-			m.out.Add(theirs)
-		}
-		if p := &c.published; m.in.ping.Root != m.sync.hash() {
-			c.differed = from.ID
-			if p.Generation, p.Version = m.metadata.Stamp(m.cfg.ID); p.Version > 0 {
-				m.out.Add(p)
-			}
-		}
-	case protocol == 0 || protocol >= wire.ProtocolRoutes || from.Lane == Stream:
-	// The acks of earlier versions say nothing of facts, so their pings have to do.
-	case theirs.Context != 0 && theirs.Context != mine.Context:
-		m.askVector(now, from, allSlices)
-	case c.woke == 0 || now.Sub(c.woke) >= m.cfg.Timing.ProbePeriod: // otherwise the ping may have waited for long
-		m.ledger.Prove(now, freshness.Facts, from.ID, m.ledger.Weigh(now, from.ID, now, false))
 	}
 }
 
@@ -246,8 +179,6 @@ func (m *Machine) compareAck(now Time, from Peer, a *wire.Ack, rest []byte) {
 		return
 	}
 	asOf := c.pinged[int(a.Seq%wire.Seq(len(c.pinged)))]
-	c.digests.acked = max(c.digests.acked, asOf)
-	c.vectors.acked = c.digests.acked
 	if from.Lane == Datagram {
 		m.swim.Answered(now, from.ID, asOf)
 	}
@@ -262,7 +193,7 @@ func (m *Machine) compareAck(now Time, from Peer, a *wire.Ack, rest []byte) {
 	mine, _ := m.facts.Roots()
 	body, found := find(rest, wire.TypeContext)
 	switch theirs := &c.context; {
-	case !found || theirs.Decode(body) != nil:
+	case !found || theirs.Decode(body) != nil: // the peer does not know this node yet
 		if m.ledger.Needs(now, freshness.Facts) || from.Lane == Stream {
 			m.askVector(now, from, allSlices)
 		}
@@ -283,9 +214,7 @@ func (m *Machine) compareAck(now Time, from Peer, a *wire.Ack, rest []byte) {
 func (m *Machine) askVector(now Time, peer Peer, covered uint64) {
 	c := &m.compare
 	due := now.Sub(c.asked) >= m.cfg.Timing.ProbePeriod || m.ledger.Needs(now, freshness.Facts)
-	// The vector of an earlier version would be taken for a request, while a transfer is under way.
-	confusable := m.swim.Protocol(peer.ID) < wire.ProtocolRoutes && m.ledgerNode.Loading(now)
-	busy := m.swim.Busy(now, peer.ID) || confusable || m.fetch.awaitsVector(now)
+	busy := m.swim.Busy(now, peer.ID) || m.fetch.awaitsVector(now)
 	if !due || busy || covered == 0 || !m.ledger.WantsVector(now, peer.ID) {
 		return
 	}
@@ -293,32 +222,25 @@ func (m *Machine) askVector(now Time, peer Peer, covered uint64) {
 	c.want = wire.Vector{Want: true, Covered: covered}
 	m.out.Open(peer.ID, peer.Addr, peer.Lane)
 	m.out.Add(&c.want)
-	if !m.addEcho(now, peer.ID) {
-		c.vectors.add(now, question{peer.ID, now, covered})
-	}
+	m.addEcho(now)
 }
 
 // onVector hands a vector to the facts, unless it answers askVector. Such an answer must not count as a
-// request for writes, which its sender may be getting from another member. It has an echo; from members
-// of earlier versions, the next vector is the answer.
+// request for writes, which its sender may be getting from another member. It has an echo.
 func (m *Machine) onVector(now Time, from Peer, body, rest []byte) error {
 	var v wire.Vector
 	if err := v.Decode(body); err != nil {
 		return err
 	}
-	_, marked := echoOf(rest)
-	unmarking := m.swim.Protocol(from.ID) < wire.ProtocolRoutes && !m.fetch.awaitsVector(now)
-	if v.Ask && (marked || unmarking) {
-		asOf, asked := m.askedAt(now, from, rest, &m.compare.vectors, v.Covered)
+	if _, marked := echoOf(rest); marked && v.Ask {
+		asOf, asked := m.askedAt(now, rest)
 		if asked {
 			m.ledger.Owes(now, from.ID, m.weigh(now, from, rest, asOf), body)
 		}
 		if asked && from.Lane == Stream && m.routes.Lane(from.ID) == Stream { // no ping with roots reaches this peer
 			m.facts.OnDifference(now, from)
 		}
-		if asked || marked {
-			return nil
-		}
+		return nil
 	}
 	err := m.facts.Receive(now, from, wire.TypeVector, body)
 	if v.Want {

@@ -40,7 +40,7 @@
 //     it along with the record of its member.
 //   - write_broadcasts.go: sends new writes of shared facts and metadata to all members;
 //     coverage.go and inquiry.go find out which members have them.
-//   - admission.go: keeps nodes out that the application rejects.
+//   - admission.go: keeps nodes out that the application rejects, and obsolete.go those whose release is too old.
 //   - strangers.go: asks for the record of a node that sends messages and is not known here.
 //   - zones.go: knows the zone of each member, for the choice of helpers and witnesses.
 //   - clocks.go: compares wall clocks.

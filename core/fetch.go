@@ -3,6 +3,7 @@ package core
 import (
 	"bytes"
 	"slices"
+	"time"
 
 	"github.com/hearsay-gossip/hearsay/member"
 	"github.com/hearsay-gossip/hearsay/wire"
@@ -59,6 +60,9 @@ const (
 )
 
 const allSlices = ^uint64(0)
+
+// questionMax is how long the answer to a question of a fetch is waited for.
+const questionMax = 5 * time.Second
 
 // next returns the fetch that replaces f. Answers do not say which fetch they are for, so they may be
 // those that f has waited for.

@@ -125,7 +125,7 @@ type Publish struct {
 //
 // The step sets the other fields. Seq is the number of the message. Arrived is set if To is this
 // node, so that the message has arrived already. Err is an error of package broadcast, wrapped:
-// ErrTopic, ErrSize, ErrBackpressure, ErrUnknown, ErrGone or ErrProtocol.
+// ErrTopic, ErrSize, ErrBackpressure, ErrUnknown or ErrGone.
 type Send struct {
 	To      member.NodeID
 	Topic   string

@@ -1,7 +1,6 @@
 package core
 
 import (
-	"slices"
 	"time"
 
 	"github.com/hearsay-gossip/hearsay/core/broadcast"
@@ -16,7 +15,7 @@ import (
 // write when it was broadcast. A member that missed the broadcast gets the write by anti-entropy,
 // and the writer does not hear of that until one of the two probes the other, which takes a
 // minute in a large cluster. So the writer sends a query, and each member that has all of its
-// writes answers. Members of earlier versions do not know the query, and do not answer.
+// writes answers.
 type inquiry struct {
 	id         member.NodeID // of this node
 	swim       *swim.Machine
@@ -85,8 +84,7 @@ func (q *inquiry) tick(now Time) {
 // number of members.
 func (q *inquiry) pingNewcomers() bool {
 	newcomers := q.coverage.newcomers()
-	earlier := func(id member.NodeID) bool { return q.swim.Protocol(id) < wire.ProtocolRoutes }
-	if q.coverage.spreading() > 0 || len(newcomers) > inquiryPings || slices.ContainsFunc(newcomers, earlier) {
+	if q.coverage.spreading() > 0 || len(newcomers) > inquiryPings {
 		return false
 	}
 	for _, id := range newcomers {

@@ -64,6 +64,15 @@ func (j *joins) end(seq wire.Seq) (addr netip.AddrPort, found bool) {
 	return addr, true
 }
 
+// at returns the number of a join at an address; false if there is none.
+func (j *joins) at(addr netip.AddrPort) (wire.Seq, bool) {
+	i := slices.IndexFunc(j.open, func(one join) bool { return one.addr == addr })
+	if i < 0 {
+		return 0, false
+	}
+	return j.open[i].seq, true
+}
+
 // unreachable fails the joins at an address that no stream reaches.
 func (j *joins) unreachable(addr netip.AddrPort) {
 	j.fail(func(one *join) bool { return one.addr == addr })

@@ -116,12 +116,13 @@ func (m *Machine) start(now Time) {
 	m.messages = broadcast.New(now, broadcast.Config{
 		ID: cfg.ID, Epoch: cfg.Epoch, Name: cfg.Name, Members: members, Out: &m.out, Rand: cfg.Rand,
 		Meta:  func(key string) ([]byte, bool) { return m.metadata.Lookup(cfg.ID, key) },
-		Named: members.Named, Place: m.zones.place, Protocol: m.swim.Protocol, Unanswered: m.routes.Doubt, Cut: m.routes.Cut, Congested: m.routes.Congested,
+		Named: members.Named, Place: m.zones.place, Unanswered: m.routes.Doubt, Cut: m.routes.Cut, Congested: m.routes.Congested,
 		Timing: cfg.Broadcasts, Limits: cfg.BroadcastLimits, PayloadMax: cfg.PayloadMax, Heard: cfg.Heard,
 	})
+	flows := func(id member.NodeID) bool { return m.swim.Supports(id, wire.FeatureFlow) }
 	m.facts = facts.New(now, facts.Config{
 		ID: cfg.ID, Epoch: cfg.Epoch, Anchor: cfg.Anchor, Cluster: cfg.Cluster, Out: &m.out, Members: electorate,
-		Broadcast: m.writes.add, Alive: electorate.alive, Protocol: m.swim.Protocol,
+		Broadcast: m.writes.add, Alive: electorate.alive, Flows: flows,
 		Arriving: m.writes.arriving, Source: m.source, Wall: cfg.Wall, PayloadMax: cfg.PayloadMax, State: cfg.Shared, Limits: cfg.SharedLimits,
 	})
 	m.ledgerNode.memory = m.facts.Memory()
@@ -137,10 +138,10 @@ func (m *Machine) start(now Time) {
 	}
 	m.sync = sync{
 		interval: cfg.Timing.SyncInterval, swim: m.swim, metadata: m.metadata, rumors: &m.gossip.rumors, out: &m.out,
-		admission: &m.admission, ledger: m.ledger, asked: m.askedDigest, incoming: &flow.Receiver{Out: &m.out},
+		admission: &m.admission, ledger: m.ledger, asked: m.addEcho, incoming: &flow.Receiver{Out: &m.out},
 		reply: &reply{
 			swim: m.swim, metadata: m.metadata, metaSync: &m.metaSync, out: &m.out, endJoin: m.acceptJoin,
-			flow: flow.Sender{Subject: wire.FlowMembers, Out: &m.out, Protocol: m.swim.Protocol},
+			flow: flow.Sender{Subject: wire.FlowMembers, Out: &m.out, Flows: flows},
 		},
 	}
 	m.newcomers = &newcomers{reply: m.sync.reply, gossip: &m.gossip}
@@ -160,7 +161,6 @@ func (m *Machine) Step(now Time, in Input) *Output {
 		m.swim.OnPause(now, gap)
 		m.routes.OnPause(now)
 		m.ledger.OnPause(now)
-		m.compare.woke = now
 	}
 	if _, corrects := in.(*Clock); !corrects {
 		m.facts.Expire(now) // the Tick for that may wait behind other input

@@ -80,20 +80,12 @@ func (d *metaSync) take(now Time, e *Event, body []byte) error {
 	}
 	if publicKey := d.owner(f.Owner, f.Generation); publicKey != nil {
 		f.Hops = max(e.Hops, 1) - 1
-		take := d.metadata.OnBroadcast
-		if !d.isBroadcast() {
-			take = d.metadata.OnRumor
-		}
 		addr, _ := d.swim.Addr(e.ID)
-		d.onOutcome(now, Peer{ID: e.ID, Addr: addr}, f, take(publicKey, f))
+		d.onOutcome(now, Peer{ID: e.ID, Addr: addr}, f, d.metadata.OnBroadcast(publicKey, f))
 	}
 	*f = wire.MetaWrite{} // it points into the payload
 	return nil
 }
-
-// isBroadcast reports whether all members take metadata from broadcasts. Otherwise it spreads as
-// rumors as well.
-func (d *metaSync) isBroadcast() bool { return d.swim.LeastProtocol() >= wire.ProtocolMetadata }
 
 // onOutcome acts on the outcome of a write. If earlier writes are missing, it asks for them. If the
 // write shows that this node's epoch is outdated, it moves the node to a later one.
@@ -187,7 +179,7 @@ func (d *metaSync) forget() {
 		case effect.MemberLeft, effect.MemberForgotten:
 			delete(d.announced, e.ID)
 			d.metadata.Drop(e.ID)
-		case effect.MemberJoined, effect.MemberUpdated, effect.MemberRefuted:
+		case effect.MemberJoined, effect.MemberUpdated, effect.MemberRefuted, effect.MemberDied:
 			d.metadata.Restart(e.ID, e.Claim.Epoch)
 		}
 	}

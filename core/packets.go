@@ -36,7 +36,7 @@ func (m *Machine) assemble(s *effect.Send, budget int) {
 // assembleDatagram adds roots and rumors to a send.
 func (m *Machine) assembleDatagram(s *effect.Send, budget int) {
 	o, payload := &m.output, m.out.Payload(s)
-	marked := s.Use == effect.Detoured && m.swim.Protocol(s.To) >= wire.ProtocolRoutes
+	marked := s.Use == effect.Detoured
 	if len(payload) > 0 && !isProbe(payload) && m.gossip.rumors.Len() == 0 && !marked { // nothing is added, so it need not be copied
 		o.addWhole(s, payload, nil)
 		return

@@ -57,6 +57,7 @@ const (
 	dropNoOwner
 	dropVoid
 	dropRejected
+	dropObsolete
 	dropEnd
 )
 
@@ -88,7 +89,7 @@ func (m *Machine) receive(now Time, from Peer, payload []byte) {
 			broadcasts = m.writes.broadcasts
 			continue
 		}
-		if m.swim.Ignores(from.ID) && !m.takesFromGone(from.ID, t) {
+		if m.swim.Ignores(from.ID) && !m.takesFromGone(from.ID, t) && !m.admission.refuses(from.ID) {
 			m.swim.TellGone(now, from)
 			continue
 		}
@@ -198,7 +199,7 @@ func (m *Machine) dispatch(now Time, from Peer, broadcasts *broadcast.Machine, t
 		}
 	case wire.TypeRecord:
 		if err = in.record.Decode(body); err == nil {
-			m.swim.OnRecord(now, from, &in.record, body)
+			m.onRecord(now, from, &in.record, body)
 		}
 	case wire.TypeAccuse:
 		if err = in.accuse.Decode(body); err == nil {
@@ -271,6 +272,15 @@ func (m *Machine) dispatch(now Time, from Peer, broadcasts *broadcast.Machine, t
 	return err
 }
 
+// onRecord hands a record to the member table, and its decision to admission.
+func (m *Machine) onRecord(now Time, from Peer, rec *wire.Record, body []byte) {
+	if refused := m.swim.OnRecord(now, from, rec, body); refused {
+		m.admission.refuse(now, from, rec)
+	} else {
+		m.admission.reviewRefusal(rec.ID)
+	}
+}
+
 // onFlow hands a message of flow control to the part whose transfer it is about.
 func (m *Machine) onFlow(now Time, from Peer, f *wire.Flow) {
 	if f.Subject == wire.FlowFacts {
@@ -321,6 +331,7 @@ func (m *Machine) Drops(visit func(reason string, count uint64)) {
 	visit("unknown_owner", m.drops[dropNoOwner])
 	visit("void_generation", m.drops[dropVoid])
 	visit("rejected", m.drops[dropRejected])
+	visit("old_release", m.drops[dropObsolete])
 	visit("sig_fail", m.swim.Drops(swim.DropSignature)+m.metadata.DroppedSignatures())
 	visit("unknown_subject", m.swim.Drops(swim.DropUnknownSubject))
 	visit("unproven", m.swim.Drops(swim.DropUnproven))

@@ -35,7 +35,7 @@ type sync struct {
 	out       *effect.Out
 	admission *admission
 	ledger    *freshness.Ledger
-	asked     func(now Time, peer member.NodeID) // is called when a digest has been added to a send
+	asked     func(Time) // is called when a digest has been added to a send
 
 	root    wire.Root // as of the last step
 	changed Time      // when the root last changed
@@ -142,7 +142,7 @@ func (s *sync) start(now Time, with Peer) {
 	s.swim.Comparing(now, id)
 	s.out.Open(id, addr, with.Lane)
 	s.out.Add(&s.digest)
-	s.asked(now, id)
+	s.asked(now)
 	s.out.Report(effect.Event{Kind: effect.SyncStarted, ID: id})
 }
 

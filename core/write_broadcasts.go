@@ -118,7 +118,7 @@ func (w *writeBroadcasts) start(now Time, cfg *Config, out *effect.Out, members 
 	timing.Window, timing.HeardDelay = writesWindow, -1
 	w.broadcasts = broadcast.New(now, broadcast.Config{
 		ID: cfg.ID, Epoch: cfg.Epoch, Members: members, Out: &w.out, Rand: cfg.Rand, Timing: timing, Take: w.take, Unanswered: routes.Doubt, Congested: routes.Congested,
-		Place: zones.place, Protocol: w.swim.Protocol,
+		Place:      zones.place,
 		Limits:     broadcast.Limits{MessageSize: broadcastMax, WindowBytes: writesBytes, InFlightBytes: writesBytes},
 		PayloadMax: cfg.PayloadMax - markSize,
 		Superseded: func(now Time) bool {
@@ -157,19 +157,19 @@ func (w *writeBroadcasts) add(now Time, e *facts.Entry) bool {
 }
 
 // addMetadata broadcasts a write of this node's metadata. It returns false if the write has to
-// spread as a rumor as well, since a member runs an earlier version, or there is no room.
+// spread as a rumor instead, since it is large or there is no room.
 //
 // Members fetch a large value, so that they skip one that was replaced meanwhile. But where there are zones,
 // each would fetch it across them.
 func (w *writeBroadcasts) addMetadata(now Time, f *wire.MetaWrite) bool {
 	large := len(f.Entry.Key)+len(f.Entry.Value) > effect.InlineMax
 	zone, _ := w.metaSync.metadata.Lookup(f.Owner, broadcast.ZoneKey)
-	if w.metadataBatch.full() || large && (len(zone) == 0 || w.swim.LeastProtocol() < wire.ProtocolRoutes) {
+	if w.metadataBatch.full() || (large && len(zone) == 0) {
 		return false
 	}
 	w.metadataBatch.content = wire.Append(w.metadataBatch.begun(len(f.Entry.Key)+len(f.Entry.Value)+wire.SignatureSize), f)
 	w.publishMetadata(now)
-	return w.metaSync.isBroadcast()
+	return true
 }
 
 // publishMetadata publishes the writes of metadata that wait, if that is due.

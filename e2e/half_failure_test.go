@@ -43,8 +43,6 @@ type halfFailure struct {
 	finding string          // part of the line of hearsay doctor on b, from its trials
 
 	old string // the agent that runs the last release, if any
-	// mayLag allows agents to lack data if they say so. Without it all must agree.
-	mayLag bool
 }
 
 func drop(matches ...string) (f netlab.Firewall) {
@@ -91,16 +89,13 @@ func halfFailures() []halfFailure {
 			},
 			problem: api.ProblemUDPBlocked, finding: "neither UDP nor TCP gets through from a, b, d to c (C:7946)",
 		},
-		{name: "UDP beside an old agent", old: "d", firewall: drop(toC+udp, fromC+udp), problem: api.ProblemUDPBlocked, finding: "UDP between c (C:7946) and a, b gets no answer"},
-		{name: "TCP beside an old agent", old: "d", firewall: drop(toC+tcp, fromC+tcp), problem: api.ProblemTCPBlocked, finding: "TCP between c (C:7946) and a, b is dropped"},
-		{name: "UDP of an old agent", old: "c", mayLag: true, firewall: drop(toC+udp, fromC+udp), problem: api.ProblemUDPBlocked, finding: "UDP from a, b, d to c (C:7946) gets no answer"},
-		{name: "TCP of an old agent", old: "c", mayLag: true, firewall: drop(toC+tcp, fromC+tcp), problem: api.ProblemTCPBlocked, finding: "TCP from a, b, d to c (C:7946) is dropped"},
+		{name: "UDP of an old agent", old: "c", firewall: drop(toC+udp, fromC+udp), problem: api.ProblemUDPBlocked, finding: "UDP " + aboutC + " gets no answer"},
+		{name: "TCP of an old agent", old: "c", firewall: drop(toC+tcp, fromC+tcp), problem: api.ProblemTCPBlocked, finding: "TCP " + aboutC + " is dropped"},
 	}
 }
 
 // TestHalfFailures breaks a part of the network in each way that is known. Data must still reach all
-// agents, or those that lack it must say so. hearsay info and hearsay doctor must name the fault, and
-// say nothing once it has ended.
+// agents. hearsay info and hearsay doctor must name the fault, and say nothing once it has ended.
 func TestHalfFailures(t *testing.T) {
 	netlab.Require(t)
 	old := lastRelease(t)
@@ -118,7 +113,6 @@ type brokenCluster struct {
 	t       *testing.T
 	lab     *netlab.Lab
 	agents  []*agent
-	current []*agent // those of this release
 	writers []*agent // a and c, so that data has to cross the fault in both directions
 	large   string
 	since   time.Time // when the firewall was last changed
@@ -133,11 +127,7 @@ func (f halfFailure) run(t *testing.T, old string) {
 	for _, w := range c.writers {
 		c.write(w)
 	}
-	if f.mayLag {
-		c.await("each agent has the data, or says that it is stale", c.honest)
-	} else {
-		c.await("all agents have the data", c.agreed)
-	}
+	c.await("all agents have the data", c.agreed)
 	c.await("hearsay info names the fault", c.named)
 	c.await("b knows of the problem", func() error { return reports(c.agents[1].ClusterProblems, f.problem) })
 	code, findings := c.doctor()
@@ -155,10 +145,8 @@ func (f halfFailure) run(t *testing.T, old string) {
 	c.await("all agents have the data after the fault", c.agreed)
 	c.await("the problems have gone", c.healthy)
 	code, findings = c.doctor()
-	if f.old != "" { // an agent of an older release may make no trials
-		findings = slices.DeleteFunc(findings, func(found api.Finding) bool {
-			return slices.Contains([]api.ProblemCode{api.FindingVersionsDiffer, api.FindingNotTried}, found.Code)
-		})
+	if f.old != "" {
+		findings = slices.DeleteFunc(findings, func(found api.Finding) bool { return found.Code == api.FindingVersionsDiffer })
 	}
 	if len(findings) > 0 || (f.old == "" && code != exitDone) {
 		t.Errorf("after the fault, hearsay doctor exits with %d and finds %+v", code, findings)
@@ -185,7 +173,6 @@ func (f halfFailure) start(t *testing.T, old string) *brokenCluster {
 		}
 	}
 	c := &brokenCluster{halfFailure: f, t: t, lab: lab, agents: cluster(t, plans), large: randomText(30_000), since: time.Now()}
-	c.current = slices.DeleteFunc(slices.Clone(c.agents), func(a *agent) bool { return a.plan.name == f.old })
 	c.writers = []*agent{c.agents[0], c.agents[2]}
 	for _, w := range c.writers {
 		for _, service := range []string{"first", "last"} {
@@ -327,16 +314,6 @@ func hasCheck(a, w *agent, service, status string) error {
 
 func (c *brokenCluster) agreed() error { return c.forEach(c.agents, c.has) }
 
-// honest returns nil if each agent of this release has all data, or says that its data is stale.
-func (c *brokenCluster) honest() error {
-	return c.forEach(c.current, func(a, w *agent) error {
-		if reports(a.Problems, api.ProblemDataStale) == nil {
-			return nil
-		}
-		return c.has(a, w)
-	})
-}
-
 // reports returns nil if a list of problems has one with a code.
 func reports(list func(context.Context) ([]api.AgentProblem, error), code api.ProblemCode) error {
 	problems, err := ask(list)
@@ -350,7 +327,7 @@ func reports(list func(context.Context) ([]api.AgentProblem, error), code api.Pr
 // values: agents test a stream that they do not need only every few minutes.
 func (c *brokenCluster) named() error {
 	var errs []error
-	for _, a := range c.current {
+	for _, a := range c.agents {
 		err := reports(a.Problems, c.problem)
 		if err == nil {
 			_, text := c.command(a, "info")
@@ -367,7 +344,7 @@ func (c *brokenCluster) named() error {
 
 // healthy returns nil if all members are alive, and no agent knows of a problem anywhere.
 func (c *brokenCluster) healthy() error {
-	for _, a := range c.current {
+	for _, a := range c.agents {
 		problems, err := ask(a.ClusterProblems)
 		if err != nil || len(problems) > 0 {
 			return errors.Join(err, fmt.Errorf("%s lists %+v", a.plan.name, problems))

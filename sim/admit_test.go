@@ -58,7 +58,7 @@ func TestARefusedNodeIsNoMemberAnywhere(t *testing.T) {
 	check("after restarts")
 }
 
-// Nodes 0 and 1 refuse the last node. The others have no rule, like nodes of an older release.
+// Nodes 0 and 1 refuse the last node. The others have no rule.
 func TestMembersMayDisagreeAboutANode(t *testing.T) {
 	comparisons := 0
 	count := func(_ int, _ time.Duration, e *core.Event) {

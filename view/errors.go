@@ -21,7 +21,9 @@ var (
 	// later epoch of this node.
 	ErrRefused = errors.New("refused by the member")
 	// ErrOldMember: the member runs a release that does not support messages to single members.
-	ErrOldMember = broadcast.ErrProtocol
+	//
+	// Deprecated: nothing returns it, since a node of such a release is no member.
+	ErrOldMember = errors.New("member runs an older release, which takes no messages to single members")
 	// ErrConsensus: the operation needs an agreement between members, which gossip does not
 	// provide.
 	ErrConsensus = errors.New("gossip spreads facts and cannot decide between writers; " +

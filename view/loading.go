@@ -34,7 +34,7 @@ func (l Lens) Load(now member.Time, m *loading.Machine, noSeed bool, peers []str
 	case d.Mark == s.Mark:
 	case d.Mark == loading.Unmarked:
 		step(&core.Delete{Key: loading.Key})
-	default: // if the metadata is full, the node stays unmarked, as one of an older release
+	default: // if the metadata is full, the node stays unmarked
 		step(&core.Put{Key: loading.Key, Value: []byte(d.Mark)})
 	}
 	if !d.Fetch.IsZero() {

@@ -283,7 +283,7 @@ func anyRecord(t *rapid.T) decoder {
 		ID:        anyID.Draw(t, "id"),
 		PublicKey: [32]byte(exactly(32).Draw(t, "public key")),
 		Anchor:    [16]byte(exactly(16).Draw(t, "anchor")),
-		Protocol:  rapid.Byte().Draw(t, "protocol"),
+		Protocol:  wire.Protocol(rapid.Byte().Draw(t, "protocol")),
 		Claim:     anyClaim(member.Alive, member.Left).Draw(t, "claim"),
 		Name:      anyName.Draw(t, "name"),
 		Addrs:     rapid.SliceOfN(anyAddr, 1, wire.AddrsMax).Draw(t, "addresses"),

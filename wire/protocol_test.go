@@ -55,7 +55,7 @@ func TestProtocolPage(t *testing.T) {
 }
 
 func protocolBlocks() map[string]string {
-	blocks := map[string]string{"types": typesBlock(), "limits": limitsBlock(), "root": rootBlock()}
+	blocks := map[string]string{"types": typesBlock(), "limits": limitsBlock(), "root": rootBlock(), "features": table(wire.WriteFeatures)}
 	for _, g := range goldens() {
 		blocks[g.name] = goldenBlock(g)
 	}

@@ -18,8 +18,7 @@ const (
 	AckCounted
 	// AckDuplicate: the receiver had the message already, and counts itself in another ack.
 	AckDuplicate
-	// AckRefused: the receiver will never take the message. Only a [Direct] is refused, since
-	// members of protocol 1 do not know this kind.
+	// AckRefused: the receiver will never take the message. Only a [Direct] is refused.
 	AckRefused
 	ackKindEnd
 )

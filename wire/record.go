@@ -16,7 +16,7 @@ import (
 type Record struct {
 	ID        member.NodeID
 	PublicKey [PublicKeySize]byte
-	Protocol  uint8 // the newest protocol version the node speaks
+	Protocol  Protocol // the newest version that the node speaks
 	Claim     member.Claim
 	Name      member.Name
 	Addrs     []netip.AddrPort // in order of preference, 1..AddrsMax
@@ -26,25 +26,6 @@ type Record struct {
 	Signature [SignatureSize]byte
 }
 
-// The versions of the protocol, as [Record.Protocol] tells them. Members of a later
-// version understand all messages of the earlier ones.
-const (
-	// ProtocolVersion is what this code puts in [Record.Protocol].
-	ProtocolVersion = ProtocolRoutes
-	// ProtocolRoutes is the first version that understands a [Detour], a [Fragment], a [Context],
-	// and the short plaintext packets of package seal.
-	ProtocolRoutes = 4
-	// ProtocolFlow is the first version that understands a [Flow].
-	ProtocolFlow = 3
-	// ProtocolDirect is the first version that understands a [Direct].
-	ProtocolDirect = 2
-	// ProtocolMetadata is the first version that takes metadata from broadcasts.
-	ProtocolMetadata = 2
-	// ProtocolIntroduction is the first version whose nodes recognise the first session of a
-	// member by its record.
-	ProtocolIntroduction = 2
-)
-
 // Type implements [Message].
 func (*Record) Type() Type { return TypeRecord }
 
@@ -52,7 +33,7 @@ func (*Record) Type() Type { return TypeRecord }
 func (m *Record) AppendSigned(b []byte) []byte {
 	b = append(b, m.ID[:]...)
 	b = append(b, m.PublicKey[:]...)
-	b = append(b, m.Protocol)
+	b = append(b, byte(m.Protocol))
 	b = appendClaim(b, m.Claim)
 	b = binary.AppendUvarint(b, uint64(len(m.Name)))
 	b = append(b, m.Name...)
@@ -74,7 +55,7 @@ func (m *Record) Decode(body []byte) error {
 	r := reader{b: body}
 	m.ID = r.id("record id")
 	copy(m.PublicKey[:], r.take(PublicKeySize, "record public key"))
-	m.Protocol = r.u8("record protocol")
+	m.Protocol = Protocol(r.u8("record protocol"))
 	m.Claim = r.claim("record claim")
 	if s := m.Claim.State; r.err == nil && s != member.Alive && s != member.Left {
 		r.fail("record claim") // a node does not call itself suspect or dead
@@ -122,7 +103,7 @@ func (r SignedRecord) PublicKey() [PublicKeySize]byte {
 }
 
 // Protocol returns [Record.Protocol].
-func (r SignedRecord) Protocol() uint8 { return r[protocolAt] }
+func (r SignedRecord) Protocol() Protocol { return Protocol(r[protocolAt]) }
 
 // Claim returns [Record.Claim].
 func (r SignedRecord) Claim() member.Claim {

@@ -11,7 +11,7 @@ import (
 // the span is all members.
 type Span struct {
 	After, To uint64
-	// Zone, unless it is 0, leaves out the members of other zones. Only [ProtocolRoutes] understands that.
+	// Zone, unless it is 0, leaves out the members of other zones.
 	Zone Zone
 }
 
@@ -43,8 +43,7 @@ type Relay struct {
 	// Delegate: the receiver passes the broadcast on to the members of Span.
 	Delegate bool
 	Span     Span
-	// Notice: Body lacks the payload, since the filter names another zone than the receiver's. Only
-	// [ProtocolRoutes] understands that.
+	// Notice: Body lacks the payload, since the filter names another zone than the receiver's.
 	Notice bool
 	// Chunked: Body is one chunk of a content of Size bytes, which is cut every [ChunkSize]
 	// bytes. Otherwise Body is a whole content.

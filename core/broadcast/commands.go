@@ -44,8 +44,8 @@ func (m *Machine) Recovered(now member.Time, id member.NodeID) {
 // Send sends a message to one member, and repeats it until the member acknowledges it. It
 // returns the number of the message. The event SendEnded reports the outcome. If the member is
 // this node, the message has arrived when Send returns: arrived is set, and there is no event.
-// Topic and payload are copied. Errors: [ErrTopic], [ErrSize], [ErrBackpressure], [ErrUnknown],
-// [ErrGone] and [ErrProtocol], wrapped.
+// Topic and payload are copied. Errors: [ErrTopic], [ErrSize], [ErrBackpressure], [ErrUnknown]
+// and [ErrGone], wrapped.
 func (m *Machine) Send(now member.Time, to member.NodeID, topic string, payload []byte) (seq uint64, arrived bool, err error) {
 	m.now = now
 	return m.directs.send(to, topic, payload)

@@ -28,8 +28,6 @@ var (
 	ErrUnknown = errors.New("no such member")
 	// ErrGone: the member is dead or has left.
 	ErrGone = errors.New("member is dead or has left")
-	// ErrProtocol: the member runs an older release that does not support direct messages.
-	ErrProtocol = errors.New("member runs an older release, which takes no messages to single members")
 )
 
 // Filter selects the members that a broadcast is for; an empty part matches all. One of Names,
@@ -84,9 +82,6 @@ type Config struct {
 	// second result is false if a name has a wildcard, or belongs to no live member. If Named is
 	// nil, each message is sent to all members, whatever its filter.
 	Named func(names []string) ([]effect.Contact, bool)
-	// Protocol returns the version of the protocol that a member speaks. Nil means that all
-	// speak the present one.
-	Protocol func(id member.NodeID) uint8
 
 	// Place returns the zone of a member or of this node. The version of Members changes with it. It may be nil.
 	Place   func(id member.NodeID) Place

@@ -130,9 +130,8 @@ func (dg *digests) addBaseline() {
 	}
 }
 
-// addEnding adds an epoch that has ended to a digest. Earlier releases give up at once what its
-// origin says it does not keep, in any epoch. So this node says that of its own epochs only when
-// others cannot keep their broadcasts any more.
+// addEnding adds an epoch that has ended to a digest. Of its own epochs this node says that it keeps
+// nothing only when others cannot keep their broadcasts any more.
 func (dg *digests) addEnding(d *digestBuilder, e *ending) {
 	entry := wire.HeardEntry{Origin: e.id, Epoch: e.epoch, Floor: e.last, Base: e.last}
 	if e.id == dg.cfg.ID && dg.now.Sub(e.cameAt) < dg.cfg.Timing.Window {

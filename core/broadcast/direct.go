@@ -142,15 +142,7 @@ func (ds *directs) recipient(to member.NodeID, topic string, payload []byte) (*e
 		}
 		return nil, ErrUnknown
 	}
-	if !ds.takesDirect(to) {
-		return nil, ErrProtocol
-	}
 	return peer, nil
-}
-
-// takesDirect reports whether a member's release knows messages to single members.
-func (ds *directs) takesDirect(id member.NodeID) bool {
-	return ds.cfg.Protocol == nil || ds.cfg.Protocol(id) >= wire.ProtocolDirect
 }
 
 // newMessage numbers and encodes a message.
@@ -175,14 +167,14 @@ func (ds *directs) sendSelf(msg *directMessage) {
 }
 
 // publishTo sends a published message straight to the members that its filter names. sent is
-// false if that is not possible: the filter does not say which members these are, or one of them
-// runs an older release. Then the message has to go to all members.
+// false if that is not possible: the filter does not say which members these are. Then the
+// message has to go to all members.
 func (ds *directs) publishTo(published *Message) (seq uint64, live int, sent bool, err error) {
 	if ds.cfg.Named == nil || published.Ordered || len(published.Filter.Names) == 0 {
 		return 0, 0, false, nil
 	}
 	peers, all := ds.cfg.Named(published.Filter.Names)
-	if !all || slices.ContainsFunc(peers, func(p effect.Contact) bool { return !ds.takesDirect(p.ID) }) {
+	if !all {
 		return 0, 0, false, nil
 	}
 	if _, err := ds.recipient(ds.cfg.ID, published.Topic, published.Payload); err != nil {

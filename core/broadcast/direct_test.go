@@ -133,19 +133,12 @@ func TestAMessageToOneMemberMayBeAsLargeAsABroadcast(t *testing.T) {
 }
 
 func TestASenderLearnsWhyAMessageCannotArrive(t *testing.T) {
-	w := newWorld(t, 4, 1, func(c *Config) {
-		c.Protocol = func(id member.NodeID) uint8 {
-			if id == idOf(3) {
-				return 1
-			}
-			return wire.ProtocolVersion
-		}
-	})
+	w := newWorld(t, 4, 1)
 	n := w.nodes[0]
 	known := n.view.without(idOf(2))
 	known.known = map[member.NodeID]bool{idOf(1): true, idOf(2): true, idOf(3): true}
 	n.cfg.Members = known
-	for to, want := range map[member.NodeID]error{idOf(2): ErrGone, idOf(3): ErrProtocol, idOf(9): ErrUnknown} {
+	for to, want := range map[member.NodeID]error{idOf(2): ErrGone, idOf(9): ErrUnknown} {
 		if _, _, err := n.Send(w.now, to, "topic", nil); !errors.Is(err, want) {
 			t.Errorf("%v, want %v", err, want)
 		}
@@ -259,7 +252,6 @@ func TestAMessageToOneselfArrives(t *testing.T) {
 // named makes machines find members by the names that the rig gives them.
 func named() func(*Config) {
 	return func(c *Config) {
-		c.Protocol = func(member.NodeID) uint8 { return wire.ProtocolVersion }
 		c.Named = func(names []string) (peers []effect.Contact, all bool) {
 			for _, name := range names {
 				var i int

@@ -75,9 +75,6 @@ func (z *zones) read(now member.Time, cfg *Config) {
 			z.until = min(z.until, p.Since.Add(moveTime))
 			moves++
 		}
-		if cfg.Protocol != nil && cfg.Protocol(c.ID) < wire.ProtocolRoutes {
-			z.usable = false
-		}
 	}
 	z.usable = z.usable && moves <= len(live)/4 // each of them gets two copies
 }
@@ -213,12 +210,11 @@ func (s *common) noticeOf(b *broadcast) (notice *broadcast, zone string) {
 // there is only a notice, and the peer needs more.
 func (s *common) shareOf(b *broadcast, id member.NodeID) *broadcast {
 	notice, name := s.noticeOf(b)
-	old := s.cfg.Protocol != nil && s.cfg.Protocol(id) < wire.ProtocolRoutes
 	switch {
-	case b.notice && (old || notice != nil && s.cfg.Place(id).Zone == name):
+	case b.notice && notice != nil && s.cfg.Place(id).Zone == name:
 		return nil
 	case notice != nil && s.isCutFrom(s.zoning().find(wire.ZoneOf(name))): // the peer may have a path there
-	case notice != nil && !old && !slices.Contains([]string{"", name}, s.cfg.Place(id).Zone):
+	case notice != nil && !slices.Contains([]string{"", name}, s.cfg.Place(id).Zone):
 		return notice
 	}
 	return b

@@ -140,6 +140,8 @@ const (
 	// SuspicionConfirmed: ID was a suspect already, and now has enough accusers for a verdict. If
 	// they come with the suspicion, there is only MemberSuspected.
 	SuspicionConfirmed
+	// MemberObsolete: ID at Addr is refused, since its protocol is too old. Reason says what to do.
+	MemberObsolete
 	kindEnd
 )
 
@@ -161,7 +163,7 @@ var kindNames = [...]string{
 	SendEnded:      "send-ended",
 	SelfMisplaced:  "self-misplaced",
 	MetaOverdue:    "meta-overdue",
-	MemberRejected: "member-rejected", SelfRejected: "self-rejected",
+	MemberRejected: "member-rejected", SelfRejected: "self-rejected", MemberObsolete: "member-obsolete",
 	MemberReported: "member-reported", MemberDefended: "member-defended",
 	MemberDegraded: "member-degraded", MemberMended: "member-mended",
 }

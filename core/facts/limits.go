@@ -3,10 +3,7 @@ package facts
 import (
 	"cmp"
 	"fmt"
-	"slices"
 	"strings"
-
-	"github.com/hearsay-gossip/hearsay/wire"
 )
 
 // Limits bound memory and traffic. The zero value of a field means its default; all nodes
@@ -173,19 +170,4 @@ func (k *keys) percentFull() int {
 	percent := func(used, limit int) int { return int(100 * int64(used) / int64(max(limit, 1))) }
 	limits := &k.cfg.Limits
 	return max(percent(k.bytes, limits.Bytes), percent(k.ownBytes(), limits.OriginBytes), percent(k.expiredBytes, limits.Bytes), percent(k.memory()/2, limits.Bytes))
-}
-
-// allRestore reports whether all members accept any number of bytes from one writer. Earlier versions
-// refuse more than Limits.OriginBytes, and with it all later writes of this node.
-func (s *Store) allRestore() bool {
-	if s.cfg.Members == nil || s.cfg.Protocol == nil {
-		return true
-	}
-	_, _, present := s.cfg.Members.Set()
-	return !s.cfg.hasEarlier(present)
-}
-
-// hasEarlier reports whether some members run a version before [wire.ProtocolRoutes].
-func (c *Config) hasEarlier(members []Member) bool {
-	return slices.ContainsFunc(members, func(m Member) bool { return m.ID != c.ID && c.Protocol(m.ID) < wire.ProtocolRoutes })
 }

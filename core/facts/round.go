@@ -84,7 +84,7 @@ func (r *round) tick(now member.Time) {
 		r.next = r.abstainUntil
 		return
 	}
-	if r.useless(now, hash) || r.needless(members) || !r.possible(members, present) { // writes go on
+	if r.useless(now, hash) || r.needless(members) { // writes go on
 		r.next = now.Add(roundEvery)
 		return
 	}
@@ -116,11 +116,6 @@ func (r *round) members() (hash uint64, members, present []Member) {
 		}
 	}
 	return hash, members, present
-}
-
-// possible reports whether a round can end. Earlier versions take part only while no member is dead.
-func (r *round) possible(members, present []Member) bool {
-	return len(present) == len(members) || r.cfg.Protocol == nil || !r.cfg.hasEarlier(present)
 }
 
 // noteClock is called when the members or the wall clock have changed.

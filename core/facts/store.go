@@ -46,8 +46,8 @@ type Config struct {
 	// Alive reports whether a member is alive in an epoch; if not, its leases are void. If it is
 	// nil, only the leases of this node hold.
 	Alive func(member.NodeID, member.Epoch) bool
-	// Protocol returns the version that a member speaks. If it is nil, there is no flow control.
-	Protocol func(member.NodeID) uint8
+	// Flows reports whether a peer is known to take part in flow control. If it is nil, none is.
+	Flows func(member.NodeID) bool
 	// Arriving reports whether broadcasts of writes wait for the link of this node. It may be nil.
 	Arriving func(member.Time) bool
 	// Source returns whom to ask for the first facts of this node, which has joined through a contact. Nil: the contact.
@@ -143,7 +143,7 @@ func (s *Store) connect(now member.Time) {
 	}
 	s.exchange = exchange{
 		cfg: cfg, drops: drops, clock: &s.clock, own: &s.own, keys: &s.keys, context: &s.context, pace: &s.writer.pace,
-		outgoing: flow.Sender{Subject: wire.FlowFacts, Out: cfg.Out, Protocol: cfg.Protocol}, incoming: flow.Receiver{Out: cfg.Out},
+		outgoing: flow.Sender{Subject: wire.FlowFacts, Out: cfg.Out, Flows: cfg.Flows}, incoming: flow.Receiver{Out: cfg.Out},
 	}
 	s.audit = audit{cfg: cfg, own: &s.own, keys: &s.keys, context: &s.context, readers: &s.readers}
 	s.round = round{cfg: cfg, clock: &s.clock, keys: &s.keys, context: &s.context, absent: absent{context: &s.context}, trusted: untrusted}

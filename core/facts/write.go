@@ -40,14 +40,14 @@ func (s *Store) Put(now member.Time, c Change) (wire.Dot, error) {
 	if c.TTL > 0 {
 		e.expires = uint64(s.clock.wall(now).Millis() + max(c.TTL.Milliseconds(), 1))
 	}
-	fits, restores := s.keys.fits, c.Restores && s.allRestore()
-	if restores {
+	fits := s.keys.fits
+	if c.Restores {
 		fits = s.keys.fitsRestored
 	}
 	if err := s.writer.admit(now, e, fits); err != nil {
 		return wire.Dot{}, err
 	}
-	if restores {
+	if c.Restores {
 		s.own.restored = min(s.own.restored, s.own.bytes) + len(e.text)
 	}
 	return s.writer.write(now, e), nil

@@ -32,7 +32,7 @@ func (r *Router) Refuses(id member.NodeID) bool {
 func (p *path) onDialFailed(now member.Time) {
 	d := &p.dials
 	switch {
-	case !p.speaksRoutes() || !p.judgeable(now) || p.datagram.health != working:
+	case !p.judgeable(now) || p.datagram.health != working:
 		*d = dials{}
 	case d.failures == 0:
 		*d = dials{failures: 1, since: now, due: now.Add(knockAgain)}

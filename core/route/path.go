@@ -100,14 +100,12 @@ func (p *path) works() bool {
 	return p.datagram.health == working && p.stream.health == working && p.stream.waiting == 0 && p.dials.failures == 0 && !p.out.busy()
 }
 
-func (p *path) speaksRoutes() bool { return p.r.cfg.Members.Protocol(p.peer) >= wire.ProtocolRoutes }
-
 // detours reports whether datagrams go over a stream.
 func (p *path) detours() bool { return p.datagram.health >= avoided && p.stream.health < avoided }
 
 // tunnels reports whether frames go in datagrams. They do so until the tunnel is empty, to stay in order.
 func (p *path) tunnels() bool {
-	return p.out.busy() || p.stream.health >= avoided && p.datagram.health < avoided && p.speaksRoutes()
+	return p.out.busy() || (p.stream.health >= avoided && p.datagram.health < avoided)
 }
 
 // open begins a send to the peer.
@@ -303,7 +301,7 @@ func (p *path) tickStream(now member.Time) {
 // tickLarge sends large pings while streams fail and small datagrams arrive.
 func (p *path) tickLarge(now member.Time) {
 	s := &p.stream
-	if s.health < avoided || s.largeAnswered || s.largeTests == largeTestsMax || !p.speaksRoutes() {
+	if s.health < avoided || s.largeAnswered || s.largeTests == largeTestsMax {
 		return
 	}
 	at := s.since.Add(time.Duration(s.largeTests+1) * streamConfirm / (largeTestsMax + 2))

@@ -17,8 +17,6 @@ type Members interface {
 	Reach(id member.NodeID) (netip.AddrPort, member.State, bool)
 	// EpochOf returns the epoch of a member; false if it is not known.
 	EpochOf(id member.NodeID) (member.Epoch, bool)
-	// Protocol returns the version of the protocol that a member speaks.
-	Protocol(id member.NodeID) uint8
 	// Busy reports whether a missing answer of a member is more likely due to load than to a fault.
 	Busy(now member.Time, id member.NodeID) bool
 	// Isolated reports whether this node hears nobody.
@@ -186,7 +184,7 @@ func (r *Router) Knock(now member.Time, id member.NodeID, whole bool) {
 	case p == nil:
 	case whole:
 		p.testStream(now)
-	case p.speaksRoutes(): // earlier versions would count a failed handshake
+	default:
 		p.knock()
 	}
 }

@@ -26,7 +26,6 @@ func (*end) Reach(member.NodeID) (netip.AddrPort, member.State, bool) {
 	return peer.Addr, member.Alive, true
 }
 func (*end) EpochOf(member.NodeID) (member.Epoch, bool) { return 1, true }
-func (*end) Protocol(member.NodeID) uint8               { return wire.ProtocolRoutes }
 func (*end) Busy(member.Time, member.NodeID) bool       { return false }
 func (*end) Isolated(member.Time) bool                  { return false }
 

@@ -23,29 +23,35 @@ type claims struct {
 	payload  *payload
 }
 
-// onRecord handles the signed record of a member; via is the member that passed it on. body is
-// the encoded record and is copied if kept.
-func (c *claims) onRecord(now member.Time, via effect.Peer, rec *wire.Record, body []byte) {
+// onRecord is [Machine.OnRecord] for the record of another node.
+func (c *claims) onRecord(now member.Time, via effect.Peer, rec *wire.Record, body []byte) (refused bool) {
 	e, known := c.table.find(rec.ID)
 	early := c.takeEarly(rec)
 	switch {
 	case known && !newer(rec.Claim, e):
-		return
 	case !known && rec.Claim.State == member.Left && early.Claim.State != member.Left:
-		return // a goodbye of a member that was never known here; it is listed only if its age is known
+		// A goodbye of a member that was never known here. It is listed only if its age is known.
 	case !known && c.cfg.expired(early.Claim.State, early.Age):
-		return // it is so old that the sender will forget it soon, too
+		// It is so old that the sender will forget it soon, too.
 	case !c.signer.verify(rec, body):
 		c.drops[DropSignature]++
-		return
+	case rec.Protocol.Obsolete() && rec.Claim.State == member.Alive && !early.Claim.State.Gone():
+		if known && !e.state.Gone() { // it was downgraded, so the process that is listed here has ended
+			c.judge.becomeGone(now, e, deadIn(e.claim()), c.table.self.ID(), 0)
+		}
+		return true
 	case !known:
 		c.admit(now, via, rec, body, early)
 	case rec.Claim.State == member.Left:
 		c.renew(e, rec, body)
 		c.judge.becomeGone(now, e, rec.Claim, rec.ID, early.Age)
+	case rec.Protocol.Obsolete(): // it has come back and gone again, and was never live here in between
+		c.renew(e, rec, body)
+		c.judge.becomeGone(now, e, early.Claim, early.Accuser, early.Age)
 	default:
 		c.revive(now, via, e, rec, body)
 	}
+	return false
 }
 
 // keep returns a record that does not refer to the payload.
@@ -71,9 +77,6 @@ func (c *claims) renew(e *entry, rec *wire.Record, body []byte) {
 	c.judge.clear(e)
 	if e.Name() != rec.Name {
 		c.table.giveUpName(e)
-	}
-	if e.Protocol() != rec.Protocol {
-		c.table.edition++
 	}
 	c.table.set(e, c.keep(body), e.state)
 }
@@ -246,6 +249,9 @@ func (c *claims) onOtherIncarnation(now member.Time, via effect.Peer, e *entry, 
 			c.send.standing(now, e)
 		}
 		return
+	}
+	if e.state.Gone() {
+		c.payload.early = *a
 	}
 	c.drops[DropUnproven]++
 	c.send.reply(via)

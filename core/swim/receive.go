@@ -26,7 +26,7 @@ func (m *Machine) ProbeSoon(now member.Time, id member.NodeID) {
 // payload holds state that one message leaves for a later message of the same payload. Heard begins
 // a new payload.
 type payload struct {
-	// early is an accusation whose subject is not known yet. The record of the subject follows.
+	// early is an accusation whose subject is not known yet, or gone in an earlier incarnation. Its record follows.
 	early wire.Accuse
 	// refuses is a member whose host refuses the streams of the sender. A ping-req about it follows.
 	refuses *entry
@@ -143,13 +143,17 @@ func (m *Machine) OnRefusal(now member.Time, via effect.Peer, r *wire.Refusal) {
 
 // OnRecord handles the signed record of a member; via is the member that passed it on. body is
 // the encoded record and is copied if kept.
-func (m *Machine) OnRecord(now member.Time, via effect.Peer, rec *wire.Record, body []byte) {
-	switch {
-	case rec.ID != m.table.self.ID():
-		m.claims.onRecord(now, via, rec, body)
-	case !m.leaving.active:
+//
+// A node whose protocol is obsolete is listed only as dead or left, so all live members have each
+// feature of [wire.ProtocolOldest]. refused is true for a record that would make such a node live.
+func (m *Machine) OnRecord(now member.Time, via effect.Peer, rec *wire.Record, body []byte) (refused bool) {
+	if rec.ID != m.table.self.ID() {
+		return m.claims.onRecord(now, via, rec, body)
+	}
+	if !m.leaving.active {
 		m.twin.onOwnRecord(now, rec, body)
 	}
+	return false
 }
 
 // OnAccuse handles the report of one member that another is suspect, dead or retired or, with

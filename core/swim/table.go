@@ -116,16 +116,13 @@ type table struct {
 	live    []*entry           // not gone, ordered by ID
 	hash    uint64             // exclusive or of the hashes of all claims
 	least   *entry             // what leastGone returns; nil: to be found
-	edition uint64             // counts changes of live, and of the zones and the protocols of those in it
+	edition uint64             // counts changes of live, and of the zones of those in it
 
 	// These spare a look at each entry, which in a large cluster is mostly not in the CPU's cache.
 	liveHeads []uint64 // the heads of the IDs in live; see headOf
 	keys      []uint16 // the widest buckets of the IDs in entries
 	buckets   []uint64 // what HashBuckets gave last, kept up to date
 	zoned     bool     // a member has had a zone
-
-	leastProtocol uint8  // what LeastProtocol returned last
-	leastEdition  uint64 // and the edition then
 
 	joining bool     // this node is new to the cluster, and a contact is sending it its view
 	drawn   []*entry // in the present random choice, see eachRandom

@@ -118,25 +118,11 @@ func (t *table) EpochOf(id member.NodeID) (member.Epoch, bool) {
 	return e.claim().Epoch, true
 }
 
-// LeastProtocol returns the oldest version of the protocol that a live member speaks.
-func (t *table) LeastProtocol() uint8 {
-	if t.leastProtocol == 0 || t.leastEdition != t.edition {
-		t.leastProtocol, t.leastEdition = wire.ProtocolVersion, t.edition
-		for _, e := range t.live {
-			t.leastProtocol = min(t.leastProtocol, e.Protocol())
-		}
-	}
-	return t.leastProtocol
-}
-
-// Protocol returns the version of the protocol that a member speaks, as its record says;
-// 0 if it is not known.
-func (t *table) Protocol(id member.NodeID) uint8 {
+// Supports reports whether a member's record says that it has a feature of the protocol. It is false
+// for a node whose record is not known.
+func (t *table) Supports(id member.NodeID, f wire.Feature) bool {
 	e, known := t.find(id)
-	if !known {
-		return 0
-	}
-	return e.Protocol()
+	return known && e.Protocol().Supports(f)
 }
 
 // IsGone reports whether a member is listed as dead or left.

@@ -40,8 +40,8 @@ const (
 type Sender struct {
 	Subject wire.FlowSubject
 	Out     *effect.Out
-	// Protocol returns the version that a member speaks; nil if no member knows flow control.
-	Protocol func(member.NodeID) uint8
+	// Flows reports whether a peer is known to take part in flow control. If it is nil, none is.
+	Flows func(member.NodeID) bool
 
 	transfers []*transfer
 	batches   uint64      // so far
@@ -62,10 +62,8 @@ type transfer struct {
 	trip time.Duration // the shortest round trip; 0: unknown
 }
 
-// Controls reports whether a member knows flow control.
-func (s *Sender) Controls(id member.NodeID) bool {
-	return s.Protocol != nil && s.Protocol(id) >= wire.ProtocolFlow
-}
+// Controls reports whether a peer gets large answers in batches. One whose record has not arrived does not.
+func (s *Sender) Controls(id member.NodeID) bool { return s.Flows != nil && s.Flows(id) }
 
 func (s *Sender) find(id member.NodeID) *transfer {
 	for _, t := range s.transfers {

@@ -15,8 +15,8 @@ func (l *Loop) introduce(id member.NodeID) {
 	if v, known := l.Machine.Lookup(id); known {
 		l.box.Introduce(l.Now(), seal.Introduction{
 			PublicKey: v.Record.PublicKey(), Epoch: v.Claim.Epoch, Anchor: v.Record.Anchor(),
-			Mutual:         v.Record.Protocol() >= wire.ProtocolIntroduction,
-			ShortPlaintext: v.Record.Protocol() >= wire.ProtocolRoutes,
+			Mutual:         v.Record.Protocol().Supports(wire.FeatureIntroduction),
+			ShortPlaintext: v.Record.Protocol().Supports(wire.FeatureShortPlaintext),
 		})
 	}
 }
@@ -65,6 +65,9 @@ func (l *Loop) onEvent(e *core.Event) {
 		l.joins.onSelfRejected(e)
 	case effect.MemberRejected:
 		l.log.Info("node not admitted", "peer", string(e.Name), "id", e.ID.Short(), "addr", e.Addr, "reason", e.Reason)
+	case effect.MemberObsolete:
+		l.box.Forget(e.ID) // if it was downgraded, it cannot read what members get
+		l.log.Warn("node of an old release refused", "peer", string(e.Name), "id", e.ID.Short(), "addr", e.Addr, "reason", e.Reason)
 	case effect.SelfMisplaced:
 		l.misplaced.Self(e.By, e.Addr.Addr())
 	case effect.ClockChecked:

@@ -1,0 +1,77 @@
+package core
+
+import (
+	"fmt"
+
+	"github.com/hearsay-gossip/hearsay/core/effect"
+	"github.com/hearsay-gossip/hearsay/member"
+	"github.com/hearsay-gossip/hearsay/wire"
+)
+
+// This file is the part of admission for nodes whose protocol is obsolete. The member table decides
+// that: it lists such a node only as dead or left, and refuses each record that would make it live.
+// A node that was listed stays so, and holds back the cleanup of deletions as any dead member does.
+//
+// The refused node then counts as rejected. Its pings are answered, its joins fail with the reason,
+// and nothing else of it is accepted but its own record, which may be that of an upgrade.
+
+// isObsolete reports whether a node is rejected for its protocol. r may be nil.
+func (r *rejected) isObsolete() bool { return r != nil && r.refused.State.Valid() }
+
+// refuses reports whether a node is rejected for its protocol.
+func (a *admission) refuses(id member.NodeID) bool { return a.rejected[id].isObsolete() }
+
+// refuse rejects the node of a record that the member table has refused.
+func (a *admission) refuse(now Time, from Peer, rec *wire.Record) {
+	a.drops[dropObsolete]++
+	reason := fmt.Sprintf("%s runs release %s, which is too old: upgrade it to %s first, one release at a time",
+		rec.Name, rec.Protocol.Release(), wire.ProtocolOldest.Release())
+	r, news := a.remember(now, rec.ID, reason)
+	if rec.Claim.Supersedes(r.refused) {
+		r.refused, r.epoch = rec.Claim, rec.Claim.Epoch
+	}
+	if news && a.refuses(rec.ID) { // a node that is not remembered would be reported again and again
+		a.out.Report(effect.Event{Kind: effect.MemberObsolete, ID: rec.ID, Name: rec.Name, Addr: rec.Addrs[0], Reason: reason})
+	}
+	if from.ID == rec.ID {
+		a.out.Open(from.ID, from.Addr, from.Lane)
+		a.out.Add(&r.why)
+	}
+}
+
+// reviewRefusal is called after a record that the member table has not refused. It ends the refusal of
+// a node that was upgraded, or is now listed as gone.
+func (a *admission) reviewRefusal(id member.NodeID) {
+	r := a.rejected[id]
+	if !r.isObsolete() {
+		return
+	}
+	if v, known := a.swim.Lookup(id); known && !r.refused.Supersedes(v.Claim) {
+		a.readmit(id)
+	}
+}
+
+// screenObsolete is screen for the messages of a node that is rejected for its protocol.
+func (a *admission) screenObsolete(now Time, from Peer, r *rejected, t wire.Type, body []byte) bool {
+	r.heard = now
+	switch in := a.in; t {
+	case wire.TypeRecord:
+		if in.record.Decode(body) != nil || in.record.ID == from.ID {
+			return true
+		}
+	case wire.TypeAck: // it may be for a member that has asked this node to probe, but is no evidence of data
+		if in.ack.Decode(body) == nil {
+			a.swim.OnAck(now, from, &in.ack)
+		}
+	case wire.TypeJoinAck:
+		a.rejectContact(from, r, body)
+	case wire.TypeFlow: // a large view comes in batches, and its end would never be sent
+		if seq, found := a.joins.at(from.Addr); found {
+			a.endJoin(from, r, seq)
+		}
+	case wire.TypePing, wire.TypeJoin:
+		a.answerRejected(now, from, r, t, body)
+	}
+	a.drops[dropObsolete]++
+	return false
+}
