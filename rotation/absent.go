@@ -187,8 +187,7 @@ func (m *machine) wants(key seal.KeyID, note []byte) (o offer, wanted bool) {
 
 // catchesUp reports whether a member that is gone would get a key by itself, as far as is known.
 func (m *machine) catchesUp(mem *view.Member) bool {
-	a := m.peers[mem.ID]
-	return !mem.Live() && !m.standsBy(mem.ID) && (a == nil || a.returns)
+	return !mem.Live() && !m.standsBy(mem.ID)
 }
 
 // noteBystanders notes the members that take no part in rotations. Once one is gone, it cannot be told from a member

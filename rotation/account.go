@@ -25,11 +25,9 @@ type account struct {
 	problem string // why the member could not take the last step; empty if it could
 	assumed bool   // the member has replied to a key delivery; its own account has not arrived
 
-	// Releases without expulsions publish none of these.
 	proofs map[seal.KeyID][]byte // by proofOf, for each of the keys
 	exclusions
-	returns   bool // the writer takes a key that comes with a refusal
-	noRestart bool // it cannot start again without its facts, so it takes no such key after an expulsion
+	noRestart bool // it cannot start again without its facts, so it takes no key by itself after an expulsion
 
 	proven []seal.KeyID // the keys of the reader's ring whose proofs hold
 }
@@ -42,13 +40,13 @@ type writtenAccount struct {
 	Removed   map[seal.KeyID]uint64 `json:"removed,omitempty"`
 	Problem   string                `json:"problem,omitempty"`
 	Proofs    map[seal.KeyID][]byte `json:"proofs,omitempty"`
-	Returns   bool                  `json:"returns,omitempty"`
+	Returns   bool                  `json:"returns,omitempty"` // always true; release 0.4 waits for a dead member without it
 	NoRestart bool                  `json:"no_restart,omitempty"`
 	exclusions
 }
 
 func (a *account) encode() []byte {
-	w := writtenAccount{Keys: a.keys, Problem: a.problem, Proofs: a.proofs, Returns: a.returns, NoRestart: a.noRestart, exclusions: a.exclusions}
+	w := writtenAccount{Keys: a.keys, Problem: a.problem, Proofs: a.proofs, Returns: true, NoRestart: a.noRestart, exclusions: a.exclusions}
 	for id, s := range a.plan {
 		switch {
 		case s.isRemoved():
@@ -87,7 +85,7 @@ func decodeAccount(text []byte) *account {
 	if len(w.Installed)+len(w.Used)+len(w.Removed) > planMax || len(w.Bans) > 2*bansMax || len(w.Leaked) > leakedMax {
 		return nil
 	}
-	a := &account{keys: w.Keys, problem: w.Problem, plan: make(plan), proofs: w.Proofs, returns: w.Returns, noRestart: w.NoRestart, exclusions: w.exclusions}
+	a := &account{keys: w.Keys, problem: w.Problem, plan: make(plan), proofs: w.Proofs, noRestart: w.NoRestart, exclusions: w.exclusions}
 	for _, id := range w.Installed {
 		a.plan[id] = installed
 	}

@@ -179,19 +179,17 @@ func (k *Keyring) runExpulsion(ctx context.Context, key seal.KeyID) ([]Missing, 
 }
 
 // mayFollow reports whether it is worth waiting for a member.
-func mayFollow(m Missing) bool { return m.Member.Live() && m.Reason != ReasonTooOld }
+func mayFollow(m Missing) bool { return m.Member.Live() }
 
 // obstacles returns the recipients that are known to hold up an expulsion before it begins.
 func (m *machine) obstacles(recipients nodeSet, members []view.Member) []Missing {
 	var missing []Missing
 	for _, mem := range m.among(recipients, members) {
-		switch a := m.peers[mem.ID]; {
+		switch {
 		case !mem.Live():
 			missing = append(missing, Missing{mem, ReasonUnreachable})
-		case a == nil:
+		case m.peers[mem.ID] == nil:
 			missing = append(missing, Missing{mem, ReasonOld})
-		case len(a.proofs) == 0:
-			missing = append(missing, Missing{mem, ReasonTooOld})
 		}
 	}
 	return missing

@@ -324,24 +324,23 @@ func TestANodeThatJoinsAfterThePreviewIsNoRecipient(t *testing.T) {
 	})
 }
 
-func TestAnOlderMemberIsNamedAndGetsNoKey(t *testing.T) {
+func TestAMemberThatFollowsNoExpulsionIsNamedAndGetsNoKey(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newCluster(t, 4)
-		older, order := c.nodes[2], Order{Members: Members{"n3"}}
-		_ = older.Close()
-		older.plain = true
+		deaf, order := c.nodes[2], Order{Members: Members{"n3"}}
+		_ = deaf.Close()
+		deaf.plain = true
 		c.start(2)
-		offered := older.greedy()
-		if err := older.Meta().Set(t.Context(), MetaKey, fmt.Appendf(nil, `{"keys":["%s"]}`, older.disk.Primary())); err != nil {
+		offered := deaf.greedy()
+		if err := deaf.Meta().Set(t.Context(), MetaKey, fmt.Appendf(nil, `{"keys":["%s"]}`, deaf.disk.Primary())); err != nil {
 			t.Fatal(err)
 		}
 		time.Sleep(10 * time.Second)
-		c.nodes[0].expel(t, Order{Members: order.Members, Preview: true}, "n2 is too old")
-		key := c.nodes[0].expel(t, order, "n2 is too old").Key
+		key := c.nodes[0].expel(t, order, "n2 "+ReasonUnaware).Key
 		if offered() {
 			t.Error("it was offered the key")
 		}
-		older.plain = false
+		deaf.plain = false
 		c.restart(2)
 		time.Sleep(10 * time.Second)
 		c.nodes[0].expel(t, order)

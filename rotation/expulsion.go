@@ -264,8 +264,6 @@ func (m *machine) advance(key seal.KeyID, members []view.Member, now time.Time) 
 // can.
 func (m *machine) unready(a *account, key seal.KeyID) string {
 	switch {
-	case len(a.proofs) == 0:
-		return ReasonTooOld
 	case !m.follows(a, key):
 		return ReasonUnaware
 	case !slices.Contains(a.proven, key):

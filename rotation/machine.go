@@ -110,7 +110,7 @@ func (m *machine) dueBy(p plan) *seal.Ring {
 
 // account returns what this member publishes.
 func (m *machine) account(problem string, now time.Time) []byte {
-	a := account{keys: m.ring.KeyIDs(), plan: m.plan.recent(now), problem: problem, exclusions: m.exclusions, returns: true, noRestart: m.noRestart}
+	a := account{keys: m.ring.KeyIDs(), plan: m.plan.recent(now), problem: problem, exclusions: m.exclusions, noRestart: m.noRestart}
 	a.proofs = make(map[seal.KeyID][]byte)
 	for _, id := range a.keys {
 		secret, _ := m.ring.Secret(id)
@@ -182,6 +182,8 @@ const (
 	// ReasonLeftOut: the member gets a key only by [Keyring.Readmit].
 	ReasonLeftOut = "was left out of a key replacement, and gets a key only if it is named"
 	// ReasonTooOld: the member would not keep an expelled node out.
+	//
+	// Deprecated: it is no longer given, since a node of such a release is no member.
 	ReasonTooOld = "is too old to follow an expulsion: upgrade it"
 	// ReasonUnaware: the member has not published that it knows of an expulsion.
 	ReasonUnaware = "has not confirmed the expulsion"

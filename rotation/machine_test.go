@@ -51,7 +51,7 @@ func TestAnAnswerCountsBeforeTheAccount(t *testing.T) {
 	}
 	own := account{keys: []seal.KeyID{m.ring.Primary()}}
 	m.hear(bob.ID, own.encode())
-	m.hear(bob.ID, nil) // it was restarted with an older release
+	m.hear(bob.ID, nil) // it was restarted without key rotation
 	if missing := m.lacking(fresh, members, nil); len(missing) != 1 || missing[0].Reason != ReasonOld {
 		t.Errorf("after the account was deleted: %v", missing)
 	}
@@ -90,7 +90,7 @@ func TestAfterAnExpulsionKeysGoOnlyToMembersThatProveOne(t *testing.T) {
 		"a proof":              {accountOf(id, ring), ""},
 		"the old key":          {accountOf(id, first), ReasonLeftOut},
 		"the proof of another": {accountOf(member.NodeID{4}, ring), ReasonLeftOut},
-		"no proof":             {(&account{keys: ring.KeyIDs()}).encode(), ReasonTooOld},
+		"no proof":             {(&account{keys: ring.KeyIDs()}).encode(), ReasonLeftOut},
 		"no account":           {nil, ReasonOld},
 	} {
 		m := newMachine(ring, nil)

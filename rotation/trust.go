@@ -34,8 +34,7 @@ func proofOf(secret seal.Key, holder member.NodeID) []byte {
 // pending reports whether an expulsion is unfinished here: the ring has a leaked key.
 func (m *machine) pending() bool { return slices.ContainsFunc(m.ring.KeyIDs(), m.isLeaked) }
 
-// guarded reports whether only members count that prove a key, which releases without expulsions
-// do not.
+// guarded reports whether only members count that prove a key.
 func (m *machine) guarded() bool {
 	return m.pending() || m.any(func(b *ban) bool { return b.Expelled })
 }
@@ -266,8 +265,6 @@ func (m *machine) withholds(to member.NodeID, key seal.KeyID) string {
 		return ""
 	case a == nil:
 		return ReasonOld
-	case len(a.proofs) == 0:
-		return ReasonTooOld
 	}
 	return ReasonLeftOut
 }

@@ -9,7 +9,6 @@ import (
 	"io"
 	"net"
 	"slices"
-	"strings"
 
 	"github.com/hearsay-gossip/hearsay/member"
 )
@@ -29,8 +28,7 @@ var (
 	// ErrDelivery is returned by [Streams.Server] for a connection on which another node has
 	// delivered a key. It has been answered and closed.
 	ErrDelivery = errors.New("connection delivered a ring key")
-	// ErrNoKeys: the node takes no keys. It runs an older release, or its program does not
-	// take part.
+	// ErrNoKeys: the node takes no keys. Its program does not take part.
 	ErrNoKeys = errors.New("node takes no ring keys")
 	// ErrKeyRefused: the node does not take this key now.
 	ErrKeyRefused = errors.New("ring key refused")
@@ -92,8 +90,6 @@ func (s *Streams) deliver(conn net.Conn, to member.NodeID, ring *Ring, k *ringKe
 	secure := tls.Client(conn, cfg)
 	channel, peer, err := establish(secure)
 	switch {
-	case isOlder(err):
-		return ErrNoKeys, nil
 	case err != nil:
 		return nil, err
 	case peer != to:
@@ -109,13 +105,6 @@ func (s *Streams) deliver(conn net.Conn, to member.NodeID, ring *Ring, k *ringKe
 		return nil, err
 	}
 	return readReceipt(secure)
-}
-
-// isOlder reports whether a handshake failed because the server does not know the protocol
-// (RFC 7301 section 3.2). The library has no name for that error.
-func isOlder(err error) bool {
-	var alert *net.OpError
-	return errors.As(err, &alert) && alert.Op == "remote error" && strings.HasSuffix(alert.Err.Error(), "no application protocol")
 }
 
 // readReceipt returns why the other node has not taken the key; nil: it has.

@@ -104,18 +104,6 @@ func TestKeysGoToNobodyElse(t *testing.T) {
 	}
 }
 
-// A release without deliveries offers the protocol of streams alone.
-func TestAnOlderNodeIsToldApart(t *testing.T) {
-	ring, id := withKey(t, DevRing("test"), 7)
-	older := testStreams(t, 2)
-	older.server = older.server.Clone()
-	older.server.NextProtos = []string{alpn}
-	near, far := loopback(t)
-	if sent, _ := handOver(testStreams(t, 1, streamsOn(ring)), older, near, far, testIdentity(2).ID(), id); !errors.Is(sent, ErrNoKeys) {
-		t.Errorf("%v, want %v", sent, ErrNoKeys)
-	}
-}
-
 // Two nodes seal with different keys, and both have the older one. A stream from the node that lacks
 // the newer key opens at once, and one to that node at the second attempt.
 func TestStreamsOpenWithAKeyInCommon(t *testing.T) {

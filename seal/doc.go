@@ -74,10 +74,6 @@
 // one. This is how a restarted node meets its peers again, which believe that it still knows
 // them.
 //
-// Nodes whose records say protocol 1 need a claim for the first session, too, and forget a session
-// after ten minutes without a packet. Their own claims have a link of a hash chain in place of the
-// anchor, which others need not check.
-//
 // A session lasts ten minutes, or half a minute for each member if that is more: so later
 // claims take some 5 % of the traffic of an idle node in a cluster of any size.
 //

@@ -29,11 +29,11 @@ type Introduction struct {
 	PublicKey [ed25519.PublicKeySize]byte
 	Epoch     member.Epoch
 	Anchor    [AnchorSize]byte // of its box, zero if it has none
-	// Mutual is set if the other node also calls [Box.Introduce] for this node, as all releases
-	// with that method do. It then needs no claim for the first session of this box.
+	// Mutual is set if the other node also calls [Box.Introduce] for this node.
+	// It then needs no claim for the first session of this box.
 	Mutual bool
-	// ShortPlaintext is set if the other node reads the short form of insecure packets, as releases
-	// from 0.4 on do. That saves 40 bytes, and leaves [Peer.Epoch] zero at the receiver.
+	// ShortPlaintext is set if the other node reads the short form of insecure packets.
+	// That saves 40 bytes, and leaves [Peer.Epoch] zero at the receiver.
 	ShortPlaintext bool
 }
 

@@ -51,7 +51,7 @@ func TestClaimsRideWhileTheOthersLearnOfANode(t *testing.T) {
 
 func TestClaimsRideWhereTheRecordIsNotEnough(t *testing.T) {
 	for name, change := range map[string]func(a, b *Box, i *Introduction){
-		"an older release":   func(_, _ *Box, i *Introduction) { i.Mutual = false },
+		"it is not mutual":   func(_, _ *Box, i *Introduction) { i.Mutual = false },
 		"a later session":    func(a, b *Box, _ *Introduction) { sealTo(t, a, 0, b, "words"); a.Renew() },
 		"a copy before both": func(a, _ *Box, _ *Introduction) { a.Renew() },
 		"a later epoch":      func(a, b *Box, _ *Introduction) { sealTo(t, a, 0, b, "words"); a.Advance(8) },

@@ -43,25 +43,6 @@ const goldenBare = `
 	f4b6b76980c6008eb3753171cf7b0930fb9e5b3ef816e4
 	4c2fc26cc653087c0a4b5bf123bbae83`
 
-// firstRelease is a packet of the first release, whose sessions begin with number 1 and
-// whose anchors were links of a chain.
-const firstRelease = `
-	10 2750774a f98a17f89126550b9da745c9 000000000001
-	f47cc333660ac50c35c1086693b7d99251aea68c315ce5f3af5432a390a98081
-	3363b00339bb24fc77c6bdcc528f8328609ee7d16bfdd48911497f8a51973348
-	76d7b0d7d22569c5f6154a82e893d70efebd947acfe6f4b015ff976c2f63f700
-	6066e5f1ec3ecfa279c9ffa1bf38d8521d2f08b38a3f704d3b0eec403a14df67
-	24a81c4e0e06a0de391015fa529a7f9b93ebe4889f8ab3
-	eb05a88d2c4dbfd1981dddeb292d24a3`
-
-func TestPacketOfTheFirstReleaseOpens(t *testing.T) {
-	packet, a, b := unhex(t, firstRelease), testBox(t, 1, 7), testBox(t, 2, 1)
-	b.Introduce(0, introductionOf(a))
-	if peer := mustOpen(t, b, 0, packet, "everyone will know"); peer != (Peer{ID: a.identity.ID(), Epoch: 7}) {
-		t.Errorf("sender is %v", peer)
-	}
-}
-
 func TestSealedPacketMatchesGolden(t *testing.T) {
 	a := testBox(t, 1, 7)
 	for _, g := range goldens {

@@ -46,8 +46,8 @@ type standing uint8
 
 const (
 	stranger standing = iota // there is no record, or no longer
-	oneSided                 // a member that needs our claims, and needs them again after a silence
-	mutual                   // a member that knows our first session, and forgets none
+	oneSided                 // a member that needs our claims
+	mutual                   // a member that knows our first session
 )
 
 // former is a session that has a successor.
@@ -110,7 +110,7 @@ func (t *peers) greeting(to member.NodeID, now second, ack *[ackSize]byte) (clai
 // knownTo reports whether a peer recognises our session without a claim.
 func (t *peers) knownTo(p *peer, now second) bool {
 	if p.knows {
-		return p.standing == mutual || now-p.heard < secondOf(member.Time(forgetful))
+		return true
 	}
 	return t.ownNumber == 0 && p.standing == mutual && now-p.learnt >= secondOf(member.Time(introductionTime))
 }

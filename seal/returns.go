@@ -10,7 +10,7 @@ import (
 // TLS has proven both node keys by then, and the connection carries nothing else. It is for package
 // rotation; applications do not need it.
 //
-// The server appends to its refusal, which older releases do not read on:
+// The server appends to its refusal:
 //
 //	2 size | the ring file of the key | 2 size | note
 type Returns struct {

@@ -29,14 +29,9 @@ func lifeAmong(members int) time.Duration {
 	return max(sessionLife, time.Duration(members)*sessionShare)
 }
 
-const (
-	// overlap is how long a receiver accepts the previous session after its successor
-	// appeared: far beyond what a network delays a packet.
-	overlap = 30 * time.Second
-	// forgetful is the silence after which nodes of the first release drop a session, and need
-	// its claim again. Later releases keep it for as long as they know its sender.
-	forgetful = sessionLife
-)
+// overlap is how long a receiver accepts the previous session after its successor
+// appeared: far beyond what a network delays a packet.
+const overlap = 30 * time.Second
 
 // sessionAEAD derives the cipher of a session: HKDF-SHA256 (RFC 5869) of the
 // ring key with the session ID as salt. Its nonces must never repeat.

@@ -318,22 +318,6 @@ func TestSessionOfASilentPeerIsKept(t *testing.T) {
 	mustRefuse(t, b, later, late, Replay)
 }
 
-// Nodes of the first release drop the session of a node that was silent for ten minutes.
-func TestSilentPeerGetsTheClaimAgainUnlessItKeepsSessions(t *testing.T) {
-	for _, mutual := range []bool{false, true} {
-		a, b := testBox(t, 1, 1), testBox(t, 2, 1)
-		i := introductionOf(b)
-		i.Mutual = mutual
-		a.Introduce(0, i)
-		acquaint(t, 0, a, b)
-		before, after := member.Time(forgetful-time.Second), member.Time(forgetful)
-		a.out.session.until = after + 1
-		if carriesClaim(t, a, before, b) || carriesClaim(t, a, after, b) == mutual {
-			t.Errorf("mutual=%t: wrong packets carry a claim", mutual)
-		}
-	}
-}
-
 func TestSessionsLastLongerInLargeClusters(t *testing.T) {
 	a := testBox(t, 1, 1)
 	const members = 100

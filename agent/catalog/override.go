@@ -54,7 +54,7 @@ func (s *overrides) OverrideTags(ctx context.Context, node member.NodeID, servic
 		}
 		s.reader.Wait(ctx, TopicNode(UUIDOf(node)), index)
 	}
-	return fmt.Errorf("member %s has not changed the tags of %q; it may be unreachable, full, or of an earlier release: %w",
+	return fmt.Errorf("member %s has not changed the tags of %q; it may be unreachable or full: %w",
 		node.Short(), serviceID, context.DeadlineExceeded)
 }
 

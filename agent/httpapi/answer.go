@@ -79,7 +79,6 @@ var sentinels = []struct {
 	{acl.ErrInvalid, http.StatusBadRequest, api.ReasonBadRequest},
 	{acl.ErrTooLarge, http.StatusRequestEntityTooLarge, api.ReasonACLLimit},
 	{acl.ErrFull, http.StatusInsufficientStorage, api.ReasonACLLimit},
-	{tokens.ErrOldAgents, http.StatusConflict, api.ReasonOldAgents},
 	{tokens.ErrLoading, http.StatusInternalServerError, api.ReasonNotReady},
 	{context.DeadlineExceeded, http.StatusGatewayTimeout, api.ReasonTimeout},
 }

@@ -214,29 +214,6 @@ func TestAnAgentThatIsLoadingAcceptsOnlyItsManagementToken(t *testing.T) {
 	})
 }
 
-func TestNoTokenIsIssuedBesideAnAgentOfAnOlderRelease(t *testing.T) {
-	a := ruledAgent(t, "a", tokens.Enforce, nil)
-	events := a.node.Events(t.Context())
-	old, _, _ := agentOf(t, "old", a.node.Self().Addr.String())
-	publish := func(key, value string) {
-		check(t, old.Meta().Set(t.Context(), key, []byte(value)))
-		for range events {
-			if a.node.MetaOf(old.Self().ID)[key] != nil {
-				return
-			}
-		}
-	}
-	publish("role", "a program with a node of its own")
-	a.must("PUT", "/v1/acl/token", "{}")
-	publish(catalog.VersionKey, "v0")
-	a.check([]step{
-		{master, "PUT", "/v1/acl/token", "{}", 409, "upgrade old"},
-		{master, "GET", "/v1/hearsay/acl/status", "", 200, `"mode":"unsupported"`},
-	})
-	publish(tokens.ModeKey, tokens.Off)
-	a.must("PUT", "/v1/acl/token", "{}")
-}
-
 // audited returns the new lines of the audit log in short.
 func (a *ruled) audited(h holder) (out string) {
 	a.t.Helper()

@@ -158,7 +158,7 @@ func TestAnyAgentOverridesTags(t *testing.T) {
 			}
 		}
 		all[1].ask(400, `PUT /v1/catalog/register {"Node": "n0", "Address": "10.0.0.1", "Service": {"Service": "fixed", "Tags": ["x"]}}`)
-		all[0].server.cfg.Catalog.Close() // as deaf as an agent of an earlier release
+		all[0].server.cfg.Catalog.Close() // it hears no request
 		all[1].ask(504, `PUT /v1/catalog/register {"Node": "n0", "Service": {"Service": "redis", "Tags": ["x"]}}`)
 	})
 }

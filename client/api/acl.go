@@ -15,7 +15,11 @@ const (
 	ReasonUnknownACL Reason = "unknown_acl"       // 404: no policy or token has the ID or name
 	ReasonACLOff     Reason = "acl_off"           // 401: the agent runs with --acl off
 	ReasonACLLimit   Reason = "limit_acl"         // 413: a policy or token is too large; 507: there are too many
-	ReasonOldAgents  Reason = "old_agents"        // 409: some agents run a release without tokens
+
+	// ReasonOldAgents came with status 409 while some agents ran a release without tokens.
+	//
+	// Deprecated: agents from 0.5 on do not answer with it, since such an agent is no member.
+	ReasonOldAgents Reason = "old_agents"
 )
 
 // ACLPolicy is a set of rules with a name.
@@ -108,7 +112,7 @@ type ACLMember struct {
 	Revoked bool `json:"revoked,omitempty"`
 }
 
-// ACLUnsupported is the mode of an agent of a release without tokens.
+// ACLUnsupported is the mode of a dead agent of a release without tokens.
 const ACLUnsupported = "unsupported"
 
 // The values of [ACLMember].Rules.

@@ -64,7 +64,7 @@ func silentFindings(names []string, links []link) []api.Finding {
 		return !slices.ContainsFunc(links, func(l link) bool { return l.to.name == name && (l.UDP == "" || l.TCP == "") })
 	})
 	return about(names, api.FindingNotTried, "no results came from %s, so the disks and the paths from there are untried",
-		"Upgrade agents of an older release, and run hearsay doctor on the hosts of others.")
+		"Run hearsay doctor on these hosts.")
 }
 
 func diskFindings(sample []hearsay.Member, reports []*report) (findings []api.Finding) {

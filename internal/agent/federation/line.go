@@ -166,8 +166,7 @@ func (l *line) ask(ctx, over context.Context, req Request) (resp *Response, err 
 	return resp, err
 }
 
-// beat sends heartbeats while calls are open, or a response that came this way may still be given. A gateway
-// of release 0.3 passes them on as probes.
+// beat sends heartbeats while calls are open, or a response that came this way may still be given.
 func (l *line) beat() {
 	for rest := time.Duration(0); pause(l.gateway.ctx, rest); {
 		begun := time.Now()

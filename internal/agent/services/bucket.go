@@ -1,7 +1,6 @@
 package services
 
 import (
-	"bytes"
 	"hash/fnv"
 	"slices"
 )
@@ -11,11 +10,10 @@ import (
 // Therefore the results carry a stamp: a hash of the other two values. A reader shows a bucket when
 // the stamp fits, and so a service, its status and its output arrive as one change.
 
-// stampID is the ID under which the stamp stands among the marks. No check has it, so older agents
-// ignore it. They write none.
+// stampID is the ID under which the stamp stands among the marks. No check has it.
 const stampID = ""
 
-// stampedStart begins a list of services that has a stamp. Older agents skip the null.
+// stampedStart begins each list of services. By it, agents of release 0.4 know that a stamp will come.
 const stampedStart = "[null,"
 
 // hashOf returns the hash of a value of metadata; 0 if there is none.
@@ -50,7 +48,6 @@ type bucket struct {
 	shown                   content
 	received                content // the last value of each key
 	recordsHash, outputHash uint64
-	stamped                 bool // the records say that they have a stamp
 	marksDeleted            bool // they still hold for the records that came with them
 }
 
@@ -60,7 +57,7 @@ func (b *bucket) receive(prefix string, i int, value []byte) (err error) {
 	switch prefix {
 	case servicesPrefix:
 		if hash := hashOf(value); hash != b.recordsHash {
-			b.recordsHash, b.stamped = hash, bytes.HasPrefix(value, []byte(stampedStart))
+			b.recordsHash = hash
 			if b.received.records, err = decodeRecords(value, i); b.marksDeleted {
 				b.received.marks = nil
 			}
@@ -88,8 +85,7 @@ func (b *bucket) whole() bool {
 	if stamp, stamped := b.received.marks[stampID]; stamped {
 		return stamp.since == stampFor(b.recordsHash, b.outputHash, false).since
 	}
-	checked := slices.ContainsFunc(b.received.records, func(r *record) bool { return len(r.Checks) > 0 })
-	return !b.stamped && (b.received.marks != nil || !checked)
+	return b.recordsHash == 0
 }
 
 // needsNodeChecks reports whether the services of a bucket were published while their node had checks.

@@ -3,7 +3,6 @@ package services
 import (
 	"encoding/json"
 	"fmt"
-	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -105,47 +104,20 @@ func TestAFailureDoesNotWaitForTheRestOfItsBucket(t *testing.T) {
 	reader.want("only the marks have come", "web", ids[0]+"=critical")
 }
 
-// These values were written by c49ee70, which knows no stamps.
-func TestBucketsOfOlderAgentsAreRead(t *testing.T) {
-	r := newRig(t, "reader", "owner")
-	reader, owner, i := r.agents[0], r.agents[1], bucketOf("web")
-	for _, step := range []struct{ prefix, value, want string }{
-		{servicesPrefix, `[{"edition":5,"service":{"id":"web","name":"web","weights":{"passing":1,"warning":1}},"checks":[{"id":"c","type":"ttl","created":5}]}]`, ""},
-		{healthPrefix, `{"c":"c5"}`, "web=critical"},
-		{healthPrefix, `{}`, "web=passing"},
-		{servicesPrefix, "", ""},
-	} {
-		reader.receive(owner, Write{Key: keyOf(step.prefix, i), Value: []byte(step.value)})
-		reader.want(step.value, "web", step.want)
+func TestALapsedMarkBeginsWithAZero(t *testing.T) {
+	if text, err := json.Marshal(mark{Critical, 35, true}); string(text) != `"c0z"` {
+		t.Errorf("%s, %v", text, err)
 	}
 }
 
-// Older agents take each mark for a letter and a number, and a check without one for passing.
-func TestOlderAgentsGetMarksBeforeServicesAndLoseThemAfter(t *testing.T) {
+func TestAnEmptyBucketLeavesNoKeys(t *testing.T) {
 	r := newRig(t, "owner")
-	owner, ids := r.agents[0], neighbours(2, "web-%d")
-	owner.register(ids[0], ttl)
-	owner.register(ids[1], ttl)
-	owner.do(func(m *Machine) error { return m.Deregister(ids[0]) })
+	owner := r.agents[0]
+	owner.register("web", ttl)
 	r.now = r.now.Add(time.Second)
-	owner.do(func(m *Machine) error { return m.Deregister(ids[1]) })
-	var records []*record
-	var marks map[string]string
-	for _, w := range owner.sent {
-		var err error
-		if prefix, _, _ := parseKey(w.Key); prefix == servicesPrefix {
-			records = nil
-			err = decode(w.Value, &records)
-		} else if prefix == healthPrefix {
-			marks = nil
-			err = decode(w.Value, &marks)
-		}
-		if err != nil || slices.ContainsFunc(records, func(r *record) bool { return r != nil && !strings.HasPrefix(marks[r.Checks[0].ID], "c") }) {
-			t.Fatalf("after %s the marks are %v: %v", w.Key, marks, err)
-		}
-	}
-	if text, err := json.Marshal(mark{Critical, 35, true}); string(text) != `"c0z"` || len(owner.meta) != 0 {
-		t.Errorf("a lapsed mark is %s, %v; keys left: %v", text, err, sortedKeys(owner.meta))
+	owner.do(func(m *Machine) error { return m.Deregister("web") })
+	if len(owner.meta) != 0 {
+		t.Errorf("keys left: %v", sortedKeys(owner.meta))
 	}
 }
 

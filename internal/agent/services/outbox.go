@@ -38,9 +38,8 @@ type outbox struct {
 	pause  timer // set while the next round must wait
 	retry  timer
 
-	hashes map[string]uint64        // of the values that were written, by key
-	marks  [buckets]map[string]mark // that were written
-	others map[string]bool          // the other keys of this node
+	hashes map[string]uint64 // of the values that were written, by key
+	others map[string]bool   // the other keys of this node
 }
 
 // put marks a bucket as outdated.
@@ -53,14 +52,12 @@ func (o *outbox) put(i int) {
 // adopt takes over the metadata that the node has already, perhaps from an earlier catalogue.
 func (o *outbox) adopt(meta map[string][]byte) {
 	for _, key := range sortedKeys(meta) {
-		prefix, i, ours := parseKey(key)
+		_, i, ours := parseKey(key)
 		if !ours {
 			o.others[key] = true
 			continue
 		}
-		if o.hashes[key] = hashOf(meta[key]); prefix == healthPrefix {
-			o.marks[i], _ = decodeMap[mark](meta[key]) // without them, nothing is kept for older agents
-		}
+		o.hashes[key] = hashOf(meta[key])
 		o.put(i)
 	}
 }
@@ -85,29 +82,17 @@ func (o *outbox) finish() {
 	o.busy = len(o.out.Writes) > 0
 }
 
-// writeBucket writes a bucket, and returns how many bytes that takes. Older agents know no stamps, and
-// show each key when it comes. For them the output is written before the marks, and marks are written
-// before their services and deleted after them.
+// writeBucket writes a bucket, and returns how many bytes that takes.
 func (o *outbox) writeBucket(i int) (size int) {
 	self := o.hosts.self
 	c := &self.bucket(i).shown
 	var records, output, health value
-	var marks map[string]mark
 	if len(c.records) > 0 { // then all three keys are written, so that none can be refused later
 		records, output = valueOf(o.encodeRecords(c.records)), valueOf(encodeOutput(c.output))
-		marks = maps.Clone(c.marks)
+		marks := maps.Clone(c.marks)
 		marks[stampID] = stampFor(records.hash, output.hash, self.offers[""] != nil)
 		health = valueOf(encodeHealth(marks))
 	}
-	both := health
-	if former := o.marks[i]; records.hash != o.hashes[keyOf(servicesPrefix, i)] && len(former) > 0 {
-		if maps.Copy(former, marks); len(former) > len(marks) {
-			if text := encodeHealth(former); len(text) <= valueMax {
-				both = valueOf(text)
-			}
-		}
-	}
-	o.marks[i] = marks
 	write := func(prefix string, v value) {
 		if key := keyOf(prefix, i); v.hash != o.hashes[key] {
 			o.hashes[key], o.out.Writes = v.hash, append(o.out.Writes, Write{Key: key, Value: v.text})
@@ -115,9 +100,8 @@ func (o *outbox) writeBucket(i int) (size int) {
 		}
 	}
 	write(outputPrefix, output)
-	write(healthPrefix, both)
-	write(servicesPrefix, records)
 	write(healthPrefix, health)
+	write(servicesPrefix, records)
 	return size
 }
 

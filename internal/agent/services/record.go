@@ -84,7 +84,7 @@ func parseKey(key string) (prefix string, bucket int, ok bool) {
 // record is a service with its checks, as its node publishes it. A record without an ID holds the
 // checks of the node itself. Records are never changed.
 type record struct {
-	// Edition is the index of the node when it wrote the record. Older agents see a change by it.
+	// Edition is the index of the node when it wrote the record. So a record that is written again has another stamp.
 	Edition uint64        `json:"edition"`
 	Service Service       `json:"service"`
 	Checks  []checkRecord `json:"checks,omitempty"`
@@ -162,8 +162,7 @@ type mark struct {
 	status Status
 	since  uint64
 	// lapsed is set for a critical check that has passed before, failed less than LastResortMax ago,
-	// and was not reported as failed by its application. In metadata the number then begins with a 0,
-	// which older agents read over.
+	// and was not reported as failed by its application. In metadata the number then begins with a 0.
 	lapsed bool
 }
 

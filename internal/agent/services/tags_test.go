@@ -7,8 +7,7 @@ import (
 	"time"
 )
 
-// Agents of c49ee70 ignore a service that has a line break among the tags that they know.
-func TestOlderAgentsGetTagsWithoutLineBreaks(t *testing.T) {
+func TestTagsWithLineBreaksAreEncodedInBothForms(t *testing.T) {
 	r := newRig(t, "a", "b")
 	a, b, tags := r.agents[0], r.agents[1], []string{"v1\n", "x"}
 	a.do(func(m *Machine) error {
@@ -25,7 +24,7 @@ func TestOlderAgentsGetTagsWithoutLineBreaks(t *testing.T) {
 		t.Fatal("the service does not decode")
 	}
 	if want := []string{"v1 ", "x"}; !slices.Equal(published[1].Service.Tags, want) || !slices.Equal(saved.Service.Tags, want) {
-		t.Errorf("older agents read %q from the network and %q from disk", published[1].Service.Tags, saved.Service.Tags)
+		t.Errorf("the plain tags are %q on the network and %q on disk", published[1].Service.Tags, saved.Service.Tags)
 	}
 }
 

@@ -16,8 +16,7 @@ import (
 )
 
 const (
-	// ModeKey is where an agent publishes its mode, in its metadata. It is not saved, so it is gone
-	// when the agent goes back to a release without tokens.
+	// ModeKey is where an agent publishes its mode, in its metadata. It is not saved.
 	ModeKey = catalog.Prefix + "acl"
 	// Unknown stands for the mode of a member that has left, since its metadata is gone.
 	Unknown = "unknown"
@@ -55,16 +54,6 @@ func agents(node *hearsay.Node) (all []api.ACLMember) {
 		return cmp.Or(strings.Compare(a.Member, b.Member), strings.Compare(a.ID, b.ID))
 	})
 	return all
-}
-
-// oldAgents returns the names of the agents of a release without tokens.
-func oldAgents(node *hearsay.Node) (names []string) {
-	for _, a := range agents(node) {
-		if a.Mode == api.ACLUnsupported {
-			names = append(names, a.Member)
-		}
-	}
-	return names
 }
 
 // report is the answer of one agent.

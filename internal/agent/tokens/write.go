@@ -18,9 +18,6 @@ import (
 // with a wrong clock.
 const revokedSlack = 24 * time.Hour
 
-// ErrOldAgents is returned for a new token while some members cannot know of tokens.
-var ErrOldAgents = errors.New("no token is issued while agents of a release without tokens are members")
-
 // NewID returns a random UUID, for an ID or a secret.
 func NewID() string {
 	var b [16]byte
@@ -63,11 +60,8 @@ func (s *Store) putPolicy(ctx context.Context, p *acl.Policy, prepare func(*acl.
 	return receipt, err
 }
 
-// CreateToken stores a new token, and fills in its indexes. A further error is [ErrOldAgents].
+// CreateToken stores a new token, and fills in its indexes.
 func (s *Store) CreateToken(ctx context.Context, t *acl.Token) (Receipt, error) {
-	if old := oldAgents(s.cfg.Node); len(old) > 0 {
-		return Receipt{}, fmt.Errorf("%w, since they would ignore it: upgrade %s, or use hearsay force-leave if they are gone", ErrOldAgents, ListOf(old))
-	}
 	return s.putToken(ctx, t, func(d *acl.Directory, now time.Time) error {
 		if _, found := d.Token(d.Spelled(t.Accessor), now); found {
 			return fmt.Errorf("%w: AccessorID is already in use", acl.ErrInvalid)

@@ -9,7 +9,7 @@ import (
 )
 
 // Request is an HTTP request for another datacenter. Between agents it travels as JSON, so gateways
-// of release 0.3 ignore what they do not know.
+// of another release ignore what they do not know.
 type Request struct {
 	Datacenter string
 	Method     string
@@ -79,7 +79,7 @@ func Sum(body []byte) string {
 	return base64.RawURLEncoding.EncodeToString(sum[:15])
 }
 
-// Rights are what a datacenter says of a token. Those of release 0.3 say nothing.
+// Rights are what a datacenter says of a token.
 type Rights struct {
 	// Revision changes when any token of the datacenter may have lost a right.
 	Revision string
