@@ -46,6 +46,7 @@ func write(t *testing.T, name, text string) {
 // TestTheOriginalPassesTheBehaviourSuite makes sure that the suite, which the package's own tests
 // include, says what memberlist does.
 func TestTheOriginalPassesTheBehaviourSuite(t *testing.T) {
+	needsLong(t)
 	t.Parallel()
 	out := onHearsay(t, "--on", "itself", module(t, compatDir+"/internal/behaviour/behaviour_*_test.go"), "test", "-count=1", "-timeout=3m", "-vet=off", "-v", ".")
 	passed := strings.Count(out, "\n--- PASS")
@@ -76,6 +77,7 @@ type outcome struct{ delivered, bytes, blocked int64 }
 // Both libraries draw their own random numbers, which moves the deliveries of a small program by a third. So the
 // sums of all programs are compared closely, and each program loosely.
 func TestGeneratedProgramsAreNoWorseOff(t *testing.T) {
+	needsLong(t)
 	t.Parallel()
 	run := func(on ...string) map[string][]outcome {
 		dir := module(t, compatDir+"/internal/behaviour/behaviour_*_test.go")

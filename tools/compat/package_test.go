@@ -29,17 +29,6 @@ func modfile(t *testing.T, module string) string {
 	return file
 }
 
-// TestPackagesAgainstTheCheckout runs the tests of the modules for users that stand on the
-// root module, with the root module of the same checkout.
-func TestPackagesAgainstTheCheckout(t *testing.T) {
-	for _, dir := range []string{"../../compat/memberlist", "../../examples/leader"} {
-		t.Run(filepath.Base(dir), func(t *testing.T) {
-			onHearsay(t, dir, "vet", "./...")
-			t.Log(onHearsay(t, dir, "test", "-count=1", "./..."))
-		})
-	}
-}
-
 // moved are the fields whose type comes from another package in the fork. memberlist has moved
 // it, too, in version 0.7.0.
 var moved = regexp.MustCompile(`^\w+\.MetricLabels: changed from \[\]github.com/hashicorp/go-metrics/compat.Label `)

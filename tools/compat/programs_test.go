@@ -7,7 +7,6 @@ import (
 	"encoding/json"
 	"encoding/pem"
 	"errors"
-	"flag"
 	"fmt"
 	"net/http"
 	"net/http/httptest"
@@ -23,23 +22,15 @@ import (
 // Neither Alertmanager nor dskit can be given a key of memberlist. Both encrypt by TLS in a transport
 // of their own, so that is what the rolls use.
 
-// pushPull is the interval of state exchanges. A node that restarts misses the writes during its join, also on
-// memberlist, and each exchange may pick a member that lacks them, too. So the wait for all writes must span many exchanges.
-const pushPull = "5s"
-
-var long = flag.Bool("long", false, "roll real Alertmanagers and dskit's store")
-
 func programOf(t *testing.T, name string) string {
 	t.Helper()
-	if !*long {
-		t.Skip("it builds the program twice, and takes minutes: -long")
-	}
+	needsLong(t)
 	s := suites[slices.IndexFunc(suites, func(s suite) bool { return s.name == name })]
 	return s.module + "@" + s.version
 }
 
 // rollBothWays rolls a program to hearsay, back, forward again, and then turns memberlist's protocol
-// off: once in plaintext, and once with the certificate and key in a file.
+// off, and tries gossip between the two libraries: once in plaintext, and once with the certificate and key in a file.
 func rollBothWays(t *testing.T, source, target string, with func(t *testing.T, keyFile string) program) {
 	t.Helper()
 	original := release{binary: built(t, "memberlist", []string{"--on", "itself", source}, target)}
@@ -47,7 +38,8 @@ func rollBothWays(t *testing.T, source, target string, with func(t *testing.T, k
 	for name, keyFile := range map[string]string{"plaintext": "", "TLS": certificate(t)} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			roll(t, with(t, keyFile), original, on, original, on, off)
+			t.Run("gossip", func(t *testing.T) { gossipAcross(t, with(t, keyFile), [2]release{original, on}) })
+			t.Run("roll", func(t *testing.T) { roll(t, with(t, keyFile), original, on, original, on, off) })
 		})
 	}
 }
@@ -69,12 +61,12 @@ func certificate(t *testing.T) (file string) {
 
 func TestDskitRolls(t *testing.T) {
 	rollBothWays(t, programOf(t, "dskit"), absolute(t, "testdata/dskit/main.go"), func(_ *testing.T, keyFile string) program {
-		args := func(ip, seed, _ string) []string {
+		args := func(n settings) []string {
 			args := []string{
-				"-web=" + ip + ":" + webPort, "-memberlist.bind-addr=" + ip, "-memberlist.bind-port=" + gossipPort,
-				"-memberlist.pullpush-interval=" + pushPull,
+				"-web=" + n.ip + ":" + webPort, "-memberlist.bind-addr=" + n.ip, "-memberlist.bind-port=" + gossipPort,
+				"-memberlist.pullpush-interval=" + n.pushPull,
 			}
-			if seed != "" {
+			for _, seed := range n.seeds {
 				args = append(args, "-memberlist.join="+seed)
 			}
 			if keyFile != "" {
@@ -133,13 +125,13 @@ func alertmanager(t *testing.T, keyFile string) program {
 	alerts := 0
 	return program{
 		members: "alertmanager_cluster_members", leaves: "alertmanager_cluster_peers_left_total", writes: `alertmanager_silences{state="active"}`,
-		args: func(ip, seed, dir string) []string {
+		args: func(n settings) []string {
 			args := []string{
-				"--config.file=" + config, "--storage.path=" + dir, "--web.listen-address=" + ip + ":" + webPort, "--log.level=debug",
-				"--cluster.listen-address=" + ip + ":" + gossipPort, "--cluster.peer-timeout=" + peerTimeout.String(),
-				"--cluster.pushpull-interval=" + pushPull,
+				"--config.file=" + config, "--storage.path=" + n.dir, "--web.listen-address=" + n.ip + ":" + webPort, "--log.level=debug",
+				"--cluster.listen-address=" + n.ip + ":" + gossipPort, "--cluster.peer-timeout=" + peerTimeout.String(),
+				"--cluster.pushpull-interval=" + n.pushPull,
 			}
-			if seed != "" {
+			for _, seed := range n.seeds {
 				args = append(args, "--cluster.peer="+seed)
 			}
 			if keyFile != "" {

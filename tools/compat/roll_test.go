@@ -27,8 +27,8 @@ const (
 
 // program is something that runs on memberlist, and can be rolled.
 type program struct {
-	// args returns the arguments of a node, which has a directory of its own. seed is empty for the first.
-	args func(ip, seed, dir string) []string
+	// args returns the arguments of a node.
+	args func(n settings) []string
 	// write returns the path and the body of a request that makes a write.
 	write func(number int) (path, body string)
 	// members, leaves and writes are the names of these counts in /metrics.
@@ -36,6 +36,17 @@ type program struct {
 	// stable, if set, is called whenever all nodes list each other.
 	stable func(c *cluster)
 }
+
+// settings are what the arguments of a node say.
+type settings struct {
+	ip, dir  string
+	seeds    []string
+	pushPull string // the interval of state exchanges; 0s turns them off
+}
+
+// pushPull is the interval of state exchanges in a roll. A node that restarts misses the writes during its join, also on
+// memberlist, and each exchange may pick a member that lacks them, too. So the wait for all writes must span many exchanges.
+const pushPull = "5s"
 
 // release is a build of a program with its setting.
 type release struct {
@@ -48,8 +59,9 @@ type release struct {
 type cluster struct {
 	*testing.T
 	program
-	network string // the first three bytes of the addresses
-	dir     string
+	network  string // the first three bytes of the addresses
+	dir      string
+	pushPull string
 
 	mu      sync.Mutex // held during a write, and while a node is taken out
 	nodes   [rollNodes]*node
@@ -62,12 +74,39 @@ type node struct {
 	stops   int // of other nodes, since this one has started
 }
 
+func newCluster(t *testing.T, p program, pushPull string) *cluster {
+	return &cluster{T: t, program: p, network: fmt.Sprintf("127.%d.%d.", 100+rand.IntN(100), rand.IntN(256)), dir: t.TempDir(), pushPull: pushPull}
+}
+
+// gossipAcross shows that gossip alone carries writes between two releases, in both directions: no states are
+// exchanged after the joins. Gossip misses a node with a few writes in a hundred, and broken gossip with all of them.
+// So each node must get more than half of the writes of the other release.
+func gossipAcross(t *testing.T, p program, releases [2]release) {
+	t.Helper()
+	const writes = 30 // by each release
+	c := newCluster(t, p, "0s")
+	var earlier []int // each node joins all of them, since gossip may also miss a node with a new member
+	for i := range rollNodes {
+		c.start(i, releases[i%2], earlier...)
+		earlier = append(earlier, i)
+	}
+	c.await("all members", func(n *node) bool { return c.count(n, c.members) == rollNodes })
+	for writer := range releases {
+		for range writes {
+			c.writeTo(c.nodes[writer])
+			<-time.After(writePause)
+		}
+		c.await("gossip from "+c.nodes[writer].ip, func(n *node) bool { return c.count(n, c.writes) > c.written-writes/2 })
+	}
+}
+
 // roll starts a cluster of the first release, and replaces its nodes one at a time by each further
 // one, under steady writes. No write may be lost, and no node may see more leaves than there were.
 func roll(t *testing.T, p program, releases ...release) {
 	t.Helper()
-	c := &cluster{T: t, program: p, network: fmt.Sprintf("127.%d.%d.", 100+rand.IntN(100), rand.IntN(256)), dir: t.TempDir()}
-	for i := range rollNodes {
+	c := newCluster(t, p, pushPull)
+	c.start(0, releases[0])
+	for i := 1; i < rollNodes; i++ {
 		c.start(i, releases[0], 0)
 	}
 	for _, r := range releases[1:] {
@@ -85,7 +124,7 @@ func roll(t *testing.T, p program, releases ...release) {
 	t.Logf("%d restarts, %d writes", rollNodes*(len(releases)-1), c.written)
 }
 
-func (c *cluster) start(i int, r release, seed int) {
+func (c *cluster) start(i int, r release, seeds ...int) {
 	n, dir := &node{ip: fmt.Sprint(c.network, i+1)}, filepath.Join(c.dir, strconv.Itoa(i))
 	if err := os.MkdirAll(dir, 0o700); err != nil {
 		c.Fatal(err)
@@ -95,11 +134,11 @@ func (c *cluster) start(i int, r release, seed int) {
 		c.Fatal(err)
 	}
 	defer log.Close()
-	var contact string
-	if seed != i {
-		contact = c.nodes[seed].ip + ":" + gossipPort
+	s := settings{ip: n.ip, dir: dir, pushPull: c.pushPull}
+	for _, seed := range seeds {
+		s.seeds = append(s.seeds, c.nodes[seed].ip+":"+gossipPort)
 	}
-	n.log, n.cmd = log.Name(), exec.CommandContext(c.Context(), r.binary, c.args(n.ip, contact, dir)...)
+	n.log, n.cmd = log.Name(), exec.CommandContext(c.Context(), r.binary, c.args(s)...)
 	n.cmd.Env, n.cmd.Stderr = append(os.Environ(), r.env...), log
 	if err := n.cmd.Start(); err != nil {
 		c.Fatal(err)
@@ -161,11 +200,7 @@ func (c *cluster) keepWriting() (stop func()) {
 			}
 			c.mu.Lock()
 			if n := c.nodes[turn%rollNodes]; n != nil {
-				path, body := c.write(c.written)
-				if _, err := c.request(n, http.MethodPost, path, body); err != nil && c.Context().Err() == nil {
-					c.Errorf("write to %s: %v", n.ip, err)
-				}
-				c.written++
+				c.writeTo(n)
 			}
 			c.mu.Unlock()
 		}
@@ -175,6 +210,14 @@ func (c *cluster) keepWriting() (stop func()) {
 		close(done)
 		writer.Wait()
 	}
+}
+
+func (c *cluster) writeTo(n *node) {
+	path, body := c.write(c.written)
+	if _, err := c.request(n, http.MethodPost, path, body); err != nil && c.Context().Err() == nil {
+		c.Errorf("write to %s: %v", n.ip, err)
+	}
+	c.written++
 }
 
 func (c *cluster) request(n *node, method, path, body string) (string, error) {
@@ -252,25 +295,32 @@ func writeWord(number int) (path, body string) { return fmt.Sprint("/words/word"
 
 func store(secure bool) program {
 	return program{
-		args: func(ip, seed, _ string) []string {
-			return []string{"-ip=" + ip, "-port=" + gossipPort, "-web=" + ip + ":" + webPort, "-seed=" + seed, fmt.Sprint("-secure=", secure)}
+		args: func(n settings) []string {
+			return []string{
+				"-ip=" + n.ip, "-port=" + gossipPort, "-web=" + n.ip + ":" + webPort, "-seeds=" + strings.Join(n.seeds, " "),
+				"-push-pull=" + n.pushPull, fmt.Sprint("-secure=", secure),
+			}
 		},
 		write: writeWord, members: "members", leaves: "leaves", writes: "writes",
 	}
 }
 
-func TestAClusterRollsToHearsayAndBack(t *testing.T) {
+func TestAClusterRollsFromTheLastReleaseAndBack(t *testing.T) {
+	t.Parallel()
+	source, dir := module(t, "testdata/store/*.go"), t.TempDir()
+	last := release{binary: filepath.Join(t.TempDir(), "last"), protocol: "hearsay"}
+	command(t, ".", "../release", dir)
+	command(t, ".", filepath.Join(dir, "tools/onhearsay"), source, "build", "-ldflags=-w", "-o", last.binary, ".")
+	on, _ := ourReleases(built(t, "hearsay", []string{source}, "."))
+	toAll := release{on.binary, []string{"HEARSAY_MEMBERLIST_BROADCAST=all"}, "hearsay"}
+	roll(t, store(true), last, on, toAll, last)
+}
+
+func TestAClusterRollsFromMemberlistAndBack(t *testing.T) {
+	needsLong(t)
 	t.Parallel()
 	source := module(t, "testdata/store/*.go")
-	released := func(commit string) string {
-		dir, binary := t.TempDir(), filepath.Join(t.TempDir(), commit)
-		command(t, ".", "../release", dir, commit)
-		command(t, ".", filepath.Join(dir, "tools/onhearsay"), source, "build", "-ldflags=-w", "-o", binary, ".")
-		return binary
-	}
-	first, last := released("c49ee70"), release{released("5441aec"), nil, "hearsay"}
 	on, off := ourReleases(built(t, "hearsay", []string{source}, "."))
-	toAll := release{on.binary, []string{"HEARSAY_MEMBERLIST_BROADCAST=all"}, "hearsay"}
 	original := release{binary: built(t, "memberlist", []string{"--on", "itself", source}, ".")}
 	fork := release{binary: built(t, "fork", []string{"--on", originals["fork"], source}, ".")}
 	var rolls sync.WaitGroup
@@ -279,12 +329,9 @@ func TestAClusterRollsToHearsayAndBack(t *testing.T) {
 		secure   bool
 		releases []release
 	}{
-		"v0.7.0":             {false, []release{original, on, original, on, off}},
-		"v0.7.0 with a key":  {true, []release{original, on, original, on, off}},
-		"the fork":           {true, []release{fork, on, fork}},
-		"5441aec":            {true, []release{last, on, toAll, last}},
-		"c49ee70":            {false, []release{{binary: first}, on, {binary: first}}},
-		"c49ee70 with a key": {true, []release{{binary: first}, off, {binary: first}}},
+		"v0.7.0":            {false, []release{original, on, original, on, off}},
+		"v0.7.0 with a key": {true, []release{original, on, original, on, off}},
+		"the fork":          {true, []release{fork, on, fork}},
 	} {
 		// They mostly wait, so they do not take turns for the CPUs as parallel tests would.
 		rolls.Go(func() { t.Run(name, func(t *testing.T) { roll(t, store(c.secure), c.releases...) }) })

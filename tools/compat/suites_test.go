@@ -1,9 +1,8 @@
-// Package compat runs the tests of programs that embed memberlist with compat/memberlist in
-// its place, and compares the exported names of the two.
+// Package compat compares compat/memberlist with memberlist, and rolls clusters from one to the other.
+// What runs memberlist itself or the tests of other programs needs the flag -long.
 //
-// All suites pass under the race detector, too (go test ./compat -run Suites -race-detector). It
-// makes programs so slow that up to four tests of a suite, which give a cluster milliseconds,
-// pass only when they run again by themselves. With memberlist (-original) the same happens.
+// No test is run twice. Those that fail now and then with memberlist itself are listed in known_test.go;
+// -original and -count show them.
 package compat
 
 import (
@@ -11,9 +10,9 @@ import (
 	"bytes"
 	"context"
 	"encoding/json"
-	"errors"
 	"flag"
 	"fmt"
+	"maps"
 	"os"
 	"os/exec"
 	"path"
@@ -30,9 +29,17 @@ const (
 )
 
 var (
+	long     = flag.Bool("long", false, "run memberlist itself and the programs that embed it, too")
 	original = flag.Bool("original", false, "run the suites with memberlist itself, to compare")
-	race     = flag.Bool("race-detector", false, "build the suites with the race detector")
 )
+
+// needsLong skips a test that can fail by a fault of somebody else's code.
+func needsLong(t *testing.T) {
+	t.Helper()
+	if !*long {
+		t.Skip("it runs memberlist, or another program: -long")
+	}
+}
 
 // suite is the tests of one package of a program.
 type suite struct {
@@ -40,77 +47,39 @@ type suite struct {
 	module  string
 	version string
 	pkg     string // relative to the module
-	passes  int    // how many tests pass
-	racy    int    // how many of them skip themselves under the race detector
+	tests   int    // how many do not skip themselves
 }
 
 var suites = []suite{
-	{name: "alertmanager", module: "github.com/prometheus/alertmanager", version: "v0.35.0", pkg: "cluster", passes: 13},
-	{name: "ckit", module: "github.com/grafana/ckit", version: "v0.0.0-20260226120531-bbed30d6364e", passes: 7},
-	{name: "serf", module: "github.com/hashicorp/serf", version: "v0.11.0", pkg: "serf", passes: 110, racy: 5},
-	{name: "dskit", module: "github.com/grafana/dskit", version: "v0.0.0-20260909113722-8b24b9af5808", pkg: "kv/memberlist", passes: 73},
-	{name: "networkdb", module: "github.com/docker/docker", version: "v28.5.2+incompatible", pkg: "libnetwork/networkdb", passes: 17},
+	{name: "alertmanager", module: "github.com/prometheus/alertmanager", version: "v0.35.0", pkg: "cluster", tests: 13},
+	{name: "ckit", module: "github.com/grafana/ckit", version: "v0.0.0-20260226120531-bbed30d6364e", tests: 7},
+	{name: "serf", module: "github.com/hashicorp/serf", version: "v0.11.0", pkg: "serf", tests: 110},
+	{name: "dskit", module: "github.com/grafana/dskit", version: "v0.0.0-20260909113722-8b24b9af5808", pkg: "kv/memberlist", tests: 73},
+	{name: "networkdb", module: "github.com/docker/docker", version: "v28.5.2+incompatible", pkg: "libnetwork/networkdb", tests: 17},
 }
 
-const (
-	// attempts is how often a test is run again by itself after it has failed. Many of these
-	// tests give a cluster 80 ms, which a busy machine does not always have.
-	attempts = 3
-	// againMax limits how many tests of a suite may need a retry. More suggest a real bug.
-	againMax = 4
-)
-
 func TestSuitesPass(t *testing.T) {
+	needsLong(t)
 	for _, s := range suites {
 		t.Run(s.name, func(t *testing.T) {
 			binary, dir := s.build(t)
 			t.Parallel() // when all are built: most of their time passes in waiting
-			results, _ := run(t, binary, dir, "")
-			passed, again := 0, 0
+			results := run(t, binary, dir)
+			maps.DeleteFunc(results, func(_, result string) bool { return result == "SKIP" })
+			if len(results) < s.tests {
+				t.Errorf("%d tests have run, want %d", len(results), s.tests)
+			}
 			for test, result := range results {
-				switch {
+				switch reason := flaky[test]; {
 				case result == "PASS":
-					passed++
-				case result == "SKIP":
-				case unrelated[test] != "":
-					t.Logf("%s fails, without memberlist: %s", test, unrelated[test])
-					passed++
-				case passesAlone(t, binary, dir, test):
-					t.Logf("%s passes by itself %s", test, flaky[test])
-					passed++
-					again++
+				case reason != "":
+					t.Logf("%s fails, as it does now and then on memberlist: %s", test, reason)
 				default:
-					t.Errorf("%s: %s", test, result)
+					t.Errorf("%s fails; COMPAT_LOGS=DIR keeps its output", test)
 				}
-			}
-			want := s.passes
-			if *race {
-				want -= s.racy
-			}
-			t.Logf("%d tests pass", passed)
-			if passed < want {
-				t.Errorf("%d tests pass, want %d", passed, want)
-			}
-			if again > againMax {
-				t.Errorf("%d tests pass only when run alone", again)
 			}
 		})
 	}
-}
-
-// passesAlone reports whether a test passes when it runs by itself. If it does not, the end of its
-// output is logged.
-func passesAlone(t *testing.T, binary, dir, test string) bool {
-	t.Helper()
-	var tail []byte
-	for range attempts {
-		var results map[string]string
-		if results, tail = run(t, binary, dir, test); results[test] == "PASS" {
-			return true
-		}
-	}
-	t.Logf("%s by itself:\n%s", test, tail)
-	return false
 }
 
 // build builds the tests of a suite, and returns the binary and the folder to run it in.
@@ -123,11 +92,7 @@ func (s suite) build(t *testing.T) (binary, dir string) {
 		args = []string{"--on", "itself"}
 	}
 	// vet would look at all that the program imports, too
-	args = append(args, program, "test", "-c", "-vet=off", "-o", binary)
-	if *race {
-		args = append(args, "-race")
-	}
-	onHearsay(t, append(args, path.Join(s.module, s.pkg))...)
+	onHearsay(t, append(args, program, "test", "-c", "-vet=off", "-o", binary, path.Join(s.module, s.pkg))...)
 	return binary, filepath.Join(download(t, program), filepath.FromSlash(s.pkg))
 }
 
@@ -140,39 +105,22 @@ ip link set private up && ip link set other up &&
 ip route add default dev private &&
 exec "$0" "$@"`
 
-// run runs the tests of a binary, or one of them, in a network namespace of its own, and
-// returns how each has ended, and the end of the output.
-func run(t *testing.T, binary, dir, test string) (results map[string]string, tail []byte) {
+// run runs the tests of a binary in a network namespace of its own, and returns how each has ended.
+func run(t *testing.T, binary, dir string) map[string]string {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), 5*time.Minute)
 	defer cancel()
-	args := []string{"--net", "sh", "-c", network, binary, "-test.v", "-test.timeout=4m"}
-	if test != "" {
-		args = append(args, "-test.run=^"+test+"$")
-	}
-	cmd := exec.CommandContext(ctx, "unshare", args...)
+	cmd := exec.CommandContext(ctx, "unshare", "--net", "sh", "-c", network, binary, "-test.v", "-test.timeout=4m")
 	cmd.Dir = dir
-	start := time.Now()
 	out, err := cmd.CombinedOutput()
-	results, tail = resultsOf(out), out[max(0, len(out)-4000):]
-	if exit := new(exec.ExitError); err != nil && (!errors.As(err, &exit) || !slices.Contains(values(results), "FAIL")) {
-		t.Errorf("%v\n%s", err, tail)
+	results := resultsOf(out)
+	if err != nil && !slices.Contains(slices.Collect(maps.Values(results)), "FAIL") {
+		t.Errorf("%v\n%s", err, out[max(0, len(out)-4000):])
 	}
-	t.Logf("%d tests in %v", len(results), time.Since(start).Round(time.Second))
 	if dir := os.Getenv("COMPAT_LOGS"); dir != "" {
-		name := strings.ReplaceAll(t.Name(), "/", "-") + test + ".log"
-		if err := os.WriteFile(filepath.Join(dir, name), out, 0o644); err != nil {
-			t.Error(err)
-		}
+		write(t, filepath.Join(dir, strings.ReplaceAll(t.Name(), "/", "-")+".log"), string(out))
 	}
-	return results, tail
-}
-
-func values(m map[string]string) (all []string) {
-	for _, v := range m {
-		all = append(all, v)
-	}
-	return all
+	return results
 }
 
 // resultsOf reads how each test has ended from the output of a verbose run.

@@ -62,10 +62,11 @@ func main() {
 	s, c := new(store), memberlist.DefaultLANConfig()
 	flag.StringVar(&c.BindAddr, "ip", "", "address of the node, and its name")
 	flag.IntVar(&c.BindPort, "port", 0, "for gossip")
-	web, seed := flag.String("web", "", "address for HTTP"), flag.String("seed", "", "address to join")
+	flag.DurationVar(&c.PushPullInterval, "push-pull", 0, "interval of state exchanges")
+	web, seeds := flag.String("web", "", "address for HTTP"), flag.String("seeds", "", "addresses to join")
 	secure := flag.Bool("secure", false, "use a key and a label")
 	flag.Parse()
-	c.Name, c.Delegate, c.Events, c.PushPullInterval = c.BindAddr, s, s, 3*time.Second
+	c.Name, c.Delegate, c.Events = c.BindAddr, s, s
 	if *secure {
 		c.SecretKey, c.Label = []byte("0123456789abcdef"), "label"
 	}
@@ -74,8 +75,8 @@ func main() {
 	}
 	s.queue.RetransmitMult, s.queue.NumNodes = c.RetransmitMult, func() int { return 5 }
 	list, err := memberlist.Create(c)
-	if err == nil && *seed != "" {
-		_, err = list.Join([]string{*seed})
+	if err == nil && *seeds != "" {
+		_, err = list.Join(strings.Fields(*seeds))
 	}
 	if err != nil {
 		log.Fatal(err)
