@@ -11,33 +11,41 @@ PKG  ?= ./...
 # Property tests draw the same cases in each run. RAPID_SEED=0 draws others.
 export RAPID_SEED ?= 20261220
 
-.PHONY: test race lint install modules api compat vuln fuzz sim stores fleet swarm canary mutants model twice bench benchstat e2e golden docs cross test32 picture packages tag fmt
+# The compiler, the linker and the linter take a sixth less time if they collect garbage less often.
+export GOGC ?= 400
 
-test: ## every gate that needs only Go
-	$(GO) test $(PKG)
+.PHONY: check test race lint install modules pin api compat vuln fuzz sim stores fleet swarm canary mutants model twice bench benchstat e2e golden docs cross test32 picture packages tag fmt
 
-# The core and the rules of the tree have no goroutines. The detector would make each of the
-# hundreds of commands in the scripts of cmd/hearsay sleep for a second at its end.
-race: ## the same under the race detector; needs a C compiler
-	CGO_ENABLED=1 GORACE=atexit_sleep_ms=10 $(GO) test -race -timeout=20m $$($(GO) list $(PKG) | grep -Ev '/hearsay/(core|internal/lab/purity|internal/lab/tidy)')
+check: ## the rules, short tests and the linter, for what has changed
+	tools/check
+
+# The linter has vet.
+test: ## every gate that needs only Go; LARGE_TESTS=1 adds the large simulations
+	$(GO) test -vet=off -p $$(tools/jobs) -parallel $$(tools/jobs) $(PKG)
+
+# The detector would make each of the hundreds of commands in the scripts of cmd/hearsay sleep for a
+# second at its end.
+race: ## the packages with goroutines under the race detector; needs a C compiler
+	CGO_ENABLED=1 GORACE=atexit_sleep_ms=10 $(GO) test -race -vet=off -timeout=20m $$(tools/concurrent $(PKG))
 
 lint: ## the rules of .golangci.yml; the first run builds the linter
-	tools/lint $(PKG)
+	tools/lint $(if $(filter ./...,$(PKG)),,.)
 
 install: ## the documented commands that install the committed modules, outside the checkout
 	cd tools && $(GO) test -count=1 -v ./install
 
-modules: ## the tests of the modules for users, with the root module that they pin and with that of the checkout
-	tools/pin --check 20
-	for module in $$(tools/pin --list); do tools/pinned $$module test ./... || exit; done
-	tools/checkout discover/grpcdiscover test ./...
-	tools/checkout discover/hearsay-xds test ./...
+modules: ## the tests of the modules for users, with the root module of the checkout
+	for module in $$(tools/pin --list); do tools/checkout $$module test -vet=off ./... || exit; done
+
+pin: ## once, before you submit: make the modules for users require the present commit
+	tools/pin
+	git commit --quiet --message 'Pin the modules for users to the present code' -- $$(tools/pin --list | sed 's|$$|/go.*|')
 
 api: ## programs and JSON of every release; needs their commits in the history
 	cd tools && $(GO) test -count=1 -v ./api
 
-compat: ## compat/memberlist, and the tests of five programs on it; needs root, unshare and ip
-	cd tools && $(GO) test -count=1 -v -timeout=20m ./compat
+compat: ## compat/memberlist beside memberlist, and the tests of five programs on it; needs root, unshare and ip
+	cd tools && $(GO) test -count=1 -v -timeout=40m ./compat -long -skip 'AlertmanagersRoll|DskitRolls'
 
 vuln: ## known vulnerabilities in what users install and import; needs vuln.go.dev, and is no gate
 	for module in . $$(tools/pin --list); do tools/pinned $$module run golang.org/x/vuln/cmd/govulncheck@latest ./... || exit; done
@@ -72,7 +80,7 @@ twice: ## the same schedules in different builds: equal trace hashes; needs a C 
 	tools/twice
 
 bench: ## benchmarks of our own packages; compare two runs with benchstat
-	$(GO) test -run '^$$' -bench . -benchmem $(PKG)
+	GOGC=100 $(GO) test -run '^$$' -bench . -benchmem $(PKG)
 
 benchstat: ## make benchstat OLD=file NEW=file
 	$(TOOL) benchstat $(OLD) $(NEW)

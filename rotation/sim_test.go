@@ -1,8 +1,8 @@
 package rotation
 
 import (
-	"cmp"
 	"bytes"
+	"cmp"
 	"flag"
 	"fmt"
 	"maps"

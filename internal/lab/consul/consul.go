@@ -1,7 +1,7 @@
 // Package consul runs the real Consul, as a control for tests that state its behavior.
 //
 // The scripts in testdata are such tests; script_test.go describes their language. They run against
-// hearsay in make test, and with the flag -consul against Consul too.
+// hearsay in make test, and with the flag -consul, as in .ci/run consul, against Consul too.
 package consul
 
 import (

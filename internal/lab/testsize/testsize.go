@@ -27,6 +27,15 @@ func Large(t testing.TB) {
 	}
 }
 
+// Allocations skips a test under -short. It is for tests whose count of allocations depends on
+// inlining, which make check turns off.
+func Allocations(t testing.TB) {
+	t.Helper()
+	if testing.Short() {
+		t.Skip("it counts allocations: run it without -short")
+	}
+}
+
 // Pick returns the value for this run, such as a number of random seeds.
 func Pick[T any](short, usual, large T) T {
 	switch {

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/hearsay-gossip/hearsay/core"
+	"github.com/hearsay-gossip/hearsay/internal/lab/testsize"
 )
 
 // wires is a transport whose datagrams are delivered by the test.
@@ -103,7 +104,10 @@ func (p *pair) deliver() bool {
 
 // The clock is fixed: the time of day says when a node tests its streams, and after that this pair, which has
 // none, is not idle.
-func TestAnIdleNodeAllocatesNextToNothing(t *testing.T) { synctest.Test(t, measureIdlePair) }
+func TestAnIdleNodeAllocatesNextToNothing(t *testing.T) {
+	testsize.Allocations(t)
+	synctest.Test(t, measureIdlePair)
+}
 
 func measureIdlePair(t *testing.T) {
 	p := newPair(t)
