@@ -201,7 +201,7 @@ func (w *writeBroadcasts) sharedDue() Time {
 	return due
 }
 
-// arriving reports whether broadcasts of writes wait for the link of this node.
+// arriving reports whether a burst of broadcasts, which may hold writes, is arriving.
 func (w *writeBroadcasts) arriving(now Time) bool { return w.broadcasts.Backlogged(now) }
 
 // deadline returns when tick has something to do.

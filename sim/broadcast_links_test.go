@@ -47,7 +47,7 @@ func TestSendersTakeTurnsOnLimitedLinks(t *testing.T) {
 		{nodes: 3, mbit: 20, slower: 10, times: 1.5, copies: 1.4},
 		{nodes: 4, mbit: 20, slower: 10, times: 1.5, copies: 1.3},
 		{nodes: 16, mbit: 50, slower: 10, times: 3, copies: 1.3},
-		{nodes: 16, mbit: 5, slower: 1, times: 1.5, copies: 1.1},
+		{nodes: 16, mbit: 5, slower: 1, times: 1.6, copies: 1.1},
 		{nodes: 16, mbit: 1, slower: 1, times: 1.7, copies: 1.1},
 	} {
 		bandwidth := c.mbit * 125_000

@@ -72,7 +72,7 @@ func TestAllMembersPassOnEqualSharesOfALargeBroadcast(t *testing.T) {
 func TestALargeBroadcastRunsAtTheSpeedOfTheLinks(t *testing.T) {
 	testsize.Slow(t)
 	const nodes, size, bandwidth = 16, 4 << 20, 2_500_000
-	for last, most := range map[string]struct{ times, copies float64 }{"well": {1.5, 1.1}, "dead": {3, 1.3}, "slow": {3, 2}} {
+	for last, most := range map[string]struct{ times, copies float64 }{"well": {1.6, 1.1}, "dead": {3, 1.3}, "slow": {3, 2}} {
 		t.Run(last, func(t *testing.T) {
 			var sent traffic
 			lab := sim.New(t, sim.Options{Nodes: nodes, Seed: 1, Meddle: &sent, Timing: core.WAN(), Network: sim.Network{Latency: 5 * time.Millisecond}})
@@ -113,7 +113,7 @@ func TestTheSenderIsNoBottleneckOnSlowLinksOrInSmallZones(t *testing.T) {
 		nodes, zones, size, mbit int
 		times, copies            float64
 	}{
-		{16, 1, 4 << 20, 4, 1.5, 1.1},
+		{16, 1, 4 << 20, 4, 1.6, 1.1},
 		{16, 1, 1 << 20, 2, 3, 2},
 		{9, 3, 4 << 20, 20, 2, 1.1},
 		{30, 24, 4 << 20, 20, 2.5, 1.1},

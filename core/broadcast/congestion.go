@@ -75,24 +75,13 @@ func (l *lane) queuedUntil(p *piece, timeout time.Duration) member.Time {
 
 // backlog tells a receiver that its senders have more chunks for it than its link has taken so far.
 type backlog struct {
-	last   member.Time   // when a chunk came last that was not asked for
-	split  bool          // it was not the first of its broadcast
-	gap    time.Duration // the mean time between such chunks
-	gaps   int           // of which that is the mean, up to gapsMax
-	delay  time.Duration // how long the first chunk of the latest broadcast has waited for the link, at least
-	burst  member.Time   // since when they have come without a pause
-	until  member.Time   // no chunks are asked for before
-	queued member.Time   // as until, but only by chunks that had waited at their senders
-	pulled member.Time   // when a chunk came last that was asked for
-}
-
-// repeatAt returns the earliest time to ask again for what has not come. While other chunks arrive that
-// were asked for, it may be waiting behind them.
-func (rp *repairs) repeatAt() member.Time {
-	if rp.backlog.pulled == 0 {
-		return 0
-	}
-	return rp.backlog.pulled.Add(max(rp.stallWait(), rp.backlog.patience()))
+	last  member.Time   // when a chunk came last that was not asked for
+	split bool          // it was not the first of its broadcast
+	gap   time.Duration // the mean time between such chunks
+	gaps  int           // of which that is the mean, up to gapsMax
+	delay time.Duration // how long the first chunk of the latest broadcast has waited for the link, at least
+	burst member.Time   // since when they have come without a pause
+	until member.Time   // no chunks are asked for before
 }
 
 // patience returns for how long no chunk may come although more are on their way. Connections share a link, so
@@ -109,11 +98,8 @@ func (b *backlog) pushed(now member.Time, age time.Duration, first bool) {
 		b.gap += (gap - b.gap) / time.Duration(b.gaps)
 	}
 	// One slow delegate must not keep this node from asking others, so a single long gap counts little.
-	if age >= queueMax || b.patience() > bulkTimeoutMin {
+	if b.patience() > bulkTimeoutMin {
 		b.until = now.Add(b.patience())
-	}
-	if age >= queueMax {
-		b.queued = b.until
 	}
 	if b.last == 0 || now.Sub(b.last) >= bulkTimeoutMin {
 		b.burst = now
@@ -124,11 +110,9 @@ func (b *backlog) pushed(now member.Time, age time.Duration, first bool) {
 // burstMax is for how long chunks that keep coming count as a burst. Steady writes must not hold off anti-entropy.
 const burstMax = 10 * time.Second
 
-// Backlogged reports whether chunks for this node wait for a slow link, or a burst of them is arriving. Long gaps
-// between chunks show a slow link only while some are missing: otherwise they are the pauses of a writer.
+// Backlogged reports whether a burst of chunks for this node is arriving. Broadcasts of one chunk are no burst.
 func (m *Machine) Backlogged(now member.Time) bool {
 	b := &m.repairs.backlog
-	missing := len(m.intake.partials) > 0
-	bursts := (missing || b.split) && now.Sub(b.last) < bulkTimeoutMin && now.Sub(b.burst) < burstMax
-	return bursts || now < b.queued || missing && now < b.until
+	several := b.split || len(m.intake.partials) > 0
+	return several && now.Sub(b.last) < bulkTimeoutMin && now.Sub(b.burst) < burstMax
 }

@@ -74,4 +74,5 @@
 // Where members have zones, each other zone gets one copy, with a span that ends at its border; of a
 // broadcast for one zone the others get only a notice, without the payload. A large
 // broadcast is sent by its origin only once: each chunk goes to another member, with all IDs.
+// docs/adr/0006-delegation.md says what each heuristic for large broadcasts gains.
 package broadcast

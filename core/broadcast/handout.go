@@ -2,7 +2,6 @@ package broadcast
 
 import (
 	"cmp"
-	"slices"
 	"time"
 
 	"github.com/hearsay-gossip/hearsay/member"
@@ -54,7 +53,9 @@ func (tr *tree) handOut(now member.Time) {
 		helpers := tr.helpers(h.zone)
 		to := tr.fairHelper(now, p, helpers)
 		if to != nil && to.lanes[wire.LaneBulk].full() && hs.given-hs.settled >= handoutsMin {
-			return // it would wait for this helper, although another may have room sooner
+			// It would wait for this helper, although another may have room sooner. The first handoutsMin go
+			// anyway, or other traffic that keeps the lanes full would hold them up for good.
+			return
 		}
 		tr.stats.QueueBytes -= b.chunkSize(h.chunk)
 		p.turn = hs.given + 1
@@ -92,7 +93,7 @@ func (tr *tree) fairHelper(now member.Time, p push, helpers []int) *link {
 	limit := 2 * best.lanes[wire.LaneBulk].rtt.Mean
 	return cmp.Or(tr.nextHelper(now, p, helpers, func(l *link) bool {
 		lane := &l.lanes[wire.LaneBulk]
-		return ahead(l) || l.busy(now, p.chunk) || lane.full() && lane.delay(now) > limit
+		return ahead(l) || (lane.full() && lane.delay(now) > limit)
 	}), best)
 }
 
@@ -118,11 +119,6 @@ func (hs *handouts) settleLane(now member.Time, l *lane, roundTrip time.Duration
 	for n := l.first; n != l.next && hs.settled != hs.given; n++ {
 		hs.settle(now, l.at(n), roundTrip)
 	}
-}
-
-// holds reports whether chunks of a broadcast have yet to be given out.
-func (hs *handouts) holds(b *broadcast) bool {
-	return slices.ContainsFunc(hs.waiting, func(h handout) bool { return h.broadcast == b })
 }
 
 // helpers returns the members that share the chunks for a zone, or for all if that is 0. It returns none if

@@ -83,9 +83,6 @@ func (rp *repairs) gotChunk(now member.Time, b *broadcast, from *link, r *wire.R
 	}
 	p.source, p.fruitless = from, 0
 	p.due = now.Add(rp.stallWait())
-	if r.Repair {
-		rp.backlog.pulled = now
-	}
 	switch {
 	case !r.Repair:
 		p.asked = 0

@@ -108,7 +108,7 @@ func (g *giver) hasBetterWay() bool {
 // The origin also takes for granted what its delegates may still be passing on.
 func (g *giver) isOnItsWay(b *broadcast, chunk int) bool {
 	spreading := g.now.Sub(max(b.born, b.handed)) < min(hopsMax*g.links.pace.mean, g.cfg.Timing.Window/2)
-	if b.hops == 0 && (spreading || g.tree.handouts.holds(b)) {
+	if b.hops == 0 && spreading {
 		return true
 	}
 	if b.refs <= 1 { // the window has one

@@ -267,9 +267,6 @@ func (rp *repairs) tickChunks(now member.Time) {
 			b.parts.until = rp.backlog.until
 		}
 		b.parts.due = max(b.parts.due, b.parts.until)
-		if b.parts.asked > 0 {
-			b.parts.due = max(b.parts.due, rp.repeatAt())
-		}
 		if now >= b.parts.due {
 			rp.pullChunks(now, b)
 		}

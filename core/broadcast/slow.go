@@ -42,7 +42,7 @@ func (p *piece) holdsUp() bool {
 
 // relieve gives the spans of a peer's chunks to others, if one of the chunks shows the peer to be slow.
 func (tr *tree) relieve(now member.Time, l *link, p *piece) {
-	if pc := &tr.links.pace; !p.holdsUp() || pc.last <= p.sent || now.Sub(p.sent) < pc.limit() {
+	if !p.holdsUp() || now.Sub(p.sent) < tr.links.pace.limit() {
 		return
 	}
 	if now >= l.slowUntil && tr.manyAreSlow(now) {
@@ -50,12 +50,9 @@ func (tr *tree) relieve(now member.Time, l *link, p *piece) {
 	}
 	l.slowUntil = now.Add(slowMemory)
 	lane := &l.lanes[wire.LaneBulk]
-	tr.handouts.settleLane(now, lane, tr.links.rtt.Mean)
 	for n, end := lane.first, lane.next; n != end; n++ {
 		if lane.at(n).holdsUp() {
 			tr.passOn(now, l, lane.at(n))
-			p := lane.at(n) // the lane may have grown
-			p.delegate = p.state == sent
 		}
 	}
 }
@@ -77,7 +74,7 @@ func (tr *tree) manyAreSlow(now member.Time) bool {
 // came in time would be parts of broadcasts that it never completes.
 func (tr *tree) dropLate(now member.Time, l *link) {
 	lane, patience := &l.lanes[wire.LaneBulk], tr.cfg.Timing.Window
-	if tr.cfg.Superseded != nil && lane.waiting() > 0 && lane.slow && tr.isBehindMost(l) {
+	if tr.cfg.Superseded != nil && lane.waiting() > 0 && lane.slow {
 		patience = slowMin
 	}
 	for n, end := lane.unsent, lane.next; n != end; n++ {
@@ -104,16 +101,4 @@ func (tr *tree) dropQueued(now member.Time, l *link) {
 			tr.leave(now, l, n)
 		}
 	}
-}
-
-// isBehindMost reports whether most other peers have all their chunks, so that this node's uplink is not what a
-// peer waits for.
-func (tr *tree) isBehindMost(l *link) bool {
-	served := 0
-	for _, other := range tr.links.all {
-		if lane := &other.lanes[wire.LaneBulk]; other != l && lane.inFlight == 0 && lane.waiting() == 0 {
-			served++
-		}
-	}
-	return 2*served > len(tr.links.all)
 }

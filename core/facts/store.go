@@ -48,7 +48,7 @@ type Config struct {
 	Alive func(member.NodeID, member.Epoch) bool
 	// Flows reports whether a peer is known to take part in flow control. If it is nil, none is.
 	Flows func(member.NodeID) bool
-	// Arriving reports whether broadcasts of writes wait for the link of this node. It may be nil.
+	// Arriving reports whether a burst of broadcasts, which may hold writes, is arriving. It may be nil.
 	Arriving func(member.Time) bool
 	// Source returns whom to ask for the first facts of this node, which has joined through a contact. Nil: the contact.
 	Source func(contact effect.Peer) effect.Peer
