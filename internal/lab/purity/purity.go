@@ -12,29 +12,31 @@ import (
 
 // Report is one construct that does not belong into a pure package.
 type Report struct {
-	Pos  token.Position // file relative to the module, line, column
+	Pos  token.Position // file, line, column
 	What string         // the rule, as a clause
 }
 
 // String returns the report as "file:line:column: what".
 func (r Report) String() string { return fmt.Sprintf("%s: %s", r.Pos, r.What) }
 
-// Check reports every violation in the package in dir, a folder relative to
-// the module, ordered by file and position. An error means that the package
-// could not be parsed or type-checked.
-func (l *Loader) Check(dir string) ([]Report, error) {
-	p, err := l.load(dir)
+// Check reports every violation in the packages that match some patterns in the module at root, ordered
+// by file and position. An error means that a pattern matches nothing, or that a package does not compile.
+func Check(root string, patterns ...string) (reports []Report, err error) {
+	fset := token.NewFileSet()
+	all, err := load(fset, root, patterns)
 	if err != nil {
 		return nil, err
 	}
-	c := &checker{fset: l.fset, pkg: p, written: writtenVars(p)}
-	c.packageComment()
-	for _, f := range p.files {
-		c.sorted = sortedCalls(p.info, f)
-		c.variables(f)
-		ast.Inspect(f, c.visit)
+	for _, p := range all {
+		c := &checker{fset: fset, pkg: p, written: writtenVars(p)}
+		c.packageComment()
+		for _, f := range p.files {
+			c.sorted = sortedCalls(p.info, f)
+			c.variables(f)
+			ast.Inspect(f, c.visit)
+		}
+		reports = append(reports, c.excuse()...)
 	}
-	reports := c.excuse()
 	slices.SortFunc(reports, func(a, b Report) int {
 		return cmp.Or(cmp.Compare(a.Pos.Filename, b.Pos.Filename), cmp.Compare(a.Pos.Offset, b.Pos.Offset),
 			cmp.Compare(a.What, b.What))

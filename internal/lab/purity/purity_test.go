@@ -2,64 +2,29 @@ package purity
 
 import (
 	"fmt"
-	"go/build"
-	"log"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
 )
 
-const module = "github.com/hearsay-gossip/hearsay"
-
-// pure are the folders whose packages, at any depth, must be pure.
-var pure = []string{"core", "internal/glob", "internal/index", "internal/agent/services", "member", "wire"}
-
-// TestMain tells go/build where the standard library is, which a build with -trimpath does not know.
-func TestMain(m *testing.M) {
-	goroot, err := exec.Command("go", "env", "GOROOT").Output()
-	if err != nil {
-		log.Fatal(err)
-	}
-	build.Default.GOROOT = strings.TrimSpace(string(goroot))
-	m.Run()
-}
-
-func loader(t *testing.T) *Loader {
-	t.Helper()
-	root, err := filepath.Abs(filepath.Join("..", "..", ".."))
-	if err != nil {
-		t.Fatal(err)
-	}
-	return NewLoader(root, module)
-}
+const root = "../../.."
 
 func TestCoreIsPure(t *testing.T) {
-	l := loader(t)
-	dirs, err := l.Packages(pure...)
+	reports, err := Check(root, "./core/...", "./internal/glob/...", "./internal/index/...", "./internal/agent/services/...", "./member/...", "./wire/...")
 	if err != nil {
 		t.Fatal(err)
 	}
-	if !slices.Contains(dirs, "member") {
-		t.Fatalf("found only %v", dirs)
-	}
-	for _, dir := range dirs {
-		reports, err := l.Check(dir)
-		if err != nil {
-			t.Error(err)
-		}
-		for _, r := range reports {
-			t.Error(r)
-		}
+	for _, r := range reports {
+		t.Error(r)
 	}
 }
 
 // Each planted line names its reports in a comment; there are no others.
 func TestPlantedViolationsAreReportedWhereTheyStand(t *testing.T) {
 	const dir = "internal/lab/purity/testdata/planted"
-	reports, err := loader(t).Check(dir)
+	reports, err := Check(root, "./"+dir)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -68,7 +33,7 @@ func TestPlantedViolationsAreReportedWhereTheyStand(t *testing.T) {
 		if r.Pos.Column < 1 {
 			t.Errorf("%v has no column", r)
 		}
-		got = append(got, fmt.Sprintf("%s:%d: %s", r.Pos.Filename, r.Pos.Line, r.What))
+		got = append(got, fmt.Sprintf("%s:%d: %s", filepath.Base(r.Pos.Filename), r.Pos.Line, r.What))
 	}
 	want := planted(t, dir+"/planted.go")
 	slices.Sort(got)
@@ -91,7 +56,7 @@ func TestPlantedViolationsAreReportedWhereTheyStand(t *testing.T) {
 // planted returns the reports that the comments of a file ask for.
 func planted(t *testing.T, name string) []string {
 	t.Helper()
-	source, err := os.ReadFile(filepath.Join("..", "..", "..", filepath.FromSlash(name)))
+	source, err := os.ReadFile(filepath.Join(root, filepath.FromSlash(name)))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -102,7 +67,7 @@ func planted(t *testing.T, name string) []string {
 			continue
 		}
 		for rule := range strings.SplitSeq(rules, "; ") {
-			want = append(want, fmt.Sprintf("%s:%d: %s", name, i+1, rule))
+			want = append(want, fmt.Sprintf("%s:%d: %s", filepath.Base(name), i+1, rule))
 		}
 	}
 	if len(want) == 0 {
@@ -112,18 +77,23 @@ func planted(t *testing.T, name string) []string {
 }
 
 func TestCleanPackageHasNoReports(t *testing.T) {
-	reports, err := loader(t).Check("internal/lab/purity/testdata/clean")
+	reports, err := Check(root, "./internal/lab/purity/testdata/clean")
 	if err != nil || len(reports) > 0 {
 		t.Errorf("Check = %v, %v", reports, err)
 	}
 }
 
-func TestBrokenPackageIsAnError(t *testing.T) {
-	root := t.TempDir()
-	if err := os.WriteFile(filepath.Join(root, "a.go"), []byte("package a\n\nvar x int = \"\"\n"), 0o600); err != nil {
-		t.Fatal(err)
+func TestABrokenOrMissingPackageIsAnError(t *testing.T) {
+	module := t.TempDir()
+	for name, text := range map[string]string{"go.mod": "module example.com/a\n", "a.go": "package a\n\nvar x int = \"\"\n"} {
+		if err := os.WriteFile(filepath.Join(module, name), []byte(text), 0o600); err != nil {
+			t.Fatal(err)
+		}
 	}
-	if reports, err := NewLoader(root, "example.com/a").Check("."); err == nil {
+	if reports, err := Check(module, "."); err == nil {
 		t.Errorf("Check of a package that does not compile = %v, nil", reports)
+	}
+	if reports, err := Check(root, "./docs/..."); err == nil {
+		t.Errorf("Check of a folder without packages = %v, nil", reports)
 	}
 }
