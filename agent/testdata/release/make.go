@@ -15,8 +15,11 @@ import (
 	"github.com/hearsay-gossip/hearsay/client"
 )
 
-// more writes what not all releases have. The more.go of a release sets it.
-var more = func(ctx context.Context, a *agent.Agent, askA, askB *client.Client) {}
+// more writes what not all releases have. The more.go of each release adds to it, in the order of the releases.
+var more []func(ctx context.Context, a *agent.Agent, askA, askB *client.Client)
+
+// managementToken is empty for releases without ACLs.
+var managementToken string
 
 // configure changes the settings of each agent and its client, for what more needs.
 var configure = func(*agent.Config, *client.Options) {}
@@ -100,7 +103,9 @@ func write(ctx context.Context, out string) error {
 		written(facts.Register("owner").Put(ctx, n.Self().Name))
 	}
 
-	more(ctx, a, askA, askB)
+	for _, write := range more {
+		write(ctx, a, askA, askB)
+	}
 
 	// An event.
 	r, err := a.Node().Broadcast(ctx, hearsay.Message{Topic: "deploy", Payload: []byte("v1")})

@@ -12,7 +12,7 @@ import (
 )
 
 func init() {
-	more = func(ctx context.Context, a *agent.Agent, askA, askB *client.Client) {
+	more = append(more, func(ctx context.Context, a *agent.Agent, askA, askB *client.Client) {
 		a.Catalog().WaitSynced(ctx)
 		services(ctx, askA, askB)
 		external(a)
@@ -23,7 +23,7 @@ func init() {
 			_, err = c.DeleteMeta(ctx, "old")
 			must(err)
 		}
-	}
+	})
 }
 
 // services registers services with all kinds of fields, one in maintenance, and one that is removed.
@@ -49,6 +49,7 @@ func external(a *agent.Agent) {
 	body := `{"Node": "printer", "Address": "192.0.2.9", "Service": {"Service": "ipp", "Port": 631}}`
 	r, err := http.NewRequest(http.MethodPut, "http://"+a.HTTPAddr().String()+"/v1/catalog/register", strings.NewReader(body))
 	must(err)
+	r.Header.Set("X-Consul-Token", managementToken)
 	resp, err := http.DefaultClient.Do(r)
 	must(err)
 	if resp.StatusCode != http.StatusOK {
