@@ -419,7 +419,7 @@ func (c *aclStatusCmd) Run(t *terminal) error {
 		return err
 	}
 	copies, _ := ask(t, &c.connection, func(ctx context.Context, cl *client.Client) (api.ACLReplication, error) {
-		return cl.ACLReplication(ctx) // earlier agents and those without ACLs have none
+		return cl.ACLReplication(ctx) // an agent without ACLs has none
 	})
 	switch from := "copies from " + escape(copies.SourceDatacenter); {
 	case !copies.Enabled:

@@ -84,7 +84,7 @@ func (c *keysInstallCmd) Run(t *terminal) error {
 	})
 	without := withoutFlag(list(c.Without))
 	if err == nil {
-		if s, known := c.status(t, c.Without); known {
+		if s, known := c.status(t); known {
 			without = withoutFlag(append(list(c.Without), leftOut(&s)...))
 		}
 	}
@@ -110,7 +110,7 @@ func (c *keysUseCmd) Run(t *terminal) error {
 	})
 	next := ""
 	if err == nil {
-		if s, known := c.status(t, c.Without); known {
+		if s, known := c.status(t); known {
 			next = nextKeyStep(&s)
 		}
 	}
@@ -134,14 +134,9 @@ func (c *keysRemoveCmd) Run(t *terminal) error {
 }
 
 // status returns the status for advice after a step that has succeeded, or false if the agent does not
-// answer. Older agents do not remember who was left out of that step, so it is marked here.
-func (c *keysForm) status(t *terminal, without []string) (api.RingStatus, bool) {
+// answer.
+func (c *keysForm) status(t *terminal) (api.RingStatus, bool) {
 	s, err := ask(t, &c.connection, func(ctx context.Context, cl *client.Client) (api.RingStatus, error) { return cl.RingStatus(ctx) })
-	names := list(without)
-	for i := range s.Members {
-		m := &s.Members[i]
-		m.LeftOut = m.LeftOut || slices.Contains(names, m.Member) || slices.Contains(names, m.ID)
-	}
 	return s, err == nil
 }
 
@@ -202,7 +197,7 @@ func (c *keysForm) report(t *terminal, step *api.RingStep, err error, done, agai
 }
 
 func (c *keysForm) printAbsent(t *terminal) error {
-	if s, known := c.status(t, nil); known {
+	if s, known := c.status(t); known {
 		return printAbsent(t.stdout, &s)
 	}
 	return nil

@@ -230,7 +230,7 @@ func (c *kvListCmd) read(ctx context.Context, cl *client.Client) ([]kvEntry, err
 	for i := range pairs {
 		entries = append(entries, entryOf(&pairs[i]))
 	}
-	if keys, err := mergedKeys(ctx, cl, c.Start); err != nil || len(keys) == 0 { // a watch would bring all values again
+	if keys, err := cl.MergedKeys(ctx, c.Start); err != nil || len(keys) == 0 { // a watch would bring all values again
 		return entries, err
 	}
 	merged, err := mergedIn(cl.Watch(ctx, c.Start))
@@ -245,7 +245,7 @@ func (c *kvListCmd) listKeys(t *terminal) error {
 		if err != nil {
 			return nil, err
 		}
-		merged, err := mergedKeys(ctx, cl, c.Start)
+		merged, err := cl.MergedKeys(ctx, c.Start)
 		for _, k := range merged {
 			keys = append(keys, k.Key)
 		}

@@ -167,20 +167,10 @@ func mergedText(m *api.Merged) string {
 	return whole(m)
 }
 
-// mergedKeys returns the keys of counters, sets and registers that begin with start. An agent of an
-// earlier release lists none.
-func mergedKeys(ctx context.Context, cl *client.Client, start string) ([]api.KVKey, error) {
-	keys, err := cl.MergedKeys(ctx, start)
-	if refusal := new(client.Error); errors.As(err, &refusal) && refusal.Reason == api.ReasonNotFound {
-		return nil, nil
-	}
-	return keys, err
-}
-
 // mergedNames names the counters, sets and registers whose keys begin with start, or the one under that
 // key. It is empty if there are none, or if the agent does not say.
 func mergedNames(t *terminal, c *connection, start string, exact bool) string {
-	keys, _ := ask(t, c, func(ctx context.Context, cl *client.Client) ([]api.KVKey, error) { return mergedKeys(ctx, cl, start) })
+	keys, _ := ask(t, c, func(ctx context.Context, cl *client.Client) ([]api.KVKey, error) { return cl.MergedKeys(ctx, start) })
 	switch {
 	case len(keys) == 0, exact && keys[0].Key != start:
 		return ""

@@ -73,7 +73,7 @@ type externalCheck struct {
 
 type externalService struct {
 	Service
-	ExactTags []string `json:"exactTags,omitempty"` // see withPlainTags
+	ExactTags []string `json:"exactTags,omitempty"` // see takeExactTags
 }
 
 func externalKey(parts ...string) string {
@@ -145,8 +145,7 @@ func (s *externals) parts(e *External) ([]externalWrite, error) {
 		if err := r.Fill(); err != nil {
 			return nil, err
 		}
-		plain, exact := withPlainTags(&r.Service)
-		writes = append(writes, externalWrite{externalKey(n.Name, "service", r.Service.ID), externalService{*plain, exact}})
+		writes = append(writes, externalWrite{externalKey(n.Name, "service", r.Service.ID), externalService{Service: r.Service}})
 	}
 	for _, k := range e.Checks {
 		k.ID, k.Status = cmp.Or(k.ID, k.Name), cmp.Or(k.Status, Critical)

@@ -88,7 +88,7 @@ type record struct {
 	Edition uint64        `json:"edition"`
 	Service Service       `json:"service"`
 	Checks  []checkRecord `json:"checks,omitempty"`
-	// ExactTags is set only in the encoding; see withPlainTags.
+	// ExactTags is only read; see takeExactTags.
 	ExactTags []string `json:"exactTags,omitempty"`
 }
 
@@ -120,8 +120,7 @@ func (r *record) lease() time.Duration {
 
 // encode returns the record as it is published.
 func (r *record) encode() []byte {
-	plain, exact := withPlainTags(&r.Service)
-	text, _ := json.Marshal(&record{r.Edition, *plain, r.Checks, exact}) // cannot fail: only strings and numbers
+	text, _ := json.Marshal(&record{Edition: r.Edition, Service: r.Service, Checks: r.Checks}) // cannot fail: only strings and numbers
 	return text
 }
 

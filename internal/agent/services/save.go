@@ -18,7 +18,7 @@ type savedRecord struct {
 	Source   string       `json:"source,omitempty"`
 	Checks   []savedCheck `json:"checks,omitempty"`
 
-	ExactTags  []string `json:"exactTags,omitempty"` // see withPlainTags
+	ExactTags  []string `json:"exactTags,omitempty"` // see takeExactTags
 	Overridden []string `json:"overridden,omitzero"` // see entry
 }
 
@@ -94,8 +94,7 @@ func (e *entry) exported() []byte {
 func (e *entry) export() []byte {
 	r := savedRecord{Source: e.source}
 	if e.service.ID != "" {
-		r.Service, r.ExactTags = withPlainTags(e.service)
-		r.Overridden = e.overridden
+		r.Service, r.Overridden = e.service, e.overridden
 	}
 	for _, k := range sortedChecks(e.checks) {
 		k.kept = k.heard

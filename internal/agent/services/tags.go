@@ -5,9 +5,7 @@ import (
 	"strings"
 )
 
-// Agents of c49ee70 ignore a service if a tag has a tab or a line break. So a service that is published
-// or saved has spaces in their place, and the exact tags stand beside it.
-
+// plainTag returns a tag without the control characters that tags may have.
 func plainTag(tag string) string {
 	if !strings.ContainsAny(tag, "\t\n\r") {
 		return tag
@@ -15,20 +13,8 @@ func plainTag(tag string) string {
 	return strings.NewReplacer("\t", " ", "\n", " ", "\r", " ").Replace(tag)
 }
 
-// withPlainTags returns a service as it is encoded, and its exact tags if these are different.
-func withPlainTags(s *Service) (_ *Service, exact []string) {
-	if !slices.ContainsFunc(s.Tags, func(t string) bool { return plainTag(t) != t }) {
-		return s, nil
-	}
-	plain := *s
-	plain.Tags = make([]string, len(s.Tags))
-	for i, t := range s.Tags {
-		plain.Tags[i] = plainTag(t)
-	}
-	return &plain, s.Tags
-}
-
-// takeExactTags undoes withPlainTags.
+// takeExactTags restores the tags of a service that a release up to 0.4 has published or saved. Those put spaces
+// in the place of tabs and line breaks, and the exact tags beside the service.
 func (s *Service) takeExactTags(exact []string) {
 	if exact != nil {
 		s.Tags = exact

@@ -1,13 +1,13 @@
 package services
 
 import (
-	"encoding/json"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 )
 
-func TestTagsWithLineBreaksAreEncodedInBothForms(t *testing.T) {
+func TestTagsKeepTheirLineBreaks(t *testing.T) {
 	r := newRig(t, "a", "b")
 	a, b, tags := r.agents[0], r.agents[1], []string{"v1\n", "x"}
 	a.do(func(m *Machine) error {
@@ -18,13 +18,24 @@ func TestTagsWithLineBreaksAreEncodedInBothForms(t *testing.T) {
 	if got := b.Service("web").Instances[0].Service.Tags; !slices.Equal(got, tags) {
 		t.Errorf("after a restart, another agent has the tags %q", got)
 	}
-	var published []*struct{ Service Service }
-	var saved struct{ Service Service }
-	if json.Unmarshal(a.meta[keyOf(servicesPrefix, bucketOf("web"))], &published) != nil || json.Unmarshal(a.disk[1], &saved) != nil {
-		t.Fatal("the service does not decode")
+
+	// Release 0.4 saves and publishes them in two forms.
+	const exact, plain = `["v1\n","x"]`, `["v1 ","x"]`
+	former := func(record []byte) []byte {
+		text := strings.Replace(string(record), exact, plain, 1)
+		return []byte(strings.Replace(text, `"service":`, `"exactTags":`+exact+`,"service":`, 1))
 	}
-	if want := []string{"v1 ", "x"}; !slices.Equal(published[1].Service.Tags, want) || !slices.Equal(saved.Service.Tags, want) {
-		t.Errorf("the plain tags are %q on the network and %q on disk", published[1].Service.Tags, saved.Service.Tags)
+	published, err := decodeRecords(former(a.meta[keyOf(servicesPrefix, bucketOf("web"))]), bucketOf("web"))
+	if err != nil || !slices.Equal(published[0].Service.Tags, tags) {
+		t.Errorf("published in two forms: %+v, %v", published, err)
+	}
+	if a.disk[1] = former(a.disk[1]); !strings.Contains(string(a.disk[1]), plain) {
+		t.Fatalf("the saved record is %s", a.disk[1])
+	}
+	a.crash(time.Second)
+	r.pass(time.Second)
+	if got := b.Service("web").Instances[0].Service.Tags; !slices.Equal(got, tags) {
+		t.Errorf("saved in two forms: %q", got)
 	}
 }
 
