@@ -109,10 +109,7 @@ func (t *peers) greeting(to member.NodeID, now second, ack *[ackSize]byte) (clai
 
 // knownTo reports whether a peer recognises our session without a claim.
 func (t *peers) knownTo(p *peer, now second) bool {
-	if p.knows {
-		return true
-	}
-	return t.ownNumber == 0 && p.standing == mutual && now-p.learnt >= secondOf(member.Time(introductionTime))
+	return p.knows || (t.ownNumber == 0 && p.standing == mutual && now-p.learnt >= secondOf(member.Time(introductionTime)))
 }
 
 // has reports whether a node is in the table.

@@ -28,8 +28,7 @@ func (m *Memberlist) admit(candidate hearsay.Candidate) error {
 	}
 }
 
-// ask checks a node against CIDRsAllowed and the alive delegate. For a new node of release c49ee70,
-// which joins without a list of members, it also asks the merge delegate.
+// ask checks a node against CIDRsAllowed and the alive delegate.
 func (m *Memberlist) ask(candidate hearsay.Candidate) error {
 	if m.refusesPlaintext() {
 		return errPlain
@@ -39,11 +38,6 @@ func (m *Memberlist) ask(candidate hearsay.Candidate) error {
 		return errNoRecord
 	}
 	node.locate(candidate.Addr)
-	if merge := m.config.Merge; merge != nil && candidate.Meta[legacyKey] == nil && m.process(candidate.ID) == nil {
-		if err := merge.NotifyMerge([]*Node{node}); err != nil {
-			return err
-		}
-	}
 	return m.refusal(node)
 }
 

@@ -62,21 +62,17 @@ func (w *waiters[T]) answer(number uint64, answer T) {
 }
 
 // with exchanges states with a process, and returns when this node has merged the other's.
-func (e *exchanges) with(p *process, join bool) error {
+func (e *exchanges) with(p *process) error {
 	m, id := e.m, rand.Uint64()
 	defer m.since(metricPushPull, time.Now())
 	results, stop := e.waiting.add(id)
 	defer stop()
-	var flags byte
-	if join {
-		flags = flagJoin
-	}
-	err := m.sendWhole(p.id, kindAsk, flags, id, m.localState(join))
+	err := m.sendWhole(p.id, kindAsk, 0, id, m.localState(false))
 	for err == nil { // for as long as further parts arrive
 		select {
 		case r := <-results:
 			if err = r.err; r.done && err == nil {
-				e.merge(r.state, join)
+				e.merge(r.state, false)
 				return nil
 			}
 		case <-time.After(m.patience()):
@@ -184,7 +180,7 @@ func (e *exchanges) run(interval time.Duration) {
 func (e *exchanges) withNode(n *Node) error {
 	m := e.m
 	if p := m.route(n.addrPort()); p != nil && !m.left.Load() {
-		return e.with(p, false)
+		return e.with(p)
 	}
 	if !m.dual {
 		return nil // one of the two has gone

@@ -146,7 +146,7 @@ func (m *Memberlist) joinAt(c contact) error {
 			m.mergeState(answer.Payload, true)
 		}
 	case errors.Is(err, errClosed):
-		err = m.joinFirstRelease(ctx, c)
+		err = fmt.Errorf("%w; check that both nodes have the same label, and are encrypted with the same key", err)
 	}
 	if err == nil {
 		return nil
@@ -212,27 +212,6 @@ func (m *Memberlist) awaitMembers(ctx context.Context, listed []legacyMember) {
 // isAway reports whether hearsay lists a member whose record will not come. It may have left during the join.
 func isAway(seen hearsay.Member, listed bool) bool {
 	return listed && (!seen.Live() || seen.Unreachable)
-}
-
-// joinFirstRelease joins a node of release c49ee70, which knows no push/pull over a stream.
-func (m *Memberlist) joinFirstRelease(ctx context.Context, c contact) error {
-	if err := m.enter(ctx, c); err != nil {
-		return fmt.Errorf("%w; check that both nodes have the same label, and are encrypted with the same key", err)
-	}
-	if err := m.until(ctx, func() bool { return m.roster.shown > 0 }); err != nil {
-		return err
-	}
-	m.awaitMembers(ctx, nil)
-	p := view(m, func() *process { return m.processes.at(c.addr) })
-	if p == nil || p.self { // it advertises another address; any member has the state of the cluster
-		for _, n := range m.pick(1) {
-			p = view(m, func() *process { return m.processes.at(n.addrPort()) })
-		}
-	}
-	if p == nil || p.self {
-		return errors.New("the other node has not published its name")
-	}
-	return m.exchanges.with(p, true)
 }
 
 // meet joins the process that runs at the address of a member, if it has that member's name and

@@ -16,7 +16,7 @@ import (
 
 // A link carries hearsay's datagrams to one peer over a stream, each prefixed with a 2-byte length. A
 // datagram is lost if the queue is full or the stream breaks, as it may be in any network. Links
-// are used on a program's transport. Nodes of earlier releases also open them while UDP seems to be blocked.
+// are used on a program's transport.
 //
 // A link begins with a header, which has the address of the node that has opened it. So does each
 // stream of hearsay on a program's transport.

@@ -42,7 +42,7 @@ const (
 )
 
 const (
-	flagJoin       = 1 << iota // of an exchange: one has just joined the other
+	flagJoin       = 1 << iota // of an exchange: one has just joined the other; only release 0.4 sends it
 	flagCompressed             // data is compressed
 )
 

@@ -63,7 +63,6 @@ const (
 	useJoin      use = 'j'
 	useStream    use = 's'
 	useDatagrams use = 'd'
-	useBlocked   use = 'u' // the same, from a node of an earlier release that gets none by UDP
 )
 
 // divertedMax is how many packets of memberlist's protocol may wait to be opened. They are taken from the kernel at
@@ -247,7 +246,7 @@ func (p *port) sort(raw net.Conn) {
 	in := inbound{conn, overLegacy}
 	switch {
 	case err != nil, p.m.held && !legacyBegins(byte(what)):
-	case what == useDatagrams, what == useBlocked:
+	case what == useDatagrams:
 		p.readLink(conn, from)
 	case what == useJoin:
 		forLegacy, in.wrapping = p.legacyStreams, overHearsay
@@ -283,7 +282,7 @@ func (p *port) readOpening(conn *portConn) (what use, from netip.AddrPort, err e
 		return 0, from, err
 	}
 	switch what = use(first[0]); what {
-	case useStream, useDatagrams, useBlocked:
+	case useStream, useDatagrams:
 		from, err = readSender(conn)
 		conn.from = net.TCPAddrFromAddrPort(from)
 	case useJoin:

@@ -16,8 +16,7 @@ import (
 //	+---------+----------+-------------+------+------+
 const recordKey = "memberlist"
 
-// legacyKey is the metadata that says whether a node also speaks memberlist's protocol. Nodes of
-// release c49ee70 do not have it, and do not.
+// legacyKey is the metadata that says whether a node also speaks memberlist's protocol.
 const (
 	legacyKey = "memberlist/legacy"
 	legacyOn  = "on"

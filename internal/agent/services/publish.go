@@ -91,29 +91,19 @@ func (p *publisher) save(e *entry) {
 	p.registry.revision++
 }
 
-// An agent of c49ee70 counts this much more for each record of a bucket, and for each check of one of them,
-// when it restores its services. A registration leaves that room, so that going back loses none.
-const (
-	olderRecordExtra = 27
-	olderCheckExtra  = 19
-)
-
 // fits returns [ErrFull] if a service with checks could not be published, in a bucket of at most the
 // given bytes.
 func (p *publisher) fits(s *Service, checks map[string]*ownCheck, most int) error {
 	self := p.hosts.self
 	records := self.bucket(bucketOf(s.ID)).shown.records
 	own := len(recordOf(s, checks, p.indexes.present()).encode())
-	size, checksMax, shrinks := own+len(stampedStart+"]"), len(checks), false
+	size, shrinks := own+len(stampedStart+"]"), false
 	for _, r := range records {
 		if text := p.registry.entries[r.Service.ID].text; r.Service.ID == s.ID {
 			shrinks = own <= len(text) && len(checks) <= len(r.Checks) // maintenance modes may have filled the bucket further
 		} else {
-			size, checksMax = size+len(text)+len(","), max(checksMax, len(r.Checks))
+			size += len(text) + len(",")
 		}
-	}
-	if most == recordsMax {
-		size += (len(records)+1)*olderRecordExtra + checksMax*olderCheckExtra
 	}
 	if size > most && !shrinks {
 		return fmt.Errorf("%w: %s and the services that share its bucket would take %d bytes, at most %d are possible", ErrFull, belonging(s.ID), size, most)
