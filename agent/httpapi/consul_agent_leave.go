@@ -26,8 +26,12 @@ const (
 // forceLeave marks a dead member as left on all members. With ?prune their lists no longer show it. As
 // in Consul, it is no error if the member has left already, or stays since it is alive.
 func (h *consulAgent) forceLeave(w http.ResponseWriter, r *http.Request) error {
-	prune, err := flagOf(r.URL.Query(), "prune")
-	if err := cmp.Or(err, wanPool.checkQuery(r.URL.Query())); err != nil {
+	q := r.URL.Query()
+	if q.Has("wan") { // on this path Consul takes the bare name for true
+		q.Set("wan", cmp.Or(q.Get("wan"), "true"))
+	}
+	prune, err := flagOf(q, "prune")
+	if err := cmp.Or(err, wanPool.checkQuery(q)); err != nil {
 		return err
 	}
 	m, err := lookup(h.node, r.PathValue("node"))

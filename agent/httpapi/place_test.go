@@ -103,6 +103,7 @@ func TestOtherGossipPoolsHaveNoMembers(t *testing.T) {
 		{"", "GET", "/v1/catalog/nodes?wan=1&segment=s", "", 200, `"Node"`},
 		{"", "PUT", "/v1/agent/join/127.0.0.1:1?wan=1", "", 400, only},
 		{"", "PUT", "/v1/agent/force-leave/x?wan=1", "", 400, only},
+		{"", "PUT", "/v1/agent/force-leave/x?wan", "", 400, only},
 		{"", "GET", "/v1/hearsay/members?wan=1", "", 400, only},
 		{"", "GET", "/v1/hearsay/members?segment=s", "", 400, only},
 	})
