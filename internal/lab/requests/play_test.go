@@ -43,35 +43,34 @@ func TestWhatAReleaseAnsweredStaysAnswered(t *testing.T) {
 				if answered < 0 || class == success {
 					continue
 				}
-				row := c.name + ": " + r.String()
-				if _, listed := corrections[row]; !listed {
-					t.Errorf("%s today, but release %s answered it. Mend that, or give the reason in %s:\n%s", class, all[answered], correctionsPath, row)
+				row := class + " " + c.name + ": " + r.String()
+				if listed := slices.Index(corrections, row); listed >= 0 {
+					corrections = slices.Delete(corrections, listed, listed+1) // a row excuses one request
+				} else {
+					t.Errorf("release %s answered this request. Mend that, or give the reason in %s:\n%s", all[answered], correctionsPath, row)
 				}
-				corrections[row] = true
 			}
 		}
 	}
-	for row, used := range corrections {
-		if !used {
-			t.Errorf("this row of %s excuses nothing:\n%s", correctionsPath, row)
-		}
+	for _, row := range corrections {
+		t.Errorf("this row of %s excuses nothing:\n%s", correctionsPath, row)
 	}
 }
 
 const correctionsPath = "testdata/corrections.txt"
 
-// readCorrections returns the rows of the table, each with the value false.
-func readCorrections(t *testing.T) map[string]bool {
+// readCorrections returns the rows of the table.
+func readCorrections(t *testing.T) (rows []string) {
 	t.Helper()
 	text, err := os.ReadFile(correctionsPath)
 	must(t, err)
-	rows, hasReason := make(map[string]bool), false
+	hasReason := false
 	for line := range strings.Lines(string(text)) {
 		switch line = strings.TrimSpace(line); {
 		case line == "" || strings.HasPrefix(line, "#"):
 			hasReason = line != ""
 		case hasReason:
-			rows[line] = false
+			rows = append(rows, line)
 		default:
 			t.Errorf("%s gives no reason for %s", correctionsPath, line)
 		}
