@@ -26,7 +26,7 @@ test: ## every gate that needs only Go; LARGE_TESTS=1 adds the large simulations
 # The detector would make each of the hundreds of commands in the scripts of cmd/hearsay sleep for a
 # second at its end.
 race: ## the packages with goroutines under the race detector; needs a C compiler
-	CGO_ENABLED=1 GORACE=atexit_sleep_ms=10 $(GO) test -race -vet=off -timeout=20m $$(tools/concurrent $(PKG))
+	packages=$$(tools/concurrent $(PKG)) && CGO_ENABLED=1 GORACE=atexit_sleep_ms=10 $(GO) test -race -vet=off -timeout=20m $$packages
 
 lint: ## the rules of .golangci.yml; the first run builds the linter
 	tools/lint $(if $(filter ./...,$(PKG)),,.)

@@ -41,7 +41,7 @@ type program struct {
 type settings struct {
 	ip, dir  string
 	seeds    []string
-	pushPull string // the interval of state exchanges; 0s turns them off
+	pushPull string // the interval of state exchanges
 }
 
 // pushPull is the interval of state exchanges in a roll. A node that restarts misses the writes during its join, also on
@@ -84,7 +84,7 @@ func newCluster(t *testing.T, p program, pushPull string) *cluster {
 func gossipAcross(t *testing.T, p program, releases [2]release) {
 	t.Helper()
 	const writes = 30 // by each release
-	c := newCluster(t, p, "0s")
+	c := newCluster(t, p, "10000h") // Alertmanager cannot turn them off
 	var earlier []int // each node joins all of them, since gossip may also miss a node with a new member
 	for i := range rollNodes {
 		c.start(i, releases[i%2], earlier...)
