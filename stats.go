@@ -30,6 +30,8 @@ type Stats struct {
 	// Twin is the address of another process that runs with the key of this node, as seen
 	// within the last minute; zero if there is none. Each node needs a key of its own.
 	Twin netip.AddrPort
+	// OldRelease names a running node that is refused for its release, and says what to do. It is empty if there is none.
+	OldRelease string
 
 	// ClockAhead is a gauge: how far the wall clock of this host is ahead of that of most
 	// members. It is negative if the clock is behind, and 0 if it is right. WrongClocks are the
@@ -226,7 +228,7 @@ func (s *Stats) fill(l *driver.Loop) {
 	s.Probes, s.ProbeFailures, s.Reports, s.Misplaced = c.Probes, c.ProbeFailures, c.Reports, c.Misplaced
 	s.Suspicions, s.Deaths, s.FalseDeaths, s.Refutations = c.Suspicions, c.Deaths, c.FalseDeaths, c.Refutations
 	s.Pauses, s.Syncs, s.Joins, s.JoinFailures = c.Pauses, c.Syncs, c.Joins, c.JoinFailures
-	s.Messages, s.JoinProblem = m.Broadcasts(), l.JoinProblem()
+	s.Messages, s.JoinProblem, s.OldRelease = m.Broadcasts(), l.JoinProblem(), m.Obsolete(l.Now())
 	lag, held := m.Lag(), m.SharedStats()
 	s.Shared = SharedStats{
 		Keys: held.Keys, Bytes: held.Bytes, PercentFull: held.PercentFull, Divergences: held.Divergences,

@@ -2,6 +2,7 @@ package core
 
 import (
 	"fmt"
+	"time"
 
 	"github.com/hearsay-gossip/hearsay/core/effect"
 	"github.com/hearsay-gossip/hearsay/member"
@@ -21,12 +22,22 @@ func (r *rejected) isObsolete() bool { return r != nil && r.refused.State.Valid(
 // refuses reports whether a node is rejected for its protocol.
 func (a *admission) refuses(id member.NodeID) bool { return a.rejected[id].isObsolete() }
 
+// Obsolete names a node of an old release that was heard of within a minute, and says what to do. It is empty if
+// there is none.
+func (m *Machine) Obsolete(now Time) string {
+	if r := m.admission.obsolete; r != nil && now.Sub(r.heard) < time.Minute {
+		return string(r.why.Reason)
+	}
+	return ""
+}
+
 // refuse rejects the node of a record that the member table has refused.
 func (a *admission) refuse(now Time, from Peer, rec *wire.Record) {
 	a.drops[dropObsolete]++
 	reason := fmt.Sprintf("%s runs release %s, which is too old: upgrade it to %s first, one release at a time",
 		rec.Name, rec.Protocol.Release(), wire.ProtocolOldest.Release())
 	r, news := a.remember(now, rec.ID, reason)
+	a.obsolete = r
 	if rec.Claim.Supersedes(r.refused) {
 		r.refused, r.epoch = rec.Claim, rec.Claim.Epoch
 	}
@@ -48,12 +59,13 @@ func (a *admission) reviewRefusal(id member.NodeID) {
 	}
 	if v, known := a.swim.Lookup(id); known && !r.refused.Supersedes(v.Claim) {
 		a.readmit(id)
+		a.obsolete = nil
 	}
 }
 
 // screenObsolete is screen for the messages of a node that is rejected for its protocol.
 func (a *admission) screenObsolete(now Time, from Peer, r *rejected, t wire.Type, body []byte) bool {
-	r.heard = now
+	r.heard, a.obsolete = now, r
 	switch in := a.in; t {
 	case wire.TypeRecord:
 		if in.record.Decode(body) != nil || in.record.ID == from.ID {

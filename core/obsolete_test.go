@@ -197,6 +197,23 @@ func TestARefusedNodeIsAdmittedAtOnceAfterItsUpgrade(t *testing.T) {
 	u.wantRoot(again)
 }
 
+func TestAnOldReleaseIsNamedWhileItIsHeardOf(t *testing.T) {
+	u := newUpgraded(t)
+	u.hear(u.old, u.old.oldRecord(1))
+	u.now = u.now.Add(50 * time.Second)
+	u.hear(u.old, &wire.Ping{Seq: 1})
+	if got := u.Obsolete(u.now.Add(59 * time.Second)); !strings.HasPrefix(got, tooOld) {
+		t.Errorf("soon after its ping: %q", got)
+	}
+	if got := u.Obsolete(u.now.Add(time.Minute)); got != "" {
+		t.Errorf("a minute after its ping: %q", got)
+	}
+	u.hear(u.old, u.old.record(member.Claim{Epoch: 2, State: member.Alive}))
+	if got := u.Obsolete(u.now); got != "" {
+		t.Errorf("after its upgrade: %q", got)
+	}
+}
+
 func TestAnOldRecordWithAWrongSignatureRefusesNobody(t *testing.T) {
 	u := newUpgraded(t)
 	u.hear(u.old, u.old.record(alive))

@@ -60,6 +60,7 @@ const (
 // The codes for identities, keys and certificates.
 const (
 	ProblemTwin                ProblemCode = "twin"
+	ProblemOldRelease          ProblemCode = "old-release"
 	ProblemNameConflict        ProblemCode = "name-conflict"
 	ProblemKeyMissing          ProblemCode = "key-missing"
 	ProblemKeyOld              ProblemCode = "key-old"

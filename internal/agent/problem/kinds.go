@@ -69,6 +69,10 @@ var Kinds = []Kind{
 		Remedy: "Give a new host the current ring.key. For a former member, run hearsay keys install --to with its name on a member.",
 	},
 	{
+		Code: api.ProblemOldRelease, Severity: critical, common: true, rule: func(s *Sight) finding { return finding{cause: s.OldRelease} },
+		Remedy: "Upgrade or stop that agent. It serves old data, and still accepts tokens that were revoked since.",
+	},
+	{
 		Code: api.ProblemJoinFailing, Severity: critical, patience: startup, rule: func(s *Sight) finding { return finding{cause: s.JoinProblem} },
 		Remedy: "Check --join, that port 7946 of the seeds is open for TCP, and that all agents have the same ring.key.",
 	},

@@ -31,6 +31,7 @@ type Sight struct {
 
 	// These are numbers from the Stats of the node.
 	JoinProblem  string
+	OldRelease   string
 	Deaf         time.Duration
 	LostTogether int
 	Twin         netip.AddrPort
