@@ -39,7 +39,7 @@ func TestNobodyIsDoubtedInAnHourOfLoss(t *testing.T) {
 
 // After a partition each side hears from the other that its own members are dead.
 func TestNobodyIsDoubtedOnItsOwnSideOfAPartition(t *testing.T) {
-	testsize.Slow(t)
+	testsize.Large(t)
 	for seed := range uint64(24) {
 		lasts := []time.Duration{8 * time.Second, 90 * time.Second}[seed%2]
 		l := New(t, Options{Nodes: 20, Seed: seed / 2})

@@ -73,7 +73,7 @@ func (f *firewall) Meddle(from, to int, p *core.Packet) Fate {
 
 // A node behind a firewall that refuses connections is not declared dead while it lives.
 func TestAFirewallThatRefusesKillsNobody(t *testing.T) {
-	testsize.Slow(t)
+	testsize.Large(t)
 	for name, f := range map[string]firewall{
 		"streams":            {streams: true},
 		"streams, with loss": {streams: true, loss: 10},

@@ -138,7 +138,7 @@ func TestASilentMemberPullsLargeMessagesLater(t *testing.T) {
 // Unfinished broadcasts are not evicted to make room for others. A member without room takes a broadcast
 // later, and no member misses one, however many publish at once.
 func TestNoLargeMessageIsLostWhenManyPublishAtOnce(t *testing.T) {
-	testsize.Slow(t)
+	testsize.Large(t)
 	for _, c := range []struct{ publishers, size int }{{8, 4 << 20}, {16, 2 << 20}, {16, 4 << 20}} {
 		t.Run(fmt.Sprint(c.publishers, " of ", c.size>>20, " MiB"), func(t *testing.T) {
 			w := newWorld(t, 16, 1)

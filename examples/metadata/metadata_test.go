@@ -29,7 +29,7 @@ func publish(t *testing.T, g *Gossip, state, text string) {
 // A hundred nodes migrate one after another, and each of them knows when the last
 // has done it.
 func TestAllKnowWhenTheSchemaIsAgreed(t *testing.T) {
-	testsize.Slow(t)
+	testsize.Large(t)
 	lab := sim.New(t, sim.Options{Nodes: 100, Seed: 1})
 	all := make([]*Gossip, lab.Len())
 	for i := range all {

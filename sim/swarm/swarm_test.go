@@ -46,7 +46,7 @@ func TestSwarm(t *testing.T) {
 
 // Agents with services, restarted from kept, old and empty disks, give no wrong answer.
 func TestSwarmWithServices(t *testing.T) {
-	testsize.Slow(t)
+	testsize.Large(t)
 	s := Swarm{Seed: 26, Runs: testRuns, Limits: Limits{Nodes: 6, Horizon: small.Horizon, Services: true}, Workers: 2, Twice: 10, Done: func(o Outcome) {
 		if v := o.Result.Violation; v != nil || !o.Schedule.hasServices() {
 			t.Errorf("seed %v: %v", o.Schedule.Seed, v)
@@ -126,7 +126,7 @@ func hashes() string {
 
 // Every schedule that ever failed now passes, and its file records why it failed.
 func TestRegressions(t *testing.T) {
-	testsize.Slow(t)
+	testsize.Large(t)
 	files, err := filepath.Glob("../testdata/regressions/*.json")
 	if err != nil || len(files) == 0 {
 		t.Fatal("no regressions", err)

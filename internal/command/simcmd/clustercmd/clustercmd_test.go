@@ -304,7 +304,7 @@ func TestTraceIsWritten(t *testing.T) {
 }
 
 func TestPicturesAreDrawn(t *testing.T) {
-	testsize.Slow(t)
+	testsize.Large(t)
 	dir := t.TempDir()
 	for name, c := range map[string]struct {
 		line  string
