@@ -141,6 +141,9 @@ func (c *legacyCluster) agreed() error {
 }
 
 func TestLegacyClustersAgreeAfterLossCrashesPartitionsAndRestarts(t *testing.T) {
+	if testing.Short() {
+		t.Skip("a slow test")
+	}
 	for seed := range uint64(8) {
 		c := legacyNewCluster(seed, 8)
 		phase := func(what string, d time.Duration) {

@@ -123,6 +123,9 @@ func TestProxiesFollowTheCatalogue(t *testing.T) {
 // When an agent restarts, proxies get only what has changed. They keep their resources while the agent is down or
 // has not synced yet, and do not get the same state again.
 func TestAnAgentThatStartsAgainTakesNothingAway(t *testing.T) {
+	if testing.Short() {
+		t.Skip("a slow test")
+	}
 	from := newCatalogue(t)
 	conn := served(t, from.addr())
 	from.tell(resync, service("old", "79 passing"), service("web", "80 passing"), current)

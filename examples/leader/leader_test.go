@@ -6,6 +6,9 @@ import (
 )
 
 func TestAnotherNodeLeadsWhenTheLeaderEnds(t *testing.T) {
+	if testing.Short() {
+		t.Skip("a slow test")
+	}
 	var out strings.Builder
 	if err := demo(t.Context(), &out); err != nil {
 		t.Fatal(err)

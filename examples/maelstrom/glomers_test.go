@@ -9,6 +9,8 @@ import (
 	"strconv"
 	"testing"
 	"time"
+
+	"github.com/hearsay-gossip/hearsay/internal/lab/testsize"
 )
 
 const (
@@ -160,6 +162,7 @@ func TestEachValueReachesAllNodesOnceAfterAPartition(t *testing.T) {
 
 // Challenges 3d and 3e. Half of their 100 requests a second are reads, which cause no messages.
 func TestBatchesTradeTimeForMessages(t *testing.T) {
+	testsize.Slow(t)
 	for _, c := range []struct {
 		cfg      Config
 		messages float64 // per request

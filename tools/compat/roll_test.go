@@ -83,9 +83,9 @@ func newCluster(t *testing.T, p program, pushPull string) *cluster {
 // So each node must get more than half of the writes of the other release.
 func gossipAcross(t *testing.T, p program, releases [2]release) {
 	t.Helper()
-	const writes = 30 // by each release
+	const writes = 30               // by each release
 	c := newCluster(t, p, "10000h") // Alertmanager cannot turn them off
-	var earlier []int // each node joins all of them, since gossip may also miss a node with a new member
+	var earlier []int               // each node joins all of them, since gossip may also miss a node with a new member
 	for i := range rollNodes {
 		c.start(i, releases[i%2], earlier...)
 		earlier = append(earlier, i)

@@ -131,6 +131,9 @@ func (p *program) run(w *world, r *rand.Rand) time.Duration {
 
 // tools/compat compares the lines that this test prints with those of the original.
 func TestGeneratedProgramsDeliver(t *testing.T) {
+	if testing.Short() {
+		t.Skip("a slow test")
+	}
 	for seed := range uint64(*programs) {
 		each(t, func(w *world) {
 			r := rand.New(rand.NewPCG(seed, 0))

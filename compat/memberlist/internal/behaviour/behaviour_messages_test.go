@@ -118,6 +118,9 @@ func TestJoinDoesNotAskForBroadcasts(t *testing.T) {
 }
 
 func TestABurstOfReliableMessagesWaitsForASlowDelegate(t *testing.T) {
+	if testing.Short() {
+		t.Skip("a slow test")
+	}
 	each(t, func(w *world) {
 		release := make(chan struct{})
 		all := w.cluster(2, func(a *app, _ *memberlist.Config) { a.onMsg = func([]byte) { <-release } })

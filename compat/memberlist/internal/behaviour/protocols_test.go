@@ -118,6 +118,9 @@ func TestWithBroadcastToAllAMessageGoesOnceToEachMemberAtOnce(t *testing.T) {
 }
 
 func TestTheLegacyProtocolIsTurnedOffNodeByNode(t *testing.T) {
+	if testing.Short() {
+		t.Skip("a slow test")
+	}
 	for _, graceful := range []bool{true, false} {
 		virtual(t, false, func(w *world) {
 			all := w.cluster(4)
@@ -182,6 +185,9 @@ func TestAWrongSettingIsRefused(t *testing.T) {
 }
 
 func TestTheSidesOfALongPartitionFindEachOther(t *testing.T) {
+	if testing.Short() {
+		t.Skip("a slow test")
+	}
 	each(t, func(w *world) {
 		all := w.cluster(4, func(_ *app, c *memberlist.Config) { c.PushPullInterval = time.Hour })
 		w.partition(func(from, to string) bool { return (from < "c") != (to < "c") })
@@ -261,6 +267,9 @@ func (s store) MergeRemoteState(b []byte, _ bool) {
 }
 
 func TestClustersRecoverFromLossPartitionsAndRestarts(t *testing.T) {
+	if testing.Short() {
+		t.Skip("a slow test")
+	}
 	for seed := range uint64(6) {
 		t.Run(fmt.Sprint("seed=", seed), func(t *testing.T) {
 			virtual(t, false, func(w *world) { chaos(w, rand.New(rand.NewPCG(seed, 0)), [][]option{{apart}, {withoutLegacy}}[seed%2]) })
