@@ -88,7 +88,7 @@ type record struct {
 	Edition uint64        `json:"edition"`
 	Service Service       `json:"service"`
 	Checks  []checkRecord `json:"checks,omitempty"`
-	// ExactTags is only read; see takeExactTags.
+	// ExactTags is set only in the encoding; see takeExactTags.
 	ExactTags []string `json:"exactTags,omitempty"`
 }
 
@@ -120,7 +120,11 @@ func (r *record) lease() time.Duration {
 
 // encode returns the record as it is published.
 func (r *record) encode() []byte {
-	text, _ := json.Marshal(&record{Edition: r.Edition, Service: r.Service, Checks: r.Checks}) // cannot fail: only strings and numbers
+	out := record{Edition: r.Edition, Service: r.Service, Checks: r.Checks}
+	if tags := strings.Join(r.Service.Tags, ""); plainTag(tags) != tags {
+		out.ExactTags = r.Service.Tags // release 0.4 needs room for them twice, also after a downgrade
+	}
+	text, _ := json.Marshal(&out) // cannot fail: only strings and numbers
 	return text
 }
 

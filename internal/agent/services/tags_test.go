@@ -1,6 +1,7 @@
 package services
 
 import (
+	"errors"
 	"slices"
 	"strings"
 	"testing"
@@ -22,7 +23,7 @@ func TestTagsKeepTheirLineBreaks(t *testing.T) {
 	// Release 0.4 saves and publishes them in two forms.
 	const exact, plain = `["v1\n","x"]`, `["v1 ","x"]`
 	former := func(record []byte) []byte {
-		text := strings.Replace(string(record), exact, plain, 1)
+		text := strings.Replace(strings.Replace(string(record), `,"exactTags":`+exact, "", 1), exact, plain, 1)
 		return []byte(strings.Replace(text, `"service":`, `"exactTags":`+exact+`,"service":`, 1))
 	}
 	published, err := decodeRecords(former(a.meta[keyOf(servicesPrefix, bucketOf("web"))]), bucketOf("web"))
@@ -36,6 +37,19 @@ func TestTagsKeepTheirLineBreaks(t *testing.T) {
 	r.pass(time.Second)
 	if got := b.Service("web").Instances[0].Service.Tags; !slices.Equal(got, tags) {
 		t.Errorf("saved in two forms: %q", got)
+	}
+}
+
+func TestTagsThatWouldNotFitAfterADowngradeAreRefused(t *testing.T) {
+	a := newRig(t, "a").agents[0]
+	register := func(last string) error {
+		tags := append(slices.Repeat([]string{strings.Repeat("x", 200)}, 200), last)
+		return a.try(func(m *Machine) error {
+			return m.Register(Registration{Service: Service{Name: "web", Tags: tags}}, true)
+		})
+	}
+	if plain, odd := register("a b"), register("a\tb"); plain != nil || !errors.Is(odd, ErrFull) {
+		t.Errorf("40 kB of tags: %v; with a tab: %v", plain, odd)
 	}
 }
 
