@@ -42,7 +42,7 @@ type admission struct {
 	by           member.NodeID // the last member that rejected this node
 	reason       string        // the reason that it gave
 	joinAck      wire.JoinAck
-	obsolete     *rejected // the node of an old release that was heard of last; nil once it is admitted
+	obsolete     *rejected // the node of an old release that was heard of last; it may be nil
 }
 
 // introduction is what a node says about itself when it joins. The rule is asked again when that

@@ -22,10 +22,10 @@ func (r *rejected) isObsolete() bool { return r != nil && r.refused.State.Valid(
 // refuses reports whether a node is rejected for its protocol.
 func (a *admission) refuses(id member.NodeID) bool { return a.rejected[id].isObsolete() }
 
-// Obsolete names a node of an old release that was heard of within a minute, and says what to do. It is empty if
-// there is none.
+// Obsolete names a node of an old release that was heard of within five minutes, and says what to do. It is empty
+// if there is none. In a large cluster such a node probes each member seldom, and an alert needs a minute.
 func (m *Machine) Obsolete(now Time) string {
-	if r := m.admission.obsolete; r != nil && now.Sub(r.heard) < time.Minute {
+	if r := m.admission.obsolete; r.isObsolete() && now.Sub(r.heard) < 5*time.Minute {
 		return string(r.why.Reason)
 	}
 	return ""
@@ -59,7 +59,7 @@ func (a *admission) reviewRefusal(id member.NodeID) {
 	}
 	if v, known := a.swim.Lookup(id); known && !r.refused.Supersedes(v.Claim) {
 		a.readmit(id)
-		a.obsolete = nil
+		r.refused = member.Claim{}
 	}
 }
 

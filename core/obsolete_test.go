@@ -202,11 +202,11 @@ func TestAnOldReleaseIsNamedWhileItIsHeardOf(t *testing.T) {
 	u.hear(u.old, u.old.oldRecord(1))
 	u.now = u.now.Add(50 * time.Second)
 	u.hear(u.old, &wire.Ping{Seq: 1})
-	if got := u.Obsolete(u.now.Add(59 * time.Second)); !strings.HasPrefix(got, tooOld) {
+	if got := u.Obsolete(u.now.Add(299 * time.Second)); !strings.HasPrefix(got, tooOld) {
 		t.Errorf("soon after its ping: %q", got)
 	}
-	if got := u.Obsolete(u.now.Add(time.Minute)); got != "" {
-		t.Errorf("a minute after its ping: %q", got)
+	if got := u.Obsolete(u.now.Add(5 * time.Minute)); got != "" {
+		t.Errorf("five minutes after its ping: %q", got)
 	}
 	u.hear(u.old, u.old.record(member.Claim{Epoch: 2, State: member.Alive}))
 	if got := u.Obsolete(u.now); got != "" {
