@@ -54,7 +54,7 @@ fuzz: ## each fuzz target for FUZZ executions, from its corpus
 	tools/fuzz $(FUZZ) $(PKG)
 
 sim: ## the whole simulation corpus
-	$(GO) test ./sim -count=1 -timeout=30m -run TestCorpus -args -corpus=full
+	LARGE_TESTS=1 $(GO) test ./sim -count=1 -timeout=30m -run TestCorpus -args -corpus=full
 
 stores: ## stores of shared facts alone, 1,500 random seeds
 	$(GO) run ./sim/stores/run -runs=1500
@@ -98,7 +98,7 @@ cross: ## build and vet for every system and architecture we support
 	tools/cross $(PKG)
 
 test32: ## the core where int has 32 bits, emulated: not every amd64 kernel runs 386
-	GOARCH=arm $(GO) test -exec qemu-arm ./member/... ./wire/... ./core/...
+	LARGE_TESTS=1 GOARCH=arm $(GO) test -exec qemu-arm ./member/... ./wire/... ./core/...
 
 picture: ## the pictures in the documentation; needs chromium and npm
 	cd e2e/browser && npm ci --no-audit --no-fund && $(GO) test -count=1 -run 'TestDemo|TestExplorer' . -args -pictures=../../docs

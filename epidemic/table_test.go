@@ -12,7 +12,7 @@ import (
 
 // effort multiplies the number of trials of the table tests, up to the number that
 // gives their means the wanted precision:
-// go test ./epidemic -run TestTable -v -effort 3000 -timeout 2h.
+// LARGE_TESTS=1 go test ./epidemic -run TestTable -v -effort 3000 -timeout 2h.
 var effort = flag.Float64("effort", 1, "multiply the trials of the worked tables")
 
 // z99 is the two-sided 99 % quantile of the normal distribution.

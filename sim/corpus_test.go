@@ -13,7 +13,7 @@ import (
 
 // corpus is how much of the corpus runs: a little under go test, all of it under
 //
-//	go test ./sim -run TestCorpus -args -corpus=full
+//	make sim
 var corpus = flag.String("corpus", "short", "short or full: how many random seeds the corpus runs")
 
 // seeds returns the random seeds of a corpus test. Only large runs have all of the short corpus.

@@ -126,7 +126,7 @@ func hashes() string {
 
 // Every schedule that ever failed now passes, and its file records why it failed.
 func TestRegressions(t *testing.T) {
-	testsize.Large(t)
+	testsize.Slow(t)
 	files, err := filepath.Glob("../testdata/regressions/*.json")
 	if err != nil || len(files) == 0 {
 		t.Fatal("no regressions", err)
