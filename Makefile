@@ -11,7 +11,7 @@ PKG  ?= ./...
 # Property tests draw the same cases in each run. RAPID_SEED=0 draws others.
 export RAPID_SEED ?= 20261220
 
-# The compiler, the linker and the linter take a sixth less time if they collect garbage less often.
+# The compiler takes less CPU if it collects garbage less often.
 export GOGC ?= 400
 
 .PHONY: check test race lint install modules pin api compat vuln fuzz sim stores fleet swarm canary mutants model twice bench benchstat e2e golden docs cross test32 picture packages tag fmt
