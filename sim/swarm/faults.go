@@ -21,7 +21,6 @@ type faults struct {
 	meddler   *meddler
 	paths     *paths
 	disks     *disks
-	calm      *calm
 	said      *check.Messages
 	discovery *discovery
 
@@ -37,7 +36,6 @@ type leap struct {
 // inflict begins a fault.
 func (fs *faults) inflict(f *Fault) {
 	fs.tale.fault("fault %d: %s", f.ID, f.Describe())
-	fs.calm.inflicted(f, fs.paths.active)
 	if slices.Contains(onLinks, f.Op) {
 		fs.onLinks(f)
 		return
@@ -160,7 +158,6 @@ func (fs *faults) end() {
 	fs.meddler.close()
 	fs.paths.close()
 	fs.disks.resume()
-	fs.calm.disturb(0)
 	fs.c.SetNetwork(fs.s.Network.calm())
 }
 

@@ -144,7 +144,7 @@ func (lv *liveness) stays(core []int) {
 		}
 		return
 	}
-	if lv.promises.hearsOfEverything(core) && lv.departures.keepsNobody(core) && lv.sharing.hasExpired(core) && lv.rests(core, timing) {
+	if lv.promises.hearsOfEverything(core) && lv.departures.keepsNobody(core) && lv.rests(core, timing) {
 		lv.departures.partsWithOne(core)
 	}
 }

@@ -50,10 +50,6 @@ const (
 // Later marks. They are not in [Marks], since the size of an exported array cannot change.
 const (
 	markUnsaved = markEnd + iota
-	markAged
-	markHalfFailed
-	markSides
-	markBrokenPath
 	markLaterEnd
 )
 
@@ -73,8 +69,7 @@ var markNames = [markLaterEnd]string{
 	markPulledLarge: "chunked message completed after loss", markHeld: "ordered message held",
 	markPassedOn: "span delegated again", markMissed: "message given up and reported", markLazy: "eager turned lazy",
 	markRefused: "publisher held back", markAnswered: "query answered",
-	markUnsaved: "crash with a hung disk", markAged: "age of a stale node checked", markHalfFailed: "flow checked under a lasting fault",
-	markSides: "sides of a partition checked", markBrokenPath: "naming of a broken host checked",
+	markUnsaved: "crash with a hung disk",
 }
 
 // String says what happened.

@@ -22,8 +22,6 @@ type run struct {
 	meddler    *meddler
 	disks      *disks
 	faults     *faults
-	history    *history
-	ages       *ages
 	marker     *marker
 	damage     *damage
 	talk       *talk
@@ -89,17 +87,11 @@ func (r *run) connect(cfg config) {
 	r.marker = &marker{play: p, roster: r.roster, dead: make(map[[2]int]bool)}
 	r.damage = &damage{play: p, marker: r.marker}
 
-	paths, calm := newPaths(p, r.roster), &calm{play: p, roster: r.roster}
+	paths := newPaths(p, r.roster)
 	r.disks = &disks{play: p, discovery: r.discovery, marker: r.marker, hung: make(map[int]*disk)}
 	r.faults = &faults{
-		play: p, roster: r.roster, tale: tale, meddler: r.meddler, paths: paths, disks: r.disks, calm: calm,
+		play: p, roster: r.roster, tale: tale, meddler: r.meddler, paths: paths, disks: r.disks,
 		said: r.said, discovery: r.discovery,
-	}
-	r.history = newHistory(p, r.roster)
-	r.ages = &ages{
-		play: p, roster: r.roster, paths: paths, history: r.history, calm: calm, marker: r.marker,
-		alone: make([]int, slots), named: make([]time.Duration, slots),
-		period: cfg.timing.ProbePeriod, patience: p.s.patience(),
 	}
 
 	values := new(values)
@@ -107,7 +99,7 @@ func (r *run) connect(cfg config) {
 		play: p, roster: r.roster, marker: r.marker, said: r.said,
 		replies: make(map[reply]bool), mended: make([]uint64, slots),
 	}
-	r.sharing = newSharing(p, values)
+	r.sharing = &sharing{play: p, values: values}
 	r.workload = &workload{play: p, roster: r.roster, values: values, talk: r.talk, sharing: r.sharing, discovery: r.discovery}
 
 	r.departures = &departures{play: p, roster: r.roster, gone: make(map[[2]int]moment), acked: make([]int, slots)}
@@ -138,12 +130,8 @@ func (r *run) begin() {
 	}
 	for i := range r.s.Workload {
 		w := &r.s.Workload[i]
-		r.after(time.Duration(w.At), func() {
-			r.workload.act(w)
-			r.ages.calm.acted(w)
-		})
+		r.after(time.Duration(w.At), func() { r.workload.act(w) })
 	}
-	r.ages.watch()
 }
 
 // ended is the value of a panic that stops a run at once, even if the protocol is in a loop.
@@ -207,10 +195,8 @@ func (r *run) Started(slot int, now time.Duration, epoch member.Epoch) {
 	r.roster.started(slot, now)
 	r.metadata.Started(slot, now, epoch)
 	r.said.Started(slot, now, epoch)
-	r.sharing.facts.Started(slot, check.ReplicaOf(r.c, slot))
 	r.departures.started(slot)
 	r.talk.started(slot)
-	r.history.started(slot)
 	if r.opts.Watch != nil {
 		r.opts.Watch.Started(slot, now, epoch)
 	}
@@ -224,8 +210,6 @@ func (r *run) Stopping(slot int, now time.Duration) {
 	r.said.Stopping(slot)
 	r.discovery.stopping(slot)
 	r.disks.stopped(slot)
-	r.history.stopping(slot)
-	r.sharing.facts.Stopping(slot)
 	r.talk.ended(slot)
 	if r.opts.Watch != nil {
 		r.opts.Watch.Stopping(slot, now)
@@ -239,10 +223,7 @@ func (r *run) Stepped(slot int, now time.Duration, out *core.Output) {
 	}
 	r.metadata.Stepped(slot, now, out)
 	r.said.Stepped(slot, now, out)
-	r.sharing.stepped(slot, out)
 	r.talk.stepped(slot, out)
-	r.history.stepped(slot, out)
-	r.ages.stepped(slot, out)
 	r.discovery.stepped(slot, out)
 	r.damage.stepped(slot)
 	r.marker.stepped(slot, out)
