@@ -135,8 +135,8 @@ func (a *admission) rejectContact(from Peer, r *rejected, body []byte) {
 }
 
 func (a *admission) endJoin(from Peer, r *rejected, seq wire.Seq) {
-	if addr, found := a.joins.end(seq); found {
-		a.out.Report(effect.Event{Kind: effect.JoinRefused, ID: from.ID, Addr: addr, By: a.swim.IDOf(0), Reason: string(r.why.Reason)})
+	if j, found := a.joins.end(seq); found {
+		a.out.Report(effect.Event{Kind: effect.JoinRefused, ID: from.ID, Addr: j.addr, By: a.swim.IDOf(0), Reason: string(r.why.Reason)})
 	}
 }
 

@@ -14,7 +14,8 @@ import (
 // clocks compares the wall clock of this node with those of the others. Shared facts are dated by
 // the wall clock, and expire by it. So a node whose clock is wrong uses the median of all clocks
 // instead, which does not follow a single wrong one. With two members, nobody can tell which clock
-// is wrong. Both then use the time in the middle, so that a value expires on both at once.
+// is wrong. Both then use the time in the middle, so that a value expires on both at once. A node
+// that joins begins with the time of its contact.
 //
 // A wall clock is stored as what it shows at this node's time 0, in nanoseconds since 1970. This
 // number does not change while the clock runs. So the clock of a member that is away stays known,
@@ -27,6 +28,7 @@ type clocks struct {
 
 	own      int64
 	shift    time.Duration                   // difference between the clock that shared facts use and this node's wall clock
+	judged   bool                            // enough clocks of members were read since this one was set
 	latest   reading                         // the last one that arrived
 	peers    index.Table[int64]              // those of others
 	reported map[member.NodeID]time.Duration // the clocks that were reported as wrong, and how far ahead they were
@@ -52,6 +54,23 @@ const (
 	clocksEnough = 4
 )
 
+// addTime adds the time of the cluster to the answer to a join.
+func (k *clocks) addTime(now Time) {
+	k.msg.Millis = uint64(max(k.wall(now), 0) / int64(time.Millisecond))
+	k.out.Add(&k.msg)
+}
+
+// adopt takes the time of the cluster from the answer to a join, since this node may write before it has
+// probed enough members. The contact has read its clock at some time since the node asked.
+func (k *clocks) adopt(now, asked Time, c *wire.Clock) {
+	read := nanosOf(c)
+	off := time.Duration(min(max(k.own, read-int64(now)), read-int64(asked)) - k.own)
+	if !k.judged && (off-k.shift).Abs() >= clockOff {
+		k.shift = off
+		k.apply(now, k.wall(now))
+	}
+}
+
 // addClock adds what this node's wall clock shows to the ack that was just written.
 func (k *clocks) addClock(now Time, to Peer) {
 	if to.Lane == Datagram && k.out.Reopen(to.ID, to.Addr, to.Lane) {
@@ -62,9 +81,10 @@ func (k *clocks) addClock(now Time, to Peer) {
 
 // onClock keeps what the clock of a peer showed until [clocks.read] says how long ago that was.
 func (k *clocks) onClock(now Time, from Peer, c *wire.Clock) {
-	millis := int64(min(c.Millis, uint64(clockMax)))
-	k.latest = reading{from.ID, now, millis*int64(time.Millisecond) - int64(now)}
+	k.latest = reading{from.ID, now, nanosOf(c) - int64(now)}
 }
+
+func nanosOf(c *wire.Clock) int64 { return int64(min(c.Millis, clockMax)) * int64(time.Millisecond) }
 
 // clockMax is the latest time that a clock can show, in milliseconds since 1970: the year 2248.
 // Later ones count as this one.
@@ -94,15 +114,20 @@ func (k *clocks) read(now Time, id member.NodeID, roundTrip time.Duration) {
 // set is called when the wall clock of this node and its monotonic time have moved apart. Either
 // somebody has set the wall clock, or the monotonic time stood still or jumped, as on a host that
 // was suspended. In the second case the readings of other clocks are out of date. Since the cases
-// look alike, the readings are always dropped.
+// look alike, the readings are always dropped. But no suspension moves a clock back. After such a step
+// the node keeps the time of the cluster, until the members have been asked again.
 func (k *clocks) set(now Time, wall int64) {
 	moved := time.Duration(wall - int64(now) - k.own)
 	k.own += int64(moved)
 	k.peers.Clear()
-	if (moved - k.shift).Abs() < clockOff { // the clock was wrong, and somebody has corrected it
+	switch {
+	case (moved - k.shift).Abs() < clockOff: // the clock was wrong, and somebody has corrected it
 		k.shift = 0
 		k.report(k.swim.IDOf(0), 0)
+	case moved < 0 && k.judged && k.swim.Live() > 1:
+		k.shift -= moved
 	}
+	k.judged = false
 	k.apply(now, k.wall(now))
 }
 
@@ -117,6 +142,7 @@ func (k *clocks) judge(now Time) {
 	if k.peers.Len() < min(k.swim.Live()-1, clocksEnough) || k.peers.Len() == 0 {
 		return
 	}
+	k.judged = true
 	median := k.median()
 	off, slack := time.Duration(median-k.own), clockOff
 	if k.peers.Len() == 1 {

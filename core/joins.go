@@ -27,6 +27,7 @@ type joins struct {
 type join struct {
 	addr    netip.AddrPort
 	seq     wire.Seq
+	asked   Time
 	expires Time
 }
 
@@ -37,7 +38,7 @@ const joinTimeout = 10 * time.Second
 func (j *joins) start(now Time, addrs []netip.AddrPort) {
 	for _, addr := range addrs {
 		j.seq++
-		j.open = append(j.open, join{addr: addr, seq: j.seq, expires: now.Add(joinTimeout)})
+		j.open = append(j.open, join{addr: addr, seq: j.seq, asked: now, expires: now.Add(joinTimeout)})
 		j.out.Open(member.NodeID{}, addr, effect.Stream)
 		j.swim.Introduce(now, j.swim.IDOf(0))
 		j.msg = wire.Join{Seq: j.seq}
@@ -52,16 +53,16 @@ func (j *joins) setJoining() {
 	j.messages.SetJoining(len(j.open) > 0)
 }
 
-// end ends the join with a number, and returns its address. It returns false if there is none.
-func (j *joins) end(seq wire.Seq) (addr netip.AddrPort, found bool) {
+// end ends the join with a number, and returns it. It returns false if there is none.
+func (j *joins) end(seq wire.Seq) (ended join, found bool) {
 	i := slices.IndexFunc(j.open, func(one join) bool { return one.seq == seq })
 	if i < 0 {
-		return addr, false
+		return ended, false
 	}
-	addr = j.open[i].addr
+	ended = j.open[i]
 	j.open = slices.Delete(j.open, i, i+1)
 	j.setJoining()
-	return addr, true
+	return ended, true
 }
 
 // at returns the number of a join at an address; false if there is none.
@@ -121,33 +122,38 @@ func (m *Machine) onJoin(now Time, from Peer, j *wire.Join) {
 		return
 	}
 	m.sync.reply.next()
-	m.addJoinAck(j.Seq, wire.JoinFull)
+	m.addJoinAck(now, j.Seq, wire.JoinFull)
 }
 
 // acceptJoin ends the answer to a join, after all members have been sent.
-func (m *Machine) acceptJoin(seq wire.Seq) {
+func (m *Machine) acceptJoin(now Time, seq wire.Seq) {
 	m.messages.AddBaseline()
-	m.addJoinAck(seq, wire.JoinAccepted)
+	m.addJoinAck(now, seq, wire.JoinAccepted)
 }
 
-func (m *Machine) addJoinAck(seq wire.Seq, status wire.JoinStatus) {
+func (m *Machine) addJoinAck(now Time, seq wire.Seq, status wire.JoinStatus) {
 	m.msg.joinAck = wire.JoinAck{Seq: seq, Status: status}
 	m.out.Add(&m.msg.joinAck)
+	m.clocks.addTime(now)
 	if roots, any := m.facts.Roots(); any { // so that the node asks for the shared facts at once
 		m.msg.roots = roots
 		m.out.Add(&m.msg.roots)
 	}
 }
 
-// onJoinAck ends a join: the contact has sent all it knows, or has refused this node.
-func (m *Machine) onJoinAck(now Time, from Peer, a *wire.JoinAck) {
-	addr, found := m.joins.end(a.Seq)
+// onJoinAck ends a join: the contact has sent all it knows, or has refused this node. rest is what
+// follows the ack in its payload.
+func (m *Machine) onJoinAck(now Time, from Peer, a *wire.JoinAck, rest []byte) {
+	j, found := m.joins.end(a.Seq)
 	if !found {
 		return
 	}
 	if a.Status == wire.JoinFull {
-		m.out.Report(effect.Event{Kind: effect.JoinRefused, ID: from.ID, Addr: addr, Reason: m.admission.refusalBy(from.ID)})
+		m.out.Report(effect.Event{Kind: effect.JoinRefused, ID: from.ID, Addr: j.addr, Reason: m.admission.refusalBy(from.ID)})
 		return
+	}
+	if body, timed := find(rest, wire.TypeClock); timed && m.in.clock.Decode(body) == nil {
+		m.clocks.adopt(now, j.asked, &m.in.clock)
 	}
 	m.messages.Joined(now, from.ID)
 	for i := range m.swim.Len() {
@@ -155,7 +161,7 @@ func (m *Machine) onJoinAck(now Time, from Peer, a *wire.JoinAck) {
 			m.messages.Lost(now, m.swim.IDOf(i))
 		}
 	}
-	m.out.Report(effect.Event{Kind: effect.JoinDone, ID: from.ID, Addr: addr})
+	m.out.Report(effect.Event{Kind: effect.JoinDone, ID: from.ID, Addr: j.addr})
 	m.swim.DelayProbe(now)
 	m.sync.startBurst(now, from.ID)
 }

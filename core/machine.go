@@ -45,7 +45,7 @@ type Machine struct {
 	newcomers *newcomers
 	fetch     fetch
 	writes    writeBroadcasts
-	clocks    clocks
+	clocks    *clocks
 	zones     *zones
 	stranger  stranger
 	*aging
@@ -145,7 +145,7 @@ func (m *Machine) start(now Time) {
 		},
 	}
 	m.newcomers = &newcomers{reply: m.sync.reply, gossip: &m.gossip}
-	m.clocks = clocks{swim: m.swim, out: &m.out, apply: m.facts.SetWall, own: cfg.Wall}
+	m.clocks = &clocks{swim: m.swim, out: &m.out, apply: m.facts.SetWall, own: cfg.Wall}
 	m.writes = writeBroadcasts{swim: m.swim, facts: m.facts, metaSync: &m.metaSync, drops: &m.drops}
 	m.writes.start(now, cfg, &m.out, members, m.zones, m.routes)
 }

@@ -240,7 +240,7 @@ func (m *Machine) dispatch(now Time, from Peer, broadcasts *broadcast.Machine, t
 		}
 	case wire.TypeJoinAck:
 		if err = in.joinAck.Decode(body); err == nil {
-			m.onJoinAck(now, from, &in.joinAck)
+			m.onJoinAck(now, from, &in.joinAck, rest)
 		}
 	case wire.TypeLeave:
 		if err = in.leave.Decode(body); err == nil {

@@ -22,7 +22,7 @@ type reply struct {
 	out      *effect.Out
 	flow     flow.Sender
 	// endJoin adds the last messages of the answer to a join.
-	endJoin func(wire.Seq)
+	endJoin func(Time, wire.Seq)
 
 	debts map[member.NodeID]*debt
 
@@ -143,7 +143,7 @@ func (r *reply) addView(now Time, join wire.Seq) {
 		return
 	}
 	r.next()
-	r.endJoin(join)
+	r.endJoin(now, join)
 }
 
 // resume sends the next batch to a peer that has taken the last one.
@@ -163,7 +163,7 @@ func (r *reply) resume(now Time, to Peer) {
 	delete(r.debts, to.ID)
 	if b.joins {
 		r.next()
-		r.endJoin(b.join)
+		r.endJoin(now, b.join)
 	}
 }
 

@@ -122,3 +122,74 @@ func TestSmallDifferencesOfClocksDoNotMatter(t *testing.T) {
 		t.Errorf("reported %q", reports.all)
 	}
 }
+
+// The clock of a host is eight hours ahead, and is then corrected. However many members there are, and
+// however long they had to forget the value, it is shown until its time.
+func TestExpiryByAWrongClockIsNotFinal(t *testing.T) {
+	for nodes := 1; nodes <= 3; nodes++ {
+		for _, wrongFor := range []time.Duration{time.Second, 10 * time.Minute} {
+			c, _ := skewed(t, nodes, nil)
+			c.Step(0, &core.Write{Change: facts.Change{Key: "k", Value: "v", TTL: time.Hour}})
+			c.Run(time.Second)
+			c.Skew(nodes-1, 8*time.Hour)
+			c.Run(wrongFor)
+			c.Skew(nodes-1, 0)
+			c.Run(10 * time.Second)
+			for i := range nodes {
+				if c.Machine(i).Shared("k") == nil {
+					t.Errorf("wrong for %v: node %d of %d does not show the value", wrongFor, i, nodes)
+				}
+			}
+		}
+	}
+}
+
+// A host boots with a wrong clock. From the moment of its join, it dates and expires values by the time of
+// the cluster.
+func TestANodeThatJoinsTakesTheTimeOfTheCluster(t *testing.T) {
+	for _, off := range []time.Duration{8 * time.Hour, -8 * time.Hour} {
+		joined := false
+		c := newCluster(t, Options{Nodes: 4, Seed: 1, Observe: func(node int, _ time.Duration, e *core.Event) {
+			joined = joined || node == 3 && e.Kind == effect.JoinDone
+		}})
+		c.Start(0)
+		c.Start(1, 0)
+		c.Start(2, 0)
+		c.Run(10 * time.Second)
+		c.Step(0, &core.Write{Change: facts.Change{Key: "before", TTL: time.Hour}})
+		c.Skew(3, off)
+		c.Start(3, 0)
+		for !joined {
+			c.Run(time.Millisecond)
+		}
+		c.Step(3, &core.Write{Change: facts.Change{Key: "after", TTL: time.Minute}})
+		shown := func(when, key string, want bool) {
+			for i := range 4 {
+				if got := c.Machine(i).Shared(key) != nil; got != want {
+					t.Errorf("off by %v, %s: node %d shows %q: %t", off, when, i, key, got)
+				}
+			}
+		}
+		c.Run(500 * time.Millisecond)
+		shown("after the join", "before", true)
+		c.Run(10 * time.Second)
+		shown("within its TTL", "after", true)
+		c.Skew(3, 0)
+		c.Run(time.Minute)
+		shown("after the correction", "before", true)
+		shown("after its TTL", "after", false)
+	}
+}
+
+// The clock of a running member is set back. What it writes next lasts for its TTL.
+func TestAClockThatIsSetBackDoesNotShortenATTL(t *testing.T) {
+	c, _ := skewed(t, 3, nil)
+	c.Skew(2, -8*time.Hour)
+	c.Step(2, &core.Write{Change: facts.Change{Key: "k", TTL: time.Hour}})
+	c.Run(10 * time.Second)
+	for i := range 3 {
+		if c.Machine(i).Shared("k") == nil {
+			t.Errorf("node %d does not show the value", i)
+		}
+	}
+}

@@ -26,7 +26,16 @@ type clock struct {
 	last   Time // the latest time given to a write or heard of
 	// maxDrift is how far ahead the clock of another node may be and still move this one.
 	maxDrift time.Duration
+	stepped  member.Time // when the node started, or its wall clock last moved by stepMin or more
 }
+
+const (
+	// stepMin is the smallest step of the wall clock. Smaller adjustments must not make expired values flicker.
+	stepMin = time.Second
+	// steadyMax is for how long a clock must run without a step to be believed. With a longer time, a node that
+	// is restarted often would never drop a value with a long TTL.
+	steadyMax = 24 * time.Hour
+)
 
 // wall returns the time by the wall clock alone.
 func (c *clock) wall(now member.Time) Time {
@@ -62,13 +71,25 @@ func (c *clock) passed(now member.Time, millis uint64) bool {
 	return uint64(c.wall(now).Millis()) >= millis
 }
 
-// set sets the wall clock, in nanoseconds since 1970. If the clock was far ahead before, so is the
-// time of the last write. All later writes would be even later, and would not move the clocks of
-// others. In that case the clock goes back to half of maxDrift ahead of the wall clock. That is
-// later than the writes of the others, and they still follow it.
-func (c *clock) set(now member.Time, wall int64) {
-	c.offset = wall - int64(now)
+// outlived reports whether the whole TTL of a value has passed since the last step, by the monotonic clock.
+func (c *clock) outlived(now member.Time, e *Entry) bool {
+	return now.Sub(c.stepped).Milliseconds() >= min(int64(e.expires)-e.time.Millis(), steadyMax.Milliseconds())
+}
+
+// set sets the wall clock, in nanoseconds since 1970, and reports whether that is a step.
+//
+// If the clock was far ahead before, so is the time of the last write. All later writes would be even
+// later, and would not move the clocks of others. In that case the clock goes back to half of maxDrift
+// ahead of the wall clock. That is later than the writes of the others, and they still follow it.
+func (c *clock) set(now member.Time, wall int64) (step bool) {
+	moved := time.Duration(wall - int64(now) - c.offset)
+	c.offset += int64(moved)
+	step = moved.Abs() >= stepMin
+	if step {
+		c.stepped = now
+	}
 	if c.tooLate(now, c.last) {
 		c.last = c.wall(now) + timeOf(c.maxDrift.Milliseconds()/2)
 	}
+	return step
 }

@@ -36,17 +36,14 @@ func (f *forgettable) has(e *Entry) bool {
 	return f.all.has(f.context, e) || old && f.present.has(f.context, e)
 }
 
-// collect forgets the deletions that all members have seen, and the records of replaced writes. Values that
-// have expired by the clocks of all that took part become deletions.
+// collect forgets the deletions that all members have seen, and the records of replaced writes.
 func (r *round) collect(all stable, few bool) {
 	f := forgettable{context: r.context, all: all, before: int64(r.wall) - holdMax.Milliseconds()}
 	if !few {
 		f.present = commonOf(r.parts)
 	}
-	r.keys.firstExpired = ^uint64(0)
 	for _, o := range r.context.origins {
 		if o.garbage > 0 {
-			r.keys.dropExpired(o, r.wall)
 			r.keys.sweep(o, func(e *Entry) *Entry { return r.remains(&f, e) })
 		}
 		if len(o.trimmed) > 0 {
@@ -57,20 +54,24 @@ func (r *round) collect(all stable, few bool) {
 	r.keys.forgotten.trim(r.cfg.Limits.Forgotten)
 }
 
-// clockDoubt is by how much a node that has no round allows the clocks of others to be behind its own. Members
-// correct larger differences.
-const clockDoubt = 20 * time.Second
-
-// expireAlone turns expired values into deletions while too few members are known for a round. That may last for
-// days, and the values would fill the store. It goes by the clock as most members have last confirmed it.
-func (r *round) expireAlone(now member.Time) {
-	wall := min(r.clock.wall(now).Millis(), (int64(now)+r.trusted)/int64(time.Millisecond)) - clockDoubt.Milliseconds()
-	if r.keys.expiredBytes == 0 || wall <= 0 {
-		return
-	}
-	r.keys.firstExpired = ^uint64(0)
+// lapsed returns the values that have expired by wall, which the slowest of so many clocks has shown. One
+// wrong clock moves the time of one or two members, so these also wait until a value has outlived its TTL.
+func (r *round) lapsed(now member.Time, wall uint64, clocks int) (all []*Entry) {
 	for _, o := range r.context.origins {
-		r.keys.dropExpired(o, uint64(wall))
+		for e := range r.keys.expiredOf(o) {
+			if e.expires <= wall && (clocks > 2 || r.clock.outlived(now, e)) {
+				all = append(all, e)
+			}
+		}
+	}
+	return all
+}
+
+// dropExpired turns the lapsed values into deletions. That is final: a node that lacks a value tells the
+// others that it is dead.
+func (r *round) dropExpired(now member.Time, wall uint64, clocks int) {
+	for _, e := range r.lapsed(now, wall, clocks) {
+		r.keys.bury(e)
 	}
 }
 

@@ -29,7 +29,6 @@ type keys struct {
 	internalBytes int             // of those, the entries with InternalPrefix
 	voidedBytes   int             // of those, the leases of members that are gone
 	expiredBytes  int             // size of the entries that have expired
-	firstExpired  uint64          // none of those has expired earlier, in milliseconds since 1970
 	visible       int             // keys that have a value for readers
 
 	expiries expiries // entries that will expire

@@ -2,6 +2,7 @@ package facts
 
 import (
 	"cmp"
+	"iter"
 	"slices"
 
 	"github.com/hearsay-gossip/hearsay/member"
@@ -101,16 +102,26 @@ func (k *keys) expiresAt() member.Time {
 	return member.Never
 }
 
-// dropExpired drops the values of an origin that had expired by a time, which the clocks of other members
-// must have reached, too: a node that lacks a value tells the others that it is dead.
-func (k *keys) dropExpired(o *origin, wall uint64) {
-	for e := range o.log.from(0) {
-		switch {
-		case !e.Expired() || !k.holds(e):
-		case e.expires <= wall:
-			k.bury(e)
-		default:
-			k.firstExpired = min(k.firstExpired, e.expires)
+// expiredOf returns the values of an origin that have expired, and still hold their keys.
+func (k *keys) expiredOf(o *origin) iter.Seq[*Entry] {
+	return func(yield func(*Entry) bool) {
+		if k.expiredBytes == 0 || o.garbage == 0 {
+			return
+		}
+		for e := range o.log.from(0) {
+			if e.Expired() && k.holds(e) && !yield(e) {
+				return
+			}
+		}
+	}
+}
+
+// unexpire shows the values of an origin again whose time has not come, after the clock was set back.
+func (k *keys) unexpire(now member.Time, o *origin) {
+	for e := range k.expiredOf(o) {
+		if !k.clock.passed(now, e.expires) {
+			k.addExpiry(e)
+			k.show(e, e.state&^expired)
 		}
 	}
 }

@@ -47,9 +47,6 @@ func (l *Limits) setDefaults() {
 func (k *keys) weigh(e *Entry, size int) {
 	if e.state&expired != 0 {
 		k.expiredBytes += size
-		if size > 0 {
-			k.firstExpired = min(k.firstExpired, e.expires)
-		}
 		return
 	}
 	k.bytes += size

@@ -34,12 +34,8 @@ type round struct {
 	abstainUntil member.Time
 	seen         seen
 	absent       absent
-	// settled is how things stood at the end of the last round, if all knew the same. lag is by how many
-	// milliseconds the slowest clock was behind this one.
+	// settled is how things stood at the end of the last round, if all knew the same.
 	settled standing
-	lag     int64
-	// trusted is the offset of the wall clock when most members were last alive, and would have corrected it.
-	trusted int64
 	// enough is how many records were left after the last trim; see excess.
 	enough int
 }
@@ -61,8 +57,6 @@ const (
 	roundMax = 10 * time.Minute
 	// roundAgain is the pause between two rounds while nothing changes. Some waits end by time alone; see holdMax.
 	roundAgain = 24 * time.Hour
-	// untrusted is an offset of the wall clock by which no value has expired.
-	untrusted = -1 << 62
 	// roundLeap is how much larger than the last one the number of a round may be.
 	roundLeap = 1 << 32
 )
@@ -84,12 +78,12 @@ func (r *round) tick(now member.Time) {
 		r.next = r.abstainUntil
 		return
 	}
-	if r.useless(now, hash) || r.needless(members) { // writes go on
+	if r.useless(now, hash, len(present)) || r.needless(members) { // writes go on
 		r.next = now.Add(roundEvery)
 		return
 	}
 	if !r.quorum.met(now, len(members), r.unmet(members)) {
-		r.expireAlone(now)
+		r.dropExpired(now, uint64(r.clock.wall(now).Millis()), 1) // this may last for days, and they would fill the store
 		r.next = now.Add(roundEvery)
 		return
 	}
@@ -116,13 +110,6 @@ func (r *round) members() (hash uint64, members, present []Member) {
 		}
 	}
 	return hash, members, present
-}
-
-// noteClock is called when the members or the wall clock have changed.
-func (r *round) noteClock() {
-	if r.cfg.Members != nil && r.quorum.most(r.cfg.Members.Live()) {
-		r.trusted = r.clock.offset
-	}
 }
 
 // deadline returns when tick has something to do: never if there is nothing to forget. But a node that
@@ -331,9 +318,7 @@ func (r *round) end(now member.Time, members, present []Member) bool {
 		}
 	}
 	few := len(present) < len(members) && !r.quorum.most(len(present))
-	if few { // they cannot correct a wrong clock
-		r.wall = min(r.wall, uint64(max(int64(now)+r.trusted, 0)/int64(time.Millisecond)))
-	}
+	r.dropExpired(now, r.wall, len(present))
 	r.quorum.onRound(len(members), len(present))
 	complete := r.absent.onRound(r.parts, present, members, r.seen.departed(members))
 	if few { // a member that has departed here may be back on the other side
@@ -342,13 +327,13 @@ func (r *round) end(now member.Time, members, present []Member) bool {
 	over := r.absent.release(complete)
 	r.collect(r.absent.seenByAll(r.parts, present, members), few)
 	r.retire(now, members, over, complete, few)
-	r.settle(now)
+	r.settle()
 	r.done, r.next = true, now.Add(roundEvery)
 	return true
 }
 
 // settle notes how things stand after a round, if all that took part knew the same writes as this node does now.
-func (r *round) settle(now member.Time) {
+func (r *round) settle() {
 	differs := func(o *origin) bool {
 		k := r.parts[o.ref]
 		return k == nil || len(o.known.without(nil, k.common)) > 0
@@ -356,7 +341,7 @@ func (r *round) settle(now member.Time) {
 	for _, o := range r.context.origins {
 		o.wanted = o.epoch == wire.PastEpoch && r.parts[o.ref] != nil && differs(o)
 	}
-	r.settled, r.lag = standing{}, r.clock.wall(now).Millis()-int64(r.wall)
+	r.settled = standing{}
 	if !slices.ContainsFunc(r.context.active(), differs) {
 		r.settled = standing{r.set, r.context.hash}
 	}
@@ -364,10 +349,10 @@ func (r *round) settle(now member.Time) {
 
 // useless reports whether another round would forget nothing: what is left waits for a dead member, or for
 // the slowest clock.
-func (r *round) useless(now member.Time, set uint64) bool {
-	lapsed := r.keys.expiredBytes > 0 && r.clock.wall(now).Millis()-r.lag >= int64(r.keys.firstExpired)
+func (r *round) useless(now member.Time, set uint64, present int) bool {
+	wall := r.wall + uint64(now.Sub(r.begun).Milliseconds())
 	aged := now.Sub(r.begun) >= roundAgain
-	return r.done && r.settled == standing{set, r.context.hash} && !lapsed && !aged
+	return r.done && r.settled == standing{set, r.context.hash} && !aged && len(r.lapsed(now, wall, present)) == 0
 }
 
 // abstain keeps this node out of rounds for a while. It has just heard that epochs of

@@ -128,7 +128,7 @@ func New(now member.Time, cfg Config) *Store {
 // connect makes the parts, and gives each of them the parts that it needs.
 func (s *Store) connect(now member.Time) {
 	cfg, drops := &s.cfg, &s.drops
-	s.clock = clock{offset: cfg.Wall, maxDrift: cfg.MaxDrift}
+	s.clock = clock{offset: cfg.Wall, maxDrift: cfg.MaxDrift, stepped: now}
 	s.keys = keys{cfg: cfg, drops: drops, clock: &s.clock, own: &s.own, sketch: sketch.NewEncoder(sketch.Key(cfg.Cluster))}
 	s.context = context{
 		cfg: cfg, drops: drops, keys: &s.keys, byRef: make(map[wire.Ref]*origin),
@@ -146,7 +146,7 @@ func (s *Store) connect(now member.Time) {
 		outgoing: flow.Sender{Subject: wire.FlowFacts, Out: cfg.Out, Flows: cfg.Flows}, incoming: flow.Receiver{Out: cfg.Out},
 	}
 	s.audit = audit{cfg: cfg, own: &s.own, keys: &s.keys, context: &s.context, readers: &s.readers}
-	s.round = round{cfg: cfg, clock: &s.clock, keys: &s.keys, context: &s.context, absent: absent{context: &s.context}, trusted: untrusted}
+	s.round = round{cfg: cfg, clock: &s.clock, keys: &s.keys, context: &s.context, absent: absent{context: &s.context}}
 }
 
 // editionAt returns the first edition of a store that starts at a wall time, in
@@ -157,10 +157,14 @@ func editionAt(wall int64) uint64 {
 	return seconds*perSecond + rest*perSecond/uint64(time.Second)
 }
 
-// SetWall sets the wall clock, in nanoseconds since 1970.
+// SetWall sets the time of the cluster, in nanoseconds since 1970. Values expire by it, and return if it
+// steps back.
 func (s *Store) SetWall(now member.Time, wall int64) {
-	s.clock.set(now, wall)
-	s.round.noteClock()
+	if s.clock.set(now, wall) {
+		for _, o := range s.context.origins {
+			s.keys.unexpire(now, o)
+		}
+	}
 	s.keys.tickExpiries(now)
 }
 
@@ -261,7 +265,6 @@ func (s *Store) OnMember(id member.NodeID) {
 	if s.cfg.Members != nil {
 		s.round.quorum.grow(s.cfg.Members.Live())
 	}
-	s.round.noteClock()
 	s.context.endDeparted(id)
 	for _, o := range s.context.originsOf(id) {
 		o.met = o.met || s.cfg.Alive != nil && s.cfg.Alive(id, o.epoch)
