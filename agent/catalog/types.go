@@ -76,7 +76,7 @@ const (
 	// that monitoring notices that a target is gone.
 	KeepMeta = services.KeepMeta
 	// GuardMeta, if "true", offers an instance as a last resort for ten minutes after its checks have
-	// failed, while no instance of the service passes. "false" forbids that, whatever [Config.Guard] says.
+	// failed, while no instance of the service passes or warns. "false" forbids that, whatever [Config.Guard] says.
 	GuardMeta = services.GuardMeta
 )
 

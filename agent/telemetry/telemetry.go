@@ -190,7 +190,7 @@ var (
 	tlsExpiry   = desc("tls_certificate_expiry_seconds", "Time until the first certificate in the file of a setting expires; negative afterwards.", "setting")
 	tlsLifetime = desc("tls_certificate_lifetime_seconds", "Whole period of validity of that certificate.", "setting")
 
-	heldInstances = desc("service_instances_held", "Instances that are offered as a last resort, since no instance of their service passes.")
+	heldInstances = desc("service_instances_held", "Instances that are offered as a last resort, since no instance of their service is usable.")
 	checks        = desc("checks", "Health checks of this agent, by status.", "status")
 	dnsQueries    = desc("dns_queries_total", "Queries over DNS, by type of record.", "type")
 	dnsAnswers    = desc("dns_answers_total", "Answers over DNS, by code.", "code")

@@ -36,8 +36,8 @@ type offer struct {
 	host   *host
 	record *record
 	checks []*Check // by ID, with the results that the node has told
-	// passes is set if the instance is reachable and passing.
-	passes bool
+	// usable is set if the instance is reachable, and passes or warns.
+	usable bool
 	// verdicts has one for each supply of its service.
 	verdicts [supplies]verdict
 }
@@ -69,7 +69,7 @@ func (h *host) offer(r *record, c *content, guard bool) *offer {
 			s.lapsed = s.lapsed && (k.Status != Critical || k.lapsed)
 		}
 	}
-	o.passes = s.reach == reachable && s.status == Passing
+	o.usable = s.usable()
 	for s.supply = range supplies {
 		o.verdicts[s.supply] = s.verdict()
 	}

@@ -124,7 +124,7 @@ func (s *hosts) place(h *host, id string, now *offer, changed bool) {
 	if id == "" {
 		return
 	}
-	if registered || (was.verdicts[nonePasses] == lost) != (now.verdicts[nonePasses] == lost) {
+	if registered || (was.verdicts[noneUsable] == lost) != (now.verdicts[noneUsable] == lost) {
 		s.indexes.touch(TopicInstances())
 	}
 	s.listings.replace(was, now, changed || registered || checked || was.verdicts != now.verdicts)

@@ -11,15 +11,15 @@ type listings struct {
 	changed []*listing // in this step
 }
 
-// listing is all that is known of a service name. It counts for both sides, without and with an
-// instance that passes, so that a change of one instance takes no look at the others.
+// listing is all that is known of a service name. It counts for both sides, without and with a
+// usable instance, so that a change of one instance takes no look at the others.
 type listing struct {
 	name        string // as its first instance had it
 	offers      map[*offer]struct{}
-	passing     int
-	unsuspected int                  // of those that pass
-	suspects    int                  // instances that are critical if enough others pass
-	resorts     int                  // instances that are a last resort if none passes
+	usable      int
+	unsuspected int                  // of those that are usable
+	suspects    int                  // instances that are critical if enough others are usable
+	resorts     int                  // instances that are a last resort if none is usable
 	count       [2]int               // instances that are not lost
 	spellings   map[string]*spelling // of those, by their exact name
 
@@ -36,16 +36,16 @@ type spelling struct {
 // supply returns which verdicts of its instances apply.
 func (l *listing) supply() supply {
 	switch {
-	case l.passing == 0:
-		return nonePasses
+	case l.usable == 0:
+		return noneUsable
 	case l.unsuspected < l.suspects:
-		return somePass
+		return someUsable
 	}
-	return enoughPass
+	return enoughUsable
 }
 
-// side returns which of its counts apply. The same instances are listed however many pass.
-func (l *listing) side() int { return int(min(l.supply(), somePass)) }
+// side returns which of its counts apply. The same instances are listed however many are usable.
+func (l *listing) side() int { return int(min(l.supply(), someUsable)) }
 
 // held returns how many instances are offered as a last resort.
 func (l *listing) held() int { return l.resorts * (1 - l.side()) }
@@ -64,15 +64,15 @@ func (s *listings) replace(was, now *offer, shows bool) {
 func (s *listings) count(o *offer, by int, shows bool) {
 	l := s.listing(o.record.Service.Name)
 	side := l.side()
-	if o.passes {
-		l.passing += by
+	if o.usable {
+		l.usable += by
 	}
-	if o.verdicts[enoughPass] == asSuspect {
+	if o.verdicts[enoughUsable] == asSuspect {
 		l.suspects += by
-	} else if o.passes {
+	} else if o.usable {
 		l.unsuspected += by
 	}
-	if o.verdicts[nonePasses].isLastResort() {
+	if o.verdicts[noneUsable].isLastResort() {
 		l.resorts += by
 	}
 	for i, v := range o.verdicts[:len(l.count)] {

@@ -2,8 +2,8 @@ package services
 
 import "time"
 
-// One rule says which instances clients get: passing means passing, and doubtful instances are a last
-// resort. A last resort keeps an answer from becoming empty. It never stands beside a passing instance.
+// One rule says which instances clients get: an instance is usable if it is reachable and passes or warns, and
+// doubtful ones are a last resort. That keeps an answer from becoming empty. It never stands beside a usable instance.
 // A suspect is the weakest doubt, so it takes effect only while it spares half of the service.
 
 // LastResortMax is for how long an instance may be a last resort. It outlasts the restart of a switch
@@ -33,9 +33,9 @@ const (
 type supply uint8
 
 const (
-	nonePasses supply = iota // no instance is reachable and passing
-	somePass                 // some are, but fewer of them are unsuspected than there are usable suspects
-	enoughPass               // at least as many are unsuspected as there are usable suspects
+	noneUsable   supply = iota // no instance is usable
+	someUsable                 // some are, but fewer of them are unsuspected than are on suspects
+	enoughUsable               // at least as many are unsuspected as are on suspects
 	supplies
 )
 
@@ -48,6 +48,11 @@ type situation struct {
 	guard, keep bool   // see GuardMeta and KeepMeta
 	supply      supply // of its service
 }
+
+// healthy reports whether the checks of an instance allow clients to use it.
+func (s situation) healthy() bool { return !s.status.Worse(Warning) }
+
+func (s situation) usable() bool { return s.reach == reachable && s.healthy() }
 
 // verdict says how answers about a service show an instance.
 type verdict uint8
@@ -63,13 +68,12 @@ const (
 
 // verdict decides whether an instance is offered.
 func (s situation) verdict() verdict {
-	usable := !s.status.Worse(Warning)
 	switch {
-	case s.supply == nonePasses && s.reach == doubtful && usable:
+	case s.supply == noneUsable && s.reach == doubtful && s.healthy():
 		return resortPartition
-	case s.supply == nonePasses && s.reach == reachable && s.status == Critical && s.lapsed && s.guard:
+	case s.supply == noneUsable && s.reach == reachable && s.status == Critical && s.lapsed && s.guard:
 		return resortGuard
-	case s.supply == enoughPass && s.suspected && usable:
+	case s.supply == enoughUsable && s.suspected && s.healthy():
 		return asSuspect
 	case s.reach == reachable:
 		return asChecked

@@ -27,6 +27,8 @@ func TestInstancesBehindAPartitionAreALastResort(t *testing.T) {
 		if lost := near.Lost("web"); len(lost) != 2 || lost[0].Status != Critical || near.Doubts() != 1 {
 			t.Errorf("%s: lost are %+v, with %d members in doubt", name, lost, near.Doubts())
 		}
+		near.report("web-1", Warning)
+		near.want("the only usable one warns", "web", "web-1=warning")
 		near.report("web-1", Critical)
 		near.want("no instance passes", "web", "web-2=passing? web-1=critical")
 		near.report("web-1", Passing)
@@ -72,6 +74,10 @@ func TestTheGuardIsALastResortForThoseWhoAsk(t *testing.T) {
 			a.do(func(m *Machine) error { return m.Maintain("", true, "") })
 		}, "web=maintenance"},
 		{"beside a passing one", true, "", tcp, func(a *agent) { failRun(a); a.register("web-2") }, "web=critical web-2=passing"},
+		{"beside a warning one", true, "", tcp, func(a *agent) {
+			failRun(a)
+			a.register("web-2", Definition{TTL: time.Hour, Status: Warning})
+		}, "web=critical web-2=warning"},
 		{"after ten minutes", true, "", tcp, func(a *agent) { failRun(a); a.r.pass(LastResortMax) }, "web=critical"},
 	} {
 		r := newRig(t, "owner")
@@ -214,7 +220,7 @@ func TestSuspicionTakesAwayHalfOfAServiceAtMost(t *testing.T) {
 		t.Errorf("the indexes of lists that have not changed went from %v to %v", before, others())
 	}
 	a.report("web-a", Warning)
-	want("one of the others warns", "web-a=warning web-b=passing web-c=passing web-d=passing")
+	want("one of the others warns", "web-a=warning web-b=passing web-c=critical web-d=critical")
 	r.change(d, dead)
 	want("one is dead", "web-a=warning web-b=passing web-c=critical")
 }

@@ -131,10 +131,10 @@ func (c *Checker) Look(node int, answers []Shown) {
 		if s.usable() && !slices.ContainsFunc(since, inService) {
 			c.fail(check.D2, node, "it shows %v, whose node is in maintenance mode", s)
 		}
-		if s.LastResort && passes(answers, s.Name) {
-			c.fail(check.D4, node, "it shows %v beside an instance that passes", s)
+		if s.LastResort && supplied(answers, s.Name) {
+			c.fail(check.D4, node, "it shows %v beside a usable instance", s)
 		}
-		if s.Suspect && count(answers, s.Name, isSuspect) > count(answers, s.Name, isPassing) {
+		if s.Suspect && count(answers, s.Name, isSuspect) > count(answers, s.Name, isSound) {
 			c.fail(check.D4, node, "suspicion takes away more than half of service %s", s.Name)
 		}
 	}
@@ -156,10 +156,10 @@ func explains(a *App, s Shown) bool {
 // excusable reports whether the guard may offer an instance.
 func (s Service) excusable() bool { return s.Guard && s.passed && s.status(false) == Critical }
 
-// passes reports whether a service has an instance that passes, and is no last resort.
-func passes(answers []Shown, name string) bool { return count(answers, name, isPassing) > 0 }
+// supplied reports whether a service has an instance that passes or warns, and is no last resort.
+func supplied(answers []Shown, name string) bool { return count(answers, name, isSound) > 0 }
 
-func isPassing(s Shown) bool { return s.Status == Passing && !s.LastResort }
+func isSound(s Shown) bool { return s.usable() && !s.LastResort }
 
 func isSuspect(s Shown) bool { return s.Suspect }
 
@@ -177,7 +177,7 @@ func count(answers []Shown, name string, is func(Shown) bool) (n int) {
 // service stays.
 func (c *Checker) compareSuspects(node int, answers []Shown, suspected []bool) {
 	usable := func(s Shown) bool { return suspected[s.Owner] && !s.LastResort && (s.usable() || s.Suspect) }
-	sound := func(s Shown) bool { return !suspected[s.Owner] && isPassing(s) }
+	sound := func(s Shown) bool { return !suspected[s.Owner] && isSound(s) }
 	for _, s := range answers {
 		want := usable(s) && count(answers, s.Name, usable) <= count(answers, s.Name, sound)
 		if s.Suspect != want {
@@ -231,7 +231,7 @@ func (c *Checker) compare(node int, a *App, st Standing, mine, answers []Shown) 
 		switch {
 		case j < 0 && st.Reachable:
 			c.fail(check.D3, node, "it lacks %v, whose node is reachable", is)
-		case j < 0 && st.Doubted && !st.Namesake && (want == Passing || want == Warning) && !passes(answers, is.Name):
+		case j < 0 && st.Doubted && !st.Namesake && (want == Passing || want == Warning) && !supplied(answers, is.Name):
 			c.fail(check.D4, node, "it does not offer %v as a last resort", is)
 		case j < 0:
 		case st.Reachable && mine[j].LastResort:

@@ -7,7 +7,7 @@
 //	    there; so what has failed or never passed is not offered, and what is deregistered stays gone
 //	D3  an agent shows exactly the instances that have arrived from each reachable member, and none of
 //	    other members but as a last resort; a dead member is not listed beside its replacement
-//	D4  a last resort is offered if and only if no instance of the service passes, for ten minutes at most,
+//	D4  a last resort is offered if and only if no instance of the service is usable, for ten minutes at most,
 //	    and never against a report, a maintenance mode or a check that has not passed; the instances of
 //	    suspects are critical if and only if at least as many others of the service pass
 //	D5  an index grows when its answer changes, and does not fall while the disk is kept
