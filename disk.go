@@ -160,7 +160,7 @@ func (d *disk) collect(n *Node) datadir.State {
 		if apart && slices.Contains(fresh.Missing, m.ID) {
 			m.State = member.Suspect // so that the node still expects it after a restart
 		}
-		if !m.Self && !n.loader.refused() { // those are outside the cluster, too
+		if !m.Self && m.Standing != member.Replaced && !n.loader.refused() { // who refuses this node is outside its cluster
 			s.Peers = append(s.Peers, datadir.Peer{
 				ID: m.ID, Name: member.Name(m.Name), Epoch: member.Epoch(m.Epoch), State: m.State, Addr: m.Addr,
 			})

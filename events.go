@@ -103,6 +103,7 @@ const (
 	// the members and their metadata again.
 	Resync      = view.Resync
 	Crashed     = view.Crashed
+	Replaced    = view.Replaced
 	Confirmed   = view.Confirmed
 	MetaOverdue = view.MetaOverdue
 	MetaCurrent = view.MetaCurrent

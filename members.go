@@ -12,6 +12,8 @@ import (
 //		ID    member.NodeID
 //		Name  string
 //		State member.State
+//		// Standing says whether it counts: it is present, silent, has ended, or was replaced.
+//		Standing member.Standing
 //		// Epoch and Incarnation are those of the newest claim; see [member.Claim].
 //		Epoch, Incarnation uint64
 //		// Addrs are the addresses that the member advertises. Addr is the first of them, which

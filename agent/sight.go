@@ -7,7 +7,6 @@ import (
 
 	"github.com/hearsay-gossip/hearsay"
 	"github.com/hearsay-gossip/hearsay/agent/catalog"
-	"github.com/hearsay-gossip/hearsay/agent/httpapi"
 	"github.com/hearsay-gossip/hearsay/agent/telemetry"
 	"github.com/hearsay-gossip/hearsay/client/api"
 	"github.com/hearsay-gossip/hearsay/internal/agent/federation"
@@ -130,14 +129,10 @@ func (a *Agent) seeNode(s *problem.Sight, stats *hearsay.Stats) {
 	if rival, found := rivalOf(members); found {
 		s.Rival = rival.Addr
 	}
-	if stats.Dead > 0 {
-		replaced := httpapi.Replaced(members)
-		for i := range members {
-			if m := &members[i]; m.State == member.Dead && !replaced[m.ID] {
-				s.Dead = append(s.Dead, m.ID)
-			}
+	for i := range members {
+		if m := &members[i]; m.State == member.Dead && m.Standing == member.Ended {
+			s.Dead = append(s.Dead, m.ID)
 		}
-		s.Freshness.Missing = slices.DeleteFunc(slices.Clone(s.Freshness.Missing), func(id member.NodeID) bool { return replaced[id] })
 	}
 }
 

@@ -58,6 +58,7 @@
 //
 //   - core/effect: the packets, rumors and events that they ask for.
 //   - core/agreement: when to compare what two peers know, and when all members agree.
+//   - core/census: which members count, and whether this node is on the smaller side of a partition.
 //   - core/draw: random choices that are the same in every release of Go.
 //   - core/internal/flow: flow control for large answers of anti-entropy.
 //   - core/roundtrip: a smoothed round trip.

@@ -56,7 +56,7 @@ func (e *expected) Unmet() []member.Name {
 	var met, unmet []member.Name
 	refused := slices.Clone(e.refused)
 	for i := range e.swim.Len() {
-		if v := e.swim.Member(i); v.Claim.State == member.Alive || explained(e.swim, &v) {
+		if v := e.swim.Member(i); v.Standing != member.Silent {
 			met = append(met, v.Name)
 			refused = slices.DeleteFunc(refused, func(a netip.AddrPort) bool { return a == v.Addr })
 		}
@@ -82,9 +82,4 @@ func (e *expected) retire(name member.Name) bool {
 	e.former = slices.Delete(e.former, i, i+1)
 	e.met = e.met || len(e.former) == 0
 	return true
-}
-
-// explained reports whether a member that is not alive writes nothing elsewhere.
-func explained(table *swim.Machine, v *View) bool {
-	return v.Claim.State == member.Left || v.Crashed || table.HasSuccessor(v)
 }

@@ -119,8 +119,8 @@ func (n *ledgerNode) Absent(dst []freshness.Absence) ([]freshness.Absence, int) 
 		if v.Claim.State == member.Suspect {
 			alive--
 		}
-		ended := explained(table, &v) || last && slices.Contains(n.refusing, v.Addr)
-		if !table.HasSuccessor(&v) { // a host that was replaced counts once
+		ended := v.Standing == member.Ended || last && slices.Contains(n.refusing, v.Addr)
+		if v.Standing != member.Replaced { // a host that was replaced counts once
 			dst = append(dst, freshness.Absence{ID: v.ID, Since: v.Since, Explained: ended})
 		}
 	})

@@ -54,7 +54,8 @@ func (n *Node) watchOver(kind core.Kind) {
 	switch kind {
 	case effect.MemberDied, effect.MemberUnreachable:
 		n.look()
-	case effect.MemberSuspected, effect.MemberRefuted, effect.MemberJoined, effect.MemberLeft, effect.MemberForgotten, effect.MemberCrashed:
+	case effect.MemberSuspected, effect.MemberRefuted, effect.MemberJoined, effect.MemberLeft, effect.MemberForgotten, effect.MemberCrashed,
+		effect.MemberReplaced:
 		if n.guard.Lost() > 0 {
 			n.look()
 		}

@@ -39,6 +39,7 @@ const (
 	PartitionSuspected = view.PartitionSuspected
 	PartitionOver      = view.PartitionOver
 	Crashed            = view.Crashed
+	Replaced           = view.Replaced
 	Confirmed          = view.Confirmed
 	MetaOverdue        = view.MetaOverdue
 	MetaCurrent        = view.MetaCurrent

@@ -84,6 +84,9 @@ const (
 	MetaOverdue
 	// MetaCurrent: the metadata of Member is no longer overdue.
 	MetaCurrent
+	// Replaced: Member was dead or had left already, and By has now taken its name. If that is so when it
+	// goes, there is only Died or Left, and Member.Standing tells it.
+	Replaced
 	eventKindEnd
 )
 
@@ -101,7 +104,7 @@ var eventKindNames = [eventKindEnd]string{
 	MetaSet: "fact-set", MetaDeleted: "fact-deleted", FactOrphaned: "fact-orphaned", SelfRefuted: "self-refuted",
 	IdentityOutdated: "identity-outdated", Paused: "paused", HealthChanged: "health-changed",
 	Degraded: "degraded", Mended: "mended", Crashed: "crashed", Confirmed: "confirmed",
-	MetaOverdue: "meta-overdue", MetaCurrent: "meta-current",
+	MetaOverdue: "meta-overdue", MetaCurrent: "meta-current", Replaced: "replaced",
 	PartitionSuspected: "partition-suspected", PartitionOver: "partition-over", Resync: "resync",
 }
 
@@ -121,7 +124,7 @@ var eventKinds = map[effect.Kind]EventKind{
 	effect.MetaSet: MetaSet, effect.MetaDeleted: MetaDeleted, effect.SharedOrphaned: FactOrphaned, effect.SelfRefuted: SelfRefuted,
 	effect.SelfOutdated: IdentityOutdated, effect.Paused: Paused, effect.HealthChanged: HealthChanged,
 	effect.MemberDegraded: Degraded, effect.MemberMended: Mended, effect.MemberCrashed: Crashed,
-	effect.SuspicionConfirmed: Confirmed, effect.MetaOverdue: MetaOverdue,
+	effect.SuspicionConfirmed: Confirmed, effect.MetaOverdue: MetaOverdue, effect.MemberReplaced: Replaced,
 }
 
 // Event is one thing that happened. The comment of its kind says which fields have a meaning

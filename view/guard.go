@@ -13,7 +13,7 @@ import (
 // likely than the death of a quarter of a cluster in one moment. Without a guard each side of
 // the cut would drop the other: a hash ring would move half of its keys, and a catalogue lose
 // its services, for nothing. So members that were declared dead together are held for a while;
-// see [Member.Held]. Members that are proven to have crashed are not missing, and never held.
+// see [Member.Held]. Only members whose standing is silent are missing.
 //
 // A Guard belongs to the driver of a machine, which calls [Guard.Look] when members have
 // changed, and at the time that Look has returned. The zero value of a field means its default.
@@ -32,8 +32,6 @@ type Guard struct {
 	held  map[member.NodeID]bool
 	// released are the recent dead that were not held. A suspect that may still answer does not bring them back.
 	released map[member.NodeID]bool
-	// replaced are the dead whose name a live member has had. They stay so if that one stops.
-	replaced map[member.NodeID]bool
 }
 
 // Defaults of [Guard].
@@ -55,7 +53,6 @@ const (
 // ones, has changed. next is when to call it again even if no member changes; zero means never.
 func (g *Guard) Look(now time.Time, members iter.Seq[*Member]) (changed bool, next time.Time) {
 	c := g.count(now, members)
-	g.replaced = c.replaced
 	many := c.missing >= 2 && c.missing*100 >= c.all*cmp.Or(g.Share, GuardShare) && g.Share >= 0
 	switch {
 	case many:
@@ -84,66 +81,40 @@ func (g *Guard) Look(now time.Time, members iter.Seq[*Member]) (changed bool, ne
 	return changed, end
 }
 
-// census is how many of the members are missing.
-type census struct {
-	all            int // without members that have left or crashed, died earlier, or were replaced
-	missing        int // suspect, unreachable or dead
-	lost           int // of these, unreachable or dead
-	fresh          int // of these, not released
-	dead, replaced map[member.NodeID]bool
+// tally is how many of the members are missing.
+type tally struct {
+	all     int // present, or silent and not dead since earlier
+	missing int // suspect, unreachable or dead
+	lost    int // of these, unreachable or dead
+	fresh   int // of these, not released
+	dead    map[member.NodeID]bool
 }
 
 // count counts the members. A dead member counts if it died in the last minute. While a partition
-// is suspected, it counts if it died at most a minute before the suspicion began, or later. A dead
-// member is not missing if a live member has its name: its node was restarted with another
-// identity. Of several dead members with one name only the last counts.
-func (g *Guard) count(now time.Time, members iter.Seq[*Member]) (c census) {
-	from := now
-	if !g.began.IsZero() {
-		from = g.began
-	}
-	from = from.Add(-atOnce)
-	lost := make(map[string]*Member) // by name
-	c.replaced = make(map[member.NodeID]bool)
+// is suspected, it counts if it died at most a minute before the suspicion began, or later.
+func (g *Guard) count(now time.Time, members iter.Seq[*Member]) tally {
+	from := cmp.Or(g.began, now).Add(-atOnce)
+	c := tally{dead: make(map[member.NodeID]bool)}
 	for m := range members {
-		recent := m.Since.After(g.ended)
+		dead, recent := m.State == member.Dead, m.Since.After(g.ended)
 		switch {
-		case m.State == member.Alive, m.State == member.Suspect && !recent:
+		case m.Standing == member.Ended, m.Standing == member.Replaced:
+		case dead && (!recent || !m.Since.After(from)):
+		case m.Standing == member.Present, !recent:
 			c.all++
-		case m.State == member.Suspect && !m.Unreachable:
+		case !dead && !m.Unreachable:
 			c.all++
 			c.missing++
-		case m.State == member.Dead && g.replaced[m.ID]:
-			c.replaced[m.ID] = true
-		case m.State == member.Suspect, m.State == member.Dead && recent && m.Since.After(from):
-			if former := lost[m.Name]; former == nil || m.Since.After(former.Since) {
-				lost[m.Name] = m
+		default:
+			c.all++
+			c.missing++
+			c.lost++
+			if !dead || !g.released[m.ID] {
+				c.fresh++
 			}
-		}
-	}
-	if len(lost) > 0 {
-		for m := range members {
-			if former := lost[m.Name]; former != nil && m.State == member.Alive {
-				c.replaced[former.ID] = true
-				delete(lost, m.Name)
+			if dead {
+				c.dead[m.ID] = true
 			}
-		}
-	}
-	for _, m := range lost {
-		if m.Crashed {
-			continue
-		}
-		c.all++
-		c.missing++
-		c.lost++
-		if m.State != member.Dead || !g.released[m.ID] {
-			c.fresh++
-		}
-		if m.State == member.Dead {
-			if c.dead == nil {
-				c.dead = make(map[member.NodeID]bool)
-			}
-			c.dead[m.ID] = true
 		}
 	}
 	return c

@@ -36,13 +36,13 @@ func (l Lens) Lookup(id member.NodeID) (Member, bool) {
 
 func (l Lens) show(v *core.View) Member {
 	return Member{
-		ID: v.ID, Name: string(v.Name), State: v.Claim.State,
+		ID: v.ID, Name: string(v.Name), State: v.Claim.State, Standing: v.Standing,
 		Epoch: uint64(v.Claim.Epoch), Incarnation: uint64(v.Claim.Incarnation),
 		Addr: v.Addr, Addrs: v.Addrs(), Since: l.Wall(v.Since),
 		Accuser: v.By, NameConflict: v.Rival, Zone: l.Machine.Zone(v.ID), Self: v.ID == l.ID,
 		Unreachable: v.Unreachable, Abandoned: v.Abandoned, Flapping: v.Flapping, Degraded: l.Machine.Degraded(v),
 		Confirmed: v.Confirmed, Crashed: v.Crashed, MetaOverdue: l.Machine.MetaOverdue(v.ID),
-		Held: l.Guard != nil && v.Claim.State == member.Dead && !v.Crashed && l.Guard.Holds(v.ID),
+		Held: l.Guard != nil && v.Claim.State == member.Dead && v.Standing == member.Silent && l.Guard.Holds(v.ID),
 	}
 }
 
@@ -78,7 +78,7 @@ func (l Lens) UndampedEvent(at time.Time, e *core.Event) (Event, bool) {
 	var known bool
 	if out.Member, known = l.Lookup(id); !known { // forgotten: the event has all that is left
 		out.Member = Member{
-			ID: e.ID, Name: string(e.Name), State: e.Claim.State,
+			ID: e.ID, Name: string(e.Name), State: e.Claim.State, Standing: member.Ended,
 			Epoch: uint64(e.Claim.Epoch), Incarnation: uint64(e.Claim.Incarnation),
 		}
 	}

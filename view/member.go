@@ -14,6 +14,8 @@ type Member struct {
 	ID    member.NodeID
 	Name  string
 	State member.State
+	// Standing says whether it counts: it is present, silent, has ended, or was replaced.
+	Standing member.Standing
 	// Epoch and Incarnation are those of the newest claim; see [member.Claim].
 	Epoch, Incarnation uint64
 	// Addrs are the addresses that the member advertises. Addr is the first of them, which
@@ -72,7 +74,7 @@ func (m Member) Discovered() (Member, bool) {
 
 // Equal reports whether two views of a member say the same.
 func (m *Member) Equal(o *Member) bool {
-	return m.ID == o.ID && m.Name == o.Name && m.State == o.State &&
+	return m.ID == o.ID && m.Name == o.Name && m.State == o.State && m.Standing == o.Standing &&
 		m.Epoch == o.Epoch && m.Incarnation == o.Incarnation &&
 		m.Addr == o.Addr && slices.Equal(m.Addrs, o.Addrs) &&
 		m.Since.Equal(o.Since) && m.Accuser == o.Accuser && m.NameConflict == o.NameConflict &&

@@ -113,7 +113,7 @@ func (t toldMembers) changes(now []hearsay.Member) api.LiveMembers {
 func looksSame(a, b *hearsay.Member) bool {
 	return a.Name == b.Name && a.State == b.State && a.Epoch == b.Epoch && a.Incarnation == b.Incarnation && a.Addr == b.Addr &&
 		a.Zone == b.Zone && a.Accuser == b.Accuser && a.NameConflict == b.NameConflict && a.Unreachable == b.Unreachable &&
-		a.Flapping == b.Flapping && a.Degraded == b.Degraded && a.Held == b.Held
+		a.Flapping == b.Flapping && a.Degraded == b.Degraded && a.Held == b.Held && a.Standing == b.Standing
 }
 
 // rumors is a sample of the messages that came. It is safe for concurrent use.

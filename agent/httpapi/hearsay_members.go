@@ -34,14 +34,13 @@ func (h *hearsayMembers) list(w http.ResponseWriter, r *http.Request) error {
 		return err
 	}
 	out := membersOf(seen(chosen, callerOf(r).seesMember))
-	replaced := Replaced(h.node.Members())
 	var versions map[member.NodeID]string
 	if h.catalog != nil {
 		versions = h.catalog.Versions()
 	}
 	for i := range out {
 		if id, err := member.ParseNodeID(out[i].ID); err == nil {
-			out[i].Version, out[i].Replaced = versions[id], replaced[id]
+			out[i].Version = versions[id]
 		}
 	}
 	return ok(w, out)
@@ -95,6 +94,7 @@ func memberOf(m *hearsay.Member) api.Member {
 		Name: m.Name, ID: m.ID.String(), Address: m.Addr.String(), State: m.State.String(),
 		Epoch: m.Epoch, Incarnation: m.Incarnation, Since: m.Since.UTC().Round(0),
 		Accuser: idOf(m.Accuser), Conflict: m.NameConflict, Zone: m.Zone, Unreachable: m.Unreachable, Flapping: m.Flapping, Degraded: m.Degraded, Held: m.Held, Self: m.Self,
+		Replaced: m.Standing == member.Replaced,
 	}
 	for _, a := range m.Addrs {
 		out.Addresses = append(out.Addresses, a.String())

@@ -81,11 +81,10 @@ func listOf(members []hearsay.Member) string {
 // name in [Config].
 func listedMembers(node Node, listLeft time.Duration) (shown []hearsay.Member, hidden map[member.State]int) {
 	all := node.Members()
-	replaced := Replaced(all)
 	hidden = make(map[member.State]int)
 	for i := range all {
 		m := &all[i]
-		gone := !m.Self && (m.State == member.Left || replaced[m.ID])
+		gone := !m.Self && (m.State == member.Left || m.Standing == member.Replaced)
 		if gone && listLeft != 0 && time.Since(m.Since) >= listLeft || isPruned(node, m) {
 			hidden[m.State]++
 			continue
@@ -95,18 +94,12 @@ func listedMembers(node Node, listLeft time.Duration) (shown []hearsay.Member, h
 	return shown, hidden
 }
 
-// Replaced returns the dead members whose name a live member has, as when a host was set up again
+// Replaced returns the dead members that another one has replaced, as when a host was set up again
 // without its data.
 func Replaced(members []hearsay.Member) map[member.NodeID]bool {
-	live := make(map[string]bool, len(members))
-	for i := range members {
-		if members[i].Live() {
-			live[members[i].Name] = true
-		}
-	}
 	replaced := make(map[member.NodeID]bool)
 	for i := range members {
-		if m := &members[i]; m.State == member.Dead && live[m.Name] {
+		if m := &members[i]; m.State == member.Dead && m.Standing == member.Replaced {
 			replaced[m.ID] = true
 		}
 	}

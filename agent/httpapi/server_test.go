@@ -49,7 +49,7 @@ func (f *fake) Members() []hearsay.Member {
 	since := time.Date(2026, 1, 2, 3, 4, 5, 0, time.UTC)
 	return []hearsay.Member{
 		{ID: id(1), Name: "a", State: member.Alive, Epoch: 7, Incarnation: 2, Addr: addr, Addrs: []netip.AddrPort{addr}, Since: since, Self: true},
-		{ID: id(2), Name: "b", State: member.Dead, Addr: addr, Since: since, Accuser: id(1)},
+		{ID: id(2), Name: "b", State: member.Dead, Standing: member.Replaced, Addr: addr, Since: since, Accuser: id(1)},
 		{ID: id(3), Name: "b", State: member.Alive, Addr: addr, Since: since, NameConflict: true, Zone: "us"},
 		{ID: id(4), Name: id(1).String(), State: member.Alive, Addr: addr, Since: since},
 	}

@@ -118,7 +118,7 @@ var (
 	problem     = desc("problem", "1 while the agent has the problem with this code; hearsay info shows its cause and its remedy.", "code", "severity")
 	dataAge     = desc("data_age_seconds", "Time since this node last had evidence that it lacked nothing that its peers had; 0 while it is current.")
 	members     = desc("members", "Members that this node knows, including itself.", "state")
-	replaced    = desc("members_replaced", "Dead members whose name a live member has.")
+	replaced    = desc("members_replaced", "Dead members whose name another member has taken.")
 	twin        = desc("twin", "1 while another process runs with the key of this node.")
 	partition   = desc("partition_suspected", "1 while so many members are missing that a network partition is suspected.")
 	deaf        = desc("deaf_seconds", "Seconds since this node last heard from another member, although some should have sent packets; 0 normally.")

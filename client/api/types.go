@@ -20,7 +20,7 @@ type Member struct {
 	Flapping    bool      `json:"flapping,omitempty"`    // back after repeated failures; not yet in discovery
 	Degraded    string    `json:"degraded,omitempty"`    // why it does its work badly, though it lives
 	Held        bool      `json:"held,omitempty"`        // dead, but so many died at once that discovery keeps it
-	Replaced    bool      `json:"replaced,omitempty"`    // dead, and a live member has its name
+	Replaced    bool      `json:"replaced,omitempty"`    // gone, and another member has taken its name
 	Self        bool      `json:"self"`
 }
 

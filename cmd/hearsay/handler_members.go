@@ -5,7 +5,6 @@ import (
 	"context"
 	"strings"
 
-	"github.com/hearsay-gossip/hearsay/client"
 	"github.com/hearsay-gossip/hearsay/client/api"
 )
 
@@ -64,17 +63,9 @@ func (h *handler) noteMembers(ctx context.Context) error {
 	return nil
 }
 
-// isReplaced reports whether an event is the end of a member whose name another live one has. Handlers know members
+// isReplaced reports whether an event is about a member whose name another one has taken. Handlers know members
 // by their names, and would remove that one.
-func isReplaced(ctx context.Context, cl *client.Client, e *api.Event) bool {
-	if e.Kind != "died" && e.Kind != "left" {
-		return false
-	}
-	ctx, cancel := context.WithTimeout(ctx, handlerGrace)
-	defer cancel()
-	holder, err := cl.Member(ctx, e.Member.Name)
-	return err == nil && holder.ID != e.Member.ID && (holder.State == "alive" || holder.State == "suspect")
-}
+func isReplaced(e *api.Event) bool { return e.Member != nil && e.Member.Replaced }
 
 // memberKinds are the kinds of news about members for which a command runs, with Serf's names.
 var memberKinds = map[string]string{

@@ -1,12 +1,8 @@
 package main
 
 import (
-	"fmt"
-	"net/http"
-	"net/http/httptest"
 	"testing"
 
-	"github.com/hearsay-gossip/hearsay/client"
 	"github.com/hearsay-gossip/hearsay/client/api"
 )
 
@@ -20,18 +16,9 @@ func TestASuspectThatMovesIsAnUpdate(t *testing.T) {
 }
 
 func TestHandlersAreNotToldOfAReplacedMember(t *testing.T) {
-	agent := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
-		w.Header().Set("Content-Type", "application/json")
-		fmt.Fprint(w, `{"name":"web","id":"new","state":"alive"}`)
-	}))
-	defer agent.Close()
-	cl, err := client.New(agent.URL, client.Options{})
-	if err != nil {
-		t.Fatal(err)
-	}
-	for id, want := range map[string]bool{"old": true, "new": false} {
-		if isReplaced(t.Context(), cl, &api.Event{Kind: "died", Member: &api.Member{Name: "web", ID: id}}) != want {
-			t.Errorf("the death of %s: want replaced: %t", id, want)
+	for _, want := range []bool{true, false} {
+		if isReplaced(&api.Event{Kind: "died", Member: &api.Member{Name: "web", Replaced: want}}) != want {
+			t.Errorf("want replaced: %t", want)
 		}
 	}
 }

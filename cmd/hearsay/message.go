@@ -283,7 +283,7 @@ func (c *messageWatchCmd) handle(t *terminal, cl *client.Client) error {
 	go func() {
 		var failure error
 		for e, err := range c.events(&reader, cl) {
-			if failure = err; err == nil && !isReplaced(ctx, cl, &e) {
+			if failure = err; err == nil && !isReplaced(&e) {
 				waiting.put(e)
 			}
 		}

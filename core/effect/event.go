@@ -142,6 +142,9 @@ const (
 	SuspicionConfirmed
 	// MemberObsolete: ID at Addr is refused, since its protocol is too old. Reason says what to do.
 	MemberObsolete
+	// MemberReplaced: ID was gone already, and By has now taken its name. If the name passes on as it
+	// goes, there is only MemberDied or MemberLeft.
+	MemberReplaced
 	kindEnd
 )
 
@@ -149,7 +152,7 @@ var kindNames = [...]string{
 	MemberJoined: "member-joined", MemberUpdated: "member-updated", MemberSuspected: "member-suspected",
 	MemberUnreachable: "member-unreachable",
 	MemberCrashed:     "member-crashed", SuspicionConfirmed: "suspicion-confirmed",
-	MemberSettled: "member-settled",
+	MemberSettled: "member-settled", MemberReplaced: "member-replaced",
 	MemberRefuted: "member-refuted", MemberDied: "member-died", MemberLeft: "member-left",
 	MemberForgotten: "member-forgotten", NameConflict: "name-conflict", NameResolved: "name-resolved",
 	SelfRefuted: "self-refuted", SelfOutdated: "self-outdated", MetaSet: "fact-set", MetaDeleted: "fact-deleted",

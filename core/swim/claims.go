@@ -75,10 +75,14 @@ func newer(c member.Claim, e *entry) bool {
 // earlier incarnation. The caller sets the state.
 func (c *claims) renew(e *entry, rec *wire.Record, body []byte) {
 	c.judge.clear(e)
-	if e.Name() != rec.Name {
+	renamed := e.Name() != rec.Name
+	if renamed {
 		c.table.giveUpName(e)
 	}
 	c.table.set(e, c.keep(body), e.state)
+	if renamed { // the record may be a goodbye
+		c.table.keepName(e)
+	}
 }
 
 // revive accepts a later epoch or incarnation of a known member, which has refuted, restarted,
@@ -106,6 +110,7 @@ func (c *claims) revive(now member.Time, via effect.Peer, e *entry, rec *wire.Re
 	case before.State == member.Dead:
 		c.flaps.onReturn(now, e)
 	}
+	c.table.reportReplaced(e)
 	c.cfg.Out.Report(effect.Event{
 		Kind: revival(before, e.claim()), ID: e.ID(), Name: e.Name(), Claim: e.claim(), Damped: e.flapping.until != 0,
 		Former: former,
@@ -144,6 +149,7 @@ func (c *claims) admit(now member.Time, via effect.Peer, rec *wire.Record, body 
 		e.foundGone, c.payload.foundGone = true, e
 		e.died(now)
 		c.table.insert(e)
+		c.table.keepName(e)
 		return // it was gone before this node knew it: it is listed, but neither reported nor spread
 	}
 	c.table.insert(e)
@@ -151,6 +157,7 @@ func (c *claims) admit(now member.Time, via effect.Peer, rec *wire.Record, body 
 	if via.Lane == effect.Stream || !c.forming.rushing(now) {
 		c.passOn(via, e)
 	}
+	c.table.reportReplaced(e)
 	c.cfg.Out.Report(effect.Event{Kind: effect.MemberJoined, ID: e.ID(), Name: e.Name(), Claim: e.claim()})
 	c.table.claimName(e)
 }

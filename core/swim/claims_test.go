@@ -455,3 +455,41 @@ func TestTheLongestWaitingRivalInherits(t *testing.T) {
 	}
 	checkInvariants(t, r.Machine)
 }
+
+func (r *rig) wantStandings(want map[int]member.Standing) {
+	r.Helper()
+	for n, standing := range want {
+		if v, _ := r.Lookup(newPerson(n).id); v.Standing != standing {
+			r.Errorf("member %d is %s, want %s", n, v.Standing, standing)
+		}
+	}
+}
+
+func TestAMemberIsReplacedForGood(t *testing.T) {
+	heir := newPerson(7)
+	heir.name = newPerson(1).name
+	r := newRig(t, 2)
+	r.kill(1, 2)
+	r.wantStandings(map[int]member.Standing{1: member.Silent, 2: member.Present})
+	r.clear()
+	r.hear(heir.record(member.Alive, 1, 0))
+	r.wantEvents(effect.MemberReplaced, effect.MemberJoined)
+	r.hear(heir.record(member.Left, 1, 1))
+	r.wantStandings(map[int]member.Standing{1: member.Replaced, 7: member.Ended})
+	r.claims.forget(r.entry(7))
+	r.wantStandings(map[int]member.Standing{1: member.Replaced})
+	r.hear(newPerson(1).record(member.Alive, 1, 1))
+	r.wantStandings(map[int]member.Standing{1: member.Present})
+}
+
+// A process that crashes again and again, and gets a new identity each time, is one silent member.
+func TestOfTheDeadWithOneNameTheLastCounts(t *testing.T) {
+	r := newRig(t, 2)
+	for i, age := range []time.Duration{time.Hour, time.Minute, 2 * time.Hour} {
+		p := newPerson(7 + i)
+		p.name = "web"
+		r.OnAccuse(r.now, newPerson(1).peer(), &wire.Accuse{Subject: p.id, Claim: claim(member.Dead, 1, 0), Age: age})
+		r.hear(p.record(member.Alive, 1, 0))
+	}
+	r.wantStandings(map[int]member.Standing{7: member.Replaced, 8: member.Silent, 9: member.Replaced})
+}

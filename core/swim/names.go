@@ -1,6 +1,7 @@
 package swim
 
 import (
+	"github.com/hearsay-gossip/hearsay/core/census"
 	"github.com/hearsay-gossip/hearsay/core/effect"
 	"github.com/hearsay-gossip/hearsay/internal/index"
 	"github.com/hearsay-gossip/hearsay/member"
@@ -86,8 +87,24 @@ func (t *table) passOnName(e *entry) {
 	}
 }
 
-// HasSuccessor reports whether another member has taken the name of one that is gone.
-func (t *table) HasSuccessor(v *View) bool {
-	holder := t.holder(v.Name)
-	return v.Claim.State.Gone() && holder != nil && holder.ID() != v.ID
+// keepName gives a member that is gone its name, unless a live member holds it or one that went later.
+func (t *table) keepName(e *entry) {
+	holder := t.holder(e.Name())
+	if holder == nil || holder.state.Gone() && holder.since < e.since {
+		t.reportReplaced(e)
+		t.setHolder(holder, e)
+	}
+}
+
+// reportReplaced is called before e takes its name. It reports the member that is replaced by that, if any.
+func (t *table) reportReplaced(e *entry) {
+	if holder := t.holder(e.Name()); holder != nil && holder != e && holder.state.Gone() {
+		t.cfg.Out.Report(effect.Event{Kind: effect.MemberReplaced, ID: holder.ID(), Name: holder.Name(), Claim: holder.claim(), By: e.ID()})
+	}
+}
+
+// standing returns the standing of a member.
+func (t *table) standing(e *entry) member.Standing {
+	nameless := e.state.Gone() && t.holder(e.Name()) != e
+	return census.Signs{State: e.state, Crashed: e.hasCrashed(), Nameless: nameless}.Standing()
 }

@@ -17,6 +17,8 @@ type View struct {
 	Since  member.Time   // when the state began
 	By     member.NodeID // the first accuser of a suspect or dead member
 	Rival  bool          // another member holds the name
+	// Standing says whether it counts.
+	Standing member.Standing
 	// Confirmed: it is a suspect, and so many members have failed to reach it that it is declared dead
 	// unless it refutes.
 	Confirmed bool
@@ -81,7 +83,7 @@ func (t *table) view(e *entry) View {
 		ID: e.ID(), Name: e.Name(), Addr: e.Addr(), Record: e.SignedRecord, Claim: e.claim(),
 		Since: e.since, By: e.accuser(), Rival: e.rival, Unreachable: e.suspicion.unreachable, Abandoned: e.suspicion.abandoned,
 		Degraded: e.complaints.degraded != 0, Flapping: e.flapping.until != 0, Confirmed: e.suspicion.confirmed, Crashed: e.hasCrashed(),
-		Shielded: e.shielded,
+		Shielded: e.shielded, Standing: t.standing(e),
 	}
 	if e == t.self {
 		v.Addr = t.cfg.Addrs[0] // with its IPv6 zone, which means something on this host alone

@@ -227,7 +227,7 @@ func TestTroubledMembersGetHalfOfTheSample(t *testing.T) {
 func TestDeadMembersAreNamedUnlessReplacedOrExplained(t *testing.T) {
 	members := listed([]hearsay.Member{
 		{Name: "a", State: member.Alive, Self: true},
-		{Name: "a", State: member.Dead},
+		{Name: "a", State: member.Dead, Standing: member.Replaced},
 		{Name: "b", State: member.Left},
 		{Name: "c", State: member.Dead},
 		{Name: "d", State: member.Dead},

@@ -14,15 +14,10 @@ import (
 const sampleMax = 16
 
 // listed returns the members that should be running, this node first. It leaves out those that have
-// left, and dead ones whose name a live member has taken.
+// left, or were replaced.
 func listed(members []hearsay.Member) []hearsay.Member {
-	live := make(map[string]bool)
-	for _, m := range members {
-		live[m.Name] = live[m.Name] || m.Live()
-	}
 	return slices.DeleteFunc(slices.Clone(members), func(m hearsay.Member) bool {
-		replaced := m.State == member.Dead && live[m.Name]
-		return !m.Self && (m.State == member.Left || replaced)
+		return !m.Self && (m.State == member.Left || m.Standing == member.Replaced)
 	})
 }
 

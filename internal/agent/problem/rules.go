@@ -112,11 +112,10 @@ func membersMissing(s *Sight) finding {
 }
 
 func membersDead(s *Sight) finding {
-	crashed := slices.DeleteFunc(slices.Clone(s.Dead), func(id member.NodeID) bool { return slices.Contains(s.Freshness.Missing, id) })
-	if len(crashed) == 0 {
+	if len(s.Dead) == 0 {
 		return finding{}
 	}
-	return found("crashed, and not replaced: %s", s.names(crashed))
+	return found("crashed, and not replaced: %s", s.names(s.Dead))
 }
 
 // dataStale finds old data with which the agent answers. One that is loading refuses to answer.

@@ -17,7 +17,7 @@ type Sight struct {
 	Self view.Member
 	// NameOf returns the name of a member; empty if it is not known. It may be nil while no field has an ID.
 	NameOf func(member.NodeID) string
-	// Dead are the dead members whose names no live member has taken.
+	// Dead are the members that have crashed, and were not replaced.
 	Dead []member.NodeID
 	// Rival is the address of another live member with the name of this node.
 	Rival netip.AddrPort

@@ -223,7 +223,7 @@ func sameService(a, b *Service) bool {
 // sameNode reports whether two views of a node look the same in answers.
 func sameNode(a, b *Node) bool {
 	return a.ID == b.ID && a.Name == b.Name && a.Address == b.Address && a.Datacenter == b.Datacenter &&
-		a.Created == b.Created && a.Changed == b.Changed && a.State.Gone() == b.State.Gone() &&
+		a.Created == b.Created && a.Changed == b.Changed && a.State.Gone() == b.State.Gone() && a.replaced == b.replaced &&
 		maps.Equal(a.Tagged, b.Tagged) && maps.Equal(a.Meta, b.Meta)
 }
 

@@ -159,7 +159,7 @@ func (s *hosts) set(key string, n *Node, r reach) *host {
 	if h.node != nil && h.node.Name != n.Name {
 		s.settleName(h.node.Name)
 	}
-	h.hidden = r != reachable && (n.State == member.Left || h.hidden && h.node.Created == n.Created)
+	h.hidden = r != reachable && (n.State == member.Left || n.replaced || h.hidden && h.node.Created == n.Created)
 	h.node, h.reach = n, r
 	s.list(h)
 	s.settleName(n.Name)
@@ -175,12 +175,12 @@ func (s *hosts) suspect(h *host, suspected bool) {
 	}
 }
 
-// settleName hides the hosts of a name that another one has replaced. A member stays hidden until it
-// is reachable again, a node from outside only while a member has its name.
+// settleName decides between a member and a node from outside that have one name. The member is hidden
+// until it is reachable again, the other node only while the member is reachable.
 func (s *hosts) settleName(name string) {
 	all := s.byName[fold(name)]
 	for _, h := range all {
-		hidden := slices.ContainsFunc(all, h.isReplacedBy)
+		hidden := slices.ContainsFunc(all, h.yieldsTo)
 		if hidden != h.hidden && (hidden || h.node.Member.IsZero()) {
 			h.hidden = hidden
 			s.touchHost(h)
@@ -189,18 +189,16 @@ func (s *hosts) settleName(name string) {
 	}
 }
 
-// isReplacedBy reports whether another host with the same name has taken the place of h. Names that
-// differ in case do not replace each other, since earlier releases took them for different nodes.
-func (h *host) isReplacedBy(other *host) bool {
+// yieldsTo reports whether another host takes the name of h. Between two members their standing decides.
+// Names that differ in case are different, since earlier releases took them for different nodes.
+func (h *host) yieldsTo(other *host) bool {
 	switch {
-	case h.node.Name != other.node.Name:
+	case h == other || h.node.Name != other.node.Name:
 		return false
 	case h.node.Member.IsZero():
-		return other != h && other.reach == reachable
-	case h.reach == reachable:
-		return false
+		return other.reach == reachable
 	}
-	return other.reach == reachable || other.node.Since.After(h.node.Since) && (!other.hidden || other.node.State == member.Left)
+	return h.reach != reachable && other.node.Member.IsZero()
 }
 
 // list makes a host known by its name and its ID.

@@ -141,7 +141,7 @@ func reachOf(m *view.Member) reach {
 func (s *members) nodeOf(m *view.Member) *Node {
 	n := &Node{
 		ID: UUIDOf(m.ID), Name: m.Name, Address: m.Addr.Addr().String(), Datacenter: cmp.Or(s.datacenter, m.Zone, DefaultDatacenter),
-		Member: m.ID, State: m.State, Since: m.Since, Created: m.Epoch, Changed: m.Epoch,
+		Member: m.ID, State: m.State, Since: m.Since, Created: m.Epoch, Changed: m.Epoch, replaced: m.Standing == member.Replaced,
 	}
 	family := "ipv6"
 	if m.Addr.Addr().Unmap().Is4() {

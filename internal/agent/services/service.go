@@ -126,6 +126,8 @@ type Node struct {
 	// Since is when the member entered its state.
 	Since            time.Time
 	Created, Changed uint64 // as those of Service
+
+	replaced bool // the standing of the member
 }
 
 // Instance is a service on its node, with all checks that decide its status.

@@ -143,6 +143,7 @@ func TestANameMeansTheNodeThatHasTakenIt(t *testing.T) {
 	}
 	listed("dead", old)
 	heir := r.join("host")
+	r.change(old, func(m *view.Member) { m.State, m.Standing = member.Dead, member.Replaced })
 	listed("replaced", heir)
 	if checks := reader.Checks(); slices.ContainsFunc(checks, func(k *Check) bool { return k.Status != Passing }) {
 		t.Errorf("checks of the old node are left: %+v", checks)

@@ -46,6 +46,8 @@ func (l *Log) Event(e *view.Event) {
 		l.Info("member died", peer, id, "reason", e.Reason, "by", e.By.Short())
 	case view.Crashed:
 		l.Info("dead member has crashed: its host refuses connections", peer, id)
+	case view.Replaced:
+		l.Info("member replaced: another one has its name", peer, id, "by", e.By.Short())
 	case view.MetaOverdue:
 		l.Warn("metadata of a member does not arrive", peer, id)
 	case view.MetaCurrent:

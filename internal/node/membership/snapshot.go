@@ -145,17 +145,15 @@ func (s *Snapshot) index() {
 }
 
 // each visits all members, hidden ones included, for the guard. A member that is alive has only
-// its state and name, and is valid until the next call of visit; the guard keeps the others.
+// its state and standing.
 func (s *Snapshot) each(visit func(*view.Member) bool) {
-	var m view.Member
+	present := &view.Member{State: member.Alive, Standing: member.Present}
 	for _, r := range s.rows {
-		if r.rest.Value().state == member.Alive {
-			if m.State, m.Name = member.Alive, string(r.record.Name()); !visit(&m) {
-				return
-			}
-			continue
+		m := present
+		if r.rest.Value().state != member.Alive {
+			m = new(r.member())
 		}
-		if missing := r.member(); !visit(&missing) {
+		if !visit(m) {
 			return
 		}
 	}

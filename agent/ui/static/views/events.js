@@ -132,6 +132,7 @@ function sentence(e, cluster) {
 	case "unreachable": return `${who} is unreachable: dead, or behind a partition`;
 	case "recovered": return `${who} is back`;
 	case "died": return `${who} is dead: ${e.reason}`;
+	case "replaced": return `${who} was replaced: another member has its name`;
 	case "crashed": return `${who} has crashed: its host refuses connections`;
 	case "left": return `${who} has left (${e.reason === "goodbye" ? "graceful leave" : e.reason})`;
 	case "forgotten": return `${who} is no longer listed`;
