@@ -1,0 +1,174 @@
+package oracle
+
+import (
+	"cmp"
+	"slices"
+	"time"
+)
+
+// put is a write of metadata; a deletion has no value.
+type put struct {
+	key, value string
+	at         time.Duration
+}
+
+// Put says that a node has written its metadata, or deleted a key of it with "".
+func (o *Oracle) Put(node int, key, value string) {
+	r := o.nodes[node].run
+	r.puts = append(slices.DeleteFunc(r.puts, func(p put) bool { return p.key == key }), put{key, value, o.c.Now()})
+}
+
+// holders counts the nodes that have shown a write for longer than it takes to pass it on.
+func (o *Oracle) holders(nodes []int, w *Write) (count int) {
+	for _, i := range nodes {
+		r := o.nodes[i].run
+		if since, seen := r.seen[w]; seen && (w.Deletes || r.shown[w.Key] == w) && o.c.Now()-since >= o.bounds.Notice {
+			count++
+		}
+	}
+	return count
+}
+
+// flow checks that nodes between which data can pass have each other's.
+func (o *Oracle) flow(group []int) {
+	if len(group) > 1 && !o.world.whole {
+		o.checked(Flows)
+	}
+	for _, i := range group {
+		for _, w := range o.store.all {
+			if o.lacks(o.nodes[i].run, w) && o.holders(group, w) > 0 {
+				o.failf(Flows, i, "it has a path to a member that shows %v, and lacks that", w)
+			}
+		}
+		o.hasMeta(Flows, i, group, o.bounds.Notice)
+	}
+}
+
+// hasMeta checks that a node has the metadata that others wrote some time ago or earlier.
+func (o *Oracle) hasMeta(rule Rule, node int, owners []int, ago time.Duration) {
+	for _, owner := range owners {
+		for _, p := range o.nodes[owner].run.puts {
+			if o.c.Now()-p.at >= ago && o.c.Meta(node, owner, p.key) != p.value {
+				o.failf(rule, node, "it has a path to the owner, and lacks the metadata %q of %v", p.key, p.at)
+			}
+		}
+	}
+}
+
+// converge checks that nodes show the same. Values may expire at different times.
+func (o *Oracle) converge(core []int) {
+	o.checked(Converges)
+	for _, i := range core {
+		for _, key := range o.store.keys {
+			a, b := o.nodes[core[0]].run.shown[key], o.nodes[i].run.shown[key]
+			if one := cmp.Or(a, b); a != b && (a != nil && b != nil || one.TTL == 0) {
+				o.failf(Converges, i, "the members still differ in %q, of which one shows %v", key, one)
+			}
+		}
+		o.hasMeta(Converges, i, core, 0)
+	}
+}
+
+// sayBehind checks that a node is stale if it lacks what most of the members that it reaches have.
+func (o *Oracle) sayBehind(group []int) {
+	for _, i := range group {
+		for _, w := range o.store.all {
+			if !o.lacks(o.nodes[i].run, w) || 2*o.holders(group, w) <= len(group)-1 {
+				continue
+			}
+			o.checked(SaysBehind)
+			if o.c.Current(i) {
+				o.failf(SaysBehind, i, "it is current, and lacks %v, which most members that it reaches show", w)
+			}
+		}
+	}
+}
+
+// smallerSides checks that a side of a partition is stale if it has lost as many running members as it has kept.
+func (o *Oracle) smallerSides() {
+	var all []int
+	for i, n := range o.nodes {
+		if n.member || n.run != nil {
+			all = append(all, i)
+		}
+	}
+	for _, side := range o.groups(all, Broken) {
+		lost, retired, forgot := 0, 0, false
+		for _, i := range all {
+			switch n := &o.nodes[i]; {
+			case slices.Contains(side, i):
+				forgot = forgot || n.lostData >= o.world.broke
+			case n.member && n.run != nil:
+				lost++
+				if n.retired {
+					retired++
+				}
+			}
+		}
+		forgotten := o.c.Now()-o.world.broke >= o.bounds.Forget
+		if lost < len(side) || o.except(NoLongerCounts, lost-retired < len(side) || forgotten) || o.except(ForgotCluster, forgot) {
+			continue
+		}
+		for _, i := range side {
+			if o.nodes[i].run == nil || o.c.Link(i, i) != Sound {
+				continue
+			}
+			o.checked(SaysMinority)
+			if o.c.Current(i) {
+				o.failf(SaysMinority, i, "it is current on a side of %d, and %d members that count run on the other", len(side), lost-retired)
+			}
+		}
+	}
+}
+
+// stayCurrent checks that nodes with sound links to each other are current if they are most of the members,
+// whatever is wrong with the rest.
+func (o *Oracle) stayCurrent(group []int) {
+	members := 0
+	for _, n := range o.nodes {
+		if n.counts {
+			members++
+		}
+	}
+	if 2*len(group) <= members {
+		return
+	}
+	o.checked(StaysCurrent)
+	for _, i := range group {
+		if !o.c.Current(i) {
+			o.failf(StaysCurrent, i, "it is stale, and one of %d healthy members among %d", len(group), members)
+		}
+	}
+}
+
+// stayAlive checks that nodes with sound links to each other list each other.
+func (o *Oracle) stayAlive(group []int) {
+	o.checked(StaysAlive)
+	for _, a := range group {
+		if slices.ContainsFunc(group, func(b int) bool { s := o.c.Lists(a, b); return s != Alive && s != Suspect }) {
+			o.failf(StaysAlive, a, "a member that it reaches is dead or missing in its list")
+		}
+	}
+}
+
+// failureKnown checks that all know of a single failure, once its bound has passed.
+func (o *Oracle) failureKnown(f *failure) {
+	bound := o.bounds.Silence
+	if f.refuses {
+		bound = o.bounds.Crash
+	}
+	if bound == 0 || o.c.Now()-o.nodes[f.node].stopped < bound {
+		return
+	}
+	o.world.failure = nil
+	running := o.running()
+	if o.except(FewWitnesses, len(running) < 3) {
+		return
+	}
+	o.checked(CrashKnown)
+	for _, i := range running {
+		if s := o.c.Lists(i, f.node); s == Alive || s == Suspect {
+			o.failf(CrashKnown, i, "%v after a single failure it does not list the member as dead", bound)
+		}
+	}
+}

@@ -1,0 +1,61 @@
+package oracle
+
+import "time"
+
+// message is a broadcast.
+type message struct {
+	by   *run
+	at   time.Duration
+	twin bool
+}
+
+// newFor is how long a member cannot tell a lost message from one that was sent before it joined.
+const newFor = 15 * time.Second
+
+// Sent says that a node has broadcast a message. No two have the same number. A twin has restarted with
+// a clock that went back, and has not noticed yet that others take it for its former run.
+func (o *Oracle) Sent(node int, number uint64, twin bool) {
+	o.subject(10)
+	m := &message{o.nodes[node].run, o.c.Now(), twin}
+	o.sent[number], o.order = m, append(o.order, m)
+}
+
+// Received says that the application of a node got a message.
+func (o *Oracle) Received(node int, number uint64) {
+	r, m := o.nodes[node].run, o.sent[number]
+	if m == nil {
+		return
+	}
+	o.checked(Once)
+	if r.got[m] {
+		o.failf(Once, node, "it gets the message of %v again", m.at)
+	}
+	r.got[m] = true
+}
+
+// Missed says that the application of a node was told that it missed some messages of a sender.
+func (o *Oracle) Missed(node, sender, count int) { o.nodes[node].run.missed[sender] += count }
+
+// heard checks that nodes have reported as many messages as they lack.
+func (o *Oracle) heard(core []int) {
+	stays := make(map[*run]bool)
+	for _, i := range core {
+		stays[o.nodes[i].run] = true
+	}
+	for _, i := range core {
+		r, lacks := o.nodes[i].run, make(map[*run]int)
+		for _, m := range o.order {
+			switch {
+			case m.by == r || m.at < r.began:
+			case r.got[m]:
+				o.checked(OrReported)
+			case o.except(SenderStopped, !stays[m.by] || m.twin), o.except(JustJoined, r.settled == 0 || m.at < r.settled+newFor):
+			default:
+				lacks[m.by]++
+				if reported := r.missed[m.by.node]; lacks[m.by] > reported {
+					o.failf(OrReported, i, "it lacks the message of %v, and has reported only %d of that sender", m.at, reported)
+				}
+			}
+		}
+	}
+}

@@ -1,0 +1,110 @@
+package oracle
+
+// Guarantees is how many docs/guarantees.md has. They are numbered from 1.
+const Guarantees = 10
+
+// Rule is one claim of a guarantee.
+type Rule uint8
+
+// The rules.
+const (
+	Copies Rule = iota
+	WriteStays
+	DeletionStays
+	Flows
+	Converges
+	Visible
+	Order
+	SaysBehind
+	SaysMinority
+	StaysCurrent
+	NoGuess
+	KeepsData
+	Offers
+	CrashKnown
+	StaysAlive
+	Once
+	OrReported
+)
+
+// Rules has the guarantee of each rule, and its claim.
+var Rules = [...]struct {
+	Guarantee int
+	Claim     string
+}{
+	Copies:        {1, "as many members show a write as have confirmed it"},
+	WriteStays:    {1, "a write stays while a copy does"},
+	DeletionStays: {2, "a deleted value does not return"},
+	Flows:         {3, "writes take any path that works"},
+	Converges:     {3, "all show the same after the faults"},
+	Visible:       {4, "live members show a write that was answered"},
+	Order:         {5, "one writer's writes are shown in order"},
+	SaysBehind:    {6, "a member that lacks what most have is stale"},
+	SaysMinority:  {6, "the smaller side of a partition is stale"},
+	StaysCurrent:  {6, "a healthy majority is current"},
+	NoGuess:       {7, "an agent that answers has what all others had"},
+	KeepsData:     {7, "a member keeps its data over a restart"},
+	Offers:        {8, "usable instances are offered, and no others"},
+	CrashKnown:    {9, "a single failure is known in time"},
+	StaysAlive:    {9, "a member that answers is not declared dead"},
+	Once:          {10, "no message comes twice"},
+	OrReported:    {10, "a message arrives or is reported as missed"},
+}
+
+// Exception is a case in which a guarantee does not hold.
+type Exception uint8
+
+// The exceptions.
+const (
+	Expelled Exception = iota
+	ReplacedByUnseen
+	DeletionLost
+	Restarted
+	WriterGone
+	NoLongerCounts
+	ForgotCluster
+	Founder
+	FewWitnesses
+	SenderStopped
+	JustJoined
+)
+
+// Exceptions has the guarantee of each exception, and the words with which docs/guarantees.md states it.
+// A test compares them with the page.
+var Exceptions = [...]struct {
+	Guarantee int
+	Words     string
+}{
+	Expelled:         {1, "Its writer is expelled"},
+	ReplacedByUnseen: {1, "A later write replaced it"},
+	DeletionLost:     {2, "All members that had the deletion lose their data"},
+	Restarted:        {4, "The member has restarted since"},
+	WriterGone:       {5, "The writer is gone"},
+	NoLongerCounts:   {6, "Members that no longer count"},
+	ForgotCluster:    {6, "A member has lost its data directory"},
+	Founder:          {7, "An agent founds a cluster"},
+	FewWitnesses:     {9, "Fewer than three members are left"},
+	SenderStopped:    {10, "The sender stops, or restarts with a clock that went back"},
+	JustJoined:       {10, "The receiver has just joined"},
+}
+
+// Tally counts runs: those that had the subject of a guarantee, such as a deletion for guarantee 2, those in
+// which it or one of its rules was checked, and those in which an exception applied.
+type Tally struct {
+	Subject, Checked [Guarantees + 1]int
+	Rules            [len(Rules)]int
+	Exceptions       [len(Exceptions)]int
+}
+
+// Add adds the runs of another tally.
+func (t *Tally) Add(other *Tally) {
+	add := func(to, from []int) {
+		for i := range to {
+			to[i] += from[i]
+		}
+	}
+	add(t.Subject[:], other.Subject[:])
+	add(t.Checked[:], other.Checked[:])
+	add(t.Rules[:], other.Rules[:])
+	add(t.Exceptions[:], other.Exceptions[:])
+}

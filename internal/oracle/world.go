@@ -1,0 +1,167 @@
+package oracle
+
+import (
+	"slices"
+	"time"
+)
+
+// world follows the faults, to know when a bound has passed. The cluster is whole when all links between running
+// nodes are sound, and all these nodes show that truth: they list exactly each other as alive, and are current.
+type world struct {
+	whole bool
+	// steady: it is whole, or all faults since began at one instant, broke. parted: that holds for links, while
+	// processes may have started and stopped later.
+	steady, parted bool
+	broke          time.Duration
+	since          time.Duration // the last change, or when it became whole
+	noisy          time.Duration // random faults have an effect until then
+	failure        *failure      // nil unless the last change was one failure in a cluster at rest
+	next           time.Duration // of the checks that look at all pairs of nodes
+}
+
+// failure is a process that has ended.
+type failure struct {
+	node    int
+	refuses bool
+}
+
+// pairsEvery is the time between two checks of all pairs. It is no multiple of a probe period, so that the checks
+// meet all parts of one.
+const pairsEvery = 2170 * time.Millisecond
+
+// changed notes that a process or a link has.
+func (o *Oracle) changed() {
+	w, now := &o.world, o.c.Now()
+	if w.whole {
+		w.broke = now
+	}
+	w.whole, w.steady, w.since, w.failure = false, w.steady && now == w.broke, now, nil
+}
+
+// Relinked says that [Cluster.Link] has changed.
+func (o *Oracle) Relinked() {
+	o.changed()
+	o.world.parted = o.world.parted && o.c.Now() == o.world.broke
+}
+
+// Disturbed says that faults of unknown effect, such as random loss, go on for a time.
+func (o *Oracle) Disturbed(d time.Duration) {
+	o.world = world{noisy: max(o.world.noisy, o.c.Now()+d), next: o.world.next}
+}
+
+// Tick checks the rules that have a bound in time.
+func (o *Oracle) Tick() {
+	w, now := &o.world, o.c.Now()
+	if w.failure != nil {
+		o.failureKnown(w.failure)
+	}
+	if now < w.next {
+		return
+	}
+	w.next = now + pairsEvery
+	running := o.running()
+	for _, i := range running {
+		o.inOrder(o.nodes[i].run)
+	}
+	if !w.whole && now > w.noisy && o.isWhole(running) {
+		o.becomeWhole(running[0])
+	}
+	due := now-w.since >= o.bounds.Notice
+	if w.parted && !w.whole && due {
+		o.smallerSides()
+	}
+	if !w.steady {
+		return
+	}
+	for _, group := range o.groups(running, Sound) {
+		if o.allSound(group) {
+			o.stayAlive(group)
+			if due {
+				o.stayCurrent(group)
+			}
+		}
+	}
+	if !due {
+		return
+	}
+	for _, group := range o.groups(running, Audible) {
+		o.sayBehind(group)
+	}
+	for _, group := range o.groups(running, Usable) {
+		o.flow(group)
+		o.offer(group)
+	}
+}
+
+func (o *Oracle) isWhole(running []int) bool {
+	for _, a := range running {
+		for b := range o.nodes {
+			state, up := o.c.Lists(a, b), o.nodes[b].run != nil
+			if state == Suspect || up != (state == Alive) {
+				return false
+			}
+		}
+	}
+	return len(running) > 0 && o.allSound(running) && !slices.ContainsFunc(running, func(i int) bool { return !o.c.Current(i) })
+}
+
+func (o *Oracle) becomeWhole(witness int) {
+	w := &o.world
+	w.whole, w.steady, w.parted, w.since = true, true, true, o.c.Now()
+	for i := range o.nodes {
+		n := &o.nodes[i]
+		n.member, n.retired, n.counts = n.run != nil, false, o.c.Lists(witness, i) != Unlisted
+		if n.member && n.run.settled == 0 {
+			n.run.settled = w.since
+		}
+	}
+}
+
+func (o *Oracle) allSound(nodes []int) bool {
+	for i, a := range nodes {
+		if slices.ContainsFunc(nodes[:i+1], func(b int) bool { return o.c.Link(a, b) != Sound }) {
+			return false
+		}
+	}
+	return true
+}
+
+// groups divides nodes into those that chains of good enough links connect.
+func (o *Oracle) groups(nodes []int, least Link) (all [][]int) {
+	for rest := slices.Clone(nodes); len(rest) > 0; {
+		group := []int{rest[0]}
+		rest = rest[1:]
+		for i := 0; i < len(group); i++ {
+			rest = slices.DeleteFunc(rest, func(b int) bool {
+				joins := o.c.Link(group[i], b) >= least
+				if joins {
+					group = append(group, b)
+				}
+				return joins
+			})
+		}
+		all = append(all, group)
+	}
+	return all
+}
+
+// Unsettled calls fail for what nodes that reach each other still have to do after the last fault, and reports
+// whether there is anything. With a nil fail it only reports.
+func (o *Oracle) Unsettled(core []int, fail func(rule Rule, node int, what string)) (unsettled bool) {
+	defer func(was func(Rule, int, string)) { o.fail = was }(o.fail)
+	o.fail = func(rule Rule, node int, what string) {
+		if unsettled = true; fail != nil {
+			fail(rule, node, what)
+		}
+	}
+	o.stayAlive(core)
+	o.converge(core)
+	o.stayCurrent(core)
+	return unsettled
+}
+
+// End checks that nodes which have settled have lost nothing.
+func (o *Oracle) End(core []int) {
+	o.stay(core)
+	o.heard(core)
+}
