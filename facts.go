@@ -18,7 +18,7 @@ type (
 	// a [Set] or a [Register].
 	//
 	// Reads return what this node knows, and take no lock. A write returns as soon as this node has
-	// it, and is then on its way to the other members; WaitReplicated of the node waits for them.
+	// it, and is then on its way to the other members; Confirm waits for them.
 	// Facts is a small value that may be copied and used concurrently.
 	//
 	//	// All returns all facts in the order of their keys, as of the beginning of the
@@ -28,6 +28,17 @@ type (
 	//	// CompareAndSwap always returns [ErrConsensus]: writers on two nodes could both succeed, since
 	//	// each compares with what its own node knows.
 	//	func (f Facts) CompareAndSwap(_ context.Context, key string, _, _ string) error
+	//
+	//	// Confirm waits until readers at all other members see the writes that the node has made so far, under any prefix,
+	//	// and also those of counters, sets and registers. It does not wait for disks.
+	//	//
+	//	// It returns the members that are alive or suspect and not known to have them; nil if there are none. The wait ends
+	//	// after a second, or up to ten on slow links and after large writes. A member that is suspect or has missed a wait
+	//	// is not waited for until it has caught up. Members that the node lists as dead do not count, so see the node's
+	//	// Freshness for whether it may be cut off.
+	//	//
+	//	// Errors: [ErrClosed], and that of the context. The writes may still reach the others.
+	//	func (f Facts) Confirm(ctx context.Context) (lacking []Member, err error)
 	//
 	//	// Conflicts returns the registers with several values, in the order of their keys. It reads all
 	//	// keys below the prefix.

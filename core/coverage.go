@@ -1,6 +1,7 @@
 package core
 
 import (
+	"cmp"
 	"slices"
 	"time"
 
@@ -21,6 +22,12 @@ type coverage struct {
 	backlog backlog
 	last    uint64 // number of the last write of this node in its epoch; 0: none
 	count   int    // how many writes this node has made in its epoch
+	// floor is a write up to which receipts vouch for all live members, except the laggards and those that
+	// receipts have left out; see shownBy.
+	floor uint64
+	// laggards are the members that were lacking at the end of a [Confirm], and have not caught up since.
+	// They are ordered by ID. Broadcasts keep the slice, so each change makes a new one.
+	laggards []member.NodeID
 	// behind bounds how many writes of this node a member may lack since it joined or returned at
 	// behindAt. With several such members, it is the largest bound.
 	behind   int
@@ -31,7 +38,7 @@ type coverage struct {
 	// known.
 	peers   map[member.NodeID]progress
 	inStep  Time   // when a member last knew the same writes as this node
-	changes uint64 // grows whenever reached may return something else
+	changes uint64 // grows whenever reached or shownBy may return something else
 }
 
 // ownWrite is a write of this node that some member may lack.
@@ -39,6 +46,8 @@ type ownWrite struct {
 	seq       uint64 // of its dot
 	broadcast uint64 // number of the broadcast that carries it; 0: none
 	waits     bool   // it waits to be broadcast
+	confirmed bool   // by its receipt, all members have it but the laggards
+	bytes     int32
 	at        Time
 	reached   int // members that have it by the receipts, this node included
 	lost      int // members that have died or left since it was made; reached may include them
@@ -47,6 +56,7 @@ type ownWrite struct {
 // backlog sums up the oldest pending writes of this node.
 type backlog struct {
 	writes int
+	bytes  int    // of those above the floor
 	at     Time   // when the first of them was made
 	last   uint64 // number of the last one
 }
@@ -61,6 +71,7 @@ type progress struct {
 	// lacks is how many of the writes up to countedFrom it may lack. While the member is gone,
 	// it is how many writes there were when it went.
 	lacks      int
+	skipped    uint64      // it was a laggard up to this write, so receipts did not wait for it
 	back       Time        // when it joined or returned
 	difference *difference // nil while there is none
 }
@@ -87,14 +98,14 @@ const away = ^uint64(0)
 // half moves to the backlog.
 const pendingMax = 4096
 
-// noteWrite notes a write of this node, and whether it waits to be broadcast.
-func (c *coverage) noteWrite(now Time, seq uint64, waits bool) {
+// noteWrite notes a write of this node, its size, and whether it waits to be broadcast.
+func (c *coverage) noteWrite(now Time, seq uint64, bytes int, waits bool) {
 	if len(c.pending) == pendingMax {
 		c.moveToBacklog(pendingMax / 2)
 	}
 	c.last = seq
 	c.count++
-	c.pending = append(c.pending, ownWrite{seq: seq, waits: waits, at: now, reached: 1})
+	c.pending = append(c.pending, ownWrite{seq: seq, waits: waits, bytes: int32(bytes), at: now, reached: 1})
 }
 
 // noteBroadcast notes the number of the broadcast that carries the writes that waited for one.
@@ -106,9 +117,73 @@ func (c *coverage) noteBroadcast(number uint64) {
 	}
 }
 
-// underWay reports whether there are writes that were sent, and that some live member may lack.
+// underWay reports whether there are writes that were sent, and that some live member other than a laggard may lack.
 func (c *coverage) underWay() bool {
-	return c.backlog.writes > 0 || len(c.pending) > 0 && !c.pending[0].waits
+	open := c.aboveFloor()
+	return c.floor < c.backlog.last || len(open) > 0 && !open[0].waits
+}
+
+// bytesUnderWay returns the size of the writes above the floor.
+func (c *coverage) bytesUnderWay() int {
+	bytes := c.backlog.bytes
+	for _, w := range c.aboveFloor() {
+		bytes += int(w.bytes)
+	}
+	return bytes
+}
+
+// aboveFloor returns the pending writes that are above the floor.
+func (c *coverage) aboveFloor() []ownWrite {
+	i, _ := slices.BinarySearchFunc(c.pending, c.floor+1, func(w ownWrite, seq uint64) int { return cmp.Compare(w.seq, seq) })
+	return c.pending[i:]
+}
+
+// raiseFloor raises the floor to a write, and then past those that are confirmed or no longer pending.
+func (c *coverage) raiseFloor(seq uint64) {
+	c.floor = max(c.floor, seq)
+	if c.floor < c.backlog.last {
+		return
+	}
+	open := c.aboveFloor()
+	c.floor, c.backlog.bytes = c.last, 0
+	if i := slices.IndexFunc(open, func(w ownWrite) bool { return !w.confirmed }); i >= 0 {
+		c.floor = open[i].seq - 1
+	}
+}
+
+// shownBy returns up to which number a live member is known to show all writes of this node. If receipts have
+// left it out for a while, they count again once it has said itself that it has the writes of that time.
+func (c *coverage) shownBy(id member.NodeID) uint64 {
+	a := c.peers[id]
+	if c.isLaggard(id) || a.upTo < max(a.countedFrom, a.skipped) {
+		return a.upTo
+	}
+	return max(a.upTo, c.floor)
+}
+
+func (c *coverage) isLaggard(id member.NodeID) bool {
+	_, found := slices.BinarySearchFunc(c.laggards, id, member.NodeID.Compare)
+	return found
+}
+
+// addLaggards makes members laggards.
+func (c *coverage) addLaggards(ids []member.NodeID) {
+	if slices.ContainsFunc(ids, func(id member.NodeID) bool { return !c.isLaggard(id) }) {
+		all := slices.Concat(c.laggards, ids)
+		slices.SortFunc(all, member.NodeID.Compare)
+		c.laggards = slices.Compact(all)
+	}
+}
+
+// removeLaggard lets receipts and waits include a member again, from the next write on.
+func (c *coverage) removeLaggard(id member.NodeID) {
+	if !c.isLaggard(id) {
+		return
+	}
+	c.laggards = slices.DeleteFunc(slices.Clone(c.laggards), func(other member.NodeID) bool { return other == id })
+	a := c.peers[id]
+	a.skipped = c.last
+	c.setProgress(id, a)
 }
 
 // spreading returns how many writes of this node are on their way to some live member.
@@ -120,6 +195,11 @@ func (c *coverage) moveToBacklog(count int) {
 		c.backlog.at = c.pending[0].at
 	}
 	c.backlog.writes += count
+	for _, w := range c.pending[:count] {
+		if w.seq > c.floor {
+			c.backlog.bytes = min(c.backlog.bytes+int(w.bytes), 1<<30)
+		}
+	}
 	c.backlog.last = c.pending[count-1].seq
 	c.pending = slices.Delete(c.pending, 0, count)
 }
@@ -175,8 +255,10 @@ func (c *coverage) onReceipt(now Time, e *Event) {
 	for i := range c.pending {
 		if w := &c.pending[i]; w.broadcast == e.Seq {
 			w.reached = max(w.reached, e.Count)
+			w.confirmed = w.confirmed || e.Confirmed
 		}
 	}
+	c.raiseFloor(0)
 }
 
 // noteAgreement notes that a member knows the same writes as this node, and holds the same values.
@@ -217,6 +299,9 @@ func (c *coverage) noteDifference(now Time, id member.NodeID, mine, theirs wire.
 // confirm notes that a member has all writes of this node up to the one with number own.
 func (c *coverage) confirm(now Time, id member.NodeID, own uint64) {
 	c.changes++
+	if own == c.last {
+		c.removeLaggard(id)
+	}
 	a := c.peers[id]
 	if a.upTo = max(a.upTo, own); a.upTo >= a.countedFrom {
 		a.lacks = 0
@@ -251,6 +336,7 @@ func (c *coverage) settle(now Time) {
 		c.durations.Add(now.Sub(c.backlog.at), c.backlog.writes)
 		c.backlog = backlog{}
 	}
+	c.raiseFloor(0)
 }
 
 // onMember handles news of a member that has joined, restarted, returned or gone. After that, the
@@ -258,9 +344,16 @@ func (c *coverage) settle(now Time) {
 // changes anything.
 func (c *coverage) onMember(now Time, e *Event) bool {
 	a := c.peers[e.ID]
+	foundGone := e.Kind == effect.MemberRefuted && e.Former == 0 // no event has said that it was gone
 	switch {
-	case e.Kind == effect.MemberJoined, e.Kind == effect.MemberUpdated: // it may have restarted without its data
+	case e.Kind == effect.MemberJoined, e.Kind == effect.MemberUpdated, foundGone: // it may have restarted without its data
+		if e.Former != e.Claim.Epoch {
+			c.removeLaggard(e.ID)
+		}
 		a = progress{countedFrom: c.last, lacks: c.count, back: now}
+	case e.Kind == effect.MemberSuspected: // nobody waits for it any more
+		c.changes++
+		return false
 	case e.Kind == effect.MemberRefuted && a.countedFrom == away:
 		a.countedFrom, a.lacks, a.back = c.last, c.count-a.lacks, now
 	case e.Kind == effect.MemberRefuted, a.countedFrom == away: // receipts counted it while it was suspected; or it was gone already
@@ -280,9 +373,15 @@ func (c *coverage) onMember(now Time, e *Event) bool {
 }
 
 // forget forgets a member that is no longer listed.
-func (c *coverage) forget(id member.NodeID) { delete(c.peers, id) }
+func (c *coverage) forget(id member.NodeID) {
+	c.removeLaggard(id)
+	delete(c.peers, id)
+}
 
-// version returns a number that changes whenever reached may return something else.
+// isBackSince reports whether a member that may lack writes has joined, restarted or returned after a time.
+func (c *coverage) isBackSince(id member.NodeID, t Time) bool { return c.peers[id].back > t }
+
+// version returns a number that changes whenever reached or shownBy may return something else.
 func (c *coverage) version() uint64 { return c.changes }
 
 // reached returns how many live members are known to have seen a write of this node in its
@@ -322,4 +421,9 @@ func (c *coverage) spread() broadcast.Histogram { return c.durations }
 func (c *coverage) reset() {
 	*c = coverage{swim: c.swim, durations: c.durations, inStep: c.inStep, changes: c.changes}
 	c.changes++
+	for i := 1; i < c.swim.Len(); i++ {
+		if id := c.swim.IDOf(i); c.swim.IsGone(id) {
+			c.setProgress(id, progress{countedFrom: away})
+		}
+	}
 }

@@ -1,6 +1,7 @@
 package core
 
 import (
+	"slices"
 	"time"
 
 	"github.com/hearsay-gossip/hearsay/core/broadcast"
@@ -24,10 +25,26 @@ type inquiry struct {
 	coverage   *coverage
 	out        *effect.Out // of swim
 
-	seq   uint64        // number of the last query
-	own   uint64        // number of the last write that it is about
-	next  Time          // earliest time of the next query
-	pause time.Duration // between the last query and the next
+	asked   []asked       // the queries of this node that may still get answers
+	askedAt Time          // when the last one was due
+	next    Time          // earliest time of the next query that no wait needs
+	pause   time.Duration // between the last such query and the next
+
+	open []question // the queries of others that name writes which readers here do not see yet
+}
+
+// asked is a query of this node.
+type asked struct {
+	seq uint64
+	own uint64 // number of the last write that it is about
+	at  Time
+}
+
+// question is a query of another member.
+type question struct {
+	id     wire.Dot
+	writes wire.Vector
+	until  Time
 }
 
 const (
@@ -47,6 +64,8 @@ const (
 	inquiryPingPause = 4 * time.Second
 	// inquiryTimeout is how long answers may take.
 	inquiryTimeout = 5 * time.Second
+	// questionsMax bounds the open queries of others, which each step looks at. Their senders ask again.
+	questionsMax = 16
 )
 
 // due returns when the members should be asked: never while all of them are known to have all
@@ -73,9 +92,16 @@ func (q *inquiry) tick(now Time) {
 	if live < 2 || q.pause <= inquiryPingPause && q.pingNewcomers() {
 		return
 	}
+	q.ask(now)
+}
+
+// ask sends a query to all members.
+func (q *inquiry) ask(now Time) {
+	q.askedAt = now
+	q.asked = slices.DeleteFunc(q.asked, func(a asked) bool { return now.Sub(a.at) >= inquiryTimeout })
 	seq, _, err := q.broadcasts.Ask(now, broadcast.Query{Topic: writeTopic, Payload: q.facts.AppendOwn(nil), Timeout: inquiryTimeout})
 	if err == nil { // otherwise too much is under way, and the next query will do
-		q.seq, q.own = seq, q.coverage.lastWrite()
+		q.asked = append(q.asked, asked{seq, q.coverage.lastWrite(), now})
 	}
 }
 
@@ -94,25 +120,50 @@ func (q *inquiry) pingNewcomers() bool {
 	return true
 }
 
-// answer handles a member's query. It replies only if readers here see all writes that the query
-// names.
-func (q *inquiry) answer(now Time, e *Event) {
+// onQuestion takes a member's query. It is answered as soon as readers here see all writes that it names.
+func (q *inquiry) onQuestion(now Time, e *Event) {
 	t, body, _, err := wire.Next(e.Value)
-	if e.ID == q.id || err != nil || t != wire.TypeVector {
+	var v wire.Vector
+	if e.ID == q.id || err != nil || t != wire.TypeVector || v.Decode(body) != nil {
 		return
 	}
-	var v wire.Vector
-	if v.Decode(body) == nil && q.facts.ShowsAll(v) {
-		_ = q.broadcasts.Answer(now, e.ID, e.Epoch, e.Seq, nil) // on an error, the member will ask again
+	if len(q.open) == questionsMax {
+		q.open = slices.Delete(q.open, 0, 1)
 	}
+	q.open = append(q.open, question{wire.Dot{Origin: e.ID, Epoch: e.Epoch, Seq: e.Seq}, v, now.Add(min(e.Elapsed, inquiryTimeout))})
+	q.answer(now)
 }
 
-// onAnswer notes that a member has all writes that it was asked about.
+// answer answers the queries whose writes readers see by now, and forgets those that are over.
+func (q *inquiry) answer(now Time) {
+	q.open = slices.DeleteFunc(q.open, func(o question) bool {
+		if now >= o.until {
+			return true
+		}
+		shown := q.facts.ShowsAll(o.writes)
+		if shown {
+			_ = q.broadcasts.Answer(now, o.id.Origin, o.id.Epoch, o.id.Seq, nil) // on an error, the member will ask again
+		}
+		return shown
+	})
+}
+
+// onAnswer notes that a member has all writes that it was asked about. If it says so within the bound of a
+// wait, it is no laggard.
 func (q *inquiry) onAnswer(now Time, e *Event) {
-	if e.Done && e.ID != q.id && e.Seq == q.seq {
-		q.coverage.confirm(now, e.ID, q.own)
+	i := slices.IndexFunc(q.asked, func(a asked) bool { return a.seq == e.Seq })
+	if !e.Done || e.ID == q.id || i < 0 {
+		return
 	}
+	a := q.asked[i]
+	if q.coverage.isBackSince(e.ID, a.at) { // an earlier process may have answered
+		return
+	}
+	if now.Sub(a.at) < bound(q.broadcasts.RoundTrip(), 0) {
+		q.coverage.removeLaggard(e.ID)
+	}
+	q.coverage.confirm(now, e.ID, a.own)
 }
 
 // reset begins a new epoch of this node.
-func (q *inquiry) reset() { q.seq, q.own, q.next, q.pause = 0, 0, 0, 0 }
+func (q *inquiry) reset() { q.asked, q.next, q.pause = nil, 0, 0 }

@@ -230,6 +230,8 @@ func (m *Machine) Step(now Time, in Input) *Output {
 			erase = m.facts.EraseAnyway
 		}
 		in.Dot, in.Err = erase(now, in.Key)
+	case *Confirm:
+		m.writes.waits.add(now, in)
 	case *Clock:
 		m.clocks.set(now, in.Wall)
 		m.swim.SetWall(now, in.Wall)

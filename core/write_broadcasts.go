@@ -33,8 +33,9 @@ type writeBroadcasts struct {
 	late          bool  // sharedBatch was due, but earlier broadcasts left no room for it
 	mark          wire.WriteBroadcasts
 
-	coverage coverage // which members have the shared facts that this node wrote
-	inquiry  inquiry  // asks them
+	coverage coverage       // which members have the shared facts that this node wrote
+	inquiry  *inquiry       // asks them
+	waits    *confirmations // waits for them
 }
 
 // batch is writes of this node that wait to be broadcast together. They are encoded right into the
@@ -119,6 +120,8 @@ func (w *writeBroadcasts) start(now Time, cfg *Config, out *effect.Out, members 
 	w.broadcasts = broadcast.New(now, broadcast.Config{
 		ID: cfg.ID, Epoch: cfg.Epoch, Members: members, Out: &w.out, Rand: cfg.Rand, Timing: timing, Take: w.take, Unanswered: routes.Doubt, Congested: routes.Congested,
 		Place:      zones.place,
+		Laggards:   func() []member.NodeID { return w.coverage.laggards },
+		Sums:       func(id member.NodeID) bool { return w.swim.Supports(id, wire.FeatureReportSum) },
 		Limits:     broadcast.Limits{MessageSize: broadcastMax, WindowBytes: writesBytes, InFlightBytes: writesBytes},
 		PayloadMax: cfg.PayloadMax - markSize,
 		Superseded: func(now Time) bool {
@@ -130,7 +133,8 @@ func (w *writeBroadcasts) start(now Time, cfg *Config, out *effect.Out, members 
 	// Writes of metadata are ordered, since a member can apply one only after the previous one.
 	w.metadataBatch = newBatch(wire.Content{Topic: []byte(metaTopic), Ordered: true})
 	w.coverage.swim = w.swim
-	w.inquiry = inquiry{id: cfg.ID, swim: w.swim, facts: w.facts, broadcasts: w.broadcasts, coverage: &w.coverage, out: out}
+	w.inquiry = &inquiry{id: cfg.ID, swim: w.swim, facts: w.facts, broadcasts: w.broadcasts, coverage: &w.coverage, out: out}
+	w.waits = &confirmations{swim: w.swim, broadcasts: w.broadcasts, coverage: &w.coverage, inquiry: w.inquiry}
 }
 
 // markSize is the length of an encoded [wire.WriteBroadcasts].
@@ -149,7 +153,7 @@ func (w *writeBroadcasts) add(now Time, e *facts.Entry) bool {
 	}
 	size := len(e.Key()) + len(e.Value())
 	fits := !w.full && w.sharedBatch.size()+writeHead+size <= broadcastMax
-	w.coverage.noteWrite(now, e.Dot().Seq, fits)
+	w.coverage.noteWrite(now, e.Dot().Seq, writeHead+size, fits)
 	if fits {
 		w.sharedBatch.content = e.AppendWrite(w.sharedBatch.begun(size))
 	}
@@ -206,13 +210,14 @@ func (w *writeBroadcasts) arriving(now Time) bool { return w.broadcasts.Backlogg
 
 // deadline returns when tick has something to do.
 func (w *writeBroadcasts) deadline() Time {
-	return min(w.broadcasts.Deadline(), w.inquiry.due(), w.sharedDue(), w.metadataBatch.due())
+	return min(w.broadcasts.Deadline(), w.inquiry.due(), w.waits.deadline(), w.sharedDue(), w.metadataBatch.due())
 }
 
 func (w *writeBroadcasts) tick(now Time) {
 	w.inquiry.tick(now)
 	w.publishShared(now)
 	w.publishMetadata(now)
+	w.waits.tick(now)
 	w.broadcasts.Tick(now)
 }
 
@@ -233,7 +238,7 @@ func (w *writeBroadcasts) onEvents(now Time) {
 				w.coverage.onReceipt(now, e)
 			}
 		case effect.QueryReceived:
-			w.inquiry.answer(now, e)
+			w.inquiry.onQuestion(now, e)
 		case effect.QueryAnswered:
 			if e.Epoch == w.epoch {
 				w.inquiry.onAnswer(now, e)
@@ -288,6 +293,8 @@ func (w *writeBroadcasts) take(now Time, e *Event) bool {
 // [wire.WriteBroadcasts], which tells the receiver that they are not messages of applications.
 func (w *writeBroadcasts) send(now Time, to *effect.Out) {
 	w.onEvents(now)
+	w.inquiry.answer(now)
+	w.waits.look(now)
 	for i := range w.out.Sends {
 		s := &w.out.Sends[i]
 		to.Open(s.To, s.Addr, s.Lane)
@@ -302,6 +309,7 @@ func (w *writeBroadcasts) setEpoch(now Time, epoch member.Epoch) {
 	if epoch != w.epoch {
 		w.epoch, w.full, w.late = epoch, false, false
 		w.sharedBatch.content, w.metadataBatch.content = nil, nil
+		w.waits.reset(now)
 		w.coverage.reset()
 		w.inquiry.reset()
 		w.broadcasts.SetEpoch(now, epoch)

@@ -49,6 +49,18 @@ func (n *Node) Replicated(dot Dot) int {
 	return n.machine.Covered(wire.Dot{Origin: dot.Origin, Epoch: member.Epoch(dot.Epoch), Seq: dot.Seq})
 }
 
+// OnConfirmed is [view.Facts.Confirm] that does not wait, and calls f as a handler. f is never called if the
+// node stops first.
+func (n *Node) OnConfirmed(f func(lacking []Member)) {
+	n.confirm(func(lacking []Member) { n.call(func() { f(lacking) }) })
+}
+
+func (n *Node) confirm(then func(lacking []Member)) {
+	if n.usable() == nil {
+		n.lab.cluster.Step(n.index, n.lens().Confirm(then))
+	}
+}
+
 // replica implements [view.Replica] for a node.
 type replica struct{ *Node }
 
@@ -74,6 +86,14 @@ func (r replica) Write(ctx context.Context, f func(view.Machine, func(core.Input
 	}
 	f(r.machine, func(in core.Input) { r.lab.cluster.Step(r.index, in) })
 	return nil
+}
+
+// Confirm is [view.Facts.Confirm]. It lets time pass; errors are those of [Node.WaitJoined].
+func (r replica) Confirm(ctx context.Context) (lacking []Member, err error) {
+	done := false
+	r.confirm(func(members []Member) { lacking, done = members, true })
+	err = r.wait(ctx, func() bool { return done })
+	return lacking, err
 }
 
 // Await implements [view.Replica]: time does not pass by waiting.

@@ -24,7 +24,7 @@ import (
 // a [Set] or a [Register].
 //
 // Reads return what this node knows, and take no lock. A write returns as soon as this node has
-// it, and is then on its way to the other members; WaitReplicated of the node waits for them.
+// it, and is then on its way to the other members; Confirm waits for them.
 // Facts is a small value that may be copied and used concurrently.
 type Facts struct {
 	replica Replica

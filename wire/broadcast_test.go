@@ -520,7 +520,7 @@ func anyReport(t *rapid.T) decoder {
 	return reportOf(anyNumber.Draw(t, "number"), rapid.SliceOfN(rapid.Custom(func(t *rapid.T) wire.ReportRun {
 		return wire.ReportRun{
 			First: anyNumber.Draw(t, "first"), Length: rapid.IntRange(1, 1<<16).Draw(t, "length"),
-			Lane: anyLane.Draw(t, "lane"), Reached: rapid.IntRange(0, 1<<20).Draw(t, "reached"),
+			Lane: anyLane.Draw(t, "lane"), Reached: rapid.IntRange(0, 1<<20).Draw(t, "reached"), Sum: rapid.Uint32().Draw(t, "sum"),
 		}
 	}), 0, 8).Draw(t, "runs")...)
 }

@@ -6,7 +6,7 @@ type Protocol uint8
 
 const (
 	// ProtocolVersion is the version that this code speaks.
-	ProtocolVersion Protocol = 4
+	ProtocolVersion Protocol = 5
 	// ProtocolOldest is the oldest version that a live member may speak.
 	ProtocolOldest Protocol = 4
 )
@@ -28,6 +28,7 @@ const (
 	FeatureAbsence
 	FeatureRestore
 	FeatureShortPlaintext
+	FeatureReportSum
 )
 
 var features = [...]struct {
@@ -47,6 +48,7 @@ var features = [...]struct {
 	FeatureAbsence:           {"absence", 4, "0.4", "rounds of cleanup end while members are dead"},
 	FeatureRestore:           {"restore", 4, "0.4", "one writer may fill the store from a backup"},
 	FeatureShortPlaintext:    {"short-plaintext", 4, "0.4", "short packets without encryption"},
+	FeatureReportSum:         {"report-sum", 5, "0.5", "reports on writes say which members were counted"},
 }
 
 // Supports reports whether a version has a feature.

@@ -3,6 +3,8 @@ package wire
 import (
 	"encoding/binary"
 	"fmt"
+
+	"github.com/hearsay-gossip/hearsay/member"
 )
 
 // AckKind says what the receiver has done with a message.
@@ -143,13 +145,19 @@ func (m *RelayAck) Describe() string {
 }
 
 // ReportRun reports on Length relays, numbered from First on in a lane. Through each of them,
-// Reached members were reached besides the delegate itself.
+// Reached members were reached besides the delegate itself. Sum is the sum of their [Mark]s. It is 0 for a
+// receiver without [FeatureReportSum], and for messages of applications.
 type ReportRun struct {
 	Lane    Lane
 	First   Number
 	Length  int
 	Reached int
+	Sum     uint32
 }
+
+// Mark returns what a member adds to the sum of a [ReportRun]. By that sum the origin of a broadcast
+// sees whether the members that were counted are those that it lists.
+func Mark(id member.NodeID) uint32 { return binary.BigEndian.Uint32(id[len(id)-4:]) }
 
 // Report goes from a delegate to the member that has given it spans. It says how many members
 // were reached in them. It has a number in the control lane, and is repeated until it is
@@ -169,18 +177,23 @@ func (m *Report) SetRuns(encoded []byte) { m.runs = encoded }
 func AppendReportRun(b []byte, run ReportRun) []byte {
 	b = binary.BigEndian.AppendUint32(b, uint32(run.First))
 	b = binary.AppendUvarint(b, uint64(run.Length)*4+uint64(run.Lane))
-	return binary.AppendUvarint(b, uint64(run.Reached))
+	return binary.AppendUvarint(b, uint64(run.Sum)<<reachedBits|uint64(run.Reached))
 }
 
-// reachedMax bounds the members of a span. A cluster never has as many.
-const reachedMax = 1 << 20
+const (
+	// reachedMax bounds the members of a span. A cluster never has as many.
+	reachedMax = 1 << 20
+	// reachedBits is how many bits their number takes, below their sum.
+	reachedBits = 21
+)
 
 func (r *reader) reportRun(run *ReportRun) {
 	run.First = Number(r.u32("report run"))
 	v := r.length(4*numbersMax+3, "report run")
 	run.Length, run.Lane = v/4, Lane(v%4)
-	run.Reached = r.length(reachedMax, "report run")
-	if r.err == nil && (run.Length == 0 || run.Lane >= LaneEnd) {
+	both := r.uvarint("report run")
+	run.Reached, run.Sum = int(both%(1<<reachedBits)), uint32(both>>reachedBits)
+	if r.err == nil && (run.Length == 0 || run.Lane >= LaneEnd || run.Reached > reachedMax || both>>(reachedBits+32) > 0) {
 		r.fail("report run")
 	}
 }

@@ -66,7 +66,7 @@ func (tr *tree) acked(now member.Time, l *link, which wire.Lane, p *piece, kind 
 	tr.receipts.releasePublisher(p)
 	if p.kind == relayPiece {
 		if kind == wire.AckCounted {
-			tr.receipts.count(p.tally, 1)
+			tr.receipts.countPeer(p.tally, l.peer.ID)
 		}
 		if p.delegate && !p.early {
 			tr.links.entrust(now, l, which, p)
@@ -92,7 +92,7 @@ func (tr *tree) onReport(now member.Time, l *link, r *wire.Report) {
 			if p.state == closed || p.kind != relayPiece || !p.delegate || p.early {
 				continue // not a relay to a delegate, or its report has already arrived
 			}
-			tr.receipts.count(p.tally, run.Reached)
+			tr.receipts.count(p.tally, run.Reached, run.Sum)
 			if p.state == entrusted {
 				tr.receipts.close(now, lane, p)
 			} else {

@@ -118,3 +118,6 @@ func (m *Machine) Answer(now member.Time, asker member.NodeID, epoch member.Epoc
 // Freed returns how often a message of this node has made room for others. While the number
 // stays the same, a message that was refused with [ErrBackpressure] would be refused again.
 func (m *Machine) Freed() uint64 { return m.receipts.freed + m.directs.freed }
+
+// RoundTrip returns the mean round trip to peers; 0 if none was measured.
+func (m *Machine) RoundTrip() time.Duration { return m.links.rtt.Mean }

@@ -78,6 +78,12 @@ type Config struct {
 	// message.
 	Take func(now member.Time, e *effect.Event) bool
 
+	// Laggards returns the members, ordered by ID, that must not delay the receipt of a broadcast that is published
+	// now. They get it from this node itself, and are in no delegate's span. The slice is kept. Laggards may be nil.
+	Laggards func() []member.NodeID
+	// Sums reports whether a member's reports say who was counted; see [wire.Mark]. Nil means that none do.
+	Sums func(member.NodeID) bool
+
 	// Named returns the live members, other than this node, that have one of the given names. The
 	// second result is false if a name has a wildcard, or belongs to no live member. If Named is
 	// nil, each message is sent to all members, whatever its filter.

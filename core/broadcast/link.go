@@ -178,17 +178,21 @@ func (ls *links) ack(l *link, lane wire.Lane, n wire.Number, kind wire.AckKind) 
 const runMax = 1 << 15
 
 // report queues a report for a delegated relay: how many members of its span have the broadcast.
-func (ls *links) report(relay arrival, reached int) {
+func (ls *links) report(relay arrival, reached int, sum uint32) {
 	l := relay.from
+	if ls.cfg.Sums == nil || !ls.cfg.Sums(l.peer.ID) {
+		sum = 0
+	}
 	ls.wake(l, ls.cfg.Timing.AckDelay)
 	if n := len(l.reports); n > 0 {
 		last := &l.reports[n-1]
-		if last.Lane == relay.lane && last.Reached == reached && last.First+wire.Number(last.Length) == relay.number && last.Length < runMax {
+		same := last.Lane == relay.lane && last.Reached == reached && last.Sum == sum
+		if same && last.First+wire.Number(last.Length) == relay.number && last.Length < runMax {
 			last.Length++
 			return
 		}
 	}
-	l.reports = append(l.reports, wire.ReportRun{Lane: relay.lane, First: relay.number, Length: 1, Reached: reached})
+	l.reports = append(l.reports, wire.ReportRun{Lane: relay.lane, First: relay.number, Length: 1, Reached: reached, Sum: sum})
 }
 
 // queueRepair queues a relay that answers a pull.
@@ -289,7 +293,7 @@ const controlKeep = 2 << 10
 
 // queueReports puts the waiting reports into pieces on the control lane.
 func (ls *links) queueReports(l *link) {
-	const most = 64 // runs of 8 bytes or more each: half a datagram
+	const most = 64 // runs of 8 to 15 bytes each: less than a datagram
 	for len(l.reports) > 0 {
 		n := min(len(l.reports), most)
 		lane := &l.lanes[wire.LaneControl]

@@ -23,6 +23,9 @@ func (p push) own() bool { return p.broadcast.hops == 0 }
 // push returns false if there is no room on the lane, or the peer is spared; then it has to get the
 // broadcast by repair.
 func (tr *tree) push(now member.Time, l *link, p push, delegate bool, span wire.Span) bool {
+	if delegate && tr.bypassLaggard(now, p, span) {
+		return true
+	}
 	lane := &l.lanes[wire.LaneSmall]
 	if p.chunk != small {
 		lane = &l.lanes[wire.LaneBulk]
@@ -44,6 +47,24 @@ func (tr *tree) push(now member.Time, l *link, p push, delegate bool, span wire.
 	tr.stats.QueueBytes += p.broadcast.chunkSize(p.chunk)
 	tr.links.wake(l, tr.cfg.Timing.BatchWindow)
 	return true
+}
+
+// bypassLaggard sends a broadcast to a laggard in a span, and gives the members before and after it to
+// delegates, whose reports then do not wait for it. It returns false if the span has no laggard.
+func (tr *tree) bypassLaggard(now member.Time, p push, span wire.Span) bool {
+	if p.tally == nil || len(p.tally.laggards) == 0 {
+		return false
+	}
+	live := tr.cfg.Members.Live()
+	for _, i := range tr.members(span) {
+		if p.tally.isLaggard(live[i].ID) {
+			l := tr.links.linkTo(live[i])
+			tr.push(now, l, p, false, span)
+			tr.around(now, p, span, l)
+			return true
+		}
+	}
+	return false
 }
 
 // shed makes room on a full lane by closing its oldest piece, if that only waits for the report

@@ -6,6 +6,7 @@ import (
 
 	"github.com/hearsay-gossip/hearsay/core/effect"
 	"github.com/hearsay-gossip/hearsay/member"
+	"github.com/hearsay-gossip/hearsay/wire"
 )
 
 // receipts counts how many members each broadcast has reached, and limits the messages of this node
@@ -20,6 +21,29 @@ type receipts struct {
 	own     load
 	freed   uint64   // how often a message of this node has made room for others; see [Machine.Freed]
 	lagging []*tally // large messages of this node that some members have not acknowledged in time, the oldest first
+	roll    roll     // see rollCall
+}
+
+// roll is the other live members of one version, as reports sum them up.
+type roll struct {
+	version uint64
+	read    bool
+	summed  bool // the reports of all of them have sums
+	sum     uint32
+}
+
+// rollCall returns the roll of the present members.
+func (rc *receipts) rollCall() roll {
+	if v := rc.cfg.Members.Version(); rc.cfg.Sums != nil && (!rc.roll.read || rc.roll.version != v) {
+		rc.roll = roll{version: v, read: true, summed: true}
+		for _, c := range rc.cfg.Members.Live() {
+			if c.ID != rc.cfg.ID {
+				rc.roll.sum += wire.Mark(c.ID)
+				rc.roll.summed = rc.roll.summed && rc.cfg.Sums(c.ID)
+			}
+		}
+	}
+	return rc.roll
 }
 
 // load has the number and the bytes of the messages of this node that hold back the publisher.
@@ -35,6 +59,7 @@ type load struct{ count, bytes, late int }
 // the complete broadcast says so in the ack of one relay only.
 type tally struct {
 	reached int
+	sum     uint32  // of the marks of those members, without this node and the laggards
 	open    int     // relays that are not closed yet
 	done    bool    // complete
 	parent  arrival // the relay that asked for the report; zero at the origin
@@ -42,7 +67,10 @@ type tally struct {
 	// The rest is only set at the origin.
 	epoch     member.Epoch
 	seq       uint64
-	live      int // members when it was published
+	live      int             // members when it was published
+	laggards  []member.NodeID // see [Config.Laggards]
+	awaited   int             // how many of the other members have yet to be counted
+	roll      roll            // of those others
 	bytes     int
 	published member.Time
 	changed   bool // in receipts.changed
@@ -65,9 +93,31 @@ func (rc *receipts) begin(now member.Time, b *broadcast) *tally {
 	if rc.livePeer(rc.cfg.ID) == nil {
 		t.live++
 	}
+	t.awaited, t.roll = t.live-1, rc.rollCall()
+	if rc.cfg.Laggards != nil && !b.isShared() { // to go around them, the origin would send each chunk several times
+		t.laggards = rc.cfg.Laggards()
+	}
+	for _, id := range t.laggards {
+		if rc.livePeer(id) != nil {
+			t.awaited--
+			t.roll.sum -= wire.Mark(id)
+		}
+	}
 	rc.own.count++
 	rc.own.bytes += b.size
 	return t
+}
+
+// isLaggard reports whether a receipt does without a member.
+func (t *tally) isLaggard(id member.NodeID) bool {
+	_, found := slices.BinarySearchFunc(t.laggards, id, member.NodeID.Compare)
+	return found
+}
+
+// confirmed reports whether all members but the laggards were counted. Their number alone may deceive: a
+// delegate may count a member that the origin does not know, and miss another.
+func (t *tally) confirmed() bool {
+	return t.awaited <= 0 && (!t.roll.summed || t.sum == t.roll.sum)
 }
 
 // beginReport returns the tally for the report that a relay asks for. Its open count starts at 1,
@@ -114,13 +164,25 @@ func (rc *receipts) recycle(t *tally) {
 // batch.
 const talliesKeep = 256
 
-// count adds members that were reached.
-func (rc *receipts) count(t *tally, reached int) {
+// count adds members that were reached, and the sum of their marks.
+func (rc *receipts) count(t *tally, reached int, sum uint32) {
 	if t == nil || reached == 0 {
 		return
 	}
 	t.reached += reached
+	t.awaited -= reached
+	t.sum += sum
 	rc.touch(t)
+}
+
+// countPeer adds a member that has acknowledged a relay of this node.
+func (rc *receipts) countPeer(t *tally, id member.NodeID) {
+	if t != nil && t.isLaggard(id) {
+		t.reached++
+		rc.touch(t)
+		return
+	}
+	rc.count(t, 1, wire.Mark(id))
 }
 
 // touch notes that a receipt has changed, so that the next flush reports it.
@@ -144,7 +206,7 @@ func (rc *receipts) closePiece(now member.Time, t *tally) {
 	}
 	t.done = true
 	if t.seq == 0 {
-		rc.links.report(t.parent, t.reached)
+		rc.links.report(t.parent, t.reached, t.sum)
 		rc.recycle(t)
 		return
 	}
@@ -209,8 +271,13 @@ func (rc *receipts) caughtUp(t *tally) {
 func (rc *receipts) show() {
 	for i, t := range rc.changed {
 		t.changed = false
+		most := t.live
+		if !t.confirmed() {
+			most--
+		}
 		rc.cfg.Out.Report(effect.Event{
-			Kind: effect.ReceiptUpdated, Epoch: t.epoch, Seq: t.seq, Count: min(t.reached, t.live), Total: t.live, Done: t.done,
+			Kind: effect.ReceiptUpdated, Epoch: t.epoch, Seq: t.seq, Count: min(t.reached, most), Total: t.live, Done: t.done,
+			Confirmed: t.confirmed(),
 		})
 		if t.done {
 			rc.recycle(t)

@@ -138,6 +138,11 @@ func (tr *tree) failed(now member.Time, p push, span wire.Span, to *link) {
 	}
 	p.depth++
 	tr.stats.Redelegations++
+	tr.around(now, p, span, to)
+}
+
+// around gives the parts of a span before and after one member to new delegates.
+func (tr *tree) around(now member.Time, p push, span wire.Span, to *link) {
 	at := position(to.peer.ID)
 	if before := (wire.Span{After: span.After, To: at - 1, Zone: span.Zone}); before.After != before.To {
 		tr.handOver(now, p, before)

@@ -77,7 +77,7 @@ const (
 	// them.
 	MessageMissed
 	// ReceiptUpdated: Count of Total members have message Seq of this node. With Done, no more
-	// will be reported.
+	// will be reported. With Confirmed, all members have it but perhaps the laggards.
 	ReceiptUpdated
 	// QueryReceived: ID sent a query, numbered Seq in Epoch, on topic Key. Elapsed is the time left
 	// for an answer. Queries of this node are reported too, if it matches their filter.
@@ -235,6 +235,8 @@ type Event struct {
 	Done    bool
 	Ordered bool // MessageReceived: after all earlier ones of its origin
 	Direct  bool // MessageReceived: ID sent it to this node alone
+
+	Confirmed bool // see ReceiptUpdated
 }
 
 // Describe returns one line for traces and conversation tests.

@@ -124,3 +124,19 @@ func (r replica) Follow(ctx context.Context, f func()) {
 		}
 	}()
 }
+
+// Confirm is [view.Facts.Confirm].
+func (r replica) Confirm(ctx context.Context) ([]view.Member, error) {
+	ended := make(chan []view.Member, 1)
+	if err := r.Do(ctx, func(l *Loop) { l.Step(l.Lens.Confirm(func(lacking []view.Member) { ended <- lacking })) }); err != nil {
+		return nil, err
+	}
+	select {
+	case lacking := <-ended:
+		return lacking, nil
+	case <-ctx.Done():
+		return nil, ctx.Err()
+	case <-r.done:
+		return nil, view.ErrClosed
+	}
+}

@@ -1,0 +1,190 @@
+package core
+
+import (
+	"slices"
+	"time"
+
+	"github.com/hearsay-gossip/hearsay/core/broadcast"
+	"github.com/hearsay-gossip/hearsay/core/swim"
+	"github.com/hearsay-gossip/hearsay/member"
+)
+
+// Confirm waits until readers at the other members see all writes of shared facts that this node has made so
+// far. It does not wait for suspects and laggards, and not for longer than a bound. The machine keeps the
+// input until it sets Done, in this step or a later one.
+type Confirm struct {
+	// Then, if set, is called in the step that sets Done. It may read members, and must not step the machine.
+	Then func()
+
+	Done bool
+	// Lacking are the members that are alive or suspect, and not known to show all of those writes.
+	Lacking []member.NodeID
+
+	upTo         uint64 // number of the last write
+	began, until Time
+}
+
+func (*Confirm) input() {}
+
+// confirmations decides when a [Confirm] is done; see docs/adr/0026-answered-means-visible.md.
+//
+// As a rule the receipt of the writes' broadcast says so, which costs nothing. If the receipt is late or short,
+// all members are asked, and answer by name. A member that is lacking at the end of a wait becomes a laggard, and
+// stays one until it has caught up.
+type confirmations struct {
+	swim       *swim.Machine
+	broadcasts *broadcast.Machine
+	coverage   *coverage
+	inquiry    *inquiry
+
+	waiting []*Confirm // in the order of upTo and of until
+	seen    uint64     // the version of coverage at the last look
+	warned  Time       // when a wait last ended without some member
+	// lostUntil is until when a wait may be for writes of an epoch that has ended, which nobody follows.
+	lostUntil Time
+}
+
+const (
+	// confirmWait is the bound on a LAN. It outlasts several repetitions of a lost packet, and a long pause of a
+	// busy host. On slow links the bound is confirmTrips round trips, and confirmByte for each byte under way,
+	// but no more than confirmWaitMax.
+	confirmWait    = time.Second
+	confirmTrips   = 12
+	confirmByte    = time.Microsecond
+	confirmWaitMax = 10 * time.Second
+	// A receipt is late after receiptWait, receiptTrips round trips, and receiptShare for each member. It takes
+	// two or three round trips, and a question costs three times as many packets as a write.
+	receiptWait  = 50 * time.Millisecond
+	receiptTrips = 4
+	receiptShare = 100 * time.Microsecond
+)
+
+// bound returns how long members may take for writes of some bytes.
+func bound(roundTrip time.Duration, bytes int) time.Duration {
+	return min(max(confirmTrips*roundTrip+time.Duration(bytes)*confirmByte, confirmWait), confirmWaitMax)
+}
+
+// add begins a wait.
+func (cs *confirmations) add(now Time, w *Confirm) {
+	c := cs.coverage
+	*w = Confirm{Then: w.Then, upTo: c.lastWrite(), began: now}
+	if now < cs.lostUntil {
+		w.end(cs.lacking(away))
+		return
+	}
+	w.until = now.Add(bound(cs.broadcasts.RoundTrip(), c.bytesUnderWay()))
+	if n := len(cs.waiting); n > 0 {
+		w.until = max(w.until, cs.waiting[n-1].until)
+	}
+	cs.waiting = append(cs.waiting, w)
+	cs.settle(now)
+}
+
+func (w *Confirm) end(lacking []member.NodeID) {
+	w.Done, w.Lacking = true, lacking
+	if w.Then != nil {
+		w.Then()
+	}
+}
+
+// look ends the waits that are over, if more is known than at the last look.
+func (cs *confirmations) look(now Time) {
+	if len(cs.waiting) > 0 && cs.seen != cs.coverage.version() {
+		cs.settle(now)
+	}
+}
+
+// settle ends the waits that are over.
+func (cs *confirmations) settle(now Time) {
+	c := cs.coverage
+	awaited, all := cs.shown()
+	ended := 0
+	for _, w := range cs.waiting {
+		if w.upTo > awaited && now < w.until {
+			break
+		}
+		var lacking []member.NodeID
+		if w.upTo > all {
+			lacking, cs.warned = cs.lacking(w.upTo), now
+			c.addLaggards(lacking)
+		}
+		c.raiseFloor(w.upTo) // each member shows the writes, or is a laggard
+		w.end(lacking)
+		ended++
+	}
+	cs.waiting = slices.Delete(cs.waiting, 0, ended)
+	cs.seen = c.version()
+}
+
+// shown returns up to which number the writes of this node are shown by the members that are waited for, and by all
+// live ones.
+func (cs *confirmations) shown() (awaited, all uint64) {
+	c := cs.coverage
+	awaited, all = c.lastWrite(), c.lastWrite()
+	for i := 1; i < cs.swim.Len(); i++ {
+		v := cs.swim.Member(i)
+		if v.Claim.State.Gone() {
+			continue
+		}
+		upTo := c.shownBy(v.ID)
+		all = min(all, upTo)
+		if v.Claim.State == member.Alive && !c.isLaggard(v.ID) {
+			awaited = min(awaited, upTo)
+		}
+	}
+	return awaited, all
+}
+
+// lacking returns the live members that are not known to show the writes up to a number.
+func (cs *confirmations) lacking(upTo uint64) (ids []member.NodeID) {
+	for i := 1; i < cs.swim.Len(); i++ {
+		if v := cs.swim.Member(i); !v.Claim.State.Gone() && cs.coverage.shownBy(v.ID) < upTo {
+			ids = append(ids, v.ID)
+		}
+	}
+	return ids
+}
+
+// askDue returns when to ask the members. While a wait lasts, the pauses double. While waits end without some
+// members, they are asked at a steady pace whether they have caught up.
+func (cs *confirmations) askDue() Time {
+	due, asked := member.Never, cs.inquiry.askedAt
+	live := time.Duration(cs.swim.Live())
+	if cs.warned > asked && len(cs.coverage.laggards) > 0 {
+		due = asked.Add(inquiryPause + live*inquiryShare)
+	}
+	if len(cs.waiting) > 0 {
+		began := cs.waiting[0].began
+		last := max(began, asked)
+		late := receiptWait + receiptTrips*cs.broadcasts.RoundTrip() + live*receiptShare
+		due = min(due, last.Add(max(late, last.Sub(began))))
+	}
+	return due
+}
+
+func (cs *confirmations) deadline() Time {
+	if len(cs.waiting) == 0 {
+		return cs.askDue()
+	}
+	return min(cs.askDue(), cs.waiting[0].until)
+}
+
+func (cs *confirmations) tick(now Time) {
+	if len(cs.waiting) > 0 && now >= cs.waiting[0].until {
+		cs.settle(now)
+	}
+	if now >= cs.askDue() {
+		cs.inquiry.ask(now)
+	}
+}
+
+// reset ends the epoch of this node. It is called before coverage forgets the writes.
+func (cs *confirmations) reset(now Time) {
+	for _, w := range cs.waiting {
+		w.end(cs.lacking(w.upTo))
+	}
+	cs.waiting = nil
+	if _, all := cs.shown(); all < cs.coverage.lastWrite() {
+		cs.lostUntil = now.Add(confirmWait)
+	}
+}
