@@ -68,17 +68,10 @@ const (
 	MetaSet = view.MetaSet
 	// MetaDeleted: Key is gone from the metadata of Member.
 	MetaDeleted = view.MetaDeleted
-	// FactOrphaned: a write of this node was lost. It wrote Value to the shared fact Key while
-	// it was cut off, and the other members forgot the node before any of them had the write.
-	// Write the value again if it still matters. If Value is nil, the write was a deletion.
+	// FactOrphaned was reported when the other members had given up a write of this node.
 	//
-	// For a set, a register or a counter, Reason is "set", "register" or "counter". Value is
-	// then the element that was added or removed, the value of the register, or all that this
-	// node had counted in its epoch, in decimal digits. Other members may have a part of that
-	// count: compare before you count it again.
-	//
-	// If Reason is "internal", the write was one of hearsay's own data, and Key is only its namespace.
-	FactOrphaned = view.FactOrphaned
+	// Deprecated: no write is given up any more, so the event does not occur.
+	FactOrphaned = view.FactOrphaned //nolint:staticcheck // released names stay
 	// SelfRefuted: By accused this node, which denied it.
 	SelfRefuted = view.SelfRefuted
 	// IdentityOutdated: another member has a newer signed record of this node. Either the disk

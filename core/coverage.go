@@ -233,15 +233,6 @@ func (c *coverage) newcomers() (ids []member.NodeID) {
 	return ids
 }
 
-// eachReached calls visit with the number of each write that another member has by a receipt.
-func (c *coverage) eachReached(e *Event, visit func(seq uint64)) {
-	for i := range c.pending {
-		if w := &c.pending[i]; w.broadcast == e.Seq && e.Count > 1 && w.reached == 1 {
-			visit(w.seq)
-		}
-	}
-}
-
 // onReceipt notes how many members have the writes of a broadcast.
 func (c *coverage) onReceipt(now Time, e *Event) {
 	c.changes++

@@ -35,12 +35,11 @@ type ledgerNode struct {
 	// refusing are the addresses whose hosts have refused streams since this node last heard anybody.
 	refusing []netip.AddrPort
 	last     bool   // see isLast; as of the last step
-	memory   uint32 // of the facts, as of the last step
 	asks     int    // for metadata, so far
 	turn     uint32 // see anybody
 }
 
-// onEvents tells the ledger if the members have changed in this step, or known writes have become unknown.
+// onEvents tells the ledger if the members have changed in this step.
 func (n *ledgerNode) onEvents(now Time) {
 	m := n.m
 	changed := m.swim.Len() != n.members // members that died long ago are added without an event
@@ -51,10 +50,6 @@ func (n *ledgerNode) onEvents(now Time) {
 		if accuses && m.swim.Health() > 0 && !m.swim.Busy(now, e.ID) && !m.swim.Isolated(now) {
 			m.ledger.OnProbeFailed(now)
 		}
-	}
-	if memory := m.facts.Memory(); memory != n.memory {
-		n.memory = memory
-		m.ledger.Retract(freshness.Facts)
 	}
 	if last := n.isLast(now); last != n.last {
 		n.last, changed = last, true

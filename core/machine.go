@@ -125,7 +125,6 @@ func (m *Machine) start(now Time) {
 		Broadcast: m.writes.add, Alive: electorate.alive, Flows: flows,
 		Arriving: m.writes.arriving, Source: m.source, Wall: cfg.Wall, PayloadMax: cfg.PayloadMax, State: cfg.Shared, Limits: cfg.SharedLimits,
 	})
-	m.ledgerNode.memory = m.facts.Memory()
 	m.opinions = opinion.New(cfg.ID, &detector{swim: m.swim}, &m.out)
 
 	m.metaSync = metaSync{swim: m.swim, metadata: m.metadata, out: &m.out, drops: &m.drops, in: &m.in, payloadMax: cfg.PayloadMax, putOff: m.sync.putOff, ledger: m.ledger}

@@ -234,7 +234,6 @@ func (w *writeBroadcasts) onEvents(now Time) {
 		switch e := &w.out.Events[i]; e.Kind {
 		case effect.ReceiptUpdated:
 			if e.Epoch == w.epoch { // in another epoch, the number belongs to another broadcast
-				w.coverage.eachReached(e, w.facts.Acked)
 				w.coverage.onReceipt(now, e)
 			}
 		case effect.QueryReceived:

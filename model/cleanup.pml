@@ -5,6 +5,7 @@
  * Member 0 has deleted a key. Member 2 may write the key with an earlier time, for as long as it has not
  * seen the deletion. That write loses against the tombstone, and would win once the tombstone is forgotten.
  * Members 0 and 1 stay together. Member 2 dies and returns at any time, and may be forgotten meanwhile.
+ * Its write may outlive the deletion only then, and only if member 0 had not seen it.
  */
 
 bool seen[3];                          /* it knows the deletion */
@@ -12,7 +13,8 @@ bool tombstone[3];
 bool knows[3];                         /* it knows the earlier write */
 bool shows[3];                         /* and readers see it */
 bool proof[2];                         /* member 2 is known to have seen the deletion */
-bool dead, forgotten, givenUp;
+bool covered;                          /* member 0 had seen the write when it deleted the key */
+bool dead, forgotten, wasForgotten;
 byte a, b;
 
 /* The rules. None is ever set: pan prints the name of that which fails. */
@@ -23,7 +25,7 @@ hidden byte deleted_stays_deleted, cleanup_goes_on;
 /* learn: member to gets all that member from knows. A write that has lost there comes without its value. */
 inline learn(to, from) {
 	if
-	:: knows[from] && !knows[to] && !(givenUp && from == 2) -> knows[to] = true; shows[to] = shows[from] && !tombstone[to]
+	:: knows[from] && !knows[to] -> knows[to] = true; shows[to] = shows[from] && !tombstone[to]
 	:: else -> skip
 	fi;
 	if
@@ -53,8 +55,8 @@ inline round(m) {
 	if
 	:: ALL_SEEN && HAS_ALL(m) && ABSENT_SEEN(m) ->
 		tombstone[m] = false;
-#ifndef EPOCH_NOT_GIVEN_UP
-		givenUp = givenUp || forgotten
+#ifdef DOTS_FORGOTTEN
+		knows[m] = knows[m] && !forgotten
 #endif
 	:: else -> skip
 	fi
@@ -62,6 +64,10 @@ inline round(m) {
 
 active proctype world() {
 	d_step { seen[0] = true; tombstone[0] = true }
+	if
+	:: d_step { covered = true; knows[0] = true; knows[2] = true; shows[2] = true }
+	:: skip
+	fi;
 	do
 	:: atomic {
 		select(a : 0 .. 2);
@@ -72,10 +78,10 @@ active proctype world() {
 		:: a < 2 -> round(a)
 		:: !seen[2] && !knows[2] -> knows[2] = true; shows[2] = true
 		:: dead = !dead; forgotten = false
-		:: dead -> forgotten = true
+		:: dead -> forgotten = true; wasForgotten = true
 		fi;
 		a = 0; b = 0;
-		assert(!(seen[0] && shows[0]) && !(seen[1] && shows[1]) || deleted_stays_deleted)
+		assert(!(seen[0] && shows[0]) && !(seen[1] && shows[1]) || wasForgotten && !covered || deleted_stays_deleted)
 	}
 	/* The end: member 2 stays dead. It holds back nothing that it has seen, and nothing once it is forgotten. */
 	:: d_step { dead && (proof[0] || forgotten) ->

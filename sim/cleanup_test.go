@@ -132,21 +132,31 @@ func TestDeletionsDoNotAddUpInAFleetThatLosesHosts(t *testing.T) {
 	}
 }
 
-func TestAConfirmedDeletionIsNotReportedAsLost(t *testing.T) {
-	lab := sim.New(t, sim.Options{Nodes: 3, Seed: 5, KeepDisk: true})
-	must(t, done(lab.Node(1).Facts("").Put(t.Context(), "k", "v")))
+// Two hosts are cut off and confirm writes to each other. Both are forgotten, and only one returns.
+func TestForgettingAWriterLosesNoWrite(t *testing.T) {
+	timing := core.LAN()
+	timing.DeadRetention = 2 * time.Minute
+	lab := sim.New(t, sim.Options{Nodes: 5, Seed: 5, KeepDisk: true, Timing: timing})
+	must(t, done(lab.Node(4).Facts("").Put(t.Context(), "k", "early")))
 	lab.Advance(10 * time.Second)
-	must(t, done(lab.Node(0).Facts("").Delete(t.Context(), "k")))
-	lab.Advance(20 * time.Millisecond) // the receipts have come, and no probe
-	must(t, lab.Node(0).Leave())
-	lab.Advance(20 * time.Millisecond)
-	lab.Kill(0)
-	lab.Advance(3 * time.Minute)
-	n := lab.Start(0)
+	lab.Cut([]int{0, 1, 2}, []int{3, 4})
 	lab.Advance(time.Minute)
-	for _, e := range n.Events() {
-		if e.Kind == view.FactOrphaned {
-			t.Errorf("the write of %q is reported as lost", e.Key)
+	must(t, done(lab.Node(4).Facts("").Put(t.Context(), "k", "late")))
+	lab.Advance(10 * time.Second)
+	for i := 3; i < 5; i++ {
+		lab.Kill(i)
+	}
+	churnKeys(t, lab, 0)
+	lab.Advance(5 * time.Minute)
+	if got := tombstones(lab); got != len("k"+"early") {
+		t.Fatalf("%d bytes are held, so the others have not cleaned up", got)
+	}
+	lab.Heal()
+	lab.Start(3)
+	lab.Advance(3 * time.Minute)
+	for _, n := range lab.Running() {
+		if f, _ := n.Facts("").Get("k"); f.Value != "late" {
+			t.Errorf("%s shows %q", n.Name(), f.Value)
 		}
 	}
 }

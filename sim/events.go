@@ -29,7 +29,7 @@ const (
 	NameResolved       = view.NameResolved
 	MetaSet            = view.MetaSet
 	MetaDeleted        = view.MetaDeleted
-	FactOrphaned       = view.FactOrphaned
+	FactOrphaned       = view.FactOrphaned //nolint:staticcheck // released names stay
 	SelfRefuted        = view.SelfRefuted
 	IdentityOutdated   = view.IdentityOutdated
 	Paused             = view.Paused

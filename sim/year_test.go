@@ -135,7 +135,7 @@ func (l load) raise(other load) {
 type saved struct {
 	bytes               int
 	entries, entryBytes int // without the parts of the counter
-	vector              int // origins that may still write
+	vector              int // origins whose epoch is not closed
 	forgotten           int
 }
 
@@ -152,7 +152,7 @@ func (s *saved) add(t *testing.T, record []byte) {
 		case kind == wire.TypeRange:
 			var r wire.Range
 			must(t, r.Decode(body))
-			if first := (wire.Run{}); r.Epoch != wire.PastEpoch && r.Runs.Next(&first) && first.To != wire.SeqMax {
+			if first := (wire.Run{}); r.Runs.Next(&first) && first.To != wire.SeqMax {
 				s.vector++
 			}
 			for it := (wire.Item{}); r.Next(&it); {
@@ -182,12 +182,12 @@ func (f *fleet) weigh(host int) load {
 	}
 	const rounds = 400_000 // the memory for rounds and exchanges
 	f.disk, f.memory = max(f.disk, disk.bytes), max(f.memory, memory+store)
-	if disk.forgotten > forgottenMax ||
+	if disk.forgotten > forgottenMax || disk.vector > f.made ||
 		disk.bytes > 2*disk.entryBytes+hostOnDisk*f.made+forgottenOnDisk*disk.forgotten ||
 		store > rounds+hostInMemory*f.made+forgottenInMemory*disk.forgotten {
 		f.t.Errorf("after %d hosts, a store takes %d bytes of memory, and saves %+v", f.made, store, disk)
 	}
-	return load{"members": len(f.lab.Node(host).Members()), "entries": disk.entries, "vector": disk.vector, "disk": disk.entryBytes, "memory": memory}
+	return load{"members": len(f.lab.Node(host).Members()), "entries": disk.entries, "disk": disk.entryBytes, "memory": memory}
 }
 
 // check compares each host's data with what was written.

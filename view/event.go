@@ -40,16 +40,9 @@ const (
 	MetaSet
 	// MetaDeleted: Key is gone from the metadata of Member.
 	MetaDeleted
-	// FactOrphaned: a write of this node was lost. It wrote Value to the shared fact Key while
-	// it was cut off, and the other members forgot the node before any of them had the write.
-	// Write the value again if it still matters. If Value is nil, the write was a deletion.
+	// FactOrphaned was reported when the other members had given up a write of this node.
 	//
-	// For a set, a register or a counter, Reason is "set", "register" or "counter". Value is
-	// then the element that was added or removed, the value of the register, or all that this
-	// node had counted in its epoch, in decimal digits. Other members may have a part of that
-	// count: compare before you count it again.
-	//
-	// If Reason is "internal", the write was one of hearsay's own data, and Key is only its namespace.
+	// Deprecated: no write is given up any more, so the event does not occur.
 	FactOrphaned
 	// SelfRefuted: By accused this node, which denied it.
 	SelfRefuted
@@ -121,7 +114,7 @@ var eventKinds = map[effect.Kind]EventKind{
 	effect.MemberJoined: Joined, effect.MemberUpdated: Updated, effect.MemberSuspected: Suspected, effect.MemberUnreachable: Unreachable,
 	effect.MemberRefuted: Recovered, effect.MemberSettled: Recovered, effect.MemberDied: Died, effect.MemberLeft: Left,
 	effect.MemberForgotten: Forgotten, effect.NameConflict: NameConflict, effect.NameResolved: NameResolved,
-	effect.MetaSet: MetaSet, effect.MetaDeleted: MetaDeleted, effect.SharedOrphaned: FactOrphaned, effect.SelfRefuted: SelfRefuted,
+	effect.MetaSet: MetaSet, effect.MetaDeleted: MetaDeleted, effect.SelfRefuted: SelfRefuted,
 	effect.SelfOutdated: IdentityOutdated, effect.Paused: Paused, effect.HealthChanged: HealthChanged,
 	effect.MemberDegraded: Degraded, effect.MemberMended: Mended, effect.MemberCrashed: Crashed,
 	effect.SuspicionConfirmed: Confirmed, effect.MetaOverdue: MetaOverdue, effect.MemberReplaced: Replaced,

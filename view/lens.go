@@ -68,9 +68,6 @@ func (l Lens) UndampedEvent(at time.Time, e *core.Event) (Event, bool) {
 		Kind: kind, Time: at, Key: e.Key, Value: e.Value, Hops: int(e.Hops),
 		By: e.By, Reason: reasonOf(kind, e), Count: e.Count, Elapsed: e.Elapsed, Damped: e.Damped,
 	}
-	if kind == FactOrphaned {
-		out.Key, out.Reason, out.Value = wholeOf(e.Key, e.Value)
-	}
 	id := e.ID
 	if id.IsZero() {
 		id = l.ID

@@ -84,7 +84,7 @@ const (
 	// deleted.
 	FateDead
 	// FateGivenUp: the writes are dead. Their epoch was given up, by members that had never seen
-	// them.
+	// them. Only release 0.4 says so.
 	FateGivenUp
 	fateEnd
 )

@@ -134,8 +134,6 @@ func seesEvent(c *caller, e *api.Event) bool {
 		return true
 	case e.Member != nil && !c.sees(acl.Node, e.Member.Name):
 		return false
-	case e.Kind == hearsay.FactOrphaned.String():
-		return c.sees(acl.Key, e.Key)
 	}
 	return !isOurs(e.Key) || c.seesAccess(allServices)
 }
@@ -161,7 +159,7 @@ func eventOf(e *hearsay.Event) api.Event {
 		m := memberOf(&e.Member)
 		out.Member = &m
 	}
-	if e.Kind == hearsay.MetaSet || e.Kind == hearsay.FactOrphaned && e.Value != nil { // else it was a deletion
+	if e.Kind == hearsay.MetaSet {
 		value := api.Bytes(e.Value)
 		out.Value = &value
 	}

@@ -114,10 +114,6 @@ const (
 	// SharedHidden: the shared fact Key was leased by ID, which is gone. If ID returns without a
 	// restart, a SharedSet follows.
 	SharedHidden
-	// SharedOrphaned: this node wrote Value to the shared fact Key, and the other members gave up
-	// this node's writes before they had this one. The application may write it again. If Value is
-	// nil, it was a deletion; an empty value is not nil.
-	SharedOrphaned
 	// ClockChecked: the wall clock of ID is wrong. It is Elapsed ahead of most others, or behind
 	// them if that is negative. If it is zero, the clock is right again.
 	ClockChecked
@@ -162,7 +158,7 @@ var kindNames = [...]string{
 	ReceiptUpdated: "receipt-updated", QueryReceived: "query-received", QueryAnswered: "query-answered",
 	MemberAccused: "member-accused", ProbeLate: "probe-late", MemberVouched: "member-vouched",
 	SharedSet: "shared-set", SharedDeleted: "shared-deleted", SharedExpired: "shared-expired", SharedHidden: "shared-hidden",
-	SharedOrphaned: "shared-orphaned", ClockChecked: "clock-checked",
+	ClockChecked:   "clock-checked",
 	SendEnded:      "send-ended",
 	SelfMisplaced:  "self-misplaced",
 	MetaOverdue:    "meta-overdue",
@@ -209,7 +205,7 @@ var pathNames = [...]string{
 func (p Path) String() string { return pathNames[p] }
 
 // Shared reports whether the kind is about a shared fact.
-func (k Kind) Shared() bool { return k >= SharedSet && k <= SharedOrphaned }
+func (k Kind) Shared() bool { return k >= SharedSet && k <= SharedHidden }
 
 // Event is one thing that happened. Fields that a kind does not name are zero.
 // Key and Value are shared and must not be changed.

@@ -13,7 +13,7 @@ import (
 type answer struct {
 	x  *exchange
 	to effect.Peer
-	// memory is copied from the vector that is being answered; see context.memory.
+	// memory is copied from the vector that is being answered; see context.process.
 	memory uint32
 	most   int    // the limit in bytes
 	size   int    // sent so far
@@ -34,7 +34,7 @@ func (a *answer) add(o *origin, missing runs) {
 		a.size += len(p.items)
 		a.send(&p, a.full())
 	}
-	for _, r := range missing { // an epoch that is over claims all numbers, so only the log says how many exist
+	for _, r := range missing { // a closed epoch claims all numbers, so only the log says how many exist
 		if last := min(r.To, o.log.last()); last > r.After {
 			a.left += last - r.After
 		}

@@ -30,6 +30,7 @@ type audit struct {
 	keys    *keys
 	context *context
 	readers *readers
+	writer  *writer
 
 	due     bool            // writes became known without a record, so some entries here may be dead
 	silent  member.Time     // while an audit is due, vectors are not answered before this time
@@ -156,24 +157,21 @@ func (a *audit) onSketch(now member.Time, from effect.Peer, m *wire.Sketch) {
 // which of the entries that only the peer has are dead.
 func (a *audit) resolve(peer effect.Peer, diff *sketch.Difference) {
 	a.sendDots(peer, wire.FateUnknown, a.inDoubt(slices.Values(diff.Ours)))
-	a.sendFates(peer, slices.Values(diff.Theirs))
+	a.sendDead(peer, slices.Values(diff.Theirs))
 }
 
-// sendFates tells a peer which of some writes are dead. It begins with those that were given up,
-// since their writer has to tell its application.
-func (a *audit) sendFates(to effect.Peer, items iter.Seq[sketch.Item]) {
-	for _, fate := range []wire.Fate{wire.FateGivenUp, wire.FateDead} {
-		a.sendDots(to, fate, func(yield func(sketch.Item) bool) {
-			for item := range items {
-				if a.context.fate(writeOf(item)) == fate && !yield(item) {
-					return
-				}
+// sendDead tells a peer which of some writes are dead.
+func (a *audit) sendDead(to effect.Peer, items iter.Seq[sketch.Item]) {
+	a.sendDots(to, wire.FateDead, func(yield func(sketch.Item) bool) {
+		for item := range items {
+			if a.context.dead(writeOf(item)) && !yield(item) {
+				return
 			}
-		})
-	}
+		}
+	})
 }
 
-// inDoubt returns the writes to ask a peer about: the given ones and, if their epoch is over, the
+// inDoubt returns the writes to ask a peer about: the given ones and, if their epoch is closed, the
 // write that stands for that epoch in the writer's past (see past.go). A peer that knows only the
 // past can then answer that all writes of the epoch are dead.
 func (a *audit) inDoubt(items iter.Seq[sketch.Item]) iter.Seq[sketch.Item] {
@@ -183,7 +181,7 @@ func (a *audit) inDoubt(items iter.Seq[sketch.Item]) iter.Seq[sketch.Item] {
 				return
 			}
 			ref, _ := writeOf(item)
-			if o := a.context.byRef[ref]; o != nil && o.over && !yield(itemOf(&Entry{origin: a.context.pastOf(o.id), seq: uint64(o.epoch)})) {
+			if o := a.context.byRef[ref]; o != nil && o.closed && !yield(itemOf(&Entry{origin: a.context.pastOf(o.id), seq: uint64(o.epoch)})) {
 				return
 			}
 		}
@@ -240,46 +238,33 @@ func (a *audit) onDots(now member.Time, from effect.Peer, m *wire.Dots) {
 		return
 	}
 	if m.Fate == wire.FateUnknown {
-		a.sendFates(from, func(yield func(sketch.Item) bool) {
+		a.sendDead(from, func(yield func(sketch.Item) bool) {
 			a.context.eachDot(*m, func(o *origin, seq uint64) bool { return yield(itemOf(&Entry{origin: o, seq: seq})) })
 		})
 		return
 	}
-	if m.Fate == wire.FateGivenUp {
-		a.context.markGivenUp(*m)
-	}
-	deadByKey := make(map[string]*Entry)
 	a.context.eachDot(*m, func(o *origin, seq uint64) bool {
-		var dead []*Entry
 		if e := o.log.get(seq); e != nil {
-			dead = []*Entry{e}
-		} else if ended := a.context.endedOrigin(o, seq); ended != nil {
-			dead = slices.Collect(ended.log.from(0))
-		}
-		for _, e := range dead {
-			if a.keys.holds(e) && !e.Deleted() && !(a.own.muted && e.origin == a.own.origin) {
-				a.readers.hold(now, from.ID) // the key may hold another value elsewhere, which is still on its way
-				if !a.endsAsDeletion(e, m.Fate) {
-					deadByKey[e.Key()] = e
-				}
-				a.keys.deleteDead(e)
+			a.onVerdict(now, from.ID, e, m.Fate)
+		} else if closed := a.context.closedOrigin(o, seq); closed != nil {
+			for e := range closed.log.from(0) {
+				a.onVerdict(now, from.ID, e, m.Fate)
 			}
 		}
 		return true
 	})
-	if len(deadByKey) > 0 {
-		a.context.forgetReplaced(deadByKey)
-	}
 }
 
-// endsAsDeletion reports whether a dead value leaves a tombstone, so that the writes that it has replaced stay dead.
-func (a *audit) endsAsDeletion(e *Entry, fate wire.Fate) bool {
-	if fate == wire.FateGivenUp {
-		// Other nodes that had this lease may have ended it before they heard that it was given up. They then
-		// tell everybody that the earlier values are dead.
-		return e.Leased() && e.origin.id != a.cfg.ID
+// onVerdict deletes a value that a peer has called dead. Release 0.4 closes the epochs of others, and
+// names the writes that it has given up thereby. Nobody has deleted those, so they are written again.
+func (a *audit) onVerdict(now member.Time, from member.NodeID, e *Entry, fate wire.Fate) {
+	keptForLater := a.own.muted && e.Leased() && e.origin == a.own.origin
+	switch {
+	case !a.keys.holds(e), e.Deleted(), keptForLater:
+	case fate == wire.FateGivenUp && e.Visible() && !e.Leased():
+		a.writer.repeat(now, e, e.time+1)
+	default:
+		a.readers.hold(now, from) // the key may hold another value elsewhere, which is still on its way
+		a.keys.deleteDead(e)
 	}
-	// An expired value is dropped before dead members have seen it, and they may have older writes of the key.
-	// In an epoch that is over, it may have been given up instead, unless members had seen it.
-	return e.expires != 0 && (e.origin.known.top() < wire.SeqMax || (e.Expired() && e.origin.acked.has(e.seq)))
 }

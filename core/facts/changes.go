@@ -23,8 +23,8 @@ type savedKeys struct {
 
 // savedOrigin is the same for an origin.
 type savedOrigin struct {
-	known, acked runs
-	records      []uint64 // writes whose records were added, changed or dropped since
+	known   runs
+	records []uint64 // writes whose records were added, changed or dropped since
 }
 
 // Delete removes a key from the map, and notes that for the next save.
@@ -100,7 +100,7 @@ func (s *Store) Changes() iter.Seq[[]byte] {
 func (o *origin) overflowed() bool { return o.saved != nil && len(o.saved.records) == unsavedMax }
 
 func (o *origin) markSaved() {
-	o.saved = &savedOrigin{known: slices.Clone(o.known), acked: slices.Clone(o.acked)}
+	o.saved = &savedOrigin{known: slices.Clone(o.known)}
 }
 
 // addChanges adds what has changed in an origin, if anything has.
@@ -109,12 +109,11 @@ func (p *packer) addChanges(o *origin) {
 	if last == nil {
 		last = new(savedOrigin)
 	}
-	if len(last.records) == 0 && slices.Equal(last.known, o.known) && slices.Equal(last.acked, o.acked) && (last.acked == nil) == (o.acked == nil) {
+	if len(last.records) == 0 && slices.Equal(last.known, o.known) {
 		return
 	}
 	o.markSaved()
 	ref := binary.BigEndian.AppendUint64(make([]byte, 0, 16), uint64(o.ref))
-	p.open = wire.AppendBody(p.last(), typeReset, ref)
 	var changed []*Entry
 	slices.Sort(last.records)
 	for _, seq := range slices.Compact(last.records) {
@@ -124,14 +123,12 @@ func (p *packer) addChanges(o *origin) {
 			p.open = wire.AppendBody(p.last(), typeDrop, binary.BigEndian.AppendUint64(ref, seq))
 		}
 	}
-	if len(last.known) == 0 { // then none of its records was saved
-		p.addOrigin(o, o.log.from(0))
-	} else {
+	if len(last.known) > 0 {
 		p.addOrigin(o, slices.Values(changed))
+		return
 	}
-	if o.acked != nil {
-		var v wire.Vector
-		v.SetEntries(o.appendAcked(nil))
-		p.open = wire.Append(p.last(), &v)
-	}
+	p.addOrigin(o, o.log.from(0)) // none of its records was saved
+	var v wire.Vector
+	v.SetEntries(o.appendAcked(nil))
+	p.open = wire.Append(p.last(), &v)
 }

@@ -173,7 +173,6 @@ func TestALargeContextIsRestored(t *testing.T) {
 	gaps := n.context.originOf(r.nodes[0].peer.ID, 99)
 	for i := range uint64(2 * wire.RunsMax) {
 		gaps.known.add(wire.Run{After: 2 * i, To: 2*i + 1})
-		gaps.acked.add(wire.Run{After: 2 * i, To: 2*i + 1})
 	}
 	before := n.records()
 	for _, b := range before {
@@ -184,8 +183,8 @@ func TestALargeContextIsRestored(t *testing.T) {
 	if err := n.restart(r, slices.Values(before)); err != nil || n.keys.garbage != 1500 {
 		t.Errorf("%d records of replaced writes, error %v", n.keys.garbage, err)
 	}
-	if o := n.context.byRef[gaps.ref]; !slices.Equal(o.known, gaps.known) || !slices.Equal(o.acked, gaps.acked) {
-		t.Errorf("%d known and %d acknowledged runs, want %d", len(o.known), len(o.acked), len(gaps.known))
+	if o := n.context.byRef[gaps.ref]; !slices.Equal(o.known, gaps.known) {
+		t.Errorf("%d known runs, want %d", len(o.known), len(gaps.known))
 	}
 }
 

@@ -1,6 +1,7 @@
 package facts
 
 import (
+	"cmp"
 	"slices"
 	"time"
 
@@ -13,14 +14,14 @@ import (
 // stable says of each origin which writes some members have all seen.
 type stable map[wire.Ref]runs
 
-// A node knows nothing of members that died before it joined. Where all hosts are young, that would hold back
-// everything for ever. So two waits have a bound.
 const (
 	// holdMax is for how long absent members hold back a deletion. One that is still remembered has had a day to
-	// see it.
+	// see it. A node knows nothing of members that died before it joined, so where all hosts are young they would
+	// otherwise hold back everything for ever.
 	holdMax = missingMax + 24*time.Hour
-	// endMax is for how long they hold back the end of an epoch. Some host must live that long.
-	endMax = 48 * time.Hour
+	// unmetMax is for how long a node keeps the leases of a writer that it has never met, which may be behind a
+	// partition. Members that have met the writer end them sooner, and an audit tells the others.
+	unmetMax = 48 * time.Hour
 )
 
 // forgettable says which writes a round lets a node forget.
@@ -32,7 +33,7 @@ type forgettable struct {
 }
 
 func (f *forgettable) has(e *Entry) bool {
-	old := e.origin.over || e.time != 0 && e.time.Millis() < f.before // the record of a replaced write has no time
+	old := e.time.Millis() < f.before // so is the record of a replaced write, which has no time
 	return f.all.has(f.context, e) || old && f.present.has(f.context, e)
 }
 
@@ -93,7 +94,8 @@ func (r *round) remains(all *forgettable, e *Entry) *Entry {
 	}
 	holder, exists := r.keys.Get(e.Key())
 	if e.state&replaced != 0 {
-		if exists && !holder.origin.over && !all.has(holder) {
+		if exists && !holder.origin.closed && !all.has(holder) {
+			holder.origin.wanted = true
 			return e
 		}
 		return nil
@@ -113,70 +115,39 @@ func (r *round) remains(all *forgettable, e *Entry) *Entry {
 // has reports whether all members have seen a write.
 func (s stable) has(c *context, e *Entry) bool {
 	o, seq := e.origin, e.seq
-	if o.over {
+	if o.closed {
 		o, seq = c.pastOf(o.id), uint64(o.epoch)
 	}
 	return s[o.ref].has(seq)
 }
 
-// tooLate reports whether a range has a write from a former process of its sender, which the round under way
-// does not name. This node has said what it knows, so the round would give up the write after readers had
-// seen it. If the sender's new process has the write, it names it when it takes part, and sends it again. One
-// that takes no part is not waited for.
-func (r *round) tooLate(now member.Time, sender member.NodeID, m *wire.Range) bool {
-	if r.parts == nil || r.done || now.Sub(r.moved) >= roundEvery {
+// hasStrayLeases reports whether an origin has leases, and its writer has left, is forgotten or has restarted.
+func (r *round) hasStrayLeases(o *origin, members []Member) bool {
+	if o.leases == 0 || r.keys.isAlive(o) {
 		return false
 	}
-	hash, members, _ := r.members()
-	if hash != r.set {
-		return false
-	}
-	walk := *m
-	for it := (wire.Item{}); walk.Next(&it); {
-		if it.Origin != sender || !hasEnded(members, Member{sender, it.Epoch}) {
-			continue
-		}
-		o := r.context.byRef[wire.RefOf(sender, it.Epoch)]
-		if o == nil || !o.met || o.known.has(it.Seq) { // a new node gets old epochs, which no round names
-			continue
-		}
-		if k := r.parts[o.ref]; k == nil || !k.any.has(it.Seq) {
-			return true
-		}
-	}
-	return false
+	at, found := slices.BinarySearchFunc(members, o.id, byNode)
+	return !found || members[at].Epoch > o.epoch
 }
 
-// hasEnded reports whether a node is no member, or one in a later epoch.
-func hasEnded(members []Member, m Member) bool {
-	at, found := slices.BinarySearchFunc(members, m.ID, byNode)
-	return !found || members[at].Epoch > m.Epoch
+// endLeases turns the leases of former members into deletions, like expired values.
+func (r *round) endLeases(now member.Time, members []Member) {
+	for _, o := range r.context.origins {
+		if !r.hasStrayLeases(o, members) {
+			o.missed = 0
+			continue
+		}
+		o.missed = cmp.Or(o.missed, now)
+		_, restarted := slices.BinarySearchFunc(members, o.id, byNode)
+		if o.met || restarted || now.Sub(o.missed) >= unmetMax {
+			r.keys.endLeases(o)
+			r.leasesEnded = now
+		}
+	}
 }
 
-// retire gives up the epochs of members that were gone or had restarted by a round that no dead member has
-// missed. All members know the same writes of these epochs now. If such a node returns with other writes, they are dead.
-func (r *round) retire(now member.Time, members, over []Member, complete uint64, few bool) {
-	for _, m := range over {
-		r.context.noteDeparted(m)
-	}
-	for _, o := range slices.Clone(r.context.origins) {
-		if o.over || o.epoch == wire.PastEpoch {
-			continue
-		}
-		at, found := slices.BinarySearchFunc(members, o.id, byNode)
-		if found && members[at].Epoch <= o.epoch {
-			o.ended = 0
-			continue
-		}
-		if o.ended == 0 {
-			o.ended, o.endedAt = r.absent.rounds, now
-		}
-		agreed, overdue := o.met && o.ended <= complete, !few && now.Sub(o.endedAt) >= endMax
-		switch {
-		case agreed && found && complete == r.absent.rounds:
-			r.context.endEpochs(o.id, o.epoch, members[at].Epoch-1)
-		case agreed || overdue:
-			r.context.endEpochs(o.id, o.epoch, o.epoch)
-		}
-	}
+// endsLeases reports whether a peer with the same writes may hold other values for a good reason: one of the two
+// has ended leases, and the other has not yet.
+func (r *round) endsLeases(now member.Time) bool {
+	return r.keys.voidedBytes > 0 || r.leasesEnded != 0 && now.Sub(r.leasesEnded) < roundEvery
 }

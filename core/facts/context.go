@@ -12,7 +12,7 @@ import (
 // again. So if a peer has a value whose write is known here, and the key has no value here, then
 // the key was deleted.
 //
-// When an epoch is over, the context ends the leases of its writes. So context depends on type
+// When an epoch is closed, the context ends the leases of its writes. So context depends on type
 // keys, but keys does not depend on context.
 type context struct {
 	cfg   *Config
@@ -27,10 +27,9 @@ type context struct {
 	sliced  wire.SliceHashes // the same for each slice of the origins; see exchange
 	agreed  int              // how many peers in a row had the same hash
 	changed member.Time      // when a write last became known
-	// memory changes whenever known writes become unknown again. Peers repeat it in their answers,
-	// so that this node can ignore an answer that relies on what it knew before.
-	memory   uint32
-	departed []Member // members whose epochs ended without a write; see noteDeparted
+	// process differs with each start. Peers repeat it in their answers, so that this node can ignore
+	// an answer that relies on what an earlier process knew.
+	process uint32
 }
 
 // originOf returns the origin of a node in an epoch. If there is none, it makes one.
@@ -44,18 +43,12 @@ func (c *context) originOf(id member.NodeID, epoch member.Epoch) *origin {
 		return o
 	}
 	o := &origin{id: id, epoch: epoch, ref: ref, met: c.cfg.Alive == nil || c.cfg.Alive(id, epoch)}
-	parted := c.hasDeparted(id, epoch)
-	if parted {
-		o.acked = runs{} // empty, not nil: no member had seen a write of it
-	}
 	c.byRef[ref] = o
 	i, _ := slices.BinarySearchFunc(c.origins, o, (*origin).compare)
 	c.origins = slices.Insert(c.origins, i, o)
 	if past := c.pastOf(id); past != nil && past != o && past.known.has(uint64(epoch)) {
-		o.over = true
+		o.closed = true
 		c.know(o, runs{{To: wire.SeqMax}})
-	} else if parted {
-		c.endEpochs(id, epoch, epoch)
 	}
 	return o
 }
@@ -70,13 +63,13 @@ func (c *context) originsOf(id member.NodeID) []*origin {
 	return c.origins[first:end]
 }
 
-// has reports whether a write is known, or the epoch in which it was made is over.
+// has reports whether a write is known, or the epoch in which it was made is closed.
 func (c *context) has(d wire.Dot) bool {
 	if o, ok := c.byRef[wire.RefOf(d.Origin, d.Epoch)]; ok && o.known.has(d.Seq) {
 		return true
 	}
 	past := c.pastOf(d.Origin)
-	return past != nil && past.known.has(uint64(d.Epoch)) || c.hasDeparted(d.Origin, d.Epoch)
+	return past != nil && past.known.has(uint64(d.Epoch))
 }
 
 // learn adds writes to those that are known. It returns false, and adds nothing, if there would be
@@ -86,13 +79,10 @@ func (c *context) learn(o *origin, r wire.Run) bool {
 		c.drops[dropGaps]++
 		return false
 	}
-	if r.To == wire.SeqMax {
-		c.saveAcked(o)
-	}
 	o.known.add(r)
 	c.know(o, o.known)
 	if o.epoch == wire.PastEpoch {
-		c.giveUp(o)
+		c.applyPast(o)
 	}
 	if r.To == wire.SeqMax {
 		c.keys.endLeases(o)
@@ -104,18 +94,12 @@ func (c *context) learn(o *origin, r wire.Run) bool {
 func (c *context) know(o *origin, known runs) {
 	o.known, c.agreed = known, 0
 	var hash uint64
-	if !o.over {
+	if !o.closed {
 		hash = wire.HashRuns(o.ref, known)
 	}
 	c.hash ^= o.hash ^ hash
 	c.sliced[o.ref.Slice()] ^= uint32(o.hash ^ hash)
 	o.hash = hash
-}
-
-// forget makes some writes of an origin unknown again.
-func (c *context) forget(o *origin, gone runs) {
-	c.know(o, o.known.without(nil, gone))
-	c.memory++
 }
 
 // entryOf converts a decoded item to a new entry.

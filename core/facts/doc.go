@@ -11,15 +11,16 @@
 // forgotten once all members have seen them.
 //
 // Of two writes of a key, the later one holds the key, by hybrid logical clock and then by dot.
-// Merging is commutative, associative and idempotent.
+// Merging is commutative, associative and idempotent. A write is merged however late it comes, and
+// a known write never becomes unknown.
 //
 // # Forgetting
 //
 // In a round, the members find out which writes all of them have seen. Tombstones among these can
 // be forgotten, and so can the records of writes that later ones have replaced. A node that was
 // away gets the dots of such writes without a record of what they did. It then asks a peer which
-// of its own entries are dead, that is, deleted or replaced. docs/adr/0009-shared-facts.md gives
-// the reasons.
+// of its own entries are dead, that is, deleted or replaced. docs/adr/0009-shared-facts.md and
+// 0025-no-write-is-undone.md give the reasons.
 //
 // # Parts
 //
@@ -39,7 +40,7 @@
 //	limits.go     how much keys may hold
 //
 //	context.go    which writes are known
-//	past.go       epochs that are over
+//	past.go       epochs that their writer has closed
 //	fate.go       which writes are dead
 //
 //	merge.go      applies the writes of others

@@ -137,7 +137,7 @@ func TestALaterEpochThatOthersRememberIsOutranked(t *testing.T) {
 	}{{1, 1}, {7, 7}, {uint64(member.EpochCredible), member.EpochCredible}, {uint64(member.EpochCredible) + 1, 0}} {
 		r := newRig(2)
 		n := r.nodes[0]
-		m := &wire.Range{Origin: n.peer.ID, Epoch: wire.PastEpoch, Memory: n.context.memory}
+		m := &wire.Range{Origin: n.peer.ID, Epoch: wire.PastEpoch, Memory: n.context.process}
 		m.SetItems(runs{{After: c.remembered - 1, To: c.remembered}}.encode(0), 1, nil)
 		r.say(1, 0, m)
 		if used, outdated := n.Outdated(); outdated != (c.want > 0) || outdated && used != c.want {
@@ -146,104 +146,3 @@ func TestALaterEpochThatOthersRememberIsOutranked(t *testing.T) {
 	}
 }
 
-// lateRange lets the last of three nodes write a key that no other node gets, and returns the range that has it.
-// The first node has something to forget.
-func lateRange(r *rig) parcel {
-	writer := r.nodes[2]
-	writer.put(r.now, Change{Key: "early", Value: "1"})
-	r.nodes[0].put(r.now, Change{Key: "gone"})
-	r.nodes[0].erase(r.now, "gone")
-	r.settle(2)
-	writer.put(r.now, Change{Key: "late", Value: "1"})
-	writer.out.Reset()
-	r.nodes[0].Compare(r.now, writer.peer)
-	r.gather(0, 0)
-	r.deliver(r.wire[0])
-	r.gather(2, 2)
-	late := r.wire[1]
-	r.wire = nil
-	return late
-}
-
-// beginRound lets a node begin a round, of which the others hear nothing.
-func (r *rig) beginRound(n *node) {
-	r.now = r.now.Add(2 * roundEvery)
-	n.Tick(r.now)
-	n.out.Reset()
-}
-
-// A range waits in the network while its sender restarts. Readers do not see a write that the round could give up.
-func TestARoundKeepsOutLateWritesOfAFormerProcess(t *testing.T) {
-	for name, c := range map[string]struct{ inRound, onDisk, stays bool }{
-		"before the round":              {stays: true},
-		"in the round":                  {inRound: true},
-		"in the round, and on its disk": {inRound: true, onDisk: true, stays: true},
-	} {
-		r := newRig(3)
-		late := lateRange(r)
-		if !c.onDisk {
-			r.again(2, 2)
-		}
-		r.nodes[2].SetEpoch(r.now, 2)
-		r.nodes[2].out.Reset()
-		if c.inRound {
-			r.beginRound(r.nodes[0])
-		}
-		r.deliver(late)
-		if shown := r.nodes[0].Lookup("late") != nil; shown == c.inRound {
-			t.Errorf("%s: readers see the write at once: %t", name, shown)
-		} else if counted := r.nodes[0].drops[dropLate] > 0; counted == shown {
-			t.Errorf("%s: a drop is counted: %t", name, counted)
-		}
-		r.settle(60)
-		for i, n := range r.nodes {
-			if stays := n.Lookup("late") != nil; stays != c.stays || n.Lookup("early") == nil {
-				t.Errorf("%s: %d holds %q", name, i, n.values())
-			}
-		}
-	}
-}
-
-// A writer that takes no part in a round cannot name its writes. They are taken when the round has stood still.
-func TestARoundThatStandsStillKeepsOutNoWrite(t *testing.T) {
-	r := newRig(3)
-	late := lateRange(r)
-	r.nodes[2].SetEpoch(r.now, 2)
-	r.beginRound(r.nodes[0])
-	r.now = r.now.Add(roundEvery)
-	r.deliver(late)
-	if r.nodes[0].Lookup("late") == nil {
-		t.Error("the write is still kept out")
-	}
-}
-
-// A round names no epoch that is long over, and a new node has to load those, too.
-func TestARoundKeepsNoOldEpochFromANewNode(t *testing.T) {
-	r := newRig(3)
-	writer := r.nodes[2]
-	for i := range 100 { // for several ranges
-		writer.put(r.now, Change{Key: fmt.Sprint(i), Value: strings.Repeat("v", 4000)})
-	}
-	writer.SetEpoch(r.now, 2)
-	writer.out.Reset()
-	r.nodes[0].cfg.Alive = func(id member.NodeID, epoch member.Epoch) bool { return id != writer.peer.ID || epoch == 2 }
-	n := r.again(0, 1)
-	n.put(r.now, Change{Key: "gone"})
-	n.erase(r.now, "gone")
-	r.beginRound(n) // the first one is put off
-	r.beginRound(n)
-	if n.round.parts == nil || n.round.done {
-		t.Fatal("no round is under way")
-	}
-	n.Compare(r.now, writer.peer)
-	r.gather(0, 0)
-	for steps := 0; len(r.wire) > 0 && steps < 100; steps++ {
-		p := r.wire[0]
-		r.wire = r.wire[1:]
-		r.deliver(p)
-		r.gather(p.to, p.to)
-	}
-	if dropped := n.drops[dropLate]; dropped > 0 || n.count() != 100 {
-		t.Errorf("it has %d keys, and has dropped %d ranges", n.count(), dropped)
-	}
-}

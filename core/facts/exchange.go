@@ -124,7 +124,7 @@ func (x *exchange) onSlices(from effect.Peer, theirs *wire.SliceHashes) {
 // answers with its own vector if it lacks some of them.
 func (x *exchange) sendVector(to effect.Peer, ask bool, covered uint64) {
 	x.buffer = x.context.appendKnown(x.buffer[:0], covered)
-	v := wire.Vector{Ask: ask, Covered: covered, Memory: x.context.memory}
+	v := wire.Vector{Ask: ask, Covered: covered, Memory: x.context.process}
 	v.SetEntries(x.buffer)
 	x.cfg.Out.Open(to.ID, to.Addr, to.Lane)
 	x.cfg.Out.Add(&v)
@@ -133,7 +133,7 @@ func (x *exchange) sendVector(to effect.Peer, ask bool, covered uint64) {
 // appendKnown appends the entries of a [wire.Vector] of the known writes, for the covered slices.
 func (c *context) appendKnown(b []byte, covered uint64) []byte {
 	for _, o := range c.origins {
-		if len(o.known) > 0 && !o.over && covered>>o.ref.Slice()&1 == 1 {
+		if o.isOpen() && covered>>o.ref.Slice()&1 == 1 {
 			b = appendVector(b, o.ref, o.known)
 		}
 	}
@@ -173,15 +173,10 @@ func (x *exchange) onVector(now member.Time, from effect.Peer, v *wire.Vector) {
 			less = true
 			continue
 		}
-		if o.id == x.cfg.ID && known.top() < wire.SeqMax {
-			for _, r := range known.both(o.known) { // leaves out writes that do not exist
-				o.acked.add(r)
-			}
-		}
 		theirs[o] = known
 		if len(known.without(nil, o.known)) > 0 {
 			less = true
-			if known.top() < wire.SeqMax { // otherwise the peer says that the epoch is over
+			if known.top() < wire.SeqMax { // otherwise the peer says that the epoch is closed
 				x.own.noteWrites(o, known)
 			}
 		}
@@ -192,9 +187,9 @@ func (x *exchange) onVector(now member.Time, from effect.Peer, v *wire.Vector) {
 			continue
 		}
 		switch {
-		case o.over && (theirs[x.context.pastOf(o.id)].has(uint64(o.epoch)) || !o.hasMore(theirs[o])):
+		case o.closed && (theirs[x.context.pastOf(o.id)].has(uint64(o.epoch)) || !o.hasMore(theirs[o])):
 			continue
-		case o.over:
+		case o.closed:
 			left = o.id
 		case o.epoch == wire.PastEpoch && o.id == left: // the past epochs come first, then the past that ends them
 			continue

@@ -324,39 +324,6 @@ func TestRememberedDeletionsAreBoundedAndYieldToNewWrites(t *testing.T) {
 	}
 }
 
-// A node whose write is dead reports it as given up only if no other member had it.
-// Otherwise the others have deleted it.
-func TestAWriteThatOthersHadIsNotGivenUp(t *testing.T) {
-	for _, taken := range []bool{true, false} {
-		r := newRig(3)
-		r.nodes[0].put(r.now, Change{Key: "kept"})
-		r.settle(3)
-		away, all := r.nodes[2], r.nodes
-		away.put(r.now, Change{Key: "old"})
-		r.gather(2, 0)
-		rumor := r.wire[0]
-		r.wire = nil
-		if taken {
-			for rumor.to = range 2 {
-				r.deliver(rumor)
-			}
-			r.settle(1) // no more messages are needed
-			r.nodes = all[:2]
-			r.nodes[0].erase(r.now, "old")
-		}
-		r.nodes = all[:2]
-		r.settle(60)
-		for _, n := range r.nodes { // its epoch was given up
-			n.context.learn(n.context.originOf(away.peer.ID, 1), wire.Run{To: wire.SeqMax})
-		}
-		r.nodes = all
-		r.settle(5)
-		if away.Lookup("old") != nil || (len(r.given) == 0) != taken {
-			t.Errorf("taken %t: the node holds %s and reported %q as given up", taken, away.held(), r.given)
-		}
-	}
-}
-
 // A node that starts again has what it had. If its last records are lost, it has the rest,
 // and gets the lost ones again.
 func TestStateOutlivesARestart(t *testing.T) {
@@ -448,7 +415,7 @@ func TestWritesUnderWayAreNoLag(t *testing.T) {
 func TestEpochsAreNotMissing(t *testing.T) {
 	s := newRig(1).nodes[0]
 	id := member.NodeID{9}
-	s.context.endEpochs(id, 7, 7)
+	s.context.learn(s.context.originOf(id, wire.PastEpoch), wire.Run{After: 6, To: 7})
 	if missing := s.Missing(id, 8, 0); missing != 0 {
 		t.Errorf("%d writes are missing", missing)
 	}
@@ -517,7 +484,7 @@ func TestAClockThatIsSetStaysAfterWhatWasHeard(t *testing.T) {
 	}
 }
 
-// However often a node has restarted, one number describes all its earlier epochs. Its
+// However often a node has restarted, one number describes all but the last of its earlier epochs. Its
 // writes remain, also for nodes that join later.
 func TestThePastOfANodeIsOneNumber(t *testing.T) {
 	r := newRig(3)
@@ -528,7 +495,7 @@ func TestThePastOfANodeIsOneNumber(t *testing.T) {
 		r.settle(2)
 		st := n.State()
 		cfg := n.cfg
-		cfg.Epoch, cfg.State = epoch+2, st.Records()
+		cfg.Epoch, cfg.State, cfg.Limits.Epochs = epoch+2, st.Records(), 2
 		n.Store = New(r.now, cfg)
 	}
 	r.settle(60)
@@ -544,7 +511,7 @@ func TestThePastOfANodeIsOneNumber(t *testing.T) {
 				told++
 			}
 		}
-		if told != 1 || n.held() != r.nodes[0].held() || n.keys.Len() != 9 {
+		if told != 1+2 || n.held() != r.nodes[0].held() || n.keys.Len() != 9 {
 			t.Errorf("node %d lists %d origins, and holds %s", i, told, n.held())
 		}
 	}
@@ -557,9 +524,8 @@ func TestAnAnswerToAFormerProcessClaimsNothing(t *testing.T) {
 	writer, asker := r.nodes[0], r.nodes[2]
 	writer.put(r.now, Change{Key: "kept", Value: "v"})
 	writer.put(r.now, Change{Key: "kept", Value: "w"}) // something to forget
-	st := writer.State()
-	writer.cfg.Epoch, writer.cfg.State = 2, st.Records()
-	writer.Store = New(r.now, writer.cfg)
+	r.restart(0)
+	writer.closeEpoch(writer, 1)
 	r.settle(60)
 	start := func(epoch member.Epoch) {
 		asker.cfg.Epoch = epoch

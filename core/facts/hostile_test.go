@@ -2,7 +2,6 @@ package facts
 
 import (
 	"fmt"
-	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -38,7 +37,7 @@ func TestLiesStopNobody(t *testing.T) {
 		},
 		"all epochs of the node are over, those to come as well": func(r *rig) wire.Message {
 			n := r.nodes[0]
-			return rangeOf(wire.Range{Origin: n.peer.ID, Epoch: wire.PastEpoch, Memory: n.context.memory}, wire.SeqMax)
+			return rangeOf(wire.Range{Origin: n.peer.ID, Epoch: wire.PastEpoch, Memory: n.context.process}, wire.SeqMax)
 		},
 		"a round that knows a writer of whom nobody has heard": func(r *rig) wire.Message {
 			hash, members, _ := r.nodes[0].cfg.Members.Set()
@@ -89,20 +88,6 @@ func TestUnclaimedRecordsAreNotKept(t *testing.T) {
 	r.say(1, 0, &m)
 	if kept := n.context.originOf(liar, 1).log.get(7); kept != nil || n.keys.garbage != 0 {
 		t.Errorf("%v is kept, with %d records", kept, n.keys.garbage)
-	}
-}
-
-// A node ignores claims that others have writes it never made. Remembering them would take
-// unbounded memory.
-func TestMadeUpWritesAreNotTaken(t *testing.T) {
-	r := newRig(2)
-	n := r.nodes[0]
-	n.put(r.now, Change{Key: "k", Value: "v"})
-	m := &wire.Vector{Covered: allSlices}
-	m.SetEntries(appendVector(nil, n.own.ref, runs{{To: 1}, {After: 1 << 40, To: 1<<40 + 1}}))
-	r.say(1, 0, m)
-	if want := (runs{{To: 1}}); !slices.Equal(n.own.acked, want) {
-		t.Errorf("others have %v, want %v", n.own.acked, want)
 	}
 }
 

@@ -138,22 +138,11 @@ func (k *keys) show(e *Entry, as state) {
 	k.report(&changed, 0)
 }
 
-// deleteDead replaces an entry by a tombstone, since another node has found that it is dead. If
-// this node wrote the entry, and no other member is known to have seen it, then nobody has deleted
-// it: the others gave up the writes of this node. The application is told so.
+// deleteDead replaces a value by a tombstone, since it is dead or its lease has ended. So the writes
+// that it has replaced stay dead.
 func (k *keys) deleteDead(e *Entry) {
-	if e.Deleted() {
-		return
-	}
 	gone := k.bury(e)
-	if o := e.origin; o.id == k.cfg.ID && e.Visible() && !o.acked.has(e.seq) {
-		k.cfg.Out.Report(effect.Event{
-			Kind: effect.SharedOrphaned, ID: e.origin.id, Epoch: e.origin.epoch, Seq: e.seq, Key: e.Key(), Value: []byte(e.Value()),
-		})
-		it := wire.Run{After: e.seq - 1, To: e.seq}
-		o.reported.add(it)
-		o.acked.add(it)
-	} else if e.Visible() {
+	if e.Visible() {
 		k.report(gone, 0)
 	}
 }

@@ -129,10 +129,15 @@ func (k *keys) unexpire(now member.Time, o *origin) {
 // leaseState returns the state that the leases of an origin have: voided, or 0 if the writer is
 // alive.
 func (k *keys) leaseState(o *origin) state {
-	if o == k.own.origin || k.cfg.Alive != nil && k.cfg.Alive(o.id, o.epoch) {
+	if k.isAlive(o) {
 		return 0
 	}
 	return voided
+}
+
+// isAlive reports whether the writer of an origin is alive in that epoch, as far as is known.
+func (k *keys) isAlive(o *origin) bool {
+	return o == k.own.origin || k.cfg.Alive != nil && k.cfg.Alive(o.id, o.epoch)
 }
 
 // judgeLeases shows or hides the leased entries of an origin, after its writer has gone or
@@ -149,8 +154,7 @@ func (k *keys) judgeLeases(o *origin) {
 	}
 }
 
-// endLeases deletes the leased entries of an origin whose epoch was given up. No node will show
-// them again.
+// endLeases deletes the leased entries of an origin whose writer is gone for good.
 func (k *keys) endLeases(o *origin) {
 	if o.leases == 0 {
 		return

@@ -30,6 +30,9 @@ type Limits struct {
 	// records as keys. If there are too many, it keeps only the last one of each writer for each
 	// key.
 	Records int
+	// Epochs is how many of its ended epochs with writes a node leaves open; default 100. Each takes
+	// about 18 bytes in a vector. A write that turns up only after its epoch was closed is lost.
+	Epochs int
 }
 
 func (l *Limits) setDefaults() {
@@ -39,6 +42,7 @@ func (l *Limits) setDefaults() {
 	l.PeerRate = cmp.Or(l.PeerRate, 128<<20)
 	l.Forgotten = max(cmp.Or(l.Forgotten, 10_000), 0)
 	l.Records = cmp.Or(l.Records, 1<<14)
+	l.Epochs = cmp.Or(l.Epochs, 100)
 }
 
 // weigh adds size, which may be negative, to the byte counts that the entry belongs to. Expired
@@ -118,7 +122,7 @@ func (k *keys) describeBytes() string {
 	if k.voidedBytes == 0 {
 		return fmt.Sprintf("%d bytes held", k.bytes)
 	}
-	return fmt.Sprintf("%d bytes held (%d by leases of absent members, which end when no member is listed as dead)", k.bytes, k.voidedBytes)
+	return fmt.Sprintf("%d bytes held (%d by leases of absent members, which end when these are retired or forgotten)", k.bytes, k.voidedBytes)
 }
 
 // ownBytes returns what counts against Limits.OriginBytes.

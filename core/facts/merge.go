@@ -45,37 +45,21 @@ func (m *merger) merge(now member.Time, e *Entry, hops uint8) bool {
 }
 
 // observe does what every new write requires, whether or not it will hold its key: it moves the
-// clock. If this node is the writer, an earlier process or a copy of it has made the write, and a peer
-// has seen it.
+// clock. If this node is the writer, an earlier process or a copy of it has made the write.
 func (m *merger) observe(now member.Time, e *Entry) {
 	m.own.noteWrites(e.origin, runs{{After: e.seq - 1, To: e.seq}})
-	m.noteSeen(e)
 	m.clock.hear(now, e.time)
-}
-
-// noteSeen notes that a peer has seen a write, if it is one of this node. It is then not withdrawn when its epoch ends.
-func (m *merger) noteSeen(e *Entry) {
-	if e.origin.id == m.cfg.ID {
-		e.origin.acked.add(wire.Run{After: e.seq - 1, To: e.seq})
-	}
-}
-
-// outcome describes the effects of a range that the caller must act on.
-type outcome struct {
-	unrecorded bool // writes became known without a record, so entries here may be dead
-	ended      bool // epochs of members are over
 }
 
 // takeRange applies a range. A range has the numbers of writes that this node lacked, and for most
 // of them an entry or a record. First the entries are stored under their keys, and then all numbers
-// become known. A write that is refused because there is no room stays unknown.
-func (m *merger) takeRange(now member.Time, r *wire.Range) outcome {
+// become known. A write that is refused because there is no room stays unknown. takeRange
+// reports whether writes became known without a record, so that entries here may be dead.
+func (m *merger) takeRange(now member.Time, r *wire.Range) (unrecorded bool) {
 	o := m.context.originOf(r.Origin, r.Epoch)
 	m.clock.hear(now, Time(r.Time))
 	claimed := decodeRuns(nil, r.Runs)
-	claimed = m.own.credible(o, claimed)
-	ownPast := o.epoch == wire.PastEpoch && o.id == m.cfg.ID
-	if ownPast {
+	if o.epoch == wire.PastEpoch && o.id == m.cfg.ID {
 		claimed = m.own.noteLater(claimed)
 	}
 	var refused map[string]bool // keys
@@ -88,7 +72,7 @@ func (m *merger) takeRange(now member.Time, r *wire.Range) outcome {
 		}
 		e := m.context.entryOf(&it)
 		switch {
-		case m.keys.refuses(e), m.context.givenUp(e):
+		case m.keys.refuses(e):
 			if refused == nil {
 				refused = make(map[string]bool)
 			}
@@ -103,14 +87,7 @@ func (m *merger) takeRange(now member.Time, r *wire.Range) outcome {
 	if records || refused != nil {
 		claimed = m.takeRecords(now, o, r, claimed, refused)
 	}
-	result := m.learnClaimed(now, o, claimed)
-	if o.id == m.cfg.ID {
-		m.context.withdrawLeases()
-	}
-	if ownPast {
-		m.context.withdrawDeletions()
-	}
-	return result
+	return m.learnClaimed(now, o, claimed)
 }
 
 // takeRecords stores the records of replaced writes in a range. It returns the claimed writes
@@ -141,7 +118,6 @@ func (m *merger) takeRecord(now member.Time, it *wire.Item) {
 	if e.forgotten() {
 		if old, exists := m.keys.Get(e.Key()); exists && e.beats(old) {
 			e.state = tombstone
-			m.noteSeen(e)
 			m.keys.place(now, e, 0)
 			return
 		}
@@ -151,15 +127,14 @@ func (m *merger) takeRecord(now member.Time, it *wire.Item) {
 }
 
 // learnClaimed adds the writes that a range claims to the known writes.
-func (m *merger) learnClaimed(now member.Time, o *origin, claimed runs) (result outcome) {
+func (m *merger) learnClaimed(now member.Time, o *origin, claimed runs) (unrecorded bool) {
 	for _, r := range claimed {
 		fresh := runs{r}.without(nil, o.known)
 		if len(fresh) == 0 || !m.context.learn(o, r) {
 			continue
 		}
 		m.context.changed = now
-		result.unrecorded = result.unrecorded || !o.recorded(fresh)
-		result.ended = result.ended || o.epoch == wire.PastEpoch
+		unrecorded = unrecorded || !o.recorded(fresh)
 	}
-	return result
+	return unrecorded
 }

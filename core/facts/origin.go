@@ -14,18 +14,11 @@ type origin struct {
 	epoch member.Epoch
 	ref   wire.Ref
 
-	// met: since this node started, it has seen the writer alive in this epoch. Only then can it
-	// conclude at once that the epoch is over when the writer is no longer a member. Otherwise this node
-	// may have restarted during a partition, and not have met the writer yet.
-	met bool
-
-	// known are the numbers of the writes that this node has seen, and never applies again.
-	known   runs
-	hash    uint64      // of known
-	over    bool        // the epoch is over, and belongs to the past of the writer; see past.go
-	ended   uint64      // the first round after the end of the epoch; 0: none. See type absent.
-	endedAt member.Time // when that round ended
-	// wanted: this is a past, and a member has missed it in the last round; see context.active.
+	// known are the numbers of the writes that this node has seen, and never applies again. It only grows.
+	known  runs
+	hash   uint64 // of known
+	closed bool   // the epoch belongs to the past of the writer; see past.go
+	// wanted: the next round must name this origin for the sake of some member; see context.active.
 	wanted bool
 	// garbage is how many records of the log are spent. A round skips a log that has none.
 	garbage int
@@ -39,12 +32,11 @@ type origin struct {
 	bytes int
 	// leases counts the leased writes that have held a key at some time.
 	leases int
-	// acked depends on the writer. If this node is the writer, acked has the writes that some other
-	// member is known to have seen. If another node is the writer and the epoch is over, it has the
-	// writes that members had seen before the epoch was given up. It is nil if that is not known.
-	acked runs
-	// reported are the writes of this node that were reported to the application as given up.
-	reported runs
+	// met: since this node started, it has seen the writer alive in this epoch. Otherwise this node may
+	// have restarted during a partition, and not have met the writer yet.
+	met bool
+	// missed is when a round first found that the writer of leases is no member; 0: it is one.
+	missed member.Time
 	// saved is nil until [Store.Changes] has seen the origin.
 	saved *savedOrigin
 }
@@ -52,6 +44,9 @@ type origin struct {
 func (o *origin) compare(other *origin) int {
 	return cmp.Or(o.id.Compare(other.id), cmp.Compare(o.epoch, other.epoch))
 }
+
+// isOpen reports whether the origin has an entry in vectors.
+func (o *origin) isOpen() bool { return len(o.known) > 0 && !o.closed }
 
 // recorded reports whether the log has a record of each of these writes. Peers send no record of
 // writes that they have forgotten.

@@ -15,7 +15,7 @@ type own struct {
 	restored int          // bytes that it has written from backups in this epoch
 	conflict bool         // another process of this node has written in the same epoch
 	muted    bool         // the others listen to another process until this one begins a new epoch
-	later    member.Epoch // the latest epoch of this node that others say is over; see noteLater
+	later    member.Epoch // the latest epoch of this node that others say is closed; see noteLater
 }
 
 // SetEpoch begins a new epoch of this node. Its writes are numbered from a point that depends on
@@ -30,51 +30,33 @@ func (s *Store) SetEpoch(now member.Time, epoch member.Epoch) {
 	s.own.seq = s.own.first
 	s.own.conflict, s.own.restored = false, 0
 	s.own.noteWrites(s.own.origin, s.own.known) // from the disk
-	// If all writes of the former epoch are known up to SeqMax, the other members have given it up.
-	if former != nil && former.known.top() < wire.SeqMax {
-		s.writer.carryOver(now, former, wrote)
+	if former != nil {
+		s.writer.keepLeases(now, former, wrote)
 	}
 	s.OnMember(s.cfg.ID) // leases of earlier epochs are void
 }
 
 // SetMuted says whether another process runs with the key of this node, and the other members
-// listen to that process for now. They then treat this node's epoch as over, and may give up those
-// of its writes that they have not seen. This node goes on writing, and repeats these writes in its
+// listen to that process for now. They may then end the leases of this one, which keeps them for its
 // next epoch.
 func (s *Store) SetMuted(muted bool) { s.own.muted = muted }
 
-// credible returns the part of claimed that can be true, where claimed are the writes of an origin
-// that a peer says are known. While this node is muted, others may claim that its present epoch is
-// over, which it is not.
-func (w *own) credible(o *origin, claimed runs) runs {
-	switch {
-	case !w.muted || o.id != w.id:
-		return claimed
-	case o == w.origin:
-		return claimed.both(o.known)
-	case o.epoch == wire.PastEpoch:
-		return claimed.without(nil, runs{{After: uint64(w.epoch) - 1, To: wire.SeqMax}})
-	}
-	return claimed
-}
-
-// noteLater handles a peer's list of the epochs of this node that are over. It returns those up to
+// noteLater handles a peer's list of the epochs of this node that are closed. It returns those up to
 // the present epoch. If the list has a later epoch, this node was started from an old disk while
 // its clock was wrong, and needs a new epoch after that one. Runs that end above
 // [member.EpochCredible] cannot be true, and do not cause a new epoch.
-func (w *own) noteLater(over runs) runs {
-	for _, r := range over {
+func (w *own) noteLater(closed runs) runs {
+	for _, r := range closed {
 		if r.To <= uint64(member.EpochCredible) {
 			w.later = max(w.later, member.Epoch(r.To))
 		}
 	}
-	return over.without(nil, runs{{After: uint64(w.epoch), To: wire.SeqMax}})
+	return closed.without(nil, runs{{After: uint64(w.epoch), To: wire.SeqMax}})
 }
 
 // Outdated returns the latest epoch that this node is known to have used, and reports whether it
-// must begin a new one. It must if the others have given up its present epoch, since the node was
-// away for too long, if they remember a later one, or if another process of the node has written in
-// the same epoch.
+// must begin a new one. It must if its present epoch or a later one is closed, or if another process
+// of the node has written in the same epoch.
 func (s *Store) Outdated() (member.Epoch, bool) {
 	return max(s.own.epoch, s.own.later), s.own.conflict || s.own.known.top() > s.own.seq || s.own.later > s.own.epoch
 }

@@ -1,7 +1,6 @@
 package facts
 
 import (
-	"slices"
 	"time"
 
 	"github.com/hearsay-gossip/hearsay/member"
@@ -65,37 +64,4 @@ func (q *quorum) met(now member.Time, size int, unmet bool) bool {
 	}
 	q.electorate, q.left, q.missing, q.restored = size, 0, 0, false
 	return true
-}
-
-// seen records every node that was a member at some time since the last round ended.
-type seen struct {
-	all  []Member // ordered by ID
-	hash uint64   // of the members that were added last; see [Members.Set]
-}
-
-// note adds the present members.
-func (s *seen) note(hash uint64, members []Member) {
-	if hash == s.hash {
-		return
-	}
-	s.hash = hash
-	for _, m := range members {
-		if i, found := slices.BinarySearchFunc(s.all, m.ID, byNode); found {
-			s.all[i].Epoch = max(s.all[i].Epoch, m.Epoch)
-		} else {
-			s.all = slices.Insert(s.all, i, m)
-		}
-	}
-}
-
-// departed returns the members that are gone, and the earlier epochs of those that have restarted.
-// Then it starts again with the present members.
-func (s *seen) departed(members []Member) (over []Member) {
-	for _, m := range s.all {
-		if i, found := slices.BinarySearchFunc(members, m.ID, byNode); !found || members[i].Epoch > m.Epoch {
-			over = append(over, m)
-		}
-	}
-	s.all = slices.Clone(members)
-	return over
 }

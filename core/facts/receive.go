@@ -2,7 +2,6 @@ package facts
 
 import (
 	"net/netip"
-	"slices"
 
 	"github.com/hearsay-gossip/hearsay/core/effect"
 	"github.com/hearsay-gossip/hearsay/member"
@@ -79,8 +78,8 @@ func (s *Store) Take(now member.Time, body []byte) (shown bool, err error) {
 		return false, err
 	}
 	s.merger.takeWrite(now, &m)
-	givenUp := s.Has(wire.Dot{Origin: m.Origin, Epoch: m.Epoch, Seq: wire.SeqMax})
-	return !s.Holding() && s.Has(m.Dot) && !givenUp, nil
+	closed := s.Has(wire.Dot{Origin: m.Origin, Epoch: m.Epoch, Seq: wire.SeqMax}) // then the write may not be here
+	return !s.Holding() && s.Has(m.Dot) && !closed, nil
 }
 
 // onWrite handles a write that came as a rumor, and spreads it if it holds its key now.
@@ -100,10 +99,6 @@ func (s *Store) Roots() (wire.Roots, bool) { return s.exchange.roots(), s.contex
 func (s *Store) OnRoots(now member.Time, from effect.Peer, r *wire.Roots) {
 	if r.Context == s.context.hash || from.Lane == effect.Stream && from.ID == s.readers.from {
 		s.readers.release()
-	}
-	if s.cfg.Members != nil {
-		hash, members, _ := s.cfg.Members.Set()
-		s.round.seen.note(hash, members)
 	}
 	source, _ := s.Coming(now)
 	begins := s.loading.onRoots(now, from, r.Context)
@@ -133,17 +128,17 @@ func (s *Store) CaughtUp() { s.readers.release() }
 // onAgreement handles the roots of a peer that knows the same writes. Its keys must then hold the
 // same values. If they do not, an audit finds the entries that differ.
 func (s *Store) onAgreement(now member.Time, from effect.Peer, content uint64) {
-	if s.context.agreed++; s.context.agreed == 1 && s.own.known.top() < wire.SeqMax { // the peer has all writes of this node
-		s.own.acked = slices.Clone(s.own.known)
-	}
+	s.context.agreed++
 	if s.keys.garbage > 0 {
 		s.round.absent.onAgreement(from.ID)
 	}
-	if content != s.keys.hash {
+	if content != s.keys.hash && !s.round.endsLeases(now) {
 		s.diverged++
 	}
 	if content != s.keys.hash || s.audit.due {
 		s.audit.start(now, from)
+	} else if s.context.agreed == 1 {
+		s.context.closeOldEpochs(s.own.epoch)
 	}
 }
 
@@ -167,31 +162,19 @@ func (s *Store) Differ(theirs *wire.SliceHashes) uint64 { return s.exchange.diff
 
 // onRange handles a range of writes that this node lacked.
 func (s *Store) onRange(now member.Time, from effect.Peer, m *wire.Range) {
-	if m.Epoch == wire.PastEpoch && m.Memory != s.context.memory {
-		// It answers a vector that this node sent before some writes became unknown again. What
-		// it says about past epochs relies on those writes.
-		return
-	}
-	if s.round.tooLate(now, from.ID, m) {
-		s.drops[dropLate]++
-		return
-	}
-	if m.Epoch == wire.PastEpoch && !s.loading.empty && now >= s.loading.until {
-		s.context.noteEnded(m.Origin, member.Epoch(decodeRuns(nil, m.Runs).top()))
+	if m.Epoch == wire.PastEpoch && m.Memory != s.context.process {
+		return // it relies on writes that an earlier process of this node had
 	}
 	last := wire.Dot{Origin: m.Origin, Epoch: m.Epoch, Seq: wire.SeqMax}
-	wasOver := s.context.has(last)
-	result := s.merger.takeRange(now, m)
+	wasClosed := s.context.has(last)
+	unrecorded := s.merger.takeRange(now, m)
 	// The past of a writer comes only once the peer knows that all of the epoch is here. Until then this node counts
 	// as behind. A stream may bring thousands of such ranges, so they wait for the next exchange.
-	if !wasOver && s.context.has(last) && from.Lane == effect.Datagram && s.exchange.mayAsk(now, from.ID) {
+	if !wasClosed && s.context.has(last) && from.Lane == effect.Datagram && s.exchange.mayAsk(now, from.ID) {
 		s.exchange.sendVector(from, false, 1<<wire.RefOf(m.Origin, m.Epoch).Slice())
 	}
-	if result.unrecorded {
+	if unrecorded {
 		s.audit.schedule(now)
-	}
-	if result.ended {
-		s.round.abstain(now)
 	}
 	switch {
 	case m.More && !s.exchange.outgoing.Controls(from.ID): // otherwise see exchange.onFlow

@@ -20,8 +20,8 @@ const (
 	// recordWrites: writes, one for each key.
 	recordWrites = 'w'
 	// recordContext: the time of the store and its electorate, and ranges that name the known
-	// writes. The last record of a state ends with a vector of the acknowledged writes; see
-	// contextHead and origin.acked.
+	// writes. The last record of a state ends with a vector; see contextHead and
+	// origin.appendAcked.
 	recordContext = 'c'
 	// recordChanges: what [Store.Changes] returns. Writes replace what their keys held, and ranges
 	// and vectors add to what is known of their origins.
@@ -38,7 +38,8 @@ const (
 const (
 	// typeRemove: a key that holds nothing any more.
 	typeRemove wire.Type = 0xf0 + iota
-	// typeReset: the reference to an origin. Its known and acknowledged writes are those that follow.
+	// typeReset: the reference to an origin. Its known writes are those that follow. Only releases
+	// up to 0.4 write it.
 	typeReset
 	// typeDrop: the reference to an origin, and the number of a write of which it has no record
 	// any more.

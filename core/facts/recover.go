@@ -107,10 +107,7 @@ func (r *replay) apply(t wire.Type, body []byte) (err error) {
 			r.addRange(&m)
 		}
 	case wire.TypeVector:
-		var m wire.Vector
-		if err = m.Decode(body); err == nil {
-			r.addAcked(&m)
-		}
+		err = new(wire.Vector).Decode(body)
 	case typeReset:
 		return r.reset(body)
 	case typeDrop:
@@ -131,21 +128,11 @@ func (r *replay) addRange(m *wire.Range) {
 	}
 }
 
-func (r *replay) addAcked(m *wire.Vector) {
-	for e := (wire.VectorEntry{}); m.Next(&e); {
-		if o := r.context.byRef[e.Ref]; o != nil {
-			o.addAcked(&e)
-		}
-	}
-}
-
 func (r *replay) reset(body []byte) error {
 	if len(body) != 8 {
 		return errPart
 	}
-	if o := r.context.byRef[wire.Ref(binary.BigEndian.Uint64(body))]; o != nil {
-		r.known[o.ref], o.acked = nil, nil
-	}
+	delete(r.known, wire.Ref(binary.BigEndian.Uint64(body)))
 	return nil
 }
 

@@ -19,7 +19,6 @@ type rig struct {
 	wire  []parcel
 	sent  int // bytes that settle has delivered
 	heard map[wire.Type]int
-	given []string // keys of own writes that were reported as given up
 }
 
 type node struct {
@@ -97,11 +96,6 @@ func (r *rig) gather(i, rumorTo int) {
 	for k := range n.out.Rumors {
 		if rumorTo != i {
 			r.wire = append(r.wire, parcel{i, rumorTo, slices.Clone(n.out.Body(&n.out.Rumors[k]))})
-		}
-	}
-	for k := range n.out.Events {
-		if e := &n.out.Events[k]; e.Kind == effect.SharedOrphaned {
-			r.given = append(r.given, e.Key)
 		}
 	}
 	n.out.Reset()

@@ -30,18 +30,20 @@ type round struct {
 	moved  member.Time // when this node last heard of another member that has taken part
 	done   bool
 	quorum quorum
-	// abstainUntil is the time until which this node takes no part in rounds; see abstain.
-	abstainUntil member.Time
-	seen         seen
-	absent       absent
+	absent absent
 	// settled is how things stood at the end of the last round, if all knew the same.
 	settled standing
+	// leasesEnded is when a round last ended leases.
+	leasesEnded member.Time
 	// enough is how many records were left after the last trim; see excess.
 	enough int
 }
 
 // standing is all that the result of a round depends on.
-type standing struct{ set, context uint64 }
+type standing struct {
+	set, context uint64
+	garbage      int
+}
 
 // knowledge says which writes of an origin are known to all members that have taken part in a
 // round, and which to any of them.
@@ -59,6 +61,9 @@ const (
 	roundAgain = 24 * time.Hour
 	// roundLeap is how much larger than the last one the number of a round may be.
 	roundLeap = 1 << 32
+	// roundRules is added to the hash of the members. So no round ends while a member of release 0.4 is alive,
+	// which would give up the writes of absent members then.
+	roundRules = 1
 )
 
 // tick begins a round when there is something to forget, and passes it on.
@@ -74,10 +79,6 @@ func (r *round) tick(now member.Time) {
 		return
 	}
 	hash, members, present := r.members()
-	if now < r.abstainUntil {
-		r.next = r.abstainUntil
-		return
-	}
 	if r.useless(now, hash, len(present)) || r.needless(members) { // writes go on
 		r.next = now.Add(roundEvery)
 		return
@@ -103,18 +104,36 @@ func (r *round) tick(now member.Time) {
 // members returns the members, those of them that must take part in a round, and a hash of both lists.
 func (r *round) members() (hash uint64, members, present []Member) {
 	hash, members, present = r.cfg.Members.Set()
-	r.seen.note(hash, members)
 	if len(present) < len(members) {
 		for _, m := range present {
 			hash += uint64(wire.RefOf(m.ID, m.Epoch))
 		}
 	}
-	return hash, members, present
+	return hash + roundRules, members, present
+}
+
+// active returns the origins that a round is about: those that may still write, and those with something to
+// forget. A fleet gets one of the others with each start of a host. If a member names an origin that others
+// have left out, all of them name it in the next round.
+func (c *context) active() (active []*origin) {
+	closedGarbage := 0 // the past of a node follows its closed epochs, and stands for them
+	for _, o := range c.origins {
+		garbage := o.garbage
+		switch {
+		case o.closed:
+			closedGarbage += garbage
+		case o.epoch == wire.PastEpoch:
+			garbage, closedGarbage = closedGarbage, 0
+		}
+		if o.isOpen() && (garbage > 0 || o.wanted || c.keys.isAlive(o)) {
+			active = append(active, o)
+		}
+	}
+	return active
 }
 
 // deadline returns when tick has something to do: never if there is nothing to forget. But a node that
-// has taken part in a round follows it to its end, or it would accept writes of members that the
-// others have given up then.
+// has taken part in a round follows it to its end.
 func (r *round) deadline() member.Time {
 	switch {
 	case r.excess():
@@ -130,8 +149,7 @@ func (r *round) idle() bool { return r.keys.garbage == 0 && (r.parts == nil || r
 
 // needless reports whether there are only void leases, whose writers may yet return.
 func (r *round) needless(members []Member) bool {
-	departed := func(o *origin) bool { return o.leases > 0 && !o.over && !includes(members, Member{o.id, o.epoch}) }
-	return r.idle() && !slices.ContainsFunc(r.context.origins, departed)
+	return r.idle() && !slices.ContainsFunc(r.context.origins, func(o *origin) bool { return r.hasStrayLeases(o, members) })
 }
 
 // excess reports whether there are too many records in the logs. That can happen while a member is
@@ -182,7 +200,7 @@ func (r *round) takePart(now member.Time, members []Member) {
 	for ref, k := range r.parts { //purity:ok each is changed by itself
 		if o := r.context.byRef[ref]; o == nil || len(o.known) == 0 { // an origin without known writes is one whose writes were refused
 			k.common = nil
-		} else if !o.over {
+		} else if !o.closed {
 			k.join(o.known, o.known)
 		}
 	}
@@ -239,8 +257,8 @@ func (r *round) receive(now member.Time, from effect.Peer, m *wire.Round) {
 		return
 	}
 	hash, members, present := r.members()
-	if m.Set != hash || len(m.Members) != (len(present)+7)/8 || now < r.abstainUntil || !r.quorum.met(now, len(members), r.unmet(members)) {
-		return // this node or the peer does not yet know all members, or which values hold
+	if m.Set != hash || len(m.Members) != (len(present)+7)/8 || !r.quorum.met(now, len(members), r.unmet(members)) {
+		return // this node or the peer does not yet know all members
 	}
 	if r.set == hash && m.Number > r.number+roundLeap {
 		return
@@ -320,13 +338,14 @@ func (r *round) end(now member.Time, members, present []Member) bool {
 	few := len(present) < len(members) && !r.quorum.most(len(present))
 	r.dropExpired(now, r.wall, len(present))
 	r.quorum.onRound(len(members), len(present))
-	complete := r.absent.onRound(r.parts, present, members, r.seen.departed(members))
-	if few { // a member that has departed here may be back on the other side
-		complete = 0
+	r.absent.onRound(r.parts, present, members)
+	for _, o := range r.context.origins {
+		o.wanted = r.parts[o.ref] != nil && r.differs(o)
 	}
-	over := r.absent.release(complete)
 	r.collect(r.absent.seenByAll(r.parts, present, members), few)
-	r.retire(now, members, over, complete, few)
+	if !few { // otherwise a writer that is no member here may be one on the other side
+		r.endLeases(now, members)
+	}
 	r.settle()
 	r.done, r.next = true, now.Add(roundEvery)
 	return true
@@ -334,17 +353,16 @@ func (r *round) end(now member.Time, members, present []Member) bool {
 
 // settle notes how things stand after a round, if all that took part knew the same writes as this node does now.
 func (r *round) settle() {
-	differs := func(o *origin) bool {
-		k := r.parts[o.ref]
-		return k == nil || len(o.known.without(nil, k.common)) > 0
-	}
-	for _, o := range r.context.origins {
-		o.wanted = o.epoch == wire.PastEpoch && r.parts[o.ref] != nil && differs(o)
-	}
 	r.settled = standing{}
-	if !slices.ContainsFunc(r.context.active(), differs) {
-		r.settled = standing{r.set, r.context.hash}
+	if !slices.ContainsFunc(r.context.active(), r.differs) {
+		r.settled = standing{r.set, r.context.hash, r.keys.garbage}
 	}
+}
+
+// differs reports whether this node knows a write of an origin that not all in the round have named.
+func (r *round) differs(o *origin) bool {
+	k := r.parts[o.ref]
+	return k == nil || len(o.known.without(nil, k.common)) > 0
 }
 
 // useless reports whether another round would forget nothing: what is left waits for a dead member, or for
@@ -352,10 +370,5 @@ func (r *round) settle() {
 func (r *round) useless(now member.Time, set uint64, present int) bool {
 	wall := r.wall + uint64(now.Sub(r.begun).Milliseconds())
 	aged := now.Sub(r.begun) >= roundAgain
-	return r.done && r.settled == standing{set, r.context.hash} && !aged && len(r.lapsed(now, wall, present)) == 0
+	return r.done && r.settled == standing{set, r.context.hash, r.keys.garbage} && !aged && len(r.lapsed(now, wall, present)) == 0
 }
-
-// abstain keeps this node out of rounds for a while. It has just heard that epochs of
-// members are over. It may have writes of these epochs that no other node has, and must first get
-// the values that hold these keys elsewhere.
-func (r *round) abstain(now member.Time) { r.abstainUntil = now.Add(roundEvery) }

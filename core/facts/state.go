@@ -44,15 +44,13 @@ func parseContextHead(b []byte) (last Time, electorate int) {
 	return Time(binary.BigEndian.Uint64(b)), int(binary.BigEndian.Uint32(b[8:]))
 }
 
-// appendAcked appends the entries of a vector that name the acknowledged writes, if these are known.
+// appendAcked appends an entry of a vector which says that other members have all writes of the origin.
+// Only release 0.4 reads it, after a downgrade. It would otherwise report this node's writes as lost.
 func (o *origin) appendAcked(b []byte) []byte {
-	if o.acked != nil && len(o.acked) == 0 {
-		return appendVector(b, o.ref, nil)
+	if len(o.known) == 0 {
+		return b
 	}
-	for part := range slices.Chunk(o.acked, wire.RunsMax) {
-		b = appendVector(b, o.ref, part)
-	}
-	return b
+	return appendVector(b, o.ref, runs{{To: wire.SeqMax}})
 }
 
 // Records returns the state as records, each a little larger than a frame at most. A record is
@@ -101,7 +99,7 @@ func (s *Store) restore(now member.Time, records iter.Seq[[]byte]) {
 	s.keys.forgotten.horizon = s.clock.last // all that was forgotten before the restart is older
 	for _, o := range slices.Clone(s.context.origins) {
 		if o.epoch == wire.PastEpoch {
-			s.context.giveUp(o)
+			s.context.applyPast(o)
 		}
 	}
 }
@@ -126,11 +124,6 @@ func (s *Store) restorePart(now member.Time, t wire.Type, body []byte) (err erro
 		if err = m.Decode(body); err == nil {
 			s.context.restoreOrigin(&m)
 		}
-	case wire.TypeVector:
-		var m wire.Vector
-		if err = m.Decode(body); err == nil {
-			s.context.restoreAcked(&m)
-		}
 	}
 	return err
 }
@@ -154,26 +147,5 @@ func (c *context) restoreOrigin(m *wire.Range) {
 	c.know(o, decodeRuns(o.known, m.Runs))
 	for it := (wire.Item{}); m.Next(&it); {
 		c.keys.record(c.entryOf(&it))
-	}
-}
-
-// restoreAcked restores which writes were acknowledged; see origin.acked.
-func (c *context) restoreAcked(m *wire.Vector) {
-	for e := (wire.VectorEntry{}); m.Next(&e); {
-		// A list for another node that is alive is about that node's own writes: this node was
-		// started from a copy of its disk.
-		if o := c.byRef[e.Ref]; o != nil && (o.id == c.cfg.ID || o.known.top() == wire.SeqMax) {
-			o.addAcked(&e)
-		}
-	}
-}
-
-// addAcked reads an entry that appendAcked wrote.
-func (o *origin) addAcked(e *wire.VectorEntry) {
-	if o.acked == nil {
-		o.acked = runs{}
-	}
-	for _, r := range runsOf(e) {
-		o.acked.add(r)
 	}
 }

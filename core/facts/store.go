@@ -97,7 +97,6 @@ const (
 	dropRecord
 	dropFull
 	dropBudget
-	dropLate
 	dropEnd
 )
 
@@ -132,7 +131,7 @@ func (s *Store) connect(now member.Time) {
 	s.keys = keys{cfg: cfg, drops: drops, clock: &s.clock, own: &s.own, sketch: sketch.NewEncoder(sketch.Key(cfg.Cluster))}
 	s.context = context{
 		cfg: cfg, drops: drops, keys: &s.keys, byRef: make(map[wire.Ref]*origin),
-		memory: uint32(uint64(cfg.Wall+int64(now)) * 0x9e3779b97f4a7c15 >> 32), // no two starts in one nanosecond
+		process: uint32(uint64(cfg.Wall+int64(now)) * 0x9e3779b97f4a7c15 >> 32), // no two starts in one nanosecond
 	}
 	s.merger = merger{cfg: cfg, drops: drops, clock: &s.clock, own: &s.own, keys: &s.keys, context: &s.context}
 	s.readers = readers{keys: &s.keys}
@@ -145,7 +144,7 @@ func (s *Store) connect(now member.Time) {
 		cfg: cfg, drops: drops, clock: &s.clock, own: &s.own, keys: &s.keys, context: &s.context, pace: &s.writer.pace,
 		outgoing: flow.Sender{Subject: wire.FlowFacts, Out: cfg.Out, Flows: cfg.Flows}, incoming: flow.Receiver{Out: cfg.Out},
 	}
-	s.audit = audit{cfg: cfg, own: &s.own, keys: &s.keys, context: &s.context, readers: &s.readers}
+	s.audit = audit{cfg: cfg, own: &s.own, keys: &s.keys, context: &s.context, readers: &s.readers, writer: &s.writer}
 	s.round = round{cfg: cfg, clock: &s.clock, keys: &s.keys, context: &s.context, absent: absent{context: &s.context}}
 }
 
@@ -237,9 +236,6 @@ func (s *Store) Forgotten(key string, d wire.Dot) bool {
 	return e != nil && e.Dot() == d
 }
 
-// Memory returns a number that changes whenever known writes become unknown again.
-func (s *Store) Memory() uint32 { return s.context.memory }
-
 // Drops calls visit with each reason for dropping a write or a request, and how often that has
 // happened, in a fixed order.
 func (s *Store) Drops(visit func(reason string, count uint64)) {
@@ -248,7 +244,6 @@ func (s *Store) Drops(visit func(reason string, count uint64)) {
 	visit("damaged_record", s.drops[dropRecord])
 	visit("limit_facts", s.drops[dropFull])
 	visit("limit_peer", s.drops[dropBudget])
-	visit("former_process", s.drops[dropLate])
 }
 
 // Dropped returns the sum of all drops.
@@ -265,7 +260,6 @@ func (s *Store) OnMember(id member.NodeID) {
 	if s.cfg.Members != nil {
 		s.round.quorum.grow(s.cfg.Members.Live())
 	}
-	s.context.endDeparted(id)
 	for _, o := range s.context.originsOf(id) {
 		o.met = o.met || s.cfg.Alive != nil && s.cfg.Alive(id, o.epoch)
 		s.keys.judgeLeases(o)
@@ -274,9 +268,6 @@ func (s *Store) OnMember(id member.NodeID) {
 
 // OnGoodbye tells the store that a member has left by its own word. No quorum waits for it any more.
 func (s *Store) OnGoodbye() { s.round.quorum.left++ }
-
-// Acked notes that another member has a write of this node, with the given number in the present epoch.
-func (s *Store) Acked(seq uint64) { s.own.acked.add(wire.Run{After: seq - 1, To: seq}) }
 
 // Shown returns the keys as readers should see them now; see type readers. It always includes the
 // writes of this node.

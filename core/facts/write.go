@@ -115,6 +115,7 @@ func (w *writer) write(now member.Time, e *Entry) wire.Dot {
 	if old := w.keys.latestOf(e.Key()); old != nil {
 		e.time = max(e.time, old.time+1)
 	}
+	e.state |= recent
 	w.number(now, e)
 	if w.cfg.Broadcast == nil || !w.cfg.Broadcast(now, e) {
 		w.spread(e, 0)
@@ -128,26 +129,26 @@ func (w *writer) number(now member.Time, e *Entry) {
 	e.origin, e.seq = w.own.origin, w.own.seq
 	w.context.learn(w.own.origin, wire.Run{After: w.own.seq - 1, To: w.own.seq})
 	w.context.changed = now
-	e.state |= recent
 	w.keys.place(now, e, 0)
 	w.readers.refresh() // the application must see what it wrote
 }
 
-// carryOver repeats writes of the former epoch in the new one. It repeats those that no other
-// member is known to have, since the others may give up the former epoch before they see them. It
-// also repeats leases, which would otherwise end with the epoch. All keep their times, so that they
-// do not replace later writes.
-func (w *writer) carryOver(now member.Time, former *origin, wrote wire.Run) {
+// keepLeases repeats the leases of the former epoch in the new one, since they would end with it. They
+// keep their times, so that they do not replace later writes.
+func (w *writer) keepLeases(now member.Time, former *origin, wrote wire.Run) {
 	for e := range former.log.from(wrote.After + 1) {
-		if e.seq > wrote.To {
-			break
-		}
-		if w.keys.holds(e) && (e.Leased() || !former.acked.has(e.seq)) {
-			again := *e
-			w.number(now, &again)
-			w.spread(&again, 0)
+		if e.seq <= wrote.To && e.Leased() && w.keys.holds(e) {
+			w.repeat(now, e, e.time)
 		}
 	}
+}
+
+// repeat writes the value of an entry again under a new dot.
+func (w *writer) repeat(now member.Time, e *Entry, at Time) {
+	again := *e
+	again.time = at
+	w.number(now, &again)
+	w.spread(&again, 0)
 }
 
 // spread spreads a write as a rumor, which replaces that of an earlier write of the same key. A

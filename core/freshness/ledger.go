@@ -194,9 +194,6 @@ func (l *Ledger) Prove(now member.Time, kind Kind, peer member.NodeID, asOf memb
 	}
 }
 
-// Retract drops the evidence of a kind, since this node has given up data that it had.
-func (l *Ledger) Retract(kind Kind) { l.proven[kind] = none }
-
 // Owes takes the vector of the writes of facts that a peer had at some time. It keeps a copy.
 func (l *Ledger) Owes(now member.Time, peer member.NodeID, asOf member.Time, vector []byte) {
 	switch d := &l.debt; {

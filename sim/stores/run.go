@@ -197,15 +197,12 @@ func (r *run) act(a *Act) {
 	}
 }
 
-// note tells the checker what a node has written, and what it was told of.
+// note tells the checker what a node has written.
 func (r *run) note(n *node, events []effect.Event) {
 	for i := range events {
 		e := &events[i]
 		dot := wire.Dot{Origin: e.ID, Epoch: e.Epoch, Seq: e.Seq}
 		switch own := e.ID == n.peer.ID && e.Hops == 0; {
-		case e.Kind == effect.SharedOrphaned:
-			r.tell("%v learns that its write of %s was given up", n, e.Key)
-			r.checker.Orphaned(n.index, dot)
 		case own && e.Kind == effect.SharedDeleted && !r.checker.Knows(dot):
 			r.checker.Wrote(n.index, dot, e.Key, nil)
 		case own && e.Kind == effect.SharedSet && !r.checker.Knows(dot):

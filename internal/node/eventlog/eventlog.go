@@ -82,8 +82,6 @@ func (l *Log) Event(e *view.Event) {
 	case view.PartitionOver:
 		l.Info("partition no longer suspected: discovery leaves out dead members again", "missing", l.most)
 		l.told, l.most = 0, 0
-	case view.FactOrphaned:
-		l.Warn("write of a shared fact was lost: the other members had already forgotten this node", "key", e.Key, "deletion", e.Value == nil)
 	case view.MetaSet, view.MetaDeleted:
 		l.Debug("metadata changed", peer, id, "key", e.Key, "kind", e.Kind.String(), "hops", e.Hops)
 	}

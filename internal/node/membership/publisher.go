@@ -219,7 +219,7 @@ func (p *Publisher) Emit(e view.Event) {
 // changesMembers reports whether an event changes what snapshots show of its member.
 func changesMembers(e *view.Event) bool {
 	switch e.Kind {
-	case view.MetaSet, view.MetaDeleted, view.FactOrphaned:
+	case view.MetaSet, view.MetaDeleted:
 		return e.Key == broadcast.ZoneKey
 	case view.Paused, view.HealthChanged, view.PartitionSuspected, view.PartitionOver, view.Resync:
 		return false
