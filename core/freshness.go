@@ -20,7 +20,11 @@ type aging struct {
 }
 
 // Freshness returns what this node knows of the age of its data.
-func (m *Machine) Freshness() freshness.Status { return m.ledger.Status() }
+func (m *Machine) Freshness() freshness.Status {
+	s := m.ledger.Status()
+	s.Disordered = m.facts.Disordered()
+	return s
+}
 
 // MetaOverdue reports whether a member has published metadata that this node cannot get.
 func (m *Machine) MetaOverdue(id member.NodeID) bool { return m.ledger.Overdue(id) }

@@ -122,7 +122,7 @@ func (m *Machine) start(now Time) {
 	flows := func(id member.NodeID) bool { return m.swim.Supports(id, wire.FeatureFlow) }
 	m.facts = facts.New(now, facts.Config{
 		ID: cfg.ID, Epoch: cfg.Epoch, Anchor: cfg.Anchor, Cluster: cfg.Cluster, Out: &m.out, Members: electorate,
-		Broadcast: m.writes.add, Alive: electorate.alive, Flows: flows,
+		Broadcast: m.writes.add, Alive: electorate.alive, Start: electorate.start, Flows: flows,
 		Arriving: m.writes.arriving, Source: m.source, Wall: cfg.Wall, PayloadMax: cfg.PayloadMax, State: cfg.Shared, Limits: cfg.SharedLimits,
 	})
 	m.opinions = opinion.New(cfg.ID, &detector{swim: m.swim}, &m.out)

@@ -109,6 +109,15 @@ func (e *electorate) alive(id member.NodeID, epoch member.Epoch) bool {
 	return known && !v.Claim.State.Gone() && !v.Abandoned && v.Claim.Epoch == epoch
 }
 
+// start implements [facts.Config.Start].
+func (e *electorate) start(id member.NodeID, epoch member.Epoch) (uint64, bool) {
+	if !e.alive(id, epoch) {
+		return 0, false
+	}
+	v, _ := e.swim.Lookup(id)
+	return wire.Start(v.Record.Anchor(), epoch), true
+}
+
 // detector is the failure detector as opinions see it.
 type detector struct{ swim *swim.Machine }
 

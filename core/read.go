@@ -138,6 +138,10 @@ func (m *Machine) SharedSnapshot() sorted.View[*facts.Entry] { return m.facts.Sn
 // from before; otherwise they are those of SharedSnapshot.
 func (m *Machine) SharedShown() sorted.View[*facts.Entry] { return m.facts.Shown() }
 
+// SharedDisordered reports whether [Machine.SharedShown] may have a write without an earlier one of its
+// writer. [Machine.Freshness] says so, too.
+func (m *Machine) SharedDisordered() bool { return m.facts.Disordered() }
+
 // SharedExpiring reports whether [Machine.SharedShown] may have a value with a TTL. Such a value
 // is marked as expired only by a later step, so readers must compare it with [Machine.Wall].
 func (m *Machine) SharedExpiring() bool { return m.facts.Expiring() }

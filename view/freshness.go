@@ -56,6 +56,9 @@ func FreshnessAt(now member.Time, s freshness.Status) Freshness {
 	if f.Age > 0 {
 		f.Cause = staleCauses[s.Cause]
 	}
+	if s.Disordered && s.Cause == freshness.NoContact {
+		f.Cause = StaleBehind
+	}
 	return f
 }
 

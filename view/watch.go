@@ -1,8 +1,10 @@
 package view
 
 import (
+	"cmp"
 	"context"
 	"iter"
+	"slices"
 	"strings"
 
 	"github.com/hearsay-gossip/hearsay/core/facts"
@@ -60,7 +62,8 @@ func (k ChangeKind) String() string {
 // the node ends.
 //
 // Nothing is queued for a slow reader. If a key has changed several times since the reader last
-// looked, one change has its present value. Changes are in the order of their keys, not of time.
+// looked, one change has its present value. The changes of one writer come in the order in which
+// it made them; the present facts come in the order of their keys.
 //
 // The sequence is for one consumer. A second range over it continues where the first stopped. On
 // a simulated node no time passes while a caller waits, so the sequence ends when nothing is
@@ -108,9 +111,16 @@ type watcher struct {
 	// The snapshot that is being read. The reader may have stopped in the middle of it.
 	telling bool
 	now     FactSnapshot
-	all     bool   // return all facts, and not only what has changed since seen
-	last    string // the key that was read last; empty: none was
-	merged  string // the key of the last ChangeMerged
+	all     bool     // return all facts, and not only what has changed since seen
+	last    string   // the key that was read last; empty: none was
+	merged  string   // the key of the last ChangeMerged
+	changes []edited // unless all is set: what is left to return
+}
+
+// edited is an entry, and the edition in which it was stored.
+type edited struct {
+	*facts.Entry
+	edition uint64
 }
 
 // tell yields what is new since the last call. It returns false if yield does, and the next call
@@ -120,7 +130,9 @@ func (w *watcher) tell(yield func(Change) bool) bool {
 		w.now = w.facts.Snapshot()
 		w.all = !w.begun || w.now.view.Lost() > w.seen
 		w.begun, w.telling, w.last, w.merged = true, true, "", ""
-		if w.all && !yield(w.marker(ChangeResync)) {
+		if !w.all {
+			w.changes = w.news()
+		} else if !yield(w.marker(ChangeResync)) {
 			return false
 		}
 	}
@@ -137,15 +149,49 @@ func (w *watcher) marker(kind ChangeKind) Change {
 	return Change{Kind: kind, Fact: Fact{Revision: w.now.view.Edition()}}
 }
 
-// tellEach yields one change for each fact, and one for all parts of a counter, a set or a
-// register.
+// tellEach yields the changes that the reader has yet to see.
 func (w *watcher) tellEach(yield func(Change) bool) bool {
-	for e, revision := range w.entries() {
+	if w.all {
+		return w.each(0, func(e edited) bool { return yield(changeOf(e.Entry, e.edition, &w.now)) })
+	}
+	for len(w.changes) > 0 {
+		e := w.changes[0]
+		w.changes = w.changes[1:]
+		if !yield(changeOf(e.Entry, e.edition, &w.now)) {
+			return false
+		}
+	}
+	w.changes = nil
+	return true
+}
+
+// news returns what has changed since seen, the writes of each writer in their order.
+func (w *watcher) news() (all []edited) {
+	w.each(w.seen, func(e edited) bool {
+		all = append(all, e)
+		return true
+	})
+	slices.SortFunc(all, func(a, b edited) int {
+		x, y := a.Dot(), b.Dot()
+		return cmp.Or(cmp.Compare(a.edition, b.edition), x.Origin.Compare(y.Origin), cmp.Compare(x.Epoch, y.Epoch), cmp.Compare(x.Seq, y.Seq))
+	})
+	return all
+}
+
+// each visits the entries after last that were stored after an edition: one for each fact, and one for all
+// parts of a counter, a set or a register. It returns false if visit does.
+func (w *watcher) each(since uint64, visit func(edited) bool) bool {
+	below := w.now.prefix + w.start
+	entries := w.now.view.Since(since, below)
+	if w.last != "" {
+		entries = w.now.view.SinceAfter(since, below, w.last)
+	}
+	for e, edition := range entries {
 		w.last = e.Key()
 		if w.all && !w.now.shows(e) || !w.now.reaches(e.Key()) {
 			continue
 		}
-		c := changeOf(e, revision, &w.now)
+		c := changeOf(e, edition, &w.now)
 		if w.alone && c.Fact.Key != w.start {
 			break // the key and its parts come first
 		}
@@ -155,23 +201,11 @@ func (w *watcher) tellEach(yield func(Change) bool) bool {
 			}
 			w.merged = c.Fact.Key
 		}
-		if !yield(c) {
+		if !visit(edited{e, edition}) {
 			return false
 		}
 	}
 	return true
-}
-
-// entries returns the entries that the reader has yet to see.
-func (w *watcher) entries() iter.Seq2[*facts.Entry, uint64] {
-	since, below := w.seen, w.now.prefix+w.start
-	if w.all {
-		since = 0
-	}
-	if w.last == "" {
-		return w.now.view.Since(since, below)
-	}
-	return w.now.view.SinceAfter(since, below, w.last)
 }
 
 func changeOf(e *facts.Entry, revision uint64, s *FactSnapshot) Change {

@@ -43,6 +43,7 @@
 //	past.go       epochs that their writer has closed
 //	fate.go       which writes are dead
 //
+//	order.go      keeps the writes of each origin in their order
 //	merge.go      applies the writes of others
 //	readers.go    shows readers the former values while this node catches up
 //	loading.go    says whether a node that has started without facts still waits for them

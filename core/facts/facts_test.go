@@ -197,7 +197,9 @@ func TestAWriteOlderThanWhatWasForgottenDoesNotComeBackAsARumor(t *testing.T) {
 		t.Errorf("a late rumor restored a deleted value: %s", r.nodes[2].held())
 	}
 	fresh := r.nodes[0].entry("k", "fresh", r.now)
-	if r.nodes[2].onWrite(r.now, &fresh); r.nodes[2].count() != 1 {
+	r.nodes[2].onWrite(r.now, &fresh)
+	r.nodes[2].Tick(r.now.Add(earlyMax)) // the writes before it do not come
+	if r.nodes[2].count() != 1 {
 		t.Error("a write that is later than the deletion was refused")
 	}
 }

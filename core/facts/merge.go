@@ -15,22 +15,43 @@ type merger struct {
 	own     *own
 	keys    *keys
 	context *context
+	order   *order
 }
 
-// takeWrite applies a single write. It returns the entry, and how many members have passed it on.
-// If the entry does not hold its key now, it returns nil.
+// takeWrite applies a single write, or lets it wait for the one before it. It returns the entry, and how
+// many members have passed it on. It returns nil if the write is no news for other members.
 func (m *merger) takeWrite(now member.Time, w *wire.FactWrite) (*Entry, uint8) {
-	// The write may have been on its way for so long that its deletion is forgotten already. That
-	// is possible if its writer is gone, or if it is older than some forgotten deletion. So it is
-	// ignored here. If some member still has it, it comes again with a range.
-	if m.cfg.Alive != nil && !m.cfg.Alive(w.Origin, w.Epoch) || Time(w.Time) <= m.keys.forgotten.horizon {
+	if m.isStale(w.Dot, Time(w.Time)) {
 		return nil, 0
 	}
 	e, hops := m.context.entryOf(&w.Item), min(w.Hops, 254)+1
-	if m.keys.refuses(e) || !m.merge(now, e, hops) {
+	take := m.apply
+	if !m.order.isNext(e) {
+		take = m.order.delay
+	}
+	if !take(now, e, hops) {
 		return nil, 0
 	}
 	return e, hops
+}
+
+// isStale reports whether a single write may have been on its way for so long that its deletion is
+// forgotten already. That is possible if its writer is gone, or if it is older than some forgotten
+// deletion. Such a write is ignored. If some member still has it, it comes again with a range.
+func (m *merger) isStale(d wire.Dot, t Time) bool {
+	return m.cfg.Alive != nil && !m.cfg.Alive(d.Origin, d.Epoch) || t <= m.keys.forgotten.horizon
+}
+
+// apply merges a write if there is room for it.
+func (m *merger) apply(now member.Time, e *Entry, hops uint8) bool {
+	return !m.keys.refuses(e) && m.merge(now, e, hops)
+}
+
+// resume applies a write that has waited.
+func (m *merger) resume(now member.Time, e *Entry, hops uint8) {
+	if !m.isStale(e.Dot(), e.time) {
+		m.apply(now, e, hops)
+	}
 }
 
 // merge applies a write unless it is known, and reports whether it holds its key now.
@@ -57,6 +78,7 @@ func (m *merger) observe(now member.Time, e *Entry) {
 // reports whether writes became known without a record, so that entries here may be dead.
 func (m *merger) takeRange(now member.Time, r *wire.Range) (unrecorded bool) {
 	o := m.context.originOf(r.Origin, r.Epoch)
+	m.order.watch(o)
 	m.clock.hear(now, Time(r.Time))
 	claimed := decodeRuns(nil, r.Runs)
 	if o.epoch == wire.PastEpoch && o.id == m.cfg.ID {
@@ -78,6 +100,7 @@ func (m *merger) takeRange(now member.Time, r *wire.Range) (unrecorded bool) {
 			}
 			refused[e.Key()] = true
 		case e.origin != o || !claimed.has(e.seq):
+			m.order.watch(e.origin)
 			m.merge(now, e, 0)
 		case !o.known.has(e.seq): // it becomes known below, with the others
 			m.observe(now, e)

@@ -12,12 +12,14 @@ import (
 // that. Ranges arrive one origin after the other. So the deletion of a value may arrive long before
 // the value that replaced it, and a register that is written often would look empty in between.
 type readers struct {
-	keys *keys
+	keys  *keys
+	order *order
 
-	shown sorted.View[*Entry] // what readers see while this node catches up
-	from  member.NodeID       // the peer that sends what is missing
-	since member.Time         // when that began
-	until member.Time         // when readers see the present state at the latest; 0: they do already
+	shown  sorted.View[*Entry] // what readers see while this node catches up
+	broken bool                // order.broken when shown was taken
+	from   member.NodeID       // the peer that sends what is missing
+	since  member.Time         // when that began
+	until  member.Time         // when readers see the present state at the latest; 0: they do already
 }
 
 const (
@@ -31,13 +33,13 @@ const (
 // hold keeps what readers see as it is, since only a part of the missing writes has arrived.
 func (r *readers) hold(now member.Time, from member.NodeID) {
 	if r.until == 0 {
-		r.shown, r.since = r.keys.Snapshot(), now
+		r.shown, r.broken, r.since = r.keys.Snapshot(), r.order.broken, now
 	}
 	r.from, r.until = from, min(now.Add(pauseMax), r.since.Add(waitMax))
 }
 
 // release shows readers the present state from now on.
-func (r *readers) release() { *r = readers{keys: r.keys} }
+func (r *readers) release() { *r = readers{keys: r.keys, order: r.order} }
 
 // holding reports whether readers see an earlier state.
 func (r *readers) holding() bool { return r.until != 0 }
@@ -45,7 +47,7 @@ func (r *readers) holding() bool { return r.until != 0 }
 // refresh updates the snapshot that readers see during a hold. It does not end the hold.
 func (r *readers) refresh() {
 	if r.holding() {
-		r.shown = r.keys.Snapshot()
+		r.shown, r.broken = r.keys.Snapshot(), r.order.broken
 	}
 }
 

@@ -67,7 +67,14 @@ func (s *Store) Receive(now member.Time, from effect.Peer, t wire.Type, body []b
 			s.round.receive(now, from, &m)
 		}
 	}
+	s.reviewOrder(now)
 	return err
+}
+
+// reviewOrder must follow whatever makes writes known, or ends an audit.
+func (s *Store) reviewOrder(now member.Time) {
+	s.order.skipped = s.order.skipped && s.audit.silences(now)
+	s.order.review(now, s.merger.resume)
 }
 
 // Take applies a write that its writer has broadcast. It reports whether readers on this node see
@@ -78,11 +85,12 @@ func (s *Store) Take(now member.Time, body []byte) (shown bool, err error) {
 		return false, err
 	}
 	s.merger.takeWrite(now, &m)
+	s.reviewOrder(now)
 	closed := s.Has(wire.Dot{Origin: m.Origin, Epoch: m.Epoch, Seq: wire.SeqMax}) // then the write may not be here
 	return !s.Holding() && s.Has(m.Dot) && !closed, nil
 }
 
-// onWrite handles a write that came as a rumor, and spreads it if it holds its key now.
+// onWrite handles a write that came as a rumor, and passes it on if it is news.
 func (s *Store) onWrite(now member.Time, m *wire.FactWrite) {
 	if e, hops := s.merger.takeWrite(now, m); e != nil {
 		s.writer.spread(e, hops)
@@ -175,6 +183,8 @@ func (s *Store) onRange(now member.Time, from effect.Peer, m *wire.Range) {
 	}
 	if unrecorded {
 		s.audit.schedule(now)
+		// The end of an epoch skips numbers that were never used, and a new node has no values that could be dead.
+		s.order.skipped = s.order.skipped || m.Epoch != wire.PastEpoch && !s.context.has(last) && now >= s.loading.until
 	}
 	switch {
 	case m.More && !s.exchange.outgoing.Controls(from.ID): // otherwise see exchange.onFlow

@@ -46,6 +46,9 @@ type Config struct {
 	// Alive reports whether a member is alive in an epoch; if not, its leases are void. If it is
 	// nil, only the leases of this node hold.
 	Alive func(member.NodeID, member.Epoch) bool
+	// Start returns the number after which a member numbers its writes in an epoch; false unless it is alive in
+	// that epoch. If it is nil, all are alive and begin with 1.
+	Start func(member.NodeID, member.Epoch) (uint64, bool)
 	// Flows reports whether a peer is known to take part in flow control. If it is nil, none is.
 	Flows func(member.NodeID) bool
 	// Arriving reports whether a burst of broadcasts, which may hold writes, is arriving. It may be nil.
@@ -74,6 +77,7 @@ type Store struct {
 	own     own
 	keys    keys
 	context context
+	order   order
 	merger  merger
 
 	// what it does for its readers and writers, and with others
@@ -105,6 +109,9 @@ func New(now member.Time, cfg Config) *Store {
 	if cfg.MaxDrift == 0 {
 		cfg.MaxDrift = 30 * time.Minute
 	}
+	if cfg.Start == nil {
+		cfg.Start = func(member.NodeID, member.Epoch) (uint64, bool) { return 0, true }
+	}
 	cfg.Limits.setDefaults()
 	if cfg.PayloadMax == 0 {
 		cfg.PayloadMax = wire.PayloadMax
@@ -133,8 +140,9 @@ func (s *Store) connect(now member.Time) {
 		cfg: cfg, drops: drops, keys: &s.keys, byRef: make(map[wire.Ref]*origin),
 		process: uint32(uint64(cfg.Wall+int64(now)) * 0x9e3779b97f4a7c15 >> 32), // no two starts in one nanosecond
 	}
-	s.merger = merger{cfg: cfg, drops: drops, clock: &s.clock, own: &s.own, keys: &s.keys, context: &s.context}
-	s.readers = readers{keys: &s.keys}
+	s.order = order{cfg: cfg, context: &s.context}
+	s.merger = merger{cfg: cfg, drops: drops, clock: &s.clock, own: &s.own, keys: &s.keys, context: &s.context, order: &s.order}
+	s.readers = readers{keys: &s.keys, order: &s.order}
 	s.loading = loading{context: &s.context, readers: &s.readers}
 	s.writer = writer{
 		cfg: cfg, clock: &s.clock, own: &s.own, keys: &s.keys, context: &s.context, readers: &s.readers,
@@ -203,7 +211,7 @@ func (s *Store) Snapshot() sorted.View[*Entry] { return s.keys.Snapshot() }
 
 // Deadline returns when the store wants a Tick; [member.Never] if it waits for nothing.
 func (s *Store) Deadline() member.Time {
-	return min(s.keys.expiresAt(), s.round.deadline(), s.readers.deadline(), s.exchange.outgoing.Deadline())
+	return min(s.keys.expiresAt(), s.round.deadline(), s.readers.deadline(), s.order.deadline(), s.exchange.outgoing.Deadline())
 }
 
 // Tick does what has come due.
@@ -211,6 +219,7 @@ func (s *Store) Tick(now member.Time) {
 	if now >= s.readers.deadline() {
 		s.readers.release()
 	}
+	s.reviewOrder(now)
 	s.keys.tickExpiries(now)
 	s.round.tick(now)
 	s.exchange.outgoing.Tick(now)
@@ -263,6 +272,7 @@ func (s *Store) OnMember(id member.NodeID) {
 	for _, o := range s.context.originsOf(id) {
 		o.met = o.met || s.cfg.Alive != nil && s.cfg.Alive(id, o.epoch)
 		s.keys.judgeLeases(o)
+		s.order.onMember(o)
 	}
 }
 
@@ -279,6 +289,15 @@ func (s *Store) Edition() uint64 { return s.readers.edition() }
 // Holding reports whether readers still see an earlier state, since this node is catching up.
 func (s *Store) Holding() bool { return s.readers.holding() }
 
+// Disordered reports whether readers may see a write without an earlier one of the same writer and epoch.
+// The node must then say that it is behind.
+func (s *Store) Disordered() bool {
+	if s.Holding() {
+		return s.readers.broken
+	}
+	return s.order.broken
+}
+
 // LoadingUntil returns until when this node, which has started without facts, waits for those of a
 // peer. It returns 0 or a past time if the node does not wait.
 func (s *Store) LoadingUntil() member.Time { return s.loading.until }
@@ -287,7 +306,7 @@ func (s *Store) LoadingUntil() member.Time { return s.loading.until }
 // key.
 func (s *Store) ShowsAll(v wire.Vector) bool {
 	_, _, missing := s.FirstMissing(v)
-	return !missing && !s.Holding()
+	return !missing && !s.Holding() && !s.order.skipped
 }
 
 // FirstMissing returns the first write that a vector names and this node does not know.

@@ -23,6 +23,9 @@ type Status struct {
 	Unmet []member.Name
 	// Apart is set while the node may be on the smaller side of a partition, whatever the Cause is.
 	Apart bool
+	// Disordered is set while readers may see a write of a shared fact without an earlier one of its writer.
+	// The node is then behind at once, whatever its evidence.
+	Disordered bool
 }
 
 // Cause says what keeps Status.Proven from advancing.
@@ -44,6 +47,8 @@ func (s *Status) Age(now member.Time) time.Duration {
 	switch {
 	case s.Cause == NeverSynced:
 		return unknownAge
+	case s.Disordered:
+		return max(now.Sub(min(s.Proven, now)), s.Grace)
 	case s.Proven == member.Never || now.Sub(s.Proven) <= s.Grace:
 		return 0
 	}

@@ -71,14 +71,23 @@ func (n *node) start() {
 	n.peers = make([]acquaintance, len(n.run.nodes))
 	n.peers[n.index] = acquaintance{n.epoch, n.run.now, member.Alive}
 	n.Store = facts.New(n.run.now, facts.Config{
-		ID: n.peer.ID, Epoch: n.epoch, Anchor: [wire.AnchorSize]byte{byte(n.index + 1), byte(n.life)},
-		Out: &n.out, Members: n, Alive: n.Alive,
+		ID: n.peer.ID, Epoch: n.epoch, Anchor: n.anchor(),
+		Out: &n.out, Members: n, Alive: n.Alive, Start: n.startOf,
 		Wall: birth + int64(n.skew), PayloadMax: n.run.plan.Payload, State: slices.Values(n.disk),
 		Limits: facts.Limits{Forgotten: cmp.Or(n.run.plan.Graves, -1), Records: n.run.plan.Records},
 	})
 	n.journal = journal{}
 	n.keepEpoch() // the disk may have writes that another life made in this epoch
 	n.run.checker.Started(n.index, n)
+}
+
+func (n *node) anchor() [wire.AnchorSize]byte {
+	return [wire.AnchorSize]byte{byte(n.index + 1), byte(n.life)}
+}
+
+// startOf implements [facts.Config.Start].
+func (n *node) startOf(id member.NodeID, epoch member.Epoch) (uint64, bool) {
+	return wire.Start(n.run.nodes[id[0]-1].anchor(), epoch), n.Alive(id, epoch)
 }
 
 // setClock sets by how much the wall clock of a node is wrong.

@@ -19,21 +19,28 @@ const factsInterval = 10 * time.Millisecond
 func (l *Loop) PublishFacts() {
 	l.publishClock()
 	old := l.driver.published.Load()
-	if old != nil && l.Machine.SharedEdition() == old.facts.Edition() {
+	if old != nil && !l.factsChanged() {
 		return
 	}
 	now := l.Machine.SharedShown()
-	l.driver.published.Store(&publishedFacts{now, l.Machine.SharedExpiring(), make(chan struct{})})
+	l.driver.published.Store(&publishedFacts{now, l.Machine.SharedExpiring(), l.Machine.SharedDisordered(), make(chan struct{})})
 	if old != nil {
 		close(old.replaced)
 	}
 }
 
+// factsChanged reports whether PublishFacts has something new for readers.
+func (l *Loop) factsChanged() bool {
+	p := l.driver.published.Load()
+	return l.Machine.SharedEdition() != p.facts.Edition() || l.Machine.SharedDisordered() != p.disordered
+}
+
 // publishedFacts is the snapshot of the shared facts that readers see.
 type publishedFacts struct {
-	facts    sorted.View[*facts.Entry]
-	expiring bool          // some of them may have a TTL
-	replaced chan struct{} // closed when a newer snapshot is published
+	facts      sorted.View[*facts.Entry]
+	expiring   bool          // some of them may have a TTL
+	disordered bool          // it is kept here, so that the node says that it is behind exactly while it shows them
+	replaced   chan struct{} // closed when a newer snapshot is published
 }
 
 // Facts returns the shared facts of the node, as package view reads and writes them.
@@ -55,6 +62,9 @@ func (r replica) SharedNow() (sorted.View[*facts.Entry], uint64) {
 	return p.facts, uint64(max(r.factsClock.Load().read(r.base), 0) / int64(time.Millisecond))
 }
 
+// SharedTime returns the time by which values expire.
+func (r replica) SharedTime() time.Time { return time.Unix(0, r.factsClock.Load().read(r.base)) }
+
 // factsClock lets readers tell the time by which facts expire, without asking the loop.
 type factsClock struct {
 	zero int64 // what it showed at time 0 of the machine, in nanoseconds since 1970
@@ -71,12 +81,8 @@ func (c *factsClock) read(base time.Time) int64 {
 	return wall
 }
 
-// publishClock gives readers the clock by which facts expire, if it has changed. They read it only
-// while some value has a TTL.
+// publishClock gives readers the clock by which facts expire, if it has changed.
 func (l *Loop) publishClock() {
-	if !l.Machine.SharedExpiring() && l.driver.factsClock.Load() != nil {
-		return
-	}
 	zero := l.Machine.Wall(0)
 	c := factsClock{zero, time.Duration(zero-l.clocks.told.UnixNano()).Abs() < clockSlack}
 	if old := l.driver.factsClock.Load(); old == nil || *old != c {

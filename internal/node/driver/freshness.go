@@ -40,5 +40,8 @@ func (d *Driver) Freshness() view.Freshness {
 		s = *published
 	}
 	s.Proven = core.Time(d.freshness.proven.Load())
+	if p := d.published.Load(); p != nil {
+		s.Disordered = p.disordered
+	}
 	return view.FreshnessAt(d.Now(), s)
 }

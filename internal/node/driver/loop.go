@@ -263,7 +263,7 @@ func (l *Loop) flush() {
 	l.publishClock()
 	due := l.Machine.Deadline()
 	due = min(due, l.members.Flush(now), l.joins.seeding.Next(), l.place.next, l.driver.Reports.Next())
-	if dirty := l.Machine.SharedEdition() != l.driver.published.Load().facts.Edition(); dirty && now < l.nextFacts {
+	if dirty := l.factsChanged(); dirty && now < l.nextFacts {
 		due = min(due, l.nextFacts)
 	} else if dirty {
 		l.nextFacts = now.Add(factsInterval)

@@ -1,0 +1,131 @@
+package facts
+
+import (
+	"cmp"
+	"slices"
+	"time"
+
+	"github.com/hearsay-gossip/hearsay/member"
+	"github.com/hearsay-gossip/hearsay/wire"
+)
+
+// order keeps the writes of each origin in their order. A single write that has overtaken the one before it
+// waits, and stays unknown meanwhile. Ranges do not wait. Whenever a write is known and an earlier one is
+// not, the origin has a gap, and this node says that it is behind; see [Store.Disordered].
+type order struct {
+	cfg     *Config
+	context *context
+
+	open  []*sequence // of the origins that have waiting writes, or may have a gap
+	bytes int         // of the waiting writes
+	// skipped: writes became known without their effects, which the audit that is due will bring.
+	skipped bool
+	broken  bool // there is a gap, or writes are skipped; as of the last review
+}
+
+// sequence is what an origin lacks to be in order.
+type sequence struct {
+	*origin
+	early []earlyWrite // by number; none waits longer than a later one
+	lost  member.Time  // when a gap stops counting, unless the writer is alive; 0 until the next review
+}
+
+type earlyWrite struct {
+	*Entry
+	hops  uint8
+	until member.Time
+}
+
+const (
+	// earlyMax is how long a write waits for an earlier one: enough for a repair and two exchanges. It is also
+	// how long a value that is stuck can hold up a revocation.
+	earlyMax = 3 * time.Second
+	// earlyBytes bounds the memory of waiting writes. Beyond it, they wait no longer.
+	earlyBytes = 16 << 20
+)
+
+// delay lets a write wait, and reports whether it is not waiting already.
+func (d *order) delay(now member.Time, e *Entry, hops uint8) bool {
+	s := d.watch(e.origin)
+	at, waits := slices.BinarySearchFunc(s.early, e.seq, func(w earlyWrite, seq uint64) int { return cmp.Compare(w.seq, seq) })
+	if waits {
+		return false
+	}
+	until := now.Add(earlyMax)
+	if at < len(s.early) {
+		until = s.early[at].until
+	}
+	s.early = slices.Insert(s.early, at, earlyWrite{e, hops, until})
+	d.bytes += len(e.text) + entryCost
+	return true
+}
+
+// isNext reports whether a write has nothing to wait for. One of another process of this node must be
+// noticed at once.
+func (d *order) isNext(e *Entry) bool {
+	if known := e.origin.known; known.has(e.seq-1) || known.has(e.seq) || e.origin.id == d.cfg.ID {
+		return true
+	}
+	start, _ := d.cfg.Start(e.origin.id, e.origin.epoch)
+	return e.seq-1 == start
+}
+
+// watch makes review look at an origin.
+func (d *order) watch(o *origin) *sequence {
+	at := slices.IndexFunc(d.open, func(s *sequence) bool { return s.origin == o })
+	if at < 0 {
+		at, d.open = len(d.open), append(d.open, &sequence{origin: o})
+	}
+	d.open[at].lost = 0
+	return d.open[at]
+}
+
+// review applies the writes that need wait no longer, and finds out whether there are gaps.
+func (d *order) review(now member.Time, apply func(member.Time, *Entry, uint8)) {
+	d.broken = d.skipped
+	d.open = slices.DeleteFunc(d.open, func(s *sequence) bool {
+		for len(s.early) > 0 && (d.isNext(s.early[0].Entry) || now >= s.early[0].until || d.bytes > earlyBytes) {
+			w := s.early[0]
+			s.early[0], s.early = earlyWrite{}, s.early[1:]
+			d.bytes -= len(w.text) + entryCost
+			apply(now, w.Entry, w.hops)
+		}
+		gap, alive := d.hasGap(s.origin)
+		if alive || s.lost == 0 {
+			s.lost = now.Add(waitMax)
+		}
+		// If the writer is gone, and a peer lacks the write too or none has sent it for a while, it is lost.
+		gap = gap && (alive || now < s.lost && d.context.agreed == 0)
+		d.broken = d.broken || gap
+		return !gap && len(s.early) == 0
+	})
+}
+
+// hasGap reports whether a write of an origin is known and an earlier one is not, and whether the writer is alive.
+func (d *order) hasGap(o *origin) (gap, alive bool) {
+	if len(o.known) == 0 || o.epoch == wire.PastEpoch {
+		return false, false
+	}
+	start, alive := d.cfg.Start(o.id, o.epoch)
+	return len(o.known) > 1 || alive && o.known[0].After > start, alive
+}
+
+// onMember lets the gap of a writer count that has returned, or is met after a restart of this node.
+func (d *order) onMember(o *origin) {
+	if gap, alive := d.hasGap(o); gap && alive {
+		d.watch(o)
+		d.broken = true
+	}
+}
+
+// deadline returns when review has something to do.
+func (d *order) deadline() member.Time {
+	at := member.Never
+	for _, s := range d.open {
+		at = min(at, s.lost)
+		if len(s.early) > 0 {
+			at = min(at, s.early[0].until)
+		}
+	}
+	return at
+}

@@ -1,0 +1,116 @@
+package facts
+
+import (
+	"slices"
+	"strings"
+	"testing"
+
+	"pgregory.net/rapid"
+
+	"github.com/hearsay-gossip/hearsay/member"
+	"github.com/hearsay-gossip/hearsay/wire"
+)
+
+// rumorsOf lets node 0 write some keys, and returns the rumors for node 1.
+func rumorsOf(r *rig, keys ...string) (rumors []parcel) {
+	for _, key := range keys {
+		r.nodes[0].put(r.now, Change{Key: key})
+		rumors = append(rumors, parcel{0, 1, r.nodes[0].Lookup(key).AppendWrite(nil)})
+	}
+	r.nodes[0].out.Reset()
+	return rumors
+}
+
+func (n *node) shownKeys() (keys string) {
+	for e := range n.Shown().From("") {
+		if e.Visible() {
+			keys += e.Key()
+		}
+	}
+	return keys
+}
+
+func TestWritesAreShownInTheirOrder(t *testing.T) {
+	rapid.Check(t, func(t *rapid.T) {
+		r := newRig(2)
+		n, rumors := r.nodes[1], rumorsOf(r, "a", "b", "c", "d", "e")
+		for _, p := range rapid.Permutation(slices.Concat(rumors, rumors)).Draw(t, "arrivals") {
+			r.deliver(p)
+			if !strings.HasPrefix("abcde", n.shownKeys()) || n.Disordered() {
+				t.Fatalf("it shows %q; disordered: %t", n.shownKeys(), n.Disordered())
+			}
+		}
+		if n.shownKeys() != "abcde" || len(n.order.open) > 0 || n.order.bytes != 0 {
+			t.Errorf("in the end it shows %q, and %d bytes wait", n.shownKeys(), n.order.bytes)
+		}
+	})
+}
+
+func TestAGapCountsUntilItIsFilledOrLost(t *testing.T) {
+	r := newRig(2)
+	n, alive := r.nodes[1], true
+	n.cfg.Start = func(member.NodeID, member.Epoch) (uint64, bool) { return 0, alive }
+	expect := func(when, keys string, disordered bool) {
+		t.Helper()
+		if n.shownKeys() != keys || n.Disordered() != disordered {
+			t.Errorf("%s: it shows %q; disordered: %t", when, n.shownKeys(), n.Disordered())
+		}
+	}
+	wait := func() {
+		r.now = n.order.deadline()
+		n.Tick(r.now)
+	}
+	rumors := rumorsOf(r, "a", "b", "c", "d")
+	r.deliver(rumors[0])
+	r.deliver(rumors[2])
+	expect("b is missing", "a", false)
+	wait()
+	expect("c has waited", "ac", true)
+	r.deliver(rumors[3])
+	wait()
+	expect("the writer is alive", "acd", true)
+	alive = false
+	wait()
+	expect("the writer is gone", "acd", false)
+	alive = true
+	n.OnMember(r.nodes[0].peer.ID)
+	expect("the writer is back", "acd", true)
+	r.deliver(rumors[1])
+	expect("b has come", "abcd", false)
+}
+
+// A node that writes while it catches up shows what has arrived so far.
+func TestAPartOfASyncIsShownOnlyAsDisordered(t *testing.T) {
+	r := newRig(2)
+	n := r.nodes[1]
+	r.say(0, 1, partOf(r, 2, "b"))
+	if n.shownKeys() != "" || n.Disordered() {
+		t.Errorf("during the hold it shows %q; disordered: %t", n.shownKeys(), n.Disordered())
+	}
+	n.put(r.now, Change{Key: "own"})
+	r.say(0, 1, partOf(r, 1, "a"))
+	if n.shownKeys() != "bown" || !n.Disordered() {
+		t.Errorf("after its write it shows %q; disordered: %t", n.shownKeys(), n.Disordered())
+	}
+	n.CaughtUp()
+	if n.Disordered() {
+		t.Error("it is disordered after the sync")
+	}
+}
+
+// A node has missed a deletion whose record is forgotten. It shows the value beside later writes until its audit ends.
+func TestAForgottenWriteIsAGapUntilTheAudit(t *testing.T) {
+	r := newRig(2)
+	n := r.nodes[1]
+	r.deliver(rumorsOf(r, "a")[0])
+	m := &wire.Range{Origin: r.nodes[0].peer.ID, Epoch: 1}
+	m.SetItems(runs{{After: 1, To: 2}}.encode(0), 1, nil)
+	r.say(0, 1, m)
+	if !n.Disordered() {
+		t.Error("it is not disordered before the audit")
+	}
+	r.say(0, 1, &wire.Sketch{})
+	if n.Disordered() {
+		t.Error("it is disordered after the audit")
+	}
+}
