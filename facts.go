@@ -17,6 +17,8 @@ type (
 	// member with an old copy was away. Where no write may be lost to another one, use a [Counter],
 	// a [Set] or a [Register].
 	//
+	// A node shows the writes of one writer in their order, except while its Freshness says that it is behind.
+	//
 	// Reads return what this node knows, and take no lock. A write returns as soon as this node has
 	// it, and is then on its way to the other members; Confirm waits for them.
 	// Facts is a small value that may be copied and used concurrently.
@@ -74,6 +76,10 @@ type (
 	//	// returns false if ctx or the node ends first.
 	//	func (f Facts) Next(ctx context.Context, after FactSnapshot) (FactSnapshot, bool)
 	//
+	//	// Now returns the time of the cluster, by which values expire; see [Terms]. It differs from the
+	//	// clock of this host if that is wrong. Compare [Fact.Expires] with it.
+	//	func (f Facts) Now() time.Time
+	//
 	//	// On returns the same facts with other terms, which apply to what is written through the result.
 	//	func (f Facts) On(terms Terms) Facts
 	//
@@ -116,7 +122,8 @@ type (
 	//	// the node ends.
 	//	//
 	//	// Nothing is queued for a slow reader. If a key has changed several times since the reader last
-	//	// looked, one change has its present value. Changes are in the order of their keys, not of time.
+	//	// looked, one change has its present value. The changes of one writer come in the order in which
+	//	// it made them; the present facts come in the order of their keys.
 	//	//
 	//	// The sequence is for one consumer. A second range over it continues where the first stopped. On
 	//	// a simulated node no time passes while a caller waits, so the sequence ends when nothing is

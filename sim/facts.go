@@ -67,6 +67,9 @@ type replica struct{ *Node }
 // Shared implements [view.Replica].
 func (r replica) Shared() sorted.View[*facts.Entry] { return r.machine.SharedShown() }
 
+// SharedTime returns the time by which values expire.
+func (r replica) SharedTime() time.Time { return time.Unix(0, r.machine.Wall(r.now())) }
+
 // SharedNow is like Shared, and also returns the time by which values expire, in milliseconds since
 // 1970. A node that is slow or frozen is late in hiding them.
 func (r replica) SharedNow() (sorted.View[*facts.Entry], uint64) {

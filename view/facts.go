@@ -23,6 +23,8 @@ import (
 // member with an old copy was away. Where no write may be lost to another one, use a [Counter],
 // a [Set] or a [Register].
 //
+// A node shows the writes of one writer in their order, except while its Freshness says that it is behind.
+//
 // Reads return what this node knows, and take no lock. A write returns as soon as this node has
 // it, and is then on its way to the other members; Confirm waits for them.
 // Facts is a small value that may be copied and used concurrently.
@@ -102,6 +104,15 @@ type clocked interface {
 	// SharedNow is like Shared, and also returns the time by which values expire, in milliseconds
 	// since 1970. It may return 0 if none of them has a TTL.
 	SharedNow() (sorted.View[*facts.Entry], uint64)
+}
+
+// Now returns the time of the cluster, by which values expire; see [Terms]. It differs from the
+// clock of this host if that is wrong. Compare [Fact.Expires] with it.
+func (f Facts) Now() time.Time {
+	if r, ok := f.replica.(interface{ SharedTime() time.Time }); ok {
+		return r.SharedTime()
+	}
+	return time.Now()
 }
 
 // Next waits until the facts have changed since the given snapshot, and returns a new snapshot. It

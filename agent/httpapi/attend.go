@@ -151,7 +151,7 @@ func (cs *callers) enter(c *caller) (leave func()) {
 	}
 	var expiry *time.Timer
 	if !st.Expires.IsZero() {
-		expiry = time.AfterFunc(time.Until(st.Expires)+time.Millisecond, c.review)
+		expiry = time.AfterFunc(st.Expires.Sub(c.server.cfg.Tokens.Now())+time.Millisecond, c.review)
 	}
 	return func() {
 		if expiry != nil {

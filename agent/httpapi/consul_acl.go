@@ -37,7 +37,7 @@ func onRecord(level acl.Level) permission {
 			_ = store.View(func(d *acl.Directory) error { // while it fails, so does the request
 				if p, found := d.Policy(id); found {
 					noteObject(r, "policy", p.Name)
-				} else if _, found := d.Token(id, time.Now()); found {
+				} else if _, found := d.Token(id, store.Now()); found {
 					noteObject(r, "token", id)
 				}
 				return nil
@@ -181,7 +181,7 @@ func (h *consulACL) tokens(w http.ResponseWriter, r *http.Request) error {
 	}
 	return h.read(w, r, func(d *acl.Directory) (any, error) {
 		out := []api.ACLToken{}
-		for _, t := range d.Tokens(time.Now()) {
+		for _, t := range d.Tokens(h.store.Now()) {
 			shape := tokenShape(d, &t, "")
 			identifies := slices.ContainsFunc(shape.ServiceIdentities, func(i api.ACLServiceIdentity) bool { return i.ServiceName == service })
 			if (policy == "" || slices.Contains(t.Policies, policy)) && (service == "" || identifies) && q.Get("role") == "" && q.Get("authmethod") == "" {
@@ -225,7 +225,7 @@ func (h *consulACL) readToken(w http.ResponseWriter, r *http.Request, accessor, 
 		return refuse(http.StatusNotImplemented, api.ReasonBadRequest, "expanded: not supported; read each policy of the token by its ID")
 	}
 	return h.read(w, r, func(d *acl.Directory) (any, error) {
-		t, found := d.Token(accessor, time.Now())
+		t, found := d.Token(accessor, h.store.Now())
 		if !found {
 			return nil, acl.ErrNotFound
 		}
@@ -285,7 +285,7 @@ func (h *consulACL) createToken(w http.ResponseWriter, r *http.Request) error {
 	case body.ExpirationTTL > 0 && !t.Expires.IsZero():
 		return badACL("ExpirationTTL and ExpirationTime cannot both be set")
 	case body.ExpirationTTL > 0:
-		t.Expires = time.Now().Add(time.Duration(body.ExpirationTTL)).UTC()
+		t.Expires = h.store.Now().Add(time.Duration(body.ExpirationTTL)).UTC()
 	}
 	return h.issue(w, r, &t, body.SecretID)
 }
@@ -301,7 +301,7 @@ func (h *consulACL) cloneToken(w http.ResponseWriter, r *http.Request) error {
 	var t acl.Token
 	if err := h.store.View(func(d *acl.Directory) error {
 		var found bool
-		if t, found = d.Token(r.PathValue("id"), time.Now()); !found {
+		if t, found = d.Token(r.PathValue("id"), h.store.Now()); !found {
 			return acl.ErrNotFound
 		}
 		return nil

@@ -7,7 +7,6 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"time"
 
 	"github.com/hearsay-gossip/hearsay/client/api"
 	"github.com/hearsay-gossip/hearsay/internal/agent/acl"
@@ -78,7 +77,7 @@ func (h *backups) backup(w http.ResponseWriter, r *http.Request) error {
 	}
 	w.Header().Set("Content-Type", "application/json")
 	if r.Method != http.MethodHead {
-		_ = backup.Write(w, h.node.Facts("").Snapshot(), included, time.Now()) // an error means that the client is gone
+		_ = backup.Write(w, h.node.Facts("").Snapshot(), included, h.node.Facts("").Now()) // an error means that the client is gone
 	}
 	return nil
 }
@@ -120,7 +119,7 @@ func (h *backups) restore(w http.ResponseWriter, r *http.Request) error {
 			return err
 		}
 	}
-	report, err := backup.Restore(r.Context(), h.node, b, options, time.Now)
+	report, err := backup.Restore(r.Context(), h.node, b, options, h.node.Facts("").Now)
 	if err != nil {
 		refused := refusalOf(err)
 		return refuse(refused.status, refused.Reason, refused.Problem.Error+"; the restore is incomplete: remove the cause, and repeat it")

@@ -180,7 +180,7 @@ func (in *intake) add(e *api.KVEntry) error {
 	}
 	terms := hearsay.Terms{Flags: e.Flags}
 	if !e.Expires.IsZero() {
-		terms.TTL = time.Until(e.Expires)
+		terms.TTL = e.Expires.Sub(in.node.Facts("").Now())
 	}
 	switch {
 	case isExternal(in.node, in.prefix+e.Key):

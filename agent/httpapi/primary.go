@@ -32,7 +32,7 @@ func (s *Server) isForPrimary(r *http.Request) bool {
 		peekBody(r, &token)
 	default:
 		_ = s.cfg.Tokens.View(func(d *acl.Directory) error { // while it fails, the primary decides
-			t, _ := d.Token(d.Spelled(id), time.Now())
+			t, _ := d.Token(d.Spelled(id), s.cfg.Tokens.Now())
 			token.Local = t.Local
 			return nil
 		})

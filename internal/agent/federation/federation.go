@@ -57,7 +57,7 @@ func Start(cfg Config) *Federation {
 		asked: make(map[callKey]chan []byte), serving: make(map[callKey]context.CancelFunc),
 	}
 	f.watches = newStage(f.ctx, &f.running, f.route)
-	f.watches.view = cfg.View
+	f.watches.view, f.watches.now = cfg.View, cfg.Node.Facts("").Now
 	if cfg.Gateway != nil {
 		f.startGateway()
 		f.relay.serve = f.gateway.serve

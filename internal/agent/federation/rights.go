@@ -86,7 +86,7 @@ func (s *stage) read(ctx context.Context, req Request) (_ answer, current func()
 			if rights, err := s.rightsOf(ctx, &req); err == nil && rights.Class(req.Path) != "" {
 				key.Class, key.Holder = rights.Class(req.Path), ""
 				if !rights.Expires.IsZero() {
-					req.Wait = min(req.Wait, time.Until(rights.Expires))
+					req.Wait = min(req.Wait, s.until(rights.Expires))
 				}
 			}
 		}
@@ -125,7 +125,7 @@ func (s *stage) hasClass(key *watch.Key, holder string) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	g := s.rulesOf(key.Datacenter).grants[holder]
-	return g.Class(key.Path) == key.Class && !g.Expired(time.Now())
+	return g.Class(key.Path) == key.Class && !g.Expired(s.now())
 }
 
 // rightsOf returns the rights of the token of a request, and asks for them unless they are known.
@@ -134,7 +134,7 @@ func (s *stage) rightsOf(ctx context.Context, req *Request) (watch.Rights, error
 	s.mu.Lock()
 	rules := s.rulesOf(req.Datacenter)
 	known, has := rules.grants[holder]
-	has = has && !known.Expired(time.Now())
+	has = has && !known.Expired(s.now())
 	answered := rules.asked[holder]
 	if answered == nil && (!has || time.Since(known.at) > grantKept) && s.ctx.Err() == nil {
 		answered = make(chan struct{})

@@ -32,7 +32,9 @@ type stage struct {
 	next    carrier
 	running *sync.WaitGroup
 	// view returns a text that changes with the rights of a token at this agent. It may be nil.
-	view   func(token string) string
+	view func(token string) string
+	// now returns the time of the cluster, by which tokens expire.
+	now    func() time.Time
 	poked  chan struct{} // the table has an earlier deadline
 	asking chan struct{} // bounds the questions about rights
 
@@ -50,14 +52,17 @@ type lagsAt struct {
 
 func newStage(ctx context.Context, running *sync.WaitGroup, next carrier) *stage {
 	s := &stage{
-		ctx: ctx, next: next, running: running, poked: make(chan struct{}, 1), asking: make(chan struct{}, askingMax),
+		ctx: ctx, next: next, now: time.Now, running: running, poked: make(chan struct{}, 1), asking: make(chan struct{}, askingMax),
 		remotes: make(map[string]*remoteRules), lags: make(map[string]lagsAt),
 	}
 	random := mathrand.New(mathrand.NewPCG(mathrand.Uint64(), 0)) //nolint:gosec // for jitter
-	s.table = watch.New(watch.Config{Source: rand.Text(), Random: random, Send: s.send, Max: watchesMax, Bytes: watchesBytes})
+	s.table = watch.New(watch.Config{Source: rand.Text(), Random: random, Send: s.send, Until: s.until, Max: watchesMax, Bytes: watchesBytes})
 	running.Go(s.tick)
 	return s
 }
+
+// until returns how long it is until a token expires.
+func (s *stage) until(expires time.Time) time.Duration { return expires.Sub(s.now()) }
 
 // step calls the table.
 func (s *stage) step(do func(now time.Time)) {

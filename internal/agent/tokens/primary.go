@@ -235,7 +235,7 @@ func (c *copier) differences() (puts []feedRecord, deletes []string) {
 	for i := range c.buckets {
 		for _, r := range c.buckets[i].Records {
 			wanted[r.Key] = true
-			if f, _ := now.Get(r.Key); (f.Value != r.Value || f.Flags != copiedFlag) && (r.Expires.IsZero() || time.Until(r.Expires) > 0) {
+			if f, _ := now.Get(r.Key); (f.Value != r.Value || f.Flags != copiedFlag) && (r.Expires.IsZero() || r.Expires.After(c.facts.Now())) {
 				puts = append(puts, r)
 			}
 		}
@@ -255,7 +255,7 @@ func (c *copier) apply(ctx context.Context, puts []feedRecord, deletes []string)
 	for _, r := range puts {
 		terms := hearsay.Terms{Flags: copiedFlag}
 		if !r.Expires.IsZero() {
-			terms.TTL = max(time.Until(r.Expires), time.Millisecond)
+			terms.TTL = max(r.Expires.Sub(c.facts.Now()), time.Millisecond)
 		}
 		if _, err := c.facts.On(terms).Put(ctx, r.Key, r.Value); err != nil {
 			return err

@@ -137,6 +137,9 @@ func (s *Store) Revision() string {
 	return hex.EncodeToString(sum[:8])
 }
 
+// Now returns the time of the cluster, by which tokens expire.
+func (s *Store) Now() time.Time { return s.facts.Now() }
+
 // Enforces reports whether the mode is Enforce.
 func (s *Store) Enforces() bool { return s.cfg.Mode == Enforce }
 
@@ -192,7 +195,7 @@ func (s *Store) Resolve(secret string) (acl.Grant, error) {
 	case loading != nil:
 		return acl.Grant{}, loading
 	}
-	return s.directory.Resolve(hash, zone, time.Now())
+	return s.directory.Resolve(hash, zone, s.Now())
 }
 
 // View calls a function with the directory, which it must not keep. Errors: those of the function,

@@ -109,7 +109,7 @@ func (s *Store) put(ctx context.Context, key string, compose func(*acl.Directory
 		var record string
 		var terms hearsay.Terms
 		if err := s.View(func(d *acl.Directory) (err error) {
-			record, terms.TTL, err = compose(d, time.Now())
+			record, terms.TTL, err = compose(d, s.Now())
 			return err
 		}); err != nil {
 			return err
@@ -131,7 +131,7 @@ func (s *Store) Revoke(ctx context.Context, kind, id string) (Receipt, error) {
 	receipt, err := s.write(ctx, kind+id, func() error {
 		var terms hearsay.Terms
 		if err := s.View(func(d *acl.Directory) error {
-			now := time.Now()
+			now := s.Now()
 			t, isToken := d.Token(id, now)
 			_, isPolicy := d.Policy(id)
 			if _, err := d.Resolve(acl.HashOf(id), "", now); err == nil && !isToken {

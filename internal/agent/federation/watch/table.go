@@ -100,6 +100,8 @@ type Config struct {
 	Random *rand.Rand
 	// Send begins a call, and must not call the table before it returns.
 	Send func(*Call)
+	// Until returns how long it is until a token expires. If it is nil, that goes by the time of the calls.
+	Until func(expires time.Time) time.Duration
 	// Max bounds the watches of each lane, and Bytes the responses that nobody waits for.
 	Max, Bytes int
 }

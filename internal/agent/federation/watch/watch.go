@@ -256,6 +256,9 @@ func (t *Table) take(now time.Time, c *Call, resp *Response) bool {
 	if w.key.Class != "" { // each reader's own token counts
 		w.expires = time.Time{}
 	}
+	if !w.expires.IsZero() && t.cfg.Until != nil {
+		w.expires = now.Add(t.cfg.Until(w.expires))
+	}
 	return true
 }
 
