@@ -67,7 +67,7 @@ type Config struct {
 	// joined or is alone. So never take seeds from untrusted input. Node.Join runs no command.
 	Seeds []string
 	// Peers are addresses of members that were known in an earlier epoch. The node joins at them
-	// as it does at seeds. But if there are seeds, only these decide whether the node is ready
+	// as it does at seeds. Unlike seeds they keep it from being ready for 30 s at most
 	// (see [Node.Ready]), since all peers may have moved.
 	Peers []string
 	// PeerNames are the names of the members of an earlier epoch. If the whole cluster restarts,

@@ -68,7 +68,7 @@ func (n *Node) resolve(ctx context.Context, addrs []string) ([]netip.AddrPort, [
 // WaitJoined waits until the node knows its cluster. That is when a member has answered its
 // join, or when there is nobody to join, as for a node without seeds or one whose seeds are all
 // its own addresses. Before that, Members lists few others, and a ring made from them gives this
-// node nearly everything.
+// node nearly everything. It does not wait for metadata and shared facts; [Node.WaitReady] does.
 //
 // The error is [ErrClosed], or that of the context together with [ErrAlone]. It also has the
 // reason why the seeds did not let the node join, if that is known.
@@ -93,21 +93,8 @@ func (n *Node) WaitJoined(ctx context.Context) error {
 	return fmt.Errorf("wait for the cluster: %w: %w", ctx.Err(), ErrAlone)
 }
 
-// ErrAlone is returned by [Node.Ready] and [Node.WaitJoined] while no seed has answered.
+// ErrAlone is returned by [Node.Ready], [Node.WaitReady] and [Node.WaitJoined] while no seed has answered.
 var ErrAlone = loading.ErrNoSeed
-
-// Ready returns nil if the node has found its cluster, or if there is none to find: a member has
-// answered, or all seeds are addresses of this node, as for the first pod of a Kubernetes
-// service. Otherwise it returns [ErrAlone], since a seed that does not answer may belong to a
-// cluster that this node does not see. A node that was ready stays ready.
-//
-// A node without seeds waits for the peers of an earlier epoch, if it has any ([Config.Peers]).
-func (n *Node) Ready() error {
-	if n.driver.Ready() {
-		return nil
-	}
-	return ErrAlone
-}
 
 // Candidate is a node that wants to become a member, as it describes itself. Its record and its
 // metadata are signed with its key, so the ID is certain; everything else is what the node

@@ -3,6 +3,7 @@ package hearsay
 import (
 	"context"
 	"errors"
+	"fmt"
 	"iter"
 	"sync"
 	"sync/atomic"
@@ -21,21 +22,12 @@ import (
 // The first call makes the node ask a member for all that it has. Until that has arrived, the node
 // publishes the metadata "hearsay/loading", so that others do not load from it.
 //
-// If no member is loaded, the node waits up to 30 s for its seeds and [Config.PeerNames]. It then
-// counts as loaded, unless it is alone although it has seeds other than itself. Such a first node
+// If no member is loaded, the node waits up to 30 s from its start for its seeds and [Config.PeerNames]. It then
+// counts as loaded, unless it is alone although it has seeds other than itself, even if their names do not exist. Such a first node
 // loads again if it later meets a cluster that knows more. A node without facts or peers of an earlier run
 // is never first while [Node.LackedKey] shows that its cluster exists.
 func (n *Node) Loading(ctx context.Context) iter.Seq[error] {
-	n.loader.start.Do(func() {
-		n.driver.Read(func(l *driver.Loop) {
-			n.loader.blank = l.Machine.SharedRoots().Context == 0 && len(n.loader.peers) == 0
-		})
-		machine := loading.New(n.driver.Now())
-		n.loader.state.Store(&loadState{err: ErrClosed, replaced: make(chan struct{})})
-		if pause := n.load(machine); pause > 0 {
-			go n.keepLoading(machine, pause)
-		}
-	})
+	n.loader.start.Do(n.beginLoading)
 	return func(yield func(error) bool) {
 		for s := n.loader.state.Load(); yield(s.err) && !s.final; s = n.loader.state.Load() {
 			select {
@@ -47,10 +39,59 @@ func (n *Node) Loading(ctx context.Context) iter.Seq[error] {
 	}
 }
 
+// Ready returns nil if the node may serve: it has finished its initial sync, or it is the first of its
+// cluster. Otherwise it returns the reason of [Node.Loading], which is [ErrAlone] while no member has answered.
+// The first call of either begins the sync, so ask again, or use [Node.WaitReady].
+//
+// A node whose seeds are names that do not exist is ready, since in Kubernetes a name may exist only
+// once a pod is. It is not loaded, so it cannot tell that a key does not exist. Such a node, and a
+// first one, are not ready while they sync from a cluster that they meet later. Any other node stays ready.
+func (n *Node) Ready() error {
+	n.loader.start.Do(n.beginLoading)
+	return n.readiness(n.loader.state.Load().err)
+}
+
+// WaitReady waits until [Node.Ready] returns nil. Before that, members, their metadata and shared
+// facts may be missing. The error is [ErrClosed], [ErrLeft], or that of the context together with the
+// reason why the node is not ready.
+func (n *Node) WaitReady(ctx context.Context) (err error) {
+	for unloaded := range n.Loading(ctx) {
+		if err = n.readiness(unloaded); err == nil {
+			return nil
+		}
+	}
+	if errors.Is(err, ErrAlone) {
+		n.driver.Read(func(l *driver.Loop) { err = errors.Join(err, l.SeedError()) })
+	}
+	return fmt.Errorf("wait for the initial sync: %w", errors.Join(ctx.Err(), err))
+}
+
+// readiness turns the reason why the node is not loaded into the reason why it is not ready.
+func (n *Node) readiness(unloaded error) error {
+	switch {
+	case unloaded == nil || errors.Is(unloaded, loading.ErrNoName):
+		return nil
+	case errors.Is(unloaded, loading.ErrPeers) && !n.driver.Ready():
+		return ErrAlone
+	}
+	return unloaded
+}
+
+func (n *Node) beginLoading() {
+	n.driver.Read(func(l *driver.Loop) {
+		n.loader.blank = l.Machine.SharedRoots().Context == 0 && len(n.loader.peers) == 0
+	})
+	machine := loading.New(0) // the driver's time begins at the start
+	n.loader.state.Store(&loadState{err: ErrClosed, replaced: make(chan struct{})})
+	if pause := n.load(machine); pause > 0 {
+		go n.keepLoading(machine, pause)
+	}
+}
+
 // loader is the part of a node that [Node.Loading] starts.
 type loader struct {
-	peers []string
-	blank bool // the node had no facts or peers when it began to load; what clients write later makes it no member
+	peers []string // whom the node expects, by name
+	blank bool     // the node had no facts or peers when it began to load; what clients write later makes it no member
 	start sync.Once
 	state atomic.Pointer[loadState]
 }
@@ -90,7 +131,14 @@ func (n *Node) load(machine *loading.Machine) (pause time.Duration) {
 	var d loading.Decision
 	err := n.driver.Write(context.Background(), func(l *driver.Loop) error {
 		_, lacked := n.LackedKey()
-		machine.Refuse(lacked && n.loader.blank)
+		switch {
+		case lacked && n.loader.blank:
+			machine.Outside = loading.Rejected
+		case l.NoAddress():
+			machine.Outside = loading.Unnamed
+		default:
+			machine.Outside = 0
+		}
 		d = l.Lens.Load(l.Now(), machine, l.NoSeed(), n.loader.peers, l.Step)
 		if pause = loadEvery; l.Machine.Live() < 2 && (d.Err == nil || loading.Allows(d.Err, loading.Facts)) {
 			pause = aloneEvery

@@ -33,7 +33,7 @@ type Node struct {
 }
 
 // Start makes a node. The node joins its seeds in the background, and tries again until one of
-// them answers; [Node.WaitJoined] waits for that. The context bounds Start alone, not the life
+// them answers; [Node.WaitReady] waits for that, and for the data. The context bounds Start alone, not the life
 // of the node.
 //
 // If the configuration is wrong, the error has all that is wrong with it. Other errors come from
@@ -95,6 +95,9 @@ func newNode(ctx context.Context, cfg Config, dir *datadir.Dir) (_ *Node, err er
 		return nil, err
 	}
 	n.id, n.loader.peers = cfg.Identity.ID(), slices.Clone(cfg.PeerNames)
+	if len(cfg.PeerNames)+len(cfg.Seeds) == 0 { // no member has an address as its name, so only a loaded one ends the wait
+		n.loader.peers = slices.Clone(cfg.Peers)
+	}
 	t, err := cfg.listen(ctx)
 	if err != nil {
 		return nil, err

@@ -2,15 +2,22 @@ package agent
 
 import (
 	"context"
+	"errors"
 	"fmt"
+	"net"
+	"net/http"
+	"net/netip"
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	miekg "github.com/miekg/dns"
 
+	"github.com/hearsay-gossip/hearsay"
 	"github.com/hearsay-gossip/hearsay/agent/catalog"
 	"github.com/hearsay-gossip/hearsay/internal/lab/testsize"
+	"github.com/hearsay-gossip/hearsay/internal/loading"
 )
 
 // D7: all live agents that serve DNS are name servers of the domain.
@@ -59,5 +66,42 @@ func TestAgentsNameEachOtherAsNameServers(t *testing.T) {
 			t.Errorf("name servers are %v, want %s", got, want)
 		}
 		stop(t, agents[2])
+	}
+}
+
+// noNames is a resolver for which no name exists.
+type noNames struct{ hearsay.Resolver }
+
+func (noNames) LookupNetIP(context.Context, string, string) ([]netip.Addr, error) {
+	return nil, &net.DNSError{Err: "no such host", IsNotFound: true}
+}
+
+func TestAnAgentWhoseSeedHasNoAddressIsReadyAndDeniesNothing(t *testing.T) {
+	cfg := config("a", secret(t))
+	cfg.DNS, cfg.Seeds = "127.0.0.1:0", []string{"seed.example"}
+	cfg.Prepare = func(c *hearsay.Config) { c.Resolver = noNames{} }
+	a := start(t, cfg)
+	for begun := time.Now(); !errors.Is(a.catalog.Loading(), loading.ErrNoName); time.Sleep(time.Millisecond) {
+		if time.Since(begun) > patience {
+			t.Fatalf("loading: %v", a.catalog.Loading())
+		}
+	}
+	if err, problem := (surface{a}).Ready(), a.node.Stats().JoinProblem; err != nil || !strings.Contains(problem, "no such host") {
+		t.Errorf("ready: %v, with the problem %q", err, problem)
+	}
+	for _, path := range []string{"/v1/kv/app/mode", "/v1/health/service/db"} {
+		resp, err := http.Get("http://" + a.HTTPAddr().String() + path)
+		if err != nil {
+			t.Fatal(err)
+		}
+		_ = resp.Body.Close()
+		if resp.StatusCode != http.StatusInternalServerError {
+			t.Errorf("%s: %s", path, resp.Status)
+		}
+	}
+	http.DefaultClient.CloseIdleConnections()
+	answer, err := miekg.Exchange(new(miekg.Msg).SetQuestion("db.service.consul.", miekg.TypeA), a.DNSAddr().String())
+	if err != nil || answer.Rcode != miekg.RcodeServerFailure {
+		t.Errorf("DNS: %v, %v", answer, err)
 	}
 }

@@ -1,13 +1,19 @@
 package apitest
 
 import (
+	"context"
 	"errors"
+	"fmt"
+	"net"
+	"strings"
+	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
 
 	. "github.com/hearsay-gossip/hearsay"
 	"github.com/hearsay-gossip/hearsay/internal/loading"
+	"github.com/hearsay-gossip/hearsay/internal/node/seeding"
 	"github.com/hearsay-gossip/hearsay/seal"
 )
 
@@ -121,4 +127,98 @@ func TestAWriteMakesNoClusterOfNodesWithAnOldKey(t *testing.T) {
 			break
 		}
 	})
+}
+
+func TestAReadyNodeHasTheFactsOfItsCluster(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		v := newVirtual(t)
+		const keys = 500
+		first := v.start(1)
+		for i := range keys {
+			if _, err := first.Facts("").Put(t.Context(), fmt.Sprint(i), "v"); err != nil {
+				t.Fatal(err)
+			}
+		}
+		var waiting sync.WaitGroup
+		for i := 2; i <= 10; i++ {
+			n := v.start(i)
+			waiting.Go(func() {
+				err, has := n.WaitReady(t.Context()), 0
+				for range n.Facts("").All() {
+					has++
+				}
+				if err != nil || n.Ready() != nil || has != keys {
+					t.Errorf("%s is ready with %d keys: %v", n.Self().Name, has, err)
+				}
+			})
+		}
+		waiting.Wait()
+	})
+}
+
+func TestWaitReadySaysWhyItHasFailed(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		n := newVirtual(t).start(2)
+		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+		defer cancel()
+		if err := n.WaitReady(ctx); !errors.Is(err, context.DeadlineExceeded) || !errors.Is(err, ErrAlone) {
+			t.Errorf("without its seed: %v", err)
+		}
+		closeNode(t, n)
+		if err := n.WaitReady(t.Context()); !errors.Is(err, ErrClosed) {
+			t.Errorf("closed: %v", err)
+		}
+	})
+}
+
+func TestANodeWhoseSeedHasNoAddressIsReadyAndNotLoaded(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		v, resolver := newVirtual(t), new(switchedResolver)
+		if _, err := v.start(1).Facts("").Put(t.Context(), "mode", "tuned"); err != nil {
+			t.Fatal(err)
+		}
+		resolver.use(failingResolver{&net.DNSError{Err: "no such host", IsNotFound: true}})
+		n := v.start(2, func(c *Config) { c.Seeds, c.Resolver = []string{"seed.example"}, resolver })
+		if err := n.WaitReady(t.Context()); err != nil {
+			t.Fatal(err)
+		}
+		time.Sleep(3 * loading.Patience)
+		for err := range n.Loading(t.Context()) {
+			if problem := n.Stats().JoinProblem; !errors.Is(err, loading.ErrNoName) || n.Ready() != nil || !strings.Contains(problem, "no such host") {
+				t.Errorf("loading: %v, ready: %v, problem: %q", err, n.Ready(), problem)
+			}
+			break
+		}
+		resolver.use(fakeResolver{"seed.example": {addrOf(1).Addr().String()}})
+		loadedAfter(t, n)
+		if _, found := n.Facts("").Get("mode"); !found || n.Stats().JoinProblem != "" {
+			t.Errorf("once the name exists, the key is found: %v, with the problem %q", found, n.Stats().JoinProblem)
+		}
+	})
+}
+
+func TestOneLiveSeedAmongSixtyDeadOnesIsFoundInSeconds(t *testing.T) {
+	for _, silent := range []bool{false, true} {
+		synctest.Test(t, func(t *testing.T) {
+			v, seeds := newVirtual(t), []string{addrOf(1).String()}
+			for i := 100; i < 160; i++ {
+				seeds = append(seeds, addrOf(i).String())
+				if silent { // it never accepts
+					place, err := v.network.Listen(addrOf(i))
+					if err != nil {
+						t.Fatal(err)
+					}
+					defer place.Close()
+				}
+			}
+			v.start(1)
+			for i := 2; i < 6; i++ {
+				begun := time.Now()
+				err := v.start(i, func(c *Config) { c.Seeds = seeds }).WaitReady(t.Context())
+				if took := time.Since(begun); err != nil || took >= 4*seeding.MoreAfter {
+					t.Errorf("silent: %v; ready after %v: %v", silent, took, err)
+				}
+			}
+		})
+	}
 }

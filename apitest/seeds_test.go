@@ -232,7 +232,7 @@ func TestReadyMeansThatTheClusterIsFound(t *testing.T) {
 					tt.change(c)
 				}
 			})
-			time.Sleep(time.Minute)
+			time.Sleep(20 * time.Second)
 			if err := n.Ready(); (err == nil) != tt.ready || err != nil && !errors.Is(err, ErrAlone) {
 				t.Errorf("%s: %v, want it to be ready: %t", tt.what, err, tt.ready)
 			}

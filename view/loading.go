@@ -10,22 +10,25 @@ import (
 // decision with step. noSeed is [loading.Sight.NoSeed], and peers are the names of the members in
 // the node's last run.
 func (l Lens) Load(now member.Time, m *loading.Machine, noSeed bool, peers []string, step func(core.Input)) loading.Decision {
-	s := loading.Sight{NoSeed: noSeed, Mark: l.markOf(l.ID), Fetch: loading.Fetch(l.Machine.Fetched(now))}
-	live, zone := make(map[string]bool), l.Machine.Zone(l.ID)
+	s := loading.Sight{NoSeed: noSeed, Mark: l.markOf(l.ID), Fetch: l.Machine.Fetched(now)}
+	met, zone := make(map[string]bool), l.Machine.Zone(l.ID)
 	var far []loading.Member
 	for i := 1; i < l.Machine.Len(); i++ {
-		if v := l.Machine.Member(i); !v.Claim.State.Gone() {
+		v := l.Machine.Member(i)
+		if !v.Claim.State.Gone() || v.Standing == member.Ended {
+			met[string(v.Name)] = true
+		}
+		if !v.Claim.State.Gone() {
 			if one := (loading.Member{ID: v.ID, Mark: l.markOf(v.ID)}); zone == "" || l.Machine.Zone(v.ID) == zone {
 				s.Members = append(s.Members, one)
 			} else {
 				far = append(far, one)
 			}
-			live[string(v.Name)] = true
 		}
 	}
 	s.Members = append(s.Members, far...)
 	for _, name := range peers {
-		if !live[name] {
+		if !met[name] {
 			s.Missing++
 		}
 	}

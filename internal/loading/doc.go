@@ -8,7 +8,7 @@
 // Somebody has to be first. If no member is loaded, a node waits for those that it expects, its
 // seeds and the peers of its last run, for [Patience] at most. It then fetches what the other
 // starting members have, and counts as loaded. A node that is alone although it has seeds is never
-// first.
+// first, even if their names do not exist.
 //
 // The package does no I/O. A driver calls [Machine.Step] with the time and a [Sight], and carries
 // out the [Decision].

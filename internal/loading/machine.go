@@ -1,9 +1,11 @@
 package loading
 
 import (
+	"cmp"
 	"slices"
 	"time"
 
+	"github.com/hearsay-gossip/hearsay/core"
 	"github.com/hearsay-gossip/hearsay/member"
 )
 
@@ -33,103 +35,96 @@ const (
 
 // Machine decides whether one run of a node is loaded. It is not safe for concurrent use.
 type Machine struct {
-	begun   member.Time
-	first   bool // the node has counted as loaded without having met a loaded member
-	final   bool
-	refused bool // see Refuse
+	// Outside is what the driver knows of a cluster that the node has not joined. It may change between steps.
+	Outside Outside
 
-	members int         // in the last step
-	changed member.Time // when that number last changed
-	company member.Time // when it last rose from 0
-	metAll  bool        // the peers of the last run have all been members in this one
-
+	state   state
+	members int             // in the last step
 	loaded  []member.NodeID // the loaded members in the last step that had any
 	present bool            // the last step had some
-	metAt   member.Time     // since when
-	lastMet member.Time     // when one was last seen; begun if none was
-
 	fetcher fetcher
 	fetched []member.NodeID // starting members of which the node has everything
+
+	// The timers, as the times at which they end.
+	hideFacts member.Time // FactsAfter from the start
+	await     member.Time // Patience from the start, or from when a loaded member was last seen
+	company   member.Time // Patience from when the node was last alone
+	settling  member.Time // settle from the last change of the number of members
+	grace     member.Time // grace from when loaded members appeared
 }
 
-// New returns the machine of a node that starts now.
-func New(now member.Time) *Machine { return &Machine{begun: now, lastMet: now} }
+type state uint8
 
-// Refuse says whether a node that has never been in a cluster was refused for a key that it lacks. It then
-// does not become first, nor do those that it meets. The refusal is not authenticated, so it ends no readiness.
-func (m *Machine) Refuse(refused bool) { m.refused = refused }
+const (
+	waiting state = iota
+	first         // counts as loaded without having met a loaded member
+	final
+)
 
-// Step decides. Call it at once after New, and then every few ten milliseconds until the decision is
-// final. now must not go backwards.
+// New returns the machine of a node that has started at a time.
+func New(begun member.Time) *Machine {
+	return &Machine{hideFacts: begun.Add(FactsAfter), await: begun.Add(Patience)}
+}
+
+// Step decides. Call it every few ten milliseconds until the decision is final. now must not go backwards.
 func (m *Machine) Step(now member.Time, s Sight) Decision {
-	if m.final {
-		return Decision{Final: true}
+	if m.members == 0 {
+		m.company = now.Add(Patience)
 	}
 	if len(s.Members) != m.members {
-		if m.members == 0 {
-			m.company = now
-		}
-		m.members, m.changed = len(s.Members), now
+		m.members, m.settling = len(s.Members), now.Add(settle)
 	}
-	m.metAll = m.metAll || s.Missing == 0
 	loaded := idsOf(s.Members, func(o Member) bool { return o.Mark == Unmarked })
 	if present := len(loaded) > 0; present != m.present {
-		m.present, m.metAt, m.fetcher = present, now, fetcher{turn: m.fetcher.turn}
+		m.present, m.grace, m.fetcher = present, now.Add(grace), fetcher{turn: m.fetcher.turn}
 	}
 	switch {
-	case m.present:
-		m.loaded, m.lastMet = loaded, now
+	case m.state != final && m.present:
+		m.loaded, m.await = loaded, now.Add(Patience)
 		return m.follow(now, &s, loaded)
-	case m.first:
-		return Decision{}
+	case m.state == waiting:
+		return m.begin(now, &s)
 	}
-	return m.begin(now, &s)
+	return Decision{Final: m.state == final}
 }
 
 // follow fetches from the members that are loaded.
-func (m *Machine) follow(now member.Time, s *Sight, loaded []member.NodeID) (d Decision) {
+func (m *Machine) follow(now member.Time, s *Sight, loaded []member.NodeID) Decision {
 	f := &m.fetcher
-	var complete bool
-	d.Fetch, complete = f.step(now, s.Fetch, loaded)
-	stalled := f.stalled(now)
+	ask, complete := f.step(now, s.Fetch, loaded)
+	// Which mark the node has matters only while nobody is loaded.
+	stalled, mark := f.stalled(now), cmp.Or(s.Mark, Starting)
 	switch {
 	case complete, stalled && f.fruitless >= fruitlessMax && !s.Fetch.Arriving:
-		m.final = true
+		m.state = final
 		return Decision{Final: true}
-	case m.first && (!f.received || now.Sub(m.metAt) < grace || stalled):
-		return d
+	case m.state == first && (!f.received || now < m.grace || stalled):
+		return Decision{Fetch: ask}
 	case stalled:
-		d.Err = Error{ErrStalled, Everything}
-	default:
-		d.Err = Error{ErrLoading, Nothing}
+		return Decision{Err: Error{ErrStalled, Everything}, Mark: mark, Fetch: ask}
 	}
-	if d.Mark = s.Mark; d.Mark == Unmarked { // which mark it is matters only while nobody is loaded
-		d.Mark = Starting
-	}
-	return d
+	return Decision{Err: Error{ErrLoading, Nothing}, Mark: mark, Fetch: ask}
 }
 
 // begin decides whether the node may be first, since no member is loaded.
 func (m *Machine) begin(now member.Time, s *Sight) Decision {
-	alone, shows := len(s.Members) == 0, Nothing
-	if now.Sub(m.begun) >= FactsAfter && m.loaded == nil {
+	alone, expected, shows := len(s.Members) == 0, m.expected(now, s), Nothing
+	switch {
+	case expected == ErrNoName: //nolint:errorlint // it is not wrapped
+		shows = Everything // there is no address that could answer soon
+	case now >= m.hideFacts && m.loaded == nil:
 		shows = Facts
 	}
-	expected := m.expected(s)
 	switch {
-	case m.refused:
+	case m.Outside == Rejected:
 		return Decision{Err: Error{ErrRefused, Nothing}, Mark: Refused}
-	case slices.ContainsFunc(s.Members, func(o Member) bool { return o.Mark == Refused }):
+	case anyMarked(s.Members, Refused):
 		return Decision{Err: Error{ErrRefused, Nothing}, Mark: Starting}
-	case expected != nil && now.Sub(m.lastMet) < Patience:
+	case expected != nil && now < m.await:
 		return Decision{Err: Error{expected, shows}, Mark: Searching}
 	case alone && (s.NoSeed || m.loaded != nil):
 		return Decision{Err: Error{expected, Everything}, Mark: Starting}
-	case alone:
-		m.first = true
-		return Decision{}
-	case now.Sub(m.changed) < settle,
-		now.Sub(m.company) < Patience && slices.ContainsFunc(s.Members, func(o Member) bool { return o.Mark == Searching }):
+	case !alone && (now < m.settling || now < m.company && anyMarked(s.Members, Searching)):
 		m.fetcher = fetcher{turn: m.fetcher.turn}
 		return Decision{Err: Error{ErrStarting, shows}, Mark: Starting}
 	}
@@ -137,27 +132,31 @@ func (m *Machine) begin(now member.Time, s *Sight) Decision {
 }
 
 // expected returns whom the node itself waits for; nil if nobody.
-func (m *Machine) expected(s *Sight) error {
+func (m *Machine) expected(now member.Time, s *Sight) error {
 	// A loaded member that is still there has restarted, or its mark came late.
-	gone := func(id member.NodeID) bool {
-		return !slices.ContainsFunc(s.Members, func(o Member) bool { return o.ID == id })
-	}
+	still := idsOf(s.Members, func(o Member) bool { return slices.Contains(m.loaded, o.ID) })
 	switch {
-	case slices.ContainsFunc(m.loaded, gone):
+	case len(still) < len(m.loaded):
 		return ErrLost
-	case s.NoSeed:
+	case s.NoSeed && m.Outside != Unnamed:
 		return ErrNoSeed
-	case s.Missing > 0 && (!m.metAll || len(s.Members) == 0): // a peer that came and died is not late
+	case s.Missing > 0 && now < m.await:
 		return ErrPeers
+	case s.NoSeed:
+		return ErrNoName
 	}
 	return nil
+}
+
+func anyMarked(members []Member, mark Mark) bool {
+	return slices.ContainsFunc(members, func(o Member) bool { return o.Mark == mark })
 }
 
 // gather fetches from starting members, one after another, and then makes the node first.
 func (m *Machine) gather(now member.Time, s *Sight) Decision {
 	left := idsOf(s.Members, func(o Member) bool { return !slices.Contains(m.fetched, o.ID) })
 	if len(left) == 0 || len(m.fetched) >= firstSources || m.fetcher.stalled(now) {
-		m.first = true
+		m.state = first
 		return Decision{}
 	}
 	ask, complete := m.fetcher.step(now, s.Fetch, left)
@@ -191,7 +190,7 @@ type fetcher struct {
 
 // step returns the member to ask now, if any, and whether the fetch is complete. A fetch counts only
 // if its source is still a candidate: its mark may have arrived with the answer.
-func (f *fetcher) step(now member.Time, state Fetch, candidates []member.NodeID) (ask member.NodeID, complete bool) {
+func (f *fetcher) step(now member.Time, state core.Fetched, candidates []member.NodeID) (ask member.NodeID, complete bool) {
 	switch {
 	case f.source.IsZero():
 		f.progress, f.moved, f.pause = state.Progress, now, retryMin

@@ -3,6 +3,7 @@ package loading
 import (
 	"errors"
 
+	"github.com/hearsay-gossip/hearsay/core"
 	"github.com/hearsay-gossip/hearsay/member"
 	"github.com/hearsay-gossip/hearsay/wire"
 )
@@ -11,31 +12,31 @@ import (
 type Sight struct {
 	// NoSeed is set while the node has seeds other than itself, and has met none of them.
 	NoSeed bool
-	// Missing is how many peers of its last run are not among the members.
+	// Missing is how many peers of its last run are neither live nor known to have ended.
 	Missing int
 	// Mark is what the node has published.
 	Mark Mark
 	// Members are the other live members, those of its zone first, in the order in which the node met them.
 	Members []Member
 	// Fetch is the state of the last fetch that a [Decision] has asked for.
-	Fetch Fetch
+	Fetch core.Fetched
 }
+
+// Outside is what a node knows of a cluster that it has not joined. The zero value is nothing.
+type Outside uint8
+
+const (
+	// Unnamed: the seeds that are not the node itself are names that do not exist.
+	Unnamed Outside = iota + 1
+	// Rejected: a node that has never been in a cluster was refused for a key that it lacks. It does not become
+	// first, nor do those that it meets. The refusal is not authenticated, so it ends no readiness.
+	Rejected
+)
 
 // Member is another live member.
 type Member struct {
 	ID   member.NodeID
 	Mark Mark
-}
-
-// Fetch is the state of a request for all that a member knows.
-type Fetch struct {
-	// Answered is set when the member has said what it has, and Complete when readers on this node
-	// see all of that.
-	Answered, Complete bool
-	// Progress grows, across fetches, whenever something that was missing arrives.
-	Progress uint64
-	// Arriving is set while a batch is on its way. On a slow link one may take longer than [Patience].
-	Arriving bool
 }
 
 // Key is the key of metadata under which a node publishes its [Mark].
@@ -101,16 +102,14 @@ const (
 
 // Allows reports whether a node may give an answer of some kind, where err is [Decision.Err].
 func Allows(err error, kind Shows) bool {
-	if err == nil {
-		return true
-	}
-	var e Error
-	return errors.As(err, &e) && e.Shows >= kind
+	e, is := errors.AsType[Error](err)
+	return err == nil || is && e.Shows >= kind
 }
 
 // The causes of an [Error].
 var (
 	ErrNoSeed   = errors.New("no seed has answered yet")
+	ErrNoName   = errors.New("the names of the seeds do not exist")
 	ErrRefused  = errors.New("the cluster uses a ring key that this node lacks")
 	ErrPeers    = errors.New("waiting for the peers of the last run")
 	ErrStarting = errors.New("waiting for other members that are starting, too")

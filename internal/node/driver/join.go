@@ -19,6 +19,7 @@ import (
 	"github.com/hearsay-gossip/hearsay/internal/node/seeding"
 	"github.com/hearsay-gossip/hearsay/internal/node/streams"
 	"github.com/hearsay-gossip/hearsay/member"
+	"github.com/hearsay-gossip/hearsay/seal"
 	"github.com/hearsay-gossip/hearsay/transport"
 	"github.com/hearsay-gossip/hearsay/view"
 )
@@ -118,21 +119,58 @@ func (s *joins) seeded(res resolve.Resolution) {
 		s.joined.close()
 	}
 	s.Step(&core.Seeds{Addrs: others, Unresolved: s.seeding.Unresolved()})
-	if len(contacts) == 0 {
-		s.seeding.Asked(s.Now(), nil)
+	s.ask(new(round), contacts)
+}
+
+// round is one attempt to join at the seeds.
+type round struct {
+	errs     []error // the outcomes for [seeding.Search.Asked]
+	open     int     // joins and timers that have not ended
+	answered bool    // a node has let this one in, or refused it
+}
+
+// failuresMax is how many failures a round reports without an answer among them. They are all alike.
+const failuresMax = 5
+
+// ask joins at some seeds, and at more of them while none answers.
+func (s *joins) ask(r *round, contacts []netip.AddrPort) {
+	r.open += len(contacts) + 1
+	s.join(contacts, func(err error) {
+		answer := isAnswer(err)
+		if !errors.Is(err, streams.ErrSelf) && (answer || len(r.errs) < failuresMax) {
+			r.errs, r.answered = append(r.errs, err), r.answered || answer
+		}
+		s.endOne(r)
+	})
+	if !s.seeding.HasMore() {
+		s.endOne(r)
 		return
 	}
-	var errs []error
-	left := len(contacts)
-	s.join(contacts, func(err error) {
-		if !errors.Is(err, streams.ErrSelf) {
-			errs = append(errs, err)
+	s.background(func(ctx context.Context) func() {
+		select {
+		case <-time.After(seeding.MoreAfter):
+		case <-ctx.Done():
+			return nil
 		}
-		left--
-		if left == 0 {
-			s.seeding.Asked(s.Now(), errs)
+		return func() {
+			if !r.answered {
+				s.ask(r, s.seeding.More())
+			}
+			s.endOne(r)
 		}
 	})
+}
+
+func (s *joins) endOne(r *round) {
+	r.open--
+	if r.open == 0 {
+		s.seeding.Asked(s.Now(), r.errs)
+	}
+}
+
+// isAnswer reports whether the outcome of a join shows that a node of this cluster runs at the address.
+func isAnswer(err error) bool {
+	return err == nil || errors.Is(err, seal.UnknownKey) || errors.Is(err, view.ErrNotAdmitted) || errors.Is(err, ErrFull)
 }
 
 // joining is a join under way at one address. Several callers may wait for it.

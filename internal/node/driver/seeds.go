@@ -12,3 +12,6 @@ func (l *Loop) NoSeed() bool {
 		}
 	})
 }
+
+// NoAddress reports whether all seeds but the node itself are names that do not exist.
+func (l *Loop) NoAddress() bool { return l.joins.seeding.NoAddress() }

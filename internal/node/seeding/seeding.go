@@ -30,7 +30,12 @@ const (
 	// much later, the node tries every five seconds until then.
 	RetryMin = 250 * time.Millisecond
 	RetryMax = 5 * time.Second
-	// contactsMax is how many addresses one attempt uses. A name may stand for a thousand nodes,
+	// MoreAfter is how long a round waits for any answer before it asks more seeds. A live one answers
+	// well within it, also from another continent.
+	MoreAfter = time.Second
+	// roundMax bounds the seeds that one round asks: four batches, and fewer than a node may dial at once.
+	roundMax = 15 * contactsMax
+	// contactsMax is how many addresses a round asks at first. A name may stand for a thousand nodes,
 	// and any of them knows the others.
 	contactsMax = 5
 	// RecheckAlone and Recheck are how long an address that has led back to the node is left out,
@@ -71,8 +76,8 @@ type Search struct {
 	next     member.Time        // when the next round begins; member.Never during a round
 	stopped  bool
 	joined   bool
-	met      bool   // a configured seed was met, or there is none to meet
-	unknown  bool   // the last lookup of a configured seed has failed
+	met      bool // a configured seed was met, or there is none to meet
+	lookups  lookups
 	direct   bool   // the contacts of this round are seeds or earlier peers
 	failures int    // failed rounds so far, until the node has joined
 	problem  string // the error of name resolution that was logged last
@@ -82,11 +87,23 @@ type Search struct {
 	resolved bool   // Resolved has been called
 	alone    bool   // as Resolved has returned it last
 
+	spare []netip.AddrPort // the seeds that this round may still ask
+	batch int              // how many it has asked last
+
 	begun member.Time // when this round was due
 	// ledBack has the addresses that led to this node when they were last tried, with that time. They
 	// count as its own, but are tried again: a load balancer may choose another node next.
 	ledBack map[netip.AddrPort]member.Time
 }
+
+// lookups is the worst outcome of the last lookups of the configured seeds.
+type lookups uint8
+
+const (
+	allFound lookups = iota
+	nameAbsent
+	lookupFailed
+)
 
 // New returns a search that begins at once, or never if there are no seeds.
 func New(c Config) (*Search, error) {
@@ -139,7 +156,7 @@ func (s *Search) Cause() error { return s.cause }
 // Problem says why the node has not joined its cluster. It is empty if it has, or if there is none to
 // join. It leaves out what commands have printed, which may be secret.
 func (s *Search) Problem() string {
-	if s.joined || s.alone || s.stopped || len(s.seeds) == 0 {
+	if s.joined || s.alone && s.lookups == allFound || s.stopped || len(s.seeds) == 0 {
 		return ""
 	}
 	known := slices.DeleteFunc([]string{s.refusal, s.lookup}, func(text string) bool { return text == "" })
@@ -183,8 +200,8 @@ func (s *Search) rechecks() []netip.AddrPort {
 // Resolved takes the addresses of the seeds. A seed whose name could not be resolved now keeps
 // those that it had.
 //
-// It returns the addresses of others, and those of them at which to join now. alone is true if all
-// addresses of the configured seeds are known, and are those of the node itself. If no seeds are
+// It returns the addresses of others, and those of them at which to join now. alone is true if no
+// lookup has failed, and the configured seeds have no address but those of the node itself. If no seeds are
 // configured, those of an earlier epoch count.
 func (s *Search) Resolved(res resolve.Resolution) (others, contacts []netip.AddrPort, alone bool) {
 	if problem := describe(res.Errs); problem != s.problem {
@@ -196,30 +213,40 @@ func (s *Search) Resolved(res resolve.Resolution) (others, contacts []netip.Addr
 		}
 	}
 	s.resolved, s.lookup = true, describe(resolve.WithoutOutput(res.Errs))
-	s.unknown = false
+	s.lookups = allFound
 	for i, err := range res.Errs {
-		if err == nil || errors.Is(err, resolve.ErrNoAddress) {
+		outcome := allFound
+		switch {
+		case err == nil:
 			s.found[i] = res.Found[i]
-		} else {
-			s.seeds[i] = s.seeds[i].Patient()
-			s.unknown = s.unknown || i < s.listed
+		case errors.Is(err, resolve.ErrNoAddress):
+			s.found[i], outcome = nil, nameAbsent
+		default:
+			s.seeds[i], outcome = s.seeds[i].Patient(), lookupFailed
+		}
+		if i < s.listed {
+			s.lookups = max(s.lookups, outcome)
 		}
 	}
-	others = s.others(s.found)
+	others, s.spare = s.others(s.found), nil
 	if !s.joined && !s.stopped {
 		contacts = s.contacts(others)
 	}
 	if len(s.ledBack) > 0 && !s.stopped {
 		contacts = append(contacts, s.rechecks()...)
 	}
-	alone = !s.unknown && len(s.others(s.found[:s.listed])) == 0
+	alone = s.lookups != lookupFailed && len(s.others(s.found[:s.listed])) == 0
 	s.alone = alone
-	s.met, s.direct = s.met || alone, len(contacts) > 0 && slices.Contains(others, contacts[0])
+	s.met, s.direct = s.met || alone && s.lookups == allFound, len(contacts) > 0 && slices.Contains(others, contacts[0])
 	return others, contacts, alone
 }
 
-// Unresolved reports whether the last lookup of a configured seed has failed.
-func (s *Search) Unresolved() bool { return s.unknown }
+// Unresolved reports whether the last lookup of a configured seed has found no address.
+func (s *Search) Unresolved() bool { return s.lookups != allFound }
+
+// NoAddress reports whether all seeds but the node itself are names that do not exist. That does not
+// show that there is no cluster: a name may be misspelt, or not be published yet.
+func (s *Search) NoAddress() bool { return s.alone && s.lookups == nameAbsent }
 
 // NoSeed reports whether the node has configured seeds other than itself, and has met none of them.
 // It has met one if a seed or an earlier peer has answered its join, or if one of the addresses of
@@ -257,7 +284,22 @@ func (s *Search) contacts(seeds []netip.AddrPort) []netip.AddrPort {
 	}
 	few := slices.Clone(seeds)
 	rand.Shuffle(len(few), func(i, j int) { few[i], few[j] = few[j], few[i] })
-	return few[:min(len(few), contactsMax)]
+	s.batch = min(len(few), contactsMax)
+	s.spare = few[s.batch:min(len(few), roundMax)]
+	return few[:s.batch]
+}
+
+// HasMore reports whether this round has seeds left that are worth asking.
+func (s *Search) HasMore() bool { return len(s.spare) > 0 && !s.stopped && s.Machine.Live() == 1 }
+
+// More returns further seeds to ask in this round, since no node has answered for [MoreAfter]: twice as many
+// as the last time. A list from a cloud's API or an old file may consist mostly of hosts that are gone.
+func (s *Search) More() (contacts []netip.AddrPort) {
+	if s.HasMore() {
+		s.batch = min(2*s.batch, len(s.spare))
+		contacts, s.spare = s.spare[:s.batch], s.spare[s.batch:]
+	}
+	return contacts
 }
 
 // Asked ends a round. errs has the outcome of the join at each contact that is another node, nil for
