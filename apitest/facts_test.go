@@ -191,7 +191,7 @@ func TestOneKeyIsWatchedAlone(t *testing.T) {
 				closeNode(t, n)
 			}
 		}
-		if want := []string{"resync", "set mode", "current", "deleted mode", "merged mode"}; !slices.Equal(told, want) {
+		if want := []string{"resync", "set mode", "current", "merged mode", "deleted mode"}; !slices.Equal(told, want) {
 			t.Errorf("the watcher got %q, want %q", told, want)
 		}
 	})
