@@ -17,6 +17,7 @@ import (
 
 	"github.com/hearsay-gossip/hearsay"
 	"github.com/hearsay-gossip/hearsay/client/api"
+	"github.com/hearsay-gossip/hearsay/internal/agent/records"
 	"github.com/hearsay-gossip/hearsay/member"
 )
 
@@ -203,6 +204,9 @@ type Config struct {
 	// see [hearsay.Freshness]. Tokens other than the management token are then good only for diagnosis.
 	// 0 sets no limit.
 	MaxStale time.Duration
+	// KVCopies is what a write of keys over HTTP waits for, unless it has ?copies=. If it is empty, that is all members
+	// that are alive, for a bounded time. "1" waits for nothing. A larger number or "all" is as ?copies=.
+	KVCopies string
 
 	// LeaveTimeout bounds the goodbye at the end of Run. Default 5 s. A longer time changes little:
 	// members that have not confirmed by then are gone.
@@ -255,6 +259,9 @@ func (c Config) Validate() error {
 	}
 	if c.MaxStale < 0 {
 		errs = append(errs, fmt.Errorf("max-stale %v: want a positive duration, or 0 for no limit", c.MaxStale))
+	}
+	if _, err := records.ParseCopies(c.KVCopies); err != nil {
+		errs = append(errs, fmt.Errorf("kv-copies %s: %w", c.KVCopies, err))
 	}
 	if c.ListLeft < 0 {
 		errs = append(errs, fmt.Errorf("list-left %v: want a positive duration", c.ListLeft))
@@ -386,4 +393,10 @@ func (c Config) build() api.Build {
 		}
 	}
 	return b
+}
+
+// kvCopies returns KVCopies, which is valid, as a number.
+func (c *Config) kvCopies() int {
+	n, _ := records.ParseCopies(c.KVCopies)
+	return n
 }

@@ -24,13 +24,14 @@ type Terms struct {
 	// Copies is how many live members, the agent included, must have the fact before the call
 	// returns; a negative number means all. Unless it is 0, the call also waits until the agent has
 	// saved the fact on disk. If that takes longer than Wait, the error is [ErrCopies] or
-	// [ErrUnsaved].
+	// [ErrUnsaved]. With 0 the agent decides. By default it waits, for about a second at most, until all
+	// members that are alive show the fact, and warns of those that may not: see [Client.PutChecked].
 	Copies int
 	Wait   time.Duration
 }
 
 // ErrCopies is returned if a fact was written, but fewer members than [Terms.Copies] are known to
-// have it so far.
+// have it so far. For all members, it is also returned if the agent is stale.
 var ErrCopies = errors.New("written, but not yet confirmed by as many members as requested")
 
 // ErrUnsaved is returned if enough members have a fact, but the agent has not saved it on disk.
@@ -86,8 +87,9 @@ func (c *Client) Put(ctx context.Context, key string, value []byte, terms Terms)
 	return err
 }
 
-// PutChecked is like Put, but also returns why the agent cannot save facts on disk, if such a
-// problem is known. If terms.Copies is 0, the call does not wait for the disk.
+// PutChecked is like Put, but also returns the agent's warnings: that members may lack the fact, that the agent is
+// stale, or why it cannot save facts on disk. If terms.Copies is 0, the call does not wait for the disk.
+// [Client.OnProblem] gets the warnings of all calls.
 func (c *Client) PutChecked(ctx context.Context, key string, value []byte, terms Terms) (problem string, err error) {
 	q := make(url.Values)
 	if terms.TTL != 0 {
@@ -114,15 +116,24 @@ func (c *Client) changeFact(ctx context.Context, method, key string, value []byt
 	if err != nil {
 		return "", err
 	}
-	problem = resp.Header.Get(api.ProblemHeader)
+	problem = strings.Join(resp.Header.Values(api.ProblemHeader), "; ")
+	return problem, errors.Join(unconfirmed(resp), discard(resp))
+}
+
+// unconfirmed returns the error for the answer to a write that has not reached the members or the disk that it
+// was to wait for; nil if it has.
+func unconfirmed(resp *http.Response) error {
+	details := resp.Header.Values(api.ProblemHeader)
 	switch {
 	case resp.StatusCode != http.StatusAccepted:
-	case problem != "":
-		err = fmt.Errorf("%w: %s", ErrUnsaved, problem)
-	default:
-		err = fmt.Errorf("%w: %s have it", ErrCopies, resp.Header.Get(api.CopiesHeader))
+		return nil
+	case len(details) > 0 && resp.Header.Get(api.ReasonHeader) != string(api.ReasonCopies):
+		return fmt.Errorf("%w: %s", ErrUnsaved, strings.Join(details, "; "))
 	}
-	return problem, errors.Join(err, discard(resp))
+	if count := resp.Header.Get(api.CopiesHeader); count != "" {
+		details = append([]string{count + " have it"}, details...)
+	}
+	return fmt.Errorf("%w: %s", ErrCopies, strings.Join(details, "; "))
 }
 
 func copiesText(copies int) string {
@@ -146,7 +157,13 @@ func (c *Client) Delete(ctx context.Context, key string, terms Terms) error {
 
 // DeleteBelow deletes the shared facts whose keys begin with start.
 func (c *Client) DeleteBelow(ctx context.Context, start string) error {
-	return c.call(ctx, http.MethodDelete, factPath(start, url.Values{"recurse": nil}), nil, nil)
+	return c.DeleteBelowOn(ctx, start, Terms{})
+}
+
+// DeleteBelowOn is [Client.DeleteBelow] with Copies and Wait of the terms. Agents before 0.5 refuse those.
+func (c *Client) DeleteBelowOn(ctx context.Context, start string, terms Terms) error {
+	_, err := c.changeFact(ctx, http.MethodDelete, start, nil, url.Values{"recurse": nil}, &terms)
+	return err
 }
 
 // Watch returns the facts whose keys begin with start, from a change of kind [api.ChangeResync] to

@@ -37,7 +37,7 @@ func (c *Client) Import(ctx context.Context, prefix string, from io.Reader) (api
 	if err := json.NewDecoder(resp.Body).Decode(&report); err != nil {
 		return report, fmt.Errorf("import: %w", err)
 	}
-	return report, nil
+	return report, unconfirmed(resp)
 }
 
 func transferPath(prefix string) string {

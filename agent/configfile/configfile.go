@@ -22,6 +22,7 @@ import (
 	"github.com/hearsay-gossip/hearsay"
 	"github.com/hearsay-gossip/hearsay/agent/internal/dnsaddr"
 	"github.com/hearsay-gossip/hearsay/agent/internal/httpaddr"
+	"github.com/hearsay-gossip/hearsay/internal/agent/records"
 	"github.com/hearsay-gossip/hearsay/internal/plaintext"
 	"github.com/hearsay-gossip/hearsay/member"
 )
@@ -82,6 +83,7 @@ type file struct {
 	CheckCert     *string  `toml:"check-cert"`
 	CheckKey      *string  `toml:"check-key"`
 	MaxStale      *string  `toml:"max-stale"`
+	KVCopies      any      `toml:"kv-copies"` // a number or a string
 	LeaveTimeout  *string  `toml:"leave-timeout"`
 	ListLeft      *string  `toml:"list-left"`
 	LogLevel      *string  `toml:"log-level"`
@@ -105,6 +107,7 @@ var checks = map[string]func(string) error{
 	"http-hosts":    hostName,
 	"zone":          func(v string) error { return node(hearsay.Config{Zone: v}) },
 	"max-stale":     notNegative,
+	"kv-copies":     func(v string) error { _, err := records.ParseCopies(v); return err },
 	"leave-timeout": positive,
 	"list-left":     positive,
 	"network":       oneOf("lan", "wan", "local"),
@@ -225,6 +228,8 @@ func wanted(key string) string {
 		switch t := field.Type; {
 		case t.Kind() == reflect.Slice:
 			return `want a list of strings, such as ["a", "b"]`
+		case t.Kind() == reflect.Interface:
+			return `want a number, or "all"`
 		case t.Elem().Kind() == reflect.Bool:
 			return "want true or false"
 		case t.Elem().Kind() == reflect.String:

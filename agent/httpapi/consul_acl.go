@@ -19,6 +19,7 @@ import (
 
 // consulACL serves policies and tokens.
 type consulACL struct {
+	age     func() staleness
 	store   *tokens.Store // nil: rules are off
 	waiters *waiters
 }
@@ -95,10 +96,11 @@ func (h *consulACL) read(w http.ResponseWriter, r *http.Request, look func(*acl.
 }
 
 // written answers a write.
-func written(w http.ResponseWriter, receipt tokens.Receipt, answer any) error {
+func (h *consulACL) written(w http.ResponseWriter, receipt tokens.Receipt, answer any) error {
 	for _, problem := range receipt.Problems {
 		addProblem(w, problem)
 	}
+	warnOfAge(w, h.age())
 	return ok(w, answer)
 }
 
@@ -158,7 +160,7 @@ func (h *consulACL) putPolicy(w http.ResponseWriter, r *http.Request) error {
 		return err
 	}
 	noteObject(r, "policy", p.Name)
-	return written(w, receipt, policyShape(&p))
+	return h.written(w, receipt, policyShape(&p))
 }
 
 // revoke returns the endpoint that deletes a policy or a token.
@@ -168,7 +170,7 @@ func (h *consulACL) revoke(kind string) handler {
 		if err != nil {
 			return err
 		}
-		return written(w, receipt, true)
+		return h.written(w, receipt, true)
 	}
 }
 
@@ -358,7 +360,7 @@ func (h *consulACL) writtenToken(w http.ResponseWriter, r *http.Request, receipt
 	}); err != nil {
 		return err
 	}
-	return written(w, receipt, out)
+	return h.written(w, receipt, out)
 }
 
 // status says what each agent does with policies and tokens.

@@ -31,7 +31,7 @@ func (s *Server) consulEndpoints() []endpoint {
 	events := &consulEvents{node: node, catalog: s.cfg.Catalog, recent: s.cfg.Recent, waiters: s.waiters}
 	coordinates := &consulCoordinates{node: node, waiters: s.waiters}
 	operator := &consulOperator{node: node, keys: s.cfg.Keys}
-	rules := &consulACL{store: s.cfg.Tokens, waiters: s.waiters}
+	rules := &consulACL{store: s.cfg.Tokens, age: s.staleness, waiters: s.waiters}
 	return []endpoint{
 		{"GET", v1 + "catalog/services", catalogue.services, readableServices, someCatalog, "Names of all services with their tags", paramsBlocking + " registered", nil, map[string][]string{}},
 		{"GET", v1 + "catalog/service/{name}", catalogue.service, readableInstances, someCatalog, "Instances of a service", paramsService, nil, []api.CatalogService{}},

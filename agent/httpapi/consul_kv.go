@@ -25,6 +25,7 @@ type consulKV struct {
 	node    Node
 	reader  *factReader
 	agent   Agent
+	writes  *kvWrites
 	waiters *waiters
 	largest largestPrefixes
 }
@@ -237,7 +238,7 @@ func (h *consulKV) write(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return err
 	}
-	copies, wait, err := copiesOf(q)
+	g, err := h.writes.goalOf(q)
 	if err != nil {
 		return err
 	}
@@ -253,85 +254,20 @@ func (h *consulKV) write(w http.ResponseWriter, r *http.Request) error {
 		return err
 	}
 	w.Header().Set("X-Consul-KV-Warning", kvWarning)
-	return h.answerWrite(w, r, dot, copies, wait)
+	return h.answerWrite(w, r, g, dots{dot, dot})
 }
 
-// answerWrite answers a write. With ?copies= it first waits until that many members have the write
-// and it is on this agent's disk. If that fails, the status is 202.
-func (h *consulKV) answerWrite(w http.ResponseWriter, r *http.Request, dot hearsay.Dot, copies int, wait time.Duration) error {
-	if copies == 0 {
-		h.warnOfDisk(w)
-	}
-	if copies != 0 && dot != (hearsay.Dot{}) && !h.awaitCopies(w, r, dot, copies, wait) {
-		writeJSON(w, http.StatusAccepted, true)
-		return nil
-	}
-	return ok(w, true)
-}
-
-// warnOfDisk sets a header if the disk is known to fail. Without ?copies= the answer to a write
-// does not wait for the disk.
-func (h *consulKV) warnOfDisk(w http.ResponseWriter) {
-	if problem := h.agent.Describe().Problem; problem != "" {
-		w.Header().Set(api.ProblemHeader, strings.ReplaceAll(problem, "\n", "; "))
-	}
-}
-
-// copiesOf reads ?copies=, a number or "all", and ?wait=, the longest wait for them. Without
-// ?copies= it returns 0.
-func copiesOf(q url.Values) (copies int, wait time.Duration, err error) {
-	if wait, err = durationOf(q.Get("wait"), receiptMax, receiptMax); err != nil {
-		return 0, 0, refuse(http.StatusBadRequest, api.ReasonBadRequest, "wait: "+err.Error())
-	}
-	switch text := strings.ToLower(q.Get("copies")); text {
-	case "":
-		return 0, wait, nil
-	case "all":
-		return -1, wait, nil
-	default:
-		if copies, err = strconv.Atoi(text); err != nil || copies < 1 {
-			return 0, 0, refuse(http.StatusBadRequest, api.ReasonBadRequest, "copies: want a number above 0, or all")
-		}
-		return copies, wait, nil
-	}
-}
-
-// awaitCopies waits until enough live members have a write, and it is on disk here, and reports
-// whether that happened in time. Headers say how many have it, and why it is not on disk.
-func (h *consulKV) awaitCopies(w http.ResponseWriter, r *http.Request, dot hearsay.Dot, copies int, wait time.Duration) bool {
-	ctx, cancel := context.WithTimeout(r.Context(), wait)
-	defer cancel()
-	var err error
-	if copies < 0 {
-		copies, err = hearsay.Everybody, h.met(ctx)
-	}
-	if err == nil {
-		err = h.node.WaitReplicated(ctx, dot, copies)
-	}
-	w.Header().Set(api.CopiesHeader, strconv.Itoa(h.node.Replicated(dot)))
-	if err != nil {
-		return false
-	}
-	if err = h.agent.SaveFacts(ctx); err != nil {
-		w.Header().Set(api.ProblemHeader, strings.ReplaceAll(err.Error(), "\n", "; "))
-	}
-	return err == nil
-}
-
-// met waits until the node has joined its cluster, if there is one to join. Before
-// that, copies=all would count this node alone.
-func (h *consulKV) met(ctx context.Context) error {
-	for h.agent.Ready() != nil {
-		select {
-		case <-time.After(metEvery):
-		case <-ctx.Done():
-			return ctx.Err()
+// answerWrite answers a write once it has reached its goal. If that does not include the disk, it warns of one that
+// is known to fail.
+func (h *consulKV) answerWrite(w http.ResponseWriter, r *http.Request, g goal, written dots) error {
+	if g.copies == 0 {
+		if problem := h.agent.Describe().Problem; problem != "" {
+			addProblem(w, problem)
 		}
 	}
+	writeJSON(w, h.writes.end(w, r, g, written), true)
 	return nil
 }
-
-const metEvery = 50 * time.Millisecond
 
 // termsOf reads ?flags=, as Consul has it, and ours: ?ttl= and ?lease.
 func termsOf(q url.Values) (terms hearsay.Terms, err error) {
@@ -357,30 +293,32 @@ func (h *consulKV) delete(w http.ResponseWriter, r *http.Request) error {
 	if err := undecided(w, q); err != nil {
 		return err
 	}
-	copies, wait, err := copiesOf(q)
+	g, err := h.writes.goalOf(q)
 	if err != nil {
 		return err
 	}
 	// A deletion removes only the keys that this node knows, so it waits as a read does.
-	facts, dot := h.reader.facts(r.Context()), hearsay.Dot{}
+	facts, written := h.reader.facts(r.Context()), dots{}
 	switch {
 	case h.readsOtherKey(r):
 		return refuse(http.StatusBadRequest, api.ReasonBadKey, "nothing was deleted: the key exists only without the leading or doubled slash")
-	case q.Has("recurse") && copies != 0:
-		return refuse(http.StatusBadRequest, api.ReasonBadRequest, "copies works for one key only, not with recurse")
 	case q.Has("recurse"):
-		_, err = facts.DeleteBelow(r.Context(), key)
+		written, err = h.writes.during(r.Context(), g, func() error {
+			_, err := facts.DeleteBelow(r.Context(), key)
+			return err
+		})
 	case key == "":
 		return refuse(http.StatusBadRequest, api.ReasonBadKey, "Missing key name")
-	case copies != 0: // another member may have a value that this agent does not know of
-		dot, err = facts.DeleteAnyway(r.Context(), key)
+	case g.copies != 0: // another member may have a value that this agent does not know of
+		written.first, err = facts.DeleteAnyway(r.Context(), key)
+		written.last = written.first
 	default: // a tombstone for a missing key could beat the client's next write at another agent
-		dot, err = facts.Delete(r.Context(), key)
+		_, err = facts.Delete(r.Context(), key)
 	}
 	if err != nil {
 		return err
 	}
-	return h.answerWrite(w, r, dot, copies, wait)
+	return h.answerWrite(w, r, g, written)
 }
 
 // readsOtherKey reports whether a read of the same URL would be redirected, and then find something. A write or

@@ -61,7 +61,7 @@ func TestKeysAreThoseOfConsul(t *testing.T) {
 		{"PUT", "/v1/kv/copied?copies=2&wait=1ms", "v", nil, 202, "true"},
 		{"PUT", "/v1/kv/k?copies=0", "v", nil, 400, "above 0, or all"},
 		{"DELETE", "/v1/kv/none?copies=2&wait=1ms", "", nil, 202, "true"}, // another member may hold the key
-		{"DELETE", "/v1/kv/k?copies=1&recurse", "", nil, 400, "recurse"},
+		{"DELETE", "/v1/kv/none?copies=1&recurse", "", nil, 200, "true"},
 		{"PUT", "/v1/kv/a%FF", "v", nil, 400, "UTF-8"},
 		{"GET", "/v1/hearsay/lag", "", nil, 200, `"facts":3,"root":"`},
 

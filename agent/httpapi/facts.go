@@ -2,13 +2,10 @@ package httpapi
 
 import (
 	"context"
-	"net/http"
 	"strings"
 
 	"github.com/hearsay-gossip/hearsay"
 	"github.com/hearsay-gossip/hearsay/agent/catalog"
-	"github.com/hearsay-gossip/hearsay/client/api"
-	"github.com/hearsay-gossip/hearsay/internal/agent/records"
 	"github.com/hearsay-gossip/hearsay/internal/agent/services"
 	"github.com/hearsay-gossip/hearsay/view"
 )
@@ -62,18 +59,4 @@ func userKeys(node Node, all int) int {
 		}
 	}
 	return max(all-view.CountInternal(facts), 0) // the two numbers are not of the same moment
-}
-
-// confirmer ends a request that has written records; see [records.Confirm].
-type confirmer func(http.ResponseWriter, *http.Request)
-
-func (s *Server) confirm(w http.ResponseWriter, r *http.Request) {
-	for _, problem := range records.Confirm(r.Context(), s.cfg.Node, s.cfg.Agent.SaveFacts) {
-		addProblem(w, problem)
-	}
-}
-
-// addProblem adds a warning to an answer.
-func addProblem(w http.ResponseWriter, problem string) {
-	w.Header().Add(api.ProblemHeader, strings.ReplaceAll(problem, "\n", "; "))
 }

@@ -14,15 +14,15 @@ func (s *Server) endpoints() []endpoint {
 	health := &ownHealth{agent: agent, problems: s.cfg.Problems}
 	doctor := &hearsayDoctor{diagnose: s.cfg.Diagnose, tail: s.cfg.Log}
 	events := &hearsayEvents{node: node, recent: s.cfg.Recent, messageMax: s.cfg.MessageMax, waiters: s.waiters}
-	messages := &hearsayMessages{node: node}
+	messages := &hearsayMessages{node: node, age: s.staleness}
 	queries := &hearsayQueries{node: node, waiters: s.waiters}
 	facts := &hearsayFacts{node: node, reader: s.facts, waiters: s.waiters, hold: s.holdStream}
 	services := &hearsayServices{catalogue: s.catalogue, waiters: s.waiters}
 	backups := &backups{node: node, reader: s.facts, agent: agent, tokens: s.cfg.Tokens, queries: s.cfg.Queries, confirm: s.confirm, age: s.staleness}
-	kv := &hearsayKV{node: node, reader: s.facts, agent: agent}
+	kv := &hearsayKV{node: node, reader: s.facts, agent: agent, writes: s.writes}
 	meta := &hearsayMeta{node: node, agent: agent, lastMetaOf: s.cfg.LastMetaOf}
 	keys := &hearsayKeys{node: node, keys: s.cfg.Keys}
-	rules := &consulACL{store: s.cfg.Tokens, waiters: s.waiters}
+	rules := &consulACL{store: s.cfg.Tokens, age: s.staleness, waiters: s.waiters}
 	return []endpoint{
 		{"GET", v1 + "members", members.list, readableNodes, memberView, "All members, including dead ones", "state node tag zone", nil, []api.Member{}},
 		{"GET", v1 + "members/{member}", members.one, onMembers("member"), memberView, "One member, by name or ID", "", nil, api.Member{}},
@@ -47,7 +47,7 @@ func (s *Server) endpoints() []endpoint {
 		{"GET", v1 + "meta-of/{member}", meta.ofMember, onMembers("member"), metadata, "The metadata of a member", "last", nil, []api.MetaEntry{}},
 		{"GET", v1 + "watch", facts.watch, readableKeys, guardedFacts, "Shared facts and their changes, as server-sent events", "prefix key", nil, nil},
 		{"GET", v1 + transferPath, kv.exportAll, readableKeys, allFacts, "All shared facts as they are at one moment", "prefix", nil, []api.KVEntry{}},
-		{"POST", v1 + transferPath, kv.importAll, byHandler("key:write"), allFacts, "Write many shared facts", "prefix", []api.KVEntry{}, api.ImportReport{}},
+		{"POST", v1 + transferPath, kv.importAll, byHandler("key:write"), allFacts, "Write many shared facts", "prefix copies wait", []api.KVEntry{}, api.ImportReport{}},
 		{"GET", v1 + transferPath + "/keys", kv.keys, readableKeys, someFacts, "Keys of all types, with their last writers", "prefix search merged separator limit", nil, []api.KVKey{}},
 		{"GET", v1 + transferPath + "/backup", backups.backup, onAllFacts(acl.Read), allFacts, "A backup of all shared facts, external nodes, policies, tokens and prepared queries", "", nil, api.Backup{}},
 		{"POST", v1 + restorePath, backups.restore, onAllFacts(acl.Write), allFacts, "Make all that a backup has equal to it", "dry-run keep-others keys-only unrevoke", api.Backup{}, api.RestoreReport{}},

@@ -27,6 +27,7 @@ type hearsayKV struct {
 	node   Node
 	reader *factReader
 	agent  Agent
+	writes *kvWrites
 }
 
 // exportAll writes all shared facts of one moment whose keys begin with ?prefix=, one a line.
@@ -71,10 +72,14 @@ func (h *hearsayKV) exportAll(w http.ResponseWriter, r *http.Request) error {
 
 // importAll writes the shared facts of a list like that of exportAll, while it reads the list. The
 // body may have any length. The size of each entry is limited, and so is how long the client may
-// pause.
+// pause. It waits for other members once, at its end.
 func (h *hearsayKV) importAll(w http.ResponseWriter, r *http.Request) error {
 	q := r.URL.Query()
-	if err := known(q, "prefix"); err != nil {
+	if err := known(q, "prefix", "copies", "wait"); err != nil {
+		return err
+	}
+	g, err := h.writes.goalOf(q)
+	if err != nil {
 		return err
 	}
 	h.reader.wait(r.Context()) // needed to skip the keys that already have the imported value
@@ -82,10 +87,10 @@ func (h *hearsayKV) importAll(w http.ResponseWriter, r *http.Request) error {
 	if in.prefix != "" {
 		in.prefix = strings.TrimSuffix(in.prefix, "/") + "/" // as facts has it
 	}
-	err := in.read(r.Body)
-	if flushed := in.flush(); flushed != nil { // this error is about an earlier entry
-		err = flushed
-	}
+	written, err := h.writes.during(r.Context(), g, func() error {
+		err := in.read(r.Body)
+		return cmp.Or(in.flush(), err) // the error of the flush is about an earlier entry
+	})
 	if err != nil {
 		return in.refusal(err)
 	}
@@ -93,7 +98,8 @@ func (h *hearsayKV) importAll(w http.ResponseWriter, r *http.Request) error {
 		in.caller.object.Store(new(acl.Access{Resource: acl.Key, Name: in.prefix, Below: true}.Object()))
 	}
 	in.report.Problem = h.agent.Describe().Problem
-	return ok(w, in.report)
+	writeJSON(w, h.writes.end(w, r, g, written), in.report)
+	return nil
 }
 
 const (

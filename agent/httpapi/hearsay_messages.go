@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"net/http"
+	"strings"
 	"time"
 
 	"github.com/hearsay-gossip/hearsay"
@@ -14,7 +15,10 @@ import (
 const receiptMax = 20 * time.Second
 
 // hearsayMessages sends messages; [hearsayEvents] has those that arrive.
-type hearsayMessages struct{ node Node }
+type hearsayMessages struct {
+	node Node
+	age  func() staleness
+}
 
 // send publishes the body of a request as a message. With ?wait= it answers when all live members
 // have the message, or that time is over.
@@ -55,8 +59,17 @@ func (h *hearsayMessages) send(w http.ResponseWriter, r *http.Request) error {
 	if errors.Is(err, hearsay.ErrClosed) {
 		return err
 	}
-	return ok(w, api.SendReport{
+	report := api.SendReport{
 		ID: receipt.ID().String(), Reached: p.Reached, Live: p.Live, ElapsedSeconds: p.Elapsed.Seconds(), Done: p.Done,
 		Matched: liveMatches(h.node, &to),
-	})
+	}
+	if data := h.age(); !namesAll(&to) && warnOfAge(w, data) {
+		report.Stale = data.Cause
+	}
+	return ok(w, report)
+}
+
+// namesAll reports whether a filter names each member that it is for. The sender then sees which ones are missing.
+func namesAll(f *hearsay.Filter) bool {
+	return len(f.Names) > 0 && len(f.Tags) == 0 && f.Zone == "" && !strings.Contains(strings.Join(f.Names, ""), "*")
 }

@@ -26,7 +26,7 @@ func (s *Server) routes() {
 		serve := func(w http.ResponseWriter, r *http.Request) error { return s.handle(&e, w, r) }
 		s.mux.Handle(strings.TrimSpace(e.method+" "+e.path), handler(serve))
 	}
-	s.kv = (&consulKV{node: s.cfg.Node, reader: s.facts, agent: s.cfg.Agent, waiters: s.waiters}).endpoints()
+	s.kv = (&consulKV{node: s.cfg.Node, reader: s.facts, agent: s.cfg.Agent, writes: s.writes, waiters: s.waiters}).endpoints()
 	s.document.endpoints = slices.Concat(consul, own, s.kv)
 }
 

@@ -120,6 +120,9 @@ type Config struct {
 	// MaxStale makes all reads of replicated data fail while that is older. Policies and tokens are then
 	// good only for diagnosis. 0 sets no limit.
 	MaxStale time.Duration
+	// KVCopies is what a write of keys waits for if it has no ?copies=. With 0 that is all members that are alive,
+	// for a bounded time; with 1 nothing. Other values are as ?copies=, where a negative one is "all".
+	KVCopies int
 	// Catalog is what the node knows of services; nil: endpoints for them answer 501.
 	Catalog *catalog.Catalog
 	// Synced can hold back reads of the catalogue for longer than [catalog.Catalog.Loading] does, up
@@ -178,6 +181,7 @@ type Server struct {
 	waiters   *waiters
 	catalogue *catalogue
 	facts     *factReader
+	writes    *kvWrites
 }
 
 // New returns a server that has no token.
@@ -198,6 +202,7 @@ func New(cfg Config) *Server {
 		catalogue: &catalogue{Catalog: cfg.Catalog, node: cfg.Node, synced: cfg.Synced, save: cfg.SaveServices, begun: time.Now()},
 		facts:     &factReader{node: cfg.Node, await: cfg.AwaitFacts},
 	}
+	s.writes = &kvWrites{node: cfg.Node, agent: cfg.Agent, age: s.staleness, unloaded: s.unloaded, copies: cfg.KVCopies}
 	for _, h := range itemsOf(cfg.Hosts) {
 		s.hosts[canonicalHost(h)] = true
 	}

@@ -123,8 +123,8 @@ func (c *cluster) startConsul(dir string, n int) (err error) {
 			"agent", "-node", fmt.Sprint("n", i), "-data-dir", filepath.Join(dir, host), "-bind", host, "-client", host, "-retry-join", "127.0.2.1",
 			"-retry-interval", "1s", "-hcl", "disable_update_check = true", "-hcl", "performance { raft_multiplier = 1 }",
 		}
-		if i <= 3 {
-			args = append(args, "-server", "-bootstrap-expect", "3")
+		if i <= servers {
+			args = append(args, "-server", "-bootstrap-expect", fmt.Sprint(servers))
 		}
 		err = c.start(c.of.consul, args...)
 	}

@@ -27,7 +27,7 @@ func Disk() harness.Workload {
 
 func (s *settings) disk(f *harness.Figures) error {
 	if s.keys > 0 {
-		if err := s.writes(f); err != nil {
+		if err := s.together(func(all []*cluster) error { return singleWrites(f, all) }); err != nil {
 			return err
 		}
 	}
@@ -82,9 +82,8 @@ func (c *cluster) fill() error {
 	return nil
 }
 
-// writes measures single writes in a full store. The systems run at the same time, and take turns.
-func (s *settings) writes(f *harness.Figures) error {
-	const seconds = 30
+// together runs the agents of both systems while it measures. hearsay is the first.
+func (s *settings) together(measure func(all []*cluster) error) error {
 	all := []*cluster{{of: s}}
 	defer all[0].stop()
 	err := all[0].startHearsay(s.dir, s.agents)
@@ -93,13 +92,19 @@ func (s *settings) writes(f *harness.Figures) error {
 		defer all[1].stop()
 		err = all[1].startConsul(s.dir, s.agents)
 	}
-	for _, c := range all {
-		if err == nil {
-			err = c.fill()
-		}
-	}
 	if err != nil {
 		return err
+	}
+	return measure(all)
+}
+
+// singleWrites measures single writes in a full store. The systems take turns.
+func singleWrites(f *harness.Figures, all []*cluster) error {
+	const seconds = 30
+	for _, c := range all {
+		if err := c.fill(); err != nil {
+			return err
+		}
 	}
 	time.Sleep(20 * time.Second) // for the saves of all that
 	before, used := make([]cost, len(all)), make([]cost, len(all))

@@ -64,8 +64,12 @@ const ReasonHeader = "X-Hearsay-Reason"
 // for them.
 const CopiesHeader = "X-Hearsay-Copies"
 
-// ProblemHeader says why the agent cannot save a write on disk, or which parts of a registration
-// have no effect or were changed.
+// ReasonCopies comes with status 202: too few members are known to have a write, or it was for all
+// and the agent is stale. Without it, 202 means that the write is not on disk.
+const ReasonCopies Reason = "copies"
+
+// ProblemHeader is a warning, of which there may be several: which members may lack a write, that the agent is stale,
+// why it cannot save a write on disk, or which parts of a registration have no effect or were changed.
 const ProblemHeader = "X-Hearsay-Problem"
 
 // Lag says which writes of shared facts have not reached all members yet, as far as the agent

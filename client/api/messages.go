@@ -37,6 +37,9 @@ type SendReport struct {
 	// Matched is how many live members the filter is for, as far as the agent knows;
 	// nil without a filter.
 	Matched *int `json:"matched,omitempty"`
+	// Stale is set if the agent is stale, so that Live may leave out running members. It has the cause; see
+	// [StaleHeader]. It is empty for a message to members that are all named.
+	Stale string `json:"stale,omitempty"`
 }
 
 // SizeHeader has the largest payload of a message in bytes. It is set on answers to messages that

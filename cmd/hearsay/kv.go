@@ -6,13 +6,13 @@ import (
 	"fmt"
 	"iter"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
 
 	"github.com/hearsay-gossip/hearsay"
 	"github.com/hearsay-gossip/hearsay/client"
 	"github.com/hearsay-gossip/hearsay/client/api"
+	"github.com/hearsay-gossip/hearsay/internal/agent/records"
 )
 
 type kvCmd struct {
@@ -71,25 +71,16 @@ func (c *kvGetCmd) read(ctx context.Context, cl *client.Client) (kvEntry, error)
 
 // copies holds the flag that says how many members must have a write before the command returns.
 type copies struct {
-	Copies string `placeholder:"N" help:"Wait until N members, or all, have the write, and this agent's disk. Exit with 1 if that takes longer than --timeout or 20s."`
+	Copies string `placeholder:"N" help:"Wait until N members, or all, have the write, and this agent's disk. Exit with 1 if that takes longer than --timeout or 20s (default: wait about 1s at most for the members that are alive, and warn of those that may lack it)."`
 }
 
 // terms returns the copies to wait for, with a limit that ends before --timeout.
 func (c *copies) terms(timeout time.Duration) (client.Terms, error) {
-	terms := client.Terms{Wait: timeout * 9 / 10}
-	switch strings.ToLower(c.Copies) {
-	case "":
-		return terms, nil
-	case "all":
-		terms.Copies = -1
-		return terms, nil
+	n, err := records.ParseCopies(c.Copies)
+	if err != nil {
+		return client.Terms{}, fmt.Errorf("--copies %s: %w%w", c.Copies, err, silent{errUsage})
 	}
-	n, err := strconv.Atoi(c.Copies)
-	if err != nil || n < 1 {
-		return terms, fmt.Errorf("--copies %s: want a number above 0, or all%w", c.Copies, silent{errUsage})
-	}
-	terms.Copies = n
-	return terms, nil
+	return client.Terms{Copies: n, Wait: timeout * 9 / 10}, nil
 }
 
 type kvPutCmd struct {
@@ -140,18 +131,15 @@ type kvDeleteCmd struct {
 
 func (c *kvDeleteCmd) Run(t *terminal) error {
 	terms, err := c.terms(c.Timeout)
-	switch {
-	case err != nil:
+	if err != nil {
 		return err
-	case c.Recurse && terms.Copies != 0:
-		return fmt.Errorf("--copies is for one key, and not for --recurse%w", silent{errUsage})
 	}
 	if err := straySlash(t, &c.connection, c.Key, !c.Recurse); err != nil {
 		return err
 	}
 	_, err = ask(t, &c.connection, func(ctx context.Context, cl *client.Client) (struct{}, error) {
 		if c.Recurse {
-			return struct{}{}, cl.DeleteBelow(ctx, c.Key)
+			return struct{}{}, cl.DeleteBelowOn(ctx, c.Key, terms)
 		}
 		return struct{}{}, cl.Delete(ctx, c.Key, terms)
 	})

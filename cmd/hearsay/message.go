@@ -65,7 +65,7 @@ type messageSendCmd struct {
 	payload
 	filter
 	Ordered bool          `help:"Deliver it after all messages that this agent sent before."`
-	Wait    time.Duration `placeholder:"TIME" help:"Wait up to this long until all members have it; exit with 1 if some do not."`
+	Wait    time.Duration `placeholder:"TIME" help:"Wait up to this long until all members have it; exit with 1 if some do not, or the agent is stale."`
 	JSON    bool          `name:"json" help:"Print JSON."`
 }
 
@@ -108,6 +108,9 @@ func (c *messageSendCmd) Run(t *terminal) error {
 			why = "did not confirm it: they are dead or unreachable"
 		}
 		err = fmt.Errorf("%d of %d members %s", report.Live-report.Reached, report.Live, why)
+	}
+	if err == nil && c.Wait > 0 && report.Stale != "" {
+		err = fmt.Errorf("the agent is stale (%s), so there may be more members than it has reached", escape(report.Stale))
 	}
 	if err == nil && c.Wait > 0 && absent > 0 {
 		err = errors.New("not all members that are named have it")

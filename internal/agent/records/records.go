@@ -7,7 +7,6 @@
 package records
 
 import (
-	"context"
 	"errors"
 	"strings"
 	"time"
@@ -69,36 +68,3 @@ var (
 	ErrNotFound = errors.New("no such record")
 	ErrFull     = errors.New("limit reached")
 )
-
-const (
-	// spreadWait is how long a write waits until all live members have it, so that a new token works
-	// everywhere when its creator gets it. Only a member that hangs takes that long.
-	spreadWait = time.Second
-	// saveWait bounds the wait for a disk that hangs.
-	saveWait = 10 * time.Second
-)
-
-// Member is a node that knows which others have its writes.
-type Member interface {
-	Node
-	WaitReplicated(ctx context.Context, dot view.Dot, members int) error
-}
-
-// Confirm waits until the writes that a node has made so far are on its disk, by save, and at all live
-// members. It returns what is missing of that; the writes are in effect all the same. It goes on when
-// ctx ends, since a write may take the right for its own request.
-func Confirm(ctx context.Context, node Member, save func(context.Context) error) (problems []string) {
-	saving, cancel := context.WithTimeout(context.WithoutCancel(ctx), saveWait)
-	defer cancel()
-	if err := save(saving); err != nil {
-		problems = append(problems, err.Error())
-	}
-	spreading, cancel := context.WithTimeout(context.WithoutCancel(ctx), spreadWait)
-	defer cancel()
-	const everybody = 0
-	err := node.WaitReplicated(spreading, view.LastWrite(spreading, node.Facts("")), everybody)
-	if err != nil && !errors.Is(err, view.ErrDot) { // ErrDot: the node has written nothing yet
-		problems = append(problems, "some members do not have this change yet")
-	}
-	return problems
-}

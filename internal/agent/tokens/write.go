@@ -171,7 +171,7 @@ func (s *Store) write(ctx context.Context, key string, do func() error) (Receipt
 	if err != nil {
 		return Receipt{}, err
 	}
-	return Receipt{records.Confirm(ctx, s.cfg.Node, s.cfg.Save)}, nil
+	return Receipt{records.Confirm(ctx, s.cfg.Node, s.cfg.Save, nil)}, nil
 }
 
 // ListOf names a few members for an error or a warning.

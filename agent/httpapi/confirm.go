@@ -1,0 +1,159 @@
+package httpapi
+
+import (
+	"context"
+	"net/http"
+	"net/url"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/hearsay-gossip/hearsay"
+	"github.com/hearsay-gossip/hearsay/client/api"
+	"github.com/hearsay-gossip/hearsay/internal/agent/acl"
+	"github.com/hearsay-gossip/hearsay/internal/agent/records"
+	"github.com/hearsay-gossip/hearsay/view"
+)
+
+// This file ends the requests that write replicated data. An answer without a warning means that the agent is
+// current, and that all members which it lists as alive show the write.
+
+// confirmer ends a request that has written records; see [records.Confirm].
+type confirmer func(http.ResponseWriter, *http.Request)
+
+func (s *Server) confirm(w http.ResponseWriter, r *http.Request) {
+	for _, problem := range records.Confirm(r.Context(), s.cfg.Node, s.cfg.Agent.SaveFacts, callerOf(r).mayReadNode) {
+		addProblem(w, problem)
+	}
+	warnOfAge(w, s.staleness())
+}
+
+// mayReadNode reports whether a warning may name a member.
+func (c *caller) mayReadNode(name string) bool {
+	return c.has(acl.Access{Resource: acl.Node, Level: acl.Read, Name: name})
+}
+
+// addProblem adds a warning to an answer.
+func addProblem(w http.ResponseWriter, problem string) {
+	w.Header().Add(api.ProblemHeader, strings.ReplaceAll(problem, "\n", "; "))
+}
+
+// warnOfAge says in the answer to a write if the agent is stale, and reports whether it is.
+func warnOfAge(w http.ResponseWriter, data staleness) bool {
+	if data.Age == 0 {
+		return false
+	}
+	w.Header().Set(api.StaleHeader, data.Cause)
+	addProblem(w, "running members may not get this: "+describeAge("this agent", data))
+	return true
+}
+
+// kvWrites ends the requests that write keys.
+type kvWrites struct {
+	node     Node
+	agent    Agent
+	age      func() staleness
+	unloaded func() error
+	copies   int // see [Config.KVCopies]
+}
+
+// goal is what a write of keys waits for. The zero value waits for nothing.
+type goal struct {
+	visible bool          // all members that are alive, as far as the bound of [hearsay.Facts.Confirm] allows
+	copies  int           // so many members, or all if it is negative, and the disk of this agent
+	wait    time.Duration // the longest wait for those copies
+}
+
+// goalOf reads ?copies=, a number or "all", and ?wait=.
+func (k *kvWrites) goalOf(q url.Values) (g goal, err error) {
+	if g.wait, err = durationOf(q.Get("wait"), receiptMax, receiptMax); err != nil {
+		return g, refuse(http.StatusBadRequest, api.ReasonBadRequest, "wait: "+err.Error())
+	}
+	if g.copies, err = records.ParseCopies(q.Get("copies")); err != nil {
+		return g, refuse(http.StatusBadRequest, api.ReasonBadRequest, "copies: "+err.Error())
+	}
+	if g.copies == 0 && k.copies != 1 {
+		g.visible, g.copies = k.copies == 0, k.copies
+	}
+	return g, nil
+}
+
+// dots are the writes of this node from first to last. There are none if first is zero.
+type dots struct{ first, last hearsay.Dot }
+
+// during returns the writes that the node makes while write runs, if a goal needs them.
+func (k *kvWrites) during(ctx context.Context, g goal, write func() error) (dots, error) {
+	if g.copies == 0 {
+		return dots{}, write()
+	}
+	before := view.LastWrite(ctx, k.node.Facts(""))
+	err := write()
+	d := dots{first: before, last: view.LastWrite(ctx, k.node.Facts(""))}
+	if d.first.Seq++; d.last == before {
+		return dots{}, err
+	}
+	return d, err
+}
+
+// end waits for a goal, adds the warnings, and returns the status: 202 if copies are missing, otherwise 200.
+func (k *kvWrites) end(w http.ResponseWriter, r *http.Request, g goal, written dots) (status int) {
+	reached := true
+	switch {
+	case g.visible:
+		for _, problem := range records.Spread(r.Context(), k.node, callerOf(r).mayReadNode) {
+			addProblem(w, problem)
+		}
+	case g.copies != 0 && written.first != hearsay.Dot{}:
+		reached = k.awaitCopies(w, r, g, written)
+	}
+	if stale := warnOfAge(w, k.age()); stale && g.copies < 0 { // "all" are more than it reaches
+		reached = false
+		w.Header().Set(api.ReasonHeader, string(api.ReasonCopies))
+	}
+	if !reached {
+		return http.StatusAccepted
+	}
+	return http.StatusOK
+}
+
+// awaitCopies waits until enough live members have some writes, and they are on disk here, and reports
+// whether that happened in time. Headers say how many have them, and why they are not on disk.
+func (k *kvWrites) awaitCopies(w http.ResponseWriter, r *http.Request, g goal, written dots) bool {
+	ctx, cancel := context.WithTimeout(r.Context(), g.wait)
+	defer cancel()
+	var err error
+	if g.copies < 0 {
+		err = k.awaitCurrent(ctx)
+	}
+	dot := written.first
+	for err == nil {
+		err = k.node.WaitReplicated(ctx, dot, max(g.copies, hearsay.Everybody))
+		if err != nil || dot == written.last {
+			break
+		}
+		dot.Seq++
+	}
+	w.Header().Set(api.CopiesHeader, strconv.Itoa(k.node.Replicated(dot)))
+	if err != nil {
+		w.Header().Set(api.ReasonHeader, string(api.ReasonCopies))
+		return false
+	}
+	if err = k.agent.SaveFacts(ctx); err != nil {
+		addProblem(w, err.Error())
+	}
+	return err == nil
+}
+
+// awaitCurrent waits until the node has joined its cluster, if there is one to join, and is loaded and not stale.
+// Until then its live members may not be all.
+func (k *kvWrites) awaitCurrent(ctx context.Context) error {
+	const every = 50 * time.Millisecond
+	for k.agent.Ready() != nil || k.unloaded() != nil || k.age().Age > 0 {
+		select {
+		case <-time.After(every):
+		case <-ctx.Done():
+			return ctx.Err()
+		}
+	}
+	return nil
+}

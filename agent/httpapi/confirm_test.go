@@ -1,0 +1,143 @@
+package httpapi
+
+import (
+	"fmt"
+	"net/http"
+	"net/http/httptest"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/hearsay-gossip/hearsay/client/api"
+)
+
+// timed makes a request, "METHOD PATH". It returns the answer, its warnings, and how long it took.
+func timed(t *testing.T, s *Server, request, body string) (w *httptest.ResponseRecorder, warnings string, took time.Duration) {
+	method, path, _ := strings.Cut(request, " ")
+	r := httptest.NewRequestWithContext(t.Context(), method, "http://localhost"+path, strings.NewReader(body))
+	r.RemoteAddr, w = "127.0.0.1:1", httptest.NewRecorder()
+	if method == http.MethodPost {
+		r.Header.Set("Content-Type", "application/json")
+	}
+	begun := time.Now()
+	s.ServeHTTP(w, r)
+	return w, strings.Join(w.Header().Values(api.ProblemHeader), "; "), time.Since(begun)
+}
+
+// keyWrites are all kinds of requests that write keys. In this order, each changes how many there are.
+var keyWrites = []struct {
+	request, body string
+	keys          int // afterwards
+}{
+	{"PUT /v1/kv/job/1?", "v", 1},
+	{"POST /v1/hearsay/kv?", `[{"key": "job/2"}, {"key": "job/3"}]`, 3},
+	{"DELETE /v1/kv/job/1?", "", 2},
+	{"DELETE /v1/kv/job/?recurse&", "", 0},
+}
+
+func TestAnAnsweredWriteIsVisibleAtEachAgent(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		all := threeAgents(t, new(atomic.Bool))
+		time.Sleep(10 * time.Second)
+		for i := range 24 {
+			c, query := keyWrites[i%4], []string{"", "copies=all", "copies=3"}[i/8]
+			if w, warnings, _ := timed(t, all[i%3], c.request+query, c.body); w.Code != http.StatusOK || warnings != "" {
+				t.Fatalf("%s%s: %d %q %s", c.request, query, w.Code, warnings, w.Body)
+			}
+			for j, s := range all {
+				keys := 0
+				for range s.cfg.Node.Facts("job").All() {
+					keys++
+				}
+				if keys != c.keys {
+					t.Fatalf("after %s%s agent %d has %d keys", c.request, query, j, keys)
+				}
+			}
+		}
+	})
+}
+
+func TestOnlyTheFirstWriteWaitsForASilentMemberAndEachNamesIt(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var cut atomic.Bool
+		all := threeAgents(t, &cut)
+		time.Sleep(10 * time.Second)
+		cut.Store(true)
+		for i, c := range keyWrites {
+			w, warnings, took := timed(t, all[0], c.request, c.body)
+			if w.Code != http.StatusOK || warnings != "some members may not have this change yet: n3" || took > time.Second || (took > 0) != (i == 0) {
+				t.Errorf("%s: %d %q after %v", c.request, w.Code, warnings, took)
+			}
+		}
+	})
+}
+
+func TestTheSettingAndCopiesChooseTheWait(t *testing.T) {
+	for _, c := range []struct {
+		setting int
+		query   string
+		status  int
+		took    time.Duration
+	}{
+		{0, "copies=1", 200, 0},
+		{0, "copies=2", 200, 0},
+		{0, "copies=3&wait=100ms", 202, 100 * time.Millisecond},
+		{1, "", 200, 0},
+		{1, "copies=all&wait=100ms", 202, 100 * time.Millisecond},
+		{2, "", 200, 0},
+		{-1, "wait=100ms", 202, 100 * time.Millisecond},
+		{-1, "copies=1", 200, 0},
+	} {
+		t.Run(fmt.Sprint(c.setting, c.query), func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				var cut atomic.Bool
+				cfg := threeAgents(t, &cut)[0].cfg
+				cfg.KVCopies = c.setting
+				s := New(cfg)
+				time.Sleep(10 * time.Second)
+				cut.Store(true)
+				for _, write := range keyWrites {
+					if w, warnings, took := timed(t, s, write.request+c.query, write.body); w.Code != c.status || warnings != "" || took != c.took {
+						t.Errorf("%s: %d %q after %v", write.request, w.Code, warnings, took)
+					}
+				}
+			})
+		})
+	}
+}
+
+// The larger side takes the other agent for dead.
+func TestOnlyTheStaleSideOfAPartitionWarnsAndFails(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var cut atomic.Bool
+		all := threeAgents(t, &cut)
+		time.Sleep(10 * time.Second)
+		cut.Store(true)
+		time.Sleep(2 * time.Minute)
+		for s, stale := range map[*Server]bool{all[0]: false, all[2]: true} {
+			expect := func(request, body string, status int) string {
+				w, warnings, _ := timed(t, s, request, body)
+				told := strings.Contains(warnings, "the data of this agent is") && w.Header().Get(api.StaleHeader) != ""
+				if w.Code != status || told != stale || (warnings != "") != stale {
+					t.Errorf("stale is %t, %s: %d %q", stale, request, w.Code, warnings)
+				}
+				return w.Body.String()
+			}
+			for _, query := range []string{"", "copies=1", "copies=all"} {
+				status := http.StatusOK
+				if stale && query == "copies=all" {
+					status = http.StatusAccepted
+				}
+				for _, c := range keyWrites {
+					expect(c.request+query, c.body, status)
+				}
+			}
+			expect("PUT /v1/catalog/register", `{"Node": "db", "Address": "10.1.1.1"}`, http.StatusOK)
+			if report := expect("PUT /v1/hearsay/messages/deploy?wait=2s", "", http.StatusOK); strings.Contains(report, `"stale"`) != stale {
+				t.Errorf("stale is %t, and a message has %s", stale, report)
+			}
+		}
+	})
+}
