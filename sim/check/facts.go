@@ -2,10 +2,12 @@ package check
 
 import (
 	"slices"
+	"strconv"
 	"time"
 
 	"github.com/hearsay-gossip/hearsay/core/facts"
 	"github.com/hearsay-gossip/hearsay/core/sorted"
+	"github.com/hearsay-gossip/hearsay/internal/oracle"
 	"github.com/hearsay-gossip/hearsay/member"
 	"github.com/hearsay-gossip/hearsay/wire"
 )
@@ -16,7 +18,7 @@ type Replica interface {
 	Lookup(key string) *facts.Entry
 	// Snapshot returns all entries, also those that readers do not see.
 	Snapshot() sorted.View[*facts.Entry]
-	// Has reports whether a write is known, or was given up.
+	// Has reports whether a write is known.
 	Has(wire.Dot) bool
 	// Self returns the node and its present epoch.
 	Self() facts.Member
@@ -28,68 +30,84 @@ type Replica interface {
 	Wall() uint64
 }
 
-// SharedFacts checks the invariants of shared facts. It keeps a list of all writes.
+// SharedFacts checks stores of shared facts. The oracle for docs/guarantees.md decides S3 to S5.
 //
-//	S2  a node never forgets a write that it has seen, and never goes back to an older value
-//	S3  a deleted value does not reappear
-//	S4  a node keeps its own writes, and a write is lost only when no node has it any
-//	    more; the writer is told if a write was given up while it was away
-//	S5  a key shows the latest of the writes that a node knows
+//	S2  a node never forgets a write that it has seen
+//	S3  a value that its deleter had seen does not return
+//	S4  a write is lost only when no node has it any more
+//	S5  a key shows only what was written to it
 //	S6  a dot is used once
-//	S9  a deletion is forgotten only when all members have seen it, and a life given
-//	    up only when they have all writes of it that any member has
-//	S10 a node does not show values that have expired by its clock, or whose lease has
-//	    ended in its view
+//	S10 a node does not show values that have expired by its clock, or whose lease has ended in its view
 //	S13 what was deleted is forgotten in the end
 //	S14 a wrong clock does not change a right one
 //	S17 a counter, a set or a register shows the result of all changes
 type SharedFacts struct {
-	inParts  bool
-	writes   writes
-	parts    []*part                        // in the order in which they were made
-	replicas []*replicaOf                   // nil while a node is down
-	next     map[member.NodeID]member.Epoch // the first epoch that a node has surely not used
+	oracle   *oracle.Oracle
 	report   Report
-	blank    bool   // a node has started without its memory
-	overdue  uint64 // how long a value may be seen when its time has passed, in milliseconds
+	replicas []*replicaOf // nil while a node is down
+	writes   []*write
+	byDot    map[wire.Dot]*write
+	byName   map[string]*write
+	parts    []*part // in the order in which they were made
+	overdue  uint64  // how long a value may be seen when its time has passed, in milliseconds
 }
 
 // Report is called for each check of an invariant. If the invariant held, format is empty.
 type Report func(rule Invariant, node int, format string, args ...any)
 
-// replicaOf is the state that the checker keeps of a running node.
-type replicaOf struct {
-	Replica
-	unmet []*write          // writes that it has not had yet
-	had   map[*write]bool   // writes that it has; false: it has given them up
-	held  map[string]*write // what each key held when it was last looked at
-	// behind are the keys that still show a deleted value. A node that comes back with an old disk
-	// gets the dot of a deletion that all others have forgotten, and then has to ask what it did.
-	behind   map[string]bool
-	shown    map[string]*write       // the value that each key showed last
-	compared map[*write]*facts.Entry // the entry that was found to have the value of a write
-	recorded map[*write][]*replicaOf // the deletions that it has a record of, and its members when it got each
-	awaited  map[*write]bool         // writes that it no longer counts as seen, and gets again
-	looked   look
-	settled  []bool       // by the index of the key: it was timeless at the last look
-	wall     uint64       // the latest that its clock has shown, in milliseconds since 1970
-	company  bool         // it has counted another node as a member
-	before   int          // how many writes had been made when its life began
-	again    member.Epoch // epochs before this one may be used for the second time
+// write is a write, with the dot and the time that it got.
+type write struct {
+	oracle.Write
+	dot  wire.Dot
+	time facts.Time
 }
 
-const (
-	// clockMax is how far a write may be ahead of a node's clock and still advance that clock, in
-	// milliseconds.
-	clockMax = 30 * 60 * 1000
-	// drift is by how much a clock that runs fast may be ahead of what it is set to,
-	// in milliseconds.
-	drift = 1000
-)
+// replicaOf is a running node.
+type replicaOf struct {
+	Replica
+	unmet, met []*write // the writes that it does not know yet, and those that it does
+	wall       uint64   // the latest that its clock has shown, in milliseconds since 1970
+}
+
+// clockMax is how far a write may be ahead of a node's clock and still advance that clock, and a second for
+// drift, in milliseconds.
+const clockMax = 30*60*1000 + 1000
 
 // NewSharedFacts returns a checker of the shared facts of a number of nodes.
 func NewSharedFacts(nodes int, report Report) *SharedFacts {
-	return &SharedFacts{replicas: make([]*replicaOf, nodes), next: make(map[member.NodeID]member.Epoch), report: report, overdue: 1000}
+	s := &SharedFacts{
+		report: report, replicas: make([]*replicaOf, nodes), overdue: 1000,
+		byDot: make(map[wire.Dot]*write), byName: make(map[string]*write),
+	}
+	invariants := [...]Invariant{1: S4, 2: S3, 3: S5, 7: S4}
+	s.oracle = oracle.New(stores{s: s}, nodes, oracle.Bounds{}, func(rule oracle.Rule, node int, what string) {
+		report(invariants[oracle.Rules[rule].Guarantee], node, "%s", what)
+	})
+	return s
+}
+
+// stores is as much of an [oracle.Cluster] as the rules of facts need. Its time is the number of writes.
+type stores struct {
+	oracle.Cluster
+	s *SharedFacts
+}
+
+func (c stores) Now() time.Duration { return time.Duration(len(c.s.writes)) }
+
+func (c stores) Current(int) bool { return false }
+
+func (c stores) Fact(node int, key string) (string, bool) {
+	e := c.s.replicas[node].Lookup(key)
+	if e == nil {
+		return "", false
+	}
+	return nameOf(e), true
+}
+
+// nameOf tells writes apart, also those of one value. A write that its node repeats in a new epoch keeps its name.
+func nameOf(e *facts.Entry) string {
+	origin := e.Dot().Origin
+	return string(origin[:]) + strconv.FormatUint(uint64(e.Time()), 36) + e.Key() + "=" + e.Value()
 }
 
 // Overdue sets how long a value may be seen after it has expired. The default is a second.
@@ -97,119 +115,152 @@ func (s *SharedFacts) Overdue(d time.Duration) { s.overdue = uint64(d.Millisecon
 
 // Started says that a node runs, with what it remembers.
 func (s *SharedFacts) Started(node int, r Replica) {
-	s.replicas[node] = &replicaOf{
-		compared: make(map[*write]*facts.Entry),
-		Replica:  r, had: make(map[*write]bool), held: make(map[string]*write), behind: make(map[string]bool),
-		shown: make(map[string]*write), recorded: make(map[*write][]*replicaOf), awaited: make(map[*write]bool), before: len(s.writes.all), again: s.next[r.Self().ID],
-	}
-	for _, w := range s.writes.all {
-		if r.Has(w.dot) && !w.dead {
-			s.replicas[node].had[w] = true
-		} else {
-			s.replicas[node].unmet = append(s.replicas[node].unmet, w)
-		}
-	}
-	s.blank = s.blank || len(s.writes.all) > 0 && len(s.replicas[node].had) == 0
+	s.replicas[node] = &replicaOf{Replica: r, unmet: slices.Clone(s.writes)}
+	s.oracle.Started(node, nil)
+	s.Look(node)
 }
 
-// Stopping says that a node is about to stop, and to forget what it has not saved. Writes that no
-// other node has are lost with it, unless they are under way.
+// Stopping says that a node is about to stop, and to forget what it has not saved.
 func (s *SharedFacts) Stopping(node int) {
-	gone := s.replicas[node]
+	s.oracle.Stopped(node, false)
 	s.replicas[node] = nil
-	for w, had := range gone.had {
-		if had && !s.keptBeside(gone, w) {
-			w.lost = true
-		}
-	}
-}
-
-// keptBeside reports whether a running node other than r has a write. It is not enough to know the dot
-// of a deletion or of an ended lease, and still show the value that it replaced.
-func (s *SharedFacts) keptBeside(r *replicaOf, w *write) bool {
-	return slices.ContainsFunc(s.replicas, func(other *replicaOf) bool {
-		return other != nil && other != r && other.had[w] && !((w.deletes || w.leased) && other.behind[w.key])
-	})
 }
 
 // Wrote records a write of a node. It is a deletion if value is nil.
 func (s *SharedFacts) Wrote(node int, dot wire.Dot, key string, value []byte) {
 	r := s.replicas[node]
 	e, exists := r.Snapshot().Get(key)
-	if !exists || e.Dot() != dot {
+	switch {
+	case !exists || e.Dot() != dot || e.Value() != string(value):
 		s.report(S4, node, "it wrote %v to %q, and does not hold it", dot, key)
 		return
-	}
-	w := &write{
-		dot: dot, key: key, value: string(value), deletes: value == nil,
-		time: uint64(e.Time()), expires: e.Expires(), leased: e.Leased(),
-	}
-	if before := r.held[key]; before != nil && w.compare(before) <= 0 {
-		s.report(S2, node, "its write %v of %q is before %v, which it had seen", dot, key, before.dot)
-	}
-	if !s.writes.add(w) {
+	case s.Knows(dot):
 		s.report(S6, node, "the dot %v is used again", dot)
 		return
 	}
-	s.writtenAgain(w)
-	for _, other := range s.replicas {
-		if other != nil && other != r {
-			other.unmet = append(other.unmet, w)
-			w.late = w.late || other.Has(last(dot))
-		}
-	}
-	for _, old := range s.writes.all[:r.before] {
-		if old.key == key && old.deletes && !r.had[old] && old.compare(w) > 0 {
-			w.missed = append(w.missed, old)
-		}
-	}
-	r.had[w] = true
 	s.report(S6, node, "")
+	if s.byDot[dot] = s.byName[nameOf(e)]; s.Knows(dot) {
+		return
+	}
+	at := time.Duration(e.Time())
+	w := &write{oracle.Write{Key: key, Value: nameOf(e), Deletes: value == nil, Lease: e.Leased() || e.Expires() > 0, Earliest: at, Latest: at}, dot, e.Time()}
 	r.wall = max(r.wall, r.Wall())
-	// It may replace a write with a later date, from a clock that was ahead. That affects only this
-	// key.
-	replaces := slices.ContainsFunc(s.writes.byKey[key], func(old *write) bool { return old != w && old.time+1 >= w.time })
-	if ahead := e.Time().Millis() - int64(r.wall); ahead > clockMax+drift && !replaces {
+	// It may replace a write with a later date, from a clock that was ahead. That affects only this key.
+	replaces := slices.ContainsFunc(s.writes, func(old *write) bool { return old.Key == key && old.time+1 >= w.time })
+	if ahead := w.time.Millis() - int64(r.wall); ahead > clockMax && !replaces {
 		s.report(S14, node, "its clock was moved %d ms ahead by others", ahead)
 	}
 	s.report(S14, node, "")
+	s.writes, s.byDot[dot], s.byName[w.Value] = append(s.writes, w), w, w
+	for _, other := range s.replicas {
+		if other != nil {
+			other.unmet = append(other.unmet, w)
+		}
+	}
+	s.oracle.Wrote(node, &w.Write)
+}
+
+// Knows reports whether a write was noted.
+func (s *SharedFacts) Knows(dot wire.Dot) bool { return s.byDot[dot] != nil }
+
+// Look checks what a node shows.
+func (s *SharedFacts) Look(node int) {
+	r := s.replicas[node]
+	r.wall = max(r.wall, r.Wall())
+	s.report(S2, node, "")
+	s.report(S5, node, "")
+	r.unmet = slices.DeleteFunc(r.unmet, func(w *write) bool {
+		known := r.Has(w.dot)
+		if known {
+			r.met = append(r.met, w)
+		}
+		return known
+	})
+	s.oracle.Look(node)
+	for e := range r.Snapshot().From("") {
+		switch dot := e.Dot(); {
+		case r.Lookup(e.Key()) == nil:
+		case !r.Has(dot):
+			s.report(S2, node, "it shows %v of %q, and does not know it", dot, e.Key())
+		case e.Expires() > 0 && r.Wall() >= e.Expires()+s.overdue:
+			s.report(S10, node, "%q shows %v, which has expired", e.Key(), dot)
+		case e.Leased() && !r.Alive(dot.Origin, dot.Epoch):
+			s.report(S10, node, "%q shows %v, whose writer is gone with its lease", e.Key(), dot)
+		}
+	}
+}
+
+// Agree reports whether some nodes know the same writes and show the same values. Those that expire or are
+// leased may be hidden at some.
+func (s *SharedFacts) Agree(nodes []int) bool {
+	first := s.replicas[nodes[0]]
+	for _, node := range nodes {
+		for _, w := range s.writes {
+			if !w.Lease && (s.shows(node, w) != s.shows(nodes[0], w) || s.replicas[node].Has(w.dot) != first.Has(w.dot)) {
+				return false
+			}
+		}
+	}
+	return true
+}
+
+// shows reports whether a write is the value of its key at a node.
+func (s *SharedFacts) shows(node int, w *write) bool {
+	e := s.replicas[node].Lookup(w.Key)
+	return e != nil && e.Time() == w.time && nameOf(e) == w.Value
+}
+
+// Kept checks that nodes that agree have lost no write that one of them has known.
+func (s *SharedFacts) Kept(nodes []int) {
+	for _, node := range nodes {
+		s.Look(node)
+		s.report(S3, node, "")
+		s.report(S4, node, "")
+		for _, w := range s.replicas[node].met {
+			if !s.replicas[node].Has(w.dot) {
+				s.report(S2, node, "it knows %v of %q no more", w.dot, w.Key)
+			}
+			w.Held = true
+		}
+	}
+	s.oracle.End(nodes)
+}
+
+// Stands is [SharedFacts.Kept] for one of some nodes that agree.
+func (s *SharedFacts) Stands(node int) { s.Kept([]int{node}) }
+
+// Clean checks that nodes have forgotten deletions, if they had the time for it.
+func (s *SharedFacts) Clean(nodes []int) {
+	for _, node := range nodes {
+		s.report(S13, node, "")
+		for e := range s.replicas[node].Snapshot().From("") {
+			if e.Deleted() {
+				s.report(S13, node, "it still has a record that %q was deleted", e.Key())
+			}
+		}
+	}
 }
 
 // Latest returns when the latest write was made by the clock of its writer, in
 // milliseconds since 1970.
 //
 // Deprecated: no check depends on it, since a write is taken whatever its time.
-func (s *SharedFacts) Latest() uint64 {
-	latest := uint64(0)
-	for _, w := range s.writes.all {
-		latest = max(latest, uint64(facts.Time(w.time).Millis()))
+func (s *SharedFacts) Latest() (latest uint64) {
+	for _, w := range s.writes {
+		latest = max(latest, uint64(w.time.Millis()))
 	}
 	return latest
 }
 
-// Knows reports whether a write was noted.
-func (s *SharedFacts) Knows(dot wire.Dot) bool { return s.writes.byDot[dot] != nil }
+// Orphaned does nothing.
+//
+// Deprecated: no write is given up.
+func (s *SharedFacts) Orphaned(int, wire.Dot) {}
 
-// Orphaned records that a node was told that the others gave up one of its writes.
-func (s *SharedFacts) Orphaned(node int, dot wire.Dot) {
-	w := s.writes.byDot[dot]
-	if w == nil {
-		return
-	}
-	w.told = true
-	r := s.replicas[node]
-	r.looked = look{}
-	taken := func(other *replicaOf) bool { return other != nil && other != r && other.had[w] }
-	if w.deletes && !slices.ContainsFunc(s.replicas, taken) { // otherwise the others took it after all
-		w.dead, r.had[w] = true, false
-	}
-	for _, old := range s.writes.byKey[w.key] { // a lease that w replaced before others got it is gone with w
-		if old.leased && last(old.dot) == last(dot) && old.compare(w) < 0 && !s.keptBeside(r, old) {
-			old.lost = true
-		}
-	}
-	s.uncover(r, w)
-}
+// InParts does nothing.
+//
+// Deprecated: no check depends on how facts travel.
+func (s *SharedFacts) InParts() {}
 
 // Shared is the older name of [SharedFacts].
 //

@@ -14,11 +14,10 @@ import (
 type liar struct {
 	*facts.Store
 	forgets wire.Dot // a write that Has denies
-	claims  uint64   // Has confirms all writes up to this number
 	shows   string   // if set, Lookup returns this key's entry for every key
 }
 
-func (l *liar) Has(d wire.Dot) bool { return d.Seq <= l.claims || d != l.forgets && l.Store.Has(d) }
+func (l *liar) Has(d wire.Dot) bool { return d != l.forgets && l.Store.Has(d) }
 
 func (l *liar) Wall() uint64 { return 0 }
 
@@ -47,10 +46,10 @@ func TestLiesOfAStoreAreFound(t *testing.T) {
 			l.forgets = wire.Dot{Origin: first.Origin, Epoch: 1, Seq: 3}
 		}, "S2"},
 		{"it shows what it holds of another key", func(_ *SharedFacts, l *liar, _ wire.Dot) { l.shows = "b" }, "S5"},
-		{"it shows nothing", func(_ *SharedFacts, l *liar, _ wire.Dot) { l.shows = "none" }, "S5"},
+		{"it shows nothing", func(_ *SharedFacts, l *liar, _ wire.Dot) { l.shows = "none" }, "S4"},
 		{"a dot is used again", func(s *SharedFacts, _ *liar, _ wire.Dot) {
 			s.Wrote(0, wire.Dot{Origin: member.NodeID{1}, Epoch: 1, Seq: 3}, "a", []byte("3"))
-		}, "S2 S6"},
+		}, "S6"},
 		{"a write is not held", func(s *SharedFacts, _ *liar, first wire.Dot) { s.Wrote(0, first, "b", nil) }, "S4"},
 	} {
 		var found string
@@ -85,36 +84,6 @@ func TestLiesOfAStoreAreFound(t *testing.T) {
 		}
 		if found != tt.want {
 			t.Errorf("%s: found %q, want %q", tt.name, found, tt.want)
-		}
-	}
-}
-
-func TestAKnownWriteMayBeMissingOnlyWhileALaterPartIs(t *testing.T) {
-	for _, tt := range []struct {
-		inParts bool
-		known   uint64 // of two writes of a key
-		found   bool
-	}{{false, 1, true}, {true, 1, false}, {true, 2, true}} {
-		found := false
-		s := NewSharedFacts(2, func(rule Invariant, _ int, format string, _ ...any) { found = found || rule == S5 && format != "" })
-		if tt.inParts {
-			s.InParts()
-		}
-		var stores [2]liar
-		for i := range stores {
-			stores[i].Store = facts.New(1, facts.Config{ID: member.NodeID{byte(i + 1)}, Epoch: 1, Out: new(effect.Out)})
-			s.Started(i, &stores[i])
-		}
-		for _, value := range []string{"old", "new"} {
-			dot, err := stores[0].Put(1, facts.Change{Key: "a", Value: value})
-			if err != nil {
-				t.Fatal(err)
-			}
-			s.Wrote(0, dot, "a", []byte(value))
-		}
-		stores[1].claims = tt.known
-		if s.Look(1); found != tt.found {
-			t.Errorf("in parts %t, %d writes known and none held: a violation is found: %t", tt.inParts, tt.known, found)
 		}
 	}
 }
