@@ -342,10 +342,10 @@ func (r *round) end(now member.Time, members, present []Member) bool {
 	for _, o := range r.context.origins {
 		o.wanted = r.parts[o.ref] != nil && r.differs(o)
 	}
-	r.collect(r.absent.seenByAll(r.parts, present, members), few)
 	if !few { // otherwise a writer that is no member here may be one on the other side
 		r.endLeases(now, members)
 	}
+	r.collect(r.absent.seenByAll(r.parts, present, members), few)
 	r.settle()
 	r.done, r.next = true, now.Add(roundEvery)
 	return true

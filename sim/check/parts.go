@@ -76,7 +76,9 @@ func (s *SharedFacts) part(node int, name string, dot wire.Dot) *part {
 // end checks that a node shows some parts no more, and returns those of them that it knew.
 func (s *SharedFacts) end(node int, which func(*part) bool) (ended []*part) {
 	for _, p := range s.parts {
-		if !which(p) || !s.replicas[node].Has(p.dot) {
+		r := s.replicas[node]
+		hidden := p.Lease && !r.Alive(p.dot.Origin, p.dot.Epoch) // a node replaces only what it sees
+		if !which(p) || !r.Has(p.dot) || hidden {
 			continue
 		}
 		ended = append(ended, p)

@@ -21,6 +21,9 @@ func Draw(seed swarm.Seed) *Plan {
 		d.parts()
 		d.Together = d.percent(50)
 	}
+	if d.percent(10) {
+		d.crashLoop()
+	}
 	slices.SortStableFunc(d.Acts, func(a, b Act) int { return cmp.Compare(a.At, b.At) })
 	return d.Plan
 }
@@ -181,6 +184,16 @@ func (d *drawing) restore() {
 		d.Acts = append(d.Acts, Act{
 			At: a.At + a.For + d.within(time.Duration(cut.For-a.For)), Do: Put, Node: a.Node, Key: fmt.Sprintf("k%d", d.below(4)),
 		})
+	}
+}
+
+// crashLoop makes a node restart so often that it closes epochs.
+func (d *drawing) crashLoop() {
+	node := d.node()
+	d.Epochs = 1
+	for range 8 {
+		at := d.at()
+		d.Acts = append(d.Acts, Act{At: at, Do: Save, Node: node}, Act{At: at, Do: Crash, Node: node, For: d.within(5 * time.Second)})
 	}
 }
 

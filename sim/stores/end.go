@@ -39,9 +39,7 @@ func (r *run) end() {
 		}
 	}
 	r.report(check.S1, 0, "")
-	r.holding = true
 	r.hold(all)
-	r.holding = false
 	if !r.pass(time.Duration(r.plan.Delay) + probeEvery) { // late packets may still cause answers
 		return
 	}
@@ -60,10 +58,6 @@ func (r *run) end() {
 
 // hold checks that the stores, which agree, have the right values.
 func (r *run) hold(all []int) {
-	if r.plan.Short {
-		r.checker.Stands(0)
-		return
-	}
 	r.checker.Kept(all)
 	for _, n := range r.nodes {
 		for _, name := range composite {
@@ -80,5 +74,5 @@ func (r *run) agreed(all []int) bool {
 			return false
 		}
 	}
-	return r.plan.Short || r.checker.Agree(all)
+	return r.checker.Agree(all)
 }

@@ -74,7 +74,7 @@ func (n *node) start() {
 		ID: n.peer.ID, Epoch: n.epoch, Anchor: n.anchor(),
 		Out: &n.out, Members: n, Alive: n.Alive, Start: n.startOf,
 		Wall: birth + int64(n.skew), PayloadMax: n.run.plan.Payload, State: slices.Values(n.disk),
-		Limits: facts.Limits{Forgotten: cmp.Or(n.run.plan.Graves, -1), Records: n.run.plan.Records},
+		Limits: facts.Limits{Forgotten: cmp.Or(n.run.plan.Graves, -1), Records: n.run.plan.Records, Epochs: n.run.plan.Epochs},
 	})
 	n.journal = journal{}
 	n.keepEpoch() // the disk may have writes that another life made in this epoch

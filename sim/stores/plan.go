@@ -35,8 +35,10 @@ type Plan struct {
 	// Together says that writes of one step leave in one packet, as those of a node do; otherwise
 	// each has a packet of its own, which may get lost.
 	Together bool `json:"together,omitempty"`
-	// Short says that nodes give up the lives of others early, again and again, and on both sides
-	// of a cut. Then the rules are checked only at the end, and not after each step.
+	// Epochs is how many ended epochs a writer leaves open; 0 means more than any run has. A write of a
+	// closed epoch may be lost, so losses are not reported if it is set.
+	Epochs int `json:"epochs,omitempty"`
+	// Short says that Offline is so short that both sides of a cut forget each other.
 	Short   bool           `json:"short,omitempty"`
 	Horizon swarm.Duration `json:"horizon"` // when all faults end
 	Acts    []Act          `json:"acts"`

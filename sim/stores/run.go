@@ -33,7 +33,6 @@ type run struct {
 	nodes   []*node
 	cuts    []*Act // those in effect now
 	calm    bool   // all faults have ended
-	holding bool   // the rules are checked, at the end of the run
 	writes  int
 	sent    int // bytes, not counting probes
 	checker *check.SharedFacts
@@ -94,7 +93,7 @@ func (r *run) tell(format string, args ...any) {
 
 // report is a [check.Report] that keeps the first violation.
 func (r *run) report(rule check.Invariant, node int, format string, args ...any) {
-	if r.plan.Short && !r.holding && !slices.Contains([]check.Invariant{check.S1, check.S8, check.S12, check.X1}, rule) {
+	if r.plan.Epochs > 0 && slices.Contains([]check.Invariant{check.S4, check.S17}, rule) {
 		return
 	}
 	r.Checks[rule]++
