@@ -50,12 +50,16 @@ func (s *SharedFacts) Removed(node int, name, element string) {
 	s.end(node, func(p *part) bool { return p.name == name && p.text == element })
 }
 
-// Assigned records the write by which a node has replaced all values of a register that it knew.
+// Assigned records the write by which a node has replaced all values of a register that it showed.
 func (s *SharedFacts) Assigned(node int, name, value string, dot wire.Dot) {
 	replaces := make(map[*part]bool)
+	call := s.writes[slices.Index(s.writes, s.byDot[dot])+1:] // its other writes
 	for _, p := range s.end(node, func(p *part) bool { return p.name == name }) {
-		replaces[p] = true
-		maps.Copy(replaces, p.replaces)
+		erases := func(w *write) bool { return w.Deletes && w.Key == p.Key }
+		if slices.ContainsFunc(call, erases) { // otherwise it was gone already, or a hidden lease
+			replaces[p] = true
+			maps.Copy(replaces, p.replaces)
+		}
 	}
 	if p := s.part(node, name, dot); p != nil {
 		p.text, p.replaces = value, replaces
@@ -76,9 +80,7 @@ func (s *SharedFacts) part(node int, name string, dot wire.Dot) *part {
 // end checks that a node shows some parts no more, and returns those of them that it knew.
 func (s *SharedFacts) end(node int, which func(*part) bool) (ended []*part) {
 	for _, p := range s.parts {
-		r := s.replicas[node]
-		hidden := p.Lease && !r.Alive(p.dot.Origin, p.dot.Epoch) // a node replaces only what it sees
-		if !which(p) || !r.Has(p.dot) || hidden {
+		if !which(p) || !s.replicas[node].Has(p.dot) {
 			continue
 		}
 		ended = append(ended, p)
