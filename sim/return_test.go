@@ -8,8 +8,8 @@ import (
 	"github.com/hearsay-gossip/hearsay/sim"
 )
 
-// A node that was away for longer than members are remembered does not replace the others' value of
-// a key, although it overwrote that key while it was away.
+// A node that was away for longer than members are remembered has overwritten a key meanwhile. Its write
+// is the later one, and holds the key.
 func TestTheReturnOfAForgottenNodeTakesNothingAway(t *testing.T) {
 	timing := core.LAN()
 	timing.DeadRetention = 10 * time.Minute
@@ -33,8 +33,8 @@ func TestTheReturnOfAForgottenNodeTakesNothingAway(t *testing.T) {
 	l.Heal()
 	l.Advance(10 * time.Minute)
 	for i, n := range l.Running() {
-		if f, ok := n.Facts("").Get("mine"); !ok || f.Value != "1" {
-			t.Errorf("node %d holds %q, want the value that four of five nodes had", i, f.Value)
+		if f, ok := n.Facts("").Get("mine"); !ok || f.Value != "2" {
+			t.Errorf("node %d holds %q, want the last value", i, f.Value)
 		}
 	}
 }

@@ -10,9 +10,9 @@ const (
 	// patience is how long stores may take to agree after the last fault.
 	patience = 60 * time.Second
 	// idle is for how long the stores must then send nothing. They may first take up to lullsMax
-	// times as long, to forget deletions.
+	// times as long, to forget deletions, and values that expire last by the slowest clock.
 	idle     = 70 * time.Second
-	lullsMax = 6
+	lullsMax = 6 + int(2*time.Duration(skewMax)/idle)
 )
 
 // end ends all faults, and checks that the stores agree, and then that they send nothing more.
