@@ -18,6 +18,7 @@ import (
 	"github.com/hearsay-gossip/hearsay"
 	"github.com/hearsay-gossip/hearsay/internal/agent/acl"
 	"github.com/hearsay-gossip/hearsay/internal/agent/records"
+	"github.com/hearsay-gossip/hearsay/view"
 )
 
 // The modes of an agent.
@@ -48,9 +49,11 @@ type Config struct {
 type Store struct {
 	cfg     Config
 	facts   hearsay.Facts
-	loaded  atomic.Bool
 	feed    feed
 	writing sync.Mutex // makes the checks of a write and the write one step, on this agent
+
+	reading sync.Mutex    // held by catchUp
+	seen    atomic.Uint64 // the edition of the facts that the directory has
 
 	mu         sync.RWMutex
 	directory  *acl.Directory
@@ -71,13 +74,28 @@ func New(cfg Config) *Store {
 // Run follows the records, and answers the [Store.Status] of other agents, until ctx ends.
 func (s *Store) Run(ctx context.Context) {
 	s.cfg.Node.HandleQueries(ctx, statusTopic, s.answer)
-	for c := range s.facts.Watch(ctx, "") {
-		if c.Kind == hearsay.ChangeResync {
-			s.readAll()
-		} else if c.Kind != hearsay.ChangeCurrent {
-			s.read(c.Fact.Key)
-		}
+	for more := true; more; {
+		_, more = s.facts.Next(ctx, s.catchUp())
 	}
+}
+
+// catchUp brings the directory up to date, and returns the facts that it has now.
+func (s *Store) catchUp() hearsay.FactSnapshot {
+	s.reading.Lock()
+	defer s.reading.Unlock()
+	now := s.facts.Snapshot()
+	changed, edition, complete := view.ChangedSince(now, s.seen.Load())
+	if !complete {
+		s.readAll()
+	} else if len(changed) > 0 {
+		keys := make([]string, len(changed))
+		for i := range changed {
+			keys[i] = changed[i].Key
+		}
+		s.read(keys...)
+	}
+	s.seen.Store(edition)
+	return now
 }
 
 // read brings some records up to date.
@@ -165,12 +183,10 @@ func (s *Store) SetDefault(secret string) {
 // on disk is not enough: a token may have been revoked since.
 func (s *Store) ready() error {
 	if err := s.cfg.Loaded(); err != nil {
-		s.loaded.Store(false)
 		return fmt.Errorf("%w: %w", ErrLoading, err)
 	}
-	if !s.loaded.Load() {
-		s.readAll() // Run may be behind
-		s.loaded.Store(true)
+	if s.facts.Snapshot().RevisionBelow("") > s.seen.Load() { // Run is behind, and the writer may have been told that this agent has the write
+		s.catchUp()
 	}
 	return nil
 }
