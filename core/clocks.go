@@ -54,8 +54,12 @@ const (
 	clocksEnough = 4
 )
 
-// addTime adds the time of the cluster to the answer to a join.
+// addTime adds the time of the cluster to the answer to a join, unless there are members that have not
+// confirmed it yet.
 func (k *clocks) addTime(now Time) {
+	if !k.judged && k.swim.Live() > 2 {
+		return
+	}
 	k.msg.Millis = uint64(max(k.wall(now), 0) / int64(time.Millisecond))
 	k.out.Add(&k.msg)
 }
@@ -114,8 +118,8 @@ func (k *clocks) read(now Time, id member.NodeID, roundTrip time.Duration) {
 // set is called when the wall clock of this node and its monotonic time have moved apart. Either
 // somebody has set the wall clock, or the monotonic time stood still or jumped, as on a host that
 // was suspended. In the second case the readings of other clocks are out of date. Since the cases
-// look alike, the readings are always dropped. But no suspension moves a clock back. After such a step
-// the node keeps the time of the cluster, until the members have been asked again.
+// look alike, the readings are always dropped. But a step back that is longer than the time since the
+// last reading is no jump of the monotonic time. The node then keeps the time of the cluster.
 func (k *clocks) set(now Time, wall int64) {
 	moved := time.Duration(wall - int64(now) - k.own)
 	k.own += int64(moved)
@@ -124,7 +128,7 @@ func (k *clocks) set(now Time, wall int64) {
 	case (moved - k.shift).Abs() < clockOff: // the clock was wrong, and somebody has corrected it
 		k.shift = 0
 		k.report(k.swim.IDOf(0), 0)
-	case moved < 0 && k.judged && k.swim.Live() > 1:
+	case -moved > now.Sub(k.latest.at) && k.judged && k.swim.Live() > 1:
 		k.shift -= moved
 	}
 	k.judged = false

@@ -193,3 +193,15 @@ func TestAClockThatIsSetBackDoesNotShortenATTL(t *testing.T) {
 		}
 	}
 }
+
+// When the monotonic clock jumps ahead, the wall clock seems to step back. It is right all the same.
+func TestAJumpOfTheMonotonicClockExpiresNothing(t *testing.T) {
+	c, _ := skewed(t, 3, nil)
+	c.Step(2, &core.Write{Change: facts.Change{Key: "k", TTL: time.Hour}})
+	c.CutBoth([]int{2}, []int{0, 1})
+	c.Jump(2, 8*time.Hour)
+	c.Run(time.Minute)
+	if c.Machine(2).Shared("k") == nil {
+		t.Error("the value is hidden")
+	}
+}
