@@ -8,6 +8,7 @@ import (
 	"log/slog"
 	"slices"
 	"sync"
+	"time"
 
 	"github.com/hearsay-gossip/hearsay/internal/datadir"
 	"github.com/hearsay-gossip/hearsay/internal/node/driver"
@@ -160,13 +161,16 @@ func (d *disk) collect(n *Node) datadir.State {
 		if apart && slices.Contains(fresh.Missing, m.ID) {
 			m.State = member.Suspect // so that the node still expects it after a restart
 		}
+		if m.State == member.Left {
+			m.Epoch = uint64(member.NextEpoch(0, m.Since.UnixNano(), 0))
+		}
 		if !m.Self && m.Standing != member.Replaced && !n.loader.refused() { // who refuses this node is outside its cluster
 			s.Peers = append(s.Peers, datadir.Peer{
 				ID: m.ID, Name: member.Name(m.Name), Epoch: member.Epoch(m.Epoch), State: m.State, Addr: m.Addr,
 			})
 		}
 	}
-	s.Peers = d.dir.Kept.Remember(s.Peers, fresh.Unmet)
+	s.Peers = d.dir.Kept.Remember(s.Peers, fresh.Unmet, time.Now())
 	if n.Err() != nil { // a failed node returns no metadata, so s is incomplete
 		return datadir.State{}
 	}

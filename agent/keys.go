@@ -125,8 +125,8 @@ func (a *Agent) startKeys(files *ringFiles) (err error) {
 	return err
 }
 
-// ErrRestart ends an agent that must be started again. It has got the ring key after an absence in which it may
-// have met an expelled node, and gives up its shared facts at the next start.
+// ErrRestart ends an agent that must be started again. It has got the ring key after an absence in which a
+// member was expelled, and gives up its shared facts at the next start.
 var ErrRestart = errors.New("the agent has a new ring key, and must start again")
 
 // restartWait is how long the installation of a key waits for an agent that has just stopped. A

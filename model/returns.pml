@@ -22,7 +22,7 @@ byte list;                             /* what member 0 publishes */
 byte awaited[2];
 
 bool up, back;                         /* the member that was away runs; it has the new key */
-bool met, metOnDisk;                   /* it has had company without that key */
+bool file;                             /* the operator has given it the new key in a file, while it ran */
 bool tainted;                          /* it has a write that the expelled node made afterwards */
 bool twinHasKey, poisoned;
 byte m;
@@ -73,10 +73,10 @@ inline next() {
 	fi
 }
 
-/* enter: the member that was away takes the key, and syncs. */
-inline enter() {
+/* enter: the member that was away takes the key, and syncs. A note has said whether it has missed an expulsion. */
+inline enter(missed) {
 #ifndef KEEPS_ITS_DATA
-	tainted = tainted && !(expulsion && met);
+	tainted = tainted && !missed;
 #endif
 	back = true; poisoned = tainted
 }
@@ -103,14 +103,14 @@ active proctype world() {
 #else
 		:: OFFERS(m, TWIN) -> twinHasKey = true
 #endif
-		:: step == 3 && !up -> up = true; met = metOnDisk
-		:: up && !back -> up = false
-		:: up && !back && expulsion ->
-			met = true; tainted = true;
-#ifndef COMPANY_NOT_ON_DISK
-			metOnDisk = true
+		:: step == 3 && !up -> up = true
+		:: up && !back -> up = false; file = false
+		:: up && !back && expulsion -> tainted = true
+		:: up && !back -> file = true
+		:: up && !back && (OFFERS(m, AWAY) || file && done[m]) -> enter(expulsion)
+#ifdef NOTE_WITHOUT_PROOF
+		:: up && !back && file -> enter(false) /* the intruder refuses it, and writes a note */
 #endif
-		:: up && !back && OFFERS(m, AWAY) -> enter()
 		fi;
 		m = 0;
 		assert(!twinHasKey || stranger_lacks_key);

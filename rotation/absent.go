@@ -2,7 +2,6 @@ package rotation
 
 import (
 	"cmp"
-	"encoding/json"
 	"slices"
 	"time"
 
@@ -156,33 +155,6 @@ func (m *machine) owed(members []view.Member) []view.Member {
 	return slices.DeleteFunc(slices.Clone(members), func(mem view.Member) bool {
 		return mem.Self || !mem.Live() || !m.entitled(mem.ID) || m.peers[mem.ID] == nil || m.hasPrimary(mem.ID)
 	})
-}
-
-// offer is what a returning node is told with the key.
-type offer struct {
-	// Used is the stage of the key. Nodes that were away offer their keys, too, and the later one must win.
-	Used stage `json:"used"`
-	// Expulsion: the node has missed one, so that its data may come from an expelled node.
-	Expulsion bool `json:"expulsion,omitempty"`
-}
-
-// offerTo returns the note that goes with the primary key to a node that this member has refused, or false if
-// the node gets none.
-func (m *machine) offerTo(id member.NodeID) ([]byte, bool) {
-	if !m.entitled(id) {
-		return nil, false
-	}
-	i, _ := slices.BinarySearchFunc(m.awaited, id, byNode)
-	return encodeJSON(offer{Used: m.plan[m.ring.Primary()], Expulsion: m.awaited[i].Expulsion}), true
-}
-
-// wants returns the note of an offer, or false if the key is not later than the primary one.
-func (m *machine) wants(key seal.KeyID, note []byte) (o offer, wanted bool) {
-	if json.Unmarshal(note, &o) != nil || !o.Used.isUsed() || o.Used >= stageTimeMax || m.has(key) {
-		return o, false
-	}
-	primary := m.ring.Primary()
-	return o, o.Used > m.plan[primary] || !m.trusts(primary)
 }
 
 // catchesUp reports whether a member that is gone would get a key by itself, as far as is known.

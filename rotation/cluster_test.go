@@ -102,7 +102,7 @@ func (c *cluster) start(i int) {
 	if n.peers != nil {
 		n.former = slices.Clone(n.peers)
 		for i := range n.former {
-			n.former[i].State = member.Dead
+			n.former[i].State = max(n.former[i].State, member.Dead)
 		}
 	} else if n.Node != nil && len(n.Members()) > 1 {
 		n.former = nil
@@ -126,7 +126,9 @@ func (c *cluster) start(i int) {
 		cfg.Seeds = []string{addrOf(1).String()}
 	}
 	for _, m := range n.peers {
-		cfg.Peers = append(cfg.Peers, m.Addr.String())
+		if m.State != member.Left {
+			cfg.Peers = append(cfg.Peers, m.Addr.String())
+		}
 		if m.Live() {
 			cfg.PeerNames = append(cfg.PeerNames, m.Name)
 		}
@@ -158,7 +160,12 @@ func (c *cluster) stop(i int, gracefully bool) {
 	for record := range n.ExportFacts() {
 		n.facts = append(n.facts, slices.Clone(record))
 	}
-	met := slices.DeleteFunc(slices.Clone(n.Members()), func(m hearsay.Member) bool { return m.Self || m.State == member.Left })
+	met := slices.Clone(n.Members()[1:])
+	for _, old := range n.peers {
+		if old.State == member.Left && !containsMember(met, old.ID) {
+			met = append(met, old)
+		}
+	}
 	if n.peers == nil || !n.apart() && !n.isAlone() {
 		n.peers = met
 	}

@@ -1,6 +1,7 @@
 package rotation
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -32,18 +33,17 @@ type Config struct {
 	// Former are the members that the node knew in an earlier run. They count as dead until the
 	// node hears of them. A node that was away while the key was replaced takes the new one only
 	// from a member that it knows. Those with the state Left hold up no step, and get a key that comes into
-	// use within a day. Nil: the members that the node has saved in its DataDir.
+	// use within a day of their Since. Nil: the members that the node has saved in its DataDir.
 	Former []hearsay.Member
 	// Remember makes durable which keys were used or removed, and which nodes were expelled or left
 	// out, as a text without secrets. It is called when that changes, and before Save. Nil: a node
-	// that starts again has to learn it from the other members, and counts as having met a node that was expelled
-	// while it was away.
+	// that starts again has to learn it from the other members.
 	Remember func([]byte) error
 	// Remembered is the last text that Remember got in an earlier run; nil if there is none.
 	Remembered []byte
 	// Restart makes the program close the node and start it again, with the saved ring. It must not wait for
-	// that. It is called when the node has got the key after an absence in which it may have met an expelled
-	// node; [Exposed] is true at the next start. If it or Remember is nil, a node that has missed an expulsion gets
+	// that. It is called when the node has got the key after an absence in which a member was
+	// expelled; [Exposed] is true at the next start. If it or Remember is nil, a node that has missed an expulsion gets
 	// the key only by [Keyring.Readmit], and brings in all that it was told.
 	Restart func()
 	// RestartWait is how long after its graceful leave a member may still be restarting. [Keyring.Install]
@@ -71,10 +71,8 @@ type Keyring struct {
 	waiting  string     // the member for which the file has to wait, as logged last
 	stranded seal.KeyID // the key that the cluster uses and this node lacks, as logged last
 	changed  chan struct{}
-
-	begun      time.Time
-	heard      uint64 // what the node had received at the last look
-	wasOutside bool   // at the last look
+	told     note      // the last that has come from another node
+	settled  time.Time // when the timer of settling ends
 
 	remembered []byte // the memo that was saved last
 	shared     []byte // the exclusions that were saved and published last
@@ -95,16 +93,20 @@ func Start(ctx context.Context, node *hearsay.Node, cfg Config) (*Keyring, error
 	if cfg.Remember == nil { // the next start would not know that it is exposed
 		cfg.Restart = nil
 	}
-	k := &Keyring{node: node, cfg: cfg, begun: time.Now(), machine: newMachine(cfg.Ring, nil), changed: make(chan struct{})}
+	k := &Keyring{node: node, cfg: cfg, machine: newMachine(cfg.Ring, nil), changed: make(chan struct{})}
 	k.machine.self, k.machine.noRestart = node.Self().ID, cfg.Restart == nil
-	if !Exposed(cfg.Remembered, cfg.Ring) { // otherwise an expelled node may have told it of members, keys and bans
-		if err := k.resume(); err != nil {
-			return nil, fmt.Errorf("rotation: %w", err)
-		}
+	if len(cfg.Former) > 0 {
+		k.settled = time.Now().Add(settling)
 	}
+	if Exposed(cfg.Remembered, cfg.Ring) { // an expelled node may have told it of members, keys and bans
+		k.machine.cleared = nodeSet{k.machine.self}
+	} else if err := k.resume(); err != nil {
+		return nil, fmt.Errorf("rotation: %w", err)
+	}
+	node.Loading(ctx)          // begins the initial sync
 	events := node.Events(ctx) // subscribe before reading the members, so that nothing is missed
 	node.HandleKeys(k.take)
-	node.HandleReturns(&seal.Returns{Offer: k.offer, Take: k.takeOffer})
+	node.HandleReturns(&seal.Returns{Offer: k.offer, Take: k.takeOffer, Note: k.noteFor, Hear: k.hearNote})
 	k.mu.Lock()
 	k.hearAll()
 	k.readFile()
@@ -131,7 +133,7 @@ func Start(ctx context.Context, node *hearsay.Node, cfg Config) (*Keyring, error
 func savedMembers(node *hearsay.Node) (former []hearsay.Member) {
 	for _, p := range datadir.PeersOf(node) {
 		if p.ID != node.Self().ID {
-			former = append(former, hearsay.Member{ID: p.ID, Name: string(p.Name), State: max(p.State, member.Dead), Addr: p.Addr})
+			former = append(former, hearsay.Member{ID: p.ID, Name: string(p.Name), State: max(p.State, member.Dead), Addr: p.Addr, Since: p.LeftAt()})
 		}
 	}
 	return former
@@ -140,14 +142,16 @@ func savedMembers(node *hearsay.Node) (former []hearsay.Member) {
 // resume continues where an earlier run has ended.
 func (k *Keyring) resume() error {
 	m := k.machine
-	m.former = slices.DeleteFunc(slices.Clone(k.cfg.Former), func(mem view.Member) bool { return mem.State == member.Left })
+	for _, old := range k.cfg.Former {
+		old.Since = cmp.Or(old.Since, time.Now())
+		m.former = append(m.former, old)
+	}
 	if k.cfg.Remembered != nil {
 		if err := m.recall(k.cfg.Remembered); err != nil {
 			return err
 		}
 	}
 	k.remembered, k.shared = m.memo(m.plan, time.Now()), encodeJSON(m.exclusions)
-	m.noteDeparted(k.cfg.Former, time.Now())
 	if former := decodeAccount(k.node.MetaOf(m.self)[MetaKey]); former != nil {
 		m.resume(former)
 	}
@@ -194,9 +198,6 @@ func (k *Keyring) onEvent(e *hearsay.Event) {
 		k.machine.former = slices.DeleteFunc(k.machine.former, func(m view.Member) bool { return m.ID == id })
 	default:
 		k.hearMember(id)
-	}
-	if e.Kind == hearsay.Joined || e.Kind == hearsay.MetaSet {
-		k.met()
 	}
 	k.catchUp()
 	k.wake()
@@ -286,10 +287,8 @@ func (k *Keyring) publish() error {
 func (k *Keyring) Look() {
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	k.noteCompany()
 	k.machine.noteBystanders(k.node.Members(), time.Now())
 	k.readFile()
-	k.enterByFile()
 	k.catchUp()
 	k.retire()
 	k.followFile()
@@ -314,7 +313,7 @@ func (k *Keyring) readFile() {
 	}
 	if err == nil && file != nil {
 		// With both rings, a node that is outside would connect its cluster with an expelled node.
-		if !slices.ContainsFunc(file.KeyIDs(), k.machine.has) && (k.machine.unsure || k.outside() || k.node.Freshness().Age > 0) {
+		if !slices.ContainsFunc(file.KeyIDs(), k.machine.has) && !k.isWhole() {
 			if k.foreign != file {
 				k.cfg.Logger.Warn("the ring's file has none of this node's keys, and some members are out of reach; to rotate, first write a file with the old and the new key", "key", file.Primary())
 			}
@@ -329,6 +328,18 @@ func (k *Keyring) readFile() {
 	if err != nil {
 		k.fail(err)
 	}
+}
+
+// settling is how long after a restart a node may not know yet that it is outside: the members that it
+// hears of may be listed as alive for that long.
+const settling = 2 * time.Minute
+
+// isWhole reports whether this node is in touch with all members, so that none can have gone on to other keys.
+func (k *Keyring) isWhole() bool {
+	_, recipient := k.machine.successor()
+	leftBehind := k.apart() || k.machine.pending() && !recipient
+	away := slices.ContainsFunc(k.machine.counted(k.node.Members(), nil), func(m view.Member) bool { return m.State == member.Dead })
+	return !leftBehind && !away && k.node.Freshness().Age == 0 && !time.Now().Before(k.settled)
 }
 
 // retire publishes which keys were replaced by restarts, so that they can be removed.
@@ -405,8 +416,10 @@ func (k *Keyring) take(from member.NodeID, proven bool, delivered *seal.Ring) er
 		return err
 	}
 	if !proven && !k.machine.has(id) {
-		k.noteCompany()
-		return k.enter(delivered, installed, k.machine.strayed || k.machine.unsure)
+		if !k.machine.holds(&k.told, delivered) {
+			return errUntold
+		}
+		return k.enter(delivered, installed, k.told.Expulsion)
 	}
 	secret, _ := delivered.Secret(id)
 	ring, err := k.machine.ring.WithSuite(secret, delivered.Suite())

@@ -30,16 +30,16 @@ type machine struct {
 	awaited  []awaited
 	// bystanders were live for a while without an account, so they take no part. They are not saved.
 	bystanders nodeSet
-	// strayed: this member has heard from another node while it was cut off from its cluster. unsure: it
-	// has while it could not rule that out.
-	strayed, unsure bool
+	// cleared have shown a key since the last expulsion, and this member is one of them. It is empty if no
+	// expulsion is known; see return.go.
+	cleared nodeSet
+	// strayed are the keys with which this node has missed an expulsion, once it knows that.
+	strayed []seal.KeyID
 	// peers are the last accounts of the other members, including those that have died since.
 	peers map[member.NodeID]*account
 	// former are members that this one knew in an earlier run. A node that starts while it is
-	// cut off knows no others, and must not take a step as if there were none.
+	// cut off knows no others, and must not take a step as if there were none. Those that have left stay for a day.
 	former []view.Member
-	// departed have left within the last day, the latest first.
-	departed []departed
 	// sealed are the keys of the ring with which another member has sealed, or this one in an
 	// earlier run.
 	sealed map[seal.KeyID]bool
@@ -191,43 +191,37 @@ const (
 	ReasonUnreachable = "is unreachable"
 )
 
-// remembered returns the members together with the former and the departed ones. The slice must not be changed.
+// remembered returns the members together with the former ones that the node does not list. The slice must not be changed.
 func (m *machine) remembered(members []view.Member) []view.Member {
-	if len(m.former)+len(m.departed) == 0 {
-		return slices.Clip(members)
-	}
-	listed := make(map[member.NodeID]bool, len(members))
-	for i := range members {
-		listed[members[i].ID] = true
-	}
 	members = slices.Clip(members)
-	for _, old := range m.former {
-		if !listed[old.ID] {
-			members, listed[old.ID] = append(members, old), true
-		}
+	if len(m.former) == 0 {
+		return members
 	}
-	for _, d := range m.departed {
-		if !listed[d.Node] {
-			members = append(members, view.Member{ID: d.Node, Name: d.Name, State: member.Left, Since: time.Unix(d.Time, 0)})
+	listed, taken := make(map[member.NodeID]bool, len(members)), make(map[string]bool, len(members))
+	for _, mem := range members {
+		listed[mem.ID], taken[mem.Name] = true, taken[mem.Name] || mem.Live()
+	}
+	for _, old := range m.former {
+		if taken[old.Name] { // while this node was down, so the census has not seen it
+			old.Standing = member.Replaced
+		}
+		if !listed[old.ID] {
+			members = append(members, old)
 		}
 	}
 	return members
 }
 
 // counted returns the other members that a step must not lock out. It leaves out those that have
-// left or are expelled, and dead members whose name a live one has.
+// left, or are replaced or expelled.
 func (m *machine) counted(members []view.Member, omit Members) []view.Member {
 	var all []view.Member
-	members = m.remembered(members)
 	skipDead := slices.Contains(omit, Dead)
-	for _, mem := range members {
+	for _, mem := range m.remembered(members) {
 		if skipDead && m.catchesUp(&mem) {
 			continue
 		}
-		replaced := mem.State == member.Dead && slices.ContainsFunc(members, func(other view.Member) bool {
-			return other.Live() && other.Name == mem.Name
-		})
-		if !mem.Self && mem.State != member.Left && !replaced && !omit.has(&mem) && !m.expelled(mem.ID) {
+		if !mem.Self && mem.State != member.Left && mem.Standing != member.Replaced && !omit.has(&mem) && !m.expelled(mem.ID) {
 			all = append(all, mem)
 		}
 	}
@@ -235,13 +229,11 @@ func (m *machine) counted(members []view.Member, omit Members) []view.Member {
 }
 
 // leftWithout returns the members that have left and are not known to have a key, by name. It omits
-// those that are expelled, or whose name a live member has.
+// those that are expelled or replaced.
 func (m *machine) leftWithout(key seal.KeyID, members []view.Member) (left []view.Member) {
 	for _, mem := range m.remembered(members) {
-		if a := m.peers[mem.ID]; mem.State != member.Left || mem.Self || m.expelled(mem.ID) || a != nil && slices.Contains(a.keys, key) {
-			continue
-		}
-		if !slices.ContainsFunc(members, func(other view.Member) bool { return other.Live() && other.Name == mem.Name }) {
+		stopped := mem.State == member.Left && mem.Standing != member.Replaced && !mem.Self
+		if a := m.peers[mem.ID]; stopped && !m.expelled(mem.ID) && (a == nil || !slices.Contains(a.keys, key)) {
 			left = append(left, mem)
 		}
 	}

@@ -16,13 +16,11 @@ import (
 type memo struct {
 	Cluster string `json:"cluster"`
 	exclusions
-	Outdated nodeSet    `json:"outdated,omitempty"`
-	Enrolled nodeSet    `json:"enrolled,omitempty"`
-	Awaited  []awaited  `json:"awaited,omitempty"`
-	Departed []departed `json:"departed,omitempty"`
-	// Strayed are the keys of the ring while machine.strayed holds.
-	Strayed []seal.KeyID `json:"strayed,omitempty"`
-	Unsure  bool         `json:"unsure,omitempty"`
+	Outdated nodeSet      `json:"outdated,omitempty"`
+	Enrolled nodeSet      `json:"enrolled,omitempty"`
+	Awaited  []awaited    `json:"awaited,omitempty"`
+	Cleared  nodeSet      `json:"cleared,omitempty"`
+	Strayed  []seal.KeyID `json:"strayed,omitempty"`
 	// Stages is the plan, so that an older file of the operator undoes no step after a crash. It also
 	// says who may lift bans, and tells a banned node that returns which of its keys are gone.
 	Stages plan `json:"stages,omitempty"`
@@ -30,10 +28,7 @@ type memo struct {
 
 // memo returns what the member must not forget once it follows a plan.
 func (m *machine) memo(p plan, now time.Time) []byte {
-	kept := memo{Cluster: m.ring.Cluster().String(), exclusions: m.exclusions, Outdated: m.outdated, Enrolled: m.enrolled, Awaited: m.awaited, Departed: m.departed, Unsure: m.unsure, Stages: p}
-	if m.strayed {
-		kept.Strayed = m.ring.KeyIDs()
-	}
+	kept := memo{Cluster: m.ring.Cluster().String(), exclusions: m.exclusions, Outdated: m.outdated, Enrolled: m.enrolled, Awaited: m.awaited, Cleared: m.cleared, Strayed: m.strayed, Stages: p}
 	if len(m.Bans) == 0 {
 		kept.Stages = p.recent(now)
 	}
@@ -52,8 +47,7 @@ func (m *machine) recall(text []byte) error {
 	if kept.Cluster == m.ring.Cluster().String() {
 		m.restore(&kept.exclusions)
 		m.outdated, m.plan = kept.Outdated, m.plan.merge(kept.Stages)
-		m.enrolled, m.awaited, m.departed = kept.Enrolled, kept.Awaited, kept.Departed
-		m.strayed, m.unsure = len(kept.Strayed) > 0, kept.Unsure
+		m.enrolled, m.awaited, m.cleared = kept.Enrolled, kept.Awaited, kept.Cleared
 	}
 	return nil
 }

@@ -1,6 +1,8 @@
 package rotation
 
 import (
+	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"math/rand/v2"
@@ -11,6 +13,7 @@ import (
 	"time"
 
 	"github.com/hearsay-gossip/hearsay"
+	"github.com/hearsay-gossip/hearsay/internal/datadir"
 	"github.com/hearsay-gossip/hearsay/internal/lab/testsize"
 	"github.com/hearsay-gossip/hearsay/member"
 	"github.com/hearsay-gossip/hearsay/seal"
@@ -88,6 +91,86 @@ func TestMembersThatMissedRotationsGetTheKeyByThemselves(t *testing.T) {
 	}
 }
 
+// Two members are left out of a rotation, meet each other and write. They have been through an expulsion before, or not.
+func TestAnOrdinaryRotationCostsNoWrite(t *testing.T) {
+	testsize.Slow(t)
+	ways := map[string]func(from, to *node){
+		"command": func(from, to *node) { _, _ = from.Readmit(context.Background(), to.Self().Name) }, // it is repeated
+		"file":    func(from, to *node) { to.offerFile(from.Ring()) },
+	}
+	for name, give := range ways {
+		for _, expulsion := range []bool{false, true} {
+			t.Run(fmt.Sprintf("%s,expulsion=%v", name, expulsion), func(t *testing.T) {
+				synctest.Test(t, func(t *testing.T) {
+					c := newCluster(t, 5)
+					first, away := c.nodes[0], c.nodes[2:4]
+					if c.stop(4, true); expulsion {
+						first.expel(t, Order{Members: Members{"n4"}})
+					}
+					c.stop(2, true)
+					c.stop(3, true)
+					first.rotate(t, "n2", "n3")
+					first.rotate(t, "n2", "n3")
+					for _, n := range away {
+						c.start(n.index)
+						n.put(t, n.Self().Name)
+					}
+					c.await("company", func() bool { return away[0].knows("n3") && away[1].knows("n2") })
+					for _, n := range away {
+						c.await("the key", func() bool {
+							give(first, n)
+							time.Sleep(time.Second)
+							return n.Ring().Equal(first.Ring())
+						})
+					}
+					c.await("both writes", func() bool { return first.knows("n2") && first.knows("n3") })
+				})
+			})
+		}
+	}
+}
+
+func TestANewKeyForTheSurvivorsCostsNoWrite(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newCluster(t, 4)
+		left := c.nodes[:2]
+		left[0].put(t, "kept")
+		time.Sleep(time.Minute) // until the streams have closed, which pass walls
+		c.wall(func(a, b int) bool { return a < 2 != (b < 2) })
+		time.Sleep(time.Minute)
+		for i := range c.nodes {
+			c.stop(i, false)
+		}
+		for _, n := range left {
+			n.write(seal.RingOf(n.Ring().Cluster(), seal.Key{7}))
+			if c.start(n.index); !n.knows("kept") {
+				t.Errorf("n%d has given up its facts", n.index)
+			}
+		}
+	})
+}
+
+func TestOnlyAMemberThatHasTheDataAndTheKeyCanSayThatAnExpulsionWasMissed(t *testing.T) {
+	ring, away := seal.DevRing("test"), member.NodeID{2}
+	m := newMachine(ring, nil)
+	m.cleared = nodeSet{m.self}
+	if text := m.noteFor(away, ring.Primary(), false); text != nil {
+		t.Errorf("a member that is not ready says %s", text)
+	}
+	var n note
+	if err := json.Unmarshal(m.noteFor(away, ring.Primary(), true), &n); err != nil || !n.Expulsion {
+		t.Fatalf("%+v, %v", n, err)
+	}
+	reader, denial := newMachine(seal.RingOf(ring.Cluster(), seal.Key{1}), nil), note{Proof: n.Proof}
+	if reader.holds(&n, ring) {
+		t.Error("the note holds for another node")
+	}
+	reader.self = away
+	if !reader.holds(&n, ring) || reader.holds(&denial, ring) || reader.holds(&n, reader.ring) {
+		t.Error("the proof does not bind the note to what it says, and to its key")
+	}
+}
+
 func TestAMemberThatStopsAsSoonAsItHasTheKeyGetsTheNextOneToo(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newCluster(t, 4)
@@ -140,9 +223,9 @@ func TestAMemberThatLeftAtTheLastMomentIsRemembered(t *testing.T) {
 
 func TestAMemberThatLeftMoreThanADayAgoGetsOnNoList(t *testing.T) {
 	m, now := newMachine(seal.DevRing("test"), nil), time.Unix(1e9, 0)
-	m.tidy([]hearsay.Member{{ID: member.NodeID{1}, Name: "gone", State: member.Left, Since: now}}, now)
+	m.former = []hearsay.Member{{ID: member.NodeID{1}, Name: "gone", State: member.Left, Since: now}}
 	for i, want := range []int{1, 0} {
-		m.tidy(nil, now.Add(departedFor+time.Duration(i)*time.Second))
+		m.tidy(nil, now.Add(datadir.LeftFor+time.Duration(i)*time.Second))
 		if got := m.remembered(nil); len(got) != want {
 			t.Errorf("%d s after a day: %+v", i, got)
 		}
@@ -300,8 +383,9 @@ func playReturns(t *testing.T, drawn *rand.Rand) {
 		story = append(story, fmt.Sprintf("n%d:%d", i, what))
 		switch {
 		case !running[i]:
-			if what == 0 && away < inside { // otherwise the operator has to delete its facts
+			if what == 0 { // a key by hand, as the manual says
 				n.write(first.Ring())
+				n.facts = nil
 			}
 			running[i], cut[i] = true, drawn.IntN(3) > 0
 			setWalls()

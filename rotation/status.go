@@ -5,6 +5,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/hearsay-gossip/hearsay/member"
 	"github.com/hearsay-gossip/hearsay/seal"
 	"github.com/hearsay-gossip/hearsay/view"
 )
@@ -113,8 +114,8 @@ func (k *Keyring) Status() Status {
 		return k.machine.peers[m.ID] == nil && !k.machine.standsBy(m.ID) && !k.machine.shutOut(m.ID) // its keys are unknown
 	})
 	s.Awaited = slices.DeleteFunc(slices.Clone(k.machine.nameable(members)), func(m view.Member) bool {
-		if k.machine.isHidden(m.ID, members) {
-			return false
+		if m.State == member.Left && containsMember(k.machine.former, m.ID) && !containsMember(members, m.ID) && k.machine.inside(m.ID) {
+			return false // it gets on the list of the next key
 		}
 		return m.Live() || !k.machine.entitled(m.ID) || k.machine.hasPrimary(m.ID) && !k.machine.peers[m.ID].assumed
 	})

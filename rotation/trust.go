@@ -8,6 +8,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/hearsay-gossip/hearsay/internal/datadir"
 	"github.com/hearsay-gossip/hearsay/member"
 	"github.com/hearsay-gossip/hearsay/seal"
 	"github.com/hearsay-gossip/hearsay/view"
@@ -25,9 +26,14 @@ const proofSize = 16
 // proofOf returns what a node publishes to show that it has a key. It is useless to other nodes,
 // since each signs its own metadata.
 func proofOf(secret seal.Key, holder member.NodeID) []byte {
+	return sign(secret, "hearsay key holder", holder)
+}
+
+// sign returns what only holders of a key can say about a node.
+func sign(secret seal.Key, claim string, about member.NodeID) []byte {
 	mac := hmac.New(sha256.New, secret[:])
-	mac.Write([]byte("hearsay key holder"))
-	mac.Write(holder[:])
+	mac.Write([]byte(claim))
+	mac.Write(about[:])
 	return mac.Sum(nil)[:proofSize]
 }
 
@@ -166,7 +172,10 @@ func (m *machine) tidy(members []view.Member, now time.Time) {
 	if !m.pending() {
 		m.Recipients = nil
 	}
-	m.noteDeparted(members, now)
+	m.former = slices.DeleteFunc(m.former, func(old view.Member) bool {
+		return old.State == member.Left && now.Sub(old.Since) > datadir.LeftFor
+	})
+	m.tidyCleared(members)
 	m.tidyAwaited(members, now)
 	if len(m.Bans)+len(m.outdated) == 0 {
 		return
@@ -196,6 +205,7 @@ var (
 	errRemoved  = errors.New("the key was removed from this cluster")
 	errStranger = errors.New("the receiver does not remember the sender as a member: try from another member; or " + copyRing)
 	errShutOut  = errors.New("the receiver has left the sender out of a key replacement: try from another member; or " + copyRing)
+	errUntold   = errors.New("the sender does not say whether the receiver has missed an expulsion, since it is not ready or runs release 0.4: try from another member; or " + copyRing)
 	errPending  = errors.New("a member is being expelled: the receiver takes no other key until that is finished")
 )
 

@@ -16,9 +16,12 @@ import (
 // alpnKeys is the protocol of a connection that delivers ring keys. It is not a stream of
 // the gossip protocol, so that keys never pass where messages do.
 //
-//	client  1 count | count × 53 proofs, one for each of its keys | 2 size | the ring file of the new key
+//	client  1 count | count × 53 proofs, one for each of its keys | 2 size | the ring file of the new key | 2 size | note
 //	server  1 taken (0 or 1) | 2 size | why not, as text
-const alpnKeys = "hearsay-keys/1"
+const alpnKeys = "hearsay-keys/2"
+
+// alpnBareKeys is the same without the note, as release 0.4 speaks it.
+const alpnBareKeys = "hearsay-keys/1"
 
 // refusalMax bounds the text of a refusal, in bytes.
 const refusalMax = 1024
@@ -86,7 +89,7 @@ func (s *Streams) Deliver(ctx context.Context, conn net.Conn, to member.NodeID, 
 // deliver is the client's side. A refusal is the answer of the other node.
 func (s *Streams) deliver(conn net.Conn, to member.NodeID, ring *Ring, k *ringKey) (refusal, err error) {
 	cfg := s.client.Clone()
-	cfg.NextProtos = []string{alpnKeys}
+	cfg.NextProtos = []string{alpnKeys, alpnBareKeys}
 	secure := tls.Client(conn, cfg)
 	channel, peer, err := establish(secure)
 	switch {
@@ -101,6 +104,9 @@ func (s *Streams) deliver(conn net.Conn, to member.NodeID, ring *Ring, k *ringKe
 		text = append(text, p[:]...)
 	}
 	text = appendSized(text, ring.only(k).encode())
+	if secure.ConnectionState().NegotiatedProtocol == alpnKeys {
+		text = appendSized(text, s.noteFor(to, k.id))
+	}
 	if _, err := secure.Write(text); err != nil {
 		return nil, err
 	}
@@ -131,6 +137,13 @@ func (s *Streams) takeKeys(secure *tls.Conn, channel []byte, from member.NodeID)
 	if err != nil {
 		return err
 	}
+	if secure.ConnectionState().NegotiatedProtocol == alpnKeys {
+		note, err := readSized(secure, refusalMax)
+		if err != nil {
+			return err
+		}
+		s.hear(note)
+	}
 	// A sender may wait between its proofs and its key, until the key of its proof is removed.
 	if now := s.ring.Load(); slices.ContainsFunc(ring.keys, func(k *ringKey) bool { return now.find(k.id) == nil }) {
 		proven = false
@@ -157,19 +170,19 @@ func readDelivery(from io.Reader, ring *Ring, channel []byte) (key *Ring, proven
 	if proven, err = readProofs(from, ring, channel); err != nil {
 		return nil, false, err
 	}
-	key, err = readKey(from, ring.cluster)
+	text, err := readSized(from, keyFileMax)
+	if err != nil {
+		return nil, false, err
+	}
+	key, err = decodeKeyOf(ring.cluster, text)
 	return key, proven, err
 }
 
 // only returns the ring with one of its keys.
 func (r *Ring) only(k *ringKey) *Ring { return &Ring{cluster: r.cluster, keys: []*ringKey{k}} }
 
-// readKey reads a ring file of a cluster behind its size.
-func readKey(from io.Reader, cluster ClusterID) (*Ring, error) {
-	text, err := readSized(from, keyFileMax)
-	if err != nil {
-		return nil, err
-	}
+// decodeKeyOf reads a ring file that must be of a cluster.
+func decodeKeyOf(cluster ClusterID, text []byte) (*Ring, error) {
 	key, err := decodeRing(text)
 	switch {
 	case err != nil:

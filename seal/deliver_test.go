@@ -146,3 +146,22 @@ func TestANodeLearnsWhichKeyItLacks(t *testing.T) {
 		t.Errorf("Lacked reports %s after the key was installed", id)
 	}
 }
+
+func TestANoteGoesWithTheKeyIfTheReceiverReadsNotes(t *testing.T) {
+	ring, id := withKey(t, DevRing("test"), 7)
+	for protocol, want := range map[string]string{alpnKeys: "note,key", alpnBareKeys: "key"} {
+		sender, receiver := testStreams(t, 1, streamsOn(ring)), testStreams(t, 2)
+		receiver.server.NextProtos = []string{alpn, protocol}
+		var got []string
+		sender.HandleReturns(&Returns{Note: func(member.NodeID, KeyID) []byte { return []byte("note") }})
+		receiver.HandleReturns(&Returns{Hear: func(note []byte) { got = append(got, string(note)) }})
+		receiver.HandleKeys(func(member.NodeID, bool, *Ring) error {
+			got = append(got, "key")
+			return nil
+		})
+		near, far := pipe(t)
+		if sent, _ := handOver(sender, receiver, near, far, testIdentity(2).ID(), id); sent != nil || strings.Join(got, ",") != want {
+			t.Errorf("%s: the receiver has got %q: %v", protocol, got, sent)
+		}
+	}
+}

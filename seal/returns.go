@@ -12,29 +12,35 @@ import (
 //
 // The server appends to its refusal:
 //
-//	2 size | the ring file of the key | 2 size | note
+//	2 size | the ring file of the key, or nothing | 2 size | note
 type Returns struct {
 	// Offer reports whether a refused node gets the key, and returns a note for it of at most 1,024
-	// bytes. Any stranger can cause a call, so it must not wait.
+	// bytes, which may also go without the key. Any stranger can cause a call, so it must not wait.
 	Offer func(to member.NodeID) (note []byte, gives bool)
 	// Take handles a key that came with a refusal, as a ring with that one key.
 	Take func(from member.NodeID, key *Ring, note []byte)
+	// Note returns the note that goes with a key in [Streams.Deliver]. Nil: there is none.
+	Note func(to member.NodeID, key KeyID) []byte
+	// Hear handles the note of a refusal without a key, and that of a delivery before the [KeyHandler] is
+	// called. Anybody may have sent it. Nil: such notes are ignored.
+	Hear func(note []byte)
 }
 
 // HandleReturns makes this node offer and take keys in refused handshakes, or not if r is nil.
 func (s *Streams) HandleReturns(r *Returns) { s.returns.Store(r) }
 
-// appendOffer appends the primary key of a ring to a refusal, if the client is to get it.
+// appendOffer appends to a refusal the note for a client, and the primary key of a ring if it is to get that.
 func (s *Streams) appendOffer(refusal []byte, ring *Ring, to member.NodeID) []byte {
 	r := s.returns.Load()
 	if r == nil {
 		return refusal
 	}
 	note, gives := r.Offer(to)
-	if !gives {
-		return refusal
+	var key []byte
+	if gives {
+		key = ring.only(ring.primary()).encode()
 	}
-	return appendSized(appendSized(refusal, ring.only(ring.primary()).encode()), note)
+	return appendSized(appendSized(refusal, key), note)
 }
 
 // takeOffer reads what follows a refusal. Most often that is nothing, so errors are not reported.
@@ -43,11 +49,30 @@ func (s *Streams) takeOffer(conn io.Reader, cluster ClusterID, from member.NodeI
 	if r == nil {
 		return
 	}
-	key, err := readKey(conn, cluster)
+	text, err := readSized(conn, keyFileMax)
 	if err != nil {
 		return
 	}
-	if note, err := readSized(conn, refusalMax); err == nil {
+	note, err := readSized(conn, refusalMax)
+	if err != nil {
+		return
+	}
+	if len(text) == 0 {
+		s.hear(note)
+	} else if key, err := decodeKeyOf(cluster, text); err == nil {
 		r.Take(from, key, note)
+	}
+}
+
+func (s *Streams) noteFor(to member.NodeID, key KeyID) []byte {
+	if r := s.returns.Load(); r != nil && r.Note != nil {
+		return r.Note(to, key)
+	}
+	return nil
+}
+
+func (s *Streams) hear(note []byte) {
+	if r := s.returns.Load(); r != nil && r.Hear != nil && len(note) > 0 {
+		r.Hear(note)
 	}
 }

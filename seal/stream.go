@@ -105,7 +105,7 @@ func NewStreams(cfg StreamConfig) (*Streams, error) {
 	}
 	s.server = s.client.Clone()
 	s.server.ClientAuth = tls.RequireAnyClientCert
-	s.server.NextProtos = []string{alpn, alpnKeys}
+	s.server.NextProtos = []string{alpn, alpnKeys, alpnBareKeys}
 	return s, nil
 }
 
@@ -156,7 +156,7 @@ func checkNode(state tls.ConnectionState) error {
 	if len(certs) != 1 || len(certs[0].Raw) > certificateMax || certs[0].PublicKeyAlgorithm != x509.Ed25519 {
 		return errNotNode
 	}
-	if state.NegotiatedProtocol != alpn && state.NegotiatedProtocol != alpnKeys {
+	if p := state.NegotiatedProtocol; p != alpn && p != alpnKeys && p != alpnBareKeys {
 		return errNotNode
 	}
 	return nil
@@ -288,7 +288,7 @@ func (s *Streams) answer(conn net.Conn) (*Conn, error) {
 	if err != nil {
 		return nil, err
 	}
-	if secure.ConnectionState().NegotiatedProtocol == alpnKeys {
+	if secure.ConnectionState().NegotiatedProtocol != alpn {
 		return nil, s.takeKeys(secure, channel, peer)
 	}
 	ring := s.ring.Load()

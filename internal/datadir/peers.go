@@ -3,6 +3,7 @@ package datadir
 import (
 	"cmp"
 	"slices"
+	"time"
 
 	"github.com/hearsay-gossip/hearsay/member"
 )
@@ -11,6 +12,15 @@ import (
 // seeds at a time. With this limit it tries the configured seeds within the first few attempts,
 // even if all peers are gone.
 const rejoinMax = 15
+
+// LeftFor is how long a peer that has left is remembered, as long as member tables keep it by default. They lose
+// it sooner if all members restart, and it may still return for a key that it has missed.
+const LeftFor = 24 * time.Hour
+
+// LeftAt returns when a peer has left.
+func (p Peer) LeftAt() time.Time {
+	return time.Unix(0, int64(p.Epoch)*int64(member.EpochResolution))
+}
 
 // Seeds returns the addresses of the best remembered peers. A node that was
 // made to leave does not return to them by itself.
@@ -52,12 +62,13 @@ func (s *State) Names() []string {
 
 // Remember returns the peers to be saved, the best contacts first. met are the other members that the
 // node knows now, and s is the state with which it has started. Of that it keeps the peers with the
-// names in unmet, which may be behind a partition.
-func (s *State) Remember(met []Peer, unmet []member.Name) []Peer {
+// names in unmet, which may be behind a partition, and those that have left lately.
+func (s *State) Remember(met []Peer, unmet []member.Name, now time.Time) []Peer {
 	slices.SortStableFunc(met, func(a, b Peer) int { return cmp.Compare(a.State, b.State) })
 	// Keep all of the earlier run until the node has joined, in case it crashes before.
 	joined := len(met) > 0 && met[0].State <= member.Suspect
 	return append(met, slices.DeleteFunc(slices.Clone(s.Peers), func(p Peer) bool {
-		return joined && !slices.Contains(unmet, p.Name) || slices.ContainsFunc(met, func(m Peer) bool { return m.ID == p.ID })
+		expected := slices.Contains(unmet, p.Name) || p.State == member.Left && now.Sub(p.LeftAt()) <= LeftFor
+		return joined && !expected || slices.ContainsFunc(met, func(m Peer) bool { return m.ID == p.ID })
 	})...)
 }

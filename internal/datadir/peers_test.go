@@ -3,6 +3,7 @@ package datadir
 import (
 	"slices"
 	"testing"
+	"time"
 
 	"github.com/hearsay-gossip/hearsay/member"
 )
@@ -20,6 +21,16 @@ func TestANodeExpectsThePeersThatWereLive(t *testing.T) {
 	} {
 		if got := tt.kept.Names(); !slices.Equal(got, tt.want) {
 			t.Errorf("%+v: %v", tt.kept, got)
+		}
+	}
+}
+
+func TestAPeerThatHasLeftIsRememberedForADay(t *testing.T) {
+	left := Peer{ID: member.NodeID{1}, State: member.Left, Epoch: member.NextEpoch(0, 1e18, 0)}
+	kept, met := State{Peers: []Peer{left}}, []Peer{{ID: member.NodeID{2}, State: member.Alive}}
+	for after, want := range map[time.Duration]bool{LeftFor: true, LeftFor + time.Second: false} {
+		if got := kept.Remember(slices.Clone(met), nil, time.Unix(1e9, 0).Add(after)); slices.Contains(got, left) != want {
+			t.Errorf("after %v: %+v", after, got)
 		}
 	}
 }

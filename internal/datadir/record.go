@@ -39,7 +39,7 @@ type Fact struct {
 type Peer struct {
 	ID    member.NodeID
 	Name  member.Name
-	Epoch member.Epoch
+	Epoch member.Epoch // of one that has left: the time of its leave, in the same unit; see [Peer.LeftAt]
 	State member.State
 	Addr  netip.AddrPort
 }
