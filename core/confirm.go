@@ -87,6 +87,14 @@ func (w *Confirm) end(lacking []member.NodeID) {
 	}
 }
 
+// onAgreement notes that a member has all writes, since its roots are those of this node. No wait rests on that:
+// readers at a member that is catching up see the writes only after this node's answer to those roots.
+func (cs *confirmations) onAgreement(now Time, id member.NodeID) {
+	if len(cs.waiting) == 0 {
+		cs.coverage.confirm(now, id, cs.coverage.lastWrite())
+	}
+}
+
 // look ends the waits that are over, if more is known than at the last look.
 func (cs *confirmations) look(now Time) {
 	if len(cs.waiting) > 0 && cs.seen != cs.coverage.version() {

@@ -258,7 +258,6 @@ func (c *coverage) noteAgreement(now Time, id member.NodeID) {
 	a.at, a.difference = now, nil
 	c.setProgress(id, a)
 	c.inStep = now
-	c.confirm(now, id, c.last)
 }
 
 // setProgress records what a member has. While this node writes no shared facts, there is nothing

@@ -303,6 +303,7 @@ func (m *Machine) compareRoots(now Time, from Peer, theirs wire.Roots) {
 	case !any:
 	case theirs == mine:
 		m.writes.coverage.noteAgreement(now, from.ID)
+		m.writes.waits.onAgreement(now, from.ID)
 	default:
 		m.writes.coverage.noteDifference(now, from.ID, mine, theirs)
 	}
