@@ -14,7 +14,7 @@ export RAPID_SEED ?= 20261220
 # The compiler takes less CPU if it collects garbage less often.
 export GOGC ?= 400
 
-.PHONY: check test race lint install modules pin api compat vuln fuzz sim stores fleet swarm canary mutants model twice bench benchstat e2e golden docs cross test32 picture packages tag fmt
+.PHONY: check test race lint install modules pin api compat vuln fuzz sim stores fleet spot swarm canary mutants model twice bench benchstat e2e golden docs cross test32 picture packages tag fmt
 
 check: ## the rules, short tests and the linter, for what has changed
 	tools/check
@@ -63,6 +63,10 @@ WEEKS ?= 5
 FLEET ?= 10
 fleet: ## WEEKS in the life of FLEET members, of which a third is replaced each day
 	$(GO) test ./sim -count=1 -timeout=0 -v -run TestAFleetDoesNotGrow -args -weeks=$(WEEKS) -fleet=$(FLEET)
+
+HOURS ?= 720
+spot: ## HOURS in the life of a fleet that loses half of its hosts in each
+	$(GO) test ./sim -count=1 -timeout=0 -v -run TestASpotFleet -args -hours=$(HOURS)
 
 swarm: ## random faults for five minutes, on seeds that follow from the commit
 	$(GO) run ./cmd/hearsay sim swarm --seed=$$(tools/seed) --for=5m --marks

@@ -249,6 +249,11 @@ type Config struct {
 //		// DeadRetention and LeftRetention are how long dead members, and those that left, stay in
 //		// the table. Dead members are contacted again during that time.
 //		DeadRetention, LeftRetention time.Duration
+//		// ForgetDeadAfter is how long a dead member counts: for a side of a partition, for the cleanup of deleted
+//		// facts, and with its metadata. Then it is retired, as an operator would do it. That spreads, so the
+//		// smallest value in a cluster decides. The member may return at any time, and loses nothing. It must be at
+//		// least five minutes. 0 means DeadRetention, and a larger value extends that.
+//		ForgetDeadAfter time.Duration
 //		// Without switches rules of the detector off, to measure them in the simulator.
 //		//
 //		// Deprecated: nodes ignore it, since they need all rules.

@@ -602,13 +602,13 @@ func TestInsecureNodesFormOneCluster(t *testing.T) {
 func TestAllThatIsWrongIsSaidAtOnce(t *testing.T) {
 	cfg := Config{
 		Name: "a b", Bind: "x", HTTP: "y", Seeds: []string{"a:b"}, Network: "lan",
-		RequireToken: true, LeaveTimeout: -time.Second, MaxStale: -time.Second,
+		RequireToken: true, LeaveTimeout: -time.Second, MaxStale: -time.Second, ForgetDeadAfter: time.Minute,
 	}
 	err := cfg.Validate()
 	if !errors.Is(err, ErrConfig) {
 		t.Fatalf("%v is not an ErrConfig", err)
 	}
-	for _, want := range []string{"name:", `bind "x"`, `http "y"`, `seed "a:b"`, "no secret", "hearsay init", "require-token", "max-stale", "leave-timeout"} {
+	for _, want := range []string{"name:", `bind "x"`, `http "y"`, `seed "a:b"`, "no secret", "hearsay init", "require-token", "max-stale", "leave-timeout", "forget-dead-after"} {
 		if !strings.Contains(err.Error(), want) {
 			t.Errorf("%q is not in %v", want, err)
 		}

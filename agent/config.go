@@ -202,11 +202,15 @@ type Config struct {
 
 	// MaxStale makes the agent refuse reads of replicated data, over HTTP and DNS, while that is older:
 	// see [hearsay.Freshness]. Tokens other than the management token are then good only for diagnosis.
-	// 0 sets no limit.
+	// The catalog has an age of its own. 0 sets no limit.
 	MaxStale time.Duration
 	// KVCopies is what a write of keys over HTTP waits for, unless it has ?copies=. If it is empty, that is all members
 	// that are alive, for a bounded time. "1" waits for nothing. A larger number or "all" is as ?copies=.
 	KVCopies string
+
+	// ForgetDeadAfter is how long a dead member counts, from five minutes up. Default three days. See
+	// [hearsay.Timing].
+	ForgetDeadAfter time.Duration
 
 	// LeaveTimeout bounds the goodbye at the end of Run. Default 5 s. A longer time changes little:
 	// members that have not confirmed by then are gone.
@@ -372,6 +376,7 @@ func (c Config) node() hearsay.Config {
 	n.Name, n.Bind, n.Advertise, n.Seeds = c.Name, c.Bind, c.Advertise, c.Seeds
 	n.MembersMax, n.StreamOnly, n.Logger = c.MembersMax, c.StreamOnly, c.Logger
 	n.MaxMessageSize, n.Zone, n.PairWaits = c.MaxMessageSize, c.Zone, c.PairWaits
+	n.Timing.ForgetDeadAfter = c.ForgetDeadAfter
 	n.Insecure = true // the ring is loaded later, and Validate must not require it
 	return n
 }

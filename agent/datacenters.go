@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/hearsay-gossip/hearsay"
 	"github.com/hearsay-gossip/hearsay/agent/httpapi"
 	"github.com/hearsay-gossip/hearsay/agent/telemetry"
 	"github.com/hearsay-gossip/hearsay/client/api"
@@ -107,10 +108,7 @@ func (a *Agent) openGateway(ctx context.Context) (g *federation.GatewayConfig, e
 		}
 		return nil
 	}}
-	g.CutOff = func() bool {
-		s := a.node.Stats()
-		return s.Deaf > 0 || s.Missing >= max(s.Alive, 1)
-	}
+	g.CutOff = func() bool { return a.node.Stats().Deaf > 0 || a.node.Freshness().Cause == hearsay.StaleMinority }
 	g.Stale = func() string { return string(a.node.Freshness().Cause) }
 	if g.Remotes, err = federation.ParseRemotes(a.cfg.Datacenter, a.cfg.Remotes, a.cfg.GatewayAllow); err != nil {
 		return nil, err

@@ -60,7 +60,7 @@ func (a *Agent) mayServeNames() bool {
 	if a.cfg.MaxStale == 0 {
 		return loading.Allows(a.catalog.Loading(), loading.Everything)
 	}
-	return a.catalog.Loading() == nil && a.node.Freshness().Age <= a.cfg.MaxStale
+	return a.catalog.Loading() == nil && a.node.Freshness().MetaAge <= a.cfg.MaxStale
 }
 
 // publishNames tells other members the address of the DNS server, if they can reach it.

@@ -23,6 +23,7 @@ type comparisons struct {
 	base uint32 // of the values of echoes, so that another process of this node uses others
 
 	asked    Time          // when the last vector was asked for
+	pinger   member.NodeID // the sender of the last ping
 	differed member.NodeID // the last peer whose ping had another root, until its digest comes
 
 	// Reused.
@@ -51,10 +52,10 @@ func (m *Machine) repeatEcho(now Time, from Peer, rest []byte) {
 	}
 }
 
-// addUnsure marks an answer that its receiver must not take as evidence.
+// addUnsure marks an answer that is no evidence for facts, or names metadata that is overdue here.
 func (m *Machine) addUnsure(now Time, to member.NodeID) {
-	if m.ledger.Unsure(to) {
-		m.compare.unsure = m.ledger.Explain(now, to)
+	if mark, needed := m.ledger.Mark(now, to); needed {
+		m.compare.unsure = mark
 		m.out.Add(&m.compare.unsure)
 	}
 }
@@ -77,15 +78,13 @@ func (m *Machine) askedAt(now Time, rest []byte) (Time, bool) {
 	return asOf, asOf >= 0 && now.Sub(asOf) < echoMax
 }
 
-// weigh returns as of which time an answer is evidence, if its question was asked at asOf.
+// weigh takes the mark of an answer to a question that was asked at asOf. It returns as of which time the
+// answer is evidence for facts.
 func (m *Machine) weigh(now Time, from Peer, rest []byte, asOf Time) Time {
 	body, unsure := find(rest, wire.TypeUnsure)
-	if u := &m.compare.unsure; unsure && u.Decode(body) == nil {
+	if u := &m.compare.unsure; unsure && u.Decode(body) == nil && !u.Holder.IsZero() && !u.Facts {
 		m.ledger.Told(now, asOf, u)
-	}
-	if !unsure && m.expected.former != nil { // the peer knows better who belongs to the cluster
-		m.expected.former = nil
-		m.ledger.OnMembers(now)
+		unsure = false
 	}
 	return m.ledger.Weigh(now, from.ID, asOf, unsure)
 }
@@ -105,7 +104,8 @@ func (m *Machine) onDigest(now Time, from Peer, d *wire.Digest, rest []byte) {
 func (m *Machine) onEntries(now Time, from Peer, e *wire.Entries, rest []byte) {
 	m.sync.onEntries(now, from, e)
 	if asOf, asked := m.askedAt(now, rest); asked {
-		m.ledger.Prove(now, freshness.Metadata, from.ID, m.weigh(now, from, rest, asOf))
+		m.weigh(now, from, rest, asOf)
+		m.ledger.Prove(now, freshness.Metadata, from.ID, asOf)
 	}
 }
 
@@ -141,7 +141,7 @@ func (m *Machine) comparePing(now Time, from Peer, rest []byte) {
 	}
 	mine, _ := m.facts.Roots()
 	c := &m.compare
-	c.context = wire.Context{}
+	c.context, c.pinger = wire.Context{}, from.ID
 	if mine.Context != theirs.Context {
 		c.context.Root = mine.Context
 		c.context.Slices, c.context.Sliced = m.facts.Slices()
@@ -183,7 +183,7 @@ func (m *Machine) compareAck(now Time, from Peer, a *wire.Ack, rest []byte) {
 		m.swim.Answered(now, from.ID, asOf)
 	}
 	m.ledger.Answered(now, from.ID, asOf)
-	asOf = m.weigh(now, from, rest, asOf)
+	factsAsOf := m.weigh(now, from, rest, asOf)
 	switch {
 	case a.Root == m.sync.hash(), a.Root == c.root: // in the second case, only this node has got more since
 		m.ledger.Prove(now, freshness.Metadata, from.ID, asOf)
@@ -201,7 +201,7 @@ func (m *Machine) compareAck(now Time, from Peer, a *wire.Ack, rest []byte) {
 		if theirs.Root != 0 {
 			m.facts.CaughtUp()
 		}
-		m.ledger.Prove(now, freshness.Facts, from.ID, asOf)
+		m.ledger.Prove(now, freshness.Facts, from.ID, factsAsOf)
 	case theirs.Sliced:
 		m.askVector(now, from, m.facts.Differ(&theirs.Slices))
 	default:

@@ -1,9 +1,11 @@
 package core
 
 import (
+	"iter"
 	"net/netip"
 	"slices"
 
+	"github.com/hearsay-gossip/hearsay/core/census"
 	"github.com/hearsay-gossip/hearsay/core/effect"
 	"github.com/hearsay-gossip/hearsay/core/freshness"
 	"github.com/hearsay-gossip/hearsay/core/metadata"
@@ -16,7 +18,7 @@ type aging struct {
 	ledger     *freshness.Ledger
 	ledgerNode ledgerNode
 	compare    comparisons
-	expected   expected
+	census     *census.Census
 }
 
 // Freshness returns what this node knows of the age of its data.
@@ -26,14 +28,16 @@ func (m *Machine) Freshness() freshness.Status {
 	return s
 }
 
+// Census returns the last count of the members, which is at most a quarter of a probe period old.
+func (m *Machine) Census() census.Count { return m.census.Last() }
+
 // MetaOverdue reports whether a member has published metadata that this node cannot get.
 func (m *Machine) MetaOverdue(id member.NodeID) bool { return m.ledger.Overdue(id) }
 
-// ledgerNode gives the ledger of freshness what it needs of the other parts; see [freshness.Node].
-// compare.go tells the ledger what peers answer.
+// ledgerNode gives the census and the ledger of freshness what they need of the other parts; see [census.Node]
+// and [freshness.Node]. compare.go tells the ledger what peers answer.
 type ledgerNode struct {
 	m *Machine
-	*expected
 
 	members int // in the table, as of the last step
 	// refusing are the addresses whose hosts have refused streams since this node last heard anybody.
@@ -58,19 +62,15 @@ func (n *ledgerNode) onEvents(now Time) {
 	if last := n.isLast(now); last != n.last {
 		n.last, changed = last, true
 	}
-	if n.former != nil && now >= n.until {
-		n.former, changed = nil, true
-	}
-	if changed {
+	if m.census.OnStep(now, m.swim.Live()) || changed {
 		n.members = m.swim.Len()
-		n.met = n.met || m.swim.Live() > 1
 		m.ledger.OnMembers(now)
 	}
 }
 
 // retireFormer stops waiting for a member of an earlier epoch, and reports whether it was one.
 func (m *Machine) retireFormer(now Time, name member.Name) bool {
-	if !m.expected.retire(name) {
+	if !m.census.Retire(name) {
 		return false
 	}
 	m.ledger.OnMembers(now)
@@ -83,7 +83,7 @@ func (n *ledgerNode) onUnreachable(now Time, in *Unreachable) {
 	if in.Refused {
 		n.refusing = append(n.refusing, in.Addr)
 	}
-	if n.unreachable(in) {
+	if n.m.census.OnUnreachable(in.Addr, in.Refused) {
 		n.m.ledger.OnMembers(now)
 	}
 }
@@ -108,25 +108,38 @@ func (n *ledgerNode) isLast(now Time) bool {
 	return true
 }
 
-func (n *ledgerNode) Absent(dst []freshness.Absence) ([]freshness.Absence, int) {
-	table, last := n.m.swim, n.last
-	alive := table.Live()
+func counted(v *View) census.Member {
+	retired := v.Claim.State == member.Left && v.Record.Claim().State != member.Left
+	return census.Member{ID: v.ID, Name: v.Name, Addr: v.Addr, Standing: v.Standing, Since: v.Since, Retired: retired}
+}
+
+func (n *ledgerNode) Known() []census.Member {
+	all := make([]census.Member, n.m.swim.Len())
+	for i := range all {
+		all[i] = counted(new(n.m.swim.Member(i)))
+	}
+	return all
+}
+
+func (n *ledgerNode) Absent() (absent []census.Member, present int) {
+	table := n.m.swim
+	present = table.Live()
 	if table.IsGone(n.m.cfg.ID) {
-		alive++
+		present++
 	}
 	table.EachAbsent(func(v View) {
 		if v.Claim.State == member.Suspect {
-			alive--
+			present--
 		}
-		ended := v.Standing == member.Ended || last && slices.Contains(n.refusing, v.Addr)
-		if v.Standing != member.Replaced { // a host that was replaced counts once
-			dst = append(dst, freshness.Absence{ID: v.ID, Since: v.Since, Explained: ended})
+		if n.last && v.Standing == member.Silent && slices.Contains(n.refusing, v.Addr) {
+			v.Standing = member.Ended
 		}
+		absent = append(absent, counted(&v))
 	})
-	for ; last && alive > 1; alive-- {
-		dst = append(dst, freshness.Absence{Since: member.Never, Explained: true})
+	for ; n.last && present > 1; present-- {
+		absent = append(absent, census.Member{Standing: member.Ended, Since: member.Never})
 	}
-	return dst, alive
+	return absent, present
 }
 
 func (n *ledgerNode) Sample(most int) (ids []member.NodeID) {
@@ -157,9 +170,12 @@ func (n *ledgerNode) IsAlive(id member.NodeID) bool {
 	return state == member.Alive
 }
 
-func (n *ledgerNode) Loading(now Time) bool {
+func (n *ledgerNode) Loading(now Time, kind freshness.Kind) bool {
+	if kind == freshness.Metadata {
+		return n.m.sync.incoming.Busy(now)
+	}
 	_, writes := n.m.facts.Coming(now)
-	return writes > 0 || n.m.facts.Holding() || n.m.sync.incoming.Busy(now)
+	return writes > 0 || n.m.facts.Holding()
 }
 
 func (n *ledgerNode) HasMetadata(owner member.NodeID, v freshness.Version) bool {
@@ -179,15 +195,15 @@ func (n *ledgerNode) HasMetadata(owner member.NodeID, v freshness.Version) bool 
 
 func (n *ledgerNode) HasFacts(vector []byte) bool {
 	var v wire.Vector
-	return v.Decode(vector) == nil && n.m.facts.ShowsAll(v)
+	return v.Decode(vector) == nil && n.m.facts.KnowsAll(v)
 }
 
-func (n *ledgerNode) MissingFact(vector []byte) (wire.Ref, uint64, bool) {
+func (n *ledgerNode) ShowFacts(now Time) { n.m.facts.OnLevel(now) }
+
+func (n *ledgerNode) MissingFacts(vector []byte) iter.Seq2[wire.Ref, wire.Run] {
 	var v wire.Vector
-	if v.Decode(vector) != nil {
-		return 0, 0, false
-	}
-	return n.m.facts.FirstMissing(v)
+	_ = v.Decode(vector) // it was decoded when it arrived
+	return n.m.facts.Gaps(v)
 }
 
 // AskMetadata asks the owner and other members in turn. Once the metadata is overdue, it compares
@@ -215,12 +231,19 @@ func (n *ledgerNode) AskMetadata(now Time, owner member.NodeID, overdue bool) {
 
 func (n *ledgerNode) AskFacts(now Time, peer member.NodeID) {
 	m := n.m
-	if m.swim.Busy(now, peer) || m.swim.Isolated(now) || n.Loading(now) {
+	if m.swim.Busy(now, peer) || m.swim.Isolated(now) {
 		return
 	}
 	addr, _ := m.swim.Addr(peer)
 	m.swim.Ping(peer, m.routes.Lane(peer))
 	m.facts.OnDifference(now, Peer{ID: peer, Addr: addr})
+}
+
+func (n *ledgerNode) AskBeside(now Time, peer member.NodeID, vector []byte) {
+	var v wire.Vector
+	if addr, known := n.m.swim.Addr(peer); known && v.Decode(vector) == nil {
+		n.m.facts.AskBeside(now, Peer{ID: peer, Addr: addr}, v)
+	}
 }
 
 // anybody returns another member each time. The step is a prime above the size of any cluster, so all
@@ -231,8 +254,15 @@ func (n *ledgerNode) anybody() (effect.Contact, bool) {
 }
 
 func (n *ledgerNode) AskAnybody(now Time) {
-	m := n.m
-	if c, ok := n.anybody(); ok && n.IsAlive(c.ID) && !m.swim.Busy(now, c.ID) && !m.swim.Isolated(now) {
-		m.swim.Ping(c.ID, m.routes.Lane(c.ID))
+	if c, ok := n.anybody(); ok {
+		n.ask(now, c.ID)
+	}
+}
+
+func (n *ledgerNode) AskLastHeard(now Time) { n.ask(now, n.m.compare.pinger) }
+
+func (n *ledgerNode) ask(now Time, id member.NodeID) {
+	if n.IsAlive(id) && !n.m.swim.Busy(now, id) {
+		n.Ping(now, id, false)
 	}
 }

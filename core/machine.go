@@ -1,9 +1,11 @@
 package core
 
 import (
+	"cmp"
 	"time"
 
 	"github.com/hearsay-gossip/hearsay/core/broadcast"
+	"github.com/hearsay-gossip/hearsay/core/census"
 	"github.com/hearsay-gossip/hearsay/core/coordinate"
 	"github.com/hearsay-gossip/hearsay/core/effect"
 	"github.com/hearsay-gossip/hearsay/core/facts"
@@ -102,13 +104,11 @@ func (m *Machine) start(now Time) {
 	})
 	m.routes = route.New(route.Config{Members: m.swim, Out: &m.out, Rand: cfg.Rand, Period: cfg.Timing.ProbePeriod, PayloadMax: cfg.PayloadMax})
 	m.aging = &aging{
-		compare:  comparisons{lastSeq: m.swim.LastSeq(), base: uint32(m.swim.LastSeq())}, // which is random
-		expected: expected{swim: m.swim},
+		compare: comparisons{lastSeq: m.swim.LastSeq(), base: uint32(m.swim.LastSeq())}, // which is random
 	}
-	m.ledgerNode = ledgerNode{m: m, expected: &m.expected}
-	// However short suspicions are, it takes many probes to find all members behind a partition.
-	window := max(3*cfg.Timing.SuspicionMax, 60*cfg.Timing.ProbePeriod)
-	m.ledger = freshness.New(now, freshness.Config{Node: &m.ledgerNode, Out: &m.out, Period: cfg.Timing.ProbePeriod, Window: window})
+	m.ledgerNode = ledgerNode{m: m}
+	m.census = census.New(&m.ledgerNode, cfg.Timing.ProbePeriod, cfg.Timing.SuspicionMax)
+	m.ledger = freshness.New(now, freshness.Config{ID: cfg.ID, Node: &m.ledgerNode, Census: m.census, Out: &m.out, Period: cfg.Timing.ProbePeriod})
 	members, electorate := &roster{swim: m.swim, zones: m.zones, rejected: m.admission.epochOf}, &electorate{swim: m.swim}
 	if cfg.Broadcasts.RTOStart == 0 {
 		cfg.Broadcasts.RTOStart = cfg.Timing.ProbeTimeout
@@ -184,11 +184,11 @@ func (m *Machine) Step(now Time, in Input) *Output {
 	case *Unreachable:
 		m.onUnreachable(now, in)
 	case *Former:
-		m.expected.former, m.expected.until = in.Names, now.Add(m.cfg.Timing.DeadRetention)
+		m.census.Expect(in.Names, now.Add(cmp.Or(m.cfg.Timing.ForgetDeadAfter, m.cfg.Timing.DeadRetention)))
 		m.ledger.OnMembers(now)
 	case *Seeds:
 		m.swim.SetSeeds(in.Addrs)
-		if m.expected.setSeeds(in) {
+		if m.census.SetSeeds(in.Addrs, in.Unresolved) {
 			m.ledger.OnMembers(now)
 		}
 	case *Addresses:

@@ -121,7 +121,7 @@ func TestAJoinAtAnOldReleaseFailsWithTheWayAndTakesNothing(t *testing.T) {
 		u.Step(0, &Join{Addrs: []netip.AddrPort{seed.addr}})
 		u.hear(seed, seed.oldRecord(1), dead.verdict(1, member.Dead), dead.record(alive), end)
 		refusals := u.reported(effect.JoinRefused)
-		if len(refusals) != 1 || !strings.HasPrefix(refusals[0].Reason, tooOld) || u.Len() != 1 || !u.expected.Unanswered() {
+		if len(refusals) != 1 || !strings.HasPrefix(refusals[0].Reason, tooOld) || u.Len() != 1 || !u.Census().Unanswered {
 			t.Errorf("after %s: %d members, events %v", end.Describe(), u.Len(), u.events)
 		}
 	}

@@ -3,6 +3,7 @@ package core
 import (
 	"github.com/hearsay-gossip/hearsay/core/freshness"
 	"github.com/hearsay-gossip/hearsay/core/metadata"
+	"github.com/hearsay-gossip/hearsay/member"
 	"github.com/hearsay-gossip/hearsay/wire"
 )
 
@@ -89,7 +90,7 @@ func (s *sync) onEntries(now Time, from Peer, e *wire.Entries) {
 	s.reply.begin(from)
 	walk = *e
 	for theirs := (wire.Stamp{}); walk.Next(&theirs); {
-		s.answerStamp(now, &theirs)
+		s.answerStamp(now, from.ID, &theirs)
 	}
 	for i := range s.swim.Len() {
 		if e.Covers(s.swim.BucketOf(i, e.Buckets())) && !s.swim.Marked(i, s.pass) {
@@ -100,7 +101,7 @@ func (s *sync) onEntries(now Time, from Peer, e *wire.Entries) {
 
 // answerStamp handles one member that the peer has listed. It sends what the peer lacks of that
 // member, and asks for what this node lacks.
-func (s *sync) answerStamp(now Time, theirs *wire.Stamp) {
+func (s *sync) answerStamp(now Time, peer member.NodeID, theirs *wire.Stamp) {
 	if s.admission.ignores(theirs) {
 		return
 	}
@@ -119,7 +120,7 @@ func (s *sync) answerStamp(now Time, theirs *wire.Stamp) {
 	case c < 0:
 		s.reply.add(now, item{id: theirs.ID, metadata: true, gen: theirs.Generation, from: theirs.Version})
 	case c > 0:
-		s.ledger.Lacks(now, theirs.ID, freshness.Version{Generation: theirs.Generation, Version: theirs.Version})
+		s.ledger.PeerHas(now, peer, theirs.ID, freshness.Version{Generation: theirs.Generation, Version: theirs.Version})
 		w.Metadata = true
 		w.Generation, w.From = s.metadata.Wanted(theirs.ID)
 	}

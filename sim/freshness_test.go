@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/hearsay-gossip/hearsay/internal/lab/testsize"
+	"github.com/hearsay-gossip/hearsay/member"
 	"github.com/hearsay-gossip/hearsay/sim"
 	"github.com/hearsay-gossip/hearsay/view"
 )
@@ -239,7 +240,7 @@ func TestANodeThatStartsInAPartitionDoesNotKnowItsAge(t *testing.T) {
 }
 
 // No datagram above 700 bytes and no stream leaves the writer, so nothing can carry its large value.
-func TestNodesThatCannotGetAWriteSaySo(t *testing.T) {
+func TestAWriteThatOnlyItsWriterHasAgesNobodyElse(t *testing.T) {
 	writes := map[string]func(*sim.Node) error{
 		"metadata": func(n *sim.Node) error { return n.SetMeta(t.Context(), "tags", make([]byte, 2000)) },
 		"fact": func(n *sim.Node) error {
@@ -256,13 +257,18 @@ func TestNodesThatCannotGetAWriteSaySo(t *testing.T) {
 		must(t, writes[name](lab.Node(0)))
 		lab.Advance(15 * time.Second)
 		for passed := 15 * time.Second; passed < 3*time.Minute; passed += time.Second {
-			for _, n := range lab.Running()[1:] {
+			for i, n := range lab.Running()[1:] {
 				f := n.Freshness()
-				if f.Cause != view.StaleBehind || f.Age < passed-time.Duration(5+3*len(unreached))*time.Second || len(f.Behind) != 1 || f.Behind[0] != lab.Node(0).ID() {
+				writer, _ := n.LookupID(lab.Node(0).ID())
+				knows := name == "metadata" || !slices.Contains(unreached, i+1)
+				if f.Age > 0 || knows != slices.Equal(f.Behind, []member.NodeID{writer.ID}) || writer.MetaOverdue != (name == "metadata") || f.Unsent {
 					t.Fatalf("%s, after %v: %s has %+v", name, passed, n.Name(), f)
 				}
 			}
 			lab.Advance(time.Second)
+		}
+		if writer := lab.Node(0); !writer.Freshness().Unsent && writer.Lag().Problem() == "" {
+			t.Errorf("%s: the writer reports nothing", name)
 		}
 		lab.Heal()
 		lab.Advance(90 * time.Second)
@@ -273,7 +279,7 @@ func TestNodesThatCannotGetAWriteSaySo(t *testing.T) {
 	}
 	for name := range writes {
 		play(name, nil)
-		play(name, []int{2, 3}) // these hear of the write only from the fourth node
+		play(name, []int{2, 3}) // these hear of the metadata only from the fourth node
 	}
 }
 

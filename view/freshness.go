@@ -17,15 +17,21 @@ type Freshness struct {
 	Age time.Duration
 	// Cause says why the node is not current; it is empty while it is.
 	Cause StaleCause
-	// Missing are the members that may be behind a partition: they are suspect or dead, and there
-	// is no proof of a crash. A node that is current may miss members, too. Do not change the slice.
+	// MetaAge and MetaCause say the same of the metadata alone, and so of the catalog of services. No loss
+	// of members makes that old while the node reaches another one, since it knows whom it reaches.
+	MetaAge   time.Duration
+	MetaCause StaleCause
+	// Missing are the members that may be behind a partition: those whose standing is
+	// silent. A node that is current may miss members, too. Do not change the slice.
 	Missing []member.NodeID
 	// Behind are the members that have data which the node lacks and has not got in three probe
-	// periods. Do not change the slice.
+	// periods. What one member alone has does not make the node old. Do not change the slice.
 	Behind []member.NodeID
 	// Unmet are the names of the members that the node knew before its restart and has not found again,
 	// if they are at least half of its cluster. The cause is then [StaleNeverSynced]. Do not change the slice.
 	Unmet []member.Name
+	// Unsent is set while members say that they cannot get metadata which only this node has.
+	Unsent bool
 }
 
 // StaleCause says why a node is not current.
@@ -52,12 +58,15 @@ var staleCauses = [...]StaleCause{
 // FreshnessAt converts what a machine knows of the age of its data. It is for drivers;
 // applications do not need it.
 func FreshnessAt(now member.Time, s freshness.Status) Freshness {
-	f := Freshness{Age: s.Age(now), Missing: s.Missing, Behind: s.Behind, Unmet: s.Unmet}
+	f := Freshness{Age: s.Age(now), MetaAge: s.MetaAge(now), Missing: s.Missing, Behind: s.Behind, Unmet: s.Unmet, Unsent: s.Unsent}
 	if f.Age > 0 {
 		f.Cause = staleCauses[s.Cause]
 	}
 	if s.Disordered && s.Cause == freshness.NoContact {
 		f.Cause = StaleBehind
+	}
+	if f.MetaAge > 0 {
+		f.MetaCause = staleCauses[s.Meta.Cause]
 	}
 	return f
 }

@@ -85,6 +85,7 @@ type file struct {
 	MaxStale      *string  `toml:"max-stale"`
 	KVCopies      any      `toml:"kv-copies"` // a number or a string
 	LeaveTimeout  *string  `toml:"leave-timeout"`
+	ForgetDead    *string  `toml:"forget-dead-after"`
 	ListLeft      *string  `toml:"list-left"`
 	LogLevel      *string  `toml:"log-level"`
 	LogFormat     *string  `toml:"log-format"`
@@ -98,21 +99,22 @@ var renamed = map[string]string{"max-event-size": "max-message-size"}
 
 // checks say what the values of some keys, or of their elements, must be.
 var checks = map[string]func(string) error{
-	"name":          func(v string) error { return member.Name(v).Validate() },
-	"bind":          hostPort,
-	"http":          httpAddrs,
-	"dns-recursors": func(v string) error { _, err := dnsaddr.Recursor(v); return err },
-	"advertise":     func(v string) error { return node(hearsay.Config{Advertise: v}) },
-	"join":          func(v string) error { return node(hearsay.Config{Seeds: []string{v}}) },
-	"http-hosts":    hostName,
-	"zone":          func(v string) error { return node(hearsay.Config{Zone: v}) },
-	"max-stale":     notNegative,
-	"kv-copies":     func(v string) error { _, err := records.ParseCopies(v); return err },
-	"leave-timeout": positive,
-	"list-left":     positive,
-	"network":       oneOf("lan", "wan", "local"),
-	"log-level":     oneOf("debug", "info", "warn", "error"),
-	"log-format":    oneOf("text", "json"),
+	"name":              func(v string) error { return member.Name(v).Validate() },
+	"bind":              hostPort,
+	"http":              httpAddrs,
+	"dns-recursors":     func(v string) error { _, err := dnsaddr.Recursor(v); return err },
+	"advertise":         func(v string) error { return node(hearsay.Config{Advertise: v}) },
+	"join":              func(v string) error { return node(hearsay.Config{Seeds: []string{v}}) },
+	"http-hosts":        hostName,
+	"zone":              func(v string) error { return node(hearsay.Config{Zone: v}) },
+	"max-stale":         notNegative,
+	"kv-copies":         func(v string) error { _, err := records.ParseCopies(v); return err },
+	"leave-timeout":     positive,
+	"list-left":         positive,
+	"network":           oneOf("lan", "wan", "local"),
+	"log-level":         oneOf("debug", "info", "warn", "error"),
+	"log-format":        oneOf("text", "json"),
+	"forget-dead-after": positive,
 }
 
 // Load returns the settings in a file by key, as a flag would take them: lists

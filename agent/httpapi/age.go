@@ -17,11 +17,17 @@ import (
 type staleness = federation.Staleness
 
 // staleness returns how old the data of this agent is.
-func (s *Server) staleness() staleness {
+func (s *Server) staleness() staleness { return s.stalenessOf(allFacts) }
+
+// stalenessOf returns that for the data of a source.
+func (s *Server) stalenessOf(of source) staleness {
 	if s.cfg.Freshness == nil {
 		return staleness{}
 	}
 	f := s.cfg.Freshness()
+	if of.published {
+		return staleness{Age: f.MetaAge, Cause: string(f.MetaCause)}
+	}
 	return staleness{Age: f.Age, Cause: string(f.Cause)}
 }
 

@@ -22,7 +22,7 @@ func (a *setAged) set(age time.Duration) { a.Store(int64(age)) }
 
 func (a *setAged) freshness() (f hearsay.Freshness) {
 	if f.Age = time.Duration(a.Load()); f.Age > 0 {
-		f.Cause = hearsay.StaleMinority
+		f.Cause, f.MetaAge, f.MetaCause = hearsay.StaleMinority, f.Age, hearsay.StaleMinority
 	}
 	return f
 }
@@ -54,6 +54,22 @@ func readsReplicated(e *endpoint) bool {
 	const paths = "kv/ catalog/service catalog/node health/ query acl/ hearsay/kv hearsay/watch hearsay/conflicts hearsay/services hearsay/http-sd " +
 		"hearsay/discovery hearsay/meta-of/"
 	return e.method == http.MethodGet && hasAnyPrefix(e.path, paths) && e.path != "/v1/acl/replication"
+}
+
+func TestTheCatalogHasAnAgeOfItsOwn(t *testing.T) {
+	smallerSide := func() hearsay.Freshness { return hearsay.Freshness{Age: time.Hour, Cause: hearsay.StaleMinority} }
+	a := ruledAgent(t, "self", tokens.Log, func(c *Config) { c.Freshness, c.MaxStale = smallerSide, time.Minute })
+	for _, e := range allEndpoints(a.server) {
+		if !readsReplicated(&e) {
+			continue
+		}
+		got := a.head(master, e.method, strings.Replace(e.path, "state/x", "state/any", 1)+"?consistent", "")
+		published := strings.HasSuffix(e.path, "/execute") ||
+			hasAnyPrefix(e.path, "catalog/ health/ hearsay/services hearsay/http-sd hearsay/discovery hearsay/meta-of/")
+		if refused := got.status == http.StatusInternalServerError; refused == published || published && got.header.Get(api.StaleHeader) != "" {
+			t.Errorf("%s: %d %v %s", e.path, got.status, got.header, got.text)
+		}
+	}
 }
 
 func TestEachReadOfReplicatedDataHasAnAgeAndObeysItsLimit(t *testing.T) {

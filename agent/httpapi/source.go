@@ -18,6 +18,8 @@ type source struct {
 	warns bool
 	// replicated is set if reads fail when the data is older than they allow.
 	replicated bool
+	// published is set if the data is what members publish, which has an age of its own.
+	published bool
 	// diagnostic is set if the endpoint accepts tokens by policies that are older than [Config].MaxStale.
 	diagnostic bool
 	// shares is set if the endpoint fails while the cluster refuses the agent.
@@ -36,16 +38,16 @@ var (
 	// memberView is a diagnosis that lists members, or what they have said.
 	memberView = source{diagnostic: true, warns: true}
 	// metadata is what members have published.
-	metadata = source{replicated: true, warns: true}
+	metadata = source{replicated: true, published: true, warns: true}
 
 	// someFacts and someCatalog are for reads that an agent which has given up waiting for its cluster
 	// may answer, if they have found something: see [noteFound].
 	someFacts   = source{replicated: true, shows: loading.Facts, warns: true}
-	someCatalog = source{replicated: true, shows: loading.Everything, warns: true}
+	someCatalog = source{replicated: true, published: true, shows: loading.Everything, warns: true}
 	// allFacts and allCatalog are for copies of all data, and for writes that do nothing about what the
 	// agent lacks, such as a deletion. On partial data they would report a false success.
 	allFacts   = source{replicated: true, shows: loading.Facts, whole: true}
-	allCatalog = source{replicated: true, shows: loading.Everything, whole: true}
+	allCatalog = source{replicated: true, published: true, shows: loading.Everything, whole: true}
 	// guardedFacts is for handlers that wait for a loaded agent, or refuse, by themselves.
 	guardedFacts = source{replicated: true}
 )

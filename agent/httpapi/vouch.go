@@ -97,11 +97,10 @@ func (w *vouchedWriter) checkAge() error {
 	if !w.isLimited() {
 		return nil
 	}
-	own := w.server.staleness()
-	if err := w.limit.check("this agent", own); err != nil {
+	if err := w.limit.check("this agent", w.server.stalenessOf(w.from)); err != nil {
 		return err
 	}
-	if err := w.server.ownLimit().check("this agent", own); err != nil && w.byRules {
+	if err := w.server.ownLimit().check("this agent", w.server.staleness()); err != nil && w.byRules {
 		return refuse(http.StatusInternalServerError, api.ReasonStale, "only the management token is accepted for this request: "+err.Error())
 	}
 	if w.remote != "" {
@@ -138,7 +137,7 @@ func (w *vouchedWriter) label(unloaded error) {
 	if !w.from.replicated && h["X-Consul-Index"] == nil { // Consul's clients expect an age with each index
 		return
 	}
-	data := w.server.staleness()
+	data := w.server.stalenessOf(w.from)
 	if data.Age > 0 && w.from.whole { // whoever keeps a copy is told by the command
 		h.Add(api.ProblemHeader, describeAge("this agent", data))
 	}

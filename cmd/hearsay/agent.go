@@ -87,6 +87,7 @@ type agentCmd struct {
 	MaxStale     time.Duration `placeholder:"DURATION" env:"HEARSAY_MAX_STALE" help:"Refuse reads, DNS queries and tokens while the data of the agent is older than this, as in a partition (default: no limit)."`
 	KVCopies     string        `name:"kv-copies" placeholder:"N" env:"HEARSAY_KV_COPIES" help:"How many members, or all, must have a KV write before its response; 1 responds at once (default: those that are alive, for about 1s at most)."`
 	LeaveTimeout time.Duration `default:"5s" env:"HEARSAY_LEAVE_TIMEOUT" help:"How long the agent may take to leave the cluster when it stops."`
+	ForgetDead   time.Duration `name:"forget-dead-after" default:"72h" env:"HEARSAY_FORGET_DEAD_AFTER" help:"How long a dead member counts before it is retired; at least 5m."`
 	ListLeft     time.Duration `default:"24h" env:"HEARSAY_LIST_LEFT" help:"How long lists show members that have left or were replaced."`
 	LogLevel     string        `enum:"debug,info,warn,error" default:"info" env:"HEARSAY_LOG_LEVEL" help:"Lowest level to log: ${enum}."`
 	LogFormat    string        `enum:"text,json" default:"text" env:"HEARSAY_LOG_FORMAT" help:"Format of the log on standard error: ${enum}."`
@@ -152,6 +153,7 @@ func (c *agentCmd) config() (agent.Config, error) {
 		DNS: c.DNS, DNSDomain: c.DNSDomain, DNSRecursors: list(c.DNSRecursors), DNSTTLs: list(c.DNSTTLs), DNSPacketMax: c.DNSPacketMax,
 		ServiceDir: c.ServiceDir, ServiceGuard: c.ServiceGuard, CheckCommands: c.CheckCommands, CheckNetworks: list(c.CheckNetworks),
 		StrictQueries: c.StrictQueries, CheckRedirects: c.Redirects, MaxStale: c.MaxStale, KVCopies: c.KVCopies, LeaveTimeout: c.LeaveTimeout, ListLeft: c.ListLeft, Version: version(),
+		ForgetDeadAfter: c.ForgetDead,
 	}
 	var errBind, errAdvertise error
 	cfg.Bind, errBind = expandAddress("bind", c.Bind)

@@ -1,4 +1,3 @@
-// Package census decides which members count; see docs/adr/0027-census.md.
 package census
 
 import "github.com/hearsay-gossip/hearsay/member"

@@ -156,6 +156,27 @@ func (s *Store) Compare(now member.Time, with effect.Peer) { s.exchange.begin(no
 // OnDifference begins an exchange with a peer that knows other writes, unless they may be on their way.
 func (s *Store) OnDifference(now member.Time, with effect.Peer) { s.exchange.onDifference(now, with) }
 
+// AskBeside asks a peer for the writes in its vector, although a transfer from another member is under way. It
+// does so only if they are fewer than half of what that member has left to send. Then the peer waits for it, too, so the slow link
+// is not that of this node.
+func (s *Store) AskBeside(now member.Time, peer effect.Peer, v wire.Vector) {
+	source, left := s.Coming(now)
+	left /= 2
+	for _, gap := range s.Gaps(v) {
+		left -= min(left, gap.To-gap.After)
+	}
+	if left > 0 && source != peer.ID {
+		s.exchange.sendVector(peer, false, allSlices)
+	}
+}
+
+// OnLevel notes that all is here that some peer has. Readers then do not wait for the end of a slow transfer.
+func (s *Store) OnLevel(now member.Time) {
+	if now.Sub(s.readers.since) >= pauseMax/2 {
+		s.readers.release()
+	}
+}
+
 // Slices returns a hash for each slice of the origins; false if there are so few that a whole vector is
 // as short.
 func (s *Store) Slices() (wire.SliceHashes, bool) {

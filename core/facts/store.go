@@ -304,23 +304,29 @@ func (s *Store) LoadingUntil() member.Time { return s.loading.until }
 
 // ShowsAll reports whether readers see each write that a vector names, or a later one of the same
 // key.
-func (s *Store) ShowsAll(v wire.Vector) bool {
-	_, _, missing := s.FirstMissing(v)
-	return !missing && !s.Holding() && !s.order.skipped
+func (s *Store) ShowsAll(v wire.Vector) bool { return s.KnowsAll(v) && !s.Holding() }
+
+// KnowsAll is ShowsAll for the present state, which readers may not see yet.
+func (s *Store) KnowsAll(v wire.Vector) bool {
+	for range s.Gaps(v) {
+		return false
+	}
+	return !s.order.skipped
 }
 
-// FirstMissing returns the first write that a vector names and this node does not know.
-func (s *Store) FirstMissing(v wire.Vector) (ref wire.Ref, seq uint64, missing bool) {
-	for e := (wire.VectorEntry{}); v.Next(&e); {
-		lacked := runsOf(&e)
-		if o := s.context.byRef[e.Ref]; o != nil {
-			lacked = lacked.without(nil, o.known)
-		}
-		if len(lacked) > 0 {
-			return e.Ref, lacked[0].After + 1, true
+// Gaps yields, for each origin, the first writes that a vector names and this node does not know.
+func (s *Store) Gaps(v wire.Vector) iter.Seq2[wire.Ref, wire.Run] {
+	return func(yield func(wire.Ref, wire.Run) bool) {
+		for e := (wire.VectorEntry{}); v.Next(&e); {
+			lacked := runsOf(&e)
+			if o := s.context.byRef[e.Ref]; o != nil {
+				lacked = lacked.without(nil, o.known)
+			}
+			if len(lacked) > 0 && !yield(e.Ref, lacked[0]) {
+				return
+			}
 		}
 	}
-	return 0, 0, false
 }
 
 // AppendOwn appends a [wire.Vector] that names all writes of this node in its present epoch.

@@ -4,11 +4,12 @@
 //
 // Evidence is always as of the time at which this node asked, since an answer may have waited for long.
 // There are two kinds of it: a peer had the same hash, or all that it listed is here by now.
-// Two things hold the evidence back, whatever other peers say: a write that is known to exist and is
-// not here, and the loss of half of the members.
+// A write that is not here holds the evidence back, whatever other peers say, once two members have it:
+// what one member alone has is that member's problem. The evidence for facts is also held back while
+// the census says that this node may be cut off from most members. That for metadata is not.
 //
 //   - ledger.go: the evidence, and what holds it back;
-//   - lacks.go: the metadata that is known to be missing;
-//   - side.go: whether this node is on the smaller side of a partition;
+//   - lacks.go, debts.go: the metadata and the facts that are known to be missing;
+//   - secondhand.go: what members tell each other of that;
 //   - status.go: the result.
 package freshness

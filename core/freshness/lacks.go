@@ -23,6 +23,7 @@ func (v Version) after(w Version) bool {
 type lack struct {
 	owner         member.NodeID
 	first, latest sighting
+	shared        sighting    // a version that another member than the owner has; zero if none is known
 	confirmed     member.Time // when a peer last named a version that is not here
 	ask           member.Time // when to ask for it next
 	overdue       bool
@@ -48,14 +49,22 @@ const (
 // asksMax bounds the questions of one review.
 const asksMax = 4
 
-// Lacks notes that a peer has metadata of an owner that is not here.
+// PeerHas is Lacks for metadata that a peer has listed. If that is not its own, two members have it.
+func (l *Ledger) PeerHas(now member.Time, peer, owner member.NodeID, v Version) {
+	l.Lacks(now, owner, v)
+	if k := l.lackOf[owner]; peer != owner && k.shared == (sighting{}) && l.cfg.Node.IsAlive(owner) {
+		k.shared = sighting{v, now, l.kinds[Metadata].proven}
+	}
+}
+
+// Lacks notes that an owner has written metadata that is not here.
 func (l *Ledger) Lacks(now member.Time, owner member.NodeID, v Version) {
 	l.noteLack(now, now, owner, v)
 }
 
 // noteLack is Lacks for metadata that some member saw at an earlier time.
 func (l *Ledger) noteLack(now, confirmed member.Time, owner member.NodeID, v Version) {
-	seen := sighting{v, now, l.proven[Metadata]}
+	seen := sighting{v, now, l.kinds[Metadata].proven}
 	k := l.lackOf[owner]
 	if k == nil {
 		if l.lackOf == nil {
@@ -63,7 +72,6 @@ func (l *Ledger) noteLack(now, confirmed member.Time, owner member.NodeID, v Ver
 		}
 		k = &lack{owner: owner, first: seen, latest: seen, confirmed: confirmed, ask: now.Add(l.cfg.Period / 2)}
 		l.lackOf[owner], l.lacks = k, append(l.lacks, k)
-		l.held = min(l.held, seen.proven)
 		l.soon(now)
 	}
 	k.confirmed = max(k.confirmed, confirmed)
@@ -88,18 +96,21 @@ func (l *Ledger) reviewLacks(now member.Time) {
 		if l.cfg.Node.HasMetadata(k.owner, k.first.Version) {
 			k.first = k.latest
 		}
+		if l.cfg.Node.HasMetadata(k.owner, k.shared.Version) {
+			k.shared = sighting{}
+		}
 		kept := l.periods(lackKept)
 		if !l.cfg.Node.IsAlive(k.owner) {
 			kept = l.periods(orphanKept)
 		}
 		ended := l.cfg.Node.HasMetadata(k.owner, k.first.Version) || now.Sub(k.confirmed) >= kept
-		late := now.Sub(k.first.at) >= l.status.Grace && (k.overdue || !l.cfg.Node.Loading(now))
+		late := now.Sub(k.first.at) >= l.status.Grace && (k.overdue || !l.cfg.Node.Loading(now, Metadata))
 		if overdue := late && !ended; overdue != k.overdue {
 			k.overdue = overdue
 			l.cfg.Out.Report(effect.Event{Kind: effect.MetaOverdue, ID: k.owner, Done: !overdue})
 		}
-		if ended && !l.cfg.Node.HasMetadata(k.owner, k.first.Version) { // the evidence since then had this exception
-			l.proven[Metadata] = min(l.proven[Metadata], k.first.proven)
+		if ended && k.shared != (sighting{}) { // the evidence since then had this exception
+			l.kinds[Metadata].proven = min(l.kinds[Metadata].proven, k.shared.proven)
 		}
 		if ended {
 			delete(l.lackOf, k.owner)

@@ -299,7 +299,7 @@ func (m *Machine) WantsRecord(s *wire.Stamp) bool {
 func (c *Config) expired(s member.State, age time.Duration) bool {
 	switch s {
 	case member.Dead:
-		return age >= c.Timing.DeadRetention
+		return age >= max(c.Timing.DeadRetention, c.Timing.ForgetDeadAfter)
 	case member.Left:
 		return age >= c.Timing.LeftRetention
 	}

@@ -17,12 +17,16 @@ type heal struct {
 	cfg    *Config
 	table  *table
 	send   *sender
+	judge  *judge
 	claims *claims
 
 	next  member.Time
 	seeds []netip.AddrPort
-	tries int
-	pool  []*entry // scratch
+	// forgotten are the last members that were taken out of the table without a word from them or from an
+	// operator, oldest first. They may still run behind a partition.
+	forgotten []*entry
+	tries     int
+	pool      []*entry // scratch
 }
 
 // healers is how many members of each side of a partition try to reach the other side in a heal
@@ -30,12 +34,15 @@ type heal struct {
 // periods is e^-6.
 const healers = 3
 
+// forgottenMax bounds heal.forgotten. One that still runs is enough to end a partition.
+const forgottenMax = 32
+
 // SetSeeds replaces the addresses at which the cluster may be found. The slice
 // is kept.
 func (m *Machine) SetSeeds(seeds []netip.AddrPort) { m.heal.seeds = seeds }
 
-// tick contacts a random dead member and a random seed, with probability healers/live, and forgets
-// members that have been gone for too long. Seeds are chosen separately from dead members.
+// tick contacts a random dead member, one that no longer counts, and a seed, with probability healers/live.
+// It forgets members that have been gone for too long. The three are chosen separately.
 // Otherwise a node that is alone with a hundred dead members would hardly ever try its only seed.
 func (h *heal) tick(now member.Time) {
 	if now < h.next {
@@ -46,8 +53,8 @@ func (h *heal) tick(now member.Time) {
 	if !draw.Chance(h.cfg.Rand, healers, max(h.table.Live()-1, 1)) {
 		return
 	}
-	dead, seeds := h.overdue(now), h.strangeSeeds()
-	if len(dead)+len(seeds) == 0 {
+	dead, lapsed, seeds := h.overdue(now), h.lapsed(now), h.strangeSeeds()
+	if len(dead)+len(lapsed)+len(seeds) == 0 {
 		return
 	}
 	h.tries++
@@ -57,6 +64,9 @@ func (h *heal) tick(now member.Time) {
 	}
 	if len(dead) > 0 {
 		h.contact(now, dead[draw.Below(h.cfg.Rand, len(dead))], lane)
+	}
+	if len(lapsed) > 0 {
+		h.contact(now, lapsed[draw.Below(h.cfg.Rand, len(lapsed))], lane)
 	}
 	if len(seeds) > 0 {
 		h.contactSeed(seeds[draw.Below(h.cfg.Rand, len(seeds))], lane)
@@ -74,9 +84,33 @@ func (h *heal) overdue(now member.Time) []*entry {
 	return h.pool
 }
 
+// lapsed returns the members that no longer count only because time has passed, and should be tried again.
+func (h *heal) lapsed(now member.Time) (due []*entry) {
+	for _, e := range h.table.gone {
+		if e.hasLapsed() && h.mayRetry(now, e) {
+			due = append(due, e)
+		}
+	}
+	for _, e := range h.forgotten {
+		if h.mayRetry(now, e) {
+			due = append(due, e)
+		}
+	}
+	return due
+}
+
+// hasLapsed reports whether a member was retired by [Timing].ForgetDeadAfter, which names no accuser.
+func (e *entry) hasLapsed() bool {
+	return e.state == member.Left && e.Claim().State != member.Left && e.by.IsZero()
+}
+
 // isDue reports whether a member is dead, and should be tried again.
 func (h *heal) isDue(now member.Time, e *entry) bool {
-	return e.state == member.Dead && now.Sub(e.retried) >= h.retryInterval(h.deadFor(now, e)) && !h.isTaken(e.Addr())
+	return e.state == member.Dead && h.mayRetry(now, e)
+}
+
+func (h *heal) mayRetry(now member.Time, e *entry) bool {
+	return now.Sub(e.retried) >= h.retryInterval(h.deadFor(now, e)) && !h.isTaken(e.Addr())
 }
 
 // tryUnproven opens a stream to a dead member whose crash is not proven. It is called when the host
@@ -96,7 +130,7 @@ func (h *heal) tryUnproven(now member.Time) {
 // isTaken reports whether a live member has an address. A dead member's address is taken if
 // its host was started again without the key.
 func (h *heal) isTaken(addr netip.AddrPort) bool {
-	return slices.ContainsFunc(h.table.entries, func(e *entry) bool { return !e.state.Gone() && e.Addr() == addr })
+	return slices.ContainsFunc(h.table.live, func(e *entry) bool { return e.Addr() == addr })
 }
 
 // deadFor returns for how long a member has been dead while this node could try to reach it.
@@ -119,7 +153,7 @@ func (h *heal) onPause(now member.Time, gap time.Duration) {
 }
 
 // retryInterval returns how often a dead member is contacted: in each heal period in its first
-// hour, then ever more rarely, until it is forgotten.
+// hour, then ever more rarely.
 func (h *heal) retryInterval(dead time.Duration) time.Duration {
 	const (
 		decay = 360 // the interval is 1/360 of the time it has been dead
@@ -167,14 +201,33 @@ func (h *heal) strangeSeeds() []netip.AddrPort {
 	return strange
 }
 
+// forgetExpired retires and forgets the members whose time is over.
 func (h *heal) forgetExpired(now member.Time) {
-	for i := 0; i < len(h.table.gone); {
-		if e := h.table.gone[i]; e != h.table.self && h.cfg.expired(e.state, elapsed(now, e.since)) {
-			h.claims.forget(e) // takes e out of h.table.gone
-			continue
+	h.forgotten = slices.DeleteFunc(h.forgotten, func(e *entry) bool {
+		_, back := h.table.find(e.ID())
+		return back
+	})
+	limit := h.cfg.Timing.ForgetDeadAfter
+	for _, e := range slices.Clone(h.table.gone) {
+		switch {
+		case e == h.table.self:
+		case h.cfg.expired(e.state, elapsed(now, e.since)):
+			if e.state == member.Dead || e.hasLapsed() {
+				h.forgotten = append(h.forgotten, e)
+			}
+			h.claims.forget(e)
+		case e.state == member.Dead && limit > 0 && h.deadFor(now, e) >= limit:
+			h.retire(now, e, member.NodeID{})
 		}
-		i++
 	}
+	h.forgotten = slices.Delete(h.forgotten, 0, max(len(h.forgotten)-forgottenMax, 0))
+}
+
+// retire turns a dead member into one that has left, and spreads that.
+func (h *heal) retire(now member.Time, e *entry, by member.NodeID) {
+	retired := e.claim()
+	retired.State = member.Left
+	h.judge.becomeGone(now, e, retired, by, elapsed(now, e.since))
 }
 
 // Retire turns a dead member into one that has left, when an operator asks for it: it is no
@@ -184,8 +237,6 @@ func (m *Machine) Retire(now member.Time, id member.NodeID) bool {
 	if !known || e.state != member.Dead {
 		return false
 	}
-	retired := e.claim()
-	retired.State = member.Left
-	m.judge.becomeGone(now, e, retired, m.table.self.ID(), elapsed(now, e.since))
+	m.heal.retire(now, e, m.table.self.ID())
 	return true
 }

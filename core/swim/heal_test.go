@@ -289,3 +289,25 @@ func TestStallsAreNoReasonToTryTheDeadOften(t *testing.T) {
 		t.Errorf("the dead are tried %d times in ten minutes, want at most twice each", tries)
 	}
 }
+
+// Members that wait longer take the retirement from the first one, so their roots stay equal.
+func TestADeadMemberIsRetiredAfterItsTime(t *testing.T) {
+	first := newRig(t, 4, func(c *Config) { c.Timing.ForgetDeadAfter = 10 * time.Minute })
+	later := newRig(t, 4)
+	first.kill(1, 3)
+	later.kill(1, 3)
+	first.now = first.entry(1).since.Add(10*time.Minute - 1)
+	first.heal.forgetExpired(first.now)
+	first.wantStandings(map[int]member.Standing{1: member.Silent})
+	first.clear()
+	first.heal.forgetExpired(first.now + 1)
+	first.wantStandings(map[int]member.Standing{1: member.Ended})
+	if len(first.out.Rumors) != 1 {
+		t.Errorf("%d rumors", len(first.out.Rumors))
+	}
+	later.OnAccuse(later.now, newPerson(2).peer(), new(first.entry(1).verdict(first.now)))
+	later.wantStandings(map[int]member.Standing{1: member.Ended})
+	if later.Hash() != first.Hash() || len(later.heal.lapsed(later.now.Add(time.Hour))) != 1 {
+		t.Error("the other member has another root, or does not try to reach the retired one")
+	}
+}

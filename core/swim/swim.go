@@ -158,7 +158,7 @@ func (m *Machine) connect() {
 		cfg: cfg, table: table, send: send, signer: &m.signer, forming: &m.forming,
 		flaps: &m.flaps, degraded: &m.degraded, answers: &m.answers, judge: &m.judge, drops: &m.drops, payload: &m.payload,
 	}
-	m.heal = heal{cfg: cfg, table: table, send: send, claims: &m.claims}
+	m.heal = heal{cfg: cfg, table: table, send: send, judge: &m.judge, claims: &m.claims}
 	m.leaving = leaving{cfg: cfg, table: table, send: send, signer: &m.signer}
 	m.twin = twin{cfg: cfg, table: table, signer: &m.signer, drops: &m.drops}
 }

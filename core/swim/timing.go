@@ -50,6 +50,11 @@ type Timing struct {
 	// DeadRetention and LeftRetention are how long dead members, and those that left, stay in
 	// the table. Dead members are contacted again during that time.
 	DeadRetention, LeftRetention time.Duration
+	// ForgetDeadAfter is how long a dead member counts: for a side of a partition, for the cleanup of deleted
+	// facts, and with its metadata. Then it is retired, as an operator would do it. That spreads, so the
+	// smallest value in a cluster decides. The member may return at any time, and loses nothing. It must be at
+	// least five minutes. 0 means DeadRetention, and a larger value extends that.
+	ForgetDeadAfter time.Duration
 	// Without switches rules of the detector off, to measure them in the simulator.
 	//
 	// Deprecated: nodes ignore it, since they need all rules.
@@ -98,6 +103,9 @@ func Local() Timing {
 	return t
 }
 
+// forgetDeadMin outlasts a reboot, and the time that the members behind a partition take to be found dead.
+const forgetDeadMin = 5 * time.Minute
+
 // countMax bounds the counts: more helpers or witnesses than this is a mistake.
 const countMax = 16
 
@@ -117,6 +125,9 @@ func (t Timing) Validate() error {
 	positive("heal period", int64(t.HealPeriod))
 	positive("dead retention", int64(t.DeadRetention))
 	positive("left retention", int64(t.LeftRetention))
+	if t.ForgetDeadAfter != 0 && t.ForgetDeadAfter < forgetDeadMin {
+		errs = append(errs, fmt.Errorf("timing: forget-dead-after %s is below %s", t.ForgetDeadAfter, forgetDeadMin))
+	}
 	if t.ProbeTimeout*4 > t.ProbePeriod {
 		errs = append(errs, fmt.Errorf("timing: probe timeout %s exceeds a quarter of the probe period %s",
 			t.ProbeTimeout, t.ProbePeriod))

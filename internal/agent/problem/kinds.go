@@ -137,7 +137,7 @@ var Kinds = []Kind{
 		Remedy: "Delete KV entries, or give them a TTL. Writes fail when the store is full.",
 	},
 	{
-		Code: api.ProblemFactsDiffer, Severity: warning, rule: func(s *Sight) finding { return finding{cause: s.Lag} },
+		Code: api.ProblemFactsDiffer, Severity: warning, rule: writesUnsent,
 		Remedy: "Run hearsay lag to see who lacks which writes, and check the network to them.",
 	},
 	{

@@ -151,6 +151,14 @@ func dataStale(s *Sight) finding {
 	return out
 }
 
+// writesUnsent finds writes that do not reach all members. Only their writer reports them.
+func writesUnsent(s *Sight) finding {
+	if s.Freshness.Unsent {
+		return found("other members cannot get the services or the metadata of this agent")
+	}
+	return finding{cause: s.Lag}
+}
+
 // brokenPaths returns the rule for one fault, whose cause is a text and the names of the peers.
 func brokenPaths(fault view.PathFault, text string) func(*Sight) finding {
 	return func(s *Sight) (out finding) {

@@ -32,6 +32,7 @@ type settings struct {
 	Bind          string   `toml:"bind,omitempty"`
 	Advertise     string   `toml:"advertise,omitempty"`
 	Join          []string `toml:"join,omitempty"`
+	ForgetDead    string   `toml:"forget-dead-after,omitempty"`
 	Data          string   `toml:"data"`
 	HTTP          string   `toml:"http"`
 	TLSCert       string   `toml:"tls-cert,omitempty"`
@@ -63,6 +64,7 @@ func (s *survey) settings(ctx context.Context, f *folder, tokenFile string) stri
 		out.Name = s.Node
 	}
 	out.Zone = s.self.Meta[zoneKey]
+	out.ForgetDead = f.text("reconnect_timeout") // Consul allows no less than 8 hours
 	s.addresses(&out, f)
 	s.listeners(&out, f)
 	domains := slices.DeleteFunc([]string{strings.Trim(config.DNSDomain, "."), strings.Trim(config.DNSAltDomain, ".")},

@@ -13,16 +13,18 @@ import (
 // The time of the last evidence changes every second. It is kept apart, so that an idle node
 // allocates nothing.
 type publishedFreshness struct {
-	proven atomic.Int64
-	rest   atomic.Pointer[freshness.Status]
+	proven, metaProven atomic.Int64
+	rest               atomic.Pointer[freshness.Status]
 }
 
 // publishFreshness must follow the publication of the facts that it speaks of.
 func (l *Loop) publishFreshness() {
 	p, s := &l.driver.freshness, l.Machine.Freshness()
 	p.proven.Store(int64(s.Proven))
+	p.metaProven.Store(int64(s.Meta.Proven))
 	old := p.rest.Load()
-	if old == nil || old.Cause != s.Cause || old.Apart != s.Apart || !slices.Equal(old.Missing, s.Missing) || !slices.Equal(old.Behind, s.Behind) || !slices.Equal(old.Unmet, s.Unmet) {
+	if old == nil || old.Cause != s.Cause || old.Meta.Cause != s.Meta.Cause || old.Apart != s.Apart || old.Unsent != s.Unsent ||
+		!slices.Equal(old.Missing, s.Missing) || !slices.Equal(old.Behind, s.Behind) || !slices.Equal(old.Unmet, s.Unmet) {
 		p.rest.Store(new(s))
 	}
 }
@@ -35,11 +37,12 @@ func (d *Driver) Apart() bool {
 
 // Freshness says how old the data of the node may be.
 func (d *Driver) Freshness() view.Freshness {
-	s := freshness.Status{Cause: freshness.NeverSynced}
+	unknown := freshness.Proof{Cause: freshness.NeverSynced}
+	s := freshness.Status{Proof: unknown, Meta: unknown}
 	if published := d.freshness.rest.Load(); published != nil {
 		s = *published
 	}
-	s.Proven = core.Time(d.freshness.proven.Load())
+	s.Proven, s.Meta.Proven = core.Time(d.freshness.proven.Load()), core.Time(d.freshness.metaProven.Load())
 	if p := d.published.Load(); p != nil {
 		s.Disordered = p.disordered
 	}

@@ -1,0 +1,95 @@
+// Package census decides which members count, and from that whether this node may be cut off from most
+// of them; see docs/adr/0027-census.md. Other packages read the results, and do not count members themselves.
+//
+//   - standing.go: the standing of one member;
+//   - census.go: the count of all;
+//   - side.go: whether this node is on the smaller side of a partition;
+//   - rollcall.go: pings that find that out sooner than suspicions do;
+//   - expected.go: whom a node that has just started has to look for.
+package census
+
+import (
+	"net/netip"
+	"time"
+
+	"github.com/hearsay-gossip/hearsay/member"
+)
+
+// Member is another member.
+type Member struct {
+	ID       member.NodeID
+	Name     member.Name
+	Addr     netip.AddrPort
+	Standing member.Standing
+	Since    member.Time
+	// Retired: it has ended by a decision of others, so nobody knows on which side it is.
+	Retired bool
+}
+
+// Node is what a Census needs of its node.
+type Node interface {
+	// Absent returns the other members that are not present, and how many are, with this node.
+	Absent() (absent []Member, present int)
+	// Known returns all members.
+	Known() []Member
+	IsAlive(id member.NodeID) bool
+	// Sample returns some other members that are present; all of them if there are no more than that.
+	Sample(most int) []member.NodeID
+	// Ping pings a member, on a stream or on the lane that is likely to work.
+	Ping(now member.Time, id member.NodeID, stream bool)
+}
+
+// Count is the result of a census. Its slices are replaced, never changed.
+type Count struct {
+	// HasPeers: another member is present.
+	HasPeers bool
+	// Missing are the silent members.
+	Missing []member.NodeID
+	// Outnumbered is since when this node may be on the smaller side of a partition, or on one of two
+	// equal sides; member.Never if it is not.
+	Outnumbered member.Time
+	// Unmet are the members of an earlier epoch that this node has not found again, if they are at least as
+	// many as the live ones.
+	Unmet []member.Name
+	// Unanswered: this node has met no member yet, and has a seed that may be one.
+	Unanswered bool
+}
+
+// Apart reports whether most members may be out of reach.
+func (c Count) Apart() bool { return c.Outnumbered != member.Never || c.Unmet != nil }
+
+// Alone reports whether this node is the whole cluster.
+func (c Count) Alone() bool { return !c.HasPeers && !c.Apart() && !c.Unanswered }
+
+// Census counts the members for one node. Not for concurrent use. Methods that return changed
+// report whether the next count may differ.
+type Census struct {
+	node   Node
+	period time.Duration // of probes
+	window time.Duration // the longest time that the members behind one partition take to be found missing
+
+	expected
+	call rollCall
+	last Count
+}
+
+// New returns the census of a node that knows only itself.
+func New(node Node, probePeriod, suspicionMax time.Duration) *Census {
+	// However short suspicions are, it takes many probes to find all members behind a partition.
+	window := max(3*suspicionMax, 60*probePeriod)
+	return &Census{node: node, period: probePeriod, window: window, call: rollCall{next: member.Never}, last: Count{Outnumbered: member.Never}}
+}
+
+// Last returns the last count.
+func (c *Census) Last() Count { return c.last }
+
+// Take counts the members.
+func (c *Census) Take() Count {
+	absent, present := c.node.Absent()
+	since, missing := c.side(absent, present)
+	if since != member.Never {
+		since = min(c.last.Outnumbered, since.Add(-c.period)) // a probe has failed before the first suspicion
+	}
+	c.last = Count{HasPeers: present > 1, Missing: missing, Outnumbered: since, Unmet: c.unmet(c.node), Unanswered: c.unanswered()}
+	return c.last
+}
