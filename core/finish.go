@@ -87,8 +87,6 @@ func (m *Machine) deliverEvents(now Time) {
 			id := e.ID // the calls below append events, which may invalidate e
 			if e.Kind == effect.MemberDied {
 				m.messages.Lost(now, id)
-			} else if e.By == id {
-				m.facts.OnGoodbye()
 			}
 			m.facts.OnMember(id)
 			m.opinions.Forget(id)

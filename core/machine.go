@@ -109,7 +109,8 @@ func (m *Machine) start(now Time) {
 	m.ledgerNode = ledgerNode{m: m}
 	m.census = census.New(&m.ledgerNode, cfg.Timing.ProbePeriod, cfg.Timing.SuspicionMax)
 	m.ledger = freshness.New(now, freshness.Config{ID: cfg.ID, Node: &m.ledgerNode, Census: m.census, Out: &m.out, Period: cfg.Timing.ProbePeriod})
-	members, electorate := &roster{swim: m.swim, zones: m.zones, rejected: m.admission.epochOf}, &electorate{swim: m.swim}
+	members := &roster{swim: m.swim, zones: m.zones, rejected: m.admission.epochOf}
+	electorate := &electorate{swim: m.swim, census: m.census, seedsUntil: now.Add(m.silenceMax())}
 	if cfg.Broadcasts.RTOStart == 0 {
 		cfg.Broadcasts.RTOStart = cfg.Timing.ProbeTimeout
 	}
@@ -184,7 +185,7 @@ func (m *Machine) Step(now Time, in Input) *Output {
 	case *Unreachable:
 		m.onUnreachable(now, in)
 	case *Former:
-		m.census.Expect(in.Names, now.Add(cmp.Or(m.cfg.Timing.ForgetDeadAfter, m.cfg.Timing.DeadRetention)))
+		m.census.Expect(in.Names, now.Add(m.silenceMax()))
 		m.ledger.OnMembers(now)
 	case *Seeds:
 		m.swim.SetSeeds(in.Addrs)
@@ -242,6 +243,11 @@ func (m *Machine) Step(now Time, in Input) *Output {
 	}
 	m.finish(now)
 	return &m.output
+}
+
+// silenceMax returns for how long a node counts of which nothing is heard.
+func (m *Machine) silenceMax() time.Duration {
+	return cmp.Or(m.cfg.Timing.ForgetDeadAfter, m.cfg.Timing.DeadRetention)
 }
 
 // pauseMin returns how late a step must be to show that this node was not running. A shorter delay may

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/hearsay-gossip/hearsay/core/census"
 	"github.com/hearsay-gossip/hearsay/core/effect"
 	"github.com/hearsay-gossip/hearsay/core/facts"
 	"github.com/hearsay-gossip/hearsay/core/swim"
@@ -62,11 +63,13 @@ func (r *roster) Named(names []string) ([]effect.Contact, bool) {
 // electorate is the member table as shared facts see it: these members decide together which
 // deletions can be forgotten. The list is made again only if it is needed after a change.
 type electorate struct {
-	swim    *swim.Machine
-	version uint64
-	hash    uint64
-	members []facts.Member
-	present []facts.Member // those of them that are not dead; the same slice if none is
+	swim       *swim.Machine
+	census     *census.Census
+	seedsUntil Time // when seeds that have never answered cease to count
+	version    uint64
+	hash       uint64
+	members    []facts.Member
+	present    []facts.Member // those of them that are not dead; the same slice if none is
 }
 
 // Set implements [facts.Members].
@@ -91,11 +94,11 @@ func (e *electorate) Set() (hash uint64, members, present []facts.Member) {
 	return e.hash, e.members, e.present
 }
 
-// Live implements [facts.Members].
-func (e *electorate) Live() int { return e.swim.Live() }
-
-// Seeking implements [facts.Members].
-func (e *electorate) Seeking() bool { return e.swim.Seeking() }
+// Apart implements [facts.Members].
+func (e *electorate) Apart(now Time) bool {
+	count := e.census.Last()
+	return count.Apart() || count.Unanswered && now < e.seedsUntil
+}
 
 // Random implements [facts.Members].
 func (e *electorate) Random() (effect.Contact, bool) { return e.swim.Anybody() }

@@ -18,7 +18,7 @@ const (
 	// holdMax is for how long absent members hold back a deletion. One that is still remembered has had a day to
 	// see it. A node knows nothing of members that died before it joined, so where all hosts are young they would
 	// otherwise hold back everything for ever.
-	holdMax = missingMax + 24*time.Hour
+	holdMax = 4 * 24 * time.Hour
 	// unmetMax is for how long a node keeps the leases of a writer that it has never met, which may be behind a
 	// partition. Members that have met the writer end them sooner, and an audit tells the others.
 	unmetMax = 48 * time.Hour
@@ -28,7 +28,7 @@ const (
 type forgettable struct {
 	context *context
 	all     stable // the absent members have seen these, too
-	present stable // nil if they are too few to go on without the others
+	present stable // the present ones have seen these
 	before  int64  // writes before this time wait for no absent member, in milliseconds since 1970
 }
 
@@ -38,11 +38,8 @@ func (f *forgettable) has(e *Entry) bool {
 }
 
 // collect forgets the deletions that all members have seen, and the records of replaced writes.
-func (r *round) collect(all stable, few bool) {
-	f := forgettable{context: r.context, all: all, before: int64(r.wall) - holdMax.Milliseconds()}
-	if !few {
-		f.present = commonOf(r.parts)
-	}
+func (r *round) collect(all stable) {
+	f := forgettable{context: r.context, all: all, present: commonOf(r.parts), before: int64(r.wall) - holdMax.Milliseconds()}
 	for _, o := range r.context.origins {
 		if o.garbage > 0 {
 			r.keys.sweep(o, func(e *Entry) *Entry { return r.remains(&f, e) })

@@ -53,7 +53,6 @@
 //	exchange.go   finds out which writes a peer lacks: roots, slices and vectors
 //	answer.go     sends them, in ranges
 //	audit.go      finds entries that should have been deleted
-//	quorum.go     says whether enough members are here to forget
 //	absent.go     keeps what dead members have seen
 //	round.go      finds what all members have seen, and forgets it (collect.go)
 //

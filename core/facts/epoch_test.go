@@ -145,4 +145,3 @@ func TestALaterEpochThatOthersRememberIsOutranked(t *testing.T) {
 		}
 	}
 }
-

@@ -14,11 +14,9 @@ type Members interface {
 	// Random returns a member that is alive, other than this node; false if there is
 	// none.
 	Random() (effect.Contact, bool)
-	// Live returns how many members are alive, this node included.
-	Live() int
-	// Seeking reports whether there are addresses at which other nodes may be, but no live
-	// member is known there.
-	Seeking() bool
+	// Apart reports whether most members may be out of reach, or not in the member table yet. No round is
+	// held then, since a writer that is no member here may be one elsewhere.
+	Apart(now member.Time) bool
 }
 
 // Member is a member in one of its epochs.

@@ -19,7 +19,7 @@ var ErrDamaged = errors.New("saved shared facts are damaged")
 const (
 	// recordWrites: writes, one for each key.
 	recordWrites = 'w'
-	// recordContext: the time of the store and its electorate, and ranges that name the known
+	// recordContext: the time of the store and its number of members, and ranges that name the known
 	// writes. The last record of a state ends with a vector; see contextHead and
 	// origin.appendAcked.
 	recordContext = 'c'

@@ -50,12 +50,10 @@ func (c *club) Set() (hash uint64, members, present []Member) {
 	return hash, members, slices.DeleteFunc(slices.Clone(members), func(m Member) bool { return slices.Contains(c.dead, m.ID) })
 }
 
-func (c *club) Live() int {
-	_, _, present := c.Set()
-	return len(present)
+func (c *club) Apart(member.Time) bool {
+	_, members, present := c.Set()
+	return c.seeks || 2*len(present) <= len(members)
 }
-
-func (c *club) Seeking() bool { return c.seeks }
 
 func (c *club) Random() (effect.Contact, bool) {
 	c.turn++

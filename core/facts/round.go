@@ -29,7 +29,6 @@ type round struct {
 	begun  member.Time
 	moved  member.Time // when this node last heard of another member that has taken part
 	done   bool
-	quorum quorum
 	absent absent
 	// settled is how things stood at the end of the last round, if all knew the same.
 	settled standing
@@ -83,7 +82,7 @@ func (r *round) tick(now member.Time) {
 		r.next = now.Add(roundEvery)
 		return
 	}
-	if !r.quorum.met(now, len(members), r.unmet(members)) {
+	if r.cfg.Members.Apart(now) {
 		r.dropExpired(now, uint64(r.clock.wall(now).Millis()), 1) // this may last for days, and they would fill the store
 		r.next = now.Add(roundEvery)
 		return
@@ -178,10 +177,6 @@ func (r *round) trim() {
 	r.enough = r.keys.garbage
 }
 
-// unmet reports whether this node is alone, and has not reached its seeds: it may not have met the
-// others yet.
-func (r *round) unmet(members []Member) bool { return len(members) == 1 && r.cfg.Members.Seeking() }
-
 // begin begins a round, in which nobody has taken part yet.
 func (r *round) begin(now member.Time, set uint64, size int, number uint64) {
 	r.begun, r.moved, r.set, r.number, r.done, r.wall = now, now, set, number, false, ^uint64(0)
@@ -257,7 +252,7 @@ func (r *round) receive(now member.Time, from effect.Peer, m *wire.Round) {
 		return
 	}
 	hash, members, present := r.members()
-	if m.Set != hash || len(m.Members) != (len(present)+7)/8 || !r.quorum.met(now, len(members), r.unmet(members)) {
+	if m.Set != hash || len(m.Members) != (len(present)+7)/8 || r.cfg.Members.Apart(now) {
 		return // this node or the peer does not yet know all members
 	}
 	if r.set == hash && m.Number > r.number+roundLeap {
@@ -335,17 +330,13 @@ func (r *round) end(now member.Time, members, present []Member) bool {
 			return false // a missing write may be older than a deletion, and must not arrive after that is forgotten
 		}
 	}
-	few := len(present) < len(members) && !r.quorum.most(len(present))
 	r.dropExpired(now, r.wall, len(present))
-	r.quorum.onRound(len(members), len(present))
 	r.absent.onRound(r.parts, present, members)
 	for _, o := range r.context.origins {
 		o.wanted = r.parts[o.ref] != nil && r.differs(o)
 	}
-	if !few { // otherwise a writer that is no member here may be one on the other side
-		r.endLeases(now, members)
-	}
-	r.collect(r.absent.seenByAll(r.parts, present, members), few)
+	r.endLeases(now, members)
+	r.collect(r.absent.seenByAll(r.parts, present, members))
 	r.settle()
 	r.done, r.next = true, now.Add(roundEvery)
 	return true

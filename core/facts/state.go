@@ -33,16 +33,18 @@ func (s *Store) State() State {
 }
 
 // contextHead returns the beginning of a context record: its letter, the time of the hybrid clock,
-// and the electorate.
+// and the number of live members. Only release 0.4 reads that, after a downgrade.
 func (s *Store) contextHead() []byte {
 	b := binary.BigEndian.AppendUint64([]byte{recordContext}, uint64(s.clock.last))
-	return binary.BigEndian.AppendUint32(b, uint32(s.round.quorum.electorate))
+	var present []Member
+	if s.cfg.Members != nil {
+		_, _, present = s.cfg.Members.Set()
+	}
+	return binary.BigEndian.AppendUint32(b, uint32(len(present)))
 }
 
-// parseContextHead reads what contextHead wrote behind the letter.
-func parseContextHead(b []byte) (last Time, electorate int) {
-	return Time(binary.BigEndian.Uint64(b)), int(binary.BigEndian.Uint32(b[8:]))
-}
+// parseContextHead reads the time that contextHead wrote behind the letter.
+func parseContextHead(b []byte) Time { return Time(binary.BigEndian.Uint64(b)) }
 
 // appendAcked appends an entry of a vector which says that other members have all writes of the origin.
 // Only release 0.4 reads it, after a downgrade. It would otherwise report this node's writes as lost.
@@ -108,9 +110,7 @@ func (s *Store) restore(now member.Time, records iter.Seq[[]byte]) {
 func (s *Store) restorePart(now member.Time, t wire.Type, body []byte) (err error) {
 	switch t {
 	case recordContext:
-		last, electorate := parseContextHead(body)
-		s.clock.hear(now, last)
-		s.round.quorum.restore(electorate)
+		s.clock.hear(now, parseContextHead(body))
 	case wire.TypeFactWrite:
 		var m wire.FactWrite
 		if err = m.Decode(body); err == nil {

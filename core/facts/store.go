@@ -266,18 +266,12 @@ func (s *Store) Dropped() (count uint64) {
 // OnMember tells the store that a member has died, left, returned or restarted. Only the leases of
 // its present epoch hold, and only if it is alive.
 func (s *Store) OnMember(id member.NodeID) {
-	if s.cfg.Members != nil {
-		s.round.quorum.grow(s.cfg.Members.Live())
-	}
 	for _, o := range s.context.originsOf(id) {
 		o.met = o.met || s.cfg.Alive != nil && s.cfg.Alive(id, o.epoch)
 		s.keys.judgeLeases(o)
 		s.order.onMember(o)
 	}
 }
-
-// OnGoodbye tells the store that a member has left by its own word. No quorum waits for it any more.
-func (s *Store) OnGoodbye() { s.round.quorum.left++ }
 
 // Shown returns the keys as readers should see them now; see type readers. It always includes the
 // writes of this node.

@@ -180,9 +180,6 @@ func (h *heal) contactSeed(seed netip.AddrPort, lane effect.Lane) {
 	h.send.ping(h.send.nextSeq())
 }
 
-// Seeking reports whether there are seeds at which no live member is known to be.
-func (m *Machine) Seeking() bool { return len(m.heal.strangeSeeds()) > 0 }
-
 // strangeSeeds returns the seeds at which no live member is known to be.
 func (h *heal) strangeSeeds() []netip.AddrPort {
 	if len(h.seeds) == 0 {

@@ -52,19 +52,11 @@ func (n *node) Set() (hash uint64, lives, present []facts.Member) {
 	return hash, lives, present
 }
 
-// Live implements [facts.Members].
-func (n *node) Live() int {
-	live := 0
-	for i := range n.peers {
-		if n.peers[i].state == member.Alive {
-			live++
-		}
-	}
-	return live
+// Apart implements [facts.Members].
+func (n *node) Apart(member.Time) bool {
+	_, members, present := n.Set()
+	return 2*len(present) <= len(members)
 }
-
-// Seeking implements [facts.Members]: these nodes have no seeds.
-func (n *node) Seeking() bool { return false }
 
 // Random implements [facts.Members].
 func (n *node) Random() (effect.Contact, bool) {
