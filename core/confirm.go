@@ -157,14 +157,14 @@ func (cs *confirmations) lacking(upTo uint64) (ids []member.NodeID) {
 // members, they are asked at a steady pace whether they have caught up.
 func (cs *confirmations) askDue() Time {
 	due, asked := member.Never, cs.inquiry.askedAt
-	live := time.Duration(cs.swim.Live())
+	live := cs.swim.Live()
 	if cs.warned > asked && len(cs.coverage.laggards) > 0 {
-		due = asked.Add(inquiryPause + live*inquiryShare)
+		due = asked.Add(inquiryPause + time.Duration(live)*inquiryShare)
 	}
 	if len(cs.waiting) > 0 {
 		began := cs.waiting[0].began
 		last := max(began, asked)
-		late := receiptWait + receiptTrips*cs.broadcasts.RoundTrip() + live*receiptShare
+		late := receiptWait + receiptTrips*cs.broadcasts.RoundTrip() + time.Duration(live)*receiptShare
 		due = min(due, last.Add(max(late, last.Sub(began))))
 	}
 	return due
