@@ -183,7 +183,13 @@ func (m *Machine) compareAck(now Time, from Peer, a *wire.Ack, rest []byte) {
 		m.swim.Answered(now, from.ID, asOf)
 	}
 	m.ledger.Answered(now, from.ID, asOf)
-	factsAsOf := m.weigh(now, from, rest, asOf)
+	theirs := &c.context
+	body, knowsThisNode := find(rest, wire.TypeContext)
+	knowsThisNode = knowsThisNode && theirs.Decode(body) == nil
+	var factsAsOf Time
+	if knowsThisNode { // otherwise the ack lacks the mark even if the peer is unsure
+		factsAsOf = m.weigh(now, from, rest, asOf)
+	}
 	switch {
 	case a.Root == m.sync.hash(), a.Root == c.root: // in the second case, only this node has got more since
 		m.ledger.Prove(now, freshness.Metadata, from.ID, asOf)
@@ -191,9 +197,8 @@ func (m *Machine) compareAck(now Time, from Peer, a *wire.Ack, rest []byte) {
 		m.sync.start(now, from)
 	}
 	mine, _ := m.facts.Roots()
-	body, found := find(rest, wire.TypeContext)
-	switch theirs := &c.context; {
-	case !found || theirs.Decode(body) != nil: // the peer does not know this node yet
+	switch {
+	case !knowsThisNode:
 		if m.ledger.Needs(now, freshness.Facts) || from.Lane == Stream {
 			m.askVector(now, from, allSlices)
 		}

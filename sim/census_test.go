@@ -199,3 +199,23 @@ func TestASpotFleetNeedsNoOperator(t *testing.T) {
 		}
 	}
 }
+
+// A node that does not know the sender of a ping yet says nothing of its data, and so does not count as sure of it.
+func TestRestartedNodesDoNotTakeEachOtherForSure(t *testing.T) {
+	testsize.Slow(t)
+	for seed := range uint64(60) {
+		lab := sim.New(t, sim.Options{Nodes: 5, Seed: seed})
+		lab.Advance(2 * time.Second)
+		lab.Cut(sim.Span(0, 2), sim.Span(2, 5))
+		lab.Kill(0)
+		lab.Kill(1)
+		lab.SetNetwork(sim.Network{Latency: 100 * time.Millisecond, Jitter: 400 * time.Millisecond, Loss: 0.3})
+		lab.Start(0, 1)
+		lab.Start(1, 0)
+		during(lab, 10*time.Second, time.Second, sim.Span(0, 2), func(n *sim.Node) {
+			if f := n.Freshness(); len(f.Unmet) < 3 {
+				t.Fatalf("seed %d: %s has %+v", seed, n.Name(), f)
+			}
+		})
+	}
+}
