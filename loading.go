@@ -131,14 +131,7 @@ func (n *Node) load(machine *loading.Machine) (pause time.Duration) {
 	var d loading.Decision
 	err := n.driver.Write(context.Background(), func(l *driver.Loop) error {
 		_, lacked := n.LackedKey()
-		switch {
-		case lacked && n.loader.blank:
-			machine.Outside = loading.Rejected
-		case l.NoAddress():
-			machine.Outside = loading.Unnamed
-		default:
-			machine.Outside = 0
-		}
+		machine.Refused, machine.Unnamed = lacked && n.loader.blank, l.NoAddress()
 		d = l.Lens.Load(l.Now(), machine, l.NoSeed(), n.loader.peers, l.Step)
 		if pause = loadEvery; l.Machine.Live() < 2 && (d.Err == nil || loading.Allows(d.Err, loading.Facts)) {
 			pause = aloneEvery

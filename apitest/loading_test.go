@@ -190,7 +190,7 @@ func TestANodeWhoseSeedHasNoAddressIsReadyAndNotLoaded(t *testing.T) {
 			break
 		}
 		resolver.use(fakeResolver{"seed.example": {addrOf(1).Addr().String()}})
-		loadedAfter(t, n)
+		_, _ = loadedAfter(t, n) // the reasons before that do not matter
 		if _, found := n.Facts("").Get("mode"); !found || n.Stats().JoinProblem != "" {
 			t.Errorf("once the name exists, the key is found: %v, with the problem %q", found, n.Stats().JoinProblem)
 		}

@@ -129,6 +129,9 @@ func Start(ctx context.Context, node *hearsay.Node, cfg Config) (*Keyring, error
 	return k, nil
 }
 
+// leftFor is how long after its leave a former member gets on the list of a new key.
+const leftFor = datadir.LeftFor
+
 // savedMembers returns the other members that the data directory of a node had at its start.
 func savedMembers(node *hearsay.Node) (former []hearsay.Member) {
 	for _, p := range datadir.PeersOf(node) {

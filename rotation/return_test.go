@@ -13,7 +13,6 @@ import (
 	"time"
 
 	"github.com/hearsay-gossip/hearsay"
-	"github.com/hearsay-gossip/hearsay/internal/datadir"
 	"github.com/hearsay-gossip/hearsay/internal/lab/testsize"
 	"github.com/hearsay-gossip/hearsay/member"
 	"github.com/hearsay-gossip/hearsay/seal"
@@ -225,7 +224,7 @@ func TestAMemberThatLeftMoreThanADayAgoGetsOnNoList(t *testing.T) {
 	m, now := newMachine(seal.DevRing("test"), nil), time.Unix(1e9, 0)
 	m.former = []hearsay.Member{{ID: member.NodeID{1}, Name: "gone", State: member.Left, Since: now}}
 	for i, want := range []int{1, 0} {
-		m.tidy(nil, now.Add(datadir.LeftFor+time.Duration(i)*time.Second))
+		m.tidy(nil, now.Add(leftFor+time.Duration(i)*time.Second))
 		if got := m.remembered(nil); len(got) != want {
 			t.Errorf("%d s after a day: %+v", i, got)
 		}

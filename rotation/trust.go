@@ -8,7 +8,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/hearsay-gossip/hearsay/internal/datadir"
 	"github.com/hearsay-gossip/hearsay/member"
 	"github.com/hearsay-gossip/hearsay/seal"
 	"github.com/hearsay-gossip/hearsay/view"
@@ -173,7 +172,7 @@ func (m *machine) tidy(members []view.Member, now time.Time) {
 		m.Recipients = nil
 	}
 	m.former = slices.DeleteFunc(m.former, func(old view.Member) bool {
-		return old.State == member.Left && now.Sub(old.Since) > datadir.LeftFor
+		return old.State == member.Left && now.Sub(old.Since) > leftFor
 	})
 	m.tidyCleared(members)
 	m.tidyAwaited(members, now)

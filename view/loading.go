@@ -10,7 +10,7 @@ import (
 // decision with step. noSeed is [loading.Sight.NoSeed], and peers are the names of the members in
 // the node's last run.
 func (l Lens) Load(now member.Time, m *loading.Machine, noSeed bool, peers []string, step func(core.Input)) loading.Decision {
-	s := loading.Sight{NoSeed: noSeed, Mark: l.markOf(l.ID), Fetch: l.Machine.Fetched(now)}
+	s := loading.Sight{NoSeed: noSeed, Mark: l.markOf(l.ID), Fetch: loading.Fetch(l.Machine.Fetched(now))}
 	met, zone := make(map[string]bool), l.Machine.Zone(l.ID)
 	var far []loading.Member
 	for i := 1; i < l.Machine.Len(); i++ {

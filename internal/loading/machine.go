@@ -2,10 +2,10 @@ package loading
 
 import (
 	"cmp"
+	"errors"
 	"slices"
 	"time"
 
-	"github.com/hearsay-gossip/hearsay/core"
 	"github.com/hearsay-gossip/hearsay/member"
 )
 
@@ -35,8 +35,11 @@ const (
 
 // Machine decides whether one run of a node is loaded. It is not safe for concurrent use.
 type Machine struct {
-	// Outside is what the driver knows of a cluster that the node has not joined. It may change between steps.
-	Outside Outside
+	// Refused is set while a node that has never been in a cluster is refused for a key that it lacks. It then
+	// does not become first, nor do those that it meets. The refusal is not authenticated, so it ends no readiness.
+	Refused bool
+	// Unnamed is set while all seeds but the node itself are names that do not exist.
+	Unnamed bool
 
 	state   state
 	members int             // in the last step
@@ -74,7 +77,7 @@ func (m *Machine) Step(now member.Time, s Sight) Decision {
 	if len(s.Members) != m.members {
 		m.members, m.settling = len(s.Members), now.Add(settle)
 	}
-	loaded := idsOf(s.Members, func(o Member) bool { return o.Mark == Unmarked })
+	loaded := s.marked(Unmarked)
 	if present := len(loaded) > 0; present != m.present {
 		m.present, m.grace, m.fetcher = present, now.Add(grace), fetcher{turn: m.fetcher.turn}
 	}
@@ -109,22 +112,21 @@ func (m *Machine) follow(now member.Time, s *Sight, loaded []member.NodeID) Deci
 // begin decides whether the node may be first, since no member is loaded.
 func (m *Machine) begin(now member.Time, s *Sight) Decision {
 	alone, expected, shows := len(s.Members) == 0, m.expected(now, s), Nothing
-	switch {
-	case expected == ErrNoName: //nolint:errorlint // it is not wrapped
+	if errors.Is(expected, ErrNoName) {
 		shows = Everything // there is no address that could answer soon
-	case now >= m.hideFacts && m.loaded == nil:
+	} else if now >= m.hideFacts && m.loaded == nil {
 		shows = Facts
 	}
 	switch {
-	case m.Outside == Rejected:
+	case m.Refused:
 		return Decision{Err: Error{ErrRefused, Nothing}, Mark: Refused}
-	case anyMarked(s.Members, Refused):
+	case len(s.marked(Refused)) > 0:
 		return Decision{Err: Error{ErrRefused, Nothing}, Mark: Starting}
 	case expected != nil && now < m.await:
 		return Decision{Err: Error{expected, shows}, Mark: Searching}
 	case alone && (s.NoSeed || m.loaded != nil):
 		return Decision{Err: Error{expected, Everything}, Mark: Starting}
-	case !alone && (now < m.settling || now < m.company && anyMarked(s.Members, Searching)):
+	case !alone && (now < m.settling || now < m.company && len(s.marked(Searching)) > 0):
 		m.fetcher = fetcher{turn: m.fetcher.turn}
 		return Decision{Err: Error{ErrStarting, shows}, Mark: Starting}
 	}
@@ -138,7 +140,7 @@ func (m *Machine) expected(now member.Time, s *Sight) error {
 	switch {
 	case len(still) < len(m.loaded):
 		return ErrLost
-	case s.NoSeed && m.Outside != Unnamed:
+	case s.NoSeed && !m.Unnamed:
 		return ErrNoSeed
 	case s.Missing > 0 && now < m.await:
 		return ErrPeers
@@ -146,10 +148,6 @@ func (m *Machine) expected(now member.Time, s *Sight) error {
 		return ErrNoName
 	}
 	return nil
-}
-
-func anyMarked(members []Member, mark Mark) bool {
-	return slices.ContainsFunc(members, func(o Member) bool { return o.Mark == mark })
 }
 
 // gather fetches from starting members, one after another, and then makes the node first.
@@ -165,6 +163,10 @@ func (m *Machine) gather(now member.Time, s *Sight) Decision {
 		return m.gather(now, s)
 	}
 	return Decision{Err: Error{ErrLoading, Nothing}, Mark: Starting, Fetch: ask}
+}
+
+func (s *Sight) marked(mark Mark) []member.NodeID {
+	return idsOf(s.Members, func(o Member) bool { return o.Mark == mark })
 }
 
 func idsOf(members []Member, wanted func(Member) bool) (ids []member.NodeID) {
@@ -190,7 +192,7 @@ type fetcher struct {
 
 // step returns the member to ask now, if any, and whether the fetch is complete. A fetch counts only
 // if its source is still a candidate: its mark may have arrived with the answer.
-func (f *fetcher) step(now member.Time, state core.Fetched, candidates []member.NodeID) (ask member.NodeID, complete bool) {
+func (f *fetcher) step(now member.Time, state Fetch, candidates []member.NodeID) (ask member.NodeID, complete bool) {
 	switch {
 	case f.source.IsZero():
 		f.progress, f.moved, f.pause = state.Progress, now, retryMin

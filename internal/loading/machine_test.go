@@ -7,7 +7,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/hearsay-gossip/hearsay/core"
 	"github.com/hearsay-gossip/hearsay/member"
 )
 
@@ -55,7 +54,7 @@ func story(world func(now, asked time.Duration, source byte) Sight) string {
 }
 
 func TestWhenANodeIsLoaded(t *testing.T) {
-	done := core.Fetched{Answered: true, Complete: true}
+	done := Fetch{Answered: true, Complete: true}
 	for name, tt := range map[string]struct {
 		world func(now, asked time.Duration, source byte) Sight
 		want  string
@@ -69,27 +68,27 @@ func TestWhenANodeIsLoaded(t *testing.T) {
 			if now < 50*s {
 				return Sight{NoSeed: true}
 			}
-			return Sight{Members: with(Unmarked), Fetch: core.Fetched{Complete: asked >= s}}
+			return Sight{Members: with(Unmarked), Fetch: Fetch{Complete: asked >= s}}
 		}, "0s no seed, 5s no seed+facts, 30s no seed+all, 50s loading, 51s loaded"},
 		"remembered peers are gone for good": {
 			func(_, _ time.Duration, _ byte) Sight { return Sight{Missing: 2} },
 			"0s peers, 5s peers+facts, 30s first",
 		},
 		"a slow transfer has no limit": {func(now, _ time.Duration, _ byte) Sight {
-			return Sight{Members: with(Unmarked), Fetch: core.Fetched{Progress: uint64(now / (20 * s)), Complete: now >= 110*s}}
+			return Sight{Members: with(Unmarked), Fetch: Fetch{Progress: uint64(now / (20 * s)), Complete: now >= 110*s}}
 		}, "0s loading, 1m50s loaded"},
 		"the first member is frozen": {func(_, _ time.Duration, source byte) Sight {
-			return Sight{Members: with(Unmarked, Unmarked), Fetch: core.Fetched{Complete: source == 'b'}}
+			return Sight{Members: with(Unmarked, Unmarked), Fetch: Fetch{Complete: source == 'b'}}
 		}, "0s loading, 2.1s loaded"},
 		"the request is lost, while other members bring new writes": {func(now, _ time.Duration, source byte) Sight {
-			return Sight{Members: with(Unmarked, Unmarked), Fetch: core.Fetched{Progress: uint64(now), Complete: source == 'b'}}
+			return Sight{Members: with(Unmarked, Unmarked), Fetch: Fetch{Progress: uint64(now), Complete: source == 'b'}}
 		}, "0s loading, 2.1s loaded"},
 		"no member answers": {func(now, _ time.Duration, _ byte) Sight {
-			return Sight{Members: with(Unmarked), Fetch: core.Fetched{Progress: uint64(max(now-59*s, 0) / s), Complete: now >= 70*s}}
+			return Sight{Members: with(Unmarked), Fetch: Fetch{Progress: uint64(max(now-59*s, 0) / s), Complete: now >= 70*s}}
 		}, "0s loading, 30s stalled+all, 1m0s loading, 1m10s loaded"},
 		"members answer, and the rest does not fit": {
 			func(_, _ time.Duration, _ byte) Sight {
-				return Sight{Members: with(Unmarked), Fetch: core.Fetched{Answered: true}}
+				return Sight{Members: with(Unmarked), Fetch: Fetch{Answered: true}}
 			},
 			"0s loading, 30s loaded",
 		},
@@ -103,7 +102,7 @@ func TestWhenANodeIsLoaded(t *testing.T) {
 			if now < 10*s {
 				return Sight{Members: with(Searching), Fetch: done}
 			}
-			return Sight{Members: with(Searching, Unmarked), Fetch: core.Fetched{Complete: source == 'b'}}
+			return Sight{Members: with(Searching, Unmarked), Fetch: Fetch{Complete: source == 'b'}}
 		}, "0s starting, 5s starting+facts, 10s loading, 10.1s loaded"},
 		"the mark of the seed comes with its answer": {func(now, _ time.Duration, _ byte) Sight {
 			if now == 0 {
@@ -137,7 +136,7 @@ func TestWhenANodeIsLoaded(t *testing.T) {
 			if now < 9*s {
 				return Sight{}
 			}
-			return Sight{Members: with(Unmarked), Fetch: core.Fetched{Progress: uint64(now), Complete: now >= 20*s}}
+			return Sight{Members: with(Unmarked), Fetch: Fetch{Progress: uint64(now), Complete: now >= 20*s}}
 		}, "0s first, 9.3s loading, 20s loaded"},
 		"a first node is not disturbed by those that join it": {func(now, _ time.Duration, _ byte) Sight {
 			switch {
@@ -146,7 +145,7 @@ func TestWhenANodeIsLoaded(t *testing.T) {
 			case now < 12*s:
 				return Sight{Members: with(Searching)}
 			}
-			return Sight{Members: with(Unmarked), Fetch: core.Fetched{Complete: now >= 15*s}}
+			return Sight{Members: with(Unmarked), Fetch: Fetch{Complete: now >= 15*s}}
 		}, "0s first, 15s loaded"},
 	} {
 		if got := story(tt.world); got != tt.want {
@@ -169,10 +168,8 @@ func TestARefusedNodeFoundsNoCluster(t *testing.T) {
 		m := New(0)
 		var d Decision
 		for now := time.Duration(0); now < time.Hour; now += s / 10 {
-			if tt.refusedFrom != 0 && now >= tt.refusedFrom {
-				m.Outside = Rejected
-			}
-			d = m.Step(member.Time(now), Sight{NoSeed: tt.members == nil, Members: tt.members, Fetch: core.Fetched{Answered: true, Complete: true}})
+			m.Refused = tt.refusedFrom != 0 && now >= tt.refusedFrom
+			d = m.Step(member.Time(now), Sight{NoSeed: tt.members == nil, Members: tt.members, Fetch: Fetch{Answered: true, Complete: true}})
 		}
 		if !errors.Is(d.Err, tt.want) || tt.want != nil && Allows(d.Err, Facts) {
 			t.Errorf("%s: %+v, want %v", name, d, tt.want)
@@ -183,7 +180,7 @@ func TestARefusedNodeFoundsNoCluster(t *testing.T) {
 func TestASeedWithoutAnAddressIsNoEvidenceOfBeingFirst(t *testing.T) {
 	for missing, from := range []time.Duration{0, Patience} {
 		m := New(0)
-		m.Outside = Unnamed
+		m.Unnamed = true
 		for now := time.Duration(0); now < time.Hour; now += s {
 			d := m.Step(member.Time(now), Sight{NoSeed: true, Missing: missing})
 			if d.Err == nil || errors.Is(d.Err, Error{ErrNoName, Everything}) != (now >= from) {

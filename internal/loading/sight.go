@@ -3,7 +3,6 @@ package loading
 import (
 	"errors"
 
-	"github.com/hearsay-gossip/hearsay/core"
 	"github.com/hearsay-gossip/hearsay/member"
 	"github.com/hearsay-gossip/hearsay/wire"
 )
@@ -19,24 +18,24 @@ type Sight struct {
 	// Members are the other live members, those of its zone first, in the order in which the node met them.
 	Members []Member
 	// Fetch is the state of the last fetch that a [Decision] has asked for.
-	Fetch core.Fetched
+	Fetch Fetch
 }
-
-// Outside is what a node knows of a cluster that it has not joined. The zero value is nothing.
-type Outside uint8
-
-const (
-	// Unnamed: the seeds that are not the node itself are names that do not exist.
-	Unnamed Outside = iota + 1
-	// Rejected: a node that has never been in a cluster was refused for a key that it lacks. It does not become
-	// first, nor do those that it meets. The refusal is not authenticated, so it ends no readiness.
-	Rejected
-)
 
 // Member is another live member.
 type Member struct {
 	ID   member.NodeID
 	Mark Mark
+}
+
+// Fetch is the state of a request for all that a member knows.
+type Fetch struct {
+	// Answered is set when the member has said what it has, and Complete when readers on this node
+	// see all of that.
+	Answered, Complete bool
+	// Progress grows, across fetches, whenever something that was missing arrives.
+	Progress uint64
+	// Arriving is set while a batch is on its way. On a slow link one may take longer than [Patience].
+	Arriving bool
 }
 
 // Key is the key of metadata under which a node publishes its [Mark].
