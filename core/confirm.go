@@ -164,8 +164,11 @@ func (cs *confirmations) askDue() Time {
 	if len(cs.waiting) > 0 {
 		began := cs.waiting[0].began
 		last := max(began, asked)
-		late := receiptWait + receiptTrips*cs.broadcasts.RoundTrip() + time.Duration(live)*receiptShare
-		due = min(due, last.Add(max(late, last.Sub(began))))
+		trips := receiptTrips*cs.broadcasts.RoundTrip() + time.Duration(live)*receiptShare
+		due = min(due, last.Add(max(receiptWait+trips, last.Sub(began))))
+		if short := cs.coverage.short; short > asked { // a member holds a write back until an earlier one has come
+			due = min(due, max(short, asked.Add(trips)))
+		}
 	}
 	return due
 }

@@ -38,6 +38,7 @@ type coverage struct {
 	// known.
 	peers   map[member.NodeID]progress
 	inStep  Time   // when a member last knew the same writes as this node
+	short   Time   // when a receipt last ended without a member that it had waited for
 	changes uint64 // grows whenever reached or shownBy may return something else
 }
 
@@ -236,6 +237,9 @@ func (c *coverage) newcomers() (ids []member.NodeID) {
 // onReceipt notes how many members have the writes of a broadcast.
 func (c *coverage) onReceipt(now Time, e *Event) {
 	c.changes++
+	if e.Done && !e.Confirmed {
+		c.short = now
+	}
 	c.pending = slices.DeleteFunc(c.pending, func(w ownWrite) bool {
 		if w.broadcast != e.Seq || e.Count < e.Total {
 			return false

@@ -4,6 +4,7 @@ import (
 	"context"
 	"slices"
 
+	"github.com/hearsay-gossip/hearsay/core"
 	"github.com/hearsay-gossip/hearsay/view"
 	"github.com/hearsay-gossip/hearsay/wire"
 )
@@ -42,10 +43,14 @@ type replications struct {
 	coverage uint64 // of the machine, when they were checked last
 }
 
-// add adds a call that waits.
+// add adds a call that waits. While a [core.Confirm] lasts, the machine asks the members that receipts have not counted.
 func (r *replications) add(w *replication) {
+	if r.reached(w) {
+		close(w.done)
+		return
+	}
 	r.waiting = append(r.waiting, w)
-	r.check()
+	r.Step(new(core.Confirm))
 }
 
 // look checks the calls if writes have reached more members since the last time.
