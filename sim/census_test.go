@@ -219,3 +219,16 @@ func TestRestartedNodesDoNotTakeEachOtherForSure(t *testing.T) {
 		})
 	}
 }
+
+func TestASeedThatNeverAnswersKeepsTombstonesOnlyForAWhile(t *testing.T) {
+	lab := sim.Prepare(t, sim.Options{Nodes: 2, Seed: 1, Timing: forgetfulLAN()})
+	n := lab.Start(0, 1)
+	must(t, done(n.Facts("").Put(t.Context(), "k", "v")))
+	must(t, done(n.Facts("").Delete(t.Context(), "k")))
+	for _, want := range []bool{true, false} {
+		lab.Advance(8 * time.Minute)
+		if kept := lab.MachineOf(0).SharedForgetting(); kept != want {
+			t.Errorf("at %v, the tombstone is kept: %t", lab.Now(), kept)
+		}
+	}
+}

@@ -233,7 +233,7 @@ func TestForgottenDeletionsReachThoseWhoWereAway(t *testing.T) {
 }
 
 // A node that is alone and looks for its seeds may not have met the holders of earlier
-// values. It keeps deletions for three days.
+// values. It keeps deletions meanwhile.
 func TestANodeThatLooksForItsSeedsKeepsDeletions(t *testing.T) {
 	r := newRig(2)
 	alone, other := r.nodes[0], r.nodes[1]
@@ -256,17 +256,6 @@ func TestANodeThatLooksForItsSeedsKeepsDeletions(t *testing.T) {
 	r.settle(60)
 	if alone.Lookup("k") != nil || other.Lookup("k") != nil || alone.keys.garbage != 0 {
 		t.Errorf("they hold %s and %s, and %d records", alone.held(), other.held(), alone.keys.garbage)
-	}
-
-	r.nodes = all[:1]
-	members.fixed, members.seeks = []Member{{alone.peer.ID, 1}}, true
-	alone.put(r.now, Change{Key: "k"})
-	alone.erase(r.now, "k")
-	r.settle(60)
-	r.now = r.now.Add(missingMax)
-	r.settle(60)
-	if alone.keys.garbage != 0 {
-		t.Error("the deletion is still kept after missingMax")
 	}
 }
 

@@ -93,7 +93,7 @@ func (r *replay) apply(t wire.Type, body []byte) (err error) {
 	switch t {
 	case recordWrites, recordChanges:
 	case recordContext:
-		r.clock.last = parseContextHead(body)
+		r.clock.last, r.liveMembers = parseContextHead(body)
 	case wire.TypeFactWrite:
 		var m wire.FactWrite
 		if err = m.Decode(body); err == nil {

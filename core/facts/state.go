@@ -36,15 +36,17 @@ func (s *Store) State() State {
 // and the number of live members. Only release 0.4 reads that, after a downgrade.
 func (s *Store) contextHead() []byte {
 	b := binary.BigEndian.AppendUint64([]byte{recordContext}, uint64(s.clock.last))
-	var present []Member
 	if s.cfg.Members != nil {
-		_, _, present = s.cfg.Members.Set()
+		_, _, present := s.cfg.Members.Set()
+		s.liveMembers = uint32(len(present))
 	}
-	return binary.BigEndian.AppendUint32(b, uint32(len(present)))
+	return binary.BigEndian.AppendUint32(b, s.liveMembers)
 }
 
-// parseContextHead reads the time that contextHead wrote behind the letter.
-func parseContextHead(b []byte) Time { return Time(binary.BigEndian.Uint64(b)) }
+// parseContextHead reads what contextHead wrote behind the letter.
+func parseContextHead(b []byte) (last Time, liveMembers uint32) {
+	return Time(binary.BigEndian.Uint64(b)), binary.BigEndian.Uint32(b[8:])
+}
 
 // appendAcked appends an entry of a vector which says that other members have all writes of the origin.
 // Only release 0.4 reads it, after a downgrade. It would otherwise report this node's writes as lost.
@@ -110,7 +112,9 @@ func (s *Store) restore(now member.Time, records iter.Seq[[]byte]) {
 func (s *Store) restorePart(now member.Time, t wire.Type, body []byte) (err error) {
 	switch t {
 	case recordContext:
-		s.clock.hear(now, parseContextHead(body))
+		var last Time
+		last, s.liveMembers = parseContextHead(body)
+		s.clock.hear(now, last)
 	case wire.TypeFactWrite:
 		var m wire.FactWrite
 		if err = m.Decode(body); err == nil {

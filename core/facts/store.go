@@ -88,8 +88,9 @@ type Store struct {
 	audit    audit
 	round    round
 
-	diverged uint64 // see Stats.Divergences
-	damage   error  // see Store.Damage
+	liveMembers uint32 // as last saved; see Store.contextHead
+	diverged    uint64 // see Stats.Divergences
+	damage      error  // see Store.Damage
 }
 
 // drops counts what was dropped, by the reason. The parts of a store share it.

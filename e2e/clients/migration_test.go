@@ -55,6 +55,9 @@ func TestTheGuideMovesAClusterWithoutAFailedCall(t *testing.T) {
 	stopEarly, stopLate := early.run(t), late.run(t)
 
 	g.run(hosts, "hearsay migrate check")
+	if settings, err := os.ReadFile(first.path("/hearsay.toml")); !strings.Contains(string(settings), "forget-dead-after = '9h'") {
+		t.Errorf("reconnect_timeout is not carried over: %v\n%s", err, settings)
+	}
 	g.run(hosts, "hearsay init")
 	key, err := os.ReadFile(first.path("/etc/hearsay/ring.key"))
 	must(t, err)
@@ -192,6 +195,7 @@ func newMovingHost(t *testing.T, lab *netlab.Lab, i int) *movingHost {
 		bind_addr = "%s"
 		retry_join = ["%s"]
 		retry_interval = "200ms"
+		reconnect_timeout = "9h"
 		server = %v
 		bootstrap = %[5]v
 		data_dir = %q
