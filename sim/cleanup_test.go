@@ -132,6 +132,27 @@ func TestDeletionsDoNotAddUpInAFleetThatLosesHosts(t *testing.T) {
 	}
 }
 
+// One host is cut off for so long that it retires all others, and ends their leases.
+func TestAHostThatReturnsEndsNoLeaseOfALiveMember(t *testing.T) {
+	timing := core.LAN()
+	timing.ForgetDeadAfter = 5 * time.Minute
+	lab := sim.New(t, sim.Options{Nodes: 5, Seed: 5, Timing: timing})
+	must(t, done(lab.Node(0).Facts("").On(view.Terms{Lease: true}).Put(t.Context(), "lease", "v")))
+	lab.Advance(10 * time.Second)
+	lab.Cut([]int{0, 1, 2, 3}, []int{4})
+	lab.Advance(10 * time.Minute)
+	if held := lab.Node(4).FactBytes(); held != 0 {
+		t.Fatalf("the host still holds %d bytes", held)
+	}
+	lab.Heal()
+	lab.Advance(3 * time.Minute)
+	for _, n := range lab.Running() {
+		if _, shown := n.Facts("").Get("lease"); !shown {
+			t.Errorf("%s lacks the lease", n.Name())
+		}
+	}
+}
+
 // Two hosts are cut off and confirm writes to each other. Both are forgotten, and only one returns.
 func TestForgettingAWriterLosesNoWrite(t *testing.T) {
 	timing := core.LAN()

@@ -81,7 +81,8 @@ func (k *kvWrites) goalOf(q url.Values) (g goal, err error) {
 // dots are the writes of this node from first to last. There are none if first is zero.
 type dots struct{ first, last hearsay.Dot }
 
-// during returns the writes that the node makes while write runs, if a goal needs them.
+// during returns the writes that the node makes while write runs, if a goal needs them. If it makes
+// none, the request may repeat one that has timed out, and waits for the node's last write.
 func (k *kvWrites) during(ctx context.Context, g goal, write func() error) (dots, error) {
 	if g.copies == 0 {
 		return dots{}, write()
@@ -89,8 +90,11 @@ func (k *kvWrites) during(ctx context.Context, g goal, write func() error) (dots
 	before := view.LastWrite(ctx, k.node.Facts(""))
 	err := write()
 	d := dots{first: before, last: view.LastWrite(ctx, k.node.Facts(""))}
-	if d.first.Seq++; d.last == before {
-		return dots{}, err
+	switch {
+	case d.last != before:
+		d.first.Seq++
+	case k.node.Replicated(before) == 0: // the node has written nothing yet
+		d = dots{}
 	}
 	return d, err
 }

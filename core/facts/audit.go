@@ -96,7 +96,7 @@ func (a *audit) onGist(now member.Time, from effect.Peer, m *wire.Gist) {
 		a.sendSymbols(now, from, &wire.SketchWant{Count: uint64(need)})
 		return
 	}
-	a.resolve(from, &diff)
+	a.resolve(now, from, &diff)
 	// The empty sketch ends the audit of the peer, so it goes into the same packet as the dots.
 	if !a.cfg.Out.Reopen(from.ID, from.Addr, from.Lane) {
 		a.cfg.Out.Open(from.ID, from.Addr, from.Lane)
@@ -142,7 +142,7 @@ func (a *audit) onSketch(now member.Time, from effect.Peer, m *wire.Sketch) {
 	diff, need := a.decoder.Decode(a.keys.sketch)
 	switch {
 	case need == 0:
-		a.resolve(from, &diff)
+		a.resolve(now, from, &diff)
 	case need <= sketch.SymbolsMax && a.decoder.Len() > had:
 		a.until = now.Add(auditPatience)
 		a.wantSymbols(need - a.decoder.Len())
@@ -155,13 +155,13 @@ func (a *audit) onSketch(now member.Time, from effect.Peer, m *wire.Sketch) {
 
 // resolve asks the peer which of the entries that only this node has are dead. It tells the peer
 // which of the entries that only the peer has are dead.
-func (a *audit) resolve(peer effect.Peer, diff *sketch.Difference) {
+func (a *audit) resolve(now member.Time, peer effect.Peer, diff *sketch.Difference) {
 	a.sendDots(peer, wire.FateUnknown, a.inDoubt(slices.Values(diff.Ours)))
-	a.sendDead(peer, slices.Values(diff.Theirs))
+	a.sendDead(now, peer, slices.Values(diff.Theirs))
 }
 
-// sendDead tells a peer which of some writes are dead.
-func (a *audit) sendDead(to effect.Peer, items iter.Seq[sketch.Item]) {
+// sendDead tells a peer which of the writes that it holds are dead.
+func (a *audit) sendDead(now member.Time, to effect.Peer, items iter.Seq[sketch.Item]) {
 	a.sendDots(to, wire.FateDead, func(yield func(sketch.Item) bool) {
 		for item := range items {
 			if a.context.dead(writeOf(item)) && !yield(item) {
@@ -169,6 +169,11 @@ func (a *audit) sendDead(to effect.Peer, items iter.Seq[sketch.Item]) {
 			}
 		}
 	})
+	for item := range items {
+		if e := a.context.replacedTooLate(writeOf(item)); e != nil {
+			a.writer.repeat(now, e, e.time+1)
+		}
+	}
 }
 
 // inDoubt returns the writes to ask a peer about: the given ones and, if their epoch is closed, the
@@ -238,7 +243,7 @@ func (a *audit) onDots(now member.Time, from effect.Peer, m *wire.Dots) {
 		return
 	}
 	if m.Fate == wire.FateUnknown {
-		a.sendDead(from, func(yield func(sketch.Item) bool) {
+		a.sendDead(now, from, func(yield func(sketch.Item) bool) {
 			a.context.eachDot(*m, func(o *origin, seq uint64) bool { return yield(itemOf(&Entry{origin: o, seq: seq})) })
 		})
 		return
@@ -255,13 +260,15 @@ func (a *audit) onDots(now member.Time, from effect.Peer, m *wire.Dots) {
 	})
 }
 
-// onVerdict deletes a value that a peer has called dead. Release 0.4 closes the epochs of others, and
-// names the writes that it has given up thereby. Nobody has deleted those, so they are written again.
+// onVerdict deletes a value that a peer has called dead, or writes it again if nobody may have deleted it.
+// It keeps its time then, so a deletion still wins.
 func (a *audit) onVerdict(now member.Time, from member.NodeID, e *Entry, fate wire.Fate) {
-	keptForLater := a.own.muted && e.Leased() && e.origin == a.own.origin
+	ownLease := e.Leased() && e.origin == a.own.origin
 	switch {
-	case !a.keys.holds(e), e.Deleted(), keptForLater:
-	case fate == wire.FateGivenUp && e.Visible() && !e.Leased():
+	case !a.keys.holds(e), e.Deleted(), ownLease && a.own.muted:
+	case ownLease && a.own.mayRenew(now, e.seq): // a node that had forgotten this one has ended it
+		a.writer.repeat(now, e, e.time)
+	case fate == wire.FateGivenUp && e.Visible() && !e.Leased(): // by release 0.4
 		a.writer.repeat(now, e, e.time+1)
 	default:
 		a.readers.hold(now, from) // the key may hold another value elsewhere, which is still on its way

@@ -35,6 +35,21 @@ func (c *context) dead(ref wire.Ref, seq uint64) bool {
 	return !holds || holder.Deleted() && (holder.origin.closed || c.agreed >= agreement.Enough)
 }
 
+// replacedTooLate takes a write that a peer holds. If a value of a closed epoch has replaced it here, it returns
+// that value. The peer will call it dead without having seen it, and the key would end up empty.
+func (c *context) replacedTooLate(ref wire.Ref, seq uint64) *Entry {
+	o := c.byRef[ref]
+	if o == nil || o.log.get(seq) == nil {
+		return nil
+	}
+	old := o.log.get(seq)
+	holder, holds := c.keys.Get(old.Key())
+	if !holds || holder.is(old) || !holder.origin.closed || !holder.Visible() || holder.Leased() {
+		return nil
+	}
+	return holder
+}
+
 // eachDot calls visit for each write of a list whose origin is known, until visit returns false. It
 // stops after dotsMax writes, which are more than can hold keys here.
 func (c *context) eachDot(m wire.Dots, visit func(*origin, uint64) bool) {

@@ -1,6 +1,7 @@
 package facts
 
 import (
+	"cmp"
 	"slices"
 )
 
@@ -15,7 +16,7 @@ import (
 // which entries are dead.
 type forgottenDeletions struct {
 	byKey map[string]*Entry // the latest of each key
-	order []*Entry          // in the order in which they were forgotten
+	order []*Entry          // all of them
 	// horizon is the latest time of a deletion that all members have seen and this node has
 	// forgotten. All later writes of these members have later times.
 	horizon Time
@@ -49,12 +50,14 @@ func (f *forgottenDeletions) covers(e *Entry) bool {
 	return exists && !e.beats(last)
 }
 
-// trim drops the oldest records if there are more than most. It has to go through whole logs, so it
-// drops an eighth more than it must, and is needed less often.
+// trim drops the earliest records if there are more than most. Those dated ahead stay, so that new writes
+// of their keys are dated later still. It has to go through whole logs, so it drops an eighth more than it
+// must, and is needed less often.
 func (f *forgottenDeletions) trim(most int) {
 	if len(f.order) <= most {
 		return
 	}
+	slices.SortStableFunc(f.order, func(a, b *Entry) int { return cmp.Compare(a.time, b.time) })
 	excess := len(f.order) - most + most/8
 	gone, origins := make(map[*Entry]bool, excess), make(map[*origin]bool)
 	for _, e := range f.order[:excess] {

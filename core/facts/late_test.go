@@ -80,6 +80,7 @@ func TestALateWriteMergesByItsTime(t *testing.T) {
 	r.wantValues(t, "new=late replaced=late replaced later=last")
 }
 
+// If the writer returns, it renews them.
 func TestTheLeasesOfAForgottenWriterEndLikeExpiredValues(t *testing.T) {
 	r := newRig(4)
 	for _, n := range r.nodes {
@@ -102,9 +103,12 @@ func TestTheLeasesOfAForgottenWriterEndLikeExpiredValues(t *testing.T) {
 			}
 		}
 	})
+	for _, n := range r.nodes {
+		n.OnMember(writer.peer.ID)
+	}
 	writer.put(r.now, Change{Key: "then", Value: "1"})
 	r.cleanUp(t)
-	r.wantValues(t, "then=1 value=1")
+	r.wantValues(t, "lease=1 then=1 value=1")
 	if _, outdated := writer.Outdated(); outdated {
 		t.Error("the writer cannot go on in its epoch")
 	}
@@ -123,6 +127,82 @@ func TestAWriteThatAnOldReleaseGivesUpIsWrittenAgain(t *testing.T) {
 	r.say(0, 1, holder.verdict("k", wire.FateGivenUp))
 	r.cleanUp(t)
 	r.wantValues(t, "k=late")
+}
+
+// The members that have closed the epoch are upgraded since, and cannot tell what they have given up.
+func TestAWriteOfAClosedEpochEmptiesNoKey(t *testing.T) {
+	r := newRig(4)
+	holder, writer := r.nodes[2], r.nodes[3]
+	r.nodes[0].put(r.now, Change{Key: "k", Value: "first"})
+	r.settle(3)
+	writer.put(r.now, Change{Key: "k", Value: "late"})
+	r.deliver(parcel{3, 2, writer.Lookup("k").AppendWrite(nil)})
+	holder.out.Reset()
+	r.nodes = r.nodes[:3]
+	r.without(2, func() {
+		r.nodes[0].closeEpoch(writer, 1)
+		r.settle(3)
+	})
+	r.cleanUp(t)
+	r.wantValues(t, "k=late")
+}
+
+// A value from a clock that was ahead is deleted, and its key written again after many other deletions. Then a
+// node returns with the first value.
+func TestADeadValueFromTheFutureEmptiesNoKey(t *testing.T) {
+	r := newRig(4)
+	for _, n := range r.nodes {
+		n.cfg.Limits.Forgotten = 2
+	}
+	r.nodes[1].SetWall(r.now, wall+int64(8*time.Hour))
+	r.nodes[1].put(r.now, Change{Key: "k", Value: "old"})
+	r.nodes[1].SetWall(r.now, wall+int64(r.now))
+	r.settle(3)
+	r.without(3, func() {
+		r.nodes[0].erase(r.now, "k")
+		for range 4 {
+			r.cleanUp(t)
+		}
+		r.nodes[0].put(r.now, Change{Key: "k", Value: "new"})
+		r.settle(3)
+	})
+	r.cleanUp(t)
+	r.wantValues(t, "k=new")
+}
+
+func TestADeletedLeaseIsRenewedOnlyOnce(t *testing.T) {
+	r := newRig(2)
+	n := r.nodes[1]
+	n.put(r.now, Change{Key: "k", Value: "v", Lease: true})
+	for _, want := range []string{"k=v", ""} {
+		if r.say(0, 1, n.verdict("k", wire.FateDead)); n.values() != want {
+			t.Errorf("the writer holds %q, want %q", n.values(), want)
+		}
+	}
+}
+
+// A host starts twice eight hours ahead, and is corrected.
+func TestACorrectedClockKeepsOutNoWrite(t *testing.T) {
+	r := newRig(2)
+	n := r.nodes[1]
+	n.cfg.Wall += int64(8 * time.Hour)
+	r.restart(1).put(r.now, Change{Key: "own"})
+	r.restart(1).SetWall(r.now, wall+int64(r.now))
+	r.now = r.now.Add(time.Second)
+	if r.deliver(rumorsOf(r, "k")[0]); n.Lookup("k") == nil {
+		t.Error("the node ignores a new write")
+	}
+}
+
+// A member of release 0.4 takes part in no round.
+func TestExpiredValuesGoThoughNoRoundEnds(t *testing.T) {
+	r := newRig(3)
+	r.nodes[2].cfg.Members = nil
+	r.nodes[0].put(r.now, Change{Key: "k", Value: "v", TTL: time.Second})
+	r.settle(int(roundMax / time.Second))
+	if n := r.nodes[0].keys.expiredBytes; n > 0 {
+		t.Errorf("%d expired bytes are held", n)
+	}
 }
 
 // Release 0.4 hashes the members alone, and gives up epochs when a round ends.

@@ -16,6 +16,18 @@ type own struct {
 	conflict bool         // another process of this node has written in the same epoch
 	muted    bool         // the others listen to another process until this one begins a new epoch
 	later    member.Epoch // the latest epoch of this node that others say is closed; see noteLater
+	// Until renewUntil, only leases up to the write renewUpTo are renewed; see mayRenew.
+	renewUpTo  uint64
+	renewUntil member.Time
+}
+
+// mayRenew reports whether to write a lease again that a peer has called dead. Each gets one try in a while:
+// if the new one is dead as well, the key was deleted.
+func (w *own) mayRenew(now member.Time, seq uint64) bool {
+	if now >= w.renewUntil {
+		w.renewUpTo, w.renewUntil = w.seq, now.Add(2*roundEvery)
+	}
+	return seq <= w.renewUpTo
 }
 
 // SetEpoch begins a new epoch of this node. Its writes are numbered from a point that depends on
@@ -28,7 +40,7 @@ func (s *Store) SetEpoch(now member.Time, epoch member.Epoch) {
 	s.own.origin = s.context.originOf(s.cfg.ID, epoch)
 	s.own.first = wire.Start(s.cfg.Anchor, epoch)
 	s.own.seq = s.own.first
-	s.own.conflict, s.own.restored = false, 0
+	s.own.conflict, s.own.restored, s.own.renewUntil = false, 0, 0
 	s.own.noteWrites(s.own.origin, s.own.known) // from the disk
 	if former != nil {
 		s.writer.keepLeases(now, former, wrote)

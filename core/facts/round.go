@@ -82,12 +82,15 @@ func (r *round) tick(now member.Time) {
 		r.next = now.Add(roundEvery)
 		return
 	}
-	if r.cfg.Members.Apart(now) {
-		r.dropExpired(now, uint64(r.clock.wall(now).Millis()), 1) // this may last for days, and they would fill the store
+	apart, stuck := r.cfg.Members.Apart(now), r.parts != nil && !r.done && now.Sub(r.begun) > roundMax
+	if apart || stuck { // this may last for days, and they would fill the store
+		r.dropExpired(now, uint64(r.clock.wall(now).Millis()), 1)
+	}
+	if apart {
 		r.next = now.Add(roundEvery)
 		return
 	}
-	if r.done || r.set != hash || r.parts == nil || now.Sub(r.begun) > roundMax {
+	if r.done || r.set != hash || r.parts == nil || stuck {
 		r.begin(now, hash, len(present), r.number+1)
 	}
 	r.next = now.Add(max(roundStep, now.Sub(r.moved)/2)) // it may wait for a member that does not answer

@@ -1,7 +1,6 @@
 package facts
 
 import (
-	"cmp"
 	"encoding/binary"
 	"fmt"
 	"iter"
@@ -99,7 +98,6 @@ func (s *Store) restore(now member.Time, records iter.Seq[[]byte]) {
 			}
 		}
 	}
-	slices.SortStableFunc(s.keys.forgotten.order, func(a, b *Entry) int { return cmp.Compare(a.time, b.time) })
 	s.keys.forgotten.horizon = s.clock.last // all that was forgotten before the restart is older
 	for _, o := range slices.Clone(s.context.origins) {
 		if o.epoch == wire.PastEpoch {

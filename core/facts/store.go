@@ -173,6 +173,9 @@ func (s *Store) SetWall(now member.Time, wall int64) {
 			s.keys.unexpire(now, o)
 		}
 	}
+	if s.clock.tooLate(now, s.keys.forgotten.horizon) { // new writes are earlier now
+		s.keys.forgotten.horizon = s.clock.wall(now)
+	}
 	s.keys.tickExpiries(now)
 }
 
