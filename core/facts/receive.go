@@ -218,7 +218,7 @@ func (s *Store) onRange(now member.Time, from effect.Peer, m *wire.Range) {
 // OnFlow handles a message about a transfer of writes. Readers see none of it before its end.
 func (s *Store) OnFlow(now member.Time, from effect.Peer, f *wire.Flow) {
 	s.exchange.onFlow(now, from, f)
-	switch source, _, busy := s.exchange.incoming.Source(now); {
+	switch source, busy := s.exchange.incoming.Reliable(now); {
 	case f.Stage == wire.FlowComing && busy && source == from.ID:
 		s.readers.hold(now, from.ID)
 	case f.Stage == wire.FlowSent && f.Left == 0 && from.ID == s.readers.from:

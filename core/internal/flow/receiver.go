@@ -15,6 +15,9 @@ const (
 	silenceMax = 3 * remindEvery
 	// holdMax is the same after a hold, whose sender is busy with many others.
 	holdMax = 10 * time.Second
+	// lateAfter is how long a batch may take before a second peer is asked. A batch of the least size
+	// takes half of that on the slowest link that is supported.
+	lateAfter = 15 * time.Second
 )
 
 // Receiver knows from which peers batches are coming. Not for concurrent use.
@@ -29,7 +32,7 @@ type Receiver struct {
 type promise struct {
 	id     member.NodeID
 	batch  uint64
-	until  member.Time // when it is forgotten
+	since  member.Time // it is forgotten giveUpAfter later
 	broken bool        // the peer has given it up, and announced a later one
 }
 
@@ -59,7 +62,7 @@ func (r *Receiver) Receive(now member.Time, from effect.Peer, m *wire.Flow) (arr
 	case m.Batch == s.taken: // a late reminder
 		return false
 	}
-	r.notePromise(now, from.ID, m, s.taken)
+	r.notePromise(now, from.ID, m, s.taken, arrived)
 	s.until, s.left = now.Add(silenceMax), m.Left
 	if m.Stage == wire.FlowHold {
 		s.until = now.Add(holdMax)
@@ -77,22 +80,32 @@ func (r *Receiver) Receive(now member.Time, from effect.Peer, m *wire.Flow) (arr
 	return arrived
 }
 
-func (r *Receiver) notePromise(now member.Time, from member.NodeID, m *wire.Flow, taken uint64) {
-	r.promises = slices.DeleteFunc(r.promises, func(p promise) bool { return now >= p.until || (p.id == from && m.Stage == wire.FlowSent) })
+func (r *Receiver) notePromise(now member.Time, from member.NodeID, m *wire.Flow, taken uint64, arrived bool) {
+	r.promises = slices.DeleteFunc(r.promises, func(p promise) bool {
+		return now.Sub(p.since) >= giveUpAfter || (p.id == from && arrived)
+	})
 	switch i := slices.IndexFunc(r.promises, func(p promise) bool { return p.id == from }); {
 	case m.Stage != wire.FlowComing || m.Batch < taken:
 	case i < 0:
-		r.promises = append(r.promises, promise{id: from, batch: m.Batch, until: now.Add(giveUpAfter)})
+		r.promises = append(r.promises, promise{id: from, batch: m.Batch, since: now})
 	case m.Batch > r.promises[i].batch:
 		r.promises[i].broken = true
 	}
 }
 
 // Reliable is [Receiver.Source] without the peers whose batches do not arrive. To wait for one of them
-// again would keep a node from those with a working path.
+// again would keep a node from those with a working path. It also passes over one peer whose batch is late,
+// since that peer may be the slow one. If the next is late as well, this node is, and more copies would not help.
 func (r *Receiver) Reliable(now member.Time) (id member.NodeID, ok bool) {
+	passedOver := false
 	for _, s := range r.sources {
-		if s.open && now < s.until && !slices.ContainsFunc(r.promises, func(p promise) bool { return p.id == s.id && p.broken }) {
+		at := slices.IndexFunc(r.promises, func(p promise) bool { return p.id == s.id })
+		switch {
+		case !s.open || now >= s.until:
+		case at >= 0 && r.promises[at].broken:
+		case at >= 0 && now.Sub(r.promises[at].since) >= lateAfter && !passedOver:
+			passedOver = true
+		default:
 			return s.id, true
 		}
 	}
