@@ -159,6 +159,7 @@ func (m *Machine) onJoinAck(now Time, from Peer, a *wire.JoinAck, rest []byte) {
 	for i := range m.swim.Len() {
 		if m.swim.FoundGone(i) {
 			m.messages.Lost(now, m.swim.IDOf(i))
+			m.writes.coverage.onMember(now, &Event{Kind: effect.MemberDied, ID: m.swim.IDOf(i)}) // no event has said so
 		}
 	}
 	m.out.Report(effect.Event{Kind: effect.JoinDone, ID: from.ID, Addr: j.addr})
