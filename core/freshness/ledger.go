@@ -65,6 +65,7 @@ type Ledger struct {
 
 	kinds    [kinds]evidence
 	answered member.Time // when a peer last answered a ping
+	back     member.Time // when one first did so after this node had been away
 	sluggish bool        // that answer was late, so more pings would only add to a queue
 	warned   member.Time // when a peer last answered that it is unsure
 
@@ -146,6 +147,9 @@ func (l *Ledger) Answered(now member.Time, peer member.NodeID, asked member.Time
 		l.OnMembers(now)
 	}
 	mostAreSilent := l.answered != 0 && now.Sub(l.answered) > l.periods(9)/4 && now.Sub(l.answered) < l.status.Grace // four pings in a row
+	if now.Sub(l.answered) > l.periods(awayPeriods) {
+		l.back = now
+	}
 	l.answered, l.sluggish = now, now.Sub(asked) >= l.cfg.Period/2
 	if mostAreSilent {
 		l.OnProbeFailed(now)
@@ -189,7 +193,8 @@ func (l *Ledger) Fetched(asOf member.Time) {
 // then relies on no other peer, which may be as far behind as itself.
 func (l *Ledger) isCatchingUp(now member.Time, kind Kind) bool {
 	proven := l.kinds[kind].proven
-	return (proven == none || now.Sub(proven) > l.periods(awayPeriods)) && l.cfg.Node.Loading(now, kind)
+	away := now.Sub(proven) > l.periods(awayPeriods) && (proven < max(l.back, l.returned) || now.Sub(l.answered) > l.periods(awayPeriods))
+	return (proven == none || away) && l.cfg.Node.Loading(now, kind)
 }
 
 // Prove notes that a peer had nothing of a kind at some time that is not here now, apart from the
