@@ -160,7 +160,7 @@ func (o *Oracle) lookAt(r *run, key string) {
 	case r.over[now]:
 		o.failf(o.ruleAgainst(now), r.node, "it shows %v again, which was deleted or replaced", now)
 	case was == nil || o.mayEnd(was):
-	case now.mayWin(was) || o.mayBeDeleted(was) || o.mayBeLost(was):
+	case now.mayWin(was) || o.mayBeDeleted(was) || o.mayBeLost(r, was):
 		r.over[was] = true
 	case r.looked:
 		o.failf(WriteStays, r.node, "it has dropped %v, which nobody deleted or replaced", was)
@@ -187,10 +187,11 @@ func (o *Oracle) mayBeDeleted(w *Write) bool {
 	return slices.ContainsFunc(o.store.byKey[w.Key], func(x *Write) bool { return (x.Deletes || o.mayEnd(x)) && x.mayWin(w) })
 }
 
-// mayBeLost reports whether an exception lets a node drop a write, and show nothing later.
-func (o *Oracle) mayBeLost(w *Write) bool {
-	return o.except(Expelled, o.nodes[w.by.node].expelled) ||
-		o.except(ReplacedByUnseen, slices.ContainsFunc(o.store.byKey[w.Key], func(x *Write) bool { return x.mayWin(w) }))
+// mayBeLost reports whether an exception lets a node drop a write, and show nothing later. The write that has
+// replaced it must be one that the node has yet to get; [Oracle.stay] checks that it does, if a copy is left.
+func (o *Oracle) mayBeLost(r *run, w *Write) bool {
+	return o.except(Expulsion, o.nodes[w.by.node].expelled) ||
+		o.except(ReplacedByUnseen, slices.ContainsFunc(o.store.byKey[w.Key], func(x *Write) bool { return x.mayWin(w) && !r.knows(x) }))
 }
 
 // lacks reports whether what a node shows proves that a write has not reached it.
@@ -250,7 +251,7 @@ func (o *Oracle) stay(core []int) {
 		case !o.lacks(first, w):
 		case !kept:
 			o.except(DeletionLost, w.Deletes)
-		case !o.mayBeLost(w):
+		case !o.mayBeLost(first, w):
 			o.failf(rule, core[0], "%v is lost, though not all of its copies are", w)
 		}
 	}

@@ -15,6 +15,7 @@ type put struct {
 // Put says that a node has written its metadata, or deleted a key of it with "".
 func (o *Oracle) Put(node int, key, value string) {
 	r := o.nodes[node].run
+	r.changed = o.c.Now()
 	r.puts = append(slices.DeleteFunc(r.puts, func(p put) bool { return p.key == key }), put{key, value, o.c.Now()})
 }
 
@@ -36,12 +37,20 @@ func (o *Oracle) flow(group []int) {
 	}
 	for _, i := range group {
 		for _, w := range o.store.all {
-			if o.lacks(o.nodes[i].run, w) && o.holders(group, w) > 0 {
+			if o.lacks(o.nodes[i].run, w) && o.holders(group, w) > 0 && !o.except(SlowSource, o.receives(i, w.by)) {
 				o.failf(Flows, i, "it has a path to a member that shows %v, and lacks that", w)
 			}
 		}
 		o.hasMeta(Flows, i, group, o.bounds.Notice)
 	}
+}
+
+// receives reports whether a writer is slow, and a node has lately got one of its writes.
+func (o *Oracle) receives(node int, from *run) bool {
+	return o.c.Link(from.node, from.node) != Sound && slices.ContainsFunc(from.writes, func(w *Write) bool {
+		since, seen := o.nodes[node].run.seen[w]
+		return seen && o.c.Now()-since < o.bounds.Notice
+	})
 }
 
 // hasMeta checks that a node has the metadata that others wrote some time ago or earlier.
@@ -55,9 +64,17 @@ func (o *Oracle) hasMeta(rule Rule, node int, owners []int, ago time.Duration) {
 	}
 }
 
-// converge checks that nodes show the same. Values may expire at different times.
+// converge checks that nodes show the same, and the leases of each other. Values may expire at different times.
 func (o *Oracle) converge(core []int) {
 	o.checked(Converges)
+	for _, i := range core {
+		for _, w := range o.nodes[i].run.writes {
+			replaced := slices.ContainsFunc(o.store.byKey[w.Key], func(x *Write) bool { return x.mayWin(w) })
+			if w.Lease && w.TTL == 0 && !replaced && o.nodes[core[0]].run.shown[w.Key] != w {
+				o.failf(WriteStays, core[0], "it does not show %v, a lease whose writer still runs", w)
+			}
+		}
+	}
 	for _, i := range core {
 		for _, key := range o.store.keys {
 			a, b := o.nodes[core[0]].run.shown[key], o.nodes[i].run.shown[key]
@@ -106,7 +123,7 @@ func (o *Oracle) smallerSides() {
 			}
 		}
 		forgotten := o.c.Now()-o.world.broke >= o.bounds.Forget
-		if lost < len(side) || o.except(NoLongerCounts, lost-retired < len(side) || forgotten) || o.except(ForgotCluster, forgot) {
+		if lost < len(side) || o.except(NoLongerCounts, lost-retired < len(side) || forgotten || forgot) {
 			continue
 		}
 		for _, i := range side {
@@ -130,15 +147,38 @@ func (o *Oracle) stayCurrent(group []int) {
 			members++
 		}
 	}
-	if 2*len(group) <= members {
+	if 2*len(group) <= members || len(group) == 1 {
 		return
 	}
 	o.checked(StaysCurrent)
 	for _, i := range group {
-		if !o.c.Current(i) {
+		if !o.c.Current(i) && !o.except(ArrivesInPart, o.arrivesInPart(group)) {
 			o.failf(StaysCurrent, i, "it is stale, and one of %d healthy members among %d", len(group), members)
 		}
 	}
+}
+
+// arrivesInPart reports whether the writes of a node outside a group have spread only in part: some of the group
+// lack one or have only just got it, and a member other than the writer has that or a later one.
+func (o *Oracle) arrivesInPart(group []int) bool {
+	gaps := make(map[*run]bool)
+	for _, w := range o.store.all {
+		if slices.Contains(group, w.by.node) {
+			continue
+		}
+		has := slices.ContainsFunc(o.running(), func(i int) bool { return i != w.by.node && !o.lacks(o.nodes[i].run, w) })
+		lacks := false
+		for _, i := range group {
+			r := o.nodes[i].run
+			since, seen := r.seen[w]
+			lacks = lacks || o.lacks(r, w) || seen && o.c.Now()-since < o.bounds.Notice/4
+		}
+		gaps[w.by] = gaps[w.by] || lacks
+		if has && gaps[w.by] && o.nodes[w.by.node].run == w.by {
+			return true
+		}
+	}
+	return false
 }
 
 // stayAlive checks that nodes with sound links to each other list each other.
@@ -162,7 +202,7 @@ func (o *Oracle) failureKnown(f *failure) {
 	}
 	o.world.failure = nil
 	running := o.running()
-	if o.except(FewWitnesses, len(running) < 3) {
+	if o.except(FewWitnesses, len(running) < 3) || o.except(WrongClocks, o.skewed) {
 		return
 	}
 	o.checked(CrashKnown)

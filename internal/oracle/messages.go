@@ -36,6 +36,21 @@ func (o *Oracle) Received(node int, number uint64) {
 // Missed says that the application of a node was told that it missed some messages of a sender.
 func (o *Oracle) Missed(node, sender, count int) { o.nodes[node].run.missed[sender] += count }
 
+// repaired checks that a whole cluster has the messages that no long fault has met.
+func (o *Oracle) repaired(running []int) {
+	for _, m := range o.order {
+		if m.at < o.world.sure || o.c.Now()-m.at < o.bounds.Notice || o.nodes[m.by.node].run != m.by || m.twin {
+			continue
+		}
+		o.checked(Repaired)
+		for _, i := range running {
+			if r := o.nodes[i].run; r != m.by && !r.got[m] && !o.except(JustJoined, m.at < r.settled+newFor) {
+				o.failf(Repaired, i, "it lacks the message of %v, though no link has failed for long", m.at)
+			}
+		}
+	}
+}
+
 // heard checks that nodes have reported as many messages as they lack.
 func (o *Oracle) heard(core []int) {
 	stays := make(map[*run]bool)

@@ -58,6 +58,8 @@ type Bounds struct {
 	Notice time.Duration
 	// Crash and Silence are how soon a single failure is known; 0: the settings promise nothing.
 	Crash, Silence time.Duration
+	// Repair is the longest fault of links that loses no message; 0: the settings promise nothing.
+	Repair time.Duration
 	// Forget is how long a silent member counts.
 	Forget time.Duration
 }
@@ -71,6 +73,7 @@ type Oracle struct {
 	fail   func(rule Rule, node int, what string)
 	nodes  []node
 	world  world
+	skewed bool
 	store  store
 	sent   map[uint64]*message
 	order  []*message
@@ -83,6 +86,7 @@ type node struct {
 	stopped  time.Duration
 	lostData time.Duration // when it last started without that
 	expelled bool
+	away     bool // it was down during an expulsion, so it may set its data aside
 
 	counts  bool // it has run, and the others may count it as a member
 	member  bool // it ran when the cluster was last whole
@@ -98,7 +102,8 @@ type run struct {
 	looked  bool
 	writes  []*Write
 	puts    []put
-	serves  map[Instance]usable
+	serves  []Instance    // the usable ones
+	changed time.Duration // when it last changed these or its metadata
 	got     map[*message]bool
 	missed  map[int]int // by sender
 }
@@ -114,13 +119,16 @@ func New(c Cluster, nodes int, bounds Bounds, fail func(rule Rule, node int, wha
 // Started says that a node runs. data is what [Oracle.Stopped] or [Oracle.Backup] returned, and nil for an empty disk.
 func (o *Oracle) Started(i int, data *Data) {
 	n := &o.nodes[i]
+	if o.except(Expulsion, n.away) {
+		data = nil
+	}
 	if data == nil || data != n.left {
 		n.lostData = o.c.Now()
 	}
 	n.counts = true
 	n.run = &run{
 		Data: data.clone(), node: i, began: o.c.Now(),
-		serves: make(map[Instance]usable), got: make(map[*message]bool), missed: make(map[int]int),
+		got: make(map[*message]bool), missed: make(map[int]int),
 	}
 	o.changed()
 	o.world.steady = false // it may find no seed
@@ -147,11 +155,19 @@ func (o *Oracle) Backup(i int) *Data {
 	return o.nodes[i].left
 }
 
+// Skewed says that the clock of some node is wrong.
+func (o *Oracle) Skewed() { o.skewed = true }
+
 // Retired says that an operator has retired a node with force-leave.
 func (o *Oracle) Retired(i int) { o.nodes[i].retired = true }
 
 // Expelled says that an operator has expelled a node.
-func (o *Oracle) Expelled(i int) { o.nodes[i].expelled = true }
+func (o *Oracle) Expelled(i int) {
+	o.nodes[i].expelled = true
+	for j := range o.nodes {
+		o.nodes[j].away = o.nodes[j].away || o.nodes[j].run == nil
+	}
+}
 
 // running returns the nodes that run.
 func (o *Oracle) running() (all []int) {

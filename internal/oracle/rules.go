@@ -25,6 +25,7 @@ const (
 	StaysAlive
 	Once
 	OrReported
+	Repaired
 )
 
 // Rules has the guarantee of each rule, and its claim.
@@ -49,6 +50,7 @@ var Rules = [...]struct {
 	StaysAlive:    {9, "a member that answers is not declared dead"},
 	Once:          {10, "no message comes twice"},
 	OrReported:    {10, "a message arrives or is reported as missed"},
+	Repaired:      {10, "a short fault of links loses no message"},
 }
 
 // Exception is a case in which a guarantee does not hold.
@@ -56,15 +58,17 @@ type Exception uint8
 
 // The exceptions.
 const (
-	Expelled Exception = iota
+	Expulsion Exception = iota
 	ReplacedByUnseen
 	DeletionLost
+	SlowSource
 	Restarted
 	WriterGone
 	NoLongerCounts
-	ForgotCluster
+	ArrivesInPart
 	Founder
 	FewWitnesses
+	WrongClocks
 	SenderStopped
 	JustJoined
 )
@@ -75,15 +79,17 @@ var Exceptions = [...]struct {
 	Guarantee int
 	Words     string
 }{
-	Expelled:         {1, "Its writer is expelled"},
+	Expulsion:        {1, "Its writer is expelled, or all its holders are away during an expulsion"},
 	ReplacedByUnseen: {1, "A later write replaced it"},
 	DeletionLost:     {2, "All members that had the deletion lose their data"},
+	SlowSource:       {3, "A member is receiving from a slow writer"},
 	Restarted:        {4, "The member has restarted since"},
 	WriterGone:       {5, "The writer is gone"},
 	NoLongerCounts:   {6, "Members that no longer count"},
-	ForgotCluster:    {6, "A member has lost its data directory"},
+	ArrivesInPart:    {6, "A slow member's KV writes have arrived in part"},
 	Founder:          {7, "An agent founds a cluster"},
 	FewWitnesses:     {9, "Fewer than three members are left"},
+	WrongClocks:      {9, "Clocks are wrong"},
 	SenderStopped:    {10, "The sender stops, or restarts with a clock that went back"},
 	JustJoined:       {10, "The receiver has just joined"},
 }

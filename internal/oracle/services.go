@@ -12,43 +12,27 @@ type Instance struct {
 	Port    int
 }
 
-// usable says whether an instance is, and since when.
-type usable struct {
-	is    bool
-	since time.Duration
-}
-
 // Serves says which instances of a node pass their checks or warn, by what their applications were told.
 func (o *Oracle) Serves(node int, instances []Instance) {
 	r := o.nodes[node].run
-	for in, was := range r.serves {
-		if was.is && !slices.Contains(instances, in) {
-			r.serves[in] = usable{false, o.c.Now()}
-		}
-	}
-	for _, in := range instances {
+	if !slices.Equal(r.serves, instances) {
 		o.subject(8)
-		if !r.serves[in].is {
-			r.serves[in] = usable{true, o.c.Now()}
-		}
+		r.serves, r.changed = instances, o.c.Now()
 	}
 }
 
 // offer checks that nodes which reach each other offer each other's usable instances, and beside these none that
-// has failed or whose node is down.
-func (o *Oracle) offer(group []int) {
+// has failed or whose node is down. Changes may take some time to be known.
+func (o *Oracle) offer(group []int, takes time.Duration) {
 	var wanted []Instance
 	for _, i := range group {
-		for in, u := range o.nodes[i].run.serves {
-			if u.is && o.c.Now()-u.since >= o.bounds.Notice {
-				wanted = append(wanted, in)
-			}
+		if r := o.nodes[i].run; o.c.Now()-r.changed >= takes {
+			wanted = append(wanted, r.serves...)
 		}
 	}
 	if len(wanted) == 0 || o.c.Link(group[0], group[0]) != Sound {
 		return
 	}
-	slices.SortFunc(wanted, func(a, b Instance) int { return a.Port - b.Port })
 	o.checked(Offers)
 	for _, i := range group {
 		offered, answers := o.c.Offered(i)
@@ -62,7 +46,7 @@ func (o *Oracle) offer(group []int) {
 			o.failf(Offers, i, "it does not offer port %d of %s, which is usable and which it reaches", wanted[at].Port, wanted[at].Service)
 		}
 		for _, in := range offered {
-			if o.failed(in, group) && slices.ContainsFunc(wanted, func(w Instance) bool { return w.Service == in.Service }) {
+			if o.failed(in, group, takes) && slices.ContainsFunc(wanted, func(w Instance) bool { return w.Service == in.Service }) {
 				o.failf(Offers, i, "it offers port %d of %s, which is dead or has failed, beside a usable instance", in.Port, in.Service)
 			}
 		}
@@ -70,13 +54,12 @@ func (o *Oracle) offer(group []int) {
 }
 
 // failed reports whether an instance has not been usable for longer than that takes to be known.
-func (o *Oracle) failed(in Instance, group []int) bool {
+func (o *Oracle) failed(in Instance, group []int, takes time.Duration) bool {
 	r := o.nodes[in.Node].run
-	if r == nil {
-		return true
+	if r == nil { // the last survivor has nobody to confirm its suspicions
+		return o.c.Now()-o.nodes[in.Node].stopped >= 2*takes
 	}
-	u := r.serves[in]
-	return !u.is && o.c.Now()-u.since >= o.bounds.Notice && slices.Contains(group, in.Node)
+	return !slices.Contains(r.serves, in) && o.c.Now()-r.changed >= takes && slices.Contains(group, in.Node)
 }
 
 // Answers says that an agent has begun to answer, so that it may say that a key does not exist. It must have what

@@ -16,6 +16,8 @@ type world struct {
 	since          time.Duration // the last change, or when it became whole
 	noisy          time.Duration // random faults have an effect until then
 	failure        *failure      // nil unless the last change was one failure in a cluster at rest
+	mended         bool          // the one fault since it was whole has ended soon
+	sure           time.Duration // while it is whole: the messages since then must arrive
 	next           time.Duration // of the checks that look at all pairs of nodes
 }
 
@@ -34,6 +36,9 @@ func (o *Oracle) changed() {
 	w, now := &o.world, o.c.Now()
 	if w.whole {
 		w.broke = now
+	}
+	if now != w.since {
+		w.mended = w.steady && now != w.broke && now-w.broke <= o.bounds.Repair
 	}
 	w.whole, w.steady, w.since, w.failure = false, w.steady && now == w.broke, now, nil
 }
@@ -84,12 +89,15 @@ func (o *Oracle) Tick() {
 	if !due {
 		return
 	}
+	if w.whole && o.bounds.Repair > 0 {
+		o.repaired(running)
+	}
 	for _, group := range o.groups(running, Audible) {
 		o.sayBehind(group)
 	}
 	for _, group := range o.groups(running, Usable) {
 		o.flow(group)
-		o.offer(group)
+		o.offer(group, o.bounds.Notice)
 	}
 }
 
@@ -107,7 +115,10 @@ func (o *Oracle) isWhole(running []int) bool {
 
 func (o *Oracle) becomeWhole(witness int) {
 	w := &o.world
-	w.whole, w.steady, w.parted, w.since = true, true, true, o.c.Now()
+	w.whole, w.steady, w.parted, w.since, w.sure = true, true, true, o.c.Now(), o.c.Now()
+	if w.mended {
+		w.sure = w.broke
+	}
 	for i := range o.nodes {
 		n := &o.nodes[i]
 		n.member, n.retired, n.counts = n.run != nil, false, o.c.Lists(witness, i) != Unlisted
@@ -157,6 +168,7 @@ func (o *Oracle) Unsettled(core []int, fail func(rule Rule, node int, what strin
 	o.stayAlive(core)
 	o.converge(core)
 	o.stayCurrent(core)
+	o.offer(core, 0)
 	return unsettled
 }
 

@@ -88,7 +88,7 @@ const (
 	D6
 )
 
-// The invariants of ages and paths, see docs/testing.md. Their checks are not counted either.
+// The former invariants of ages and paths. Guarantees 3 and 6 have replaced them, so nothing reports them.
 const (
 	A1 Invariant = D6 + 1 + iota
 	A2
@@ -97,6 +97,9 @@ const (
 	A5
 	A6
 )
+
+// Guarantee returns the invariant that stands for one of the ten guarantees of docs/guarantees.md, G1 to G10.
+func Guarantee(number int) Invariant { return A6 + Invariant(number) }
 
 var invariantNames = [...]string{
 	A1: "A1", A2: "A2", A3: "A3", A4: "A4", A5: "A5", A6: "A6",
@@ -110,7 +113,12 @@ var invariantNames = [...]string{
 }
 
 // String returns the name of the invariant.
-func (i Invariant) String() string { return invariantNames[i] }
+func (i Invariant) String() string {
+	if i > A6 {
+		return fmt.Sprintf("G%d", i-A6)
+	}
+	return invariantNames[i]
+}
 
 // All returns every invariant of a [Checker], in order.
 func All() []Invariant {

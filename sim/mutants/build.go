@@ -17,7 +17,41 @@ func (m *Mutant) Build(root, dir string) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	sources, binary := filepath.Join(dir, m.Name+".src"), filepath.Join(dir, m.Name)
+	list, err := m.overlay(root, dir)
+	if err != nil {
+		return "", err
+	}
+	binary := filepath.Join(dir, m.Name)
+	cmd := exec.Command("go", "build", "-overlay", list, "-o", binary, "./sim/mutants/victim")
+	cmd.Dir = root
+	if out, err := cmd.CombinedOutput(); err != nil {
+		return "", fmt.Errorf("%s: %w\n%s", m.Name, err, out)
+	}
+	return binary, nil
+}
+
+// RunTest runs the tests that [Mutant.Test] names on the patched source, with the changed files in dir, which
+// must be absolute.
+func (m *Mutant) RunTest(root, dir string) (End, error) {
+	list, err := m.overlay(root, dir)
+	if err != nil {
+		return End{}, err
+	}
+	cmd := exec.Command("go", "test", "-vet=off", "-failfast", "-overlay", list, m.Test)
+	cmd.Dir = root
+	out, err := cmd.CombinedOutput()
+	if _, failed, found := strings.Cut(string(out), "--- FAIL: "); found {
+		return End{Runs: 1, Invariant: "test", What: strings.Fields(failed)[0]}, nil
+	}
+	if err != nil {
+		return End{}, fmt.Errorf("%s: %w\n%s", m.Name, err, out)
+	}
+	return End{Runs: 1}, nil
+}
+
+// overlay writes the changed files to dir, and returns the path of their list for go build -overlay.
+func (m *Mutant) overlay(root, dir string) (string, error) {
+	sources := filepath.Join(dir, m.Name+".src")
 	if err := os.MkdirAll(sources, 0o755); err != nil {
 		return "", err
 	}
@@ -38,15 +72,7 @@ func (m *Mutant) Build(root, dir string) (string, error) {
 		return "", err
 	}
 	list := filepath.Join(sources, "overlay.json")
-	if err := os.WriteFile(list, text, 0o644); err != nil {
-		return "", err
-	}
-	cmd := exec.Command("go", "build", "-overlay", list, "-o", binary, "./sim/mutants/victim")
-	cmd.Dir = root
-	if out, err := cmd.CombinedOutput(); err != nil {
-		return "", fmt.Errorf("%s: %w\n%s", m.Name, err, out)
-	}
-	return binary, nil
+	return list, os.WriteFile(list, text, 0o644)
 }
 
 // Root returns where the module of the working directory is.

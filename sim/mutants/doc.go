@@ -8,7 +8,8 @@
 //
 // A patch file is a unified diff, as git apply takes it. Lines before it begin with # and say what
 // is broken. A line that begins with #! may say that the mutant is harmless and must survive, that
-// only a comparison of two runs shows it, that simulated stores of shared facts find it, or near
-// which regression they do. The text that a hunk replaces must be in the file exactly once, at any
+// only a comparison of two runs shows it, that simulated stores of shared facts find it, near
+// which regression they do, that the oracle alone must, or the tests of which package.
+// The text that a hunk replaces must be in the file exactly once, at any
 // line. Leave comments out of it, so that the patch still applies when they are reworded.
 package mutants

@@ -24,7 +24,11 @@ type Mutant struct {
 	Stores bool
 	// Near names a regression of stores. Played with other random choices, it sometimes shows the
 	// mutant.
-	Near  string
+	Near string
+	// Oracle: only a broken guarantee counts, and no inner invariant.
+	Oracle bool
+	// Test names a package whose tests must fail, since no schedule is long enough to show the mutant.
+	Test  string
 	files []file
 }
 
@@ -83,6 +87,10 @@ func parse(name, text string) (Mutant, error) {
 			m.Harmless = true
 		case line == "#! twice":
 			m.Twice = true
+		case line == "#! oracle":
+			m.Oracle = true
+		case strings.HasPrefix(line, "#! test "):
+			m.Test = line[len("#! test "):]
 		case line == "#! stores":
 			m.Stores = true
 		case strings.HasPrefix(line, "#! near "):

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/hearsay-gossip/hearsay/internal/agent/services"
+	"github.com/hearsay-gossip/hearsay/internal/oracle"
 	"github.com/hearsay-gossip/hearsay/member"
 	"github.com/hearsay-gossip/hearsay/sim/check"
 	"github.com/hearsay-gossip/hearsay/sim/internal/offers"
@@ -21,6 +22,11 @@ func (d *discovery) look(slot int, out *services.Output) {
 		d.checker.Fail(check.D1, slot, "%v", err)
 	}
 	d.offers.Offers(slot, &h.app)
+	var usable []oracle.Instance
+	for _, s := range h.app.Usable() {
+		usable = append(usable, oracle.Instance{Node: slot, Service: s.Name, Port: s.Port})
+	}
+	d.oracle.Serves(slot, usable)
 	d.save(h, out)
 	settled := len(a.events) == 0 && !a.regard
 	if !settled && !slices.Contains(out.Changed, services.TopicServices()) {

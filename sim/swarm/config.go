@@ -43,11 +43,15 @@ var sites = []site{
 	{"sync-quick", func(c *config) { c.timing.SyncInterval = 10 * time.Millisecond }},
 	{"heal-slow", func(c *config) { c.timing.HealPeriod *= 3 }},
 	{shortRetention, func(c *config) { c.timing.DeadRetention, c.timing.LeftRetention = 3*time.Minute, time.Minute }},
+	{forgetSoon, func(c *config) { c.timing.ForgetDeadAfter = 5 * time.Minute }},
 	{tightMembers, nil}, // see config
 }
 
 // shortRetention makes nodes forget dead members while a fault may still last.
 const shortRetention = "retention-short"
+
+// forgetSoon retires dead members after the shortest time that forget-dead-after allows.
+const forgetSoon = "forget-dead-soon"
 
 // talkSites are the sites for messages. They are drawn separately, so that they do not change the
 // other choices of a seed.

@@ -211,6 +211,8 @@ func (d *discovery) save(h *host, out *services.Output) {
 func (d *discovery) onLoad(slot int) {
 	h := &d.hosts[slot]
 	h.loaded = d.c.Now()
+	answers := func(seed int) bool { return seed != slot && !d.checker.MayRefuse(seed, d.c.Epoch(seed)) }
+	d.oracle.Answers(slot, !slices.ContainsFunc(d.roster.slots[:d.s.Seeds], answers))
 	live := func(other int) bool {
 		state := d.c.StateOf(slot, other)
 		return other != slot && state != 0 && !state.Gone()
@@ -235,6 +237,17 @@ func (d *discovery) witnesses(since time.Duration, wanted func(slot int) bool) (
 	return all
 }
 
+// offerOne gives each service a usable instance, so that every run shows what is offered beside one.
+func (d *discovery) offerOne(slot int) {
+	if d == nil {
+		return
+	}
+	for _, name := range serviceNames {
+		d.act(slot, &Write{Do: register, Key: string(name) + "99"})
+		d.act(slot, &Write{Do: warn, Key: string(name) + "99"})
+	}
+}
+
 // settle checks, after the faults, that all that the core offers reaches all of it within the limit for
 // metadata and the time for loading, as docs/discovery.md says. Then it ends the agents, so that the cluster comes to rest.
 func (d *discovery) settle(core []int, limit time.Duration) bool {
@@ -255,6 +268,9 @@ func (d *discovery) settle(core []int, limit time.Duration) bool {
 		d.hosts[slot].agent.tick()
 	}
 	for slot := range d.hosts {
+		if d.hosts[slot].agent != nil {
+			d.oracle.Serves(slot, nil)
+		}
 		d.stopping(slot)
 	}
 	d.ended = true

@@ -2,25 +2,35 @@ package swarm
 
 import "time"
 
-// disks makes the disks of agents hang. An agent goes on meanwhile, but what it saves counts only if the
-// disk resumes before the agent stops.
+// disks makes disks hang. A node goes on meanwhile, but what it saves counts only if the disk resumes before
+// the node stops.
 type disks struct {
 	*play
+	roster    *roster
 	discovery *discovery
 	marker    *marker
 
-	hung map[int]*disk // by slot: what the disk held when it began to hang
+	hung map[int]*hang // by slot
 }
 
-// hang makes the disk of a running agent hang for a time.
+// hang is what a disk held when it began to hang.
+type hang struct {
+	facts   image
+	catalog disk
+}
+
+// hang makes the disk of a running node hang for a time.
 func (ds *disks) hang(slot int, length time.Duration) {
-	if ds.discovery == nil || ds.discovery.hosts[slot].agent == nil || ds.hung[slot] != nil {
+	if ds.c.Machine(slot) == nil || ds.hung[slot] != nil {
 		return
 	}
-	held := ds.discovery.hosts[slot].disk
-	ds.hung[slot] = &held
+	held := &hang{facts: ds.roster.backup(slot)}
+	if ds.discovery != nil {
+		held.catalog = ds.discovery.hosts[slot].disk
+	}
+	ds.hung[slot] = held
 	ds.after(length, func() {
-		if ds.hung[slot] == &held {
+		if ds.hung[slot] == held {
 			delete(ds.hung, slot)
 		}
 	})
@@ -29,7 +39,7 @@ func (ds *disks) hang(slot int, length time.Duration) {
 // resume ends all hangs.
 func (ds *disks) resume() { clear(ds.hung) }
 
-// stopped takes from the disk of an agent all that it has saved during a hang, which ends with the agent.
+// stopped takes from a disk all that its node has saved during a hang, which ends with the node.
 func (ds *disks) stopped(slot int) {
 	held := ds.hung[slot]
 	if held == nil {
@@ -37,6 +47,9 @@ func (ds *disks) stopped(slot int) {
 	}
 	delete(ds.hung, slot)
 	ds.marker.count(markUnsaved, 1)
-	ds.discovery.hosts[slot].old = *held
-	ds.discovery.rollback(slot, false)
+	ds.roster.restore(slot, held.facts)
+	if ds.discovery != nil {
+		ds.discovery.hosts[slot].old = held.catalog
+		ds.discovery.rollback(slot, false)
+	}
 }

@@ -3,7 +3,7 @@
 // schedule is run in two phases:
 //
 //  1. Safety: faults at random, every crashed node restarts in the end, and all
-//     invariants of package check hold.
+//     invariants of package check hold, and the guarantees of docs/guarantees.md.
 //  2. Liveness: a random part of the cluster is left alone by all faults, while
 //     the rest stays crashed, cut off, frozen, deaf or mute for ever. That part
 //     must agree within bounds that follow from the configuration.
@@ -26,14 +26,14 @@
 //	config.go     the configuration and the time limits that follow from it
 //	random.go     random draws, and the luck of each packet
 //	draw.go       Draw; drawtalk.go: messages and queries; drawshare.go: shared facts;
-//	              drawservices.go: services; drawhalf.go: half failures and hung disks
+//	              drawservices.go: services; drawhalf.go: half failures and hung disks;
+//	              drawfleet.go: incidents of production
 //
 //	play.go       play: what all parts share, and how time passes; Options
-//	roster.go     roster: which node has which place in the cluster; starts nodes
+//	roster.go     roster: which node has which place in the cluster; starts nodes from their disks
 //	tale.go       Tale: writes down what happens; decode.go: what packets say
 //	meddle.go     meddler: faults on links
 //	paths.go      paths: half failures of links, and who can reach whom
-//	calm.go       calm: for how long the faults have stayed the same
 //
 //	marks.go      marker: counts situations that some runs must reach
 //	damage.go     damage: checks that nodes drop damaged packets
@@ -43,11 +43,10 @@
 //	agent.go      agent: drives the catalogue of services on one node
 //	discovery.go  discovery: agents with disks, and acts on services; answers.go: checks what they show
 //	workload.go   workload: what applications do
-//	disks.go      disks: hung disks of agents
+//	disks.go      disks: hung disks
 //	faults.go     faults: all faults, and those of nodes
 //
-//	history.go    history: all writes, and since when each node has them
-//	age.go        ages: whether nodes have what they can get, and know how old their data is
+//	witness.go    witness: gives the oracle the truth, and what readers are shown
 //
 //	agreement.go  agreement: whether the nodes without faults agree
 //	goodbye.go    departures: whether members that are gone are forgotten, and goodbyes heard

@@ -16,8 +16,9 @@ type Limits struct {
 }
 
 const (
-	horizonMin = 2 * time.Minute
-	horizonMax = 30 * time.Minute
+	horizonMin   = 2 * time.Minute
+	horizonSmall = 5 * time.Minute
+	horizonMax   = 30 * time.Minute
 	// downMax is the longest time for which a node is down, so that it is back before the end of
 	// the shortest run.
 	downMax = time.Minute
@@ -33,8 +34,26 @@ type drawing struct {
 // Draw returns the schedule of a seed: always the same under the same limits.
 func Draw(seed Seed, limits Limits) *Schedule {
 	d := &drawing{dice: newDice(seed, "schedule"), s: &Schedule{Seed: seed}, next: 1}
+	if d.percent(50) {
+		d.fleet(limits)
+	} else {
+		d.mayhem(limits)
+	}
+	d.s.Network.Refuse = d.percent(50)
+	if d.percent(30) {
+		d.s.Zones = 2 + d.below(2)
+	}
+	slices.SortStableFunc(d.s.Workload, func(a, b Write) int { return cmp.Compare(a.At, b.At) })
+	slices.SortStableFunc(d.s.Faults, func(a, b Fault) int { return cmp.Compare(a.At, b.At) })
+	return d.s
+}
+
+// mayhem draws extreme settings, and faults of many kinds that overlap.
+func (d *drawing) mayhem(limits Limits) {
+	seed := d.s.Seed
 	d.cluster(limits)
-	sunny := d.percent(5)
+	d.s.Disks = d.percent(85)
+	sunny := d.percent(10)
 	d.configuration(sunny)
 	d.workload()
 	if !sunny {
@@ -46,24 +65,24 @@ func Draw(seed Seed, limits Limits) *Schedule {
 	(&drawing{dice: newDice(seed, "services"), s: d.s}).services(limits.Services)
 	(&drawing{dice: newDice(seed, "links"), s: d.s, next: 1}).narrowLinks(sunny)
 	(&drawing{dice: newDice(seed, "half failures"), s: d.s, next: 1}).halfFailures(sunny)
-	d.s.Network.Refuse = newDice(seed, "hosts").percent(50)
-	return d.s
 }
 
-// cluster draws the number of nodes, log-uniformly, and the horizon.
+// cluster draws the number of nodes and the horizon. Most runs are small and short: they find as much as large
+// ones, in a tenth of the time.
 func (d *drawing) cluster(limits Limits) {
-	n := 2 << d.below(5)
-	n += d.below(n)
-	n = min(n, 50)
-	if d.percent(4) {
-		n = 100
+	n, longest := 2+d.below(6), min(cmp.Or(limits.Horizon, horizonMax), horizonSmall)
+	if d.percent(20) {
+		n, longest = 2<<d.below(5), cmp.Or(limits.Horizon, horizonMax)
+		n = min(n+d.below(n), 50)
+		if d.percent(4) {
+			n = 100
+		}
 	}
 	if limits.Nodes > 0 && n > limits.Nodes {
 		n = 2 + d.below(max(limits.Nodes-1, 1))
 	}
 	d.s.Nodes = min(n, NodesMax)
 	d.s.Seeds = 1 + d.below(min(n, 3))
-	longest := cmp.Or(limits.Horizon, horizonMax)
 	horizon := d.scale(min(horizonMin, longest), longest)
 	if n > 50 { // keeps the run about as cheap as those of smaller clusters
 		horizon = min(horizon, Duration(5*time.Minute))
@@ -144,7 +163,6 @@ func (d *drawing) workload() {
 			s.Workload = append(s.Workload, Write{At: at + Duration(k), Node: node, Do: remove, Key: key2(k)})
 		}
 	}
-	slices.SortStableFunc(s.Workload, func(a, b Write) int { return cmp.Compare(a.At, b.At) })
 }
 
 func key2(k int) string { return string([]byte{'k', '0' + byte(k/10), '0' + byte(k%10)}) }
@@ -155,7 +173,7 @@ func (d *drawing) half() []int      { return d.some(1+d.below(max(d.s.Nodes-1, 1
 func (d *drawing) few() []int       { return d.some(1+d.below(max(d.s.Nodes/10, 1)), d.s.Nodes) }
 func (d *drawing) length() Duration { return d.scale(time.Second, 4*time.Minute) }
 
-// family is a kind of fault. Half of the schedules have it.
+// family is a kind of fault. Half of the mayhem schedules have it.
 type family func(*drawing)
 
 var families = []family{
@@ -182,7 +200,6 @@ func (d *drawing) faults() {
 			f(d)
 		}
 	}
-	slices.SortStableFunc(d.s.Faults, func(a, b Fault) int { return cmp.Compare(a.At, b.At) })
 }
 
 // times calls draw a few times: more often in longer runs.
@@ -377,8 +394,13 @@ func (d *drawing) slowNodes() {
 func (d *drawing) rebirths() {
 	d.times(func() {
 		f := Fault{At: d.at(), Op: Wipe, Node: d.node(), For: d.scale(100*time.Millisecond, downMax)}
-		if d.percent(20) {
+		switch d.below(5) {
+		case 0:
 			f.Op, f.Count = Rollback, 1+d.below(3)
+		case 1:
+			f.Op = LostDisk
+		case 2:
+			f.Op, f.Delay = OldDisk, d.length()
 		}
 		d.add(f)
 	})

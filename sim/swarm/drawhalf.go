@@ -1,13 +1,12 @@
 package swarm
 
 import (
-	"cmp"
 	"slices"
 	"time"
 )
 
 // halfFailures draws faults that leave a part of a link or a host working. A quarter of the schedules get
-// episodes in place of their other faults, since most rules of age hold only while nothing else goes
+// episodes in place of their other faults, since the bounds of the guarantees are checked only while nothing else goes
 // wrong. Half of the others get such faults among the rest. It has its own random generator, so that
 // the rest of the schedule does not depend on it.
 func (d *drawing) halfFailures(sunny bool) {
@@ -26,8 +25,6 @@ func (d *drawing) halfFailures(sunny bool) {
 	if s.hasServices() && d.percent(50) {
 		d.times(d.hungDisk)
 	}
-	slices.SortStableFunc(s.Workload, func(a, b Write) int { return cmp.Compare(a.At, b.At) })
-	slices.SortStableFunc(s.Faults, func(a, b Fault) int { return cmp.Compare(a.At, b.At) })
 }
 
 // episodes replaces all faults by up to three long half failures or partitions, one after another, during
@@ -97,7 +94,7 @@ func (d *drawing) writesDuring(from, to Duration) {
 	write := func(at Duration, node, size int) {
 		w := Write{At: at, Node: node, Do: put, Key: string(rune('a' + d.below(8))), Len: size}
 		if d.percent(50) {
-			w.Do = share
+			w.Do, w.Visible = share, true
 		}
 		d.s.Workload = append(d.s.Workload, w)
 	}

@@ -1,8 +1,6 @@
 package swarm
 
 import (
-	"cmp"
-	"slices"
 	"strconv"
 	"time"
 )
@@ -32,6 +30,4 @@ func (d *drawing) narrowLinks(sunny bool) {
 		s.Workload = append(s.Workload, Write{At: at, Node: d.node(), Do: share, Key: "large" + strconv.Itoa(k), Len: 1<<15 + d.below(1<<15)})
 		at = min(at+d.between(0, 200*time.Millisecond), s.Horizon)
 	}
-	slices.SortStableFunc(s.Workload, func(a, b Write) int { return cmp.Compare(a.At, b.At) })
-	slices.SortStableFunc(s.Faults, func(a, b Fault) int { return cmp.Compare(a.At, b.At) })
 }

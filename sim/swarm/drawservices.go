@@ -1,7 +1,6 @@
 package swarm
 
 import (
-	"cmp"
 	"fmt"
 	"regexp"
 	"slices"
@@ -49,7 +48,6 @@ func (d *drawing) services(always bool) {
 		s.Workload = append(s.Workload, w)
 		d.changes(w)
 	}
-	slices.SortStableFunc(s.Workload, func(a, b Write) int { return cmp.Compare(a.At, b.At) })
 }
 
 // changes draws what happens to an instance after its registration.

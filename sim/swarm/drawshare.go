@@ -1,8 +1,6 @@
 package swarm
 
 import (
-	"cmp"
-	"slices"
 	"time"
 )
 
@@ -15,12 +13,12 @@ const (
 // skewMax is how many seconds a wall clock may be wrong, either way.
 const skewMax = 600
 
-// common draws writes of shared facts for half of the schedules. They use few keys, so that nodes
+// common draws writes of shared facts for three schedules of four. They use few keys, so that nodes
 // overwrite each other's values, and the clocks are often wrong. It has its own random generator,
 // so that the rest of the schedule does not depend on it.
 func (d *drawing) common(sunny bool) {
 	s := d.s
-	if d.percent(50) {
+	if d.percent(25) {
 		return
 	}
 	keys, deletes := 1+d.below(8), d.below(50)
@@ -31,22 +29,31 @@ func (d *drawing) common(sunny bool) {
 			w.Do = erase
 		case d.percent(10):
 			w.Len = d.below(valueMax)
-		case d.percent(10):
-			w.For = d.scale(time.Second, 5*time.Minute)
-		case d.percent(10):
-			w.Lease = true
 		}
+		d.terms(&w)
 		s.Workload = append(s.Workload, w)
 	}
 	d.oldDisks(keys)
-	slices.SortStableFunc(s.Workload, func(a, b Write) int { return cmp.Compare(a.At, b.At) })
 	if sunny || d.percent(50) {
 		return
 	}
 	for n := range s.Nodes {
 		d.add(Fault{Op: Skew, Node: 1 + n, Count: d.below(2*skewMax+1) - skewMax})
 	}
-	slices.SortStableFunc(s.Faults, func(a, b Fault) int { return cmp.Compare(a.At, b.At) })
+}
+
+// terms draws how long a value lasts, and what its write waits for.
+func (d *drawing) terms(w *Write) {
+	switch {
+	case w.Do == erase:
+	case d.percent(8):
+		w.For = d.scale(time.Second, 5*time.Minute)
+	case d.percent(8):
+		w.Lease = true
+	}
+	if w.Visible = d.percent(50); d.percent(50) {
+		w.Copies = 2 + d.below(min(d.s.Nodes, 3))
+	}
 }
 
 // oldDisks isolates about half of the nodes whose disk is rolled back, for a while. Their
@@ -64,5 +71,4 @@ func (d *drawing) oldDisks(keys int) {
 			s.Workload = append(s.Workload, Write{At: at, Node: f.Node, Do: share, Key: string(rune('a' + d.below(keys)))})
 		}
 	}
-	slices.SortStableFunc(s.Faults, func(a, b Fault) int { return cmp.Compare(a.At, b.At) })
 }

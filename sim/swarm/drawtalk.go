@@ -80,7 +80,6 @@ func (d *drawing) talk(sunny bool) {
 	}
 	acts = slices.DeleteFunc(acts, func(w Write) bool { return w.At > s.Horizon })
 	s.Workload = append(s.Workload, acts...)
-	slices.SortStableFunc(s.Workload, func(a, b Write) int { return cmp.Compare(a.At, b.At) })
 }
 
 func (d *drawing) talkSites() {

@@ -24,7 +24,8 @@ type faults struct {
 	said      *check.Messages
 	discovery *discovery
 
-	leaps []leap // of clocks, in order
+	leaps     []leap                // of clocks, in order
+	slowUntil map[int]time.Duration // by slot
 }
 
 // leap is a jump of a clock.
@@ -44,14 +45,31 @@ func (fs *faults) inflict(f *Fault) {
 	slot := fs.roster.slots[i]
 	running := fs.c.Machine(slot) != nil
 	length := time.Duration(f.For)
+	if slices.Contains([]Op{Skew, Jump, Suspend, Drift}, f.Op) {
+		fs.oracle.Skewed()
+	}
 	switch f.Op {
 	case Crash:
 		fs.c.Kill(slot)
 		fs.after(length, func() { fs.roster.start(i) })
-	case Wipe:
-		fs.roster.replace(i)
+	case Wipe, Replace:
+		fs.roster.replace(i, f.Op == Wipe)
 		fs.paths.apply()
-		fs.after(length, func() { fs.roster.start(i) })
+		fs.after(length, func() {
+			fs.roster.start(i)
+			if f.Op == Replace {
+				fs.roster.tellSeeds()
+			}
+		})
+	case LostDisk:
+		fs.swapDisk(i, image{}, length)
+	case OldDisk:
+		old := fs.roster.backup(slot)
+		fs.after(time.Duration(f.Delay), func() {
+			if fs.roster.slots[i] == slot {
+				fs.swapDisk(i, old, length)
+			}
+		})
 	case Rollback:
 		fs.c.Kill(slot)
 		fs.after(length, func() { fs.rollback(i, member.Epoch(max(f.Count, 0))) })
@@ -59,6 +77,7 @@ func (fs *faults) inflict(f *Fault) {
 		fs.move(i, f.ID, length)
 	case Leave:
 		if running && !fs.c.Paused(slot) {
+			fs.oracle.Disturbed(time.Duration(f.Delay))
 			fs.leave(i, time.Duration(f.Delay), length)
 		}
 	case Pause, Suspend:
@@ -67,9 +86,11 @@ func (fs *faults) inflict(f *Fault) {
 		}
 	case Slow:
 		fs.c.Slow(slot, time.Duration(f.Delay))
+		fs.slowDown(slot, length, waitingMax*time.Duration(f.Delay))
 		fs.after(length, func() { fs.c.Slow(slot, 0) })
 	case Narrow:
 		fs.c.SetLink(slot, sim.Link{Bandwidth: f.Size, Queue: time.Duration(f.Delay)})
+		fs.slowDown(slot, length, narrowDrain)
 		fs.after(length, func() { fs.c.SetLink(slot, sim.Link{}) })
 	case Drift:
 		fs.checker.Warped(slot)
@@ -81,15 +102,34 @@ func (fs *faults) inflict(f *Fault) {
 		fs.c.Skew(slot, time.Duration(f.Count)*time.Second)
 	case Jump:
 		fs.checker.Warped(slot)
+		fs.oracle.Disturbed(0)
 		fs.c.Jump(slot, time.Duration(f.Delay))
 		fs.leaps = append(fs.leaps, leap{slot, fs.c.Now(), time.Duration(f.Delay)})
 	}
+}
+
+// slowDown tells the oracle of a node that is slow for a time, and then needs some more to catch up.
+func (fs *faults) slowDown(slot int, length, drain time.Duration) {
+	fs.slowUntil[slot] = max(fs.slowUntil[slot], fs.c.Now()+length)
+	fs.oracle.Relinked()
+	fs.after(length, func() { fs.oracle.Disturbed(drain) })
+}
+
+// swapDisk restarts a node with another disk.
+func (fs *faults) swapDisk(i int, img image, down time.Duration) {
+	slot := fs.roster.slots[i]
+	fs.c.Kill(slot)
+	fs.roster.restore(slot, img)
+	fs.discovery.rollback(slot, img.data == nil)
+	fs.after(down, func() { fs.roster.start(i) })
 }
 
 func (fs *faults) onLinks(f *Fault) {
 	half := slices.Contains(halfFailures, f.Op)
 	if half || f.Op == Cut {
 		fs.paths.open(f)
+	} else {
+		fs.oracle.Disturbed(time.Duration(f.For + f.Delay))
 	}
 	if !half {
 		fs.meddler.open(f)
@@ -103,9 +143,11 @@ func (fs *faults) freeze(slot int, op Op, length time.Duration) {
 	} else {
 		fs.c.Pause(slot)
 	}
+	fs.oracle.Relinked()
 	epoch := fs.c.Epoch(slot)
 	fs.after(length, func() {
 		if fs.c.Epoch(slot) == epoch {
+			fs.oracle.Disturbed(0)
 			fs.c.Resume(slot)
 		}
 	})
@@ -120,6 +162,10 @@ func (fs *faults) rollback(i int, starts member.Epoch) {
 		fs.c.Rollback(slot, starts)
 		fs.checker.RolledBack(slot)
 		fs.discovery.rollback(slot, starts > 2)
+		fs.roster.restore(slot, fs.roster.began[slot])
+		if starts > 2 {
+			fs.roster.restore(slot, image{})
+		}
 	}
 	fs.roster.start(i)
 }
@@ -158,6 +204,7 @@ func (fs *faults) end() {
 	fs.meddler.close()
 	fs.paths.close()
 	fs.disks.resume()
+	fs.oracle.Disturbed(fs.s.backlog())
 	fs.c.SetNetwork(fs.s.Network.calm())
 }
 

@@ -64,7 +64,7 @@ func (d *departures) keepsNobody(nodes []int) bool {
 		m := d.c.Machine(slot)
 		for i := range m.Len() {
 			v := m.Member(i)
-			retention := timing.DeadRetention
+			retention := max(timing.DeadRetention, timing.ForgetDeadAfter)
 			switch v.Claim.State {
 			case member.Left:
 				retention = timing.LeftRetention
@@ -92,6 +92,7 @@ func (d *departures) partsWithOne(nodes []int) {
 	leaver := nodes[draw.Mix(uint64(d.s.Seed)^2)%uint64(len(nodes))]
 	d.acked[leaver] = 0
 	in := new(core.Leave)
+	d.oracle.Disturbed(time.Hour)
 	d.c.Step(leaver, in)
 	heard := func() bool {
 		for _, slot := range nodes {

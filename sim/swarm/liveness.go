@@ -64,7 +64,11 @@ func (lv *liveness) run() {
 	}
 	lv.healed = lv.c.Now() - begun
 	lv.tale.fault("the core agrees")
-	if lv.discovery.settle(core, limit-lv.healed) && lv.promises.kept(core) {
+	lv.discovery.offerOne(core[0])
+	if !lv.await(limit-lv.healed+lv.s.patience(), func() bool { return !lv.oracle.Unsettled(core, nil) }) && lv.goesOn() {
+		lv.oracle.Unsettled(core, lv.violated)
+	}
+	if lv.goesOn() && lv.discovery.settle(core, limit-lv.healed) && lv.promises.kept(core) {
 		lv.stays(core)
 	}
 }
@@ -144,9 +148,26 @@ func (lv *liveness) stays(core []int) {
 		}
 		return
 	}
-	if lv.promises.hearsOfEverything(core) && lv.departures.keepsNobody(core) && lv.rests(core, timing) {
-		lv.departures.partsWithOne(core)
+	if !lv.promises.hearsOfEverything(core) {
+		return
 	}
+	lv.oracle.End(core)
+	if lv.goesOn() && lv.departures.keepsNobody(core) && lv.rests(core, timing) {
+		lv.departures.partsWithOne(lv.crashOne(core))
+	}
+}
+
+// crashOne lets the oracle see a single failure in a cluster at rest, and returns the other nodes.
+func (lv *liveness) crashOne(core []int) []int {
+	bounds := lv.s.bounds()
+	if bounds.Silence == 0 || len(core) < 4 {
+		return core
+	}
+	at := int(draw.Mix(uint64(lv.s.Seed)^3) % uint64(len(core)))
+	lv.checker.Faulty()
+	lv.c.Kill(core[at])
+	lv.pass(bounds.Silence + time.Second)
+	return slices.Delete(slices.Clone(core), at, at+1)
 }
 
 // calmsDown waits until no node of the core has changed its view for a while. A probe or a record

@@ -33,9 +33,11 @@ func newPaths(p *play, r *roster) *paths {
 func (ps *paths) open(f *Fault) {
 	ps.active = append(ps.active, f)
 	ps.apply()
+	ps.oracle.Relinked()
 	ps.after(time.Duration(f.For), func() {
 		ps.active = slices.DeleteFunc(ps.active, func(other *Fault) bool { return other == f })
 		ps.apply()
+		ps.oracle.Relinked()
 	})
 }
 
@@ -132,38 +134,4 @@ func (ps *paths) carries(a, b, size int) bool {
 	udp := passes(there) && passes(back) && (!there.NAT || !back.NAT)
 	tcp := (dials(there) || dials(back)) && there.MTU == 0 && back.MTU == 0
 	return !there.cut && !back.cut && (udp || tcp)
-}
-
-// firewalled reports whether all paths of a node are usable, and block UDP or the opening of connections.
-// An idle node meets these faults, unlike those that need a handshake.
-func (ps *paths) firewalled(a int) bool {
-	blocks := func(l link) bool { return l.NoUDP || l.NAT || l.TCP == sim.TCPDropped || l.TCP == sim.TCPRefused }
-	for b := range ps.s.Nodes {
-		there, back := ps.between(a, b)
-		blocked := blocks(there) || blocks(back)
-		if a != b && (!blocked || !ps.usable(a, b)) {
-			return false
-		}
-	}
-	return ps.s.Nodes > 1
-}
-
-// groups returns, for each node, the lowest node to which a chain of joined pairs leads.
-func (ps *paths) groups(joined func(a, b int) bool) []int {
-	group := slices.Repeat([]int{-1}, ps.s.Nodes)
-	var visit func(a, first int)
-	visit = func(a, first int) {
-		group[a] = first
-		for b := range group {
-			if group[b] < 0 && joined(a, b) {
-				visit(b, first)
-			}
-		}
-	}
-	for a := range group {
-		if group[a] < 0 {
-			visit(a, a)
-		}
-	}
-	return group
 }

@@ -1,8 +1,10 @@
 package swarm
 
 import (
+	"slices"
 	"testing"
 
+	"github.com/hearsay-gossip/hearsay/internal/oracle"
 	"github.com/hearsay-gossip/hearsay/sim"
 )
 
@@ -27,6 +29,37 @@ func TestWhichPathsAreUsable(t *testing.T) {
 		ps := paths{play: &play{s: &Schedule{Nodes: 2}}, links: []link{{}, {LinkFault: tt.there}, {LinkFault: tt.back}, {}}}
 		if ps.usable(0, 1) != tt.want || ps.usable(1, 0) != tt.want {
 			t.Errorf("%s: usable is not %t", tt.name, tt.want)
+		}
+	}
+}
+
+// Each half failure of a host lasts until the bounds of the guarantees have passed, and breaks none.
+func TestDataFlowsAroundEachHalfFailure(t *testing.T) {
+	host := []int{2}
+	for _, op := range halfFailures {
+		in, out := Fault{ID: 1, To: host}, Fault{ID: 2, From: host}
+		for _, faults := range [][]Fault{{in}, {out}, {in, out}} {
+			s := &Schedule{Seed: 1, Nodes: 4, Seeds: 1, Preset: "LAN", Horizon: 70 * second, Faults: slices.Clone(faults)}
+			for i := range s.Faults {
+				f := &s.Faults[i]
+				f.Op, f.At, f.For = op, 20*second, s.Horizon
+				if op == Hole {
+					f.Size = mtuMin
+				}
+			}
+			for node := 1; node <= 2; node++ {
+				s.Workload = append(s.Workload,
+					Write{At: 25 * second, Node: node, Do: put, Key: "a", Len: valueMax},
+					Write{At: 25 * second, Node: node, Do: share, Key: key2(node), Len: valueMax},
+					Write{At: 26 * second, Node: node, Do: put, Key: "b"})
+			}
+			result, err := Run(s, Options{})
+			if err != nil {
+				t.Fatal(err)
+			}
+			if checks := result.tally.Rules[oracle.Flows]; result.Violation != nil || checks == 0 {
+				t.Errorf("%s, %d directions: %d checks, %v", s.Faults[0].Describe(), len(faults), checks, result.Violation)
+			}
 		}
 	}
 }

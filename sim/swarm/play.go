@@ -3,6 +3,7 @@ package swarm
 import (
 	"time"
 
+	"github.com/hearsay-gossip/hearsay/internal/oracle"
 	"github.com/hearsay-gossip/hearsay/sim"
 	"github.com/hearsay-gossip/hearsay/sim/check"
 )
@@ -26,6 +27,7 @@ type play struct {
 	s       *Schedule
 	c       *sim.Cluster
 	checker *check.Checker
+	oracle  *oracle.Oracle
 	opts    Options
 
 	begun time.Time // by Options.Clock, if there is a bound

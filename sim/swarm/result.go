@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"time"
 
+	"github.com/hearsay-gossip/hearsay/internal/oracle"
 	"github.com/hearsay-gossip/hearsay/sim"
 	"github.com/hearsay-gossip/hearsay/sim/check"
 )
@@ -23,6 +24,7 @@ type Result struct {
 	Missed    uint64        // messages that a member reported as missed although their origin went on
 
 	later laterMarks
+	tally oracle.Tally
 }
 
 // Unfinished reports whether a run ended before it could show anything.

@@ -7,7 +7,10 @@ import (
 	"time"
 
 	"github.com/hearsay-gossip/hearsay/core"
+	"github.com/hearsay-gossip/hearsay/core/broadcast"
+	"github.com/hearsay-gossip/hearsay/internal/oracle"
 	"github.com/hearsay-gossip/hearsay/member"
+	"github.com/hearsay-gossip/hearsay/sim"
 )
 
 // roster knows the slot of the cluster that each node of the schedule has, and starts nodes. A node
@@ -20,15 +23,49 @@ type roster struct {
 	spare   int           // the next slot for a wiped node
 	up      time.Duration // node time so far
 	upSince []time.Duration
+
+	data     []*oracle.Data // by slot: what it has on its disk, as the oracle knows it
+	began    []image        // its disk at its last start
+	restored []*image       // the disk with which it starts next; nil: its own
+}
+
+// image is a copy of the shared facts on a disk. The zero value is an empty disk.
+type image struct {
+	backup sim.Backup
+	data   *oracle.Data
+}
+
+// backup copies the disk of a node.
+func (r *roster) backup(slot int) image {
+	switch {
+	case !r.s.Disks:
+		return image{}
+	case r.restored[slot] != nil:
+		return *r.restored[slot]
+	case r.c.Machine(slot) == nil:
+		return image{r.c.Backup(slot), r.data[slot]}
+	}
+	return image{r.c.Backup(slot), r.oracle.Backup(slot)}
+}
+
+// restore gives a node another disk for its next start.
+func (r *roster) restore(slot int, img image) {
+	if r.s.Disks {
+		r.restored[slot] = &img
+	}
 }
 
 // newRoster gives the nodes of a schedule the first slots, and their names.
 func newRoster(p *play) *roster {
-	r := &roster{play: p, spare: p.s.Nodes, upSince: make([]time.Duration, p.c.Len())}
+	n := p.c.Len()
+	r := &roster{
+		play: p, spare: p.s.Nodes, upSince: make([]time.Duration, n),
+		data: make([]*oracle.Data, n), began: make([]image, n), restored: make([]*image, n),
+	}
 	for i := range p.c.Len() {
 		r.nodes = append(r.nodes, min(i, p.s.Nodes-1)) // a spare slot has no node before it is used
+		p.c.Rename(i, member.Name(fmt.Sprintf("n%d", i+1)))
 		if i < p.s.Nodes {
-			p.c.Rename(i, member.Name(fmt.Sprintf("n%d", i+1)))
 			r.slots = append(r.slots, i)
 		}
 	}
@@ -47,7 +84,15 @@ func (r *roster) start(i int) {
 			contacts = append(contacts, r.slots[s])
 		}
 	}
+	r.began[slot] = r.backup(slot)
+	if img := r.restored[slot]; img != nil {
+		r.c.Restore(slot, img.backup)
+		r.data[slot], r.restored[slot] = img.data, nil
+	}
 	r.c.Start(slot, contacts...)
+	if r.s.Zones > 0 {
+		r.c.Step(slot, &core.Put{Key: broadcast.ZoneKey, Value: fmt.Append(nil, "z", i%r.s.Zones)})
+	}
 	if r.s.Seedless {
 		r.forgetSeeds(slot, contacts)
 	}
@@ -96,14 +141,16 @@ func (r *roster) tellSeeds() {
 	}
 }
 
-// replace ends a node for good, and gives its name and address to a new one.
-func (r *roster) replace(i int) {
+// replace ends a node for good, and gives its place to a new one. An heir also gets its name and address.
+func (r *roster) replace(i int, heir bool) {
 	old := r.slots[i]
 	r.c.Kill(old)
 	slot := r.spare
 	r.spare++
-	r.c.Rename(slot, r.c.Name(old))
-	r.c.Move(slot, r.c.Addr(old))
+	if heir {
+		r.c.Rename(slot, r.c.Name(old))
+		r.c.Move(slot, r.c.Addr(old))
+	}
 	r.slots[i], r.nodes[slot] = slot, i
 }
 

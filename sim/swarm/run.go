@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/hearsay-gossip/hearsay/core"
+	"github.com/hearsay-gossip/hearsay/internal/oracle"
 	"github.com/hearsay-gossip/hearsay/member"
 	"github.com/hearsay-gossip/hearsay/sim"
 	"github.com/hearsay-gossip/hearsay/sim/check"
@@ -31,6 +32,7 @@ type run struct {
 	departures *departures
 	promises   *promises
 	liveness   *liveness
+	witness    *witness
 }
 
 // Run plays a schedule. The same schedule gives the same result, unless Options.Patience or
@@ -56,11 +58,11 @@ func newRun(s *Schedule, opts Options) *run {
 		p.begun = opts.Clock()
 	}
 	r := &run{play: p, meddler: &meddler{play: p}}
-	slots := s.Nodes + s.count(Wipe)
+	slots := s.Nodes + s.count(Wipe) + s.count(Replace)
 	c, err := sim.NewCluster(sim.Options{
 		Nodes: slots, Seed: uint64(s.Seed), Timing: cfg.timing, Network: s.Network.model(),
 		PayloadMax: cfg.payloadMax, MembersMax: cfg.membersMax, Events: cfg.talk, EventLimits: cfg.limits,
-		Watch: r, Meddle: r.meddler,
+		KeepDisk: s.Disks, Watch: r, Meddle: r.meddler,
 	})
 	if err != nil {
 		panic(fmt.Sprintf("swarm: %v", err)) // schedules are validated
@@ -88,18 +90,20 @@ func (r *run) connect(cfg config) {
 	r.damage = &damage{play: p, marker: r.marker}
 
 	paths := newPaths(p, r.roster)
-	r.disks = &disks{play: p, discovery: r.discovery, marker: r.marker, hung: make(map[int]*disk)}
+	r.disks = &disks{play: p, roster: r.roster, discovery: r.discovery, marker: r.marker, hung: make(map[int]*hang)}
 	r.faults = &faults{
 		play: p, roster: r.roster, tale: tale, meddler: r.meddler, paths: paths, disks: r.disks,
-		said: r.said, discovery: r.discovery,
+		said: r.said, discovery: r.discovery, slowUntil: make(map[int]time.Duration),
 	}
+	r.witness = &witness{play: p, roster: r.roster, paths: paths, faults: r.faults, discovery: r.discovery}
+	p.oracle = oracle.New(r.witness, slots, p.s.bounds(), p.violated)
 
 	values := new(values)
 	r.talk = &talk{
 		play: p, roster: r.roster, marker: r.marker, said: r.said,
 		replies: make(map[reply]bool), mended: make([]uint64, slots),
 	}
-	r.sharing = &sharing{play: p, values: values}
+	r.sharing = newSharing(p, r.roster, values)
 	r.workload = &workload{play: p, roster: r.roster, values: values, talk: r.talk, sharing: r.sharing, discovery: r.discovery}
 
 	r.departures = &departures{play: p, roster: r.roster, gone: make(map[[2]int]moment), acked: make([]int, slots)}
@@ -115,6 +119,9 @@ func (r *run) connect(cfg config) {
 func (r *run) begin() {
 	if !r.s.sunny() {
 		r.checker.Faulty()
+	}
+	if r.s.Network.Loss > 0 {
+		r.oracle.Disturbed(time.Duration(r.s.Horizon))
 	}
 	for i := range r.s.Nodes {
 		l := luckOf(r.s.Seed, 0, i, 0)
@@ -132,6 +139,7 @@ func (r *run) begin() {
 		w := &r.s.Workload[i]
 		r.after(time.Duration(w.At), func() { r.workload.act(w) })
 	}
+	r.witness.watch()
 }
 
 // ended is the value of a panic that stops a run at once, even if the protocol is in a loop.
@@ -177,7 +185,7 @@ func (r *run) finish() *Result {
 		Violation: r.checker.Violation(), Slow: r.slow, Cut: r.cut,
 		Hash: r.c.Hash(), Time: r.c.Now(), NodeTime: r.roster.up,
 		Marks: Marks(r.marker.marks[:markEnd]), later: laterMarks(r.marker.marks[markEnd:]),
-		Stats: r.c.Stats(), Healed: r.liveness.healed, Missed: r.promises.missed,
+		Stats: r.c.Stats(), Healed: r.liveness.healed, Missed: r.promises.missed, tally: r.oracle.Tally,
 	}
 	for i := range res.Checks {
 		res.Checks[i] = r.checker.Checks(check.Invariant(i))
@@ -195,6 +203,8 @@ func (r *run) Started(slot int, now time.Duration, epoch member.Epoch) {
 	r.roster.started(slot, now)
 	r.metadata.Started(slot, now, epoch)
 	r.said.Started(slot, now, epoch)
+	r.oracle.Started(slot, r.roster.data[slot])
+	r.sharing.started(slot)
 	r.departures.started(slot)
 	r.talk.started(slot)
 	if r.opts.Watch != nil {
@@ -208,6 +218,9 @@ func (r *run) Stopping(slot int, now time.Duration) {
 	r.roster.stopping(slot, now)
 	r.metadata.Stopping(slot, now)
 	r.said.Stopping(slot)
+	if data := r.oracle.Stopped(slot, r.s.Network.Refuse); r.s.Disks {
+		r.roster.data[slot] = data
+	}
 	r.discovery.stopping(slot)
 	r.disks.stopped(slot)
 	r.talk.ended(slot)
@@ -223,6 +236,7 @@ func (r *run) Stepped(slot int, now time.Duration, out *core.Output) {
 	}
 	r.metadata.Stepped(slot, now, out)
 	r.said.Stepped(slot, now, out)
+	r.sharing.stepped(slot)
 	r.talk.stepped(slot, out)
 	r.discovery.stepped(slot, out)
 	r.damage.stepped(slot)

@@ -21,7 +21,11 @@ type Schedule struct {
 	Seeds   int      `json:"seeds"`            // this many nodes, from 1 on, are those through which others join
 	// Seedless nodes forget their seeds once they list them as members. After a partition they find
 	// the other side only by the dead members that they remember.
-	Seedless bool     `json:"seedless,omitempty"`
+	Seedless bool `json:"seedless,omitempty"`
+	// Disks keep the shared facts of nodes over their restarts. Without them each start is empty.
+	Disks bool `json:"disks,omitempty"`
+	// Zones is how many zones the nodes are spread over; 0: they have none.
+	Zones    int      `json:"zones,omitempty"`
 	Buggify  []string `json:"buggify,omitempty"`
 	Workload []Write  `json:"workload,omitempty"`
 	Faults   []Fault  `json:"faults,omitempty"`
@@ -78,6 +82,9 @@ type Write struct {
 	// writer.
 	For   Duration `json:"for,omitempty"`
 	Lease bool     `json:"lease,omitempty"`
+	// A write or deletion of a shared fact waits until it has so many Copies, and with Visible as that of an agent does.
+	Copies  int  `json:"copies,omitempty"`
+	Visible bool `json:"visible,omitempty"`
 }
 
 // Fault is one thing that goes wrong. What the fields mean depends on Op; see
@@ -145,14 +152,21 @@ const (
 	RefusedTCP Op = "refused-tcp" // links refuse connections
 	StalledTCP Op = "stalled-tcp" // links accept connections and deliver nothing
 	NAT        Op = "nat"         // links carry only replies
-	HungDisk   Op = "hung-disk"   // the disk of an agent finishes no write
+	HungDisk   Op = "hung-disk"   // the disk finishes no write
+)
+
+// The ops on hosts and their disks; see [Schedule.Disks].
+const (
+	LostDisk Op = "lost-disk" // down, then with its identity and an empty disk
+	OldDisk  Op = "old-disk"  // down after delay, then with what its disk held at the beginning
+	Replace  Op = "replace"   // down, then a new identity with a new name and address
 )
 
 // onLinks are the ops that say what becomes of packets.
 var onLinks = []Op{Loss, Slowness, Tail, Duplicate, Replay, Damage, Clog, Cut, Hole, NoUDP, NoTCP, RefusedTCP, StalledTCP, NAT}
 
 // onNodes are the ops that happen to one node.
-var onNodes = []Op{Crash, Pause, Slow, Narrow, Wipe, Rollback, Move, Leave, Drift, Jump, Suspend, Skew, HungDisk}
+var onNodes = []Op{Crash, Pause, Slow, Narrow, Wipe, Rollback, Move, Leave, Drift, Jump, Suspend, Skew, HungDisk, LostDisk, OldDisk, Replace}
 
 // NodesMax bounds a schedule: 300 nodes are 11 s of CPU time for three virtual
 // minutes, and the cost grows with their square.
@@ -178,6 +192,9 @@ func (s *Schedule) Validate() error {
 	}
 	if s.Seeds < 1 || s.Seeds > s.Nodes {
 		wrong("%d seeds among %d nodes", s.Seeds, s.Nodes)
+	}
+	if s.Zones < 0 || s.Zones > NodesMax {
+		wrong("%d zones, want 0 to %d", s.Zones, NodesMax)
 	}
 	if s.Horizon < 0 || time.Duration(s.Horizon) > 24*time.Hour {
 		wrong("horizon %v, want up to 24 h", s.Horizon)
@@ -232,7 +249,7 @@ func (s *Schedule) Validate() error {
 		default:
 			wrong("%s: cannot %q", what, w.Do)
 		}
-		if w.At < 0 || w.For < 0 || w.Len < 0 || w.Len > w.lenMax() || len(w.Key) > 256 || w.Count < 0 || w.Count > burstMax {
+		if w.At < 0 || w.For < 0 || w.Len < 0 || w.Len > w.lenMax() || len(w.Key) > 256 || w.Count < 0 || w.Count > burstMax || w.Copies < 0 {
 			wrong("%s: out of range", what)
 		}
 	}

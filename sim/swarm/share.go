@@ -1,33 +1,111 @@
 package swarm
 
 import (
+	"slices"
 	"time"
 
 	"github.com/hearsay-gossip/hearsay/core"
 	"github.com/hearsay-gossip/hearsay/core/facts"
+	"github.com/hearsay-gossip/hearsay/internal/oracle"
+	"github.com/hearsay-gossip/hearsay/wire"
 )
 
-// sharing makes nodes write shared facts.
+// sharing makes nodes write shared facts, and tells the oracle of the calls and their results.
 type sharing struct {
 	*play
+	roster *roster
 	values *values
+
+	writing  bool          // a write is under way
+	skew     time.Duration // the most by which a clock is wrong
+	editions []uint64      // by slot: of the facts when the oracle last looked
+	calls    [][]call      // by slot: those that have not returned
+}
+
+// call is a write that waits for copies, or until it is visible.
+type call struct {
+	write   *oracle.Write
+	dot     wire.Dot
+	copies  int
+	visible *core.Confirm // nil if it waits for copies
+}
+
+func newSharing(p *play, r *roster, values *values) *sharing {
+	sh := &sharing{play: p, roster: r, values: values, skew: time.Second, editions: make([]uint64, p.c.Len()), calls: make([][]call, p.c.Len())}
+	for _, f := range p.s.Faults {
+		if f.Op == Skew {
+			sh.skew = max(sh.skew, time.Second+(time.Duration(f.Count)*time.Second).Abs())
+		}
+	}
+	return sh
+}
+
+// started looks at what a node has from its disk.
+func (sh *sharing) started(slot int) {
+	sh.calls[slot], sh.editions[slot] = nil, sh.c.Machine(slot).SharedEdition()
+	sh.oracle.Look(slot)
 }
 
 // write makes a node write or delete a shared fact.
-func (sh *sharing) write(slot int, w *Write) {
-	if w.Do == erase {
-		sh.c.Step(slot, &core.Erase{Key: w.Key})
+func (sh *sharing) write(slot int, act *Write) {
+	now := sh.c.Now()
+	w := &oracle.Write{Key: act.Key, Deletes: act.Do == erase, Earliest: now - sh.skew, Latest: now + sh.skew}
+	sh.writing = true // the oracle must know of the write before it looks at the node
+	var dot wire.Dot
+	if w.Deletes {
+		in := core.Erase{Key: w.Key}
+		sh.c.Step(slot, &in)
+		dot = in.Dot
+	} else {
+		w.Value, w.TTL, w.Lease = sh.values.next(act.Len), time.Duration(act.For), act.Lease
+		in := core.Write{Change: facts.Change{Key: w.Key, Value: w.Value, TTL: w.TTL, Lease: w.Lease}}
+		sh.c.Step(slot, &in)
+		dot = in.Dot
+	}
+	sh.writing = false
+	if dot == (wire.Dot{}) {
 		return
 	}
-	sh.c.Step(slot, &core.Write{Change: facts.Change{Key: w.Key, Value: sh.values.next(w.Len), TTL: time.Duration(w.For), Lease: w.Lease}})
+	sh.oracle.Wrote(slot, w)
+	if act.Copies > 0 {
+		sh.calls[slot] = append(sh.calls[slot], call{write: w, dot: dot, copies: act.Copies})
+	}
+	if act.Visible {
+		wait := new(core.Confirm)
+		sh.calls[slot] = append(sh.calls[slot], call{write: w, visible: wait})
+		sh.c.Step(slot, wait)
+	}
+	sh.stepped(slot)
+}
+
+// stepped lets the oracle look at a node whose facts have changed, and ends the calls that may return.
+func (sh *sharing) stepped(slot int) {
+	if sh.writing {
+		return
+	}
+	m := sh.c.Machine(slot)
+	if edition := m.SharedEdition(); edition != sh.editions[slot] {
+		sh.editions[slot] = edition
+		sh.oracle.Look(slot)
+	}
+	sh.calls[slot] = slices.DeleteFunc(sh.calls[slot], func(c call) bool {
+		switch {
+		case c.visible != nil && c.visible.Done:
+			var warned []int
+			for _, id := range c.visible.Lacking {
+				warned = append(warned, sh.roster.indexOf(id))
+			}
+			sh.oracle.Answered(c.write, warned)
+		case c.visible == nil && m.Covered(c.dot) >= c.copies:
+			sh.oracle.Confirmed(c.write, m.Covered(c.dot))
+		default:
+			return false
+		}
+		return true
+	})
 }
 
 // agree reports whether nodes know of the same shared writes.
 func (sh *sharing) agree(nodes []int) bool {
-	for _, slot := range nodes {
-		if sh.c.Machine(slot).SharedRoots() != sh.c.Machine(nodes[0]).SharedRoots() {
-			return false
-		}
-	}
-	return true
+	return !slices.ContainsFunc(nodes, func(slot int) bool { return sh.c.Machine(slot).SharedRoots() != sh.c.Machine(nodes[0]).SharedRoots() })
 }

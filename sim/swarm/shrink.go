@@ -150,7 +150,7 @@ func (h *shrinker) amounts() {
 		h.edit(func(s *Schedule) { s.Workload[i].Len = min(s.Workload[i].Len, 1) })
 		h.edit(func(s *Schedule) { s.Workload[i].Ordered = false })
 		h.edit(func(s *Schedule) { s.Workload[i].For = 0 })
-		h.edit(func(s *Schedule) { s.Workload[i].Lease = false })
+		h.edit(func(s *Schedule) { s.Workload[i].Lease, s.Workload[i].Visible = false, false })
 		for h.best.Workload[i].Count > 1 && h.edit(func(s *Schedule) { s.Workload[i].Count /= 2 }) {
 		}
 		for h.best.Workload[i].Len > 1 && h.edit(func(s *Schedule) { s.Workload[i].Len /= 2 }) {
@@ -260,6 +260,7 @@ func (h *shrinker) defaults() {
 		func(s *Schedule) { s.Network.Loss = 0 },
 		func(s *Schedule) { s.Network.Duplicate = 0 },
 		func(s *Schedule) { s.Spread = 0 },
+		func(s *Schedule) { s.Zones = 0 },
 		func(s *Schedule) { s.Seeds = 1 },
 		func(s *Schedule) { s.Preset = "LAN" },
 		func(s *Schedule) {

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/hearsay-gossip/hearsay/core/draw"
+	"github.com/hearsay-gossip/hearsay/internal/oracle"
 	"github.com/hearsay-gossip/hearsay/sim/check"
 )
 
@@ -43,10 +44,36 @@ type Total struct {
 	Missed             uint64 // messages, see [Result]
 
 	later laterMarks
+	tally oracle.Tally
 }
 
 // Reached returns how often each mark was reached, indexed by [Mark]. It has more marks than [Marks].
 func (t *Total) Reached() []uint64 { return slices.Concat(t.Marks[:], t.later[:]) }
+
+// Guarantee says in how many runs the oracle has checked one of the guarantees of docs/guarantees.md.
+type Guarantee struct {
+	Number  int `json:"number"`
+	Subject int `json:"subject"` // runs that had what it is about, such as a deletion
+	Checked int `json:"checked"`
+	// Rules has the runs in which each of its claims was checked, and Exceptions those in which each exception applied.
+	Rules      map[string]int `json:"rules"`
+	Exceptions map[string]int `json:"exceptions"`
+}
+
+// Guarantees returns all ten, in order.
+func (t *Total) Guarantees() []Guarantee {
+	var all []Guarantee
+	for g := 1; g <= oracle.Guarantees; g++ {
+		all = append(all, Guarantee{g, t.tally.Subject[g], t.tally.Checked[g], make(map[string]int), make(map[string]int)})
+	}
+	for i, rule := range oracle.Rules {
+		all[rule.Guarantee-1].Rules[rule.Claim] = t.tally.Rules[i]
+	}
+	for i, e := range oracle.Exceptions {
+		all[e.Guarantee-1].Exceptions[e.Words] = t.tally.Exceptions[i]
+	}
+	return all
+}
 
 // SeedOf returns the random seed of run i of a swarm: what Draw is given. The
 // first is the swarm's own, so that one run repeats one seed.
@@ -134,6 +161,7 @@ func (t *Total) add(s *Schedule, r *Result, twice bool) {
 	t.Steps += r.Stats.Steps
 	t.Missed += r.Missed
 	t.Marks.Add(&r.Marks)
+	t.tally.Add(&r.tally)
 	for i := range t.later {
 		t.later[i] += r.later[i]
 	}

@@ -57,6 +57,9 @@ func (t *talk) send(slot, size int, ordered bool) uint64 {
 	t.said.Publishing(slot)
 	t.c.Step(slot, &in)
 	t.said.Published(slot, in.Seq, in.Payload, ordered, false, in.Live)
+	if in.Seq > 0 {
+		t.oracle.Sent(slot, t.sends, t.said.Ambiguous(slot))
+	}
 	if errors.Is(in.Err, broadcast.ErrBackpressure) {
 		t.marker.count(markRefused, 1)
 	}
@@ -84,7 +87,9 @@ func (t *talk) stepped(slot int, out *core.Output) {
 			}
 		case effect.MessageMissed:
 			t.marker.count(markMissed, 1)
+			t.oracle.Missed(slot, t.roster.indexOf(e.ID), e.Count)
 		case effect.MessageReceived:
+			t.oracle.Received(slot, binary.BigEndian.Uint64(e.Value))
 			if pulled := t.c.Machine(slot).Broadcasts().Repaired; pulled > t.mended[slot] {
 				t.mended[slot] = pulled
 				t.marker.count(markPulled, 1)

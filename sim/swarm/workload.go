@@ -23,8 +23,14 @@ func (wl *workload) act(w *Write) {
 		wl.put(slot, w.Key, w.Len)
 	case remove:
 		wl.c.Step(slot, &core.Delete{Key: w.Key})
+		wl.oracle.Put(slot, w.Key, "")
 	case retire:
-		wl.c.Step(slot, &core.Retire{ID: wl.c.ID(wl.roster.slots[w.About-1])})
+		about := wl.roster.slots[w.About-1]
+		in := core.Retire{ID: wl.c.ID(about)}
+		wl.c.Step(slot, &in)
+		if in.OK {
+			wl.oracle.Retired(about)
+		}
 	case send:
 		for range max(w.Count, 1) {
 			wl.talk.send(slot, w.Len, w.Ordered)
@@ -41,6 +47,10 @@ func (wl *workload) act(w *Write) {
 // put makes a node write metadata, and returns the value.
 func (wl *workload) put(slot int, key string, size int) string {
 	value := wl.values.next(size)
-	wl.c.Step(slot, &core.Put{Key: key, Value: []byte(value)})
+	in := core.Put{Key: key, Value: []byte(value)}
+	wl.c.Step(slot, &in)
+	if in.Err == nil {
+		wl.oracle.Put(slot, key, value)
+	}
 	return value
 }

@@ -45,6 +45,11 @@ func (a *App) Service(id string) (Service, bool) {
 	return s, there
 }
 
+// Usable returns the services that pass or warn.
+func (a *App) Usable() []Service {
+	return slices.DeleteFunc(a.sorted(), func(s Service) bool { return !Shown{Status: s.status(a.Maintained)}.Usable() })
+}
+
 // Register notes a registration. The check of an instance that is there keeps its status.
 func (a *App) Register(now time.Time, s Service) {
 	if was, there := a.services[s.ID]; there {

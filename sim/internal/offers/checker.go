@@ -26,7 +26,8 @@ func (s Shown) String() string {
 	return fmt.Sprintf("%s of %s at port %d of slot %d, %s, last resort %v", s.ID, s.Name, s.Port, s.Owner, s.Status, s.LastResort)
 }
 
-func (s Shown) usable() bool { return s.Status == Passing || s.Status == Warning }
+// Usable reports whether lookups return the instance.
+func (s Shown) Usable() bool { return s.Status == Passing || s.Status == Warning }
 
 // Version is a version of the metadata of a node.
 type Version struct{ Generation, Version uint64 }
@@ -128,7 +129,7 @@ func (c *Checker) Look(node int, answers []Shown) {
 			c.fail(rule, node, "it shows %v, which that has not been since the last change that arrived", s)
 		}
 		inService := func(a App) bool { _, there := a.services[s.ID]; return there && !a.Maintained }
-		if s.usable() && !slices.ContainsFunc(since, inService) {
+		if s.Usable() && !slices.ContainsFunc(since, inService) {
 			c.fail(check.D2, node, "it shows %v, whose node is in maintenance mode", s)
 		}
 		if s.LastResort && supplied(answers, s.Name) {
@@ -147,7 +148,7 @@ func explains(a *App, s Shown) bool {
 	switch {
 	case !there || is.Port != s.Port:
 		return false
-	case !s.usable():
+	case !s.Usable():
 		return true
 	}
 	return is.status(false) == s.Status || is.status(false) == Passing || s.LastResort && is.excusable()
@@ -159,7 +160,7 @@ func (s Service) excusable() bool { return s.Guard && s.passed && s.status(false
 // supplied reports whether a service has an instance that passes or warns, and is no last resort.
 func supplied(answers []Shown, name string) bool { return count(answers, name, isSound) > 0 }
 
-func isSound(s Shown) bool { return s.usable() && !s.LastResort }
+func isSound(s Shown) bool { return s.Usable() && !s.LastResort }
 
 func isSuspect(s Shown) bool { return s.Suspect }
 
@@ -176,7 +177,7 @@ func count(answers []Shown, name string, is func(Shown) bool) (n int) {
 // compareSuspects checks that exactly the instances of suspects are taken away, where half of their
 // service stays.
 func (c *Checker) compareSuspects(node int, answers []Shown, suspected []bool) {
-	usable := func(s Shown) bool { return suspected[s.Owner] && !s.LastResort && (s.usable() || s.Suspect) }
+	usable := func(s Shown) bool { return suspected[s.Owner] && !s.LastResort && (s.Usable() || s.Suspect) }
 	sound := func(s Shown) bool { return !suspected[s.Owner] && isSound(s) }
 	for _, s := range answers {
 		want := usable(s) && count(answers, s.Name, usable) <= count(answers, s.Name, sound)

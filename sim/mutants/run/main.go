@@ -2,7 +2,7 @@
 // on two processors some minutes for all of them. It fails if one survives
 // that should not, or one is caught that should not.
 //
-//	go run ./sim/mutants/run [-runs 1000] [-nodes 30] [name ...]
+//	go run ./sim/mutants/run [-runs 2000] [-nodes 30] [name ...]
 //	go run ./sim/mutants/run -build DIR name ...
 //
 // With -build, broken binaries are left in a directory, and not run: each has the
@@ -31,16 +31,15 @@ import (
 // but not by an invariant.
 const limit = 10 * time.Minute
 
-// storesRuns is how many plans of stores are played for each schedule of a cluster:
-// they take a hundredth of its time.
-const storesRuns = 20
+// storesRuns is how many plans of stores are played for each schedule of a cluster.
+const storesRuns = 10
 
 // survivors is how many runs a harmless mutant must survive.
 const survivors = 200
 
 func main() {
 	l := lab{}
-	flag.IntVar(&l.runs, "runs", 1000, "runs until a mutant counts as a survivor")
+	flag.IntVar(&l.runs, "runs", 2000, "runs until a mutant counts as a survivor")
 	flag.IntVar(&l.nodes, "nodes", 30, "nodes of a run at most")
 	flag.IntVar(&l.workers, "workers", 2, "mutants at once")
 	flag.Uint64Var(&l.seed, "seed", 1, "random seed of the first run")
@@ -162,6 +161,10 @@ func (l *lab) all(chosen []mutants.Mutant) []outcome {
 // one builds a mutant and runs it until it is caught.
 func (l *lab) one(m mutants.Mutant) outcome {
 	o := outcome{Mutant: m}
+	if m.Test != "" {
+		o.End, o.err = m.RunTest(l.root, l.scratch)
+		return o
+	}
 	binary, err := m.Build(l.root, l.scratch)
 	if err != nil {
 		o.err = err
@@ -177,7 +180,7 @@ func (l *lab) one(m mutants.Mutant) outcome {
 	ctx, cancel := context.WithTimeout(context.Background(), limit)
 	defer cancel()
 	cmd := exec.CommandContext(ctx, binary, "-seed", strconv.FormatUint(l.seed, 10), "-runs", strconv.Itoa(runs),
-		"-nodes", strconv.Itoa(l.nodes), fmt.Sprintf("-twice=%v", m.Twice), fmt.Sprintf("-stores=%v", m.Stores))
+		"-nodes", strconv.Itoa(l.nodes), fmt.Sprintf("-twice=%v", m.Twice), fmt.Sprintf("-stores=%v", m.Stores), fmt.Sprintf("-oracle=%v", m.Oracle))
 	if m.Near != "" {
 		cmd.Args = append(cmd.Args, "-near", filepath.Join(l.root, "sim", "stores", "testdata", m.Near+".json"))
 	}

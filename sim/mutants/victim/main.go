@@ -14,6 +14,7 @@ import (
 	"github.com/alecthomas/kong"
 
 	"github.com/hearsay-gossip/hearsay/internal/command/simcmd/swarmcmd"
+	"github.com/hearsay-gossip/hearsay/sim/check"
 	"github.com/hearsay-gossip/hearsay/sim/mutants"
 	"github.com/hearsay-gossip/hearsay/sim/stores"
 	"github.com/hearsay-gossip/hearsay/sim/swarm"
@@ -29,6 +30,7 @@ func main() {
 	nodes := flag.Int("nodes", 20, "nodes of a run at most")
 	twice := flag.Bool("twice", false, "run each schedule twice and compare")
 	alone := flag.Bool("stores", false, "play with stores of shared facts alone")
+	oracle := flag.Bool("oracle", false, "count only broken guarantees")
 	near := flag.String("near", "", "file of a plan of stores, to be played with other luck each time")
 	flag.Parse()
 	if *alone {
@@ -46,7 +48,7 @@ func main() {
 		Seed: swarm.Seed(*seed), Runs: *runs, Limits: swarm.Limits{Nodes: *nodes},
 		Done: func(o swarm.Outcome) {
 			end.Runs++
-			if f := o.Result.Found(); f != nil {
+			if f := o.Result.Found(); f != nil && (!*oracle || o.Result.Violation.Invariant >= check.Guarantee(1)) {
 				end.Seed, end.Invariant, end.What = o.Schedule.Seed.String(), f.Invariant, f.What
 				cancel()
 			}

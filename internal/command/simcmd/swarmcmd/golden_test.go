@@ -23,7 +23,7 @@ func TestGoldens(t *testing.T) {
 	testsize.Large(t)
 	dir := t.TempDir()
 	broken := victim(t, dir, "never-refute")
-	found := filepath.Join(dir, "L1-1.json")
+	found := filepath.Join(dir, "L1-5.json")
 	for _, tt := range []struct {
 		name string
 		run  func(t *testing.T, args ...string) (string, error)
@@ -31,7 +31,7 @@ func TestGoldens(t *testing.T) {
 		err  string
 	}{
 		{"clean", command, []string{"swarm", "--seed=7", "--runs=6", "--nodes=8", "--horizon=2m", "--twice=3", "--workers=1", "--out", dir}, ""},
-		{"failing", broken, []string{"swarm", "--seed=1", "--runs=3", "--nodes=8", "--workers=1", "--out", dir}, "exit status 1"},
+		{"failing", broken, []string{"swarm", "--seed=5", "--runs=3", "--nodes=8", "--workers=1", "--out", dir}, "exit status 1"},
 		{"replay", broken, []string{"replay", found, "--lines=25"}, "exit status 1"},
 		{"replay-events", broken, []string{"replay", found, "--lines=12", "--events"}, "exit status 1"},
 		{"mended", command, []string{"replay", found, "--lines=6"}, ""},

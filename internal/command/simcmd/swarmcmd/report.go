@@ -15,22 +15,23 @@ import (
 
 // report is what a swarm did, as it is printed.
 type report struct {
-	Commit    string            `json:"commit"`
-	Seed      swarm.Seed        `json:"seed"`
-	Runs      int               `json:"runs"`
-	Slow      int               `json:"slow"`
-	SlowSeeds []swarm.Seed      `json:"slow_seeds"`
-	Cut       int               `json:"cut_short"`
-	Twice     int               `json:"twice"`
-	NodeHours float64           `json:"node_hours"`
-	Seconds   float64           `json:"seconds"`
-	Steps     uint64            `json:"steps"`
-	Missed    uint64            `json:"missed"` // messages that were given up though their origin went on
-	Faults    map[swarm.Op]int  `json:"faults"` // runs with each kind
-	Checks    map[string]uint64 `json:"checks"`
-	Marks     map[string]uint64 `json:"sometimes"`
-	Missing   []string          `json:"never"`
-	Failures  []failure         `json:"failures"`
+	Commit     string            `json:"commit"`
+	Seed       swarm.Seed        `json:"seed"`
+	Runs       int               `json:"runs"`
+	Slow       int               `json:"slow"`
+	SlowSeeds  []swarm.Seed      `json:"slow_seeds"`
+	Cut        int               `json:"cut_short"`
+	Twice      int               `json:"twice"`
+	NodeHours  float64           `json:"node_hours"`
+	Seconds    float64           `json:"seconds"`
+	Steps      uint64            `json:"steps"`
+	Missed     uint64            `json:"missed"` // messages that were given up though their origin went on
+	Faults     map[swarm.Op]int  `json:"faults"` // runs with each kind
+	Checks     map[string]uint64 `json:"checks"`
+	Marks      map[string]uint64 `json:"sometimes"`
+	Missing    []string          `json:"never"`
+	Guarantees []swarm.Guarantee `json:"guarantees"`
+	Failures   []failure         `json:"failures"`
 
 	checks []string // invariants in their order
 }
@@ -49,7 +50,7 @@ type failure struct {
 func newReport(seed swarm.Seed, t *swarm.Total, took time.Duration) *report {
 	r := &report{
 		Commit: commit(), Seed: seed, Runs: t.Runs, Slow: t.Slow, Cut: t.Cut, Twice: t.Twice, NodeHours: t.NodeTime.Hours(),
-		Seconds: took.Seconds(), Steps: t.Steps, Missed: t.Missed, Faults: t.Faults,
+		Seconds: took.Seconds(), Steps: t.Steps, Missed: t.Missed, Faults: t.Faults, Guarantees: t.Guarantees(),
 		Checks: make(map[string]uint64), Marks: make(map[string]uint64), Missing: []string{}, Failures: []failure{},
 	}
 	for i, count := range t.Checks {
@@ -91,6 +92,15 @@ func (r *report) print(w io.Writer, asJSON bool) error {
 		fmt.Fprintf(&b, ", never: %s", strings.Join(r.Missing, ", "))
 	}
 	b.WriteString("\n")
+	for _, g := range r.Guarantees {
+		fmt.Fprintf(&b, "G%-2d %6d  checked, of %d runs with its subject\n", g.Number, g.Checked, g.Subject)
+		for _, claim := range slices.Sorted(maps.Keys(g.Rules)) {
+			fmt.Fprintf(&b, "    %6d    %s\n", g.Rules[claim], claim)
+		}
+		for _, words := range slices.Sorted(maps.Keys(g.Exceptions)) {
+			fmt.Fprintf(&b, "    %6d    exception: %s\n", g.Exceptions[words], words)
+		}
+	}
 	for _, seed := range r.SlowSeeds {
 		fmt.Fprintf(&b, "SLOW   seed %v took more than %v\n", seed, patience)
 	}

@@ -1,0 +1,272 @@
+package oracle
+
+import (
+	"fmt"
+	"go/build"
+	"os"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+)
+
+func TestThePageStatesEachExceptionAndNoOther(t *testing.T) {
+	page, err := os.ReadFile("../../docs/guarantees.md")
+	if err != nil {
+		t.Fatal(err)
+	}
+	if words := len(strings.Fields(string(page))); words > 700 {
+		t.Errorf("the page has %d words, at most 700", words)
+	}
+	for g := 1; g <= Guarantees; g++ {
+		_, text, found := strings.Cut(string(page), fmt.Sprintf("\n**%d. ", g))
+		text, _, _ = strings.Cut(text, "\n**")
+		rows := 0
+		for _, e := range Exceptions {
+			if e.Guarantee != g {
+				continue
+			}
+			rows++
+			if !strings.Contains(text, "\n* "+e.Words) {
+				t.Errorf("guarantee %d lacks the exception %q", g, e.Words)
+			}
+		}
+		if stated := strings.Count(text, "\n* "); !found || stated != rows || rows > 2 {
+			t.Errorf("guarantee %d has %d exceptions on the page and %d in the oracle, at most 2", g, stated, rows)
+		}
+	}
+}
+
+func TestTheOracleImportsNothingOfHearsay(t *testing.T) {
+	p, err := build.ImportDir(".", 0)
+	if err != nil || slices.ContainsFunc(p.Imports, func(path string) bool { return strings.Contains(path, ".") }) {
+		t.Error(p.Imports, err)
+	}
+}
+
+// stage is a cluster that shows what a test tells it to. It begins whole.
+type stage struct {
+	*Oracle
+	now     time.Duration
+	facts   [size]map[string]string
+	stale   [size]bool
+	dead    [size]bool // in all lists
+	offered []Instance
+	link    Link // between node 0 and the others
+	found   []Rule
+}
+
+const (
+	size   = 4
+	notice = 30 * time.Second
+)
+
+var everybody = []int{0, 1, 2, 3}
+
+func newStage() *stage {
+	s := &stage{link: Sound, now: 1}
+	bounds := Bounds{Notice: notice, Crash: 2 * time.Second, Silence: 8 * time.Second, Repair: 20 * time.Second, Forget: time.Hour}
+	s.Oracle = New(s, size, bounds, func(rule Rule, _ int, _ string) { s.found = append(s.found, rule) })
+	for i := range size {
+		s.facts[i] = make(map[string]string)
+		s.Started(i, nil)
+		s.Look(i)
+	}
+	s.pass(2 * notice)
+	return s
+}
+
+func (s *stage) Now() time.Duration { return s.now }
+
+func (s *stage) Link(a, b int) Link {
+	if (a == 0) != (b == 0) {
+		return s.link
+	}
+	return Sound
+}
+
+func (s *stage) Fact(node int, key string) (string, bool) {
+	value, exists := s.facts[node][key]
+	return value, exists
+}
+
+func (s *stage) Meta(int, int, string) string { return "" }
+
+func (s *stage) Lists(node, other int) State {
+	if s.dead[other] && node != other {
+		return Dead
+	}
+	return Alive
+}
+
+func (s *stage) Current(node int) bool { return !s.stale[node] }
+
+func (s *stage) Offered(int) ([]Instance, bool) { return s.offered, true }
+
+func (s *stage) pass(d time.Duration) {
+	for end := s.now + d; s.now < end; s.now += time.Second {
+		s.Tick()
+	}
+}
+
+// write makes node 1 write a key, or delete it with "", and some others show that.
+func (s *stage) write(key, value string, others ...int) *Write {
+	s.now += time.Second
+	w := &Write{Key: key, Value: value, Deletes: value == "", Earliest: s.now, Latest: s.now}
+	if s.facts[1][key] = value; w.Deletes {
+		delete(s.facts[1], key)
+	}
+	s.Wrote(1, w)
+	s.show(key, value, others...)
+	return w
+}
+
+func (s *stage) show(key, value string, nodes ...int) {
+	for _, i := range nodes {
+		if s.facts[i][key] = value; value == "" {
+			delete(s.facts[i], key)
+		}
+		s.Look(i)
+	}
+}
+
+// isolate changes the links of node 0.
+func (s *stage) isolate(link Link) {
+	s.link = link
+	s.Relinked()
+}
+
+// Each story breaks its rule if wrong is set, and no rule otherwise.
+var stories = map[Rule]func(s *stage, wrong bool){
+	Copies: func(s *stage, wrong bool) { s.Confirmed(s.write("a", "1", 2), choose(wrong, 3, 2)) },
+	WriteStays: func(s *stage, wrong bool) {
+		s.write("a", "1", 2)
+		if !wrong {
+			s.write("a", "")
+		}
+		s.show("a", "", 2)
+	},
+	DeletionStays: func(s *stage, wrong bool) {
+		s.write("a", "1", 2)
+		s.write("a", "", 2)
+		s.show("a", "1", choose(wrong, 2, 3))
+	},
+	Flows: func(s *stage, wrong bool) {
+		s.isolate(choose(wrong, Usable, Broken))
+		s.write("a", "1", 2, 3)
+		s.stale[0] = true
+		s.pass(2 * notice)
+	},
+	Converges: func(s *stage, wrong bool) {
+		s.write("a", "1", choose(wrong, []int{2}, everybody)...)
+		s.Unsettled(everybody, s.fail)
+	},
+	Visible: func(s *stage, wrong bool) { s.Answered(s.write("a", "1", 2, 3), choose(wrong, nil, []int{0})) },
+	Order: func(s *stage, wrong bool) {
+		s.stale[2] = !wrong
+		s.write("a", "1")
+		s.write("b", "2", 2)
+	},
+	SaysBehind: func(s *stage, wrong bool) {
+		s.isolate(Audible)
+		s.write("a", "1", 2, 3)
+		s.stale[0] = !wrong
+		s.pass(2 * notice)
+	},
+	SaysMinority: func(s *stage, wrong bool) {
+		s.isolate(Severed)
+		s.Retired(1)
+		s.Retired(2)
+		if !wrong {
+			s.Retired(3)
+		}
+		s.pass(2 * notice)
+	},
+	StaysCurrent: func(s *stage, wrong bool) {
+		s.isolate(Broken)
+		s.stale[choose(wrong, 1, 0)] = true
+		s.pass(2 * notice)
+	},
+	NoGuess: func(s *stage, wrong bool) {
+		s.Stopped(0, false)
+		s.write("a", "1", 2, 3)
+		s.now++
+		s.Started(0, nil)
+		s.Answers(0, !wrong)
+	},
+	KeepsData: func(s *stage, wrong bool) {
+		s.write("a", "1", 2)
+		s.Started(2, choose(wrong, s.Stopped(2, false), nil))
+		s.show("a", "", 2)
+	},
+	Offers: func(s *stage, wrong bool) {
+		s.offered = []Instance{{0, "web", 1}, {1, "web", 2}}
+		s.Serves(0, s.offered[:1])
+		s.Serves(1, s.offered[1:])
+		s.Stopped(0, false)
+		s.dead[0], s.offered = true, s.offered[choose(wrong, 0, 1):]
+		s.pass(3 * notice)
+	},
+	CrashKnown: func(s *stage, wrong bool) {
+		s.Stopped(0, wrong)
+		s.pass(5 * time.Second)
+	},
+	StaysAlive: func(s *stage, wrong bool) {
+		s.isolate(Broken)
+		s.dead[choose(wrong, 1, 0)] = true
+		s.pass(5 * time.Second)
+	},
+	Once: func(s *stage, wrong bool) {
+		s.Sent(0, 7, false)
+		s.Received(1, 7)
+		s.Received(choose(wrong, 1, 2), 7)
+	},
+	OrReported: func(s *stage, wrong bool) {
+		s.Sent(0, 7, false)
+		s.Received(1, 7)
+		s.Missed(2, 0, 1)
+		s.Missed(3, choose(wrong, 1, 0), 1)
+		s.End(everybody)
+	},
+	Repaired: func(s *stage, wrong bool) {
+		s.isolate(Broken)
+		s.Sent(0, 7, false)
+		s.pass(choose(wrong, 15*time.Second, 25*time.Second))
+		s.isolate(Sound)
+		s.pass(2 * notice)
+	},
+}
+
+func choose[T any](first bool, a, b T) T {
+	if first {
+		return a
+	}
+	return b
+}
+
+func TestEachRuleFindsItsFaultAndNoOther(t *testing.T) {
+	for i, about := range Rules {
+		for _, wrong := range []bool{false, true} {
+			s := newStage()
+			stories[Rule(i)](s, wrong)
+			if found := slices.Compact(s.found); !slices.Equal(found, choose(wrong, []Rule{Rule(i)}, nil)) {
+				t.Errorf("%s, broken: %t; found the rules %v", about.Claim, wrong, found)
+			}
+		}
+	}
+}
+
+func TestAConfirmedWriteIsLostOnlyWithAllItsCopies(t *testing.T) {
+	for copies, want := range map[int]bool{1: false, 2: true} {
+		s := newStage()
+		s.write("a", "1", 2, 3)
+		s.Confirmed(s.write("a", "", 2), copies)
+		s.Stopped(1, false)
+		s.facts[2]["a"] = "1"
+		s.Started(2, s.Stopped(2, false))
+		s.End([]int{3, 0, 2})
+		if found := slices.Contains(s.found, DeletionStays); found != want {
+			t.Errorf("a deletion with %d copies is gone with its writer; found: %t", copies, found)
+		}
+	}
+}

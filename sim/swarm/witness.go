@@ -1,0 +1,114 @@
+package swarm
+
+import (
+	"cmp"
+	"slices"
+	"time"
+
+	"github.com/hearsay-gossip/hearsay/internal/oracle"
+	"github.com/hearsay-gossip/hearsay/member"
+	"github.com/hearsay-gossip/hearsay/sim/check"
+	"github.com/hearsay-gossip/hearsay/view"
+)
+
+// witness gives the oracle the truth about a run, and what the readers of its nodes are shown. It
+// implements [oracle.Cluster], whose nodes are slots.
+type witness struct {
+	*play
+	roster    *roster
+	paths     *paths
+	faults    *faults
+	discovery *discovery
+}
+
+// bounds returns the times of docs/guarantees.md for the settings of a schedule.
+func (s *Schedule) bounds() oracle.Bounds {
+	t := s.config().timing
+	// A node may have to probe each member once before it has found the one that it needs.
+	b := oracle.Bounds{Notice: s.patience() + time.Duration(s.Nodes)*t.ProbePeriod, Forget: cmp.Or(t.ForgetDeadAfter, t.DeadRetention)}
+	if s.Preset == "LAN" && !slices.ContainsFunc(s.Buggify, func(site string) bool { return site != shortRetention && site != forgetSoon }) {
+		b.Crash, b.Silence, b.Repair = 2*time.Second, 8*time.Second, 20*time.Second
+	}
+	return b
+}
+
+// violated reports a rule of the oracle as its guarantee.
+func (p *play) violated(rule oracle.Rule, slot int, what string) {
+	p.checker.Fail(check.Guarantee(oracle.Rules[rule].Guarantee), slot, "%s", what)
+}
+
+// tickEvery is the time between two ticks of the oracle.
+const tickEvery = 310 * time.Millisecond
+
+// watch lets the oracle look at all nodes from now on.
+func (w *witness) watch() {
+	w.c.After(tickEvery, w.watch)
+	w.oracle.Tick()
+}
+
+// Now implements [oracle.Cluster].
+func (w *witness) Now() time.Duration { return w.c.Now() }
+
+// Link implements [oracle.Cluster].
+func (w *witness) Link(a, b int) oracle.Link {
+	i, j := w.roster.nodes[a], w.roster.nodes[b]
+	switch {
+	case w.paths.severed(i, j):
+		return oracle.Severed
+	case w.impaired(a) || w.impaired(b):
+		return oracle.Broken
+	case w.paths.sound(i, j):
+		return oracle.Sound
+	case w.paths.usable(i, j):
+		return oracle.Usable
+	case w.paths.audible(i, j):
+		return oracle.Audible
+	}
+	return oracle.Broken
+}
+
+// impaired reports whether a node is frozen, slow, or left behind in the liveness phase.
+func (w *witness) impaired(slot int) bool {
+	if w.over {
+		return slices.ContainsFunc(w.s.Leftovers, func(l Leftover) bool { return l.Node == w.roster.nodes[slot]+1 })
+	}
+	return w.c.Paused(slot) || w.c.Now() < w.faults.slowUntil[slot]
+}
+
+// Fact implements [oracle.Cluster].
+func (w *witness) Fact(slot int, key string) (string, bool) {
+	e, exists := w.c.Machine(slot).SharedShown().Get(key)
+	if !exists || !e.Visible() {
+		return "", false
+	}
+	return e.Value(), true
+}
+
+// Meta implements [oracle.Cluster].
+func (w *witness) Meta(slot, owner int, key string) string {
+	value, _ := w.c.Machine(slot).Meta(w.c.ID(owner), key)
+	return string(value)
+}
+
+var states = [...]oracle.State{member.Alive: oracle.Alive, member.Suspect: oracle.Suspect, member.Dead: oracle.Dead, member.Left: oracle.Unlisted}
+
+// Lists implements [oracle.Cluster].
+func (w *witness) Lists(slot, other int) oracle.State { return states[w.c.StateOf(slot, other)] }
+
+// Current implements [oracle.Cluster].
+func (w *witness) Current(slot int) bool { return w.freshness(slot).Age == 0 }
+
+func (w *witness) freshness(slot int) view.Freshness {
+	return view.FreshnessAt(member.Time(w.c.Clock(slot)), w.c.Machine(slot).Freshness())
+}
+
+// Offered implements [oracle.Cluster], for a client that takes no stale answers.
+func (w *witness) Offered(slot int) (all []oracle.Instance, answers bool) {
+	a := w.discovery.hosts[slot].agent
+	for _, s := range w.discovery.shown(a, false) {
+		if s.Usable() {
+			all = append(all, oracle.Instance{Node: s.Owner, Service: s.Name, Port: s.Port})
+		}
+	}
+	return all, a.loaded && w.freshness(slot).MetaAge == 0
+}
