@@ -33,6 +33,7 @@ func TestRollingUpgrade(t *testing.T) {
 		plans[i].program, plans[i].bind, plans[i].web = old, ports.Addr(t), ports.Addr(t)
 	}
 	f := fleet{t: t, agents: cluster(t, plans), facts: make(map[string]string), meta: make(map[string]map[string]string)}
+	f.judge = newJudge(t, f.agents)
 	for _, a := range f.agents {
 		f.answer(a)
 	}
@@ -45,6 +46,7 @@ func TestRollingUpgrade(t *testing.T) {
 	for i := range f.agents {
 		f.replace(i, old, "roll back")
 	}
+	f.judge.end()
 }
 
 // replaceKey replaces the ring key of all agents, by commands to one of them.
@@ -84,6 +86,7 @@ type fleet struct {
 	t      *testing.T
 	agents []*agent
 	phase  int
+	judge  *judge
 
 	mu    sync.Mutex
 	facts map[string]string            // shared ones, by key
@@ -104,6 +107,7 @@ func (f *fleet) replace(i int, program, what string) {
 	f.steps = 0
 	rest := f.work(stay)
 	f.offer(gone)
+	f.judge.stop(i)
 	how := "killed"
 	if i == 1 {
 		gone.kill()
@@ -116,11 +120,12 @@ func (f *fleet) replace(i int, program, what string) {
 	}
 	p := gone.plan
 	p.program, p.seeds = program, []string{stay[0].gossip}
-	f.agents[i] = p.run(t)
+	f.judge.restart(i, p.run(t))
 	f.answer(f.agents[i])
 	await(t, patience, "all are alive", agree(alive(f.agents...), f.agents...))
 	rest()
 	await(t, patience, "nothing is lost", f.whole)
+	f.judge.look()
 	for _, a := range stay {
 		await(t, patience, a.plan.name+" has each event once", func() error {
 			if got := len(told(t, a, f.topic())); got != f.steps {
@@ -195,10 +200,10 @@ func (f *fleet) step(a, peer *agent, n int) error {
 	defer cancel()
 	key, value := fmt.Sprintf("%s/%d", a.plan.name, n%10), fmt.Sprintf("phase %d, step %d", f.phase, n)
 	old := fmt.Sprintf("%s/%d", a.plan.name, (n+5)%10)
-	if err := a.Put(ctx, key, []byte(value), client.Terms{}); err != nil {
+	if err := f.judge.write(ctx, a, key, value, 0); err != nil {
 		return fmt.Errorf("put: %w", err)
 	}
-	if err := a.Delete(ctx, old, client.Terms{}); err != nil {
+	if err := f.judge.write(ctx, a, old, "", 0); err != nil {
 		return fmt.Errorf("delete: %w", err)
 	}
 	if _, err := a.SetMeta(ctx, "step", []byte(value)); err != nil {
@@ -268,9 +273,9 @@ func (f *fleet) changeHands() {
 		value := fmt.Sprintf("phase %d, of %s", f.phase, a.plan.name)
 		_, err := ask(func(ctx context.Context) (struct{}, error) {
 			return struct{}{}, errors.Join(
-				a.Put(ctx, overwritten, []byte(value), client.Terms{Copies: -1}),
-				a.Put(ctx, deleted, []byte(value), client.Terms{Copies: -1}),
-				a.Delete(ctx, deleted, client.Terms{Copies: -1}),
+				f.judge.write(ctx, a, overwritten, value, -1),
+				f.judge.write(ctx, a, deleted, value, -1),
+				f.judge.write(ctx, a, deleted, "", -1),
 			)
 		})
 		if err != nil {
