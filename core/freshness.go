@@ -31,6 +31,11 @@ func (m *Machine) Freshness() freshness.Status {
 // Census returns the last count of the members, which is at most a quarter of a probe period old.
 func (m *Machine) Census() census.Count { return m.census.Last() }
 
+// Unfound returns those of some names whose members are neither present nor known to have ended.
+func (m *Machine) Unfound(names []member.Name) []member.Name {
+	return census.Unfound(names, m.ledgerNode.Known())
+}
+
 // MetaOverdue reports whether a member has published metadata that this node cannot get.
 func (m *Machine) MetaOverdue(id member.NodeID) bool { return m.ledger.Overdue(id) }
 
@@ -121,7 +126,8 @@ func (n *ledgerNode) Known() []census.Member {
 	return all
 }
 
-func (n *ledgerNode) Absent() (absent []census.Member, present int) {
+// Absent counts members whose hosts refuse the last node for its side, since it reaches those hosts.
+func (n *ledgerNode) Absent() (absent []census.Member, present int, hasPeers bool) {
 	table := n.m.swim
 	present = table.Live()
 	if table.IsGone(n.m.cfg.ID) {
@@ -132,14 +138,12 @@ func (n *ledgerNode) Absent() (absent []census.Member, present int) {
 			present--
 		}
 		if n.last && v.Standing == member.Silent && slices.Contains(n.refusing, v.Addr) {
-			v.Standing = member.Ended
+			present++
+			return
 		}
 		absent = append(absent, counted(&v))
 	})
-	for ; n.last && present > 1; present-- {
-		absent = append(absent, census.Member{Standing: member.Ended, Since: member.Never})
-	}
-	return absent, present
+	return absent, present, present > 1 && !n.last
 }
 
 func (n *ledgerNode) Sample(most int) (ids []member.NodeID) {

@@ -232,3 +232,23 @@ func TestASeedThatNeverAnswersKeepsTombstonesOnlyForAWhile(t *testing.T) {
 		}
 	}
 }
+
+func TestANodeThatWasCutOffRetiresNobodyEarly(t *testing.T) {
+	testsize.Slow(t)
+	for _, apart := range []time.Duration{time.Second, 8 * time.Second, 90 * time.Second} { // alive, suspect, dead
+		lab := sim.New(t, sim.Options{Nodes: 7, Seed: 1, Timing: forgetfulLAN()})
+		lab.Advance(10 * time.Second)
+		lab.Cut(sim.Span(0, 6), []int{6})
+		lab.Advance(12 * time.Minute)
+		lab.Cut(sim.Span(0, 2), sim.Span(2, 6))
+		lab.Advance(apart)
+		lab.Heal()
+		lab.Cut([]int{0, 1, 6}, sim.Span(2, 6))
+		lab.Advance(8*time.Minute - apart)
+		if f := lab.Node(0).Freshness(); f.Cause != view.StaleMinority {
+			t.Errorf("the node returned %v after the cut; three of seven have %+v", apart, f)
+		}
+		lab.Advance(4 * time.Minute)
+		requireHealthy(t, lab)
+	}
+}

@@ -11,13 +11,10 @@ import (
 // the node's last run.
 func (l Lens) Load(now member.Time, m *loading.Machine, noSeed bool, peers []string, step func(core.Input)) loading.Decision {
 	s := loading.Sight{NoSeed: noSeed, Mark: l.markOf(l.ID), Fetch: loading.Fetch(l.Machine.Fetched(now))}
-	met, zone := make(map[string]bool), l.Machine.Zone(l.ID)
+	zone := l.Machine.Zone(l.ID)
 	var far []loading.Member
 	for i := 1; i < l.Machine.Len(); i++ {
 		v := l.Machine.Member(i)
-		if !v.Claim.State.Gone() || v.Standing == member.Ended {
-			met[string(v.Name)] = true
-		}
 		if !v.Claim.State.Gone() {
 			if one := (loading.Member{ID: v.ID, Mark: l.markOf(v.ID)}); zone == "" || l.Machine.Zone(v.ID) == zone {
 				s.Members = append(s.Members, one)
@@ -27,11 +24,11 @@ func (l Lens) Load(now member.Time, m *loading.Machine, noSeed bool, peers []str
 		}
 	}
 	s.Members = append(s.Members, far...)
-	for _, name := range peers {
-		if !met[name] {
-			s.Missing++
-		}
+	names := make([]member.Name, len(peers))
+	for i, name := range peers {
+		names[i] = member.Name(name)
 	}
+	s.Missing = len(l.Machine.Unfound(names))
 	d := m.Step(now, s)
 	switch {
 	case d.Mark == s.Mark:

@@ -28,8 +28,9 @@ type Member struct {
 
 // Node is what a Census needs of its node.
 type Node interface {
-	// Absent returns the other members that are not present, and how many are, with this node.
-	Absent() (absent []Member, present int)
+	// Absent returns the other members that are not present, how many are on this side, with this node, and
+	// whether one of those may answer.
+	Absent() (absent []Member, present int, hasPeers bool)
 	// Known returns all members.
 	Known() []Member
 	IsAlive(id member.NodeID) bool
@@ -85,11 +86,11 @@ func (c *Census) Last() Count { return c.last }
 
 // Take counts the members.
 func (c *Census) Take() Count {
-	absent, present := c.node.Absent()
-	since, missing := c.side(absent, present)
+	absent, present, hasPeers := c.node.Absent()
+	since, missing := c.side(absent, present, hasPeers)
 	if since != member.Never {
 		since = min(c.last.Outnumbered, since.Add(-c.period)) // a probe has failed before the first suspicion
 	}
-	c.last = Count{HasPeers: present > 1, Missing: missing, Outnumbered: since, Unmet: c.unmet(c.node), Unanswered: c.unanswered()}
+	c.last = Count{HasPeers: hasPeers, Missing: missing, Outnumbered: since, Unmet: c.unmet(c.node), Unanswered: c.unanswered()}
 	return c.last
 }

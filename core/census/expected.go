@@ -76,24 +76,28 @@ func (e *expected) unanswered() bool {
 
 // unmet returns what [Count].Unmet says. Each seed that refuses streams stands for one former member
 // that has crashed.
-func (e *expected) unmet(node Node) (unmet []member.Name) {
+func (e *expected) unmet(node Node) []member.Name {
 	if e.former == nil {
 		return nil
 	}
-	found, refused := make(map[member.Name]bool), slices.Clone(e.refused)
-	for _, m := range node.Known() {
-		if m.Standing == member.Present || m.Standing == member.Ended {
-			found[m.Name] = true
-			refused = slices.DeleteFunc(refused, func(a netip.AddrPort) bool { return a == m.Addr })
-		}
-	}
-	for _, name := range e.former {
-		if !found[name] {
-			unmet = append(unmet, name)
-		}
-	}
-	if len(unmet)-len(refused) < max(e.live, 1) {
+	known := node.Known()
+	unmet := Unfound(e.former, known)
+	crashed := slices.DeleteFunc(slices.Clone(e.refused), func(a netip.AddrPort) bool {
+		return slices.ContainsFunc(known, func(m Member) bool { return m.Addr == a && m.isFound() })
+	})
+	if len(unmet)-len(crashed) < max(e.live, 1) {
 		return nil
 	}
 	return unmet
 }
+
+// Unfound returns those of some names that belong to no member which is present or has ended.
+func Unfound(names []member.Name, known []Member) []member.Name {
+	found := make(map[member.Name]bool)
+	for _, m := range known {
+		found[m.Name] = found[m.Name] || m.isFound()
+	}
+	return slices.DeleteFunc(slices.Clone(names), func(name member.Name) bool { return found[name] })
+}
+
+func (m *Member) isFound() bool { return m.Standing == member.Present || m.Standing == member.Ended }

@@ -13,31 +13,38 @@ import (
 //
 // Members that went missing within window were lost at once. They are held against all who were
 // left then, also those who have gone since. So a cluster that loses one host a day, or shrinks, does
-// not become a minority by adding up its dead. It sorts absent.
+// not become a minority by adding up its dead. A retired member counts for no side of the loss that it was part of.
+// It sorts absent.
 func smallerSide(absent []Member, present int, window time.Duration) member.Time {
 	slices.SortStableFunc(absent, func(a, b Member) int { return cmp.Compare(a.Since, b.Since) })
-	lost, end := 0, 0 // lost counts the silent ones in absent[i:end]
-	for i, first := range absent {
+	lead, end := 0, 0 // how many more from first to end are silent than have ended on this side
+	for _, first := range absent {
 		for ; end < len(absent) && absent[end].Since.Sub(first.Since) <= window; end++ {
-			if absent[end].Standing == member.Silent {
-				lost++
-			}
+			lead += absent[end].weight()
 		}
-		if first.Standing != member.Silent {
-			continue
-		}
-		if kept := present + len(absent) - i - lost; lost >= kept {
+		if kept := present + len(absent) - end; first.Standing == member.Silent && lead >= kept {
 			return first.Since
 		}
-		lost--
+		lead -= first.weight()
 	}
 	return member.Never
 }
 
-// side returns what smallerSide does, and whom this node misses. Retired and replaced members count for
+// weight is what a member adds to the other side of a loss, less what it adds to this one.
+func (m *Member) weight() int {
+	switch {
+	case m.Standing == member.Silent:
+		return 1
+	case m.Retired:
+		return 0
+	}
+	return -1
+}
+
+// side returns what smallerSide does, and whom this node misses. Replaced members count for
 // no side. Those that were silent in the last roll call count only if they tip the balance.
-func (c *Census) side(absent []Member, present int) (since member.Time, missing []member.NodeID) {
-	absent = slices.DeleteFunc(absent, func(m Member) bool { return m.Retired || m.Standing == member.Replaced })
+func (c *Census) side(absent []Member, present int, hasPeers bool) (since member.Time, missing []member.NodeID) {
+	absent = slices.DeleteFunc(absent, func(m Member) bool { return m.Standing == member.Replaced })
 	for _, m := range absent {
 		if m.Standing == member.Silent {
 			missing = append(missing, m.ID)
@@ -46,7 +53,7 @@ func (c *Census) side(absent []Member, present int) (since member.Time, missing 
 	call := &c.call
 	call.silent = slices.DeleteFunc(call.silent, c.isAbsent)
 	since = smallerSide(absent, present, c.window)
-	if since != member.Never || len(call.silent) == 0 || present == 1 {
+	if since != member.Never || len(call.silent) == 0 || !hasPeers {
 		return since, missing
 	}
 	for _, id := range call.silent {

@@ -30,9 +30,10 @@ func TestOnlyMembersLostAtOnceMakeASideTheSmallerOne(t *testing.T) {
 		{"a scale-in, and then a loss", 2, []Member{left(day), left(day), lost(2 * day), lost(2 * day)}, true, 2 * day},
 		{"an operator has retired enough of the lost", 2, []Member{lost(day), retired, retired}, false, 0},
 		{"the retired are not on this side", 2, []Member{lost(day), lost(day), retired}, true, day},
-		{"nor are the replaced", 2, []Member{lost(day), lost(day), replaced}, true, day},
+		{"unless they were lost later", 2, []Member{lost(0), lost(0), retired}, false, 0},
+		{"the replaced never are", 2, []Member{lost(day), lost(day), replaced}, true, day},
 	} {
-		since, _ := New(nil, time.Second, 30*time.Second).side(tt.absent, tt.alive)
+		since, _ := New(nil, time.Second, 30*time.Second).side(tt.absent, tt.alive, tt.alive > 1)
 		smaller := since != member.Never
 		if smaller != tt.smaller || smaller && since != member.Time(tt.since) {
 			t.Errorf("%s: %t since %v, want %t since %v", tt.name, smaller, time.Duration(since), tt.smaller, tt.since)

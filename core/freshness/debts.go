@@ -4,7 +4,6 @@ import (
 	"slices"
 
 	"github.com/hearsay-gossip/hearsay/member"
-	"github.com/hearsay-gossip/hearsay/wire"
 )
 
 // debt is the writes of facts that one peer had, while some of them are not here.
@@ -91,20 +90,14 @@ func (l *Ledger) askFor(now member.Time, d *debt) {
 
 // sharedDebt returns the oldest debt with a missing write that an earlier debt has, too; nil if there is none.
 func (l *Ledger) sharedDebt() *debt {
-	if len(l.debts) < 2 {
-		return nil
-	}
-	type write struct {
-		ref wire.Ref
-		seq uint64
-	}
-	missing := make(map[write]bool)
+	missing := make(map[[2]uint64]bool)
 	for _, d := range l.debts {
 		for ref, gap := range l.cfg.Node.MissingFacts(d.vector) {
-			if missing[write{ref, gap.After + 1}] {
+			write := [2]uint64{uint64(ref), gap.After}
+			if missing[write] {
 				return d
 			}
-			missing[write{ref, gap.After + 1}] = true
+			missing[write] = true
 		}
 	}
 	return nil

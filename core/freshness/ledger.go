@@ -65,9 +65,9 @@ type Ledger struct {
 
 	kinds    [kinds]evidence
 	answered member.Time // when a peer last answered a ping
-	back     member.Time // when one first did so after this node had been away
 	sluggish bool        // that answer was late, so more pings would only add to a queue
-	warned   member.Time // when a peer last answered that it is unsure
+	back     member.Time // when one first answered after this node had been away
+	cause    Cause       // of evidence that grows old
 
 	lacks       []*lack
 	lackOf      map[member.NodeID]*lack
@@ -92,7 +92,6 @@ type Ledger struct {
 type evidence struct {
 	proven member.Time // the latest, or none
 	held   member.Time // the earliest that a missing write holds on to; member.Never if none does
-	cause  Cause       // if it grows old
 }
 
 // gracePeriods is for how many probe periods evidence makes a node current. It gets some in each period, and has
@@ -105,7 +104,7 @@ const awayPeriods = 10
 // New returns the ledger of a node that knows only itself.
 func New(now member.Time, cfg Config) *Ledger {
 	unproven := evidence{proven: none, held: member.Never}
-	l := &Ledger{cfg: cfg, kinds: [kinds]evidence{unproven, unproven}, count: cfg.Census.Last(), joined: now, review: member.Never, hurried: none, warned: none}
+	l := &Ledger{cfg: cfg, kinds: [kinds]evidence{unproven, unproven}, count: cfg.Census.Last(), joined: now, review: member.Never, hurried: now.Add(-cfg.Period)}
 	l.status.Grace = l.periods(gracePeriods)
 	return l
 }
@@ -130,15 +129,14 @@ func (l *Ledger) Status() Status {
 }
 
 func (l *Ledger) proof(kind Kind) Proof {
-	e := &l.kinds[kind]
-	switch proven := min(e.proven, e.held); {
+	proven := min(l.kinds[kind].proven, l.kinds[kind].held)
+	switch {
 	case l.count.Alone():
 		return Proof{Proven: member.Never}
 	case proven == none:
 		return Proof{none, NeverSynced}
-	default:
-		return Proof{proven, e.cause}
 	}
+	return Proof{proven, l.cause}
 }
 
 // Answered notes that a peer has answered the ping that was sent at some time.
@@ -175,7 +173,6 @@ func (l *Ledger) Weigh(now member.Time, peer member.NodeID, asOf member.Time, un
 		l.reviewMembers(now)
 	}
 	if unsure && !slices.Contains(l.away, peer) {
-		l.warned = now
 		return none
 	}
 	return asOf
@@ -261,10 +258,7 @@ func (l *Ledger) hurryAt() member.Time {
 	at := member.Never
 	for _, e := range l.kinds {
 		next := l.hurried.Add(l.cfg.Period)
-		switch {
-		case l.hurried == none:
-			next = 0
-		case l.hurried.Sub(max(e.proven, l.joined)) < l.status.Grace:
+		if l.hurried.Sub(max(e.proven, l.joined)) < l.status.Grace {
 			next = l.hurried.Add(l.cfg.Period / 4)
 		}
 		at = min(at, max(next, l.neededAt(e.proven)))
@@ -358,15 +352,8 @@ func (l *Ledger) summarize(now member.Time) {
 	if len(l.lacks)+len(l.debts) > 0 || l.status.Unsent {
 		l.soon(now)
 	}
-	warned := l.warned != none && now.Sub(l.warned) < l.status.Grace
-	meta.cause = l.causeOf(now, len(l.lacks) > 0 || l.cfg.Node.Loading(now, Metadata))
-	facts.cause = l.causeOf(now, len(l.debts) > 0 || l.cfg.Node.Loading(now, Facts) || warned)
-}
-
-// causeOf returns why evidence grows old, where waiting says that data is known to be missing.
-func (l *Ledger) causeOf(now member.Time, waiting bool) Cause {
-	if waiting && now.Sub(l.answered) < l.status.Grace {
-		return Behind
+	l.cause = NoContact
+	if now.Sub(l.answered) < l.status.Grace {
+		l.cause = Behind
 	}
-	return NoContact
 }

@@ -223,7 +223,9 @@ func (c *claims) onAccuse(now member.Time, via effect.Peer, a *wire.Accuse) {
 	case !a.Claim.SameIncarnation(e.claim()) && !c.cfg.off(RuleLife):
 		c.onOtherIncarnation(now, via, e, a)
 	case e.state.Gone():
-		if a.Claim.Supersedes(e.claim()) { // dead, and now retired
+		// A node that was cut off for long has retired members that were alive here until a moment ago.
+		early := a.Accuser.IsZero() && e.state == member.Dead && e.deadFor(now) < a.Age-a.Age/8
+		if a.Claim.Supersedes(e.claim()) && !early { // dead, and now retired
 			c.judge.becomeGone(now, e, a.Claim, a.Accuser, elapsed(now, e.since))
 		}
 	case a.Claim.State == member.Suspect:
@@ -231,7 +233,9 @@ func (c *claims) onAccuse(now member.Time, via effect.Peer, a *wire.Accuse) {
 			c.judge.suspect(now, e, a.Accuser)
 		}
 	case c.judge.expectedDeath(now, e):
-		c.judge.becomeGone(now, e, deadIn(e.claim()), a.Accuser, a.Age)
+		age, suspected := min(a.Age, elapsed(now, e.heard)), elapsed(now, e.since) // it has not died before its last packet
+		c.judge.becomeGone(now, e, deadIn(e.claim()), a.Accuser, age)
+		e.paused = max(age-suspected, 0)
 	default:
 		// It is reported dead, but was no suspect here. It may be alive on this side of a
 		// partition: tell it, and let a suspicion decide.
@@ -290,7 +294,7 @@ func (m *Machine) WantsRecord(s *wire.Stamp) bool {
 		return !m.cfg.expired(s.Claim.State, s.Age) && m.table.hasRoom(s.ID, s.Claim.State)
 	}
 	if s.Claim.SameIncarnation(e.claim()) {
-		return s.Claim.State == member.Left && !e.state.Gone()
+		return s.Claim.State == member.Left && e.state != member.Left
 	}
 	return s.Claim.Supersedes(e.claim())
 }

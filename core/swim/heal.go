@@ -110,7 +110,7 @@ func (h *heal) isDue(now member.Time, e *entry) bool {
 }
 
 func (h *heal) mayRetry(now member.Time, e *entry) bool {
-	return now.Sub(e.retried) >= h.retryInterval(h.deadFor(now, e)) && !h.isTaken(e.Addr())
+	return now.Sub(e.retried) >= h.retryInterval(e.deadFor(now)) && !h.isTaken(e.Addr())
 }
 
 // tryUnproven opens a stream to a dead member whose crash is not proven. It is called when the host
@@ -134,7 +134,7 @@ func (h *heal) isTaken(addr netip.AddrPort) bool {
 }
 
 // deadFor returns for how long a member has been dead while this node could try to reach it.
-func (h *heal) deadFor(now member.Time, e *entry) time.Duration {
+func (e *entry) deadFor(now member.Time) time.Duration {
 	return max(elapsed(now, e.since)-e.paused, 0)
 }
 
@@ -213,11 +213,20 @@ func (h *heal) forgetExpired(now member.Time) {
 				h.forgotten = append(h.forgotten, e)
 			}
 			h.claims.forget(e)
-		case e.state == member.Dead && limit > 0 && h.deadFor(now, e) >= limit:
+		case e.state == member.Dead && limit > 0 && e.deadFor(now) >= limit:
 			h.retire(now, e, member.NodeID{})
+		case e.state == member.Dead && h.outlastsSuccessor(now, e):
+			h.retire(now, e, h.table.self.ID())
 		}
 	}
 	h.forgotten = slices.Delete(h.forgotten, 0, max(len(h.forgotten)-forgottenMax, 0))
+}
+
+// outlastsSuccessor reports whether the member that has replaced a dead one has left, and may be forgotten first.
+// Nodes that join after that would take the dead one for silent.
+func (h *heal) outlastsSuccessor(now member.Time, e *entry) bool {
+	holder := h.table.holder(e.Name())
+	return holder != nil && holder.state == member.Left && elapsed(now, e.since) >= h.cfg.Timing.LeftRetention/2
 }
 
 // retire turns a dead member into one that has left, and spreads that.

@@ -305,9 +305,28 @@ func TestADeadMemberIsRetiredAfterItsTime(t *testing.T) {
 	if len(first.out.Rumors) != 1 {
 		t.Errorf("%d rumors", len(first.out.Rumors))
 	}
-	later.OnAccuse(later.now, newPerson(2).peer(), new(first.entry(1).verdict(first.now)))
+	retired := first.entry(1).verdict(first.now)
+	later.OnAccuse(later.now, newPerson(2).peer(), &retired) // it has only just died here
+	later.wantStandings(map[int]member.Standing{1: member.Silent})
+	later.OnAccuse(first.now, newPerson(2).peer(), &retired)
 	later.wantStandings(map[int]member.Standing{1: member.Ended})
 	if later.Hash() != first.Hash() || len(later.heal.lapsed(later.now.Add(time.Hour))) != 1 {
 		t.Error("the other member has another root, or does not try to reach the retired one")
+	}
+}
+
+func TestAReplacedMemberIsForgottenNoLaterThanItsSuccessor(t *testing.T) {
+	heir := newPerson(7)
+	heir.name = newPerson(1).name
+	r := newRig(t, 2)
+	r.kill(1, 2)
+	r.hear(heir.record(member.Alive, 1, 0))
+	r.hear(heir.record(member.Left, 1, 1))
+	for range 24 {
+		r.now = r.now.Add(time.Hour)
+		r.heal.forgetExpired(r.now)
+	}
+	if r.entry(1) != nil || r.entry(7) != nil {
+		t.Errorf("listed: %v and %v", r.entry(1), r.entry(7))
 	}
 }

@@ -192,15 +192,15 @@ func (m *Machine) onSelfAccused(now member.Time, via effect.Peer, a *wire.Accuse
 }
 
 // OnStamp handles a stamp that lists a member as dead or left: it counts as an accusation if
-// it is about this node, or about the epoch and incarnation that are known here. For later
-// ones the record is needed first; see WantsRecord.
+// it is about this node, or about a death in the epoch and incarnation that are known here. For all
+// else the record is needed first; see WantsRecord.
 func (m *Machine) OnStamp(now member.Time, via effect.Peer, s *wire.Stamp) {
 	e, known := m.table.find(s.ID)
 	if !known || !s.Claim.State.Gone() || s.ID != m.table.self.ID() && !s.Claim.SameIncarnation(e.claim()) {
 		return
 	}
-	if s.Claim.State == member.Left && e.state != member.Dead && s.ID != m.table.self.ID() {
-		return // only the member's signed record can say that it has left
+	if s.Claim.State == member.Left && s.ID != m.table.self.ID() {
+		return // a stamp does not say whether it has said goodbye, or who has retired it
 	}
 	a := wire.Accuse{Subject: s.ID, Claim: s.Claim, Accuser: via.ID, Age: s.Age}
 	m.OnAccuse(now, via, &a)

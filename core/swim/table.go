@@ -51,7 +51,7 @@ type problems struct {
 	foundGone  bool          // it was gone when this node learnt of it; see [entry.takeFoundGone]
 	lateUntil  member.Time   // before this time its silence is no evidence, since it answers late
 	retried    member.Time   // when this node last tried to contact it, if it is dead
-	paused     time.Duration // for how long this node has not run since it noticed the death
+	paused     time.Duration // how much of the time since the death this node did not run, or took it for alive
 }
 
 // ownProblems gives a member its own problems struct if it still shares [table.none]. Call it
