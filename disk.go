@@ -161,12 +161,9 @@ func (d *disk) collect(n *Node) datadir.State {
 		if apart && slices.Contains(fresh.Missing, m.ID) {
 			m.State = member.Suspect // so that the node still expects it after a restart
 		}
-		if m.State == member.Left {
-			m.Epoch = uint64(member.NextEpoch(0, m.Since.UnixNano(), 0))
-		}
 		if !m.Self && m.Standing != member.Replaced && !n.loader.refused() { // who refuses this node is outside its cluster
 			s.Peers = append(s.Peers, datadir.Peer{
-				ID: m.ID, Name: member.Name(m.Name), Epoch: member.Epoch(m.Epoch), State: m.State, Addr: m.Addr,
+				ID: m.ID, Name: member.Name(m.Name), Epoch: member.Epoch(m.Epoch), State: m.State, Addr: m.Addr, Since: m.Since, Lapsed: m.Lapsed,
 			})
 		}
 	}

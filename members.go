@@ -43,6 +43,9 @@ import (
 //		// Crashed is set for a dead member whose host refuses connections to its port. So its process
 //		// has ended, and is not behind a partition. A firewall that rejects connections looks the same.
 //		Crashed bool
+//		// Lapsed is set for a member that has left only in that it was dead for longer than
+//		// Timing.ForgetDeadAfter. It may be behind a partition, and is still tried.
+//		Lapsed bool
 //		// Degraded says in one word why a live member does its work badly: "probes" if many members
 //		// fail to reach it, "application" if three applications report failures. It is empty if the
 //		// member works well.

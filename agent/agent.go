@@ -159,7 +159,10 @@ func (a *Agent) start(ctx context.Context) error {
 func (a *Agent) open(ctx context.Context, cfg hearsay.Config, files *ringFiles, at listeners, token string) (err error) {
 	if a.cfg.Prepare != nil {
 		a.cfg.Prepare(&cfg)
-		cfg.Ring = a.ring
+	}
+	cfg.Ring = a.ring
+	if a.cfg.DataDir != "" && a.cfg.Security != Insecure {
+		cfg.Ring = rotation.StartRing(files.memo, a.ring)
 	}
 	subscribe := cfg.Subscribe
 	cfg.Subscribe = func(n *hearsay.Node) {

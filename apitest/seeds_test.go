@@ -222,7 +222,7 @@ func TestReadyMeansThatTheClusterIsFound(t *testing.T) {
 			what: "peers of an earlier run have moved", resolver: fakeResolver{"seed.example": {self}}, ready: true,
 			change: func(c *Config) { c.Peers = []string{other} },
 		},
-		{what: "peers of an earlier run are all there is", change: func(c *Config) { c.Seeds, c.Peers = nil, []string{other} }},
+		{what: "peers of an earlier run are all there is", ready: true, change: func(c *Config) { c.Seeds, c.Peers = nil, []string{other} }},
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			v := newVirtual(t)
@@ -232,7 +232,7 @@ func TestReadyMeansThatTheClusterIsFound(t *testing.T) {
 					tt.change(c)
 				}
 			})
-			time.Sleep(20 * time.Second)
+			time.Sleep(time.Minute)
 			if err := n.Ready(); (err == nil) != tt.ready || err != nil && !errors.Is(err, ErrAlone) {
 				t.Errorf("%s: %v, want it to be ready: %t", tt.what, err, tt.ready)
 			}

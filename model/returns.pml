@@ -23,6 +23,7 @@ byte awaited[2];
 
 bool up, back;                         /* the member that was away runs; it has the new key */
 bool file;                             /* the operator has given it the new key in a file, while it ran */
+bool held;                             /* it has started with the new key alone, and runs with a random one */
 bool tainted;                          /* it has a write that the expelled node made afterwards */
 bool twinHasKey, poisoned;
 byte m;
@@ -104,12 +105,17 @@ active proctype world() {
 		:: OFFERS(m, TWIN) -> twinHasKey = true
 #endif
 		:: step == 3 && !up -> up = true
+#ifdef STARTS_WITH_NEW_KEY
+		:: step == 3 && !up -> up = true; enter(false)
+#else
+		:: step == 3 && !up -> up = true; held = true
+#endif
 		:: up && !back -> up = false; file = false
-		:: up && !back && expulsion -> tainted = true
+		:: up && !back && !held && expulsion -> tainted = true
 		:: up && !back -> file = true
-		:: up && !back && (OFFERS(m, AWAY) || file && done[m]) -> enter(expulsion)
+		:: up && !back && (OFFERS(m, AWAY) || (file || held) && done[m]) -> enter(expulsion)
 #ifdef NOTE_WITHOUT_PROOF
-		:: up && !back && file -> enter(false) /* the intruder refuses it, and writes a note */
+		:: up && !back && (file || held) -> enter(false) /* the intruder refuses it, and writes a note */
 #endif
 		fi;
 		m = 0;

@@ -129,23 +129,30 @@ func (m *machine) tidyAwaited(members []view.Member, now time.Time) {
 
 // nameable returns the nodes that an operator can name in a step: the remembered and the awaited ones.
 func (m *machine) nameable(members []view.Member) []view.Member {
-	all := m.remembered(members)
-	listed := make(map[member.NodeID]bool, len(all))
-	for i := range all {
-		listed[all[i].ID] = true
+	return withStopped(m.remembered(members), m.awaited)
+}
+
+// withStopped adds to members those of some stopped nodes that are not among them.
+func withStopped(members []view.Member, stopped []awaited) []view.Member {
+	var more []view.Member
+	for _, a := range stopped {
+		more = append(more, view.Member{ID: a.Node, Name: a.Name, State: member.Left, Since: time.Unix(a.Time, 0)})
 	}
-	for _, a := range m.awaited {
-		if !listed[a.Node] {
-			all = append(all, view.Member{ID: a.Node, Name: a.Name, State: member.Left})
-		}
+	return union(members, more)
+}
+
+// awaits returns the entry of a node that is on a list.
+func (m *machine) awaits(id member.NodeID) (awaited, bool) {
+	if i, listed := slices.BinarySearchFunc(m.awaited, id, byNode); listed {
+		return m.awaited[i], true
 	}
-	return all
+	return awaited{}, false
 }
 
 // entitled reports whether a node gets the primary key without an operator. If there is no room for
 // bans, a node may have been left out without one, so that nobody is.
 func (m *machine) entitled(id member.NodeID) bool {
-	_, listed := slices.BinarySearchFunc(m.awaited, id, byNode)
+	_, listed := m.awaits(id)
 	return listed && !m.banned(id) && !m.pending() && m.room(false) > 0
 }
 

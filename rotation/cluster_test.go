@@ -31,6 +31,7 @@ type cluster struct {
 	nodes       []*node
 	loss        float64
 	restartWait time.Duration // of nodes that start from now on
+	changes     []func(*hearsay.Config)
 
 	mu    sync.Mutex
 	drawn *rand.Rand
@@ -55,8 +56,8 @@ type node struct {
 	memo []byte
 }
 
-func newCluster(t *testing.T, size int) *cluster {
-	c := &cluster{t: t, drawn: rand.New(rand.NewPCG(1, 2))}
+func newCluster(t *testing.T, size int, changes ...func(*hearsay.Config)) *cluster {
+	c := &cluster{t: t, changes: changes, drawn: rand.New(rand.NewPCG(1, 2))}
 	c.network = mem.NewNetwork(mem.Options{
 		Latency: func(_, _ netip.AddrPort) time.Duration { return time.Millisecond },
 		Ignore:  c.walled,
@@ -117,7 +118,10 @@ func (c *cluster) start(i int) {
 		c.t.Fatal(err)
 	}
 	cfg := hearsay.Local()
-	cfg.Name, cfg.Ring, cfg.Transport = fmt.Sprintf("n%d", i), n.disk, place
+	cfg.Name, cfg.Ring, cfg.Transport = fmt.Sprintf("n%d", i), StartRing(n.memo, n.disk), place
+	for _, change := range c.changes {
+		change(&cfg)
+	}
 	cfg.Identity = seal.IdentityFromSeed([32]byte{byte(i), byte(i >> 8), 1})
 	cfg.Logger, cfg.RandomSeed = slog.New(slog.DiscardHandler), uint64(i)+1
 	if i > 0 {
@@ -166,7 +170,7 @@ func (c *cluster) stop(i int, gracefully bool) {
 			met = append(met, old)
 		}
 	}
-	if n.peers == nil || !n.apart() && !n.isAlone() {
+	if n.peers == nil || !n.isCutOff() {
 		n.peers = met
 	}
 	if gracefully {
@@ -226,6 +230,12 @@ func (n *node) breakDisk(err error) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	n.full = err
+}
+
+func (n *node) isCutOff() bool {
+	n.Keyring.mu.Lock()
+	defer n.Keyring.mu.Unlock()
+	return n.cutOff()
 }
 
 func (n *node) isAlone() bool {

@@ -20,7 +20,7 @@ import (
 
 // Config has the settings of a [Keyring].
 type Config struct {
-	// Ring is the ring with which the node was started. Required.
+	// Ring is the ring with which the node was started, or which [StartRing] was given. Required.
 	Ring *seal.Ring
 	// Save makes a ring durable, as [seal.ReplaceRing] does. The node confirms a step only after
 	// that. Nil: rings are kept in memory, and the node needs the newest one when it starts
@@ -43,7 +43,7 @@ type Config struct {
 	Remembered []byte
 	// Restart makes the program close the node and start it again, with the saved ring. It must not wait for
 	// that. It is called when the node has got the key after an absence in which a member was
-	// expelled; [Exposed] is true at the next start. If it or Remember is nil, a node that has missed an expulsion gets
+	// expelled; [Exposed] is true at the next start. Such a program starts its node with [StartRing]. If it or Remember is nil, a node that has missed an expulsion gets
 	// the key only by [Keyring.Readmit], and brings in all that it was told.
 	Restart func()
 	// RestartWait is how long after its graceful leave a member may still be restarting. [Keyring.Install]
@@ -72,6 +72,7 @@ type Keyring struct {
 	stranded seal.KeyID // the key that the cluster uses and this node lacks, as logged last
 	changed  chan struct{}
 	told     note      // the last that has come from another node
+	alsoHeld nodeSet   // have said that they are held, as this node is
 	settled  time.Time // when the timer of settling ends
 
 	remembered []byte // the memo that was saved last
@@ -84,23 +85,22 @@ func Start(ctx context.Context, node *hearsay.Node, cfg Config) (*Keyring, error
 	if cfg.Ring == nil {
 		return nil, errors.New("rotation: no ring")
 	}
-	if cfg.Logger == nil {
-		cfg.Logger = slog.Default()
+	cfg.Logger = cmp.Or(cfg.Logger, slog.Default())
+	if cfg.Save == nil {
+		cfg.Save = func(*seal.Ring) error { return nil }
 	}
 	if cfg.Former == nil {
 		cfg.Former = savedMembers(node)
 	}
 	if cfg.Remember == nil { // the next start would not know that it is exposed
-		cfg.Restart = nil
+		cfg.Remember, cfg.Restart = func([]byte) error { return nil }, nil
 	}
 	k := &Keyring{node: node, cfg: cfg, machine: newMachine(cfg.Ring, nil), changed: make(chan struct{})}
 	k.machine.self, k.machine.noRestart = node.Self().ID, cfg.Restart == nil
 	if len(cfg.Former) > 0 {
 		k.settled = time.Now().Add(settling)
 	}
-	if Exposed(cfg.Remembered, cfg.Ring) { // an expelled node may have told it of members, keys and bans
-		k.machine.cleared = nodeSet{k.machine.self}
-	} else if err := k.resume(); err != nil {
+	if err := k.resume(); err != nil {
 		return nil, fmt.Errorf("rotation: %w", err)
 	}
 	node.Loading(ctx)          // begins the initial sync
@@ -109,6 +109,7 @@ func Start(ctx context.Context, node *hearsay.Node, cfg Config) (*Keyring, error
 	node.HandleReturns(&seal.Returns{Offer: k.offer, Take: k.takeOffer, Note: k.noteFor, Hear: k.hearNote})
 	k.mu.Lock()
 	k.hearAll()
+	k.releaseIfAllAreHeld()
 	k.readFile()
 	k.catchUp()
 	err := k.publish()
@@ -129,14 +130,16 @@ func Start(ctx context.Context, node *hearsay.Node, cfg Config) (*Keyring, error
 	return k, nil
 }
 
-// leftFor is how long after its leave a former member gets on the list of a new key.
-const leftFor = datadir.LeftFor
+// expired reports whether a member has left too long ago to get on the list of a new key, or to bring one.
+func expired(m *view.Member, now time.Time) bool {
+	return datadir.Peer{State: m.State, Since: m.Since, Lapsed: m.Lapsed}.Expired(now)
+}
 
 // savedMembers returns the other members that the data directory of a node had at its start.
 func savedMembers(node *hearsay.Node) (former []hearsay.Member) {
 	for _, p := range datadir.PeersOf(node) {
 		if p.ID != node.Self().ID {
-			former = append(former, hearsay.Member{ID: p.ID, Name: string(p.Name), State: max(p.State, member.Dead), Addr: p.Addr, Since: p.LeftAt()})
+			former = append(former, hearsay.Member{ID: p.ID, Name: string(p.Name), State: max(p.State, member.Dead), Addr: p.Addr, Since: p.Since, Lapsed: p.Lapsed})
 		}
 	}
 	return former
@@ -145,6 +148,9 @@ func savedMembers(node *hearsay.Node) (former []hearsay.Member) {
 // resume continues where an earlier run has ended.
 func (k *Keyring) resume() error {
 	m := k.machine
+	if Exposed(k.cfg.Remembered, m.ring) { // an expelled node may have told it of members, keys and bans
+		return nil
+	}
 	for _, old := range k.cfg.Former {
 		old.Since = cmp.Or(old.Since, time.Now())
 		m.former = append(m.former, old)
@@ -154,11 +160,15 @@ func (k *Keyring) resume() error {
 			return err
 		}
 	}
-	k.remembered, k.shared = m.memo(m.plan, time.Now()), encodeJSON(m.exclusions)
+	k.remembered, k.shared = k.cfg.Remembered, encodeJSON(m.exclusions)
 	if former := decodeAccount(k.node.MetaOf(m.self)[MetaKey]); former != nil {
 		m.resume(former)
 	}
-	return nil
+	if m.held == nil {
+		return nil
+	}
+	k.cfg.Logger.Warn("the ring has none of the keys of the last run; waiting for a member to say whether one was expelled meanwhile: see \"A node that was away\" in the manual")
+	return k.node.SetRing(StartRing(k.cfg.Remembered, m.ring))
 }
 
 // look calls Look periodically, until ctx ends.
@@ -198,12 +208,15 @@ func (k *Keyring) onEvent(e *hearsay.Event) {
 		return
 	case e.Kind == hearsay.Forgotten:
 		delete(k.machine.peers, id)
-		k.machine.former = slices.DeleteFunc(k.machine.former, func(m view.Member) bool { return m.ID == id })
+		k.machine.former = slices.DeleteFunc(k.machine.former, func(m view.Member) bool { return m.ID == id && !m.Lapsed })
 	default:
 		k.hearMember(id)
+		k.machine.former = slices.DeleteFunc(k.machine.former, func(m view.Member) bool { return m.ID == id && (m.Lapsed || e.Member.Lapsed) })
+		if e.Member.Lapsed {
+			k.machine.former = append(k.machine.former, e.Member)
+		}
 	}
 	k.catchUp()
-	k.wake()
 }
 
 func (k *Keyring) hearAll() {
@@ -229,12 +242,20 @@ func (k *Keyring) wake() {
 
 // catchUp takes the steps that other members have begun.
 func (k *Keyring) catchUp() {
-	for next := k.machine.due(); next != k.machine.ring; next = k.machine.due() {
-		if !k.settle(next) {
+	defer k.wake()
+	m := k.machine
+	if !m.synced && len(m.peers) > 0 && k.node.Ready() == nil {
+		k.hearAll() // their events may be on their way
+		m.notePassed()
+		m.synced = true
+	}
+	for next := m.due(); next != m.ring; next = m.due() {
+		if k.failed(k.commit(next, m.plan)) != nil {
 			return
 		}
 	}
 	k.share()
+	_ = k.failed(k.remember(m.plan)) // the next look tries again
 }
 
 // commit saves a ring, uses it, and publishes that.
@@ -250,12 +271,11 @@ func (k *Keyring) commit(ring *seal.Ring, p plan) error {
 		return err
 	}
 	if !ring.Equal(k.machine.ring) {
-		if k.cfg.Save != nil {
-			if err := k.cfg.Save(ring); err != nil {
-				return err
-			}
+		err := k.cfg.Save(ring)
+		if err == nil && k.machine.held == nil {
+			err = k.node.SetRing(ring)
 		}
-		if err := k.node.SetRing(ring); err != nil {
+		if err != nil {
 			return err
 		}
 		k.cfg.Logger.Info("ring keys changed", "primary", ring.Primary(), "keys", ring.KeyIDs())
@@ -272,14 +292,14 @@ func (k *Keyring) commit(ring *seal.Ring, p plan) error {
 	return nil
 }
 
-// fail publishes why this member could not take a step, since other members wait for it.
-func (k *Keyring) fail(err error) {
-	if k.problem == err.Error() || k.restarts {
-		return
+// failed returns the result of a step. It publishes an error, since other members wait for this one.
+func (k *Keyring) failed(err error) error {
+	if err != nil && k.problem != err.Error() && !k.restarts {
+		k.problem = err.Error()
+		k.cfg.Logger.Error("ring keys not changed; trying again", "err", err)
+		_ = k.publish() // the next attempt publishes it again
 	}
-	k.problem = err.Error()
-	k.cfg.Logger.Error("ring keys not changed; trying again", "err", err)
-	_ = k.publish() // the next attempt publishes it again
+	return err
 }
 
 func (k *Keyring) publish() error {
@@ -293,13 +313,10 @@ func (k *Keyring) Look() {
 	k.machine.noteBystanders(k.node.Members(), time.Now())
 	k.readFile()
 	k.catchUp()
-	k.retire()
-	k.followFile()
-	if err := k.remember(k.machine.plan); err != nil {
-		k.fail(err)
+	if k.node.Ready() == nil && !k.machine.pending() {
+		_ = k.failed(errors.Join(k.retire(), k.followFile())) // the next look tries again
 	}
 	k.warnStranded()
-	k.wake()
 }
 
 // readFile adds new keys from the operator's file to the ring.
@@ -328,9 +345,7 @@ func (k *Keyring) readFile() {
 			err = k.commit(ring, k.machine.added(ring))
 		}
 	}
-	if err != nil {
-		k.fail(err)
-	}
+	_ = k.failed(err) // the next look tries again
 }
 
 // settling is how long after a restart a node may not know yet that it is outside: the members that it
@@ -340,40 +355,31 @@ const settling = 2 * time.Minute
 // isWhole reports whether this node is in touch with all members, so that none can have gone on to other keys.
 func (k *Keyring) isWhole() bool {
 	_, recipient := k.machine.successor()
-	leftBehind := k.apart() || k.machine.pending() && !recipient
+	leftBehind := k.machine.pending() && !recipient
 	away := slices.ContainsFunc(k.machine.counted(k.node.Members(), nil), func(m view.Member) bool { return m.State == member.Dead })
 	return !leftBehind && !away && k.node.Freshness().Age == 0 && !time.Now().Before(k.settled)
 }
 
 // retire publishes which keys were replaced by restarts, so that they can be removed.
-func (k *Keyring) retire() {
-	if k.node.Ready() != nil || k.machine.pending() {
-		return
-	}
+func (k *Keyring) retire() error {
 	if p := k.machine.retire(k.node.Members(), time.Now()); !maps.Equal(p, k.machine.plan) {
-		if err := k.commit(k.machine.ring, p); err != nil {
-			k.fail(err)
-		}
+		return k.commit(k.machine.ring, p)
 	}
+	return nil
 }
 
 // followFile takes the steps that lead to the ring in the operator's file, as far as the other
 // members are ready.
-func (k *Keyring) followFile() {
-	if k.file == nil || k.node.Ready() != nil || k.machine.pending() {
-		return
-	}
-	for {
+func (k *Keyring) followFile() (err error) {
+	for k.file != nil && err == nil {
 		ring, p, missing := k.machine.follow(k.file, k.node.Members(), k.waitedFor(Members{Dead}), time.Now())
 		k.warnWaiting(missing)
 		if ring == k.machine.ring {
-			return
+			break
 		}
-		if err := k.commit(ring, p); err != nil {
-			k.fail(err)
-			return
-		}
+		err = k.commit(ring, p)
 	}
+	return err
 }
 
 func (k *Keyring) warnWaiting(missing []Missing) {
@@ -390,7 +396,7 @@ func (k *Keyring) warnWaiting(missing []Missing) {
 // warnStranded logs an error if this node was away while the key was replaced, and says how to
 // repair that.
 func (k *Keyring) warnStranded() {
-	lacks, _ := k.lacks()
+	lacks := k.lacks()
 	if lacks != k.stranded && lacks != (seal.KeyID{}) {
 		k.cfg.Logger.Error("this node lacks the ring key that its cluster uses, and no member that it remembers has offered it: on a member, run hearsay keys install --to with the name of this node, or see \"A node that was away\" in the manual",
 			"key", lacks, "has", k.machine.ring.KeyIDs(), "name", k.node.Self().Name)
@@ -399,15 +405,12 @@ func (k *Keyring) warnStranded() {
 }
 
 // lacks returns the key that other nodes of the cluster use and this node does not have. It
-// returns false if there is none, or if this node reaches most members all the same.
-func (k *Keyring) lacks() (id seal.KeyID, stranded bool) {
-	if !k.apart() && !k.machine.alone(k.node.Members()) {
-		return id, false
+// is zero if there is none, or if this node reaches most members all the same.
+func (k *Keyring) lacks() seal.KeyID {
+	if id, lacked := k.node.LackedKey(); lacked && k.machine.trusts(id) && k.cutOff() { // an untrusted one: the other node is behind
+		return id
 	}
-	if id, lacked := k.node.LackedKey(); lacked && k.machine.trusts(id) { // otherwise the other node is the one that is behind
-		return id, true
-	}
-	return seal.KeyID{}, false
+	return seal.KeyID{}
 }
 
 // take accepts a key that another member delivers.
@@ -415,14 +418,14 @@ func (k *Keyring) take(from member.NodeID, proven bool, delivered *seal.Ring) er
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	id := delivered.Primary()
-	if err := k.machine.refuses(from, proven, id, k.node.Members(), k.apart()); err != nil {
+	if err := k.machine.refuses(from, proven, id, k.node.Members(), k.cutOff()); err != nil {
 		return err
 	}
-	if !proven && !k.machine.has(id) {
+	if !proven && (!k.machine.has(id) || k.machine.held != nil) {
 		if !k.machine.holds(&k.told, delivered) {
 			return errUntold
 		}
-		return k.enter(delivered, installed, k.told.Expulsion)
+		return k.enter(delivered, installed, &k.told)
 	}
 	secret, _ := delivered.Secret(id)
 	ring, err := k.machine.ring.WithSuite(secret, delivered.Suite())
@@ -430,11 +433,10 @@ func (k *Keyring) take(from member.NodeID, proven bool, delivered *seal.Ring) er
 		err = k.commit(ring, k.machine.plan.with(id, installed))
 	}
 	if err != nil {
-		k.fail(fmt.Errorf("install key %s: %w", id, err))
+		_ = k.failed(fmt.Errorf("install key %s: %w", id, err))
 		return err
 	}
 	k.cfg.Logger.Info("ring key installed", "key", id, "from", from)
 	k.catchUp()
-	k.wake()
 	return nil
 }

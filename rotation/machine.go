@@ -30,15 +30,19 @@ type machine struct {
 	awaited  []awaited
 	// bystanders were live for a while without an account, so they take no part. They are not saved.
 	bystanders nodeSet
-	// cleared have shown a key since the last expulsion, and this member is one of them. It is empty if no
-	// expulsion is known; see return.go.
-	cleared nodeSet
+	// passed is the key of the last expulsion that this node's data has been through; zero if none. synced: the node has
+	// had the data of its cluster, in this run or an earlier one. See return.go.
+	passed seal.KeyID
+	synced bool
+	// held are the keys of the last run, while this node does not use its ring since that has none of them.
+	held []seal.KeyID
 	// strayed are the keys with which this node has missed an expulsion, once it knows that.
 	strayed []seal.KeyID
 	// peers are the last accounts of the other members, including those that have died since.
 	peers map[member.NodeID]*account
 	// former are members that this one knew in an earlier run. A node that starts while it is
-	// cut off knows no others, and must not take a step as if there were none. Those that have left stay for a day.
+	// cut off knows no others, and must not take a step as if there were none. It also has lapsed
+	// members, which the node forgets sooner than dead ones.
 	former []view.Member
 	// sealed are the keys of the ring with which another member has sealed, or this one in an
 	// earlier run.
@@ -113,8 +117,7 @@ func (m *machine) account(problem string, now time.Time) []byte {
 	a := account{keys: m.ring.KeyIDs(), plan: m.plan.recent(now), problem: problem, exclusions: m.exclusions, noRestart: m.noRestart}
 	a.proofs = make(map[seal.KeyID][]byte)
 	for _, id := range a.keys {
-		secret, _ := m.ring.Secret(id)
-		a.proofs[id] = proofOf(secret, m.self)
+		a.proofs[id] = proofOf(m.ring, id, m.self)
 	}
 	for _, b := range m.Bans { // the stage of its key says who may lift a ban
 		a.plan = a.plan.with(b.Key, m.plan[b.Key])
@@ -192,25 +195,32 @@ const (
 )
 
 // remembered returns the members together with the former ones that the node does not list. The slice must not be changed.
-func (m *machine) remembered(members []view.Member) []view.Member {
+func (m *machine) remembered(members []view.Member) []view.Member { return union(members, m.former) }
+
+// union returns the members, and those of more that are not among them. The census has not seen these, so it
+// cannot say that one has lost its name to a live member.
+func union(members, more []view.Member) []view.Member {
 	members = slices.Clip(members)
-	if len(m.former) == 0 {
+	if len(more) == 0 {
 		return members
 	}
 	listed, taken := make(map[member.NodeID]bool, len(members)), make(map[string]bool, len(members))
 	for _, mem := range members {
 		listed[mem.ID], taken[mem.Name] = true, taken[mem.Name] || mem.Live()
 	}
-	for _, old := range m.former {
-		if taken[old.Name] { // while this node was down, so the census has not seen it
-			old.Standing = member.Replaced
+	for _, other := range more {
+		if taken[other.Name] {
+			other.Standing = member.Replaced
 		}
-		if !listed[old.ID] {
-			members = append(members, old)
+		if !listed[other.ID] {
+			members, listed[other.ID] = append(members, other), true
 		}
 	}
 	return members
 }
+
+// mayReturn reports whether neither a member itself nor an operator has said that it is gone.
+func mayReturn(mem *view.Member) bool { return mem.State != member.Left || mem.Lapsed }
 
 // counted returns the other members that a step must not lock out. It leaves out those that have
 // left, or are replaced or expelled.

@@ -19,7 +19,10 @@ type memo struct {
 	Outdated nodeSet      `json:"outdated,omitempty"`
 	Enrolled nodeSet      `json:"enrolled,omitempty"`
 	Awaited  []awaited    `json:"awaited,omitempty"`
-	Cleared  nodeSet      `json:"cleared,omitempty"`
+	Passed   seal.KeyID   `json:"passed,omitzero"`
+	Synced   bool         `json:"synced,omitempty"`
+	Keys     []seal.KeyID `json:"keys,omitempty"`     // with which the node has last run; release 0.4 has none of these three
+	Departed []awaited    `json:"departed,omitempty"` // only release 0.4 writes those that have left here
 	Strayed  []seal.KeyID `json:"strayed,omitempty"`
 	// Stages is the plan, so that an older file of the operator undoes no step after a crash. It also
 	// says who may lift bans, and tells a banned node that returns which of its keys are gone.
@@ -28,11 +31,22 @@ type memo struct {
 
 // memo returns what the member must not forget once it follows a plan.
 func (m *machine) memo(p plan, now time.Time) []byte {
-	kept := memo{Cluster: m.ring.Cluster().String(), exclusions: m.exclusions, Outdated: m.outdated, Enrolled: m.enrolled, Awaited: m.awaited, Cleared: m.cleared, Strayed: m.strayed, Stages: p}
+	kept := memo{
+		Cluster: m.ring.Cluster().String(), exclusions: m.exclusions, Outdated: m.outdated, Enrolled: m.enrolled, Awaited: m.awaited,
+		Passed: m.passed, Synced: m.synced, Keys: m.lastKeys(), Strayed: m.strayed, Stages: p,
+	}
 	if len(m.Bans) == 0 {
 		kept.Stages = p.recent(now)
 	}
 	return encodeJSON(kept)
+}
+
+// lastKeys returns the keys with which this node has last been able to meet others.
+func (m *machine) lastKeys() []seal.KeyID {
+	if m.held != nil {
+		return m.held
+	}
+	return m.ring.KeyIDs()
 }
 
 // ErrRemembered is returned by [Start] if [Config].Remembered is damaged.
@@ -44,10 +58,19 @@ func (m *machine) recall(text []byte) error {
 	if err := json.Unmarshal(text, &kept); err != nil {
 		return fmt.Errorf("%w: %w", ErrRemembered, err)
 	}
-	if kept.Cluster == m.ring.Cluster().String() {
-		m.restore(&kept.exclusions)
-		m.outdated, m.plan = kept.Outdated, m.plan.merge(kept.Stages)
-		m.enrolled, m.awaited, m.cleared = kept.Enrolled, kept.Awaited, kept.Cleared
+	if kept.Cluster != m.ring.Cluster().String() {
+		return nil
+	}
+	m.restore(&kept.exclusions)
+	m.outdated, m.plan = kept.Outdated, m.plan.merge(kept.Stages)
+	m.enrolled, m.awaited, m.passed = kept.Enrolled, kept.Awaited, kept.Passed
+	if kept.Keys == nil {
+		m.notePassed()
+	}
+	m.synced = (kept.Synced || kept.Keys == nil) && len(m.former) > 0 // a node that saves no members saves no facts
+	m.former = withStopped(m.former, kept.Departed)
+	if !m.noRestart && StartRing(text, m.ring) != m.ring {
+		m.held = kept.Keys
 	}
 	return nil
 }
@@ -69,7 +92,7 @@ func (m *machine) restore(e *exclusions) {
 // remember saves the exclusions and a plan if they have changed.
 func (k *Keyring) remember(p plan) error {
 	text := k.machine.memo(p, time.Now())
-	if k.cfg.Remember == nil || k.restarts || bytes.Equal(text, k.remembered) {
+	if k.restarts || bytes.Equal(text, k.remembered) {
 		return nil
 	}
 	if err := k.cfg.Remember(text); err != nil {
@@ -83,17 +106,8 @@ func (k *Keyring) remember(p plan) error {
 func (k *Keyring) share() {
 	k.machine.tidy(k.node.Members(), time.Now())
 	if !bytes.Equal(encodeJSON(k.machine.exclusions), k.shared) {
-		k.settle(k.machine.ring)
+		_ = k.failed(k.commit(k.machine.ring, k.machine.plan)) // the next look tries again
 	}
-}
-
-// settle commits a ring with the present plan, or publishes why it cannot and returns false.
-func (k *Keyring) settle(ring *seal.Ring) bool {
-	err := k.commit(ring, k.machine.plan)
-	if err != nil {
-		k.fail(err)
-	}
-	return err == nil
 }
 
 func encodeJSON(v any) []byte {

@@ -1,8 +1,11 @@
 package rotation
 
 import (
+	"cmp"
 	"context"
 	"crypto/hmac"
+	cryptorand "crypto/rand"
+	"crypto/subtle"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -17,71 +20,96 @@ import (
 
 // This file is how a node that has no key in common with its cluster gets back in.
 //
-// Invariant: a running node replaces all its keys only with a note from a member, and gives up its data only if
-// that note says that it was away during an expulsion. It may then have met the expelled node, or another one
-// that has. Members can write in each other's names, so no filter tells that data from the rest.
+// Invariant: a node uses a ring that has none of its earlier keys only after a note from a member that has the data.
+// If that names an expulsion which the node has not been through, it first gives up its own data. It may have met
+// the expelled node, or another one that has. Members can write in each other's names, so no filter tells that data
+// from the rest.
+//
+// A node that starts with such a ring is held: it runs with a key that nobody else has, so members refuse it, with a note.
 
 // Exposed reports whether a node must start without the shared facts that it has saved, since they may come
 // from an expelled node. remembered is [Config.Remembered], and ring is the ring to start with. It is true if a member
 // that has the data has told the node of an expulsion that it had missed, and the node has none of its earlier keys any more.
 func Exposed(remembered []byte, ring *seal.Ring) bool {
 	var kept memo
-	if json.Unmarshal(remembered, &kept) != nil || len(kept.Strayed) == 0 {
-		return false
-	}
-	return !slices.ContainsFunc(ring.KeyIDs(), func(id seal.KeyID) bool { return slices.Contains(kept.Strayed, id) })
+	return json.Unmarshal(remembered, &kept) == nil && hasNone(ring, kept.Strayed)
 }
 
-// note is what a member tells a node that it refuses, or gives a key.
+// StartRing returns the ring for [hearsay.Config] in a program that sets [Config.Restart]; its arguments are those
+// of [Exposed]. That is ring itself, unless the node has had none of its keys before. It is then one that nobody else has,
+// and the [Keyring] puts ring to use once a member has said that the node has missed no expulsion.
+func StartRing(remembered []byte, ring *seal.Ring) *seal.Ring {
+	var kept memo
+	secret, _ := ring.Secret(ring.Primary())
+	known := json.Unmarshal(remembered, &kept) == nil && kept.Cluster == ring.Cluster().String()
+	if !known || !hasNone(ring, kept.Keys) || hasNone(ring, kept.Strayed) || secret.IsSubstitute() {
+		return ring
+	}
+	_, _ = cryptorand.Read(secret[:]) // it never fails
+	return seal.RingOf(ring.Cluster(), secret)
+}
+
+// hasNone reports whether there are earlier keys, and a ring has none of them.
+func hasNone(ring *seal.Ring, earlier []seal.KeyID) bool {
+	return len(earlier) > 0 && !slices.ContainsFunc(ring.KeyIDs(), func(id seal.KeyID) bool { return slices.Contains(earlier, id) })
+}
+
+// note is what a member tells a node that it refuses, or gives a key. Release 0.4 has only the first two fields.
 type note struct {
 	// Used is the stage of the key. Nodes that were away offer their keys, too, and the later one must win.
 	Used      stage `json:"used"`
-	Expulsion bool  `json:"expulsion,omitempty"` // the node has missed one
-	// Proof is made with the key, for a node that has got that in another way. An expelled node cannot forge it.
-	Proof []byte `json:"proof,omitempty"`
+	Expulsion bool  `json:"expulsion,omitempty"` // the node is on the list of an expulsion
+	// Passed is the writer's machine.passed. Held names the writer if it is held itself, and so can tell nothing.
+	Passed seal.KeyID    `json:"passed,omitzero"`
+	Held   member.NodeID `json:"held,omitzero"`
+	// Proofs are made with each key of the writer, so that an expelled node cannot forge these two fields.
+	Proofs [][]byte `json:"proofs,omitempty"`
 }
 
-func (n *note) proof(secret seal.Key, to member.NodeID) []byte {
-	return sign(secret, fmt.Sprint("hearsay missed expulsion ", n.Expulsion), to)
+func (n *note) proof(ring *seal.Ring, key seal.KeyID, to member.NodeID) []byte {
+	return sign(ring, key, fmt.Sprint("hearsay note ", n.Passed, n.Held), to)
 }
 
 // holds reports whether a note was written for this node by a holder of a trusted key of a ring.
 func (m *machine) holds(n *note, ring *seal.Ring) bool {
 	return slices.ContainsFunc(ring.KeyIDs(), func(id seal.KeyID) bool {
-		secret, _ := ring.Secret(id)
-		return m.trusts(id) && hmac.Equal(n.Proof, n.proof(secret, m.self))
+		want := n.proof(ring, id, m.self)
+		return m.trusts(id) && slices.ContainsFunc(n.Proofs, func(proof []byte) bool { return hmac.Equal(proof, want) })
 	})
 }
 
-// noteFor returns the note about a key for a node, or nil. A member that has not finished its initial sync may lack the
-// bans and the data, so it only repeats that the node is on the list of an ordinary rotation.
-func (m *machine) noteFor(to member.NodeID, key seal.KeyID, ready bool) []byte {
-	n := note{Used: m.plan[key], Expulsion: len(m.cleared) > 0}
-	i, listed := slices.BinarySearchFunc(m.awaited, to, byNode)
-	if listed {
-		n.Expulsion = m.awaited[i].Expulsion
+// missed reports whether a note names an expulsion that this node has not been through.
+func (m *machine) missed(n *note) bool {
+	if n.Proofs == nil {
+		return n.Expulsion
 	}
-	n.Expulsion = n.Expulsion && !m.cleared.has(to)
-	secret, has := m.ring.Secret(key)
-	if ordinary := listed && !n.Expulsion; !has || !ready && !ordinary {
+	return n.Passed != seal.KeyID{} && n.Passed != m.passed
+}
+
+// noteFor returns the note about a key for a node. It is nil if this member may lack the data, or an expulsion is unfinished.
+func (m *machine) noteFor(to member.NodeID, key seal.KeyID, ready bool) []byte {
+	entry, _ := m.awaits(to)
+	n := note{Used: m.plan[key], Expulsion: entry.Expulsion, Passed: m.passed}
+	if m.held != nil {
+		n.Held = m.self
+	} else if !ready && !m.synced || m.pending() {
 		return nil
 	}
-	n.Proof = n.proof(secret, to)
+	for _, id := range m.ring.KeyIDs() {
+		n.Proofs = append(n.Proofs, n.proof(m.ring, id, to))
+	}
 	return encodeJSON(n)
 }
 
-// tidyCleared notes who has shown a key since the last expulsion.
-func (m *machine) tidyCleared(members []view.Member) {
-	if len(m.cleared) == 0 && !slices.ContainsFunc(m.Bans, func(b ban) bool { return b.Expelled }) {
-		return
-	}
-	cleared := nodeSet{m.self}
-	for _, mem := range m.nameable(members) {
-		if !m.pending() && (m.cleared.has(mem.ID) || m.trusted(m.peers[mem.ID])) {
-			cleared = cleared.with(mem.ID)
+// notePassed notes the last expulsion. An expelled node can tell this one of any ban, so that counts only if this one
+// has its key, which removes the keys of all earlier ones, or if it gets its first data later.
+func (m *machine) notePassed() {
+	for _, b := range slices.SortedStableFunc(slices.Values(m.Bans), func(a, b ban) int { return cmp.Compare(a.Time, b.Time) }) {
+		before := !m.synced && m.plan[b.Key].isRemoved() && !m.has(m.passed)
+		if b.Expelled && m.held == nil && !m.pending() && (m.has(b.Key) || before) {
+			m.passed = b.Key
 		}
 	}
-	m.cleared = cleared
 }
 
 // wants reports whether an offered key is later than the primary one.
@@ -92,10 +120,10 @@ func (m *machine) wants(key seal.KeyID, used stage) bool {
 
 var errRestarting = errors.New("the node has a new key, and must start again")
 
-// apart reports whether this node may be on the smaller side of a partition.
-func (k *Keyring) apart() bool {
+// cutOff reports whether the census says that this node may be on the smaller side of a partition, or it is alone.
+func (k *Keyring) cutOff() bool {
 	f := k.node.Freshness()
-	return f.Cause == hearsay.StaleMinority || f.Unmet != nil
+	return f.Cause == hearsay.StaleMinority || f.Unmet != nil || k.machine.alone(k.node.Members())
 }
 
 // offer is [seal.Returns].Offer. While a step holds the lock, the node has to ask again.
@@ -105,7 +133,7 @@ func (k *Keyring) offer(to member.NodeID) ([]byte, bool) {
 	}
 	defer k.mu.Unlock()
 	text := k.machine.noteFor(to, k.machine.ring.Primary(), k.node.Ready() == nil)
-	return text, text != nil && k.machine.entitled(to)
+	return text, text != nil && k.machine.held == nil && k.machine.entitled(to)
 }
 
 // noteFor is [seal.Returns].Note.
@@ -115,72 +143,80 @@ func (k *Keyring) noteFor(to member.NodeID, key seal.KeyID) []byte {
 	return k.machine.noteFor(to, key, k.node.Ready() == nil)
 }
 
-// hearNote is [seal.Returns].Hear.
+// hearNote is [seal.Returns].Hear. The note may be about the ring with which this node is held, or about the
+// operator's file if that has none of its keys. A failure is published, and the next refusal tries again.
 func (k *Keyring) hearNote(text []byte) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	if n := (note{}); json.Unmarshal(text, &n) == nil {
-		k.told = n
-		k.enterByFile()
+	m, n := k.machine, note{}
+	switch {
+	case json.Unmarshal(text, &n) != nil:
+	case !n.Held.IsZero():
+		if m.held != nil && m.holds(&n, m.ring) {
+			k.alsoHeld = k.alsoHeld.with(n.Held)
+			k.releaseIfAllAreHeld()
+		}
+	case m.held != nil && m.holds(&n, m.ring):
+		_ = k.enter(m.ring, installed, &n)
+	case k.foreign != nil && m.holds(&n, k.foreign):
+		_ = k.enter(k.foreign, installed, &n)
+	default:
+		k.told = n // its key may follow
+	}
+}
+
+// releaseIfAllAreHeld lets this node use its ring if no member is left that could have gone on without it.
+func (k *Keyring) releaseIfAllAreHeld() {
+	m := k.machine
+	if m.held != nil && every(m.former, func(old view.Member) bool { return !mayReturn(&old) || k.alsoHeld.has(old.ID) || m.expelled(old.ID) }) {
+		_ = k.enter(m.ring, installed, &note{}) // it publishes a failure
 	}
 }
 
 // takeOffer is [seal.Returns].Take.
 func (k *Keyring) takeOffer(from member.NodeID, key *seal.Ring, text []byte) {
+	k.hearNote(text)
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	m, id := k.machine, key.Primary()
-	var n note
-	if json.Unmarshal(text, &n) != nil {
-		return
-	}
-	k.told = n
-	if !m.wants(id, n.Used) || n.Expulsion && m.noRestart || m.refuses(from, false, id, k.node.Members(), k.apart()) != nil {
-		k.enterByFile()
-	} else if k.enter(key, n.Used, n.Expulsion) == nil {
+	m, id, n := k.machine, key.Primary(), note{}
+	theirs, _ := key.Secret(id)
+	own, has := m.ring.Secret(id)
+	switch {
+	case json.Unmarshal(text, &n) != nil || m.missed(&n) && m.noRestart:
+	case m.held != nil && has && subtle.ConstantTimeCompare(own[:], theirs[:]) == 1: // release 0.4 has no other proof
+		_ = k.enter(m.ring, installed, &n) // it publishes a failure
+	case m.wants(id, n.Used) && m.refuses(from, false, id, k.node.Members(), k.cutOff()) == nil && k.enter(key, n.Used, &n) == nil:
 		k.cfg.Logger.Info("ring key received after an absence", "key", id, "from", from)
-	}
-}
-
-// enterByFile makes the node use the operator's file, if that has none of its keys, and one for which a member refuses it.
-func (k *Keyring) enterByFile() {
-	if k.foreign != nil && k.machine.holds(&k.told, k.foreign) {
-		_ = k.enter(k.foreign, installed, k.told.Expulsion) // it publishes a failure, and the next refusal tries again
 	}
 }
 
 // enter replaces all keys of this node. The cluster has none of them any more. Only nodes that it has left out
 // may, and one of them may have added a key that no member would ever remove.
-func (k *Keyring) enter(ring *seal.Ring, at stage, missedExpulsion bool) (err error) {
+func (k *Keyring) enter(ring *seal.Ring, at stage, n *note) error {
 	m := k.machine
-	if missedExpulsion && k.cfg.Restart != nil {
-		err = k.restartWith(ring)
-	} else {
-		m.awaited, m.enrolled, m.strayed = nil, nil, nil // it may have missed the bans of these, and of those that have left
-		m.former = slices.DeleteFunc(m.former, func(old view.Member) bool { return old.State == member.Left })
-		if missedExpulsion {
-			m.cleared = nodeSet{m.self}
-		}
-		err = k.commit(ring, m.plan.with(ring.Primary(), at))
+	if k.restarts {
+		return nil
 	}
-	if err != nil {
-		k.fail(fmt.Errorf("install key %s: %w", ring.Primary(), err))
-		return err
+	if m.missed(n) && !m.noRestart {
+		return k.failed(k.restartWith(ring))
 	}
-	k.file, k.foreign = nil, nil
-	k.catchUp()
-	k.wake()
-	return nil
+	m.awaited, m.enrolled, m.strayed = nil, nil, nil // it may have missed the bans of these, and of those that have left
+	m.former = slices.DeleteFunc(m.former, func(old view.Member) bool { return old.State == member.Left })
+	m.passed, m.held = cmp.Or(n.Passed, m.passed), nil
+	err := k.commit(ring, m.plan.with(ring.Primary(), at))
+	if err = errors.Join(err, k.node.SetRing(m.ring)); err == nil { // the ring of a held node has not changed
+		k.file, k.foreign = nil, nil
+		k.catchUp()
+	}
+	return k.failed(err)
 }
 
 // restartWith saves a ring for the next start, at which [Exposed] is true.
 func (k *Keyring) restartWith(ring *seal.Ring) error {
-	if k.restarts {
-		return nil
-	}
-	k.machine.strayed = k.machine.ring.KeyIDs()
-	err := k.remember(k.machine.plan)
-	if err == nil && k.cfg.Save != nil {
+	m := k.machine
+	m.strayed = m.lastKeys()
+	err := k.remember(m.plan)
+	if err == nil {
 		err = k.cfg.Save(ring)
 	}
 	if err != nil {
@@ -199,12 +235,7 @@ const giversAbout = 3
 // giveOwed delivers the primary key to members that have returned without it.
 func (k *Keyring) giveOwed(ctx context.Context) {
 	k.mu.Lock()
-	if len(k.machine.awaited) == 0 {
-		k.mu.Unlock()
-		return
-	}
-	members := k.node.Members()
-	owed, id := k.machine.owed(members), k.machine.ring.Primary()
+	owed, id := k.machine.owed(k.node.Members()), k.machine.ring.Primary()
 	k.mu.Unlock()
 	for i := range owed {
 		if rand.IntN(len(k.node.LiveMembers())+1) < giversAbout { //nolint:gosec // it only spreads the work

@@ -2,6 +2,7 @@ package rotation
 
 import (
 	"context"
+	cryptorand "crypto/rand"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -140,33 +141,191 @@ func TestANewKeyForTheSurvivorsCostsNoWrite(t *testing.T) {
 		for i := range c.nodes {
 			c.stop(i, false)
 		}
-		for _, n := range left {
-			n.write(seal.RingOf(n.Ring().Cluster(), seal.Key{7}))
-			if c.start(n.index); !n.knows("kept") {
-				t.Errorf("n%d has given up its facts", n.index)
-			}
+		key, _ := seal.NewSubstitute(cryptorand.Reader)
+		c.restartWith(key, left...)
+		if !left[0].knows("kept") || !left[1].knows("kept") {
+			t.Error("the survivors have given up their facts")
 		}
 	})
 }
 
+func TestANewKeyForAllMembersCostsNoWrite(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newCluster(t, 3)
+		time.Sleep(10 * time.Second)
+		for i := range c.nodes {
+			c.stop(i, false)
+		}
+		c.restartWith(seal.Key{7}, c.nodes...)
+	})
+}
+
+// restartWith starts stopped nodes with one new key, and checks that they find each other and lose nothing.
+func (c *cluster) restartWith(key seal.Key, nodes ...*node) {
+	for _, n := range nodes {
+		n.write(seal.RingOf(n.Ring().Cluster(), key))
+		c.start(n.index)
+		n.put(c.t, n.Self().Name)
+	}
+	c.await("all writes", func() bool {
+		return every(nodes, func(n *node) bool { return every(nodes, func(o *node) bool { return n.knows(o.Self().Name) }) })
+	})
+}
+
+// Two members meet the expelled node, get the new key while they are stopped, and then reach only each other for a while.
+func TestAKeyThatComesByHandLetsNoLaterWriteIn(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newCluster(t, 4)
+		first, away, outlaw := c.nodes[0], c.nodes[1:3], c.nodes[3]
+		first.put(t, "before")
+		time.Sleep(10 * time.Second)
+		c.stop(1, false)
+		c.stop(2, false)
+		first.expel(t, Order{Members: Members{"n3"}, Without: Members{"n1", "n2"}})
+		c.wall(func(a, b int) bool { return a == 0 || b == 0 })
+		outlaw.put(t, "after")
+		for _, n := range away {
+			c.start(n.index)
+			c.await("the write", func() bool { return n.knows("after") })
+		}
+		for _, n := range away {
+			c.stop(n.index, false)
+			n.write(first.Ring())
+			c.start(n.index)
+		}
+		time.Sleep(time.Minute)
+		c.wall(nil)
+		c.awaitLive(3, c.nodes[:3]...)
+		c.await("the data", func() bool { return away[0].knows("before") && away[1].knows("before") })
+		time.Sleep(10 * time.Second)
+		if first.knows("after") || away[0].knows("after") {
+			t.Error("the write of the expelled node is in")
+		}
+	})
+}
+
+func TestAHostThatHasRetiredAllOthersGetsTheKey(t *testing.T) {
+	testsize.Slow(t)
+	for _, listed := range []time.Duration{time.Hour, 6 * time.Minute} { // or it has forgotten them, too
+		synctest.Test(t, func(t *testing.T) {
+			c := newCluster(t, 3, func(c *hearsay.Config) {
+				c.Timing = hearsay.LAN().Timing
+				c.Timing.ForgetDeadAfter, c.Timing.LeftRetention = 5*time.Minute, listed
+			})
+			time.Sleep(time.Minute) // until the streams have closed, which pass walls
+			c.wall(func(a, b int) bool { return a == 2 != (b == 2) })
+			time.Sleep(2 * time.Minute)
+			key := c.nodes[0].rotate(t)
+			time.Sleep(6 * time.Minute)
+			c.wall(nil)
+			time.Sleep(5 * time.Minute)
+			wantKey(t, key, c.nodes...)
+		})
+	}
+}
+
+// The only seed of the survivor is the member that was away, so neither is ready.
+func TestASurvivorThatHasRestartedGivesTheKeyOfAnExpulsion(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newCluster(t, 3)
+		first, away := c.nodes[0], c.nodes[1]
+		first.put(t, "before")
+		time.Sleep(10 * time.Second)
+		c.stop(1, true)
+		first.expel(t, Order{Members: Members{"n2"}})
+		c.stop(2, false)
+		c.stop(0, true)
+		c.start(0)
+		c.start(1)
+		c.await("both", func() bool { return first.Ready() == nil && away.Ready() == nil && away.knows("before") })
+		wantKey(t, first.Ring().Primary(), away)
+	})
+}
+
+// One member has taken part in the expulsion, and one has joined when its key was gone. Both are forgotten, and miss a rotation.
+func TestAnEarlierExpulsionCostsNoWrite(t *testing.T) {
+	testsize.Slow(t)
+	for _, running := range []bool{true, false} { // when the key comes
+		synctest.Test(t, func(t *testing.T) {
+			c := newCluster(t, 4, func(c *hearsay.Config) { c.Timing.LeftRetention = time.Minute })
+			first := c.nodes[0]
+			c.stop(3, true)
+			first.expel(t, Order{Members: Members{"n3"}})
+			first.rotate(t)
+			away := []*node{c.nodes[2], c.join(first.Ring())}
+			time.Sleep(30 * time.Second)
+			for _, n := range away {
+				c.stop(n.index, true)
+			}
+			time.Sleep(2 * time.Minute)
+			first.rotate(t)
+			for _, n := range away {
+				if !running {
+					n.write(first.Ring())
+				}
+				c.start(n.index)
+				n.put(t, n.Self().Name)
+				n.offerFile(first.Ring())
+				c.await("its write", func() bool { return first.knows(n.Self().Name) })
+			}
+		})
+	}
+}
+
+func TestAHeldNodeBelievesAMemberOfRelease04ThatHasTheKey(t *testing.T) {
+	for _, expulsion := range []bool{false, true} {
+		synctest.Test(t, func(t *testing.T) {
+			c := newCluster(t, 2)
+			n, from := c.nodes[1], c.nodes[0].Self().ID
+			time.Sleep(10 * time.Second)
+			c.stop(1, false)
+			c.stop(0, false)
+			ring := seal.RingOf(n.Ring().Cluster(), seal.Key{7})
+			n.write(ring)
+			c.start(1)
+			n.hearNote([]byte(`{"used":9}`))
+			if StartRing(n.memo, ring) == ring {
+				t.Fatal("a note without a key or a proof has released it")
+			}
+			n.takeOffer(from, ring, fmt.Appendf(nil, `{"used":9,"expulsion":%v}`, expulsion))
+			if StartRing(n.memo, ring) != ring || Exposed(n.memo, ring) != expulsion {
+				t.Errorf("expulsion %v: %s", expulsion, n.memo)
+			}
+		})
+	}
+}
+
+func TestTheMemoOfRelease04IsRead(t *testing.T) {
+	ring := seal.DevRing("test")
+	m, id := newMachine(ring, nil), member.NodeID{1}
+	text := fmt.Sprintf(`{"cluster":%q,"departed":[{"node":%q,"name":"gone","time":1000}]}`, ring.Cluster(), id)
+	if err := m.recall([]byte(text)); err != nil || len(m.former) != 1 || m.former[0].Since.Unix() != 1000 || m.held != nil {
+		t.Errorf("%+v, %v", m.former, err)
+	}
+}
+
 func TestOnlyAMemberThatHasTheDataAndTheKeyCanSayThatAnExpulsionWasMissed(t *testing.T) {
 	ring, away := seal.DevRing("test"), member.NodeID{2}
-	m := newMachine(ring, nil)
-	m.cleared = nodeSet{m.self}
+	m, reader := newMachine(ring, nil), newMachine(seal.RingOf(ring.Cluster(), seal.Key{1}), nil)
+	m.passed = ring.Primary()
 	if text := m.noteFor(away, ring.Primary(), false); text != nil {
-		t.Errorf("a member that is not ready says %s", text)
+		t.Errorf("a member that has never synced says %s", text)
 	}
 	var n note
-	if err := json.Unmarshal(m.noteFor(away, ring.Primary(), true), &n); err != nil || !n.Expulsion {
+	if err := json.Unmarshal(m.noteFor(away, ring.Primary(), true), &n); err != nil || !reader.missed(&n) {
 		t.Fatalf("%+v, %v", n, err)
 	}
-	reader, denial := newMachine(seal.RingOf(ring.Cluster(), seal.Key{1}), nil), note{Proof: n.Proof}
 	if reader.holds(&n, ring) {
 		t.Error("the note holds for another node")
 	}
 	reader.self = away
-	if !reader.holds(&n, ring) || reader.holds(&denial, ring) || reader.holds(&n, reader.ring) {
+	if denial := (note{Proofs: n.Proofs}); !reader.holds(&n, ring) || reader.holds(&denial, ring) || reader.holds(&n, reader.ring) {
 		t.Error("the proof does not bind the note to what it says, and to its key")
+	}
+	reader.synced, reader.plan = true, plan{m.passed: removed}
+	reader.add(ban{Node: member.NodeID{3}, Key: m.passed, Expelled: true})
+	if reader.notePassed(); !reader.missed(&n) {
+		t.Error("to hear of an expulsion counts as having been through it")
 	}
 }
 
@@ -224,7 +383,7 @@ func TestAMemberThatLeftMoreThanADayAgoGetsOnNoList(t *testing.T) {
 	m, now := newMachine(seal.DevRing("test"), nil), time.Unix(1e9, 0)
 	m.former = []hearsay.Member{{ID: member.NodeID{1}, Name: "gone", State: member.Left, Since: now}}
 	for i, want := range []int{1, 0} {
-		m.tidy(nil, now.Add(leftFor+time.Duration(i)*time.Second))
+		m.tidy(nil, now.Add(24*time.Hour+time.Duration(i)*time.Second))
 		if got := m.remembered(nil); len(got) != want {
 			t.Errorf("%d s after a day: %+v", i, got)
 		}
@@ -384,7 +543,6 @@ func playReturns(t *testing.T, drawn *rand.Rand) {
 		case !running[i]:
 			if what == 0 { // a key by hand, as the manual says
 				n.write(first.Ring())
-				n.facts = nil
 			}
 			running[i], cut[i] = true, drawn.IntN(3) > 0
 			setWalls()
@@ -409,6 +567,7 @@ func playReturns(t *testing.T, drawn *rand.Rand) {
 			c.start(i)
 		}
 	}
+	c.awaitLive(inside+away, first)
 	c.await(fmt.Sprint("all back after ", story), func() bool {
 		return !slices.ContainsFunc(c.nodes[:inside+away], func(n *node) bool { return !n.Ring().Equal(first.Ring()) || !n.knows("before") })
 	})

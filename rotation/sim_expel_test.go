@@ -35,7 +35,7 @@ func (p *play) give(i int, to member.NodeID, id seal.KeyID) {
 	if h.forges && !from.forges && !from.isLeaked(id) {
 		p.t.Fatalf("host %d gives key %s to the intruder at host %d", i, id, j)
 	}
-	if h.refuses(from.self, share(from.ring, h.ring), id, h.node.Members(), false) != nil {
+	if h.refuses(from.self, share(from.ring, h.ring), id, h.node.Members(), h.alone(h.node.Members())) != nil {
 		return
 	}
 	secret, _ := from.ring.Secret(id)

@@ -92,7 +92,7 @@ func (k *Keyring) Status() Status {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	s := Status{Keys: k.keys(), Problem: k.problem}
-	s.Lacks, _ = k.lacks()
+	s.Lacks = k.lacks()
 	members := k.node.Members()
 	s.Members = []MemberStatus{{Member: members[0], Keys: k.machine.ring.KeyIDs(), Problem: k.problem}}
 	for _, m := range k.machine.counted(members, nil) {

@@ -222,12 +222,7 @@ func (k *Keyring) mint() (*seal.Ring, seal.KeyID, error) {
 }
 
 // rewrite saves the present ring again, in case its file was lost.
-func (k *Keyring) rewrite() error {
-	if k.cfg.Save == nil {
-		return nil
-	}
-	return k.cfg.Save(k.machine.ring)
-}
+func (k *Keyring) rewrite() error { return k.cfg.Save(k.machine.ring) }
 
 // deliverAll gives a key to some members. It tries each again until the member has the key, refuses
 // it, or dies.

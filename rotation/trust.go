@@ -24,12 +24,13 @@ const proofSize = 16
 
 // proofOf returns what a node publishes to show that it has a key. It is useless to other nodes,
 // since each signs its own metadata.
-func proofOf(secret seal.Key, holder member.NodeID) []byte {
-	return sign(secret, "hearsay key holder", holder)
+func proofOf(ring *seal.Ring, key seal.KeyID, holder member.NodeID) []byte {
+	return sign(ring, key, "hearsay key holder", holder)
 }
 
 // sign returns what only holders of a key can say about a node.
-func sign(secret seal.Key, claim string, about member.NodeID) []byte {
+func sign(ring *seal.Ring, key seal.KeyID, claim string, about member.NodeID) []byte {
+	secret, _ := ring.Secret(key)
 	mac := hmac.New(sha256.New, secret[:])
 	mac.Write([]byte(claim))
 	mac.Write(about[:])
@@ -64,10 +65,7 @@ func (m *machine) successor() (seal.KeyID, bool) {
 
 // believe takes from an account what its writer may decide.
 func (m *machine) believe(from member.NodeID, a *account) {
-	a.proven = slices.DeleteFunc(m.ring.KeyIDs(), func(id seal.KeyID) bool {
-		secret, _ := m.ring.Secret(id)
-		return !hmac.Equal(a.proofs[id], proofOf(secret, from))
-	})
+	a.proven = slices.DeleteFunc(m.ring.KeyIDs(), func(id seal.KeyID) bool { return !hmac.Equal(a.proofs[id], proofOf(m.ring, id, from)) })
 	if m.expelled(from) {
 		return
 	}
@@ -171,10 +169,8 @@ func (m *machine) tidy(members []view.Member, now time.Time) {
 	if !m.pending() {
 		m.Recipients = nil
 	}
-	m.former = slices.DeleteFunc(m.former, func(old view.Member) bool {
-		return old.State == member.Left && now.Sub(old.Since) > leftFor
-	})
-	m.tidyCleared(members)
+	m.former = slices.DeleteFunc(m.former, func(old view.Member) bool { return expired(&old, now) })
+	m.notePassed()
 	m.tidyAwaited(members, now)
 	if len(m.Bans)+len(m.outdated) == 0 {
 		return
@@ -196,7 +192,7 @@ func (m *machine) tidy(members []view.Member, now time.Time) {
 // copyRing is the way that is left when a node takes no key. A running agent would wait for the
 // members that it remembers before it used the key of the file, and at a start the ring in the data
 // directory wins.
-const copyRing = "stop the receiver, delete any ring.key in its data directory (after an expulsion also facts), copy ring.key to it from a member, and start it again"
+const copyRing = "stop the receiver, delete any ring.key in its data directory, copy ring.key to it from a member, and start it again"
 
 // Why a member refuses a key. The operator at the sender reads them.
 var (
@@ -209,8 +205,8 @@ var (
 )
 
 // refuses returns why this member does not take a key from a node, or nil. proven says whether the
-// sender has a key of this member's ring, and apart whether this member is cut off from most others.
-func (m *machine) refuses(from member.NodeID, proven bool, key seal.KeyID, members []view.Member, apart bool) error {
+// sender has a key of this member's ring, and cutOff whether this member is cut off from most others.
+func (m *machine) refuses(from member.NodeID, proven bool, key seal.KeyID, members []view.Member, cutOff bool) error {
 	_, hasSuccessor := m.successor()
 	switch {
 	case !m.trusts(key):
@@ -221,11 +217,11 @@ func (m *machine) refuses(from member.NodeID, proven bool, key seal.KeyID, membe
 		return errPending
 	case proven:
 		return nil
-	case !apart && !m.alone(members) && !m.lost(from, members):
+	case !cutOff && !m.lost(from, members):
 		return errUnproven
 	case m.shutOut(from):
 		return errShutOut
-	case !slices.ContainsFunc(m.remembered(members), func(mem view.Member) bool { return mem.ID == from && mem.State != member.Left }):
+	case !slices.ContainsFunc(m.remembered(members), func(mem view.Member) bool { return mem.ID == from && mayReturn(&mem) }):
 		return errStranger
 	}
 	return nil

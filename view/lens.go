@@ -42,7 +42,8 @@ func (l Lens) show(v *core.View) Member {
 		Accuser: v.By, NameConflict: v.Rival, Zone: l.Machine.Zone(v.ID), Self: v.ID == l.ID,
 		Unreachable: v.Unreachable, Abandoned: v.Abandoned, Flapping: v.Flapping, Degraded: l.Machine.Degraded(v),
 		Confirmed: v.Confirmed, Crashed: v.Crashed, MetaOverdue: l.Machine.MetaOverdue(v.ID),
-		Held: l.Guard != nil && v.Claim.State == member.Dead && v.Standing == member.Silent && l.Guard.Holds(v.ID),
+		Lapsed: v.Claim.State == member.Left && v.Record.Claim().State != member.Left && v.By.IsZero(),
+		Held:   l.Guard != nil && v.Claim.State == member.Dead && v.Standing == member.Silent && l.Guard.Holds(v.ID),
 	}
 }
 

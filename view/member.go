@@ -45,6 +45,9 @@ type Member struct {
 	// Crashed is set for a dead member whose host refuses connections to its port. So its process
 	// has ended, and is not behind a partition. A firewall that rejects connections looks the same.
 	Crashed bool
+	// Lapsed is set for a member that has left only in that it was dead for longer than
+	// Timing.ForgetDeadAfter. It may be behind a partition, and is still tried.
+	Lapsed bool
 	// Degraded says in one word why a live member does its work badly: "probes" if many members
 	// fail to reach it, "application" if three applications report failures. It is empty if the
 	// member works well.
@@ -79,7 +82,7 @@ func (m *Member) Equal(o *Member) bool {
 		m.Addr == o.Addr && slices.Equal(m.Addrs, o.Addrs) &&
 		m.Since.Equal(o.Since) && m.Accuser == o.Accuser && m.NameConflict == o.NameConflict &&
 		m.Zone == o.Zone && m.Unreachable == o.Unreachable && m.Abandoned == o.Abandoned && m.Degraded == o.Degraded &&
-		m.Confirmed == o.Confirmed && m.Crashed == o.Crashed && m.MetaOverdue == o.MetaOverdue &&
+		m.Confirmed == o.Confirmed && m.Crashed == o.Crashed && m.Lapsed == o.Lapsed && m.MetaOverdue == o.MetaOverdue &&
 		m.Flapping == o.Flapping && m.Held == o.Held && m.Self == o.Self
 }
 

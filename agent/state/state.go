@@ -104,7 +104,7 @@ func Open(cfg Config) (*Keeper, State, error) {
 	return &Keeper{k}, State{
 		Epoch: s.Epoch, Left: s.Left,
 		Facts: convert(s.Facts, func(f datadir.Fact) Fact { return Fact(f) }),
-		Peers: convert(s.Peers, func(p datadir.Peer) Peer { return Peer(p) }),
+		Peers: convert(s.Peers, func(p datadir.Peer) Peer { return Peer{p.ID, p.Name, p.Epoch, p.State, p.Addr} }),
 	}, nil
 }
 
@@ -117,7 +117,9 @@ func (k *Keeper) Run(collect func() State) {
 		return datadir.State{
 			Epoch: s.Epoch,
 			Facts: convert(s.Facts, func(f Fact) datadir.Fact { return datadir.Fact(f) }),
-			Peers: convert(s.Peers, func(p Peer) datadir.Peer { return datadir.Peer(p) }),
+			Peers: convert(s.Peers, func(p Peer) datadir.Peer {
+				return datadir.Peer{ID: p.ID, Name: p.Name, Epoch: p.Epoch, State: p.State, Addr: p.Addr}
+			}),
 		}
 	})
 }

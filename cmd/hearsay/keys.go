@@ -257,7 +257,7 @@ func nextKeyStep(s *api.RingStatus) string {
 	case len(s.Members) > 0 && slices.Contains(nodeIDs(s.Expelled), s.Members[0].ID):
 		return "this node is expelled: if it can be trusted again, run hearsay keys readmit " + s.Members[0].ID + " on a member"
 	case s.Lacks != "":
-		return fmt.Sprintf("this node lacks key %s, which its cluster uses: on a member, run hearsay keys install --to %s; or stop this node, delete any ring.key in its data directory (after an expulsion also facts), copy ring.key from there, and start it again", s.Lacks, s.Members[0].Member)
+		return fmt.Sprintf("this node lacks key %s, which its cluster uses: on a member, run hearsay keys install --to %s; or stop this node, delete any ring.key in its data directory, copy ring.key from there, and start it again", s.Lacks, s.Members[0].Member)
 	case s.Expelling:
 		return "an expulsion is not finished; next: hearsay expel " + strings.Join(nodeIDs(s.Expelled), " ")
 	case len(used) > 1:

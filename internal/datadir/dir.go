@@ -74,6 +74,11 @@ func openDir(dir string, owner snapshot.Identity, log *slog.Logger, aside string
 	if d.State, d.Kept, err = OpenState(d.cfg); err != nil {
 		return nil, fmt.Errorf("data directory %s: %w", dir, err)
 	}
+	for i := range d.Kept.Peers {
+		if p := &d.Kept.Peers[i]; p.State == member.Left && p.Since.IsZero() { // release 0.4 has saved it
+			p.Since = time.Now()
+		}
+	}
 	if aside != "" {
 		err = moveFacts(d.cfg, aside)
 	}

@@ -8,35 +8,43 @@ import (
 	"github.com/hearsay-gossip/hearsay/member"
 )
 
-// rejoinMax is how many remembered peers serve as seeds after a restart. A node tries five random
-// seeds at a time. With this limit it tries the configured seeds within the first few attempts,
-// even if all peers are gone.
+// rejoinMax is how many remembered peers serve as seeds after a restart, and again as many lapsed ones.
 const rejoinMax = 15
 
-// LeftFor is how long a peer that has left is remembered, as long as member tables keep it by default. They lose
-// it sooner if all members restart, and it may still return for a key that it has missed.
-const LeftFor = 24 * time.Hour
-
-// LeftAt returns when a peer has left.
-func (p Peer) LeftAt() time.Time {
-	return time.Unix(0, int64(p.Epoch)*int64(member.EpochResolution))
+// Expired reports whether a peer has left so long ago that no member table would list it, by default. Tables
+// lose it sooner if all members restart, and it may still return for a key that it has missed.
+func (p Peer) Expired(now time.Time) bool {
+	if p.Lapsed {
+		return now.Sub(p.Since) > 72*time.Hour
+	}
+	return p.State == member.Left && now.Sub(p.Since) > 24*time.Hour
 }
 
-// Seeds returns the addresses of the best remembered peers. A node that was
-// made to leave does not return to them by itself.
+// Seeds returns the addresses of the best remembered peers, and of lapsed ones, which may be behind a partition. A
+// node that was made to leave does not return to them by itself.
 func (s *State) Seeds() []string {
 	if s.Left {
 		return nil
 	}
-	peers := slices.Clone(s.Peers)
-	slices.SortStableFunc(peers, func(a, b Peer) int { return cmp.Compare(a.State, b.State) })
-	var seeds []string
-	for _, p := range peers[:min(len(peers), rejoinMax)] {
-		if p.State != member.Left && p.Addr.IsValid() && p.Addr.Port() != 0 {
-			seeds = append(seeds, p.Addr.String())
+	var members, lapsed []string
+	for _, p := range slices.SortedStableFunc(slices.Values(s.Peers), bestFirst) {
+		switch {
+		case !p.Addr.IsValid() || p.Addr.Port() == 0:
+		case p.Lapsed:
+			lapsed = append(lapsed, p.Addr.String())
+		case p.State != member.Left:
+			members = append(members, p.Addr.String())
 		}
 	}
-	return seeds
+	return slices.Concat(members[:min(len(members), rejoinMax)], lapsed[:min(len(lapsed), rejoinMax)])
+}
+
+// bestFirst orders peers by state, and those that have left from the last to the first.
+func bestFirst(a, b Peer) int {
+	if a.State == member.Left && b.State == member.Left {
+		return b.Since.Compare(a.Since)
+	}
+	return cmp.Compare(a.State, b.State)
 }
 
 // Names returns the names of the peers that a node expects after a restart: those that were live
@@ -64,11 +72,11 @@ func (s *State) Names() []string {
 // node knows now, and s is the state with which it has started. Of that it keeps the peers with the
 // names in unmet, which may be behind a partition, and those that have left lately.
 func (s *State) Remember(met []Peer, unmet []member.Name, now time.Time) []Peer {
-	slices.SortStableFunc(met, func(a, b Peer) int { return cmp.Compare(a.State, b.State) })
+	slices.SortStableFunc(met, bestFirst)
 	// Keep all of the earlier run until the node has joined, in case it crashes before.
 	joined := len(met) > 0 && met[0].State <= member.Suspect
 	return append(met, slices.DeleteFunc(slices.Clone(s.Peers), func(p Peer) bool {
-		expected := slices.Contains(unmet, p.Name) || p.State == member.Left && now.Sub(p.LeftAt()) <= LeftFor
+		expected := slices.Contains(unmet, p.Name) || p.State == member.Left && !p.Expired(now)
 		return joined && !expected || slices.ContainsFunc(met, func(m Peer) bool { return m.ID == p.ID })
 	})...)
 }

@@ -1,11 +1,13 @@
 package datadir
 
 import (
+	"net/netip"
 	"slices"
 	"testing"
 	"time"
 
 	"github.com/hearsay-gossip/hearsay/member"
+	"github.com/hearsay-gossip/hearsay/snapshot"
 )
 
 func TestANodeExpectsThePeersThatWereLive(t *testing.T) {
@@ -25,12 +27,36 @@ func TestANodeExpectsThePeersThatWereLive(t *testing.T) {
 	}
 }
 
-func TestAPeerThatHasLeftIsRememberedForADay(t *testing.T) {
-	left := Peer{ID: member.NodeID{1}, State: member.Left, Epoch: member.NextEpoch(0, 1e18, 0)}
-	kept, met := State{Peers: []Peer{left}}, []Peer{{ID: member.NodeID{2}, State: member.Alive}}
-	for after, want := range map[time.Duration]bool{LeftFor: true, LeftFor + time.Second: false} {
-		if got := kept.Remember(slices.Clone(met), nil, time.Unix(1e9, 0).Add(after)); slices.Contains(got, left) != want {
-			t.Errorf("after %v: %+v", after, got)
+func TestAPeerThatHasLeftIsRememberedForADayAndALapsedOneForThree(t *testing.T) {
+	for lapsed, limit := range map[bool]time.Duration{false: 24 * time.Hour, true: 72 * time.Hour} {
+		left := Peer{ID: member.NodeID{1}, State: member.Left, Since: time.Unix(1e9, 0), Lapsed: lapsed}
+		kept, met := State{Peers: []Peer{left}}, []Peer{{ID: member.NodeID{2}, State: member.Alive}}
+		for after, want := range map[time.Duration]bool{limit: true, limit + time.Second: false} {
+			if got := kept.Remember(slices.Clone(met), nil, left.Since.Add(after)); slices.Contains(got, left) != want {
+				t.Errorf("after %v: %+v", after, got)
+			}
 		}
+	}
+}
+
+func TestALapsedPeerIsASeedAfterARestart(t *testing.T) {
+	var saved State
+	for i := range byte(2 * rejoinMax) {
+		addr := netip.AddrPortFrom(netip.AddrFrom4([4]byte{10, 0, 0, i}), 1)
+		saved.Peers = append(saved.Peers, Peer{ID: member.NodeID{i}, Name: "n", Epoch: 7, State: member.Alive, Addr: addr})
+	}
+	left, lapsed := &saved.Peers[0], &saved.Peers[1]
+	left.State, left.Since = member.Left, time.Unix(1e9, 0)
+	lapsed.State, lapsed.Since, lapsed.Lapsed = member.Left, time.Unix(2e9, 0), true
+	var records []snapshot.Record
+	for r := range saved.records() {
+		records = append(records, snapshot.Record{Type: r.Type, Payload: slices.Clone(r.Payload)})
+	}
+	read, err := decode(records)
+	if err != nil || !slices.Equal(read.Peers, saved.Peers) {
+		t.Fatalf("%+v, %v", read.Peers, err)
+	}
+	if seeds := read.Seeds(); !slices.Contains(seeds, lapsed.Addr.String()) || slices.Contains(seeds, left.Addr.String()) {
+		t.Errorf("seeds: %v", seeds)
 	}
 }

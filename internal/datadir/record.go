@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"iter"
 	"net/netip"
+	"time"
 
 	"github.com/hearsay-gossip/hearsay/member"
 	"github.com/hearsay-gossip/hearsay/snapshot"
@@ -39,9 +40,12 @@ type Fact struct {
 type Peer struct {
 	ID    member.NodeID
 	Name  member.Name
-	Epoch member.Epoch // of one that has left: the time of its leave, in the same unit; see [Peer.LeftAt]
+	Epoch member.Epoch
 	State member.State
 	Addr  netip.AddrPort
+	// Since and Lapsed are as in view.Member. They are saved only for a peer that has left, and not by release 0.4.
+	Since  time.Time
+	Lapsed bool
 }
 
 // The types of records.
@@ -50,6 +54,7 @@ const (
 	recordLeft
 	recordFact
 	recordPeer
+	recordLeave // follows the record of its peer; earlier releases skip it
 )
 
 // ErrRecord is returned for a record that is undamaged but does not decode, since another program
@@ -80,6 +85,9 @@ func (s *State) records() iter.Seq[snapshot.Record] {
 			if !emit(recordPeer, p.append(b)) {
 				return
 			}
+			if p.State == member.Left && !p.Since.IsZero() && !emit(recordLeave, p.appendLeave(b)) {
+				return
+			}
 		}
 	}
 }
@@ -98,6 +106,17 @@ func (p Peer) append(b []byte) []byte {
 	b = append(b, byte(len(p.Name)))
 	b = append(b, p.Name...)
 	return append(b, p.Addr.Addr().AsSlice()...)
+}
+
+// leaveSize is the length of a recordLeave: the peer, Since in seconds since 1970, and Lapsed.
+const leaveSize = member.NodeIDSize + 8 + 1
+
+func (p Peer) appendLeave(b []byte) []byte {
+	b = binary.BigEndian.AppendUint64(append(b, p.ID[:]...), uint64(p.Since.Unix()))
+	if p.Lapsed {
+		return append(b, 1)
+	}
+	return append(b, 0)
 }
 
 // decode reads what records wrote. After damage there may be parts of several states, the oldest
@@ -124,6 +143,14 @@ func decode(records []snapshot.Record) (State, error) {
 			var p Peer
 			p, ok = decodePeer(r.Payload)
 			s.Peers = put(s.Peers, peers, p.ID, p)
+		case recordLeave:
+			if ok = len(r.Payload) == leaveSize; !ok {
+				break
+			}
+			if at, found := peers[member.NodeID(r.Payload)]; found && s.Peers[at].State == member.Left {
+				s.Peers[at].Since = time.Unix(int64(binary.BigEndian.Uint64(r.Payload[member.NodeIDSize:])), 0)
+				s.Peers[at].Lapsed = r.Payload[leaveSize-1] == 1
+			}
 		}
 		if !ok {
 			return State{}, fmt.Errorf("record %d of type %d: %w", i, r.Type, ErrRecord)
