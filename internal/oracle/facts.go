@@ -47,7 +47,7 @@ type store struct {
 // Data is what the readers of a node have been shown since its disk was empty.
 type Data struct {
 	shown map[string]*Write
-	seen  map[*Write]time.Duration // since when; of deletions only its own
+	seen  map[*Write]time.Duration // since when; of deletions only its own, and those that it has confirmed
 	over  map[*Write]bool          // replaced or deleted
 }
 
@@ -111,6 +111,13 @@ func (o *Oracle) Confirmed(w *Write, copies int) {
 	o.checked(Copies)
 	if have < copies {
 		o.failf(Copies, w.by.node, "only %d members show %v", have, w)
+	}
+	if have == copies && w.Deletes { // then it is known who has it
+		for _, n := range o.nodes {
+			if n.run != nil && n.stopped < w.at && !o.lacks(n.run, w) {
+				n.run.see(w, o.c.Now())
+			}
+		}
 	}
 }
 

@@ -139,7 +139,7 @@ func (o *Oracle) smallerSides() {
 }
 
 // stayCurrent checks that nodes with sound links to each other are current if they are most of the members,
-// whatever is wrong with the rest.
+// whatever is wrong with one other.
 func (o *Oracle) stayCurrent(group []int) {
 	members := 0
 	for _, n := range o.nodes {
@@ -147,7 +147,7 @@ func (o *Oracle) stayCurrent(group []int) {
 			members++
 		}
 	}
-	if 2*len(group) <= members || len(group) == 1 {
+	if 2*len(group) <= members || len(group) == 1 || o.hearsOfMore(group) {
 		return
 	}
 	o.checked(StaysCurrent)
@@ -156,6 +156,15 @@ func (o *Oracle) stayCurrent(group []int) {
 			o.failf(StaysCurrent, i, "it is stale, and one of %d healthy members among %d", len(group), members)
 		}
 	}
+}
+
+// hearsOfMore reports whether several nodes outside a group answer its pings, though data may not get through. The
+// group may then be stale, since it lacks what more than one member has.
+func (o *Oracle) hearsOfMore(group []int) bool {
+	heard := slices.DeleteFunc(o.running(), func(i int) bool {
+		return slices.Contains(group, i) || !slices.ContainsFunc(group, func(j int) bool { return o.c.Link(i, j) >= Audible })
+	})
+	return len(heard) > 1
 }
 
 // arrivesInPart reports whether the writes of a node outside a group have spread only in part: some of the group

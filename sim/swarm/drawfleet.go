@@ -192,7 +192,8 @@ func (f *fleet) brokenHost() Duration {
 	if f.percent(50) {
 		f.halfFailure(f.at, length)
 	} else {
-		f.both(Fault{At: f.at, Op: Hole, Size: 576, To: []int{f.one(f.alive)}, For: length})
+		hosts := f.some(1+f.below(2), f.s.Nodes) // two can tell each other that they lack nothing
+		f.both(Fault{At: f.at, Op: Hole, Size: 576, From: f.rest(hosts), To: hosts, For: length})
 	}
 	return length
 }
@@ -246,7 +247,7 @@ func (f *fleet) lastWords() Duration {
 	const ms = Duration(time.Millisecond)
 	pair, key, length := f.alive[len(f.alive)-2:], fmt.Sprint("gone", f.next), Duration(5*f.notice)
 	f.both(Fault{At: f.at, Op: Cut, From: pair, To: f.rest(pair), For: 100 * ms})
-	f.s.Workload = append(f.s.Workload, Write{At: f.at + ms, Node: pair[0], Do: share, Key: key}, Write{At: f.at + 101*ms, Node: pair[1], Do: erase, Key: key, Copies: 2})
+	f.s.Workload = append(f.s.Workload, Write{At: f.at + ms, Node: pair[0], Do: share, Key: key}, Write{At: f.at + 101*ms, Node: pair[1], Do: erase, Key: key, Copies: len(f.alive) - 1})
 	f.add(Fault{At: f.at + 50*ms, Op: Crash, Node: pair[0], For: length})
 	f.remove(Fault{At: f.at + 101*ms + f.scale(2*time.Millisecond, 100*time.Millisecond), Op: Crash, Node: pair[1]})
 	for _, node := range pair {
