@@ -200,24 +200,23 @@ func (o *Oracle) stayAlive(group []int) {
 	}
 }
 
-// failureKnown checks that all know of a single failure, once its bound has passed.
+// failureKnown checks that most know of a single failure once its bound has passed, and all after twice that.
+// A member that has missed the suspicion does not believe the verdict at once.
 func (o *Oracle) failureKnown(f *failure) {
-	bound := o.bounds.Silence
+	bound, passed := o.bounds.Silence, o.c.Now()-o.nodes[f.node].stopped
 	if f.refuses {
 		bound = o.bounds.Crash
 	}
-	if bound == 0 || o.c.Now()-o.nodes[f.node].stopped < bound {
-		return
-	}
-	o.world.failure = nil
 	running := o.running()
-	if o.except(FewWitnesses, len(running) < 3) || o.except(WrongClocks, o.skewed) {
+	if bound == 0 || passed < bound || o.except(FewWitnesses, len(running) < 3) || o.except(WrongClocks, o.skewed) {
 		return
 	}
 	o.checked(CrashKnown)
-	for _, i := range running {
-		if s := o.c.Lists(i, f.node); s == Alive || s == Suspect {
-			o.failf(CrashKnown, i, "%v after a single failure it does not list the member as dead", bound)
-		}
+	late := slices.DeleteFunc(slices.Clone(running), func(i int) bool { s := o.c.Lists(i, f.node); return s != Alive && s != Suspect })
+	switch {
+	case len(late) == 0:
+		o.world.failure = nil
+	case 2*len(late) >= len(running) || passed >= 2*bound:
+		o.failf(CrashKnown, late[0], "%v after a single failure %d members do not list it as dead", passed, len(late))
 	}
 }

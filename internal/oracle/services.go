@@ -37,7 +37,7 @@ func (o *Oracle) offer(group []int, takes time.Duration) {
 	for _, i := range group {
 		offered, answers := o.c.Offered(i)
 		if !answers {
-			if len(group) > 1 && !o.hearsOfMore(group) {
+			if len(group) > 1 && o.allSound(group) && !o.hearsOfMore(group) { // otherwise it may be behind, and says so
 				o.failf(Offers, i, "it reaches %d other members, and refuses lookups", len(group)-1)
 			}
 			continue

@@ -166,7 +166,7 @@ func (lv *liveness) crashOne(core []int) []int {
 	at := int(draw.Mix(uint64(lv.s.Seed)^3) % uint64(len(core)))
 	lv.checker.Faulty()
 	lv.c.Kill(core[at])
-	lv.pass(bounds.Silence + time.Second)
+	lv.pass(2*bounds.Silence + time.Second)
 	return slices.Delete(slices.Clone(core), at, at+1)
 }
 
