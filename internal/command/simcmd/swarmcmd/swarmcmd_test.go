@@ -69,7 +69,7 @@ func TestReplayPrintsTheConversation(t *testing.T) {
 	if err := os.WriteFile(file, s.Encode(), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	text, err := command(t, "replay", file, "--lines=10")
+	text, err := command(t, "replay", file, "--lines=200")
 	if err != nil || strings.Count(text, "ping seq=") == 0 || !strings.Contains(text, "no violation; when the file was written: L1  was found") {
 		t.Errorf("%s, %v", text, err)
 	}
