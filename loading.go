@@ -23,7 +23,7 @@ import (
 // publishes the metadata "hearsay/loading", so that others do not load from it.
 //
 // If no member is loaded, the node waits up to 30 s from its start for its seeds and [Config.PeerNames]. It then
-// counts as loaded, unless it is alone although it has seeds other than itself, even if their names do not exist. Such a first node
+// counts as loaded, unless it is alone although it has seeds other than itself, even if their names do not exist, unless it has peers or facts of an earlier run. Such a first node
 // loads again if it later meets a cluster that knows more. A node without facts or peers of an earlier run
 // is never first while [Node.LackedKey] shows that its cluster exists.
 func (n *Node) Loading(ctx context.Context) iter.Seq[error] {

@@ -81,8 +81,10 @@ func TestAnAgentWhoseSeedHasNoAddressIsReadyAndDeniesNothing(t *testing.T) {
 	cfg.DNS, cfg.Seeds = "127.0.0.1:0", []string{"seed.example"}
 	cfg.Prepare = func(c *hearsay.Config) { c.Resolver = noNames{} }
 	a := start(t, cfg)
-	for begun := time.Now(); !errors.Is(a.catalog.Loading(), loading.ErrNoName); time.Sleep(time.Millisecond) {
-		if time.Since(begun) > patience {
+	ctx, cancel := context.WithTimeout(t.Context(), patience)
+	defer cancel()
+	for tick := time.Tick(time.Millisecond); !errors.Is(a.catalog.Loading(), loading.ErrNoName); <-tick {
+		if ctx.Err() != nil {
 			t.Fatalf("loading: %v", a.catalog.Loading())
 		}
 	}

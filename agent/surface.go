@@ -28,6 +28,9 @@ func (s surface) Describe() api.Info {
 	}
 	fresh := s.node.Freshness()
 	info.DataAgeSeconds, info.StaleCause = fresh.Age.Seconds(), string(fresh.Cause)
+	for _, name := range fresh.Unmet {
+		info.Unmet = append(info.Unmet, string(name))
+	}
 	info.Problem = cmp.Or(s.disk.unsaved(), s.audit.Problem())
 	return info
 }

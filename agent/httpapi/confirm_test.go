@@ -108,6 +108,23 @@ func TestTheSettingAndCopiesChooseTheWait(t *testing.T) {
 	}
 }
 
+func TestADeletionAtAStaleAgentRemovesAKeyThatItLacks(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var cut atomic.Bool
+		all := threeAgents(t, &cut)
+		time.Sleep(10 * time.Second)
+		cut.Store(true)
+		timed(t, all[0], "PUT /v1/kv/k", "v")
+		time.Sleep(time.Minute)
+		timed(t, all[2], "DELETE /v1/kv/k", "")
+		cut.Store(false)
+		time.Sleep(2 * time.Minute)
+		if w, _, _ := timed(t, all[0], "GET /v1/kv/k", ""); w.Code != http.StatusNotFound {
+			t.Errorf("the key is still there: %d", w.Code)
+		}
+	})
+}
+
 // The larger side takes the other agent for dead.
 func TestOnlyTheStaleSideOfAPartitionWarnsAndFails(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {

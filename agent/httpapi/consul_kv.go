@@ -309,7 +309,7 @@ func (h *consulKV) delete(w http.ResponseWriter, r *http.Request) error {
 		})
 	case key == "":
 		return refuse(http.StatusBadRequest, api.ReasonBadKey, "Missing key name")
-	case g.copies != 0: // another member may have a value that this agent does not know of
+	case g.copies != 0 || h.writes.age().Age > 0: // another member may have a value that this agent does not know of
 		written.first, err = facts.DeleteAnyway(r.Context(), key)
 		written.last = written.first
 	default: // a tombstone for a missing key could beat the client's next write at another agent

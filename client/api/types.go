@@ -76,6 +76,8 @@ type Info struct {
 	// minority or behind.
 	DataAgeSeconds float64 `json:"data_age_seconds"`
 	StaleCause     string  `json:"stale_cause,omitempty"`
+	// Unmet are the members that the agent knew before its restart and has not found again, if they make it stale.
+	Unmet []string `json:"unmet,omitempty"`
 	// Datacenter is empty unless the agent has that setting. Links are those of all gateways of its cluster.
 	Datacenter string `json:"datacenter,omitempty"`
 	Links      []Link `json:"links,omitempty"`

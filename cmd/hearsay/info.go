@@ -15,8 +15,9 @@ import (
 
 type infoCmd struct {
 	connection
-	JSON  bool `name:"json" help:"Print JSON."`
-	Ready bool `help:"Fail unless the agent is ready, as /readyz does."`
+	JSON    bool `name:"json" help:"Print JSON."`
+	Ready   bool `help:"Fail unless the agent is ready, as /readyz does."`
+	Current bool `help:"Fail unless the agent is ready and its data is current, which shows that it has met its cluster."`
 }
 
 func (c *infoCmd) Run(t *terminal) error {
@@ -26,8 +27,11 @@ func (c *infoCmd) Run(t *terminal) error {
 	if err != nil {
 		return err
 	}
-	if c.Ready && !info.Ready {
+	if (c.Ready || c.Current) && !info.Ready {
 		return fmt.Errorf("the agent is not ready: %s", info.NotReady)
+	}
+	if c.Current && info.StaleCause != "" {
+		return fmt.Errorf("the data of the agent is stale: %s", info.StaleCause)
 	}
 	if c.JSON {
 		return printJSON(t.stdout, info)

@@ -221,7 +221,7 @@ func (c *forceLeaveCmd) Validate() error {
 
 // Help is shown below the line of the command.
 func (forceLeaveCmd) Help() string {
-	return "The other members then stop trying to reach it. Use it only for a member that will not come back: if it runs behind a partition, what it has written there is lost."
+	return "The other members then stop trying to reach it. Use it only for a member that will not come back: if it runs behind a partition, this side may take itself for the larger one."
 }
 
 func (c *forceLeaveCmd) Run(t *terminal) error {
@@ -238,6 +238,15 @@ func (c *forceLeaveCmd) Run(t *terminal) error {
 		for _, m := range members {
 			if m.State == "dead" {
 				targets = append(targets, target{m.Name, m.ID})
+			}
+		}
+		info, err := ask(t, &c.connection, func(ctx context.Context, cl *client.Client) (api.Info, error) { return cl.Info(ctx) })
+		if err != nil {
+			return err
+		}
+		for _, name := range info.Unmet {
+			if !slices.ContainsFunc(members, func(m api.Member) bool { return m.Name == name }) {
+				targets = append(targets, target{name, name})
 			}
 		}
 	}

@@ -26,6 +26,23 @@ func runAt(t *testing.T, agent http.Handler, args ...string) (code int, stdout, 
 	return code, out.String(), errs.String()
 }
 
+// A survivor that has restarted is ready and stale, and knows the lost members only by their names.
+func TestTheDeadOfAnEarlierRunAreRetiredToo(t *testing.T) {
+	agent := http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if strings.HasSuffix(r.URL.Path, "/members") {
+			fmt.Fprint(w, `[{"name": "b", "state": "dead"}]`)
+			return
+		}
+		fmt.Fprint(w, `{"ready": true, "stale_cause": "minority", "unmet": ["b", "c"]}`)
+	})
+	if code, _, stderr := runAt(t, agent, "info", "--current"); code != exitFailed || !strings.Contains(stderr, "stale: minority") {
+		t.Errorf("info: code %d, %q", code, stderr)
+	}
+	if code, stdout, stderr := runAt(t, agent, "force-leave", "--all-dead"); code != exitDone || stdout != "marked as left: b\nmarked as left: c\n" {
+		t.Errorf("force-leave: code %d, %q, %q", code, stdout, stderr)
+	}
+}
+
 func TestAGoodbyeThatNobodyConfirmsIsAFailure(t *testing.T) {
 	for _, tt := range []struct {
 		report api.LeaveReport

@@ -113,6 +113,7 @@ func (d *Driver) newLoop(cfg *Config, at place) (*Loop, error) {
 	own := map[netip.AddrPort]bool{at.addr: true}
 	search, err := seeding.New(seeding.Config{
 		Seeds: cfg.Seeds, Peers: cfg.Peers, Port: cfg.Port, Machine: machine, Own: own, Speaks: at.rule.Speaks, Log: d.log,
+		Returns: len(cfg.Peers) > 0 || machine.SharedRoots().Context != 0,
 	})
 	if err != nil {
 		return nil, err

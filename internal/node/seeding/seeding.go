@@ -55,9 +55,12 @@ type Machine interface {
 
 // Config describes a search.
 type Config struct {
-	Seeds   []string // as configured
-	Peers   []string // addresses of members in an earlier epoch, which are asked as well
-	Port    uint16   // for seeds without a port
+	Seeds []string // as configured
+	Peers []string // addresses of members in an earlier epoch, which are asked as well
+	// Returns says that the node has peers or facts of an earlier run. A name that does not exist then stands for
+	// hosts that are gone, and not for a cluster that it has yet to meet.
+	Returns bool
+	Port    uint16 // for seeds without a port
 	Machine Machine
 	Own     map[netip.AddrPort]bool // the address that the node advertises; the caller keeps it current
 	Speaks  func(netip.Addr) bool   // reports whether the node can send to an address
@@ -219,6 +222,8 @@ func (s *Search) Resolved(res resolve.Resolution) (others, contacts []netip.Addr
 		switch {
 		case err == nil:
 			s.found[i] = res.Found[i]
+		case errors.Is(err, resolve.ErrNoAddress) && s.Returns:
+			s.found[i] = nil
 		case errors.Is(err, resolve.ErrNoAddress):
 			s.found[i], outcome = nil, nameAbsent
 		default:

@@ -171,6 +171,16 @@ func (r slowResolver) LookupNetIP(ctx context.Context, _, _ string) ([]netip.Add
 	}
 }
 
+func TestOnlyANewNodeWaitsForANameThatDoesNotExist(t *testing.T) {
+	for _, returns := range []bool{false, true} {
+		s := search(t, Config{Seeds: []string{"seed.example"}, Returns: returns})
+		s.Resolved(resolve.Resolution{Found: make([][]netip.AddrPort, 1), Errs: []error{resolve.ErrNoAddress}})
+		if s.NoAddress() == returns || s.Unresolved() == returns {
+			t.Errorf("it returns: %t; no address: %t, unresolved: %t", returns, s.NoAddress(), s.Unresolved())
+		}
+	}
+}
+
 func TestASilentNameServerOnlyDelaysTheSeeds(t *testing.T) {
 	const silence = 5*time.Second + time.Millisecond
 	for after, want := range map[time.Duration]time.Duration{silence: silence, 6 * silence: 7*time.Second + 6*silence} {
