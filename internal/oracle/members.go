@@ -200,7 +200,7 @@ func (o *Oracle) stayAlive(group []int) {
 	}
 }
 
-// failureKnown checks that most know of a single failure once its bound has passed, and all after twice that.
+// failureKnown checks that most know of a single failure once its bound has passed, and the rest after that of a silent host.
 // A member that has missed the suspicion does not believe the verdict at once.
 func (o *Oracle) failureKnown(f *failure) {
 	bound, passed := o.bounds.Silence, o.c.Now()-o.nodes[f.node].stopped
@@ -216,7 +216,7 @@ func (o *Oracle) failureKnown(f *failure) {
 	switch {
 	case len(late) == 0:
 		o.world.failure = nil
-	case 2*len(late) >= len(running) || passed >= 2*bound:
+	case 2*len(late) >= len(running) || passed >= bound+o.bounds.Silence:
 		o.failf(CrashKnown, late[0], "%v after a single failure %d members do not list it as dead", passed, len(late))
 	}
 }
