@@ -50,28 +50,19 @@ func byNode(a awaited, id member.NodeID) int { return a.Node.Compare(id) }
 
 // enroll notes who is a member when the ring gets a key.
 func (m *machine) enroll(next *seal.Ring, members []view.Member) {
-	if !slices.ContainsFunc(next.KeyIDs(), func(id seal.KeyID) bool { return !m.has(id) }) {
-		return
-	}
-	m.enrolled = nil
-	for _, mem := range m.remembered(members) {
-		if !mem.Self && m.inside(mem.ID) {
-			m.enrolled = m.enrolled.with(mem.ID)
-		}
+	if !every(next.KeyIDs(), m.has) {
+		m.Enrolled = setOf(m.others(members, func(mem *view.Member) bool { return m.inside(mem.ID) }))
 	}
 }
 
 // inside reports whether nothing speaks against giving a member the next key.
-func (m *machine) inside(id member.NodeID) bool {
-	return !m.shutOut(id) && (!m.guarded() || m.trusted(m.peers[id]))
-}
+func (m *machine) inside(id member.NodeID) bool { return !m.shutOut(id) && m.proves(id) }
 
 // expect adds to the list of a key the candidates that lack it, and are not banned. If there are too
 // many, those that went last have the best chance to return.
 func (m *machine) expect(key seal.KeyID, candidates []view.Member, now time.Time) {
 	away := slices.DeleteFunc(slices.Clone(candidates), func(mem view.Member) bool {
-		a := m.peers[mem.ID]
-		return m.banned(mem.ID) || m.needsOperator(mem.ID, m.expels(key)) || a != nil && slices.Contains(a.keys, key)
+		return m.banned(mem.ID) || m.needsOperator(mem.ID, m.expels(key)) || m.peers[mem.ID].has(key)
 	})
 	if len(away) == 0 {
 		return
@@ -88,17 +79,17 @@ func (m *machine) expect(key seal.KeyID, candidates []view.Member, now time.Time
 
 // expectEnrolled fixes the list of a key that an operator puts to use.
 func (m *machine) expectEnrolled(key seal.KeyID, members []view.Member, now time.Time) {
-	m.expect(key, slices.DeleteFunc(slices.Clone(m.remembered(members)), func(mem view.Member) bool { return !m.enrolled.has(mem.ID) }), now)
+	m.expect(key, m.others(members, func(mem *view.Member) bool { return m.Enrolled.has(mem.ID) }), now)
 }
 
 // await adds the nodes of a list to those that get the key.
 func (m *machine) await(list *absentees) {
 	for _, id := range list.Nodes[:min(len(list.Nodes), absentMax)] {
-		i, found := slices.BinarySearchFunc(m.awaited, id, byNode)
+		i, found := slices.BinarySearchFunc(m.Awaited, id, byNode)
 		if !found {
-			m.awaited = slices.Insert(m.awaited, i, awaited{Node: id})
+			m.Awaited = slices.Insert(m.Awaited, i, awaited{Node: id})
 		}
-		if a := &m.awaited[i]; a.Time <= list.Time {
+		if a := &m.Awaited[i]; a.Time <= list.Time {
 			a.Time, a.Expulsion = list.Time, m.expels(list.Key)
 		}
 	}
@@ -111,25 +102,31 @@ func (m *machine) tidyAwaited(members []view.Member, now time.Time) {
 	if list := m.Absent; list != nil && (list.Time < oldest || !m.has(list.Key) || !m.trusts(list.Key)) {
 		m.Absent = nil
 	}
-	if len(m.awaited) == 0 {
+	if len(m.Awaited) == 0 {
 		return
 	}
-	m.awaited = slices.DeleteFunc(m.awaited, func(a awaited) bool { return a.Time < oldest })
-	if len(m.awaited) > awaitedMax {
-		slices.SortStableFunc(m.awaited, func(a, b awaited) int { return cmp.Compare(b.Time, a.Time) })
-		m.awaited = m.awaited[:awaitedMax]
-		slices.SortFunc(m.awaited, func(a, b awaited) int { return byNode(a, b.Node) })
+	m.Awaited = slices.DeleteFunc(m.Awaited, func(a awaited) bool { return a.Time < oldest })
+	if len(m.Awaited) > awaitedMax {
+		slices.SortStableFunc(m.Awaited, func(a, b awaited) int { return cmp.Compare(b.Time, a.Time) })
+		m.Awaited = m.Awaited[:awaitedMax]
+		slices.SortFunc(m.Awaited, func(a, b awaited) int { return byNode(a, b.Node) })
 	}
 	for _, mem := range m.remembered(members) {
-		if i, found := slices.BinarySearchFunc(m.awaited, mem.ID, byNode); found {
-			m.awaited[i].Name = mem.Name
+		if i, found := slices.BinarySearchFunc(m.Awaited, mem.ID, byNode); found {
+			m.Awaited[i].Name = mem.Name
 		}
 	}
 }
 
-// nameable returns the nodes that an operator can name in a step: the remembered and the awaited ones.
+// nameable returns the nodes that an operator can name in a step: the remembered, awaited and expelled ones.
 func (m *machine) nameable(members []view.Member) []view.Member {
-	return withStopped(m.remembered(members), m.awaited)
+	stopped := slices.Clip(m.Awaited)
+	for _, b := range m.Bans {
+		if b.Expelled && !b.Lifted {
+			stopped = append(stopped, awaited{Node: b.Node, Name: b.Name, Time: b.Time})
+		}
+	}
+	return withStopped(m.remembered(members), stopped)
 }
 
 // withStopped adds to members those of some stopped nodes that are not among them.
@@ -143,8 +140,8 @@ func withStopped(members []view.Member, stopped []awaited) []view.Member {
 
 // awaits returns the entry of a node that is on a list.
 func (m *machine) awaits(id member.NodeID) (awaited, bool) {
-	if i, listed := slices.BinarySearchFunc(m.awaited, id, byNode); listed {
-		return m.awaited[i], true
+	if i, listed := slices.BinarySearchFunc(m.Awaited, id, byNode); listed {
+		return m.Awaited[i], true
 	}
 	return awaited{}, false
 }
@@ -159,8 +156,8 @@ func (m *machine) entitled(id member.NodeID) bool {
 // owed returns the live members that are entitled to the primary key, and lack it. They have returned
 // before their key was removed, so no handshake refuses them.
 func (m *machine) owed(members []view.Member) []view.Member {
-	return slices.DeleteFunc(slices.Clone(members), func(mem view.Member) bool {
-		return mem.Self || !mem.Live() || !m.entitled(mem.ID) || m.peers[mem.ID] == nil || m.hasPrimary(mem.ID)
+	return m.others(members, func(mem *view.Member) bool {
+		return mem.Live() && m.entitled(mem.ID) && m.peers[mem.ID] != nil && !m.hasPrimary(mem.ID)
 	})
 }
 
@@ -172,15 +169,10 @@ func (m *machine) catchesUp(mem *view.Member) bool {
 // noteBystanders notes the members that take no part in rotations. Once one is gone, it cannot be told from a member
 // whose account this node has missed.
 func (m *machine) noteBystanders(members []view.Member, now time.Time) {
-	var all nodeSet
-	for i := range members {
-		mem := &members[i]
+	m.bystanders = setOf(m.others(members, func(mem *view.Member) bool {
 		settled := mem.State == member.Alive && now.Sub(mem.Since) >= lookEvery
-		if !mem.Self && m.peers[mem.ID] == nil && (settled || m.bystanders.has(mem.ID)) {
-			all = all.with(mem.ID)
-		}
-	}
-	m.bystanders = all
+		return m.peers[mem.ID] == nil && (settled || m.bystanders.has(mem.ID))
+	}))
 }
 
 func (m *machine) standsBy(id member.NodeID) bool { return m.peers[id] == nil && m.bystanders.has(id) }

@@ -32,12 +32,15 @@ type account struct {
 	proven []seal.KeyID // the keys of the reader's ring whose proofs hold
 }
 
+// has reports whether the writer of an account, which may be nil, says that it has a key.
+func (a *account) has(key seal.KeyID) bool { return a != nil && slices.Contains(a.keys, key) }
+
 // writtenAccount is the JSON form of an account. Times are in seconds since 1970.
 type writtenAccount struct {
 	Keys      []seal.KeyID          `json:"keys"`
 	Installed []seal.KeyID          `json:"installed,omitempty"`
-	Used      map[seal.KeyID]uint64 `json:"used,omitempty"`
-	Removed   map[seal.KeyID]uint64 `json:"removed,omitempty"`
+	Used      map[seal.KeyID]stage  `json:"used,omitempty"`
+	Removed   map[seal.KeyID]stage  `json:"removed,omitempty"`
 	Problem   string                `json:"problem,omitempty"`
 	Proofs    map[seal.KeyID][]byte `json:"proofs,omitempty"`
 	Returns   bool                  `json:"returns,omitempty"` // always true; release 0.4 waits for a dead member without it
@@ -47,12 +50,13 @@ type writtenAccount struct {
 
 func (a *account) encode() []byte {
 	w := writtenAccount{Keys: a.keys, Problem: a.problem, Proofs: a.proofs, Returns: true, NoRestart: a.noRestart, exclusions: a.exclusions}
+	w.Used, w.Removed = make(map[seal.KeyID]stage), make(map[seal.KeyID]stage)
 	for id, s := range a.plan {
 		switch {
 		case s.isRemoved():
-			put(&w.Removed, id, s-removed)
+			w.Removed[id] = s - removed
 		case s.isUsed():
-			put(&w.Used, id, s)
+			w.Used[id] = s
 		case s == installed:
 			w.Installed = append(w.Installed, id)
 		}
@@ -69,13 +73,6 @@ func (a *account) encode() []byte {
 	return encodeJSON(w)
 }
 
-func put(into *map[seal.KeyID]uint64, id seal.KeyID, s stage) {
-	if *into == nil {
-		*into = make(map[seal.KeyID]uint64)
-	}
-	(*into)[id] = uint64(s)
-}
-
 // decodeAccount reads the account of a member; nil if it is not valid.
 func decodeAccount(text []byte) *account {
 	var w writtenAccount
@@ -90,13 +87,13 @@ func decodeAccount(text []byte) *account {
 		a.plan[id] = installed
 	}
 	for id, at := range w.Used {
-		if s := stage(at); s > installed && at < stageTimeMax {
-			a.plan[id] = s
+		if at > installed && at < stageTimeMax {
+			a.plan[id] = at
 		}
 	}
 	for id, at := range w.Removed {
 		if at < stageTimeMax {
-			a.plan[id] = removed + stage(at)
+			a.plan[id] = removed + at
 		}
 	}
 	return a

@@ -1,7 +1,6 @@
 package rotation
 
 import (
-	"bytes"
 	"cmp"
 	"encoding/base64"
 	"errors"
@@ -10,6 +9,7 @@ import (
 
 	"github.com/hearsay-gossip/hearsay/member"
 	"github.com/hearsay-gossip/hearsay/seal"
+	"github.com/hearsay-gossip/hearsay/view"
 )
 
 // Bounds of the exclusions. With them an account fits into one value of metadata.
@@ -63,18 +63,17 @@ type exclusions struct {
 	Absent *absentees `json:"absent,omitempty"`
 }
 
-// add adds a ban that is not lifted, unless it is there. It returns false if there is no room.
-func (e *exclusions) add(b ban) bool {
+// add adds a ban that is not lifted, unless it is there or there is no room.
+func (e *exclusions) add(b ban) {
 	i, found := slices.BinarySearchFunc(e.Bans, b, compareBans)
 	if found || e.room(b.Expelled) == 0 {
-		return found
+		return
 	}
 	b.Name, b.Lifted = b.Name[:min(len(b.Name), nameMax*b.kind())], false
 	if b.Name != "" && member.Name(b.Name).Validate() != nil {
 		b.Name = ""
 	}
 	e.Bans = slices.Insert(e.Bans, i, b)
-	return true
 }
 
 // room returns how many more bans of a kind can be added.
@@ -106,9 +105,9 @@ func (e *exclusions) expelled(id member.NodeID) bool {
 	return e.any(func(b *ban) bool { return b.Expelled && b.Node == id })
 }
 
-// expelledBy reports whether a node is expelled by the replacement that has this new key.
-func (e *exclusions) expelledBy(id member.NodeID, key seal.KeyID) bool {
-	return e.any(func(b *ban) bool { return b.Expelled && b.Node == id && b.Key == key })
+// says reports whether a ban is there, and is lifted or not as the given one.
+func (e *exclusions) says(b ban) bool {
+	return slices.ContainsFunc(e.Bans, func(o ban) bool { return o.Lifted == b.Lifted && compareBans(o, b) == 0 })
 }
 
 // expels reports whether a key is the new key of an expulsion.
@@ -142,13 +141,25 @@ func (s nodeSet) with(id member.NodeID) nodeSet {
 	return slices.Insert(s, i, id)
 }
 
+func (s nodeSet) without(id member.NodeID) nodeSet {
+	return slices.DeleteFunc(s, func(other member.NodeID) bool { return other == id })
+}
+
+// setOf returns the IDs of members.
+func setOf(members []view.Member) (s nodeSet) {
+	for i := range members {
+		s = s.with(members[i].ID)
+	}
+	return s
+}
+
 // MarshalText implements [encoding.TextMarshaler].
 func (s nodeSet) MarshalText() ([]byte, error) {
-	var all bytes.Buffer
+	var all []byte
 	for _, id := range s {
-		all.Write(id[:])
+		all = append(all, id[:]...)
 	}
-	return base64.StdEncoding.AppendEncode(nil, all.Bytes()), nil
+	return base64.StdEncoding.AppendEncode(nil, all), nil
 }
 
 var errNodeSet = errors.New("not a list of node IDs")

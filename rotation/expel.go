@@ -1,6 +1,7 @@
 package rotation
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -9,7 +10,6 @@ import (
 	"sync"
 	"time"
 
-	"github.com/hearsay-gossip/hearsay"
 	"github.com/hearsay-gossip/hearsay/member"
 	"github.com/hearsay-gossip/hearsay/seal"
 	"github.com/hearsay-gossip/hearsay/view"
@@ -111,20 +111,19 @@ func (k *Keyring) beginExpulsion(r *roster, without Members) error {
 	m, members, now := k.machine, k.node.Members(), time.Now()
 	ring, p := m.ring, m.plan
 	if r.key == (seal.KeyID{}) {
-		var key seal.KeyID
 		var err error
-		if ring, key, err = k.mint(); err != nil {
+		if ring, r.key, err = k.mint(); err != nil {
 			return err
 		}
-		if err := k.rewrite(); err != nil { // a node that cannot save keys must not tell others of this one
+		if err := k.cfg.Save(m.ring); err != nil { // a node that cannot save keys must not tell others of this one
 			return err
 		}
-		if err := m.begin(r, key, members, now); err != nil {
+		if err := m.begin(r, r.key, members, now); err != nil {
 			return err
 		}
-		p = p.with(key, installed)
+		p = p.with(r.key, installed)
 		for i := range r.targets {
-			k.cfg.Logger.Info("expelling a member", "peer", r.targets[i].Name, "id", r.targets[i].ID, "key", key, "recipients", len(r.recipients))
+			k.cfg.Logger.Info("expelling a member", "peer", r.targets[i].Name, "id", r.targets[i].ID, "key", r.key, "recipients", len(r.recipients))
 		}
 	}
 	m.Recipients = r.recipients
@@ -182,14 +181,10 @@ func (k *Keyring) runExpulsion(ctx context.Context, key seal.KeyID) ([]Missing, 
 func mayFollow(m Missing) bool { return m.Member.Live() }
 
 // obstacles returns the recipients that are known to hold up an expulsion before it begins.
-func (m *machine) obstacles(recipients nodeSet, members []view.Member) []Missing {
-	var missing []Missing
+func (m *machine) obstacles(recipients nodeSet, members []view.Member) (missing []Missing) {
 	for _, mem := range m.among(recipients, members) {
-		switch {
-		case !mem.Live():
-			missing = append(missing, Missing{mem, ReasonUnreachable})
-		case m.peers[mem.ID] == nil:
-			missing = append(missing, Missing{mem, ReasonOld})
+		if reason := cmp.Or(unless(mem.Live(), ReasonUnreachable), unless(m.peers[mem.ID] != nil, ReasonOld)); reason != "" {
+			missing = append(missing, Missing{mem, reason})
 		}
 	}
 	return missing
@@ -214,9 +209,7 @@ func (k *Keyring) expulsion(r *roster, missing []Missing) Expulsion {
 			miss.Reason = ReasonUnreachable + ", and " + miss.Reason
 		}
 	}
-	for _, list := range [][]view.Member{e.Expelled, e.Recipients, e.CutOff} {
-		slices.SortStableFunc(list, func(a, b view.Member) int { return strings.Compare(a.Name, b.Name) })
-	}
+	e.Expelled, e.Recipients, e.CutOff = byName(e.Expelled), byName(e.Recipients), byName(e.CutOff)
 	slices.SortStableFunc(e.Missing, func(a, b Missing) int { return strings.Compare(a.Member.Name, b.Member.Name) })
 	return e
 }
@@ -227,25 +220,14 @@ func (k *Keyring) Pardon(nameOrID string) (view.Member, error) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	m := k.machine
-	found := m.find(nameOrID, k.node.Members())
-	expelled := slices.DeleteFunc(slices.Clone(found), func(mem view.Member) bool { return !m.expelled(mem.ID) })
-	var err error
-	switch {
-	case len(found) == 0:
-		err = hearsay.ErrUnknownMember
-	case m.pending():
-		err = ErrExpelling
-	case len(expelled) == 0:
-		err = ErrNotExpelled
-	case len(expelled) > 1:
-		return view.Member{}, ambiguous(nameOrID, expelled)
-	default:
-		m.lift(func(b *ban) bool { return b.Expelled && b.Node == expelled[0].ID })
+	mem, err := m.choose(nameOrID, k.node.Members(), true)
+	if err == nil {
+		m.lift(func(b *ban) bool { return b.Expelled && b.Node == mem.ID })
 		err = k.commit(m.ring, m.plan)
 	}
 	if err != nil {
 		return view.Member{}, fmt.Errorf("readmit %q: %w", nameOrID, err)
 	}
-	k.cfg.Logger.Info("expulsion ended", "peer", expelled[0].Name, "id", expelled[0].ID)
-	return expelled[0], nil
+	k.cfg.Logger.Info("expulsion ended", "peer", mem.Name, "id", mem.ID)
+	return mem, nil
 }

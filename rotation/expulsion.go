@@ -1,6 +1,7 @@
 package rotation
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -29,13 +30,7 @@ type roster struct {
 // find returns the nodes that a name or an ID stands for. A name stands for all nodes that have
 // had it.
 func (m *machine) find(nameOrID string, members []view.Member) (found []view.Member) {
-	all := m.nameable(members)
-	for _, b := range m.Bans {
-		if b.Expelled && !b.Lifted && !slices.ContainsFunc(all, func(mem view.Member) bool { return mem.ID == b.Node }) {
-			all = append(all, view.Member{ID: b.Node, Name: b.Name, State: member.Left})
-		}
-	}
-	for _, mem := range all {
+	for _, mem := range m.nameable(members) {
 		switch nameOrID {
 		case mem.ID.String(): // it wins over a node that has taken this ID as its name
 			return []view.Member{mem}
@@ -44,6 +39,25 @@ func (m *machine) find(nameOrID string, members []view.Member) (found []view.Mem
 		}
 	}
 	return found
+}
+
+// choose returns the one node, among the expelled ones or among the others, that an operator means by a name or an ID.
+func (m *machine) choose(nameOrID string, members []view.Member, expelled bool) (view.Member, error) {
+	named := slices.DeleteFunc(m.find(nameOrID, members), func(mem view.Member) bool { return mem.Self && !expelled })
+	found := slices.DeleteFunc(slices.Clone(named), func(mem view.Member) bool { return m.expelled(mem.ID) != expelled })
+	switch {
+	case len(named) == 0:
+		return view.Member{}, hearsay.ErrUnknownMember
+	case m.pending():
+		return view.Member{}, ErrExpelling
+	case len(found) > 1:
+		return view.Member{}, ambiguous(nameOrID, found)
+	case len(found) == 1:
+		return found[0], nil
+	case expelled:
+		return view.Member{}, ErrNotExpelled
+	}
+	return view.Member{}, ErrExpelled
 }
 
 func ambiguous(name string, found []view.Member) error {
@@ -96,13 +110,12 @@ func (m *machine) prepare(order *Order, members []view.Member) (r roster, err er
 		r.key = m.ring.Primary() // only confirmations can be missing
 	}
 	// Without the new key, this member cannot tell the list of an operator from a forged one.
-	key, has := m.successor()
-	lists := m.lists(r.targets)
+	has, lists := m.hasSuccessor(), m.lists(r.targets)
 	if m.pending() && len(m.Recipients) == 0 && (!has || len(lists) == 0) && !order.Restart {
 		return r, ErrNoRecipients
 	}
 	if has && len(lists) > 0 && !slices.ContainsFunc(lists[0], m.expelled) && every(r.targets, outside) {
-		r.key = key
+		r.key = m.successor()
 	}
 	// With lists, a dead recipient counts although another node has taken its name.
 	candidates := m.remembered(members)
@@ -128,7 +141,7 @@ func (m *machine) prepare(order *Order, members []view.Member) (r roster, err er
 // sees them in the preview. If another expulsion is unfinished, they must be on its list.
 func (m *machine) stopped(order *Order, targets, members []view.Member) []view.Member {
 	return slices.DeleteFunc(m.leftWithout(seal.KeyID{}, members), func(mem view.Member) bool {
-		_, awaited := slices.BinarySearchFunc(m.awaited, mem.ID, byNode)
+		_, awaited := m.awaits(mem.ID)
 		trusted := awaited || !m.pending() && m.inside(mem.ID)
 		shown := order.Only == nil || slices.Contains(order.Only, mem.ID)
 		return !trusted || !shown || m.banned(mem.ID) || containsMember(targets, mem.ID) || order.Without.has(&mem)
@@ -136,10 +149,7 @@ func (m *machine) stopped(order *Order, targets, members []view.Member) []view.M
 }
 
 // hasPrimary reports whether a member says that it has the key with which this one seals.
-func (m *machine) hasPrimary(id member.NodeID) bool {
-	a := m.peers[id]
-	return a != nil && slices.Contains(a.keys, m.ring.Primary())
-}
+func (m *machine) hasPrimary(id member.NodeID) bool { return m.peers[id].has(m.ring.Primary()) }
 
 func every[T any](all []T, holds func(T) bool) bool {
 	return !slices.ContainsFunc(all, func(one T) bool { return !holds(one) })
@@ -151,9 +161,8 @@ func (m *machine) lists(targets []view.Member) (lists []nodeSet) {
 	if !m.pending() {
 		return nil
 	}
-	_, has := m.successor()
 	for id, a := range m.peers {
-		if len(a.Recipients) > 0 && !m.expelled(id) && !containsMember(targets, id) && (m.trusted(a) || !has && len(a.proven) > 0) {
+		if len(a.Recipients) > 0 && !m.expelled(id) && !containsMember(targets, id) && (m.trusted(a) || !m.hasSuccessor() && len(a.proven) > 0) {
 			lists = append(lists, a.Recipients)
 		}
 	}
@@ -181,7 +190,7 @@ func (m *machine) begin(r *roster, key seal.KeyID, members []view.Member, now ti
 		return ErrExpulsions
 	}
 	for _, b := range m.Bans {
-		if _, has := m.ring.Secret(b.Key); b.Expelled && !has && !m.plan[b.Key].isRemoved() {
+		if b.Expelled && !m.has(b.Key) && !m.plan[b.Key].isRemoved() {
 			m.leak(b.Key)
 		}
 	}
@@ -191,7 +200,7 @@ func (m *machine) begin(r *roster, key seal.KeyID, members []view.Member, now ti
 	m.leak(m.ring.KeyIDs()...)
 	r.key, m.Recipients = key, r.recipients
 	m.leakOthers(key, members)
-	m.awaited = nil
+	m.Awaited = nil
 	m.expect(key, r.stopped, now)
 	return nil
 }
@@ -208,9 +217,7 @@ func (m *machine) leakOthers(key seal.KeyID, members []view.Member) {
 
 // among returns the other members that are in a set, and have not left.
 func (m *machine) among(set nodeSet, members []view.Member) []view.Member {
-	return slices.DeleteFunc(slices.Clone(m.remembered(members)), func(mem view.Member) bool {
-		return mem.Self || mem.State == member.Left || !set.has(mem.ID)
-	})
+	return m.others(members, func(mem *view.Member) bool { return mem.State != member.Left && set.has(mem.ID) })
 }
 
 // move is what an expulsion does next. If all fields are empty, it is finished.
@@ -225,14 +232,16 @@ func (m *machine) advance(key seal.KeyID, members []view.Member, now time.Time) 
 	if !m.pending() {
 		return move{missing: m.exposed(members)}, nil
 	}
-	if successor, has := m.successor(); !has || successor != key || slices.ContainsFunc(m.Recipients, m.expelled) {
+	if !m.hasSuccessor() || m.successor() != key || slices.ContainsFunc(m.Recipients, m.expelled) {
 		return next, ErrSuperseded
 	}
 	m.leakOthers(key, members)
 	recipients := m.among(m.Recipients, members)
-	next.missing = m.checkEach(recipients, func(a *account) string { return m.unready(a, key) })
+	next.missing = m.check(recipients, func(a *account) string {
+		return cmp.Or(unless(m.follows(a, key), ReasonUnaware), unless(slices.Contains(a.proven, key), ReasonLacks))
+	})
 	for _, miss := range next.missing {
-		if a := m.peers[miss.Member.ID]; miss.Member.Live() && a != nil && m.follows(a, key) && !slices.Contains(a.keys, key) {
+		if a := m.peers[miss.Member.ID]; miss.Member.Live() && a != nil && m.follows(a, key) && !a.has(key) {
 			next.give = append(next.give, miss.Member)
 		}
 	}
@@ -245,12 +254,7 @@ func (m *machine) advance(key seal.KeyID, members []view.Member, now time.Time) 
 		at := stage(max(now.Unix(), int64(installed)+2)) //nolint:gosec // positive
 		return move{plan: m.plan.with(m.ring.Primary(), at-1).with(key, at)}, nil
 	}
-	next.missing = m.checkEach(recipients, func(a *account) string {
-		if a.keys[0] != key {
-			return ReasonBehind
-		}
-		return ""
-	})
+	next.missing = m.check(recipients, func(a *account) string { return unless(a.keys[0] == key, ReasonBehind) })
 	if len(next.missing) == 0 {
 		next.plan = m.plan
 		for _, id := range m.Leaked {
@@ -260,33 +264,19 @@ func (m *machine) advance(key seal.KeyID, members []view.Member, now time.Time) 
 	return next, nil
 }
 
-// unready returns why the key of an expulsion cannot be used yet because of a recipient; empty if it
-// can.
-func (m *machine) unready(a *account, key seal.KeyID) string {
-	switch {
-	case !m.follows(a, key):
-		return ReasonUnaware
-	case !slices.Contains(a.proven, key):
-		return ReasonLacks
-	}
-	return ""
-}
-
 // follows reports whether the writer of an account has recorded the expulsion with a key, and would
 // trust no other key.
 func (m *machine) follows(a *account, key seal.KeyID) bool {
 	return !a.isLeaked(key) && every(a.keys, func(id seal.KeyID) bool { return id == key || a.isLeaked(id) }) &&
-		!m.any(func(b *ban) bool { return b.Expelled && b.Key == key && !a.expelledBy(b.Node, key) })
+		!m.any(func(b *ban) bool { return b.Expelled && b.Key == key && !a.says(*b) })
 }
 
 // exposed returns the members that have a present key, and still have one that was removed.
-func (m *machine) exposed(members []view.Member) (missing []Missing) {
-	for _, mem := range m.remembered(members) {
-		a := m.peers[mem.ID]
-		if mem.State != member.Left && m.trusted(a) && !m.expelled(mem.ID) &&
-			slices.ContainsFunc(a.keys, func(id seal.KeyID) bool { return m.plan[id].isRemoved() }) {
-			missing = append(missing, missingFor(&mem, a, ReasonKeeps))
-		}
-	}
-	return missing
+func (m *machine) exposed(members []view.Member) []Missing {
+	inside := m.others(members, func(mem *view.Member) bool {
+		return mem.State != member.Left && m.trusted(m.peers[mem.ID]) && !m.expelled(mem.ID)
+	})
+	return m.check(inside, func(a *account) string {
+		return unless(every(a.keys, func(id seal.KeyID) bool { return !m.plan[id].isRemoved() }), ReasonKeeps)
+	})
 }

@@ -43,8 +43,8 @@ type Config struct {
 	Remembered []byte
 	// Restart makes the program close the node and start it again, with the saved ring. It must not wait for
 	// that. It is called when the node has got the key after an absence in which a member was
-	// expelled; [Exposed] is true at the next start. Such a program starts its node with [StartRing]. If it or Remember is nil, a node that has missed an expulsion gets
-	// the key only by [Keyring.Readmit], and brings in all that it was told.
+	// expelled; [Exposed] is true at the next start. Start the node with [StartRing], too. If it or Remember is nil, a
+	// node that has missed an expulsion gets the key only by [Keyring.Readmit], and brings in all that it was told.
 	Restart func()
 	// RestartWait is how long after its graceful leave a member may still be restarting. [Keyring.Install]
 	// waits that long for it. 0: Install does not wait.
@@ -110,8 +110,7 @@ func Start(ctx context.Context, node *hearsay.Node, cfg Config) (*Keyring, error
 	k.mu.Lock()
 	k.hearAll()
 	k.releaseIfAllAreHeld()
-	k.readFile()
-	k.catchUp()
+	k.refresh()
 	err := k.publish()
 	k.mu.Unlock()
 	if err != nil {
@@ -138,9 +137,7 @@ func expired(m *view.Member, now time.Time) bool {
 // savedMembers returns the other members that the data directory of a node had at its start.
 func savedMembers(node *hearsay.Node) (former []hearsay.Member) {
 	for _, p := range datadir.PeersOf(node) {
-		if p.ID != node.Self().ID {
-			former = append(former, hearsay.Member{ID: p.ID, Name: string(p.Name), State: max(p.State, member.Dead), Addr: p.Addr, Since: p.Since, Lapsed: p.Lapsed})
-		}
+		former = append(former, hearsay.Member{ID: p.ID, Name: string(p.Name), State: max(p.State, member.Dead), Addr: p.Addr, Since: p.Since, Lapsed: p.Lapsed})
 	}
 	return former
 }
@@ -155,15 +152,16 @@ func (k *Keyring) resume() error {
 		old.Since = cmp.Or(old.Since, time.Now())
 		m.former = append(m.former, old)
 	}
+	if former := decodeAccount(k.node.MetaOf(m.self)[MetaKey]); former != nil {
+		m.exclusions = former.exclusions // those of a memo are never older
+		m.resume(former)
+	}
 	if k.cfg.Remembered != nil {
 		if err := m.recall(k.cfg.Remembered); err != nil {
 			return err
 		}
 	}
 	k.remembered, k.shared = k.cfg.Remembered, encodeJSON(m.exclusions)
-	if former := decodeAccount(k.node.MetaOf(m.self)[MetaKey]); former != nil {
-		m.resume(former)
-	}
 	if m.held == nil {
 		return nil
 	}
@@ -220,10 +218,8 @@ func (k *Keyring) onEvent(e *hearsay.Event) {
 }
 
 func (k *Keyring) hearAll() {
-	for _, m := range k.node.Members() {
-		if !m.Self {
-			k.hearMember(m.ID)
-		}
+	for _, m := range k.node.Members()[1:] {
+		k.hearMember(m.ID)
 	}
 }
 
@@ -244,18 +240,19 @@ func (k *Keyring) wake() {
 func (k *Keyring) catchUp() {
 	defer k.wake()
 	m := k.machine
-	if !m.synced && len(m.peers) > 0 && k.node.Ready() == nil {
+	if !m.Synced && len(m.peers) > 0 && k.node.Ready() == nil {
 		k.hearAll() // their events may be on their way
 		m.notePassed()
-		m.synced = true
+		m.Synced = true
+		k.report(k.remember(m.plan))
 	}
 	for next := m.due(); next != m.ring; next = m.due() {
-		if k.failed(k.commit(next, m.plan)) != nil {
+		if err := k.commit(next, m.plan); err != nil {
+			k.report(err)
 			return
 		}
 	}
 	k.share()
-	_ = k.failed(k.remember(m.plan)) // the next look tries again
 }
 
 // commit saves a ring, uses it, and publishes that.
@@ -292,14 +289,13 @@ func (k *Keyring) commit(ring *seal.Ring, p plan) error {
 	return nil
 }
 
-// failed returns the result of a step. It publishes an error, since other members wait for this one.
-func (k *Keyring) failed(err error) error {
+// report publishes the error of a step, if there is one, since other members wait for it. The next look tries again.
+func (k *Keyring) report(err error) {
 	if err != nil && k.problem != err.Error() && !k.restarts {
 		k.problem = err.Error()
 		k.cfg.Logger.Error("ring keys not changed; trying again", "err", err)
 		_ = k.publish() // the next attempt publishes it again
 	}
-	return err
 }
 
 func (k *Keyring) publish() error {
@@ -311,41 +307,49 @@ func (k *Keyring) Look() {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	k.machine.noteBystanders(k.node.Members(), time.Now())
-	k.readFile()
-	k.catchUp()
-	if k.node.Ready() == nil && !k.machine.pending() {
-		_ = k.failed(errors.Join(k.retire(), k.followFile())) // the next look tries again
+	k.refresh()
+	if m := k.machine; k.node.Ready() == nil && !m.pending() {
+		k.report(k.change(m.ring, m.retire(k.node.Members(), time.Now())))
+		k.report(k.followFile())
 	}
 	k.warnStranded()
 }
 
+// refresh follows the file and the other members, and saves what has changed.
+func (k *Keyring) refresh() {
+	k.report(k.readFile())
+	k.catchUp()
+	k.report(k.remember(k.machine.plan))
+}
+
 // readFile adds new keys from the operator's file to the ring.
-func (k *Keyring) readFile() {
+func (k *Keyring) readFile() error {
 	if k.cfg.File == nil {
-		return
+		return nil
 	}
 	file, err := k.cfg.File()
-	if err == nil && file != nil && file.Cluster() != k.machine.ring.Cluster() {
-		err = fmt.Errorf("the ring's file is that of another cluster, %s: to move there, restart with an empty data directory", file.Cluster())
-	}
-	if err == nil && file == nil {
-		file = k.foreign
-	}
-	if err == nil && file != nil {
-		// With both rings, a node that is outside would connect its cluster with an expelled node.
-		if !slices.ContainsFunc(file.KeyIDs(), k.machine.has) && !k.isWhole() {
-			if k.foreign != file {
-				k.cfg.Logger.Warn("the ring's file has none of this node's keys, and some members are out of reach; to rotate, first write a file with the old and the new key", "key", file.Primary())
-			}
-			k.file, k.foreign = nil, file
-			return
+	switch file = cmp.Or(file, k.foreign); {
+	case err != nil || file == nil:
+		return err
+	case file.Cluster() != k.machine.ring.Cluster():
+		return fmt.Errorf("the ring's file is that of another cluster, %s: to move there, restart with an empty data directory", file.Cluster())
+	case hasNone(file, k.machine.ring.KeyIDs()) && !k.isWhole(): // with both rings it would connect its cluster with an expelled node
+		if k.foreign != file {
+			k.cfg.Logger.Warn("the ring's file has none of this node's keys, and some members are out of reach; to rotate, first write a file with the old and the new key", "key", file.Primary())
 		}
-		k.file, k.foreign = file, nil
-		if ring := k.machine.learn(file); ring != k.machine.ring {
-			err = k.commit(ring, k.machine.added(ring))
-		}
+		k.file, k.foreign = nil, file
+		return nil
 	}
-	_ = k.failed(err) // the next look tries again
+	k.file, k.foreign = file, nil
+	return k.change(k.machine.learn(file))
+}
+
+// change commits a ring and a plan, unless both are the present ones.
+func (k *Keyring) change(ring *seal.Ring, p plan) error {
+	if ring == k.machine.ring && maps.Equal(p, k.machine.plan) {
+		return nil
+	}
+	return k.commit(ring, p)
 }
 
 // settling is how long after a restart a node may not know yet that it is outside: the members that it
@@ -354,18 +358,9 @@ const settling = 2 * time.Minute
 
 // isWhole reports whether this node is in touch with all members, so that none can have gone on to other keys.
 func (k *Keyring) isWhole() bool {
-	_, recipient := k.machine.successor()
-	leftBehind := k.machine.pending() && !recipient
+	leftBehind := k.machine.pending() && !k.machine.hasSuccessor()
 	away := slices.ContainsFunc(k.machine.counted(k.node.Members(), nil), func(m view.Member) bool { return m.State == member.Dead })
 	return !leftBehind && !away && k.node.Freshness().Age == 0 && !time.Now().Before(k.settled)
-}
-
-// retire publishes which keys were replaced by restarts, so that they can be removed.
-func (k *Keyring) retire() error {
-	if p := k.machine.retire(k.node.Members(), time.Now()); !maps.Equal(p, k.machine.plan) {
-		return k.commit(k.machine.ring, p)
-	}
-	return nil
 }
 
 // followFile takes the steps that lead to the ring in the operator's file, as far as the other
@@ -433,7 +428,7 @@ func (k *Keyring) take(from member.NodeID, proven bool, delivered *seal.Ring) er
 		err = k.commit(ring, k.machine.plan.with(id, installed))
 	}
 	if err != nil {
-		_ = k.failed(fmt.Errorf("install key %s: %w", id, err))
+		k.report(fmt.Errorf("install key %s: %w", id, err))
 		return err
 	}
 	k.cfg.Logger.Info("ring key installed", "key", id, "from", from)

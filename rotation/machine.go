@@ -2,7 +2,6 @@ package rotation
 
 import (
 	"cmp"
-	"maps"
 	"slices"
 	"time"
 
@@ -20,24 +19,12 @@ type machine struct {
 	noRestart bool
 	ring      *seal.Ring
 	plan      plan
-	exclusions
-	// outdated are the members that were not known to have the primary key when this one removed a
-	// key, and have not shown it since.
-	outdated nodeSet
-	// enrolled were members when the ring last got a key, and awaited get the primary key when they
-	// return; see absent.go. awaited is ordered by ID.
-	enrolled nodeSet
-	awaited  []awaited
+	saved
 	// bystanders were live for a while without an account, so they take no part. They are not saved.
 	bystanders nodeSet
-	// passed is the key of the last expulsion that this node's data has been through; zero if none. synced: the node has
-	// had the data of its cluster, in this run or an earlier one. See return.go.
-	passed seal.KeyID
-	synced bool
 	// held are the keys of the last run, while this node does not use its ring since that has none of them.
-	held []seal.KeyID
-	// strayed are the keys with which this node has missed an expulsion, once it knows that.
-	strayed []seal.KeyID
+	held    []seal.KeyID
+	strayed bool // it knows that it has missed an expulsion
 	// peers are the last accounts of the other members, including those that have died since.
 	peers map[member.NodeID]*account
 	// former are members that this one knew in an earlier run. A node that starts while it is
@@ -53,18 +40,14 @@ func newMachine(ring *seal.Ring, p plan) *machine {
 	return &machine{ring: ring, plan: p, peers: make(map[member.NodeID]*account), sealed: make(map[seal.KeyID]bool)}
 }
 
-// hear takes the account of another member. It returns false if the account is not valid.
-func (m *machine) hear(from member.NodeID, text []byte) bool {
-	a := decodeAccount(text)
-	if a == nil {
-		if known := m.peers[from]; known != nil && !known.assumed {
-			delete(m.peers, from)
-		}
-		return false
+// hear takes the account of another member. One that is not valid ends the last one.
+func (m *machine) hear(from member.NodeID, text []byte) {
+	if a := decodeAccount(text); a != nil {
+		m.peers[from] = a
+		m.believe(from, a)
+	} else if known := m.peers[from]; known != nil && !known.assumed {
+		delete(m.peers, from)
 	}
-	m.peers[from] = a
-	m.believe(from, a)
-	return true
 }
 
 // resume continues from the account of an earlier run. Keys that were added to the ring since
@@ -72,9 +55,8 @@ func (m *machine) hear(from member.NodeID, text []byte) bool {
 func (m *machine) resume(former *account) {
 	m.plan = m.plan.merge(former.plan)
 	m.noteSealed(former)
-	m.restore(&former.exclusions)
 	for _, id := range m.ring.KeyIDs()[1:] {
-		if !slices.Contains(former.keys, id) {
+		if !former.has(id) {
 			m.plan = m.plan.with(id, installed)
 		}
 	}
@@ -82,7 +64,7 @@ func (m *machine) resume(former *account) {
 
 // noteSealed remembers with which key the writer of an account seals.
 func (m *machine) noteSealed(a *account) {
-	if _, has := m.ring.Secret(a.keys[0]); has {
+	if m.has(a.keys[0]) {
 		m.sealed[a.keys[0]] = true
 	}
 }
@@ -105,11 +87,7 @@ func (m *machine) due() *seal.Ring { return m.dueBy(m.plan) }
 
 // dueBy returns the ring that a plan asks for. No use of a leaked key counts.
 func (m *machine) dueBy(p plan) *seal.Ring {
-	if len(m.Leaked) > 0 {
-		p = p.clone()
-		maps.DeleteFunc(p, func(id seal.KeyID, s stage) bool { return s.isUsed() && m.isLeaked(id) })
-	}
-	return p.apply(m.ring)
+	return p.without(func(id seal.KeyID, s stage) bool { return s.isUsed() && m.isLeaked(id) }).apply(m.ring)
 }
 
 // account returns what this member publishes.
@@ -128,35 +106,29 @@ func (m *machine) account(problem string, now time.Time) []byte {
 // delivered notes that a member has a key on disk, before the member publishes that itself.
 func (m *machine) delivered(to member.NodeID, id seal.KeyID) {
 	a := m.answered(to)
-	if !slices.Contains(a.keys, id) {
+	if !a.has(id) {
 		a.keys = append(slices.Clip(a.keys), id)
 	}
 	a.problem = ""
-	m.peers[to] = &a
 	if id == m.ring.Primary() {
-		m.outdated = slices.DeleteFunc(m.outdated, func(other member.NodeID) bool { return other == to })
+		m.Outdated = m.Outdated.without(to)
 	}
 	m.lift(func(b *ban) bool {
-		_, has := m.ring.Secret(b.Key)
-		return b.Node == to && !b.Expelled && (b.Key == id || id == m.ring.Primary() && !has)
+		return b.Node == to && !b.Expelled && (b.Key == id || id == m.ring.Primary() && !m.has(b.Key))
 	})
 }
 
 // refused notes why a member has refused a key, before the member publishes that itself.
-func (m *machine) refused(by member.NodeID, why string) {
-	a := m.answered(by)
-	a.problem = why
-	m.peers[by] = &a
-}
+func (m *machine) refused(by member.NodeID, why string) { m.answered(by).problem = why }
 
-// answered returns a copy of the account of a member that has replied to a key delivery. If the
+// answered returns the account of a member that has replied to a key delivery. If the
 // account has not arrived yet, the member is assumed to seal with the present primary key. Later
 // steps then wait until it reports that it uses the new key and has dropped the old one.
-func (m *machine) answered(by member.NodeID) account {
-	if known := m.peers[by]; known != nil {
-		return *known
+func (m *machine) answered(by member.NodeID) *account {
+	if m.peers[by] == nil {
+		m.peers[by] = &account{keys: []seal.KeyID{m.ring.Primary()}, assumed: true}
 	}
-	return account{keys: []seal.KeyID{m.ring.Primary()}, assumed: true}
+	return m.peers[by]
 }
 
 // Missing is a member that is not ready for a step, or has not taken it yet.
@@ -225,142 +197,98 @@ func mayReturn(mem *view.Member) bool { return mem.State != member.Left || mem.L
 // counted returns the other members that a step must not lock out. It leaves out those that have
 // left, or are replaced or expelled.
 func (m *machine) counted(members []view.Member, omit Members) []view.Member {
-	var all []view.Member
 	skipDead := slices.Contains(omit, Dead)
-	for _, mem := range m.remembered(members) {
-		if skipDead && m.catchesUp(&mem) {
-			continue
-		}
-		if !mem.Self && mem.State != member.Left && mem.Standing != member.Replaced && !omit.has(&mem) && !m.expelled(mem.ID) {
-			all = append(all, mem)
-		}
-	}
-	return all
+	return m.others(members, func(mem *view.Member) bool {
+		gone := mem.State == member.Left || mem.Standing == member.Replaced || skipDead && m.catchesUp(mem)
+		return !gone && !omit.has(mem) && !m.expelled(mem.ID)
+	})
+}
+
+// others returns the remembered members, other than this one, that meet a condition.
+func (m *machine) others(members []view.Member, holds func(*view.Member) bool) []view.Member {
+	return slices.DeleteFunc(slices.Clone(m.remembered(members)), func(mem view.Member) bool { return mem.Self || !holds(&mem) })
 }
 
 // leftWithout returns the members that have left and are not known to have a key, by name. It omits
 // those that are expelled or replaced.
-func (m *machine) leftWithout(key seal.KeyID, members []view.Member) (left []view.Member) {
-	for _, mem := range m.remembered(members) {
-		stopped := mem.State == member.Left && mem.Standing != member.Replaced && !mem.Self
-		if a := m.peers[mem.ID]; stopped && !m.expelled(mem.ID) && (a == nil || !slices.Contains(a.keys, key)) {
-			left = append(left, mem)
-		}
-	}
-	slices.SortStableFunc(left, func(a, b view.Member) int { return cmp.Compare(a.Name, b.Name) })
-	return left
+func (m *machine) leftWithout(key seal.KeyID, members []view.Member) []view.Member {
+	return byName(m.others(members, func(mem *view.Member) bool {
+		return mem.State == member.Left && mem.Standing != member.Replaced && !m.expelled(mem.ID) && !m.peers[mem.ID].has(key)
+	}))
+}
+
+// byName sorts members, and returns them.
+func byName(members []view.Member) []view.Member {
+	slices.SortStableFunc(members, func(a, b view.Member) int { return cmp.Compare(a.Name, b.Name) })
+	return members
 }
 
 // check returns the members that do not meet a condition, or are not known to. claim returns the
 // reason for an account; empty means that the member meets the condition.
-func (m *machine) check(members []view.Member, omit Members, claim func(*account) (unless string)) []Missing {
-	return m.checkEach(m.counted(members, omit), claim)
-}
-
-func (m *machine) checkEach(members []view.Member, claim func(*account) (unless string)) []Missing {
-	var missing []Missing
+func (m *machine) check(members []view.Member, claim func(*account) string) (missing []Missing) {
 	for _, mem := range members {
-		a := m.peers[mem.ID]
-		var reason string
-		switch {
-		case a != nil && len(a.keys) > 0:
+		a, reason := m.peers[mem.ID], ReasonUnknown
+		if a != nil {
 			reason = claim(a)
-		case mem.Live():
+		} else if mem.Live() {
 			reason = ReasonOld
-		default:
-			reason = ReasonUnknown
+		}
+		if reason != "" && a != nil && a.problem != "" {
+			reason += ": " + a.problem
 		}
 		if reason != "" {
-			missing = append(missing, missingFor(&mem, a, reason))
+			missing = append(missing, Missing{mem, reason})
 		}
 	}
 	return missing
 }
 
-// missingFor adds to a reason the problem that the member reports in its account, which may be nil.
-func missingFor(mem *view.Member, a *account, reason string) Missing {
-	if a != nil && a.problem != "" {
-		reason += ": " + a.problem
+// unless returns a reason, or nothing if a condition is met.
+func unless(met bool, reason string) string {
+	if met {
+		return ""
 	}
-	return Missing{*mem, reason}
+	return reason
 }
 
 // lacking returns the members that do not have a key, so that they could not open what is sealed
 // with it.
 func (m *machine) lacking(id seal.KeyID, members []view.Member, omit Members) []Missing {
-	return m.check(members, omit, func(a *account) string {
-		if slices.Contains(a.keys, id) {
-			return ""
-		}
-		return ReasonLacks
-	})
+	return m.check(m.counted(members, omit), func(a *account) string { return unless(a.has(id), ReasonLacks) })
 }
 
 // needing returns the members that would be locked out if a key were removed.
 func (m *machine) needing(id seal.KeyID, members []view.Member, omit Members) []Missing {
-	return m.check(members, omit, func(a *account) string {
-		switch {
-		case a.keys[0] == id:
-			return ReasonSeals
-		case !slices.Contains(a.keys, m.ring.Primary()):
-			return ReasonLacksPrimary
-		case a.keys[0] != m.ring.Primary(): // it may be about to drop the key with which it does not seal
-			return ReasonBehind
-		}
-		return ""
+	return m.check(m.counted(members, omit), func(a *account) string {
+		return cmp.Or(
+			unless(a.keys[0] != id, ReasonSeals),
+			unless(a.has(m.ring.Primary()), ReasonLacksPrimary),
+			unless(a.keys[0] == m.ring.Primary(), ReasonBehind), // it may be about to drop the key with which it does not seal
+		)
 	})
 }
 
 // behind returns the members that do not seal with a key yet.
 func (m *machine) behind(id seal.KeyID, members []view.Member, omit Members) []Missing {
-	return m.check(members, omit, func(a *account) string {
-		if a.keys[0] == id {
-			return ""
-		}
-		return "encrypts with another key"
-	})
-}
-
-// parted reports whether another member is known to seal with another key than this one.
-func (m *machine) parted(members []view.Member, omit Members) bool {
-	return slices.ContainsFunc(m.counted(members, omit), func(mem view.Member) bool {
-		a := m.peers[mem.ID]
-		return a != nil && a.keys[0] != m.ring.Primary()
-	})
+	return m.check(m.counted(members, omit), func(a *account) string { return unless(a.keys[0] == id, "encrypts with another key") })
 }
 
 // keeping returns the members that still have a key.
 func (m *machine) keeping(id seal.KeyID, members []view.Member, omit Members) []Missing {
-	return m.check(members, omit, func(a *account) string {
-		if slices.Contains(a.keys, id) {
-			return ReasonKeeps
-		}
-		return ""
-	})
+	return m.check(m.counted(members, omit), func(a *account) string { return unless(!a.has(id), ReasonKeeps) })
 }
 
-// learn returns the ring with the keys that the operator has added to the file.
-func (m *machine) learn(file *seal.Ring) *seal.Ring {
-	ring := m.ring
-	for _, id := range file.KeyIDs() {
-		if secret, _ := file.Secret(id); !m.plan[id].isRemoved() {
-			if more, err := ring.WithSuite(secret, file.SuiteOf(id)); err == nil { // an error means that the ring has too many keys
-				ring = more
-			}
+// learn returns the ring with the keys that the operator has added to the file, and the plan in which they are installed.
+func (m *machine) learn(file *seal.Ring) (ring *seal.Ring, p plan) {
+	ring, p = m.ring, m.plan
+	for _, id := range slices.DeleteFunc(file.KeyIDs(), m.has) {
+		secret, _ := file.Secret(id)
+		more, err := ring.WithSuite(secret, file.SuiteOf(id)) // an error means that the ring has too many keys
+		if err == nil && !p[id].isRemoved() {
+			ring, p = more, p.with(id, installed)
 		}
 	}
-	return ring
-}
-
-// added returns the plan after new keys were added to the ring: they are installed.
-func (m *machine) added(ring *seal.Ring) plan {
-	p := m.plan
-	for _, id := range ring.KeyIDs() {
-		if _, has := m.ring.Secret(id); !has {
-			p = p.with(id, installed)
-		}
-	}
-	return p
+	return ring, p
 }
 
 // follow returns the ring and the plan after the next step towards the ring in the operator's

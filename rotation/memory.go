@@ -2,28 +2,37 @@ package rotation
 
 import (
 	"bytes"
-	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
-	"slices"
 	"time"
 
 	"github.com/hearsay-gossip/hearsay/seal"
 )
 
+// saved is the part of a machine that is on disk as it is.
+type saved struct {
+	exclusions
+	// Outdated are the members that were not known to have the primary key when this one removed a
+	// key, and have not shown it since.
+	Outdated nodeSet `json:"outdated,omitempty"`
+	// Enrolled were members when the ring last got a key, and Awaited get the primary key when they
+	// return; see absent.go. Awaited is ordered by ID.
+	Enrolled nodeSet   `json:"enrolled,omitempty"`
+	Awaited  []awaited `json:"awaited,omitempty"`
+	// Passed is the key of the last expulsion that this node's data has been through; zero if none. Synced: the node has
+	// had the data of its cluster, in this run or an earlier one. See return.go.
+	Passed seal.KeyID `json:"passed,omitzero"`
+	Synced bool       `json:"synced,omitempty"`
+}
+
 // memo is what a member keeps on disk beside its ring, as JSON.
 type memo struct {
 	Cluster string `json:"cluster"`
-	exclusions
-	Outdated nodeSet      `json:"outdated,omitempty"`
-	Enrolled nodeSet      `json:"enrolled,omitempty"`
-	Awaited  []awaited    `json:"awaited,omitempty"`
-	Passed   seal.KeyID   `json:"passed,omitzero"`
-	Synced   bool         `json:"synced,omitempty"`
-	Keys     []seal.KeyID `json:"keys,omitempty"`     // with which the node has last run; release 0.4 has none of these three
-	Departed []awaited    `json:"departed,omitempty"` // only release 0.4 writes those that have left here
-	Strayed  []seal.KeyID `json:"strayed,omitempty"`
+	saved
+	Keys     []seal.KeyID `json:"keys,omitempty"`     // with which the node has last met others; nil from release 0.4
+	Strayed  []seal.KeyID `json:"strayed,omitempty"`  // the same, once it knows that it has missed an expulsion
+	Departed []awaited    `json:"departed,omitempty"` // those that have left; only from release 0.4
 	// Stages is the plan, so that an older file of the operator undoes no step after a crash. It also
 	// says who may lift bans, and tells a banned node that returns which of its keys are gone.
 	Stages plan `json:"stages,omitempty"`
@@ -31,22 +40,17 @@ type memo struct {
 
 // memo returns what the member must not forget once it follows a plan.
 func (m *machine) memo(p plan, now time.Time) []byte {
-	kept := memo{
-		Cluster: m.ring.Cluster().String(), exclusions: m.exclusions, Outdated: m.outdated, Enrolled: m.enrolled, Awaited: m.awaited,
-		Passed: m.passed, Synced: m.synced, Keys: m.lastKeys(), Strayed: m.strayed, Stages: p,
+	kept := memo{Cluster: m.ring.Cluster().String(), saved: m.saved, Keys: m.ring.KeyIDs(), Stages: p}
+	if m.held != nil {
+		kept.Keys = m.held
+	}
+	if m.strayed {
+		kept.Strayed = kept.Keys
 	}
 	if len(m.Bans) == 0 {
 		kept.Stages = p.recent(now)
 	}
 	return encodeJSON(kept)
-}
-
-// lastKeys returns the keys with which this node has last been able to meet others.
-func (m *machine) lastKeys() []seal.KeyID {
-	if m.held != nil {
-		return m.held
-	}
-	return m.ring.KeyIDs()
 }
 
 // ErrRemembered is returned by [Start] if [Config].Remembered is damaged.
@@ -61,32 +65,16 @@ func (m *machine) recall(text []byte) error {
 	if kept.Cluster != m.ring.Cluster().String() {
 		return nil
 	}
-	m.restore(&kept.exclusions)
-	m.outdated, m.plan = kept.Outdated, m.plan.merge(kept.Stages)
-	m.enrolled, m.awaited, m.passed = kept.Enrolled, kept.Awaited, kept.Passed
+	m.saved, m.plan = kept.saved, m.plan.merge(kept.Stages)
 	if kept.Keys == nil {
 		m.notePassed()
 	}
-	m.synced = (kept.Synced || kept.Keys == nil) && len(m.former) > 0 // a node that saves no members saves no facts
+	m.Synced = (kept.Synced || kept.Keys == nil) && len(m.former) > 0 // a node that saves no members saves no facts
 	m.former = withStopped(m.former, kept.Departed)
 	if !m.noRestart && StartRing(text, m.ring) != m.ring {
 		m.held = kept.Keys
 	}
 	return nil
-}
-
-// restore adds exclusions that this member has had in an earlier run.
-func (m *machine) restore(e *exclusions) {
-	for _, b := range e.Bans {
-		if m.add(b); b.Lifted {
-			m.lift(func(own *ban) bool { return compareBans(*own, b) == 0 })
-		}
-	}
-	m.leak(e.Leaked...)
-	if len(e.Recipients) > 0 {
-		m.Recipients = slices.Clone(e.Recipients)
-	}
-	m.Absent = cmp.Or(m.Absent, e.Absent)
 }
 
 // remember saves the exclusions and a plan if they have changed.
@@ -106,7 +94,7 @@ func (k *Keyring) remember(p plan) error {
 func (k *Keyring) share() {
 	k.machine.tidy(k.node.Members(), time.Now())
 	if !bytes.Equal(encodeJSON(k.machine.exclusions), k.shared) {
-		_ = k.failed(k.commit(k.machine.ring, k.machine.plan)) // the next look tries again
+		k.report(k.commit(k.machine.ring, k.machine.plan))
 	}
 }
 

@@ -2,6 +2,7 @@ package rotation
 
 import (
 	"bytes"
+	"maps"
 	"slices"
 	"time"
 
@@ -43,27 +44,21 @@ type plan map[seal.KeyID]stage
 
 // merge returns the later stage of each key from two plans.
 func (p plan) merge(other plan) plan {
-	var merged plan
+	merged := make(plan, len(p))
+	maps.Copy(merged, p)
 	for id, s := range other {
 		if s > p[id] {
-			if merged == nil {
-				merged = p.clone()
-			}
 			merged[id] = s
 		}
-	}
-	if merged == nil {
-		return p
 	}
 	return merged
 }
 
-func (p plan) clone() plan {
-	c := make(plan, len(p)+1)
-	for id, s := range p {
-		c[id] = s
-	}
-	return c
+// without returns the plan without the keys that meet a condition.
+func (p plan) without(holds func(seal.KeyID, stage) bool) plan {
+	p = maps.Clone(p)
+	maps.DeleteFunc(p, holds)
+	return p
 }
 
 // with returns the plan with a key at a later stage.
@@ -91,16 +86,7 @@ func (p plan) remove(id seal.KeyID, now time.Time) plan {
 
 // recent returns the plan without keys that were removed long ago.
 func (p plan) recent(now time.Time) plan {
-	kept := p
-	for id, s := range p {
-		if s.isRemoved() && now.Sub(s.time()) > memory {
-			if len(kept) == len(p) {
-				kept = p.clone()
-			}
-			delete(kept, id)
-		}
-	}
-	return kept
+	return p.without(func(_ seal.KeyID, s stage) bool { return s.isRemoved() && now.Sub(s.time()) > memory })
 }
 
 // apply returns the ring that a node should use with this plan. It seals with the key that was

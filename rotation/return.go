@@ -5,7 +5,6 @@ import (
 	"context"
 	"crypto/hmac"
 	cryptorand "crypto/rand"
-	"crypto/subtle"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -59,7 +58,7 @@ type note struct {
 	// Used is the stage of the key. Nodes that were away offer their keys, too, and the later one must win.
 	Used      stage `json:"used"`
 	Expulsion bool  `json:"expulsion,omitempty"` // the node is on the list of an expulsion
-	// Passed is the writer's machine.passed. Held names the writer if it is held itself, and so can tell nothing.
+	// Passed is the writer's saved.Passed. Held names the writer if it is held itself, and so can tell nothing.
 	Passed seal.KeyID    `json:"passed,omitzero"`
 	Held   member.NodeID `json:"held,omitzero"`
 	// Proofs are made with each key of the writer, so that an expelled node cannot forge these two fields.
@@ -83,16 +82,16 @@ func (m *machine) missed(n *note) bool {
 	if n.Proofs == nil {
 		return n.Expulsion
 	}
-	return n.Passed != seal.KeyID{} && n.Passed != m.passed
+	return n.Passed != seal.KeyID{} && n.Passed != m.Passed
 }
 
 // noteFor returns the note about a key for a node. It is nil if this member may lack the data, or an expulsion is unfinished.
 func (m *machine) noteFor(to member.NodeID, key seal.KeyID, ready bool) []byte {
 	entry, _ := m.awaits(to)
-	n := note{Used: m.plan[key], Expulsion: entry.Expulsion, Passed: m.passed}
+	n := note{Used: m.plan[key], Expulsion: entry.Expulsion, Passed: m.Passed}
 	if m.held != nil {
 		n.Held = m.self
-	} else if !ready && !m.synced || m.pending() {
+	} else if !ready && !m.Synced || m.pending() {
 		return nil
 	}
 	for _, id := range m.ring.KeyIDs() {
@@ -105,9 +104,9 @@ func (m *machine) noteFor(to member.NodeID, key seal.KeyID, ready bool) []byte {
 // has its key, which removes the keys of all earlier ones, or if it gets its first data later.
 func (m *machine) notePassed() {
 	for _, b := range slices.SortedStableFunc(slices.Values(m.Bans), func(a, b ban) int { return cmp.Compare(a.Time, b.Time) }) {
-		before := !m.synced && m.plan[b.Key].isRemoved() && !m.has(m.passed)
+		before := !m.Synced && m.plan[b.Key].isRemoved() && !m.has(m.Passed)
 		if b.Expelled && m.held == nil && !m.pending() && (m.has(b.Key) || before) {
-			m.passed = b.Key
+			m.Passed = b.Key
 		}
 	}
 }
@@ -168,7 +167,7 @@ func (k *Keyring) hearNote(text []byte) {
 // releaseIfAllAreHeld lets this node use its ring if no member is left that could have gone on without it.
 func (k *Keyring) releaseIfAllAreHeld() {
 	m := k.machine
-	if m.held != nil && every(m.former, func(old view.Member) bool { return !mayReturn(&old) || k.alsoHeld.has(old.ID) || m.expelled(old.ID) }) {
+	if m.held != nil && every(m.former, func(old view.Member) bool { return !mayReturn(&old) || k.alsoHeld.has(old.ID) }) {
 		_ = k.enter(m.ring, installed, &note{}) // it publishes a failure
 	}
 }
@@ -179,11 +178,9 @@ func (k *Keyring) takeOffer(from member.NodeID, key *seal.Ring, text []byte) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	m, id, n := k.machine, key.Primary(), note{}
-	theirs, _ := key.Secret(id)
-	own, has := m.ring.Secret(id)
 	switch {
 	case json.Unmarshal(text, &n) != nil || m.missed(&n) && m.noRestart:
-	case m.held != nil && has && subtle.ConstantTimeCompare(own[:], theirs[:]) == 1: // release 0.4 has no other proof
+	case m.held != nil && m.has(id) && hmac.Equal(proofOf(key, id, from), proofOf(m.ring, id, from)): // release 0.4 has no other proof
 		_ = k.enter(m.ring, installed, &n) // it publishes a failure
 	case m.wants(id, n.Used) && m.refuses(from, false, id, k.node.Members(), k.cutOff()) == nil && k.enter(key, n.Used, &n) == nil:
 		k.cfg.Logger.Info("ring key received after an absence", "key", id, "from", from)
@@ -192,34 +189,33 @@ func (k *Keyring) takeOffer(from member.NodeID, key *seal.Ring, text []byte) {
 
 // enter replaces all keys of this node. The cluster has none of them any more. Only nodes that it has left out
 // may, and one of them may have added a key that no member would ever remove.
-func (k *Keyring) enter(ring *seal.Ring, at stage, n *note) error {
+func (k *Keyring) enter(ring *seal.Ring, at stage, n *note) (err error) {
+	defer func() { k.report(err) }()
 	m := k.machine
 	if k.restarts {
 		return nil
 	}
 	if m.missed(n) && !m.noRestart {
-		return k.failed(k.restartWith(ring))
+		return k.restartWith(ring)
 	}
-	m.awaited, m.enrolled, m.strayed = nil, nil, nil // it may have missed the bans of these, and of those that have left
+	m.Awaited, m.Enrolled, m.strayed = nil, nil, false // it may have missed the bans of these, and of those that have left
 	m.former = slices.DeleteFunc(m.former, func(old view.Member) bool { return old.State == member.Left })
-	m.passed, m.held = cmp.Or(n.Passed, m.passed), nil
-	err := k.commit(ring, m.plan.with(ring.Primary(), at))
+	m.Passed, m.held = cmp.Or(n.Passed, m.Passed), nil
+	err = k.commit(ring, m.plan.with(ring.Primary(), at))
 	if err = errors.Join(err, k.node.SetRing(m.ring)); err == nil { // the ring of a held node has not changed
 		k.file, k.foreign = nil, nil
 		k.catchUp()
 	}
-	return k.failed(err)
+	return err
 }
 
 // restartWith saves a ring for the next start, at which [Exposed] is true.
 func (k *Keyring) restartWith(ring *seal.Ring) error {
-	m := k.machine
-	m.strayed = m.lastKeys()
-	err := k.remember(m.plan)
-	if err == nil {
-		err = k.cfg.Save(ring)
+	k.machine.strayed = true
+	if err := k.remember(k.machine.plan); err != nil {
+		return err
 	}
-	if err != nil {
+	if err := k.cfg.Save(ring); err != nil {
 		return err
 	}
 	k.restarts = true

@@ -307,7 +307,7 @@ func TestTheMemoOfRelease04IsRead(t *testing.T) {
 func TestOnlyAMemberThatHasTheDataAndTheKeyCanSayThatAnExpulsionWasMissed(t *testing.T) {
 	ring, away := seal.DevRing("test"), member.NodeID{2}
 	m, reader := newMachine(ring, nil), newMachine(seal.RingOf(ring.Cluster(), seal.Key{1}), nil)
-	m.passed = ring.Primary()
+	m.Passed = ring.Primary()
 	if text := m.noteFor(away, ring.Primary(), false); text != nil {
 		t.Errorf("a member that has never synced says %s", text)
 	}
@@ -322,8 +322,8 @@ func TestOnlyAMemberThatHasTheDataAndTheKeyCanSayThatAnExpulsionWasMissed(t *tes
 	if denial := (note{Proofs: n.Proofs}); !reader.holds(&n, ring) || reader.holds(&denial, ring) || reader.holds(&n, reader.ring) {
 		t.Error("the proof does not bind the note to what it says, and to its key")
 	}
-	reader.synced, reader.plan = true, plan{m.passed: removed}
-	reader.add(ban{Node: member.NodeID{3}, Key: m.passed, Expelled: true})
+	reader.Synced, reader.plan = true, plan{m.Passed: removed}
+	reader.add(ban{Node: member.NodeID{3}, Key: m.Passed, Expelled: true})
 	if reader.notePassed(); !reader.missed(&n) {
 		t.Error("to hear of an expulsion counts as having been through it")
 	}
@@ -499,11 +499,11 @@ func TestTheRightToAKeyEndsAfterThirtyDaysAndCanBeTakenAwayUntilThen(t *testing.
 	m.tidy([]hearsay.Member{gone}, now)
 	m.tidy(nil, now.Add(awaitFor))
 	if found := m.find("gone", nil); !m.entitled(gone.ID) || len(found) != 1 {
-		t.Fatalf("after 30 days: %+v, found %+v", m.awaited, found)
+		t.Fatalf("after 30 days: %+v, found %+v", m.Awaited, found)
 	}
 	m.tidy(nil, now.Add(awaitFor+time.Second))
 	if m.entitled(gone.ID) || m.Absent != nil {
-		t.Errorf("a second later: %+v, %+v", m.awaited, m.Absent)
+		t.Errorf("a second later: %+v, %+v", m.Awaited, m.Absent)
 	}
 }
 

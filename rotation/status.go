@@ -2,7 +2,6 @@ package rotation
 
 import (
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/hearsay-gossip/hearsay/member"
@@ -91,34 +90,27 @@ type MemberStatus struct {
 func (k *Keyring) Status() Status {
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	s := Status{Keys: k.keys(), Problem: k.problem}
-	s.Lacks = k.lacks()
+	s := Status{Keys: k.keys(), Problem: k.problem, Lacks: k.lacks(), Expelling: k.machine.pending()}
 	members := k.node.Members()
 	s.Members = []MemberStatus{{Member: members[0], Keys: k.machine.ring.KeyIDs(), Problem: k.problem}}
-	for _, m := range k.machine.counted(members, nil) {
+	for _, m := range byName(k.machine.counted(members, nil)) {
 		row := MemberStatus{Member: m, LeftOut: k.machine.shutOut(m.ID) && !k.machine.entitled(m.ID)}
 		if a := k.machine.peers[m.ID]; a != nil {
 			row.Keys, row.Problem = slices.Clone(a.keys), a.problem
 		}
 		s.Members = append(s.Members, row)
 	}
-	slices.SortFunc(s.Members[1:], func(a, b MemberStatus) int { return strings.Compare(a.Member.Name, b.Member.Name) })
-	for _, b := range k.machine.Bans {
-		if b.Expelled && !b.Lifted && !containsMember(s.Expelled, b.Node) {
-			s.Expelled = append(s.Expelled, k.machine.find(b.Node.String(), members)...)
-		}
-	}
-	slices.SortStableFunc(s.Expelled, func(a, b view.Member) int { return strings.Compare(a.Name, b.Name) })
-	s.Expelling = k.machine.pending()
+	known := k.machine.nameable(members)
+	s.Expelled = byName(slices.DeleteFunc(slices.Clone(known), func(m view.Member) bool { return !k.machine.expelled(m.ID) }))
 	s.Left = slices.DeleteFunc(k.machine.leftWithout(k.machine.ring.Primary(), members), func(m view.Member) bool {
 		return k.machine.peers[m.ID] == nil && !k.machine.standsBy(m.ID) && !k.machine.shutOut(m.ID) // its keys are unknown
 	})
-	s.Awaited = slices.DeleteFunc(slices.Clone(k.machine.nameable(members)), func(m view.Member) bool {
+	s.Awaited = slices.DeleteFunc(slices.Clone(known), func(m view.Member) bool {
 		if m.State == member.Left && containsMember(k.machine.former, m.ID) && !containsMember(members, m.ID) && k.machine.inside(m.ID) {
 			return false // it gets on the list of the next key
 		}
 		return m.Live() || !k.machine.entitled(m.ID) || k.machine.hasPrimary(m.ID) && !k.machine.peers[m.ID].assumed
 	})
-	slices.SortStableFunc(s.Awaited, func(a, b view.Member) int { return strings.Compare(a.Name, b.Name) })
+	byName(s.Awaited)
 	return s
 }

@@ -11,7 +11,6 @@ import (
 	"sync"
 	"time"
 
-	"github.com/hearsay-gossip/hearsay"
 	"github.com/hearsay-gossip/hearsay/seal"
 	"github.com/hearsay-gossip/hearsay/view"
 )
@@ -119,28 +118,19 @@ func (k *Keyring) Install(ctx context.Context, id seal.KeyID, omit Members) (Ste
 // awaitAccounts waits while a member that has just come back would get no key. Its account may still be that
 // of its last run, which does not prove the present key. The caller holds mu, which is released meanwhile.
 func (k *Keyring) awaitAccounts(ctx context.Context, id seal.KeyID, omit Members) {
-	ctx, cancel := context.WithTimeout(ctx, clearance)
-	defer cancel()
 	justBack := func(miss Missing) bool {
 		m := &miss.Member
 		return m.Live() && time.Since(m.Since) < clearance && k.machine.withholds(m.ID, id) != ""
 	}
-	for slices.ContainsFunc(k.machine.lacking(id, k.node.Members(), omit), justBack) {
-		if !k.wait(ctx) {
-			return
-		}
-	}
+	k.await(ctx, clearance, func() bool { return !slices.ContainsFunc(k.machine.lacking(id, k.node.Members(), omit), justBack) })
 }
 
 // giveToLive delivers a key to the live members that lack it. The caller holds mu, which is released
 // meanwhile.
 func (k *Keyring) giveToLive(ctx context.Context, id seal.KeyID, omit Members) {
-	var give []view.Member
-	for _, miss := range k.machine.lacking(id, k.node.Members(), omit) {
-		if miss.Member.Live() && k.machine.withholds(miss.Member.ID, id) == "" {
-			give = append(give, miss.Member)
-		}
-	}
+	give := slices.DeleteFunc(k.machine.counted(k.node.Members(), omit), func(m view.Member) bool {
+		return !m.Live() || k.machine.peers[m.ID].has(id) || k.machine.withholds(m.ID, id) != ""
+	})
 	k.mu.Unlock()
 	defer k.mu.Lock()
 	k.deliverAll(ctx, id, give)
@@ -161,17 +151,10 @@ func (k *Keyring) awaitReturn(ctx context.Context, away []view.Member) bool {
 		return false
 	}
 	last := slices.MaxFunc(away, func(a, b view.Member) int { return a.Since.Compare(b.Since) })
-	ctx, cancel := context.WithDeadline(ctx, last.Since.Add(k.cfg.RestartWait))
-	defer cancel()
 	isBack := func(m view.Member) bool {
 		return m.Live() && slices.ContainsFunc(away, func(a view.Member) bool { return a.Name == m.Name })
 	}
-	for !slices.ContainsFunc(k.node.Members(), isBack) {
-		if !k.wait(ctx) {
-			return false
-		}
-	}
-	return true
+	return k.await(ctx, time.Until(last.Since.Add(k.cfg.RestartWait)), func() bool { return slices.ContainsFunc(k.node.Members(), isBack) })
 }
 
 // chooseKey returns the key to install. It makes a new one if the ID is zero and no installed
@@ -181,19 +164,16 @@ func (k *Keyring) chooseKey(id seal.KeyID) (seal.KeyID, error) {
 	if m.pending() {
 		return id, ErrExpelling
 	}
-	if id != (seal.KeyID{}) {
-		switch _, has := m.ring.Secret(id); {
-		case m.plan[id].isRemoved():
-			return id, fmt.Errorf("%s: %w", id, ErrRemoved)
-		case !has:
-			return id, fmt.Errorf("%s: %w", id, seal.ErrRingKey)
+	for _, next := range m.ring.KeyIDs()[1:] {
+		if m.plan[next] == installed {
+			id = cmp.Or(id, next)
 		}
-		return id, k.rewrite()
 	}
-	for _, id := range m.ring.KeyIDs() {
-		if m.plan[id] == installed && id != m.ring.Primary() {
-			return id, k.rewrite()
+	if id != (seal.KeyID{}) {
+		if err := m.usable(id); err != nil {
+			return id, fmt.Errorf("%s: %w", id, err)
 		}
+		return id, k.cfg.Save(m.ring) // in case its file was lost
 	}
 	ring, id, err := k.mint()
 	if err != nil {
@@ -202,14 +182,25 @@ func (k *Keyring) chooseKey(id seal.KeyID) (seal.KeyID, error) {
 	return id, k.commit(ring, m.plan.with(id, installed))
 }
 
+// usable returns why an operator cannot install or use a key, or nil.
+func (m *machine) usable(id seal.KeyID) error {
+	switch {
+	case m.pending():
+		return ErrExpelling
+	case m.plan[id].isRemoved():
+		return ErrRemoved
+	case !m.has(id):
+		return ErrUnknownKey
+	}
+	return nil
+}
+
 // mint returns the ring with a new key, whose ID no former key has had.
 func (k *Keyring) mint() (*seal.Ring, seal.KeyID, error) {
 	m := k.machine
 	for {
-		secret, err := seal.NewKey(rand.Reader)
-		if err != nil {
-			return nil, seal.KeyID{}, err
-		}
+		var secret seal.Key
+		_, _ = rand.Read(secret[:]) // it never fails
 		ring, err := m.ring.With(secret)
 		if err != nil {
 			return nil, seal.KeyID{}, err
@@ -220,9 +211,6 @@ func (k *Keyring) mint() (*seal.Ring, seal.KeyID, error) {
 		}
 	}
 }
-
-// rewrite saves the present ring again, in case its file was lost.
-func (k *Keyring) rewrite() error { return k.cfg.Save(k.machine.ring) }
 
 // deliverAll gives a key to some members. It tries each again until the member has the key, refuses
 // it, or dies.
@@ -264,17 +252,11 @@ func (k *Keyring) deliver(ctx context.Context, to *view.Member, id seal.KeyID) e
 	err = k.node.DeliverKey(ctx, to.ID, id)
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	switch {
-	case err == nil:
+	if refusal, refused := errors.AsType[*seal.RefusalError](err); refused {
+		k.machine.refused(to.ID, refusal.Why)
+	} else if err == nil {
 		k.machine.delivered(to.ID, id)
-		k.share()
-		k.wake()
-	case errors.Is(err, seal.ErrKeyRefused):
-		why := err.Error() // a Node of another program may wrap ErrKeyRefused itself
-		if refusal, ok := errors.AsType[*seal.RefusalError](err); ok {
-			why = refusal.Why
-		}
-		k.machine.refused(to.ID, why)
+		k.catchUp()
 	}
 	return err
 }
@@ -285,26 +267,16 @@ func (k *Keyring) deliver(ctx context.Context, to *view.Member, id seal.KeyID) e
 // of [hearsay.Node.DeliverKey].
 func (k *Keyring) Readmit(ctx context.Context, nameOrID string) (Step, error) {
 	k.mu.Lock()
-	m := k.machine
-	s, found := Step{Key: m.ring.Primary()}, m.find(nameOrID, k.node.Members())
-	found = slices.DeleteFunc(found, func(mem view.Member) bool { return mem.Self })
-	if rest := slices.DeleteFunc(slices.Clone(found), func(mem view.Member) bool { return m.expelled(mem.ID) }); len(rest) > 0 {
-		found = rest
-	}
-	pending := m.pending()
+	s := Step{Key: k.machine.ring.Primary()}
+	to, err := k.machine.choose(nameOrID, k.node.Members(), false)
 	k.mu.Unlock()
-	switch {
-	case len(found) == 0:
-		return s, fmt.Errorf("give key %s to %q: %w", s.Key, nameOrID, hearsay.ErrUnknownMember)
-	case pending:
-		return s, fmt.Errorf("give key %s to %q: %w", s.Key, nameOrID, ErrExpelling)
-	case len(found) > 1:
-		return s, ambiguous(nameOrID, found)
+	if err != nil {
+		return s, fmt.Errorf("give key %s to %q: %w", s.Key, nameOrID, err)
 	}
-	if err := k.deliver(ctx, &found[0], s.Key); err != nil {
+	if err := k.deliver(ctx, &to, s.Key); err != nil {
 		return s, err
 	}
-	s.Confirmed = found
+	s.Confirmed = []view.Member{to}
 	return s, nil
 }
 
@@ -316,15 +288,11 @@ func (k *Keyring) Use(ctx context.Context, id seal.KeyID, omit Members) (Step, e
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	m, omit := k.machine, k.waitedFor(omit)
-	switch _, has := m.ring.Secret(id); {
-	case m.pending():
-		return Step{Key: id}, fmt.Errorf("use key %s: %w", id, ErrExpelling)
-	case m.plan[id].isRemoved():
-		return Step{Key: id}, fmt.Errorf("use key %s: %w", id, ErrRemoved)
-	case !has:
-		return Step{Key: id}, fmt.Errorf("use key %s: %w", id, seal.ErrRingKey)
+	if err := m.usable(id); err != nil {
+		return Step{Key: id}, fmt.Errorf("use key %s: %w", id, err)
 	}
-	if m.ring.Primary() != id || !m.plan[id].isUsed() && m.parted(k.node.Members(), omit) {
+	parted := slices.ContainsFunc(m.behind(id, k.node.Members(), omit), func(miss Missing) bool { return m.peers[miss.Member.ID] != nil })
+	if m.ring.Primary() != id || !m.plan[id].isUsed() && parted {
 		if missing := k.clear(ctx, func() []Missing { return m.lacking(id, k.node.Members(), omit) }); len(missing) > 0 {
 			return Step{Key: id}, &Blocked{id, missing}
 		}
@@ -345,15 +313,12 @@ func (k *Keyring) Remove(ctx context.Context, id seal.KeyID, omit Members) (Step
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	m, omit := k.machine, k.waitedFor(omit)
-	_, has := m.ring.Secret(id)
-	switch {
-	case m.pending():
-		return Step{Key: id}, fmt.Errorf("remove key %s: %w", id, ErrExpelling)
-	case id == m.ring.Primary():
+	switch err := m.usable(id); {
+	case id == m.ring.Primary() && !m.pending():
 		return Step{Key: id}, fmt.Errorf("remove key %s: %w", id, ErrPrimary)
-	case !has && !m.plan[id].isRemoved():
-		return Step{Key: id}, fmt.Errorf("remove key %s: %w", id, seal.ErrRingKey)
-	case has:
+	case err != nil && !errors.Is(err, ErrRemoved):
+		return Step{Key: id}, fmt.Errorf("remove key %s: %w", id, err)
+	case m.has(id):
 		if missing := k.clear(ctx, func() []Missing { return m.needing(id, k.node.Members(), omit) }); len(missing) > 0 {
 			return Step{Key: id}, &Blocked{id, missing}
 		}
@@ -368,23 +333,33 @@ func (k *Keyring) Remove(ctx context.Context, id seal.KeyID, omit Members) (Step
 
 // clear waits for a moment while live members are not ready, and returns the members that are
 // not. The caller holds mu, which is released meanwhile.
-func (k *Keyring) clear(ctx context.Context, check func() []Missing) []Missing {
-	ctx, cancel := context.WithTimeout(ctx, clearance)
-	defer cancel()
-	missing := check()
-	for len(missing) > 0 && !slices.ContainsFunc(missing, func(m Missing) bool { return !m.Member.Live() }) && k.wait(ctx) {
+func (k *Keyring) clear(ctx context.Context, check func() []Missing) (missing []Missing) {
+	k.await(ctx, clearance, func() bool {
 		missing = check()
-	}
+		return len(missing) == 0 || !every(missing, mayFollow)
+	})
 	return missing
 }
 
 // confirm waits until all live members have taken a step, and returns which have.
 func (k *Keyring) confirm(ctx context.Context, id seal.KeyID, omit Members, check func(seal.KeyID, []view.Member, Members) []Missing) Step {
 	s := k.step(id, omit, check)
-	for slices.ContainsFunc(s.Missing, func(m Missing) bool { return m.Member.Live() }) && k.wait(ctx) {
+	for slices.ContainsFunc(s.Missing, mayFollow) && k.wait(ctx) {
 		s = k.step(id, omit, check)
 	}
 	return s
+}
+
+// await releases mu until a condition holds. It returns false if that has not happened within a limit.
+func (k *Keyring) await(ctx context.Context, limit time.Duration, holds func() bool) bool {
+	ctx, cancel := context.WithTimeout(ctx, limit)
+	defer cancel()
+	for !holds() {
+		if !k.wait(ctx) {
+			return false
+		}
+	}
+	return true
 }
 
 // wait releases mu until something has changed. It returns false if ctx has ended.

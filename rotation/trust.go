@@ -40,11 +40,6 @@ func sign(ring *seal.Ring, key seal.KeyID, claim string, about member.NodeID) []
 // pending reports whether an expulsion is unfinished here: the ring has a leaked key.
 func (m *machine) pending() bool { return slices.ContainsFunc(m.ring.KeyIDs(), m.isLeaked) }
 
-// guarded reports whether only members count that prove a key.
-func (m *machine) guarded() bool {
-	return m.pending() || m.any(func(b *ban) bool { return b.Expelled })
-}
-
 // trusts reports whether no expelled node is supposed to have a key.
 func (m *machine) trusts(key seal.KeyID) bool { return !m.isLeaked(key) && !m.plan[key].isRemoved() }
 
@@ -53,15 +48,24 @@ func (m *machine) trusted(a *account) bool {
 	return a != nil && slices.ContainsFunc(a.proven, m.trusts)
 }
 
-// successor returns the new key of the unfinished expulsion, or false if this member has none.
-func (m *machine) successor() (seal.KeyID, bool) {
-	ids := m.ring.KeyIDs()
-	i := slices.IndexFunc(ids, func(id seal.KeyID) bool { return m.trusts(id) && m.expels(id) })
-	if i < 0 || !m.pending() {
-		return seal.KeyID{}, false
-	}
-	return ids[i], true
+// proves reports whether a member has shown what it must: a trusted key while a node is expelled, and else nothing.
+func (m *machine) proves(id member.NodeID) bool { return !m.guarded() || m.trusted(m.peers[id]) }
+
+func (m *machine) guarded() bool {
+	return m.pending() || m.any(func(b *ban) bool { return b.Expelled })
 }
+
+// successor returns the new key of the unfinished expulsion; zero if this member has none.
+func (m *machine) successor() seal.KeyID {
+	for _, id := range m.ring.KeyIDs() {
+		if m.pending() && m.trusts(id) && m.expels(id) {
+			return id
+		}
+	}
+	return seal.KeyID{}
+}
+
+func (m *machine) hasSuccessor() bool { return m.successor() != seal.KeyID{} }
 
 // believe takes from an account what its writer may decide.
 func (m *machine) believe(from member.NodeID, a *account) {
@@ -74,11 +78,11 @@ func (m *machine) believe(from member.NodeID, a *account) {
 			m.add(b)
 		}
 		if slices.ContainsFunc(a.Leaked, func(id seal.KeyID) bool { return m.has(id) && !m.isLeaked(id) }) {
-			m.awaited = nil // the expelled node may have put others of its own on a list
+			m.Awaited = nil // the expelled node may have put others of its own on a list
 		}
 		m.leak(a.Leaked...)
 	}
-	if m.guarded() && !m.trusted(a) {
+	if !m.proves(from) {
 		return
 	}
 	m.plan = m.plan.merge(a.plan)
@@ -87,8 +91,8 @@ func (m *machine) believe(from member.NodeID, a *account) {
 		m.await(a.Absent)
 	}
 	m.lift(func(b *ban) bool { return m.lifts(from, a, b) })
-	if m.outdated.has(from) && slices.Contains(a.keys, m.ring.Primary()) {
-		m.outdated = slices.DeleteFunc(m.outdated, func(id member.NodeID) bool { return id == from })
+	if a.has(m.ring.Primary()) {
+		m.Outdated = m.Outdated.without(from)
 	}
 }
 
@@ -96,21 +100,20 @@ func (m *machine) believe(from member.NodeID, a *account) {
 func (m *machine) lifts(from member.NodeID, a *account, b *ban) bool {
 	// A key that was removed is proven by one that came after it.
 	proves := slices.Contains(a.proven, b.Key) && m.trusts(b.Key) || m.plan[b.Key].isRemoved() && m.trusted(a)
-	says := slices.ContainsFunc(a.Bans, func(o ban) bool { return o.Lifted && compareBans(o, *b) == 0 })
-	_, has := m.ring.Secret(b.Key)
+	says := a.says(ban{Node: b.Node, Key: b.Key, Expelled: b.Expelled, Lifted: true})
 	switch {
 	case b.Expelled:
 		return says && proves
 	case b.Node == from:
 		return proves
 	}
-	return says && (proves || !has && m.trusted(a)) // the key may be one that never came into use
+	return says && (proves || !m.has(b.Key) && m.trusted(a)) // the key may be one that never came into use
 }
 
 // mayExpel reports whether the writer of an account may begin an expulsion. Any member may. But once
 // the key of an unfinished one is here, only its recipients may.
 func (m *machine) mayExpel(from member.NodeID, a *account) bool {
-	if _, has := m.successor(); !has || len(a.proven) == 0 || m.trusted(a) {
+	if !m.hasSuccessor() || len(a.proven) == 0 || m.trusted(a) {
 		return len(a.proven) > 0
 	}
 	lists := m.lists(nil)
@@ -121,7 +124,8 @@ func (m *machine) mayExpel(from member.NodeID, a *account) bool {
 // accounts can be believed.
 func (m *machine) adopt(ring *seal.Ring, p plan) {
 	same := ring.Equal(m.ring)
-	if m.ring, m.plan = ring, p; same {
+	m.ring, m.plan = ring, p
+	if same {
 		return
 	}
 	for _, id := range slices.SortedFunc(maps.Keys(m.peers), member.NodeID.Compare) {
@@ -135,11 +139,9 @@ func (m *machine) outdate(next *seal.Ring, members []view.Member) {
 	if !slices.ContainsFunc(m.ring.KeyIDs(), func(id seal.KeyID) bool { _, kept := next.Secret(id); return !kept }) {
 		return
 	}
-	guarded := m.guarded()
 	for _, mem := range m.remembered(members) {
-		a := m.peers[mem.ID]
-		if !mem.Self && (a == nil || !slices.Contains(a.keys, next.Primary()) || guarded && !m.trusted(a)) {
-			m.outdated = m.outdated.with(mem.ID)
+		if !mem.Self && (!m.peers[mem.ID].has(next.Primary()) || !m.proves(mem.ID)) {
+			m.Outdated = m.Outdated.with(mem.ID)
 		}
 	}
 }
@@ -148,7 +150,7 @@ func (m *machine) outdate(next *seal.Ring, members []view.Member) {
 // member still becomes outdated.
 func (m *machine) leaveOut(key seal.KeyID, members []view.Member, omit Members, now time.Time) {
 	for _, mem := range m.nameable(members) {
-		if a := m.peers[mem.ID]; !mem.Self && omit.has(&mem) && (a == nil || !slices.Contains(a.keys, key)) {
+		if !mem.Self && omit.has(&mem) && !m.peers[mem.ID].has(key) {
 			m.add(ban{Node: mem.ID, Key: key, Time: now.Unix()})
 		}
 	}
@@ -156,36 +158,30 @@ func (m *machine) leaveOut(key seal.KeyID, members []view.Member, omit Members, 
 
 // shutOut reports whether a node was left out of a key replacement, and has not got the key since.
 func (m *machine) shutOut(id member.NodeID) bool {
-	return m.outdated.has(id) || m.banned(id)
+	return m.Outdated.has(id) || m.banned(id)
 }
 
 // tidy forgets what has no effect any more. It must run before each account is published, or members
 // would teach each other again what they have just forgotten.
 func (m *machine) tidy(members []view.Member, now time.Time) {
-	m.Leaked = slices.DeleteFunc(m.Leaked, func(id seal.KeyID) bool {
-		_, has := m.ring.Secret(id)
-		return !has && m.plan[id].isRemoved()
-	})
+	m.Leaked = slices.DeleteFunc(m.Leaked, func(id seal.KeyID) bool { return !m.has(id) && m.plan[id].isRemoved() })
 	if !m.pending() {
 		m.Recipients = nil
 	}
 	m.former = slices.DeleteFunc(m.former, func(old view.Member) bool { return expired(&old, now) })
 	m.notePassed()
 	m.tidyAwaited(members, now)
-	if len(m.Bans)+len(m.outdated) == 0 {
+	if len(m.Bans)+len(m.Outdated) == 0 {
 		return
 	}
-	known := make(map[member.NodeID]bool)
-	for _, mem := range m.remembered(members) {
-		known[mem.ID] = true
-	}
-	m.outdated = slices.DeleteFunc(m.outdated, func(id member.NodeID) bool { return !known[id] })
+	known := setOf(m.remembered(members))
+	m.Outdated = slices.DeleteFunc(m.Outdated, func(id member.NodeID) bool { return !known.has(id) })
 	m.Bans = slices.DeleteFunc(m.Bans, func(b ban) bool {
 		old := now.Sub(time.Unix(b.Time, 0)) > banMemory
 		if b.Expelled {
-			return old && b.Lifted && !known[b.Node]
+			return old && b.Lifted && !known.has(b.Node)
 		}
-		return old && (b.Lifted || !known[b.Node])
+		return old && (b.Lifted || !known.has(b.Node))
 	})
 }
 
@@ -207,13 +203,12 @@ var (
 // refuses returns why this member does not take a key from a node, or nil. proven says whether the
 // sender has a key of this member's ring, and cutOff whether this member is cut off from most others.
 func (m *machine) refuses(from member.NodeID, proven bool, key seal.KeyID, members []view.Member, cutOff bool) error {
-	_, hasSuccessor := m.successor()
 	switch {
 	case !m.trusts(key):
 		return errRemoved
 	case m.banned(from):
 		return errShutOut
-	case proven && m.pending() && (hasSuccessor || !m.expels(key)) && !m.trusted(m.peers[from]):
+	case proven && m.pending() && (m.hasSuccessor() || !m.expels(key)) && !m.trusted(m.peers[from]):
 		return errPending
 	case proven:
 		return nil
@@ -240,18 +235,17 @@ func (m *machine) lost(id member.NodeID, members []view.Member) bool {
 	if i < 0 {
 		return former
 	}
-	_, recipient := m.successor()
 	a := m.peers[id]
 	proven := a != nil && len(a.proven) > 0
-	return !members[i].Live() && proven && !recipient && (former || !m.pending())
+	return !members[i].Live() && proven && !m.hasSuccessor() && (former || !m.pending())
 }
 
 // forbids returns why no command may give a key to a node, or nil.
 func (m *machine) forbids(to member.NodeID, key seal.KeyID) error {
-	switch successor, has := m.successor(); {
+	switch {
 	case m.expelled(to):
 		return ErrExpelled
-	case m.pending() && (!has || key != successor || !m.Recipients.has(to)):
+	case m.pending() && (key != m.successor() || !m.Recipients.has(to)):
 		return ErrExpelling
 	}
 	return nil
@@ -261,14 +255,11 @@ func (m *machine) forbids(to member.NodeID, key seal.KeyID) error {
 // node gets the key together with all others. A node that is cut off is listed as alive for a
 // while, and a delivery reaches it.
 func (m *machine) withholds(to member.NodeID, key seal.KeyID) string {
-	switch a := m.peers[to]; {
-	case m.entitled(to):
+	leftOut := m.Outdated.has(to) || m.any(func(b *ban) bool { return b.Node == to && b.Key != key })
+	switch {
+	case m.entitled(to) || !leftOut && m.proves(to):
 		return ""
-	case m.outdated.has(to) || m.any(func(b *ban) bool { return b.Node == to && b.Key != key }):
-		return ReasonLeftOut
-	case !m.guarded() || m.trusted(a):
-		return ""
-	case a == nil:
+	case !leftOut && m.peers[to] == nil:
 		return ReasonOld
 	}
 	return ReasonLeftOut
