@@ -604,3 +604,20 @@ func TestTheLastMemberIsNotToldThatItLacksARemovedKey(t *testing.T) {
 		}
 	})
 }
+
+func TestANodeThatHasMetNobodyPutsNoKeyToUse(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newCluster(t, 1)
+		c.wall(func(_, _ int) bool { return true })
+		n := &node{index: 1, disk: c.nodes[0].Ring()}
+		c.nodes = append(c.nodes, n)
+		c.start(1)
+		time.Sleep(time.Minute)
+		step, _ := n.Install(t.Context(), seal.KeyID{}, Members{Dead})
+		if _, err := n.Use(t.Context(), step.Key, Members{Dead}); !errors.As(err, new(*Blocked)) {
+			t.Errorf("use: %v", err)
+		}
+		c.wall(nil)
+		c.awaitLive(2, c.nodes...)
+	})
+}

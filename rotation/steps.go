@@ -100,13 +100,11 @@ func (k *Keyring) Install(ctx context.Context, id seal.KeyID, omit Members) (Ste
 	}
 	m.leaveOut(id, k.node.Members(), omit, time.Now())
 	k.share()
-	for {
+	for again := true; again; {
 		away := k.restarting(id, omit)
 		k.awaitAccounts(ctx, id, omit)
 		k.giveToLive(ctx, id, omit)
-		if away = append(away, k.restarting(id, omit)...); !k.awaitReturn(ctx, away) {
-			break
-		}
+		again = k.awaitReturn(ctx, append(away, k.restarting(id, omit)...))
 	}
 	s := k.step(id, omit, m.lacking)
 	for i, miss := range s.Missing {
@@ -290,6 +288,9 @@ func (k *Keyring) Use(ctx context.Context, id seal.KeyID, omit Members) (Step, e
 	m, omit := k.machine, k.waitedFor(omit)
 	if err := m.usable(id); err != nil {
 		return Step{Key: id}, fmt.Errorf("use key %s: %w", id, err)
+	}
+	if !m.Synced && m.alone(k.node.Members()) && (k.node.Ready() != nil || k.node.Freshness().Age > 0) { // it does not know whom it would lock out
+		return Step{Key: id}, &Blocked{id, []Missing{{k.node.Self(), "has not met its cluster yet"}}}
 	}
 	parted := slices.ContainsFunc(m.behind(id, k.node.Members(), omit), func(miss Missing) bool { return m.peers[miss.Member.ID] != nil })
 	if m.ring.Primary() != id || !m.plan[id].isUsed() && parted {
