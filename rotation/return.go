@@ -104,7 +104,7 @@ func (m *machine) noteFor(to member.NodeID, key seal.KeyID, ready bool) []byte {
 // has its key, which removes the keys of all earlier ones, or if it gets its first data later.
 func (m *machine) notePassed() {
 	for _, b := range slices.SortedStableFunc(slices.Values(m.Bans), func(a, b ban) int { return cmp.Compare(a.Time, b.Time) }) {
-		before := !m.Synced && m.plan[b.Key].isRemoved() && !m.has(m.Passed)
+		before := !m.Synced && m.plan[b.Key] > installed && !m.has(m.Passed)
 		if b.Expelled && m.held == nil && !m.pending() && (m.has(b.Key) || before) {
 			m.Passed = b.Key
 		}

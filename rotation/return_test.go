@@ -272,6 +272,27 @@ func TestAnEarlierExpulsionCostsNoWrite(t *testing.T) {
 	}
 }
 
+// No step has removed the key of the expulsion: it was lost.
+func TestAnExpulsionBeforeALostKeyCostsNoWrite(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newCluster(t, 3)
+		first := c.nodes[0]
+		first.expel(t, Order{Members: Members{"n2"}})
+		for i := range c.nodes {
+			c.stop(i, false)
+		}
+		key, _ := seal.NewSubstitute(cryptorand.Reader)
+		c.restartWith(key, c.nodes[:2]...)
+		late := c.join(first.Ring())
+		time.Sleep(10 * time.Second)
+		c.stop(late.index, true)
+		first.rotate(t)
+		c.start(late.index)
+		late.put(t, "late")
+		c.await("its write", func() bool { return first.knows("late") })
+	})
+}
+
 func TestAHeldNodeBelievesAMemberOfRelease04ThatHasTheKey(t *testing.T) {
 	for _, expulsion := range []bool{false, true} {
 		synctest.Test(t, func(t *testing.T) {
