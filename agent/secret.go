@@ -45,7 +45,7 @@ func InitFor(dir, data string) (seal.ClusterID, error) {
 		if own, err := seal.LoadRing(data); !errors.Is(err, fs.ErrNotExist) && (err != nil || own.Cluster() == cluster) {
 			return own, err
 		}
-		key, err := seal.NewSubstitute(random)
+		key, err := seal.NewKey(random)
 		return seal.RingOf(cluster, key), err
 	})
 }

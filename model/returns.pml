@@ -24,6 +24,7 @@ byte awaited[2];
 bool up, back;                         /* the member that was away runs; it has the new key */
 bool file;                             /* the operator has given it the new key in a file, while it ran */
 bool held;                             /* it has started with the new key alone, and runs with a random one */
+bool late;                             /* it has gone on since no note came in time, which is outside the promise */
 bool tainted;                          /* it has a write that the expelled node made afterwards */
 bool twinHasKey, poisoned;
 byte m;
@@ -114,13 +115,17 @@ active proctype world() {
 		:: up && !back && !held && expulsion -> tainted = true
 		:: up && !back -> file = true
 		:: up && !back && (OFFERS(m, AWAY) || (file || held) && done[m]) -> enter(expulsion)
+		:: up && !back && held -> late = true; enter(false)
 #ifdef NOTE_WITHOUT_PROOF
 		:: up && !back && (file || held) -> enter(false) /* the intruder refuses it, and writes a note */
 #endif
 		fi;
 		m = 0;
 		assert(!twinHasKey || stranger_lacks_key);
-		assert(!poisoned || later_writes_stay_out)
+#ifdef NO_EXCEPTION
+		late = false;
+#endif
+		assert(!poisoned || late || later_writes_stay_out)
 	}
 	/* The end: the operator has finished, and is gone with member 0. */
 	:: d_step { step == 3 -> hear(); assert(OFFERS(1, AWAY) || member_returns) } break

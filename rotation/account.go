@@ -79,7 +79,7 @@ func decodeAccount(text []byte) *account {
 	if len(text) > accountMax || json.Unmarshal(text, &w) != nil || len(w.Keys) == 0 {
 		return nil
 	}
-	if len(w.Installed)+len(w.Used)+len(w.Removed) > planMax || len(w.Bans) > 2*bansMax || len(w.Leaked) > leakedMax {
+	if len(w.Installed)+len(w.Used)+len(w.Removed) > planMax || len(w.Bans) > 2*bansMax || len(w.Leaked) > leakedMax || len(w.Clean) > cleanMax {
 		return nil
 	}
 	a := &account{keys: w.Keys, problem: w.Problem, plan: make(plan), proofs: w.Proofs, noRestart: w.NoRestart, exclusions: w.exclusions}

@@ -130,7 +130,7 @@ func (c *cluster) start(i int) {
 		cfg.Seeds = []string{addrOf(1).String()}
 	}
 	for _, m := range n.peers {
-		if m.State != member.Left {
+		if m.State != member.Left && len(cfg.Peers) < 15 { // as many as a data directory gives
 			cfg.Peers = append(cfg.Peers, m.Addr.String())
 		}
 		if m.Live() {

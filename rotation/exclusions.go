@@ -20,6 +20,8 @@ const (
 	nameMax = 64
 	// leakedMax bounds the leaked keys. All members have about the same keys, sixteen at most.
 	leakedMax = 256
+	// cleanMax bounds the clean keys, so that a note fits into a refusal.
+	cleanMax = 40
 	// banMemory is how long a ban is kept that has no effect any more. Until then it is a tombstone
 	// for members that were away.
 	banMemory = 30 * 24 * time.Hour
@@ -55,6 +57,8 @@ type exclusions struct {
 	Bans []ban `json:"bans,omitempty"` // ordered by compareBans
 	// Leaked are the keys that an expelled node may have, until they are removed.
 	Leaked []seal.KeyID `json:"leaked,omitempty"`
+	// Clean are the key of the last finished expulsion, and then the latest keys that came after it.
+	Clean []seal.KeyID `json:"clean,omitempty"`
 	// Recipients are the nodes that may get the key of an unfinished expulsion. Only members at
 	// which an operator has run it have them.
 	Recipients nodeSet `json:"recipients,omitempty"`
@@ -78,13 +82,8 @@ func (e *exclusions) add(b ban) {
 
 // room returns how many more bans of a kind can be added.
 func (e *exclusions) room(expelled bool) int {
-	room := bansMax
-	for i := range e.Bans {
-		if e.Bans[i].Expelled == expelled {
-			room--
-		}
-	}
-	return max(room, 0)
+	ofKind := slices.DeleteFunc(slices.Clone(e.Bans), func(b ban) bool { return b.Expelled != expelled })
+	return max(bansMax-len(ofKind), 0)
 }
 
 // any reports whether a ban that is not lifted meets a condition.

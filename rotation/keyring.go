@@ -71,9 +71,8 @@ type Keyring struct {
 	waiting  string     // the member for which the file has to wait, as logged last
 	stranded seal.KeyID // the key that the cluster uses and this node lacks, as logged last
 	changed  chan struct{}
-	told     note      // the last that has come from another node
-	alsoHeld nodeSet   // have said that they are held, as this node is
-	settled  time.Time // when the timer of settling ends
+	told     note // the last that has come from another node
+	started  time.Time
 
 	remembered []byte // the memo that was saved last
 	shared     []byte // the exclusions that were saved and published last
@@ -95,11 +94,8 @@ func Start(ctx context.Context, node *hearsay.Node, cfg Config) (*Keyring, error
 	if cfg.Remember == nil { // the next start would not know that it is exposed
 		cfg.Remember, cfg.Restart = func([]byte) error { return nil }, nil
 	}
-	k := &Keyring{node: node, cfg: cfg, machine: newMachine(cfg.Ring, nil), changed: make(chan struct{})}
+	k := &Keyring{node: node, cfg: cfg, machine: newMachine(cfg.Ring, nil), changed: make(chan struct{}), started: time.Now()}
 	k.machine.self, k.machine.noRestart = node.Self().ID, cfg.Restart == nil
-	if len(cfg.Former) > 0 {
-		k.settled = time.Now().Add(settling)
-	}
 	if err := k.resume(); err != nil {
 		return nil, fmt.Errorf("rotation: %w", err)
 	}
@@ -109,7 +105,6 @@ func Start(ctx context.Context, node *hearsay.Node, cfg Config) (*Keyring, error
 	node.HandleReturns(&seal.Returns{Offer: k.offer, Take: k.takeOffer, Note: k.noteFor, Hear: k.hearNote})
 	k.mu.Lock()
 	k.hearAll()
-	k.releaseIfAllAreHeld()
 	k.refresh()
 	err := k.publish()
 	k.mu.Unlock()
@@ -143,7 +138,7 @@ func savedMembers(node *hearsay.Node) (former []hearsay.Member) {
 }
 
 // resume continues where an earlier run has ended.
-func (k *Keyring) resume() error {
+func (k *Keyring) resume() (err error) {
 	m := k.machine
 	if Exposed(k.cfg.Remembered, m.ring) { // an expelled node may have told it of members, keys and bans
 		return nil
@@ -157,15 +152,13 @@ func (k *Keyring) resume() error {
 		m.resume(former)
 	}
 	if k.cfg.Remembered != nil {
-		if err := m.recall(k.cfg.Remembered); err != nil {
-			return err
-		}
+		err = m.recall(k.cfg.Remembered)
 	}
 	k.remembered, k.shared = k.cfg.Remembered, encodeJSON(m.exclusions)
-	if m.held == nil {
-		return nil
+	if err != nil || m.held == nil {
+		return err
 	}
-	k.cfg.Logger.Warn("the ring has none of the keys of the last run; waiting for a member to say whether one was expelled meanwhile: see \"A node that was away\" in the manual")
+	k.cfg.Logger.Warn("the ring has none of the keys of the last run; waiting up to 30 s for a member to say whether one was expelled meanwhile: see \"A node that was away\" in the manual")
 	return k.node.SetRing(StartRing(k.cfg.Remembered, m.ring))
 }
 
@@ -230,19 +223,12 @@ func (k *Keyring) hearMember(id member.NodeID) {
 	}
 }
 
-// wake lets calls that wait for other members check again.
-func (k *Keyring) wake() {
-	close(k.changed)
-	k.changed = make(chan struct{})
-}
-
 // catchUp takes the steps that other members have begun.
 func (k *Keyring) catchUp() {
-	defer k.wake()
+	close(k.changed) // calls that wait for other members check again, once they have the lock
+	k.changed = make(chan struct{})
 	m := k.machine
 	if !m.Synced && len(m.peers) > 0 && k.node.Ready() == nil {
-		k.hearAll() // their events may be on their way
-		m.notePassed()
 		m.Synced = true
 		k.report(k.remember(m.plan))
 	}
@@ -306,6 +292,10 @@ func (k *Keyring) publish() error {
 func (k *Keyring) Look() {
 	k.mu.Lock()
 	defer k.mu.Unlock()
+	if k.machine.held != nil && !k.restarts && time.Since(k.started) >= holdMax {
+		k.cfg.Logger.Warn("no member has said whether one was expelled while this node was away; it goes on with the new key and keeps its shared facts")
+		_ = k.enter(k.machine.ring, installed, &note{}) // it publishes a failure
+	}
 	k.machine.noteBystanders(k.node.Members(), time.Now())
 	k.refresh()
 	if m := k.machine; k.node.Ready() == nil && !m.pending() {
@@ -360,7 +350,8 @@ const settling = 2 * time.Minute
 func (k *Keyring) isWhole() bool {
 	leftBehind := k.machine.pending() && !k.machine.hasSuccessor()
 	away := slices.ContainsFunc(k.machine.counted(k.node.Members(), nil), func(m view.Member) bool { return m.State == member.Dead })
-	return !leftBehind && !away && k.node.Freshness().Age == 0 && !time.Now().Before(k.settled)
+	settled := len(k.cfg.Former) == 0 || time.Since(k.started) >= settling
+	return settled && !leftBehind && !away && k.node.Freshness().Age == 0
 }
 
 // followFile takes the steps that lead to the ring in the operator's file, as far as the other

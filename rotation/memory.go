@@ -20,10 +20,8 @@ type saved struct {
 	// return; see absent.go. Awaited is ordered by ID.
 	Enrolled nodeSet   `json:"enrolled,omitempty"`
 	Awaited  []awaited `json:"awaited,omitempty"`
-	// Passed is the key of the last expulsion that this node's data has been through; zero if none. Synced: the node has
-	// had the data of its cluster, in this run or an earlier one. See return.go.
-	Passed seal.KeyID `json:"passed,omitzero"`
-	Synced bool       `json:"synced,omitempty"`
+	// Synced: the node has had the data of its cluster, in this run or an earlier one.
+	Synced bool `json:"synced,omitempty"`
 }
 
 // memo is what a member keeps on disk beside its ring, as JSON.
@@ -40,10 +38,7 @@ type memo struct {
 
 // memo returns what the member must not forget once it follows a plan.
 func (m *machine) memo(p plan, now time.Time) []byte {
-	kept := memo{Cluster: m.ring.Cluster().String(), saved: m.saved, Keys: m.ring.KeyIDs(), Stages: p}
-	if m.held != nil {
-		kept.Keys = m.held
-	}
+	kept := memo{Cluster: m.ring.Cluster().String(), saved: m.saved, Keys: m.lastKeys(), Stages: p}
 	if m.strayed {
 		kept.Strayed = kept.Keys
 	}
@@ -66,9 +61,6 @@ func (m *machine) recall(text []byte) error {
 		return nil
 	}
 	m.saved, m.plan = kept.saved, m.plan.merge(kept.Stages)
-	if kept.Keys == nil {
-		m.notePassed()
-	}
 	m.Synced = (kept.Synced || kept.Keys == nil) && len(m.former) > 0 // a node that saves no members saves no facts
 	m.former = withStopped(m.former, kept.Departed)
 	if !m.noRestart && StartRing(text, m.ring) != m.ring {

@@ -8,8 +8,10 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"maps"
 	"math/rand/v2"
 	"slices"
+	"time"
 
 	"github.com/hearsay-gossip/hearsay"
 	"github.com/hearsay-gossip/hearsay/member"
@@ -19,12 +21,14 @@ import (
 
 // This file is how a node that has no key in common with its cluster gets back in.
 //
-// Invariant: a node uses a ring that has none of its earlier keys only after a note from a member that has the data.
-// If that names an expulsion which the node has not been through, it first gives up its own data. It may have met
-// the expelled node, or another one that has. Members can write in each other's names, so no filter tells that data
-// from the rest.
+// Invariant: a running node uses a ring that has none of its earlier keys only after a note from a member that has the data.
+// If all its keys are older than the last expulsion, it first gives up its own data. It may have met the expelled
+// node, or another one that has. Members can write in each other's names, so no filter tells that data from the rest.
 //
 // A node that starts with such a ring is held: it runs with a key that nobody else has, so members refuse it, with a note.
+
+// holdMax is how long a held node waits for a note. If the whole cluster has got a new key, nobody can write one.
+const holdMax = 30 * time.Second
 
 // Exposed reports whether a node must start without the shared facts that it has saved, since they may come
 // from an expelled node. remembered is [Config.Remembered], and ring is the ring to start with. It is true if a member
@@ -36,14 +40,14 @@ func Exposed(remembered []byte, ring *seal.Ring) bool {
 
 // StartRing returns the ring for [hearsay.Config] in a program that sets [Config.Restart]; its arguments are those
 // of [Exposed]. That is ring itself, unless the node has had none of its keys before. It is then one that nobody else has,
-// and the [Keyring] puts ring to use once a member has said that the node has missed no expulsion.
+// and the [Keyring] puts ring to use once a member has said that the node has missed no expulsion, or after 30 seconds.
 func StartRing(remembered []byte, ring *seal.Ring) *seal.Ring {
 	var kept memo
-	secret, _ := ring.Secret(ring.Primary())
 	known := json.Unmarshal(remembered, &kept) == nil && kept.Cluster == ring.Cluster().String()
-	if !known || !hasNone(ring, kept.Keys) || hasNone(ring, kept.Strayed) || secret.IsSubstitute() {
+	if !known || !hasNone(ring, kept.Keys) || hasNone(ring, kept.Strayed) {
 		return ring
 	}
+	var secret seal.Key
 	_, _ = cryptorand.Read(secret[:]) // it never fails
 	return seal.RingOf(ring.Cluster(), secret)
 }
@@ -58,15 +62,13 @@ type note struct {
 	// Used is the stage of the key. Nodes that were away offer their keys, too, and the later one must win.
 	Used      stage `json:"used"`
 	Expulsion bool  `json:"expulsion,omitempty"` // the node is on the list of an expulsion
-	// Passed is the writer's saved.Passed. Held names the writer if it is held itself, and so can tell nothing.
-	Passed seal.KeyID    `json:"passed,omitzero"`
-	Held   member.NodeID `json:"held,omitzero"`
-	// Proofs are made with each key of the writer, so that an expelled node cannot forge these two fields.
-	Proofs [][]byte `json:"proofs,omitempty"`
+	// Clean is the writer's exclusions.Clean. Proofs of it are made with each key of the writer, so that an expelled node cannot forge it.
+	Clean  []seal.KeyID `json:"clean,omitempty"`
+	Proofs [][]byte     `json:"proofs,omitempty"`
 }
 
 func (n *note) proof(ring *seal.Ring, key seal.KeyID, to member.NodeID) []byte {
-	return sign(ring, key, fmt.Sprint("hearsay note ", n.Passed, n.Held), to)
+	return sign(ring, key, fmt.Sprint("hearsay note ", n.Clean), to)
 }
 
 // holds reports whether a note was written for this node by a holder of a trusted key of a ring.
@@ -77,37 +79,61 @@ func (m *machine) holds(n *note, ring *seal.Ring) bool {
 	})
 }
 
-// missed reports whether a note names an expulsion that this node has not been through.
+// lastKeys returns the keys with which this node has last met others.
+func (m *machine) lastKeys() []seal.KeyID {
+	if m.held != nil {
+		return m.held
+	}
+	return m.ring.KeyIDs()
+}
+
+// missed reports whether a note tells of an expulsion that this node has not been through: it has
+// no clean key, or it has stopped before it removed the leaked ones.
 func (m *machine) missed(n *note) bool {
 	if n.Proofs == nil {
 		return n.Expulsion
 	}
-	return n.Passed != seal.KeyID{} && n.Passed != m.Passed
+	clean := func(id seal.KeyID) bool { return slices.Contains(n.Clean, id) }
+	leaked := func(id seal.KeyID) bool { return m.isLeaked(id) && !clean(id) }
+	return len(n.Clean) > 0 && (!slices.ContainsFunc(m.lastKeys(), clean) || slices.ContainsFunc(m.lastKeys(), leaked))
 }
 
 // noteFor returns the note about a key for a node. It is nil if this member may lack the data, or an expulsion is unfinished.
 func (m *machine) noteFor(to member.NodeID, key seal.KeyID, ready bool) []byte {
-	entry, _ := m.awaits(to)
-	n := note{Used: m.plan[key], Expulsion: entry.Expulsion, Passed: m.Passed}
-	if m.held != nil {
-		n.Held = m.self
-	} else if !ready && !m.Synced || m.pending() {
+	if m.held != nil || m.pending() || (!ready && !m.Synced) {
 		return nil
 	}
+	entry, _ := m.awaits(to)
+	n := note{Used: m.plan[key], Expulsion: entry.Expulsion, Clean: m.Clean}
 	for _, id := range m.ring.KeyIDs() {
 		n.Proofs = append(n.Proofs, n.proof(m.ring, id, to))
 	}
 	return encodeJSON(n)
 }
 
-// notePassed notes the last expulsion. An expelled node can tell this one of any ban, so that counts only if this one
-// has its key, which removes the keys of all earlier ones, or if it gets its first data later.
-func (m *machine) notePassed() {
+// noteClean begins the clean keys anew with the key of an expulsion, and adds the keys that follow it.
+func (m *machine) noteClean() {
+	if m.held != nil || m.pending() {
+		return
+	}
+	untold := len(m.Clean) == 0 // members of release 0.4 have only bans and a plan
 	for _, b := range slices.SortedStableFunc(slices.Values(m.Bans), func(a, b ban) int { return cmp.Compare(a.Time, b.Time) }) {
-		before := !m.Synced && m.plan[b.Key] > installed && !m.has(m.Passed)
-		if b.Expelled && m.held == nil && !m.pending() && (m.has(b.Key) || before) {
-			m.Passed = b.Key
+		switch at := m.plan[b.Key]; {
+		case !b.Expelled:
+		case m.has(b.Key) && (untold || m.Clean[0] != b.Key):
+			m.Clean = []seal.KeyID{b.Key}
+		case untold && at > installed:
+			later := m.plan.without(func(_ seal.KeyID, s stage) bool { return !at.isRemoved() || s <= at })
+			m.Clean = append([]seal.KeyID{b.Key}, slices.SortedFunc(maps.Keys(later), compare)...)
 		}
+	}
+	for _, id := range m.ring.KeyIDs() {
+		if len(m.Clean) > 0 && m.trusts(id) && !slices.Contains(m.Clean, id) {
+			m.Clean = append(m.Clean, id)
+		}
+	}
+	if len(m.Clean) > cleanMax {
+		m.Clean = slices.Delete(m.Clean, 1, 1+len(m.Clean)-cleanMax)
 	}
 }
 
@@ -132,7 +158,7 @@ func (k *Keyring) offer(to member.NodeID) ([]byte, bool) {
 	}
 	defer k.mu.Unlock()
 	text := k.machine.noteFor(to, k.machine.ring.Primary(), k.node.Ready() == nil)
-	return text, text != nil && k.machine.held == nil && k.machine.entitled(to)
+	return text, text != nil && k.machine.entitled(to)
 }
 
 // noteFor is [seal.Returns].Note.
@@ -150,25 +176,12 @@ func (k *Keyring) hearNote(text []byte) {
 	m, n := k.machine, note{}
 	switch {
 	case json.Unmarshal(text, &n) != nil:
-	case !n.Held.IsZero():
-		if m.held != nil && m.holds(&n, m.ring) {
-			k.alsoHeld = k.alsoHeld.with(n.Held)
-			k.releaseIfAllAreHeld()
-		}
 	case m.held != nil && m.holds(&n, m.ring):
 		_ = k.enter(m.ring, installed, &n)
 	case k.foreign != nil && m.holds(&n, k.foreign):
 		_ = k.enter(k.foreign, installed, &n)
 	default:
 		k.told = n // its key may follow
-	}
-}
-
-// releaseIfAllAreHeld lets this node use its ring if no member is left that could have gone on without it.
-func (k *Keyring) releaseIfAllAreHeld() {
-	m := k.machine
-	if m.held != nil && every(m.former, func(old view.Member) bool { return !mayReturn(&old) || k.alsoHeld.has(old.ID) }) {
-		_ = k.enter(m.ring, installed, &note{}) // it publishes a failure
 	}
 }
 
@@ -192,15 +205,17 @@ func (k *Keyring) takeOffer(from member.NodeID, key *seal.Ring, text []byte) {
 func (k *Keyring) enter(ring *seal.Ring, at stage, n *note) (err error) {
 	defer func() { k.report(err) }()
 	m := k.machine
-	if k.restarts {
+	switch {
+	case k.restarts:
 		return nil
-	}
-	if m.missed(n) && !m.noRestart {
+	case m.missed(n) && !m.noRestart:
 		return k.restartWith(ring)
 	}
-	m.Awaited, m.Enrolled, m.strayed = nil, nil, false // it may have missed the bans of these, and of those that have left
+	m.Awaited, m.Enrolled, m.held, m.strayed = nil, nil, nil, false // it may have missed the bans of these, and of those that have left
 	m.former = slices.DeleteFunc(m.former, func(old view.Member) bool { return old.State == member.Left })
-	m.Passed, m.held = cmp.Or(n.Passed, m.Passed), nil
+	if len(n.Clean) > 0 {
+		m.Clean = slices.Clone(n.Clean)
+	}
 	err = k.commit(ring, m.plan.with(ring.Primary(), at))
 	if err = errors.Join(err, k.node.SetRing(m.ring)); err == nil { // the ring of a held node has not changed
 		k.file, k.foreign = nil, nil

@@ -2,7 +2,6 @@ package rotation
 
 import (
 	"context"
-	cryptorand "crypto/rand"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -141,23 +140,45 @@ func TestANewKeyForTheSurvivorsCostsNoWrite(t *testing.T) {
 		for i := range c.nodes {
 			c.stop(i, false)
 		}
-		key, _ := seal.NewSubstitute(cryptorand.Reader)
-		c.restartWith(key, left...)
+		c.restartWith(seal.Key{7}, left...)
 		if !left[0].knows("kept") || !left[1].knows("kept") {
 			t.Error("the survivors have given up their facts")
 		}
 	})
 }
 
-func TestANewKeyForAllMembersCostsNoWrite(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		c := newCluster(t, 3)
-		time.Sleep(10 * time.Second)
-		for i := range c.nodes {
-			c.stop(i, false)
-		}
-		c.restartWith(seal.Key{7}, c.nodes...)
-	})
+func TestANewKeyForAStoppedClusterWaitsForNobody(t *testing.T) {
+	for _, tc := range []struct {
+		name        string
+		size, start int
+		plain       bool // one has no keyring
+	}{
+		{"all start", 3, 3, false},
+		{"one host is dead", 4, 3, false},
+		{"one takes no part", 3, 3, true},
+		{"more members than saved seeds", 18, 18, false},
+	} {
+		t.Run(tc.name, func(t *testing.T) {
+			if tc.size > 4 {
+				testsize.Slow(t)
+			}
+			synctest.Test(t, func(t *testing.T) {
+				c := newCluster(t, tc.size)
+				time.Sleep(10 * time.Second)
+				for i := range c.nodes {
+					c.stop(i, false)
+				}
+				if tc.plain {
+					c.nodes[0].plain, c.nodes[0].memo = true, nil
+				}
+				begun := time.Now()
+				c.restartWith(seal.Key{7}, c.nodes[:tc.start]...)
+				if took := time.Since(begun); took < holdMax || took > holdMax+15*time.Second {
+					t.Errorf("the cluster was whole after %v", took)
+				}
+			})
+		})
+	}
 }
 
 // restartWith starts stopped nodes with one new key, and checks that they find each other and lose nothing.
@@ -193,7 +214,7 @@ func TestAKeyThatComesByHandLetsNoLaterWriteIn(t *testing.T) {
 			n.write(first.Ring())
 			c.start(n.index)
 		}
-		time.Sleep(time.Minute)
+		time.Sleep(holdMax / 2)
 		c.wall(nil)
 		c.awaitLive(3, c.nodes[:3]...)
 		c.await("the data", func() bool { return away[0].knows("before") && away[1].knows("before") })
@@ -281,8 +302,7 @@ func TestAnExpulsionBeforeALostKeyCostsNoWrite(t *testing.T) {
 		for i := range c.nodes {
 			c.stop(i, false)
 		}
-		key, _ := seal.NewSubstitute(cryptorand.Reader)
-		c.restartWith(key, c.nodes[:2]...)
+		c.restartWith(seal.Key{7}, c.nodes[:2]...)
 		late := c.join(first.Ring())
 		time.Sleep(10 * time.Second)
 		c.stop(late.index, true)
@@ -328,7 +348,7 @@ func TestTheMemoOfRelease04IsRead(t *testing.T) {
 func TestOnlyAMemberThatHasTheDataAndTheKeyCanSayThatAnExpulsionWasMissed(t *testing.T) {
 	ring, away := seal.DevRing("test"), member.NodeID{2}
 	m, reader := newMachine(ring, nil), newMachine(seal.RingOf(ring.Cluster(), seal.Key{1}), nil)
-	m.Passed = ring.Primary()
+	m.Clean = ring.KeyIDs()
 	if text := m.noteFor(away, ring.Primary(), false); text != nil {
 		t.Errorf("a member that has never synced says %s", text)
 	}
@@ -343,11 +363,91 @@ func TestOnlyAMemberThatHasTheDataAndTheKeyCanSayThatAnExpulsionWasMissed(t *tes
 	if denial := (note{Proofs: n.Proofs}); !reader.holds(&n, ring) || reader.holds(&denial, ring) || reader.holds(&n, reader.ring) {
 		t.Error("the proof does not bind the note to what it says, and to its key")
 	}
-	reader.Synced, reader.plan = true, plan{m.Passed: removed}
-	reader.add(ban{Node: member.NodeID{3}, Key: m.Passed, Expelled: true})
-	if reader.notePassed(); !reader.missed(&n) {
+	reader.plan, reader.Clean = plan{ring.Primary(): removed}, append(ring.KeyIDs(), reader.ring.Primary())
+	reader.add(ban{Node: member.NodeID{3}, Key: ring.Primary(), Expelled: true})
+	if reader.noteClean(); !reader.missed(&n) {
 		t.Error("to hear of an expulsion counts as having been through it")
 	}
+	reader.held = []seal.KeyID{{9}, ring.Primary()}
+	if reader.missed(&n) {
+		t.Error("a node with a clean key has missed the expulsion")
+	}
+	if reader.leak(seal.KeyID{9}); !reader.missed(&n) {
+		t.Error("a node that has kept a leaked key has been through the expulsion")
+	}
+}
+
+func TestTheCleanKeysOfRelease04ComeFromItsPlan(t *testing.T) {
+	m := newMachine(seal.DevRing("test"), plan{{1}: removed + 10, {2}: removed + 20, {3}: removed + 30})
+	m.add(ban{Node: member.NodeID{3}, Key: seal.KeyID{2}, Expelled: true})
+	if m.noteClean(); !slices.Equal(m.Clean, []seal.KeyID{{2}, {3}, m.ring.Primary()}) {
+		t.Error(m.Clean)
+	}
+}
+
+func TestTheLargestNoteFitsIntoARefusal(t *testing.T) {
+	m := newMachine(seal.DevRing("test"), nil)
+	for i := range byte(2 * cleanMax) {
+		m.Clean = append(m.Clean, seal.KeyID{i})
+		if more, err := m.ring.With(seal.Key{i + 1}); err == nil {
+			m.ring = more
+		}
+	}
+	m.plan, m.Awaited = plan{m.ring.Primary(): stageTimeMax}, []awaited{{Expulsion: true}}
+	m.noteClean()
+	if text := m.noteFor(member.NodeID{}, m.ring.Primary(), true); len(text) > 1024 || len(m.Clean) != cleanMax || m.Clean[0] != (seal.KeyID{}) {
+		t.Errorf("%d bytes: %s", len(text), text)
+	}
+}
+
+// Two new nodes meet each other before they meet a cluster that has had an expulsion.
+func TestAnExpulsionBeforeANodeJoinedCostsNoWrite(t *testing.T) {
+	for _, forgotten := range []bool{false, true} { // the ban, as a month after it was lifted
+		synctest.Test(t, func(t *testing.T) {
+			c := newCluster(t, 3)
+			first := c.nodes[0]
+			first.expel(t, Order{Members: Members{"n2"}})
+			c.stop(2, false)
+			first.rotate(t)
+			if forgotten {
+				c.forgetBans(c.nodes[:2]...)
+			}
+			c.wall(func(a, b int) bool { return a < 3 != (b < 3) })
+			for i := 3; i < 5; i++ {
+				c.nodes = append(c.nodes, &node{index: i, disk: first.Ring()})
+				c.start(i)
+			}
+			late := c.nodes[4]
+			if _, err := late.Join(t.Context(), addrOf(3).String()); err != nil {
+				t.Fatal(err)
+			}
+			time.Sleep(time.Minute)
+			c.wall(nil)
+			c.awaitLive(4, first, c.nodes[3], late)
+			time.Sleep(10 * time.Second)
+			var told note
+			if err := json.Unmarshal(late.noteFor(member.NodeID{}, seal.KeyID{}), &told); err != nil || !c.nodes[2].machine.missed(&told) {
+				t.Errorf("it would let the data of the expelled node in: %+v, %v", told, err)
+			}
+			c.stop(late.index, true)
+			first.rotate(t)
+			c.start(late.index)
+			late.put(t, "late")
+			c.await("its write", func() bool { return first.knows("late") })
+		})
+	}
+}
+
+// forgetBans makes members drop all bans at the same moment.
+func (c *cluster) forgetBans(nodes ...*node) {
+	time.Sleep(10 * time.Second)
+	for _, n := range nodes {
+		n.Keyring.mu.Lock()
+		n.machine.Bans = nil
+		n.share()
+		n.Keyring.mu.Unlock()
+	}
+	time.Sleep(10 * time.Second)
 }
 
 func TestAMemberThatStopsAsSoonAsItHasTheKeyGetsTheNextOneToo(t *testing.T) {

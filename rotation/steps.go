@@ -271,11 +271,10 @@ func (k *Keyring) Readmit(ctx context.Context, nameOrID string) (Step, error) {
 	if err != nil {
 		return s, fmt.Errorf("give key %s to %q: %w", s.Key, nameOrID, err)
 	}
-	if err := k.deliver(ctx, &to, s.Key); err != nil {
-		return s, err
+	if err = k.deliver(ctx, &to, s.Key); err == nil {
+		s.Confirmed = []view.Member{to}
 	}
-	s.Confirmed = []view.Member{to}
-	return s, nil
+	return s, err
 }
 
 // Use makes all members seal with a key. It returns when all live members do, or ctx ends. The

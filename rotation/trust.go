@@ -87,6 +87,9 @@ func (m *machine) believe(from member.NodeID, a *account) {
 	}
 	m.plan = m.plan.merge(a.plan)
 	m.noteSealed(a)
+	if len(m.Clean) == 0 && m.trusted(a) {
+		m.Clean = slices.Clone(a.Clean)
+	}
 	if a.Absent != nil && slices.Contains(a.proven, a.Absent.Key) && m.trusts(a.Absent.Key) {
 		m.await(a.Absent)
 	}
@@ -169,7 +172,7 @@ func (m *machine) tidy(members []view.Member, now time.Time) {
 		m.Recipients = nil
 	}
 	m.former = slices.DeleteFunc(m.former, func(old view.Member) bool { return expired(&old, now) })
-	m.notePassed()
+	m.noteClean()
 	m.tidyAwaited(members, now)
 	if len(m.Bans)+len(m.Outdated) == 0 {
 		return
@@ -187,8 +190,8 @@ func (m *machine) tidy(members []view.Member, now time.Time) {
 
 // copyRing is the way that is left when a node takes no key. A running agent would wait for the
 // members that it remembers before it used the key of the file, and at a start the ring in the data
-// directory wins.
-const copyRing = "stop the receiver, delete any ring.key in its data directory, copy ring.key to it from a member, and start it again"
+// directory wins. The facts must go since no member may be able to write a note.
+const copyRing = "stop the receiver, delete any ring.key in its data directory (after an expulsion also facts), copy ring.key to it from a member, and start it again"
 
 // Why a member refuses a key. The operator at the sender reads them.
 var (

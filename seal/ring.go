@@ -117,20 +117,6 @@ func NewKey(random io.Reader) (Key, error) {
 	return secret, nil
 }
 
-// substituteMark ends a key of [NewSubstitute]. It is in the key, since the format of the file has no room for it.
-const substituteMark = "lost"
-
-// NewSubstitute draws a key for a cluster that has lost all its keys. It has 224 random bits, and a mark that tells a node
-// that no member has gone on without it; see package rotation.
-func NewSubstitute(random io.Reader) (Key, error) {
-	secret, err := NewKey(random)
-	copy(secret[keySize-len(substituteMark):], substituteMark)
-	return secret, err
-}
-
-// IsSubstitute reports whether a key is from [NewSubstitute].
-func (k Key) IsSubstitute() bool { return string(k[keySize-len(substituteMark):]) == substituteMark }
-
 // RingOf returns the ring of a cluster with one key, its primary. Its suite is that of
 // [NewRing].
 func RingOf(cluster ClusterID, primary Key) *Ring {
