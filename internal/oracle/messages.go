@@ -1,6 +1,9 @@
 package oracle
 
-import "time"
+import (
+	"slices"
+	"time"
+)
 
 // message is a broadcast.
 type message struct {
@@ -19,6 +22,12 @@ func (o *Oracle) Sent(node int, number uint64, twin bool) {
 	m := &message{o.nodes[node].run, o.c.Now(), twin}
 	o.sent[number], o.order = m, append(o.order, m)
 }
+
+// Rewound says that a node will start with a clock that went back.
+func (o *Oracle) Rewound(node int) { o.nodes[node].rewound = true }
+
+// Healed says that the last fault is long over. Messages must arrive from now on, and [Oracle.Unsettled] waits for all.
+func (o *Oracle) Healed() { o.healed = o.c.Now() }
 
 // Received says that the application of a node got a message.
 func (o *Oracle) Received(node int, number uint64) {
@@ -53,9 +62,9 @@ func (o *Oracle) repaired(running []int) {
 
 // heard checks that nodes have reported as many messages as they lack.
 func (o *Oracle) heard(core []int) {
-	stays := make(map[*run]bool)
-	for _, i := range core {
-		stays[o.nodes[i].run] = true
+	unknown := func(m *message) bool { // no node can tell the others of it
+		passesOn := func(i int) bool { r := o.nodes[i].run; return r == m.by || r.got[m] && !o.nodes[m.by.node].rewound }
+		return m.twin || !slices.ContainsFunc(core, passesOn)
 	}
 	for _, i := range core {
 		r, lacks := o.nodes[i].run, make(map[*run]int)
@@ -64,7 +73,10 @@ func (o *Oracle) heard(core []int) {
 			case m.by == r || m.at < r.began:
 			case r.got[m]:
 				o.checked(OrReported)
-			case o.except(SenderStopped, !stays[m.by] || m.twin), o.except(JustJoined, r.settled == 0 || m.at < r.settled+newFor):
+			case o.except(SenderStopped, unknown(m)):
+			case o.healed > 0 && m.at >= o.healed:
+				o.failf(Repaired, i, "it lacks the message of %v, which was sent after the faults", m.at)
+			case o.except(JustJoined, r.settled == 0 || m.at < r.settled+newFor):
 			default:
 				lacks[m.by]++
 				if reported := r.missed[m.by.node]; lacks[m.by] > reported {

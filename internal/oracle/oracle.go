@@ -74,6 +74,7 @@ type Oracle struct {
 	nodes  []node
 	world  world
 	skewed bool
+	healed time.Duration // since when all messages must arrive; 0: not yet
 	store  store
 	sent   map[uint64]*message
 	order  []*message
@@ -86,6 +87,7 @@ type node struct {
 	stopped  time.Duration
 	lostData time.Duration // when it last started without that
 	expelled bool
+	rewound  bool // it has started with a clock that went back
 	away     bool // it was down during an expulsion, so it may set its data aside
 
 	counts  bool // it has run, and the others may count it as a member

@@ -169,6 +169,9 @@ func (o *Oracle) Unsettled(core []int, fail func(rule Rule, node int, what strin
 	o.converge(core)
 	o.stayCurrent(core)
 	o.offer(core, 0)
+	if o.healed > 0 {
+		o.heard(core)
+	}
 	return unsettled
 }
 

@@ -96,13 +96,11 @@ func (s *Schedule) config() config {
 	return c
 }
 
-func (s *Schedule) buggified(name string) bool {
-	for _, n := range s.Buggify {
-		if n == name {
-			return true
-		}
-	}
-	return false
+func (s *Schedule) buggified(name string) bool { return slices.Contains(s.Buggify, name) }
+
+// leavesBehind reports whether a node, from 0, stays faulty in the liveness phase.
+func (s *Schedule) leavesBehind(node int) bool {
+	return slices.ContainsFunc(s.Leftovers, func(l Leftover) bool { return l.Node == node+1 })
 }
 
 // sunny reports whether a schedule has no faults.
@@ -160,21 +158,6 @@ func (s *Schedule) backlog() time.Duration {
 		return waitingMax*time.Duration(slowest) + narrowDrain
 	}
 	return waitingMax * time.Duration(slowest)
-}
-
-// caughtUp returns when the last slow node has handled all inputs that waited for it.
-func (s *Schedule) caughtUp() time.Duration {
-	var last Duration
-	for i := range s.Faults {
-		f := &s.Faults[i]
-		if f.Op == Slow {
-			last = max(last, min(f.At+f.For, s.Horizon)+waitingMax*f.Delay)
-		}
-		if f.Op == Narrow {
-			last = max(last, min(f.At+f.For, s.Horizon)+Duration(narrowDrain))
-		}
-	}
-	return time.Duration(last)
 }
 
 // count returns how many faults of a kind a schedule has.

@@ -248,24 +248,10 @@ func (d *discovery) offerOne(slot int) {
 	}
 }
 
-// settle checks, after the faults, that all that the core offers reaches all of it within the limit for
-// metadata and the time for loading, as docs/discovery.md says. Then it ends the agents, so that the cluster comes to rest.
-func (d *discovery) settle(core []int, limit time.Duration) bool {
+// end ends the agents, so that the cluster comes to rest.
+func (d *discovery) end() {
 	if d == nil {
-		return true
-	}
-	behind := func(slot int) bool {
-		a := d.hosts[slot].agent
-		// A node that is alone, and reaches none of its seeds, is never loaded.
-		return !a.loaded && len(core) > 1 || len(a.events) > 0 || !a.machine.Published() ||
-			slices.ContainsFunc(core, func(owner int) bool { return d.version(slot, owner) != d.version(owner, owner) })
-	}
-	if !d.await(limit+2*loading.Patience, func() bool { return !slices.ContainsFunc(core, behind) }) && d.goesOn() {
-		slot := core[slices.IndexFunc(core, behind)]
-		d.checker.Fail(check.D3, slot, "long after the faults it lacks services of others; loaded: %v", d.hosts[slot].agent.loaded)
-	}
-	for _, slot := range core {
-		d.hosts[slot].agent.tick()
+		return
 	}
 	for slot := range d.hosts {
 		if d.hosts[slot].agent != nil {
@@ -274,5 +260,4 @@ func (d *discovery) settle(core []int, limit time.Duration) bool {
 		d.stopping(slot)
 	}
 	d.ended = true
-	return d.goesOn()
 }

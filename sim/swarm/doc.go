@@ -37,7 +37,6 @@
 //
 //	marks.go      marker: counts situations that some runs must reach
 //	damage.go     damage: checks that nodes drop damaged packets
-//	values.go     values: what nodes write
 //	talk.go       talk: messages, queries and answers
 //	share.go      sharing: shared facts
 //	agent.go      agent: drives the catalogue of services on one node
@@ -48,10 +47,7 @@
 //
 //	witness.go    witness: gives the oracle the truth, and what readers are shown
 //
-//	agreement.go  agreement: whether the nodes without faults agree
-//	goodbye.go    departures: whether members that are gone are forgotten, and goodbyes heard
-//	promises.go   promises: whether messages arrive or are reported as missed
-//	liveness.go   liveness: the second phase, which asks these three
+//	liveness.go   liveness: the second phase; agreement.go: whether the nodes without faults agree
 //
 //	result.go     Result: what a run showed
 //	run.go        Run: connects the parts, and tells them what nodes do

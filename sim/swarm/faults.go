@@ -10,7 +10,6 @@ import (
 	"github.com/hearsay-gossip/hearsay/core"
 	"github.com/hearsay-gossip/hearsay/member"
 	"github.com/hearsay-gossip/hearsay/sim"
-	"github.com/hearsay-gossip/hearsay/sim/check"
 )
 
 // faults makes nodes fail, and hands faults on links to the meddler or to paths.
@@ -21,17 +20,9 @@ type faults struct {
 	meddler   *meddler
 	paths     *paths
 	disks     *disks
-	said      *check.Messages
 	discovery *discovery
 
-	leaps     []leap                // of clocks, in order
 	slowUntil map[int]time.Duration // by slot
-}
-
-// leap is a jump of a clock.
-type leap struct {
-	slot   int
-	at, by time.Duration
 }
 
 // inflict begins a fault.
@@ -104,7 +95,6 @@ func (fs *faults) inflict(f *Fault) {
 		fs.checker.Warped(slot)
 		fs.oracle.Disturbed(0)
 		fs.c.Jump(slot, time.Duration(f.Delay))
-		fs.leaps = append(fs.leaps, leap{slot, fs.c.Now(), time.Duration(f.Delay)})
 	}
 }
 
@@ -139,7 +129,6 @@ func (fs *faults) onLinks(f *Fault) {
 func (fs *faults) freeze(slot int, op Op, length time.Duration) {
 	if op == Suspend {
 		fs.c.Suspend(slot)
-		fs.said.Stood(slot)
 	} else {
 		fs.c.Pause(slot)
 	}
@@ -161,6 +150,7 @@ func (fs *faults) rollback(i int, starts member.Epoch) {
 	if starts > 0 {
 		fs.c.Rollback(slot, starts)
 		fs.checker.RolledBack(slot)
+		fs.oracle.Rewound(slot)
 		fs.discovery.rollback(slot, starts > 2)
 		fs.roster.restore(slot, fs.roster.began[slot])
 		if starts > 2 {
@@ -200,7 +190,7 @@ func (fs *faults) leave(i int, ends, back time.Duration) {
 
 // end ends all faults on links and disks, and lets no fault begin any more.
 func (fs *faults) end() {
-	fs.endSafety()
+	fs.over = true
 	fs.meddler.close()
 	fs.paths.close()
 	fs.disks.resume()

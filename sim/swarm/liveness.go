@@ -1,7 +1,6 @@
 package swarm
 
 import (
-	"fmt"
 	"slices"
 	"time"
 
@@ -16,61 +15,117 @@ import (
 // liveness is the second phase of a run, after all faults.
 type liveness struct {
 	*play
-	roster     *roster
-	tale       *Tale // nil if none is written
-	faults     *faults
-	sharing    *sharing
-	agreement  *agreement
-	workload   *workload
-	discovery  *discovery
-	promises   *promises
-	departures *departures
+	roster    *roster
+	tale      *Tale // nil if none is written
+	faults    *faults
+	metadata  *check.Metadata
+	talk      *talk
+	workload  *workload
+	discovery *discovery
 
-	healed  time.Duration // how long the core needed to agree
-	flaps   int           // changes of mind since then
-	expired time.Duration // when a value last expired
+	core   []int         // the slots that must agree
+	healed time.Duration // how long they needed for that
+	acked  int           // confirmations of the last goodbye
 }
 
-// run ends all faults but those of the leftovers, which last for ever, and checks that the
-// rest of the cluster, its core, agrees within a limit:
-//
-//	L1  the members of the core list each other as alive
-//	L2  none of them lists a leftover as alive
-//	L3  a new fact and new messages reach all of them
-//	B6  each message that members kept has reached them, or is reported as missed
-//	L4  they have the same view of all members, and the same metadata
-//	S1  and the same shared facts
-//	D3  and the same services
-//	L5  after that their views do not change
-//	L6  and no rumor is being spread
-//	L7  a goodbye is heard, and confirmed
-//	E5  a cluster at rest sends its probes and nothing else
+// underWay is how long a packet that was sent before the faults ended may still be on its way, held
+// back by a link or behind a frame that was repeated.
+const underWay = 40 * time.Second
+
+// run ends all faults but those of the leftovers, which last for ever. The rest of the cluster, its core, must
+// agree within a limit, and again after new writes and messages. Then it must have lost nothing, and come to rest.
 func (lv *liveness) run() {
 	lv.tale.fault("all faults end; left behind: %v", lv.s.Leftovers)
 	lv.faults.end()
-	lv.agreement.divide()
-	core := lv.agreement.core
 	lv.abandon()
-	for _, slot := range core {
-		lv.mend(slot)
+	for i, slot := range lv.roster.slots {
+		if !lv.s.leavesBehind(i) {
+			lv.core = append(lv.core, slot)
+			lv.mend(slot)
+		}
 	}
 	lv.roster.tellSeeds()
-	limit := lv.s.healLimit()
-	begun := lv.c.Now()
-	failed := check.Invariant(0)
-	if !lv.await(limit, func() bool { failed = lv.agreement.broken(); return failed == 0 }) {
-		lv.agreement.accuse(failed, limit)
+	limit, begun := lv.s.healLimit(), lv.c.Now()
+	if !lv.agrees(limit) {
 		return
 	}
 	lv.healed = lv.c.Now() - begun
 	lv.tale.fault("the core agrees")
-	lv.discovery.offerOne(core[0])
-	if !lv.await(limit-lv.healed+lv.s.patience(), func() bool { return !lv.oracle.Unsettled(core, nil) }) && lv.goesOn() {
-		lv.oracle.Unsettled(core, lv.violated)
+	lv.discovery.offerOne(lv.core[0])
+	if !lv.settles(limit - lv.healed + lv.s.patience()) {
+		return
 	}
-	if lv.goesOn() && lv.discovery.settle(core, limit-lv.healed) && lv.promises.kept(core) {
-		lv.stays(core)
+	lv.discovery.end()
+	lv.workload.put(lv.pick(0), "last", 16)
+	if !lv.pass(max(underWay, lv.s.patience(), lv.s.backlog()-lv.healed)) || !lv.settles(lv.s.patience()) || !lv.agrees(limit) {
+		return
 	}
+	if lv.talk.said.Any() && !lv.hearsLastMessages() {
+		return
+	}
+	lv.oracle.End(lv.core)
+	if lv.goesOn() && lv.rests() {
+		lv.crashOne()
+		lv.partsWithOne()
+	}
+}
+
+// pick returns a node of the core, which follows from the random seed and a number.
+func (lv *liveness) pick(number uint64) int {
+	return lv.core[draw.Mix(uint64(lv.s.Seed)^number)%uint64(len(lv.core))]
+}
+
+// agrees waits for the inner invariants of the core. If a guarantee is broken too, that is what it reports.
+func (lv *liveness) agrees(limit time.Duration) bool {
+	for _, rule := range []check.Invariant{check.L2, check.L4, check.L6, check.S1} {
+		lv.checker.Noted(rule)
+	}
+	agreed := func() bool { _, _, what := lv.disagreement(); return what == "" }
+	if !lv.await(limit, agreed) && lv.goesOn() {
+		lv.oracle.Unsettled(lv.core, lv.violated)
+		rule, slot, what := lv.disagreement()
+		lv.checker.Fail(rule, slot, "after %v without faults %s", limit, what)
+	}
+	return lv.goesOn()
+}
+
+// settles waits until the oracle has nothing left to ask of the core.
+func (lv *liveness) settles(limit time.Duration) bool {
+	if !lv.await(limit, func() bool { return !lv.oracle.Unsettled(lv.core, nil) }) && lv.goesOn() {
+		lv.oracle.Unsettled(lv.core, lv.violated)
+	}
+	return lv.goesOn()
+}
+
+// hearsLastMessages makes each node that has published before publish once more, and one also an ordered and a
+// large message. When the oracle is content, nothing must be left to send (L6), and in the end nothing kept (B4).
+func (lv *liveness) hearsLastMessages() bool {
+	said, window := lv.talk.said, lv.s.config().talk.Window
+	lv.oracle.Healed()
+	speaker := lv.pick(1)
+	for _, slot := range lv.core {
+		if slot == speaker {
+			lv.talk.send(slot, 10, true)
+			lv.talk.send(slot, largeMin+int(uint64(lv.s.Seed)%(100<<10)), false)
+		}
+		if said.Spoke(slot) {
+			lv.talk.send(slot, 20, slot%2 == 0)
+		}
+	}
+	if !lv.settles(window + 2*lv.s.patience()) { // an ordered message waits for a lost one while that may be kept
+		return false
+	}
+	idle := func() bool { _, _, _, busy := said.Backlog(lv.core); return !busy }
+	if !lv.await(2*lv.s.patience(), idle) && lv.goesOn() {
+		slot, inFlight, queued, _ := said.Backlog(lv.core)
+		lv.checker.Fail(check.L6, slot, "%d own messages and %d bytes are under way, long after all was said", inFlight, queued)
+	}
+	if !lv.s.buggified(windowLong) && lv.pass(window+5*time.Second) { // to wait for a long one would double the run
+		for _, slot := range lv.core {
+			said.AtRest(slot)
+		}
+	}
+	return lv.goesOn()
 }
 
 // mend ends all faults of a node of the core, and starts it if it is down.
@@ -115,184 +170,68 @@ func (lv *liveness) abandon() {
 	}
 }
 
-// underWay is how long a packet that was sent before the faults ended may still be on its way, held
-// back by a link or behind a frame that was repeated.
-const underWay = 40 * time.Second
-
-// stays checks that a core which has agreed goes on agreeing, while one of its nodes writes.
-func (lv *liveness) stays(core []int) {
-	for _, rule := range []check.Invariant{check.L1, check.L2, check.L4, check.L6, check.S1} {
-		lv.checker.Noted(rule)
-	}
-	timing := lv.s.config().timing
-	rest := max(10*timing.ProbePeriod+2*timing.HealPeriod, underWay)
-	writer := core[draw.Mix(uint64(lv.s.Seed))%uint64(len(core))]
-	value := lv.workload.put(writer, "last", 16)
-	told := func() bool { return lv.told(core, writer, value) }
-	if !lv.await(rest+20*timing.GossipInterval+4*timing.SyncInterval, told) {
-		if lv.goesOn() {
-			lv.checker.Fail(check.L3, writer, "what it wrote last did not reach the core")
-		}
+// crashOne lets the oracle see a single failure in a cluster at rest.
+func (lv *liveness) crashOne() {
+	silence, victim := lv.s.bounds().Silence, lv.pick(3)
+	if silence == 0 || len(lv.core) < 4 {
 		return
 	}
-	lv.checker.Noted(check.L3)
-	if !lv.calmsDown(rest) {
-		return
-	}
-	// Nodes forget a dead member at their next heal period, so not at the same time. That is no
-	// disagreement.
-	failed := check.Invariant(0)
-	if !lv.await(rest+lv.s.healLimit(), func() bool { failed = lv.agreement.broken(); return failed == 0 }) {
-		if lv.goesOn() {
-			lv.checker.Fail(failed, core[0], "it was agreed, and is no more")
-		}
-		return
-	}
-	if !lv.promises.hearsOfEverything(core) {
-		return
-	}
-	lv.oracle.End(core)
-	if lv.goesOn() && lv.departures.keepsNobody(core) && lv.rests(core, timing) {
-		lv.departures.partsWithOne(lv.crashOne(core))
-	}
-}
-
-// crashOne lets the oracle see a single failure in a cluster at rest, and returns the other nodes.
-func (lv *liveness) crashOne(core []int) []int {
-	bounds := lv.s.bounds()
-	if bounds.Silence == 0 || len(core) < 4 {
-		return core
-	}
-	at := int(draw.Mix(uint64(lv.s.Seed)^3) % uint64(len(core)))
 	lv.checker.Faulty()
-	lv.c.Kill(core[at])
-	lv.pass(2*bounds.Silence + time.Second)
-	return slices.Delete(slices.Clone(core), at, at+1)
+	lv.c.Kill(victim)
+	lv.core = slices.DeleteFunc(lv.core, func(slot int) bool { return slot == victim })
+	lv.pass(2*silence + time.Second)
 }
 
-// calmsDown waits until no node of the core has changed its view for a while. A probe or a record
-// that was still under way may change it once.
-func (lv *liveness) calmsDown(while time.Duration) bool {
-	limit := lv.s.healLimit()
-	for begun := lv.c.Now(); lv.c.Now()-begun < limit; {
-		lv.flaps = 0
-		if !lv.pass(while) {
-			return false
-		}
-		if lv.flaps == 0 {
-			lv.checker.Noted(check.L5)
+// rests checks that a cluster without dead members comes to rest: it then sends only its probes, two packets a
+// node and period (E5). What was kept for repair, and deletions, cause more until they are forgotten.
+func (lv *liveness) rests() bool {
+	for slot := range lv.roster.spare {
+		if lv.c.StateOf(lv.core[0], slot) == member.Dead || len(lv.s.Leftovers) > 0 {
 			return true
 		}
 	}
-	lv.checker.Fail(check.L5, lv.roster.slots[0], "the core changed its mind %d times in %v, long after it had agreed", lv.flaps, while)
-	return false
-}
-
-// told reports whether all of the core have a write of metadata.
-func (lv *liveness) told(core []int, writer int, value string) bool {
-	for _, slot := range core {
-		if v, ok := lv.c.Machine(slot).Meta(lv.c.ID(writer), "last"); !ok || string(v) != value {
-			return false
-		}
-	}
-	return true
-}
-
-// rests checks that a complete cluster at rest sends only its probes, two packets a node and
-// period. Nodes that list a member as dead also send packets to reach it.
-func (lv *liveness) rests(core []int, timing core.Timing) bool {
-	if len(lv.s.Leftovers) > 0 || lv.promises.keepsForLong() { // pings with different hashes of the past cause further packets
-		return true
-	}
-	if lv.s.uses(Replay) || lv.s.uses(Slow) { // what arrives may be long out of date
-		return true
-	}
-	for _, slot := range core {
-		m := lv.c.Machine(slot)
-		if m.Health() > 0 {
-			return true
-		}
-		for i := range m.Len() {
-			if m.Member(i).Claim.State == member.Dead {
-				return true
-			}
-		}
-	}
-	if !lv.forgets(core, timing) {
-		return lv.goesOn()
-	}
-	began := lv.c.Now()
-	noise := lv.noise(len(core), timing)
-	// A node repeats what a member has missed once that answers its probe, which may take two rounds.
-	if noise != "" && lv.pass(time.Duration(2*len(core))*timing.ProbePeriod) {
-		noise = lv.noise(len(core), timing)
-	}
-	if noise != "" && lv.expired > began { // that is no rest: the members forget the value
-		return lv.rests(core, timing)
-	}
+	const periods = 20
+	cfg, nodes := lv.s.config(), uint64(len(lv.core))
 	lv.checker.Noted(check.E5)
-	if noise != "" && lv.goesOn() {
-		lv.checker.Fail(check.E5, core[0], "%s", noise)
+	for end := lv.c.Now() + cfg.talk.Window + lv.s.healLimit(); lv.goesOn(); {
+		before := lv.c.Stats()
+		lv.pass(periods * cfg.timing.ProbePeriod)
+		frames, packets := lv.c.Stats().Frames-before.Frames, lv.c.Stats().Packets-before.Packets
+		if frames <= 2*nodes && packets <= 2*(periods+1)*nodes { // each tests a stream now and then, by a ping and its ack
+			break
+		}
+		if lv.c.Now() > end {
+			lv.checker.Fail(check.E5, lv.core[0], "%d packets and %d frames in %d periods, long after the last write", packets, frames, periods)
+		}
 	}
 	return lv.goesOn()
 }
 
-// noise lets some probe periods pass, and says what the nodes have sent beside probes; empty if nothing.
-func (lv *liveness) noise(nodes int, timing core.Timing) string {
-	const periods = 20
-	before := lv.c.Stats()
-	lv.pass(periods * timing.ProbePeriod)
-	after := lv.c.Stats()
-	if frames := after.Frames - before.Frames; frames > uint64(2*nodes) { // each tests a stream now and then, by a ping and its ack
-		return fmt.Sprintf("%d frames sent by a cluster at rest", frames)
-	}
-	if packets, most := after.Packets-before.Packets, uint64(2*(periods+1)*nodes); packets > most {
-		return fmt.Sprintf("%d packets in %d periods of rest, at most %d", packets, periods, most)
-	}
-	return ""
-}
-
-// forgets waits until no node of the core has deletions of shared facts to forget, since members
-// exchange further packets until then. It reports whether that took no longer than some rounds.
-func (lv *liveness) forgets(core []int, timing core.Timing) bool {
-	for range 300 {
-		if !slices.ContainsFunc(core, func(slot int) bool { return lv.c.Machine(slot).SharedForgetting() }) {
-			return true
-		}
-		if !lv.pass(timing.ProbePeriod) {
-			return false
-		}
-	}
-	return false
-}
-
-// stepped counts changes in the view of a core node.
-func (lv *liveness) stepped(slot int, out *core.Output) {
-	if !lv.over {
+// partsWithOne makes a node of the core leave, and checks that the others hear and confirm its goodbye at once (L7).
+func (lv *liveness) partsWithOne() {
+	if len(lv.core) < 2 {
 		return
 	}
-	for i := range out.Events {
-		lv.flap(slot, &out.Events[i])
+	leaver, in := lv.pick(2), new(core.Leave)
+	lv.acked = 0
+	lv.oracle.Disturbed(time.Hour)
+	lv.c.Step(leaver, in)
+	heard := func() bool {
+		return lv.acked > 0 && !slices.ContainsFunc(lv.core, func(slot int) bool { return lv.c.StateOf(slot, leaver) != member.Left })
+	}
+	timing := lv.s.config().timing
+	limit := 10*time.Second + 20*timing.GossipInterval + 4*timing.SyncInterval
+	lv.checker.Noted(check.L7)
+	if !lv.await(limit, heard) && lv.goesOn() {
+		lv.checker.Fail(check.L7, leaver, "its graceful leave of %v is confirmed by %d of %d, or unknown to some", limit, lv.acked, in.Asked)
 	}
 }
 
-func (lv *liveness) flap(slot int, e *core.Event) {
-	switch e.Kind {
-	case effect.SharedExpired:
-		lv.expired = lv.c.Now()
-	case effect.MemberSuspected, effect.MemberDied, effect.MemberRefuted, effect.MemberJoined:
-		i := lv.roster.nodes[slot]
-		if !slices.ContainsFunc(lv.s.Leftovers, func(l Leftover) bool { return l.Node == i+1 }) && !lv.newsAgain(e.ID) {
-			lv.flaps++
+// stepped notes the confirmations of a goodbye.
+func (lv *liveness) stepped(out *core.Output) {
+	for i := range out.Events {
+		if e := &out.Events[i]; e.Kind == effect.LeaveAcked {
+			lv.acked = e.Count
 		}
 	}
-}
-
-// newsAgain reports whether a leftover still sends packets while dead members are forgotten within
-// minutes, or to make room. A node that has forgotten the leftover learns of it as a new member each time.
-func (lv *liveness) newsAgain(id member.NodeID) bool {
-	slot, known := lv.c.Index(id)
-	return known && (lv.s.buggified(shortRetention) || lv.s.buggified(tightMembers)) && slices.ContainsFunc(lv.s.Leftovers, func(l Leftover) bool {
-		return l.As == "deaf" && lv.roster.slots[l.Node-1] == slot
-	})
 }

@@ -11,7 +11,7 @@ import (
 // it seems to.
 type Mark uint8
 
-// The marks.
+// The marks. Their number cannot change, since it is the size of [Marks].
 const (
 	markRevived Mark = iota
 	markSkipped
@@ -28,7 +28,7 @@ const (
 	markGoodbye
 	markRetired
 	markRejoined
-	markStream
+	markUnsaved
 	markGeneration
 	markDeleted
 	markUnproven
@@ -47,29 +47,19 @@ const (
 	markEnd
 )
 
-// Later marks. They are not in [Marks], since the size of an exported array cannot change.
-const (
-	markUnsaved = markEnd + iota
-	markLaterEnd
-)
-
-// laterMarks counts the marks from markEnd on.
-type laterMarks [markLaterEnd - markEnd]uint64
-
-var markNames = [markLaterEnd]string{
+var markNames = [markEnd]string{
 	markRevived: "refuted after being declared dead", markSkipped: "an incarnation skipped",
 	markRepaired: "anti-entropy repaired metadata", markRelayed: "a relay used",
 	markOutdated: "rollback detected", markNameConflict: "name conflict", markNameResolved: "name conflict resolved",
 	markPaused: "pause noticed", markForgotten: "member forgotten", markUnhealthy: "local health at its worst",
 	markJoinFailed: "join failed", markJoinRefused: "join refused", markGoodbye: "goodbye confirmed",
-	markRetired: "member retired", markRejoined: "back in a later epoch", markStream: "stream used",
+	markRetired: "member retired", markRejoined: "back in a later epoch", markUnsaved: "crash with a hung disk",
 	markGeneration: "tombstones collected", markDeleted: "metadata deleted", markUnproven: "accusation without a signed record",
 	markNotMember: "sender listed as gone", markCapped: "member table full", markVoid: "metadata of an earlier epoch",
 	markDamaged: "malformed payload", markPulled: "anti-entropy repaired a message",
 	markPulledLarge: "chunked message completed after loss", markHeld: "ordered message held",
 	markPassedOn: "span delegated again", markMissed: "message given up and reported", markLazy: "eager turned lazy",
 	markRefused: "publisher held back", markAnswered: "query answered",
-	markUnsaved: "crash with a hung disk",
 }
 
 // String says what happened.
@@ -101,7 +91,7 @@ type marker struct {
 	*play
 	roster *roster
 
-	marks [markLaterEnd]uint64
+	marks Marks
 	dead  map[[2]int]bool // [node, member]: lists it as dead
 }
 
@@ -115,9 +105,6 @@ func (mk *marker) stepped(slot int, out *core.Output) {
 	}
 	for i := range out.Packets {
 		p := &out.Packets[i]
-		if p.Lane == core.Stream && !p.Knock {
-			mk.marks[markStream]++
-		}
 		if len(p.Payload) > 0 && wire.Type(p.Payload[0]) == wire.TypePingReq {
 			mk.marks[markRelayed]++
 		}

@@ -1,6 +1,8 @@
 package swarm
 
 import (
+	"strconv"
+	"strings"
 	"time"
 
 	"github.com/hearsay-gossip/hearsay/internal/oracle"
@@ -30,10 +32,11 @@ type play struct {
 	oracle  *oracle.Oracle
 	opts    Options
 
-	begun time.Time // by Options.Clock, if there is a bound
-	over  bool      // the safety phase has ended
-	cut   bool      // Options.Stop said so
-	slow  bool      // it took longer than Options.Patience
+	begun  time.Time // by Options.Clock, if there is a bound
+	values int       // written so far
+	over   bool      // the safety phase has ended
+	cut    bool      // Options.Stop said so
+	slow   bool      // it took longer than Options.Patience
 }
 
 // after calls f when d has passed, unless the safety phase is over by then.
@@ -45,8 +48,12 @@ func (p *play) after(d time.Duration, f func()) {
 	})
 }
 
-// endSafety ends the first phase of the run.
-func (p *play) endSafety() { p.over = true }
+// newValue returns a value that no node has written yet, of some size or as long as its number needs.
+func (p *play) newValue(size int) string {
+	p.values++
+	value := strconv.Itoa(p.values) + "."
+	return value + strings.Repeat("v", max(size-len(value), 0))
+}
 
 // piece is the virtual time between two checks for violations.
 const piece = 250 * time.Millisecond

@@ -23,7 +23,6 @@ type Result struct {
 	Healed    time.Duration // how long the liveness phase needed to agree
 	Missed    uint64        // messages that a member reported as missed although their origin went on
 
-	later laterMarks
 	tally oracle.Tally
 }
 

@@ -19,20 +19,18 @@ type run struct {
 	metadata *check.Metadata
 	said     *check.Messages
 
-	roster     *roster
-	meddler    *meddler
-	disks      *disks
-	faults     *faults
-	marker     *marker
-	damage     *damage
-	talk       *talk
-	sharing    *sharing
-	discovery  *discovery
-	workload   *workload
-	departures *departures
-	promises   *promises
-	liveness   *liveness
-	witness    *witness
+	roster    *roster
+	meddler   *meddler
+	disks     *disks
+	faults    *faults
+	marker    *marker
+	damage    *damage
+	talk      *talk
+	sharing   *sharing
+	discovery *discovery
+	workload  *workload
+	liveness  *liveness
+	witness   *witness
 }
 
 // Run plays a schedule. The same schedule gives the same result, unless Options.Patience or
@@ -93,25 +91,21 @@ func (r *run) connect(cfg config) {
 	r.disks = &disks{play: p, roster: r.roster, discovery: r.discovery, marker: r.marker, hung: make(map[int]*hang)}
 	r.faults = &faults{
 		play: p, roster: r.roster, tale: tale, meddler: r.meddler, paths: paths, disks: r.disks,
-		said: r.said, discovery: r.discovery, slowUntil: make(map[int]time.Duration),
+		discovery: r.discovery, slowUntil: make(map[int]time.Duration),
 	}
 	r.witness = &witness{play: p, roster: r.roster, paths: paths, faults: r.faults, discovery: r.discovery}
 	p.oracle = oracle.New(r.witness, slots, p.s.bounds(), p.violated)
 
-	values := new(values)
 	r.talk = &talk{
 		play: p, roster: r.roster, marker: r.marker, said: r.said,
 		replies: make(map[reply]bool), mended: make([]uint64, slots),
 	}
-	r.sharing = newSharing(p, r.roster, values)
-	r.workload = &workload{play: p, roster: r.roster, values: values, talk: r.talk, sharing: r.sharing, discovery: r.discovery}
+	r.sharing = newSharing(p, r.roster)
+	r.workload = &workload{play: p, roster: r.roster, talk: r.talk, sharing: r.sharing, discovery: r.discovery}
 
-	r.departures = &departures{play: p, roster: r.roster, gone: make(map[[2]int]moment), acked: make([]int, slots)}
-	r.promises = &promises{play: p, roster: r.roster, said: r.said, faults: r.faults, talk: r.talk}
 	r.liveness = &liveness{
-		play: p, roster: r.roster, tale: tale, faults: r.faults, sharing: r.sharing, workload: r.workload,
-		departures: r.departures, promises: r.promises, discovery: r.discovery,
-		agreement: &agreement{play: p, roster: r.roster, metadata: r.metadata, sharing: r.sharing},
+		play: p, roster: r.roster, tale: tale, faults: r.faults, metadata: r.metadata, talk: r.talk,
+		workload: r.workload, discovery: r.discovery,
 	}
 }
 
@@ -184,8 +178,8 @@ func (r *run) finish() *Result {
 	res := &Result{
 		Violation: r.checker.Violation(), Slow: r.slow, Cut: r.cut,
 		Hash: r.c.Hash(), Time: r.c.Now(), NodeTime: r.roster.up,
-		Marks: Marks(r.marker.marks[:markEnd]), later: laterMarks(r.marker.marks[markEnd:]),
-		Stats: r.c.Stats(), Healed: r.liveness.healed, Missed: r.promises.missed, tally: r.oracle.Tally,
+		Marks: r.marker.marks,
+		Stats: r.c.Stats(), Healed: r.liveness.healed, Missed: r.talk.missed, tally: r.oracle.Tally,
 	}
 	for i := range res.Checks {
 		res.Checks[i] = r.checker.Checks(check.Invariant(i))
@@ -205,7 +199,6 @@ func (r *run) Started(slot int, now time.Duration, epoch member.Epoch) {
 	r.said.Started(slot, now, epoch)
 	r.oracle.Started(slot, r.roster.data[slot])
 	r.sharing.started(slot)
-	r.departures.started(slot)
 	r.talk.started(slot)
 	if r.opts.Watch != nil {
 		r.opts.Watch.Started(slot, now, epoch)
@@ -241,8 +234,7 @@ func (r *run) Stepped(slot int, now time.Duration, out *core.Output) {
 	r.discovery.stepped(slot, out)
 	r.damage.stepped(slot)
 	r.marker.stepped(slot, out)
-	r.departures.stepped(slot, out)
-	r.liveness.stepped(slot, out)
+	r.liveness.stepped(out)
 	if r.checker.Violation() != nil {
 		panic(ended{})
 	}

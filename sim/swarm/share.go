@@ -14,7 +14,6 @@ import (
 type sharing struct {
 	*play
 	roster *roster
-	values *values
 
 	writing  bool          // a write is under way
 	skew     time.Duration // the most by which a clock is wrong
@@ -30,8 +29,8 @@ type call struct {
 	visible *core.Confirm // nil if it waits for copies
 }
 
-func newSharing(p *play, r *roster, values *values) *sharing {
-	sh := &sharing{play: p, roster: r, values: values, skew: time.Second, editions: make([]uint64, p.c.Len()), calls: make([][]call, p.c.Len())}
+func newSharing(p *play, r *roster) *sharing {
+	sh := &sharing{play: p, roster: r, skew: time.Second, editions: make([]uint64, p.c.Len()), calls: make([][]call, p.c.Len())}
 	for _, f := range p.s.Faults {
 		if f.Op == Skew {
 			sh.skew = max(sh.skew, time.Second+(time.Duration(f.Count)*time.Second).Abs())
@@ -57,7 +56,7 @@ func (sh *sharing) write(slot int, act *Write) {
 		sh.c.Step(slot, &in)
 		dot = in.Dot
 	} else {
-		w.Value, w.TTL, w.Lease = sh.values.next(act.Len), time.Duration(act.For), act.Lease
+		w.Value, w.TTL, w.Lease = sh.newValue(act.Len), time.Duration(act.For), act.Lease
 		in := core.Write{Change: facts.Change{Key: w.Key, Value: w.Value, TTL: w.TTL, Lease: w.Lease}}
 		sh.c.Step(slot, &in)
 		dot = in.Dot
@@ -103,9 +102,4 @@ func (sh *sharing) stepped(slot int) {
 		}
 		return true
 	})
-}
-
-// agree reports whether nodes know of the same shared writes.
-func (sh *sharing) agree(nodes []int) bool {
-	return !slices.ContainsFunc(nodes, func(slot int) bool { return sh.c.Machine(slot).SharedRoots() != sh.c.Machine(nodes[0]).SharedRoots() })
 }

@@ -72,15 +72,10 @@ func (s *Schedule) weight() int {
 
 func (h *shrinker) spent() bool { return h.runs >= h.opts.Runs || h.ctx.Err() != nil }
 
-// keepsSeed reports whether the core keeps a seed, see [drawing.leftovers].
-func (s *Schedule) keepsSeed() bool {
-	return !slices.ContainsFunc(s.Leftovers, func(l Leftover) bool { return l.Node == 1 })
-}
-
 // try keeps a candidate if it still fails in the same way. A core without a seed may fail for that
 // reason alone, so a schedule never loses it.
 func (h *shrinker) try(candidate *Schedule) bool {
-	if h.spent() || candidate.Validate() != nil || h.best.keepsSeed() && !candidate.keepsSeed() {
+	if h.spent() || candidate.Validate() != nil || candidate.leavesBehind(0) && !h.best.leavesBehind(0) {
 		return false
 	}
 	h.runs++

@@ -43,12 +43,11 @@ type Total struct {
 	Steps              uint64
 	Missed             uint64 // messages, see [Result]
 
-	later laterMarks
 	tally oracle.Tally
 }
 
-// Reached returns how often each mark was reached, indexed by [Mark]. It has more marks than [Marks].
-func (t *Total) Reached() []uint64 { return slices.Concat(t.Marks[:], t.later[:]) }
+// Reached returns how often each mark was reached, indexed by [Mark].
+func (t *Total) Reached() []uint64 { return slices.Clone(t.Marks[:]) }
 
 // Guarantee says in how many runs the oracle has checked one of the guarantees of docs/guarantees.md.
 type Guarantee struct {
@@ -162,9 +161,6 @@ func (t *Total) add(s *Schedule, r *Result, twice bool) {
 	t.Missed += r.Missed
 	t.Marks.Add(&r.Marks)
 	t.tally.Add(&r.tally)
-	for i := range t.later {
-		t.later[i] += r.later[i]
-	}
 	for i := range t.Checks {
 		t.Checks[i] += r.Checks[i]
 	}

@@ -22,6 +22,7 @@ type talk struct {
 	said   *check.Messages
 
 	sends   uint64
+	missed  uint64 // reported as missed, though their origin went on
 	replies map[reply]bool
 	mended  []uint64 // of each slot: messages that it had to pull, so far
 }
@@ -50,8 +51,8 @@ func (t *talk) started(slot int) {
 	t.mended[slot] = 0
 }
 
-// send publishes one message, and returns its number, 0 if it was refused.
-func (t *talk) send(slot, size int, ordered bool) uint64 {
+// send publishes one message, unless the node refuses it.
+func (t *talk) send(slot, size int, ordered bool) {
 	t.sends++
 	in := core.Publish{Topic: "t", Payload: payload(t.sends, size), Ordered: ordered}
 	t.said.Publishing(slot)
@@ -63,7 +64,6 @@ func (t *talk) send(slot, size int, ordered bool) uint64 {
 	if errors.Is(in.Err, broadcast.ErrBackpressure) {
 		t.marker.count(markRefused, 1)
 	}
-	return in.Seq
 }
 
 func (t *talk) ask(slot, size int) {
@@ -87,7 +87,11 @@ func (t *talk) stepped(slot int, out *core.Output) {
 			}
 		case effect.MessageMissed:
 			t.marker.count(markMissed, 1)
-			t.oracle.Missed(slot, t.roster.indexOf(e.ID), e.Count)
+			origin := t.roster.indexOf(e.ID)
+			t.oracle.Missed(slot, origin, e.Count)
+			if t.c.Machine(origin) != nil && t.c.Epoch(origin) == e.Epoch {
+				t.missed += uint64(e.Count)
+			}
 		case effect.MessageReceived:
 			t.oracle.Received(slot, binary.BigEndian.Uint64(e.Value))
 			if pulled := t.c.Machine(slot).Broadcasts().Repaired; pulled > t.mended[slot] {

@@ -70,7 +70,7 @@ func (w *witness) Link(a, b int) oracle.Link {
 // impaired reports whether a node is frozen, slow, or left behind in the liveness phase.
 func (w *witness) impaired(slot int) bool {
 	if w.over {
-		return slices.ContainsFunc(w.s.Leftovers, func(l Leftover) bool { return l.Node == w.roster.nodes[slot]+1 })
+		return w.s.leavesBehind(w.roster.nodes[slot])
 	}
 	return w.c.Paused(slot) || w.c.Now() < w.faults.slowUntil[slot]
 }

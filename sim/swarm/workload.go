@@ -6,7 +6,6 @@ import "github.com/hearsay-gossip/hearsay/core"
 type workload struct {
 	*play
 	roster    *roster
-	values    *values
 	talk      *talk
 	sharing   *sharing
 	discovery *discovery
@@ -44,13 +43,12 @@ func (wl *workload) act(w *Write) {
 	}
 }
 
-// put makes a node write metadata, and returns the value.
-func (wl *workload) put(slot int, key string, size int) string {
-	value := wl.values.next(size)
+// put makes a node write metadata.
+func (wl *workload) put(slot int, key string, size int) {
+	value := wl.newValue(size)
 	in := core.Put{Key: key, Value: []byte(value)}
 	wl.c.Step(slot, &in)
 	if in.Err == nil {
 		wl.oracle.Put(slot, key, value)
 	}
-	return value
 }
