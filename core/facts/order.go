@@ -107,7 +107,15 @@ func (d *order) hasGap(o *origin) (gap, alive bool) {
 		return false, false
 	}
 	start, alive := d.cfg.Start(o.id, o.epoch)
-	return len(o.known) > 1 || alive && o.known[0].After > start, alive
+	return len(o.known) > 1 || alive && !o.begun && o.known[0].After > start, alive
+}
+
+// onAgreement notes that a peer knows the same writes as this node, so its first one is here. Its record may
+// name another start: that of an earlier process in the same epoch, of which it does not know.
+func (d *order) onAgreement(peer member.NodeID) {
+	for _, s := range d.open {
+		s.begun = s.begun || s.id == peer && len(s.known) > 0
+	}
 }
 
 // onMember lets the gap of a writer count that has returned, or is met after a restart of this node.

@@ -35,6 +35,8 @@ type origin struct {
 	// met: since this node started, it has seen the writer alive in this epoch. Otherwise this node may
 	// have restarted during a partition, and not have met the writer yet.
 	met bool
+	// begun: the writer has shown that the first known write is its first one; see [order.onAgreement].
+	begun bool
 	// missed is when a round first found that the writer of leases is no member; 0: it is one.
 	missed member.Time
 	// saved is nil until [Store.Changes] has seen the origin.

@@ -70,7 +70,9 @@ func (w *own) noteLater(closed runs) runs {
 // must begin a new one. It must if its present epoch or a later one is closed, or if another process
 // of the node has written in the same epoch.
 func (s *Store) Outdated() (member.Epoch, bool) {
-	return max(s.own.epoch, s.own.later), s.own.conflict || s.own.known.top() > s.own.seq || s.own.later > s.own.epoch
+	own := &s.own
+	foreign := len(own.known) > 0 && (own.known[0].After < own.first || own.known.top() > own.seq)
+	return max(own.epoch, own.later), own.conflict || foreign || own.later > own.epoch
 }
 
 // noteWrites checks writes that come from another member or from the disk. If some of them are from

@@ -137,6 +137,7 @@ func (s *Store) CaughtUp() { s.readers.release() }
 // same values. If they do not, an audit finds the entries that differ.
 func (s *Store) onAgreement(now member.Time, from effect.Peer, content uint64) {
 	s.context.agreed++
+	s.order.onAgreement(from.ID)
 	if s.keys.garbage > 0 {
 		s.round.absent.onAgreement(from.ID)
 	}

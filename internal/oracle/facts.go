@@ -230,6 +230,7 @@ func (o *Oracle) inOrder(r *run) {
 		case gap == nil:
 			o.checked(Order)
 		case o.except(WriterGone, o.nodes[w.by.node].run != w.by || o.c.Lists(r.node, w.by.node) != Alive):
+		case o.except(WriterRewound, o.nodes[w.by.node].rewound):
 		default:
 			o.failf(Order, r.node, "it is current, and shows %v without an earlier one of that writer, %v", w, gap)
 		}

@@ -64,6 +64,7 @@ const (
 	SlowSource
 	Restarted
 	WriterGone
+	WriterRewound
 	NoLongerCounts
 	ArrivesInPart
 	Founder
@@ -79,12 +80,13 @@ var Exceptions = [...]struct {
 	Guarantee int
 	Words     string
 }{
-	Expulsion:        {1, "Its writer is expelled, or all its holders are away during an expulsion"},
+	Expulsion:        {1, "Its writer is expelled, or all its holders stay away"},
 	ReplacedByUnseen: {1, "A later write replaced it"},
 	DeletionLost:     {2, "All members that had the deletion lose their data"},
 	SlowSource:       {3, "A member is receiving from a slow writer"},
 	Restarted:        {4, "The member has restarted since"},
 	WriterGone:       {5, "The writer is gone"},
+	WriterRewound:    {5, "The writer has restarted with a clock that went back"},
 	NoLongerCounts:   {6, "Members that no longer count"},
 	ArrivesInPart:    {6, "A slow member's KV writes have arrived in part"},
 	Founder:          {7, "An agent founds a cluster"},

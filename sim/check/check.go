@@ -33,7 +33,7 @@ const (
 )
 
 // The invariants of facts, see [Facts], of messages, see [Messages], and those
-// that a runner checks.
+// that a runner checks. The swarm reports guarantees in place of L1, L3 and L5.
 const (
 	C1 Invariant = invariants + iota
 	C3

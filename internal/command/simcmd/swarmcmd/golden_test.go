@@ -23,7 +23,7 @@ func TestGoldens(t *testing.T) {
 	testsize.Large(t)
 	dir := t.TempDir()
 	broken := victim(t, dir, "never-refute")
-	found := filepath.Join(dir, "L1-5.json")
+	found := filepath.Join(dir, "G9-5.json")
 	for _, tt := range []struct {
 		name string
 		run  func(t *testing.T, args ...string) (string, error)
