@@ -141,9 +141,11 @@ func (o *Oracle) smallerSides() {
 // stayCurrent checks that nodes with sound links to each other are current if they are most of the members,
 // whatever is wrong with one other.
 func (o *Oracle) stayCurrent(group []int) {
+	// If all of them have restarted, they may not know who has left since their disks were written.
+	informed := slices.ContainsFunc(group, func(i int) bool { return o.nodes[i].run.settled > 0 })
 	members := 0
 	for _, n := range o.nodes {
-		if n.counts {
+		if n.counts || !informed && n.left != nil {
 			members++
 		}
 	}

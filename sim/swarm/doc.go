@@ -47,7 +47,7 @@
 //
 //	witness.go    witness: gives the oracle the truth, and what readers are shown
 //
-//	liveness.go   liveness: the second phase; agreement.go: whether the nodes without faults agree
+//	liveness.go   liveness: the second phase
 //
 //	result.go     Result: what a run showed
 //	run.go        Run: connects the parts, and tells them what nodes do
