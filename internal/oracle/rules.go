@@ -61,6 +61,7 @@ const (
 	Expulsion Exception = iota
 	ReplacedByUnseen
 	DeletionLost
+	LeaseRenewed // needs more deletions than any driver makes, so it excuses nothing
 	SlowSource
 	Restarted
 	WriterGone
@@ -83,6 +84,7 @@ var Exceptions = [...]struct {
 	Expulsion:        {1, "Its writer is expelled, or all its holders stay away"},
 	ReplacedByUnseen: {1, "A later write replaced it"},
 	DeletionLost:     {2, "All members that had the deletion lose their data"},
+	LeaseRenewed:     {2, "A lease returns if its writer was cut off and retired"},
 	SlowSource:       {3, "A member is receiving from a slow writer"},
 	Restarted:        {4, "The member has restarted since"},
 	WriterGone:       {5, "The writer is gone"},
