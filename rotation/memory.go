@@ -20,6 +20,8 @@ type saved struct {
 	// return; see absent.go. Awaited is ordered by ID.
 	Enrolled nodeSet   `json:"enrolled,omitempty"`
 	Awaited  []awaited `json:"awaited,omitempty"`
+	// Passed is the first clean key that the node has had itself. A member that was away since lists no later one.
+	Passed seal.KeyID `json:"passed,omitzero"`
 	// Synced: the node has had the data of its cluster, in this run or an earlier one.
 	Synced bool `json:"synced,omitempty"`
 }

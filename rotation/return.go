@@ -87,7 +87,7 @@ func (m *machine) lastKeys() []seal.KeyID {
 	return m.ring.KeyIDs()
 }
 
-// missed reports whether a note tells of an expulsion that this node has not been through: it has
+// missed reports whether a note tells of an expulsion that this node has not been through: it has had
 // no clean key, or it has stopped before it removed the leaked ones.
 func (m *machine) missed(n *note) bool {
 	if n.Proofs == nil {
@@ -95,7 +95,8 @@ func (m *machine) missed(n *note) bool {
 	}
 	clean := func(id seal.KeyID) bool { return slices.Contains(n.Clean, id) }
 	leaked := func(id seal.KeyID) bool { return m.isLeaked(id) && !clean(id) }
-	return len(n.Clean) > 0 && (!slices.ContainsFunc(m.lastKeys(), clean) || slices.ContainsFunc(m.lastKeys(), leaked))
+	passed := clean(m.Passed) || slices.ContainsFunc(m.lastKeys(), clean)
+	return len(n.Clean) > 0 && (!passed || slices.ContainsFunc(m.lastKeys(), leaked))
 }
 
 // noteFor returns the note about a key for a node. It is nil if this member may lack the data, or an expulsion is unfinished.
@@ -134,6 +135,9 @@ func (m *machine) noteClean() {
 	}
 	if len(m.Clean) > cleanMax {
 		m.Clean = slices.Delete(m.Clean, 1, 1+len(m.Clean)-cleanMax)
+	}
+	if i := slices.IndexFunc(m.Clean, m.has); i >= 0 && !slices.Contains(m.Clean, m.Passed) {
+		m.Passed = m.Clean[i]
 	}
 }
 

@@ -313,6 +313,32 @@ func TestAnExpulsionBeforeALostKeyCostsNoWrite(t *testing.T) {
 	})
 }
 
+// The member that starts first with the new key has missed a rotation, so its clean keys lack the last key of the others.
+func TestAStaleMemberThatStartsFirstAfterALostKeyCostsNoWrite(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newCluster(t, 4)
+		first, stale := c.nodes[0], c.nodes[1]
+		first.expel(t, Order{Members: Members{"n3"}})
+		c.stop(3, false)
+		time.Sleep(10 * time.Second)
+		c.stop(1, true)
+		first.rotate(t)
+		first.put(t, "meanwhile")
+		time.Sleep(10 * time.Second)
+		c.stop(0, false)
+		c.stop(2, false)
+		c.restartWith(seal.Key{7}, stale)
+		time.Sleep(holdMax + lookEvery)
+		first.write(stale.Ring())
+		c.start(0)
+		c.awaitLive(2, first, stale)
+		time.Sleep(10 * time.Second)
+		if !first.knows("meanwhile") || !stale.knows("meanwhile") {
+			t.Error("the member with the newest data has given it up")
+		}
+	})
+}
+
 func TestAHeldNodeBelievesAMemberOfRelease04ThatHasTheKey(t *testing.T) {
 	for _, expulsion := range []bool{false, true} {
 		synctest.Test(t, func(t *testing.T) {
