@@ -292,7 +292,7 @@ func (k *Keyring) publish() error {
 func (k *Keyring) Look() {
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	if k.machine.held != nil && !k.restarts && time.Since(k.started) >= holdMax {
+	if k.machine.held != nil && !k.machine.strayed && time.Since(k.started) >= holdMax {
 		k.cfg.Logger.Warn("no member has said whether one was expelled while this node was away; it goes on with the new key and keeps its shared facts")
 		_ = k.enter(k.machine.ring, installed, &note{}) // it publishes a failure
 	}

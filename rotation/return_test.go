@@ -339,6 +339,32 @@ func TestAStaleMemberThatStartsFirstAfterALostKeyCostsNoWrite(t *testing.T) {
 	})
 }
 
+func TestAHeldNodeThatWasToldOfAnExpulsionWaitsForItsDisk(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newCluster(t, 3)
+		first, away := c.nodes[0], c.nodes[1]
+		time.Sleep(10 * time.Second)
+		c.stop(1, false)
+		first.expel(t, Order{Members: Members{"n2"}, Without: Members{"n1"}})
+		c.wall(func(a, b int) bool { return a == 0 || b == 0 })
+		c.nodes[2].put(t, "after")
+		c.start(1)
+		c.await("the write", func() bool { return away.knows("after") })
+		c.stop(1, false)
+		c.wall(nil)
+		away.write(first.Ring())
+		away.breakDisk(errors.New("no space left"))
+		c.start(1)
+		time.Sleep(2 * holdMax)
+		away.breakDisk(nil)
+		c.awaitLive(2, first, away)
+		time.Sleep(10 * time.Second)
+		if first.knows("after") {
+			t.Error("the write of the expelled node is in")
+		}
+	})
+}
+
 func TestAHeldNodeBelievesAMemberOfRelease04ThatHasTheKey(t *testing.T) {
 	for _, expulsion := range []bool{false, true} {
 		synctest.Test(t, func(t *testing.T) {
