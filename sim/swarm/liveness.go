@@ -53,7 +53,7 @@ func (lv *liveness) run() {
 	lv.healed = lv.c.Now() - begun
 	lv.tale.fault("the core agrees")
 	lv.discovery.offerOne(lv.core[0])
-	if !lv.settles(limit - lv.healed + lv.s.patience()) {
+	if !lv.settles(max(limit-lv.healed, 0) + lv.s.patience()) {
 		return
 	}
 	lv.discovery.end()
@@ -84,6 +84,10 @@ func (lv *liveness) agrees(limit time.Duration) bool {
 	agreed := func() bool { _, _, what := lv.disagreement(); return what == "" }
 	if !lv.await(limit, agreed) && lv.goesOn() {
 		lv.oracle.Unsettled(lv.core, lv.violated)
+		lapses := lv.s.buggified(forgetSoon) // each node retires a member only when it has missed it for that long itself
+		if (lapses && lv.await(lv.s.bounds().Forget, agreed)) || !lv.goesOn() {
+			return lv.goesOn()
+		}
 		rule, slot, what := lv.disagreement()
 		lv.checker.Fail(rule, slot, "after %v without faults %s", limit, what)
 	}
