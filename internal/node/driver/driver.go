@@ -42,7 +42,7 @@ type Driver struct {
 
 	members    atomic.Pointer[membership.Snapshot]
 	published  atomic.Pointer[publishedFacts]
-	factsClock atomic.Pointer[factsClock]
+	factsClock factsClock
 	freshness  publishedFreshness
 	ready      atomic.Bool // see Ready
 	joined     latch       // see Joined

@@ -2,6 +2,7 @@ package driver
 
 import (
 	"context"
+	"sync/atomic"
 	"time"
 
 	"github.com/hearsay-gossip/hearsay/core"
@@ -59,35 +60,38 @@ func (r replica) SharedNow() (sorted.View[*facts.Entry], uint64) {
 	if !p.expiring {
 		return p.facts, 0
 	}
-	return p.facts, uint64(max(r.factsClock.Load().read(r.base), 0) / int64(time.Millisecond))
+	return p.facts, uint64(max(r.factsClock.read(r.base), 0) / int64(time.Millisecond))
 }
 
 // SharedTime returns the time by which values expire.
-func (r replica) SharedTime() time.Time { return time.Unix(0, r.factsClock.Load().read(r.base)) }
+func (r replica) SharedTime() time.Time { return time.Unix(0, r.factsClock.read(r.base)) }
 
 // factsClock lets readers tell the time by which facts expire, without asking the loop.
 type factsClock struct {
-	zero int64 // what it showed at time 0 of the machine, in nanoseconds since 1970
-	host bool  // it is the wall clock of this host, since that agrees with the other members
+	// zero is what it showed at time 0 of the machine, in nanoseconds since 1970. Its lowest bit is hostBit.
+	zero atomic.Int64
 }
+
+// hostBit says that it is the wall clock of this host, since that agrees with the other members.
+const hostBit = 1
 
 // read returns the time in nanoseconds since 1970. base is time 0 of the machine.
 func (c *factsClock) read(base time.Time) int64 {
-	now := time.Now()
-	wall := c.zero + int64(now.Sub(base))
-	if c.host && time.Duration(now.UnixNano()-wall).Abs() > clockSlack {
+	now, zero := time.Now(), c.zero.Load()
+	wall := zero&^hostBit + int64(now.Sub(base))
+	if zero&hostBit != 0 && time.Duration(now.UnixNano()-wall).Abs() > clockSlack {
 		return now.UnixNano() // the host was suspended or its clock was set, and the loop has not noticed that yet
 	}
 	return wall
 }
 
-// publishClock gives readers the clock by which facts expire, if it has changed.
+// publishClock gives readers the clock by which facts expire.
 func (l *Loop) publishClock() {
-	zero := l.Machine.Wall(0)
-	c := factsClock{zero, time.Duration(zero-l.clocks.told.UnixNano()).Abs() < clockSlack}
-	if old := l.driver.factsClock.Load(); old == nil || *old != c {
-		l.driver.factsClock.Store(&factsClock{c.zero, c.host})
+	zero := l.Machine.Wall(0) &^ hostBit
+	if time.Duration(zero-l.clocks.told.UnixNano()).Abs() < clockSlack {
+		zero |= hostBit
 	}
+	l.driver.factsClock.zero.Store(zero)
 }
 
 // Write implements [view.Replica].
