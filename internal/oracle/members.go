@@ -160,13 +160,12 @@ func (o *Oracle) stayCurrent(group []int) {
 	}
 }
 
-// hearsOfMore reports whether several nodes outside a group answer its pings, though data may not get through. The
-// group may then be stale, since it lacks what more than one member has.
+// hearsOfMore reports whether several nodes outside a group answer its pings, directly or through others, though data
+// may not get through. The group may then be stale, since it lacks what more than one member has.
 func (o *Oracle) hearsOfMore(group []int) bool {
-	heard := slices.DeleteFunc(o.running(), func(i int) bool {
-		return slices.Contains(group, i) || !slices.ContainsFunc(group, func(j int) bool { return o.c.Link(i, j) >= Audible })
+	return slices.ContainsFunc(o.groups(o.running(), Audible), func(heard []int) bool {
+		return slices.Contains(heard, group[0]) && len(heard) > len(group)+1
 	})
-	return len(heard) > 1
 }
 
 // arrivesInPart reports whether the writes of a node outside a group have spread only in part: some of the group
