@@ -17,14 +17,14 @@ import (
 type staleness = federation.Staleness
 
 // staleness returns how old the data of this agent is.
-func (s *Server) staleness() staleness { return s.stalenessOf(allFacts) }
+func (b *backend) staleness() staleness { return b.stalenessOf(allFacts) }
 
 // stalenessOf returns that for the data of a source.
-func (s *Server) stalenessOf(of source) staleness {
-	if s.cfg.Freshness == nil {
+func (b *backend) stalenessOf(of source) staleness {
+	if b.cfg.Freshness == nil {
 		return staleness{}
 	}
-	f := s.cfg.Freshness()
+	f := b.cfg.Freshness()
 	if of.published {
 		return staleness{Age: f.MetaAge, Cause: string(f.MetaCause)}
 	}
@@ -62,19 +62,19 @@ func (l *ageLimit) tighten(most time.Duration, by string) {
 }
 
 // ownLimit returns the limit that the agent sets for all requests.
-func (s *Server) ownLimit() ageLimit {
-	if s.cfg.MaxStale == 0 {
+func (b *backend) ownLimit() ageLimit {
+	if b.cfg.MaxStale == 0 {
 		return ageLimit{}
 	}
-	return ageLimit{s.cfg.MaxStale, "the agent's max-stale"}
+	return ageLimit{b.cfg.MaxStale, "the agent's max-stale"}
 }
 
 // ageParams are the parameters that limit the age.
 var ageParams = []string{"consistent", "max_stale"}
 
 // limitOf returns the strictest of the limits that the agent and a read set.
-func (s *Server) limitOf(q url.Values, header http.Header) (ageLimit, error) {
-	limit := s.ownLimit()
+func (b *backend) limitOf(q url.Values, header http.Header) (ageLimit, error) {
+	limit := b.ownLimit()
 	if q.Has("consistent") {
 		for _, other := range []string{"stale", "cached"} {
 			if q.Has(other) {

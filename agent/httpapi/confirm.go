@@ -18,12 +18,10 @@ import (
 // This file ends the requests that write replicated data. An answer without a warning means that the agent is
 // current, and that all members which it lists as alive show the write.
 
-// confirmer ends a request that has written records; see [records.Confirm].
-type confirmer func(http.ResponseWriter, *http.Request)
-
-func (s *Server) confirm(w http.ResponseWriter, r *http.Request) {
-	addProblem(w, records.Confirm(r.Context(), s.cfg.Node, s.cfg.Agent.SaveFacts, callerOf(r).mayReadNode)...)
-	warnOfAge(w, s.staleness())
+// confirm ends a request that has written records; see [records.Confirm].
+func (b *backend) confirm(w http.ResponseWriter, r *http.Request) {
+	addProblem(w, records.Confirm(r.Context(), b.node, b.agent.SaveFacts, callerOf(r).mayReadNode)...)
+	warnOfAge(w, b.staleness())
 }
 
 // mayReadNode reports whether a warning may name a member.
@@ -48,15 +46,6 @@ func warnOfAge(w http.ResponseWriter, data staleness) bool {
 	return true
 }
 
-// kvWrites ends the requests that write keys.
-type kvWrites struct {
-	node     Node
-	agent    Agent
-	age      func() staleness
-	unloaded func() error
-	copies   int // see [Config.KVCopies]
-}
-
 // goal is what a write of keys waits for. The zero value waits for nothing.
 type goal struct {
 	visible bool          // all members that are alive, as far as the bound of [hearsay.Facts.Confirm] allows
@@ -65,15 +54,15 @@ type goal struct {
 }
 
 // goalOf reads ?copies=, a number or "all", and ?wait=.
-func (k *kvWrites) goalOf(q url.Values) (g goal, err error) {
+func (b *backend) goalOf(q url.Values) (g goal, err error) {
 	if g.wait, err = durationOf(q.Get("wait"), receiptMax, receiptMax); err != nil {
 		return g, refuse(http.StatusBadRequest, api.ReasonBadRequest, "wait: "+err.Error())
 	}
 	if g.copies, err = records.ParseCopies(q.Get("copies")); err != nil {
 		return g, refuse(http.StatusBadRequest, api.ReasonBadRequest, "copies: "+err.Error())
 	}
-	if g.copies == 0 && k.copies != 1 {
-		g.visible, g.copies = k.copies == 0, k.copies
+	if g.copies == 0 && b.cfg.KVCopies != 1 {
+		g.visible, g.copies = b.cfg.KVCopies == 0, b.cfg.KVCopies
 	}
 	return g, nil
 }
@@ -81,34 +70,34 @@ func (k *kvWrites) goalOf(q url.Values) (g goal, err error) {
 // dots are the writes of this node from first to last. There are none if first is zero.
 type dots struct{ first, last hearsay.Dot }
 
-// during returns the writes that the node makes while write runs, if a goal needs them. If it makes
+// writesDuring returns the writes that the node makes while write runs, if a goal needs them. If it makes
 // none, the request may repeat one that has timed out, and waits for the node's last write.
-func (k *kvWrites) during(ctx context.Context, g goal, write func() error) (dots, error) {
+func (b *backend) writesDuring(ctx context.Context, g goal, write func() error) (dots, error) {
 	if g.copies == 0 {
 		return dots{}, write()
 	}
-	before := view.LastWrite(ctx, k.node.Facts(""))
+	before := view.LastWrite(ctx, b.node.Facts(""))
 	err := write()
-	d := dots{first: before, last: view.LastWrite(ctx, k.node.Facts(""))}
+	d := dots{first: before, last: view.LastWrite(ctx, b.node.Facts(""))}
 	switch {
 	case d.last != before:
 		d.first.Seq++
-	case k.node.Replicated(before) == 0: // the node has written nothing yet
+	case b.node.Replicated(before) == 0: // the node has written nothing yet
 		d = dots{}
 	}
 	return d, err
 }
 
-// end waits for a goal, adds the warnings, and returns the status: 202 if copies are missing, otherwise 200.
-func (k *kvWrites) end(w http.ResponseWriter, r *http.Request, g goal, written dots) (status int) {
+// endWrite waits for a goal, adds the warnings, and returns the status: 202 if copies are missing, otherwise 200.
+func (b *backend) endWrite(w http.ResponseWriter, r *http.Request, g goal, written dots) (status int) {
 	reached := true
 	switch {
 	case g.visible:
-		addProblem(w, records.Spread(r.Context(), k.node, callerOf(r).mayReadNode)...)
+		addProblem(w, records.Spread(r.Context(), b.node, callerOf(r).mayReadNode)...)
 	case g.copies != 0 && written.first != hearsay.Dot{}:
-		reached = k.awaitCopies(w, r, g, written)
+		reached = b.awaitCopies(w, r, g, written)
 	}
-	if stale := warnOfAge(w, k.age()); stale && g.copies < 0 { // "all" are more than it reaches
+	if stale := warnOfAge(w, b.staleness()); stale && g.copies < 0 { // "all" are more than it reaches
 		reached = false
 		w.Header().Set(api.ReasonHeader, string(api.ReasonCopies))
 	}
@@ -120,27 +109,27 @@ func (k *kvWrites) end(w http.ResponseWriter, r *http.Request, g goal, written d
 
 // awaitCopies waits until enough live members have some writes, and they are on disk here, and reports
 // whether that happened in time. Headers say how many have them, and why they are not on disk.
-func (k *kvWrites) awaitCopies(w http.ResponseWriter, r *http.Request, g goal, written dots) bool {
+func (b *backend) awaitCopies(w http.ResponseWriter, r *http.Request, g goal, written dots) bool {
 	ctx, cancel := context.WithTimeout(r.Context(), g.wait)
 	defer cancel()
 	var err error
 	if g.copies < 0 {
-		err = k.awaitCurrent(ctx)
+		err = b.awaitCurrent(ctx)
 	}
 	dot := written.first
 	for err == nil {
-		err = k.node.WaitReplicated(ctx, dot, max(g.copies, hearsay.Everybody))
+		err = b.node.WaitReplicated(ctx, dot, max(g.copies, hearsay.Everybody))
 		if err != nil || dot == written.last {
 			break
 		}
 		dot.Seq++
 	}
-	w.Header().Set(api.CopiesHeader, strconv.Itoa(k.node.Replicated(dot)))
+	w.Header().Set(api.CopiesHeader, strconv.Itoa(b.node.Replicated(dot)))
 	if err != nil {
 		w.Header().Set(api.ReasonHeader, string(api.ReasonCopies))
 		return false
 	}
-	if err = k.agent.SaveFacts(ctx); err != nil {
+	if err = b.agent.SaveFacts(ctx); err != nil {
 		addProblem(w, err.Error())
 	}
 	return err == nil
@@ -148,9 +137,9 @@ func (k *kvWrites) awaitCopies(w http.ResponseWriter, r *http.Request, g goal, w
 
 // awaitCurrent waits until the node has joined its cluster, if there is one to join, and is loaded and not stale.
 // Until then its live members may not be all.
-func (k *kvWrites) awaitCurrent(ctx context.Context) error {
+func (b *backend) awaitCurrent(ctx context.Context) error {
 	const every = 50 * time.Millisecond
-	for k.agent.Ready() != nil || k.unloaded() != nil || k.age().Age > 0 {
+	for b.agent.Ready() != nil || b.unloaded() != nil || b.staleness().Age > 0 {
 		select {
 		case <-time.After(every):
 		case <-ctx.Done():

@@ -18,11 +18,7 @@ import (
 )
 
 // consulACL serves policies, roles and tokens.
-type consulACL struct {
-	age     func() staleness
-	store   *tokens.Store // nil: rules are off
-	waiters *waiters
-}
+type consulACL struct{ *backend }
 
 var (
 	aclRead, aclWrite = onRecord(acl.Read), onRecord(acl.Write)
@@ -55,11 +51,11 @@ func noteObject(r *http.Request, kind, name string) {
 // on wraps a handler that works only while rules are on.
 func (h *consulACL) on(serve handler) handler {
 	return func(w http.ResponseWriter, r *http.Request) error {
-		if h.store == nil {
+		if h.cfg.Tokens == nil {
 			return errACLOff
 		}
 		if id := r.PathValue("id"); id != "" {
-			_ = h.store.View(func(d *acl.Directory) error { // while it fails, so does the request
+			_ = h.cfg.Tokens.View(func(d *acl.Directory) error { // while it fails, so does the request
 				r.SetPathValue("id", d.Spelled(id))
 				return nil
 			})
@@ -75,7 +71,7 @@ func (h *consulACL) read(w http.ResponseWriter, r *http.Request, look func(*acl.
 	if err != nil {
 		return err
 	}
-	if index, changed := h.store.Changed(); index == seen {
+	if index, changed := h.cfg.Tokens.Changed(); index == seen {
 		ctx, cancel := context.WithTimeout(r.Context(), wait)
 		defer cancel()
 		select {
@@ -83,8 +79,8 @@ func (h *consulACL) read(w http.ResponseWriter, r *http.Request, look func(*acl.
 		case <-ctx.Done():
 		}
 	}
-	index, _ := h.store.Changed()
-	answer, err := tokens.Read(h.store, look)
+	index, _ := h.cfg.Tokens.Changed()
+	answer, err := tokens.Read(h.cfg.Tokens, look)
 	if err != nil {
 		return err
 	}
@@ -94,12 +90,12 @@ func (h *consulACL) read(w http.ResponseWriter, r *http.Request, look func(*acl.
 
 // written answers a write with what shape returns.
 func (h *consulACL) written(w http.ResponseWriter, receipt tokens.Receipt, shape func(*acl.Directory) any) error {
-	answer, err := tokens.Read(h.store, func(d *acl.Directory) (any, error) { return shape(d), nil })
+	answer, err := tokens.Read(h.cfg.Tokens, func(d *acl.Directory) (any, error) { return shape(d), nil })
 	if err != nil {
 		return err
 	}
 	addProblem(w, receipt.Problems...)
-	warnOfAge(w, h.age())
+	warnOfAge(w, h.staleness())
 	return ok(w, answer)
 }
 
@@ -172,7 +168,7 @@ func (h *consulACL) put(w http.ResponseWriter, r *http.Request, p *acl.Policy) e
 		return badACL("the IDs in the path and in the body differ")
 	}
 	p.ID = id
-	receipt, err := h.store.PutPolicy(r.Context(), p)
+	receipt, err := h.cfg.Tokens.PutPolicy(r.Context(), p)
 	if err != nil {
 		return err
 	}
@@ -183,8 +179,8 @@ func (h *consulACL) put(w http.ResponseWriter, r *http.Request, p *acl.Policy) e
 // revoke returns the endpoint that deletes a policy, a role or a token.
 func (h *consulACL) revoke(kind string) handler {
 	return func(w http.ResponseWriter, r *http.Request) error {
-		mayBeElsewhere := h.age().Age > 0 || federation.IsForwarded(r) // another datacenter may have records of its own
-		receipt, err := h.store.Revoke(r.Context(), kind, r.PathValue("id"), mayBeElsewhere)
+		mayBeElsewhere := h.staleness().Age > 0 || federation.IsForwarded(r) // another datacenter may have records of its own
+		receipt, err := h.cfg.Tokens.Revoke(r.Context(), kind, r.PathValue("id"), mayBeElsewhere)
 		if errors.Is(err, acl.ErrNotFound) { // Nomad takes Consul's text for success
 			return refuse(http.StatusNotFound, api.ReasonUnknownACL, "Cannot find "+acl.Noun(kind)+" to delete")
 		}
@@ -204,11 +200,11 @@ func (h *consulACL) tokens(w http.ResponseWriter, r *http.Request) error {
 	}
 	return h.read(w, r, func(d *acl.Directory) (any, error) {
 		out := []api.ACLToken{}
-		for _, t := range d.Tokens(h.store.Now()) {
+		for _, t := range d.Tokens(h.cfg.Tokens.Now()) {
 			identifies := service == "" || slices.ContainsFunc(t.Services, func(i acl.Identity) bool { return i.Service == service })
 			if identifies && passes(policy, t.Policies) && passes(role, t.Roles) && method == "" {
 				if mayReadSecrets(r) {
-					t.Secret = h.store.SecretOf(&t)
+					t.Secret = h.cfg.Tokens.SecretOf(&t)
 				}
 				out = append(out, tokenShape(d, &t, t.Secret))
 			}
@@ -251,7 +247,7 @@ func (h *consulACL) readToken(w http.ResponseWriter, r *http.Request, accessor, 
 		return refuse(http.StatusNotImplemented, api.ReasonBadRequest, "expanded: not supported; read each policy of the token by its ID")
 	}
 	return h.read(w, r, func(d *acl.Directory) (any, error) {
-		t, err := d.Token(accessor, h.store.Now())
+		t, err := d.Token(accessor, h.cfg.Tokens.Now())
 		if err != nil {
 			return nil, err
 		}
@@ -277,7 +273,7 @@ func (h *consulACL) tokenOfBody(w http.ResponseWriter, r *http.Request) (body to
 		return body, t, refuse(http.StatusNotImplemented, api.ReasonBadRequest, "only a policy can have Rules")
 	}
 	t = acl.Token{Accessor: body.AccessorID, Description: body.Description, Local: body.Local, Expires: body.ExpirationTime.UTC()}
-	t.Grants, err = tokens.Read(h.store, func(d *acl.Directory) (acl.Grants, error) { return d.GrantsOf(&body.ACLToken) })
+	t.Grants, err = tokens.Read(h.cfg.Tokens, func(d *acl.Directory) (acl.Grants, error) { return d.GrantsOf(&body.ACLToken) })
 	return body, t, err
 }
 
@@ -291,7 +287,7 @@ func (h *consulACL) createToken(w http.ResponseWriter, r *http.Request) error {
 	case body.ExpirationTTL > 0 && !t.Expires.IsZero():
 		return badACL("ExpirationTTL and ExpirationTime cannot both be set")
 	case body.ExpirationTTL > 0:
-		t.Expires = h.store.Now().Add(time.Duration(body.ExpirationTTL)).UTC()
+		t.Expires = h.cfg.Tokens.Now().Add(time.Duration(body.ExpirationTTL)).UTC()
 	}
 	return h.issue(w, r, &t, body.SecretID)
 }
@@ -304,7 +300,7 @@ func (h *consulACL) cloneToken(w http.ResponseWriter, r *http.Request) error {
 			return err
 		}
 	}
-	t, err := tokens.Read(h.store, func(d *acl.Directory) (acl.Token, error) { return d.Token(r.PathValue("id"), h.store.Now()) })
+	t, err := tokens.Read(h.cfg.Tokens, func(d *acl.Directory) (acl.Token, error) { return d.Token(r.PathValue("id"), h.cfg.Tokens.Now()) })
 	if err != nil {
 		return err
 	}
@@ -322,7 +318,7 @@ func (h *consulACL) issue(w http.ResponseWriter, r *http.Request, t *acl.Token, 
 		return badACL("AccessorID and SecretID must differ")
 	}
 	t.Hash, t.Secret = acl.HashOf(secret), secret
-	receipt, err := h.store.CreateToken(r.Context(), t)
+	receipt, err := h.cfg.Tokens.CreateToken(r.Context(), t)
 	if err != nil {
 		return err
 	}
@@ -342,7 +338,7 @@ func (h *consulACL) updateToken(w http.ResponseWriter, r *http.Request) error {
 	case body.SecretID != "" && body.SecretID != api.ACLHidden:
 		t.Hash, t.Secret = acl.HashOf(body.SecretID), body.SecretID
 	}
-	receipt, err := h.store.UpdateToken(r.Context(), &t)
+	receipt, err := h.cfg.Tokens.UpdateToken(r.Context(), &t)
 	if err != nil {
 		return err
 	}
@@ -358,8 +354,8 @@ func (h *consulACL) writtenToken(w http.ResponseWriter, r *http.Request, receipt
 func (h *consulACL) showToken(w http.ResponseWriter, r *http.Request, d *acl.Directory, t *acl.Token) api.ACLToken {
 	secret := t.Secret
 	if secret == "" && mayReadSecrets(r) {
-		if secret = h.store.SecretOf(t); secret == "" {
-			addProblem(w, h.store.ExplainHidden(t)...)
+		if secret = h.cfg.Tokens.SecretOf(t); secret == "" {
+			addProblem(w, h.cfg.Tokens.ExplainHidden(t)...)
 		}
 	}
 	return tokenShape(d, t, cmp.Or(secret, api.ACLHidden))
@@ -375,7 +371,7 @@ func (h *consulACL) keepSecrets(w http.ResponseWriter, r *http.Request) error {
 	if err := decode(r, &secrets); err != nil {
 		return err
 	}
-	receipt, err := h.store.KeepSecrets(r.Context(), secrets...)
+	receipt, err := h.cfg.Tokens.KeepSecrets(r.Context(), secrets...)
 	if err != nil {
 		return err
 	}
@@ -394,7 +390,7 @@ func (h *consulACL) status(w http.ResponseWriter, r *http.Request) error {
 			return err
 		}
 	}
-	members, err := h.store.Status(r.Context(), id)
+	members, err := h.cfg.Tokens.Status(r.Context(), id)
 	if err != nil {
 		return err
 	}

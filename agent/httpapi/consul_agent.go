@@ -18,15 +18,7 @@ import (
 )
 
 // consulAgent serves what concerns this agent and its list of members.
-type consulAgent struct {
-	confirm    confirmer
-	node       Node
-	agent      Agent
-	catalog    *catalog.Catalog // may be nil
-	listLeft   time.Duration    // see [Config]
-	prometheus http.Handler     // writes the metrics as text
-	onReload   func() error     // nil: there are no settings to read again
-}
+type consulAgent struct{ *backend }
 
 // consulVersion is the release of Consul that the agent claims to be. Tools choose features by it, so it
 // is the earliest that Nomad accepts.
@@ -61,8 +53,8 @@ func (h *consulAgent) self(w http.ResponseWriter, _ *http.Request) error {
 // stats returns what consul info prints.
 func (h *consulAgent) stats(info *api.Info) map[string]map[string]string {
 	stats, services, checks := h.node.Stats(), 0, 0
-	if h.catalog != nil {
-		services, checks = len(h.catalog.OwnServices()), len(h.catalog.OwnChecks())
+	if h.cfg.Catalog != nil {
+		services, checks = len(h.cfg.Catalog.OwnServices()), len(h.cfg.Catalog.OwnChecks())
 	}
 	return map[string]map[string]string{
 		"agent":  {"services": strconv.Itoa(services), "checks": strconv.Itoa(checks)},
@@ -83,7 +75,7 @@ func (h *consulAgent) stats(info *api.Info) map[string]map[string]string {
 // several members with one name, it takes the one with the best standing.
 func (h *consulAgent) members(w http.ResponseWriter, r *http.Request) error {
 	out := []api.AgentMember{}
-	members, _ := listedMembers(h.node, h.listLeft)
+	members, _ := h.listedMembers()
 	q := r.URL.Query()
 	if wanPool.isOther(q) || segmentPool.isOther(q) {
 		members = nil
@@ -124,7 +116,7 @@ func agentMemberOf(node Node, m *hearsay.Member) api.AgentMember {
 // metrics returns the metrics of the agent: as JSON, or as text with ?format=prometheus.
 func (h *consulAgent) metrics(w http.ResponseWriter, r *http.Request) error {
 	if r.URL.Query().Get("format") == "prometheus" {
-		h.prometheus.ServeHTTP(w, r)
+		h.cfg.Metrics.ServeHTTP(w, r)
 		return nil
 	}
 	stats := h.node.Stats()
@@ -183,11 +175,11 @@ func (h *consulAgent) leave(_ http.ResponseWriter, r *http.Request) error {
 }
 
 func (h *consulAgent) reload(w http.ResponseWriter, _ *http.Request) error {
-	if h.onReload == nil {
+	if h.cfg.Reload == nil {
 		w.Header().Set(unsupportedHeader, "reload")
 		return refuse(http.StatusNotImplemented, api.ReasonNotFound, "this agent cannot reload its settings")
 	}
-	if err := h.onReload(); err != nil {
+	if err := h.cfg.Reload(); err != nil {
 		return refuse(http.StatusInternalServerError, api.ReasonInternal, err.Error())
 	}
 	return nil

@@ -6,7 +6,6 @@ import (
 	"net/http"
 	"strings"
 
-	"github.com/hearsay-gossip/hearsay/agent/logtail"
 	"github.com/hearsay-gossip/hearsay/client/api"
 )
 
@@ -15,14 +14,8 @@ var logLevels = map[string]slog.Level{
 	"": slog.LevelInfo, "trace": slog.LevelDebug, "debug": slog.LevelDebug, "info": slog.LevelInfo, "warn": slog.LevelWarn, "err": slog.LevelError, "error": slog.LevelError,
 }
 
-// consulAgentMonitor serves the log of this agent.
-type consulAgentMonitor struct {
-	tail    *logtail.Tail // nil: the log cannot be followed
-	waiters *waiters
-}
-
-// follow streams the lines of the log.
-func (h *consulAgentMonitor) follow(w http.ResponseWriter, r *http.Request) error {
+// monitor streams the lines of the log.
+func (h *consulAgent) monitor(w http.ResponseWriter, r *http.Request) error {
 	q := r.URL.Query()
 	level, known := logLevels[strings.ToLower(q.Get("loglevel"))]
 	if !known {
@@ -35,10 +28,10 @@ func (h *consulAgentMonitor) follow(w http.ResponseWriter, r *http.Request) erro
 	if err := h.waiters.mayWait(r); err != nil {
 		return err
 	}
-	if h.tail == nil {
+	if h.cfg.Log == nil {
 		return refuse(http.StatusNotImplemented, api.ReasonNotFound, "this agent does not offer its log")
 	}
-	lines := h.tail.Follow(level, asJSON)
+	lines := h.cfg.Log.Follow(level, asJSON)
 	defer lines.Stop()
 	w.Header().Set("Content-Type", "text/plain; charset=utf-8")
 	h.waiters.streams.Add(1)

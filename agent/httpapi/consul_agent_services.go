@@ -5,7 +5,6 @@ import (
 	"encoding/json"
 	"errors"
 	"hash/fnv"
-	"log/slog"
 	"net/http"
 	"strconv"
 	"strings"
@@ -18,12 +17,7 @@ import (
 )
 
 // consulAgentServices serves the services and checks of this agent.
-type consulAgentServices struct {
-	node      Node
-	catalogue *catalogue
-	log       *slog.Logger
-	waiters   *waiters
-}
+type consulAgentServices struct{ *backend }
 
 // list lists the services of this agent by ID.
 func (h *consulAgentServices) list(w http.ResponseWriter, r *http.Request) error {
@@ -161,7 +155,7 @@ func (h *consulAgentServices) register(w http.ResponseWriter, r *http.Request) e
 	if err != nil {
 		return err
 	}
-	registration, err := registrationOf(h.log, w, r, definition.Service)
+	registration, err := registrationOf(h.cfg.Logger, w, r, definition.Service)
 	if err != nil {
 		return err
 	}
@@ -169,7 +163,7 @@ func (h *consulAgentServices) register(w http.ResponseWriter, r *http.Request) e
 }
 
 func (h *consulAgentServices) registerCheck(w http.ResponseWriter, r *http.Request) error {
-	d, err := registrationOf(h.log, w, r, definition.Check)
+	d, err := registrationOf(h.cfg.Logger, w, r, definition.Check)
 	if err != nil {
 		return err
 	}

@@ -2,7 +2,6 @@ package httpapi
 
 import (
 	"cmp"
-	"log/slog"
 	"net/http"
 	"slices"
 
@@ -16,14 +15,7 @@ import (
 )
 
 // consulCatalog serves the services and nodes of the cluster.
-type consulCatalog struct {
-	node      Node
-	catalogue *catalogue
-	reader    *factReader // nodes without an agent are shared facts
-	reads     *consulReads
-	log       *slog.Logger
-	confirm   confirmer
-}
+type consulCatalog struct{ *backend }
 
 // services lists the names of all services with the tags of their instances. As in Consul, its index grows with each
 // change of an instance: APISIX learns of new addresses only that way.
@@ -33,7 +25,7 @@ func (h *consulCatalog) services(w http.ResponseWriter, r *http.Request) error {
 		topic = catalog.TopicServices
 	}
 	selects := q.Get("filter") != "" || q.Has("node-meta") || q.Get("dc") != ""
-	return h.reads.answer(w, r, topic, func(a *ask) (result, error) {
+	return h.answerRead(w, r, topic, func(a *ask) (result, error) {
 		index := h.catalogue.Index(topic) // read first, so that a watcher misses no change
 		if !selects {
 			names, _ := h.catalogue.Names()
@@ -85,7 +77,7 @@ func namesResult(tags map[string][]string, index uint64) result {
 
 func (h *consulCatalog) service(w http.ResponseWriter, r *http.Request) error {
 	name := r.PathValue("name")
-	return h.reads.answer(w, r, catalog.TopicService(name), func(a *ask) (result, error) {
+	return h.answerRead(w, r, catalog.TopicService(name), func(a *ask) (result, error) {
 		found, index, held := h.catalogue.instances(a, name)
 		out := make([]api.CatalogService, len(found))
 		for i := range found {
@@ -96,7 +88,7 @@ func (h *consulCatalog) service(w http.ResponseWriter, r *http.Request) error {
 }
 
 func (h *consulCatalog) nodes(w http.ResponseWriter, r *http.Request) error {
-	return h.reads.answer(w, r, catalog.TopicNodes, func(a *ask) (result, error) {
+	return h.answerRead(w, r, catalog.TopicNodes, func(a *ask) (result, error) {
 		nodes, index := h.catalogue.Nodes()
 		nodes = slices.DeleteFunc(nodes, func(n *catalog.Node) bool { return !a.wantsNode(n) || !a.caller.sees(acl.Node, n.Name) })
 		sortNear(h.node, a.near, nodes, func(n **catalog.Node) member.NodeID { return (*n).Member })
@@ -130,7 +122,7 @@ func (h *consulCatalog) nodeServices(w http.ResponseWriter, r *http.Request) err
 
 func (h *consulCatalog) readNode(w http.ResponseWriter, r *http.Request, shape func(*api.Node, []api.AgentService) any) error {
 	name := r.PathValue("node")
-	return h.reads.answer(w, r, catalog.TopicNode(name), func(a *ask) (result, error) {
+	return h.answerRead(w, r, catalog.TopicNode(name), func(a *ask) (result, error) {
 		v, index := h.catalogue.Node(name)
 		services := []api.AgentService{}
 		if v == nil || !a.caller.sees(acl.Node, v.Node.Name) {
@@ -166,7 +158,7 @@ func (h *consulCatalog) datacenters(w http.ResponseWriter, _ *http.Request) erro
 // register adds a node that runs no agent, or adds services and checks to such a node. On a member it
 // can only override tags.
 func (h *consulCatalog) register(w http.ResponseWriter, r *http.Request) error {
-	external, err := registrationOf(h.log, w, r, definition.Node)
+	external, err := registrationOf(h.cfg.Logger, w, r, definition.Node)
 	if err != nil {
 		return err
 	}
@@ -174,7 +166,7 @@ func (h *consulCatalog) register(w http.ResponseWriter, r *http.Request) error {
 	if err := checkZone(h.node, external.Node.Datacenter); err != nil {
 		return err
 	}
-	h.reader.wait(r.Context()) // needed to skip what is registered already
+	h.awaitFacts(r.Context()) // needed to skip what is registered already
 	if err := h.catalogue.use(func(c *catalog.Catalog) error {
 		external.Node.Name = c.ExternalName(external.Node.Name)
 		if id, of := overridden(c, &external); of != nil {
@@ -218,7 +210,7 @@ func (h *consulCatalog) deregister(w http.ResponseWriter, r *http.Request) error
 	if err := checkZone(h.node, dc); err != nil {
 		return err
 	}
-	h.reader.wait(r.Context()) // only keys that this agent has are deleted
+	h.awaitFacts(r.Context()) // only keys that this agent has are deleted
 	if err := h.catalogue.use(func(c *catalog.Catalog) error {
 		body.Node = c.ExternalName(body.Node)
 		if err := mayDeregisterNode(callerOf(r), c, body.Node, body.ServiceID, body.CheckID); err != nil {

@@ -77,9 +77,8 @@ func placeOf(c *hearsay.Coordinate) api.Coordinate {
 
 // consulCoordinates serves the coordinates of all members.
 type consulCoordinates struct {
-	node    Node
-	places  places
-	waiters *waiters
+	*backend
+	places places
 }
 
 func (h *consulCoordinates) areas(w http.ResponseWriter, r *http.Request) error {

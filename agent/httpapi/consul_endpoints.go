@@ -18,20 +18,10 @@ const (
 // are refused, with the reasons.
 func (s *Server) consulEndpoints() []endpoint {
 	const v1 = consulPath
-	node, log := s.cfg.Node, s.cfg.Logger
-	reads := &consulReads{node: node, catalogue: s.catalogue, waiters: s.waiters}
-	catalogue := &consulCatalog{node: node, catalogue: s.catalogue, reader: s.facts, reads: reads, log: log, confirm: s.confirm}
-	health := &consulHealth{node: node, catalogue: s.catalogue, reads: reads}
-	queries := &consulQueries{node: node, catalogue: s.catalogue, store: s.cfg.Queries}
-	stored := &storedQueries{store: s.cfg.Queries, confirm: s.confirm, waiters: s.waiters}
-	status := &consulStatus{node: node}
-	agent := &consulAgent{node: node, confirm: s.confirm, agent: s.cfg.Agent, catalog: s.cfg.Catalog, listLeft: s.cfg.ListLeft, prometheus: s.cfg.Metrics, onReload: s.cfg.Reload}
-	services := &consulAgentServices{node: node, catalogue: s.catalogue, log: log, waiters: s.waiters}
-	monitor := &consulAgentMonitor{tail: s.cfg.Log, waiters: s.waiters}
-	events := &consulEvents{node: node, catalog: s.cfg.Catalog, recent: s.cfg.Recent, waiters: s.waiters}
-	coordinates := &consulCoordinates{node: node, waiters: s.waiters}
-	operator := &consulOperator{node: node, keys: s.cfg.Keys}
-	rules := &consulACL{store: s.cfg.Tokens, age: s.staleness, waiters: s.waiters}
+	b := s.backend
+	catalogue, health, queries := &consulCatalog{b}, &consulHealth{b}, &consulQueries{b}
+	agent, services, cluster := &consulAgent{b}, &consulAgentServices{b}, &consulCluster{b}
+	events, coordinates, rules := &consulEvents{b}, &consulCoordinates{backend: b}, &consulACL{b}
 	return []endpoint{
 		{"GET", v1 + "catalog/services", catalogue.services, readableServices, someCatalog, "Names of all services with their tags", paramsBlocking + " registered", nil, map[string][]string{}},
 		{"GET", v1 + "catalog/service/{name}", catalogue.service, readableInstances, someCatalog, "Instances of a service", paramsService, nil, []api.CatalogService{}},
@@ -46,16 +36,16 @@ func (s *Server) consulEndpoints() []endpoint {
 		{"GET", v1 + "health/checks/{name}", health.checks, readableInstances, someCatalog, "Checks of a service", paramsBlocking, nil, []api.HealthCheck{}},
 		{"GET", v1 + "health/node/{node}", health.nodeChecks, readableInstances, someCatalog, "Checks of a node and its services", paramsBlocking, nil, []api.HealthCheck{}},
 		{"GET", v1 + "health/state/{state}", health.state, readableInstances, someCatalog, "Checks with a status, or any", paramsBlocking, nil, []api.HealthCheck{}},
-		{"GET", v1 + "query/{name}/execute", stored.on(queries.execute), readableInstances, someCatalog, "The result of a prepared query, or else the passing instances of a service", "near limit dc", nil, api.QueryResult{}},
-		{"GET", v1 + "query/{name}/explain", stored.on(stored.explain), byHandler("query:read"), someFacts, "The prepared query that answers a name", "dc pretty", nil, api.QueryExplanation{}},
-		{"GET", v1 + "query", stored.on(stored.list), byHandler("lists what has query:read"), someFacts, "All prepared queries", "index wait dc pretty", nil, []api.StoredQuery{}},
-		{"GET", v1 + "query/{id}", stored.on(stored.list), byHandler("query:read"), someFacts, "One prepared query, as a list", "index wait dc pretty", nil, []api.StoredQuery{}},
-		{"POST", v1 + "query", stored.on(stored.put), byHandler("query:write"), allFacts, "Store a query", "dc", api.StoredQuery{}, struct{ ID string }{}},
-		{"PUT", v1 + "query/{id}", stored.on(stored.put), byHandler("query:write"), allFacts, "Replace a prepared query", "dc", api.StoredQuery{}, nil},
-		{"DELETE", v1 + "query/{id}", stored.on(stored.delete), byHandler("query:write"), allFacts, "Delete a prepared query", "dc", nil, nil},
+		{"GET", v1 + "query/{name}/execute", queries.on(queries.execute), readableInstances, someCatalog, "The result of a prepared query, or else the passing instances of a service", "near limit dc", nil, api.QueryResult{}},
+		{"GET", v1 + "query/{name}/explain", queries.on(queries.explain), byHandler("query:read"), someFacts, "The prepared query that answers a name", "dc pretty", nil, api.QueryExplanation{}},
+		{"GET", v1 + "query", queries.on(queries.list), byHandler("lists what has query:read"), someFacts, "All prepared queries", "index wait dc pretty", nil, []api.StoredQuery{}},
+		{"GET", v1 + "query/{id}", queries.on(queries.list), byHandler("query:read"), someFacts, "One prepared query, as a list", "index wait dc pretty", nil, []api.StoredQuery{}},
+		{"POST", v1 + "query", queries.on(queries.put), byHandler("query:write"), allFacts, "Store a query", "dc", api.StoredQuery{}, struct{ ID string }{}},
+		{"PUT", v1 + "query/{id}", queries.on(queries.put), byHandler("query:write"), allFacts, "Replace a prepared query", "dc", api.StoredQuery{}, nil},
+		{"DELETE", v1 + "query/{id}", queries.on(queries.delete), byHandler("query:write"), allFacts, "Delete a prepared query", "dc", nil, nil},
 
-		{"GET", v1 + "status/leader", status.leader, anyone, diagnosis, "The address of this agent", "", nil, ""},
-		{"GET", v1 + "status/peers", status.peers, anyone, memberView, "The addresses of all live members", "", nil, []string{}},
+		{"GET", v1 + "status/leader", cluster.leader, anyone, diagnosis, "The address of this agent", "", nil, ""},
+		{"GET", v1 + "status/peers", cluster.peers, anyone, memberView, "The addresses of all live members", "", nil, []string{}},
 
 		{"GET", v1 + "agent/self", agent.self, agentRead, diagnosis, "This agent", "", nil, api.AgentSelf{}},
 		{"GET", v1 + "agent/members", agent.members, readableNodes, memberView, "All members; none with wan, or in a named segment", "filter pretty wan segment", nil, []api.AgentMember{}},
@@ -77,7 +67,7 @@ func (s *Server) consulEndpoints() []endpoint {
 		{"GET", v1 + "agent/metrics", agent.metrics, agentRead, diagnosis, "Metrics, as text with format=prometheus", "format", nil, api.AgentMetrics{}},
 		{"GET", v1 + "agent/version", agent.version, anyToken, diagnosis, "The version of the agent", "", nil, map[string]string{}},
 		{"GET", v1 + "agent/host", agentHost, operatorRead, diagnosis, "The host of the agent", "", nil, map[string]any{}},
-		{"GET", v1 + "agent/monitor", monitor.follow, agentRead, diagnosis, "The log as it is written", "loglevel logjson", nil, nil},
+		{"GET", v1 + "agent/monitor", agent.monitor, agentRead, diagnosis, "The log as it is written", "loglevel logjson", nil, nil},
 		{"PUT", v1 + "agent/join/{address}", agent.join, agentWrite, ownState, "Join the cluster of another node", "", nil, nil},
 		{"PUT", v1 + "agent/leave", agent.leave, agentWrite, ownState, "Leave the cluster and stop the agent", "", nil, nil},
 		{"PUT", v1 + "agent/reload", agent.reload, agentWrite, ownState, "Reload the settings", "", nil, nil},
@@ -88,7 +78,7 @@ func (s *Server) consulEndpoints() []endpoint {
 		{"GET", v1 + "coordinate/nodes", coordinates.nodes, readableNodes, memberView, "The coordinates of all members, from which round-trip times are estimated", "index wait segment", nil, []api.CoordinateEntry{}},
 		{"GET", v1 + "coordinate/node/{node}", coordinates.one, onPath(acl.Node, acl.Read, "node"), memberView, "The coordinate of one member", "index wait segment", nil, []api.CoordinateEntry{}},
 		{"GET", v1 + "coordinate/datacenters", coordinates.areas, readableNodes, memberView, "The coordinates of all members, by zone", "index wait", nil, []api.CoordinateArea{}},
-		{"GET", v1 + "operator/keyring", operator.keyring, keyringRead, memberView, "Fingerprints of the keys of the cluster", "", nil, []api.Keyring{}},
+		{"GET", v1 + "operator/keyring", cluster.keyring, keyringRead, memberView, "Fingerprints of the keys of the cluster", "", nil, []api.Keyring{}},
 		{"POST", v1 + "operator/keyring", changeKeyring, keyringWrite, ownState, "Answers 501: see hearsay keys", "", nil, nil},
 		{"PUT", v1 + "operator/keyring", changeKeyring, keyringWrite, ownState, "Answers 501: see hearsay keys", "", nil, nil},
 		{"DELETE", v1 + "operator/keyring", changeKeyring, keyringWrite, ownState, "Answers 501: see hearsay keys", "", nil, nil},

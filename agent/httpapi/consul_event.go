@@ -12,19 +12,13 @@ import (
 	"time"
 
 	"github.com/hearsay-gossip/hearsay"
-	"github.com/hearsay-gossip/hearsay/agent/catalog"
 	"github.com/hearsay-gossip/hearsay/agent/recent"
 	"github.com/hearsay-gossip/hearsay/client/api"
 	"github.com/hearsay-gossip/hearsay/internal/agent/acl"
 )
 
 // consulEvents serves messages in the form of Consul's user events.
-type consulEvents struct {
-	node    Node
-	catalog *catalog.Catalog // chooses members by their services; may be nil
-	recent  *recent.Log
-	waiters *waiters
-}
+type consulEvents struct{ *backend }
 
 // fire publishes the body of a request as a message on the topic of its path.
 func (h *consulEvents) fire(w http.ResponseWriter, r *http.Request) error {
@@ -94,11 +88,11 @@ func (h *consulEvents) filtersOf(q url.Values) (filters []hearsay.Filter, err er
 	switch patterns, possible := patternsOf(q.Get("node")); {
 	case byTag && !byService:
 		return nil, refuse(http.StatusBadRequest, api.ReasonBadFilter, "Cannot provide tag filter without service filter")
-	case byService && h.catalog == nil:
+	case byService && h.cfg.Catalog == nil:
 		return nil, refuse(http.StatusBadRequest, api.ReasonBadRequest,
 			"this agent has no catalog of services to filter by; use node to filter by name, or "+api.Prefix+"messages to filter by metadata")
 	case byService:
-		for i := range h.catalog.Instances() {
+		for i := range h.cfg.Catalog.Instances() {
 			if !i.Node.Member.IsZero() && is["service"].MatchString(i.Service.Name) && (!byTag || slices.ContainsFunc(i.Service.Tags, is["tag"].MatchString)) {
 				chosen[i.Node.Name] = true
 			}
@@ -137,7 +131,7 @@ func (h *consulEvents) list(w http.ResponseWriter, r *http.Request) error {
 	ctx, cancel := context.WithTimeout(r.Context(), wait)
 	defer cancel()
 	for {
-		messages, changed := h.recent.List(q.Get("name"))
+		messages, changed := h.cfg.Recent.List(q.Get("name"))
 		messages = seen(messages, func(m hearsay.Message) bool { return callerOf(r).sees(acl.Event, m.Topic) })
 		now := recent.Index(messages)
 		if now == index {

@@ -11,16 +11,12 @@ import (
 )
 
 // consulHealth serves services with their checks.
-type consulHealth struct {
-	node      Node
-	catalogue *catalogue
-	reads     *consulReads
-}
+type consulHealth struct{ *backend }
 
 // service returns the instances of a service with their nodes and checks.
 func (h *consulHealth) service(w http.ResponseWriter, r *http.Request) error {
 	name := r.PathValue("name")
-	return h.reads.answer(w, r, catalog.TopicService(name), func(a *ask) (result, error) {
+	return h.answerRead(w, r, catalog.TopicService(name), func(a *ask) (result, error) {
 		found, index, held := h.catalogue.instances(a, name)
 		return listResult(a, entryShapes(found), index, held)
 	})
@@ -37,7 +33,7 @@ func entryShapes(found []catalog.Instance) []api.ServiceEntry {
 // checks returns the checks of a service, without those of its nodes.
 func (h *consulHealth) checks(w http.ResponseWriter, r *http.Request) error {
 	name := r.PathValue("name")
-	return h.reads.answer(w, r, catalog.TopicServiceChecks(name), func(a *ask) (result, error) {
+	return h.answerRead(w, r, catalog.TopicServiceChecks(name), func(a *ask) (result, error) {
 		checks, index := h.catalogue.ServiceChecks(name)
 		return listResult(a, h.wanted(a, checks), index, heldFor(a.caller, name, h.catalogue.Service(name)))
 	})
@@ -46,7 +42,7 @@ func (h *consulHealth) checks(w http.ResponseWriter, r *http.Request) error {
 // nodeChecks returns the checks of a node and of all that runs there.
 func (h *consulHealth) nodeChecks(w http.ResponseWriter, r *http.Request) error {
 	name := r.PathValue("node")
-	return h.reads.answer(w, r, catalog.TopicNode(name), func(a *ask) (result, error) {
+	return h.answerRead(w, r, catalog.TopicNode(name), func(a *ask) (result, error) {
 		v, index := h.catalogue.Node(name)
 		if v == nil {
 			v = &catalog.NodeView{}
@@ -61,7 +57,7 @@ func (h *consulHealth) state(w http.ResponseWriter, r *http.Request) error {
 	if state != "any" && !state.Valid() {
 		return refuse(http.StatusBadRequest, api.ReasonBadRequest, "want any, passing, warning or critical, not "+quote(string(state)))
 	}
-	return h.reads.answer(w, r, catalog.TopicChecks, func(a *ask) (result, error) {
+	return h.answerRead(w, r, catalog.TopicChecks, func(a *ask) (result, error) {
 		checks, index := h.catalogue.Checks()
 		if state != "any" {
 			checks = slices.DeleteFunc(checks, func(c *catalog.Check) bool { return c.Status != state })

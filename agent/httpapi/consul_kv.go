@@ -22,11 +22,7 @@ import (
 
 // consulKV serves the shared facts as Consul's key-value store.
 type consulKV struct {
-	node    Node
-	reader  *factReader
-	agent   Agent
-	writes  *kvWrites
-	waiters *waiters
+	*backend
 	largest largestPrefixes
 }
 
@@ -98,7 +94,7 @@ func (h *consulKV) read(w http.ResponseWriter, r *http.Request) error {
 	if key == "" && !read.many {
 		return refuse(http.StatusBadRequest, api.ReasonBadKey, "Missing key name")
 	}
-	if redirectsName(w, r, func() bool { return read.finds(callerOf(r), h.reader.facts(r.Context()).Snapshot()) }) {
+	if redirectsName(w, r, func() bool { return read.finds(callerOf(r), h.facts(r.Context()).Snapshot()) }) {
 		return nil
 	}
 	if !read.many {
@@ -188,7 +184,7 @@ func writePairs(w http.ResponseWriter, facts iter.Seq[hearsay.Fact]) error {
 // await returns the facts for a read when their index is larger than that of the request, or its
 // wait is over.
 func (h *consulKV) await(r *http.Request, read *kvRead) (hearsay.FactSnapshot, error) {
-	facts := view.ByValue(h.reader.facts(r.Context()))
+	facts := view.ByValue(h.facts(r.Context()))
 	index, wait, err := h.waiters.blocking(r, r.URL.Query())
 	now := facts.Snapshot()
 	switch {
@@ -238,7 +234,7 @@ func (h *consulKV) write(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return err
 	}
-	g, err := h.writes.goalOf(q)
+	g, err := h.goalOf(q)
 	if err != nil {
 		return err
 	}
@@ -265,7 +261,7 @@ func (h *consulKV) answerWrite(w http.ResponseWriter, r *http.Request, g goal, w
 			addProblem(w, problem)
 		}
 	}
-	writeJSON(w, h.writes.end(w, r, g, written), true)
+	writeJSON(w, h.endWrite(w, r, g, written), true)
 	return nil
 }
 
@@ -293,24 +289,24 @@ func (h *consulKV) delete(w http.ResponseWriter, r *http.Request) error {
 	if err := undecided(w, q); err != nil {
 		return err
 	}
-	g, err := h.writes.goalOf(q)
+	g, err := h.goalOf(q)
 	if err != nil {
 		return err
 	}
 	// A deletion removes only the keys that this node knows, so it waits as a read does.
-	facts, written := h.reader.facts(r.Context()), dots{}
+	facts, written := h.facts(r.Context()), dots{}
 	switch {
 	case h.readsOtherKey(r):
 		return refuse(http.StatusBadRequest, api.ReasonBadKey, "nothing was deleted: the key exists only without the leading or doubled slash")
 	case q.Has("recurse"):
-		written, err = h.writes.during(r.Context(), g, func() error {
+		written, err = h.writesDuring(r.Context(), g, func() error {
 			deleted, err := facts.DeleteBelow(r.Context(), key)
 			w.Header().Set(api.DeletedHeader, strconv.Itoa(deleted))
 			return err
 		})
 	case key == "":
 		return refuse(http.StatusBadRequest, api.ReasonBadKey, "Missing key name")
-	case g.copies != 0 || h.writes.age().Age > 0: // another member may have a value that this agent does not know of
+	case g.copies != 0 || h.staleness().Age > 0: // another member may have a value that this agent does not know of
 		written.first, err = facts.DeleteAnyway(r.Context(), key)
 		written.last = written.first
 	default: // a tombstone for a missing key could beat the client's next write at another agent
@@ -328,7 +324,7 @@ func (h *consulKV) readsOtherKey(r *http.Request) bool {
 	if !strings.Contains(r.URL.EscapedPath(), "//") {
 		return false
 	}
-	given, now := kvReadOf(r.URL.Query(), r.PathValue("key")), h.reader.facts(r.Context()).Snapshot()
+	given, now := kvReadOf(r.URL.Query(), r.PathValue("key")), h.facts(r.Context()).Snapshot()
 	if given.finds(callerOf(r), now) {
 		return false
 	}

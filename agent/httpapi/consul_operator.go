@@ -6,14 +6,8 @@ import (
 	"github.com/hearsay-gossip/hearsay/client/api"
 )
 
-// consulOperator serves the ring keys in the form of Consul's keyring.
-type consulOperator struct {
-	node Node
-	keys Keys // nil: traffic is plaintext
-}
-
 // keyring lists the fingerprints of the ring keys. No endpoint returns a key.
-func (h *consulOperator) keyring(w http.ResponseWriter, _ *http.Request) error {
+func (h *consulCluster) keyring(w http.ResponseWriter, _ *http.Request) error {
 	live := 0
 	for _, m := range h.node.Members() {
 		if m.Live() {
@@ -21,8 +15,8 @@ func (h *consulOperator) keyring(w http.ResponseWriter, _ *http.Request) error {
 		}
 	}
 	ring := api.Keyring{Datacenter: datacenterNames(h.node)[0], Messages: map[string]string{}, Keys: map[string]int{}, PrimaryKeys: map[string]int{}, NumNodes: live}
-	if h.keys != nil {
-		for _, m := range h.keys.Status().Members {
+	if h.cfg.Keys != nil {
+		for _, m := range h.cfg.Keys.Status().Members {
 			for i, id := range m.Keys {
 				ring.Keys[id.String()]++
 				if i == 0 {

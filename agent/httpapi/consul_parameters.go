@@ -33,10 +33,10 @@ type ask struct {
 }
 
 // askOf reads the parameters of a read.
-func (h *consulReads) askOf(r *http.Request) (a ask, err error) {
+func (b *backend) askOf(r *http.Request) (a ask, err error) {
 	q := r.URL.Query()
 	a.caller, a.consul = callerOf(r), !q.Has("registered")
-	if a.index, a.wait, err = h.waiters.blocking(r, q); err != nil {
+	if a.index, a.wait, err = b.waiters.blocking(r, q); err != nil {
 		return a, err
 	}
 	if a.passing, err = flagOf(q, "passing"); err != nil {

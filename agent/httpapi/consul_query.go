@@ -8,15 +8,10 @@ import (
 	"github.com/hearsay-gossip/hearsay/agent/catalog"
 	"github.com/hearsay-gossip/hearsay/client/api"
 	"github.com/hearsay-gossip/hearsay/internal/agent/acl"
-	"github.com/hearsay-gossip/hearsay/internal/agent/storedquery"
 )
 
 // consulQueries serves prepared queries.
-type consulQueries struct {
-	node      Node
-	catalogue *catalogue
-	store     *storedquery.Store
-}
+type consulQueries struct{ *backend }
 
 // execute answers a prepared query. If no stored one has or had it, the name of a service works as a query,
 // which returns the passing instances, nearest first.
@@ -39,7 +34,7 @@ func (h *consulQueries) execute(w http.ResponseWriter, r *http.Request) error {
 		}
 	}
 	name := r.PathValue("name")
-	if !h.store.IsService(name) {
+	if !h.cfg.Queries.IsService(name) {
 		return h.executeStored(w, r, limit)
 	}
 	all := h.catalogue.Resolve(name).Instances

@@ -30,35 +30,27 @@ func listResult[T any](a *ask, items []T, index uint64, held int) (result, error
 	return result{body: items, index: index, found: len(items) > 0, held: held}, err
 }
 
-// consulReads answers the reads of the catalogue.
-type consulReads struct {
-	node      Node
-	catalogue *catalogue
-	waiters   *waiters
-	encoded   encodings
-}
-
-// answer answers a read of a topic. A blocking read is answered when the index of the topic is larger
+// answerRead answers a read of a topic. A blocking read is answered when the index of the topic is larger
 // than that of the request, or the wait is over. Equal answers are encoded once.
-func (h *consulReads) answer(w http.ResponseWriter, r *http.Request, topic catalog.Topic, read reader) error {
-	if err := h.catalogue.ready(); err != nil {
+func (b *backend) answerRead(w http.ResponseWriter, r *http.Request, topic catalog.Topic, read reader) error {
+	if err := b.catalogue.ready(); err != nil {
 		return err
 	}
-	a, err := h.askOf(r)
+	a, err := b.askOf(r)
 	if err != nil {
 		return err
 	}
-	if err := h.await(r.Context(), topic, &a); err != nil {
+	if err := b.awaitTopic(r.Context(), topic, &a); err != nil {
 		return err
 	}
 	key := ""
 	if a.near == "" { // round-trip times change while the index stays the same
 		key = a.cacheKey(r.URL.Path)
-		if e := h.encoded.get(key); e != nil && e.index == h.catalogue.Index(topic) {
+		if e := b.encoded.get(key); e != nil && e.index == b.catalogue.Index(topic) {
 			if e.hidden != nil {
 				a.caller.missed.Store(e.hidden)
 			}
-			return h.write(w, r, e)
+			return b.writeEncoded(w, r, e)
 		}
 	}
 	res, err := read(&a)
@@ -80,9 +72,9 @@ func (h *consulReads) answer(w http.ResponseWriter, r *http.Request, topic catal
 	e.text = append(e.text, '\n')
 	e.indexText, e.length = []string{strconv.FormatUint(res.index, 10)}, []string{strconv.Itoa(len(e.text))}
 	if key != "" {
-		h.encoded.put(key, e)
+		b.encoded.put(key, e)
 	}
-	return h.write(w, r, e)
+	return b.writeEncoded(w, r, e)
 }
 
 // cacheKey is equal for requests that get the same answer.
@@ -91,15 +83,15 @@ func (a *ask) cacheKey(path string) string {
 	return strconv.Itoa(len(view)) + ":" + view + path + "\x00" + a.key
 }
 
-// await waits until the index of a topic is larger than that of the request, or the wait is over.
+// awaitTopic waits until the index of a topic is larger than that of the request, or the wait is over.
 // It returns an error if the agent ends, since clients would take an answer for a change.
-func (h *consulReads) await(ctx context.Context, topic catalog.Topic, a *ask) error {
+func (b *backend) awaitTopic(ctx context.Context, topic catalog.Topic, a *ask) error {
 	if a.index == 0 {
 		return nil
 	}
 	waiting, cancel := context.WithTimeout(ctx, a.wait)
 	defer cancel()
-	h.catalogue.Wait(waiting, topic, a.index)
+	b.catalogue.Wait(waiting, topic, a.index)
 	if ctx.Err() != nil {
 		return refuse(http.StatusInternalServerError, api.ReasonClosed, "the agent is stopping")
 	}
@@ -120,11 +112,11 @@ type encoded struct {
 // readHeaders are the same in all responses to reads.
 var readHeaders = http.Header{"X-Consul-Effective-Consistency": {"stale"}, "Content-Type": {"application/json"}}
 
-func (h *consulReads) write(w http.ResponseWriter, r *http.Request, e *encoded) error {
+func (b *backend) writeEncoded(w http.ResponseWriter, r *http.Request, e *encoded) error {
 	header := w.Header()
 	maps.Copy(header, readHeaders)
 	header["X-Consul-Index"], header["Content-Length"] = e.indexText, e.length
-	h.catalogue.doubts(w, e.held)
+	b.catalogue.doubts(w, e.held)
 	noteFound(w, e.found)
 	writeWhole(w, r, e.text)
 	return nil

@@ -5,12 +5,12 @@ import (
 	"slices"
 )
 
-// consulStatus serves what Consul calls servers: all members.
-type consulStatus struct{ node Node }
+// consulCluster serves what Consul's servers say about their cluster. Here all members are servers.
+type consulCluster struct{ *backend }
 
 // peers lists the addresses of all live members, since each of them is what Consul calls a
 // server. It needs no token, as at Consul, but then shows only this agent.
-func (h *consulStatus) peers(w http.ResponseWriter, r *http.Request) error {
+func (h *consulCluster) peers(w http.ResponseWriter, r *http.Request) error {
 	peers := []string{}
 	for _, m := range h.node.Members() {
 		if m.Live() && (m.Self || callerOf(r).seesMember(m)) {
@@ -23,6 +23,6 @@ func (h *consulStatus) peers(w http.ResponseWriter, r *http.Request) error {
 
 // leader returns the address of this agent. Clients ask for the leader to find out whether
 // the cluster works, and every agent can answer all requests.
-func (h *consulStatus) leader(w http.ResponseWriter, _ *http.Request) error {
+func (h *consulCluster) leader(w http.ResponseWriter, _ *http.Request) error {
 	return ok(w, h.node.Self().Addr.String())
 }

@@ -14,17 +14,10 @@ import (
 	"github.com/hearsay-gossip/hearsay/internal/agent/storedquery"
 )
 
-// storedQueries serves the definitions of stored queries.
-type storedQueries struct {
-	store   *storedquery.Store // nil if the agent has no catalog
-	confirm confirmer
-	waiters *waiters
-}
-
 // on returns a handler that needs the store. Its errors get the statuses of Consul.
-func (h *storedQueries) on(serve handler) handler {
+func (h *consulQueries) on(serve handler) handler {
 	return func(w http.ResponseWriter, r *http.Request) error {
-		if h.store == nil {
+		if h.cfg.Queries == nil {
 			return errNoCatalogue
 		}
 		err := serve(w, r)
@@ -41,7 +34,7 @@ func (h *storedQueries) on(serve handler) handler {
 }
 
 // list returns all queries, or the one with the {id} of the path.
-func (h *storedQueries) list(w http.ResponseWriter, r *http.Request) error {
+func (h *consulQueries) list(w http.ResponseWriter, r *http.Request) error {
 	seenIndex, wait, err := h.waiters.blocking(r, r.URL.Query())
 	if err != nil {
 		return err
@@ -49,7 +42,7 @@ func (h *storedQueries) list(w http.ResponseWriter, r *http.Request) error {
 	if err := h.await(r.Context(), seenIndex, wait); err != nil {
 		return err
 	}
-	all, index := h.store.List()
+	all, index := h.cfg.Queries.List()
 	setIndex(w, index)
 	if id := r.PathValue("id"); id != "" {
 		at := slices.IndexFunc(all, func(q api.StoredQuery) bool { return strings.EqualFold(q.ID, id) })
@@ -66,20 +59,20 @@ func (h *storedQueries) list(w http.ResponseWriter, r *http.Request) error {
 	return answerPretty(w, r.URL.Query().Has("pretty"), all)
 }
 
-func (h *storedQueries) await(ctx context.Context, index uint64, wait time.Duration) error {
+func (h *consulQueries) await(ctx context.Context, index uint64, wait time.Duration) error {
 	if index == 0 {
 		return nil
 	}
 	waiting, cancel := context.WithTimeout(ctx, wait)
 	defer cancel()
-	if h.store.Wait(waiting, index); ctx.Err() != nil {
+	if h.cfg.Queries.Wait(waiting, index); ctx.Err() != nil {
 		return refuse(http.StatusInternalServerError, api.ReasonClosed, "the agent is stopping")
 	}
 	return nil
 }
 
-func (h *storedQueries) explain(w http.ResponseWriter, r *http.Request) error {
-	q, err := h.store.Resolve(r.PathValue("name"))
+func (h *consulQueries) explain(w http.ResponseWriter, r *http.Request) error {
+	q, err := h.cfg.Queries.Resolve(r.PathValue("name"))
 	if err != nil {
 		return err
 	}
@@ -107,7 +100,7 @@ type queryFields struct {
 }
 
 // put creates a query, or replaces the one with the {id} of the path.
-func (h *storedQueries) put(w http.ResponseWriter, r *http.Request) error {
+func (h *consulQueries) put(w http.ResponseWriter, r *http.Request) error {
 	var q api.StoredQuery
 	if err := decodeKnown(r, &q, new(queryFields)); err != nil {
 		return err
@@ -127,12 +120,12 @@ func (h *storedQueries) put(w http.ResponseWriter, r *http.Request) error {
 		failover.Datacenters = append(failover.Datacenters, target.Datacenter)
 	}
 	failover.Targets = nil
-	id, err := h.store.Put(r.Context(), q, mayWriteQuery(r))
+	id, err := h.cfg.Queries.Put(r.Context(), q, mayWriteQuery(r))
 	if err != nil {
 		return err
 	}
 	h.confirm(w, r)
-	if unknown := h.store.Unknown(&q.Service); len(unknown) > 0 {
+	if unknown := h.cfg.Queries.Unknown(&q.Service); len(unknown) > 0 {
 		addProblem(w, "failover skips datacenters that are not known here: "+quote(strings.Join(unknown, ", ")))
 	}
 	if q.ID != "" {
@@ -141,8 +134,8 @@ func (h *storedQueries) put(w http.ResponseWriter, r *http.Request) error {
 	return ok(w, struct{ ID string }{id})
 }
 
-func (h *storedQueries) delete(w http.ResponseWriter, r *http.Request) error {
-	if err := h.store.Delete(r.Context(), r.PathValue("id"), mayWriteQuery(r)); err != nil {
+func (h *consulQueries) delete(w http.ResponseWriter, r *http.Request) error {
+	if err := h.cfg.Queries.Delete(r.Context(), r.PathValue("id"), mayWriteQuery(r)); err != nil {
 		return err
 	}
 	h.confirm(w, r)
@@ -160,7 +153,7 @@ func mayWriteQuery(r *http.Request) func(name string) error {
 
 // executeStored answers with the result of a stored query. A limit of 0 is none.
 func (h *consulQueries) executeStored(w http.ResponseWriter, r *http.Request, limit int) error {
-	q, err := h.store.Resolve(r.PathValue("name"))
+	q, err := h.cfg.Queries.Resolve(r.PathValue("name"))
 	if err != nil {
 		return err
 	}
@@ -171,7 +164,7 @@ func (h *consulQueries) executeStored(w http.ResponseWriter, r *http.Request, li
 	if behind, err := netip.ParseAddr(strings.TrimSpace(first)); err == nil { // it decides only about the order
 		near = behind
 	}
-	found, err := h.store.Run(r.Context(), &q.Service, storedquery.Call{
+	found, err := h.cfg.Queries.Run(r.Context(), &q.Service, storedquery.Call{
 		Zone: params.Get("dc"), Near: params.Get("near"), Client: netip.PrefixFrom(near.Unmap(), near.Unmap().BitLen()), Token: tokenOf(r), Sees: callerOf(r).seesInstance,
 	})
 	if err != nil {

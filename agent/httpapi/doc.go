@@ -26,7 +26,7 @@
 //	/metrics, /ui/, …      routes.go
 //
 // Most files have a type with a matching name, such as hearsayKeys or consulHealth. Its methods
-// answer the requests, and its fields are the only parts of the agent that they use. [Server]
+// answer the requests, and reach the agent through the backend that it embeds. [Server]
 // handles what is common to all requests: connections, authentication, limits, logging and
 // counters.
 //

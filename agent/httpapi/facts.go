@@ -10,23 +10,17 @@ import (
 	"github.com/hearsay-gossip/hearsay/view"
 )
 
-// factReader gives endpoints the shared facts of users.
-type factReader struct {
-	node  Node
-	await func(context.Context) // see [Config.AwaitFacts]
-}
-
 // facts returns the shared facts of users once they can be read. If ctx ends first, it returns what
 // is known.
-func (f *factReader) facts(ctx context.Context) hearsay.Facts {
-	f.wait(ctx)
-	return userFacts(f.node, "")
+func (b *backend) facts(ctx context.Context) hearsay.Facts {
+	b.awaitFacts(ctx)
+	return userFacts(b.node, "")
 }
 
-// wait returns when the shared facts can be read, or ctx ends.
-func (f *factReader) wait(ctx context.Context) {
-	if f.await != nil {
-		f.await(ctx)
+// awaitFacts returns when the shared facts can be read, or ctx ends.
+func (b *backend) awaitFacts(ctx context.Context) {
+	if b.cfg.AwaitFacts != nil {
+		b.cfg.AwaitFacts(ctx)
 	}
 }
 

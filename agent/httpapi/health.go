@@ -10,10 +10,7 @@ import (
 )
 
 // ownHealth reports the health of this agent to supervisors and load balancers.
-type ownHealth struct {
-	agent    Agent
-	problems func(all bool) []api.AgentProblem // see [Config]
-}
+type ownHealth struct{ *backend }
 
 func (h *ownHealth) list(w http.ResponseWriter, r *http.Request) error {
 	all, err := flagOf(r.URL.Query(), "all")
@@ -25,7 +22,7 @@ func (h *ownHealth) list(w http.ResponseWriter, r *http.Request) error {
 			return err
 		}
 	}
-	return ok(w, append([]api.AgentProblem{}, h.problems(all)...))
+	return ok(w, append([]api.AgentProblem{}, h.cfg.Problems(all)...))
 }
 
 // healthy fails only for what a restart would mend. Other problems are in the body.
@@ -33,14 +30,14 @@ func (h *ownHealth) healthy(w http.ResponseWriter, _ *http.Request) error {
 	if err := h.agent.Healthy(); err != nil {
 		return refuse(http.StatusServiceUnavailable, api.ReasonClosed, err.Error())
 	}
-	return answerHealth(w, "ok", h.problems(false))
+	return answerHealth(w, "ok", h.cfg.Problems(false))
 }
 
 func (h *ownHealth) ready(w http.ResponseWriter, _ *http.Request) error {
 	if err := h.agent.Ready(); err != nil {
 		return refuse(http.StatusServiceUnavailable, api.ReasonNotReady, err.Error())
 	}
-	return answerHealth(w, "ready", h.problems(false))
+	return answerHealth(w, "ready", h.cfg.Problems(false))
 }
 
 func answerHealth(w http.ResponseWriter, word string, problems []api.AgentProblem) error {

@@ -12,8 +12,6 @@ import (
 	"github.com/hearsay-gossip/hearsay/internal/agent/acl"
 	"github.com/hearsay-gossip/hearsay/internal/agent/backup"
 	"github.com/hearsay-gossip/hearsay/internal/agent/records"
-	"github.com/hearsay-gossip/hearsay/internal/agent/storedquery"
-	"github.com/hearsay-gossip/hearsay/internal/agent/tokens"
 	"github.com/hearsay-gossip/hearsay/view"
 )
 
@@ -34,15 +32,7 @@ func onAllFacts(level acl.Level) permission {
 }
 
 // backups serves backups and restores.
-type backups struct {
-	node    Node
-	reader  *factReader
-	agent   Agent
-	tokens  *tokens.Store      // nil: rules are off
-	queries *storedquery.Store // nil if the agent has no catalog
-	confirm confirmer
-	age     func() staleness
-}
+type backups struct{ *backend }
 
 // rightOn returns the access to all records of a kind.
 func rightOn(kind string, level acl.Level) acl.Access {
@@ -57,12 +47,12 @@ func (h *backups) backup(w http.ResponseWriter, r *http.Request) error {
 	if err := known(r.URL.Query()); err != nil {
 		return err
 	}
-	h.reader.wait(r.Context())
+	h.awaitFacts(r.Context())
 	included := make(map[string]view.FactSnapshot)
 	for _, kind := range records.Backed {
 		now, right := kind.Facts(h.node).Snapshot(), rightOn(kind.Name, acl.Read)
 		switch {
-		case kind == records.ACL && h.tokens == nil:
+		case kind == records.ACL && h.cfg.Tokens == nil:
 			for range now.All() {
 				addProblem(w, backup.Lacks+" policies and tokens, since this agent runs with acl off")
 				break
@@ -109,17 +99,17 @@ func (h *backups) restore(w http.ResponseWriter, r *http.Request) error {
 		}
 		return refuse(refused.status, refused.Reason, text)
 	}
-	if data := h.age(); data.Age > 0 { // it would leave in place the writes that it does not know
+	if data := h.staleness(); data.Age > 0 { // it would leave in place the writes that it does not know
 		return refuse(http.StatusInternalServerError, api.ReasonStale, describeAge("this agent", data)+
 			"; nothing was changed: restore at an agent that is current, or first retire lost members with hearsay force-leave")
 	}
-	h.reader.wait(r.Context())
+	h.awaitFacts(r.Context())
 	options := backup.Options{DryRun: dryRun, KeepOthers: keepOthers, Unrevoke: unrevoke}
 	if err := backup.CheckRights(h.node, b, options); err != nil {
 		return refuse(http.StatusBadRequest, api.ReasonBadRequest, err.Error()+"; nothing was changed: delete the token or role, or use hearsay kv restore with unrevoke or keys-only")
 	}
-	if _, has := b.Records[records.Queries.Name]; has && h.queries != nil && !dryRun && !keepOthers {
-		if err := h.queries.RememberNames(r.Context()); err != nil {
+	if _, has := b.Records[records.Queries.Name]; has && h.cfg.Queries != nil && !dryRun && !keepOthers {
+		if err := h.cfg.Queries.RememberNames(r.Context()); err != nil {
 			return err
 		}
 	}
@@ -141,7 +131,7 @@ func (h *backups) mayRestore(c *caller, b *api.Backup) error {
 		entries, has := b.Records[kind.Name]
 		switch {
 		case !has:
-		case kind != records.ACL || h.tokens != nil:
+		case kind != records.ACL || h.cfg.Tokens != nil:
 			if err := c.needAccess(rightOn(kind.Name, acl.Write)); err != nil {
 				return err
 			}
@@ -152,7 +142,7 @@ func (h *backups) mayRestore(c *caller, b *api.Backup) error {
 		}
 	}
 	for _, e := range b.Records[records.ACL.Name] {
-		if err := h.tokens.CheckAgents(string(e.Key), string(e.Value)); err != nil {
+		if err := h.cfg.Tokens.CheckAgents(string(e.Key), string(e.Value)); err != nil {
 			return err
 		}
 	}
@@ -179,7 +169,7 @@ func (h *hearsayKV) keys(w http.ResponseWriter, r *http.Request) error {
 	}
 	prefix, search, separator := q.Get("prefix"), strings.ToLower(q.Get("search")), q.Get("separator")
 	out, caller := []api.KVKey{}, callerOf(r)
-	for e := range view.Entries(h.reader.facts(r.Context()).Snapshot(), prefix) {
+	for e := range view.Entries(h.facts(r.Context()).Snapshot(), prefix) {
 		if merged && e.Type == "value" || search != "" && !strings.Contains(strings.ToLower(e.Key), search) || !caller.sees(acl.Key, e.Key) {
 			continue
 		}

@@ -8,21 +8,11 @@ import (
 // endpoints returns hearsay's own endpoints.
 func (s *Server) endpoints() []endpoint {
 	const v1 = api.Prefix
-	node, agent := s.cfg.Node, s.cfg.Agent
-	members := &hearsayMembers{node: node, agent: agent, catalog: s.cfg.Catalog, listLeft: s.cfg.ListLeft}
-	self := &hearsaySelf{node: node, agent: agent, problems: s.cfg.Problems, listLeft: s.cfg.ListLeft, waiters: s.waiters}
-	health := &ownHealth{agent: agent, problems: s.cfg.Problems}
-	doctor := &hearsayDoctor{diagnose: s.cfg.Diagnose, tail: s.cfg.Log}
-	events := &hearsayEvents{node: node, recent: s.cfg.Recent, messageMax: s.cfg.MessageMax, waiters: s.waiters}
-	messages := &hearsayMessages{node: node, age: s.staleness}
-	queries := &hearsayQueries{node: node, waiters: s.waiters}
-	facts := &hearsayFacts{node: node, reader: s.facts, waiters: s.waiters, hold: s.holdStream}
-	services := &hearsayServices{catalogue: s.catalogue, waiters: s.waiters}
-	backups := &backups{node: node, reader: s.facts, agent: agent, tokens: s.cfg.Tokens, queries: s.cfg.Queries, confirm: s.confirm, age: s.staleness}
-	kv := &hearsayKV{node: node, reader: s.facts, agent: agent, writes: s.writes}
-	meta := &hearsayMeta{node: node, agent: agent, lastMetaOf: s.cfg.LastMetaOf}
-	keys := &hearsayKeys{node: node, keys: s.cfg.Keys}
-	rules := &consulACL{store: s.cfg.Tokens, age: s.staleness, waiters: s.waiters}
+	b := s.backend
+	members, self, health, meta := &hearsayMembers{b}, &hearsaySelf{b}, &ownHealth{b}, &hearsayMeta{b}
+	events, queries, services := &hearsayEvents{b}, &hearsayQueries{backend: b}, &hearsayServices{b}
+	facts, kv, backups := &hearsayFacts{b}, &hearsayKV{b}, &backups{b}
+	keys, rules := &hearsayKeys{b}, &consulACL{b}
 	return []endpoint{
 		{"GET", v1 + "members", members.list, readableNodes, memberView, "All members, including dead ones", "state node tag zone", nil, []api.Member{}},
 		{"GET", v1 + "members/{member}", members.one, onMembers("member"), memberView, "One member, by name or ID", "", nil, api.Member{}},
@@ -32,8 +22,8 @@ func (s *Server) endpoints() []endpoint {
 		{"GET", v1 + "self", self.show, agentRead, diagnosis, "This agent", "", nil, api.Info{}},
 		{"GET", v1 + "problems", health.list, agentRead, diagnosis, "What is wrong with this agent, or with all agents", "all", nil, []api.AgentProblem{}},
 		{"GET", v1 + "stats", self.stats, agentRead, diagnosis, "Counters of the node", "", nil, api.Stats{}},
-		{"POST", v1 + "doctor", doctor.examine, onAll(acl.Agent, acl.Write), diagnosis, "Try the paths between members and their disks, and list what is wrong", "", struct{}{}, api.Diagnosis{}},
-		{"GET", v1 + "log", doctor.recentLog, agentRead, diagnosis, "The last lines of the log, as text", "", nil, nil},
+		{"POST", v1 + "doctor", self.examine, onAll(acl.Agent, acl.Write), diagnosis, "Try the paths between members and their disks, and list what is wrong", "", struct{}{}, api.Diagnosis{}},
+		{"GET", v1 + "log", self.recentLog, agentRead, diagnosis, "The last lines of the log, as text", "", nil, nil},
 		{"GET", v1 + "events", events.stream, byHandler("lists what has node:read, event:read or key:read"), ownState, "Events about members, metadata and messages, as server-sent events", "kind topic recent since", nil, nil},
 		{"POST", v1 + "join", members.join, agentWrite, ownState, "Join the cluster of other nodes", "", api.JoinRequest{}, api.JoinReport{}},
 		{"POST", v1 + "leave", members.leave, agentWrite, ownState, "Leave the cluster and stop the agent", "", struct{}{}, api.LeaveReport{}},
@@ -53,7 +43,7 @@ func (s *Server) endpoints() []endpoint {
 		{"POST", v1 + restorePath, backups.restore, onAllFacts(acl.Write), allFacts, "Make all that a backup has equal to it", "dry-run keep-others keys-only unrevoke", api.Backup{}, api.RestoreReport{}},
 		{"GET", v1 + "conflicts", facts.conflicts, readableKeys, allFacts, "Registers with several values, which were written at the same time", "prefix", nil, []api.Conflict{}},
 		{"GET", v1 + "lag", facts.lag, agentRead, memberView, "Which writes of shared facts some members may lack", "", nil, api.Lag{}},
-		{"PUT", v1 + messagesPath + "{topic}", messages.send, onPath(acl.Event, acl.Write, "topic"), ownState, "Publish the body as a message to all members", "wait ordered node tag zone", anyBytes, api.SendReport{}},
+		{"PUT", v1 + messagesPath + "{topic}", events.send, onPath(acl.Event, acl.Write, "topic"), ownState, "Publish the body as a message to all members", "wait ordered node tag zone", anyBytes, api.SendReport{}},
 		{"POST", v1 + "query", queries.ask, byHandler("query:write"), ownState, "Send a query to members; the answers are server-sent events", "", api.QueryRequest{}, nil},
 		{"GET", v1 + "questions", queries.questions, byHandler("lists what has query:read"), ownState, "The queries for this node to answer, as server-sent events", "topic", nil, nil},
 		{"PUT", v1 + "answers/{question}", queries.answer, byHandler("query:write"), ownState, "Answer a query with the body", "", anyBytes, struct{}{}},

@@ -10,7 +10,6 @@ import (
 	"time"
 
 	"github.com/hearsay-gossip/hearsay"
-	"github.com/hearsay-gossip/hearsay/agent/recent"
 	"github.com/hearsay-gossip/hearsay/client/api"
 	"github.com/hearsay-gossip/hearsay/internal/agent/acl"
 )
@@ -60,13 +59,8 @@ func (c *choice) wants(kind string) bool {
 	return len(c.kinds) == 0 || slices.Contains(c.kinds, kind)
 }
 
-// hearsayEvents tells what happens in the cluster.
-type hearsayEvents struct {
-	node       Node
-	recent     *recent.Log
-	messageMax int // the largest payload
-	waiters    *waiters
-}
+// hearsayEvents tells what happens in the cluster, and sends messages.
+type hearsayEvents struct{ *backend }
 
 // stream sends news about members, metadata and messages as server-sent events (WHATWG HTML
 // section 9.2). A resync comes first, and again wherever events were lost since the reader was too
@@ -143,8 +137,8 @@ func (h *hearsayEvents) messages(ctx context.Context, wanted *choice) (before []
 	if !wanted.recent {
 		return nil, h.node.Messages(ctx, wanted.topics...)
 	}
-	before, after = h.recent.Follow(ctx, h.messageMax, wanted.topics...)
-	if !wanted.since.IsZero() && h.recent.Lacks(wanted.since, wanted.topics...) {
+	before, after = h.cfg.Recent.Follow(ctx, h.cfg.MessageMax, wanted.topics...)
+	if !wanted.since.IsZero() && h.cfg.Recent.Lacks(wanted.since, wanted.topics...) {
 		before = slices.Insert(before, 0, hearsay.Message{Lagged: 1}) // or more
 	}
 	return before, after

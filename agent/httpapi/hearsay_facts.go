@@ -13,12 +13,7 @@ import (
 )
 
 // hearsayFacts serves the shared facts: their changes, conflicts and lag.
-type hearsayFacts struct {
-	node    Node
-	reader  *factReader
-	waiters *waiters
-	hold    func(http.ResponseWriter) (wait func(context.Context, func() bool) bool) // see Server.holdStream
-}
+type hearsayFacts struct{ *backend }
 
 // watch streams shared facts as server-sent events: first all whose keys begin with ?prefix=, or
 // the one of ?key=, and then their changes.
@@ -27,7 +22,7 @@ func (h *hearsayFacts) watch(w http.ResponseWriter, r *http.Request) error {
 	if err := known(q, "prefix", "key"); err != nil {
 		return err
 	}
-	facts := h.reader.facts(r.Context())
+	facts := h.facts(r.Context())
 	watch, start := facts.Watch, q.Get("prefix")
 	if q.Has("key") {
 		if watch, start = facts.WatchKey, q.Get("key"); q.Has("prefix") || start == "" {
@@ -37,7 +32,7 @@ func (h *hearsayFacts) watch(w http.ResponseWriter, r *http.Request) error {
 			return err
 		}
 	}
-	begin := h.hold(w)
+	begin := h.holdStream(w)
 	return h.waiters.stream(w, r, func(ctx context.Context, events chan<- any) {
 		if !begin(ctx, func() bool { return listsAny(watch(ctx, start), r) }) {
 			return
@@ -103,7 +98,7 @@ func (h *hearsayFacts) conflicts(w http.ResponseWriter, r *http.Request) error {
 		return err
 	}
 	out := []api.Conflict{}
-	for _, c := range h.reader.facts(r.Context()).Conflicts() {
+	for _, c := range h.facts(r.Context()).Conflicts() {
 		if !strings.HasPrefix(c.Key, q.Get("prefix")) || !callerOf(r).sees(acl.Key, c.Key) {
 			continue
 		}

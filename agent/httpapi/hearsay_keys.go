@@ -28,16 +28,13 @@ const keyStepTimeout = 15 * time.Second
 var errPlaintext = refuse(http.StatusConflict, api.ReasonBadRequest, "traffic is plaintext: there are no ring keys")
 
 // hearsayKeys serves the ring keys of the cluster.
-type hearsayKeys struct {
-	node Node
-	keys Keys // nil: traffic is plaintext
-}
+type hearsayKeys struct{ *backend }
 
 func (h *hearsayKeys) list(w http.ResponseWriter, _ *http.Request) error {
-	if h.keys == nil {
+	if h.cfg.Keys == nil {
 		return errPlaintext
 	}
-	return ok(w, ringKeysOf(h.keys.Keys()))
+	return ok(w, ringKeysOf(h.cfg.Keys.Keys()))
 }
 
 func ringKeysOf(keys []rotation.Key) []api.RingKey {
@@ -53,10 +50,10 @@ func ringKeysOf(keys []rotation.Key) []api.RingKey {
 }
 
 func (h *hearsayKeys) status(w http.ResponseWriter, _ *http.Request) error {
-	if h.keys == nil {
+	if h.cfg.Keys == nil {
 		return errPlaintext
 	}
-	status := h.keys.Status()
+	status := h.cfg.Keys.Status()
 	out := api.RingStatus{Keys: ringKeysOf(status.Keys), Members: make([]api.RingMember, len(status.Members)), Problem: status.Problem}
 	out.Expelled, out.Expelling, out.Left = ringNodesOf(status.Expelled), status.Expelling, ringNodesOf(status.Left)
 	out.Awaited = ringNodesOf(status.Awaited)
@@ -93,7 +90,7 @@ func (h *hearsayKeys) remove(w http.ResponseWriter, r *http.Request) error {
 func (h *hearsayKeys) step(w http.ResponseWriter, r *http.Request, mints bool,
 	take func(Keys, context.Context, rotation.KeyID, rotation.Members) (rotation.Step, error),
 ) error {
-	if h.keys == nil {
+	if h.cfg.Keys == nil {
 		return errPlaintext
 	}
 	var req api.RingRequest
@@ -115,7 +112,7 @@ func (h *hearsayKeys) step(w http.ResponseWriter, r *http.Request, mints bool,
 	}
 	ctx, cancel := context.WithTimeout(r.Context(), keyStepTimeout)
 	defer cancel()
-	step, err := take(h.keys, ctx, id, omit)
+	step, err := take(h.cfg.Keys, ctx, id, omit)
 	return answerStep(w, &step, err)
 }
 
@@ -123,7 +120,7 @@ func (h *hearsayKeys) step(w http.ResponseWriter, r *http.Request, mints bool,
 // one.
 func (h *hearsayKeys) omitted(names []string) (rotation.Members, error) {
 	var known []string // includes members known only from an earlier run
-	status := h.keys.Status()
+	status := h.cfg.Keys.Status()
 	for i := range status.Members {
 		known = append(known, status.Members[i].Member.Name, status.Members[i].Member.ID.String())
 	}
@@ -145,7 +142,7 @@ func (h *hearsayKeys) omitted(names []string) (rotation.Members, error) {
 }
 
 func (h *hearsayKeys) readmit(w http.ResponseWriter, r *http.Request) error {
-	if h.keys == nil {
+	if h.cfg.Keys == nil {
 		return errPlaintext
 	}
 	var req api.RetireRequest
@@ -153,7 +150,7 @@ func (h *hearsayKeys) readmit(w http.ResponseWriter, r *http.Request) error {
 		return err
 	}
 	h.noteNodes(r, false, req.Member)
-	step, err := h.keys.Readmit(r.Context(), req.Member)
+	step, err := h.cfg.Keys.Readmit(r.Context(), req.Member)
 	return answerStep(w, &step, err)
 }
 

@@ -28,10 +28,10 @@ type expeller interface {
 const writtenMax = 10_000
 
 func (h *hearsayKeys) expeller() (expeller, error) {
-	if h.keys == nil {
+	if h.cfg.Keys == nil {
 		return nil, errPlaintext
 	}
-	e, can := h.keys.(expeller)
+	e, can := h.cfg.Keys.(expeller)
 	if !can {
 		return nil, refuse(http.StatusConflict, api.ReasonBadRequest, "this program cannot expel members")
 	}
@@ -146,7 +146,7 @@ func (h *hearsayKeys) noteNodes(r *http.Request, dryRun bool, namesOrIDs ...stri
 	if c == nil || len(namesOrIDs) == 0 {
 		return
 	}
-	known := slices.Concat(h.node.Members(), h.keys.Status().Expelled)
+	known := slices.Concat(h.node.Members(), h.cfg.Keys.Status().Expelled)
 	var objects []string
 	for _, name := range namesOrIDs[:min(len(namesOrIDs), most)] {
 		if i := slices.IndexFunc(known, func(m hearsay.Member) bool { return m.ID.String() == name }); i >= 0 {

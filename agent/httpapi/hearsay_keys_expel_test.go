@@ -29,7 +29,7 @@ func TestAnExpulsionListsWhatTheNodeWroteLast(t *testing.T) {
 	); err != nil {
 		t.Fatal(err)
 	}
-	h := &hearsayKeys{node: node}
+	h := &hearsayKeys{&backend{node: node}}
 	var e api.Expulsion
 	h.listWritten(nil, &e, []hearsay.Member{node.Self()})
 	var keys []string

@@ -23,12 +23,7 @@ import (
 const transferPath = "kv"
 
 // hearsayKV reads and writes many shared facts at once.
-type hearsayKV struct {
-	node   Node
-	reader *factReader
-	agent  Agent
-	writes *kvWrites
-}
+type hearsayKV struct{ *backend }
 
 // exportAll writes all shared facts of one moment whose keys begin with ?prefix=, one a line.
 func (h *hearsayKV) exportAll(w http.ResponseWriter, r *http.Request) error {
@@ -40,7 +35,7 @@ func (h *hearsayKV) exportAll(w http.ResponseWriter, r *http.Request) error {
 	if r.Method == http.MethodHead {
 		return nil
 	}
-	now := h.reader.facts(r.Context()).Snapshot()
+	now := h.facts(r.Context()).Snapshot()
 	for f := range now.Below(q.Get("prefix")) {
 		if !callerOf(r).sees(acl.Key, f.Key) {
 			addProblem(w, "the export is incomplete: it leaves out keys that the token may not read")
@@ -78,16 +73,16 @@ func (h *hearsayKV) importAll(w http.ResponseWriter, r *http.Request) error {
 	if err := known(q, "prefix", "copies", "wait"); err != nil {
 		return err
 	}
-	g, err := h.writes.goalOf(q)
+	g, err := h.goalOf(q)
 	if err != nil {
 		return err
 	}
-	h.reader.wait(r.Context()) // needed to skip the keys that already have the imported value
+	h.awaitFacts(r.Context()) // needed to skip the keys that already have the imported value
 	in := intake{ctx: r.Context(), node: h.node, caller: callerOf(r), prefix: q.Get("prefix"), facts: userFacts(h.node, q.Get("prefix"))}
 	if in.prefix != "" {
 		in.prefix = strings.TrimSuffix(in.prefix, "/") + "/" // as facts has it
 	}
-	written, err := h.writes.during(r.Context(), g, func() error {
+	written, err := h.writesDuring(r.Context(), g, func() error {
 		err := in.read(r.Body)
 		return cmp.Or(in.flush(), err) // the error of the flush is about an earlier entry
 	})
@@ -98,7 +93,7 @@ func (h *hearsayKV) importAll(w http.ResponseWriter, r *http.Request) error {
 		in.caller.object.Store(new(acl.Access{Resource: acl.Key, Name: in.prefix, Below: true}.Object()))
 	}
 	in.report.Problem = h.agent.Describe().Problem
-	writeJSON(w, h.writes.end(w, r, g, written), in.report)
+	writeJSON(w, h.endWrite(w, r, g, written), in.report)
 	return nil
 }
 

@@ -8,10 +8,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"time"
 
 	"github.com/hearsay-gossip/hearsay"
-	"github.com/hearsay-gossip/hearsay/agent/catalog"
 	"github.com/hearsay-gossip/hearsay/client/api"
 	"github.com/hearsay-gossip/hearsay/member"
 )
@@ -20,23 +18,18 @@ import (
 const joinMax = 64
 
 // hearsayMembers serves the list of members, and what this node knows about each.
-type hearsayMembers struct {
-	node     Node
-	agent    Agent
-	catalog  *catalog.Catalog // knows the versions of agents; may be nil
-	listLeft time.Duration    // see [Config]
-}
+type hearsayMembers struct{ *backend }
 
 // list returns the members that match ?state=, ?node=, ?tag= and ?zone=.
 func (h *hearsayMembers) list(w http.ResponseWriter, r *http.Request) error {
-	chosen, err := choose(h.node, h.listLeft, r.URL.Query())
+	chosen, err := h.choose(r.URL.Query())
 	if err != nil {
 		return err
 	}
 	out := membersOf(seen(chosen, callerOf(r).seesMember))
 	var versions map[member.NodeID]string
-	if h.catalog != nil {
-		versions = h.catalog.Versions()
+	if h.cfg.Catalog != nil {
+		versions = h.cfg.Catalog.Versions()
 	}
 	for i := range out {
 		if id, err := member.ParseNodeID(out[i].ID); err == nil {

@@ -14,15 +14,9 @@ import (
 // receiptMax bounds the wait for a receipt, and for copies.
 const receiptMax = 20 * time.Second
 
-// hearsayMessages sends messages; [hearsayEvents] has those that arrive.
-type hearsayMessages struct {
-	node Node
-	age  func() staleness
-}
-
 // send publishes the body of a request as a message. With ?wait= it answers when all live members
 // have the message, or that time is over.
-func (h *hearsayMessages) send(w http.ResponseWriter, r *http.Request) error {
+func (h *hearsayEvents) send(w http.ResponseWriter, r *http.Request) error {
 	q := r.URL.Query()
 	if err := known(q, "wait", "ordered", "node", "tag", "zone"); err != nil {
 		return err
@@ -63,7 +57,7 @@ func (h *hearsayMessages) send(w http.ResponseWriter, r *http.Request) error {
 		ID: receipt.ID().String(), Reached: p.Reached, Live: p.Live, ElapsedSeconds: p.Elapsed.Seconds(), Done: p.Done,
 		Matched: liveMatches(h.node, &to),
 	}
-	if data := h.age(); !namesAll(&to) && warnOfAge(w, data) {
+	if data := h.staleness(); !namesAll(&to) && warnOfAge(w, data) {
 		report.Stale = data.Cause
 	}
 	return ok(w, report)

@@ -10,16 +10,11 @@ import (
 	"github.com/hearsay-gossip/hearsay/client/api"
 	"github.com/hearsay-gossip/hearsay/internal/agent/problem"
 	"github.com/hearsay-gossip/hearsay/internal/loading"
-	"github.com/hearsay-gossip/hearsay/member"
 	"github.com/hearsay-gossip/hearsay/rotation"
 )
 
 // hearsayMeta serves the metadata of members.
-type hearsayMeta struct {
-	node       Node
-	agent      Agent
-	lastMetaOf func(member.NodeID) map[string][]byte // nil: dead members have none
-}
+type hearsayMeta struct{ *backend }
 
 func (h *hearsayMeta) own(w http.ResponseWriter, _ *http.Request) error {
 	return ok(w, metaEntries(h.node.MetaOf(h.node.Self().ID)))
@@ -34,8 +29,8 @@ func (h *hearsayMeta) ofMember(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return err
 	}
-	if last && h.lastMetaOf != nil {
-		return ok(w, metaEntries(h.lastMetaOf(m.ID)))
+	if last && h.cfg.LastMetaOf != nil {
+		return ok(w, metaEntries(h.cfg.LastMetaOf(m.ID)))
 	}
 	return ok(w, metaEntries(h.node.MetaOf(m.ID))) // none if it is dead or has left
 }

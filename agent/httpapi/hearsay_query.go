@@ -21,9 +21,8 @@ const queryMax = 10 * time.Minute
 
 // hearsayQueries asks other members, and passes their questions on to programs on this host.
 type hearsayQueries struct {
-	node    Node
-	waiters *waiters
-	topics  questionTopics
+	*backend
+	topics questionTopics
 }
 
 // ask asks members, and streams their answers as server-sent events. The last event has the

@@ -4,7 +4,6 @@ import (
 	"net/http"
 	"strconv"
 	"strings"
-	"time"
 
 	"github.com/hearsay-gossip/hearsay"
 	"github.com/hearsay-gossip/hearsay/client/api"
@@ -12,13 +11,7 @@ import (
 )
 
 // hearsaySelf serves what this agent says about itself, and the stream for its dashboard.
-type hearsaySelf struct {
-	node     Node
-	agent    Agent
-	listLeft time.Duration // see [Config]
-	waiters  *waiters
-	problems func(all bool) []api.AgentProblem
-}
+type hearsaySelf struct{ *backend }
 
 func (h *hearsaySelf) show(w http.ResponseWriter, r *http.Request) error {
 	info := h.info()
@@ -31,8 +24,8 @@ func (h *hearsaySelf) show(w http.ResponseWriter, r *http.Request) error {
 func (h *hearsaySelf) info() api.Info {
 	info := h.agent.Describe()
 	self, stats := h.node.Self(), h.node.Stats()
-	_, hidden := listedMembers(h.node, h.listLeft)
-	info.Self, info.Problems = memberOf(&self), append([]api.AgentProblem{}, h.problems(false)...)
+	_, hidden := h.listedMembers()
+	info.Self, info.Problems = memberOf(&self), append([]api.AgentProblem{}, h.cfg.Problems(false)...)
 	info.Root, info.Health, info.Counts = rootOf(&stats), stats.Health, countsOf(&stats)
 	info.Counts.Dead -= hidden[member.Dead]
 	info.Counts.Left -= hidden[member.Left]

@@ -15,10 +15,7 @@ import (
 )
 
 // hearsayServices serves the services of the cluster, and streams their changes.
-type hearsayServices struct {
-	catalogue *catalogue
-	waiters   *waiters
-}
+type hearsayServices struct{ *backend }
 
 // watch streams the instances of a service as server-sent events: first the present ones,
 // and then all of them again whenever one changes. The ID of an event is the index of blocking

@@ -28,11 +28,11 @@ func loadingWait(from source) time.Duration {
 }
 
 // unloaded returns why the agent is not loaded; nil if it is.
-func (s *Server) unloaded() error {
-	if s.cfg.Catalog == nil {
+func (b *backend) unloaded() error {
+	if b.cfg.Catalog == nil {
 		return nil
 	}
-	return s.cfg.Catalog.Loading()
+	return b.cfg.Catalog.Loading()
 }
 
 func notLoaded(cause error) error {
@@ -43,8 +43,8 @@ func notLoaded(cause error) error {
 // for long and may not ask again. It gives the reason in a header, and returns a function that waits
 // until a read of the same facts would be answered: the agent is loaded, or may show its disk and
 // hasFacts finds some. That function reports false if the request or the agent ends first.
-func (s *Server) holdStream(w http.ResponseWriter) (wait func(ctx context.Context, hasFacts func() bool) bool) {
-	err := s.unloaded()
+func (b *backend) holdStream(w http.ResponseWriter) (wait func(ctx context.Context, hasFacts func() bool) bool) {
+	err := b.unloaded()
 	if err == nil {
 		return func(context.Context, func() bool) bool { return true }
 	}
@@ -54,14 +54,14 @@ func (s *Server) holdStream(w http.ResponseWriter) (wait func(ctx context.Contex
 	}
 	w.Header().Add(api.ProblemHeader, "the first list may be late or incomplete: "+err.Error())
 	return func(ctx context.Context, hasFacts func() bool) bool {
-		return s.awaitLoaded(ctx, func(err error) bool { return needs.allows(err) && hasFacts() })
+		return b.awaitLoaded(ctx, func(err error) bool { return needs.allows(err) && hasFacts() })
 	}
 }
 
 // awaitLoaded waits until the agent is loaded, or enough accepts the reason why it is not. It reports
 // false if ctx or the agent ends first.
-func (s *Server) awaitLoaded(ctx context.Context, enough func(error) bool) bool {
-	c := s.cfg.Catalog
+func (b *backend) awaitLoaded(ctx context.Context, enough func(error) bool) bool {
+	c := b.cfg.Catalog
 	for err := c.Loading(); err != nil && !enough(err); err = c.Loading() {
 		pause, cancel := context.WithTimeout(ctx, reasonEvery)
 		closed := !c.WaitSynced(pause) && pause.Err() == nil

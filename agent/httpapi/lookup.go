@@ -77,15 +77,14 @@ func listOf(members []hearsay.Member) string {
 }
 
 // listedMembers returns the members that lists show, and how many of each state are hidden:
-// members that left long ago or were pruned, and dead ones that were replaced. listLeft is the setting of that
-// name in [Config].
-func listedMembers(node Node, listLeft time.Duration) (shown []hearsay.Member, hidden map[member.State]int) {
-	all := node.Members()
+// members that left long ago or were pruned, and dead ones that were replaced.
+func (b *backend) listedMembers() (shown []hearsay.Member, hidden map[member.State]int) {
+	all, listLeft := b.node.Members(), b.cfg.ListLeft
 	hidden = make(map[member.State]int)
 	for i := range all {
 		m := &all[i]
 		gone := !m.Self && (m.State == member.Left || m.Standing == member.Replaced)
-		if gone && listLeft != 0 && time.Since(m.Since) >= listLeft || isPruned(node, m) {
+		if gone && listLeft != 0 && time.Since(m.Since) >= listLeft || isPruned(b.node, m) {
 			hidden[m.State]++
 			continue
 		}
@@ -108,7 +107,7 @@ func Replaced(members []hearsay.Member) map[member.NodeID]bool {
 
 // choose returns the listed members that match the parameters of a request. The metadata of dead
 // members and of those that left is not known any more, so no tag chooses them.
-func choose(node Node, listLeft time.Duration, q url.Values) ([]hearsay.Member, error) {
+func (b *backend) choose(q url.Values) ([]hearsay.Member, error) {
 	states := itemsOf(q["state"])
 	for i, text := range states {
 		states[i] = strings.ToLower(text)
@@ -122,11 +121,11 @@ func choose(node Node, listLeft time.Duration, q url.Values) ([]hearsay.Member, 
 	}
 	zone := f.Zone
 	f.Zone = "" // compared with Member.Zone below, which is known for dead members too
-	matches := matcher(node, &f)
+	matches := matcher(b.node, &f)
 	ids := idsOf(f.Names)
 	f.Names = nil
-	matchesRest := matcher(node, &f)
-	all, _ := listedMembers(node, listLeft)
+	matchesRest := matcher(b.node, &f)
+	all, _ := b.listedMembers()
 	chosen := make([]hearsay.Member, 0, len(all))
 	for i := range all {
 		m := &all[i]

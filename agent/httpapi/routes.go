@@ -29,7 +29,7 @@ func (s *Server) routes() {
 		s.patterns[pattern] = &e
 		s.mux.Handle(pattern, handler(serve))
 	}
-	s.kv = (&consulKV{node: s.cfg.Node, reader: s.facts, agent: s.cfg.Agent, writes: s.writes, waiters: s.waiters}).endpoints()
+	s.kv = (&consulKV{backend: s.backend}).endpoints()
 	s.document.endpoints = slices.Concat(consul, own, s.kv)
 }
 

@@ -165,9 +165,19 @@ type Config struct {
 	connsHere int // for tests: most connections from this host, if it is not the usual number
 }
 
+// backend is the agent as handlers see it. Each group of handlers embeds it.
+type backend struct {
+	cfg       Config
+	node      Node  // of cfg
+	agent     Agent // of cfg
+	catalogue *catalogue
+	waiters   *waiters
+	encoded   encodings
+}
+
 // Server serves one agent. It is safe for concurrent use.
 type Server struct {
-	cfg       Config
+	*backend
 	hosts     map[string]bool
 	token     token
 	diagnosis token // see admitDiagnosis
@@ -183,12 +193,6 @@ type Server struct {
 	table    table                // Consul's interface, except /v1/kv/
 	kv       []endpoint           // /v1/kv/
 	document document
-
-	// What handlers share.
-	waiters   *waiters
-	catalogue *catalogue
-	facts     *factReader
-	writes    *kvWrites
 }
 
 // New returns a server that has no token.
@@ -203,13 +207,11 @@ func New(cfg Config) *Server {
 		cfg.Problems = func(bool) []api.AgentProblem { return nil }
 	}
 	refused := newRefusals(cfg.Logger)
-	s := &Server{
-		cfg: cfg, hosts: make(map[string]bool), mux: http.NewServeMux(), refused: refused, table: make(table),
-		waiters:   &waiters{refused: refused},
+	b := &backend{
+		cfg: cfg, node: cfg.Node, agent: cfg.Agent, waiters: &waiters{refused: refused},
 		catalogue: &catalogue{Catalog: cfg.Catalog, node: cfg.Node, synced: cfg.Synced, save: cfg.SaveServices, begun: time.Now()},
-		facts:     &factReader{node: cfg.Node, await: cfg.AwaitFacts},
 	}
-	s.writes = &kvWrites{node: cfg.Node, agent: cfg.Agent, age: s.staleness, unloaded: s.unloaded, copies: cfg.KVCopies}
+	s := &Server{backend: b, hosts: make(map[string]bool), mux: http.NewServeMux(), refused: refused, table: make(table)}
 	for _, h := range itemsOf(cfg.Hosts) {
 		s.hosts[canonicalHost(h)] = true
 	}
