@@ -29,6 +29,25 @@ func (h handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 }
 
+// with returns a handler that first reads something of a request, such as its body, and gives that to serve.
+func with[T any](read func(http.ResponseWriter, *http.Request) (T, error), serve func(http.ResponseWriter, *http.Request, T) error) handler {
+	return func(w http.ResponseWriter, r *http.Request) error {
+		value, err := read(w, r)
+		if err != nil {
+			return err
+		}
+		return serve(w, r, value)
+	}
+}
+
+// ifOffered returns serve if the agent has what that needs, and else a handler that refuses all requests.
+func ifOffered(has bool, refusal error, serve handler) handler {
+	if has {
+		return serve
+	}
+	return func(http.ResponseWriter, *http.Request) error { return refusal }
+}
+
 // refusal is an error with the status and reason of its answer.
 type refusal struct {
 	status int
@@ -117,6 +136,20 @@ func writeJSON(w http.ResponseWriter, status int, body any) {
 func ok(w http.ResponseWriter, body any) error {
 	writeJSON(w, http.StatusOK, body)
 	return nil
+}
+
+// reply answers with the result of a call, unless that has failed.
+func reply(w http.ResponseWriter, body any, err error) error {
+	if err != nil {
+		return err
+	}
+	return ok(w, body)
+}
+
+// ownBody is [decode] for [with].
+func ownBody[T any](_ http.ResponseWriter, r *http.Request) (body T, err error) {
+	err = decode(r, &body)
+	return body, err
 }
 
 // decode reads a body that is one JSON value without unknown fields. It accepts the text encodings

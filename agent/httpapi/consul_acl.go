@@ -50,10 +50,7 @@ func noteObject(r *http.Request, kind, name string) {
 
 // on wraps a handler that works only while rules are on.
 func (h *consulACL) on(serve handler) handler {
-	return func(w http.ResponseWriter, r *http.Request) error {
-		if h.cfg.Tokens == nil {
-			return errACLOff
-		}
+	return ifOffered(h.cfg.Tokens != nil, errACLOff, func(w http.ResponseWriter, r *http.Request) error {
 		if id := r.PathValue("id"); id != "" {
 			_ = h.cfg.Tokens.View(func(d *acl.Directory) error { // while it fails, so does the request
 				r.SetPathValue("id", d.Spelled(id))
@@ -61,7 +58,7 @@ func (h *consulACL) on(serve handler) handler {
 			})
 		}
 		return serve(w, r)
-	}
+	})
 }
 
 // read answers with what look finds. A blocking query first waits for a change of any record.
@@ -142,20 +139,12 @@ func (h *consulACL) policy(kind string) handler {
 	}
 }
 
-func (h *consulACL) putPolicy(w http.ResponseWriter, r *http.Request) error {
-	var body api.ACLPolicy
-	if err := decodeConsul(r, &body); err != nil {
-		return err
-	}
+func (h *consulACL) putPolicy(w http.ResponseWriter, r *http.Request, body api.ACLPolicy) error {
 	return h.put(w, r, &acl.Policy{ID: body.ID, Name: body.Name, Description: body.Description, Rules: body.Rules, Zones: body.Datacenters})
 }
 
-func (h *consulACL) putRole(w http.ResponseWriter, r *http.Request) error {
-	body, t, err := h.tokenOfBody(w, r)
-	if err != nil {
-		return err
-	}
-	return h.put(w, r, &acl.Policy{IsRole: true, ID: body.ID, Name: body.Name, Description: body.Description, Grants: t.Grants})
+func (h *consulACL) putRole(w http.ResponseWriter, r *http.Request, body tokenBody) error {
+	return h.put(w, r, &acl.Policy{IsRole: true, ID: body.ID, Name: body.Name, Description: body.Description, Grants: body.token.Grants})
 }
 
 // put creates a policy or a role, or replaces the one that the path names.
@@ -261,27 +250,27 @@ type tokenBody struct {
 	api.ACLToken
 	ID, Name string // of a role
 	Rules    string // of a legacy token
+
+	token acl.Token // what the fields say, with the policies and roles that they name
 }
 
-// tokenOfBody reads such a body, and finds the policies and roles that it names.
-func (h *consulACL) tokenOfBody(w http.ResponseWriter, r *http.Request) (body tokenBody, t acl.Token, err error) {
+// body reads such a body.
+func (h *consulACL) body(w http.ResponseWriter, r *http.Request) (body tokenBody, err error) {
 	if err = decodeConsul(r, &body); err != nil {
-		return body, t, err
+		return body, err
 	}
 	if body.Rules != "" { // without them the token would have other rights than its creator expects
 		w.Header().Set(unsupportedHeader, "acl")
-		return body, t, refuse(http.StatusNotImplemented, api.ReasonBadRequest, "only a policy can have Rules")
+		return body, refuse(http.StatusNotImplemented, api.ReasonBadRequest, "only a policy can have Rules")
 	}
-	t = acl.Token{Accessor: body.AccessorID, Description: body.Description, Local: body.Local, Expires: body.ExpirationTime.UTC()}
-	t.Grants, err = tokens.Read(h.cfg.Tokens, func(d *acl.Directory) (acl.Grants, error) { return d.GrantsOf(&body.ACLToken) })
-	return body, t, err
+	body.token = acl.Token{Accessor: body.AccessorID, Description: body.Description, Local: body.Local, Expires: body.ExpirationTime.UTC()}
+	body.token.Grants, err = tokens.Read(h.cfg.Tokens, func(d *acl.Directory) (acl.Grants, error) { return d.GrantsOf(&body.ACLToken) })
+	return body, err
 }
 
-func (h *consulACL) createToken(w http.ResponseWriter, r *http.Request) error {
-	body, t, err := h.tokenOfBody(w, r)
+func (h *consulACL) createToken(w http.ResponseWriter, r *http.Request, body tokenBody) error {
+	t := body.token
 	switch {
-	case err != nil:
-		return err
 	case body.ExpirationTTL < 0:
 		return badACL("ExpirationTTL is negative")
 	case body.ExpirationTTL > 0 && !t.Expires.IsZero():
@@ -325,12 +314,10 @@ func (h *consulACL) issue(w http.ResponseWriter, r *http.Request, t *acl.Token, 
 	return h.writtenToken(w, r, receipt, t)
 }
 
-func (h *consulACL) updateToken(w http.ResponseWriter, r *http.Request) error {
-	body, t, err := h.tokenOfBody(w, r)
+func (h *consulACL) updateToken(w http.ResponseWriter, r *http.Request, body tokenBody) error {
+	t := body.token
 	t.Accessor = r.PathValue("id")
 	switch {
-	case err != nil:
-		return err
 	case body.AccessorID != "" && !strings.EqualFold(body.AccessorID, t.Accessor):
 		return badACL("the accessors in the path and in the body differ")
 	case body.ExpirationTTL != 0:
@@ -366,11 +353,7 @@ func mayReadSecrets(r *http.Request) bool {
 }
 
 // keepSecrets stores the secrets in the body.
-func (h *consulACL) keepSecrets(w http.ResponseWriter, r *http.Request) error {
-	var secrets []string
-	if err := decode(r, &secrets); err != nil {
-		return err
-	}
+func (h *consulACL) keepSecrets(w http.ResponseWriter, r *http.Request, secrets []string) error {
 	receipt, err := h.cfg.Tokens.KeepSecrets(r.Context(), secrets...)
 	if err != nil {
 		return err
@@ -381,9 +364,6 @@ func (h *consulACL) keepSecrets(w http.ResponseWriter, r *http.Request) error {
 // status says what each agent does with policies and tokens.
 func (h *consulACL) status(w http.ResponseWriter, r *http.Request) error {
 	q := r.URL.Query()
-	if err := known(q, "revoked"); err != nil {
-		return err
-	}
 	id := q.Get("revoked")
 	if id != "" {
 		if err := acl.CheckID("revoked", id); err != nil {
@@ -391,10 +371,7 @@ func (h *consulACL) status(w http.ResponseWriter, r *http.Request) error {
 		}
 	}
 	members, err := h.cfg.Tokens.Status(r.Context(), id)
-	if err != nil {
-		return err
-	}
-	return ok(w, listed(members))
+	return reply(w, listed(members), err)
 }
 
 // policyShape returns an [api.ACLPolicy] or an [api.ACLRole].

@@ -19,30 +19,31 @@ import (
 // consulAgentServices serves the services and checks of this agent.
 type consulAgentServices struct{ *backend }
 
+// on wraps a handler that reads the catalogue.
+func (h *consulAgentServices) on(serve handler) handler {
+	return ifOffered(h.cfg.Catalog != nil, errNoCatalogue, serve)
+}
+
 // list lists the services of this agent by ID.
 func (h *consulAgentServices) list(w http.ResponseWriter, r *http.Request) error {
-	return h.catalogue.use(func(c *catalog.Catalog) error {
-		all := []api.AgentService{}
-		for _, of := range c.OwnServices() {
-			if callerOf(r).sees(acl.Service, of.Name) {
-				all = append(all, serviceShape(of.Service))
-			}
+	all := []api.AgentService{}
+	for _, of := range h.catalogue.OwnServices() {
+		if callerOf(r).sees(acl.Service, of.Name) {
+			all = append(all, serviceShape(of.Service))
 		}
-		return answerByID(w, r, all, func(a *api.AgentService) string { return a.ID })
-	})
+	}
+	return answerByID(w, r, all, func(a *api.AgentService) string { return a.ID })
 }
 
 // checks lists the checks of this agent by ID.
 func (h *consulAgentServices) checks(w http.ResponseWriter, r *http.Request) error {
-	return h.catalogue.use(func(c *catalog.Catalog) error {
-		all := []api.AgentCheck{}
-		for _, of := range c.OwnChecks() {
-			if who := callerOf(r); of.ServiceID == "" && who.sees(acl.Node, of.Node) || of.ServiceID != "" && who.sees(acl.Service, of.ServiceName) {
-				all = append(all, ownCheckShape(&of))
-			}
+	all := []api.AgentCheck{}
+	for _, of := range h.catalogue.OwnChecks() {
+		if who := callerOf(r); of.ServiceID == "" && who.sees(acl.Node, of.Node) || of.ServiceID != "" && who.sees(acl.Service, of.ServiceName) {
+			all = append(all, ownCheckShape(&of))
 		}
-		return answerByID(w, r, all, func(a *api.AgentCheck) string { return a.CheckID })
-	})
+	}
+	return answerByID(w, r, all, func(a *api.AgentCheck) string { return a.CheckID })
 }
 
 // answerByID answers with the items that match ?filter=, by their IDs.
@@ -83,44 +84,42 @@ const contentHashHeader = "X-Consul-ContentHash"
 
 // one returns a service of this agent. With ?hash= it waits until the service has a different hash.
 func (h *consulAgentServices) one(w http.ResponseWriter, r *http.Request) error {
-	return h.catalogue.use(func(c *catalog.Catalog) error {
-		q := r.URL.Query()
-		wait, err := durationOf(q.Get("wait"), blockDefault, blockMax)
-		if err != nil {
-			return invalid("wait", q.Get("wait"))
+	q := r.URL.Query()
+	wait, err := durationOf(q.Get("wait"), blockDefault, blockMax)
+	if err != nil {
+		return invalid("wait", q.Get("wait"))
+	}
+	known, id := q.Get("hash"), r.PathValue("id")
+	if known != "" {
+		if err := h.waiters.mayWait(r); err != nil {
+			return err
 		}
-		known, id := q.Get("hash"), r.PathValue("id")
-		if known != "" {
-			if err := h.waiters.mayWait(r); err != nil {
-				return err
-			}
+	}
+	ctx, cancel := context.WithTimeout(r.Context(), wait)
+	defer cancel()
+	topic := catalog.TopicNode(h.node.Self().Name)
+	for {
+		index := h.catalogue.Index(topic)
+		of, _, found := h.catalogue.OwnService(id)
+		if !found {
+			return unknownService(id)
 		}
-		ctx, cancel := context.WithTimeout(r.Context(), wait)
-		defer cancel()
-		topic := catalog.TopicNode(h.node.Self().Name)
-		for {
-			index := c.Index(topic)
-			of, _, found := c.OwnService(id)
-			if !found {
-				return unknownService(id)
-			}
-			if err := callerOf(r).need(acl.Service, acl.Read, of.Name); err != nil {
-				return err
-			}
-			out := serviceShape(of.Service)
-			out.Datacenter = datacenterNames(h.node)[0]
-			out.ContentHash = hashOf(&out)
-			if out.ContentHash == known && ctx.Err() == nil {
-				c.Wait(ctx, topic, index)
-				continue
-			}
-			if r.Context().Err() != nil {
-				return refuse(http.StatusInternalServerError, api.ReasonClosed, "the agent is stopping")
-			}
-			w.Header().Set(contentHashHeader, out.ContentHash)
-			return answerPretty(w, q.Has("pretty"), out)
+		if err := callerOf(r).need(acl.Service, acl.Read, of.Name); err != nil {
+			return err
 		}
-	})
+		out := serviceShape(of.Service)
+		out.Datacenter = datacenterNames(h.node)[0]
+		out.ContentHash = hashOf(&out)
+		if out.ContentHash == known && ctx.Err() == nil {
+			h.catalogue.Wait(ctx, topic, index)
+			continue
+		}
+		if r.Context().Err() != nil {
+			return refuse(http.StatusInternalServerError, api.ReasonClosed, "the agent is stopping")
+		}
+		w.Header().Set(contentHashHeader, out.ContentHash)
+		return answerPretty(w, q.Has("pretty"), out)
+	}
 }
 
 func unknownService(id string) error {
@@ -201,11 +200,7 @@ func (h *consulAgentServices) reportTTL(status catalog.Status) handler {
 	}
 }
 
-func (h *consulAgentServices) updateTTL(w http.ResponseWriter, r *http.Request) error {
-	var body api.CheckUpdate
-	if err := decodeConsul(r, &body); err != nil {
-		return err
-	}
+func (h *consulAgentServices) updateTTL(w http.ResponseWriter, r *http.Request, body api.CheckUpdate) error {
 	return h.changeOne(w, r, mayChangeCheck(r), func(c *catalog.Catalog) error {
 		return c.Report(r.PathValue("id"), catalog.Status(body.Status), body.Output)
 	})
@@ -225,39 +220,37 @@ func (h *consulAgentServices) healthByName(w http.ResponseWriter, r *http.Reques
 }
 
 func (h *consulAgentServices) health(w http.ResponseWriter, r *http.Request, is func(*catalog.Service) bool, shape func([]api.ServiceHealth) any) error {
-	return h.catalogue.use(func(c *catalog.Catalog) error {
-		var all []api.ServiceHealth
-		worst := catalog.Passing
-		for _, of := range c.OwnServices() {
-			if !is(of.Service) {
-				continue
-			}
-			if err := callerOf(r).need(acl.Service, acl.Read, of.Name); err != nil {
-				return err
-			}
-			health := healthOf(c, of.ID)
-			all = append(all, health)
-			if status := catalog.Status(health.AggregatedStatus); status.Worse(worst) {
-				worst = status
-			}
+	var all []api.ServiceHealth
+	worst := catalog.Passing
+	for _, of := range h.catalogue.OwnServices() {
+		if !is(of.Service) {
+			continue
 		}
-		if len(all) == 0 {
-			return refuse(http.StatusNotFound, api.ReasonNotFound, "no such service on this agent")
+		if err := callerOf(r).need(acl.Service, acl.Read, of.Name); err != nil {
+			return err
 		}
-		status := map[catalog.Status]int{catalog.Passing: http.StatusOK, catalog.Warning: http.StatusTooManyRequests}[worst]
-		if status == 0 {
-			status = http.StatusServiceUnavailable
+		health := healthOf(h.cfg.Catalog, of.ID)
+		all = append(all, health)
+		if status := catalog.Status(health.AggregatedStatus); status.Worse(worst) {
+			worst = status
 		}
-		w.Header().Set(reasonHeader, string(worst))
-		if r.URL.Query().Get("format") == "text" || strings.HasPrefix(r.Header.Get("Accept"), "text/plain") {
-			w.Header().Set("Content-Type", "text/plain; charset=utf-8")
-			w.WriteHeader(status)
-			_, _ = w.Write([]byte(worst)) // an error means that the client is gone
-			return nil
-		}
-		writeJSON(w, status, shape(all))
+	}
+	if len(all) == 0 {
+		return refuse(http.StatusNotFound, api.ReasonNotFound, "no such service on this agent")
+	}
+	status := map[catalog.Status]int{catalog.Passing: http.StatusOK, catalog.Warning: http.StatusTooManyRequests}[worst]
+	if status == 0 {
+		status = http.StatusServiceUnavailable
+	}
+	w.Header().Set(reasonHeader, string(worst))
+	if r.URL.Query().Get("format") == "text" || strings.HasPrefix(r.Header.Get("Accept"), "text/plain") {
+		w.Header().Set("Content-Type", "text/plain; charset=utf-8")
+		w.WriteHeader(status)
+		_, _ = w.Write([]byte(worst)) // an error means that the client is gone
 		return nil
-	})
+	}
+	writeJSON(w, status, shape(all))
+	return nil
 }
 
 // healthOf returns a service of this agent with all checks that decide its status.

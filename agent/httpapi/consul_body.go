@@ -49,6 +49,12 @@ func registrationOf[T any](log *slog.Logger, w http.ResponseWriter, r *http.Requ
 // and ignoring unknown names, except those of places.
 func decodeConsul(r *http.Request, into any) error { return decodeKnown(r, into, nil) }
 
+// consulBody is decodeConsul for [with].
+func consulBody[T any](_ http.ResponseWriter, r *http.Request) (body T, err error) {
+	err = decodeConsul(r, &body)
+	return body, err
+}
+
 // decodeKnown is decodeConsul that refuses the fields which known lacks, unless that is nil.
 func decodeKnown(r *http.Request, into, known any) error {
 	body, err := io.ReadAll(r.Body)

@@ -163,11 +163,7 @@ func (h *consulCatalog) register(w http.ResponseWriter, r *http.Request) error {
 		return err
 	}
 	external.Node.Datacenter = cmp.Or(r.URL.Query().Get("dc"), external.Node.Datacenter)
-	if err := checkZone(h.node, external.Node.Datacenter); err != nil {
-		return err
-	}
-	h.awaitFacts(r.Context()) // needed to skip what is registered already
-	if err := h.catalogue.use(func(c *catalog.Catalog) error {
+	return h.change(w, r, external.Node.Datacenter, func(c *catalog.Catalog) error {
 		external.Node.Name = c.ExternalName(external.Node.Name)
 		if id, of := overridden(c, &external); of != nil {
 			if err := callerOf(r).need(acl.Service, acl.Write, of.Name); err != nil {
@@ -179,7 +175,16 @@ func (h *consulCatalog) register(w http.ResponseWriter, r *http.Request) error {
 			return err
 		}
 		return c.RegisterNode(r.Context(), external)
-	}); err != nil {
+	})
+}
+
+// change makes a change of nodes without an agent in a datacenter, and confirms it.
+func (h *consulCatalog) change(w http.ResponseWriter, r *http.Request, dc string, call func(*catalog.Catalog) error) error {
+	if err := checkZone(h.node, dc); err != nil {
+		return err
+	}
+	h.awaitFacts(r.Context()) // a registration skips what is there already, and only keys that this agent has are deleted
+	if err := h.catalogue.use(call); err != nil {
 		return err
 	}
 	h.confirm(w, r)
@@ -198,20 +203,12 @@ func overridden(c *catalog.Catalog, e *catalog.External) (member.NodeID, *catalo
 	return member.NodeID{}, nil
 }
 
-func (h *consulCatalog) deregister(w http.ResponseWriter, r *http.Request) error {
-	var body api.NodeDeregistration
-	if err := decodeConsul(r, &body); err != nil {
-		return err
-	}
+func (h *consulCatalog) deregister(w http.ResponseWriter, r *http.Request, body api.NodeDeregistration) error {
 	if body.Node == "" {
 		return refuse(http.StatusBadRequest, api.ReasonBadRequest, "Node is missing")
 	}
 	dc := cmp.Or(r.URL.Query().Get("dc"), body.Datacenter)
-	if err := checkZone(h.node, dc); err != nil {
-		return err
-	}
-	h.awaitFacts(r.Context()) // only keys that this agent has are deleted
-	if err := h.catalogue.use(func(c *catalog.Catalog) error {
+	return h.change(w, r, dc, func(c *catalog.Catalog) error {
 		body.Node = c.ExternalName(body.Node)
 		if err := mayDeregisterNode(callerOf(r), c, body.Node, body.ServiceID, body.CheckID); err != nil {
 			return err
@@ -223,11 +220,7 @@ func (h *consulCatalog) deregister(w http.ResponseWriter, r *http.Request) error
 			addProblem(w, "nothing was removed: no node without an agent has that; members remove their own services")
 		}
 		return c.DeregisterNode(r.Context(), body.Node, body.ServiceID, body.CheckID)
-	}); err != nil {
-		return err
-	}
-	h.confirm(w, r)
-	return ok(w, true)
+	})
 }
 
 func hasExternal(node Node, d *api.NodeDeregistration) bool {

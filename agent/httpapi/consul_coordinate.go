@@ -81,27 +81,15 @@ type consulCoordinates struct {
 	places places
 }
 
-func (h *consulCoordinates) areas(w http.ResponseWriter, r *http.Request) error {
-	areas, err := h.await(w, r)
-	if err != nil {
-		return err
-	}
+func (h *consulCoordinates) areas(w http.ResponseWriter, _ *http.Request, areas []api.CoordinateArea) error {
 	return ok(w, areas)
 }
 
-func (h *consulCoordinates) nodes(w http.ResponseWriter, r *http.Request) error {
-	areas, err := h.await(w, r)
-	if err != nil {
-		return err
-	}
+func (h *consulCoordinates) nodes(w http.ResponseWriter, r *http.Request, areas []api.CoordinateArea) error {
 	return ok(w, entriesOf(areas, r.URL.Query()))
 }
 
-func (h *consulCoordinates) one(w http.ResponseWriter, r *http.Request) error {
-	areas, err := h.await(w, r)
-	if err != nil {
-		return err
-	}
+func (h *consulCoordinates) one(w http.ResponseWriter, r *http.Request, areas []api.CoordinateArea) error {
 	entries := slices.DeleteFunc(entriesOf(areas, r.URL.Query()), func(e api.CoordinateEntry) bool { return !strings.EqualFold(e.Node, r.PathValue("node")) })
 	if len(entries) == 0 {
 		return refuse(http.StatusNotFound, api.ReasonUnknownMember, "no coordinate is known for node "+quote(r.PathValue("node")))

@@ -16,10 +16,7 @@ import (
 
 // on returns a handler that needs the store. Its errors get the statuses of Consul.
 func (h *consulQueries) on(serve handler) handler {
-	return func(w http.ResponseWriter, r *http.Request) error {
-		if h.cfg.Queries == nil {
-			return errNoCatalogue
-		}
+	return ifOffered(h.cfg.Queries != nil, errNoCatalogue, func(w http.ResponseWriter, r *http.Request) error {
 		err := serve(w, r)
 		switch {
 		case errors.Is(err, storedquery.ErrNotFound) && isRead(r):
@@ -30,7 +27,7 @@ func (h *consulQueries) on(serve handler) handler {
 			return refuse(http.StatusInternalServerError, api.ReasonBadRequest, err.Error())
 		}
 		return err
-	}
+	})
 }
 
 // list returns all queries, or the one with the {id} of the path.

@@ -44,9 +44,6 @@ func rightOn(kind string, level acl.Level) acl.Access {
 
 // backup writes all shared facts of one moment, and the records that the caller may read.
 func (h *backups) backup(w http.ResponseWriter, r *http.Request) error {
-	if err := known(r.URL.Query()); err != nil {
-		return err
-	}
 	h.awaitFacts(r.Context())
 	included := make(map[string]view.FactSnapshot)
 	for _, kind := range records.Backed {
@@ -79,7 +76,7 @@ func (h *backups) restore(w http.ResponseWriter, r *http.Request) error {
 	keepOthers, errKeep := flagOf(q, "keep-others")
 	keysOnly, errOnly := flagOf(q, "keys-only")
 	unrevoke, errUnrevoke := flagOf(q, "unrevoke")
-	if err := cmp.Or(known(q, "dry-run", "keep-others", "keys-only", "unrevoke"), errDry, errKeep, errOnly, errUnrevoke); err != nil {
+	if err := cmp.Or(errDry, errKeep, errOnly, errUnrevoke); err != nil {
 		return err
 	}
 	b, err := backup.Read(r.Body)
@@ -154,9 +151,6 @@ func (h *backups) mayRestore(c *caller, b *api.Backup) error {
 // ?separator= folds keys into folders, and ?limit= ends the list.
 func (h *hearsayKV) keys(w http.ResponseWriter, r *http.Request) error {
 	q := r.URL.Query()
-	if err := known(q, "prefix", "search", "merged", "separator", "limit"); err != nil {
-		return err
-	}
 	merged, err := flagOf(q, "merged")
 	if err != nil {
 		return err

@@ -7,18 +7,12 @@ import (
 )
 
 // examine takes no parameters, so a caller cannot choose where the trials are sent.
-func (h *hearsaySelf) examine(w http.ResponseWriter, r *http.Request) error {
-	if err := decode(r, &struct{}{}); err != nil {
-		return err
-	}
+func (h *hearsaySelf) examine(w http.ResponseWriter, r *http.Request, _ struct{}) error {
 	if h.cfg.Diagnose == nil {
 		return refuse(http.StatusNotImplemented, api.ReasonNotFound, "this agent makes no trials")
 	}
 	found, err := h.cfg.Diagnose(r.Context())
-	if err != nil {
-		return err
-	}
-	return ok(w, found)
+	return reply(w, found, err)
 }
 
 func (h *hearsaySelf) recentLog(w http.ResponseWriter, _ *http.Request) error {

@@ -19,9 +19,6 @@ type hearsayFacts struct{ *backend }
 // the one of ?key=, and then their changes.
 func (h *hearsayFacts) watch(w http.ResponseWriter, r *http.Request) error {
 	q := r.URL.Query()
-	if err := known(q, "prefix", "key"); err != nil {
-		return err
-	}
 	facts := h.facts(r.Context())
 	watch, start := facts.Watch, q.Get("prefix")
 	if q.Has("key") {
@@ -94,9 +91,6 @@ func mergedOf(facts hearsay.Facts, key string) *api.Merged {
 // conflicts lists the registers that hold several values.
 func (h *hearsayFacts) conflicts(w http.ResponseWriter, r *http.Request) error {
 	q := r.URL.Query()
-	if err := known(q, "prefix"); err != nil {
-		return err
-	}
 	out := []api.Conflict{}
 	for _, c := range h.facts(r.Context()).Conflicts() {
 		if !strings.HasPrefix(c.Key, q.Get("prefix")) || !callerOf(r).sees(acl.Key, c.Key) {

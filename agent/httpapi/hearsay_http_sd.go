@@ -19,19 +19,8 @@ const targetsPath = api.Prefix + "http-sd"
 
 // targets lists all instances as Prometheus' http_sd takes them: one group for each, with the labels that
 // its consul_sd gives, so that relabelling carries over.
-func (h *hearsayServices) targets(w http.ResponseWriter, r *http.Request) error {
-	q := r.URL.Query()
-	if err := known(q, "service", "tag", "passing"); err != nil {
-		return err
-	}
-	passing, err := flagOf(q, "passing")
-	if err != nil {
-		return err
-	}
-	if err := h.catalogue.ready(); err != nil {
-		return err
-	}
-	a, services := ask{caller: callerOf(r), passing: passing, tags: q["tag"]}, itemsOf(q["service"])
+func (h *hearsayServices) targets(w http.ResponseWriter, r *http.Request, a *ask) error {
+	services := itemsOf(r.URL.Query()["service"])
 	out, held := []api.TargetGroup{}, 0
 	for i := range h.catalogue.Instances() {
 		if (len(services) == 0 || slices.ContainsFunc(services, func(name string) bool { return strings.EqualFold(name, i.Service.Name) })) && a.wants(&i) {

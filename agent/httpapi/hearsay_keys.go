@@ -30,10 +30,12 @@ var errPlaintext = refuse(http.StatusConflict, api.ReasonBadRequest, "traffic is
 // hearsayKeys serves the ring keys of the cluster.
 type hearsayKeys struct{ *backend }
 
+// on wraps a handler that needs ring keys.
+func (h *hearsayKeys) on(serve handler) handler {
+	return ifOffered(h.cfg.Keys != nil, errPlaintext, serve)
+}
+
 func (h *hearsayKeys) list(w http.ResponseWriter, _ *http.Request) error {
-	if h.cfg.Keys == nil {
-		return errPlaintext
-	}
 	return ok(w, ringKeysOf(h.cfg.Keys.Keys()))
 }
 
@@ -50,9 +52,6 @@ func ringKeysOf(keys []rotation.Key) []api.RingKey {
 }
 
 func (h *hearsayKeys) status(w http.ResponseWriter, _ *http.Request) error {
-	if h.cfg.Keys == nil {
-		return errPlaintext
-	}
 	status := h.cfg.Keys.Status()
 	out := api.RingStatus{Keys: ringKeysOf(status.Keys), Members: make([]api.RingMember, len(status.Members)), Problem: status.Problem}
 	out.Expelled, out.Expelling, out.Left = ringNodesOf(status.Expelled), status.Expelling, ringNodesOf(status.Left)
@@ -73,47 +72,28 @@ func (h *hearsayKeys) status(w http.ResponseWriter, _ *http.Request) error {
 	return ok(w, out)
 }
 
-func (h *hearsayKeys) install(w http.ResponseWriter, r *http.Request) error {
-	return h.step(w, r, true, Keys.Install)
-}
-
-func (h *hearsayKeys) use(w http.ResponseWriter, r *http.Request) error {
-	return h.step(w, r, false, Keys.Use)
-}
-
-func (h *hearsayKeys) remove(w http.ResponseWriter, r *http.Request) error {
-	return h.step(w, r, false, Keys.Remove)
-}
-
-// step runs one step of a key rotation with the key that the request names. If mints is set, the
+// step returns the endpoint for one step of a key rotation, with the key that the request names. If mints is set, the
 // request may omit the key, and the step creates a new one.
-func (h *hearsayKeys) step(w http.ResponseWriter, r *http.Request, mints bool,
-	take func(Keys, context.Context, rotation.KeyID, rotation.Members) (rotation.Step, error),
-) error {
-	if h.cfg.Keys == nil {
-		return errPlaintext
-	}
-	var req api.RingRequest
-	if err := decode(r, &req); err != nil {
-		return err
-	}
-	var id rotation.KeyID
-	if req.ID != "" || !mints {
-		if err := id.UnmarshalText([]byte(req.ID)); err != nil {
-			return refuse(http.StatusBadRequest, api.ReasonBadRequest, quote(req.ID)+" is not the ID of a ring key: want 8 hexadecimal digits")
+func (h *hearsayKeys) step(mints bool, take func(Keys, context.Context, rotation.KeyID, rotation.Members) (rotation.Step, error)) handler {
+	return with(ownBody, func(w http.ResponseWriter, r *http.Request, req api.RingRequest) error {
+		var id rotation.KeyID
+		if req.ID != "" || !mints {
+			if err := id.UnmarshalText([]byte(req.ID)); err != nil {
+				return refuse(http.StatusBadRequest, api.ReasonBadRequest, quote(req.ID)+" is not the ID of a ring key: want 8 hexadecimal digits")
+			}
 		}
-	}
-	omit, err := h.omitted(req.Without)
-	if err != nil {
-		return err
-	}
-	if req.SkipDead {
-		omit = append(omit, rotation.Dead)
-	}
-	ctx, cancel := context.WithTimeout(r.Context(), keyStepTimeout)
-	defer cancel()
-	step, err := take(h.cfg.Keys, ctx, id, omit)
-	return answerStep(w, &step, err)
+		omit, err := h.omitted(req.Without)
+		if err != nil {
+			return err
+		}
+		if req.SkipDead {
+			omit = append(omit, rotation.Dead)
+		}
+		ctx, cancel := context.WithTimeout(r.Context(), keyStepTimeout)
+		defer cancel()
+		step, err := take(h.cfg.Keys, ctx, id, omit)
+		return answerStep(w, &step, err)
+	})
 }
 
 // omitted returns the members that a step leaves out. The beginning of an ID is replaced by the whole
@@ -141,14 +121,7 @@ func (h *hearsayKeys) omitted(names []string) (rotation.Members, error) {
 	return omit, nil
 }
 
-func (h *hearsayKeys) readmit(w http.ResponseWriter, r *http.Request) error {
-	if h.cfg.Keys == nil {
-		return errPlaintext
-	}
-	var req api.RetireRequest
-	if err := decode(r, &req); err != nil {
-		return err
-	}
+func (h *hearsayKeys) readmit(w http.ResponseWriter, r *http.Request, req api.RetireRequest) error {
 	h.noteNodes(r, false, req.Member)
 	step, err := h.cfg.Keys.Readmit(r.Context(), req.Member)
 	return answerStep(w, &step, err)

@@ -27,26 +27,13 @@ type expeller interface {
 // writtenMax bounds the facts, and the external nodes, that the answer to an expulsion lists.
 const writtenMax = 10_000
 
-func (h *hearsayKeys) expeller() (expeller, error) {
-	if h.cfg.Keys == nil {
-		return nil, errPlaintext
-	}
-	e, can := h.cfg.Keys.(expeller)
-	if !can {
-		return nil, refuse(http.StatusConflict, api.ReasonBadRequest, "this program cannot expel members")
-	}
-	return e, nil
+// expelling wraps a handler that needs an expeller.
+func (h *hearsayKeys) expelling(serve handler) handler {
+	_, can := h.cfg.Keys.(expeller)
+	return h.on(ifOffered(can, refuse(http.StatusConflict, api.ReasonBadRequest, "this program cannot expel members"), serve))
 }
 
-func (h *hearsayKeys) expel(w http.ResponseWriter, r *http.Request) error {
-	keys, err := h.expeller()
-	if err != nil {
-		return err
-	}
-	var req api.ExpelRequest
-	if err := decode(r, &req); err != nil {
-		return err
-	}
+func (h *hearsayKeys) expel(w http.ResponseWriter, r *http.Request, req api.ExpelRequest) error {
 	h.noteNodes(r, req.DryRun, req.Members...)
 	order, err := h.orderOf(&req)
 	if err != nil {
@@ -54,7 +41,7 @@ func (h *hearsayKeys) expel(w http.ResponseWriter, r *http.Request) error {
 	}
 	ctx, cancel := context.WithTimeout(r.Context(), keyStepTimeout)
 	defer cancel()
-	e, err := keys.Expel(ctx, order)
+	e, err := h.cfg.Keys.(expeller).Expel(ctx, order)
 	if err != nil {
 		return keyRefusal(err)
 	}
@@ -122,17 +109,9 @@ func (h *hearsayKeys) listWritten(c *caller, out *api.Expulsion, writers []hears
 	}
 }
 
-func (h *hearsayKeys) pardon(w http.ResponseWriter, r *http.Request) error {
-	keys, err := h.expeller()
-	if err != nil {
-		return err
-	}
-	var req api.RetireRequest
-	if err := decode(r, &req); err != nil {
-		return err
-	}
+func (h *hearsayKeys) pardon(w http.ResponseWriter, r *http.Request, req api.RetireRequest) error {
 	h.noteNodes(r, false, req.Member)
-	m, err := keys.Pardon(req.Member)
+	m, err := h.cfg.Keys.(expeller).Pardon(req.Member)
 	if err != nil {
 		return keyRefusal(err)
 	}

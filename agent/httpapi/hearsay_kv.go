@@ -28,9 +28,6 @@ type hearsayKV struct{ *backend }
 // exportAll writes all shared facts of one moment whose keys begin with ?prefix=, one a line.
 func (h *hearsayKV) exportAll(w http.ResponseWriter, r *http.Request) error {
 	q := r.URL.Query()
-	if err := known(q, "prefix"); err != nil {
-		return err
-	}
 	w.Header().Set("Content-Type", "application/json")
 	if r.Method == http.MethodHead {
 		return nil
@@ -70,9 +67,6 @@ func (h *hearsayKV) exportAll(w http.ResponseWriter, r *http.Request) error {
 // pause. It waits for other members once, at its end.
 func (h *hearsayKV) importAll(w http.ResponseWriter, r *http.Request) error {
 	q := r.URL.Query()
-	if err := known(q, "prefix", "copies", "wait"); err != nil {
-		return err
-	}
 	g, err := h.goalOf(q)
 	if err != nil {
 		return err

@@ -76,10 +76,7 @@ func membersOf(all []hearsay.Member) []api.Member {
 
 func (h *hearsayMembers) one(w http.ResponseWriter, r *http.Request) error {
 	m, err := lookup(h.node, r.PathValue("member"))
-	if err != nil {
-		return err
-	}
-	return ok(w, memberOf(&m))
+	return reply(w, memberOf(&m), err)
 }
 
 func memberOf(m *hearsay.Member) api.Member {
@@ -103,11 +100,7 @@ func idOf(id member.NodeID) string {
 	return id.String()
 }
 
-func (h *hearsayMembers) join(w http.ResponseWriter, r *http.Request) error {
-	var req api.JoinRequest
-	if err := decode(r, &req); err != nil {
-		return err
-	}
+func (h *hearsayMembers) join(w http.ResponseWriter, r *http.Request, req api.JoinRequest) error {
 	req.Addrs = itemsOf(req.Addrs)
 	if n := len(req.Addrs); n == 0 || n > joinMax {
 		return refuse(http.StatusBadRequest, api.ReasonBadRequest, "want 1 to "+strconv.Itoa(joinMax)+" addrs")
@@ -128,25 +121,15 @@ func (h *hearsayMembers) join(w http.ResponseWriter, r *http.Request) error {
 	return ok(w, api.JoinReport{Contacts: contacts})
 }
 
-func (h *hearsayMembers) leave(w http.ResponseWriter, r *http.Request) error {
-	if err := decode(r, &struct{}{}); err != nil {
-		return err
-	}
+func (h *hearsayMembers) leave(w http.ResponseWriter, r *http.Request, _ struct{}) error {
 	// The goodbye goes on even if the client disconnects.
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(r.Context()), leaveTimeout)
 	defer cancel()
 	report, err := h.agent.Leave(ctx)
-	if err != nil {
-		return err
-	}
-	return ok(w, report)
+	return reply(w, report, err)
 }
 
-func (h *hearsayMembers) retire(w http.ResponseWriter, r *http.Request) error {
-	var req api.RetireRequest
-	if err := decode(r, &req); err != nil {
-		return err
-	}
+func (h *hearsayMembers) retire(w http.ResponseWriter, r *http.Request, req api.RetireRequest) error {
 	// If several members have the name, Retire finds the dead one.
 	switch m, err := lookup(h.node, req.Member); {
 	case err == nil && m.Name != req.Member:
@@ -154,19 +137,14 @@ func (h *hearsayMembers) retire(w http.ResponseWriter, r *http.Request) error {
 	case err != nil && refusalOf(err).Reason == api.ReasonAmbiguous:
 		return err
 	}
-	if err := h.node.Retire(r.Context(), req.Member); err != nil {
-		return err
-	}
-	return ok(w, struct{}{})
+	err := h.node.Retire(r.Context(), req.Member)
+	return reply(w, struct{}{}, err)
 }
 
 func (h *hearsayMembers) rtt(w http.ResponseWriter, r *http.Request) error {
-	from, err := lookup(h.node, r.PathValue("from"))
-	if err != nil {
-		return err
-	}
-	to, err := lookup(h.node, r.PathValue("to"))
-	if err != nil {
+	from, errFrom := lookup(h.node, r.PathValue("from"))
+	to, errTo := lookup(h.node, r.PathValue("to"))
+	if err := cmp.Or(errFrom, errTo); err != nil {
 		return err
 	}
 	if from.ID == to.ID {

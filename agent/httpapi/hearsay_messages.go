@@ -18,9 +18,6 @@ const receiptMax = 20 * time.Second
 // have the message, or that time is over.
 func (h *hearsayEvents) send(w http.ResponseWriter, r *http.Request) error {
 	q := r.URL.Query()
-	if err := known(q, "wait", "ordered", "node", "tag", "zone"); err != nil {
-		return err
-	}
 	wait, err := durationOf(q.Get("wait"), 0, receiptMax)
 	if err != nil {
 		return refuse(http.StatusBadRequest, api.ReasonBadRequest, "wait: "+err.Error())

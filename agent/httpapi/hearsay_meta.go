@@ -89,10 +89,7 @@ func (h *hearsayMeta) set(w http.ResponseWriter, r *http.Request) error {
 		return refuseOurs()
 	}
 	report, err := h.agent.SetMeta(r.Context(), r.PathValue("key"), req.Value)
-	if err != nil {
-		return err
-	}
-	return ok(w, report)
+	return reply(w, report, err)
 }
 
 func (h *hearsayMeta) delete(w http.ResponseWriter, r *http.Request) error {
@@ -103,10 +100,7 @@ func (h *hearsayMeta) delete(w http.ResponseWriter, r *http.Request) error {
 		return refuseOurs()
 	}
 	report, err := h.agent.DeleteMeta(r.Context(), r.PathValue("key"))
-	if err != nil {
-		return err
-	}
-	return ok(w, report)
+	return reply(w, report, err)
 }
 
 // noCondition refuses conditional writes, which would take agreement among the members.

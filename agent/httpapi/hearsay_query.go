@@ -27,11 +27,7 @@ type hearsayQueries struct {
 
 // ask asks members, and streams their answers as server-sent events. The last event has the
 // stats.
-func (h *hearsayQueries) ask(w http.ResponseWriter, r *http.Request) error {
-	var req api.QueryRequest
-	if err := decode(r, &req); err != nil {
-		return err
-	}
+func (h *hearsayQueries) ask(w http.ResponseWriter, r *http.Request, req api.QueryRequest) error {
 	if err := callerOf(r).need(acl.Query, acl.Write, req.Topic); err != nil {
 		return err
 	}
@@ -134,10 +130,8 @@ func (h *hearsayQueries) answer(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return err
 	}
-	if err := h.node.Answer(r.Context(), q, payload); err != nil {
-		return err
-	}
-	return ok(w, struct{}{})
+	err = h.node.Answer(r.Context(), q, payload)
+	return reply(w, struct{}{}, err)
 }
 
 // questionTopics has the topics of the questions that streams have shown, since an answer names only

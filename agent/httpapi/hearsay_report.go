@@ -13,11 +13,7 @@ var outcomes = map[string]hearsay.Outcome{
 }
 
 // report takes the outcome of a request that somebody on this host made to a member.
-func (h *hearsayMembers) report(w http.ResponseWriter, r *http.Request) error {
-	var req api.Report
-	if err := decode(r, &req); err != nil {
-		return err
-	}
+func (h *hearsayMembers) report(w http.ResponseWriter, r *http.Request, req api.Report) error {
 	m, err := lookup(h.node, req.Member)
 	if err != nil {
 		return err

@@ -1,6 +1,7 @@
 package httpapi
 
 import (
+	"cmp"
 	"context"
 	"maps"
 	"net"
@@ -20,16 +21,11 @@ type hearsayServices struct{ *backend }
 // watch streams the instances of a service as server-sent events: first the present ones,
 // and then all of them again whenever one changes. The ID of an event is the index of blocking
 // reads. A reader that comes back with it gets no event before the next change.
-func (h *hearsayServices) watch(w http.ResponseWriter, r *http.Request) error {
-	a, err := h.watcher(r)
+func (h *hearsayServices) watch(w http.ResponseWriter, r *http.Request, a *ask) error {
+	last := r.Header.Get("Last-Event-ID")
+	seen, err := strconv.ParseUint(cmp.Or(last, "0"), 10, 64)
 	if err != nil {
-		return err
-	}
-	seen := uint64(0)
-	if text := r.Header.Get("Last-Event-ID"); text != "" {
-		if seen, err = strconv.ParseUint(text, 10, 64); err != nil {
-			return invalid("Last-Event-ID", text)
-		}
+		return invalid("Last-Event-ID", last)
 	}
 	name := r.PathValue("name")
 	return h.waiters.stream(w, r, func(ctx context.Context, events chan<- any) {
@@ -47,11 +43,7 @@ func (h *hearsayServices) watch(w http.ResponseWriter, r *http.Request) error {
 // watchAll does the same for all services. The present ones come between a resync and a
 // current event, and changes follow. A service that has lost its last instance comes once, without
 // instances.
-func (h *hearsayServices) watchAll(w http.ResponseWriter, r *http.Request) error {
-	a, err := h.watcher(r)
-	if err != nil {
-		return err
-	}
+func (h *hearsayServices) watchAll(w http.ResponseWriter, r *http.Request, a *ask) error {
 	return h.waiters.stream(w, r, func(ctx context.Context, events chan<- any) {
 		if !tell(ctx, events, api.ServiceNews{Kind: api.ChangeResync, Instances: []api.ServiceEntry{}}) {
 			return
@@ -80,17 +72,11 @@ func (h *hearsayServices) watchAll(w http.ResponseWriter, r *http.Request) error
 	})
 }
 
-// watcher reads the parameters of a stream of instances.
-func (h *hearsayServices) watcher(r *http.Request) (*ask, error) {
+// selection reads which instances a request is for.
+func (h *hearsayServices) selection(_ http.ResponseWriter, r *http.Request) (*ask, error) {
 	q := r.URL.Query()
-	if err := known(q, "passing", "tag"); err != nil {
-		return nil, err
-	}
 	passing, err := flagOf(q, "passing")
-	if err != nil {
-		return nil, err
-	}
-	return &ask{caller: callerOf(r), passing: passing, tags: q["tag"]}, h.catalogue.ready()
+	return &ask{caller: callerOf(r), passing: passing, tags: q["tag"]}, cmp.Or(err, h.catalogue.ready())
 }
 
 func (h *hearsayServices) newsOf(a *ask, name string) api.ServiceNews {
@@ -209,15 +195,10 @@ const (
 // drain puts a service into maintenance mode, and deregisters it after a while.
 func (h *hearsayServices) drain(w http.ResponseWriter, r *http.Request) error {
 	q := r.URL.Query()
-	if err := known(q, "after"); err != nil {
-		return err
-	}
 	after, err := durationOf(q.Get("after"), drainDefault, drainMax)
 	if err != nil {
 		return refuse(http.StatusBadRequest, api.ReasonBadRequest, "after: "+err.Error())
 	}
-	if err := h.catalogue.change(w, r, mayChangeService(r), func(c *catalog.Catalog) error { return c.Drain(r.PathValue("id"), after) }); err != nil {
-		return err
-	}
-	return ok(w, struct{}{})
+	err = h.catalogue.change(w, r, mayChangeService(r), func(c *catalog.Catalog) error { return c.Drain(r.PathValue("id"), after) })
+	return reply(w, struct{}{}, err)
 }

@@ -14,16 +14,18 @@ import (
 	"github.com/hearsay-gossip/hearsay/internal/plaintext"
 )
 
-// known refuses all parameters except the named ones, and those that all endpoints have. If a
-// mistyped filter were ignored, the request would match everything.
-func known(q url.Values, names ...string) error {
-	for _, name := range slices.Sorted(maps.Keys(q)) {
-		if !slices.Contains(names, name) && !isCommon(name) {
-			return refuse(http.StatusBadRequest, api.ReasonBadRequest,
-				"no such parameter: "+quote(name)+"; there are "+strings.Join(names, ", "))
+// strict wraps the handler of one of hearsay's own endpoints. It refuses all parameters except those in the endpoint's row, and those that
+// all endpoints have. If a mistyped filter were ignored, the request would match everything.
+func (s *Server) strict(serve handler) handler {
+	return func(w http.ResponseWriter, r *http.Request) error {
+		names := slices.DeleteFunc(strings.Fields(s.patterns[r.Pattern].params), isCommon)
+		for _, name := range slices.Sorted(maps.Keys(r.URL.Query())) {
+			if !slices.Contains(names, name) && !isCommon(name) {
+				return refuse(http.StatusBadRequest, api.ReasonBadRequest, "no such parameter: "+quote(name)+"; there are "+strings.Join(names, ", "))
+			}
 		}
+		return serve(w, r)
 	}
-	return nil
 }
 
 // isCommon reports whether all endpoints have a parameter.
