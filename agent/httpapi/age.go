@@ -78,7 +78,7 @@ func (b *backend) limitOf(q url.Values, header http.Header) (ageLimit, error) {
 	if q.Has("consistent") {
 		for _, other := range []string{"stale", "cached"} {
 			if q.Has(other) {
-				return limit, refuse(http.StatusBadRequest, api.ReasonBadRequest, "consistent and "+other+" cannot be used together")
+				return limit, badRequest("consistent and " + other + " cannot be used together")
 			}
 		}
 		limit.tighten(0, "consistent")

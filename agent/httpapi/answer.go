@@ -60,12 +60,31 @@ func refuse(status int, reason api.Reason, message string) error {
 	return &refusal{status, api.Problem{Error: message, Reason: reason}}
 }
 
+func badRequest(message string) error {
+	return refuse(http.StatusBadRequest, api.ReasonBadRequest, message)
+}
+
+// withNote returns an error with the same status and reason, and with more text.
+func withNote(err error, note string) error {
+	r := refusalOf(err)
+	return refuse(r.status, r.Reason, r.Problem.Error+note)
+}
+
 // sentinels are the errors of the node that a caller can do something about.
 var sentinels = []struct {
 	err    error
 	status int
 	reason api.Reason
 }{
+	{rotation.ErrExpelled, http.StatusConflict, api.ReasonExpelled},
+	{rotation.ErrExpelling, http.StatusConflict, api.ReasonExpelling},
+	{rotation.ErrSuperseded, http.StatusConflict, api.ReasonExpelling},
+	{rotation.ErrAmbiguous, http.StatusConflict, api.ReasonAmbiguous},
+	{rotation.ErrSelf, http.StatusConflict, api.ReasonBadRequest},
+	{rotation.ErrNotExpelled, http.StatusConflict, api.ReasonBadRequest},
+	{rotation.ErrExpulsions, http.StatusConflict, api.ReasonBadRequest},
+	{rotation.ErrLeftOut, http.StatusConflict, api.ReasonBadRequest},
+	{rotation.ErrKeyRefused, http.StatusConflict, api.ReasonBadRequest},
 	{hearsay.ErrUnknownMember, http.StatusNotFound, api.ReasonUnknownMember},
 	{hearsay.ErrUnknownKey, http.StatusNotFound, api.ReasonUnknownKey},
 	{rotation.ErrUnknownKey, http.StatusNotFound, api.ReasonUnknownRingKey},
@@ -105,9 +124,11 @@ var sentinels = []struct {
 
 // refusalOf returns an error with the status and reason of its answer.
 func refusalOf(err error) *refusal {
-	var known *refusal
-	if errors.As(err, &known) {
+	if known, is := errors.AsType[*refusal](err); is {
 		return known
+	}
+	if _, is := errors.AsType[*rotation.Blocked](err); is {
+		return &refusal{http.StatusConflict, api.Problem{Error: err.Error(), Reason: api.ReasonBlocked}}
 	}
 	for _, s := range sentinels {
 		if errors.Is(err, s.err) {
@@ -122,19 +143,44 @@ func writeError(w http.ResponseWriter, err error) {
 	writeJSON(w, r.status, r.Problem)
 }
 
-// writeJSON ends an answer. It ignores write errors, which mean that the client is gone.
-func writeJSON(w http.ResponseWriter, status int, body any) {
-	text, err := json.Marshal(body)
-	if err != nil { // all types of package api can be encoded
-		status, text = http.StatusInternalServerError, []byte(`{"error":"cannot encode the answer","reason":"internal"}`)
+// encode returns a body as a line of JSON, or as several if pretty is set.
+func encode(body any, pretty bool) (text []byte, err error) {
+	if pretty {
+		text, err = json.MarshalIndent(body, "", "    ")
+	} else {
+		text, err = json.Marshal(body)
 	}
-	w.Header().Set("Content-Type", "application/json")
+	return append(text, '\n'), err
+}
+
+func writeJSON(w http.ResponseWriter, status int, body any) { writeIndented(w, status, body, false) }
+
+// writeIndented is writeJSON that indents if pretty is set.
+func writeIndented(w http.ResponseWriter, status int, body any, pretty bool) {
+	text, err := encode(body, pretty)
+	if err != nil { // all types of package api can be encoded
+		status, text = http.StatusInternalServerError, []byte(`{"error":"cannot encode the answer","reason":"internal"}`+"\n")
+	}
+	write(w, status, "application/json", text)
+}
+
+const plainText = "text/plain; charset=utf-8"
+
+// write ends an answer. It ignores write errors, which mean that the client is gone.
+func write(w http.ResponseWriter, status int, kind string, body []byte) {
+	w.Header().Set("Content-Type", kind)
 	w.WriteHeader(status)
-	_, _ = w.Write(append(text, '\n'))
+	_, _ = w.Write(body)
 }
 
 func ok(w http.ResponseWriter, body any) error {
 	writeJSON(w, http.StatusOK, body)
+	return nil
+}
+
+// answerPretty writes body as JSON, indented if pretty is set.
+func answerPretty(w http.ResponseWriter, pretty bool, body any) error {
+	writeIndented(w, http.StatusOK, body, pretty)
 	return nil
 }
 
@@ -191,8 +237,7 @@ func decode(r *http.Request, into any) error {
 // payloadOf reads a body as it is, without decoding.
 func payloadOf(w http.ResponseWriter, r *http.Request) ([]byte, error) {
 	payload, err := io.ReadAll(r.Body)
-	var tooLong *http.MaxBytesError
-	if errors.As(err, &tooLong) {
+	if tooLong, is := errors.AsType[*http.MaxBytesError](err); is {
 		w.Header().Set(api.SizeHeader, strconv.FormatInt(tooLong.Limit, 10))
 	}
 	if err != nil {
@@ -206,3 +251,41 @@ func quote(text string) string {
 	const most = 256
 	return strconv.QuoteToASCII(text[:min(len(text), most)])
 }
+
+// gatekeeper decides about an answer.
+type gatekeeper interface {
+	// begin is called before each part goes out. If it fails, that part is dropped.
+	begin(status int) error
+}
+
+// gate writes an answer if its keeper lets it.
+type gate struct {
+	http.ResponseWriter
+	keeper gatekeeper
+}
+
+// WriteHeader implements http.ResponseWriter.
+func (w *gate) WriteHeader(status int) {
+	if w.keeper.begin(status) == nil {
+		w.ResponseWriter.WriteHeader(status)
+	}
+}
+
+// Write implements http.ResponseWriter.
+func (w *gate) Write(b []byte) (int, error) {
+	if err := w.keeper.begin(http.StatusOK); err != nil {
+		return 0, err
+	}
+	return w.ResponseWriter.Write(b)
+}
+
+// FlushError is for http.ResponseController.
+func (w *gate) FlushError() error {
+	if err := w.keeper.begin(http.StatusOK); err != nil {
+		return err
+	}
+	return http.NewResponseController(w.ResponseWriter).Flush()
+}
+
+// Unwrap is for http.ResponseController.
+func (w *gate) Unwrap() http.ResponseWriter { return w.ResponseWriter }

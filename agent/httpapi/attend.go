@@ -60,9 +60,10 @@ func (s *Server) attempt(w http.ResponseWriter, r *http.Request, next http.Handl
 	if !c.reads && r.Body != nil {
 		r.Body = &callerBody{r.Body, c}
 	}
-	out := &callerWriter{ResponseWriter: w, caller: c}
+	out := &callerWriter{caller: c}
+	out.gate = gate{w, out}
 	next.ServeHTTP(out, r)
-	if !out.begin(http.StatusOK) {
+	if out.begin(http.StatusOK) != nil {
 		return true
 	}
 	s.record(c, r, out)
@@ -205,52 +206,26 @@ func (b *callerBody) Read(into []byte) (int, error) {
 
 // callerWriter drops the answer to a read that was interrupted before the answer began.
 type callerWriter struct {
-	http.ResponseWriter
+	gate
 	caller *caller
 	status int // 0 until the answer begins
 }
 
-// begin reports whether the answer goes to the client.
-func (w *callerWriter) begin(status int) bool {
+// begin implements [gatekeeper].
+func (w *callerWriter) begin(status int) error {
 	c := w.caller
 	if w.status != 0 {
-		return true
+		return nil
 	}
 	if c.reads && c.ended.Load() != nil {
-		return false
+		return context.Canceled
 	}
 	w.status = status
 	if st := c.standing.Load(); c.missed.Load() != nil && st.holder && !st.lenient && status != http.StatusForbidden && c.reads {
 		w.Header().Set(filteredHeader, "true")
 	}
-	return true
+	return nil
 }
-
-// WriteHeader implements http.ResponseWriter.
-func (w *callerWriter) WriteHeader(status int) {
-	if w.begin(status) {
-		w.ResponseWriter.WriteHeader(status)
-	}
-}
-
-// Write implements http.ResponseWriter.
-func (w *callerWriter) Write(b []byte) (int, error) {
-	if !w.begin(http.StatusOK) {
-		return 0, context.Canceled
-	}
-	return w.ResponseWriter.Write(b)
-}
-
-// FlushError is for http.ResponseController.
-func (w *callerWriter) FlushError() error {
-	if !w.begin(http.StatusOK) {
-		return context.Canceled
-	}
-	return http.NewResponseController(w.ResponseWriter).Flush()
-}
-
-// Unwrap is for http.ResponseController.
-func (w *callerWriter) Unwrap() http.ResponseWriter { return w.ResponseWriter }
 
 // record writes the line of the audit log for a request, if it was a write or was refused.
 func (s *Server) record(c *caller, r *http.Request, out *callerWriter) {

@@ -4,7 +4,6 @@ import (
 	"context"
 	"net/http"
 	"strconv"
-	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -80,7 +79,7 @@ func (c *catalogue) change(w http.ResponseWriter, r *http.Request, may, call fun
 		return nil
 	}
 	if err := c.save(r.Context()); err != nil { // the change is in effect, but a restart of the agent would lose it
-		w.Header().Add(api.ProblemHeader, strings.ReplaceAll(err.Error(), "\n", "; "))
+		addProblem(w, err.Error())
 	} else {
 		c.saved.Store(revision)
 	}

@@ -12,6 +12,7 @@ import (
 	"github.com/hearsay-gossip/hearsay/client/api"
 	"github.com/hearsay-gossip/hearsay/internal/agent/acl"
 	"github.com/hearsay-gossip/hearsay/internal/agent/records"
+	"github.com/hearsay-gossip/hearsay/internal/sleep"
 	"github.com/hearsay-gossip/hearsay/view"
 )
 
@@ -55,11 +56,11 @@ type goal struct {
 
 // goalOf reads ?copies=, a number or "all", and ?wait=.
 func (b *backend) goalOf(q url.Values) (g goal, err error) {
-	if g.wait, err = durationOf(q.Get("wait"), receiptMax, receiptMax); err != nil {
-		return g, refuse(http.StatusBadRequest, api.ReasonBadRequest, "wait: "+err.Error())
+	if g.wait, err = durationOf(q, "wait", receiptMax, receiptMax); err != nil {
+		return g, err
 	}
 	if g.copies, err = records.ParseCopies(q.Get("copies")); err != nil {
-		return g, refuse(http.StatusBadRequest, api.ReasonBadRequest, "copies: "+err.Error())
+		return g, badRequest("copies: " + err.Error())
 	}
 	if g.copies == 0 && b.cfg.KVCopies != 1 {
 		g.visible, g.copies = b.cfg.KVCopies == 0, b.cfg.KVCopies
@@ -140,9 +141,7 @@ func (b *backend) awaitCopies(w http.ResponseWriter, r *http.Request, g goal, wr
 func (b *backend) awaitCurrent(ctx context.Context) error {
 	const every = 50 * time.Millisecond
 	for b.agent.Ready() != nil || b.unloaded() != nil || b.staleness().Age > 0 {
-		select {
-		case <-time.After(every):
-		case <-ctx.Done():
+		if !sleep.For(ctx, every) {
 			return ctx.Err()
 		}
 	}

@@ -37,7 +37,7 @@ func (s *Server) consul(w http.ResponseWriter, r *http.Request) error {
 	case e != nil:
 		if _, of, named := strings.Cut(e.path, "{"); named {
 			if name == "" {
-				return refuse(http.StatusBadRequest, api.ReasonBadRequest, "the path lacks a name")
+				return badRequest("the path lacks a name")
 			}
 			if redirectsName(w, r, func() bool { return s.catalogue.has(callerOf(r), name) }) {
 				return nil
@@ -69,7 +69,7 @@ func wholeQuery(r *http.Request) error {
 		return nil
 	}
 	if _, err := url.ParseQuery(r.URL.RawQuery); err != nil {
-		return refuse(http.StatusBadRequest, api.ReasonBadRequest, "the query of the URL is malformed: "+err.Error())
+		return badRequest("the query of the URL is malformed: " + err.Error())
 	}
 	return nil
 }
@@ -126,10 +126,8 @@ func writePlainError(w http.ResponseWriter, err error) {
 		text += " (in Consul's words: No cluster leader)" // for these, clients wait and retry
 	}
 	w.Header().Del("Content-Length")
-	w.Header().Set("Content-Type", "text/plain; charset=utf-8")
 	w.Header().Set(api.ReasonHeader, string(refused.Reason))
-	w.WriteHeader(refused.status)
-	_, _ = w.Write([]byte(text)) // an error means that the client is gone
+	write(w, refused.status, plainText, []byte(text))
 }
 
 // setIndex sets the index of an answer, with which clients wait for a change.

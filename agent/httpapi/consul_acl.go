@@ -185,7 +185,7 @@ func (h *consulACL) tokens(w http.ResponseWriter, r *http.Request) error {
 	q := r.URL.Query()
 	policy, role, service, method := q.Get("policy"), q.Get("role"), q.Get("servicename"), q.Get("authmethod")
 	if len(slices.DeleteFunc([]string{policy, role, service, method}, func(by string) bool { return by == "" })) > 1 {
-		return refuse(http.StatusBadRequest, api.ReasonBadRequest, "can only filter by one of policy, role, servicename and authmethod")
+		return badRequest("can only filter by one of policy, role, servicename and authmethod")
 	}
 	return h.read(w, r, func(d *acl.Directory) (any, error) {
 		out := []api.ACLToken{}

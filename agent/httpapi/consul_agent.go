@@ -39,8 +39,7 @@ func (h *consulAgent) self(w http.ResponseWriter, _ *http.Request) error {
 		DebugConfig: map[string]any{"ConnectEnabled": false, "GRPCPort": -1}, // Nomad warns every 15 s without these
 	}
 	if at, known := h.node.Coordinates()[self.ID]; known {
-		place := placeOf(&at)
-		out.Coord = &place
+		out.Coord = new(placeOf(&at))
 	}
 	for key, value := range h.node.MetaOf(self.ID) {
 		if !isOurs(key) {
@@ -74,7 +73,6 @@ func (h *consulAgent) stats(info *api.Info) map[string]map[string]string {
 // members lists each name once, as Consul does: consul_exporter fails the whole scrape if a name repeats. Of
 // several members with one name, it takes the one with the best standing.
 func (h *consulAgent) members(w http.ResponseWriter, r *http.Request) error {
-	out := []api.AgentMember{}
 	members, _ := h.listedMembers()
 	q := r.URL.Query()
 	if wanPool.isOther(q) || segmentPool.isOther(q) {
@@ -84,17 +82,9 @@ func (h *consulAgent) members(w http.ResponseWriter, r *http.Request) error {
 		return cmp.Or(strings.Compare(a.Name, b.Name), cmp.Compare(a.Standing, b.Standing))
 	})
 	members = slices.CompactFunc(members, func(a, b hearsay.Member) bool { return a.Name == b.Name })
-	for _, m := range seen(members, callerOf(r).seesMember) {
-		out = append(out, agentMemberOf(h.node, &m))
-	}
-	if text := q.Get("filter"); text != "" {
-		f, err := filterOfText(text)
-		if err != nil {
-			return err
-		}
-		if out, err = filtered(f, out); err != nil {
-			return err
-		}
+	out, err := matching(q, shapes(seen(members, callerOf(r).seesMember), func(m *hearsay.Member) api.AgentMember { return agentMemberOf(h.node, m) }))
+	if err != nil {
+		return err
 	}
 	return answerPretty(w, q.Has("pretty"), out)
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/hearsay-gossip/hearsay"
 	"github.com/hearsay-gossip/hearsay/client/api"
 	"github.com/hearsay-gossip/hearsay/internal/agent/records"
+	"github.com/hearsay-gossip/hearsay/internal/sleep"
 	"github.com/hearsay-gossip/hearsay/member"
 )
 
@@ -80,10 +81,7 @@ func (h *consulAgent) awaitVerdict(ctx context.Context, m hearsay.Member, replac
 		if replaces && m.State == member.Alive && time.Since(began) >= successorWait {
 			break
 		}
-		select {
-		case <-time.After(verdictEvery):
-		case <-ctx.Done():
-		}
+		sleep.For(ctx, verdictEvery)
 		if now, found := h.node.LookupID(m.ID); found {
 			m = now
 		}

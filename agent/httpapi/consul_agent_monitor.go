@@ -19,7 +19,7 @@ func (h *consulAgent) monitor(w http.ResponseWriter, r *http.Request) error {
 	q := r.URL.Query()
 	level, known := logLevels[strings.ToLower(q.Get("loglevel"))]
 	if !known {
-		return refuse(http.StatusBadRequest, api.ReasonBadRequest, "Unknown log level: "+quote(q.Get("loglevel"))+": want one of trace, debug, info, warn, err")
+		return badRequest("Unknown log level: " + quote(q.Get("loglevel")) + ": want one of trace, debug, info, warn, err")
 	}
 	asJSON, err := flagOf(q, "logjson")
 	if err != nil {
@@ -33,7 +33,7 @@ func (h *consulAgent) monitor(w http.ResponseWriter, r *http.Request) error {
 	}
 	lines := h.cfg.Log.Follow(level, asJSON)
 	defer lines.Stop()
-	w.Header().Set("Content-Type", "text/plain; charset=utf-8")
+	w.Header().Set("Content-Type", plainText)
 	h.waiters.streams.Add(1)
 	defer h.waiters.streams.Add(-1)
 	control := http.NewResponseController(w)

@@ -49,14 +49,9 @@ func (h *consulAgentServices) checks(w http.ResponseWriter, r *http.Request) err
 // answerByID answers with the items that match ?filter=, by their IDs.
 func answerByID[T any](w http.ResponseWriter, r *http.Request, items []T, id func(*T) string) error {
 	q := r.URL.Query()
-	if text := q.Get("filter"); text != "" {
-		f, err := filterOfText(text)
-		if err != nil {
-			return err
-		}
-		if items, err = filtered(f, items); err != nil {
-			return err
-		}
+	items, err := matching(q, items)
+	if err != nil {
+		return err
 	}
 	out := make(map[string]T, len(items))
 	for i := range items {
@@ -65,27 +60,13 @@ func answerByID[T any](w http.ResponseWriter, r *http.Request, items []T, id fun
 	return answerPretty(w, q.Has("pretty"), out)
 }
 
-// answerPretty writes body as JSON, indented if pretty is set.
-func answerPretty(w http.ResponseWriter, pretty bool, body any) error {
-	if !pretty {
-		return ok(w, body)
-	}
-	text, err := json.MarshalIndent(body, "", "    ")
-	if err != nil {
-		return err
-	}
-	w.Header().Set("Content-Type", "application/json")
-	_, _ = w.Write(append(text, '\n')) // an error means that the client is gone
-	return nil
-}
-
 // contentHashHeader carries the hash of a service. Clients pass it as ?hash= to wait for a change.
 const contentHashHeader = "X-Consul-ContentHash"
 
 // one returns a service of this agent. With ?hash= it waits until the service has a different hash.
 func (h *consulAgentServices) one(w http.ResponseWriter, r *http.Request) error {
 	q := r.URL.Query()
-	wait, err := durationOf(q.Get("wait"), blockDefault, blockMax)
+	wait, err := durationOf(q, "wait", blockDefault, blockMax)
 	if err != nil {
 		return invalid("wait", q.Get("wait"))
 	}
@@ -114,8 +95,8 @@ func (h *consulAgentServices) one(w http.ResponseWriter, r *http.Request) error 
 			h.catalogue.Wait(ctx, topic, index)
 			continue
 		}
-		if r.Context().Err() != nil {
-			return refuse(http.StatusInternalServerError, api.ReasonClosed, "the agent is stopping")
+		if err := interrupted(r); err != nil {
+			return err
 		}
 		w.Header().Set(contentHashHeader, out.ContentHash)
 		return answerPretty(w, q.Has("pretty"), out)
@@ -182,7 +163,7 @@ func (h *consulAgentServices) deregisterCheck(w http.ResponseWriter, r *http.Req
 func (h *consulAgentServices) maintain(w http.ResponseWriter, r *http.Request) error {
 	q := r.URL.Query()
 	if q.Get("enable") == "" {
-		return refuse(http.StatusBadRequest, api.ReasonBadRequest, "Missing value for enable: want true or false")
+		return badRequest("Missing value for enable: want true or false")
 	}
 	on, err := flagOf(q, "enable")
 	if err != nil {
@@ -244,9 +225,7 @@ func (h *consulAgentServices) health(w http.ResponseWriter, r *http.Request, is 
 	}
 	w.Header().Set(reasonHeader, string(worst))
 	if r.URL.Query().Get("format") == "text" || strings.HasPrefix(r.Header.Get("Accept"), "text/plain") {
-		w.Header().Set("Content-Type", "text/plain; charset=utf-8")
-		w.WriteHeader(status)
-		_, _ = w.Write([]byte(worst)) // an error means that the client is gone
+		write(w, status, plainText, []byte(worst))
 		return nil
 	}
 	writeJSON(w, status, shape(all))

@@ -79,11 +79,7 @@ func (h *consulCatalog) service(w http.ResponseWriter, r *http.Request) error {
 	name := r.PathValue("name")
 	return h.answerRead(w, r, catalog.TopicService(name), func(a *ask) (result, error) {
 		found, index, held := h.catalogue.instances(a, name)
-		out := make([]api.CatalogService, len(found))
-		for i := range found {
-			out[i] = instanceShape(&found[i])
-		}
-		return listResult(a, out, index, held)
+		return listResult(a, shapes(found, instanceShape), index, held)
 	})
 }
 
@@ -205,7 +201,7 @@ func overridden(c *catalog.Catalog, e *catalog.External) (member.NodeID, *catalo
 
 func (h *consulCatalog) deregister(w http.ResponseWriter, r *http.Request, body api.NodeDeregistration) error {
 	if body.Node == "" {
-		return refuse(http.StatusBadRequest, api.ReasonBadRequest, "Node is missing")
+		return badRequest("Node is missing")
 	}
 	dc := cmp.Or(r.URL.Query().Get("dc"), body.Datacenter)
 	return h.change(w, r, dc, func(c *catalog.Catalog) error {
@@ -214,7 +210,7 @@ func (h *consulCatalog) deregister(w http.ResponseWriter, r *http.Request, body 
 			return err
 		}
 		if n := c.NodeNamed(body.Node); n != nil && dc != "" && n.Datacenter != dc {
-			return refuse(http.StatusBadRequest, api.ReasonBadRequest, "node "+quote(n.Name)+" is in "+quote(n.Datacenter)+", not in "+quote(dc))
+			return badRequest("node " + quote(n.Name) + " is in " + quote(n.Datacenter) + ", not in " + quote(dc))
 		}
 		if !hasExternal(h.node, &body) { // Consul answers true all the same
 			addProblem(w, "nothing was removed: no node without an agent has that; members remove their own services")

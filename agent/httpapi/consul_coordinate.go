@@ -12,6 +12,7 @@ import (
 	"github.com/hearsay-gossip/hearsay"
 	"github.com/hearsay-gossip/hearsay/client/api"
 	"github.com/hearsay-gossip/hearsay/internal/agent/acl"
+	"github.com/hearsay-gossip/hearsay/internal/sleep"
 )
 
 // Coordinates have the form of Consul's, from which tools estimate round-trip times.
@@ -123,14 +124,8 @@ func (h *consulCoordinates) await(w http.ResponseWriter, r *http.Request) ([]api
 	ctx, cancel := context.WithTimeout(r.Context(), wait)
 	defer cancel()
 	areas, index, until := h.places.current(h.node)
-	for index == known && ctx.Err() == nil {
-		next := time.NewTimer(time.Until(until))
-		select {
-		case <-next.C:
-			areas, index, until = h.places.current(h.node)
-		case <-ctx.Done():
-			next.Stop()
-		}
+	for index == known && sleep.For(ctx, time.Until(until)) {
+		areas, index, until = h.places.current(h.node)
 	}
 	setIndex(w, index)
 	return seenAreas(callerOf(r), areas), nil

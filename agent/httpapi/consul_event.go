@@ -89,8 +89,7 @@ func (h *consulEvents) filtersOf(q url.Values) (filters []hearsay.Filter, err er
 	case byTag && !byService:
 		return nil, refuse(http.StatusBadRequest, api.ReasonBadFilter, "Cannot provide tag filter without service filter")
 	case byService && h.cfg.Catalog == nil:
-		return nil, refuse(http.StatusBadRequest, api.ReasonBadRequest,
-			"this agent has no catalog of services to filter by; use node to filter by name, or "+api.Prefix+"messages to filter by metadata")
+		return nil, badRequest("this agent has no catalog of services to filter by; use node to filter by name, or " + api.Prefix + "messages to filter by metadata")
 	case byService:
 		for i := range h.cfg.Catalog.Instances() {
 			if !i.Node.Member.IsZero() && is["service"].MatchString(i.Service.Name) && (!byTag || slices.ContainsFunc(i.Service.Tags, is["tag"].MatchString)) {
@@ -141,12 +140,8 @@ func (h *consulEvents) list(w http.ResponseWriter, r *http.Request) error {
 			case <-ctx.Done():
 			}
 		}
-		out := make([]api.UserEvent, len(messages))
-		for i := range messages {
-			out[i] = userEventOf(&messages[i])
-		}
 		setIndex(w, now)
-		return ok(w, out)
+		return ok(w, shapes(messages, userEventOf))
 	}
 }
 

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"net/url"
 	"reflect"
 	"regexp"
 	"slices"
@@ -24,6 +25,14 @@ const (
 	filterMax = 4096
 	stepsMax  = 2_000_000
 )
+
+// filterIn reads ?filter=. It returns nil if that is empty.
+func filterIn(q url.Values) (*filter, error) {
+	if q.Get("filter") == "" {
+		return nil, nil
+	}
+	return filterOfText(q.Get("filter"))
+}
 
 func filterOfText(text string) (*filter, error) {
 	if len(text) > filterMax {
@@ -69,10 +78,31 @@ func filtered[T any](f *filter, items []T) ([]T, error) {
 	return kept, nil
 }
 
+// matching returns the items that ?filter= matches.
+func matching[T any](q url.Values, items []T) ([]T, error) {
+	f, err := filterIn(q)
+	if err != nil {
+		return nil, err
+	}
+	return filtered(f, items)
+}
+
 // test reports whether a value of a certain type matches an expression.
 type test func(reflect.Value) bool
 
 func (t test) not() test { return func(v reflect.Value) bool { return !t(v) } }
+
+// onAny returns the test for lists in which one item must match.
+func (t test) onAny() test {
+	return func(v reflect.Value) bool {
+		for i := range v.Len() {
+			if t(v.Index(i)) {
+				return true
+			}
+		}
+		return false
+	}
+}
 
 // tester makes the tests of one filter.
 type tester struct{ regexps regexps }
@@ -128,14 +158,7 @@ func (c *tester) along(path []string, t reflect.Type, e *grammar.MatchExpression
 		}, err
 	case reflect.Slice:
 		next, err := c.along(path, t.Elem(), e)
-		return func(v reflect.Value) bool {
-			for i := range v.Len() {
-				if next(v.Index(i)) {
-					return true
-				}
-			}
-			return false
-		}, err
+		return next.onAny(), err
 	}
 	return nil, fmt.Errorf("%s: %s has no fields", e.Selector, strings.TrimSuffix(e.Selector.String(), "."+strings.Join(path, ".")))
 }
@@ -229,14 +252,7 @@ func holds(t reflect.Type, text string) test {
 	case t.Kind() == reflect.Map:
 		return func(v reflect.Value) bool { return v.MapIndex(reflect.ValueOf(text)).IsValid() }
 	case t == reflect.TypeFor[[]string]():
-		return func(v reflect.Value) bool {
-			for i := range v.Len() {
-				if v.Index(i).String() == text {
-					return true
-				}
-			}
-			return false
-		}
+		return test(func(v reflect.Value) bool { return v.String() == text }).onAny()
 	}
 	return nil
 }

@@ -18,16 +18,8 @@ func (h *consulHealth) service(w http.ResponseWriter, r *http.Request) error {
 	name := r.PathValue("name")
 	return h.answerRead(w, r, catalog.TopicService(name), func(a *ask) (result, error) {
 		found, index, held := h.catalogue.instances(a, name)
-		return listResult(a, entryShapes(found), index, held)
+		return listResult(a, shapes(found, entryShape), index, held)
 	})
-}
-
-func entryShapes(found []catalog.Instance) []api.ServiceEntry {
-	out := make([]api.ServiceEntry, len(found))
-	for i := range found {
-		out[i] = entryShape(&found[i])
-	}
-	return out
 }
 
 // checks returns the checks of a service, without those of its nodes.
@@ -55,7 +47,7 @@ func (h *consulHealth) nodeChecks(w http.ResponseWriter, r *http.Request) error 
 func (h *consulHealth) state(w http.ResponseWriter, r *http.Request) error {
 	state := catalog.Status(strings.ToLower(r.PathValue("state")))
 	if state != "any" && !state.Valid() {
-		return refuse(http.StatusBadRequest, api.ReasonBadRequest, "want any, passing, warning or critical, not "+quote(string(state)))
+		return badRequest("want any, passing, warning or critical, not " + quote(string(state)))
 	}
 	return h.answerRead(w, r, catalog.TopicChecks, func(a *ask) (result, error) {
 		checks, index := h.catalogue.Checks()

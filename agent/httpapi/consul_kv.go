@@ -125,7 +125,7 @@ func (h *consulKV) read(w http.ResponseWriter, r *http.Request) error {
 	case !found:
 		w.WriteHeader(http.StatusNotFound)
 	case read.raw:
-		w.Header().Set("Content-Type", "text/plain; charset=utf-8")
+		w.Header().Set("Content-Type", plainText)
 		_, _ = io.WriteString(w, f.Value) // an error means that the client is gone
 	default:
 		return ok(w, []api.KVPair{pairOf(&f)})
@@ -198,10 +198,7 @@ func (h *consulKV) await(r *http.Request, read *kvRead) (hearsay.FactSnapshot, e
 	for newer := true; newer && read.index(now) <= index; {
 		now, newer = facts.Next(ctx, now)
 	}
-	if r.Context().Err() != nil { // the client would mistake a normal answer for a change
-		return now, refuse(http.StatusInternalServerError, api.ReasonClosed, "the agent is stopping")
-	}
-	return now, nil
+	return now, interrupted(r)
 }
 
 func pairOf(f *hearsay.Fact) api.KVPair {
@@ -230,12 +227,9 @@ func (h *consulKV) write(w http.ResponseWriter, r *http.Request) error {
 	if strings.HasPrefix(key, "/") && h.readsOtherKey(r) { // a//b is a key of its own, as in earlier releases
 		return refuse(http.StatusBadRequest, api.ReasonBadKey, "nothing was written: the key exists only without the leading slash")
 	}
-	terms, err := termsOf(q)
-	if err != nil {
-		return err
-	}
-	g, err := h.goalOf(q)
-	if err != nil {
+	terms, errTerms := termsOf(q)
+	g, errGoal := h.goalOf(q)
+	if err := cmp.Or(errTerms, errGoal); err != nil {
 		return err
 	}
 	value, err := io.ReadAll(r.Body)
@@ -266,18 +260,15 @@ func (h *consulKV) answerWrite(w http.ResponseWriter, r *http.Request, g goal, w
 }
 
 // termsOf reads ?flags=, as Consul has it, and ours: ?ttl= and ?lease.
-func termsOf(q url.Values) (terms hearsay.Terms, err error) {
-	if text := q.Get("flags"); text != "" {
-		if terms.Flags, err = strconv.ParseUint(text, 10, 64); err != nil {
-			return terms, invalid("flags", text)
-		}
-	}
+func termsOf(q url.Values) (hearsay.Terms, error) {
 	const ttlMax = 1 << 62 // no limit
-	if terms.TTL, err = durationOf(q.Get("ttl"), 0, ttlMax); err != nil {
-		return terms, refuse(http.StatusBadRequest, api.ReasonBadRequest, "ttl: "+err.Error())
+	flags, err := strconv.ParseUint(cmp.Or(q.Get("flags"), "0"), 10, 64)
+	if err != nil {
+		return hearsay.Terms{}, invalid("flags", q.Get("flags"))
 	}
-	terms.Lease, err = flagOf(q, "lease")
-	return terms, err
+	ttl, errTTL := durationOf(q, "ttl", 0, ttlMax)
+	lease, errLease := flagOf(q, "lease")
+	return hearsay.Terms{Flags: flags, TTL: ttl, Lease: lease}, cmp.Or(errTTL, errLease)
 }
 
 func (h *consulKV) delete(w http.ResponseWriter, r *http.Request) error {
@@ -286,11 +277,8 @@ func (h *consulKV) delete(w http.ResponseWriter, r *http.Request) error {
 	if err := callerOf(r).needAccess(acl.Access{Resource: acl.Key, Level: acl.Write, Name: key, Below: q.Has("recurse")}); err != nil {
 		return err
 	}
-	if err := undecided(w, q); err != nil {
-		return err
-	}
 	g, err := h.goalOf(q)
-	if err != nil {
+	if err := cmp.Or(undecided(w, q), err); err != nil {
 		return err
 	}
 	// A deletion removes only the keys that this node knows, so it waits as a read does.

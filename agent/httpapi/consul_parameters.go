@@ -12,6 +12,8 @@ import (
 	"time"
 
 	"github.com/hearsay-gossip/hearsay/agent/catalog"
+	"github.com/hearsay-gossip/hearsay/internal/agent/storedquery"
+	"github.com/hearsay-gossip/hearsay/internal/sleep"
 	"github.com/hearsay-gossip/hearsay/member"
 )
 
@@ -47,14 +49,11 @@ func (b *backend) askOf(r *http.Request) (a ask, err error) {
 	for _, t := range q["tag"] {
 		a.tags = append(a.tags, strings.ToLower(t))
 	}
-	text := q.Get("filter")
-	if text != "" {
-		if a.filter, err = filterOfText(text); err != nil {
-			return a, err
-		}
+	if a.filter, err = filterIn(q); err != nil {
+		return a, err
 	}
 	if len(q) > 0 {
-		a.key = strings.Join(slices.Concat([]string{strconv.FormatBool(a.passing), strconv.FormatBool(a.pretty), strconv.FormatBool(a.consul), a.dc, text}, a.tags, []string{""}, a.meta), "\x00")
+		a.key = strings.Join(slices.Concat([]string{strconv.FormatBool(a.passing), strconv.FormatBool(a.pretty), strconv.FormatBool(a.consul), a.dc, q.Get("filter")}, a.tags, []string{""}, a.meta), "\x00")
 	}
 	return a, nil
 }
@@ -87,28 +86,12 @@ func (a *ask) wants(i *catalog.Instance) bool {
 }
 
 // sortNear orders items by the estimated round trip between their nodes and the one that ?near=
-// names. Those without an estimate are last. If the named node is unknown, the order stays.
+// names. If the named node is unknown, the order stays.
 func sortNear[T any](node Node, near string, items []T, nodeOf func(*T) member.NodeID) {
 	from, known := nearNode(node, near)
-	if !known {
-		return
+	if known {
+		storedquery.SortByDistance(node, from, items, nodeOf)
 	}
-	const unknown = time.Duration(1<<63 - 1)
-	trips := make(map[member.NodeID]time.Duration)
-	for i := range items {
-		to := nodeOf(&items[i])
-		if _, there := trips[to]; there {
-			continue
-		}
-		trips[to] = unknown
-		if rtt, known := node.RTT(from, to); known {
-			trips[to] = rtt
-		}
-		if to == from {
-			trips[to] = 0
-		}
-	}
-	slices.SortStableFunc(items, func(a, b T) int { return cmp.Compare(trips[nodeOf(&a)], trips[nodeOf(&b)]) })
 }
 
 func nearNode(node Node, near string) (member.NodeID, bool) {
@@ -143,7 +126,7 @@ func (ws *waiters) blocking(r *http.Request, q url.Values) (index uint64, wait t
 			return 0, 0, invalid("index", text)
 		}
 	}
-	wait, err = durationOf(q.Get("wait"), 0, blockMax)
+	wait, err = durationOf(q, "wait", 0, blockMax)
 	switch {
 	case err != nil:
 		return 0, 0, invalid("wait", q.Get("wait"))
@@ -162,9 +145,6 @@ func (ws *waiters) pause(r *http.Request, d time.Duration) error {
 	if err := ws.mayWait(r); err != nil {
 		return err
 	}
-	select {
-	case <-time.After(d):
-	case <-r.Context().Done():
-	}
+	sleep.For(r.Context(), d)
 	return nil
 }

@@ -2,14 +2,12 @@ package httpapi
 
 import (
 	"context"
-	"encoding/json"
 	"maps"
 	"net/http"
 	"strconv"
 	"sync"
 
 	"github.com/hearsay-gossip/hearsay/agent/catalog"
-	"github.com/hearsay-gossip/hearsay/client/api"
 	"github.com/hearsay-gossip/hearsay/internal/agent/acl"
 )
 
@@ -40,7 +38,7 @@ func (b *backend) answerRead(w http.ResponseWriter, r *http.Request, topic catal
 	if err != nil {
 		return err
 	}
-	if err := b.awaitTopic(r.Context(), topic, &a); err != nil {
+	if err := block(r, a.index, a.wait, func(ctx context.Context, index uint64) { b.catalogue.Wait(ctx, topic, index) }); err != nil {
 		return err
 	}
 	key := ""
@@ -61,15 +59,9 @@ func (b *backend) answerRead(w http.ResponseWriter, r *http.Request, topic catal
 	if a.caller != nil {
 		e.hidden = a.caller.missed.Load()
 	}
-	if a.pretty {
-		e.text, err = json.MarshalIndent(res.body, "", "    ")
-	} else {
-		e.text, err = json.Marshal(res.body)
-	}
-	if err != nil {
+	if e.text, err = encode(res.body, a.pretty); err != nil {
 		return err
 	}
-	e.text = append(e.text, '\n')
 	e.indexText, e.length = []string{strconv.FormatUint(res.index, 10)}, []string{strconv.Itoa(len(e.text))}
 	if key != "" {
 		b.encoded.put(key, e)
@@ -81,21 +73,6 @@ func (b *backend) answerRead(w http.ResponseWriter, r *http.Request, topic catal
 func (a *ask) cacheKey(path string) string {
 	view := a.caller.view()
 	return strconv.Itoa(len(view)) + ":" + view + path + "\x00" + a.key
-}
-
-// awaitTopic waits until the index of a topic is larger than that of the request, or the wait is over.
-// It returns an error if the agent ends, since clients would take an answer for a change.
-func (b *backend) awaitTopic(ctx context.Context, topic catalog.Topic, a *ask) error {
-	if a.index == 0 {
-		return nil
-	}
-	waiting, cancel := context.WithTimeout(ctx, a.wait)
-	defer cancel()
-	b.catalogue.Wait(waiting, topic, a.index)
-	if ctx.Err() != nil {
-		return refuse(http.StatusInternalServerError, api.ReasonClosed, "the agent is stopping")
-	}
-	return nil
 }
 
 // encoded is an answer as it goes to readers.

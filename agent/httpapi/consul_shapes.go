@@ -27,6 +27,15 @@ func mapped[V any](m map[string]V) map[string]V {
 	return m
 }
 
+// shapes converts each item of a list. The result is never nil.
+func shapes[T, U any](items []T, shape func(*T) U) []U {
+	out := make([]U, len(items))
+	for i := range items {
+		out[i] = shape(&items[i])
+	}
+	return out
+}
+
 func nodeShape(n *catalog.Node) api.Node {
 	return api.Node{
 		ID: n.ID, Node: services.ListedName(n), Address: n.Address, Datacenter: n.Datacenter,
@@ -37,18 +46,12 @@ func nodeShape(n *catalog.Node) api.Node {
 func serviceShape(s *catalog.Service) api.AgentService {
 	return api.AgentService{
 		ID: s.ID, Service: s.Name, Tags: listed(s.Tags), Meta: mapped(s.Meta), Port: s.Port, Address: s.Address, SocketPath: s.SocketPath,
-		Ports: portsShape(s.Ports), TaggedAddresses: taggedShape(s), Weights: api.Weights(s.Weights),
+		Ports: shapes(s.Ports, portShape), TaggedAddresses: taggedShape(s), Weights: api.Weights(s.Weights),
 		EnableTagOverride: s.EnableTagOverride, CreateIndex: s.Created, ModifyIndex: s.Changed,
 	}
 }
 
-func portsShape(ports []catalog.Port) []api.ServicePort {
-	var out []api.ServicePort
-	for _, p := range ports {
-		out = append(out, api.ServicePort(p))
-	}
-	return out
-}
+func portShape(p *catalog.Port) api.ServicePort { return api.ServicePort(*p) }
 
 // taggedShape returns the tagged addresses of a service. As in Consul, an IP address is also its LAN and WAN
 // address of that family, unless it has registered others. They are derived here, so they cost no gossip.
@@ -99,7 +102,7 @@ func instanceShape(i *catalog.Instance) api.CatalogService {
 		ID: n.ID, Node: services.ListedName(n), Address: n.Address, Datacenter: n.Datacenter, TaggedAddresses: mapped(n.Tagged), NodeMeta: mapped(n.Meta),
 		ServiceID: s.ID, ServiceName: s.Name, ServiceAddress: s.Address, ServiceTaggedAddresses: taggedShape(s),
 		ServiceTags: listed(s.Tags), ServiceMeta: mapped(s.Meta), ServicePort: s.Port, ServiceSocketPath: s.SocketPath,
-		ServicePorts: portsShape(s.Ports), ServiceWeights: api.Weights(s.Weights), ServiceEnableTagOverride: s.EnableTagOverride,
+		ServicePorts: shapes(s.Ports, portShape), ServiceWeights: api.Weights(s.Weights), ServiceEnableTagOverride: s.EnableTagOverride,
 		Checks: checkShapes(i.Checks), CreateIndex: s.Created, ModifyIndex: s.Changed,
 	}
 }

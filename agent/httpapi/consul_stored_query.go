@@ -1,14 +1,13 @@
 package httpapi
 
 import (
-	"context"
 	"errors"
 	"net/http"
 	"net/netip"
 	"slices"
 	"strings"
-	"time"
 
+	"github.com/hearsay-gossip/hearsay/agent/catalog"
 	"github.com/hearsay-gossip/hearsay/client/api"
 	"github.com/hearsay-gossip/hearsay/internal/agent/acl"
 	"github.com/hearsay-gossip/hearsay/internal/agent/storedquery"
@@ -36,7 +35,7 @@ func (h *consulQueries) list(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return err
 	}
-	if err := h.await(r.Context(), seenIndex, wait); err != nil {
+	if err := block(r, seenIndex, wait, h.cfg.Queries.Wait); err != nil {
 		return err
 	}
 	all, index := h.cfg.Queries.List()
@@ -54,18 +53,6 @@ func (h *consulQueries) list(w http.ResponseWriter, r *http.Request) error {
 	all = seen(all, func(q api.StoredQuery) bool { return callerOf(r).sees(acl.Query, q.Name) })
 	noteFound(w, len(all) > 0)
 	return answerPretty(w, r.URL.Query().Has("pretty"), all)
-}
-
-func (h *consulQueries) await(ctx context.Context, index uint64, wait time.Duration) error {
-	if index == 0 {
-		return nil
-	}
-	waiting, cancel := context.WithTimeout(ctx, wait)
-	defer cancel()
-	if h.cfg.Queries.Wait(waiting, index); ctx.Err() != nil {
-		return refuse(http.StatusInternalServerError, api.ReasonClosed, "the agent is stopping")
-	}
-	return nil
 }
 
 func (h *consulQueries) explain(w http.ResponseWriter, r *http.Request) error {
@@ -148,7 +135,7 @@ func mayWriteQuery(r *http.Request) func(name string) error {
 	}
 }
 
-// executeStored answers with the result of a stored query. A limit of 0 is none.
+// executeStored answers with the result of a stored query.
 func (h *consulQueries) executeStored(w http.ResponseWriter, r *http.Request, limit int) error {
 	q, err := h.cfg.Queries.Resolve(r.PathValue("name"))
 	if err != nil {
@@ -167,17 +154,12 @@ func (h *consulQueries) executeStored(w http.ResponseWriter, r *http.Request, li
 	if err != nil {
 		return remoteRefusal(err)
 	}
-	if limit > 0 {
-		found.Instances = found.Instances[:min(limit, len(found.Instances))]
-	}
-	entries := make([]api.ServiceEntry, len(found.Instances))
-	for i := range found.Instances {
-		if in := &found.Instances[i]; found.Remote != nil {
-			entries[i] = *found.Remote.Entries[in.Service]
-		} else {
-			entries[i] = entryShape(in)
+	entries := shapes(found.Instances[:min(limit, len(found.Instances))], func(in *catalog.Instance) api.ServiceEntry {
+		if found.Remote != nil {
+			return *found.Remote.Entries[in.Service]
 		}
-	}
+		return entryShape(in)
+	})
 	setIndex(w, found.Index)
 	noteFound(w, len(entries) > 0)
 	if found.Remote != nil {

@@ -4,7 +4,6 @@ import (
 	"log/slog"
 	"net/http"
 	"strings"
-	"sync/atomic"
 	"time"
 
 	"github.com/hearsay-gossip/hearsay/client/api"
@@ -17,16 +16,11 @@ type Counts struct {
 	Streams int // of events, open now
 }
 
-// counter counts answers; its methods are safe for concurrent use.
-type counter struct {
-	answers [6]atomic.Uint64
-}
-
 // Counts returns what was answered so far.
 func (s *Server) Counts() Counts {
 	c := Counts{Streams: int(s.waiters.streams.Load())}
 	for i := range c.Answers {
-		c.Answers[i] = s.counter.answers[i].Load()
+		c.Answers[i] = s.answers[i].Load()
 	}
 	return c
 }
@@ -37,8 +31,7 @@ func (s *Server) count(next http.Handler) http.Handler {
 		begun, endpoint := time.Now(), endpointOf(r.URL.Path)
 		counted := statusWriter{ResponseWriter: w, status: http.StatusOK}
 		next.ServeHTTP(&counted, r)
-		answers := &s.counter.answers
-		answers[min(counted.status/100, len(answers)-1)].Add(1)
+		s.answers[min(counted.status/100, len(s.answers)-1)].Add(1)
 		if s.cfg.Logger.Enabled(r.Context(), slog.LevelDebug) {
 			s.cfg.Logger.Debug("http request", "method", r.Method, "endpoint", endpoint, "status", counted.status,
 				"from", r.RemoteAddr, "took", time.Since(begun))

@@ -166,7 +166,7 @@ func (s *Server) sendTo(dc string, w http.ResponseWriter, r *http.Request) error
 func (s *Server) requestFor(dc string, r *http.Request) (req federation.Request, err error) {
 	q, err := url.ParseQuery(r.URL.RawQuery)
 	if err != nil {
-		return req, refuse(http.StatusBadRequest, api.ReasonBadRequest, "the query of the URL is malformed: "+err.Error())
+		return req, badRequest("the query of the URL is malformed: " + err.Error())
 	}
 	if err := checkPlace(q, r.Header); err != nil { // headers do not cross a link
 		return req, err
@@ -176,8 +176,8 @@ func (s *Server) requestFor(dc string, r *http.Request) (req federation.Request,
 	q.Del("token")
 	req = federation.Request{Datacenter: dc, Method: r.Method, Path: r.URL.EscapedPath(), Token: tokenOf(r)}
 	if !isRead(r) {
-		req.Wait, _ = durationOf(q.Get("wait"), 0, blockMax) // the other side refuses a wrong one
-		q.Set("dc", dc)                                      // it wins over the body there, too
+		req.Wait, _ = durationOf(q, "wait", 0, blockMax) // the other side refuses a wrong one
+		q.Set("dc", dc)                                  // it wins over the body there, too
 		req.Query = q.Encode()
 		if req.Body, err = io.ReadAll(r.Body); err != nil {
 			err = bodyRefusal(err, "body", api.ReasonBodyLimit)

@@ -44,10 +44,7 @@ func answerHealth(w http.ResponseWriter, word string, problems []api.AgentProble
 	if i := slices.IndexFunc(problems, func(p api.AgentProblem) bool { return p.Code == api.ProblemAgentHung }); i >= 0 {
 		return refuse(http.StatusServiceUnavailable, api.ReasonClosed, string(problems[i].Code)+": "+problems[i].Cause)
 	}
-	causes := make([]string, len(problems))
-	for i, p := range problems {
-		causes[i] = p.Cause
-	}
+	causes := shapes(problems, func(p *api.AgentProblem) string { return p.Cause })
 	return ok(w, status{word, strings.Join(causes, "; "), problems})
 }
 

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"net/http"
 	"slices"
-	"strconv"
 	"strings"
 
 	"github.com/hearsay-gossip/hearsay/client/api"
@@ -89,12 +88,11 @@ func (h *backups) restore(w http.ResponseWriter, r *http.Request) error {
 		b.Records = nil
 	}
 	if err := h.mayRestore(callerOf(r), b); err != nil {
-		refused := refusalOf(err)
-		text := refused.Problem.Error + "; nothing was changed"
+		note := "; nothing was changed"
 		if len(b.Entries) > 0 {
-			text += ", and keys-only restores the rest"
+			note += ", and keys-only restores the rest"
 		}
-		return refuse(refused.status, refused.Reason, text)
+		return withNote(err, note)
 	}
 	if data := h.staleness(); data.Age > 0 { // it would leave in place the writes that it does not know
 		return refuse(http.StatusInternalServerError, api.ReasonStale, describeAge("this agent", data)+
@@ -103,7 +101,7 @@ func (h *backups) restore(w http.ResponseWriter, r *http.Request) error {
 	h.awaitFacts(r.Context())
 	options := backup.Options{DryRun: dryRun, KeepOthers: keepOthers, Unrevoke: unrevoke}
 	if err := backup.CheckRights(h.node, b, options); err != nil {
-		return refuse(http.StatusBadRequest, api.ReasonBadRequest, err.Error()+"; nothing was changed: delete the token or role, or use hearsay kv restore with unrevoke or keys-only")
+		return badRequest(err.Error() + "; nothing was changed: delete the token or role, or use hearsay kv restore with unrevoke or keys-only")
 	}
 	if _, has := b.Records[records.Queries.Name]; has && h.cfg.Queries != nil && !dryRun && !keepOthers {
 		if err := h.cfg.Queries.RememberNames(r.Context()); err != nil {
@@ -112,8 +110,7 @@ func (h *backups) restore(w http.ResponseWriter, r *http.Request) error {
 	}
 	report, err := backup.Restore(r.Context(), h.node, b, options, h.node.Facts("").Now)
 	if err != nil {
-		refused := refusalOf(err)
-		return refuse(refused.status, refused.Reason, refused.Problem.Error+"; the restore is incomplete: remove the cause, and repeat it")
+		return withNote(err, "; the restore is incomplete: remove the cause, and repeat it")
 	}
 	if !dryRun {
 		h.confirm(w, r)
@@ -151,15 +148,10 @@ func (h *backups) mayRestore(c *caller, b *api.Backup) error {
 // ?separator= folds keys into folders, and ?limit= ends the list.
 func (h *hearsayKV) keys(w http.ResponseWriter, r *http.Request) error {
 	q := r.URL.Query()
-	merged, err := flagOf(q, "merged")
-	if err != nil {
+	merged, errMerged := flagOf(q, "merged")
+	limit, errLimit := limitIn(q, 1)
+	if err := cmp.Or(errMerged, errLimit); err != nil {
 		return err
-	}
-	limit := -1
-	if text := q.Get("limit"); text != "" {
-		if limit, err = strconv.Atoi(text); err != nil || limit < 1 {
-			return invalid("limit", text)
-		}
 	}
 	prefix, search, separator := q.Get("prefix"), strings.ToLower(q.Get("search")), q.Get("separator")
 	out, caller := []api.KVKey{}, callerOf(r)

@@ -19,7 +19,6 @@ func (h *hearsaySelf) recentLog(w http.ResponseWriter, _ *http.Request) error {
 	if h.cfg.Log == nil {
 		return refuse(http.StatusNotImplemented, api.ReasonNotFound, "this agent does not offer its log")
 	}
-	w.Header().Set("Content-Type", "text/plain; charset=utf-8")
-	_, _ = w.Write(h.cfg.Log.Recent()) // the reader may be gone
+	write(w, http.StatusOK, plainText, h.cfg.Log.Recent())
 	return nil
 }

@@ -24,7 +24,7 @@ func (s *Server) endpoints() []endpoint {
 		{"GET", v1 + "stats", self.stats, agentRead, diagnosis, "Counters of the node", "", nil, api.Stats{}},
 		{"POST", v1 + "doctor", with(ownBody, self.examine), onAll(acl.Agent, acl.Write), diagnosis, "Try the paths between members and their disks, and list what is wrong", "", struct{}{}, api.Diagnosis{}},
 		{"GET", v1 + "log", self.recentLog, agentRead, diagnosis, "The last lines of the log, as text", "", nil, nil},
-		{"GET", v1 + "events", events.stream, byHandler("lists what has node:read, event:read or key:read"), ownState, "Events about members, metadata and messages, as server-sent events", "kind topic recent since", nil, nil},
+		{"GET", v1 + "events", with(choiceOf, events.stream), byHandler("lists what has node:read, event:read or key:read"), ownState, "Events about members, metadata and messages, as server-sent events", "kind topic recent since", nil, nil},
 		{"POST", v1 + "join", with(ownBody, members.join), agentWrite, ownState, "Join the cluster of other nodes", "", api.JoinRequest{}, api.JoinReport{}},
 		{"POST", v1 + "leave", with(ownBody, members.leave), agentWrite, ownState, "Leave the cluster and stop the agent", "", struct{}{}, api.LeaveReport{}},
 		{"POST", v1 + "retire", with(ownBody, members.retire), operatorWrite, ownState, "Mark a dead member as left", "", api.RetireRequest{}, struct{}{}},
@@ -65,7 +65,7 @@ func (s *Server) endpoints() []endpoint {
 		{"POST", v1 + "keys/pardon", keys.expelling(with(ownBody, keys.pardon)), keyringWrite, ownState, "End the expulsion of a node", "", api.RetireRequest{}, api.RingNode{}},
 		{"PUT", v1 + "acl/secrets", rules.on(with(ownBody, rules.keepSecrets)), aclWrite, guardedFacts, "Make the secrets of existing tokens readable for acl:write", "", []string{}, true},
 		{"GET", v1 + "acl/status", rules.on(s.strict(rules.status)), aclRead, memberView, "Which agents enforce rules, and whether they have the same ones", "revoked", nil, []api.ACLMember{}},
-		{"GET", v1 + "openapi.json", s.document.serve, anyone, diagnosis, "This document", "", nil, nil},
+		{"GET", v1 + "openapi.json", s.document, anyone, diagnosis, "This document", "", nil, nil},
 		{"GET", "/healthz", health.healthy, anyone, diagnosis, "Status 200 while the node runs", "", nil, nil},
 		{"GET", "/readyz", health.ready, anyone, diagnosis, "Status 200 once the node has found its cluster", "", nil, nil},
 	}

@@ -4,7 +4,6 @@ import (
 	"context"
 	"iter"
 	"net/http"
-	"net/url"
 	"slices"
 	"sync"
 	"time"
@@ -24,7 +23,8 @@ type choice struct {
 
 // choiceOf reads ?kind= (repeated or separated by commas), ?topic= (repeated), ?recent and ?since=. A
 // request with a topic and no kind gets only messages.
-func choiceOf(q url.Values) (c choice, err error) {
+func choiceOf(_ http.ResponseWriter, r *http.Request) (c choice, err error) {
+	q := r.URL.Query()
 	c.kinds = itemsOf(q["kind"])
 	if c.topics = q["topic"]; len(c.topics) > 0 && len(c.kinds) == 0 {
 		c.kinds = []string{api.KindMessage}
@@ -32,8 +32,15 @@ func choiceOf(q url.Values) (c choice, err error) {
 	if text := q.Get("since"); text != "" && c.since.UnmarshalText([]byte(text)) != nil {
 		return c, invalid("since", text)
 	}
-	c.recent, err = flagOf(q, "recent")
-	return c, err
+	if c.recent, err = flagOf(q, "recent"); err != nil {
+		return c, err
+	}
+	for _, kind := range c.kinds {
+		if !isKind(kind) {
+			return c, badRequest("no such kind of event: " + quote(kind))
+		}
+	}
+	return c, nil
 }
 
 // isKind reports whether a kind of events exists.
@@ -65,51 +72,35 @@ type hearsayEvents struct{ *backend }
 // stream sends news about members, metadata and messages as server-sent events (WHATWG HTML
 // section 9.2). A resync comes first, and again wherever events were lost since the reader was too
 // slow.
-func (h *hearsayEvents) stream(w http.ResponseWriter, r *http.Request) error {
-	wanted, err := choiceOf(r.URL.Query())
-	if err != nil {
-		return err
-	}
-	for _, kind := range wanted.kinds {
-		if !isKind(kind) {
-			return refuse(http.StatusBadRequest, api.ReasonBadRequest, "no such kind of event: "+quote(kind))
-		}
-	}
-	return h.waiters.stream(w, r, func(ctx context.Context, events chan<- any) {
+func (h *hearsayEvents) stream(w http.ResponseWriter, r *http.Request, wanted choice) error {
+	return h.waiters.stream(w, r, func(ctx context.Context, send sender) {
 		var pumps sync.WaitGroup
 		defer pumps.Wait()
-		send := func(e api.Event) bool {
-			if !wanted.wants(e.Kind) || !seesEvent(callerOf(r), &e) {
-				return true
-			}
-			select {
-			case events <- e:
-				return true
-			case <-ctx.Done():
-				return false
-			}
+		offer := func(e api.Event) bool {
+			isShown := wanted.wants(e.Kind) && seesEvent(callerOf(r), &e)
+			return !isShown || send(e)
 		}
 		happenings := h.node.Events(ctx)
 		if wanted.wants(api.KindMessage) {
 			before, after := h.messages(ctx, &wanted)
 			pumps.Go(func() {
 				for _, m := range before {
-					if !send(eventOfMessage(&m)) {
+					if !offer(eventOfMessage(&m)) {
 						return
 					}
 				}
 				for m := range after {
-					if !send(eventOfMessage(&m)) {
+					if !offer(eventOfMessage(&m)) {
 						return
 					}
 				}
 			})
 		}
-		if !send(api.Event{Kind: api.KindResync, Time: time.Now().UTC().Round(0)}) {
+		if !offer(api.Event{Kind: api.KindResync, Time: time.Now().UTC().Round(0)}) {
 			return
 		}
 		for e := range happenings {
-			if !send(eventOf(&e)) {
+			if !offer(eventOf(&e)) {
 				return
 			}
 		}
@@ -150,12 +141,10 @@ func eventOf(e *hearsay.Event) api.Event {
 		Reason: e.Reason, Count: e.Count, ElapsedSeconds: e.Elapsed.Seconds(),
 	}
 	if !e.Member.ID.IsZero() {
-		m := memberOf(&e.Member)
-		out.Member = &m
+		out.Member = new(memberOf(&e.Member))
 	}
 	if e.Kind == hearsay.MetaSet {
-		value := api.Bytes(e.Value)
-		out.Value = &value
+		out.Value = new(api.Bytes(e.Value))
 	}
 	return out
 }
@@ -172,9 +161,8 @@ func eventOfMessage(m *hearsay.Message) api.Event {
 }
 
 func messageOf(m *hearsay.Message) *api.Message {
-	payload := api.Bytes(m.Payload)
 	out := &api.Message{
-		Topic: m.Topic, Payload: &payload, Ordered: m.Ordered, Origin: idOf(m.OriginID), OriginName: m.OriginName,
+		Topic: m.Topic, Payload: new(api.Bytes(m.Payload)), Ordered: m.Ordered, Origin: idOf(m.OriginID), OriginName: m.OriginName,
 		Epoch: m.Epoch, Seq: m.Seq, Hops: m.Hops, Time: m.Time.UTC().Round(0),
 	}
 	if m.Seq > 0 {

@@ -16,12 +16,9 @@ func (h *hearsayMembers) explain(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return err
 	}
-	out := api.Explanation{Member: memberOf(&x.Member), Steps: make([]api.Step, len(x.Steps)), Dropped: x.Dropped}
+	out := api.Explanation{Member: memberOf(&x.Member), Steps: shapes(x.Steps, stepOf), Dropped: x.Dropped}
 	if x.Reach != (hearsay.Reach{}) {
 		out.Reach = &api.Reach{Time: x.Reach.Time.UTC().Round(0), Path: x.Reach.Path, RTTSeconds: x.Reach.RTT.Seconds()}
-	}
-	for i := range x.Steps {
-		out.Steps[i] = stepOf(&x.Steps[i])
 	}
 	return ok(w, out)
 }

@@ -23,14 +23,14 @@ func (h *hearsayFacts) watch(w http.ResponseWriter, r *http.Request) error {
 	watch, start := facts.Watch, q.Get("prefix")
 	if q.Has("key") {
 		if watch, start = facts.WatchKey, q.Get("key"); q.Has("prefix") || start == "" {
-			return refuse(http.StatusBadRequest, api.ReasonBadRequest, "want either a key or a prefix")
+			return badRequest("want either a key or a prefix")
 		}
 		if err := callerOf(r).need(acl.Key, acl.Read, start); err != nil {
 			return err
 		}
 	}
 	begin := h.holdStream(w)
-	return h.waiters.stream(w, r, func(ctx context.Context, events chan<- any) {
+	return h.waiters.stream(w, r, func(ctx context.Context, send sender) {
 		if !begin(ctx, func() bool { return listsAny(watch(ctx, start), r) }) {
 			return
 		}
@@ -38,9 +38,7 @@ func (h *hearsayFacts) watch(w http.ResponseWriter, r *http.Request) error {
 			if c.Kind != hearsay.ChangeResync && c.Kind != hearsay.ChangeCurrent && !callerOf(r).sees(acl.Key, c.Fact.Key) {
 				continue
 			}
-			select {
-			case events <- changeOf(facts, &c):
-			case <-ctx.Done():
+			if !send(changeOf(facts, &c)) {
 				return
 			}
 		}
@@ -66,8 +64,7 @@ func changeOf(facts hearsay.Facts, c *hearsay.Change) api.Change {
 		out.Merged = mergedOf(facts, c.Fact.Key)
 	}
 	if c.Kind == hearsay.ChangeSet {
-		value := api.Bytes(c.Fact.Value)
-		out.Value, out.Flags, out.Leased = &value, c.Fact.Flags, c.Fact.Leased
+		out.Value, out.Flags, out.Leased = new(api.Bytes(c.Fact.Value)), c.Fact.Flags, c.Fact.Leased
 		out.Time, out.Expires = c.Fact.Time.UTC(), c.Fact.Expires.UTC()
 		out.Writer, out.Dot = c.Fact.Dot.Origin.String(), c.Fact.Dot.String()
 	}

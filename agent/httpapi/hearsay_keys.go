@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/hearsay-gossip/hearsay"
 	"github.com/hearsay-gossip/hearsay/client/api"
 	"github.com/hearsay-gossip/hearsay/internal/agent/problem"
 	"github.com/hearsay-gossip/hearsay/rotation"
@@ -36,35 +37,29 @@ func (h *hearsayKeys) on(serve handler) handler {
 }
 
 func (h *hearsayKeys) list(w http.ResponseWriter, _ *http.Request) error {
-	return ok(w, ringKeysOf(h.cfg.Keys.Keys()))
+	return ok(w, shapes(h.cfg.Keys.Keys(), ringKeyOf))
 }
 
-func ringKeysOf(keys []rotation.Key) []api.RingKey {
-	out := make([]api.RingKey, len(keys))
-	for i, k := range keys {
-		out[i] = api.RingKey{ID: k.ID.String(), State: string(k.State)}
-		if !k.Since.IsZero() {
-			since := k.Since.UTC()
-			out[i].Since = &since
-		}
+func ringKeyOf(k *rotation.Key) api.RingKey {
+	out := api.RingKey{ID: k.ID.String(), State: string(k.State)}
+	if !k.Since.IsZero() {
+		out.Since = new(k.Since.UTC())
 	}
 	return out
 }
 
 func (h *hearsayKeys) status(w http.ResponseWriter, _ *http.Request) error {
 	status := h.cfg.Keys.Status()
-	out := api.RingStatus{Keys: ringKeysOf(status.Keys), Members: make([]api.RingMember, len(status.Members)), Problem: status.Problem}
-	out.Expelled, out.Expelling, out.Left = ringNodesOf(status.Expelled), status.Expelling, ringNodesOf(status.Left)
-	out.Awaited = ringNodesOf(status.Awaited)
+	out := api.RingStatus{Keys: shapes(status.Keys, ringKeyOf), Members: make([]api.RingMember, len(status.Members)), Problem: status.Problem}
+	out.Expelled, out.Expelling, out.Left = shapes(status.Expelled, ringNodeOf), status.Expelling, shapes(status.Left, ringNodeOf)
+	out.Awaited = shapes(status.Awaited, ringNodeOf)
 	if status.Lacks != (rotation.KeyID{}) {
 		out.Lacks = status.Lacks.String()
 	}
 	for i := range status.Members {
 		m := &status.Members[i]
-		row := api.RingMember{Member: m.Member.Name, ID: m.Member.ID.String(), State: m.Member.State.String(), Keys: []string{}, Problem: m.Problem, LeftOut: m.LeftOut}
-		for _, id := range m.Keys {
-			row.Keys = append(row.Keys, id.String())
-		}
+		row := api.RingMember{Member: m.Member.Name, ID: m.Member.ID.String(), State: m.Member.State.String(), Problem: m.Problem, LeftOut: m.LeftOut}
+		row.Keys = shapes(m.Keys, (*rotation.KeyID).String)
 		file := problem.DecodeKeyFile(h.node.MetaOf(m.Member.ID)[problem.KeyFileKey])
 		row.OutdatedFile, row.CurrentFile = file.Path, file.Current
 		out.Members[i] = row
@@ -79,7 +74,7 @@ func (h *hearsayKeys) step(mints bool, take func(Keys, context.Context, rotation
 		var id rotation.KeyID
 		if req.ID != "" || !mints {
 			if err := id.UnmarshalText([]byte(req.ID)); err != nil {
-				return refuse(http.StatusBadRequest, api.ReasonBadRequest, quote(req.ID)+" is not the ID of a ring key: want 8 hexadecimal digits")
+				return badRequest(quote(req.ID) + " is not the ID of a ring key: want 8 hexadecimal digits")
 			}
 		}
 		omit, err := h.omitted(req.Without)
@@ -92,7 +87,7 @@ func (h *hearsayKeys) step(mints bool, take func(Keys, context.Context, rotation
 		ctx, cancel := context.WithTimeout(r.Context(), keyStepTimeout)
 		defer cancel()
 		step, err := take(h.cfg.Keys, ctx, id, omit)
-		return answerStep(w, &step, err)
+		return reply(w, stepShape(&step), err)
 	})
 }
 
@@ -124,25 +119,14 @@ func (h *hearsayKeys) omitted(names []string) (rotation.Members, error) {
 func (h *hearsayKeys) readmit(w http.ResponseWriter, r *http.Request, req api.RetireRequest) error {
 	h.noteNodes(r, false, req.Member)
 	step, err := h.cfg.Keys.Readmit(r.Context(), req.Member)
-	return answerStep(w, &step, err)
+	return reply(w, stepShape(&step), err)
 }
 
-func answerStep(w http.ResponseWriter, step *rotation.Step, err error) error {
-	if err != nil {
-		return keyRefusal(err)
-	}
-	out := api.RingStep{ID: step.Key.String(), Confirmed: []string{}, Missing: ringMissingOf(step.Missing)}
-	for i := range step.Confirmed {
-		out.Confirmed = append(out.Confirmed, step.Confirmed[i].Name)
-	}
-	return ok(w, out)
+func stepShape(step *rotation.Step) api.RingStep {
+	confirmed := shapes(step.Confirmed, func(m *hearsay.Member) string { return m.Name })
+	return api.RingStep{ID: step.Key.String(), Confirmed: confirmed, Missing: shapes(step.Missing, ringMissingOf)}
 }
 
-func ringMissingOf(missing []rotation.Missing) []api.RingMissing {
-	out := make([]api.RingMissing, len(missing))
-	for i := range missing {
-		m := &missing[i]
-		out[i] = api.RingMissing{Member: m.Member.Name, ID: m.Member.ID.String(), State: m.Member.State.String(), Reason: m.Reason}
-	}
-	return out
+func ringMissingOf(m *rotation.Missing) api.RingMissing {
+	return api.RingMissing{Member: m.Member.Name, ID: m.Member.ID.String(), State: m.Member.State.String(), Reason: m.Reason}
 }

@@ -3,7 +3,6 @@ package httpapi
 import (
 	"cmp"
 	"context"
-	"errors"
 	"net/http"
 	"net/url"
 	"slices"
@@ -43,12 +42,12 @@ func (h *hearsayKeys) expel(w http.ResponseWriter, r *http.Request, req api.Expe
 	defer cancel()
 	e, err := h.cfg.Keys.(expeller).Expel(ctx, order)
 	if err != nil {
-		return keyRefusal(err)
+		return err
 	}
 	out := api.Expulsion{
-		Done: !req.DryRun && len(e.Missing) == 0, Missing: ringMissingOf(e.Missing),
-		Expelled: ringNodesOf(e.Expelled), Recipients: ringNodesOf(e.Recipients), CutOff: ringNodesOf(e.CutOff), Left: ringNodesOf(e.Left),
-		Awaited: ringNodesOf(e.Awaited),
+		Done: !req.DryRun && len(e.Missing) == 0, Missing: shapes(e.Missing, ringMissingOf),
+		Expelled: shapes(e.Expelled, ringNodeOf), Recipients: shapes(e.Recipients, ringNodeOf), CutOff: shapes(e.CutOff, ringNodeOf), Left: shapes(e.Left, ringNodeOf),
+		Awaited: shapes(e.Awaited, ringNodeOf),
 	}
 	if e.Key != (rotation.KeyID{}) {
 		out.Key = e.Key.String()
@@ -59,13 +58,13 @@ func (h *hearsayKeys) expel(w http.ResponseWriter, r *http.Request, req api.Expe
 
 func (h *hearsayKeys) orderOf(req *api.ExpelRequest) (order rotation.Order, err error) {
 	if len(req.Members) == 0 {
-		return order, refuse(http.StatusBadRequest, api.ReasonBadRequest, "members: missing")
+		return order, badRequest("members: missing")
 	}
 	order = rotation.Order{Members: req.Members, Restart: req.Restart, Preview: req.DryRun}
 	for _, text := range req.Recipients {
 		id, err := member.ParseNodeID(text)
 		if err != nil {
-			return order, refuse(http.StatusBadRequest, api.ReasonBadRequest, "recipients: "+quote(text)+" is not the ID of a node")
+			return order, badRequest("recipients: " + quote(text) + " is not the ID of a node")
 		}
 		order.Only = append(order.Only, id)
 	}
@@ -112,10 +111,7 @@ func (h *hearsayKeys) listWritten(c *caller, out *api.Expulsion, writers []hears
 func (h *hearsayKeys) pardon(w http.ResponseWriter, r *http.Request, req api.RetireRequest) error {
 	h.noteNodes(r, false, req.Member)
 	m, err := h.cfg.Keys.(expeller).Pardon(req.Member)
-	if err != nil {
-		return keyRefusal(err)
-	}
-	return ok(w, ringNodesOf([]hearsay.Member{m})[0])
+	return reply(w, ringNodeOf(&m), err)
 }
 
 // noteNodes tells the audit log which nodes a request is about, by name where an ID is known.
@@ -140,33 +136,10 @@ func (h *hearsayKeys) noteNodes(r *http.Request, dryRun bool, namesOrIDs ...stri
 	c.object.Store(&object)
 }
 
-func ringNodesOf(members []hearsay.Member) []api.RingNode {
-	out := make([]api.RingNode, len(members))
-	for i := range members {
-		m := &members[i]
-		out[i] = api.RingNode{Member: m.Name, ID: m.ID.String(), State: m.State.String()}
-		if m.Addr.IsValid() {
-			out[i].Addr = m.Addr.String()
-		}
+func ringNodeOf(m *hearsay.Member) api.RingNode {
+	out := api.RingNode{Member: m.Name, ID: m.ID.String(), State: m.State.String()}
+	if m.Addr.IsValid() {
+		out.Addr = m.Addr.String()
 	}
 	return out
-}
-
-// keyRefusal gives an error of package rotation its status and reason.
-func keyRefusal(err error) error {
-	var blocked *rotation.Blocked
-	switch {
-	case errors.As(err, &blocked):
-		return refuse(http.StatusConflict, api.ReasonBlocked, err.Error())
-	case errors.Is(err, rotation.ErrExpelled):
-		return refuse(http.StatusConflict, api.ReasonExpelled, err.Error())
-	case errors.Is(err, rotation.ErrExpelling), errors.Is(err, rotation.ErrSuperseded):
-		return refuse(http.StatusConflict, api.ReasonExpelling, err.Error())
-	case errors.Is(err, rotation.ErrAmbiguous):
-		return refuse(http.StatusConflict, api.ReasonAmbiguous, err.Error())
-	case errors.Is(err, rotation.ErrSelf), errors.Is(err, rotation.ErrNotExpelled), errors.Is(err, rotation.ErrExpulsions),
-		errors.Is(err, rotation.ErrLeftOut), errors.Is(err, rotation.ErrKeyRefused):
-		return refuse(http.StatusConflict, api.ReasonBadRequest, err.Error())
-	}
-	return err
 }

@@ -17,6 +17,7 @@ import (
 	"github.com/hearsay-gossip/hearsay/client/api"
 	"github.com/hearsay-gossip/hearsay/internal/agent/acl"
 	"github.com/hearsay-gossip/hearsay/internal/plaintext"
+	"github.com/hearsay-gossip/hearsay/internal/sleep"
 )
 
 // transferPath is the path at which many shared facts are read or written at once.
@@ -205,9 +206,7 @@ func (in *intake) flush() error {
 		left = left[taken:]
 		switch {
 		case errors.Is(err, hearsay.ErrFactsBusy):
-			select {
-			case <-time.After(busyPause):
-			case <-in.ctx.Done():
+			if !sleep.For(in.ctx, busyPause) {
 				return in.ctx.Err()
 			}
 		case err != nil:
@@ -219,12 +218,11 @@ func (in *intake) flush() error {
 
 // refusal returns an error that says how many entries were written, and why the import ended.
 func (in *intake) refusal(err error) error {
-	refused := refusalOf(err)
-	text := refused.Problem.Error
-	if done := in.report.Written + in.report.Unchanged; done > 0 {
-		text += fmt.Sprintf("; the %d entries before it were imported, %d of them with a new value", done, in.report.Written)
+	done := in.report.Written + in.report.Unchanged
+	if done == 0 {
+		return err
 	}
-	return refuse(refused.status, refused.Reason, text)
+	return withNote(err, fmt.Sprintf("; the %d entries before it were imported, %d of them with a new value", done, in.report.Written))
 }
 
 // errEntry is returned for an entry that is longer than any that can be written.

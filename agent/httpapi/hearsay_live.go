@@ -25,7 +25,7 @@ const (
 
 // live streams the members, counters and messages that the dashboard shows.
 func (h *hearsaySelf) live(w http.ResponseWriter, r *http.Request) error {
-	return h.waiters.stream(w, r, func(ctx context.Context, events chan<- any) {
+	return h.waiters.stream(w, r, func(ctx context.Context, send sender) {
 		var heard rumors
 		var listening sync.WaitGroup
 		defer listening.Wait()
@@ -52,9 +52,7 @@ func (h *hearsaySelf) live(w http.ResponseWriter, r *http.Request) error {
 				news = append(news, titled{"rumors", r})
 			}
 			for _, e := range news {
-				select {
-				case events <- e:
-				case <-ctx.Done():
+				if !send(e) {
 					return
 				}
 			}

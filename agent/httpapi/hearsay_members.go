@@ -64,10 +64,7 @@ func (h *hearsayMembers) discovery(w http.ResponseWriter, r *http.Request) error
 
 // membersOf returns members ordered by name, then ID.
 func membersOf(all []hearsay.Member) []api.Member {
-	out := make([]api.Member, len(all))
-	for i := range all {
-		out[i] = memberOf(&all[i])
-	}
+	out := shapes(all, memberOf)
 	slices.SortFunc(out, func(a, b api.Member) int {
 		return cmp.Or(strings.Compare(a.Name, b.Name), strings.Compare(a.ID, b.ID))
 	})
@@ -103,11 +100,11 @@ func idOf(id member.NodeID) string {
 func (h *hearsayMembers) join(w http.ResponseWriter, r *http.Request, req api.JoinRequest) error {
 	req.Addrs = itemsOf(req.Addrs)
 	if n := len(req.Addrs); n == 0 || n > joinMax {
-		return refuse(http.StatusBadRequest, api.ReasonBadRequest, "want 1 to "+strconv.Itoa(joinMax)+" addrs")
+		return badRequest("want 1 to " + strconv.Itoa(joinMax) + " addrs")
 	}
 	// With these settings Validate checks only the addresses.
 	if err := (hearsay.Config{Name: "x", Insecure: true, Seeds: req.Addrs}).Validate(); err != nil {
-		return refuse(http.StatusBadRequest, api.ReasonBadRequest, err.Error())
+		return badRequest(err.Error())
 	}
 	ctx, cancel := context.WithTimeout(r.Context(), joinTimeout)
 	defer cancel()
@@ -148,7 +145,7 @@ func (h *hearsayMembers) rtt(w http.ResponseWriter, r *http.Request) error {
 		return err
 	}
 	if from.ID == to.ID {
-		return refuse(http.StatusBadRequest, api.ReasonBadRequest, "no round-trip time from "+quote(from.Name)+" to itself: want two members")
+		return badRequest("no round-trip time from " + quote(from.Name) + " to itself: want two members")
 	}
 	rtt, known := h.node.RTT(from.ID, to.ID)
 	return ok(w, api.RTT{From: from.Name, To: to.Name, Known: known, Seconds: rtt.Seconds()})

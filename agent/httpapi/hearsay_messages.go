@@ -1,6 +1,7 @@
 package httpapi
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"net/http"
@@ -18,21 +19,14 @@ const receiptMax = 20 * time.Second
 // have the message, or that time is over.
 func (h *hearsayEvents) send(w http.ResponseWriter, r *http.Request) error {
 	q := r.URL.Query()
-	wait, err := durationOf(q.Get("wait"), 0, receiptMax)
-	if err != nil {
-		return refuse(http.StatusBadRequest, api.ReasonBadRequest, "wait: "+err.Error())
-	}
-	ordered, err := flagOf(q, "ordered")
-	if err != nil {
+	wait, errWait := durationOf(q, "wait", 0, receiptMax)
+	ordered, errOrdered := flagOf(q, "ordered")
+	to, errTo := filterOf(q)
+	names, errNames := namesOfMembers(h.node, to.Names)
+	if err := cmp.Or(errWait, errOrdered, errTo, errNames); err != nil {
 		return err
 	}
-	to, err := filterOf(q)
-	if err == nil {
-		to.Names, err = namesOfMembers(h.node, to.Names)
-	}
-	if err != nil {
-		return err
-	}
+	to.Names = names
 	payload, err := payloadOf(w, r)
 	if err != nil {
 		return err

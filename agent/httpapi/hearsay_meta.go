@@ -83,7 +83,7 @@ func (h *hearsayMeta) set(w http.ResponseWriter, r *http.Request) error {
 		return err
 	}
 	if req.Value == nil {
-		return refuse(http.StatusBadRequest, api.ReasonBadRequest, "value: missing")
+		return badRequest("value: missing")
 	}
 	if isOurs(r.PathValue("key")) {
 		return refuseOurs()

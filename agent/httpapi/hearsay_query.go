@@ -32,8 +32,7 @@ func (h *hearsayQueries) ask(w http.ResponseWriter, r *http.Request, req api.Que
 		return err
 	}
 	if !(req.TimeoutSeconds >= 0 && req.TimeoutSeconds <= queryMax.Seconds()) {
-		return refuse(http.StatusBadRequest, api.ReasonBadRequest,
-			"timeout_seconds: want 0 to "+strconv.FormatFloat(queryMax.Seconds(), 'f', -1, 64))
+		return badRequest("timeout_seconds: want 0 to " + strconv.FormatFloat(queryMax.Seconds(), 'f', -1, 64))
 	}
 	// The query ends when its client disconnects.
 	ctx, cancel := context.WithCancel(r.Context())
@@ -51,25 +50,19 @@ func (h *hearsayQueries) ask(w http.ResponseWriter, r *http.Request, req api.Que
 	if err != nil {
 		return err
 	}
-	return h.waiters.stream(w, r, func(ctx context.Context, news chan<- any) {
+	return h.waiters.stream(w, r, func(ctx context.Context, send sender) {
 		stop := context.AfterFunc(ctx, cancel)
 		defer stop()
 		for a := range answers.All() {
-			select {
-			case news <- api.QueryNews{Answer: &api.Answer{
-				ID: idOf(a.ID), Name: a.Name, Payload: a.Payload, ElapsedSeconds: a.Elapsed.Seconds(), Lagged: a.Lagged,
-			}}:
-			case <-ctx.Done():
+			answer := api.Answer{ID: idOf(a.ID), Name: a.Name, Payload: a.Payload, ElapsedSeconds: a.Elapsed.Seconds(), Lagged: a.Lagged}
+			if !send(api.QueryNews{Answer: &answer}) {
 				return
 			}
 		}
 		st := answers.Stats()
-		select {
-		case news <- api.QueryNews{Stats: &api.QueryStats{
+		send(api.QueryNews{Stats: &api.QueryStats{
 			Live: st.Live, Reached: st.Reached, Acks: st.Acks, Answers: st.Answers, ElapsedSeconds: st.Elapsed.Seconds(), Matched: matched,
-		}}:
-		case <-ctx.Done():
-		}
+		}})
 	})
 }
 
@@ -86,7 +79,7 @@ func tagsOf(all map[string]string) []hearsay.Tag {
 // ?topic= or on all, as server-sent events.
 func (h *hearsayQueries) questions(w http.ResponseWriter, r *http.Request) error {
 	topics := r.URL.Query()["topic"]
-	return h.waiters.stream(w, r, func(ctx context.Context, questions chan<- any) {
+	return h.waiters.stream(w, r, func(ctx context.Context, send sender) {
 		for q := range h.node.Questions(ctx, topics...) {
 			question := questionOf(&q)
 			if c := callerOf(r); c != nil && q.Lagged == 0 {
@@ -95,9 +88,7 @@ func (h *hearsayQueries) questions(w http.ResponseWriter, r *http.Request) error
 				}
 				h.topics.remember(question.ID, q.Topic, q.Deadline)
 			}
-			select {
-			case questions <- question:
-			case <-ctx.Done():
+			if !send(question) {
 				return
 			}
 		}

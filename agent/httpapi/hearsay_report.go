@@ -20,7 +20,7 @@ func (h *hearsayMembers) report(w http.ResponseWriter, r *http.Request, req api.
 	}
 	outcome, known := outcomes[req.Outcome]
 	if !known || len(req.Context) > hearsay.ContextMax {
-		return refuse(http.StatusBadRequest, api.ReasonBadRequest, "outcome: want ok, slow or failing; context: want up to 64 bytes")
+		return badRequest("outcome: want ok, slow or failing; context: want up to 64 bytes")
 	}
 	h.node.Report(m.ID, outcome, req.Context)
 	return ok(w, struct{}{})

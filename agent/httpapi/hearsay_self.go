@@ -1,9 +1,8 @@
 package httpapi
 
 import (
+	"fmt"
 	"net/http"
-	"strconv"
-	"strings"
 
 	"github.com/hearsay-gossip/hearsay"
 	"github.com/hearsay-gossip/hearsay/client/api"
@@ -72,7 +71,4 @@ func countsOf(s *hearsay.Stats) api.Counts {
 }
 
 // rootOf returns the root as 16 digits: JSON numbers are only safe up to 2^53.
-func rootOf(s *hearsay.Stats) string {
-	text := strconv.FormatUint(s.Root, 16)
-	return strings.Repeat("0", 16-len(text)) + text
-}
+func rootOf(s *hearsay.Stats) string { return fmt.Sprintf("%016x", s.Root) }

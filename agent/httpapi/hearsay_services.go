@@ -28,11 +28,11 @@ func (h *hearsayServices) watch(w http.ResponseWriter, r *http.Request, a *ask) 
 		return invalid("Last-Event-ID", last)
 	}
 	name := r.PathValue("name")
-	return h.waiters.stream(w, r, func(ctx context.Context, events chan<- any) {
+	return h.waiters.stream(w, r, func(ctx context.Context, send sender) {
 		for {
 			h.catalogue.Wait(ctx, catalog.TopicService(name), seen)
 			news := h.newsOf(a, name)
-			if news.Index != seen && !tell(ctx, events, news) || ctx.Err() != nil {
+			if news.Index != seen && !send(news) || ctx.Err() != nil {
 				return
 			}
 			seen = news.Index
@@ -44,8 +44,8 @@ func (h *hearsayServices) watch(w http.ResponseWriter, r *http.Request, a *ask) 
 // current event, and changes follow. A service that has lost its last instance comes once, without
 // instances.
 func (h *hearsayServices) watchAll(w http.ResponseWriter, r *http.Request, a *ask) error {
-	return h.waiters.stream(w, r, func(ctx context.Context, events chan<- any) {
-		if !tell(ctx, events, api.ServiceNews{Kind: api.ChangeResync, Instances: []api.ServiceEntry{}}) {
+	return h.waiters.stream(w, r, func(ctx context.Context, send sender) {
+		if !send(api.ServiceNews{Kind: api.ChangeResync, Instances: []api.ServiceEntry{}}) {
 			return
 		}
 		known := make(map[string]bool)
@@ -56,14 +56,14 @@ func (h *hearsayServices) watchAll(w http.ResponseWriter, r *http.Request, a *as
 				if len(news.Instances) == 0 && !known[name] {
 					continue
 				}
-				if !tell(ctx, events, news) {
+				if !send(news) {
 					return
 				}
 				if known[name] = true; len(news.Instances) == 0 {
 					delete(known, name)
 				}
 			}
-			if seen == 0 && !tell(ctx, events, api.ServiceNews{Kind: api.ChangeCurrent, Index: index, Instances: []api.ServiceEntry{}}) {
+			if seen == 0 && !send(api.ServiceNews{Kind: api.ChangeCurrent, Index: index, Instances: []api.ServiceEntry{}}) {
 				return
 			}
 			seen = index
@@ -81,7 +81,7 @@ func (h *hearsayServices) selection(_ http.ResponseWriter, r *http.Request) (*as
 
 func (h *hearsayServices) newsOf(a *ask, name string) api.ServiceNews {
 	found, index, held := h.catalogue.instances(a, name)
-	return api.ServiceNews{Kind: api.NewsService, Service: name, Index: index, Held: held, Instances: entryShapes(found)}
+	return api.ServiceNews{Kind: api.NewsService, Service: name, Index: index, Held: held, Instances: shapes(found, entryShape)}
 }
 
 // summaries counts the instances of each service by status, the lost ones included.
@@ -173,16 +173,13 @@ func (h *hearsayServices) instances(w http.ResponseWriter, r *http.Request) erro
 			Held: i.Held, Lost: n < len(gone),
 		}
 	}
-	fine := func(i api.ServiceInstance) bool { return i.Status == string(catalog.Passing) && !i.Held }
-	slices.SortStableFunc(out, func(a, b api.ServiceInstance) int {
-		switch {
-		case fine(a) == fine(b):
-			return 0
-		case fine(a):
+	rank := func(i api.ServiceInstance) int {
+		if i.Status == string(catalog.Passing) && !i.Held {
 			return 1
 		}
-		return -1
-	})
+		return 0
+	}
+	slices.SortStableFunc(out, func(a, b api.ServiceInstance) int { return rank(a) - rank(b) })
 	noteFound(w, len(out) > 0)
 	return ok(w, out)
 }
@@ -195,9 +192,9 @@ const (
 // drain puts a service into maintenance mode, and deregisters it after a while.
 func (h *hearsayServices) drain(w http.ResponseWriter, r *http.Request) error {
 	q := r.URL.Query()
-	after, err := durationOf(q.Get("after"), drainDefault, drainMax)
+	after, err := durationOf(q, "after", drainDefault, drainMax)
 	if err != nil {
-		return refuse(http.StatusBadRequest, api.ReasonBadRequest, "after: "+err.Error())
+		return err
 	}
 	err = h.catalogue.change(w, r, mayChangeService(r), func(c *catalog.Catalog) error { return c.Drain(r.PathValue("id"), after) })
 	return reply(w, struct{}{}, err)

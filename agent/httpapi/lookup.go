@@ -1,7 +1,6 @@
 package httpapi
 
 import (
-	"errors"
 	"net/http"
 	"net/url"
 	"slices"
@@ -112,29 +111,21 @@ func (b *backend) choose(q url.Values) ([]hearsay.Member, error) {
 	for i, text := range states {
 		states[i] = strings.ToLower(text)
 		if !slices.Contains(stateNames, states[i]) {
-			return nil, refuse(http.StatusBadRequest, api.ReasonBadRequest, "state: want "+strings.Join(stateNames, ", ")+", not "+quote(text))
+			return nil, badRequest("state: want " + strings.Join(stateNames, ", ") + ", not " + quote(text))
 		}
 	}
 	f, err := filterOf(q)
 	if err != nil {
 		return nil, err
 	}
-	zone := f.Zone
-	f.Zone = "" // compared with Member.Zone below, which is known for dead members too
-	matches := matcher(b.node, &f)
-	ids := idsOf(f.Names)
-	f.Names = nil
-	matchesRest := matcher(b.node, &f)
 	all, _ := b.listedMembers()
-	chosen := make([]hearsay.Member, 0, len(all))
-	for i := range all {
-		m := &all[i]
-		if (len(states) == 0 || slices.Contains(states, m.State.String())) && (zone == "" || glob.Match(zone, m.Zone)) &&
-			(matches(m) || begins(m.ID.String(), ids) && matchesRest(m)) {
-			chosen = append(chosen, *m)
-		}
-	}
-	return chosen, nil
+	ids := idsOf(f.Names)
+	return seen(all, func(m hearsay.Member) bool {
+		inState := len(states) == 0 || slices.Contains(states, m.State.String())
+		inZone := f.Zone == "" || glob.Match(f.Zone, m.Zone) // unlike metadata, it is known for dead members too
+		isNamed := glob.Allows(f.Names, m.Name) || begins(m.ID.String(), ids)
+		return inState && inZone && isNamed && isTagged(b.node, m.ID, f.Tags)
+	}), nil
 }
 
 // idsOf returns the names that may be IDs, or beginnings of IDs.
@@ -154,11 +145,17 @@ func begins(id string, starts []string) bool {
 var stateNames = []string{member.Alive.String(), member.Suspect.String(), member.Dead.String(), member.Left.String()}
 
 // filterOf reads ?node= and ?tag=key=value, which may be repeated, and ?zone=. It ignores empty
-// ones.
+// ones. It refuses patterns that match no valid name: most of them are meant as regular expressions.
 func filterOf(q url.Values) (f hearsay.Filter, err error) {
 	f.Zone = q.Get("zone")
-	if f.Names, err = namesOf(q); err != nil {
-		return f, err
+	for _, name := range q["node"] {
+		if name == "" {
+			continue
+		}
+		if !possible(name) {
+			return f, refuse(http.StatusBadRequest, api.ReasonBadFilter, "node: want a name, in which * stands for any text, not a regular expression: "+quote(name))
+		}
+		f.Names = append(f.Names, name)
 	}
 	for _, tag := range q["tag"] {
 		key, value, found := strings.Cut(tag, "=")
@@ -170,22 +167,6 @@ func filterOf(q url.Values) (f hearsay.Filter, err error) {
 	return f, nil
 }
 
-// namesOf reads ?node=. It refuses patterns that match no valid name: most of them are meant as
-// regular expressions.
-func namesOf(q url.Values) (names []string, err error) {
-	for _, name := range q["node"] {
-		if name == "" {
-			continue
-		}
-		if !possible(name) {
-			return nil, refuse(http.StatusBadRequest, api.ReasonBadFilter,
-				"node: want a name, in which * stands for any text, not a regular expression: "+quote(name))
-		}
-		names = append(names, name)
-	}
-	return names, nil
-}
-
 // namesOfMembers replaces IDs, or their beginnings, by the names of the members, since filters
 // compare names only. Names and patterns stay.
 func namesOfMembers(node Node, texts []string) ([]string, error) {
@@ -195,11 +176,10 @@ func namesOfMembers(node Node, texts []string) ([]string, error) {
 			continue
 		}
 		m, err := lookup(node, text)
-		var refused *refusal
 		switch {
 		case err == nil:
 			names[i] = m.Name
-		case errors.As(err, &refused) && refused.status == http.StatusConflict:
+		case refusalOf(err).Reason == api.ReasonAmbiguous:
 			return nil, err
 		}
 	}
@@ -212,26 +192,16 @@ func liveMatches(node Node, f *hearsay.Filter) *int {
 	if len(f.Names)+len(f.Tags) == 0 && f.Zone == "" {
 		return nil
 	}
-	count := 0
-	matches := matcher(node, f)
+	count, tags := 0, f.Tags
+	if f.Zone != "" {
+		tags = append(slices.Clone(tags), hearsay.Tag{Key: "zone", Value: f.Zone})
+	}
 	for _, m := range node.Members() {
-		if m.Live() && matches(&m) {
+		if m.Live() && glob.Allows(f.Names, m.Name) && isTagged(node, m.ID, tags) {
 			count++
 		}
 	}
 	return &count
-}
-
-// matcher returns a function that reports whether a member matches a filter.
-func matcher(node Node, f *hearsay.Filter) func(*hearsay.Member) bool {
-	tags := f.Tags
-	if f.Zone != "" {
-		tags = append(slices.Clone(tags), hearsay.Tag{Key: "zone", Value: f.Zone})
-	}
-	names := f.Names // the caller may change f
-	return func(m *hearsay.Member) bool {
-		return glob.Allows(names, m.Name) && isTagged(node, m.ID, tags)
-	}
 }
 
 // isTagged reports whether a member's metadata meets all conditions.

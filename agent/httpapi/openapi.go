@@ -1,29 +1,20 @@
 package httpapi
 
 import (
+	"cmp"
 	"encoding/json"
 	"net/http"
 	"reflect"
 	"regexp"
 	"strings"
-	"sync"
 	"time"
 
 	"github.com/hearsay-gossip/hearsay/client/api"
 )
 
-// document describes all endpoints in the form of OpenAPI 3.1. The text is made when it is first
-// asked for.
-type document struct {
-	endpoints []endpoint
-	once      sync.Once
-	text      []byte
-}
-
-func (d *document) serve(w http.ResponseWriter, _ *http.Request) error {
-	d.once.Do(func() { d.text, _ = json.MarshalIndent(describe(d.endpoints), "", "  ") }) // all types of package api can be encoded
-	w.Header().Set("Content-Type", "application/json")
-	_, _ = w.Write(d.text) // an error means that the client is gone
+// document describes all endpoints in the form of OpenAPI 3.1.
+func (s *Server) document(w http.ResponseWriter, _ *http.Request) error {
+	write(w, http.StatusOK, "application/json", s.openAPI())
 	return nil
 }
 
@@ -37,7 +28,7 @@ type rawBody struct{}
 var pathNames = regexp.MustCompile(`\{([^}]*)\}`)
 
 // describe returns the document for endpoints.
-func describe(all []endpoint) object {
+func describe(all []endpoint) []byte {
 	schemas := make(schemas)
 	paths := make(map[string]object)
 	for i := range all {
@@ -47,7 +38,7 @@ func describe(all []endpoint) object {
 		}
 		paths[e.path][strings.ToLower(e.method)] = operation(e, schemas)
 	}
-	return object{
+	text, _ := json.MarshalIndent(object{ // all types of package api can be encoded
 		"openapi": "3.1.0",
 		"info":    object{"title": "hearsay agent", "version": "1", "license": object{"name": "Apache-2.0"}},
 		"servers": []object{{"url": "/"}},
@@ -58,7 +49,8 @@ func describe(all []endpoint) object {
 			"bearer":      object{"type": "http", "scheme": "bearer"},
 			"consulToken": object{"type": "apiKey", "in": "header", "name": api.TokenHeader},
 		}},
-	}
+	}, "", "  ")
+	return text
 }
 
 func operation(e *endpoint, schemas schemas) object {
@@ -87,17 +79,12 @@ func operation(e *endpoint, schemas schemas) object {
 // schemas describe named types.
 type schemas map[string]object
 
-var (
-	timeType  = reflect.TypeFor[time.Time]()
-	bytesType = reflect.TypeFor[api.Bytes]()
-)
-
 // of returns the schema of a type as encoding/json writes it.
 func (s schemas) of(t reflect.Type) object {
 	switch t {
-	case timeType:
+	case reflect.TypeFor[time.Time]():
 		return object{"type": "string", "format": "date-time"}
-	case bytesType:
+	case reflect.TypeFor[api.Bytes]():
 		return object{}
 	}
 	switch t.Kind() {
@@ -124,39 +111,21 @@ func (s schemas) of(t reflect.Type) object {
 	return object{"type": "integer"}
 }
 
+// ofStruct returns a reference if the type has a name.
 func (s schemas) ofStruct(t reflect.Type) object {
-	name := t.Name()
-	if name != "" {
-		ref := object{"$ref": "#/components/schemas/" + name}
-		if s[name] != nil {
-			return ref
-		}
-		s[name] = object{} // a type may hold itself
-		defer func() { s[name]["type"] = "object" }()
+	name, properties := t.Name(), object{}
+	schema, ref := object{"type": "object", "properties": properties}, object{"$ref": "#/components/schemas/" + name}
+	switch {
+	case s[name] != nil:
+		return ref
+	case name != "":
+		s[name], schema = schema, ref // before its fields, since a type may hold itself
 	}
-	properties := object{}
-	for field := range fields(t) {
+	for field := range t.Fields() {
 		label, _, _ := strings.Cut(field.Tag.Get("json"), ",")
-		if label == "" {
-			label = field.Name
-		}
 		if label != "-" {
-			properties[label] = s.of(field.Type)
+			properties[cmp.Or(label, field.Name)] = s.of(field.Type)
 		}
 	}
-	if name == "" {
-		return object{"type": "object", "properties": properties}
-	}
-	s[name]["properties"] = properties
-	return object{"$ref": "#/components/schemas/" + name}
-}
-
-func fields(t reflect.Type) func(func(reflect.StructField) bool) {
-	return func(yield func(reflect.StructField) bool) {
-		for i := range t.NumField() {
-			if !yield(t.Field(i)) {
-				return
-			}
-		}
-	}
+	return schema
 }

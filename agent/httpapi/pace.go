@@ -108,5 +108,5 @@ func bodyRefusal(err error, what string, tooLong api.Reason) error {
 	case errors.Is(err, os.ErrDeadlineExceeded):
 		return refuse(http.StatusRequestTimeout, api.ReasonTimeout, what+" stopped for "+partTimeout.String())
 	}
-	return refuse(http.StatusBadRequest, api.ReasonBadRequest, what+" ended early")
+	return badRequest(what + " ended early")
 }

@@ -1,8 +1,9 @@
 package httpapi
 
 import (
-	"errors"
+	"cmp"
 	"maps"
+	"math"
 	"net/http"
 	"net/url"
 	"slices"
@@ -10,7 +11,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/hearsay-gossip/hearsay/client/api"
 	"github.com/hearsay-gossip/hearsay/internal/plaintext"
 )
 
@@ -21,7 +21,7 @@ func (s *Server) strict(serve handler) handler {
 		names := slices.DeleteFunc(strings.Fields(s.patterns[r.Pattern].params), isCommon)
 		for _, name := range slices.Sorted(maps.Keys(r.URL.Query())) {
 			if !slices.Contains(names, name) && !isCommon(name) {
-				return refuse(http.StatusBadRequest, api.ReasonBadRequest, "no such parameter: "+quote(name)+"; there are "+strings.Join(names, ", "))
+				return badRequest("no such parameter: " + quote(name) + "; there are " + strings.Join(names, ", "))
 			}
 		}
 		return serve(w, r)
@@ -41,24 +41,33 @@ func flagOf(q url.Values, name string) (bool, error) {
 	}
 	on, err := strconv.ParseBool(text)
 	if err != nil {
-		return false, refuse(http.StatusBadRequest, api.ReasonBadRequest, name+": want true or false, not "+quote(text))
+		return false, badRequest(name + ": want true or false, not " + quote(text))
 	}
 	return on, nil
 }
 
-// durationOf parses a duration, and limits it to most. It returns none if text is empty.
-func durationOf(text string, none, most time.Duration) (time.Duration, error) {
-	if text == "" {
-		return none, nil
-	}
-	d, err := time.ParseDuration(text)
+// durationOf reads a parameter that is a duration, and limits it to most. It returns none if that is empty.
+func durationOf(q url.Values, name string, none, most time.Duration) (time.Duration, error) {
+	d, err := time.ParseDuration(q.Get(name))
 	switch {
+	case q.Get(name) == "":
+		return none, nil
 	case err != nil:
-		return 0, errors.New("want a duration such as 1.5s")
+		return 0, badRequest(name + ": want a duration such as 1.5s")
 	case d < 0:
-		return 0, errors.New("want a duration of 0 or more")
+		return 0, badRequest(name + ": want a duration of 0 or more")
 	}
 	return min(d, most), nil
+}
+
+// limitIn reads ?limit=, which must not be below least. Without one, and for 0, it returns the largest number.
+func limitIn(q url.Values, least int) (int, error) {
+	text := q.Get("limit")
+	limit, err := strconv.Atoi(text) // 0 if there is none
+	if text != "" && (err != nil || limit < least) {
+		return 0, invalid("limit", text)
+	}
+	return cmp.Or(limit, math.MaxInt), nil
 }
 
 // itemsOf returns the items of lists that were written with commas, and perhaps spaces.
@@ -75,5 +84,5 @@ func itemsOf(lists []string) (items []string) {
 
 // invalid returns an error for a parameter whose value cannot be read.
 func invalid(parameter, text string) error {
-	return refuse(http.StatusBadRequest, api.ReasonBadRequest, "invalid "+parameter+": "+quote(text))
+	return badRequest("invalid " + parameter + ": " + quote(text))
 }

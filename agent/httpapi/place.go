@@ -55,7 +55,7 @@ func (p *placeKind) isOther(q url.Values) bool { return p.checkQuery(q) != nil }
 func (p *placeKind) check(name string, values ...string) error {
 	for _, value := range values {
 		if !slices.Contains(p.here, value) {
-			return refuse(http.StatusBadRequest, api.ReasonBadRequest, name+": there is only the default one, not "+quote(value))
+			return badRequest(name + ": there is only the default one, not " + quote(value))
 		}
 	}
 	return nil
@@ -111,7 +111,7 @@ func checkDatacenter(node Node, path, dc string) error {
 	return nil
 }
 
-var errWholeCluster = refuse(http.StatusBadRequest, api.ReasonBadRequest, "dc: this endpoint serves only the agent's own cluster, with all its zones")
+var errWholeCluster = badRequest("dc: this endpoint serves only the agent's own cluster, with all its zones")
 
 // isPartOfCluster reports whether a datacenter leaves out some members. The empty name stands for all.
 func isPartOfCluster(node Node, dc string) bool {

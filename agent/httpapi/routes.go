@@ -6,6 +6,7 @@ import (
 	"net/http/pprof"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/hearsay-gossip/hearsay/agent/ui"
@@ -30,7 +31,7 @@ func (s *Server) routes() {
 		s.mux.Handle(pattern, handler(serve))
 	}
 	s.kv = (&consulKV{backend: s.backend}).endpoints()
-	s.document.endpoints = slices.Concat(consul, own, s.kv)
+	s.openAPI = sync.OnceValue(func() []byte { return describe(slices.Concat(consul, own, s.kv)) })
 }
 
 // otherEndpoints returns those that the OpenAPI document leaves out. Their paths are patterns of

@@ -11,6 +11,7 @@ import (
 	"net/netip"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"github.com/hearsay-gossip/hearsay"
@@ -184,7 +185,7 @@ type Server struct {
 	callers   callers
 	http      http.Server
 	cancel    context.CancelFunc // ends the streams
-	counter   counter
+	answers   [6]atomic.Uint64   // see Counts
 	refused   *refusals
 
 	// Where requests go: see route.
@@ -192,7 +193,7 @@ type Server struct {
 	patterns map[string]*endpoint // of mux
 	table    table                // Consul's interface, except /v1/kv/
 	kv       []endpoint           // /v1/kv/
-	document document
+	openAPI  func() []byte        // makes the text when it is first asked for
 }
 
 // New returns a server that has no token.

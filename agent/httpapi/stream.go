@@ -30,10 +30,32 @@ func (ws *waiters) mayWait(r *http.Request) error {
 		"too many connections are open for a blocking query or a stream: see the setting http-max-conns-per-client")
 }
 
+// interrupted refuses a blocking query that the agent has ended. Its client would mistake a normal answer for a change.
+func interrupted(r *http.Request) error {
+	if r.Context().Err() == nil {
+		return nil
+	}
+	return refuse(http.StatusInternalServerError, api.ReasonClosed, "the agent is stopping")
+}
+
+// block calls wait for as long as a query with an index may block, and not at all without one.
+func block(r *http.Request, index uint64, limit time.Duration, wait func(context.Context, uint64)) error {
+	if index == 0 {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(r.Context(), limit)
+	defer cancel()
+	wait(ctx, index)
+	return interrupted(r)
+}
+
+// sender gives an event to a stream. It returns false once the reader is gone.
+type sender func(event any) bool
+
 // stream sends the events of produce to the client until produce returns. If the client
 // disconnects, the context of produce is canceled. An event is written as JSON, and named if it has
 // a kind.
-func (ws *waiters) stream(w http.ResponseWriter, r *http.Request, produce func(context.Context, chan<- any)) error {
+func (ws *waiters) stream(w http.ResponseWriter, r *http.Request, produce func(context.Context, sender)) error {
 	if err := ws.mayWait(r); err != nil {
 		return err
 	}
@@ -53,43 +75,44 @@ func (ws *waiters) stream(w http.ResponseWriter, r *http.Request, produce func(c
 	go func() {
 		defer close(ended)
 		defer close(events)
-		produce(ctx, events)
+		produce(ctx, func(e any) bool {
+			select {
+			case events <- e:
+				return true
+			case <-ctx.Done():
+				return false
+			}
+		})
 	}()
-	stream := eventStream{w: w, control: http.NewResponseController(w)}
 	ws.streams.Add(1)
 	defer ws.streams.Add(-1)
-	stream.run(ctx, events)
+	writeEvents(ctx, w, events)
 	return nil
-}
-
-// eventStream writes events. Its errors mean that the reader is gone.
-type eventStream struct {
-	w       http.ResponseWriter
-	control *http.ResponseController
 }
 
 // reviewEvery is how often a stream with a limit on the age of its data checks it. The stream then ends,
 // since its reader would take silence for the absence of changes.
 const reviewEvery = time.Second
 
-func (s *eventStream) run(ctx context.Context, events <-chan any) {
+// writeEvents returns when the events end, or the reader is gone.
+func writeEvents(ctx context.Context, w http.ResponseWriter, events <-chan any) {
 	alive := time.NewTicker(keepAlive)
 	defer alive.Stop()
 	var review <-chan time.Time
-	vouched, is := s.w.(*vouchedWriter)
+	vouched, is := w.(*vouchedWriter)
 	if is && vouched.isLimited() {
 		review = time.Tick(reviewEvery)
 	}
-	err := s.flush("") // the headers tell that the stream is open
+	err := flush(w, "") // the headers tell that the stream is open
 	for err == nil {
 		select {
 		case e, open := <-events:
 			if !open {
 				return
 			}
-			err = s.write(e)
+			err = writeEvent(w, e)
 		case <-alive.C:
-			err = s.flush(": alive\n\n")
+			err = flush(w, ": alive\n\n")
 		case <-review:
 			err = vouched.checkAge()
 		case <-ctx.Done():
@@ -98,7 +121,7 @@ func (s *eventStream) run(ctx context.Context, events <-chan any) {
 	}
 }
 
-func (s *eventStream) write(e any) error {
+func writeEvent(w http.ResponseWriter, e any) error {
 	data := e
 	if t, is := e.(titled); is {
 		data = t.data
@@ -118,28 +141,18 @@ func (s *eventStream) write(e any) error {
 	case api.ServiceNews:
 		name = "event: " + e.Kind + "\nid: " + strconv.FormatUint(e.Index, 10) + "\n"
 	}
-	return s.flush(fmt.Sprintf("%sdata: %s\n\n", name, text))
+	return flush(w, fmt.Sprintf("%sdata: %s\n\n", name, text))
 }
 
-func (s *eventStream) flush(text string) error {
-	if _, err := io.WriteString(s.w, text); err != nil {
+func flush(w http.ResponseWriter, text string) error {
+	if _, err := io.WriteString(w, text); err != nil {
 		return err
 	}
-	return s.control.Flush()
+	return http.NewResponseController(w).Flush()
 }
 
 // titled is an event with a name of its own.
 type titled struct {
 	name string
 	data any
-}
-
-// tell gives an event to a stream. It returns false once the reader is gone.
-func tell(ctx context.Context, events chan<- any, e any) bool {
-	select {
-	case events <- e:
-		return true
-	case <-ctx.Done():
-		return false
-	}
 }

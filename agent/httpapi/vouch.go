@@ -14,7 +14,8 @@ import (
 // passes for a complete one, and no old one for a current one. A request is judged before it begins.
 // A read is judged again when it answers, since it may have waited for long.
 func (s *Server) vouch(from source, serve handler, w http.ResponseWriter, r *http.Request, q url.Values) error {
-	out := &vouchedWriter{ResponseWriter: w, server: s, from: from, byRules: !from.diagnostic && callerOf(r).reliesOnRules()}
+	out := &vouchedWriter{server: s, from: from, byRules: !from.diagnostic && callerOf(r).reliesOnRules()}
+	out.gate = gate{w, out}
 	if from.replicated && isRead(r) {
 		var err error
 		if out.limit, err = s.limitOf(q, r.Header); err != nil {
@@ -39,7 +40,7 @@ func (s *Server) vouch(from source, serve handler, w http.ResponseWriter, r *htt
 	if err != nil && refusalOf(err).status != http.StatusNotFound {
 		return err
 	}
-	if refused := out.begin(); refused != nil {
+	if refused := out.begin(http.StatusOK); refused != nil {
 		maps.DeleteFunc(w.Header(), func(name string, _ []string) bool { return guardHeaders[name] == nil && name != "Connection" })
 		return refused
 	}
@@ -64,7 +65,7 @@ func noteRemote(w http.ResponseWriter, datacenter string, data staleness) {
 // vouchedWriter decides whether the answer to a read may be given, when that begins. If not, it drops
 // the answer.
 type vouchedWriter struct {
-	http.ResponseWriter
+	gate
 	server  *Server
 	from    source
 	limit   ageLimit
@@ -110,7 +111,7 @@ func (w *vouchedWriter) checkAge() error {
 }
 
 // begin returns the refusal that takes the place of the answer, if there is one.
-func (w *vouchedWriter) begin() error {
+func (w *vouchedWriter) begin(int) error {
 	if w.begun {
 		return w.refusal
 	}
@@ -146,29 +147,3 @@ func (w *vouchedWriter) label(unloaded error) {
 	}
 	setAge(h, data)
 }
-
-// WriteHeader implements http.ResponseWriter.
-func (w *vouchedWriter) WriteHeader(status int) {
-	if w.begin() == nil {
-		w.ResponseWriter.WriteHeader(status)
-	}
-}
-
-// Write implements http.ResponseWriter.
-func (w *vouchedWriter) Write(b []byte) (int, error) {
-	if err := w.begin(); err != nil {
-		return 0, err
-	}
-	return w.ResponseWriter.Write(b)
-}
-
-// FlushError is for http.ResponseController.
-func (w *vouchedWriter) FlushError() error {
-	if err := w.begin(); err != nil {
-		return err
-	}
-	return http.NewResponseController(w.ResponseWriter).Flush()
-}
-
-// Unwrap is for http.ResponseController.
-func (w *vouchedWriter) Unwrap() http.ResponseWriter { return w.ResponseWriter }

@@ -92,7 +92,7 @@ func (s *Store) Run(ctx context.Context, q *api.ServiceQuery, call Call) (out Ou
 	out.ByClient = cmp.Or(call.Near, q.Near) == "_ip"
 	rand.Shuffle(len(out.Instances), func(i, j int) { out.Instances[i], out.Instances[j] = out.Instances[j], out.Instances[i] })
 	if from := s.nearest(cmp.Or(call.Near, q.Near), call.Client); !from.IsZero() && out.Remote == nil {
-		s.sortByDistance(from, out.Instances)
+		SortByDistance(s.cfg.Node, from, out.Instances, func(i *services.Instance) member.NodeID { return i.Node.Member })
 		out.Sorted = true
 	}
 	return out, nil
@@ -131,12 +131,16 @@ func distance(node Node, from, to member.NodeID) time.Duration {
 	return farthest
 }
 
-func (s *Store) sortByDistance(from member.NodeID, all []services.Instance) {
-	trips := make(map[member.NodeID]time.Duration, len(all))
-	for i := range all {
-		trips[all[i].Node.Member] = distance(s.cfg.Node, from, all[i].Node.Member)
+// SortByDistance orders items by the estimated round trip from a member to their nodes. Those without an estimate are last.
+func SortByDistance[T any](node Node, from member.NodeID, items []T, nodeOf func(*T) member.NodeID) {
+	trips := make(map[member.NodeID]time.Duration)
+	for i := range items {
+		to := nodeOf(&items[i])
+		if _, known := trips[to]; !known {
+			trips[to] = distance(node, from, to)
+		}
 	}
-	slices.SortStableFunc(all, func(a, b services.Instance) int { return cmp.Compare(trips[a.Node.Member], trips[b.Node.Member]) })
+	slices.SortStableFunc(items, func(a, b T) int { return cmp.Compare(trips[nodeOf(&a)], trips[nodeOf(&b)]) })
 }
 
 // Zones returns the zones of all members: that of this node, then the others by round trip.
