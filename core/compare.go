@@ -106,6 +106,7 @@ func (m *Machine) onEntries(now Time, from Peer, e *wire.Entries, rest []byte) {
 	if asOf, asked := m.askedAt(now, rest); asked {
 		m.weigh(now, from, rest, asOf)
 		m.ledger.Prove(now, freshness.Metadata, from.ID, asOf)
+		m.onFetchEntries(from, *e, asOf)
 	}
 }
 

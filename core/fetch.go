@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/hearsay-gossip/hearsay/core/freshness"
 	"github.com/hearsay-gossip/hearsay/member"
 	"github.com/hearsay-gossip/hearsay/wire"
 )
@@ -18,28 +19,31 @@ func (*Fetch) input() {}
 
 // Fetched is the state of the last [Fetch].
 type Fetched struct {
-	// Answered is set when the member has said which shared facts it has, and Complete when readers
-	// see these and all metadata is here. Later writes do not delay that.
+	// Answered is set when the member has said what it has, and Complete when readers see all of
+	// that. Later writes do not delay that.
 	Answered, Complete bool
+	// Partial is set while members or metadata are missing that the member has listed.
+	Partial bool
 	// Progress grows, across fetches, when a stream has brought something that was missing.
 	Progress uint64
 	// Arriving is set while a batch of shared facts is on its way, from any member.
 	Arriving bool
 }
 
-// fetch is anti-entropy with a known end. All its messages go by stream, where a member answers them
-// in order:
+// fetch is anti-entropy with a known end: it is complete when this node holds what the member has said
+// that it has. It does not matter who sends the data, or what becomes of a transfer.
 //
-//	A  digest, and a want for the vector of no slices
-//	B  entries, if something differs; the empty vector, which marks their end
-//	A  wants for records and metadata, and a want for the whole vector
+//	A  digest, with one hash that cannot match, so that silence never stands for agreement
+//	B  entries, which name the records and the metadata that A must get
+//	A  wants for those, and a want for the vector
 //	B  records and metadata; its vector, which names the writes that A must get
+//
+// All go by stream, where a member answers in order. So the vector is no older than the entries.
 type fetch struct {
 	from    member.NodeID
-	began   Time
-	asOf    Time // no answer is older
+	began   Time // when the digest was sent, to the millisecond as its echo
 	stage   fetchStage
-	partial bool            // the member has more batches of records and metadata to send
+	missing []wire.Stamp    // of the entries, those that this node still lacks
 	target  []byte          // the body of the member's vector
 	pending []member.NodeID // members whose metadata was announced and not here when the vector came
 
@@ -64,33 +68,51 @@ const allSlices = ^uint64(0)
 // questionMax is how long the answer to a question of a fetch is waited for.
 const questionMax = 5 * time.Second
 
-// next returns the fetch that replaces f. Answers do not say which fetch they are for, so they may be
-// those that f has waited for.
-func (f *fetch) next(now Time, from member.NodeID, known uint64) fetch {
-	next := fetch{from: from, began: now, asOf: now, stage: fetchWanted, known: known, progress: f.progress}
-	if f.stage != fetchIdle && f.stage != fetchComplete {
-		next.asOf = f.asOf
-	}
-	return next
-}
-
 // awaitsVector reports whether the next vector of the member may be for the fetch.
 func (f *fetch) awaitsVector(now Time) bool {
-	return (f.stage == fetchEntries || f.stage == fetchVector) && now.Sub(f.began) < questionMax
+	return f.stage == fetchVector && now.Sub(f.began) < questionMax
 }
 
 // startFetch begins a fetch that is wanted, as soon as no transfer of members is arriving. If the
 // member is unknown, no answer will come.
 func (m *Machine) startFetch(now Time) {
-	f := &m.fetch
+	f := m.fetch
 	if f.stage != fetchWanted || m.sync.incoming.Busy(now) {
 		return
 	}
-	f.stage = fetchEntries
+	f.stage, f.began = fetchEntries, now-now%Time(time.Millisecond)
 	if addr, known := m.swim.Addr(f.from); known {
-		m.sync.start(now, Peer{ID: f.from, Addr: addr, Lane: Stream})
-		m.out.Add(&wire.Vector{Want: true})
+		m.sync.sendDigest(now, Peer{ID: f.from, Addr: addr, Lane: Stream}, true)
 	}
+}
+
+// onFetchEntries notes what is missing, if some entries answer the fetch. asked is when their digest was sent.
+func (m *Machine) onFetchEntries(from Peer, entries wire.Entries, asked Time) {
+	f := m.fetch
+	if f.stage != fetchEntries || from.ID != f.from || from.Lane != Stream || asked < f.began {
+		return
+	}
+	for s := (wire.Stamp{}); entries.Next(&s); {
+		if !m.holds(s) {
+			f.missing = append(f.missing, s)
+		}
+	}
+	f.stage = fetchVector
+	m.out.Open(from.ID, from.Addr, from.Lane)
+	m.out.Add(&wire.Vector{Want: true, Covered: allSlices})
+}
+
+// holds reports whether this node has the record and the metadata that a stamp names, or later ones, or does
+// not want them. It may disagree on the state of the member, which a suspicion has to decide.
+func (m *Machine) holds(s wire.Stamp) bool {
+	if s.ID == m.cfg.ID || m.admission.ignores(&s) {
+		return true
+	}
+	v, known := m.swim.Lookup(s.ID)
+	if m.swim.WantsRecord(&s) && !v.Claim.SameIncarnation(s.Claim) {
+		return false
+	}
+	return !known || m.ledgerNode.HasMetadata(s.ID, freshness.Version{Generation: s.Generation, Version: s.Version})
 }
 
 // knowledge returns a hash of the members, their metadata and the writes of shared facts.
@@ -103,54 +125,48 @@ func (m *Machine) knowledge() uint64 {
 func (m *Machine) fetchTakes(now Time, from Peer, t wire.Type, body []byte) bool {
 	var v wire.Vector
 	if t == wire.TypeVector && m.sync.incoming.Busy(now) && v.Decode(body) == nil && v.Want && v.Covered == 0 {
-		return true // the peer fetches, and its digest was not answered
+		return true // release 0.4 would take the answer for the end of entries, though its digest got none
 	}
-	f := &m.fetch
+	f := m.fetch
 	if f.stage == fetchIdle || f.stage == fetchComplete || from.Lane != Stream {
 		return false
 	}
 	f.arrived = f.arrived || t == wire.TypeRange || t == wire.TypeDelta || t == wire.TypeState || t == wire.TypeRecord
-	if flow := (wire.Flow{}); t == wire.TypeFlow && from.ID == f.from && flow.Decode(body) == nil &&
-		flow.Subject == wire.FlowMembers && flow.Stage == wire.FlowSent {
-		f.partial = flow.Left > 0
-	}
-	if t != wire.TypeVector || from.ID != f.from || v.Decode(body) != nil || !v.Ask {
+	if t != wire.TypeVector || f.stage != fetchVector || from.ID != f.from {
 		return false
 	}
-	switch {
-	case f.stage == fetchEntries && v.Covered == 0:
-		f.stage = fetchVector
-		m.out.Open(from.ID, from.Addr, from.Lane)
-		m.out.Add(&wire.Vector{Want: true, Covered: allSlices})
-		return true
-	case f.stage == fetchVector && v.Covered == allSlices:
-		f.stage, f.target = fetchWrites, bytes.Clone(body)
-		for i := 1; i < m.swim.Len(); i++ {
-			if id := m.swim.IDOf(i); m.metaSync.pending(id) {
-				f.pending = append(f.pending, id)
-			}
-		}
-		return m.facts.Holding() // the writes are on their way, and would come twice
+	if v.Decode(body) != nil || !v.Ask || v.Covered != allSlices {
+		return false
 	}
-	return false
+	f.stage, f.target = fetchWrites, bytes.Clone(body)
+	for i := 1; i < m.swim.Len(); i++ {
+		if id := m.swim.IDOf(i); m.metaSync.pending(id) {
+			f.pending = append(f.pending, id)
+		}
+	}
+	return m.facts.Holding() // the writes are on their way, and would come twice
 }
 
 // Fetched returns the state of the last [Fetch].
 func (m *Machine) Fetched(now Time) Fetched {
-	f := &m.fetch
+	f := m.fetch
 	if known := m.knowledge(); f.arrived && known != f.known {
 		f.known = known
 		f.progress++
 	}
 	f.arrived = false
 	if f.stage == fetchWrites {
+		f.missing = slices.DeleteFunc(f.missing, m.holds)
 		f.pending = slices.DeleteFunc(f.pending, func(id member.NodeID) bool { return !m.metaSync.pending(id) })
 		var v wire.Vector
-		if len(f.pending) == 0 && !f.partial && v.Decode(f.target) == nil && m.facts.ShowsAll(v) {
-			f.stage, f.target = fetchComplete, nil
-			m.ledger.Fetched(f.asOf)
+		if len(f.missing) == 0 && len(f.pending) == 0 && v.Decode(f.target) == nil && m.facts.ShowsAll(v) {
+			f.stage, f.missing, f.target = fetchComplete, nil, nil
+			m.ledger.Fetched(f.began)
 		}
 	}
 	_, coming := m.facts.Coming(now)
-	return Fetched{Answered: f.stage >= fetchWrites, Complete: f.stage == fetchComplete, Progress: f.progress, Arriving: coming > 0}
+	return Fetched{
+		Answered: f.stage >= fetchWrites, Complete: f.stage == fetchComplete, Partial: len(f.missing) > 0,
+		Progress: f.progress, Arriving: coming > 0,
+	}
 }

@@ -45,7 +45,7 @@ type Machine struct {
 	admission admission
 	joins     joins
 	newcomers *newcomers
-	fetch     fetch
+	fetch     *fetch
 	writes    writeBroadcasts
 	clocks    *clocks
 	zones     *zones
@@ -76,7 +76,7 @@ func New(now Time, cfg Config) (*Machine, error) {
 	if err := cfg.Validate(); err != nil {
 		return nil, err
 	}
-	m := &Machine{cfg: cfg}
+	m := &Machine{cfg: cfg, fetch: new(fetch)}
 	m.start(now)
 	if err := m.facts.Damage(); err != nil {
 		return nil, err
@@ -181,7 +181,7 @@ func (m *Machine) Step(now Time, in Input) *Output {
 	case *Join:
 		m.joins.start(now, in)
 	case *Fetch:
-		m.fetch = m.fetch.next(now, in.From, m.knowledge())
+		m.fetch = &fetch{from: in.From, stage: fetchWanted, known: m.knowledge(), progress: m.fetch.progress}
 	case *Unreachable:
 		m.onUnreachable(now, in)
 	case *Former:

@@ -56,19 +56,23 @@ func (n *mesh) join(i int, contacts ...int) {
 	n.step(i, &Join{Addrs: addrs})
 }
 
-// step gives a machine an input, and delivers all packets that follow, in order.
-func (n *mesh) step(i int, in Input) {
+// step gives a machine some inputs, and then delivers all packets that follow, in order.
+func (n *mesh) step(i int, inputs ...Input) {
 	type delivery struct {
 		to int
 		in Input
 	}
-	for queue := []delivery{{i, in}}; len(queue) > 0; queue = queue[1:] {
+	var queue []delivery
+	for _, in := range inputs {
+		queue = append(queue, delivery{i, in})
+	}
+	for ; len(queue) > 0; queue = queue[1:] {
 		from := queue[0].to
 		out := n.machines[from].Step(n.now, queue[0].in)
 		checkInvariants(n.t, n.machines[from], out)
 		for _, p := range out.Packets {
 			to := slices.IndexFunc(n.machines, func(m *Machine) bool { return m.cfg.Addrs[0] == p.Addr })
-			if b := n.edited(from, to, p.Payload); len(b) > 0 {
+			if b := n.edited(from, to, p.Payload); len(b) > 0 && to >= 0 {
 				queue = append(queue, delivery{to, &Receive{From: newPerson(from).peer(p.Lane), Payload: b}})
 			}
 		}

@@ -124,11 +124,18 @@ func (s *sync) stretch(wait time.Duration) time.Duration {
 
 // start opens an exchange with a member, unless a transfer is arriving.
 func (s *sync) start(now Time, with Peer) {
-	if s.putOff(now) {
-		return
+	if !s.putOff(now) {
+		s.sendDigest(now, with, false)
 	}
+}
+
+// sendDigest opens an exchange. A peer answers only if a hash differs, so insist spoils one.
+func (s *sync) sendDigest(now Time, with Peer, insist bool) {
 	s.last, s.owed = now, false
 	hashes := s.bucketHashes(bucketCount(s.swim.Len()))
+	if insist {
+		hashes[0]++
+	}
 	encoded := s.encoded[:0]
 	for _, h := range hashes {
 		encoded = binary.BigEndian.AppendUint64(encoded, h)

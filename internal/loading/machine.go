@@ -29,7 +29,7 @@ const (
 	// It doubles up to retryMax, since on a slow link the answer waits behind the data.
 	retryMin, retryMax = 2 * time.Second, 8 * time.Second
 	// fruitlessMax is how many fetches members must answer without any progress before the node
-	// concludes that it cannot hold the rest, as when its store of facts is full.
+	// concludes that it cannot hold the rest of the facts, as when its store is full. It never gives up on metadata.
 	fruitlessMax = 3
 )
 
@@ -208,7 +208,7 @@ func (f *fetcher) step(now member.Time, state Fetch, candidates []member.NodeID)
 		if state.Complete || now.Sub(since) < f.pause && now.Sub(f.asked) < Patience {
 			return member.NodeID{}, state.Complete
 		}
-		if state.Answered && !state.Arriving {
+		if state.Answered && !state.Partial && !state.Arriving {
 			f.fruitless++
 		}
 		f.turn, f.pause = f.turn+1, min(2*f.pause, retryMax)

@@ -92,6 +92,12 @@ func TestWhenANodeIsLoaded(t *testing.T) {
 			},
 			"0s loading, 30s loaded",
 		},
+		"members answer, and their metadata does not arrive": {
+			func(_, _ time.Duration, _ byte) Sight {
+				return Sight{Members: with(Unmarked), Fetch: Fetch{Answered: true, Partial: true}}
+			},
+			"0s loading, 30s stalled+all",
+		},
 		"the only source dies": {func(now, _ time.Duration, _ byte) Sight {
 			if now <= s {
 				return Sight{Members: with(Unmarked)}

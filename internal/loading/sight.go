@@ -33,6 +33,8 @@ type Fetch struct {
 	// Answered is set when the member has said what it has, and Complete when readers on this node
 	// see all of that.
 	Answered, Complete bool
+	// Partial is set while members or metadata are missing that the member has listed.
+	Partial bool
 	// Progress grows, across fetches, whenever something that was missing arrives.
 	Progress uint64
 	// Arriving is set while a batch is on its way. On a slow link one may take longer than [Patience].

@@ -1,0 +1,138 @@
+package core
+
+import (
+	"net/netip"
+	"testing"
+	"time"
+
+	"github.com/hearsay-gossip/hearsay/core/metadata"
+	"github.com/hearsay-gossip/hearsay/wire"
+)
+
+// tell gives a machine some messages from nobody, so that it passes nothing on.
+func (n *mesh) tell(i int, messages ...wire.Message) {
+	n.machines[i].Step(n.now, &Receive{From: Peer{Lane: Stream}, Payload: payload(messages...)})
+}
+
+// The members that addSource lists. Their view takes several batches.
+const listedFirst, listedCount = 100, 40
+
+// addSource adds a machine that lists members outside the mesh, each with a value of some size.
+func (n *mesh) addSource(size int) int {
+	i, g := n.add(0), metadata.FirstGeneration(1)
+	for k := range listedCount {
+		p := newPerson(listedFirst + k)
+		n.tell(i, p.record(alive))
+		if size > 0 {
+			entry := p.entry(g, 1, "k", string(make([]byte, size)))
+			delta := &wire.Delta{Owner: p.id, Generation: g, To: 1, Latest: 1}
+			delta.SetEntries(entry.Append(nil))
+			n.tell(i, delta)
+		}
+	}
+	return i
+}
+
+// fetched reports whether the fetch of a machine is complete. It fails if that is claimed too early.
+func (n *mesh) fetched(i, source int) bool {
+	n.t.Helper()
+	m, held := n.machines[i], 0
+	for k := range listedCount {
+		id := newPerson(listedFirst + k).id
+		if _, known := m.Lookup(id); known && m.MetaCount(id) == n.machines[source].MetaCount(id) {
+			held++
+		}
+	}
+	complete := m.Fetched(n.now).Complete
+	if complete && held < listedCount {
+		n.t.Fatalf("the fetch is complete with %d of %d members", held, listedCount)
+	}
+	return complete
+}
+
+// A contact drops all that it owes when its view is declined, and ends the transfer as if nothing were left.
+func TestAFetchOutlastsAViewThatIsDeclined(t *testing.T) {
+	n := &mesh{t: t}
+	other, source, late := n.addLarge(), n.addSource(60_000), n.add(0)
+	n.tell(late, newPerson(source).record(alive))
+	n.edit = func(_, _ int, _ wire.Type, message []byte) []byte {
+		n.fetched(late, source)
+		return message
+	}
+	n.step(late, &Join{Addrs: []netip.AddrPort{newPerson(other).addr, newPerson(source).addr}}, &Fetch{From: newPerson(source).id})
+	if !n.fetched(late, source) {
+		t.Error("the fetch is not complete")
+	}
+}
+
+// A stream that breaks loses frames, and the next one carries the rest of the answer.
+func TestAFetchIsIncompleteIfAPartOfItsAnswerIsLost(t *testing.T) {
+	for name, tt := range map[string]struct {
+		size int
+		lost wire.Type
+	}{
+		"digest":   {1, wire.TypeDigest},
+		"entries":  {1, wire.TypeEntries},
+		"wants":    {1, wire.TypeWant},
+		"records":  {0, wire.TypeRecord},
+		"metadata": {1, wire.TypeDelta},
+		"flow":     {20_000, wire.TypeFlow},
+	} {
+		t.Run(name, func(t *testing.T) {
+			n := &mesh{t: t}
+			source, late := n.addSource(tt.size), n.add(0)
+			n.tell(late, newPerson(source).record(alive))
+			n.tell(source, newPerson(late).record(alive))
+			n.edit = func(_, _ int, t wire.Type, message []byte) []byte {
+				if t == tt.lost {
+					return nil
+				}
+				return message
+			}
+			fetch := &Fetch{From: newPerson(source).id}
+			n.step(late, fetch)
+			if n.fetched(late, source) {
+				t.Fatal("nothing was lost")
+			}
+			n.edit = nil
+			n.run(1100 * time.Millisecond)
+			n.step(late, fetch)
+			if !n.fetched(late, source) {
+				t.Error("the second fetch is not complete")
+			}
+		})
+	}
+}
+
+func TestAFetchIsCompleteIfNothingDiffers(t *testing.T) {
+	n := &mesh{t: t}
+	source, late := n.addSource(1), n.add(0)
+	n.join(late, source)
+	n.step(late, &Fetch{From: newPerson(source).id})
+	if n.machines[late].Root() != n.machines[source].Root() || !n.fetched(late, source) {
+		t.Error("the fetch is not complete")
+	}
+}
+
+// The source may have been loading itself when it gave that answer.
+func TestAFetchIgnoresTheAnswerToAnEarlierOne(t *testing.T) {
+	n := &mesh{t: t}
+	source, late := n.add(0), n.add(0)
+	n.join(late, source)
+	fetch := &Fetch{From: newPerson(source).id}
+	var early []byte
+	n.edit = func(from, _ int, _ wire.Type, message []byte) []byte {
+		if from != source {
+			return message
+		}
+		early = append(early, message...)
+		return nil
+	}
+	n.step(late, fetch)
+	n.edit, n.now = nil, n.now.Add(time.Millisecond)
+	n.machines[late].Step(n.now, fetch) // its digest is lost
+	n.step(late, &Receive{From: newPerson(source).peer(Stream), Payload: early})
+	if f := n.machines[late].Fetched(n.now); f.Answered {
+		t.Errorf("%+v", f)
+	}
+}
