@@ -1,6 +1,7 @@
 package core
 
 import (
+	"math/bits"
 	"slices"
 
 	"github.com/hearsay-gossip/hearsay/member"
@@ -13,17 +14,13 @@ import (
 // unsignedStates are the members whose metadata has come without the signature of its state: as a rumor, through
 // release 0.4, or from a member that has left entries out. This node asks for the signature until it has it.
 type unsignedStates struct {
-	queue []member.NodeID       // in the order in which to ask
-	asks  map[member.NodeID]int // so far, for each member in queue
-	next  Time                  // when to ask again
+	queue []member.NodeID        // in the order in which to ask
+	asks  map[member.NodeID]uint // its turns so far, for each member in queue
+	next  Time                   // when to ask again
 }
 
-const (
-	// signaturesMax is how many members of the queue have their turn in a probe period.
-	signaturesMax = 8
-	// orphanAsks is how often the signature of a dead member is asked for. No other member may have it.
-	orphanAsks = 4
-)
+// signaturesMax is how many signatures are asked for in a probe period.
+const signaturesMax = 8
 
 // signed returns what tells a peer of an owner's metadata: the delta, with the signature of the state if that
 // ends there and the peer reads it. The delta may be nil, and so may the result.
@@ -60,7 +57,7 @@ func (d *metaSync) noteUnsigned(id member.NodeID) {
 		return
 	}
 	if u.asks == nil {
-		u.asks = make(map[member.NodeID]int)
+		u.asks = make(map[member.NodeID]uint)
 	}
 	u.asks[id], u.queue = 0, append(u.queue, id)
 }
@@ -69,7 +66,8 @@ func (d *metaSync) lacksSignature(id member.NodeID) bool {
 	return d.metadata.Unsigned(id) && d.swim.Supports(id, wire.FeatureState)
 }
 
-// askSignatures asks for some signatures, once a period. It asks the owner and a random member in turn.
+// askSignatures asks for some signatures, once a period. That of a dead member may exist nowhere, so the pause
+// between the requests for it doubles.
 func (d *metaSync) askSignatures(now Time) {
 	u := &d.unsigned
 	if len(u.queue) == 0 || now < u.next || d.swim.Isolated(now) {
@@ -77,32 +75,44 @@ func (d *metaSync) askSignatures(now Time) {
 	}
 	u.next = now.Add(d.period)
 	u.queue = slices.DeleteFunc(u.queue, func(id member.NodeID) bool {
-		orphaned := d.swim.IsGone(id) && u.asks[id] >= orphanAsks
-		if d.lacksSignature(id) && !orphaned {
+		if d.lacksSignature(id) {
 			return false
 		}
 		delete(u.asks, id)
 		return true
 	})
-	turn := min(len(u.queue), signaturesMax)
-	for _, id := range u.queue[:turn] {
+	turn := 0
+	for asked := 0; turn < len(u.queue) && asked < signaturesMax; turn++ {
+		id := u.queue[turn]
 		if d.pending(id) || d.swim.Busy(now, id) {
 			continue
 		}
-		addr, state, _ := d.swim.Reach(id)
-		to := Peer{ID: id, Addr: addr}
-		if state != member.Alive || u.asks[id]%2 == 1 {
-			c, _ := d.swim.Anybody()
-			to = Peer{ID: c.ID, Addr: c.Addr}
+		if !d.swim.IsGone(id) || bits.OnesCount(u.asks[id]) <= 1 {
+			d.askSignature(id, u.asks[id])
+			asked++
 		}
 		u.asks[id]++
-		if d.swim.Supports(to.ID, wire.FeatureState) {
-			g, v := d.metadata.Wanted(id)
-			d.sendWant(to, id, g, v)
-		}
 	}
 	u.queue = append(u.queue[turn:], u.queue[:turn]...)
 	if len(u.queue) == 0 {
 		u.queue, u.asks = nil, nil
+	}
+}
+
+// askSignature asks the owner and a random member in turn. If the owner is dead and entries may be missing, it
+// asks for all entries, which prove themselves.
+func (d *metaSync) askSignature(id member.NodeID, turn uint) {
+	addr, state, _ := d.swim.Reach(id)
+	to := Peer{ID: id, Addr: addr}
+	if state != member.Alive || turn%2 == 1 {
+		c, _ := d.swim.Anybody()
+		to = Peer{ID: c.ID, Addr: c.Addr}
+	}
+	g, v := d.metadata.Wanted(id)
+	if state.Gone() && d.metadata.Doubtful(id) {
+		v = 0
+	}
+	if d.swim.Supports(to.ID, wire.FeatureState) {
+		d.sendWant(to, id, g, v)
 	}
 }

@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/hearsay-gossip/hearsay/core/metadata"
 	"github.com/hearsay-gossip/hearsay/member"
 	"github.com/hearsay-gossip/hearsay/wire"
 )
@@ -202,5 +203,36 @@ func TestWritesThatShareABroadcastShareASignature(t *testing.T) {
 	const single = int(publishBurst / publishPause) // the first writes of a burst go one by one
 	if m := n.machines[1]; states > single+2 || m.MetaCount(newPerson(0).id) != writes || m.metadata.Unsigned(newPerson(0).id) {
 		t.Errorf("%d signatures; %d keys have arrived", states, m.MetaCount(newPerson(0).id))
+	}
+}
+
+// No member has the signature, and the first ones that are asked are of no help.
+func TestEntriesOfADeadOwnerThatAContactLeavesOutArriveFromOthers(t *testing.T) {
+	n := &mesh{t: t}
+	const honest, late = 0, 1
+	n.add(0)
+	n.join(n.add(0), honest)
+	owner, g := newPerson(100), metadata.FirstGeneration(1)
+	death := &wire.Accuse{Subject: owner.id, Claim: member.Claim{Epoch: 1, State: member.Dead}, Accuser: owner.id, Age: time.Hour}
+	hidden, shown := owner.entry(g, 1, "hidden", "1"), owner.entry(g, 2, "shown", "2")
+	for i, entries := range [][]byte{honest: shown.Append(hidden.Append(nil)), late: shown.Append(nil)} {
+		delta := &wire.Delta{Owner: owner.id, Generation: g, To: 2, Latest: 2}
+		delta.SetEntries(entries)
+		n.tell(i, death, owner.record(alive), delta)
+	}
+	asks := 0
+	n.edit = func(from, _ int, t wire.Type, message []byte) []byte {
+		if from != late || t != wire.TypeWant {
+			return message
+		}
+		asks++
+		if asks <= 5 {
+			return nil
+		}
+		return message
+	}
+	n.run(2 * time.Minute)
+	if _, has := n.machines[late].Meta(owner.id, "hidden"); !has || asks > 9 {
+		t.Errorf("after %d requests, the entry has arrived: %v", asks, has)
 	}
 }

@@ -127,6 +127,12 @@ func (t *table) Unsigned(id member.NodeID) bool {
 	return o != nil && o != t.own && o.current.unsigned()
 }
 
+// Doubtful reports whether entries of an owner may have been left out on their way here.
+func (t *table) Doubtful(id member.NodeID) bool {
+	o := t.find(id)
+	return o != nil && !o.current.complete()
+}
+
 // State returns the signature of an owner's state as a message without entries; nil if there is none. The
 // result is valid until the next call of State.
 func (s *Store) State(id member.NodeID) *wire.State {
