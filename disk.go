@@ -113,6 +113,7 @@ func (d *disk) close(n *Node) error {
 	d.closed.Do(func() {
 		d.watching.Wait()
 		d.err = d.dir.Close(n.ExportHeard())
+		n.driver.Read(func(l *driver.Loop) { d.dir.SaveVerified(l.Verified()) }) // last, so that it takes no room from the rest
 	})
 	return d.err
 }

@@ -4,6 +4,7 @@ import (
 	"math/bits"
 	"slices"
 
+	"github.com/hearsay-gossip/hearsay/core/effect"
 	"github.com/hearsay-gossip/hearsay/member"
 	"github.com/hearsay-gossip/hearsay/wire"
 )
@@ -114,5 +115,15 @@ func (d *metaSync) askSignature(id member.NodeID, turn uint) {
 	}
 	if d.swim.Supports(to.ID, wire.FeatureState) {
 		d.sendWant(to, id, g, v)
+	}
+}
+
+// EachSigned calls visit with the records and the metadata of the other members, as a join would have them verified:
+// the signed bytes, followed by the signature. This node knows them to be genuine. They are valid during the call.
+func (m *Machine) EachSigned(visit func([]byte)) {
+	for i := 1; i < m.swim.Len(); i++ {
+		v := m.swim.Member(i)
+		visit(slices.Concat([]byte(effect.DomainRecord), m.cfg.Cluster[:], []byte(v.Record)))
+		m.metadata.EachSigned(v.ID, visit)
 	}
 }

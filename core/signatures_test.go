@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/hearsay-gossip/hearsay/core/effect"
 	"github.com/hearsay-gossip/hearsay/core/metadata"
 	"github.com/hearsay-gossip/hearsay/member"
 	"github.com/hearsay-gossip/hearsay/wire"
@@ -119,6 +120,42 @@ func TestAJoinVerifiesTwoSignaturesOfEachMember(t *testing.T) {
 	n.run(5 * time.Second)
 	if got := *n.verified[late]; got != 2*members || n.machines[late].Root() != n.machines[0].Root() {
 		t.Errorf("%d verifications for %d members", got, members)
+	}
+}
+
+// recalledKeys verifies only what is not in known.
+type recalledKeys struct {
+	effect.Keys
+	known map[string]bool
+}
+
+func (k recalledKeys) Verify(id member.NodeID, public *[wire.PublicKeySize]byte, message []byte, s *[wire.SignatureSize]byte) bool {
+	return k.known[string(message)+string(s[:])] || k.Keys.Verify(id, public, message, s)
+}
+
+func TestAJoinVerifiesNothingButWhatEachSignedLists(t *testing.T) {
+	n := &mesh{t: t}
+	n.add(30)
+	n.join(n.add(30), 0)
+	n.join(n.add(0), 0)
+	n.step(2, &Put{Key: "only", Value: []byte("one")})
+	former := n.add(0)
+	n.join(former, 0)
+	n.step(1, &Put{Key: "k1", Value: []byte("changed")})
+	n.run(2 * time.Second)
+
+	count := new(int)
+	keys, cfg := recalledKeys{countingKeys{newPerson(former).keys, count}, make(map[string]bool)}, newPerson(former).config(1)
+	n.machines[former].EachSigned(func(signed []byte) { keys.known[string(signed)] = true })
+	cfg.Keys, cfg.Epoch = keys, 2
+	restarted, err := New(n.now, cfg)
+	if err != nil {
+		t.Fatal(err)
+	}
+	n.machines[former] = restarted
+	n.join(former, 0)
+	if *count != 0 || restarted.Root() != n.machines[0].Root() {
+		t.Errorf("%d verifications", *count)
 	}
 }
 

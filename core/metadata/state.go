@@ -151,3 +151,21 @@ func (s *Store) State(id member.NodeID) *wire.State {
 	s.state = wire.State{Signature: r.many.signature, Delta: wire.Delta{Owner: id, Generation: r.generation, From: v, To: v, Latest: v}}
 	return &s.state
 }
+
+// EachSigned calls visit with what proves the metadata of an owner: its state, or else each entry. visit gets
+// the signed bytes followed by the signature, which are valid during the call.
+func (s *Store) EachSigned(id member.NodeID, visit func([]byte)) {
+	o := s.find(id)
+	if o == nil {
+		return
+	}
+	r := &o.current
+	if r.many != nil && r.many.signed {
+		visit(append(s.signedState(id, r, nil), r.many.signature[:]...))
+		return
+	}
+	for _, encoded := range r.log() {
+		e := encoded.Entry()
+		visit(append(e.AppendSigned(s.signedPrefix(effect.DomainMetadata), id, r.generation), e.Signature[:]...))
+	}
+}

@@ -34,6 +34,7 @@ type Config struct {
 	MembersMax     int
 	Facts          iter.Seq[[]byte]
 	Heard          []byte
+	Verified       []byte // see [Loop.Verified]
 	MaxMessageSize int
 	Transport      transport.Transport
 	Log            *slog.Logger // adds the name of the node to each line

@@ -184,7 +184,7 @@ func (d *Driver) newMachine(cfg *Config, addr netip.AddrPort, guard *view.Guard,
 		Name: member.Name(cfg.Name), Epoch: cfg.Epoch, Cluster: cfg.Ring.Cluster(),
 		Addrs: []netip.AddrPort{addr}, Anchor: anchor, Timing: cfg.Timing, PairWaits: cfg.PairWaits, MembersMax: cfg.MembersMax,
 		PayloadMax:      wire.DatagramMax - cfg.Ring.MaxOverhead(),
-		BroadcastLimits: broadcast.Limits{MessageSize: cfg.MaxMessageSize}, Keys: keys{cfg.Identity}, Wall: d.base.UnixNano(),
+		BroadcastLimits: broadcast.Limits{MessageSize: cfg.MaxMessageSize}, Keys: keys{cfg.Identity, cfg.Verified}, Wall: d.base.UnixNano(),
 		Shared: cfg.Facts, Heard: cfg.Heard, Admit: admit, Held: guard.Holds,
 		Rand: rand.New(rand.NewPCG(cfg.RandomSeed, binary.BigEndian.Uint64(id[:]))),
 	})
@@ -203,15 +203,4 @@ func (d *Driver) newMachine(cfg *Config, addr netip.AddrPort, guard *view.Guard,
 		}
 	}
 	return machine, nil
-}
-
-// keys signs and verifies signatures for the core.
-type keys struct{ identity *seal.Identity }
-
-func (k keys) Sign(message []byte) [wire.SignatureSize]byte {
-	return [wire.SignatureSize]byte(k.identity.Sign(message))
-}
-
-func (k keys) Verify(id member.NodeID, public *[wire.PublicKeySize]byte, message []byte, signature *[wire.SignatureSize]byte) bool {
-	return seal.Verify(id, public[:], message, signature[:])
 }

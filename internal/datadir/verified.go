@@ -1,0 +1,21 @@
+package datadir
+
+import (
+	"os"
+	"path/filepath"
+)
+
+// verifiedFile, in the data directory, says which signatures the node had verified at its last clean stop. It is
+// only a cache, so errors are ignored.
+const verifiedFile = "verified"
+
+// Verified reads the file.
+func (d *Dir) Verified() []byte {
+	b, _ := os.ReadFile(filepath.Join(d.cfg.Dir, verifiedFile))
+	return b
+}
+
+// SaveVerified writes the file.
+func (d *Dir) SaveVerified(b []byte) {
+	_ = os.WriteFile(filepath.Join(d.cfg.Dir, verifiedFile), b, 0o600)
+}

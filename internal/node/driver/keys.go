@@ -1,0 +1,48 @@
+package driver
+
+import (
+	"bytes"
+	"crypto/sha256"
+	"slices"
+	"sort"
+
+	"github.com/hearsay-gossip/hearsay/member"
+	"github.com/hearsay-gossip/hearsay/seal"
+	"github.com/hearsay-gossip/hearsay/wire"
+)
+
+// keys signs and verifies signatures for the core.
+type keys struct {
+	identity *seal.Identity
+	verified []byte // by an earlier run
+}
+
+func (k keys) Sign(message []byte) [wire.SignatureSize]byte {
+	return [wire.SignatureSize]byte(k.identity.Sign(message))
+}
+
+func (k keys) Verify(id member.NodeID, public *[wire.PublicKeySize]byte, message []byte, signature *[wire.SignatureSize]byte) bool {
+	return k.wasVerified(message, signature[:]) || seal.Verify(id, public[:], message, signature[:])
+}
+
+// wasVerified needs no public key, since each message names its signer.
+func (k keys) wasVerified(message, signature []byte) bool {
+	if len(k.verified) == 0 {
+		return false
+	}
+	sum := sha256.Sum256(slices.Concat(message, signature))
+	_, found := sort.Find(len(k.verified)/len(sum), func(i int) int { return bytes.Compare(sum[:], k.verified[i*len(sum):][:len(sum)]) })
+	return found
+}
+
+// Verified returns the sorted hashes of the signed messages that the node holds, so that its next run need not
+// verify them again. They never become wrong, and damage only makes them match nothing.
+func (l *Loop) Verified() []byte {
+	var sums [][]byte
+	l.Machine.EachSigned(func(signed []byte) {
+		sum := sha256.Sum256(signed)
+		sums = append(sums, sum[:])
+	})
+	slices.SortFunc(sums, bytes.Compare)
+	return slices.Concat(sums...)
+}

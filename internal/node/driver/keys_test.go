@@ -1,0 +1,38 @@
+package driver
+
+import (
+	"testing"
+	"testing/synctest"
+
+	"github.com/hearsay-gossip/hearsay/member"
+	"github.com/hearsay-gossip/hearsay/wire"
+)
+
+// The keys are given no public key, so they accept only what they need not verify.
+func TestWhatAnEarlierRunHasVerifiedIsNotVerifiedAgain(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		a, _, _ := startTwo(t)
+		count := 0
+		a.Read(func(l *Loop) {
+			saved := l.Verified()
+			l.Machine.EachSigned(func(signed []byte) {
+				count++
+				message := wire.SignedPart(signed)
+				signature := [wire.SignatureSize]byte(signed[len(message):])
+				accepts := func(saved []byte) bool {
+					return keys{verified: saved}.Verify(member.NodeID{}, new([wire.PublicKeySize]byte), message, &signature)
+				}
+				if !accepts(saved) || accepts(saved[:len(saved)-1]) || accepts(nil) {
+					t.Error("only the whole file should stand for a verification")
+				}
+				signature[0]++
+				if accepts(saved) {
+					t.Error("another signature was accepted")
+				}
+			})
+		})
+		if count != 1 {
+			t.Errorf("%d signed messages, want the record of the peer", count)
+		}
+	})
+}
