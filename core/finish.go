@@ -81,6 +81,10 @@ func (m *Machine) deliverEvents(now Time) {
 			m.facts.OnMember(e.ID)
 		case effect.MemberUnreachable: // this node may go on without it
 			m.facts.OnMember(e.ID)
+		case effect.SelfRefuted:
+			if e.Done {
+				m.joins.repeat(now)
+			}
 		case effect.Paused:
 			m.messages.Woke(now, e.Elapsed)
 		case effect.MemberDied, effect.MemberLeft:

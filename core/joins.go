@@ -109,6 +109,14 @@ func (j *joins) ask(now Time, one *join) {
 	j.out.Add(&wire.Join{Seq: one.seq})
 }
 
+// repeat sends the open joins again, with a record that refutes the death of this node. A contact that listed it
+// as gone has dropped the first.
+func (j *joins) repeat(now Time) {
+	for i := range j.open {
+		j.ask(now, &j.open[i])
+	}
+}
+
 // follow goes on with a join at the member that a node has named.
 func (j *joins) follow(now Time, one *join, by member.NodeID, addr netip.AddrPort) {
 	if one.referral == nil {

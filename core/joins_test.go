@@ -65,6 +65,35 @@ func TestEachJoinHasOneEnd(t *testing.T) {
 	}
 }
 
+func TestJoinSucceedsAtAContactThatListsTheJoinerAsDead(t *testing.T) {
+	p := newPair(t)
+	contact, joiner := p.machines[0], p.machines[1]
+	for !contact.swim.Ignores(joiner.cfg.ID) {
+		if p.now = contact.Deadline(); p.now > Time(time.Hour) {
+			t.Fatal("the contact does not list the joiner as dead")
+		}
+		contact.Step(p.now, Tick{})
+	}
+	type hop struct {
+		to int
+		in Input
+	}
+	var ended []string
+	for hops := []hop{{1, &Join{Addrs: []netip.AddrPort{newPerson(0).addr}}}}; len(hops) > 0; hops = hops[1:] {
+		at := hops[0].to
+		out := p.machines[at].Step(p.now, hops[0].in)
+		ended = append(ended, kinds(out)...)
+		for _, packet := range out.Packets {
+			if packet.Addr == newPerson(1-at).addr {
+				hops = append(hops, hop{1 - at, &Receive{From: newPerson(at).peer(packet.Lane), Payload: slices.Clone(packet.Payload)}})
+			}
+		}
+	}
+	if want := []string{"join-done " + newPerson(0).addr.Addr().String()}; !slices.Equal(ended, want) {
+		t.Errorf("%v, want %v", ended, want)
+	}
+}
+
 func TestAFullTableRefusesAJoiner(t *testing.T) {
 	cfg := newPerson(0).config(1)
 	cfg.MembersMax = 2

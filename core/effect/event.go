@@ -39,7 +39,7 @@ const (
 	NameConflict
 	// NameResolved: ID now holds its name.
 	NameResolved
-	// SelfRefuted: By accused this node, which raised its incarnation.
+	// SelfRefuted: By accused this node, which raised its incarnation. With Done, it was listed as dead or left.
 	SelfRefuted
 	// SelfOutdated: another member has a newer record with the signature of this node. The disk of
 	// this node was rolled back or copied.

@@ -192,7 +192,7 @@ func (m *Machine) onSelfAccused(now member.Time, via effect.Peer, a *wire.Accuse
 	if news {
 		m.signer.raise()
 		m.health.adjust(1)
-		m.cfg.Out.Report(effect.Event{Kind: effect.SelfRefuted, ID: m.table.self.ID(), Claim: m.table.self.claim(), By: a.Accuser})
+		m.cfg.Out.Report(effect.Event{Kind: effect.SelfRefuted, ID: m.table.self.ID(), Claim: m.table.self.claim(), By: a.Accuser, Done: a.Claim.State.Gone()})
 	}
 	m.send.reply(via)
 	m.send.introduce(m.table.self)
