@@ -2,8 +2,6 @@ package client
 
 import (
 	"context"
-	"encoding/json"
-	"fmt"
 	"io"
 	"net/http"
 	"net/url"
@@ -15,15 +13,7 @@ import (
 // Backup writes an [api.Backup] in JSON, for [Client.Restore]. If the token may not read some
 // records, they are left out, and [Client.OnProblem] says so.
 func (c *Client) Backup(ctx context.Context, to io.Writer) error {
-	resp, err := c.exchange(ctx, http.MethodGet, api.Prefix+"kv/backup", "", nil)
-	if err != nil {
-		return err
-	}
-	defer resp.Body.Close()
-	if _, err = io.Copy(to, resp.Body); err != nil {
-		return fmt.Errorf("backup: %w", err)
-	}
-	return nil
+	return c.download(ctx, "backup", api.Prefix+"kv/backup", to)
 }
 
 // RestoreOptions are the options of [Client.Restore].
@@ -37,22 +27,13 @@ type RestoreOptions struct {
 // Restore makes the shared facts equal to a backup. A backup that is malformed or truncated changes
 // nothing. If the call fails later, it can be repeated.
 func (c *Client) Restore(ctx context.Context, from io.Reader, o RestoreOptions) (api.RestoreReport, error) {
-	var report api.RestoreReport
 	q := url.Values{"dry-run": {strconv.FormatBool(o.DryRun)}, "keep-others": {strconv.FormatBool(o.KeepOthers)}}
 	for name, set := range map[string]bool{"keys-only": o.KeysOnly, "unrevoke": o.Unrevoke} {
 		if set { // earlier agents refuse them
 			q.Set(name, "true")
 		}
 	}
-	resp, err := c.exchange(ctx, http.MethodPost, api.Prefix+"kv/restore?"+q.Encode(), "application/json", io.NopCloser(from))
-	if err != nil {
-		return report, err
-	}
-	defer resp.Body.Close()
-	if err := json.NewDecoder(resp.Body).Decode(&report); err != nil {
-		return report, fmt.Errorf("restore: %w", err)
-	}
-	return report, nil
+	return upload[api.RestoreReport](ctx, c, "restore", api.Prefix+"kv/restore?"+q.Encode(), from)
 }
 
 // MergedKeys returns the keys that begin with start and hold a counter, a set or a register, in

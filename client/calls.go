@@ -130,3 +130,6 @@ func metaPath(key string) string { return api.Prefix + "meta/" + segment(key) }
 func segment(text string) string {
 	return strings.ReplaceAll(url.PathEscape(text), ".", "%2E")
 }
+
+// withQuery returns a path with its query, unless that is empty.
+func withQuery(path string, q url.Values) string { return strings.TrimSuffix(path+"?"+q.Encode(), "?") }

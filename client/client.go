@@ -9,6 +9,7 @@ package client
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -86,13 +87,7 @@ const unixScheme = "unix://"
 // With a file for TLS in the options, the client prefers an https address, and "host:port" means
 // https. So it sends plaintext over the network only if the address begins with "http://".
 func New(addr string, opts Options) (*Client, error) {
-	if addr == "" {
-		addr = os.Getenv(AddrVariable)
-	}
-	if addr == "" {
-		addr = DefaultAddr
-	}
-	addr = opts.choose(addr)
+	addr = opts.choose(cmp.Or(addr, os.Getenv(AddrVariable), DefaultAddr))
 	dial := (&net.Dialer{Timeout: dialTimeout}).DialContext
 	path, isSocket := strings.CutPrefix(plaintext.Trim(addr), unixScheme)
 	if isSocket && path != "" {
@@ -172,8 +167,7 @@ func (e *Error) Error() string {
 
 // ReasonOf returns why the agent refused, and "" when err is not a refusal.
 func ReasonOf(err error) api.Reason {
-	var refusal *Error
-	if errors.As(err, &refusal) {
+	if refusal, is := errors.AsType[*Error](err); is {
 		return refusal.Reason
 	}
 	return ""
@@ -194,16 +188,34 @@ func (c *Client) call(ctx context.Context, method, path string, in, out any) err
 	return decode(ctx, resp, out)
 }
 
+// decode reads an answer and closes it.
+func decode(ctx context.Context, resp *http.Response, out any) error {
+	defer resp.Body.Close()
+	if err := json.NewDecoder(io.LimitReader(resp.Body, answerMax+1)).Decode(out); err != nil {
+		if ctx.Err() != nil {
+			err = ctx.Err()
+		}
+		return fmt.Errorf("%s %s: malformed answer: %w", resp.Request.Method, resp.Request.URL.Path, err)
+	}
+	return nil
+}
+
 // discard closes an answer whose body is not needed. net/http uses a connection again only if that was read.
 func discard(resp *http.Response) error {
 	_, _ = io.CopyN(io.Discard, resp.Body, problemMax) // the status has said it all
 	return resp.Body.Close()
 }
 
-// send returns an answer below 300, whose body the caller closes.
+// rawBody is a body that is sent as it is.
+type rawBody []byte
+
+// send returns an answer below 300, whose body the caller closes. in is nil, a rawBody, or a value for JSON.
 func (c *Client) send(ctx context.Context, method, path string, in any) (*http.Response, error) {
-	if in == nil {
+	switch in := in.(type) {
+	case nil:
 		return c.exchange(ctx, method, path, "", nil)
+	case rawBody:
+		return c.exchange(ctx, method, path, "application/octet-stream", bytes.NewReader(in))
 	}
 	text, err := json.Marshal(in)
 	if err != nil {
@@ -253,8 +265,7 @@ func (c *Client) exchange(ctx context.Context, method, path, kind string, body i
 
 // cause strips the method and URL that net/http puts before an error.
 func cause(err error) error {
-	var wrapped *url.Error
-	if errors.As(err, &wrapped) {
+	if wrapped, is := errors.AsType[*url.Error](err); is {
 		return wrapped.Err
 	}
 	return err
@@ -278,9 +289,8 @@ func problem(resp *http.Response) error {
 		return refusal
 	}
 	var p api.Problem
-	if err := json.NewDecoder(io.LimitReader(resp.Body, problemMax)).Decode(&p); err != nil {
-		return refusal
+	if err := json.NewDecoder(io.LimitReader(resp.Body, problemMax)).Decode(&p); err == nil {
+		refusal.Reason, refusal.Message = p.Reason, p.Error
 	}
-	refusal.Reason, refusal.Message = p.Reason, p.Error
 	return refusal
 }

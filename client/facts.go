@@ -40,7 +40,7 @@ var ErrUnsaved = errors.New("written, but not saved on disk")
 // Value returns the value of a key of the shared facts. The reason of the error is
 // [api.ReasonUnknownKey] if it has none.
 func (c *Client) Value(ctx context.Context, key string) ([]byte, error) {
-	resp, err := c.exchange(ctx, http.MethodGet, factPath(key, url.Values{"raw": nil}), "", nil)
+	resp, err := c.exchange(ctx, http.MethodGet, factPath(key, url.Values{"raw": {""}}), "", nil)
 	if err != nil {
 		return nil, absent(err, key)
 	}
@@ -64,7 +64,7 @@ func (c *Client) Pair(ctx context.Context, key string) (api.KVPair, error) {
 
 // Pairs returns the shared facts whose keys begin with start, ordered by key.
 func (c *Client) Pairs(ctx context.Context, start string) ([]api.KVPair, error) {
-	pairs, err := ask[[]api.KVPair](ctx, c, http.MethodGet, factPath(start, url.Values{"recurse": nil}), nil)
+	pairs, err := ask[[]api.KVPair](ctx, c, http.MethodGet, factPath(start, url.Values{"recurse": {""}}), nil)
 	if isAbsent(err) {
 		return nil, nil
 	}
@@ -73,7 +73,7 @@ func (c *Client) Pairs(ctx context.Context, start string) ([]api.KVPair, error) 
 
 // Keys returns the keys of shared facts that begin with start, in order.
 func (c *Client) Keys(ctx context.Context, start string) ([]string, error) {
-	keys, err := ask[[]string](ctx, c, http.MethodGet, factPath(start, url.Values{"keys": nil}), nil)
+	keys, err := ask[[]string](ctx, c, http.MethodGet, factPath(start, url.Values{"keys": {""}}), nil)
 	if isAbsent(err) {
 		return nil, nil
 	}
@@ -113,7 +113,7 @@ func (c *Client) changeFact(ctx context.Context, method, key string, value []byt
 			q.Set("wait", terms.Wait.String())
 		}
 	}
-	resp, err := c.sendRaw(ctx, method, factPath(key, q), value)
+	resp, err := c.send(ctx, method, factPath(key, q), rawBody(value))
 	if err != nil {
 		return nil, err
 	}
@@ -164,7 +164,7 @@ func (c *Client) DeleteBelow(ctx context.Context, start string) error {
 // DeleteBelowOn is [Client.DeleteBelow] with Copies and Wait of the terms, and returns the number of deleted
 // keys. Agents before 0.5 refuse those terms, and do not count: the number is then -1.
 func (c *Client) DeleteBelowOn(ctx context.Context, start string, terms Terms) (deleted int, err error) {
-	header, err := c.changeFact(ctx, http.MethodDelete, start, nil, url.Values{"recurse": nil}, &terms)
+	header, err := c.changeFact(ctx, http.MethodDelete, start, nil, url.Values{"recurse": {""}}, &terms)
 	deleted, unknown := strconv.Atoi(header.Get(api.DeletedHeader))
 	if unknown != nil {
 		deleted = -1
@@ -176,42 +176,28 @@ func (c *Client) DeleteBelowOn(ctx context.Context, start string, terms Terms) (
 // one of kind [api.ChangeCurrent], and then each change. If a key changes many times while the
 // reader is busy, it gets the last value. The sequence ends like that of [Client.Events].
 func (c *Client) Watch(ctx context.Context, start string) iter.Seq2[api.Change, error] {
-	return c.watch(ctx, "prefix", start)
+	return eventsAt[api.Change](ctx, c, http.MethodGet, withQuery(api.Prefix+"watch", url.Values{"prefix": {start}}), nil)
 }
 
 // WatchKey is [Client.Watch] for one key alone.
 func (c *Client) WatchKey(ctx context.Context, key string) iter.Seq2[api.Change, error] {
-	return c.watch(ctx, "key", key)
+	return eventsAt[api.Change](ctx, c, http.MethodGet, withQuery(api.Prefix+"watch", url.Values{"key": {key}}), nil)
 }
 
-func (c *Client) watch(ctx context.Context, by, text string) iter.Seq2[api.Change, error] {
-	path := api.Prefix + "watch?" + url.Values{by: {text}}.Encode()
-	return eventsAt[api.Change](ctx, c, http.MethodGet, path, nil)
-}
-
-// factPath returns the path of a key, escaped segment by segment, with the query. A parameter
-// without values is sent with an empty value.
+// factPath returns the path of a key, escaped segment by segment, with the query.
 func factPath(key string, q url.Values) string {
 	segments := strings.Split(key, "/")
 	for i := range segments {
 		segments[i] = segment(segments[i])
 	}
 	path := strings.ReplaceAll(api.KVPath+strings.Join(segments, "/"), "//", "/%2F") // or a read may be redirected
-	for name, values := range q {
-		if len(values) == 0 {
-			q[name] = []string{""}
-		}
-	}
-	if text := q.Encode(); text != "" {
-		path += "?" + text
-	}
-	return path
+	return withQuery(path, q)
 }
 
 // isAbsent recognises Consul's answer for a key without a value: 404 with an empty body.
 func isAbsent(err error) bool {
-	var refusal *Error
-	return errors.As(err, &refusal) && refusal.Status == http.StatusNotFound && refusal.Message == ""
+	refusal, is := errors.AsType[*Error](err)
+	return is && refusal.Status == http.StatusNotFound && refusal.Message == ""
 }
 
 // absent adds the reason to such an answer.

@@ -14,11 +14,7 @@ import (
 func (c *Client) MembersLike(ctx context.Context, f api.Filter, states ...string) ([]api.Member, error) {
 	q := url.Values{"state": states}
 	addFilter(q, &f)
-	path := api.Prefix + "members"
-	if text := q.Encode(); text != "" {
-		path += "?" + text
-	}
-	return ask[[]api.Member](ctx, c, http.MethodGet, path, nil)
+	return ask[[]api.Member](ctx, c, http.MethodGet, withQuery(api.Prefix+"members", q), nil)
 }
 
 // addFilter adds a filter to the parameters of a request.

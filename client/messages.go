@@ -1,11 +1,7 @@
 package client
 
 import (
-	"bytes"
 	"context"
-	"encoding/json"
-	"fmt"
-	"io"
 	"iter"
 	"net/http"
 	"net/url"
@@ -36,16 +32,7 @@ func (c *Client) Send(ctx context.Context, m Message) (api.SendReport, error) {
 		q.Set("wait", m.Wait.String())
 	}
 	addFilter(q, &m.Filter)
-	path := api.Prefix + "messages/" + segment(m.Topic)
-	if text := q.Encode(); text != "" {
-		path += "?" + text
-	}
-	var report api.SendReport
-	resp, err := c.sendRaw(ctx, http.MethodPut, path, m.Payload)
-	if err == nil {
-		err = decode(ctx, resp, &report)
-	}
-	return report, err
+	return ask[api.SendReport](ctx, c, http.MethodPut, withQuery(api.Prefix+"messages/"+segment(m.Topic), q), rawBody(m.Payload))
 }
 
 // Messages returns messages from now on, on some topics or on all. The first event is a resync, as
@@ -108,36 +95,11 @@ func (c *Client) Query(ctx context.Context, q api.QueryRequest) iter.Seq2[api.Qu
 // Questions returns the queries that the agent's node is asked from now on, on
 // some topics or all. [Client.Answer] answers them.
 func (c *Client) Questions(ctx context.Context, topics ...string) iter.Seq2[api.Question, error] {
-	path := api.Prefix + "questions"
-	if len(topics) > 0 {
-		path += "?" + url.Values{"topic": topics}.Encode()
-	}
-	return eventsAt[api.Question](ctx, c, http.MethodGet, path, nil)
+	return eventsAt[api.Question](ctx, c, http.MethodGet, withQuery(api.Prefix+"questions", url.Values{"topic": topics}), nil)
 }
 
 // Answer answers a question by its ID. The reason of the error is [api.ReasonUnknownQuery] if the
 // member that asked no longer waits.
 func (c *Client) Answer(ctx context.Context, question string, payload []byte) error {
-	resp, err := c.sendRaw(ctx, http.MethodPut, api.Prefix+"answers/"+segment(question), payload)
-	if err != nil {
-		return err
-	}
-	return discard(resp)
-}
-
-// sendRaw sends a body as it is, without encoding.
-func (c *Client) sendRaw(ctx context.Context, method, path string, body []byte) (*http.Response, error) {
-	return c.exchange(ctx, method, path, "application/octet-stream", bytes.NewReader(body))
-}
-
-// decode reads an answer and closes it.
-func decode(ctx context.Context, resp *http.Response, out any) error {
-	defer resp.Body.Close()
-	if err := json.NewDecoder(io.LimitReader(resp.Body, answerMax+1)).Decode(out); err != nil {
-		if ctx.Err() != nil {
-			err = ctx.Err()
-		}
-		return fmt.Errorf("%s %s: malformed answer: %w", resp.Request.Method, resp.Request.URL.Path, err)
-	}
-	return nil
+	return c.call(ctx, http.MethodPut, api.Prefix+"answers/"+segment(question), rawBody(payload), nil)
 }
