@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/hearsay-gossip/hearsay/client/api"
+	"github.com/hearsay-gossip/hearsay/internal/sleep"
 	"github.com/hearsay-gossip/hearsay/view"
 )
 
@@ -147,9 +148,7 @@ func patiently(ctx context.Context, write func() error) error {
 		if err := write(); !errors.Is(err, view.ErrFactsBusy) {
 			return err
 		}
-		select {
-		case <-time.After(busyPause):
-		case <-ctx.Done():
+		if !sleep.For(ctx, busyPause) {
 			return ctx.Err()
 		}
 	}

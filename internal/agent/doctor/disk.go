@@ -90,8 +90,7 @@ func tryDirectory(dir string) DiskResult {
 		err = writeFile(dir)
 	}
 	if err != nil {
-		var failed *fs.PathError
-		if errors.As(err, &failed) {
+		if failed, is := errors.AsType[*fs.PathError](err); is {
 			err = failed.Err // without the name of the temporary file
 		}
 		return DiskResult{api.ProblemDiskFailing, "cannot be written (" + err.Error() + ")"}

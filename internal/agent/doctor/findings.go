@@ -10,6 +10,7 @@ import (
 
 	"github.com/hearsay-gossip/hearsay"
 	"github.com/hearsay-gossip/hearsay/client/api"
+	"github.com/hearsay-gossip/hearsay/internal/plaintext"
 	"github.com/hearsay-gossip/hearsay/rotation"
 )
 
@@ -32,13 +33,7 @@ func namesOf(members []hearsay.Member) (names []string) {
 func sorted(names []string) []string { return slices.Sorted(slices.Values(names)) }
 
 // list returns names for a sentence.
-func list(names []string) string {
-	names = sorted(names)
-	if len(names) > namesMax {
-		return fmt.Sprintf("%s and %d more", strings.Join(names[:namesMax], ", "), len(names)-namesMax)
-	}
-	return strings.Join(names, ", ")
-}
+func list(names []string) string { return plaintext.Some(sorted(names), namesMax) }
 
 // about returns a finding whose cause has a %s for the names, or none if there are no names.
 func about(names []string, code api.ProblemCode, cause, remedy string) []api.Finding {

@@ -207,26 +207,35 @@ func (d *directory) state(datacenter string) (l linkState, known bool) {
 	return l, known
 }
 
-func (d *directory) hasLive() bool {
+// Knows reports whether a name is that of another datacenter.
+func (d *directory) Knows(datacenter string) bool {
+	_, known := d.state(datacenter)
+	return known
+}
+
+// Blind returns an error while the cluster has no live gateway. Then there may be datacenters that
+// this agent has never heard of.
+func (d *directory) Blind() error {
 	d.mu.RLock()
 	defer d.mu.RUnlock()
 	for _, g := range d.gateways {
 		if g.Live() {
-			return true
+			return nil
 		}
 	}
-	return false
+	return fmt.Errorf("other datacenters are %w: this cluster has no gateway", ErrUnreachable)
 }
 
-// names returns the other datacenters: the reachable ones by round trip, then the rest.
-func (d *directory) names() []string {
+// Datacenters returns the names of all datacenters: this one, the reachable ones by round trip, and then the rest.
+func (d *directory) Datacenters() []string {
 	d.mu.RLock()
 	defer d.mu.RUnlock()
-	return slices.SortedFunc(maps.Keys(d.best), func(a, b string) int { return cmp.Or(compareLinks(d.best[a], d.best[b]), strings.Compare(a, b)) })
+	others := slices.SortedFunc(maps.Keys(d.best), func(a, b string) int { return cmp.Or(compareLinks(d.best[a], d.best[b]), strings.Compare(a, b)) })
+	return append([]string{d.own}, others...)
 }
 
-// links returns the links of all gateways, by datacenter and gateway.
-func (d *directory) links() (all []api.Link) {
+// Links returns the links of all gateways, by datacenter and gateway.
+func (d *directory) Links() (all []api.Link) {
 	d.mu.RLock()
 	defer d.mu.RUnlock()
 	for name, best := range d.best {
@@ -250,8 +259,7 @@ func (d *directory) links() (all []api.Link) {
 }
 
 // Turn returns how many gateways that copy from a datacenter come before this one.
-func (f *Federation) Turn(datacenter string) (before int) {
-	d := f.directory
+func (d *directory) Turn(datacenter string) (before int) {
 	d.mu.RLock()
 	defer d.mu.RUnlock()
 	for _, g := range d.gateways {
@@ -263,8 +271,7 @@ func (f *Federation) Turn(datacenter string) (before int) {
 }
 
 // CopyState returns the best state of the live gateways that copy from the primary, and whether there is one.
-func (f *Federation) CopyState() (best Copy, running bool) {
-	d := f.directory
+func (d *directory) CopyState() (best Copy, running bool) {
 	d.mu.RLock()
 	defer d.mu.RUnlock()
 	best.Problem = "no live gateway has the settings primary-datacenter and acl"

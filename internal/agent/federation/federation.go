@@ -10,7 +10,6 @@ import (
 	"time"
 
 	"github.com/hearsay-gossip/hearsay"
-	"github.com/hearsay-gossip/hearsay/client/api"
 	"github.com/hearsay-gossip/hearsay/member"
 )
 
@@ -31,12 +30,12 @@ type Config struct {
 
 // Federation is the other datacenters as one agent sees them. It is safe for concurrent use.
 type Federation struct {
-	cfg       Config
-	directory *directory
-	relay     *relay
-	watches   *stage
-	gateway   *ownGateway // nil: this agent is none
-	token     atomic.Pointer[string]
+	cfg Config
+	*directory
+	relay   *relay
+	watches *stage
+	gateway *ownGateway // nil: this agent is none
+	token   atomic.Pointer[string]
 
 	ctx     context.Context
 	cancel  context.CancelFunc
@@ -84,30 +83,6 @@ func (f *Federation) Datacenter() string { return f.cfg.Datacenter }
 
 // Primary returns the datacenter that owns policies and tokens, or "".
 func (f *Federation) Primary() string { return f.cfg.Primary }
-
-// Datacenters returns the names of all datacenters: this one, the reachable ones by round trip, and
-// then the rest.
-func (f *Federation) Datacenters() []string {
-	return append([]string{f.cfg.Datacenter}, f.directory.names()...)
-}
-
-// Knows reports whether a name is that of another datacenter.
-func (f *Federation) Knows(datacenter string) bool {
-	_, known := f.directory.state(datacenter)
-	return known
-}
-
-// Blind returns an error while the cluster has no live gateway. Then there may be datacenters that
-// this agent has never heard of.
-func (f *Federation) Blind() error {
-	if f.directory.hasLive() {
-		return nil
-	}
-	return fmt.Errorf("other datacenters are %w: this cluster has no gateway", ErrUnreachable)
-}
-
-// Links returns the links of all gateways of the cluster.
-func (f *Federation) Links() []api.Link { return f.directory.links() }
 
 // Counts returns how many requests this gateway has sent to each datacenter, without probes, and how
 // many callers it has refused. requests is nil unless the agent is a gateway.

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/hearsay-gossip/hearsay/internal/agent/federation/watch"
+	"github.com/hearsay-gossip/hearsay/internal/sleep"
 )
 
 // proof is a [watch.Path] that lasts until its context ends.
@@ -168,7 +169,7 @@ func (l *line) ask(ctx, over context.Context, req Request) (resp *Response, err 
 
 // beat sends heartbeats while calls are open, or a response that came this way may still be given.
 func (l *line) beat() {
-	for rest := time.Duration(0); pause(l.gateway.ctx, rest); {
+	for rest := time.Duration(0); sleep.For(l.gateway.ctx, rest); {
 		begun := time.Now()
 		ctx, cancel := context.WithTimeout(l.gateway.ctx, probeTimeout)
 		resp, err := l.ask(ctx, l.gateway.ctx, Request{Datacenter: l.datacenter, Method: http.MethodGet, Path: probePath, Heartbeat: true})

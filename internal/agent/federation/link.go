@@ -14,6 +14,7 @@ import (
 	"github.com/hearsay-gossip/hearsay/client/api"
 	"github.com/hearsay-gossip/hearsay/internal/agent/federation/watch"
 	"github.com/hearsay-gossip/hearsay/internal/agent/tlsfiles"
+	"github.com/hearsay-gossip/hearsay/internal/sleep"
 )
 
 const (
@@ -67,7 +68,7 @@ type linkPath struct {
 
 // keep keeps a connection to a remote gateway until ctx ends.
 func (l *link) keep(ctx context.Context, p *peer) {
-	for rest := time.Duration(0); pause(ctx, rest); rest = probeEvery {
+	for rest := time.Duration(0); sleep.For(ctx, rest); rest = probeEvery {
 		if err := l.connect(ctx, p); ctx.Err() == nil {
 			l.lose(p, err)
 		}
@@ -86,7 +87,7 @@ func (l *link) connect(ctx context.Context, p *peer) error {
 		silence = bulkTimeout
 	}
 	var renewed time.Time
-	for rest := time.Duration(0); pause(ctx, rest); rest = probeEvery {
+	for rest := time.Duration(0); sleep.For(ctx, rest); rest = probeEvery {
 		begun := time.Now()
 		isIdle := p.lane == watch.Bulk && c.http.InFlight() == 0 && c.http.Err() == nil && begun.Sub(*c.probed.Load()) < bulkTimeout
 		if isIdle && c.ours == certificateOf(l.files.Client()) {
@@ -127,7 +128,7 @@ func (l *link) renew(ctx context.Context, p *peer, old *conn) *conn {
 	}
 	l.running.Go(func() {
 		end := time.Now().Add(callMax)
-		for pause(ctx, probeEvery) && old.http.InFlight() > 0 && time.Now().Before(end) {
+		for sleep.For(ctx, probeEvery) && old.http.InFlight() > 0 && time.Now().Before(end) {
 		}
 		_ = old.http.Close() // nothing uses it
 	})

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/hearsay-gossip/hearsay"
+	"github.com/hearsay-gossip/hearsay/internal/sleep"
 	"github.com/hearsay-gossip/hearsay/member"
 )
 
@@ -216,7 +217,7 @@ func (r *relay) answer(ctx context.Context, key callKey, letter []byte, busy boo
 		if ctx.Err() != nil || r.send(ctx, kindResponse, key, letter) == nil {
 			return
 		}
-		pause(ctx, resendPause)
+		sleep.For(ctx, resendPause)
 	}
 }
 

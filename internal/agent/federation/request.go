@@ -51,13 +51,3 @@ func timeoutOf(r *Request) time.Duration {
 
 // doer answers a request.
 type doer func(context.Context, Request) (*Response, error)
-
-// pause waits, and reports false if ctx ends first.
-func pause(ctx context.Context, d time.Duration) bool {
-	select {
-	case <-time.After(d):
-		return ctx.Err() == nil
-	case <-ctx.Done():
-		return false
-	}
-}

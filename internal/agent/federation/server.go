@@ -18,7 +18,6 @@ import (
 	"time"
 
 	"github.com/hearsay-gossip/hearsay/client/api"
-	"github.com/hearsay-gossip/hearsay/internal/agent/tlsfiles"
 )
 
 const (
@@ -36,14 +35,10 @@ const FeedPath = probePath + "/acl"
 
 // server answers the gateways of other datacenters.
 type server struct {
+	*GatewayConfig
 	own     string
-	remotes map[string]*Remote
-	ready   func() error
-	cutOff  func() bool
-	stale   func() string
 	log     *slog.Logger
 	source  string
-	files   *tlsfiles.Store
 	local   Local
 	http    http.Server
 	refused atomic.Uint64
@@ -54,10 +49,7 @@ type server struct {
 }
 
 func newServer(cfg *Config) *server {
-	s := &server{
-		own: cfg.Datacenter, remotes: cfg.Gateway.Remotes, ready: cfg.Gateway.Ready, cutOff: cfg.Gateway.CutOff, stale: cfg.Gateway.Stale,
-		files: cfg.Gateway.Files, log: cfg.Logger, source: rand.Text(),
-	}
+	s := &server{GatewayConfig: cfg.Gateway, own: cfg.Datacenter, log: cfg.Logger, source: rand.Text()}
 	s.http = http.Server{
 		Handler: s, ReadHeaderTimeout: probeTimeout, IdleTimeout: time.Minute, MaxHeaderBytes: 64 << 10,
 		HTTP2:    &http.HTTP2Config{MaxConcurrentStreams: streamsMax, SendPingTimeout: readTimeout, PingTimeout: readTimeout},
@@ -102,14 +94,14 @@ func (s *server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	rights := s.local.Rights(token)
 	if r.URL.Path == probePath {
 		setRights(w, &rights)
-		w.Header().Set(certHeader, certificateOf(s.files.Client()))
-		if s.cutOff() {
+		w.Header().Set(certHeader, certificateOf(s.Files.Client()))
+		if s.CutOff() {
 			w.Header().Set(cutOffHeader, "true")
 		}
-		if cause := s.stale(); cause != "" {
+		if cause := s.Stale(); cause != "" {
 			w.Header().Set(api.StaleHeader, cause)
 		}
-		if err := s.ready(); err != nil {
+		if err := s.Ready(); err != nil {
 			http.Error(w, "the agent is not loaded: "+err.Error(), http.StatusServiceUnavailable)
 		}
 		return
@@ -128,7 +120,7 @@ func (s *server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		s.local.Handler.ServeHTTP(out, inner)
 	} else {
 		s.local.Feed(out, inner)
-		if cause := s.stale(); cause != "" {
+		if cause := s.Stale(); cause != "" {
 			w.Header().Set(api.StaleHeader, cause)
 		}
 	}
@@ -146,7 +138,7 @@ func setRights(w http.ResponseWriter, r *Rights) {
 }
 
 func (s *server) admit(from string, r *http.Request) error {
-	remote := s.remotes[from]
+	remote := s.Remotes[from]
 	if remote == nil {
 		return errors.New("the caller's datacenter is not among its remotes")
 	}

@@ -5,12 +5,12 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/hearsay-gossip/hearsay/client/api"
 	"github.com/hearsay-gossip/hearsay/internal/hang"
 	"github.com/hearsay-gossip/hearsay/internal/loading"
+	"github.com/hearsay-gossip/hearsay/internal/plaintext"
 	"github.com/hearsay-gossip/hearsay/member"
 	"github.com/hearsay-gossip/hearsay/view"
 )
@@ -48,11 +48,7 @@ const (
 
 // listed returns some items in order, and how many more there are.
 func listed(items []string) string {
-	slices.Sort(items)
-	if more := len(items) - namesMax; more > 0 {
-		return fmt.Sprintf("%s and %d more", strings.Join(items[:namesMax], ", "), more)
-	}
-	return strings.Join(items, ", ")
+	return plaintext.Some(slices.Sorted(slices.Values(items)), namesMax)
 }
 
 func (s *Sight) names(ids []member.NodeID) string {
@@ -105,10 +101,7 @@ func partition(s *Sight) finding {
 }
 
 func membersMissing(s *Sight) finding {
-	if s.LostTogether > 0 || len(s.Freshness.Missing) == 0 {
-		return finding{}
-	}
-	return found("silent, and perhaps behind a partition: %s", s.names(s.Freshness.Missing))
+	return foundIf(s.LostTogether == 0 && len(s.Freshness.Missing) > 0, "silent, and perhaps behind a partition: %s", s.names(s.Freshness.Missing))
 }
 
 func membersDead(s *Sight) finding {

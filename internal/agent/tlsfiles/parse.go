@@ -162,16 +162,10 @@ func pick(data []byte, kind string) (found [][]byte, err error) {
 }
 
 // parseCertificates returns the certificates in a file, at least one.
-func parseCertificates(data []byte) (all []*x509.Certificate, err error) {
-	found, err := pick(data, kindCertificate)
-	for i, der := range found {
-		cert, err := x509.ParseCertificate(der)
-		if err != nil {
-			return nil, fmt.Errorf("certificate %d of %d: %w", i+1, len(found), err)
-		}
-		if !slices.ContainsFunc(all, cert.Equal) {
-			all = append(all, cert)
-		}
+func parseCertificates(data []byte) ([]*x509.Certificate, error) {
+	all, skipped, err := parseCAs(data)
+	if len(skipped) > 0 {
+		return nil, skipped[0]
 	}
 	return all, err
 }

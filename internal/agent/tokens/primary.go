@@ -19,6 +19,7 @@ import (
 	"github.com/hearsay-gossip/hearsay"
 	"github.com/hearsay-gossip/hearsay/internal/agent/acl"
 	"github.com/hearsay-gossip/hearsay/internal/agent/federation"
+	"github.com/hearsay-gossip/hearsay/internal/sleep"
 )
 
 // The gateways of the primary datacenter serve its policies, its tokens that are not local, and its
@@ -133,14 +134,7 @@ func (s *Store) CopyFrom(ctx context.Context, f *federation.Federation, primary 
 		}
 		problem, c.index = err.Error(), 0
 		f.NoteCopy(federation.Copy{Since: since, Problem: problem})
-		sleep(ctx, copyRetry)
-	}
-}
-
-func sleep(ctx context.Context, d time.Duration) {
-	select {
-	case <-time.After(d):
-	case <-ctx.Done():
+		sleep.For(ctx, copyRetry)
 	}
 }
 
@@ -154,7 +148,7 @@ func (c *copier) round(ctx context.Context) error {
 	}
 	puts, deletes := c.differences()
 	if turn := c.federation.Turn(c.primary); turn > 0 && len(puts)+len(deletes) > 0 {
-		sleep(ctx, time.Duration(turn)*copyTurn)
+		sleep.For(ctx, time.Duration(turn)*copyTurn)
 		if err := c.fetch(ctx, 0); err != nil { // the other gateway may have written something later
 			return err
 		}

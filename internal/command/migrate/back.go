@@ -1,6 +1,7 @@
 package migrate
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"maps"
@@ -89,10 +90,7 @@ func (r *round) worstChecks() map[string]api.AgentCheck {
 
 // returnService registers or renews a copy. Consul has the status was for it, or none.
 func (r *round) returnService(ctx context.Context, s *api.AgentService, worst api.AgentCheck, was string) (returned, error) {
-	status := "passing"
-	if worst.Status != "" {
-		status = worst.Status
-	}
+	status := cmp.Or(worst.Status, "passing")
 	c := returned{copyOf(s, backSource), r.returned[s.ID].reported}
 	if s.Weights.Passing == 0 { // Consul refuses that
 		c.registration.Weights, status = nil, "critical"

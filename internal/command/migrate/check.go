@@ -11,6 +11,7 @@ import (
 
 	"github.com/hearsay-gossip/hearsay/client/api"
 	"github.com/hearsay-gossip/hearsay/internal/agent/acl"
+	"github.com/hearsay-gossip/hearsay/internal/plaintext"
 	"github.com/hearsay-gossip/hearsay/member"
 )
 
@@ -90,11 +91,7 @@ const listedMax = 10
 
 // some lists the first names in alphabetical order, each once.
 func some(names []string) string {
-	names = slices.Compact(slices.Sorted(slices.Values(names)))
-	if more := len(names) - listedMax; more > 0 {
-		return fmt.Sprintf("%s and %d more", strings.Join(names[:listedMax], ", "), more)
-	}
-	return strings.Join(names, ", ")
+	return plaintext.Some(slices.Compact(slices.Sorted(slices.Values(names))), listedMax)
 }
 
 // addAny adds a finding if there are names: "what (2): a, b. Advice".

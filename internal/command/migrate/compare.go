@@ -56,22 +56,14 @@ func Compare(ctx context.Context, from *Consul, to *client.Client) (*Comparison,
 	return c, err
 }
 
-// instance is what counts of an instance.
-type instance struct {
-	Node    struct{ Node, Address string }
-	Service struct {
-		ID, Address string
-		Port        int
-		Tags        []string
-	}
-}
-
-func describe(node, nodeAddress, id, address string, port int, tags []string) string {
-	return fmt.Sprintf("%s on %s at %s [%s]", id, node, net.JoinHostPort(cmp.Or(address, nodeAddress), strconv.Itoa(port)), strings.Join(tags, ","))
+// describe returns what counts of an instance.
+func describe(i *api.ServiceEntry) string {
+	s := &i.Service
+	return fmt.Sprintf("%s on %s at %s [%s]", s.ID, i.Node.Node, net.JoinHostPort(cmp.Or(s.Address, i.Node.Address), strconv.Itoa(s.Port)), strings.Join(s.Tags, ","))
 }
 
 func (c *Comparison) service(ctx context.Context, from *Consul, to *client.Client, name string) error {
-	theirs, err := get[[]instance](ctx, from, "health/service/"+url.PathEscape(name)+"?passing")
+	theirs, err := get[[]api.ServiceEntry](ctx, from, "health/service/"+url.PathEscape(name)+"?passing")
 	if err != nil {
 		return err
 	}
@@ -83,11 +75,10 @@ func (c *Comparison) service(ctx context.Context, from *Consul, to *client.Clien
 	}
 	where := make(map[string]string)
 	for _, i := range theirs {
-		where[describe(i.Node.Node, i.Node.Address, i.Service.ID, i.Service.Address, i.Service.Port, i.Service.Tags)] = "Consul"
+		where[describe(&i)] = "Consul"
 	}
-	for n := range ours {
-		i := &ours[n]
-		switch text := describe(i.Node.Node, i.Node.Address, i.Service.ID, i.Service.Address, i.Service.Port, i.Service.Tags); {
+	for _, i := range ours {
+		switch text := describe(&i); {
 		case slices.ContainsFunc(i.Checks, func(k api.HealthCheck) bool { return k.Status != "passing" }):
 		case where[text] == "Consul":
 			c.Instances++

@@ -277,11 +277,7 @@ func (s *service) check() error {
 }
 
 // check is a check as Consul lists it.
-type check struct {
-	Node, CheckID, Name, Status, Notes, Output, ServiceID, Type string
-
-	Definition api.CheckDefinition
-}
+type check = api.HealthCheck
 
 // memberCheck is the check that Consul gives each node with an agent.
 const memberCheck = "serfHealth"

@@ -6,18 +6,12 @@ import (
 	"fmt"
 	"regexp"
 	"slices"
+
+	"github.com/hearsay-gossip/hearsay/client/api"
 )
 
 // Consul does not say who its clients are, and most hold a session only for moments, as RabbitMQ does while it
 // first starts. But they leave traces in the keys.
-
-// storedKey is a key as Consul lists it.
-type storedKey struct {
-	Key         string
-	Value       []byte
-	LockIndex   uint64 // how often it was acquired
-	ModifyIndex uint64 // of the last write; only the keys of one transaction share it
-}
 
 // casKeys matches the default keys of programs that use compare-and-set, which leaves no trace of its own.
 var casKeys = []struct {
@@ -29,7 +23,7 @@ var casKeys = []struct {
 }
 
 // casProgram returns the program that writes a key by compare-and-set, or "" if none is known to.
-func casProgram(k *storedKey) string {
+func casProgram(k *api.KVPair) string {
 	for _, known := range casKeys {
 		if known.key.MatchString(k.Key) {
 			return known.program
@@ -43,7 +37,7 @@ func casProgram(k *storedKey) string {
 
 // programs names the programs that would fail with hearsay, or need another setting.
 func (s *survey) programs(ctx context.Context) {
-	keys := look[[]storedKey](ctx, s, "kv/?recurse")
+	keys := look[[]api.KVPair](ctx, s, "kv/?recurse")
 	written := make(map[uint64]int)
 	for _, k := range keys {
 		written[k.ModifyIndex]++
@@ -51,11 +45,11 @@ func (s *survey) programs(ctx context.Context) {
 	var locked, compared, together []string
 	for _, k := range keys {
 		switch program := casProgram(&k); {
-		case k.LockIndex > 0:
+		case k.LockIndex > 0: // it has been acquired
 			locked = append(locked, fmt.Sprintf("%.60q", k.Key))
 		case program != "":
 			compared = append(compared, fmt.Sprintf("%.60q (%s)", k.Key, program))
-		case written[k.ModifyIndex] > 1:
+		case written[k.ModifyIndex] > 1: // only the keys of one transaction share it
 			together = append(together, fmt.Sprintf("%.60q", k.Key))
 		}
 	}

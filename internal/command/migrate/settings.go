@@ -14,6 +14,7 @@ import (
 	"github.com/pelletier/go-toml/v2"
 
 	"github.com/hearsay-gossip/hearsay"
+	"github.com/hearsay-gossip/hearsay/client/api"
 	"github.com/hearsay-gossip/hearsay/member"
 )
 
@@ -240,15 +241,10 @@ func hostsOf(addrs []string) (hosts []netip.Addr) {
 
 // seeds returns the addresses of some live members, servers first. They are the same on all hosts.
 func (s *survey) seeds(ctx context.Context) (seeds []string) {
-	type peer struct {
-		Name, Addr string
-		Status     int
-		Tags       struct{ Role string } // "consul" for a server, else "node"
-	}
 	const alive = 1
-	members := slices.DeleteFunc(look[[]peer](ctx, s, "agent/members"), func(p peer) bool { return p.Status != alive })
-	slices.SortFunc(members, func(a, b peer) int {
-		return cmp.Or(cmp.Compare(a.Tags.Role, b.Tags.Role), cmp.Compare(a.Name, b.Name))
+	members := slices.DeleteFunc(look[[]api.AgentMember](ctx, s, "agent/members"), func(p api.AgentMember) bool { return p.Status != alive })
+	slices.SortFunc(members, func(a, b api.AgentMember) int { // the role is "consul" for a server, else "node"
+		return cmp.Or(cmp.Compare(a.Tags["role"], b.Tags["role"]), cmp.Compare(a.Name, b.Name))
 	})
 	for _, p := range members[:min(len(members), seedsMax)] {
 		seeds = append(seeds, net.JoinHostPort(p.Addr, strconv.Itoa(hearsay.DefaultPort)))
