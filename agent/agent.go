@@ -269,7 +269,7 @@ func (a *Agent) serve(at listeners, token string) error {
 	if err != nil {
 		return err
 	}
-	proofFile, proof, err := a.newDiagnosisSecret()
+	proof, err := a.newDiagnosisSecret()
 	if err != nil {
 		return err
 	}
@@ -286,11 +286,10 @@ func (a *Agent) serve(at listeners, token string) error {
 		Catalog: a.catalog, SaveServices: a.disk.saveServices, Reload: a.onReload(), Log: a.log, Keys: keys,
 		ListLeft: a.cfg.ListLeft, Hosts: a.cfg.HTTPHosts, RequireToken: a.cfg.RequireToken, Pprof: a.cfg.Pprof, Demo: a.cfg.Demo,
 		Tokens: a.tokens, Audit: a.audit, ConnsPerClient: a.cfg.HTTPMaxConnsPerClient, WriteNetworks: writers,
-		Federation: a.federation, Queries: a.queries, Diagnose: a.doctor.Diagnose, DiagnosisFile: proofFile,
+		Federation: a.federation, Queries: a.queries, Diagnose: a.doctor.Diagnose, Proof: proof,
 		Freshness: a.node.Freshness, MaxStale: a.cfg.MaxStale, KVCopies: a.cfg.kvCopies(),
 	})
 	a.http.SetToken(token)
-	a.http.SetDiagnosisSecret(proof)
 	a.serveGateway()
 	for _, l := range at {
 		a.running.Go(func() {

@@ -30,11 +30,7 @@ func (s *Server) attend(next http.Handler) http.Handler {
 	}
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		for s.attempt(w, r, next) {
-			for name := range w.Header() {
-				if name != "Connection" { // see closeSpare
-					delete(w.Header(), name)
-				}
-			}
+			maps.DeleteFunc(w.Header(), func(name string, _ []string) bool { return name != "Connection" }) // see closeSpare
 			r = r.Clone(r.Context())
 			q := r.URL.Query()
 			q.Del("index")

@@ -98,17 +98,6 @@ func (st *standing) refusal(a acl.Access) error {
 	return refuse(http.StatusForbidden, api.ReasonPermission, "Permission denied: token "+st.Accessor+" lacks "+a.String())
 }
 
-// needMember is need for a member, by name or ID. Rules apply to its name.
-func (c *caller) needMember(level acl.Level, nameOrID string) error {
-	if c == nil {
-		return nil
-	}
-	if m, err := lookup(c.server.cfg.Node, nameOrID); err == nil {
-		nameOrID = m.Name
-	}
-	return c.need(acl.Node, level, nameOrID)
-}
-
 // needOwner needs write on a service, or on the node if there is no service.
 func (c *caller) needOwner(node, service string) error {
 	if service == "" {

@@ -25,7 +25,7 @@ type catalogue struct {
 	save             func(context.Context) error // waits until this agent's services are on disk; may be nil
 	synced           func() bool                 // see [Config]
 	begun            time.Time
-	changing         sync.Mutex // see useIf
+	changing         sync.Mutex // see apply
 	isSynced         atomic.Bool
 	saved            atomic.Uint64 // a revision of the catalogue that is on disk
 }
@@ -48,20 +48,15 @@ func (c *catalogue) ready() error {
 	return nil
 }
 
-// use calls a function with the catalogue, if there is one.
-func (c *catalogue) use(call func(*catalog.Catalog) error) error {
+// apply makes a change unless may refuses it. No other request comes between the two, so the change
+// hits the service that the decision was about.
+func (c *catalogue) apply(may, call func(*catalog.Catalog) error) error {
 	if c.Catalog == nil {
 		return errNoCatalogue
 	}
-	return call(c.Catalog)
-}
-
-// useIf is use for a change, which is made unless may refuses it. No other request comes between the
-// two, so the change hits the service that the decision was about.
-func (c *catalogue) useIf(may, call func(*catalog.Catalog) error) error {
 	c.changing.Lock()
 	defer c.changing.Unlock()
-	if err := c.use(may); err != nil {
+	if err := may(c.Catalog); err != nil {
 		return err
 	}
 	return call(c.Catalog)
@@ -71,7 +66,7 @@ func (c *catalogue) useIf(may, call func(*catalog.Catalog) error) error {
 // register only once, so a registration must survive if the agent is killed a moment later. So must
 // the report of a failure.
 func (c *catalogue) change(w http.ResponseWriter, r *http.Request, may, call func(*catalog.Catalog) error) error {
-	if err := c.useIf(may, call); err != nil {
+	if err := c.apply(may, call); err != nil {
 		return err
 	}
 	revision := c.Revision()

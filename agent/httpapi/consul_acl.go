@@ -363,12 +363,9 @@ func (h *consulACL) keepSecrets(w http.ResponseWriter, r *http.Request, secrets 
 
 // status says what each agent does with policies and tokens.
 func (h *consulACL) status(w http.ResponseWriter, r *http.Request) error {
-	q := r.URL.Query()
-	id := q.Get("revoked")
-	if id != "" {
-		if err := acl.CheckID("revoked", id); err != nil {
-			return err
-		}
+	id := r.URL.Query().Get("revoked")
+	if err := acl.CheckID("revoked", id); id != "" && err != nil {
+		return err
 	}
 	members, err := h.cfg.Tokens.Status(r.Context(), id)
 	return reply(w, listed(members), err)

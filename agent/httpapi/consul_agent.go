@@ -27,13 +27,13 @@ const consulVersion = "1.8.0"
 // self describes the agent. Each field is an object, since clients decode them into one type.
 func (h *consulAgent) self(w http.ResponseWriter, _ *http.Request) error {
 	info, self := h.agent.Describe(), h.node.Self()
-	zone := datacenterOf(h.node, &self)
+	zone := h.datacenterOf(&self)
 	out := api.AgentSelf{
 		Config: api.AgentConfig{
 			Datacenter: zone, PrimaryDatacenter: zone, NodeName: self.Name, NodeID: catalog.UUIDOf(self.ID),
 			Revision: info.Build.Revision, Version: consulVersion, HearsayVersion: info.Build.Version, BuildDate: info.Build.Date,
 		},
-		Member:      agentMemberOf(h.node, &self),
+		Member:      h.agentMemberOf(&self),
 		Meta:        map[string]string{},
 		Stats:       h.stats(&info),
 		DebugConfig: map[string]any{"ConnectEnabled": false, "GRPCPort": -1}, // Nomad warns every 15 s without these
@@ -82,7 +82,7 @@ func (h *consulAgent) members(w http.ResponseWriter, r *http.Request) error {
 		return cmp.Or(strings.Compare(a.Name, b.Name), cmp.Compare(a.Standing, b.Standing))
 	})
 	members = slices.CompactFunc(members, func(a, b hearsay.Member) bool { return a.Name == b.Name })
-	out, err := matching(q, shapes(seen(members, callerOf(r).seesMember), func(m *hearsay.Member) api.AgentMember { return agentMemberOf(h.node, m) }))
+	out, err := matching(q, shapes(seen(members, callerOf(r).seesMember), h.agentMemberOf))
 	if err != nil {
 		return err
 	}
@@ -92,14 +92,14 @@ func (h *consulAgent) members(w http.ResponseWriter, r *http.Request) error {
 // agentStates are Consul's numbers for states. It shows suspects as alive.
 var agentStates = map[member.State]int{member.Alive: 1, member.Suspect: 1, member.Left: 3, member.Dead: 4}
 
-func agentMemberOf(node Node, m *hearsay.Member) api.AgentMember {
+func (b *backend) agentMemberOf(m *hearsay.Member) api.AgentMember {
 	state := m.State
 	if m.Abandoned { // nobody is left to confirm its death
 		state = member.Dead
 	}
 	return api.AgentMember{
 		Name: m.Name, Addr: m.Addr.Addr().String(), Port: m.Addr.Port(), Status: agentStates[state],
-		Tags: map[string]string{"id": catalog.UUIDOf(m.ID), "dc": datacenterOf(node, m), "role": "node", "segment": "", "build": consulVersion + ":hearsay", "vsn": "2"},
+		Tags: map[string]string{"id": catalog.UUIDOf(m.ID), "dc": b.datacenterOf(m), "role": "node", "segment": "", "build": consulVersion + ":hearsay", "vsn": "2"},
 	}
 }
 
@@ -157,10 +157,7 @@ func (h *consulAgent) join(_ http.ResponseWriter, r *http.Request) error {
 }
 
 func (h *consulAgent) leave(_ http.ResponseWriter, r *http.Request) error {
-	// The graceful leave goes on even if the client disconnects.
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(r.Context()), leaveTimeout)
-	defer cancel()
-	_, err := h.agent.Leave(ctx)
+	_, err := h.leaveCluster(r)
 	return err
 }
 
@@ -173,4 +170,11 @@ func (h *consulAgent) reload(w http.ResponseWriter, _ *http.Request) error {
 		return refuse(http.StatusInternalServerError, api.ReasonInternal, err.Error())
 	}
 	return nil
+}
+
+// leaveCluster makes a graceful leave, which goes on even if the client disconnects.
+func (b *backend) leaveCluster(r *http.Request) (api.LeaveReport, error) {
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(r.Context()), leaveTimeout)
+	defer cancel()
+	return b.agent.Leave(ctx)
 }

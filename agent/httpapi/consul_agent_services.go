@@ -89,7 +89,7 @@ func (h *consulAgentServices) one(w http.ResponseWriter, r *http.Request) error 
 			return err
 		}
 		out := serviceShape(of.Service)
-		out.Datacenter = datacenterNames(h.node)[0]
+		out.Datacenter = h.datacenterNames()[0]
 		out.ContentHash = hashOf(&out)
 		if out.ContentHash == known && ctx.Err() == nil {
 			h.catalogue.Wait(ctx, topic, index)

@@ -148,7 +148,7 @@ func (h *consulCatalog) servicesOf(v *catalog.NodeView) []*catalog.Service {
 }
 
 func (h *consulCatalog) datacenters(w http.ResponseWriter, _ *http.Request) error {
-	return ok(w, datacenterNames(h.node))
+	return ok(w, h.datacenterNames())
 }
 
 // register adds a node that runs no agent, or adds services and checks to such a node. On a member it
@@ -176,11 +176,14 @@ func (h *consulCatalog) register(w http.ResponseWriter, r *http.Request) error {
 
 // change makes a change of nodes without an agent in a datacenter, and confirms it.
 func (h *consulCatalog) change(w http.ResponseWriter, r *http.Request, dc string, call func(*catalog.Catalog) error) error {
-	if err := checkZone(h.node, dc); err != nil {
+	if err := h.checkZone(dc); err != nil {
 		return err
 	}
 	h.awaitFacts(r.Context()) // a registration skips what is there already, and only keys that this agent has are deleted
-	if err := h.catalogue.use(call); err != nil {
+	if h.cfg.Catalog == nil {
+		return errNoCatalogue
+	}
+	if err := call(h.cfg.Catalog); err != nil {
 		return err
 	}
 	h.confirm(w, r)

@@ -37,23 +37,23 @@ type places struct {
 
 // current returns the coordinates, ordered by zone and name. The index grows each time the cache is
 // refreshed, also across restarts.
-func (p *places) current(node Node) (areas []api.CoordinateArea, index uint64, until time.Time) {
+func (p *places) current(b *backend) (areas []api.CoordinateArea, index uint64, until time.Time) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if now := time.Now(); !now.Before(p.until) {
 		p.until = now.Add(placesAge)
 		p.index = max(p.index+1, uint64(now.Unix()))
-		p.areas = areasOf(node)
+		p.areas = b.areasOf()
 	}
 	return p.areas, p.index, p.until
 }
 
-func areasOf(node Node) []api.CoordinateArea {
-	all := node.Coordinates()
+func (b *backend) areasOf() []api.CoordinateArea {
+	all := b.node.Coordinates()
 	byZone := make(map[string][]api.CoordinateEntry)
-	for _, m := range node.Members() {
+	for _, m := range b.node.Members() {
 		if at, known := all[m.ID]; known {
-			zone := datacenterOf(node, &m)
+			zone := b.datacenterOf(&m)
 			byZone[zone] = append(byZone[zone], api.CoordinateEntry{Node: m.Name, Coord: placeOf(&at)})
 		}
 	}
@@ -123,9 +123,9 @@ func (h *consulCoordinates) await(w http.ResponseWriter, r *http.Request) ([]api
 	}
 	ctx, cancel := context.WithTimeout(r.Context(), wait)
 	defer cancel()
-	areas, index, until := h.places.current(h.node)
+	areas, index, until := h.places.current(h.backend)
 	for index == known && sleep.For(ctx, time.Until(until)) {
-		areas, index, until = h.places.current(h.node)
+		areas, index, until = h.places.current(h.backend)
 	}
 	setIndex(w, index)
 	return seenAreas(callerOf(r), areas), nil

@@ -83,7 +83,7 @@ func (h *consulEvents) filtersOf(q url.Values) (filters []hearsay.Filter, err er
 	}
 	byService, byTag := q.Get("service") != "", q.Get("tag") != ""
 	dc := q.Get("dc")
-	byZone := isPartOfCluster(h.node, dc)
+	byZone := h.isPartOfCluster(dc)
 	chosen := make(map[string]bool)
 	switch patterns, possible := patternsOf(q.Get("node")); {
 	case byTag && !byService:
@@ -105,7 +105,7 @@ func (h *consulEvents) filtersOf(q url.Values) (filters []hearsay.Filter, err er
 	}
 	if byZone {
 		for _, m := range h.node.Members() {
-			if m.Live() && datacenterOf(h.node, &m) != dc {
+			if m.Live() && h.datacenterOf(&m) != dc {
 				delete(chosen, m.Name)
 			}
 		}

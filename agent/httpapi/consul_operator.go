@@ -3,18 +3,14 @@ package httpapi
 import (
 	"net/http"
 
+	"github.com/hearsay-gossip/hearsay"
 	"github.com/hearsay-gossip/hearsay/client/api"
 )
 
 // keyring lists the fingerprints of the ring keys. No endpoint returns a key.
 func (h *consulCluster) keyring(w http.ResponseWriter, _ *http.Request) error {
-	live := 0
-	for _, m := range h.node.Members() {
-		if m.Live() {
-			live++
-		}
-	}
-	ring := api.Keyring{Datacenter: datacenterNames(h.node)[0], Messages: map[string]string{}, Keys: map[string]int{}, PrimaryKeys: map[string]int{}, NumNodes: live}
+	live := len(seen(h.node.Members(), func(m hearsay.Member) bool { return m.Live() }))
+	ring := api.Keyring{Datacenter: h.datacenterNames()[0], Messages: map[string]string{}, Keys: map[string]int{}, PrimaryKeys: map[string]int{}, NumNodes: live}
 	if h.cfg.Keys != nil {
 		for _, m := range h.cfg.Keys.Status().Members {
 			for i, id := range m.Keys {

@@ -88,21 +88,16 @@ func (a *ask) wants(i *catalog.Instance) bool {
 // sortNear orders items by the estimated round trip between their nodes and the one that ?near=
 // names. If the named node is unknown, the order stays.
 func sortNear[T any](node Node, near string, items []T, nodeOf func(*T) member.NodeID) {
-	from, known := nearNode(node, near)
+	if near == "" {
+		return
+	}
+	from, known := node.Self(), true
+	if near != "_agent" {
+		from, known = memberNamed(node, near)
+	}
 	if known {
-		storedquery.SortByDistance(node, from, items, nodeOf)
+		storedquery.SortByDistance(node, from.ID, items, nodeOf)
 	}
-}
-
-func nearNode(node Node, near string) (member.NodeID, bool) {
-	switch near {
-	case "":
-		return member.NodeID{}, false
-	case "_agent":
-		return node.Self().ID, true
-	}
-	m, found := memberNamed(node, near)
-	return m.ID, found
 }
 
 // Bounds of the wait of a blocking read, as in Consul.

@@ -42,5 +42,5 @@ func (h *consulQueries) execute(w http.ResponseWriter, r *http.Request) error {
 	setIndex(w, index)
 	h.catalogue.doubts(w, held)
 	noteFound(w, len(found) > 0)
-	return ok(w, api.QueryResult{Service: name, Nodes: shapes(found, entryShape), Datacenter: datacenterNames(h.node)[0]})
+	return ok(w, api.QueryResult{Service: name, Nodes: shapes(found, entryShape), Datacenter: h.datacenterNames()[0]})
 }

@@ -3,6 +3,8 @@ package httpapi
 import (
 	"net/http"
 	"slices"
+
+	"github.com/hearsay-gossip/hearsay"
 )
 
 // consulCluster serves what Consul's servers say about their cluster. Here all members are servers.
@@ -11,12 +13,8 @@ type consulCluster struct{ *backend }
 // peers lists the addresses of all live members, since each of them is what Consul calls a
 // server. It needs no token, as at Consul, but then shows only this agent.
 func (h *consulCluster) peers(w http.ResponseWriter, r *http.Request) error {
-	peers := []string{}
-	for _, m := range h.node.Members() {
-		if m.Live() && (m.Self || callerOf(r).seesMember(m)) {
-			peers = append(peers, m.Addr.String())
-		}
-	}
+	shown := seen(h.node.Members(), func(m hearsay.Member) bool { return m.Live() && (m.Self || callerOf(r).seesMember(m)) })
+	peers := shapes(shown, func(m *hearsay.Member) string { return m.Addr.String() })
 	slices.Sort(peers)
 	return ok(w, peers)
 }

@@ -5,6 +5,7 @@ import (
 	"cmp"
 	"errors"
 	"io"
+	"maps"
 	"net/http"
 	"net/url"
 	"slices"
@@ -18,34 +19,28 @@ import (
 	"github.com/hearsay-gossip/hearsay/internal/agent/storedquery"
 )
 
-// federated is a node whose cluster is one datacenter. Without it, zones are reported as datacenters.
-type federated struct {
-	Node
-	federation *federation.Federation
-}
-
-// datacenterOf returns the datacenter in which a member is reported.
-func datacenterOf(node Node, m *hearsay.Member) string {
-	if f, is := node.(federated); is {
-		return f.federation.Datacenter()
+// datacenterOf returns the datacenter in which a member is reported. Without a federation that is its zone.
+func (b *backend) datacenterOf(m *hearsay.Member) string {
+	if b.cfg.Federation != nil {
+		return b.cfg.Federation.Datacenter()
 	}
 	return cmp.Or(m.Zone, plainZone)
 }
 
 // datacenterNames returns all datacenters, this agent's first, then by round trip.
-func datacenterNames(node Node) []string {
-	if f, is := node.(federated); is {
-		return f.federation.Datacenters()
+func (b *backend) datacenterNames() []string {
+	if b.cfg.Federation != nil {
+		return b.cfg.Federation.Datacenters()
 	}
-	return storedquery.Zones(node)
+	return storedquery.Zones(b.node)
 }
 
 // checkZone refuses a datacenter that is unknown.
-func checkZone(node Node, dc string) error {
-	if dc == "" || slices.Contains(datacenterNames(node), dc) {
+func (b *backend) checkZone(dc string) error {
+	if dc == "" || slices.Contains(b.datacenterNames(), dc) {
 		return nil
 	}
-	if _, is := node.(federated); is {
+	if b.cfg.Federation != nil {
 		return noPath(dc, "no gateway has a link to it")
 	}
 	return noPath(dc, "no member has this zone")
@@ -101,7 +96,7 @@ func (s *Server) forward(next http.Handler) http.Handler {
 				writePlainError(w, err)
 			}
 		default:
-			writeError(w, cmp.Or(checkZone(s.cfg.Node, dc), errWholeCluster))
+			writeError(w, cmp.Or(s.checkZone(dc), errWholeCluster))
 		}
 	})
 }
@@ -142,9 +137,7 @@ func (s *Server) sendTo(dc string, w http.ResponseWriter, r *http.Request) error
 		return err
 	}
 	h := w.Header()
-	for name, values := range resp.Header {
-		h[name] = slices.Clone(values)
-	}
+	maps.Copy(h, resp.Header.Clone())
 	if path, _, _ := strings.Cut(h.Get("Location"), "?"); path != "" {
 		h.Set("Location", path+"?"+r.URL.RawQuery)
 	}

@@ -7,16 +7,13 @@ import (
 	"github.com/hearsay-gossip/hearsay/client/api"
 )
 
-// diagnosisKey marks the context of a request that has shown the secret of [Config].DiagnosisFile.
+// diagnosisKey marks the context of a request that has shown the secret of [Config].Proof.
 type diagnosisKey struct{}
 
 // diagnosisAccessor stands for such a request in the audit log.
 const diagnosisAccessor = "diagnosis"
 
 func diagnoses(r *http.Request) bool { return r.Context().Value(diagnosisKey{}) != nil }
-
-// SetDiagnosisSecret sets what [Config].DiagnosisFile contains.
-func (s *Server) SetDiagnosisSecret(secret string) { s.diagnosis.set(secret) }
 
 // admitDiagnosis lets a client on this host prove that it can read the data directory; see
 // [api.DiagnosisHeader]. The header is ignored where it would make no difference.
@@ -28,7 +25,7 @@ func (s *Server) admitDiagnosis(next http.Handler) http.Handler {
 		case s.diagnosis.matches(proof):
 			next.ServeHTTP(w, r.WithContext(context.WithValue(r.Context(), diagnosisKey{}, true)))
 		default:
-			w.Header().Set(api.DiagnosisHeader, s.cfg.DiagnosisFile)
+			w.Header().Set(api.DiagnosisHeader, s.cfg.Proof.File)
 			w.WriteHeader(http.StatusUnauthorized)
 		}
 	})

@@ -40,12 +40,9 @@ func targetOf(i *catalog.Instance) api.TargetGroup {
 		"address": n.Address, "node": n.Name, "tags": "," + strings.Join(s.Tags, ",") + ",", "service": s.Name, "service_id": s.ID,
 		"service_address": s.Address, "service_port": strconv.Itoa(s.Port), "health": string(i.Status), "dc": n.Datacenter,
 	}
-	for _, more := range []struct {
-		prefix string
-		from   map[string]string
-	}{{"metadata_", n.Meta}, {"service_metadata_", s.Meta}, {"tagged_address_", n.Tagged}} {
-		for key, value := range more.from {
-			labels[more.prefix+labelName(key)] = value
+	for prefix, more := range map[string]map[string]string{"metadata_": n.Meta, "service_metadata_": s.Meta, "tagged_address_": n.Tagged} {
+		for key, value := range more {
+			labels[prefix+labelName(key)] = value
 		}
 	}
 	out := api.TargetGroup{Targets: []string{net.JoinHostPort(i.Address(), strconv.Itoa(s.Port))}, Labels: make(map[string]string, len(labels))}

@@ -26,17 +26,11 @@ func (h *hearsayMembers) list(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return err
 	}
-	out := membersOf(seen(chosen, callerOf(r).seesMember))
 	var versions map[member.NodeID]string
 	if h.cfg.Catalog != nil {
 		versions = h.cfg.Catalog.Versions()
 	}
-	for i := range out {
-		if id, err := member.ParseNodeID(out[i].ID); err == nil {
-			out[i].Version = versions[id]
-		}
-	}
-	return ok(w, out)
+	return ok(w, membersOf(seen(chosen, callerOf(r).seesMember), versions))
 }
 
 // heldHeader says how many of the members in an answer are dead, and listed since too many failed
@@ -54,7 +48,7 @@ func (h *hearsayMembers) discovery(w http.ResponseWriter, r *http.Request) error
 			found = append(found, m)
 		}
 	}
-	out.Members = membersOf(found)
+	out.Members = membersOf(found, nil)
 	noteFound(w, len(found) > 0)
 	if out.Held > 0 {
 		w.Header().Set(heldHeader, strconv.Itoa(out.Held))
@@ -62,9 +56,12 @@ func (h *hearsayMembers) discovery(w http.ResponseWriter, r *http.Request) error
 	return ok(w, out)
 }
 
-// membersOf returns members ordered by name, then ID.
-func membersOf(all []hearsay.Member) []api.Member {
+// membersOf returns members ordered by name, then ID, with the versions of their agents.
+func membersOf(all []hearsay.Member, versions map[member.NodeID]string) []api.Member {
 	out := shapes(all, memberOf)
+	for i := range all {
+		out[i].Version = versions[all[i].ID]
+	}
 	slices.SortFunc(out, func(a, b api.Member) int {
 		return cmp.Or(strings.Compare(a.Name, b.Name), strings.Compare(a.ID, b.ID))
 	})
@@ -109,20 +106,14 @@ func (h *hearsayMembers) join(w http.ResponseWriter, r *http.Request, req api.Jo
 	ctx, cancel := context.WithTimeout(r.Context(), joinTimeout)
 	defer cancel()
 	contacts, err := h.node.Join(ctx, req.Addrs...)
-	if err != nil {
-		if errors.Is(err, hearsay.ErrClosed) || errors.Is(err, hearsay.ErrLeft) {
-			return err
-		}
-		return refuse(http.StatusBadGateway, api.ReasonUnreachable, err.Error())
+	if err != nil && !errors.Is(err, hearsay.ErrClosed) && !errors.Is(err, hearsay.ErrLeft) {
+		err = refuse(http.StatusBadGateway, api.ReasonUnreachable, err.Error())
 	}
-	return ok(w, api.JoinReport{Contacts: contacts})
+	return reply(w, api.JoinReport{Contacts: contacts}, err)
 }
 
 func (h *hearsayMembers) leave(w http.ResponseWriter, r *http.Request, _ struct{}) error {
-	// The goodbye goes on even if the client disconnects.
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(r.Context()), leaveTimeout)
-	defer cancel()
-	report, err := h.agent.Leave(ctx)
+	report, err := h.leaveCluster(r)
 	return reply(w, report, err)
 }
 

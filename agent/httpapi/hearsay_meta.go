@@ -52,9 +52,7 @@ func isOurs(key string) bool {
 	return catalog.OwnsKey(key) || key == rotation.MetaKey || key == loading.Key || key == problem.Key || key == problem.KeyFileKey
 }
 
-func refuseOurs() error {
-	return refuse(http.StatusBadRequest, api.ReasonBadKey, "this key is reserved for the agent")
-}
+var errOurs = refuse(http.StatusBadRequest, api.ReasonBadKey, "this key is reserved for the agent")
 
 func (h *hearsayMeta) value(w http.ResponseWriter, r *http.Request) error {
 	key := r.PathValue("key")
@@ -86,7 +84,7 @@ func (h *hearsayMeta) set(w http.ResponseWriter, r *http.Request) error {
 		return badRequest("value: missing")
 	}
 	if isOurs(r.PathValue("key")) {
-		return refuseOurs()
+		return errOurs
 	}
 	report, err := h.agent.SetMeta(r.Context(), r.PathValue("key"), req.Value)
 	return reply(w, report, err)
@@ -97,7 +95,7 @@ func (h *hearsayMeta) delete(w http.ResponseWriter, r *http.Request) error {
 		return err
 	}
 	if isOurs(r.PathValue("key")) {
-		return refuseOurs()
+		return errOurs
 	}
 	report, err := h.agent.DeleteMeta(r.Context(), r.PathValue("key"))
 	return reply(w, report, err)

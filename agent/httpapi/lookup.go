@@ -29,14 +29,7 @@ func lookup(node Node, nameOrID string) (hearsay.Member, error) {
 	if m, found := memberNamed(node, nameOrID); found {
 		return m, nil
 	}
-	var found []hearsay.Member
-	if start := strings.ToLower(nameOrID); len(start) >= prefixMin {
-		for _, m := range node.Members() {
-			if strings.HasPrefix(m.ID.String(), start) {
-				found = append(found, m)
-			}
-		}
-	}
+	found := seen(node.Members(), func(m hearsay.Member) bool { return beginsID(nameOrID, &m) })
 	switch len(found) {
 	case 0:
 		return hearsay.Member{}, refuse(http.StatusNotFound, api.ReasonUnknownMember,
@@ -119,27 +112,17 @@ func (b *backend) choose(q url.Values) ([]hearsay.Member, error) {
 		return nil, err
 	}
 	all, _ := b.listedMembers()
-	ids := idsOf(f.Names)
 	return seen(all, func(m hearsay.Member) bool {
 		inState := len(states) == 0 || slices.Contains(states, m.State.String())
 		inZone := f.Zone == "" || glob.Match(f.Zone, m.Zone) // unlike metadata, it is known for dead members too
-		isNamed := glob.Allows(f.Names, m.Name) || begins(m.ID.String(), ids)
+		isNamed := glob.Allows(f.Names, m.Name) || slices.ContainsFunc(f.Names, func(name string) bool { return beginsID(name, &m) })
 		return inState && inZone && isNamed && isTagged(b.node, m.ID, f.Tags)
 	}), nil
 }
 
-// idsOf returns the names that may be IDs, or beginnings of IDs.
-func idsOf(names []string) (ids []string) {
-	for _, name := range names {
-		if len(name) >= prefixMin && !strings.Contains(name, "*") {
-			ids = append(ids, strings.ToLower(name))
-		}
-	}
-	return ids
-}
-
-func begins(id string, starts []string) bool {
-	return slices.ContainsFunc(starts, func(start string) bool { return strings.HasPrefix(id, start) })
+// beginsID reports whether a text is the ID of a member, or enough of its beginning.
+func beginsID(text string, m *hearsay.Member) bool {
+	return len(text) >= prefixMin && strings.HasPrefix(m.ID.String(), strings.ToLower(text))
 }
 
 var stateNames = []string{member.Alive.String(), member.Suspect.String(), member.Dead.String(), member.Left.String()}

@@ -63,11 +63,15 @@ func onPath(resource acl.Resource, level acl.Level, value string) permission {
 	return permission{aboutOf(resource, level), func(c *caller, r *http.Request) error { return c.need(resource, level, r.PathValue(value)) }}
 }
 
-// onMembers needs node:read on the members that the path names in each of {values}.
+// onMembers needs node:read on the members that the path names in each of {values}, by name or ID. Rules apply to the name.
 func onMembers(values ...string) permission {
 	return permission{aboutOf(acl.Node, acl.Read), func(c *caller, r *http.Request) error {
 		for _, value := range values {
-			if err := c.needMember(acl.Read, r.PathValue(value)); err != nil {
+			name := r.PathValue(value)
+			if m, err := lookup(c.server.node, name); err == nil {
+				name = m.Name
+			}
+			if err := c.need(acl.Node, acl.Read, name); err != nil {
 				return err
 			}
 		}

@@ -142,7 +142,7 @@ func mayRegisterNode(who *caller, c *catalog.Catalog, e *catalog.External) error
 		e.Node.Address = ""
 	}
 	var errs []error
-	if n.changedBy(&e.Node, datacenterOf(who.server.cfg.Node, new(who.server.cfg.Node.Self()))) {
+	if n.changedBy(&e.Node, who.server.datacenterOf(new(who.server.cfg.Node.Self()))) {
 		errs = append(errs, who.need(acl.Node, acl.Write, n.name))
 	} else if !who.has(acl.Access{Resource: acl.Node, Level: acl.Write, Name: n.name}) {
 		e.Node.Address = ""

@@ -17,7 +17,7 @@ import (
 // read, overwrite or delete what belongs to others.
 
 // placeKind is a way in which Consul divides its data, and hearsay does not. Datacenters are the one way
-// that both have: see [checkDatacenter].
+// that both have: see [backend.checkDatacenter].
 type placeKind struct {
 	params, fields []string // its names in a query, and in lower case in a body
 	header         string
@@ -69,9 +69,9 @@ func isPlace(param string) bool {
 
 // checkPlaces refuses a request for this datacenter that names a place where it cannot be served. Clients send the
 // same names with all requests. So, as in Consul, an endpoint ignores a kind of place that does not divide its data.
-func checkPlaces(node Node, e *endpoint, r *http.Request, q url.Values) error {
+func (b *backend) checkPlaces(e *endpoint, r *http.Request, q url.Values) error {
 	path := r.URL.Path
-	place, datacenter := checkPlace(q, r.Header), checkDatacenter(node, path, q.Get("dc"))
+	place, datacenter := checkPlace(q, r.Header), b.checkDatacenter(path, q.Get("dc"))
 	switch {
 	case strings.HasPrefix(path, api.Prefix): // hearsay's own endpoints ignore none
 		return cmp.Or(place, datacenter, wanPool.checkQuery(q), segmentPool.checkQuery(q))
@@ -101,11 +101,11 @@ func checkPlace(q url.Values, header http.Header) error {
 // checkDatacenter refuses a datacenter that does not exist. Consul's endpoints honour any other one: a zone
 // has its own nodes, and shares the rest with all zones. hearsay's endpoints are about the whole
 // cluster, and refuse the name of a part of it.
-func checkDatacenter(node Node, path, dc string) error {
-	if err := checkZone(node, dc); err != nil || dc == "" || isConsul(path) {
+func (b *backend) checkDatacenter(path, dc string) error {
+	if err := b.checkZone(dc); err != nil || dc == "" || isConsul(path) {
 		return err
 	}
-	if isPartOfCluster(node, dc) {
+	if b.isPartOfCluster(dc) {
 		return errWholeCluster
 	}
 	return nil
@@ -114,8 +114,8 @@ func checkDatacenter(node Node, path, dc string) error {
 var errWholeCluster = badRequest("dc: this endpoint serves only the agent's own cluster, with all its zones")
 
 // isPartOfCluster reports whether a datacenter leaves out some members. The empty name stands for all.
-func isPartOfCluster(node Node, dc string) bool {
-	return dc != "" && slices.ContainsFunc(node.Members(), func(m hearsay.Member) bool { return datacenterOf(node, &m) != dc })
+func (b *backend) isPartOfCluster(dc string) bool {
+	return dc != "" && slices.ContainsFunc(b.node.Members(), func(m hearsay.Member) bool { return b.datacenterOf(&m) != dc })
 }
 
 // withShortDatacenter returns a query in which ?datacenter= is spelled ?dc=, as all handlers read it.

@@ -1,6 +1,7 @@
 package httpapi
 
 import (
+	"cmp"
 	"crypto/sha256"
 	"encoding/hex"
 	"net/http"
@@ -84,10 +85,7 @@ func (s *Server) ForwardedRights(secret string) federation.Rights {
 		return federation.Rights{Revision: "off", View: "all"}
 	}
 	out := federation.Rights{Revision: s.cfg.Tokens.Revision()}
-	if secret == "" {
-		secret = acl.AnonymousSecret
-	}
-	grant, err := s.cfg.Tokens.Resolve(secret)
+	grant, err := s.cfg.Tokens.Resolve(cmp.Or(secret, acl.AnonymousSecret))
 	switch {
 	case !s.cfg.Tokens.Enforces(): // the audit log must see each token
 	case err != nil, grant.Accessor == acl.ManagementToken: // a file changes that without a revision

@@ -3,6 +3,7 @@ package httpapi
 import (
 	"crypto/sha256"
 	"crypto/subtle"
+	"maps"
 	"net"
 	"net/http"
 	"net/netip"
@@ -32,10 +33,7 @@ func (s *Server) protect(next http.Handler) http.Handler {
 		return nil
 	}))
 	return refusing(func(w http.ResponseWriter, r *http.Request) error {
-		h := w.Header()
-		for name, value := range guardHeaders {
-			h[name] = value
-		}
+		maps.Copy(w.Header(), guardHeaders)
 		if !s.hostAllowed(r) {
 			return refuse(http.StatusMisdirectedRequest, api.ReasonHost,
 				"this host does not have the name "+quote(r.Host)+"; if it should, add the name to http-hosts")

@@ -95,11 +95,10 @@ func (s *Server) route(w http.ResponseWriter, r *http.Request) {
 		s.mux.ServeHTTP(w, r)
 		return
 	}
-	verdict := statusOnly{header: w.Header(), status: http.StatusOK}
-	plain.ServeHTTP(&verdict, r) // sets Allow
+	plain.ServeHTTP(&gate{w, headersOnly{}}, r) // sets Allow if the path has other methods
 	err := refuse(http.StatusNotFound, api.ReasonNotFound, "no such endpoint: "+r.URL.Path)
-	if verdict.status == http.StatusMethodNotAllowed {
-		err = refuse(verdict.status, api.ReasonMethod, r.Method+" is not allowed here; allowed: "+w.Header().Get("Allow"))
+	if allowed := w.Header().Get("Allow"); allowed != "" {
+		err = refuse(http.StatusMethodNotAllowed, api.ReasonMethod, r.Method+" is not allowed here; allowed: "+allowed)
 	}
 	writeError(w, err)
 }
@@ -116,21 +115,16 @@ func (s *Server) handle(e *endpoint, w http.ResponseWriter, r *http.Request) err
 		}
 	}
 	q := r.URL.Query()
-	if err := checkPlaces(s.cfg.Node, e, r, q); err != nil {
+	if err := s.checkPlaces(e, r, q); err != nil {
 		return err
 	}
 	return s.vouch(e.from, e.serve, w, r, q)
 }
 
-// statusOnly keeps the headers and status of an answer, and drops its text.
-type statusOnly struct {
-	header http.Header
-	status int
-}
+// headersOnly is a [gatekeeper] that drops the status and the text of an answer.
+type headersOnly struct{}
 
-func (s *statusOnly) Header() http.Header         { return s.header }
-func (s *statusOnly) WriteHeader(status int)      { s.status = status }
-func (s *statusOnly) Write(b []byte) (int, error) { return len(b), nil }
+func (headersOnly) begin(int) error { return http.ErrBodyNotAllowed }
 
 // endpoint is a method on a path, with what the OpenAPI document says of it.
 type endpoint struct {

@@ -20,6 +20,7 @@ import (
 	"github.com/hearsay-gossip/hearsay/agent/recent"
 	"github.com/hearsay-gossip/hearsay/client/api"
 	"github.com/hearsay-gossip/hearsay/internal/agent/audit"
+	"github.com/hearsay-gossip/hearsay/internal/agent/doctor"
 	"github.com/hearsay-gossip/hearsay/internal/agent/federation"
 	"github.com/hearsay-gossip/hearsay/internal/agent/storedquery"
 	"github.com/hearsay-gossip/hearsay/internal/agent/tokens"
@@ -142,8 +143,8 @@ type Config struct {
 	Reload func() error
 	// Diagnose makes the trials of hearsay doctor. It may be nil.
 	Diagnose func(context.Context) (api.Diagnosis, error)
-	// DiagnosisFile is the absolute path of the file for [api.DiagnosisHeader]; see [Server.SetDiagnosisSecret].
-	DiagnosisFile string
+	// Proof is for [api.DiagnosisHeader]. The agent sets it; applications do not need it.
+	Proof doctor.Proof
 	// Log is where the log of the agent can be followed, or nil.
 	Log *logtail.Tail
 	// Keys replaces the ring keys of the cluster; nil: traffic is plaintext.
@@ -198,9 +199,6 @@ type Server struct {
 
 // New returns a server that has no token.
 func New(cfg Config) *Server {
-	if cfg.Federation != nil {
-		cfg.Node = federated{cfg.Node, cfg.Federation}
-	}
 	if cfg.Queries == nil && cfg.Catalog != nil {
 		cfg.Queries = storedquery.New(storedquery.Config{Node: cfg.Node, Catalog: cfg.Catalog.Reader, Logger: cfg.Logger, Federation: cfg.Federation})
 	}
@@ -216,6 +214,7 @@ func New(cfg Config) *Server {
 	for _, h := range itemsOf(cfg.Hosts) {
 		s.hosts[canonicalHost(h)] = true
 	}
+	s.diagnosis.set(cfg.Proof.Secret)
 	s.routes()
 	ctx, cancel := context.WithCancel(context.Background())
 	s.cancel = cancel

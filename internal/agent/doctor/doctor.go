@@ -39,6 +39,9 @@ type Node interface {
 // Try is [trial.Config.Try] with the settings of an agent.
 type Try func(ctx context.Context, addr netip.AddrPort, want member.NodeID) trial.Result
 
+// Proof is the secret in a file of the data directory, with the absolute path of that. The zero value admits nobody.
+type Proof struct{ File, Secret string }
+
 // Doctor examines the cluster of an agent. It is safe for concurrent use.
 type Doctor struct {
 	Node     Node

@@ -9,6 +9,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/hearsay-gossip/hearsay/internal/sleep"
 	"github.com/hearsay-gossip/hearsay/member"
 )
 
@@ -16,7 +17,7 @@ import (
 type narrow struct{ to *relay }
 
 func (n narrow) Send(ctx context.Context, _ member.NodeID, _ string, part []byte) error {
-	if len(part) > 1000 && !pause(ctx, time.Minute) {
+	if len(part) > 1000 && !sleep.For(ctx, time.Minute) {
 		return ctx.Err()
 	}
 	kind, key, letter, _ := assembly{}.add(member.NodeID{}, part, time.Now())
