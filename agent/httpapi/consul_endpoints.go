@@ -14,7 +14,7 @@ const (
 )
 
 // consulEndpoints returns the endpoints of Consul's interface, except /v1/kv/, which
-// [Server.serveKV] serves since its paths hold keys. consul_unsupported.go has the features that
+// [Server.serveKV] serves since its paths hold keys. consul.go has the features that
 // are refused, with the reasons.
 func (s *Server) consulEndpoints() []endpoint {
 	const v1 = consulPath

@@ -4,11 +4,16 @@ import (
 	"context"
 	"maps"
 	"net/http"
+	"slices"
 	"strconv"
+	"strings"
 	"sync"
+	"time"
 
 	"github.com/hearsay-gossip/hearsay/agent/catalog"
 	"github.com/hearsay-gossip/hearsay/internal/agent/acl"
+	"github.com/hearsay-gossip/hearsay/internal/agent/storedquery"
+	"github.com/hearsay-gossip/hearsay/member"
 )
 
 // reader makes the answer to a read.
@@ -136,4 +141,87 @@ func (c *encodings) put(key string, e *encoded) {
 	}
 	c.all[key] = e
 	c.bytes += size
+}
+
+// ask holds the parameters of a read of the catalogue.
+type ask struct {
+	caller  *caller
+	consul  bool // it may find the service "consul" that nobody has registered
+	index   uint64
+	wait    time.Duration
+	dc      string // empty: all
+	near    string
+	tags    []string // in lower case
+	meta    []string // of the node, each "key:value"
+	passing bool
+	pretty  bool
+	filter  *filter
+	// key is the same for requests that differ only in index and wait.
+	key string
+}
+
+// askOf reads the parameters of a read.
+func (b *backend) askOf(r *http.Request) (a ask, err error) {
+	q := r.URL.Query()
+	a.caller, a.consul = callerOf(r), !q.Has("registered")
+	if a.index, a.wait, err = b.waiters.blocking(r, q); err != nil {
+		return a, err
+	}
+	if a.passing, err = flagOf(q, "passing"); err != nil {
+		return a, err
+	}
+	a.pretty, a.dc, a.near = q.Has("pretty"), q.Get("dc"), q.Get("near")
+	a.meta = slices.DeleteFunc(q["node-meta"], func(m string) bool { return m == "" })
+	for _, t := range q["tag"] {
+		a.tags = append(a.tags, strings.ToLower(t))
+	}
+	if a.filter, err = filterIn(q); err != nil {
+		return a, err
+	}
+	if len(q) > 0 {
+		a.key = strings.Join(slices.Concat([]string{strconv.FormatBool(a.passing), strconv.FormatBool(a.pretty), strconv.FormatBool(a.consul), a.dc, q.Get("filter")}, a.tags, []string{""}, a.meta), "\x00")
+	}
+	return a, nil
+}
+
+// wantsNode reports whether a node has the datacenter and the metadata that were asked for.
+func (a *ask) wantsNode(n *catalog.Node) bool {
+	if a.dc != "" && n.Datacenter != a.dc {
+		return false
+	}
+	for _, m := range a.meta {
+		key, value, _ := strings.Cut(m, ":")
+		if have, there := n.Meta[key]; !there || have != value {
+			return false
+		}
+	}
+	return true
+}
+
+// wants reports whether an instance was asked for, and may be shown.
+func (a *ask) wants(i *catalog.Instance) bool {
+	if a.passing && i.Status != catalog.Passing || !a.wantsNode(i.Node) {
+		return false
+	}
+	for _, want := range a.tags {
+		if !slices.ContainsFunc(i.Service.Tags, func(t string) bool { return strings.EqualFold(t, want) }) {
+			return false
+		}
+	}
+	return a.caller.seesInstance(i)
+}
+
+// sortNear orders items by the estimated round trip between their nodes and the one that ?near=
+// names. If the named node is unknown, the order stays.
+func sortNear[T any](node Node, near string, items []T, nodeOf func(*T) member.NodeID) {
+	if near == "" {
+		return
+	}
+	from, known := node.Self(), true
+	if near != "_agent" {
+		from, known = memberNamed(node, near)
+	}
+	if known {
+		storedquery.SortByDistance(node, from.ID, items, nodeOf)
+	}
 }

@@ -4,8 +4,6 @@ import (
 	"cmp"
 	"errors"
 	"net/http"
-	"slices"
-	"strings"
 
 	"github.com/hearsay-gossip/hearsay/client/api"
 	"github.com/hearsay-gossip/hearsay/internal/agent/acl"
@@ -141,52 +139,4 @@ func (h *backups) mayRestore(c *caller, b *api.Backup) error {
 		}
 	}
 	return nil
-}
-
-// keys lists the keys of all types that begin with ?prefix=, with their last writers. ?search= keeps
-// those that contain a text in any case, and ?merged those of counters, sets and registers.
-// ?separator= folds keys into folders, and ?limit= ends the list.
-func (h *hearsayKV) keys(w http.ResponseWriter, r *http.Request) error {
-	q := r.URL.Query()
-	merged, errMerged := flagOf(q, "merged")
-	limit, errLimit := limitIn(q, 1)
-	if err := cmp.Or(errMerged, errLimit); err != nil {
-		return err
-	}
-	prefix, search, separator := q.Get("prefix"), strings.ToLower(q.Get("search")), q.Get("separator")
-	out, caller := []api.KVKey{}, callerOf(r)
-	for e := range view.Entries(h.facts(r.Context()).Snapshot(), prefix) {
-		if merged && e.Type == "value" || search != "" && !strings.Contains(strings.ToLower(e.Key), search) || !caller.sees(acl.Key, e.Key) {
-			continue
-		}
-		rest, below := strings.CutPrefix(e.Key, prefix)
-		if !below { // the prefix reaches into the name of a part
-			continue
-		}
-		key, folder := e.Key, false
-		if at := strings.Index(rest, separator); separator != "" && at >= 0 {
-			key, folder = e.Key[:len(prefix)+at+len(separator)], true
-		}
-		if len(out) == 0 || out[len(out)-1].Key != key {
-			if len(out) == limit {
-				break
-			}
-			out = append(out, api.KVKey{Key: key})
-		}
-		if !folder {
-			noteEntry(&out[len(out)-1], &e)
-		}
-	}
-	noteFound(w, len(out) > 0)
-	return ok(w, out)
-}
-
-// noteEntry adds one of the entries of a key to its description.
-func noteEntry(k *api.KVKey, e *view.Entry) {
-	if !slices.Contains(k.Types, e.Type) {
-		k.Types = append(k.Types, e.Type)
-	}
-	if e.Time.After(k.Time) {
-		k.Writer, k.Time = e.Dot.Origin.String(), e.Time.UTC()
-	}
 }

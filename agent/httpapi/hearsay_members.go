@@ -141,3 +141,52 @@ func (h *hearsayMembers) rtt(w http.ResponseWriter, r *http.Request) error {
 	rtt, known := h.node.RTT(from.ID, to.ID)
 	return ok(w, api.RTT{From: from.Name, To: to.Name, Known: known, Seconds: rtt.Seconds()})
 }
+
+func (h *hearsayMembers) explain(w http.ResponseWriter, r *http.Request) error {
+	m, err := lookup(h.node, r.PathValue("member"))
+	if err != nil {
+		return err
+	}
+	x, err := h.node.Explain(m.ID.String())
+	if err != nil {
+		return err
+	}
+	out := api.Explanation{Member: memberOf(&x.Member), Steps: shapes(x.Steps, stepOf), Dropped: x.Dropped}
+	if x.Reach != (hearsay.Reach{}) {
+		out.Reach = &api.Reach{Time: x.Reach.Time.UTC().Round(0), Path: x.Reach.Path, RTTSeconds: x.Reach.RTT.Seconds()}
+	}
+	return ok(w, out)
+}
+
+func stepOf(s *hearsay.Step) api.Step {
+	return api.Step{
+		Time: s.Time.UTC().Round(0), Last: s.Last.UTC().Round(0), Times: s.Times, Kind: s.Kind, Text: s.Text,
+		By: idOf(s.By), ByName: s.ByName, Path: s.Path, Count: s.Count, Total: s.Total,
+		ElapsedSeconds: s.Elapsed.Seconds(), Reason: s.Reason, Context: s.Context, Epoch: s.Epoch, Incarnation: s.Incarnation,
+	}
+}
+
+// reach answers which member could last reach which.
+func (h *hearsayMembers) reach(w http.ResponseWriter, r *http.Request) error {
+	out, err := h.agent.Reachability(r.Context())
+	return reply(w, out, err)
+}
+
+// outcomes are the outcomes of a report by their names.
+var outcomes = map[string]hearsay.Outcome{
+	hearsay.OK.String(): hearsay.OK, hearsay.Slow.String(): hearsay.Slow, hearsay.Failing.String(): hearsay.Failing,
+}
+
+// report takes the outcome of a request that somebody on this host made to a member.
+func (h *hearsayMembers) report(w http.ResponseWriter, r *http.Request, req api.Report) error {
+	m, err := lookup(h.node, req.Member)
+	if err != nil {
+		return err
+	}
+	outcome, known := outcomes[req.Outcome]
+	if !known || len(req.Context) > hearsay.ContextMax {
+		return badRequest("outcome: want ok, slow or failing; context: want up to 64 bytes")
+	}
+	h.node.Report(m.ID, outcome, req.Context)
+	return ok(w, struct{}{})
+}

@@ -1,11 +1,17 @@
 package httpapi
 
 import (
+	"context"
 	"fmt"
 	"net/http"
+	"net/http/pprof"
+	runtime "runtime/pprof"
+	"slices"
+	"strings"
 
 	"github.com/hearsay-gossip/hearsay"
 	"github.com/hearsay-gossip/hearsay/client/api"
+	"github.com/hearsay-gossip/hearsay/internal/agent/acl"
 	"github.com/hearsay-gossip/hearsay/member"
 )
 
@@ -72,3 +78,84 @@ func countsOf(s *hearsay.Stats) api.Counts {
 
 // rootOf returns the root as 16 digits: JSON numbers are only safe up to 2^53.
 func rootOf(s *hearsay.Stats) string { return fmt.Sprintf("%016x", s.Root) }
+
+// examine takes no parameters, so a caller cannot choose where the trials are sent.
+func (h *hearsaySelf) examine(w http.ResponseWriter, r *http.Request, _ struct{}) error {
+	if h.cfg.Diagnose == nil {
+		return refuse(http.StatusNotImplemented, api.ReasonNotFound, "this agent makes no trials")
+	}
+	found, err := h.cfg.Diagnose(r.Context())
+	return reply(w, found, err)
+}
+
+func (h *hearsaySelf) recentLog(w http.ResponseWriter, _ *http.Request) error {
+	if h.cfg.Log == nil {
+		return refuse(http.StatusNotImplemented, api.ReasonNotFound, "this agent does not offer its log")
+	}
+	write(w, http.StatusOK, plainText, h.cfg.Log.Recent())
+	return nil
+}
+
+// profile returns a profile of the process to clients that may write, even if [Config].Pprof is
+// off, so that a fault can be examined before the agent is restarted.
+func profile(w http.ResponseWriter, r *http.Request) error {
+	ctx, cancel := context.WithTimeout(r.Context(), profileMax)
+	defer cancel()
+	name := r.PathValue("name")
+	switch {
+	case name == "cpu":
+		pprof.Profile(w, r.WithContext(ctx))
+	case runtime.Lookup(name) != nil:
+		// With ?seconds= the handler would return the difference over that time.
+		r.URL.RawQuery = "debug=" + r.URL.Query().Get("debug")
+		pprof.Handler(name).ServeHTTP(w, r.WithContext(ctx))
+	default:
+		return refuse(http.StatusNotFound, api.ReasonNotFound, "no such profile: "+quote(name))
+	}
+	return nil
+}
+
+// ownHealth reports the health of this agent to supervisors and load balancers.
+type ownHealth struct{ *backend }
+
+func (h *ownHealth) list(w http.ResponseWriter, r *http.Request) error {
+	all, err := flagOf(r.URL.Query(), "all")
+	if err != nil {
+		return err
+	}
+	if all { // a filtered list would pass for that of a healthy cluster
+		if err := callerOf(r).needAccess(acl.Access{Resource: acl.Agent, Level: acl.Read, Below: true}); err != nil {
+			return err
+		}
+	}
+	return ok(w, append([]api.AgentProblem{}, h.cfg.Problems(all)...))
+}
+
+// healthy fails only for what a restart would mend. Other problems are in the body.
+func (h *ownHealth) healthy(w http.ResponseWriter, _ *http.Request) error {
+	if err := h.agent.Healthy(); err != nil {
+		return refuse(http.StatusServiceUnavailable, api.ReasonClosed, err.Error())
+	}
+	return answerHealth(w, "ok", h.cfg.Problems(false))
+}
+
+func (h *ownHealth) ready(w http.ResponseWriter, _ *http.Request) error {
+	if err := h.agent.Ready(); err != nil {
+		return refuse(http.StatusServiceUnavailable, api.ReasonNotReady, err.Error())
+	}
+	return answerHealth(w, "ready", h.cfg.Problems(false))
+}
+
+func answerHealth(w http.ResponseWriter, word string, problems []api.AgentProblem) error {
+	if i := slices.IndexFunc(problems, func(p api.AgentProblem) bool { return p.Code == api.ProblemAgentHung }); i >= 0 {
+		return refuse(http.StatusServiceUnavailable, api.ReasonClosed, string(problems[i].Code)+": "+problems[i].Cause)
+	}
+	causes := shapes(problems, func(p *api.AgentProblem) string { return p.Cause })
+	return ok(w, status{word, strings.Join(causes, "; "), problems})
+}
+
+type status struct {
+	Status   string             `json:"status"`
+	Problem  string             `json:"problem,omitempty"` // the causes of all problems
+	Problems []api.AgentProblem `json:"problems,omitempty"`
+}

@@ -2,6 +2,8 @@ package httpapi
 
 import (
 	"cmp"
+	"context"
+	"crypto/tls"
 	"errors"
 	"log/slog"
 	"net"
@@ -9,6 +11,10 @@ import (
 	"net/netip"
 	"sync"
 	"sync/atomic"
+	"time"
+
+	"github.com/hearsay-gossip/hearsay/client/api"
+	"github.com/hearsay-gossip/hearsay/internal/agent/tlsfiles"
 )
 
 // DefaultConnsPerClient is the default of [Config.ConnsPerClient]. A blocking query holds a connection
@@ -172,4 +178,135 @@ func closeSpare(next http.Handler) http.Handler {
 		}
 		next.ServeHTTP(w, r)
 	})
+}
+
+// http2Config has the limits of a connection of HTTP/2. The number of its requests is also bounded
+// by countRequests.
+func http2Config() *http.HTTP2Config {
+	return &http.HTTP2Config{
+		MaxReadFrameSize: partMax, // the default would let each connection hold a megabyte
+		// A client that reads nothing would block the answers to all its requests, and even the
+		// frames that end them.
+		WriteByteTimeout: partTimeout,
+	}
+}
+
+// ServeTLS is [Server.Serve] with TLS. Clients get HTTP/2 if the configuration offers it.
+func (s *Server) ServeTLS(l net.Listener, cfg *tls.Config) error {
+	return s.serve(tls.NewListener(s.bound(l), cfg))
+}
+
+// connKey is the key of the *boundConn in the context of a request.
+type connKey struct{}
+
+// connContext returns the context for the requests of a connection.
+func connContext(ctx context.Context, c net.Conn) context.Context {
+	if secured, is := c.(*tls.Conn); is {
+		c = secured.NetConn()
+	}
+	bound, is := c.(*boundConn)
+	if !is {
+		return ctx
+	}
+	if bound.place == sparePlace {
+		ctx = context.WithValue(ctx, spareKey{}, true)
+	}
+	return context.WithValue(ctx, connKey{}, bound)
+}
+
+// countRequests makes each request over HTTP/2 count as a connection while it is served. Otherwise a
+// client could exceed the limits by the hundreds of requests that fit into one connection.
+func (s *Server) countRequests(next http.Handler) http.Handler {
+	full := refusing(func(http.ResponseWriter, *http.Request) error {
+		return refuse(http.StatusServiceUnavailable, api.ReasonConnections, "too many connections and requests are open")
+	})
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if r.ProtoMajor < 2 {
+			next.ServeHTTP(w, r)
+			return
+		}
+		if conn, is := r.Context().Value(connKey{}).(*boundConn); is {
+			ip := remoteIP(conn)
+			place := conn.of.admit(ip)
+			if place == noPlace {
+				s.refused.add(refusedConn, "http connections closed: too many are open", "from", r.RemoteAddr)
+				full.ServeHTTP(w, r)
+				return
+			}
+			defer conn.of.release(ip, place)
+			if place == sparePlace {
+				r = r.WithContext(context.WithValue(r.Context(), spareKey{}, true))
+			}
+		}
+		next.ServeHTTP(w, r)
+	})
+}
+
+// logHandshake counts and logs a connection that was closed since its handshake had failed.
+func (s *Server) logHandshake(c net.Conn, state http.ConnState) {
+	conn, is := c.(*tls.Conn)
+	if !is || state != http.StateClosed {
+		return
+	}
+	err := conn.Handshake()                                                              // returns the result of the one that was made
+	if err == nil || errors.Is(err, net.ErrClosed) || errors.Is(err, context.Canceled) { // the latter two at shutdown
+		return
+	}
+	if bound, is := conn.NetConn().(*boundConn); is && !bound.spoke.Load() {
+		return // load balancers and checks connect only to see that the port is open
+	}
+	s.refused.add(refusedHandshake, "tls handshake failed", "from", c.RemoteAddr().String(), "err", tlsfiles.ExplainClient(err, "tls-client-ca"))
+}
+
+// refusal reasons: why a client got no answer, or not the one that it wanted.
+const (
+	refusedAccept    = iota // Accept failed
+	refusedConn             // closed, since too many connections were open
+	refusedWait             // a request on a spare connection wanted to block
+	refusedHandshake        // TLS failed
+	refusedEnd
+)
+
+// refusalPause is the least time between two lines of the log about one reason.
+const refusalPause = 10 * time.Second
+
+// refusals counts the clients that are turned away before a handler sees their request, and logs
+// them. It is safe for concurrent use.
+type refusals struct {
+	log *slog.Logger
+	mu  sync.Mutex
+	all [refusedEnd]struct {
+		count, told uint64
+		last        time.Time // when it was logged last
+	}
+}
+
+func newRefusals(log *slog.Logger) *refusals { return &refusals{log: log} }
+
+// add counts one client. If the last message is long enough ago, it logs another one, with the
+// number of clients since then.
+func (r *refusals) add(reason int, message string, attrs ...any) {
+	r.mu.Lock()
+	of := &r.all[reason]
+	of.count++
+	now := time.Now()
+	if !of.last.IsZero() && now.Sub(of.last) < refusalPause {
+		r.mu.Unlock()
+		return
+	}
+	since := of.count - of.told
+	of.told, of.last = of.count, now
+	r.mu.Unlock()
+	r.log.Warn(message, append(attrs, "count", since)...)
+}
+
+// Refused returns how many clients were turned away so far, by reason.
+func (s *Server) Refused() map[string]uint64 {
+	r := s.refused
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return map[string]uint64{
+		"accept_error": r.all[refusedAccept].count, "connection": r.all[refusedConn].count, "wait": r.all[refusedWait].count,
+		"tls_handshake": r.all[refusedHandshake].count,
+	}
 }

@@ -1,16 +1,21 @@
 package httpapi
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
 	"io"
+	"math/rand/v2"
 	"net/http"
+	"net/url"
+	"regexp"
 	"strconv"
 	"sync/atomic"
 	"time"
 
 	"github.com/hearsay-gossip/hearsay/client/api"
+	"github.com/hearsay-gossip/hearsay/internal/sleep"
 )
 
 // waiters are the requests that take long: streams, and reads that wait for a change. All handlers
@@ -155,4 +160,48 @@ func flush(w http.ResponseWriter, text string) error {
 type titled struct {
 	name string
 	data any
+}
+
+// Bounds of the wait of a blocking read, as in Consul.
+const (
+	blockDefault = 5 * time.Minute
+	blockMax     = 10 * time.Minute
+	blockSlack   = 16 // up to a sixteenth of the wait is added, so that not all waiters return at once
+)
+
+// roundedIndex matches an index as Lua prints it, with 14 of its 16 digits. It does not say what the client has seen,
+// so the read only pauses. A plus that was not escaped arrives as a space.
+var roundedIndex = regexp.MustCompile(`^\d(\.\d+)?e[+ ]1\d$`)
+
+// blocking reads ?index= and ?wait=. Without an index the wait is 0. With one it is never 0, since
+// ?wait=0 stands for the default.
+func (ws *waiters) blocking(r *http.Request, q url.Values) (index uint64, wait time.Duration, err error) {
+	text := q.Get("index")
+	rounded := roundedIndex.MatchString(text)
+	if text != "" && !rounded {
+		if index, err = strconv.ParseUint(text, 10, 64); err != nil {
+			return 0, 0, invalid("index", text)
+		}
+	}
+	wait, err = durationOf(q, "wait", 0, blockMax)
+	switch {
+	case err != nil:
+		return 0, 0, invalid("wait", q.Get("wait"))
+	case rounded:
+		return 0, 0, ws.pause(r, min(cmp.Or(wait, aheadMax), aheadMax))
+	case index == 0:
+		return 0, 0, nil
+	case wait == 0:
+		wait = blockDefault
+	}
+	return index, wait + rand.N(wait/blockSlack+1), ws.mayWait(r)
+}
+
+// pause delays a read that cannot block, so that its client does not spin.
+func (ws *waiters) pause(r *http.Request, d time.Duration) error {
+	if err := ws.mayWait(r); err != nil {
+		return err
+	}
+	sleep.For(r.Context(), d)
+	return nil
 }

@@ -1,6 +1,6 @@
 // Package doctor tries what an operator would, and says what is wrong in sentences.
 //
-// The agent that is asked draws a sample of the members (sample.go). Each agent in the sample tries
+// The agent that is asked draws a sample of the members. Each agent in the sample tries
 // its path to each other one, and its own disk (examine.go, disk.go). The other files make findings
 // of the results, without I/O. seeds.go serves a host that is no member, too.
 package doctor

@@ -3,7 +3,7 @@
 //
 // query.go checks definitions and fills in templates, set.go finds the query for a name, and
 // failover.go chooses instances; these do no I/O. store.go keeps the definitions as records,
-// former.go the names that they have had, and run.go gives a query the catalog and the other datacenters.
+// with the names that they have had, and run.go gives a query the catalog and the other datacenters.
 package storedquery
 
 import (
