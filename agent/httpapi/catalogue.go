@@ -110,17 +110,13 @@ func (c *catalogue) has(who *caller, name string) bool {
 	return len(c.Service(name).Instances) > 0 && who.sees(acl.Service, name) || c.NodeNamed(name) != nil && who.sees(acl.Node, name)
 }
 
-// answer returns all instances of a service. Only Consul's interface has the service "consul".
-func (c *catalogue) answer(a *ask, name string) *catalog.Answer {
-	if a.consul {
-		return c.Resolve(name)
-	}
-	return c.Service(name)
-}
-
 // instances returns the instances of a service that match a request.
 func (c *catalogue) instances(a *ask, name string) (found []catalog.Instance, index uint64, held int) {
-	answer := c.answer(a, name)
+	find := c.Service
+	if a.consul { // only Consul's interface has the service "consul"
+		find = c.Resolve
+	}
+	answer := find(name)
 	for i := range answer.Instances {
 		if a.wants(&answer.Instances[i]) {
 			found = append(found, answer.Instances[i])

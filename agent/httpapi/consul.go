@@ -1,6 +1,7 @@
 package httpapi
 
 import (
+	"cmp"
 	"net/http"
 	"net/url"
 	"slices"
@@ -34,33 +35,33 @@ func (s *Server) consul(w http.ResponseWriter, r *http.Request) error {
 		return err
 	}
 	e, name, allowed := s.table.find(r.Method, r.URL.Path)
-	switch {
-	case e != nil:
-		if _, of, named := strings.Cut(e.path, "{"); named {
-			if name == "" {
-				return badRequest("the path lacks a name")
-			}
-			if redirectsName(w, r, func() bool { return s.catalogue.has(callerOf(r), name) }) {
-				return nil
-			}
-			of, _, _ = strings.Cut(of, "}")
-			r.SetPathValue(of, name)
-		}
-		return s.handle(e, w, r)
-	case allowed == nil:
-		if err := unsupported(w, r); err != nil {
-			return err
-		}
-		return refuse(http.StatusNotFound, api.ReasonNotFound, "no such endpoint: "+quote(r.URL.Path))
+	if e == nil {
+		return noEndpoint(w, r, allowed)
 	}
-	w.Header().Set("Allow", strings.Join(allowed, ", "))
+	if _, of, named := strings.Cut(e.path, "{"); named {
+		if name == "" {
+			return badRequest("the path lacks a name")
+		}
+		if redirectsName(w, r, func() bool { return s.catalogue.has(callerOf(r), name) }) {
+			return nil
+		}
+		of, _, _ = strings.Cut(of, "}")
+		r.SetPathValue(of, name)
+	}
+	return s.handle(e, w, r)
+}
+
+// noEndpoint answers a request for which the table has nothing. allowed are the methods of its path.
+func noEndpoint(w http.ResponseWriter, r *http.Request, allowed []string) error {
+	if allowed == nil {
+		return cmp.Or(unsupported(w, r), refuse(http.StatusNotFound, api.ReasonNotFound, "no such endpoint: "+quote(r.URL.Path)))
+	}
+	methods := strings.Join(allowed, ", ")
+	w.Header().Set("Allow", methods)
 	if r.Method == http.MethodOptions {
 		return nil
 	}
-	if err := unsupported(w, r); err != nil {
-		return err
-	}
-	return refuse(http.StatusMethodNotAllowed, api.ReasonMethod, quote(r.Method)+" is not allowed here; allowed: "+strings.Join(allowed, ", "))
+	return cmp.Or(unsupported(w, r), refuse(http.StatusMethodNotAllowed, api.ReasonMethod, quote(r.Method)+" is not allowed here; allowed: "+methods))
 }
 
 // wholeQuery refuses a query whose names cannot be parsed. The standard library would ignore parts of

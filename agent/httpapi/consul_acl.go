@@ -307,11 +307,7 @@ func (h *consulACL) issue(w http.ResponseWriter, r *http.Request, t *acl.Token, 
 		return badACL("AccessorID and SecretID must differ")
 	}
 	t.Hash, t.Secret = acl.HashOf(secret), secret
-	receipt, err := h.cfg.Tokens.CreateToken(r.Context(), t)
-	if err != nil {
-		return err
-	}
-	return h.writtenToken(w, r, receipt, t)
+	return h.putToken(w, r, t, h.cfg.Tokens.CreateToken)
 }
 
 func (h *consulACL) updateToken(w http.ResponseWriter, r *http.Request, body tokenBody) error {
@@ -325,14 +321,15 @@ func (h *consulACL) updateToken(w http.ResponseWriter, r *http.Request, body tok
 	case body.SecretID != "" && body.SecretID != api.ACLHidden:
 		t.Hash, t.Secret = acl.HashOf(body.SecretID), body.SecretID
 	}
-	receipt, err := h.cfg.Tokens.UpdateToken(r.Context(), &t)
+	return h.putToken(w, r, &t, h.cfg.Tokens.UpdateToken)
+}
+
+// putToken stores a token with a method of the store, and answers with it.
+func (h *consulACL) putToken(w http.ResponseWriter, r *http.Request, t *acl.Token, put func(context.Context, *acl.Token) (tokens.Receipt, error)) error {
+	receipt, err := put(r.Context(), t)
 	if err != nil {
 		return err
 	}
-	return h.writtenToken(w, r, receipt, &t)
-}
-
-func (h *consulACL) writtenToken(w http.ResponseWriter, r *http.Request, receipt tokens.Receipt, t *acl.Token) error {
 	noteObject(r, "token", t.Accessor)
 	return h.written(w, receipt, func(d *acl.Directory) any { return h.showToken(w, r, d, t) })
 }

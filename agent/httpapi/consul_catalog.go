@@ -15,7 +15,7 @@ import (
 	"github.com/hearsay-gossip/hearsay/member"
 )
 
-// consulCatalog serves the services and nodes of the cluster.
+// consulCatalog serves the services, nodes and checks of the cluster.
 type consulCatalog struct{ *backend }
 
 // services lists the names of all services with the tags of their instances. As in Consul, its index grows with each
@@ -76,12 +76,15 @@ func namesResult(tags map[string][]string, index uint64) result {
 	return result{body: tags, index: index, found: others > 0}
 }
 
-func (h *consulCatalog) service(w http.ResponseWriter, r *http.Request) error {
-	name := r.PathValue("name")
-	return h.answerRead(w, r, catalog.TopicService(name), func(a *ask) (result, error) {
-		found, index, held := h.catalogue.instances(a, name)
-		return listResult(a, shapes(found, instanceShape), index, held)
-	})
+// instancesAs returns the endpoint that lists the instances of a service in a shape.
+func instancesAs[T any](b *backend, shape func(*catalog.Instance) T) handler {
+	return func(w http.ResponseWriter, r *http.Request) error {
+		name := r.PathValue("name")
+		return b.answerRead(w, r, catalog.TopicService(name), func(a *ask) (result, error) {
+			found, index, held := b.catalogue.instances(a, name)
+			return listResult(a, shapes(found, shape), index, held)
+		})
+	}
 }
 
 func (h *consulCatalog) nodes(w http.ResponseWriter, r *http.Request) error {
@@ -228,20 +231,8 @@ func hasExternal(node Node, d *api.NodeDeregistration) bool {
 	return len(services.ExternalDeletes(facts, d.ServiceID, d.CheckID)) > 0
 }
 
-// consulHealth serves services with their checks.
-type consulHealth struct{ *backend }
-
-// service returns the instances of a service with their nodes and checks.
-func (h *consulHealth) service(w http.ResponseWriter, r *http.Request) error {
-	name := r.PathValue("name")
-	return h.answerRead(w, r, catalog.TopicService(name), func(a *ask) (result, error) {
-		found, index, held := h.catalogue.instances(a, name)
-		return listResult(a, shapes(found, entryShape), index, held)
-	})
-}
-
 // checks returns the checks of a service, without those of its nodes.
-func (h *consulHealth) checks(w http.ResponseWriter, r *http.Request) error {
+func (h *consulCatalog) checks(w http.ResponseWriter, r *http.Request) error {
 	name := r.PathValue("name")
 	return h.answerRead(w, r, catalog.TopicServiceChecks(name), func(a *ask) (result, error) {
 		checks, index := h.catalogue.ServiceChecks(name)
@@ -250,7 +241,7 @@ func (h *consulHealth) checks(w http.ResponseWriter, r *http.Request) error {
 }
 
 // nodeChecks returns the checks of a node and of all that runs there.
-func (h *consulHealth) nodeChecks(w http.ResponseWriter, r *http.Request) error {
+func (h *consulCatalog) nodeChecks(w http.ResponseWriter, r *http.Request) error {
 	name := r.PathValue("node")
 	return h.answerRead(w, r, catalog.TopicNode(name), func(a *ask) (result, error) {
 		v, index := h.catalogue.Node(name)
@@ -262,7 +253,7 @@ func (h *consulHealth) nodeChecks(w http.ResponseWriter, r *http.Request) error 
 }
 
 // state returns all checks with a status.
-func (h *consulHealth) state(w http.ResponseWriter, r *http.Request) error {
+func (h *consulCatalog) state(w http.ResponseWriter, r *http.Request) error {
 	state := catalog.Status(strings.ToLower(r.PathValue("state")))
 	if state != "any" && !state.Valid() {
 		return badRequest("want any, passing, warning or critical, not " + quote(string(state)))
@@ -277,7 +268,7 @@ func (h *consulHealth) state(w http.ResponseWriter, r *http.Request) error {
 }
 
 // wanted returns the checks on those nodes that a reader asks for.
-func (h *consulHealth) wanted(a *ask, checks []*catalog.Check) []api.HealthCheck {
+func (h *consulCatalog) wanted(a *ask, checks []*catalog.Check) []api.HealthCheck {
 	if len(a.meta) > 0 || a.dc != "" || a.near != "" {
 		nodes, _ := h.catalogue.Nodes()
 		byName := make(map[string]*catalog.Node, len(nodes))

@@ -69,11 +69,7 @@ func (b *backend) areasOf() []api.CoordinateArea {
 func byNode(a, b api.CoordinateEntry) int { return strings.Compare(a.Node, b.Node) }
 
 func placeOf(c *hearsay.Coordinate) api.Coordinate {
-	out := api.Coordinate{Error: c.Error, Adjustment: c.Adjustment.Seconds(), Height: c.Height.Seconds()}
-	for _, a := range c.Axes {
-		out.Vec = append(out.Vec, a.Seconds())
-	}
-	return out
+	return api.Coordinate{Vec: shapes(c.Axes[:], (*time.Duration).Seconds), Error: c.Error, Adjustment: c.Adjustment.Seconds(), Height: c.Height.Seconds()}
 }
 
 // consulCoordinates serves the coordinates of all members.

@@ -19,12 +19,12 @@ const (
 func (s *Server) consulEndpoints() []endpoint {
 	const v1 = consulPath
 	b := s.backend
-	catalogue, health, queries := &consulCatalog{b}, &consulHealth{b}, &consulQueries{b}
+	catalogue, queries := &consulCatalog{b}, &consulQueries{b}
 	agent, services, cluster := &consulAgent{b}, &consulAgentServices{b}, &consulCluster{b}
 	events, coordinates, rules := &consulEvents{b}, &consulCoordinates{backend: b}, &consulACL{b}
 	return []endpoint{
 		{"GET", v1 + "catalog/services", catalogue.services, readableServices, someCatalog, "Names of all services with their tags", paramsBlocking + " registered", nil, map[string][]string{}},
-		{"GET", v1 + "catalog/service/{name}", catalogue.service, readableInstances, someCatalog, "Instances of a service", paramsService, nil, []api.CatalogService{}},
+		{"GET", v1 + "catalog/service/{name}", instancesAs(b, instanceShape), readableInstances, someCatalog, "Instances of a service", paramsService, nil, []api.CatalogService{}},
 		{"GET", v1 + "catalog/nodes", catalogue.nodes, readableNodes, someCatalog, "All nodes", paramsBlocking, nil, []api.Node{}},
 		{"GET", v1 + "catalog/node/{node}", catalogue.oneNode, readableInstances, someCatalog, "A node with its services by ID", paramsBlocking, nil, api.CatalogNode{}},
 		{"GET", v1 + "catalog/node-services/{node}", catalogue.nodeServices, readableInstances, someCatalog, "A node with a list of its services", paramsBlocking, nil, api.CatalogNodeServices{}},
@@ -32,10 +32,10 @@ func (s *Server) consulEndpoints() []endpoint {
 		{"PUT", v1 + "catalog/register", catalogue.register, byHandler("node:write for a node and its checks, service:write for a service and its checks"), allFacts, "Register a node that runs no agent", "", api.NodeRegistration{}, true},
 		{"PUT", v1 + "catalog/deregister", with(consulBody, catalogue.deregister), byHandler("node:write for a node and its checks, service:write for a service and its checks"), allFacts, "Deregister a node that runs no agent, or a service or check there", "", api.NodeDeregistration{}, true},
 
-		{"GET", v1 + "health/service/{name}", health.service, readableInstances, someCatalog, "Instances of a service with their checks", paramsService + " passing", nil, []api.ServiceEntry{}},
-		{"GET", v1 + "health/checks/{name}", health.checks, readableInstances, someCatalog, "Checks of a service", paramsBlocking, nil, []api.HealthCheck{}},
-		{"GET", v1 + "health/node/{node}", health.nodeChecks, readableInstances, someCatalog, "Checks of a node and its services", paramsBlocking, nil, []api.HealthCheck{}},
-		{"GET", v1 + "health/state/{state}", health.state, readableInstances, someCatalog, "Checks with a status, or any", paramsBlocking, nil, []api.HealthCheck{}},
+		{"GET", v1 + "health/service/{name}", instancesAs(b, entryShape), readableInstances, someCatalog, "Instances of a service with their checks", paramsService + " passing", nil, []api.ServiceEntry{}},
+		{"GET", v1 + "health/checks/{name}", catalogue.checks, readableInstances, someCatalog, "Checks of a service", paramsBlocking, nil, []api.HealthCheck{}},
+		{"GET", v1 + "health/node/{node}", catalogue.nodeChecks, readableInstances, someCatalog, "Checks of a node and its services", paramsBlocking, nil, []api.HealthCheck{}},
+		{"GET", v1 + "health/state/{state}", catalogue.state, readableInstances, someCatalog, "Checks with a status, or any", paramsBlocking, nil, []api.HealthCheck{}},
 		{"GET", v1 + "query/{name}/execute", queries.on(queries.execute), readableInstances, someCatalog, "The result of a prepared query, or else the passing instances of a service", "near limit dc", nil, api.QueryResult{}},
 		{"GET", v1 + "query/{name}/explain", queries.on(queries.explain), byHandler("query:read"), someFacts, "The prepared query that answers a name", "dc pretty", nil, api.QueryExplanation{}},
 		{"GET", v1 + "query", queries.on(queries.list), byHandler("lists what has query:read"), someFacts, "All prepared queries", "index wait dc pretty", nil, []api.StoredQuery{}},

@@ -116,14 +116,17 @@ func (h *consulKV) read(w http.ResponseWriter, r *http.Request) error {
 		}
 		return ok(w, keys)
 	}
-	if read.many {
-		return writePairs(w, seenFacts(callerOf(r), now, key))
-	}
 	f, found := now.Get(key)
+	if read.many {
+		found = read.finds(callerOf(r), now)
+	}
 	noteFound(w, found)
 	switch {
 	case !found:
 		w.WriteHeader(http.StatusNotFound)
+	case read.many:
+		w.Header().Set("Content-Type", "application/json")
+		return writeFacts(w, seenFacts(callerOf(r), now, key), "", pairOf)
 	case read.raw:
 		w.Header().Set("Content-Type", plainText)
 		_, _ = io.WriteString(w, f.Value) // an error means that the client is gone
@@ -152,32 +155,24 @@ func seenFacts(c *caller, now hearsay.FactSnapshot, start string) iter.Seq[hears
 	}
 }
 
-// writePairs answers with a list of facts. It encodes them one at a time to save memory, since many
-// slow clients may read all facts at once.
-func writePairs(w http.ResponseWriter, facts iter.Seq[hearsay.Fact]) error {
-	separator := "["
+// writeFacts writes a list of facts, with gap around its items. It encodes them one at a time to save memory, since many
+// slow clients may read all facts at once. A failed write ends it, since the client is gone.
+func writeFacts[T any](w io.Writer, facts iter.Seq[hearsay.Fact], gap string, shape func(*hearsay.Fact) T) error {
+	separator, end := "["+gap, "[]\n"
 	for f := range facts {
-		text, err := json.Marshal(pairOf(&f))
+		text, err := json.Marshal(shape(&f))
 		if err != nil {
 			return err
-		}
-		if separator == "[" {
-			noteFound(w, true)
-			w.Header().Set("Content-Type", "application/json")
 		}
 		if _, err = io.WriteString(w, separator); err == nil {
 			_, err = w.Write(text)
 		}
 		if err != nil {
-			return nil // the client is gone
+			return nil
 		}
-		separator = ","
+		separator, end = ","+gap, gap+"]\n"
 	}
-	if separator == "[" {
-		w.WriteHeader(http.StatusNotFound)
-		return nil
-	}
-	_, _ = io.WriteString(w, "]\n")
+	_, _ = io.WriteString(w, end)
 	return nil
 }
 

@@ -28,12 +28,12 @@ func (s *Server) Counts() Counts {
 // count wraps a handler, and counts and logs its answers.
 func (s *Server) count(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		begun, endpoint := time.Now(), endpointOf(r.URL.Path)
+		begun := time.Now()
 		counted := statusWriter{ResponseWriter: w, status: http.StatusOK}
 		next.ServeHTTP(&counted, r)
 		s.answers[min(counted.status/100, len(s.answers)-1)].Add(1)
 		if s.cfg.Logger.Enabled(r.Context(), slog.LevelDebug) {
-			s.cfg.Logger.Debug("http request", "method", r.Method, "endpoint", endpoint, "status", counted.status,
+			s.cfg.Logger.Debug("http request", "method", r.Method, "endpoint", endpointOf(r.URL.Path), "status", counted.status,
 				"from", r.RemoteAddr, "took", time.Since(begun))
 		}
 	})
@@ -45,16 +45,9 @@ func endpointOf(path string) string {
 	if strings.HasPrefix(path, api.KVPath) {
 		return api.KVPath
 	}
-	const segments = 3 // such as /v1/catalog/service
-	end := 0
-	for range segments {
-		slash := strings.IndexByte(path[min(end+1, len(path)):], '/')
-		if slash < 0 {
-			return path
-		}
-		end += 1 + slash
-	}
-	return path[:end]
+	const segments = 3                             // such as /v1/catalog/service
+	parts := strings.SplitN(path, "/", segments+2) // the first is empty, and the last has the rest
+	return strings.Join(parts[:min(len(parts), segments+1)], "/")
 }
 
 // statusWriter keeps the status of an answer.

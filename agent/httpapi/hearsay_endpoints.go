@@ -9,7 +9,7 @@ import (
 func (s *Server) endpoints() []endpoint {
 	const v1 = api.Prefix
 	b := s.backend
-	members, self, health, meta := &hearsayMembers{b}, &hearsaySelf{b}, &ownHealth{b}, &hearsayMeta{b}
+	members, self, meta := &hearsayMembers{b}, &hearsaySelf{b}, &hearsayMeta{b}
 	events, queries, services := &hearsayEvents{b}, &hearsayQueries{backend: b}, &hearsayServices{b}
 	facts, kv, backups := &hearsayFacts{b}, &hearsayKV{b}, &backups{b}
 	keys, rules := &hearsayKeys{b}, &consulACL{b}
@@ -20,7 +20,7 @@ func (s *Server) endpoints() []endpoint {
 		{"GET", v1 + "explain/{member}", members.explain, onMembers("member"), memberView, "Why this agent lists a member as alive, suspect or dead", "", nil, api.Explanation{}},
 		{"GET", v1 + "rtt/{from}/{to}", members.rtt, onMembers("from", "to"), memberView, "The estimated round-trip time between two members", "", nil, api.RTT{}},
 		{"GET", v1 + "self", self.show, agentRead, diagnosis, "This agent", "", nil, api.Info{}},
-		{"GET", v1 + "problems", health.list, agentRead, diagnosis, "What is wrong with this agent, or with all agents", "all", nil, []api.AgentProblem{}},
+		{"GET", v1 + "problems", self.problems, agentRead, diagnosis, "What is wrong with this agent, or with all agents", "all", nil, []api.AgentProblem{}},
 		{"GET", v1 + "stats", self.stats, agentRead, diagnosis, "Counters of the node", "", nil, api.Stats{}},
 		{"POST", v1 + "doctor", with(ownBody, self.examine), onAll(acl.Agent, acl.Write), diagnosis, "Try the paths between members and their disks, and list what is wrong", "", struct{}{}, api.Diagnosis{}},
 		{"GET", v1 + "log", self.recentLog, agentRead, diagnosis, "The last lines of the log, as text", "", nil, nil},
@@ -32,8 +32,8 @@ func (s *Server) endpoints() []endpoint {
 		{"POST", v1 + "report", with(ownBody, members.report), agentWrite, ownState, "Report whether a request to a member succeeded", "", api.Report{}, struct{}{}},
 		{"GET", v1 + "meta", meta.own, selfRead, ownState, "The metadata of this node", "", nil, []api.MetaEntry{}},
 		{"GET", v1 + "meta/{key}", meta.value, selfRead, ownState, "One key of the metadata of this node", "", nil, api.MetaEntry{}},
-		{"PUT", v1 + "meta/{key}", meta.set, selfWrite, ownState, "Set a key of the metadata of this node", "", api.MetaWrite{}, api.WriteReport{}},
-		{"DELETE", v1 + "meta/{key}", meta.delete, selfWrite, ownState, "Delete a key of the metadata of this node", "", nil, api.WriteReport{}},
+		{"PUT", v1 + "meta/{key}", unconditional(with(ownBody, meta.set)), selfWrite, ownState, "Set a key of the metadata of this node", "", api.MetaWrite{}, api.WriteReport{}},
+		{"DELETE", v1 + "meta/{key}", unconditional(meta.delete), selfWrite, ownState, "Delete a key of the metadata of this node", "", nil, api.WriteReport{}},
 		{"GET", v1 + "meta-of/{member}", meta.ofMember, onMembers("member"), metadata, "The metadata of a member", "last", nil, []api.MetaEntry{}},
 		{"GET", v1 + "watch", s.strict(facts.watch), readableKeys, guardedFacts, "Shared facts and their changes, as server-sent events", "prefix key", nil, nil},
 		{"GET", v1 + transferPath, s.strict(kv.exportAll), readableKeys, allFacts, "All shared facts as they are at one moment", "prefix", nil, []api.KVEntry{}},
@@ -66,7 +66,7 @@ func (s *Server) endpoints() []endpoint {
 		{"PUT", v1 + "acl/secrets", rules.on(with(ownBody, rules.keepSecrets)), aclWrite, guardedFacts, "Make the secrets of existing tokens readable for acl:write", "", []string{}, true},
 		{"GET", v1 + "acl/status", rules.on(s.strict(rules.status)), aclRead, memberView, "Which agents enforce rules, and whether they have the same ones", "revoked", nil, []api.ACLMember{}},
 		{"GET", v1 + "openapi.json", s.document, anyone, diagnosis, "This document", "", nil, nil},
-		{"GET", "/healthz", health.healthy, anyone, diagnosis, "Status 200 while the node runs", "", nil, nil},
-		{"GET", "/readyz", health.ready, anyone, diagnosis, "Status 200 once the node has found its cluster", "", nil, nil},
+		{"GET", "/healthz", self.healthy, anyone, diagnosis, "Status 200 while the node runs", "", nil, nil},
+		{"GET", "/readyz", self.ready, anyone, diagnosis, "Status 200 once the node has found its cluster", "", nil, nil},
 	}
 }

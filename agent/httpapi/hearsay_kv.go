@@ -43,26 +43,13 @@ func (h *hearsayKV) exportAll(w http.ResponseWriter, r *http.Request) error {
 		}
 	}
 	out := bufio.NewWriterSize(w, partMax)
-	separator := "[\n"
-	for f := range seenFacts(callerOf(r), now, q.Get("prefix")) {
-		text, err := json.Marshal(api.KVEntry{Key: f.Key, Flags: f.Flags, Value: []byte(f.Value), Expires: f.Expires.UTC(), Leased: f.Leased})
-		if err != nil {
-			return err
-		}
-		_, _ = out.WriteString(separator) // out keeps the error
-		if _, err = out.Write(text); err != nil {
-			return nil // the client is gone
-		}
-		separator = ",\n"
+	err := writeFacts(out, seenFacts(callerOf(r), now, q.Get("prefix")), "\n", func(f *hearsay.Fact) api.KVEntry {
+		return api.KVEntry{Key: f.Key, Flags: f.Flags, Value: []byte(f.Value), Expires: f.Expires.UTC(), Leased: f.Leased}
+	})
+	if err == nil {
+		_ = out.Flush() // an error means that the client is gone
 	}
-	if separator == "[\n" {
-		separator = "["
-	} else {
-		separator = "\n"
-	}
-	_, _ = out.WriteString(separator + "]\n")
-	_ = out.Flush() // an error means that the client is gone
-	return nil
+	return err
 }
 
 // importAll writes the shared facts of a list like that of exportAll, while it reads the list. The

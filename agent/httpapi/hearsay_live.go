@@ -41,20 +41,14 @@ func (h *hearsaySelf) live(w http.ResponseWriter, r *http.Request) error {
 		tick := time.NewTicker(liveEvery)
 		defer tick.Stop()
 		for i := 0; ; i++ {
-			var news []any
 			if i%pulseEvery == 0 {
-				news = append(news, titled{"pulse", h.pulse()})
+				send(titled{"pulse", h.pulse()})
 			}
 			if m := told.changes(seen(h.node.Members(), callerOf(r).seesMember)); i == 0 || len(m.Members)+len(m.Gone) > 0 {
-				news = append(news, titled{"members", m})
+				send(titled{"members", m})
 			}
 			if r := heard.take(); len(r.Rumors) > 0 {
-				news = append(news, titled{"rumors", r})
-			}
-			for _, e := range news {
-				if !send(e) {
-					return
-				}
+				send(titled{"rumors", r})
 			}
 			select {
 			case <-tick.C:

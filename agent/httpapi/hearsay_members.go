@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"net/http"
+	"net/netip"
 	"slices"
 	"strconv"
 	"strings"
@@ -74,16 +75,12 @@ func (h *hearsayMembers) one(w http.ResponseWriter, r *http.Request) error {
 }
 
 func memberOf(m *hearsay.Member) api.Member {
-	out := api.Member{
+	return api.Member{
 		Name: m.Name, ID: m.ID.String(), Address: m.Addr.String(), State: m.State.String(),
 		Epoch: m.Epoch, Incarnation: m.Incarnation, Since: m.Since.UTC().Round(0),
 		Accuser: idOf(m.Accuser), Conflict: m.NameConflict, Zone: m.Zone, Unreachable: m.Unreachable, Flapping: m.Flapping, Degraded: m.Degraded, Held: m.Held, Self: m.Self,
-		Replaced: m.Standing == member.Replaced,
+		Replaced: m.Standing == member.Replaced, Addresses: shapes(m.Addrs, (*netip.AddrPort).String),
 	}
-	for _, a := range m.Addrs {
-		out.Addresses = append(out.Addresses, a.String())
-	}
-	return out
 }
 
 // idOf returns the text of an ID, empty for none.

@@ -72,14 +72,7 @@ func noKey(http.ResponseWriter, *http.Request) error {
 	return refuse(http.StatusBadRequest, api.ReasonBadKey, "a key is missing")
 }
 
-func (h *hearsayMeta) set(w http.ResponseWriter, r *http.Request) error {
-	if err := noCondition(r); err != nil {
-		return err
-	}
-	var req api.MetaWrite
-	if err := decode(r, &req); err != nil {
-		return err
-	}
+func (h *hearsayMeta) set(w http.ResponseWriter, r *http.Request, req api.MetaWrite) error {
 	if req.Value == nil {
 		return badRequest("value: missing")
 	}
@@ -91,9 +84,6 @@ func (h *hearsayMeta) set(w http.ResponseWriter, r *http.Request) error {
 }
 
 func (h *hearsayMeta) delete(w http.ResponseWriter, r *http.Request) error {
-	if err := noCondition(r); err != nil {
-		return err
-	}
 	if isOurs(r.PathValue("key")) {
 		return errOurs
 	}
@@ -101,10 +91,12 @@ func (h *hearsayMeta) delete(w http.ResponseWriter, r *http.Request) error {
 	return reply(w, report, err)
 }
 
-// noCondition refuses conditional writes, which would take agreement among the members.
-func noCondition(r *http.Request) error {
-	if r.URL.Query().Has("cas") || r.Header.Get("If-Match") != "" || r.Header.Get("If-None-Match") != "" {
-		return hearsay.ErrConsensus
+// unconditional wraps a handler. It refuses conditional writes, which would take agreement among the members.
+func unconditional(serve handler) handler {
+	return func(w http.ResponseWriter, r *http.Request) error {
+		if r.URL.Query().Has("cas") || r.Header.Get("If-Match") != "" || r.Header.Get("If-None-Match") != "" {
+			return hearsay.ErrConsensus
+		}
+		return serve(w, r)
 	}
-	return nil
 }

@@ -15,7 +15,7 @@ import (
 	"github.com/hearsay-gossip/hearsay/member"
 )
 
-// hearsaySelf serves what this agent says about itself, and the stream for its dashboard.
+// hearsaySelf serves what this agent says about itself and its health, and the stream for its dashboard.
 type hearsaySelf struct{ *backend }
 
 func (h *hearsaySelf) show(w http.ResponseWriter, r *http.Request) error {
@@ -115,10 +115,7 @@ func profile(w http.ResponseWriter, r *http.Request) error {
 	return nil
 }
 
-// ownHealth reports the health of this agent to supervisors and load balancers.
-type ownHealth struct{ *backend }
-
-func (h *ownHealth) list(w http.ResponseWriter, r *http.Request) error {
+func (h *hearsaySelf) problems(w http.ResponseWriter, r *http.Request) error {
 	all, err := flagOf(r.URL.Query(), "all")
 	if err != nil {
 		return err
@@ -132,14 +129,14 @@ func (h *ownHealth) list(w http.ResponseWriter, r *http.Request) error {
 }
 
 // healthy fails only for what a restart would mend. Other problems are in the body.
-func (h *ownHealth) healthy(w http.ResponseWriter, _ *http.Request) error {
+func (h *hearsaySelf) healthy(w http.ResponseWriter, _ *http.Request) error {
 	if err := h.agent.Healthy(); err != nil {
 		return refuse(http.StatusServiceUnavailable, api.ReasonClosed, err.Error())
 	}
 	return answerHealth(w, "ok", h.cfg.Problems(false))
 }
 
-func (h *ownHealth) ready(w http.ResponseWriter, _ *http.Request) error {
+func (h *hearsaySelf) ready(w http.ResponseWriter, _ *http.Request) error {
 	if err := h.agent.Ready(); err != nil {
 		return refuse(http.StatusServiceUnavailable, api.ReasonNotReady, err.Error())
 	}

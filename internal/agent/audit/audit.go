@@ -2,6 +2,7 @@
 package audit
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -161,10 +162,7 @@ func (l *Log) Problem() string {
 	if l == nil {
 		return ""
 	}
-	if p := l.failure.Load(); p != nil {
-		return *p
-	}
-	return ""
+	return *cmp.Or(l.failure.Load(), new(string))
 }
 
 // Lost returns how many lines could not be written.

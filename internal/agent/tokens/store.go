@@ -10,6 +10,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -87,13 +88,17 @@ func (s *Store) catchUp() hearsay.FactSnapshot {
 	defer s.reading.Unlock()
 	now := s.facts.Snapshot()
 	changed, edition, complete := view.ChangedSince(now, s.seen.Load())
+	var keys []string
 	if !complete {
-		s.readAll()
-	} else if len(changed) > 0 {
-		keys := make([]string, len(changed))
-		for i := range changed {
-			keys[i] = changed[i].Key
-		}
+		s.mu.RLock()
+		keys = s.directory.Keys()
+		s.mu.RUnlock()
+		changed = slices.Collect(s.facts.All())
+	}
+	for i := range changed {
+		keys = append(keys, changed[i].Key)
+	}
+	if len(keys) > 0 {
 		s.read(keys...)
 	}
 	s.seen.Store(edition)
@@ -122,16 +127,6 @@ func (s *Store) read(keys ...string) {
 	if changed {
 		s.announce()
 	}
-}
-
-func (s *Store) readAll() {
-	s.mu.RLock()
-	keys := s.directory.Keys()
-	s.mu.RUnlock()
-	for f := range s.facts.All() {
-		keys = append(keys, f.Key)
-	}
-	s.read(keys...)
 }
 
 // announce wakes those who wait for a change. The caller holds the lock.

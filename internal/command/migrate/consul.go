@@ -191,10 +191,8 @@ func (c *Consul) call(ctx context.Context, method, path string, body []byte, int
 		req.SetBasicAuth(user, password)
 	}
 	resp, err := c.http.Do(req)
-	if wrapped, is := errors.AsType[*url.Error](err); is {
-		return wrapped.Err
-	} else if err != nil {
-		return err
+	if err != nil {
+		return errors.Unwrap(err) // it is a *url.Error, which would repeat the method and the path
 	}
 	defer resp.Body.Close()
 	switch {
