@@ -4,18 +4,14 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
-	"io"
-	"mime"
 	"net/http"
 	"strconv"
-	"strings"
 
 	"github.com/hearsay-gossip/hearsay"
 	"github.com/hearsay-gossip/hearsay/agent/catalog"
 	"github.com/hearsay-gossip/hearsay/client/api"
 	"github.com/hearsay-gossip/hearsay/internal/agent/acl"
 	"github.com/hearsay-gossip/hearsay/internal/agent/tokens"
-	"github.com/hearsay-gossip/hearsay/internal/plaintext"
 	"github.com/hearsay-gossip/hearsay/rotation"
 )
 
@@ -190,60 +186,6 @@ func reply(w http.ResponseWriter, body any, err error) error {
 		return err
 	}
 	return ok(w, body)
-}
-
-// ownBody is [decode] for [with].
-func ownBody[T any](_ http.ResponseWriter, r *http.Request) (body T, err error) {
-	err = decode(r, &body)
-	return body, err
-}
-
-// decode reads a body that is one JSON value without unknown fields. It accepts the text encodings
-// that shells and editors produce.
-//
-// A POST must have the content type of JSON. A page of another site can make any browser send a
-// POST with the content type of a form. Old browsers do not send its origin, so [Server.protect]
-// lets it pass. For JSON, and for PUT with any type, browsers first send a CORS preflight request,
-// which the agent does not approve.
-func decode(r *http.Request, into any) error {
-	kind, _, err := mime.ParseMediaType(r.Header.Get("Content-Type"))
-	if r.Method != http.MethodPut && (err != nil || kind != "application/json") {
-		return refuse(http.StatusUnsupportedMediaType, api.ReasonContentType, "a POST needs the header Content-Type: application/json")
-	}
-	body, err := io.ReadAll(r.Body)
-	if err != nil {
-		return bodyRefusal(err, "body", api.ReasonBodyLimit)
-	}
-	text, err := plaintext.Decode(body)
-	if err != nil {
-		return refuse(http.StatusBadRequest, api.ReasonBadJSON, "cannot read the body: "+err.Error())
-	}
-	d := json.NewDecoder(strings.NewReader(text))
-	d.DisallowUnknownFields()
-	err = d.Decode(into)
-	if err == nil {
-		if _, err = d.Token(); errors.Is(err, io.EOF) {
-			return nil
-		} else if err == nil {
-			err = errors.New("more than one value")
-		}
-	}
-	if errors.Is(err, io.EOF) {
-		err = errors.New("it is empty")
-	}
-	return refuse(http.StatusBadRequest, api.ReasonBadJSON, "cannot read the body: "+err.Error())
-}
-
-// payloadOf reads a body as it is, without decoding.
-func payloadOf(w http.ResponseWriter, r *http.Request) ([]byte, error) {
-	payload, err := io.ReadAll(r.Body)
-	if tooLong, is := errors.AsType[*http.MaxBytesError](err); is {
-		w.Header().Set(api.SizeHeader, strconv.FormatInt(tooLong.Limit, 10))
-	}
-	if err != nil {
-		return nil, bodyRefusal(err, "body", api.ReasonMessageLimit)
-	}
-	return payload, nil
 }
 
 // quote shortens and quotes text from a request, so that it is safe in an error message.

@@ -21,7 +21,7 @@
 //
 //	/v1/hearsay/members    hearsay_members.go    also discovery, rtt, join, leave and retire
 //	/v1/hearsay/lag        hearsay_facts.go      also watch and conflicts
-//	/v1/health/            consul_catalog.go   also /v1/catalog/
+//	/v1/health/            consul_catalog.go     also /v1/catalog/
 //	/healthz, /readyz      hearsay_self.go
 //	/metrics, /ui/, …      routes.go
 //
@@ -32,9 +32,9 @@
 //
 // Paths outside /v1/hearsay/ are those of Consul's HTTP interface, for tools that were written
 // for it, and their errors are one line of text. What its endpoints share is in consul.go, which
-// finds the endpoint, and in consul_body.go, consul_read.go (reads of the catalogue),
-// consul_filter.go and consul_shapes.go. What all endpoints share is in files without a prefix:
-// answer.go for answers and errors, parameters.go, lookup.go for members, catalogue.go for services,
-// facts.go for shared facts, and stream.go for streams and blocking queries. Each endpoint names the data that
-// it depends on (source.go), and vouch.go decides whether the agent's copy is good enough.
+// finds the endpoint, and in consul_read.go (reads of the catalogue), consul_filter.go and
+// consul_shapes.go. What all endpoints share is in files without a prefix: request.go for parameters
+// and bodies, answer.go for answers and errors, lookup.go for members, catalogue.go for services,
+// facts.go for shared facts, and stream.go for streams and blocking queries. Each endpoint names the
+// data that it depends on (source.go), and vouch.go decides whether the agent's copy is good enough.
 package httpapi

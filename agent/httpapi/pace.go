@@ -4,12 +4,8 @@ import (
 	"errors"
 	"io"
 	"net/http"
-	"os"
-	"strconv"
 	"sync"
 	"time"
-
-	"github.com/hearsay-gossip/hearsay/client/api"
 )
 
 // The limits of a request apply to each part of its body and answer, not to the whole: a slow
@@ -94,22 +90,6 @@ func (b *pacedBody) Read(into []byte) (int, error) {
 		_ = b.control.SetReadDeadline(time.Time{})
 	}
 	return n, err
-}
-
-// bodyRefusal returns an error for a body that could not be read. what names the body, and tooLong
-// is the reason if its size is the problem.
-func bodyRefusal(err error, what string, tooLong api.Reason) error {
-	var limit *http.MaxBytesError
-	var refused *refusal
-	switch {
-	case errors.As(err, &refused): // see callerBody
-		return refused
-	case errors.As(err, &limit):
-		return refuse(http.StatusRequestEntityTooLarge, tooLong, what+" is longer than "+strconv.FormatInt(limit.Limit, 10)+" bytes")
-	case errors.Is(err, os.ErrDeadlineExceeded):
-		return refuse(http.StatusRequestTimeout, api.ReasonTimeout, what+" stopped for "+partTimeout.String())
-	}
-	return badRequest(what + " ended early")
 }
 
 // Package net/http sends the first 4 kB of a response by themselves, and pace sends the rest in parts.

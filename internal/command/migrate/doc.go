@@ -2,12 +2,11 @@
 //
 //	consul.go    requests to the agent of Consul
 //	check.go     "hearsay migrate check": what works, differs and blocks the move
-//	programs.go  the same for programs that use Consul
 //	folder.go    the same for Consul's configuration files
 //	settings.go  the settings of hearsay that correspond to those of Consul
 //	nodes.go     "hearsay migrate nodes": copies external nodes
-//	records.go   "hearsay migrate records": copies policies, roles, tokens and prepared queries
-//	acl.go       converts policies, roles and tokens
+//	records.go   "hearsay migrate records": reads and converts policies, roles, tokens and prepared queries
+//	copy.go      writes them to hearsay
 //	keys.go      "hearsay kv import": leaves out what cannot be stored
 //	mirror.go    "hearsay mirror": keeps copies of services current
 //	back.go      "hearsay mirror --back": the only code that writes to Consul

@@ -1,13 +1,20 @@
 package migrate
 
 import (
+	"cmp"
 	"context"
+	"crypto/sha256"
 	"encoding/json"
 	"errors"
 	"fmt"
+	"net/http"
+	"regexp"
+	"slices"
 	"strings"
+	"time"
 
 	"github.com/hearsay-gossip/hearsay/client/api"
+	"github.com/hearsay-gossip/hearsay/internal/agent/acl"
 	"github.com/hearsay-gossip/hearsay/internal/agent/records"
 	"github.com/hearsay-gossip/hearsay/internal/agent/storedquery"
 )
@@ -96,3 +103,163 @@ func (r *Records) addQuery(from *consulQuery) {
 }
 
 func isDefault(place string) bool { return place == "" || place == "default" }
+
+// consulToken is a token or a role.
+type consulToken struct {
+	api.ACLToken
+	ID, Name string // of a role
+	Rules    string // of a legacy token
+}
+
+var errWeakToken = errors.New("the Consul hides what the token may not read: set CONSUL_HTTP_TOKEN to a token with the policy global-management")
+
+// readACL adds all policies, roles and tokens.
+func (r *Records) readACL(ctx context.Context, from *Consul) error {
+	own, err := get[consulToken](ctx, from, "acl/token/self")
+	if err != nil && !hasStatus(err, http.StatusForbidden) {
+		return err
+	}
+	if !slices.ContainsFunc(own.Policies, func(p api.ACLLink) bool { return p.ID == acl.ManagementPolicy }) {
+		return errWeakToken
+	}
+	c := converter{Records: r, directory: acl.NewDirectory(), failed: make(map[string]bool)}
+	r.backup.Records[records.ACL.Name] = []api.BackupEntry{}
+	// A token that is made meanwhile must not name a role or a policy that is read too early to be there.
+	tokens, err := getAll(ctx, from, "acl/tokens", "acl/token/", func(t *consulToken) (string, bool) { return t.AccessorID, t.SecretID != "" })
+	roles, errRoles := get[[]consulToken](ctx, from, "acl/roles")
+	policies, errPolicies := getAll(ctx, from, "acl/policies", "acl/policy/", func(p *api.ACLPolicy) (string, bool) { return p.ID, false })
+	if err := cmp.Or(err, errRoles, errPolicies); err != nil {
+		return err
+	}
+	for i := range policies {
+		p := &policies[i]
+		c.addPolicy(&acl.Policy{ID: policyID(p.ID), Name: p.Name, Description: p.Description, Rules: p.Rules, Zones: p.Datacenters}, nil)
+	}
+	for i := range roles {
+		role := &roles[i]
+		grants, err := c.grantsOf(role.ACLToken)
+		c.addPolicy(&acl.Policy{IsRole: true, ID: role.ID, Name: role.Name, Description: role.Description, Grants: grants}, err)
+	}
+	for i := range tokens {
+		c.addToken(&tokens[i])
+	}
+	return nil
+}
+
+// getAll reads a list, and then each item that is not complete there. It skips those that are gone by then.
+func getAll[T any](ctx context.Context, from *Consul, list, one string, idOf func(*T) (id string, complete bool)) (all []T, err error) {
+	listed, err := get[[]T](ctx, from, list)
+	for _, item := range listed {
+		if id, complete := idOf(&item); id != "" && !complete {
+			item, err = get[T](ctx, from, one+id)
+		}
+		switch {
+		case err == nil:
+			all = append(all, item)
+		case hasStatus(err, http.StatusNotFound):
+			err = nil
+		default: // also 403, which older releases answer for what is gone, and for a token that was revoked meanwhile
+			return nil, err
+		}
+	}
+	return all, err
+}
+
+// converter checks each record as an agent would.
+type converter struct {
+	*Records
+	directory *acl.Directory
+	failed    map[string]bool // IDs of the policies and roles that are left out
+}
+
+// policyID returns the ID of a policy in hearsay, which has only one of Consul's built-in ones.
+func policyID(id string) string {
+	if !acl.IsBuiltIn(id) || id == acl.ManagementPolicy {
+		return id
+	}
+	sum := sha256.Sum256([]byte(id))
+	return acl.UUID([16]byte(sum[:16]))
+}
+
+var notInName = regexp.MustCompile(`[^A-Za-z0-9_-]`)
+
+// addPolicy adds a policy or a role, unless it has a fault.
+func (c *converter) addPolicy(p *acl.Policy, fault error) {
+	if p.ID == acl.ManagementPolicy {
+		return
+	}
+	title := fmt.Sprintf("%s %q", acl.Noun(p.Kind()), p.Name)
+	p.Name, p.Created, p.Changed = notInName.ReplaceAllString(p.Name, "-"), copyIndex, copyIndex
+	record, warnings, err := c.directory.AdmitPolicy(p)
+	err = cmp.Or(fault, err)
+	if err != nil {
+		c.failed[p.ID] = true
+		add(&c.Blocks, "%s is not copied: %v.", title, err)
+		return
+	}
+	for _, warning := range warnings {
+		add(&c.Differs, "%s: %s.", title, warning)
+	}
+	c.store(p.Kind()+p.ID, title, record, time.Time{})
+	if p.IsRole {
+		c.Roles++
+	} else {
+		c.Policies++
+	}
+}
+
+func (c *converter) store(key, title, record string, expires time.Time) {
+	_, _ = c.directory.Set(key, record) // it has admitted the record
+	c.add(records.ACL, key, title, api.BackupEntry{Value: api.Bytes(record), Expires: expires})
+}
+
+func (c *converter) addToken(from *consulToken) {
+	t := &acl.Token{
+		Accessor: from.AccessorID, Hash: acl.HashOf(from.SecretID), Description: from.Description, Local: from.Local,
+		Expires: from.ExpirationTime.UTC(), Created: uint64(max(from.CreateTime.UnixMilli(), 1)), Changed: copyIndex,
+	}
+	if t.Accessor == acl.AnonymousToken { // each datacenter of Consul has made its own
+		t.Created = copyIndex
+	}
+	if !t.Expires.IsZero() && time.Until(t.Expires) <= 0 {
+		return
+	}
+	title, record := fmt.Sprintf("token %s (%.60q)", t.Accessor, t.Description), ""
+	grants, err := c.grantsOf(from.ACLToken)
+	t.Grants = grants
+	if from.Rules != "" || from.AccessorID == "" {
+		err = errors.New("it is a legacy token; give it policies in Consul first")
+	}
+	if err == nil {
+		record, err = c.directory.AdmitToken(t, time.Now())
+	}
+	if err != nil {
+		add(&c.Blocks, "%s is not copied: %v.", title, err)
+		return
+	}
+	c.store(acl.TokenKey+t.Accessor, title, record, t.Expires)
+	c.local[acl.TokenKey+t.Accessor] = t.Local
+	c.secrets[t.Accessor] = from.SecretID
+	c.Tokens++
+}
+
+// grantsOf returns what a token or a role gives. It fails if some of that is not copied, since it may deny something.
+func (c *converter) grantsOf(from api.ACLToken) (acl.Grants, error) {
+	for _, link := range slices.Concat(from.Policies, from.Roles) {
+		if c.failed[policyID(link.ID)] {
+			return acl.Grants{}, fmt.Errorf("its policy or role %q is not", link.Name)
+		}
+	}
+	from.Policies, from.Roles = c.existing(acl.PolicyKey, from.Policies), c.existing(acl.RoleKey, from.Roles)
+	return c.directory.GrantsOf(&from)
+}
+
+// existing returns links with hearsay's IDs, without those to what Consul has deleted while it was read.
+func (c *converter) existing(kind string, links []api.ACLLink) (kept []api.ACLLink) {
+	for _, link := range links {
+		if p, err := c.directory.Policy(kind, policyID(link.ID)); err == nil {
+			kept = append(kept, api.ACLLink{ID: p.ID})
+		}
+	}
+	return kept
+}
