@@ -223,13 +223,14 @@ func TestCoordinatesChangeTheirIndexSeldom(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var p places
 		node := newFake()
-		_, first, _ := p.current(node)
+		b := &backend{node: node}
+		_, first, _ := p.current(b)
 		time.Sleep(placesAge - time.Second)
-		if _, again, _ := p.current(node); again != first || first == 0 {
+		if _, again, _ := p.current(b); again != first || first == 0 {
 			t.Errorf("index %d becomes %d", first, again)
 		}
 		time.Sleep(time.Second)
-		if _, next, _ := p.current(node); next <= first {
+		if _, next, _ := p.current(b); next <= first {
 			t.Errorf("after %v index %d becomes %d", placesAge, first, next)
 		}
 	})
