@@ -34,7 +34,7 @@ func NewCA(name string, now, end time.Time) (Pair, error) {
 // Issue returns a certificate of the CA for some host names and IP addresses, and for localhost. It
 // is valid until end, or until the CA expires. The chain of the CA is not part of it.
 func (ca Pair) Issue(names []string, now, end time.Time, uses ...x509.ExtKeyUsage) (Pair, error) {
-	issuer, err := tls.X509KeyPair(ca.Cert, ca.Key)
+	issuer, err := ca.issuer()
 	switch {
 	case err != nil:
 		return Pair{}, err
@@ -58,6 +58,15 @@ func (ca Pair) Issue(names []string, now, end time.Time, uses ...x509.ExtKeyUsag
 		}
 	}
 	return sign(cert, issuer.Leaf, issuer.PrivateKey)
+}
+
+// issuer returns the certificate that belongs to the key. While a CA is replaced, there are two.
+func (ca Pair) issuer() (tls.Certificate, error) {
+	issuer, err := tls.X509KeyPair(ca.Cert, ca.Key)
+	for block, rest := pem.Decode(ca.Cert); err != nil && block != nil; block, rest = pem.Decode(rest) {
+		issuer, err = tls.X509KeyPair(pem.EncodeToMemory(block), ca.Key)
+	}
+	return issuer, err
 }
 
 // sign makes a key for the certificate. Without a key of the issuer, the certificate signs itself.
