@@ -4,10 +4,9 @@
 package main
 
 import (
+	"github.com/hearsay-gossip/hearsay/bench/agents"
 	"github.com/hearsay-gossip/hearsay/bench/blocks"
-	"github.com/hearsay-gossip/hearsay/bench/consul"
 	"github.com/hearsay-gossip/hearsay/bench/detector"
-	"github.com/hearsay-gossip/hearsay/bench/soak"
 	"github.com/hearsay-gossip/hearsay/bench/workload"
 	"github.com/hearsay-gossip/hearsay/internal/lab/harness"
 )
@@ -15,7 +14,7 @@ import (
 func main() {
 	harness.Main(
 		workload.Cluster(), detector.Workload(), workload.Latency(), workload.Rate(), workload.Loss(), blocks.Workload(),
-		workload.Services(), workload.Catalog(), consul.Discovery(), consul.Disk(), consul.Writes(),
-		workload.Datacenters(), workload.SlowLink(), workload.Alone(), soak.Workload(),
+		agents.Services(), agents.Catalog(), agents.Discovery(), agents.Disk(), agents.Writes(),
+		workload.Datacenters(), workload.SlowLink(), workload.Alone(), agents.Soak(),
 	)
 }

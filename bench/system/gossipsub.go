@@ -169,8 +169,8 @@ func (c *gossipsubs) Close() error {
 	}
 	c.stop()
 	c.readers.Wait()
-	return closeAll(c.nodes, func(n *gossipNode) error {
-		if n != nil && n.host != nil {
+	return benchcluster.Together(len(c.nodes), func(i int) error {
+		if n := c.nodes[i]; n != nil && n.host != nil {
 			return n.host.Close()
 		}
 		return nil

@@ -64,22 +64,17 @@ func (c *lists) Start(ctx context.Context, nodes int) error {
 		return err
 	}
 	seeds := []string{c.nodes[0].list.LocalNode().Address()}
-	errs := make([]error, nodes)
-	var created sync.WaitGroup
-	created.Add(nodes - 1)
-	for _, n := range c.nodes[1:] {
-		time.Sleep(c.setup.Stagger)
-		c.joins.Go(func() {
-			err := c.open(ctx, n)
-			errs[n.index] = err
-			created.Done()
-			if err == nil { // Full tells whether it has joined
-				_ = harness.Until(ctx, joinRetry, "joined", func() bool { _, err := n.join(seeds); return err == nil })
-			}
+	return benchcluster.Together(nodes-1, func(i int) error {
+		n := c.nodes[i+1]
+		time.Sleep(time.Duration(n.index) * c.setup.Stagger)
+		if err := c.open(ctx, n); err != nil {
+			return err
+		}
+		c.joins.Go(func() { // Full tells whether it has joined
+			_ = harness.Until(ctx, joinRetry, "joined", func() bool { _, err := n.join(seeds); return err == nil })
 		})
-	}
-	created.Wait()
-	return errors.Join(errs...)
+		return nil
+	})
 }
 
 func (c *lists) open(ctx context.Context, n *listNode) error {
@@ -135,5 +130,5 @@ func (c *lists) Close() error {
 		c.stop()
 	}
 	c.joins.Wait() // a join ends within memberlist's TCP timeout of 10 s
-	return closeAll(c.nodes, func(n *listNode) error { return n.shutdown() })
+	return benchcluster.Together(len(c.nodes), func(i int) error { return c.nodes[i].shutdown() })
 }

@@ -5,8 +5,6 @@ package system
 
 import (
 	"context"
-	"errors"
-	"sync"
 
 	"github.com/hearsay-gossip/hearsay/internal/command/benchcluster"
 )
@@ -58,15 +56,4 @@ func Open(name string, s Setup) Broadcaster {
 		return &gossipsubs{deliver: s.Deliver}
 	}
 	return nil
-}
-
-// closeAll closes nodes at the same time.
-func closeAll[N any](nodes []N, closeNode func(N) error) error {
-	errs := make([]error, len(nodes))
-	var closed sync.WaitGroup
-	for i, n := range nodes {
-		closed.Go(func() { errs[i] = closeNode(n) })
-	}
-	closed.Wait()
-	return errors.Join(errs...)
 }

@@ -1,4 +1,4 @@
-// Package workload says what is done to real nodes and agents, and which figures come of it.
+// Package workload says what is done to real nodes, and which figures come of it.
 package workload
 
 import (

@@ -14,6 +14,9 @@ import (
 	"github.com/hearsay-gossip/hearsay/internal/lab/harness"
 )
 
+// joinMax is how long a cluster may take to form.
+const joinMax = 2 * time.Minute
+
 // session is a cluster under a workload of messages.
 type session struct {
 	system.Broadcaster

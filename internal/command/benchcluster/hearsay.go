@@ -3,7 +3,6 @@ package benchcluster
 import (
 	"context"
 	"crypto/rand"
-	"errors"
 	"fmt"
 	"log/slog"
 	"net"
@@ -64,14 +63,10 @@ func (c *Nodes) Start(ctx context.Context, nodes int) error {
 	}
 	base.Seeds = []string{c.nodes[0].Self().Addr.String()}
 
-	errs := make([]error, nodes)
-	var created sync.WaitGroup
-	for i := 1; i < nodes; i++ {
-		time.Sleep(c.setup.Stagger)
-		created.Go(func() { errs[i] = c.create(ctx, base, i) })
-	}
-	created.Wait()
-	return errors.Join(errs...)
+	return Together(nodes-1, func(i int) error {
+		time.Sleep(time.Duration(i+1) * c.setup.Stagger)
+		return c.create(ctx, base, i+1)
+	})
 }
 
 // create starts the node with the given index.
@@ -157,15 +152,12 @@ func (c *Nodes) Traffic() Traffic { return c.sent.Read() }
 // Close implements [Cluster]. Nodes stop without a goodbye, which takes time
 // and is not what is measured.
 func (c *Nodes) Close() error {
-	errs := make([]error, len(c.nodes))
-	var stopped sync.WaitGroup
-	for i, n := range c.nodes {
-		if n != nil {
-			stopped.Go(func() { errs[i] = n.Close() })
+	return Together(len(c.nodes), func(i int) error {
+		if c.nodes[i] == nil {
+			return nil
 		}
-	}
-	stopped.Wait()
-	return errors.Join(errs...)
+		return c.nodes[i].Close()
+	})
 }
 
 // metered is the node's usual transport with a meter on what leaves it. It adds

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"runtime"
+	"sync"
 	"time"
 )
 
@@ -207,6 +208,17 @@ func sleep(ctx context.Context, d time.Duration) error {
 	case <-timer.C:
 		return nil
 	}
+}
+
+// Together calls do with each number below count, all at the same time, and joins the errors.
+func Together(count int, do func(i int) error) error {
+	errs := make([]error, count)
+	var running sync.WaitGroup
+	for i := range count {
+		running.Go(func() { errs[i] = do(i) })
+	}
+	running.Wait()
+	return errors.Join(errs...)
 }
 
 // per divides; the result is 0 if both are 0.

@@ -1,0 +1,308 @@
+// Package agents measures real agents, alone and beside those of Consul. Each is a process with a
+// loopback address of its own, in the network namespace of the measurement.
+package agents
+
+import (
+	"bufio"
+	"bytes"
+	"cmp"
+	"context"
+	"errors"
+	"flag"
+	"fmt"
+	"io"
+	"net/http"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"syscall"
+	"time"
+
+	"github.com/hearsay-gossip/hearsay/internal/command/benchcluster"
+	"github.com/hearsay-gossip/hearsay/internal/lab/harness"
+)
+
+const (
+	// servers is how many of Consul's agents are servers. Clients talk to the others, in both systems.
+	servers = 3
+	// seeds is how many agents of hearsay the others join through.
+	seeds = 3
+)
+
+// site is one measurement: its programs, its directory, and the agents that it has made.
+type site struct {
+	hearsay, consul string // programs
+	nodes           int
+	dir             string
+	made            []*agent
+}
+
+// workload completes a workload. After measure no agent runs. The directory is kept if measure has failed.
+func (s *site) workload(w harness.Workload, measure func(context.Context, *harness.Figures) error) harness.Workload {
+	own := w.Flags
+	w.Systems, w.Isolated = []string{"hearsay"}, true
+	w.Flags = func(flags *flag.FlagSet) {
+		flags.StringVar(&s.hearsay, "program", "", "the `file` of hearsay to measure (default: that of this checkout)")
+		own(flags)
+	}
+	w.Build = func(ctx context.Context, j harness.Job) error {
+		if s.hearsay != "" {
+			return nil
+		}
+		return run(ctx, "go", "build", "-C", "..", "-o", j.Program, "./cmd/hearsay")
+	}
+	w.Measure = func(ctx context.Context, j harness.Job, f *harness.Figures) (err error) {
+		s.hearsay, s.nodes = cmp.Or(s.hearsay, j.Program), j.Nodes
+		if s.dir, err = os.MkdirTemp("", "agents"); err != nil {
+			return err
+		}
+		err = measure(ctx, f)
+		kill(s.made)
+		if err != nil && len(s.made) > 0 {
+			return fmt.Errorf("%w; the files of the agents are in %s", err, s.dir)
+		}
+		return errors.Join(err, os.RemoveAll(s.dir))
+	}
+	return w
+}
+
+// consulFlag adds the flag of a workload that can measure Consul, too.
+func (s *site) consulFlag(flags *flag.FlagSet) {
+	flags.StringVar(&s.consul, "consul", "", "the `file` of Consul, which needs 6 nodes or more (default: leave it out)")
+}
+
+// agent is a host, and the process that runs on it.
+type agent struct {
+	name, ip, dir string
+	args          []string
+	cmd           *exec.Cmd
+}
+
+// newAgent returns an agent that does not run yet. No two have the same name or address.
+func (s *site) newAgent() *agent {
+	n := len(s.made)
+	a := &agent{name: fmt.Sprintf("n%03d", n), ip: fmt.Sprintf("127.1.%d.%d", n/250%250, n%250+1)}
+	a.dir = filepath.Join(s.dir, a.name)
+	s.made = append(s.made, a)
+	return a
+}
+
+func (a *agent) url(path string) string { return "http://" + a.ip + ":8500" + path }
+
+// stop sends a signal, and waits for the end of the process.
+func (a *agent) stop(signal syscall.Signal) {
+	if a.cmd != nil && a.cmd.Process != nil {
+		_ = a.cmd.Process.Signal(signal) // it may have ended
+		_ = a.cmd.Wait()
+	}
+}
+
+func kill(agents []*agent) {
+	for _, a := range agents {
+		a.stop(syscall.SIGKILL)
+	}
+}
+
+// cluster is the agents of one system.
+type cluster struct {
+	*site
+	name     string // of the system
+	durable  string // the query that makes a write durable
+	program  string // that new agents of hearsay run
+	diskless bool   // they have no data directory
+	logged   bool   // they write their logs to files, which count as bytes of the disk
+	agents   []*agent
+}
+
+// ours returns a cluster of hearsay without agents.
+func (s *site) ours() *cluster {
+	return &cluster{site: s, name: "hearsay", durable: "?copies=3", program: s.hearsay}
+}
+
+// last returns the agent that clients talk to, which is no server of Consul.
+func (c *cluster) last() *agent { return c.agents[len(c.agents)-1] }
+
+// image is the directory with the ring.key that new agents get.
+func (c *cluster) image() string { return filepath.Join(c.dir, "image") }
+
+// form starts a cluster of hearsay with a new ring key.
+func (c *cluster) form(ctx context.Context, nodes int) error {
+	if err := errors.Join(os.RemoveAll(c.image()), run(ctx, c.program, "init", "--dir", c.image())); err != nil {
+		return err
+	}
+	for range nodes {
+		a, err := c.add(ctx)
+		if err != nil {
+			return err
+		}
+		c.agents = append(c.agents, a)
+	}
+	return nil
+}
+
+// add starts a new agent of hearsay that joins the cluster, and returns it when it is ready.
+func (c *cluster) add(ctx context.Context) (*agent, error) {
+	a := c.newAgent()
+	secret := filepath.Join(a.dir, "secret")
+	a.args = []string{"agent", "--name", a.name, "--secret", secret, "--bind", a.ip + ":7946", "--http", a.ip + ":8500", "--dns", a.ip + ":8600"}
+	if !c.diskless {
+		a.args = append(a.args, "--data", filepath.Join(a.dir, "data"))
+	}
+	for _, seed := range c.agents[:min(seeds, len(c.agents))] {
+		a.args = append(a.args, "--join", seed.ip+":7946")
+	}
+	if err := copyRing(c.image(), secret); err != nil {
+		return nil, err
+	}
+	return a, c.start(ctx, a)
+}
+
+func copyRing(from, to string) error {
+	key, err := os.ReadFile(filepath.Join(from, "ring.key"))
+	if err != nil {
+		return err
+	}
+	return errors.Join(os.MkdirAll(to, 0o700), os.WriteFile(filepath.Join(to, "ring.key"), key, 0o600))
+}
+
+// start runs an agent of hearsay, and returns when it is ready.
+func (c *cluster) start(ctx context.Context, a *agent) error {
+	a.cmd = exec.Command(c.program, a.args...)
+	if c.logged {
+		log, err := os.OpenFile(filepath.Join(a.dir, "log"), os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o600)
+		if err != nil {
+			return err
+		}
+		defer log.Close()
+		a.cmd.Stderr = log
+	}
+	out, err := a.cmd.StdoutPipe()
+	if err := errors.Join(err, a.cmd.Start()); err != nil {
+		return err
+	}
+	if _, err := bufio.NewReader(out).ReadString('\n'); err != nil { // it prints a line when it answers
+		return fmt.Errorf("%s: %w", a.cmd, errors.Join(err, a.cmd.Wait()))
+	}
+	return await(ctx, "GET", a.url("/readyz"), nil)
+}
+
+// startHearsay returns a cluster of hearsay that is ready.
+func (s *site) startHearsay(ctx context.Context) (*cluster, error) {
+	c := s.ours()
+	return c, c.form(ctx, s.nodes)
+}
+
+// startConsul returns a cluster of Consul that takes writes.
+func (s *site) startConsul(ctx context.Context) (*cluster, error) {
+	c := &cluster{site: s, name: "Consul"}
+	for i := range s.nodes {
+		a := s.newAgent()
+		c.agents = append(c.agents, a)
+		a.cmd = exec.Command(s.consul, "agent", "-node", a.name, "-data-dir", a.dir, "-bind", a.ip, "-client", a.ip, "-retry-join", c.agents[0].ip,
+			"-retry-interval", "1s", "-hcl", "disable_update_check = true", "-hcl", "performance { raft_multiplier = 1 }")
+		if i < servers {
+			a.cmd.Args = append(a.cmd.Args, "-server", "-bootstrap-expect", fmt.Sprint(servers))
+		}
+		if err := a.cmd.Start(); err != nil {
+			return nil, err
+		}
+	}
+	return c, await(ctx, "PUT", c.last().url("/v1/kv/beat"), nil)
+}
+
+// startBoth returns a cluster of hearsay, and then one of Consul if that was asked for.
+func (s *site) startBoth(ctx context.Context) ([]*cluster, error) {
+	ours, err := s.startHearsay(ctx)
+	if err != nil || s.consul == "" {
+		return []*cluster{ours}, err
+	}
+	theirs, err := s.startConsul(ctx)
+	return []*cluster{ours, theirs}, err
+}
+
+// each calls do for some agents at the same time.
+func each(agents []*agent, do func(*agent) error) error {
+	return benchcluster.Together(len(agents), func(i int) error { return do(agents[i]) })
+}
+
+// cost is what some agents have used.
+type cost struct {
+	cpu  time.Duration
+	disk int64 // bytes that the kernel has to write for them
+}
+
+// costOf returns a function that says what some agents have used since this call.
+func costOf(agents ...*agent) func() cost {
+	before := costSoFar(agents...)
+	return func() cost {
+		now := costSoFar(agents...)
+		return cost{now.cpu - before.cpu, now.disk - before.disk}
+	}
+}
+
+func costSoFar(agents ...*agent) (sum cost) {
+	for _, a := range agents {
+		threads, _ := filepath.Glob(a.proc("task/*/schedstat"))
+		for _, name := range threads {
+			sum.cpu += time.Duration(numberIn(name, ""))
+		}
+		sum.disk += numberIn(a.proc("io"), "\nwrite_bytes:")
+	}
+	return sum
+}
+
+// proc returns the path of a file that Linux keeps about the process.
+func (a *agent) proc(name string) string { return fmt.Sprintf("/proc/%d/%s", a.cmd.Process.Pid, name) }
+
+// numberIn returns the number behind a label in a file of /proc; 0 if the thread or process is gone.
+func numberIn(file, label string) (n int64) {
+	text, _ := os.ReadFile(file)
+	_, rest, _ := strings.Cut(string(text), label)
+	_, _ = fmt.Sscan(rest, &n)
+	return n
+}
+
+// run runs a program to its end.
+func run(ctx context.Context, program string, args ...string) error {
+	_, err := harness.Output(exec.CommandContext(ctx, program, args...))
+	return err
+}
+
+// patient is the client of all requests. It keeps a connection for each of the writers of a load.
+var patient = &http.Client{Transport: &http.Transport{MaxIdleConnsPerHost: writers}, Timeout: time.Minute}
+
+// request returns the body and the header of a response. Any status but 200 is an error.
+func request(ctx context.Context, method, url string, body []byte) ([]byte, http.Header, error) {
+	r, err := http.NewRequestWithContext(ctx, method, url, bytes.NewReader(body))
+	if err != nil {
+		return nil, nil, err
+	}
+	response, err := patient.Do(r)
+	if err != nil {
+		return nil, nil, err
+	}
+	defer response.Body.Close()
+	text, err := io.ReadAll(response.Body)
+	if err == nil && response.StatusCode != http.StatusOK {
+		err = fmt.Errorf("%s %s: %s: %s", method, url, response.Status, text)
+	}
+	return text, response.Header, err
+}
+
+// send is request for those who need no response.
+func send(ctx context.Context, method, url string, body []byte) error {
+	_, _, err := request(ctx, method, url, body)
+	return err
+}
+
+// await repeats a request until it succeeds, for ten minutes at most.
+func await(ctx context.Context, method, url string, body []byte) (err error) {
+	ctx, cancel := context.WithTimeout(ctx, 10*time.Minute)
+	defer cancel()
+	late := harness.Until(ctx, 50*time.Millisecond, url+" answers", func() bool {
+		err = send(ctx, method, url, body)
+		return err == nil
+	})
+	return errors.Join(late, err)
+}
