@@ -69,7 +69,7 @@ func (e *endpoint) WriteToAddress(b []byte, addr memberlist.Address) (time.Time,
 	if e.over() {
 		return now, nil
 	}
-	c.sent.packet(len(b))
+	c.sent.Packet(len(b))
 	at, lost := c.net.packet(e.node, to, c.Now())
 	if lost {
 		return now, nil
@@ -79,11 +79,7 @@ func (e *endpoint) WriteToAddress(b []byte, addr memberlist.Address) (time.Time,
 	time.AfterFunc(at-c.Now(), func() {
 		p := &memberlist.Packet{Buf: buf, From: from, Timestamp: time.Now()}
 		if there := c.endpoint(to); there != nil {
-			select {
-			case there.packets <- p:
-			default:
-				c.overflowed.Add(1)
-			}
+			enqueue(c, there.packets, p)
 		}
 	})
 	return now, nil
@@ -114,12 +110,17 @@ func (e *endpoint) DialAddressTimeout(addr memberlist.Address, timeout time.Dura
 	// The kernel of a held host accepts; its process does when it is released.
 	time.AfterFunc(c.net.heldUntil(to)-c.Now(), func() {
 		if there := c.endpoint(to); there != nil {
-			select {
-			case there.streams <- far:
-			default:
-				c.overflowed.Add(1)
-			}
+			enqueue(c, there.streams, far)
 		}
 	})
 	return near, nil
+}
+
+// enqueue hands something to a node, or counts that its queue is full.
+func enqueue[T any](c *memberlists, queue chan<- T, arrived T) {
+	select {
+	case queue <- arrived:
+	default:
+		c.overflowed.Add(1)
+	}
 }

@@ -6,6 +6,7 @@ import (
 
 	"github.com/hearsay-gossip/hearsay/core"
 	"github.com/hearsay-gossip/hearsay/core/effect"
+	"github.com/hearsay-gossip/hearsay/internal/command/benchcluster"
 	"github.com/hearsay-gossip/hearsay/member"
 	"github.com/hearsay-gossip/hearsay/sim"
 )
@@ -19,7 +20,6 @@ type simulated struct {
 
 func newSimulated(net *network, journal *journal, timing core.Timing) (*simulated, error) {
 	c := &simulated{net: net, journal: journal}
-	journal.lives = true
 	var err error
 	c.cluster, err = sim.NewCluster(sim.Options{
 		Nodes: net.nodes, Seed: net.seed, Timing: timing,
@@ -68,15 +68,7 @@ func (c *simulated) observe(node int, now time.Duration, e *core.Event) {
 	case effect.MemberDegraded:
 		c.journal.degraded(now, node, subject)
 	case effect.MemberDied, effect.MemberLeft:
-		if m := c.cluster.Machine(subject); m != nil && m.Member(0).Claim.Epoch > e.Claim.Epoch {
-			c.journal.ended(now, node, subject)
-		} else {
-			c.journal.left(now, node, subject)
-		}
-	case effect.MemberJoined, effect.MemberRefuted, effect.MemberUpdated, effect.MemberSettled:
-		if !e.Claim.State.Gone() {
-			c.journal.joined(now, node, subject)
-		}
+		c.journal.left(now, node, subject)
 	}
 }
 
@@ -93,7 +85,6 @@ func (c *simulated) joinAgain(node int, addr netip.AddrPort) {
 
 // Start implements [system].
 func (c *simulated) Start(i int, contacts ...int) error {
-	c.journal.restart(i)
 	c.cluster.Start(i, contacts...)
 	return nil
 }
@@ -132,13 +123,6 @@ func (c *simulated) Freeze(nodes []int, d time.Duration) {
 	c.resumeAfter(nodes, d)
 }
 
-// Leap implements [hosted].
-func (c *simulated) Leap(nodes []int, d time.Duration) {
-	for _, i := range nodes {
-		c.cluster.Jump(i, d)
-	}
-}
-
 func (c *simulated) resumeAfter(nodes []int, d time.Duration) {
 	c.cluster.After(d, func() {
 		for _, i := range nodes {
@@ -148,9 +132,9 @@ func (c *simulated) resumeAfter(nodes []int, d time.Duration) {
 }
 
 // Sent implements [system].
-func (c *simulated) Sent() traffic {
+func (c *simulated) Sent() benchcluster.Traffic {
 	s := c.cluster.Stats()
-	return traffic{packets: s.Packets, packetBytes: s.Bytes, streamBytes: s.FrameBytes}
+	return benchcluster.Traffic{Packets: s.Packets, Bytes: s.Bytes, StreamBytes: s.FrameBytes}
 }
 
 // Close implements [system].

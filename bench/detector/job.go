@@ -78,6 +78,5 @@ func measure(j job) (harness.Figures, error) {
 	}
 	r, _ := rowOf(j.Row)
 	r.script(w, r.variant(j.Label, j.Trial))
-	w.note(w.Close())
-	return w.figures, errors.Join(w.errs...)
+	return w.figures, errors.Join(w.err, w.Close())
 }

@@ -5,68 +5,41 @@ import (
 	"time"
 )
 
-// sighting is one event that a node gave its application: a member is gone, or
-// back after it was.
+// sighting is one event that a node gave its application about a member.
 type sighting struct {
 	at                time.Duration
 	observer, subject int
-	gone              bool
-	former            bool // gone is a process that has been started anew since
 }
 
 // journal collects the events of all nodes. For concurrent use: memberlist
 // reports under locks of its own, so nothing here waits for anything.
 type journal struct {
 	nodes int
-	lives bool // events say which life of a member they are about: former is known
 
 	mu   sync.Mutex
-	list []sighting
-	bad  []sighting    // of members shown as degraded, gone meaning nothing
+	gone []sighting    // of members that have left or died
+	bad  []sighting    // of members shown as degraded
 	open time.Duration // when a member was called unreachable for the first time
-	seen []view        // [observer*nodes+subject]
+	live []bool        // [observer*nodes+subject], by the events of memberlist
 }
 
-// view is what the events of an observer say of a member so far.
-type view uint8
-
-const (
-	unknown view = iota
-	live
-	gone
-)
-
 func newJournal(nodes int) *journal {
-	return &journal{nodes: nodes, seen: make([]view, nodes*nodes)}
+	return &journal{nodes: nodes, live: make([]bool, nodes*nodes)}
 }
 
 // left notes that a member is gone: every such event counts.
 func (j *journal) left(at time.Duration, observer, subject int) {
-	j.lost(sighting{at: at, observer: observer, subject: subject, gone: true})
-}
-
-// ended notes the same of a process that has been started anew: the news of its end
-// has met that of its return.
-func (j *journal) ended(at time.Duration, observer, subject int) {
-	j.lost(sighting{at: at, observer: observer, subject: subject, gone: true, former: true})
-}
-
-func (j *journal) lost(s sighting) {
 	j.mu.Lock()
 	defer j.mu.Unlock()
-	j.seen[s.observer*j.nodes+s.subject] = gone
-	j.list = append(j.list, s)
+	j.live[observer*j.nodes+subject] = false
+	j.gone = append(j.gone, sighting{at, observer, subject})
 }
 
-// joined notes that a member is there, which is told only if it was gone.
-func (j *journal) joined(at time.Duration, observer, subject int) {
+// joined notes that a member is there.
+func (j *journal) joined(observer, subject int) {
 	j.mu.Lock()
 	defer j.mu.Unlock()
-	v := &j.seen[observer*j.nodes+subject]
-	if *v == gone {
-		j.list = append(j.list, sighting{at: at, observer: observer, subject: subject})
-	}
-	*v = live
+	j.live[observer*j.nodes+subject] = true
 }
 
 // degraded notes that a member is shown as alive, and hard to reach.
@@ -89,23 +62,23 @@ func (j *journal) unreachable(at time.Duration) {
 func (j *journal) restart(observer int) {
 	j.mu.Lock()
 	defer j.mu.Unlock()
-	clear(j.seen[observer*j.nodes : (observer+1)*j.nodes])
+	clear(j.live[observer*j.nodes : (observer+1)*j.nodes])
 }
 
 // holds reports whether an observer holds a member to be there.
 func (j *journal) holds(observer, subject int) bool {
 	j.mu.Lock()
 	defer j.mu.Unlock()
-	return j.seen[observer*j.nodes+subject] == live
+	return j.live[observer*j.nodes+subject]
 }
 
-// since returns the events from a time on, in order.
+// since returns the leave events from a time on, in order.
 func (j *journal) since(at time.Duration) []sighting {
 	j.mu.Lock()
 	defer j.mu.Unlock()
-	first := len(j.list)
-	for first > 0 && j.list[first-1].at >= at {
+	first := len(j.gone)
+	for first > 0 && j.gone[first-1].at >= at {
 		first--
 	}
-	return j.list[first:len(j.list):len(j.list)]
+	return j.gone[first:len(j.gone):len(j.gone)]
 }

@@ -6,14 +6,16 @@ import (
 	"time"
 )
 
-func TestAJournalTellsReturnsFromFirstJoins(t *testing.T) {
+func TestAJournalKeepsEveryLeaveAndThePresentViews(t *testing.T) {
 	j := newJournal(3)
-	j.joined(1, 0, 1)
+	j.joined(0, 1)
 	j.left(2, 0, 1)
 	j.left(3, 0, 1)
-	j.joined(4, 0, 1)
-	j.joined(5, 0, 1)
-	want := []sighting{{2, 0, 1, true, false}, {3, 0, 1, true, false}, {4, 0, 1, false, false}}
+	if j.holds(0, 1) {
+		t.Error("a member that has left is still in the view")
+	}
+	j.joined(0, 1)
+	want := []sighting{{2, 0, 1}, {3, 0, 1}}
 	if got := j.since(0); !slices.Equal(got, want) {
 		t.Errorf("%v, want %v", got, want)
 	}
@@ -59,41 +61,20 @@ func TestFullViewsMustLast(t *testing.T) {
 	}
 }
 
-// Events about healthy nodes are counted separately for healthy observers. The removal
-// of a faulty node is complete when all healthy nodes have removed it at the same time.
+// Events about healthy nodes are counted separately for healthy observers. Of each observer,
+// the first event about a faulty node counts.
 func TestFiguresTellHealthyObserversApart(t *testing.T) {
 	w := newWorld(&still{}, newNetwork(1, 4), newJournal(4), nil)
 	w.faulty[3] = true
-	for _, s := range []struct {
-		at                int // seconds
-		observer, subject int
-		gone              bool
-	}{
-		{1, 3, 0, true},
-		{2, 1, 0, true},
-		{3, 0, 3, true},
-		{4, 1, 3, true},
-		{5, 0, 3, false},
-		{6, 2, 3, true},
-		{7, 0, 3, true},
-	} {
-		if s.gone {
-			w.journal.left(time.Duration(s.at)*time.Second, s.observer, s.subject)
-		} else {
-			w.journal.joined(time.Duration(s.at)*time.Second, s.observer, s.subject)
-		}
+	for _, s := range []struct{ second, observer, subject int }{{1, 3, 0}, {2, 1, 0}, {3, 0, 3}, {4, 1, 3}, {6, 2, 3}, {7, 0, 3}} {
+		w.journal.left(time.Duration(s.second)*time.Second, s.observer, s.subject)
 	}
 	w.addFalse()
-	w.addRemoval([]int{3})
 	w.addDetection(3)
-	want := []float64{2, 1, 7, 3, 6}
+	want := []float64{2, 1, 3, 6}
 	for i, f := range w.figures {
 		if f.Value == nil || *f.Value != want[i] {
 			t.Errorf("%s is %v, want %v", f.Name, f.Value, want[i])
 		}
-	}
-	w.addFlaps([]int{3})
-	if got := w.figures[5]; *got.Value != 4.0/3 {
-		t.Errorf("%v removals of the faulty node per healthy node, want 4/3", *got.Value)
 	}
 }

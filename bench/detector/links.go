@@ -11,46 +11,39 @@ const faultyLinks = 2
 
 // crash stops one node at a random time, as a loss of power does.
 func crash(w *world, _ variant) {
-	victim := w.pick(1)[0]
-	w.form()
-	w.begin()
-	w.stop(victim)
-	w.Run(90 * time.Second)
+	victim := w.losePower(1)[0]
 	w.addDetection(victim)
 	w.addFalse()
 }
 
+// losePower stops some nodes at once, and lets the others find out.
+func (w *world) losePower(nodes int) (victims []int) {
+	victims = w.pick(nodes)
+	w.form()
+	for _, i := range victims {
+		w.stop(i)
+	}
+	w.Run(90 * time.Second)
+	return victims
+}
+
 // pair stops one of two nodes, so that the other has nobody to ask.
 func pair(w *world, _ variant) {
-	victim := w.pick(1)[0]
-	w.form()
-	w.begin()
-	w.stop(victim)
-	w.Run(90 * time.Second)
-	if w.journal.open > 0 {
-		w.addSeconds("called unreachable", w.journal.open-w.began)
-	} else {
-		w.addNever("called unreachable")
-	}
+	victim := w.losePower(1)[0]
+	w.addTime("called unreachable", w.journal.open-w.began, w.journal.open > 0)
 	w.addDetection(victim)
 }
 
 // many stops all nodes of a rack.
 func many(w *world, _ variant) {
-	victims := w.pick(w.nodes / 12)
-	w.form()
-	w.begin()
-	for _, i := range victims {
-		w.stop(i)
-	}
-	w.Run(90 * time.Second)
+	w.losePower(w.nodes / 12)
 	last := w.began
 	for _, s := range w.journal.since(w.began) {
-		if s.gone && !w.faulty[s.observer] {
+		if !w.faulty[s.observer] {
 			last = s.at
 		}
 	}
-	w.addSeconds("everybody knows all", last-w.began)
+	w.addTime("everybody knows all", last-w.began, true)
 	w.addFalse()
 }
 
@@ -72,7 +65,6 @@ func split(w *world, some int, d time.Duration) {
 	)
 	far := w.pick(some)
 	w.form()
-	w.begin()
 	w.net.setSide(far, true)
 	w.Run(d)
 	w.net.setSide(far, false)
@@ -92,54 +84,16 @@ func ingress(w *world, v variant) {
 func oneWay(w *world, breaks func(faulty []int)) {
 	faulty := w.pick(faultyLinks)
 	w.form()
-	w.begin()
 	breaks(faulty)
 	w.Run(watched)
 	w.addFalse()
-	w.addRemoval(faulty)
 	w.addDegraded(faulty)
 	w.addTraffic()
-}
-
-// flipFlop loses everything that is sent to two nodes for 20 s, delivers it for 20 s, and so on
-// (Rapid, figure 9).
-func flipFlop(w *world, _ variant) {
-	const (
-		cycles = 7
-		phase  = 20 * time.Second
-	)
-	faulty := w.pick(faultyLinks)
-	w.form()
-	w.begin()
-	for range cycles {
-		w.net.setIngress(faulty, 1)
-		w.Run(phase)
-		w.net.setIngress(faulty, 0)
-		w.Run(phase)
-	}
-	w.Run(phase)
-	w.addFalse()
-	w.addFlaps(faulty)
-	w.addTraffic()
-}
-
-// addFlaps adds how often a healthy node told its application that a faulty one
-// is gone, on average.
-func (w *world) addFlaps(faulty []int) {
-	leaves := 0
-	for _, s := range w.journal.since(w.began) {
-		if s.gone && w.faulty[s.subject] && !w.faulty[s.observer] {
-			leaves++
-		}
-	}
-	pairs := len(faulty) * (w.nodes - len(faulty))
-	w.add(rate, "leaves a faulty node", float64(leaves)/float64(pairs))
 }
 
 // loss makes every link lose a share of packets.
 func loss(w *world, v variant) {
 	w.form()
-	w.begin()
 	w.net.setLoss(v.share)
 	w.Run(watched)
 	w.addFalse()
@@ -150,11 +104,10 @@ func loss(w *world, v variant) {
 // idle measures what a cluster without faults sends.
 func idle(w *world, _ variant) {
 	w.form()
-	w.begin()
 	w.Run(watched)
-	sent := w.Sent().sub(w.before)
+	sent := w.Sent().Sub(w.before)
 	w.addTraffic()
-	w.add(rate, "packet bytes/node/s", w.perNodeSecond(sent.packetBytes))
-	w.add(rate, "stream bytes/node/s", w.perNodeSecond(sent.streamBytes))
+	w.add(rate, "packet bytes/node/s", w.perNodeSecond(sent.Bytes))
+	w.add(rate, "stream bytes/node/s", w.perNodeSecond(sent.StreamBytes))
 	w.addFalse()
 }

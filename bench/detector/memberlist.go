@@ -42,7 +42,7 @@ type place struct {
 type memberlists struct {
 	net        *network
 	journal    *journal
-	sent       meter
+	sent       benchcluster.Meter
 	row        row
 	start      time.Time
 	places     []place
@@ -151,7 +151,7 @@ func (c *memberlists) Hold(nodes []int, d time.Duration) { c.net.hold(nodes, c.N
 func (c *memberlists) Freeze(nodes []int, d time.Duration) { c.Hold(nodes, d) }
 
 // Sent implements [system].
-func (c *memberlists) Sent() traffic { return c.sent.read() }
+func (c *memberlists) Sent() benchcluster.Traffic { return c.sent.Read() }
 
 // Close implements [system]: nothing of the cluster runs on when it returns, so
 // that the bubble can end.
@@ -203,7 +203,7 @@ type watcher struct{ *endpoint }
 // NotifyJoin implements [memberlist.EventDelegate].
 func (w watcher) NotifyJoin(n *memberlist.Node) {
 	if !w.over() {
-		w.owner.journal.joined(w.owner.Now(), w.node, w.owner.index[n.Name])
+		w.owner.journal.joined(w.node, w.owner.index[n.Name])
 	}
 }
 

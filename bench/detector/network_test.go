@@ -12,6 +12,7 @@ import (
 	"github.com/hashicorp/memberlist"
 
 	"github.com/hearsay-gossip/hearsay/core"
+	"github.com/hearsay-gossip/hearsay/internal/command/benchcluster"
 )
 
 // The loss and delay of a packet depend on the random seed, its link and its number
@@ -233,7 +234,7 @@ func TestAPastLifeIsSilent(t *testing.T) {
 		}
 		watcher{past}.NotifyLeave(&memberlist.Node{Name: c.places[1].name})
 		time.Sleep(time.Second)
-		if len(two.packets) != 0 || c.Sent() != (traffic{}) || len(c.journal.since(0)) != 0 {
+		if len(two.packets) != 0 || c.Sent() != (benchcluster.Traffic{}) || len(c.journal.since(0)) != 0 {
 			t.Error("a packet or event of the old process was not ignored")
 		}
 	})

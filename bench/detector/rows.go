@@ -13,8 +13,6 @@ type row struct {
 	variants []variant
 	// cycle says that the trials go through the variants, and are reported together.
 	cycle bool
-	// hosts says that only a [hosted] system can play the row.
-	hosts bool
 	// compress: memberlist compresses, as by default. It costs much processor
 	// time and changes nothing but bytes.
 	compress bool
@@ -64,12 +62,12 @@ func rows() []row {
 		},
 		{
 			name: "cut", script: cut,
-			variants: spans(time.Second, 10, 20, 30, 60, 120, 300),
+			variants: seconds(10, 20, 30, 60, 120, 300),
 			full:     []size{{64, 5, 100}}, quick: []size{{64, 1, 17}},
 		},
 		{
 			name: "alone", script: alone,
-			variants: spans(time.Second, 20, 45, 120),
+			variants: seconds(20, 45, 120),
 			full:     []size{{64, 5, 100}}, quick: []size{{64, 1, 10}},
 		},
 		{
@@ -81,10 +79,6 @@ func rows() []row {
 			name: "ingress", script: ingress,
 			variants: shares(80, 100),
 			full:     []size{{128, 10, 30}}, quick: []size{{128, 1, 5}},
-		},
-		{
-			name: "flipflop", script: flipFlop,
-			full: []size{{128, 10, 30}}, quick: []size{{128, 1, 5}},
 		},
 		{
 			name: "loss", script: loss,
@@ -103,13 +97,8 @@ func rows() []row {
 		},
 		{
 			name: "freeze", script: freeze,
-			variants: spans(time.Second, 1, 5, 15, 60, 120),
+			variants: seconds(1, 5, 15, 60, 120),
 			full:     []size{{128, 10, 30}}, quick: []size{{128, 1, 5}},
-		},
-		{
-			name: "leap", script: leap,
-			variants: spans(time.Second, 5, 60), hosts: true,
-			full: []size{{128, 0, 30}}, quick: []size{{128, 0, 5}},
 		},
 		{
 			name: "restart", script: restart,
@@ -175,10 +164,10 @@ func (r row) variant(label string, trial int) variant {
 	return variant{}
 }
 
-func spans(unit time.Duration, of ...int) []variant {
+func seconds(of ...int) []variant {
 	var list []variant
 	for _, n := range of {
-		d := time.Duration(n) * unit
+		d := time.Duration(n) * time.Second
 		list = append(list, variant{label: d.String(), span: d})
 	}
 	return list

@@ -47,9 +47,6 @@ func TestEveryRowCanBePlayed(t *testing.T) {
 				if len(ours) == 0 {
 					t.Fatal("no figures")
 				}
-				if r.hosts {
-					return
-				}
 				j.System = sysMemberlist
 				theirs := play(t, j)
 				for _, f := range theirs {

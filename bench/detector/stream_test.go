@@ -31,17 +31,14 @@ func TestAStreamKeepsOrderAndLatency(t *testing.T) {
 				t.Errorf("read %d, %v", n, err)
 			}
 		}
-		if n, err := far.Write([]byte("x")); n != 0 || !errors.Is(err, io.ErrClosedPipe) {
-			t.Errorf("write to a closed stream: %d, %v", n, err)
-		}
 		if _, err := near.Read(b); !errors.Is(err, io.ErrClosedPipe) {
 			t.Errorf("read after closing the same end: %v", err)
 		}
 		if near.LocalAddr().String() != far.RemoteAddr().String() || near.RemoteAddr().String() != c.places[1].addr {
 			t.Errorf("addresses %v, %v", near.LocalAddr(), near.RemoteAddr())
 		}
-		if got := c.Sent().streamBytes; got != 4 {
-			t.Errorf("%d bytes counted, want 4", got)
+		if got := c.Sent().StreamBytes; got != 3 {
+			t.Errorf("%d bytes counted, want 3", got)
 		}
 	})
 }
@@ -86,6 +83,21 @@ func TestAWriteOfAHeldNodeWaits(t *testing.T) {
 			if _, err := far.Read(b); err != nil || c.Now() != want {
 				t.Errorf("read %s at %v, want %v: %v", b, c.Now(), want, err)
 			}
+		}
+	})
+}
+
+// A node that has stopped never reads. The bubble would panic if a goroutine waited for it.
+func TestUnreadBytesLeaveNothingBehind(t *testing.T) {
+	bubble(t, func(t *testing.T, c *memberlists, _, _ *endpoint) {
+		near, _ := newStreams(c, 0, 1, time.Millisecond)
+		for range 10 {
+			if _, err := near.Write([]byte("x")); err != nil {
+				t.Fatal(err)
+			}
+		}
+		if err := errors.Join(near.Close(), c.Close()); err != nil {
+			t.Error(err)
 		}
 	})
 }

@@ -74,9 +74,6 @@ func (r row) jobs(p harness.Plan, quick bool) (all []harness.Job) {
 	for _, label := range r.labels() {
 		for _, s := range sizes {
 			for _, system := range p.Systems {
-				if r.hosts && system == sysMemberlist {
-					continue
-				}
 				for run := range cmp.Or(p.Runs, s.of(system)) {
 					all = append(all, harness.Job{Case: strings.TrimSpace(r.name + " " + label), Nodes: s.nodes, Run: run, System: system})
 				}

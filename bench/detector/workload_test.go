@@ -34,12 +34,12 @@ func TestMain(m *testing.M) {
 
 func TestOneCommandMeasuresBoth(t *testing.T) {
 	var table strings.Builder
-	if err := harness.Run(t.Context(), []harness.Workload{Workload()}, strings.Fields("detector -cases storm,leap -nodes 6 -runs 2"), &table, io.Discard); err != nil {
+	if err := harness.Run(t.Context(), []harness.Workload{Workload()}, strings.Fields("detector -cases storm,alone -nodes 6 -runs 2"), &table, io.Discard); err != nil {
 		t.Fatal(err)
 	}
 	for _, want := range []string{
 		`storm, 6 nodes .*\n.*\n\| runs \| 2 \| 2 \|\n\| full views \(s\) \| \d[^|n]* \| \d[^|n]* \|`,
-		`leap 1m0s, 6 nodes .*\n.*\n\| runs \| – \| 2 \|`, // memberlist has one clock
+		`alone 45s, 6 nodes .*\n.*\n\| runs \| 2 \| 2 \|`,
 	} {
 		if !regexp.MustCompile(want).MatchString(table.String()) {
 			t.Errorf("no %s in\n%s", want, &table)

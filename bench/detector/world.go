@@ -3,11 +3,11 @@ package detector
 import (
 	"cmp"
 	"errors"
-	"maps"
 	"math/rand/v2"
 	"slices"
 	"time"
 
+	"github.com/hearsay-gossip/hearsay/internal/command/benchcluster"
 	"github.com/hearsay-gossip/hearsay/internal/lab/harness"
 )
 
@@ -36,26 +36,19 @@ type world struct {
 	journal *journal
 	rand    *rand.Rand
 	nodes   int
-	faulty  []bool
+	faulty  map[int]bool
 	down    []bool
-	lacks   [2]int        // an observer and whom it did not list when last asked
-	began   time.Duration // of the fault
-	before  traffic       // sent until then
+	lacks   [2]int               // an observer and whom it did not list when last asked
+	began   time.Duration        // of the fault
+	before  benchcluster.Traffic // sent until then
 	figures harness.Figures
-	errs    []error
+	err     error // makes the trial void
 }
 
 func newWorld(s system, net *network, j *journal, random *rand.Rand) *world {
 	return &world{
 		system: s, net: net, journal: j, rand: random, nodes: net.nodes,
-		faulty: make([]bool, net.nodes), down: make([]bool, net.nodes),
-	}
-}
-
-// note keeps an error for the end of the trial, which it makes void.
-func (w *world) note(err error) {
-	if err != nil {
-		w.errs = append(w.errs, err)
+		faulty: make(map[int]bool), down: make([]bool, net.nodes),
 	}
 }
 
@@ -63,29 +56,35 @@ func (w *world) note(err error) {
 func (w *world) start(i int, contacts ...int) {
 	w.net.setDown(i, false)
 	w.down[i] = false
-	w.note(w.Start(i, contacts...))
+	w.err = errors.Join(w.err, w.Start(i, contacts...))
 }
 
 func (w *world) stop(i int) {
 	w.net.setDown(i, true)
 	w.down[i] = true
-	w.note(w.Stop(i))
+	w.err = errors.Join(w.err, w.Stop(i))
 }
 
-// form starts all nodes, which join through the first, and returns at a random
-// phase of their timers with full views everywhere.
-func (w *world) form() {
-	phase := time.Duration(w.rand.Int64N(int64(time.Second)))
+// startAll starts one node after another. They join through the first.
+func (w *world) startAll() {
 	w.start(0)
 	for i := 1; i < w.nodes; i++ {
 		w.Run(joinPause)
 		w.start(i, 0)
 	}
+}
+
+// form starts all nodes, and returns at a random phase of their timers with full views
+// everywhere. The fault begins then: what happened before does not count.
+func (w *world) form() {
+	phase := time.Duration(w.rand.Int64N(int64(time.Second)))
+	w.startAll()
 	w.Run(warmUp)
 	if _, ok := w.steady(formLimit, 0); !ok {
-		w.note(errUnformed)
+		w.err = errors.Join(w.err, errUnformed)
 	}
 	w.Run(phase)
+	w.began, w.before = w.Now(), w.Sent()
 }
 
 // pick draws k nodes that the fault is about.
@@ -97,9 +96,6 @@ func (w *world) pick(k int) []int {
 	}
 	return nodes
 }
-
-// begin is called as a fault begins: what happened before does not count.
-func (w *world) begin() { w.began, w.before = w.Now(), w.Sent() }
 
 // listed reports whether an observer lists a subject. It is true if one of the two is not running.
 func (w *world) listed(observer, subject int) bool {
@@ -167,7 +163,7 @@ func (w *world) steady(limit, still time.Duration) (time.Duration, bool) {
 func (w *world) addFalse() {
 	all, healthy := 0, 0
 	for _, s := range w.journal.since(w.began) {
-		if !s.gone || w.faulty[s.subject] || w.down[s.subject] {
+		if w.faulty[s.subject] || w.down[s.subject] {
 			continue
 		}
 		all++
@@ -181,7 +177,7 @@ func (w *world) addFalse() {
 
 // addTraffic adds what nodes have sent since the fault began.
 func (w *world) addTraffic() {
-	w.add(rate, "packets/node/s", w.perNodeSecond(w.Sent().sub(w.before).packets))
+	w.add(rate, "packets/node/s", w.perNodeSecond(w.Sent().Sub(w.before).Packets))
 }
 
 func (w *world) perNodeSecond(amount uint64) float64 {
@@ -191,87 +187,40 @@ func (w *world) perNodeSecond(amount uint64) float64 {
 // addDetection adds when the first and the last of the healthy nodes told of the
 // death of a node.
 func (w *world) addDetection(subject int) {
-	told := make(map[int]time.Duration)
-	for _, s := range w.journal.since(w.began) {
-		if _, again := told[s.observer]; s.gone && s.subject == subject && !w.faulty[s.observer] && !again {
-			told[s.observer] = s.at - w.began
-		}
-	}
-	times := slices.Sorted(maps.Values(told))
-	healthy := w.nodes - w.faultyCount()
-	if len(times) == 0 {
-		w.addNever("first knows")
-	} else {
-		w.addSeconds("first knows", times[0])
-	}
-	if len(times) < healthy {
-		w.addNever("everybody knows")
-	} else {
-		w.addSeconds("everybody knows", times[len(times)-1])
-	}
+	first, last, told := w.told(w.journal.since(w.began), subject)
+	w.addTime("first knows", first, told > 0)
+	w.addTime("everybody knows", last, told == w.nodes-len(w.faulty))
 }
 
-func (w *world) faultyCount() int {
-	total := 0
-	for _, f := range w.faulty {
-		if f {
-			total++
+// told returns how many healthy nodes have told of a subject since the fault began, and how long the first
+// and the last of them took.
+func (w *world) told(events []sighting, subject int) (first, last time.Duration, nodes int) {
+	observers := make(map[int]bool)
+	for _, s := range events {
+		if s.subject != subject || s.at < w.began || w.faulty[s.observer] || observers[s.observer] {
+			continue
 		}
+		last = s.at - w.began
+		if len(observers) == 0 {
+			first = last
+		}
+		observers[s.observer] = true
 	}
-	return total
-}
-
-// addRemoval adds for each faulty node when, for the first time, all healthy
-// ones listed it as dead at once.
-func (w *world) addRemoval(faulty []int) {
-	healthy := w.nodes - w.faultyCount()
-	for _, subject := range faulty {
-		out := make(map[int]bool)
-		removed := time.Duration(-1)
-		for _, s := range w.journal.since(w.began) {
-			if s.subject != subject || w.faulty[s.observer] {
-				continue
-			}
-			if !s.gone {
-				delete(out, s.observer)
-				continue
-			}
-			if out[s.observer] = true; len(out) == healthy {
-				removed = s.at - w.began
-				break
-			}
-		}
-		if removed < 0 {
-			w.addNever("removed everywhere")
-		} else {
-			w.addSeconds("removed everywhere", removed)
-		}
-	}
+	return first, last, len(observers)
 }
 
 // addDegraded adds for each faulty node when the last healthy one had shown it as
 // degraded, and how many nodes without a fault ever were.
 func (w *world) addDegraded(faulty []int) {
+	for _, subject := range faulty {
+		_, last, told := w.told(w.journal.bad, subject)
+		w.addTime("shown degraded everywhere", last, told == w.nodes-len(w.faulty))
+	}
 	wrong := make(map[int]bool)
-	shown := make(map[int]map[int]time.Duration) // [subject][observer]: first
 	for _, s := range w.journal.bad {
 		if !w.faulty[s.subject] {
 			wrong[s.subject] = true
 		}
-		if _, again := shown[s.subject][s.observer]; again || w.faulty[s.observer] || s.at < w.began {
-			continue
-		}
-		if shown[s.subject] == nil {
-			shown[s.subject] = make(map[int]time.Duration)
-		}
-		shown[s.subject][s.observer] = s.at - w.began
-	}
-	for _, subject := range faulty {
-		if len(shown[subject]) < w.nodes-w.faultyCount() {
-			w.addNever("shown degraded everywhere")
-			continue
-		}
-		w.addSeconds("shown degraded everywhere", slices.Max(slices.Collect(maps.Values(shown[subject]))))
 	}
 	w.add(count, "healthy nodes shown degraded", float64(len(wrong)))
 }
@@ -279,11 +228,8 @@ func (w *world) addDegraded(faulty []int) {
 // addFull adds how long it takes from now until views are full and stay so for
 // a while.
 func (w *world) addFull(limit, still time.Duration) {
-	if after, ok := w.steady(limit, still); ok {
-		w.addSeconds("full views", after)
-	} else {
-		w.addNever("full views")
-	}
+	after, ok := w.steady(limit, still)
+	w.addTime("full views", after, ok)
 }
 
 // How the trials of a figure that is no time become one.
@@ -293,9 +239,14 @@ func (w *world) add(k harness.Kind, name string, v float64) {
 	w.figures = append(w.figures, harness.Figure{Kind: k, Name: name, Value: &v})
 }
 
-func (w *world) addSeconds(name string, d time.Duration) { w.figures.Add(name, "s", d.Seconds()) }
-
-func (w *world) addNever(name string) { w.figures.Never(name, "s") }
+// addTime adds after how long something happened, or that it never did.
+func (w *world) addTime(name string, after time.Duration, happened bool) {
+	if happened {
+		w.figures.Add(name, "s", after.Seconds())
+	} else {
+		w.figures.Never(name, "s")
+	}
+}
 
 // moment is one step of a schedule that is drawn before it is played.
 type moment struct {

@@ -17,6 +17,9 @@ func (m *Meter) Packet(size int) {
 	m.bytes.Add(uint64(size))
 }
 
+// Stream counts bytes of a connection.
+func (m *Meter) Stream(size int) { m.streamBytes.Add(uint64(size)) }
+
 // Conn counts both directions of a connection at the end that dialled: both ends are nodes of the
 // cluster, so what one reads the other has written.
 func (m *Meter) Conn(dialled net.Conn) net.Conn { return &meteredConn{dialled, m} }
@@ -34,13 +37,13 @@ type meteredConn struct {
 // Read implements [net.Conn].
 func (c *meteredConn) Read(b []byte) (int, error) {
 	n, err := c.Conn.Read(b)
-	c.sent.streamBytes.Add(uint64(n))
+	c.sent.Stream(n)
 	return n, err
 }
 
 // Write implements [net.Conn].
 func (c *meteredConn) Write(b []byte) (int, error) {
 	n, err := c.Conn.Write(b)
-	c.sent.streamBytes.Add(uint64(n))
+	c.sent.Stream(n)
 	return n, err
 }
