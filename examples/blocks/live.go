@@ -12,46 +12,6 @@ import (
 	"github.com/hearsay-gossip/hearsay/transport/udp"
 )
 
-// liveNode makes a hearsay.Node a Network.
-type liveNode struct{ *hearsay.Node }
-
-// Tell implements Network.
-func (n liveNode) Tell(ctx context.Context, topic string, payload []byte) error {
-	_, err := n.Broadcast(ctx, hearsay.Message{Topic: topic, Payload: payload})
-	return err
-}
-
-// Others implements Network.
-func (n liveNode) Others() []string {
-	var names []string
-	for _, m := range n.Members() {
-		if m.Live() && !m.Self {
-			names = append(names, m.Name)
-		}
-	}
-	return names
-}
-
-// Ask implements Network.
-func (n liveNode) Ask(ctx context.Context, name, topic string, question []byte, done func([]byte, bool)) {
-	go func() {
-		ctx, cancel := context.WithCancel(ctx)
-		defer cancel()
-		answers, err := n.Query(ctx, hearsay.Query{
-			Topic: topic, Payload: question, Filter: hearsay.Filter{Names: []string{name}}, Timeout: askTimeout,
-		})
-		if err != nil {
-			done(nil, false)
-			return
-		}
-		for a := range answers.All() {
-			done(a.Payload, a.Lagged == 0)
-			return
-		}
-		done(nil, false)
-	}()
-}
-
 // live is a peer on a real node.
 type live struct {
 	*Peer
@@ -82,8 +42,8 @@ func start(ctx context.Context, name string, mbit int, news func(name string, b 
 	if err != nil {
 		return nil, fmt.Errorf("start %s: %w", name, err)
 	}
-	p := NewPeer(ctx, liveNode{n}, rand.IntN, func(b Block) { news(name, b) })
-	pool := NewPool(ctx, liveNode{n}, rand.IntN)
+	p := NewPeer(ctx, n, rand.IntN, func(b Block) { news(name, b) })
+	pool := NewPool(ctx, n, rand.IntN)
 	go func() {
 		tick := time.NewTicker(catchUp)
 		defer tick.Stop()

@@ -18,25 +18,33 @@ const (
 // askTimeout is how long one member is waited for before another is asked.
 const askTimeout = 2 * time.Second
 
-// Network is what peers need of a node, be it real or simulated.
-type Network interface {
-	// Tell broadcasts a message.
-	Tell(ctx context.Context, topic string, payload []byte) error
-	// Others returns the names of the other members that are not gone.
-	Others() []string
-	// Ask puts a question to one member, and calls done once, after it has
-	// returned: with the answer, or false if there was none in askTimeout.
-	Ask(ctx context.Context, name, topic string, question []byte, done func(answer []byte, ok bool))
+// others returns the names of the other members that are not gone.
+func others(node hearsay.AnyNode) (names []string) {
+	for _, m := range node.LiveMembers() {
+		if !m.Self {
+			names = append(names, m.Name)
+		}
+	}
+	return names
+}
 
-	Handle(ctx context.Context, topic string, f func(context.Context, hearsay.Message))
-	HandleQueries(ctx context.Context, topic string, f func(context.Context, hearsay.Question) ([]byte, error))
+// askOne puts a question to one member, and calls done once: with the answer, or with nil if there was
+// none in askTimeout.
+func askOne(ctx context.Context, node hearsay.AnyNode, name, topic string, question []byte, done func(answer []byte)) {
+	var once sync.Once
+	answered := func(a hearsay.Answer) { once.Do(func() { done(a.Payload) }) }
+	ended := func() { answered(hearsay.Answer{}) }
+	q := hearsay.Query{Topic: topic, Payload: question, Filter: hearsay.Filter{Names: []string{name}}, Timeout: askTimeout}
+	if node.Ask(ctx, q, answered, ended) != nil {
+		ended()
+	}
 }
 
 // Peer keeps the chain of one node up to date: blocks come as messages, and what
 // is missing is asked for.
 type Peer struct {
 	ctx   context.Context
-	net   Network
+	node  hearsay.AnyNode // a real node, or one of the simulator
 	chain *Chain
 	draw  func(n int) int // a random number below n
 	news  func(Block)     // called with each block that becomes part of the chain
@@ -47,10 +55,10 @@ type Peer struct {
 }
 
 // NewPeer joins a node in keeping the chain until ctx ends.
-func NewPeer(ctx context.Context, net Network, draw func(n int) int, news func(Block)) *Peer {
-	p := &Peer{ctx: ctx, net: net, chain: NewChain(), draw: draw, news: news, asking: make(map[Hash]bool)}
-	net.Handle(ctx, blockTopic, func(_ context.Context, m hearsay.Message) { p.receive(&m) })
-	net.HandleQueries(ctx, blockTopic, func(_ context.Context, q hearsay.Question) ([]byte, error) {
+func NewPeer(ctx context.Context, node hearsay.AnyNode, draw func(n int) int, news func(Block)) *Peer {
+	p := &Peer{ctx: ctx, node: node, chain: NewChain(), draw: draw, news: news, asking: make(map[Hash]bool)}
+	node.Handle(ctx, blockTopic, func(_ context.Context, m hearsay.Message) { p.receive(&m) })
+	node.HandleQueries(ctx, blockTopic, func(_ context.Context, q hearsay.Question) ([]byte, error) {
 		if len(q.Payload) == len(Hash{}) {
 			if b, known := p.chain.Block(Hash(q.Payload)); known {
 				return b.encoded, nil
@@ -58,7 +66,7 @@ func NewPeer(ctx context.Context, net Network, draw func(n int) int, news func(B
 		}
 		return nil, nil // an empty answer: do not wait for me
 	})
-	net.HandleQueries(ctx, tipTopic, func(context.Context, hearsay.Question) ([]byte, error) {
+	node.HandleQueries(ctx, tipTopic, func(context.Context, hearsay.Question) ([]byte, error) {
 		tip := p.chain.Tip().Hash
 		return tip[:], nil
 	})
@@ -68,7 +76,7 @@ func NewPeer(ctx context.Context, net Network, draw func(n int) int, news func(B
 // Extend makes a block on top of the chain and broadcasts it.
 func (p *Peer) Extend(ctx context.Context, payload []byte) (Block, error) {
 	b := NewBlock(p.chain.Tip(), payload)
-	if err := p.net.Tell(ctx, blockTopic, b.encoded); err != nil {
+	if err := p.node.Publish(ctx, hearsay.Message{Topic: blockTopic, Payload: b.encoded}); err != nil {
 		return Block{}, err
 	}
 	p.take(b, "")
@@ -97,13 +105,13 @@ func (p *Peer) take(b Block, from string) {
 // CatchUp asks a member for its last block, which leads to all before it. Call it now and
 // then, to find blocks that were missed and have no successor.
 func (p *Peer) CatchUp() {
-	others := p.net.Others()
-	if len(others) == 0 {
+	names := others(p.node)
+	if len(names) == 0 {
 		return
 	}
-	name := others[p.draw(len(others))]
-	p.net.Ask(p.ctx, name, tipTopic, nil, func(answer []byte, ok bool) {
-		if !ok || len(answer) != len(Hash{}) {
+	name := names[p.draw(len(names))]
+	askOne(p.ctx, p.node, name, tipTopic, nil, func(answer []byte) {
+		if len(answer) != len(Hash{}) {
 			return
 		}
 		if h := Hash(answer); h != (Hash{}) {
@@ -115,7 +123,7 @@ func (p *Peer) CatchUp() {
 // fetch asks for a block: first the member that spoke of it, then others.
 func (p *Peer) fetch(h Hash, from string) {
 	if p.begin(h) {
-		p.ask(h, from, len(p.net.Others()))
+		p.ask(h, from, len(others(p.node)))
 	}
 }
 
@@ -133,17 +141,17 @@ func (p *Peer) begin(h Hash) bool {
 
 // ask asks one member for a block, and then others, up to a number of tries.
 func (p *Peer) ask(h Hash, name string, tries int) {
-	others := p.net.Others()
-	if p.ctx.Err() != nil || tries == 0 || len(others) == 0 {
+	names := others(p.node)
+	if p.ctx.Err() != nil || tries == 0 || len(names) == 0 {
 		p.end(h, false)
 		return
 	}
-	if !slices.Contains(others, name) {
-		name = others[p.draw(len(others))]
+	if !slices.Contains(names, name) {
+		name = names[p.draw(len(names))]
 	}
-	p.net.Ask(p.ctx, name, blockTopic, h[:], func(answer []byte, ok bool) {
+	askOne(p.ctx, p.node, name, blockTopic, h[:], func(answer []byte) {
 		b, err := ReadBlock(answer)
-		if !ok || err != nil || b.Hash != h {
+		if err != nil || b.Hash != h {
 			p.ask(h, "", tries-1)
 			return
 		}

@@ -1,7 +1,6 @@
 package main
 
 import (
-	"context"
 	"fmt"
 	"math/rand/v2"
 	"slices"
@@ -11,46 +10,6 @@ import (
 	"github.com/hearsay-gossip/hearsay/internal/lab/testsize"
 	"github.com/hearsay-gossip/hearsay/sim"
 )
-
-// labNode makes a sim.Node a Network; compare liveNode.
-type labNode struct{ *sim.Node }
-
-// Tell implements Network.
-func (n labNode) Tell(ctx context.Context, topic string, payload []byte) error {
-	_, err := n.Broadcast(ctx, sim.Message{Topic: topic, Payload: payload})
-	return err
-}
-
-// Others implements Network.
-func (n labNode) Others() []string {
-	var names []string
-	for _, m := range n.Members() {
-		if m.Live() && !m.Self {
-			names = append(names, m.Name)
-		}
-	}
-	return names
-}
-
-// Ask implements Network.
-func (n labNode) Ask(ctx context.Context, name, topic string, question []byte, done func([]byte, bool)) {
-	answers, err := n.Query(ctx, sim.Query{Topic: topic, Payload: question, Filter: sim.Filter{Names: []string{name}}, Timeout: askTimeout})
-	var look func()
-	look = func() {
-		if err == nil {
-			for a := range answers.All() {
-				done(a.Payload, true)
-				return
-			}
-		}
-		if err != nil || answers.Stats().Done {
-			done(nil, false)
-			return
-		}
-		n.After(10*time.Millisecond, look)
-	}
-	n.After(0, look)
-}
 
 // world holds the peers of a lab.
 type world struct {
@@ -64,7 +23,7 @@ func newWorld(t *testing.T, opts sim.Options) *world {
 	w := &world{t: t, lab: lab, peers: make([]*Peer, lab.Len())}
 	lab.OnStart(func(n *sim.Node) {
 		random := rand.New(rand.NewPCG(opts.Seed, uint64(n.Index())))
-		p := NewPeer(t.Context(), labNode{n}, random.IntN, func(Block) {})
+		p := NewPeer(t.Context(), n, random.IntN, func(Block) {})
 		var again func()
 		again = func() {
 			p.CatchUp()

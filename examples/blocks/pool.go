@@ -34,7 +34,7 @@ const (
 // time, since the salt changes.
 type Pool struct {
 	ctx  context.Context
-	net  Network
+	node hearsay.AnyNode
 	draw func(n int) int
 
 	mu    sync.Mutex
@@ -43,10 +43,10 @@ type Pool struct {
 }
 
 // NewPool joins a node in keeping the pool until ctx ends.
-func NewPool(ctx context.Context, net Network, draw func(n int) int) *Pool {
-	p := &Pool{ctx: ctx, net: net, draw: draw, known: make(map[Hash]bool)}
-	net.Handle(ctx, poolTopic, func(_ context.Context, m hearsay.Message) { p.add(m.Payload) })
-	net.HandleQueries(ctx, poolTopic, func(_ context.Context, q hearsay.Question) ([]byte, error) {
+func NewPool(ctx context.Context, node hearsay.AnyNode, draw func(n int) int) *Pool {
+	p := &Pool{ctx: ctx, node: node, draw: draw, known: make(map[Hash]bool)}
+	node.Handle(ctx, poolTopic, func(_ context.Context, m hearsay.Message) { p.add(m.Payload) })
+	node.HandleQueries(ctx, poolTopic, func(_ context.Context, q hearsay.Question) ([]byte, error) {
 		return p.lacking(q.Payload), nil
 	})
 	return p
@@ -55,7 +55,7 @@ func NewPool(ctx context.Context, net Network, draw func(n int) int) *Pool {
 // Submit adds a transaction and broadcasts it.
 func (p *Pool) Submit(ctx context.Context, transaction []byte) error {
 	p.add(transaction)
-	return p.net.Tell(ctx, poolTopic, transaction)
+	return p.node.Publish(ctx, hearsay.Message{Topic: poolTopic, Payload: transaction})
 }
 
 // Len returns how many transactions wait.
@@ -76,11 +76,11 @@ func (p *Pool) add(transaction []byte) {
 
 // CatchUp asks some member for transactions that are not here. Call it now and then.
 func (p *Pool) CatchUp() {
-	others := p.net.Others()
-	if len(others) == 0 {
+	names := others(p.node)
+	if len(names) == 0 {
 		return
 	}
-	p.net.Ask(p.ctx, others[p.draw(len(others))], poolTopic, p.filter(), func(answer []byte, _ bool) {
+	askOne(p.ctx, p.node, names[p.draw(len(names))], poolTopic, p.filter(), func(answer []byte) {
 		for len(answer) > 0 {
 			length, n := binary.Uvarint(answer)
 			if n <= 0 || length > uint64(len(answer)-n) {

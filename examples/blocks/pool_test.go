@@ -16,7 +16,7 @@ func TestPoolsBecomeOne(t *testing.T) {
 	lab := sim.Prepare(t, sim.Options{Nodes: nodes, Seed: 1, Network: sim.Network{Latency: time.Millisecond}})
 	pools := make([]*Pool, nodes)
 	lab.OnStart(func(n *sim.Node) {
-		p := NewPool(t.Context(), labNode{n}, rand.New(rand.NewPCG(1, uint64(n.Index()))).IntN)
+		p := NewPool(t.Context(), n, rand.New(rand.NewPCG(1, uint64(n.Index()))).IntN)
 		var again func()
 		again = func() {
 			p.CatchUp()

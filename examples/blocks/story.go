@@ -81,7 +81,7 @@ func (s *stage) enter(name string) error {
 
 // full reports whether all know all.
 func (s *stage) full() bool {
-	return !slices.ContainsFunc(s.peers, func(p *live) bool { return len(liveNode{p.node}.Others()) != len(s.peers)-1 })
+	return !slices.ContainsFunc(s.peers, func(p *live) bool { return len(others(p.node)) != len(s.peers)-1 })
 }
 
 func (s *stage) play() error {

@@ -12,13 +12,8 @@ import (
 // Every node may turn them, and reads its own copy: on each request, if need be.
 type Switches struct{ facts hearsay.Facts }
 
-// Node is what has shared facts: a [hearsay.Node], or one of the simulator.
-type Node interface {
-	Facts(prefix string) hearsay.Facts
-}
-
-// NewSwitches returns the switches as a node knows them.
-func NewSwitches(n Node) Switches { return Switches{n.Facts("config/features")} }
+// NewSwitches returns the switches as a node knows them, a real one or one of the simulator.
+func NewSwitches(n hearsay.AnyNode) Switches { return Switches{n.Facts("config/features")} }
 
 // On reports whether a feature is on. It is off until it is turned on.
 func (s Switches) On(feature string) bool {

@@ -4,13 +4,10 @@
 package main
 
 import (
-	"bytes"
 	"context"
-	"encoding/json"
 	"errors"
 	"flag"
 	"fmt"
-	"io"
 	"log"
 	"net"
 	"net/http"
@@ -19,6 +16,7 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/hearsay-gossip/hearsay/client"
 	"github.com/hearsay-gossip/hearsay/client/api"
 )
 
@@ -33,7 +31,11 @@ func main() {
 	}
 }
 
-func run(ctx context.Context, listen, agent string) error {
+func run(ctx context.Context, listen, agentAddr string) error {
+	agent, err := client.New(agentAddr, client.Options{})
+	if err != nil {
+		return err
+	}
 	l, err := (&net.ListenConfig{}).Listen(ctx, "tcp", listen)
 	if err != nil {
 		return err
@@ -47,7 +49,7 @@ func run(ctx context.Context, listen, agent string) error {
 	go func() { ended <- server.Serve(l) }()
 
 	id := fmt.Sprintf("web-%d", addr.Port)
-	err = put(ctx, agent, "register", api.ServiceRegistration{
+	err = agent.Register(ctx, api.ServiceRegistration{
 		ID: id, Name: "web", Address: addr.IP.String(), Port: addr.Port,
 		Check: &api.CheckRegistration{HTTP: "http://" + addr.String(), Interval: "1s", Timeout: "1s", Status: "passing"},
 	})
@@ -63,27 +65,5 @@ func run(ctx context.Context, listen, agent string) error {
 	// First nobody chooses the service any more, then it ends.
 	last, cancel := context.WithTimeout(context.Background(), 5*time.Second)
 	defer cancel()
-	return errors.Join(put(last, agent, "deregister/"+id, nil), server.Shutdown(last))
-}
-
-// put makes a request for a service to the agent.
-func put(ctx context.Context, agent, path string, body any) error {
-	text, err := json.Marshal(body)
-	if err != nil {
-		return err
-	}
-	req, err := http.NewRequestWithContext(ctx, http.MethodPut, "http://"+agent+"/v1/agent/service/"+path, bytes.NewReader(text))
-	if err != nil {
-		return err
-	}
-	resp, err := http.DefaultClient.Do(req)
-	if err != nil {
-		return err
-	}
-	defer resp.Body.Close()
-	if resp.StatusCode != http.StatusOK {
-		why, _ := io.ReadAll(io.LimitReader(resp.Body, 1024)) // what is there of it
-		return fmt.Errorf("%s: %s: %s", path, resp.Status, bytes.TrimSpace(why))
-	}
-	return nil
+	return errors.Join(agent.Deregister(last, id), server.Shutdown(last))
 }

@@ -9,21 +9,9 @@ import (
 	"strings"
 	"sync"
 
+	"github.com/hearsay-gossip/hearsay"
 	"github.com/hearsay-gossip/hearsay/member"
 )
-
-// Node is what the flags need of a cluster: this little interface, and not a
-// type of the library, is what lets the simulator stand in for real nodes. Two
-// adapters satisfy it, liveNode over a hearsay.Node and, in the tests, labNode
-// over a sim.Node.
-type Node interface {
-	// Set writes metadata of this node.
-	Set(ctx context.Context, key string, value []byte) error
-	// Owners returns the members that are not gone, this node among them.
-	Owners() []member.NodeID
-	// MetaOf returns the metadata of a member.
-	MetaOf(id member.NodeID) map[string][]byte
-}
 
 // prefix begins the keys of flags among other metadata.
 const prefix = "flag/"
@@ -56,7 +44,7 @@ func decode(owner member.NodeID, text []byte) (Flag, bool) {
 // its owner is a member, suspect included: without it the newest of the others
 // does. Get and Set may be called from anywhere, Update by one goroutine.
 type Board struct {
-	node     Node
+	node     hearsay.AnyNode // a real node, or one of the simulator
 	onChange func(name string, now Flag)
 
 	mu    sync.Mutex
@@ -66,7 +54,7 @@ type Board struct {
 // NewBoard returns a board that is empty until its first Update. Subscribe to events before
 // that. Update calls onChange for each flag whose value has changed, ordered by name; the
 // zero Flag means that no node has it any more. onChange may call Set.
-func NewBoard(node Node, onChange func(name string, now Flag)) *Board {
+func NewBoard(node hearsay.AnyNode, onChange func(name string, now Flag)) *Board {
 	return &Board{node: node, onChange: onChange}
 }
 
@@ -82,7 +70,7 @@ func (b *Board) Get(name string) (Flag, bool) {
 // it after the next Update.
 func (b *Board) Set(ctx context.Context, name, value string) error {
 	f := Flag{Value: value, Version: b.gather()[name].Version + 1}
-	if err := b.node.Set(ctx, prefix+name, f.encode()); err != nil {
+	if err := b.node.SetMeta(ctx, prefix+name, f.encode()); err != nil {
 		return fmt.Errorf("set flag %s: %w", name, err)
 	}
 	return nil
@@ -108,10 +96,10 @@ func (b *Board) Update() {
 // gather returns the newest flag of each name.
 func (b *Board) gather() map[string]Flag {
 	newest := make(map[string]Flag)
-	for _, owner := range b.node.Owners() {
-		for key, text := range b.node.MetaOf(owner) {
+	for _, owner := range b.node.LiveMembers() {
+		for key, text := range b.node.MetaOf(owner.ID) {
 			name, isFlag := strings.CutPrefix(key, prefix)
-			f, valid := decode(owner, text)
+			f, valid := decode(owner.ID, text)
 			if isFlag && valid && f.newer(newest[name]) {
 				newest[name] = f
 			}

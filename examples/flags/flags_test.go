@@ -9,26 +9,8 @@ import (
 	"time"
 
 	"github.com/hearsay-gossip/hearsay/internal/lab/testsize"
-	"github.com/hearsay-gossip/hearsay/member"
 	"github.com/hearsay-gossip/hearsay/sim"
 )
-
-// labNode makes a sim.Node a Node; compare liveNode.
-type labNode struct {
-	*sim.Node
-	*sim.Meta
-}
-
-// Owners implements Node.
-func (n labNode) Owners() []member.NodeID {
-	var ids []member.NodeID
-	for _, m := range n.Members() {
-		if m.Live() {
-			ids = append(ids, m.ID)
-		}
-	}
-	return ids
-}
 
 // boards is the application on each node of a lab, and all that they reported.
 type boards struct {
@@ -42,7 +24,7 @@ func newBoards(t *testing.T, opts sim.Options) *boards {
 	lab := sim.New(t, opts)
 	b := &boards{t: t, lab: lab, of: make([]*Board, lab.Len())}
 	lab.OnStart(func(n *sim.Node) {
-		board := NewBoard(labNode{n, n.Meta()}, func(name string, now Flag) {
+		board := NewBoard(n, func(name string, now Flag) {
 			b.log = append(b.log, fmt.Sprintf("%v %s: %s is %q", lab.Now(), n.Name(), name, now.Value))
 		})
 		n.OnEvent(func(sim.Event) { board.Update() })
@@ -150,7 +132,7 @@ func TestChangeMaySetAnotherFlag(t *testing.T) {
 	lab := sim.New(t, sim.Options{Nodes: 5, Seed: 1})
 	n := lab.Node(1)
 	var follower *Board
-	follower = NewBoard(labNode{n, n.Meta()}, func(name string, now Flag) {
+	follower = NewBoard(n, func(name string, now Flag) {
 		if name == "sale" && now.Value == "on" {
 			if err := follower.Set(t.Context(), "banner", "sale!"); err != nil {
 				t.Error(err)
@@ -158,7 +140,7 @@ func TestChangeMaySetAnotherFlag(t *testing.T) {
 		}
 	})
 	n.OnEvent(func(sim.Event) { follower.Update() })
-	leader := NewBoard(labNode{lab.Node(4), lab.Node(4).Meta()}, func(string, Flag) {})
+	leader := NewBoard(lab.Node(4), func(string, Flag) {})
 	lab.Node(4).OnEvent(func(sim.Event) { leader.Update() })
 	if err := leader.Set(t.Context(), "sale", "on"); err != nil {
 		t.Fatal(err)

@@ -12,7 +12,6 @@ import (
 	"time"
 
 	"github.com/hearsay-gossip/hearsay"
-	"github.com/hearsay-gossip/hearsay/member"
 	"github.com/hearsay-gossip/hearsay/seal"
 )
 
@@ -23,24 +22,6 @@ func main() {
 		fmt.Fprintln(os.Stderr, "flags:", err)
 		os.Exit(1)
 	}
-}
-
-// liveNode makes a hearsay.Node a Node: MetaOf is its own, Set that of its
-// metadata.
-type liveNode struct {
-	*hearsay.Node
-	*hearsay.Meta
-}
-
-// Owners implements Node.
-func (n liveNode) Owners() []member.NodeID {
-	var ids []member.NodeID
-	for _, m := range n.Members() {
-		if m.Live() {
-			ids = append(ids, m.ID)
-		}
-	}
-	return ids
 }
 
 // report is one change that one node saw.
@@ -65,7 +46,7 @@ func start(ctx context.Context, name string, ring *seal.Ring, reports chan<- rep
 	if err != nil {
 		return nil, err
 	}
-	board := NewBoard(liveNode{n, n.Meta()}, func(flag string, now Flag) {
+	board := NewBoard(n, func(flag string, now Flag) {
 		select {
 		case reports <- report{name, flag, now}:
 		case <-ctx.Done():

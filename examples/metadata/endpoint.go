@@ -12,14 +12,6 @@ import (
 	"github.com/hearsay-gossip/hearsay/member"
 )
 
-// Node is what the endpoints need of a cluster. A node with its metadata has it,
-// be it real or simulated.
-type Node interface {
-	Set(ctx context.Context, key string, value []byte) error
-	Members() []hearsay.Member
-	MetaOf(id member.NodeID) map[string][]byte
-}
-
 // The states that every node of the database publishes about itself.
 const (
 	status = "status" // bootstrapping, normal or leaving
@@ -58,14 +50,14 @@ func (e *Endpoint) Version() uint64 {
 
 // Gossip publishes the states of a node, and shows those of all.
 type Gossip struct {
-	node    Node
+	node    hearsay.AnyNode // a real node, or one of the simulator
 	version uint64
 }
 
 // Publish says something about this node. It is for one goroutine.
 func (g *Gossip) Publish(ctx context.Context, state, text string) error {
 	g.version++
-	if err := g.node.Set(ctx, prefix+state, fmt.Appendf(nil, "%d %s", g.version, text)); err != nil {
+	if err := g.node.SetMeta(ctx, prefix+state, fmt.Appendf(nil, "%d %s", g.version, text)); err != nil {
 		return fmt.Errorf("publish %s: %w", state, err)
 	}
 	return nil

@@ -28,12 +28,6 @@ func main() {
 	}
 }
 
-// liveNode makes a hearsay.Node and its metadata a Node.
-type liveNode struct {
-	*hearsay.Node
-	*hearsay.Meta
-}
-
 // database is a node of it.
 type database struct {
 	Gossip
@@ -52,7 +46,7 @@ func start(ctx context.Context, i int, epoch uint64, seeds ...string) (*database
 	if err != nil {
 		return nil, err
 	}
-	db := &database{Gossip{node: liveNode{n, n.Meta()}}, n}
+	db := &database{Gossip{node: n}, n}
 	return db, errors.Join(
 		db.Publish(ctx, status, "bootstrapping"),
 		db.Publish(ctx, tokens, fmt.Sprint(i*100, ",", i*100+50)),

@@ -11,13 +11,7 @@ import (
 	"github.com/hearsay-gossip/hearsay/sim"
 )
 
-// labNode makes a sim.Node and its metadata a Node; compare liveNode.
-type labNode struct {
-	*sim.Node
-	*sim.Meta
-}
-
-func gossip(n *sim.Node) *Gossip { return &Gossip{node: labNode{n, n.Meta()}} }
+func gossip(n *sim.Node) *Gossip { return &Gossip{node: n} }
 
 func publish(t *testing.T, g *Gossip, state, text string) {
 	t.Helper()

@@ -3,6 +3,7 @@ package main
 import (
 	"cmp"
 	"errors"
+	"maps"
 	"slices"
 	"sync"
 
@@ -134,14 +135,5 @@ func (c *Cache) keep(req Request) {
 func (c *Cache) Held() []string {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	return c.keys()
-}
-
-func (c *Cache) keys() []string {
-	keys := make([]string, 0, len(c.held))
-	for key := range c.held {
-		keys = append(keys, key)
-	}
-	slices.Sort(keys)
-	return keys
+	return slices.Sorted(maps.Keys(c.held))
 }

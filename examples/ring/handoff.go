@@ -1,6 +1,7 @@
 package main
 
 import (
+	"maps"
 	"slices"
 
 	"github.com/hearsay-gossip/hearsay/member"
@@ -44,9 +45,9 @@ func (c *Cache) Tick() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	r := c.ring()
-	for _, key := range c.keys() {
+	for _, key := range slices.Sorted(maps.Keys(c.held)) {
 		h := c.held[key]
-		for _, home := range owed(h) {
+		for _, home := range slices.SortedFunc(maps.Keys(h.owed), member.NodeID.Compare) {
 			m, on := r.Member(home)
 			if !on || m.State != member.Alive || h.owed[home] {
 				continue
@@ -58,16 +59,6 @@ func (c *Cache) Tick() {
 			})
 		}
 	}
-}
-
-// owed returns the members that are still to get an entry, in order.
-func owed(h *holding) []member.NodeID {
-	var homes []member.NodeID
-	for home := range h.owed {
-		homes = append(homes, home)
-	}
-	slices.SortFunc(homes, member.NodeID.Compare)
-	return homes
 }
 
 // handedOff takes the confirmation of a home. If the home has an older entry than this node

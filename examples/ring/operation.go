@@ -112,32 +112,29 @@ func (o *operation) decide() (finish func()) {
 // repair updates the members that answered with an older entry. For homes without a
 // stand-in it leaves a hint with the first member that answered.
 func (o *operation) repair() {
-	ignore := func(Entry, error) {}
 	if o.newest.Version == (Version{}) {
 		return
 	}
 	newest := o.newest
 	for _, a := range o.answers {
-		if a.entry.Version.Compare(newest.Version) >= 0 {
-			continue
-		}
-		req := Request{Key: o.key, Store: &newest}
-		if a.from == o.cache.self {
-			o.cache.Serve(req)
-		} else {
-			o.cache.peers.Ask(a.from, req, ignore)
+		if a.entry.Version.Compare(newest.Version) < 0 {
+			o.tell(a.from, Request{Key: o.key, Store: &newest})
 		}
 	}
 	if o.store == nil {
 		return
 	}
 	for _, home := range o.homeless {
-		req := Request{Key: o.key, Store: o.store, For: home}
-		if from := o.answers[0].from; from == o.cache.self {
-			o.cache.Serve(req)
-		} else {
-			o.cache.peers.Ask(from, req, ignore)
-		}
+		o.tell(o.answers[0].from, Request{Key: o.key, Store: o.store, For: home})
 	}
 	o.homeless = nil
+}
+
+// tell makes a request whose answer does not matter.
+func (o *operation) tell(to member.NodeID, req Request) {
+	if to == o.cache.self {
+		o.cache.Serve(req)
+	} else {
+		o.cache.peers.Ask(to, req, func(Entry, error) {})
+	}
 }
