@@ -153,6 +153,21 @@ func (c *cluster) start(ctx context.Context, i int) error {
 	return c.watch(i, node, end)
 }
 
+// startAll starts the nodes that do not run yet, and returns the goal that all see each other alive.
+func (c *cluster) startAll(ctx context.Context) (*goal, error) {
+	all := make([]int, len(c.places))
+	for i := range all {
+		all[i] = i
+	}
+	whole := c.journal.expect(all, c.seesAlive(all))
+	for _, i := range all {
+		if err := c.start(ctx, i); err != nil && !errors.Is(err, errRuns) {
+			return nil, err
+		}
+	}
+	return whole, nil
+}
+
 // run starts a node, as an agent if it is to serve the page. end closes all of it.
 func (c *cluster) run(ctx context.Context, i int, cfg hearsay.Config) (node *hearsay.Node, end func() error, err error) {
 	if c.page == nil || i != server {

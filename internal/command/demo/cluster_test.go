@@ -9,6 +9,7 @@ import (
 
 	"github.com/hearsay-gossip/hearsay"
 	"github.com/hearsay-gossip/hearsay/internal/lab/testsize"
+	"github.com/hearsay-gossip/hearsay/internal/trace"
 	"github.com/hearsay-gossip/hearsay/member"
 )
 
@@ -131,12 +132,17 @@ func TestAFrameCountsEachSideForItself(t *testing.T) {
 	for i, state := range []member.State{member.Alive, member.Suspect, member.Dead, member.Dead, member.Alive} {
 		c.journal.views[i].states[id] = state
 	}
-	c.journal.views[3].meta[f] = arrival{"v", t0, 2}
+	write := trace.Report{News: trace.News{Kind: trace.Metadata, Subject: id}, Key: f.key, Way: trace.Own}
+	c.trails.learnt(0, nobody, 0, &write, "ada")
+	write.Way = trace.Broadcast
+	c.trails.learnt(1, 0, 0, &write, "ada")
+	c.trails.learnt(3, 1, 0, &write, "ada")
+	c.trails.learnt(4, nobody, 0, &write, "ada")
 	got := c.look(f)
 	if n := got.nodes[0]; n.votes != [member.Left + 1]int{member.Suspect: 1} || n.lost != 2 || !got.cut {
 		t.Errorf("seen as %+v, want one vote from its own side and lost by two nodes", n)
 	}
-	if len(got.arrivals) != 1 || got.arrivals[3].hops != 2 {
+	if len(got.arrivals) != 4 || got.arrivals[0].hops != 0 || got.arrivals[3].hops != 2 || got.arrivals[4].hops != compared {
 		t.Errorf("arrivals %v", got.arrivals)
 	}
 }

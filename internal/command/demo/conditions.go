@@ -27,10 +27,7 @@ func seesDead(ids []member.NodeID) condition {
 
 // knows reports whether a view has an entry with this value.
 func knows(f entry, value string) condition {
-	return func(_ int, v *view) bool {
-		a, known := v.meta[f]
-		return known && a.value == value
-	}
+	return func(_ int, v *view) bool { return v.meta[f] == value }
 }
 
 // identities returns the IDs of some nodes.
@@ -51,21 +48,4 @@ func (c *cluster) halves() (sides [2][]int) {
 		sides[c.sideOf(i)] = append(sides[c.sideOf(i)], i)
 	}
 	return sides
-}
-
-// arrivals returns how an entry reached each node that runs and has it.
-func (c *cluster) arrivals(f entry) map[int]arrival {
-	running := c.running()
-	if f.isFact() {
-		return c.trails.arrivals(f.owner, running)
-	}
-	arrivals := make(map[int]arrival, len(running))
-	c.journal.read(func(views []view) {
-		for _, i := range running {
-			if a, known := views[i].meta[f]; known {
-				arrivals[i] = a
-			}
-		}
-	})
-	return arrivals
 }

@@ -35,36 +35,20 @@ type entry struct {
 
 func (e entry) isFact() bool { return strings.HasPrefix(e.key, prefix) }
 
-// arrival is when and over how many members an entry reached a node.
-type arrival struct {
-	value string
-	at    time.Time
-	hops  int // 0 at its owner; compared if it came otherwise than as a rumor
-}
-
-// compared takes the place of hops when a node got a key by comparing with another one.
-// Hops are not counted then.
-const compared = -1
-
 // view is the cluster as one node sees it.
 type view struct {
 	states map[member.NodeID]member.State
-	meta   map[entry]arrival
+	meta   map[entry]string
 }
 
 // read replaces the view by the present one of a node.
-func (v *view) read(from source, now time.Time) {
+func (v *view) read(from source) {
 	v.states = make(map[member.NodeID]member.State)
-	old := v.meta
-	v.meta = make(map[entry]arrival)
+	v.meta = make(map[entry]string)
 	for _, m := range from.Members() {
 		v.states[m.ID] = m.State
 		for key, value := range from.MetaOf(m.ID) {
-			f, a := entry{m.ID, key}, arrival{string(value), now, compared}
-			if known, ok := old[f]; ok && known.value == a.value {
-				a = known
-			}
-			v.meta[f] = a
+			v.meta[entry{m.ID, key}] = string(value)
 		}
 	}
 }
@@ -73,11 +57,7 @@ func (v *view) read(from source, now time.Time) {
 func (v *view) apply(e *hearsay.Event) {
 	switch e.Kind {
 	case hearsay.MetaSet:
-		hops := e.Hops
-		if hops == 0 && !e.Member.Self {
-			hops = compared
-		}
-		v.meta[entry{e.Member.ID, e.Key}] = arrival{string(e.Value), e.Time, hops}
+		v.meta[entry{e.Member.ID, e.Key}] = string(e.Value)
 	case hearsay.MetaDeleted:
 		delete(v.meta, entry{e.Member.ID, e.Key})
 	case hearsay.Forgotten:
@@ -99,7 +79,7 @@ type journal struct {
 func newJournal(nodes int) *journal {
 	j := &journal{views: make([]view, nodes), goals: make(map[*goal]struct{})}
 	for i := range j.views {
-		j.views[i] = view{make(map[member.NodeID]member.State), make(map[entry]arrival)}
+		j.views[i] = view{make(map[member.NodeID]member.State), make(map[entry]string)}
 	}
 	return j
 }
@@ -109,7 +89,7 @@ func newJournal(nodes int) *journal {
 func (j *journal) begin(node int, from source) {
 	j.mu.Lock()
 	defer j.mu.Unlock()
-	j.views[node].read(from, time.Now())
+	j.views[node].read(from)
 	j.judge(node, time.Now())
 }
 
@@ -118,7 +98,7 @@ func (j *journal) note(node int, from source, e hearsay.Event) {
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	if e.Kind == hearsay.Resync {
-		j.views[node].read(from, e.Time)
+		j.views[node].read(from)
 	} else {
 		j.views[node].apply(&e)
 	}

@@ -80,7 +80,7 @@ func TestAViewFollowsEvents(t *testing.T) {
 	j.note(0, nil, about(hearsay.Joined, idX, member.Alive, 0))
 	j.note(0, nil, set)
 	v := &j.views[0]
-	if a := v.meta[entry{idX, "k"}]; a != (arrival{"v", t0, 3}) {
+	if a := v.meta[entry{idX, "k"}]; a != "v" {
 		t.Errorf("the entry arrived as %+v", a)
 	}
 	j.note(0, nil, about(hearsay.HealthChanged, idY, member.Alive, 0))
@@ -89,16 +89,6 @@ func TestAViewFollowsEvents(t *testing.T) {
 	j.note(0, nil, about(hearsay.Forgotten, idX, member.Dead, 0))
 	if _, known := v.states[idX]; known || len(v.meta) != 0 || len(v.states) != 1 {
 		t.Errorf("view is %+v, want idY alone", v)
-	}
-}
-
-func TestAFactWithoutHopsIsTheWritersOrARepair(t *testing.T) {
-	j := newJournal(1)
-	for self, want := range map[bool]int{true: 0, false: compared} {
-		j.note(0, nil, hearsay.Event{Kind: hearsay.MetaSet, Member: hearsay.Member{ID: idX, Self: self}, Key: "k"})
-		if got := j.views[0].meta[entry{idX, "k"}].hops; got != want {
-			t.Errorf("self %v: hops %d, want %d", self, got, want)
-		}
 	}
 }
 
@@ -118,10 +108,10 @@ func TestAResyncReadsAllAgain(t *testing.T) {
 	if len(v.states) != 1 || v.states[idX] != member.Dead {
 		t.Errorf("states are %v, want idX dead", v.states)
 	}
-	if a := v.meta[entry{idX, "k"}]; a != (arrival{"v", t0, 2}) {
+	if a := v.meta[entry{idX, "k"}]; a != "v" {
 		t.Errorf("the resync changed a known entry to %+v", a)
 	}
-	if a := v.meta[entry{idX, "new"}]; a != (arrival{"w", later, compared}) {
+	if a := v.meta[entry{idX, "new"}]; a != "w" {
 		t.Errorf("the resync added the missed entry as %+v", a)
 	}
 }

@@ -6,6 +6,8 @@ import (
 	"io"
 	"strings"
 	"time"
+
+	"github.com/hearsay-gossip/hearsay/internal/command/tabular"
 )
 
 const (
@@ -18,30 +20,25 @@ const (
 // narrate starts the other nodes and writes where the page is, then a line for each thing that
 // happens, until the context ends.
 func (c *cluster) narrate(ctx context.Context, w io.Writer) error {
-	t := teller{w: w}
-	t.printf("hearsay demo: %d real nodes on this host. See them, and break something: %s\n", len(c.places), c.page.url())
-	all := make([]int, len(c.places))
-	for i := range all {
-		all[i] = i
+	t := tabular.Printer{W: w}
+	t.Printf("hearsay demo: %d real nodes on this host. See them, and break something: %s\n", len(c.places), c.page.url())
+	began := time.Now()
+	whole, err := c.startAll(ctx)
+	if ctx.Err() != nil {
+		return t.Err // the viewer has ended it
 	}
-	whole, began := c.journal.expect(all, c.seesAlive(all)), time.Now()
-	for _, i := range all[1:] {
-		if err := c.start(ctx, i); err != nil {
-			if ctx.Err() != nil {
-				break
-			}
-			return err
-		}
+	if err != nil {
+		return err
 	}
 	if _, missing, _ := whole.wait(ctx); len(missing) > 0 {
-		return t.err // the viewer has ended it
+		return t.Err // the viewer has ended it
 	}
-	t.printf("%s  all %d nodes know each other\n", moment(began, time.Now()), len(all))
+	t.Printf("%s  all %d nodes know each other\n", moment(began, time.Now()), len(c.places))
 	_, read := c.journal.since(0)
 	told := make(map[int]int) // by trail: how many nodes it had when it was written
 	rows, tick := newRows(), time.NewTicker(narrateEvery)
 	defer tick.Stop()
-	for t.err == nil {
+	for t.Err == nil {
 		select {
 		case <-ctx.Done():
 			return nil
@@ -56,7 +53,7 @@ func (c *cluster) narrate(ctx context.Context, w io.Writer) error {
 			if others := r.others(); others != "" {
 				by += ", and by " + others
 			}
-			t.printf("%s  %s %s: noticed by %s\n", moment(began, r.from), c.places[r.about].name, words[r.kind].text, by)
+			t.Printf("%s  %s %s: noticed by %s\n", moment(began, r.from), c.places[r.about].name, words[r.kind].text, by)
 		})
 		kept := make(map[int]int)
 		for _, a := range c.accounts(func(news *trail) bool {
@@ -66,11 +63,11 @@ func (c *cluster) narrate(ctx context.Context, w io.Writer) error {
 			}
 			return kept[news.id] != told[news.id]
 		}) {
-			t.printf("%s  %s. %s\n", moment(began, a.began), a.title, strings.Join(a.sentences, " "))
+			t.Printf("%s  %s. %s\n", moment(began, a.began), a.title, strings.Join(a.sentences, " "))
 		}
 		told = kept
 	}
-	return t.err
+	return t.Err
 }
 
 // moment writes how long after the beginning something was.

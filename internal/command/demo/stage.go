@@ -68,7 +68,7 @@ func (s *seen) state() (member.State, bool) {
 
 func (c *cluster) look(f entry) frame {
 	running := c.running()
-	out := frame{at: time.Now(), nodes: make([]seen, len(c.places)), arrivals: c.arrivals(f)}
+	out := frame{at: time.Now(), nodes: make([]seen, len(c.places)), arrivals: c.trails.arrivals(f, running)}
 	c.mu.Lock()
 	out.cut = c.side != nil
 	for i, p := range c.places {

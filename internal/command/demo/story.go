@@ -40,18 +40,18 @@ func Story(ctx context.Context, nodes int, w io.Writer, colour bool) (report Rep
 	if err != nil {
 		return Report{}, err
 	}
-	s := &story{cluster: c, teller: teller{w: w, colour: colour}, report: Report{Nodes: nodes}}
+	s := &story{cluster: c, teller: newTeller(w, colour), report: Report{Nodes: nodes}}
 	defer func() { err = errors.Join(err, c.close()) }()
 	began := time.Now()
 	s.prologue()
 	for _, chapter := range []func(context.Context) error{s.form, s.tell, s.crash, s.split, s.mend} {
-		if err := errors.Join(chapter(ctx), s.teller.err); err != nil {
+		if err := errors.Join(chapter(ctx), s.Err); err != nil {
 			return s.report, err
 		}
 	}
 	s.report.TookS = seconds(began, time.Now())
 	s.epilogue()
-	return s.report, s.teller.err
+	return s.report, s.Err
 }
 
 // story is the state of a run of [Story].
@@ -69,7 +69,7 @@ func (s *story) within(ctx context.Context, bound time.Duration) (context.Contex
 }
 
 func (s *story) prologue() {
-	s.printf("%s\n", s.paint(styleTitle, fmt.Sprintf("hearsay: the life of a cluster of %d nodes", s.report.Nodes)))
+	s.Printf("%s\n", s.paint(styleTitle, fmt.Sprintf("hearsay: the life of a cluster of %d nodes", s.report.Nodes)))
 	s.say("Everything here is real: each node has its own port, for UDP and TCP, on",
 		"this machine's loopback interface, its own key, and only its own view. No",
 		"node is in charge. Times are those of the nodes' own events.")
@@ -96,16 +96,10 @@ func (s *story) form(ctx context.Context) error {
 	s.begin("A cluster forms",
 		fmt.Sprintf("%d nodes start. Each is told the address of a few that started before it,", s.report.Nodes),
 		"and hears of all the others by gossip.")
-	all := make([]int, len(s.places))
-	for i := range all {
-		all[i] = i
-	}
-	whole := s.journal.expect(all, s.seesAlive(all))
 	began := time.Now()
-	for _, i := range all {
-		if err := s.start(ctx, i); err != nil {
-			return err
-		}
+	whole, err := s.startAll(ctx)
+	if err != nil {
+		return err
 	}
 	since, err := s.await(ctx, whole, "forming the cluster")
 	if err != nil {
@@ -113,7 +107,7 @@ func (s *story) form(ctx context.Context) error {
 	}
 	who, when := first(since)
 	s.report.FormedS = seconds(began, last(since))
-	s.at(seconds(began, when), "%s is the first to see all %d as alive.", s.places[who].name, len(all))
+	s.at(seconds(began, when), "%s is the first to see all %d as alive.", s.places[who].name, len(s.places))
 	s.at(s.report.FormedS, "All nodes list each other. None was given more than %d addresses.", seedsMax)
 	if err := s.calm(ctx); err != nil {
 		return err
@@ -173,7 +167,7 @@ func (s *story) tell(ctx context.Context) error {
 	if _, reached := s.trails.await(ctx, before, trace.Fact, f.owner, len(s.places)); reached < len(s.places) {
 		return fmt.Errorf("spreading a key: %w: at %d of %d nodes", late(ctx.Err()), reached, len(s.places))
 	}
-	arrivals := s.arrivals(f)
+	arrivals := s.trails.arrivals(f, s.running())
 	s.report.FactBy = byHop(began, arrivals)
 	for _, a := range arrivals {
 		s.report.FactAllS = max(s.report.FactAllS, seconds(began, a.at))
@@ -356,7 +350,7 @@ func (s *story) mend(ctx context.Context) error {
 
 func (s *story) epilogue() {
 	r := &s.report
-	s.printf("\n%s\n", s.paint(styleTitle, "Measured"))
+	s.Printf("\n%s\n", s.paint(styleTitle, "Measured"))
 	for _, row := range []struct {
 		what  string
 		value string
@@ -370,9 +364,9 @@ func (s *story) epilogue() {
 		{"healed", span(r.HealedS)},
 		{"metadata of both sides", span(r.MergedS)},
 	} {
-		s.printf("   %-28s %s\n", row.what, s.paint(styleTime, row.value))
+		s.Printf("   %-28s %s\n", row.what, s.paint(styleTime, row.value))
 	}
-	s.printf("\n%s\n", s.paint(styleQuiet, fmt.Sprintf(
+	s.Printf("\n%s\n", s.paint(styleQuiet, fmt.Sprintf(
 		"The whole story took %.1f s. To break things yourself: hearsay demo", r.TookS)))
 }
 

@@ -166,7 +166,7 @@ func TestHopsAreDrawnToScale(t *testing.T) {
 		3: {at: began.Add(2 * time.Second), hops: compared},
 	}
 	var out bytes.Buffer
-	tell := teller{w: &out}
+	tell := newTeller(&out, false)
 	tell.hops(byHop(began, arrivals))
 	bar := func(n int) string { return strings.Repeat("█", n) + strings.Repeat(" ", barWidth-n) }
 	want := "   repair " + bar(13) + "   1 node  at 2.00 s\n" +
@@ -188,7 +188,7 @@ func TestSpansHaveThreeDigitsOrSo(t *testing.T) {
 func TestColoursChangeNoWord(t *testing.T) {
 	var plain, coloured bytes.Buffer
 	for w, colour := range map[*bytes.Buffer]bool{&plain: false, &coloured: true} {
-		tell := teller{w: w, colour: colour}
+		tell := newTeller(w, colour)
 		tell.begin("Title", "text")
 		tell.at(1, "%s happens", "it")
 		tell.hops([]Hop{{Hop: 1, Nodes: 2}})

@@ -8,15 +8,20 @@ import (
 	"strings"
 
 	"charm.land/lipgloss/v2"
+
+	"github.com/hearsay-gossip/hearsay/internal/command/tabular"
 )
 
 // teller writes a story for people. The first error of the writer is kept and
 // ends all output.
 type teller struct {
-	w       io.Writer
+	tabular.Printer
 	colour  bool
 	chapter int
-	err     error
+}
+
+func newTeller(w io.Writer, colour bool) teller {
+	return teller{Printer: tabular.Printer{W: w}, colour: colour}
 }
 
 var (
@@ -33,29 +38,23 @@ func (t *teller) paint(s lipgloss.Style, text string) string {
 	return s.Render(text)
 }
 
-func (t *teller) printf(format string, args ...any) {
-	if t.err == nil {
-		_, t.err = fmt.Fprintf(t.w, format, args...)
-	}
-}
-
 // begin opens a chapter with its title and what it is about.
 func (t *teller) begin(title string, lines ...string) {
 	t.chapter++
-	t.printf("\n%s\n", t.paint(styleTitle, fmt.Sprintf("%d. %s", t.chapter, title)))
+	t.Printf("\n%s\n", t.paint(styleTitle, fmt.Sprintf("%d. %s", t.chapter, title)))
 	t.say(lines...)
 }
 
 // say writes lines of prose.
 func (t *teller) say(lines ...string) {
 	for _, line := range lines {
-		t.printf("   %s\n", line)
+		t.Printf("   %s\n", line)
 	}
 }
 
 // at writes what happened some seconds after the cause of the chapter.
 func (t *teller) at(seconds float64, format string, args ...any) {
-	t.printf("   %s  %s\n", t.paint(styleTime, fmt.Sprintf("%9s", span(seconds))), fmt.Sprintf(format, args...))
+	t.Printf("   %s  %s\n", t.paint(styleTime, fmt.Sprintf("%9s", span(seconds))), fmt.Sprintf(format, args...))
 }
 
 // line is what happened some seconds after a cause.
@@ -127,7 +126,7 @@ func (t *teller) hops(hops []Hop) {
 		default:
 			when = "at " + when
 		}
-		t.printf("   %s %s%s %3d %-5s %s\n", label, t.paint(styleBar, bar),
+		t.Printf("   %s %s%s %3d %-5s %s\n", label, t.paint(styleBar, bar),
 			strings.Repeat(" ", barWidth-max(h.Nodes*barWidth/most, 1)),
 			h.Nodes, plural(h.Nodes, "node"), t.paint(styleTime, when))
 	}

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/hearsay-gossip/hearsay/internal/command/tabular"
 	"github.com/hearsay-gossip/hearsay/internal/trace"
 )
 
@@ -14,7 +15,7 @@ type trail struct {
 	id      int // from 1
 	news    trace.News
 	title   string
-	value   string // of an update
+	entry   entry // that an update writes
 	began   time.Time
 	changed time.Time   // when the last node learnt it
 	steps   []step      // in the order of time; one for each node that has learnt it
@@ -104,21 +105,21 @@ func (t *trail) shape(name func(int) string, missing int) string {
 	switch {
 	case !t.news.Kind.Update():
 		if origins > 1 {
-			origin += " and " + counted(origins-1, "other node")
+			origin += " and " + tabular.Plural(origins-1, "other node")
 		}
 		text := origin + " concluded it first."
 		if direct+passed > 0 {
-			text += fmt.Sprintf(" %s heard it by gossip, from peer to peer.", counted(direct+passed, "node"))
+			text += fmt.Sprintf(" %s heard it by gossip, from peer to peer.", tabular.Plural(direct+passed, "node"))
 		}
 		return text
 	case direct == 0:
 		return ""
 	case passed > 0:
-		return fmt.Sprintf("%s told %s. The other %d got it from peer to peer, passed on by %s.", origin, counted(direct, "node"), passed, counted(len(relays), "node"))
+		return fmt.Sprintf("%s told %s. The other %d got it from peer to peer, passed on by %s.", origin, tabular.Plural(direct, "node"), passed, tabular.Plural(len(relays), "node"))
 	case missing == 0:
 		return fmt.Sprintf("%s told all %d other nodes directly: so few need no relay.", origin, direct)
 	}
-	return fmt.Sprintf("%s told %s directly.", origin, counted(direct, "node"))
+	return fmt.Sprintf("%s told %s directly.", origin, tabular.Plural(direct, "node"))
 }
 
 // repairs says what was lost, and how nodes got the news all the same.
@@ -140,14 +141,14 @@ func (t *trail) repairs() string {
 	}
 	var parts, ways []string
 	if len(t.lost) > 0 {
-		parts = append(parts, counted(len(t.lost), "packet")+" did not arrive.")
+		parts = append(parts, tabular.Plural(len(t.lost), "packet")+" did not arrive.")
 	}
 	for _, way := range []struct {
 		nodes int
 		how   string
 	}{{again, "when it was sent again"}, {pulled, "by asking a peer for it"}, {compared, "by comparing state with a peer (anti-entropy)"}} {
 		if way.nodes > 0 {
-			ways = append(ways, counted(way.nodes, "node")+" got it "+way.how)
+			ways = append(ways, tabular.Plural(way.nodes, "node")+" got it "+way.how)
 		}
 	}
 	if len(ways) > 0 {
@@ -192,5 +193,3 @@ func namesOf(nodes []int, name func(int) string) []string {
 	}
 	return all
 }
-
-func counted(n int, noun string) string { return fmt.Sprintf("%d %s", n, plural(n, noun)) }

@@ -85,7 +85,7 @@ func (ts *trails) begin(r *trace.Report, title string) *trail {
 		ts.by = make(map[trace.News]*trail)
 	}
 	ts.count++
-	t := &trail{id: ts.count, news: r.News, title: title, value: r.Value, began: r.Time, at: make(map[int]int)}
+	t := &trail{id: ts.count, news: r.News, title: title, entry: entry{r.Subject, r.Key}, began: r.Time, at: make(map[int]int)}
 	ts.all, ts.by[r.News] = append(ts.all, t), t
 	return t
 }
@@ -167,16 +167,26 @@ func (ts *trails) await(ctx context.Context, after int, kind trace.Kind, subject
 	}
 }
 
-// arrivals returns when the last fact that a node has written reached each of some nodes.
-func (ts *trails) arrivals(writer member.NodeID, nodes []int) map[int]arrival {
+// arrival is when and over how many members an entry reached a node.
+type arrival struct {
+	at   time.Time
+	hops int // 0 at its owner; compared if it came otherwise than as a rumor
+}
+
+// compared takes the place of hops when a node got a key by comparing with another one.
+// Hops are not counted then.
+const compared = -1
+
+// arrivals returns when the last write of an entry reached each of some nodes.
+func (ts *trails) arrivals(of entry, nodes []int) map[int]arrival {
 	found := make(map[int]arrival)
 	ts.read(func(all []*trail) {
 		for _, t := range slices.Backward(all) {
-			if t.news.Kind != trace.Fact || t.news.Subject != writer {
+			if t.entry != of {
 				continue
 			}
 			for _, s := range t.steps {
-				a := arrival{t.value, t.began.Add(s.after), s.hops}
+				a := arrival{t.began.Add(s.after), s.hops}
 				if s.way == trace.AntiEntropy {
 					a.hops = compared
 				}
