@@ -24,11 +24,11 @@ func Run(cell Cell, strategy string, first uint64, seeds int) (Outcome, error) {
 	if err != nil {
 		return Outcome{}, err
 	}
-	var runs []*sample
+	var all sample
 	for k := range seeds {
 		w := newWorld(cell, first+uint64(k), start)
 		w.run()
-		runs = append(runs, w.sample())
+		all.addRun(w)
 	}
-	return join(strategy, runs), nil
+	return all.outcome(strategy), nil
 }

@@ -49,38 +49,44 @@ type Outcome struct {
 	PayloadBytes float64
 }
 
-// sample is one run's measurements, before they are put together with others.
+// sample is the measurements of the runs of a cell.
 type sample struct {
-	live                     int
-	t50, t99, t100, pulled   []time.Duration
-	receiptAt                []time.Duration
-	worst                    time.Duration
-	incomplete, pairs, hop   int
-	at07, at5, atEnd         int
-	over, under, done        int
-	egress                   float64
-	counts                   Counts
-	copies, payload, control int
-	bytes, packets           int
-	twice, disorder          int
-	refused, overrun, events int
+	runs, live                               int // live: in the first run
+	t50, t99, t100, pulled                   []time.Duration
+	receiptAt                                []time.Duration
+	worst                                    time.Duration
+	incomplete, pairs, hop                   int
+	at07, at5, atEnd                         int
+	over, under, done                        int
+	egress                                   float64
+	counts                                   Counts
+	events                                   int
+	copies, payload, control, bytes, packets int
+	twice, disorder, refused, overrun        int
 }
 
-// sample sums up a run.
-func (w *world) sample() *sample {
+// addRun adds a run that has ended.
+func (s *sample) addRun(w *world) {
 	t := &w.tally
-	s := &sample{
-		live: t.live(), events: len(t.events), copies: t.copies, payload: t.payload, control: t.control, bytes: t.bytes, packets: t.packets,
-		twice: t.twice, disorder: t.disorder, refused: t.refused, overrun: t.overrun, counts: w.counts(),
+	if s.runs == 0 {
+		s.live = t.live()
 	}
+	s.runs++
+	s.events += len(t.events)
+	s.copies, s.payload, s.control = s.copies+t.copies, s.payload+t.payload, s.control+t.control
+	s.bytes, s.packets = s.bytes+t.bytes, s.packets+t.packets
+	s.twice, s.disorder = s.twice+t.twice, s.disorder+t.disorder
+	s.refused, s.overrun = s.refused+t.refused, s.overrun+t.overrun
+	s.counts.add(w.counts(), 1)
 	s.counts.add(t.start, ^uint64(0))
 	for i := range t.events {
 		s.addEvent(t, &t.events[i])
 	}
+	most := 0
 	for i := range w.nodes {
-		s.egress = max(s.egress, float64(w.nodes[i].egress)/float64(max(1, s.events)))
+		most = max(most, w.nodes[i].egress)
 	}
-	return s
+	s.egress += float64(most) / float64(max(1, len(t.events)))
 }
 
 func (s *sample) addEvent(t *tally, e *published) {
@@ -132,33 +138,10 @@ func median(d []time.Duration) time.Duration {
 	return d[(len(d)-1)/2]
 }
 
-// join puts the runs of a cell together.
-func join(strategy string, runs []*sample) Outcome {
-	o := Outcome{Strategy: strategy, Runs: len(runs), Live: runs[0].live}
-	var all sample
-	var egress float64
-	for _, s := range runs {
-		all.events += s.events
-		all.pairs += s.pairs
-		all.t50, all.t99, all.t100 = append(all.t50, s.t50...), append(all.t99, s.t99...), append(all.t100, s.t100...)
-		all.pulled, all.receiptAt = append(all.pulled, s.pulled...), append(all.receiptAt, s.receiptAt...)
-		all.at07, all.at5, all.atEnd = all.at07+s.at07, all.at5+s.at5, all.atEnd+s.atEnd
-		all.over, all.under, all.done = all.over+s.over, all.under+s.under, all.done+s.done
-		all.copies, all.payload, all.control = all.copies+s.copies, all.payload+s.payload, all.control+s.control
-		all.bytes, all.packets = all.bytes+s.bytes, all.packets+s.packets
-		all.incomplete += s.incomplete
-		all.counts.add(s.counts, 1)
-		all.worst, all.hop, egress = max(all.worst, s.worst), max(all.hop, s.hop), egress+s.egress
-		o.Twice, o.Disorder = o.Twice+s.twice, o.Disorder+s.disorder
-		o.Refused, o.Overrun = o.Refused+s.refused, o.Overrun+s.overrun
-	}
-	o.fill(&all)
-	o.Egress = egress / float64(len(runs))
-	return o
-}
-
-// fill derives the figures from the sums.
-func (o *Outcome) fill(s *sample) {
+// outcome derives the figures from the sums.
+func (s *sample) outcome(strategy string) Outcome {
+	o := Outcome{Strategy: strategy, Runs: s.runs, Live: s.live, Egress: s.egress / float64(s.runs)}
+	o.Twice, o.Disorder, o.Refused, o.Overrun = s.twice, s.disorder, s.refused, s.overrun
 	pairs, events := float64(max(1, s.pairs)), float64(max(1, s.events))
 	o.Events, o.Hop, o.Worst = s.events, s.hop, s.worst
 	o.T50, o.T99, o.T100 = median(s.t50), median(s.t99), median(s.t100)
@@ -175,4 +158,5 @@ func (o *Outcome) fill(s *sample) {
 	o.Retransmits, o.Duplicates, o.Lazy = float64(c.Retransmits)/events, float64(c.Duplicates)/events, float64(c.Lazy)/events
 	o.Over, o.Under, o.Receipts = float64(s.over)/events, float64(s.under)/events, float64(s.done)/events
 	o.ReceiptAt = median(s.receiptAt)
+	return o
 }
