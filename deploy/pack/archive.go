@@ -11,10 +11,11 @@ import (
 	"time"
 )
 
-// entry is a file in an archive.
+// entry is a file in an archive, or a directory if its name ends with a slash.
 type entry struct {
 	name string
 	mode os.FileMode
+	user int // the owner, and the group
 	data []byte
 }
 
@@ -27,9 +28,9 @@ func archive(out string, p Program, docs documents) error {
 	}
 	name := fmt.Sprintf("hearsay_%s_%s_%s", p.Version, p.OS, p.Arch)
 	entries := []entry{
-		{name + "/LICENSE", 0o644, docs.licence},
-		{name + "/NOTICES", 0o644, docs.notices},
-		{name + "/" + filepath.Base(p.Path), 0o755, data},
+		{name + "/LICENSE", 0o644, 0, docs.licence},
+		{name + "/NOTICES", 0o644, 0, docs.notices},
+		{name + "/" + filepath.Base(p.Path), 0o755, 0, data},
 	}
 	if p.OS == "windows" {
 		return create(out, name+".zip", func(w io.Writer) error { return writeZip(w, p.Time, entries) })
@@ -46,7 +47,7 @@ func archive(out string, p Program, docs documents) error {
 func writeTar(w io.Writer, at time.Time, entries []entry) error {
 	out := tar.NewWriter(w)
 	for _, e := range entries {
-		header := &tar.Header{Name: e.name, Mode: int64(e.mode), Size: int64(len(e.data)), ModTime: at, Format: tar.FormatUSTAR}
+		header := &tar.Header{Name: e.name, Mode: int64(e.mode), Size: int64(len(e.data)), Uid: e.user, Gid: e.user, ModTime: at, Format: tar.FormatUSTAR}
 		if err := out.WriteHeader(header); err != nil {
 			return err
 		}

@@ -1,7 +1,6 @@
 package pack
 
 import (
-	"archive/tar"
 	"bytes"
 	"encoding/json"
 	"encoding/pem"
@@ -101,16 +100,13 @@ func blob(digest v1.Hash) string { return "blobs/" + digest.Algorithm + "/" + di
 
 // entriesOf reads the files of a folder, in order.
 func entriesOf(dir string) (entries []entry, err error) {
-	err = filepath.WalkDir(dir, func(path string, d fs.DirEntry, err error) error {
+	root := os.DirFS(dir)
+	err = fs.WalkDir(root, ".", func(name string, d fs.DirEntry, err error) error {
 		if err != nil || d.IsDir() {
 			return err
 		}
-		data, err := os.ReadFile(path)
-		if err != nil {
-			return err
-		}
-		name, err := filepath.Rel(dir, path)
-		entries = append(entries, entry{filepath.ToSlash(name), 0o644, data})
+		data, err := fs.ReadFile(root, name)
+		entries = append(entries, entry{name, 0o644, 0, data})
 		return err
 	})
 	return entries, err
@@ -124,13 +120,7 @@ func imageOf(p Program, docs documents) (v1.Image, error) {
 		return nil, err
 	}
 	var files bytes.Buffer
-	w := tar.NewWriter(&files)
-	for _, f := range []struct {
-		name string
-		mode int64
-		user int
-		data []byte
-	}{
+	err = writeTar(&files, p.Time, []entry{
 		{"etc/", 0o755, 0, nil},
 		{"etc/passwd", 0o644, 0, []byte("root:x:0:0:root:/:/sbin/nologin\nhearsay:x:65532:65532:hearsay:/var/lib/hearsay:/sbin/nologin\n")},
 		{"etc/group", 0o644, 0, []byte("root:x:0:\nhearsay:x:65532:\n")},
@@ -148,22 +138,8 @@ func imageOf(p Program, docs documents) (v1.Image, error) {
 		{"var/", 0o755, 0, nil},
 		{"var/lib/", 0o755, 0, nil},
 		{"var/lib/hearsay/", 0o700, ImageUser, nil}, // a new volume of Docker gets this owner
-	} {
-		header := &tar.Header{
-			Name: f.name, Mode: f.mode, Size: int64(len(f.data)), Uid: f.user, Gid: f.user,
-			ModTime: p.Time, Typeflag: tar.TypeReg, Format: tar.FormatUSTAR,
-		}
-		if strings.HasSuffix(f.name, "/") {
-			header.Typeflag = tar.TypeDir
-		}
-		if err := w.WriteHeader(header); err != nil {
-			return nil, err
-		}
-		if _, err := w.Write(f.data); err != nil {
-			return nil, err
-		}
-	}
-	if err := w.Close(); err != nil {
+	})
+	if err != nil {
 		return nil, err
 	}
 	layer, err := tarball.LayerFromOpener(func() (io.ReadCloser, error) {
