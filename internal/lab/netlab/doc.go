@@ -15,8 +15,8 @@
 //
 //   - [New] uses a kernel bridge in a namespace of its own. Frames cross it at
 //     kernel speed; cuts and loss are nftables rules on its forward hook.
-//   - [NewTAP] forwards frames in this process. It can also delay, jitter and
-//     duplicate them on each ordered pair of hosts, and it draws every fate
+//   - [NewTAP] forwards frames in this process. It can also delay them, with
+//     jitter, on each ordered pair of hosts, and it draws every fate
 //     from a random seed. Expect tens of microseconds a frame.
 //
 // Neighbour entries are permanent, so neither ARP nor neighbour discovery ever

@@ -184,17 +184,6 @@ func TestDelayIsAtLeastAsConfigured(t *testing.T) {
 	}
 }
 
-func TestDuplicatesArriveTwice(t *testing.T) {
-	Require(t)
-	lab := tapLab(t, 2, Path{})
-	must(t, lab.SetPath(0, 1, Path{Duplicate: 100}))
-	b := serve(t, lab.Host(1), lab.Host(1).Addr())
-	dial(t, lab.Host(0), b).send(t, "once", "mark")
-	if got := b.until(t, "mark"); !slices.Equal(got, []string{"once", "once"}) {
-		t.Errorf("received %q", got)
-	}
-}
-
 func TestSeedDecidesWhichFramesAreLost(t *testing.T) {
 	Require(t)
 	survivors := func() []string {

@@ -1,11 +1,12 @@
 package netlab
 
 import (
-	"container/heap"
 	"errors"
 	"fmt"
 	"math/bits"
 	"math/rand/v2"
+	"slices"
+	"sort"
 	"time"
 )
 
@@ -14,13 +15,11 @@ import (
 // 100 ms links keeps 5,000 in flight.
 const maxFlights = 16_384
 
-// Path says how frames travel from one host to another. The zero Path delivers each frame once and
-// at once.
+// Path says how frames travel from one host to another. The zero Path delivers each frame at once.
 type Path struct {
-	Delay     time.Duration // every frame takes at least this long
-	Jitter    time.Duration // plus a uniform draw from [0, Jitter]; frames may overtake each other
-	Loss      int           // percent of frames lost
-	Duplicate int           // percent of frames delivered twice, each copy with its own jitter
+	Delay  time.Duration // every frame takes at least this long
+	Jitter time.Duration // plus a uniform draw from [0, Jitter]; frames may overtake each other
+	Loss   int           // percent of frames lost
 }
 
 // Validate reports every field out of range.
@@ -32,7 +31,7 @@ func (p Path) Validate() error {
 	if p.Jitter < 0 {
 		errs = append(errs, fmt.Errorf("netlab: path jitter %v is negative", p.Jitter))
 	}
-	errs = append(errs, checkPercent("path loss", p.Loss), checkPercent("path duplicate", p.Duplicate))
+	errs = append(errs, checkPercent("path loss", p.Loss))
 	return errors.Join(errs...)
 }
 
@@ -53,23 +52,11 @@ type lane struct {
 	unicast, group *rand.Rand
 }
 
-// fate draws what happens to the next frame: the delays of its zero, one or two copies.
-// Every frame costs five draws, whatever the settings. So the k-th frame of a lane has the
-// same fate in every run with the same seed.
-func (l *lane) fate(random *rand.Rand, labLoss int) []time.Duration {
-	lab, own, twice := below(random, 100), below(random, 100), below(random, 100)
-	first, second := l.jitter(random), l.jitter(random)
-	if l.cut || lab < uint64(labLoss) || own < uint64(l.path.Loss) {
-		return nil
-	}
-	if twice < uint64(l.path.Duplicate) {
-		return []time.Duration{l.path.Delay + first, l.path.Delay + second}
-	}
-	return []time.Duration{l.path.Delay + first}
-}
-
-func (l *lane) jitter(random *rand.Rand) time.Duration {
-	return time.Duration(below(random, uint64(l.path.Jitter)+1))
+// fate draws what happens to the next frame. Every frame costs three draws, whatever the
+// settings. So the k-th frame of a lane has the same fate in every run with the same seed.
+func (l *lane) fate(random *rand.Rand, labLoss int) (delay time.Duration, lost bool) {
+	lab, own, jitter := below(random, 100), below(random, 100), below(random, uint64(l.path.Jitter)+1)
+	return l.path.Delay + time.Duration(jitter), l.cut || lab < uint64(labLoss) || own < uint64(l.path.Loss)
 }
 
 // below returns a number in [0, n) from exactly one draw. Rejection sampling
@@ -83,31 +70,8 @@ func below(random *rand.Rand, n uint64) uint64 {
 // flight is one copy of a frame on its way.
 type flight struct {
 	due      time.Time
-	sequence uint64 // breaks ties: equal delays keep the order of sending
 	from, to int
 	frame    []byte // shared by the copies of a frame; nobody writes to it
-}
-
-// flights is a heap, earliest first.
-type flights []flight
-
-func (f flights) Len() int      { return len(f) }
-func (f flights) Swap(i, j int) { f[i], f[j] = f[j], f[i] }
-func (f *flights) Push(x any)   { *f = append(*f, x.(flight)) }
-
-func (f flights) Less(i, j int) bool {
-	if !f[i].due.Equal(f[j].due) {
-		return f[i].due.Before(f[j].due)
-	}
-	return f[i].sequence < f[j].sequence
-}
-
-func (f *flights) Pop() any {
-	last := len(*f) - 1
-	x := (*f)[last]
-	(*f)[last] = flight{} // let the frame go
-	*f = (*f)[:last]
-	return x
 }
 
 // hub is the TAP switch without its devices, clock and goroutines: frames go
@@ -116,9 +80,8 @@ func (f *flights) Pop() any {
 type hub struct {
 	lanes    [][]lane // [from][to]
 	loss     int      // percent, on every lane, besides the lane's own
-	under    flights
-	sequence uint64
-	overflow uint64 // copies dropped because maxFlights were under way
+	under    []flight // the earliest first; equal times keep the order of sending
+	overflow uint64   // copies dropped because maxFlights were under way
 }
 
 func newHub(n int, seed uint64, path Path) *hub {
@@ -158,14 +121,17 @@ func (h *hub) send(now time.Time, from, to int, frame []byte, random *rand.Rand)
 	if from == to {
 		return
 	}
-	for _, delay := range h.lanes[from][to].fate(random, h.loss) {
-		if len(h.under) == maxFlights {
-			h.overflow++
-			continue
-		}
-		h.sequence++
-		heap.Push(&h.under, flight{now.Add(delay), h.sequence, from, to, frame})
+	delay, lost := h.lanes[from][to].fate(random, h.loss)
+	if lost {
+		return
 	}
+	if len(h.under) == maxFlights {
+		h.overflow++
+		return
+	}
+	due := now.Add(delay)
+	behind := sort.Search(len(h.under), func(i int) bool { return h.under[i].due.After(due) })
+	h.under = slices.Insert(h.under, behind, flight{due, from, to, frame})
 }
 
 // deadline returns when the next frame is due; false if none is under way.
@@ -180,7 +146,8 @@ func (h *hub) deadline() (time.Time, bool) {
 // that are under way when they would arrive, as a broken cable does.
 func (h *hub) deliver(now time.Time) (to int, frame []byte, ok bool) {
 	for len(h.under) > 0 && !h.under[0].due.After(now) {
-		f := heap.Pop(&h.under).(flight)
+		f := h.under[0]
+		h.under = h.under[1:]
 		if !h.lanes[f.from][f.to].cut {
 			return f.to, f.frame, true
 		}

@@ -107,13 +107,6 @@ func TestFrameSentDuringACutStaysLostAfterHealing(t *testing.T) {
 	check(t, drain(h, start.Add(time.Minute)))
 }
 
-func TestDuplicateDeliversTwice(t *testing.T) {
-	h := newHub(2, 1, Path{Duplicate: 100})
-	h.accept(start, 0, frameTo(1, "a"))
-	h.accept(start, 0, frameTo(1, "b"))
-	check(t, drain(h, start), "1:a", "1:a", "1:b", "1:b")
-}
-
 func TestLossFollowsItsShare(t *testing.T) {
 	for name, set := range map[string]func(*hub){
 		"lab":  func(h *hub) { h.loss = 20 },
@@ -158,7 +151,7 @@ func pattern(seed uint64, path Path, between func(h *hub)) string {
 }
 
 func TestRandomSeedDecidesEveryFate(t *testing.T) {
-	path := Path{Loss: 30, Duplicate: 10, Jitter: time.Millisecond}
+	path := Path{Loss: 30, Jitter: time.Millisecond}
 	quiet := func(*hub) {}
 	first := pattern(5, path, quiet)
 	if again := pattern(5, path, quiet); again != first {
@@ -191,16 +184,16 @@ func TestFlightsAreBoundedAndCounted(t *testing.T) {
 }
 
 func TestPathValidateReportsEveryField(t *testing.T) {
-	err := Path{Delay: -1, Jitter: -1, Loss: 101, Duplicate: -1}.Validate()
+	err := Path{Delay: -1, Jitter: -1, Loss: 101}.Validate()
 	if err == nil {
 		t.Fatal("an invalid path was accepted")
 	}
-	for _, field := range []string{"delay", "jitter", "loss", "duplicate"} {
+	for _, field := range []string{"delay", "jitter", "loss"} {
 		if !strings.Contains(err.Error(), field) {
 			t.Errorf("%q does not mention %s", err, field)
 		}
 	}
-	if err := (Path{Delay: 1, Jitter: 1, Loss: 100, Duplicate: 100}).Validate(); err != nil {
+	if err := (Path{Delay: 1, Jitter: 1, Loss: 100}).Validate(); err != nil {
 		t.Errorf("values at the limits were refused: %v", err)
 	}
 }
