@@ -80,30 +80,19 @@ func (converged) seen(r *runner) string { return r.ledger.disagreement() }
 
 type agreed struct{}
 
-func (agreed) holds(r *runner) bool {
-	var root uint64
-	first := true
-	for i := range r.n {
-		if !r.ledger.active(i) {
-			continue
-		}
-		mine := r.cluster.Machine(i).Root()
-		if !first && mine != root {
-			return false
-		}
-		root, first = mine, false
-	}
-	return true
-}
+func (agreed) holds(r *runner) bool { return r.roots() <= 1 }
 
 func (agreed) seen(r *runner) string {
-	roots := make(map[uint64]int)
-	for i := range r.n {
-		if r.ledger.active(i) {
-			roots[r.cluster.Machine(i).Root()]++
-		}
+	return fmt.Sprintf("%d different roots among %d nodes", r.roots(), r.ledger.actives)
+}
+
+// roots returns how many different roots the active nodes have.
+func (r *runner) roots() int {
+	roots := make(map[uint64]bool)
+	for _, i := range r.where(r.ledger.active) {
+		roots[r.cluster.Machine(i).Root()] = true
 	}
-	return fmt.Sprintf("%d different roots among %d nodes", len(roots), r.ledger.actives)
+	return len(roots)
 }
 
 // payloads returns all writes and messages whose spread is measured.

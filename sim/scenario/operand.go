@@ -1,6 +1,7 @@
 package scenario
 
 import (
+	"maps"
 	"slices"
 	"strconv"
 	"strings"
@@ -50,14 +51,7 @@ func (p *parser) oneSet() set {
 // setNames returns the words that a set may begin with.
 func (p *parser) setNames() []string {
 	known := []string{"any", "first", "last", "n", "{"}
-	for name := range byWord {
-		known = append(known, name)
-	}
-	for name := range p.names {
-		known = append(known, name)
-	}
-	slices.Sort(known)
-	return known
+	return slices.AppendSeq(slices.AppendSeq(known, maps.Keys(byWord)), maps.Keys(p.names))
 }
 
 // braces reads what follows an opening brace: "1..8, 12}".
