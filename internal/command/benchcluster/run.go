@@ -7,6 +7,8 @@ import (
 	"runtime"
 	"sync"
 	"time"
+
+	"github.com/hearsay-gossip/hearsay/internal/sleep"
 )
 
 // ErrOptions is wrapped by every error about a measurement that cannot be
@@ -89,8 +91,8 @@ func Run(ctx context.Context, c Cluster, o Options) (result Result, err error) {
 	if err := join(ctx, c, o, &result); err != nil {
 		return Result{}, fmt.Errorf("join %d nodes: %w", o.Nodes, err)
 	}
-	if err := sleep(ctx, o.Settle); err != nil {
-		return Result{}, fmt.Errorf("settle %d nodes: %w", o.Nodes, err)
+	if !sleep.For(ctx, o.Settle) {
+		return Result{}, fmt.Errorf("settle %d nodes: %w", o.Nodes, ctx.Err())
 	}
 	result.SettleSeconds = o.Settle.Seconds()
 	if err := idle(ctx, c, o, &result); err != nil {
@@ -148,8 +150,8 @@ func idle(ctx context.Context, c Cluster, o Options, r *Result) error {
 	if err != nil {
 		return err
 	}
-	if err := sleep(ctx, o.Idle); err != nil {
-		return err
+	if !sleep.For(ctx, o.Idle) {
+		return ctx.Err()
 	}
 	end, err := take(c)
 	if err != nil {
@@ -186,28 +188,12 @@ func crash(ctx context.Context, c Cluster, o Options, r *Result) error {
 
 // await polls until something is true (true) or ctx ends (false).
 func await(ctx context.Context, isTrue func() bool, poll time.Duration) bool {
-	ticker := time.NewTicker(poll)
-	defer ticker.Stop()
 	for !isTrue() {
-		select {
-		case <-ctx.Done():
+		if !sleep.For(ctx, poll) {
 			return false
-		case <-ticker.C:
 		}
 	}
 	return true
-}
-
-// sleep waits for d or until ctx ends, whose error it returns.
-func sleep(ctx context.Context, d time.Duration) error {
-	timer := time.NewTimer(d)
-	defer timer.Stop()
-	select {
-	case <-ctx.Done():
-		return ctx.Err()
-	case <-timer.C:
-		return nil
-	}
 }
 
 // Together calls do with each number below count, all at the same time, and joins the errors.

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/hearsay-gossip/hearsay/internal/command/tabular"
+	"github.com/hearsay-gossip/hearsay/internal/sleep"
 )
 
 const (
@@ -36,14 +37,8 @@ func (c *cluster) narrate(ctx context.Context, w io.Writer) error {
 	t.Printf("%s  all %d nodes know each other\n", moment(began, time.Now()), len(c.places))
 	_, read := c.journal.since(0)
 	told := make(map[int]int) // by trail: how many nodes it had when it was written
-	rows, tick := newRows(), time.NewTicker(narrateEvery)
-	defer tick.Stop()
-	for t.Err == nil {
-		select {
-		case <-ctx.Done():
-			return nil
-		case <-tick.C:
-		}
+	rows := newRows()
+	for t.Err == nil && sleep.For(ctx, narrateEvery) {
 		var fresh []notice
 		fresh, read = c.journal.since(read)
 		f := c.look(entry{})

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/hearsay-gossip/hearsay"
+	"github.com/hearsay-gossip/hearsay/internal/sleep"
 	"github.com/hearsay-gossip/hearsay/internal/trace"
 	"github.com/hearsay-gossip/hearsay/member"
 )
@@ -123,8 +124,6 @@ const calmCheck = 10 * time.Millisecond
 // calm waits until no node has a rumor to spread and all know the same, so that
 // what follows is not slowed by what was before.
 func (s *story) calm(ctx context.Context) error {
-	tick := time.NewTicker(calmCheck)
-	defer tick.Stop()
 	for {
 		roots, hot := make(map[uint64]bool), 0
 		for _, i := range s.running() {
@@ -135,9 +134,7 @@ func (s *story) calm(ctx context.Context) error {
 		if hot == 0 && len(roots) == 1 {
 			return nil
 		}
-		select {
-		case <-tick.C:
-		case <-ctx.Done():
+		if !sleep.For(ctx, calmCheck) {
 			return fmt.Errorf("calming down: %w: %d rumors are hot, %d views differ", late(ctx.Err()), hot, len(roots))
 		}
 	}
@@ -224,13 +221,8 @@ func (s *story) crash(ctx context.Context) error {
 // settle waits until each node has met several others that have the same view. Before that it takes
 // the cluster for one that is still forming, and believes no accusation.
 func (s *story) settle(ctx context.Context) error {
-	cfg := config()
-	select {
-	case <-time.After(4 * cfg.Timing.ProbePeriod):
-		return nil
-	case <-ctx.Done():
-		return late(ctx.Err())
-	}
+	sleep.For(ctx, 4*config().Timing.ProbePeriod)
+	return late(ctx.Err())
 }
 
 // accusersShown bounds the list of nodes that noticed a crash by themselves; the others are

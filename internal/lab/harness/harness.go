@@ -20,6 +20,8 @@ import (
 	"strings"
 	"syscall"
 	"time"
+
+	"github.com/hearsay-gossip/hearsay/internal/sleep"
 )
 
 // Workload is one kind of measurement.
@@ -188,10 +190,7 @@ func Numbers(flags *flag.FlagSet, list *[]int, name, usage string, least int) {
 // Sleep waits for d, or until ctx ends, whose error it returns.
 func Sleep(ctx context.Context, d time.Duration) error {
 	if d > 0 {
-		select {
-		case <-ctx.Done():
-		case <-time.After(d):
-		}
+		sleep.For(ctx, d)
 	}
 	return ctx.Err()
 }
