@@ -174,11 +174,12 @@ func (h *heal) contact(now member.Time, e *entry, lane effect.Lane) {
 	h.send.ping(h.send.nextSeq())
 }
 
-// contactSeed sends this node's record to the address of a seed.
+// contactSeed sends this node's record to the address of a seed. The ping comes first, so a seed that does not know this
+// node answers with its own record. This node may list it at a former address, and could not ask for that.
 func (h *heal) contactSeed(seed netip.AddrPort, lane effect.Lane) {
 	h.cfg.Out.Open(member.NodeID{}, seed, lane)
-	h.send.introduce(h.table.self)
 	h.send.ping(h.send.nextSeq())
+	h.send.introduce(h.table.self)
 }
 
 // strangeSeeds returns the seeds at which no live member is known to be. The next call overwrites the result.

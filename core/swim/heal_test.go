@@ -66,7 +66,7 @@ func TestSeedsWithoutALiveMemberAreTried(t *testing.T) {
 	r := newRig(t, 2)
 	r.SetSeeds([]netip.AddrPort{newPerson(1).addr, newPerson(8).addr})
 	said := r.healPeriod()
-	if len(said) != 1 || said[0] != "0 datagram: record 0 alive 1.0 | ping" || r.out.Sends[0].Addr != newPerson(8).addr || !r.out.Sends[0].To.IsZero() {
+	if len(said) != 1 || said[0] != "0 datagram: ping | record 0 alive 1.0" || r.out.Sends[0].Addr != newPerson(8).addr || !r.out.Sends[0].To.IsZero() {
 		t.Errorf("said %q", said)
 	}
 }

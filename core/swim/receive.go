@@ -226,7 +226,8 @@ func (m *Machine) OnLate(now member.Time, via effect.Peer, l *wire.Late) {
 // TellGone tells a sender that this node lists it as dead or left, so that it can refute that.
 // Everything else that it sent is dropped. Its last known record is sent first: a node that
 // has restarted in an epoch it used before must outrank that record before its refutation
-// counts.
+// counts. The record goes without metadata, so that it fits a datagram: a stream would go to the listed
+// address, from which the sender may have moved.
 func (m *Machine) TellGone(now member.Time, from effect.Peer) {
 	m.drops[DropNotMember]++
 	e, _ := m.table.find(from.ID)
@@ -234,7 +235,7 @@ func (m *Machine) TellGone(now member.Time, from effect.Peer) {
 		return
 	}
 	m.send.reply(from)
-	m.send.introduce(e)
+	m.cfg.Out.AddRecord(e.SignedRecord)
 	m.send.accuse(e.verdict(now))
 }
 
@@ -243,7 +244,7 @@ func (m *Machine) TellGone(now member.Time, from effect.Peer) {
 func (m *Machine) TellOutdated(now member.Time, from effect.Peer) {
 	if e, known := m.table.find(from.ID); known && e != m.table.self && e.mayNotify(now) {
 		m.send.reply(from)
-		m.send.introduce(e)
+		m.cfg.Out.AddRecord(e.SignedRecord)
 	}
 }
 
