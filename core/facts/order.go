@@ -20,7 +20,9 @@ type order struct {
 	bytes int         // of the waiting writes
 	// skipped: writes became known without their effects, which the audit that is due will bring.
 	skipped bool
-	broken  bool // there is a gap, or writes are skipped; as of the last review
+	// partial: the transfer that skipped them goes on. The writes that replaced them may be in its rest.
+	partial bool
+	broken  bool // there is a gap, or one of these holds; as of the last review
 }
 
 // sequence is what an origin lacks to be in order.
@@ -82,7 +84,7 @@ func (d *order) watch(o *origin) *sequence {
 
 // review applies the writes that need wait no longer, and finds out whether there are gaps.
 func (d *order) review(now member.Time, apply func(member.Time, *Entry, uint8)) {
-	d.broken = d.skipped
+	d.broken = d.skipped || d.partial
 	d.open = slices.DeleteFunc(d.open, func(s *sequence) bool {
 		for len(s.early) > 0 && (d.isNext(s.early[0].Entry) || now >= s.early[0].until || d.bytes > earlyBytes) {
 			w := s.early[0]

@@ -114,3 +114,24 @@ func TestAForgottenWriteIsAGapUntilTheAudit(t *testing.T) {
 		t.Error("it is disordered after the audit")
 	}
 }
+
+// A write that a range skips was replaced by one of another origin, which the rest of the transfer may bring.
+func TestASkippedWriteIsAGapUntilTheTransferEnds(t *testing.T) {
+	r := newRig(2)
+	n, source := r.nodes[1], r.nodes[0].peer
+	n.OnRoots(r.now, source, &wire.Roots{Context: 1}) // it is new, so it waits for no audit
+	n.OnFlow(r.now, source, &wire.Flow{Stage: wire.FlowComing, Batch: 1, Left: 1})
+	m := &wire.Range{Origin: source.ID, Epoch: 1}
+	it := wire.Item{Dot: wire.Dot{Origin: source.ID, Epoch: 1, Seq: 2}, Time: 1, Key: []byte("b"), Value: []byte("v")}
+	m.SetItems(runsOfAll(2), 1, m.AppendItem(nil, &it))
+	r.say(0, 1, m)
+	r.now = n.readers.deadline()
+	n.Tick(r.now)
+	if n.shownKeys() != "b" || !n.Disordered() {
+		t.Errorf("while the transfer stalls it shows %q; disordered: %t", n.shownKeys(), n.Disordered())
+	}
+	n.OnFlow(r.now, source, &wire.Flow{Stage: wire.FlowSent, Batch: 1})
+	if n.Disordered() {
+		t.Error("it is disordered after the transfer")
+	}
+}

@@ -71,9 +71,13 @@ func (s *Store) Receive(now member.Time, from effect.Peer, t wire.Type, body []b
 	return err
 }
 
-// reviewOrder must follow whatever makes writes known, or ends an audit.
+// reviewOrder must follow whatever makes writes known, or ends an audit or a transfer.
 func (s *Store) reviewOrder(now member.Time) {
 	s.order.skipped = s.order.skipped && s.audit.silences(now)
+	if s.order.partial {
+		_, coming := s.Coming(now)
+		s.order.partial = coming > 0 || s.Holding()
+	}
 	s.order.review(now, s.merger.resume)
 }
 
@@ -128,6 +132,7 @@ func (s *Store) OnRoots(now member.Time, from effect.Peer, r *wire.Roots) {
 	default:
 		s.exchange.onDifference(now, from)
 	}
+	s.reviewOrder(now)
 }
 
 // CaughtUp notes that a peer knows the same writes as this node, so that readers need not wait for more.
@@ -205,9 +210,10 @@ func (s *Store) onRange(now member.Time, from effect.Peer, m *wire.Range) {
 	}
 	if unrecorded {
 		s.audit.schedule(now)
-		// The end of an epoch skips numbers that were never used, and a new node has no values that could be dead.
-		skipsWrites := m.Epoch != wire.PastEpoch && !s.context.has(last) && now >= s.loading.until
-		s.order.skipped = s.order.skipped || skipsWrites
+	}
+	if unrecorded && m.Epoch != wire.PastEpoch && !s.context.has(last) { // the end of an epoch skips numbers that were never used
+		s.order.partial = true
+		s.order.skipped = s.order.skipped || now >= s.loading.until // a new node has no values that could be dead
 	}
 	switch {
 	case m.More && !s.exchange.outgoing.Controls(from.ID): // otherwise see exchange.onFlow
@@ -226,6 +232,7 @@ func (s *Store) OnFlow(now member.Time, from effect.Peer, f *wire.Flow) {
 	case f.Stage == wire.FlowSent && f.Left == 0 && from.ID == s.readers.from:
 		s.readers.release()
 	}
+	s.reviewOrder(now)
 }
 
 // Unreachable tells the store that no stream to an address can be opened.
