@@ -98,13 +98,10 @@ func (o *Oracle) Wrote(node int, w *Write) {
 	}
 }
 
-// isolated reports whether nothing can pass from a node to another. Faults of unknown effect may cross a cut.
+// isolated reports whether nothing can pass from a node to another.
 func (o *Oracle) isolated(node int) bool {
 	reaches := func(other int) bool { return other != node && o.c.Link(node, other) != Severed }
-	if o.nodes[node].run == nil {
-		return true
-	}
-	return o.c.Now() > o.world.noisy && !slices.ContainsFunc(o.running(), reaches)
+	return o.nodes[node].run == nil || !slices.ContainsFunc(o.running(), reaches)
 }
 
 // Knows reports whether a node has shown a write, or one that replaced it.

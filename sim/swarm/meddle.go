@@ -60,6 +60,7 @@ func (m *meddler) Meddle(from, to int, p *core.Packet) sim.Fate {
 		return fate
 	}
 	m.copies = m.copies[:0]
+	cut := false
 	n := m.s.Nodes
 	a, b := m.roster.nodes[from], m.roster.nodes[to]
 	for _, w := range m.windows {
@@ -73,8 +74,11 @@ func (m *meddler) Meddle(from, to int, p *core.Packet) sim.Fate {
 		w.packets[link]++
 		l := luckOf(m.s.Seed, w.ID, link, w.packets[link])
 		m.apply(w, &l, p, &fate)
+		cut = cut || w.Op == Cut
 	}
-	fate.Copies = m.copies
+	if !cut {
+		fate.Copies = m.copies
+	}
 	return fate
 }
 
