@@ -197,3 +197,28 @@ func TestFirstViolationIsKept(t *testing.T) {
 		t.Errorf("%q, want %q", got, want)
 	}
 }
+
+// A key that changes while the version of its copy stands still is C3, which C1 and E2 do not see.
+func TestMetadataThatChangesWithoutItsVersionIsCaught(t *testing.T) {
+	checker := New(1, core.LAN())
+	var metadata Metadata
+	c, err := sim.NewCluster(sim.Options{Nodes: 2, Seed: 1, Watch: &metadata})
+	if err != nil {
+		t.Fatal(err)
+	}
+	checker.Attach(c)
+	metadata = *NewMetadata(checker)
+	c.StartAll(0)
+	c.Run(time.Second)
+	c.Step(0, &core.Put{Key: "a", Value: []byte("new")})
+	c.Run(time.Second)
+	if v := checker.Violation(); v != nil || checker.Checks(C3) == 0 {
+		t.Fatalf("violation %v after %d checks", v, checker.Checks(C3))
+	}
+	owner := &metadata.owners[0]
+	owner.states[owner.last]++ // so the copy is no longer what the owner had
+	metadata.Stepped(1, c.Now(), &core.Output{Events: []core.Event{{Kind: effect.MetaSet, ID: c.ID(0), Key: "a"}}})
+	if v := checker.Violation(); v == nil || v.Invariant != C3 {
+		t.Errorf("violation %v, want C3", v)
+	}
+}

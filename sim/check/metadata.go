@@ -12,9 +12,10 @@ import (
 )
 
 // Metadata checks the invariants of metadata. It works only if all metadata of an owner
-// fits into one frame. By C1 and E2, no deleted or older value returns.
+// fits into one frame.
 //
 //	C1  a replica at some version of an owner holds what the owner held there
+//	C3  it changes only with its version, so no deleted or older value returns
 //	C4  an owner reads what it wrote
 //	C8  one version of one generation is one write, over restarts too
 //	E2  the version that a replica has reached never decreases
@@ -76,7 +77,7 @@ func (c *Metadata) Stepped(node int, now time.Duration, out *core.Output) {
 	for i := range out.Events {
 		e := &out.Events[i]
 		if owner, known := c.cluster.Index(e.ID); known && owner != node && !e.ID.IsZero() {
-			c.follow(node, owner, now)
+			c.follow(node, owner, now, e.Kind == effect.MetaSet || e.Kind == effect.MetaDeleted)
 		}
 	}
 }
@@ -132,12 +133,16 @@ func content(m *core.Machine, id member.NodeID) uint64 {
 	return h.Sum64()
 }
 
-// follow checks how far a replica has come, and what it holds there.
-func (c *Metadata) follow(node, owner int, now time.Duration) {
+// follow checks how far a replica has come, and what it holds there. changed says that a key was set or deleted.
+func (c *Metadata) follow(node, owner int, now time.Duration, changed bool) {
 	m, id := c.cluster.Machine(node), c.cluster.ID(owner)
 	at, before := versionOf(m, id), c.replicas[node][owner]
 	c.replicas[node][owner] = at
+	rule := C1
 	if at == before {
+		rule = C3
+	}
+	if rule == C3 && !changed {
 		return
 	}
 	c.counts[E2]++
@@ -149,8 +154,9 @@ func (c *Metadata) follow(node, owner int, now time.Duration) {
 		return
 	}
 	c.counts[C1]++
+	c.counts[C3]++
 	if state, ok := o.states[at]; !ok || state != content(m, id) {
-		c.fail(C1, node, now, "its copy of node %d differs from what that was at %v", owner+1, at)
+		c.fail(rule, node, now, "its copy of node %d differs from what that was at %v", owner+1, at)
 	}
 }
 
