@@ -100,8 +100,13 @@ func (o *Oracle) Wrote(node int, w *Write) {
 
 // isolated reports whether nothing can pass from a node to another.
 func (o *Oracle) isolated(node int) bool {
-	reaches := func(other int) bool { return other != node && o.c.Link(node, other) != Severed }
-	return o.nodes[node].run == nil || !slices.ContainsFunc(o.running(), reaches)
+	others := slices.DeleteFunc(o.running(), func(i int) bool { return i == node })
+	return o.nodes[node].run == nil || o.severed(node, others)
+}
+
+// severed reports whether nothing passes between a node and some others.
+func (o *Oracle) severed(node int, others []int) bool {
+	return !slices.ContainsFunc(others, func(other int) bool { return o.c.Link(node, other) != Severed })
 }
 
 // Knows reports whether a node has shown a write, or one that replaced it.

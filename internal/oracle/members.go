@@ -173,14 +173,16 @@ func (o *Oracle) healthy(group []int) bool {
 }
 
 // arrivesInPart reports whether the writes of a node outside a group have spread only in part: some of the group
-// lack one or have only just got it, and a member other than the writer has that or a later one.
+// lack one or have only just got it, and a member other than the writer has that or a later one. What members behind a
+// partition have does not count.
 func (o *Oracle) arrivesInPart(group []int) bool {
+	heard := slices.DeleteFunc(o.running(), func(i int) bool { return o.severed(i, group) })
 	gaps := make(map[*run]bool)
 	for _, w := range o.store.all {
 		if slices.Contains(group, w.by.node) {
 			continue
 		}
-		has := slices.ContainsFunc(o.running(), func(i int) bool { return i != w.by.node && o.hasReached(o.nodes[i].run, w) })
+		has := slices.ContainsFunc(heard, func(i int) bool { return i != w.by.node && o.hasReached(o.nodes[i].run, w) })
 		lacks := false
 		for _, i := range group {
 			r := o.nodes[i].run
@@ -249,7 +251,7 @@ func (o *Oracle) failureKnown(dead int) {
 		bound, last = unconfirmed, unconfirmed
 	}
 	if o.except(WrongClocks, o.skewed) {
-		passed -= o.bounds.Notice
+		passed -= time.Duration(len(running)) * time.Second // each probes all others in that time
 	}
 	if passed < bound {
 		return

@@ -16,6 +16,7 @@ type world struct {
 	broke          time.Duration
 	since          time.Duration // the last change, or when it became whole
 	met            time.Duration // when the running nodes had met since then; 0: not yet
+	members        int           // how many counted at that time
 	noisy          time.Duration // random faults have an effect until then
 	failure        *int          // the node whose end, in a cluster at rest, was the last change
 	mended         bool          // the one fault since it was whole has ended soon
@@ -129,14 +130,16 @@ func (o *Oracle) awaitWhole(running []int) {
 	}
 	overdue := now-max(w.since, w.noisy) >= o.bounds.Meet
 	if w.met == 0 && (met || overdue) {
-		w.met = now
+		w.met, w.members = now, len(o.where(o.counted))
 	}
 	switch {
 	case met && recovered:
 		o.becomeWhole(running)
 	case w.met > 0 && now-w.met >= o.bounds.Notice:
 		o.becomeWhole(running)
-		o.stayCurrent(running)
+		if 2*len(running) > w.members { // otherwise they have only just become a majority, if at all
+			o.stayCurrent(running)
+		}
 	}
 }
 
@@ -149,12 +152,17 @@ func (o *Oracle) becomeWhole(running []int) {
 	for i := range o.nodes {
 		n := &o.nodes[i]
 		n.member, n.retired = n.run != nil, false
-		counting := slices.DeleteFunc(slices.Clone(running), func(a int) bool { return !o.mayCount(a, i) })
-		n.counts = n.member || 2*len(counting) >= len(running)
+		n.counts = o.counted(i)
 		if n.member && n.run.settled == 0 {
 			n.run.settled = w.since
 		}
 	}
+}
+
+// counted reports whether a node runs, or half of those that do may count it.
+func (o *Oracle) counted(i int) bool {
+	counting := slices.DeleteFunc(o.running(), func(a int) bool { return !o.mayCount(a, i) })
+	return o.nodes[i].run != nil || 2*len(counting) >= len(o.running())
 }
 
 // mayCount reports whether a node may count one that is down: it may have missed the news of its goodbye, or have it
