@@ -33,7 +33,7 @@ const (
 )
 
 // The invariants of facts, see [Facts], of messages, see [Messages], and those
-// that a runner checks. The swarm reports guarantees in place of L1, L3 and L5. C1 and E2 imply C3.
+// that a runner checks. The swarm reports guarantees in place of L1, L3 and L5.
 const (
 	C1 Invariant = invariants + iota
 	C3
@@ -122,11 +122,7 @@ func (i Invariant) String() string {
 
 // All returns every invariant of a [Checker], in order.
 func All() []Invariant {
-	all := make([]Invariant, invariants)
-	for i := range all {
-		all[i] = Invariant(i)
-	}
-	return all
+	return []Invariant{M1, M2, M3, M4, M5, F1, F2, F3, X1, X5}
 }
 
 // Violation is an invariant that did not hold.
@@ -309,11 +305,7 @@ func (c *Checker) fail(i Invariant, node int, now time.Duration, format string, 
 // Started implements [sim.Watcher].
 func (c *Checker) Started(node int, now time.Duration, _ member.Epoch) {
 	c.sighted(node, now)
-	if c.beliefs[node] == nil {
-		c.beliefs[node] = make([]belief, len(c.beliefs))
-	} else {
-		clear(c.beliefs[node])
-	}
+	c.beliefs[node] = make([]belief, len(c.beliefs))
 }
 
 // Stopping implements [sim.Watcher].
@@ -323,27 +315,17 @@ func (c *Checker) Stopping(node int, now time.Duration) { c.sighted(node, now) }
 func (c *Checker) sighted(node int, now time.Duration) {
 	s := &c.subjects[node]
 	own := lifeOf(c.cluster.Machine(node).Member(0).Claim)
-	if len(s.lives) == 0 {
-		s.current = own
-		s.begin(own)
-		return
-	}
-	last := s.current
-	s.current = own
 	c.counts[M1]++
-	if own.before(last) && !s.rolledBack {
-		c.fail(M1, node, now, "its own life went back from %v to %v", last, own)
+	if own.before(s.current) && !s.rolledBack {
+		c.fail(M1, node, now, "its own life went back from %v to %v", s.current, own)
 	}
-	s.rolledBack = false
+	s.current, s.rolledBack = own, false
 	s.begin(own)
 }
 
 // began reports whether a node has ever had this epoch and incarnation.
 func (c *Checker) began(node int, l life, now time.Duration) bool {
 	s := &c.subjects[node]
-	if len(s.lives) == 0 {
-		return false
-	}
 	if s.current.before(l) && c.cluster.Machine(node) != nil {
 		c.sighted(node, now)
 	}

@@ -250,11 +250,8 @@ func (m *Messages) onMissed(node int, now time.Duration, e *core.Event) {
 
 // checkSum checks that a node reports no message as missed that it has, or that never existed.
 func (m *Messages) checkSum(node int, now time.Duration, s source, r *record) {
-	if m.reused(s) {
-		return
-	}
 	m.counts[B2]++
-	if published := m.spoken[s]; r.count+r.missed > published {
+	if published := m.spoken[s]; r.count+r.missed > published && !m.reused(s) {
 		m.fail(B2, node, now, "of %d messages of node %d in epoch %d it has delivered %d, and missed %d",
 			published, s.origin+1, s.epoch, r.count, r.missed)
 	}
@@ -271,13 +268,10 @@ func (m *Messages) Ambiguous(node int) bool {
 }
 
 func (m *Messages) onReceipt(node int, now time.Duration, e *core.Event) {
-	if p := m.asking; p != nil && p.node == node {
-		if m.sent[messageID{source{node, e.Epoch}, e.Seq}] == nil {
-			p.events = append(p.events, *e)
-			return
-		}
-	}
 	msg := m.sent[messageID{source{node, e.Epoch}, e.Seq}]
+	if p := m.asking; msg == nil && p != nil && p.node == node {
+		p.events = append(p.events, *e)
+	}
 	if msg == nil || msg.life != m.inboxes[node].life || m.reused(msg.source) {
 		return // of an epoch that was used twice
 	}
@@ -305,8 +299,7 @@ const aheadMax = 1<<16/8 + 16
 
 // checkBounds compares what a machine keeps with its limits.
 func (m *Messages) checkBounds(node int, now time.Duration) {
-	machine := m.cluster.Machine(node)
-	s := machine.Broadcasts()
+	s := m.cluster.Machine(node).Broadcasts()
 	m.counts[B4]++
 	switch {
 	case s.WindowBytes > m.limits.WindowBytes:

@@ -1,9 +1,6 @@
 package swarm
 
-import (
-	"github.com/hearsay-gossip/hearsay/core"
-	"github.com/hearsay-gossip/hearsay/sim/check"
-)
+import "github.com/hearsay-gossip/hearsay/sim/check"
 
 // damage checks steps that get a payload that cannot be decoded. The node must count a drop (X4),
 // and if the payload was damaged from its start, must learn nothing from it.
@@ -27,7 +24,7 @@ func (d *damage) receiving(slot int, payload []byte) {
 		return
 	}
 	m := d.c.Machine(slot)
-	d.pending, d.whole, d.drops, d.root = true, at == 0, drops(m), m.Root()
+	d.pending, d.whole, d.drops, d.root = true, at == 0, m.Dropped(), m.Root()
 	d.marker.count(markDamaged, 1)
 }
 
@@ -39,15 +36,10 @@ func (d *damage) stepped(slot int) {
 	d.pending = false
 	m := d.c.Machine(slot)
 	d.checker.Noted(check.X4)
-	if drops(m) == d.drops {
+	if m.Dropped() == d.drops {
 		d.checker.Fail(check.X4, slot, "a payload that cannot be decoded is not counted as dropped")
 	}
 	if d.whole && m.Root() != d.root {
 		d.checker.Fail(check.X4, slot, "a payload that cannot be decoded changed what is known")
 	}
-}
-
-func drops(m *core.Machine) (sum uint64) {
-	m.Drops(func(_ string, count uint64) { sum += count })
-	return sum
 }

@@ -2,6 +2,8 @@ package swarm
 
 import (
 	"fmt"
+	"reflect"
+	"slices"
 	"strings"
 
 	"github.com/hearsay-gossip/hearsay/wire"
@@ -13,80 +15,47 @@ type decoder interface {
 	Decode(body []byte) error
 }
 
-// decoders make a message of each type.
-var decoders = map[wire.Type]func() decoder{
-	wire.TypePing:      func() decoder { return new(wire.Ping) },
-	wire.TypeAck:       func() decoder { return new(wire.Ack) },
-	wire.TypePingReq:   func() decoder { return new(wire.PingReq) },
-	wire.TypeNack:      func() decoder { return new(wire.Nack) },
-	wire.TypeRecord:    func() decoder { return new(wire.Record) },
-	wire.TypeAccuse:    func() decoder { return new(wire.Accuse) },
-	wire.TypeMetaWrite: func() decoder { return new(wire.MetaWrite) },
-	wire.TypeAdvert:    func() decoder { return new(wire.Advert) },
-	wire.TypeDelta:     func() decoder { return new(wire.Delta) },
-	wire.TypeState:     func() decoder { return new(wire.State) },
-	wire.TypeDigest:    func() decoder { return new(wire.Digest) },
-	wire.TypeEntries:   func() decoder { return new(wire.Entries) },
-	wire.TypeWant:      func() decoder { return new(wire.Want) },
-	wire.TypeJoin:      func() decoder { return new(wire.Join) },
-	wire.TypeJoinAck:   func() decoder { return new(wire.JoinAck) },
-	wire.TypeReferral:  func() decoder { return new(wire.Referral) },
-	wire.TypeLeave:     func() decoder { return new(wire.Leave) },
-	wire.TypeLeaveAck:  func() decoder { return new(wire.LeaveAck) },
+// prototypes has a message of each type.
+var prototypes = []decoder{
+	new(wire.Ping), new(wire.Ack), new(wire.PingReq), new(wire.Nack), new(wire.Record), new(wire.Accuse),
+	new(wire.MetaWrite), new(wire.Advert), new(wire.Delta), new(wire.State), new(wire.Digest), new(wire.Entries),
+	new(wire.Want), new(wire.Join), new(wire.JoinAck), new(wire.Referral), new(wire.Leave), new(wire.LeaveAck),
+	new(wire.Relay), new(wire.RelayAck), new(wire.Report), new(wire.Heard), new(wire.Pull), new(wire.Answer),
+	new(wire.Direct), new(wire.HeardRoot), new(wire.Refusal), new(wire.Flow), new(wire.Late), new(wire.Opinion),
+	new(wire.Coordinate), new(wire.Observed), new(wire.Rejection), new(wire.Clock),
+	new(wire.FactWrite), new(wire.Roots), new(wire.Vector), new(wire.Range),
+	new(wire.Detour), new(wire.Fragment), new(wire.FragmentAck), new(wire.Padding), new(wire.Echo), new(wire.Published),
+	new(wire.Unsure), new(wire.Context),
+	new(wire.Gist), new(wire.SketchWant), new(wire.Sketch), new(wire.Dots), new(wire.Round), new(wire.WriteBroadcasts),
+	new(wire.SliceHashes),
+}
 
-	wire.TypeRelay:      func() decoder { return new(wire.Relay) },
-	wire.TypeRelayAck:   func() decoder { return new(wire.RelayAck) },
-	wire.TypeReport:     func() decoder { return new(wire.Report) },
-	wire.TypeHeard:      func() decoder { return new(wire.Heard) },
-	wire.TypePull:       func() decoder { return new(wire.Pull) },
-	wire.TypeAnswer:     func() decoder { return new(wire.Answer) },
-	wire.TypeDirect:     func() decoder { return new(wire.Direct) },
-	wire.TypeHeardRoot:  func() decoder { return new(wire.HeardRoot) },
-	wire.TypeRefusal:    func() decoder { return new(wire.Refusal) },
-	wire.TypeFlow:       func() decoder { return new(wire.Flow) },
-	wire.TypeLate:       func() decoder { return new(wire.Late) },
-	wire.TypeOpinion:    func() decoder { return new(wire.Opinion) },
-	wire.TypeCoordinate: func() decoder { return new(wire.Coordinate) },
-	wire.TypeObserved:   func() decoder { return new(wire.Observed) },
-	wire.TypeRejection:  func() decoder { return new(wire.Rejection) },
-	wire.TypeClock:      func() decoder { return new(wire.Clock) },
-
-	wire.TypeFactWrite: func() decoder { return new(wire.FactWrite) },
-	wire.TypeRoots:     func() decoder { return new(wire.Roots) },
-	wire.TypeVector:    func() decoder { return new(wire.Vector) },
-	wire.TypeRange:     func() decoder { return new(wire.Range) },
-
-	wire.TypeDetour:      func() decoder { return new(wire.Detour) },
-	wire.TypeFragment:    func() decoder { return new(wire.Fragment) },
-	wire.TypeFragmentAck: func() decoder { return new(wire.FragmentAck) },
-	wire.TypePadding:     func() decoder { return new(wire.Padding) },
-	wire.TypeEcho:        func() decoder { return new(wire.Echo) },
-	wire.TypePublished:   func() decoder { return new(wire.Published) },
-	wire.TypeUnsure:      func() decoder { return new(wire.Unsure) },
-	wire.TypeContext:     func() decoder { return new(wire.Context) },
-
-	wire.TypeGist:            func() decoder { return new(wire.Gist) },
-	wire.TypeSketchWant:      func() decoder { return new(wire.SketchWant) },
-	wire.TypeSketch:          func() decoder { return new(wire.Sketch) },
-	wire.TypeDots:            func() decoder { return new(wire.Dots) },
-	wire.TypeRound:           func() decoder { return new(wire.Round) },
-	wire.TypeWriteBroadcasts: func() decoder { return new(wire.WriteBroadcasts) },
-	wire.TypeSlices:          func() decoder { return new(wire.SliceHashes) },
+// decode returns the first message of a payload, and the rest. The message is nil if its type is not known.
+func decode(payload []byte) (m decoder, rest []byte, err error) {
+	t, body, rest, err := wire.Next(payload)
+	if err != nil {
+		return nil, nil, fmt.Errorf("malformed (%w)", err)
+	}
+	at := slices.IndexFunc(prototypes, func(m decoder) bool { return m.Type() == t })
+	if at < 0 {
+		return nil, rest, nil
+	}
+	m = reflect.New(reflect.TypeOf(prototypes[at]).Elem()).Interface().(decoder)
+	if err := m.Decode(body); err != nil {
+		return nil, nil, fmt.Errorf("malformed %v (%w)", t, err)
+	}
+	return m, rest, nil
 }
 
 // malformed returns the offset of the first message of a payload that cannot be decoded, and false
 // if there is none.
 func malformed(payload []byte) (at int, found bool) {
-	for rest := payload; len(rest) > 0; {
-		at = len(payload) - len(rest)
-		t, body, after, err := wire.Next(rest)
+	for at < len(payload) {
+		_, rest, err := decode(payload[at:])
 		if err != nil {
 			return at, true
 		}
-		if decode, known := decoders[t]; known && decode().Decode(body) != nil {
-			return at, true
-		}
-		rest = after
+		at = len(payload) - len(rest)
 	}
 	return 0, false
 }
@@ -94,24 +63,17 @@ func malformed(payload []byte) (at int, found bool) {
 // Describe returns one line for the messages in a payload.
 func Describe(payload []byte) string {
 	var lines []string
-	for rest := payload; len(rest) > 0; {
-		t, body, after, err := wire.Next(rest)
-		if err != nil {
-			lines = append(lines, fmt.Sprintf("malformed (%v)", err))
-			break
+	for len(payload) > 0 {
+		m, rest, err := decode(payload)
+		switch {
+		case err != nil:
+			lines = append(lines, err.Error())
+		case m == nil:
+			lines = append(lines, wire.Type(payload[0]).String())
+		default:
+			lines = append(lines, m.Describe())
 		}
-		rest = after
-		decode, known := decoders[t]
-		if !known {
-			lines = append(lines, t.String())
-			continue
-		}
-		m := decode()
-		if err := m.Decode(body); err != nil {
-			lines = append(lines, fmt.Sprintf("malformed %v (%v)", t, err))
-			break
-		}
-		lines = append(lines, m.Describe())
+		payload = rest
 	}
 	return strings.Join(lines, "; ")
 }

@@ -50,7 +50,6 @@ func Draw(seed Seed, limits Limits) *Schedule {
 
 // mayhem draws extreme settings, and faults of many kinds that overlap.
 func (d *drawing) mayhem(limits Limits) {
-	seed := d.s.Seed
 	d.cluster(limits)
 	d.s.Disks = d.percent(85)
 	sunny := d.percent(10)
@@ -60,11 +59,20 @@ func (d *drawing) mayhem(limits Limits) {
 		d.faults()
 		d.leftovers()
 	}
-	(&drawing{dice: newDice(seed, "messages"), s: d.s}).talk(sunny)
-	(&drawing{dice: newDice(seed, "shared facts"), s: d.s, next: d.next}).common(sunny)
-	(&drawing{dice: newDice(seed, "services"), s: d.s}).services(limits.Services)
-	(&drawing{dice: newDice(seed, "links"), s: d.s, next: 1}).narrowLinks(sunny)
-	(&drawing{dice: newDice(seed, "half failures"), s: d.s, next: 1}).halfFailures(sunny)
+	d.apart("messages").talk(sunny)
+	d.apart("shared facts").common(sunny)
+	d.apart("services").services(limits.Services)
+	d.apart("links").narrowLinks(sunny)
+	d.apart("half failures").halfFailures(sunny)
+}
+
+// apart returns a drawing with a random generator of its own, so that the rest of the schedule does not depend on it.
+func (d *drawing) apart(purpose string) *drawing {
+	next := 1
+	for _, f := range d.s.Faults {
+		next = max(next, f.ID+1)
+	}
+	return &drawing{dice: newDice(d.s.Seed, purpose), s: d.s, next: next}
 }
 
 // cluster draws the number of nodes and the horizon. Most runs are small and short: they find as much as large
@@ -284,8 +292,7 @@ func (d *drawing) cut(at, length Duration, a, b []int) {
 }
 
 // rest returns the nodes that are not among some.
-func (d *drawing) rest(some []int) []int {
-	var rest []int
+func (d *drawing) rest(some []int) (rest []int) {
 	for i := 1; i <= d.s.Nodes; i++ {
 		if !slices.Contains(some, i) {
 			rest = append(rest, i)

@@ -7,13 +7,9 @@ import (
 
 // halfFailures draws faults that leave a part of a link or a host working. A quarter of the schedules get
 // episodes in place of their other faults, since the bounds of the guarantees are checked only while nothing else goes
-// wrong. Half of the others get such faults among the rest. It has its own random generator, so that
-// the rest of the schedule does not depend on it.
+// wrong. Half of the others get such faults among the rest.
 func (d *drawing) halfFailures(sunny bool) {
 	s := d.s
-	for _, f := range s.Faults {
-		d.next = max(d.next, f.ID+1)
-	}
 	switch {
 	case sunny:
 		return

@@ -9,15 +9,11 @@ import (
 const narrowDrain = time.Minute
 
 // narrowLinks gives some nodes a slow link in a sixth of the schedules, and draws so many large shared
-// facts that they come in batches. It has its own random generator, so that the rest of the schedule
-// does not depend on it.
+// facts that they come in batches.
 func (d *drawing) narrowLinks(sunny bool) {
 	s := d.s
 	if sunny || s.Nodes > 50 || !d.percent(16) {
 		return
-	}
-	for _, f := range s.Faults {
-		d.next = max(d.next, f.ID+1)
 	}
 	at := d.at()
 	for _, n := range d.few() {

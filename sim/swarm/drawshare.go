@@ -1,8 +1,6 @@
 package swarm
 
-import (
-	"time"
-)
+import "time"
 
 // The acts of a workload on facts that all may write.
 const (
@@ -14,8 +12,7 @@ const (
 const skewMax = 600
 
 // common draws writes of shared facts for three schedules of four. They use few keys, so that nodes
-// overwrite each other's values, and the clocks are often wrong. It has its own random generator,
-// so that the rest of the schedule does not depend on it.
+// overwrite each other's values, and the clocks are often wrong.
 func (d *drawing) common(sunny bool) {
 	s := d.s
 	if d.percent(25) {

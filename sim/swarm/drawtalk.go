@@ -2,7 +2,6 @@ package swarm
 
 import (
 	"cmp"
-	"slices"
 	"time"
 
 	"github.com/hearsay-gossip/hearsay/core/broadcast"
@@ -29,17 +28,17 @@ func (w *Write) lenMax() int {
 	return 1 << 16
 }
 
-// talk draws messages and queries for two schedules of three. It has a random
-// generator of its own, so that the rest of the schedule does not depend on it.
+// talk draws messages and queries for two schedules of three.
 func (d *drawing) talk(sunny bool) {
 	s := d.s
 	if d.percent(33) {
 		return
 	}
-	var acts []Write
 	say := func(w Write) {
 		w.Do = cmp.Or(w.Do, send)
-		acts = append(acts, w)
+		if w.At <= s.Horizon {
+			s.Workload = append(s.Workload, w)
+		}
 	}
 	ordered := d.below(101) // how many in a hundred
 	for range 1 + d.below(40) {
@@ -78,8 +77,6 @@ func (d *drawing) talk(sunny bool) {
 			say(Write{At: at + d.between(0, 10*time.Second), Node: d.node(), Len: largeMin + d.below(largeMax-largeMin)})
 		}
 	}
-	acts = slices.DeleteFunc(acts, func(w Write) bool { return w.At > s.Horizon })
-	s.Workload = append(s.Workload, acts...)
 }
 
 func (d *drawing) talkSites() {

@@ -1,6 +1,7 @@
 package swarm
 
 import (
+	"cmp"
 	"fmt"
 	"net/netip"
 	"slices"
@@ -34,7 +35,6 @@ func (fs *faults) inflict(f *Fault) {
 	}
 	i := f.Node - 1
 	slot := fs.roster.slots[i]
-	running := fs.c.Machine(slot) != nil
 	length := time.Duration(f.For)
 	if slices.Contains([]Op{Skew, Jump, Suspend, Drift}, f.Op) {
 		fs.oracle.Skewed()
@@ -67,12 +67,12 @@ func (fs *faults) inflict(f *Fault) {
 	case Move:
 		fs.move(i, f.ID, length)
 	case Leave:
-		if running && !fs.c.Paused(slot) {
+		if fs.awake(slot) {
 			fs.oracle.Disturbed(time.Duration(f.Delay))
 			fs.leave(i, time.Duration(f.Delay), length)
 		}
 	case Pause, Suspend:
-		if running && !fs.c.Paused(slot) {
+		if fs.awake(slot) {
 			fs.freeze(slot, f.Op, length)
 		}
 	case Slow:
@@ -200,33 +200,19 @@ func (fs *faults) end() {
 
 // Describe returns one line without time and number.
 func (f *Fault) Describe() string {
-	b := string(f.Op)
-	if f.Node > 0 {
-		b += fmt.Sprintf(" n%d", f.Node)
-	}
-	nodes := func(list []int) string {
-		if len(list) == 0 {
-			return "all"
+	text := string(f.Op)
+	add := func(set bool, format string, args ...any) {
+		if set {
+			text += fmt.Sprintf(format, args...)
 		}
-		return strings.Trim(fmt.Sprint(list), "[]")
 	}
-	if slices.Contains(onLinks, f.Op) {
-		b += fmt.Sprintf(" from %s to %s", nodes(f.From), nodes(f.To))
-	}
-	if f.Share > 0 {
-		b += fmt.Sprintf(" share %.4g", f.Share)
-	}
-	if f.Delay > 0 {
-		b += fmt.Sprintf(" delay %v", f.Delay)
-	}
-	if f.Size > 0 {
-		b += fmt.Sprintf(" size %d", f.Size)
-	}
-	if f.Count != 0 {
-		b += fmt.Sprintf(" count %d", f.Count)
-	}
-	if f.For > 0 {
-		b += fmt.Sprintf(" for %v", f.For)
-	}
-	return b
+	nodes := func(list []int) string { return cmp.Or(strings.Trim(fmt.Sprint(list), "[]"), "all") }
+	add(f.Node > 0, " n%d", f.Node)
+	add(slices.Contains(onLinks, f.Op), " from %s to %s", nodes(f.From), nodes(f.To))
+	add(f.Share > 0, " share %.4g", f.Share)
+	add(f.Delay > 0, " delay %v", f.Delay)
+	add(f.Size > 0, " size %d", f.Size)
+	add(f.Count != 0, " count %d", f.Count)
+	add(f.For > 0, " for %v", f.For)
+	return text
 }

@@ -174,10 +174,7 @@ func (lv *liveness) mend(slot int) {
 
 // abandon puts the leftovers into the state in which they stay.
 func (lv *liveness) abandon() {
-	all := make([]int, lv.c.Len())
-	for i := range all {
-		all[i] = i
-	}
+	all := lv.roster.slots
 	for _, l := range lv.s.Leftovers {
 		slot := lv.roster.slots[l.Node-1]
 		if l.As == "crashed" || l.As == "paused" {

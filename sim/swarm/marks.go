@@ -111,12 +111,21 @@ func (mk *marker) stepped(slot int, out *core.Output) {
 	}
 }
 
+// eventMarks are the marks that every event of a kind reaches.
+var eventMarks = map[effect.Kind]Mark{
+	effect.SelfOutdated: markOutdated, effect.NameConflict: markNameConflict, effect.NameResolved: markNameResolved,
+	effect.Paused: markPaused, effect.MemberForgotten: markForgotten, effect.JoinFailed: markJoinFailed,
+	effect.JoinRefused: markJoinRefused, effect.LeaveAcked: markGoodbye, effect.MessageMissed: markMissed,
+}
+
 func (mk *marker) event(slot int, e *core.Event) {
 	count := func(m Mark, when bool) {
 		if when {
 			mk.marks[m]++
 		}
 	}
+	mark, marked := eventMarks[e.Kind]
+	count(mark, marked)
 	own := e.ID == mk.c.ID(slot)
 	switch e.Kind {
 	case effect.MemberRefuted:
@@ -128,24 +137,8 @@ func (mk *marker) event(slot int, e *core.Event) {
 		count(markRejoined, e.Claim.Epoch > 1)
 	case effect.MemberDied:
 		mk.dead[[2]int{slot, mk.roster.indexOf(e.ID)}] = true
-	case effect.SelfOutdated:
-		mk.marks[markOutdated]++
-	case effect.NameConflict:
-		mk.marks[markNameConflict]++
-	case effect.NameResolved:
-		mk.marks[markNameResolved]++
-	case effect.Paused:
-		mk.marks[markPaused]++
-	case effect.MemberForgotten:
-		mk.marks[markForgotten]++
 	case effect.HealthChanged:
 		count(markUnhealthy, e.Count > 0 && e.Count == mk.s.config().timing.HealthMax)
-	case effect.JoinFailed:
-		mk.marks[markJoinFailed]++
-	case effect.JoinRefused:
-		mk.marks[markJoinRefused]++
-	case effect.LeaveAcked:
-		mk.marks[markGoodbye]++
 	case effect.MemberLeft:
 		count(markRetired, e.By != e.ID)
 	case effect.MetaSet:

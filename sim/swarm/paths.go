@@ -4,6 +4,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/hearsay-gossip/hearsay/internal/oracle"
 	"github.com/hearsay-gossip/hearsay/sim"
 )
 
@@ -99,36 +100,28 @@ func (l *link) add(f *Fault) {
 	}
 }
 
-// between returns both directions between two nodes.
-func (ps *paths) between(a, b int) (there, back link) {
-	return ps.links[a*ps.s.Nodes+b], ps.links[b*ps.s.Nodes+a]
-}
-
-// sound reports whether nothing is wrong between two nodes.
-func (ps *paths) sound(a, b int) bool {
-	there, back := ps.between(a, b)
-	return there == link{} && back == link{}
-}
-
-// severed reports whether no packet passes between two nodes, either way.
-func (ps *paths) severed(a, b int) bool {
-	there, back := ps.between(a, b)
-	return there.cut && back.cut
-}
-
 // mtuMin is the MTU that nodes need for their datagrams: the least of IPv6.
 const mtuMin = 1280
 
-// usable reports whether one of two nodes can begin an exchange of any size with the other.
-func (ps *paths) usable(a, b int) bool { return ps.carries(a, b, mtuMin) }
-
-// audible reports whether one of two nodes can ping the other.
-func (ps *paths) audible(a, b int) bool { return ps.carries(a, b, 0) }
+// between returns how well two nodes reach each other.
+func (ps *paths) between(a, b int) oracle.Link {
+	there, back := ps.links[a*ps.s.Nodes+b], ps.links[b*ps.s.Nodes+a]
+	switch {
+	case there.cut && back.cut:
+		return oracle.Severed
+	case there == link{} && back == link{}:
+		return oracle.Sound
+	case carries(there, back, mtuMin):
+		return oracle.Usable
+	case carries(there, back, 0):
+		return oracle.Audible
+	}
+	return oracle.Broken
+}
 
 // carries reports whether one of two nodes can begin an exchange with the other, over TCP or in UDP packets
 // of a size.
-func (ps *paths) carries(a, b, size int) bool {
-	there, back := ps.between(a, b)
+func carries(there, back link, size int) bool {
 	passes := func(l link) bool { return !l.NoUDP && (l.MTU == 0 || l.MTU >= size) }
 	dials := func(l link) bool { return l.TCP == 0 && !l.NAT }
 	udp := passes(there) && passes(back) && (!there.NAT || !back.NAT)

@@ -27,7 +27,8 @@ func TestWhichPathsAreUsable(t *testing.T) {
 		{"NAT on both sides", fault{NAT: true}, fault{NAT: true}, false},
 	} {
 		ps := paths{play: &play{s: &Schedule{Nodes: 2}}, links: []link{{}, {LinkFault: tt.there}, {LinkFault: tt.back}, {}}}
-		if ps.usable(0, 1) != tt.want || ps.usable(1, 0) != tt.want {
+		usable := func(a, b int) bool { return ps.between(a, b) >= oracle.Usable }
+		if usable(0, 1) != tt.want || usable(1, 0) != tt.want {
 			t.Errorf("%s: usable is not %t", tt.name, tt.want)
 		}
 	}

@@ -71,16 +71,16 @@ func (p *play) pass(d time.Duration) bool {
 
 // await lets time pass until a condition holds.
 func (p *play) await(limit time.Duration, condition func() bool) bool {
-	for end := p.c.Now() + limit; p.c.Now() < end; {
-		if condition() {
-			return true
-		}
-		if !p.pass(piece) {
+	for end := p.c.Now() + limit; !condition(); {
+		if p.c.Now() >= end || !p.pass(piece) {
 			return false
 		}
 	}
-	return condition()
+	return true
 }
+
+// awake reports whether a node runs, and is not frozen.
+func (p *play) awake(slot int) bool { return p.c.Machine(slot) != nil && !p.c.Paused(slot) }
 
 // givenUp notes and reports whether the run must end without a result.
 func (p *play) givenUp() bool {

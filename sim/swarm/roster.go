@@ -72,18 +72,18 @@ func newRoster(p *play) *roster {
 	return r
 }
 
+// seedsOf returns the slots of the seeds of a node, from 0.
+func (r *roster) seedsOf(i int) []int {
+	return slices.DeleteFunc(slices.Clone(r.slots[:r.s.Seeds]), func(slot int) bool { return slot == r.slots[i] })
+}
+
 // start runs a node, from 0, with its seeds.
 func (r *roster) start(i int) {
 	slot := r.slots[i]
 	if r.c.Machine(slot) != nil {
 		return
 	}
-	var contacts []int
-	for s := range r.s.Seeds {
-		if s != i {
-			contacts = append(contacts, r.slots[s])
-		}
-	}
+	contacts := r.seedsOf(i)
 	r.began[slot] = r.backup(slot)
 	if img := r.restored[slot]; img != nil {
 		r.c.Restore(slot, img.backup)
@@ -128,14 +128,12 @@ func (r *roster) tellSeeds() {
 		return
 	}
 	for i, slot := range r.slots {
-		if r.c.Machine(slot) == nil || r.c.Paused(slot) {
+		if !r.awake(slot) {
 			continue
 		}
 		var addrs []netip.AddrPort
-		for s := range r.s.Seeds {
-			if s != i {
-				addrs = append(addrs, r.c.Addr(r.slots[s]))
-			}
+		for _, seed := range r.seedsOf(i) {
+			addrs = append(addrs, r.c.Addr(seed))
 		}
 		r.c.Step(slot, &core.Seeds{Addrs: addrs})
 	}

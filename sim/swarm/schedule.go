@@ -1,6 +1,7 @@
 package swarm
 
 import (
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -162,51 +163,27 @@ func (s *Schedule) Encode() []byte {
 // Validate returns all that is wrong with a schedule, joined.
 func (s *Schedule) Validate() error {
 	var errs []error
-	wrong := func(format string, args ...any) {
-		errs = append(errs, fmt.Errorf("%w: %w", ErrSchedule, fmt.Errorf(format, args...)))
-	}
-	if s.Nodes < 1 || s.Nodes > NodesMax {
-		wrong("%d nodes, want 1 to %d", s.Nodes, NodesMax)
-	}
-	if s.Seeds < 1 || s.Seeds > s.Nodes {
-		wrong("%d seeds among %d nodes", s.Seeds, s.Nodes)
-	}
-	if s.Zones < 0 || s.Zones > NodesMax {
-		wrong("%d zones, want 0 to %d", s.Zones, NodesMax)
-	}
-	if s.Horizon < 0 || time.Duration(s.Horizon) > 24*time.Hour {
-		wrong("horizon %v, want up to 24 h", s.Horizon)
-	}
-	if _, ok := presets[s.Preset]; !ok {
-		wrong("no preset %q, want LAN, WAN or Local", s.Preset)
-	}
-	within := func(name string, d Duration) {
-		if d < 0 || time.Duration(d) > time.Minute {
-			wrong("network %s %v, want 0s to 1m", name, d)
+	want := func(holds bool, format string, args ...any) {
+		if !holds {
+			errs = append(errs, fmt.Errorf("%w: %w", ErrSchedule, fmt.Errorf(format, args...)))
 		}
 	}
-	within("latency", s.Network.Latency)
-	within("jitter", s.Network.Jitter)
-	isShare := func(name string, p float64) {
-		if !(p >= 0 && p <= 1) {
-			wrong("network %s %v, want 0 to 1", name, p)
-		}
-	}
-	isShare("loss", s.Network.Loss)
-	isShare("duplicate", s.Network.Duplicate)
-	if s.Spread < 0 || time.Duration(s.Spread) > 24*time.Hour {
-		wrong("spread %v, want up to 24 h", s.Spread)
-	}
+	const minute, day = Duration(time.Minute), Duration(24 * time.Hour)
+	net := s.Network
+	want(in(s.Nodes, 1, NodesMax), "%d nodes, want 1 to %d", s.Nodes, NodesMax)
+	want(in(s.Seeds, 1, s.Nodes), "%d seeds among %d nodes", s.Seeds, s.Nodes)
+	want(in(s.Zones, 0, NodesMax), "%d zones, want 0 to %d", s.Zones, NodesMax)
+	want(in(s.Horizon, 0, day), "horizon %v, want up to 24 h", s.Horizon)
+	want(presets[s.Preset] != nil, "no preset %q, want LAN, WAN or Local", s.Preset)
+	want(in(net.Latency, 0, minute), "network latency %v, want 0s to 1m", net.Latency)
+	want(in(net.Jitter, 0, minute), "network jitter %v, want 0s to 1m", net.Jitter)
+	want(in(net.Loss, 0, 1), "network loss %v, want 0 to 1", net.Loss)
+	want(in(net.Duplicate, 0, 1), "network duplicate %v, want 0 to 1", net.Duplicate)
+	want(in(s.Spread, 0, day), "spread %v, want up to 24 h", s.Spread)
 	for _, name := range s.Buggify {
-		if !slices.ContainsFunc(slices.Concat(sites, talkSites), func(b site) bool { return b.name == name }) {
-			wrong("no site %q", name)
-		}
+		want(slices.ContainsFunc(slices.Concat(sites, talkSites), func(b site) bool { return b.name == name }), "no site %q", name)
 	}
-	node := func(what string, n int) {
-		if n < 1 || n > s.Nodes {
-			wrong("%s: no node %d", what, n)
-		}
-	}
+	node := func(what string, n int) { want(in(n, 1, s.Nodes), "%s: no node %d", what, n) }
 	for i := range s.Faults {
 		f := &s.Faults[i]
 		what := fmt.Sprintf("fault %d", f.ID)
@@ -218,11 +195,10 @@ func (s *Schedule) Validate() error {
 				node(what, n)
 			}
 		default:
-			wrong("%s: no op %q", what, f.Op)
+			want(false, "%s: no op %q", what, f.Op)
 		}
-		if f.At < 0 || f.For < 0 || f.Delay < 0 || f.Op == Narrow && f.Size < 1000 || f.Share < 0 || f.Share > 1 || f.Count < -1_000_000 || f.Count > 1_000_000 {
-			wrong("%s: out of range", what)
-		}
+		wideEnough := f.Op != Narrow || f.Size >= 1000
+		want(min(f.At, f.For, f.Delay) >= 0 && wideEnough && in(f.Share, 0, 1) && in(f.Count, -1_000_000, 1_000_000), "%s: out of range", what)
 	}
 	for i, w := range s.Workload {
 		what := fmt.Sprintf("act %d", i+1)
@@ -230,29 +206,25 @@ func (s *Schedule) Validate() error {
 		switch w.Do {
 		case put, remove, send, ask, share, erase:
 		case register, deregister, pass, warn, fail, maintain:
-			if (w.Key != "" || w.Do != maintain) && !instanceID.MatchString(w.Key) {
-				wrong("%s: key %q, want one of the letters %s and a number", what, w.Key, serviceNames)
-			}
+			ofNode := w.Key == "" && w.Do == maintain
+			want(ofNode || instanceID.MatchString(w.Key), "%s: key %q, want one of the letters %s and a number", what, w.Key, serviceNames)
 		case retire:
 			node(what, w.About)
 		default:
-			wrong("%s: cannot %q", what, w.Do)
+			want(false, "%s: cannot %q", what, w.Do)
 		}
-		if w.At < 0 || w.For < 0 || w.Len < 0 || w.Len > w.lenMax() || len(w.Key) > 256 || w.Count < 0 || w.Count > burstMax || w.Copies < 0 {
-			wrong("%s: out of range", what)
-		}
+		fits := in(w.Len, 0, w.lenMax()) && len(w.Key) <= 256
+		want(min(w.At, w.For) >= 0 && fits && in(w.Count, 0, burstMax) && w.Copies >= 0, "%s: out of range", what)
 	}
 	for _, l := range s.Leftovers {
 		node("leftover", l.Node)
-		if !slices.Contains(leftoverModes, l.As) {
-			wrong("leftover %d: cannot be %q", l.Node, l.As)
-		}
+		want(slices.Contains(leftoverModes, l.As), "leftover %d: cannot be %q", l.Node, l.As)
 	}
-	if len(s.Leftovers) >= s.Nodes && s.Nodes > 0 {
-		wrong("nobody is left for the liveness phase")
-	}
+	want(len(s.Leftovers) < s.Nodes || s.Nodes <= 0, "nobody is left for the liveness phase")
 	return errors.Join(errs...)
 }
+
+func in[T cmp.Ordered](v, least, most T) bool { return v >= least && v <= most }
 
 // Size returns how much a schedule holds: what shrinking makes smaller.
 func (s *Schedule) Size() int { return len(s.Faults) + len(s.Workload) + len(s.Leftovers) }

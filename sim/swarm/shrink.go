@@ -2,8 +2,10 @@ package swarm
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
+	"math"
 	"slices"
 	"time"
 )
@@ -33,9 +35,7 @@ type shrinker struct {
 // shortens what is left, takes nodes away, and resets options to their defaults. It ends with the
 // context, and returns what it has.
 func Shrink(ctx context.Context, s *Schedule, found *Result, opts Shrinking) (*Schedule, *Result, int) {
-	if opts.Runs == 0 {
-		opts.Runs = shrinkRuns
-	}
+	opts.Runs = cmp.Or(opts.Runs, shrinkRuns)
 	h := &shrinker{ctx: ctx, opts: opts, want: found.Found().Invariant, best: s.clone(), last: found}
 	h.horizon()
 	for before := -1; before != h.best.weight() && !h.spent(); {
@@ -123,22 +123,12 @@ func ddmin[T any](h *shrinker, least int, list func(*Schedule) *[]T) {
 // 1, and makes faults hit fewer links.
 func (h *shrinker) amounts() {
 	for i := range h.best.Faults {
-		for _, change := range []func(*Fault) bool{
-			func(f *Fault) bool { f.For = rounded(f.For / 2); return f.For > Duration(time.Second) },
-			func(f *Fault) bool { f.Delay = rounded(f.Delay / 2); return f.Delay > Duration(time.Millisecond) },
-			func(f *Fault) bool {
-				some := f.Share > 0 && f.Share < 1
-				if some {
-					f.Share = 1
-				}
-				return some
-			},
-			func(f *Fault) bool { f.For = rounded(f.For); f.At = rounded(f.At); return false },
-		} {
-			for again := true; again; {
-				again = h.edit(func(s *Schedule) { again = change(&s.Faults[i]) }) && again
-			}
+		for h.edit(func(s *Schedule) { s.Faults[i].For = rounded(s.Faults[i].For / 2) }) && h.best.Faults[i].For > second {
 		}
+		for h.edit(func(s *Schedule) { s.Faults[i].Delay = rounded(s.Faults[i].Delay / 2) }) && h.best.Faults[i].Delay > Duration(time.Millisecond) {
+		}
+		h.edit(func(s *Schedule) { s.Faults[i].Share = math.Ceil(s.Faults[i].Share) })
+		h.edit(func(s *Schedule) { s.Faults[i].For, s.Faults[i].At = rounded(s.Faults[i].For), rounded(s.Faults[i].At) })
 		ddmin(h, 1, func(s *Schedule) *[]int { return &s.Faults[i].From }) // an empty list means all nodes
 		ddmin(h, 1, func(s *Schedule) *[]int { return &s.Faults[i].To })
 	}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/hearsay-gossip/hearsay/core/draw"
@@ -90,20 +91,15 @@ func (s *Swarm) Run(ctx context.Context) *Total {
 	options := s.Options
 	options.Stop = func() bool { return ctx.Err() != nil || s.Options.Stop != nil && s.Options.Stop() }
 	var lock sync.Mutex
-	next := 0
-	take := func() (int, bool) {
-		lock.Lock()
-		defer lock.Unlock()
-		if s.Runs > 0 && next >= s.Runs || ctx.Err() != nil {
-			return 0, false
-		}
-		next++
-		return next - 1, true
-	}
+	var taken atomic.Int64
 	var workers sync.WaitGroup
 	for range max(s.Workers, 1) {
 		workers.Go(func() {
-			for i, ok := take(); ok; i, ok = take() {
+			for ctx.Err() == nil {
+				i := int(taken.Add(1)) - 1
+				if s.Runs > 0 && i >= s.Runs {
+					return
+				}
 				schedule := Draw(s.SeedOf(i), s.Limits)
 				twice := s.Twice > 0 && i%s.Twice == 0
 				result := one(schedule, twice, options)
@@ -146,9 +142,7 @@ func one(schedule *Schedule, twice bool, options Options) *Result {
 
 // Differ returns the violation of two runs of one schedule with unequal traces.
 func Differ(s *Schedule, a, b *Result) *check.Violation {
-	v := &check.Violation{Invariant: check.Hash, Seed: uint64(s.Seed), Time: min(a.Time, b.Time)}
-	v.What = "two runs of one schedule differ"
-	return v
+	return &check.Violation{Invariant: check.Hash, Seed: uint64(s.Seed), Time: min(a.Time, b.Time), What: "two runs of one schedule differ"}
 }
 
 func (t *Total) add(s *Schedule, r *Result, twice bool) {

@@ -2,6 +2,7 @@ package swarm
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -18,8 +19,7 @@ type Tale struct {
 	Events bool
 
 	r     *roster
-	lines []string // the last Keep, as a ring
-	next  int
+	lines []string // the last Keep
 	total int
 	short map[string]string // of identities
 }
@@ -49,12 +49,8 @@ func (t *Tale) say(now time.Duration, format string, args ...any) {
 		line = line[:lineMax] + " …"
 	}
 	t.total++
-	if len(t.lines) < t.Keep {
-		t.lines = append(t.lines, line)
-		return
-	}
-	t.lines[t.next] = line
-	t.next = (t.next + 1) % t.Keep
+	t.lines = append(t.lines, line)
+	t.lines = t.lines[max(len(t.lines)-t.Keep, 0):]
 }
 
 // named puts names of nodes in place of the beginnings of their identities.
@@ -70,8 +66,7 @@ func (t *Tale) named(text string) string {
 
 // Lines returns what was kept, and how many lines came before.
 func (t *Tale) Lines() (lines []string, before int) {
-	lines = append(lines, t.lines[t.next:]...)
-	return append(lines, t.lines[:t.next]...), t.total - len(t.lines)
+	return slices.Clone(t.lines), t.total - len(t.lines)
 }
 
 // fault records a fault or a phase. It does nothing if t is nil.

@@ -86,7 +86,6 @@ func (t *talk) stepped(slot int, out *core.Output) {
 				t.answered(slot, e)
 			}
 		case effect.MessageMissed:
-			t.marker.count(markMissed, 1)
 			origin := t.roster.indexOf(e.ID)
 			t.oracle.Missed(slot, origin, e.Count)
 			if t.c.Machine(origin) != nil && t.c.Epoch(origin) == e.Epoch {
@@ -127,7 +126,7 @@ func (t *talk) answer(slot int, asker member.NodeID, epoch member.Epoch, seq uin
 	began := t.c.Epoch(slot)
 	l := luckOf(t.s.Seed, 1, slot, uint32(seq))
 	t.after(l.within(Duration(time.Second)), func() {
-		if t.c.Machine(slot) != nil && t.c.Epoch(slot) == began && !t.c.Paused(slot) {
+		if t.awake(slot) && t.c.Epoch(slot) == began {
 			t.c.Step(slot, &core.Answer{Asker: asker, Epoch: epoch, Seq: seq, Payload: text})
 		}
 	})

@@ -53,20 +53,11 @@ func (w *witness) Now() time.Duration { return w.c.Now() }
 
 // Link implements [oracle.Cluster].
 func (w *witness) Link(a, b int) oracle.Link {
-	i, j := w.roster.nodes[a], w.roster.nodes[b]
-	switch {
-	case w.paths.severed(i, j):
-		return oracle.Severed
-	case w.impaired(a) || w.impaired(b):
-		return oracle.Broken
-	case w.paths.sound(i, j):
-		return oracle.Sound
-	case w.paths.usable(i, j):
-		return oracle.Usable
-	case w.paths.audible(i, j):
-		return oracle.Audible
+	link := w.paths.between(w.roster.nodes[a], w.roster.nodes[b])
+	if w.impaired(a) || w.impaired(b) {
+		return min(link, oracle.Broken)
 	}
-	return oracle.Broken
+	return link
 }
 
 // impaired reports whether a node is frozen, slow, or left behind in the liveness phase.

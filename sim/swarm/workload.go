@@ -14,7 +14,7 @@ type workload struct {
 // act runs an act, unless its node is down or frozen.
 func (wl *workload) act(w *Write) {
 	slot := wl.roster.slots[w.Node-1]
-	if wl.c.Machine(slot) == nil || wl.c.Paused(slot) {
+	if !wl.awake(slot) {
 		return
 	}
 	switch w.Do {
