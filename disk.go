@@ -89,7 +89,7 @@ func (d *disk) start(n *Node) {
 	d.dir.Run(func() datadir.State { return d.collect(n) }, n.exportChanges)
 
 	ctx, facts := context.Background(), n.Facts("") // both loops end with the node
-	events, now := n.events(ctx, func(e *Event) bool { return !e.Damped && d.outdates(e, n.id) }), facts.Snapshot()
+	events, now := n.SelectedEvents(ctx, func(e *Event) bool { return !e.Damped && d.outdates(e, n.id) }), facts.Snapshot()
 	d.watching.Go(func() {
 		knowsNobody := len(d.dir.Kept.Peers) == 0
 		for e := range events {

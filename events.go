@@ -116,10 +116,18 @@ const (
 // are shared with the node.
 const backlogMax = 1024
 
-var eventLimit = feed.Limit[Event]{
-	Values: backlogMax,
-	Size:   func(*Event) int { return 0 },
-	Marker: func(lost int, first *Event) Event { return Event{Kind: Resync, Time: first.Time, Count: lost} },
+// selectedMax is the same for selected events. A join brings those of all members at once, so there is room for
+// four of each member of a full table.
+const selectedMax = 4 * 16_384
+
+var eventLimit, selectedLimit = limitOf(backlogMax), limitOf(selectedMax)
+
+func limitOf(events int) *feed.Limit[Event] {
+	return &feed.Limit[Event]{
+		Values: events,
+		Size:   func(*Event) int { return 0 },
+		Marker: func(lost int, first *Event) Event { return Event{Kind: Resync, Time: first.Time, Count: lost} },
+	}
 }
 
 // Events returns the events from now on, in their order. To miss nothing, call Events first and
@@ -133,23 +141,25 @@ var eventLimit = feed.Limit[Event]{
 // The subscription begins with the call. It ends when ctx ends, or when the program no longer
 // refers to the sequence.
 func (n *Node) Events(ctx context.Context) iter.Seq[Event] {
-	return n.events(ctx, func(e *Event) bool { return !e.Damped })
+	return n.events(ctx, eventLimit, func(e *Event) bool { return !e.Damped })
 }
 
 // UndampedEvents is [Node.Events] without flap damping: it reports each death and each return of a
 // member at once. Use it where following a member costs little, as in a list of addresses.
-func (n *Node) UndampedEvents(ctx context.Context) iter.Seq[Event] { return n.events(ctx, nil) }
+func (n *Node) UndampedEvents(ctx context.Context) iter.Seq[Event] {
+	return n.events(ctx, eventLimit, nil)
+}
 
 // SelectedEvents is [Node.UndampedEvents] with only the events that wants accepts. The others take no room in
 // the subscriber's queue: a node that joins a cluster with services has an event for each key of each member.
-// The node calls wants once for each event, in their order. It must be quick, and must not call the node or
-// keep the pointer.
+// Up to 65,536 may wait. The node calls wants once for each event, in their order. It must be quick, and must not
+// call the node or keep the pointer.
 func (n *Node) SelectedEvents(ctx context.Context, wants func(*Event) bool) iter.Seq[Event] {
-	return n.events(ctx, wants)
+	return n.events(ctx, selectedLimit, wants)
 }
 
-func (n *Node) events(ctx context.Context, wants func(*Event) bool) iter.Seq[Event] {
-	return n.driver.Events.Subscribe(ctx, feed.New(&eventLimit, n.driver.Drops.Of(drops.MemberEvent), wants))
+func (n *Node) events(ctx context.Context, limit *feed.Limit[Event], wants func(*Event) bool) iter.Seq[Event] {
+	return n.driver.Events.Subscribe(ctx, feed.New(limit, n.driver.Drops.Of(drops.MemberEvent), wants))
 }
 
 // EventChannel is [Node.Events] as a channel, for a select. It is closed when ctx ends or

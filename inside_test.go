@@ -94,6 +94,28 @@ func TestAPausedNodeAccusesNobody(t *testing.T) {
 	})
 }
 
+func TestSelectedEventsOutlastABurst(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		n := newVirtual(t).start(1)
+		events := n.SelectedEvents(t.Context(), func(e *Event) bool { return e.Key == "n" })
+		const writes = backlogMax + 500
+		for i := range writes {
+			if err := n.Meta().Set(t.Context(), "n", fmt.Append(nil, i)); err != nil {
+				t.Fatal(err)
+			}
+		}
+		synctest.Wait()
+		for e := range events {
+			if e.Kind == Resync {
+				t.Fatalf("%d events are lost", e.Count)
+			}
+			if string(e.Value) == fmt.Sprint(writes-1) {
+				return
+			}
+		}
+	})
+}
+
 func TestASlowSubscriberGetsAResyncForWhatItLost(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := newVirtual(t).start(1)

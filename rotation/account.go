@@ -30,7 +30,6 @@ type account struct {
 	noRestart bool // it cannot start again without its facts, so it takes no key by itself after an expulsion
 
 	proven []seal.KeyID // the keys of the reader's ring whose proofs hold
-	text   []byte       // as the reader has got it
 }
 
 // has reports whether the writer of an account, which may be nil, says that it has a key.

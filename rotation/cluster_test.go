@@ -309,3 +309,18 @@ func (c *cluster) quiet() {
 		}
 	}
 }
+
+func TestAResyncDropsTheAccountsOfForgottenMembers(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newCluster(t, 2)
+		k, other, forgotten := c.nodes[0].Keyring, c.nodes[1].Self(), c.nodes[1].Self()
+		forgotten.ID[0]++
+		k.onEvent(&hearsay.Event{Kind: hearsay.MetaSet, Member: forgotten, Value: c.nodes[1].MetaOf(other.ID)[MetaKey]})
+		k.onEvent(&hearsay.Event{Kind: hearsay.Resync})
+		k.mu.Lock()
+		defer k.mu.Unlock()
+		if peers := k.machine.peers; len(peers) != 1 || peers[other.ID] == nil {
+			t.Errorf("the accounts are %v", peers)
+		}
+	})
+}

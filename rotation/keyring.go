@@ -1,7 +1,6 @@
 package rotation
 
 import (
-	"bytes"
 	"cmp"
 	"context"
 	"errors"
@@ -202,17 +201,14 @@ func (k *Keyring) onEvent(e *hearsay.Event) {
 	defer k.mu.Unlock()
 	id := e.Member.ID
 	switch {
-	case e.Kind == hearsay.Resync:
-		k.hearChanged()
-	case e.Kind == hearsay.PartitionOver:
+	case e.Kind == hearsay.Resync, e.Kind == hearsay.PartitionOver:
 		k.hearAll()
 	case id == k.node.Self().ID:
 		return
 	case e.Kind == hearsay.MetaSet:
 		k.machine.hear(id, e.Value)
 	case e.Kind == hearsay.Forgotten:
-		delete(k.machine.peers, id)
-		k.machine.former = slices.DeleteFunc(k.machine.former, func(m view.Member) bool { return m.ID == id && !m.Lapsed })
+		k.forget(id)
 	default:
 		if e.Kind != hearsay.Joined || k.machine.peers[id] != nil { // the account of a new member has an event of its own
 			k.hearMember(id)
@@ -220,6 +216,11 @@ func (k *Keyring) onEvent(e *hearsay.Event) {
 		k.noteLapse(&e.Member)
 	}
 	k.catchUp()
+}
+
+func (k *Keyring) forget(id member.NodeID) {
+	delete(k.machine.peers, id)
+	k.machine.former = slices.DeleteFunc(k.machine.former, func(m view.Member) bool { return m.ID == id && !m.Lapsed })
 }
 
 // noteLapse keeps a member among the former ones while it has lapsed.
@@ -235,23 +236,16 @@ func (k *Keyring) noteLapse(mem *view.Member) {
 	}
 }
 
+// hearAll reads all that events about the members would have told.
 func (k *Keyring) hearAll() {
+	for id, a := range k.machine.peers {
+		if _, known := k.node.LookupID(id); !known && !a.assumed {
+			k.forget(id)
+		}
+	}
 	for _, m := range k.node.Members()[1:] {
 		k.hearMember(m.ID)
-	}
-}
-
-// hearChanged reads the accounts whose events may have been lost. It must be quick, or more are lost meanwhile.
-func (k *Keyring) hearChanged() {
-	live := k.node.MetaByMember(MetaKey)
-	for _, m := range k.node.Members()[1:] {
-		text, found := live[m.ID]
-		switch known := k.machine.peers[m.ID]; {
-		case !found:
-			k.hearMember(m.ID)
-		case known == nil || !bytes.Equal(known.text, text):
-			k.machine.hear(m.ID, text)
-		}
+		k.noteLapse(&m)
 	}
 }
 

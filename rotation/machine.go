@@ -43,7 +43,7 @@ func newMachine(ring *seal.Ring, p plan) *machine {
 // hear takes the account of another member. One that is not valid ends the last one.
 func (m *machine) hear(from member.NodeID, text []byte) {
 	if a := decodeAccount(text); a != nil {
-		a.text, m.peers[from] = text, a
+		m.peers[from] = a
 		m.believe(from, a)
 	} else if known := m.peers[from]; known != nil && !known.assumed {
 		delete(m.peers, from)
