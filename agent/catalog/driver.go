@@ -54,6 +54,18 @@ func (c *common) try(f func(*services.Machine) error) (err error) {
 	return err
 }
 
+// read returns an answer of the machine. It must be quick: a step waits for it, and all other readers for that step.
+func read[T any](c *common, answer func() T) T {
+	c.mu.RLock()
+	defer c.mu.RUnlock()
+	return answer()
+}
+
+// ask is read for a question with an argument.
+func ask[A, T any](c *common, answer func(A) T, about A) T {
+	return read(c, func() T { return answer(about) })
+}
+
 // tick lets the machine do what is due.
 func (c *common) tick() {
 	c.step(func(*services.Machine) { c.deadline = time.Time{} })

@@ -62,9 +62,7 @@ func (s *externals) DeregisterNode(ctx context.Context, node, serviceID, checkID
 // ExternalName returns a name as the node without an agent that has it is spelled. If there is no such
 // node, it returns the name itself.
 func (s *externals) ExternalName(name string) string {
-	s.mu.RLock()
-	defer s.mu.RUnlock()
-	return s.machine.ExternalName(name)
+	return ask(s.common, s.machine.ExternalName, name)
 }
 
 // factsOf returns the present facts about a node.
@@ -95,9 +93,7 @@ func (s *externals) catchUp() hearsay.FactSnapshot {
 
 // readAll reads all nodes that the facts or the catalogue have.
 func (s *externals) readAll(now hearsay.FactSnapshot) {
-	s.mu.RLock()
-	names := s.machine.Externals()
-	s.mu.RUnlock()
+	names := read(s.common, s.machine.Externals)
 	for f := range now.All() {
 		if name, ok := services.ExternalOf(f.Key); ok {
 			names = append(names, name)

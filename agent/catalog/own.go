@@ -74,11 +74,7 @@ func (o *Own) Report(checkID string, s Status, output string) error {
 }
 
 // OwnServices returns the services of this node by ID.
-func (o *Own) OwnServices() []OwnService {
-	o.mu.RLock()
-	defer o.mu.RUnlock()
-	return o.machine.OwnServices()
-}
+func (o *Own) OwnServices() []OwnService { return read(o.common, o.machine.OwnServices) }
 
 // OwnService returns a service of this node with its checks, and those of the node.
 func (o *Own) OwnService(id string) (s OwnService, checks []OwnCheck, found bool) {
@@ -95,26 +91,14 @@ func (o *Own) OwnCheck(id string) (c OwnCheck, found bool) {
 }
 
 // OwnChecks returns the checks of this node and of its services by ID.
-func (o *Own) OwnChecks() []OwnCheck {
-	o.mu.RLock()
-	defer o.mu.RUnlock()
-	return o.machine.OwnChecks()
-}
+func (o *Own) OwnChecks() []OwnCheck { return read(o.common, o.machine.OwnChecks) }
 
 // Statuses counts the checks of this node by status. Those of maintenance modes count as [Maintenance].
-func (o *Own) Statuses() map[Status]int {
-	o.mu.RLock()
-	defer o.mu.RUnlock()
-	return o.machine.Statuses()
-}
+func (o *Own) Statuses() map[Status]int { return read(o.common, o.machine.Statuses) }
 
 // Revision counts the changes that should be on disk before they are acknowledged: registrations,
 // maintenance modes and changes of status. A report that only renews a TTL is not among them.
-func (o *Own) Revision() uint64 {
-	o.mu.RLock()
-	defer o.mu.RUnlock()
-	return o.machine.Revision()
-}
+func (o *Own) Revision() uint64 { return read(o.common, o.machine.Revision) }
 
 // Export returns the records to save for [Config.Saved] of the next run: the services of this node,
 // with the definitions and results of their checks. Definitions may hold secrets. Services from

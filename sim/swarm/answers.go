@@ -121,7 +121,7 @@ func (d *discovery) lookAtIndexes(slot int) {
 		return
 	}
 	var checks, nodes strings.Builder
-	describe(&checks, m.Checks())
+	describe(&checks, slices.Collect(m.Checks()))
 	saw("the list of checks", m.Index(services.TopicChecks()), checks.String())
 	all := m.Nodes()
 	for _, n := range all {

@@ -54,7 +54,7 @@ func (a *aliases) target(d *Definition) (Status, string) {
 		checks = h.nodeChecks()
 	}
 	if d.AliasService != "" {
-		if h.offers[d.AliasService] == nil {
+		if h.offerOf(d.AliasService) == nil {
 			return Critical, fmt.Sprintf("No service %s on node %s", d.AliasService, h.node.Name)
 		}
 		checks = append(checks, h.checksOf(d.AliasService)...)

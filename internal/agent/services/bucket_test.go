@@ -3,6 +3,7 @@ package services
 import (
 	"encoding/json"
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -135,8 +136,8 @@ func FuzzBucket(f *testing.F) {
 		r.change(owner, held)
 		r.pass(time.Hour)
 		clear(owner.meta)
-		if r.change(owner, alive); len(reader.Names()) != 0 || len(reader.Checks()) != 2 {
-			t.Errorf("left are the services %v and %d checks", reader.Names(), len(reader.Checks()))
+		if r.change(owner, alive); len(reader.Names()) != 0 || len(slices.Collect(reader.Checks())) != 2 {
+			t.Errorf("left are the services %v and %d checks", reader.Names(), len(slices.Collect(reader.Checks())))
 		}
 	})
 }

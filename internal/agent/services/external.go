@@ -158,7 +158,7 @@ func (s *externals) parts(e *External) ([]externalWrite, error) {
 		if k.ID == "" || !k.Status.Valid() {
 			return nil, invalid("a check needs a CheckID, and a Status of passing, warning or critical")
 		}
-		if k.ServiceID != "" && (e.Service == nil || cmp.Or(e.Service.ID, e.Service.Name) != k.ServiceID) && (h == nil || h.offers[k.ServiceID] == nil) {
+		if k.ServiceID != "" && (e.Service == nil || cmp.Or(e.Service.ID, e.Service.Name) != k.ServiceID) && (h == nil || h.offerOf(k.ServiceID) == nil) {
 			return nil, invalid("node %q has no service %q", n.Name, k.ServiceID)
 		}
 		writes = append(writes, externalWrite{

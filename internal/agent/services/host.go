@@ -15,13 +15,11 @@ import (
 // host is a node with its services and checks, as this node knows it. The nodes, offers, records and
 // checks that it refers to are never changed, only replaced.
 type host struct {
+	appearance
 	key     string // the ID of the member, or "node/" and the name of a node from outside
-	node    *Node
-	alive   *Check // that of its member, as it is while that is reachable; nil for a node from outside
 	version string // the release that its agent publishes
 	names   bool   // its agent answers DNS queries from other hosts
 
-	reach     reach
 	suspected bool      // see situation
 	since     time.Time // when it stopped being reachable; zero while it is
 	// hidden is set if the member has left, or another node has taken its name. No answer shows it.
@@ -29,7 +27,14 @@ type host struct {
 	timer  timer // for the end of the doubt, and of leases
 
 	buckets [buckets]*bucket
-	offers  map[string]*offer // by service ID; the key "" has the checks of the node
+}
+
+// appearance is all that answers about a node need of its host.
+type appearance struct {
+	node   *Node
+	alive  *Check // that of its member, as it is while that is reachable; nil for a node from outside
+	reach  reach
+	offers []*offer // by service ID; the ID "" has the checks of the node
 }
 
 // offer is a service on a host, with its own checks.
@@ -97,9 +102,22 @@ func (h *host) check(r *record, d *checkRecord, c *content) *Check {
 	return k
 }
 
+// search returns where the offer of a service is, or would be.
+func (h *appearance) search(serviceID string) (int, bool) {
+	return slices.BinarySearchFunc(h.offers, serviceID, func(o *offer, id string) int { return strings.Compare(o.record.Service.ID, id) })
+}
+
+// offerOf returns the offer of a service; nil if there is none.
+func (h *appearance) offerOf(serviceID string) *offer {
+	if i, found := h.search(serviceID); found {
+		return h.offers[i]
+	}
+	return nil
+}
+
 // checksOf returns the checks of a service, or of the node for "", as the node has told them.
-func (h *host) checksOf(serviceID string) []*Check {
-	if o := h.offers[serviceID]; o != nil {
+func (h *appearance) checksOf(serviceID string) []*Check {
+	if o := h.offerOf(serviceID); o != nil {
 		return o.checks
 	}
 	return nil
@@ -135,7 +153,7 @@ func (h *host) describe(n *Node) {
 }
 
 // nodeChecks returns the checks of the node itself, by ID, as they are if it is reachable.
-func (h *host) nodeChecks() []*Check {
+func (h *appearance) nodeChecks() []*Check {
 	checks := slices.Clone(h.checksOf(""))
 	if h.alive != nil {
 		checks = append(checks, h.alive)
@@ -145,7 +163,7 @@ func (h *host) nodeChecks() []*Check {
 }
 
 // present returns checks of the host as they are now: critical, unless it is reachable.
-func (h *host) present(checks []*Check) []*Check {
+func (h *appearance) present(checks []*Check) []*Check {
 	if h.reach == reachable {
 		return checks
 	}
@@ -159,10 +177,10 @@ func (h *host) present(checks []*Check) []*Check {
 }
 
 // isOutdated reports whether the host is in doubt only because its news does not arrive.
-func (h *host) isOutdated() bool { return h.reach != reachable && h.node.State == member.Alive }
+func (h *appearance) isOutdated() bool { return h.reach != reachable && h.node.State == member.Alive }
 
 // absence says why the host is not reachable.
-func (h *host) absence() string {
+func (h *appearance) absence() string {
 	if h.isOutdated() {
 		return "Node " + h.node.Name + " is alive, but its latest changes do not reach this agent"
 	}
@@ -208,15 +226,12 @@ func (o *offer) instance(v verdict) Instance {
 	return in
 }
 
-// services returns the offers ordered by ID, without the one that holds the node's own checks.
-func (h *host) services() []*offer {
-	all := make([]*offer, 0, len(h.offers))
-	for _, id := range sortedKeys(h.offers) {
-		if id != "" {
-			all = append(all, h.offers[id])
-		}
+// services returns the offers without the one that holds the node's own checks.
+func (h *appearance) services() []*offer {
+	if h.offerOf("") != nil {
+		return h.offers[1:]
 	}
-	return all
+	return h.offers
 }
 
 // sameChecks reports whether two lists of checks look the same in answers.

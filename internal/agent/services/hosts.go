@@ -47,7 +47,7 @@ func (s *hosts) update(h *host, c *content, gone, changed []*record) {
 		s.place(h, r.Service.ID, nil, false)
 	}
 	for _, r := range changed {
-		if o := h.offers[r.Service.ID]; o == nil || !o.has(r, c) {
+		if o := h.offerOf(r.Service.ID); o == nil || !o.has(r, c) {
 			s.offer(h, r, c, false)
 		}
 	}
@@ -111,14 +111,16 @@ func (s *hosts) renew(h *host, changed bool) {
 // place sets the service of a host with an ID, or removes it if now is nil. It raises the index of all
 // that may look different then; changed says that the instance does for another reason.
 func (s *hosts) place(h *host, id string, now *offer, changed bool) {
-	was, checks := h.offers[id], h.checksOf(id)
-	switch {
+	was, checks := h.offerOf(id), h.checksOf(id)
+	switch at, _ := h.search(id); {
 	case was == nil && now == nil:
 		return
+	case was == nil:
+		h.offers = slices.Insert(h.offers, at, now)
 	case now == nil:
-		delete(h.offers, id)
+		h.offers = slices.Delete(h.offers, at, at+1)
 	default:
-		h.offers[id] = now
+		h.offers[at] = now
 	}
 	registered := was == nil || now == nil || !sameService(&was.record.Service, &now.record.Service)
 	checked := !sameChecks(checks, h.checksOf(id))
@@ -144,7 +146,7 @@ func (s *hosts) touchNode(n *Node) { s.indexes.touch(TopicNode(n.Name), TopicNod
 func (s *hosts) set(key string, n *Node, r reach) *host {
 	h := s.byKey[key]
 	if h == nil {
-		h = &host{key: key, offers: make(map[string]*offer)}
+		h = &host{key: key}
 		h.timer.fire = func() {
 			s.set(key, h.node, h.reach)
 			s.renew(h, false)
@@ -169,7 +171,7 @@ func (s *hosts) set(key string, n *Node, r reach) *host {
 	h.hidden = r != reachable && (n.State == member.Left || n.replaced || h.hidden && h.node.Created == n.Created)
 	var leaving []*offer
 	if h.reach == reachable && n.State == member.Left {
-		leaving = h.services()
+		leaving = slices.Clone(h.services())
 	}
 	h.describe(n)
 	h.reach = r

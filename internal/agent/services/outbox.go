@@ -89,7 +89,7 @@ func (o *outbox) writeBucket(i int) (size int) {
 	if len(c.records) > 0 { // then all three keys are written, so that none can be refused later
 		records, output = valueOf(o.encodeRecords(c.records)), valueOf(encodeOutput(c.output.asMap()))
 		marks := c.marks.asMap()
-		marks[stampID] = stampFor(records.hash, output.hash, self.offers[""] != nil)
+		marks[stampID] = stampFor(records.hash, output.hash, self.offerOf("") != nil)
 		health = valueOf(encodeHealth(marks))
 	}
 	write := func(prefix string, v value) {

@@ -27,7 +27,7 @@ func newChatty(t *testing.T, cfg Config) *chatty {
 
 func (c *chatty) outputs() map[string]string {
 	all := make(map[string]string)
-	for _, k := range c.Checks() {
+	for k := range c.Checks() {
 		all[k.ID] = k.Output
 	}
 	return all
@@ -137,7 +137,11 @@ func TestTalliesAgreeWithTheAnswers(t *testing.T) {
 	r.agents[4].register("db")
 	r.pass(time.Second)
 	r.change(r.agents[4], held)
-	if got, want := fmt.Sprint(r.agents[0].Tallies()), "map[db:map[critical:1] web:map[critical:2 passing:1 warning:1]]"; got != want {
+	tallies := make(Tallies)
+	for _, name := range r.agents[0].Services() {
+		r.agents[0].Tally(name, tallies)
+	}
+	if got, want := fmt.Sprint(tallies), "map[db:map[critical:1] web:map[critical:2 passing:1 warning:1]]"; got != want {
 		t.Errorf("got %s, want %s", got, want)
 	}
 }

@@ -35,7 +35,7 @@ func recordOf(s *Service, checks map[string]*ownCheck, edition uint64) *record {
 // that is no longer in the registry is withdrawn.
 func (p *publisher) publish(e *entry) {
 	id, self := e.service.ID, p.hosts.self
-	c, hadNodeChecks := self.bucket(bucketOf(id)).shown, self.offers[""] != nil
+	c, hadNodeChecks := self.bucket(bucketOf(id)).shown, self.offerOf("") != nil
 	at, _ := slices.BinarySearchFunc(c.records, id, func(r *record, id string) int { return strings.Compare(r.Service.ID, id) })
 	was := e.record
 	if was != nil {
@@ -56,7 +56,7 @@ func (p *publisher) publish(e *entry) {
 		p.outbox.put(bucketOf(id))
 	}
 	p.save(e)
-	if hadNodeChecks != (self.offers[""] != nil) { // all stamps say so
+	if hadNodeChecks != (self.offerOf("") != nil) { // all stamps say so
 		for i, b := range self.buckets {
 			if b != nil {
 				p.outbox.put(i)

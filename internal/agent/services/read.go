@@ -2,6 +2,7 @@ package services
 
 import (
 	"cmp"
+	"iter"
 	"slices"
 	"strings"
 
@@ -10,6 +11,9 @@ import (
 
 // reader answers questions about the whole catalogue. Callers must not change what it returns. The
 // methods are described with those of package agent/catalog.
+//
+// Changes wait for readers. So no method does work for each instance of the cluster: callers ask for one service
+// at a time.
 type reader struct {
 	indexes  *indexes
 	listings *listings
@@ -56,38 +60,35 @@ func (l *listing) instances(areLost bool) (found []Instance) {
 	return found
 }
 
-// Lost returns the instances that Service leaves out; those of all services for "".
-func (r *reader) Lost(name string) (found []Instance) {
-	names := []string{fold(name)}
-	if name == "" {
-		names = sortedKeys(r.listings.byName)
+// Services returns the folded names of all services with instances, lost ones included, in order.
+func (r *reader) Services() []string { return sortedKeys(r.listings.byName) }
+
+// Lost returns the instances that Service leaves out.
+func (r *reader) Lost(name string) []Instance {
+	if l := r.listings.byName[fold(name)]; l != nil && l.count[l.side()] < len(l.offers) {
+		return l.instances(true)
 	}
-	for _, name := range names {
-		if l := r.listings.byName[name]; l != nil && l.count[l.side()] < len(l.offers) {
-			found = append(found, l.instances(true)...)
-		}
-	}
-	return found
+	return nil
 }
 
-// Tallies counts the instances of each service as passing, warning or critical.
-func (r *reader) Tallies() map[string]map[Status]int {
-	all := make(map[string]map[Status]int, len(r.listings.byName))
-	count := func(name string, s Status) {
-		if all[name] == nil {
-			all[name] = make(map[Status]int)
-		}
-		all[name][s]++
+// Tallies has how many instances of each service are passing, warning or critical.
+type Tallies map[string]map[Status]int
+
+// Add counts an instance.
+func (t Tallies) Add(service string, s Status) {
+	if t[service] == nil {
+		t[service] = make(map[Status]int)
 	}
-	for _, l := range r.listings.byName { //purity:ok sums
+	t[service][s]++
+}
+
+// Tally counts the instances of a service, lost ones included.
+func (r *reader) Tally(name string, t Tallies) {
+	if l := r.listings.byName[fold(name)]; l != nil {
 		for o := range l.offers { //purity:ok sums
-			count(o.record.Service.Name, o.tally(l.supply()))
+			t.Add(o.record.Service.Name, o.tally(l.supply()))
 		}
 	}
-	for _, in := range r.Departed("") {
-		count(in.Service.Name, Critical)
-	}
-	return all
 }
 
 func (o *offer) tally(s supply) Status {
@@ -199,7 +200,7 @@ func (r *reader) NodeNamed(name string) *Node {
 	return nil
 }
 
-func (h *host) view() *NodeView {
+func (h *appearance) view() *NodeView {
 	v := &NodeView{Node: h.node, Checks: h.nodeChecks()}
 	for _, o := range h.services() {
 		v.Services = append(v.Services, &o.record.Service)
@@ -209,10 +210,21 @@ func (h *host) view() *NodeView {
 	return v
 }
 
-// Checks returns all checks of all nodes, ordered by node, service and ID.
-func (r *reader) Checks() (checks []*Check) {
-	for _, h := range r.hosts.sorted() {
-		checks = append(checks, h.view().Checks...)
+// Checks returns all checks of all nodes as they are now, ordered by node, service and ID. Nearly all the work is
+// left to the sequence, which may be used while the machine goes on.
+func (r *reader) Checks() iter.Seq[*Check] {
+	all := make([]appearance, len(r.hosts.sorted()))
+	for i, h := range r.hosts.sorted() {
+		all[i] = h.appearance
+		all[i].offers = slices.Clone(h.offers)
 	}
-	return checks
+	return func(yield func(*Check) bool) {
+		for i := range all {
+			for _, k := range all[i].view().Checks {
+				if !yield(k) {
+					return
+				}
+			}
+		}
+	}
 }

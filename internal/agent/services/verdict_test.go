@@ -1,6 +1,7 @@
 package services
 
 import (
+	"fmt"
 	"slices"
 	"testing"
 	"time"
@@ -111,14 +112,68 @@ func TestServicesReturnWithTheirNodeAfterTheirLease(t *testing.T) {
 	r.pass(time.Second)
 	r.change(far, dead)
 	r.pass(time.Minute - 1)
-	if len(near.Lost("")) != 1 {
+	if len(near.Lost("web")) != 1 {
 		t.Error("the instance is gone before its lease has ended")
 	}
-	if r.pass(1); len(near.Lost("")) != 0 || len(near.Node("far").Services) != 0 {
+	if r.pass(1); len(near.Lost("web")) != 0 || len(near.Node("far").Services) != 0 {
 		t.Error("the instance outlasts its lease")
 	}
 	r.change(far, alive)
 	near.want("alive again", "web", "web=passing")
+}
+
+func TestOnlyTheSecondOfTwoRunningMembersIsListedByItsID(t *testing.T) {
+	r := newRig(t, "reader", "host", "host")
+	reader, old, heir := r.agents[0], r.agents[1], r.agents[2]
+	old.register("web-old")
+	heir.register("web-new")
+	r.pass(time.Second)
+	// One event must be enough, whichever of the two it is about.
+	change := func(a *agent, change func(*view.Member)) {
+		m := &r.members[slices.Index(r.agents, a)]
+		change(m)
+		reader.do(func(machine *Machine) error {
+			machine.OnEvent(reader, &view.Event{Kind: view.Updated, Member: *m})
+			return nil
+		})
+	}
+	want := func(when, want string) {
+		t.Helper()
+		var got []string
+		for _, in := range reader.Service("web").Instances {
+			got = append(got, in.Service.ID, ListedName(in.Node), ListedNode(in.Checks[0]))
+		}
+		if fmt.Sprint(got) != want || len(reader.Nodes()) != 1+len(got)/3 {
+			t.Errorf("%s: %v on %d nodes, want %s", when, got, len(reader.Nodes()), want)
+		}
+	}
+	both := fmt.Sprintf("[web-new %[1]s %[1]s web-old host host]", UUIDOf(heir.self.ID))
+	const rebuilt = "[web-new host host]"
+	change(heir, func(m *view.Member) { m.NameConflict = true })
+	want("both run", both)
+	change(old, func(m *view.Member) { m.State = member.Suspect })
+	want("the old one is suspected", rebuilt)
+	change(old, func(m *view.Member) { m.State = member.Alive })
+	want("it has refuted that", both)
+	change(heir, func(m *view.Member) { m.Addr = old.self.Addr })
+	want("the new one has its address", rebuilt)
+	change(old, func(m *view.Member) { m.State, m.Standing = member.Dead, member.Replaced })
+	want("it is dead", rebuilt)
+}
+
+func TestChecksStayAsTheyWereWhileTheMachineGoesOn(t *testing.T) {
+	r := newRig(t, "near", "far")
+	near, far := r.agents[0], r.agents[1]
+	far.register("web-2", ttl)
+	r.pass(time.Second)
+	want, checks := slices.Collect(near.Checks()), near.Checks()
+	far.report("web-2", Passing)
+	far.register("web-1", ttl)
+	r.pass(time.Second)
+	r.change(far, dead)
+	if got := slices.Collect(checks); len(got) != 3 || !sameChecks(got, want) {
+		t.Errorf("got %+v, want %+v", got, want)
+	}
 }
 
 func TestANameMeansTheNodeThatHasTakenIt(t *testing.T) {
@@ -145,7 +200,7 @@ func TestANameMeansTheNodeThatHasTakenIt(t *testing.T) {
 	heir := r.join("host")
 	r.change(old, func(m *view.Member) { m.State, m.Standing = member.Dead, member.Replaced })
 	listed("replaced", heir)
-	if checks := reader.Checks(); slices.ContainsFunc(checks, func(k *Check) bool { return k.Status != Passing }) {
+	if checks := slices.Collect(reader.Checks()); slices.ContainsFunc(checks, func(k *Check) bool { return k.Status != Passing }) {
 		t.Errorf("checks of the old node are left: %+v", checks)
 	}
 	r.pass(time.Second)
