@@ -108,8 +108,43 @@ func (s *members) ReadMember(c Cluster, id member.NodeID) {
 	}
 }
 
-// onMember reads the present state of a member. It returns nil if the node does not know it.
+// onMember reads the present state of a member, and of the live ones that have its name. It returns nil if the
+// node does not know it.
 func (s *members) onMember(c Cluster, id member.NodeID) *host {
+	h := s.read(c, id)
+	if h != nil {
+		for _, other := range s.namesakes(c, id, h.node.Name) {
+			s.read(c, other.ID)
+		}
+	}
+	return h
+}
+
+// namesakes returns the live members that have a name, without one of them.
+func (s *members) namesakes(c Cluster, without member.NodeID, name string) (all []view.Member) {
+	for _, h := range s.hosts.byName[fold(name)] {
+		if h.node.Member.IsZero() || h.node.Member == without || h.node.State.Gone() {
+			continue
+		}
+		if m, known := c.LookupID(h.node.Member); known && m.Live() && m.Name == name {
+			all = append(all, m)
+		}
+	}
+	return all
+}
+
+// succeeds reports whether a live member is the successor of another with the same name, as after a host was
+// rebuilt. The cluster takes seconds to declare the old process dead. Until then the signs are that it is
+// suspected, or that the new one has come to its address.
+func succeeds(m, old *view.Member) bool {
+	if m.State != member.Alive || old.Self {
+		return false
+	}
+	came := m.NameConflict && !old.NameConflict && m.Epoch >= old.Epoch
+	return old.State == member.Suspect || (came && m.Addr == old.Addr)
+}
+
+func (s *members) read(c Cluster, id member.NodeID) *host {
 	key := string(id[:])
 	m, known := c.LookupID(id)
 	if !known {
@@ -119,11 +154,20 @@ func (s *members) onMember(c Cluster, id member.NodeID) *host {
 	if m.State == member.Left { // which services depart with it depends on all that came before
 		s.finish()
 	}
-	n := s.nodeOf(&m)
+	n, r := s.nodeOf(&m), reachOf(&m)
 	if h := s.hosts.byKey[key]; h != nil {
 		n.Meta = h.node.Meta
 	}
-	h := s.hosts.set(key, n, reachOf(&m))
+	for _, other := range s.namesakes(c, id, m.Name) {
+		switch {
+		case !m.Live():
+		case succeeds(&other, &m):
+			n.replaced, r = true, missing
+		case m.NameConflict && !succeeds(&m, &other):
+			n.alias = n.ID
+		}
+	}
+	h := s.hosts.set(key, n, r)
 	s.hosts.suspect(h, m.Confirmed)
 	return h
 }
@@ -145,9 +189,6 @@ func (s *members) nodeOf(m *view.Member) *Node {
 	n := &Node{
 		ID: UUIDOf(m.ID), Name: m.Name, Address: m.Addr.Addr().String(), Datacenter: cmp.Or(s.datacenter, m.Zone, DefaultDatacenter),
 		Member: m.ID, State: m.State, Since: m.Since, Created: m.Epoch, Changed: m.Epoch, replaced: m.Standing == member.Replaced,
-	}
-	if m.NameConflict {
-		n.alias = n.ID
 	}
 	family := "ipv6"
 	if m.Addr.Addr().Unmap().Is4() {
