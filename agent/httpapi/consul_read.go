@@ -1,6 +1,7 @@
 package httpapi
 
 import (
+	"bytes"
 	"context"
 	"maps"
 	"net/http"
@@ -22,6 +23,7 @@ type reader func(a *ask) (result, error)
 // result is the answer to a read.
 type result struct {
 	body  any
+	parts []any  // of a body that is a long list; nil for other bodies
 	index uint64 // of the topic at that moment
 	found bool   // see [noteFound]
 	held  int    // how many instances are a last resort
@@ -30,7 +32,39 @@ type result struct {
 // listResult returns the items that match the filter of a read.
 func listResult[T any](a *ask, items []T, index uint64, held int) (result, error) {
 	items, err := filtered(a.filter, items)
-	return result{body: items, index: index, found: len(items) > 0, held: held}, err
+	res := result{body: items, index: index, found: len(items) > 0, held: held}
+	if len(items) > listPart {
+		for part := range slices.Chunk(items, listPart) {
+			res.parts = append(res.parts, part)
+		}
+	}
+	return res, err
+}
+
+// listPart is how many items are encoded into one buffer. All checks of a large cluster take 100 MB. The copy of
+// such a buffer cannot be interrupted, and all goroutines wait for it when the garbage collector stops them.
+const listPart = 1024
+
+// encode adds the text of a result.
+func (e *encoded) encode(res *result, pretty bool) error {
+	parts := res.parts
+	if parts == nil {
+		parts = []any{res.body}
+	}
+	for i, part := range parts {
+		text, err := encode(part, pretty)
+		if err != nil {
+			return err
+		}
+		if i > 0 {
+			text[0] = ','
+		}
+		if i < len(parts)-1 {
+			text = bytes.TrimSpace(bytes.TrimSuffix(text, []byte("]\n")))
+		}
+		e.texts, e.size = append(e.texts, text), e.size+len(text)
+	}
+	return nil
 }
 
 // answerRead answers a read of a topic. A blocking read is answered when the index of the topic is larger
@@ -64,10 +98,10 @@ func (b *backend) answerRead(w http.ResponseWriter, r *http.Request, topic catal
 	if a.caller != nil {
 		e.hidden = a.caller.missed.Load()
 	}
-	if e.text, err = encode(res.body, a.pretty); err != nil {
+	if err := e.encode(&res, a.pretty); err != nil {
 		return err
 	}
-	e.indexText, e.length = []string{strconv.FormatUint(res.index, 10)}, []string{strconv.Itoa(len(e.text))}
+	e.indexText, e.length = []string{strconv.FormatUint(res.index, 10)}, []string{strconv.Itoa(e.size)}
 	if key != "" {
 		b.encoded.put(key, e)
 	}
@@ -86,7 +120,8 @@ type encoded struct {
 	found  bool
 	held   int
 	hidden *acl.Access // the first object that the reader may not see, if there is one
-	text   []byte
+	texts  [][]byte
+	size   int // of all texts
 
 	indexText, length []string // values of headers
 }
@@ -100,7 +135,9 @@ func (b *backend) writeEncoded(w http.ResponseWriter, r *http.Request, e *encode
 	header["X-Consul-Index"], header["Content-Length"] = e.indexText, e.length
 	b.catalogue.doubts(w, e.held)
 	noteFound(w, e.found)
-	writeWhole(w, r, e.text)
+	for _, text := range e.texts {
+		writeWhole(w, r, text)
+	}
 	return nil
 }
 
@@ -127,14 +164,14 @@ func (c *encodings) get(key string) *encoded {
 // put keeps an answer. If there is no room, it drops all others first; those that are asked for
 // often are soon there again.
 func (c *encodings) put(key string, e *encoded) {
-	size := len(key) + len(e.text)
+	size := len(key) + e.size
 	if size > encodedBytes/4 {
 		return
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if old := c.all[key]; old != nil {
-		c.bytes -= len(key) + len(old.text)
+		c.bytes -= len(key) + old.size
 	}
 	if c.all == nil || len(c.all) >= encodedMax || c.bytes+size > encodedBytes {
 		c.all, c.bytes = make(map[string]*encoded), 0
