@@ -16,7 +16,15 @@ type absent struct {
 	last    *vector // what all that took part in the last one knew
 	current *vector // what this node knew when it last agreed with a member
 	hash    uint64  // the context root at that time
+
+	// While seenByAll takes several rounds, seen is what all proofs in done have. Otherwise both are nil.
+	seen stable
+	done map[proof]bool
 }
+
+// proofWork is how many entries of vectors a round reads for the absent members: some 25 ms. All of them would take
+// more than a second with 3,000 dead members and 1,000 writers.
+const proofWork = 100_000
 
 // vector is an encoded list of [wire.VectorEntry]. Members share it, and it never changes.
 type vector struct{ entries []byte }
@@ -74,32 +82,40 @@ func (a *absent) proofOf(id member.NodeID) proof {
 	return p
 }
 
-// seenByAll returns what all present members know, without the writes that an absent one may lack.
+// seenByAll returns what all present members know, without the writes that an absent one may lack. If that is too
+// much work for a round, it returns nothing, and the next round goes on.
 func (a *absent) seenByAll(parts map[wire.Ref]*knowledge, present, members []Member) stable {
-	all := commonOf(parts)
-	done := make(map[proof]bool)
-	for _, m := range members {
-		if !includes(present, m) {
-			a.of[m.ID].limit(all, done)
-		}
+	if a.seen == nil {
+		a.seen, a.done = commonOf(parts), make(map[proof]bool)
 	}
+	work := 0
+	for _, m := range members {
+		p := a.of[m.ID]
+		if includes(present, m) || a.done[p] {
+			continue
+		}
+		if work > proofWork {
+			return nil
+		}
+		a.done[p] = true
+		work += p.limit(a.seen)
+	}
+	all := commonOf(parts) // members may have joined since the first round
+	all.limit(a.seen)
+	a.seen, a.done = nil, nil
 	return all
 }
 
-// limit reduces some writes to those of the proof, unless done has an equal one.
-func (p proof) limit(all stable, done map[proof]bool) {
-	if done[p] {
-		return
-	}
-	done[p] = true
-	has := make(map[wire.Ref]runs, len(all))
+// limit reduces some writes to those of the proof, and returns how many entries it has read.
+func (p proof) limit(all stable) (work int) {
+	has := make(stable, len(all))
 	for _, v := range []*vector{p.common, p.agreed} {
 		if v == nil {
 			continue
 		}
 		var walk wire.Vector
 		walk.SetEntries(v.entries)
-		for e := (wire.VectorEntry{}); walk.Next(&e); {
+		for e := (wire.VectorEntry{}); walk.Next(&e); work++ {
 			known := has[e.Ref]
 			for _, r := range runsOf(&e) {
 				known.add(r)
@@ -107,8 +123,14 @@ func (p proof) limit(all stable, done map[proof]bool) {
 			has[e.Ref] = known
 		}
 	}
-	for ref, common := range all { //purity:ok each is changed by itself
-		all[ref] = common.both(has[ref])
+	all.limit(has)
+	return work + len(all)
+}
+
+// limit reduces the writes to those that others has, too.
+func (s stable) limit(others stable) {
+	for ref, common := range s { //purity:ok each is changed by itself
+		s[ref] = common.both(others[ref])
 	}
 }
 

@@ -345,10 +345,11 @@ func (r *round) end(now member.Time, members, present []Member) bool {
 	return true
 }
 
-// settle notes how things stand after a round, if all that took part knew the same writes as this node does now.
+// settle notes how things stand after a round, if all that took part knew the same writes as this node does now,
+// and no proof of an absent member is left to read.
 func (r *round) settle() {
 	r.settled = standing{}
-	if !slices.ContainsFunc(r.context.active(), r.differs) {
+	if r.absent.seen == nil && !slices.ContainsFunc(r.context.active(), r.differs) {
 		r.settled = standing{r.set, r.context.hash, r.keys.garbage}
 	}
 }
