@@ -53,12 +53,13 @@ func (p *problems) metrics() []telemetry.Problem {
 	return all
 }
 
-// culprits returns the members that caused problems at the last look.
-func (p *problems) culprits() (all []telemetry.Culprit) {
+// culprits yields the members that caused problems at the last look.
+func (p *problems) culprits(yield func(member, code string) bool) {
 	for _, c := range p.last.Load().Culprits() {
-		all = append(all, telemetry.Culprit{Member: c.Member, Code: string(c.Code)})
+		if !yield(c.Member, string(c.Code)) {
+			return
+		}
 	}
-	return all
 }
 
 // watchProblems keeps the list current, and tells the other members, until the agent is closed.

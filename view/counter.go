@@ -1,10 +1,12 @@
 package view
 
 import (
+	"cmp"
 	"context"
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"hash/fnv"
 	"math"
 
 	"github.com/hearsay-gossip/hearsay/core"
@@ -34,7 +36,7 @@ const counterMark = partMark + "c"
 // Add adds delta, which may be negative. Errors are those of [Facts.Put], and [ErrCounterRange]
 // if the sum of all that this node has counted would overflow an int64.
 func (c Counter) Add(ctx context.Context, delta int64) (Dot, error) {
-	dot, err := c.facts.parts(ctx, c.key, func(p *partWriter) {
+	return c.facts.parts(ctx, "count", c.key, func(p *partWriter) {
 		sum := delta
 		var part string
 		if old := p.counted(); old != nil {
@@ -50,10 +52,6 @@ func (c Counter) Add(ctx context.Context, delta int64) (Dot, error) {
 		}
 		p.put(part, string(binary.AppendVarint(nil, sum)))
 	})
-	if err != nil {
-		return Dot{}, fmt.Errorf("count %q: %w", c.key, err)
-	}
-	return dot, nil
 }
 
 // Value returns the sum as this node knows it. A sum beyond the range of int64 is returned as
@@ -89,11 +87,7 @@ func add(a, b int64) (sum int64, over int) {
 // Reset sets the counter to 0. If another node calls Add at the same time, the reset may miss that
 // node's part, including what it had added earlier.
 func (c Counter) Reset(ctx context.Context) (Dot, error) {
-	dot, err := c.facts.parts(ctx, c.key, func(p *partWriter) { p.erase(p.held(counterMark)) })
-	if err != nil {
-		return Dot{}, fmt.Errorf("reset counter %q: %w", c.key, err)
-	}
-	return dot, nil
+	return c.facts.parts(ctx, "reset counter", c.key, func(p *partWriter) { p.erase(p.held(counterMark)) })
 }
 
 func partialSum(e *facts.Entry) int64 {
@@ -113,8 +107,8 @@ type partWriter struct {
 
 // parts calls change, which may write the parts of a key, and returns the dot of the last write.
 // No other write of this node comes in between, and a member that has the last write has them
-// all.
-func (f Facts) parts(ctx context.Context, key string, change func(*partWriter)) (Dot, error) {
+// all. what names the action in errors.
+func (f Facts) parts(ctx context.Context, what, key string, change func(*partWriter)) (Dot, error) {
 	p := partWriter{facts: f, key: f.prefix + key}
 	err := f.checkKey(key)
 	if f.internal() {
@@ -126,10 +120,10 @@ func (f Facts) parts(ctx context.Context, key string, change func(*partWriter)) 
 			change(&p)
 		})
 	}
-	if err == nil {
-		err = p.err
+	if err = cmp.Or(err, p.err); err != nil {
+		return Dot{}, fmt.Errorf("%s %q: %w", what, key, err)
 	}
-	return p.last, err
+	return p.last, nil
 }
 
 // counted returns the part with what this node has counted in its present epoch since it
@@ -190,9 +184,7 @@ const tagSize = 8
 // concurrent parts of one key, two have the same tag with a probability of 3 in 10^12.
 func (p *partWriter) tag() string {
 	d := p.machine.SharedDot()
-	h := uint64(14695981039346656037) // FNV-1a
-	for _, b := range binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint64(d.Origin[:], uint64(d.Epoch)), d.Seq) {
-		h = (h ^ uint64(b)) * 1099511628211
-	}
-	return string(binary.BigEndian.AppendUint64(nil, h))
+	h := fnv.New64a()
+	h.Write(binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint64(d.Origin[:], uint64(d.Epoch)), d.Seq))
+	return string(h.Sum(nil))
 }

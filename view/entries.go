@@ -42,7 +42,7 @@ func Entries(s FactSnapshot, start string) iter.Seq[Entry] {
 				}
 			case entry.Key != register:
 				register = entry.Key
-				for _, value := range registerEntries(&s, register) {
+				for _, value := range slices.Backward(s.register(register)) {
 					if !yield(value) {
 						return
 					}
@@ -62,21 +62,6 @@ func entryOf(e *facts.Entry, revision uint64, s *FactSnapshot) Entry {
 		}
 	}
 	return entry
-}
-
-// registerEntries returns the values of a register that no other one has replaced.
-func registerEntries(s *FactSnapshot, key string) (values []Entry) {
-	var held []*facts.Entry
-	for e := range s.entries(key + registerMark) {
-		held = append(held, e)
-	}
-	var past ancestry
-	past.inherit(held)
-	for _, e := range slices.DeleteFunc(held, past.has) {
-		values = append(values, entryOf(e, 0, s))
-	}
-	slices.SortFunc(values, func(a, b Entry) int { return latestFirst(b.Fact, a.Fact) })
-	return values
 }
 
 // AddEntry writes an entry with the Type, Share, Key and Value of e, and the terms of f. It replaces
@@ -105,10 +90,8 @@ func AddEntry(ctx context.Context, f Facts, e Entry) error {
 	default:
 		return fmt.Errorf("write %q: there is no type %q", e.Key, e.Type)
 	}
-	if _, err := f.parts(ctx, e.Key, change); err != nil {
-		return fmt.Errorf("write %s %q: %w", e.Type, e.Key, err)
-	}
-	return nil
+	_, err := f.parts(ctx, "write "+e.Type, e.Key, change)
+	return err
 }
 
 // DeleteEntry deletes an entry that [Entries] has returned for a snapshot of f. Errors are those of

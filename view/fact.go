@@ -5,7 +5,6 @@ import (
 	"encoding/binary"
 	"fmt"
 	"iter"
-	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -69,10 +68,7 @@ func factOf(e *facts.Entry, revision uint64, s *scope) (f Fact) {
 	return f
 }
 
-// sortLatest sorts facts by time, the latest first. Ties are broken by dot, so the order is the
-// same on every node.
-func sortLatest(facts []Fact) { slices.SortFunc(facts, latestFirst) }
-
+// latestFirst orders facts by time. Ties are broken by dot, so the order is the same on every node.
 func latestFirst(a, b Fact) int {
 	return cmp.Or(b.Time.Compare(a.Time), b.Dot.Origin.Compare(a.Dot.Origin),
 		cmp.Compare(b.Dot.Epoch, a.Dot.Epoch), cmp.Compare(b.Dot.Seq, a.Dot.Seq))

@@ -145,7 +145,7 @@ func (f Facts) Put(ctx context.Context, key, value string) (Dot, error) {
 	if err == nil {
 		err = f.replica.Write(ctx, func(_ Machine, step func(core.Input)) { step(&in) })
 	}
-	return f.written("put", key, &in, err)
+	return written("put", key, in.Dot, err, in.Err)
 }
 
 // Delete deletes a key. If the key has no value, nothing is written and the Dot is zero; that is
@@ -167,10 +167,7 @@ func (f Facts) erase(ctx context.Context, key string, in core.Erase) (Dot, error
 	if err == nil {
 		err = f.replica.Write(ctx, func(_ Machine, step func(core.Input)) { step(&in) })
 	}
-	if err = errors.Join(err, in.Err); err != nil {
-		return Dot{}, fmt.Errorf("delete fact %q: %w", key, err)
-	}
-	return dotOf(in.Dot), nil
+	return written("delete", key, in.Dot, err, in.Err)
 }
 
 // deleteBatch is how many keys are deleted in one turn of the node: some 100 µs.
@@ -229,7 +226,7 @@ func (f Facts) UpdateLocal(ctx context.Context, key string, update func(now Fact
 			})
 		}
 		if done || err != nil {
-			return f.written("update", key, &in, err)
+			return written("update", key, in.Dot, err, in.Err)
 		}
 	}
 }
@@ -251,9 +248,9 @@ func (f Facts) write(key, value string) (core.Write, error) {
 	return in, f.checkKey(key)
 }
 
-func (f Facts) written(what, key string, in *core.Write, err error) (Dot, error) {
-	if err = errors.Join(err, in.Err); err != nil {
+func written(what, key string, dot wire.Dot, errs ...error) (Dot, error) {
+	if err := errors.Join(errs...); err != nil {
 		return Dot{}, fmt.Errorf("%s fact %q: %w", what, key, err)
 	}
-	return dotOf(in.Dot), nil
+	return dotOf(dot), nil
 }

@@ -3,6 +3,7 @@ package view
 import (
 	"context"
 	"fmt"
+	"slices"
 
 	"github.com/hearsay-gossip/hearsay/core/facts"
 	"github.com/hearsay-gossip/hearsay/wire"
@@ -29,16 +30,12 @@ func (r Register) Put(ctx context.Context, value string) (Dot, error) {
 	if len(value) > registerMax {
 		return Dot{}, fmt.Errorf("write register %q: %d bytes, and up to %d on what they replace: %w", r.key, len(value), wire.SharedValueMax-registerMax, ErrFactValue)
 	}
-	dot, err := r.facts.parts(ctx, r.key, func(p *partWriter) {
+	return r.facts.parts(ctx, "write register", r.key, func(p *partWriter) {
 		replaced := p.held(registerMark)
 		past := ancestryOf(replaced, p.machine.SharedDot())
 		p.put(registerMark+p.tag(), past.encode()+value)
 		p.erase(replaced)
 	})
-	if err != nil {
-		return Dot{}, fmt.Errorf("write register %q: %w", r.key, err)
-	}
-	return dot, nil
 }
 
 // Values returns the values of the register as this node knows them, the latest first: none,
@@ -46,30 +43,32 @@ func (r Register) Put(ctx context.Context, value string) (Dot, error) {
 // Revision.
 func (r Register) Values() []Fact {
 	now := r.facts.Snapshot()
+	var values []Fact
+	for _, e := range now.register(r.key) {
+		values = append(values, e.Fact)
+	}
+	return values
+}
+
+// register returns the values of a register that no other one has replaced, the latest first.
+func (s *FactSnapshot) register(key string) (values []Entry) {
 	var held []*facts.Entry
-	for e := range now.entries(r.key + registerMark) {
+	for e := range s.entries(key + registerMark) {
 		held = append(held, e)
 	}
 	var past ancestry
 	past.inherit(held)
-	var values []Fact
-	for _, e := range held {
-		if !past.has(e) {
-			f := factOf(e, 0, &now.scope)
-			f.Key = r.key
-			_, f.Value = splitAncestry(f.Value)
-			values = append(values, f)
-		}
+	for _, e := range slices.DeleteFunc(held, past.has) {
+		value := Entry{Type: "register", Fact: factOf(e, 0, &s.scope), stored: e.Key()}
+		value.Key = key
+		_, value.Value = splitAncestry(value.Value)
+		values = append(values, value)
 	}
-	sortLatest(values)
+	slices.SortFunc(values, func(a, b Entry) int { return latestFirst(a.Fact, b.Fact) })
 	return values
 }
 
 // Delete empties the register.
 func (r Register) Delete(ctx context.Context) (Dot, error) {
-	dot, err := r.facts.parts(ctx, r.key, func(p *partWriter) { p.erase(p.held(registerMark)) })
-	if err != nil {
-		return Dot{}, fmt.Errorf("delete register %q: %w", r.key, err)
-	}
-	return dot, nil
+	return r.facts.parts(ctx, "delete register", r.key, func(p *partWriter) { p.erase(p.held(registerMark)) })
 }

@@ -2,7 +2,6 @@ package view
 
 import (
 	"context"
-	"fmt"
 	"iter"
 	"slices"
 
@@ -28,7 +27,7 @@ const setMark = partMark + "s"
 // earlier addition. If several nodes add an element, it stays until the last lease or TTL has ended. Errors are those
 // of [Facts.Put]. The key with its prefix and the element may have 1,016 bytes together.
 func (s Set) Add(ctx context.Context, element string) (Dot, error) {
-	dot, err := s.facts.parts(ctx, s.key, func(p *partWriter) {
+	return s.facts.parts(ctx, "add to set", s.key, func(p *partWriter) {
 		known := p.added(element)
 		part := setMark + element + p.tag()
 		p.put(part, "")
@@ -36,10 +35,6 @@ func (s Set) Add(ctx context.Context, element string) (Dot, error) {
 			p.erase(slices.DeleteFunc(known, func(old *facts.Entry) bool { return !supersedes(added, old) }))
 		}
 	})
-	if err != nil {
-		return Dot{}, fmt.Errorf("add to set %q: %w", s.key, err)
-	}
-	return dot, nil
 }
 
 // supersedes reports whether an addition makes an earlier one needless.
@@ -50,13 +45,9 @@ func supersedes(added, old *facts.Entry) bool {
 
 // Remove removes an element. It is no error if the element is not in the set.
 func (s Set) Remove(ctx context.Context, element string) (Dot, error) {
-	dot, err := s.facts.parts(ctx, s.key, func(p *partWriter) {
+	return s.facts.parts(ctx, "remove from set", s.key, func(p *partWriter) {
 		p.erase(p.added(element))
 	})
-	if err != nil {
-		return Dot{}, fmt.Errorf("remove from set %q: %w", s.key, err)
-	}
-	return dot, nil
 }
 
 // added returns the parts that hold an element: one for each addition that this node knows.
@@ -94,9 +85,5 @@ func (s Set) All() iter.Seq[string] {
 
 // Clear removes all elements that this node knows.
 func (s Set) Clear(ctx context.Context) (Dot, error) {
-	dot, err := s.facts.parts(ctx, s.key, func(p *partWriter) { p.erase(p.held(setMark)) })
-	if err != nil {
-		return Dot{}, fmt.Errorf("clear set %q: %w", s.key, err)
-	}
-	return dot, nil
+	return s.facts.parts(ctx, "clear set", s.key, func(p *partWriter) { p.erase(p.held(setMark)) })
 }

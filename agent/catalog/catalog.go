@@ -1,10 +1,12 @@
 package catalog
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"log/slog"
 	"maps"
+	"math"
 	"time"
 
 	"github.com/hearsay-gossip/hearsay/internal/agent/services"
@@ -29,9 +31,7 @@ func Start(cfg Config) (*Catalog, error) {
 	if cfg.Node == nil {
 		return nil, errors.New("catalog has no node")
 	}
-	if cfg.Logger == nil {
-		cfg.Logger = slog.Default()
-	}
+	cfg.Logger = cmp.Or(cfg.Logger, slog.Default())
 	if cfg.Changed == nil {
 		cfg.Changed = func() {}
 	}
@@ -48,7 +48,10 @@ func Start(cfg Config) (*Catalog, error) {
 	c.ctx, c.cancel = context.WithCancel(context.Background())
 	c.Reader, c.Own, c.members.common, c.externals.common = &Reader{all}, &Own{all}, all, all
 	c.overrides = overrides{all, c.Reader}
-	c.joining = joining{common: all, members: &c.members, externals: &c.externals, synced: make(chan struct{})}
+	c.joining = joining{common: all, members: &c.members, externals: &c.externals}
+	c.state.Store(&joinState{errStarting, make(chan struct{})})
+	c.timer = time.AfterFunc(math.MaxInt64, c.tick)
+	c.waiters.byTopic = make(map[Topic]*waiting)
 	c.tick()
 	c.running.Go(c.write)
 	c.running.Go(c.externals.follow)
@@ -64,7 +67,5 @@ func (c *Catalog) Close() {
 	c.running.Wait()
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.timer != nil {
-		c.timer.Stop()
-	}
+	c.timer.Stop()
 }

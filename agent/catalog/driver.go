@@ -73,16 +73,9 @@ func (c *common) tick() {
 
 // arm sets the timer to the next deadline of the machine or of the waiters.
 func (c *common) arm(now time.Time) {
-	at := c.machine.Deadline()
-	if wake := c.waiters.deadline(); !wake.IsZero() && (at.IsZero() || wake.Before(at)) {
-		at = wake
-	}
-	if at.IsZero() || at.Equal(c.deadline) || c.ctx.Err() != nil {
-		return
-	}
-	if c.deadline = at; c.timer == nil {
-		c.timer = time.AfterFunc(at.Sub(now), c.tick)
-	} else {
+	at := services.Earliest(c.machine.Deadline(), c.waiters.deadline())
+	if !at.IsZero() && !at.Equal(c.deadline) && c.ctx.Err() == nil {
+		c.deadline = at
 		c.timer.Reset(at.Sub(now))
 	}
 }

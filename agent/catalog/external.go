@@ -3,7 +3,6 @@ package catalog
 import (
 	"context"
 	"fmt"
-	"iter"
 	"slices"
 	"sync"
 
@@ -26,7 +25,7 @@ func (s *externals) RegisterNode(ctx context.Context, e External) error {
 	s.mu.RLock()
 	e.Node.Name = s.machine.ExternalName(e.Node.Name)
 	writes, err := s.machine.ExternalWrites(&e)
-	before := s.machine.ExternalBefore(&e)
+	notes := s.machine.ExternalNotes(&e)
 	s.mu.RUnlock()
 	if err != nil {
 		return err
@@ -37,7 +36,7 @@ func (s *externals) RegisterNode(ctx context.Context, e External) error {
 	}
 	s.catchUp() // so that this agent answers with it at once
 	if changed > 0 {
-		s.step(func(m *services.Machine) { m.NoteRegistered(&e, before) })
+		s.step(func(m *services.Machine) { m.Note(notes...) })
 	}
 	return nil
 }
@@ -46,15 +45,17 @@ func (s *externals) RegisterNode(ctx context.Context, e External) error {
 // is named. It is no error if that does not exist.
 func (s *externals) DeregisterNode(ctx context.Context, node, serviceID, checkID string) error {
 	node = s.ExternalName(node)
-	keys := services.ExternalDeletes(s.factsOf(node), serviceID, checkID)
+	facts := records.Externals.Facts(s.cfg.Node)
+	keys := services.ExternalDeletes(facts.Snapshot().Below(services.ExternalKeys(node)), serviceID, checkID)
 	for _, key := range keys {
-		if _, err := records.Externals.Facts(s.cfg.Node).Delete(ctx, key); err != nil {
+		if _, err := facts.Delete(ctx, key); err != nil {
 			return fmt.Errorf("deregister node %q: %w", node, err)
 		}
 	}
 	s.catchUp()
 	if len(keys) > 0 {
-		s.step(func(m *services.Machine) { m.NoteDeregistered(node, serviceID, checkID) })
+		note := services.Note{Kind: services.NodeDeregistered, Node: node, Service: serviceID, Check: checkID}
+		s.step(func(m *services.Machine) { m.Note(note) })
 	}
 	return nil
 }
@@ -63,11 +64,6 @@ func (s *externals) DeregisterNode(ctx context.Context, node, serviceID, checkID
 // node, it returns the name itself.
 func (s *externals) ExternalName(name string) string {
 	return ask(s.common, s.machine.ExternalName, name)
-}
-
-// factsOf returns the present facts about a node.
-func (s *externals) factsOf(name string) iter.Seq[hearsay.Fact] {
-	return records.Externals.Facts(s.cfg.Node).Snapshot().Below(services.ExternalKeys(name))
 }
 
 // follow updates the nodes when their shared facts change.

@@ -6,6 +6,8 @@ import (
 	"iter"
 	"sync/atomic"
 	"time"
+
+	"github.com/hearsay-gossip/hearsay/internal/sleep"
 )
 
 // joining follows whether the node is loaded; see [hearsay.Node.Loading].
@@ -14,8 +16,7 @@ type joining struct {
 	members   *members
 	externals *externals
 
-	state  atomic.Pointer[joinState] // nil before the first one
-	synced chan struct{}             // closed when there is a first state
+	state atomic.Pointer[joinState]
 }
 
 // joinState is whether the catalogue is complete, until that changes.
@@ -29,12 +30,7 @@ var errStarting = errors.New("the catalog is starting")
 // Loading returns nil if the catalogue, and the shared facts of its node, hold what the cluster knew
 // when this node joined it. Otherwise it returns the reason, and an empty answer may be wrong.
 // [hearsay.Node.Loading] has the rules.
-func (j *joining) Loading() error {
-	if s := j.state.Load(); s != nil {
-		return s.err
-	}
-	return errStarting
-}
+func (j *joining) Loading() error { return j.state.Load().err }
 
 // Synced reports whether [Catalog.Loading] returns nil. It stays true, except on a node that started
 // a cluster and then meets one that knows more.
@@ -43,15 +39,13 @@ func (j *joining) Synced() bool { return j.Loading() == nil }
 // WaitSynced waits until [Catalog.Synced] returns true. It returns false if ctx or the catalogue
 // ends first.
 func (j *joining) WaitSynced(ctx context.Context) bool {
-	for changed := j.synced; ctx.Err() == nil; {
-		if s := j.state.Load(); s != nil {
-			if s.err == nil {
-				return true
-			}
-			changed = s.replaced
+	for ctx.Err() == nil {
+		s := j.state.Load()
+		if s.err == nil {
+			return true
 		}
 		select {
-		case <-changed:
+		case <-s.replaced:
 		case <-ctx.Done():
 		case <-j.ctx.Done():
 			return false
@@ -67,11 +61,7 @@ func (j *joining) run() {
 			j.members.load()
 			j.externals.catchUp()
 		}
-		if old := j.state.Swap(&joinState{err, make(chan struct{})}); old != nil {
-			close(old.replaced)
-		} else {
-			close(j.synced)
-		}
+		close(j.state.Swap(&joinState{err, make(chan struct{})}).replaced)
 	}
 }
 
@@ -87,9 +77,7 @@ func loadingOf(ctx context.Context, node Source) iter.Seq[error] {
 	}
 	return func(yield func(error) bool) {
 		for err := node.Ready(); yield(err) && err != nil; err = node.Ready() {
-			select {
-			case <-time.After(readyEvery):
-			case <-ctx.Done():
+			if !sleep.For(ctx, readyEvery) {
 				return
 			}
 		}

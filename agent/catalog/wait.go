@@ -86,9 +86,6 @@ func (r *Reader) await(t Topic, seen uint64) (uint64, *waiting) {
 		return index, nil
 	}
 	if w.byTopic[t] == nil {
-		if w.byTopic == nil {
-			w.byTopic = make(map[Topic]*waiting)
-		}
 		w.byTopic[t] = &waiting{changed: make(chan struct{})}
 	}
 	w.byTopic[t].count++

@@ -7,6 +7,7 @@ import (
 	miekg "github.com/miekg/dns"
 
 	"github.com/hearsay-gossip/hearsay/agent/catalog"
+	"github.com/hearsay-gossip/hearsay/internal/agent/services"
 )
 
 // Tagged addresses that DNS answers with.
@@ -81,7 +82,5 @@ func addresses(name, addr string, kind uint16, ttl uint32) []miekg.RR {
 // isHost reports whether an address is a valid name of a host, without a port.
 func isHost(addr string) bool {
 	_, valid := miekg.IsDomainName(addr)
-	return valid && addr != "" && !strings.ContainsFunc(addr, func(r rune) bool {
-		return r != '.' && r != '-' && r != '_' && (r < '0' || r > '9') && (r < 'a' || r > 'z') && (r < 'A' || r > 'Z')
-	})
+	return valid && addr != "" && services.IsPlainName(addr)
 }

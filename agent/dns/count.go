@@ -1,6 +1,7 @@
 package dns
 
 import (
+	"cmp"
 	"sync/atomic"
 
 	miekg "github.com/miekg/dns"
@@ -20,39 +21,45 @@ var (
 	}
 )
 
-// counter counts questions and answers. newCounter makes the maps, whose keys never change.
+// counter counts questions and answers.
 type counter struct {
-	types                   map[uint16]*atomic.Uint64
-	codes                   map[int]*atomic.Uint64
-	otherTypes, otherCodes  atomic.Uint64
+	types                   tally[uint16]
+	codes                   tally[int]
 	truncated, refusedConns atomic.Uint64
 }
 
-func newCounter() *counter {
-	c := &counter{types: make(map[uint16]*atomic.Uint64), codes: make(map[int]*atomic.Uint64)}
-	for kind := range typeNames {
-		c.types[kind] = new(atomic.Uint64)
+// tally counts by name. The keys of its maps never change.
+type tally[K comparable] struct {
+	names  map[K]string
+	counts map[string]*atomic.Uint64
+}
+
+func newCounter() *counter { return &counter{types: newTally(typeNames), codes: newTally(codeNames)} }
+
+func newTally[K comparable](names map[K]string) tally[K] {
+	t := tally[K]{names, map[string]*atomic.Uint64{other: new(atomic.Uint64)}}
+	for _, name := range names {
+		t.counts[name] = new(atomic.Uint64)
 	}
-	for code := range codeNames {
-		c.codes[code] = new(atomic.Uint64)
+	return t
+}
+
+func (t tally[K]) add(key K) { t.counts[cmp.Or(t.names[key], other)].Add(1) }
+
+func (t tally[K]) load() map[string]uint64 {
+	all := make(map[string]uint64)
+	for name, n := range t.counts {
+		all[name] = n.Load()
 	}
-	return c
+	return all
 }
 
 // count counts a question and its answer.
 func (c *counter) count(asked []miekg.Question, code int, truncated bool) {
 	if len(asked) > 0 {
-		if n := c.types[asked[0].Qtype]; n != nil {
-			n.Add(1)
-		} else {
-			c.otherTypes.Add(1)
-		}
+		c.types.add(asked[0].Qtype)
 	}
-	if n := c.codes[code]; n != nil {
-		n.Add(1)
-	} else {
-		c.otherCodes.Add(1)
-	}
+	c.codes.add(code)
 	if truncated {
 		c.truncated.Add(1)
 	}
@@ -63,12 +70,5 @@ func (c *counter) count(asked []miekg.Question, code int, truncated bool) {
 // connections were closed because too many were open.
 func (s *Server) Counts() (queries, answers map[string]uint64, truncated, refusedConns uint64) {
 	c := s.counter
-	queries, answers = map[string]uint64{other: c.otherTypes.Load()}, map[string]uint64{other: c.otherCodes.Load()}
-	for kind, n := range c.types {
-		queries[typeNames[kind]] = n.Load()
-	}
-	for code, n := range c.codes {
-		answers[codeNames[code]] = n.Load()
-	}
-	return queries, answers, c.truncated.Load(), c.refusedConns.Load()
+	return c.types.load(), c.codes.load(), c.truncated.Load(), c.refusedConns.Load()
 }

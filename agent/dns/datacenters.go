@@ -27,7 +27,7 @@ func (r *records) remote(q question, domain string, kind uint16) found {
 	q.zone = ""
 	switch {
 	case q.kind == kindAddress:
-		return address(q.name, kind, 0)
+		return address(q.name, kind)
 	case q.kind == kindNode:
 		n, err := f.Node(ctx, ask)
 		if n == nil {

@@ -50,7 +50,7 @@ func (s *Server) askedOf(q *query) (asked, bool) {
 		return asked{}, false
 	}
 	opt := q.IsEdns0()
-	if opt != nil && (opt.Version() != 0 || slices.ContainsFunc(opt.Option, func(o miekg.EDNS0) bool { return o.Option() == miekg.EDNS0SUBNET })) {
+	if opt != nil && (opt.Version() != 0 || subnetOf(q.Msg) != nil) {
 		return asked{}, false
 	}
 	return asked{q.Question[0], s.cfg.sizeOf(q), q.viewer.id(), opt != nil, q.RecursionDesired, q.CheckingDisabled}, true

@@ -76,7 +76,7 @@ func (r *records) lookup(of *query, name, domain string, kind uint16) found {
 	case q.kind == kindService:
 		out = r.service(v, q, domain, kind)
 	case q.kind == kindAddress:
-		out = address(q.name, kind, 0)
+		out = address(q.name, kind)
 	}
 	out.exists = out.exists || r.hasBelow(v, labels, q)
 	return out
@@ -168,17 +168,20 @@ func (r *records) serversAddresses(v *viewer, kind uint16) found {
 }
 
 // address returns the record for an IP address that is written in hexadecimal digits.
-func address(digits string, kind uint16, ttl uint32) found {
+func address(digits string, kind uint16) found {
 	text, err := hex.DecodeString(digits)
 	ip, ok := netip.AddrFromSlice(text)
 	if err != nil || !ok {
 		return found{}
 	}
-	out := found{exists: true}
-	for _, rr := range addresses("", ip.String(), kind, ttl) {
-		out.items = append(out.items, item{answer: rr})
+	return found{exists: true, items: itemsOf(addresses("", ip.String(), kind, 0), "")}
+}
+
+func itemsOf(records []miekg.RR, ranking string) (items []item) {
+	for _, rr := range records {
+		items = append(items, item{answer: rr, ranking: ranking})
 	}
-	return out
+	return items
 }
 
 // node returns the addresses of a node, and its metadata as texts.
@@ -194,10 +197,7 @@ func (r *records) nodeAnswer(n *catalog.Node, kind uint16) found {
 	ttl := r.cfg.nodeTTL()
 	out := found{exists: true}
 	if kind != miekg.TypeTXT {
-		for _, rr := range nodeRecords("", n, kind, ttl) {
-			out.items = append(out.items, item{answer: rr})
-		}
-		out.items = withoutAliases(out.items)
+		out.items = withoutAliases(itemsOf(nodeRecords("", n, kind, ttl), ""))
 	}
 	if kind == miekg.TypeTXT || kind == miekg.TypeANY && !out.isAlias() {
 		for _, key := range slices.Sorted(maps.Keys(n.Meta)) {
@@ -269,12 +269,9 @@ func (r *records) instances(v *viewer, instances []catalog.Instance, q question,
 			continue
 		}
 		for _, addr := range all {
-			if seen[addr] {
-				continue
-			}
-			seen[addr] = true
-			for _, rr := range addresses("", addr, kind, ttl) {
-				out.items = append(out.items, item{answer: rr, ranking: addr})
+			if !seen[addr] {
+				seen[addr] = true
+				out.items = append(out.items, itemsOf(addresses("", addr, kind, ttl), addr)...)
 			}
 		}
 	}

@@ -1,6 +1,7 @@
 package dns
 
 import (
+	"fmt"
 	"net/netip"
 	"strings"
 
@@ -152,7 +153,6 @@ func isDigit(c byte) bool { return c >= '0' && c <= '9' }
 // escape writes text as labels that are separated by its dots, with unusual characters escaped. It
 // returns false if the text does not fit into a name.
 func escape(text string) (string, bool) {
-	const digits = "0123456789"
 	var b strings.Builder
 	for label := range strings.SplitSeq(text, ".") {
 		if label == "" || len(label) > 63 {
@@ -163,10 +163,7 @@ func escape(text string) (string, bool) {
 			case c >= 'a' && c <= 'z', c >= 'A' && c <= 'Z', isDigit(c), c == '-', c == '_':
 				b.WriteByte(c)
 			default:
-				b.WriteByte('\\')
-				b.WriteByte(digits[c/100])
-				b.WriteByte(digits[c/10%10])
-				b.WriteByte(digits[c%10])
+				b.Write(fmt.Appendf(nil, `\%03d`, c))
 			}
 		}
 		b.WriteByte('.')

@@ -1,6 +1,7 @@
 package dns
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -168,19 +169,12 @@ func open(ctx context.Context, addr string) (packets net.PacketConn, streams net
 }
 
 func newServer(cfg Config) *Server {
-	if cfg.Logger == nil {
-		cfg.Logger = slog.Default()
-	}
-	if cfg.Domain == "" {
-		cfg.Domain = DefaultDomain
-	}
-	cfg.Domain = strings.ToLower(miekg.Fqdn(cfg.Domain))
+	cfg.Logger = cmp.Or(cfg.Logger, slog.Default())
+	cfg.Domain = strings.ToLower(miekg.Fqdn(cmp.Or(cfg.Domain, DefaultDomain)))
 	if cfg.Other != "" {
 		cfg.Other = strings.ToLower(miekg.Fqdn(cfg.Other))
 	}
-	if cfg.PacketMax == 0 {
-		cfg.PacketMax = DatagramMax
-	}
+	cfg.PacketMax = cmp.Or(cfg.PacketMax, DatagramMax)
 	s := &Server{cfg: cfg, turns: turns{seed: maphash.MakeSeed(), draw: rand.Uint64}, counter: newCounter()}
 	s.records.cfg = &s.cfg
 	s.kept = &kept{records: &s.records, asked: make(map[asked]*answers)}

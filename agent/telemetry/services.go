@@ -10,6 +10,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/hearsay-gossip/hearsay/agent/catalog"
+	"github.com/hearsay-gossip/hearsay/internal/agent/services"
 )
 
 // servicesMax bounds the services that have series of their own. Every agent reports all of the cluster.
@@ -29,39 +30,36 @@ type tally [3]int
 func (t tally) best() int { return slices.IndexFunc(t[:], func(n int) bool { return n > 0 }) }
 
 func talliesOf(instances iter.Seq[catalog.Instance]) map[string]map[catalog.Status]int {
-	all := make(map[string]map[catalog.Status]int)
+	all := make(services.Tallies)
 	for i := range instances {
 		if i.Held || !slices.Contains(statuses, i.Status) {
 			i.Status = catalog.Critical
 		}
-		if all[i.Service.Name] == nil {
-			all[i.Service.Name] = make(map[catalog.Status]int)
-		}
-		all[i.Service.Name][i.Status]++
+		all.Add(i.Service.Name, i.Status)
 	}
 	return all
 }
 
 func collectServices(all map[string]map[catalog.Status]int, send func(*prometheus.Desc, prometheus.ValueType, float64, ...string)) {
-	services := make(map[string]tally)
+	byName := make(map[string]tally)
 	for name, counts := range all {
 		name = strings.ToValidUTF8(name, "?")
-		t := services[name]
+		t := byName[name]
 		for at, status := range statuses {
 			t[at] += counts[status]
 		}
-		services[name] = t
+		byName[name] = t
 	}
-	names := slices.SortedFunc(maps.Keys(services), func(a, b string) int {
-		x, y := services[a], services[b]
+	names := slices.SortedFunc(maps.Keys(byName), func(a, b string) int {
+		x, y := byName[a], byName[b]
 		return cmp.Or(cmp.Compare(y.best(), x.best()), cmp.Compare(min(y[2], 1), min(x[2], 1)), strings.Compare(a, b))
 	})
 	var totals tally
 	for n, name := range names {
-		totals[services[name].best()]++
+		totals[byName[name].best()]++
 		for at, status := range statuses {
 			if n < servicesMax {
-				send(serviceInstances, gauge, float64(services[name][at]), name, string(status))
+				send(serviceInstances, gauge, float64(byName[name][at]), name, string(status))
 			}
 		}
 	}

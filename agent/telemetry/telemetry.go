@@ -28,8 +28,8 @@ type Source struct {
 	Stats func() hearsay.Stats
 	// Problems returns each kind of problem, and whether the agent has it. It may be nil.
 	Problems func() []Problem
-	// Culprits returns the members that cause problems. It may be nil, and is called only after Problems.
-	Culprits func() []Culprit
+	// Culprits has the members that cause problems, each with a code. It may be nil, and is read only after Problems.
+	Culprits iter.Seq2[string, string]
 	// DataAge returns the Age of [hearsay.Node.Freshness]. It may be nil.
 	DataAge func() time.Duration
 	// Saves returns how often state was saved, and how often that failed; nil
@@ -79,9 +79,6 @@ type Problem struct {
 	Code, Severity string
 	Present        bool
 }
-
-// Culprit is a member that causes the problem with a code.
-type Culprit struct{ Member, Code string }
 
 // Certificate is a certificate that the agent uses or trusts.
 type Certificate struct {
@@ -355,8 +352,8 @@ func (c collector) collectProblems(send func(*prometheus.Desc, prometheus.ValueT
 		send(problem, gauge, present, p.Code, p.Severity)
 	}
 	if c.Culprits != nil {
-		for _, one := range c.Culprits() {
-			send(culprit, gauge, 1, one.Member, one.Code)
+		for member, code := range c.Culprits {
+			send(culprit, gauge, 1, member, code)
 		}
 	}
 }

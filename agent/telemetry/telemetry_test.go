@@ -69,7 +69,7 @@ func source() Source {
 			return map[string]uint64{"SRV": 601}, map[string]uint64{"nxdomain": 602}, 603, 604
 		},
 		Problems:     func() []Problem { return []Problem{{"disk-hung", "critical", true}, {"slow", "warning", false}} },
-		Culprits:     func() []Culprit { return []Culprit{{"c", "members-dead"}} },
+		Culprits:     func(yield func(member, code string) bool) { yield("c", "members-dead") },
 		DataAge:      func() time.Duration { return 901 * time.Second },
 		AuditLost:    func() uint64 { return 703 },
 		Certificates: func() []Certificate { return []Certificate{{"tls-cert", 701 * time.Second, 702 * time.Second}} },

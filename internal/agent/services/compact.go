@@ -16,15 +16,6 @@ type checkValue[V any] struct {
 	value V
 }
 
-func byCheckOf[V any](m map[string]V) byCheck[V] {
-	all := make(byCheck[V], 0, len(m))
-	for id, v := range m { //purity:ok sorted below
-		all = append(all, checkValue[V]{id, v})
-	}
-	slices.SortFunc(all, func(a, b checkValue[V]) int { return strings.Compare(a.id, b.id) })
-	return all
-}
-
 // decodeByCheck reads the marks or the outputs of a bucket. parse reads the text of one.
 func decodeByCheck[V any](value []byte, shared *sharer, parse func([]byte) (V, error)) (byCheck[V], error) {
 	s := scanner{rest: value, shared: shared}
@@ -35,7 +26,11 @@ func decodeByCheck[V any](value []byte, shared *sharer, parse func([]byte) (V, e
 	if err := decode(value, &m); err != nil {
 		return nil, err
 	}
-	return byCheckOf(m), nil
+	var all byCheck[V]
+	for _, id := range sortedKeys(m) {
+		all.set(id, m[id])
+	}
+	return all, nil
 }
 
 func parseOutput(text []byte) (string, error) { return string(text), nil }
@@ -43,14 +38,6 @@ func parseOutput(text []byte) (string, error) { return string(text), nil }
 func parseMark(text []byte) (m mark, err error) {
 	err = m.UnmarshalText(text)
 	return m, err
-}
-
-func (all byCheck[V]) asMap() map[string]V {
-	m := make(map[string]V, len(all))
-	for _, one := range all {
-		m[one.id] = one.value
-	}
-	return m
 }
 
 func (all byCheck[V]) search(id string) (int, bool) {

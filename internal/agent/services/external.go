@@ -208,25 +208,22 @@ func ExternalDeletes(facts iter.Seq[view.Fact], serviceID, checkID string) []str
 	return slices.Concat(node, services, checks)
 }
 
-// NoteRegistered notes that this agent has written a registration of a node from outside. before is
-// the node until then; nil if it is new.
-func (s *externals) NoteRegistered(e *External, before *NodeView) {
-	n := Note{Kind: NodeRegistered, Node: e.Node.Name}
+// ExternalNotes returns the notes for a registration that is about to be written: one for the node, and one for
+// each check that gets another status.
+func (s *externals) ExternalNotes(e *External) []Note {
+	name, h := e.Node.Name, s.hosts.byKey[externalHostKey(e.Node.Name)]
+	notes := []Note{{Kind: NodeRegistered, Node: name}}
 	if e.Service != nil {
-		n.Service = cmp.Or(e.Service.ID, e.Service.Name)
+		notes[0].Service = cmp.Or(e.Service.ID, e.Service.Name)
 	}
-	s.note(n)
 	for _, k := range e.Checks {
-		id := cmp.Or(k.ID, k.Name)
-		if k.Status = cmp.Or(k.Status, Critical); before == nil || !slices.ContainsFunc(before.Checks, func(was *Check) bool { return was.ID == id && was.Status == k.Status }) {
-			s.note(statusNote(n.Node, k.ServiceID, id, k.Status, k.Output))
+		id, status := cmp.Or(k.ID, k.Name), cmp.Or(k.Status, Critical)
+		same := func(was *Check) bool { return was.ID == id && was.Status == status }
+		if h == nil || !slices.ContainsFunc(h.checksOf(k.ServiceID), same) {
+			notes = append(notes, statusNote(name, k.ServiceID, id, status, k.Output))
 		}
 	}
-}
-
-// NoteDeregistered notes that this agent has deleted a node from outside, or a part of it.
-func (s *externals) NoteDeregistered(node, serviceID, checkID string) {
-	s.note(Note{Kind: NodeDeregistered, Node: node, Service: serviceID, Check: checkID})
+	return notes
 }
 
 // firstFields returns the fields with which a registration under a key may begin; none if no
@@ -279,83 +276,3 @@ func externalID(name string) string {
 
 // Externals returns the names of the nodes from outside that facts are about.
 func (s *externals) Externals() []string { return sortedKeys(s.byName) }
-
-// ExternalBefore returns the node of a registration with those of its present checks that the
-// registration may change; nil if the node is new.
-func (s *externals) ExternalBefore(e *External) *NodeView {
-	h := s.hosts.byKey[externalHostKey(e.Node.Name)]
-	if h == nil {
-		return nil
-	}
-	v := &NodeView{Node: h.node}
-	for _, k := range e.Checks {
-		if was := checkByID(h.checksOf(k.ServiceID), cmp.Or(k.ID, k.Name)); was != nil {
-			v.Checks = append(v.Checks, was)
-		}
-	}
-	return v
-}
-
-// externalHost is what some of the shared facts say of a node from outside.
-type externalHost struct {
-	node    *externalNode // nil: there is none
-	since   uint64
-	records map[string]*record // by service ID; "" has the checks of the node
-	health  map[string]mark
-	output  map[string]string
-}
-
-// decode reads the shared facts about a node from outside. It leaves out those that it does not
-// understand.
-func (s *externals) decode(name string, facts iter.Seq[view.Fact]) externalHost {
-	is := externalHost{records: make(map[string]*record), health: make(map[string]mark), output: make(map[string]string)}
-	var checks []view.Fact // added last, since their keys sort before those of their services
-	for f := range facts {
-		var err error
-		switch kind, id := splitExternal(&f); {
-		case kind == "node":
-			var n externalNode
-			if err = json.Unmarshal([]byte(f.Value), &n); err == nil {
-				is.node, is.since = &n, stampOf(f.Time)
-			}
-		case kind == "service":
-			r, stored := new(record), externalService{}
-			if err = json.Unmarshal([]byte(f.Value), &stored); err == nil {
-				r.Service = stored.Service
-				r.Service.takeExactTags(stored.ExactTags)
-				err = r.Service.validate()
-			}
-			if err == nil && r.Service.ID == id {
-				r.Service.Created, r.Service.Changed = stampOf(f.Time), stampOf(f.Time)
-				is.records[id] = r
-			}
-		case kind == "check":
-			checks = append(checks, f)
-		}
-		if err != nil {
-			s.note(Note{Kind: Unreadable, Node: name, Text: f.Key + ": " + err.Error()})
-		}
-	}
-	for i := range checks {
-		is.add(&checks[i])
-	}
-	return is
-}
-
-// add adds a check. It ignores checks of unknown services, and those that it does not understand.
-func (is *externalHost) add(f *view.Fact) {
-	var k externalCheck
-	_, id := splitExternal(f)
-	if json.Unmarshal([]byte(f.Value), &k) != nil || !k.Status.Valid() {
-		return
-	}
-	r := is.records[k.ServiceID]
-	if r == nil && k.ServiceID == "" {
-		r = &record{}
-		is.records[""] = r
-	}
-	if r != nil {
-		r.Checks = append(r.Checks, checkRecord{ID: id, Name: k.Name, Type: Kind(k.Type), Notes: k.Notes, Created: stampOf(f.Time), declared: k.Definition})
-		is.health[id], is.output[id] = mark{status: k.Status, since: stampOf(f.Time)}, k.Output
-	}
-}

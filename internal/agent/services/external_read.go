@@ -14,61 +14,81 @@ import (
 // services and their checks, and one for the node itself. A change reads only its group again, since
 // tools that copy another catalogue register thousands of services on one node.
 type externalFacts struct {
-	groups  map[int]map[string]view.Fact // by key
-	groupOf map[string]int               // by key
-	changed []int                        // groups that are not shown as they are
+	groups  map[int]map[string]externalPart // by key
+	groupOf map[string]int                  // by key
+	changed []int                           // groups that are not shown as they are
 }
 
 const nodeGroup = buckets
 
-// set takes a fact, or its deletion if the value is empty.
-func (x *externalFacts) set(f *view.Fact) {
+// externalPart is a decoded fact. One of its pointers is set.
+type externalPart struct {
+	id      string // of the service or the check
+	since   uint64
+	node    *externalNode
+	service *Service
+	check   *externalCheck
+}
+
+// decodeExternal returns a fact with its group. It returns false for one that it does not understand.
+func (s *externals) decodeExternal(name string, f *view.Fact) (p externalPart, group int, ok bool) {
+	kind, id := splitExternal(f)
+	p.id, p.since = id, stampOf(f.Time)
+	var err error
+	switch kind {
+	case "node":
+		err = json.Unmarshal([]byte(f.Value), &p.node)
+		group, ok = nodeGroup, true
+	case "service":
+		var stored externalService
+		err = json.Unmarshal([]byte(f.Value), &stored)
+		stored.takeExactTags(stored.ExactTags)
+		stored.Created, stored.Changed = p.since, p.since
+		p.service, err = &stored.Service, cmp.Or(err, stored.validate())
+		group, ok = bucketOf(id), stored.ID == id
+	case "check":
+		p.check = new(externalCheck)
+		ok = json.Unmarshal([]byte(f.Value), p.check) == nil && p.check.Status.Valid()
+		group = bucketOf(p.check.ServiceID)
+	}
+	if err != nil {
+		s.note(Note{Kind: Unreadable, Node: name, Text: f.Key + ": " + err.Error()})
+	}
+	return p, group, ok && err == nil
+}
+
+// take takes a fact about a node, or its deletion if the value is empty.
+func (s *externals) take(name string, f *view.Fact) {
+	x := s.factsOf(name)
 	if was, there := x.groupOf[f.Key]; there {
 		delete(x.groups[was], f.Key)
 		delete(x.groupOf, f.Key)
 		x.changed = append(x.changed, was)
 	}
-	group := nodeGroup
-	switch kind, id := splitExternal(f); kind {
-	case "":
+	p, group, ok := s.decodeExternal(name, f)
+	if !ok {
 		return
-	case "service":
-		group = bucketOf(id)
-	case "check":
-		var k externalCheck
-		_ = json.Unmarshal([]byte(f.Value), &k) // decode ignores it after an error
-		group = bucketOf(k.ServiceID)
 	}
 	if x.groups[group] == nil {
-		x.groups[group] = make(map[string]view.Fact)
+		x.groups[group] = make(map[string]externalPart)
 	}
-	x.groups[group][f.Key], x.groupOf[f.Key], x.changed = *f, group, append(x.changed, group)
-}
-
-// sorted returns the facts of a group by key.
-func (x *externalFacts) sorted(group int) iter.Seq[view.Fact] {
-	var facts []view.Fact
-	for _, key := range sortedKeys(x.groups[group]) {
-		facts = append(facts, x.groups[group][key])
-	}
-	return slices.Values(facts)
+	x.groups[group][f.Key], x.groupOf[f.Key], x.changed = p, group, append(x.changed, group)
 }
 
 func (s *externals) factsOf(name string) *externalFacts {
 	if s.byName[name] == nil {
-		s.byName[name] = &externalFacts{groups: make(map[int]map[string]view.Fact), groupOf: make(map[string]int)}
+		s.byName[name] = &externalFacts{groups: make(map[int]map[string]externalPart), groupOf: make(map[string]int)}
 	}
 	return s.byName[name]
 }
 
 // ReadExternal reads a node from outside anew, from all facts about it.
 func (s *externals) ReadExternal(name string, facts iter.Seq[view.Fact]) {
-	x := s.factsOf(name)
-	for _, key := range sortedKeys(x.groupOf) {
-		x.set(&view.Fact{Key: key})
+	for _, key := range sortedKeys(s.factsOf(name).groupOf) {
+		s.take(name, &view.Fact{Key: key})
 	}
 	for f := range facts {
-		x.set(&f)
+		s.take(name, &f)
 	}
 	s.show(name)
 }
@@ -79,7 +99,7 @@ func (s *externals) UpdateExternals(changed []view.Fact) {
 	var names []string
 	for i := range changed {
 		if name, ok := ExternalOf(changed[i].Key); ok {
-			s.factsOf(name).set(&changed[i])
+			s.take(name, &changed[i])
 			names = append(names, name)
 		}
 	}
@@ -91,11 +111,13 @@ func (s *externals) UpdateExternals(changed []view.Fact) {
 // show shows the groups of a node that have changed.
 func (s *externals) show(name string) {
 	key, x := externalHostKey(name), s.factsOf(name)
-	changed, is := x.changed, s.decode(name, x.sorted(nodeGroup))
-	if x.changed = nil; len(x.groupOf) == 0 {
+	changed := x.changed
+	x.changed = nil
+	if len(x.groupOf) == 0 {
 		delete(s.byName, name)
 	}
-	if is.node == nil {
+	keys := sortedKeys(x.groups[nodeGroup]) // several if programs have escaped the name in different ways
+	if len(keys) == 0 {
 		s.hosts.drop(key)
 		return
 	}
@@ -104,20 +126,45 @@ func (s *externals) show(name string) {
 			changed = append(changed, group)
 		}
 	}
+	is := x.groups[nodeGroup][keys[len(keys)-1]]
 	h := s.hosts.set(key, &Node{
 		ID: cmp.Or(is.node.ID, externalID(name)), Name: name, Address: is.node.Address, Datacenter: cmp.Or(s.datacenter, is.node.Datacenter, s.hosts.self.node.Datacenter),
 		Tagged: is.node.Tagged, Meta: is.node.Meta, State: member.Alive, Created: is.since, Changed: is.since,
 	}, reachable)
 	slices.Sort(changed)
 	for _, i := range slices.Compact(changed) {
-		if i == nodeGroup {
+		if i != nodeGroup {
+			s.hosts.show(h, i, contentOf(x.groups[i]))
+		}
+	}
+}
+
+// contentOf returns the services of a group with their checks. It leaves out the checks of unknown services.
+func contentOf(group map[string]externalPart) *content {
+	c, keys := new(content), sortedKeys(group)
+	records := make(map[string]*record) // by service ID; "" has the checks of the node
+	for _, key := range keys {
+		if p := group[key]; p.service != nil {
+			records[p.id] = &record{Service: *p.service}
+		}
+	}
+	for _, key := range keys {
+		p := group[key]
+		k := p.check
+		if k == nil {
 			continue
 		}
-		part := s.decode(name, x.sorted(i))
-		c := &content{marks: byCheckOf(part.health), output: byCheckOf(part.output)}
-		for _, id := range sortedKeys(part.records) {
-			c.records = append(c.records, part.records[id])
+		if k.ServiceID == "" && records[""] == nil {
+			records[""] = new(record)
 		}
-		s.hosts.show(h, i, c)
+		if r := records[k.ServiceID]; r != nil {
+			r.Checks = append(r.Checks, checkRecord{ID: p.id, Name: k.Name, Type: Kind(k.Type), Notes: k.Notes, Created: p.since, declared: k.Definition})
+			c.marks.set(p.id, mark{status: k.Status, since: p.since})
+			c.output.set(p.id, k.Output)
+		}
 	}
+	for _, id := range sortedKeys(records) {
+		c.records = append(c.records, records[id])
+	}
+	return c
 }

@@ -51,8 +51,7 @@ type offer struct {
 
 func (h *host) bucket(i int) *bucket {
 	if h.buckets[i] == nil {
-		empty := new(content)
-		h.buckets[i] = &bucket{shown: empty, received: empty}
+		h.buckets[i] = &bucket{shown: nothing, received: nothing}
 	}
 	return h.buckets[i]
 }

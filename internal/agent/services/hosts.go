@@ -83,7 +83,7 @@ func (s *hosts) offer(h *host, r *record, c *content, changed bool) {
 	}
 	s.place(h, r.Service.ID, h.offer(r, c, s.guard), changed)
 	if !end.IsZero() {
-		s.timers.set(&h.timer, earliest(h.timer.at, end))
+		s.timers.set(&h.timer, Earliest(h.timer.at, end))
 	}
 }
 

@@ -52,6 +52,13 @@ type notes struct {
 	timer      timer
 }
 
+// Note takes notes of the driver, so that the same bound holds for them.
+func (s *step) Note(notes ...Note) {
+	for _, n := range notes {
+		s.note(n)
+	}
+}
+
 // note adds a note to the output, unless there were too many lately.
 func (s *step) note(n Note) {
 	paid := &s.notes.paid[0]

@@ -1,6 +1,7 @@
 package services
 
 import (
+	"bytes"
 	"slices"
 	"time"
 )
@@ -87,9 +88,9 @@ func (o *outbox) writeBucket(i int) (size int) {
 	c := self.bucket(i).shown
 	var records, output, health value
 	if len(c.records) > 0 { // then all three keys are written, so that none can be refused later
-		records, output = valueOf(o.encodeRecords(c.records)), valueOf(encodeOutput(c.output.asMap()))
-		marks := c.marks.asMap()
-		marks[stampID] = stampFor(records.hash, output.hash, self.offerOf("") != nil)
+		records, output = valueOf(o.encodeRecords(c.records)), valueOf(encodeOutput(c.output))
+		marks := slices.Clone(c.marks)
+		marks.set(stampID, stampFor(records.hash, output.hash, self.offerOf("") != nil))
 		health = valueOf(encodeHealth(marks))
 	}
 	write := func(prefix string, v value) {
@@ -114,15 +115,12 @@ func valueOf(text []byte) value { return value{text, hashOf(text)} }
 
 // encodeRecords returns the list of a bucket's services. There is at least one.
 func (o *outbox) encodeRecords(records []*record) []byte {
-	texts := make([][]byte, 0, 2*len(records)+1)
-	before := []byte(stampedStart)
-	for _, r := range records {
-		texts, before = append(texts, before, o.registry.entries[r.Service.ID].text), comma
+	texts := make([][]byte, len(records))
+	for i, r := range records {
+		texts[i] = o.registry.entries[r.Service.ID].text
 	}
-	return slices.Concat(append(texts, []byte("]"))...)
+	return slices.Concat([]byte(stampedStart), bytes.Join(texts, []byte(",")), []byte("]"))
 }
-
-var comma = []byte(",")
 
 // Wrote ends a round. It takes the Writes of an [Output], with their errors.
 func (o *outbox) Wrote(writes []Write) {

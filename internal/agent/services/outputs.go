@@ -17,14 +17,15 @@ const (
 	OutputInterval = 5 * time.Minute
 
 	// outputRate is how many bytes a second a member of a large cluster receives for the outputs of passing checks.
-	// With the probes, that is less than 1 kB/s.
+	// Probes take as much again at most, so the sum is less than 1 kB/s.
 	outputRate = 400
 	// smallCluster is how many members do not count for the shares. So a cluster of this size has no bound, and
 	// one of twice the size has twice the rate.
-	smallCluster = 16
-	// outputOverhead is what a member receives for an output beside the two values: two keys, two signatures,
-	// and the headers and acknowledgements of two broadcasts.
-	outputOverhead = 450
+	smallCluster = 20
+	// outputOverhead is what a member receives for an output beside the two values. Each of the two broadcasts has
+	// 240 bytes of key, headers and two signatures, and 172 of encryption: in a large cluster most datagrams
+	// come from a member that must first claim its session. The rest is acknowledgements and digests.
+	outputOverhead = 1000
 	// outputCredit is for how long a node may save up its share, since its checks are often due together.
 	outputCredit = OutputInterval
 )
@@ -88,9 +89,9 @@ func (o *outputs) cost(k *ownCheck) time.Duration {
 		return 0
 	}
 	c := o.hosts.self.bucket(bucketOf(k.definition.ServiceID)).shown
-	output := c.output.asMap()
-	output[k.definition.ID] = k.output
-	size := outputOverhead + len(encodeOutput(output)) + len(encodeHealth(c.marks.asMap()))
+	output := slices.Clone(c.output)
+	output.set(k.definition.ID, k.output)
+	size := outputOverhead + len(encodeOutput(output)) + len(encodeHealth(c.marks))
 	return time.Duration(size) * time.Duration(sharing) * (time.Second / outputRate)
 }
 

@@ -41,7 +41,7 @@ func (c *chatty) run(d time.Duration, s Status) {
 			c.do(func(m *Machine) error { return m.Report(fmt.Sprint("service:web-", i), s, c.r.now.String()) })
 		}
 		for end := c.r.now.Add(time.Minute); c.r.now.Before(end); {
-			c.r.now = earliest(end, c.Deadline())
+			c.r.now = Earliest(end, c.Deadline())
 			c.do(func(*Machine) error { return nil })
 		}
 		for _, w := range c.sent {
@@ -75,7 +75,7 @@ func TestASmallClusterPublishesOutputsAtTheirInterval(t *testing.T) {
 
 func TestPassingOutputsOfAllMembersKeepToOneRate(t *testing.T) {
 	const hours = 8
-	for members, least := range map[int]int{100: 12, 1000: 1, 10_000: 0} {
+	for members, least := range map[int]int{100: 5, 1000: 0, 10_000: 0} {
 		c := newChatty(t, Config{Unlisted: members - 1})
 		c.run(hours*time.Hour, Passing)
 		if rate := c.bytes * (members - smallCluster) / (hours * 3600); rate < outputRate/2 || rate > outputRate*3/2 {
@@ -93,7 +93,7 @@ func TestTheShareFollowsTheMembers(t *testing.T) {
 		c.r.members, c.r.agents = append(c.r.members, m), append(c.r.agents, c.agent)
 		c.do(func(machine *Machine) error { machine.onMember(c.agent, m.ID); return nil })
 	}
-	c.run(time.Hour, Passing)
+	c.run(2*time.Hour, Passing)
 	c.wantEach(1, 3)
 	clear(c.told)
 	for i := range c.r.members[1:] {

@@ -213,29 +213,27 @@ const healthTarget = 512
 
 // encodeHealth writes the marks of a bucket. If there are many, the oldest of those that
 // pass are left out.
-func encodeHealth(marks map[string]mark) []byte {
-	type named struct {
-		id string
-		mark
-	}
+func encodeHealth(marks byCheck[mark]) []byte {
 	sizeOf := func(id string, m mark) int {
 		var digits [13]byte
 		return len(id) + len(`"":"p",`) + len(strconv.AppendUint(digits[:0], m.since, 36))
 	}
-	kept, passing, size := make(map[string]mark), make([]named, 0, len(marks)), len("{")
-	for id, m := range marks { //purity:ok fills a map, and a list that is sorted below
-		if m.status == Passing && id != stampID {
-			passing = append(passing, named{id, m})
+	kept, passing, size := make(map[string]mark), make(byCheck[mark], 0, len(marks)), len("{")
+	for _, m := range marks {
+		if m.value.status == Passing && m.id != stampID {
+			passing = append(passing, m)
 		} else {
-			kept[id], size = m, size+sizeOf(id, m)
+			kept[m.id], size = m.value, size+sizeOf(m.id, m.value)
 		}
 	}
-	slices.SortFunc(passing, func(a, b named) int { return cmp.Or(cmp.Compare(b.since, a.since), strings.Compare(b.id, a.id)) })
+	slices.SortFunc(passing, func(a, b checkValue[mark]) int {
+		return cmp.Or(cmp.Compare(b.value.since, a.value.since), strings.Compare(b.id, a.id))
+	})
 	for _, p := range passing {
-		if size += sizeOf(p.id, p.mark); size > healthTarget {
+		if size += sizeOf(p.id, p.value); size > healthTarget {
 			break
 		}
-		kept[p.id] = p.mark
+		kept[p.id] = p.value
 	}
 	text, _ := json.Marshal(kept) // cannot fail: only strings
 	return text
@@ -243,12 +241,12 @@ func encodeHealth(marks map[string]mark) []byte {
 
 // encodeOutput encodes the output of checks. It shortens each text until the result fits into
 // valueMax.
-func encodeOutput(output map[string]string) []byte {
+func encodeOutput(output byCheck[string]) []byte {
 	for most := publishedMax; ; most /= 2 {
 		short := make(map[string]string, len(output))
-		for id, text := range output { //purity:ok fills a map
-			if text = cut(strings.ToValidUTF8(text, "\uFFFD"), most); text != "" {
-				short[id] = text
+		for _, one := range output {
+			if text := cut(strings.ToValidUTF8(one.value, "\uFFFD"), most); text != "" {
+				short[one.id] = text
 			}
 		}
 		text, _ := json.Marshal(short) // cannot fail: only strings

@@ -77,7 +77,7 @@ func (r *results) take(k *ownCheck, s Status, output string, found bool) {
 		k.lapsed = r.now
 	}
 	if s == Critical {
-		k.critical, k.failing = earliest(k.critical, r.now), earliest(k.failing, r.now)
+		k.critical, k.failing = Earliest(k.critical, r.now), Earliest(k.failing, r.now)
 	}
 	if k.definition.SuccessBeforePassing > 1 && isSuccess(output) {
 		k.failing = time.Time{} // a service that answers is not deregistered
@@ -100,7 +100,7 @@ func (r *results) tell(k *ownCheck, changed bool) {
 
 // arm sets the timer of a check.
 func (r *results) arm(k *ownCheck) {
-	r.timers.set(&k.timer, earliest(k.expires, k.reapAt(), after(k.lapsed, LastResortMax), r.outputs.dueAt(k)))
+	r.timers.set(&k.timer, Earliest(k.expires, k.reapAt(), after(k.lapsed, LastResortMax), r.outputs.dueAt(k)))
 }
 
 // after returns the time d after t; zero if t is.

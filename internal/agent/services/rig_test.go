@@ -160,7 +160,7 @@ func (r *rig) pass(d time.Duration) {
 			return
 		}
 		for _, a := range r.agents {
-			next = earliest(next, a.Deadline())
+			next = Earliest(next, a.Deadline())
 		}
 		r.now = next
 	}

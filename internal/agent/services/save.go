@@ -167,13 +167,13 @@ func (o *own) restore(r *savedRecord) {
 func (o *own) restoreCheck(s *savedCheck, serviceID string) *ownCheck {
 	k := &ownCheck{
 		definition: s.Definition, kind: s.Definition.Kind(), created: s.Created, soon: true,
-		status: s.Status, changed: s.Changed, critical: s.Critical, output: s.Output, heard: earliest(s.Heard, o.now),
+		status: s.Status, changed: s.Changed, critical: s.Critical, output: s.Output, heard: Earliest(s.Heard, o.now),
 	}
 	d, stale := &k.definition, ""
 	d.ServiceID = serviceID
 	switch age := o.now.Sub(s.Heard).Abs(); { // the clock may have been set back
 	case s.Maintenance:
-		k.kind, k.failing = KindMaintenance, earliest(s.Critical, o.now)
+		k.kind, k.failing = KindMaintenance, Earliest(s.Critical, o.now)
 	case k.kind == KindTTL && age < d.TTL:
 		k.expires = k.heard.Add(d.TTL)
 	case k.kind == KindTTL:

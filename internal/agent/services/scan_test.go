@@ -87,3 +87,11 @@ func FuzzScanner(f *testing.F) {
 		}
 	})
 }
+
+func byCheckOf[V any](m map[string]V) byCheck[V] {
+	all := byCheck[V]{}
+	for id, v := range m {
+		all.set(id, v)
+	}
+	return all
+}

@@ -50,8 +50,8 @@ func sortedKeys[V any](m map[string]V) []string {
 	return keys
 }
 
-// earliest returns the earliest of the times that are not zero.
-func earliest(times ...time.Time) (first time.Time) {
+// Earliest returns the earliest of the times that are not zero.
+func Earliest(times ...time.Time) (first time.Time) {
 	for _, t := range times {
 		if !t.IsZero() && (first.IsZero() || t.Before(first)) {
 			first = t

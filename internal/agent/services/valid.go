@@ -1,6 +1,7 @@
 package services
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"net"
@@ -78,12 +79,8 @@ func (m mistakes) Unwrap() []error { return m }
 // [ErrInvalid] or [ErrCommand], and a [CheckError] for each check with a mistake.
 func (r *Registration) Fill() error {
 	s := &r.Service
-	if s.ID == "" {
-		s.ID = s.Name
-	}
-	if s.Weights == (Weights{}) {
-		s.Weights = Weights{1, 1}
-	}
+	s.ID = cmp.Or(s.ID, s.Name)
+	s.Weights = cmp.Or(s.Weights, Weights{1, 1})
 	var errs mistakes
 	if err := s.validate(); err != nil {
 		errs = append(errs, err)
@@ -181,9 +178,7 @@ func (s *Service) fillPorts() error {
 		names[p.Name] = true
 		if p.Default {
 			defaults++
-			if s.Port == 0 {
-				s.Port = p.Port
-			}
+			s.Port = cmp.Or(s.Port, p.Port)
 		}
 	}
 	if len(s.Ports) > 0 && defaults != 1 {
@@ -194,8 +189,13 @@ func (s *Service) fillPorts() error {
 
 // Askable reports whether the name of a service is a valid DNS label, so that it can be looked up.
 func Askable(name string) bool {
-	return len(name) <= 63 && !strings.ContainsFunc(name, func(r rune) bool {
-		return r != '-' && r != '_' && (r < '0' || r > '9') && (r < 'a' || r > 'z') && (r < 'A' || r > 'Z')
+	return len(name) <= 63 && !strings.Contains(name, ".") && IsPlainName(name)
+}
+
+// IsPlainName reports whether a text has only the characters of host names.
+func IsPlainName(text string) bool {
+	return !strings.ContainsFunc(text, func(r rune) bool {
+		return r != '.' && r != '-' && r != '_' && (r < '0' || r > '9') && (r < 'a' || r > 'z') && (r < 'A' || r > 'Z')
 	})
 }
 
@@ -264,14 +264,8 @@ func cut(s string, most int) string {
 func (d *Definition) Fill() error { return d.fill("", "") }
 
 func (d *Definition) fill(id, name string) error {
-	if d.Name == "" {
-		d.Name = name
-	}
-	if d.ID == "" {
-		if d.ID = id; id == "" {
-			d.ID = d.Name
-		}
-	}
+	d.Name = cmp.Or(d.Name, name)
+	d.ID = cmp.Or(d.ID, id, d.Name)
 	if d.Name == "" {
 		return invalid("a check needs a Name")
 	}
@@ -287,9 +281,7 @@ func (d *Definition) fill(id, name string) error {
 	if (len(d.Args) > 0 || d.Problem != "") && d.Source == "" {
 		return fmt.Errorf("%s: %w", what, ErrCommand)
 	}
-	if d.Status == "" {
-		d.Status = Critical
-	}
+	d.Status = cmp.Or(d.Status, Critical)
 	if !d.Status.Valid() {
 		return invalid("%s: Status %q is not passing, warning or critical", what, d.Status)
 	}
@@ -318,9 +310,7 @@ func (d *Definition) fillKind(what string) error {
 	if err := d.validateTarget(what); err != nil {
 		return err
 	}
-	if d.FailuresBeforeWarning == 0 {
-		d.FailuresBeforeWarning = d.FailuresBeforeCritical
-	}
+	d.FailuresBeforeWarning = cmp.Or(d.FailuresBeforeWarning, d.FailuresBeforeCritical)
 	if d.TTL != 0 {
 		d.TTL = max(d.TTL, TTLMin)
 	}
@@ -371,7 +361,5 @@ func IsAddress(text string) bool {
 	}
 	name := strings.TrimSuffix(text, ".")
 	top := name[strings.LastIndexByte(name, '.')+1:]
-	return strings.Trim(top, "0123456789") != "" && !strings.ContainsFunc(name, func(r rune) bool {
-		return r != '.' && r != '-' && r != '_' && (r < '0' || r > '9') && (r < 'a' || r > 'z') && (r < 'A' || r > 'Z')
-	})
+	return strings.Trim(top, "0123456789") != "" && IsPlainName(name)
 }
