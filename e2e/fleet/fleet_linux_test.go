@@ -9,6 +9,7 @@ import (
 	"errors"
 	"flag"
 	"fmt"
+	"maps"
 	"net"
 	"net/http"
 	"net/url"
@@ -33,7 +34,7 @@ import (
 var (
 	program  = flag.String("program", "", "measure this build of hearsay, without the steps of its loop")
 	rest     = flag.Duration("rest", time.Minute, "for how long bytes and CPU time at rest are counted")
-	profiles = flag.String("profiles", "", "write CPU profiles of the joins, and one of the heap at rest, into this directory")
+	profiles = flag.String("profiles", "", "write CPU profiles of the joins and the reads, and one of the heap at rest, into this directory")
 	hold     = flag.Duration("hold", 0, "keep all running for so long at the end, to take profiles")
 )
 
@@ -47,7 +48,7 @@ const (
 type pace struct{ settle, rest, betweenChanges time.Duration }
 
 func BenchmarkFleet(b *testing.B) {
-	for _, s := range []size{{100, 2_000}, {1_000, 20_000}, {10_000, 172_000}} {
+	for _, s := range []size{{100, 2_000}, {1_000, 20_000}, {3_000, 60_000}, {10_000, 172_000}} {
 		b.Run(strconv.Itoa(s.hosts), func(b *testing.B) {
 			measure(b, s, pace{settle: 10 * time.Second, rest: *rest, betweenChanges: 200 * time.Millisecond}, b.ReportMetric)
 			b.ReportMetric(0, "ns/op")
@@ -168,9 +169,18 @@ func (r *run) reportSteps(phase string) {
 
 // rest reports what the agent costs while nothing changes but the outputs of checks.
 func (r *run) rest(d time.Duration) {
-	received, worked := r.fleet.sent.Load(), r.worked()
+	r.fleet.locked(func() { clear(r.fleet.sent) })
+	worked := r.worked()
 	<-time.After(d)
-	r.report(float64(r.fleet.sent.Load()-received)/d.Seconds(), "B/s-received")
+	r.fleet.locked(func() {
+		sum, kinds := 0, ""
+		for _, kind := range slices.Sorted(maps.Keys(r.fleet.sent)) {
+			sum += r.fleet.sent[kind]
+			kinds += fmt.Sprintf(" %s %.0f", kind, float64(r.fleet.sent[kind])/d.Seconds())
+		}
+		r.report(float64(sum)/d.Seconds(), "B/s-received")
+		r.tb.Log("B/s received:" + kinds)
+	})
 	r.report(millis(r.worked()-worked)/d.Seconds(), "ms/s-CPU")
 	r.report(r.memory("VmRSS"), "MB-resident")
 	r.report(r.memory("VmHWM"), "MB-peak")
@@ -181,10 +191,7 @@ func (r *run) change(round int, pause time.Duration, suffix string) {
 	var dns, blocking []time.Duration
 	for i, h := range r.fleet.live[:changes] {
 		service := serviceOf(i+1, round)
-		r.until("DNS has the instance of "+h.name, time.Millisecond, func() bool {
-			r.skipIfLost(h)
-			return r.resolves(h.name + "." + service)
-		})
+		r.until("DNS has the instance of "+h.name, time.Millisecond, func() bool { return r.resolves(h.name + "." + service) })
 		answered := r.watch(service, h.name)
 		<-time.After(pause)
 		var began time.Time
@@ -201,19 +208,6 @@ func (r *run) change(round int, pause time.Duration, suffix string) {
 	}
 	r.reportTimes(dns, "DNS"+suffix)
 	r.reportTimes(blocking, "blocking"+suffix)
-}
-
-// skipIfLost ends the run if the agent cannot reach a host. A stand-in does not refute a suspicion, so a probe
-// that is late on a busy machine is enough for that.
-func (r *run) skipIfLost(h *host) {
-	_, _, body := r.get("/v1/health/node/" + h.name)
-	var checks []struct{ CheckID, Status string }
-	check(json.Unmarshal(body, &checks))
-	for _, k := range checks {
-		if k.CheckID == "serfHealth" && k.Status != "passing" {
-			r.tb.Skipf("the machine is too busy: the agent has lost %s", h.name)
-		}
-	}
 }
 
 func (r *run) reportTimes(all []time.Duration, name string) {
@@ -261,6 +255,7 @@ func (r *run) whileReading(do func()) {
 	var client sync.WaitGroup
 	defer client.Wait()
 	defer done.Store(true)
+	client.Go(func() { r.profile("reads", "profile?seconds=10") })
 	client.Go(func() {
 		for i := 0; !done.Load(); i++ {
 			r.get(lists[i%len(lists)])

@@ -8,7 +8,6 @@ import (
 	"net/netip"
 	"strconv"
 	"sync"
-	"sync/atomic"
 	"syscall"
 	"time"
 
@@ -27,7 +26,21 @@ type network struct {
 	ctx     context.Context
 	cancel  context.CancelFunc
 	running sync.WaitGroup
-	sent    atomic.Int64 // bytes of encrypted datagrams and of frames, as the agent's metrics count them
+	sent    traffic // guarded by the lock of the fleet
+}
+
+// traffic counts the bytes of encrypted datagrams and of frames, as the agent's metrics do, by the kind of message.
+type traffic map[string]int
+
+// add counts a payload that takes size bytes with its encryption or header.
+func (t traffic) add(payload []byte, size int) {
+	t["envelope"] += size - len(payload)
+	for len(payload) > 0 {
+		kind, _, rest, err := wire.Next(payload)
+		check(err)
+		t[kind.String()] += len(payload) - len(rest)
+		payload = rest
+	}
 }
 
 // streams is the stream between a host and the agent.
@@ -43,7 +56,7 @@ func listen() *network {
 	loopback := net.ListenConfig{Control: func(_, _ string, c syscall.RawConn) error {
 		return c.Control(func(fd uintptr) { check(syscall.BindToDevice(int(fd), "lo")) })
 	}}
-	n := new(network)
+	n := &network{sent: make(traffic)}
 	n.ctx, n.cancel = context.WithCancel(context.Background())
 	for {
 		n.tcp = must(loopback.Listen(n.ctx, "tcp4", ":0"))
@@ -74,6 +87,7 @@ func (f *fleet) serve() {
 		for second := time.Tick(time.Second); ; {
 			select {
 			case <-second:
+				f.locked(f.refute)
 				f.locked(f.probe)
 			case <-f.ctx.Done():
 				return
@@ -110,7 +124,7 @@ func (f *fleet) open(h *host, from netip.AddrPort, sealed []byte) {
 func (f *fleet) send(h *host, lane core.Lane, payload []byte) {
 	if lane == core.Datagram {
 		sealed := must(h.box.Seal(nil, f.now(), f.agent.ID, payload))
-		f.sent.Add(int64(len(sealed)))
+		f.sent.add(payload, len(sealed))
 		_, _ = f.udp.WriteTo(sealed, &ipv4.ControlMessage{Src: h.Addr.Addr().AsSlice()}, net.UDPAddrFromAddrPort(f.agent.Addr))
 		return
 	}
@@ -125,7 +139,7 @@ func (f *fleet) send(h *host, lane core.Lane, payload []byte) {
 			return proof.Client(f.ctx, raw, agent.ID)
 		})
 	}
-	f.sent.Add(int64(wire.FrameHeaderSize + len(payload)))
+	f.sent.add(payload, wire.FrameHeaderSize+len(payload))
 	select {
 	case h.frames <- append(wire.AppendFrameHeader(nil, len(payload)), payload...):
 	default:

@@ -325,6 +325,17 @@ func without(payload []byte, drop wire.Type) (kept []byte, had bool) {
 	return kept, had
 }
 
+// refute lets the hosts deny what the seed has heard against them. A probe that is late on a busy machine is enough
+// for a suspicion. The agent gets the denial from the seed.
+func (f *fleet) refute() {
+	for _, h := range f.live {
+		if v, _ := f.seed.core.Lookup(h.ID); v.Claim.State != member.Alive {
+			f.introduce(h.ID, f.seed, h, nil)
+			f.introduce(h.ID, h, f.seed, nil)
+		}
+	}
+}
+
 // probe lets a random host ping the agent.
 func (f *fleet) probe() {
 	if f.agent.ID.IsZero() {
