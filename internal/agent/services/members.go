@@ -133,15 +133,13 @@ func (s *members) namesakes(c Cluster, without member.NodeID, name string) (all 
 	return all
 }
 
-// succeeds reports whether a live member is the successor of another with the same name, as after a host was
+// succeeds reports whether a member is the successor of a live one with the same name, as after a host was
 // rebuilt. The cluster takes seconds to declare the old process dead. Until then the signs are that it is
-// suspected, or that the new one has come to its address.
+// suspected, or that the new one has its address.
 func succeeds(m, old *view.Member) bool {
-	if m.State != member.Alive || old.Self {
-		return false
-	}
-	came := m.NameConflict && !old.NameConflict && m.Epoch >= old.Epoch
-	return old.State == member.Suspect || (came && m.Addr == old.Addr)
+	newer := m.NameConflict && !old.NameConflict && m.Epoch >= old.Epoch
+	ended := old.State == member.Suspect || m.Addr == old.Addr
+	return newer && ended && m.State == member.Alive && !old.Self
 }
 
 func (s *members) read(c Cluster, id member.NodeID) *host {
