@@ -40,15 +40,11 @@ func (m *Answer) Decode(body []byte) error {
 	m.Lane = r.lane("answer lane")
 	m.Number = Number(r.u32("answer number"))
 	m.Epoch = member.Epoch(r.uvarint("answer epoch"))
-	if m.Seq = r.uvarint("answer seq"); r.err == nil && (m.Seq == 0 || m.Seq > SeqMax) {
-		r.fail("answer seq")
-	}
-	if m.Index = r.uvarint("answer index"); r.err != nil {
-		return r.err
-	}
+	m.Seq = r.seq("answer seq")
+	m.Index = r.uvarint("answer index")
 	m.Payload = nil
 	if m.Index > 0 {
-		m.Payload, r.off = body[r.off:len(body):len(body)], len(body)
+		m.Payload = r.take(len(body)-r.off, "answer payload")
 	}
 	return r.done()
 }

@@ -59,6 +59,20 @@ func (r *reader) u8(what string) uint8 {
 	return 0
 }
 
+// below reads a byte that must be less than end.
+func (r *reader) below(end int, what string) uint8 {
+	v := r.u8(what)
+	if int(v) >= end {
+		r.off--
+		r.fail(what)
+		return 0
+	}
+	return v
+}
+
+// flag reads a byte that must be 0 or 1.
+func (r *reader) flag(what string) bool { return r.below(2, what) == 1 }
+
 func (r *reader) u16(what string) uint16 {
 	if b := r.take(2, what); b != nil {
 		return binary.BigEndian.Uint16(b)
@@ -105,6 +119,15 @@ func (r *reader) length(limit int, what string) int {
 	return int(v)
 }
 
+// seq reads the number of a [Dot].
+func (r *reader) seq(what string) uint64 {
+	v := r.uvarint(what)
+	if v == 0 || v > SeqMax {
+		r.fail(what)
+	}
+	return v
+}
+
 func (r *reader) id(what string) (id member.NodeID) {
 	copy(id[:], r.take(member.NodeIDSize, what))
 	return id
@@ -144,6 +167,21 @@ func (r *reader) addr(what string) netip.AddrPort {
 		return netip.AddrPort{}
 	}
 	return netip.AddrPortFrom(ip, port)
+}
+
+// more reports whether bytes are left, and nothing has failed.
+func (r *reader) more() bool { return r.err == nil && r.off < len(r.b) }
+
+// rest returns the bytes that are left, without reading them.
+func (r *reader) rest() []byte { return r.b[r.off:len(r.b):len(r.b)] }
+
+// cut takes the entry that was read off the list that r reads, and reports whether it is valid.
+func (r *reader) cut(list *[]byte) bool {
+	*list = (*list)[r.off:]
+	if r.err != nil { // Decode has not checked these bytes: stop, or the caller would loop
+		*list = nil
+	}
+	return r.err == nil
 }
 
 // done returns the first failure, or one if bytes are left over.

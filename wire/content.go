@@ -69,10 +69,7 @@ func (r *reader) content(c *Content) {
 			r.fail("content filter")
 		}
 	}
-	if r.err == nil {
-		c.Payload = r.b[r.off:len(r.b):len(r.b)]
-		r.off = len(r.b)
-	}
+	c.Payload = r.take(len(r.b)-r.off, "content payload")
 }
 
 // Filtered reports whether the content is a message with a filter.
@@ -106,6 +103,27 @@ func (c *Content) describe() string {
 		s += " want-ack"
 	}
 	return s
+}
+
+// chunk reads the number of a chunk, the size of its content, and its bytes.
+func (r *reader) chunk(what, whatSize string) (chunk, size int, body []byte) {
+	chunk, size = r.length(Chunks(ContentMax), what), r.length(ContentMax, whatSize)
+	if chunk >= Chunks(size) {
+		r.fail(what)
+	}
+	return chunk, size, r.take(min(ChunkSize, size-chunk*ChunkSize), what)
+}
+
+// describeBody describes a chunk or a whole content.
+func describeBody(chunked bool, chunk, size int, body []byte) string {
+	if chunked {
+		return fmt.Sprintf(" chunk=%d/%d", chunk, Chunks(size))
+	}
+	var c Content
+	if c.Decode(body) != nil { // never for a message that Decode has accepted
+		return ""
+	}
+	return " " + c.describe()
 }
 
 // Filter selects the members that a broadcast is for; an empty part matches all. One of Names,
@@ -173,22 +191,13 @@ func (c *Content) Filter() (f Filter) {
 // filter reads a filter into f. If f is nil, it only checks the encoding.
 func (r *reader) filter(f *Filter) {
 	const what = "content filter"
-	count := func() int {
-		n := int(r.u8(what))
-		if r.err == nil && n > FilterMax {
-			r.off--
-			r.fail(what)
-			return 0
-		}
-		return n
-	}
-	for range count() {
+	for range r.below(FilterMax+1, what) {
 		name := r.text(what, 0, FilterTextMax)
 		if f != nil {
 			f.Names = append(f.Names, string(name))
 		}
 	}
-	for range count() {
+	for range r.below(FilterMax+1, what) {
 		key, value := r.text(what, 0, FilterTextMax), r.text(what, 0, FilterTextMax)
 		if f != nil {
 			f.Tags = append(f.Tags, Tag{string(key), string(value)})

@@ -127,9 +127,7 @@ func (m *Unsure) Decode(body []byte) error {
 		m.Generation, m.Version = Generation(r.uvarint("unsure generation")), Version(r.uvarint("unsure version"))
 	case 1:
 		m.Facts, m.Ref = true, Ref(r.u64("unsure ref"))
-		if m.Seq = r.uvarint("unsure seq"); m.Seq == 0 || m.Seq > SeqMax {
-			r.fail("unsure seq")
-		}
+		m.Seq = r.seq("unsure seq")
 	default:
 		r.fail("unsure kind")
 	}

@@ -84,29 +84,17 @@ func (m *Direct) Decode(body []byte) error {
 		m.Floor = m.Seq - behind
 	}
 	if m.Chunked {
-		return m.decodeChunk(&r)
+		m.Chunk, m.Size, m.Body = r.chunk("direct chunk", "direct size")
+		return r.done()
 	}
-	start := r.off
+	m.Body = r.rest()
 	var c Content
-	if r.content(&c); r.err == nil && (c.Query || c.Ordered) {
-		r.off = start
+	r.content(&c)
+	if c.Query || c.Ordered {
+		r.off -= len(m.Body)
 		r.fail("direct content")
 	}
-	if r.err != nil {
-		return r.err
-	}
-	m.Body = body[start:len(body):len(body)]
-	return nil
-}
-
-func (m *Direct) decodeChunk(r *reader) error {
-	m.Chunk = r.length(Chunks(ContentMax), "direct chunk")
-	m.Size = r.length(ContentMax, "direct size")
-	if r.err == nil && m.Chunk >= Chunks(m.Size) {
-		r.fail("direct chunk")
-	}
-	m.Body = r.take(min(ChunkSize, max(m.Size-m.Chunk*ChunkSize, 0)), "direct chunk")
-	return r.done()
+	return r.err
 }
 
 // Describe implements [Message].
@@ -117,12 +105,5 @@ func (m *Direct) Describe() string {
 	} else {
 		s += fmt.Sprintf(" number=%d floor=%d", m.Number, m.Floor)
 	}
-	if m.Chunked {
-		return s + fmt.Sprintf(" chunk=%d/%d", m.Chunk, Chunks(m.Size))
-	}
-	var c Content
-	if c.Decode(m.Body) == nil { // always true for a message that Decode has accepted
-		s += " " + c.describe()
-	}
-	return s
+	return s + describeBody(m.Chunked, m.Chunk, m.Size, m.Body)
 }

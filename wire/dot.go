@@ -28,7 +28,5 @@ func (d *Dot) append(b []byte) []byte {
 func (r *reader) dot(d *Dot, what string) {
 	d.Origin = r.id(what)
 	d.Epoch = member.Epoch(r.uvarint(what))
-	if d.Seq = r.uvarint(what); r.err == nil && (d.Seq == 0 || d.Seq > SeqMax) {
-		r.fail(what)
-	}
+	d.Seq = r.seq(what)
 }

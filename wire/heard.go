@@ -36,7 +36,7 @@ func (r *reader) run(after uint64, what string) Run {
 func (r *reader) runs(count int, after uint64, adjoins bool, what string) Runs {
 	all := Runs{after: after}
 	start := r.off
-	for n := 0; n < count && r.err == nil && r.off < len(r.b); n++ {
+	for n := 0; n < count && r.more(); n++ {
 		run := r.run(after, what)
 		if r.err == nil && run.After == after && (n > 0 || !adjoins) {
 			r.fail(what)
@@ -56,11 +56,8 @@ func (l *Runs) Next(run *Run) bool {
 	}
 	r := reader{b: l.encoded}
 	*run = r.run(l.after, "run")
-	l.encoded, l.after = l.encoded[r.off:], run.To
-	if r.err != nil {
-		l.encoded = nil
-	}
-	return r.err == nil
+	l.after = run.To
+	return r.cut(&l.encoded)
 }
 
 // NewRuns returns the list that [AppendRun] has encoded. after is the number that was given for
@@ -174,13 +171,9 @@ func (m *Heard) Decode(body []byte) error {
 		r.fail("heard flags")
 	}
 	m.Baseline, m.Ask = flags&heardBaseline != 0, flags&heardAsk != 0
-	start := r.off
-	var e HeardEntry
-	for r.err == nil && r.off < len(r.b) {
+	m.entries = r.rest()
+	for e := (HeardEntry{}); r.more(); {
 		r.heardEntry(&e)
-	}
-	if r.err == nil {
-		m.entries = body[start:]
 	}
 	return r.err
 }
@@ -192,11 +185,7 @@ func (m *Heard) Next(e *HeardEntry) bool {
 	}
 	r := reader{b: m.entries}
 	r.heardEntry(e)
-	m.entries = m.entries[r.off:]
-	if r.err != nil {
-		m.entries = nil
-	}
-	return r.err == nil
+	return r.cut(&m.entries)
 }
 
 // Describe implements [Message].
@@ -290,9 +279,7 @@ func (m *Pull) Decode(body []byte) error {
 	m.Chunks = r.flag("pull chunks")
 	m.Seq = 0
 	if m.Chunks {
-		if m.Seq = r.uvarint("pull seq"); r.err == nil && (m.Seq == 0 || m.Seq > SeqMax) {
-			r.fail("pull seq")
-		}
+		m.Seq = r.seq("pull seq")
 	}
 	m.Runs = r.runs(RunsMax, 0, true, "pull runs")
 	if r.err == nil && len(m.Runs.encoded) == 0 {

@@ -1,6 +1,9 @@
 package wire
 
-import "encoding/binary"
+import (
+	"encoding/binary"
+	"math/bits"
+)
 
 // Type says what a message is. The numbers are sent over the network, and are never used again
 // for something else.
@@ -114,12 +117,7 @@ type Message interface {
 //
 // The message escapes to the heap, so code that runs for every packet keeps its messages in a
 // struct and reuses them.
-func Append(b []byte, m Message) []byte {
-	b = append(b, byte(m.Type()), 0)
-	start := len(b)
-	b = m.AppendBody(b)
-	return sealLength(b, start, 0)
-}
+func Append(b []byte, m Message) []byte { return AppendHead(b, m, 0) }
 
 // AppendHead appends a message whose AppendBody leaves out the last n bytes of the body. The
 // length in the envelope includes them. The caller sends them after the result.
@@ -153,13 +151,7 @@ func Size(bodyLen int) int { return 1 + sizeWithLength(bodyLen) }
 func sizeWithLength(n int) int { return uvarintSize(uint64(n)) + n }
 
 // uvarintSize returns the size of a varint.
-func uvarintSize(v uint64) int {
-	n := 1
-	for ; v >= 0x80; v >>= 7 {
-		n++
-	}
-	return n
-}
+func uvarintSize(v uint64) int { return (bits.Len64(v|1) + 6) / 7 }
 
 // Next takes the first message off a payload, which must not be empty. It returns the type, the
 // body, which is a part of the payload, and the rest. The error is a [*DecodeError].

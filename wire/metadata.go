@@ -236,9 +236,7 @@ func (m *Delta) AppendBody(b []byte) []byte {
 
 // Decode reads a body and checks every entry of it, their order and range
 // included; the error is a [*DecodeError]. [Delta.Next] walks them.
-func (m *Delta) Decode(body []byte) error {
-	return m.read(&reader{b: body})
-}
+func (m *Delta) Decode(body []byte) error { return m.read(&reader{b: body}) }
 
 func (m *Delta) read(r *reader) error {
 	m.Owner = r.id("delta owner")
@@ -249,9 +247,9 @@ func (m *Delta) read(r *reader) error {
 	if r.err == nil && (m.To < m.From || m.Latest < m.To) {
 		r.fail("delta range")
 	}
-	start := r.off
+	m.entries = r.rest()
 	previous := m.From
-	for r.err == nil && r.off < len(r.b) {
+	for r.more() {
 		var e Entry
 		r.entry(&e)
 		if r.err == nil && (e.Version <= previous || e.Version > m.To) {
@@ -259,11 +257,7 @@ func (m *Delta) read(r *reader) error {
 		}
 		previous = e.Version
 	}
-	if r.err != nil {
-		return r.err
-	}
-	m.entries = r.b[start:]
-	return nil
+	return r.err
 }
 
 // Next takes the first entry off the delta; false when none is left.
@@ -273,11 +267,7 @@ func (m *Delta) Next(e *Entry) bool {
 	}
 	r := reader{b: m.entries}
 	r.entry(e)
-	m.entries = m.entries[r.off:]
-	if r.err != nil { // Decode has not checked these bytes: stop, or the caller would loop
-		m.entries = nil
-	}
-	return r.err == nil
+	return r.cut(&m.entries)
 }
 
 // Describe implements [Message].

@@ -53,17 +53,9 @@ func (m *Opinion) AppendBody(b []byte) []byte {
 func (m *Opinion) Decode(body []byte) error {
 	r := reader{b: body}
 	m.Subject, m.By = r.id("opinion subject"), r.id("opinion by")
-	if m.Outcome = Outcome(r.u8("opinion outcome")); m.Outcome >= outcomeEnd {
-		r.off--
-		r.fail("opinion outcome")
-	}
+	m.Outcome = Outcome(r.below(int(outcomeEnd), "opinion outcome"))
 	m.Ask = r.flag("opinion ask")
-	length := int(r.u8("opinion context"))
-	if length > OpinionContextMax {
-		r.off--
-		r.fail("opinion context")
-	}
-	m.Context = r.take(length, "opinion context")
+	m.Context = r.text("opinion context", 0, OpinionContextMax)
 	return r.done()
 }
 

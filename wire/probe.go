@@ -144,13 +144,3 @@ func flag(on bool) byte {
 	}
 	return 0
 }
-
-// flag reads a byte that must be 0 or 1.
-func (r *reader) flag(what string) bool {
-	v := r.u8(what)
-	if v > 1 {
-		r.off--
-		r.fail(what)
-	}
-	return v == 1
-}

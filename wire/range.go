@@ -76,13 +76,12 @@ func (m *Range) Decode(body []byte) error {
 	if m.Runs, m.count = r.countedRuns(0, true, "range runs"); r.err == nil && m.count == 0 {
 		r.fail("range runs")
 	}
-	start := r.off
-	for it := (Item{}); r.err == nil && r.off < len(r.b); {
-		r.item(&it, m.Origin, m.Epoch)
-	}
 	m.items = nil
-	if r.err == nil && start < len(body) {
-		m.items = body[start:]
+	if r.more() {
+		m.items = r.rest()
+	}
+	for it := (Item{}); r.more(); {
+		r.item(&it, m.Origin, m.Epoch)
 	}
 	return r.err
 }
@@ -94,11 +93,7 @@ func (m *Range) Next(it *Item) bool {
 	}
 	r := reader{b: m.items}
 	r.item(it, m.Origin, m.Epoch)
-	m.items = m.items[r.off:]
-	if r.err != nil {
-		m.items = nil
-	}
-	return r.err == nil
+	return r.cut(&m.items)
 }
 
 // Describe implements [Message].

@@ -54,14 +54,7 @@ func (l Lane) String() string {
 	return laneNames[l]
 }
 
-func (r *reader) lane(what string) Lane {
-	l := Lane(r.u8(what))
-	if r.err == nil && l >= LaneEnd {
-		r.off--
-		r.fail(what)
-	}
-	return l
-}
+func (r *reader) lane(what string) Lane { return Lane(r.below(int(LaneEnd), what)) }
 
 // RelayAck acknowledges numbered messages of one lane of a link.
 type RelayAck struct {
@@ -101,15 +94,13 @@ func (m *RelayAck) AppendBody(b []byte) []byte { return append(append(b, byte(m.
 func (m *RelayAck) Decode(body []byte) error {
 	r := reader{b: body}
 	m.Lane = r.lane("relay-ack lane")
-	start := r.off
+	m.runs = r.rest()
 	var run AckRun
-	for n := 0; r.err == nil && r.off < len(r.b); n++ {
-		if r.ackRun(&run); n == RunsMax {
+	for n := 0; r.more(); n++ {
+		r.ackRun(&run)
+		if n == RunsMax {
 			r.fail("relay-ack runs")
 		}
-	}
-	if r.err == nil {
-		m.runs = body[start:]
 	}
 	return r.err
 }
@@ -121,11 +112,7 @@ func (m *RelayAck) Next(run *AckRun) bool {
 	}
 	r := reader{b: m.runs}
 	r.ackRun(run)
-	m.runs = m.runs[r.off:]
-	if r.err != nil { // Decode has not checked these bytes: stop, or the caller would loop
-		m.runs = nil
-	}
-	return r.err == nil
+	return r.cut(&m.runs)
 }
 
 var ackKindNames = [...]string{AckTaken: "", AckCounted: " counted", AckDuplicate: " duplicate", AckRefused: " refused"}
@@ -208,15 +195,13 @@ func (m *Report) AppendBody(b []byte) []byte {
 func (m *Report) Decode(body []byte) error {
 	r := reader{b: body}
 	m.Number = Number(r.u32("report number"))
-	start := r.off
+	m.runs = r.rest()
 	var run ReportRun
-	for n := 0; r.err == nil && r.off < len(r.b); n++ {
-		if r.reportRun(&run); n == RunsMax {
+	for n := 0; r.more(); n++ {
+		r.reportRun(&run)
+		if n == RunsMax {
 			r.fail("report runs")
 		}
-	}
-	if r.err == nil {
-		m.runs = body[start:]
 	}
 	return r.err
 }
@@ -228,11 +213,7 @@ func (m *Report) Next(run *ReportRun) bool {
 	}
 	r := reader{b: m.runs}
 	r.reportRun(run)
-	m.runs = m.runs[r.off:]
-	if r.err != nil {
-		m.runs = nil
-	}
-	return r.err == nil
+	return r.cut(&m.runs)
 }
 
 // Describe implements [Message].

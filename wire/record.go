@@ -71,9 +71,6 @@ func (m *Record) Decode(body []byte) error {
 	m.Addrs = m.Addrs[:0]
 	for range n {
 		m.Addrs = append(m.Addrs, r.addr("record address"))
-		if r.err != nil {
-			break
-		}
 	}
 	if n == 0 {
 		r.fail("record addresses")
@@ -194,14 +191,11 @@ func (r SignedRecord) Anchor() (anchor [AnchorSize]byte) {
 
 // Describe implements [Message].
 func (m *Record) Describe() string {
-	var addrs strings.Builder
-	for i, a := range m.Addrs {
-		if i > 0 {
-			addrs.WriteByte(',')
-		}
-		addrs.WriteString(a.String())
+	var addrs []string
+	for _, a := range m.Addrs {
+		addrs = append(addrs, a.String())
 	}
-	return fmt.Sprintf("record %s %s name=%s addr=%s", m.ID.Short(), m.Claim, m.Name, addrs.String())
+	return fmt.Sprintf("record %s %s name=%s addr=%s", m.ID.Short(), m.Claim, m.Name, strings.Join(addrs, ","))
 }
 
 // Accuse is a claim of one member about another. State Suspect and Dead mean what they say.

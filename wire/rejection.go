@@ -21,7 +21,6 @@ func (m *Rejection) Decode(body []byte) error {
 	r := reader{b: body}
 	if len(body) > ReasonMax {
 		r.fail("rejection reason")
-		return r.err
 	}
 	m.Reason = r.take(len(body), "rejection reason")
 	return r.done()

@@ -119,22 +119,12 @@ func (m *Relay) Decode(body []byte) error {
 			r.fail("relay zone")
 		}
 	}
-	if !m.Chunked {
-		start := r.off
-		var c Content
-		r.content(&c)
-		if r.err != nil {
-			return r.err
-		}
-		m.Body = body[start:len(body):len(body)]
-		return nil
+	if m.Chunked {
+		m.Chunk, m.Size, m.Body = r.chunk("relay chunk", "relay size")
+	} else {
+		m.Body = r.rest()
+		r.content(new(Content))
 	}
-	m.Chunk = r.length(Chunks(ContentMax), "relay chunk")
-	m.Size = r.length(ContentMax, "relay size")
-	if r.err == nil && m.Chunk >= Chunks(m.Size) {
-		r.fail("relay chunk")
-	}
-	m.Body = r.take(min(ChunkSize, max(m.Size-m.Chunk*ChunkSize, 0)), "relay chunk")
 	return r.done()
 }
 
@@ -156,12 +146,5 @@ func (m *Relay) Describe() string {
 	if m.Notice {
 		s += " notice"
 	}
-	if m.Chunked {
-		return s + fmt.Sprintf(" chunk=%d/%d", m.Chunk, Chunks(m.Size))
-	}
-	var c Content
-	if c.Decode(m.Body) == nil { // always true for a message that Decode has accepted
-		s += " " + c.describe()
-	}
-	return s
+	return s + describeBody(m.Chunked, m.Chunk, m.Size, m.Body)
 }

@@ -1,6 +1,10 @@
 package wire
 
-import "github.com/hearsay-gossip/hearsay/member"
+import (
+	"encoding/binary"
+
+	"github.com/hearsay-gossip/hearsay/member"
+)
 
 // HashClaim returns what one member's claim adds to the [Root], by exclusive or. Suspect counts
 // as alive. A suspicion ends soon, by a refutation or a death, and should not start an
@@ -34,12 +38,7 @@ func Bucket(id member.NodeID, buckets int) int {
 }
 
 func hashID(id member.NodeID) uint64 {
-	var hi, lo uint64
-	for i := range 8 {
-		hi = hi<<8 | uint64(id[i])
-		lo = lo<<8 | uint64(id[8+i])
-	}
-	return mix(mix(hi) ^ lo)
+	return mix(mix(binary.BigEndian.Uint64(id[:8])) ^ binary.BigEndian.Uint64(id[8:]))
 }
 
 // mix is a bijection on 64 bits in which every input bit reaches every output

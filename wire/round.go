@@ -65,12 +65,9 @@ func (m *Round) Decode(body []byte) error {
 	r := reader{b: body}
 	m.Set, m.Number, m.Wall = r.u64("round set"), r.uvarint("round number"), r.uvarint("round wall")
 	m.Members = r.take(r.length(RoundMembersMax/8, "round members"), "round members")
-	start := r.off
-	for e := (RoundEntry{}); r.err == nil && r.off < len(r.b); {
+	m.entries = r.rest()
+	for e := (RoundEntry{}); r.more(); {
 		r.roundEntry(&e)
-	}
-	if r.err == nil {
-		m.entries = body[start:]
 	}
 	return r.err
 }
@@ -82,11 +79,7 @@ func (m *Round) Next(e *RoundEntry) bool {
 	}
 	r := reader{b: m.entries}
 	r.roundEntry(e)
-	m.entries = m.entries[r.off:]
-	if r.err != nil {
-		m.entries = nil
-	}
-	return r.err == nil
+	return r.cut(&m.entries)
 }
 
 // Describe implements [Message].

@@ -114,16 +114,10 @@ func (m *Dots) AppendBody(b []byte) []byte { return append(append(b, byte(m.Fate
 // the error is a [*DecodeError]. [Dots.Next] walks it.
 func (m *Dots) Decode(body []byte) error {
 	r := reader{b: body}
-	if m.Fate = Fate(r.u8("dots fate")); r.err == nil && m.Fate >= fateEnd {
-		r.off--
-		r.fail("dots fate")
-	}
-	start := r.off
-	for e := (VectorEntry{}); r.err == nil && r.off < len(r.b); {
+	m.Fate = Fate(r.below(int(fateEnd), "dots fate"))
+	m.list = r.rest()
+	for e := (VectorEntry{}); r.more(); {
 		r.vectorEntry(&e)
-	}
-	if r.err == nil {
-		m.list = body[start:]
 	}
 	return r.err
 }

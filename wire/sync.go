@@ -131,16 +131,11 @@ func (m *Entries) Decode(body []byte) error {
 	if r.err == nil && m.count < 8 && m.covered[0]>>m.count != 0 {
 		r.fail("entries bitmap") // bits set beyond the last bucket: not canonical
 	}
-	start := r.off
-	for r.err == nil && r.off < len(r.b) {
-		var s Stamp
+	m.stamps = r.rest()
+	for s := (Stamp{}); r.more(); {
 		r.stamp(&s)
 	}
-	if r.err != nil {
-		return r.err
-	}
-	m.stamps = body[start:]
-	return nil
+	return r.err
 }
 
 // Next takes the first stamp off the message; false when none is left.
@@ -150,11 +145,7 @@ func (m *Entries) Next(s *Stamp) bool {
 	}
 	r := reader{b: m.stamps}
 	r.stamp(s)
-	m.stamps = m.stamps[r.off:]
-	if r.err != nil { // Decode has not checked these bytes: stop, or the caller would loop
-		m.stamps = nil
-	}
-	return r.err == nil
+	return r.cut(&m.stamps)
 }
 
 // Describe implements [Message].
@@ -171,18 +162,8 @@ func (m *Entries) Describe() string {
 	return s
 }
 
-func (r *reader) buckets(what string) int {
-	shift := r.u8(what)
-	if r.err != nil {
-		return 0
-	}
-	if int(shift) > bits.Len(BucketsMax)-1 {
-		r.off--
-		r.fail(what)
-		return 0
-	}
-	return 1 << shift
-}
+// buckets reads a number of buckets, which is sent as its binary logarithm.
+func (r *reader) buckets(what string) int { return 1 << r.below(bits.Len(BucketsMax), what) }
 
 // Want asks for what the sender lacks of one member: its record, its metadata above a version,
 // or both.

@@ -132,12 +132,9 @@ func (m *Vector) Decode(body []byte) error {
 		return r.done()
 	}
 	m.Memory = r.u32("vector memory")
-	start := r.off
-	for e := (VectorEntry{}); r.err == nil && r.off < len(r.b); {
+	m.entries = r.rest()
+	for e := (VectorEntry{}); r.more(); {
 		r.vectorEntry(&e)
-	}
-	if r.err == nil {
-		m.entries = body[start:]
 	}
 	return r.err
 }
@@ -151,11 +148,7 @@ func nextEntry(list *[]byte, e *VectorEntry) bool {
 	}
 	r := reader{b: *list}
 	r.vectorEntry(e)
-	*list = (*list)[r.off:]
-	if r.err != nil {
-		*list = nil
-	}
-	return r.err == nil
+	return r.cut(list)
 }
 
 // Describe implements [Message].

@@ -91,9 +91,7 @@ func (r *reader) item(it *Item, origin member.NodeID, epoch member.Epoch) {
 		}
 	} else {
 		it.Origin, it.Epoch = origin, epoch
-		if it.Seq = r.uvarint("item seq"); r.err == nil && (it.Seq == 0 || it.Seq > SeqMax) {
-			r.fail("item seq")
-		}
+		it.Seq = r.seq("item seq")
 	}
 	if r.err == nil && it.Epoch == PastEpoch { // no node writes in this epoch
 		r.fail("item epoch")
@@ -174,7 +172,7 @@ func AppendFactWrite(b []byte, m *FactWrite, key, value string) []byte {
 func (m *FactWrite) Decode(body []byte) error {
 	r := reader{b: body}
 	m.Hops = r.u8("fact hops")
-	if r.err == nil && r.off < len(r.b) && r.b[r.off]&itemForeign == 0 {
+	if r.more() && r.b[r.off]&itemForeign == 0 {
 		r.fail("item state")
 	}
 	r.item(&m.Item, member.NodeID{}, 0)
