@@ -32,7 +32,7 @@ type admission struct {
 	metaSync *metaSync
 	joins    *joins
 	drops    *drops
-	in       *inbound // to decode into
+	in       *wire.Inbox // to decode into
 
 	judgedEvents int                            // how many events of this step judge has handled
 	waiting      []member.NodeID                // members about which the rule is still to be asked
@@ -128,7 +128,7 @@ func (a *admission) screen(now Time, from Peer, t wire.Type, body []byte) bool {
 
 // rejectContact ends a join at a node that this one does not admit.
 func (a *admission) rejectContact(now Time, from Peer, r *rejected, body []byte) {
-	ack := &a.in.joinAck
+	ack := wire.Last[wire.JoinAck](a.in)
 	if ack.Decode(body) == nil {
 		a.joins.fail(now, ack.Seq, a.refusalOf(from, r))
 	}
@@ -143,7 +143,7 @@ func (a *admission) refusalOf(contact Peer, r *rejected) effect.Event {
 // if the node itself sent it, if it is from a later epoch, or if a retry is due. The rule is then
 // asked about the node again.
 func (a *admission) mayIntroduce(now Time, from Peer, body []byte) bool {
-	rec := &a.in.record
+	rec := wire.Last[wire.Record](a.in)
 	if len(a.rejected) == 0 || rec.Decode(body) != nil {
 		return true
 	}
@@ -166,7 +166,7 @@ func (a *admission) mayIntroduce(now Time, from Peer, body []byte) bool {
 // A node whose protocol was obsolete may have been upgraded since. It is asked for its record, and is
 // told why if that is refused again.
 func (a *admission) answerRejected(now Time, to Peer, r *rejected, t wire.Type, body []byte) {
-	ping, join := &a.in.ping, &a.in.join
+	ping, join := wire.Last[wire.Ping](a.in), wire.Last[wire.Join](a.in)
 	isPing, isJoin := t == wire.TypePing && ping.Decode(body) == nil, t == wire.TypeJoin && join.Decode(body) == nil
 	due := now.Sub(r.answered) >= rejectionInterval || r.answered == 0 || isJoin
 	if !isPing && !due {

@@ -120,12 +120,10 @@ func (m *Machine) notePings(now Time) {
 
 // find returns the body of the first message of a type in a payload.
 func find(payload []byte, want wire.Type) (body []byte, found bool) {
-	for len(payload) > 0 {
-		t, body, rest, err := wire.Next(payload)
-		if err != nil || t == want {
-			return body, err == nil
+	for t, body := range wire.Messages(payload) {
+		if t == want {
+			return body, true
 		}
-		payload = rest
 	}
 	return nil, false
 }
@@ -136,7 +134,7 @@ func (m *Machine) comparePing(now Time, from Peer, rest []byte) {
 	if !m.swim.Supports(from.ID, wire.FeatureEvidence) || !m.out.Reopen(from.ID, from.Addr, from.Lane) {
 		return
 	}
-	theirs := &m.in.roots
+	theirs := wire.Last[wire.Roots](&m.in)
 	if body, found := find(rest, wire.TypeRoots); !found || theirs.Decode(body) != nil {
 		*theirs = wire.Roots{}
 	}
@@ -152,7 +150,7 @@ func (m *Machine) comparePing(now Time, from Peer, rest []byte) {
 	if _, asks := find(rest, wire.TypeContext); asks && mine == *theirs { // see inquiry.pingNewcomers
 		m.out.Add(theirs)
 	}
-	if p := &c.published; m.in.ping.Root != m.sync.hash() {
+	if p := &c.published; wire.Last[wire.Ping](&m.in).Root != m.sync.hash() {
 		c.differed = from.ID
 		if p.Generation, p.Version = m.metadata.Stamp(m.cfg.ID); p.Version > 0 {
 			m.out.Add(p)

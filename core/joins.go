@@ -301,8 +301,9 @@ func (m *Machine) onJoinAck(now Time, from Peer, a *wire.JoinAck, rest []byte) {
 		return
 	}
 	j := m.joins.end(a.Seq)
-	if body, timed := find(rest, wire.TypeClock); timed && m.in.clock.Decode(body) == nil {
-		m.clocks.adopt(now, j.asked, &m.in.clock)
+	clock := wire.Last[wire.Clock](&m.in)
+	if body, timed := find(rest, wire.TypeClock); timed && clock.Decode(body) == nil {
+		m.clocks.adopt(now, j.asked, clock)
 	}
 	m.joins.lacksView = false
 	m.joins.decline()

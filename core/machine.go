@@ -60,7 +60,7 @@ type Machine struct {
 	drops        drops
 
 	// Reused messages. A new one would be allocated whenever it is passed as a [wire.Message].
-	in  inbound
+	in  wire.Inbox
 	msg outbound
 }
 

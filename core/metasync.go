@@ -25,7 +25,7 @@ type metaSync struct {
 	metadata   *metadata.Store
 	out        *effect.Out
 	drops      *drops
-	in         *inbound // to decode into
+	in         *wire.Inbox // to decode into
 	payloadMax int
 	period     time.Duration // of probes
 	ledger     *freshness.Ledger
@@ -76,7 +76,7 @@ func (d *metaSync) onRumor(now Time, from Peer, f *wire.MetaWrite) {
 
 // take handles a write of a member that came in a broadcast of that member.
 func (d *metaSync) take(now Time, e *Event, body []byte) error {
-	f := &d.in.metaWrite
+	f := wire.Last[wire.MetaWrite](d.in)
 	if err := f.Decode(body); err != nil {
 		return err
 	}

@@ -66,14 +66,14 @@ func (a *admission) reviewRefusal(id member.NodeID) {
 // screenObsolete is screen for the messages of a node that is rejected for its protocol.
 func (a *admission) screenObsolete(now Time, from Peer, r *rejected, t wire.Type, body []byte) bool {
 	r.heard, a.obsolete = now, r
-	switch in := a.in; t {
+	switch t {
 	case wire.TypeRecord:
-		if in.record.Decode(body) != nil || in.record.ID == from.ID {
+		if rec := wire.Last[wire.Record](a.in); rec.Decode(body) != nil || rec.ID == from.ID {
 			return true
 		}
 	case wire.TypeAck: // it may be for a member that has asked this node to probe, but is no evidence of data
-		if in.ack.Decode(body) == nil {
-			a.swim.OnAck(now, from, &in.ack)
+		if ack := wire.Last[wire.Ack](a.in); ack.Decode(body) == nil {
+			a.swim.OnAck(now, from, ack)
 		}
 	case wire.TypeJoinAck:
 		a.rejectContact(now, from, r, body)

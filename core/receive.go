@@ -9,36 +9,6 @@ import (
 	"github.com/hearsay-gossip/hearsay/wire"
 )
 
-// inbound holds one decoded message of each type, reused.
-type inbound struct {
-	ping      wire.Ping
-	ack       wire.Ack
-	pingReq   wire.PingReq
-	nack      wire.Nack
-	refusal   wire.Refusal
-	late      wire.Late
-	observed  wire.Observed
-	rejection wire.Rejection
-	record    wire.Record
-	accuse    wire.Accuse
-	metaWrite wire.MetaWrite
-	advert    wire.Advert
-	delta     wire.Delta
-	digest    wire.Digest
-	entries   wire.Entries
-	want      wire.Want
-	flow      wire.Flow
-	join      wire.Join
-	joinAck   wire.JoinAck
-	leave     wire.Leave
-	leaveAck  wire.LeaveAck
-
-	coordinate wire.Coordinate
-	clock      wire.Clock
-	opinion    wire.Opinion
-	roots      wire.Roots
-}
-
 // outbound holds the messages that the Machine itself sends, reused.
 type outbound struct {
 	joinAck    wire.JoinAck
@@ -104,7 +74,7 @@ func (m *Machine) receive(now Time, from Peer, payload []byte) {
 	m.admission.judge(now)
 	m.swim.Confront(now, from)
 	if from.Lane == Stream {
-		m.in = inbound{} // the decoded messages point into the frame, and would keep it in memory
+		m.in.Clear() // the decoded messages point into the frame, and would keep it in memory
 	}
 }
 
@@ -122,29 +92,11 @@ func (m *Machine) takesFromGone(id member.NodeID, t wire.Type) bool {
 	return false
 }
 
-// dispatch decodes one message and hands it to the part that handles it. Messages about broadcasts
-// go to the machine given, which is that of the application or that of writes. rest is what follows
-// the message in its payload. The error is that of the decoder.
+// dispatch gives a message to the part that decodes it, or decodes it for handle. Messages about
+// broadcasts go to the machine given, which is that of the application or that of writes. rest is what
+// follows the message in its payload. The error is that of the decoder.
 func (m *Machine) dispatch(now Time, from Peer, broadcasts *broadcast.Machine, t wire.Type, body, rest []byte) (err error) {
-	in := &m.in
 	switch t {
-	case wire.TypePing:
-		if err = in.ping.Decode(body); err == nil {
-			m.swim.OnPing(from, &in.ping)
-			m.comparePing(now, from, rest)
-			m.addCoordinate(from)
-			m.clocks.addClock(now, from)
-			m.sync.onRoot(now, from, in.ping.Root, false)
-		}
-	case wire.TypeAck:
-		if err = in.ack.Decode(body); err == nil {
-			m.swim.OnAck(now, from, &in.ack)
-			m.sync.onRoot(now, from, in.ack.Root, true)
-			m.compareAck(now, from, &in.ack, rest)
-			if !in.ack.Relayed {
-				m.routes.OnAck(now, from, in.ack.Seq)
-			}
-		}
 	case wire.TypeContext: // it belongs to the ack or the ping before it
 		err = m.compare.context.Decode(body)
 	case wire.TypeEcho: // it belongs to the question or the answer before it
@@ -156,124 +108,99 @@ func (m *Machine) dispatch(now Time, from Peer, broadcasts *broadcast.Machine, t
 	case wire.TypePadding:
 	case wire.TypeDetour, wire.TypeFragment: // they count only at the beginning of a payload; see unwrap
 		m.drops[dropMalformed]++
-	case wire.TypeFragmentAck:
-		var a wire.FragmentAck
-		if err = a.Decode(body); err == nil {
-			m.routes.OnFragmentAck(now, from.ID, &a)
-		}
-	case wire.TypeCoordinate:
-		if err = in.coordinate.Decode(body); err == nil {
-			m.onCoordinate(from, &in.coordinate)
-		}
-	case wire.TypeClock:
-		if err = in.clock.Decode(body); err == nil {
-			m.clocks.onClock(now, from, &in.clock)
-		}
-	case wire.TypeOpinion:
-		if err = in.opinion.Decode(body); err == nil {
-			m.opinions.Receive(now, from, &in.opinion)
-		}
-	case wire.TypePingReq:
-		if err = in.pingReq.Decode(body); err == nil {
-			m.swim.OnPingReq(now, from, &in.pingReq)
-		}
-	case wire.TypeNack:
-		if err = in.nack.Decode(body); err == nil {
-			m.swim.OnNack(now, from, &in.nack)
-		}
-	case wire.TypeRefusal:
-		if err = in.refusal.Decode(body); err == nil {
-			m.swim.OnRefusal(now, from, &in.refusal)
-		}
-	case wire.TypeLate:
-		if err = in.late.Decode(body); err == nil {
-			m.swim.OnLate(now, from, &in.late)
-		}
-	case wire.TypeObserved:
-		if err = in.observed.Decode(body); err == nil {
-			m.swim.OnObserved(from, &in.observed)
-		}
-	case wire.TypeRejection:
-		if err = in.rejection.Decode(body); err == nil {
-			m.admission.onRejection(from, &in.rejection)
-		}
-	case wire.TypeRecord:
-		if err = in.record.Decode(body); err == nil {
-			m.onRecord(now, from, &in.record, body)
-		}
-	case wire.TypeAccuse:
-		if err = in.accuse.Decode(body); err == nil {
-			m.swim.OnAccuse(now, from, &in.accuse)
-		}
-	case wire.TypeMetaWrite:
-		if err = in.metaWrite.Decode(body); err == nil {
-			m.metaSync.onRumor(now, from, &in.metaWrite)
-		}
-	case wire.TypeAdvert:
-		if err = in.advert.Decode(body); err == nil {
-			m.metaSync.onAdvert(now, from, &in.advert)
-		}
-	case wire.TypeDelta:
-		if err = in.delta.Decode(body); err == nil {
-			m.metaSync.onDelta(now, &in.delta)
-		}
 	case wire.TypeState:
 		err = m.metaSync.onState(now, from, body)
-	case wire.TypeDigest:
-		if err = in.digest.Decode(body); err == nil {
-			m.onDigest(now, from, &in.digest, rest)
-		}
-	case wire.TypeEntries:
-		if err = in.entries.Decode(body); err == nil {
-			m.onEntries(now, from, &in.entries, rest)
-		}
-	case wire.TypeWant:
-		if err = in.want.Decode(body); err == nil {
-			m.sync.onWant(now, from, &in.want)
-		}
-	case wire.TypeFlow:
-		if err = in.flow.Decode(body); err == nil {
-			m.onFlow(now, from, &in.flow)
-		}
-	case wire.TypeJoin:
-		if err = in.join.Decode(body); err == nil {
-			m.routes.Forget(from.ID) // its stream works, and it knows no tunnel
-			m.onJoin(now, from, &in.join)
-		}
-	case wire.TypeJoinAck:
-		if err = in.joinAck.Decode(body); err == nil {
-			m.onJoinAck(now, from, &in.joinAck, rest)
-		}
 	case wire.TypeReferral:
 		err = m.onReferral(now, from, body)
-	case wire.TypeLeave:
-		if err = in.leave.Decode(body); err == nil {
-			m.swim.OnLeave(from, &in.leave)
-		}
-	case wire.TypeLeaveAck:
-		if err = in.leaveAck.Decode(body); err == nil {
-			m.swim.OnLeaveAck(from, &in.leaveAck)
-		}
 	case wire.TypeRelay, wire.TypeRelayAck, wire.TypeReport, wire.TypeHeard, wire.TypeHeardRoot, wire.TypePull, wire.TypeAnswer:
 		err = broadcasts.Receive(now, from, t, body)
 		m.stranger.ask(now, from, broadcasts, &m.out)
 	case wire.TypeDirect:
 		err = m.messages.Receive(now, from, t, body)
 		m.stranger.ask(now, from, m.messages, &m.out)
-	case wire.TypeRoots:
-		if err = in.roots.Decode(body); err == nil {
-			m.facts.OnRoots(now, from, &in.roots)
-			m.compareRoots(now, from, in.roots)
-		}
 	case wire.TypeVector:
 		err = m.onVector(now, from, body, rest)
 	case wire.TypeFactWrite, wire.TypeRange, wire.TypeSketchWant, wire.TypeSketch, wire.TypeDots, wire.TypeRound,
 		wire.TypeSlices, wire.TypeGist:
 		err = m.facts.Receive(now, from, t, body)
 	default:
-		m.drops[dropUnknownType]++ // it is from a later version, and the rest of the payload may be of use
+		var msg wire.Message
+		if msg, err = m.in.Decode(t, body); err == nil {
+			m.handle(now, from, msg, body, rest)
+		}
 	}
 	return err
+}
+
+// handle hands a decoded message to the part that it is for.
+func (m *Machine) handle(now Time, from Peer, msg wire.Message, body, rest []byte) {
+	switch msg := msg.(type) {
+	case *wire.Ping:
+		m.swim.OnPing(from, msg)
+		m.comparePing(now, from, rest)
+		m.addCoordinate(from)
+		m.clocks.addClock(now, from)
+		m.sync.onRoot(now, from, msg.Root, false)
+	case *wire.Ack:
+		m.swim.OnAck(now, from, msg)
+		m.sync.onRoot(now, from, msg.Root, true)
+		m.compareAck(now, from, msg, rest)
+		if !msg.Relayed {
+			m.routes.OnAck(now, from, msg.Seq)
+		}
+	case *wire.FragmentAck:
+		m.routes.OnFragmentAck(now, from.ID, msg)
+	case *wire.Coordinate:
+		m.onCoordinate(from, msg)
+	case *wire.Clock:
+		m.clocks.onClock(now, from, msg)
+	case *wire.Opinion:
+		m.opinions.Receive(now, from, msg)
+	case *wire.PingReq:
+		m.swim.OnPingReq(now, from, msg)
+	case *wire.Nack:
+		m.swim.OnNack(now, from, msg)
+	case *wire.Refusal:
+		m.swim.OnRefusal(now, from, msg)
+	case *wire.Late:
+		m.swim.OnLate(now, from, msg)
+	case *wire.Observed:
+		m.swim.OnObserved(from, msg)
+	case *wire.Rejection:
+		m.admission.onRejection(from, msg)
+	case *wire.Record:
+		m.onRecord(now, from, msg, body)
+	case *wire.Accuse:
+		m.swim.OnAccuse(now, from, msg)
+	case *wire.MetaWrite:
+		m.metaSync.onRumor(now, from, msg)
+	case *wire.Advert:
+		m.metaSync.onAdvert(now, from, msg)
+	case *wire.Delta:
+		m.metaSync.onDelta(now, msg)
+	case *wire.Digest:
+		m.onDigest(now, from, msg, rest)
+	case *wire.Entries:
+		m.onEntries(now, from, msg, rest)
+	case *wire.Want:
+		m.sync.onWant(now, from, msg)
+	case *wire.Flow:
+		m.onFlow(now, from, msg)
+	case *wire.Join:
+		m.routes.Forget(from.ID) // its stream works, and it knows no tunnel
+		m.onJoin(now, from, msg)
+	case *wire.JoinAck:
+		m.onJoinAck(now, from, msg, rest)
+	case *wire.Leave:
+		m.swim.OnLeave(from, msg)
+	case *wire.LeaveAck:
+		m.swim.OnLeaveAck(from, msg)
+	case *wire.Roots:
+		m.facts.OnRoots(now, from, msg)
+		m.compareRoots(now, from, *msg)
+	default:
+		m.drops[dropUnknownType]++ // it is from a later version, and the rest of the payload may be of use
+	}
 }
 
 // onRecord hands a record to the member table, and its decision to admission.

@@ -2,6 +2,7 @@ package wire
 
 import (
 	"encoding/binary"
+	"iter"
 	"math/bits"
 )
 
@@ -67,28 +68,77 @@ const (
 	typeEnd
 )
 
-var typeNames = [...]string{
-	TypePing: "ping", TypeAck: "ack", TypePingReq: "ping-req", TypeNack: "nack",
-	TypeRecord: "record", TypeAccuse: "accuse",
-	TypeMetaWrite: "meta", TypeAdvert: "advert", TypeDelta: "delta",
-	TypeDigest: "digest", TypeEntries: "entries", TypeWant: "want",
-	TypeJoin: "join", TypeJoinAck: "join-ack", TypeLeave: "leave", TypeLeaveAck: "leave-ack",
-	TypeRelay: "relay", TypeRelayAck: "relay-ack", TypeReport: "report", TypeHeard: "heard", TypePull: "pull",
-	TypeAnswer: "answer", TypeHeardRoot: "heard-root", TypeCoordinate: "coordinate",
-	TypeFactWrite: "fact", TypeRoots: "roots", TypeVector: "vector", TypeRange: "range",
-	TypeSketchWant: "sketch-want", TypeSketch: "sketch", TypeDots: "dots", TypeRound: "round", TypeSlices: "slices", TypeGist: "gist",
-	TypeOpinion:         "opinion",
-	TypeWriteBroadcasts: "write-broadcasts",
-	TypeClock:           "clock",
-	TypeRefusal:         "refusal",
-	TypeDirect:          "direct",
-	TypeLate:            "late",
-	TypeObserved:        "observed",
-	TypeRejection:       "rejection",
-	TypeFlow:            "flow",
-	TypeDetour:          "detour", TypeFragment: "fragment", TypeFragmentAck: "fragment-ack", TypePadding: "padding", TypeContext: "context",
-	TypeEcho: "echo", TypeUnsure: "unsure", TypePublished: "published",
-	TypeState: "state", TypeReferral: "referral",
+// kinds has the name and the Go type of each message.
+var kinds = [typeEnd]kind{
+	TypePing:            kindOf[Ping]("ping"),
+	TypeAck:             kindOf[Ack]("ack"),
+	TypePingReq:         kindOf[PingReq]("ping-req"),
+	TypeNack:            kindOf[Nack]("nack"),
+	TypeRecord:          kindOf[Record]("record"),
+	TypeAccuse:          kindOf[Accuse]("accuse"),
+	TypeMetaWrite:       kindOf[MetaWrite]("meta"),
+	TypeAdvert:          kindOf[Advert]("advert"),
+	TypeDelta:           kindOf[Delta]("delta"),
+	TypeDigest:          kindOf[Digest]("digest"),
+	TypeEntries:         kindOf[Entries]("entries"),
+	TypeWant:            kindOf[Want]("want"),
+	TypeJoin:            kindOf[Join]("join"),
+	TypeJoinAck:         kindOf[JoinAck]("join-ack"),
+	TypeLeave:           kindOf[Leave]("leave"),
+	TypeLeaveAck:        kindOf[LeaveAck]("leave-ack"),
+	TypeRelay:           kindOf[Relay]("relay"),
+	TypeRelayAck:        kindOf[RelayAck]("relay-ack"),
+	TypeReport:          kindOf[Report]("report"),
+	TypeHeard:           kindOf[Heard]("heard"),
+	TypePull:            kindOf[Pull]("pull"),
+	TypeAnswer:          kindOf[Answer]("answer"),
+	TypeHeardRoot:       kindOf[HeardRoot]("heard-root"),
+	TypeCoordinate:      kindOf[Coordinate]("coordinate"),
+	TypeFactWrite:       kindOf[FactWrite]("fact"),
+	TypeRoots:           kindOf[Roots]("roots"),
+	TypeVector:          kindOf[Vector]("vector"),
+	TypeRange:           kindOf[Range]("range"),
+	TypeSketchWant:      kindOf[SketchWant]("sketch-want"),
+	TypeSketch:          kindOf[Sketch]("sketch"),
+	TypeDots:            kindOf[Dots]("dots"),
+	TypeRound:           kindOf[Round]("round"),
+	TypeOpinion:         kindOf[Opinion]("opinion"),
+	TypeWriteBroadcasts: kindOf[WriteBroadcasts]("write-broadcasts"),
+	TypeSlices:          kindOf[SliceHashes]("slices"),
+	TypeGist:            kindOf[Gist]("gist"),
+	TypeClock:           kindOf[Clock]("clock"),
+	TypeRefusal:         kindOf[Refusal]("refusal"),
+	TypeDirect:          kindOf[Direct]("direct"),
+	TypeLate:            kindOf[Late]("late"),
+	TypeObserved:        kindOf[Observed]("observed"),
+	TypeRejection:       kindOf[Rejection]("rejection"),
+	TypeFlow:            kindOf[Flow]("flow"),
+	TypeDetour:          kindOf[Detour]("detour"),
+	TypeFragment:        kindOf[Fragment]("fragment"),
+	TypeFragmentAck:     kindOf[FragmentAck]("fragment-ack"),
+	TypePadding:         kindOf[Padding]("padding"),
+	TypeContext:         kindOf[Context]("context"),
+	TypeEcho:            kindOf[Echo]("echo"),
+	TypeUnsure:          kindOf[Unsure]("unsure"),
+	TypePublished:       kindOf[Published]("published"),
+	TypeState:           kindOf[State]("state"),
+	TypeReferral:        kindOf[Referral]("referral"),
+}
+
+type kind struct {
+	name string
+	make func() Decoder
+	zero func(Decoder)
+}
+
+// pointer is a pointer to a message.
+type pointer[M any] interface {
+	*M
+	Decoder
+}
+
+func kindOf[M any, P pointer[M]](name string) kind {
+	return kind{name, func() Decoder { return P(new(M)) }, func(m Decoder) { *m.(P) = *new(M) }}
 }
 
 // Known reports whether this version can decode messages of the type.
@@ -99,11 +149,10 @@ func (t Type) String() string {
 	if !t.Known() {
 		return "unknown"
 	}
-	return typeNames[t]
+	return kinds[t].name
 }
 
-// Message is a message that can be encoded. The Decode method of each type reads a body; the
-// decoded message refers to the bytes that it was given.
+// Message is a message that can be encoded.
 type Message interface {
 	Type() Type
 	// AppendBody appends the body to b. It cannot fail, since limits are checked when a value
@@ -111,6 +160,45 @@ type Message interface {
 	AppendBody(b []byte) []byte
 	// Describe returns one line for conversation tests and traces.
 	Describe() string
+}
+
+// Decoder is a message that can be decoded, as all in this package can.
+type Decoder interface {
+	Message
+	// Decode reads a body. The message then refers to the bytes that it was given.
+	Decode(body []byte) error
+}
+
+// Inbox holds one message of each type that has arrived, so that the next one allocates nothing.
+// The zero value is ready.
+type Inbox [typeEnd]Decoder
+
+// Decode returns a message that is valid until the next one of its type; nil if the type is unknown.
+func (in *Inbox) Decode(t Type, body []byte) (Message, error) {
+	if !t.Known() {
+		return nil, nil
+	}
+	m := in.of(t)
+	return m, m.Decode(body)
+}
+
+func (in *Inbox) of(t Type) Decoder {
+	if in[t] == nil {
+		in[t] = kinds[t].make()
+	}
+	return in[t]
+}
+
+// Last returns the message of a type that an inbox holds. The caller may decode another into it.
+func Last[M any, P pointer[M]](in *Inbox) P { return in.of(P(nil).Type()).(P) }
+
+// Clear lets go of the bytes that the messages refer to.
+func (in *Inbox) Clear() {
+	for t, m := range in {
+		if m != nil {
+			kinds[t].zero(m)
+		}
+	}
 }
 
 // Append appends a message with its envelope: type, length, body.
@@ -164,6 +252,19 @@ func Next(payload []byte) (t Type, body, rest []byte, err error) {
 		return 0, nil, nil, r.err
 	}
 	return t, body, payload[r.off:], nil
+}
+
+// Messages returns the types and the bodies of the messages in a payload, up to the first malformed one.
+func Messages(payload []byte) iter.Seq2[Type, []byte] {
+	return func(yield func(Type, []byte) bool) {
+		for rest := payload; len(rest) > 0; {
+			t, body, after, err := Next(rest)
+			if err != nil || !yield(t, body) {
+				return
+			}
+			rest = after
+		}
+	}
 }
 
 // AppendBody appends a message whose body is already encoded.

@@ -14,7 +14,7 @@ import (
 type Machine struct {
 	common
 	seq uint64 // of the last own broadcast
-	msg inbound
+	in  wire.Inbox
 
 	window   window
 	links    links
@@ -27,18 +27,6 @@ type Machine struct {
 	away     absences
 	digests  digests
 	tree     tree
-}
-
-// inbound holds one message of each type. They are reused, so that decoding allocates nothing.
-type inbound struct {
-	relay  wire.Relay
-	ack    wire.RelayAck
-	report wire.Report
-	heard  wire.Heard
-	root   wire.HeardRoot
-	pull   wire.Pull
-	answer wire.Answer
-	direct wire.Direct
 }
 
 // New returns a machine that has heard nothing. It draws nothing from
@@ -209,44 +197,31 @@ func (m *Machine) SetEpoch(now member.Time, epoch member.Epoch) {
 
 // Receive takes one message of a peer. It ignores types that belong to other packages. The error
 // is that of the decoder.
-func (m *Machine) Receive(now member.Time, from effect.Peer, t wire.Type, body []byte) (err error) {
+func (m *Machine) Receive(now member.Time, from effect.Peer, t wire.Type, body []byte) error {
 	m.now = now
-	msg := &m.msg
-	switch t {
-	case wire.TypeRelay:
-		if err = msg.relay.Decode(body); err == nil {
-			m.onRelay(now, m.links.linkFrom(from), &msg.relay)
-		}
-	case wire.TypeRelayAck:
-		if err = msg.ack.Decode(body); err == nil {
-			m.tree.onAck(now, m.links.linkFrom(from), &msg.ack)
-		}
-	case wire.TypeReport:
-		if err = msg.report.Decode(body); err == nil {
-			m.tree.onReport(now, m.links.linkFrom(from), &msg.report)
-		}
-	case wire.TypeHeard:
-		if err = msg.heard.Decode(body); err == nil {
-			m.digests.onHeard(now, m.links.linkFrom(from), &msg.heard)
-		}
-	case wire.TypeHeardRoot:
-		if err = msg.root.Decode(body); err == nil {
-			m.digests.onRoot(now, m.links.linkFrom(from), &msg.root)
-		}
-	case wire.TypePull:
-		if err = msg.pull.Decode(body); err == nil {
-			m.repairs.onPull(now, m.links.linkFrom(from), &msg.pull)
-		}
-	case wire.TypeAnswer:
-		if err = msg.answer.Decode(body); err == nil {
-			m.queries.onAnswer(now, m.links.linkFrom(from), &msg.answer)
-		}
-	case wire.TypeDirect:
-		if err = msg.direct.Decode(body); err == nil {
-			m.directs.onDirect(now, m.links.linkFrom(from), &msg.direct)
-		}
+	msg, err := m.in.Decode(t, body)
+	if err != nil {
+		return err
 	}
-	return err
+	switch msg := msg.(type) {
+	case *wire.Relay:
+		m.onRelay(now, m.links.linkFrom(from), msg)
+	case *wire.RelayAck:
+		m.tree.onAck(now, m.links.linkFrom(from), msg)
+	case *wire.Report:
+		m.tree.onReport(now, m.links.linkFrom(from), msg)
+	case *wire.Heard:
+		m.digests.onHeard(now, m.links.linkFrom(from), msg)
+	case *wire.HeardRoot:
+		m.digests.onRoot(now, m.links.linkFrom(from), msg)
+	case *wire.Pull:
+		m.repairs.onPull(now, m.links.linkFrom(from), msg)
+	case *wire.Answer:
+		m.queries.onAnswer(now, m.links.linkFrom(from), msg)
+	case *wire.Direct:
+		m.directs.onDirect(now, m.links.linkFrom(from), msg)
+	}
+	return nil
 }
 
 // onRelay takes a broadcast or a chunk of one. If this node is the delegate of a span, it passes it

@@ -73,14 +73,9 @@ func (w *writer) ack(lane wire.Lane, runs []byte) {
 
 // control writes the control messages that wait.
 func (w *writer) control() {
-	for rest := w.l.control; len(rest) > 0; {
-		t, body, after, err := wire.Next(rest)
-		if err != nil { // cannot happen: this node encoded the message
-			break
-		}
+	for t, body := range wire.Messages(w.l.control) {
 		w.room(wire.Size(len(body)))
 		w.links.cfg.Out.AddBody(t, body)
-		rest = after
 	}
 	w.l.control = w.l.control[:0]
 }

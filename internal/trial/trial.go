@@ -171,12 +171,7 @@ type reply struct {
 // readReply reads a payload that a node has sent. It returns false if that has no ack.
 func readReply(from member.NodeID, payload []byte) (r reply, acked bool) {
 	r.peer.ID, r.arrived = from, time.Now()
-	for len(payload) > 0 {
-		kind, body, rest, err := wire.Next(payload)
-		if err != nil {
-			break
-		}
-		payload = rest
+	for kind, body := range wire.Messages(payload) {
 		var (
 			ack    wire.Ack
 			record wire.Record

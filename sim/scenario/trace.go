@@ -116,13 +116,8 @@ func (t *trace) packet(node int, now time.Duration, p *core.Packet) {
 	if to, ok := t.cluster.At(p.Addr); ok {
 		r.To = to + 1
 	}
-	for rest := p.Payload; len(rest) > 0; {
-		kind, _, after, err := wire.Next(rest)
-		if err != nil {
-			break // our own packets are well formed
-		}
+	for kind := range wire.Messages(p.Payload) {
 		r.Messages = append(r.Messages, messageName(kind))
-		rest = after
 	}
 	t.write(now, r)
 }

@@ -91,7 +91,7 @@ func wayOf(in *core.Receive, news trace.News) trace.Way {
 			return way
 		}
 	}
-	for t := range messagesIn(in.Payload) {
+	for t := range wire.Messages(in.Payload) {
 		switch {
 		case t == wire.TypeRelay && news.Kind.Update(): // the last chunk, or the broadcast that this one had waited for
 			return trace.Broadcast
@@ -109,7 +109,7 @@ func wayOf(in *core.Receive, news trace.News) trace.Way {
 func newsIn(payload []byte) iter.Seq2[trace.News, trace.Way] {
 	return func(yield func(trace.News, trace.Way) bool) {
 		rumor, writes := trace.Rumor, false
-		for t, body := range messagesIn(payload) {
+		for t, body := range wire.Messages(payload) {
 			switch t {
 			case wire.TypePing, wire.TypeAck, wire.TypePingReq:
 				rumor = trace.Piggyback
@@ -142,7 +142,7 @@ func relayed(body []byte, writes bool, yield func(trace.News, trace.Way) bool) b
 	if !writes {
 		return yield(trace.News{Kind: trace.Message, Subject: r.Origin, Epoch: r.Epoch, Seq: r.Seq}, way)
 	}
-	for t, body := range messagesIn(c.Payload) {
+	for t, body := range wire.Messages(c.Payload) {
 		if news, ok := newsOf(t, body); ok && !yield(news, way) {
 			return false
 		}
@@ -170,17 +170,4 @@ func newsOf(t wire.Type, body []byte) (trace.News, bool) {
 		}
 	}
 	return trace.News{}, false
-}
-
-// messagesIn returns the messages of a payload, up to the first malformed one.
-func messagesIn(payload []byte) iter.Seq2[wire.Type, []byte] {
-	return func(yield func(wire.Type, []byte) bool) {
-		for len(payload) > 0 {
-			t, body, rest, err := wire.Next(payload)
-			if err != nil || !yield(t, body) {
-				return
-			}
-			payload = rest
-		}
-	}
 }
