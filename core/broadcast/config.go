@@ -140,10 +140,6 @@ type Limits struct {
 	// MessageSize is the largest payload of a message; default 4 MiB, most
 	// [wire.BroadcastSizeMax]. All nodes of a cluster should have the same.
 	MessageSize int
-	// EventSize is the former name of MessageSize, used if that is 0.
-	//
-	// Deprecated: use MessageSize.
-	EventSize int
 	// WindowBytes bounds the payloads kept for repair; default 16 MiB, or four of the largest
 	// messages if that is more. Large messages of which some chunks are still missing may take
 	// twice as much besides; further ones have to wait.
@@ -167,29 +163,22 @@ const MessageSizeDefault = 4 << 20
 
 // Filled returns the limits with defaults in the place of zeros.
 func (l Limits) Filled() Limits {
-	l.MessageSize = min(cmp.Or(l.MessageSize, l.EventSize, MessageSizeDefault), wire.BroadcastSizeMax)
-	set(&l.WindowBytes, max(16<<20, 4*l.MessageSize))
-	set(&l.InFlight, 1024)
-	set(&l.InFlightBytes, max(8<<20, 2*l.MessageSize))
-	set(&l.Queries, 1<<16)
+	l.MessageSize = min(cmp.Or(l.MessageSize, MessageSizeDefault), wire.BroadcastSizeMax)
+	l.WindowBytes = cmp.Or(l.WindowBytes, max(16<<20, 4*l.MessageSize))
+	l.InFlight = cmp.Or(l.InFlight, 1024)
+	l.InFlightBytes = cmp.Or(l.InFlightBytes, max(8<<20, 2*l.MessageSize))
+	l.Queries = cmp.Or(l.Queries, 1<<16)
 	return l
 }
 
 func (c *Config) setDefaults() {
-	set(&c.Timing.RTOStart, 500*time.Millisecond)
-	set(&c.Timing.RTOMin, 10*time.Millisecond)
-	set(&c.Timing.HeardDelay, 20*time.Millisecond)
-	set(&c.Timing.PullDelay, 60*time.Millisecond)
-	set(&c.Timing.Window, time.Minute)
+	c.Timing.RTOStart = cmp.Or(c.Timing.RTOStart, 500*time.Millisecond)
+	c.Timing.RTOMin = cmp.Or(c.Timing.RTOMin, 10*time.Millisecond)
+	c.Timing.HeardDelay = cmp.Or(c.Timing.HeardDelay, 20*time.Millisecond)
+	c.Timing.PullDelay = cmp.Or(c.Timing.PullDelay, 60*time.Millisecond)
+	c.Timing.Window = cmp.Or(c.Timing.Window, time.Minute)
 	c.Limits = c.Limits.Filled()
-	set(&c.PayloadMax, wire.PayloadMax)
-}
-
-func set[T comparable](field *T, value T) {
-	var zero T
-	if *field == zero {
-		*field = value
-	}
+	c.PayloadMax = cmp.Or(c.PayloadMax, wire.PayloadMax)
 }
 
 // AnswerSizeMax is the largest answer to a query, so that it fits into one frame of a stream.

@@ -1,6 +1,7 @@
 package broadcast
 
 import (
+	"cmp"
 	"time"
 
 	"github.com/hearsay-gossip/hearsay/member"
@@ -27,12 +28,7 @@ type congestion struct {
 	latest  member.Time   // the latest time at which a piece was sent that is acknowledged now
 }
 
-func (c *congestion) window() int {
-	if c.bytes == 0 {
-		return bulkWindowFirst
-	}
-	return c.bytes
-}
+func (c *congestion) window() int { return cmp.Or(c.bytes, bulkWindowFirst) }
 
 // acked adapts the window to the ack of a piece.
 func (c *congestion) acked(now member.Time, p *piece) {

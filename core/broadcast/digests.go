@@ -72,8 +72,10 @@ func (dg *digests) isNew(now member.Time) bool {
 // awaitsBaseline reports whether this node has yet to learn which broadcasts were published before it came.
 func (dg *digests) awaitsBaseline(now member.Time) bool { return !dg.informed && dg.isNew(now) }
 
-// arrived is [Machine.Arrived].
-func (dg *digests) arrived(now member.Time, id member.NodeID, epoch member.Epoch, joined bool) {
+// Arrived takes note that a member is live in an epoch: it has joined or restarted, or has refuted
+// that it is suspect or dead. joined is set if this node has not known it as a live member, or it had
+// left.
+func (dg *digests) Arrived(now member.Time, id member.NodeID, epoch member.Epoch, joined bool) {
 	if id == dg.cfg.ID {
 		return
 	}
@@ -114,8 +116,9 @@ func (dg *digests) tick(now member.Time) {
 	}
 }
 
-// addBaseline is [Machine.AddBaseline].
-func (dg *digests) addBaseline() {
+// AddBaseline adds a digest of the broadcasts that this node has heard to the open packet. It is
+// for a joining node, which then does not ask for these broadcasts.
+func (dg *digests) AddBaseline() {
 	d := dg.links.msg.digest.begin()
 	for _, o := range dg.heard.origins {
 		if o.base > 0 || len(o.above) > 0 {
@@ -140,8 +143,11 @@ func (dg *digests) addEnding(d *digestBuilder, e *ending) {
 	d.addEntry(&entry)
 }
 
-// appendHeard is [Machine.AppendHeard].
-func (dg *digests) appendHeard(b []byte, ask bool) []byte {
+// AppendHeard appends a digest to b. The digest lists the broadcasts that this node has heard, for
+// each origin that has broadcasts in the window. A peer that lacks some of them pulls them. With
+// ask, the peer also sends its own digest. AppendHeard is for drivers without pings, which send a
+// digest now and then.
+func (dg *digests) AppendHeard(b []byte, ask bool) []byte {
 	d := dg.links.msg.digest.begin()
 	for _, o := range dg.heard.origins {
 		if o.recent(dg.now) {
@@ -153,12 +159,12 @@ func (dg *digests) appendHeard(b []byte, ask bool) []byte {
 
 // SetJoining says whether a contact is sending this node what it knows of the cluster. A baseline
 // is accepted only during that time.
-func (m *Machine) SetJoining(joining bool) { m.digests.setJoining(joining) }
+func (dg *digests) SetJoining(joining bool) { dg.joining = joining }
 
-func (dg *digests) setJoining(joining bool) { dg.joining = joining }
-
-// joined is [Machine.Joined].
-func (dg *digests) joined(now member.Time, contact member.NodeID) {
+// Joined must be called when a contact has sent everything that it knows. Origins that the
+// contact did not mention had published nothing. From then on this node asks for broadcasts that
+// other members have and it lacks.
+func (dg *digests) Joined(now member.Time, contact member.NodeID) {
 	if dg.recalled && !dg.informed {
 		dg.away.wasAwaySince(now, now)
 		dg.away.meet(now, contact, ever) // it may not know the last broadcasts of this node
@@ -167,8 +173,9 @@ func (dg *digests) joined(now member.Time, contact member.NodeID) {
 	dg.informed = true
 }
 
-// root is [Machine.Root].
-func (dg *digests) root() (uint64, bool) {
+// Root returns a hash of all broadcasts that were heard. It returns false if there is nothing
+// to compare, so that pings need not carry it.
+func (dg *digests) Root() (uint64, bool) {
 	root, any := uint64(0), false
 	for _, o := range dg.heard.origins {
 		if o.recent(dg.now) {
@@ -183,7 +190,7 @@ func (dg *digests) root() (uint64, bool) {
 // differ, it sends the peer a digest of everything, and asks for the peer's (Demers 1987 section
 // 1.3).
 func (dg *digests) onRoot(now member.Time, l *link, r *wire.HeardRoot) {
-	mine, _ := dg.root()
+	mine, _ := dg.Root()
 	since := now.Sub(dg.lastExchange)
 	again := dg.differed
 	dg.differed = r.Root != mine

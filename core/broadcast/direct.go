@@ -1,6 +1,7 @@
 package broadcast
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"time"
@@ -48,8 +49,8 @@ type delivery struct {
 
 // outbox holds the messages that are on their way to one member alone.
 type outbox struct {
-	open    []*delivery    // in the order of their numbers; some may be over, but not the first
-	waiting [2][]*delivery // those of which no lane has all pieces yet: small ones, and those in chunks
+	open    []*delivery               // in the order of their numbers; some may be over, but not the first
+	waiting [wire.LaneEnd][]*delivery // for each lane, those of which it does not have all pieces yet
 	count   int
 	bytes   int
 }
@@ -73,14 +74,19 @@ const (
 	directOverhead = 4 + 1 + 4 + 10 + 8 + 8
 )
 
-// send is [Machine.Send].
-func (ds *directs) send(to member.NodeID, topic string, payload []byte) (seq uint64, arrived bool, err error) {
+// Send sends a message to one member, and repeats it until the member acknowledges it. It
+// returns the number of the message. The event SendEnded reports the outcome. If the member is
+// this node, the message has arrived when Send returns: arrived is set, and there is no event.
+// Topic and payload are copied. Errors: [ErrTopic], [ErrSize], [ErrBackpressure], [ErrUnknown]
+// and [ErrGone], wrapped.
+func (ds *directs) Send(now member.Time, to member.NodeID, topic string, payload []byte) (seq uint64, arrived bool, err error) {
+	ds.now = now
 	peer, err := ds.recipient(to, topic, payload)
 	if err != nil {
 		return 0, false, err
 	}
 	if to == ds.cfg.ID {
-		msg := ds.newMessage(nil, topic, payload)
+		msg := ds.newMessage(new(wire.Content), topic, payload)
 		ds.sendSelf(msg)
 		return wire.DirectSeq + msg.seq, true, nil
 	}
@@ -88,18 +94,20 @@ func (ds *directs) send(to member.NodeID, topic string, payload []byte) (seq uin
 	if !ds.admitsTo(l, len(payload)) {
 		return 0, false, ErrBackpressure
 	}
-	msg := ds.newMessage(nil, topic, payload)
+	msg := ds.newMessage(new(wire.Content), topic, payload)
 	ds.dispatch(l, msg)
 	return wire.DirectSeq + msg.seq, false, nil
 }
 
-// sendOnce is [Machine.SendOnce].
-func (ds *directs) sendOnce(to member.NodeID, topic string, payload []byte) error {
+// SendOnce sends a message to one member in a single datagram, which may be lost. Errors: those
+// of [Machine.Send], and [ErrSize] if the message does not fit into a datagram.
+func (ds *directs) SendOnce(now member.Time, to member.NodeID, topic string, payload []byte) error {
+	ds.now = now
 	peer, err := ds.recipient(to, topic, payload)
 	if err != nil {
 		return err
 	}
-	msg := ds.newMessage(nil, topic, payload)
+	msg := ds.newMessage(new(wire.Content), topic, payload)
 	switch {
 	case msg.chunked:
 		return fmt.Errorf("send %d bytes in one datagram, which holds %d of a content: %w", len(payload), ds.cfg.PayloadMax-directOverhead, ErrSize)
@@ -113,8 +121,9 @@ func (ds *directs) sendOnce(to member.NodeID, topic string, payload []byte) erro
 	return nil
 }
 
-// withdraw is [Machine.Withdraw].
-func (ds *directs) withdraw(to member.NodeID, seq uint64) {
+// Withdraw stops sending a message to one member. The message may have arrived.
+func (ds *directs) Withdraw(now member.Time, to member.NodeID, seq uint64) {
+	ds.now = now
 	l := ds.links.byID[to]
 	if l == nil || l.out == nil {
 		return
@@ -127,9 +136,9 @@ func (ds *directs) withdraw(to member.NodeID, seq uint64) {
 // recipient checks a message, and returns the contact of the member that it is for; nil for this
 // node.
 func (ds *directs) recipient(to member.NodeID, topic string, payload []byte) (*effect.Contact, error) {
-	switch {
-	case len(topic) == 0 || len(topic) > wire.TopicMax:
-		return nil, fmt.Errorf("topic of %d bytes: %w", len(topic), ErrTopic)
+	switch err := checkTopic(topic); {
+	case err != nil:
+		return nil, err
 	case len(payload) > ds.cfg.Limits.MessageSize:
 		return nil, fmt.Errorf("%d bytes, limit %d: %w", len(payload), ds.cfg.Limits.MessageSize, ErrSize)
 	case to == ds.cfg.ID:
@@ -145,19 +154,11 @@ func (ds *directs) recipient(to member.NodeID, topic string, payload []byte) (*e
 	return peer, nil
 }
 
-// newMessage numbers and encodes a message.
-func (ds *directs) newMessage(f *Filter, topic string, payload []byte) *directMessage {
-	var c wire.Content
-	if f != nil {
-		c.SetFilter(f)
-	}
-	ds.topic = append(ds.topic[:0], topic...)
-	c.Topic, c.Payload = ds.topic, payload
+// newMessage numbers a message, and encodes it as [common.encode] does.
+func (ds *directs) newMessage(c *wire.Content, topic string, payload []byte) *directMessage {
 	ds.seq++
-	msg := &directMessage{epoch: ds.cfg.Epoch, seq: ds.seq}
-	msg.content = c.Append(make([]byte, 0, len(payload)+len(topic)+contentHead(&c)))
-	msg.chunked = len(msg.content)+directOverhead > ds.cfg.PayloadMax
-	return msg
+	content := ds.encode(c, topic, payload)
+	return &directMessage{epoch: ds.cfg.Epoch, seq: ds.seq, content: content, chunked: len(content)+directOverhead > ds.cfg.PayloadMax}
 }
 
 // sendSelf delivers a message of this node to itself.
@@ -185,8 +186,10 @@ func (ds *directs) publishTo(published *Message) (seq uint64, live int, sent boo
 			return 0, 0, true, fmt.Errorf("%d bytes to %d members: %w", len(published.Payload), len(peers), ErrBackpressure)
 		}
 	}
-	msg := ds.newMessage(&published.Filter, published.Topic, published.Payload)
-	published.Payload = payloadOf(msg.content, len(published.Payload))
+	var c wire.Content
+	c.SetFilter(&published.Filter)
+	msg := ds.newMessage(&c, published.Topic, published.Payload)
+	published.Payload = c.Payload
 	msg.receipt, msg.reached, msg.live = true, 1, len(peers)+1
 	ds.stats.Published++
 	for _, p := range peers {
@@ -220,10 +223,7 @@ func (ds *directs) dispatch(l *link, msg *directMessage) {
 	o.open = append(o.open, d)
 	o.count++
 	o.bytes += len(msg.content)
-	which := 0
-	if msg.chunked {
-		which = 1
-	}
+	which := laneFor(msg.chunked)
 	o.waiting[which] = append(o.waiting[which], d)
 	ds.stats.DirectSent++
 	ds.links.wake(l, 0)
@@ -239,9 +239,7 @@ func (msg *directMessage) pieces() int {
 
 // find returns the delivery with a number; nil if there is none or it is over.
 func (o *outbox) find(seq uint64) *delivery {
-	i, found := slices.BinarySearchFunc(o.open, seq, func(d *delivery, seq uint64) int {
-		return int(int64(d.seq) - int64(seq))
-	})
+	i, found := slices.BinarySearchFunc(o.open, seq, func(d *delivery, seq uint64) int { return cmp.Compare(d.seq, seq) })
 	if !found || o.open[i].over {
 		return nil
 	}
@@ -252,7 +250,9 @@ func (o *outbox) find(seq uint64) *delivery {
 func (o *outbox) floor() uint64 { return o.open[0].seq }
 
 // waits reports whether there are pieces that no lane has yet.
-func (o *outbox) waits() bool { return len(o.waiting[0])+len(o.waiting[1]) > 0 }
+func (o *outbox) waits() bool {
+	return len(o.waiting[wire.LaneSmall])+len(o.waiting[wire.LaneBulk]) > 0
+}
 
 // feed gives waiting pieces to the lanes of a link, as far as there is room. It reports whether it has
 // added any.
@@ -260,8 +260,8 @@ func (o *outbox) feed(l *link) (fed bool) {
 	if o == nil {
 		return false
 	}
-	for i, which := range [...]wire.Lane{wire.LaneSmall, wire.LaneBulk} {
-		lane, queue := &l.lanes[which], &o.waiting[i]
+	for which := range wire.LaneEnd {
+		lane, queue := &l.lanes[which], &o.waiting[which]
 		for len(*queue) > 0 && lane.waiting() < feedMax {
 			d := (*queue)[0]
 			if d.over || d.queued == d.pieces() {
@@ -347,21 +347,17 @@ func (ds *directs) finish(l *link, d *delivery) {
 // recall closes the pieces of a delivery that are queued or not acknowledged. The caller has to
 // trim the lane.
 func (ds *directs) recall(l *link, d *delivery) {
-	lane := &l.lanes[wire.LaneSmall]
-	if d.chunked {
-		lane = &l.lanes[wire.LaneBulk]
-	}
+	lane := &l.lanes[laneFor(d.chunked)]
 	for n := lane.first; n != lane.next; n++ {
-		p := lane.at(n)
-		if p.delivery != d {
-			continue
+		if p := lane.at(n); p.delivery == d {
+			lane.close(p)
 		}
-		lane.close(p)
 	}
 }
 
-// gone is [Machine.Gone].
-func (ds *directs) gone(id member.NodeID) {
+// Gone takes note that a member is dead or has left, so that direct messages to it will not arrive.
+func (ds *directs) Gone(now member.Time, id member.NodeID) {
+	ds.now = now
 	if l := ds.links.byID[id]; l != nil {
 		ds.undeliverable(l)
 		for i := range l.lanes {

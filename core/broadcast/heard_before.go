@@ -19,8 +19,9 @@ import (
 // Unread returns how many broadcasts of a member's epoch were delivered, and have not reached the application.
 type Unread func(member.NodeID, member.Epoch) uint64
 
-// appendHeardBefore is [Machine.AppendHeardBefore]. The latest epochs come first.
-func (dg *digests) appendHeardBefore(b []byte, unread Unread) []byte {
+// AppendHeardBefore appends which broadcasts were heard, for [Config.Heard] when
+// this node starts again. The latest epochs come first.
+func (dg *digests) AppendHeardBefore(b []byte, unread Unread) []byte {
 	if dg.met == member.Never && !dg.recalled {
 		return b // nothing is owed to a node that has never been a member
 	}

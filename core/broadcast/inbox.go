@@ -46,13 +46,9 @@ func (ds *directs) onDirect(now member.Time, l *link, d *wire.Direct) {
 		ds.deliver(l.peer.ID, d.Epoch, d.Seq, 1, slices.Clone(d.Body))
 		return
 	}
-	lane := wire.LaneSmall
-	if d.Chunked {
-		lane = wire.LaneBulk
-	}
 	if kind, ok := ds.take(now, l.peer.ID, d); ok {
 		l.received(directOverhead + len(d.Body))
-		ds.links.ack(l, lane, d.Number, kind)
+		ds.links.ack(l, laneFor(d.Chunked), d.Number, kind)
 	}
 }
 

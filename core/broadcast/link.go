@@ -1,6 +1,7 @@
 package broadcast
 
 import (
+	"slices"
 	"time"
 
 	"github.com/hearsay-gossip/hearsay/core/effect"
@@ -68,13 +69,18 @@ type repairItem struct {
 	chunk     int
 }
 
+// laneFor returns the lane for chunks and large answers if bulk is set, and else that for small things.
+func laneFor(bulk bool) wire.Lane {
+	if bulk {
+		return wire.LaneBulk
+	}
+	return wire.LaneSmall
+}
+
 // busy reports whether another member of a span should get a broadcast in place of this peer, since
 // the peer is slow or silent, or has a long queue.
 func (l *link) busy(now member.Time, chunk int) bool {
-	lane := &l.lanes[wire.LaneSmall]
-	if chunk != small {
-		lane = &l.lanes[wire.LaneBulk]
-	}
+	lane := &l.lanes[laneFor(chunk != small)]
 	return chunk != small && now < l.slowUntil || lane.silent || lane.waiting() >= busyQueue || lane.open() == piecesMax && lane.at(lane.first).state != entrusted
 }
 
@@ -98,15 +104,12 @@ const busyQueue = 512
 
 // idle reports whether the link can be dropped, since nothing waits on it or is under way.
 func (l *link) idle() bool {
-	if l.out != nil {
-		return false
-	}
 	for i := range l.lanes {
 		if l.lanes[i].open() > 0 {
 			return false
 		}
 	}
-	return !l.listed
+	return l.out == nil && !l.listed
 }
 
 // linkTo returns the link to a peer, and makes one if there is none.
@@ -249,17 +252,13 @@ const linksSpare = 64
 // reap drops idle links to nodes that are not live. If such a node comes back, its new link
 // counts from another random number.
 func (ls *links) reap() {
-	n := 0
-	for _, l := range ls.all {
-		if l.idle() && ls.livePeer(l.peer.ID) == nil {
+	ls.all = slices.DeleteFunc(ls.all, func(l *link) bool {
+		useless := l.idle() && ls.livePeer(l.peer.ID) == nil
+		if useless {
 			delete(ls.byID, l.peer.ID)
-			continue
 		}
-		ls.all[n] = l
-		n++
-	}
-	clear(ls.all[n:])
-	ls.all = ls.all[:n]
+		return useless
+	})
 }
 
 func (ls *links) flushLink(now member.Time, l *link) {
@@ -294,19 +293,15 @@ const controlKeep = 2 << 10
 // queueReports puts the waiting reports into pieces on the control lane.
 func (ls *links) queueReports(l *link) {
 	const most = 64 // runs of 8 to 15 bytes each: less than a datagram
-	for len(l.reports) > 0 {
-		n := min(len(l.reports), most)
-		lane := &l.lanes[wire.LaneControl]
-		p := lane.add()
+	for runs := range slices.Chunk(l.reports, most) {
+		p := l.lanes[wire.LaneControl].add()
 		if p == nil {
 			break // the lane is full, since the peer acknowledges nothing: it does not need the reports
 		}
 		p.kind = reportPiece
-		p.body = nil
-		for _, run := range l.reports[:n] {
+		for _, run := range runs {
 			p.body = wire.AppendReportRun(p.body, run)
 		}
-		l.reports = l.reports[n:]
 	}
 	l.reports = l.reports[:0]
 }

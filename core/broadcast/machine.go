@@ -2,6 +2,7 @@ package broadcast
 
 import (
 	"fmt"
+	"slices"
 
 	"github.com/hearsay-gossip/hearsay/core/effect"
 	"github.com/hearsay-gossip/hearsay/member"
@@ -19,14 +20,16 @@ type Machine struct {
 	window   window
 	links    links
 	receipts receipts
-	directs  directs
-	queries  queries
 	intake   intake
 	heard    heard
 	repairs  repairs
 	away     absences
-	digests  digests
 	tree     tree
+
+	// The exported methods of these parts are those of the machine.
+	directs
+	queries
+	digests
 }
 
 // New returns a machine that has heard nothing. It draws nothing from
@@ -137,17 +140,13 @@ func (m *Machine) PublishContent(now member.Time, content []byte, size int) (seq
 
 // publish makes a broadcast from a content. c.Payload becomes the copy that is kept.
 func (m *Machine) publish(now member.Time, c *wire.Content, topic string, payload []byte) (seq uint64, live int, err error) {
-	if len(topic) == 0 || len(topic) > wire.TopicMax {
-		return 0, 0, fmt.Errorf("topic of %d bytes: %w", len(topic), ErrTopic)
+	if err = checkTopic(topic); err != nil {
+		return 0, 0, err
 	}
 	if err = m.admit(now, len(payload)); err != nil {
 		return 0, 0, err
 	}
-	m.topic = append(m.topic[:0], topic...)
-	c.Topic, c.Payload = m.topic, payload
-	content := c.Append(make([]byte, 0, len(payload)+len(topic)+contentHead(c)))
-	c.Payload = payloadOf(content, len(payload))
-	seq, live = m.begin(now, content)
+	seq, live = m.begin(now, m.encode(c, topic, payload))
 	return seq, live, nil
 }
 
@@ -171,18 +170,25 @@ func (m *Machine) begin(now member.Time, content []byte) (seq uint64, live int) 
 	return m.seq, m.tree.send(now, m.intake.takeOwn(now, o, m.seq, content))
 }
 
-// payloadOf returns the payload of an encoded content: its last size bytes.
-func payloadOf(content []byte, size int) []byte {
-	start := len(content) - size
-	return content[start:len(content):len(content)]
+// checkTopic returns an error for a topic that is empty or too long.
+func checkTopic(topic string) error {
+	if len(topic) == 0 || len(topic) > wire.TopicMax {
+		return fmt.Errorf("topic of %d bytes: %w", len(topic), ErrTopic)
+	}
+	return nil
 }
 
-// contentHead estimates the size of an encoded content without its topic and payload.
-func contentHead(c *wire.Content) int {
+// encode returns a content with a topic and a payload. c.Payload becomes the copy in the result.
+func (s *common) encode(c *wire.Content, topic string, payload []byte) []byte {
+	head := 2 // an estimate of all but the topic and the payload
 	if c.Query {
-		return 128
+		head = 128
 	}
-	return 2
+	s.topic = append(s.topic[:0], topic...)
+	c.Topic, c.Payload = s.topic, payload
+	content := c.Append(make([]byte, 0, head+len(topic)+len(payload)))
+	c.Payload = slices.Clip(content[len(content)-len(payload):])
+	return content
 }
 
 // SetEpoch begins a new epoch of this node. Its broadcasts are numbered from 1 again.
@@ -259,14 +265,11 @@ func (m *Machine) onRelay(now member.Time, l *link, r *wire.Relay) {
 	if r.Repair {
 		return
 	}
-	o.cameFrom(l)
+	o.source = l
 	l.received(relayOverhead + len(r.Body))
 	at := arrival{from: l, lane: lane, number: r.Number}
 	m.links.ack(l, lane, r.Number, m.verdict(b, fresh, at))
-	if b == nil {
-		return
-	}
-	if r.Delegate {
+	if b != nil && r.Delegate {
 		m.tree.serve(now, b, chunk, r.Span, at)
 	}
 }
@@ -291,13 +294,4 @@ func (m *Machine) verdict(b *broadcast, fresh bool, at arrival) wire.AckKind {
 		return wire.AckTaken
 	}
 	return wire.AckDuplicate
-}
-
-// gauge fills in the gauges.
-func (m *Machine) gauge(s *Stats) {
-	s.Window, s.WindowBytes = len(m.window.broadcasts), m.window.bytes
-	s.InFlight, s.Origins = m.receipts.own.count, len(m.heard.origins)
-	for _, o := range m.heard.origins {
-		s.Ahead += 8 * len(o.above)
-	}
 }

@@ -2,6 +2,7 @@ package broadcast
 
 import (
 	"math/bits"
+	"slices"
 
 	"github.com/hearsay-gossip/hearsay/member"
 	"github.com/hearsay-gossip/hearsay/wire"
@@ -44,7 +45,7 @@ type origin struct {
 	checked   uint64      // version of the members at which epoch was checked (heard)
 	pastUntil member.Time // if it is a past: the earliest time at which it ends (heard)
 	announced bool        // in digests.news (digests)
-	source    *link       // the peer that sent one of its broadcasts last
+	source    *link       // the peer that sent one of its broadcasts last (Machine)
 	repair    *repair     // which broadcasts are missing; nil if none are (repairs)
 }
 
@@ -66,9 +67,6 @@ func (o *origin) has(seq uint64) bool {
 
 // raiseTop takes note that broadcasts up to a number exist.
 func (o *origin) raiseTop(seq uint64) { o.top = max(o.top, seq) }
-
-// cameFrom takes note that a peer has sent a broadcast.
-func (o *origin) cameFrom(l *link) { o.source = l }
 
 // recent reports whether digests and the root list the origin: some of its broadcasts are kept, or
 // other members may not know yet that they have missed some.
@@ -106,10 +104,7 @@ func (o *origin) step() {
 	o.base++
 	if o.base+1 >= o.first+64 {
 		o.first += 64
-		if len(o.above) > 0 {
-			n := copy(o.above, o.above[1:])
-			o.above = o.above[:n]
-		}
+		o.above = slices.Delete(o.above, 0, min(1, len(o.above)))
 	}
 }
 

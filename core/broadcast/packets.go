@@ -137,12 +137,10 @@ func (w *writer) piece(now member.Time, which wire.Lane, n wire.Number, p *piece
 		w.room(size)
 		ls.cfg.Out.Add(a)
 		ls.stats.BytesControl += uint64(size)
-	}
-	if p.kind == directPiece {
+	case directPiece:
 		size = w.direct(n, w.l, p)
 	}
-	lane := &w.l.lanes[which]
-	lane.wrote(now, p, size)
+	w.l.lanes[which].wrote(now, p, size)
 	ls.await(now, w.l, which, p)
 }
 

@@ -26,10 +26,7 @@ func (tr *tree) push(now member.Time, l *link, p push, delegate bool, span wire.
 	if delegate && tr.bypassLaggard(now, p, span) {
 		return true
 	}
-	lane := &l.lanes[wire.LaneSmall]
-	if p.chunk != small {
-		lane = &l.lanes[wire.LaneBulk]
-	}
+	lane := &l.lanes[laneFor(p.chunk != small)]
 	var q *piece
 	if delegate || now >= lane.spared { // others depend on a delegate
 		q = lane.add()
@@ -82,14 +79,12 @@ func (tr *tree) shed(now member.Time, l *lane) bool {
 // serve passes a broadcast on to the members of a span for which this node is the delegate, and
 // begins the tally for the report.
 func (tr *tree) serve(now member.Time, b *broadcast, chunk int, span wire.Span, at arrival) {
-	for i := range b.served {
-		if s := &b.served[i]; s.arrival == at {
-			return // a repeated relay, whose report was sent or will be
-		}
-	}
 	known := false
 	for i := range b.served {
 		s := &b.served[i]
+		if s.arrival == at {
+			return // a repeated relay, whose report was sent or will be
+		}
 		known = known || s.chunk == chunk && within(span, s.span)
 	}
 	if len(b.served) < servedMax {
@@ -142,10 +137,9 @@ func (tr *tree) abandon(now member.Time, t *tally) {
 		l := tr.links.all[i]
 		lane := &l.lanes[wire.LaneBulk]
 		for n, end := lane.first, lane.next; n != end; n++ {
-			if p := lane.at(n); p.tally != t || p.broadcast == nil || !p.lapsed {
-				continue
+			if p := lane.at(n); p.tally == t && p.broadcast != nil && p.lapsed {
+				tr.leave(now, l, n)
 			}
-			tr.leave(now, l, n)
 		}
 		lane.trim()
 		if lane.blocked {

@@ -2,6 +2,7 @@ package broadcast
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -52,7 +53,8 @@ type answerID struct {
 // members have answered. If there are too many queries, the first one that all members have
 // answered is ended early; see [Machine.Ended].
 func (m *Machine) Ask(now member.Time, q Query) (seq uint64, live int, err error) {
-	m.queries.prepare(now)
+	m.queries.expire(now)
+	m.queries.ended = 0
 	switch {
 	case !q.Filter.Valid():
 		return 0, 0, fmt.Errorf("ask: %w", ErrFilter)
@@ -67,40 +69,24 @@ func (m *Machine) Ask(now member.Time, q Query) (seq uint64, live int, err error
 		return 0, 0, err
 	}
 	id := wire.Dot{Origin: m.cfg.ID, Epoch: m.cfg.Epoch, Seq: seq}
-	m.queries.await(id, now.Add(q.Timeout), most(&q.Filter, live))
+	m.queries.asking.add(id, now.Add(q.Timeout)).expected = most(&q.Filter, live)
 	if m.Matches(&q.Filter) {
 		m.queries.deliver(now, id, &c, q.Timeout)
 	}
 	return seq, live, nil
 }
 
-// prepare is called before this node sends a query. It removes expired queries and resets qs.ended.
-func (qs *queries) prepare(now member.Time) {
-	qs.expire(now)
-	qs.ended = 0
-}
-
-// await accepts answers to a query of this node until a time. At most the expected number of members
-// can answer.
-func (qs *queries) await(id wire.Dot, until member.Time, expected int) {
-	qs.asking.add(id, until).expected = expected
-}
-
 // most returns the largest number of members that a filter can match.
 func most(f *Filter, live int) int {
-	for _, name := range f.Names {
-		if strings.Contains(name, "*") {
-			return live
-		}
+	wildcard := slices.ContainsFunc(f.Names, func(name string) bool { return strings.Contains(name, "*") })
+	if wildcard || len(f.Names) == 0 {
+		return live
 	}
-	if len(f.Names) > 0 {
-		return min(live, len(f.Names))
-	}
-	return live
+	return min(live, len(f.Names))
 }
 
-// end is [Machine.EndQuery].
-func (qs *queries) end(epoch member.Epoch, seq uint64) {
+// EndQuery ends a query of this node before its timeout.
+func (qs *queries) EndQuery(epoch member.Epoch, seq uint64) {
 	if q := qs.asking.byID[wire.Dot{Origin: qs.cfg.ID, Epoch: epoch, Seq: seq}]; q != nil {
 		qs.asking.end(q)
 	}
@@ -142,7 +128,7 @@ func (qs *queries) deliver(now member.Time, id wire.Dot, c *wire.Content, left t
 	q := qs.asked.add(id, now.Add(left))
 	qs.asked.yield(q)
 	if c.WantAck {
-		_ = qs.answer(now, q, 0, nil) // if there is no room, the asker gets no confirmation
+		_ = qs.send(now, q, 0, nil) // if there is no room, the asker gets no confirmation
 	}
 	qs.cfg.Out.Report(effect.Event{
 		Kind: effect.QueryReceived, ID: id.Origin, Epoch: id.Epoch, Seq: id.Seq, Key: qs.topics.name(c.Topic), Value: c.Payload, Elapsed: left,
@@ -155,20 +141,23 @@ func (qs *queries) expire(now member.Time) {
 	qs.asking.expire(now)
 }
 
-// reply is [Machine.Answer].
-func (qs *queries) reply(now member.Time, asker member.NodeID, epoch member.Epoch, seq uint64, payload []byte) error {
+// Answer answers a query that this machine has reported; several answers are allowed. The
+// payload must not be changed, since it is kept until the answer has arrived. The error is
+// [ErrSize], [ErrBackpressure], or [ErrExpired] if the asker no longer waits.
+func (qs *queries) Answer(now member.Time, asker member.NodeID, epoch member.Epoch, seq uint64, payload []byte) error {
+	qs.now = now
 	if len(payload) > AnswerSizeMax {
 		return fmt.Errorf("answer of %d bytes, limit %d: %w", len(payload), AnswerSizeMax, ErrSize)
 	}
 	if q := qs.asked.find(now, wire.Dot{Origin: asker, Epoch: epoch, Seq: seq}); q != nil {
 		q.given++
-		return qs.answer(now, q, q.given, payload)
+		return qs.send(now, q, q.given, payload)
 	}
 	return fmt.Errorf("answer query %d of %s: %w", seq, asker.Short(), ErrExpired)
 }
 
-// answer sends an answer to the asker, or takes it if that is this node.
-func (qs *queries) answer(now member.Time, q *pending, index uint64, payload []byte) error {
+// send sends an answer to the asker, or takes it if that is this node.
+func (qs *queries) send(now member.Time, q *pending, index uint64, payload []byte) error {
 	if q.Origin == qs.cfg.ID {
 		qs.answered(now, qs.cfg.ID, q.Seq, index, payload)
 		return nil
@@ -178,10 +167,7 @@ func (qs *queries) answer(now member.Time, q *pending, index uint64, payload []b
 		return fmt.Errorf("answer %s, which is no live member: %w", q.Origin.Short(), ErrExpired)
 	}
 	l := qs.links.linkTo(*peer)
-	lane := &l.lanes[wire.LaneSmall]
-	if wire.Size(answerOverhead+len(payload)) > qs.cfg.PayloadMax {
-		lane = &l.lanes[wire.LaneBulk]
-	}
+	lane := &l.lanes[laneFor(wire.Size(answerOverhead+len(payload)) > qs.cfg.PayloadMax)]
 	p := lane.add()
 	if p == nil {
 		return fmt.Errorf("answer: %w", ErrBackpressure)

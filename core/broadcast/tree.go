@@ -321,8 +321,7 @@ func (tr *tree) members(span wire.Span) []int {
 		if j >= len(live) {
 			j -= len(live)
 		}
-		at := position(live[j].ID)
-		if span.After != span.To && at-span.After-1 >= span.To-span.After {
+		if !inside(position(live[j].ID), span) {
 			break
 		}
 		if live[j].ID != tr.cfg.ID && zones.covers(span, j) {

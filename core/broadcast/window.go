@@ -2,6 +2,7 @@ package broadcast
 
 import (
 	"cmp"
+	"slices"
 
 	"github.com/hearsay-gossip/hearsay/member"
 	"github.com/hearsay-gossip/hearsay/wire"
@@ -201,9 +202,7 @@ func (w *window) queueOf(o *origin) *queue {
 
 func (q *queue) push(b *broadcast) {
 	if q.head > 64 && q.head*2 > len(q.broadcasts) {
-		n := copy(q.broadcasts, q.broadcasts[q.head:])
-		clear(q.broadcasts[n:])
-		q.broadcasts, q.head = q.broadcasts[:n], 0
+		q.broadcasts, q.head = slices.Delete(q.broadcasts, 0, q.head), 0
 	}
 	q.broadcasts = append(q.broadcasts, b)
 	b.ref()
@@ -230,8 +229,7 @@ func (b *broadcast) ref() { b.refs++ }
 // unref releases one reference to a broadcast. After the last one the broadcast may be reused.
 func (w *window) unref(b *broadcast) {
 	if b.refs--; b.refs == 0 && len(w.free) < freeMax {
-		served := b.served[:0]
-		*b = broadcast{served: served}
+		*b = broadcast{served: b.served[:0]}
 		w.free = append(w.free, b)
 	}
 }

@@ -176,11 +176,7 @@ func (o *Out) Reopen(to member.NodeID, addr netip.AddrPort, lane Lane) bool {
 }
 
 // Add appends a message to the send opened last.
-func (o *Out) Add(m wire.Message) {
-	o.checkOpen()
-	o.arena = wire.Append(o.arena, m)
-	o.Sends[len(o.Sends)-1].end = len(o.arena)
-}
+func (o *Out) Add(m wire.Message) { o.AddTail(m, nil) }
 
 // AddTail appends a message that ends with a tail, which its AppendBody leaves out. It is Add without
 // moving the tail to make room for the length of the message.
