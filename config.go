@@ -352,18 +352,14 @@ func (c Config) filled() Config {
 	if c.Bind == "" {
 		c.Bind = ":" + strconv.Itoa(DefaultPort)
 	}
-	if c.Timing == (core.Timing{}) {
-		c.Timing = core.LAN()
-	}
+	c.Timing = cmp.Or(c.Timing, core.LAN())
 	c.Timing.Without = 0 //nolint:staticcheck // deprecated because nodes ignore it, which is done here
 	if c.Ring == nil && c.Insecure {
 		c.Ring = seal.DevRing(insecureCluster)
 	}
 	c.MembersMax = cmp.Or(c.MembersMax, DefaultMembersMax)
 	c.MaxMessageSize = cmp.Or(c.MaxMessageSize, c.MaxEventSize, DefaultMaxMessageSize)
-	if c.Logger == nil {
-		c.Logger = slog.Default()
-	}
+	c.Logger = cmp.Or(c.Logger, slog.Default())
 	if c.Resolver == nil {
 		c.Resolver = resolve.System{Resolver: net.DefaultResolver}
 	}

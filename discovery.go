@@ -30,11 +30,8 @@ func (d *Discovery) Members() []Member { return d.node.driver.Members().Discover
 // LookupID returns a member by its ID; false if it is not one to talk to.
 func (d *Discovery) LookupID(id member.NodeID) (Member, bool) {
 	m, known := d.node.LookupID(id)
-	if !known {
-		return Member{}, false
-	}
 	m, shown := m.Discovered()
-	if !shown {
+	if !known || !shown {
 		return Member{}, false
 	}
 	return m, true

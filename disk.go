@@ -3,7 +3,6 @@ package hearsay
 import (
 	"context"
 	"errors"
-	"fmt"
 	"iter"
 	"log/slog"
 	"slices"
@@ -39,10 +38,7 @@ func (n *Node) Sync(ctx context.Context) error {
 	if errors.Is(err, datadir.ErrClosed) || errors.Is(err, datadir.ErrUnknown) {
 		err = ErrClosed
 	}
-	if err != nil {
-		return fmt.Errorf("sync: %w", err)
-	}
-	return nil
+	return wrap("sync", err)
 }
 
 // disk keeps a node in its data directory.

@@ -2,6 +2,7 @@ package hearsay
 
 import (
 	"errors"
+	"fmt"
 
 	"github.com/hearsay-gossip/hearsay/core/broadcast"
 	"github.com/hearsay-gossip/hearsay/core/metadata"
@@ -116,3 +117,11 @@ var (
 	// Deprecated: use [ErrMetaFull].
 	ErrKeys = ErrMetaFull
 )
+
+// wrap adds the name of a call to its error, which may be nil.
+func wrap(call string, err error) error {
+	if err == nil {
+		return nil
+	}
+	return fmt.Errorf("%s: %w", call, err)
+}

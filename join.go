@@ -1,6 +1,7 @@
 package hearsay
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -28,20 +29,13 @@ import (
 func (n *Node) Join(ctx context.Context, addrs ...string) (int, error) {
 	contacts, errs := n.resolve(ctx, addrs)
 	joined, failed, err := n.driver.Join(ctx, contacts)
-	if err != nil {
-		return 0, fmt.Errorf("join: %w", err)
+	if err == nil && joined == 0 {
+		err = cmp.Or(errors.Join(append(errs, failed...)...), ErrNoAddress)
 	}
-	if joined > 0 {
-		return joined, nil
-	}
-	if err := errors.Join(append(errs, failed...)...); err != nil {
-		return 0, fmt.Errorf("join: %w", err)
-	}
-	return 0, fmt.Errorf("join: %w", ErrNoAddress)
+	return joined, wrap("join", err)
 }
 
-// resolve parses and resolves addrs. It returns the addresses found, and an error for each entry
-// that failed.
+// resolve parses and resolves addrs. It returns the addresses found, and for each entry its error or nil.
 func (n *Node) resolve(ctx context.Context, addrs []string) ([]netip.AddrPort, []error) {
 	var seeds []resolve.Seed
 	var errs []error
@@ -57,12 +51,7 @@ func (n *Node) resolve(ctx context.Context, addrs []string) ([]netip.AddrPort, [
 		seeds = append(seeds, s)
 	}
 	res := resolve.Seeds(ctx, n.resolver, seeds)
-	for _, err := range res.Errs {
-		if err != nil {
-			errs = append(errs, err)
-		}
-	}
-	return res.Addrs, errs
+	return res.Addrs, append(errs, res.Errs...)
 }
 
 // WaitJoined waits until the node knows its cluster. That is when a member has answered its
@@ -122,8 +111,5 @@ func (n *Node) Reconsider(ctx context.Context) error {
 		l.Step(&core.Reconsider{})
 		l.PublishMembers()
 	})
-	if err != nil {
-		return fmt.Errorf("reconsider members: %w", err)
-	}
-	return nil
+	return wrap("reconsider members", err)
 }

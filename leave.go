@@ -29,10 +29,7 @@ type LeaveReport struct {
 // others have taken over its broadcasts.
 func (n *Node) Leave(ctx context.Context) (LeaveReport, error) {
 	asked, acked, err := n.driver.Leave(ctx)
-	if err != nil {
-		err = fmt.Errorf("leave: %w", err)
-	}
-	return LeaveReport{Asked: asked, Acked: acked}, err
+	return LeaveReport{Asked: asked, Acked: acked}, wrap("leave", err)
 }
 
 // Retire marks a dead member, given by name or ID, as one that has left. This node and the

@@ -27,33 +27,24 @@ func (n *Node) Meta() *Meta { return &Meta{n} }
 // [ErrMetaValue], [ErrMetaFull], [ErrLeft], [ErrClosed].
 func (m *Meta) Set(ctx context.Context, key string, value []byte) error {
 	in := core.Put{Key: key, Value: value}
-	return m.write(ctx, key, func(l *driver.Loop) error {
-		l.Step(&in)
-		return in.Err
-	})
+	return m.write(ctx, key, &in, &in.Err)
 }
 
 // Delete removes a key. Errors: [ErrUnknownKey], [ErrLeft], [ErrClosed].
 func (m *Meta) Delete(ctx context.Context, key string) error {
 	in := core.Delete{Key: key}
-	return m.write(ctx, key, func(l *driver.Loop) error {
-		l.Step(&in)
-		return in.Err
-	})
+	return m.write(ctx, key, &in, &in.Err)
 }
 
-// write runs a function that sets or deletes a key.
-func (m *Meta) write(ctx context.Context, key string, write func(*driver.Loop) error) error {
-	err := m.node.driver.Write(ctx, func(l *driver.Loop) error {
+// write steps the machine with an input that sets or deletes a key. refused is the error in that input.
+func (m *Meta) write(ctx context.Context, key string, in core.Input, refused *error) error {
+	return wrap("metadata", m.node.driver.Write(ctx, func(l *driver.Loop) error {
+		l.Step(in)
 		if key == broadcast.ZoneKey { // it is also shown as Member.Zone
-			defer l.PublishMembers()
+			l.PublishMembers()
 		}
-		return write(l)
-	})
-	if err != nil {
-		return fmt.Errorf("metadata: %w", err)
-	}
-	return nil
+		return *refused
+	}))
 }
 
 // CompareAndSwap always returns [ErrConsensus], as [Facts.CompareAndSwap] does.
@@ -91,13 +82,11 @@ func (m *Meta) All() iter.Seq2[string, []byte] {
 
 // MetaOf returns a copy of what a member publishes; nil if it is unknown, dead
 // or has left, empty if it publishes nothing.
-func (n *Node) MetaOf(id member.NodeID) map[string][]byte {
-	var all map[string][]byte
+func (n *Node) MetaOf(id member.NodeID) (all map[string][]byte) {
 	n.driver.Read(func(l *driver.Loop) {
-		if v, known := l.Machine.Lookup(id); !known || v.Claim.State.Gone() {
-			return
+		if v, known := l.Machine.Lookup(id); known && !v.Claim.State.Gone() {
+			all = l.MetaOf(id)
 		}
-		all = l.MetaOf(id)
 	})
 	return all
 }

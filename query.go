@@ -200,10 +200,7 @@ func (n *Node) Answer(ctx context.Context, q Question, payload []byte) error {
 	if err == nil {
 		err = in.Err
 	}
-	if err != nil {
-		return fmt.Errorf("answer: %w", err)
-	}
-	return nil
+	return wrap("answer", err)
 }
 
 // HandleQueries calls f with each question on a topic, or on all topics if that is empty, and

@@ -2,6 +2,7 @@ package hearsay
 
 import (
 	"net/netip"
+	"slices"
 	"time"
 
 	"github.com/hearsay-gossip/hearsay/core/broadcast"
@@ -181,10 +182,7 @@ type Histogram struct {
 }
 
 func (h *Histogram) observe(elapsed time.Duration) {
-	i := 0
-	for i < len(ProbeRTTBounds) && elapsed.Seconds() > ProbeRTTBounds[i] {
-		i++
-	}
+	i, _ := slices.BinarySearch(ProbeRTTBounds[:], elapsed.Seconds())
 	h.Counts[i]++
 	h.Count++
 	h.Sum += elapsed
@@ -194,13 +192,13 @@ func (h *Histogram) observe(elapsed time.Duration) {
 // after Close. If the node has stopped because of a panic, only the numbers for traffic and
 // members are set.
 func (n *Node) Stats() Stats {
-	t := n.driver.Traffic()
+	datagrams, frames := n.driver.Traffic()
 	s := Stats{
-		DatagramsSent: t.DatagramsSent, DatagramsReceived: t.DatagramsReceived,
-		DatagramBytesSent: t.DatagramBytesSent, DatagramBytesReceived: t.DatagramBytesReceived,
-		FramesSent: t.Streams.FramesSent, FramesReceived: t.Streams.FramesReceived,
-		StreamBytesSent: t.Streams.BytesSent, StreamBytesReceived: t.Streams.BytesReceived,
-		StreamsOpened: t.Streams.Opened, StreamsOpen: t.Streams.Open,
+		DatagramsSent: datagrams.Sent, DatagramsReceived: datagrams.Received,
+		DatagramBytesSent: datagrams.SentBytes, DatagramBytesReceived: datagrams.ReceivedBytes,
+		FramesSent: frames.FramesSent, FramesReceived: frames.FramesReceived,
+		StreamBytesSent: frames.BytesSent, StreamBytesReceived: frames.BytesReceived,
+		StreamsOpened: frames.Opened, StreamsOpen: frames.Open,
 	}
 	n.driver.Read(func(l *driver.Loop) {
 		l.PublishFacts()

@@ -126,11 +126,9 @@ func (a *Agent) start(ctx context.Context) error {
 	if err := files.loadMemo(); err != nil {
 		return err
 	}
-	token := ""
-	if a.cfg.TokenFile != "" {
-		if token, err = LoadToken(a.cfg.TokenFile); err != nil {
-			return err
-		}
+	token, err := tokenIn(a.cfg.TokenFile)
+	if err != nil {
+		return err
 	}
 	if a.certs, err = a.cfg.certificates(); err != nil {
 		return err

@@ -335,36 +335,22 @@ func (c Config) filled() (Config, error) {
 		}
 		c.Name = nameOf(host)
 	}
-	if c.Bind == "" {
-		c.Bind = DefaultBind
-		if c.Security == Dev {
-			c.Bind = devBind
-		}
+	if c.Security == Dev {
+		c.Bind = cmp.Or(c.Bind, devBind)
 	}
-	if c.HTTP == "" {
-		c.HTTP = DefaultHTTP
-	}
-	if c.HTTPSocketMode == 0 {
-		c.HTTPSocketMode = DefaultSocketMode
-	}
-	if c.Network = Network(strings.ToLower(string(c.Network))); c.Network == "" {
-		c.Network = LAN
-	}
+	c.Bind = cmp.Or(c.Bind, DefaultBind)
+	c.HTTP = cmp.Or(c.HTTP, DefaultHTTP)
+	c.HTTPSocketMode = cmp.Or(c.HTTPSocketMode, DefaultSocketMode)
+	c.Network = cmp.Or(Network(strings.ToLower(string(c.Network))), LAN)
 	c.ACL = cmp.Or(ACL(strings.ToLower(string(c.ACL))), ACLOff)
 	c.Datacenter, c.PrimaryDatacenter = strings.ToLower(c.Datacenter), strings.ToLower(c.PrimaryDatacenter)
 	if strings.EqualFold(c.DNS, NoDNS) {
 		c.DNS = NoDNS
 	}
 	c.MaxMessageSize = cmp.Or(c.MaxMessageSize, c.MaxEventSize, hearsay.DefaultMaxMessageSize)
-	if c.LeaveTimeout == 0 {
-		c.LeaveTimeout = DefaultLeave
-	}
-	if c.ListLeft == 0 {
-		c.ListLeft = DefaultListLeft
-	}
-	if c.Logger == nil {
-		c.Logger = slog.Default()
-	}
+	c.LeaveTimeout = cmp.Or(c.LeaveTimeout, DefaultLeave)
+	c.ListLeft = cmp.Or(c.ListLeft, DefaultListLeft)
+	c.Logger = cmp.Or(c.Logger, slog.Default())
 	switch c.Network {
 	case LAN, WAN, Local:
 		return c, nil
@@ -402,10 +388,7 @@ func (c Config) node() hearsay.Config {
 
 // build returns what is known of the program.
 func (c Config) build() api.Build {
-	b := api.Build{Version: c.Version, Go: runtime.Version()}
-	if b.Version == "" {
-		b.Version = "unknown"
-	}
+	b := api.Build{Version: cmp.Or(c.Version, "unknown"), Go: runtime.Version()}
 	if info, ok := debug.ReadBuildInfo(); ok {
 		for _, s := range info.Settings {
 			switch s.Key {

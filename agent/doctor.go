@@ -7,7 +7,6 @@ import (
 	"io/fs"
 	"net"
 	"net/netip"
-	"slices"
 	"strings"
 	"sync"
 	"syscall"
@@ -17,6 +16,7 @@ import (
 	"github.com/hearsay-gossip/hearsay/client/api"
 	"github.com/hearsay-gossip/hearsay/internal/agent/doctor"
 	"github.com/hearsay-gossip/hearsay/internal/errno"
+	"github.com/hearsay-gossip/hearsay/internal/node/hostaddr"
 	"github.com/hearsay-gossip/hearsay/internal/node/resolve"
 	"github.com/hearsay-gossip/hearsay/internal/plaintext"
 	"github.com/hearsay-gossip/hearsay/internal/trial"
@@ -213,10 +213,4 @@ func ownAddress(bind string) netip.AddrPort {
 }
 
 // isLocal reports whether an IP address is one of this host.
-func isLocal(ip netip.Addr) bool {
-	addrs, _ := net.InterfaceAddrs() // without them, only loopback addresses count
-	return ip.IsLoopback() || slices.ContainsFunc(addrs, func(a net.Addr) bool {
-		p, err := netip.ParsePrefix(a.String())
-		return err == nil && p.Addr() == ip.WithZone("")
-	})
-}
+func isLocal(ip netip.Addr) bool { return ip.IsLoopback() || hostaddr.Has(ip.WithZone("")) }

@@ -39,7 +39,7 @@ func (f *ringFiles) remember(text []byte) error {
 		watch = f.secretWatch
 	}
 	err := watch.Do("write "+f.memoPath(), func() error { return atomicfile.WriteText(f.memoPath(), text) })
-	if err == nil || f.data == "" && (errors.Is(err, fs.ErrPermission) || isReadOnly(err)) {
+	if err == nil || f.data == "" && isReadOnly(err) {
 		return nil
 	}
 	return fmt.Errorf("save %s: %w", memoFile, err)

@@ -8,6 +8,7 @@ import (
 	"os"
 	"path/filepath"
 	"sync/atomic"
+	"syscall"
 	"time"
 
 	"github.com/hearsay-gossip/hearsay/internal/agent/problem"
@@ -83,7 +84,7 @@ func (f *ringFiles) save(ring *seal.Ring) error {
 		f.own = ring
 		return nil
 	}
-	if errors.Is(err, fs.ErrPermission) || isReadOnly(err) {
+	if isReadOnly(err) {
 		if there, unread := f.loadSecret(); unread == nil && there.Equal(ring) {
 			return nil
 		}
@@ -91,6 +92,11 @@ func (f *ringFiles) save(ring *seal.Ring) error {
 			filepath.Join(f.secret, seal.RingFile), err)
 	}
 	return err
+}
+
+// isReadOnly reports whether a write has failed for the permissions, or for a read-only file system.
+func isReadOnly(err error) bool {
+	return errors.Is(err, fs.ErrPermission) || errors.Is(err, syscall.EROFS)
 }
 
 // replaceRing writes a ring, and gives up if that hangs: the keyring waits with its lock held. A write

@@ -1,6 +1,7 @@
 package agent
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -30,10 +31,7 @@ func (a *Agent) serveNames(ctx context.Context) error {
 	if a.cfg.DNS == NoDNS {
 		return nil
 	}
-	addr := a.cfg.DNS
-	if addr == "" {
-		addr = DefaultDNS
-	}
+	addr := cmp.Or(a.cfg.DNS, DefaultDNS)
 	ttls, err := ttlsOf(a.cfg.DNSTTLs)
 	if err != nil {
 		return err

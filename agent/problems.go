@@ -14,6 +14,7 @@ import (
 	"github.com/hearsay-gossip/hearsay/agent/telemetry"
 	"github.com/hearsay-gossip/hearsay/client/api"
 	"github.com/hearsay-gossip/hearsay/internal/agent/problem"
+	"github.com/hearsay-gossip/hearsay/internal/sleep"
 )
 
 // problems drives the list of an agent's problems.
@@ -66,19 +67,12 @@ func (p *problems) culprits(yield func(member, code string) bool) {
 func (a *Agent) watchProblems() {
 	var publisher problem.Publisher
 	a.problems.look() // patience counts from here
-	ticker := time.NewTicker(problem.Every)
-	defer ticker.Stop()
-	for {
-		select {
-		case <-ticker.C:
-		case <-a.ctx.Done():
-			return
-		}
+	sleep.Every(a.ctx, problem.Every, func() {
 		a.disk.probeIfDue(&a.running)
 		list := a.problems.look()
 		// A write fails only if the node hangs, has left, or has no room. The next one may work.
 		_ = publisher.Publish(time.Now(), list, a.problems.last.Load().OwnPaths(), func(value []byte) error { return a.publishOwn(problem.Key, value) })
-	}
+	})
 }
 
 // publishOwn writes a key of the metadata that is true only of this run, or deletes it if the value is nil.

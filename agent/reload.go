@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/hearsay-gossip/hearsay"
+	"github.com/hearsay-gossip/hearsay/internal/sleep"
 )
 
 // Reload is what may change while an agent runs.
@@ -27,11 +28,7 @@ const reloadJoin = 2 * time.Minute
 // of the ring again. If one of these fails, it stays as it was.
 func (a *Agent) Reload(r Reload) error {
 	defer a.watches.files.Begin("a reload of the settings")()
-	var errs []error
-	if err := a.reloadToken(r.TokenFile); err != nil {
-		errs = append(errs, err)
-	}
-	errs = append(errs, a.certs.reload(), a.loadDefaultToken(r.ACLDefaultTokenFile), a.audit.Reopen())
+	errs := []error{a.reloadToken(r.TokenFile), a.certs.reload(), a.loadDefaultToken(r.ACLDefaultTokenFile), a.audit.Reopen()}
 	if a.keys != nil {
 		a.keys.Look()
 		errs = append(errs, a.ringFiles.check(a.ring.Cluster()))
@@ -61,14 +58,10 @@ func (a *Agent) onReload() func() error {
 }
 
 func (a *Agent) reloadToken(file string) error {
-	if file == "" {
-		if a.cfg.RequireToken {
-			return fmt.Errorf("%w: require-token needs a token-file", ErrConfig)
-		}
-		a.http.SetToken("")
-		return nil
+	if file == "" && a.cfg.RequireToken {
+		return fmt.Errorf("%w: require-token needs a token-file", ErrConfig)
 	}
-	token, err := LoadToken(file)
+	token, err := tokenIn(file)
 	if err != nil {
 		return err
 	}
@@ -90,9 +83,7 @@ func (a *Agent) joinFresh(seeds []string, list *[]string) {
 		if pause == firstPause {
 			a.cfg.Logger.Warn("new seeds do not answer", "seeds", seeds, "err", err)
 		}
-		select {
-		case <-time.After(pause):
-		case <-a.ctx.Done():
+		if !sleep.For(a.ctx, pause) {
 			return
 		}
 	}

@@ -130,6 +130,14 @@ func LoadToken(file string) (string, error) { return readToken(file, secretfile.
 // agent's group.
 func LoadTokenOf(file string) (string, error) { return readToken(file, secretfile.ExposedToAll) }
 
+// tokenIn is [LoadToken] for a setting that may be empty. Then so is the token.
+func tokenIn(file string) (string, error) {
+	if file == "" {
+		return "", nil
+	}
+	return LoadToken(file)
+}
+
 func readToken(file string, exposed func(*os.File) (string, error)) (string, error) {
 	token, err := loadToken(file, exposed)
 	if err != nil {

@@ -17,6 +17,7 @@ import (
 	"github.com/hearsay-gossip/hearsay/agent/catalog"
 	"github.com/hearsay-gossip/hearsay/agent/definition"
 	"github.com/hearsay-gossip/hearsay/internal/hang"
+	"github.com/hearsay-gossip/hearsay/internal/sleep"
 )
 
 // filesEvery is how often the agent checks whether the files of services have changed.
@@ -275,19 +276,11 @@ func (f *serviceFiles) isBlank(path string) bool {
 
 // follow polls the files until ctx ends.
 func (f *serviceFiles) follow(ctx context.Context, watch *hang.Watch) {
-	ticker := time.NewTicker(filesEvery)
-	defer ticker.Stop()
 	last := polled{whole: time.Now()}
-	for {
-		select {
-		case <-ticker.C:
-		case <-ctx.Done():
-			return
-		}
-		end := watch.Begin("read " + f.dir)
+	sleep.Every(ctx, filesEvery, func() {
+		defer watch.Begin("read " + f.dir)()
 		f.poll(time.Now(), &last)
-		end()
-	}
+	})
 }
 
 // polled is what one poll leaves for the next.

@@ -57,15 +57,13 @@ func (a *Agent) openAudit(to slog.Handler) (err error) {
 }
 
 // startTokens begins to follow the policies and tokens of the cluster, unless rules are off.
-func (a *Agent) startTokens(management string) (err error) {
+func (a *Agent) startTokens(management string) error {
 	if a.cfg.ACL == ACLOff {
 		return nil
 	}
-	key := ""
-	if a.cfg.ACLSecretsKeyFile != "" {
-		if key, err = LoadToken(a.cfg.ACLSecretsKeyFile); err != nil {
-			return fmt.Errorf("acl-secrets-key-file: %w", err)
-		}
+	key, err := tokenIn(a.cfg.ACLSecretsKeyFile)
+	if err != nil {
+		return fmt.Errorf("acl-secrets-key-file: %w", err)
 	}
 	a.tokens = tokens.New(tokens.Config{
 		Node: a.node, Mode: string(a.cfg.ACL), Loaded: a.catalog.Loading, Save: surface{a}.SaveFacts, Logger: a.cfg.Logger,
@@ -77,15 +75,13 @@ func (a *Agent) startTokens(management string) (err error) {
 }
 
 // loadDefaultToken reads the token for DNS and for requests without one; no file: the anonymous one.
-func (a *Agent) loadDefaultToken(file string) (err error) {
+func (a *Agent) loadDefaultToken(file string) error {
 	if a.tokens == nil {
 		return nil
 	}
-	secret := ""
-	if file != "" {
-		if secret, err = LoadToken(file); err != nil {
-			return err
-		}
+	secret, err := tokenIn(file)
+	if err != nil {
+		return err
 	}
 	a.tokens.SetDefault(secret)
 	if a.federation != nil {

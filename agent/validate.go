@@ -23,10 +23,8 @@ func ValidateFiles(c Config) error {
 	_, certificates := c.certificates()
 	errs := []error{ring, certificates}
 	for _, file := range []string{c.TokenFile, c.ACLDefaultTokenFile, c.ACLSecretsKeyFile} {
-		if file != "" {
-			_, err := LoadToken(file)
-			errs = append(errs, err)
-		}
+		_, err := tokenIn(file)
+		errs = append(errs, err)
 	}
 	if info, err := os.Stat(c.DataDir); c.DataDir != "" && (err == nil && !info.IsDir() || err != nil && !errors.Is(err, fs.ErrNotExist)) {
 		errs = append(errs, fmt.Errorf("data %q cannot be used as a directory", c.DataDir))

@@ -13,6 +13,7 @@ import (
 
 	"github.com/hearsay-gossip/hearsay"
 	"github.com/hearsay-gossip/hearsay/internal/datadir"
+	"github.com/hearsay-gossip/hearsay/internal/sleep"
 	"github.com/hearsay-gossip/hearsay/member"
 	"github.com/hearsay-gossip/hearsay/seal"
 	"github.com/hearsay-gossip/hearsay/view"
@@ -170,17 +171,10 @@ func (k *Keyring) resume() (err error) {
 
 // look calls Look periodically, until ctx ends.
 func (k *Keyring) look(ctx context.Context) {
-	ticker := time.NewTicker(lookEvery)
-	defer ticker.Stop()
-	for {
-		select {
-		case <-ctx.Done():
-			return
-		case <-ticker.C:
-			k.Look()
-			k.giveOwed(ctx)
-		}
-	}
+	sleep.Every(ctx, lookEvery, func() {
+		k.Look()
+		k.giveOwed(ctx)
+	})
 }
 
 // Ring returns the present ring.

@@ -11,6 +11,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/hearsay-gossip/hearsay/internal/sleep"
 	"github.com/hearsay-gossip/hearsay/seal"
 	"github.com/hearsay-gossip/hearsay/view"
 )
@@ -224,10 +225,7 @@ func (k *Keyring) deliverAll(ctx context.Context, id seal.KeyID, to []view.Membe
 				if now, known := k.node.LookupID(m.ID); err == nil || isFinal(err) || !known || !now.Live() {
 					return
 				}
-				select {
-				case <-time.After(retryEvery):
-				case <-ctx.Done():
-				}
+				sleep.For(ctx, retryEvery)
 			}
 		})
 	}

@@ -1,6 +1,7 @@
 package seal
 
 import (
+	"cmp"
 	"crypto/rand"
 	"errors"
 	"fmt"
@@ -105,7 +106,7 @@ func NewBox(cfg Config) (*Box, error) {
 			return nil, err
 		}
 	}
-	b.peers.init(max(1, sessionsOr(cfg.MaxSessions)/2))
+	b.peers.init(max(1, cmp.Or(cfg.MaxSessions, defaultMaxSessions)/2))
 	return b, nil
 }
 
@@ -125,13 +126,6 @@ func (c Config) validate() error {
 		problems = append(problems, fmt.Errorf("%w: max sessions %d is negative", ErrConfig, c.MaxSessions))
 	}
 	return errors.Join(problems...)
-}
-
-func sessionsOr(n int) int {
-	if n == 0 {
-		return defaultMaxSessions
-	}
-	return n
 }
 
 // SetRing makes the box use another ring of the same cluster from now on: it

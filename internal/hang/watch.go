@@ -138,12 +138,10 @@ func call[T any](w *Watch, what string, limit time.Duration, f func() (T, error)
 		end()
 		done <- result{value, err}
 	}()
-	timer := time.NewTimer(limit)
-	defer timer.Stop()
 	select {
 	case r := <-done:
 		return r.value, r.err
-	case <-timer.C:
+	case <-time.After(limit):
 		return none, Operation{What: what}.Err()
 	}
 }

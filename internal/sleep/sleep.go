@@ -1,4 +1,4 @@
-// Package sleep has a pause that ends with its context.
+// Package sleep has pauses that end with their context.
 package sleep
 
 import (
@@ -13,4 +13,15 @@ func For(ctx context.Context, d time.Duration) bool {
 	case <-ctx.Done():
 	}
 	return ctx.Err() == nil
+}
+
+// Every calls f at each tick of a [time.Ticker], until ctx ends.
+func Every(ctx context.Context, d time.Duration, f func()) {
+	for tick := time.Tick(d); ; f() {
+		select {
+		case <-tick:
+		case <-ctx.Done():
+			return
+		}
+	}
 }

@@ -20,8 +20,8 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/hearsay-gossip/hearsay/internal/sleep"
 	"github.com/hearsay-gossip/hearsay/transport"
-	"github.com/hearsay-gossip/hearsay/transport/internal/backoff"
 )
 
 // Defaults of [Options].
@@ -242,7 +242,7 @@ func (t *Transport) travel(ctx context.Context, d time.Duration) error {
 	defer cancel(nil)
 	defer context.AfterFunc(t.closed, func() { cancel(net.ErrClosed) })()
 	if d > 0 {
-		_ = backoff.Wait(ctx, d) // the checks below find out how it ended
+		_ = sleep.For(ctx, d) // the checks below find out how it ended
 	}
 	if t.closed.Err() != nil {
 		return net.ErrClosed

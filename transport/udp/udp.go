@@ -7,15 +7,19 @@
 package udp
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"net"
 	"net/netip"
+	"slices"
 	"strconv"
 	"sync"
+	"syscall"
 	"time"
 
+	"github.com/hearsay-gossip/hearsay/internal/sleep"
 	"github.com/hearsay-gossip/hearsay/transport"
 	"github.com/hearsay-gossip/hearsay/transport/internal/backoff"
 	"github.com/hearsay-gossip/hearsay/transport/internal/tcp"
@@ -120,12 +124,8 @@ func (c Config) filled() (Config, error) {
 	if c.ReceiveBuffer < 0 || c.SendBuffer < 0 {
 		return c, fmt.Errorf("udp transport: negative buffer size: receive %d, send %d", c.ReceiveBuffer, c.SendBuffer)
 	}
-	if c.ReceiveBuffer == 0 {
-		c.ReceiveBuffer = DefaultReceiveBuffer
-	}
-	if c.SendBuffer == 0 {
-		c.SendBuffer = DefaultSendBuffer
-	}
+	c.ReceiveBuffer = cmp.Or(c.ReceiveBuffer, DefaultReceiveBuffer)
+	c.SendBuffer = cmp.Or(c.SendBuffer, DefaultSendBuffer)
 	return c, nil
 }
 
@@ -200,17 +200,18 @@ func (t *Transport) Receive(buf []byte) (int, netip.AddrPort, error) {
 	for {
 		n, _, flags, from, err := t.packets.ReadMsgUDPAddrPort(buf, nil)
 		from = transport.Unmap(from)
+		errno, _ := errors.AsType[syscall.Errno](err) // otherwise 0, which is no error's number
 		switch {
 		case err == nil || isTooLong(err):
 			n, err = t.counters.Receive(n, flags&flagTruncated != 0 || err != nil)
 			return n, from, err
 		case t.closed.Err() != nil || errors.Is(err, net.ErrClosed):
 			return 0, netip.AddrPort{}, net.ErrClosed
-		case aboutAPeer(err):
+		case slices.Contains(peerErrnos, errno):
 			t.counters.ReadErrors.Add(1)
-		case lacksMemory(err):
+		case slices.Contains(memoryErrnos, errno):
 			t.counters.ReadErrors.Add(1)
-			_ = backoff.Wait(t.closed, delay.Next()) // the next read sees a Close
+			_ = sleep.For(t.closed, delay.Next()) // the next read sees a Close
 		default:
 			return 0, netip.AddrPort{}, fmt.Errorf("udp transport: %w", err)
 		}

@@ -60,8 +60,7 @@ func (d *Driver) readDatagrams() {
 
 // open opens one datagram and hands it to the loop. It returns false if the node is stopping.
 func (d *Driver) open(from netip.AddrPort, sealed []byte) bool {
-	d.traffic.datagramsReceived.Add(1)
-	d.traffic.datagramBytesReceived.Add(uint64(len(sealed)))
+	_, _ = d.traffic.Receive(len(sealed), false) // the transport has refused what is empty or too large
 	p := packets.Get().(*packet)
 	payload, peer, err := d.Box.Open(p.room[:0], d.Now(), from, sealed)
 	if err != nil || peer.ID.IsZero() {
@@ -113,10 +112,8 @@ func (l *Loop) sendDatagram(now core.Time, p *core.Packet) {
 
 // sent counts a datagram that was sent, or why it was not.
 func (d *Driver) sent(size int, err error) {
-	switch {
+	switch err := d.traffic.Send(size, err); {
 	case err == nil:
-		d.traffic.datagramsSent.Add(1)
-		d.traffic.datagramBytesSent.Add(uint64(size))
 	case errors.Is(err, transport.ErrQueueFull), errors.Is(err, os.ErrDeadlineExceeded):
 		d.Drops.Add(drops.SendQueue)
 	default:

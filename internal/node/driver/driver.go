@@ -44,10 +44,10 @@ type Driver struct {
 	published  atomic.Pointer[publishedFacts]
 	factsClock factsClock
 	freshness  publishedFreshness
-	ready      atomic.Bool // see Ready
-	joined     latch       // see Joined
+	ready      atomic.Bool   // see Ready
+	joined     chan struct{} // see Joined
 	valve      backpressure.Valve
-	traffic    traffic
+	traffic    transport.Counters // of datagrams; not every transport counts
 
 	ctx     context.Context // ends when the node is to stop
 	cancel  context.CancelFunc

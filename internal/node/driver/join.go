@@ -7,8 +7,6 @@ import (
 	"net/netip"
 	"slices"
 	"strings"
-	"sync"
-	"sync/atomic"
 	"time"
 	"unicode"
 
@@ -58,7 +56,17 @@ func (d *Driver) Join(ctx context.Context, contacts []netip.AddrPort) (joined in
 
 // Joined returns a channel that is closed when a member has answered a join, or when there is
 // nobody to join.
-func (d *Driver) Joined() <-chan struct{} { return d.joined.closed }
+func (d *Driver) Joined() <-chan struct{} { return d.joined }
+
+// becomeJoined makes the node ready and closes Joined, unless it has done so. Only the owner of the loop calls it.
+func (d *Driver) becomeJoined() {
+	d.ready.Store(true)
+	select {
+	case <-d.joined:
+	default:
+		close(d.joined)
+	}
+}
 
 // Ready reports whether the node has joined a member, lists a live one, or has nobody to join. Once
 // it has returned true, it always does.
@@ -88,8 +96,7 @@ type joins struct {
 	*protocol
 	members  *membership.Publisher
 	resolver resolve.Resolver
-	ready    *atomic.Bool
-	joined   *latch
+	joined   func() // [Driver.becomeJoined]
 
 	seeding      *seeding.Search
 	pending      map[netip.AddrPort]*joining
@@ -115,8 +122,7 @@ func (s *joins) seed(now core.Time) {
 func (s *joins) seeded(res resolve.Resolution) {
 	others, contacts, alone := s.seeding.Resolved(res)
 	if alone {
-		s.ready.Store(true)
-		s.joined.close()
+		s.joined()
 	}
 	s.Step(&core.Seeds{Addrs: others, Unresolved: s.seeding.Unresolved()})
 	s.ask(new(round), contacts)
@@ -146,18 +152,11 @@ func (s *joins) ask(r *round, contacts []netip.AddrPort) {
 		s.endOne(r)
 		return
 	}
-	s.background(func(ctx context.Context) func() {
-		select {
-		case <-time.After(seeding.MoreAfter):
-		case <-ctx.Done():
-			return nil
+	s.after(seeding.MoreAfter, func() {
+		if !r.answered {
+			s.ask(r, s.seeding.More())
 		}
-		return func() {
-			if !r.answered {
-				s.ask(r, s.seeding.More())
-			}
-			s.endOne(r)
-		}
+		s.endOne(r)
 	})
 }
 
@@ -225,8 +224,7 @@ func (s *joins) ended(addr netip.AddrPort, err error) {
 		s.seeding.LedOn(addr)
 		s.done++
 		s.members.Publish()
-		s.ready.Store(true)
-		s.joined.close()
+		s.joined()
 		s.log.Info("joined the cluster", "addr", addr)
 	}
 	for _, decided := range j.then {
@@ -300,14 +298,7 @@ func (s *joins) refused(e *core.Event) {
 		return
 	}
 	addr := e.Addr
-	s.background(func(ctx context.Context) func() {
-		select {
-		case <-time.After(undecidedPause):
-			return func() { s.Step(&core.Join{Addrs: []netip.AddrPort{addr}, Insist: j.insist}) }
-		case <-ctx.Done():
-			return nil
-		}
-	})
+	s.after(undecidedPause, func() { s.Step(&core.Join{Addrs: []netip.AddrPort{addr}, Insist: j.insist}) })
 }
 
 // printable replaces characters that could disturb a terminal, since the text comes from a peer.
@@ -322,9 +313,6 @@ func printable(text string) string {
 
 // onSelfRejected logs that a member does not admit this node, once for each member and reason.
 func (s *joins) onSelfRejected(e *core.Event) {
-	if s.rejections == nil {
-		s.rejections = make(map[member.NodeID]string)
-	}
 	if s.rejections[e.By] == e.Reason || len(s.rejections) >= rejectionsMax {
 		return
 	}
@@ -332,13 +320,3 @@ func (s *joins) onSelfRejected(e *core.Event) {
 	by, _ := s.Machine.Lookup(e.By)
 	s.log.Warn("a member does not admit this node", "peer", string(by.Name), "addr", e.Addr, "reason", printable(e.Reason))
 }
-
-// latch is a channel that is closed at most once.
-type latch struct {
-	once   sync.Once
-	closed chan struct{}
-}
-
-func newLatch() latch { return latch{closed: make(chan struct{})} }
-
-func (l *latch) close() { l.once.Do(func() { close(l.closed) }) }

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/hearsay-gossip/hearsay/core"
+	"github.com/hearsay-gossip/hearsay/internal/sleep"
 	"github.com/hearsay-gossip/hearsay/member"
 	"github.com/hearsay-gossip/hearsay/view"
 	"github.com/hearsay-gossip/hearsay/wire"
@@ -51,11 +52,7 @@ func (d *Driver) spreadMessages(ctx context.Context) {
 	defer cancel()
 	open := false
 	for d.Do(ctx, func(l *Loop) { open = l.Machine.BroadcastsUnderWay(l.Now()) }) == nil && open {
-		select {
-		case <-time.After(10 * time.Millisecond):
-		case <-ctx.Done():
-		}
-		if ctx.Err() != nil {
+		if !sleep.For(ctx, 10*time.Millisecond) {
 			d.Read(func(l *Loop) { l.log.Warn("leaving while messages are under way") })
 			return
 		}
@@ -87,11 +84,9 @@ func (g *leaving) wait(ctx context.Context, closed <-chan struct{}) error {
 	case <-closed:
 		return view.ErrClosed
 	}
-	grace := time.NewTimer(leaveGrace)
-	defer grace.Stop()
 	select {
 	case <-g.all:
-	case <-grace.C:
+	case <-time.After(leaveGrace):
 	case <-ctx.Done():
 	case <-closed:
 	}

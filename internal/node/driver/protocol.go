@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/hearsay-gossip/hearsay/core"
+	"github.com/hearsay-gossip/hearsay/internal/sleep"
 	"github.com/hearsay-gossip/hearsay/member"
 	"github.com/hearsay-gossip/hearsay/view"
 )
@@ -27,3 +28,13 @@ type protocol struct {
 
 // wall returns the time by the clock of this host, for events and the log.
 func (p *protocol) wall() time.Time { return p.start.Add(time.Duration(p.Now())) }
+
+// after runs f in the loop when d has passed, unless the node has stopped.
+func (p *protocol) after(d time.Duration, f func()) {
+	p.background(func(ctx context.Context) func() {
+		if !sleep.For(ctx, d) {
+			return nil
+		}
+		return f
+	})
+}

@@ -32,9 +32,6 @@ func (r *Receipt) Progress() view.Progress {
 // Done returns a channel that is closed when the receipt will not change any more.
 func (r *Receipt) Done() <-chan struct{} { return r.done }
 
-// begin notes when the message was published.
-func (r *Receipt) begin(now core.Time) { r.begun = now }
-
 // update sets the progress; only the loop calls it.
 func (r *Receipt) update(now core.Time, reached int, done bool) {
 	r.mu.Lock()

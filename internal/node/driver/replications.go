@@ -45,34 +45,27 @@ type replications struct {
 
 // add adds a call that waits. While a [core.Confirm] lasts, the machine asks the members that receipts have not counted.
 func (r *replications) add(w *replication) {
-	if r.reached(w) {
-		close(w.done)
-		return
+	if !r.end(w) {
+		r.waiting = append(r.waiting, w)
+		r.Step(new(core.Confirm))
 	}
-	r.waiting = append(r.waiting, w)
-	r.Step(new(core.Confirm))
 }
 
-// look checks the calls if writes have reached more members since the last time.
+// look ends the calls whose writes have reached enough members since the last time.
 func (r *replications) look() {
 	if len(r.waiting) > 0 && r.coverage != r.Machine.Coverage() {
-		r.check()
+		r.coverage = r.Machine.Coverage()
+		r.waiting = slices.DeleteFunc(r.waiting, r.end)
 	}
 }
 
-// check ends the calls whose writes have reached enough members.
-func (r *replications) check() {
-	r.coverage = r.Machine.Coverage()
-	left := r.waiting[:0]
-	for _, w := range r.waiting {
-		if r.reached(w) {
-			close(w.done)
-		} else {
-			left = append(left, w)
-		}
+// end ends a call if it need not wait any longer, and reports whether it has.
+func (r *replications) end(w *replication) bool {
+	reached := r.reached(w)
+	if reached {
+		close(w.done)
 	}
-	clear(r.waiting[len(left):])
-	r.waiting = left
+	return reached
 }
 
 // reached reports whether a call need not wait any longer: enough members have its write, or the
@@ -93,7 +86,5 @@ func (r *replications) reached(w *replication) bool {
 
 // forget ends the wait of a call that has given up.
 func (r *replications) forget(w *replication) {
-	if i := slices.Index(r.waiting, w); i >= 0 {
-		r.waiting = slices.Delete(r.waiting, i, i+1)
-	}
+	r.waiting = slices.DeleteFunc(r.waiting, func(other *replication) bool { return other == w })
 }

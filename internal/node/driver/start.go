@@ -40,7 +40,7 @@ func New(ctx context.Context, cfg *Config) (*Driver, error) {
 	d := &Driver{
 		Transport: cfg.Transport, Drops: drops.NewCounter(), Reports: reports.New(), base: time.Now(), log: cfg.Log,
 		inbox: make(chan *packet, inboxSize), frames: make(chan streams.Frame), commands: make(chan func(*Loop)),
-		joined: newLatch(), done: make(chan struct{}), halted: make(chan struct{}),
+		joined: make(chan struct{}), done: make(chan struct{}), halted: make(chan struct{}),
 	}
 	d.ctx, d.cancel = context.WithCancel(context.Background())
 	if err := d.assemble(ctx, cfg); err != nil {
@@ -119,8 +119,7 @@ func (d *Driver) newLoop(cfg *Config, at place) (*Loop, error) {
 		return nil, err
 	}
 	if search.Next() == member.Never { // there are no seeds
-		d.ready.Store(true)
-		d.joined.close()
+		d.becomeJoined()
 	} else {
 		machine.Step(0, &core.Seeds{Unresolved: true})
 	}
@@ -144,8 +143,8 @@ func (d *Driver) newLoop(cfg *Config, at place) (*Loop, error) {
 	all.Step, l.outgoing.Step = l.Step, l.Step
 	l.members = membership.New(membership.Config{Lens: l.Lens, Now: d.Now, Log: &l.eventLog, Latest: &d.members, Events: &d.Events})
 	l.joins = joins{
-		protocol: all, members: l.members, resolver: cfg.Resolver, ready: &d.ready, joined: &d.joined,
-		seeding: search, pending: make(map[netip.AddrPort]*joining), own: own,
+		protocol: all, members: l.members, resolver: cfg.Resolver, joined: d.becomeJoined,
+		seeding: search, pending: make(map[netip.AddrPort]*joining), own: own, rejections: make(map[member.NodeID]string),
 	}
 	l.underway = underway{protocol: all, receipts: make(map[uint64]*Receipt), queries: make(map[uint64]*Answers)}
 	l.replications = replications{protocol: all}

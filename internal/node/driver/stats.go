@@ -2,7 +2,6 @@ package driver
 
 import (
 	"net/netip"
-	"sync/atomic"
 	"time"
 
 	"github.com/hearsay-gossip/hearsay/core"
@@ -11,6 +10,7 @@ import (
 	"github.com/hearsay-gossip/hearsay/internal/node/membership"
 	"github.com/hearsay-gossip/hearsay/internal/node/streams"
 	"github.com/hearsay-gossip/hearsay/member"
+	"github.com/hearsay-gossip/hearsay/transport"
 	"github.com/hearsay-gossip/hearsay/view"
 )
 
@@ -80,26 +80,9 @@ func (l *Loop) Twin() netip.AddrPort {
 	return netip.AddrPort{}
 }
 
-// traffic counts datagrams, in several goroutines.
-type traffic struct {
-	datagramsSent, datagramBytesSent, datagramsReceived, datagramBytesReceived atomic.Uint64
-}
-
-// Traffic is what a driver has sent and received.
-type Traffic struct {
-	DatagramsSent, DatagramsReceived         uint64
-	DatagramBytesSent, DatagramBytesReceived uint64
-	Streams                                  streams.Stats
-}
-
 // Traffic returns the traffic so far. It does not wait for the loop.
-func (d *Driver) Traffic() Traffic {
-	t := &d.traffic
-	return Traffic{
-		DatagramsSent: t.datagramsSent.Load(), DatagramsReceived: t.datagramsReceived.Load(),
-		DatagramBytesSent: t.datagramBytesSent.Load(), DatagramBytesReceived: t.datagramBytesReceived.Load(),
-		Streams: d.streams.Stats(),
-	}
+func (d *Driver) Traffic() (datagrams transport.Stats, frames streams.Stats) {
+	return d.traffic.Stats(), d.streams.Stats()
 }
 
 // Age returns how long ago a snapshot of the members was made.

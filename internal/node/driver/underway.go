@@ -19,8 +19,7 @@ type underway struct {
 
 // publish publishes a message, and follows how far it gets.
 func (u *underway) publish(r *Receipt, in *core.Publish) {
-	u.publishing = r
-	r.begin(u.Now())
+	u.publishing, r.begun = r, u.Now()
 	u.Step(in)
 	u.publishing = nil
 	if in.Err == nil {
@@ -31,7 +30,7 @@ func (u *underway) publish(r *Receipt, in *core.Publish) {
 // ask publishes a query, and waits for its answers.
 func (u *underway) ask(a *Answers, in *core.Ask) {
 	u.publishing, u.asking = &a.receipt, a
-	a.receipt.begin(u.Now())
+	a.receipt.begun = u.Now()
 	u.Step(in)
 	u.publishing, u.asking = nil, nil
 	if former := u.queries[in.Ended]; former != nil {

@@ -68,12 +68,10 @@ func (g *Gate) Admit(c view.Candidate) error {
 		}
 	})
 	if g.open == 0 {
-		late := time.NewTimer(patience)
-		defer late.Stop()
 		select {
 		case err := <-answer:
 			return err
-		case <-late.C:
+		case <-time.After(patience):
 			g.cfg.Log.Warn("the rule for new members is slow: a node has to try again", "peer", c.Name, "waited", patience)
 		}
 	}

@@ -29,10 +29,10 @@ func (p *Publisher) hides(e *view.Event) bool {
 		return true
 	}
 	if v == nil {
-		if e.Kind != view.Joined || !p.lens.Machine.MetaPending(id) {
+		if e.Kind != view.Joined || !p.cfg.Lens.Machine.MetaPending(id) {
 			return false
 		}
-		v = &hiddenMember{until: p.now().Add(metadataWait)}
+		v = &hiddenMember{until: p.cfg.Now().Add(metadataWait)}
 		if p.hidden == nil {
 			p.hidden = make(map[member.NodeID]*hiddenMember)
 		}
@@ -48,7 +48,7 @@ func (p *Publisher) hides(e *view.Event) bool {
 func (p *Publisher) showHidden(now core.Time) core.Time {
 	next := member.Never
 	for id, v := range p.hidden {
-		if p.lens.Machine.MetaPending(id) && now < v.until {
+		if p.cfg.Lens.Machine.MetaPending(id) && now < v.until {
 			next = min(next, v.until)
 			continue
 		}

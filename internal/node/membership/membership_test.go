@@ -52,7 +52,7 @@ func read(t testing.TB, nodes int) *reader {
 
 // run lets time pass, and flushes as often as the publisher asks for it.
 func (r *reader) run(d time.Duration) {
-	for end := r.cluster.Now() + d; r.cluster.Now() < end; r.Flush(r.now()) {
+	for end := r.cluster.Now() + d; r.cluster.Now() < end; r.Flush(r.cfg.Now()) {
 		r.cluster.Run(interval)
 	}
 }
@@ -78,8 +78,8 @@ func TestSnapshotsThatBuildOnOthersAreWhole(t *testing.T) {
 	}
 	check := func(after string) {
 		t.Helper()
-		r.run(time.Second)        // less than rereadInterval
-		r.outdated.read = r.now() // no reason to read all
+		r.run(time.Second)            // less than rereadInterval
+		r.outdated.read = r.cfg.Now() // no reason to read all
 		r.Publish()
 		shown, count := r.latest.Load(), [member.Left + 1]int{}
 		if len(shown.rows) != r.lens.Machine.Len() {
@@ -131,10 +131,10 @@ func TestEventsFollowTheirSnapshot(t *testing.T) {
 	r := read(t, 2)
 	limit := feed.Limit[view.Event]{Values: 10, Size: func(*view.Event) int { return 0 }}
 	r.Emit(view.Event{Kind: view.Updated, Member: r.latest.Load().Self()})
-	r.next = r.now().Add(interval)
+	r.next = r.cfg.Now().Add(interval)
 	late := feed.New(&limit, new(atomic.Uint64), nil)
 	_ = r.feed.Subscribe(t.Context(), late)
-	if due := r.Flush(r.now()); due != r.next {
+	if due := r.Flush(r.cfg.Now()); due != r.next {
 		t.Errorf("the next flush is due at %v, want %v", due, r.next)
 	}
 	if e, some := late.Next(); some {

@@ -25,10 +25,7 @@ type Config struct {
 // Publisher replaces the latest snapshot when members have changed, and delivers the events that
 // applications see.
 type Publisher struct {
-	lens   view.Lens
-	now    func() core.Time
-	log    *eventlog.Log
-	latest *atomic.Pointer[Snapshot]
+	cfg Config
 
 	events    feed.Batch[view.Event] // delivered after the next snapshot is published
 	outdated  outdated
@@ -70,20 +67,18 @@ const (
 
 // New returns a publisher that has published the first snapshot.
 func New(cfg Config) *Publisher {
-	p := &Publisher{
-		lens: cfg.Lens, now: cfg.Now, log: cfg.Log, latest: cfg.Latest, events: feed.NewBatch(cfg.Events, 2), nextGuard: member.Never,
-	}
+	p := &Publisher{cfg: cfg, events: feed.NewBatch(cfg.Events, 2), nextGuard: member.Never}
 	p.Publish()
 	return p
 }
 
 // wall returns the time by the clock of this host.
-func (p *Publisher) wall() time.Time { return p.lens.Wall(p.now()) }
+func (p *Publisher) wall() time.Time { return p.cfg.Lens.Wall(p.cfg.Now()) }
 
 // Publish lets readers see the present membership. It reads only members that have changed:
 // while a cluster of 1,000 forms, the others would be most of the work.
 func (p *Publisher) Publish() {
-	now, old, machine := p.now(), p.latest.Load(), p.lens.Machine
+	now, old, machine := p.cfg.Now(), p.cfg.Latest.Load(), p.cfg.Lens.Machine
 	s := &Snapshot{at: p.wall(), rows: make([]*row, 0, machine.Len())}
 	if old != nil && !p.outdated.all {
 		s.rows, s.count, s.places = append(s.rows, old.rows...), old.count, old.places
@@ -114,13 +109,13 @@ func (p *Publisher) Publish() {
 	if p.guard(s) {
 		p.reread(s)
 	}
-	p.latest.Store(s)
+	p.cfg.Latest.Store(s)
 }
 
 // row returns the row of member i of the machine.
 func (p *Publisher) row(i int) row {
-	m := p.lens.At(i)
-	return rowOf(p.lens.Machine.Member(i).Record, &m)
+	m := p.cfg.Lens.At(i)
+	return rowOf(p.cfg.Lens.Machine.Member(i).Record, &m)
 }
 
 // reread reads every member from the machine again.
@@ -148,14 +143,14 @@ func (p *Publisher) rereadSome(s *Snapshot) {
 func (p *Publisher) Flush(now core.Time) core.Time {
 	due := min(p.showHidden(now), p.nextGuard)
 	// Members that died long ago are added without an event.
-	added := p.lens.Machine.Len() != len(p.latest.Load().rows)
+	added := p.cfg.Lens.Machine.Len() != len(p.cfg.Latest.Load().rows)
 	p.outdated.any = p.outdated.any || added || now >= p.nextGuard
 	if p.outdated.any && now < p.next {
 		return min(due, p.next)
 	}
 	if p.outdated.any {
 		p.Publish()
-		p.next = now.Add(pause(p.now().Sub(now)))
+		p.next = now.Add(pause(p.cfg.Now().Sub(now)))
 	}
 	p.events.Deliver()
 	return due
@@ -163,7 +158,7 @@ func (p *Publisher) Flush(now core.Time) core.Time {
 
 // Deliver publishes a snapshot, and delivers the events, however recent the last one is.
 func (p *Publisher) Deliver() {
-	p.showHidden(p.now())
+	p.showHidden(p.cfg.Now())
 	p.Publish()
 	p.events.Deliver()
 }
@@ -180,15 +175,15 @@ func (p *Publisher) guard(s *Snapshot) bool {
 	if s.count[member.Suspect]+s.count[member.Dead] < 2 && p.nextGuard == member.Never {
 		return false // one member is no partition, and the guard would read all of them
 	}
-	changed, next := p.lens.Guard.Look(p.wall(), s.each)
+	changed, next := p.cfg.Lens.Guard.Look(p.wall(), s.each)
 	p.nextGuard = member.Never
 	if !next.IsZero() {
-		p.nextGuard = core.Time(next.Sub(p.lens.Wall(0)))
+		p.nextGuard = core.Time(next.Sub(p.cfg.Lens.Wall(0)))
 	}
 	if !changed {
 		return false
 	}
-	e := view.Event{Kind: view.PartitionSuspected, Time: p.wall(), Count: p.lens.Guard.Lost()}
+	e := view.Event{Kind: view.PartitionSuspected, Time: p.wall(), Count: p.cfg.Lens.Guard.Lost()}
 	if e.Count == 0 {
 		e.Kind = view.PartitionOver
 	}
@@ -201,7 +196,7 @@ func (p *Publisher) Note(e *core.Event) {
 	if e.Kind == effect.MemberForgotten {
 		p.outdated.any, p.outdated.all = true, true
 	}
-	if shown, ok := p.lens.UndampedEvent(p.wall(), e); ok {
+	if shown, ok := p.cfg.Lens.UndampedEvent(p.wall(), e); ok {
 		p.Emit(shown)
 	}
 }
@@ -214,7 +209,7 @@ func (p *Publisher) Emit(e view.Event) {
 		return
 	}
 	if !e.Damped {
-		p.log.Event(&e)
+		p.cfg.Log.Event(&e)
 	}
 	if changesMembers(&e) {
 		p.changed(e.Member.ID)

@@ -100,7 +100,10 @@ func (s *Snapshot) Discovered() []view.Member {
 // [view.NamedBefore].
 func (s *Snapshot) Lookup(name string) (view.Member, bool) {
 	s.index()
-	return found(s.byName[name])
+	if r := s.byName[name]; r != nil {
+		return r.member(), true
+	}
+	return view.Member{}, false
 }
 
 // LookupID returns a member by its ID.
@@ -109,13 +112,6 @@ func (s *Snapshot) LookupID(id member.NodeID) (view.Member, bool) {
 		return s.rows[i].member(), true
 	}
 	return view.Member{}, false
-}
-
-func found(r *row) (view.Member, bool) {
-	if r == nil {
-		return view.Member{}, false
-	}
-	return r.member(), true
 }
 
 // Count says how many members are in a state, the node itself included.

@@ -1,6 +1,7 @@
 package resolve
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -129,25 +130,11 @@ func (s Seed) records(ctx context.Context, r Resolver) (all []netip.AddrPort, er
 		})
 	}
 	lookups.Wait()
-	all = slices.Concat(found...)
-	var unknown, nobody []error
-	for _, err := range errs {
-		switch {
-		case errors.Is(err, ErrNoAddress):
-			nobody = append(nobody, err)
-		case err != nil:
-			unknown = append(unknown, err)
-		}
-	}
-	switch {
-	case len(all) > 0:
+	if all = slices.Concat(found...); len(all) > 0 {
 		return all, nil
-	case len(unknown) > 0:
-		return nil, errors.Join(unknown...)
-	case len(nobody) > 0:
-		return nil, errors.Join(nobody...)
 	}
-	return nil, ErrNoAddress
+	unknown := slices.DeleteFunc(slices.Clone(errs), func(err error) bool { return errors.Is(err, ErrNoAddress) })
+	return nil, cmp.Or(errors.Join(unknown...), errors.Join(errs...), ErrNoAddress)
 }
 
 func at(ctx context.Context, r Resolver, host string, port uint16) ([]netip.AddrPort, error) {

@@ -17,6 +17,7 @@ import (
 
 	"github.com/hearsay-gossip/hearsay/internal/errno"
 	"github.com/hearsay-gossip/hearsay/internal/node/drops"
+	"github.com/hearsay-gossip/hearsay/internal/sleep"
 	"github.com/hearsay-gossip/hearsay/member"
 	"github.com/hearsay-gossip/hearsay/seal"
 	"github.com/hearsay-gossip/hearsay/transport"
@@ -265,9 +266,7 @@ func (s *Pool) admit() bool {
 		if room {
 			return true
 		}
-		select {
-		case <-time.After(admitRetry):
-		case <-s.cfg.Context.Done():
+		if !sleep.For(s.cfg.Context, admitRetry) {
 			return false
 		}
 	}
@@ -280,7 +279,7 @@ func (s *Pool) serve(raw net.Conn) {
 		s.inbound--
 		s.mu.Unlock()
 	}()
-	from := remote(raw)
+	from := addrPort(raw.RemoteAddr())
 	first := &firstRead{Conn: raw}
 	conn, err := s.cfg.Proof.Server(s.cfg.Context, first)
 	if errors.Is(err, seal.StreamClosed) && !first.any {
@@ -303,12 +302,9 @@ func (s *Pool) serve(raw net.Conn) {
 	s.cfg.Drops.AddSome(drops.StreamLost, l.close())
 }
 
-func remote(conn net.Conn) netip.AddrPort { return addrPort(conn.RemoteAddr()) }
-
 func addrPort(addr net.Addr) netip.AddrPort {
 	if tcp, ok := addr.(*net.TCPAddr); ok {
-		a := tcp.AddrPort()
-		return netip.AddrPortFrom(a.Addr().Unmap(), a.Port())
+		return transport.Unmap(tcp.AddrPort())
 	}
 	return netip.AddrPort{}
 }
@@ -372,14 +368,10 @@ func (s *Pool) Close() {
 func (s *Pool) Abandon(ip netip.Addr) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	var gone []*link
-	for _, l := range s.links {
+	for _, l := range slices.Clone(s.links) {
 		if l.raw != nil && addrPort(l.raw.LocalAddr()).Addr() == ip {
-			gone = append(gone, l)
+			s.remove(l)
 		}
-	}
-	for _, l := range gone {
-		s.remove(l)
 	}
 }
 

@@ -1,10 +1,7 @@
 // Package backoff spaces out retries.
 package backoff
 
-import (
-	"context"
-	"time"
-)
+import "time"
 
 // Delay is a waiting time that doubles from Min to Max. It is not safe for
 // concurrent use.
@@ -23,15 +20,3 @@ func (d *Delay) Next() time.Duration {
 
 // Reset starts over at Min, after a success.
 func (d *Delay) Reset() { d.next = 0 }
-
-// Wait waits for d and reports whether it passed before ctx ended.
-func Wait(ctx context.Context, d time.Duration) bool {
-	timer := time.NewTimer(d)
-	defer timer.Stop()
-	select {
-	case <-timer.C:
-		return true
-	case <-ctx.Done():
-		return false
-	}
-}

@@ -13,6 +13,7 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/hearsay-gossip/hearsay/internal/sleep"
 	"github.com/hearsay-gossip/hearsay/transport"
 	"github.com/hearsay-gossip/hearsay/transport/internal/backoff"
 )
@@ -148,7 +149,7 @@ func (e *Endpoint) Accept() (net.Conn, error) {
 			return nil, err
 		}
 		e.counters.AcceptErrors.Add(1)
-		if !backoff.Wait(e.closed, delay.Next()) {
+		if !sleep.For(e.closed, delay.Next()) {
 			return nil, net.ErrClosed
 		}
 	}
