@@ -10,6 +10,7 @@ import (
 	"github.com/hearsay-gossip/hearsay/internal/node/driver"
 	"github.com/hearsay-gossip/hearsay/internal/node/drops"
 	"github.com/hearsay-gossip/hearsay/internal/node/feed"
+	"github.com/hearsay-gossip/hearsay/internal/node/outgoing"
 	"github.com/hearsay-gossip/hearsay/member"
 	"github.com/hearsay-gossip/hearsay/view"
 )
@@ -207,4 +208,90 @@ func (n *Node) ExportHeard() (heard []byte) {
 	}
 	n.driver.Read(func(l *driver.Loop) { heard = l.Machine.HeardBefore(unread) })
 	return heard
+}
+
+// Progress is how far a message has come, as far as its origin knows.
+//
+//	type Progress struct {
+//		// Reached is how many members are known to have the message, the origin included. A few more
+//		// may have it: a member that had to ask another one for the message counts only if a copy
+//		// that was sent to it arrives as well.
+//		Reached int
+//		// Live is how many members were alive or suspect when the message was published, the origin
+//		// included. A member that has joined since may have the message, too, and then counts in
+//		// Reached.
+//		Live int
+//		// Elapsed is the time from publishing to the last change.
+//		Elapsed time.Duration
+//		// Done is set when nothing will change any more: all members were reached, or the origin has
+//		// given up on the others. These get the message later, if they are alive, from any member
+//		// that still keeps it.
+//		Done bool
+//	}
+type Progress = view.Progress
+
+// Receipt tells the publisher of a message how many members have it. Members add up the numbers
+// on the way back, so that this costs the publisher a packet or two, and not one for each
+// member. Its methods are safe for concurrent use.
+type Receipt struct{ state driver.Receipt }
+
+// ID returns the identity of the message.
+func (r *Receipt) ID() MessageID { return r.state.ID() }
+
+// Progress returns how far the message has come until now.
+func (r *Receipt) Progress() Progress { return r.state.Progress() }
+
+// Done returns a channel that is closed when the receipt will not change any more:
+// [Progress.Done] is set, or the node has stopped.
+func (r *Receipt) Done() <-chan struct{} { return r.state.Done() }
+
+// Wait waits until [Progress.Done] is set, and returns the progress. If the context ends or the
+// node stops first, the error is that of the context or [ErrClosed], and the progress is the
+// latest one.
+func (r *Receipt) Wait(ctx context.Context) (Progress, error) {
+	var err error
+	select {
+	case <-r.Done():
+		if p := r.Progress(); p.Done {
+			return p, nil
+		}
+		err = ErrClosed
+	case <-ctx.Done():
+		err = ctx.Err()
+	}
+	return r.Progress(), fmt.Errorf("receipt: %w", err)
+}
+
+// Send sends a message to one member, and returns when that member has it. The subscribers of
+// the member get it as they get broadcasts, with [Message.Direct] set. A node may also send to
+// itself. Use [Node.Broadcast] unless you need to wait for one member.
+//
+// The node repeats the message until the member acknowledges it, the member is found dead, or
+// the context ends. If the context ends, the message may have arrived or not. A member delivers
+// a message at most once in an epoch. Messages that are sent one after another arrive in that
+// order. One goroutine sends one message in each round trip; many goroutines share round trips.
+//
+// Up to 1,024 messages or 8 MiB may be on their way to one member, and eight times as many bytes
+// to all. Further calls wait for their turn, so a slow member only slows down what is sent to
+// it.
+//
+// Errors: [ErrUnknownMember]; [ErrGone], also if the member dies meanwhile;
+// [ErrRefused]; [ErrTopic]; [ErrSize] above [Config.MaxMessageSize]; [ErrLeft]; [ErrClosed]; and
+// that of the context.
+func (n *Node) Send(ctx context.Context, to member.NodeID, topic string, payload []byte) error {
+	if err := n.driver.Send(ctx, outgoing.New(to, topic, payload)); err != nil {
+		return fmt.Errorf("send to %s: %w", to.Short(), err)
+	}
+	return nil
+}
+
+// SendUnreliable sends a message to one member in a single datagram. It returns when the
+// datagram is handed to the system. The message arrives at most once, and nobody notices if it
+// is lost. Errors: those of [Node.Send], and [ErrSize] if the message does not fit into a
+// datagram, which holds some 1,000 bytes with the topic. Most programs use [Node.Broadcast].
+func (n *Node) SendUnreliable(to member.NodeID, topic string, payload []byte) error {
+	if err := n.driver.SendUnreliable(&core.Send{To: to, Topic: topic, Payload: payload, Once: true}); err != nil {
+		return fmt.Errorf("send to %s: %w", to.Short(), err)
+	}
+	return nil
 }

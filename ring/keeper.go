@@ -1,11 +1,14 @@
 package ring
 
 import (
+	"context"
+	"iter"
 	"slices"
 	"sync"
 	"sync/atomic"
 
 	"github.com/hearsay-gossip/hearsay/member"
+	"github.com/hearsay-gossip/hearsay/view"
 )
 
 // Node is what a [Keeper] reads members from; M is the type that it has for a member. A
@@ -99,3 +102,76 @@ func (k *Keeper) look(r *Ring, about []member.NodeID) []Member {
 	}
 	return members
 }
+
+// Follow keeps the ring of the members that a node may talk to, until ctx ends or the node is
+// closed. node is a *hearsay.Node; [Of] takes a simulated one, too. The zone and the weight of each
+// member are read from its metadata, as [Options] say. After each change of the ring the functions in changed are called,
+// one after another, with the ring before and after it.
+//
+// Right after its start a node knows nobody, and the ring gives it all keys. Call WaitJoined of
+// the node before you act on the ring. Errors: [ErrOptions].
+func Follow[D Node[view.Member]](ctx context.Context, node interface {
+	Events(ctx context.Context) iter.Seq[view.Event]
+	Discovery() D
+}, opts Options, changed ...func(before, after *Ring),
+) (*Keeper, error) {
+	events := node.Events(ctx) // before the members are read, so that no change is missed
+	k, err := NewKeeper(node.Discovery(), memberOf, opts)
+	if err != nil {
+		return nil, err
+	}
+	go func() {
+		for e := range events {
+			k.notify(&e, changed)
+		}
+	}()
+	return k, nil
+}
+
+func memberOf(m view.Member) Member {
+	return Member{ID: m.ID, Epoch: member.Epoch(m.Epoch), State: m.State}
+}
+
+// notify updates the ring after an event, and calls some functions if it has changed.
+func (k *Keeper) notify(e *view.Event, changed []func(before, after *Ring)) {
+	before, after := k.Update(e.Member.ID) // the ID is zero after a Resync and for partitions, which stands for all members
+	for _, f := range changed {
+		if before != after {
+			f(before, after)
+		}
+	}
+}
+
+// Source is what [Of] needs of a node. A hearsay.AnyNode is one, and so are real and simulated nodes.
+type Source interface {
+	LiveMembers() []view.Member
+	LookupID(id member.NodeID) (view.Member, bool)
+	LastMetaOf(id member.NodeID) map[string][]byte
+	HandleEvents(ctx context.Context, f func(context.Context, view.Event))
+}
+
+// Of is [Follow] for any node, real or simulated. The functions in changed run as event handlers of
+// the node.
+func Of(ctx context.Context, node Source, opts Options, changed ...func(before, after *Ring)) (*Keeper, error) {
+	k, err := NewKeeper(discovered{node}, memberOf, opts)
+	if err != nil {
+		return nil, err
+	}
+	node.HandleEvents(ctx, func(_ context.Context, e view.Event) { k.notify(&e, changed) })
+	k.Update() // what has changed before the subscription
+	return k, nil
+}
+
+// discovered shows the members of a source that a program may talk to.
+type discovered struct{ Source }
+
+func (d discovered) Members() []view.Member { return d.LiveMembers() }
+
+func (d discovered) LookupID(id member.NodeID) (view.Member, bool) {
+	if m, known := d.Source.LookupID(id); known {
+		return m.Discovered()
+	}
+	return view.Member{}, false
+}
+
+func (d discovered) MetaOf(id member.NodeID) map[string][]byte { return d.LastMetaOf(id) }

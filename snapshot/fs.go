@@ -3,6 +3,11 @@ package snapshot
 import (
 	"errors"
 	"io"
+	"io/fs"
+	"os"
+	"path/filepath"
+
+	"github.com/hearsay-gossip/hearsay/internal/errno"
 )
 
 // ErrLocked is returned by [FS.Lock], and by [Open], when another process holds
@@ -46,4 +51,90 @@ type File interface {
 	io.WriteCloser
 	// Sync returns when the content is durable. It is not called again after an error.
 	Sync() error
+}
+
+// OS returns the file system of the operating system. Folders are made with mode 0700 and
+// files with 0600. The lock is advisory: flock on Linux, macOS and the BSDs, LockFileEx on
+// Windows. Other systems have none, and there the operator must keep two processes from
+// using one directory.
+func OS() FS { return osFS{} }
+
+type osFS struct{}
+
+func (o osFS) MkdirAll(dir string) error {
+	if _, err := os.Stat(dir); !errors.Is(err, fs.ErrNotExist) {
+		return err
+	}
+	parent := filepath.Dir(dir)
+	if err := o.MkdirAll(parent); err != nil {
+		return err
+	}
+	if err := os.Mkdir(dir, 0o700); err != nil {
+		return err
+	}
+	return errno.SyncDir(parent)
+}
+
+func (osFS) List(dir string) ([]string, error) {
+	entries, err := os.ReadDir(dir)
+	if err != nil {
+		return nil, err
+	}
+	names := make([]string, len(entries))
+	for i, e := range entries {
+		names[i] = e.Name()
+	}
+	return names, nil
+}
+
+func (osFS) Create(name string) (File, error) {
+	return os.OpenFile(name, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
+}
+
+func (osFS) Append(name string) (File, error) {
+	f, err := os.OpenFile(name, os.O_WRONLY|os.O_APPEND, 0)
+	if err != nil {
+		return nil, err
+	}
+	return appended{f}, nil
+}
+
+// appended is a file that stays open for long. It may be deleted or replaced meanwhile, and would
+// still take writes that no start can find.
+type appended struct{ *os.File }
+
+var errReplaced = errors.New("file was replaced")
+
+func (f appended) Sync() error {
+	if err := f.File.Sync(); err != nil {
+		return err
+	}
+	open, err := f.Stat()
+	if err != nil {
+		return err
+	}
+	named, err := os.Stat(f.Name())
+	if err == nil && !os.SameFile(open, named) {
+		return &fs.PathError{Op: "sync", Path: f.Name(), Err: errReplaced}
+	}
+	return err
+}
+
+func (osFS) Open(name string) (io.ReadCloser, error) { return os.Open(name) }
+
+func (osFS) Rename(oldName, newName string) error { return os.Rename(oldName, newName) }
+
+func (osFS) Remove(name string) error { return os.Remove(name) }
+
+func (osFS) SyncDir(dir string) error { return errno.SyncDir(dir) }
+
+func (osFS) Lock(name string) (io.Closer, error) {
+	f, err := os.OpenFile(name, os.O_RDWR|os.O_CREATE, 0o600)
+	if err != nil {
+		return nil, err
+	}
+	if err := lock(f); err != nil {
+		return nil, errors.Join(err, f.Close())
+	}
+	return f, nil // closing the file gives up the lock
 }

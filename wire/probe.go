@@ -144,3 +144,47 @@ func flag(on bool) byte {
 	}
 	return 0
 }
+
+// Clock is what the wall clock of the sender shows. It follows an ack, so that the receiver
+// knows how long it was on its way.
+type Clock struct {
+	Millis uint64 // since 1970
+}
+
+// Type implements [Message].
+func (*Clock) Type() Type { return TypeClock }
+
+// AppendBody implements [Message].
+func (m *Clock) AppendBody(b []byte) []byte { return binary.AppendUvarint(b, m.Millis) }
+
+// Decode reads a body; the error is a [*DecodeError].
+func (m *Clock) Decode(body []byte) error {
+	r := reader{b: body}
+	m.Millis = r.uvarint("millis")
+	return r.done()
+}
+
+// Describe implements [Message].
+func (m *Clock) Describe() string { return fmt.Sprintf("clock %d", m.Millis) }
+
+// Observed tells the receiver from which address its datagrams come. A member sends it when it
+// cannot reach the receiver at the receiver's advertised address.
+type Observed struct {
+	Addr netip.AddrPort
+}
+
+// Type implements [Message].
+func (*Observed) Type() Type { return TypeObserved }
+
+// AppendBody implements [Message].
+func (m *Observed) AppendBody(b []byte) []byte { return appendAddr(b, m.Addr) }
+
+// Decode reads a body; the error is a [*DecodeError].
+func (m *Observed) Decode(body []byte) error {
+	r := reader{b: body}
+	m.Addr = r.addr("observed address")
+	return r.done()
+}
+
+// Describe implements [Message].
+func (m *Observed) Describe() string { return "observed " + m.Addr.String() }

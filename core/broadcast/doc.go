@@ -11,7 +11,7 @@
 // memory grows with the number of origins and not of broadcasts.
 //
 // A broadcast is accepted if its epoch is that of its origin's signed record, or an earlier one that
-// this node has known or that a digest lists (past.go). Every broadcast that a digest lists is
+// this node has known or that a digest lists (heard.go). Every broadcast that a digest lists is
 // delivered or reported as missed, unless it was published before this node joined.
 //
 // Broadcasts themselves are not signed. Sessions between members are authenticated, so only a
@@ -35,13 +35,12 @@
 //	intake    takes in broadcasts: joins their chunks, keeps them in the        intake.go, chunks.go,
 //	          window, delivers them                                             delivery.go
 //	heard     which broadcasts have come, by origin and epoch                   origin.go, heard.go,
-//	                                                                            past.go, endings.go
+//	                                                                            endings.go
 //	repairs   which broadcasts are missing; pulls for them, and answers to      holes.go, repair.go,
 //	          the pulls of others                                               pull_answers.go
 //	absences  members that were away or are new, and when to tell them          absence.go
 //	digests   what was heard, sent to peers and compared with their digests     digests.go,
-//	          or read again after a restart                                     digest_builder.go,
-//	                                                                            heard_before.go
+//	          or read again after a restart                                     heard_before.go
 //	tree      the spans of IDs and their delegates, and what to do when         tree.go, push.go,
 //	          a delegate is silent                                              acks.go, zones.go,
 //	                                                                            handout.go, slow.go
@@ -55,8 +54,7 @@
 // parts make go through the methods of these records. If one part sets a field directly, the
 // field's comment names that part in parentheses.
 //
-// machine.go publishes and receives messages, and calls the parts when they are due. commands.go
-// has the calls that a single part handles.
+// machine.go publishes and receives messages, and calls the parts when they are due.
 //
 // # The tree
 //

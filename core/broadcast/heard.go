@@ -15,7 +15,7 @@ type heard struct {
 
 	origins []*origin                 // those of index and pasts, in order of arrival
 	index   map[member.NodeID]*origin // members in their present epochs
-	pasts   map[life]*origin          // other epochs whose broadcasts may still be kept somewhere (past.go)
+	pasts   map[life]*origin          // other epochs whose broadcasts may still be kept somewhere
 	pastDue member.Time               // when to look for pasts that can end
 	ended   endings
 }
@@ -128,4 +128,61 @@ func without[T comparable](list []T, x T) []T {
 		return slices.Delete(list, i, i+1)
 	}
 	return list
+}
+
+// A past is an origin that is not a member in its present epoch: the member has restarted or was
+// forgotten, or this node has never met it. Its broadcasts are kept, pulled and reported as missed
+// like any others. When there is nothing left to do, only its last number stays (endings.go).
+
+// pastsMax bounds the pasts, at some 250 B each.
+const pastsMax = 4096
+
+// retire moves an origin from the index to the pasts.
+func (h *heard) retire(now member.Time, o *origin) {
+	delete(h.index, o.id)
+	h.intake.deliverHeld(now, o) // otherwise these broadcasts would be delivered after those of the next epoch
+	if len(h.pasts) < pastsMax {
+		h.addPast(now, o)
+		return
+	}
+	h.end(now, o)
+	h.origins = without(h.origins, o)
+}
+
+// addPast adds an origin to the pasts. It stays for at least one window, since broadcasts of it may
+// be on their way.
+func (h *heard) addPast(now member.Time, o *origin) {
+	if h.pasts == nil {
+		h.pasts = make(map[life]*origin)
+	}
+	h.pasts[o.life()] = o
+	o.checked, o.pastUntil = 0, now.Add(h.cfg.Timing.Window)
+	h.pastDue = min(h.pastDue, o.pastUntil)
+}
+
+// tickPasts ends the pasts that have had their time, and of which nothing is kept or missing.
+func (h *heard) tickPasts(now member.Time) {
+	if now < h.pastDue {
+		return
+	}
+	h.origins = slices.DeleteFunc(h.origins, func(o *origin) bool {
+		if h.index[o.id] == o || now < o.pastUntil || o.repair != nil || o.recent(now) {
+			return false
+		}
+		delete(h.pasts, o.life())
+		h.end(now, o)
+		return true
+	})
+	h.pastDue = now.Add(h.cfg.Timing.Window / 2)
+	if len(h.pasts) == 0 {
+		h.pasts, h.pastDue = nil, member.Never
+	}
+}
+
+// end reports the missing broadcasts of an origin as missed, drops the others, and remembers its
+// last number. The caller removes it from the origins.
+func (h *heard) end(now member.Time, o *origin) {
+	h.intake.giveUp(now, o, o.top)
+	h.intake.clear(now, o)
+	h.ended.add(ending{o.life(), o.base, o.cameAt})
 }

@@ -5,10 +5,9 @@
 // change their lane. A lane is tested when there is a sign of trouble, and a stream also while it
 // is in use, since it may hang without an error.
 //
-//   - route.go: the Router, and the choice of a lane;
+//   - route.go: the Router, the choice of a lane, and the faults that are reported;
 //   - path.go: the tests of the two lanes to one peer;
-//   - tunnel.go: frames in datagrams, for a peer that streams do not reach;
-//   - fault.go: what is reported.
+//   - tunnel.go: frames in datagrams, for a peer that streams do not reach.
 //
 // If neither lane works, the other members carry the data: each of them has all of it.
 package route

@@ -19,9 +19,9 @@
 //
 // Read the files in this order:
 //
-//	config.go, start.go    how a driver is put together
+//	start.go               how a driver is put together
 //	driver.go              commands to the loop, and the end of a node
-//	loop.go, protocol.go   the loop, and what its parts share
+//	loop.go                the loop, and what its parts share
 //	datagrams.go           the way of a datagram in and out
 //	events.go              which part gets which event of the machine
 //

@@ -3,6 +3,7 @@ package driver
 import (
 	"bytes"
 	"crypto/sha256"
+	"net/netip"
 	"slices"
 	"sort"
 
@@ -45,4 +46,12 @@ func (l *Loop) Verified() []byte {
 	})
 	slices.SortFunc(sums, bytes.Compare)
 	return slices.Concat(sums...)
+}
+
+// SetRing gives a new ring to all parts that rest on keys.
+func (d *Driver) SetRing(ring *seal.Ring) error {
+	return d.streams.SetRing(ring, d.Box.SetRing, func(id member.NodeID) (netip.AddrPort, bool) {
+		m, known := d.Members().LookupID(id)
+		return m.Addr, known
+	})
 }

@@ -3,6 +3,8 @@ package udp
 import (
 	"errors"
 	"syscall"
+
+	"golang.org/x/sys/windows"
 )
 
 // Numbers of winsock2.h that package syscall does not name.
@@ -29,3 +31,11 @@ var peerErrnos = []syscall.Errno{syscall.WSAECONNRESET, wsaeNetReset, wsaeConnRe
 // memoryErrnos say that the system had no room to receive, or no network for the moment: worth a
 // retry, but not at once.
 var memoryErrnos = []syscall.Errno{wsaeNoBufs, wsaeNetDown}
+
+func granted(fd uintptr) (b Buffers, err error) {
+	if b.Receive, err = windows.GetsockoptInt(windows.Handle(fd), windows.SOL_SOCKET, windows.SO_RCVBUF); err != nil {
+		return b, err
+	}
+	b.Send, err = windows.GetsockoptInt(windows.Handle(fd), windows.SOL_SOCKET, windows.SO_SNDBUF)
+	return b, err
+}

@@ -19,3 +19,11 @@ var peerErrnos = []syscall.Errno{
 // memoryErrnos say that the system had no room to receive, or no network for the moment: worth a
 // retry, but not at once.
 var memoryErrnos = []syscall.Errno{syscall.ENOBUFS, syscall.ENOMEM, syscall.ENETDOWN}
+
+func granted(fd uintptr) (b Buffers, err error) {
+	if b.Receive, err = syscall.GetsockoptInt(int(fd), syscall.SOL_SOCKET, syscall.SO_RCVBUF); err != nil {
+		return b, err
+	}
+	b.Send, err = syscall.GetsockoptInt(int(fd), syscall.SOL_SOCKET, syscall.SO_SNDBUF)
+	return b, err
+}
