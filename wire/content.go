@@ -90,19 +90,12 @@ func (r *reader) text(what string, least, most int) []byte {
 
 func (c *Content) describe() string {
 	s := fmt.Sprintf("%q %q", c.Topic, c.Payload)
-	if c.Ordered {
-		s += " ordered"
-	}
-	if c.Query {
-		s += fmt.Sprintf(" query timeout=%s", c.Timeout)
-	}
+	s += when(c.Ordered, " ordered")
+	s += when(c.Query, " query timeout=%s", c.Timeout)
 	if f := c.Filter(); !f.Empty() {
 		s += " for " + f.String()
 	}
-	if c.WantAck {
-		s += " want-ack"
-	}
-	return s
+	return s + when(c.WantAck, " want-ack")
 }
 
 // chunk reads the number of a chunk, the size of its content, and its bytes.

@@ -72,8 +72,5 @@ func (m *Flow) Decode(body []byte) error {
 func (m *Flow) Describe() string {
 	text := fmt.Sprintf("flow %s batch %d %s",
 		[...]string{"members", "facts"}[m.Subject], m.Batch, [...]string{"coming", "heard", "sent", "taken", "hold", "enough"}[m.Stage])
-	if m.Left > 0 {
-		text += fmt.Sprintf(", %d left", m.Left)
-	}
-	return text
+	return text + when(m.Left > 0, ", %d left", m.Left)
 }

@@ -194,9 +194,7 @@ func (m *Heard) Describe() string {
 	if m.Baseline {
 		s = "heard baseline"
 	}
-	if m.Ask {
-		s += " ask"
-	}
+	s += when(m.Ask, " ask")
 	walk := *m
 	for e := (HeardEntry{}); walk.Next(&e); {
 		s += fmt.Sprintf(" %s/%d:%d-%d", e.Origin.Short(), e.Epoch, e.Floor, e.Base) + e.Above.describe()
@@ -291,8 +289,6 @@ func (m *Pull) Decode(body []byte) error {
 // Describe implements [Message].
 func (m *Pull) Describe() string {
 	s := fmt.Sprintf("pull %s/%d", m.Origin.Short(), m.Epoch)
-	if m.Chunks {
-		s += fmt.Sprintf(".%d chunks", m.Seq)
-	}
+	s += when(m.Chunks, ".%d chunks", m.Seq)
 	return s + m.Runs.describe()
 }

@@ -75,10 +75,7 @@ func (m *JoinAck) Decode(body []byte) error {
 
 // Describe implements [Message].
 func (m *JoinAck) Describe() string {
-	if m.Status == JoinFull {
-		return fmt.Sprintf("join-ack seq=%d full", m.Seq)
-	}
-	return fmt.Sprintf("join-ack seq=%d", m.Seq)
+	return fmt.Sprintf("join-ack seq=%d", m.Seq) + when(m.Status == JoinFull, " full")
 }
 
 // Referral answers a [Join] in place of the view: the contact is busy, and names a member to ask. It

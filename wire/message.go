@@ -164,6 +164,14 @@ type Message interface {
 	Describe() string
 }
 
+// when returns an optional part of a description; nothing if it does not apply.
+func when(applies bool, format string, args ...any) string {
+	if !applies {
+		return ""
+	}
+	return fmt.Sprintf(format, args...)
+}
+
 // Decoder is a message that can be decoded, as all in this package can.
 type Decoder interface {
 	Message

@@ -62,11 +62,6 @@ func (m *Opinion) Decode(body []byte) error {
 // Describe implements [Message].
 func (m *Opinion) Describe() string {
 	s := fmt.Sprintf("opinion of %s by %s %s", m.Subject.Short(), m.By.Short(), m.Outcome)
-	if len(m.Context) > 0 {
-		s += fmt.Sprintf(" in %q", m.Context)
-	}
-	if m.Ask {
-		s += " ask"
-	}
-	return s
+	s += when(len(m.Context) > 0, " in %q", m.Context)
+	return s + when(m.Ask, " ask")
 }

@@ -65,10 +65,7 @@ func (m *Ack) Decode(body []byte) error {
 
 // Describe implements [Message].
 func (m *Ack) Describe() string {
-	if m.Relayed {
-		return fmt.Sprintf("ack seq=%d relayed", m.Seq)
-	}
-	return fmt.Sprintf("ack seq=%d", m.Seq)
+	return fmt.Sprintf("ack seq=%d", m.Seq) + when(m.Relayed, " relayed")
 }
 
 // PingReq asks a helper to probe Target for the sender (SWIM section 3.1).

@@ -107,8 +107,5 @@ func (m *Range) Describe() string {
 	for it := (Item{}); walk.Next(&it); {
 		s += " " + it.describe()
 	}
-	if m.More {
-		s += " and more"
-	}
-	return s
+	return s + when(m.More, " and more")
 }

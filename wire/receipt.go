@@ -123,9 +123,7 @@ func (m *RelayAck) Describe() string {
 	walk := *m
 	for run := (AckRun{}); walk.Next(&run); {
 		s += fmt.Sprintf(" number=%d", run.First)
-		if run.Length > 1 {
-			s += fmt.Sprintf("×%d", run.Length)
-		}
+		s += when(run.Length > 1, "×%d", run.Length)
 		s += ackKindNames[run.Kind]
 	}
 	return s
@@ -222,9 +220,7 @@ func (m *Report) Describe() string {
 	walk := *m
 	for run := (ReportRun{}); walk.Next(&run); {
 		s += fmt.Sprintf(" %s number=%d", run.Lane, run.First)
-		if run.Length > 1 {
-			s += fmt.Sprintf("×%d", run.Length)
-		}
+		s += when(run.Length > 1, "×%d", run.Length)
 		s += fmt.Sprintf("+%d", run.Reached)
 	}
 	return s

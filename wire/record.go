@@ -241,10 +241,7 @@ func (m *Accuse) Decode(body []byte) error {
 // Describe implements [Message].
 func (m *Accuse) Describe() string {
 	s := fmt.Sprintf("accuse %s %s by %s", m.Subject.Short(), m.Claim, m.Accuser.Short())
-	if m.Age >= time.Second {
-		s += fmt.Sprintf(" age=%s", m.Age.Truncate(time.Second))
-	}
-	return s
+	return s + when(m.Age >= time.Second, " age=%s", m.Age.Truncate(time.Second))
 }
 
 func appendClaim(b []byte, c member.Claim) []byte {

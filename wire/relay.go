@@ -137,14 +137,8 @@ func (m *Relay) Describe() string {
 		s += fmt.Sprintf(" number=%d", m.Number)
 	}
 	s += fmt.Sprintf(" hops=%d", m.Hops)
-	if m.Delegate {
-		s += fmt.Sprintf(" span=%08x..%08x", m.Span.After>>32, m.Span.To>>32)
-	}
-	if m.Delegate && m.Span.Zone != 0 {
-		s += fmt.Sprintf(" zone=%08x", m.Span.Zone)
-	}
-	if m.Notice {
-		s += " notice"
-	}
+	s += when(m.Delegate, " span=%08x..%08x", m.Span.After>>32, m.Span.To>>32)
+	s += when(m.Delegate && m.Span.Zone != 0, " zone=%08x", m.Span.Zone)
+	s += when(m.Notice, " notice")
 	return s + describeBody(m.Chunked, m.Chunk, m.Size, m.Body)
 }

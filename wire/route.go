@@ -56,10 +56,7 @@ func (m *Fragment) Decode(body []byte) error {
 // Describe implements [Message].
 func (m *Fragment) Describe() string {
 	text := fmt.Sprintf("fragment %d of %d bytes", m.Seq, len(m.Data))
-	if m.Last {
-		text += ", last"
-	}
-	return text
+	return text + when(m.Last, ", last")
 }
 
 // FragmentAck says which fragments of a tunnel have arrived.

@@ -214,11 +214,6 @@ func (m *Want) Decode(body []byte) error {
 // Describe implements [Message].
 func (m *Want) Describe() string {
 	s := "want " + m.ID.Short()
-	if m.Record {
-		s += " record"
-	}
-	if m.Metadata {
-		s += fmt.Sprintf(" metadata above %d@%d", m.Generation, m.From)
-	}
-	return s
+	s += when(m.Record, " record")
+	return s + when(m.Metadata, " metadata above %d@%d", m.Generation, m.From)
 }

@@ -160,9 +160,7 @@ func (m *Vector) Describe() string {
 	if m.Want {
 		s = "vector wanted of"
 	}
-	if m.Covered != ^uint64(0) {
-		s += fmt.Sprintf(" slices=%d", bits.OnesCount64(m.Covered))
-	}
+	s += when(m.Covered != ^uint64(0), " slices=%d", bits.OnesCount64(m.Covered))
 	return s + describeEntries(m.entries)
 }
 

@@ -133,16 +133,9 @@ func (it *Item) describe() string {
 		return s + " deleted"
 	}
 	s += fmt.Sprintf("=%q", it.Value)
-	if it.Leased {
-		s += " leased"
-	}
-	if it.Expires != 0 {
-		s += fmt.Sprintf(" expires=%d", it.Expires)
-	}
-	if it.Flags != 0 {
-		s += fmt.Sprintf(" flags=%d", it.Flags)
-	}
-	return s
+	s += when(it.Leased, " leased")
+	s += when(it.Expires != 0, " expires=%d", it.Expires)
+	return s + when(it.Flags != 0, " flags=%d", it.Flags)
 }
 
 // FactWrite is a new write of a shared fact, which spreads as a rumor or in a broadcast.

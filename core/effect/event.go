@@ -238,53 +238,30 @@ type Event struct {
 // Describe returns one line for traces and conversation tests.
 func (e *Event) Describe() string {
 	var b strings.Builder
+	add := func(set bool, format string, args ...any) {
+		if set {
+			fmt.Fprintf(&b, format, args...)
+		}
+	}
 	b.WriteString(e.Kind.String())
-	if !e.ID.IsZero() {
-		fmt.Fprintf(&b, " %s", e.ID.Short())
-	}
-	if e.Claim.State.Valid() {
-		fmt.Fprintf(&b, " %s", e.Claim)
-	}
-	if !e.By.IsZero() {
-		fmt.Fprintf(&b, " by %s", e.By.Short())
-	}
-	if e.Addr.IsValid() {
-		fmt.Fprintf(&b, " at %s", e.Addr)
-	}
-	if e.Seq != 0 {
-		fmt.Fprintf(&b, " %d.%d", e.Epoch, e.Seq)
-	}
+	add(!e.ID.IsZero(), " %s", e.ID.Short())
+	add(e.Claim.State.Valid(), " %s", e.Claim)
+	add(!e.By.IsZero(), " by %s", e.By.Short())
+	add(e.Addr.IsValid(), " at %s", e.Addr)
+	add(e.Seq != 0, " %d.%d", e.Epoch, e.Seq)
 	if e.Kind.Shared() {
-		fmt.Fprintf(&b, " %s hops=%d", e.Key, e.Hops)
-	} else if e.Key != "" || len(e.Value) > 0 {
-		fmt.Fprintf(&b, " %s=%q hops=%d", e.Key, e.Value, e.Hops)
+		add(true, " %s hops=%d", e.Key, e.Hops)
+	} else {
+		add(e.Key != "" || len(e.Value) > 0, " %s=%q hops=%d", e.Key, e.Value, e.Hops)
 	}
-	if e.Reason != "" {
-		fmt.Fprintf(&b, " (%s)", e.Reason)
-	}
-	if e.Count != 0 {
-		fmt.Fprintf(&b, " count=%d", e.Count)
-	}
-	if e.Total != 0 {
-		fmt.Fprintf(&b, " of=%d", e.Total)
-	}
-	if e.Path != 0 {
-		fmt.Fprintf(&b, " over %s", e.Path)
-	}
-	if e.Elapsed != 0 {
-		fmt.Fprintf(&b, " after %s", e.Elapsed)
-	}
-	if e.Damped {
-		b.WriteString(" damped")
-	}
-	if e.Ordered {
-		b.WriteString(" ordered")
-	}
-	if e.Direct {
-		b.WriteString(" direct")
-	}
-	if e.Done {
-		b.WriteString(" done")
-	}
+	add(e.Reason != "", " (%s)", e.Reason)
+	add(e.Count != 0, " count=%d", e.Count)
+	add(e.Total != 0, " of=%d", e.Total)
+	add(e.Path != 0, " over %s", e.Path)
+	add(e.Elapsed != 0, " after %s", e.Elapsed)
+	add(e.Damped, " damped")
+	add(e.Ordered, " ordered")
+	add(e.Direct, " direct")
+	add(e.Done, " done")
 	return b.String()
 }
