@@ -154,10 +154,9 @@ func (n *Node) RecentMessages(ctx context.Context, topics ...string) iter.Seq[Me
 
 func (n *Node) subscribe(ctx context.Context, l *feed.Limit[Message], topics []string, forwards bool) iter.Seq[Message] {
 	wants := func(m *Message) bool { return m.Missed > 0 || slices.Contains(topics, m.Topic) }
+	topics = slices.Clone(topics)
 	if len(topics) == 0 {
 		wants = nil
-	} else {
-		topics = slices.Clone(topics)
 	}
 	q := feed.New(l, n.driver.Drops.Of(drops.Message), wants)
 	if l.Marker != nil && !n.started.Load() {
@@ -179,23 +178,23 @@ func (n *Node) MessageChannel(ctx context.Context, topics ...string) <-chan Mess
 // ends or the node is closed; that also ends the context of f. The subscription is that of
 // [Node.Messages] and exists when Handle returns.
 func (n *Node) Handle(ctx context.Context, topic string, f func(context.Context, Message)) {
-	ctx, cancel := n.driver.Within(ctx)
-	messages := n.Messages(ctx, topicOrAll(topic)...)
-	go func() {
-		defer cancel()
-		for m := range messages {
-			f(ctx, m)
-		}
-	}()
+	handleTopic(ctx, n, n.Messages, topic, f)
 }
 
-// topicOrAll returns a topic as a list. An empty topic gives an empty list, which stands for all
-// topics.
-func topicOrAll(topic string) []string {
-	if topic == "" {
-		return nil
+// handleTopic subscribes to a topic, or to all if it is empty, and calls f with each value in a new goroutine.
+func handleTopic[T any](ctx context.Context, n *Node, subscribe func(context.Context, ...string) iter.Seq[T], topic string, f func(context.Context, T)) {
+	var topics []string
+	if topic != "" {
+		topics = []string{topic}
 	}
-	return []string{topic}
+	ctx, cancel := n.driver.Within(ctx)
+	values := subscribe(ctx, topics...)
+	go func() {
+		defer cancel()
+		for v := range values {
+			f(ctx, v)
+		}
+	}()
 }
 
 // ExportHeard returns which messages this node has had and sent, for [Config.Heard] of its next

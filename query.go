@@ -209,19 +209,14 @@ func (n *Node) Answer(ctx context.Context, q Question, payload []byte) error {
 // closed. The context of f also ends at the deadline of the question. If 1,024 questions wait,
 // further ones are dropped and counted.
 func (n *Node) HandleQueries(ctx context.Context, topic string, f func(context.Context, Question) ([]byte, error)) {
-	ctx, cancel := n.driver.Within(ctx)
-	questions := n.Questions(ctx, topicOrAll(topic)...)
-	go func() {
-		defer cancel()
-		for q := range questions {
-			if q.Lagged > 0 {
-				continue // the queue has counted the lost questions
-			}
-			if err := n.handle(ctx, &q, f); err != nil {
-				n.log.Debug("query not answered", "peer", q.AskerName, "seq", q.Seq, "err", err)
-			}
+	handleTopic(ctx, n, n.Questions, topic, func(ctx context.Context, q Question) {
+		if q.Lagged > 0 {
+			return // the queue has counted the lost questions
 		}
-	}()
+		if err := n.handle(ctx, &q, f); err != nil {
+			n.log.Debug("query not answered", "peer", q.AskerName, "seq", q.Seq, "err", err)
+		}
+	})
 }
 
 // handle answers one question with what f returns.

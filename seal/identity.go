@@ -80,15 +80,7 @@ func CreateIdentity(dir string, random io.Reader) (*Identity, error) {
 // [io/fs.ErrNotExist] when there is no key yet, [ErrKeyFileMode] when strangers
 // can read it, [ErrKeyFile] when its contents are damaged.
 func LoadIdentity(dir string) (*Identity, error) {
-	path, text, err := readKeyFile(dir, IdentityFile)
-	if err != nil {
-		return nil, fmt.Errorf("load node key: %w", err)
-	}
-	i, err := decodeIdentity(text)
-	if err != nil {
-		return nil, fmt.Errorf("load node key: %s: %w", path, err)
-	}
-	return i, nil
+	return loadKeyFile("node key", dir, IdentityFile, decodeIdentity)
 }
 
 // encode writes two lines: the title, and the seed beside the node ID. The ID

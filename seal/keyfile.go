@@ -61,6 +61,19 @@ func readKeyFile(dir, name string) (path string, text []byte, err error) {
 	return path, text, nil
 }
 
+// loadKeyFile reads and decodes a key file. what names its contents in errors.
+func loadKeyFile[T any](what, dir, name string, decode func([]byte) (*T, error)) (*T, error) {
+	path, text, err := readKeyFile(dir, name)
+	if err != nil {
+		return nil, fmt.Errorf("load %s: %w", what, err)
+	}
+	key, err := decode(text)
+	if err != nil {
+		return nil, fmt.Errorf("load %s: %s: %w", what, path, err)
+	}
+	return key, nil
+}
+
 // writeKeyFile creates a key file atomically: even after a power cut it is complete or absent. It
 // never replaces a file.
 func writeKeyFile(dir, name string, text []byte) error {

@@ -55,17 +55,7 @@ func ReplaceRing(dir string, ring *Ring) error {
 // LoadRing reads what [WriteRing] wrote. The error is [io/fs.ErrNotExist] when
 // there is no file, [ErrKeyFileMode] when strangers can read it, and [ErrKeyFile]
 // with the line at fault when its contents are damaged.
-func LoadRing(dir string) (*Ring, error) {
-	path, text, err := readKeyFile(dir, RingFile)
-	if err != nil {
-		return nil, fmt.Errorf("load ring: %w", err)
-	}
-	ring, err := decodeRing(text)
-	if err != nil {
-		return nil, fmt.Errorf("load ring: %s: %w", path, err)
-	}
-	return ring, nil
-}
+func LoadRing(dir string) (*Ring, error) { return loadKeyFile("ring", dir, RingFile, decodeRing) }
 
 func (r *Ring) encode() []byte {
 	text := fmt.Appendf(nil, "%s\ncluster %s\n", ringTitle, r.cluster)

@@ -17,9 +17,11 @@ func For(ctx context.Context, d time.Duration) bool {
 
 // Every calls f at each tick of a [time.Ticker], until ctx ends.
 func Every(ctx context.Context, d time.Duration, f func()) {
-	for tick := time.Tick(d); ; f() {
+	tick := time.Tick(d)
+	for {
 		select {
 		case <-tick:
+			f()
 		case <-ctx.Done():
 			return
 		}

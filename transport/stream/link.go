@@ -43,7 +43,7 @@ type outbound struct {
 func (t *Transport) enqueue(to netip.AddrPort, packet []byte) error {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if err := t.ended(); err != nil {
+	if err := context.Cause(t.closed); err != nil {
 		return err
 	}
 	l, err := t.linkTo(to)

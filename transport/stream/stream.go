@@ -115,7 +115,7 @@ func (t *Transport) Send(to netip.AddrPort, packet []byte) error {
 
 // Receive waits for a datagram; see [transport.Transport].
 func (t *Transport) Receive(buf []byte) (int, netip.AddrPort, error) {
-	if err := t.ended(); err != nil {
+	if err := context.Cause(t.closed); err != nil {
 		return 0, netip.AddrPort{}, err
 	}
 	select {
@@ -131,7 +131,7 @@ func (t *Transport) Receive(buf []byte) (int, netip.AddrPort, error) {
 
 // Dial opens a stream; see [transport.Transport].
 func (t *Transport) Dial(ctx context.Context, to netip.AddrPort) (net.Conn, error) {
-	if err := t.ended(); err != nil {
+	if err := context.Cause(t.closed); err != nil {
 		return nil, err
 	}
 	return t.open(ctx, to, []byte{kindStream})
@@ -139,7 +139,7 @@ func (t *Transport) Dial(ctx context.Context, to netip.AddrPort) (net.Conn, erro
 
 // Accept waits for a stream; see [transport.Transport].
 func (t *Transport) Accept() (net.Conn, error) {
-	if err := t.ended(); err != nil {
+	if err := context.Cause(t.closed); err != nil {
 		return nil, err
 	}
 	select {
@@ -158,14 +158,6 @@ func (t *Transport) Close() error {
 	t.closeConns()
 	t.workers.Wait()
 	return err
-}
-
-// ended returns why the transport has ended, or nil.
-func (t *Transport) ended() error {
-	if t.closed.Err() == nil {
-		return nil
-	}
-	return context.Cause(t.closed)
 }
 
 // adopt registers conn, so that Close closes it. It returns false if the transport is closed
