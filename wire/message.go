@@ -181,7 +181,10 @@ type Decoder interface {
 
 // Inbox holds one message of each type that has arrived, so that the next one allocates nothing.
 // The zero value is ready.
-type Inbox [typeEnd]Decoder
+type Inbox struct {
+	held []Decoder      // most inboxes see few types
+	at   [typeEnd]uint8 // the index in held plus one; 0 if there is none
+}
 
 // Decode returns a message that is valid until the next one of its type; nil if the type is unknown.
 func (in *Inbox) Decode(t Type, body []byte) (Message, error) {
@@ -193,10 +196,11 @@ func (in *Inbox) Decode(t Type, body []byte) (Message, error) {
 }
 
 func (in *Inbox) of(t Type) Decoder {
-	if in[t] == nil {
-		in[t] = kinds[t].make()
+	if in.at[t] == 0 {
+		in.held = append(in.held, kinds[t].make())
+		in.at[t] = uint8(len(in.held))
 	}
-	return in[t]
+	return in.held[in.at[t]-1]
 }
 
 // Last returns the message of a type that an inbox holds. The caller may decode another into it.
@@ -204,10 +208,8 @@ func Last[M any, P pointer[M]](in *Inbox) P { return in.of(P(nil).Type()).(P) }
 
 // Clear lets go of the bytes that the messages refer to.
 func (in *Inbox) Clear() {
-	for t, m := range in {
-		if m != nil {
-			kinds[t].zero(m)
-		}
+	for _, m := range in.held {
+		kinds[m.Type()].zero(m)
 	}
 }
 

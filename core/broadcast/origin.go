@@ -2,7 +2,6 @@ package broadcast
 
 import (
 	"math/bits"
-	"slices"
 
 	"github.com/hearsay-gossip/hearsay/member"
 	"github.com/hearsay-gossip/hearsay/wire"
@@ -104,7 +103,10 @@ func (o *origin) step() {
 	o.base++
 	if o.base+1 >= o.first+64 {
 		o.first += 64
-		o.above = slices.Delete(o.above, 0, min(1, len(o.above)))
+		if len(o.above) > 0 {
+			n := copy(o.above, o.above[1:])
+			o.above = o.above[:n]
+		}
 	}
 }
 
