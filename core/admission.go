@@ -265,6 +265,7 @@ func (a *admission) reject(now Time, v *View, as introduction, reason string) {
 // remember notes that a node is rejected now. news is false if it was so before, for the same reason.
 func (a *admission) remember(now Time, id member.NodeID, reason string) (r *rejected, news bool) {
 	reason = reason[:min(len(reason), wire.ReasonMax)]
+	delete(a.metaSync.fetch.missing, id)
 	r = a.rejected[id]
 	news = r == nil || string(r.why.Reason) != reason
 	if r == nil {

@@ -2,6 +2,7 @@ package core
 
 import (
 	"bytes"
+	"maps"
 	"slices"
 	"time"
 
@@ -43,9 +44,9 @@ type fetch struct {
 	from    member.NodeID
 	began   Time // when the digest was sent, to the millisecond as its echo
 	stage   fetchStage
-	missing []wire.Stamp    // of the entries, those that this node still lacks
-	target  []byte          // the body of the member's vector
-	pending []member.NodeID // members whose metadata was announced and not here when the vector came
+	missing map[member.NodeID]wire.Stamp // of the entries, those that this node neither holds nor has refused
+	target  []byte                       // the body of the member's vector
+	pending []member.NodeID              // members whose metadata was announced and not here when the vector came
 
 	arrived  bool   // a stream has brought data since the last look
 	known    uint64 // hash of all that was known at the last look
@@ -92,9 +93,10 @@ func (m *Machine) onFetchEntries(from Peer, entries wire.Entries, asked Time) {
 	if f.stage != fetchEntries || from.ID != f.from || from.Lane != Stream || asked < f.began {
 		return
 	}
+	f.missing = make(map[member.NodeID]wire.Stamp)
 	for s := (wire.Stamp{}); entries.Next(&s); {
-		if !m.holds(s) {
-			f.missing = append(f.missing, s)
+		if !m.holds(s.ID, s) {
+			f.missing[s.ID] = s
 		}
 	}
 	f.stage = fetchVector
@@ -104,15 +106,16 @@ func (m *Machine) onFetchEntries(from Peer, entries wire.Entries, asked Time) {
 
 // holds reports whether this node has the record and the metadata that a stamp names, or later ones, or does
 // not want them. It may disagree on the state of the member, which a suspicion has to decide.
-func (m *Machine) holds(s wire.Stamp) bool {
-	if s.ID == m.cfg.ID || m.admission.ignores(&s) {
+func (m *Machine) holds(id member.NodeID, s wire.Stamp) bool {
+	if id == m.cfg.ID || m.admission.ignores(&s) {
 		return true
 	}
-	v, known := m.swim.Lookup(s.ID)
+	v, known := m.swim.Lookup(id)
 	if m.swim.WantsRecord(&s) && !v.Claim.SameIncarnation(s.Claim) {
 		return false
 	}
-	return !known || m.ledgerNode.HasMetadata(s.ID, freshness.Version{Generation: s.Generation, Version: s.Version})
+	wanted, _ := m.metadata.Wanted(id) // with a part of a later generation, it asks for no earlier one
+	return !known || wanted > s.Generation || m.ledgerNode.HasMetadata(id, freshness.Version{Generation: s.Generation, Version: s.Version})
 }
 
 // knowledge returns a hash of the members, their metadata and the writes of shared facts.
@@ -156,7 +159,7 @@ func (m *Machine) Fetched(now Time) Fetched {
 	}
 	f.arrived = false
 	if f.stage == fetchWrites {
-		f.missing = slices.DeleteFunc(f.missing, m.holds)
+		maps.DeleteFunc(f.missing, m.holds)
 		f.pending = slices.DeleteFunc(f.pending, func(id member.NodeID) bool { return !m.metaSync.pending(id) })
 		var v wire.Vector
 		if len(f.missing) == 0 && len(f.pending) == 0 && v.Decode(f.target) == nil && m.facts.ShowsAll(v) {

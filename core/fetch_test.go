@@ -1,11 +1,13 @@
 package core
 
 import (
+	"errors"
 	"net/netip"
 	"testing"
 	"time"
 
 	"github.com/hearsay-gossip/hearsay/core/metadata"
+	"github.com/hearsay-gossip/hearsay/member"
 	"github.com/hearsay-gossip/hearsay/wire"
 )
 
@@ -134,5 +136,58 @@ func TestAFetchIgnoresTheAnswerToAnEarlierOne(t *testing.T) {
 	n.step(late, &Receive{From: newPerson(source).peer(Stream), Payload: early})
 	if f := n.machines[late].Fetched(n.now); f.Answered {
 		t.Errorf("%+v", f)
+	}
+}
+
+// Each source would list the same, so the node would never be ready.
+func TestAFetchDoesNotWaitForWhatHasArrivedAndWasRefused(t *testing.T) {
+	for name, refuse := range map[string]func(*mesh, *Machine){
+		"metadata": func(n *mesh, _ *Machine) {
+			n.edit = func(_, _ int, t wire.Type, message []byte) []byte {
+				if t == wire.TypeDelta {
+					message[len(message)-1]++ // in the signature
+				}
+				return message
+			}
+		},
+		"members beyond those that are remembered": func(_ *mesh, m *Machine) {
+			m.admission.rule = func(id member.NodeID) error {
+				if id == newPerson(0).id {
+					return nil
+				}
+				return errors.New("not wanted")
+			}
+			for k := range rejectedMax {
+				m.admission.remember(0, newPerson(1000+k).id, "")
+			}
+		},
+	} {
+		n := &mesh{t: t}
+		source, late := n.addSource(1), n.add(0)
+		n.tell(late, newPerson(source).record(alive))
+		refuse(n, n.machines[late])
+		n.step(late, &Fetch{From: newPerson(source).id})
+		if f := n.machines[late].Fetched(n.now); !f.Complete || n.machines[late].MetaCount(newPerson(listedFirst).id) > 0 {
+			t.Errorf("%s: %+v", name, f)
+		}
+	}
+}
+
+// The owner may have died while it sent the later generation.
+func TestAFetchDoesNotWaitForAGenerationThatIsBeingReplaced(t *testing.T) {
+	m, owner, g := newMachine(t, 0), newPerson(1), metadata.FirstGeneration(1)
+	messages := []wire.Message{owner.record(alive)}
+	for later := range wire.Generation(2) {
+		entry := owner.entry(g+later, 1, "k", "v")
+		delta := &wire.Delta{Owner: owner.id, Generation: g + later, To: 1, Latest: 2}
+		delta.SetEntries(entry.Append(nil))
+		messages = append(messages, delta)
+	}
+	m.Step(1, &Receive{From: owner.peer(Stream), Payload: payload(messages...)})
+	holds := func(g wire.Generation) bool {
+		return m.holds(owner.id, wire.Stamp{ID: owner.id, Claim: alive, Generation: g, Version: 2})
+	}
+	if !holds(g) || holds(g+1) {
+		t.Errorf("holds the earlier generation: %v, and the later one: %v", holds(g), holds(g+1))
 	}
 }

@@ -128,7 +128,7 @@ func (m *Machine) start(now Time) {
 	})
 	m.opinions = opinion.New(cfg.ID, &detector{swim: m.swim}, &m.out)
 
-	m.metaSync = metaSync{swim: m.swim, metadata: m.metadata, out: &m.out, drops: &m.drops, in: &m.in, payloadMax: cfg.PayloadMax, period: cfg.Timing.ProbePeriod, putOff: m.sync.putOff, ledger: m.ledger}
+	m.metaSync = metaSync{swim: m.swim, metadata: m.metadata, out: &m.out, drops: &m.drops, in: &m.in, payloadMax: cfg.PayloadMax, period: cfg.Timing.ProbePeriod, putOff: m.sync.putOff, ledger: m.ledger, fetch: m.fetch}
 	m.out.AddMetadata = m.metaSync.add
 	m.joins = joins{swim: m.swim, messages: m.messages, out: &m.out, seq: seq}
 	m.gossip = gossip{swim: m.swim, out: &m.out, interval: cfg.Timing.GossipInterval, fanout: cfg.Timing.Fanout}
@@ -181,7 +181,7 @@ func (m *Machine) Step(now Time, in Input) *Output {
 	case *Join:
 		m.joins.start(now, in)
 	case *Fetch:
-		m.fetch = &fetch{from: in.From, stage: fetchWanted, known: m.knowledge(), progress: m.fetch.progress}
+		*m.fetch = fetch{from: in.From, stage: fetchWanted, known: m.knowledge(), progress: m.fetch.progress}
 	case *Unreachable:
 		m.onUnreachable(now, in)
 	case *Former:

@@ -29,6 +29,7 @@ type metaSync struct {
 	payloadMax int
 	period     time.Duration // of probes
 	ledger     *freshness.Ledger
+	fetch      *fetch
 	putOff     func(Time) bool // see sync.putOff
 
 	announced map[member.NodeID]announcement // metadata that exists, and may not have arrived yet
@@ -137,6 +138,8 @@ func (d *metaSync) onMerged(now Time, delta *wire.Delta, outcome metadata.Outcom
 	switch outcome {
 	case metadata.Outdated:
 		d.swim.Outrank(now, metadata.EpochOf(delta.Generation))
+	case metadata.Refused:
+		delete(d.fetch.missing, delta.Owner)
 	case metadata.Applied:
 		if delta.To < delta.Latest { // the rest follows in other frames
 			d.note(now, delta.Owner, delta.Generation, delta.Latest)

@@ -29,7 +29,7 @@ const (
 	// It doubles up to retryMax, since on a slow link the answer waits behind the data.
 	retryMin, retryMax = 2 * time.Second, 8 * time.Second
 	// fruitlessMax is how many fetches members must answer without any progress before the node
-	// concludes that it cannot hold the rest of the facts, as when its store is full. It never gives up on metadata.
+	// concludes that it cannot hold the rest of the facts, as when its store is full. Those that lack metadata do not count.
 	fruitlessMax = 3
 )
 
