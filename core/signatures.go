@@ -101,7 +101,7 @@ func (d *metaSync) askSignatures(now Time) {
 }
 
 // askSignature asks the owner and a random member in turn. If the owner is dead and entries may be missing, it
-// asks for all entries, which prove themselves.
+// asks for all entries, which prove themselves, and which release 0.4 can send, too.
 func (d *metaSync) askSignature(id member.NodeID, turn uint) {
 	addr, state, _ := d.swim.Reach(id)
 	to := Peer{ID: id, Addr: addr}
@@ -110,10 +110,11 @@ func (d *metaSync) askSignature(id member.NodeID, turn uint) {
 		to = Peer{ID: c.ID, Addr: c.Addr}
 	}
 	g, v := d.metadata.Wanted(id)
-	if state.Gone() && d.metadata.Doubtful(id) {
-		v = 0
-	}
-	if d.swim.Supports(to.ID, wire.FeatureState) {
+	switch {
+	case to.ID.IsZero():
+	case state.Gone() && d.metadata.Doubtful(id):
+		d.sendWant(to, id, g, 0)
+	case d.swim.Supports(to.ID, wire.FeatureState):
 		d.sendWant(to, id, g, v)
 	}
 }

@@ -184,6 +184,20 @@ func TestEntriesThatAContactLeavesOutArriveFromOthers(t *testing.T) {
 	}
 }
 
+func TestRelease04IsAskedForTheEntriesOfADeadOwner(t *testing.T) {
+	m, old, owner, g := newMachine(t, 0), newPerson(1), newPerson(2), metadata.FirstGeneration(1)
+	death := &wire.Accuse{Subject: owner.id, Claim: member.Claim{Epoch: 1, State: member.Dead}, Accuser: owner.id, Age: time.Hour}
+	shown, delta := owner.entry(g, 2, "shown", "2"), &wire.Delta{Owner: owner.id, Generation: g, To: 2, Latest: 2}
+	delta.SetEntries(shown.Append(nil))
+	m.Step(1, &Receive{From: old.peer(Stream), Payload: payload(old.recordOf(4, alive), death, owner.record(alive), delta)})
+	if !slices.ContainsFunc(m.Step(2, Tick{}).Packets, func(p Packet) bool {
+		_, wants := find(p.Payload, wire.TypeWant)
+		return wants && p.To == old.id
+	}) {
+		t.Error("it was not asked")
+	}
+}
+
 // It would log a warning about the unknown type.
 func TestRelease04IsSentNoState(t *testing.T) {
 	m, old := newMachine(t, 0), newPerson(1)
