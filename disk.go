@@ -108,8 +108,8 @@ func (d *disk) start(n *Node) {
 func (d *disk) close(n *Node) error {
 	d.closed.Do(func() {
 		d.watching.Wait()
+		n.driver.Read(func(l *driver.Loop) { d.dir.SaveVerified(l.Verified()) })
 		d.err = d.dir.Close(n.ExportHeard())
-		n.driver.Read(func(l *driver.Loop) { d.dir.SaveVerified(l.Verified()) }) // last, so that it takes no room from the rest
 	})
 	return d.err
 }

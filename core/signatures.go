@@ -120,11 +120,14 @@ func (d *metaSync) askSignature(id member.NodeID, turn uint) {
 }
 
 // EachSigned calls visit with the records and the metadata of the other members, as a join would have them verified:
-// the signed bytes, followed by the signature. This node knows them to be genuine. They are valid during the call.
+// the signed bytes, followed by the signature, valid during the call. The bytes are genuine. The signature of a state
+// may have been accepted without a verification, since its writes had theirs.
 func (m *Machine) EachSigned(visit func([]byte)) {
 	for i := 1; i < m.swim.Len(); i++ {
 		v := m.swim.Member(i)
 		visit(slices.Concat([]byte(effect.DomainRecord), m.cfg.Cluster[:], []byte(v.Record)))
-		m.metadata.EachSigned(v.ID, visit)
+		if signed := m.metadata.Signed(v.ID); signed != nil {
+			visit(signed)
+		}
 	}
 }

@@ -152,20 +152,17 @@ func (s *Store) State(id member.NodeID) *wire.State {
 	return &s.state
 }
 
-// EachSigned calls visit with what proves the metadata of an owner: its state, or else each entry. visit gets
-// the signed bytes followed by the signature, which are valid during the call.
-func (s *Store) EachSigned(id member.NodeID, visit func([]byte)) {
+// Signed returns the one message that proves all metadata of an owner, followed by its signature: the state, or
+// the only entry. It returns nil if there is none. The result is valid until the next call of any method.
+func (s *Store) Signed(id member.NodeID) []byte {
 	o := s.find(id)
-	if o == nil {
-		return
+	if o == nil || o.current.version() == 0 || o.current.unsigned() {
+		return nil
 	}
 	r := &o.current
-	if r.many != nil && r.many.signed {
-		visit(append(s.signedState(id, r, nil), r.many.signature[:]...))
-		return
+	if r.many != nil {
+		return append(s.signedState(id, r, nil), r.many.signature[:]...)
 	}
-	for _, encoded := range r.log() {
-		e := encoded.Entry()
-		visit(append(e.AppendSigned(s.signedPrefix(effect.DomainMetadata), id, r.generation), e.Signature[:]...))
-	}
+	e := r.only[0].Entry()
+	return append(e.AppendSigned(s.signedPrefix(effect.DomainMetadata), id, r.generation), e.Signature[:]...)
 }

@@ -5,7 +5,7 @@ import (
 	"path/filepath"
 )
 
-// verifiedFile, in the data directory, says which signatures the node had verified at its last clean stop. It is
+// verifiedFile, in the data directory, says which signatures the node had accepted at its last clean stop. It is
 // only a cache, so errors are ignored.
 const verifiedFile = "verified"
 
@@ -15,7 +15,9 @@ func (d *Dir) Verified() []byte {
 	return b
 }
 
-// SaveVerified writes the file.
+// SaveVerified writes the file. A run that has met nobody leaves the last one.
 func (d *Dir) SaveVerified(b []byte) {
-	_ = os.WriteFile(filepath.Join(d.cfg.Dir, verifiedFile), b, 0o600)
+	if len(b) > 0 {
+		_ = os.WriteFile(filepath.Join(d.cfg.Dir, verifiedFile), b, 0o600)
+	}
 }
