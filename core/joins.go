@@ -131,6 +131,14 @@ func (j *joins) follow(now Time, one *join, by member.NodeID, addr netip.AddrPor
 	j.ask(now, one)
 }
 
+// hush drops the rumor of a member that answers in place of the contact. The cluster knows that member, and
+// each push would cost a session.
+func (j *joins) hush(from Peer) {
+	if slices.ContainsFunc(j.open, func(one join) bool { return one.referral != nil && one.at() == from.Addr }) {
+		j.out.Rumors = slices.DeleteFunc(j.out.Rumors, func(r effect.Rumor) bool { return r.Key.Subject == from.ID })
+	}
+}
+
 // goBack insists on an answer of the contact, under a number that no other member can answer.
 func (j *joins) goBack(now Time, one *join) {
 	one.seq, one.referral = j.nextSeq(true), nil

@@ -312,6 +312,16 @@ func TestAJoinThatInsistsReplacesOneThatWasReferred(t *testing.T) {
 	}
 }
 
+func TestAJoinerSpreadsNoRumorOfTheMemberToWhichItWasReferred(t *testing.T) {
+	m, contact, other := newMachine(t, 0), newPerson(1), newPerson(2)
+	m.Step(1, &Join{Addrs: []netip.AddrPort{contact.addr}})
+	referTo(m, 2, contact, other)
+	accept(m, 3, m.joins.seq, other, contact)
+	if m.Hot() != 0 {
+		t.Errorf("%d rumors", m.Hot())
+	}
+}
+
 // addLarge adds a machine whose view takes several batches.
 func (n *mesh) addLarge() int {
 	i := n.add(0)

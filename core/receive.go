@@ -209,6 +209,7 @@ func (m *Machine) onRecord(now Time, from Peer, rec *wire.Record, body []byte) {
 		m.admission.refuse(now, from, rec)
 	} else {
 		m.admission.reviewRefusal(rec.ID)
+		m.joins.hush(from)
 	}
 }
 
