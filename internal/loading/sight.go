@@ -116,6 +116,6 @@ var (
 	ErrPeers    = errors.New("waiting for the peers of the last run")
 	ErrStarting = errors.New("waiting for other members that are starting, too")
 	ErrLoading  = errors.New("loading members and shared facts from the cluster")
-	ErrStalled  = errors.New("no member answers the request for members and shared facts")
+	ErrStalled  = errors.New("members, metadata or shared facts are missing, and no member sends them")
 	ErrLost     = errors.New("the members from which this node was loading are gone")
 )
