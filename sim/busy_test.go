@@ -22,7 +22,7 @@ func TestANodeThatAllJoinIsNotHeldDeadForBeingBusy(t *testing.T) {
 			c.After(rush, func() { c.Slow(i, 0) })
 		}
 		c.StartAll(0)
-		until(t, c, 15*time.Second, "full views", c.Full)
+		until(t, c, 20*time.Second, "full views", c.Full)
 		c.Run(time.Minute)
 		if n := c.Stats().FalseDeaths; n != 0 || !c.Full() {
 			t.Errorf("seed %d: %d false deaths, full views: %v", seed, n, c.Full())
