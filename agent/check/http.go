@@ -1,6 +1,7 @@
 package check
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -23,10 +24,7 @@ const (
 
 // askHTTP passes if the status is 2xx, and warns if it is 429.
 func (r *Runner) askHTTP(ctx context.Context, d *catalog.Definition) result {
-	method := strings.ToUpper(d.Method)
-	if method == "" {
-		method = http.MethodGet
-	}
+	method := cmp.Or(strings.ToUpper(d.Method), http.MethodGet)
 	req, err := http.NewRequestWithContext(ctx, method, d.HTTP, strings.NewReader(d.Body))
 	if err != nil {
 		return critical("HTTP %s: %v", method, withoutURL(err))
@@ -66,8 +64,7 @@ func (r *Runner) askHTTP(ctx context.Context, d *catalog.Definition) result {
 
 // withoutURL returns the cause of an error that repeats a URL, which may hold a password.
 func withoutURL(err error) error {
-	var failed *url.Error
-	if errors.As(err, &failed) {
+	if failed, is := errors.AsType[*url.Error](err); is {
 		return failed.Err
 	}
 	return err
@@ -91,4 +88,4 @@ func (t *tail) last(most int) string {
 }
 
 // String returns what was kept, as text.
-func (t *tail) String() string { return strings.ToValidUTF8(string(t.kept), "\uFFFD") }
+func (t *tail) String() string { return t.last(len(t.kept)) }

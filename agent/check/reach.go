@@ -9,6 +9,7 @@ import (
 	"net"
 	"net/netip"
 	"os"
+	"slices"
 	"strings"
 	"syscall"
 	"time"
@@ -32,12 +33,7 @@ func (r *Runner) allows(a netip.Addr) bool {
 	if len(r.cfg.Networks) == 0 {
 		return !a.IsLinkLocalUnicast() && !a.IsMulticast()
 	}
-	for _, p := range r.cfg.Networks {
-		if p.Contains(a) {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(r.cfg.Networks, func(p netip.Prefix) bool { return p.Contains(a) })
 }
 
 // dialer returns a dialer that refuses addresses that checks may not reach. It checks the address
@@ -115,14 +111,13 @@ func (r *Runner) askUDP(ctx context.Context, d *catalog.Definition) result {
 // plainly returns the cause of a network error, without the operation and the address, which
 // readers know.
 func plainly(err error) error {
-	var op *net.OpError
 	if errors.Is(err, context.DeadlineExceeded) || errors.Is(err, os.ErrDeadlineExceeded) {
 		return errors.New("timed out")
 	}
 	if handshake, is := errors.AsType[*tlsfiles.HandshakeError](err); is {
 		return handshake
 	}
-	if errors.As(err, &op) {
+	if op, is := errors.AsType[*net.OpError](err); is {
 		return op.Err
 	}
 	return err

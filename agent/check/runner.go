@@ -1,11 +1,11 @@
 package check
 
 import (
-	"container/heap"
 	"context"
 	"crypto/tls"
 	"math/rand/v2"
 	"net/netip"
+	"slices"
 	"sync"
 	"time"
 
@@ -40,14 +40,13 @@ type Runner struct {
 	cfg    Config
 	ctx    context.Context // ends with Close
 	cancel context.CancelFunc
-	wake   chan struct{} // something is due earlier, or a slot is free
 	active sync.WaitGroup
 	ask    func(context.Context, *catalog.Definition) result
 
 	mu    sync.Mutex
 	jobs  map[string]*job
-	due   timetable
-	taken int // slots in use
+	due   []*job // that wait for a slot, in the order in which they became due
+	taken int    // slots in use
 }
 
 // job is a check with its runs. The lock of the runner guards it, except for verdict, which belongs
@@ -57,8 +56,7 @@ type job struct {
 	observe    func(catalog.Status, string)
 	soon       bool // its first run is early, and still to come
 	verdict    verdict
-	next       time.Time
-	at         int // index in the timetable; negative if the job is not in it
+	timer      *time.Timer // until its next run is due
 	ctx        context.Context
 	cancel     context.CancelFunc
 }
@@ -68,16 +66,21 @@ func New(cfg Config) *Runner {
 	if cfg.Slots <= 0 {
 		cfg.Slots = slotsMax
 	}
-	r := &Runner{cfg: cfg, wake: make(chan struct{}, 1), jobs: make(map[string]*job)}
+	r := &Runner{cfg: cfg, jobs: make(map[string]*job)}
 	r.ctx, r.cancel = context.WithCancel(context.Background())
 	r.ask = r.askKind
-	r.active.Go(r.run)
 	return r
 }
 
 // Close ends all checks, and waits for those that are running.
 func (r *Runner) Close() {
+	r.mu.Lock()
 	r.cancel()
+	r.due = nil
+	for id := range r.jobs {
+		r.stop(id)
+	}
+	r.mu.Unlock()
 	r.active.Wait()
 }
 
@@ -98,18 +101,18 @@ func (r *Runner) StartJob(of catalog.Job) {
 	if r.ctx.Err() != nil {
 		return
 	}
-	j := &job{definition: d, observe: of.Observe, soon: of.Soon, verdict: verdict{definition: &d, status: d.Status}, next: time.Now()}
+	j := &job{definition: d, observe: of.Observe, soon: of.Soon, verdict: verdict{definition: &d, status: d.Status}}
+	var wait time.Duration
 	if d.Interval > 0 && (d.Kind() != catalog.KindCommand || r.cfg.Commands) { // otherwise the result is known already
 		within := d.Interval
 		if j.soon {
 			within = min(within, soon)
 		}
-		j.next = j.next.Add(rand.N(within))
+		wait = rand.N(within)
 	}
 	j.ctx, j.cancel = context.WithCancel(r.ctx)
 	r.jobs[d.ID] = j
-	heap.Push(&r.due, j)
-	r.hurry()
+	r.schedule(j, wait)
 }
 
 // Stop ends a check. Its run is cancelled, and not reported.
@@ -125,52 +128,31 @@ func (r *Runner) stop(id string) {
 		return
 	}
 	j.cancel()
-	if j.at >= 0 {
-		heap.Remove(&r.due, j.at)
-	}
+	j.timer.Stop()
+	r.due = slices.DeleteFunc(r.due, func(other *job) bool { return other == j })
 	delete(r.jobs, id)
 }
 
-// hurry makes run look at the timetable again.
-func (r *Runner) hurry() {
-	select {
-	case r.wake <- struct{}{}:
-	default:
-	}
+// schedule makes a job due after some time. The lock is held.
+func (r *Runner) schedule(j *job, wait time.Duration) {
+	j.timer = time.AfterFunc(wait, func() {
+		r.mu.Lock()
+		defer r.mu.Unlock()
+		if j.ctx.Err() == nil { // it may have been stopped while this waited for the lock
+			r.due = append(r.due, j)
+			r.begin()
+		}
+	})
 }
 
-// run starts checks when they are due.
-func (r *Runner) run() {
-	timer := time.NewTimer(0)
-	defer timer.Stop()
-	for {
-		if wait, any := r.begin(time.Now()); any {
-			timer.Reset(wait)
-		}
-		select {
-		case <-timer.C:
-		case <-r.wake:
-		case <-r.ctx.Done():
-			return
-		}
-	}
-}
-
-// begin starts the checks that are due, as far as slots are free, and returns how long it is until
-// the next.
-func (r *Runner) begin(now time.Time) (wait time.Duration, any bool) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
+// begin starts the checks that are due, as far as slots are free. The lock is held.
+func (r *Runner) begin() {
 	for len(r.due) > 0 && r.taken < r.cfg.Slots {
 		j := r.due[0]
-		if wait = j.next.Sub(now); wait > 0 {
-			return wait, true
-		}
-		heap.Pop(&r.due)
+		r.due = r.due[1:]
 		r.taken++
 		r.active.Go(func() { r.once(j) })
 	}
-	return 0, false
 }
 
 // once runs a check, and schedules its next run.
@@ -187,41 +169,7 @@ func (r *Runner) once(j *job) {
 		if j.soon { // or checks that began together would run together for ever
 			wait, j.soon = rand.N(wait), false
 		}
-		j.next = time.Now().Add(wait)
-		heap.Push(&r.due, j)
+		r.schedule(j, wait)
 	}
-	r.hurry()
-}
-
-// timetable holds jobs, ordered by the time at which they are due. It is a heap for package
-// container/heap.
-type timetable []*job
-
-// Len implements [heap.Interface].
-func (t timetable) Len() int { return len(t) }
-
-// Less implements [heap.Interface].
-func (t timetable) Less(a, b int) bool { return t[a].next.Before(t[b].next) }
-
-// Swap implements [heap.Interface].
-func (t timetable) Swap(a, b int) {
-	t[a], t[b] = t[b], t[a]
-	t[a].at, t[b].at = a, b
-}
-
-// Push implements [heap.Interface].
-func (t *timetable) Push(x any) {
-	j := x.(*job)
-	j.at = len(*t)
-	*t = append(*t, j)
-}
-
-// Pop implements [heap.Interface].
-func (t *timetable) Pop() any {
-	last := len(*t) - 1
-	j := (*t)[last]
-	(*t)[last] = nil
-	*t = (*t)[:last]
-	j.at = -1
-	return j
+	r.begin()
 }
