@@ -1,10 +1,6 @@
 package telemetry
 
-import (
-	"github.com/prometheus/client_golang/prometheus"
-
-	"github.com/hearsay-gossip/hearsay/client/api"
-)
+import "github.com/hearsay-gossip/hearsay/client/api"
 
 // Datacenters are the numbers about other datacenters.
 type Datacenters struct {
@@ -23,7 +19,7 @@ var (
 	gatewayRefused = desc("gateway_refused_total", "Handshakes and requests that this gateway has refused.")
 )
 
-func (d *Datacenters) collect(send func(*prometheus.Desc, prometheus.ValueType, float64, ...string)) {
+func (d *Datacenters) collect(p page) {
 	type sum struct{ up, down, rtt float64 }
 	sums := make(map[string]sum)
 	for _, l := range d.Links {
@@ -36,16 +32,14 @@ func (d *Datacenters) collect(send func(*prometheus.Desc, prometheus.ValueType, 
 		sums[l.Datacenter] = s
 	}
 	for name, s := range sums {
-		send(linksUp, gauge, s.up, name)
-		send(linksDown, gauge, s.down, name)
+		p.add(linksUp, s.up, name)
+		p.add(linksDown, s.down, name)
 		if s.up > 0 {
-			send(linkRTT, gauge, s.rtt, name)
+			p.add(linkRTT, s.rtt, name)
 		}
 	}
-	for name, n := range d.Requests {
-		send(linkRequests, count, float64(n), name)
-	}
+	addCounts(p, linkRequests, d.Requests)
 	if d.Requests != nil {
-		send(gatewayRefused, count, float64(d.Refused))
+		p.add(gatewayRefused, float64(d.Refused))
 	}
 }

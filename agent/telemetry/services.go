@@ -7,8 +7,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/prometheus/client_golang/prometheus"
-
 	"github.com/hearsay-gossip/hearsay/agent/catalog"
 	"github.com/hearsay-gossip/hearsay/internal/agent/services"
 )
@@ -40,7 +38,7 @@ func talliesOf(instances iter.Seq[catalog.Instance]) map[string]map[catalog.Stat
 	return all
 }
 
-func collectServices(all map[string]map[catalog.Status]int, send func(*prometheus.Desc, prometheus.ValueType, float64, ...string)) {
+func collectServices(all map[string]map[catalog.Status]int, p page) {
 	byName := make(map[string]tally)
 	for name, counts := range all {
 		name = strings.ToValidUTF8(name, "?")
@@ -59,11 +57,11 @@ func collectServices(all map[string]map[catalog.Status]int, send func(*prometheu
 		totals[byName[name].best()]++
 		for at, status := range statuses {
 			if n < servicesMax {
-				send(serviceInstances, gauge, float64(byName[name][at]), name, string(status))
+				p.add(serviceInstances, float64(byName[name][at]), name, string(status))
 			}
 		}
 	}
 	for at, status := range statuses {
-		send(serviceTotals, gauge, float64(totals[at]), string(status))
+		p.add(serviceTotals, float64(totals[at]), string(status))
 	}
 }

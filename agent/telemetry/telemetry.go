@@ -110,14 +110,32 @@ func (c collector) Describe(descs chan<- *prometheus.Desc) {
 	for _, d := range allDescs {
 		descs <- d
 	}
+	for _, s := range statsOf(new(hearsay.Stats)) {
+		descs <- newMetric(s.name, s.help).desc
+	}
+}
+
+type metric struct {
+	desc *prometheus.Desc
+	kind prometheus.ValueType
+}
+
+// newMetric returns a counter if the name ends in _total, and otherwise a gauge.
+func newMetric(name, help string, labels ...string) metric {
+	m := metric{prometheus.NewDesc("hearsay_"+name, help, labels, nil), prometheus.GaugeValue}
+	if strings.HasSuffix(name, "_total") {
+		m.kind = prometheus.CounterValue
+	}
+	return m
 }
 
 var allDescs []*prometheus.Desc
 
-func desc(name, help string, labels ...string) *prometheus.Desc {
-	d := prometheus.NewDesc("hearsay_"+name, help, labels, nil)
-	allDescs = append(allDescs, d)
-	return d
+// desc declares a metric that is not among those of [statsOf].
+func desc(name, help string, labels ...string) metric {
+	m := newMetric(name, help, labels...)
+	allDescs = append(allDescs, m.desc)
+	return m
 }
 
 var (
@@ -129,70 +147,19 @@ var (
 	dataAge     = desc("data_age_seconds", "Time since this node last had evidence that it lacked nothing that its peers had; 0 while it is current.")
 	members     = desc("members", "Members that this node knows, including itself.", "state")
 	replaced    = desc("members_replaced", "Dead members whose name another member has taken.")
-	twin        = desc("twin", "1 while another process runs with the key of this node.")
-	partition   = desc("partition_suspected", "1 while so many members are missing that a network partition is suspected.")
-	deaf        = desc("deaf_seconds", "Seconds since this node last heard from another member, although some should have sent packets; 0 normally.")
-	clockAhead  = desc("clock_ahead_seconds", "How far the clock of this host is ahead of the clocks of most members; negative if it is behind.")
-	clocksWrong = desc("clocks_wrong", "Members whose clocks are wrong, including this node.")
-	held        = desc("members_held", "Dead members that discovery still lists, since too many failed at once.")
-	health      = desc("local_health", "Local health score: 0 is healthy; the higher it is, the longer are this node's timeouts.")
-	hotRumors   = desc("hot_rumors", "Rumors that are still being spread.")
-	metaKeys    = desc("metadata_keys", "Keys in the metadata of all members.")
-	facts       = desc("facts", "Deprecated name of hearsay_metadata_keys.")
-	shared      = desc("shared_facts", "Keys of shared facts that hold a value.")
-	sharedBytes = desc("shared_facts_bytes", "Bytes of shared facts, keys and values.")
-	snapshotAge = desc("members_age_seconds", "Age of the list of members that readers see.")
 
-	wireSent        = desc("wire_sent_bytes_total", "Bytes sent: encrypted datagrams, and frames before TLS.", "lane")
-	zonesSent       = desc("other_zones_sent_bytes_total", "Bytes sent to members of other zones, before encryption.")
-	wireReceived    = desc("wire_received_bytes_total", "Bytes received, including refused datagrams.", "lane")
-	packetsSent     = desc("packets_sent_total", "Datagrams sent.")
-	packetsReceived = desc("packets_received_total", "Datagrams received.")
-	packetsDropped  = desc("packets_dropped_total", "Packets, frames and messages dropped, including those that slow subscribers lost.", "reason")
-	framesSent      = desc("frames_sent_total", "Frames sent on streams.")
-	framesReceived  = desc("frames_received_total", "Frames received on streams.")
-	streamsOpened   = desc("streams_opened_total", "Streams opened by either side.")
-	streamsOpen     = desc("streams_open", "Streams open now.")
+	wireSent       = desc("wire_sent_bytes_total", "Bytes sent: encrypted datagrams, and frames before TLS.", "lane")
+	wireReceived   = desc("wire_received_bytes_total", "Bytes received, including refused datagrams.", "lane")
+	packetsDropped = desc("packets_dropped_total", "Packets, frames and messages dropped, including those that slow subscribers lost.", "reason")
 
-	probes        = desc("probes_total", "Probes that ended, answered or not.")
-	probeFailures = desc("probe_failures_total", "Probes that were not answered within a period.")
-	probeRTT      = desc("probe_rtt_seconds", "Round-trip times of direct probes.")
-	reports       = desc("reports_total", "Reports of applications about members; reports that were combined count once.", "outcome")
-	unreachable   = desc("members_unreachable", "Suspects that no member can reach, while too few members answer to declare them dead.")
-	flapping      = desc("members_flapping", "Members that are back after repeated losses, and that discovery does not list yet.")
-	degraded      = desc("members_degraded", "Live members that many others fail to reach, or that fail their applications.")
-	suspicions    = desc("suspicions_total", "Members that became suspect.")
-	deaths        = desc("deaths_total", "Members that were declared dead.")
-	falseDeaths   = desc("false_deaths_total", "Members that were declared dead, and later refuted it.")
-	refutations   = desc("refutations_total", "Times that this node refuted being suspect or dead.")
-	pauses        = desc("pauses_total", "Times that this process was paused, as when its host was suspended.")
-	misplaced     = desc("misplaced_total", "Times that a member could not reach this node at its advertised address, and got its datagrams from another one.")
-	syncs         = desc("syncs_total", "Anti-entropy exchanges that this node began.")
-	joins         = desc("joins_total", "Seeds that answered a join.")
-	joinFailures  = desc("join_failures_total", "Seeds that did not answer a join, or refused it.")
+	probeRTT = desc("probe_rtt_seconds", "Round-trip times of direct probes.")
+	reports  = desc("reports_total", "Reports of applications about members; reports that were combined count once.", "outcome")
 
-	published       = desc("events_published_total", "Messages and queries that this node has sent.")
-	delivered       = desc("events_delivered_total", "Messages of others delivered here.")
-	duplicates      = desc("events_duplicate_total", "Copies of messages that this node already had.")
-	repaired        = desc("events_repaired_total", "Messages of others that this node had to ask for.")
-	missed          = desc("events_missed_total", "Messages that this node has missed for good, since no member keeps them any more.")
-	copies          = desc("events_relays_sent_total", "Copies of messages passed on, for the first time or again.", "reason")
-	messageBytes    = desc("events_sent_bytes_total", "Bytes sent for messages before encryption, by purpose.", "part")
-	messageQueue    = desc("events_queue_bytes", "Bytes of messages that wait to be sent.")
-	messageWindow   = desc("events_window_bytes", "Bytes of messages kept for members that missed them.")
-	messageInFlight = desc("events_in_flight", "Messages of this node that are still on their way to some members.")
-	messageLatency  = desc("events_receipt_seconds", "Time until a message of this node had reached all members.")
-	directSent      = desc("events_to_members_sent_total", "Messages sent to single members, one for each of them.")
-	directReceived  = desc("events_to_members_received_total", "Messages that were sent to this node alone.")
-	directFailed    = desc("events_to_members_failed_total", "Messages to single members that were refused, or whose member was gone before it had them.")
-	queries         = desc("queries_received_total", "Queries of others that are for this node.")
-	answers         = desc("query_answers_received_total", "Answers to queries of this node.")
+	copies         = desc("events_relays_sent_total", "Copies of messages passed on, for the first time or again.", "reason")
+	messageBytes   = desc("events_sent_bytes_total", "Bytes sent for messages before encryption, by purpose.", "part")
+	messageLatency = desc("events_receipt_seconds", "Time until a message of this node had reached all members.")
 
-	sharedMissing  = desc("shared_facts_missing", "Writes of shared facts that other members have and this node lacks.")
-	sharedDiverged = desc("shared_facts_diverged_total", "Times that a peer with the same writes held other values, which is repaired.")
-	sharedUnspread = desc("shared_facts_unspread", "Writes of shared facts by this node that some members may lack.")
-	sharedSpread   = desc("shared_facts_spread_seconds", "Time until all members were known to have a write of shared facts by this node.")
-	sharedInStep   = desc("shared_facts_in_step_seconds", "Time since another member last had exactly the same writes.")
+	sharedSpread = desc("shared_facts_spread_seconds", "Time until all members were known to have a write of shared facts by this node.")
 
 	httpAnswers = desc("http_answers_total", "Requests answered, by class of status.", "class")
 	httpStreams = desc("http_streams_open", "Streams of events, messages, queries or answers open now.")
@@ -214,234 +181,216 @@ var (
 	auditLost     = desc("audit_lines_lost_total", "Lines of the audit log that could not be written.")
 )
 
-// The kinds of metrics, for the table below.
-const (
-	gauge = prometheus.GaugeValue
-	count = prometheus.CounterValue
-)
-
-// value is one value of a metric.
-type value struct {
-	desc   *prometheus.Desc
-	kind   prometheus.ValueType
-	number float64
-	label  string // empty: the metric has no label
+// stat is a metric without labels whose value is a number in the statistics of a node.
+type stat struct {
+	name  string
+	value float64
+	help  string
 }
 
-// valuesOf returns the values that are numbers in the statistics of a node.
-func valuesOf(s *hearsay.Stats) []value {
+func statsOf(s *hearsay.Stats) []stat {
 	m := &s.Messages
-	return []value{
-		{members, gauge, float64(s.Alive), "alive"},
-		{members, gauge, float64(s.Suspect), "suspect"},
-		{members, gauge, float64(s.Dead), "dead"},
-		{members, gauge, float64(s.Left), "left"},
-		{partition, gauge, float64(min(s.Missing, 1)), ""},
-		{deaf, gauge, s.Deaf.Seconds(), ""},
-		{clockAhead, gauge, s.ClockAhead.Seconds(), ""},
-		{clocksWrong, gauge, float64(len(s.WrongClocks)), ""},
-		{held, gauge, float64(s.Held), ""},
-		{health, gauge, float64(s.Health), ""},
-		{hotRumors, gauge, float64(s.HotRumors), ""},
-		{metaKeys, gauge, float64(s.MetaKeys), ""},
-		{facts, gauge, float64(s.MetaKeys), ""},
-		{snapshotAge, gauge, s.SnapshotAge.Seconds(), ""},
-		{wireSent, count, float64(s.DatagramBytesSent), "datagram"},
-		{wireSent, count, float64(s.StreamBytesSent), "stream"},
-		{zonesSent, count, float64(s.OtherZoneBytesSent), ""},
-		{wireReceived, count, float64(s.DatagramBytesReceived), "datagram"},
-		{wireReceived, count, float64(s.StreamBytesReceived), "stream"},
-		{packetsSent, count, float64(s.DatagramsSent), ""},
-		{packetsReceived, count, float64(s.DatagramsReceived), ""},
-		{framesSent, count, float64(s.FramesSent), ""},
-		{framesReceived, count, float64(s.FramesReceived), ""},
-		{streamsOpened, count, float64(s.StreamsOpened), ""},
-		{streamsOpen, gauge, float64(s.StreamsOpen), ""},
-		{probes, count, float64(s.Probes), ""},
-		{probeFailures, count, float64(s.ProbeFailures), ""},
-		{unreachable, gauge, float64(s.Unreachable), ""},
-		{flapping, gauge, float64(s.Flapping), ""},
-		{degraded, gauge, float64(s.Degraded), ""},
-		{suspicions, count, float64(s.Suspicions), ""},
-		{deaths, count, float64(s.Deaths), ""},
-		{falseDeaths, count, float64(s.FalseDeaths), ""},
-		{refutations, count, float64(s.Refutations), ""},
-		{pauses, count, float64(s.Pauses), ""},
-		{misplaced, count, float64(s.Misplaced), ""},
-		{syncs, count, float64(s.Syncs), ""},
-		{joins, count, float64(s.Joins), ""},
-		{joinFailures, count, float64(s.JoinFailures), ""},
-		{shared, gauge, float64(s.Shared.Keys), ""},
-		{sharedBytes, gauge, float64(s.Shared.Bytes), ""},
-		{sharedMissing, gauge, float64(s.Shared.Missing), ""},
-		{sharedDiverged, count, float64(s.Shared.Divergences), ""},
-		{sharedUnspread, gauge, float64(s.Shared.Unspread), ""},
-		{sharedInStep, gauge, s.Shared.InStep.Seconds(), ""},
-		{published, count, float64(m.Published), ""},
-		{delivered, count, float64(m.Delivered), ""},
-		{duplicates, count, float64(m.Duplicates), ""},
-		{repaired, count, float64(m.Repaired), ""},
-		{missed, count, float64(m.Missed), ""},
-		{copies, count, float64(m.Relays - m.Retransmits), "first"},
-		{copies, count, float64(m.Retransmits), "again"},
-		{messageBytes, count, float64(m.BytesEager), "eager"},
-		{messageBytes, count, float64(m.BytesRepair), "repair"},
-		{messageBytes, count, float64(m.BytesControl), "control"},
-		{messageBytes, count, float64(m.BytesDirect), "direct"},
-		{directSent, count, float64(m.DirectSent), ""},
-		{directReceived, count, float64(m.DirectReceived), ""},
-		{directFailed, count, float64(m.DirectFailed), ""},
-		{messageQueue, gauge, float64(m.QueueBytes), ""},
-		{messageWindow, gauge, float64(m.WindowBytes), ""},
-		{messageInFlight, gauge, float64(m.InFlight), ""},
-		{queries, count, float64(m.Queries), ""},
-		{answers, count, float64(m.Answers), ""},
+	return []stat{
+		{"partition_suspected", float64(min(s.Missing, 1)), "1 while so many members are missing that a network partition is suspected."},
+		{"deaf_seconds", s.Deaf.Seconds(), "Seconds since this node last heard from another member, although some should have sent packets; 0 normally."},
+		{"clock_ahead_seconds", s.ClockAhead.Seconds(), "How far the clock of this host is ahead of the clocks of most members; negative if it is behind."},
+		{"clocks_wrong", float64(len(s.WrongClocks)), "Members whose clocks are wrong, including this node."},
+		{"members_held", float64(s.Held), "Dead members that discovery still lists, since too many failed at once."},
+		{"local_health", float64(s.Health), "Local health score: 0 is healthy; the higher it is, the longer are this node's timeouts."},
+		{"hot_rumors", float64(s.HotRumors), "Rumors that are still being spread."},
+		{"metadata_keys", float64(s.MetaKeys), "Keys in the metadata of all members."},
+		{"facts", float64(s.MetaKeys), "Deprecated name of hearsay_metadata_keys."},
+		{"members_age_seconds", s.SnapshotAge.Seconds(), "Age of the list of members that readers see."},
+		{"other_zones_sent_bytes_total", float64(s.OtherZoneBytesSent), "Bytes sent to members of other zones, before encryption."},
+		{"packets_sent_total", float64(s.DatagramsSent), "Datagrams sent."},
+		{"packets_received_total", float64(s.DatagramsReceived), "Datagrams received."},
+		{"frames_sent_total", float64(s.FramesSent), "Frames sent on streams."},
+		{"frames_received_total", float64(s.FramesReceived), "Frames received on streams."},
+		{"streams_opened_total", float64(s.StreamsOpened), "Streams opened by either side."},
+		{"streams_open", float64(s.StreamsOpen), "Streams open now."},
+		{"probes_total", float64(s.Probes), "Probes that ended, answered or not."},
+		{"probe_failures_total", float64(s.ProbeFailures), "Probes that were not answered within a period."},
+		{"members_unreachable", float64(s.Unreachable), "Suspects that no member can reach, while too few members answer to declare them dead."},
+		{"members_flapping", float64(s.Flapping), "Members that are back after repeated losses, and that discovery does not list yet."},
+		{"members_degraded", float64(s.Degraded), "Live members that many others fail to reach, or that fail their applications."},
+		{"suspicions_total", float64(s.Suspicions), "Members that became suspect."},
+		{"deaths_total", float64(s.Deaths), "Members that were declared dead."},
+		{"false_deaths_total", float64(s.FalseDeaths), "Members that were declared dead, and later refuted it."},
+		{"refutations_total", float64(s.Refutations), "Times that this node refuted being suspect or dead."},
+		{"pauses_total", float64(s.Pauses), "Times that this process was paused, as when its host was suspended."},
+		{"misplaced_total", float64(s.Misplaced), "Times that a member could not reach this node at its advertised address, and got its datagrams from another one."},
+		{"syncs_total", float64(s.Syncs), "Anti-entropy exchanges that this node began."},
+		{"joins_total", float64(s.Joins), "Seeds that answered a join."},
+		{"join_failures_total", float64(s.JoinFailures), "Seeds that did not answer a join, or refused it."},
+		{"shared_facts", float64(s.Shared.Keys), "Keys of shared facts that hold a value."},
+		{"shared_facts_bytes", float64(s.Shared.Bytes), "Bytes of shared facts, keys and values."},
+		{"shared_facts_missing", float64(s.Shared.Missing), "Writes of shared facts that other members have and this node lacks."},
+		{"shared_facts_diverged_total", float64(s.Shared.Divergences), "Times that a peer with the same writes held other values, which is repaired."},
+		{"shared_facts_unspread", float64(s.Shared.Unspread), "Writes of shared facts by this node that some members may lack."},
+		{"shared_facts_in_step_seconds", s.Shared.InStep.Seconds(), "Time since another member last had exactly the same writes."},
+		{"events_published_total", float64(m.Published), "Messages and queries that this node has sent."},
+		{"events_delivered_total", float64(m.Delivered), "Messages of others delivered here."},
+		{"events_duplicate_total", float64(m.Duplicates), "Copies of messages that this node already had."},
+		{"events_repaired_total", float64(m.Repaired), "Messages of others that this node had to ask for."},
+		{"events_missed_total", float64(m.Missed), "Messages that this node has missed for good, since no member keeps them any more."},
+		{"events_to_members_sent_total", float64(m.DirectSent), "Messages sent to single members, one for each of them."},
+		{"events_to_members_received_total", float64(m.DirectReceived), "Messages that were sent to this node alone."},
+		{"events_to_members_failed_total", float64(m.DirectFailed), "Messages to single members that were refused, or whose member was gone before it had them."},
+		{"events_queue_bytes", float64(m.QueueBytes), "Bytes of messages that wait to be sent."},
+		{"events_window_bytes", float64(m.WindowBytes), "Bytes of messages kept for members that missed them."},
+		{"events_in_flight", float64(m.InFlight), "Messages of this node that are still on their way to some members."},
+		{"queries_received_total", float64(m.Queries), "Queries of others that are for this node."},
+		{"query_answers_received_total", float64(m.Answers), "Answers to queries of this node."},
+		{"twin", oneIf(s.Twin.IsValid()), "1 while another process runs with the key of this node."},
 	}
+}
+
+func oneIf(holds bool) float64 {
+	if holds {
+		return 1
+	}
+	return 0
+}
+
+// page takes the values of one scrape.
+type page chan<- prometheus.Metric
+
+func (p page) add(m metric, value float64, labels ...string) {
+	p <- prometheus.MustNewConstMetric(m.desc, m.kind, value, labels...)
+}
+
+// addCounts adds a value for each key, which is its label.
+func addCounts[K ~string, V int | uint64](p page, m metric, counts map[K]V) {
+	for label, n := range counts {
+		p.add(m, float64(n), string(label))
+	}
+}
+
+// addHistogram takes a count for each class. The last class has no upper bound.
+func (p page) addHistogram(m metric, counts []uint64, total time.Duration, bound func(class int) float64) {
+	buckets := make(map[float64]uint64, len(counts)-1)
+	sum := uint64(0) // a bucket of Prometheus counts all that is not above its bound
+	for i, n := range counts {
+		sum += n
+		if i < len(counts)-1 {
+			buckets[bound(i)] = sum
+		}
+	}
+	p <- prometheus.MustNewConstHistogram(m.desc, sum, total.Seconds(), buckets)
+}
+
+func (p page) addDurations(m metric, d *hearsay.Durations) {
+	p.addHistogram(m, d.Counts[:], d.Sum, func(class int) float64 { return d.Bound(class).Seconds() })
 }
 
 // Collect implements prometheus.Collector.
 func (c collector) Collect(metrics chan<- prometheus.Metric) {
-	s := c.Stats()
-	send := func(d *prometheus.Desc, kind prometheus.ValueType, v float64, labels ...string) {
-		metrics <- prometheus.MustNewConstMetric(d, kind, v, labels...)
+	p, s := page(metrics), c.Stats()
+	m := &s.Messages
+	p.add(buildInfo, 1, c.Version, runtime.Version())
+	p.add(clusterInfo, 1, c.Cluster, strconv.FormatBool(!c.Insecure))
+	p.add(agentInfo, 1, c.Cluster, c.Datacenter, strings.ToValidUTF8(c.Name, "?"))
+	for _, each := range statsOf(&s) {
+		p.add(newMetric(each.name, each.help), each.value)
 	}
-	send(buildInfo, gauge, 1, c.Version, runtime.Version())
-	send(clusterInfo, gauge, 1, c.Cluster, strconv.FormatBool(!c.Insecure))
-	send(agentInfo, gauge, 1, c.Cluster, c.Datacenter, strings.ToValidUTF8(c.Name, "?"))
-	for _, v := range valuesOf(&s) {
-		if v.label == "" {
-			send(v.desc, v.kind, v.number)
-		} else {
-			send(v.desc, v.kind, v.number, v.label)
-		}
-	}
+	p.add(members, float64(s.Alive), "alive")
+	p.add(members, float64(s.Suspect), "suspect")
+	p.add(members, float64(s.Dead), "dead")
+	p.add(members, float64(s.Left), "left")
+	p.add(wireSent, float64(s.DatagramBytesSent), "datagram")
+	p.add(wireSent, float64(s.StreamBytesSent), "stream")
+	p.add(wireReceived, float64(s.DatagramBytesReceived), "datagram")
+	p.add(wireReceived, float64(s.StreamBytesReceived), "stream")
+	p.add(copies, float64(m.Relays-m.Retransmits), "first")
+	p.add(copies, float64(m.Retransmits), "again")
+	p.add(messageBytes, float64(m.BytesEager), "eager")
+	p.add(messageBytes, float64(m.BytesRepair), "repair")
+	p.add(messageBytes, float64(m.BytesControl), "control")
+	p.add(messageBytes, float64(m.BytesDirect), "direct")
 	if c.Datacenters != nil {
-		new(c.Datacenters()).collect(send)
+		new(c.Datacenters()).collect(p)
 	}
-	copied := 0.0
-	if s.Twin.IsValid() {
-		copied = 1
-	}
-	send(twin, gauge, copied)
 	for _, d := range s.Drops {
-		send(packetsDropped, count, float64(d.Count), d.Reason)
+		p.add(packetsDropped, float64(d.Count), d.Reason)
 	}
 	for outcome := hearsay.OK; outcome <= hearsay.Failing; outcome++ {
-		send(reports, count, float64(s.Reports[outcome]), outcome.String())
+		p.add(reports, float64(s.Reports[outcome]), outcome.String())
 	}
-	metrics <- prometheus.MustNewConstHistogram(probeRTT, s.ProbeRTT.Count, s.ProbeRTT.Sum.Seconds(), cumulative(&s.ProbeRTT))
-	metrics <- doubling(messageLatency, s.Messages.Latency.Counts[:], s.Messages.Latency.Sum, s.Messages.Latency.Bound)
-	metrics <- doubling(sharedSpread, s.Shared.Spread.Counts[:], s.Shared.Spread.Sum, s.Shared.Spread.Bound)
-	c.collectProblems(send)
-	c.collectAgent(send)
+	p.addHistogram(probeRTT, s.ProbeRTT.Counts[:], s.ProbeRTT.Sum, func(class int) float64 { return hearsay.ProbeRTTBounds[class] })
+	p.addDurations(messageLatency, &m.Latency)
+	p.addDurations(sharedSpread, &s.Shared.Spread)
+	c.collectProblems(p)
+	c.collectAgent(p)
 }
 
 // collectProblems sends what is wrong with the agent.
-func (c collector) collectProblems(send func(*prometheus.Desc, prometheus.ValueType, float64, ...string)) {
+func (c collector) collectProblems(p page) {
 	if c.DataAge != nil {
-		send(dataAge, gauge, c.DataAge().Seconds())
+		p.add(dataAge, c.DataAge().Seconds())
 	}
 	if c.Problems == nil {
 		return
 	}
-	for _, p := range c.Problems() {
-		present := 0.0
-		if p.Present {
-			present = 1
-		}
-		send(problem, gauge, present, p.Code, p.Severity)
+	for _, one := range c.Problems() {
+		p.add(problem, oneIf(one.Present), one.Code, one.Severity)
 	}
 	if c.Culprits != nil {
 		for member, code := range c.Culprits {
-			send(culprit, gauge, 1, member, code)
+			p.add(culprit, 1, member, code)
 		}
 	}
 }
 
 // collectAgent sends the metrics of what the agent has besides its node.
-func (c collector) collectAgent(send func(*prometheus.Desc, prometheus.ValueType, float64, ...string)) {
+func (c collector) collectAgent(p page) {
 	if c.Replaced != nil {
-		send(replaced, gauge, float64(c.Replaced()))
+		p.add(replaced, float64(c.Replaced()))
 	}
 	if c.HTTP != nil {
 		answers, streams := c.HTTP()
 		for class := 2; class < len(answers); class++ {
-			send(httpAnswers, count, float64(answers[class]), strconv.Itoa(class)+"xx")
+			p.add(httpAnswers, float64(answers[class]), strconv.Itoa(class)+"xx")
 		}
-		send(httpStreams, gauge, float64(streams))
+		p.add(httpStreams, float64(streams))
 	}
 	if c.Refused != nil {
-		for reason, n := range c.Refused() {
-			send(httpRefused, count, float64(n), reason)
-		}
+		addCounts(p, httpRefused, c.Refused())
 	}
 	if c.Certificates != nil {
 		for _, cert := range c.Certificates() {
-			send(tlsExpiry, gauge, cert.Left.Seconds(), cert.Setting)
-			send(tlsLifetime, gauge, cert.Lifetime.Seconds(), cert.Setting)
+			p.add(tlsExpiry, cert.Left.Seconds(), cert.Setting)
+			p.add(tlsLifetime, cert.Lifetime.Seconds(), cert.Setting)
 		}
 	}
 	if c.HeldInstances != nil {
-		send(heldInstances, gauge, float64(c.HeldInstances()))
+		p.add(heldInstances, float64(c.HeldInstances()))
 	}
 	if c.Tallies != nil {
-		collectServices(c.Tallies(), send)
+		collectServices(c.Tallies(), p)
 	} else if c.Instances != nil {
-		collectServices(talliesOf(c.Instances()), send)
+		collectServices(talliesOf(c.Instances()), p)
 	}
 	if c.Checks != nil {
-		for status, n := range c.Checks() {
-			send(checks, gauge, float64(n), string(status))
-		}
+		addCounts(p, checks, c.Checks())
 	}
 	if c.DNS != nil {
 		queries, answers, truncated, refused := c.DNS()
-		for kind, n := range queries {
-			send(dnsQueries, count, float64(n), kind)
-		}
-		for code, n := range answers {
-			send(dnsAnswers, count, float64(n), code)
-		}
-		send(dnsTruncated, count, float64(truncated))
-		send(dnsRefused, count, float64(refused))
+		addCounts(p, dnsQueries, queries)
+		addCounts(p, dnsAnswers, answers)
+		p.add(dnsTruncated, float64(truncated))
+		p.add(dnsRefused, float64(refused))
 	}
 	if c.Keys != nil {
 		accepted, age := c.Keys()
-		send(ringKeys, gauge, float64(accepted))
-		send(ringKeyAge, gauge, age.Seconds())
+		p.add(ringKeys, float64(accepted))
+		p.add(ringKeyAge, age.Seconds())
 	}
 	if c.AuditLost != nil {
-		send(auditLost, count, float64(c.AuditLost()))
+		p.add(auditLost, float64(c.AuditLost()))
 	}
 	if c.Saves != nil {
 		done, failed := c.Saves()
-		send(stateSaves, count, float64(done))
-		send(stateFailures, count, float64(failed))
+		p.add(stateSaves, float64(done))
+		p.add(stateFailures, float64(failed))
 	}
-}
-
-// doubling converts counts per bucket to a Prometheus histogram. The last bucket has no upper
-// bound.
-func doubling(d *prometheus.Desc, counts []uint64, total time.Duration, bound func(int) time.Duration) prometheus.Metric {
-	buckets := make(map[float64]uint64, len(counts)-1)
-	sum := uint64(0)
-	for i, n := range counts {
-		sum += n
-		if i < len(counts)-1 {
-			buckets[bound(i).Seconds()] = sum
-		}
-	}
-	return prometheus.MustNewConstHistogram(d, sum, total.Seconds(), buckets)
-}
-
-// cumulative returns the buckets as Prometheus wants them: each counts all that
-// is not above its bound.
-func cumulative(h *hearsay.Histogram) map[float64]uint64 {
-	buckets := make(map[float64]uint64, len(hearsay.ProbeRTTBounds))
-	sum := uint64(0)
-	for i, bound := range hearsay.ProbeRTTBounds {
-		sum += h.Counts[i]
-		buckets[bound] = sum
-	}
-	return buckets
 }
