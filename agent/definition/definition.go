@@ -17,42 +17,42 @@ var ErrMesh = errors.New("hearsay has no service mesh: that needs a certificate 
 // Service reads the body of a registration of a service. Errors are [*Error], [ErrMesh] and
 // [catalog.ErrCommand].
 func Service(body []byte) (out catalog.Registration, warnings []Warning, err error) {
-	warnings, err = read(body, func(r *reader, v value) {
-		o := r.object("the body", v)
-		if r.mesh(o) {
-			r.errs = append(r.errs, ErrMesh)
-		}
-		out, _ = r.service(o)
-	})
-	return out, warnings, err
+	return read(body, (*reader).serviceWithoutMesh)
 }
 
 // Check reads the body of a registration of a check. Errors are those of [Service].
 func Check(body []byte) (out catalog.Definition, warnings []Warning, err error) {
-	warnings, err = read(body, func(r *reader, v value) { out = r.check(r.object("the body", v)) })
-	return out, warnings, err
+	return read(body, (*reader).check)
 }
 
 // Node reads the body of a registration of a node that runs no agent. Errors are those of
 // [Service].
 func Node(body []byte) (out catalog.External, warnings []Warning, err error) {
-	warnings, err = read(body, func(r *reader, v value) { out = r.node(r.object("the body", v)) })
-	return out, warnings, err
+	return read(body, (*reader).node)
 }
 
 // read reads a JSON text, and returns all errors in it.
-func read(body []byte, f func(*reader, value)) ([]Warning, error) {
+func read[T any](body []byte, f func(*reader, *object) T) (out T, warnings []Warning, err error) {
 	text, err := plaintext.Decode(body)
 	if err != nil {
-		return nil, err
+		return out, nil, err
 	}
 	v, err := parseJSON(text)
 	if err != nil {
-		return nil, err
+		return out, nil, err
 	}
 	var r reader
-	f(&r, v)
-	return r.warnings, r.err()
+	out = f(&r, r.object("the body", v))
+	return out, r.warnings, r.err()
+}
+
+// serviceWithoutMesh reads a service in a request, where a mesh is an error.
+func (r *reader) serviceWithoutMesh(o *object) catalog.Registration {
+	if r.mesh(o) {
+		r.errs = append(r.errs, ErrMesh)
+	}
+	out, _ := r.service(o)
+	return out
 }
 
 // mesh reports whether a service belongs to a mesh.
@@ -83,12 +83,9 @@ func (r *reader) service(o *object) (out catalog.Registration, checks []part) {
 	if s.Name == "" {
 		r.fail(o.at, "a service needs a name")
 	}
-	o.each(func(f field) {
+	s.Tagged = mapOf(o, func(f field, _ catalog.Endpoint) catalog.Endpoint {
 		e := r.object(f.name, f.value)
-		if s.Tagged == nil {
-			s.Tagged = make(map[string]catalog.Endpoint)
-		}
-		s.Tagged[f.name] = catalog.Endpoint{Address: e.text("address"), Port: e.number("port")}
+		return catalog.Endpoint{Address: e.text("address"), Port: e.number("port")}
 	}, "taggedaddresses")
 	for _, v := range o.objects("ports") {
 		p := r.object("a port", v)
@@ -168,12 +165,7 @@ func (r *reader) check(o *object) catalog.Definition {
 	r.raised(o, "interval", d.Interval, catalog.IntervalMin)
 	r.raised(o, "ttl", d.TTL, catalog.TTLMin)
 	r.raised(o, "deregistercriticalserviceafter", d.DeregisterAfter, catalog.DeregisterMin)
-	o.each(func(f field) {
-		if d.Header == nil {
-			d.Header = make(map[string][]string)
-		}
-		d.Header[f.name] = append(d.Header[f.name], r.texts(f)...)
-	}, "header")
+	d.Header = mapOf(o, func(f field, earlier []string) []string { return append(earlier, r.texts(f)...) }, "header")
 	for _, kind := range foreign {
 		switch f, found := o.get(kind.name); {
 		case !found || f.value.isEmpty():
@@ -217,12 +209,7 @@ func (r *reader) node(o *object) catalog.External {
 	out.SkipNodeUpdate = o.truth("skipnodeupdate")
 	r.onlyDefault(o)
 	if f, found := o.get("service"); found {
-		s := r.object("Service", f.value)
-		if r.mesh(s) {
-			r.errs = append(r.errs, ErrMesh)
-		}
-		service, _ := r.service(s)
-		out.Service = &service.Service
+		out.Service = new(r.serviceWithoutMesh(r.object("Service", f.value)).Service)
 	}
 	for _, v := range o.objects("checks", "check") { // in Consul the single one counts as the last
 		k := r.object("a check", v)

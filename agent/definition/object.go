@@ -185,13 +185,15 @@ func (o *object) text(names ...string) string {
 
 // raw returns a text. Numbers and booleans are taken as they are written.
 func (o *object) raw(names ...string) string {
-	f, found := o.get(names...)
-	if !found {
-		return ""
-	}
+	f, _ := o.get(names...)
+	return o.r.text(f)
+}
+
+// text returns "" for null, which is also the value of a field that was not found.
+func (r *reader) text(f field) string {
 	s, ok := scalarText(f.value)
 	if !ok {
-		o.r.fail(f.value.at, "%s is not a string", f.name)
+		r.fail(f.value.at, "%s is not a string", f.name)
 	}
 	return s
 }
@@ -254,10 +256,7 @@ func (o *object) truth(names ...string) bool {
 
 // duration reads a duration, written as a string such as "10s" or as a number of nanoseconds.
 func (o *object) duration(names ...string) time.Duration {
-	f, found := o.get(names...)
-	if !found {
-		return 0
-	}
+	f, _ := o.get(names...)
 	s, ok := scalarText(f.value)
 	if s = strings.TrimSpace(s); ok && s == "" {
 		return 0
@@ -319,27 +318,21 @@ func (r *reader) texts(f field) (list []string) {
 
 // table returns an object of texts.
 func (o *object) table(names ...string) map[string]string {
-	var out map[string]string
-	o.each(func(f field) {
-		s, ok := scalarText(f.value)
-		if !ok {
-			o.r.fail(f.value.at, "%s is not a string", f.name)
-		}
-		if out == nil {
-			out = make(map[string]string)
-		}
-		out[f.name] = s
-	}, names...)
-	return out
+	return mapOf(o, func(f field, _ string) string { return o.r.text(f) }, names...)
 }
 
-// each calls visit for the fields of an object whose names users choose.
-func (o *object) each(visit func(field), names ...string) {
+// mapOf reads an object whose names users choose. It is nil if that has no fields. read also gets
+// the value of an earlier field of the same name.
+func mapOf[V any](o *object, read func(f field, earlier V) V, names ...string) (out map[string]V) {
 	for _, f := range o.fields(names...) {
 		for _, inner := range o.r.object(f.name, f.value).all {
-			visit(inner)
+			if out == nil {
+				out = make(map[string]V)
+			}
+			out[inner.name] = read(inner, out[inner.name])
 		}
 	}
+	return out
 }
 
 // objects reads a list of objects. A single object counts as a list of one.

@@ -256,8 +256,7 @@ func parseHCL(text string) (v value, err error) {
 		return v, err
 	}
 	file, err := parser.Parse(source)
-	var where *parser.PosError
-	if errors.As(err, &where) {
+	if where, is := errors.AsType[*parser.PosError](err); is {
 		problem := where.Err.Error()
 		if words := strings.Fields(problem); strings.HasPrefix(problem, "Unknown token") {
 			problem = fmt.Sprintf("%s is not a value; put strings in quotes", words[len(words)-1])
