@@ -170,10 +170,7 @@ func (s *Services) All(name string) []Instance {
 func (s *Services) Names() []string {
 	s.awaitLoaded()
 	tags, _ := s.catalog.Names()
-	names := make([]string, 0, len(tags))
-	for name := range tags {
-		names = append(names, name)
-	}
+	names := slices.AppendSeq(make([]string, 0, len(tags)), maps.Keys(tags))
 	slices.Sort(names)
 	return names
 }

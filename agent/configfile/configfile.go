@@ -209,8 +209,7 @@ func check(path string, text []byte, all map[string][]string) error {
 
 // explain adds file and line to each error: "configuration file x.toml:3: …".
 func explain(path string, err error) error {
-	var strict *toml.StrictMissingError
-	if errors.As(err, &strict) {
+	if strict, is := errors.AsType[*toml.StrictMissingError](err); is {
 		var all []error
 		for i := range strict.Errors {
 			e := &strict.Errors[i]
@@ -219,8 +218,7 @@ func explain(path string, err error) error {
 		}
 		return errors.Join(all...)
 	}
-	var fault *toml.DecodeError
-	if errors.As(err, &fault) {
+	if fault, is := errors.AsType[*toml.DecodeError](err); is {
 		line, _ := fault.Position()
 		what := strings.TrimPrefix(fault.Error(), "toml: ")
 		if key := strings.Join(fault.Key(), "."); key != "" {

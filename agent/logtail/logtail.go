@@ -7,9 +7,9 @@ package logtail
 
 import (
 	"context"
-	"io"
 	"log/slog"
 	"math"
+	"slices"
 	"sync"
 	"sync/atomic"
 )
@@ -31,7 +31,7 @@ type Tail struct {
 func New(next slog.Handler) (slog.Handler, *Tail) {
 	t := &Tail{all: make(map[*Follower]bool)}
 	t.least.Store(math.MaxInt64)
-	return &handler{next: next, keep: slog.NewTextHandler(&t.recent, nil), tail: t}, t
+	return slog.NewMultiHandler(&handler{tail: t}, slog.NewTextHandler(&t.recent, &slog.HandlerOptions{Level: recentLevel}), next), t
 }
 
 // Follower gets the lines of a log as they are written.
@@ -91,37 +91,20 @@ func (f *Follower) Write(line []byte) (int, error) {
 	return len(line), nil
 }
 
-var _ io.Writer = (*Follower)(nil)
-
-// handler passes records on, and gives them to followers.
+// handler gives records to followers.
 type handler struct {
-	next slog.Handler
-	keep slog.Handler // writes the recent lines
 	tail *Tail
 	// with are the attributes and groups that a logger was given, in their order.
 	with []func(slog.Handler) slog.Handler
 }
 
 // Enabled implements [slog.Handler].
-func (h *handler) Enabled(ctx context.Context, level slog.Level) bool {
-	return level >= recentLevel || int64(level) >= h.tail.least.Load() || h.next.Enabled(ctx, level)
+func (h *handler) Enabled(_ context.Context, level slog.Level) bool {
+	return int64(level) >= h.tail.least.Load()
 }
 
 // Handle implements [slog.Handler].
 func (h *handler) Handle(ctx context.Context, r slog.Record) error {
-	if int64(r.Level) >= h.tail.least.Load() {
-		h.tell(ctx, r)
-	}
-	if r.Level >= recentLevel {
-		_ = h.keep.Handle(ctx, r) // Write cannot fail
-	}
-	if !h.next.Enabled(ctx, r.Level) {
-		return nil
-	}
-	return h.next.Handle(ctx, r)
-}
-
-func (h *handler) tell(ctx context.Context, r slog.Record) {
 	h.tail.mu.RLock()
 	defer h.tail.mu.RUnlock()
 	for f := range h.tail.all {
@@ -134,18 +117,19 @@ func (h *handler) tell(ctx context.Context, r slog.Record) {
 		}
 		_ = to.Handle(ctx, r.Clone()) // Write cannot fail
 	}
+	return nil
 }
 
 // WithAttrs implements [slog.Handler].
 func (h *handler) WithAttrs(attrs []slog.Attr) slog.Handler {
-	return h.and(h.next.WithAttrs(attrs), func(to slog.Handler) slog.Handler { return to.WithAttrs(attrs) })
+	return h.and(func(to slog.Handler) slog.Handler { return to.WithAttrs(attrs) })
 }
 
 // WithGroup implements [slog.Handler].
 func (h *handler) WithGroup(name string) slog.Handler {
-	return h.and(h.next.WithGroup(name), func(to slog.Handler) slog.Handler { return to.WithGroup(name) })
+	return h.and(func(to slog.Handler) slog.Handler { return to.WithGroup(name) })
 }
 
-func (h *handler) and(next slog.Handler, with func(slog.Handler) slog.Handler) slog.Handler {
-	return &handler{next: next, keep: with(h.keep), tail: h.tail, with: append(h.with[:len(h.with):len(h.with)], with)}
+func (h *handler) and(with func(slog.Handler) slog.Handler) slog.Handler {
+	return &handler{tail: h.tail, with: append(slices.Clip(h.with), with)}
 }
