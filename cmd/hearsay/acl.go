@@ -55,8 +55,7 @@ func revoke(t *terminal, c *connection, remove func(context.Context, *client.Cli
 	if len(stopped) > 0 {
 		t.warn(fmt.Sprintf("stopped agents have not confirmed it: %s; see hearsay acl status --revoked %s", tokens.ListOf(stopped), id))
 	}
-	_, err = fmt.Fprintf(t.stdout, "deleted at %d of %s\n", confirmed, counted(len(members), "agent"))
-	return err
+	return t.printf("deleted at %d of %s\n", confirmed, counted(len(members), "agent"))
 }
 
 type aclStatusCmd struct {

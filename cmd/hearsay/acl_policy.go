@@ -49,8 +49,7 @@ func (p *policyText) print(t *terminal, policy *api.ACLPolicy) error {
 	if p.JSON {
 		return printJSON(t.stdout, policy)
 	}
-	_, err := fmt.Fprintln(t.stdout, escape(policy.ID))
-	return err
+	return t.println(policy.ID)
 }
 
 type policyCreateCmd struct {
@@ -60,7 +59,7 @@ type policyCreateCmd struct {
 
 func (c *policyCreateCmd) Run(t *terminal) error {
 	if !c.hasRules() {
-		return fmt.Errorf("want rules, - for standard input, or --file%w", silent{errUsage})
+		return usagef("want rules, - for standard input, or --file")
 	}
 	rules, err := c.rules(t)
 	if err != nil {
@@ -81,7 +80,7 @@ type policyUpdateCmd struct {
 
 func (c *policyUpdateCmd) Run(t *terminal) error {
 	if !c.hasRules() && c.Description == nil {
-		return fmt.Errorf("want rules, - for standard input, --file or --description%w", silent{errUsage})
+		return usagef("want rules, - for standard input, --file or --description")
 	}
 	rules, err := c.rules(t)
 	if err != nil {
@@ -153,8 +152,7 @@ func (c *policyReadCmd) Run(t *terminal) error {
 		}
 		text.WriteString(strings.Join(cells, "\t") + "\n")
 	}
-	_, err = fmt.Fprint(t.stdout, text.String())
-	return err
+	return t.printf("%s", &text)
 }
 
 type policyDeleteCmd struct {
@@ -213,10 +211,10 @@ func (c *rolePutCmd) Run(t *terminal) error {
 		setIf(&role.Description, c.Description)
 		return cl.PutRole(ctx, role)
 	})
-	if err == nil {
-		_, err = fmt.Fprintln(t.stdout, escape(role.ID))
+	if err != nil {
+		return err
 	}
-	return err
+	return t.println(role.ID)
 }
 
 type roleListCmd struct {

@@ -58,7 +58,7 @@ type tokenCreateCmd struct {
 
 func (c *tokenCreateCmd) Run(t *terminal) error {
 	if !c.given() {
-		return fmt.Errorf("want --policy, --role or --service%w", silent{errUsage})
+		return usagef("want --policy, --role or --service")
 	}
 	token := api.ACLToken{ExpirationTTL: api.ACLDuration(c.TTL), Local: c.Local}
 	c.apply(&token)
@@ -71,8 +71,7 @@ func (c *tokenCreateCmd) Run(t *terminal) error {
 		return printJSON(t.stdout, token)
 	}
 	fmt.Fprintf(t.stderr, "accessor %s\n", escape(token.AccessorID))
-	_, err = fmt.Fprintln(t.stdout, escape(token.SecretID))
-	return err
+	return t.println(token.SecretID)
 }
 
 // accessor names a token on the command line.
@@ -103,7 +102,7 @@ func (c *tokenUpdateCmd) Run(t *terminal) error {
 	newRights, contradicts := c.given() || c.NoRights, c.given() && c.NoRights
 	changes := newRights || c.Description != nil
 	if contradicts || !changes {
-		return fmt.Errorf("want --description, or new rights: --policy, --role and --service, or --no-rights%w", silent{errUsage})
+		return usagef("want --description, or new rights: --policy, --role and --service, or --no-rights")
 	}
 	token, err := ask(t, &c.connection, func(ctx context.Context, cl *client.Client) (api.ACLToken, error) {
 		token, err := c.find(ctx, cl)

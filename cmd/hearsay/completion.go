@@ -2,7 +2,6 @@ package main
 
 import (
 	"fmt"
-	"io"
 	"slices"
 	"strings"
 
@@ -17,13 +16,11 @@ func (c *completionCmd) Run(t *terminal, parsed *kong.Context) error {
 	words := completions(parsed.Model.Node, nil)
 	switch c.Shell {
 	case "zsh": // understands scripts for bash
-		if _, err := io.WriteString(t.stdout, "autoload -U +X bashcompinit && bashcompinit\n"); err != nil {
-			return err
-		}
+		return t.printf("autoload -U +X bashcompinit && bashcompinit\n%s", bashScript(words))
 	case "fish":
-		return fishScript(t.stdout, words)
+		return t.printf("%s", fishScript(words))
 	}
-	return bashScript(t.stdout, words)
+	return t.printf("%s", bashScript(words))
 }
 
 // Help is shown below the line of the command.
@@ -85,15 +82,14 @@ func completions(n *kong.Node, command []string) []completion {
 
 // bashScript looks the command up by the words before the cursor that are no
 // flags; it stops at the first word that is no command.
-func bashScript(w io.Writer, all []completion) error {
+func bashScript(all []completion) string {
 	var b strings.Builder
 	b.WriteString("_hearsay() {\n" +
 		"  local cur=${COMP_WORDS[COMP_CWORD]} path= word words=\n" +
 		"  for word in \"${COMP_WORDS[@]:1:COMP_CWORD-1}\"; do\n" +
 		"    case \"$path $word\" in\n")
 	for _, c := range all[1:] {
-		path := strings.Join(c.command, " ")
-		fmt.Fprintf(&b, "      ' %s') path=' %s' ;;\n", path, path)
+		fmt.Fprintf(&b, "      '%s') path='%[1]s' ;;\n", pathOf(c.command))
 	}
 	b.WriteString("    esac\n  done\n  case \"$path ${COMP_WORDS[COMP_CWORD-1]}\" in\n")
 	for _, c := range all {
@@ -122,18 +118,11 @@ func bashScript(w io.Writer, all []completion) error {
 		"  COMPREPLY=($(compgen -W \"$words\" -- \"$cur\"))\n" +
 		"  [[ ${#COMPREPLY[@]} -gt 0 || $cur == -* ]] || COMPREPLY=($(compgen -f -- \"$cur\"))\n" +
 		"}\ncomplete -F _hearsay hearsay\n")
-	_, err := io.WriteString(w, b.String())
-	return err
+	return b.String()
 }
 
 // pathOf returns the words of a command, each after a space.
-func pathOf(command []string) string {
-	path := ""
-	for _, word := range command {
-		path += " " + word
-	}
-	return path
-}
+func pathOf(command []string) string { return strings.Join(append([]string{""}, command...), " ") }
 
 func textsOf(words []completionWord) string {
 	texts := make([]string, len(words))
@@ -143,7 +132,7 @@ func textsOf(words []completionWord) string {
 	return strings.Join(texts, " ")
 }
 
-func fishScript(w io.Writer, all []completion) error {
+func fishScript(all []completion) string {
 	var b strings.Builder
 	for _, c := range all {
 		when := "__fish_use_subcommand"
@@ -164,8 +153,7 @@ func fishScript(w io.Writer, all []completion) error {
 			fmt.Fprintf(&b, "complete -c hearsay -n '%s' %s -d '%s'\n", when, kind, fishQuote(word.help))
 		}
 	}
-	_, err := io.WriteString(w, b.String())
-	return err
+	return b.String()
 }
 
 func fishQuote(text string) string {

@@ -130,8 +130,7 @@ func (c *debugCmd) write(t *terminal, b *bundle, name string) error {
 	if err := errors.Join(b.write(file, name), file.Close()); err != nil {
 		return errors.Join(err, os.Remove(path))
 	}
-	_, err = fmt.Fprintf(t.stdout, "written: %s (%s)\n", path, counted(len(b.files), "file"))
-	return err
+	return t.printf("written: %s (%s)\n", path, counted(len(b.files), "file"))
 }
 
 // bundle holds the files of a report. One of them lists what could not be fetched.

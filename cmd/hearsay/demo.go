@@ -36,7 +36,7 @@ func (c *demoCmd) Run(t *terminal) error {
 	err := c.show(ctx, t)
 	switch {
 	case errors.Is(err, demo.ErrNodes):
-		return fmt.Errorf("%w%w", err, silent{errUsage})
+		return usagef("%w", err)
 	case err != nil && ctx.Err() != nil:
 		return fmt.Errorf("demo: interrupted%w", silent{err})
 	}

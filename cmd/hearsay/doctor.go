@@ -57,7 +57,7 @@ func (c *doctorCmd) diagnose(t *terminal, parsed *kong.Context) (api.Diagnosis, 
 	}
 	at := connection{HTTP: c.HTTP, TokenFile: c.TokenFile, CAFile: c.CAFile, ClientCert: c.ClientCert, ClientKey: c.ClientKey, Timeout: c.Timeout}
 	if err := at.Validate(); err != nil {
-		return api.Diagnosis{}, fmt.Errorf("%w%w", err, silent{errUsage})
+		return api.Diagnosis{}, usagef("%w", err)
 	}
 	diagnosis, unanswered := ask(t, &at, func(ctx context.Context, cl *client.Client) (api.Diagnosis, error) { return cl.Doctor(ctx) })
 	switch {

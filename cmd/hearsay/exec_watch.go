@@ -5,7 +5,6 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
-	"fmt"
 	"iter"
 	"slices"
 	"strconv"
@@ -80,7 +79,7 @@ func (c *onChange) run(t *terminal, conn *connection, cl *client.Client, w watch
 		case !bytes.Equal(essence, before):
 			before, runs = essence, runs+1
 			if err := h.run(t.ctx, []string{"CONSUL_INDEX=" + strconv.FormatUint(index, 10)}, input); err != nil && t.ctx.Err() == nil {
-				fmt.Fprintf(t.stderr, "hearsay: warning: %s: %s\n", escape(h.command[0]), escape(err.Error()))
+				t.warnf("%s: %s", h.command[0], err)
 			}
 		}
 	}
@@ -137,7 +136,7 @@ func (w watched) encode(t *terminal, limit time.Duration) (input, essence []byte
 // execute gives the program a key or null, or with a prefix a list of keys.
 func (c *kvWatchCmd) execute(t *terminal, cl *client.Client, watch func(context.Context, string) iter.Seq2[api.Change, error]) error {
 	if c.JSON {
-		return fmt.Errorf("want --exec or --json, not both%w", silent{errUsage})
+		return usagef("want --exec or --json, not both")
 	}
 	return c.run(t, &c.connection, cl, watched{
 		hints: hintsOf(func(ctx context.Context) iter.Seq2[api.Change, error] { return watch(ctx, c.Start) },
@@ -163,7 +162,7 @@ func (c *kvWatchCmd) execute(t *terminal, cl *client.Client, watch func(context.
 // execute gives the program the instances of a service, or the tags of all services.
 func (c *servicesCmd) execute(t *terminal) error {
 	if c.JSON || c.Counts {
-		return fmt.Errorf("want --exec, or --json or --counts, not both%w", silent{errUsage})
+		return usagef("want --exec, or --json or --counts, not both")
 	}
 	cl, err := c.client(t)
 	if err != nil {

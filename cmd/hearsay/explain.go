@@ -56,7 +56,7 @@ func (c *explainCmd) Run(t *terminal) error {
 // named refuses an empty name, which a script passes if its variable is not set.
 func named(member string) error {
 	if member == "" {
-		return fmt.Errorf("the name of the member is empty%w", silent{errUsage})
+		return usagef("the name of the member is empty")
 	}
 	return nil
 }
@@ -132,6 +132,5 @@ func (c *rttCmd) Run(t *terminal) error {
 	if !rtt.Known {
 		return fmt.Errorf("not known yet: %s or %s has made too few measurements, or this agent has not probed it", rtt.From, rtt.To)
 	}
-	_, err = fmt.Fprintf(t.stdout, "%s to %s and back: about %v\n", escape(rtt.From), escape(rtt.To), seconds(rtt.Seconds))
-	return err
+	return t.printf("%s to %s and back: about %v\n", escape(rtt.From), escape(rtt.To), seconds(rtt.Seconds))
 }

@@ -126,7 +126,7 @@ func (h *handler) complain(done <-chan struct{}) {
 		case <-done:
 			return
 		case <-time.After(after):
-			fmt.Fprintf(h.t.stderr, "hearsay: warning: %s still runs; %s wait for it\n", escape(h.command[0]), h.behind())
+			h.t.warnf("%s still runs; %s wait for it", h.command[0], h.behind())
 		}
 	}
 }

@@ -1,7 +1,6 @@
 package main
 
 import (
-	"fmt"
 	"path/filepath"
 
 	"github.com/hearsay-gossip/hearsay/agent"
@@ -31,8 +30,7 @@ func (c *initCmd) Run(t *terminal) error {
 	if c.JSON {
 		return printJSON(t.stdout, map[string]string{"cluster": cluster.String(), "file": file})
 	}
-	_, err = fmt.Fprintf(t.stdout, "cluster %s\nring key in %s\n"+
+	return t.printf("cluster %s\nring key in %s\n"+
 		"Copy that file to the other hosts over a secure channel, then run on each: hearsay agent --secret %s\n",
 		cluster, escape(file), escape(c.Dir))
-	return err
 }

@@ -32,7 +32,7 @@ func (s *source) read(t *terminal, file string, most int64) ([]byte, error) {
 	var from io.Reader
 	switch {
 	case s.given && file != "":
-		return nil, fmt.Errorf("want a value or --file, not both%w", silent{errUsage})
+		return nil, usagef("want a value or --file, not both")
 	case s.stdin || file == "-":
 		from = t.stdin
 	case file == "":

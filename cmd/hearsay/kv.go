@@ -77,7 +77,7 @@ type copies struct {
 func (c *copies) terms(timeout time.Duration) (client.Terms, error) {
 	n, err := records.ParseCopies(c.Copies)
 	if err != nil {
-		return client.Terms{}, fmt.Errorf("--copies %s: %w%w", c.Copies, err, silent{errUsage})
+		return client.Terms{}, usagef("--copies %s: %w", c.Copies, err)
 	}
 	return client.Terms{Copies: n, Wait: timeout * 9 / 10}, nil
 }
@@ -96,10 +96,10 @@ type kvPutCmd struct {
 
 func (c *kvPutCmd) Run(t *terminal) error {
 	if c.CAS != nil {
-		return fmt.Errorf("--cas: %w%w", hearsay.ErrConsensus, silent{errUsage})
+		return usagef("--cas: %w", hearsay.ErrConsensus)
 	}
 	if !c.Value.given && c.File == "" {
-		return fmt.Errorf("want a value, - for standard input, or --file%w", silent{errUsage})
+		return usagef("want a value, - for standard input, or --file")
 	}
 	value, err := c.Value.read(t, c.File, api.KVValueMax+1)
 	if err != nil {
@@ -264,7 +264,7 @@ func (c *kvWatchCmd) Run(t *terminal) error {
 		return err
 	}
 	if c.Exact && c.Start == "" {
-		return fmt.Errorf("--exact needs a key%w", silent{errUsage})
+		return usagef("--exact needs a key")
 	}
 	cl, err := c.client(t)
 	if err != nil {
@@ -301,17 +301,15 @@ func (c *kvWatchCmd) Run(t *terminal) error {
 }
 
 func (c *kvWatchCmd) print(t *terminal, change *api.Change) error {
-	var err error
 	switch {
 	case c.JSON:
-		err = printLine(t.stdout, change)
+		return printLine(t.stdout, change)
 	case change.Key == "":
+		return nil
 	case change.Value != nil:
-		_, err = fmt.Fprintf(t.stdout, "%s  %s\n", escape(change.Key), shown(change.Value))
+		return t.println(change.Key + "  " + shown(change.Value))
 	case change.Merged != nil:
-		_, err = fmt.Fprintf(t.stdout, "%s  %s\n", escape(change.Key), whole(change.Merged))
-	default:
-		_, err = fmt.Fprintf(t.stdout, "%s  -- %s\n", escape(change.Key), change.Kind)
+		return t.println(change.Key + "  " + whole(change.Merged))
 	}
-	return err
+	return t.println(change.Key + "  -- " + change.Kind)
 }

@@ -53,8 +53,7 @@ func (c *kvBackupCmd) Run(t *terminal) error {
 	if err != nil {
 		return fmt.Errorf("%s is unchanged: %w", c.File, err)
 	}
-	_, err = fmt.Fprintf(t.stdout, "saved %s in %s\n", counted(len(saved.Entries), "value"), escape(c.File))
-	return err
+	return t.printf("saved %s in %s\n", counted(len(saved.Entries), "value"), escape(c.File))
 }
 
 // save writes a backup to a file, and reads it back.

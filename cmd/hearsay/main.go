@@ -26,6 +26,7 @@ import (
 	"github.com/hearsay-gossip/hearsay/client/api"
 	"github.com/hearsay-gossip/hearsay/internal/agent/acl"
 	"github.com/hearsay-gossip/hearsay/internal/reaper"
+	"github.com/hearsay-gossip/hearsay/internal/sleep"
 	"github.com/hearsay-gossip/hearsay/snapshot"
 )
 
@@ -98,14 +99,7 @@ type terminal struct {
 }
 
 // sleep waits for a time, and reports whether the command is to go on: false if it was interrupted.
-func (t *terminal) sleep(d time.Duration) bool {
-	select {
-	case <-time.After(d):
-		return true
-	case <-t.ctx.Done():
-		return false
-	}
-}
+func (t *terminal) sleep(d time.Duration) bool { return sleep.For(t.ctx, d) }
 
 // warn prints a warning of the agent, unless it was printed before.
 func (t *terminal) warn(problem string) {
@@ -116,7 +110,7 @@ func (t *terminal) warn(problem string) {
 	if strings.Contains(problem, snapshot.ErrDegraded.Error()) {
 		problem = "written, but not saved on disk: " + problem
 	}
-	fmt.Fprintf(t.stderr, "hearsay: warning: %s\n", escape(problem))
+	t.warnf("%s", problem)
 }
 
 // Exit codes.
@@ -128,6 +122,11 @@ const (
 
 // errUsage marks errors in the use of a command.
 var errUsage = errors.New("usage")
+
+// usagef returns such an error.
+func usagef(format string, args ...any) error {
+	return fmt.Errorf("%w%w", fmt.Errorf(format, args...), silent{errUsage})
+}
 
 func main() {
 	reaper.Start()
@@ -251,7 +250,7 @@ func run(t *terminal) int {
 			}
 			hint = "; see hearsay " + strings.Join(append(command, "--help"), " ")
 		}
-		return report(t, fmt.Errorf("%s%s%w", what, hint, silent{errUsage}))
+		return report(t, usagef("%s%s", what, hint))
 	}
 	return report(t, parsed.Run(t))
 }

@@ -177,8 +177,7 @@ func (c *joinCmd) Run(t *terminal) error {
 	if err != nil {
 		return err
 	}
-	_, err = fmt.Fprintf(t.stdout, "joined: %s answered\n", counted(report.Contacts, "contact"))
-	return err
+	return t.printf("joined: %s answered\n", counted(report.Contacts, "contact"))
 }
 
 type leaveCmd struct{ connection }
@@ -198,7 +197,7 @@ func (c *leaveCmd) Run(t *terminal) error {
 	if err != nil {
 		return err
 	}
-	_, err = fmt.Fprintf(t.stdout, "left: %d of %d members have confirmed it\n", report.Acked, report.Asked)
+	err = t.printf("left: %d of %d members have confirmed it\n", report.Acked, report.Asked)
 	if err == nil && report.Asked > 0 && report.Acked == 0 {
 		err = errors.New("the agent has left, but no member has confirmed it: they may declare it dead")
 	}
@@ -251,8 +250,7 @@ func (c *forceLeaveCmd) Run(t *terminal) error {
 		}
 	}
 	if len(targets) == 0 {
-		_, err := fmt.Fprintln(t.stdout, "no member is dead")
-		return err
+		return t.println("no member is dead")
 	}
 	var errs []error
 	for _, m := range targets {
@@ -260,7 +258,7 @@ func (c *forceLeaveCmd) Run(t *terminal) error {
 			return notRetired(ctx, cl, m.nameOrID, cl.Retire(ctx, m.nameOrID))
 		})
 		if err == nil {
-			_, err = fmt.Fprintf(t.stdout, "marked as left: %s\n", escape(m.name))
+			err = t.printf("marked as left: %s\n", escape(m.name))
 		}
 		errs = append(errs, err)
 	}

@@ -35,13 +35,13 @@ func (f *filter) shape() (api.Filter, error) {
 	for _, tag := range f.Tag {
 		key, value, found := strings.Cut(tag, "=")
 		if !found || key == "" {
-			return out, fmt.Errorf("tag %q: want KEY=VALUE%w", tag, silent{errUsage})
+			return out, usagef("tag %q: want KEY=VALUE", tag)
 		}
 		if out.Tags == nil {
 			out.Tags = make(map[string]string)
 		}
 		if _, twice := out.Tags[key]; twice {
-			return out, fmt.Errorf("tag %q: given twice%w", key, silent{errUsage})
+			return out, usagef("tag %q: given twice", key)
 		}
 		out.Tags[key] = value
 	}
@@ -90,32 +90,31 @@ func (c *messageSendCmd) Run(t *terminal) error {
 	warnOfNobody(t, report.Matched)
 	absent := c.absent(&report)
 	if absent > 0 && *report.Matched > 0 {
-		fmt.Fprintf(t.stderr, "hearsay: warning: %d of the names belong to no live member\n", absent)
+		t.warnf("%d of the names belong to no live member", absent)
 	}
 	switch {
 	case c.JSON:
 		err = printJSON(t.stdout, report)
 	case report.Matched != nil && *report.Matched == 0:
-		_, err = fmt.Fprintf(t.stdout, "sent %s to no member\n", report.ID)
+		err = t.printf("sent %s to no member\n", report.ID)
 	case c.Wait > 0:
-		_, err = fmt.Fprintf(t.stdout, "sent %s: %s\n", report.ID, c.describe(&report))
+		err = t.printf("sent %s: %s\n", report.ID, c.describe(&report))
 	default:
-		_, err = fmt.Fprintf(t.stdout, "sent %s to %s\n", report.ID, counted(report.Live, "member"))
+		err = t.printf("sent %s to %s\n", report.ID, counted(report.Live, "member"))
 	}
-	if err == nil && c.Wait > 0 && report.Reached < report.Live {
-		why := "have not confirmed it yet"
-		if report.Done {
-			why = "did not confirm it: they are dead or unreachable"
-		}
-		err = fmt.Errorf("%d of %d members %s", report.Live-report.Reached, report.Live, why)
+	switch missing := report.Live - report.Reached; {
+	case err != nil, c.Wait == 0:
+		return err
+	case missing > 0 && report.Done:
+		return fmt.Errorf("%d of %d members did not confirm it: they are dead or unreachable", missing, report.Live)
+	case missing > 0:
+		return fmt.Errorf("%d of %d members have not confirmed it yet", missing, report.Live)
+	case report.Stale != "":
+		return fmt.Errorf("the agent is stale (%s), so there may be more members than it has reached", escape(report.Stale))
+	case absent > 0:
+		return errors.New("not all members that are named have it")
 	}
-	if err == nil && c.Wait > 0 && report.Stale != "" {
-		err = fmt.Errorf("the agent is stale (%s), so there may be more members than it has reached", escape(report.Stale))
-	}
-	if err == nil && c.Wait > 0 && absent > 0 {
-		err = errors.New("not all members that are named have it")
-	}
-	return err
+	return nil
 }
 
 // absent returns how many members that are named are not live, if nothing but their names chooses them.
@@ -129,7 +128,7 @@ func (c *messageSendCmd) absent(r *api.SendReport) int {
 // warnOfNobody warns if a filter matches no member that the agent knows.
 func warnOfNobody(t *terminal, matched *int) {
 	if matched != nil && *matched == 0 {
-		fmt.Fprintln(t.stderr, "hearsay: warning: no live member matches the names, tags and zone given")
+		t.warnf("no live member matches the names, tags and zone given")
 	}
 }
 
@@ -155,7 +154,7 @@ func (c *messageSendCmd) direct() bool {
 func topic(name string) error {
 	const most = 128
 	if name == "" || len(name) > most {
-		return fmt.Errorf("name of %d bytes: want 1 to %d%w", len(name), most, silent{errUsage})
+		return usagef("name of %d bytes: want 1 to %d", len(name), most)
 	}
 	return nil
 }
@@ -163,7 +162,7 @@ func topic(name string) error {
 // atLeast refuses a value that is below a bound.
 func atLeast[T cmp.Ordered](flag string, v, least T) error {
 	if v < least {
-		return fmt.Errorf("--%s %v: want %v or more%w", flag, v, least, silent{errUsage})
+		return usagef("--%s %v: want %v or more", flag, v, least)
 	}
 	return nil
 }
@@ -202,7 +201,7 @@ func (c *messageWatchCmd) Run(t *terminal, parsed *kong.Context) error {
 		wrong = append(wrong, topic(name))
 	}
 	if c.Exec != "" && c.JSON {
-		wrong = append(wrong, fmt.Errorf("want --exec or --json, not both%w", silent{errUsage}))
+		wrong = append(wrong, usagef("want --exec or --json, not both"))
 	}
 	if err := errors.Join(wrong...); err != nil {
 		return err
@@ -307,14 +306,14 @@ func (c *messageWatchCmd) handleAll(t *terminal, h *handler, waiting *waitingEve
 			lost += e.Count
 		}
 		if lost > 0 {
-			fmt.Fprintf(t.stderr, "hearsay: warning: %s lost\n", counted(lost, c.word))
+			t.warnf("%s lost", counted(lost, c.word))
 		}
 		if e.Kind == api.KindLagged || e.Kind == api.KindMissed {
 			continue
 		}
 		if err := h.handle(t.ctx, &e); err != nil && t.ctx.Err() == nil {
 			failed++
-			fmt.Fprintf(t.stderr, "hearsay: warning: %s: %s\n", escape(h.command[0]), escape(err.Error()))
+			t.warnf("%s: %s", h.command[0], err)
 		}
 		if count++; count == c.Count {
 			break
@@ -331,18 +330,16 @@ func (c *messageWatchCmd) print(t *terminal, e *api.Event) error {
 		return printLine(t.stdout, e)
 	}
 	at := e.Time.Local().Format("15:04:05.000")
-	var err error
-	switch m := e.Message; {
+	m := e.Message
+	switch {
 	case e.Member != nil:
-		_, err = fmt.Fprintf(t.stdout, "%s  %s  %s  %s\n", at, serfKind(e), escape(e.Member.Name), e.Member.Address)
+		return t.printf("%s  %s  %s  %s\n", at, serfKind(e), escape(e.Member.Name), e.Member.Address)
 	case e.Kind == api.KindLagged || m == nil:
-		_, err = fmt.Fprintf(t.stdout, "%s  -- %d or more %ss lost: this reader is too slow, or was away\n", at, e.Count, c.word)
+		return t.printf("%s  -- %d or more %ss lost: this reader is too slow, or was away\n", at, e.Count, c.word)
 	case e.Kind == api.KindMissed:
-		_, err = fmt.Fprintf(t.stdout, "%s  -- %d %ss of %s missed: no member has them any more\n", at, e.Count, c.word, escape(m.OriginName))
-	default:
-		_, err = fmt.Fprintf(t.stdout, "%s  %s  from %s  %s\n", at, escape(m.Topic), escape(m.OriginName), shown(m.Payload))
+		return t.printf("%s  -- %d %ss of %s missed: no member has them any more\n", at, e.Count, c.word, escape(m.OriginName))
 	}
-	return err
+	return t.printf("%s  %s  from %s  %s\n", at, escape(m.Topic), escape(m.OriginName), shown(m.Payload))
 }
 
 // shown returns a payload as one line of text. A payload above 1 KiB is truncated: to 1 KiB, or to
@@ -413,21 +410,21 @@ func (c *queryCmd) print(t *terminal, news *api.QueryNews) error {
 	if c.JSON {
 		return printLine(t.stdout, news)
 	}
-	var err error
 	switch a, s := news.Answer, news.Stats; {
 	case a != nil && a.Lagged > 0:
-		_, err = fmt.Fprintf(t.stdout, "-- %d answers lost: this reader is too slow\n", a.Lagged)
+		return t.printf("-- %d answers lost: this reader is too slow\n", a.Lagged)
 	case a != nil:
-		_, err = fmt.Fprintf(t.stdout, "%s  after %s  %s\n", escape(a.Name), seconds(a.ElapsedSeconds), shown(&a.Payload))
+		return t.printf("%s  after %s  %s\n", escape(a.Name), seconds(a.ElapsedSeconds), shown(&a.Payload))
 	case s != nil:
 		warnOfNobody(t, s.Matched)
 		acks := ""
 		if c.Acks {
 			acks = fmt.Sprintf("%d members have confirmed the query, ", s.Acks)
 		}
-		_, err = fmt.Fprintf(t.stderr, "%s%s, %d of %d members reached, %s\n", acks, counted(s.Answers, "answer"), s.Reached, s.Live, seconds(s.ElapsedSeconds))
+		_, err := fmt.Fprintf(t.stderr, "%s%s, %d of %d members reached, %s\n", acks, counted(s.Answers, "answer"), s.Reached, s.Live, seconds(s.ElapsedSeconds))
+		return err
 	}
-	return err
+	return nil
 }
 
 type answerCmd struct {
@@ -442,7 +439,7 @@ func (c *answerCmd) Run(t *terminal) error {
 	t, release := untilHangup(t)
 	defer release()
 	if (c.Text.text != "") == (c.Exec != "") {
-		return fmt.Errorf("want either a text or --exec%w", silent{errUsage})
+		return usagef("want either a text or --exec")
 	}
 	if err := errors.Join(topic(c.Name), atLeast("count", c.Count, 0)); err != nil {
 		return err
@@ -463,11 +460,11 @@ func (c *answerCmd) Run(t *terminal) error {
 		case err != nil:
 			return err
 		case q.Lagged > 0:
-			fmt.Fprintf(t.stderr, "hearsay: warning: %d queries were lost: answers take too long\n", q.Lagged)
+			t.warnf("%d queries were lost: answers take too long", q.Lagged)
 			continue
 		}
 		if err := c.answer(t, cl, &q, text); err != nil {
-			fmt.Fprintf(t.stderr, "hearsay: warning: query of %s: %s\n", escape(q.AskerName), escape(err.Error()))
+			t.warnf("query of %s: %s", q.AskerName, err)
 		}
 		if count++; count == c.Count {
 			return nil

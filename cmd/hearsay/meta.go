@@ -65,11 +65,9 @@ func (c *metaGetCmd) Run(t *terminal) error {
 	case c.JSON:
 		return printJSON(t.stdout, entry)
 	case c.Raw:
-		_, err = t.stdout.Write(entry.Value)
-	default:
-		_, err = fmt.Fprintln(t.stdout, escape(string(entry.Value)))
+		return t.printf("%s", []byte(entry.Value))
 	}
-	return err
+	return t.println(string(entry.Value))
 }
 
 func (c *metaGetCmd) find(ctx context.Context, cl *client.Client) (api.MetaEntry, error) {
@@ -101,7 +99,7 @@ const valueMax = 1 << 17
 
 func (c *metaSetCmd) Run(t *terminal) error {
 	if !c.Value.given && c.File == "" {
-		return fmt.Errorf("want a value, - for standard input, or --file%w", silent{errUsage})
+		return usagef("want a value, - for standard input, or --file")
 	}
 	value, err := c.Value.read(t, c.File, valueMax)
 	if err != nil {

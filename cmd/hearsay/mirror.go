@@ -26,7 +26,7 @@ func (mirrorCmd) Help() string {
 
 func (c *mirrorCmd) Run(t *terminal) error {
 	if c.Every < time.Second || c.Every > migrate.CopyTTL/2 {
-		return fmt.Errorf("--every %v: want 1s to %v%w", c.Every, migrate.CopyTTL/2, silent{errUsage})
+		return usagef("--every %v: want 1s to %v", c.Every, migrate.CopyTTL/2)
 	}
 	from, to, err := c.both(t, c.From)
 	if err != nil {

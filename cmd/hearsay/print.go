@@ -14,7 +14,7 @@ import (
 // escape makes text from other machines safe to print. Characters that could move the cursor,
 // change colours or the direction of writing are shown as Go escapes.
 func escape(text string) string {
-	if strings.IndexFunc(text, needsEscape) < 0 && utf8.ValidString(text) {
+	if !strings.ContainsFunc(text, needsEscape) && utf8.ValidString(text) {
 		return text
 	}
 	var b strings.Builder
@@ -37,6 +37,20 @@ func escape(text string) string {
 // needsEscape holds for controls, formats such as bidi overrides, and spaces
 // that are not the ordinary one.
 func needsEscape(r rune) bool { return !unicode.IsPrint(r) }
+
+// printf prints to standard output. The caller escapes text from other machines.
+func (t *terminal) printf(format string, args ...any) error {
+	_, err := fmt.Fprintf(t.stdout, format, args...)
+	return err
+}
+
+// println prints a text to standard output, escaped, as one line.
+func (t *terminal) println(text string) error { return t.printf("%s\n", escape(text)) }
+
+// warnf prints a warning, escaped, as one line.
+func (t *terminal) warnf(format string, args ...any) {
+	fmt.Fprintln(t.stderr, "hearsay: warning: "+escape(fmt.Sprintf(format, args...)))
+}
 
 // table prints rows in aligned columns, two spaces apart; cells are escaped.
 func table(w io.Writer, rows [][]string) error {

@@ -2,7 +2,6 @@ package main
 
 import (
 	"context"
-	"fmt"
 	"maps"
 	"slices"
 	"strconv"
@@ -42,7 +41,7 @@ func (c *reachCmd) Run(t *terminal) error {
 		err = troubles(t, &all)
 	}
 	if err == nil && len(all.Silent) > 0 {
-		_, err = fmt.Fprintf(t.stdout, "no answer from %s\n", escape(strings.Join(all.Silent, ", ")))
+		err = t.printf("no answer from %s\n", escape(strings.Join(all.Silent, ", ")))
 	}
 	return err
 }
@@ -74,8 +73,7 @@ func matrix(t *terminal, all *api.Reachability) error {
 	if err := table(t.stdout, rows); err != nil {
 		return err
 	}
-	_, err := fmt.Fprintln(t.stdout, legend)
-	return err
+	return t.println(legend)
 }
 
 // troubles prints the members that were not reached at once.
@@ -94,6 +92,5 @@ func troubles(t *terminal, all *api.Reachability) error {
 			return err
 		}
 	}
-	_, err := fmt.Fprintf(t.stdout, "%d of %d probes were answered at the first ping\n", pairs-len(rows)+1, pairs)
-	return err
+	return t.printf("%d of %d probes were answered at the first ping\n", pairs-len(rows)+1, pairs)
 }

@@ -50,9 +50,9 @@ func (c *registerCmd) Run(t *terminal) error {
 func (c *registerCmd) registrations(t *terminal) ([]api.ServiceRegistration, error) {
 	switch {
 	case c.Name == "" && c.File == "":
-		return nil, fmt.Errorf("want the name of a service, or --file%w", silent{errUsage})
+		return nil, usagef("want the name of a service, or --file")
 	case c.Name != "" && c.File != "":
-		return nil, fmt.Errorf("want the name of a service or --file, not both%w", silent{errUsage})
+		return nil, usagef("want the name of a service or --file, not both")
 	case c.File != "":
 		return c.read(t)
 	}
@@ -81,7 +81,7 @@ func warnOf(t *terminal, s *api.ServiceRegistration) error {
 	}
 	_, warnings, err := definition.Service(text)
 	if wrong, ok := errors.AsType[*definition.Error](err); ok {
-		return fmt.Errorf("%s%w", wrong.Problem, silent{errUsage})
+		return usagef("%s", wrong.Problem)
 	}
 	for _, w := range warnings {
 		t.warn(w.Problem)
@@ -102,7 +102,7 @@ func checkOf(url string) (k api.CheckRegistration, err error) {
 	case "grpc":
 		k.GRPC = rest
 	default:
-		err = fmt.Errorf("--check %q: want http://, https://, tcp://, udp:// or grpc://%w", url, silent{errUsage})
+		err = usagef("--check %q: want http://, https://, tcp://, udp:// or grpc://", url)
 	}
 	return k, err
 }
@@ -121,7 +121,7 @@ func (c *registerCmd) read(t *terminal) ([]api.ServiceRegistration, error) {
 		return nil, fmt.Errorf("%s: %w", c.File, file.Unfit[0].Err)
 	}
 	for _, w := range file.Warnings {
-		fmt.Fprintf(t.stderr, "hearsay: warning: %s: %s\n", escape(c.File), escape(w.String()))
+		t.warnf("%s: %s", c.File, w)
 		t.warned = append(t.warned, w.Problem) // do not repeat it when the agent reports it
 	}
 	if len(file.Checks) > 0 {

@@ -71,7 +71,7 @@ func (dir ringIn) remove(id string) error {
 func (dir ringIn) changeKey(text string, to func(*seal.Ring, seal.KeyID) (*seal.Ring, error)) error {
 	var id seal.KeyID
 	if err := id.UnmarshalText([]byte(text)); err != nil {
-		return fmt.Errorf("%q: %w%w", text, err, silent{errUsage})
+		return usagef("%q: %w", text, err)
 	}
 	return dir.change(func(ring *seal.Ring) (*seal.Ring, error) { return to(ring, id) })
 }

@@ -26,7 +26,7 @@ type servicesCmd struct {
 func (c *servicesCmd) Run(t *terminal) error {
 	switch {
 	case (c.Passing || len(c.Tag) > 0) && (c.Exec == "" || c.Name == ""):
-		return fmt.Errorf("--passing and --tag need --exec and the name of a service%w", silent{errUsage})
+		return usagef("--passing and --tag need --exec and the name of a service")
 	case c.Exec != "":
 		return c.execute(t)
 	case c.JSON && !c.Counts:
@@ -186,11 +186,10 @@ func (c *deregisterCmd) Run(t *terminal) error {
 
 // tell makes a request to the agent, and prints done if it succeeds.
 func (c *connection) tell(t *terminal, done string, call func(context.Context, *client.Client) error) error {
-	err := c.do(t, call)
-	if err == nil {
-		_, err = fmt.Fprintln(t.stdout, escape(done))
+	if err := c.do(t, call); err != nil {
+		return err
 	}
-	return err
+	return t.println(done)
 }
 
 type maintCmd struct {

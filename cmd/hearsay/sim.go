@@ -35,6 +35,5 @@ func (c *simPageCmd) Run(t *terminal) error {
 	} else if err != nil {
 		return err
 	}
-	_, err := fmt.Fprintf(t.stdout, "The page is in %s. Any web server can serve it.\n", c.Dir)
-	return err
+	return t.printf("The page is in %s. Any web server can serve it.\n", c.Dir)
 }

@@ -50,14 +50,13 @@ func (c *storedQueryCreateCmd) Run(t *terminal) error {
 		q.Template = api.QueryTemplate{Type: api.NamePrefixMatch, Regexp: c.Regexp, RemoveEmptyTags: true}
 		q.Service.Service = cmp.Or(c.Service, "${name.suffix}")
 	} else if c.Regexp != "" {
-		return fmt.Errorf("--regexp needs --template%w", silent{errUsage})
+		return usagef("--regexp needs --template")
 	}
 	id, err := ask(t, &c.connection, func(ctx context.Context, cl *client.Client) (string, error) { return cl.CreateStoredQuery(ctx, q) })
 	if err != nil {
 		return err
 	}
-	_, err = fmt.Fprintln(t.stdout, escape(id))
-	return err
+	return t.println(id)
 }
 
 type storedQueryListCmd struct {

@@ -113,8 +113,7 @@ func (c *kvImportCmd) print(t *terminal, report *api.ImportReport, left []migrat
 			LeftOut []migrate.LeftOut `json:"left_out,omitempty"`
 		}{report, left})
 	}
-	_, err := fmt.Fprintln(t.stdout, "imported: "+imported(report))
-	return err
+	return t.println("imported: " + imported(report))
 }
 
 // open returns what is to be imported.
@@ -127,9 +126,9 @@ func (c *kvImportCmd) open(t *terminal) (io.ReadCloser, error) {
 	}
 	switch begin := plaintext.Trim(c.Data.text); {
 	case begin == "":
-		return nil, fmt.Errorf("nothing to import: want a list in JSON, @FILE, or - for standard input%w", silent{errUsage})
+		return nil, usagef("nothing to import: want a list in JSON, @FILE, or - for standard input")
 	case !strings.HasPrefix(begin, "[") && !strings.HasPrefix(begin, "{"):
-		return nil, fmt.Errorf("%q is not a list in JSON; if it is the name of a file, write @%s%w", c.Data.text, c.Data.text, silent{errUsage})
+		return nil, usagef("%q is not a list in JSON; if it is the name of a file, write @%s", c.Data.text, c.Data.text)
 	}
 	return io.NopCloser(strings.NewReader(c.Data.text)), nil
 }

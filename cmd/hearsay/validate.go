@@ -48,14 +48,13 @@ func (c *validateCmd) Run(t *terminal, parsed *kong.Context) error {
 	found, err := validate.Definitions(paths, commands)
 	warnings = append(warnings, found.Warnings...)
 	for _, w := range warnings {
-		fmt.Fprintf(t.stderr, "hearsay: warning: %s\n", escape(w))
+		t.warnf("%s", w)
 	}
 	if err := errors.Join(append(errs, err)...); err != nil {
-		return fmt.Errorf("%w%w", err, silent{errUsage})
+		return usagef("%w", err)
 	}
 	if c.Strict && len(warnings) > 0 {
 		return errors.New(counted(len(warnings), "warning") + " with --strict")
 	}
-	_, err = fmt.Fprintf(t.stdout, "valid: %s%s, %s\n", what, counted(found.Services, "service"), counted(found.Checks, "check"))
-	return err
+	return t.printf("valid: %s%s, %s\n", what, counted(found.Services, "service"), counted(found.Checks, "check"))
 }

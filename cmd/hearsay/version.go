@@ -2,7 +2,6 @@ package main
 
 import (
 	_ "embed"
-	"fmt"
 	"runtime"
 	"runtime/debug"
 	"strings"
@@ -53,8 +52,7 @@ func (c *versionCmd) Run(t *terminal) error {
 	if c.JSON {
 		return printJSON(t.stdout, out)
 	}
-	_, err := fmt.Fprintf(t.stdout, "hearsay %s (%s, %s)\n", out.Version, out.Go, out.Platform)
-	return err
+	return t.printf("hearsay %s (%s, %s)\n", out.Version, out.Go, out.Platform)
 }
 
 func revision() string {

@@ -1,9 +1,6 @@
 package main
 
-import (
-	"fmt"
-	"strings"
-)
+import "strings"
 
 // splitWords splits a command into words at spaces that are not quoted or escaped. It refuses shell
 // syntax such as | or $, since no shell runs the command and the program would get these characters
@@ -33,20 +30,20 @@ func splitWords(command string) ([]string, error) {
 				begun = false
 			}
 		case strings.ContainsRune("|&;<>()$`*?", c):
-			return nil, fmt.Errorf(`command %q runs without a shell: put %q in quotes, or write: sh -c '…'%w`, command, c, silent{errUsage})
+			return nil, usagef(`command %q runs without a shell: put %q in quotes, or write: sh -c '…'`, command, c)
 		default:
 			begun = true
 			word.WriteRune(c)
 		}
 	}
 	if quote != 0 {
-		return nil, fmt.Errorf("command %q: the quote %c is not closed%w", command, quote, silent{errUsage})
+		return nil, usagef("command %q: the quote %c is not closed", command, quote)
 	}
 	if begun {
 		words = append(words, word.String())
 	}
 	if len(words) == 0 || words[0] == "" {
-		return nil, fmt.Errorf("command %q: no program is given%w", command, silent{errUsage})
+		return nil, usagef("command %q: no program is given", command)
 	}
 	return words, nil
 }
