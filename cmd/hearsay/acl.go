@@ -87,10 +87,8 @@ func (c *aclStatusCmd) Run(t *terminal) error {
 	for _, m := range members {
 		rows = append(rows, []string{m.Member, m.State, m.Mode, cmp.Or(m.Rules, "-"), strconv.FormatBool(m.Revoked)})
 	}
-	for i := range rows {
-		if c.Revoked == "" {
-			rows[i] = rows[i][:len(rows[i])-1]
-		}
+	if c.Revoked == "" {
+		rows = without(rows, "REVOKED")
 	}
 	return t.show(c.JSON, members, rows)
 }

@@ -45,12 +45,7 @@ func (p *policyText) rules(t *terminal) (string, error) {
 	return plaintext.Decode(text)
 }
 
-func (p *policyText) print(t *terminal, policy *api.ACLPolicy) error {
-	if p.JSON {
-		return printJSON(t.stdout, policy)
-	}
-	return t.println(policy.ID)
-}
+func printPolicyID(t *terminal, p api.ACLPolicy) error { return t.println(p.ID) }
 
 type policyCreateCmd struct {
 	connection
@@ -67,10 +62,9 @@ func (c *policyCreateCmd) Run(t *terminal) error {
 	}
 	p := api.ACLPolicy{Name: c.Name, Rules: rules}
 	setIf(&p.Description, c.Description)
-	if p, err = ask(t, &c.connection, func(ctx context.Context, cl *client.Client) (api.ACLPolicy, error) { return cl.CreatePolicy(ctx, p) }); err != nil {
-		return err
-	}
-	return c.print(t, &p)
+	return show(t, reading{c.connection, c.JSON}, func(ctx context.Context, cl *client.Client) (api.ACLPolicy, error) {
+		return cl.CreatePolicy(ctx, p)
+	}, printPolicyID)
 }
 
 type policyUpdateCmd struct {
@@ -86,7 +80,7 @@ func (c *policyUpdateCmd) Run(t *terminal) error {
 	if err != nil {
 		return err
 	}
-	p, err := ask(t, &c.connection, func(ctx context.Context, cl *client.Client) (api.ACLPolicy, error) {
+	return show(t, reading{c.connection, c.JSON}, func(ctx context.Context, cl *client.Client) (api.ACLPolicy, error) {
 		p, err := findPolicy(ctx, cl, c.Name)
 		if err != nil {
 			return p, err
@@ -95,11 +89,7 @@ func (c *policyUpdateCmd) Run(t *terminal) error {
 			p.Rules = rules
 		}
 		return cl.UpdatePolicy(ctx, p)
-	})
-	if err != nil {
-		return err
-	}
-	return c.print(t, &p)
+	}, printPolicyID)
 }
 
 func findPolicy(ctx context.Context, cl *client.Client, name string) (api.ACLPolicy, error) {
@@ -110,13 +100,10 @@ func findPolicy(ctx context.Context, cl *client.Client, name string) (api.ACLPol
 	return p, err
 }
 
-type policyListCmd struct {
-	connection
-	JSON bool `name:"json" help:"Print JSON."`
-}
+type policyListCmd struct{ reading }
 
 func (c *policyListCmd) Run(t *terminal) error {
-	all, err := ask(t, &c.connection, func(ctx context.Context, cl *client.Client) ([]api.ACLPolicy, error) { return cl.Policies(ctx) })
+	all, err := ask(t, &c.connection, method((*client.Client).Policies))
 	if err != nil {
 		return err
 	}
@@ -135,15 +122,12 @@ type policyReadCmd struct {
 }
 
 func (c *policyReadCmd) Run(t *terminal) error {
-	p, err := ask(t, &c.connection, func(ctx context.Context, cl *client.Client) (api.ACLPolicy, error) {
+	return show(t, reading{c.connection, c.JSON}, func(ctx context.Context, cl *client.Client) (api.ACLPolicy, error) {
 		return findPolicy(ctx, cl, c.Name)
-	})
-	if err != nil {
-		return err
-	}
-	if c.JSON {
-		return printJSON(t.stdout, p)
-	}
+	}, printRules)
+}
+
+func printRules(t *terminal, p api.ACLPolicy) error {
 	var text strings.Builder
 	for line := range strings.Lines(p.Rules) {
 		cells := strings.Split(strings.TrimRight(line, "\r\n"), "\t") // tabs stay, so that the output can be used as rules
@@ -217,13 +201,10 @@ func (c *rolePutCmd) Run(t *terminal) error {
 	return t.println(role.ID)
 }
 
-type roleListCmd struct {
-	connection
-	JSON bool `name:"json" help:"Print JSON."`
-}
+type roleListCmd struct{ reading }
 
 func (c *roleListCmd) Run(t *terminal) error {
-	all, err := ask(t, &c.connection, func(ctx context.Context, cl *client.Client) ([]api.ACLRole, error) { return cl.Roles(ctx) })
+	all, err := ask(t, &c.connection, method((*client.Client).Roles))
 	if err != nil {
 		return err
 	}

@@ -63,15 +63,11 @@ func (c *tokenCreateCmd) Run(t *terminal) error {
 	token := api.ACLToken{ExpirationTTL: api.ACLDuration(c.TTL), Local: c.Local}
 	c.apply(&token)
 	setIf(&token.Description, c.Description)
-	token, err := ask(t, &c.connection, func(ctx context.Context, cl *client.Client) (api.ACLToken, error) { return cl.CreateToken(ctx, token) })
-	if err != nil {
-		return err
-	}
-	if c.JSON {
-		return printJSON(t.stdout, token)
-	}
-	fmt.Fprintf(t.stderr, "accessor %s\n", escape(token.AccessorID))
-	return t.println(token.SecretID)
+	create := func(ctx context.Context, cl *client.Client) (api.ACLToken, error) { return cl.CreateToken(ctx, token) }
+	return show(t, reading{c.connection, c.JSON}, create, func(t *terminal, token api.ACLToken) error {
+		fmt.Fprintf(t.stderr, "accessor %s\n", escape(token.AccessorID))
+		return t.println(token.SecretID)
+	})
 }
 
 // accessor names a token on the command line.
@@ -104,7 +100,7 @@ func (c *tokenUpdateCmd) Run(t *terminal) error {
 	if contradicts || !changes {
 		return usagef("want --description, or new rights: --policy, --role and --service, or --no-rights")
 	}
-	token, err := ask(t, &c.connection, func(ctx context.Context, cl *client.Client) (api.ACLToken, error) {
+	return show(t, reading{c.connection, c.JSON}, func(ctx context.Context, cl *client.Client) (api.ACLToken, error) {
 		token, err := c.find(ctx, cl)
 		if err != nil {
 			return token, err
@@ -114,27 +110,16 @@ func (c *tokenUpdateCmd) Run(t *terminal) error {
 			c.apply(&token)
 		}
 		return cl.UpdateToken(ctx, token)
-	})
-	if err != nil {
-		return err
-	}
-	return t.show(c.JSON, &token, tokenRows(token))
+	}, printToken)
 }
 
-type tokenListCmd struct {
-	connection
-	JSON bool `name:"json" help:"Print JSON."`
-}
+type tokenListCmd struct{ reading }
 
 func (c *tokenListCmd) Run(t *terminal) error {
-	all, err := ask(t, &c.connection, func(ctx context.Context, cl *client.Client) ([]api.ACLToken, error) { return cl.Tokens(ctx) })
-	if err != nil {
-		return err
-	}
-	return t.show(c.JSON, all, tokenRows(all...))
+	return showTable(t, c.reading, method((*client.Client).Tokens), tokenRows)
 }
 
-func tokenRows(all ...api.ACLToken) [][]string {
+func tokenRows(all []api.ACLToken) [][]string {
 	rows := [][]string{{"ACCESSOR", "RIGHTS", "EXPIRES", "DESCRIPTION"}}
 	for i := range all {
 		token := &all[i]
@@ -168,26 +153,20 @@ func rightsOf(token *api.ACLToken) string {
 }
 
 type tokenReadCmd struct {
-	connection
-	JSON bool `name:"json" help:"Print JSON."`
+	reading
 	accessor
 }
 
-func (c *tokenReadCmd) Run(t *terminal) error {
-	token, err := ask(t, &c.connection, c.find)
-	if err != nil {
-		return err
-	}
-	return t.show(c.JSON, &token, tokenRows(token))
+func (c *tokenReadCmd) Run(t *terminal) error { return show(t, c.reading, c.find, printToken) }
+
+func printToken(t *terminal, token api.ACLToken) error {
+	return table(t.stdout, tokenRows([]api.ACLToken{token}))
 }
 
-type tokenSelfCmd struct {
-	connection
-	JSON bool `name:"json" help:"Print JSON."`
-}
+type tokenSelfCmd struct{ reading }
 
 func (c *tokenSelfCmd) Run(t *terminal) error {
-	return (&tokenReadCmd{c.connection, c.JSON, accessor{"self"}}).Run(t)
+	return (&tokenReadCmd{c.reading, accessor{"self"}}).Run(t)
 }
 
 type tokenDeleteCmd struct {

@@ -77,6 +77,34 @@ func ask[T any](t *terminal, c *connection, call func(context.Context, *client.C
 	return within(t, c.Timeout, func(ctx context.Context) (T, error) { return call(ctx, cl) })
 }
 
+// method turns a method of the client, such as (*client.Client).Lag, into a call for [ask].
+func method[T any](m func(*client.Client, context.Context) (T, error)) func(context.Context, *client.Client) (T, error) {
+	return func(ctx context.Context, cl *client.Client) (T, error) { return m(cl, ctx) }
+}
+
+// reading holds the flags of a command that prints one answer of an agent.
+type reading struct {
+	connection
+	JSON bool `name:"json" help:"Print JSON."`
+}
+
+// show calls an agent, and prints its answer: as JSON if that is asked for, and otherwise with text.
+func show[T any](t *terminal, r reading, call func(context.Context, *client.Client) (T, error), text func(*terminal, T) error) error {
+	answer, err := ask(t, &r.connection, call)
+	switch {
+	case err != nil:
+		return err
+	case r.JSON:
+		return printJSON(t.stdout, answer)
+	}
+	return text(t, answer)
+}
+
+// showTable is [show] for an answer whose text is a table.
+func showTable[T any](t *terminal, r reading, call func(context.Context, *client.Client) (T, error), rows func(T) [][]string) error {
+	return show(t, r, call, func(t *terminal, answer T) error { return table(t.stdout, rows(answer)) })
+}
+
 // do is [ask] for a request whose response has no content.
 func (c *connection) do(t *terminal, call func(context.Context, *client.Client) error) error {
 	_, err := ask(t, c, func(ctx context.Context, cl *client.Client) (struct{}, error) { return struct{}{}, call(ctx, cl) })

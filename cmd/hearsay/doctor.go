@@ -1,7 +1,6 @@
 package main
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"io"
@@ -59,7 +58,7 @@ func (c *doctorCmd) diagnose(t *terminal, parsed *kong.Context) (api.Diagnosis, 
 	if err := at.Validate(); err != nil {
 		return api.Diagnosis{}, usagef("%w", err)
 	}
-	diagnosis, unanswered := ask(t, &at, func(ctx context.Context, cl *client.Client) (api.Diagnosis, error) { return cl.Doctor(ctx) })
+	diagnosis, unanswered := ask(t, &at, method((*client.Client).Doctor))
 	switch {
 	case !errors.Is(unanswered, client.ErrUnavailable):
 		return diagnosis, unanswered

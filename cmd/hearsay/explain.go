@@ -10,8 +10,7 @@ import (
 )
 
 type explainCmd struct {
-	connection
-	JSON   bool   `name:"json" help:"Print JSON."`
+	reading
 	Member string `arg:"" help:"Name or ID of a member."`
 }
 
@@ -19,15 +18,12 @@ func (c *explainCmd) Run(t *terminal) error {
 	if err := named(c.Member); err != nil {
 		return err
 	}
-	x, err := ask(t, &c.connection, func(ctx context.Context, cl *client.Client) (api.Explanation, error) {
+	return show(t, c.reading, func(ctx context.Context, cl *client.Client) (api.Explanation, error) {
 		return cl.Explain(ctx, c.Member)
-	})
-	if err != nil {
-		return err
-	}
-	if c.JSON {
-		return printJSON(t.stdout, x)
-	}
+	}, printExplanation)
+}
+
+func printExplanation(t *terminal, x api.Explanation) error {
 	m := &x.Member
 	age := ago(m.Since, time.Now())
 	state := "is " + m.State + " in the view of this agent, for " + age
@@ -103,8 +99,7 @@ func (c *reportCmd) Run(t *terminal) error {
 }
 
 type rttCmd struct {
-	connection
-	JSON bool   `name:"json" help:"Print JSON."`
+	reading
 	From string `arg:"" name:"member" help:"Name or ID of a member."`
 	To   string `arg:"" name:"other" optional:"" help:"Name or ID of the other member (default: the agent itself)."`
 }
@@ -113,24 +108,21 @@ func (c *rttCmd) Run(t *terminal) error {
 	if err := named(c.From); err != nil {
 		return err
 	}
-	rtt, err := ask(t, &c.connection, func(ctx context.Context, cl *client.Client) (api.RTT, error) {
-		if c.To == "" {
-			info, err := cl.Info(ctx)
-			if err != nil {
-				return api.RTT{}, err
-			}
-			c.To = info.Self.ID
+	return show(t, c.reading, c.read, func(t *terminal, rtt api.RTT) error {
+		if !rtt.Known {
+			return fmt.Errorf("not known yet: %s or %s has made too few measurements, or this agent has not probed it", rtt.From, rtt.To)
 		}
-		return cl.RTT(ctx, c.From, c.To)
+		return t.println(rtt.From + " to " + rtt.To + " and back: about " + seconds(rtt.Seconds))
 	})
+}
+
+func (c *rttCmd) read(ctx context.Context, cl *client.Client) (api.RTT, error) {
+	if c.To != "" {
+		return cl.RTT(ctx, c.From, c.To)
+	}
+	info, err := cl.Info(ctx)
 	if err != nil {
-		return err
+		return api.RTT{}, err
 	}
-	if c.JSON {
-		return printJSON(t.stdout, rtt)
-	}
-	if !rtt.Known {
-		return fmt.Errorf("not known yet: %s or %s has made too few measurements, or this agent has not probed it", rtt.From, rtt.To)
-	}
-	return t.printf("%s to %s and back: about %v\n", escape(rtt.From), escape(rtt.To), seconds(rtt.Seconds))
+	return cl.RTT(ctx, c.From, info.Self.ID)
 }

@@ -71,10 +71,7 @@ func (c *infoCmd) await(t *terminal) (api.Info, error) {
 		info, err := ask(t, &c.connection, c.read)
 		refusal, refused := errors.AsType[*client.Error](err)
 		final := refused && refusal.Status < http.StatusInternalServerError
-		if err == nil || final || !time.Now().Before(over) {
-			return info, err
-		}
-		if !t.sleep(infoEvery) {
+		if err == nil || final || !time.Now().Before(over) || !t.sleep(infoEvery) {
 			return info, err
 		}
 	}

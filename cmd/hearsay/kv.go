@@ -34,27 +34,19 @@ func (kvCmd) Help() string {
 }
 
 type kvGetCmd struct {
-	connection
-	JSON bool   `name:"json" help:"Print JSON."`
-	Key  string `arg:""`
+	reading
+	Key string `arg:""`
 }
 
 // Run prints the bytes as they are to a file or pipe. For a terminal it escapes control characters,
 // and adds a newline.
 func (c *kvGetCmd) Run(t *terminal) error {
-	entry, err := ask(t, &c.connection, c.read)
-	if err != nil {
-		return err
-	}
-	if c.JSON {
-		return printJSON(t.stdout, entry)
-	}
-	value := []byte(entry.Value)
-	if isTerminal(t.stdout) {
-		value = []byte(escape(string(value)) + "\n")
-	}
-	_, err = t.stdout.Write(value)
-	return err
+	return show(t, c.reading, c.read, func(t *terminal, entry kvEntry) error {
+		if isTerminal(t.stdout) {
+			return t.println(string(entry.Value))
+		}
+		return t.printf("%s", []byte(entry.Value))
+	})
 }
 
 // read returns the value of the key or, if it has none, its counter, set or register.
@@ -141,11 +133,11 @@ func (c *kvDeleteCmd) Run(t *terminal) error {
 		}
 		return 0, cl.Delete(ctx, c.Key, terms)
 	})
-	if c.Recurse && deleted >= 0 && err == nil {
-		fmt.Fprintln(t.stdout, "deleted", counted(deleted, "key"))
-	}
 	if err != nil {
 		return err
+	}
+	if c.Recurse && deleted >= 0 {
+		fmt.Fprintln(t.stdout, "deleted", counted(deleted, "key"))
 	}
 	if left := mergedNames(t, &c.connection, c.Key, !c.Recurse); left != "" {
 		return fmt.Errorf("cannot delete %s: that takes a Go program or a restore", left)
@@ -180,20 +172,19 @@ func entryOf(p *api.KVPair) kvEntry {
 }
 
 type kvListCmd struct {
-	connection
-	JSON  bool   `name:"json" help:"Print JSON."`
+	reading
 	Keys  bool   `help:"Print only the keys, one per line."`
 	Start string `arg:"" optional:"" help:"Only keys that begin with this (default: all keys)."`
 }
 
 func (c *kvListCmd) Run(t *terminal) error {
 	if c.Keys {
-		return c.listKeys(t)
+		return show(t, c.reading, c.readKeys, printKeys)
 	}
-	entries, err := ask(t, &c.connection, c.read)
-	if err != nil {
-		return err
-	}
+	return showTable(t, c.reading, c.read, entryRows)
+}
+
+func entryRows(entries []kvEntry) [][]string {
 	rows := [][]string{{"KEY", "VALUE"}}
 	for i := range entries {
 		e := &entries[i]
@@ -203,7 +194,7 @@ func (c *kvListCmd) Run(t *terminal) error {
 		}
 		rows = append(rows, []string{e.Key, value})
 	}
-	return t.show(c.JSON, entries, rows)
+	return rows
 }
 
 // read returns the values, and the counters, sets and registers, in the order of their keys.
@@ -225,25 +216,20 @@ func (c *kvListCmd) read(ctx context.Context, cl *client.Client) ([]kvEntry, err
 	return entries, err
 }
 
-func (c *kvListCmd) listKeys(t *terminal) error {
-	keys, err := ask(t, &c.connection, func(ctx context.Context, cl *client.Client) ([]string, error) {
-		keys, err := cl.Keys(ctx, c.Start)
-		if err != nil {
-			return nil, err
-		}
-		merged, err := cl.MergedKeys(ctx, c.Start)
-		for _, k := range merged {
-			keys = append(keys, k.Key)
-		}
-		slices.Sort(keys)
-		return slices.Compact(keys), err
-	})
+func (c *kvListCmd) readKeys(ctx context.Context, cl *client.Client) ([]string, error) {
+	keys, err := cl.Keys(ctx, c.Start)
 	if err != nil {
-		return err
+		return nil, err
 	}
-	if c.JSON {
-		return printJSON(t.stdout, append([]string{}, keys...))
+	merged, err := cl.MergedKeys(ctx, c.Start)
+	for _, k := range merged {
+		keys = append(keys, k.Key)
 	}
+	slices.Sort(keys)
+	return append([]string{}, slices.Compact(keys)...), err
+}
+
+func printKeys(t *terminal, keys []string) error {
 	for _, key := range keys {
 		fmt.Fprintln(t.stdout, escape(key))
 	}

@@ -1,7 +1,6 @@
 package main
 
 import (
-	"context"
 	"fmt"
 	"strconv"
 	"time"
@@ -10,19 +9,13 @@ import (
 	"github.com/hearsay-gossip/hearsay/client/api"
 )
 
-type lagCmd struct {
-	connection
-	JSON bool `name:"json" help:"Print JSON."`
-}
+type lagCmd struct{ reading }
 
 func (c *lagCmd) Run(t *terminal) error {
-	lag, err := ask(t, &c.connection, func(ctx context.Context, cl *client.Client) (api.Lag, error) { return cl.Lag(ctx) })
-	if err != nil {
-		return err
-	}
-	if c.JSON {
-		return printJSON(t.stdout, lag)
-	}
+	return show(t, c.reading, method((*client.Client).Lag), printLag)
+}
+
+func printLag(t *terminal, lag api.Lag) error {
 	entries := "KV entries"
 	if lag.Facts == 1 {
 		entries = "KV entry"

@@ -31,18 +31,13 @@ func (c *membersCmd) Run(t *terminal) error {
 	if err != nil {
 		return err
 	}
-	members, err := ask(t, &c.connection, func(ctx context.Context, cl *client.Client) ([]api.Member, error) {
+	read := func(ctx context.Context, cl *client.Client) ([]api.Member, error) {
 		return cl.MembersLike(ctx, to, c.State...)
-	})
-	switch {
-	case err != nil:
-		return err
-	case c.JSON:
-		return printJSON(t.stdout, members)
-	case c.Short:
-		return summary(t, members)
 	}
-	return table(t.stdout, memberRows(members, time.Now(), c.Wide))
+	if c.Short {
+		return show(t, reading{c.connection, c.JSON}, read, summary)
+	}
+	return showTable(t, reading{c.connection, c.JSON}, read, func(all []api.Member) [][]string { return memberRows(all, time.Now(), c.Wide) })
 }
 
 // lineWidth is the width of an ordinary terminal.
@@ -141,27 +136,18 @@ func age(t, now time.Time) string {
 // note returns the notes about a member, in the words of the documentation.
 func note(m *api.Member) string {
 	var notes []string
-	if m.Self {
-		notes = append(notes, "self")
+	add := func(holds bool, text string) {
+		if holds {
+			notes = append(notes, text)
+		}
 	}
-	if m.Unreachable {
-		notes = append(notes, "unreachable")
-	}
-	if m.Flapping {
-		notes = append(notes, "flapping")
-	}
-	if m.Degraded != "" {
-		notes = append(notes, "degraded: "+m.Degraded)
-	}
-	if m.Held {
-		notes = append(notes, "kept for discovery")
-	}
-	if m.Conflict {
-		notes = append(notes, "name conflict")
-	}
-	if m.Replaced {
-		notes = append(notes, "replaced")
-	}
+	add(m.Self, "self")
+	add(m.Unreachable, "unreachable")
+	add(m.Flapping, "flapping")
+	add(m.Degraded != "", "degraded: "+m.Degraded)
+	add(m.Held, "kept for discovery")
+	add(m.Conflict, "name conflict")
+	add(m.Replaced, "replaced")
 	return strings.Join(notes, ", ")
 }
 
@@ -188,9 +174,7 @@ func (leaveCmd) Help() string {
 }
 
 func (c *leaveCmd) Run(t *terminal) error {
-	report, err := ask(t, &c.connection, func(ctx context.Context, cl *client.Client) (api.LeaveReport, error) {
-		return cl.Leave(ctx)
-	})
+	report, err := ask(t, &c.connection, method((*client.Client).Leave))
 	if errors.Is(err, errLate) {
 		return fmt.Errorf("%w; if the agent got the request, it still leaves", err)
 	}
@@ -230,7 +214,7 @@ func (c *forceLeaveCmd) Run(t *terminal) error {
 		targets = append(targets, target{given, given})
 	}
 	if c.AllDead {
-		members, err := ask(t, &c.connection, func(ctx context.Context, cl *client.Client) ([]api.Member, error) { return cl.Members(ctx) })
+		members, err := ask(t, &c.connection, method((*client.Client).Members))
 		if err != nil {
 			return err
 		}
@@ -239,7 +223,7 @@ func (c *forceLeaveCmd) Run(t *terminal) error {
 				targets = append(targets, target{m.Name, m.ID})
 			}
 		}
-		info, err := ask(t, &c.connection, func(ctx context.Context, cl *client.Client) (api.Info, error) { return cl.Info(ctx) })
+		info, err := ask(t, &c.connection, method((*client.Client).Info))
 		if err != nil {
 			return err
 		}

@@ -38,15 +38,13 @@ type metaListCmd struct {
 }
 
 func (c *metaListCmd) Run(t *terminal) error {
-	entries, err := ask(t, &c.connection, c.entries)
-	if err != nil {
-		return err
-	}
-	rows := [][]string{{"KEY", "VALUE"}}
-	for _, e := range entries {
-		rows = append(rows, []string{e.Key, string(e.Value)})
-	}
-	return t.show(c.JSON, entries, rows)
+	return showTable(t, reading{c.connection, c.JSON}, c.entries, func(entries []api.MetaEntry) [][]string {
+		rows := [][]string{{"KEY", "VALUE"}}
+		for _, e := range entries {
+			rows = append(rows, []string{e.Key, string(e.Value)})
+		}
+		return rows
+	})
 }
 
 type metaGetCmd struct {
@@ -58,16 +56,12 @@ type metaGetCmd struct {
 }
 
 func (c *metaGetCmd) Run(t *terminal) error {
-	entry, err := ask(t, &c.connection, c.find)
-	switch {
-	case err != nil:
-		return err
-	case c.JSON:
-		return printJSON(t.stdout, entry)
-	case c.Raw:
-		return t.printf("%s", []byte(entry.Value))
-	}
-	return t.println(string(entry.Value))
+	return show(t, reading{c.connection, c.JSON}, c.find, func(t *terminal, entry api.MetaEntry) error {
+		if c.Raw {
+			return t.printf("%s", []byte(entry.Value))
+		}
+		return t.println(string(entry.Value))
+	})
 }
 
 func (c *metaGetCmd) find(ctx context.Context, cl *client.Client) (api.MetaEntry, error) {

@@ -1,7 +1,6 @@
 package main
 
 import (
-	"context"
 	"maps"
 	"slices"
 	"strconv"
@@ -11,10 +10,7 @@ import (
 	"github.com/hearsay-gossip/hearsay/client/api"
 )
 
-type reachCmd struct {
-	connection
-	JSON bool `name:"json" help:"Print JSON."`
-}
+type reachCmd struct{ reading }
 
 // marks are how the cells of the matrix show the end of a probe.
 var marks = map[string]string{"direct": ".", "repeated": "2", "helper": "h", "stream": "s", "none": "x", "": "?"}
@@ -26,15 +22,10 @@ const legend = "how the member of the row reached that of the column: . first pi
 const matrixMax = 40
 
 func (c *reachCmd) Run(t *terminal) error {
-	all, err := ask(t, &c.connection, func(ctx context.Context, cl *client.Client) (api.Reachability, error) {
-		return cl.Reachability(ctx)
-	})
-	if err != nil {
-		return err
-	}
-	if c.JSON {
-		return printJSON(t.stdout, all)
-	}
+	return show(t, c.reading, method((*client.Client).Reachability), printReach)
+}
+
+func printReach(t *terminal, all api.Reachability) (err error) {
 	if len(all.Rows)+len(all.Silent) <= matrixMax {
 		err = matrix(t, &all)
 	} else {

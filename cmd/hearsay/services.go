@@ -29,75 +29,56 @@ func (c *servicesCmd) Run(t *terminal) error {
 		return usagef("--passing and --tag need --exec and the name of a service")
 	case c.Exec != "":
 		return c.execute(t)
-	case c.JSON && !c.Counts:
-		answer, err := ask(t, &c.connection, func(ctx context.Context, cl *client.Client) (any, error) {
-			if c.Name != "" {
-				return cl.Instances(ctx, c.Name)
-			}
-			return cl.Services(ctx)
-		})
-		if err != nil {
-			return err
-		}
-		return printJSON(t.stdout, answer)
-	case c.Name != "" && !c.Counts:
-		return c.instances(t)
+	case c.Counts:
+		return show(t, reading{c.connection, true}, c.counts, nil)
+	case c.JSON:
+		return show(t, reading{c.connection, true}, c.catalog, nil)
+	case c.Name != "":
+		return showTable(t, reading{connection: c.connection}, c.instances, instanceRows)
 	}
-	services, err := ask(t, &c.connection, func(ctx context.Context, cl *client.Client) ([]api.ServiceSummary, error) {
-		return cl.ServiceSummaries(ctx)
-	})
-	if err != nil {
-		return err
+	return showTable(t, reading{connection: c.connection}, c.counts, summaryRows)
+}
+
+// counts returns the summary of the service that is named, or those of all.
+func (c *servicesCmd) counts(ctx context.Context, cl *client.Client) ([]api.ServiceSummary, error) {
+	all, err := cl.ServiceSummaries(ctx)
+	return slices.DeleteFunc(all, func(s api.ServiceSummary) bool { return c.Name != "" && !strings.EqualFold(s.Name, c.Name) }), err
+}
+
+// catalog returns the instances of the service that is named, or the tags of all.
+func (c *servicesCmd) catalog(ctx context.Context, cl *client.Client) (any, error) {
+	if c.Name != "" {
+		return cl.Instances(ctx, c.Name)
 	}
-	if c.Counts {
-		return printJSON(t.stdout, slices.DeleteFunc(services, func(s api.ServiceSummary) bool {
-			return c.Name != "" && !strings.EqualFold(s.Name, c.Name)
-		}))
-	}
-	return table(t.stdout, summaryRows(services))
+	return cl.Services(ctx)
 }
 
 // summaryRows returns the table of all services. The columns of lost and last-resort instances are
 // there only if there are any.
 func summaryRows(services []api.ServiceSummary) [][]string {
-	rows := [][]string{{"SERVICE", "TAGS"}}
+	rows := [][]string{{"SERVICE", "TAGS", "PASSING", "WARNING", "CRITICAL", "MAINTENANCE", "LOST", "LAST RESORT"}}
 	for _, s := range services {
-		rows = append(rows, []string{s.Name, brief(strings.Join(s.Tags, ","), tagsMax)})
+		row := []string{s.Name, brief(strings.Join(s.Tags, ","), tagsMax)}
+		for _, n := range []int{s.Passing, s.Warning, s.Critical, s.Maintenance, s.Lost, s.LastResort} {
+			row = append(row, strconv.Itoa(n))
+		}
+		rows = append(rows, row)
 	}
-	for _, column := range []struct {
-		head   string
-		always bool
-		count  func(api.ServiceSummary) int
-	}{
-		{"PASSING", true, func(s api.ServiceSummary) int { return s.Passing }},
-		{"WARNING", true, func(s api.ServiceSummary) int { return s.Warning }},
-		{"CRITICAL", true, func(s api.ServiceSummary) int { return s.Critical }},
-		{"MAINTENANCE", true, func(s api.ServiceSummary) int { return s.Maintenance }},
-		{"LOST", false, func(s api.ServiceSummary) int { return s.Lost }},
-		{"LAST RESORT", false, func(s api.ServiceSummary) int { return s.LastResort }},
-	} {
-		if !column.always && !slices.ContainsFunc(services, func(s api.ServiceSummary) bool { return column.count(s) > 0 }) {
-			continue
-		}
-		rows[0] = append(rows[0], column.head)
-		for i, s := range services {
-			rows[i+1] = append(rows[i+1], strconv.Itoa(column.count(s)))
-		}
+	if !slices.ContainsFunc(services, func(s api.ServiceSummary) bool { return s.Lost > 0 }) {
+		rows = without(rows, "LOST")
+	}
+	if !slices.ContainsFunc(services, func(s api.ServiceSummary) bool { return s.LastResort > 0 }) {
+		rows = without(rows, "LAST RESORT")
 	}
 	return rows
 }
 
-func (c *servicesCmd) instances(t *terminal) error {
-	found, err := ask(t, &c.connection, func(ctx context.Context, cl *client.Client) ([]api.ServiceInstance, error) {
-		return cl.InstancesNow(ctx, c.Name)
-	})
-	if err != nil {
-		return err
+func (c *servicesCmd) instances(ctx context.Context, cl *client.Client) ([]api.ServiceInstance, error) {
+	found, err := cl.InstancesNow(ctx, c.Name)
+	if err == nil && len(found) == 0 {
+		err = fmt.Errorf("service %q has no instances", c.Name)
 	}
-	if len(found) == 0 {
-		return fmt.Errorf("service %q has no instances", c.Name)
-	}
-	return table(t.stdout, instanceRows(found))
+	return found, err
 }
 
 // instanceRows returns the table of one service, ordered by node and ID.
@@ -142,37 +123,36 @@ func brief(text string, most int) string {
 }
 
 type checksCmd struct {
-	connection
-	JSON   bool   `name:"json" help:"Print JSON."`
+	reading
 	Status string `enum:"any,passing,warning,critical" default:"any" help:"Only checks with this status: ${enum}."`
 	Node   string `placeholder:"MEMBER" help:"Only checks of this node: a name or an ID."`
 }
 
-func (c *checksCmd) Run(t *terminal) error {
-	checks, err := ask(t, &c.connection, func(ctx context.Context, cl *client.Client) ([]api.HealthCheck, error) {
-		checks, err := cl.Checks(ctx, c.Status)
-		if c.Node == "" || err != nil {
-			return checks, err
-		}
-		name := c.Node // a node that runs no agent has checks, but is not a member
-		if !slices.ContainsFunc(checks, func(k api.HealthCheck) bool { return k.Node == name }) {
-			m, err := cl.Member(ctx, name)
-			if err != nil {
-				return nil, err
-			}
-			name = m.Name
-		}
-		return slices.DeleteFunc(checks, func(k api.HealthCheck) bool { return k.Node != name }), nil
-	})
-	if err != nil {
-		return err
+func (c *checksCmd) Run(t *terminal) error { return showTable(t, c.reading, c.read, checkRows) }
+
+func (c *checksCmd) read(ctx context.Context, cl *client.Client) ([]api.HealthCheck, error) {
+	checks, err := cl.Checks(ctx, c.Status)
+	if c.Node == "" || err != nil {
+		return checks, err
 	}
+	name := c.Node // a node that runs no agent has checks, but is not a member
+	if !slices.ContainsFunc(checks, func(k api.HealthCheck) bool { return k.Node == name }) {
+		m, err := cl.Member(ctx, name)
+		if err != nil {
+			return nil, err
+		}
+		name = m.Name
+	}
+	return slices.DeleteFunc(checks, func(k api.HealthCheck) bool { return k.Node != name }), nil
+}
+
+func checkRows(checks []api.HealthCheck) [][]string {
 	rows := [][]string{{"NODE", "SERVICE", "CHECK", "STATUS", "OUTPUT"}}
 	for i := range checks {
 		k := &checks[i]
 		rows = append(rows, []string{k.Node, cmp.Or(k.ServiceID, "-"), k.CheckID, k.Status, brief(cmp.Or(k.Output, k.Notes), outputMax)})
 	}
-	return t.show(c.JSON, checks, rows)
+	return rows
 }
 
 type deregisterCmd struct {

@@ -59,26 +59,20 @@ func (c *storedQueryCreateCmd) Run(t *terminal) error {
 	return t.println(id)
 }
 
-type storedQueryListCmd struct {
-	connection
-	JSON bool `name:"json" help:"Print JSON."`
-}
+type storedQueryListCmd struct{ reading }
 
 func (c *storedQueryListCmd) Run(t *terminal) error {
-	all, err := ask(t, &c.connection, func(ctx context.Context, cl *client.Client) ([]api.StoredQuery, error) { return cl.StoredQueries(ctx) })
-	if err != nil {
-		return err
-	}
-	if c.JSON {
-		return printJSON(t.stdout, all)
-	}
+	return showTable(t, c.reading, method((*client.Client).StoredQueries), queryRows)
+}
+
+func queryRows(all []api.StoredQuery) [][]string {
 	slices.SortStableFunc(all, func(a, b api.StoredQuery) int { return strings.Compare(a.Name, b.Name) })
 	rows := [][]string{{"NAME", "ID", "SERVICE", "FILTER", "FAILOVER"}}
 	for i := range all {
 		q := &all[i]
 		rows = append(rows, []string{queryName(q), q.ID, q.Service.Service, queryFilter(&q.Service), queryFailover(q.Service.Failover)})
 	}
-	return table(t.stdout, rows)
+	return rows
 }
 
 func queryName(q *api.StoredQuery) string {
@@ -116,15 +110,13 @@ type storedQueryExplainCmd struct {
 }
 
 func (c *storedQueryExplainCmd) Run(t *terminal) error {
-	q, err := ask(t, &c.connection, func(ctx context.Context, cl *client.Client) (api.StoredQuery, error) {
+	return show(t, reading{c.connection, c.JSON}, func(ctx context.Context, cl *client.Client) (api.StoredQuery, error) {
 		return cl.ExplainStoredQuery(ctx, c.Name)
-	})
-	if err != nil {
-		return err
-	}
-	if c.JSON {
-		return printJSON(t.stdout, q)
-	}
+	}, c.execute)
+}
+
+// execute prints a query, and what it finds.
+func (c *storedQueryExplainCmd) execute(t *terminal, q api.StoredQuery) error {
 	rows := [][]string{
 		{"query", queryName(&q)},
 		{"id", q.ID},
