@@ -42,7 +42,5 @@ func untilHangup(t *terminal) (*terminal, context.CancelFunc) {
 		return t, func() {}
 	}
 	ctx, stop := signal.NotifyContext(t.ctx, syscall.SIGHUP)
-	ending := *t
-	ending.ctx = ctx
-	return &ending, stop
+	return t.with(ctx), stop
 }

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/hearsay-gossip/hearsay/client"
@@ -53,8 +54,12 @@ func (c *onChange) run(t *terminal, conn *connection, cl *client.Client, w watch
 		return err
 	}
 	h.behind = func() string { return "later changes" }
-	hints, failed, stop := latestHints(t, w)
-	defer stop()
+	ctx, cancel := context.WithCancel(t.ctx)
+	hints, failed := make(chan uint64, 1), make(chan error, 1)
+	var reader sync.WaitGroup
+	reader.Go(func() { failed <- w.latestHints(t.with(ctx), hints) })
+	defer reader.Wait()
+	defer cancel()
 	var index uint64
 	var before []byte
 	var retry <-chan time.Time
@@ -63,10 +68,8 @@ func (c *onChange) run(t *terminal, conn *connection, cl *client.Client, w watch
 		case hint := <-hints:
 			index = max(index, hint)
 		case <-retry:
-		case err := <-failed:
+		case err := <-failed: // nil after an interrupt
 			return err
-		case <-t.ctx.Done():
-			return nil
 		}
 		input, essence, err := w.encode(t, conn.Timeout)
 		switch retry = nil; {
@@ -92,45 +95,28 @@ func isTemporary(err error) bool {
 	return passing(err) || errors.Is(err, errLate) || is && refused.Status >= 500
 }
 
-// latestHints follows the hints, also while the program runs, and keeps the last one.
-func latestHints(t *terminal, w watched) (hints <-chan uint64, failed <-chan error, stop func()) {
-	latest, failure, done := make(chan uint64, 1), make(chan error, 1), make(chan struct{})
-	reader := *t
-	ctx, cancel := context.WithCancel(t.ctx)
-	reader.ctx = ctx
-	go func() {
-		defer close(done)
-		for index, err := range follow(&reader, func(ctx context.Context, _ bool) iter.Seq2[uint64, error] { return w.hints(ctx) }) {
-			if err != nil {
-				if ctx.Err() == nil {
-					failure <- err
-				}
-				return
-			}
-			select {
-			case <-latest:
-			default:
-			}
-			latest <- index
+// latestHints follows the hints, also while the program runs, and keeps the last one in latest.
+func (w watched) latestHints(t *terminal, latest chan uint64) error {
+	for index, err := range follow(t, w.hints) {
+		if err != nil {
+			return err
 		}
-	}()
-	return latest, failure, func() {
-		cancel()
-		<-done
+		select {
+		case <-latest:
+		default:
+		}
+		latest <- index
 	}
+	return nil
 }
 
 func (w watched) encode(t *terminal, limit time.Duration) (input, essence []byte, err error) {
-	both, err := within(t, limit, func(ctx context.Context) (both [2]any, err error) {
-		both[0], both[1], err = w.read(ctx)
-		return both, err
-	})
-	if err != nil {
-		return nil, nil, err
-	}
-	input, _ = json.Marshal(both[0]) // cannot fail: both were decoded from JSON
-	essence, _ = json.Marshal(both[1])
-	return append(input, '\n'), essence, nil
+	ctx, cancel := context.WithTimeout(t.ctx, limit)
+	defer cancel()
+	state, counts, err := w.read(ctx)
+	input, _ = json.Marshal(state) // cannot fail: both were decoded from JSON
+	essence, _ = json.Marshal(counts)
+	return append(input, '\n'), essence, late(err, limit)
 }
 
 // execute gives the program a key or null, or with a prefix a list of keys.

@@ -28,15 +28,19 @@ const (
 )
 
 // follow returns the events of a stream. If the agent restarts, it opens the stream again, and says
-// so on standard error. The first attempt to open it must succeed; open is told whether it is a
-// later one.
-func follow[T any](t *terminal, open func(ctx context.Context, again bool) iter.Seq2[T, error]) iter.Seq2[T, error] {
+// so on standard error. The first attempt to open it must succeed. An interrupt ends the events
+// without an error: the user has seen enough.
+func follow[T any](t *terminal, open func(context.Context) iter.Seq2[T, error]) iter.Seq2[T, error] {
 	return func(yield func(T, error) bool) {
 		again, away, pause := false, false, returnMin
 		for {
-			for e, err := range open(t.ctx, again) {
+			for e, err := range open(t.ctx) {
+				if t.ctx.Err() != nil {
+					return
+				}
 				if err != nil {
-					if t.ctx.Err() != nil || !again && errors.Is(err, client.ErrUnavailable) || !passing(err) {
+					neverReached := !again && errors.Is(err, client.ErrUnavailable)
+					if neverReached || !passing(err) {
 						yield(e, err)
 						return
 					}

@@ -79,12 +79,6 @@ func variable(key string) string {
 	}, strings.ToUpper(key))
 }
 
-// handle runs the command for an event and waits for it.
-func (h *handler) handle(ctx context.Context, e *api.Event) error {
-	env, input := h.describe(ctx, e)
-	return h.run(ctx, env, input)
-}
-
 // run runs the command once, and waits for it.
 func (h *handler) run(ctx context.Context, env []string, input []byte) error {
 	if h.limit > 0 {

@@ -264,11 +264,8 @@ func (c *kvWatchCmd) Run(t *terminal) error {
 		return c.execute(t, cl, watch)
 	}
 	count, known := 0, held{}
-	for change, err := range follow(t, func(ctx context.Context, _ bool) iter.Seq2[api.Change, error] { return watch(ctx, c.Start) }) {
-		switch {
-		case t.ctx.Err() != nil:
-			return nil // the user has seen enough
-		case err != nil:
+	for change, err := range follow(t, func(ctx context.Context) iter.Seq2[api.Change, error] { return watch(ctx, c.Start) }) {
+		if err != nil {
 			return err
 		}
 		for _, change := range known.news(change) {

@@ -98,6 +98,12 @@ type terminal struct {
 	warned []string // warnings that were printed, each once
 }
 
+// with returns a copy that has another context.
+func (t terminal) with(ctx context.Context) *terminal {
+	t.ctx = ctx
+	return &t
+}
+
 // sleep waits for a time, and reports whether the command is to go on: false if it was interrupted.
 func (t *terminal) sleep(d time.Duration) bool { return sleep.For(t.ctx, d) }
 

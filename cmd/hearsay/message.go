@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/alecthomas/kong"
@@ -235,16 +236,15 @@ func (c *messageWatchCmd) events(t *terminal, cl *client.Client) iter.Seq2[api.E
 		kinds = slices.Concat(kinds, slices.Sorted(maps.Keys(memberKinds)), []string{"suspected"})
 	}
 	return func(yield func(api.Event, error) bool) {
-		known, members := told{}, lives{}
-		for e, err := range follow(t, func(ctx context.Context, again bool) iter.Seq2[api.Event, error] {
-			if known.again, known.fresh = again, true; again {
+		known, members, again := told{}, lives{}, false
+		for e, err := range follow(t, func(ctx context.Context) iter.Seq2[api.Event, error] {
+			known.again, known.fresh, again = again, true, true
+			if known.again {
 				return cl.NewsSince(ctx, known.latest, kinds, c.Names)
 			}
 			return cl.News(ctx, false, kinds, c.Names)
 		}) {
 			switch {
-			case t.ctx.Err() != nil:
-				return
 			case err != nil:
 				yield(e, err)
 				return
@@ -277,41 +277,38 @@ func (c *messageWatchCmd) handle(t *terminal, cl *client.Client) error {
 	}); err != nil {
 		return err
 	}
-	reader := *t
 	ctx, cancel := context.WithCancel(t.ctx)
-	reader.ctx = ctx
-	waiting, ended := newWaitingEvents(), make(chan error, 1)
-	h.behind = func() string { return counted(waiting.waiting(), c.word) }
-	go func() {
-		var failure error
-		for e, err := range c.events(&reader, cl) {
-			if failure = err; err == nil && !isReplaced(&e) {
-				waiting.put(e)
-			}
-		}
-		waiting.end()
-		ended <- failure
-	}()
+	waiting := &waitingEvents{events: make(chan *api.Event, backlogEvents)}
+	h.behind = func() string { return counted(len(waiting.events), c.word) }
+	var reader sync.WaitGroup
+	var failure error
+	reader.Go(func() { failure = waiting.fill(c.events(t.with(ctx), cl)) })
 	failed := c.handleAll(t, h, waiting)
 	cancel()
-	return errors.Join(<-ended, failed)
+	reader.Wait()
+	return errors.Join(failure, failed)
 }
 
 // handleAll runs the command for each event until the stream ends, or the number that the user has
 // set is reached.
 func (c *messageWatchCmd) handleAll(t *terminal, h *handler, waiting *waitingEvents) error {
 	count, failed := 0, 0
-	for e, lost, found := waiting.take(t.ctx); found; e, lost, found = waiting.take(t.ctx) {
-		if e.Kind == api.KindLagged || e.Kind == api.KindMissed {
+	for e := range waiting.events {
+		if t.ctx.Err() != nil {
+			break
+		}
+		lost, isGap := waiting.took(e), e.Kind == api.KindLagged || e.Kind == api.KindMissed
+		if isGap {
 			lost += e.Count
 		}
 		if lost > 0 {
 			t.warnf("%s lost", counted(lost, c.word))
 		}
-		if e.Kind == api.KindLagged || e.Kind == api.KindMissed {
+		if isGap {
 			continue
 		}
-		if err := h.handle(t.ctx, &e); err != nil && t.ctx.Err() == nil {
+		env, input := h.describe(t.ctx, e)
+		if err := h.run(t.ctx, env, input); err != nil && t.ctx.Err() == nil {
 			failed++
 			t.warnf("%s: %s", h.command[0], err)
 		}
@@ -453,10 +450,8 @@ func (c *answerCmd) Run(t *terminal) error {
 		return err
 	}
 	count := 0
-	for q, err := range follow(t, func(ctx context.Context, _ bool) iter.Seq2[api.Question, error] { return cl.Questions(ctx, c.Name) }) {
+	for q, err := range follow(t, func(ctx context.Context) iter.Seq2[api.Question, error] { return cl.Questions(ctx, c.Name) }) {
 		switch {
-		case t.ctx.Err() != nil:
-			return nil // the user has seen enough
 		case err != nil:
 			return err
 		case q.Lagged > 0:

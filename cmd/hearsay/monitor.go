@@ -2,7 +2,6 @@ package main
 
 import (
 	"context"
-	"fmt"
 	"iter"
 
 	"github.com/hearsay-gossip/hearsay/client"
@@ -24,16 +23,13 @@ func (c *monitorCmd) Run(t *terminal) error {
 	if err != nil {
 		return err
 	}
-	for line, err := range follow(t, func(ctx context.Context, _ bool) iter.Seq2[string, error] {
+	for line, err := range follow(t, func(ctx context.Context) iter.Seq2[string, error] {
 		return cl.Log(ctx, client.LogOptions{Level: c.LogLevel, JSON: c.JSON})
 	}) {
-		switch {
-		case t.ctx.Err() != nil:
-			return nil // the user has seen enough
-		case err != nil:
-			return err
+		if err == nil {
+			err = t.printf("%s\n", line)
 		}
-		if _, err := fmt.Fprintln(t.stdout, line); err != nil {
+		if err != nil {
 			return err
 		}
 	}

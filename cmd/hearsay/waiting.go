@@ -1,8 +1,8 @@
 package main
 
 import (
-	"context"
-	"sync"
+	"iter"
+	"sync/atomic"
 
 	"github.com/hearsay-gossip/hearsay/client/api"
 )
@@ -14,79 +14,40 @@ const (
 	backlogBytes  = 256 << 20
 )
 
-// waitingEvents are the events that wait for a command. One goroutine puts them, another takes them.
+// waitingEvents are the events that wait for a command. One goroutine adds them, another takes them.
 type waitingEvents struct {
-	mu     sync.Mutex
-	events []api.Event
-	bytes  int
-	lost   int           // since the last take, for lack of room
-	ended  bool          // no more will come
-	more   chan struct{} // a token when something has changed
+	events chan *api.Event
+	bytes  atomic.Int64 // of their payloads
+	lost   atomic.Int64 // since the last one was taken, for lack of room
 }
 
-func newWaitingEvents() *waitingEvents { return &waitingEvents{more: make(chan struct{}, 1)} }
-
-func (b *waitingEvents) signal() {
-	select {
-	case b.more <- struct{}{}:
-	default:
-	}
-}
-
-func sizeOf(e *api.Event) int {
+func sizeOf(e *api.Event) int64 {
 	if e.Message == nil || e.Message.Payload == nil {
 		return 0
 	}
-	return len(*e.Message.Payload)
+	return int64(len(*e.Message.Payload))
 }
 
-// put adds an event, or counts it as lost.
-func (b *waitingEvents) put(e api.Event) {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	defer b.signal()
-	if len(b.events) >= backlogEvents || b.bytes >= backlogBytes {
-		b.lost++
-		return
-	}
-	b.events = append(b.events, e)
-	b.bytes += sizeOf(&e)
-}
-
-func (b *waitingEvents) end() {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	b.ended = true
-	b.signal()
-}
-
-func (b *waitingEvents) waiting() int {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	return len(b.events)
-}
-
-// take returns the next event, and how many events were lost since the last call. found is false if
-// the queue is empty and has ended, or if ctx is done.
-func (b *waitingEvents) take(ctx context.Context) (e api.Event, lost int, found bool) {
-	for ctx.Err() == nil {
-		b.mu.Lock()
-		if len(b.events) > 0 {
-			e, b.events = b.events[0], b.events[1:]
-			b.bytes -= sizeOf(&e)
-			lost, b.lost = b.lost, 0
-			b.mu.Unlock()
-			return e, lost, true
-		}
-		ended := b.ended
-		b.mu.Unlock()
-		if ended {
-			break
-		}
-		select {
-		case <-b.more:
-		case <-ctx.Done():
+// fill adds the events of a stream, or counts them as lost. It closes the channel at the end.
+func (w *waitingEvents) fill(stream iter.Seq2[api.Event, error]) error {
+	defer close(w.events)
+	for e, err := range stream {
+		switch {
+		case err != nil:
+			return err
+		case isReplaced(&e):
+		case len(w.events) == cap(w.events), w.bytes.Load() >= backlogBytes:
+			w.lost.Add(1)
+		default:
+			w.bytes.Add(sizeOf(&e))
+			w.events <- &e
 		}
 	}
-	return e, 0, false
+	return nil
+}
+
+// took frees the room of an event, and returns how many were lost since the last call.
+func (w *waitingEvents) took(e *api.Event) (lost int) {
+	w.bytes.Add(-sizeOf(e))
+	return int(w.lost.Swap(0))
 }
