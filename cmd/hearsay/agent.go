@@ -9,6 +9,7 @@ import (
 	"log/slog"
 	"os"
 	"os/signal"
+	"slices"
 	"strconv"
 	"strings"
 	"sync"
@@ -132,12 +133,8 @@ func (c *agentCmd) BeforeResolve(ctx *kong.Context) error {
 		return err
 	}
 	ctx.AddResolver(kong.ResolverFunc(func(_ *kong.Context, _ *kong.Path, flag *kong.Flag) (any, error) {
-		for _, name := range flag.Envs {
-			if _, set := os.LookupEnv(name); set {
-				return nil, nil //nolint:nilnil // that is how a resolver passes
-			}
-		}
-		if value, ok := settings[flag.Name]; ok {
+		hasVariable := slices.ContainsFunc(flag.Envs, func(name string) bool { return os.Getenv(name) != "" })
+		if value, ok := settings[flag.Name]; ok && !hasVariable {
 			return value, nil
 		}
 		return nil, nil //nolint:nilnil // that is how a resolver passes
@@ -306,7 +303,7 @@ func reread(t *terminal, started *kong.Context) (*agentCmd, error) {
 	if err != nil {
 		return nil, err
 	}
-	if names := needRestart(fixedSettings(started), now); len(names) > 0 {
+	if names := needRestart(started, now); len(names) > 0 {
 		err = errors.New("restart the agent to change " + strings.Join(names, ", "))
 	}
 	return &cli.Agent, err
@@ -319,25 +316,15 @@ func (c *agentCmd) reload(a *agent.Agent, level *slog.LevelVar) error {
 	)
 }
 
-// fixedSettings returns the values of the settings that a reload does not apply, by name.
-func fixedSettings(started *kong.Context) map[string]string {
-	fixed := make(map[string]string)
+// needRestart returns the names of the settings that have another value now, and that a reload does not apply.
+func needRestart(started, now *kong.Context) (names []string) {
+	was := make(map[string]string)
 	for _, f := range started.Flags() {
-		fixed[f.Name] = settingOf(f)
+		was[f.Name] = settingOf(f)
 	}
-	delete(fixed, "log-level")
-	delete(fixed, "join")
-	delete(fixed, "token-file")
-	if fixed["acl"] != string(agent.ACLOff) {
-		delete(fixed, "acl-default-token-file")
-	}
-	return fixed
-}
-
-// needRestart returns the names of the fixed settings that have another value now.
-func needRestart(fixed map[string]string, now *kong.Context) (names []string) {
+	reloaded := map[string]bool{"log-level": true, "join": true, "token-file": true, "acl-default-token-file": was["acl"] != string(agent.ACLOff)}
 	for _, f := range now.Flags() {
-		if was, is := fixed[f.Name]; is && was != settingOf(f) {
+		if !reloaded[f.Name] && was[f.Name] != settingOf(f) {
 			names = append(names, f.Name)
 		}
 	}

@@ -17,7 +17,6 @@ import (
 	"time"
 
 	"github.com/hearsay-gossip/hearsay/client"
-	"github.com/hearsay-gossip/hearsay/client/api"
 )
 
 type debugCmd struct {
@@ -47,8 +46,8 @@ func (c *debugCmd) Run(t *terminal) error {
 	if err != nil {
 		return late(err, c.Timeout)
 	}
-	b := newBundle(time.Now())
-	b.json("agent.json", info)
+	b := &bundle{begun: time.Now(), files: make(map[string][]byte)}
+	b.json("agent.json")(info, nil)
 	c.collect(ctx, cl, b)
 	if t.ctx.Err() != nil {
 		return errors.New("interrupted: no archive was written")
@@ -61,28 +60,29 @@ const explainMax = 32
 
 // collect asks the agent for all that a report needs.
 func (c *debugCmd) collect(ctx context.Context, cl *client.Client, b *bundle) {
-	b.json("command.json", map[string]string{"version": version(), "revision": revision(), "go": runtime.Version(), "platform": runtime.GOOS + "/" + runtime.GOARCH})
-	get(b, "log-recent.txt", func() ([]byte, error) { return cl.RecentLog(ctx) })
-	get(b, "metrics-begin.txt", func() ([]byte, error) { return cl.Metrics(ctx) })
+	b.json("command.json")(map[string]string{"version": version(), "revision": revision(), "go": runtime.Version(), "platform": runtime.GOOS + "/" + runtime.GOARCH}, nil)
+	b.text("log-recent.txt")(cl.RecentLog(ctx))
+	b.text("metrics-begin.txt")(cl.Metrics(ctx))
 	var both sync.WaitGroup
-	both.Go(func() { get(b, "log.txt", func() ([]byte, error) { return logFor(ctx, cl, c.For) }) })
-	both.Go(func() { get(b, "cpu.pprof", func() ([]byte, error) { return cl.Profile(ctx, "cpu", c.For) }) })
+	both.Go(func() { b.text("log.txt")(logFor(ctx, cl, c.For)) })
+	both.Go(func() { b.text("cpu.pprof")(cl.Profile(ctx, "cpu", c.For)) })
 	both.Wait()
-	get(b, "metrics-end.txt", func() ([]byte, error) { return cl.Metrics(ctx) })
+	b.text("metrics-end.txt")(cl.Metrics(ctx))
 	for _, name := range []string{"heap", "goroutine", "mutex", "block"} {
-		get(b, name+".pprof", func() ([]byte, error) { return cl.Profile(ctx, name, 0) })
+		b.text(name + ".pprof")(cl.Profile(ctx, name, 0))
 	}
-	members := getJSON(b, "members.json", func() ([]api.Member, error) { return cl.Members(ctx) })
-	getJSON(b, "stats.json", func() (api.Stats, error) { return cl.Stats(ctx) })
-	getJSON(b, "lag.json", func() (api.Lag, error) { return cl.Lag(ctx) })
-	getJSON(b, "reach.json", func() (api.Reachability, error) { return cl.Reachability(ctx) })
+	members, err := cl.Members(ctx)
+	b.json("members.json")(members, err)
+	b.json("stats.json")(cl.Stats(ctx))
+	b.json("lag.json")(cl.Lag(ctx))
+	b.json("reach.json")(cl.Reachability(ctx))
 	explained := 0
 	for _, doubted := range []bool{true, false} {
 		for _, m := range members {
 			odd := m.State != "alive" || m.Degraded != "" || m.Flapping || m.Conflict
 			if odd == doubted && !m.Self && explained < explainMax {
 				explained++
-				getJSON(b, "explain/"+m.ID+".json", func() (api.Explanation, error) { return cl.Explain(ctx, m.ID) })
+				b.json("explain/" + m.ID + ".json")(cl.Explain(ctx, m.ID))
 			}
 		}
 	}
@@ -94,7 +94,7 @@ func diagnose(ctx context.Context, cl *client.Client, b *bundle) {
 	diagnosis, err := cl.Doctor(ctx)
 	var text bytes.Buffer
 	if err == nil {
-		b.json("doctor.json", diagnosis)
+		b.json("doctor.json")(diagnosis, nil)
 		err = printDiagnosis(&text, &diagnosis)
 	}
 	b.add("doctor.txt", text.Bytes(), err)
@@ -107,7 +107,7 @@ func logFor(ctx context.Context, cl *client.Client, during time.Duration) ([]byt
 	var text bytes.Buffer
 	for line, err := range cl.Log(ctx, client.LogOptions{Level: "debug"}) {
 		if ctx.Err() != nil {
-			return text.Bytes(), nil
+			break
 		}
 		if err != nil {
 			return text.Bytes(), err
@@ -141,8 +141,6 @@ type bundle struct {
 	files map[string][]byte
 }
 
-func newBundle(now time.Time) *bundle { return &bundle{begun: now, files: make(map[string][]byte)} }
-
 const missingFile = "missing.txt"
 
 func (b *bundle) add(name string, text []byte, err error) {
@@ -163,26 +161,20 @@ func (b *bundle) put(name string, text []byte) {
 	b.files[name] = text
 }
 
-func (b *bundle) json(name string, value any) {
-	text, err := json.MarshalIndent(value, "", "  ")
-	b.add(name, text, err)
+// text returns a function that adds the result of a request as a file.
+func (b *bundle) text(name string) func([]byte, error) {
+	return func(text []byte, err error) { b.add(name, text, err) }
 }
 
-// get adds the answer to a request as a file.
-func get(b *bundle, name string, request func() ([]byte, error)) {
-	text, err := request()
-	b.add(name, text, err)
-}
-
-// getJSON is get for an answer in JSON, which it returns.
-func getJSON[T any](b *bundle, name string, request func() (T, error)) T {
-	answer, err := request()
-	if err != nil {
-		b.add(name, nil, err)
-		return answer
+// json is text for a result that is written as JSON.
+func (b *bundle) json(name string) func(any, error) {
+	return func(value any, err error) {
+		var text []byte
+		if err == nil {
+			text, err = json.MarshalIndent(value, "", "  ")
+		}
+		b.add(name, text, err)
 	}
-	b.json(name, answer)
-	return answer
 }
 
 // write writes the archive, with all files in one folder.

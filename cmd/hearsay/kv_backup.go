@@ -144,7 +144,7 @@ func (c *kvRestoreCmd) Run(t *terminal) error {
 	p := newProgress(t.ctx, c.Timeout)
 	defer p.end()
 	warnOfOldAgent(p.ctx, t, cl, "policies, tokens and prepared queries are not restored")
-	report, err := cl.Restore(p.ctx, &pacedInput{&earning{begun, p}, p}, client.RestoreOptions{DryRun: c.DryRun, KeepOthers: c.KeepOthers, KeysOnly: c.KeysOnly, Unrevoke: c.Unrevoke})
+	report, err := cl.Restore(p.ctx, &pacedInput{begun, p, restoreRate}, client.RestoreOptions{DryRun: c.DryRun, KeepOthers: c.KeepOthers, KeysOnly: c.KeysOnly, Unrevoke: c.Unrevoke})
 	if err = p.result(err); err != nil {
 		return err
 	}
@@ -163,34 +163,21 @@ func (c *kvRestoreCmd) Run(t *terminal) error {
 	if c.JSON {
 		return printJSON(t.stdout, report)
 	}
-	return c.print(t.stdout, &report)
+	return c.print(t, &report)
 }
 
-// earning raises the limit of a progress for each byte that is read.
-type earning struct {
-	io.Reader
-	*progress
-}
-
-// Read implements io.Reader.
-func (e *earning) Read(into []byte) (int, error) {
-	n, err := e.Reader.Read(into)
-	e.limit += time.Duration(n) * restoreRate
-	return n, err
-}
-
-func (c *kvRestoreCmd) print(w io.Writer, r *api.RestoreReport) error {
+func (c *kvRestoreCmd) print(t *terminal, r *api.RestoreReport) error {
 	text := "restored"
 	if c.DryRun {
 		text = "dry run"
 		for _, change := range r.Changes {
-			fmt.Fprintf(w, "%s  %s\n", change.Action, escape(string(change.Key)))
+			fmt.Fprintf(t.stdout, "%s  %s\n", change.Action, escape(string(change.Key)))
 		}
 		for _, change := range r.Records {
-			fmt.Fprintf(w, "%s  record %s\n", change.Action, escape(string(change.Key)))
+			fmt.Fprintf(t.stdout, "%s  record %s\n", change.Action, escape(string(change.Key)))
 		}
 		if more := r.Created + r.Changed + r.Deleted + r.RecordsChanged - len(r.Changes) - len(r.Records); more > 0 {
-			fmt.Fprintf(w, "and %d more\n", more)
+			fmt.Fprintf(t.stdout, "and %d more\n", more)
 		}
 	}
 	text += fmt.Sprintf(": %s created, %d changed, %d deleted, %d unchanged", counted(r.Created, "key"), r.Changed, r.Deleted, r.Unchanged)
@@ -200,8 +187,7 @@ func (c *kvRestoreCmd) print(w io.Writer, r *api.RestoreReport) error {
 	if r.RecordsChanged > 0 {
 		text += "; " + counted(r.RecordsChanged, "record") + " of policies, tokens and prepared queries changed"
 	}
-	_, err := fmt.Fprintln(w, text)
-	return err
+	return t.println(text)
 }
 
 // mergedIn returns the counters, sets and registers at the beginning of a watch.

@@ -77,7 +77,7 @@ func (c *kvImportCmd) Run(t *terminal) error {
 	defer p.end()
 	var mu sync.Mutex // the request may go on reading after an early response
 	var left []migrate.LeftOut
-	sieve, err := migrate.NewSieve(&pacedInput{begun, p}, c.Prefix, func(l migrate.LeftOut) {
+	sieve, err := migrate.NewSieve(&pacedInput{begun, p, 0}, c.Prefix, func(l migrate.LeftOut) {
 		mu.Lock()
 		defer mu.Unlock()
 		left = append(left, l)
@@ -184,12 +184,17 @@ func (p *progress) result(err error) error {
 type pacedInput struct {
 	io.Reader
 	*progress
+	perByte time.Duration // by which each byte that is read raises the limit
 }
 
 // Read implements io.Reader.
 func (i *pacedInput) Read(into []byte) (int, error) {
 	defer i.pause()()
-	return i.Reader.Read(into)
+	n, err := i.Reader.Read(into)
+	if i.perByte > 0 { // else the limit is only read, also by other goroutines
+		i.limit += time.Duration(n) * i.perByte
+	}
+	return n, err
 }
 
 type pacedOutput struct {

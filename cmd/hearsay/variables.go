@@ -20,18 +20,13 @@ var foreignVariable = regexp.MustCompile(`^HEARSAY_(EVENT|QUERY)[_=]` +
 // unknownVariables returns the environment variables that look like settings and are none, sorted.
 func unknownVariables(n *kong.Node) []string {
 	known := map[string]bool{"HEARSAY_TOKEN": true}
-	var learn func(*kong.Node)
-	learn = func(n *kong.Node) {
-		for _, f := range n.Flags {
+	for nodes := []*kong.Node{n}; len(nodes) > 0; nodes = append(nodes[1:], nodes[0].Children...) {
+		for _, f := range nodes[0].Flags {
 			for _, name := range f.Envs {
 				known[name] = true
 			}
 		}
-		for _, child := range n.Children {
-			learn(child)
-		}
 	}
-	learn(n)
 	var unknown []string
 	for _, v := range os.Environ() {
 		name, _, _ := strings.Cut(v, "=")
