@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"os"
 	"os/exec"
+	"runtime"
 	"slices"
 	"strings"
 	"syscall"
@@ -87,7 +88,9 @@ func (h *handler) run(ctx context.Context, env []string, input []byte) error {
 		defer cancel()
 	}
 	command := exec.CommandContext(ctx, h.command[0], h.command[1:]...)
-	command.Cancel = func() error { return terminate(command.Process) }
+	if runtime.GOOS != "windows" { // which has no signal that asks a process to end, so it is killed
+		command.Cancel = func() error { return command.Process.Signal(syscall.SIGTERM) }
+	}
 	if h.limit > 0 { // otherwise it stays in the group that may use the terminal
 		reaper.InGroup(command, syscall.SIGTERM)
 	}
@@ -98,8 +101,8 @@ func (h *handler) run(ctx context.Context, env []string, input []byte) error {
 	go h.complain(done)
 	err := reaper.Run(command)
 	close(done)
-	if errors.Is(err, syscall.ENOEXEC) && h.command[0] != shell[0] { // a script without #!, which Serf's shell would run
-		h.command = slices.Concat([]string{shell[0], command.Path}, h.command[1:])
+	if sh, _ := shell(); errors.Is(err, syscall.ENOEXEC) && h.command[0] != sh { // a script without #!, which Serf's shell would run
+		h.command = slices.Concat([]string{sh, command.Path}, h.command[1:])
 		return h.run(ctx, env, input)
 	}
 	if errors.Is(ctx.Err(), context.DeadlineExceeded) {
