@@ -20,12 +20,10 @@ func (c *Config) hasRule() bool { return c.Merge != nil || c.Alive != nil || c.I
 func (m *Memberlist) admit(candidate hearsay.Candidate) error {
 	answer := make(chan error, 1)
 	go func() { answer <- m.ask(candidate) }()
-	select {
-	case err := <-answer:
+	if err, answered := get(m.ctx, answer); answered {
 		return err
-	case <-m.ctx.Done():
-		return errShutdown
 	}
+	return errShutdown
 }
 
 // ask checks a node against CIDRsAllowed and the alive delegate.

@@ -29,7 +29,7 @@
 //	roster.go         the members that the program sees, and which protocol is in use
 //	processes.go      which of hearsay's members has a name
 //	budget.go         how many packets of gossip may be sent now
-//	echoes.go which queued messages all members have already
+//	echoes.go         which queued messages all members have already
 //
 // The rest drives them:
 //
@@ -44,4 +44,5 @@
 //	send.go           messages to one member (outbox.go, receive.go, inbox.go)
 //	exchange.go       states of the delegates (parcel.go)
 //	members.go        what the program is told (notifier.go)
+//	wait.go           how all of these wait
 package memberlist

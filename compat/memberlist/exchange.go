@@ -88,9 +88,7 @@ func (e *exchanges) with(p *process) error {
 // state.
 func (e *exchanges) answer(to member.NodeID, id uint64, flags byte, state []byte) {
 	m, join := e.m, flags&flagJoin != 0
-	select {
-	case e.serving <- struct{}{}:
-	case <-m.ctx.Done():
+	if !put(m.ctx, e.serving, struct{}{}) {
 		return
 	}
 	defer func() { <-e.serving }()
@@ -131,12 +129,7 @@ func (e *exchanges) refuse(to member.NodeID, id uint64, why error) {
 
 // soon asks for an exchange with a member, or with any if that is nil. If many ask together, one
 // exchange is enough.
-func (e *exchanges) soon(with *Node) {
-	select {
-	case e.wanted <- with:
-	default:
-	}
-}
+func (e *exchanges) soon(with *Node) { tryPut(e.wanted, with) }
 
 // wantedPause is the least time between two exchanges out of turn.
 const wantedPause = 200 * time.Millisecond

@@ -209,13 +209,8 @@ func (g *gossiper) relay(to *Node, batch []byte) {
 // holds a lock which GetBroadcasts needs gets a timeout, and no deadlock.
 func (g *gossiper) do(ctx context.Context, task func()) {
 	done := make(chan struct{})
-	select {
-	case g.tasks <- func() { task(); close(done) }:
-	case <-ctx.Done():
-	}
-	select {
-	case <-done:
-	case <-ctx.Done():
+	if put(ctx, g.tasks, func() { task(); close(done) }) {
+		get(ctx, done)
 	}
 }
 

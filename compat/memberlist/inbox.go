@@ -117,11 +117,8 @@ func (b *inbox) runPackets(ctx context.Context, notify func(letter)) {
 	for ctx.Err() == nil {
 		if l, ok := b.take(); ok {
 			notify(l)
-			continue
-		}
-		select {
-		case <-b.more:
-		case <-ctx.Done():
+		} else {
+			get(ctx, b.more)
 		}
 	}
 }
@@ -129,19 +126,13 @@ func (b *inbox) runPackets(ctx context.Context, notify func(letter)) {
 // runReliable hands reliable messages to notify until ctx ends.
 func (b *inbox) runReliable(ctx context.Context, notify func(letter)) {
 	calls := make(chan struct{}, reliableMax)
-	for {
+	for ctx.Err() == nil {
 		message, ok := b.takeReliable()
 		if !ok {
-			select {
-			case <-b.moreReliable:
-				continue
-			case <-ctx.Done():
-				return
-			}
+			get(ctx, b.moreReliable)
+			continue
 		}
-		select {
-		case calls <- struct{}{}:
-		case <-ctx.Done():
+		if !put(ctx, calls, struct{}{}) {
 			return
 		}
 		slow, done := len(calls) > 1, make(chan struct{})
@@ -151,18 +142,7 @@ func (b *inbox) runReliable(ctx context.Context, notify func(letter)) {
 			close(done)
 		}()
 		if !slow {
-			select {
-			case <-done:
-			case <-time.After(reliableLead):
-			}
+			closesWithin(done, reliableLead)
 		}
-	}
-}
-
-// signal wakes the goroutine that waits on c, a channel of capacity 1.
-func signal(c chan struct{}) {
-	select {
-	case c <- struct{}{}:
-	default:
 	}
 }

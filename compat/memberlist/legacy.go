@@ -77,17 +77,9 @@ func (m *Memberlist) envelope(limit int) *legacyEnvelope {
 // runLegacy gives the machine its packets and its time, until the node is shut down.
 func (m *Memberlist) runLegacy() {
 	go func() {
-		for {
-			select {
-			case p, open := <-m.port.legacyPackets:
-				if !open {
-					return
-				}
-				if m.dual && p != nil {
-					m.receiveLegacy(p)
-				}
-			case <-m.ctx.Done():
-				return
+		for p := range received(m.ctx, m.port.legacyPackets) {
+			if m.dual && p != nil {
+				m.receiveLegacy(p)
 			}
 		}
 	}()

@@ -83,12 +83,10 @@ func (p *port) sendOverLink(to netip.AddrPort, packet []byte) error {
 		l.queues[to] = make(chan []byte, linkQueue)
 		go p.writeLink(l.queues[to], to)
 	}
-	select {
-	case l.queues[to] <- framed:
-		return nil
-	default:
+	if !tryPut(l.queues[to], framed) {
 		return transport.ErrQueueFull
 	}
+	return nil
 }
 
 // writeLink dials a peer and writes the queued datagrams, until the stream fails or is idle for
@@ -134,9 +132,7 @@ func (p *port) readLink(conn net.Conn, from netip.AddrPort) {
 		if _, err := io.ReadFull(r, data); err != nil {
 			return
 		}
-		select {
-		case p.datagrams <- datagram{from: from, data: data}:
-		case <-p.ctx.Done():
+		if !put(p.ctx, p.datagrams, datagram{from: from, data: data}) {
 			return
 		}
 		if p.sockets != nil {

@@ -43,7 +43,7 @@ type Memberlist struct {
 
 	// mu guards the logic below, which has no locks of its own; see change and view. No delegate is
 	// called and nothing is sent while it is held.
-	mu        sync.Mutex
+	mu        monitor
 	self      *Node
 	settings  legacySettings
 	old       *legacyMachine // nil unless dual
@@ -53,14 +53,13 @@ type Memberlist struct {
 	doubts    map[member.NodeID]*doubt
 	unproven  map[string]time.Time // names that must answer before they are reported, and until when; see distrust
 	updates   updates
-	version   int           // counts the changes of the roster
-	changed   chan struct{} // if not nil, it is closed by the next call of change
+	version   int // counts the changes of the roster
 
 	updating   sync.Mutex // held while a member of hearsay is looked at, and the program asked about it
 	publishing sync.Mutex // held while the node's record or keys change
 
 	listing   *listing
-	notifier  *notifier
+	notifier  notifier
 	inbox     *inbox
 	gossiper  *gossiper
 	exchanges *exchanges
@@ -88,11 +87,11 @@ func Create(conf *Config) (*Memberlist, error) {
 		encrypted: conf.EncryptionEnabled(),
 		settings:  conf.settings(), roster: &roster{self: conf.Name, hold: conf.nameHold()}, doubts: make(map[member.NodeID]*doubt),
 		unproven: make(map[string]time.Time),
-		notifier: newNotifier(), inbox: newInbox(),
-		earlier: make(chan struct{}, 1), writing: make(chan struct{}, writingMax),
+		inbox:    newInbox(),
+		earlier:  make(chan struct{}, 1), writing: make(chan struct{}, writingMax),
 	}
 	m.processes, m.gossiper, m.exchanges, m.pings = newProcesses(m.roster), newGossiper(m), newExchanges(m), &pings{m: m}
-	m.outbox = &outbox{m: m}
+	m.outbox = &outbox{m: m, members: make(map[member.NodeID]*backlog)}
 	m.ctx, m.cancel = context.WithCancel(context.Background())
 	if err := m.start(); err != nil {
 		m.cancel()
@@ -216,10 +215,7 @@ func (m *Memberlist) change(f func(now time.Time)) {
 		signal(m.gossiper.wake)
 	}
 	m.roster.changes = nil
-	if m.changed != nil {
-		close(m.changed)
-		m.changed = nil
-	}
+	m.mu.wake()
 	m.mu.Unlock()
 	for i := range packets {
 		m.sendLater(func() { m.sendLegacy(&packets[i]) })
@@ -334,10 +330,7 @@ func (m *Memberlist) sayGoodbye(timeout time.Duration) {
 			m.log.Debug("no member has confirmed the leave", "err", err)
 		}
 	}()
-	select {
-	case <-done:
-	case <-time.After(max(m.config.GossipInterval, probePeriodMin)):
-	}
+	closesWithin(done, max(m.config.GossipInterval, probePeriodMin))
 }
 
 // within returns a context that ends after a timeout, if there is one.

@@ -5,7 +5,6 @@ import (
 	"cmp"
 	"slices"
 	"sync"
-	"time"
 )
 
 // listing has the nodes that the program gets. As in memberlist there is one [Node] for each member,
@@ -93,12 +92,7 @@ func (l *listing) awaitDelegate() {
 	l.mu.Lock()
 	telling, reentrant := l.telling, l.reentrant
 	l.mu.Unlock()
-	if telling == nil || reentrant {
-		return
-	}
-	select {
-	case <-telling:
-	case <-time.After(catchUpMax):
+	if telling != nil && !reentrant && !closesWithin(telling, catchUpMax) {
 		l.mu.Lock()
 		defer l.mu.Unlock()
 		l.reentrant = true

@@ -3,7 +3,6 @@ package memberlist
 import (
 	"context"
 	"errors"
-	"sync"
 	"time"
 
 	"github.com/hearsay-gossip/hearsay/member"
@@ -14,9 +13,8 @@ import (
 type outbox struct {
 	m *Memberlist
 
-	mu      sync.Mutex
+	mu      monitor
 	members map[member.NodeID]*backlog // those with messages on their way
-	changed chan struct{}              // if not nil, it is closed when one of these has ended
 }
 
 // backlog is the messages on their way to one member.
@@ -40,10 +38,7 @@ func (o *outbox) put(to member.NodeID, bytes int, timeout time.Duration, send fu
 	defer cancel()
 	var before chan struct{}
 	size, done := bytes+outboxEach, make(chan struct{})
-	taken := o.until(ctx, func() bool {
-		if o.members == nil {
-			o.members = make(map[member.NodeID]*backlog)
-		}
+	taken := o.mu.until(ctx, func() bool {
 		if o.members[to] == nil {
 			o.members[to] = new(backlog)
 		}
@@ -60,10 +55,7 @@ func (o *outbox) put(to member.NodeID, bytes int, timeout time.Duration, send fu
 	go func() {
 		defer o.end(to, size, done)
 		if before != nil {
-			select {
-			case <-before:
-			case <-time.After(outboxLead):
-			}
+			closesWithin(before, outboxLead)
 		}
 		if err := send(); err != nil && o.m.ctx.Err() == nil {
 			o.m.warn("message lost", "peer", to, "err", err)
@@ -80,32 +72,10 @@ func (o *outbox) end(to member.NodeID, size int, done chan struct{}) {
 	if o.members[to].size == 0 {
 		delete(o.members, to)
 	}
-	if o.changed != nil {
-		close(o.changed)
-		o.changed = nil
-	}
+	o.mu.wake()
 }
 
 // wait returns when all messages have ended, or ctx has.
-func (o *outbox) wait(ctx context.Context) { o.until(ctx, func() bool { return len(o.members) == 0 }) }
-
-// until waits until done, which is called with the lock, returns true. It returns false if ctx ends first.
-func (o *outbox) until(ctx context.Context, done func() bool) bool {
-	for {
-		o.mu.Lock()
-		if done() {
-			o.mu.Unlock()
-			return true
-		}
-		if o.changed == nil {
-			o.changed = make(chan struct{})
-		}
-		changed := o.changed
-		o.mu.Unlock()
-		select {
-		case <-changed:
-		case <-ctx.Done():
-			return false
-		}
-	}
+func (o *outbox) wait(ctx context.Context) {
+	o.mu.until(ctx, func() bool { return len(o.members) == 0 })
 }

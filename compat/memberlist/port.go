@@ -175,12 +175,8 @@ func (p *port) dial(ctx context.Context, to Address, timeout time.Duration) (net
 		} else {
 			conn, err = (&net.Dialer{Timeout: timeout}).DialContext(ctx, "tcp", to.Addr)
 		}
-		select {
-		case done <- err:
-		case <-ctx.Done():
-			if err == nil {
-				conn.Close() //nolint:errcheck // nobody wants it
-			}
+		if !put(ctx, done, err) && err == nil {
+			conn.Close() //nolint:errcheck // nobody wants it
 		}
 	}()
 	select {
@@ -222,16 +218,11 @@ func (c *portConn) RemoteAddr() net.Addr {
 }
 
 func (p *port) acceptFromTransport() {
-	for streams := p.under.StreamCh(); ; {
-		select {
-		case conn := <-streams:
-			if conn == nil {
-				return
-			}
-			go p.sort(conn)
-		case <-p.ctx.Done():
+	for conn := range received(p.ctx, p.under.StreamCh()) {
+		if conn == nil {
 			return
 		}
+		go p.sort(conn)
 	}
 }
 
@@ -241,30 +232,22 @@ func (p *port) sort(raw net.Conn) {
 	conn := &portConn{Conn: raw, r: raw, meter: p.m.meter}
 	stop := context.AfterFunc(p.ctx, func() { raw.Close() }) //nolint:errcheck // it interrupts a read
 	what, from, err := p.readOpening(conn)
-	var forHearsay chan net.Conn
-	var forLegacy chan inbound
-	in := inbound{conn, overLegacy}
+	taken := false
 	switch {
 	case err != nil, p.m.held && !legacyBegins(byte(what)):
 	case what == useDatagrams:
 		p.readLink(conn, from)
 	case what == useJoin:
-		forLegacy, in.wrapping = p.legacyStreams, overHearsay
+		taken = stop() && put(p.ctx, p.legacyStreams, inbound{conn, overHearsay})
 	case legacyBegins(byte(what)):
-		forLegacy = p.legacyStreams
+		taken = stop() && put(p.ctx, p.legacyStreams, inbound{conn, overLegacy})
 	default:
-		forHearsay = p.opened
+		taken = stop() && put(p.ctx, p.opened, net.Conn(conn))
 	}
-	if stop() && (forHearsay != nil || forLegacy != nil) {
-		select {
-		case forHearsay <- conn:
-			return
-		case forLegacy <- in:
-			return
-		case <-p.ctx.Done():
-		}
+	if !taken {
+		stop()
+		raw.Close() //nolint:errcheck // nothing was written
 	}
-	raw.Close() //nolint:errcheck // nothing was written
 }
 
 // readOpening reads the first byte of a stream, and the header if that begins one. It leaves the byte
@@ -343,12 +326,10 @@ func (m *Memberlist) nameAt(addr netip.AddrPort) string {
 
 // Accept implements [transport.Transport].
 func (p *port) Accept() (net.Conn, error) {
-	select {
-	case conn := <-p.opened:
+	if conn, ok := get(p.ctx, p.opened); ok {
 		return conn, nil
-	case <-p.ctx.Done():
-		return nil, net.ErrClosed
 	}
+	return nil, net.ErrClosed
 }
 
 // Send implements [transport.Transport].
@@ -378,9 +359,7 @@ func (p *port) Receive(buf []byte) (int, netip.AddrPort, error) {
 		case err != nil:
 			return 0, d.from, err
 		case d.udp && p.m.dual && len(d.data) > 0 && legacyBegins(d.data[0]):
-			select {
-			case p.diverted <- &Packet{Buf: bytes.Clone(d.data), From: net.UDPAddrFromAddrPort(d.from)}:
-			default:
+			if !tryPut(p.diverted, &Packet{Buf: bytes.Clone(d.data), From: net.UDPAddrFromAddrPort(d.from)}) {
 				p.m.warn("packet dropped, since this node is slow", "from", d.from)
 			}
 		case p.m.held:
@@ -406,12 +385,10 @@ func (p *port) next() (datagram, error) {
 		}
 		p.sockets.udp.SetReadDeadline(time.Time{}) //nolint:errcheck // the next read fails, too
 	}
-	select {
-	case d := <-p.datagrams:
+	if d, ok := get(p.ctx, p.datagrams); ok {
 		return d, nil
-	case <-p.ctx.Done():
-		return datagram{}, net.ErrClosed
 	}
+	return datagram{}, net.ErrClosed
 }
 
 // Close implements [transport.Transport].

@@ -138,17 +138,12 @@ func (m *Memberlist) openStream(ctx context.Context, to Address, w wrapping, pat
 // serveStreams answers the streams that are not hearsay's own, until the node is shut down.
 func (m *Memberlist) serveStreams() {
 	reading := make(chan struct{}, readingMax)
-	for {
-		select {
-		case in := <-m.port.legacyStreams:
-			go func() {
-				if err := m.serveStream(in, reading); err != nil && m.ctx.Err() == nil {
-					m.warn("stream failed", "from", in.conn.RemoteAddr(), "err", err)
-				}
-			}()
-		case <-m.ctx.Done():
-			return
-		}
+	for in := range received(m.ctx, m.port.legacyStreams) {
+		go func() {
+			if err := m.serveStream(in, reading); err != nil && m.ctx.Err() == nil {
+				m.warn("stream failed", "from", in.conn.RemoteAddr(), "err", err)
+			}
+		}()
 	}
 }
 

@@ -54,10 +54,7 @@ func (m *Memberlist) UpdateNode(timeout time.Duration) error {
 		next = m.updates.next
 	})
 	m.notifier.settle(ctx)
-	select {
-	case <-next.done:
-	case <-ctx.Done():
-	}
+	get(ctx, next.done)
 	if err := view(m, func() error { return next.err }); err != nil {
 		return fmt.Errorf("update node: %w", err)
 	}

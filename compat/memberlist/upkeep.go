@@ -42,14 +42,7 @@ type upkeep struct {
 // run does the periodic work once in each probe period, until the node is shut down.
 func (u *upkeep) run() {
 	m := u.m
-	ticker := time.NewTicker(m.probePeriod)
-	defer ticker.Stop()
-	for {
-		select {
-		case <-ticker.C:
-		case <-m.ctx.Done():
-			return
-		}
+	for range received(m.ctx, time.Tick(m.probePeriod)) {
 		stats := m.node.Stats()
 		m.reviewDoubts(&stats)
 		u.sample(&stats)

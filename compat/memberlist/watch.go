@@ -254,16 +254,6 @@ func (m *Memberlist) lastCall(p *process) bool {
 	return false
 }
 
-// sleep waits for some time, and reports whether ctx has lasted.
-func sleep(ctx context.Context, d time.Duration) bool {
-	select {
-	case <-time.After(d):
-		return true
-	case <-ctx.Done():
-		return false
-	}
-}
-
 // revive looks again at a member that has proved that it lives.
 func (m *Memberlist) revive(id member.NodeID) {
 	was := m.process(id)
@@ -326,24 +316,9 @@ func (m *Memberlist) await(ctx context.Context, id member.NodeID) error {
 // until waits until done, which is called with the lock, returns true, and the program was told of
 // the changes up to then.
 func (m *Memberlist) until(ctx context.Context, done func() bool) error {
-	for {
-		changed := view(m, func() chan struct{} {
-			if done() {
-				return nil
-			}
-			if m.changed == nil {
-				m.changed = make(chan struct{})
-			}
-			return m.changed
-		})
-		if changed == nil {
-			m.notifier.settle(ctx)
-			return nil
-		}
-		select {
-		case <-changed:
-		case <-ctx.Done():
-			return ctx.Err()
-		}
+	if !m.mu.until(ctx, done) {
+		return ctx.Err()
 	}
+	m.notifier.settle(ctx)
+	return nil
 }
