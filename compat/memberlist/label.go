@@ -2,10 +2,12 @@ package memberlist
 
 import (
 	"bufio"
+	"bytes"
 	"errors"
 	"fmt"
 	"io"
 	"net"
+	"slices"
 )
 
 // A label travels in front of a packet or stream, for transports that add and remove it
@@ -23,24 +25,16 @@ const labelMagic = 0xf4
 
 var errLabelCut = errors.New("label: header ends too early")
 
-func labelHeader(label string) ([]byte, error) {
-	if label == "" {
-		return nil, nil
-	}
-	if len(label) > LabelMaxSize {
-		return nil, fmt.Errorf("label: %d bytes, limit %d", len(label), LabelMaxSize)
-	}
-	return append([]byte{labelMagic, byte(len(label))}, label...), nil
-}
-
 // AddLabelHeaderToPacket returns a packet with a label in front. Without a label it
 // returns buf.
 func AddLabelHeaderToPacket(buf []byte, label string) ([]byte, error) {
-	header, err := labelHeader(label)
-	if err != nil || header == nil {
-		return buf, err
+	switch {
+	case label == "":
+		return buf, nil
+	case len(label) > LabelMaxSize:
+		return buf, fmt.Errorf("label: %d bytes, limit %d", len(label), LabelMaxSize)
 	}
-	return append(header, buf...), nil
+	return slices.Concat([]byte{labelMagic, byte(len(label))}, []byte(label), buf), nil
 }
 
 // RemoveLabelHeaderFromPacket returns what follows the label of a packet, and the label, if
@@ -49,32 +43,30 @@ func RemoveLabelHeaderFromPacket(buf []byte) (newBuf []byte, label string, err e
 	if len(buf) == 0 || buf[0] != labelMagic {
 		return buf, "", nil
 	}
-	size, err := labelSize(buf[1:])
-	if err != nil {
+	if label, err = readLabel(bytes.NewReader(buf)); err != nil {
 		return nil, "", err
 	}
-	if len(buf) < 2+size {
-		return nil, "", errLabelCut
-	}
-	return buf[2+size:], string(buf[2 : 2+size]), nil
+	return buf[2+len(label):], label, nil
 }
 
-// labelSize reads the length that follows the magic byte.
-func labelSize(b []byte) (int, error) {
-	switch {
-	case len(b) == 0:
-		return 0, errLabelCut
-	case b[0] == 0:
-		return 0, errors.New("label: header without a label")
-	default:
-		return int(b[0]), nil
+// readLabel reads a header that is known to begin with the magic byte.
+func readLabel(r io.Reader) (string, error) {
+	var head [2]byte
+	if _, err := io.ReadFull(r, head[:]); err != nil {
+		return "", labelCut(err)
 	}
+	if head[1] == 0 {
+		return "", errors.New("label: header without a label")
+	}
+	label := make([]byte, head[1])
+	_, err := io.ReadFull(r, label)
+	return string(label), labelCut(err)
 }
 
 // AddLabelHeaderToStream writes a label to a stream that nothing was written to yet.
 // Without a label it does nothing.
 func AddLabelHeaderToStream(conn net.Conn, label string) error {
-	header, err := labelHeader(label)
+	header, err := AddLabelHeaderToPacket(nil, label)
 	if err != nil || header == nil {
 		return err
 	}
@@ -90,26 +82,14 @@ func RemoveLabelHeaderFromStream(conn net.Conn) (net.Conn, string, error) {
 	if errors.Is(err, io.EOF) {
 		return conn, "", nil // an empty stream has no label
 	}
+	label := ""
+	if err == nil && first[0] == labelMagic {
+		label, err = readLabel(r)
+	}
 	if err != nil {
 		return nil, "", err
 	}
-	rest := &readConn{Conn: conn, r: r}
-	if first[0] != labelMagic {
-		return rest, "", nil
-	}
-	head, err := r.Peek(2)
-	if err != nil {
-		return nil, "", labelCut(err)
-	}
-	size, err := labelSize(head[1:])
-	if err != nil {
-		return nil, "", err
-	}
-	label := make([]byte, 2+size)
-	if _, err := io.ReadFull(r, label); err != nil {
-		return nil, "", labelCut(err)
-	}
-	return rest, string(label[2:]), nil
+	return &readConn{Conn: conn, r: r}, label, nil
 }
 
 func labelCut(err error) error {

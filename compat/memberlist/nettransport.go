@@ -25,12 +25,10 @@ type NetTransportConfig struct {
 // NetTransport is a [Transport] over UDP and TCP, for programs that wrap one. A node
 // without [Config.Transport] needs none.
 type NetTransport struct {
+	*intake
 	bound   []*sockets
-	packets chan *Packet
-	streams chan net.Conn
 	running sync.WaitGroup
 	once    sync.Once
-	closed  chan struct{}
 }
 
 // NewNetTransport listens at all addresses of a configuration.
@@ -38,7 +36,7 @@ func NewNetTransport(config *NetTransportConfig) (*NetTransport, error) {
 	if len(config.BindAddrs) == 0 {
 		return nil, errors.New("transport: no address to listen at")
 	}
-	t := &NetTransport{packets: make(chan *Packet), streams: make(chan net.Conn), closed: make(chan struct{})}
+	t := &NetTransport{intake: newIntake()}
 	port := config.BindPort
 	for _, host := range config.BindAddrs {
 		bound, err := openSockets(host, port)
@@ -73,15 +71,6 @@ func (t *NetTransport) accept(bound *sockets) {
 	})
 }
 
-func (t *NetTransport) deliver(p *Packet) error {
-	select {
-	case t.packets <- p:
-		return nil
-	case <-t.closed:
-		return net.ErrClosed
-	}
-}
-
 // GetAutoBindPort returns the port that the transport listens at.
 func (t *NetTransport) GetAutoBindPort() int { return int(t.bound[0].addr().Port()) }
 
@@ -109,18 +98,6 @@ func (t *NetTransport) WriteToAddress(b []byte, a Address) (time.Time, error) {
 	return t.WriteTo(b, a.Addr)
 }
 
-// PacketCh implements [Transport].
-func (t *NetTransport) PacketCh() <-chan *Packet { return t.packets }
-
-// IngestPacket reads a packet from a connection and hands it to PacketCh.
-func (t *NetTransport) IngestPacket(conn net.Conn, addr net.Addr, now time.Time, shouldClose bool) error {
-	p, err := readPacket(conn, addr, now, shouldClose)
-	if err != nil {
-		return err
-	}
-	return t.deliver(p)
-}
-
 // DialTimeout implements [Transport].
 func (t *NetTransport) DialTimeout(addr string, timeout time.Duration) (net.Conn, error) {
 	return net.DialTimeout("tcp", addr, timeout)
@@ -131,23 +108,10 @@ func (t *NetTransport) DialAddressTimeout(a Address, timeout time.Duration) (net
 	return t.DialTimeout(a.Addr, timeout)
 }
 
-// StreamCh implements [Transport].
-func (t *NetTransport) StreamCh() <-chan net.Conn { return t.streams }
-
-// IngestStream hands a connection to StreamCh.
-func (t *NetTransport) IngestStream(conn net.Conn) error {
-	select {
-	case t.streams <- conn:
-		return nil
-	case <-t.closed:
-		return net.ErrClosed
-	}
-}
-
 // Shutdown implements [Transport].
 func (t *NetTransport) Shutdown() (err error) {
 	t.once.Do(func() {
-		close(t.closed)
+		t.cancel()
 		for _, bound := range t.bound {
 			err = errors.Join(err, bound.close())
 		}
