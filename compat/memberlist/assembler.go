@@ -3,6 +3,7 @@ package memberlist
 import (
 	"errors"
 	"fmt"
+	"maps"
 	"time"
 
 	"github.com/hearsay-gossip/hearsay/member"
@@ -66,11 +67,7 @@ func (a *assembler) makeRoom(now time.Time, patience time.Duration) error {
 	if a.open == nil {
 		a.open = make(map[wholeID]*whole)
 	}
-	for id, w := range a.open {
-		if now.Sub(w.last) > patience {
-			delete(a.open, id)
-		}
-	}
+	maps.DeleteFunc(a.open, func(_ wholeID, w *whole) bool { return now.Sub(w.last) > patience })
 	if len(a.open) >= openMax {
 		return fmt.Errorf("%d others are arriving", len(a.open))
 	}

@@ -99,9 +99,7 @@ func (g *gossiper) flush() bool {
 	if errors.Is(err, hearsay.ErrBackpressure) {
 		return false
 	}
-	if err != nil && g.m.ctx.Err() == nil {
-		g.m.warn("messages not sent", "err", err)
-	}
+	g.m.warnOf(err, "messages not sent")
 	g.pending, g.receipt = nil, receipt
 	return true
 }

@@ -159,9 +159,7 @@ func (e *exchanges) run(interval time.Duration) {
 			return
 		}
 		for _, n := range with {
-			if err := e.withNode(n); err != nil && m.ctx.Err() == nil {
-				m.warn("states not exchanged", "node", n.Name, "err", err)
-			}
+			m.warnOf(e.withNode(n), "states not exchanged", "node", n.Name)
 		}
 	}
 }

@@ -177,9 +177,7 @@ func (g *gossiper) nextTarget(served int) *Node {
 func (g *gossiper) sendTo(to *Node, messages [][]byte) {
 	m := g.m
 	if m.carrier(to.addrPort()) == nil && m.dual {
-		if err := m.writeLegacy(to.addrPort(), to.Name, legacyUserParts(messages)); err != nil && m.ctx.Err() == nil {
-			m.warn("gossip not sent", "node", to.Name, "err", err)
-		}
+		m.warnOf(m.writeLegacy(to.addrPort(), to.Name, legacyUserParts(messages)), "gossip not sent", "node", to.Name)
 		return
 	}
 	var batch []byte
@@ -233,11 +231,7 @@ func (g *gossiper) legacyRound(messages bool, send func(write func())) {
 		if len(parts) == 0 {
 			return
 		}
-		send(func() {
-			if err := m.writeLegacy(to.Addr, to.Name, parts); err != nil && m.ctx.Err() == nil {
-				m.warn("gossip not sent", "node", to.Name, "err", err)
-			}
-		})
+		send(func() { m.warnOf(m.writeLegacy(to.Addr, to.Name, parts), "gossip not sent", "node", to.Name) })
 	}
 }
 

@@ -99,7 +99,7 @@ func (m *Memberlist) resolve(existing []string) (contacts []contact, errs []erro
 }
 
 // lookup returns the addresses of "host:port" or "host".
-func (m *Memberlist) lookup(text string) ([]netip.AddrPort, error) {
+func (m *Memberlist) lookup(text string) (addrs []netip.AddrPort, err error) {
 	host, digits, err := net.SplitHostPort(text)
 	if err != nil { // there is no port
 		host, digits = strings.Trim(text, "[]"), strconv.Itoa(m.config.BindPort)
@@ -108,18 +108,15 @@ func (m *Memberlist) lookup(text string) ([]netip.AddrPort, error) {
 	if err != nil {
 		return nil, fmt.Errorf("port %q: %w", digits, err)
 	}
-	if ip, err := netip.ParseAddr(host); err == nil {
-		return []netip.AddrPort{netip.AddrPortFrom(ip.Unmap(), uint16(port))}, nil
-	}
-	ips, err := net.DefaultResolver.LookupNetIP(m.ctx, "ip", host)
+	ip, err := netip.ParseAddr(host)
+	ips := []netip.Addr{ip}
 	if err != nil {
-		return nil, err
+		ips, err = net.DefaultResolver.LookupNetIP(m.ctx, "ip", host)
 	}
-	addrs := make([]netip.AddrPort, 0, len(ips))
 	for _, ip := range ips {
 		addrs = append(addrs, netip.AddrPortFrom(ip.Unmap(), uint16(port)))
 	}
-	return addrs, nil
+	return addrs, err
 }
 
 // joinAt joins one node. It does not know which protocols that node speaks, and tries them in turn

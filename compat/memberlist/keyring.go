@@ -13,11 +13,8 @@ import (
 type Keyring struct {
 	mu        sync.Mutex
 	keys      [][]byte // the primary first
-	followers map[*follower]bool
+	followers sync.Map // each *Memberlist that is told of changes
 }
-
-// follower is told of each change of a keyring.
-type follower struct{ changed func() }
 
 // ValidateKey returns an error unless a key has 16, 24 or 32 bytes.
 func ValidateKey(key []byte) error {
@@ -112,32 +109,12 @@ func (k *Keyring) index(key []byte) int {
 func (k *Keyring) change(f func() error) error {
 	k.mu.Lock()
 	err := f()
-	var tell []*follower
-	for f := range k.followers {
-		tell = append(tell, f)
-	}
 	k.mu.Unlock()
 	if err != nil {
 		return err
 	}
-	for _, f := range tell {
-		f.changed()
+	for m := range k.followers.Range {
+		m.(*Memberlist).keysChanged()
 	}
 	return nil
-}
-
-// follow calls changed after each change of the keyring, until stop is called.
-func (k *Keyring) follow(changed func()) (stop func()) {
-	f := &follower{changed}
-	k.mu.Lock()
-	defer k.mu.Unlock()
-	if k.followers == nil {
-		k.followers = make(map[*follower]bool)
-	}
-	k.followers[f] = true
-	return func() {
-		k.mu.Lock()
-		defer k.mu.Unlock()
-		delete(k.followers, f)
-	}
 }

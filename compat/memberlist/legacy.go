@@ -161,7 +161,7 @@ func (m *Memberlist) takeLegacy(now time.Time) []legacyPacket {
 		case legacyWantStreamPing:
 			go m.pingOverStream(e)
 		case legacyAnswered:
-			m.pings.answered(uint64(e.Seq), nil)
+			m.pings.waiting.answer(uint64(e.Seq), nil)
 		case legacyUnconfirmed:
 			m.add(metricUnconfirmed, 1)
 		}

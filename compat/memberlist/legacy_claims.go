@@ -31,11 +31,6 @@ func legacyEncodeClaim(claim *legacyMember, by string) []byte {
 	return (&legacyMessage{Type: t, Member: *claim, From: by}).Encode()
 }
 
-// legacySameAddress reports whether two addresses are equal but for their form.
-func legacySameAddress(a, b netip.AddrPort) bool {
-	return a.Addr().Unmap() == b.Addr().Unmap() && a.Port() == b.Port()
-}
-
 // Announce publishes new metadata and versions of this node, unless it has left.
 func (m *legacyMachine) Announce(meta []byte, versions legacyVersions) {
 	if self := *m.Self(); self.State == legacyAlive {
@@ -50,7 +45,7 @@ func (m *legacyMachine) Announce(meta []byte, versions legacyVersions) {
 // earlier one no longer does. They are passed on only in the place of a claim that this node has missed.
 func (m *legacyMachine) Amend(news legacyMember) {
 	known := m.members[news.Name]
-	if known == nil || known.State != legacyAlive || !legacySameAddress(known.Addr, news.Addr) {
+	if known == nil || known.State != legacyAlive || unmapped(known.Addr) != unmapped(news.Addr) {
 		return
 	}
 	amended := *known
@@ -106,7 +101,7 @@ func (m *legacyMachine) onAlive(now time.Time, claim legacyMember) {
 			m.insert(claim.Name)
 			m.store(&claim, "")
 		}
-	case !legacySameAddress(known.Addr, claim.Addr):
+	case unmapped(known.Addr) != unmapped(claim.Addr):
 		if claim.Name != m.self && m.reclaimable(now, known, &claim) {
 			m.store(&claim, "")
 		} else {

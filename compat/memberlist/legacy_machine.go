@@ -149,24 +149,19 @@ func (m *legacyMachine) Tick(now time.Time) {
 
 // Deadline returns when Tick has to be called next, an hour from now at the latest.
 func (m *legacyMachine) Deadline(now time.Time) time.Time {
-	first := now.Add(time.Hour)
-	consider := func(t time.Time) {
-		if t.Before(first) {
-			first = t
-		}
-	}
+	due := []time.Time{now.Add(time.Hour)}
 	if m.probe != nil {
-		consider(m.probe.due)
+		due = append(due, m.probe.due)
 	} else if m.Settings.ProbeInterval > 0 {
-		consider(m.nextProbe)
+		due = append(due, m.nextProbe)
 	}
 	for _, s := range m.suspicions {
-		consider(s.deadline())
+		due = append(due, s.deadline())
 	}
 	for _, r := range m.relays {
-		consider(r.deadline)
+		due = append(due, r.deadline)
 	}
-	return first
+	return slices.MinFunc(due, time.Time.Compare)
 }
 
 // Rest stops or resumes probes. The machine still answers those of others.

@@ -77,9 +77,6 @@ func (p *port) sendOverLink(to netip.AddrPort, packet []byte) error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.queues[to] == nil {
-		if l.queues == nil {
-			l.queues = make(map[netip.AddrPort]chan []byte)
-		}
 		l.queues[to] = make(chan []byte, linkQueue)
 		go p.writeLink(l.queues[to], to)
 	}

@@ -1,6 +1,7 @@
 package memberlist
 
 import (
+	"cmp"
 	"context"
 	"io"
 	"log"
@@ -15,24 +16,12 @@ import (
 // logger returns the log of a configuration, in lines as memberlist writes them:
 //
 //	2026/12/20 10:11:12 [WARN] memberlist: messages dropped count=3
-func (c *Config) logger() *lines {
+func (c *Config) logger(least slog.Level) *slog.Logger {
 	to := c.Logger
 	if to == nil {
-		var w io.Writer = os.Stderr
-		if c.LogOutput != nil {
-			w = c.LogOutput
-		}
-		to = log.New(w, "", log.LstdFlags)
+		to = log.New(cmp.Or[io.Writer](c.LogOutput, os.Stderr), "", log.LstdFlags)
 	}
-	return &lines{to: to, least: slog.LevelDebug}
-}
-
-// forNode returns the logger for the underlying hearsay node. It drops debug lines, which are about
-// hearsay's internals.
-func (l *lines) forNode() *slog.Logger {
-	quiet := *l
-	quiet.least = slog.LevelInfo
-	return slog.New(&quiet)
+	return slog.New(&lines{to: to, least: least})
 }
 
 // lines is a [slog.Handler] that writes to a [log.Logger].
@@ -122,5 +111,12 @@ func (m *Memberlist) warn(message string, args ...any) {
 	t.mu.Unlock()
 	if !skip {
 		m.log.Warn(message, args...)
+	}
+}
+
+// warnOf warns of an error, if there is one and it is not the result of Shutdown.
+func (m *Memberlist) warnOf(err error, message string, args ...any) {
+	if err != nil && m.ctx.Err() == nil {
+		m.warn(message, append(args, "err", err)...)
 	}
 }

@@ -68,10 +68,10 @@ type Memberlist struct {
 	outbox    *outbox
 	writing   chan struct{} // semaphore for packets of memberlist's protocol
 
-	ctx      context.Context // of the node's life
-	cancel   context.CancelFunc
-	unfollow func() // of the keyring
-	once     sync.Once
+	ctx     context.Context // of the node's life
+	cancel  context.CancelFunc
+	keyring *Keyring // that it follows, if any
+	once    sync.Once
 }
 
 // Create starts a node, which is a cluster of its own until it joins another, or is joined.
@@ -82,7 +82,7 @@ func Create(conf *Config) (*Memberlist, error) {
 		return nil, fmt.Errorf("memberlist: %w", err)
 	}
 	m := &Memberlist{
-		config: conf, name: conf.Name, label: conf.Label, log: slog.New(conf.logger()), meter: conf.MetricLabels,
+		config: conf, name: conf.Name, label: conf.Label, log: conf.logger(slog.LevelDebug), meter: conf.MetricLabels,
 		dual: conf.legacySetting() != legacyOff, held: conf.legacySetting() == legacyOnly, toAll: conf.toAll(),
 		encrypted: conf.EncryptionEnabled(),
 		settings:  conf.settings(), roster: &roster{self: conf.Name, hold: conf.nameHold()}, doubts: make(map[member.NodeID]*doubt),
@@ -105,8 +105,8 @@ func Create(conf *Config) (*Memberlist, error) {
 func (m *Memberlist) start() (err error) {
 	c, cfg := m.config, m.config.nodeConfig()
 	m.probePeriod = cfg.Timing.ProbePeriod
-	cfg.Logger, cfg.Insecure = c.logger().forNode(), !m.encrypted
-	if c.hasRule() || c.Keyring != nil && !m.encrypted { // see lateKey
+	cfg.Logger, cfg.Insecure = c.logger(slog.LevelInfo), !m.encrypted // its debug lines are about hearsay's internals
+	if c.hasRule() || c.Keyring != nil && !m.encrypted {              // see lateKey
 		cfg.Admit = m.admit
 	}
 	var keys [][]byte
@@ -131,9 +131,9 @@ func (m *Memberlist) start() (err error) {
 	if err != nil {
 		return errors.Join(err, m.port.Close())
 	}
-	cfg.Meta = map[string][]byte{recordKey: encodeRecord(self), legacyKey: []byte(m.legacySetting())}
+	cfg.Meta = map[string][]byte{recordKey: encodeRecord(self), legacyKey: []byte(legacyOff)}
 	if m.dual {
-		cfg.Meta[baseKey] = encodeBase(1)
+		cfg.Meta[legacyKey], cfg.Meta[baseKey] = []byte(legacyOn), encodeBase(1)
 	}
 	cfg.Transport = m.port
 	if advertised.IsValid() {
@@ -156,20 +156,14 @@ func (m *Memberlist) start() (err error) {
 	return nil
 }
 
-func (m *Memberlist) legacySetting() string {
-	if m.dual {
-		return legacyOn
-	}
-	return legacyOff
-}
-
 // run starts the goroutines of the node.
 func (m *Memberlist) run() {
 	c := m.config
 	// Subscribe first: others may join this node and send before the goroutines below have begun.
 	messages := m.node.Messages(m.ctx, topics...)
 	if c.Keyring != nil {
-		m.unfollow = c.Keyring.follow(m.keysChanged)
+		m.keyring = c.Keyring
+		m.keyring.followers.Store(m, true)
 		m.keysChanged() // the keyring may have changed while the node started
 	}
 	m.log.Info("started", "legacy", c.legacySetting())
@@ -345,8 +339,8 @@ func (m *Memberlist) within(timeout time.Duration) (context.Context, context.Can
 // again does nothing.
 func (m *Memberlist) Shutdown() (err error) {
 	m.once.Do(func() {
-		if m.unfollow != nil {
-			m.unfollow()
+		if m.keyring != nil {
+			m.keyring.followers.Delete(m)
 		}
 		gossipers.Delete(m.gossiper)
 		ctx, cancel := m.within(leaveWait) // what memberlist has sent is with the kernel by now

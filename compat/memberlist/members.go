@@ -3,6 +3,7 @@ package memberlist
 import (
 	"bytes"
 	"cmp"
+	"maps"
 	"slices"
 	"sync"
 )
@@ -105,10 +106,7 @@ func (l *listing) all() []*Node {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.sorted == nil {
-		l.sorted = make([]*Node, 0, len(l.nodes))
-		for _, n := range l.nodes {
-			l.sorted = append(l.sorted, n)
-		}
+		l.sorted = slices.AppendSeq(make([]*Node, 0, len(l.nodes)), maps.Values(l.nodes))
 		slices.SortFunc(l.sorted, func(a, b *Node) int { return cmp.Compare(a.Name, b.Name) })
 	}
 	return l.sorted

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"slices"
 	"strings"
 )
 
@@ -28,13 +29,8 @@ func (c *Config) IPMustBeChecked() bool { return len(c.CIDRsAllowed) > 0 }
 
 // IPAllowed returns an error if an address is outside of CIDRsAllowed.
 func (c *Config) IPAllowed(ip net.IP) error {
-	if !c.IPMustBeChecked() {
+	if !c.IPMustBeChecked() || slices.ContainsFunc(c.CIDRsAllowed, func(n net.IPNet) bool { return n.Contains(ip) }) {
 		return nil
-	}
-	for _, network := range c.CIDRsAllowed {
-		if network.Contains(ip) {
-			return nil
-		}
 	}
 	return fmt.Errorf("address %s is in none of the allowed networks", ip)
 }

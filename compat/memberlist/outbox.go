@@ -57,9 +57,7 @@ func (o *outbox) put(to member.NodeID, bytes int, timeout time.Duration, send fu
 		if before != nil {
 			closesWithin(before, outboxLead)
 		}
-		if err := send(); err != nil && o.m.ctx.Err() == nil {
-			o.m.warn("message lost", "peer", to, "err", err)
-		}
+		o.m.warnOf(send(), "message lost", "peer", to)
 	}()
 	return nil
 }

@@ -29,7 +29,8 @@ type pings struct {
 func (m *Memberlist) Ping(node string, addr net.Addr) (time.Duration, error) {
 	var rtt time.Duration
 	var answered bool
-	if p := m.routeText(addr.String()); p != nil && !p.self && (node == "" || node == p.node.Name) {
+	at, _ := netip.ParseAddrPort(addr.String()) // no process is at a name
+	if p := m.route(unmapped(at)); p != nil && !p.self && (node == "" || node == p.node.Name) {
 		rtt, _, answered = m.pings.overHearsay(p)
 	} else if m.dual {
 		rtt, answered = m.pings.overLegacy(node, addr.String())
@@ -74,8 +75,6 @@ func (s *pings) wait(number uint64, send func() error) (rtt time.Duration, paylo
 	return 0, nil, false
 }
 
-func (s *pings) answered(number uint64, payload []byte) { s.waiting.answer(number, payload) }
-
 // onPing returns a ping to its sender.
 func (s *pings) onPing(msg *hearsay.Message) {
 	if len(msg.Payload) != 8 {
@@ -92,7 +91,7 @@ func (s *pings) onPing(msg *hearsay.Message) {
 
 func (s *pings) onPong(msg *hearsay.Message) {
 	if len(msg.Payload) >= 8 {
-		s.answered(binary.BigEndian.Uint64(msg.Payload), bytes.Clone(msg.Payload[8:]))
+		s.waiting.answer(binary.BigEndian.Uint64(msg.Payload), bytes.Clone(msg.Payload[8:]))
 	}
 }
 

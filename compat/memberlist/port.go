@@ -80,6 +80,7 @@ func (m *Memberlist) listen() (advertised netip.AddrPort, err error) {
 		opened: make(chan net.Conn), datagrams: make(chan datagram, linkQueue), legacyStreams: make(chan inbound),
 	}
 	p.ctx, p.cancel = context.WithCancel(context.Background())
+	p.links.queues = make(map[netip.AddrPort]chan []byte)
 	m.port = p
 	if p.under != nil {
 		ip, number, err := p.under.FinalAdvertiseAddr(c.AdvertiseAddr, c.AdvertisePort)
@@ -394,15 +395,14 @@ func (p *port) next() (datagram, error) {
 // Close implements [transport.Transport].
 func (p *port) Close() (err error) {
 	p.once.Do(func() {
+		p.cancel()
 		if p.under == nil {
-			p.cancel()
 			err = p.sockets.close()
 			return
 		}
 		// A transport may wait until somebody has taken what it has received.
 		done := make(chan struct{})
 		defer close(done)
-		p.cancel()
 		go discard(p.under, done)
 		err = p.under.Shutdown()
 	})

@@ -3,7 +3,6 @@ package memberlist
 import (
 	"cmp"
 	"slices"
-	"sort"
 	"sync"
 )
 
@@ -146,10 +145,9 @@ func (q *TransmitLimitedQueue) GetBroadcasts(overhead, limit int) [][]byte {
 	most := legacyTransmits(q.RetransmitMult, q.NumNodes())
 
 	q.mu.Lock()
-	picked := q.pick(overhead, limit)
-	messages := make([][]byte, 0, len(picked))
+	var messages [][]byte
 	var gone []*queued
-	for _, item := range picked {
+	for _, item := range q.pick(overhead, limit) {
 		messages = append(messages, item.message)
 		if item.transmits++; item.transmits >= most {
 			q.forget(item)
@@ -160,38 +158,20 @@ func (q *TransmitLimitedQueue) GetBroadcasts(overhead, limit int) [][]byte {
 	}
 	q.mu.Unlock()
 	finish(gone)
-	if len(messages) == 0 {
-		return nil
-	}
 	return messages
 }
 
 // pick takes messages out of the queue, in its order, as long as they fit.
 func (q *TransmitLimitedQueue) pick(overhead, limit int) (picked []*queued) {
-	rest := q.items[:0:0]
-	for i := 0; i < len(q.items); {
-		item, free := q.items[i], limit-overhead
-		if free <= 0 {
-			rest = append(rest, q.items[i:]...)
-			break
-		}
-		if len(item.message) <= free {
+	q.items = slices.DeleteFunc(q.items, func(item *queued) bool {
+		free := limit - overhead
+		fits := free > 0 && len(item.message) <= free
+		if fits {
 			picked = append(picked, item)
 			limit -= overhead + len(item.message)
-			i++
-			continue
 		}
-		// Skip to the first message that fits or has a higher transmit count.
-		skip := sort.Search(len(q.items)-i, func(j int) bool {
-			other := q.items[i+j]
-			return other.transmits > item.transmits || len(other.message) <= free
-		})
-		rest = append(rest, q.items[i:i+skip]...)
-		i += skip
-	}
-	if len(picked) > 0 {
-		q.items = rest
-	}
+		return fits
+	})
 	return picked
 }
 

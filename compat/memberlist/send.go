@@ -41,7 +41,7 @@ var (
 // SendBestEffort sends a message to a member, which may get lost. It may be as long as
 // [Config.UDPBufferSize].
 func (m *Memberlist) SendBestEffort(to *Node, msg []byte) error {
-	return m.sendPacket(to.FullAddress(), msg)
+	return m.SendToAddress(to.FullAddress(), msg)
 }
 
 // SendReliable sends a message of up to [Config.StateLimit] bytes to a member. It returns when the
@@ -114,13 +114,25 @@ func (m *Memberlist) sendOnStream(to Address, msg []byte, except member.NodeID) 
 }
 
 // SendToAddress is [Memberlist.SendBestEffort] for a member that is known by its address.
-func (m *Memberlist) SendToAddress(a Address, msg []byte) error { return m.sendPacket(a, msg) }
+func (m *Memberlist) SendToAddress(a Address, msg []byte) error {
+	p, err := m.recipient(a)
+	switch {
+	case err != nil:
+		return err
+	case p == nil:
+		return m.writeLegacyTo(a, [][]byte{(&legacyMessage{Type: legacyTypeUser, Payload: msg}).Encode()}, false)
+	case p.self:
+		m.receivePackets(letter{message: bytes.Clone(msg)})
+		return nil
+	}
+	return m.sendSoon(p.id, topicPacket, msg)
+}
 
 // SendTo is SendToAddress without a name.
 //
 // Deprecated: use SendBestEffort or SendToAddress.
 func (m *Memberlist) SendTo(to net.Addr, msg []byte) error {
-	return m.sendPacket(Address{Addr: to.String()}, msg)
+	return m.SendToAddress(Address{Addr: to.String()}, msg)
 }
 
 // SendToUDP is SendBestEffort.
@@ -163,29 +175,6 @@ func (m *Memberlist) route(addr netip.AddrPort) *process {
 		}
 		return nil
 	})
-}
-
-// routeText is route for "host:port".
-func (m *Memberlist) routeText(text string) *process {
-	addr, err := netip.ParseAddrPort(text)
-	if err != nil {
-		return nil
-	}
-	return m.route(unmapped(addr))
-}
-
-func (m *Memberlist) sendPacket(a Address, msg []byte) error {
-	p, err := m.recipient(a)
-	switch {
-	case err != nil:
-		return err
-	case p == nil:
-		return m.writeLegacyTo(a, [][]byte{(&legacyMessage{Type: legacyTypeUser, Payload: msg}).Encode()}, false)
-	case p.self:
-		m.receivePackets(letter{message: bytes.Clone(msg)})
-		return nil
-	}
-	return m.sendSoon(p.id, topicPacket, msg)
 }
 
 // sendLater runs a function that sends a packet of memberlist's protocol, without waiting for it: a

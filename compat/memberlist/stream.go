@@ -140,9 +140,7 @@ func (m *Memberlist) serveStreams() {
 	reading := make(chan struct{}, readingMax)
 	for in := range received(m.ctx, m.port.legacyStreams) {
 		go func() {
-			if err := m.serveStream(in, reading); err != nil && m.ctx.Err() == nil {
-				m.warn("stream failed", "from", in.conn.RemoteAddr(), "err", err)
-			}
+			m.warnOf(m.serveStream(in, reading), "stream failed", "from", in.conn.RemoteAddr())
 		}()
 	}
 }

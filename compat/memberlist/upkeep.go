@@ -83,17 +83,16 @@ func (u *upkeep) followProtocol() {
 	}
 	u.mixed = mixed
 	now, first := m.Protocol(), u.protocol == ""
-	if first && m.size() == 1 {
+	switch {
+	case first && m.size() == 1:
 		return
-	}
-	if now == u.protocol || u.differs.IsZero() {
+	case now == u.protocol:
 		u.differs = time.Time{}
-		if now != u.protocol {
-			u.differs = time.Now()
-		}
 		return
-	}
-	if time.Since(u.differs) < protocolSettle {
+	case u.differs.IsZero():
+		u.differs = time.Now()
+		return
+	case time.Since(u.differs) < protocolSettle:
 		return
 	}
 	u.protocol, u.differs = now, time.Time{}
@@ -158,11 +157,8 @@ const (
 // due takes the gaps of a tick, and returns those to try now.
 func (r *retries) due(gaps []gap) (due []gap) {
 	before := r.open
-	r.open = nil
+	r.open = make(map[gap]*retry, len(gaps))
 	for _, g := range gaps {
-		if r.open == nil {
-			r.open = make(map[gap]*retry)
-		}
 		if r.open[g] != nil {
 			continue
 		}

@@ -12,17 +12,15 @@ var gossipers sync.Map // of *gossiper
 
 func announceQueued(message []byte) {
 	now := time.Now()
-	gossipers.Range(func(key, _ any) bool {
+	for key := range gossipers.Range {
 		if g := key.(*gossiper); g.m.toAll {
 			g.with(func(e *echoes) { e.onQueued(message, now) })
 		}
-		return true
-	})
+	}
 }
 
 func wakeGossipers() {
-	gossipers.Range(func(key, _ any) bool {
+	for key := range gossipers.Range {
 		signal(key.(*gossiper).wake)
-		return true
-	})
+	}
 }
