@@ -75,21 +75,15 @@ func (c *kvBackupCmd) save(t *terminal, draft *os.File) (*api.Backup, error) {
 }
 
 func (c *kvBackupCmd) fetch(t *terminal, to io.Writer) error {
-	cl, err := c.client(t)
-	if err != nil {
-		return err
-	}
-	p := newProgress(t.ctx, c.Timeout)
-	defer p.end()
-	warnOfOldAgent(p.ctx, t, cl, backup.Lacks+" policies, tokens and prepared queries")
-	if err := p.result(cl.Backup(p.ctx, &pacedOutput{to, p})); err != nil {
-		return err
-	}
+	err := c.transfer(t, func(ctx context.Context, cl *client.Client, p *progress) error {
+		warnOfOldAgent(ctx, t, cl, backup.Lacks+" policies, tokens and prepared queries")
+		return cl.Backup(ctx, &pacedOutput{to, p})
+	})
 	lacks := slices.ContainsFunc(t.warned, func(warning string) bool { return strings.HasPrefix(warning, backup.Lacks) })
-	if lacks && to != t.stdout && !c.Partial {
+	if err == nil && lacks && to != t.stdout && !c.Partial {
 		return errors.New("the backup is not complete: use a token that may read everything, or add --partial")
 	}
-	return nil
+	return err
 }
 
 // warnOfOldAgent warns if the agent is older than 0.4, which it shows by having no list of problems. Such an agent
@@ -137,15 +131,14 @@ func (c *kvRestoreCmd) Run(t *terminal) error {
 	if _, err := begun.Peek(1); err != nil && !errors.Is(err, io.EOF) { // the program that writes the data may take long to begin
 		return fmt.Errorf("read backup: %w", err)
 	}
-	cl, err := c.client(t)
-	if err != nil {
+	var report api.RestoreReport
+	err := c.transfer(t, func(ctx context.Context, cl *client.Client, p *progress) (err error) {
+		warnOfOldAgent(ctx, t, cl, "policies, tokens and prepared queries are not restored")
+		options := client.RestoreOptions{DryRun: c.DryRun, KeepOthers: c.KeepOthers, KeysOnly: c.KeysOnly, Unrevoke: c.Unrevoke}
+		report, err = cl.Restore(ctx, &pacedInput{begun, p, restoreRate}, options)
 		return err
-	}
-	p := newProgress(t.ctx, c.Timeout)
-	defer p.end()
-	warnOfOldAgent(p.ctx, t, cl, "policies, tokens and prepared queries are not restored")
-	report, err := cl.Restore(p.ctx, &pacedInput{begun, p, restoreRate}, client.RestoreOptions{DryRun: c.DryRun, KeepOthers: c.KeepOthers, KeysOnly: c.KeysOnly, Unrevoke: c.Unrevoke})
-	if err = p.result(err); err != nil {
+	})
+	if err != nil {
 		return err
 	}
 	if report.Problem != "" {

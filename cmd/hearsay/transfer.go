@@ -31,18 +31,16 @@ func (c *kvExportCmd) Run(t *terminal) error {
 	if err := straySlash(t, &c.connection, c.Start, false); err != nil {
 		return err
 	}
-	cl, err := c.client(t)
+	err := c.transfer(t, func(ctx context.Context, cl *client.Client, p *progress) error {
+		return cl.Export(ctx, c.Start, &pacedOutput{t.stdout, p})
+	})
 	if err != nil {
 		return err
 	}
-	p := newProgress(t.ctx, c.Timeout)
-	defer p.end()
-	if err = p.result(cl.Export(p.ctx, c.Start, &pacedOutput{t.stdout, p})); err == nil {
-		if left := mergedNames(t, &c.connection, c.Start, false); left != "" {
-			t.warn("the export leaves out " + left + `; use "hearsay kv backup"`)
-		}
+	if left := mergedNames(t, &c.connection, c.Start, false); left != "" {
+		t.warn("the export leaves out " + left + `; use "hearsay kv backup"`)
 	}
-	return err
+	return nil
 }
 
 type kvImportCmd struct {
@@ -69,29 +67,27 @@ func (c *kvImportCmd) Run(t *terminal) error {
 	if _, err := begun.Peek(1); err != nil && !errors.Is(err, io.EOF) { // the program that writes the data may take long to begin
 		return fmt.Errorf("read data: %w", err)
 	}
-	cl, err := c.client(t)
-	if err != nil {
-		return err
-	}
-	p := newProgress(t.ctx, c.Timeout)
-	defer p.end()
 	var mu sync.Mutex // the request may go on reading after an early response
 	var left []migrate.LeftOut
-	sieve, err := migrate.NewSieve(&pacedInput{begun, p, 0}, c.Prefix, func(l migrate.LeftOut) {
-		mu.Lock()
-		defer mu.Unlock()
-		left = append(left, l)
-	})
-	if err != nil {
+	var sieve *migrate.Sieve
+	var report api.ImportReport
+	err = c.transfer(t, func(ctx context.Context, cl *client.Client, p *progress) (err error) {
+		sieve, err = migrate.NewSieve(&pacedInput{begun, p, 0}, c.Prefix, func(l migrate.LeftOut) {
+			mu.Lock()
+			defer mu.Unlock()
+			left = append(left, l)
+		})
+		if err == nil {
+			report, err = cl.Import(ctx, c.Prefix, sieve)
+		}
 		return err
-	}
-	report, err := cl.Import(p.ctx, c.Prefix, sieve)
+	})
 	mu.Lock()
 	defer mu.Unlock()
 	for _, l := range left {
 		fmt.Fprintf(t.stderr, "hearsay: left out: %s: %s\n", escape(l.Key), l.Reason)
 	}
-	if err = p.result(err); err != nil {
+	if err != nil {
 		return err
 	}
 	if report.Problem != "" {
@@ -149,21 +145,25 @@ func imported(r *api.ImportReport) string {
 
 // progress limits how long an agent may take for the next part of the data, not for all of it.
 type progress struct {
-	ctx   context.Context
-	end   context.CancelFunc
 	limit time.Duration
 	timer *time.Timer
 }
 
-func newProgress(ctx context.Context, limit time.Duration) *progress {
-	p := &progress{limit: limit}
-	ctx, stop := context.WithCancelCause(ctx)
-	p.timer = time.AfterFunc(limit, func() { stop(context.DeadlineExceeded) })
-	p.ctx, p.end = ctx, func() {
-		p.timer.Stop()
-		stop(nil)
+// transfer is [connection.do] for a request whose --timeout is that of a [progress].
+func (c *connection) transfer(t *terminal, call func(context.Context, *client.Client, *progress) error) error {
+	cl, err := c.client(t)
+	if err != nil {
+		return err
 	}
-	return p
+	ctx, stop := context.WithCancelCause(t.ctx)
+	defer stop(nil)
+	p := &progress{c.Timeout, time.AfterFunc(c.Timeout, func() { stop(context.DeadlineExceeded) })}
+	defer p.timer.Stop()
+	err = call(ctx, cl, p)
+	if err != nil && errors.Is(context.Cause(ctx), context.DeadlineExceeded) && !errors.Is(err, client.ErrUnavailable) {
+		return fmt.Errorf("%w: no data was transferred for %v (--timeout)", errLate, p.limit)
+	}
+	return err
 }
 
 // pause stops the clock while the command waits for its own input or output, and not for the
@@ -171,14 +171,6 @@ func newProgress(ctx context.Context, limit time.Duration) *progress {
 func (p *progress) pause() (resume func()) {
 	p.timer.Stop()
 	return func() { p.timer.Reset(p.limit) }
-}
-
-// result returns the error of a call, or that the time was up.
-func (p *progress) result(err error) error {
-	if err != nil && errors.Is(context.Cause(p.ctx), context.DeadlineExceeded) && !errors.Is(err, client.ErrUnavailable) {
-		return fmt.Errorf("%w: no data was transferred for %v (--timeout)", errLate, p.limit)
-	}
-	return err
 }
 
 type pacedInput struct {
