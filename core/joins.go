@@ -100,9 +100,13 @@ func (j *joins) nextSeq(insist bool) wire.Seq {
 	return j.seq
 }
 
-// ask sends a join.
+// ask begins a round trip with the node at which a join is.
 func (j *joins) ask(now Time, one *join) {
 	one.asked = now
+	j.send(now, one)
+}
+
+func (j *joins) send(now Time, one *join) {
 	one.renew(now)
 	j.out.Open(member.NodeID{}, one.at(), effect.Stream)
 	j.swim.Introduce(now, j.swim.IDOf(0))
@@ -110,10 +114,10 @@ func (j *joins) ask(now Time, one *join) {
 }
 
 // repeat sends the open joins again, with a record that refutes the death of this node. A contact that listed it
-// as gone has dropped the first.
+// as gone has dropped the first; another may still answer that one.
 func (j *joins) repeat(now Time) {
 	for i := range j.open {
-		j.ask(now, &j.open[i])
+		j.send(now, &j.open[i])
 	}
 }
 
