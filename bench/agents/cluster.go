@@ -176,6 +176,8 @@ func (c *cluster) start(ctx context.Context, a *agent) error {
 		}
 		defer log.Close()
 		a.cmd.Stderr = log
+	} else {
+		a.cmd.Stderr, a.cmd.Env = os.Stderr, append(os.Environ(), "HEARSAY_LOG_LEVEL=error")
 	}
 	out, err := a.cmd.StdoutPipe()
 	if err := errors.Join(err, a.cmd.Start()); err != nil {

@@ -99,10 +99,9 @@ func (c *cluster) killLast(ctx context.Context, f *harness.Figures) error {
 	if err != nil {
 		return err
 	}
-	dead, http, dns := took[0], took[1], took[2]
-	f.Add("a killed agent is listed as dead by all", "s", dead.Round(time.Millisecond).Seconds())
-	f.Millis("then its instance is gone from HTTP", http-dead)
-	f.Millis("then its instance is gone from DNS", dns-dead)
+	f.Millis("a killed agent is listed as dead by all", took[0])
+	f.Millis("its instance is gone from HTTP at all", took[1])
+	f.Millis("its instance is gone from DNS at all", took[2])
 	return nil
 }
 
