@@ -272,8 +272,11 @@ func (h *consulKV) delete(w http.ResponseWriter, r *http.Request) error {
 	if err := callerOf(r).needAccess(acl.Access{Resource: acl.Key, Level: acl.Write, Name: key, Below: q.Has("recurse")}); err != nil {
 		return err
 	}
+	if err := undecided(w, q); err != nil {
+		return err
+	}
 	g, err := h.goalOf(q)
-	if err := cmp.Or(undecided(w, q), err); err != nil {
+	if err != nil {
 		return err
 	}
 	// A deletion removes only the keys that this node knows, so it waits as a read does.

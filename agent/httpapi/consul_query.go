@@ -20,9 +20,12 @@ type consulQueries struct{ *backend }
 // execute answers a prepared query. If no stored one has or had it, the name of a service works as a query,
 // which returns the passing instances, nearest first.
 func (h *consulQueries) execute(w http.ResponseWriter, r *http.Request) error {
+	if err := h.catalogue.ready(); err != nil {
+		return err
+	}
 	q := r.URL.Query()
 	connect, err := flagOf(q, "connect")
-	if err := cmp.Or(h.catalogue.ready(), err); err != nil {
+	if err != nil {
 		return err
 	}
 	if connect && q.Get("connect") != "" { // Consul ignores it without a value

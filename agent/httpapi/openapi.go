@@ -119,7 +119,7 @@ func (s schemas) ofStruct(t reflect.Type) object {
 	case s[name] != nil:
 		return ref
 	case name != "":
-		s[name], schema = schema, ref // before its fields, since a type may hold itself
+		s[name] = schema // before its fields, since a type may hold itself
 	}
 	for field := range t.Fields() {
 		label, _, _ := strings.Cut(field.Tag.Get("json"), ",")
@@ -127,5 +127,8 @@ func (s schemas) ofStruct(t reflect.Type) object {
 			properties[cmp.Or(label, field.Name)] = s.of(field.Type)
 		}
 	}
-	return schema
+	if name == "" {
+		return schema
+	}
+	return ref
 }

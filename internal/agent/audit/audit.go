@@ -2,7 +2,6 @@
 package audit
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -162,7 +161,10 @@ func (l *Log) Problem() string {
 	if l == nil {
 		return ""
 	}
-	return *cmp.Or(l.failure.Load(), new(string))
+	if failure := l.failure.Load(); failure != nil {
+		return *failure
+	}
+	return ""
 }
 
 // Lost returns how many lines could not be written.

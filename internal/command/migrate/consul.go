@@ -192,7 +192,7 @@ func (c *Consul) call(ctx context.Context, method, path string, body []byte, int
 	}
 	resp, err := c.http.Do(req)
 	if err != nil {
-		return errors.Unwrap(err) // it is a *url.Error, which would repeat the method and the path
+		return cmp.Or(errors.Unwrap(err), err) // the *url.Error would repeat the method and the path
 	}
 	defer resp.Body.Close()
 	switch {
