@@ -188,7 +188,7 @@ func (c *setupHostCmd) Run(t *terminal) error {
 	for _, file := range []struct {
 		name, owner string
 		mode        int64
-	}{{settingsFile, "root", 0o644}, {caFile, "root", 0o644}, {"tls.pem", "hearsay", 0o400}, {seal.RingFile, "hearsay", 0o400}} {
+	}{{settingsFile, "root", 0o644}, {caFile, "root", 0o644}, {"tls.pem", "hearsay", 0o400}, {seal.RingFile, "root", 0o400}} {
 		header := tar.Header{
 			Name: file.name, Mode: file.mode, Size: int64(len(files[file.name])), Uname: file.owner, Gname: "root",
 			ModTime: now.Add(-time.Minute), // tar warns of a time that is ahead of its host's clock

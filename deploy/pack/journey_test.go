@@ -105,9 +105,14 @@ func (j *journey) securing() {
 		j.enter("ssh root@" + name + " install -m 600 /dev/stdin /etc/hearsay/ring.key < secret/ring.key")
 		h.run("systemctl enable --now hearsay")
 	}
-	// A drop-in that has copied the command of that release survives the upgrade.
+	// What ran on that release survives the upgrade: a key that only root can reach and nobody can change,
+	// a drop-in that has copied its command, and one with another user and a second directory.
+	j.hosts["web-1"].run(`mkdir -m 700 /etc/secrets; mv /etc/hearsay/ring.key /etc/secrets/; ln -s /etc/secrets/ring.key /etc/hearsay/
+		mount --bind -o ro /etc/secrets /etc/secrets`)
 	j.hosts["web-2"].run(`mkdir /etc/systemd/system/hearsay.service.d
 		{ printf '[Service]\nExecStart=\n'; grep ^ExecStart= /usr/lib/systemd/system/hearsay.service; } > /etc/systemd/system/hearsay.service.d/own.conf`)
+	j.hosts["web-3"].run(`mkdir /etc/systemd/system/hearsay.service.d; useradd --system other
+		printf '[Service]\nUser=other\nRuntimeDirectory=checks\n' > /etc/systemd/system/hearsay.service.d/own.conf`)
 	for _, name := range hosts {
 		j.until("ssh root@" + name + " 'hearsay info --ready && hearsay register web --port 8080'")
 	}
@@ -116,9 +121,12 @@ func (j *journey) securing() {
 	j.start(hosts)
 	for _, name := range hosts {
 		j.restarting(func() { j.hosts[name].run("dpkg -i --force-confold hearsay.deb; hearsay info --ready --wait 2m") }, name)
-		j.secret(name, "ring.key", "management.token")
+		j.hosts[name].run("systemctl reload hearsay")
+		j.secret(name, "management.token")
 	}
+	j.hosts["web-1"].run("umount /etc/secrets")
 	j.hosts["web-2"].run("systemctl revert hearsay")
+	j.hosts["web-3"].run("systemctl revert hearsay")
 
 	const heading = "Turn on TLS and tokens"
 	j.restarting(func() { j.follow(heading) }, hosts...)
@@ -139,10 +147,14 @@ func (j *journey) securing() {
 	j.keysFromFiles() // here, since this cluster is done long before the other
 }
 
-// secret checks that only the agent and root can read some files of a host.
+// secret checks that only root can read the key file of a host, and only the agent its copy and some other files.
 func (j *journey) secret(name string, files ...string) {
 	j.t.Helper()
-	j.want(j.hosts[name].run("cd /etc/hearsay; stat -c '%a %U' /var/lib/hearsay "+strings.Join(files, " ")), "^[47]00 hearsay$", 1+len(files))
+	h := j.hosts[name]
+	const stat = "cd /etc/hearsay; stat -L -c '%a %U' "
+	user := strings.TrimSpace(h.run("systemctl show --value -p User hearsay"))
+	j.want(h.run(stat+"ring.key"), "^[46]00 root$", 1)
+	j.want(h.run(stat+"/var/lib/hearsay /run/hearsay-key-copy/ring.key "+strings.Join(files, " ")), "^[47]00 "+user+"$", 2+len(files))
 }
 
 // enforced checks that all hosts have the same rules, and refuse a write without a token.
@@ -201,7 +213,8 @@ func (j *journey) create() {
 	j.enforced(agents[:5])
 	for _, name := range agents[:5] {
 		j.started(name, 1)
-		j.secret(name, "ring.key", "tls.pem", "management.token")
+		j.hosts[name].run("systemctl reload hearsay")
+		j.secret(name, "tls.pem", "management.token")
 	}
 	j.refused(j.desk, ". ./session; ! hearsay acl status --token-file <(ssh root@web-2 cat /etc/hearsay/management.token) 2>&1", "ACL not found")
 	j.want(j.hosts["web-1"].run("! nsenter --mount --target $(systemctl show --value -p MainPID hearsay) touch /etc/hearsay/x 2>&1"), "Read-only", 1)
@@ -308,7 +321,7 @@ var lastEvaluation = regexp.MustCompile(`(?m)^prometheus_rule_group_iterations_t
 func (j *journey) backups() {
 	j.follow("Backups")
 	j.follow("Backups")
-	j.hosts["web-3"].run(`cd /var/lib/hearsay-backups; touch -d '40 days ago' old.json.gz
+	j.hosts["web-3"].run(`cd /var/lib/hearsay-backups; touch -d '40 days ago' old.json.gz; mkdir -m 700 lost+found
 		systemctl start $(systemctl show --value -p Triggers hearsay-backup.timer); test ! -e old.json.gz`)
 	j.backsUp("web-2", "web-3")
 }
@@ -508,7 +521,7 @@ func (j *journey) keys() {
 		j.enter("hearsay keys rotate --yes")
 		away.run("systemctl start hearsay; hearsay info --ready --wait 2m")
 	}, away.name)
-	j.until(fmt.Sprint("test $(hearsay keys status 2>&1 | grep -c /etc/hearsay/ring.key) = ", len(agents)))
+	j.until(fmt.Sprint("test $(hearsay keys status 2>&1 | grep -c /run/hearsay-key-copy/ring.key) = ", len(agents)))
 	for _, name := range agents {
 		j.hosts[name].run(replace[1])
 	}
