@@ -194,6 +194,10 @@ func (s *apiServer) testPorts(t *testing.T) {
 
 func (s *apiServer) testScheduling(t *testing.T) {
 	for _, kind := range []string{"DaemonSet", "StatefulSet"} {
+		// Each example of values.yaml is an upgrade, since the API server has added defaults by then.
+		for _, strategy := range []string{"{}", "{type: OnDelete}", "{rollingUpdate: {maxUnavailable: 10%, maxSurge: null}}", "{type: null, rollingUpdate: null}"} {
+			s.apply(t, strings.ToLower(kind), "updateStrategy: "+strategy, "--set=kind="+kind)
+		}
 		r := s.apply(t, strings.ToLower(kind), `
 priorityClassName: system-node-critical
 imagePullSecrets: [{name: one}, two]

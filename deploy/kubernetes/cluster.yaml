@@ -73,6 +73,9 @@ spec:
     matchLabels:
       app.kubernetes.io/name: hearsay
       app.kubernetes.io/instance: hearsay
+  updateStrategy:
+    type: RollingUpdate
+    rollingUpdate: {"partition":0}
   template:
     metadata:
       labels:

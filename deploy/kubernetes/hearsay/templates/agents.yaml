@@ -1,4 +1,9 @@
-{{- if not (has (dig "rollingUpdate" "maxSurge" 0 (.Values.updateStrategy | default dict) | toString) (list "0" "0%")) }}
+{{- $strategy := .Values.updateStrategy | default dict }}
+{{- $rolling := dict }}
+{{- range $key, $value := $strategy.rollingUpdate }}
+  {{- if not (kindIs "invalid" $value) }}{{ $_ := set $rolling $key $value }}{{ end }}
+{{- end }}
+{{- if not (has ($rolling.maxSurge | default 0 | toString) (list "0" "0%")) }}
 {{- fail "updateStrategy: maxSurge must be 0, since two agents cannot share the data directory of a node" }}
 {{- end }}
 {{- if eq .Values.kind "DaemonSet" }}
@@ -27,9 +32,14 @@ spec:
   podManagementPolicy: Parallel
   selector:
     matchLabels: {{- include "selector" . | nindent 6 }}
-  {{- with .Values.updateStrategy }}
-  updateStrategy: {{- toYaml . | nindent 4 }}
-  {{- end }}
+  {{- /*
+  OnDelete is refused beside the rollingUpdate that the API server adds by default. Server-side apply removes
+  only what the chart has set, so the chart spells the default out. Other clients remove what is null.
+  */}}
+  {{- $type := $strategy.type | default "RollingUpdate" }}
+  {{- $rolling = ternary (merge $rolling (dict "partition" 0)) nil (eq $type "RollingUpdate") }}
+  updateStrategy: {{- merge (dict "type" $type) (omit $strategy "type" "rollingUpdate") | toYaml | nindent 4 }}
+    rollingUpdate: {{ toJson $rolling }}
   template: {{- include "pod" . | nindent 4 }}
   volumeClaimTemplates:
     - metadata: {name: data}
