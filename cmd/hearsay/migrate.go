@@ -1,13 +1,11 @@
 package main
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"net/netip"
 	"os"
-	"path/filepath"
 	"slices"
 	"strings"
 	"time"
@@ -74,11 +72,7 @@ func (c *migrateCheckCmd) Run(t *terminal) error {
 	if _, err := os.Stat(usualConfigDir); c.ConfigDir == "" && err == nil {
 		c.ConfigDir = usualConfigDir
 	}
-	tokenFile, err := filepath.Abs(cmp.Or(c.Write, "/etc/hearsay/hearsay.toml") + ".token")
-	if err != nil {
-		return err
-	}
-	options := migrate.Options{ConfigDir: c.ConfigDir, TokenFile: tokenFile}
+	options := migrate.Options{ConfigDir: c.ConfigDir}
 	if given := list(c.Writers); len(given) > 0 {
 		options.WriteNetworks = slices.DeleteFunc(given, func(network string) bool { return network == "none" })
 	}
@@ -96,7 +90,7 @@ func (c *migrateCheckCmd) Run(t *terminal) error {
 		errs = append(errs, create(c.Write, r.Settings, 0o644)) // the user of the agent has to read it
 	}
 	if c.Write != "" && r.DefaultToken != "" {
-		errs = append(errs, create(tokenFile, r.DefaultToken+"\n", 0o600))
+		errs = append(errs, create(c.Write+".token", r.DefaultToken+"\n", 0o600))
 	}
 	if n := len(r.Blocks); n > 0 {
 		errs = append(errs, fmt.Errorf("the move is blocked by %s", counted(n, "finding")))

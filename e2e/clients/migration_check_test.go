@@ -8,6 +8,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 
@@ -117,5 +118,26 @@ func TestMigrationAsksWhoWritesWithoutAToken(t *testing.T) {
 		if code := run.ProcessState.ExitCode(); code != c.code || !strings.Contains(string(out), c.want) {
 			t.Errorf("%s%s: exit code %d, want %d and %s:\n%s", c.file, c.flag, code, c.code, c.want, out)
 		}
+	}
+}
+
+// The unit's user cannot read the directory in which the settings were drafted, such as /root.
+func TestSettingsNameTheDefaultTokenWhereTheGuideInstallsIt(t *testing.T) {
+	old := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		fmt.Fprint(w, cmp.Or(map[string]string{
+			"/v1/agent/self":     `{"Config": {"NodeName": "a", "Datacenter": "dc1"}, "DebugConfig": {"ACLsEnabled": true}}`,
+			"/v1/acl/token/self": `{"AccessorID": "a", "SecretID": "the-default-token"}`,
+		}[r.URL.Path], "null"))
+	}))
+	defer old.Close()
+	hearsay, err := binary()
+	must(t, err)
+	install := regexp.MustCompile(`(?m)^cp hearsay.toml.*`).FindString(guideOf(t).text)
+	run := exec.Command("sh", "-c", `mkdir -p etc/hearsay; "$0" migrate check "$1" --config-dir etc --write hearsay.toml
+		`+strings.ReplaceAll(install, " /etc/", " etc/")+`
+		cat ".$(sed -n "s/^acl-default-token-file = '\(.*\)'/\1/p" etc/hearsay/hearsay.toml)"`, hearsay, old.URL)
+	run.Dir = t.TempDir()
+	if out, err := run.CombinedOutput(); err != nil || !strings.HasSuffix(string(out), "the-default-token\n") {
+		t.Errorf("%v\n%s", err, out)
 	}
 }

@@ -37,8 +37,6 @@ type Report struct {
 type Options struct {
 	// ConfigDir has Consul's configuration files; empty: they are not read.
 	ConfigDir string
-	// TokenFile is where the default token is going to be.
-	TokenFile string
 	// WriteNetworks are the networks that write without a token. Nil: the operator has not said; empty: none do.
 	WriteNetworks []string
 }
