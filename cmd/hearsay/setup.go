@@ -142,16 +142,23 @@ func (c *setupClusterCmd) Run(t *terminal) error {
 type setupHostCmd struct {
 	connection
 	clusterDir
-	Names []string `arg:"" name:"name" help:"Names and IP addresses by which clients reach this one host."`
+	Names []string `arg:"" name:"name" help:"Names and IP addresses by which clients reach this one host. A gateway also needs gateway.DATACENTER.consul."`
 }
 
 func (setupHostCmd) Help() string {
 	return "Unpack the archive as root. The certificate is valid for a year. A ring.key that lacks the key of the cluster is refused. To find that out, the command asks the agent at --http, or else the seeds, with operator.token."
 }
 
-var hostName = regexp.MustCompile(`^[\w-]{1,63}(\.[\w-]{1,63})*$`)
+var (
+	hostName    = regexp.MustCompile(`^[\w-]{1,63}(\.[\w-]{1,63})*$`)
+	gatewayName = regexp.MustCompile(`(?i)^gateway\.[^.]+\.consul$`)
+)
 
 func (c *setupHostCmd) Run(t *terminal) error {
+	uses := []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth}
+	if slices.ContainsFunc(c.Names, gatewayName.MatchString) {
+		uses = append(uses, x509.ExtKeyUsageClientAuth) // other hosts must not pass as clients where tls-client-ca is this CA
+	}
 	for _, name := range c.Names {
 		if !hostName.MatchString(name) && net.ParseIP(name) == nil {
 			return fmt.Errorf("%q: want a host name or an IP address%w", name, silent{errUsage})
@@ -176,7 +183,7 @@ func (c *setupHostCmd) Run(t *terminal) error {
 	}
 	now := time.Now()
 	ca := tlsfiles.Pair{Cert: files[caFile], Key: files[caKeyFile]}
-	own, err := ca.Issue(c.Names, now, now.AddDate(1, 0, 0), x509.ExtKeyUsageServerAuth)
+	own, err := ca.Issue(c.Names, now, now.AddDate(1, 0, 0), uses...)
 	if err != nil {
 		return fmt.Errorf("%s and %s: %w", c.path(caFile), caKeyFile, err)
 	}
@@ -263,7 +270,7 @@ type setupTokensCmd struct {
 }
 
 func (setupTokensCmd) Help() string {
-	return "operator.token may do everything. prometheus.token may read metrics, services and nodes. DNS and requests without a token may read services and nodes. Policies that exist are kept, and so are files whose token is valid."
+	return "operator.token may do everything. prometheus.token may read metrics, services and nodes. The run that creates both policies, discover and metrics, also lets DNS and requests without a token read services and nodes. A policy that exists with other rules is refused. Files whose token is valid are kept."
 }
 
 func (c *setupTokensCmd) Run(t *terminal) error {
@@ -273,29 +280,55 @@ func (c *setupTokensCmd) Run(t *terminal) error {
 	return err
 }
 
+// The policies that setup tokens grants.
+var (
+	discoverPolicy = api.ACLPolicy{Name: "discover", Rules: "service_prefix \"\" { policy = \"read\" }\nnode_prefix \"\" { policy = \"read\" }\n"}
+	metricsPolicy  = api.ACLPolicy{Name: "metrics", Rules: "agent_prefix \"\" { policy = \"read\" }\n"}
+)
+
+// createPolicies creates those that are missing, unless one of the others has different rules. It reports whether all were missing.
+func createPolicies(ctx context.Context, cl *client.Client, policies ...api.ACLPolicy) (all bool, err error) {
+	var missing []api.ACLPolicy
+	for _, policy := range policies {
+		found, err := cl.Policy(ctx, policy.Name)
+		switch {
+		case client.ReasonOf(err) == api.ReasonUnknownACL:
+			missing = append(missing, policy)
+		case err != nil:
+			return false, err
+		case !slices.Equal(strings.Fields(found.Rules), strings.Fields(policy.Rules)):
+			return false, fmt.Errorf("the policy %s exists with other rules: make the tokens with hearsay acl token create", policy.Name)
+		}
+	}
+	for _, policy := range missing {
+		if _, err := cl.CreatePolicy(ctx, policy); err != nil {
+			return false, err
+		}
+	}
+	return len(missing) == len(policies), nil
+}
+
 func (c *setupTokensCmd) createAll(ctx context.Context, t *terminal, cl *client.Client) error {
-	discover := api.ACLPolicy{Name: "discover", Rules: "service_prefix \"\" { policy = \"read\" }\nnode_prefix \"\" { policy = \"read\" }\n"}
-	metrics := api.ACLPolicy{Name: "metrics", Rules: "agent_prefix \"\" { policy = \"read\" }\n"}
-	for _, policy := range []api.ACLPolicy{discover, metrics} {
-		_, err := cl.Policy(ctx, policy.Name)
-		if client.ReasonOf(err) == api.ReasonUnknownACL {
-			_, err = cl.CreatePolicy(ctx, policy)
-		}
-		if err != nil {
-			return err
-		}
+	first, err := createPolicies(ctx, cl, discoverPolicy, metricsPolicy)
+	if err != nil {
+		return err
 	}
 	anonymous, err := cl.Token(ctx, acl.AnonymousToken)
 	if err != nil {
 		return err
 	}
-	if !slices.ContainsFunc(anonymous.Policies, func(p api.ACLLink) bool { return p.Name == discover.Name }) {
-		anonymous.Policies = append(anonymous.Policies, api.ACLLink{Name: discover.Name})
+	discover := api.ACLLink{Name: discoverPolicy.Name}
+	switch {
+	case first:
+		anonymous.Policies = append(anonymous.Policies, discover)
 		if _, err := cl.UpdateToken(ctx, anonymous); err != nil {
 			return err
 		}
+		fmt.Fprintln(t.stdout, "granted to DNS and requests without a token: read services and nodes")
+	case !slices.ContainsFunc(anonymous.Policies, func(p api.ACLLink) bool { return p.Name == discover.Name }):
+		t.warn("DNS and requests without a token lack the policy discover; hearsay acl token update anonymous sets their policies")
 	}
-	create := func(file string, policies ...api.ACLLink) error {
+	create := func(file, rights string, policies ...api.ACLLink) error {
 		if c.has(file) {
 			kept := c.connection
 			kept.TokenFile = c.path(file)
@@ -305,11 +338,14 @@ func (c *setupTokensCmd) createAll(ctx context.Context, t *terminal, cl *client.
 		}
 		return c.create(t, file, func() ([]byte, error) {
 			token, err := cl.CreateToken(ctx, api.ACLToken{Description: strings.TrimSuffix(file, ".token"), Policies: policies})
+			if err == nil {
+				fmt.Fprintf(t.stdout, "granted to %s: %s\n", file, rights)
+			}
 			return []byte(token.SecretID + "\n"), err
 		})
 	}
-	if err := create(operatorFile, api.ACLLink{ID: acl.ManagementPolicy}); err != nil {
+	if err := create(operatorFile, "everything", api.ACLLink{ID: acl.ManagementPolicy}); err != nil {
 		return err
 	}
-	return create("prometheus.token", api.ACLLink{Name: discover.Name}, api.ACLLink{Name: metrics.Name})
+	return create("prometheus.token", "read metrics, services and nodes", discover, api.ACLLink{Name: metricsPolicy.Name})
 }
