@@ -236,7 +236,7 @@ func (h *consulCatalog) checks(w http.ResponseWriter, r *http.Request) error {
 	name := r.PathValue("name")
 	return h.answerRead(w, r, catalog.TopicServiceChecks(name), func(a *ask) (result, error) {
 		checks, index := h.catalogue.ServiceChecks(name)
-		return listResult(a, h.wanted(a, checks), index, heldFor(a.caller, name, h.catalogue.Service(name)))
+		return checksResult(a, h.wanted(a, checks), index, heldFor(a.caller, name, h.catalogue.Service(name)))
 	})
 }
 
@@ -248,7 +248,7 @@ func (h *consulCatalog) nodeChecks(w http.ResponseWriter, r *http.Request) error
 		if v == nil {
 			v = &catalog.NodeView{}
 		}
-		return listResult(a, checkShapes(seen(v.Checks, a.caller.seesCheck)), index, 0)
+		return checksResult(a, v.Checks, index, 0)
 	})
 }
 
@@ -263,12 +263,12 @@ func (h *consulCatalog) state(w http.ResponseWriter, r *http.Request) error {
 		if state != "any" {
 			checks = slices.DeleteFunc(checks, func(c *catalog.Check) bool { return c.Status != state })
 		}
-		return listResult(a, h.wanted(a, checks), index, 0)
+		return checksResult(a, h.wanted(a, checks), index, 0)
 	})
 }
 
 // wanted returns the checks on those nodes that a reader asks for.
-func (h *consulCatalog) wanted(a *ask, checks []*catalog.Check) []api.HealthCheck {
+func (h *consulCatalog) wanted(a *ask, checks []*catalog.Check) []*catalog.Check {
 	if len(a.meta) > 0 || a.dc != "" || a.near != "" {
 		nodes, _ := h.catalogue.Nodes()
 		byName := make(map[string]*catalog.Node, len(nodes))
@@ -278,5 +278,5 @@ func (h *consulCatalog) wanted(a *ask, checks []*catalog.Check) []api.HealthChec
 		checks = slices.DeleteFunc(slices.Clone(checks), func(c *catalog.Check) bool { n := byName[c.Node]; return n == nil || !a.wantsNode(n) })
 		sortNear(h.node, a.near, checks, func(c **catalog.Check) member.NodeID { return byName[(*c).Node].Member })
 	}
-	return checkShapes(seen(checks, a.caller.seesCheck))
+	return checks
 }

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/hearsay-gossip/hearsay/agent/catalog"
+	"github.com/hearsay-gossip/hearsay/client/api"
 	"github.com/hearsay-gossip/hearsay/internal/agent/acl"
 	"github.com/hearsay-gossip/hearsay/internal/agent/storedquery"
 	"github.com/hearsay-gossip/hearsay/member"
@@ -23,7 +24,7 @@ type reader func(a *ask) (result, error)
 // result is the answer to a read.
 type result struct {
 	body  any
-	parts []any  // of a body that is a long list; nil for other bodies
+	parts []any  // lists that are joined in the place of body; may be nil
 	index uint64 // of the topic at that moment
 	found bool   // see [noteFound]
 	held  int    // how many instances are a last resort
@@ -32,18 +33,24 @@ type result struct {
 // listResult returns the items that match the filter of a read.
 func listResult[T any](a *ask, items []T, index uint64, held int) (result, error) {
 	items, err := filtered(a.filter, items)
-	res := result{body: items, index: index, found: len(items) > 0, held: held}
-	if len(items) > listPart {
-		for part := range slices.Chunk(items, listPart) {
-			res.parts = append(res.parts, part)
+	return result{body: items, index: index, found: len(items) > 0, held: held}, err
+}
+
+// listPart is how many checks are converted and encoded at once. All checks of a large cluster take 100 MB in either
+// form. After one allocation of that size, every goroutine that allocates must help the garbage collector; and
+// the copy of such a buffer cannot be interrupted.
+const listPart = 1024
+
+// checksResult is listResult for checks, of which there may be hundreds of thousands.
+func checksResult(a *ask, checks []*catalog.Check, index uint64, held int) (result, error) {
+	res, err := listResult(a, []api.HealthCheck{}, index, held)
+	for part := range slices.Chunk(seen(checks, a.caller.seesCheck), listPart) {
+		if items, _ := filtered(a.filter, checkShapes(part)); len(items) > 0 { // err is that of the filter
+			res.parts, res.found = append(res.parts, items), true
 		}
 	}
 	return res, err
 }
-
-// listPart is how many items are encoded into one buffer. All checks of a large cluster take 100 MB. The copy of
-// such a buffer cannot be interrupted, and all goroutines wait for it when the garbage collector stops them.
-const listPart = 1024
 
 // encode adds the text of a result.
 func (e *encoded) encode(res *result, pretty bool) error {
