@@ -43,9 +43,6 @@ type content struct {
 	output  byCheck[string]
 }
 
-// nothing is the content of all new buckets. It is never changed.
-var nothing = new(content)
-
 // bucket is what a reader has of one bucket of a node.
 type bucket struct {
 	shown                   *content // mostly the same as received

@@ -51,7 +51,8 @@ type offer struct {
 
 func (h *host) bucket(i int) *bucket {
 	if h.buckets[i] == nil {
-		h.buckets[i] = &bucket{shown: nothing, received: nothing}
+		empty := new(content)
+		h.buckets[i] = &bucket{shown: empty, received: empty}
 	}
 	return h.buckets[i]
 }

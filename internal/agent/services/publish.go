@@ -35,11 +35,7 @@ func recordOf(s *Service, checks map[string]*ownCheck, edition uint64) *record {
 // that is no longer in the registry is withdrawn.
 func (p *publisher) publish(e *entry) {
 	id, self := e.service.ID, p.hosts.self
-	b := self.bucket(bucketOf(id))
-	if b.shown == nothing {
-		b.shown = new(content)
-	}
-	c, hadNodeChecks := b.shown, self.offerOf("") != nil
+	c, hadNodeChecks := self.bucket(bucketOf(id)).shown, self.offerOf("") != nil
 	at, _ := slices.BinarySearchFunc(c.records, id, func(r *record, id string) int { return strings.Compare(r.Service.ID, id) })
 	was := e.record
 	if was != nil {
