@@ -231,7 +231,9 @@ func (c *kvListCmd) readKeys(ctx context.Context, cl *client.Client) ([]string, 
 
 func printKeys(t *terminal, keys []string) error {
 	for _, key := range keys {
-		fmt.Fprintln(t.stdout, escape(key))
+		if err := t.println(key); err != nil {
+			return err
+		}
 	}
 	return nil
 }

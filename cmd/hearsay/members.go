@@ -199,7 +199,7 @@ func (c *forceLeaveCmd) Validate() error {
 	if c.AllDead == (len(c.Member) > 0) {
 		return errors.New("name members, or give --all-dead")
 	}
-	return nil
+	return c.connection.Validate()
 }
 
 // Help is shown below the line of the command.
