@@ -38,6 +38,9 @@ type drops [dropEnd]uint64
 // next one may not begin where it seems to.
 func (m *Machine) receive(now Time, from Peer, payload []byte) {
 	defer m.sync.reply.end(now)
+	if from.Lane == Stream {
+		defer m.in.Clear() // the decoded messages point into the frame, and would keep it in memory
+	}
 	m.swim.Heard(now, from.ID)
 	count, broadcasts := 0, m.messages
 	for rest := payload; len(rest) > 0; {
@@ -73,9 +76,6 @@ func (m *Machine) receive(now Time, from Peer, payload []byte) {
 	}
 	m.admission.judge(now)
 	m.swim.Confront(now, from)
-	if from.Lane == Stream {
-		m.in.Clear() // the decoded messages point into the frame, and would keep it in memory
-	}
 }
 
 // takesFromGone reports whether a message is accepted although its sender is listed as dead or

@@ -89,7 +89,9 @@ func (m *Direct) Decode(body []byte) error {
 	}
 	m.Body = r.rest()
 	var c Content
-	r.content(&c)
+	if r.content(&c); r.err != nil {
+		return r.err
+	}
 	if c.Query || c.Ordered {
 		r.off -= len(m.Body)
 		r.fail("direct content")
