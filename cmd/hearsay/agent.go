@@ -200,7 +200,7 @@ func (c *agentCmd) Run(t *terminal, parsed *kong.Context) error {
 	}
 	var level slog.LevelVar
 	cfg.Logger = c.logger(t, &level)
-	for _, name := range unknownVariables(parsed.Model.Node) {
+	for _, name := range unknownVariables(t) {
 		cfg.Logger.Warn("environment variable is not a setting", "name", name)
 	}
 	if err := abortOnCrash(); err != nil {

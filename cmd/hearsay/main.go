@@ -158,9 +158,9 @@ func newParser(cli any, t *terminal, exit func(int)) (*kong.Kong, error) {
 }
 
 // grammarFor returns [commands], or a struct with only the field that the arguments name. Reading all
-// commands would be most of the time that a short one takes. Three of them look at the others.
+// commands would be most of the time that a short one takes. Only completion looks at the others.
 func grammarFor(args []string) any {
-	if len(args) > 0 && !slices.Contains([]string{"agent", "validate", "completion"}, args[0]) {
+	if len(args) > 0 && args[0] != "completion" {
 		for field := range reflect.TypeFor[commands]().Fields() {
 			if strings.ToLower(field.Name) == args[0] {
 				return reflect.New(reflect.StructOf([]reflect.StructField{field})).Interface()

@@ -6,8 +6,6 @@ import (
 	"fmt"
 	"os"
 
-	"github.com/alecthomas/kong"
-
 	"github.com/hearsay-gossip/hearsay/agent"
 	"github.com/hearsay-gossip/hearsay/internal/command/validate"
 )
@@ -26,7 +24,7 @@ func (validateCmd) Help() string {
 		"Exits with 2 if the agent would not start, and prints each mistake with its file and line."
 }
 
-func (c *validateCmd) Run(t *terminal, parsed *kong.Context) error {
+func (c *validateCmd) Run(t *terminal) error {
 	var warnings []string
 	var errs []error
 	what, paths, commands := "", c.Paths, true
@@ -36,7 +34,7 @@ func (c *validateCmd) Run(t *terminal, parsed *kong.Context) error {
 			err = cmp.Or(cfg.Validate(), agent.ValidateFiles(cfg))
 		}
 		errs, what, commands = append(errs, err), "settings, ", c.CheckCommands
-		for _, name := range unknownVariables(parsed.Model.Node) {
+		for _, name := range unknownVariables(t) {
 			warnings = append(warnings, "environment variable "+name+" is not a setting")
 		}
 		if _, err := os.ReadDir(c.ServiceDir); c.ServiceDir != "" && err != nil {

@@ -18,22 +18,24 @@ var foreignVariable = regexp.MustCompile(`^HEARSAY_(EVENT|QUERY)[_=]` +
 	`|^\w+_SERVICE_(HOST=|PORT[_=])|^\w+_PORT(=(tcp|udp|sctp)://|_\d+_(TCP|UDP|SCTP))`)
 
 // unknownVariables returns the environment variables that look like settings and are none, sorted.
-func unknownVariables(n *kong.Node) []string {
-	known := map[string]bool{"HEARSAY_TOKEN": true}
-	for nodes := []*kong.Node{n}; len(nodes) > 0; nodes = append(nodes[1:], nodes[0].Children...) {
-		for _, f := range nodes[0].Flags {
-			for _, name := range f.Envs {
-				known[name] = true
-			}
-		}
-	}
-	var unknown []string
+// It reads the grammar of all commands only if it must, and does not keep it: that takes 1.5 MB.
+func unknownVariables(t *terminal) (unknown []string) {
 	for _, v := range os.Environ() {
 		name, _, _ := strings.Cut(v, "=")
-		if strings.HasPrefix(name, "HEARSAY_") && !known[name] && !foreignVariable.MatchString(v) {
+		if strings.HasPrefix(name, "HEARSAY_") && name != "HEARSAY_TOKEN" && !foreignVariable.MatchString(v) {
 			unknown = append(unknown, name)
 		}
 	}
+	if len(unknown) == 0 {
+		return nil
+	}
+	parser, _ := newParser(new(commands), t, func(int) {}) // tests build it, too
+	_ = kong.Visit(parser.Model, func(n kong.Visitable, next kong.Next) error {
+		if f, isFlag := n.(*kong.Flag); isFlag {
+			unknown = slices.DeleteFunc(unknown, func(name string) bool { return slices.Contains(f.Envs, name) })
+		}
+		return next(nil)
+	})
 	slices.Sort(unknown)
 	return unknown
 }
