@@ -11,7 +11,6 @@ import (
 	"github.com/hearsay-gossip/hearsay/member"
 	"github.com/hearsay-gossip/hearsay/sim/check"
 	"github.com/hearsay-gossip/hearsay/sim/internal/offers"
-	"github.com/hearsay-gossip/hearsay/view"
 )
 
 // look checks the answers of an agent after a step of its catalogue.
@@ -38,14 +37,12 @@ func (d *discovery) look(slot int, out *services.Output) {
 		d.offers.Look(slot, answers)
 		return
 	}
-	claimants := slices.DeleteFunc(a.Members(), func(m view.Member) bool { return !m.NameConflict || m.State != member.Alive })
 	d.offers.Settled(slot, a.now(), answers, func(owner int) offers.Standing {
 		m, known := a.LookupID(d.c.ID(owner))
 		inDoubt := m.Unreachable || m.MetaOverdue
 		return offers.Standing{
 			Version: d.version(slot, owner), Known: known, Reachable: m.Self || known && m.Live() && !inDoubt,
 			Suspected: m.Confirmed, Doubted: m.Held || m.Live() && inDoubt && !m.Abandoned, Namesake: d.isNamesake(owner),
-			Succeeded: !m.Self && slices.ContainsFunc(claimants, func(o view.Member) bool { return o.ID != m.ID && o.Name == m.Name && o.Epoch >= m.Epoch }),
 		}
 	})
 	d.lookAtIndexes(slot)

@@ -19,6 +19,7 @@ type host struct {
 	key     string // the ID of the member, or "node/" and the name of a node from outside
 	version string // the release that its agent publishes
 	names   bool   // its agent answers DNS queries from other hosts
+	claim   claim  // zero for a node from outside
 
 	suspected bool      // see situation
 	since     time.Time // when it stopped being reachable; zero while it is

@@ -194,8 +194,13 @@ func (s *hosts) suspect(h *host, suspected bool) {
 // until it is reachable again, the other node only while the member is reachable.
 func (s *hosts) settleName(name string) {
 	all := s.byName[fold(name)]
+	outside := slices.DeleteFunc(slices.Clone(all), func(h *host) bool { return !h.node.Member.IsZero() })
 	for _, h := range all {
-		hidden := slices.ContainsFunc(all, h.yieldsTo)
+		others := outside // members do not yield to each other, and there may be thousands with one name
+		if h.node.Member.IsZero() {
+			others = all
+		}
+		hidden := slices.ContainsFunc(others, h.yieldsTo)
 		if hidden != h.hidden && (hidden || h.node.Member.IsZero()) {
 			h.hidden = hidden
 			s.touchHost(h)
@@ -277,6 +282,7 @@ func (s *hosts) drop(key string) {
 		s.unlist(h)
 		delete(s.byKey, key)
 		s.settleName(h.node.Name)
+		s.setClaim(h, claim{})
 	}
 }
 

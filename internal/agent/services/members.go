@@ -108,41 +108,8 @@ func (s *members) ReadMember(c Cluster, id member.NodeID) {
 	}
 }
 
-// onMember reads the present state of a member, and of the live ones that have its name. It returns nil if the
-// node does not know it.
+// onMember reads the present state of a member. It returns nil if the node does not know it.
 func (s *members) onMember(c Cluster, id member.NodeID) *host {
-	h := s.read(c, id)
-	if h != nil {
-		for _, other := range s.namesakes(c, id, h.node.Name) {
-			s.read(c, other.ID)
-		}
-	}
-	return h
-}
-
-// namesakes returns the live members that have a name, without one of them.
-func (s *members) namesakes(c Cluster, without member.NodeID, name string) (all []view.Member) {
-	for _, h := range s.hosts.byName[fold(name)] {
-		if h.node.Member.IsZero() || h.node.Member == without || h.node.State.Gone() {
-			continue
-		}
-		if m, known := c.LookupID(h.node.Member); known && m.Live() && m.Name == name {
-			all = append(all, m)
-		}
-	}
-	return all
-}
-
-// succeeds reports whether a member is the successor of a live one with the same name, as after a host was
-// rebuilt. The cluster takes seconds to declare the old process dead. Until then the signs are that it is
-// suspected, or that the new one has its address.
-func succeeds(m, old *view.Member) bool {
-	newer := m.NameConflict && !old.NameConflict && m.Epoch >= old.Epoch
-	ended := old.State == member.Suspect || m.Addr == old.Addr
-	return newer && ended && m.State == member.Alive && !old.Self
-}
-
-func (s *members) read(c Cluster, id member.NodeID) *host {
 	key := string(id[:])
 	m, known := c.LookupID(id)
 	if !known {
@@ -152,20 +119,15 @@ func (s *members) read(c Cluster, id member.NodeID) *host {
 	if m.State == member.Left { // which services depart with it depends on all that came before
 		s.finish()
 	}
-	n, r := s.nodeOf(&m), reachOf(&m)
+	n := s.nodeOf(&m)
 	if h := s.hosts.byKey[key]; h != nil {
 		n.Meta = h.node.Meta
-	}
-	for _, other := range s.namesakes(c, id, m.Name) {
-		switch {
-		case !m.Live():
-		case succeeds(&other, &m):
-			n.replaced, r = true, missing
-		case m.NameConflict && !succeeds(&m, &other):
-			n.alias = n.ID
+		if m.Live() {
+			n.alias = h.node.alias
 		}
 	}
-	h := s.hosts.set(key, n, r)
+	h := s.hosts.set(key, n, reachOf(&m))
+	s.hosts.setClaim(h, claimOf(&m))
 	s.hosts.suspect(h, m.Confirmed)
 	return h
 }

@@ -129,12 +129,12 @@ type Node struct {
 	Since            time.Time
 	Created, Changed uint64 // as those of Service
 
-	replaced bool   // the member has a successor
-	alias    string // its ID while another member holds its name, else empty
+	replaced bool   // the standing of the member
+	alias    string // its ID while another member is listed under its name, else empty
 }
 
 // ListedName returns the name of a node in Consul's interface. Its clients take names for unique, so a member goes
-// by its ID while another running one holds its name.
+// by its ID while another live one is listed under its name.
 func ListedName(n *Node) string { return cmp.Or(n.alias, n.Name) }
 
 // ListedNode returns the [ListedName] of the node of a check.

@@ -1,7 +1,6 @@
 package services
 
 import (
-	"fmt"
 	"slices"
 	"testing"
 	"time"
@@ -120,47 +119,6 @@ func TestServicesReturnWithTheirNodeAfterTheirLease(t *testing.T) {
 	}
 	r.change(far, alive)
 	near.want("alive again", "web", "web=passing")
-}
-
-func TestOnlyTheSecondOfTwoRunningMembersIsListedByItsID(t *testing.T) {
-	r := newRig(t, "reader", "host", "host")
-	reader, old, heir := r.agents[0], r.agents[1], r.agents[2]
-	old.register("web-old")
-	heir.register("web-new")
-	r.pass(time.Second)
-	// One event must be enough, whichever of the two it is about.
-	change := func(a *agent, change func(*view.Member)) {
-		m := &r.members[slices.Index(r.agents, a)]
-		change(m)
-		reader.do(func(machine *Machine) error {
-			machine.OnEvent(reader, &view.Event{Kind: view.Updated, Member: *m})
-			return nil
-		})
-	}
-	want := func(when, want string) {
-		t.Helper()
-		var got []string
-		for _, in := range reader.Service("web").Instances {
-			got = append(got, in.Service.ID, ListedName(in.Node), ListedNode(in.Checks[0]))
-		}
-		if fmt.Sprint(got) != want || len(reader.Nodes()) != 1+len(got)/3 {
-			t.Errorf("%s: %v on %d nodes, want %s", when, got, len(reader.Nodes()), want)
-		}
-	}
-	both := fmt.Sprintf("[web-new %[1]s %[1]s web-old host host]", UUIDOf(heir.self.ID))
-	const rebuilt = "[web-new host host]"
-	change(heir, func(m *view.Member) { m.NameConflict = true })
-	want("both run", both)
-	change(old, func(m *view.Member) { m.State = member.Suspect })
-	want("the old one is suspected", rebuilt)
-	change(old, func(m *view.Member) { m.State = member.Alive })
-	want("it has refuted that", both)
-	change(heir, func(m *view.Member) { m.State = member.Suspect })
-	want("the new one is suspected", both)
-	change(heir, func(m *view.Member) { m.State, m.Addr = member.Alive, old.self.Addr })
-	want("the new one has its address", rebuilt)
-	change(old, func(m *view.Member) { m.State, m.Standing = member.Dead, member.Replaced })
-	want("it is dead", rebuilt)
 }
 
 func TestChecksStayAsTheyWereWhileTheMachineGoesOn(t *testing.T) {

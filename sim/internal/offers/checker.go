@@ -40,8 +40,6 @@ type Standing struct {
 	Known, Reachable, Doubted, Suspected bool
 	// Namesake: another node has had its name, and may have replaced it while it was not reachable.
 	Namesake bool
-	// Succeeded: a member that is alive, and has started no earlier, claims its name.
-	Succeeded bool
 }
 
 // Checker checks the answers of all agents. Not for concurrent use.
@@ -232,7 +230,7 @@ func (c *Checker) compare(node int, a *App, st Standing, mine, answers []Shown) 
 		j := slices.IndexFunc(mine, func(s Shown) bool { return s.Port == is.Port })
 		want := is.status(a.Maintained)
 		switch {
-		case j < 0 && st.Reachable && !st.Succeeded:
+		case j < 0 && st.Reachable:
 			c.fail(check.D3, node, "it lacks %v, whose node is reachable", is)
 		case j < 0 && st.Doubted && !st.Namesake && (want == Passing || want == Warning) && !supplied(answers, is.Name):
 			c.fail(check.D4, node, "it does not offer %v as a last resort", is)

@@ -1,0 +1,119 @@
+package services
+
+import (
+	"net/netip"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/hearsay-gossip/hearsay/member"
+	"github.com/hearsay-gossip/hearsay/view"
+)
+
+// namesakes returns a reader and two members called "host". The first holds the name, and has the only db.
+func namesakes(t *testing.T) (reader, old, heir *agent) {
+	r := newRig(t, "reader", "host", "host")
+	reader, old, heir = r.agents[0], r.agents[1], r.agents[2]
+	old.register("db")
+	old.register("web-old")
+	heir.register("web-new")
+	r.pass(time.Second)
+	reader.hear(heir, func(m *view.Member) { m.NameConflict, m.Epoch = true, 2 })
+	reader.wantListed("both run", "web-new@ID web-old@host")
+	return reader, old, heir
+}
+
+// hear changes a member, and hands this agent one event about it.
+func (a *agent) hear(of *agent, change func(*view.Member)) {
+	m := &a.r.members[slices.Index(a.r.agents, of)]
+	change(m)
+	a.do(func(machine *Machine) error {
+		machine.OnEvent(a, &view.Event{Kind: view.Updated, Member: *m})
+		return nil
+	})
+}
+
+// wantListed checks the instances of web that are offered, and the names under which their nodes are listed.
+func (a *agent) wantListed(when, want string) {
+	a.r.Helper()
+	var got []string
+	for _, in := range a.Service("web").Instances {
+		name := ListedName(in.Node)
+		if other := ListedNode(in.Checks[0]); other != name {
+			a.r.Errorf("%s: %s has a check of %s", when, name, other)
+		}
+		got = append(got, in.Service.ID+"@"+strings.Replace(name, in.Node.ID, "ID", 1))
+	}
+	slices.Sort(got)
+	if strings.Join(got, " ") != want || len(a.Nodes()) != 1+len(got) {
+		a.r.Errorf("%s: %v on %d nodes, want %s", when, got, len(a.Nodes()), want)
+	}
+}
+
+func TestARebuiltHostIsListedUnderItsNameBeforeTheVerdict(t *testing.T) {
+	for _, sameAddress := range []bool{true, false} {
+		reader, old, heir := namesakes(t)
+		index := reader.Index(TopicNodes())
+		if sameAddress {
+			reader.hear(heir, func(m *view.Member) { m.Addr = old.self.Addr })
+		} else {
+			reader.hear(old, func(m *view.Member) { m.State = member.Suspect })
+		}
+		reader.wantListed("the old one seems to have ended", "web-new@host web-old@ID")
+		if reader.Index(TopicNodes()) == index {
+			t.Error("the index of the nodes has not risen")
+		}
+		reader.hear(old, func(m *view.Member) { m.State, m.Standing = member.Dead, member.Replaced })
+		reader.wantListed("it is dead", "web-new@host")
+		reader.hear(heir, func(m *view.Member) { m.NameConflict = false })
+		reader.wantListed("the name is passed on", "web-new@host")
+	}
+}
+
+func TestASuspicionTakesNothingButItsListingFromTheHolderOfAName(t *testing.T) {
+	reader, old, _ := namesakes(t)
+	reader.hear(old, func(m *view.Member) { m.State = member.Suspect })
+	reader.want("suspected", "db", "db=passing")
+	if n := reader.NodeNamed("host"); n.Member != old.self.ID {
+		t.Errorf("the name leads to %s", n.Address)
+	}
+	reader.hear(old, func(m *view.Member) { m.State, m.MetaOverdue = member.Alive, true })
+	reader.want("it has refuted, and its metadata is overdue", "db", "db=passing?")
+	reader.hear(old, func(m *view.Member) { m.MetaOverdue = false })
+	reader.wantListed("all is well", "web-new@ID web-old@host")
+}
+
+func TestOnlyANewerMemberThatIsAliveSucceedsAnother(t *testing.T) {
+	reader, old, heir := namesakes(t)
+	reader.hear(old, func(m *view.Member) { m.State = member.Suspect })
+	reader.hear(heir, func(m *view.Member) { m.State = member.Suspect })
+	reader.wantListed("both are suspected", "web-new@ID web-old@host")
+	reader.hear(heir, func(m *view.Member) { m.State, m.Epoch = member.Alive, 0 })
+	reader.wantListed("the rival is older", "web-new@ID web-old@host")
+}
+
+func TestTheHolderIsListedAgainWhenItsSuccessorGoes(t *testing.T) {
+	reader, old, heir := namesakes(t)
+	succeed := func(m *view.Member) { m.Name, m.Addr, m.NameConflict = "host", old.self.Addr, true }
+	reader.hear(heir, succeed)
+	reader.want("one address", "db", "db=passing")
+	reader.hear(heir, func(m *view.Member) {
+		m.Name, m.Addr, m.NameConflict = "other", netip.MustParseAddrPort("10.0.0.9:1"), false
+	})
+	reader.wantListed("renamed", "web-new@other web-old@host")
+	if n := reader.NodeNamed("host"); n == nil || n.Member != old.self.ID {
+		t.Errorf("the name leads to %+v", n)
+	}
+	reader.hear(heir, succeed)
+	reader.do(func(m *Machine) error {
+		m.OnEvent(nobody{}, &view.Event{Kind: view.Forgotten, Member: heir.self})
+		return nil
+	})
+	reader.wantListed("forgotten", "web-old@host")
+}
+
+// nobody is a cluster that knows no member.
+type nobody struct{ Cluster }
+
+func (nobody) LookupID(member.NodeID) (view.Member, bool) { return view.Member{}, false }
