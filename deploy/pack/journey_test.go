@@ -106,13 +106,13 @@ func (j *journey) securing() {
 		h.run("systemctl enable --now hearsay")
 	}
 	// What ran on that release survives the upgrade: a key that only root can reach and nobody can change,
-	// a drop-in that has copied its command, and one with another user and a second directory.
+	// a drop-in that has copied its command, and one with another user, a second directory and a PATH of its own.
 	j.hosts["web-1"].run(`mkdir -m 700 /etc/secrets; mv /etc/hearsay/ring.key /etc/secrets/; ln -s /etc/secrets/ring.key /etc/hearsay/
 		mount --bind -o ro /etc/secrets /etc/secrets`)
 	j.hosts["web-2"].run(`mkdir /etc/systemd/system/hearsay.service.d
 		{ printf '[Service]\nExecStart=\n'; grep ^ExecStart= /usr/lib/systemd/system/hearsay.service; } > /etc/systemd/system/hearsay.service.d/own.conf`)
 	j.hosts["web-3"].run(`mkdir /etc/systemd/system/hearsay.service.d; useradd --system other
-		printf '[Service]\nUser=other\nRuntimeDirectory=checks\n' > /etc/systemd/system/hearsay.service.d/own.conf`)
+		printf '[Service]\nUser=other\nRuntimeDirectory=checks\nEnvironment=PATH=/opt/checks\n' > /etc/systemd/system/hearsay.service.d/own.conf`)
 	for _, name := range hosts {
 		j.until("ssh root@" + name + " 'hearsay info --ready && hearsay register web --port 8080'")
 	}
