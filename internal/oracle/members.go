@@ -158,12 +158,29 @@ func (o *Oracle) stayCurrent(group []int) {
 		return
 	}
 	o.checked(StaysCurrent)
+	slow := func(i int) bool { return o.c.Link(i, i) != Sound }
+	mayBeHidden := o.world.steady && slices.ContainsFunc(o.running(), slow)
 	for _, i := range group {
-		if !o.c.Current(i) && !o.except(ArrivesInPart, o.arrivesInPart(group)) {
+		r, now := o.nodes[i].run, o.c.Now()
+		if !mayBeHidden || r.stale < o.world.since {
+			r.stale = 0
+		}
+		if r.stale == 0 && o.c.Current(i) {
+			continue
+		}
+		r.stale = cmp.Or(r.stale, now)
+		switch {
+		case o.except(ArrivesInPart, o.arrivesInPart(group)):
+			r.stale = 0
+		case !mayBeHidden || now-r.stale >= hiddenFor:
 			o.failf(StaysCurrent, i, "it is stale, and one of %d healthy members among %d", len(group), members)
 		}
 	}
 }
+
+// hiddenFor is how long a member may have a part of a slow transfer before its readers see that. So the reason
+// why another one is stale may show only then.
+const hiddenFor = 10 * time.Second
 
 // healthy reports whether a group is the subject of "one slow member is nobody else's problem": several nodes with
 // sound links, whose pings at most one other answers. Beside more, they may lack what most have, and must say so.

@@ -16,7 +16,14 @@ type message struct {
 const newFor = 15 * time.Second
 
 // isNew reports whether a run had not joined, or only just, when a message was sent.
-func (r *run) isNew(m *message) bool { return r.joined == 0 || m.at < r.joined+newFor }
+func (r *run) isNew(m *message) bool { return r.joined == 0 || m.at < r.joined+newFor+r.slept }
+
+// Suspended says that a node stands still together with its clock. If it is new, it stays so for that much longer.
+func (o *Oracle) Suspended(node int, d time.Duration) {
+	if r := o.nodes[node].run; r.isNew(&message{at: o.c.Now()}) {
+		r.slept += d
+	}
+}
 
 // Sent says that a node has broadcast a message. No two have the same number. A twin has restarted with
 // a clock that went back, and has not noticed yet that others take it for its former run.

@@ -106,6 +106,8 @@ type run struct {
 	began   time.Duration
 	settled time.Duration // when it was first part of a whole cluster; 0: not yet
 	joined  time.Duration // when it first listed another member, if that was sooner
+	slept   time.Duration // how long its clock stood still while it was new
+	stale   time.Duration // when it was stale for no reason that readers saw; 0: it was not
 	looked  bool
 	writes  []*Write
 	puts    []put

@@ -129,6 +129,7 @@ func (fs *faults) onLinks(f *Fault) {
 func (fs *faults) freeze(slot int, op Op, length time.Duration) {
 	if op == Suspend {
 		fs.c.Suspend(slot)
+		fs.oracle.Suspended(slot, length)
 	} else {
 		fs.c.Pause(slot)
 	}
