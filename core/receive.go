@@ -79,11 +79,12 @@ func (m *Machine) receive(now Time, from Peer, payload []byte) {
 }
 
 // takesFromGone reports whether a message is accepted although its sender is listed as dead or
-// left. Messages in which the sender speaks about itself are accepted. So are the broadcasts and
+// left. Records are accepted, and with them the metadata that follows each: a record of a new epoch voids
+// the earlier metadata. So are messages in which the sender speaks about itself, and the broadcasts and
 // answers of a member that has left, since its goodbye may have overtaken them.
 func (m *Machine) takesFromGone(id member.NodeID, t wire.Type) bool {
 	switch t {
-	case wire.TypeRecord, wire.TypeAccuse, wire.TypeLeave:
+	case wire.TypeRecord, wire.TypeState, wire.TypeDelta, wire.TypeAdvert, wire.TypeAccuse, wire.TypeLeave:
 		return true
 	case wire.TypeRelay, wire.TypeRelayAck, wire.TypeReport, wire.TypeAnswer:
 		v, _ := m.swim.Lookup(id)
