@@ -77,6 +77,7 @@ func (m *Machine) deliverEvents(now Time) {
 			m.messages.Arrived(now, e.ID, e.Claim.Epoch, e.Kind == effect.MemberJoined || e.Former == 0)
 			if e.Kind == effect.MemberRefuted {
 				m.messages.Recovered(now, e.ID)
+				m.joins.repeatMissed(now)
 			}
 			m.facts.OnMember(e.ID)
 		case effect.MemberUnreachable: // this node may go on without it

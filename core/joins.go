@@ -24,6 +24,7 @@ type joins struct {
 	postponed  []batchOf // of other large views; they are not acknowledged yet
 	seq        wire.Seq  // the last that was used
 	lacksView  bool      // joins are open, and none was accepted since the last began
+	missed     bool      // an answer was dropped, since its sender is listed as gone
 }
 
 // join is a contact that was asked, and has not answered yet.
@@ -113,11 +114,19 @@ func (j *joins) send(now Time, one *join) {
 	j.out.Add(&wire.Join{Seq: one.seq})
 }
 
-// repeat sends the open joins again, with a record that refutes the death of this node. A contact that listed it
-// as gone has dropped the first; another may still answer that one.
+// repeat sends the open joins again after a refutation, since neither side takes a join or its answer from a member
+// that it lists as gone. Another contact may still answer the first.
 func (j *joins) repeat(now Time) {
+	j.missed = false
 	for i := range j.open {
 		j.send(now, &j.open[i])
+	}
+}
+
+// repeatMissed is repeat after the refutation of another member, which matters only if an answer was dropped.
+func (j *joins) repeatMissed(now Time) {
+	if j.missed {
+		j.repeat(now)
 	}
 }
 

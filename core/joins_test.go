@@ -65,14 +65,22 @@ func TestEachJoinHasOneEnd(t *testing.T) {
 	}
 }
 
-func TestJoinSucceedsAtAContactThatListsTheJoinerAsDead(t *testing.T) {
+func TestJoinSucceedsAfterAPartition(t *testing.T) {
+	for name, judges := range map[string][]int{"joiner is dead": {0}, "contact is dead": {1}, "both are dead": {0, 1}} {
+		t.Run(name, func(t *testing.T) { joinAfterVerdicts(t, judges) })
+	}
+}
+
+// joinAfterVerdicts lets machine 1 join machine 0, once each of the judges lists the other one as dead.
+func joinAfterVerdicts(t *testing.T, judges []int) {
+	t.Helper()
 	p := newPair(t)
-	contact, joiner := p.machines[0], p.machines[1]
-	for !contact.swim.Ignores(joiner.cfg.ID) {
-		if p.now = contact.Deadline(); p.now > Time(time.Hour) {
-			t.Fatal("the contact does not list the joiner as dead")
+	for _, at := range judges {
+		for judge := p.machines[at]; !judge.swim.Ignores(newPerson(1 - at).id); judge.Step(p.now, Tick{}) {
+			if p.now = max(p.now, judge.Deadline()); p.now > Time(time.Hour) {
+				t.Fatalf("machine %d has no verdict", at)
+			}
 		}
-		contact.Step(p.now, Tick{})
 	}
 	type hop struct {
 		to int
