@@ -295,12 +295,13 @@ func (s *hosts) find(nameOrID string) *host {
 }
 
 // named returns the host of a name; nil if there is none. One that is spelled exactly so comes first,
-// unless it is a member that is gone.
+// unless it is a member that is gone. Of live namesakes it is the one that is listed under the name.
 func (s *hosts) named(name string) *host {
 	all := s.byName[fold(name)]
 	exact := func(h *host) bool { return h.node.Name == name }
 	there := func(h *host) bool { return h.reach == reachable || h.node.Member.IsZero() }
-	return cmp.Or(first(all, func(h *host) bool { return exact(h) && there(h) }), first(all, there), first(all, exact), first(all, func(*host) bool { return true }))
+	listed := func(h *host) bool { return exact(h) && there(h) && h.node.alias == "" }
+	return cmp.Or(first(all, listed), first(all, there), first(all, exact), first(all, func(*host) bool { return true }))
 }
 
 // first returns the first by compareHosts of the hosts that are wanted and not hidden; nil if there is none.

@@ -10,7 +10,7 @@ import (
 )
 
 // claim is what decides whether a live member is listed under its name. That may be a guess, so it
-// decides nothing else: not what is offered, and not where a name leads.
+// never decides what is offered.
 type claim struct {
 	name    string // empty if the member is gone
 	addr    netip.AddrPort

@@ -72,12 +72,17 @@ func TestARebuiltHostIsListedUnderItsNameBeforeTheVerdict(t *testing.T) {
 }
 
 func TestASuspicionTakesNothingButItsListingFromTheHolderOfAName(t *testing.T) {
-	reader, old, _ := namesakes(t)
+	reader, old, heir := namesakes(t)
+	leadsTo := func(want member.NodeID) {
+		t.Helper()
+		if n := reader.NodeNamed("host"); n.Member != want || ListedName(n) != "host" {
+			t.Errorf("the name leads to %s, which is listed as %s", n.Address, ListedName(n))
+		}
+	}
+	leadsTo(old.self.ID)
 	reader.hear(old, func(m *view.Member) { m.State = member.Suspect })
 	reader.want("suspected", "db", "db=passing")
-	if n := reader.NodeNamed("host"); n.Member != old.self.ID {
-		t.Errorf("the name leads to %s", n.Address)
-	}
+	leadsTo(heir.self.ID)
 	reader.hear(old, func(m *view.Member) { m.State, m.MetaOverdue = member.Alive, true })
 	reader.want("it has refuted, and its metadata is overdue", "db", "db=passing?")
 	reader.hear(old, func(m *view.Member) { m.MetaOverdue = false })
