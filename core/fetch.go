@@ -40,13 +40,20 @@ type Fetched struct {
 //	B  records and metadata; its vector, which names the writes that A must get
 //
 // All go by stream, where a member answers in order. So the vector is no older than the entries.
+//
+// An owner may begin a new generation meanwhile, as when it restarts. That voids what was listed, so A must get
+// the new one, as far as it is announced when A has all else.
 type fetch struct {
 	from    member.NodeID
 	began   Time // when the digest was sent, to the millisecond as its echo
 	stage   fetchStage
 	missing map[member.NodeID]wire.Stamp // of the entries, those that this node neither holds nor has refused
 	target  []byte                       // the body of the member's vector
-	pending []member.NodeID              // members whose metadata was announced and not here when the vector came
+	pending []wire.Stamp                 // metadata that was announced and not here when the vector came
+
+	generations map[member.NodeID]wire.Generation // of each owner, the one that is held or waited for
+	announced   map[member.NodeID]announcement    // unlike those of metaSync, they do not expire on a slow link
+	follows     int                               // since a fetch was last complete; see followsMax
 
 	arrived  bool   // a stream has brought data since the last look
 	known    uint64 // hash of all that was known at the last look
@@ -68,6 +75,10 @@ const allSlices = ^uint64(0)
 
 // questionMax is how long the answer to a question of a fetch is waited for.
 const questionMax = 5 * time.Second
+
+// followsMax is how often a node that has all else waits for new generations. Without a limit, an owner that
+// restarts faster than its metadata travels would keep it loading for ever.
+const followsMax = 3
 
 // awaitsVector reports whether the next vector of the member may be for the fetch.
 func (f *fetch) awaitsVector(now Time) bool {
@@ -94,9 +105,15 @@ func (m *Machine) onFetchEntries(from Peer, entries wire.Entries, asked Time) {
 		return
 	}
 	f.missing = make(map[member.NodeID]wire.Stamp)
+	f.announced = make(map[member.NodeID]announcement)
+	f.generations = make(map[member.NodeID]wire.Generation)
+	for i := 1; i < m.swim.Len(); i++ {
+		id := m.swim.IDOf(i)
+		f.generations[id], _ = m.metadata.Stamp(id)
+	}
 	for s := (wire.Stamp{}); entries.Next(&s); {
 		if !m.holds(s.ID, s) {
-			f.missing[s.ID] = s
+			f.missing[s.ID], f.generations[s.ID] = s, s.Generation
 		}
 	}
 	f.stage = fetchVector
@@ -116,6 +133,35 @@ func (m *Machine) holds(id member.NodeID, s wire.Stamp) bool {
 	}
 	wanted, _ := m.metadata.Wanted(id) // with a part of a later generation, it asks for no earlier one
 	return !known || wanted > s.Generation || m.ledgerNode.HasMetadata(id, freshness.Version{Generation: s.Generation, Version: s.Version})
+}
+
+// stampOf returns the stamp of a known member that names what was announced.
+func (m *Machine) stampOf(id member.NodeID, a announcement) wire.Stamp {
+	v, _ := m.swim.Lookup(id)
+	return wire.Stamp{ID: id, Claim: v.Claim, Generation: a.generation, Version: a.version}
+}
+
+// followOwners makes the fetch wait for the generations that were begun during it, and reports whether any is
+// missing. If its owner dies before anybody has it all, the next fetch does not list it.
+func (m *Machine) followOwners() bool {
+	f := m.fetch
+	if f.follows == followsMax {
+		return false
+	}
+	for i := 1; i < m.swim.Len(); i++ {
+		id := m.swim.IDOf(i)
+		if f.announced[id].generation <= f.generations[id] || m.swim.IsGone(id) {
+			continue
+		}
+		if s := m.stampOf(id, f.announced[id]); !m.holds(id, s) {
+			f.missing[id], f.generations[id] = s, s.Generation
+		}
+	}
+	if len(f.missing) == 0 {
+		return false
+	}
+	f.follows++
+	return true
 }
 
 // knowledge returns a hash of the members, their metadata and the writes of shared facts.
@@ -144,7 +190,7 @@ func (m *Machine) fetchTakes(now Time, from Peer, t wire.Type, body []byte) bool
 	f.stage, f.target = fetchWrites, bytes.Clone(body)
 	for i := 1; i < m.swim.Len(); i++ {
 		if id := m.swim.IDOf(i); m.metaSync.pending(id) {
-			f.pending = append(f.pending, id)
+			f.pending = append(f.pending, m.stampOf(id, m.metaSync.announced[id]))
 		}
 	}
 	return m.facts.Holding() // the writes are on their way, and would come twice
@@ -158,13 +204,17 @@ func (m *Machine) Fetched(now Time) Fetched {
 		f.progress++
 	}
 	f.arrived = false
+	if f.announced != nil {
+		maps.Copy(f.announced, m.metaSync.announced)
+	}
 	if f.stage == fetchWrites {
 		maps.DeleteFunc(f.missing, m.holds)
-		f.pending = slices.DeleteFunc(f.pending, func(id member.NodeID) bool { return !m.metaSync.pending(id) })
+		f.pending = slices.DeleteFunc(f.pending, func(s wire.Stamp) bool { return !m.metaSync.pending(s.ID) || m.holds(s.ID, s) })
 		var v wire.Vector
-		if len(f.missing) == 0 && len(f.pending) == 0 && v.Decode(f.target) == nil && m.facts.ShowsAll(v) {
-			f.stage, f.missing, f.target = fetchComplete, nil, nil
+		hasListed := len(f.missing) == 0 && len(f.pending) == 0 && v.Decode(f.target) == nil && m.facts.ShowsAll(v)
+		if hasListed && !m.followOwners() {
 			m.ledger.Fetched(f.began)
+			*f = fetch{stage: fetchComplete, progress: f.progress}
 		}
 	}
 	_, coming := m.facts.Coming(now)

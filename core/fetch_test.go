@@ -2,6 +2,7 @@ package core
 
 import (
 	"errors"
+	"fmt"
 	"net/netip"
 	"testing"
 	"time"
@@ -189,5 +190,104 @@ func TestAFetchDoesNotWaitForAGenerationThatIsBeingReplaced(t *testing.T) {
 	}
 	if !holds(g) || holds(g+1) {
 		t.Errorf("holds the earlier generation: %v, and the later one: %v", holds(g), holds(g+1))
+	}
+}
+
+// run is one life of an owner, whose metadata takes two deltas.
+type run struct {
+	person
+	epoch member.Epoch
+}
+
+func (r run) begin() *wire.Record { return r.record(member.Claim{Epoch: r.epoch, State: member.Alive}) }
+
+func (r run) part(v, latest wire.Version) *wire.Delta {
+	g := metadata.FirstGeneration(r.epoch)
+	entry := r.entry(g, v, fmt.Sprint("k", v), "v")
+	delta := &wire.Delta{Owner: r.id, Generation: g, From: v - 1, To: v, Latest: latest}
+	delta.SetEntries(entry.Append(nil))
+	return delta
+}
+
+func TestAFetchFollowsAnOwnerThatRestarts(t *testing.T) {
+	const source, late = 0, 1
+	first, second, other := run{newPerson(100), 1}, run{newPerson(100), 2}, run{newPerson(101), 1}
+	fetch := &Fetch{From: newPerson(source).id}
+	expect := func(n *mesh, complete bool, when string) {
+		n.t.Helper()
+		if f := n.machines[late].Fetched(n.now); f.Complete != complete {
+			n.t.Fatalf("%s: %+v", when, f)
+		}
+	}
+	for name, rest := range map[string]func(*mesh){
+		"in the middle": func(n *mesh) {
+			n.tell(late, second.begin())
+			n.tell(late, second.part(1, 2), other.part(2, 2))
+			expect(n, false, "with half of the second run")
+			n.tell(late, second.part(2, 2))
+		},
+		"after its first run has arrived": func(n *mesh) {
+			n.tell(late, first.part(2, 2))
+			expect(n, false, "without the other owner")
+			n.tell(late, second.begin())
+			n.tell(late, second.part(1, 2), other.part(2, 2))
+			expect(n, false, "with half of the second run")
+			n.tell(late, second.part(2, 2))
+		},
+		"on a slow link": func(n *mesh) {
+			n.tell(late, second.begin())
+			n.tell(late, second.part(1, 2))
+			expect(n, false, "without the other owner")
+			n.machines[late].metaSync.tick(n.now.Add(announcementMax))
+			n.tell(late, other.part(2, 2))
+			expect(n, false, "after the announcement has expired")
+			n.tell(late, second.part(2, 2))
+		},
+		"and keeps writing": func(n *mesh) {
+			n.tell(late, second.begin())
+			n.tell(late, second.part(1, 2), other.part(2, 2))
+			expect(n, false, "with half of the second run")
+			n.tell(late, second.part(2, 3))
+		},
+		"again and again": func(n *mesh) {
+			n.tell(late, other.part(2, 2))
+			next := second
+			for range followsMax {
+				n.tell(late, next.begin())
+				n.tell(late, next.part(1, 2))
+				expect(n, false, "with half of a run")
+				n.step(late, fetch)
+				next.epoch++
+			}
+			n.tell(late, next.begin())
+			n.tell(late, next.part(1, 2))
+		},
+		"and dies": func(n *mesh) {
+			n.tell(late, second.begin())
+			n.tell(late, second.part(1, 2), other.part(2, 2))
+			expect(n, false, "with half of the second run")
+			n.machines[late].metaSync.tick(n.now.Add(announcementMax))
+			n.step(late, fetch)
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			n := &mesh{t: t}
+			n.add(0)
+			n.join(n.add(0), source)
+			for _, r := range []run{first, other} {
+				n.tell(source, r.begin(), r.part(1, 2), r.part(2, 2))
+				n.tell(late, r.begin(), r.part(1, 2))
+			}
+			n.edit = func(_, _ int, t wire.Type, message []byte) []byte {
+				if t == wire.TypeWant || t == wire.TypeDelta || t == wire.TypeRecord || t == wire.TypeAdvert {
+					return nil // the test says what arrives
+				}
+				return message
+			}
+			n.step(late, fetch)
+			expect(n, false, "with half of the first run")
+			rest(n)
+			expect(n, true, "in the end")
+		})
 	}
 }

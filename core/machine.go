@@ -181,7 +181,7 @@ func (m *Machine) Step(now Time, in Input) *Output {
 	case *Join:
 		m.joins.start(now, in)
 	case *Fetch:
-		*m.fetch = fetch{from: in.From, stage: fetchWanted, known: m.knowledge(), progress: m.fetch.progress}
+		*m.fetch = fetch{from: in.From, stage: fetchWanted, known: m.knowledge(), progress: m.fetch.progress, follows: m.fetch.follows}
 	case *Unreachable:
 		m.onUnreachable(now, in)
 	case *Former:
