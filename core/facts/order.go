@@ -20,9 +20,10 @@ type order struct {
 	bytes int         // of the waiting writes
 	// skipped: writes became known without their effects, which the audit that is due will bring.
 	skipped bool
-	// partial: the transfer that skipped them goes on. The writes that replaced them may be in its rest.
-	partial bool
-	broken  bool // there is a gap, or one of these holds; as of the last review
+	// partial has the origins of which an unfinished transfer has skipped a write. The write that replaced it may
+	// be in the rest, so this is a gap. The silence of the source does not close it; see [Store.onComplete].
+	partial map[*origin]bool
+	broken  bool // there is a gap, or writes are skipped; as of the last review
 }
 
 // sequence is what an origin lacks to be in order.
@@ -72,6 +73,14 @@ func (d *order) isNext(e *Entry) bool {
 	return e.seq-1 == start
 }
 
+// onPartial notes that an unfinished transfer has skipped a write of an origin.
+func (d *order) onPartial(o *origin) {
+	if d.partial == nil {
+		d.partial = make(map[*origin]bool)
+	}
+	d.partial[o] = true
+}
+
 // watch makes review look at an origin.
 func (d *order) watch(o *origin) *sequence {
 	at := slices.IndexFunc(d.open, func(s *sequence) bool { return s.origin == o })
@@ -83,8 +92,8 @@ func (d *order) watch(o *origin) *sequence {
 }
 
 // review applies the writes that need wait no longer, and finds out whether there are gaps.
-func (d *order) review(now member.Time, apply func(member.Time, *Entry, uint8)) {
-	d.broken = d.skipped || d.partial
+func (d *order) review(now member.Time, receiving bool, apply func(member.Time, *Entry, uint8)) {
+	d.broken = d.skipped
 	d.open = slices.DeleteFunc(d.open, func(s *sequence) bool {
 		for len(s.early) > 0 && (d.isNext(s.early[0].Entry) || now >= s.early[0].until || d.bytes > earlyBytes) {
 			w := s.early[0]
@@ -93,12 +102,13 @@ func (d *order) review(now member.Time, apply func(member.Time, *Entry, uint8)) 
 			apply(now, w.Entry, w.hops)
 		}
 		gap, alive := d.hasGap(s.origin)
-		if alive || s.lost == 0 {
+		expected := alive || (receiving && d.partial[s.origin])
+		if expected || s.lost == 0 {
 			s.lost = now.Add(waitMax)
 		}
 		// If the writer is gone, and a peer lacks the write too or none has sent it for a while, it is lost.
 		peerMayHave := now < s.lost && d.context.agreed == 0
-		mayCome := alive || peerMayHave
+		mayCome := expected || peerMayHave
 		gap = gap && mayCome
 		d.broken = d.broken || gap
 		return !gap && len(s.early) == 0
@@ -112,7 +122,8 @@ func (d *order) hasGap(o *origin) (gap, alive bool) {
 	}
 	start, alive := d.cfg.Start(o.id, o.epoch)
 	lacksFirst := alive && !o.begun && o.known[0].After > start
-	return len(o.known) > 1 || lacksFirst, alive
+	lacksRest := d.partial[o] && o.id != d.cfg.ID // as the last survivor, this node would wait for itself
+	return len(o.known) > 1 || lacksFirst || lacksRest, alive
 }
 
 // onAgreement notes that a peer knows the same writes as this node, so its first one is here. Its record may

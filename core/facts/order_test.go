@@ -4,6 +4,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"pgregory.net/rapid"
 
@@ -119,12 +120,7 @@ func TestAForgottenWriteIsAGapUntilTheAudit(t *testing.T) {
 func TestASkippedWriteIsAGapUntilTheTransferEnds(t *testing.T) {
 	r := newRig(2)
 	n, source := r.nodes[1], r.nodes[0].peer
-	n.OnRoots(r.now, source, &wire.Roots{Context: 1}) // it is new, so it waits for no audit
-	n.OnFlow(r.now, source, &wire.Flow{Stage: wire.FlowComing, Batch: 1, Left: 1})
-	m := &wire.Range{Origin: source.ID, Epoch: 1}
-	it := wire.Item{Dot: wire.Dot{Origin: source.ID, Epoch: 1, Seq: 2}, Time: 1, Key: []byte("b"), Value: []byte("v")}
-	m.SetItems(runsOfAll(2), 1, m.AppendItem(nil, &it))
-	r.say(0, 1, m)
+	r.skipWrite()
 	r.now = n.readers.deadline()
 	n.Tick(r.now)
 	if n.shownKeys() != "b" || !n.Disordered() {
@@ -134,4 +130,52 @@ func TestASkippedWriteIsAGapUntilTheTransferEnds(t *testing.T) {
 	if n.Disordered() {
 		t.Error("it is disordered after the transfer")
 	}
+}
+
+// The source dies in mid-transfer. Only evidence ends the gap, or the death of the writer, as for any gap.
+func TestSilenceDoesNotEndATransferThatSkippedAWrite(t *testing.T) {
+	for name, end := range map[string]func(r *rig, writerAlive *bool){
+		"the last batch of another peer": func(r *rig, _ *bool) {
+			r.nodes[1].OnFlow(r.now, r.nodes[2].peer, &wire.Flow{Stage: wire.FlowSent, Batch: 1})
+		},
+		"equal roots": func(r *rig, _ *bool) {
+			roots, _ := r.nodes[1].Roots()
+			r.nodes[1].OnRoots(r.now, r.nodes[2].peer, &roots)
+		},
+		"a peer that has no more": func(r *rig, _ *bool) { r.nodes[1].OnLevel(r.now) },
+		"no survivor": func(r *rig, writerAlive *bool) {
+			*writerAlive = false
+			r.now = r.nodes[1].order.deadline()
+			r.nodes[1].Tick(r.now)
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			r, writerAlive := newRig(3), true
+			n := r.nodes[1]
+			n.order.cfg.Start = func(member.NodeID, member.Epoch) (uint64, bool) { return 0, writerAlive }
+			r.skipWrite()
+			for range 60 {
+				r.now = r.now.Add(time.Second)
+				n.Tick(r.now)
+			}
+			if n.shownKeys() != "b" || !n.Disordered() {
+				t.Fatalf("after the silence it shows %q; disordered: %t", n.shownKeys(), n.Disordered())
+			}
+			end(r, &writerAlive)
+			if n.Disordered() {
+				t.Error("it is still disordered")
+			}
+		})
+	}
+}
+
+// skipWrite begins a transfer from node 0 to node 1, which has the second write of node 0 and skips the first.
+func (r *rig) skipWrite() {
+	n, source := r.nodes[1], r.nodes[0].peer
+	n.OnRoots(r.now, source, &wire.Roots{Context: 1}) // it is new, so it waits for no audit
+	n.OnFlow(r.now, source, &wire.Flow{Stage: wire.FlowComing, Batch: 1, Left: 1})
+	m := &wire.Range{Origin: source.ID, Epoch: 1}
+	it := wire.Item{Dot: wire.Dot{Origin: source.ID, Epoch: 1, Seq: 2}, Time: 1, Key: []byte("b"), Value: []byte("v")}
+	m.SetItems(runsOfAll(2), 1, m.AppendItem(nil, &it))
+	r.say(0, 1, m)
 }

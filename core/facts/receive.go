@@ -74,11 +74,20 @@ func (s *Store) Receive(now member.Time, from effect.Peer, t wire.Type, body []b
 // reviewOrder must follow whatever makes writes known, or ends an audit or a transfer.
 func (s *Store) reviewOrder(now member.Time) {
 	s.order.skipped = s.order.skipped && s.audit.silences(now)
-	if s.order.partial {
-		_, coming := s.Coming(now)
-		s.order.partial = coming > 0 || s.Holding()
+	s.order.review(now, s.isReceiving(now), s.merger.resume)
+}
+
+// isReceiving reports whether a transfer is arriving.
+func (s *Store) isReceiving(now member.Time) bool {
+	return s.exchange.incoming.Busy(now) || s.Holding()
+}
+
+// onComplete notes that a peer has no more to send. That closes the gaps of transfers, unless one still goes on.
+func (s *Store) onComplete(now member.Time) {
+	if s.order.partial != nil && !s.isReceiving(now) {
+		s.order.partial = nil
+		s.reviewOrder(now)
 	}
-	s.order.review(now, s.merger.resume)
 }
 
 // Take applies a write that its writer has broadcast. It reports whether readers on this node see
@@ -111,6 +120,7 @@ func (s *Store) Roots() (wire.Roots, bool) { return s.exchange.roots(), s.contex
 func (s *Store) OnRoots(now member.Time, from effect.Peer, r *wire.Roots) {
 	if r.Context == s.context.hash || from.Lane == effect.Stream && from.ID == s.readers.from {
 		s.readers.release()
+		s.onComplete(now)
 	}
 	source, _ := s.Coming(now)
 	begins := s.loading.onRoots(now, from, r.Context)
@@ -181,6 +191,7 @@ func (s *Store) OnLevel(now member.Time) {
 	if now.Sub(s.readers.since) >= pauseMax/2 {
 		s.readers.release()
 	}
+	s.onComplete(now)
 }
 
 // Slices returns a hash for each slice of the origins; false if there are so few that a whole vector is
@@ -212,7 +223,9 @@ func (s *Store) onRange(now member.Time, from effect.Peer, m *wire.Range) {
 		s.audit.schedule(now)
 	}
 	if unrecorded && m.Epoch != wire.PastEpoch && !s.context.has(last) { // the end of an epoch skips numbers that were never used
-		s.order.partial = true
+		if m.More || s.isReceiving(now) { // otherwise the answer is small, and arrives at once
+			s.order.onPartial(s.context.originOf(m.Origin, m.Epoch))
+		}
 		s.order.skipped = s.order.skipped || now >= s.loading.until // a new node has no values that could be dead
 	}
 	switch {
@@ -226,11 +239,15 @@ func (s *Store) onRange(now member.Time, from effect.Peer, m *wire.Range) {
 // OnFlow handles a message about a transfer of writes. Readers see none of it before its end.
 func (s *Store) OnFlow(now member.Time, from effect.Peer, f *wire.Flow) {
 	s.exchange.onFlow(now, from, f)
+	isLast := f.Stage == wire.FlowSent && f.Left == 0
 	switch source, busy := s.exchange.incoming.Reliable(now); {
 	case f.Stage == wire.FlowComing && busy && source == from.ID:
 		s.readers.hold(now, from.ID)
-	case f.Stage == wire.FlowSent && f.Left == 0 && from.ID == s.readers.from:
+	case isLast && from.ID == s.readers.from:
 		s.readers.release()
+	}
+	if isLast {
+		s.onComplete(now)
 	}
 	s.reviewOrder(now)
 }
