@@ -158,21 +158,24 @@ func (o *Oracle) stayCurrent(group []int) {
 		return
 	}
 	o.checked(StaysCurrent)
-	slow := func(i int) bool { return o.c.Link(i, i) != Sound }
-	mayBeHidden := o.world.steady && slices.ContainsFunc(o.running(), slow)
 	for _, i := range group {
 		r, now := o.nodes[i].run, o.c.Now()
-		if !mayBeHidden || r.stale < o.world.since {
+		if !o.world.steady || r.stale < o.world.since {
 			r.stale = 0
 		}
 		if r.stale == 0 && o.c.Current(i) {
 			continue
 		}
-		r.stale = cmp.Or(r.stale, now)
 		switch {
 		case o.except(ArrivesInPart, o.arrivesInPart(group)):
+			if r.stale != 0 {
+				o.countUndecided(-1)
+			}
 			r.stale = 0
-		case !mayBeHidden || now-r.stale >= hiddenFor:
+		case r.stale == 0 && o.mayBeHidden(group):
+			r.stale = now
+			o.countUndecided(+1)
+		case r.stale == 0 || now-r.stale >= hiddenFor:
 			o.failf(StaysCurrent, i, "it is stale, and one of %d healthy members among %d", len(group), members)
 		}
 	}
@@ -181,6 +184,22 @@ func (o *Oracle) stayCurrent(group []int) {
 // hiddenFor is how long a member may have a part of a slow transfer before its readers see that. So the reason
 // why another one is stale may show only then.
 const hiddenFor = 10 * time.Second
+
+// mayBeHidden reports whether a slow node has made a write that some of a group may lack.
+func (o *Oracle) mayBeHidden(group []int) bool {
+	missing := func(w *Write) bool {
+		return slices.ContainsFunc(group, func(i int) bool { return !o.hasReached(o.nodes[i].run, w) })
+	}
+	return o.world.steady && slices.ContainsFunc(o.running(), func(i int) bool {
+		return o.c.Link(i, i) != Sound && slices.ContainsFunc(o.nodes[i].run.writes, missing)
+	})
+}
+
+// countUndecided counts a verdict that begins or ceases to wait. One that the next fault overtakes stays counted.
+func (o *Oracle) countUndecided(change int) {
+	o.undecided += change
+	o.Tally.Undecided = min(o.undecided, 1)
+}
 
 // healthy reports whether a group is the subject of "one slow member is nobody else's problem": several nodes with
 // sound links, whose pings at most one other answers. Beside more, they may lack what most have, and must say so.

@@ -18,9 +18,9 @@ const newFor = 15 * time.Second
 // isNew reports whether a run had not joined, or only just, when a message was sent.
 func (r *run) isNew(m *message) bool { return r.joined == 0 || m.at < r.joined+newFor+r.slept }
 
-// Suspended says that a node stands still together with its clock. If it is new, it stays so for that much longer.
+// Suspended says that a node stands still together with its clock. If it has just joined, it stays new for that much longer.
 func (o *Oracle) Suspended(node int, d time.Duration) {
-	if r := o.nodes[node].run; r.isNew(&message{at: o.c.Now()}) {
+	if r := o.nodes[node].run; r.joined != 0 && r.isNew(&message{at: o.c.Now()}) {
 		r.slept += d
 	}
 }

@@ -80,6 +80,8 @@ type Oracle struct {
 	store  store
 	sent   map[uint64]*message
 	order  []*message
+
+	undecided int // verdicts that have waited for hiddenFor, and found no excuse
 }
 
 // node is an identity, over its restarts.

@@ -54,6 +54,7 @@ type stage struct {
 	offered []Instance
 	refuses bool // lookups
 	link    Link // between node 0 and the others
+	slow    bool // node 0 itself has that link
 	found   []Rule
 }
 
@@ -80,7 +81,7 @@ func newStage() *stage {
 func (s *stage) Now() time.Duration { return s.now }
 
 func (s *stage) Link(a, b int) Link {
-	if (a == 0) != (b == 0) {
+	if (a == 0) != (b == 0) || (s.slow && a == 0) {
 		return s.link
 	}
 	return Sound
@@ -326,5 +327,34 @@ func TestAConfirmedWriteIsLostOnlyWithAllItsCopies(t *testing.T) {
 		if found := slices.Contains(s.found, DeletionStays); found != want {
 			t.Errorf("a deletion with %d copies is gone with its writer; found: %t", copies, found)
 		}
+	}
+}
+
+func TestAVerdictWaitsOnlyForASlowWriteAndIsCountedIfCutShort(t *testing.T) {
+	for _, wrote := range []bool{false, true} {
+		s := newStage()
+		s.slow = true
+		s.isolate(Broken)
+		if wrote {
+			s.facts[0]["a"] = "1"
+			s.Wrote(0, &Write{Key: "a", Value: "1", Earliest: s.now, Latest: s.now})
+		}
+		s.pass(2 * notice)
+		s.stale[1] = true
+		s.pass(2 * pairsEvery)
+		s.isolate(Sound)
+		if slices.Contains(s.found, StaysCurrent) == wrote || s.Tally.Undecided != choose(wrote, 1, 0) {
+			t.Errorf("the slow node wrote: %t; found %v, undecided %d", wrote, s.found, s.Tally.Undecided)
+		}
+	}
+}
+
+func TestASuspensionBeforeTheJoinExcusesNothing(t *testing.T) {
+	s := newStage()
+	s.Started(0, s.Stopped(0, false))
+	s.Suspended(0, time.Minute)
+	s.pass(time.Minute)
+	if s.nodes[0].run.isNew(&message{at: s.now}) {
+		t.Error("it is new a minute after it has joined")
 	}
 }

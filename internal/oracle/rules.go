@@ -112,6 +112,7 @@ type Tally struct {
 	Subject, Checked [Guarantees + 1]int
 	Rules            [len(Rules)]int
 	Exceptions       [len(Exceptions)]int
+	Undecided        int // runs in which a verdict on StaysCurrent still waited at the next fault, or at the end
 }
 
 // Add adds the runs of another tally.
@@ -125,4 +126,5 @@ func (t *Tally) Add(other *Tally) {
 	add(t.Checked[:], other.Checked[:])
 	add(t.Rules[:], other.Rules[:])
 	add(t.Exceptions[:], other.Exceptions[:])
+	t.Undecided += other.Undecided
 }

@@ -72,6 +72,9 @@ func (t *Total) Guarantees() []Guarantee {
 	for i, e := range oracle.Exceptions {
 		all[e.Guarantee-1].Exceptions[e.Words] = t.tally.Exceptions[i]
 	}
+	if runs := t.tally.Undecided; runs > 0 {
+		all[oracle.Rules[oracle.StaysCurrent].Guarantee-1].Exceptions["(undecided: the wait for a slow write was cut short)"] = runs
+	}
 	return all
 }
 
