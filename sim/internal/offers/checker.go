@@ -108,6 +108,12 @@ func (c *Checker) State(node int) int { return len(c.owners[node].states) - 1 }
 // Published notes that a version of a node's metadata stands for a state.
 func (c *Checker) Published(node int, v Version, state int) { c.owners[node].published[v] = state }
 
+// IsWhole reports whether a version of a node's metadata stands for a state, and not for a part of a change.
+func (c *Checker) IsWhole(node int, v Version) bool {
+	_, whole := c.owners[node].published[v]
+	return whole
+}
+
 // Heard notes which version of an owner's metadata a node has now. After the owner has started from an
 // old disk, that of its earlier run can come for a moment.
 func (c *Checker) Heard(node, owner int, v Version) {

@@ -11,7 +11,8 @@
 //	    and never against a report, a maintenance mode or a check that has not passed; the instances of
 //	    suspects are critical if and only if at least as many others of the service pass
 //	D5  an index grows when its answer changes, and does not fall while the disk is kept
-//	D6  an agent that says that it is loaded has what all loaded members had when it started
+//	D6  an agent that says that it is loaded has what all loaded members had when it started, unless one of
+//	    them has only the same part of a change
 //
 // [App] is the model of D1, [Checker] checks D2 to D4 and D6, and [Indexes] D5.
 package offers
