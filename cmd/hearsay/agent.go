@@ -9,6 +9,7 @@ import (
 	"log/slog"
 	"os"
 	"os/signal"
+	"path/filepath"
 	"slices"
 	"strconv"
 	"strings"
@@ -132,6 +133,7 @@ func (c *agentCmd) BeforeResolve(ctx *kong.Context) error {
 	if err != nil {
 		return err
 	}
+	findBeside(path, settings)
 	ctx.AddResolver(kong.ResolverFunc(func(_ *kong.Context, _ *kong.Path, flag *kong.Flag) (any, error) {
 		hasVariable := slices.ContainsFunc(flag.Envs, func(name string) bool { return os.Getenv(name) != "" })
 		if value, ok := settings[flag.Name]; ok && !hasVariable {
@@ -140,6 +142,15 @@ func (c *agentCmd) BeforeResolve(ctx *kong.Context) error {
 		return nil, nil //nolint:nilnil // that is how a resolver passes
 	}))
 	return nil
+}
+
+// findBeside lets settings and their default token move together: if the relative path of that file leads nowhere
+// from the working directory, it starts at the directory of the settings.
+func findBeside(path string, settings map[string]string) {
+	const key = "acl-default-token-file"
+	if _, err := os.Stat(settings[key]); err != nil && filepath.IsLocal(settings[key]) {
+		settings[key] = filepath.Join(filepath.Dir(path), settings[key])
+	}
 }
 
 // list returns the elements of a list that was written with commas, spaces or line

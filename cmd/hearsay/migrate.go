@@ -1,11 +1,13 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"net/netip"
 	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"time"
@@ -72,7 +74,7 @@ func (c *migrateCheckCmd) Run(t *terminal) error {
 	if _, err := os.Stat(usualConfigDir); c.ConfigDir == "" && err == nil {
 		c.ConfigDir = usualConfigDir
 	}
-	options := migrate.Options{ConfigDir: c.ConfigDir}
+	options := migrate.Options{ConfigDir: c.ConfigDir, TokenFile: filepath.Base(cmp.Or(c.Write, settingsFile)) + ".token"}
 	if given := list(c.Writers); len(given) > 0 {
 		options.WriteNetworks = slices.DeleteFunc(given, func(network string) bool { return network == "none" })
 	}

@@ -135,7 +135,7 @@ func TestSettingsNameTheDefaultTokenWhereTheGuideInstallsIt(t *testing.T) {
 	install := regexp.MustCompile(`(?m)^cp hearsay.toml.*`).FindString(guideOf(t).text)
 	run := exec.Command("sh", "-c", `mkdir -p etc/hearsay; "$0" migrate check "$1" --config-dir etc --write hearsay.toml
 		`+strings.ReplaceAll(install, " /etc/", " etc/")+`
-		cat ".$(sed -n "s/^acl-default-token-file = '\(.*\)'/\1/p" etc/hearsay/hearsay.toml)"`, hearsay, old.URL)
+		cat "etc/hearsay/$(sed -n "s/^acl-default-token-file = '\(.*\)'/\1/p" etc/hearsay/hearsay.toml)"`, hearsay, old.URL)
 	run.Dir = t.TempDir()
 	if out, err := run.CombinedOutput(); err != nil || !strings.HasSuffix(string(out), "the-default-token\n") {
 		t.Errorf("%v\n%s", err, out)

@@ -37,6 +37,8 @@ type Report struct {
 type Options struct {
 	// ConfigDir has Consul's configuration files; empty: they are not read.
 	ConfigDir string
+	// TokenFile is the name of the file for the default token, beside the settings.
+	TokenFile string
 	// WriteNetworks are the networks that write without a token. Nil: the operator has not said; empty: none do.
 	WriteNetworks []string
 }

@@ -101,8 +101,8 @@ func (s *survey) settings(ctx context.Context, f *folder) string {
 		}
 	}
 	if s.DefaultToken != "" {
-		out.DefaultToken = "/etc/hearsay/hearsay.toml.token"
-		add(&s.Works, "The default token (acl.tokens.default). --write FILE puts it into FILE.token. Copy that to %s, which the agent's user must own.", out.DefaultToken)
+		out.DefaultToken = s.TokenFile
+		add(&s.Works, "The default token (acl.tokens.default). With --write it goes into %s. Keep that beside the settings, owned by the agent's user.", out.DefaultToken)
 	}
 	text, _ := toml.Marshal(out) // cannot fail: strings and booleans
 	return string(text)
