@@ -3,7 +3,7 @@ module github.com/hearsay-gossip/hearsay/discover/grpcdiscover
 go 1.26.0
 
 require (
-	github.com/hearsay-gossip/hearsay v0.0.0-20261229200349-d83d4c28a1ad
+	github.com/hearsay-gossip/hearsay v0.0.0-20261229225255-760589f979eb
 	google.golang.org/grpc v1.63.2
 )
 

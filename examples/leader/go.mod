@@ -5,7 +5,7 @@ go 1.26.0
 
 require (
 	github.com/hashicorp/raft v1.7.3
-	github.com/hearsay-gossip/hearsay v0.0.0-20261229200349-d83d4c28a1ad
+	github.com/hearsay-gossip/hearsay v0.0.0-20261229225255-760589f979eb
 )
 
 require (
