@@ -299,9 +299,9 @@ func (s *hosts) find(nameOrID string) *host {
 func (s *hosts) named(name string) *host {
 	all := s.byName[fold(name)]
 	exact := func(h *host) bool { return h.node.Name == name }
-	there := func(h *host) bool { return h.reach == reachable || h.node.Member.IsZero() }
-	listed := func(h *host) bool { return exact(h) && there(h) && h.node.alias == "" }
-	return cmp.Or(first(all, listed), first(all, there), first(all, exact), first(all, func(*host) bool { return true }))
+	present := func(h *host) bool { return h.reach == reachable || h.node.Member.IsZero() }
+	there := func(h *host) bool { return present(h) && h.node.alias == "" }
+	return cmp.Or(first(all, func(h *host) bool { return exact(h) && there(h) }), first(all, there), first(all, exact), first(all, func(*host) bool { return true }))
 }
 
 // first returns the first by compareHosts of the hosts that are wanted and not hidden; nil if there is none.

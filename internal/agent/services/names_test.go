@@ -75,8 +75,10 @@ func TestASuspicionTakesNothingButItsListingFromTheHolderOfAName(t *testing.T) {
 	reader, old, heir := namesakes(t)
 	leadsTo := func(want member.NodeID) {
 		t.Helper()
-		if n := reader.NodeNamed("host"); n.Member != want || ListedName(n) != "host" {
-			t.Errorf("the name leads to %s, which is listed as %s", n.Address, ListedName(n))
+		for _, name := range []string{"host", "HOST"} {
+			if n := reader.NodeNamed(name); n.Member != want || ListedName(n) != "host" {
+				t.Errorf("%s leads to %s, which is listed as %s", name, n.Address, ListedName(n))
+			}
 		}
 	}
 	leadsTo(old.self.ID)
