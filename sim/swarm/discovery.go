@@ -223,17 +223,22 @@ func (d *discovery) onLoad(slot int) {
 	}
 	d.offers.Loaded(slot, d.shown(h.agent, true), witnesses, func(owner int) bool {
 		o := &d.hosts[owner]
-		return o.agent != nil && o.loaded < h.begun && o.begun < h.begun && live(owner) && !d.sharesPart(slot, owner)
+		return o.agent != nil && o.loaded < h.begun && o.begun < h.begun && live(owner) && !d.sharesPart(slot, owner, live)
 	})
 }
 
-// sharesPart reports whether an agent has only a part of an owner's change, and a loaded one has the same part. That
-// one still shows the state before, but cannot pass it on: no member keeps replaced values.
-func (d *discovery) sharesPart(slot, owner int) bool {
+// sharesPart reports whether an agent has only a part of an owner's change, and a live one that was loaded before
+// its start has the same part. That one still shows the state before, but cannot pass it on: no member keeps
+// replaced values.
+func (d *discovery) sharesPart(slot, owner int, live func(slot int) bool) bool {
 	v := d.version(slot, owner)
-	return !d.offers.IsWhole(owner, v) && slices.ContainsFunc(d.roster.slots, func(other int) bool {
-		a := d.hosts[other].agent
-		return other != slot && a != nil && a.loaded && v != offers.Version{} && d.version(other, owner) == v
+	if v == (offers.Version{}) || d.offers.IsWhole(owner, v) {
+		return false
+	}
+	return slices.ContainsFunc(d.roster.slots, func(other int) bool {
+		h := &d.hosts[other]
+		earlier := h.agent != nil && h.agent.loaded && h.loaded <= d.hosts[slot].begun
+		return earlier && other != owner && live(other) && d.version(other, owner) == v
 	})
 }
 
