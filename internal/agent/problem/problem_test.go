@@ -83,7 +83,7 @@ var faults = map[api.ProblemCode]struct {
 	api.ProblemKeyMissing:      {"ring key 12ab", func(s *Sight) { s.LackedKey = "12ab" }},
 	api.ProblemOldRelease:      {"runs release 0.3", func(s *Sight) { s.OldRelease = "n1 runs release 0.3" }},
 	api.ProblemJoinFailing:     {"wrong_cluster", func(s *Sight) { s.JoinProblem = "wrong_cluster" }},
-	api.ProblemSyncStalled:     {"no member answers", func(s *Sight) { s.Loading = loading.Error{Cause: loading.ErrStalled} }},
+	api.ProblemSyncStalled:     {"no member sends them", func(s *Sight) { s.Loading = loading.Error{Cause: loading.ErrStalled} }},
 	api.ProblemCutOff:          {"no other member", func(s *Sight) { s.Deaf = s.Now.Sub(begin) }},
 	api.ProblemPartition: {"missing: b, c", func(s *Sight) {
 		s.LostTogether, s.Freshness.Missing = 2, []member.NodeID{c, b}

@@ -32,8 +32,8 @@ func run(ctx context.Context, args ...string) (stdout string, err error) {
 	return clitest.Run(ctx, &cli, args...)
 }
 
-// memory matches the only figure that depends on the machine.
-var memory = regexp.MustCompile(`(in a node \(KiB\) +)[\d.,]+ ± [\d.]+|("memory_per_node_bytes": \{\s+"mean": )[\d.]+,\s+"margin_95": [\d.]+`)
+// memory matches the only figure that depends on the machine, with its padding.
+var memory = regexp.MustCompile(`(in a node \(KiB\) ) *[\d.,]+ ± [\d.]+|("memory_per_node_bytes": \{\s+"mean": )[\d.]+,\s+"margin_95": [\d.]+`)
 
 func TestOutputIsGolden(t *testing.T) {
 	testsize.Slow(t)
