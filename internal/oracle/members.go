@@ -150,7 +150,7 @@ func (o *Oracle) fellSilent(i int) bool {
 func (o *Oracle) stayCurrent(group []int) {
 	// Who no longer counts is known to processes that were part of a whole cluster. Disks may be older.
 	informed := slices.ContainsFunc(group, func(i int) bool { return o.nodes[i].run.settled > 0 })
-	members := len(o.where(func(i int) bool { return o.nodes[i].counts }))
+	members := len(o.where(func(i int) bool { return o.nodes[i].counts || o.isMissed(i, group) }))
 	if !informed {
 		members = len(o.where(func(i int) bool { return o.nodes[i].counts || o.nodes[i].left != nil }))
 	}
@@ -179,6 +179,14 @@ func (o *Oracle) stayCurrent(group []int) {
 			o.failf(StaysCurrent, i, "it is stale, and one of %d healthy members among %d", len(group), members)
 		}
 	}
+}
+
+// isMissed reports whether one of a group lists a node as dead that has not been down for long enough to be forgotten.
+// It counts then, even if the others have retired it: they may have lost it sooner, behind a partition.
+func (o *Oracle) isMissed(down int, group []int) bool {
+	n := &o.nodes[down]
+	misses := func(i int) bool { return o.c.Lists(i, down) == Dead }
+	return !n.released && o.c.Now()-n.stopped < o.bounds.Forget && slices.ContainsFunc(group, misses)
 }
 
 // hiddenFor is how long a member may have a part of a slow transfer before its readers see that. So the reason

@@ -358,3 +358,18 @@ func TestASuspensionBeforeTheJoinExcusesNothing(t *testing.T) {
 		t.Error("it is new a minute after it has joined")
 	}
 }
+
+func TestAMemberThatOneListsAsDeadCountsUntilItIsForgotten(t *testing.T) {
+	for down, counts := range map[time.Duration]bool{time.Minute: true, time.Hour: false} {
+		s := newStage()
+		s.Stopped(3, false)
+		s.nodes[3].counts = false // most have retired it
+		s.dead[3], s.stale[1] = true, true
+		s.now += down
+		s.isolate(Severed)
+		s.stayCurrent([]int{1, 2})
+		if slices.Contains(s.found, StaysCurrent) == counts {
+			t.Errorf("down for %v: found %v", down, s.found)
+		}
+	}
+}
