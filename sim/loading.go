@@ -24,8 +24,8 @@ func (n *Node) OnLoading(seeded bool, peers []string, f func(error)) {
 		if n.writable(context.Background()) != nil {
 			return
 		}
-		seeded = seeded && n.machine.Live() < 2 && n.lab.Len() > 1
-		d := n.lens().Load(n.lab.cluster.now, machine, seeded, peers, func(in core.Input) { n.lab.cluster.Step(n.index, in) })
+		noSeed := seeded && n.machine.Live() < 2 && n.lab.Len() > 1
+		d := n.lens().Load(n.lab.cluster.now, machine, noSeed, peers, func(in core.Input) { n.lab.cluster.Step(n.index, in) })
 		if !told || d.Err != last { //nolint:errorlint // the errors of a decision are plain values
 			told, last = true, d.Err
 			f(d.Err)

@@ -9,7 +9,7 @@ import (
 
 // Sight is what a node knows at one moment.
 type Sight struct {
-	// NoSeed is set while the node has seeds other than itself, and has met none of them.
+	// NoSeed is set while the node has seeds other than itself, and has met none of them or is alone again.
 	NoSeed bool
 	// Missing is how many peers of its last run are neither present nor known to have ended. It counts
 	// only while no member is loaded.

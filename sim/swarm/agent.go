@@ -149,8 +149,8 @@ const loadEvery = 20 * time.Millisecond
 // load decides whether the node is loaded, again and again until that is final. It looks less often
 // while it only waits, since a node that is alone does so for ever.
 func (a *agent) load(m *loading.Machine, seeded bool, peers []string, pause time.Duration) {
-	seeded = seeded && a.lens.Machine.Live() < 2
-	d := a.lens.Load(member.Time(a.c.Clock(a.slot)), m, seeded, peers, func(in core.Input) { a.c.Step(a.slot, in) })
+	noSeed := seeded && a.lens.Machine.Live() < 2
+	d := a.lens.Load(member.Time(a.c.Clock(a.slot)), m, noSeed, peers, func(in core.Input) { a.c.Step(a.slot, in) })
 	was := a.loaded
 	if a.loaded = d.Err == nil; a.loaded && !was {
 		a.deliver()

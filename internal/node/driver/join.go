@@ -321,7 +321,7 @@ func (s *joins) onSelfRejected(e *core.Event) {
 	s.log.Warn("a member does not admit this node", "peer", string(by.Name), "addr", e.Addr, "reason", printable(e.Reason))
 }
 
-// NoSeed reports whether the node has seeds other than itself, and has met none of them.
+// NoSeed reports whether the node has seeds other than itself, and has met none of them or is alone again.
 func (l *Loop) NoSeed() bool {
 	return l.joins.seeding.NoSeed(func(yield func(netip.AddrPort) bool) {
 		for i := 1; i < l.Machine.Len(); i++ {

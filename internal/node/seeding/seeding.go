@@ -253,10 +253,13 @@ func (s *Search) Unresolved() bool { return s.lookups != allFound }
 // show that there is no cluster: a name may be misspelt, or not be published yet.
 func (s *Search) NoAddress() bool { return s.alone && s.lookups == nameAbsent }
 
-// NoSeed reports whether the node has configured seeds other than itself, and has met none of them.
+// NoSeed reports whether the node has configured seeds other than itself, and has met none of them or is alone again.
 // It has met one if a seed or an earlier peer has answered its join, or if one of the addresses of
 // the live members is that of a seed. A member that has merely joined through this node is no seed.
 func (s *Search) NoSeed(members iter.Seq[netip.AddrPort]) bool {
+	if hasOthers := len(s.Seeds) > 0 && !s.alone; hasOthers && s.Machine.Live() == 1 {
+		return true // a seed that was lost again may have had what this node lacks
+	}
 	if !s.met {
 		seeds := s.others(s.found[:s.listed])
 		for addr := range members {

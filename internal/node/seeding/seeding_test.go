@@ -196,3 +196,19 @@ func TestASilentNameServerOnlyDelaysTheSeeds(t *testing.T) {
 		})
 	}
 }
+
+func TestANodeThatIsAloneAgainHasNoSeed(t *testing.T) {
+	own, other := addr("10.0.0.1:7946"), addr("10.0.0.2:7946")
+	for seed, want := range map[netip.AddrPort]bool{other: true, own: false} {
+		s := search(t, Config{Seeds: []string{"a"}, Own: map[netip.AddrPort]bool{own: true}, Machine: members(2)})
+		s.Begin()
+		s.Resolved(found([]netip.AddrPort{seed}))
+		if s.NoSeed(slices.Values([]netip.AddrPort{other})) {
+			t.Errorf("seed %v: no seed beside a live member", seed)
+		}
+		s.Machine = members(1)
+		if got := s.NoSeed(slices.Values([]netip.AddrPort{})); got != want {
+			t.Errorf("seed %v: no seed after the loss of the member: %t, want %t", seed, got, want)
+		}
+	}
+}
