@@ -107,7 +107,7 @@ type run struct {
 	node    int
 	began   time.Duration
 	settled time.Duration // when it was first part of a whole cluster; 0: not yet
-	joined  time.Duration // when it first listed another member, if that was sooner
+	joined  time.Duration // when it first listed another member; 0: not yet
 	slept   time.Duration // how long its clock stood still while it was new
 	stale   time.Duration // when it was stale for no reason that readers saw; 0: it was not
 	looked  bool

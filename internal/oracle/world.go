@@ -66,7 +66,7 @@ func (o *Oracle) Tick() {
 	running := o.running()
 	for _, i := range running {
 		knows := func(other int) bool { return other != i && o.listsLive(i, other) }
-		if r := o.nodes[i].run; r.joined == 0 && (w.whole || slices.ContainsFunc(running, knows)) {
+		if r := o.nodes[i].run; r.joined == 0 && slices.ContainsFunc(running, knows) {
 			r.joined = now
 		}
 	}
