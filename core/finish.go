@@ -83,6 +83,7 @@ func (m *Machine) deliverEvents(now Time) {
 		case effect.MemberUnreachable: // this node may go on without it
 			m.facts.OnMember(e.ID)
 		case effect.SelfRefuted:
+			m.messages.Accused(now, e.By)
 			if e.Done {
 				m.joins.repeat(now)
 			}

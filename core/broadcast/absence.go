@@ -60,12 +60,17 @@ const (
 	ever = -member.Never
 )
 
+// cutSince returns the time from which on members may lack broadcasts, if a cut is noticed now.
+func (ab *absences) cutSince(now member.Time) member.Time {
+	return now.Add(-ab.cfg.Timing.Window - noticeMax)
+}
+
 // lost is [Machine.Lost].
 func (ab *absences) lost(now member.Time, id member.NodeID) {
 	if ab.absent == nil {
 		ab.absent = make(map[member.NodeID]absence)
 	}
-	since := now.Add(-ab.cfg.Timing.Window - noticeMax)
+	since := ab.cutSince(now)
 	if a, lost := ab.absent[id]; lost && now < a.until { // it may not have been told since its last absence
 		since = a.since
 	}

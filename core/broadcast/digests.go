@@ -85,7 +85,7 @@ func (dg *digests) Arrived(now member.Time, id member.NodeID, epoch member.Epoch
 	dg.heard.onEpoch(now, id, epoch)
 	dg.reportGaps()
 	// A member that joins may have been behind a partition all along, or may be back from a leave.
-	if lost := dg.away.returned(now, id); !lost && joined && len(dg.heard.origins)+len(dg.heard.ended) > 0 {
+	if lost := dg.away.returned(now, id); !lost && joined && dg.heard.any() {
 		dg.away.mayMeet(now, id, ever)
 	}
 }

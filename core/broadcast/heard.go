@@ -20,6 +20,9 @@ type heard struct {
 	ended   endings
 }
 
+// any reports whether this node knows of an origin, present or ended.
+func (h *heard) any() bool { return len(h.origins)+len(h.ended) > 0 }
+
 // originOf returns what was heard from a member in an epoch. It returns nil, and counts a drop,
 // if the member is unknown, or the epoch is neither its present one nor one of its pasts.
 func (h *heard) originOf(now member.Time, id member.NodeID, epoch member.Epoch) *origin {

@@ -305,6 +305,14 @@ func (m *Machine) Lost(now member.Time, id member.NodeID) {
 	}
 }
 
+// Accused takes note that a member has suspected this node or declared it dead. That member may lack
+// broadcasts that only this node knows of. If this node still hears it, nothing else shows the cut.
+func (m *Machine) Accused(now member.Time, by member.NodeID) {
+	if m.livePeer(by) != nil && m.heard.any() {
+		m.away.meet(now, by, m.away.cutSince(now))
+	}
+}
+
 // Woke takes note that this node did not run for some time.
 func (m *Machine) Woke(now member.Time, elapsed time.Duration) { m.away.woke(now, elapsed) }
 
