@@ -18,7 +18,7 @@
 //	removed    no     no
 //
 // Members that are cut off or dead count like all others, since they may come back. An operator can
-// leave some out by name, skip all with [Dead], or retire them ([hearsay.Node.Retire]). An interrupted step can be
+// leave some out by name, skip all with [Dead], or retire them ([Keyring.RetireMember]). An interrupted step can be
 // repeated at any member. Two operators may work at once: if they put different keys to use at the
 // same time, all members choose the same one.
 //

@@ -217,6 +217,24 @@ func (k *Keyring) forget(id member.NodeID) {
 	k.machine.former = slices.DeleteFunc(k.machine.former, func(m view.Member) bool { return m.ID == id && !m.Lapsed })
 }
 
+// RetireMember is [hearsay.Node.Retire] for all members that a step waits for, including those of
+// [Config].Former that the node does not list. No other member hears that one of these was retired.
+func (k *Keyring) RetireMember(ctx context.Context, nameOrID string) error {
+	err := k.node.Retire(ctx, nameOrID)
+	if err != nil && !errors.Is(err, hearsay.ErrUnknownMember) {
+		return err
+	}
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	for i := range k.machine.former {
+		if old := &k.machine.former[i]; old.State != member.Left && (Members{nameOrID}).has(old) {
+			old.State, old.Since, err = member.Left, time.Now(), nil
+		}
+	}
+	k.catchUp()
+	return err
+}
+
 // noteLapse keeps a member among the former ones while it has lapsed.
 func (k *Keyring) noteLapse(mem *view.Member) {
 	if !mem.Lapsed && !k.lapsed[mem.ID] {

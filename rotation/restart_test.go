@@ -6,8 +6,40 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/hearsay-gossip/hearsay"
 	"github.com/hearsay-gossip/hearsay/seal"
 )
+
+func TestNoStepWaitsForARetiredMemberOfAnEarlierRun(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newCluster(t, 4)
+		for i := range c.nodes {
+			c.stop(i, false)
+		}
+		c.nodes = c.nodes[:3]
+		for i := range c.nodes {
+			c.start(i)
+		}
+		time.Sleep(10 * time.Second)
+		n := c.nodes[0]
+		step, _ := n.Install(t.Context(), seal.KeyID{}, nil) // n3 misses it
+		var blocked *Blocked
+		if _, err := n.Use(t.Context(), step.Key, nil); !errors.As(err, &blocked) {
+			t.Fatalf("use: %v", err)
+		}
+		for _, tt := range []struct {
+			name string
+			want error
+		}{{"n1", hearsay.ErrNotDead}, {"nobody", hearsay.ErrUnknownMember}, {"n3", nil}} {
+			if err := n.RetireMember(t.Context(), tt.name); !errors.Is(err, tt.want) {
+				t.Errorf("retire %s: %v, want %v", tt.name, err, tt.want)
+			}
+		}
+		if step, err := n.Use(t.Context(), step.Key, nil); err != nil || len(step.Confirmed) != 3 {
+			t.Errorf("%d members use the key: %v", len(step.Confirmed), err)
+		}
+	})
+}
 
 func TestInstallWaitsForAMemberThatRestarts(t *testing.T) {
 	for _, tt := range []struct {

@@ -144,6 +144,11 @@ type expeller interface {
 	Pardon(nameOrID string) (hearsay.Member, error)
 }
 
+// retirer is a keyring that may wait for members which the node does not list.
+type retirer interface {
+	RetireMember(ctx context.Context, nameOrID string) error
+}
+
 // writtenMax bounds the facts, and the external nodes, that the answer to an expulsion lists.
 const writtenMax = 10_000
 

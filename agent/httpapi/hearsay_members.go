@@ -122,8 +122,11 @@ func (h *hearsayMembers) retire(w http.ResponseWriter, r *http.Request, req api.
 	case err != nil && refusalOf(err).Reason == api.ReasonAmbiguous:
 		return err
 	}
-	err := h.node.Retire(r.Context(), req.Member)
-	return reply(w, struct{}{}, err)
+	retire := h.node.Retire
+	if keys, can := h.cfg.Keys.(retirer); can {
+		retire = keys.RetireMember
+	}
+	return reply(w, struct{}{}, retire(r.Context(), req.Member))
 }
 
 func (h *hearsayMembers) rtt(w http.ResponseWriter, r *http.Request) error {

@@ -155,7 +155,7 @@ func (c *keysForm) changed(t *terminal, change func() (id string, err error)) er
 func (c *keysForm) report(t *terminal, step *api.RingStep, err error, done, again, next string) error {
 	switch {
 	case client.ReasonOf(err) == api.ReasonBlocked:
-		return fmt.Errorf("%w\nnothing was changed: wait for these members, or name them in --without", err)
+		return fmt.Errorf("%w\nnothing was changed: wait for these members, run hearsay force-leave at this agent for those that will not come back, or name them in --without", err)
 	case client.ReasonOf(err) == api.ReasonExpelled:
 		return fmt.Errorf("%w\nif the node can be trusted again, run hearsay keys readmit", err)
 	case client.ReasonOf(err) == api.ReasonExpelling:

@@ -232,6 +232,18 @@ func (c *forceLeaveCmd) Run(t *terminal) error {
 				targets = append(targets, target{name, name})
 			}
 		}
+		keys, err := ask(t, &c.connection, method((*client.Client).RingStatus))
+		noKeys := client.ReasonOf(err) == api.ReasonBadRequest || client.ReasonOf(err) == api.ReasonPermission // plaintext, or none for this token
+		if err != nil && !noKeys {
+			return err
+		}
+		for _, m := range keys.Members {
+			covers := func(o target) bool { return o.nameOrID == m.ID || o.nameOrID == m.Member }
+			listed := slices.ContainsFunc(members, func(o api.Member) bool { return o.ID == m.ID })
+			if m.State == "dead" && !listed && !slices.ContainsFunc(targets, covers) {
+				targets = append(targets, target{m.Member, m.ID})
+			}
+		}
 	}
 	if len(targets) == 0 {
 		return t.println("no member is dead")
