@@ -134,6 +134,7 @@ func (f *ringFiles) changed() (*seal.Ring, error) {
 		return nil, nil //nolint:nilnil // nothing new
 	}
 	if err != nil {
+		f.read = nil // whatever mends the file is a change
 		return nil, err
 	}
 	f.read, f.operator = ring, ring

@@ -129,3 +129,41 @@ func TestAnInstallGoesOnWithTheKeyThatAFileGotBeforeARestart(t *testing.T) {
 		t.Errorf("install: %s, %v; want key %s", step.Key, err, both.KeyIDs()[1])
 	}
 }
+
+func TestTheProblemOfARingFileLastsUntilItIsMended(t *testing.T) {
+	cfg := config("a", secret(t))
+	a := start(t, cfg)
+	text := func(dir string) []byte {
+		content, err := os.ReadFile(filepath.Join(dir, seal.RingFile))
+		if err != nil {
+			t.Fatal(err)
+		}
+		return content
+	}
+	good := text(cfg.SecretDir)
+	for _, step := range []struct {
+		file    []byte
+		problem string
+	}{
+		{[]byte("junk"), "damaged key file"},
+		{good, ""},
+		{text(secret(t)), "another cluster"},
+		{good, ""},
+	} {
+		if err := os.WriteFile(filepath.Join(cfg.SecretDir, seal.RingFile), step.file, 0o600); err != nil {
+			t.Fatal(err)
+		}
+		a.keys.Look()
+		a.keys.Look() // the file is not new any more
+		got, published := a.keys.Status().Problem, string(a.node.MetaOf(a.node.Self().ID)[rotation.MetaKey])
+		if step.problem == "" && got != "" {
+			t.Errorf("the file is mended, and the problem is %q", got)
+		}
+		if !strings.Contains(got, step.problem) {
+			t.Errorf("the problem is %q, want %q", got, step.problem)
+		}
+		if strings.Contains(published, `"problem"`) != (step.problem != "") {
+			t.Errorf("want the problem %q, and other members read %s", step.problem, published)
+		}
+	}
+}

@@ -375,6 +375,10 @@ func (k *Keyring) readFile() error {
 		return nil
 	}
 	file, err := k.cfg.File()
+	if file != nil && err == nil && k.problem != "" { // a new file is a new attempt, which reports what is still wrong
+		k.problem = ""
+		_ = k.publish() // the next step publishes it again
+	}
 	switch file = cmp.Or(file, k.foreign); {
 	case err != nil || file == nil:
 		return err
