@@ -53,8 +53,8 @@ acl = "enforce"
 token-file = "/etc/hearsay/management.token"
 `
 
-// clusterDir is the directory in which an operator keeps the files of a cluster. No command replaces
-// one of them, so each command can be repeated.
+// clusterDir is the directory in which an operator keeps the files of a cluster. No command takes
+// anything from them, so each command can be repeated.
 type clusterDir struct {
 	Dir string `required:"" placeholder:"DIR" help:"Directory with the files of the cluster."`
 }
@@ -142,11 +142,11 @@ func (c *setupClusterCmd) Run(t *terminal) error {
 type setupHostCmd struct {
 	connection
 	clusterDir
-	Names []string `arg:"" name:"name" help:"Names and IP addresses by which clients reach this one host. A gateway also needs gateway.DATACENTER.consul."`
+	Names []string `arg:"" name:"name" help:"Names and IP addresses by which clients reach this one host, its own name first. A gateway also needs gateway.DATACENTER.consul."`
 }
 
 func (setupHostCmd) Help() string {
-	return "Unpack the archive as root. The certificate is valid for a year. A ring.key that lacks the key of the cluster is refused. To find that out, the command asks the agent at --http, or else the seeds, with operator.token."
+	return "Unpack the archive as root. The certificate is valid for a year. A host keeps the further names that it has got, until you take them from NAME.names in the directory. A ring.key that lacks the key of the cluster is refused. To find that out, the command asks the agent at --http, or else the seeds, with operator.token."
 }
 
 var (
@@ -155,14 +155,11 @@ var (
 )
 
 func (c *setupHostCmd) Run(t *terminal) error {
-	uses := []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth}
-	if slices.ContainsFunc(c.Names, gatewayName.MatchString) {
-		uses = append(uses, x509.ExtKeyUsageClientAuth) // other hosts must not pass as clients where tls-client-ca is this CA
+	if err := checkHostNames(c.Names); err != nil {
+		return fmt.Errorf("%w%w", err, silent{errUsage})
 	}
-	for _, name := range c.Names {
-		if !hostName.MatchString(name) && net.ParseIP(name) == nil {
-			return fmt.Errorf("%q: want a host name or an IP address%w", name, silent{errUsage})
-		}
+	if gatewayName.MatchString(c.Names[0]) {
+		return fmt.Errorf("all gateways share %s: the first name must be that of the host%w", c.Names[0], silent{errUsage})
 	}
 	if isTerminal(t.stdout) {
 		return fmt.Errorf("the archive holds secrets: pipe it to ssh root@%s tar -x -C /etc/hearsay%w", c.Names[0], silent{errUsage})
@@ -181,9 +178,17 @@ func (c *setupHostCmd) Run(t *terminal) error {
 	if err := c.checkRing(t, settings); err != nil {
 		return err
 	}
+	names, err := c.allNames(t)
+	if err != nil {
+		return err
+	}
+	uses := []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth}
+	if slices.ContainsFunc(names, gatewayName.MatchString) {
+		uses = append(uses, x509.ExtKeyUsageClientAuth) // other hosts must not pass as clients where tls-client-ca is this CA
+	}
 	now := time.Now()
 	ca := tlsfiles.Pair{Cert: files[caFile], Key: files[caKeyFile]}
-	own, err := ca.Issue(c.Names, now, now.AddDate(1, 0, 0), uses...)
+	own, err := ca.Issue(names, now, now.AddDate(1, 0, 0), uses...)
 	if err != nil {
 		return fmt.Errorf("%s and %s: %w", c.path(caFile), caKeyFile, err)
 	}
@@ -212,6 +217,41 @@ func (c *setupHostCmd) Run(t *terminal) error {
 	}
 	_, err = archive.WriteTo(t.stdout)
 	return err
+}
+
+func checkHostNames(names []string) error {
+	for _, name := range names {
+		if !hostName.MatchString(name) && net.ParseIP(name) == nil {
+			return fmt.Errorf("%q: want a host name or an IP address", name)
+		}
+	}
+	return nil
+}
+
+// allNames returns the given names and those that the host has got before, and records the new ones.
+// So a renewal loses no name that a client or a gateway needs.
+func (c *setupHostCmd) allNames(t *terminal) ([]string, error) {
+	file := c.path(strings.ToLower(strings.ReplaceAll(c.Names[0], ":", "-")) + ".names") // Windows allows no colon
+	text, err := os.ReadFile(file)
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return nil, err
+	}
+	kept := strings.Fields(string(text))
+	if err := checkHostNames(kept); err != nil {
+		return nil, fmt.Errorf("%s: %w", file, err)
+	}
+	if len(kept) > 0 {
+		fmt.Fprintln(t.stderr, escape(file), "adds", strings.Join(kept, " "))
+	}
+	fresh := slices.DeleteFunc(slices.Clone(c.Names[1:]), func(name string) bool { return slices.Contains(kept, name) })
+	all := slices.Concat(c.Names[:1], kept, fresh)
+	if len(fresh) == 0 {
+		return all, nil
+	}
+	return all, atomicfile.Write(file, func(draft *os.File) error {
+		_, err := fmt.Fprintln(draft, strings.Join(all[1:], "\n"))
+		return err
+	})
 }
 
 // checkRing refuses a ring.key with which a host could not join. An agent that does not answer is no
