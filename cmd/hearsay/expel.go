@@ -118,7 +118,7 @@ func printOutdatedFiles(w io.Writer, members []api.RingMember) error {
 			rows = append(rows, []string{"  " + m.Member, m.OutdatedFile, "replace it by " + m.CurrentFile})
 		}
 	}
-	return printSection(w, "these files lack the key in use, and would lock out a new host; of a copy in /run, replace the original and reload:", rows)
+	return printSection(w, "these files lack the key in use, and would lock out a new host; of a copy in /run, replace the original and restart:", rows)
 }
 
 func printNodes(w io.Writer, title string, nodes []api.RingNode) error {

@@ -106,13 +106,15 @@ func (j *journey) securing() {
 		h.run("systemctl enable --now hearsay")
 	}
 	// What ran on that release survives the upgrade: a key that only root can reach and nobody can change,
-	// a drop-in that has copied its command, and one with another user, a second directory and a PATH of its own.
+	// a drop-in that has copied its command, and one with another user, a second directory, a PATH of its own
+	// and a key from elsewhere.
 	j.hosts["web-1"].run(`mkdir -m 700 /etc/secrets; mv /etc/hearsay/ring.key /etc/secrets/; ln -s /etc/secrets/ring.key /etc/hearsay/
 		mount --bind -o ro /etc/secrets /etc/secrets`)
 	j.hosts["web-2"].run(`mkdir /etc/systemd/system/hearsay.service.d
 		{ printf '[Service]\nExecStart=\n'; grep ^ExecStart= /usr/lib/systemd/system/hearsay.service; } > /etc/systemd/system/hearsay.service.d/own.conf`)
-	j.hosts["web-3"].run(`mkdir /etc/systemd/system/hearsay.service.d; useradd --system other
-		printf '[Service]\nUser=other\nRuntimeDirectory=checks\nEnvironment=PATH=/opt/checks\n' > /etc/systemd/system/hearsay.service.d/own.conf`)
+	j.hosts["web-3"].run(`mkdir /etc/systemd/system/hearsay.service.d; useradd --system other; cp -a /etc/hearsay/ring.key /etc/own.key
+		printf '%s\n' [Service] User=other RuntimeDirectory=checks Environment=PATH=/opt/checks \
+			LoadCredential= LoadCredential=ring.key:/etc/own.key > /etc/systemd/system/hearsay.service.d/own.conf`)
 	for _, name := range hosts {
 		j.until("ssh root@" + name + " 'hearsay info --ready && hearsay register web --port 8080'")
 	}
@@ -124,6 +126,8 @@ func (j *journey) securing() {
 		j.hosts[name].run("systemctl reload hearsay")
 		j.secret(name, "management.token")
 	}
+	// The file that such a drop-in leaves behind never reaches the agent.
+	j.hosts["web-3"].run("echo damaged > /etc/hearsay/ring.key; systemctl reload hearsay; cp /etc/own.key /etc/hearsay/ring.key")
 	j.hosts["web-1"].run("umount /etc/secrets")
 	j.hosts["web-2"].run("systemctl revert hearsay")
 	j.hosts["web-3"].run("systemctl revert hearsay")
@@ -147,14 +151,14 @@ func (j *journey) securing() {
 	j.keysFromFiles() // here, since this cluster is done long before the other
 }
 
-// secret checks that only root can read the key file of a host, and only the agent its copy and some other files.
+// secret checks that only root can read the key file of a host, and only the agent its data and some other files.
 func (j *journey) secret(name string, files ...string) {
 	j.t.Helper()
 	h := j.hosts[name]
 	const stat = "cd /etc/hearsay; stat -L -c '%a %U' "
 	user := strings.TrimSpace(h.run("systemctl show --value -p User hearsay"))
 	j.want(h.run(stat+"ring.key"), "^[46]00 root$", 1)
-	j.want(h.run(stat+"/var/lib/hearsay /run/hearsay-key-copy/ring.key "+strings.Join(files, " ")), "^[47]00 "+user+"$", 2+len(files))
+	j.want(h.run(stat+"/var/lib/hearsay "+strings.Join(files, " ")), "^[47]00 "+user+"$", 1+len(files))
 }
 
 // enforced checks that all hosts have the same rules, and refuse a write without a token.
@@ -342,13 +346,11 @@ func (j *journey) growAndRotate() {
 	j.set(steady, "web-6")
 
 	const rotate = "Rotate the key and the certificates"
-	const identity = "for host in web-{1..6}; do ssh root@$host systemctl show --value -p MainPID hearsay; done"
 	const certificate = "curl -sv --cacert cluster/ca.pem https://web-4:8501/healthz -w '%{certs}' | grep 'Serial Number'"
-	processes, serial := j.enter(identity), j.enter("cp -a cluster before\n"+certificate)
-	j.follow(rotate)
+	serial := j.enter("cp -a cluster before\n" + certificate)
+	j.restarting(func() { j.follow(rotate) }, agents[:6]...)
 	j.until(fmt.Sprintf("now=$(%s); test \"$now\" != '%s'", certificate, strings.TrimSpace(serial)))
 	j.want(j.enter("! hearsay setup host --dir before web-7 2>&1"), "before/ring.key lacks the key", 1)
-	j.want(j.enter(identity), "\\A"+processes, 1)
 	j.until(noOutdatedKey)
 
 	j.boot("web-7")
@@ -384,7 +386,11 @@ func (j *journey) upgrade() {
 	j.restarting(func() { j.follow("Upgrade") }, agents...)
 	for _, name := range agents {
 		j.want(j.hosts[name].run("dpkg-query --show hearsay"), `^hearsay\s99`, 1)
-		j.started(name, 2)
+		starts := 3
+		if name == "web-2" || name == "web-7" { // set up after the rotation
+			starts = 2
+		}
+		j.started(name, starts)
 	}
 }
 
@@ -521,17 +527,27 @@ func (j *journey) keys() {
 		j.enter("hearsay keys rotate --yes")
 		away.run("systemctl start hearsay; hearsay info --ready --wait 2m")
 	}, away.name)
-	j.until(fmt.Sprint("test $(hearsay keys status 2>&1 | grep -c /run/hearsay-key-copy/ring.key) = ", len(agents)))
-	for _, name := range agents {
-		j.hosts[name].run(replace[1])
-	}
-	j.until(noOutdatedKey)
+	const outdated = "test $(hearsay keys status 2>&1 | grep -c /run/credentials/hearsay.service/ring.key) = "
+	j.until(fmt.Sprint(outdated, len(agents)))
+	j.restarting(func() { away.run(replace[1]) }, away.name)
+	j.until(fmt.Sprint(outdated, len(agents)-1))
 
 	j.hosts["web-1"].run(j.runbook("keys.md", "A lost key")[0] + "cmp secret/ring.key /var/lib/hearsay/ring.key")
 }
 
 // keysFromFiles gives secret/ring.key, with which the cluster was made, to the hosts by ssh, in place of kubectl.
+// As in a pod, the agents read the file itself: systemd need not renew a credential while they run.
 func (j *journey) keysFromFiles() {
+	for _, name := range agents[:3] {
+		j.restarting(func() {
+			j.hosts[name].run(`chown hearsay /etc/hearsay/ring.key; chmod 755 "$(dirname "$(realpath /etc/hearsay/ring.key)")"
+				mkdir -p /etc/systemd/system/hearsay.service.d
+				printf '%s\n' [Service] ExecStart= 'ExecStart=/usr/bin/hearsay agent --config /etc/hearsay/hearsay.toml --secret /etc/hearsay' \
+					> /etc/systemd/system/hearsay.service.d/own.conf
+				systemctl daemon-reload; systemctl reset-failed hearsay; systemctl restart hearsay`)
+			j.enter("hearsay info --ready --wait 2m --http " + name + ":8501")
+		}, name)
+	}
 	old := j.key("primary", "--dir secret")
 	for line := range strings.Lines(j.runbook("keys.md", "Keys from files")[0]) {
 		j.enter(strings.NewReplacer(" ID ", " "+j.key("installed", "--dir secret")+" ", " OLD ", " "+old+" ").Replace(line))
