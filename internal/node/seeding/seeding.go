@@ -159,7 +159,7 @@ func (s *Search) Cause() error { return s.cause }
 // Problem says why the node has not joined its cluster. It is empty if it has, or if there is none to
 // join. It leaves out what commands have printed, which may be secret.
 func (s *Search) Problem() string {
-	if s.joined || s.alone && s.lookups == allFound || s.stopped || len(s.seeds) == 0 {
+	if s.joined || s.isOnlySeed() || s.stopped || len(s.seeds) == 0 {
 		return ""
 	}
 	known := slices.DeleteFunc([]string{s.refusal, s.lookup}, func(text string) bool { return text == "" })
@@ -242,9 +242,12 @@ func (s *Search) Resolved(res resolve.Resolution) (others, contacts []netip.Addr
 	}
 	alone = s.lookups != lookupFailed && len(s.others(s.found[:s.listed])) == 0
 	s.alone = alone
-	s.met, s.direct = s.met || alone && s.lookups == allFound, len(contacts) > 0 && slices.Contains(others, contacts[0])
+	s.met, s.direct = s.met || s.isOnlySeed(), len(contacts) > 0 && slices.Contains(others, contacts[0])
 	return others, contacts, alone
 }
+
+// isOnlySeed reports whether all seeds were found, and are the node itself.
+func (s *Search) isOnlySeed() bool { return s.alone && s.lookups == allFound }
 
 // Unresolved reports whether the last lookup of a configured seed has found no address.
 func (s *Search) Unresolved() bool { return s.lookups != allFound }
@@ -257,7 +260,7 @@ func (s *Search) NoAddress() bool { return s.alone && s.lookups == nameAbsent }
 // It has met one if a seed or an earlier peer has answered its join, or if one of the addresses of
 // the live members is that of a seed. A member that has merely joined through this node is no seed.
 func (s *Search) NoSeed(members iter.Seq[netip.AddrPort]) bool {
-	if hasOthers := len(s.Seeds) > 0 && !s.alone; hasOthers && s.Machine.Live() == 1 {
+	if len(s.Seeds) > 0 && !s.isOnlySeed() && s.Machine.Live() == 1 {
 		return true // a seed that was lost again may have had what this node lacks
 	}
 	if !s.met {

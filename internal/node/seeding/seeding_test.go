@@ -212,3 +212,17 @@ func TestANodeThatIsAloneAgainHasNoSeed(t *testing.T) {
 		}
 	}
 }
+
+func TestASeedWhoseNameHasVanishedIsStillMissing(t *testing.T) {
+	other := addr("10.0.0.2:7946")
+	s := search(t, Config{Seeds: []string{"b"}, Machine: members(2)})
+	s.Resolved(found([]netip.AddrPort{other}))
+	if s.NoSeed(slices.Values([]netip.AddrPort{other})) {
+		t.Error("no seed beside a live member")
+	}
+	s.Machine = members(1)
+	s.Resolved(resolve.Resolution{Found: make([][]netip.AddrPort, 1), Errs: []error{resolve.ErrNoAddress}})
+	if !s.NoSeed(slices.Values([]netip.AddrPort{})) {
+		t.Error("it may found a cluster alone")
+	}
+}
