@@ -150,15 +150,19 @@ func (o *Oracle) fellSilent(i int) bool {
 func (o *Oracle) stayCurrent(group []int) {
 	// Who no longer counts is known to processes that were part of a whole cluster. Disks may be older.
 	informed := slices.ContainsFunc(group, func(i int) bool { return o.nodes[i].run.settled > 0 })
-	members := len(o.where(func(i int) bool { return o.nodes[i].counts || o.isMissed(i, group) }))
-	if !informed {
-		members = len(o.where(func(i int) bool { return o.nodes[i].counts || o.nodes[i].left != nil }))
-	}
-	if 2*len(group) <= members || !o.healthy(group) {
+	if !o.healthy(group) {
 		return
 	}
-	o.checked(StaysCurrent)
 	for _, i := range group {
+		counts := func(other int) bool { return o.nodes[other].counts || o.misses(i, other) }
+		if !informed {
+			counts = func(other int) bool { return o.nodes[other].counts || o.nodes[other].left != nil }
+		}
+		members := len(o.where(counts))
+		if 2*len(group) <= members {
+			continue
+		}
+		o.checked(StaysCurrent)
 		r, now := o.nodes[i].run, o.c.Now()
 		if !o.world.steady || r.stale < o.world.since {
 			r.stale = 0
@@ -181,12 +185,11 @@ func (o *Oracle) stayCurrent(group []int) {
 	}
 }
 
-// isMissed reports whether one of a group lists a node as dead that has not been down for long enough to be forgotten.
-// It counts then, even if the others have retired it: they may have lost it sooner, behind a partition.
-func (o *Oracle) isMissed(down int, group []int) bool {
+// misses reports whether a node lists another as dead that has not been down for long enough to be forgotten.
+// It counts for that node, even if the others have retired it: they may have lost it sooner, behind a partition.
+func (o *Oracle) misses(i, down int) bool {
 	n := &o.nodes[down]
-	misses := func(i int) bool { return o.c.Lists(i, down) == Dead }
-	return !n.released && o.c.Now()-n.stopped < o.bounds.Forget && slices.ContainsFunc(group, misses)
+	return !n.released && o.c.Now()-n.stopped < o.bounds.Forget && o.c.Lists(i, down) == Dead
 }
 
 // hiddenFor is how long a member may have a part of a slow transfer before its readers see that. So the reason
