@@ -198,6 +198,7 @@ func (l *Loop) receiveFrame(f streams.Frame) {
 		f.Addr = v.Addr
 	}
 	l.take(core.Peer{ID: f.Peer, Addr: f.Addr, Lane: core.Stream}, f.Payload)
+	f.Release()
 }
 
 // take gives a payload to the machine. If the machine drops a part of it, that is attributed to

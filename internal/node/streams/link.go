@@ -254,7 +254,12 @@ func (l *link) read() error {
 // payload reads as many bytes as a header says. For larger payloads than nodes usually send, it
 // allocates memory only as bytes arrive.
 func (l *link) payload(size int) ([]byte, error) {
-	b := make([]byte, 0, min(size, 2*wire.FrameTarget))
+	var b []byte
+	if size < wire.FrameTarget/2 {
+		b = make([]byte, 0, size)
+	} else {
+		b = frameBuffers.Get().(*frameBuffer)[:0]
+	}
 	for len(b) < size {
 		have := len(b)
 		part := min(size-have, chunkSize)

@@ -21,6 +21,7 @@ import (
 	"github.com/hearsay-gossip/hearsay/member"
 	"github.com/hearsay-gossip/hearsay/seal"
 	"github.com/hearsay-gossip/hearsay/transport"
+	"github.com/hearsay-gossip/hearsay/wire"
 )
 
 // Limits of a pool.
@@ -67,6 +68,21 @@ type Frame struct {
 	Peer    member.NodeID
 	Addr    netip.AddrPort // of the other end; a temporary port if the peer has dialled
 	Payload []byte
+}
+
+// frameBuffer holds any payload that nodes usually send. Buffers are used again, since the payloads of a
+// join would otherwise be most of its garbage.
+type frameBuffer [2 * wire.FrameTarget]byte
+
+var frameBuffers = sync.Pool{New: func() any { return new(frameBuffer) }}
+
+// Release says that nothing reads the payload any more.
+func (f *Frame) Release() {
+	clear(f.Payload) // a reader that has kept a part then fails every test, and not only after large frames
+	if cap(f.Payload) == len(frameBuffer{}) {
+		frameBuffers.Put((*frameBuffer)(f.Payload[:cap(f.Payload)]))
+	}
+	f.Payload = nil
 }
 
 // Config connects a pool to its node.
