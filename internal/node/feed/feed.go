@@ -346,6 +346,14 @@ func NewBatch[T any](to *Subscribers[T], kept int) Batch[T] {
 // Wanted reports whether there are subscribers.
 func (b *Batch[T]) Wanted() bool { return b.to.Len() > 0 }
 
+// Len returns how many values wait.
+func (b *Batch[T]) Len() int {
+	if len(b.full) == 0 {
+		return len(b.values)
+	}
+	return len(b.full[0]) + (len(b.full)-1)*chunkLen + len(b.values)
+}
+
 // Add adds a value.
 func (b *Batch[T]) Add(v T) {
 	if len(b.values) == cap(b.values) && len(b.values) >= b.kept {

@@ -147,6 +147,22 @@ func TestEventsFollowTheirSnapshot(t *testing.T) {
 	}
 }
 
+func TestManyEventsDoNotWaitForTheNextSnapshot(t *testing.T) {
+	r := read(t, 2)
+	r.next = r.cfg.Now().Add(intervalMax)
+	before, e := r.latest.Load(), view.Event{Kind: view.Updated, Member: r.latest.Load().Self()}
+	for range waitingMin {
+		r.Emit(e)
+	}
+	if r.Flush(r.cfg.Now()); r.events.Len() != waitingMin || r.latest.Load() != before {
+		t.Fatalf("%d events wait, want %d", r.events.Len(), waitingMin)
+	}
+	r.Emit(e)
+	if r.Flush(r.cfg.Now()); r.events.Len() != 0 || r.latest.Load() == before {
+		t.Errorf("%d events wait, or they came without a snapshot", r.events.Len())
+	}
+}
+
 // BenchmarkPublish makes a snapshot of 100 members of which one has changed, and reads it.
 func BenchmarkPublish(b *testing.B) {
 	r := read(b, 100)

@@ -54,6 +54,8 @@ const (
 	// waits longer than intervalMax, even on hosts where many nodes share one processor.
 	intervalShare = 50
 	intervalMax   = 500 * time.Millisecond
+	// waitingMin is how many events may always wait for the next snapshot.
+	waitingMin = 1024
 
 	// rereadInterval is how often a snapshot reads members again. The snapshots
 	// in between read only members that an event was about, so a change without an
@@ -145,7 +147,9 @@ func (p *Publisher) Flush(now core.Time) core.Time {
 	// Members that died long ago are added without an event.
 	added := p.cfg.Lens.Machine.Len() != len(p.cfg.Latest.Load().rows)
 	p.outdated.any = p.outdated.any || added || now >= p.nextGuard
-	if p.outdated.any && now < p.next {
+	// Once more events wait than there are members, keeping them costs more than a snapshot.
+	crowded := p.events.Len() > max(p.cfg.Lens.Machine.Len(), waitingMin)
+	if p.outdated.any && now < p.next && !crowded {
 		return min(due, p.next)
 	}
 	if p.outdated.any {
