@@ -114,7 +114,7 @@ const (
 	// up to that much longer than they must.
 	loadEvery = 20 * time.Millisecond
 	// loadShare is added for each member, since a look reads all of them. It is some twenty times what that takes.
-	loadShare = 10 * time.Microsecond
+	loadShare = 25 * time.Microsecond
 	// aloneEvery is the same for a node that waits for members, which it may do for ever.
 	aloneEvery = 100 * time.Millisecond
 )
