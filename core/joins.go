@@ -24,7 +24,7 @@ type joins struct {
 	postponed  []batchOf // of other large views; they are not acknowledged yet
 	seq        wire.Seq  // the last that was used
 	lacksView  bool      // joins are open, and none was accepted since the last began
-	missed     bool      // an answer was dropped, since its sender is listed as gone
+	missed     bool      // an answer or a referral was dropped, since its sender is listed as gone
 }
 
 // join is a contact that was asked, and has not answered yet.

@@ -71,16 +71,36 @@ func TestJoinSucceedsAfterAPartition(t *testing.T) {
 	}
 }
 
+// awaitVerdict runs a machine alone until it lists a member as dead, and returns that time.
+func awaitVerdict(t *testing.T, judge *Machine, now Time, silent person) Time {
+	t.Helper()
+	for ; !judge.swim.Ignores(silent.id); judge.Step(now, Tick{}) {
+		if now = max(now, judge.Deadline()); now > Time(time.Hour) {
+			t.Fatalf("no verdict on %v", silent.addr)
+		}
+	}
+	return now
+}
+
+func TestAJoinIsRepeatedIfItsReferralCameFromAMemberListedAsDead(t *testing.T) {
+	m, contact, other := newPair(t).machines[1], newPerson(0), newPerson(2)
+	now := awaitVerdict(t, m, 0, contact)
+	m.Step(now, &Join{Addrs: []netip.AddrPort{contact.addr}})
+	if got := joinedAt(referTo(m, now, contact, other)); got != nil {
+		t.Fatalf("a dead member has referred the join to %v", got)
+	}
+	refutation := payload(contact.record(member.Claim{Epoch: alive.Epoch, Incarnation: 1, State: member.Alive}))
+	if got := joinedAt(m.Step(now, &Receive{From: contact.peer(Stream), Payload: refutation})); !slices.Equal(got, []netip.AddrPort{contact.addr}) {
+		t.Errorf("asked %v after the refutation", got)
+	}
+}
+
 // joinAfterVerdicts lets machine 1 join machine 0, once each of the judges lists the other one as dead.
 func joinAfterVerdicts(t *testing.T, judges []int) {
 	t.Helper()
 	p := newPair(t)
 	for _, at := range judges {
-		for judge := p.machines[at]; !judge.swim.Ignores(newPerson(1 - at).id); judge.Step(p.now, Tick{}) {
-			if p.now = max(p.now, judge.Deadline()); p.now > Time(time.Hour) {
-				t.Fatalf("machine %d has no verdict", at)
-			}
-		}
+		p.now = awaitVerdict(t, p.machines[at], p.now, newPerson(1-at))
 	}
 	type hop struct {
 		to int

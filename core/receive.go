@@ -64,7 +64,9 @@ func (m *Machine) receive(now Time, from Peer, payload []byte) {
 		}
 		if m.swim.Ignores(from.ID) && !m.takesFromGone(from.ID, t) && !m.admission.refuses(from.ID) {
 			m.swim.TellGone(now, from)
-			m.joins.missed = m.joins.missed || t == wire.TypeJoinAck
+			if t == wire.TypeJoinAck || t == wire.TypeReferral {
+				m.joins.missed = true
+			}
 			continue
 		}
 		if !m.admission.screen(now, from, t, body) || m.fetchTakes(now, from, t, body) {
