@@ -40,7 +40,8 @@ type join struct {
 type referral struct {
 	by    member.NodeID // the contact
 	addr  netip.AddrPort
-	count int // of the referrals that have led there
+	count int           // of the referrals that have led there
+	took  time.Duration // how long the contact took to send the first
 }
 
 // batchOf names a batch of a contact.
@@ -52,7 +53,8 @@ type batchOf struct {
 const (
 	// joinTimeout is how long a contact may be silent before it has answered.
 	joinTimeout = 10 * time.Second
-	// referralTimeout is the same for a member that answers in its place.
+	// referralTimeout is the same for a member that answers in its place. That member also gets the time that the
+	// contact took: if all hosts are slow, going back would only add a handshake and a second view to their load.
 	referralTimeout = joinTimeout / 3
 	// referralsMax is how many referrals a join follows, since busy members may name each other.
 	referralsMax = 8
@@ -75,7 +77,7 @@ func (one *join) insists() bool { return one.seq&wire.Insisting != 0 }
 func (one *join) renew(now Time) {
 	one.expires = now.Add(joinTimeout)
 	if one.referral != nil {
-		one.expires = now.Add(referralTimeout)
+		one.expires = now.Add(min(referralTimeout+one.referral.took, joinTimeout))
 	}
 }
 
@@ -133,7 +135,7 @@ func (j *joins) repeatMissed(now Time) {
 // follow goes on with a join at the member that a node has named.
 func (j *joins) follow(now Time, one *join, by member.NodeID, addr netip.AddrPort) {
 	if one.referral == nil {
-		one.referral = &referral{by: by}
+		one.referral = &referral{by: by, took: now.Sub(one.asked)}
 	}
 	if one.referral.count == referralsMax {
 		j.goBack(now, one)
@@ -279,6 +281,10 @@ func (m *Machine) onJoin(now Time, from Peer, j *wire.Join) {
 	}
 	m.sync.reply.addView(now, j.Seq)
 	m.newcomers.add(now, from)
+	// If this join has begun a rush, the newcomers must be held before the next joiner is referred to one of them.
+	// The timer of a busy node may be seconds late.
+	m.sync.reply.end(now)
+	m.newcomers.tick(now)
 }
 
 // onReferral goes on with a join at the member that a busy contact has named.

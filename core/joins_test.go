@@ -214,7 +214,7 @@ func TestAJoinerGoesBackToItsContactIfAReferralFails(t *testing.T) {
 	contact, other := newPerson(1), newPerson(2)
 	for name, fail := range map[string]func(*Machine) *Output{
 		"unreachable": func(m *Machine) *Output { return m.Step(3, &Unreachable{Addr: other.addr}) },
-		"silent":      func(m *Machine) *Output { return m.Step(Time(2).Add(referralTimeout), Tick{}) },
+		"silent":      func(m *Machine) *Output { return m.Step(Time(3).Add(referralTimeout), Tick{}) },
 		"still joining": func(m *Machine) *Output {
 			return m.Step(3, &Receive{From: other.peer(Stream), Payload: payload(other.record(alive), &wire.JoinAck{Seq: m.joins.seq, Status: wire.JoinAccepted})})
 		},
@@ -309,6 +309,73 @@ func TestASlowContactHasItsWholeTimeAfterASilentReferral(t *testing.T) {
 	}
 	if got := kinds(accept(m, back.Add(slow), m.joins.seq, contact, silent)); !slices.Equal(got, []string{"join-done 10.0.0.1"}) {
 		t.Error(got)
+	}
+}
+
+func TestAReferralAlsoGetsTheTimeThatTheContactTook(t *testing.T) {
+	for took, want := range map[time.Duration]time.Duration{
+		0:               referralTimeout,
+		2 * time.Second: referralTimeout + 2*time.Second,
+		9 * time.Second: joinTimeout,
+	} {
+		m, contact, referred := newMachine(t, 0), newPerson(1), Time(1).Add(took)
+		m.Step(1, &Join{Addrs: []netip.AddrPort{contact.addr}})
+		referTo(m, referred, contact, newPerson(2))
+		if got := m.joins.deadline().Sub(referred); got != want {
+			t.Errorf("the contact took %v, and the other member gets %v, want %v", took, got, want)
+		}
+	}
+}
+
+// told returns to how many members a step has sent a stage of flow control.
+func told(out *Output, stage wire.FlowStage) int {
+	members := make(map[member.NodeID]bool)
+	for _, p := range out.Packets {
+		var f wire.Flow
+		if body, found := find(p.Payload, wire.TypeFlow); found && f.Decode(body) == nil && f.Stage == stage {
+			members[p.To] = true
+		}
+	}
+	return len(members)
+}
+
+// joinBy gives a machine the join of a person.
+func joinBy(m *Machine, now Time, p person) *Output {
+	return m.Step(now, &Receive{From: p.peer(Stream), Payload: payload(p.record(alive), &wire.Join{Seq: 5})})
+}
+
+func TestNewcomersAreHeldBeforeAnybodyIsReferredToThem(t *testing.T) {
+	m := newMachine(t, 0)
+	for n := 1; n < rushMin; n++ {
+		joinBy(m, 1, newPerson(n))
+	}
+	if held := told(joinBy(m, 1, newPerson(rushMin)), wire.FlowHold); held != rushMin {
+		t.Errorf("%d newcomers are held", held)
+	}
+}
+
+func TestAMemberDoesNotEndTheRushBecauseItsContactIsLate(t *testing.T) {
+	m, contact := newMachine(t, 0), newPerson(1)
+	hold := func(now Time, batch uint64) {
+		m.Step(now, &Receive{From: contact.peer(Stream), Payload: payload(&wire.Flow{Stage: wire.FlowHold, Batch: batch})})
+	}
+	releases := func(from, until Time) (count int) {
+		for now := from; now < until; now = now.Add(roundMin) {
+			count += told(m.Step(now, Tick{}), wire.FlowSent)
+		}
+		return count
+	}
+	m.Step(1, &Join{Addrs: []netip.AddrPort{contact.addr}})
+	accept(m, 1, m.joins.seq, contact, newPerson(2))
+	hold(1, 1)
+	joinBy(m, 1, newPerson(3))
+	late := Time(4 * rushPause)
+	if releases(1, late) != 0 {
+		t.Fatal("the newcomer was released while the contact was silent")
+	}
+	hold(late, 2)
+	if releases(late, late.Add(rushPause)) != 1 {
+		t.Error("the newcomer was not released after a round that brought nobody")
 	}
 }
 

@@ -33,6 +33,7 @@ type rush struct {
 	referrals int  // how many more were sent to other members
 	first     Time // when the first of both kinds joined
 	last      Time // when the last did, or came from the contact of this node
+	heard     Time // when the last round of that contact ended
 	next      Time // of the next round
 	rushed    bool // there were rushMin of them, or this node is a newcomer in a rush itself
 	held      bool // the last word of its own contact was that more will follow
@@ -157,6 +158,7 @@ func (n *newcomers) onFlow(now Time, stage wire.FlowStage) {
 		return
 	}
 	n.held = stage == wire.FlowHold || n.incoming.Busy(now)
+	n.heard = now
 	if len(n.all) == 0 {
 		return
 	}
@@ -185,13 +187,22 @@ func (n *newcomers) deadline() Time {
 	return n.next
 }
 
-// tick makes a round, if one is due. The pause since the last join counts up to the time at which the
-// round was due, since joins may be waiting unread if this node is late.
+// quiet returns for how long nobody is known to have joined. That counts up to the time at which the round was due,
+// since joins may be waiting unread if this node is late. Its contact may be late as well, so a node that is fed
+// counts up to the last round of that contact.
+func (n *newcomers) quiet(now Time) time.Duration {
+	if n.isFed(now) {
+		return n.heard.Sub(n.last)
+	}
+	return n.next.Sub(n.last)
+}
+
+// tick makes a round, if one is due.
 func (n *newcomers) tick(now Time) {
 	if now < n.deadline() {
 		return
 	}
-	over := n.next.Sub(n.last) >= max(rushPause, 3*n.pause(now)) || now.Sub(n.first) >= rushMax
+	over := n.quiet(now) >= max(rushPause, 3*n.pause(now)) || now.Sub(n.first) >= rushMax
 	for i := 0; n.rushed && i < len(n.all); i++ {
 		n.update(now, &n.all[i], over)
 	}
