@@ -234,8 +234,10 @@ func (o *Oracle) arrivesInPart(group []int) bool {
 		for _, i := range group {
 			r := o.nodes[i].run
 			since, seen := r.seen[w]
-			justGot, neverShown := seen && o.c.Now()-since < o.bounds.Notice/4, !r.knows(w) && o.mayEnd(w)
-			lacks = lacks || o.lacks(r, w) || justGot || neverShown
+			justGot := seen && o.c.Now()-since < o.bounds.Notice/4
+			// A write that has ended, or that a later one hides, may be missing unseen.
+			mayBeOnItsWay := o.mayEnd(w) || w.at >= o.world.broke
+			lacks = lacks || o.lacks(r, w) || justGot || (mayBeOnItsWay && !w.Deletes && !r.knows(w))
 		}
 		gaps[w.by] = gaps[w.by] || lacks
 		if has && gaps[w.by] && o.nodes[w.by.node].run == w.by {
