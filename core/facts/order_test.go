@@ -107,6 +107,7 @@ func TestAForgottenWriteIsAGapUntilTheAudit(t *testing.T) {
 	m := &wire.Range{Origin: r.nodes[0].peer.ID, Epoch: 1}
 	m.SetItems(runs{{After: 1, To: 2}}.encode(0), 1, nil)
 	r.say(0, 1, m)
+	n.OnLevel(r.now)
 	if !n.Disordered() {
 		t.Error("it is not disordered before the audit")
 	}

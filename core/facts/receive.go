@@ -223,10 +223,11 @@ func (s *Store) onRange(now member.Time, from effect.Peer, m *wire.Range) {
 		s.audit.schedule(now)
 	}
 	if unrecorded && m.Epoch != wire.PastEpoch && !s.context.has(last) { // the end of an epoch skips numbers that were never used
-		if m.More || s.isReceiving(now) { // otherwise the answer is small, and arrives at once
-			s.order.onPartial(s.context.originOf(m.Origin, m.Epoch))
-		}
+		s.order.onPartial(s.context.originOf(m.Origin, m.Epoch)) // even a small range may be the first of many
 		s.order.skipped = s.order.skipped || now >= s.loading.until // a new node has no values that could be dead
+	}
+	if s.context.hash == s.loading.want {
+		s.onComplete(now)
 	}
 	switch {
 	case m.More && !s.exchange.outgoing.Controls(from.ID): // otherwise see exchange.onFlow
