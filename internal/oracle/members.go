@@ -235,9 +235,7 @@ func (o *Oracle) arrivesInPart(group []int) bool {
 			r := o.nodes[i].run
 			since, seen := r.seen[w]
 			justGot := seen && o.c.Now()-since < o.bounds.Notice/4
-			// A write that has ended, or that a later one hides, may be missing unseen.
-			mayBeOnItsWay := o.mayEnd(w) || w.at >= o.world.broke
-			lacks = lacks || o.lacks(r, w) || justGot || (mayBeOnItsWay && !w.Deletes && !r.knows(w))
+			lacks = lacks || !o.hasReached(r, w) || justGot
 		}
 		gaps[w.by] = gaps[w.by] || lacks
 		if has && gaps[w.by] && o.nodes[w.by.node].run == w.by {
@@ -247,9 +245,12 @@ func (o *Oracle) arrivesInPart(group []int) bool {
 	return false
 }
 
-// hasReached reports whether a write may have reached a node. One that can end unseen must have been seen.
+// hasReached reports whether a write may have reached a node. One that can end unseen must have been seen,
+// and so must one of the present fault that another writer's value hides.
 func (o *Oracle) hasReached(r *run, w *Write) bool {
-	if o.mayEnd(w) {
+	shown := r.shown[w.Key]
+	hidden := shown != nil && shown.by != w.by && w.at >= o.world.broke
+	if o.mayEnd(w) || hidden {
 		return r.knows(w)
 	}
 	return !o.lacks(r, w)
