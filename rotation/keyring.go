@@ -220,7 +220,7 @@ func (k *Keyring) forget(id member.NodeID) {
 // RetireMember is [hearsay.Node.Retire] for all members that a step waits for, including those of
 // [Config].Former that the node does not list. No other member hears that one of these was retired.
 func (k *Keyring) RetireMember(ctx context.Context, nameOrID string) error {
-	err := k.node.Retire(ctx, nameOrID)
+	err := k.node.Retire(ctx, k.expectedAs(nameOrID))
 	if err != nil && !errors.Is(err, hearsay.ErrUnknownMember) {
 		return err
 	}
@@ -233,6 +233,23 @@ func (k *Keyring) RetireMember(ctx context.Context, nameOrID string) error {
 	}
 	k.catchUp()
 	return err
+}
+
+// expectedAs replaces the ID of a former member by its name, which is all that the node knows of it. It
+// keeps the ID if the node lists that member, or another one with the name.
+func (k *Keyring) expectedAs(nameOrID string) string {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	for _, old := range k.machine.former {
+		if old.State == member.Left || old.ID.String() != nameOrID {
+			continue
+		}
+		listed := slices.ContainsFunc(k.node.Members(), func(m view.Member) bool { return m.ID == old.ID || m.Name == old.Name })
+		if !listed {
+			return old.Name
+		}
+	}
+	return nameOrID
 }
 
 // noteLapse keeps a member among the former ones while it has lapsed.

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/hearsay-gossip/hearsay"
+	"github.com/hearsay-gossip/hearsay/member"
 	"github.com/hearsay-gossip/hearsay/seal"
 )
 
@@ -37,6 +38,33 @@ func TestNoStepWaitsForARetiredMemberOfAnEarlierRun(t *testing.T) {
 		}
 		if step, err := n.Use(t.Context(), step.Key, nil); err != nil || len(step.Confirmed) != 3 {
 			t.Errorf("%d members use the key: %v", len(step.Confirmed), err)
+		}
+	})
+}
+
+func TestAMemberRetiredByIDIsNoLongerExpected(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newCluster(t, 2)
+		n, lost := c.nodes[0], c.nodes[1].Self().ID
+		c.stop(0, false)
+		c.stop(1, false)
+		c.wall(func(_, _ int) bool { return true })
+		namesake := hearsay.Member{ID: member.NodeID{1}, Name: "n0", State: member.Dead, Addr: addrOf(2)}
+		n.peers = append(n.peers, namesake)
+		c.start(0)
+		time.Sleep(10 * time.Second)
+		if err := n.RetireMember(t.Context(), namesake.ID.String()); err != nil {
+			t.Errorf("retire the namesake of a live member: %v", err)
+		}
+		if unmet := n.Freshness().Unmet; len(unmet) != 1 {
+			t.Fatalf("the node expects %q, want n1", unmet)
+		}
+		if err := n.RetireMember(t.Context(), lost.String()); err != nil {
+			t.Fatal(err)
+		}
+		time.Sleep(time.Second)
+		if unmet, counted := n.Freshness().Unmet, n.Keyring.Status().Members; len(unmet) != 0 || len(counted) != 1 {
+			t.Errorf("the node expects %q, and its keyring counts %d members", unmet, len(counted))
 		}
 	})
 }

@@ -266,6 +266,10 @@ func (h *consulAgent) forceLeave(w http.ResponseWriter, r *http.Request) error {
 		return err
 	}
 	m, err := lookup(h.node, r.PathValue("node"))
+	unlisted := err != nil && refusalOf(err).Reason == api.ReasonUnknownMember
+	if unlisted && h.retireMember(r.Context(), r.PathValue("node")) == nil {
+		return nil // a member of an earlier run, which is in no list to prune
+	}
 	byName := strings.EqualFold(m.Name, r.PathValue("node"))
 	namesake := func(o hearsay.Member) bool { return byName && o.ID != m.ID && o.Name == m.Name && !o.Live() }
 	replaces := slices.ContainsFunc(h.node.Members(), func(o hearsay.Member) bool { return namesake(o) && o.State == member.Dead })
@@ -294,7 +298,7 @@ func (h *consulAgent) forceLeave(w http.ResponseWriter, r *http.Request) error {
 func (h *consulAgent) retire(ctx context.Context, m *hearsay.Member, prune bool) (err error) {
 	onlyHidden := m.Unreachable && prune // too few members answer to declare it dead
 	if m.State != member.Left && !onlyHidden {
-		err = h.node.Retire(ctx, m.ID.String())
+		err = h.retireMember(ctx, m.ID.String())
 	}
 	if err == nil && prune {
 		err = pruned(h.node).Put(ctx, m.ID.String(), m.Epoch)

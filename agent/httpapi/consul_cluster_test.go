@@ -133,6 +133,41 @@ func TestAForcedLeaveRetiresAllDeadMembersOfAName(t *testing.T) {
 	})
 }
 
+// remembering is a keyring that also waits for the member "earlier", and notes whom it has retired.
+type remembering struct {
+	oneKey
+	node    *hearsay.Node
+	retired []string
+}
+
+func (k *remembering) RetireMember(ctx context.Context, nameOrID string) (err error) {
+	if nameOrID != "earlier" {
+		err = k.node.Retire(ctx, nameOrID)
+	}
+	if err == nil {
+		k.retired = append(k.retired, nameOrID)
+	}
+	return err
+}
+
+func TestAForcedLeaveRetiresThroughTheKeyring(t *testing.T) {
+	inCluster(t, 3, func(t *testing.T, all []simulated) {
+		a, keys := all[0], &remembering{node: all[0].node}
+		a.server = New(Config{Node: a.node, Agent: newFake(), Keys: keys, Logger: discard, Metrics: http.NotFoundHandler()})
+		dead := all[2].node.Self().ID.String()
+		check(t, all[2].node.Close())
+		time.Sleep(30 * time.Second)
+		if w := a.ask(200, "PUT /v1/agent/force-leave/earlier?prune"); w.Header().Get(api.ProblemHeader) != "" {
+			t.Errorf("the headers are %v", w.Header())
+		}
+		a.ask(200, "PUT /v1/agent/force-leave/n2")
+		a.ask(500, "PUT /v1/agent/force-leave/nobody")
+		if want := []string{"earlier", dead}; !slices.Equal(keys.retired, want) {
+			t.Errorf("the keyring has retired %q, want %q", keys.retired, want)
+		}
+	})
+}
+
 func TestTheOnlyOtherMemberCanBePruned(t *testing.T) {
 	inCluster(t, 2, func(t *testing.T, all []simulated) {
 		check(t, all[1].node.Close())

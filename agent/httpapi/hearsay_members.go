@@ -122,11 +122,15 @@ func (h *hearsayMembers) retire(w http.ResponseWriter, r *http.Request, req api.
 	case err != nil && refusalOf(err).Reason == api.ReasonAmbiguous:
 		return err
 	}
-	retire := h.node.Retire
-	if keys, can := h.cfg.Keys.(retirer); can {
-		retire = keys.RetireMember
+	return reply(w, struct{}{}, h.retireMember(r.Context(), req.Member))
+}
+
+// retireMember retires a member for both APIs, including one that only the keyring remembers.
+func (b *backend) retireMember(ctx context.Context, nameOrID string) error {
+	if keys, can := b.cfg.Keys.(retirer); can {
+		return keys.RetireMember(ctx, nameOrID)
 	}
-	return reply(w, struct{}{}, retire(r.Context(), req.Member))
+	return b.node.Retire(ctx, nameOrID)
 }
 
 func (h *hearsayMembers) rtt(w http.ResponseWriter, r *http.Request) error {

@@ -245,27 +245,32 @@ func (c *forceLeaveCmd) Run(t *terminal) error {
 			}
 		}
 	}
-	if len(targets) == 0 {
-		return t.println("no member is dead")
-	}
-	var errs []error
+	var errs []error // one for each target that counts, nil if it was retired
 	for _, m := range targets {
 		err := c.do(t, func(ctx context.Context, cl *client.Client) error {
 			return notRetired(ctx, cl, m.nameOrID, cl.Retire(ctx, m.nameOrID))
 		})
+		if c.AllDead && errors.Is(err, errNoSuchMember) { // release 0.4 retires none that only its keyring remembers
+			continue
+		}
 		if err == nil {
 			err = t.printf("marked as left: %s\n", escape(m.name))
 		}
 		errs = append(errs, err)
 	}
+	if len(errs) == 0 {
+		return t.println("no member is dead")
+	}
 	return errors.Join(errs...)
 }
+
+var errNoSuchMember = errors.New("no such member")
 
 // notRetired explains, in terms of force-leave, why the agent refused to retire a member.
 func notRetired(ctx context.Context, cl *client.Client, name string, err error) error {
 	switch client.ReasonOf(err) {
 	case api.ReasonUnknownMember:
-		return fmt.Errorf("force-leave %q: no such member", name)
+		return fmt.Errorf("force-leave %q: %w", name, errNoSuchMember)
 	case api.ReasonNotDead:
 		if m, err := cl.Member(ctx, name); err == nil && m.State == "left" {
 			return fmt.Errorf("force-leave %q: it has left already", name)

@@ -43,6 +43,36 @@ func TestTheDeadOfAnEarlierRunAreRetiredToo(t *testing.T) {
 	}
 }
 
+// An agent of release 0.4 shows the hosts that only its keyring remembers, and cannot retire them.
+func TestAllDeadSkipsWhatTheAgentDoesNotKnow(t *testing.T) {
+	for _, tt := range []struct{ members, want string }{
+		{`[]`, "no member is dead\n"},
+		{`[{"name": "b", "id": "0b", "state": "dead"}]`, "marked as left: b\n"},
+	} {
+		agent := http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			body, _ := io.ReadAll(r.Body)
+			switch {
+			case strings.HasSuffix(r.URL.Path, "/members"):
+				fmt.Fprint(w, tt.members)
+			case strings.HasSuffix(r.URL.Path, "/status"):
+				fmt.Fprint(w, `{"members": [{"member": "c", "id": "0c", "state": "dead"}]}`)
+			case bytes.Contains(body, []byte("0c")):
+				w.Header().Set("Content-Type", "application/json")
+				w.WriteHeader(http.StatusNotFound)
+				fmt.Fprintf(w, `{"error": "unknown member", "reason": %q}`, api.ReasonUnknownMember)
+			default:
+				fmt.Fprint(w, `{}`)
+			}
+		})
+		if code, stdout, stderr := runAt(t, agent, "force-leave", "--all-dead"); code != exitDone || stdout != tt.want {
+			t.Errorf("members %s: code %d, %q, %q", tt.members, code, stdout, stderr)
+		}
+		if code, _, stderr := runAt(t, agent, "force-leave", "0c"); code != exitFailed || !strings.Contains(stderr, "no such member") {
+			t.Errorf("by ID: code %d, %q", code, stderr)
+		}
+	}
+}
+
 func TestAGoodbyeThatNobodyConfirmsIsAFailure(t *testing.T) {
 	for _, tt := range []struct {
 		report api.LeaveReport
