@@ -94,12 +94,13 @@ func (o *Oracle) failed(in Instance, group []int, takes time.Duration) bool {
 // all other members showed when it started. A founder has no seeds but itself, or their hosts refuse connections.
 func (o *Oracle) Answers(node int, founder bool) {
 	r := o.nodes[node].run
-	others := slices.DeleteFunc(o.running(), func(i int) bool { return i == node })
+	ranSince := func(i int) bool { return o.nodes[i].run != nil || o.nodes[i].stopped > r.began }
+	others := o.where(func(i int) bool { return i != node && ranSince(i) })
 	o.checked(NoGuess)
 	for _, w := range o.store.all {
 		lacked := func(i int) bool {
 			other := o.nodes[i].run
-			return other.shown[w.Key] != w || other.seen[w] >= r.began || other.began >= r.began
+			return other == nil || other.shown[w.Key] != w || other.seen[w] >= r.began || other.began >= r.began
 		}
 		if len(others) > 0 && r.shown[w.Key] == nil && o.lacks(r, w) && !slices.ContainsFunc(others, lacked) && !o.except(Founder, founder) {
 			o.failf(NoGuess, node, "it answers without %v, which all other members showed when it started", w)
