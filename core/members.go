@@ -113,12 +113,12 @@ func (e *electorate) alive(id member.NodeID, epoch member.Epoch) bool {
 	return known && !v.Claim.State.Gone() && !v.Abandoned && v.Claim.Epoch == epoch
 }
 
-// start implements [facts.Config.Start].
+// start implements [facts.Config.Start]. Unlike its leases, the order of a member's writes holds until the verdict.
 func (e *electorate) start(id member.NodeID, epoch member.Epoch) (uint64, bool) {
-	if !e.alive(id, epoch) {
+	v, known := e.swim.Lookup(id)
+	if !known || v.Claim.State.Gone() || v.Claim.Epoch != epoch {
 		return 0, false
 	}
-	v, _ := e.swim.Lookup(id)
 	return wire.Start(v.Record.Anchor(), epoch), true
 }
 
