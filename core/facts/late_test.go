@@ -194,6 +194,25 @@ func TestACorrectedClockKeepsOutNoWrite(t *testing.T) {
 	}
 }
 
+func TestOneFastClockDeletesNoValue(t *testing.T) {
+	r := newRig(3)
+	fast := r.nodes[2]
+	r.nodes[0].put(r.now, Change{Key: "k", Value: "v", TTL: time.Hour})
+	r.settle(1)
+	fast.SetWall(r.now, wall+int64(r.now)+int64(2*time.Hour))
+	r.settle(int(3 * roundEvery / time.Second))
+	if fast.Lookup("k") != nil {
+		t.Fatal("the value has not expired by the fast clock")
+	}
+	fast.SetWall(r.now, wall+int64(r.now))
+	r.settle(3)
+	for i, n := range r.nodes {
+		if n.Lookup("k") == nil {
+			t.Errorf("node %d has lost the value", i)
+		}
+	}
+}
+
 // A member of release 0.4 takes part in no round.
 func TestExpiredValuesGoThoughNoRoundEnds(t *testing.T) {
 	r := newRig(3)
