@@ -194,6 +194,38 @@ func TestACorrectedClockKeepsOutNoWrite(t *testing.T) {
 	}
 }
 
+func TestADeletionIsKeptWhileAnOlderWriteIsOnItsWay(t *testing.T) {
+	r := newRig(2)
+	n := r.nodes[0]
+	n.put(r.now, Change{Key: "k", Value: "first"})
+	r.settle(1)
+	r.loses = func(to int, _ *wire.Range) bool { return to == 0 }
+	r.nodes[1].put(r.now, Change{Key: "k", Value: "late"})
+	r.nodes[1].out.Reset()
+	r.settle(1)
+	n.erase(r.now, "k")
+	r.settle(int(3 * roundEvery / time.Second))
+	if _, kept := n.keys.Get("k"); !kept {
+		t.Error("the deletion is forgotten")
+	}
+	r.loses = nil
+	r.cleanUp(t)
+	r.wantValues(t, "")
+}
+
+func TestAReplacedWriteComesWithTheOneThatReplacedIt(t *testing.T) {
+	r := newRig(3)
+	r.without(2, func() {
+		r.nodes[0].put(r.now, Change{Key: "k", Value: "first"})
+		r.settle(1)
+		r.nodes[1].put(r.now, Change{Key: "k", Value: "second"})
+		r.settle(1)
+	})
+	r.loses = func(_ int, m *wire.Range) bool { return m.Origin == r.nodes[1].peer.ID }
+	r.settle(1)
+	r.wantValues(t, "k=second")
+}
+
 func TestOneFastClockDeletesNoValue(t *testing.T) {
 	r := newRig(3)
 	fast := r.nodes[2]

@@ -19,6 +19,8 @@ type rig struct {
 	wire  []parcel
 	sent  int // bytes that settle has delivered
 	heard map[wire.Type]int
+	// loses says which ranges do not arrive; nil if all do.
+	loses func(to int, m *wire.Range) bool
 }
 
 type node struct {
@@ -105,7 +107,9 @@ func (r *rig) deliver(p parcel) {
 	for rest := p.payload; len(rest) > 0; {
 		t, body, after, err := wire.Next(rest)
 		r.heard[t]++
-		if err == nil {
+		var m wire.Range
+		lost := r.loses != nil && t == wire.TypeRange && m.Decode(body) == nil && r.loses(p.to, &m)
+		if err == nil && !lost {
 			err = n.Receive(r.now, r.nodes[p.from].peer, t, body)
 		}
 		if err != nil {
