@@ -223,7 +223,8 @@ func (s *Store) onRange(now member.Time, from effect.Peer, m *wire.Range) {
 		s.audit.schedule(now)
 	}
 	if unrecorded && m.Epoch != wire.PastEpoch && !s.context.has(last) { // the end of an epoch skips numbers that were never used
-		s.order.onPartial(s.context.originOf(m.Origin, m.Epoch)) // even a small range may be the first of many
+		// Even a small range may be the first of many.
+		s.order.onPartial(s.context.originOf(m.Origin, m.Epoch))
 		s.order.skipped = s.order.skipped || now >= s.loading.until // a new node has no values that could be dead
 	}
 	if s.context.hash == s.loading.want {
