@@ -26,7 +26,6 @@ var benchmarks = map[string][3]string{
 	"health-spread":  {"./sim", "Health", "1x"},
 	"blocks":         {"./sim", "Blocks", "100x"},
 	"zones":          {"./sim", "Zones", "30x"},
-	"coordinates":    {"./sim", "Coordinates", "1x"},
 	"session-claims": {"./seal", "Claims", "1s"},
 }
 
