@@ -58,7 +58,7 @@ func liveHeap() uint64 {
 func nextPercent(percent int, after time.Duration, before, live uint64) int {
 	least := gcPercentMin
 	switch {
-	case after < gcRest && live > gcRoomMax && live > before+before/8:
+	case after < gcRest && live > before+before/8:
 		least = gcPercentGrow
 	case after < gcPause:
 		percent *= 2

@@ -43,6 +43,12 @@ func TestALargeHeapGetsRoomWhileItGrows(t *testing.T) {
 	}
 }
 
+func TestTheCollectionsOfAGrowingHeapAreNoSignOfLoad(t *testing.T) {
+	if got := nextPercent(gcPercentGrow, time.Millisecond, 1<<20, 2<<20); got != gcPercentGrow {
+		t.Errorf("GOGC is %d, want %d", got, gcPercentGrow)
+	}
+}
+
 // The pacing never ends, so it runs in a process of its own.
 func TestFrequentCollectionsRaiseGOGC(t *testing.T) {
 	if os.Getenv("PACE_COLLECTOR") == "" {

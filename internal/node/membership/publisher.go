@@ -55,7 +55,7 @@ const (
 	intervalShare = 50
 	intervalMax   = 500 * time.Millisecond
 	// waitingMin is how many events may always wait for the next snapshot.
-	waitingMin = 1024
+	waitingMin = 256
 
 	// rereadInterval is how often a snapshot reads members again. The snapshots
 	// in between read only members that an event was about, so a change without an
