@@ -3,7 +3,7 @@ module github.com/hearsay-gossip/hearsay/discover/grpcdiscover
 go 1.26.0
 
 require (
-	github.com/hearsay-gossip/hearsay v0.0.0-20261229225255-760589f979eb
+	github.com/hearsay-gossip/hearsay v0.0.0-20261230024057-2e588043829c
 	google.golang.org/grpc v1.63.2
 )
 
