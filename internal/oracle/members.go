@@ -150,19 +150,19 @@ func (o *Oracle) fellSilent(i int) bool {
 func (o *Oracle) stayCurrent(group []int) {
 	// Who no longer counts is known to processes that were part of a whole cluster. Disks may be older.
 	informed := slices.ContainsFunc(group, func(i int) bool { return o.nodes[i].run.settled > 0 })
-	if !o.healthy(group) {
+	members := func(i int) int {
+		if !informed {
+			return len(o.where(func(other int) bool { return o.nodes[other].counts || o.nodes[other].left != nil }))
+		}
+		return len(o.where(func(other int) bool { return o.nodes[other].counts || o.misses(i, other) }))
+	}
+	// A node that is no majority by its own count vouches for no other, so it takes two.
+	sure := slices.DeleteFunc(slices.Clone(group), func(i int) bool { return 2*len(group) <= members(i) })
+	if len(sure) < 2 || !o.healthy(group) {
 		return
 	}
-	for _, i := range group {
-		counts := func(other int) bool { return o.nodes[other].counts || o.misses(i, other) }
-		if !informed {
-			counts = func(other int) bool { return o.nodes[other].counts || o.nodes[other].left != nil }
-		}
-		members := len(o.where(counts))
-		if 2*len(group) <= members {
-			continue
-		}
-		o.checked(StaysCurrent)
+	o.checked(StaysCurrent)
+	for _, i := range sure {
 		r, now := o.nodes[i].run, o.c.Now()
 		if !o.world.steady || r.stale < o.world.since {
 			r.stale = 0
@@ -180,7 +180,7 @@ func (o *Oracle) stayCurrent(group []int) {
 			r.stale = now
 			o.countUndecided(+1)
 		case r.stale == 0 || now-r.stale >= hiddenFor:
-			o.failf(StaysCurrent, i, "it is stale, and one of %d healthy members among %d", len(group), members)
+			o.failf(StaysCurrent, i, "it is stale, and one of %d healthy members among %d", len(group), members(i))
 		}
 	}
 }

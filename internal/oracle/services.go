@@ -100,9 +100,13 @@ func (o *Oracle) Answers(node int, founder bool) {
 	for _, w := range o.store.all {
 		lacked := func(i int) bool {
 			other := o.nodes[i].run
-			return other == nil || other.shown[w.Key] != w || other.seen[w] >= r.began || other.began >= r.began
+			if other == nil {
+				left := o.nodes[i].left
+				return left.shown[w.Key] != w || left.seen[w] >= r.began
+			}
+			return other.shown[w.Key] != w || other.seen[w] >= r.began || other.began >= r.began
 		}
-		if len(others) > 0 && r.shown[w.Key] == nil && o.lacks(r, w) && !slices.ContainsFunc(others, lacked) && !o.except(Founder, founder) {
+		if len(o.running()) > 1 && r.shown[w.Key] == nil && o.lacks(r, w) && !slices.ContainsFunc(others, lacked) && !o.except(Founder, founder) {
 			o.failf(NoGuess, node, "it answers without %v, which all other members showed when it started", w)
 		}
 	}
