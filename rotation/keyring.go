@@ -236,7 +236,7 @@ func (k *Keyring) RetireMember(ctx context.Context, nameOrID string) error {
 }
 
 // expectedAs replaces the ID of a former member by its name, which is all that the node knows of it. It
-// keeps the ID if the node lists that member, or another one with the name.
+// keeps the ID if the node lists that member, or if another one has the name.
 func (k *Keyring) expectedAs(nameOrID string) string {
 	k.mu.Lock()
 	defer k.mu.Unlock()
@@ -245,7 +245,8 @@ func (k *Keyring) expectedAs(nameOrID string) string {
 			continue
 		}
 		listed := slices.ContainsFunc(k.node.Members(), func(m view.Member) bool { return m.ID == old.ID || m.Name == old.Name })
-		if !listed {
+		namesake := func(m view.Member) bool { return m.ID != old.ID && m.Name == old.Name && m.State != member.Left }
+		if !listed && !slices.ContainsFunc(k.machine.former, namesake) {
 			return old.Name
 		}
 	}
