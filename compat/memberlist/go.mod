@@ -5,7 +5,7 @@ go 1.26.0
 
 require (
 	github.com/hashicorp/go-metrics v0.5.4
-	github.com/hearsay-gossip/hearsay v0.0.0-20261230024057-2e588043829c
+	github.com/hearsay-gossip/hearsay v0.0.0-20261230024740-66fe785589c3
 )
 
 require (
