@@ -50,12 +50,17 @@ func TestAMemberRetiredByIDIsNoLongerExpected(t *testing.T) {
 		c.stop(1, false)
 		c.wall(func(_, _ int) bool { return true })
 		namesake := hearsay.Member{ID: member.NodeID{1}, Name: "n0", State: member.Dead, Addr: addrOf(2)}
-		n.peers = append(n.peers, namesake)
+		predecessor := hearsay.Member{ID: member.NodeID{2}, Name: "n1", State: member.Dead, Addr: addrOf(3)}
+		n.peers = append(n.peers, namesake, predecessor)
 		c.start(0)
 		time.Sleep(10 * time.Second)
 		if err := n.RetireMember(t.Context(), namesake.ID.String()); err != nil {
 			t.Errorf("retire the namesake of a live member: %v", err)
 		}
+		if err := n.RetireMember(t.Context(), predecessor.ID.String()); err != nil {
+			t.Errorf("retire the namesake of an expected member: %v", err)
+		}
+		time.Sleep(time.Second)
 		if unmet := n.Freshness().Unmet; len(unmet) != 1 {
 			t.Fatalf("the node expects %q, want n1", unmet)
 		}
