@@ -242,7 +242,8 @@ func (s *Search) Resolved(res resolve.Resolution) (others, contacts []netip.Addr
 	}
 	alone = s.lookups != lookupFailed && len(s.others(s.found[:s.listed])) == 0
 	s.alone = alone
-	s.met, s.direct = s.met || s.isOnlySeed(), len(contacts) > 0 && slices.Contains(others, contacts[0])
+	s.met = s.met || s.isOnlySeed()
+	s.direct = len(contacts) > 0 && slices.Contains(others, contacts[0])
 	return others, contacts, alone
 }
 
