@@ -1,6 +1,7 @@
 package streams
 
 import (
+	"bytes"
 	"context"
 	"encoding/binary"
 	"errors"
@@ -101,6 +102,34 @@ func TestAFrameOfImpossibleLengthEndsTheStream(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestAFrameKeepsItsPayloadUntilItIsReleased(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		pool, other := start(t)
+		frames := make(chan Frame, 1)
+		pool.cfg.Frames = frames
+		conn := dial(t, other)
+		pass := func(payload []byte) Frame {
+			if _, err := conn.Write(append(binary.BigEndian.AppendUint32(nil, uint32(len(payload))), payload...)); err != nil {
+				t.Fatal(err)
+			}
+			return <-frames
+		}
+		for _, size := range []int{1, wire.FrameTarget, len(frameBuffer{}), len(frameBuffer{}) + 1} {
+			released := pass(bytes.Repeat([]byte{1}, size))
+			part := released.Payload
+			released.Release()
+			released.Release() // must not give its buffer to two frames
+			if bytes.Contains(part, []byte{1}) {
+				t.Errorf("%d bytes: a released payload can still be read", size)
+			}
+			a, b := bytes.Repeat([]byte{2}, size), bytes.Repeat([]byte{3}, size)
+			if first, second := pass(a), pass(b); !bytes.Equal(first.Payload, a) || !bytes.Equal(second.Payload, b) {
+				t.Errorf("%d bytes: a payload has changed before its release", size)
+			}
+		}
+	})
 }
 
 func TestOnePeerHasFewStreams(t *testing.T) {
