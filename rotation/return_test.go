@@ -682,7 +682,8 @@ func TestTheRightToAKeyEndsAfterThirtyDaysAndCanBeTakenAwayUntilThen(t *testing.
 
 // Members are stopped while one is expelled. They then start and stop in any order, reach the cluster or only the
 // expelled node and each other, and get the key by themselves, from an operator, or in a file. The expelled node
-// writes all the time. It never gets a key, and nothing that it writes gets in.
+// writes all the time. It never gets a key, and nothing that it writes gets in. No node waits for a note
+// until holdMax, since it would then keep its data, as SECURITY.md says.
 func TestNothingThatAnExpelledNodeWritesAfterwardsGetsIn(t *testing.T) {
 	for seed := range schedules() {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
@@ -714,7 +715,7 @@ func playReturns(t *testing.T, drawn *rand.Rand) {
 		story = append(story, fmt.Sprintf("n%d:%d", i, what))
 		switch {
 		case !running[i]:
-			if what == 0 { // a key by hand, as the manual says
+			if what == 0 { // a key by hand, and the facts stay
 				n.write(first.Ring())
 			}
 			running[i], cut[i] = true, drawn.IntN(3) > 0
@@ -733,6 +734,12 @@ func playReturns(t *testing.T, drawn *rand.Rand) {
 		}
 		pause, begun := time.Duration(drawn.IntN(4000))*time.Millisecond, time.Now()
 		c.await("a pause", func() bool { return time.Since(begun) >= pause })
+		for i := inside; i < inside+away; i++ {
+			if running[i] && c.nodes[i].heldFor() >= holdMax/2 {
+				running[i] = false
+				c.stop(i, false)
+			}
+		}
 	}
 	c.wall(nil)
 	for i := inside; i < inside+away; i++ {
@@ -753,6 +760,16 @@ func playReturns(t *testing.T, drawn *rand.Rand) {
 		}
 	}
 	wantKey(t, old.Primary(), outlaw)
+}
+
+// heldFor returns how long a node has waited for a note; 0 if it does not wait.
+func (n *node) heldFor() time.Duration {
+	n.Keyring.mu.Lock()
+	defer n.Keyring.mu.Unlock()
+	if n.machine.held == nil {
+		return 0
+	}
+	return time.Since(n.started)
 }
 
 // offerFile replaces the operator's file, and not the node's own copy of the ring.
