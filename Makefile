@@ -101,8 +101,9 @@ docs: ## examples in the documentation, and the rules of the tree
 cross: ## build and vet for every system and architecture we support
 	tools/cross $(PKG)
 
+# The tests of large messages hold more than 1 GB, and five times that does not fit into 32 bits.
 test32: ## the core where int has 32 bits, emulated: not every amd64 kernel runs 386
-	LARGE_TESTS=1 GOARCH=arm $(GO) test -exec qemu-arm ./member/... ./wire/... ./core/...
+	GOGC=100 LARGE_TESTS=1 GOARCH=arm $(GO) test -exec qemu-arm ./member/... ./wire/... ./core/...
 
 picture: ## the pictures in the documentation; needs chromium and npm
 	cd e2e/browser && npm ci --no-audit --no-fund && $(GO) test -count=1 -run 'TestDemo|TestExplorer' . -args -pictures=../../docs
