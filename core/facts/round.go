@@ -30,8 +30,10 @@ type round struct {
 	moved  member.Time // when this node last heard of another member that has taken part
 	done   bool
 	absent absent
-	// settled is how things stood at the end of the last round, if all knew the same.
-	settled standing
+	// ended is how things stood at the end of the last round. settled is set if all that took part knew the same
+	// writes as this node did then, and no proof of an absent member was left to read.
+	ended   standing
+	settled bool
 	// leasesEnded is when a round last ended leases.
 	leasesEnded member.Time
 	// enough is how many records were left after the last trim; see excess.
@@ -333,26 +335,23 @@ func (r *round) end(now member.Time, members, present []Member) bool {
 			return false // a missing write may be older than a deletion, and must not arrive after that is forgotten
 		}
 	}
+	// While nothing changes, each round names all that the last one did. Otherwise two origins could be
+	// left out in turn, and no round would settle.
+	unchanged := r.ended == r.standing(r.set)
 	r.dropExpired(now, r.wall, len(present))
 	r.absent.onRound(r.parts, present, members)
 	for _, o := range r.context.origins {
-		o.wanted = r.parts[o.ref] != nil && r.differs(o)
+		o.wanted = r.parts[o.ref] != nil && (unchanged || r.differs(o))
 	}
 	r.endLeases(now, members)
 	r.collect(r.absent.seenByAll(r.parts, present, members))
-	r.settle()
+	r.ended, r.settled = r.standing(r.set), r.absent.seen == nil && !slices.ContainsFunc(r.context.active(), r.differs)
 	r.done, r.next = true, now.Add(roundEvery)
 	return true
 }
 
-// settle notes how things stand after a round, if all that took part knew the same writes as this node does now,
-// and no proof of an absent member is left to read.
-func (r *round) settle() {
-	r.settled = standing{}
-	if r.absent.seen == nil && !slices.ContainsFunc(r.context.active(), r.differs) {
-		r.settled = standing{r.set, r.context.hash, r.keys.garbage}
-	}
-}
+// standing returns how things stand with a set of members.
+func (r *round) standing(set uint64) standing { return standing{set, r.context.hash, r.keys.garbage} }
 
 // differs reports whether this node knows a write of an origin that not all in the round have named.
 func (r *round) differs(o *origin) bool {
@@ -365,5 +364,5 @@ func (r *round) differs(o *origin) bool {
 func (r *round) useless(now member.Time, set uint64, present int) bool {
 	wall := r.wall + uint64(now.Sub(r.begun).Milliseconds())
 	aged := now.Sub(r.begun) >= roundAgain
-	return r.done && r.settled == standing{set, r.context.hash, r.keys.garbage} && !aged && len(r.lapsed(now, wall, present)) == 0
+	return r.done && r.settled && r.ended == r.standing(set) && !aged && len(r.lapsed(now, wall, present)) == 0
 }
