@@ -735,7 +735,7 @@ func playReturns(t *testing.T, drawn *rand.Rand) {
 		pause, begun := time.Duration(drawn.IntN(4000))*time.Millisecond, time.Now()
 		c.await("a pause", func() bool { return time.Since(begun) >= pause })
 		for i := inside; i < inside+away; i++ {
-			if running[i] && c.nodes[i].heldFor() >= holdMax/2 {
+			if running[i] && cut[i] && c.nodes[i].heldFor() >= holdMax/2 {
 				running[i] = false
 				c.stop(i, false)
 			}
