@@ -36,6 +36,8 @@ func TestACrashIsKnownToAllWithinTwoSeconds(t *testing.T) {
 				t.Errorf("%d false deaths", f)
 			}
 		}
+		slices.Sort(took)
+		t.Logf("%d nodes: median %v", n, took[len(took)/2])
 		if slices.Max(took) > 2*time.Second {
 			t.Errorf("%d nodes: known to all after %v", n, took)
 		}
