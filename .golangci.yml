@@ -94,7 +94,7 @@ linters:
             - {pkg: github.com/hearsay-gossip/hearsay/agent, desc: the node is below the daemon}
         data-directory: # rotation only asks which members a node has saved
           list-mode: lax
-          files: ["$all", "!${base-path}/*.go", "!${base-path}/agent/**", "!**/internal/datadir/**", "!${base-path}/rotation/keyring.go"]
+          files: ["$all", "!${base-path}/*.go", "!${base-path}/agent/**", "!**/internal/datadir/**", "!${base-path}/rotation/former.go"]
           deny:
             - {pkg: github.com/hearsay-gossip/hearsay/internal/datadir, desc: only the node and the agent keep a data directory}
         agent-wing: # see internal/agent
