@@ -9,8 +9,9 @@ import (
 	"github.com/hearsay-gossip/hearsay/wire"
 )
 
-// A dead member holds back a deletion. In the rig only its writer names an origin without garbage, so
-// the first round after each write differs in another origin.
+// A dead member holds back a deletion, and then each node writes once. The nodes disagree about which
+// writers a round must name, since in the rig each knows only of itself that it may still write.
+// The rounds must end all the same.
 func TestRoundsEndWhenNothingChanges(t *testing.T) {
 	for seed := range uint64(20) {
 		drawn, r, dead := rand.New(rand.NewPCG(seed, 0)), newRig(5), member.NodeID{9}
