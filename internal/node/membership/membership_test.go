@@ -163,6 +163,25 @@ func TestManyEventsDoNotWaitForTheNextSnapshot(t *testing.T) {
 	}
 }
 
+// A time that has passed would make the loop of the node spin, and in virtual time for ever.
+func TestFlushAsksForALaterTimeWhenAHoldEndsSoonAfterASnapshot(t *testing.T) {
+	r := read(t, 2)
+	ends := r.cfg.Now().Add(interval / 2)
+	r.Emit(view.Event{Kind: view.Updated, Member: r.latest.Load().Self()})
+	r.Flush(r.cfg.Now())
+	r.nextGuard = ends
+	r.cluster.Run(interval / 2)
+	now := r.cfg.Now()
+	due := r.Flush(now)
+	if now < ends || due <= now || due != r.next {
+		t.Fatalf("at %v the next flush is due at %v, want %v", now, due, r.next)
+	}
+	r.cluster.Run(due.Sub(now))
+	if due := r.Flush(r.cfg.Now()); due != member.Never {
+		t.Errorf("the hold is over, and a flush is due at %v", due)
+	}
+}
+
 // BenchmarkPublish makes a snapshot of 100 members of which one has changed, and reads it.
 func BenchmarkPublish(b *testing.B) {
 	r := read(b, 100)

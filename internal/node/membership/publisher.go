@@ -141,9 +141,9 @@ func (p *Publisher) rereadSome(s *Snapshot) {
 }
 
 // Flush publishes a snapshot if something has changed and it is time to, and then delivers the
-// events. It returns when to call it again.
+// events. It returns when to call it again, which is always after now.
 func (p *Publisher) Flush(now core.Time) core.Time {
-	due := min(p.showHidden(now), p.nextGuard)
+	due := p.showHidden(now)
 	// Members that died long ago are added without an event.
 	added := p.cfg.Lens.Machine.Len() != len(p.cfg.Latest.Load().rows)
 	p.outdated.any = p.outdated.any || added || now >= p.nextGuard
@@ -157,7 +157,7 @@ func (p *Publisher) Flush(now core.Time) core.Time {
 		p.next = now.Add(pause(p.cfg.Now().Sub(now)))
 	}
 	p.events.Deliver()
-	return due
+	return min(due, p.nextGuard)
 }
 
 // Deliver publishes a snapshot, and delivers the events, however recent the last one is.
