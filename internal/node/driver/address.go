@@ -28,7 +28,7 @@ type place struct {
 
 // look looks for another address of this node, if it is time to.
 func (p *place) look(now core.Time) {
-	if now < p.next || p.leaving != nil {
+	if now < p.next {
 		return
 	}
 	p.next = member.Never

@@ -10,6 +10,7 @@ import (
 
 	"github.com/hearsay-gossip/hearsay/core"
 	"github.com/hearsay-gossip/hearsay/internal/lab/testsize"
+	"github.com/hearsay-gossip/hearsay/internal/node/resolve"
 )
 
 // wires is a transport whose datagrams are delivered by the test.
@@ -137,4 +138,34 @@ func BenchmarkNodePingPong(b *testing.B) {
 	}
 	b.ReportMetric(float64(p.packets-before)/float64(b.N), "packets/op")
 	b.ReportMetric(float64(b.Elapsed().Nanoseconds())/float64(p.packets-before), "ns/packet")
+}
+
+// oneHost resolves every name to the address of the first node.
+type oneHost struct{ resolve.Resolver }
+
+func (oneHost) LookupNetIP(context.Context, string, string) ([]netip.Addr, error) {
+	return []netip.Addr{addrOf(1).Addr()}, nil
+}
+
+// A program may drain its work between Leave and Close. The test acts as the loop, which would hang it by spinning.
+func TestANodeThatHasLeftRestsThoughItsAddressMayChange(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		cfg := config(1, &wires{addr: addrOf(1)})
+		cfg.Advertise, cfg.Resolver = "node.test", oneHost{}
+		d, err := New(t.Context(), cfg)
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer d.cancel()
+		l := d.loop
+		l.leave()
+		for range 100 {
+			time.Sleep(time.Second)
+			l.drain(l.Now().Add(drainTime))
+			l.tick()
+			if l.flush(); l.armed <= l.Now() {
+				t.Fatalf("at %v the loop is due at %v", l.Now(), l.armed)
+			}
+		}
+	})
 }
