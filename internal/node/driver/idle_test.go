@@ -140,18 +140,22 @@ func BenchmarkNodePingPong(b *testing.B) {
 	b.ReportMetric(float64(b.Elapsed().Nanoseconds())/float64(p.packets-before), "ns/packet")
 }
 
-// oneHost resolves every name to the address of the first node.
-type oneHost struct{ resolve.Resolver }
-
-func (oneHost) LookupNetIP(context.Context, string, string) ([]netip.Addr, error) {
-	return []netip.Addr{addrOf(1).Addr()}, nil
+// resolvesTo gives every name the same address.
+type resolvesTo struct {
+	resolve.Resolver
+	addr netip.AddrPort
 }
 
-// A program may drain its work between Leave and Close. The test acts as the loop, which would hang it by spinning.
-func TestANodeThatHasLeftRestsThoughItsAddressMayChange(t *testing.T) {
+func (r resolvesTo) LookupNetIP(context.Context, string, string) ([]netip.Addr, error) {
+	return []netip.Addr{r.addr.Addr()}, nil
+}
+
+// A program may drain its work between Leave and Close. The test acts as the loop, since a real one that
+// spins would stop virtual time.
+func TestANodeThatHasLeftRestsAndKeepsItsAddress(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		cfg := config(1, &wires{addr: addrOf(1)})
-		cfg.Advertise, cfg.Resolver = "node.test", oneHost{}
+		cfg.Advertise, cfg.Resolver = "node.test", resolvesTo{addr: addrOf(1)}
 		d, err := New(t.Context(), cfg)
 		if err != nil {
 			t.Fatal(err)
@@ -159,13 +163,17 @@ func TestANodeThatHasLeftRestsThoughItsAddressMayChange(t *testing.T) {
 		defer d.cancel()
 		l := d.loop
 		l.leave()
-		for range 100 {
+		l.place.rule.Resolver = resolvesTo{addr: addrOf(2)}
+		for range 3 * l.place.rule.Interval() / time.Second {
 			time.Sleep(time.Second)
 			l.drain(l.Now().Add(drainTime))
 			l.tick()
 			if l.flush(); l.armed <= l.Now() {
 				t.Fatalf("at %v the loop is due at %v", l.Now(), l.armed)
 			}
+		}
+		if l.place.addr != addrOf(1) {
+			t.Errorf("the node has moved to %v", l.place.addr)
 		}
 	})
 }

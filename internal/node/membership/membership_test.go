@@ -166,14 +166,13 @@ func TestManyEventsDoNotWaitForTheNextSnapshot(t *testing.T) {
 // A time that has passed would make the loop of the node spin, and in virtual time for ever.
 func TestFlushAsksForALaterTimeWhenAHoldEndsSoonAfterASnapshot(t *testing.T) {
 	r := read(t, 2)
-	ends := r.cfg.Now().Add(interval / 2)
 	r.Emit(view.Event{Kind: view.Updated, Member: r.latest.Load().Self()})
 	r.Flush(r.cfg.Now())
-	r.nextGuard = ends
 	r.cluster.Run(interval / 2)
 	now := r.cfg.Now()
+	r.nextGuard = now
 	due := r.Flush(now)
-	if now < ends || due <= now || due != r.next {
+	if due <= now || due != r.next {
 		t.Fatalf("at %v the next flush is due at %v, want %v", now, due, r.next)
 	}
 	r.cluster.Run(due.Sub(now))
