@@ -16,7 +16,7 @@ type order struct {
 	cfg     *Config
 	context *context
 
-	open  []*sequence // of the origins that have waiting writes, or may have a gap
+	open  []*sequence // of the origins that have waiting writes, or may have a gap and are not parked
 	bytes int         // of the waiting writes
 	// skipped: writes became known without their effects, which the audit that is due will bring.
 	skipped bool
@@ -24,6 +24,11 @@ type order struct {
 	// be in the rest, so this is a gap. The silence of the source does not close it; see [Store.onComplete].
 	partial map[*origin]bool
 	broken  bool // there is a gap, or writes are skipped; as of the last review
+
+	// parked are origins in partial that review leaves out while a transfer is arriving, since their gaps stay that
+	// long. It may bring thousands, and each of its messages causes a review. Some may be in open again; see watch.
+	parked     []*origin
+	parkedLost member.Time // when their gaps stop counting; see sequence.lost
 }
 
 // sequence is what an origin lacks to be in order.
@@ -91,9 +96,30 @@ func (d *order) watch(o *origin) *sequence {
 	return d.open[at]
 }
 
+// unpark makes review look at the parked origins again.
+func (d *order) unpark() {
+	if len(d.parked) == 0 {
+		return
+	}
+	for _, s := range d.open {
+		s.parked = false
+	}
+	for _, o := range d.parked {
+		if o.parked {
+			d.open, o.parked = append(d.open, &sequence{origin: o, lost: d.parkedLost}), false
+		}
+	}
+	d.parked = nil
+}
+
 // review applies the writes that need wait no longer, and finds out whether there are gaps.
 func (d *order) review(now member.Time, receiving bool, apply func(member.Time, *Entry, uint8)) {
-	d.broken = d.skipped
+	if receiving {
+		d.parkedLost = now.Add(waitMax)
+	} else {
+		d.unpark()
+	}
+	d.broken = d.skipped || len(d.parked) > 0
 	d.open = slices.DeleteFunc(d.open, func(s *sequence) bool {
 		for len(s.early) > 0 && (d.isNext(s.early[0].Entry) || now >= s.early[0].until || d.bytes > earlyBytes) {
 			w := s.early[0]
@@ -102,7 +128,8 @@ func (d *order) review(now member.Time, receiving bool, apply func(member.Time, 
 			apply(now, w.Entry, w.hops)
 		}
 		gap, alive := d.hasGap(s.origin)
-		expected := alive || (receiving && d.partial[s.origin])
+		arriving := receiving && d.partial[s.origin]
+		expected := alive || arriving
 		if expected || s.lost == 0 {
 			s.lost = now.Add(waitMax)
 		}
@@ -111,7 +138,11 @@ func (d *order) review(now member.Time, receiving bool, apply func(member.Time, 
 		mayCome := expected || peerMayHave
 		gap = gap && mayCome
 		d.broken = d.broken || gap
-		return !gap && len(s.early) == 0
+		parks := gap && arriving && s.id != d.cfg.ID // see hasGap
+		if parks && !s.parked {
+			d.parked, s.parked = append(d.parked, s.origin), true
+		}
+		return (parks || !gap) && len(s.early) == 0
 	})
 }
 
@@ -129,6 +160,7 @@ func (d *order) hasGap(o *origin) (gap, alive bool) {
 // onAgreement notes that a peer knows the same writes as this node, so its first one is here. Its record may
 // name another start: that of an earlier process in the same epoch, of which it does not know.
 func (d *order) onAgreement(peer member.NodeID) {
+	d.unpark()
 	for _, s := range d.open {
 		hasFirst := s.id == peer && len(s.known) > 0
 		s.begun = s.begun || hasFirst
@@ -146,6 +178,9 @@ func (d *order) onMember(o *origin) {
 // deadline returns when review has something to do.
 func (d *order) deadline() member.Time {
 	at := member.Never
+	if len(d.parked) > 0 {
+		at = d.parkedLost
+	}
 	for _, s := range d.open {
 		at = min(at, s.lost)
 		if len(s.early) > 0 {

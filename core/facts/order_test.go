@@ -170,6 +170,39 @@ func TestSilenceDoesNotEndATransferThatSkippedAWrite(t *testing.T) {
 	}
 }
 
+// An old cluster has had thousands of writers, and most of their writes were replaced. Each look for a gap calls
+// Start: once for each of a writer's two ranges, and once at the end.
+func TestATransferLooksAtEachWriterAFewTimes(t *testing.T) {
+	const writers = 1000
+	for _, gapStays := range []bool{false, true} {
+		r, looks := newRig(2), 0
+		n := r.nodes[1]
+		n.order.cfg.Start = func(member.NodeID, member.Epoch) (uint64, bool) { looks++; return 0, false }
+		r.skipWrite()
+		for i := range 2 * writers {
+			writer, known := i%writers, runs{{To: uint64(1 + i/writers)}}
+			if gapStays && i == writers/2 {
+				known = append(known, wire.Run{After: 3, To: 4})
+			}
+			m := &wire.Range{Origin: member.NodeID{9, byte(writer), byte(writer >> 8)}, Epoch: 1}
+			m.SetItems(known.encode(0), len(known), nil)
+			r.say(0, 1, m)
+		}
+		lost := r.now.Add(waitMax)
+		if !n.order.broken || n.order.deadline() != lost || len(n.order.parked) != writers+1 {
+			t.Errorf("broken: %t until %v, want %v; %d are parked", n.order.broken, n.order.deadline(), lost, len(n.order.parked))
+		}
+		r.now = r.now.Add(time.Second)
+		n.OnFlow(r.now, r.nodes[0].peer, &wire.Flow{Stage: wire.FlowSent, Batch: 1})
+		if n.Disordered() != gapStays || looks > 4*writers {
+			t.Errorf("a gap stays: %t; disordered: %t after %d looks at %d writers", gapStays, n.Disordered(), looks, writers)
+		}
+		if n.Tick(lost); n.Disordered() {
+			t.Error("the gap of a former writer counts for too long")
+		}
+	}
+}
+
 // skipWrite begins a transfer from node 0 to node 1, which has the second write of node 0 and skips the first.
 func (r *rig) skipWrite() {
 	n, source := r.nodes[1], r.nodes[0].peer
