@@ -135,12 +135,12 @@ func Loss() harness.Workload {
 	return messages(harness.Workload{
 		Name: "loss", About: "many broadcasts from random nodes: how many miss a node", Nodes: []int{8, 32, 100}, Runs: 1,
 		Flags: func(flags *flag.FlagSet) {
-			flags.UintVar(&rate, "rate", 0, "messages a second (default: 500 for hearsay, 10 for the others)")
-			flags.DurationVar(&span, "for", 0, "how long to send (default: 20s for hearsay, 50s for the others)")
+			flags.UintVar(&rate, "rate", 0, "messages a second (default: 500 for up to 32 nodes of hearsay, otherwise 10)")
+			flags.DurationVar(&span, "for", 0, "how long to send (default: 20s for up to 32 nodes of hearsay, otherwise 50s)")
 		},
 	}, func(j harness.Job) work {
 		l := loss{10, 50 * time.Second}
-		if j.System == "hearsay" {
+		if j.System == "hearsay" && j.Nodes <= 32 { // more nodes would overload two CPUs
 			l = loss{500, 20 * time.Second}
 		}
 		return loss{cmp.Or(int(rate), l.rate), cmp.Or(max(span, 0), l.span)}.run
