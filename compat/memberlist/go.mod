@@ -5,7 +5,7 @@ go 1.26.0
 
 require (
 	github.com/hashicorp/go-metrics v0.5.4
-	github.com/hearsay-gossip/hearsay v0.0.0-20261230060115-19fa7f8a8354
+	github.com/hearsay-gossip/hearsay v0.0.0-20261230091601-039f367bc923
 )
 
 require (
