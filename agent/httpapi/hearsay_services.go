@@ -15,6 +15,7 @@ import (
 	"github.com/hearsay-gossip/hearsay/agent/catalog"
 	"github.com/hearsay-gossip/hearsay/client/api"
 	"github.com/hearsay-gossip/hearsay/internal/agent/acl"
+	"github.com/hearsay-gossip/hearsay/member"
 )
 
 // hearsayServices serves the services of the cluster, and streams their changes.
@@ -172,7 +173,7 @@ func (h *hearsayServices) instances(w http.ResponseWriter, r *http.Request) erro
 		out[n] = api.ServiceInstance{
 			ID: i.Service.ID, Node: i.Node.Name, Address: net.JoinHostPort(i.Address(), strconv.Itoa(i.Service.Port)),
 			Tags: append([]string{}, i.Service.Tags...), Meta: maps.Clone(i.Service.Meta), Status: string(i.Status), Reason: i.Reason,
-			Held: i.Held, Lost: n < len(gone),
+			Held: i.Held, Lost: n < len(gone), Left: i.Node.State == member.Left,
 		}
 	}
 	rank := func(i api.ServiceInstance) int {

@@ -59,4 +59,5 @@ type ServiceInstance struct {
 	Reason  string            `json:"reason"` // which check is worst and what it found; empty if all pass
 	Held    bool              `json:"held"`   // offered only as a last resort; Reason says why
 	Lost    bool              `json:"lost"`   // critical, since its node is dead or unreachable, or left with the last instance
+	Left    bool              `json:"left"`   // lost, and no longer registered: its node has left the cluster
 }

@@ -34,7 +34,7 @@ func (c *servicesCmd) Run(t *terminal) error {
 	case c.JSON:
 		return show(t, reading{c.connection, true}, c.catalog, nil)
 	case c.Name != "":
-		return showTable(t, reading{connection: c.connection}, c.instances, instanceRows)
+		return show(t, reading{connection: c.connection}, c.instances, c.printInstances)
 	}
 	return showTable(t, reading{connection: c.connection}, c.counts, summaryRows)
 }
@@ -74,11 +74,21 @@ func summaryRows(services []api.ServiceSummary) [][]string {
 }
 
 func (c *servicesCmd) instances(ctx context.Context, cl *client.Client) ([]api.ServiceInstance, error) {
-	found, err := cl.InstancesNow(ctx, c.Name)
-	if err == nil && len(found) == 0 {
-		err = fmt.Errorf("service %q has no instances", c.Name)
+	return cl.InstancesNow(ctx, c.Name)
+}
+
+// printInstances fails unless an instance is registered, whatever its health. One that has left with its node
+// is shown, but does not count.
+func (c *servicesCmd) printInstances(t *terminal, found []api.ServiceInstance) error {
+	if len(found) > 0 {
+		if err := table(t.stdout, instanceRows(found)); err != nil {
+			return err
+		}
 	}
-	return found, err
+	if !slices.ContainsFunc(found, func(i api.ServiceInstance) bool { return !i.Left }) {
+		return fmt.Errorf("service %q has no instances", c.Name)
+	}
+	return nil
 }
 
 // instanceRows returns the table of one service, ordered by node and ID.
