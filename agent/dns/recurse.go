@@ -53,7 +53,7 @@ func (r *recursors) forward(m *miekg.Msg, q *query) *miekg.Msg {
 	}
 	var answer *miekg.Msg
 	if r.enter() {
-		answer = r.ask(q.Msg, q.overTCP)
+		answer = r.ask(r.addrs, q.Msg, q.overTCP)
 		r.leave()
 	}
 	if answer == nil {
@@ -84,8 +84,8 @@ func (r *recursors) leave() { <-r.asking }
 //
 // The order never changes. Recursors may know different names, and one that is silent on some names
 // cannot be told from one that is down: skipping it would turn its other names into NXDOMAIN.
-func (r *recursors) ask(req *miekg.Msg, overTCP bool) *miekg.Msg {
-	for _, addr := range r.addrs {
+func (r *recursors) ask(addrs []string, req *miekg.Msg, overTCP bool) *miekg.Msg {
+	for _, addr := range addrs {
 		answer, err := r.exchange(req, addr, overTCP)
 		if err == nil && (answer.Rcode == miekg.RcodeSuccess || answer.Rcode == miekg.RcodeNameError) {
 			return answer
