@@ -17,6 +17,7 @@ import (
 	"github.com/hearsay-gossip/hearsay/agent/catalog"
 	"github.com/hearsay-gossip/hearsay/client/api"
 	"github.com/hearsay-gossip/hearsay/internal/agent/records"
+	"github.com/hearsay-gossip/hearsay/internal/agent/reload"
 	"github.com/hearsay-gossip/hearsay/internal/sleep"
 	"github.com/hearsay-gossip/hearsay/member"
 )
@@ -170,8 +171,14 @@ func (h *consulAgent) reload(w http.ResponseWriter, _ *http.Request) error {
 		w.Header().Set(unsupportedHeader, "reload")
 		return refuse(http.StatusNotImplemented, api.ReasonNotFound, "this agent cannot reload its settings")
 	}
-	if err := h.cfg.Reload(); err != nil {
+	err := h.cfg.Reload()
+	warnings, failed := reload.Split(err)
+	if failed {
 		return refuse(http.StatusInternalServerError, api.ReasonInternal, err.Error())
+	}
+	for _, warning := range warnings {
+		h.cfg.Logger.Warn("some settings were not reloaded", "err", warning)
+		w.Header().Add(api.ProblemHeader, warning.Error())
 	}
 	return nil
 }

@@ -24,6 +24,7 @@ import (
 	"github.com/hearsay-gossip/hearsay/agent"
 	"github.com/hearsay-gossip/hearsay/agent/configfile"
 	"github.com/hearsay-gossip/hearsay/agent/dns"
+	"github.com/hearsay-gossip/hearsay/internal/agent/reload"
 	"github.com/hearsay-gossip/hearsay/internal/plaintext"
 )
 
@@ -303,7 +304,7 @@ func reloadOn(ctx context.Context, hangups chan os.Signal, manager *systemd, rel
 }
 
 // reread reads flags, environment and file once more. If some changes need a restart, it returns
-// the settings and an error.
+// the settings and a [reload.Warning].
 func reread(t *terminal, started *kong.Context) (*agentCmd, error) {
 	var cli commands
 	parser, err := newParser(&cli, t, func(int) {})
@@ -315,7 +316,7 @@ func reread(t *terminal, started *kong.Context) (*agentCmd, error) {
 		return nil, err
 	}
 	if names := needRestart(started, now); len(names) > 0 {
-		err = errors.New("restart the agent to change " + strings.Join(names, ", "))
+		err = reload.Warn(errors.New("restart the agent to change " + strings.Join(names, ", ")))
 	}
 	return &cli.Agent, err
 }

@@ -29,7 +29,7 @@ func TestScripts(t *testing.T) {
 			"start":  cmdStart,
 			"signal": cmdSignal,
 			"await":  cmdAwait,
-			"logged": cmdLogged, "streams": cmdStreams, "printed": cmdPrinted, "reported": cmdReported, "reached": cmdReached, "found": cmdFound,
+			"logged": cmdLogged, "streams": cmdStreams, "printed": cmdPrinted, "reported": cmdReported, "reached": cmdReached, "found": cmdFound, "reload": cmdReload,
 			"http":  cmdHTTP,
 			"write": cmdWrite,
 			"code":  cmdCode,
