@@ -115,8 +115,8 @@ func (c *Client) Answer(ctx context.Context, question string, payload []byte) er
 const eventMax = 6*64<<20 + 64<<10
 
 // Events returns news about members and the messages that are delivered, from now on and in order.
-// The first event is of kind [api.KindResync], and so is each event that stands for lost ones. A
-// reader that reads the state after each of them misses nothing. The sequence ends after its first
+// The first event is of kind [api.KindResync], and so is each event that stands for lost ones, and one
+// that comes when the agent has loaded. A reader that reads the state after each of them misses nothing. The sequence ends after its first
 // error. That is the error of ctx if ctx is done, and io.ErrUnexpectedEOF if the agent ends, or
 // closes the stream since its reader took nothing for ten seconds.
 func (c *Client) Events(ctx context.Context) iter.Seq2[api.Event, error] {
@@ -164,6 +164,8 @@ func endOf(ctx context.Context, err error) error {
 		return ctx.Err()
 	case err == nil || errors.Is(err, io.ErrUnexpectedEOF):
 		return io.ErrUnexpectedEOF
+	case errors.Is(err, bufio.ErrTooLong):
+		return err
 	}
-	return err
+	return fmt.Errorf("%w: %w", io.ErrUnexpectedEOF, err) // HTTP/2 has errors of its own for a broken stream
 }
