@@ -20,6 +20,17 @@ func (c *Client) Members(ctx context.Context) ([]api.Member, error) {
 	return ask[[]api.Member](ctx, c, http.MethodGet, api.Prefix+"members", nil)
 }
 
+// MembersChecked is like Members, but also returns why the list may lack members, as it does while the agent
+// loads. The problem is empty if the list is complete.
+func (c *Client) MembersChecked(ctx context.Context) (members []api.Member, problem string, err error) {
+	resp, err := c.send(ctx, http.MethodGet, api.Prefix+"members", nil)
+	if err != nil {
+		return nil, "", err
+	}
+	err = decode(ctx, resp, &members)
+	return members, strings.Join(resp.Header.Values(api.ProblemHeader), "; "), err
+}
+
 // Discovery returns the members to talk to, ordered by name, then ID.
 func (c *Client) Discovery(ctx context.Context) (api.Discovery, error) {
 	return ask[api.Discovery](ctx, c, http.MethodGet, api.Prefix+"discovery", nil)

@@ -73,8 +73,8 @@ func (c *choice) wants(kind string) bool {
 type hearsayEvents struct{ *backend }
 
 // stream sends news about members, metadata and messages as server-sent events (WHATWG HTML
-// section 9.2). A resync comes first, and again wherever events were lost since the reader was too
-// slow.
+// section 9.2). A resync comes first. It comes again wherever events were lost since the reader was too
+// slow, and when the agent has loaded: no event tells of the members that it has not found.
 func (h *hearsayEvents) stream(w http.ResponseWriter, r *http.Request, wanted choice) error {
 	return h.waiters.stream(w, r, func(ctx context.Context, send sender) {
 		var pumps sync.WaitGroup
@@ -99,8 +99,17 @@ func (h *hearsayEvents) stream(w http.ResponseWriter, r *http.Request, wanted ch
 				}
 			})
 		}
-		if !offer(api.Event{Kind: api.KindResync, Time: time.Now().UTC().Round(0)}) {
+		resync := func() bool { return offer(api.Event{Kind: api.KindResync, Time: time.Now().UTC().Round(0)}) }
+		loading := h.unloaded() != nil
+		if !resync() {
 			return
+		}
+		if loading {
+			pumps.Go(func() {
+				if h.cfg.Catalog.WaitSynced(ctx) {
+					resync()
+				}
+			})
 		}
 		for e := range happenings {
 			if !offer(eventOf(&e)) {

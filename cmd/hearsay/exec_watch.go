@@ -46,39 +46,38 @@ func hintsOf[T any](open func(context.Context) iter.Seq2[T, error], hint func(*T
 
 // run runs the program for the present state, and again whenever that differs. Changes during a run
 // lead to one more run, with the last state. It stops after most runs, unless that is 0.
-func (c *onChange) run(t *terminal, conn *connection, cl *client.Client, w watched, most int) error {
+func (c *onChange) run(t *terminal, conn *connection, w watched, most int) error {
 	t, release := untilHangup(t)
 	defer release()
-	h, err := newHandler(t, cl, c.Exec, c.ExecTimeout)
+	h, err := newHandler(t, c.Exec, c.ExecTimeout)
 	if err = errors.Join(atLeast("exec-timeout", c.ExecTimeout, 0), err); err != nil {
 		return err
 	}
 	h.behind = func() string { return "later changes" }
 	ctx, cancel := context.WithCancel(t.ctx)
 	hints, failed := make(chan uint64, 1), make(chan error, 1)
+	var p patience
 	var reader sync.WaitGroup
-	reader.Go(func() { failed <- w.latestHints(t.with(ctx), hints) })
+	reader.Go(func() { failed <- w.latestHints(t.with(ctx), &p, hints) })
 	defer reader.Wait()
 	defer cancel()
 	var index uint64
 	var before []byte
-	var retry <-chan time.Time
 	for runs := 0; most == 0 || runs < most; {
 		select {
 		case hint := <-hints:
 			index = max(index, hint)
-		case <-retry:
 		case err := <-failed: // nil after an interrupt
 			return err
 		}
-		input, essence, err := w.encode(t, conn.Timeout)
-		switch retry = nil; {
-		case t.ctx.Err() != nil:
-			return nil
-		case err != nil && !isTemporary(err):
+		var input, essence []byte
+		err := persist(t, &p, conn.Timeout, func(ctx context.Context) (err error) {
+			input, essence, err = w.encode(ctx)
 			return err
-		case err != nil:
-			retry = time.After(time.Second)
+		})
+		switch {
+		case err != nil, t.ctx.Err() != nil:
+			return err
 		case !bytes.Equal(essence, before):
 			before, runs = essence, runs+1
 			if err := h.run(t.ctx, []string{"CONSUL_INDEX=" + strconv.FormatUint(index, 10)}, input); err != nil && t.ctx.Err() == nil {
@@ -89,15 +88,9 @@ func (c *onChange) run(t *terminal, conn *connection, cl *client.Client, w watch
 	return nil
 }
 
-// isTemporary reports whether a read may succeed later. An agent that is loading responds with 500.
-func isTemporary(err error) bool {
-	refused, is := errors.AsType[*client.Error](err)
-	return passing(err) || errors.Is(err, errLate) || is && refused.Status >= 500
-}
-
 // latestHints follows the hints, also while the program runs, and keeps the last one in latest.
-func (w watched) latestHints(t *terminal, latest chan uint64) error {
-	for index, err := range follow(t, w.hints) {
+func (w watched) latestHints(t *terminal, p *patience, latest chan uint64) error {
+	for index, err := range follow(t, p, w.hints) {
 		if err != nil {
 			return err
 		}
@@ -110,13 +103,11 @@ func (w watched) latestHints(t *terminal, latest chan uint64) error {
 	return nil
 }
 
-func (w watched) encode(t *terminal, limit time.Duration) (input, essence []byte, err error) {
-	ctx, cancel := context.WithTimeout(t.ctx, limit)
-	defer cancel()
+func (w watched) encode(ctx context.Context) (input, essence []byte, err error) {
 	state, counts, err := w.read(ctx)
 	input, _ = json.Marshal(state) // cannot fail: both were decoded from JSON
 	essence, _ = json.Marshal(counts)
-	return append(input, '\n'), essence, late(err, limit)
+	return append(input, '\n'), essence, err
 }
 
 // execute gives the program a key or null, or with a prefix a list of keys.
@@ -124,7 +115,7 @@ func (c *kvWatchCmd) execute(t *terminal, cl *client.Client, watch func(context.
 	if c.JSON {
 		return usagef("want --exec or --json, not both")
 	}
-	return c.run(t, &c.connection, cl, watched{
+	return c.run(t, &c.connection, watched{
 		hints: hintsOf(func(ctx context.Context) iter.Seq2[api.Change, error] { return watch(ctx, c.Start) },
 			func(change *api.Change) (uint64, bool) { return change.Revision, change.Kind != api.ChangeResync }),
 		read: func(ctx context.Context) (state, essence any, err error) {
@@ -154,7 +145,7 @@ func (c *servicesCmd) execute(t *terminal) error {
 	if err != nil {
 		return err
 	}
-	return c.run(t, &c.connection, cl, watched{
+	return c.run(t, &c.connection, watched{
 		hints: hintsOf(cl.ServiceNews, func(n *api.ServiceNews) (uint64, bool) {
 			return n.Index, n.Kind == api.ChangeCurrent || n.Kind == api.NewsService && (c.Name == "" || strings.EqualFold(n.Service, c.Name))
 		}),

@@ -8,11 +8,10 @@ import (
 	"io"
 	"iter"
 	"maps"
-	"net"
-	"net/http"
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/hearsay-gossip/hearsay"
@@ -27,37 +26,77 @@ const (
 	returnMax = time.Second
 )
 
-// follow returns the events of a stream. If the agent restarts, it opens the stream again, and says
-// so on standard error. The first attempt to open it must succeed. An interrupt ends the events
-// without an error: the user has seen enough.
-func follow[T any](t *terminal, open func(context.Context) iter.Seq2[T, error]) iter.Seq2[T, error] {
+// patience is how a command that runs until it is interrupted waits for its agent. It says on standard error
+// why it waits, once for each reason, and when that is over. It is safe for concurrent use.
+type patience struct {
+	mu      sync.Mutex
+	reached bool                // an agent has answered
+	waiting int                 // how many streams and reads have failed, and not yet succeeded again
+	said    map[api.Reason]bool // since none was waiting; "" stands for an agent that does not answer
+}
+
+// bears reports whether the command waits after an error. It does not wait for an agent that has never
+// answered, since the address is more likely wrong. first is set unless the caller is waiting already.
+func (p *patience) bears(t *terminal, err error, first bool) bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	unanswered := errors.Is(err, client.ErrUnavailable) || errors.Is(err, context.DeadlineExceeded)
+	if !client.Retryable(err) || (unanswered && !p.reached) {
+		return false
+	}
+	if p.waiting == 0 {
+		p.said = make(map[api.Reason]bool)
+	}
+	if first {
+		p.waiting++
+	}
+	reason := client.ReasonOf(err)
+	switch {
+	case p.said[reason]:
+	case errors.Is(err, io.ErrUnexpectedEOF):
+		fmt.Fprintln(t.stderr, "hearsay: the agent ended the stream; waiting until it is back")
+	default:
+		fmt.Fprintln(t.stderr, "hearsay: waiting for the agent: "+escape(err.Error()))
+	}
+	p.reached, p.said[reason] = true, true
+	return true
+}
+
+// answered notes a success. waited is set if the caller was waiting.
+func (p *patience) answered(t *terminal, waited bool) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.reached = true
+	if !waited {
+		return
+	}
+	p.waiting--
+	if p.waiting == 0 {
+		fmt.Fprintln(t.stderr, "hearsay: the agent is back")
+	}
+}
+
+// follow returns the events of a stream, and opens it again after each error that p bears. An interrupt ends
+// the events without an error: the user has seen enough.
+func follow[T any](t *terminal, p *patience, open func(context.Context) iter.Seq2[T, error]) iter.Seq2[T, error] {
 	return func(yield func(T, error) bool) {
-		again, away, pause := false, false, returnMin
+		waiting, pause := false, returnMin
 		for {
 			for e, err := range open(t.ctx) {
 				if t.ctx.Err() != nil {
 					return
 				}
-				if err != nil {
-					neverReached := !again && errors.Is(err, client.ErrUnavailable)
-					if neverReached || !passing(err) {
-						yield(e, err)
-						return
-					}
+				if err != nil && p.bears(t, err, !waiting) {
+					waiting = true
 					break
 				}
-				if away {
-					away, pause = false, returnMin
-					fmt.Fprintln(t.stderr, "hearsay: the agent is back")
+				if err == nil {
+					p.answered(t, waiting)
+					waiting, pause = false, returnMin
 				}
-				if !yield(e, nil) {
+				if !yield(e, err) || err != nil {
 					return
 				}
-			}
-			again = true
-			if !away {
-				away = true
-				fmt.Fprintln(t.stderr, "hearsay: the agent ended the stream; waiting until it is back")
 			}
 			if !t.sleep(pause) {
 				return
@@ -67,13 +106,18 @@ func follow[T any](t *terminal, open func(context.Context) iter.Seq2[T, error]) 
 	}
 }
 
-// passing reports whether an error is temporary: it may go away when the agent is back.
-func passing(err error) bool {
-	if refused, ok := errors.AsType[*client.Error](err); ok {
-		return refused.Status == http.StatusServiceUnavailable
+// persist is [follow] for a read: it calls read until that succeeds, each time with a time limit. After an
+// interrupt it returns nil, whether read has succeeded or not.
+func persist(t *terminal, p *patience, limit time.Duration, read func(context.Context) error) error {
+	for _, err := range follow(t, p, func(ctx context.Context) iter.Seq2[struct{}, error] {
+		ctx, cancel := context.WithTimeout(ctx, limit)
+		defer cancel()
+		err := read(ctx)
+		return func(yield func(struct{}, error) bool) { yield(struct{}{}, err) }
+	}) {
+		return late(err, limit)
 	}
-	var broken *net.OpError
-	return errors.Is(err, io.ErrUnexpectedEOF) || errors.Is(err, client.ErrUnavailable) || errors.As(err, &broken)
+	return nil
 }
 
 // told remembers which messages were printed, since an agent that is back repeats the last ones.

@@ -29,16 +29,14 @@ const (
 // command only as input and environment, never as part of its text.
 type handler struct {
 	t       *terminal
-	client  *client.Client
 	command []string
 	limit   time.Duration // 0: none
 	env     []string
-	tags    map[string]string // the last role and tags of members, by ID; see tagsOf
-	behind  func() string     // how many events wait, such as "3 events"
+	behind  func() string // how many events wait, such as "3 events"
 }
 
 // newHandler returns a handler, and an error if its program does not exist.
-func newHandler(t *terminal, cl *client.Client, command string, limit time.Duration) (*handler, error) {
+func newHandler(t *terminal, command string, limit time.Duration) (*handler, error) {
 	words, err := splitWords(command)
 	if err != nil {
 		return nil, err
@@ -46,16 +44,16 @@ func newHandler(t *terminal, cl *client.Client, command string, limit time.Durat
 	if _, err := exec.LookPath(words[0]); err != nil {
 		return nil, err
 	}
-	return &handler{t: t, client: cl, command: words, limit: limit, tags: make(map[string]string)}, nil
+	return &handler{t: t, command: words, limit: limit}, nil
 }
 
 // introduce asks the agent for the variables that describe it.
-func (h *handler) introduce(ctx context.Context) error {
-	info, err := h.client.Info(ctx)
+func (h *handler) introduce(ctx context.Context, cl *client.Client) error {
+	info, err := cl.Info(ctx)
 	if err != nil {
 		return err
 	}
-	meta, err := h.client.Meta(ctx)
+	meta, err := cl.Meta(ctx)
 	if err != nil {
 		return err
 	}
@@ -130,7 +128,7 @@ func (h *handler) complain(done <-chan struct{}) {
 
 // describe returns the environment variables and the input for an event. Both are the same as for
 // Serf's handlers, with further variables.
-func (h *handler) describe(ctx context.Context, e *api.Event) (env []string, input []byte) {
+func describe(e *api.Event, members lives) (env []string, input []byte) {
 	kind := serfKind(e)
 	env = []string{"HEARSAY_EVENT=" + kind, "SERF_EVENT=" + kind, "HEARSAY_EVENT_TIME=" + e.Time.UTC().Format(time.RFC3339Nano)}
 	if m := e.Message; m != nil {
@@ -141,7 +139,7 @@ func (h *handler) describe(ctx context.Context, e *api.Event) (env []string, inp
 		return env, input
 	}
 	env = append(env, "HEARSAY_EVENT_NAME="+e.Member.Name, "HEARSAY_EVENT_ID="+e.Member.ID)
-	return env, h.line(ctx, e.Member)
+	return env, members.line(e.Member)
 }
 
 // asLine ends a payload with a newline, as Serf does. Without one, the read of a shell fails.

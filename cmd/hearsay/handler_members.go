@@ -3,35 +3,224 @@ package main
 import (
 	"cmp"
 	"context"
+	"iter"
+	"maps"
+	"slices"
 	"strings"
+	"time"
 
+	"github.com/hearsay-gossip/hearsay/client"
 	"github.com/hearsay-gossip/hearsay/client/api"
 )
 
+// A watch of members remembers what it has told its reader, and tells only what differs from that. This holds for
+// the agent's events, and for the list of members that it reads after each gap.
+
+// Serf's names for news about members.
+const (
+	memberJoin   = "member-join"
+	memberLeave  = "member-leave"
+	memberFailed = "member-failed"
+	memberUpdate = "member-update"
+)
+
+// memberKinds are the kinds of events that a reader may be told, with Serf's names.
+var memberKinds = map[string]string{
+	"joined": memberJoin, "recovered": memberJoin, "left": memberLeave, "died": memberFailed,
+	"updated": memberUpdate, "fact-set": memberUpdate, "fact-deleted": memberUpdate,
+}
+
+func serfKind(e *api.Event) string { return cmp.Or(memberKinds[e.Kind], "user") }
+
+// isReplaced reports whether an event is about a member whose name another one has taken. Handlers know members
+// by their names, and would remove that one.
+func isReplaced(e *api.Event) bool { return e.Member != nil && e.Member.Replaced }
+
+// lives is what a reader knows of each member, by ID.
+type lives map[string]life
+
+type life struct {
+	member api.Member
+	status string // memberJoin, memberLeave or memberFailed
+	tags   string // role and tags as in [lives.line]; they are kept since the agent forgets them when a member leaves
+}
+
+// isNews reports whether the reader is told an event about a member, and notes that it is. The return of a member
+// that was never reported as gone is news only if it has moved, and then becomes an update.
+func (l lives) isNews(e *api.Event) bool {
+	id, kind := e.Member.ID, memberKinds[e.Kind]
+	was := l[id]
+	now := life{*e.Member, kind, was.tags}
+	switch {
+	case e.Kind == "forgotten" && was.status == memberJoin:
+		e.Kind, now.status = "died", memberFailed
+	case e.Kind == "forgotten":
+		delete(l, id)
+		return false
+	case e.Kind == "suspected" && was.status == "": // it was there before the watch
+		now.status = memberJoin
+		l[id] = now
+		return false
+	case kind == "", strings.HasPrefix(e.Key, "hearsay/"): // the latter are services and their checks
+		return false
+	case kind == memberUpdate:
+		now.status = was.status
+	case kind == memberJoin && was.status == memberJoin:
+		e.Kind, l[id] = "updated", now
+		return was.member.Address != now.member.Address || was.member.Name != now.member.Name
+	case kind == was.status:
+		return false
+	}
+	l[id] = now
+	return true
+}
+
+// eventsTo returns events that lead from what the reader knows to a list of members with their tags, departures
+// first. Some may be no news. A member that the list lacks has failed, unless the list may be incomplete.
+func (l lives) eventsTo(list []life, complete bool) []api.Event {
+	var gone, there []api.Event
+	unlisted, names, at := maps.Clone(l), make(map[string]bool), time.Now().UTC().Round(0)
+	for i := range list {
+		now, was := &list[i], l[list[i].member.ID]
+		e := api.Event{Time: at, Member: &now.member}
+		delete(unlisted, now.member.ID)
+		names[now.member.Name] = names[now.member.Name] || now.status == memberJoin
+		switch {
+		case now.status != memberJoin && was.status == "": // it was never there for the reader
+		case now.status == memberLeave:
+			e.Kind = "left"
+			gone = append(gone, e)
+		case now.status == memberFailed:
+			e.Kind = "died"
+			gone = append(gone, e)
+		case was.status == memberJoin && (was.tags != now.tags || was.member.Epoch != now.member.Epoch):
+			e.Kind = "updated"
+			there = append(there, e)
+		case was.status == memberJoin, !now.member.Flapping: // the agent tells when one that flaps has settled
+			e.Kind = "joined"
+			there = append(there, e)
+		}
+	}
+	if !complete {
+		clear(unlisted)
+	}
+	for _, id := range slices.Sorted(maps.Keys(unlisted)) {
+		m := unlisted[id].member
+		m.State, m.Replaced = "dead", names[m.Name]
+		gone = append(gone, api.Event{Kind: "forgotten", Time: at, Member: &m})
+	}
+	return append(gone, there...)
+}
+
 // line describes a member as Serf does: its name, address, role and tags, with tabs between them.
-func (h *handler) line(ctx context.Context, m *api.Member) []byte {
-	ctx, cancel := context.WithTimeout(ctx, handlerGrace)
-	defer cancel()
+func (l lives) line(m *api.Member) []byte {
 	host := m.Address
 	if i := strings.LastIndexByte(host, ':'); i >= 0 {
 		host = strings.Trim(host[:i], "[]")
 	}
-	tags := h.tagsOf(ctx, m)
-	if m.State == "dead" || m.State == "left" {
-		_ = h.noteMembers(ctx) // otherwise the next such event drops the forgotten ones
-	}
-	return []byte(m.Name + "\t" + host + "\t" + tags + "\n")
+	return []byte(m.Name + "\t" + host + "\t" + cmp.Or(l[m.ID].tags, "\t") + "\n")
 }
 
-// tagsOf returns the role and the tags of a member, and keeps them: the agent forgets them when it leaves.
-func (h *handler) tagsOf(ctx context.Context, m *api.Member) string {
-	meta, err := h.client.LastMetaOf(ctx, m.ID)
+// roster keeps the lives of a reader in step with an agent.
+type roster struct {
+	lives
+	t        *terminal
+	patience *patience
+	client   *client.Client
+	timeout  time.Duration // of one request
+}
+
+// assume makes the present members known without telling of them.
+func (r *roster) assume() error {
+	list, _, err := r.list()
+	for i := range list {
+		r.lives[list[i].member.ID] = list[i]
+	}
+	return err
+}
+
+// news returns the events of a stream that are news. The difference to the agent's list takes the place of each resync.
+func (r *roster) news(stream iter.Seq2[api.Event, error]) iter.Seq2[api.Event, error] {
+	return func(yield func(api.Event, error) bool) {
+		for e, err := range stream {
+			events := []api.Event{e}
+			if e.Kind == api.KindResync {
+				var list []life
+				var complete bool
+				list, complete, err = r.list()
+				events = r.eventsTo(list, complete)
+			}
+			if err != nil {
+				yield(api.Event{}, err)
+				return
+			}
+			for i := range events {
+				if r.t.ctx.Err() != nil { // an interrupt may have cut the list short
+					return
+				}
+				if r.tells(&events[i]) && !yield(events[i], nil) {
+					return
+				}
+			}
+		}
+	}
+}
+
+// tells is [lives.isNews] for any event. It also notes the present tags of the member.
+func (r *roster) tells(e *api.Event) bool {
+	if e.Member == nil {
+		return true
+	}
+	if !r.isNews(e) {
+		return false
+	}
+	ctx, cancel := context.WithTimeout(r.t.ctx, r.timeout)
+	defer cancel()
+	now := r.lives[e.Member.ID]
+	now.tags, _ = r.tagsOf(ctx, e.Member.ID) // if the agent is away, the next list brings them
+	r.lives[e.Member.ID] = now
+	return true
+}
+
+// list returns the members that the agent knows, and whether it has met its cluster.
+func (r *roster) list() (list []life, complete bool, err error) {
+	var members []api.Member
+	err = persist(r.t, r.patience, r.timeout, func(ctx context.Context) (err error) {
+		var problem string
+		members, problem, err = r.client.MembersChecked(ctx)
+		complete = err == nil && problem == ""
+		return err
+	})
+	for i := 0; i < len(members) && err == nil; i++ {
+		now := life{member: members[i], status: memberJoin}
+		switch now.member.State {
+		case "left":
+			now.status = memberLeave
+		case "dead":
+			now.status = memberFailed
+		}
+		err = persist(r.t, r.patience, r.timeout, func(ctx context.Context) (err error) {
+			now.tags, err = r.tagsOf(ctx, now.member.ID)
+			return err
+		})
+		list = append(list, now)
+	}
+	return list, complete, err
+}
+
+// tagsOf returns the role and the tags of a member. If the agent does not tell them, it returns the last ones,
+// and an error only if another attempt may succeed.
+func (r *roster) tagsOf(ctx context.Context, id string) (string, error) {
+	meta, err := r.client.LastMetaOf(ctx, id)
 	var now api.Member
 	if err == nil && len(meta) == 0 {
-		now, err = h.client.Member(ctx, m.ID)
+		now, err = r.client.Member(ctx, id)
 	}
-	if err != nil || now.State == "left" {
-		return cmp.Or(h.tags[m.ID], "\t")
+	switch {
+	case client.Retryable(err) && client.ReasonOf(err) != api.ReasonStale: // a stale agent still knows who lives
+		return r.lives[id].tags, err
+	case err != nil, now.State == "left":
+		return r.lives[id].tags, nil
 	}
 	role, tags := "", make([]string, 0, len(meta))
 	flat := strings.NewReplacer("\t", " ", "\n", " ")
@@ -41,62 +230,5 @@ func (h *handler) tagsOf(ctx context.Context, m *api.Member) string {
 		}
 		tags = append(tags, flat.Replace(f.Key+"="+string(f.Value)))
 	}
-	h.tags[m.ID] = role + "\t" + strings.Join(tags, ",")
-	return h.tags[m.ID]
-}
-
-// noteMembers keeps the tags of all members that the agent lists, and of no others.
-func (h *handler) noteMembers(ctx context.Context) error {
-	members, err := h.client.Members(ctx)
-	if err != nil {
-		return err
-	}
-	listed := make(map[string]string, len(members))
-	for i := range members {
-		tags, known := h.tags[members[i].ID]
-		if !known {
-			tags = h.tagsOf(ctx, &members[i])
-		}
-		listed[members[i].ID] = tags
-	}
-	h.tags = listed
-	return nil
-}
-
-// isReplaced reports whether an event is about a member whose name another one has taken. Handlers know members
-// by their names, and would remove that one.
-func isReplaced(e *api.Event) bool { return e.Member != nil && e.Member.Replaced }
-
-// memberKinds are the kinds of news about members for which a command runs, with Serf's names.
-var memberKinds = map[string]string{
-	"joined": "member-join", "recovered": "member-join", "left": "member-leave", "died": "member-failed",
-	"updated": "member-update", "fact-set": "member-update", "fact-deleted": "member-update",
-}
-
-func serfKind(e *api.Event) string { return cmp.Or(memberKinds[e.Kind], "user") }
-
-// lives has the last event of each member that is suspected or has died, by ID. Commands run for the recovery of a dead
-// member, but for that of a suspect only if it has moved.
-type lives map[string]api.Event
-
-// isNews reports whether the command runs for an event about a member. It turns a move into an update.
-func (l lives) isNews(e *api.Event) bool {
-	id := e.Member.ID
-	switch before := l[id]; e.Kind {
-	case "suspected", "died":
-		if before.Kind != "died" { // the return of a member that flaps is held back
-			l[id] = *e
-		}
-	case "recovered":
-		delete(l, id)
-		if before.Kind != "died" {
-			e.Kind = "updated"
-			return before.Member != nil && (before.Member.Address != e.Member.Address || before.Member.Name != e.Member.Name)
-		}
-	case "joined", "left":
-		delete(l, id)
-	case "fact-set", "fact-deleted":
-		return !strings.HasPrefix(e.Key, "hearsay/") // services and their checks
-	}
-	return memberKinds[e.Kind] != ""
+	return role + "\t" + strings.Join(tags, ","), nil
 }

@@ -266,7 +266,7 @@ func (c *kvWatchCmd) Run(t *terminal) error {
 		return c.execute(t, cl, watch)
 	}
 	count, known := 0, held{}
-	for change, err := range follow(t, func(ctx context.Context) iter.Seq2[api.Change, error] { return watch(ctx, c.Start) }) {
+	for change, err := range follow(t, new(patience), func(ctx context.Context) iter.Seq2[api.Change, error] { return watch(ctx, c.Start) }) {
 		if err != nil {
 			return err
 		}

@@ -189,6 +189,7 @@ type messageWatchCmd struct {
 func (messageWatchCmd) Help() string {
 	return "No shell runs the command of --exec: it is split at spaces outside of quotes. It finds the kind of the event in HEARSAY_EVENT (user, " +
 		"member-join, member-leave, member-failed or member-update), its topic or member in HEARSAY_EVENT_NAME, and also what Serf tells its handlers. " +
+		"With --members and without --count it first runs for each live member, as for one that joins. " +
 		"A command that fails is reported, and not run again."
 }
 
@@ -214,8 +215,12 @@ func (c *messageWatchCmd) Run(t *terminal, parsed *kong.Context) error {
 	if c.Exec != "" {
 		return c.handle(t, cl)
 	}
+	r := c.roster(t, cl)
+	if err := c.begin(r); err != nil {
+		return err
+	}
 	count := 0
-	for e, err := range c.events(t, cl) {
+	for e, err := range c.news(r, c.events(t, r.patience, cl)) {
 		if err != nil {
 			return err
 		}
@@ -229,32 +234,52 @@ func (c *messageWatchCmd) Run(t *terminal, parsed *kong.Context) error {
 	return nil
 }
 
-// events returns the events that match the flags. The caller applies --count.
-func (c *messageWatchCmd) events(t *terminal, cl *client.Client) iter.Seq2[api.Event, error] {
-	kinds := []string{api.KindMessage}
+func (c *messageWatchCmd) roster(t *terminal, cl *client.Client) *roster {
+	return &roster{lives: lives{}, t: t, patience: new(patience), client: cl, timeout: c.Timeout}
+}
+
+// begin decides what the reader knows at first. A handler that runs until it is interrupted knows nobody, and so
+// is told of all live members. Other readers wait for what happens next.
+func (c *messageWatchCmd) begin(r *roster) error {
+	if !c.Members || (c.Exec != "" && c.Count == 0) {
+		return nil
+	}
+	return r.assume()
+}
+
+// news returns the events that the reader is told.
+func (c *messageWatchCmd) news(r *roster, events iter.Seq2[api.Event, error]) iter.Seq2[api.Event, error] {
 	if c.Members {
-		kinds = slices.Concat(kinds, slices.Sorted(maps.Keys(memberKinds)), []string{"suspected"})
+		return r.news(events)
 	}
 	return func(yield func(api.Event, error) bool) {
-		known, members, again := told{}, lives{}, false
-		for e, err := range follow(t, func(ctx context.Context) iter.Seq2[api.Event, error] {
+		for e, err := range events {
+			if e.Kind != api.KindResync && !yield(e, err) {
+				return
+			}
+		}
+	}
+}
+
+// events returns the events that match the flags, each message once, and a resync for each gap.
+func (c *messageWatchCmd) events(t *terminal, p *patience, cl *client.Client) iter.Seq2[api.Event, error] {
+	kinds := []string{api.KindMessage}
+	if c.Members {
+		kinds = slices.Concat(kinds, slices.Sorted(maps.Keys(memberKinds)), []string{"suspected", "forgotten"})
+	}
+	return func(yield func(api.Event, error) bool) {
+		known, again := told{}, false
+		for e, err := range follow(t, p, func(ctx context.Context) iter.Seq2[api.Event, error] {
 			known.again, known.fresh, again = again, true, true
 			if known.again {
 				return cl.NewsSince(ctx, known.latest, kinds, c.Names)
 			}
 			return cl.News(ctx, false, kinds, c.Names)
 		}) {
-			switch {
-			case err != nil:
-				yield(e, err)
-				return
-			case e.Kind == api.KindResync:
+			if e.Kind == api.KindResync {
 				known.resync(e.Time)
-				continue
-			case !known.first(e.Message) || e.Member != nil && !members.isNews(&e):
-				continue
 			}
-			if !yield(e, nil) {
+			if known.first(e.Message) && !yield(e, err) {
 				return
 			}
 		}
@@ -265,16 +290,15 @@ func (c *messageWatchCmd) events(t *terminal, cl *client.Client) iter.Seq2[api.E
 func (c *messageWatchCmd) handle(t *terminal, cl *client.Client) error {
 	t, release := untilHangup(t)
 	defer release()
-	h, err := newHandler(t, cl, c.Exec, c.ExecTimeout)
+	h, err := newHandler(t, c.Exec, c.ExecTimeout)
 	if err != nil {
 		return err
 	}
-	if err := c.do(t, func(ctx context.Context, _ *client.Client) error {
-		if err := h.introduce(ctx); err != nil || !c.Members {
-			return err
-		}
-		return h.noteMembers(ctx)
-	}); err != nil {
+	r := c.roster(t, cl)
+	if err := persist(t, r.patience, c.Timeout, func(ctx context.Context) error { return h.introduce(ctx, cl) }); err != nil {
+		return err
+	}
+	if err := c.begin(r); err != nil {
 		return err
 	}
 	ctx, cancel := context.WithCancel(t.ctx)
@@ -282,32 +306,31 @@ func (c *messageWatchCmd) handle(t *terminal, cl *client.Client) error {
 	h.behind = func() string { return counted(len(waiting.events), c.word) }
 	var reader sync.WaitGroup
 	var failure error
-	reader.Go(func() { failure = waiting.fill(c.events(t.with(ctx), cl)) })
-	failed := c.handleAll(t, h, waiting)
+	reader.Go(func() { failure = waiting.fill(c.events(t.with(ctx), r.patience, cl)) })
+	failed := c.handleAll(t, h, r, waiting)
 	cancel()
 	reader.Wait()
+	if client.ReasonOf(failed) != "" { // the stream was refused for the same reason
+		return failed
+	}
 	return errors.Join(failure, failed)
 }
 
 // handleAll runs the command for each event until the stream ends, or the number that the user has
 // set is reached.
-func (c *messageWatchCmd) handleAll(t *terminal, h *handler, waiting *waitingEvents) error {
+func (c *messageWatchCmd) handleAll(t *terminal, h *handler, r *roster, waiting *waitingEvents) error {
 	count, failed := 0, 0
-	for e := range waiting.events {
-		if t.ctx.Err() != nil {
-			break
-		}
-		lost, isGap := waiting.took(e), e.Kind == api.KindLagged || e.Kind == api.KindMissed
-		if isGap {
-			lost += e.Count
-		}
-		if lost > 0 {
-			t.warnf("%s lost", counted(lost, c.word))
-		}
-		if isGap {
+	for e, err := range c.news(r, waiting.all) {
+		switch {
+		case err != nil, t.ctx.Err() != nil:
+			return err
+		case e.Kind == api.KindLagged, e.Kind == api.KindMissed:
+			t.warnf("%s lost", counted(e.Count, c.word))
+			continue
+		case isReplaced(&e):
 			continue
 		}
-		env, input := h.describe(t.ctx, e)
+		env, input := describe(&e, r.lives)
 		if err := h.run(t.ctx, env, input); err != nil && t.ctx.Err() == nil {
 			failed++
 			t.warnf("%s: %s", h.command[0], err)
@@ -450,7 +473,7 @@ func (c *answerCmd) Run(t *terminal) error {
 		return err
 	}
 	count := 0
-	for q, err := range follow(t, func(ctx context.Context) iter.Seq2[api.Question, error] { return cl.Questions(ctx, c.Name) }) {
+	for q, err := range follow(t, new(patience), func(ctx context.Context) iter.Seq2[api.Question, error] { return cl.Questions(ctx, c.Name) }) {
 		switch {
 		case err != nil:
 			return err

@@ -249,7 +249,7 @@ func (c *migrateCompareCmd) Run(t *terminal) error {
 			}
 			_, err := fmt.Fprintf(t.stdout, "the same: %s, %s, %s\n", counted(found.Instances, "passing instance"), counted(found.Keys, "key"), counted(found.Records, "record"))
 			return err
-		case time.Now().Before(end) && (err == nil || isTemporary(err)):
+		case time.Now().Before(end) && (err == nil || client.Retryable(err)):
 		case err != nil:
 			return err
 		default:

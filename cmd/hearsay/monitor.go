@@ -23,7 +23,7 @@ func (c *monitorCmd) Run(t *terminal) error {
 	if err != nil {
 		return err
 	}
-	for line, err := range follow(t, func(ctx context.Context) iter.Seq2[string, error] {
+	for line, err := range follow(t, new(patience), func(ctx context.Context) iter.Seq2[string, error] {
 		return cl.Log(ctx, client.LogOptions{Level: c.LogLevel, JSON: c.JSON})
 	}) {
 		if err == nil {

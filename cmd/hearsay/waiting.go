@@ -35,7 +35,6 @@ func (w *waitingEvents) fill(stream iter.Seq2[api.Event, error]) error {
 		switch {
 		case err != nil:
 			return err
-		case isReplaced(&e):
 		case len(w.events) == cap(w.events), w.bytes.Load() >= backlogBytes:
 			w.lost.Add(1)
 		default:
@@ -46,8 +45,26 @@ func (w *waitingEvents) fill(stream iter.Seq2[api.Event, error]) error {
 	return nil
 }
 
-// took frees the room of an event, and returns how many were lost since the last call.
-func (w *waitingEvents) took(e *api.Event) (lost int) {
-	w.bytes.Add(-sizeOf(e))
-	return int(w.lost.Swap(0))
+// all returns the events as they come, and a marker for lost ones. A resync follows once no event waits,
+// since an older event would undo what the reader learns from it.
+func (w *waitingEvents) all(yield func(api.Event, error) bool) {
+	gap := false
+	for e := range w.events {
+		w.bytes.Add(-sizeOf(e))
+		if lost := int(w.lost.Swap(0)); lost > 0 {
+			gap = true
+			if !yield(api.Event{Kind: api.KindLagged, Count: lost}, nil) {
+				return
+			}
+		}
+		if !yield(*e, nil) {
+			return
+		}
+		if gap && len(w.events) == 0 {
+			gap = false
+			if !yield(api.Event{Kind: api.KindResync}, nil) {
+				return
+			}
+		}
+	}
 }
