@@ -61,6 +61,11 @@ var written = map[string]struct {
 		checkKeys(t, a, "8ba7251a", "2b8c7c34")
 		checkStoredQuery(t, clientOf(t, a))
 	}},
+	"3ce7098": {"cd42dce7", func(t *testing.T, a *Agent) {
+		checkServices(t, a)
+		checkKeys(t, a, "dea7cb19", "f9e057bf")
+		checkStoredQuery(t, clientOf(t, a))
+	}},
 }
 
 // A data directory of any release is read completely: the node's identity, its
@@ -262,6 +267,61 @@ func TestRecordsInBackupsOfEveryReleaseAreRestored(t *testing.T) {
 			checkTokens(t, a)
 			checkStoredQuery(t, operator)
 		})
+	}
+}
+
+func TestRolesAndReadableSecretsOfEveryReleaseAreKept(t *testing.T) {
+	testsize.Slow(t)
+	for _, release := range releasesSince(t, "3ce7098") {
+		t.Run(release+"/directory", func(t *testing.T) {
+			t.Parallel()
+			cfgA, cfgB := leftBy(t, release)
+			a := start(t, keepingSecrets(t, cfgA))
+			cfgB.Seeds = []string{gossipOf(a)}
+			start(t, cfgB)
+			if err := a.Node().WaitReady(t.Context()); err != nil {
+				t.Fatal(err)
+			}
+			checkRoles(t, a)
+		})
+		t.Run(release+"/backup", func(t *testing.T) {
+			t.Parallel()
+			cfg, _ := leftBy(t, release)
+			cfg.DataDir = ""
+			a := start(t, keepingSecrets(t, cfg))
+			restore(t, holderOf(t, a, managementToken), release, client.RestoreOptions{})
+			checkRoles(t, a)
+		})
+	}
+}
+
+// keepingSecrets returns a configuration with ACLs, and with the key under which the releases have stored secrets.
+func keepingSecrets(t *testing.T, cfg Config) Config {
+	t.Helper()
+	cfg.ACLSecretsKeyFile = filepath.Join(t.TempDir(), "secrets.key")
+	if err := os.WriteFile(cfg.ACLSecretsKeyFile, []byte("the-key-for-the-secrets-of-the-test"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	return enforcing(t, cfg)
+}
+
+// checkRoles checks a token that has its rights from a role.
+func checkRoles(t *testing.T, a *Agent) {
+	t.Helper()
+	const secret = "33333333-3333-4333-8333-333333333333"
+	token, err := holderOf(t, a, managementToken).Token(t.Context(), "33333333-0000-4000-8000-000000000000")
+	if err != nil || len(token.Roles) != 1 || len(token.TemplatedPolicies) != 1 {
+		t.Fatalf("the token is %+v, %v", token, err)
+	}
+	got := fmt.Sprintln(token.SecretID, token.Roles[0].Name, token.NodeIdentities, token.TemplatedPolicies[0].TemplateName)
+	if want := secret + " readers [{a dc1}] builtin/dns\n"; got != want {
+		t.Errorf("the token has %s, want %s", got, want)
+	}
+	if _, err := holderOf(t, a, secret).Pair(t.Context(), "config/mode"); err != nil {
+		t.Errorf("its role lets it read: %v", err)
+	}
+	if err := holderOf(t, a, secret).Put(t.Context(), "config/mode", nil, client.Terms{}); err == nil {
+		t.Error("it may write")
 	}
 }
 

@@ -1,13 +1,14 @@
-// Package requests has only a test: a request that succeeded with any release still succeeds.
+// Package requests has only a test: a request gets exactly the status that the last release gave, and
+// that any release gave with which it succeeded.
 //
 // Each file in testdata/clients has what a client has sent, as tools/requests has recorded it. A line
 // "agent FLAGS" starts a new agent, which is alone. Each other line is a request to that agent:
 //
-//	4xx --- 2xx 2xx PUT /v1/acl/token	+ X-Consul-Token: {token}	< {"Description": "a"}	> SecretID {1}
-//	--- 2xx 2xx 2xx DNS web.service.consul. SRV
+//	404 --- 200 200 PUT /v1/acl/token	+ X-Consul-Token: {token}	< {"Description": "a"}	> SecretID {1}
+//	--- rc0 rc0 rc0 DNS web.service.consul. SRV
 //
-// It begins with the class of status that each release gave, or "---" if that lacks DNS or one of the flags.
-// For DNS, NOERROR counts as 2xx, SERVFAIL as 5xx, and other codes as 4xx. After tabs follow headers (+), the
+// It begins with the status that each release gave, or "---" if that lacks DNS or one of the flags.
+// For DNS it is the response code: rc0 is NOERROR, and rc3 is NXDOMAIN. After tabs follow headers (+), the
 // body (<), and fields of the response that later requests use (>). {token} is the one in --token-file.
 //
 // No result may depend on time or on other programs. So a blocking query waits a millisecond, a stream is closed

@@ -10,6 +10,7 @@ import (
 	"path/filepath"
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 	"sync"
 	"testing"
@@ -23,31 +24,30 @@ import (
 )
 
 const (
-	success    = "2xx"
 	notAsked   = "---"
 	token      = "the-token-of-the-token-file"
 	closedPort = "127.0.0.1:1"
 	patience   = time.Minute // only a failing test waits so long
 )
 
-func TestWhatAReleaseAnsweredStaysAnswered(t *testing.T) {
+func TestRequestsGetTheStatusOfTheReleases(t *testing.T) {
 	all, corrections := releases.All(t), readCorrections(t)
 	for _, c := range readClients(t) {
 		for _, s := range c.sessions {
-			for i, class := range startToday(t, s.flags).playAll(s) {
+			for i, status := range startToday(t, s.flags).playAll(s) {
 				r := s.requests[i]
-				if !slices.Equal(c.releases, all) || len(r.classes) != len(all) {
+				if !slices.Equal(c.releases, all) || len(r.statuses) != len(all) {
 					t.Fatalf("%s lacks the responses of a release: run tools/requests", pathOf(c.name))
 				}
-				answered := slices.Index(r.classes, success)
-				if answered < 0 || class == success {
+				release, differs := contradicted(r.statuses, status)
+				if !differs {
 					continue
 				}
-				row := class + " " + c.name + ": " + r.String()
+				row := status + " " + c.name + ": " + r.String()
 				if listed := slices.Index(corrections, row); listed >= 0 {
 					corrections = slices.Delete(corrections, listed, listed+1) // a row excuses one request
 				} else {
-					t.Errorf("release %s answered this request. Mend that, or give the reason in %s:\n%s", all[answered], correctionsPath, row)
+					t.Errorf("release %s answered %s. Mend that, or give the reason in %s:\n%s", all[release], r.statuses[release], correctionsPath, row)
 				}
 			}
 		}
@@ -57,19 +57,29 @@ func TestWhatAReleaseAnsweredStaysAnswered(t *testing.T) {
 	}
 }
 
-// No release has roles yet, so the test above would not miss them.
-func TestTerraformIsRefusedOnlyWhatDoesNotExist(t *testing.T) {
-	var refused []string
-	for _, s := range readClient(t, "terraform").sessions {
-		for i, class := range startToday(t, s.flags).playAll(s) {
-			if r := s.requests[i]; class != success {
-				refused = append(refused, class+" "+r.method+" "+r.target)
-			}
+// contradicted returns the oldest release whose status binds today's code and differs from today's. Each status of the last
+// release binds. Of earlier ones only a success does, since they also refuse what they do not have yet.
+func contradicted(statuses []string, today string) (release int, found bool) {
+	for i, status := range statuses {
+		binds := isSuccess(status) || i == len(statuses)-1
+		if binds && status != notAsked && status != today {
+			return i, true
 		}
 	}
-	want := []string{"4xx GET /v1/kv/app/k", "4xx GET /v1/kv/other/k", "4xx GET /v1/acl/role/{3}?dc=dc1", "4xx GET /v1/acl/token/{5}?dc=dc1"}
-	if !slices.Equal(refused, want) {
-		t.Errorf("refused: %q", refused)
+	return 0, false
+}
+
+func isSuccess(status string) bool { return status[0] == '2' || status == "rc0" }
+
+func TestEachChangedStatusIsNoticed(t *testing.T) {
+	for line, want := range map[string]bool{
+		"404 200 200": false, "200 --- 200": false, "400 403 403": false, "--- --- 200": false,
+		"200 200 204": true, "200 404 404": true, "404 404 400": true, "403 403 200": true, "rc0 rc3 rc3": true, "rc3 rc3 rc5": true,
+	} {
+		statuses := strings.Fields(line)
+		if _, got := contradicted(statuses[:2], statuses[2]); got != want {
+			t.Errorf("two releases and today answer %s: noticed is %v", line, got)
+		}
 	}
 }
 
@@ -154,7 +164,7 @@ func newPlayer(t *testing.T, httpAddr, dnsAddr string, stop func()) *player {
 	p := &player{t: t, http: httpAddr, dns: dnsAddr, stop: sync.OnceFunc(stop), bound: []string{"{token}", token}}
 	t.Cleanup(p.stop)
 	p.client = http.Client{Transport: &http.Transport{DisableKeepAlives: true}, Timeout: patience}
-	for limit := time.Now().Add(patience); p.play(&request{method: "GET", target: "/readyz"}) != success; <-time.After(time.Millisecond) {
+	for limit := time.Now().Add(patience); p.play(&request{method: "GET", target: "/readyz"}) != "200"; <-time.After(time.Millisecond) {
 		if time.Now().After(limit) {
 			t.Fatal("the agent is not ready")
 		}
@@ -162,18 +172,18 @@ func newPlayer(t *testing.T, httpAddr, dnsAddr string, stop func()) *player {
 	return p
 }
 
-// playAll returns the class of each response, and stops the agent.
-func (p *player) playAll(s *session) (classes []string) {
+// playAll returns the status of each response, and stops the agent.
+func (p *player) playAll(s *session) (statuses []string) {
 	defer p.stop()
 	for _, r := range s.requests {
-		classes = append(classes, p.play(r))
+		statuses = append(statuses, p.play(r))
 	}
-	return classes
+	return statuses
 }
 
 var blocks = regexp.MustCompile(`[?&](index|hash)=`)
 
-// play returns the class of the response. Reads follow redirects.
+// play returns the status of the response. Reads follow redirects.
 func (p *player) play(r *request) string {
 	fill := strings.NewReplacer(p.bound...).Replace
 	target := fill(r.target)
@@ -206,7 +216,7 @@ func (p *player) play(r *request) string {
 			p.bound = append(p.bound, placeholder, value)
 		}
 	}
-	return fmt.Sprintf("%dxx", resp.StatusCode/100)
+	return strconv.Itoa(resp.StatusCode)
 }
 
 func (p *player) resolve(question string) string {
@@ -217,11 +227,5 @@ func (p *player) resolve(question string) string {
 	client := dns.Client{Net: "tcp", Timeout: patience}
 	reply, _, err := client.Exchange(new(dns.Msg).SetQuestion(name, dns.StringToType[kind]), p.dns)
 	must(p.t, err)
-	switch reply.Rcode {
-	case dns.RcodeSuccess:
-		return success
-	case dns.RcodeServerFailure:
-		return "5xx"
-	}
-	return "4xx"
+	return fmt.Sprint("rc", reply.Rcode)
 }

@@ -77,7 +77,7 @@ func TestRecord(t *testing.T) {
 
 var tokenHeader = regexp.MustCompile(`\t\+ [^\t]*\{\d+\}`)
 
-// sessionOf plays what an agent has received, and keeps a request for each class of response that it gets. A read
+// sessionOf plays what an agent has received, and keeps a request for each status that it gets. A read
 // is kept once for all agents, and a write once for each. It returns nil if nothing is new.
 func sessionOf(t *testing.T, received []*tapped, seen map[string]bool) *session {
 	t.Helper()
@@ -157,8 +157,8 @@ func TestAskReleases(t *testing.T) {
 		c.releases = releases.All(t)
 		for _, s := range c.sessions {
 			for column, release := range c.releases {
-				for i, class := range askRelease(t, filepath.Join(*releasesDir, release, "hearsay"), s) {
-					s.requests[i].classes = append(s.requests[i].classes[:column], class)
+				for i, status := range askRelease(t, filepath.Join(*releasesDir, release, "hearsay"), s) {
+					s.requests[i].statuses = append(s.requests[i].statuses[:column], status)
 				}
 			}
 		}
@@ -166,7 +166,7 @@ func TestAskReleases(t *testing.T) {
 	}
 }
 
-// askRelease returns the class of each response of a release.
+// askRelease returns the status of each response of a release.
 func askRelease(t *testing.T, program string, s *session) []string {
 	t.Helper()
 	help, err := exec.Command(program, "agent", "--help").Output()
