@@ -103,3 +103,22 @@ func checkPromised(t *testing.T, file string, offered, needs []string) {
 		}
 	}
 }
+
+// Exit codes are promised, and "! exec" accepts each but 0.
+func TestScriptsCompareExitCodes(t *testing.T) {
+	scripts, err := filepath.Glob(filepath.Join("testdata", "script", "*.txt"))
+	if err != nil || len(scripts) == 0 {
+		t.Fatalf("no scripts: %v", err)
+	}
+	for _, script := range scripts {
+		text, err := os.ReadFile(script)
+		if err != nil {
+			t.Fatal(err)
+		}
+		for line := range strings.Lines(string(text)) {
+			if strings.Contains(line, "! exec ") && strings.Contains(line, "hearsay") {
+				t.Errorf("%s: use the command code: %s", script, line)
+			}
+		}
+	}
+}
