@@ -85,7 +85,8 @@ func Create(conf *Config) (*Memberlist, error) {
 		config: conf, name: conf.Name, label: conf.Label, log: conf.logger(slog.LevelDebug), meter: conf.MetricLabels,
 		dual: conf.legacySetting() != legacyOff, held: conf.legacySetting() == legacyOnly, toAll: conf.toAll(),
 		encrypted: conf.EncryptionEnabled(),
-		settings:  conf.settings(), roster: &roster{self: conf.Name, hold: conf.nameHold()}, doubts: make(map[member.NodeID]*doubt),
+		settings:  conf.settings(), roster: &roster{self: conf.Name, hold: conf.nameHold(), deadFor: conf.GossipToTheDeadTime},
+		doubts:   make(map[member.NodeID]*doubt),
 		unproven: make(map[string]time.Time),
 		inbox:    newInbox(),
 		earlier:  make(chan struct{}, 1), writing: make(chan struct{}, writingMax),
@@ -243,7 +244,8 @@ func (m *Memberlist) describe() (*Node, error) {
 func (m *Memberlist) reread() {
 	var self Node
 	m.change(func(time.Time) {
-		self, m.settings, m.roster.hold = *m.self, m.config.settings(), m.config.nameHold()
+		self, m.settings = *m.self, m.config.settings()
+		m.roster.hold, m.roster.deadFor = m.config.nameHold(), m.config.GossipToTheDeadTime
 		if m.dual {
 			m.old.Settings = m.settings
 		}

@@ -90,6 +90,9 @@ func (m *Memberlist) answerPushPull(s *stream, ask *legacyMessage, w wrapping) e
 	if to := ask.Greeting.To; to != "" && to != m.name {
 		return s.send(&legacyMessage{Type: legacyTypeError, Payload: fmt.Appendf(nil, "this node is not %q", to)})
 	}
+	if ask.Greeting.Bare && len(ask.Members) == 0 {
+		return m.answerIfAlone(s, w)
+	}
 	own := &legacyMessage{Join: ask.Join}
 	if !ask.Greeting.Bare {
 		own.Payload = m.localState(ask.Join)

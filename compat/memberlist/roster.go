@@ -25,6 +25,7 @@ func (d detector) other() detector { return 1 - d }
 type roster struct {
 	self    string
 	hold    time.Duration // for which the name of a dead member is kept from other addresses
+	deadFor time.Duration // for which memberlist gossips to a dead member
 	entries map[string]*entry
 	changes []change
 
@@ -59,7 +60,7 @@ type change struct {
 	rival *Node
 }
 
-// lostFor is how long the roster remembers a member that is gone, beside hold. It covers the time
+// lostFor is how long the roster remembers a member that is gone, beside hold and deadFor. It covers the time
 // by which one detector may lag behind the other.
 const lostFor = time.Minute
 
@@ -194,7 +195,7 @@ func (r *roster) expire(now time.Time) {
 		switch {
 		case e.waiting && e.said[byHearsay].node != nil && !r.holds(e, now):
 			r.edit(name, func(e *entry) { r.show(e, byHearsay) })
-		case e.shown == nil && e.said == [2]report{} && now.Sub(e.lostAt) > r.hold+lostFor:
+		case e.shown == nil && e.said == [2]report{} && now.Sub(e.lostAt) > max(r.hold, r.deadFor)+lostFor:
 			delete(r.entries, name)
 		}
 	}
@@ -228,6 +229,16 @@ func (r *roster) size(now time.Time, retention time.Duration) int {
 		}
 	}
 	return size
+}
+
+// newlyDead returns the members to which memberlist would still gossip, though they are dead.
+func (r *roster) newlyDead(now time.Time) (nodes []*Node) {
+	for _, e := range r.entries {
+		if e.lost != nil && e.lost.State == StateDead && now.Sub(e.lostAt) <= r.deadFor {
+			nodes = append(nodes, e.lost)
+		}
+	}
+	return nodes
 }
 
 // says returns what a detector says about a name.

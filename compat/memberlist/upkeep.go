@@ -49,10 +49,10 @@ func (u *upkeep) run() {
 		if m.left.Load() {
 			continue
 		}
-		var gaps []gap
+		var gaps, dead []gap
 		m.change(func(now time.Time) {
 			m.roster.expire(now)
-			gaps = m.gaps()
+			gaps, dead = m.gaps(), m.sought(now)
 			if m.dual { // one detector is enough while both list the same members
 				m.old.Rest(m.protocol() == byHearsay && len(gaps) == 0 && m.config.Ping == nil)
 			}
@@ -62,6 +62,9 @@ func (u *upkeep) run() {
 		})
 		for _, g := range u.retries.due(gaps) {
 			go m.bridge(g)
+		}
+		for _, g := range dead {
+			go m.takeBack(g)
 		}
 		u.followProtocol()
 		m.pings.measure()
@@ -111,8 +114,7 @@ func (u *upkeep) followProtocol() {
 }
 
 // gaps returns the roster's gaps, and the addresses of suspects: a new process may run there that
-// knows nobody. As in memberlist it is taken for the member only until that is gone. Later it may belong to
-// another cluster. The lock is held.
+// knows nobody. As in memberlist it is taken for the member. Once that is gone, takeBack is more careful. The lock is held.
 func (m *Memberlist) gaps() (gaps []gap) {
 	if m.dual {
 		gaps = m.roster.gaps()

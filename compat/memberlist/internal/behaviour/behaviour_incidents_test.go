@@ -50,16 +50,41 @@ var incidents = []incident{
 		h.wait(h.between(0, h.least-time.Second))
 		h.replace(subject.name, subject.config.Name).join(h.all[0])
 	}, ""},
+	{"quick-restart-with-new-metadata", func(h *history, subject *app) {
+		h.must(subject.Shutdown())
+		h.wait(h.between(0, h.least-time.Second))
+		again := h.start(subject.name, h.settings, named(subject.config.Name), func(a *app, _ *memberlist.Config) { a.meta = []byte("new") })
+		h.all[len(h.all)-1] = again
+		again.join(h.all[0])
+		h.wait(2 * time.Minute) // for a push/pull, if gossip has missed a member
+		again.meta = subject.meta
+		h.must(again.UpdateNode(time.Minute))
+		h.wait(2 * time.Minute)
+	}, "subject:update,update"},
 	{"quick-restart-without-seeds", func(h *history, subject *app) {
 		h.must(subject.Shutdown())
 		h.wait(h.between(0, h.least-2*time.Second))
 		again := h.replace(subject.name, subject.config.Name)
 		h.until("a push/pull", time.Hour, func() bool { return again.NumMembers() == len(h.all) })
 	}, ""},
+	{"restart-without-seeds-after-the-death", func(h *history, subject *app) {
+		h.must(subject.Shutdown())
+		h.agree(h.others()...)
+		h.wait(h.between(3*time.Second, 15*time.Second))
+		h.replace(subject.name, subject.config.Name)
+		h.all[0].gossipFor(10 * time.Second)
+	}, "subject:leave,join"},
 	{"late-restart", func(h *history, subject *app) {
 		h.crash(subject)
 		h.replace(subject.name, subject.config.Name).join(h.all[0])
 	}, "subject:leave,join"},
+	{"restart-after-a-leave", func(h *history, subject *app) {
+		h.must(subject.Leave(time.Minute))
+		h.must(subject.Shutdown())
+		h.agree(h.others()...)
+		h.wait(h.between(0, h.least))
+		h.replace(subject.name, subject.config.Name).join(h.all[0])
+	}, "subject:leave subject:leave,join"},
 	{"move-after-a-leave", func(h *history, subject *app) {
 		h.must(subject.Leave(time.Minute))
 		h.must(subject.Shutdown())
@@ -67,15 +92,8 @@ var incidents = []incident{
 		h.wait(5 * time.Second) // or gossip about the leave would hit the successor
 		h.replace(h.newHost(), subject.config.Name).join(h.all[0])
 	}, "subject:leave subject:leave,join"}, // the subject hears its own leave
-	{"move-after-a-crash", func(h *history, subject *app) {
-		h.must(subject.Shutdown())
-		h.wait(h.between(0, 2*h.least))
-		moved := h.replace(h.newHost(), subject.config.Name)
-		moved.join(h.all[0])
-		h.until("the new address", time.Hour, func() bool {
-			return !slices.ContainsFunc(h.others(), func(a *app) bool { return !a.lists(moved) })
-		})
-	}, "subject:leave,join"},
+	{"move-after-a-crash", func(h *history, subject *app) { h.move(subject, h.between(0, 2*h.least)) }, "subject:leave,join"},
+	{"move-before-the-death", func(h *history, subject *app) { h.move(subject, h.between(0, h.least-time.Second)) }, "subject:leave,join"},
 	{"address-reused", func(h *history, subject *app) {
 		h.must(subject.Shutdown())
 		h.wait(h.between(0, 2*h.least))
@@ -114,6 +132,17 @@ func (h *history) crash(subject *app) {
 	h.must(subject.Shutdown())
 	h.agree(h.others()...)
 	h.wait(subject.config.GossipToTheDeadTime + time.Second)
+}
+
+// move crashes a process, and starts it on another host after some time.
+func (h *history) move(subject *app, down time.Duration) {
+	h.must(subject.Shutdown())
+	h.wait(down)
+	moved := h.replace(h.newHost(), subject.config.Name)
+	moved.join(h.all[0])
+	h.until("the new address", time.Hour, func() bool {
+		return !slices.ContainsFunc(h.others(), func(a *app) bool { return !a.lists(moved) })
+	})
 }
 
 // replace starts a process in the place of the subject.
@@ -157,8 +186,24 @@ func heard(subject string, nodes []*app) string {
 	return strings.Join(slices.Sorted(maps.Keys(stories)), " ")
 }
 
-// play plays an incident, and returns what was heard.
-func (h *history) play(i incident) string {
+// gapsAndConflicts returns what heard leaves out: whether a witness has heard nothing of the subject, and
+// whether any node was told of a conflict.
+func gapsAndConflicts(subject *app, nodes []*app) (stories string) {
+	name := subject.config.Name
+	silent := func(a *app) bool {
+		return a != subject && len(a.with("join "+name+" ", "leave "+name+" ", "update "+name+" ")) == 0
+	}
+	if slices.ContainsFunc(nodes, silent) {
+		stories += " subject:nothing"
+	}
+	if slices.ContainsFunc(nodes, func(a *app) bool { return a.has("conflict") }) {
+		stories += " conflict"
+	}
+	return stories
+}
+
+// play plays an incident, and returns what was heard, and its gaps and conflicts.
+func (h *history) play(i incident) (events, more string) {
 	h.random.Shuffle(len(h.all), func(a, b int) { h.all[a], h.all[b] = h.all[b], h.all[a] })
 	before, subject := slices.Clone(h.all), h.all[len(h.all)-1]
 	h.mu.Lock()
@@ -171,7 +216,7 @@ func (h *history) play(i incident) string {
 	h.wait(2 * h.least)
 	h.agree(h.all...)
 	h.wait(10 * time.Second)
-	return heard(subject.config.Name, before)
+	return heard(subject.config.Name, before), gapsAndConflicts(subject, before)
 }
 
 func playHistory(w *world, seed uint64, nodes int) {
@@ -186,8 +231,8 @@ func playHistory(w *world, seed uint64, nodes int) {
 	w.wait(30 * time.Second)
 	for _, n := range h.random.Perm(len(incidents)) {
 		i := incidents[n]
-		got := h.play(i)
-		w.Logf("heard %d/%d/%s %s", nodes, seed, i.name, got)
+		got, more := h.play(i)
+		w.Logf("heard %d/%d/%s %s%s", nodes, seed, i.name, got, more)
 		if ours { // memberlist has more events now and then
 			w.equal(i.name, got, i.want)
 		}

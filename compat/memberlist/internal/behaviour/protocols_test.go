@@ -375,3 +375,33 @@ func TestALateRecordDoesNotUndoAnUpdate(t *testing.T) {
 		w.equal("events", all[1].with("update"), "[update a first update a second]")
 	})
 }
+
+// A restart may be a step of a rolling upgrade, or of a rollback.
+func TestAFirstNodeIsTakenBackWithOtherProtocols(t *testing.T) {
+	both := func(*app, *memberlist.Config) {}
+	only := func(_ *app, c *memberlist.Config) { c.OnlyLegacyProtocol = true }
+	for name, step := range map[string]struct{ before, after, others option }{
+		"from memberlist's to both": {only, both, both},
+		"from both to memberlist's": {both, only, both},
+		"from both to hearsay's":    {both, withoutLegacy, both},
+		"from hearsay's to both":    {withoutLegacy, both, withoutLegacy},
+	} {
+		t.Run(name, func(t *testing.T) {
+			virtual(t, false, func(w *world) {
+				survivors := w.bereft(func(a *app, c *memberlist.Config) {
+					if a.name == "a" {
+						step.before(a, c)
+					} else {
+						step.others(a, c)
+					}
+				})
+				w.wait(10 * time.Second)
+				again := w.start("a", step.after)
+				w.agree(again, survivors[0], survivors[1])
+				w.wait(time.Minute)
+				w.equal("events", heard("a", survivors), "subject:leave,join")
+				w.equal("its own", heard("a", []*app{again}), "b:join c:join subject:join")
+			})
+		})
+	}
+}

@@ -1,0 +1,94 @@
+package behaviour
+
+import (
+	"testing"
+	"time"
+
+	"github.com/hearsay-gossip/hearsay/compat/memberlist"
+)
+
+// bereft returns the survivors of a cluster of three whose first node, a, has just been reported as gone.
+func (w *world) bereft(options ...option) []*app {
+	w.Helper()
+	all := w.cluster(3, options...)
+	w.must(all[0].Shutdown())
+	w.agree(all[1:]...)
+	return all[1:]
+}
+
+// gossipFor makes a node gossip about itself for some time. Its metadata stays, so that is no event.
+func (a *app) gossipFor(d time.Duration) {
+	a.w.Helper()
+	for end := time.Now().Add(d); time.Now().Before(end); a.w.wait(time.Second) {
+		a.w.must(a.UpdateNode(time.Minute))
+	}
+}
+
+func TestAFirstNodeThatRestartsAfterItsDeathIsTakenBack(t *testing.T) {
+	for _, down := range []time.Duration{3 * time.Second, 22 * time.Second} {
+		each(t, func(w *world) {
+			survivors := w.bereft(func(a *app, c *memberlist.Config) { c.Merge = a })
+			w.wait(down)
+			again := w.start("a")
+			survivors[0].gossipFor(5 * time.Second)
+			w.agree(again, survivors[0], survivors[1])
+			w.until("a state", time.Minute, func() bool { return again.has("remote") })
+			w.wait(time.Minute)
+			w.equal("events", heard("a", survivors), "subject:leave,join")
+			w.equal("merges", survivors[0].with("merge"), "[]")
+		})
+	}
+}
+
+func TestAFirstNodeStaysAloneOnceGossipToItHasEnded(t *testing.T) {
+	each(t, func(w *world) {
+		survivors := w.bereft()
+		w.wait(survivors[0].config.GossipToTheDeadTime + time.Second)
+		again := w.start("a")
+		survivors[0].gossipFor(time.Minute)
+		w.equal("members", []any{again.names(), survivors[0].names()}, "[[a] [b c]]")
+	})
+}
+
+func TestAFirstNodeThatHasLeftStaysAlone(t *testing.T) {
+	each(t, func(w *world) {
+		all := w.cluster(3)
+		w.must(all[0].Leave(time.Minute))
+		w.must(all[0].Shutdown())
+		w.wait(3 * time.Second)
+		again := w.start("a")
+		all[1].gossipFor(time.Minute)
+		w.equal("members", []any{again.names(), all[1].names()}, "[[a] [b c]]")
+	})
+}
+
+// The survivors are quiet. memberlist's gossip to the dead would unite the clusters.
+func TestAnotherClusterAtTheAddressOfADeadNodeIsNotMerged(t *testing.T) {
+	for name, play := range map[string]func(w *world) (stranger *app, members string){
+		"it has another name": func(w *world) (*app, string) { return w.start("a", named("x")), "[x]" },
+		"it joins soon after its start": func(w *world) (*app, string) {
+			stranger := w.start("a")
+			w.wait(900 * time.Millisecond)
+			stranger.join(w.start("x"))
+			return stranger, "[a x]"
+		},
+		"it has lost its cluster for a while": func(w *world) (*app, string) {
+			stranger := w.start("a")
+			stranger.join(w.start("x"))
+			w.isolate("x")
+			w.agree(stranger)
+			return stranger, "[a]"
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			each(t, func(w *world) {
+				survivors := w.bereft()
+				w.wait(3 * time.Second)
+				stranger, members := play(w)
+				w.wait(time.Minute)
+				w.equal("the stranger's members", stranger.names(), members)
+				w.equal("events", heard("a", survivors), "subject:leave")
+			})
+		})
+	}
+}
