@@ -6,7 +6,9 @@ import (
 	"maps"
 	"os"
 	"os/exec"
+	"path"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -115,13 +117,13 @@ func TestGeneratedProgramsAreNoWorseOff(t *testing.T) {
 }
 
 // sideBySide runs a test of the behaviour suite on both libraries. The test logs lines of a word, a case, and a result.
-// compare gets the results of each case: the original's, and ours with each setting.
-func sideBySide(t *testing.T, word string, flags []string, compare func(name, theirs, ours string)) {
+// compare gets the results of each case: the original's in some runs, and ours with each setting.
+func sideBySide(t *testing.T, word string, runs int, flags []string, compare func(name string, theirs []string, ours string)) {
 	t.Helper()
-	run := func(on ...string) map[string][]string {
+	run := func(count int, on ...string) map[string][]string {
 		dir := module(t, compatDir+"/internal/behaviour/behaviour_*_test.go")
 		results := make(map[string][]string)
-		for line := range strings.Lines(onHearsay(t, slices.Concat(on, []string{dir, "test", "-count=1", "-timeout=30m", "-vet=off", "-v", "."}, flags)...)) {
+		for line := range strings.Lines(onHearsay(t, slices.Concat(on, []string{dir, "test", fmt.Sprint("-count=", count), "-timeout=30m", "-vet=off", "-v", "."}, flags)...)) {
 			if _, text, found := strings.Cut(line, ": "+word+" "); found {
 				name, result, _ := strings.Cut(strings.TrimSpace(text), " ")
 				results[name] = append(results[name], result)
@@ -129,7 +131,7 @@ func sideBySide(t *testing.T, word string, flags []string, compare func(name, th
 		}
 		return results
 	}
-	original, ours := run("--on", "itself"), run()
+	original, ours := run(runs, "--on", "itself"), run(1)
 	if len(original) == 0 {
 		t.Fatal("no case has run")
 	}
@@ -138,27 +140,73 @@ func sideBySide(t *testing.T, word string, flags []string, compare func(name, th
 			t.Fatalf("%s has run with %d settings", name, len(ours[name]))
 		}
 		for _, result := range ours[name] {
-			compare(name, original[name][0], result)
+			compare(name, original[name], result)
 		}
 	}
 }
 
-func TestGeneratedHistoriesHaveNoEventThatTheOriginalLacks(t *testing.T) {
+func TestGeneratedHistoriesHaveTheSameEvents(t *testing.T) {
 	needsLong(t)
 	t.Parallel()
-	sideBySide(t, "heard", []string{"-run=GeneratedHistories", "-histories=8", "-large=1"}, func(name, theirs, ours string) {
-		for story := range strings.FieldsSeq(ours) {
-			if !slices.Contains(strings.Fields(theirs), story) {
-				t.Errorf("%s: members hear %q, and on the original %q", name, ours, theirs)
-			}
+	sideBySide(t, "heard", 3, []string{"-run=GeneratedHistories", "-histories=8", "-large=1"}, func(name string, theirs []string, ours string) {
+		if missing, extra := differences(path.Base(name), theirs, ours); len(missing)+len(extra) > 0 {
+			t.Errorf("%s: members hear %q only on the original, and %q only here", name, missing, extra)
 		}
 	})
+}
+
+// differences compares what members have heard in an incident, as stories such as "subject:leave,join". The original
+// draws its own random numbers, so it runs several times. A story is missing if each of those runs has it, and extra if none has.
+func differences(incident string, theirs []string, ours string) (missing, extra []string) {
+	runsWith := make(map[string]int)
+	for story := range strings.FieldsSeq(strings.Join(theirs, " ")) {
+		runsWith[story]++
+	}
+	ourStories := strings.Fields(ours)
+	for _, story := range slices.Sorted(maps.Keys(runsWith)) {
+		if runsWith[story] == len(theirs) && !slices.Contains(ourStories, story) && knownDifference(incident, story) == nil {
+			missing = append(missing, story)
+		}
+	}
+	for _, story := range ourStories {
+		known := knownDifference(incident, story)
+		excused := known != nil && known.oursToo
+		if runsWith[story] == 0 && !excused {
+			extra = append(extra, story)
+		}
+	}
+	return missing, extra
+}
+
+func knownDifference(incident, story string) *difference {
+	for _, d := range byChance {
+		if d.incident == incident && regexp.MustCompile("^"+d.story+"$").MatchString(story) {
+			return &d
+		}
+	}
+	return nil
+}
+
+func TestADifferenceCountsInBothDirections(t *testing.T) {
+	for _, c := range []struct{ incident, theirs, ours, want string }{
+		{"late-restart", "subject:leave,join | subject:leave,join conflict", "subject:leave,join", "[] []"},
+		{"late-restart", "subject:leave,join | subject:leave,join", "", "[subject:leave,join] []"},
+		{"late-restart", "subject:leave,join | subject:leave,join", "subject:leave,join subject:nothing", "[] [subject:nothing]"},
+		{"long-stall", "c:leave,join subject:leave,join", "subject:leave,join", "[] []"},
+		{"long-stall", "subject:leave,join", "c:leave,join", "[subject:leave,join] [c:leave,join]"},
+		{"move-after-a-crash", "subject:leave,join", "subject:leave,join conflict", "[] []"},
+		{"move-before-the-death", "subject:leave,join conflict", "subject:leave,join", "[conflict] []"},
+	} {
+		if got := fmt.Sprint(differences(c.incident, strings.Split(c.theirs, "|"), c.ours)); got != c.want {
+			t.Errorf("%+v: got %s", c, got)
+		}
+	}
 }
 
 func TestBurstsOfUpdatesCostNoMore(t *testing.T) {
 	needsLong(t)
 	t.Parallel()
-	sideBySide(t, "burst", []string{"-run=BurstsOfUpdates", "-bursts", "-large=1"}, func(name, theirs, ours string) {
+	sideBySide(t, "burst", 1, []string{"-run=BurstsOfUpdates", "-bursts", "-large=1"}, func(name string, theirs []string, ours string) {
 		number := func(text string) int {
 			n, err := strconv.Atoi(text)
 			if err != nil {
@@ -168,7 +216,7 @@ func TestBurstsOfUpdatesCostNoMore(t *testing.T) {
 		}
 		// The idle traffic that is subtracted, and memberlist's rounds, move a small figure by chance.
 		nodes, _, _ := strings.Cut(name, "/")
-		most := number(theirs) + 500*number(nodes)
+		most := number(theirs[0]) + 500*number(nodes)
 		switch {
 		case strings.HasPrefix(name, nodes+"/"+nodes+"/16/"): // hearsay signs each update, and memberlist's share packets
 			most += most / 4
@@ -176,7 +224,7 @@ func TestBurstsOfUpdatesCostNoMore(t *testing.T) {
 			most += most / 10
 		}
 		if number(ours) > most {
-			t.Errorf("%s: %s bytes, and on the original %s", name, ours, theirs)
+			t.Errorf("%s: %s bytes, and on the original %s", name, ours, theirs[0])
 		}
 	})
 }
