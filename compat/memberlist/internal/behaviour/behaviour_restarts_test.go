@@ -72,6 +72,22 @@ func TestAnotherClusterAtTheAddressOfADeadNodeIsNotMerged(t *testing.T) {
 			stranger.join(w.start("x"))
 			return stranger, "[a x]"
 		},
+		"its join is slow": func(w *world) (*app, string) {
+			stranger, friend := w.start("a"), w.start("x")
+			w.wait(900 * time.Millisecond)
+			friend.host.stall(1500 * time.Millisecond)
+			stranger.join(friend)
+			return stranger, "[a x]"
+		},
+		"its cluster has crashed": func(w *world) (*app, string) {
+			stranger, friend := w.start("a"), w.start("x")
+			stranger.join(friend)
+			w.mu.Lock()
+			w.refuses = true
+			w.mu.Unlock()
+			w.must(friend.Shutdown())
+			return stranger, "[a]"
+		},
 		"it has lost its cluster for a while": func(w *world) (*app, string) {
 			stranger := w.start("a")
 			stranger.join(w.start("x"))
