@@ -37,6 +37,7 @@ type View[V Item] struct {
 	size    int
 	edition uint64
 	lost    uint64
+	marks   *node[mark] // see marks.go
 }
 
 // Snapshot returns the present contents of the map. If nothing has changed, that is the last view
@@ -132,9 +133,17 @@ func (m *Map[V]) set(n *node[V], key string, item V) (added bool) {
 // that there was an item. If readers must learn of a deletion, replace the item by one that
 // stands for the deletion, and delete that one when they have read it.
 func (m *Map[V]) Delete(key string) bool {
-	if _, found := m.Get(key); !found { // without an item nothing needs to be copied
+	_, edition := m.Find(key)
+	if edition == 0 { // without an item nothing needs to be copied
 		return false
 	}
+	m.erase(key)
+	m.mark(key, edition)
+	return true
+}
+
+// erase removes an item that is there.
+func (m *Map[V]) erase(key string) {
 	m.changed = true
 	m.view.size--
 	root := m.own(m.view.root)
@@ -146,14 +155,12 @@ func (m *Map[V]) Delete(key string) bool {
 		root = nil
 	}
 	m.view.root = root
-	return true
 }
 
 // remove deletes a key from the subtree of n, which the map may change. The key must be there.
 func (m *Map[V]) remove(n *node[V], key string) {
 	i, found := n.search(key)
 	if n.leaf() {
-		m.view.lost = max(m.view.lost, n.slots[i].edition)
 		n.slots = cut(n.slots, i)
 		n.dropHead(i)
 		return
@@ -237,7 +244,7 @@ func (v View[V]) Edition() uint64 { return v.edition }
 
 // Lost returns the latest edition in which an item was set that has been deleted since. If the
 // last view that a reader has seen has an earlier edition, [View.Since] is not enough: the reader
-// must read everything again.
+// must read everything again. [View.Missed] says so for one prefix.
 func (v View[V]) Lost() uint64 { return v.lost }
 
 // Since is [View.Below] for the items that were set after the view with the given edition. It
@@ -255,16 +262,20 @@ func (v View[V]) SinceAfter(edition uint64, prefix, key string) iter.Seq2[V, uin
 // Newest returns the latest edition in which an item whose key begins with prefix was set. It
 // returns at least [View.Lost].
 func (v View[V]) Newest(prefix string) uint64 {
-	return v.NewestBy(prefix, func(_ V, edition uint64) uint64 { return edition })
+	return max(v.lost, v.NewestBy(prefix, func(_ V, edition uint64) uint64 { return edition }))
 }
 
-// NewestBy is [View.Newest] for editions that of derives from those of the items. It may only lower them.
-func (v View[V]) NewestBy(prefix string, of func(V, uint64) uint64) uint64 {
-	newest := v.lost
+// NewestBy returns the latest edition in which an item whose key begins with prefix was set, also one that has been
+// deleted since. While there are such items, no other key changes the result; while there are none, it
+// is [View.Lost]. of derives the editions from those of the items. It may lower them, but not to 0.
+func (v View[V]) NewestBy(prefix string, of func(V, uint64) uint64) (newest uint64) {
 	if v.root != nil {
 		v.root.newest(prefix, of, &newest)
 	}
-	return newest
+	if newest == 0 {
+		return v.lost
+	}
+	return v.marked(prefix, newest)
 }
 
 // below returns the items whose keys begin with prefix and are not less than from, and that were
