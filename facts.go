@@ -176,8 +176,8 @@ type (
 	//	// may grow at any time, and it always grows when the key gets a value.
 	//	func (s FactSnapshot) Revision(key string) uint64
 	//
-	//	// RevisionBelow returns the number of the last change of any key that begins with start. It may
-	//	// also grow when no such key has changed.
+	//	// RevisionBelow returns the number of the last change of any key that begins with start. While
+	//	// one of them has a value, other keys do not change it. While none has, it may grow at any time.
 	//	func (s FactSnapshot) RevisionBelow(start string) uint64
 	FactSnapshot = view.FactSnapshot
 	// Terms say how long a written value lasts. The zero value means until it is replaced or

@@ -158,8 +158,8 @@ func (s FactSnapshot) Revision(key string) uint64 {
 	return s.revision(e, revision)
 }
 
-// RevisionBelow returns the number of the last change of any key that begins with start. It may
-// also grow when no such key has changed.
+// RevisionBelow returns the number of the last change of any key that begins with start. While
+// one of them has a value, other keys do not change it. While none has, it may grow at any time.
 func (s FactSnapshot) RevisionBelow(start string) uint64 {
 	if !s.internal() && isPart(s.prefix+start) { // the revision would tell which internal keys exist
 		return s.view.Lost()

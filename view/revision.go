@@ -25,7 +25,7 @@ func (s *scope) revision(e *facts.Entry, edition uint64) uint64 {
 // ChangedSince returns the facts of s that have changed since an edition, in the order of their keys,
 // and the edition of s. Deleted facts have no value. complete is false if deletions were forgotten.
 func ChangedSince(s FactSnapshot, since uint64) (changed []Fact, edition uint64, complete bool) {
-	if s.view.Lost() > since {
+	if s.view.Missed(since, s.prefix) {
 		return nil, s.view.Edition(), false
 	}
 	for e, revision := range s.view.Since(since, s.prefix) {

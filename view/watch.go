@@ -79,7 +79,7 @@ func (f Facts) WatchKey(ctx context.Context, key string) iter.Seq[Change] {
 
 func (f Facts) watch(ctx context.Context, w watcher) iter.Seq[Change] {
 	return func(yield func(Change) bool) {
-		for !w.begun || w.telling && ctx.Err() == nil || f.replica.Await(ctx, w.seen) {
+		for !w.begun || w.telling && ctx.Err() == nil || w.await(ctx) {
 			if !w.tell(yield) {
 				return
 			}
@@ -91,13 +91,16 @@ func (f Facts) watch(ctx context.Context, w watcher) iter.Seq[Change] {
 // or the node ends. It does not wait: h runs in a goroutine of its own or, on a simulated node,
 // while time passes.
 func (f Facts) Handle(ctx context.Context, start string, h func(context.Context, Change)) {
+	handle := func(c Change) bool {
+		h(ctx, c)
+		return ctx.Err() == nil
+	}
+	if _, waits := f.replica.(selective); waits {
+		go f.Watch(ctx, start)(handle)
+		return
+	}
 	w := watcher{facts: f, start: start}
-	f.replica.Follow(ctx, func() {
-		w.tell(func(c Change) bool {
-			h(ctx, c)
-			return ctx.Err() == nil
-		})
-	})
+	f.replica.Follow(ctx, func() { w.tell(handle) })
 }
 
 // watcher remembers how far a reader of changes has got.
@@ -106,7 +109,7 @@ type watcher struct {
 	start string
 	alone bool // start is the whole key
 	begun bool
-	seen  uint64 // edition of the last snapshot that was read to its end
+	seen  uint64 // the reader has all its changes up to this edition
 
 	// The snapshot that is being read. The reader may have stopped in the middle of it.
 	telling bool
@@ -123,12 +126,22 @@ type edited struct {
 	edition uint64
 }
 
+// await waits until the reader's keys may have changed.
+func (w *watcher) await(ctx context.Context) (changed bool) {
+	start := w.start
+	if w.alone {
+		start += partMark
+	}
+	w.seen, changed = w.facts.await(ctx, start, w.seen)
+	return changed
+}
+
 // tell yields what is new since the last call. It returns false if yield does, and the next call
 // continues there.
 func (w *watcher) tell(yield func(Change) bool) bool {
 	if !w.telling {
 		w.now = w.facts.Snapshot()
-		w.all = !w.begun || w.now.view.Lost() > w.seen
+		w.all = !w.begun || w.now.view.Missed(w.seen, w.now.prefix+w.start)
 		w.begun, w.telling, w.last, w.merged = true, true, "", ""
 		if !w.all {
 			w.changes = w.news()

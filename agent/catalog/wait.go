@@ -2,6 +2,7 @@ package catalog
 
 import (
 	"context"
+	"sync"
 	"time"
 )
 
@@ -15,8 +16,10 @@ const (
 	futureWait = time.Second
 )
 
-// waiters are the readers that wait for an index to grow.
+// waiters are the readers that wait for an index to grow. Readers change them with the catalogue's lock for
+// reading and mu, so that a thousand of them do not hold up DNS. A step has the lock for writing, and needs no more.
 type waiters struct {
+	mu      sync.Mutex
 	byTopic map[Topic]*waiting
 	due     []*waiting // their topics have changed
 	woken   time.Time
@@ -79,8 +82,10 @@ func (r *Reader) Wait(ctx context.Context, t Topic, seen uint64) uint64 {
 // await returns the index of a topic. Unless that is above seen, it counts the caller among the readers
 // that wait for it.
 func (r *Reader) await(t Topic, seen uint64) (uint64, *waiting) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
+	r.mu.RLock()
+	defer r.mu.RUnlock()
+	r.waiters.mu.Lock()
+	defer r.waiters.mu.Unlock()
 	index, w := r.machine.Index(t), &r.waiters
 	if index > seen {
 		return index, nil
@@ -94,8 +99,10 @@ func (r *Reader) await(t Topic, seen uint64) (uint64, *waiting) {
 
 // leave ends a wait that was not woken, and returns the index of the topic.
 func (r *Reader) leave(t Topic, readers *waiting) uint64 {
-	r.mu.Lock()
-	defer r.mu.Unlock()
+	r.mu.RLock()
+	defer r.mu.RUnlock()
+	r.waiters.mu.Lock()
+	defer r.waiters.mu.Unlock()
 	if readers.count--; readers.count == 0 && r.waiters.byTopic[t] == readers {
 		delete(r.waiters.byTopic, t)
 	}

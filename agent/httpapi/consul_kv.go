@@ -190,8 +190,12 @@ func (h *consulKV) await(r *http.Request, read *kvRead) (hearsay.FactSnapshot, e
 	}
 	ctx, cancel := context.WithTimeout(r.Context(), wait)
 	defer cancel()
+	next := view.NextOfKey
+	if read.many {
+		next = view.NextBelow
+	}
 	for newer := true; newer && read.index(now) <= index; {
-		now, newer = facts.Next(ctx, now)
+		now, newer = next(ctx, facts, now, read.key)
 	}
 	return now, interrupted(r)
 }

@@ -14,6 +14,7 @@ import (
 	"github.com/hearsay-gossip/hearsay/internal/node/membership"
 	"github.com/hearsay-gossip/hearsay/internal/node/reports"
 	"github.com/hearsay-gossip/hearsay/internal/node/streams"
+	"github.com/hearsay-gossip/hearsay/internal/node/watchers"
 	"github.com/hearsay-gossip/hearsay/seal"
 	"github.com/hearsay-gossip/hearsay/transport"
 	"github.com/hearsay-gossip/hearsay/view"
@@ -43,6 +44,7 @@ type Driver struct {
 	members    atomic.Pointer[membership.Snapshot]
 	published  atomic.Pointer[publishedFacts]
 	factsClock factsClock
+	watchers   *watchers.Table
 	freshness  publishedFreshness
 	ready      atomic.Bool   // see Ready
 	joined     chan struct{} // see Joined

@@ -126,6 +126,11 @@ func (r replica) Await(ctx context.Context, seen uint64) bool {
 	}
 }
 
+// AwaitBelow is Await for the keys that begin with a prefix: see [watchers.Table.Await].
+func (r replica) AwaitBelow(ctx context.Context, prefix string, seen uint64) (quiet uint64, changed bool) {
+	return r.watchers.Await(ctx, prefix, seen)
+}
+
 // Follow implements [view.Replica].
 func (r replica) Follow(ctx context.Context, f func()) {
 	go func() {

@@ -26,6 +26,7 @@ import (
 	"github.com/hearsay-gossip/hearsay/internal/node/resolve"
 	"github.com/hearsay-gossip/hearsay/internal/node/seeding"
 	"github.com/hearsay-gossip/hearsay/internal/node/streams"
+	"github.com/hearsay-gossip/hearsay/internal/node/watchers"
 	"github.com/hearsay-gossip/hearsay/internal/trace"
 	"github.com/hearsay-gossip/hearsay/member"
 	"github.com/hearsay-gossip/hearsay/seal"
@@ -46,6 +47,7 @@ func New(ctx context.Context, cfg *Config) (*Driver, error) {
 		inbox: make(chan *packet, inboxSize), frames: make(chan streams.Frame), commands: make(chan func(*Loop)),
 		joined: make(chan struct{}), done: make(chan struct{}), halted: make(chan struct{}),
 	}
+	d.watchers = watchers.New(replica{d})
 	d.ctx, d.cancel = context.WithCancel(context.Background())
 	if err := d.assemble(ctx, cfg); err != nil {
 		return nil, err
