@@ -1,6 +1,7 @@
 package view
 
 import (
+	"iter"
 	"strings"
 
 	"github.com/hearsay-gossip/hearsay/core/facts"
@@ -34,6 +35,18 @@ func ChangedSince(s FactSnapshot, since uint64) (changed []Fact, edition uint64,
 		}
 	}
 	return changed, s.view.Edition(), true
+}
+
+// After returns the facts of s in the order of their keys, after a key. The agent uses it; applications
+// do not need it.
+func After(s FactSnapshot, key string) iter.Seq[Fact] {
+	return func(yield func(Fact) bool) {
+		for e, revision := range s.view.SinceAfter(0, s.prefix, s.prefix+key) {
+			if s.shows(e) && s.hasFact(e.Key()) && !yield(factOf(e, revision, &s.scope)) {
+				return
+			}
+		}
+	}
 }
 
 // Folders returns the keys that begin with start and that keep accepts, in order. A key that has the

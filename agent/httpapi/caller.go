@@ -34,6 +34,8 @@ type caller struct {
 	missed atomic.Pointer[acl.Access] // what was first refused or hidden, or would have been
 	object atomic.Pointer[string]     // for the audit log, in the place of asked
 	looked atomic.Bool                // the token mattered
+
+	noted *decisions // see noting
 }
 
 // standing is what a token is good for at one moment.
@@ -117,8 +119,18 @@ func (c *caller) reliesOnRules() bool {
 	return c.server.cfg.Tokens.Enforces() || c.unruled != nil || aboutRules
 }
 
-// has reports whether a rule allows an access. Unlike the other methods it leaves no trace.
-func (c *caller) has(a acl.Access) bool { return c == nil || c.standing.Load().Allows(a) }
+// has reports whether a rule allows an access. Unlike the other methods it leaves no trace in the audit log.
+// Whatever shapes an answer that may be shared must be decided here.
+func (c *caller) has(a acl.Access) bool {
+	if c == nil {
+		return true
+	}
+	allowed := c.standing.Load().Allows(a)
+	if c.noted != nil {
+		c.noted.note(a, allowed)
+	}
+	return allowed
+}
 
 // sees reports whether an answer may list an object.
 func (c *caller) sees(resource acl.Resource, name string) bool {
@@ -157,14 +169,12 @@ func seen[T any](items []T, sees func(T) bool) []T {
 	return slices.DeleteFunc(slices.Clone(items), hidden)
 }
 
-// view returns a text that is equal for callers who get the same answers.
-func (c *caller) view() string {
+// noting returns a caller with the same rights, for one goroutine, that notes its decisions.
+func (c *caller) noting(to *decisions) *caller {
 	if c == nil {
-		return ""
+		return nil
 	}
-	st := c.standing.Load()
-	if st.lenient {
-		return "~" + st.ID()
-	}
-	return "=" + st.ID()
+	witness := &caller{noted: to}
+	witness.standing.Store(c.standing.Load())
+	return witness
 }

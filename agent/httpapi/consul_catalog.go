@@ -2,6 +2,7 @@ package httpapi
 
 import (
 	"cmp"
+	"maps"
 	"net/http"
 	"slices"
 	"strings"
@@ -21,49 +22,72 @@ type consulCatalog struct{ *backend }
 // services lists the names of all services with the tags of their instances. As in Consul, its index grows with each
 // change of an instance: APISIX learns of new addresses only that way.
 func (h *consulCatalog) services(w http.ResponseWriter, r *http.Request) error {
-	q, topic := r.URL.Query(), catalog.TopicInstances
-	if q.Get("filter") != "" { // it may select by anything of an instance
+	topic := catalog.TopicInstances
+	if r.URL.Query().Get("filter") != "" { // it may select by anything of an instance
 		topic = catalog.TopicServices
 	}
-	selects := q.Get("filter") != "" || q.Has("node-meta") || q.Get("dc") != ""
 	return h.answerRead(w, r, topic, func(a *ask) (result, error) {
 		index := h.catalogue.Index(topic) // read first, so that a watcher misses no change
-		if !selects {
-			names, _ := h.catalogue.Names()
-			if _, there := names[services.StandInName]; !there && a.consul {
-				names[services.StandInName] = nil
-			}
-			out := make(map[string][]string, len(names))
-			for name, tags := range names {
-				if a.caller.sees(acl.Service, name) {
-					out[name] = listed(tags)
-				}
-			}
-			return namesResult(out, index), nil
+		if names, all := h.allNames(a); all {
+			return namesResult(names, index), nil
 		}
-		var found []api.CatalogService
-		all := slices.Collect(h.catalogue.Instances())
-		if a.consul {
-			all = append(all, h.catalogue.StandIn()...)
-		}
-		for _, i := range all {
-			// A filter could tell the client about a node that it may not see.
-			if a.wantsNode(i.Node) && a.caller.sees(acl.Service, i.Service.Name) && (a.filter == nil || a.caller.seesInstance(&i)) {
-				found = append(found, instanceShape(&i))
-			}
-		}
-		found, err := filtered(a.filter, found)
-		out := make(map[string][]string)
-		for i := range found {
-			name := found[i].ServiceName
-			out[name] = append(listed(out[name]), found[i].ServiceTags...)
-		}
-		for name, tags := range out {
-			slices.Sort(tags)
-			out[name] = slices.Compact(tags)
-		}
-		return namesResult(out, index), err
+		names, err := h.selectedNames(a)
+		return namesResult(names, index), err
 	})
+}
+
+// allNames returns the tags of the services that a reader sees, at a cost that follows their names. It returns false
+// if the reader's parameters may exclude an instance.
+func (h *consulCatalog) allNames(a *ask) (names map[string][]string, all bool) {
+	if a.filter != nil {
+		return nil, false
+	}
+	before := h.catalogue.Index(catalog.TopicNodes)
+	names, _ = h.catalogue.Names()
+	if a.dc != "" || len(a.meta) > 0 {
+		if nodes, index := h.catalogue.Nodes(); index != before || !a.wantsAll(nodes) {
+			return nil, false
+		}
+	}
+	if _, there := names[services.StandInName]; !there && a.consul {
+		names[services.StandInName] = nil
+	}
+	for name, tags := range names {
+		names[name] = listed(tags)
+	}
+	maps.DeleteFunc(names, func(name string, _ []string) bool { return !a.caller.sees(acl.Service, name) })
+	return names, true
+}
+
+// selectedNames returns the tags of the instances that a reader selects, by the names of their services.
+func (h *consulCatalog) selectedNames(a *ask) (map[string][]string, error) {
+	names := make(map[string][]string)
+	var unfiltered []api.CatalogService
+	take := func(i *catalog.Instance) {
+		switch name := i.Service.Name; {
+		case !a.wantsNode(i.Node) || !a.caller.sees(acl.Service, name):
+		case a.filter == nil:
+			names[name] = append(listed(names[name]), i.Service.Tags...)
+		case a.caller.seesInstance(i): // a filter could tell the client about a node that it may not see
+			unfiltered = append(unfiltered, instanceShape(i))
+		}
+	}
+	for i := range h.catalogue.Instances() {
+		take(&i)
+	}
+	if standIn := h.catalogue.StandIn(); a.consul && len(standIn) > 0 {
+		take(&standIn[0])
+	}
+	found, err := filtered(a.filter, unfiltered)
+	for i := range found {
+		name := found[i].ServiceName
+		names[name] = append(listed(names[name]), found[i].ServiceTags...)
+	}
+	for name, tags := range names {
+		slices.Sort(tags)
+		names[name] = slices.Compact(tags)
+	}
+	return names, err
 }
 
 // namesResult returns the tags of services by their names. The service "consul" is always there, and
@@ -73,7 +97,7 @@ func namesResult(tags map[string][]string, index uint64) result {
 	if _, there := tags[services.StandInName]; there {
 		others--
 	}
-	return result{body: tags, index: index, found: others > 0}
+	return result{parts: whole(tags), index: index, found: others > 0}
 }
 
 // instancesAs returns the endpoint that lists the instances of a service in a shape.
@@ -82,7 +106,7 @@ func instancesAs[T any](b *backend, shape func(*catalog.Instance) T) handler {
 		name := r.PathValue("name")
 		return b.answerRead(w, r, catalog.TopicService(name), func(a *ask) (result, error) {
 			found, index, held := b.catalogue.instances(a, name)
-			return listResult(a, shapes(found, shape), index, held)
+			return listResult(a, found, shape, index, held)
 		})
 	}
 }
@@ -92,11 +116,7 @@ func (h *consulCatalog) nodes(w http.ResponseWriter, r *http.Request) error {
 		nodes, index := h.catalogue.Nodes()
 		nodes = slices.DeleteFunc(nodes, func(n *catalog.Node) bool { return !a.wantsNode(n) || !a.caller.sees(acl.Node, n.Name) })
 		sortNear(h.node, a.near, nodes, func(n **catalog.Node) member.NodeID { return (*n).Member })
-		out := make([]api.Node, len(nodes))
-		for i, n := range nodes {
-			out[i] = nodeShape(n)
-		}
-		return listResult(a, out, index, 0)
+		return listResult(a, nodes, func(n **catalog.Node) api.Node { return nodeShape(*n) }, index, 0)
 	})
 }
 
@@ -127,7 +147,7 @@ func (h *consulCatalog) readNode(w http.ResponseWriter, r *http.Request, shape f
 		services := []api.AgentService{}
 		if v == nil || !a.caller.sees(acl.Node, v.Node.Name) {
 			_, err := filtered(a.filter, services)
-			return result{body: shape(nil, services), index: index}, err
+			return result{parts: whole(shape(nil, services)), index: index}, err
 		}
 		for _, of := range h.servicesOf(v) {
 			if a.caller.sees(acl.Service, of.Name) {
@@ -136,7 +156,7 @@ func (h *consulCatalog) readNode(w http.ResponseWriter, r *http.Request, shape f
 		}
 		services, err := filtered(a.filter, services)
 		n := nodeShape(v.Node)
-		return result{body: shape(&n, services), index: index, found: len(services) > 0}, err
+		return result{parts: whole(shape(&n, services)), index: index, found: len(services) > 0}, err
 	})
 }
 
@@ -236,7 +256,7 @@ func (h *consulCatalog) checks(w http.ResponseWriter, r *http.Request) error {
 	name := r.PathValue("name")
 	return h.answerRead(w, r, catalog.TopicServiceChecks(name), func(a *ask) (result, error) {
 		checks, index := h.catalogue.ServiceChecks(name)
-		return checksResult(a, h.wanted(a, checks), index, heldFor(a.caller, name, h.catalogue.Service(name)))
+		return checksResult(a, h.wanted(a, checks, index), index, heldFor(a.caller, name, h.catalogue.Service(name)))
 	})
 }
 
@@ -263,20 +283,24 @@ func (h *consulCatalog) state(w http.ResponseWriter, r *http.Request) error {
 		if state != "any" {
 			checks = slices.DeleteFunc(checks, func(c *catalog.Check) bool { return c.Status != state })
 		}
-		return checksResult(a, h.wanted(a, checks), index, 0)
+		return checksResult(a, h.wanted(a, checks, index), index, 0)
 	})
 }
 
-// wanted returns the checks on those nodes that a reader asks for.
-func (h *consulCatalog) wanted(a *ask, checks []*catalog.Check) []*catalog.Check {
-	if len(a.meta) > 0 || a.dc != "" || a.near != "" {
-		nodes, _ := h.catalogue.Nodes()
-		byName := make(map[string]*catalog.Node, len(nodes))
-		for _, n := range slices.Backward(nodes) { // if two nodes have the same name, the first wins
-			byName[n.Name] = n
-		}
-		checks = slices.DeleteFunc(slices.Clone(checks), func(c *catalog.Check) bool { n := byName[c.Node]; return n == nil || !a.wantsNode(n) })
-		sortNear(h.node, a.near, checks, func(c **catalog.Check) member.NodeID { return byName[(*c).Node].Member })
+// wanted returns the checks on those nodes that a reader asks for. read is the index of the checks.
+func (h *consulCatalog) wanted(a *ask, checks []*catalog.Check, read uint64) []*catalog.Check {
+	if len(a.meta) == 0 && a.dc == "" && a.near == "" {
+		return checks
 	}
+	nodes, index := h.catalogue.Nodes()
+	if a.near == "" && index <= read && a.wantsAll(nodes) { // no node has come or gone since the checks were read
+		return checks
+	}
+	byName := make(map[string]*catalog.Node, len(nodes))
+	for _, n := range slices.Backward(nodes) { // if two nodes have the same name, the first wins
+		byName[n.Name] = n
+	}
+	checks = slices.DeleteFunc(slices.Clone(checks), func(c *catalog.Check) bool { n := byName[c.Node]; return n == nil || !a.wantsNode(n) })
+	sortNear(h.node, a.near, checks, func(c **catalog.Check) member.NodeID { return byName[(*c).Node].Member })
 	return checks
 }

@@ -5,10 +5,12 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"fmt"
 	"io"
 	"iter"
 	"net/http"
 	"net/url"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -17,6 +19,7 @@ import (
 	"github.com/hearsay-gossip/hearsay"
 	"github.com/hearsay-gossip/hearsay/client/api"
 	"github.com/hearsay-gossip/hearsay/internal/agent/acl"
+	"github.com/hearsay-gossip/hearsay/internal/agent/services"
 	"github.com/hearsay-gossip/hearsay/view"
 )
 
@@ -102,38 +105,123 @@ func (h *consulKV) read(w http.ResponseWriter, r *http.Request) error {
 			return err
 		}
 	}
-	now, err := h.await(r, &read)
+	facts := h.facts(r.Context())
+	values := view.ByValue(facts)
+	waited, err := h.await(r, values, &read)
 	if err != nil {
 		return err
 	}
-	setIndex(w, read.index(now))
-	if read.keys {
-		keys := listed(view.Folders(now, key, read.separator, func(key string) bool { return callerOf(r).sees(acl.Key, key) }))
-		noteFound(w, len(keys) > 0)
-		if len(keys) == 0 && key != "" {
-			w.WriteHeader(http.StatusNotFound)
-			return nil
-		}
-		return ok(w, keys)
+	e, err := h.cache.get(&cacheRead{
+		query: query{path: r.URL.Path, params: read.params()}, caller: callerOf(r), now: facts.Now(),
+		// The index does not count a write that changes only the TTL.
+		version: func() uint64 { return read.index(values.Snapshot()) + read.index(facts.Snapshot()) },
+		read:    func(c *caller) (result, error) { return read.result(c, values.Snapshot()), nil },
+	})
+	if err != nil {
+		return err
 	}
-	f, found := now.Get(key)
-	if read.many {
-		found = read.finds(callerOf(r), now)
-	}
-	noteFound(w, found)
+	defer h.cache.release(e)
+	e.describe(w)
 	switch {
-	case !found:
+	case !e.found && (!read.keys || key != ""):
 		w.WriteHeader(http.StatusNotFound)
-	case read.many:
-		w.Header().Set("Content-Type", "application/json")
-		return writeFacts(w, seenFacts(callerOf(r), now, key), "", pairOf)
-	case read.raw:
+		return nil
+	case read.raw && !read.many:
 		w.Header().Set("Content-Type", plainText)
-		_, _ = io.WriteString(w, f.Value) // an error means that the client is gone
 	default:
-		return ok(w, []api.KVPair{pairOf(&f)})
+		w.Header().Set("Content-Type", "application/json")
 	}
+	h.cache.send(w, r, e, waited)
 	return nil
+}
+
+// params returns the parameters for a [query].
+func (k *kvRead) params() string {
+	return fmt.Sprintf("%t %t %t %q", k.many, k.keys, k.raw, k.separator)
+}
+
+// result returns the answer to a read. If it has found nothing its body is empty, except for the list of all keys.
+func (k *kvRead) result(c *caller, now hearsay.FactSnapshot) result {
+	res := result{index: k.index(now)}
+	switch {
+	case k.keys:
+		k.listKeys(&res, c, now)
+	case k.many:
+		k.listPairs(&res, c, now)
+	default:
+		f, found := now.Get(k.key)
+		if found && k.raw {
+			res.parts = whole(rawText(f.Value))
+		} else if found {
+			res.parts = whole([]api.KVPair{pairOf(&f)})
+		}
+		res.expires = f.Expires
+	}
+	res.found = len(res.parts) > 0
+	if !res.found && k.keys && k.key == "" {
+		res.parts = whole([]string{})
+	} else if !res.found {
+		res.parts = whole(rawText(""))
+	}
+	return res
+}
+
+func (k *kvRead) listKeys(res *result, c *caller, now hearsay.FactSnapshot) {
+	const keysPart = partBytes / 32
+	sees := seesBelow(c, k.key)
+	keys := view.Folders(now, k.key, k.separator, func(key string) bool {
+		if !sees(key) {
+			return false
+		}
+		f, _ := now.Get(key)
+		res.expires = services.Earliest(res.expires, f.Expires)
+		return true
+	})
+	for some := range slices.Chunk(keys, keysPart) {
+		res.parts = append(res.parts, func() any { return some })
+	}
+}
+
+// listPairs divides the facts into parts. A part has only a range of keys, and reads the snapshot when it is
+// encoded: many slow clients may read all facts at once.
+func (k *kvRead) listPairs(res *result, c *caller, now hearsay.FactSnapshot) {
+	const pairBytes = 120 // beside key and value
+	sees := seesBelow(c, k.key)
+	rest, last, size := now.Below(k.key), "", 0
+	cut := func(facts iter.Seq[hearsay.Fact], last string) {
+		res.parts = append(res.parts, func() any {
+			var pairs []api.KVPair
+			for f := range facts {
+				if f.Key > last {
+					break
+				}
+				if sees(f.Key) {
+					pairs = append(pairs, pairOf(&f))
+				}
+			}
+			return pairs
+		})
+	}
+	for f := range now.Below(k.key) {
+		if !sees(f.Key) {
+			continue
+		}
+		last, size = f.Key, size+pairBytes+len(f.Key)+len(f.Value)*4/3
+		res.expires = services.Earliest(res.expires, f.Expires)
+		if size >= partBytes {
+			cut(rest, last)
+			rest, size = view.After(now, last), 0
+		}
+	}
+	if size > 0 {
+		cut(rest, last)
+	}
+}
+
+// seesBelow returns whether a caller sees each key that begins with start. For most tokens that is one decision.
+func seesBelow(c *caller, start string) func(key string) bool {
+	all := c.has(acl.Access{Resource: acl.Key, Level: acl.Read, Name: start, Below: true})
+	return func(key string) bool { return all || c.sees(acl.Key, key) }
 }
 
 // seenFacts returns the facts whose keys begin with start, and that a caller sees.
@@ -176,16 +264,15 @@ func writeFacts[T any](w io.Writer, facts iter.Seq[hearsay.Fact], gap string, sh
 	return nil
 }
 
-// await returns the facts for a read when their index is larger than that of the request, or its
-// wait is over.
-func (h *consulKV) await(r *http.Request, read *kvRead) (hearsay.FactSnapshot, error) {
-	facts := view.ByValue(h.facts(r.Context()))
+// await returns when the index of a read is larger than that of the request, or its wait is over. It reports
+// whether the request is a blocking query.
+func (h *consulKV) await(r *http.Request, facts hearsay.Facts, read *kvRead) (bool, error) {
 	index, wait, err := h.waiters.blocking(r, r.URL.Query())
+	if err != nil || index == 0 {
+		return false, err
+	}
 	now := facts.Snapshot()
-	switch {
-	case err != nil || index == 0:
-		return now, err
-	case index > read.index(now):
+	if index > read.index(now) {
 		wait = min(wait, aheadMax)
 	}
 	ctx, cancel := context.WithTimeout(r.Context(), wait)
@@ -197,7 +284,7 @@ func (h *consulKV) await(r *http.Request, read *kvRead) (hearsay.FactSnapshot, e
 	for newer := true; newer && read.index(now) <= index; {
 		now, newer = next(ctx, facts, now, read.key)
 	}
-	return now, interrupted(r)
+	return true, interrupted(r)
 }
 
 func pairOf(f *hearsay.Fact) api.KVPair {

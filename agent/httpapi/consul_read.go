@@ -1,19 +1,16 @@
 package httpapi
 
 import (
-	"bytes"
 	"context"
 	"maps"
 	"net/http"
 	"slices"
 	"strconv"
 	"strings"
-	"sync"
 	"time"
 
 	"github.com/hearsay-gossip/hearsay/agent/catalog"
 	"github.com/hearsay-gossip/hearsay/client/api"
-	"github.com/hearsay-gossip/hearsay/internal/agent/acl"
 	"github.com/hearsay-gossip/hearsay/internal/agent/storedquery"
 	"github.com/hearsay-gossip/hearsay/member"
 )
@@ -21,61 +18,34 @@ import (
 // reader makes the answer to a read.
 type reader func(a *ask) (result, error)
 
-// result is the answer to a read.
-type result struct {
-	body  any
-	parts []any  // lists that are joined in the place of body; may be nil
-	index uint64 // of the topic at that moment
-	found bool   // see [noteFound]
-	held  int    // how many instances are a last resort
+// listResult returns the items that match the filter of a read, in a shape. It keeps the list, which must not change.
+func listResult[T, S any](a *ask, items []T, shape func(*T) S, index uint64, held int) (result, error) {
+	res, f := result{index: index, held: held}, a.filter
+	if _, err := filtered(f, []S{}); err != nil {
+		return res, err
+	}
+	for some := range slices.Chunk(items, listPart) {
+		matching := func() []S {
+			found, _ := filtered(f, shapes(some, shape)) // the filter was tried above
+			return found
+		}
+		if f == nil || len(matching()) > 0 {
+			res.parts, res.found = append(res.parts, func() any { return matching() }), true
+		}
+	}
+	if !res.found {
+		res.parts = whole([]S{})
+	}
+	return res, nil
 }
 
-// listResult returns the items that match the filter of a read.
-func listResult[T any](a *ask, items []T, index uint64, held int) (result, error) {
-	items, err := filtered(a.filter, items)
-	return result{body: items, index: index, found: len(items) > 0, held: held}, err
-}
-
-// listPart is how many checks are converted and encoded at once. All checks of a large cluster take 100 MB in either
-// form. After one allocation of that size, every goroutine that allocates must help the garbage collector; and
-// the copy of such a buffer cannot be interrupted.
-const listPart = 1024
-
-// checksResult is listResult for checks, of which there may be hundreds of thousands.
+// checksResult is listResult for the checks that a reader sees.
 func checksResult(a *ask, checks []*catalog.Check, index uint64, held int) (result, error) {
-	res, err := listResult(a, []api.HealthCheck{}, index, held)
-	for part := range slices.Chunk(seen(checks, a.caller.seesCheck), listPart) {
-		if items, _ := filtered(a.filter, checkShapes(part)); len(items) > 0 { // err is that of the filter
-			res.parts, res.found = append(res.parts, items), true
-		}
-	}
-	return res, err
-}
-
-// encode adds the text of a result.
-func (e *encoded) encode(res *result, pretty bool) error {
-	parts := res.parts
-	if parts == nil {
-		parts = []any{res.body}
-	}
-	for i, part := range parts {
-		text, err := encode(part, pretty)
-		if err != nil {
-			return err
-		}
-		if i > 0 {
-			text[0] = ','
-		}
-		if i < len(parts)-1 {
-			text = bytes.TrimSpace(bytes.TrimSuffix(text, []byte("]\n")))
-		}
-		e.texts, e.size = append(e.texts, text), e.size+len(text)
-	}
-	return nil
+	return listResult(a, seen(checks, a.caller.seesCheck), func(k **catalog.Check) api.HealthCheck { return checkShape(*k) }, index, held)
 }
 
 // answerRead answers a read of a topic. A blocking read is answered when the index of the topic is larger
-// than that of the request, or the wait is over. Equal answers are encoded once.
+// than that of the request, or the wait is over.
 func (b *backend) answerRead(w http.ResponseWriter, r *http.Request, topic catalog.Topic, read reader) error {
 	if err := b.catalogue.ready(); err != nil {
 		return err
@@ -87,121 +57,51 @@ func (b *backend) answerRead(w http.ResponseWriter, r *http.Request, topic catal
 	if err := block(r, a.index, a.wait, func(ctx context.Context, index uint64) { b.catalogue.Wait(ctx, topic, index) }); err != nil {
 		return err
 	}
-	key := ""
-	if a.near == "" { // round-trip times change while the index stays the same
-		key = a.cacheKey(r.URL.Path)
-		if e := b.encoded.get(key); e != nil && e.index == b.catalogue.Index(topic) {
-			if e.hidden != nil {
-				a.caller.missed.Store(e.hidden)
-			}
-			return b.writeEncoded(w, r, e)
-		}
-	}
-	res, err := read(&a)
+	e, err := b.shared(r.URL.Path, topic, a, read)
 	if err != nil {
 		return err
 	}
-	e := &encoded{index: res.index, found: res.found, held: res.held}
-	if a.caller != nil {
-		e.hidden = a.caller.missed.Load()
-	}
-	if err := e.encode(&res, a.pretty); err != nil {
-		return err
-	}
-	e.indexText, e.length = []string{strconv.FormatUint(res.index, 10)}, []string{strconv.Itoa(e.size)}
-	if key != "" {
-		b.encoded.put(key, e)
-	}
-	return b.writeEncoded(w, r, e)
+	defer b.cache.release(e)
+	maps.Copy(w.Header(), readHeaders)
+	b.catalogue.doubts(w, e.held)
+	e.describe(w)
+	b.cache.send(w, r, e, a.index != 0)
+	return nil
 }
 
-// cacheKey is equal for requests that get the same answer.
-func (a *ask) cacheKey(path string) string {
-	view := a.caller.view()
-	return strconv.Itoa(len(view)) + ":" + view + path + "\x00" + a.key
-}
-
-// encoded is an answer as it goes to readers.
-type encoded struct {
-	index  uint64
-	found  bool
-	held   int
-	hidden *acl.Access // the first object that the reader may not see, if there is one
-	texts  [][]byte
-	size   int // of all texts
-
-	indexText, length []string // values of headers
+// shared returns the present answer to a read of a topic. The caller must release it.
+func (b *backend) shared(path string, topic catalog.Topic, a ask, read reader) (*encoded, error) {
+	d := cacheRead{
+		query: query{path: path, params: a.params(), pretty: a.pretty}, caller: a.caller,
+		version: func() uint64 { return b.catalogue.Index(topic) },
+		read: func(c *caller) (result, error) {
+			a.caller = c
+			return read(&a)
+		},
+	}
+	if a.near != "" { // round-trip times change at any time, so only readers that wait together share an answer
+		d.version = func() uint64 { return b.nearReads.Add(1) }
+	}
+	return b.cache.get(&d)
 }
 
 // readHeaders are the same in all responses to reads.
 var readHeaders = http.Header{"X-Consul-Effective-Consistency": {"stale"}, "Content-Type": {"application/json"}}
 
-func (b *backend) writeEncoded(w http.ResponseWriter, r *http.Request, e *encoded) error {
-	header := w.Header()
-	maps.Copy(header, readHeaders)
-	header["X-Consul-Index"], header["Content-Length"] = e.indexText, e.length
-	b.catalogue.doubts(w, e.held)
-	noteFound(w, e.found)
-	for _, text := range e.texts {
-		writeWhole(w, r, text)
-	}
-	return nil
-}
-
-const (
-	// encodedMax and encodedBytes bound the answers that are kept. Those of 10,000 services with
-	// one instance each take 10 MB.
-	encodedMax   = 16384
-	encodedBytes = 16 << 20
-)
-
-// encodings is a cache of encoded answers. It is safe for concurrent use.
-type encodings struct {
-	mu    sync.RWMutex
-	all   map[string]*encoded
-	bytes int
-}
-
-func (c *encodings) get(key string) *encoded {
-	c.mu.RLock()
-	defer c.mu.RUnlock()
-	return c.all[key]
-}
-
-// put keeps an answer. If there is no room, it drops all others first; those that are asked for
-// often are soon there again.
-func (c *encodings) put(key string, e *encoded) {
-	size := len(key) + e.size
-	if size > encodedBytes/4 {
-		return
-	}
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	if old := c.all[key]; old != nil {
-		c.bytes -= len(key) + old.size
-	}
-	if c.all == nil || len(c.all) >= encodedMax || c.bytes+size > encodedBytes {
-		c.all, c.bytes = make(map[string]*encoded), 0
-	}
-	c.all[key] = e
-	c.bytes += size
-}
-
 // ask holds the parameters of a read of the catalogue.
 type ask struct {
-	caller  *caller
-	consul  bool // it may find the service "consul" that nobody has registered
-	index   uint64
-	wait    time.Duration
-	dc      string // empty: all
-	near    string
-	tags    []string // in lower case
-	meta    []string // of the node, each "key:value"
-	passing bool
-	pretty  bool
-	filter  *filter
-	// key is the same for requests that differ only in index and wait.
-	key string
+	caller     *caller
+	consul     bool // it may find the service "consul" that nobody has registered
+	index      uint64
+	wait       time.Duration
+	dc         string // empty: all
+	near       string
+	tags       []string // in lower case
+	meta       []string // of the node, each "key:value"
+	passing    bool
+	pretty     bool
+	filter     *filter
+	filterText string
 }
 
 // askOf reads the parameters of a read.
@@ -219,13 +119,21 @@ func (b *backend) askOf(r *http.Request) (a ask, err error) {
 	for _, t := range q["tag"] {
 		a.tags = append(a.tags, strings.ToLower(t))
 	}
-	if a.filter, err = filterIn(q); err != nil {
-		return a, err
+	a.filterText = q.Get("filter")
+	a.filter, err = filterIn(q)
+	return a, err
+}
+
+// params returns those parameters that select from the data, for a [query].
+func (a *ask) params() string {
+	text := strconv.AppendBool(strconv.AppendBool(make([]byte, 0, 64), a.passing), a.consul)
+	for _, list := range [...][]string{{a.dc, a.near, a.filterText}, a.tags, a.meta} {
+		for _, item := range list {
+			text = strconv.AppendQuote(text, item)
+		}
+		text = append(text, ';')
 	}
-	if len(q) > 0 {
-		a.key = strings.Join(slices.Concat([]string{strconv.FormatBool(a.passing), strconv.FormatBool(a.pretty), strconv.FormatBool(a.consul), a.dc, q.Get("filter")}, a.tags, []string{""}, a.meta), "\x00")
-	}
-	return a, nil
+	return string(text)
 }
 
 // wantsNode reports whether a node has the datacenter and the metadata that were asked for.
@@ -240,6 +148,11 @@ func (a *ask) wantsNode(n *catalog.Node) bool {
 		}
 	}
 	return true
+}
+
+// wantsAll reports whether that is so for each of some nodes.
+func (a *ask) wantsAll(nodes []*catalog.Node) bool {
+	return !slices.ContainsFunc(nodes, func(n *catalog.Node) bool { return !a.wantsNode(n) })
 }
 
 // wants reports whether an instance was asked for, and may be shown.

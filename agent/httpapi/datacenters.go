@@ -40,7 +40,7 @@ func (b *backend) datacenterNames() []string {
 
 // checkZone refuses a datacenter that is unknown.
 func (b *backend) checkZone(dc string) error {
-	if dc == "" || slices.Contains(b.datacenterNames(), dc) {
+	if dc == "" || dc == b.datacenterOf(new(b.node.Self())) || slices.Contains(b.datacenterNames(), dc) {
 		return nil
 	}
 	if b.cfg.Federation != nil {

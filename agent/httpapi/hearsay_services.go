@@ -34,11 +34,11 @@ func (h *hearsayServices) watch(w http.ResponseWriter, r *http.Request, a *ask) 
 	return h.waiters.stream(w, r, func(ctx context.Context, send sender) {
 		for {
 			h.catalogue.Wait(ctx, catalog.TopicService(name), seen)
-			news := h.newsOf(a, name)
-			if news.Index != seen && !send(news) || ctx.Err() != nil {
+			news, err := h.newsOf(a, name)
+			if err != nil || (news.index != seen && !send(news)) || ctx.Err() != nil {
 				return
 			}
-			seen = news.Index
+			seen = news.index
 		}
 	})
 }
@@ -55,14 +55,17 @@ func (h *hearsayServices) watchAll(w http.ResponseWriter, r *http.Request, a *as
 		for seen := uint64(0); ctx.Err() == nil; {
 			names, index := h.catalogue.Changed(seen, known)
 			for _, name := range names {
-				news := h.newsOf(a, name)
-				if len(news.Instances) == 0 && !known[name] {
+				news, err := h.newsOf(a, name)
+				if err != nil {
+					return
+				}
+				if !news.found && !known[name] {
 					continue
 				}
 				if !send(news) {
 					return
 				}
-				if known[name] = true; len(news.Instances) == 0 {
+				if known[name] = true; !news.found {
 					delete(known, name)
 				}
 			}
@@ -82,9 +85,24 @@ func (h *hearsayServices) selection(_ http.ResponseWriter, r *http.Request) (*as
 	return &ask{caller: callerOf(r), passing: passing, tags: q["tag"]}, cmp.Or(err, h.catalogue.ready())
 }
 
-func (h *hearsayServices) newsOf(a *ask, name string) api.ServiceNews {
-	found, index, held := h.catalogue.instances(a, name)
-	return api.ServiceNews{Kind: api.NewsService, Service: name, Index: index, Held: held, Instances: shapes(found, entryShape)}
+// serviceEvent is an [api.ServiceNews] as a line of JSON, which all streams share.
+type serviceEvent struct {
+	text  []byte
+	index uint64
+	found bool // it has instances
+}
+
+func (h *hearsayServices) newsOf(a *ask, name string) (serviceEvent, error) {
+	e, err := h.shared(api.Prefix+"services/"+name+"/watch", catalog.TopicService(name), *a, func(a *ask) (result, error) {
+		found, index, held := h.catalogue.instances(a, name)
+		news := api.ServiceNews{Kind: api.NewsService, Service: name, Index: index, Held: held, Instances: shapes(found, entryShape)}
+		return result{parts: whole(news), index: index, found: len(found) > 0}, nil
+	})
+	if err != nil {
+		return serviceEvent{}, err
+	}
+	defer h.cache.release(e)
+	return serviceEvent{e.texts[0], e.index, e.found}, nil
 }
 
 // summaries counts the instances of each service by status, the lost ones included.

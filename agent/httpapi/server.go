@@ -174,7 +174,8 @@ type backend struct {
 	agent     Agent // of cfg
 	catalogue *catalogue
 	waiters   *waiters
-	encoded   encodings
+	cache     *answers
+	nearReads atomic.Uint64 // the version of round-trip times: see shared
 }
 
 // Server serves one agent. It is safe for concurrent use.
@@ -205,9 +206,9 @@ func New(cfg Config) *Server {
 	if cfg.Problems == nil {
 		cfg.Problems = func(bool) []api.AgentProblem { return nil }
 	}
-	refused := newRefusals(cfg.Logger)
+	refused, cache := newRefusals(cfg.Logger), newAnswers()
 	b := &backend{
-		cfg: cfg, node: cfg.Node, agent: cfg.Agent, waiters: &waiters{refused: refused},
+		cfg: cfg, node: cfg.Node, agent: cfg.Agent, waiters: &waiters{refused: refused, turn: cache.turn}, cache: cache,
 		catalogue: &catalogue{Catalog: cfg.Catalog, node: cfg.Node, synced: cfg.Synced, save: cfg.SaveServices, begun: time.Now()},
 	}
 	s := &Server{backend: b, hosts: make(map[string]bool), mux: http.NewServeMux(), refused: refused, table: make(table)}

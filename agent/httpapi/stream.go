@@ -22,6 +22,7 @@ import (
 // share them.
 type waiters struct {
 	refused *refusals
+	turn    turnstile
 	streams atomic.Int64 // open now
 }
 
@@ -91,7 +92,7 @@ func (ws *waiters) stream(w http.ResponseWriter, r *http.Request, produce func(c
 	}()
 	ws.streams.Add(1)
 	defer ws.streams.Add(-1)
-	writeEvents(ctx, w, events)
+	ws.writeEvents(ctx, w, events)
 	return nil
 }
 
@@ -100,7 +101,7 @@ func (ws *waiters) stream(w http.ResponseWriter, r *http.Request, produce func(c
 const reviewEvery = time.Second
 
 // writeEvents returns when the events end, or the reader is gone.
-func writeEvents(ctx context.Context, w http.ResponseWriter, events <-chan any) {
+func (ws *waiters) writeEvents(ctx context.Context, w http.ResponseWriter, events <-chan any) {
 	alive := time.NewTicker(keepAlive)
 	defer alive.Stop()
 	var review <-chan time.Time
@@ -115,7 +116,7 @@ func writeEvents(ctx context.Context, w http.ResponseWriter, events <-chan any) 
 			if !open {
 				return
 			}
-			err = writeEvent(w, e)
+			err = ws.writeEvent(w, e)
 		case <-alive.C:
 			err = flush(w, ": alive\n\n")
 		case <-review:
@@ -126,7 +127,12 @@ func writeEvents(ctx context.Context, w http.ResponseWriter, events <-chan any) 
 	}
 }
 
-func writeEvent(w http.ResponseWriter, e any) error {
+func (ws *waiters) writeEvent(w http.ResponseWriter, e any) error {
+	if e, is := e.(serviceEvent); is {
+		ws.turn.pass()
+		_, err := fmt.Fprintf(w, "event: %s\nid: %d\ndata: ", api.NewsService, e.index)
+		return cmp.Or(err, ws.turn.write(w, e.text), flush(w, "\n"))
+	}
 	data := e
 	if t, is := e.(titled); is {
 		data = t.data

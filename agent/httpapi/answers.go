@@ -1,0 +1,308 @@
+package httpapi
+
+import (
+	"container/list"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/hearsay-gossip/hearsay/internal/agent/acl"
+)
+
+// An answer depends on three things: the query, the data, and what the token was allowed to see while the answer was
+// made. So the cache notes each of those decisions. A reader shares an answer if it has the same query, the data is
+// new enough, and its own token decides each of them in the same way. It would have made the same bytes.
+
+const (
+	// answersBytes bounds the memory of all encoded answers, whether they are cached or being sent. Beyond it the
+	// oldest parts are dropped, and a reader that still needs one encodes it again. So nobody waits for room.
+	answersBytes = 64 << 20
+	// answersAge is how long a part is kept. A long answer keeps alive the snapshot that it was made of.
+	answersAge = time.Minute
+	// answerWeight is what an answer counts beside its text, and decisionWeight what each decision adds.
+	answerWeight   = 2 << 10
+	decisionWeight = 64
+	// decisionsMax bounds the decisions of an answer. One with more is shared only among equal rights.
+	decisionsMax = 1 << 15
+	// variantsTried is how many answers to a query are tried for a token whose rights are new to it.
+	variantsTried = 8
+)
+
+// query is equal for requests that get the same answer from the same data and decisions.
+type query struct {
+	path    string
+	params  string // quoted, so that no two lists of them read the same
+	pretty  bool
+	lenient bool // see [standing]
+}
+
+// cacheRead is what a request needs of the cache.
+type cacheRead struct {
+	query
+	caller *caller
+	// version returns a number that grows whenever the data changes.
+	version func() uint64
+	// now is the time of the cluster, if the data may expire.
+	now time.Time
+	// read makes the answer. It must ask no other caller than the one that it is given.
+	read func(*caller) (result, error)
+}
+
+// answers is the cache of encoded answers. It is safe for concurrent use.
+type answers struct {
+	turn turnstile
+
+	mu      sync.Mutex
+	byQuery map[query]*variants
+	queue   list.List // of keptPart, oldest first
+	bytes   int       // of queue
+	timer   *time.Timer
+}
+
+// variants are the answers to one query.
+type variants struct {
+	query
+	making   sync.Mutex // held while one is made, so that the other readers find it
+	makers   int        // hold that, or wait for it
+	byRights map[string]*encoded
+	latest   []*encoded // some of byRights, the newest last
+}
+
+// keptPart is a text of an answer.
+type keptPart struct {
+	of    *encoded
+	index int
+	bytes int
+	since time.Time
+}
+
+func newAnswers() *answers {
+	c := &answers{turn: make(turnstile, 1), byQuery: make(map[query]*variants)}
+	c.timer = time.AfterFunc(answersAge, func() { c.locked(c.trim) })
+	return c
+}
+
+// get returns an answer with data that is at least as new as it is now. The caller must release it.
+func (c *answers) get(d *cacheRead) (e *encoded, err error) {
+	rights, version := "*", d.version()
+	if d.caller != nil {
+		st := d.caller.standing.Load()
+		rights, d.lenient = st.ID(), st.lenient
+	}
+	current := func(e *encoded) bool {
+		return e != nil && e.of != nil && e.version >= version && (e.expires.IsZero() || d.now.Before(e.expires))
+	}
+	c.mu.Lock()
+	v := c.byQuery[d.query]
+	if v == nil {
+		v = &variants{query: d.query, byRights: make(map[string]*encoded)}
+		c.byQuery[d.query] = v
+	}
+	if e = v.byRights[rights]; current(e) {
+		e.readers++
+		c.mu.Unlock()
+	} else {
+		v.makers++
+		c.mu.Unlock()
+		e, err = c.obtain(d, v, rights, current)
+	}
+	if err == nil && e.hidden != nil {
+		d.caller.missed.CompareAndSwap(nil, e.hidden)
+	}
+	return e, err
+}
+
+// obtain finds an answer that another reader has made meanwhile, perhaps with other rights, or else makes one.
+func (c *answers) obtain(d *cacheRead, v *variants, rights string, current func(*encoded) bool) (*encoded, error) {
+	v.making.Lock()
+	defer v.making.Unlock()
+	defer c.locked(func() {
+		v.makers--
+		c.tidy(v)
+	})
+	var own *encoded
+	var tried []*encoded
+	c.locked(func() {
+		own = v.byRights[rights]
+		tried = slices.DeleteFunc(append([]*encoded{own}, v.latest...), func(e *encoded) bool { return !current(e) })
+	})
+	for _, e := range tried {
+		if e == own || e.decisions.holdFor(d.caller) {
+			c.locked(func() { c.list(e, v, rights) })
+			return e, nil
+		}
+	}
+
+	e := &encoded{version: d.version(), turn: c.turn}
+	witness := d.caller.noting(&e.decisions)
+	res, err := d.read(witness)
+	if err == nil {
+		err = e.encode(&res, d.pretty)
+	}
+	if err != nil {
+		return nil, err
+	}
+	if witness != nil {
+		e.hidden, witness.noted = witness.missed.Load(), nil
+	}
+	c.locked(func() {
+		e.of, e.kept = v, make([]*list.Element, len(e.texts))
+		c.list(e, v, rights)
+		v.latest = append(v.latest, e)
+		v.latest = slices.Delete(v.latest, 0, max(len(v.latest)-variantsTried, 0))
+		for i, text := range e.texts {
+			if i == 0 || text != nil {
+				c.keep(e, i, text)
+			}
+		}
+		c.trim()
+	})
+	return e, nil
+}
+
+func (c *answers) locked(f func()) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	f()
+}
+
+// release ends the use of an answer.
+func (c *answers) release(e *encoded) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	e.readers--
+	c.free(e)
+}
+
+// text returns a part of an answer that the caller has not released.
+func (c *answers) text(e *encoded, i int) (text []byte, err error) {
+	look := func() { text = e.texts[i] }
+	if c.locked(look); text != nil || i == 0 {
+		return text, nil
+	}
+	e.encoding.Lock()
+	defer e.encoding.Unlock()
+	if c.locked(look); text != nil {
+		return text, nil
+	}
+	if text, err = e.encodePart(i); err == nil {
+		c.locked(func() {
+			c.keep(e, i, text)
+			c.trim()
+		})
+	}
+	return text, err
+}
+
+// The methods below need the lock.
+
+// list gives an answer one more reader, and makes it the one for some rights in the place of an older one.
+func (c *answers) list(e *encoded, v *variants, rights string) {
+	e.readers++
+	old := v.byRights[rights]
+	if old == e || e.of == nil {
+		return
+	}
+	if old != nil {
+		c.unlist(old)
+	}
+	v.byRights[rights], e.rights = e, append(e.rights, rights)
+}
+
+// unlist hides an answer from new readers.
+func (c *answers) unlist(e *encoded) {
+	v := e.of
+	if v == nil {
+		return
+	}
+	for _, rights := range e.rights {
+		delete(v.byRights, rights)
+	}
+	v.latest = slices.DeleteFunc(v.latest, func(other *encoded) bool { return other == e })
+	e.of, e.rights = nil, nil
+	c.tidy(v)
+	c.free(e)
+}
+
+// tidy forgets a query that nobody needs.
+func (c *answers) tidy(v *variants) {
+	if v.makers == 0 && len(v.byRights) == 0 {
+		delete(c.byQuery, v.query)
+	}
+}
+
+// free drops the parts of an answer that nobody reads or can find.
+func (c *answers) free(e *encoded) {
+	if e.readers > 0 || e.of != nil {
+		return
+	}
+	for _, place := range e.kept {
+		if place != nil {
+			c.drop(place)
+		}
+	}
+}
+
+func (c *answers) keep(e *encoded, i int, text []byte) {
+	part := keptPart{of: e, index: i, bytes: cap(text), since: time.Now()}
+	if i > 0 {
+		e.texts[i] = text
+	} else {
+		part.bytes += answerWeight + len(e.of.path) + len(e.of.params) + decisionWeight*len(e.decisions.allowed)
+	}
+	e.kept[i] = c.queue.PushBack(part)
+	c.bytes += part.bytes
+}
+
+// drop drops a part. The first one stays with the present readers of its answer, and there are no new ones.
+func (c *answers) drop(place *list.Element) {
+	part := c.queue.Remove(place).(keptPart)
+	c.bytes -= part.bytes
+	part.of.kept[part.index] = nil
+	if part.index == 0 {
+		c.unlist(part.of)
+	} else {
+		part.of.texts[part.index] = nil
+	}
+}
+
+// trim drops parts until the rest is within the bounds, and sets the timer for when the oldest no longer is.
+func (c *answers) trim() {
+	for c.queue.Len() > 0 {
+		oldest := c.queue.Front()
+		left := answersAge - time.Since(oldest.Value.(keptPart).since)
+		if left > 0 && c.bytes <= answersBytes {
+			c.timer.Reset(left)
+			return
+		}
+		c.drop(oldest)
+	}
+}
+
+// decisions are the accesses that a token was asked for while an answer was made.
+type decisions struct {
+	allowed map[acl.Access]bool
+	tooMany bool
+}
+
+func (d *decisions) note(a acl.Access, allowed bool) {
+	switch {
+	case d.tooMany:
+	case len(d.allowed) == decisionsMax:
+		*d = decisions{tooMany: true}
+	case d.allowed == nil:
+		d.allowed = map[acl.Access]bool{a: allowed}
+	default:
+		d.allowed[a] = allowed
+	}
+}
+
+// holdFor reports whether a caller's token decides all of them in the same way.
+func (d *decisions) holdFor(c *caller) bool {
+	for a, allowed := range d.allowed {
+		if c.has(a) != allowed {
+			return false
+		}
+	}
+	return !d.tooMany
+}
