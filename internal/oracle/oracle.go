@@ -223,6 +223,9 @@ func (o *Oracle) except(e Exception, applies bool) bool {
 	return applies
 }
 
+// Except is except for a checker that looks inside the nodes, so that its exceptions are stated and counted, too.
+func (o *Oracle) Except(e Exception, applies bool) bool { return o.except(e, applies) }
+
 func (o *Oracle) failf(rule Rule, node int, format string, args ...any) {
 	o.fail(rule, node, fmt.Sprintf(format, args...))
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/hearsay-gossip/hearsay/core/effect"
 	"github.com/hearsay-gossip/hearsay/internal/agent/services"
 	"github.com/hearsay-gossip/hearsay/internal/loading"
+	"github.com/hearsay-gossip/hearsay/internal/oracle"
 	"github.com/hearsay-gossip/hearsay/member"
 	"github.com/hearsay-gossip/hearsay/sim/check"
 	"github.com/hearsay-gossip/hearsay/sim/internal/offers"
@@ -221,10 +222,12 @@ func (d *discovery) onLoad(slot int) {
 	if len(witnesses) == 0 || len(witnesses) < d.c.Machine(slot).Live()-1 || d.s.buggified(tightMembers) {
 		return
 	}
-	d.offers.Loaded(slot, d.shown(h.agent, true), witnesses, func(owner int) bool {
+	steady := func(owner int) bool {
 		o := &d.hosts[owner]
-		return o.agent != nil && o.loaded < h.begun && o.begun < h.begun && live(owner) && !d.sharesPart(slot, owner, live)
-	})
+		return o.agent != nil && o.loaded < h.begun && o.begun < h.begun && live(owner)
+	}
+	excused := func(owner int) bool { return d.oracle.Except(oracle.SpreadInPart, d.sharesPart(slot, owner, live)) }
+	d.offers.Loaded(slot, d.shown(h.agent, true), witnesses, steady, excused)
 }
 
 // sharesPart reports whether an agent has only a part of an owner's change, and a live one that was loaded before

@@ -254,13 +254,14 @@ func (c *Checker) compare(node int, a *App, st Standing, mine, answers []Shown) 
 
 // Loaded checks D6 for an agent that has just become loaded. has are its instances, the lost ones too.
 // It need not have those that some of witnesses, the answers of the loaded members now, lack, nor those
-// of owners that are not steady.
-func (c *Checker) Loaded(node int, has []Shown, witnesses [][]Shown, steady func(owner int) bool) {
+// of owners that are not steady. excused is asked last, and only about an owner whose instance is missing.
+func (c *Checker) Loaded(node int, has []Shown, witnesses [][]Shown, steady, excused func(owner int) bool) {
 	for _, s := range c.readers[node].expected {
 		o := &c.owners[s.Owner]
 		is, there := o.states[len(o.states)-1].services[s.ID]
-		if there && is.Port == s.Port && steady(s.Owner) && find(has, s) < 0 &&
-			!slices.ContainsFunc(witnesses, func(answers []Shown) bool { return find(answers, s) < 0 }) {
+		missing := there && is.Port == s.Port && steady(s.Owner) && find(has, s) < 0 &&
+			!slices.ContainsFunc(witnesses, func(answers []Shown) bool { return find(answers, s) < 0 })
+		if missing && !excused(s.Owner) {
 			c.fail(check.D6, node, "it says that it is loaded, and lacks %v", s)
 		}
 	}
