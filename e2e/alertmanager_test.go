@@ -45,7 +45,7 @@ type alertmanager struct {
 	url    string
 }
 
-// TestThreeAlertmanagers is run by hand (-tags e2e,large): it builds Alertmanager twice, and
+// TestThreeAlertmanagers needs the tag large, since it builds Alertmanager twice, and
 // takes some five minutes.
 func TestThreeAlertmanagers(t *testing.T) {
 	netlab.Require(t)

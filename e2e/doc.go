@@ -4,6 +4,9 @@
 //
 //	go test -tags e2e -v ./e2e
 //
+// The tag large adds the tests that take minutes: fifty hosts, and Serf and
+// Alertmanager on compat/memberlist.
+//
 // The program is built once for a run. Every process is ended by its pid when
 // its test ends, and its log is printed if the test failed. The limits in the
 // tests are those the protocol promises; what was measured is logged.

@@ -28,7 +28,7 @@ type serfAgent struct {
 // conflictVote is longer than Serf's vote on which node keeps a name.
 const conflictVote = 8 * time.Second
 
-// TestSerfAgents is run by hand (-tags e2e,large): it builds Serf, and takes a minute.
+// TestSerfAgents needs the tag large, since it builds Serf, and takes a minute.
 func TestSerfAgents(t *testing.T) {
 	netlab.Require(t)
 	binary := embedder(t, nil, "github.com/hashicorp/serf@v0.11.0", "github.com/hashicorp/serf/cmd/serf")
