@@ -14,7 +14,7 @@ export RAPID_SEED ?= 20261220
 # The compiler takes less CPU if it collects garbage less often.
 export GOGC ?= 400
 
-.PHONY: check test race lint install modules pin api compat vuln fuzz sim stores fleet spot swarm canary mutants model twice bench benchstat e2e golden docs cross test32 picture packages tag fmt
+.PHONY: check test race lint install modules pin api released compat vuln fuzz sim stores fleet spot swarm canary mutants model twice bench benchstat e2e golden docs cross test32 picture packages tag fmt
 
 check: ## the rules, short tests and the linter, for what has changed
 	tools/check
@@ -43,6 +43,9 @@ pin: ## once, before you submit: make the modules for users require the present 
 
 api: ## programs and JSON of every release; needs their commits in the history
 	cd tools && $(GO) test -count=1 -v ./api
+
+released: ## the tests of the last release, unedited, on today's code; needs its commit in the history
+	cd tools && $(GO) test -count=1 -v ./released
 
 compat: ## compat/memberlist beside memberlist, and the tests of five programs on it; needs root, unshare and ip
 	cd tools && $(GO) test -count=1 -v -timeout=40m ./compat -long -skip 'AlertmanagersRoll|DskitRolls'
