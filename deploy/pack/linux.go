@@ -48,6 +48,8 @@ func linuxPackage(out, format string, p Program, docs documents) (err error) {
 	s.addEmbedded("/usr/lib/systemd/system/hearsay-backup.timer", files.TypeFile)
 	s.addEmbedded("/etc/hearsay/hearsay.toml", files.TypeConfigNoReplace)
 	s.addEmbedded("/usr/share/hearsay/check-commands.conf", files.TypeFile)
+	s.addEmbedded("/usr/share/hearsay/old-systemd-hearsay.conf", files.TypeFile)
+	s.addEmbedded("/usr/share/hearsay/old-systemd-hearsay-backup.conf", files.TypeFile)
 	s.add("/usr/share/hearsay/alerts.yml", docs.alerts)
 	s.add("/usr/share/hearsay/dashboard.json", docs.dashboard)
 	s.addCompressed("/usr/share/man/man1/hearsay.1.gz", s.template("hearsay.1"))

@@ -17,6 +17,17 @@ if [ "$1" = purge ]; then
 		rm -rf "$dir" || [ -z "$(ls -A "$dir")" ] # a mount point stays
 	done
 fi
+# RPM calls it with the number of versions that are left; in an upgrade, after the new one has made its drop-ins.
+case "$1" in
+remove | purge | 0)
+	for dir in /usr/lib/systemd/system/hearsay.service.d /usr/lib/systemd/system/hearsay-backup.service.d; do
+		if [ -e "$dir/10-old-systemd.conf" ]; then
+			rm "$dir/10-old-systemd.conf"
+			rmdir --ignore-fail-on-non-empty "$dir"
+		fi
+	done
+	;;
+esac
 if [ -d /run/systemd/system ]; then
 	systemctl daemon-reload
 fi
