@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/hearsay-gossip/hearsay/internal/agent/problem"
+	"github.com/hearsay-gossip/hearsay/internal/agent/reload"
 	"github.com/hearsay-gossip/hearsay/internal/atomicfile"
 	"github.com/hearsay-gossip/hearsay/internal/hang"
 	"github.com/hearsay-gossip/hearsay/rotation"
@@ -111,14 +112,18 @@ func (f *ringFiles) loadSecret() (*seal.Ring, error) {
 	return hang.Call(f.secretWatch, "read "+filepath.Join(f.secret, seal.RingFile), func() (*seal.Ring, error) { return seal.LoadRing(f.secret) })
 }
 
-// check returns why the next start would refuse the operator's file.
+// check returns why the next start would refuse the operator's file. As with Consul's keyring, only one
+// that cannot be read is more than a [reload.Warning].
 func (f *ringFiles) check(cluster seal.ClusterID) error {
 	if f.secret == "" {
 		return nil
 	}
 	ring, err := f.loadSecret()
-	if err == nil && ring.Cluster() != cluster {
-		return fmt.Errorf("%s is that of another cluster, %s", ringPath(f.secret), ring.Cluster())
+	switch {
+	case errors.Is(err, fs.ErrNotExist):
+		return reload.Warning{Err: err}
+	case err == nil && ring.Cluster() != cluster:
+		return reload.Warning{Err: fmt.Errorf("%s is that of another cluster, %s", ringPath(f.secret), ring.Cluster())}
 	}
 	return err
 }

@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"github.com/hearsay-gossip/hearsay"
-	"github.com/hearsay-gossip/hearsay/internal/agent/reload"
 	"github.com/hearsay-gossip/hearsay/internal/sleep"
 )
 
@@ -32,7 +31,7 @@ func (a *Agent) Reload(r Reload) error {
 	errs := []error{a.reloadToken(r.TokenFile), a.certs.reload(), a.loadDefaultToken(r.ACLDefaultTokenFile), a.audit.Reopen()}
 	if a.keys != nil {
 		a.keys.Look()
-		errs = append(errs, reload.Warn(a.ringFiles.check(a.ring.Cluster())))
+		errs = append(errs, a.ringFiles.check(a.ring.Cluster()))
 	}
 	if err := a.files.load(); err != nil {
 		errs = append(errs, fmt.Errorf("%w: %w", ErrConfig, err))

@@ -316,7 +316,7 @@ func reread(t *terminal, started *kong.Context) (*agentCmd, error) {
 		return nil, err
 	}
 	if names := needRestart(started, now); len(names) > 0 {
-		err = reload.Warn(errors.New("restart the agent to change " + strings.Join(names, ", ")))
+		err = reload.Warning{Err: errors.New("restart the agent to change " + strings.Join(names, ", "))}
 	}
 	return &cli.Agent, err
 }

@@ -9,14 +9,6 @@ func (w Warning) Error() string { return w.Err.Error() }
 
 func (w Warning) Unwrap() error { return w.Err }
 
-// Warn returns err as a [Warning], and nil for nil.
-func Warn(err error) error {
-	if err == nil {
-		return nil
-	}
-	return Warning{err}
-}
-
 // Split returns the warnings among the joined errors of a reload, and whether there is any other error.
 func Split(err error) (warnings []Warning, failed bool) {
 	switch err := err.(type) { //nolint:errorlint // errors.As finds one error, and each one counts
