@@ -20,6 +20,7 @@ type host struct {
 	version string // the release that its agent publishes
 	names   bool   // its agent answers DNS queries from other hosts
 	claim   claim  // zero for a node from outside
+	tenure  tenure
 
 	suspected bool      // see situation
 	since     time.Time // when it stopped being reachable; zero while it is
@@ -90,7 +91,7 @@ func (h *host) check(r *record, d *checkRecord, c *content) *Check {
 	k := &Check{
 		Node: h.node.Name, ID: d.ID, Name: d.Name, Type: string(d.Type), Notes: d.Notes, Status: Passing, Output: output,
 		ServiceID: r.Service.ID, ServiceName: r.Service.Name, ServiceTags: r.Service.Tags,
-		Created: d.Created, Changed: d.Created, Declared: d.declared, alias: h.node.alias,
+		Created: d.Created, Changed: d.Created, Declared: d.declared, alias: h.node.alias(),
 	}
 	if m, marked := c.marks.get(d.ID); marked {
 		k.Status, k.Changed, k.lapsed = m.status, max(m.since, d.Created), m.lapsed
@@ -148,7 +149,7 @@ func (h *host) describe(n *Node) {
 	if !n.Member.IsZero() {
 		h.alive = &Check{
 			Node: n.Name, ID: memberCheckID, Name: memberCheckName, Status: Passing, Output: "Member is alive and reachable",
-			Created: n.Created, Changed: n.Changed, alias: n.alias,
+			Created: n.Created, Changed: n.Changed, alias: n.alias(),
 		}
 	}
 }
@@ -254,7 +255,7 @@ func sameService(a, b *Service) bool {
 // sameNode reports whether two views of a node look the same in answers.
 func sameNode(a, b *Node) bool {
 	return a.ID == b.ID && a.Name == b.Name && a.Address == b.Address && a.Datacenter == b.Datacenter &&
-		a.Created == b.Created && a.Changed == b.Changed && a.State.Gone() == b.State.Gone() && a.replaced == b.replaced && a.alias == b.alias &&
+		a.Created == b.Created && a.Changed == b.Changed && a.State.Gone() == b.State.Gone() && a.replaced == b.replaced && a.role == b.role &&
 		maps.Equal(a.Tagged, b.Tagged) && maps.Equal(a.Meta, b.Meta)
 }
 

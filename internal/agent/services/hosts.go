@@ -168,7 +168,9 @@ func (s *hosts) set(key string, n *Node, r reach) *host {
 	if h.node != nil && h.node.Name != n.Name {
 		s.settleName(h.node.Name)
 	}
-	h.hidden = r != reachable && (n.State == member.Left || n.replaced || h.hidden && h.node.Created == n.Created)
+	yielded := h.hidden && h.node.role != predecessor && h.node.Created == n.Created // see settleName
+	gone := r != reachable && (n.State == member.Left || n.replaced || yielded)
+	h.hidden = gone || n.role == predecessor
 	var leaving []*offer
 	if h.reach == reachable && n.State == member.Left {
 		leaving = slices.Clone(h.services())
@@ -300,7 +302,7 @@ func (s *hosts) named(name string) *host {
 	all := s.byName[fold(name)]
 	exact := func(h *host) bool { return h.node.Name == name }
 	present := func(h *host) bool { return h.reach == reachable || h.node.Member.IsZero() }
-	there := func(h *host) bool { return present(h) && h.node.alias == "" }
+	there := func(h *host) bool { return present(h) && h.node.role == bearer }
 	return cmp.Or(first(all, func(h *host) bool { return exact(h) && there(h) }), first(all, there), first(all, exact), first(all, func(*host) bool { return true }))
 }
 

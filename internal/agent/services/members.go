@@ -123,7 +123,7 @@ func (s *members) onMember(c Cluster, id member.NodeID) *host {
 	if h := s.hosts.byKey[key]; h != nil {
 		n.Meta = h.node.Meta
 		if m.Live() {
-			n.alias = h.node.alias
+			n.role = h.node.role
 		}
 	}
 	h := s.hosts.set(key, n, reachOf(&m))

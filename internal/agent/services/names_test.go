@@ -18,7 +18,7 @@ func namesakes(t *testing.T) (reader, old, heir *agent) {
 	old.register("db")
 	old.register("web-old")
 	heir.register("web-new")
-	r.pass(time.Second)
+	r.pass(conflictAfter)
 	reader.hear(heir, func(m *view.Member) { m.NameConflict, m.Epoch = true, 2 })
 	reader.wantListed("both run", "web-new@ID web-old@host")
 	return reader, old, heir
@@ -124,3 +124,87 @@ func TestTheHolderIsListedAgainWhenItsSuccessorGoes(t *testing.T) {
 type nobody struct{ Cluster }
 
 func (nobody) LookupID(member.NodeID) (view.Member, bool) { return view.Member{}, false }
+
+// rebuilt returns a reader that knows "host" for long, and a second member that has just come with that name.
+func rebuilt(t *testing.T, sameAddress bool) (reader, old, heir *agent) {
+	r := newRig(t, "reader", "host", "new")
+	reader, old, heir = r.agents[0], r.agents[1], r.agents[2]
+	old.register("db")
+	old.register("web-old")
+	heir.register("web-new")
+	r.pass(time.Minute)
+	reader.hear(heir, func(m *view.Member) {
+		m.Name, m.NameConflict, m.Epoch = "host", true, 2
+		if sameAddress {
+			m.Addr = old.self.Addr
+		}
+	})
+	return reader, old, heir
+}
+
+func doubted(m *view.Member) { m.State = member.Suspect }
+
+func TestAHostThatIsRebuiltAtItsAddressTakesThePlaceOfItsPredecessorAtOnce(t *testing.T) {
+	reader, old, heir := rebuilt(t, true)
+	want := func(when string) {
+		t.Helper()
+		reader.wantListed(when, "web-new@host")
+		reader.want(when, "db", "")
+		if reader.NodeNamed("host").Member != heir.self.ID || reader.Node(UUIDOf(old.self.ID)) != nil {
+			t.Errorf("%s: the predecessor is found", when)
+		}
+	}
+	want("at once")
+	reader.hear(old, doubted)
+	reader.r.pass(time.Minute)
+	want("suspected")
+	reader.hear(old, func(m *view.Member) { m.State, m.Standing = member.Dead, member.Replaced })
+	want("dead")
+}
+
+func TestAHostThatIsRebuiltAtAnotherAddressNeverGoesByItsID(t *testing.T) {
+	reader, old, _ := rebuilt(t, false)
+	reader.r.pass(conflictAfter - 1)
+	reader.wantListed("nothing says that the old one has ended", "web-new@host web-old@host")
+	if reader.NodeNamed("host").Member != old.self.ID {
+		t.Error("the name leads to the newcomer")
+	}
+	reader.hear(old, doubted)
+	reader.r.pass(time.Minute)
+	reader.wantListed("suspected", "web-new@host")
+	reader.hear(old, func(m *view.Member) { m.State = member.Alive })
+	reader.wantListed("it has refuted", "web-new@ID web-old@host")
+}
+
+func TestAHostThatIsRebuiltWithItsClockBehindNeverGoesByItsID(t *testing.T) {
+	reader, old, heir := rebuilt(t, false)
+	reader.hear(heir, func(m *view.Member) { m.Epoch = 0 })
+	reader.hear(old, doubted)
+	reader.r.pass(time.Minute)
+	reader.wantListed("suspected", "web-new@host web-old@host")
+}
+
+// A copied file of settings gives a second host the name and the advertised address of a healthy one.
+func TestAMemberThatStillAnswersIsOfferedAgain(t *testing.T) {
+	reader, _, _ := rebuilt(t, true)
+	index := reader.Index(TopicService("db"))
+	reader.r.pass(conflictAfter)
+	reader.want("nobody suspects it", "db", "db=passing")
+	if reader.Index(TopicService("db")) == index {
+		t.Error("the index of its service has not risen")
+	}
+}
+
+func TestAPredecessorIsOfferedAgainWhenItsSuccessorGoes(t *testing.T) {
+	reader, _, heir := rebuilt(t, true)
+	reader.hear(heir, func(m *view.Member) { m.State = member.Left })
+	reader.wantListed("it has left", "web-old@host")
+}
+
+func TestAConfirmedSuspicionEndsAConflict(t *testing.T) {
+	reader, old, _ := namesakes(t)
+	reader.hear(old, func(m *view.Member) { m.State, m.Confirmed = member.Suspect, true })
+	reader.wantListed("confirmed", "web-new@host")
+	reader.hear(old, func(m *view.Member) { m.State, m.Confirmed = member.Alive, false })
+	reader.wantListed("refuted", "web-new@ID web-old@host")
+}

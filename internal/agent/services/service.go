@@ -129,13 +129,21 @@ type Node struct {
 	Since            time.Time
 	Created, Changed uint64 // as those of Service
 
-	replaced bool   // the standing of the member
-	alias    string // its ID while another member is listed under its name, else empty
+	replaced bool // the standing of the member
+	role     role // bearer, unless it is a live member with a namesake
+}
+
+// alias returns the ID of a node that goes by it, and else "".
+func (n *Node) alias() string {
+	if n.role == conflicting {
+		return n.ID
+	}
+	return ""
 }
 
 // ListedName returns the name of a node in Consul's interface. Its clients take names for unique, so a member goes
-// by its ID while another live one is listed under its name.
-func ListedName(n *Node) string { return cmp.Or(n.alias, n.Name) }
+// by its ID while another one, which is known to run too, is listed under its name.
+func ListedName(n *Node) string { return cmp.Or(n.alias(), n.Name) }
 
 // ListedNode returns the [ListedName] of the node of a check.
 func ListedNode(k *Check) string { return cmp.Or(k.alias, k.Node) }
