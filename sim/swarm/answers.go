@@ -11,6 +11,7 @@ import (
 	"github.com/hearsay-gossip/hearsay/member"
 	"github.com/hearsay-gossip/hearsay/sim/check"
 	"github.com/hearsay-gossip/hearsay/sim/internal/offers"
+	"github.com/hearsay-gossip/hearsay/view"
 )
 
 // look checks the answers of an agent after a step of its catalogue.
@@ -43,9 +44,23 @@ func (d *discovery) look(slot int, out *services.Output) {
 		return offers.Standing{
 			Version: d.version(slot, owner), Known: known, Reachable: m.Self || known && m.Live() && !inDoubt,
 			Suspected: m.Confirmed, Doubted: m.Held || m.Live() && inDoubt && !m.Abandoned, Namesake: d.isNamesake(owner),
+			Rebuilt: d.isRebuilt(owner, a.LookupID),
 		}
 	})
 	d.lookAtIndexes(slot)
+}
+
+// isRebuilt reports whether a later identity has the node and the name of a slot, and an agent lists that as alive.
+func (d *discovery) isRebuilt(slot int, lookup func(member.NodeID) (view.Member, bool)) bool {
+	for later := slot + 1; later < d.roster.spare; later++ {
+		if d.roster.nodes[later] != d.roster.nodes[slot] || d.c.Name(later) != d.c.Name(slot) {
+			continue
+		}
+		if m, known := lookup(d.c.ID(later)); known && m.State == member.Alive {
+			return true
+		}
+	}
+	return false
 }
 
 // isNamesake reports whether a node has had another identity than that of a slot.

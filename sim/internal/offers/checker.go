@@ -40,6 +40,8 @@ type Standing struct {
 	Known, Reachable, Doubted, Suspected bool
 	// Namesake: another node has had its name, and may have replaced it while it was not reachable.
 	Namesake bool
+	// Rebuilt: its process has ended for good, and the agent lists the one that took its name as alive.
+	Rebuilt bool
 }
 
 // Checker checks the answers of all agents. Not for concurrent use.
@@ -236,6 +238,7 @@ func (c *Checker) compare(node int, a *App, st Standing, mine, answers []Shown) 
 		j := slices.IndexFunc(mine, func(s Shown) bool { return s.Port == is.Port })
 		want := is.status(a.Maintained)
 		switch {
+		case j < 0 && st.Rebuilt:
 		case j < 0 && st.Reachable:
 			c.fail(check.D3, node, "it lacks %v, whose node is reachable", is)
 		case j < 0 && st.Doubted && !st.Namesake && (want == Passing || want == Warning) && !supplied(answers, is.Name):
