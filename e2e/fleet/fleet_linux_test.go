@@ -15,6 +15,7 @@ import (
 	"net/url"
 	"os"
 	"path/filepath"
+	"regexp"
 	"runtime"
 	"slices"
 	"strconv"
@@ -26,6 +27,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/hearsay-gossip/hearsay/client/api"
 	"github.com/hearsay-gossip/hearsay/internal/agent/services"
 	"github.com/hearsay-gossip/hearsay/internal/lab/testsize"
 	"github.com/hearsay-gossip/hearsay/seal"
@@ -89,6 +91,7 @@ func measure(tb testing.TB, s size, p pace, report func(value float64, unit stri
 	r.read()
 	r.whileReading(func() { r.change(1, p.betweenChanges, "-reading") })
 	r.reportSteps("reads")
+	r.checkAllLive()
 	r.stop(syscall.SIGTERM)
 	report(r.disk(), "MB-disk")
 	r.join("restart")
@@ -116,14 +119,40 @@ func (r *run) join(how string) {
 	fastest, mean := verification()
 	r.report(float64(worked/fastest), "verifications-"+how)
 	r.tb.Logf("a verification takes %v at best, and %v of CPU time on average", fastest, mean)
-	// This list has the dead, too. So it does not matter whom the agent takes for dead on a busy machine.
-	_, _, body := r.get("/v1/health/state/any?filter=" + url.QueryEscape(`ServiceName == "`+serviceOf(0, 0)+`"`))
-	var checks []struct{}
-	check(json.Unmarshal(body, &checks))
-	if got, want := len(checks), r.fleet.hosts*(100+deadPercent)/100/10; got != want {
-		r.tb.Fatalf("the agent is ready with %d instances of a service, want %d", got, want)
+	r.checkAllLive()
+	if got, want := r.count("/v1/catalog/service/"+serviceOf(0, 0)), r.fleet.hosts/10; got != want {
+		r.tb.Fatalf("the agent is ready with %d live instances of a service, want %d", got, want)
+	}
+	withDead := "/v1/health/state/any?filter=" + url.QueryEscape(`ServiceName == "`+serviceOf(0, 0)+`"`)
+	if got, want := r.count(withDead), r.fleet.hosts*(100+deadPercent)/100/10; got != want {
+		r.tb.Fatalf("the agent is ready with %d live and dead instances of a service, want %d", got, want)
 	}
 }
+
+// count returns the length of a list.
+func (r *run) count(path string) int {
+	_, _, body := r.get(path)
+	var list []struct{}
+	check(json.Unmarshal(body, &list))
+	return len(list)
+}
+
+// checkAllLive fails if the agent takes a live host for dead or unreachable, or has declared one dead since it started.
+func (r *run) checkAllLive() {
+	_, _, list := r.get("/v1/hearsay/members")
+	var all []api.Member
+	check(json.Unmarshal(list, &all))
+	live := slices.DeleteFunc(all, func(m api.Member) bool { return m.State == "dead" || m.Unreachable })
+	if got, want := len(live), r.fleet.hosts+2; got != want { // with the seed and the agent
+		r.tb.Errorf("the agent lists %d live members, want %d", got, want)
+	}
+	_, _, body := r.get("/metrics")
+	if line := deathsMetric.Find(body); string(line) != "hearsay_deaths_total 0" {
+		r.tb.Errorf("the agent has declared live hosts dead: %q", line)
+	}
+}
+
+var deathsMetric = regexp.MustCompile(`(?m)^hearsay_deaths_total .*`)
 
 func (r *run) profile(name, path string) {
 	if *profiles != "" {
