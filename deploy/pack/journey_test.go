@@ -296,7 +296,7 @@ func (j *journey) alerts(scraped int, want ...string) {
 	evaluations := make(map[string]bool)
 	await(j.t, fmt.Sprintf("%d agents are scraped, and the alerts are %q", scraped, want), func() error {
 		up, errUp := j.query("up == 1")
-		alerts, errAlerts := j.query(counted)
+		alerts, errAlerts := j.query("ALERTS")
 		metrics, errMetrics := get(j.t.Context(), j.hosts["monitor"].net, "http://127.0.0.1:9090/metrics")
 		must(j.t, errUp, errAlerts, errMetrics)
 		var got []string
@@ -315,10 +315,6 @@ func (j *journey) alerts(scraped int, want ...string) {
 		return nil
 	})
 }
-
-// counted leaves out the alerts that a slow machine causes, and that outlast the test: it can make
-// members look dead, and delay a packet until its key is retired.
-const counted = `ALERTS{alertname!~"HearsayFalseDeaths|HearsayForeignTraffic", code!~"slow|degraded"}`
 
 var lastEvaluation = regexp.MustCompile(`(?m)^prometheus_rule_group_iterations_total\{.*`)
 
