@@ -72,7 +72,10 @@ type Agent struct {
 	queries    *storedquery.Store
 
 	doctor *doctor.Doctor
-	seeds  atomic.Pointer[[]string] // as of the last reload
+
+	// These settings are as the last reload has left them.
+	seeds                       atomic.Pointer[[]string]
+	tokenFile, defaultTokenFile atomic.Pointer[string]
 
 	ctx      context.Context // ends with Close
 	cancel   context.CancelFunc
@@ -98,6 +101,8 @@ func Start(ctx context.Context, cfg Config) (*Agent, error) {
 		return nil, err
 	}
 	a := &Agent{cfg: cfg, disk: disk{dir: cfg.DataDir}, build: cfg.build(), begun: time.Now(), done: make(chan struct{})}
+	a.tokenFile.Store(&cfg.TokenFile)
+	a.defaultTokenFile.Store(&cfg.ACLDefaultTokenFile)
 	a.output = hang.NewLog(&a.watches.log, cfg.Logger.Handler())
 	var handler slog.Handler
 	handler, a.log = logtail.New(a.output)

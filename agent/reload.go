@@ -1,13 +1,16 @@
 package agent
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"slices"
+	"sync/atomic"
 	"time"
 
 	"github.com/hearsay-gossip/hearsay"
+	"github.com/hearsay-gossip/hearsay/internal/agent/reload"
 	"github.com/hearsay-gossip/hearsay/internal/sleep"
 )
 
@@ -19,6 +22,8 @@ type Reload struct {
 	TokenFile string
 	// ACLDefaultTokenFile is read again; empty: the anonymous token applies.
 	ACLDefaultTokenFile string
+	// Incomplete says that the caller could not read all its settings, or cannot apply them all.
+	Incomplete bool
 }
 
 // reloadJoin bounds one attempt to join new seeds. It leaves time for a slow lookup; see [hearsay.Node.Join].
@@ -26,9 +31,12 @@ const reloadJoin = 2 * time.Minute
 
 // Reload applies new settings, and reads the definitions of services, the files for TLS and the file
 // of the ring again. If one of these fails, it stays as it was.
+//
+// A token is added or replaced in any case. It is removed only if r is complete and nothing else fails,
+// since settings that were cut short look like a request to remove it.
 func (a *Agent) Reload(r Reload) error {
 	defer a.watches.files.Begin("a reload of the settings")()
-	errs := []error{a.reloadToken(r.TokenFile), a.certs.reload(), a.loadDefaultToken(r.ACLDefaultTokenFile), a.audit.Reopen()}
+	errs := []error{a.certs.reload(), a.audit.Reopen()}
 	if a.keys != nil {
 		a.keys.Look()
 		errs = append(errs, a.ringFiles.check(a.ring.Cluster()))
@@ -36,17 +44,66 @@ func (a *Agent) Reload(r Reload) error {
 	if err := a.files.load(); err != nil {
 		errs = append(errs, fmt.Errorf("%w: %w", ErrConfig, err))
 	}
-	fresh := slices.DeleteFunc(slices.Clone(r.Seeds), func(s string) bool { return slices.Contains(a.cfg.Seeds, s) })
-	if err := (hearsay.Config{Name: a.cfg.Name, Insecure: true, Seeds: fresh}).Validate(); err != nil {
-		errs = append(errs, fmt.Errorf("%w: %w", ErrConfig, err))
-		return errors.Join(errs...)
+	errs = append(errs, a.reloadSeeds(r.Seeds))
+	if r.TokenFile == "" && a.cfg.RequireToken {
+		errs = append(errs, fmt.Errorf("%w: require-token needs a token-file", ErrConfig))
 	}
-	all := new(slices.Clone(r.Seeds))
+	tokens := []tokenSetting{
+		{"token-file", r.TokenFile, &a.tokenFile, a.loadToken},
+		{"acl-default-token-file", r.ACLDefaultTokenFile, &a.defaultTokenFile, a.loadDefaultToken},
+	}
+	for _, t := range tokens {
+		if file := cmp.Or(t.wanted, *t.inForce.Load()); file != "" {
+			errs = append(errs, t.use(file))
+		}
+	}
+	whole := !r.Incomplete && errors.Join(errs...) == nil
+	for _, t := range tokens {
+		switch {
+		case t.wanted != "" || *t.inForce.Load() == "":
+		case whole:
+			a.cfg.Logger.Warn("a reload has removed a token", "setting", t.name)
+			errs = append(errs, t.use(""))
+		default:
+			errs = append(errs, reload.Warning{Err: errors.New(t.name + " stays in force, since the settings are empty or not all of them were applied")})
+		}
+	}
+	return errors.Join(errs...)
+}
+
+// Reloaded returns the settings that are in force, of those that may change. Give them to the next
+// start after [ErrRestart].
+func (a *Agent) Reloaded() Reload {
+	return Reload{Seeds: slices.Clone(*a.seeds.Load()), TokenFile: *a.tokenFile.Load(), ACLDefaultTokenFile: *a.defaultTokenFile.Load()}
+}
+
+// tokenSetting is a setting that names the file of a token, during a reload.
+type tokenSetting struct {
+	name    string
+	wanted  string
+	inForce *atomic.Pointer[string]
+	load    func(file string) error
+}
+
+func (t tokenSetting) use(file string) error {
+	err := t.load(file)
+	if err == nil {
+		t.inForce.Store(&file)
+	}
+	return err
+}
+
+func (a *Agent) reloadSeeds(seeds []string) error {
+	fresh := slices.DeleteFunc(slices.Clone(seeds), func(s string) bool { return slices.Contains(a.cfg.Seeds, s) })
+	if err := (hearsay.Config{Name: a.cfg.Name, Insecure: true, Seeds: fresh}).Validate(); err != nil {
+		return fmt.Errorf("%w: %w", ErrConfig, err)
+	}
+	all := new(slices.Clone(seeds))
 	a.seeds.Store(all)
 	if len(fresh) > 0 {
 		a.running.Go(func() { a.joinFresh(fresh, all) })
 	}
-	return errors.Join(errs...)
+	return nil
 }
 
 // onReload returns [Config.OnReload] for requests, which must get an answer also if a file hangs.
@@ -57,10 +114,7 @@ func (a *Agent) onReload() func() error {
 	return func() error { return a.watches.files.Do("a reload of the settings", a.cfg.OnReload) }
 }
 
-func (a *Agent) reloadToken(file string) error {
-	if file == "" && a.cfg.RequireToken {
-		return fmt.Errorf("%w: require-token needs a token-file", ErrConfig)
-	}
+func (a *Agent) loadToken(file string) error {
 	token, err := tokenIn(file)
 	if err != nil {
 		return err

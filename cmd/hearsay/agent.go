@@ -1,6 +1,7 @@
 package main
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"errors"
@@ -237,7 +238,7 @@ func (c *agentCmd) Run(t *terminal, parsed *kong.Context) error {
 				accepted.Store(now)
 			}
 			// A mistake in the settings must not keep a rotated audit log open, or a replaced token valid.
-			return errors.Join(err, accepted.Load().reload(a, &level))
+			return errors.Join(err, accepted.Load().reload(a, &level, err != nil || isBlank(c.Config)))
 		}
 		return errors.New("the agent is not running yet")
 	}
@@ -257,6 +258,8 @@ func (c *agentCmd) Run(t *terminal, parsed *kong.Context) error {
 		if err := agent.Run(t.ctx, cfg, started); !errors.Is(err, agent.ErrRestart) {
 			return err
 		}
+		inForce := running.Load().Reloaded() // the next run must not serve a single request without the token
+		cfg.TokenFile, cfg.ACLDefaultTokenFile = inForce.TokenFile, inForce.ACLDefaultTokenFile
 	}
 }
 
@@ -321,10 +324,19 @@ func reread(t *terminal, started *kong.Context) (*agentCmd, error) {
 	return &cli.Agent, err
 }
 
-func (c *agentCmd) reload(a *agent.Agent, level *slog.LevelVar) error {
+// isBlank reports whether a file has nothing but white space, as a template that has failed leaves it.
+func isBlank(path string) bool {
+	if info, err := os.Stat(path); err != nil || !info.Mode().IsRegular() {
+		return false
+	}
+	text, err := os.ReadFile(path)
+	return err == nil && len(bytes.TrimSpace(text)) == 0
+}
+
+func (c *agentCmd) reload(a *agent.Agent, level *slog.LevelVar, incomplete bool) error {
 	return errors.Join(
 		level.UnmarshalText([]byte(c.LogLevel)),
-		a.Reload(agent.Reload{Seeds: seeds(c.Join), TokenFile: c.TokenFile, ACLDefaultTokenFile: c.ACLDefaultTokenFile}),
+		a.Reload(agent.Reload{Seeds: seeds(c.Join), TokenFile: c.TokenFile, ACLDefaultTokenFile: c.ACLDefaultTokenFile, Incomplete: incomplete}),
 	)
 }
 
