@@ -50,7 +50,7 @@ type cacheRead struct {
 
 // answers is the cache of encoded answers. It is safe for concurrent use.
 type answers struct {
-	turn turnstile
+	turn *turnstile
 
 	mu      sync.Mutex
 	byQuery map[query]*variants
@@ -62,8 +62,8 @@ type answers struct {
 // variants are the answers to one query.
 type variants struct {
 	query
-	making   sync.Mutex // held while one is made, so that the other readers find it
-	makers   int        // hold that, or wait for it
+	making   chan struct{} // has an element while one is made, so that the other readers find it
+	makers   int           // make one, or wait for that
 	byRights map[string]*encoded
 	latest   []*encoded // some of byRights, the newest last
 }
@@ -77,7 +77,7 @@ type keptPart struct {
 }
 
 func newAnswers() *answers {
-	c := &answers{turn: make(turnstile, 1), byQuery: make(map[query]*variants)}
+	c := &answers{turn: newTurnstile(), byQuery: make(map[query]*variants)}
 	c.timer = time.AfterFunc(answersAge, func() { c.locked(c.trim) })
 	return c
 }
@@ -95,7 +95,7 @@ func (c *answers) get(d *cacheRead) (e *encoded, err error) {
 	c.mu.Lock()
 	v := c.byQuery[d.query]
 	if v == nil {
-		v = &variants{query: d.query, byRights: make(map[string]*encoded)}
+		v = &variants{query: d.query, making: make(chan struct{}, 1), byRights: make(map[string]*encoded)}
 		c.byQuery[d.query] = v
 	}
 	if e = v.byRights[rights]; current(e) {
@@ -114,8 +114,8 @@ func (c *answers) get(d *cacheRead) (e *encoded, err error) {
 
 // obtain finds an answer that another reader has made meanwhile, perhaps with other rights, or else makes one.
 func (c *answers) obtain(d *cacheRead, v *variants, rights string, current func(*encoded) bool) (*encoded, error) {
-	v.making.Lock()
-	defer v.making.Unlock()
+	v.making <- struct{}{}
+	defer func() { <-v.making }()
 	defer c.locked(func() {
 		v.makers--
 		c.tidy(v)

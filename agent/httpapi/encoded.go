@@ -4,8 +4,6 @@ import (
 	"bytes"
 	"container/list"
 	"net/http"
-	"runtime"
-	"slices"
 	"strconv"
 	"sync"
 	"time"
@@ -43,7 +41,7 @@ type encoded struct {
 	result
 	pretty bool
 	size   int // of the body; -1 if that is too large to be encoded before it is sent
-	turn   turnstile
+	turn   *turnstile
 
 	version   uint64      // the data was at least this new
 	decisions decisions   // on which it depends
@@ -112,6 +110,7 @@ func (c *answers) send(w http.ResponseWriter, r *http.Request, e *encoded, waite
 		writeWhole(w, r, e.texts[0])
 		return
 	}
+	writeInBulk(w)
 	for i := range e.parts {
 		if i > 0 {
 			c.turn.pass()
@@ -124,37 +123,4 @@ func (c *answers) send(w http.ResponseWriter, r *http.Request, e *encoded, waite
 			return
 		}
 	}
-}
-
-// turnstile keeps the requests with much to encode or send from crowding out the rest of the agent. Go's scheduler
-// is fair among goroutines, so a probe, a check or a DNS query would wait behind a thousand of them. They pass the
-// turnstile before each part, one at a time and in order, and each lets all that is runnable go first. The others
-// sleep meanwhile. Nobody holds it during a write, so a slow client delays no other.
-//
-// A request for the newest answer waits for as many turns as one that is being sent. So under load few versions
-// are made, and many readers share each.
-type turnstile chan struct{}
-
-// pass takes a turn. The zero value lets everyone pass at once.
-func (t turnstile) pass() {
-	if t != nil {
-		t <- struct{}{}
-		runtime.Gosched()
-		<-t
-	}
-}
-
-// write writes a text, and takes turns in between if that is much longer than a usual part.
-func (t turnstile) write(w http.ResponseWriter, text []byte) error {
-	more := false
-	for piece := range slices.Chunk(text, 2*partBytes) {
-		if more {
-			t.pass()
-		}
-		if _, err := w.Write(piece); err != nil {
-			return err
-		}
-		more = true
-	}
-	return nil
 }

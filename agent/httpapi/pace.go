@@ -24,7 +24,7 @@ func pace(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		// Errors of setting deadlines are ignored: they mean that the connection is closed, which
 		// the next read or write reports.
-		paced := &pacedWriter{ResponseWriter: w, control: http.NewResponseController(w)}
+		paced := &pacedWriter{ResponseWriter: w, control: http.NewResponseController(w), parts: 1}
 		if r.Body == nil || r.Body == http.NoBody {
 			_ = paced.control.SetReadDeadline(time.Time{})
 		} else {
@@ -39,9 +39,26 @@ func pace(next http.Handler) http.Handler {
 type pacedWriter struct {
 	http.ResponseWriter
 	control *http.ResponseController
+	parts   int // that go out in one write, and have their time together
 }
 
-func (w *pacedWriter) extend() { _ = w.control.SetWriteDeadline(time.Now().Add(partTimeout)) }
+// bulkParts is how many parts of a shared answer go out in one write. System calls are most of what its readers cost,
+// and one that has stalled holds no memory of its own.
+const bulkParts = 5
+
+// writeInBulk makes w, or the pacedWriter that it wraps, write bulkParts at once.
+func writeInBulk(w http.ResponseWriter) {
+	switch w := w.(type) {
+	case *pacedWriter:
+		w.parts = bulkParts
+	case interface{ Unwrap() http.ResponseWriter }:
+		writeInBulk(w.Unwrap())
+	}
+}
+
+func (w *pacedWriter) extend() {
+	_ = w.control.SetWriteDeadline(time.Now().Add(time.Duration(w.parts) * partTimeout))
+}
 
 func (w *pacedWriter) rest() { _ = w.control.SetWriteDeadline(time.Time{}) }
 
@@ -50,7 +67,7 @@ func (w *pacedWriter) Write(b []byte) (n int, err error) {
 	defer w.rest()
 	for {
 		w.extend()
-		wrote, err := w.ResponseWriter.Write(b[n:min(n+partMax, len(b))])
+		wrote, err := w.ResponseWriter.Write(b[n:min(n+w.parts*partMax, len(b))])
 		if n += wrote; err != nil || n == len(b) {
 			return n, err
 		}

@@ -22,7 +22,7 @@ import (
 // share them.
 type waiters struct {
 	refused *refusals
-	turn    turnstile
+	turn    *turnstile
 	streams atomic.Int64 // open now
 }
 

@@ -1,0 +1,66 @@
+package httpapi
+
+import (
+	"net/http"
+	"runtime"
+	"slices"
+	"sync/atomic"
+	"time"
+)
+
+// turnstile keeps the requests with much to encode or send from crowding out the rest of the agent. Go's scheduler
+// is fair among goroutines, so a probe, a check or a DNS query would wait behind a thousand of them. They pass the
+// turnstile before each part, one at a time and in order, and each lets all that is runnable go first. The others
+// sleep meanwhile. Nobody holds it during a write, so a slow client delays no other.
+//
+// Making an answer takes as many turns as sending one. So under load few versions are made, and many readers
+// share each.
+type turnstile struct {
+	held    chan struct{} // has an element while a request passes
+	waiting atomic.Int64
+	crowded time.Time // since when others have waited, without a rest; zero if none does. Guarded by held
+}
+
+// Go looks for packets only when a processor has nothing to run, and otherwise every 10 ms. So a crowd
+// rests now and then. Without that, DNS took 15 to 27 ms at the 99th percentile beside 1,000 readers on two processors.
+const (
+	restEvery = 400 * time.Microsecond
+	restTime  = 20 * time.Microsecond // an idle process sleeps for a millisecond
+)
+
+func newTurnstile() *turnstile { return &turnstile{held: make(chan struct{}, 1)} }
+
+// pass takes a turn. A nil turnstile lets everyone pass at once.
+func (t *turnstile) pass() {
+	if t == nil {
+		return
+	}
+	t.waiting.Add(1)
+	t.held <- struct{}{}
+	runtime.Gosched()
+	switch {
+	case t.waiting.Add(-1) == 0:
+		t.crowded = time.Time{}
+	case t.crowded.IsZero():
+		t.crowded = time.Now()
+	case time.Since(t.crowded) >= restEvery:
+		time.Sleep(restTime)
+		t.crowded = time.Now()
+	}
+	<-t.held
+}
+
+// write writes a text, and takes turns in between if that is much longer than a usual part.
+func (t *turnstile) write(w http.ResponseWriter, text []byte) error {
+	more := false
+	for piece := range slices.Chunk(text, 2*partBytes) {
+		if more {
+			t.pass()
+		}
+		if _, err := w.Write(piece); err != nil {
+			return err
+		}
+		more = true
+	}
+	return nil
+}
