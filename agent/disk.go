@@ -6,11 +6,17 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"os"
+	"slices"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
 
 	"github.com/hearsay-gossip/hearsay"
+	"github.com/hearsay-gossip/hearsay/agent/catalog"
+	"github.com/hearsay-gossip/hearsay/internal/agent/doctor"
+	"github.com/hearsay-gossip/hearsay/internal/agent/services"
 	"github.com/hearsay-gossip/hearsay/internal/datadir"
 	"github.com/hearsay-gossip/hearsay/internal/hang"
 	"github.com/hearsay-gossip/hearsay/snapshot"
@@ -28,6 +34,7 @@ type disk struct {
 	services *datadir.Records
 
 	registered [][]byte // the services of an earlier run, until the catalog has them
+	proof      doctor.Proof
 
 	probed  time.Time                   // when the last probe began; only for probeIfDue
 	probing atomic.Bool                 // a probe is under way
@@ -44,7 +51,7 @@ type failedProbe struct {
 // open locks the directory, and fills in the node's configuration from the saved state. An exposed node gives
 // up its shared facts.
 func (d *disk) open(n *hearsay.Config, exposed bool) (kept datadir.State, err error) {
-	open := datadir.Open
+	open := datadir.OpenLenient
 	if exposed {
 		open = datadir.OpenAfresh
 	}
@@ -54,8 +61,25 @@ func (d *disk) open(n *hearsay.Config, exposed bool) (kept datadir.State, err er
 	kept = d.opened.Kept
 	d.state, d.facts = d.opened.State, d.opened.Facts
 	n.Epoch, n.Heard = uint64(kept.Epoch), d.opened.Heard
-	d.services, d.registered, err = d.opened.OpenServices()
-	return kept, err
+	if d.services, d.registered, err = d.opened.OpenServices(); err != nil {
+		return kept, err
+	}
+	d.warnOfDisowned()
+	return kept, nil
+}
+
+// warnOfDisowned names what a new node does not take over from the one that had the directory.
+func (d *disk) warnOfDisowned() {
+	var keys []string
+	for _, f := range datadir.Disowned(d.state) {
+		if !strings.HasPrefix(f.Key, catalog.Prefix) {
+			keys = append(keys, f.Key)
+		}
+	}
+	ids := services.SavedIDs(slices.Values(datadir.TakeDisowned(d.services)))
+	if len(keys)+len(ids) > 0 {
+		d.log.Warn("node.key is new, so what the former node had registered is dropped", "dir", d.dir, "services", ids, "metadata", keys)
+	}
 }
 
 // startNode starts a node that takes the directory.
@@ -128,13 +152,32 @@ func (d *disk) probeIfDue(running *sync.WaitGroup) {
 	d.probed = time.Now()
 	running.Go(func() {
 		defer d.probing.Store(false)
-		if err := d.opened.Probe(); err != nil {
+		if err := d.probe(); err != nil {
 			saves, _ := d.saves()
 			d.failed.Store(&failedProbe{err, saves})
 		} else {
 			d.failed.Store(nil)
 		}
 	})
+}
+
+// probe writes what the directory lacks, and else one byte.
+func (d *disk) probe() error {
+	if err := d.opened.Repair(d.services); err != nil {
+		return err
+	}
+	return cmp.Or(d.writeProof(), d.opened.Probe())
+}
+
+// writeProof writes the file with the secret for diagnoses, unless that is there.
+func (d *disk) writeProof() error {
+	defer d.watch().Begin("write " + d.proof.File)()
+	text := d.proof.Secret + "\n"
+	if there, _ := os.ReadFile(d.proof.File); string(there) == text {
+		return nil
+	}
+	_ = os.Remove(d.proof.File) // a copy of the directory may have given it another mode
+	return os.WriteFile(d.proof.File, []byte(text), 0o600)
 }
 
 // failure returns why the last write to the disk has failed; empty if it has not.

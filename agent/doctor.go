@@ -8,7 +8,6 @@ import (
 	"io/fs"
 	"net"
 	"net/netip"
-	"os"
 	"path/filepath"
 	"strings"
 	"sync"
@@ -231,9 +230,7 @@ func (a *Agent) newDiagnosisSecret() (p doctor.Proof, err error) {
 		return p, err
 	}
 	p.Secret = api.DiagnosisPrefix + rand.Text()
-	err = a.disk.watch().Do("write "+p.File, func() error {
-		_ = os.Remove(p.File) // a copy of the directory may have given it another mode
-		return os.WriteFile(p.File, []byte(p.Secret+"\n"), 0o600)
-	})
-	return p, err
+	a.disk.proof = p
+	_ = a.disk.watch().Do("write "+p.File, a.disk.writeProof) // each probe of the disk tries again, and reports a failure
+	return p, nil
 }

@@ -69,6 +69,7 @@ func (a *Agent) watchProblems() {
 	a.problems.look() // patience counts from here
 	sleep.Every(a.ctx, problem.Every, func() {
 		a.disk.probeIfDue(&a.running)
+		a.audit.Retry()
 		list := a.problems.look()
 		// A write fails only if the node hangs, has left, or has no room. The next one may work.
 		_ = publisher.Publish(time.Now(), list, a.problems.last.Load().OwnPaths(), func(value []byte) error { return a.publishOwn(problem.Key, value) })

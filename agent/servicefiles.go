@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"log/slog"
 	"os"
+	"path/filepath"
 	"reflect"
 	"slices"
 	"strings"
@@ -17,6 +18,7 @@ import (
 	"github.com/hearsay-gossip/hearsay/agent/catalog"
 	"github.com/hearsay-gossip/hearsay/agent/definition"
 	"github.com/hearsay-gossip/hearsay/internal/hang"
+	"github.com/hearsay-gossip/hearsay/internal/plaintext"
 	"github.com/hearsay-gossip/hearsay/internal/sleep"
 )
 
@@ -34,8 +36,9 @@ type serviceFiles struct {
 	own  *catalog.Own
 	log  *slog.Logger
 	tags atomic.Pointer[map[string][]string] // of the services by ID, for readers that must not wait for a file
-	// invalid: the last load has refused a definition. unlisted: the last poll could not read the directory.
-	invalid, unlisted atomic.Bool
+	// invalid has the names of the files in which the last load has refused a definition; nil if it has refused none.
+	invalid  atomic.Pointer[[]string]
+	unlisted atomic.Bool // the directory could not be read at the last attempt
 
 	mu       sync.Mutex
 	read     map[string]serviceFile           // by path
@@ -60,15 +63,20 @@ func (f *serviceFiles) update(restore bool) error {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	paths, stamp, err := f.list()
-	if err != nil {
+	if f.unlisted.Store(err != nil); err != nil {
+		f.stamp = "unlisted"
 		return err // the registered services stay unchanged
 	}
 	var errs []error
 	var files []*definition.File
+	var broken []string // names of files
 	read := make(map[string]serviceFile, len(paths))
 	for _, path := range paths {
 		now, err := f.readFile(path)
-		if errs = append(errs, err); now.says != nil {
+		if err != nil {
+			errs, broken = append(errs, err), append(broken, filepath.Base(path))
+		}
+		if now.says != nil {
 			read[path], files = now, append(files, now.says)
 		}
 	}
@@ -90,19 +98,49 @@ func (f *serviceFiles) update(restore bool) error {
 	}
 	unfit := unfitOf(files)
 	err = errors.Join(append(errs, f.offer(set, unfit, removable, restore))...)
-	f.invalid.Store(err != nil || len(unfit) > 0)
+	refused := make(map[string]bool) // checks
+	for i := range set.Checks {
+		refused[set.Checks[i].ID] = f.checks[set.Checks[i].ID] == nil
+	}
+	if err == nil && len(unfit) == 0 {
+		f.invalid.Store(nil)
+		return nil
+	}
+	for _, path := range paths {
+		if read[path].defines(unfit, refused) {
+			broken = append(broken, filepath.Base(path))
+		}
+	}
+	slices.Sort(broken)
+	f.invalid.Store(new(slices.Compact(broken)))
 	return err
 }
 
-// problem says why the services may differ from the files. It quotes no file, since all members get the text.
+// defines reports whether a file has one of some services, or one of some checks outside of services.
+func (s serviceFile) defines(services, checks map[string]bool) bool {
+	if s.says == nil {
+		return false
+	}
+	set := definition.Merge([]*definition.File{s.says})
+	return len(s.says.Unfit) > 0 ||
+		slices.ContainsFunc(set.Services, func(r catalog.Registration) bool { return services[r.Service.ID] }) ||
+		slices.ContainsFunc(set.Checks, func(d catalog.Definition) bool { return checks[d.ID] })
+}
+
+// problem says why the services may differ from the files. It quotes no content, since all members get the text.
 func (f *serviceFiles) problem() string {
-	switch {
+	const namesMax = 5
+	switch names := f.invalid.Load(); {
 	case f.unlisted.Load():
 		return "service-dir cannot be read"
-	case f.invalid.Load():
-		return "a definition in service-dir is not accepted"
+	case names != nil:
+		return strings.TrimSuffix("a definition in service-dir is not accepted: "+plaintext.Some(*names, namesMax), ": ")
 	}
 	return ""
+}
+
+func (f *serviceFiles) warnOfRefusal(err error) {
+	f.log.Warn("some definitions of services were not accepted", "err", err)
 }
 
 func (f *serviceFiles) warn(problem error) {
@@ -294,7 +332,7 @@ type polled struct {
 func (f *serviceFiles) poll(now time.Time, last *polled) {
 	_, stamp, err := f.list()
 	if before := f.unlisted.Swap(err != nil); err != nil && !before {
-		f.log.Warn("some definitions of services were not accepted", "err", err)
+		f.warnOfRefusal(err)
 	}
 	f.mu.Lock()
 	changed := err == nil && stamp != f.stamp
@@ -311,7 +349,7 @@ func (f *serviceFiles) poll(now time.Time, last *polled) {
 		return
 	}
 	if err := f.update(false); err != nil {
-		f.log.Warn("some definitions of services were not accepted", "err", err)
+		f.warnOfRefusal(err)
 	} else {
 		f.log.Info("definitions of services reloaded", "dir", f.dir)
 	}

@@ -180,19 +180,21 @@ func TestRegistrationsSurviveARestart(t *testing.T) {
 	}
 }
 
-func TestBrokenDefinitionsEndTheStart(t *testing.T) {
+func TestBrokenDefinitionsAreNamedAtTheStart(t *testing.T) {
 	cfg, write := serviceDir(t)
 	write("a.hcl", `service { port = 80 }`)
 	write("b.hcl", "service { name = \"api\" }\ncheck { name = \"x\", ttl = \"1s\", service_id = \"none\" }")
-	_, err := Start(t.Context(), cfg)
+	write("c.hcl", `service { name = "web" }`)
+	write("d.hcl", `service { name = "db", port = 80800 }`)
+	a := start(t, cfg)
+	if cause := a.sight().FilesFailure; idsOf(a) != "api web" || !strings.HasSuffix(cause, ": a.hcl, b.hcl, d.hcl") {
+		t.Errorf("the services are %q, and the problem is %q", idsOf(a), cause)
+	}
+	err := a.Reload(Reload{})
 	for _, want := range []string{`a.hcl: line 1, column 9: a service needs a name`, `b.hcl: line 2, column 7: no such service on this node: "none"`} {
 		if !errors.Is(err, ErrConfig) || !strings.Contains(err.Error(), want) {
 			t.Errorf("%v, want %s", err, want)
 		}
-	}
-	cfg.ServiceDir = filepath.Join(cfg.ServiceDir, "missing")
-	if _, err := Start(t.Context(), cfg); !errors.Is(err, ErrConfig) {
-		t.Errorf("without the directory: %v", err)
 	}
 	cfg.CheckNetworks = []string{"10.0.0.0/40"}
 	if err := cfg.Validate(); err == nil || !strings.Contains(err.Error(), "check-networks") {

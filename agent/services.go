@@ -33,8 +33,8 @@ func (a *Agent) startCatalog() (err error) {
 		Observe: a.catalog.Observe, Commands: a.cfg.CheckCommands, Redirects: a.cfg.CheckRedirects, Networks: networks, TLS: a.certs.checks.Client,
 	})
 	a.files = serviceFiles{dir: a.cfg.ServiceDir, own: a.catalog.Own, log: a.cfg.Logger}
-	if err := a.files.load(); err != nil {
-		return fmt.Errorf("%w: %w", ErrConfig, err)
+	if err := a.watches.files.Do("read "+a.cfg.ServiceDir, a.files.load); err != nil { // as in a running agent, the saved services stay
+		a.files.warnOfRefusal(err)
 	}
 	a.catalog.Run(a.checks)
 	// The indexes of this run are reserved before any is served. The keeper logs a failure, and retries.

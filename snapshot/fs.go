@@ -6,6 +6,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"syscall"
 
 	"github.com/hearsay-gossip/hearsay/internal/errno"
 )
@@ -130,6 +131,11 @@ func (osFS) SyncDir(dir string) error { return errno.SyncDir(dir) }
 
 func (osFS) Lock(name string) (io.Closer, error) {
 	f, err := os.OpenFile(name, os.O_RDWR|os.O_CREATE, 0o600)
+	if errors.Is(err, syscall.EROFS) { // the state can still be read, and a later Save may succeed
+		if readOnly, again := os.Open(name); again == nil {
+			f, err = readOnly, nil
+		}
+	}
 	if err != nil {
 		return nil, err
 	}

@@ -21,7 +21,7 @@ type validateCmd struct {
 func (validateCmd) Help() string {
 	return "Takes the flags, variables and configuration file of hearsay agent. It checks them, the key, tokens and certificates that they name, " +
 		"and the definitions in --service-dir. It opens no port and writes nothing, so it can run beside the agent. " +
-		"Exits with 2 if the agent would not start, and prints each mistake with its file and line."
+		"Exits with 2 if there is a mistake, and prints each with its file and line."
 }
 
 func (c *validateCmd) Run(t *terminal) error {

@@ -4,6 +4,7 @@ import (
 	crand "crypto/rand"
 	"errors"
 	"fmt"
+	"io"
 	"io/fs"
 	"iter"
 	"log/slog"
@@ -34,6 +35,7 @@ type Dir struct {
 
 	cfg    Config
 	facts  iter.Seq[[]byte]
+	spares spares
 	closed sync.Once
 }
 
@@ -57,20 +59,28 @@ func Identity(dir string) (*seal.Identity, error) {
 
 // Open locks a data directory, and reads it. Errors are those of [OpenState] and [OpenFacts].
 func Open(dir string, owner snapshot.Identity, log *slog.Logger) (*Dir, error) {
-	return openDir(dir, owner, log, "")
+	return openDir(Config{Dir: dir, Owner: owner, Logger: log}, "")
 }
 
-// OpenAfresh is [Open] for a node that must not keep its shared facts. It moves them into a new directory
-// below dir, which can be opened as a data directory.
+// OpenLenient is [Open] for an agent, which must start also if it cannot write; see [Config].Lenient.
+func OpenLenient(dir string, owner snapshot.Identity, log *slog.Logger) (*Dir, error) {
+	return openDir(Config{Dir: dir, Owner: owner, Logger: log, Lenient: true}, "")
+}
+
+// OpenAfresh is [OpenLenient] for a node that must not keep its shared facts. It moves them into a new directory
+// below dir, which can be opened as a data directory, and fails if it cannot.
 func OpenAfresh(dir string, owner snapshot.Identity, log *slog.Logger) (*Dir, error) {
-	return openDir(dir, owner, log, filepath.Join(dir, "given-up-"+time.Now().UTC().Format("20060102T150405.000")))
+	aside := filepath.Join(dir, "given-up-"+time.Now().UTC().Format("20060102T150405.000"))
+	return openDir(Config{Dir: dir, Owner: owner, Logger: log, Lenient: true}, aside)
 }
 
 // openDir moves the facts to aside first, unless that is empty.
-func openDir(dir string, owner snapshot.Identity, log *slog.Logger, aside string) (d *Dir, err error) {
-	d = &Dir{Watch: new(hang.Watch)}
+func openDir(cfg Config, aside string) (d *Dir, err error) {
+	dir := cfg.Dir
+	d = &Dir{Watch: new(hang.Watch), spares: spares{keys: make(map[string][]byte), locks: make(map[string]io.Closer)}}
 	system, _ := snapshot.OS().(snapshot.AppendFS) // it is one
-	d.cfg = Config{FS: watchedFS{system, d.Watch}, Dir: dir, Owner: owner, Logger: log, Wall: time.Now().UnixNano(), Random: rand.Uint64()}
+	cfg.FS, cfg.Wall, cfg.Random = watchedFS{system, d.Watch}, time.Now().UnixNano(), rand.Uint64()
+	d.cfg = cfg
 	if d.State, d.Kept, err = OpenState(d.cfg); err != nil {
 		return nil, fmt.Errorf("data directory %s: %w", dir, err)
 	}
@@ -89,6 +99,9 @@ func openDir(dir string, owner snapshot.Identity, log *slog.Logger, aside string
 		return nil, errors.Join(fmt.Errorf("shared facts in data directory %s: %w", dir, err), d.State.Close())
 	}
 	d.Heard = d.takeHeard()
+	if cfg.Lenient {
+		_ = d.repairKeys() // it only reads them now, and Repair reports a failure
+	}
 	return d, nil
 }
 
@@ -137,6 +150,7 @@ func (d *Dir) Run(collect func() State, export Export) {
 // if the node has not run. A second Close does nothing.
 func (d *Dir) Close(heard []byte) (err error) {
 	d.closed.Do(func() {
+		defer d.spares.close()()
 		if !d.Facts.started.Load() && heard == nil {
 			heard = d.Heard // a start that has failed has delivered nothing
 		}

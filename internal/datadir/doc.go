@@ -7,6 +7,7 @@
 //	facts.go   shared facts and services, each in a directory below it
 //	peers.go   which peers a node returns to
 //	heard.go   which messages it has received
+//	repair.go  writes again what an open directory has lost
 //
 // Each log has a goroutine of its own, so that a slow or failing disk never delays the protocol.
 // Changes are gathered for [SaveDelay], unless somebody waits for them in [Saver.Flush]. When the disk

@@ -30,7 +30,10 @@ const recordShared = 1
 type Export func(whole bool) (changes, all iter.Seq[[]byte])
 
 // Records keeps records that it does not interpret.
-type Records struct{ *Saver }
+type Records struct {
+	*Saver
+	disowned [][]byte // the records of another node that had the directory
+}
 
 // Run starts the goroutine that writes to the disk. It calls export before each save. Run must be
 // called at most once, and before Flush.
@@ -88,9 +91,15 @@ func OpenServices(cfg Config) (*Records, [][]byte, error) {
 		cfg.Logger.Warn("services were damaged; register those again that are missing", "dir", cfg.Dir, "err", err)
 	}
 	if !report.Former.IsZero() {
-		payloads = nil // that node may still offer them
+		r.disowned, payloads = payloads, nil // that node may still offer them
 	}
 	return r, payloads, nil
+}
+
+// TakeDisowned returns the records that OpenServices has dropped, since they were those of another node.
+func TakeDisowned(r *Records) (payloads [][]byte) {
+	payloads, r.disowned = r.disowned, nil
+	return payloads
 }
 
 // losses returns the damage of a report if records are missing in the middle. It logs other damage.
@@ -124,7 +133,7 @@ func openRecords(cfg Config, sub string) (*Records, [][]byte, snapshot.Report, e
 		}
 		payloads = append(payloads, r.Payload)
 	}
-	return &Records{newSaver(store, cfg)}, payloads, report, nil
+	return &Records{Saver: newSaver(store, cfg)}, payloads, report, nil
 }
 
 // recordsOf returns payloads as records; nil for nil.

@@ -6,6 +6,7 @@ import (
 	"log/slog"
 	"sync/atomic"
 
+	"github.com/hearsay-gossip/hearsay/internal/errno"
 	"github.com/hearsay-gossip/hearsay/member"
 	"github.com/hearsay-gossip/hearsay/snapshot"
 )
@@ -32,6 +33,9 @@ type Config struct {
 	// [member.NextEpoch].
 	Wall   int64
 	Random uint64
+	// Lenient lets OpenState succeed on a disk that is full, read-only or broken, if it can read that. The keeper
+	// then reports the failure, and saves the epoch later. A crash before that is like a disk that was restored.
+	Lenient bool
 }
 
 // Keeper keeps the [State] of a node. Its methods are safe for concurrent use.
@@ -39,10 +43,12 @@ type Keeper struct {
 	*Saver
 	left   atomic.Bool
 	former member.Epoch // the last one of the previous run; 0: none
+	// disowned is the metadata of another node that had the directory.
+	disowned []Fact
 }
 
 // OpenState locks a directory, and returns its keeper and the state found there. State.Epoch is the new
-// epoch for this start, which is on disk when Open returns. State.Left is returned as it was saved,
+// epoch for this start, which is on disk when Open returns, but see Config.Lenient. State.Left is returned as it was saved,
 // and is cleared on disk.
 //
 // If the directory belonged to another node of the cluster, Open keeps all but the metadata of that
@@ -55,10 +61,12 @@ func OpenState(cfg Config) (*Keeper, State, error) {
 		return nil, State{}, err
 	}
 	s, err := decode(records)
+	var disowned []Fact
 	if !report.Former.IsZero() {
-		s = State{Peers: s.Peers}
 		cfg.Logger.Info("data directory belonged to another node: its shared facts and peers are kept, its metadata is not",
 			"dir", cfg.Dir, "former", report.Former)
+		disowned = s.Facts
+		s = State{Peers: s.Peers}
 	}
 	former := s.Epoch
 	if err == nil {
@@ -69,14 +77,14 @@ func OpenState(cfg Config) (*Keeper, State, error) {
 		kept.Left = false
 		err = store.Save(kept.records())
 	}
-	if err != nil {
+	if err != nil && (!cfg.Lenient || !errno.IsDiskFault(err)) {
 		return nil, State{}, errors.Join(err, store.Close())
 	}
 	if err := losses(cfg.Logger.With("dir", cfg.Dir), report); err != nil {
 		cfg.Logger.Warn("state was damaged", "dir", cfg.Dir, "err", err)
 	}
-	k := &Keeper{Saver: newSaver(store, cfg), former: former}
-	k.saves.Add(1)
+	k := &Keeper{Saver: newSaver(store, cfg), former: former, disowned: disowned}
+	_ = k.note(err) // the first save of Run tries again
 	return k, s, nil
 }
 
@@ -102,6 +110,10 @@ func (k *Keeper) Run(collect func() State) {
 		return nil, s.records()
 	})
 }
+
+// Disowned returns the metadata that OpenState has dropped, since it was that of another node. It is no method,
+// since exported types embed Keeper.
+func Disowned(k *Keeper) []Fact { return k.disowned }
 
 // Leave is Flush with the left flag, which all later saves keep.
 func (k *Keeper) Leave(ctx context.Context) error {

@@ -50,6 +50,7 @@ type Saver struct {
 	done       chan struct{}
 	once       sync.Once
 	started    atomic.Bool
+	unbased    atomic.Bool // the files are gone, so the next save must be a snapshot
 
 	saves, failures atomic.Uint64
 	problem         atomic.Pointer[string]
@@ -190,6 +191,7 @@ func (s *Saver) others(first chan error) []chan error {
 // save makes the present state durable, by appending its changes if it can. It returns how long the
 // disk should rest.
 func (s *Saver) save() (rest time.Duration, err error) {
+	s.noteLoss()
 	begun, compact := time.Now(), s.store.Large() && !s.compacting()
 	changes, state := s.source(compact || !s.store.Based())
 	switch {
@@ -207,6 +209,7 @@ func (s *Saver) save() (rest time.Duration, err error) {
 // saveLast leaves a snapshot as the newest file, since older releases read nothing else.
 func (s *Saver) saveLast() error {
 	s.awaitCompaction()
+	s.noteLoss()
 	changes, state := s.source(true)
 	if changes == nil || s.store.Append(changes) != nil {
 		return s.saveWhole(state)
@@ -219,6 +222,12 @@ func (s *Saver) saveLast() error {
 		return s.saveWhole(state)
 	}
 	return finish()
+}
+
+func (s *Saver) noteLoss() {
+	if s.unbased.Swap(false) {
+		s.store.Unbase()
+	}
 }
 
 func (s *Saver) saveWhole(state records) error {

@@ -11,6 +11,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/hearsay-gossip/hearsay/internal/errno"
 	"github.com/hearsay-gossip/hearsay/internal/hang"
 )
 
@@ -48,6 +49,8 @@ type Log struct {
 	// These are read without the lock, so that a disk that hangs does not block health checks.
 	failure atomic.Pointer[string] // why the last line was lost
 	lost    atomic.Uint64
+	// unopened is why there has never been a file; then to is nil.
+	unopened atomic.Pointer[error]
 }
 
 // patience is how long a request waits for its line. After that the line waits in a queue.
@@ -62,13 +65,24 @@ func newLog(path string, to slog.Handler) *Log {
 // To returns a log that writes to a handler, whatever level that has.
 func To(h slog.Handler) *Log { return newLog("", h) }
 
-// Open returns a log that appends lines of JSON to a file.
+// Open returns a log that appends lines of JSON to a file. If the disk has no room for the file, or fails, the log
+// loses its lines and has a [Log.Problem] until [Log.Retry] succeeds, as if that had happened later.
 func Open(path string) (*Log, error) {
 	l := newLog(path, nil)
-	if err := l.Reopen(); err != nil {
+	err := l.Reopen()
+	if errno.IsDiskFault(err) {
+		l.unopened.Store(&err)
+	} else if err != nil {
 		return nil, err
 	}
 	return l, nil
+}
+
+// Retry tries to open the file, if that has never succeeded.
+func (l *Log) Retry() {
+	if l != nil && l.unopened.Load() != nil {
+		l.queue.Do(func() { _ = l.Reopen() }) // Problem has the reason
+	}
 }
 
 // Reopen opens the file again, after a program has rotated it. After an error the old one stays.
@@ -84,6 +98,7 @@ func (l *Log) Reopen() error {
 	defer l.mu.Unlock()
 	old := l.file
 	l.file, l.to = f, slog.NewJSONHandler(f, nil)
+	l.unopened.Store(nil)
 	if old != nil {
 		return old.Close()
 	}
@@ -98,7 +113,7 @@ func (l *Log) Close() error {
 	if !l.queue.Flush() {
 		return fmt.Errorf("audit-log: the last lines are lost: a write %w", hang.ErrHung)
 	}
-	if l.path == "" {
+	if l.path == "" || l.unopened.Load() != nil {
 		return nil
 	}
 	l.mu.Lock()
@@ -136,6 +151,10 @@ func (l *Log) Write(e *Entry) {
 func (l *Log) write(r slog.Record) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
+	if l.to == nil {
+		l.lost.Add(1)
+		return
+	}
 	if err := l.to.Handle(context.Background(), r); err != nil {
 		l.lose(err)
 		return
@@ -160,6 +179,9 @@ func (l *Log) Busy() (o hang.Operation) {
 func (l *Log) Problem() string {
 	if l == nil {
 		return ""
+	}
+	if err := l.unopened.Load(); err != nil {
+		return (*err).Error()
 	}
 	if failure := l.failure.Load(); failure != nil {
 		return *failure

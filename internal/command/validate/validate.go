@@ -19,7 +19,7 @@ type Result struct {
 }
 
 // Definitions reads files, and those in directories, as one agent would. The error has a line for
-// each mistake that would keep it from starting. commands says whether checks may run commands.
+// each mistake. commands says whether checks may run commands.
 func Definitions(paths []string, commands bool) (Result, error) {
 	var r Result
 	var errs []error

@@ -1,0 +1,62 @@
+package agent
+
+import (
+	"os"
+	"path/filepath"
+	"syscall"
+	"testing"
+
+	"github.com/hearsay-gossip/hearsay/agent/catalog"
+)
+
+// smallDisk mounts a file system of its own, which needs root.
+func smallDisk(t *testing.T) (dir string, remount func(flags uintptr, options string)) {
+	t.Helper()
+	dir = t.TempDir()
+	if err := syscall.Mount("tmpfs", dir, "tmpfs", 0, "size=1m,nr_inodes=200"); err != nil {
+		t.Skipf("cannot mount a tmpfs: %v", err)
+	}
+	t.Cleanup(func() { must(t, syscall.Unmount(dir, syscall.MNT_DETACH)) })
+	return dir, func(flags uintptr, options string) {
+		must(t, syscall.Mount("tmpfs", dir, "tmpfs", syscall.MS_REMOUNT|flags, options))
+	}
+}
+
+func TestAnAgentStartsOnADiskThatCannotBeWrittenAndHeals(t *testing.T) {
+	for _, fault := range []string{"full", "read-only"} {
+		t.Run(fault, func(t *testing.T) {
+			dir, remount := smallDisk(t)
+			cfg := config("a", secret(t))
+			cfg.DataDir = filepath.Join(dir, "data")
+			a := start(t, cfg)
+			must(t, a.catalog.Register(catalog.Registration{Service: catalog.Service{Name: "api"}}, false))
+			before := a.node.Self()
+			stop(t, a)
+
+			must(t, os.Remove(filepath.Join(cfg.DataDir, diagnosisFile))) // a start would free its room
+			filler := filepath.Join(dir, "filler")
+			must(t, os.Mkdir(filler, 0o700))
+			if fault == "read-only" {
+				remount(syscall.MS_RDONLY, "")
+			}
+			for i := range 200 { // until neither blocks nor inodes are left
+				_ = os.WriteFile(filepath.Join(filler, string(rune('A'+i))), make([]byte, 64<<10), 0o600)
+			}
+			cfg.AuditLog = filepath.Join(dir, "audit.log")
+			a = start(t, cfg)
+			self, sight := a.node.Self(), a.sight()
+			if self.ID != before.ID || self.Epoch <= before.Epoch || idsOf(a) != "api" || sight.DiskFailure == "" || sight.AuditFailure == "" {
+				t.Errorf("%+v after %+v; services %q; disk %q; audit log %q", self, before, idsOf(a), sight.DiskFailure, sight.AuditFailure)
+			}
+
+			remount(0, "")
+			must(t, os.RemoveAll(filler))
+			must(t, a.disk.probe(), a.disk.state.Flush(t.Context()), a.disk.facts.Flush(t.Context()), a.disk.services.Flush(t.Context()))
+			a.audit.Retry()
+			if sight = a.sight(); sight.DiskFailure+sight.AuditFailure != "" || !exists(filepath.Join(cfg.DataDir, diagnosisFile)) {
+				t.Errorf("later: disk %q; audit log %q; or %s is missing", sight.DiskFailure, sight.AuditFailure, diagnosisFile)
+			}
+			stop(t, a)
+		})
+	}
+}
