@@ -46,6 +46,9 @@ type Directory struct {
 	revised  map[string]bool   // the keys of the records that may have taken a right
 	revision Hash              // the exclusive or of their sums
 	digest   Hash              // the exclusive or of sums
+
+	revocations   map[string]Revocation // by ID; only those that have a time
+	revokedByHash map[Hash][]string     // their IDs
 }
 
 type policy struct {
@@ -84,7 +87,7 @@ func NewDirectory() *Directory {
 	return &Directory{
 		policies: map[string]map[string]*policy{PolicyKey: {ManagementPolicy: {Policy: management, rules: rules}}, RoleKey: {}},
 		tokens:   make(map[string]*token), byHash: make(map[Hash][]string), sums: make(map[string]Hash),
-		revised: make(map[string]bool),
+		revised: make(map[string]bool), revocations: make(map[string]Revocation), revokedByHash: make(map[Hash][]string),
 	}
 }
 
@@ -113,6 +116,8 @@ func (d *Directory) Set(key, value string) (changed bool, err error) {
 		err = d.setPolicy(RoleKey, id, value)
 	} else if id, is := strings.CutPrefix(key, TokenKey); is {
 		err = d.setToken(id, value)
+	} else if id, is := strings.CutPrefix(key, RevokedKey); is {
+		d.setRevocation(id, value)
 	}
 	if d.revised[key] {
 		subtle.XORBytes(d.revision[:], d.revision[:], old[:])
@@ -185,9 +190,14 @@ func (d *Directory) Keys() []string { return slices.Collect(maps.Keys(d.sums)) }
 // Digest is equal for directories with the same records.
 func (d *Directory) Digest() Hash { return d.digest }
 
-// Revoked reports whether the policy or token with an ID was deleted. What is built in never is.
+// Revoked reports whether the policy or token with an ID was deleted, or the secret of that token was; see
+// [Revocation]. What is built in never is.
 func (d *Directory) Revoked(id string) bool {
 	_, is := d.sums[RevokedKey+id]
+	if t := d.tokens[id]; t != nil && !is {
+		until := d.RevokedUntil(t.Hash)
+		is = until > 0 && t.Created <= until
+	}
 	return is && !IsBuiltIn(id)
 }
 

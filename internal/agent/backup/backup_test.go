@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/hearsay-gossip/hearsay/client/api"
+	"github.com/hearsay-gossip/hearsay/internal/agent/acl"
 	"github.com/hearsay-gossip/hearsay/internal/agent/records"
 	"github.com/hearsay-gossip/hearsay/sim"
 	"github.com/hearsay-gossip/hearsay/view"
@@ -393,5 +394,28 @@ func TestASecretStaysAsLongAsItsToken(t *testing.T) {
 	want := map[string]string{"token/old": "{}", "secret/old": "s", "token/kept": "{}", "secret/kept": "s", "revoked/p": "1"}
 	if after := restoreOver(t, saved, later, Options{}); !reflect.DeepEqual(after, want) {
 		t.Errorf("%v, want %v", after, want)
+	}
+}
+
+func TestARestoreTreatsATokenWithARevokedSecretAsRevoked(t *testing.T) {
+	c, ctx := newCluster(t, 1), t.Context()
+	rules, secret := records.ACL.Facts(c.Node(0)), acl.HashOf("leaked")
+	c.must(rules.Put(ctx, "token/a", fmt.Sprintf(`{"hash":"%x","created":5}`, secret[:])))
+	var text strings.Builder
+	if err := Write(&text, c.facts(0).Snapshot(), map[string]view.FactSnapshot{"acl": rules.Snapshot()}, c.now()); err != nil {
+		t.Fatal(err)
+	}
+	c.must(rules.Delete(ctx, "token/a"))
+	c.must(rules.Put(ctx, "revoked/earlier", acl.Revocation{Time: 4, Secret: secret}.Record()))
+	c.must(rules.Put(ctx, "revoked/twin", acl.Revocation{Time: 6, Secret: secret}.Record()))
+	for unrevoke, want := range []string{"revoked/earlier revoked/twin", "revoked/earlier token/a"} {
+		report := c.restoreAt(0, text.String(), Options{Unrevoke: unrevoke == 1})
+		var keys []string
+		for f := range rules.All() {
+			keys = append(keys, f.Key)
+		}
+		if got := strings.Join(keys, " "); got != want || report.Revoked != 1-unrevoke {
+			t.Errorf("unrevoke=%d: %s, and %d left out", unrevoke, got, report.Revoked)
+		}
 	}
 }

@@ -60,14 +60,20 @@ func Restore(ctx context.Context, node records.Node, b *api.Backup, o Options, n
 // withRevocations returns the policies and tokens of a backup that may be restored, and which present
 // records stay. Revocations do, except those that [Options].Unrevoke lifts.
 func withRevocations(present view.FactSnapshot, all []api.BackupEntry, o Options, report *api.RestoreReport) (kept []api.BackupEntry, stays func(string) bool) {
-	lifted := make(map[string]bool)
+	lifted, others := make(map[string]bool), revocationsOfTwins(present, all)
 	kept = slices.DeleteFunc(slices.Clone(all), func(e api.BackupEntry) bool {
-		mark := revocationOf(string(e.Key))
-		if _, revoked := present.Get(mark); !revoked || string(e.Key) == mark {
+		own := revocationOf(string(e.Key))
+		if string(e.Key) == own {
 			return false
 		}
-		lifted[mark] = o.Unrevoke
-		return !o.Unrevoke
+		marks := others[acl.OwnerOf(string(e.Key))]
+		if _, revoked := present.Get(own); revoked {
+			marks = append(slices.Clone(marks), own)
+		}
+		for _, mark := range marks {
+			lifted[mark] = o.Unrevoke
+		}
+		return len(marks) > 0 && !o.Unrevoke
 	})
 	report.Revoked = len(all) - len(kept)
 	relinked, needed := make(map[string]bool), make(map[string]bool) // by key
@@ -90,6 +96,30 @@ func withRevocations(present view.FactSnapshot, all []api.BackupEntry, o Options
 		}
 		return o.KeepOthers || needed[acl.OwnerOf(key)]
 	}
+}
+
+// revocationsOfTwins returns, by the key of each token of a backup, the keys of the present revocations that end its
+// secret; see [acl.Revocation].
+func revocationsOfTwins(present view.FactSnapshot, entries []api.BackupEntry) map[string][]string {
+	bySecret := make(map[acl.Hash][]view.Fact)
+	for f := range present.Below(acl.RevokedKey) {
+		if r := acl.ReadRevocation(f.Value); r.Secret != (acl.Hash{}) {
+			bySecret[r.Secret] = append(bySecret[r.Secret], f)
+		}
+	}
+	marks := make(map[string][]string)
+	for _, e := range entries {
+		var t acl.Token
+		if !strings.HasPrefix(string(e.Key), acl.TokenKey) || json.Unmarshal(e.Value, &t) != nil {
+			continue
+		}
+		for _, f := range bySecret[t.Hash] {
+			if t.Created <= acl.ReadRevocation(f.Value).Time {
+				marks[string(e.Key)] = append(marks[string(e.Key)], f.Key)
+			}
+		}
+	}
+	return marks
 }
 
 // After a restore, a token or a role has the rights that it had in the backup, or those that it has now. A mixture could

@@ -136,3 +136,62 @@ func TestAnAnsweredWriteIsInEffectAtTheNextAgent(t *testing.T) {
 		}
 	})
 }
+
+func TestARevocationEndsASecretThatSeveralAgentsHaveTakenAtOnce(t *testing.T) {
+	for name, heals := range map[string]bool{"the other token is known": true, "the other token arrives later": false} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				var isCut atomic.Bool
+				stores := cluster(t, 3, &isCut)
+				create := func(s *Store, accessor string) {
+					t.Helper()
+					_, err := s.CreateToken(t.Context(), &acl.Token{Accessor: accessor, Hash: acl.HashOf(secret)})
+					check(t, err)
+				}
+				expect := func(when, want string) {
+					t.Helper()
+					for i, s := range stores {
+						listed, err := Read(s, func(d *acl.Directory) (int, error) { return len(d.Tokens(s.Now())) - 1, nil })
+						check(t, err)
+						if grant, _ := s.Resolve(secret); grant.Accessor != want || (listed > 0) != (want != "") {
+							t.Errorf("%s, agent %d takes the secret for %q, and lists %d tokens", when, i, grant.Accessor, listed)
+						}
+					}
+				}
+				twin := NewID()
+				isCut.Store(true)
+				create(stores[0], twin)
+				create(stores[1], accessor)
+				isCut.Store(!heals)
+				time.Sleep(time.Minute)
+				_, err := stores[1].Revoke(t.Context(), acl.TokenKey, accessor, false)
+				check(t, err)
+				if _, marked := stores[1].facts.Get(acl.RevokedKey + twin); marked != heals { // all that release 0.5 looks at
+					t.Errorf("the other token has a revocation of its own: %t", marked)
+				}
+				isCut.Store(false)
+				time.Sleep(3 * time.Minute)
+				expect("after the revocation", "")
+
+				again := NewID()
+				create(stores[2], again)
+				expect("after the secret was given to a new token", again)
+			})
+		})
+	}
+}
+
+func TestASecretCanBeUsedAgainInTheMomentOfItsRevocation(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := cluster(t, 1, new(atomic.Bool))[0]
+		for range 3 {
+			id := NewID()
+			_, err := s.CreateToken(t.Context(), &acl.Token{Accessor: id, Hash: acl.HashOf(secret)})
+			check(t, err)
+			_, err = s.Resolve(secret)
+			check(t, err)
+			_, err = s.Revoke(t.Context(), acl.TokenKey, id, false)
+			check(t, err)
+		}
+	})
+}

@@ -69,6 +69,8 @@ func (s *Store) CreateToken(ctx context.Context, t *acl.Token) (Receipt, error) 
 		if _, err := d.Token(d.Spelled(t.Accessor), now); err == nil {
 			return fmt.Errorf("%w: AccessorID is already in use", acl.ErrInvalid)
 		}
+		t.Created = max(t.Created, d.RevokedUntil(t.Hash)+1) // whatever the clocks say, it comes after the revocations that are known
+		t.Changed = t.Created
 		return nil
 	})
 }
@@ -122,7 +124,8 @@ func (s *Store) lifeOf(t *acl.Token) time.Duration {
 	return max(t.Expires.Sub(s.Now()), time.Millisecond)
 }
 
-// Revoke deletes a policy, a role or a token for good; kind is the beginning of its key. An unknown ID is
+// Revoke deletes a policy, a role or a token for good; kind is the beginning of its key. With a token go all
+// others that have its secret. An unknown ID is
 // [acl.ErrNotFound], and nothing is changed. But if another agent may have the ID, it is revoked with a warning.
 // mayBeElsewhere says that the caller has a reason of its own to think so.
 func (s *Store) Revoke(ctx context.Context, kind, id string, mayBeElsewhere bool) (Receipt, error) {
@@ -130,7 +133,6 @@ func (s *Store) Revoke(ctx context.Context, kind, id string, mayBeElsewhere bool
 		return Receipt{}, err
 	}
 	ctx = context.WithoutCancel(ctx) // the revocation may end its own request
-	var terms hearsay.Terms
 	unknown := false
 	if err := s.View(func(d *acl.Directory) error {
 		now, found := s.Now(), d.KindOf(id)
@@ -141,9 +143,6 @@ func (s *Store) Revoke(ctx context.Context, kind, id string, mayBeElsewhere bool
 		case found != kind && !unknown:
 			return acl.ErrNotFound
 		}
-		if t, _ := d.Token(id, now); !t.Expires.IsZero() {
-			terms.TTL = t.Expires.Add(revokedSlack).Sub(now)
-		}
 		return nil
 	}); err != nil {
 		return Receipt{}, err
@@ -152,19 +151,55 @@ func (s *Store) Revoke(ctx context.Context, kind, id string, mayBeElsewhere bool
 		return Receipt{}, acl.ErrNotFound
 	}
 	receipt, err := s.write(ctx, kind+id, func() error {
-		mark := func() (hearsay.Dot, error) { return s.facts.On(terms).Put(ctx, acl.RevokedKey+id, "1") }
-		_, err := mark()
-		_, errRecord := s.facts.Delete(ctx, kind+id)
-		_, errSecret := s.facts.Delete(ctx, acl.SecretKey+id)
-		if errors.Is(err, hearsay.ErrFactsFull) { // the deletion may have made room
-			_, err = mark()
+		if kind == acl.TokenKey {
+			return s.revokeSecret(ctx, id)
 		}
-		return cmp.Or(err, errRecord, errSecret)
+		return s.revoke(ctx, kind, id, acl.Revocation{}, 0)
 	})
 	if unknown {
 		receipt.Problems = append(receipt.Problems, "this agent does not know the ID; it is revoked, since other agents may know it")
 	}
 	return receipt, err
+}
+
+// revokeSecret revokes a token, and each other one with its secret. Those get their own records, since
+// release 0.5 knows no other revocation.
+func (s *Store) revokeSecret(ctx context.Context, accessor string) error {
+	s.catchUp()
+	s.mu.RLock()
+	twins := s.directory.Twins(accessor)
+	s.mu.RUnlock()
+	now := s.Now()
+	r := acl.Revocation{Time: uint64(now.UnixMilli())}
+	if len(twins) == 0 {
+		return s.revoke(ctx, acl.TokenKey, accessor, r, 0)
+	}
+	for i := range twins {
+		r.Time, r.Secret = max(r.Time, twins[i].Created), twins[i].Hash
+	}
+	var errs []error
+	for i := range twins {
+		ttl := time.Duration(0)
+		if expires := twins[i].Expires; !expires.IsZero() {
+			ttl = max(expires.Sub(now), 0) + revokedSlack
+		}
+		errs = append(errs, s.revoke(ctx, acl.TokenKey, twins[i].Accessor, r, ttl))
+	}
+	return cmp.Or(errs...)
+}
+
+// revoke writes one revocation, and deletes its records.
+func (s *Store) revoke(ctx context.Context, kind, id string, r acl.Revocation, ttl time.Duration) error {
+	mark := func() (hearsay.Dot, error) {
+		return s.facts.On(hearsay.Terms{TTL: ttl}).Put(ctx, acl.RevokedKey+id, r.Record())
+	}
+	_, err := mark()
+	_, errRecord := s.facts.Delete(ctx, kind+id)
+	_, errSecret := s.facts.Delete(ctx, acl.SecretKey+id)
+	if errors.Is(err, hearsay.ErrFactsFull) { // the deletion may have made room
+		_, err = mark()
+	}
+	return cmp.Or(err, errRecord, errSecret)
 }
 
 // allLack reports whether all members are there, and no agent among them has a record with an ID. One that is away
