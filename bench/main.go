@@ -14,7 +14,7 @@ import (
 func main() {
 	harness.Main(
 		workload.Cluster(), detector.Workload(), workload.Latency(), workload.Rate(), workload.Loss(), blocks.Workload(),
-		agents.Services(), agents.Catalog(), agents.Discovery(), agents.Disk(), agents.Writes(),
+		agents.Services(), agents.Catalog(), agents.Discovery(), agents.Disk(), agents.Writes(), agents.Watchers(), agents.Storm(),
 		workload.Datacenters(), workload.SlowLink(), workload.Alone(), agents.Soak(),
 	)
 }

@@ -34,6 +34,7 @@ const (
 type site struct {
 	hearsay, consul string // programs
 	nodes           int
+	conns           int // that a client may have open at an agent; 0: the default of each system
 	dir             string
 	made            []*agent
 }
@@ -69,7 +70,7 @@ func (s *site) workload(w harness.Workload, measure func(context.Context, *harne
 
 // consulFlag adds the flag of a workload that can measure Consul, too.
 func (s *site) consulFlag(flags *flag.FlagSet) {
-	flags.StringVar(&s.consul, "consul", "", "the `file` of Consul, which needs 6 nodes or more (default: leave it out)")
+	flags.StringVar(&s.consul, "consul", "", "the `file` of Consul (default: leave it out)")
 }
 
 // agent is a host, and the process that runs on it.
@@ -149,6 +150,9 @@ func (c *cluster) add(ctx context.Context) (*agent, error) {
 	if !c.diskless {
 		a.args = append(a.args, "--data", filepath.Join(a.dir, "data"))
 	}
+	if c.conns > 0 {
+		a.args = append(a.args, "--http-max-conns-per-client", fmt.Sprint(c.conns))
+	}
 	for _, seed := range c.agents[:min(seeds, len(c.agents))] {
 		a.args = append(a.args, "--join", seed.ip+":7946")
 	}
@@ -204,7 +208,10 @@ func (s *site) startConsul(ctx context.Context) (*cluster, error) {
 		a.cmd = exec.Command(s.consul, "agent", "-node", a.name, "-data-dir", a.dir, "-bind", a.ip, "-client", a.ip, "-retry-join", c.agents[0].ip,
 			"-retry-interval", "1s", "-hcl", "disable_update_check = true", "-hcl", "performance { raft_multiplier = 1 }")
 		if i < servers {
-			a.cmd.Args = append(a.cmd.Args, "-server", "-bootstrap-expect", fmt.Sprint(servers))
+			a.cmd.Args = append(a.cmd.Args, "-server", "-bootstrap-expect", fmt.Sprint(min(servers, s.nodes)))
+		}
+		if s.conns > 0 {
+			a.cmd.Args = append(a.cmd.Args, "-hcl", fmt.Sprintf("limits { http_max_conns_per_client = %d }", s.conns))
 		}
 		if err := a.cmd.Start(); err != nil {
 			return nil, err
