@@ -58,6 +58,10 @@ type Options struct {
 	//
 	// These three files are read again when they change. They cannot be combined with HTTP.
 	ClientCert, ClientKey string
+	// AgentCert is the file of the agent's setting tls-cert, for a client on the same host. An agent that presents
+	// this certificate is accepted at any address, such as 127.0.0.1. Its CA must be trusted all the same.
+	// It is ignored with HTTP, or if it cannot be read.
+	AgentCert string
 	// Diagnose makes a client without a token prove that it can read the data directory of the agent, where
 	// that gives it a right; see [api.DiagnosisHeader].
 	Diagnose bool

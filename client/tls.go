@@ -56,7 +56,7 @@ func (o Options) httpClient(dial func(ctx context.Context, network, addr string)
 	if err != nil {
 		return nil, err
 	}
-	dialer := &tlsfiles.Dialer{Dial: dial, Config: files.Client, Settings: names, Timeout: dialTimeout}
+	dialer := &tlsfiles.Dialer{Dial: dial, Config: files.Client, Settings: names, Timeout: dialTimeout, ServerCert: o.AgentCert}
 	return &http.Client{
 		Transport: dialer.Transport(&http.Transport{
 			IdleConnTimeout:       50 * time.Second, // agents of release 0.3 close after a minute

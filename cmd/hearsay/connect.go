@@ -31,13 +31,20 @@ type localConnection struct {
 }
 
 // AfterApply reads that file.
-func (c *localConnection) AfterApply() error {
+func (c *localConnection) AfterApply(t *terminal) error {
 	if c.Config == "" {
 		return nil
 	}
 	settings, err := configfile.Load(c.Config)
 	c.HTTP, c.TokenFile = cmp.Or(c.HTTP, settings["http"]), cmp.Or(c.TokenFile, settings["token-file"])
+	t.agentCert = settings["tls-cert"]
 	return err
+}
+
+// AfterApply lets doctor, which has all settings of the agent, recognize it as a [localConnection] does.
+func (c *doctorCmd) AfterApply(t *terminal) error {
+	t.agentCert = c.TLSCert
+	return nil
 }
 
 // connectionVars fill in the help of connection.
@@ -60,7 +67,10 @@ func (c *connection) client(t *terminal) (*client.Client, error) {
 			return nil, err
 		}
 	}
-	cl, err := client.New(c.HTTP, client.Options{Token: token, CAFile: c.CAFile, ClientCert: c.ClientCert, ClientKey: c.ClientKey, Diagnose: true})
+	cl, err := client.New(c.HTTP, client.Options{
+		Token: token, CAFile: c.CAFile, ClientCert: c.ClientCert, ClientKey: c.ClientKey, Diagnose: true,
+		AgentCert: cmp.Or(os.Getenv("HEARSAY_TLS_CERT"), t.agentCert),
+	})
 	if err == nil {
 		cl.OnProblem(t.warn)
 	}

@@ -95,7 +95,8 @@ type terminal struct {
 	stdout io.Writer
 	stderr io.Writer
 
-	warned []string // warnings that were printed, each once
+	warned    []string // warnings that were printed, each once
+	agentCert string   // the setting tls-cert, if the command has read the settings of an agent
 }
 
 // with returns a copy that has another context.

@@ -3,6 +3,7 @@ package main
 import (
 	"archive/tar"
 	"bytes"
+	"cmp"
 	"context"
 	"crypto/x509"
 	"encoding/json"
@@ -45,6 +46,8 @@ const (
 // unit makes a management token for each host, so that one who takes a host has no rights at the others.
 const productionSettings = `# The settings of all hosts. hearsay agent --help lists the others.
 join = %s
+# Without this, each zone would be a datacenter.
+datacenter = "dc1"
 data = "/var/lib/hearsay"
 service-dir = "/etc/hearsay/services"
 http = "127.0.0.1:8500,https://:8501"
@@ -111,6 +114,9 @@ func (c *setupClusterCmd) Run(t *terminal) error {
 		if !slices.Equal(seeds([]string{kept["join"]}), seeds(c.Join)) {
 			return fmt.Errorf("%s has other seeds than --join: to change them, edit that file", c.path(settingsFile))
 		}
+		if kept["datacenter"] == "" {
+			t.warn(c.path(settingsFile) + ` names no datacenter, so a host's zone becomes one: add datacenter = "dc1" unless you want that`)
+		}
 	}
 	join, err := json.Marshal(seeds(c.Join)) // a list of strings in JSON is one in TOML, too
 	if err != nil {
@@ -132,11 +138,34 @@ func (c *setupClusterCmd) Run(t *terminal) error {
 	create := func(name string, data []byte) error {
 		return c.create(t, name, func() ([]byte, error) { return data, nil })
 	}
-	return errors.Join(
+	err = errors.Join(
 		create(caKeyFile, ca.Key),
 		create(caFile, ca.Cert),
 		create(settingsFile, fmt.Appendf(nil, productionSettings, join)),
 	)
+	if err != nil {
+		return err
+	}
+	_, ringErr := ringIn(c.Dir).list()
+	_, caErr := c.authority(now)
+	if err := errors.Join(ringErr, caErr); err != nil {
+		t.warn("hearsay setup host will fail: " + err.Error())
+	}
+	return nil
+}
+
+// authority reads the CA of the cluster.
+func (d *clusterDir) authority(now time.Time) (*tlsfiles.Authority, error) {
+	cert, err := os.ReadFile(d.path(caFile))
+	key, other := os.ReadFile(d.path(caKeyFile))
+	if err := cmp.Or(err, other); err != nil {
+		return nil, fmt.Errorf("%w; hearsay setup cluster creates it", err)
+	}
+	ca, err := tlsfiles.Pair{Cert: cert, Key: key}.Authority(now)
+	if err != nil {
+		return nil, fmt.Errorf("%s and %s: %w", d.path(caFile), caKeyFile, err)
+	}
+	return ca, nil
 }
 
 type setupHostCmd struct {
@@ -165,7 +194,7 @@ func (c *setupHostCmd) Run(t *terminal) error {
 		return fmt.Errorf("the archive holds secrets: pipe it to ssh root@%s tar -x -C /etc/hearsay%w", c.Names[0], silent{errUsage})
 	}
 	files := make(map[string][]byte)
-	for _, name := range []string{settingsFile, seal.RingFile, caFile, caKeyFile} {
+	for _, name := range []string{settingsFile, seal.RingFile, caFile} {
 		var err error
 		if files[name], err = os.ReadFile(c.path(name)); err != nil {
 			return fmt.Errorf("%w; hearsay setup cluster creates it", err)
@@ -182,15 +211,10 @@ func (c *setupHostCmd) Run(t *terminal) error {
 	if err != nil {
 		return err
 	}
-	uses := []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth}
-	if slices.ContainsFunc(names, gatewayName.MatchString) {
-		uses = append(uses, x509.ExtKeyUsageClientAuth) // other hosts must not pass as clients where tls-client-ca is this CA
-	}
 	now := time.Now()
-	ca := tlsfiles.Pair{Cert: files[caFile], Key: files[caKeyFile]}
-	own, err := ca.Issue(names, now, now.AddDate(1, 0, 0), uses...)
+	own, err := c.issue(t, names, now)
 	if err != nil {
-		return fmt.Errorf("%s and %s: %w", c.path(caFile), caKeyFile, err)
+		return err
 	}
 	// In one file, a certificate and its key are renewed together.
 	files["tls.pem"] = slices.Concat(own.Cert, own.Key)
@@ -217,6 +241,37 @@ func (c *setupHostCmd) Run(t *terminal) error {
 	}
 	_, err = archive.WriteTo(t.stdout)
 	return err
+}
+
+// issue returns a certificate for those names that the CA may issue, and warns of all that it falls short of.
+func (c *setupHostCmd) issue(t *terminal, asked []string, now time.Time) (tlsfiles.Pair, error) {
+	ca, err := c.authority(now)
+	if err != nil {
+		return tlsfiles.Pair{}, err
+	}
+	var names []string
+	for _, name := range asked {
+		if ca.Permits(name) {
+			names = append(names, name)
+		} else {
+			t.warn("the certificate lacks " + name + ", which the name constraints of the CA forbid")
+		}
+	}
+	if len(names) == 0 {
+		return tlsfiles.Pair{}, fmt.Errorf("the CA in %s may issue none of the names of this host", c.path(caFile))
+	}
+	uses := []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth}
+	if slices.ContainsFunc(names, gatewayName.MatchString) {
+		uses = append(uses, x509.ExtKeyUsageClientAuth) // other hosts must not pass as clients where tls-client-ca is this CA
+	}
+	own, shortfalls, err := ca.Issue(names, now.AddDate(1, 0, 0), uses...)
+	if err != nil {
+		return tlsfiles.Pair{}, fmt.Errorf("%s: %w", c.path(caFile), err)
+	}
+	for _, shortfall := range shortfalls {
+		t.warn(shortfall)
+	}
+	return own, nil
 }
 
 func checkHostNames(names []string) error {
@@ -326,8 +381,8 @@ var (
 	metricsPolicy  = api.ACLPolicy{Name: "metrics", Rules: "agent_prefix \"\" { policy = \"read\" }\n"}
 )
 
-// createPolicies creates those that are missing, unless one of the others has different rules. It reports whether all were missing.
-func createPolicies(ctx context.Context, cl *client.Client, policies ...api.ACLPolicy) (all bool, err error) {
+// createPolicies creates those that are missing, unless one of the others has different rules. It returns their names.
+func createPolicies(ctx context.Context, cl *client.Client, policies ...api.ACLPolicy) (created []string, err error) {
 	var missing []api.ACLPolicy
 	for _, policy := range policies {
 		found, err := cl.Policy(ctx, policy.Name)
@@ -335,21 +390,22 @@ func createPolicies(ctx context.Context, cl *client.Client, policies ...api.ACLP
 		case client.ReasonOf(err) == api.ReasonUnknownACL:
 			missing = append(missing, policy)
 		case err != nil:
-			return false, err
+			return nil, err
 		case !slices.Equal(strings.Fields(found.Rules), strings.Fields(policy.Rules)):
-			return false, fmt.Errorf("the policy %s exists with other rules: make the tokens with hearsay acl token create", policy.Name)
+			return nil, fmt.Errorf("the policy %s exists with other rules: make the tokens with hearsay acl token create", policy.Name)
 		}
 	}
 	for _, policy := range missing {
 		if _, err := cl.CreatePolicy(ctx, policy); err != nil {
-			return false, err
+			return nil, err
 		}
+		created = append(created, policy.Name)
 	}
-	return len(missing) == len(policies), nil
+	return created, nil
 }
 
 func (c *setupTokensCmd) createAll(ctx context.Context, t *terminal, cl *client.Client) error {
-	first, err := createPolicies(ctx, cl, discoverPolicy, metricsPolicy)
+	created, err := createPolicies(ctx, cl, discoverPolicy, metricsPolicy)
 	if err != nil {
 		return err
 	}
@@ -359,7 +415,7 @@ func (c *setupTokensCmd) createAll(ctx context.Context, t *terminal, cl *client.
 	}
 	discover := api.ACLLink{Name: discoverPolicy.Name}
 	switch {
-	case first:
+	case len(created) == 2:
 		anonymous.Policies = append(anonymous.Policies, discover)
 		if _, err := cl.UpdateToken(ctx, anonymous); err != nil {
 			return err
@@ -368,24 +424,71 @@ func (c *setupTokensCmd) createAll(ctx context.Context, t *terminal, cl *client.
 	case !slices.ContainsFunc(anonymous.Policies, func(p api.ACLLink) bool { return p.Name == discover.Name }):
 		t.warn("DNS and requests without a token lack the policy discover; hearsay acl token update anonymous sets their policies")
 	}
-	create := func(file, rights string, policies ...api.ACLLink) error {
-		if c.has(file) {
-			kept := c.connection
-			kept.TokenFile = c.path(file)
-			if _, err := ask(t, &kept, func(ctx context.Context, cl *client.Client) (api.ACLToken, error) { return cl.Token(ctx, "self") }); err != nil {
-				return fmt.Errorf("%s does not work; remove it to get a new token: %w", kept.TokenFile, err)
+	for _, token := range []setupToken{
+		{operatorFile, "everything", []api.ACLLink{{ID: acl.ManagementPolicy}}, trial((*client.Client).Tokens)},
+		{"prometheus.token", "read metrics, services and nodes", []api.ACLLink{discover, {Name: metricsPolicy.Name}}, trial((*client.Client).Info)},
+	} {
+		if c.has(token.file) {
+			if err := c.checkKept(ctx, t, cl, token, created); err != nil {
+				return fmt.Errorf("%s does not work; remove it to get a new token: %w", c.path(token.file), err)
 			}
 		}
-		return c.create(t, file, func() ([]byte, error) {
-			token, err := cl.CreateToken(ctx, api.ACLToken{Description: strings.TrimSuffix(file, ".token"), Policies: policies})
+		err := c.create(t, token.file, func() ([]byte, error) {
+			made, err := cl.CreateToken(ctx, api.ACLToken{Description: token.description(), Policies: token.policies})
 			if err == nil {
-				fmt.Fprintf(t.stdout, "granted to %s: %s\n", file, rights)
+				fmt.Fprintf(t.stdout, "granted to %s: %s\n", token.file, token.rights)
 			}
-			return []byte(token.SecretID + "\n"), err
+			return []byte(made.SecretID + "\n"), err
 		})
+		if err != nil {
+			return err
+		}
 	}
-	if err := create(operatorFile, "everything", api.ACLLink{ID: acl.ManagementPolicy}); err != nil {
+	return nil
+}
+
+// setupToken is a token that setup tokens keeps in a file.
+type setupToken struct {
+	file, rights string
+	policies     []api.ACLLink
+	try          func(context.Context, *client.Client) error // a read that needs these rights
+}
+
+func (s *setupToken) description() string { return strings.TrimSuffix(s.file, ".token") }
+
+func trial[T any](read func(*client.Client, context.Context) (T, error)) func(context.Context, *client.Client) error {
+	return func(ctx context.Context, cl *client.Client) error {
+		_, err := read(cl, ctx)
 		return err
 	}
-	return create("prometheus.token", "read metrics, services and nodes", discover, api.ACLLink{Name: metricsPolicy.Name})
+}
+
+// checkKept tries the token in a file. One that an earlier run has made first gets back the policies
+// that this run has created again. Other rights were taken from it on purpose, and stay away.
+func (c *setupTokensCmd) checkKept(ctx context.Context, t *terminal, manager *client.Client, want setupToken, created []string) error {
+	kept := c.connection
+	kept.TokenFile = c.path(want.file)
+	cl, err := kept.client(t)
+	if err != nil {
+		return err
+	}
+	token, err := cl.Token(ctx, "self")
+	if err != nil {
+		return err
+	}
+	for _, policy := range want.policies {
+		has := slices.ContainsFunc(token.Policies, func(p api.ACLLink) bool { return p.ID == policy.ID || p.Name == policy.Name })
+		switch {
+		case has || token.Description != want.description():
+		case slices.Contains(created, policy.Name):
+			token.Policies = append(token.Policies, policy)
+			if token, err = manager.UpdateToken(ctx, token); err != nil {
+				return err
+			}
+			fmt.Fprintf(t.stdout, "granted to %s: the policy %s, which was missing\n", want.file, policy.Name)
+		default:
+			t.warn(kept.TokenFile + " lacks the policy " + cmp.Or(policy.Name, policy.ID))
+		}
+	}
+	return want.try(ctx, cl)
 }

@@ -4,9 +4,12 @@ import (
 	"cmp"
 	"context"
 	"crypto/tls"
+	"crypto/x509"
 	"errors"
 	"net"
 	"net/http"
+	"os"
+	"slices"
 	"sync/atomic"
 	"time"
 )
@@ -25,6 +28,9 @@ type Dialer struct {
 	Settings Settings
 	// Timeout bounds a handshake; 0: only the context does.
 	Timeout time.Duration
+	// ServerCert is the file from which the server takes its own certificate. A server that presents that
+	// one need not have the name that was dialed. A file that cannot be read is ignored.
+	ServerCert string
 
 	asked atomic.Bool // a server has asked for a client certificate
 }
@@ -39,6 +45,9 @@ func (d *Dialer) Connect(ctx context.Context, addr string, protocols ...string) 
 	cfg.NextProtos = protocols
 	if cfg.ServerName == "" {
 		cfg.ServerName, _, _ = net.SplitHostPort(addr) // Dial has accepted it
+	}
+	if known := certificatesIn(d.ServerCert); len(known) > 0 && cfg.ServerName != "" {
+		waiveName(cfg, known)
 	}
 	// By default a certificate is withheld from a server that names other CAs, which then reports
 	// that there is none. That would hide the cause.
@@ -60,6 +69,35 @@ func (d *Dialer) Connect(ctx context.Context, addr string, protocols ...string) 
 		return nil, d.Settings.explain(err)
 	}
 	return conn, nil
+}
+
+// certificatesIn returns the certificates in a file; nil if there are none.
+func certificatesIn(path string) []*x509.Certificate {
+	if path == "" {
+		return nil
+	}
+	data, err := os.ReadFile(path)
+	if err != nil {
+		return nil
+	}
+	all, _ := parseCertificates(data) // the server reports a damaged file
+	return all
+}
+
+// waiveName makes a client verify a server as usual, except for the name in a certificate that it knows.
+func waiveName(cfg *tls.Config, known []*x509.Certificate) {
+	cfg.InsecureSkipVerify = true // VerifyConnection takes its place
+	cfg.VerifyConnection = func(state tls.ConnectionState) error {
+		sent := state.PeerCertificates // never empty at a client
+		options := x509.VerifyOptions{Roots: cfg.RootCAs, Intermediates: poolOf(sent[1:]...), DNSName: cfg.ServerName}
+		if slices.ContainsFunc(known, sent[0].Equal) {
+			options.DNSName = ""
+		}
+		if _, err := sent[0].Verify(options); err != nil {
+			return &tls.CertificateVerificationError{UnverifiedCertificates: sent, Err: err}
+		}
+		return nil
+	}
 }
 
 // refusal returns why the server refuses the client certificate, or nil. In TLS 1.3 a refusal comes
