@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"maps"
+	"net/netip"
 	"reflect"
 	"slices"
 	"strings"
@@ -20,7 +21,10 @@ type host struct {
 	version string // the release that its agent publishes
 	names   bool   // its agent answers DNS queries from other hosts
 	claim   claim  // zero for a node from outside
-	tenure  tenure
+
+	addr      netip.AddrPort // of its member, also once that is gone
+	displaced bool           // another member has answered at addr since it stopped being reachable
+	tenure    tenure
 
 	suspected bool      // see situation
 	since     time.Time // when it stopped being reachable; zero while it is

@@ -2,6 +2,7 @@ package services
 
 import (
 	"cmp"
+	"net/netip"
 	"slices"
 	"strings"
 	"sync/atomic"
@@ -20,6 +21,7 @@ type hosts struct {
 	byKey   map[string]*host
 	byName  map[string][]*host // folded
 	byID    map[string][]*host // folded
+	byAddr  map[netip.AddrPort][]*host
 	self    *host
 	doubts  int // hosts that are doubtful, hidden ones too
 	members int // that are reachable
@@ -154,11 +156,11 @@ func (s *hosts) set(key string, n *Node, r reach) *host {
 		s.byKey[key] = h
 	}
 	if r == reachable {
-		h.since = time.Time{}
+		h.since, h.displaced = time.Time{}, false
 	} else if h.since.IsZero() {
 		h.since = s.now
 	}
-	if r == doubtful && s.due(h.since.Add(LastResortMax)) {
+	if r == doubtful && (h.displaced || s.due(h.since.Add(LastResortMax))) {
 		r = missing
 	}
 	if h.node != nil && h.reach == r && sameNode(h.node, n) && (r == reachable || h.node.State == n.State) {
@@ -191,6 +193,33 @@ func (s *hosts) suspect(h *host, suspected bool) {
 		s.renew(h, false)
 	}
 }
+
+// setAddr gives a host the address of its member, and ends the doubt about those that do not answer
+// at an address where another member does: they are not behind a partition, and clients would reach
+// a stranger. The port counts, since one machine may run several agents.
+func (s *hosts) setAddr(h *host, addr netip.AddrPort) {
+	if h.addr != addr {
+		if s.byAddr[h.addr] = slices.DeleteFunc(s.byAddr[h.addr], func(o *host) bool { return o == h }); len(s.byAddr[h.addr]) == 0 {
+			delete(s.byAddr, h.addr)
+		}
+		h.addr = addr
+		if addr.IsValid() {
+			s.byAddr[addr] = append(s.byAddr[addr], h)
+		}
+	}
+	if !slices.ContainsFunc(s.byAddr[addr], (*host).answers) {
+		return
+	}
+	for _, other := range s.byAddr[addr] {
+		if other.reach == doubtful && !other.answers() {
+			other.displaced = true
+			s.set(other.key, other.node, other.reach)
+		}
+	}
+}
+
+// answers reports whether the member of a host is alive, and not suspected.
+func (h *host) answers() bool { return h.claim.name != "" && !h.claim.suspect }
 
 // settleName decides between a member and a node from outside that have one name. The member is hidden
 // until it is reachable again, the other node only while the member is reachable.
@@ -285,6 +314,7 @@ func (s *hosts) drop(key string) {
 		delete(s.byKey, key)
 		s.settleName(h.node.Name)
 		s.setClaim(h, claim{})
+		s.setAddr(h, netip.AddrPort{})
 	}
 }
 

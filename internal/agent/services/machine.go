@@ -3,6 +3,7 @@ package services
 import (
 	"cmp"
 	"iter"
+	"net/netip"
 	"time"
 
 	"github.com/hearsay-gossip/hearsay/view"
@@ -65,7 +66,7 @@ func (m *Machine) connect(cfg *Config) {
 	s := &m.step
 	x := &indexes{step: s, topics: make(map[Topic]uint64)}
 	l := &listings{step: s, indexes: x, byName: make(map[string]*listing), departed: make(map[string]*departed)}
-	h := &hosts{step: s, indexes: x, listings: l, guard: cfg.Guard, byKey: make(map[string]*host), byName: make(map[string][]*host), byID: make(map[string][]*host)}
+	h := &hosts{step: s, indexes: x, listings: l, guard: cfg.Guard, byAddr: make(map[netip.AddrPort][]*host), byKey: make(map[string]*host), byName: make(map[string][]*host), byID: make(map[string][]*host)}
 	m.reader = &reader{indexes: x, listings: l, hosts: h}
 	m.standIn = &standIn{indexes: x, listings: l, hosts: h}
 	m.externals = &externals{step: s, hosts: h, byName: make(map[string]*externalFacts)}

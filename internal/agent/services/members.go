@@ -128,6 +128,7 @@ func (s *members) onMember(c Cluster, id member.NodeID) *host {
 	}
 	h := s.hosts.set(key, n, reachOf(&m))
 	s.hosts.setClaim(h, claimOf(&m))
+	s.hosts.setAddr(h, m.Addr)
 	s.hosts.suspect(h, m.Confirmed)
 	return h
 }

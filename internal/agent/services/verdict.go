@@ -26,7 +26,7 @@ type reach uint8
 const (
 	reachable reach = iota // alive, or only suspected; see situation.suspected
 	doubtful               // missing, but a partition is more likely than its death; or its news does not arrive
-	missing                // dead, or doubtful for LastResortMax
+	missing                // dead, doubtful for LastResortMax, or another member has its address
 )
 
 // supply says how well a service does without its doubtful instances.

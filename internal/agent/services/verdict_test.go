@@ -1,6 +1,7 @@
 package services
 
 import (
+	"net/netip"
 	"slices"
 	"testing"
 	"time"
@@ -260,4 +261,30 @@ func TestAMemberWhoseNewsDoesNotArriveIsALastResort(t *testing.T) {
 	}
 	r.change(far, alive)
 	near.want("the news has arrived", "web", "web-2=passing web-1=passing")
+}
+
+func TestAMemberAtTheAddressOfAMissingOneEndsItsLastResort(t *testing.T) {
+	for _, heirFirst := range []bool{false, true} {
+		r := newRig(t, "near", "old", "beside", "heir")
+		near, old, beside, heir := r.agents[0], r.agents[1], r.agents[2], r.agents[3]
+		old.register("db")
+		r.pass(time.Second)
+		inherit := func(m *view.Member) { m.Addr = old.self.Addr }
+		if heirFirst {
+			r.change(heir, inherit)
+			near.want("both seem alive", "db", "db=passing")
+			r.change(old, held)
+		} else {
+			r.change(old, held)
+			r.change(beside, func(m *view.Member) { m.Addr = netip.AddrPortFrom(old.self.Addr.Addr(), 2) })
+			near.want("another agent on its machine", "db", "db=passing?")
+			r.change(heir, inherit)
+		}
+		near.want("its address is taken", "db", "")
+		r.change(heir, func(m *view.Member) { inherit(m); held(m) })
+		near.want("the heir is missing too", "db", "")
+		r.change(old, alive)
+		r.change(old, held)
+		near.want("it was back, and is missing again", "db", "db=passing?")
+	}
 }
