@@ -29,6 +29,9 @@ func (s *Server) protect(next http.Handler) http.Handler {
 			}
 			return err
 		}
+		if hasOutput(r) {
+			r.Body = mendOutputs(http.MaxBytesReader(w, r.Body, reportMax))
+		}
 		r.Body = http.MaxBytesReader(w, r.Body, s.bodyMax(r))
 		next.ServeHTTP(w, r)
 		return nil

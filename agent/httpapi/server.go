@@ -35,7 +35,9 @@ const (
 	// idleTimeout outlasts those of clients and proxies, which are 60 to 120 s, and is no round period: a
 	// request that meets the closing of its connection is lost, and clients do not repeat a write.
 	idleTimeout = 433 * time.Second
-	headerMax   = 12 << 10 // net/http adds 4 KiB of slack: 16 KiB in all
+	// headerMax has room for the note of a TTL check, which is in the URL. net/http adds 4 KiB of slack. That
+	// makes 128 KiB, the longest argument that Linux passes to a program such as curl.
+	headerMax = 124 << 10
 	// joinTimeout bounds a join: a dial and a handshake of five seconds each.
 	joinTimeout = 10 * time.Second
 	// leaveTimeout bounds a graceful leave. Members that have not confirmed it by then

@@ -250,6 +250,7 @@ func long(what, s string, most int) error {
 
 // cut shortens s to no more than most bytes, without splitting a character.
 func cut(s string, most int) string {
+	s = strings.ToValidUTF8(s, string(utf8.RuneError))
 	if len(s) <= most {
 		return s
 	}
