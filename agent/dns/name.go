@@ -45,14 +45,17 @@ func parse(labels []string) question {
 	if len(labels) == 1 && labels[0] == string(kindServers) {
 		return question{kind: kindServers}
 	}
-	if len(labels) >= 2 && strings.HasPrefix(labels[0], "_") && strings.HasPrefix(labels[1], "_") {
-		return parseRFC2782(labels[0][1:], labels[1][1:], labels[2:])
-	}
 	for at := len(labels) - 1; at >= 0; at-- {
 		k := kindOf(labels[at])
 		if zone, ok := zoneOf(labels[at+1:]); ok && k != kindNone {
+			if isRFC2782(labels[:at]) && (k == kindService || k == kindQuery) {
+				return parseRFC2782(labels[0][1:], labels[1][1:], labels[2:])
+			}
 			return parseKind(k, labels[:at], zone)
 		}
+	}
+	if len(labels) >= 2 && isRFC2782(labels[:2]) { // without the label "service"
+		return parseRFC2782(labels[0][1:], labels[1][1:], labels[2:])
 	}
 	if zone, ok := zoneOf(labels); ok {
 		if len(labels) == 1 && zone == zoneLabel {
@@ -98,6 +101,11 @@ func kindOf(label string) kind {
 		return k
 	}
 	return kindNone
+}
+
+// isRFC2782 reports whether labels are _name._tag, and no more. In a longer name they are part of a tag.
+func isRFC2782(labels []string) bool {
+	return len(labels) == 2 && strings.HasPrefix(labels[0], "_") && strings.HasPrefix(labels[1], "_")
 }
 
 // parseRFC2782 reads the labels after _name._tag: perhaps "service" or "query", and a zone.
