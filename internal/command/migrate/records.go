@@ -109,6 +109,7 @@ type consulToken struct {
 	api.ACLToken
 	ID, Name string // of a role
 	Rules    string // of a legacy token
+	Legacy   bool   // stands for Rules in the list of tokens
 }
 
 var errWeakToken = errors.New("the Consul hides what the token may not read: set CONSUL_HTTP_TOKEN to a token with the policy global-management")
@@ -227,7 +228,7 @@ func (c *converter) addToken(from *consulToken) {
 	title, record := fmt.Sprintf("token %s (%.60q)", t.Accessor, t.Description), ""
 	grants, err := c.grantsOf(from.ACLToken)
 	t.Grants = grants
-	if from.Rules != "" || from.AccessorID == "" {
+	if from.Legacy || from.Rules != "" || from.AccessorID == "" {
 		err = errors.New("it is a legacy token; give it policies in Consul first")
 	}
 	if err == nil {
