@@ -11,13 +11,18 @@
 groups:
   - name: hearsay
     rules:
-      # The cluster and the name of each agent. They are kept while it cannot be scraped.
-      # Release 0.4 does not tell its name, so its address stands in.
+      # What each agent says of itself. Release 0.4 does not tell its name, so its address stands in.
+      - record: hearsay:info
+        expr: |
+          hearsay_agent_info
+          or on (job, instance) label_replace(label_replace(hearsay_cluster_info, "cluster_id", "$1", "cluster", "(.*)"), "member", "$1", "instance", "(.*)")
+      # The cluster and the name of each agent. They are kept while it cannot be scraped. A label dc of the
+      # target may differ within a cluster, and has renamed that of the agent to exported_dc.
       - record: hearsay:agent
         expr: |
           topk by (job, instance) (1, group by (job, instance, cluster_id, dc, member) (
-            hearsay_agent_info
-            or on (job, instance) label_replace(label_replace(hearsay_cluster_info, "cluster_id", "$1", "cluster", "(.*)"), "member", "$1", "instance", "(.*)")
+            label_replace(hearsay:info and on (job, instance, dc) up{dc!=""}, "dc", "$1", "exported_dc", "(.*)")
+            or on (job, instance) hearsay:info
             or on (job, instance) (hearsay:agent and on (job, instance) up)
           ))
       # The problems that agents have now.

@@ -102,8 +102,9 @@ var faults = []fault{
 	{"a certificate has expired", `c hearsay_tls_certificate_expiry_seconds{setting="tls-cert"} -1`, []string{"HearsayCertificateExpired c"}},
 }
 
-// input returns the series of both clusters for promtool, with a sample each minute.
-func (f *fault) input() (all []map[string]string) {
+// input returns the series of both clusters for promtool, with a sample each minute. With buildings, the
+// targets have a label dc that differs within a cluster.
+func (f *fault) input(buildings bool) (all []map[string]string) {
 	for _, dc := range []string{"eu", "us"} {
 		for _, agent := range strings.Split("abcde", "") {
 			before := maps.Clone(healthy)
@@ -122,6 +123,9 @@ func (f *fault) input() (all []map[string]string) {
 			maps.Copy(both, during)
 			for series := range both {
 				name, labels, _ := strings.Cut(strings.TrimSuffix(series, "}"), "{")
+				if buildings {
+					labels = fmt.Sprintf(`dc="building-%d",%s`, agent[0]%3, strings.Replace(labels, ",dc=", ",exported_dc=", 1))
+				}
 				all = append(all, map[string]string{
 					"series": fmt.Sprintf(`%s{job="agents",instance="%s-%s",%s}`, name, dc, agent, labels),
 					"values": samples(before[series], 10) + samples(during[series], 20),
@@ -156,10 +160,12 @@ func TestEachFaultRaisesOneAlertThatNamesItsCulprit(t *testing.T) {
 			padding := strings.Repeat(" ", 2-strings.Count(alert, " "))
 			want = append(want, object{"labels": fmt.Sprintf("{alert=%q}", "eu "+alert+padding), "value": 1})
 		}
-		tests = append(tests, object{
-			"name": f.name, "interval": "1m", "input_series": f.input(),
-			"promql_expr_test": []object{{"expr": "# " + f.name + "\n" + fired, "eval_time": "29m", "exp_samples": want}},
-		})
+		for _, buildings := range []bool{false, true} {
+			tests = append(tests, object{
+				"name": f.name, "interval": "1m", "input_series": f.input(buildings),
+				"promql_expr_test": []object{{"expr": "# " + f.name + "\n" + fired, "eval_time": "29m", "exp_samples": want}},
+			})
+		}
 	}
 	rules, err := os.ReadFile("alerts.yml") // here, so that go test notices changes
 	if err != nil {
