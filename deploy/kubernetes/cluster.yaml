@@ -118,7 +118,7 @@ spec:
             - {name: HEARSAY_DATACENTER, value: "dc1"}
             - {name: HEARSAY_DNS, value: ":8600"}
             - {name: HEARSAY_HTTP, value: ":8500"}
-            - {name: HEARSAY_HTTP_HOSTS, value: "hearsay hearsay.default hearsay.default.svc hearsay.default.svc.cluster.local"}
+            - {name: HEARSAY_HTTP_HOSTS, value: "hearsay hearsay.default hearsay.default.svc hearsay.default.svc.cluster.local $(HEARSAY_NAME).hearsay-members $(HEARSAY_NAME).hearsay-members.default"}
             - {name: HEARSAY_JOIN, value: "hearsay-members"}
             - {name: HEARSAY_SECRET, value: "/etc/hearsay"}
             - {name: HEARSAY_TOKEN_FILE, value: "/etc/hearsay/token"}

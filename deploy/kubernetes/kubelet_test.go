@@ -129,7 +129,7 @@ func (k *kubelet) start(i int) {
 func (k *kubelet) value(i int, p *pod, v corev1.EnvVar) string {
 	k.t.Helper()
 	if v.ValueFrom == nil {
-		return v.Value
+		return strings.ReplaceAll(v.Value, "$(HEARSAY_NAME)", fmt.Sprintf("%s-%d", k.objects.set.Name, i))
 	}
 	switch field := v.ValueFrom.FieldRef.FieldPath; field {
 	case "metadata.name":
@@ -259,7 +259,7 @@ func (k *kubelet) awaitReady(i int) {
 	})
 }
 
-// request asks the agent of a pod at the pod's address, and returns its answer, or status 0 and
+// request asks the agent of a pod by the pod's name, and returns its answer, or status 0 and
 // why there is none.
 func (k *kubelet) request(i int, method, path, body string) (status int, text string) {
 	url := fmt.Sprintf("http://%s:8500%s", k.lab.Host(k.pods[i].host).Addr(), path)
@@ -267,6 +267,7 @@ func (k *kubelet) request(i int, method, path, body string) (status int, text st
 	if err != nil {
 		return 0, err.Error()
 	}
+	req.Host = fmt.Sprintf("%s-%d.%s:8500", k.objects.set.Name, i, k.objects.set.Spec.ServiceName) // as the manual has it
 	req.Header.Set("Authorization", "Bearer "+strings.TrimSpace(k.secret["token"]))
 	answer, err := k.client.Do(req)
 	if err != nil {

@@ -57,6 +57,11 @@ A list becomes a,b and a map a=1,b=2.
   "http-hosts" (printf "%s %s %s.svc %s.svc.cluster.local" $name $service $service $service)
   "dns" ":8600"
 }}
+{{- /* The short names of the pod itself. Kubernetes expands the variable, which is the pod's name. */}}
+{{- if and (eq .Values.kind "StatefulSet") (not (hasKey $given "name")) }}
+  {{- $pod := printf "$(HEARSAY_NAME).%s-members" $name }}
+  {{- $_ := set $all "http-hosts" (printf "%s %s %s.%s" (get $all "http-hosts") $pod $pod .Release.Namespace) }}
+{{- end }}
 {{- /* Otherwise the zone label of a pod would become the name of its datacenter. */}}
 {{- if not (hasKey $given "zone") }}{{ $_ := set $all "datacenter" "dc1" }}{{ end }}
 {{- $tls := .Values.tls | default dict }}
