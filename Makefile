@@ -114,8 +114,8 @@ picture: ## the pictures in the documentation; needs chromium and npm
 tag: ## make tag VERSION=v1.2.3 tags all modules, and pushes nothing
 	tools/tag $(VERSION)
 
-packages: ## what operators install, for eight platforms, in dist/
-	cd deploy && $(GO) run .
+packages: ## what operators install, in dist/: for eight platforms, or for PLATFORMS="linux/amd64 ..."
+	cd deploy && $(GO) run . -platforms '$(PLATFORMS)'
 
 fmt:
 	$(TOOL) gofumpt -w .

@@ -15,10 +15,16 @@ import (
 func main() {
 	checkout := flag.String("checkout", "..", "the `directory` of hearsay's repository")
 	out := flag.String("out", "../dist", "the `directory` for the results, which replace those of an earlier run")
+	list := flag.String("platforms", "", "some of the platforms, such as linux/amd64, separated by commas or spaces (default: all)")
 	flag.Parse()
+	platforms, err := pack.PlatformsIn(*list)
+	if err != nil {
+		fmt.Fprintln(os.Stderr, "deploy:", err)
+		os.Exit(2)
+	}
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt)
 	defer stop()
-	if err := pack.Release(ctx, *checkout, *out, pack.Platforms); err != nil {
+	if err := pack.Release(ctx, *checkout, *out, platforms); err != nil {
 		fmt.Fprintln(os.Stderr, "deploy:", err)
 		os.Exit(1)
 	}

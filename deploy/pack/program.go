@@ -22,6 +22,17 @@ var Platforms = []string{
 	"linux/amd64", "linux/arm64", "windows/amd64", "windows/arm64",
 }
 
+// PlatformsIn returns those of [Platforms] that a list names, or all for an empty list.
+func PlatformsIn(list string) ([]string, error) {
+	named := strings.Fields(strings.ReplaceAll(list, ",", " "))
+	for _, name := range named {
+		if !slices.Contains(Platforms, name) {
+			return nil, fmt.Errorf("platform %q: want some of %s", name, strings.Join(Platforms, ", "))
+		}
+	}
+	return slices.DeleteFunc(slices.Clone(Platforms), func(p string) bool { return len(named) > 0 && !slices.Contains(named, p) }), nil
+}
+
 // Commit is what is packed.
 type Commit struct {
 	Version string // 1.2.3, or for one without a tag 1.2.3-dev.0.20261220101010-58a7e58216f7

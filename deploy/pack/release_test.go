@@ -55,3 +55,11 @@ func TestVersionsSortAsReleasesDo(t *testing.T) {
 		}
 	}
 }
+
+func TestSomePlatformsCanBeChosen(t *testing.T) {
+	for list, want := range map[string]int{"": len(Platforms), "linux/arm64": 1, "linux/arm64, darwin/arm64 linux/arm64": 2, "linux": 0} {
+		if got, err := PlatformsIn(list); len(got) != want || (err != nil) != (want == 0) {
+			t.Errorf("%q: %v, %v; want %d platforms", list, got, err, want)
+		}
+	}
+}
