@@ -190,6 +190,8 @@ type Config struct {
 	// DNSPacketMax bounds answers over UDP in bytes, for clients that take as much. Default
 	// [dns.DatagramMax].
 	DNSPacketMax int
+	// DNSNoTruncate leaves the flag TC out of answers that have only some of the records.
+	DNSNoTruncate bool
 
 	// ServiceDir holds definitions of services, in files that end in .json or .hcl. They are read
 	// again when they change. Empty: there are none.

@@ -38,7 +38,7 @@ func (a *Agent) serveNames(ctx context.Context) error {
 	}
 	a.dns, err = dns.Listen(ctx, addr, dns.Config{
 		Catalog: a.catalog.Reader, Name: a.node.Self().Name, Synced: a.mayServeNames, Complete: a.catalog.Synced,
-		Logger: a.cfg.Logger, PacketMax: a.cfg.DNSPacketMax, OnlyPassing: a.cfg.DNSOnlyPassing,
+		Logger: a.cfg.Logger, PacketMax: a.cfg.DNSPacketMax, OnlyPassing: a.cfg.DNSOnlyPassing, NoTruncate: a.cfg.DNSNoTruncate,
 		Other: a.cfg.DNSDomain, Recursors: a.cfg.DNSRecursors, TTLs: ttls, Tokens: a.tokens, Audit: a.audit,
 		Federation: a.federation, Queries: a.queries,
 	})

@@ -78,6 +78,7 @@ type file struct {
 	DNSTTLs       []string `toml:"dns-ttls"`
 	DNSPassing    *bool    `toml:"dns-only-passing"`
 	DNSPacketMax  *int     `toml:"dns-packet-max"`
+	DNSTruncate   *bool    `toml:"dns-truncate"`
 	ServiceDir    *string  `toml:"service-dir"`
 	ServiceGuard  *bool    `toml:"service-guard"`
 	CheckCommands *bool    `toml:"check-commands"`

@@ -64,6 +64,7 @@ node-meta = ["rack=a,b", "row=1"]
 http-write-networks = ["172.17.0.0/16"]
 acl-secrets-key-file = "key"
 dns-only-passing = true
+dns-truncate = false
 primary-datacenter = "eu"
 max-stale = "30s"
 kv-copies = 1
@@ -91,7 +92,7 @@ func TestEveryKeyIsRead(t *testing.T) {
 		"dns": "127.0.0.1:8600", "dns-domain": "example.org", "dns-recursors": "10.0.0.53:53", "dns-ttls": "web=10s,*=5s", "dns-packet-max": "2048",
 		"check-update-interval": "0s", "discard-check-output": "true",
 		"service-dir": "services", "service-guard": "true", "check-commands": "true", "check-networks": "10.0.0.0/8,::1", "leave-timeout": "2s", "list-left": "12h",
-		"forget-dead-after": "10m", "node-meta": `rack=a\,b,row=1`, "http-write-networks": "172.17.0.0/16", "acl-secrets-key-file": "key", "dns-only-passing": "true",
+		"forget-dead-after": "10m", "node-meta": `rack=a\,b,row=1`, "http-write-networks": "172.17.0.0/16", "acl-secrets-key-file": "key", "dns-only-passing": "true", "dns-truncate": "false",
 		"strict-queries": "true", "primary-datacenter": "eu", "check-redirects": "true", "max-stale": "30s", "kv-copies": "1", "log-level": "debug", "log-format": "json",
 	}
 	if !maps.Equal(got, want) {

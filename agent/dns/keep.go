@@ -68,6 +68,9 @@ func (s *Server) answer(q *query) ([]byte, error) {
 	if err == nil && keep && from.service != "" && from.variants > 0 && len(text) <= keptEach/from.variants {
 		s.kept.keep(&key, q, from, text)
 	}
+	if err == nil && from.own {
+		s.settleFlag(text)
+	}
 	return text, err
 }
 
@@ -81,8 +84,17 @@ func (s *Server) recall(buffer []byte, q *query) []byte {
 	if buffer = append(buffer, s.kept.recall(&key, q)...); len(buffer) > 0 {
 		binary.BigEndian.PutUint16(buffer, q.Id)
 		s.counter.count(q.Question, miekg.RcodeSuccess, isTruncated(buffer))
+		s.settleFlag(buffer)
 	}
 	return buffer
+}
+
+// settleFlag applies [Config.NoTruncate] to an answer that is about to be sent. The cache and the counter
+// need the flag until then. An answer without any record keeps it, or it would deny that there are some.
+func (s *Server) settleFlag(text []byte) {
+	if s.cfg.NoTruncate && binary.BigEndian.Uint16(text[6:]) > 0 {
+		text[2] &^= 2
+	}
 }
 
 // isTruncated reads the flag TC.

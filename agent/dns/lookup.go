@@ -40,7 +40,8 @@ type found struct {
 type origin struct {
 	service  string // in lower case; empty if the records depend on more than one service
 	answer   weak.Pointer[catalog.Answer]
-	variants int // how many answers take turns
+	own      bool // it is no answer of a recursor
+	variants int  // how many answers take turns
 	// current reports whether the records are still right; nil: they are while answer is.
 	current func() bool
 }

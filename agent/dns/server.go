@@ -68,6 +68,9 @@ type Config struct {
 	OnlyPassing bool
 	// PacketMax bounds answers over UDP to clients that take more than 512 bytes.
 	PacketMax int
+	// NoTruncate leaves the flag TC out of an answer that has only some of the records, as Consul does
+	// by default. Answers of recursors keep it.
+	NoTruncate bool
 }
 
 // nodeKey is the key in TTLs for nodes. No service has this name in DNS.
@@ -269,6 +272,7 @@ func (s *Server) compose(q *query) (*miekg.Msg, origin) {
 	} else {
 		s.followTargets(q, &f)
 	}
+	f.from.own = true
 	s.turns.fill(m, &f, s.cfg.sizeOf(q), q.client.Addr(), turn)
 	if len(f.chain) == 0 {
 		f.from.variants = len(f.items)

@@ -83,6 +83,7 @@ type agentCmd struct {
 	DNSTTLs      []string `name:"dns-ttls" placeholder:"SERVICE=DURATION" env:"HEARSAY_DNS_TTLS" help:"How long clients may cache answers about a service, such as web=10s, or *=5s for all."`
 	DNSPassing   bool     `name:"dns-only-passing" env:"HEARSAY_DNS_ONLY_PASSING" help:"Leave instances with a warning out of answers about services."`
 	DNSPacketMax int      `name:"dns-packet-max" placeholder:"BYTES" env:"HEARSAY_DNS_PACKET_MAX" help:"Largest answer over UDP, for clients that accept that much (default ${default_dns_packet_max})."`
+	DNSTruncate  bool     `name:"dns-truncate" default:"true" env:"HEARSAY_DNS_TRUNCATE" help:"Set the flag TC in answers that have only some of the records (default true). Old musl behind dnsmasq needs false."`
 
 	ServiceDir    string   `placeholder:"DIR" env:"HEARSAY_SERVICE_DIR" help:"Directory with definitions of services, in Consul's JSON or HCL."`
 	ServiceGuard  bool     `env:"HEARSAY_SERVICE_GUARD" help:"While no instance of a service passes, offer those whose checks failed in the last ten minutes."`
@@ -173,6 +174,7 @@ func (c *agentCmd) config() (agent.Config, error) {
 		ServiceDir: c.ServiceDir, ServiceGuard: c.ServiceGuard, CheckCommands: c.CheckCommands, CheckNetworks: list(c.CheckNetworks),
 		StrictQueries: c.StrictQueries, CheckRedirects: c.Redirects, MaxStale: c.MaxStale, KVCopies: c.KVCopies, LeaveTimeout: c.LeaveTimeout, ListLeft: c.ListLeft, Version: version(),
 		ForgetDeadAfter: c.ForgetDead, NodeMeta: c.NodeMeta, HTTPWriteNetworks: list(c.HTTPWriters), DNSOnlyPassing: c.DNSPassing,
+		DNSNoTruncate: !c.DNSTruncate,
 	}
 	var errBind, errAdvertise error
 	cfg.Bind, errBind = expandAddress("bind", c.Bind)

@@ -108,6 +108,7 @@ func TestMigrationAsksWhoWritesWithoutAToken(t *testing.T) {
 		{"", "", 1, "the move is blocked by 1 finding"},
 		{"", "--write-networks none", 0, "node-meta = ['rack=r1, left']"},
 		{"", "--write-networks none", 0, "dns-only-passing = true"},
+		{"", "--write-networks none", 0, "dns-truncate = false"},
 		{"", "--write-networks 172.17.0.0/16", 0, "http-write-networks = ['172.17.0.0/16']"},
 		{"", "--write-networks docker", 2, "want a network"},
 		{`http_config { allow_write_http_from = ["10.0.0.0/8"] }`, "", 0, "http-write-networks = ['10.0.0.0/8']"},

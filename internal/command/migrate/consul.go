@@ -231,7 +231,7 @@ type self struct {
 		DNSDomain, DNSAltDomain, DNSNodeTTL string
 		DNSRecursors                        []string
 		DNSServiceTTL                       map[string]string
-		DNSOnlyPassing                      bool
+		DNSOnlyPassing, DNSEnableTruncate   bool
 
 		EnableLocalScriptChecks, EnableRemoteScriptChecks, EnableAgentTLSForChecks, TranslateWANAddrs bool
 

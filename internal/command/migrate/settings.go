@@ -46,6 +46,7 @@ type settings struct {
 	DNSRecursors  []string `toml:"dns-recursors,omitempty"`
 	DNSTTLs       []string `toml:"dns-ttls,omitempty"`
 	DNSPassing    bool     `toml:"dns-only-passing,omitempty"`
+	DNSTruncate   bool     `toml:"dns-truncate"`
 	ServiceDir    string   `toml:"service-dir,omitempty"`
 	CheckCommands bool     `toml:"check-commands,omitempty"`
 	CheckUpdate   string   `toml:"check-update-interval,omitempty"`
@@ -63,7 +64,7 @@ func (s *survey) settings(ctx context.Context, f *folder) string {
 	config := &s.self.DebugConfig
 	out := settings{
 		Datacenter: s.Datacenter, Join: append(s.seeds(ctx), s.seedNames(f)...), Redirects: true, StrictQueries: true, Data: "/var/lib/hearsay", DNS: "off",
-		DNSRecursors: config.DNSRecursors, DNSPassing: config.DNSOnlyPassing, ServiceDir: f.dir,
+		DNSRecursors: config.DNSRecursors, DNSPassing: config.DNSOnlyPassing, DNSTruncate: config.DNSEnableTruncate, ServiceDir: f.dir,
 		CheckCommands: f.commands && (config.EnableLocalScriptChecks || config.EnableRemoteScriptChecks),
 	}
 	if member.Name(s.Node).Validate() == nil {
