@@ -64,6 +64,10 @@ type Stats struct {
 	// those that a node gave up.
 	Published, Delivered, Missed uint64
 	Steps                        uint64
+	// Connections counts the streams that were opened, or tried.
+	Connections uint64
+	// CPU is the time that nodes have used of the processors of [Cluster.ShareCPU].
+	CPU time.Duration
 }
 
 // Cluster is a set of nodes in virtual time. Not for concurrent use.
@@ -88,6 +92,8 @@ type Cluster struct {
 	stepping int // the node whose step is under way, or was the last
 	listener Listener
 	records  map[string]string // see intern
+
+	processors []*processors
 }
 
 // node is one simulated node, across its restarts. Its machine is nil while it is down.
@@ -116,6 +122,7 @@ type node struct {
 	queued int           // deliveries that wait while it is busy
 	sent   Sent
 	waking bool // a wake-up waits while it is busy, so no other is scheduled
+	work   work
 }
 
 // NewCluster returns a cluster in which no node runs yet.
@@ -264,6 +271,8 @@ func (c *Cluster) Kill(i int) {
 		n.former = formerOf(n.machine)
 	}
 	n.machine = nil
+	c.stats.Lost += uint64(len(n.work.inbox))
+	n.work.inbox = nil
 	n.life++
 	c.trace.note(c.now, i, 'K', nil)
 }
@@ -288,6 +297,7 @@ func (c *Cluster) Resume(i int) {
 		c.tellWall(n)
 		c.arm(n)
 	}
+	c.schedule(n)
 }
 
 // Step gives a node an input now, as a command from its application.
@@ -348,6 +358,8 @@ func (c *Cluster) happen(at member.Time, e event) {
 		f()
 	case eventShare:
 		c.share()
+	case eventTurn:
+		c.turn(c.processors[e.arg])
 	case eventWake:
 		c.wake(n, e)
 	case eventRedial: // a node that has started meanwhile refuses nothing
@@ -371,6 +383,10 @@ func (c *Cluster) wake(n *node, e event) {
 	if n.machine == nil || e.arg != n.life || c.now != n.wakeAt || n.paused {
 		return
 	}
+	if n.work.on != nil {
+		c.scheduleTimer(n)
+		return
+	}
 	if n.slow > 0 && !n.waking {
 		n.waking = true
 		n.wakeAt = c.occupy(n, n.slow)
@@ -392,22 +408,30 @@ func (c *Cluster) deliver(n *node, e event) {
 	switch {
 	case closed || n.machine == nil || !c.net.open(int(e.from), n.index) || !n.meant(&e):
 		c.stats.Lost++
+		c.recycle(e.data)
 	case n.paused:
 		e.queued = false
 		n.waiting = append(n.waiting, e)
-		return
+	case n.work.on != nil:
+		e.queued = false
+		c.await(n, e)
 	default:
-		from := c.nodes[e.from]
-		c.trace.note(c.now, n.index, byte('d'+e.data.lane), e.data.payload)
-		if c.listener != nil {
-			c.listener.Receiving(n.index, c.Now(), int(e.from), e.data.payload)
-		}
-		c.receive = core.Receive{
-			From:    core.Peer{ID: from.id, Addr: from.addr, Lane: e.data.lane},
-			Payload: e.data.payload,
-		}
-		c.Step(n.index, &c.receive)
+		c.receiveNow(n, e)
 	}
+}
+
+// receiveNow gives a delivery to the machine of a node.
+func (c *Cluster) receiveNow(n *node, e event) {
+	from := c.nodes[e.from]
+	c.trace.note(c.now, n.index, byte('d'+e.data.lane), e.data.payload)
+	if c.listener != nil {
+		c.listener.Receiving(n.index, c.Now(), int(e.from), e.data.payload)
+	}
+	c.receive = core.Receive{
+		From:    core.Peer{ID: from.id, Addr: from.addr, Lane: e.data.lane},
+		Payload: e.data.payload,
+	}
+	c.Step(n.index, &c.receive)
 	c.recycle(e.data)
 }
 
@@ -418,6 +442,7 @@ func (n *node) meant(e *event) bool { return e.data.to.IsZero() || e.data.to == 
 // apply sends the packets of a step, and reports its events.
 func (c *Cluster) apply(n *node, out *core.Output) {
 	out.Join()
+	n.charge(len(out.Packets))
 	for i := range out.Packets {
 		p := &out.Packets[i]
 		if p.Knock {

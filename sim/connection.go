@@ -114,6 +114,7 @@ func (c *Cluster) dial(from, to int, delay time.Duration) *connection {
 		return conn
 	}
 	*conn = connection{opened: c.now, life: [2]uint64{c.nodes[from].life, c.nodes[to].life}}
+	c.shakeHands(from, to)
 	there, back := c.net.faults[link], c.net.faults[c.net.link(to, from)]
 	// A host refuses before the handshake, whose size then does not matter.
 	stalls := c.nodes[to].machine != nil && (!there.fits(ethernetMTU) || !back.fits(ethernetMTU))
@@ -126,6 +127,29 @@ func (c *Cluster) dial(from, to int, delay time.Duration) *connection {
 		c.breakStream(from, to, dialTimeout)
 	}
 	return conn
+}
+
+// What each end sends to open and to close a connection, with the headers of the packets.
+const (
+	handshakePackets = 7
+	handshakeBytes   = 2500
+)
+
+// shakeHands lets a new connection take its time of the processors and of the links of two nodes.
+func (c *Cluster) shakeHands(from, to int) {
+	if c.net.flowOn[c.net.link(from, to)] != nil || c.net.flowOn[c.net.link(to, from)] != nil {
+		return // a real connection is not idle while its frames wait for a link
+	}
+	c.stats.Connections++
+	if c.nodes[to].machine == nil || !c.net.open(from, to) {
+		return
+	}
+	c.nodes[from].chargeHandshake()
+	c.nodes[to].chargeHandshake()
+	if a, b := c.net.limited[from], c.net.limited[to]; (a != nil && a.handshakes) || (b != nil && b.handshakes) {
+		c.net.transmit(c.now, from, to, handshakeBytes, false)
+		c.net.transmit(c.now, to, from, handshakeBytes, false)
+	}
 }
 
 // knock tells a node if no connection to an address can be made. A knock has no handshake, so it

@@ -7,7 +7,7 @@ type event struct {
 	refused bool // the host has refused the stream
 	node    int32
 	from    int32
-	arg     uint64 // node.life when the event was scheduled, or an index into Cluster.calls
+	arg     uint64 // node.life when the event was scheduled, or an index into Cluster.calls or Cluster.processors
 	data    *delivery
 }
 
@@ -20,4 +20,5 @@ const (
 	eventRedial // a request for a connection, which was repeated or delayed, reaches a host whose node was down
 	eventCall
 	eventShare // a round of [Cluster.share]
+	eventTurn  // a node gets its turn on shared processors
 )

@@ -11,13 +11,16 @@ import (
 
 // keys stands in for Ed25519: a signature is a hash of the public key and the message. It detects
 // damaged and outdated messages at a hundredth of the cost. Forgery is not modelled.
-type keys struct{ public [wire.PublicKeySize]byte }
+type keys struct {
+	public [wire.PublicKeySize]byte
+	uses   int // signatures made or verified
+}
 
 func newKeys(seed uint64, node int) *keys {
 	var b [16]byte
 	binary.BigEndian.PutUint64(b[:], seed)
 	binary.BigEndian.PutUint64(b[8:], uint64(node))
-	return &keys{sha256.Sum256(b[:])}
+	return &keys{public: sha256.Sum256(b[:])}
 }
 
 func idOf(public *[wire.PublicKeySize]byte) (id member.NodeID) {
@@ -28,11 +31,13 @@ func idOf(public *[wire.PublicKeySize]byte) (id member.NodeID) {
 
 // Sign implements core.Keys.
 func (k *keys) Sign(message []byte) (s [wire.SignatureSize]byte) {
+	k.uses++
 	return signature(&k.public, message)
 }
 
 // Verify implements core.Keys.
 func (k *keys) Verify(_ member.NodeID, public *[wire.PublicKeySize]byte, message []byte, s *[wire.SignatureSize]byte) bool {
+	k.uses++
 	return signature(public, message) == *s
 }
 

@@ -24,9 +24,18 @@ const (
 )
 
 // SetLink limits the link of a node from now on.
-func (c *Cluster) SetLink(i int, l Link) {
+func (c *Cluster) SetLink(i int, l Link) { c.limit([]int{i}, l, false) }
+
+// ShareLink puts some nodes behind one link from now on. All that they send passes it in one direction, and all that
+// they get in the other, also if it is from each other. Unlike with SetLink, the handshakes of connections take
+// bandwidth, too. The zero value ends the limit.
+func (c *Cluster) ShareLink(nodes []int, l Link) { c.limit(nodes, l, true) }
+
+func (c *Cluster) limit(nodes []int, l Link, handshakes bool) {
 	if l.Bandwidth <= 0 {
-		delete(c.net.limited, i)
+		for _, i := range nodes {
+			delete(c.net.limited, i)
+		}
 		return
 	}
 	if l.Queue <= 0 {
@@ -35,7 +44,10 @@ func (c *Cluster) SetLink(i int, l Link) {
 	if c.net.limited == nil {
 		c.net.limited = make(map[int]*limited)
 	}
-	c.net.limited[i] = &limited{up: direction{Link: l}, down: direction{Link: l}}
+	shared := &limited{up: direction{Link: l}, down: direction{Link: l}, handshakes: handshakes}
+	for _, i := range nodes {
+		c.net.limited[i] = shared
+	}
 }
 
 // SetLink limits the link of a node from now on. The zero value ends the limit.
@@ -45,8 +57,20 @@ func (l *Lab) SetLink(node int, link Link) {
 	l.cluster.SetLink(node, link)
 }
 
+// ShareLink puts some nodes behind one link from now on; see [Cluster.ShareLink].
+func (l *Lab) ShareLink(nodes []int, link Link) {
+	l.t.Helper()
+	for _, node := range nodes {
+		l.check(node)
+	}
+	l.cluster.ShareLink(nodes, link)
+}
+
 // limited is a link with a bandwidth.
-type limited struct{ up, down direction }
+type limited struct {
+	up, down   direction
+	handshakes bool // take bandwidth
+}
 
 // direction is one direction of a link. Packets go first, and streams share what they leave.
 type direction struct {
