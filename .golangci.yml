@@ -49,13 +49,13 @@ linters:
           allow: [bytes$, cmp$, encoding/binary$, encoding/hex$, errors$, fmt$, hash/crc32$, iter$, math/bits$, net/netip$,
             slices$, strconv$, strings$, time$, unicode/utf8$,
             github.com/hearsay-gossip/hearsay/member, github.com/hearsay-gossip/hearsay/wire]
-        sub-machine: # siblings meet only in core; agreement, census, draw, effect, flow, roundtrip, sketch, sorted, internal/glob and internal/index are leaves that all may use
+        sub-machine: # siblings meet only in core; agreement, census, congestion, draw, effect, flow, roundtrip, sketch, sorted, internal/glob and internal/index are leaves that all may use
           list-mode: strict
           files: ["**/core/*/**", "!**/core/shared/**", "!$test"] # shared has former names of facts
           allow: [bytes$, cmp$, crypto/sha256$, encoding/binary$, errors$, fmt$, iter$, maps$, math/bits$, math/rand/v2$, net/netip$, slices$,
             strconv$, strings$, time$,
             github.com/hearsay-gossip/hearsay/core/agreement$, github.com/hearsay-gossip/hearsay/core/census$, github.com/hearsay-gossip/hearsay/core/draw$, github.com/hearsay-gossip/hearsay/core/effect$,
-            github.com/hearsay-gossip/hearsay/core/internal/flow$,
+            github.com/hearsay-gossip/hearsay/core/congestion$, github.com/hearsay-gossip/hearsay/core/internal/flow$,
             github.com/hearsay-gossip/hearsay/core/roundtrip$, github.com/hearsay-gossip/hearsay/core/sketch$, github.com/hearsay-gossip/hearsay/core/sorted$,
             github.com/hearsay-gossip/hearsay/internal/glob$, github.com/hearsay-gossip/hearsay/internal/index$,
             github.com/hearsay-gossip/hearsay/member,

@@ -3,6 +3,7 @@ package core
 import (
 	"time"
 
+	"github.com/hearsay-gossip/hearsay/core/congestion"
 	"github.com/hearsay-gossip/hearsay/core/freshness"
 	"github.com/hearsay-gossip/hearsay/member"
 	"github.com/hearsay-gossip/hearsay/wire"
@@ -170,14 +171,32 @@ func (m *Machine) onPublished(now Time, from Peer, body []byte) error {
 	return nil
 }
 
+// pingedAt returns when the ping was sent that an ack answers; false if that is not known.
+func (c *comparisons) pingedAt(a *wire.Ack) (Time, bool) {
+	return c.pinged[int(a.Seq%wire.Seq(len(c.pinged)))], !a.Relayed && c.lastSeq-a.Seq < wire.Seq(len(c.pinged))
+}
+
+// measureAck takes the round trip of a ping.
+func (m *Machine) measureAck(now Time, from Peer, a *wire.Ack) {
+	_, _, isMember := m.swim.Reach(from.ID)
+	if sent, known := m.compare.pingedAt(a); known && sent != 0 && isMember && from.Lane == Datagram {
+		m.control.Measure(now, from.ID, sent)
+	}
+}
+
+// mayAsk reports whether a peer may be sent a question out of turn, and pays for that.
+func (m *Machine) mayAsk(now Time, id member.NodeID) bool {
+	return !m.swim.Busy(now, id) && m.control.Spend(now, congestion.Repair)
+}
+
 // compareAck takes the ack of a peer as evidence, or asks what the peer has. rest is what follows the
 // ack in its payload.
 func (m *Machine) compareAck(now Time, from Peer, a *wire.Ack, rest []byte) {
 	c := &m.compare
-	if a.Relayed || c.lastSeq-a.Seq >= wire.Seq(len(c.pinged)) {
+	asOf, known := c.pingedAt(a)
+	if !known {
 		return
 	}
-	asOf := c.pinged[int(a.Seq%wire.Seq(len(c.pinged)))]
 	if from.Lane == Datagram {
 		m.swim.Answered(now, from.ID, asOf)
 	}
@@ -192,7 +211,7 @@ func (m *Machine) compareAck(now Time, from Peer, a *wire.Ack, rest []byte) {
 	switch {
 	case a.Root == m.sync.hash(), a.Root == c.root: // in the second case, only this node has got more since
 		m.ledger.Prove(now, freshness.Metadata, from.ID, asOf)
-	case m.ledger.Needs(now, freshness.Metadata) && m.sync.last != now && !m.swim.Busy(now, from.ID):
+	case m.ledger.Needs(now, freshness.Metadata) && m.sync.last != now && m.mayAsk(now, from.ID):
 		m.sync.start(now, from)
 	}
 	mine, _ := m.facts.Roots()
@@ -217,9 +236,11 @@ func (m *Machine) compareAck(now Time, from Peer, a *wire.Ack, rest []byte) {
 // unless the evidence is running out.
 func (m *Machine) askVector(now Time, peer Peer, covered uint64) {
 	c := &m.compare
-	due := now.Sub(c.asked) >= m.cfg.Timing.ProbePeriod || m.ledger.Needs(now, freshness.Facts)
-	busy := m.swim.Busy(now, peer.ID) || m.fetch.awaitsVector(now)
-	if !due || busy || covered == 0 || !m.ledger.WantsVector(now, peer.ID) {
+	if covered == 0 || m.swim.Busy(now, peer.ID) || m.fetch.awaitsVector(now) || !m.ledger.WantsVector(now, peer.ID) {
+		return
+	}
+	inTurn := now.Sub(c.asked) >= m.cfg.Timing.ProbePeriod
+	if !inTurn && (!m.ledger.Needs(now, freshness.Facts) || !m.mayAsk(now, peer.ID)) {
 		return
 	}
 	c.asked = now

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/hearsay-gossip/hearsay/core/broadcast"
+	"github.com/hearsay-gossip/hearsay/core/congestion"
 	"github.com/hearsay-gossip/hearsay/core/swim"
 	"github.com/hearsay-gossip/hearsay/member"
 )
@@ -28,17 +29,19 @@ func (*Confirm) input() {}
 
 // confirmations decides when a [Confirm] is done; see docs/internals/adr/0026-answered-means-visible.md.
 //
-// As a rule the receipt of the writes' broadcast says so, which costs nothing. If the receipt is late or short,
-// all members are asked, and answer by name. A member that is lacking at the end of a wait becomes a laggard, and
-// stays one until it has caught up.
+// As a rule the receipt of the writes' broadcast says so, which costs nothing. If the receipt is late, it often
+// tells for whom it waits. Otherwise all members are asked, and answer by name. A member that is lacking at the end of
+// a wait becomes a laggard, and so does a slow one that holds a wait up. It stays one until it has caught up, and is prompt.
 type confirmations struct {
 	swim       *swim.Machine
 	broadcasts *broadcast.Machine
+	control    *congestion.Control
 	coverage   *coverage
 	inquiry    *inquiry
 
 	waiting []*Confirm // in the order of upTo and of until
 	seen    uint64     // the version of coverage at the last look
+	looked  Time       // when the waits were last found late
 	warned  Time       // when a wait last ended without some member
 	// lostUntil is until when a wait may be for writes of an epoch that has ended, which nobody follows.
 	lostUntil Time
@@ -72,7 +75,7 @@ func (cs *confirmations) add(now Time, w *Confirm) {
 		w.end(cs.lacking(away))
 		return
 	}
-	w.until = now.Add(bound(cs.broadcasts.RoundTrip(), c.bytesUnderWay()))
+	w.until = now.Add(bound(cs.control.Overall().Mean, c.bytesUnderWay()))
 	if n := len(cs.waiting); n > 0 {
 		w.until = max(w.until, cs.waiting[n-1].until)
 	}
@@ -160,7 +163,7 @@ func (cs *confirmations) lacking(upTo uint64) (ids []member.NodeID) {
 // askDue returns when to ask the members. While a wait lasts, the pauses double. While waits end without some
 // members, they are asked at a steady pace whether they have caught up.
 func (cs *confirmations) askDue() Time {
-	due, asked := member.Never, cs.inquiry.askedAt
+	due, asked := member.Never, max(cs.inquiry.askedAt, cs.looked)
 	live := cs.swim.Live()
 	if cs.warned > asked && len(cs.coverage.laggards) > 0 {
 		due = asked.Add(inquiryPause + time.Duration(live)*inquiryShare)
@@ -168,7 +171,7 @@ func (cs *confirmations) askDue() Time {
 	if len(cs.waiting) > 0 {
 		began := cs.waiting[0].began
 		last := max(began, asked)
-		trips := receiptTrips*cs.broadcasts.RoundTrip() + time.Duration(live)*receiptShare
+		trips := receiptTrips*cs.control.Overall().Mean + time.Duration(live)*receiptShare
 		due = min(due, last.Add(max(receiptWait+trips, last.Sub(began))))
 		if short := cs.coverage.short; short > asked { // a member holds a write back until an earlier one has come
 			due = min(due, max(short, asked.Add(trips)))
@@ -189,7 +192,42 @@ func (cs *confirmations) tick(now Time) {
 		cs.settle(now)
 	}
 	if now >= cs.askDue() {
+		cs.onLate(now)
+	}
+}
+
+// onLate finds out who holds up the waits, and whether laggards have caught up. A question costs three times as many
+// packets as a write, so it is asked only if receipts do not tell, or a laggard answers promptly again.
+func (cs *confirmations) onLate(now Time) {
+	c := cs.coverage
+	cs.looked = now
+	complete := c.readReceipts(now, cs.broadcasts.Awaited)
+	if len(cs.waiting) > 0 {
+		cs.leaveOutSlow(now)
+		cs.settle(now)
+	}
+	isBack := func(id member.NodeID) bool { return !cs.control.Slow(now, id) && !cs.control.Silent(id) }
+	unexplained := len(cs.waiting) > 0 && !complete && !cs.inquiry.covers(now, cs.waiting[0].upTo)
+	if unexplained || slices.ContainsFunc(c.laggards, isBack) {
 		cs.inquiry.ask(now)
+	}
+}
+
+// leaveOutSlow makes laggards of the slow members that hold up the oldest wait, if most others do not. The others
+// that do are pinged, since this node does not measure those that get its writes from delegates.
+func (cs *confirmations) leaveOutSlow(now Time) {
+	c := cs.coverage
+	late := slices.DeleteFunc(cs.lacking(cs.waiting[0].upTo), c.isLaggard)
+	if len(late) > min(cs.swim.Live()/2, inquiryPings) {
+		return
+	}
+	for _, id := range late {
+		switch {
+		case cs.control.Slow(now, id):
+			c.addLaggards([]member.NodeID{id})
+		case !cs.control.Silent(id) && !cs.swim.Busy(now, id) && cs.control.Spend(now, congestion.Repair):
+			cs.swim.Ping(id, Datagram)
+		}
 	}
 }
 

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/hearsay-gossip/hearsay/core/broadcast"
+	"github.com/hearsay-gossip/hearsay/core/congestion"
 	"github.com/hearsay-gossip/hearsay/core/effect"
 	"github.com/hearsay-gossip/hearsay/core/swim"
 	"github.com/hearsay-gossip/hearsay/member"
@@ -15,7 +16,8 @@ import (
 // coverage records which members have the shared facts that this node wrote. It learns that from
 // the receipts of broadcasts, and from members that know the same writes as this node.
 type coverage struct {
-	swim *swim.Machine
+	swim    *swim.Machine
+	control *congestion.Control
 	// pending are the writes of this node that some live member may lack, oldest first. If there
 	// are too many, the oldest ones are in backlog.
 	pending []ownWrite
@@ -25,7 +27,7 @@ type coverage struct {
 	// floor is a write up to which receipts vouch for all live members, except the laggards and those that
 	// receipts have left out; see shownBy.
 	floor uint64
-	// laggards are the members that were lacking at the end of a [Confirm], and have not caught up since.
+	// laggards are the members that were lacking at the end of a [Confirm], and have not caught up since, or are still slow.
 	// They are ordered by ID. Broadcasts keep the slice, so each change makes a new one.
 	laggards []member.NodeID
 	// behind bounds how many writes of this node a member may lack since it joined or returned at
@@ -163,6 +165,46 @@ func (c *coverage) shownBy(id member.NodeID) uint64 {
 	return max(a.upTo, c.floor)
 }
 
+// followsFloor reports whether receipts count for a member; see shownBy.
+func (c *coverage) followsFloor(id member.NodeID) bool {
+	a := c.peers[id]
+	return !c.isLaggard(id) && a.upTo >= max(a.countedFrom, a.skipped)
+}
+
+// readReceipts notes that the members for which no open receipt waits show all writes. awaited is
+// [broadcast.Machine.Awaited]. It reports whether that leaves nothing that a question could find out: each member
+// that is lacking is a laggard, or is being sent a write again.
+func (c *coverage) readReceipts(now Time, awaited func(seq uint64) ([]member.NodeID, bool)) (complete bool) {
+	if c.floor < c.backlog.last {
+		return false
+	}
+	var missing []member.NodeID
+	var read uint64 // the last broadcast
+	for _, w := range c.aboveFloor() {
+		if w.confirmed || (w.broadcast != 0 && w.broadcast == read) {
+			continue
+		}
+		ids, known := awaited(w.broadcast)
+		if w.broadcast == 0 || !known {
+			return false
+		}
+		missing, read = append(missing, ids...), w.broadcast
+	}
+	complete = true
+	for id := range c.swim.Others() {
+		switch a := c.peers[id]; {
+		case !c.followsFloor(id):
+			complete = complete && c.isLaggard(id)
+		case !slices.Contains(missing, id):
+			a.upTo = c.last
+			c.setProgress(id, a)
+		}
+	}
+	c.changes++
+	c.settle(now)
+	return complete
+}
+
 func (c *coverage) isLaggard(id member.NodeID) bool {
 	_, found := slices.BinarySearchFunc(c.laggards, id, member.NodeID.Compare)
 	return found
@@ -294,7 +336,7 @@ func (c *coverage) noteDifference(now Time, id member.NodeID, mine, theirs wire.
 // confirm notes that a member has all writes of this node up to the one with number own.
 func (c *coverage) confirm(now Time, id member.NodeID, own uint64) {
 	c.changes++
-	if own == c.last {
+	if own == c.last && !c.control.Slow(now, id) {
 		c.removeLaggard(id)
 	}
 	a := c.peers[id]
@@ -427,7 +469,7 @@ func (c *coverage) spread() broadcast.Histogram { return c.durations }
 
 // reset begins a new epoch of this node, in which its writes are numbered anew.
 func (c *coverage) reset() {
-	*c = coverage{swim: c.swim, durations: c.durations, inStep: c.inStep, changes: c.changes}
+	*c = coverage{swim: c.swim, control: c.control, durations: c.durations, inStep: c.inStep, changes: c.changes}
 	c.changes++
 	for i := 1; i < c.swim.Len(); i++ {
 		if id := c.swim.IDOf(i); c.swim.IsGone(id) {

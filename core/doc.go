@@ -39,8 +39,8 @@
 //     reconcile.go finds the differences, and reply.go writes answers of any size, in batches.
 //   - metasync.go: takes metadata of members, and asks for what is missing. introduce.go sends
 //     it along with the record of its member.
-//   - write_broadcasts.go: sends new writes of shared facts and metadata to all members;
-//     coverage.go and inquiry.go find out which members have them.
+//   - write_broadcasts.go: sends new writes of shared facts and metadata to all members, and
+//     meta_broadcasts.go only the newest of the latter; coverage.go and inquiry.go find out which members have them.
 //   - admission.go: keeps nodes out that the application rejects, and obsolete.go those whose release is too old.
 //   - strangers.go: asks for the record of a node that sends messages and is not known here.
 //   - zones.go: knows the zone of each member, for the choice of helpers and witnesses.
@@ -60,6 +60,7 @@
 //   - core/effect: the packets, rumors and events that they ask for.
 //   - core/agreement: when to compare what two peers know, and when all members agree.
 //   - core/census: which members count, and whether this node is on the smaller side of a partition.
+//   - core/congestion: the round trips to peers, and what a node may send when they are late.
 //   - core/draw: random choices that are the same in every release of Go.
 //   - core/internal/flow: flow control for large answers of anti-entropy.
 //   - core/roundtrip: a smoothed round trip.

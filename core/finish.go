@@ -64,13 +64,14 @@ func (m *Machine) deliverEvents(now Time) {
 		m.routeEvent(now, e)
 		switch e.Kind {
 		case effect.ProbeAcked:
-			m.messages.OnProbe(e.ID, e.Elapsed)
+			m.messages.OnProbe(e.ID)
 			m.space.Observe(e.ID, e.Elapsed)
 			m.clocks.read(now, e.ID, e.Elapsed)
 		case effect.MemberForgotten:
 			m.messages.Forget(now, e.ID)
 			m.admission.forget(e.ID)
 			m.space.Forget(e.ID)
+			m.control.Forget(e.ID)
 			m.clocks.forget(e.ID)
 			m.facts.OnMember(e.ID)
 		case effect.MemberJoined, effect.MemberUpdated, effect.MemberRefuted:

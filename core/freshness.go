@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/hearsay-gossip/hearsay/core/census"
+	"github.com/hearsay-gossip/hearsay/core/congestion"
 	"github.com/hearsay-gossip/hearsay/core/effect"
 	"github.com/hearsay-gossip/hearsay/core/freshness"
 	"github.com/hearsay-gossip/hearsay/core/metadata"
@@ -163,15 +164,17 @@ func (n *ledgerNode) Sample(most int) (ids []member.NodeID) {
 	return ids
 }
 
-func (n *ledgerNode) Ping(now Time, id member.NodeID, stream bool) {
-	if n.m.swim.Isolated(now) {
-		return
+func (n *ledgerNode) Ping(now Time, id member.NodeID, stream bool) (afforded bool) {
+	switch m := n.m; {
+	case m.swim.Isolated(now):
+	case stream && m.control.Spend(now, congestion.Handshake):
+		m.swim.Ping(id, Stream)
+	case m.control.Spend(now, congestion.Repair):
+		m.swim.Ping(id, m.routes.Lane(id))
+	default:
+		return false
 	}
-	lane := n.m.routes.Lane(id)
-	if stream {
-		lane = Stream
-	}
-	n.m.swim.Ping(id, lane)
+	return true
 }
 
 func (n *ledgerNode) IsAlive(id member.NodeID) bool {
@@ -220,7 +223,7 @@ func (n *ledgerNode) MissingFacts(vector []byte) iter.Seq2[wire.Ref, wire.Run] {
 func (n *ledgerNode) AskMetadata(now Time, owner member.NodeID, overdue bool) {
 	m := n.m
 	addr, state, known := m.swim.Reach(owner)
-	if !known || m.swim.Busy(now, owner) || m.swim.Isolated(now) {
+	if !known || m.swim.Isolated(now) || !m.mayAsk(now, owner) {
 		return
 	}
 	to := effect.Contact{ID: owner, Addr: addr}
@@ -240,7 +243,7 @@ func (n *ledgerNode) AskMetadata(now Time, owner member.NodeID, overdue bool) {
 
 func (n *ledgerNode) AskFacts(now Time, peer member.NodeID) {
 	m := n.m
-	if m.swim.Busy(now, peer) || m.swim.Isolated(now) {
+	if m.swim.Isolated(now) || !m.mayAsk(now, peer) {
 		return
 	}
 	addr, _ := m.swim.Addr(peer)

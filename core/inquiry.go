@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/hearsay-gossip/hearsay/core/broadcast"
+	"github.com/hearsay-gossip/hearsay/core/congestion"
 	"github.com/hearsay-gossip/hearsay/core/effect"
 	"github.com/hearsay-gossip/hearsay/core/facts"
 	"github.com/hearsay-gossip/hearsay/core/swim"
@@ -22,6 +23,7 @@ type inquiry struct {
 	swim       *swim.Machine
 	facts      *facts.Store
 	broadcasts *broadcast.Machine
+	control    *congestion.Control
 	coverage   *coverage
 	out        *effect.Out // of swim
 
@@ -62,6 +64,8 @@ const (
 	// steady writes roots are seldom the same.
 	inquiryPings     = 16
 	inquiryPingPause = 4 * time.Second
+	// inquiryAgain is after how long a query has reached every member that it will.
+	inquiryAgain = 350 * time.Millisecond
 	// inquiryTimeout is how long answers may take.
 	inquiryTimeout = 5 * time.Second
 	// questionsMax bounds the open queries of others, which each step looks at. Their senders ask again.
@@ -95,14 +99,27 @@ func (q *inquiry) tick(now Time) {
 	q.ask(now)
 }
 
-// ask sends a query to all members.
+// ask sends a query to all members, if the budget allows.
 func (q *inquiry) ask(now Time) {
 	q.askedAt = now
+	if !q.control.Spend(now, congestion.Question) {
+		return
+	}
 	q.asked = slices.DeleteFunc(q.asked, func(a asked) bool { return now.Sub(a.at) >= inquiryTimeout })
 	seq, _, err := q.broadcasts.Ask(now, broadcast.Query{Topic: writeTopic, Payload: q.facts.AppendOwn(nil), Timeout: inquiryTimeout})
 	if err == nil { // otherwise too much is under way, and the next query will do
 		q.asked = append(q.asked, asked{seq, q.coverage.lastWrite(), now})
 	}
+}
+
+// covers reports whether a query about the writes up to a number is still on its way. Members answer it as soon as they
+// show those, so another would only repeat the answers of the rest.
+func (q *inquiry) covers(now Time, upTo uint64) bool {
+	if len(q.asked) == 0 {
+		return false
+	}
+	last := q.asked[len(q.asked)-1]
+	return last.own >= upTo && now.Sub(last.at) < inquiryAgain && last.at >= q.coverage.behindAt
 }
 
 // pingNewcomers pings the members that may lack earlier writes, if these are few, and all that is left. An ack
@@ -149,7 +166,7 @@ func (q *inquiry) answer(now Time) {
 }
 
 // onAnswer notes that a member has all writes that it was asked about. If it says so within the bound of a
-// wait, it is no laggard.
+// wait, and is not slow, it is no laggard.
 func (q *inquiry) onAnswer(now Time, e *Event) {
 	i := slices.IndexFunc(q.asked, func(a asked) bool { return a.seq == e.Seq })
 	if !e.Done || e.ID == q.id || i < 0 {
@@ -159,7 +176,7 @@ func (q *inquiry) onAnswer(now Time, e *Event) {
 	if q.coverage.isBackSince(e.ID, a.at) { // an earlier process may have answered
 		return
 	}
-	if now.Sub(a.at) < bound(q.broadcasts.RoundTrip(), 0) {
+	if now.Sub(a.at) < bound(q.control.Overall().Mean, 0) && !q.control.Slow(now, e.ID) {
 		q.coverage.removeLaggard(e.ID)
 	}
 	q.coverage.confirm(now, e.ID, a.own)

@@ -6,6 +6,7 @@ import (
 
 	"github.com/hearsay-gossip/hearsay/core/broadcast"
 	"github.com/hearsay-gossip/hearsay/core/census"
+	"github.com/hearsay-gossip/hearsay/core/congestion"
 	"github.com/hearsay-gossip/hearsay/core/coordinate"
 	"github.com/hearsay-gossip/hearsay/core/effect"
 	"github.com/hearsay-gossip/hearsay/core/facts"
@@ -37,6 +38,7 @@ type Machine struct {
 	space    *coordinate.Space
 	opinions *opinion.Machine
 	routes   *route.Router
+	control  *congestion.Control
 
 	// What connects them. Each part has a file.
 	gossip    gossip
@@ -92,6 +94,7 @@ func (m *Machine) start(now Time) {
 	seq := wire.Seq(cfg.Rand.Uint32())
 	m.zones = &zones{of: make(map[member.NodeID]broadcast.Place)}
 	m.space = coordinate.New(cfg.ID)
+	m.control = congestion.New(now, congestion.Config{Period: cfg.Timing.ProbePeriod, Timeout: cfg.Timing.ProbeTimeout})
 	m.metadata = metadata.New(metadata.Config{
 		ID: cfg.ID, Epoch: cfg.Epoch, Anchor: cfg.Anchor, Cluster: cfg.Cluster, Keys: cfg.Keys, Out: &m.out,
 		Broadcast: m.writes.addMetadata,
@@ -100,9 +103,9 @@ func (m *Machine) start(now Time) {
 		ID: cfg.ID, PublicKey: cfg.PublicKey, Name: cfg.Name, Epoch: cfg.Epoch, Cluster: cfg.Cluster,
 		Addrs: cfg.Addrs, Anchor: cfg.Anchor, Timing: cfg.Timing.Timing, PairWaits: cfg.PairWaits, MembersMax: cfg.MembersMax,
 		Keys: cfg.Keys, Rand: cfg.Rand, Out: &m.out, Root: m.sync.hash,
-		Wall: cfg.Wall, RTT: m.space.RTT, Zone: m.Zone, Held: cfg.Held, Intern: cfg.Intern,
+		Wall: cfg.Wall, RTT: m.space.RTT, Zone: m.Zone, Held: cfg.Held, Intern: cfg.Intern, Congestion: m.control,
 	})
-	m.routes = route.New(route.Config{Members: m.swim, Out: &m.out, Rand: cfg.Rand, Period: cfg.Timing.ProbePeriod, PayloadMax: cfg.PayloadMax})
+	m.routes = route.New(route.Config{Members: m.swim, Congestion: m.control, Out: &m.out, Rand: cfg.Rand, Period: cfg.Timing.ProbePeriod, PayloadMax: cfg.PayloadMax})
 	m.aging = &aging{
 		compare: comparisons{lastSeq: m.swim.LastSeq(), base: uint32(m.swim.LastSeq())}, // which is random
 	}
@@ -115,7 +118,7 @@ func (m *Machine) start(now Time) {
 		cfg.Broadcasts.RTOStart = cfg.Timing.ProbeTimeout
 	}
 	m.messages = broadcast.New(now, broadcast.Config{
-		ID: cfg.ID, Epoch: cfg.Epoch, Name: cfg.Name, Members: members, Out: &m.out, Rand: cfg.Rand,
+		ID: cfg.ID, Epoch: cfg.Epoch, Name: cfg.Name, Members: members, Congestion: m.control, Out: &m.out, Rand: cfg.Rand,
 		Meta:  func(key string) ([]byte, bool) { return m.metadata.Lookup(cfg.ID, key) },
 		Named: members.Named, Place: m.zones.place, Unanswered: m.routes.Doubt, Cut: m.routes.Cut, Congested: m.routes.Congested,
 		Timing: cfg.Broadcasts, Limits: cfg.BroadcastLimits, PayloadMax: cfg.PayloadMax, Heard: cfg.Heard,
@@ -124,11 +127,11 @@ func (m *Machine) start(now Time) {
 	m.facts = facts.New(now, facts.Config{
 		ID: cfg.ID, Epoch: cfg.Epoch, Anchor: cfg.Anchor, Cluster: cfg.Cluster, Out: &m.out, Members: electorate,
 		Broadcast: m.writes.add, Alive: electorate.alive, Start: electorate.start, Flows: flows,
-		Arriving: m.writes.arriving, Source: m.source, Wall: cfg.Wall, PayloadMax: cfg.PayloadMax, State: cfg.Shared, Limits: cfg.SharedLimits,
+		Arriving: m.writes.arriving, Thrifty: m.control.Thrifty, Source: m.source, Wall: cfg.Wall, PayloadMax: cfg.PayloadMax, State: cfg.Shared, Limits: cfg.SharedLimits,
 	})
 	m.opinions = opinion.New(cfg.ID, &detector{swim: m.swim}, &m.out)
 
-	m.metaSync = metaSync{swim: m.swim, metadata: m.metadata, out: &m.out, drops: &m.drops, in: &m.in, payloadMax: cfg.PayloadMax, period: cfg.Timing.ProbePeriod, putOff: m.sync.putOff, ledger: m.ledger, fetch: m.fetch}
+	m.metaSync = metaSync{swim: m.swim, metadata: m.metadata, out: &m.out, drops: &m.drops, in: &m.in, payloadMax: cfg.PayloadMax, period: cfg.Timing.ProbePeriod, putOff: m.sync.putOff, ledger: m.ledger, fetch: m.fetch, control: m.control}
 	m.out.AddMetadata = m.metaSync.add
 	m.joins = joins{swim: m.swim, messages: m.messages, out: &m.out, seq: seq}
 	m.gossip = gossip{swim: m.swim, out: &m.out, interval: cfg.Timing.GossipInterval, fanout: cfg.Timing.Fanout}
@@ -146,7 +149,7 @@ func (m *Machine) start(now Time) {
 	}
 	m.newcomers = &newcomers{reply: m.sync.reply, gossip: &m.gossip, incoming: m.sync.incoming}
 	m.clocks = &clocks{swim: m.swim, out: &m.out, apply: m.facts.SetWall, own: cfg.Wall}
-	m.writes = writeBroadcasts{swim: m.swim, facts: m.facts, metaSync: &m.metaSync, drops: &m.drops}
+	m.writes = writeBroadcasts{swim: m.swim, facts: m.facts, metaSync: &m.metaSync, control: m.control, drops: &m.drops}
 	m.writes.start(now, cfg, &m.out, members, m.zones, m.routes)
 }
 
@@ -161,6 +164,7 @@ func (m *Machine) Step(now Time, in Input) *Output {
 		m.swim.OnPause(now, gap)
 		m.routes.OnPause(now)
 		m.ledger.OnPause(now)
+		m.control.OnPause(now)
 	}
 	if _, corrects := in.(*Clock); !corrects {
 		m.facts.Expire(now) // the Tick for that may wait behind other input

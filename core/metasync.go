@@ -4,6 +4,7 @@ import (
 	"maps"
 	"time"
 
+	"github.com/hearsay-gossip/hearsay/core/congestion"
 	"github.com/hearsay-gossip/hearsay/core/effect"
 	"github.com/hearsay-gossip/hearsay/core/freshness"
 	"github.com/hearsay-gossip/hearsay/core/metadata"
@@ -30,6 +31,7 @@ type metaSync struct {
 	period     time.Duration // of probes
 	ledger     *freshness.Ledger
 	fetch      *fetch
+	control    *congestion.Control
 	putOff     func(Time) bool // see sync.putOff
 
 	announced map[member.NodeID]announcement // metadata that exists, and may not have arrived yet
@@ -125,8 +127,12 @@ func (d *metaSync) onState(now Time, from Peer, body []byte) error {
 	}
 	if publicKey := d.owner(s.Owner, s.Generation); publicKey != nil {
 		outcome := d.metadata.OnState(publicKey, &s)
-		if outcome == metadata.Incomplete {
+		switch {
+		case outcome == metadata.Incomplete:
 			d.askAbove(now, from, s.Owner, s.Generation, 0)
+		case outcome == metadata.Gap && s.From < s.To: // a batch, after one that was missed
+			d.note(now, s.Owner, s.Generation, s.To)
+			d.ask(now, from, s.Owner)
 		}
 		d.onMerged(now, &s.Delta, outcome)
 	}
@@ -156,6 +162,9 @@ func (d *metaSync) ask(now Time, from Peer, owner member.NodeID) {
 
 func (d *metaSync) askAbove(now Time, from Peer, owner member.NodeID, g wire.Generation, v wire.Version) {
 	if d.putOff(now) || !d.metadata.MayAsk(now, owner) {
+		return
+	}
+	if d.control.Thrifty(now) && !d.control.Spend(now, congestion.Repair) { // otherwise it is how a large value travels
 		return
 	}
 	d.sendWant(from, owner, g, v)

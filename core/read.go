@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/hearsay-gossip/hearsay/core/broadcast"
+	"github.com/hearsay-gossip/hearsay/core/congestion"
 	"github.com/hearsay-gossip/hearsay/core/facts"
 	"github.com/hearsay-gossip/hearsay/core/opinion"
 	"github.com/hearsay-gossip/hearsay/core/sorted"
@@ -205,3 +206,9 @@ func (m *Machine) ClockAhead() time.Duration { return m.clocks.ahead() }
 
 // WrongClocks returns the members whose wall clocks are wrong, this node first, then by ID.
 func (m *Machine) WrongClocks() []WrongClock { return m.clocks.wrong() }
+
+// Congestion returns whether this node has fallen back to plain gossip, and how its budget for extra work stands.
+func (m *Machine) Congestion(now Time) congestion.Status { return m.control.Status(now) }
+
+// Outruns reports whether a publisher of messages should wait until [Machine.Freed] changes, since the network is congested.
+func (m *Machine) Outruns(now Time) bool { return m.messages.Outruns(now) }

@@ -146,7 +146,9 @@ func (m *Machine) handle(now Time, from Peer, msg wire.Message, body, rest []byt
 		m.clocks.addClock(now, from)
 		m.sync.onRoot(now, from, msg.Root, false)
 	case *wire.Ack:
-		m.swim.OnAck(now, from, msg)
+		if unmeasured := m.swim.OnAck(now, from, msg); unmeasured {
+			m.measureAck(now, from, msg)
+		}
 		m.sync.onRoot(now, from, msg.Root, true)
 		m.compareAck(now, from, msg, rest)
 		if !msg.Relayed {

@@ -251,7 +251,7 @@ func TestWritesThatShareABroadcastShareASignature(t *testing.T) {
 		n.step(0, &Put{Key: fmt.Sprint(i), Value: []byte("v")})
 	}
 	n.run(100 * time.Millisecond)
-	const single = int(publishBurst / publishPause) // the first writes of a burst go one by one
+	const single = publishBurst // the first writes of a burst go one by one
 	if m := n.machines[1]; states > single+2 || m.MetaCount(newPerson(0).id) != writes || m.metadata.Unsigned(newPerson(0).id) {
 		t.Errorf("%d signatures; %d keys have arrived", states, m.MetaCount(newPerson(0).id))
 	}

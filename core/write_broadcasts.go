@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/hearsay-gossip/hearsay/core/broadcast"
+	"github.com/hearsay-gossip/hearsay/core/congestion"
 	"github.com/hearsay-gossip/hearsay/core/effect"
 	"github.com/hearsay-gossip/hearsay/core/facts"
 	"github.com/hearsay-gossip/hearsay/core/route"
@@ -22,16 +23,17 @@ type writeBroadcasts struct {
 	swim       *swim.Machine
 	facts      *facts.Store
 	metaSync   *metaSync
+	control    *congestion.Control
 	drops      *drops
 	broadcasts *broadcast.Machine
 	out        effect.Out   // the packets and events of the broadcast machine
 	epoch      member.Epoch // of this node
 
 	sharedBatch   batch // writes of shared facts
-	metadataBatch batch // writes of metadata
-	full          bool  // the last value did not fit into sharedBatch
-	late          bool  // sharedBatch was due, but earlier broadcasts left no room for it
-	unsettled     bool  // members have changed in this step
+	metadataBatch metadataBatch
+	full          bool // the last value did not fit into sharedBatch
+	late          bool // sharedBatch was due, but earlier broadcasts left no room for it
+	unsettled     bool // members have changed in this step
 	mark          wire.WriteBroadcasts
 
 	coverage coverage       // which members have the shared facts that this node wrote
@@ -45,7 +47,7 @@ type batch struct {
 	head    []byte // what the content begins with, before its payload
 	content []byte // with the writes as its payload; nil if there are none
 	// paced is the earliest time at which the next batch is due. Each attempt to publish moves it
-	// forward by publishPause, starting from at most publishBurst in the past. It never starts from
+	// forward by a pause, starting from at most publishBurst pauses in the past. It never starts from
 	// the future, since batches that went out before they were due must not delay later ones.
 	paced Time
 }
@@ -56,12 +58,13 @@ const (
 	writesWindow = 5 * time.Second
 	// writesBytes bounds what is kept; it holds four of the largest writes.
 	writesBytes = 4 << 20
-	// publishPause is the pause between two batches while earlier ones are under way.
-	// publishBurst is how far a node may run ahead of that pace. So the first 20 writes of a
+	// publishPause is the least pause between two batches while earlier ones are under way; see pause.
+	// publishBurst is by how many pauses a node may run ahead of that pace. So the first 20 writes of a
 	// burst are broadcast one by one, and later ones share batches. An application that waits
 	// until each write has arrived is never held up.
-	publishPause = 5 * time.Millisecond
-	publishBurst = 100 * time.Millisecond
+	publishPause    = 5 * time.Millisecond
+	publishPauseMax = time.Second
+	publishBurst    = 20
 	// batchMax is the size at which a batch takes no more values. Writes that do not fit travel as
 	// rumors and by anti-entropy.
 	batchMax = 128 << 10
@@ -104,13 +107,19 @@ func (b *batch) due() Time {
 
 // publish broadcasts the batch. It reports false if there is no room for it until members have
 // received earlier broadcasts. The batch then waits.
-func (b *batch) publish(now Time, to *broadcast.Machine) (seq uint64, ok bool) {
+func (b *batch) publish(now Time, to *broadcast.Machine, pause time.Duration) (seq uint64, ok bool) {
 	seq, _, err := to.PublishContent(now, b.content, b.size())
-	b.paced = min(max(b.paced, now.Add(-publishBurst)), now).Add(publishPause)
+	b.paced = min(max(b.paced, now.Add(-publishBurst*pause)), now).Add(pause)
 	if err == nil {
 		b.content = nil
 	}
 	return seq, err == nil
+}
+
+// pause returns the pause between two batches: the time that acks may take. So a steady writer follows what
+// the network carries, and sends fewer and larger batches when a queue builds up.
+func (w *writeBroadcasts) pause() time.Duration {
+	return min(max(w.control.Overall().Timeout(), publishPause), publishPauseMax)
 }
 
 // start makes the broadcast machine. It has the timing of messages, but keeps writes for a
@@ -119,7 +128,7 @@ func (w *writeBroadcasts) start(now Time, cfg *Config, out *effect.Out, members 
 	timing := cfg.Broadcasts
 	timing.Window, timing.HeardDelay = writesWindow, -1
 	w.broadcasts = broadcast.New(now, broadcast.Config{
-		ID: cfg.ID, Epoch: cfg.Epoch, Members: members, Out: &w.out, Rand: cfg.Rand, Timing: timing, Take: w.take, Unanswered: routes.Doubt, Congested: routes.Congested,
+		ID: cfg.ID, Epoch: cfg.Epoch, Members: members, Congestion: w.control, Out: &w.out, Rand: cfg.Rand, Timing: timing, Take: w.take, Unanswered: routes.Doubt, Congested: routes.Congested,
 		Place:      zones.place,
 		Laggards:   func() []member.NodeID { return w.coverage.laggards },
 		Sums:       func(id member.NodeID) bool { return w.swim.Supports(id, wire.FeatureReportSum) },
@@ -132,10 +141,10 @@ func (w *writeBroadcasts) start(now Time, cfg *Config, out *effect.Out, members 
 	})
 	w.sharedBatch = newBatch(wire.Content{Topic: []byte(writeTopic)})
 	// Writes of metadata are ordered, since a member can apply one only after the previous one.
-	w.metadataBatch = newBatch(wire.Content{Topic: []byte(metaTopic), Ordered: true})
-	w.coverage.swim = w.swim
-	w.inquiry = &inquiry{id: cfg.ID, swim: w.swim, facts: w.facts, broadcasts: w.broadcasts, coverage: &w.coverage, out: out}
-	w.waits = &confirmations{swim: w.swim, broadcasts: w.broadcasts, coverage: &w.coverage, inquiry: w.inquiry}
+	w.metadataBatch.batch = newBatch(wire.Content{Topic: []byte(metaTopic), Ordered: true})
+	w.coverage.swim, w.coverage.control = w.swim, w.control
+	w.inquiry = &inquiry{id: cfg.ID, swim: w.swim, facts: w.facts, broadcasts: w.broadcasts, control: w.control, coverage: &w.coverage, out: out}
+	w.waits = &confirmations{swim: w.swim, broadcasts: w.broadcasts, control: w.control, coverage: &w.coverage, inquiry: w.inquiry}
 }
 
 // markSize is the length of an encoded [wire.WriteBroadcasts].
@@ -161,43 +170,12 @@ func (w *writeBroadcasts) add(now Time, e *facts.Entry) bool {
 	return fits
 }
 
-// addMetadata broadcasts a write of this node's metadata. It returns false if the write has to
-// spread as a rumor instead, since it is large or there is no room.
-//
-// Members fetch a large value, so that they skip one that was replaced meanwhile. But where there are zones,
-// each would fetch it across them.
-func (w *writeBroadcasts) addMetadata(now Time, f *wire.MetaWrite) bool {
-	large := len(f.Entry.Key)+len(f.Entry.Value) > effect.InlineMax
-	zone, _ := w.metaSync.metadata.Lookup(f.Owner, broadcast.ZoneKey)
-	if w.metadataBatch.full() || (large && len(zone) == 0) {
-		return false
-	}
-	w.metadataBatch.content = wire.Append(w.metadataBatch.begun(len(f.Entry.Key)+len(f.Entry.Value)+wire.SignatureSize), f)
-	w.publishMetadata(now)
-	return true
-}
-
-// publishMetadata publishes the writes of metadata that wait, with the signature of the state, if that is due.
-func (w *writeBroadcasts) publishMetadata(now Time) {
-	b := &w.metadataBatch
-	if now < b.due() {
-		return
-	}
-	writes := len(b.content)
-	if state := w.metaSync.metadata.State(w.swim.IDOf(0)); state != nil { // release 0.4 passes it on, and skips it
-		b.content = wire.Append(b.content, state)
-	}
-	if _, ok := b.publish(now, w.broadcasts); !ok {
-		b.content = b.content[:writes]
-	}
-}
-
 // publishShared publishes the writes of shared facts that wait, if that is due.
 func (w *writeBroadcasts) publishShared(now Time) {
 	if now < w.sharedDue() {
 		return
 	}
-	seq, ok := w.sharedBatch.publish(now, w.broadcasts)
+	seq, ok := w.sharedBatch.publish(now, w.broadcasts, w.pause())
 	if w.late = !ok; ok {
 		w.full = false
 		w.coverage.noteBroadcast(seq)
@@ -267,7 +245,7 @@ func (w *writeBroadcasts) onMember(now Time, e *Event) {
 	}
 	switch e.Kind {
 	case effect.ProbeAcked:
-		w.broadcasts.OnProbe(e.ID, e.Elapsed)
+		w.broadcasts.OnProbe(e.ID)
 	case effect.MemberForgotten:
 		w.broadcasts.Forget(now, e.ID)
 		w.coverage.forget(e.ID)
@@ -323,7 +301,8 @@ func (w *writeBroadcasts) send(now Time, to *effect.Out) {
 func (w *writeBroadcasts) setEpoch(now Time, epoch member.Epoch) {
 	if epoch != w.epoch {
 		w.epoch, w.full, w.late = epoch, false, false
-		w.sharedBatch.content, w.metadataBatch.content = nil, nil
+		w.sharedBatch.content = nil
+		w.metadataBatch.empty()
 		w.waits.reset(now)
 		w.coverage.reset()
 		w.inquiry.reset()

@@ -3,6 +3,7 @@ package broadcast
 import (
 	"time"
 
+	"github.com/hearsay-gossip/hearsay/core/congestion"
 	"github.com/hearsay-gossip/hearsay/member"
 	"github.com/hearsay-gossip/hearsay/wire"
 )
@@ -26,6 +27,8 @@ const (
 	leafPatience = 500 * time.Millisecond
 	// controlTries is how often reports and answers are sent.
 	controlTries = 6
+	// withholdMax is after how long they are given up although the budget has not allowed that many tries.
+	withholdMax = 10 * time.Second
 	// backoffMax bounds the doubling of waits: the longest is 64 times the first.
 	backoffMax = 7
 )
@@ -34,6 +37,10 @@ const (
 func (tr *tree) onAck(now member.Time, l *link, a *wire.RelayAck) {
 	lane := &l.lanes[a.Lane]
 	for run := (wire.AckRun{}); a.Next(&run); {
+		// The ack of a piece that was given up, or a second one, shows that the peer is late and has lost nothing.
+		if sent := lane.lastClosed(&run); sent != 0 && a.Lane != wire.LaneBulk && tr.cfg.Timing.AckDelay == 0 {
+			tr.cfg.Congestion.MeasureRepeated(now, l.peer.ID, sent)
+		}
 		from, to := lane.clip(run.First, run.Length)
 		for n := from; n != to; n++ {
 			if p := lane.at(n); p.state == sent {
@@ -55,14 +62,10 @@ func (tr *tree) acked(now member.Time, l *link, which wire.Lane, p *piece, kind 
 		lane.congestion.acked(now, p)
 		lane.slow = now.Sub(p.first) >= tr.links.pace.limit()
 		tr.links.pace.acked(now, now.Sub(p.first))
-		tr.handouts.settle(now, p, tr.links.rtt.Mean)
+		tr.handouts.settle(now, p, tr.cfg.Congestion.Overall().Mean)
 	}
 	lane.acked(now, p)
-	// A repeated piece gives no round trip, since its ack may be for the first copy (Karn's
-	// algorithm). On a stream it nearly always is. An ack that the peer may have delayed gives none.
-	if (p.tries == 1 || which == wire.LaneBulk) && tr.cfg.Timing.AckDelay == 0 {
-		tr.links.measured(lane, which, now.Sub(p.first))
-	}
+	tr.links.measure(now, l, which, p)
 	tr.receipts.releasePublisher(p)
 	if p.kind == relayPiece {
 		if kind == wire.AckCounted {
@@ -124,7 +127,7 @@ func (tr *tree) overdue(now member.Time, l *link, which wire.Lane, n wire.Number
 			tr.links.await(now, l, which, p)
 			return
 		}
-		tr.handouts.settleLane(now, lane, tr.links.rtt.Mean)
+		tr.handouts.settleLane(now, lane, tr.cfg.Congestion.Overall().Mean)
 	}
 	tr.receipts.releasePublisher(p)
 	if until := lane.queuedUntil(p, tr.links.timeoutOf(l, which)); which == wire.LaneBulk && now < until {
@@ -141,7 +144,7 @@ func (tr *tree) overdue(now member.Time, l *link, which wire.Lane, n wire.Number
 	if p.kind == relayPiece {
 		hopeless = p.tries > leafTries || p.tries == leafTries && now.Sub(p.first) >= leafPatience
 	}
-	if p.kind == relayPiece && p.delegate && !p.orphan && p.tries >= delegateTries {
+	if p.kind == relayPiece && p.delegate && !p.orphan && p.tries >= delegateTries && tr.affords(now, which) {
 		tr.passOn(now, l, p)
 		p = lane.at(n)
 	}
@@ -164,9 +167,32 @@ func (tr *tree) overdue(now member.Time, l *link, which wire.Lane, n wire.Number
 		tr.receipts.close(now, lane, p)
 		return
 	}
+	if which != wire.LaneBulk && !tr.cfg.Congestion.Resend(now, l.peer.ID, tr.links.timeoutOf(l, which)) {
+		tr.withhold(now, l, which, p)
+		return
+	}
 	tr.stats.Retransmits++
 	lane.repeat(n)
 	tr.links.wake(l, 0)
+}
+
+// withhold does without a resend for now. For a relay that counts as a lost copy, since repair can bring it.
+// Nothing else brings the other pieces, so they keep their tries.
+func (tr *tree) withhold(now member.Time, l *link, which wire.Lane, p *piece) {
+	waited := now.Sub(p.sent)
+	if p.kind == relayPiece || (p.kind != directPiece && waited >= withholdMax) {
+		p.tries++
+	}
+	wait := tr.links.patience(l, which, p)
+	if p.kind != relayPiece {
+		wait = max(wait, min(waited, directPatience))
+	}
+	tr.links.setDue(&l.lanes[which], p, now.Add(wait))
+}
+
+// affords reports whether a span may be given to two new delegates. Chunks are paced by their streams.
+func (tr *tree) affords(now member.Time, which wire.Lane) bool {
+	return which == wire.LaneBulk || tr.cfg.Congestion.Spend(now, congestion.Retry)
 }
 
 // rest returns how long after its first attempt a relay has to wait before the next decision, if

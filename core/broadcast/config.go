@@ -6,6 +6,7 @@ import (
 	"math/rand/v2"
 	"time"
 
+	"github.com/hearsay-gossip/hearsay/core/congestion"
 	"github.com/hearsay-gossip/hearsay/core/effect"
 	"github.com/hearsay-gossip/hearsay/member"
 	"github.com/hearsay-gossip/hearsay/wire"
@@ -54,7 +55,7 @@ type Members interface {
 	EpochOf(id member.NodeID) (member.Epoch, bool)
 }
 
-// Config has the settings of a Machine. ID, Members, Out and Rand are required. The zero value
+// Config has the settings of a Machine. ID, Members, Congestion, Out and Rand are required. The zero value
 // of any other field means its default.
 type Config struct {
 	// Unanswered, if set, is told of a member that has not acknowledged a datagram in several attempts.
@@ -92,10 +93,12 @@ type Config struct {
 	// Place returns the zone of a member or of this node. The version of Members changes with it. It may be nil.
 	Place   func(id member.NodeID) Place
 	Members Members
-	Out     *effect.Out
-	Rand    *rand.Rand
-	Timing  Timing
-	Limits  Limits
+	// Congestion has the round trips, which the machine measures too, and pays for resends and pulls.
+	Congestion *congestion.Control
+	Out        *effect.Out
+	Rand       *rand.Rand
+	Timing     Timing
+	Limits     Limits
 	// PayloadMax bounds the payload of a datagram. Larger messages go by stream.
 	PayloadMax int
 	// Heard is what [Machine.AppendHeardBefore] returned before this node was restarted; nil if

@@ -20,18 +20,18 @@ const (
 	bulkWindowFirst = 4 * wire.ChunkSize
 )
 
-// congestion is the window of a bulk lane. It grows while acks come as quickly as they ever did, and
+// ledbat is the window of a bulk lane. It grows while acks come as quickly as they ever did, and
 // shrinks when they show a queue, as in LEDBAT (RFC 6817).
-type congestion struct {
+type ledbat struct {
 	bytes   int           // 0 means bulkWindowFirst
 	fastest time.Duration // the shortest time to an ack; 0: there was none
 	latest  member.Time   // the latest time at which a piece was sent that is acknowledged now
 }
 
-func (c *congestion) window() int { return cmp.Or(c.bytes, bulkWindowFirst) }
+func (c *ledbat) window() int { return cmp.Or(c.bytes, bulkWindowFirst) }
 
 // acked adapts the window to the ack of a piece.
-func (c *congestion) acked(now member.Time, p *piece) {
+func (c *ledbat) acked(now member.Time, p *piece) {
 	c.latest = max(c.latest, p.first)
 	elapsed := now.Sub(p.first)
 	if c.fastest == 0 || elapsed < c.fastest {

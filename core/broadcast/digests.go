@@ -101,6 +101,10 @@ func (dg *digests) tick(now member.Time) {
 	if now < dg.due {
 		return
 	}
+	if dg.cfg.Congestion.Thrifty(now) { // meanwhile comparisons of roots find the gaps
+		dg.due = now.Add(exchangeEvery)
+		return
+	}
 	dg.due = member.Never
 	d, n := dg.links.msg.digest.begin(), 0
 	for n < len(dg.news) && d.size() < dg.cfg.PayloadMax/2 {

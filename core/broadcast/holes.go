@@ -62,6 +62,7 @@ func (rp *repairs) got(now member.Time, o *origin, seq uint64) {
 		r.dropAt = now.Add(dropPatience)
 	}
 	if r.asked > 0 {
+		rp.cfg.Congestion.Repaired(now)
 		if r.asked--; r.asked == 0 {
 			r.retry, r.due = now, now
 			rp.due = now

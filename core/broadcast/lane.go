@@ -61,17 +61,17 @@ type piece struct {
 //	The piece at first is not closed, unless first = unsent.
 type lane struct {
 	first, unsent, next wire.Number
-	pieces              []piece       // the piece with number n is at n modulo the length, a power of two
-	again               []wire.Number // to be sent once more
-	inFlight            int           // bytes that were sent and are not acknowledged
-	blocked             bool          // pieces wait because the window is full
-	silent              bool          // the peer has acknowledged nothing since an overdue piece was sent; only for bulk
-	slow                bool          // the last ack took much longer than those of other peers; only for bulk
-	spared              member.Time   // until when the peer gets no chunks; see dropLate
-	answered            member.Time   // when the last ack came
-	rtt                 roundtrip.Estimate
-	congestion          congestion  // only for bulk
-	due                 member.Time // no piece is due before
+	pieces              []piece            // the piece with number n is at n modulo the length, a power of two
+	again               []wire.Number      // to be sent once more
+	inFlight            int                // bytes that were sent and are not acknowledged
+	blocked             bool               // pieces wait because the window is full
+	silent              bool               // the peer has acknowledged nothing since an overdue piece was sent; only for bulk
+	slow                bool               // the last ack took much longer than those of other peers; only for bulk
+	spared              member.Time        // until when the peer gets no chunks; see dropLate
+	answered            member.Time        // when the last ack came
+	rtt                 roundtrip.Estimate // only for bulk; a chunk waits for the link much longer than a datagram
+	congestion          ledbat             // only for bulk
+	due                 member.Time        // no piece is due before
 }
 
 // Bounds of a lane.
@@ -80,7 +80,7 @@ const (
 	// earlier.
 	piecesMax = 2048
 	// smallWindow and bulkWindow bound the bytes that are sent and not acknowledged: some 60
-	// datagrams, which fit into the buffer of a socket, and at most 32 chunks; see type congestion.
+	// datagrams, which fit into the buffer of a socket, and at most 32 chunks; see type ledbat.
 	smallWindow = 64 << 10
 	bulkWindow  = 1 << 20
 )
@@ -173,7 +173,25 @@ func (l *lane) fallSilent(p *piece) bool {
 // close removes a piece that is acknowledged or given up. The caller has to trim the lane.
 func (l *lane) close(p *piece) {
 	l.inFlight -= int(p.bytes)
-	*p = piece{}
+	*p = piece{sent: p.ackDue()}
+}
+
+// ackDue returns when a piece was last sent, if that copy may still be acknowledged; otherwise 0.
+func (p *piece) ackDue() member.Time {
+	if p.bytes > 0 || p.tries > 1 {
+		return p.sent
+	}
+	return 0
+}
+
+// lastClosed returns when the last of a run of numbers was sent, if that piece is closed and the ack of its last
+// copy was still due; otherwise 0. A closed piece keeps its place until a new one needs it.
+func (l *lane) lastClosed(run *wire.AckRun) member.Time {
+	n := run.First + wire.Number(run.Length) - 1
+	if age := l.next - n; age == 0 || age > wire.Number(len(l.pieces)) || l.at(n).state != closed {
+		return 0
+	}
+	return l.at(n).sent
 }
 
 // eachOverdue calls visit for each piece whose ack or report is overdue, and sets when the next one

@@ -3,9 +3,7 @@ package broadcast
 import (
 	"math"
 	"testing"
-	"time"
 
-	"github.com/hearsay-gossip/hearsay/core/roundtrip"
 	"github.com/hearsay-gossip/hearsay/wire"
 )
 
@@ -60,31 +58,5 @@ func TestALaneIsBounded(t *testing.T) {
 	}
 	if l.add() != nil || len(l.pieces) != piecesMax {
 		t.Errorf("%d pieces taken, room for %d", l.open(), len(l.pieces))
-	}
-}
-
-// Constant round-trip times give the timeout a margin of 25 %; varying ones give more.
-func TestTheTimeoutFollowsRoundTrips(t *testing.T) {
-	const least = 10 * time.Millisecond
-	var r roundtrip.Estimate
-	if _, ok := ackTimeout(&r, least); ok {
-		t.Error("got a timeout without any sample")
-	}
-	for range 50 {
-		r.Add(100 * time.Millisecond)
-	}
-	if d, _ := ackTimeout(&r, least); d < 120*time.Millisecond || d > 130*time.Millisecond {
-		t.Errorf("%v after constant 100 ms", d)
-	}
-	for i := range 50 {
-		r.Add(time.Duration(50+100*(i%2)) * time.Millisecond)
-	}
-	if d, _ := ackTimeout(&r, least); d < 200*time.Millisecond || d > 400*time.Millisecond {
-		t.Errorf("%v after 50 and 150 ms in turn", d)
-	}
-	r = roundtrip.Estimate{}
-	r.Add(0)
-	if d, ok := ackTimeout(&r, least); !ok || d != least {
-		t.Errorf("%v, %v after a round trip of zero", d, ok)
 	}
 }

@@ -5,7 +5,6 @@ import (
 	"time"
 
 	"github.com/hearsay-gossip/hearsay/core/effect"
-	"github.com/hearsay-gossip/hearsay/core/roundtrip"
 	"github.com/hearsay-gossip/hearsay/member"
 	"github.com/hearsay-gossip/hearsay/wire"
 )
@@ -17,10 +16,9 @@ type links struct {
 
 	byID    map[member.NodeID]*link
 	all     []*link
-	listed  []*link            // links that have something to send
-	rtt     roundtrip.Estimate // over all peers
-	flushAt member.Time        // when the first listed link is to be flushed
-	laneDue member.Time        // no piece on any lane is overdue before
+	listed  []*link     // links that have something to send
+	flushAt member.Time // when the first listed link is to be flushed
+	laneDue member.Time // no piece on any lane is overdue before
 
 	pace    pace
 	scratch []byte
@@ -304,6 +302,18 @@ func (ls *links) queueReports(l *link) {
 		}
 	}
 	l.reports = l.reports[:0]
+}
+
+// eachOpen calls visit for each piece on a small lane that is not closed.
+func (ls *links) eachOpen(visit func(*link, *piece)) {
+	for _, l := range ls.all {
+		lane := &l.lanes[wire.LaneSmall]
+		for n := lane.first; n != lane.next; n++ {
+			if p := lane.at(n); p.state != closed {
+				visit(l, p)
+			}
+		}
+	}
 }
 
 // resume lets a link be flushed if something waits for room on a lane, since there may be some

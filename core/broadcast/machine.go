@@ -316,10 +316,8 @@ func (m *Machine) Accused(now member.Time, by member.NodeID) {
 // Woke takes note that this node did not run for some time.
 func (m *Machine) Woke(now member.Time, elapsed time.Duration) { m.away.woke(now, elapsed) }
 
-// OnProbe takes a round trip that the failure detector has measured. It also shows that the member
-// hears this node.
-func (m *Machine) OnProbe(id member.NodeID, elapsed time.Duration) {
-	m.links.probed(id, elapsed)
+// OnProbe takes note that a member has answered a probe, and so hears this node.
+func (m *Machine) OnProbe(id member.NodeID) {
 	m.away.answered(m.now, id) // m.now may be old, which only makes the first digest due sooner
 }
 
@@ -339,9 +337,15 @@ func (m *Machine) Forget(now member.Time, id member.NodeID) {
 	m.heard.forget(now, id)
 }
 
+// Outruns reports whether this node has more messages under way than the congestion window allows. Further ones
+// are taken, but would only wait here and grow old. So a publisher that can wait should, until Freed changes.
+func (m *Machine) Outruns(now member.Time) bool {
+	const few = 4
+	limit := m.cfg.Limits.InFlight
+	window := m.cfg.Congestion.Window(now, limit)
+	return window < limit && m.receipts.own.count >= max(window, few)
+}
+
 // Freed returns how often a message of this node has made room for others. While the number
 // stays the same, a message that was refused with [ErrBackpressure] would be refused again.
 func (m *Machine) Freed() uint64 { return m.receipts.freed + m.directs.freed }
-
-// RoundTrip returns the mean round trip to peers; 0 if none was measured.
-func (m *Machine) RoundTrip() time.Duration { return m.links.rtt.Mean }

@@ -92,7 +92,10 @@ func (w *writer) pieces(now member.Time, which wire.Lane) {
 	}
 	lane.again = lane.again[:0]
 	window := smallWindow
-	if which == wire.LaneBulk {
+	switch which {
+	case wire.LaneSmall:
+		window = w.links.cfg.Congestion.Window(now, smallWindow)
+	case wire.LaneBulk:
 		window = lane.congestion.window()
 	}
 	for lane.unsent != lane.next && lane.inFlight < window {

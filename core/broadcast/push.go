@@ -40,7 +40,7 @@ func (tr *tree) push(now member.Time, l *link, p push, delegate bool, span wire.
 		return false
 	}
 	q.chunk, q.delegate, q.span, q.depth, q.turn = int32(p.chunk), delegate, span, p.depth, p.turn
-	tr.receipts.attach(q, p.broadcast, p.tally, lane.silent)
+	tr.receipts.attach(q, p.broadcast, p.tally, lane.silent || tr.cfg.Congestion.Slow(now, l.peer.ID))
 	tr.stats.QueueBytes += p.broadcast.chunkSize(p.chunk)
 	tr.links.wake(l, tr.cfg.Timing.BatchWindow)
 	return true

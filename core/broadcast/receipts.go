@@ -120,6 +120,20 @@ func (t *tally) confirmed() bool {
 	return t.awaited <= 0 && (!t.roll.summed || t.sum == t.roll.sum)
 }
 
+// Awaited returns the members for whose acks the receipt of a broadcast of this node still waits. It returns false unless all
+// others but the laggards are known to be counted: a delegate has yet to report, a member was given up, or the receipt has ended.
+func (m *Machine) Awaited(seq uint64) (ids []member.NodeID, known bool) {
+	var t *tally
+	var sum uint32
+	m.links.eachOpen(func(l *link, p *piece) {
+		ours := p.tally != nil && p.tally.seq == seq && p.tally.epoch == m.cfg.Epoch
+		if ours && p.state != entrusted && !p.tally.isLaggard(l.peer.ID) {
+			t, ids, sum = p.tally, append(ids, l.peer.ID), sum+wire.Mark(l.peer.ID)
+		}
+	})
+	return ids, t != nil && !t.bulk && t.awaited == len(ids) && t.roll.summed && t.sum+sum == t.roll.sum
+}
+
 // beginReport returns the tally for the report that a relay asks for. Its open count starts at 1,
 // so that it cannot reach 0 before all relays are queued.
 func (rc *receipts) beginReport(relay arrival) *tally {
@@ -129,7 +143,7 @@ func (rc *receipts) beginReport(relay arrival) *tally {
 }
 
 // attach lets a piece that was just queued carry a broadcast, and count for a tally if there is
-// one. If the peer is silent, the publisher does not wait for it.
+// one. If the peer is silent or slow, the publisher does not wait for it.
 func (rc *receipts) attach(p *piece, b *broadcast, t *tally, silent bool) {
 	b.ref()
 	p.broadcast, p.tally = b, t

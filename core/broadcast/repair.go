@@ -4,6 +4,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/hearsay-gossip/hearsay/core/congestion"
 	"github.com/hearsay-gossip/hearsay/core/effect"
 	"github.com/hearsay-gossip/hearsay/member"
 	"github.com/hearsay-gossip/hearsay/wire"
@@ -66,6 +67,8 @@ const (
 	// datagrams, and the pull itself one.
 	pullBroadcasts = 256
 	pullRuns       = 64
+	// pullFew is how many it asks for while a queue stands: those of one datagram or two.
+	pullFew = 8
 	// quickTries is how many peers are asked one round trip apart. After that the pauses grow,
 	// up to pullEvery. If the origin is not live, they grow up to pullSeldom: probably no other
 	// member has the missing broadcasts, but the origin may only be cut off, and have them when it
@@ -135,6 +138,8 @@ func (rp *repairs) tickOrigin(now member.Time, o *origin) {
 	case now < r.retry:
 		r.due = r.retry
 	case r.noRoom && rp.intake.crowded(), rp.intake.digests.joining && rp.intake.digests.awaitsBaseline(now):
+		r.due = now.Add(delay)
+	case !rp.cfg.Congestion.Spend(now, congestion.Repair):
 		r.due = now.Add(delay)
 	default:
 		rp.pull(now, o, ripe)
@@ -215,7 +220,8 @@ func (r *repair) patience(timeout, longest time.Duration) time.Duration {
 // ask sends a pull for the missing broadcasts in (after, to]. It returns false if there are none.
 func (rp *repairs) ask(o *origin, peer *link, after, to uint64) bool {
 	encoded := rp.runs[:0]
-	last, runs, left := uint64(0), 0, uint64(pullBroadcasts)
+	most := max(rp.cfg.Congestion.Window(rp.now, pullBroadcasts), pullFew)
+	last, runs, left := uint64(0), 0, uint64(most)
 	for at := max(o.base, after); runs < pullRuns && left > 0; {
 		hole, ok := o.nextHole(at, to)
 		if !ok {
@@ -240,7 +246,7 @@ func (rp *repairs) ask(o *origin, peer *link, after, to uint64) bool {
 	rp.request = wire.Pull{Origin: o.id, Epoch: o.epoch, Runs: wire.NewRuns(encoded, 0)}
 	rp.links.tell(peer, &rp.request)
 	rp.stats.Pulls++
-	o.repair.asked = pullBroadcasts - int(left)
+	o.repair.asked = most - int(left)
 	return true
 }
 

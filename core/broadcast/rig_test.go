@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/hearsay-gossip/hearsay/core/congestion"
 	"github.com/hearsay-gossip/hearsay/core/effect"
 	"github.com/hearsay-gossip/hearsay/member"
 	"github.com/hearsay-gossip/hearsay/wire"
@@ -124,7 +125,8 @@ func (w *world) add(i int, v *view, change ...func(*Config)) *node {
 func (n *node) boot(epoch member.Epoch, change ...func(*Config)) {
 	cfg := Config{
 		ID: n.id, Epoch: epoch, Name: member.Name(fmt.Sprintf("node%d", n.n)), Members: n.view, Out: &n.out,
-		Rand: rand.New(rand.NewPCG(n.w.rand.Uint64(), uint64(n.n))),
+		Rand:       rand.New(rand.NewPCG(n.w.rand.Uint64(), uint64(n.n))),
+		Congestion: congestion.New(n.w.now, congestion.Config{Period: time.Second, Timeout: 500 * time.Millisecond}),
 	}
 	for _, f := range change {
 		f(&cfg)
@@ -139,7 +141,7 @@ func (n *node) boot(epoch member.Epoch, change ...func(*Config)) {
 func (w *world) acquainted(rtt time.Duration) {
 	for _, n := range w.nodes {
 		for range 20 {
-			n.OnProbe(member.NodeID{}, rtt)
+			n.cfg.Congestion.Measure(w.now.Add(rtt), member.NodeID{}, w.now)
 		}
 	}
 }

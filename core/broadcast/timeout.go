@@ -8,12 +8,6 @@ import (
 	"github.com/hearsay-gossip/hearsay/wire"
 )
 
-// ackTimeout returns how long to wait for an ack, and whether the estimate has any samples. The
-// argument least is the minimum wait.
-func ackTimeout(e *roundtrip.Estimate, least time.Duration) (time.Duration, bool) {
-	return max(e.Mean+max(4*e.Deviation, e.Mean/4), least), e.Known()
-}
-
 // Timeouts for acks on streams. They are long, since a connection may have to be opened, a
 // lost segment repeated, or a megabyte sent first.
 const (
@@ -28,13 +22,13 @@ const (
 // timeoutOf returns how long to wait for the first ack of something that was sent to a peer.
 func (ls *links) timeoutOf(l *link, which wire.Lane) time.Duration {
 	if which == wire.LaneBulk {
-		if d, ok := ackTimeout(&l.lanes[which].rtt, bulkTimeoutMin); ok {
-			return min(d, bulkTimeoutMax)
+		if rtt := &l.lanes[which].rtt; rtt.Known() {
+			return min(max(rtt.Timeout(), bulkTimeoutMin), bulkTimeoutMax)
 		}
 		return min(bulkTimeoutStart+ls.sharedWait(l), bulkTimeoutMax)
 	}
-	if d, ok := ackTimeout(&l.lanes[wire.LaneSmall].rtt, ls.cfg.Timing.RTOMin); ok {
-		return min(d, timeoutMax)
+	if d, ok := ls.cfg.Congestion.Timeout(ls.now, l.peer.ID); ok {
+		return min(max(d, ls.cfg.Timing.RTOMin), timeoutMax)
 	}
 	return ls.timeout()
 }
@@ -55,25 +49,24 @@ func (ls *links) sharedWait(l *link) time.Duration {
 
 // timeout returns the timeout for a peer whose round trips were never measured.
 func (ls *links) timeout() time.Duration {
-	if d, ok := ackTimeout(&ls.rtt, ls.cfg.Timing.RTOMin); ok {
-		return min(d, timeoutMax)
+	if rtt := ls.cfg.Congestion.Overall(); rtt.Known() {
+		return min(max(rtt.Timeout(), ls.cfg.Timing.RTOMin), timeoutMax)
 	}
 	return ls.cfg.Timing.RTOStart
 }
 
-// probed is [Machine.OnProbe].
-func (ls *links) probed(id member.NodeID, elapsed time.Duration) {
-	ls.rtt.Add(elapsed)
-	if l, ok := ls.byID[id]; ok {
-		l.lanes[wire.LaneSmall].rtt.Add(elapsed)
-	}
-}
-
-// measured takes the round trip of a piece.
-func (ls *links) measured(lane *lane, which wire.Lane, elapsed time.Duration) {
-	lane.rtt.Add(elapsed)
-	if which == wire.LaneSmall {
-		ls.rtt.Add(elapsed)
+// measure takes the round trip of a piece that was just acknowledged. The ack of a repeated chunk is nearly always
+// for the first copy, since a stream loses nothing. An ack that the peer may have delayed gives no round trip.
+func (ls *links) measure(now member.Time, l *link, which wire.Lane, p *piece) {
+	switch control := ls.cfg.Congestion; {
+	case ls.cfg.Timing.AckDelay != 0:
+		control.Answered(now, l.peer.ID)
+	case which == wire.LaneBulk:
+		l.lanes[which].rtt.Add(now.Sub(p.first))
+	case p.tries == 1:
+		control.Measure(now, l.peer.ID, p.sent)
+	default:
+		control.MeasureRepeated(now, l.peer.ID, p.sent)
 	}
 }
 

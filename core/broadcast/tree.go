@@ -97,10 +97,11 @@ func (tr *tree) spread(now member.Time, p push, span wire.Span, from *link) {
 // because it sent it, another member of the span gets it.
 func (tr *tree) sendTo(now member.Time, p push, t target, from *link) {
 	has := func(l *link) bool { return l == from || l.peer.ID == p.broadcast.origin.id }
+	busy := func(l *link) bool { return l.busy(now, p.chunk) || tr.cfg.Congestion.Slow(now, l.peer.ID) }
 	to := t.to
-	if t.delegate && (has(to) || to.busy(now, p.chunk)) {
+	if t.delegate && (has(to) || busy(to)) {
 		for _, other := range t.others {
-			if !has(other) && (has(to) || !other.busy(now, p.chunk)) {
+			if !has(other) && (has(to) || !busy(other)) {
 				to = other
 				break
 			}

@@ -37,8 +37,8 @@ type Node interface {
 	IsAlive(id member.NodeID) bool
 	// Sample returns some other members that are present; all of them if there are no more than that.
 	Sample(most int) []member.NodeID
-	// Ping pings a member, on a stream or on the lane that is likely to work.
-	Ping(now member.Time, id member.NodeID, stream bool)
+	// Ping pings a member, on a stream or on the lane that is likely to work. It returns false if the budget does not allow that now.
+	Ping(now member.Time, id member.NodeID, stream bool) bool
 }
 
 // Count is the result of a census. Its slices are replaced, never changed.

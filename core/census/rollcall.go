@@ -12,7 +12,8 @@ import (
 type rollCall struct {
 	began   member.Time
 	next    member.Time // of the next pings; member.Never unless a call is under way
-	tries   int
+	tries   int         // that are complete
+	pinged  int         // of waiting, in the present try
 	asked   int
 	answers int
 	waiting []member.NodeID
@@ -41,6 +42,7 @@ func (c *Census) OnProbeFailed(now member.Time) {
 	if call := &c.call; call.next == member.Never {
 		call.waiting = c.node.Sample(callMax)
 		call.began, call.next, call.tries, call.asked, call.answers = now, now+1, 0, len(call.waiting), 0
+		call.pinged = 0
 	}
 }
 
@@ -79,10 +81,12 @@ func (c *Census) Tick(now member.Time) (changed bool) {
 		return changed
 	}
 	call.waiting = slices.DeleteFunc(call.waiting, c.isAbsent)
-	call.tries++
-	if call.tries <= callTries && len(call.waiting) > 0 {
-		for _, id := range call.waiting {
-			c.node.Ping(now, id, call.tries == callStream)
+	if call.tries < callTries && len(call.waiting) > 0 {
+		for call.pinged < len(call.waiting) && c.node.Ping(now, call.waiting[call.pinged], call.tries+1 == callStream) {
+			call.pinged++
+		}
+		if call.pinged >= len(call.waiting) { // a member that was not asked is not silent
+			call.tries, call.pinged = call.tries+1, 0
 		}
 		call.next = now.Add(c.period / 2)
 		return changed

@@ -118,6 +118,13 @@ func (w *writer) broadcast(now member.Time, m *wire.Entry) bool {
 	return sent
 }
 
+// Announce spreads the newest write of this node as a rumor. Members that lack earlier ones then ask for them.
+func (w *writer) Announce() {
+	if log := w.own.current.log(); len(log) > 0 {
+		w.spread(w.own, log[len(log)-1], 0)
+	}
+}
+
 // Advance moves this node's metadata to a later epoch, in a new generation. Once the others have
 // the record of that epoch, they drop what was published before it.
 func (w *writer) Advance(e member.Epoch) {

@@ -21,3 +21,7 @@ func (e *Estimate) Add(d time.Duration) {
 	e.Deviation += ((e.Mean - d).Abs() - e.Deviation) / 4
 	e.Mean += (d - e.Mean) / 8
 }
+
+// Timeout returns how long to wait for an answer. A quarter of the mean is the least margin, since the deviation
+// of a steady path goes to zero.
+func (e *Estimate) Timeout() time.Duration { return e.Mean + max(4*e.Deviation, e.Mean/4) }

@@ -32,3 +32,20 @@ func TestAZeroSampleCounts(t *testing.T) {
 		t.Error("not known after a sample of a coarse clock")
 	}
 }
+
+// Constant round-trip times give the timeout a margin of 25 %; varying ones give more.
+func TestTheTimeoutFollowsRoundTrips(t *testing.T) {
+	var r roundtrip.Estimate
+	for range 50 {
+		r.Add(100 * time.Millisecond)
+	}
+	if d := r.Timeout(); d < 120*time.Millisecond || d > 130*time.Millisecond {
+		t.Errorf("%v after constant 100 ms", d)
+	}
+	for i := range 50 {
+		r.Add(time.Duration(50+100*(i%2)) * time.Millisecond)
+	}
+	if d := r.Timeout(); d < 200*time.Millisecond || d > 400*time.Millisecond {
+		t.Errorf("%v after 50 and 150 ms in turn", d)
+	}
+}

@@ -3,6 +3,7 @@ package route
 import (
 	"time"
 
+	"github.com/hearsay-gossip/hearsay/core/congestion"
 	"github.com/hearsay-gossip/hearsay/core/effect"
 	"github.com/hearsay-gossip/hearsay/member"
 	"github.com/hearsay-gossip/hearsay/wire"
@@ -157,6 +158,26 @@ func (p *path) onStreamUse(now member.Time) {
 	}
 }
 
+// tryStream tests the stream if datagrams get no answer. When a link is full, that is so on all paths. So one
+// is tried in a period, unless another has shown that streams are the way.
+func (p *path) tryStream(now member.Time) {
+	r, d, s := p.r, &p.datagram, &p.stream
+	needed := d.health == doubted && d.tests >= askStream && s.health == working && s.waiting == 0
+	allowed := now >= r.tryAfter || now < r.tryAllUntil
+	if needed && allowed && r.cfg.Congestion.Spend(now, congestion.Handshake) {
+		r.tryAfter = now.Add(r.cfg.Period)
+		p.testStream(now)
+	}
+}
+
+// onDetourFound notes that a stream works where datagrams do not.
+func (r *Router) onDetourFound(now member.Time) {
+	r.tryAllUntil = now.Add(useRun)
+	for _, p := range r.paths {
+		p.tryStream(now)
+	}
+}
+
 func (p *path) testStream(now member.Time) {
 	s := &p.stream
 	p.r.cfg.Members.Ping(p.peer, effect.Stream)
@@ -174,7 +195,7 @@ func (p *path) onStreamFailed(now member.Time) {
 	// A peer that few members reach is suspected again and again, so one that answers here gets only a second chance.
 	again := s.health == doubted && p.datagram.answered != 0 && now.Sub(p.datagram.answered) < dialMax
 	switch {
-	case s.health < avoided && p.r.cfg.Members.Busy(now, p.peer):
+	case s.health < avoided && p.r.busy(now, p.peer):
 		s.health = working
 	case s.health < avoided && unsure && !again:
 		s.health, s.due = doubted, now.Add(p.r.cfg.Period)
@@ -198,9 +219,11 @@ func (p *path) onAck(now member.Time, lane effect.Lane, seq wire.Seq) {
 		if s.health >= avoided {
 			s.recovered = now
 		}
+		prompt := p.r.cfg.Congestion.OnStreamAnswer(now, s.tested) // otherwise the datagrams may be in the same queue
 		s.health, s.waiting, s.answered = working, 0, now
-		if d.health == doubted && d.tests >= askStream {
+		if d.health == doubted && d.tests >= askStream && prompt {
 			d.health = avoided
+			p.r.onDetourFound(now)
 		}
 		return
 	}
@@ -214,7 +237,7 @@ func (p *path) onAck(now member.Time, lane effect.Lane, seq wire.Seq) {
 // failed or is busy, or this node hears nobody.
 func (p *path) judgeable(now member.Time) bool {
 	_, state, _ := p.r.cfg.Members.Reach(p.peer)
-	return state == member.Alive && !p.r.cfg.Members.Isolated(now) && !p.r.cfg.Members.Busy(now, p.peer)
+	return state == member.Alive && !p.r.cfg.Members.Isolated(now) && !p.r.busy(now, p.peer)
 }
 
 // restart begins the count of failed tests again.
@@ -257,16 +280,18 @@ func (p *path) tickDatagrams(now member.Time) {
 		p.wake(d.due)
 		return
 	}
-	if p.r.cfg.Members.Busy(now, p.peer) && d.health == doubted { // pings would only add to its queue
+	if p.r.busy(now, p.peer) && d.health == doubted { // pings would only add to its queue
 		d.health = working
+		return
+	}
+	if !p.r.cfg.Congestion.Spend(now, congestion.Retry) {
+		d.due = now.Add(period)
+		p.wake(d.due)
 		return
 	}
 	p.r.cfg.Members.Ping(p.peer, effect.Datagram)
 	d.tests++
-	streamUnknown := p.stream.health == working && p.stream.waiting == 0
-	if d.health == doubted && d.tests >= askStream && streamUnknown {
-		p.testStream(now)
-	}
+	p.tryStream(now)
 	if d.tests > askStream && !p.judgeable(now) {
 		d.tests, d.health = askStream, min(d.health, avoided)
 	}
@@ -291,9 +316,12 @@ func (p *path) tickStream(now member.Time) {
 	case s.waiting != 0:
 		p.wake(timeout)
 	case s.health == working:
-	case now >= s.due:
+	case now < s.due:
+		p.wake(s.due)
+	case p.r.cfg.Congestion.Spend(now, congestion.Handshake):
 		p.testStream(now)
 	default:
+		s.due = now.Add(p.r.cfg.Period)
 		p.wake(s.due)
 	}
 }

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/hearsay-gossip/hearsay/core/congestion"
 	"github.com/hearsay-gossip/hearsay/core/effect"
 	"github.com/hearsay-gossip/hearsay/member"
 	"github.com/hearsay-gossip/hearsay/wire"
@@ -28,6 +29,7 @@ type Members interface {
 // Config holds what a Router needs. All fields are required.
 type Config struct {
 	Members    Members
+	Congestion *congestion.Control
 	Out        *effect.Out
 	Rand       *rand.Rand
 	Period     time.Duration // of probes
@@ -42,6 +44,8 @@ type Router struct {
 	paths []*path
 	byID  map[member.NodeID]*path
 	due   member.Time // no path is due before
+
+	tryAfter, tryAllUntil member.Time // see path.tryStream
 
 	queued  int    // bytes in all tunnels
 	dropped uint64 // frames that no tunnel has carried
@@ -163,9 +167,14 @@ func (r *Router) chooseForFrame(now member.Time, s *effect.Send) {
 	}
 }
 
+// busy reports whether a missing answer of a member is more likely due to a queue than to its path.
+func (r *Router) busy(now member.Time, id member.NodeID) bool {
+	return r.cfg.Members.Busy(now, id) || r.cfg.Congestion.Overloaded(now)
+}
+
 // Doubt tests whether datagrams reach a member, after some got no answer.
 func (r *Router) Doubt(now member.Time, id member.NodeID) {
-	if r.cfg.Members.Busy(now, id) {
+	if r.busy(now, id) {
 		return
 	}
 	if p := r.pathTo(now, id); p != nil {
@@ -177,7 +186,7 @@ func (r *Router) Doubt(now member.Time, id member.NodeID) {
 // of the cost of a stream. If that fails, the driver says so; see Unreachable. With whole, it opens a
 // stream and pings on it, which also finds a proxy that stays silent, and the loss of large packets.
 func (r *Router) Knock(now member.Time, id member.NodeID, whole bool) {
-	if p := r.byID[id]; p != nil && !p.works() || r.cfg.Members.Busy(now, id) {
+	if p := r.byID[id]; p != nil && !p.works() || r.busy(now, id) {
 		return
 	}
 	switch p := r.pathTo(now, id); {

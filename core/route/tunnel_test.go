@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/hearsay-gossip/hearsay/core/congestion"
 	"github.com/hearsay-gossip/hearsay/core/effect"
 	"github.com/hearsay-gossip/hearsay/member"
 	"github.com/hearsay-gossip/hearsay/wire"
@@ -37,7 +38,7 @@ func (e *end) Ping(id member.NodeID, lane effect.Lane) wire.Seq {
 
 func newEnd(random *rand.Rand) *end {
 	e := &end{}
-	e.Router = New(Config{Members: e, Out: &e.out, Rand: random, Period: time.Second, PayloadMax: wire.PayloadMax})
+	e.Router = New(Config{Members: e, Congestion: congestion.New(0, congestion.Config{Period: time.Second, Timeout: time.Second / 5}), Out: &e.out, Rand: random, Period: time.Second, PayloadMax: wire.PayloadMax})
 	return e
 }
 

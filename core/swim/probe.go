@@ -4,6 +4,7 @@ import (
 	"net/netip"
 	"slices"
 
+	"github.com/hearsay-gossip/hearsay/core/congestion"
 	"github.com/hearsay-gossip/hearsay/core/draw"
 	"github.com/hearsay-gossip/hearsay/core/effect"
 	"github.com/hearsay-gossip/hearsay/member"
@@ -34,7 +35,7 @@ type probe struct {
 	next   member.Time  // when the stage times out
 	asked  int          // how many helpers were asked
 	nacks  int          // how many of them sent a nack
-	late   bool         // a timer fired so late that the fault may be this node's
+	late   bool         // this node was overloaded or its timer late, so the fault may be its own
 	early  bool         // the cluster was forming, so silence proves nothing
 	acked  bool         // the target itself has answered a ping
 }
@@ -63,18 +64,14 @@ type prober struct {
 func (pr *prober) tick(now member.Time) {
 	p := &pr.probe
 	if p.waiting() && now >= p.next {
-		p.late, p.early = p.late || pr.cfg.overdue(now, p.next), p.early || pr.forming.underway(now)
+		p.late, p.early = p.late || pr.cfg.overdue(now, p.next) || pr.cfg.Congestion.Overloaded(now), p.early || pr.forming.underway(now)
 		switch p.stage {
 		case direct:
 			pr.forming.probed(now, false)
-			p.stage, p.next = repeated, now.Add(pr.timeoutOf(p.target))
-			p.again, p.resent = pr.send.nextSeq(), now
-			pr.ping(now, p.target, p.again, effect.Datagram)
-			if !p.late && (!p.early || pr.forming.calm) {
-				pr.ping(now, p.target, p.seq, effect.Stream)
-			}
+			p.stage, p.next = repeated, now.Add(pr.timeoutOf(now, p.target))
+			pr.repeat(now)
 		case repeated:
-			p.stage, p.next = indirect, now.Add(2*pr.timeoutOf(p.target))
+			p.stage, p.next = indirect, now.Add(2*pr.timeoutOf(now, p.target))
 			if !p.late && !p.early { // otherwise silence accuses nobody, so it needs no helpers
 				pr.askHelpers(now)
 			}
@@ -84,6 +81,24 @@ func (pr *prober) tick(now member.Time) {
 	}
 	if now >= pr.next && !p.waiting() {
 		pr.start(now)
+	}
+}
+
+// repeat pings the target again, and on a stream, too. An overloaded node sends one ping a period.
+func (pr *prober) repeat(now member.Time) {
+	p := &pr.probe
+	if pr.cfg.Congestion.Overloaded(now) {
+		return
+	}
+	p.again, p.resent = pr.send.nextSeq(), now
+	pr.ping(now, p.target, p.again, effect.Datagram)
+	switch control := pr.cfg.Congestion; {
+	case p.late, p.early && !pr.forming.calm:
+	case (!control.Wary(now) || p.target.suspicion.open()) && control.Spend(now, congestion.Dial):
+		pr.ping(now, p.target, p.seq, effect.Stream)
+	default: // it takes no handshake to find out that the host refuses
+		pr.send.open(p.target, effect.Stream)
+		pr.cfg.Out.Last().Use = effect.Knock
 	}
 }
 
@@ -97,7 +112,7 @@ func (pr *prober) start(now member.Time) {
 	}
 	seq := pr.send.nextSeq()
 	target.unreached = false
-	pr.probe = probe{stage: direct, target: target, epoch: target.claim().Epoch, seq: seq, again: seq, sent: now, next: now.Add(pr.timeoutOf(target))}
+	pr.probe = probe{stage: direct, target: target, epoch: target.claim().Epoch, seq: seq, again: seq, sent: now, next: now.Add(pr.timeoutOf(now, target))}
 	pr.ping(now, target, pr.probe.seq, effect.Datagram)
 }
 
@@ -197,7 +212,7 @@ func (pr *prober) onAck(now member.Time, from effect.Peer, a *wire.Ack) bool {
 		}
 		if !p.acked {
 			p.acked = true
-			if p.again == p.seq { // no second ping was needed
+			if p.again == p.seq && !p.late { // no second ping was needed
 				pr.forming.probed(now, true)
 			}
 			pr.onAnswer(now, from, a)
@@ -213,12 +228,13 @@ func (pr *prober) onAnswer(now member.Time, from effect.Peer, a *wire.Ack) {
 	switch {
 	case from.Lane == effect.Stream:
 		p.target.unreached = true
+		pr.cfg.Congestion.OnStreamAnswer(now, p.resent)
 		pr.reportLate(now, effect.PathStream, member.NodeID{})
 	case a.Seq == p.seq:
-		pr.sampleRoundTrip(p.target, now.Sub(p.sent))
+		pr.cfg.Congestion.Measure(now, from.ID, p.sent)
 		pr.cfg.Out.Report(effect.Event{Kind: effect.ProbeAcked, ID: from.ID, Elapsed: now.Sub(p.sent)})
 	default:
-		pr.sampleRoundTrip(p.target, now.Sub(p.resent))
+		pr.cfg.Congestion.Measure(now, from.ID, p.resent)
 		pr.reportLate(now, effect.PathRepeated, member.NodeID{})
 	}
 }

@@ -216,7 +216,7 @@ func TestEachPingHasItsOwnAnswer(t *testing.T) {
 			r.OnAck(r.now, newPerson(1).peer(), &wire.Ack{Seq: seq})
 		}
 		r.wantEvents(tt.want)
-		if got := r.entry(1).roundTrip.Mean; got != tt.mean || r.prober.probe.stage != answered {
+		if got := r.cfg.Congestion.Overall().Mean; got != tt.mean || r.prober.probe.stage != answered {
 			t.Errorf("second %v: round trip %v, stage %d", tt.second, got, r.prober.probe.stage)
 		}
 	}
@@ -228,7 +228,7 @@ func TestPatienceGrowsWithTheRoundTrip(t *testing.T) {
 	repeats := func(r *rig, roundTrip time.Duration, probes int) (n int) {
 		for range probes {
 			r.startProbe()
-			if timeout := r.prober.timeoutOf(r.entry(1)); timeout <= roundTrip {
+			if timeout := r.prober.timeoutOf(r.now, r.entry(1)); timeout <= roundTrip {
 				r.pass(timeout)
 				r.now = r.now.Add(roundTrip - timeout)
 				n++
@@ -249,8 +249,8 @@ func TestPatienceGrowsWithTheRoundTrip(t *testing.T) {
 	r = newRig(t, 1)
 	repeats(r, ms, 20)
 	repeats(r, 900*ms, 1)
-	if n := repeats(r, ms, 9); n != 0 || r.prober.timeoutOf(r.entry(1)) != 100*ms {
-		t.Errorf("one slow answer leaves a timeout of %v, %d repeated", r.prober.timeoutOf(r.entry(1)), n)
+	if n := repeats(r, ms, 9); n != 0 || r.prober.timeoutOf(r.now, r.entry(1)) != 100*ms {
+		t.Errorf("one slow answer leaves a timeout of %v, %d repeated", r.prober.timeoutOf(r.now, r.entry(1)), n)
 	}
 }
 

@@ -71,8 +71,9 @@ func (m *Machine) OnPing(from effect.Peer, p *wire.Ping) {
 	}
 }
 
-// OnAck handles the answer to a ping of a probe, of a suspicion, or of a relay.
-func (m *Machine) OnAck(now member.Time, from effect.Peer, a *wire.Ack) {
+// OnAck handles the answer to a ping of a probe, of a suspicion, or of a relay. It reports whether the round trip
+// is left to the caller to measure. The prober measures its own, and a relay may have repeated its ping.
+func (m *Machine) OnAck(now member.Time, from effect.Peer, a *wire.Ack) (unmeasured bool) {
 	if e, known := m.table.find(from.ID); known && !a.Relayed {
 		if from.Lane == effect.Datagram {
 			m.answers.onAck(now, e, a.Seq)
@@ -82,13 +83,13 @@ func (m *Machine) OnAck(now member.Time, from effect.Peer, a *wire.Ack) {
 		}
 	}
 	if m.prober.onAck(now, from, a) {
-		return
+		return false
 	}
 	if e := m.judge.suspicionOf(a.Seq); e != nil {
 		m.judge.onDenial(from, e)
-		return
+		return true
 	}
-	m.relays.onAck(from, a)
+	return !m.relays.onAck(from, a)
 }
 
 // OnNack handles the message of a helper or a witness that it does not reach a member. From a

@@ -124,14 +124,16 @@ func (rs *relays) countOf(asker member.NodeID) (n int) {
 	return n
 }
 
-func (rs *relays) onAck(from effect.Peer, a *wire.Ack) {
+// onAck reports false for an answer that no relay waits for.
+func (rs *relays) onAck(from effect.Peer, a *wire.Ack) bool {
 	for i := range rs.running {
 		r := &rs.running[i]
 		if r.ours == a.Seq && r.target == from.ID {
 			rs.end(i)
-			return
+			return true
 		}
 	}
+	return false
 }
 
 // confirmAlive is called for each packet from a member. If other members have asked for a probe of
@@ -165,7 +167,7 @@ func (rs *relays) tick(now member.Time) {
 		}
 		if now >= r.nackAt && !r.nacked {
 			r.nacked, r.next = true, r.expireAt
-			if rs.forming.underway(now) { // a nack would claim that this node is healthy
+			if rs.forming.underway(now) || rs.cfg.Congestion.Overloaded(now) { // a nack would claim that this node is healthy
 				continue
 			}
 			rs.send.reply(r.asker)

@@ -11,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/hearsay-gossip/hearsay/core/congestion"
 	"github.com/hearsay-gossip/hearsay/core/effect"
 	"github.com/hearsay-gossip/hearsay/member"
 	"github.com/hearsay-gossip/hearsay/wire"
@@ -79,6 +80,7 @@ func newRig(t testing.TB, people int, adjust ...func(*Config)) *rig {
 	for _, f := range adjust {
 		f(&cfg)
 	}
+	cfg.Congestion = congestion.New(r.now, congestion.Config{Period: cfg.Timing.ProbePeriod, Timeout: cfg.Timing.ProbeTimeout})
 	r.Machine = New(r.now, cfg)
 	for i := range people {
 		r.hear(newPerson(i+1).record(member.Alive, 1, 0))

@@ -224,7 +224,7 @@ func (j *judge) consider(now member.Time, e *entry) {
 	if j.considerRefused(now, e) {
 		return
 	}
-	if j.forming.underway(now) {
+	if j.forming.underway(now) || j.cfg.Congestion.Overloaded(now) {
 		j.postpone(now, e)
 		return
 	}
@@ -399,7 +399,7 @@ func (j *judge) spreadVerdict(now member.Time, e *entry) {
 }
 
 // postpone drops a quiet suspicion, unless witnesses may still confirm a refusal. A public one is
-// judged when the cluster has formed.
+// judged when the cluster has formed, and this node is not overloaded.
 func (j *judge) postpone(now member.Time, e *entry) {
 	if s := &e.suspicion; s.public == 0 && (len(s.refusers) == 0 || j.ageOf(now, e) >= j.witnessWait()) {
 		j.drop(e)

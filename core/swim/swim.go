@@ -37,6 +37,7 @@ import (
 	"net/netip"
 	"time"
 
+	"github.com/hearsay-gossip/hearsay/core/congestion"
 	"github.com/hearsay-gossip/hearsay/core/draw"
 	"github.com/hearsay-gossip/hearsay/core/effect"
 	"github.com/hearsay-gossip/hearsay/member"
@@ -73,6 +74,8 @@ type Config struct {
 	MembersMax int
 	Keys       effect.Keys
 	Rand       *rand.Rand
+	// Congestion knows the round trips, and whether this node is overloaded.
+	Congestion *congestion.Control
 	// Out receives all effects.
 	Out *effect.Out
 	// Root returns the root to put into pings and acks.

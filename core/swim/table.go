@@ -6,7 +6,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/hearsay-gossip/hearsay/core/roundtrip"
 	"github.com/hearsay-gossip/hearsay/internal/index"
 	"github.com/hearsay-gossip/hearsay/member"
 	"github.com/hearsay-gossip/hearsay/wire"
@@ -18,18 +17,17 @@ type entry struct {
 	wire.SignedRecord             // the latest one accepted
 	since             member.Time // when state began, as far as known
 
-	*problems                      // never nil; see [table.ownProblems]
-	roundTrip   roundtrip.Estimate // of probes
-	notifyAfter member.Time        // earliest time of the next notice to or about it
-	heard       member.Time        // when something came from it last
-	mark        uint32             // pass of the exchange that mentioned it last
-	place       int32              // in table.entries; see table.placed
-	state       member.State       // see claim
-	refused     bool               // it is accused because its host refuses streams
-	shielded    bool               // its host refused streams in this epoch although the member was alive
-	ended       bool               // its process is proven to have ended; see crashes
-	unreached   bool               // the last probe did not reach it directly; see tellObserved
-	rival       bool               // its name is held by another
+	*problems                // never nil; see [table.ownProblems]
+	notifyAfter member.Time  // earliest time of the next notice to or about it
+	heard       member.Time  // when something came from it last
+	mark        uint32       // pass of the exchange that mentioned it last
+	place       int32        // in table.entries; see table.placed
+	state       member.State // see claim
+	refused     bool         // it is accused because its host refuses streams
+	shielded    bool         // its host refused streams in this epoch although the member was alive
+	ended       bool         // its process is proven to have ended; see crashes
+	unreached   bool         // the last probe did not reach it directly; see tellObserved
+	rival       bool         // its name is held by another
 }
 
 // claim returns the latest claim about a member that was accepted. Its epoch and incarnation are

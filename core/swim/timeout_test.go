@@ -26,9 +26,9 @@ func TestTimeoutFollowsTheRoundTrip(t *testing.T) {
 		})
 		e := r.entry(1)
 		for _, d := range tt.measured {
-			e.roundTrip.Add(d)
+			r.cfg.Congestion.Measure(r.now, e.ID(), r.now.Add(-d))
 		}
-		if got := r.prober.timeoutOf(e); got != tt.want {
+		if got := r.prober.timeoutOf(r.now, e); got != tt.want {
 			t.Errorf("%v, estimated %v: %v, want %v", tt.measured, tt.estimated, got, tt.want)
 		}
 	}

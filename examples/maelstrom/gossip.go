@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/hearsay-gossip/hearsay/core/broadcast"
+	"github.com/hearsay-gossip/hearsay/core/congestion"
 	"github.com/hearsay-gossip/hearsay/core/effect"
 	"github.com/hearsay-gossip/hearsay/member"
 	"github.com/hearsay-gossip/hearsay/wire"
@@ -76,6 +77,7 @@ func newGossip(now time.Duration, cfg Config, name string, names []string) *goss
 	g.machine = broadcast.New(member.Time(now), broadcast.Config{
 		ID: g.self, Epoch: epoch, Name: member.Name(name), Members: g.cluster, Out: &g.out, Rand: cfg.Rand,
 		PayloadMax: payloadMax, Hub: cfg.Batch > 0,
+		Congestion: congestion.New(member.Time(now), congestion.Config{Period: time.Second, Timeout: 500 * time.Millisecond}),
 		Timing: broadcast.Timing{
 			BatchWindow: cfg.Batch, AckDelay: cfg.AckDelay, Window: retention,
 			HeardDelay: -1, PullDelay: cfg.Batch + pullAfter,

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/hearsay-gossip/hearsay/core/broadcast"
+	"github.com/hearsay-gossip/hearsay/core/congestion"
 	"github.com/hearsay-gossip/hearsay/core/effect"
 	"github.com/hearsay-gossip/hearsay/member"
 	"github.com/hearsay-gossip/hearsay/wire"
@@ -15,17 +16,18 @@ const epoch = 1
 
 // machine is the contender that nodes run.
 type machine struct {
-	host host
-	out  effect.Out
-	root wire.HeardRoot
+	host    host
+	out     effect.Out
+	root    wire.HeardRoot
+	control *congestion.Control
 	*broadcast.Machine
 }
 
 func newMachine(w *world, i int32) contender {
-	m := &machine{host: host{w, i}}
+	m := &machine{host: host{w, i}, control: congestion.New(w.now, congestion.Config{Period: time.Second, Timeout: 500 * time.Millisecond})}
 	m.Machine = broadcast.New(w.now, broadcast.Config{
 		ID: w.views.ids[i], Epoch: epoch, Members: membersOf{w.views, i}, Out: &m.out, Rand: w.nodes[i].rand,
-		PayloadMax: payloadMax,
+		PayloadMax: payloadMax, Congestion: m.control,
 	})
 	return m
 }
@@ -140,7 +142,9 @@ func (m *machine) probe(to int32) {
 }
 
 func (m *machine) probed(to int32, elapsed time.Duration) {
-	m.OnProbe(m.host.w.views.ids[to], elapsed)
+	id, now := m.host.w.views.ids[to], m.host.w.now
+	m.control.Measure(now, id, now.Add(-elapsed))
+	m.OnProbe(id)
 }
 
 // adopt takes the baseline that a contact sends with its answer to a joiner.

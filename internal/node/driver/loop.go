@@ -64,7 +64,8 @@ type Loop struct {
 	// twin is where another process was seen last that runs with the key of this node.
 	twin     netip.AddrPort
 	twinSeen core.Time
-	freed    uint64 // [core.Machine.Freed] as of the last step
+	freed    uint64        // [core.Machine.Freed] as of the last step
+	room     chan struct{} // see nextRoom; nil if nobody waits
 }
 
 const (
@@ -261,7 +262,7 @@ func (l *Loop) Step(in core.Input) {
 	}
 	if freed := l.Machine.Freed(); freed != l.freed {
 		l.freed = freed
-		l.driver.valve.Open()
+		l.onFreed()
 	}
 }
 

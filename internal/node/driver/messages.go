@@ -3,6 +3,7 @@ package driver
 import (
 	"context"
 	"errors"
+	"time"
 
 	"github.com/hearsay-gossip/hearsay/core"
 	"github.com/hearsay-gossip/hearsay/core/broadcast"
@@ -18,10 +19,59 @@ func (d *Driver) HasRoom(size int) bool { return d.valve.Admits(size) }
 // follows the message from then on.
 func (d *Driver) Broadcast(ctx context.Context, r *Receipt, in *core.Publish) error {
 	r.done = make(chan struct{})
-	if err := d.Do(ctx, func(l *Loop) { l.broadcast(r, in) }); err != nil {
-		return err
+	var patience <-chan time.Time
+	for waits := true; ; {
+		var room <-chan struct{}
+		err := d.Do(ctx, func(l *Loop) {
+			if waits && l.Machine.Outruns(l.Now()) {
+				room = l.nextRoom()
+				return
+			}
+			l.broadcast(r, in)
+		})
+		if err != nil {
+			return err
+		}
+		if room == nil {
+			return in.Err
+		}
+		if patience == nil {
+			patience = time.After(roomWait(ctx))
+		}
+		select {
+		case <-room:
+		case <-patience:
+			waits = false
+		case <-ctx.Done():
+		case <-d.halted:
+		}
 	}
-	return in.Err
+}
+
+// roomWait returns for how long a publisher is held back while the network is congested. Then its message is taken
+// anyway, so that congestion slows it down, and never makes it fail.
+func roomWait(ctx context.Context) time.Duration {
+	if deadline, has := ctx.Deadline(); has {
+		return min(time.Until(deadline)/2, time.Second)
+	}
+	return time.Second
+}
+
+// nextRoom returns a channel that is closed when a message of this node has made room for another.
+func (l *Loop) nextRoom() <-chan struct{} {
+	if l.room == nil {
+		l.room = make(chan struct{})
+	}
+	return l.room
+}
+
+// onFreed lets the publishers that were refused, or that wait, try again.
+func (l *Loop) onFreed() {
+	l.driver.valve.Open()
+	if l.room != nil {
+		close(l.room)
+		l.room = nil
+	}
 }
 
 // broadcast is the part of Broadcast that runs in the loop. It leaves its error in in.Err.

@@ -1,0 +1,119 @@
+package congestion
+
+import (
+	"time"
+
+	"github.com/hearsay-gossip/hearsay/member"
+)
+
+// Work is a kind of extra work.
+type Work uint8
+
+// The kinds of extra work.
+const (
+	// Repair is a pull, the beginning of a sync, or a ping for evidence. Each has a pace of its own, and makes up for
+	// the other kinds. So it goes on while nobody answers, and may use the last of the budget.
+	Repair   Work = iota
+	Retry         // a packet in the place of one that got no answer
+	Question      // a query to all members
+	// Dial is the connection of a late probe. It goes on while nobody answers, since it tells blocked UDP from a queue.
+	Dial
+	Handshake // any other new connection
+)
+
+// prices has the cost of each kind in small packets, and how much of the savings it must leave. So the dearer kinds stop first.
+var prices = [...]struct{ cost, leave int64 }{
+	Repair:    {1, 0},
+	Retry:     {1, 32},
+	Question:  {16, 32}, // as far as this node sends it
+	Dial:      {20, 32}, // 14 packets with 5 kB, and the CPU time of ten more
+	Handshake: {20, 256},
+}
+
+// budget pays for the work that late or missing answers cause. It has a fixed income, and earns a packet with each prompt
+// answer. So loss, which leaves most answers prompt, is repaired at once, while a queue stops the earnings.
+type budget struct {
+	saved bucket
+	// thrift takes the place of saved while a queue stands. It holds too little for a question or a handshake.
+	thrift         bucket
+	unproven       int64 // spent since the last prompt answer
+	spent, refused uint64
+}
+
+// bucket is a token bucket.
+type bucket struct {
+	tokens int64
+	at     member.Time // up to when it has its income
+}
+
+const (
+	// income is the fixed income in a probe period, which saves up to reserve. That pays for connections to 38
+	// members, which a node needs when its UDP is blocked.
+	income  = 16
+	reserve = 1024
+	// fading is the share of the earnings above the reserve that is lost with each packet of income: half in 7 periods.
+	fading = 160
+	// unprovenMax is more than one dead member costs an idle node: its probe, and the test of its path.
+	unprovenMax = 48
+
+	// While a queue stands, the income is one packet, as for the probes.
+	thriftIncome  = 1
+	thriftReserve = 4
+)
+
+// fill adds a token for each pause that has passed, up to most. What is above that fades.
+func (b *bucket) fill(now member.Time, pause time.Duration, most int64) {
+	pause = max(pause, 1)
+	due := int64(now.Sub(b.at) / pause)
+	b.at = b.at.Add(time.Duration(due) * pause)
+	if b.tokens <= most {
+		b.tokens = min(b.tokens+due, most)
+		return
+	}
+	b.tokens = max(b.tokens-due-(b.tokens-most)*min(due, fading)/fading, most)
+}
+
+// purse returns one of the buckets, with its income up to now.
+func (c *Control) purse(now member.Time, thrifty bool) *bucket {
+	b := &c.budget
+	if thrifty {
+		b.thrift.tokens = min(b.thrift.tokens, thriftReserve)
+		b.thrift.fill(now, c.cfg.Period/thriftIncome, thriftReserve)
+		return &b.thrift
+	}
+	b.saved.fill(now, c.cfg.Period/income, reserve)
+	return &b.saved
+}
+
+func (c *Control) earn(now member.Time) {
+	c.purse(now, c.Thrifty(now)).tokens++
+	c.budget.unproven = 0
+}
+
+// Repaired notes that a pull has brought a message. That pays for the next pull, unless a queue stands.
+func (c *Control) Repaired(now member.Time) {
+	if !c.Thrifty(now) {
+		c.earn(now)
+	}
+}
+
+// unanswered reports whether extra work has brought no prompt answer for a probe period. A long queue shows in no other way
+// for some seconds.
+func (c *Control) unanswered(now member.Time) bool {
+	return c.budget.unproven >= unprovenMax && now.Sub(c.queue.prompt) > c.cfg.Period
+}
+
+// Spend reports whether extra work may be done now, and pays for it. What is refused is left to a later try, or to anti-entropy.
+func (c *Control) Spend(now member.Time, w Work) bool {
+	thrifty := c.Thrifty(now) || (w != Repair && w != Dial && c.unanswered(now))
+	b, from, cost := &c.budget, c.purse(now, thrifty), prices[w].cost
+	left := from.tokens - cost
+	if left < 0 || (left < prices[w].leave && !thrifty) {
+		b.refused += uint64(cost)
+		return false
+	}
+	from.tokens = left
+	b.unproven += cost
+	b.spent += uint64(cost)
+	return true
+}

@@ -1,0 +1,105 @@
+package congestion
+
+import (
+	"time"
+
+	"github.com/hearsay-gossip/hearsay/core/roundtrip"
+	"github.com/hearsay-gossip/hearsay/internal/index"
+	"github.com/hearsay-gossip/hearsay/member"
+)
+
+// Config has the timing of the failure detector. Both fields are required.
+type Config struct {
+	Period  time.Duration // of probes
+	Timeout time.Duration // of a probe: the longest round trip that is expected of a peer
+}
+
+// Control is the congestion control of one node. It needs no timer. Not for concurrent use.
+type Control struct {
+	cfg     Config
+	paths   index.Table[path]  // of the peers that were measured, or are silent
+	overall roundtrip.Estimate // of all peers, without single late ones
+	typical time.Duration      // see noteTypical
+	resumed member.Time        // when this node last went on after a pause
+	queue   queue
+	budget  budget
+}
+
+// New returns the control of a node that has measured nothing, and has a full budget.
+func New(now member.Time, cfg Config) *Control {
+	return &Control{cfg: cfg, queue: queue{prompt: now}, budget: budget{saved: bucket{reserve, now}}}
+}
+
+func (c *Control) periods(n int) time.Duration { return time.Duration(n) * c.cfg.Period }
+
+// Measure takes the answer of a peer to a datagram that was sent once, at a time.
+func (c *Control) Measure(now member.Time, id member.NodeID, sent member.Time) {
+	c.measure(now, id, sent, true)
+}
+
+// MeasureRepeated takes an answer to a datagram that was sent several times, and last at a time. It may be the answer to
+// an earlier copy, so the round trip may be longer than it seems, and counts only if it is long.
+func (c *Control) MeasureRepeated(now member.Time, id member.NodeID, sent member.Time) {
+	c.measure(now, id, sent, false)
+}
+
+func (c *Control) measure(now member.Time, id member.NodeID, sent member.Time, exact bool) {
+	p, took := c.paths.Add(id), now.Sub(sent)
+	p.backoff = backoff{}
+	switch {
+	case sent < c.resumed: // the delay was this node's own
+	case c.judge(now, p, took):
+		c.onLate(now, id, p, took)
+	case exact || took > p.usual.Mean:
+		c.onPrompt(now, p, took)
+		c.earn(now)
+	default:
+		c.earn(now)
+	}
+}
+
+// Answered takes an answer whose time says nothing, since the peer delays its answers on purpose.
+func (c *Control) Answered(now member.Time, id member.NodeID) {
+	c.paths.Add(id).backoff = backoff{}
+	c.notePrompt(now)
+	c.earn(now)
+}
+
+// OnStreamAnswer takes the answer to a ping on a stream, and reports whether it was prompt. Then no queue stands,
+// even if no datagram gets through. The ping may have had to wait for a handshake.
+func (c *Control) OnStreamAnswer(now, sent member.Time) (prompt bool) {
+	const trips = 3 // of TCP, TLS and the ping
+	prompt = !c.Overloaded(now) && now.Sub(sent) < 2*slack+trips*c.overall.Timeout()
+	if prompt {
+		c.queue.prompt, c.budget.unproven = now, 0
+	}
+	return prompt
+}
+
+// Forget drops what is known of the path to a member.
+func (c *Control) Forget(id member.NodeID) { c.paths.Remove(id) }
+
+// Status says how a node stands.
+type Status struct {
+	// Since is when the node fell back to plain gossip; member.Never unless it is overloaded.
+	Since member.Time
+	// Delay is the shortest round trip since then.
+	Delay time.Duration
+	// Budget is how many packets of extra work the node may send now.
+	Budget int
+	// Spent and Refused count the packets of extra work that were sent, and those that were not.
+	Spent, Refused uint64
+	// Fallbacks counts how often the node has fallen back.
+	Fallbacks uint64
+}
+
+// Status returns how this node stands.
+func (c *Control) Status(now member.Time) Status {
+	later := *c // reading must change nothing
+	b, q := &c.budget, &c.queue
+	s := Status{Since: member.Never, Budget: int(later.purse(now, c.Thrifty(now)).tokens), Spent: b.spent, Refused: b.refused, Fallbacks: q.fallbacks}
+	if c.Overloaded(now) {
+		s.Since, s.Delay = q.fellBack, q.least
+	}
+	return s
+}

@@ -1,0 +1,201 @@
+package congestion
+
+import (
+	"testing"
+	"time"
+
+	"github.com/hearsay-gossip/hearsay/member"
+)
+
+const ms = time.Millisecond
+
+// rig is a control that has measured four peers on a LAN.
+type rig struct {
+	*Control
+	now member.Time
+}
+
+func peer(n byte) member.NodeID { return member.NodeID{n} }
+
+func newRig() *rig {
+	r := &rig{now: member.Time(time.Hour)}
+	r.Control = New(r.now, Config{Period: time.Second, Timeout: 200 * ms})
+	r.probe(8*time.Second, ms)
+	return r
+}
+
+// answer lets time pass until an answer comes.
+func (r *rig) answer(n byte, took time.Duration) {
+	r.now = r.now.Add(took)
+	r.Measure(r.now, peer(n), r.now.Add(-took))
+}
+
+// probe measures one peer after the other, once a period.
+func (r *rig) probe(d, took time.Duration) {
+	for n := range d / time.Second {
+		r.now = r.now.Add(time.Second)
+		r.Measure(r.now, peer(byte(n%4+1)), r.now.Add(-took))
+	}
+}
+
+// drain spends all that a kind of work may, and returns how often.
+func (r *rig) drain(w Work) (times int) {
+	for r.Spend(r.now, w) {
+		times++
+	}
+	return times
+}
+
+func TestANodeFallsBackWhileAllPeersAreLate(t *testing.T) {
+	r := newRig()
+	r.probe(2*time.Second, 500*ms)
+	if !r.Overloaded(r.now) || r.Window(r.now, 64<<10) != 128 {
+		t.Fatalf("%+v, with a window of %d", r.Status(r.now), r.Window(r.now, 64<<10))
+	}
+	r.drain(Repair)
+	r.probe(3*time.Second, 500*ms)
+	if dials, repairs := r.drain(Dial), r.drain(Repair); dials != 0 || repairs != 3 {
+		t.Errorf("three periods pay for %d connections and %d packets", dials, repairs)
+	}
+	r.probe(time.Second, ms)
+	if r.Overloaded(r.now) || !r.Wary(r.now) {
+		t.Errorf("after a prompt answer: %+v", r.Status(r.now))
+	}
+	r.probe(30*time.Second, ms)
+	if s := r.Status(r.now); r.Wary(r.now) || r.Window(r.now, 64<<10) != 64<<10 || s.Fallbacks != 1 || s.Budget < 400 {
+		t.Errorf("half a minute later: %+v", s)
+	}
+}
+
+func TestOneSlowPeerIsNoQueue(t *testing.T) {
+	r := newRig()
+	for range 10 {
+		r.answer(1, 500*ms)
+	}
+	if r.Thrifty(r.now) || r.Overall().Mean > 2*ms {
+		t.Errorf("%+v, with a round trip of %v", r.Status(r.now), r.Overall().Mean)
+	}
+	if timeout, _ := r.Timeout(r.now, peer(1)); timeout <= 500*ms {
+		t.Errorf("its timeout is %v", timeout)
+	}
+}
+
+func TestWhoIsSlow(t *testing.T) {
+	for _, tt := range []struct {
+		what  string
+		peer  byte
+		took  time.Duration
+		times int
+		slow  bool
+	}{
+		{"one long pause", 1, 5 * time.Second, 1, false},
+		{"a few short stalls", 1, 40 * ms, 3, false},
+		{"a CPU quota", 1, 90 * ms, 5, true},
+		{"a distant peer", 9, 150 * ms, 50, false},
+	} {
+		r := newRig()
+		for range tt.times {
+			for other := range byte(3) {
+				r.answer(other+2, ms)
+			}
+			r.answer(tt.peer, tt.took)
+		}
+		if got := r.Slow(r.now, peer(tt.peer)); got != tt.slow {
+			t.Errorf("%s: slow is %v", tt.what, got)
+		}
+		r.probe(12*time.Second, ms)
+		if r.Slow(r.now, peer(tt.peer)) {
+			t.Errorf("%s: still slow after three prompt answers", tt.what)
+		}
+	}
+}
+
+func TestALastingDelayBecomesUsual(t *testing.T) {
+	r := newRig()
+	r.probe(10*time.Second, 150*ms)
+	if !r.Overloaded(r.now) {
+		t.Fatal("a delay that is new is taken for usual")
+	}
+	r.probe(15*time.Second, 150*ms)
+	if r.Thrifty(r.now) {
+		t.Errorf("after 25 s: %+v", r.Status(r.now))
+	}
+}
+
+func TestAPauseCountsAsOverloadUntilAPromptAnswer(t *testing.T) {
+	r := newRig()
+	sent := r.now
+	r.now = r.now.Add(5 * time.Second)
+	r.OnPause(r.now)
+	r.Measure(r.now, peer(1), sent)
+	if timeout, _ := r.Timeout(r.now, peer(1)); !r.Overloaded(r.now) || timeout > 10*ms {
+		t.Errorf("%+v, and a timeout of %v", r.Status(r.now), timeout)
+	}
+	r.answer(2, ms)
+	if s := r.Status(r.now); r.Overloaded(r.now) || s.Budget < reserve {
+		t.Errorf("after a prompt answer: %+v", s)
+	}
+}
+
+func TestTheAnswerToARepeatedPacketCountsOnlyIfItIsLong(t *testing.T) {
+	r := newRig()
+	r.MeasureRepeated(r.now, peer(1), r.now.Add(-time.Microsecond))
+	if mean := r.Overall().Mean; mean != ms {
+		t.Errorf("a short one changes the mean to %v", mean)
+	}
+	r.MeasureRepeated(r.now, peer(1), r.now.Add(-400*ms))
+	if timeout, _ := r.Timeout(r.now, peer(1)); timeout <= 400*ms {
+		t.Errorf("a long one leaves a timeout of %v", timeout)
+	}
+}
+
+func TestDearWorkStopsFirstAndPromptAnswersPay(t *testing.T) {
+	r := newRig()
+	for _, w := range []Work{Handshake, Question, Retry, Repair} {
+		if r.drain(w) == 0 {
+			t.Errorf("nothing is left for kind %d", w)
+		}
+	}
+	for range 100 {
+		r.Measure(r.now, peer(1), r.now.Add(-ms))
+	}
+	if got := r.drain(Repair); got != 100 {
+		t.Errorf("100 answers pay for %d packets", got)
+	}
+}
+
+func TestOnlyRepairsAndProbesGoOnWhileNobodyAnswers(t *testing.T) {
+	r := newRig()
+	for range unprovenMax {
+		r.Spend(r.now, Retry)
+	}
+	r.now = r.now.Add(2 * time.Second)
+	if retries := r.drain(Retry); retries != thriftReserve || r.Spend(r.now, Handshake) || r.Spend(r.now, Question) {
+		t.Errorf("%d retries, and then %+v", retries, r.Status(r.now))
+	}
+	if !r.Spend(r.now, Repair) || !r.Spend(r.now, Dial) {
+		t.Error("a repair, or the connection of a probe, is refused")
+	}
+	if !r.OnStreamAnswer(r.now, r.now.Add(-3*ms)) || !r.Spend(r.now, Handshake) {
+		t.Error("a prompt answer on a stream does not show that only UDP is blocked")
+	}
+}
+
+func TestASilentPeerGetsFewResends(t *testing.T) {
+	r, resends := newRig(), 0
+	for range 1000 { // ten are overdue in each millisecond
+		r.answer(2, ms)
+		for range 10 {
+			if r.Resend(r.now, peer(1), 10*ms) {
+				resends++
+			}
+		}
+	}
+	if want := freeRounds * 100; resends < want || resends > want+10 || !r.Silent(peer(1)) {
+		t.Errorf("%d resends in a second", resends)
+	}
+	r.answer(1, ms)
+	if !r.Resend(r.now, peer(1), 10*ms) || !r.Resend(r.now, peer(1), 10*ms) {
+		t.Error("an answer does not end the backoff")
+	}
+}

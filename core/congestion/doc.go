@@ -1,0 +1,15 @@
+// Package congestion decides how much a node may send when its peers answer late.
+//
+// Resends, pulls, extra pings and new connections make a node fast when a packet is lost. When the packets
+// only wait in a queue, the same work makes the queue longer, and can keep it full after its cause is gone.
+// So all parts of a node tell one [Control] what they have measured, and ask it before they add work:
+//
+//   - path.go: the round trips to each peer. A peer is late if it takes much longer than it once did.
+//     Only silence backs off resends.
+//   - queue.go: if all peers are late, a queue stands. The window for new messages then shrinks. If
+//     that lasts for a probe period, the node is overloaded, and falls back to plain gossip.
+//   - budget.go: extra work is paid from one budget, which prompt answers refill.
+//
+// Probes, acks, refutations and rumors have a fixed pace of their own, and never wait for this package. Nor do
+// the chunks of large messages, which go by TCP. docs/internals/adr/0029-congestion.md has the reasons.
+package congestion

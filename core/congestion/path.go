@@ -1,0 +1,140 @@
+package congestion
+
+import (
+	"time"
+
+	"github.com/hearsay-gossip/hearsay/core/roundtrip"
+	"github.com/hearsay-gossip/hearsay/member"
+)
+
+// path is what is known of the round trips to one peer.
+type path struct {
+	shortest time.Duration      // 0 before the first answer
+	usual    roundtrip.Estimate // of prompt answers
+	lag      *lag               // nil unless the peer has lately been late
+	stalls   *stalls            // nil unless it has lately stalled
+	backoff  backoff
+}
+
+// lag is a peer's recent lateness. It is apart from the usual round trip, which one long pause would spoil
+// for dozens of answers.
+type lag struct {
+	delay time.Duration // the longest late round trip, halved with each prompt one
+	last  member.Time   // when the last late answer came
+	since member.Time   // when the first late answer after a prompt one came; 0 after a prompt one
+	least time.Duration // the shortest round trip since then
+}
+
+// backoff counts the rounds of resends since a peer last answered. A round lasts for a timeout.
+type backoff struct {
+	rounds int
+	until  member.Time
+}
+
+const (
+	// slack is how much longer than twice the shortest round trip an answer may take. A busy scheduler or a burst of
+	// messages delays answers by some 10 ms. Probes are repeated after 100 ms, so a longer queue is what causes extra work.
+	slack = 100 * time.Millisecond
+
+	// keptPeriods is for how long a lag or a stall counts without another.
+	keptPeriods = 30
+
+	// freeRounds is for how many rounds all that a silent peer lacks is sent again. With 20 % loss each way, a single
+	// packet outlasts them in one case of 170. After that one packet in a round probes the path, as in QUIC
+	// (RFC 9002 section 6.2), and the rounds double in length up to a probe period.
+	freeRounds = 4
+)
+
+// learnAfter returns after how long a steady delay is taken for the new length of a path. A node that has
+// fallen back sends so little that a queue of its own making drains in a few times the delay.
+func (c *Control) learnAfter(delay time.Duration) time.Duration { return c.periods(10) + 30*delay }
+
+// judge reports whether a round trip is late, and keeps the shortest one up to date.
+func (c *Control) judge(now member.Time, p *path, took time.Duration) (late bool) {
+	if p.shortest == 0 {
+		p.shortest = max(c.cfg.Timeout, c.queue.learned)
+	}
+	if l := c.lagOf(now, p); l != nil && l.since != 0 && now.Sub(l.since) >= c.learnAfter(l.least) {
+		*p = path{shortest: l.least}
+	}
+	return took > 2*p.shortest+slack
+}
+
+func (c *Control) onLate(now member.Time, id member.NodeID, p *path, took time.Duration) {
+	if c.lagOf(now, p) == nil {
+		p.lag = new(lag)
+	}
+	l := p.lag
+	if l.since == 0 {
+		l.since, l.least = now, took
+	}
+	l.least = min(l.least, took)
+	l.delay, l.last = max(l.delay-l.delay/8, took), now
+	c.noteStall(now, p, took)
+	if c.noteLate(now, id, took) {
+		c.overall.Add(took)
+		c.learn(now)
+	}
+}
+
+func (c *Control) onPrompt(now member.Time, p *path, took time.Duration) {
+	p.shortest = min(p.shortest, max(took, time.Microsecond))
+	p.usual.Add(took)
+	c.overall.Add(took)
+	c.notePrompt(now)
+	if l := p.lag; l != nil {
+		l.delay, l.since = l.delay/2, 0
+		if l.delay <= p.usual.Mean {
+			p.lag = nil
+		}
+	}
+	c.noteStall(now, p, took)
+}
+
+// lagOf returns the lag of a path; nil if it has none, or that has ended. p may be nil.
+func (c *Control) lagOf(now member.Time, p *path) *lag {
+	if p == nil || p.lag == nil || now.Sub(p.lag.last) >= c.periods(keptPeriods) {
+		return nil
+	}
+	return p.lag
+}
+
+// Timeout returns how long the answer of a peer may take; false if the peer was never measured.
+func (c *Control) Timeout(now member.Time, id member.NodeID) (time.Duration, bool) {
+	p := c.paths.Find(id)
+	if l := c.lagOf(now, p); l != nil {
+		return max(p.usual.Timeout(), l.delay+l.delay/2), true
+	}
+	if p == nil {
+		return 0, false
+	}
+	return p.usual.Timeout(), p.usual.Known()
+}
+
+// Overall returns the round trips of all peers. Late ones count only if all peers were late.
+func (c *Control) Overall() *roundtrip.Estimate { return &c.overall }
+
+// Silent reports whether a peer has not answered a datagram that was sent again.
+func (c *Control) Silent(id member.NodeID) bool {
+	p := c.paths.Find(id)
+	return p != nil && p.backoff.rounds > 0
+}
+
+// Resend reports whether a datagram that a peer has not answered in time may be sent again, and pays for it.
+func (c *Control) Resend(now member.Time, id member.NodeID, timeout time.Duration) bool {
+	b := &c.paths.Add(id).backoff
+	opens := now >= b.until
+	if opens {
+		b.rounds++
+		doublings := min(max(b.rounds-freeRounds, 0), 16)
+		b.until = now.Add(max(timeout, min(timeout<<doublings, c.cfg.Period)))
+	}
+	if b.rounds > freeRounds && !opens {
+		return false
+	}
+	paid := c.Spend(now, Retry)
+	if !paid && !c.Thrifty(now) && !c.unanswered(now) {
+		c.shrink(now) // more is lost than arrives, which is the only sign of overload on a link with a short queue
+	}
+	return paid
+}

@@ -1,0 +1,131 @@
+package congestion
+
+import (
+	"time"
+
+	"github.com/hearsay-gossip/hearsay/internal/index"
+	"github.com/hearsay-gossip/hearsay/member"
+)
+
+// queue finds a queue that all packets of this node pass: before its link, or before its CPU. As in CoDel (RFC 8289), a queue
+// stands if even the shortest delay is long. One slow peer is no such queue, so two must be late, and none prompt.
+type queue struct {
+	prompt member.Time   // when the last prompt answer came
+	first  member.NodeID // the first peer that was late since; zero if none was
+	second bool          // another one was late, too
+	least  time.Duration // the shortest of those late round trips
+
+	halvings int         // of the window, as of resized; from 0 to halvingsMax
+	resized  member.Time // when it last shrank, or grew
+
+	// The node is overloaded from fellBack until a prompt answer that comes after holdUntil, and at most until giveUp.
+	fellBack, holdUntil, giveUp member.Time
+	fallbacks                   uint64
+
+	waryUntil member.Time
+	learned   time.Duration // see learn
+}
+
+const (
+	// halvingsMax leaves a window of 64 KiB one small message. From thriftyHalvings on, the budget is that of plain gossip.
+	halvingsMax     = 9
+	thriftyHalvings = 4
+	// The window is halved at most every shrinkEvery, and doubles every growEvery while answers are prompt.
+	shrinkEvery = slack / 2
+	growEvery   = 500 * time.Millisecond
+	// unansweredPeriods is how long a queue counts if nobody answers. A node probes at least once in eight periods.
+	unansweredPeriods = 10
+	// pausedPeriods is the same after a pause.
+	pausedPeriods = 3
+	// waryPeriods is how long a node remembers that it was overloaded; see Wary.
+	waryPeriods = 30
+)
+
+// noteLate notes a late answer, and reports whether the queue stands.
+func (c *Control) noteLate(now member.Time, id member.NodeID, took time.Duration) bool {
+	q := &c.queue
+	if q.first.IsZero() {
+		q.first, q.least = id, took
+	}
+	q.second, q.least = q.second || id != q.first, min(q.least, took)
+	without := now.Sub(q.prompt)
+	if !q.second || without < slack {
+		return false
+	}
+	c.shrink(now)
+	if without > c.cfg.Period { // a probe has had its turn, too
+		c.fallBack(now)
+	}
+	return true
+}
+
+// shrink halves the window.
+func (c *Control) shrink(now member.Time) {
+	if q := &c.queue; now.Sub(q.resized) >= shrinkEvery {
+		q.halvings, q.resized = min(c.halvings(now)+1, halvingsMax), now
+	}
+}
+
+func (c *Control) fallBack(now member.Time) {
+	q := &c.queue
+	if !c.Overloaded(now) {
+		q.fellBack = now
+		q.fallbacks++
+	}
+	q.holdUntil, q.giveUp = now.Add(c.cfg.Period), now.Add(c.periods(unansweredPeriods))
+	q.halvings, q.resized, q.waryUntil = halvingsMax, now, now.Add(c.periods(waryPeriods))
+	c.budget.saved = bucket{at: now}
+}
+
+// OnPause notes that this node was not running. Others may have been paused with it, and all have much to catch up
+// on. So it counts as overloaded until a peer answers promptly.
+func (c *Control) OnPause(now member.Time) {
+	q := &c.queue
+	if !c.Overloaded(now) {
+		q.fellBack = now
+	}
+	c.resumed, q.giveUp = now, max(q.giveUp, now.Add(c.periods(pausedPeriods)))
+	q.waryUntil = max(q.waryUntil, q.giveUp)
+}
+
+func (c *Control) notePrompt(now member.Time) {
+	q := &c.queue
+	q.prompt, q.first, q.second = now, member.NodeID{}, false
+	if now >= q.holdUntil {
+		q.giveUp = 0
+	}
+	if steps := int(now.Sub(q.resized) / growEvery); q.halvings > 0 && steps > 0 {
+		q.halvings, q.resized = max(q.halvings-steps, 0), now
+	}
+}
+
+// learn takes a delay that no answer has undercut for a long time for that of the network, as after a change of routes.
+// Otherwise a node of a large cluster would stay overloaded until it has probed each member twice.
+func (c *Control) learn(now member.Time) {
+	if q := &c.queue; c.Overloaded(now) && now.Sub(max(q.prompt, q.fellBack)) >= c.learnAfter(q.least) {
+		q.learned, c.paths = q.least, index.Table[path]{}
+	}
+}
+
+func (c *Control) halvings(now member.Time) int {
+	if now.Sub(c.queue.resized) >= c.periods(unansweredPeriods) {
+		return 0
+	}
+	return c.queue.halvings
+}
+
+// Overloaded reports whether this node has fallen back to plain gossip, since all its peers have been late for a
+// probe period. A missing answer then proves nothing.
+func (c *Control) Overloaded(now member.Time) bool { return now < c.queue.giveUp }
+
+// Wary reports whether this node has lately been overloaded. Its peers probably were, too, and if each opened
+// a connection for a late probe, the queue would be back.
+func (c *Control) Wary(now member.Time) bool { return now < c.queue.waryUntil || c.Thrifty(now) }
+
+// Thrifty reports whether extra work has the pace of plain gossip, since this node is overloaded or its window is small.
+func (c *Control) Thrifty(now member.Time) bool {
+	return c.Overloaded(now) || c.halvings(now) >= thriftyHalvings
+}
+
+// Window returns the share of an amount that may be under way to a peer now, and 1 at least.
+func (c *Control) Window(now member.Time, full int) int { return max(full>>c.halvings(now), 1) }

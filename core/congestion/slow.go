@@ -1,0 +1,78 @@
+package congestion
+
+import (
+	"time"
+
+	"github.com/hearsay-gossip/hearsay/member"
+)
+
+// stalls is the time for which a peer has lately kept this node waiting while the other peers did not. A
+// distant peer does not stall, since it is compared with its own shortest round trip, and a lost packet is no stall either.
+type stalls struct {
+	total  time.Duration // less a share of the time since
+	last   member.Time   // when the last one ended
+	prompt int           // answers since
+	slow   bool
+}
+
+const (
+	// stallMin is the shortest stall. A CPU quota on Linux stops a process for up to 100 ms.
+	stallMin = 30 * time.Millisecond
+	// A peer is slow once several stalls add up to stallsMax. A stallsShare-th of the time is forgiven.
+	stallsMax   = 300 * time.Millisecond
+	stallsShare = 40
+	// It is no longer slow after recoveryAnswers without a stall, which take recoveryPeriods at least. A
+	// member that runs for a tenth of the time answers promptly in a fifth of the cases.
+	recoveryAnswers = 3
+	recoveryPeriods = 2
+)
+
+// noteStall notes whether the round trip of a peer was a stall.
+func (c *Control) noteStall(now member.Time, p *path, took time.Duration) {
+	stalled := took > 2*p.shortest+3*c.typical+stallMin
+	c.noteTypical(took)
+	s := c.stallsOf(now, p)
+	switch {
+	case s == nil && stalled:
+		s = &stalls{total: min(took, stallsMax/2), last: now}
+	case s == nil:
+	case stalled: // datagrams that have waited together count once
+		gap := now.Sub(s.last)
+		if took < gap {
+			s.total = max(s.total-gap/stallsShare, 0) + took
+		}
+		s.last, s.prompt, s.slow = now, 0, s.slow || s.total >= stallsMax
+	default:
+		s.prompt++
+	}
+	p.stalls = s
+}
+
+// noteTypical moves towards the round trip that a third of all answers stay below.
+func (c *Control) noteTypical(took time.Duration) {
+	if took > c.typical {
+		c.typical += c.typical/8 + 100*time.Microsecond
+	} else {
+		c.typical -= c.typical / 4
+	}
+}
+
+// stallsOf returns the stalls of a path; nil if it has none that still count. p may be nil.
+func (c *Control) stallsOf(now member.Time, p *path) *stalls {
+	if p == nil || p.stalls == nil {
+		return nil
+	}
+	quiet := now.Sub(p.stalls.last)
+	recovered := p.stalls.prompt >= recoveryAnswers && quiet >= c.periods(recoveryPeriods)
+	if recovered || quiet >= c.periods(keptPeriods) {
+		return nil
+	}
+	return p.stalls
+}
+
+// Slow reports whether a peer keeps this node waiting again and again, while the others do not. Nothing should wait for
+// it until it has been prompt for a while.
+func (c *Control) Slow(now member.Time, id member.NodeID) bool {
+	s := c.stallsOf(now, c.paths.Find(id))
+	return s != nil && s.slow && !c.Thrifty(now)
+}

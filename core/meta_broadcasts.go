@@ -1,0 +1,76 @@
+package core
+
+import (
+	"github.com/hearsay-gossip/hearsay/core/broadcast"
+	"github.com/hearsay-gossip/hearsay/core/effect"
+	"github.com/hearsay-gossip/hearsay/wire"
+)
+
+// metadataBatch is the writes of this node's metadata that wait to be broadcast. If one replaces another,
+// only the newest state travels, so a writer in a loop costs one value for each batch.
+type metadataBatch struct {
+	batch
+	// The members have all writes up to this version of a generation, or will have.
+	generation wire.Generation
+	after      wire.Version
+
+	keys     map[string]bool // of the writes in content
+	replaced bool            // a later write has one of those keys; it and all that follow are not in content
+}
+
+func (b *metadataBatch) empty() { b.content, b.keys, b.replaced = nil, nil, false }
+
+// addMetadata broadcasts a write of this node's metadata. It returns false if the write has to
+// spread as a rumor instead, since it is large or there is no room.
+//
+// Members fetch a large value, so that they skip one that was replaced meanwhile. But where there are zones,
+// each would fetch it across them.
+func (w *writeBroadcasts) addMetadata(now Time, f *wire.MetaWrite) bool {
+	b, size := &w.metadataBatch, len(f.Entry.Key)+len(f.Entry.Value)
+	zone, _ := w.metaSync.metadata.Lookup(f.Owner, broadcast.ZoneKey)
+	if b.full() || (size > effect.InlineMax && len(zone) == 0) {
+		return false
+	}
+	if b.content == nil {
+		b.generation, b.after = f.Generation, f.Entry.Version-1
+	}
+	b.replaced = b.replaced || b.keys[string(f.Entry.Key)]
+	if !b.replaced {
+		b.content = wire.Append(b.begun(size+wire.SignatureSize), f)
+	}
+	w.publishMetadata(now)
+	if b.content != nil && !b.replaced {
+		if b.keys == nil {
+			b.keys = make(map[string]bool)
+		}
+		b.keys[string(f.Entry.Key)] = true
+	}
+	return true
+}
+
+// publishMetadata publishes the writes of metadata that wait, with the signature of the state, if that is due.
+func (w *writeBroadcasts) publishMetadata(now Time) {
+	b, store, self := &w.metadataBatch, w.metaSync.metadata, w.swim.IDOf(0)
+	if now < b.due() {
+		return
+	}
+	writes := b.content
+	var delta *wire.Delta
+	if b.replaced {
+		delta = store.Delta(self, b.generation, b.after, batchMax)
+	}
+	if state := store.State(self); state != nil { // release 0.4 passes it on, and skips it
+		if delta != nil && delta.To == delta.Latest {
+			state.Delta, b.content = *delta, append([]byte(nil), b.head...)
+		}
+		b.content = wire.Append(b.content, state)
+	}
+	if _, ok := b.publish(now, w.broadcasts, w.pause()); !ok {
+		b.content = writes
+		return
+	}
+	if delta != nil && delta.To < delta.Latest { // it is too much for a batch, so the members fetch it
+		store.Announce()
+	}
+	b.empty()
+}

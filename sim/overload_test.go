@@ -1,0 +1,229 @@
+package sim
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/hearsay-gossip/hearsay/core"
+	"github.com/hearsay-gossip/hearsay/core/facts"
+	"github.com/hearsay-gossip/hearsay/internal/lab/testsize"
+	"github.com/hearsay-gossip/hearsay/member"
+)
+
+// every calls f with a growing number at a steady pace, until the returned function is called.
+func every(c *Cluster, pause time.Duration, f func(n int)) (stop func()) {
+	n, on := 0, true
+	var next func()
+	next = func() {
+		if on {
+			f(n)
+			n++
+			c.After(pause, next)
+		}
+	}
+	c.After(0, next)
+	return func() { on = false }
+}
+
+// putAndConfirm writes as an agent does.
+func putAndConfirm(c *Cluster, node int, key, value string) {
+	if !c.Paused(node) {
+		c.Step(node, &core.Write{Change: facts.Change{Key: key, Value: value}})
+		c.Step(node, new(core.Confirm))
+	}
+}
+
+// traffic is what the nodes send in a second.
+type traffic struct {
+	packets, bytes, connections float64
+	cores                       float64
+}
+
+// trafficOf lets time pass.
+func trafficOf(c *Cluster, d time.Duration) traffic {
+	a := c.Stats()
+	c.Run(d)
+	b := c.Stats()
+	packets, connections := b.Packets+b.Frames-a.Packets-a.Frames, b.Connections-a.Connections
+	bytes := b.Bytes + b.FrameBytes - a.Bytes - a.FrameBytes + segmentHead*packets + 2*handshakeBytes*connections
+	return traffic{float64(packets) / d.Seconds(), float64(bytes) / d.Seconds(), float64(connections) / d.Seconds(), (b.CPU - a.CPU).Seconds() / d.Seconds()}
+}
+
+func (tr traffic) String() string {
+	return fmt.Sprintf("%.0f packets, %.0f kbit, %.1f connections, %.2f cores", tr.packets, tr.bytes/125, tr.connections, tr.cores)
+}
+
+func pauseNodes(c *Cluster, nodes []int, d time.Duration) {
+	for _, i := range nodes {
+		c.Pause(i)
+		c.After(d, func() { c.Resume(i) })
+	}
+}
+
+// Twelve nodes use a third of the link that they share. Then all stand still for two seconds, or another program fills the link.
+func TestASharedLinkCalmsDown(t *testing.T) {
+	testsize.Slow(t)
+	all := span(0, 12)
+	link := Link{Bandwidth: 256_000 / 8, Queue: 2 * time.Second}
+	for name, trouble := range map[string]func(*Cluster){
+		"pause": func(c *Cluster) {
+			pauseNodes(c, all, 2*time.Second)
+			c.Run(2 * time.Second)
+		},
+		"full": func(c *Cluster) {
+			stop := every(c, 10*time.Millisecond, func(int) { c.net.transmit(c.now, 0, 1, 400, false) })
+			c.Run(10 * time.Second)
+			stop()
+		},
+	} {
+		for seed := range uint64(4) {
+			c := formed(t, len(all), seed)
+			every(c, time.Second/3, func(n int) { putAndConfirm(c, n%12, fmt.Sprint("k", n%12), fmt.Sprint(n)) })
+			c.Run(10 * time.Second)
+			before := trafficOf(c, 30*time.Second) // with a round of cleanup
+			c.ShareLink(all, link)
+			trouble(c)
+			during, after := trafficOf(c, 10*time.Second), trafficOf(c, 30*time.Second)
+			t.Logf("%s, seed %d: %v before, %v in the next 10 s, then %v", name, seed, before, during, after)
+			if after.bytes > 1.5*before.bytes || c.Stats().FalseDeaths > 0 {
+				t.Errorf("%s, seed %d: %.1f times the bytes, and %d false deaths", name, seed, after.bytes/before.bytes, c.Stats().FalseDeaths)
+			}
+			putAndConfirm(c, 0, "last", "1")
+			until(t, c, time.Second, "all show a new write", func() bool {
+				return !slices.ContainsFunc(all, func(i int) bool { return shownAt(c, i, "last") != "1" })
+			})
+		}
+	}
+}
+
+// Idle nodes need a quarter of the processors that they share, and stand still for three seconds.
+func TestSharedProcessorsCalmDown(t *testing.T) {
+	testsize.Slow(t)
+	nodes := testsize.Pick(100, 300, 1000)
+	c, all := formed(t, nodes, 1), span(0, nodes)
+	c.Run(40 * time.Second)
+	c.ShareCPU(all, CPU{Cores: float64(nodes) / 500})
+	before := trafficOf(c, 5*time.Second)
+	pauseNodes(c, all, 3*time.Second)
+	c.Run(3 * time.Second)
+	during, after := trafficOf(c, 10*time.Second), trafficOf(c, 5*time.Second)
+	t.Logf("%v before, %v in the next 10 s, then %v", before, during, after)
+	if after.cores > 1.5*before.cores || c.Stats().FalseDeaths > 0 || !c.Full() {
+		t.Errorf("%.1f times the CPU time, %d false deaths, full views: %v", after.cores/before.cores, c.Stats().FalseDeaths, c.Full())
+	}
+}
+
+// throttle lets a node run for a part of each period, as a CPU quota does.
+func throttle(c *Cluster, node int, runs, period time.Duration) (stop func()) {
+	return every(c, period, func(int) { pauseNodes(c, []int{node}, period-runs) })
+}
+
+func TestASlowMemberCostsTheOthersFewPackets(t *testing.T) {
+	testsize.Slow(t)
+	for _, nodes := range []int{12, 60} { // without and with delegates
+		c, slow := formed(t, nodes, 1), nodes-1
+		every(c, 190*time.Millisecond, func(n int) { putAndConfirm(c, n%11, fmt.Sprint("k", n%11), fmt.Sprint(n)) })
+		c.Run(10 * time.Second)
+		before := trafficOf(c, 20*time.Second)
+		throttle(c, slow, 50*time.Millisecond, 500*time.Millisecond)
+		c.Run(30 * time.Second) // each writer has to find out for itself
+		during := trafficOf(c, 20*time.Second)
+		t.Logf("%d nodes: %v before, then %v", nodes, before, during)
+		if during.packets > 1.2*before.packets || !c.All(member.Alive, slow) {
+			t.Errorf("%d nodes send %.2f times the packets", nodes, during.packets/before.packets)
+		}
+	}
+}
+
+func TestAMemberThatKeepsHoldingWritesUpIsNamedUntilItIsPrompt(t *testing.T) {
+	c := formed(t, 5, 1)
+	batch := func() (waited time.Duration, named int) {
+		for i := range 100 {
+			took, lacking := confirmed(t, c, 1, fmt.Sprint("k", i), c.Now().String())
+			waited += took
+			if slices.Equal(lacking, []int{4}) {
+				named++
+			}
+			c.Run(15 * time.Millisecond)
+		}
+		return waited, named
+	}
+	stop := throttle(c, 4, 10*time.Millisecond, 300*time.Millisecond)
+	if waited, named := batch(); waited > time.Second || named < 80 {
+		t.Errorf("100 writes have waited for %v, and %d name the slow member", waited, named)
+	}
+	c.Run(5 * time.Second)
+	if waited, _ := batch(); waited > 300*time.Millisecond {
+		t.Errorf("after a break, 100 writes have waited for %v", waited)
+	}
+	stop()
+	c.Run(15 * time.Second)
+	batch()
+	if _, named := batch(); named > 0 {
+		t.Errorf("%d writes name a member that is prompt", named)
+	}
+}
+
+// A client replaces one key of its node's metadata a thousand times a second.
+func TestOfMetadataOnlyTheNewestTravels(t *testing.T) {
+	testsize.Slow(t)
+	const bandwidth = 2_000_000 / 8
+	c := formed(t, 8, 1)
+	c.ShareLink(span(0, 8), Link{Bandwidth: bandwidth, Queue: 250 * time.Millisecond})
+	last := ""
+	stop := every(c, time.Millisecond, func(n int) {
+		last = fmt.Sprint(n, strings.Repeat("v", 400))
+		c.Step(1, &core.Put{Key: "busy", Value: []byte(last)})
+	})
+	c.Run(4 * time.Second)
+	if sent := trafficOf(c, 6*time.Second); sent.bytes > bandwidth {
+		t.Errorf("the nodes send %v", sent)
+	}
+	allHave := func(owner int, key, value string) func() bool {
+		return func() bool {
+			return !slices.ContainsFunc(span(0, 8), func(i int) bool {
+				got, _ := c.Machine(i).Meta(c.ID(owner), key)
+				return string(got) != value
+			})
+		}
+	}
+	c.Step(3, &core.Put{Key: "other", Value: []byte("v")})
+	until(t, c, 200*time.Millisecond, "a write of another member", allHave(3, "other", "v"))
+	stop()
+	until(t, c, 200*time.Millisecond, "the last write of the busy one", allHave(1, "busy", last))
+}
+
+// A writer offers up to three times what the link carries, and waits when it is told to.
+func TestDeliveriesStayAtTheirPeakUnderOverload(t *testing.T) {
+	testsize.Slow(t)
+	const nodes, bandwidth, capacity = 12, 1_000_000 / 8, 30 // messages a second, each in packets of its own
+	peak := 0.0
+	for _, rate := range []int{capacity / 2, capacity, 3 * capacity, 30 * capacity} {
+		c := formed(t, nodes, 1)
+		c.ShareLink(span(0, nodes), Link{Bandwidth: bandwidth, Queue: 500 * time.Millisecond})
+		before := trafficOf(c, 10*time.Second)
+		stop := every(c, time.Second/time.Duration(rate), func(n int) {
+			if !c.Machine(n % 3).Outruns(c.nodes[n%3].clock.read(c.now)) {
+				c.Step(n%3, &core.Publish{Topic: "t", Payload: make([]byte, 200)})
+			}
+		})
+		c.Run(10 * time.Second)
+		delivered := c.Stats().Delivered
+		sent := trafficOf(c, 20*time.Second)
+		useful := float64(c.Stats().Delivered-delivered) / 20 / (nodes - 1)
+		stop()
+		took, ok := c.RunUntil(5*time.Minute, time.Second, func() bool { return c.Stats().Delivered == c.Stats().Published*(nodes-1) })
+		c.Run(10 * time.Second)
+		after := trafficOf(c, 10*time.Second)
+		t.Logf("%d messages a second: %.0f arrive, with %v; the rest after %v; then %v", rate, useful, sent, took, after)
+		if peak = max(peak, useful); useful < 0.9*peak || sent.bytes > 1.2*bandwidth {
+			t.Errorf("%d messages a second: %.0f arrive, at the peak %.0f; the nodes send %v", rate, useful, peak, sent)
+		}
+		if s := c.Stats(); !ok || s.FalseDeaths > 0 || after.packets > 1.5*before.packets {
+			t.Errorf("%d messages a second: %d are missed, %d false deaths, afterwards %v", rate, s.Missed, s.FalseDeaths, after)
+		}
+	}
+}
