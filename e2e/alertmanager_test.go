@@ -68,7 +68,7 @@ func TestThreeAlertmanagers(t *testing.T) {
 			took := await(t, patience, "newcomers have all silences", func() error {
 				for _, a := range all {
 					if n, err := a.silences(); n != bulkSilences {
-						return fmt.Errorf("%s has %d silences: %v", a.url, n, err)
+						return fmt.Errorf("%s has %d silences: %w", a.url, n, err)
 					}
 				}
 				return nil
@@ -119,8 +119,8 @@ func receiver(t *testing.T, host *netlab.Host) *atomic.Int32 {
 	}
 	notified := new(atomic.Int32)
 	server := &http.Server{ReadHeaderTimeout: patience, Handler: http.HandlerFunc(func(http.ResponseWriter, *http.Request) { notified.Add(1) })}
-	go server.Serve(listener)            //nolint:errcheck // it ends with the test
-	t.Cleanup(func() { server.Close() }) //nolint:errcheck // the same
+	go server.Serve(listener) //nolint:errcheck // it ends with the test
+	t.Cleanup(func() { server.Close() })
 	return notified
 }
 
@@ -246,7 +246,7 @@ func oneNotification(t *testing.T, all []*alertmanager, notified *atomic.Int32) 
 		for _, a := range all {
 			var status struct{ Cluster struct{ Status string } }
 			if err := a.call(t.Context(), http.MethodGet, "/api/v2/status", nil, &status); status.Cluster.Status != "ready" {
-				return fmt.Errorf("%s is %q: %v", a.url, status.Cluster.Status, err)
+				return fmt.Errorf("%s is %q: %w", a.url, status.Cluster.Status, err)
 			}
 		}
 		return nil
@@ -282,7 +282,7 @@ func apartAndTogether(t *testing.T, lab *netlab.Lab, all []*alertmanager) {
 	reach(t, there, all[2])
 	hold(t, cutTime, "they are apart", func() error {
 		if err := all[1].call(t.Context(), http.MethodGet, "/api/v2/silence/"+here, nil, nil); !errors.Is(err, errNotFound) {
-			return fmt.Errorf("a silence of the other side: %v", err)
+			return fmt.Errorf("a silence of the other side: %w", err)
 		}
 		return nil
 	})

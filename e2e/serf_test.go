@@ -16,7 +16,7 @@ import (
 	"github.com/hearsay-gossip/hearsay/internal/lab/netlab"
 )
 
-// serfAgent is an agent of Serf that runs on compat/memberlist.
+// serfAgent is an agent of Serf that runs on compat/memberlist, or on memberlist.
 type serfAgent struct {
 	name   string
 	binary string
@@ -28,10 +28,23 @@ type serfAgent struct {
 // conflictVote is longer than Serf's vote on which node keeps a name.
 const conflictVote = 8 * time.Second
 
-// TestSerfAgents needs the tag large, since it builds Serf, and takes a minute.
+// nameHold is longer than memberlist keeps a dead member's name from other addresses. An agent that
+// comes sooner loses the vote, and quits.
+const nameHold = 40 * time.Second
+
+// TestSerfAgents needs the tag large, since it builds Serf twice, and takes three minutes.
 func TestSerfAgents(t *testing.T) {
 	netlab.Require(t)
-	binary := embedder(t, nil, "github.com/hashicorp/serf@v0.11.0", "github.com/hashicorp/serf/cmd/serf")
+	for _, library := range libraries {
+		t.Run(library.name, func(t *testing.T) {
+			playSerf(t, embedder(t, library.flags, "github.com/hashicorp/serf@v0.11.0", "github.com/hashicorp/serf/cmd/serf"))
+		})
+	}
+}
+
+// playSerf takes three agents through tags, events, a query, a cut, a move and a leave.
+func playSerf(t *testing.T, binary string) {
+	t.Helper()
 	lab, err := netlab.New(t, 4)
 	if err != nil {
 		t.Fatal(err)
@@ -52,7 +65,7 @@ func TestSerfAgents(t *testing.T) {
 		return func() error {
 			for _, a := range agents {
 				if got, err := a.members(t); a.running() && got != want {
-					return fmt.Errorf("%s sees %q, want %q: %v", a.name, got, want, err)
+					return fmt.Errorf("%s sees %q, want %q: %w", a.name, got, want, err)
 				}
 			}
 			return nil
@@ -67,7 +80,7 @@ func TestSerfAgents(t *testing.T) {
 	await(t, patience, "all get an event", func() error {
 		for _, a := range agents {
 			if text, err := os.ReadFile(a.events); string(text) != "version 2\n" {
-				return fmt.Errorf("%s got %q: %v", a.name, text, err)
+				return fmt.Errorf("%s got %q: %w", a.name, text, err)
 			}
 		}
 		return nil
@@ -86,7 +99,7 @@ func TestSerfAgents(t *testing.T) {
 	await(t, 2*time.Minute, "a cut is noticed", func() error {
 		got, err := first.members(t)
 		if want := "s1 alive web, s2 alive web, s3 failed db"; got != want {
-			return fmt.Errorf("%s sees %q, want %q: %v", first.name, got, want, err)
+			return fmt.Errorf("%s sees %q, want %q: %w", first.name, got, want, err)
 		}
 		return nil
 	})
@@ -97,11 +110,13 @@ func TestSerfAgents(t *testing.T) {
 	t.Logf("all agents list each other %v after the cut healed", took.Round(100*time.Millisecond))
 
 	last.kill()
+	await(t, 2*time.Minute, "a crash is noticed", sees("s1 alive web, s2 alive web, s3 failed db"))
+	<-time.After(nameHold)
 	last = launch(last.name, lab.Host(3))
 	agents[2] = last
 	await(t, patience, "one is back at another address", func() error {
 		if got, err := first.command(t, "members"); !strings.Contains(got, last.host.Addr().String()) {
-			return fmt.Errorf("%s lists %s: %v", first.name, got, err)
+			return fmt.Errorf("%s lists %s: %w", first.name, got, err)
 		}
 		return sees("s1 alive web, s2 alive web, s3 alive web")()
 	})
@@ -115,7 +130,7 @@ func TestSerfAgents(t *testing.T) {
 	await(t, patience, "one leaves", func() error {
 		got, err := first.members(t)
 		if want := "s1 alive web, s2 alive web, s3 left web"; got != want {
-			return fmt.Errorf("%s sees %q, want %q: %v", first.name, got, want, err)
+			return fmt.Errorf("%s sees %q, want %q: %w", first.name, got, want, err)
 		}
 		return nil
 	})
