@@ -1,0 +1,31 @@
+package atomicfile
+
+import (
+	"os"
+	"path/filepath"
+	"slices"
+	"testing"
+)
+
+func TestAWriteRemovesAbandonedDraftsAndNothingElse(t *testing.T) {
+	dir := t.TempDir()
+	for _, name := range []string{".monday-123" + draftSuffix, ".monday-notes", "monday" + draftSuffix} {
+		if err := os.WriteFile(filepath.Join(dir, name), nil, 0o600); err != nil {
+			t.Fatal(err)
+		}
+	}
+	err := Write(filepath.Join(dir, "tuesday"), func(*os.File) error {
+		return WriteText(filepath.Join(dir, "wednesday"), nil) // while the draft of tuesday is in use
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	entries, err := os.ReadDir(dir)
+	var names []string
+	for _, e := range entries {
+		names = append(names, e.Name())
+	}
+	if want := []string{".monday-notes", "monday" + draftSuffix, "tuesday", "wednesday"}; err != nil || !slices.Equal(names, want) {
+		t.Errorf("%v, %v; want %v", names, err, want)
+	}
+}
