@@ -96,7 +96,9 @@ type intake struct {
 	prefix string // what facts puts before each key
 	facts  hearsay.Facts
 	batch  []hearsay.FactWrite
-	bytes  int // in batch
+	lines  []int // in which the entries of batch begin
+	line   int   // of the entry at which the import is, or has failed; 0 outside of entries
+	bytes  int   // in batch
 	report api.ImportReport
 }
 
@@ -106,7 +108,8 @@ var errNoList = errors.New(`want a list of entries: [{"key": "…", "value": "ba
 // read takes the entries of a list.
 func (in *intake) read(body io.Reader) error {
 	text := &bounded{from: plaintext.NewReader(body), left: api.KVEntryMax}
-	d := json.NewDecoder(text)
+	lines := &plaintext.Lines{From: text}
+	d := json.NewDecoder(lines)
 	switch begin, err := d.Token(); {
 	case errors.Is(err, io.EOF), err == nil && begin != json.Delim('['):
 		return unread(errNoList)
@@ -118,7 +121,10 @@ func (in *intake) read(body io.Reader) error {
 			api.KVEntry
 			Namespace, Partition string // in exports of Consul Enterprise
 		}
-		if err := d.Decode(&e); err != nil {
+		offset := d.InputOffset()
+		err := d.Decode(&e)
+		in.line = lines.Next(offset)
+		if err != nil {
 			return unread(err)
 		}
 		if err := cmp.Or(checkPlaceField("namespace", e.Namespace), checkPlaceField("partition", e.Partition)); err != nil {
@@ -129,6 +135,7 @@ func (in *intake) read(body io.Reader) error {
 		}
 		text.left = api.KVEntryMax
 	}
+	in.line = 0
 	if _, err := d.Token(); err != nil { // the end of the list
 		return unread(err)
 	}
@@ -179,6 +186,7 @@ func (in *intake) add(e *api.KVEntry) error {
 		return nil
 	}
 	in.batch = append(in.batch, hearsay.FactWrite{Key: e.Key, Value: string(e.Value), Terms: terms})
+	in.lines = append(in.lines, in.line)
 	if in.bytes += len(e.Key) + len(e.Value); len(in.batch) < intakeEntries && in.bytes < intakeBytes {
 		return nil
 	}
@@ -187,7 +195,7 @@ func (in *intake) add(e *api.KVEntry) error {
 
 // flush writes the entries of the batch. It slows down if the other members cannot keep up.
 func (in *intake) flush() error {
-	defer func() { in.batch, in.bytes = in.batch[:0], 0 }()
+	defer func() { in.batch, in.lines, in.bytes = in.batch[:0], in.lines[:0], 0 }()
 	for left := in.batch; len(left) > 0; {
 		taken, changed, err := in.facts.PutAll(in.ctx, left)
 		in.report.Written += changed
@@ -199,6 +207,9 @@ func (in *intake) flush() error {
 				return in.ctx.Err()
 			}
 		case err != nil:
+			if len(left) > 0 {
+				in.line = in.lines[len(in.batch)-len(left)]
+			}
 			return err
 		}
 	}
@@ -207,11 +218,17 @@ func (in *intake) flush() error {
 
 // refusal returns an error that says how many entries were written, and why the import ended.
 func (in *intake) refusal(err error) error {
-	done := in.report.Written + in.report.Unchanged
-	if done == 0 {
+	note := ""
+	if done := in.report.Written + in.report.Unchanged; done > 0 {
+		note = fmt.Sprintf("; the %d entries before it were imported, %d of them with a new value", done, in.report.Written)
+	}
+	if in.line > 0 {
+		note += fmt.Sprintf("; stopped at line %d", in.line)
+	}
+	if note == "" {
 		return err
 	}
-	return withNote(err, fmt.Sprintf("; the %d entries before it were imported, %d of them with a new value", done, in.report.Written))
+	return withNote(err, note)
 }
 
 // errEntry is returned for an entry that is longer than any that can be written.

@@ -85,7 +85,7 @@ func (c *kvImportCmd) Run(t *terminal) error {
 	mu.Lock()
 	defer mu.Unlock()
 	for _, l := range left {
-		fmt.Fprintf(t.stderr, "hearsay: left out: %s: %s\n", escape(l.Key), l.Reason)
+		fmt.Fprintf(t.stderr, "hearsay: left out: %s: %s\nhearsay: that entry is in line %d\n", escape(l.Key), l.Reason, l.Line)
 	}
 	if err != nil {
 		return err
@@ -96,10 +96,13 @@ func (c *kvImportCmd) Run(t *terminal) error {
 	if err := c.print(t, &report, left); err != nil {
 		return err
 	}
-	if len(left) > 0 {
-		return errors.Join(sieve.Err(), fmt.Errorf("%s could not be stored", counted(len(left), "key")))
+	if err = sieve.Err(); err != nil {
+		err = fmt.Errorf("%w; stopped at line %d", err, sieve.ErrLine())
 	}
-	return sieve.Err()
+	if len(left) > 0 {
+		return errors.Join(err, fmt.Errorf("%s could not be stored", counted(len(left), "key")))
+	}
+	return err
 }
 
 func (c *kvImportCmd) print(t *terminal, report *api.ImportReport, left []migrate.LeftOut) error {
