@@ -8,6 +8,7 @@ import (
 	"github.com/hearsay-gossip/hearsay/agent/catalog"
 	"github.com/hearsay-gossip/hearsay/agent/telemetry"
 	"github.com/hearsay-gossip/hearsay/client/api"
+	"github.com/hearsay-gossip/hearsay/internal/agent/backup"
 	"github.com/hearsay-gossip/hearsay/internal/agent/federation"
 	"github.com/hearsay-gossip/hearsay/internal/agent/problem"
 	"github.com/hearsay-gossip/hearsay/internal/hang"
@@ -98,6 +99,7 @@ func (a *Agent) sight() *problem.Sight {
 		Broken: p.broken, Reported: p.reported, Lag: p.lag, Links: a.links(), LastResort: p.held, Keys: keys.accepted, KeyAge: keys.age,
 		DiskFailure: a.disk.failure(), AuditFailure: a.audit.Problem(), TokenFailure: a.tokenFailure(), FilesFailure: a.files.problem(),
 	}
+	s.BackupDue = backup.Due(a.node)
 	s.KeyFile, s.TLSFailure = a.ringFiles.outdatedFile(), a.certs.refusal()
 	a.seeNode(s, &p.stats)
 	for _, c := range a.reads.certificates() {

@@ -8,6 +8,7 @@ import (
 	"net/http"
 	"net/url"
 	"strconv"
+	"time"
 
 	"github.com/hearsay-gossip/hearsay/client/api"
 )
@@ -62,6 +63,13 @@ func transferPath(prefix string) string {
 // records, they are left out, and [Client.OnProblem] says so.
 func (c *Client) Backup(ctx context.Context, to io.Writer) error {
 	return c.download(ctx, "backup", api.Prefix+"kv/backup", to)
+}
+
+// ExpectBackup says that a backup was stored, and that the next will follow within a time. After that time all
+// agents have the problem [api.ProblemBackupOverdue]. With 0 they expect none.
+func (c *Client) ExpectBackup(ctx context.Context, within time.Duration) error {
+	_, err := ask[struct{}](ctx, c, http.MethodPut, api.Prefix+"kv/backup/next?"+url.Values{"within": {within.String()}}.Encode(), nil)
+	return err
 }
 
 // RestoreOptions are the options of [Client.Restore].

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"net/http"
+	"time"
 
 	"github.com/hearsay-gossip/hearsay/client/api"
 	"github.com/hearsay-gossip/hearsay/internal/agent/acl"
@@ -61,7 +62,7 @@ func (h *backups) backup(w http.ResponseWriter, r *http.Request) error {
 	}
 	w.Header().Set("Content-Type", "application/json")
 	if r.Method != http.MethodHead {
-		_ = backup.Write(w, h.node.Facts("").Snapshot(), included, h.node.Facts("").Now()) // an error means that the client is gone
+		_ = backup.WriteOf(h.agent.Describe().Cluster, w, h.node.Facts("").Snapshot(), included, h.node.Facts("").Now()) // an error means that the client is gone
 	}
 	return nil
 }
@@ -82,6 +83,7 @@ func (h *backups) restore(w http.ResponseWriter, r *http.Request) error {
 	} else if err != nil {
 		return bodyRefusal(err, "backup", api.ReasonBodyLimit)
 	}
+	origin := backup.ClusterOf(b)
 	if keysOnly {
 		b.Records = nil
 	}
@@ -113,8 +115,25 @@ func (h *backups) restore(w http.ResponseWriter, r *http.Request) error {
 	if !dryRun {
 		h.confirm(w, r)
 	}
-	report.Problem = h.agent.Describe().Problem
+	info := h.agent.Describe()
+	report.Problem = info.Problem
+	if origin != info.Cluster {
+		report.OtherCluster = origin
+	}
 	return ok(w, report)
+}
+
+// expectNext notes by when the next backup should have been written.
+func (h *backups) expectNext(w http.ResponseWriter, r *http.Request) error {
+	within, err := time.ParseDuration(r.URL.Query().Get("within"))
+	if err != nil || within < 0 {
+		return badRequest("within: want a duration such as 26h, or 0 if no backup will follow")
+	}
+	if err := backup.SetDue(r.Context(), h.node, within); err != nil {
+		return err
+	}
+	h.confirm(w, r)
+	return ok(w, struct{}{})
 }
 
 // mayRestore refuses a backup with records that the caller must not write.

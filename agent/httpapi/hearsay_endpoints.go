@@ -40,6 +40,7 @@ func (s *Server) endpoints() []endpoint {
 		{"POST", v1 + transferPath, s.strict(kv.importAll), byHandler("key:write"), allFacts, "Write many shared facts", "prefix copies wait", []api.KVEntry{}, api.ImportReport{}},
 		{"GET", v1 + transferPath + "/keys", s.strict(kv.keys), readableKeys, someFacts, "Keys of all types, with their last writers", "prefix search merged separator limit", nil, []api.KVKey{}},
 		{"GET", v1 + transferPath + "/backup", s.strict(backups.backup), onAllFacts(acl.Read), allFacts, "A backup of all shared facts, external nodes, policies, tokens and prepared queries", "", nil, api.Backup{}},
+		{"PUT", v1 + transferPath + "/backup/next", s.strict(backups.expectNext), onAllFacts(acl.Write), allFacts, "Say within which time the next backup follows; after that, agents report it as overdue", "within", nil, struct{}{}},
 		{"POST", v1 + restorePath, s.strict(backups.restore), onAllFacts(acl.Write), allFacts, "Make all that a backup has equal to it", "dry-run keep-others keys-only unrevoke", api.Backup{}, api.RestoreReport{}},
 		{"GET", v1 + "conflicts", s.strict(facts.conflicts), readableKeys, allFacts, "Registers with several values, which were written at the same time", "prefix", nil, []api.Conflict{}},
 		{"GET", v1 + "lag", facts.lag, agentRead, memberView, "Which writes of shared facts some members may lack", "", nil, api.Lag{}},

@@ -38,6 +38,7 @@ const (
 	ProblemFactsDiffer           ProblemCode = "facts-differ"
 	ProblemStoreNearlyFull       ProblemCode = "store-nearly-full"
 	ProblemLastResort            ProblemCode = "last-resort"
+	ProblemBackupOverdue         ProblemCode = "backup-overdue"
 )
 
 // The codes for the host and the process.

@@ -2,6 +2,7 @@ package main
 
 import (
 	"bufio"
+	"bytes"
 	"compress/gzip"
 	"context"
 	"errors"
@@ -22,8 +23,9 @@ import (
 
 type kvBackupCmd struct {
 	localConnection
-	Partial bool   `help:"Write FILE although the agent leaves out policies, tokens or prepared queries."`
-	File    string `arg:"" optional:"" help:"The file to write, compressed if its name ends in .gz (default: standard output)."`
+	Partial    bool           `help:"Write FILE although the agent leaves out policies, tokens or prepared queries."`
+	NextWithin *time.Duration `placeholder:"TIME" help:"For a regular job: agents report backup-overdue unless the next backup with this flag follows within this time; 0 ends that."`
+	File       string         `arg:"" optional:"" help:"The file to write, compressed if its name ends in .gz (default: standard output)."`
 }
 
 // Help is shown below the line of the command.
@@ -33,6 +35,23 @@ func (kvBackupCmd) Help() string {
 }
 
 func (c *kvBackupCmd) Run(t *terminal) error {
+	if c.NextWithin == nil {
+		return c.write(t)
+	}
+	if err := atLeast("next-within", *c.NextWithin, 0); err != nil {
+		return err
+	}
+	if err := c.write(t); err != nil {
+		return err
+	}
+	err := c.do(t, func(ctx context.Context, cl *client.Client) error { return cl.ExpectBackup(ctx, *c.NextWithin) })
+	if err != nil { // the backup is good, also with an older agent or a token that may only read
+		t.warnf("the agents were not told when the next backup is due: %v", err)
+	}
+	return nil
+}
+
+func (c *kvBackupCmd) write(t *terminal) error {
 	if c.File == "" || c.File == "-" {
 		return c.fetch(t, t.stdout)
 	}
@@ -103,6 +122,9 @@ type kvRestoreCmd struct {
 	KeepOthers bool   `help:"Do not delete the keys that the backup lacks."`
 	KeysOnly   bool   `help:"Leave policies, tokens and prepared queries as they are."`
 	Unrevoke   bool   `help:"Bring back policies and tokens that this cluster has revoked."`
+	UndoFile   string `placeholder:"FILE" xor:"undo" help:"Save the present state in this new file, or fail (default: a file in ~/.local/state/hearsay, if that is possible)."`
+	NoUndo     bool   `xor:"undo" help:"Do not save the present state."`
+	Yes        bool   `help:"Do not ask, also if the backup is that of another cluster."`
 	JSON       bool   `name:"json" help:"Print JSON."`
 	File       source `arg:"" help:"The file of the backup, or - for standard input."`
 }
@@ -110,6 +132,7 @@ type kvRestoreCmd struct {
 // Help is shown below the line of the command.
 func (kvRestoreCmd) Help() string {
 	return "Makes the whole cluster equal to the output of \"kv backup\", which may be compressed with gzip. This deletes the keys, external nodes, policies, tokens and prepared queries that the backup lacks: try --dry-run first. " +
+		"It first saves the present state, and prints the command that goes back to it. On a terminal it asks before it restores the backup of another cluster. " +
 		"A malformed or truncated backup changes nothing. If a restore is interrupted, repeat it. Values with a lease are neither restored nor deleted."
 }
 
@@ -131,15 +154,23 @@ func (c *kvRestoreCmd) Run(t *terminal) error {
 	if _, err := begun.Peek(1); err != nil && !errors.Is(err, io.EOF) { // the program that writes the data may take long to begin
 		return fmt.Errorf("read backup: %w", err)
 	}
-	var report api.RestoreReport
-	err := c.transfer(t, func(ctx context.Context, cl *client.Client, p *progress) (err error) {
-		warnOfOldAgent(ctx, t, cl, "policies, tokens and prepared queries are not restored")
-		options := client.RestoreOptions{DryRun: c.DryRun, KeepOthers: c.KeepOthers, KeysOnly: c.KeysOnly, Unrevoke: c.Unrevoke}
-		report, err = cl.Restore(ctx, &pacedInput{begun, p, restoreRate}, options)
-		return err
-	})
+	if c.mayAsk(t) {
+		var err error
+		if begun, err = c.confirmOrigin(t, begun); err != nil {
+			return err
+		}
+	}
+	before, err := c.saveUndo(t)
 	if err != nil {
 		return err
+	}
+	report, err := c.send(t, begun, c.DryRun)
+	c.finishUndo(t, before, &report, err)
+	if err != nil {
+		return err
+	}
+	if report.OtherCluster != "" {
+		t.warn("the backup is that of another cluster, " + report.OtherCluster)
 	}
 	if report.Problem != "" {
 		t.warn(report.Problem)
@@ -157,6 +188,31 @@ func (c *kvRestoreCmd) Run(t *terminal) error {
 		return printJSON(t.stdout, report)
 	}
 	return c.print(t, &report)
+}
+
+func (c *kvRestoreCmd) send(t *terminal, from io.Reader, dryRun bool) (report api.RestoreReport, err error) {
+	err = c.transfer(t, func(ctx context.Context, cl *client.Client, p *progress) (err error) {
+		warnOfOldAgent(ctx, t, cl, "policies, tokens and prepared queries are not restored")
+		options := client.RestoreOptions{DryRun: dryRun, KeepOthers: c.KeepOthers, KeysOnly: c.KeysOnly, Unrevoke: c.Unrevoke}
+		report, err = cl.Restore(ctx, &pacedInput{from, p, restoreRate}, options)
+		return err
+	})
+	return report, err
+}
+
+// confirmOrigin asks the user if a dry run shows that the backup is another cluster's. Afterwards the backup can be
+// read again.
+func (c *kvRestoreCmd) confirmOrigin(t *terminal, data io.Reader) (again *bufio.Reader, err error) {
+	text, err := io.ReadAll(data) // it may come from a pipe
+	if err != nil {
+		return nil, fmt.Errorf("read backup: %w", err)
+	}
+	r, err := c.send(t, bytes.NewReader(text), true)
+	if err == nil && r.OtherCluster != "" {
+		err = confirm(t, fmt.Sprintf("The backup is that of another cluster, %s. It would delete %s here, change %d, and change %s of policies, tokens and prepared queries.",
+			r.OtherCluster, counted(r.Deleted, "key"), r.Changed, counted(r.RecordsChanged, "record")))
+	}
+	return bufio.NewReader(bytes.NewReader(text)), err
 }
 
 func (c *kvRestoreCmd) print(t *terminal, r *api.RestoreReport) error {

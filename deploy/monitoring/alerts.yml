@@ -190,7 +190,7 @@ groups:
         expr: |
           hearsay:problem{
             code!~"cut-off|data-stale|partition|members-.*|.*-blocked|large-packets-lost|datacenter-unreachable|last-resort|disk-failing|audit-log-failing",
-            code!~"clock-wrong|member-clock-wrong|twin|key-old|rotation-unfinished|foreign-traffic|certificate-expir(ing|ed)",
+            code!~"clock-wrong|member-clock-wrong|twin|key-old|rotation-unfinished|foreign-traffic|certificate-expir(ing|ed)|backup-overdue",
             code!~"join-failing|slow|degraded|address-unreachable|facts-differ|initial-sync-stalled|old-release|store-nearly-full|key-file-outdated|name-conflict"
           }
           or (hearsay:problem{code="join-failing"} unless on (job, instance) hearsay:problem{code="key-missing"})
@@ -215,6 +215,13 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.member }} cannot write its data directory or its audit log"
+      # Agents expect a backup once hearsay-backup.service, or another job with --next-within, has written one.
+      - alert: HearsayBackupStopped
+        expr: group by (job, cluster_id, dc) (hearsay:problem{code="backup-overdue"})
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "the regular backup of the cluster has not been written"
       - alert: HearsayClockWrong
         expr: (hearsay_clock_ahead_seconds != 0) * on (job, instance) group_left (cluster_id, dc, member) hearsay:agent
         for: 5m

@@ -88,6 +88,7 @@ var faults = []fault{
 	{"a datacenter is out of reach", `abcde hearsay_links_up{datacenter="ap"} 0`, []string{"HearsayDatacenterUnreachable"}},
 	{"old data", "c hearsay_data_age_seconds 60\nc hearsay_shared_facts_missing 3", []string{"HearsayDataStale c"}},
 	{"a full disk", `c hearsay_problem{code="disk-failing",severity="critical"} 1`, []string{"HearsayDiskFailing c"}},
+	{"backups have stopped", `abcde hearsay_problem{code="backup-overdue",severity="warning"} 1`, []string{"HearsayBackupStopped"}},
 	{"a wrong clock", `
 		c hearsay_clock_ahead_seconds -7
 		c hearsay_problem{code="clock-wrong",severity="warning"} 1

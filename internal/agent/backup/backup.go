@@ -18,26 +18,53 @@ import (
 	"time"
 
 	"github.com/hearsay-gossip/hearsay/client/api"
+	"github.com/hearsay-gossip/hearsay/internal/agent/records"
 	"github.com/hearsay-gossip/hearsay/view"
 )
 
 // format is the version of the file. Release 0.3 reads it, without the records.
 const format = 1
 
-// Write writes the backup of the facts, and of records by the names of their kinds, as they were at a time.
-func Write(w io.Writer, facts view.FactSnapshot, records map[string]view.FactSnapshot, now time.Time) error {
+// clusterKey is that of the entry with the ID of the cluster. Release 0.5 refuses a backup with an unknown field, so
+// the ID is a leased entry among the records of one kind, which every release passes over.
+const clusterKey = "hearsay/cluster"
+
+var clusterKind = records.QueryNames.Name
+
+// ClusterOf returns the ID of the cluster whose backup it is; empty if it does not say.
+func ClusterOf(b *api.Backup) string {
+	for _, e := range b.Records[clusterKind] {
+		if e.Leased && string(e.Key) == clusterKey {
+			return string(e.Value)
+		}
+	}
+	return ""
+}
+
+// Write is [WriteOf] for a backup that does not name its cluster.
+func Write(w io.Writer, facts view.FactSnapshot, kinds map[string]view.FactSnapshot, now time.Time) error {
+	return WriteOf("", w, facts, kinds, now)
+}
+
+// WriteOf writes the backup of a cluster's facts, and of records by the names of their kinds, as they were at a time.
+// One without prepared queries does not name the cluster.
+func WriteOf(cluster string, w io.Writer, facts view.FactSnapshot, kinds map[string]view.FactSnapshot, now time.Time) error {
 	out, sum := bufio.NewWriter(w), make(checksum)
 	fmt.Fprintf(out, `{"hearsay_backup":%d,"time":%q,"entries":`, format, now.UTC().Format(time.RFC3339))
-	if err := writeList(out, facts, sum.of("")); err != nil {
+	if err := writeList(out, facts, nil, sum.of("")); err != nil {
 		return err
 	}
 	fmt.Fprint(out, `,"records":{`)
-	for i, kind := range slices.Sorted(maps.Keys(records)) {
+	for i, kind := range slices.Sorted(maps.Keys(kinds)) {
 		if i > 0 {
 			fmt.Fprint(out, ",")
 		}
 		fmt.Fprintf(out, "%q:", kind)
-		if err := writeList(out, records[kind], sum.of(kind)); err != nil {
+		var first *api.BackupEntry
+		if kind == clusterKind && cluster != "" {
+			first = &api.BackupEntry{Key: api.Bytes(clusterKey), Type: "value", Value: api.Bytes(cluster), Leased: true}
+		}
+		if err := writeList(out, kinds[kind], first, sum.of(kind)); err != nil {
 			return err
 		}
 	}
@@ -45,9 +72,14 @@ func Write(w io.Writer, facts view.FactSnapshot, records map[string]view.FactSna
 	return out.Flush()
 }
 
-func writeList(out io.Writer, s view.FactSnapshot, sum io.Writer) error {
+// writeList writes first, unless that is nil, and then the entries of a snapshot.
+func writeList(out io.Writer, s view.FactSnapshot, first *api.BackupEntry, sum io.Writer) error {
 	fmt.Fprint(out, "[")
 	separator := "\n"
+	if first != nil {
+		fmt.Fprintf(out, "\n%s", encode(first, sum))
+		separator = ",\n"
+	}
 	for e := range view.Entries(s, "") {
 		text := encode(&api.BackupEntry{
 			Key: api.Bytes(e.Key), Type: e.Type, Share: e.Share, Value: api.Bytes(e.Value), Flags: e.Flags, Expires: e.Expires.UTC(), Leased: e.Leased,

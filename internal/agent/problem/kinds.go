@@ -75,6 +75,7 @@ var Kinds = []Kind{
 	{Code: api.ProblemCertificateUnusable, Severity: warning, patience: brief, rule: func(s *Sight) finding { return finding{cause: s.TLSFailure} }},
 	{Code: api.ProblemKeyFileOutdated, Severity: warning, rule: keyFileOutdated},
 	{Code: api.ProblemRotationUnfinished, Severity: warning, patience: day, common: true, rule: rotationUnfinished},
+	{Code: api.ProblemBackupOverdue, Severity: warning, common: true, rule: backupOverdue},
 	{Code: api.ProblemKeyOld, Severity: warning, common: true, rule: keyOld},
 }
 

@@ -216,6 +216,14 @@ func storeNearlyFull(s *Sight) finding {
 	return foundIf(s.PercentFull >= nearlyFull, "the KV store, or the share of it that one agent may write, is %d %% full", s.PercentFull)
 }
 
+// backupOverdue leaves out an agent with old data, which may have missed the news of the last backup.
+func backupOverdue(s *Sight) finding {
+	if s.BackupDue.IsZero() || s.Now.Before(s.BackupDue) || s.Loading != nil || s.Freshness.Age > 0 {
+		return finding{}
+	}
+	return finding{"no backup was written by " + s.BackupDue.Format(time.RFC3339) + ", when the next was due", s.BackupDue}
+}
+
 // off says how far a clock is wrong.
 func off(ahead time.Duration) string {
 	if ahead < 0 {

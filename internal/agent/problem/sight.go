@@ -45,6 +45,9 @@ type Sight struct {
 	// LastResort is how many instances are offered since no instance of their service passes.
 	LastResort int
 
+	// BackupDue is by when the next backup should have been written.
+	BackupDue time.Time
+
 	DiskFailure, AuditFailure string // why the last write failed
 	TokenFailure              string // why the default token does not work
 	FilesFailure              string // why the services differ from their files

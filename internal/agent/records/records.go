@@ -36,11 +36,13 @@ var (
 	QueryNames = Kind{Name: "query-names", Lower: true, Max: 16384}
 	Externals  = Kind{Name: "hearsay/nodes", Visible: true}
 	Tags       = Kind{Name: "tags", TTL: 10 * time.Second}
+	// Backups says when the next backup is due.
+	Backups = Kind{Name: "backups"}
 	// Pruned outlast the time for which a node remembers a member that has left.
 	Pruned = Kind{Name: "pruned", TTL: 72 * time.Hour, Lower: true}
 )
 
-// Backed are the internal kinds that a backup has: those that do not expire.
+// Backed are the internal kinds that a backup has: those that do not expire, and are not about backups.
 var Backed = []Kind{ACL, Queries, QueryNames}
 
 // Node has the shared facts.

@@ -1,0 +1,169 @@
+package main
+
+import (
+	"bufio"
+	"cmp"
+	"context"
+	"crypto/rand"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/hearsay-gossip/hearsay/client"
+	"github.com/hearsay-gossip/hearsay/client/api"
+	"github.com/hearsay-gossip/hearsay/internal/agent/acl"
+	"github.com/hearsay-gossip/hearsay/internal/agent/records"
+	"github.com/hearsay-gossip/hearsay/internal/atomicfile"
+)
+
+const (
+	undoPrefix, undoSuffix = "hearsay-undo-", ".json.gz"
+	// undoKept is how long such files stay in the directory for state, as long as the packages keep backups.
+	undoKept = 30 * 24 * time.Hour
+)
+
+// errNotConfirmed ends a restore that the user has not agreed to.
+var errNotConfirmed = errors.New("nothing was changed")
+
+// undo is the backup that a restore takes first.
+type undo struct {
+	path string // absolute; empty if none was saved
+	err  error  // why not
+}
+
+// saveUndo saves the present state. It fails only if the restore must not go on: a script that has no place
+// for the file restores without one.
+func (c *kvRestoreCmd) saveUndo(t *terminal) (u undo, err error) {
+	if c.DryRun || c.NoUndo {
+		return u, nil
+	}
+	for _, path := range c.undoPaths() {
+		if u.err = c.saveState(t, path); u.err == nil {
+			return undo{path: path}, nil
+		}
+		if _, isLocal := errors.AsType[*os.PathError](u.err); !isLocal { // another place will not help
+			break
+		}
+	}
+	switch {
+	case errors.Is(u.err, client.ErrUnavailable), errors.Is(u.err, client.ErrAddr), t.ctx.Err() != nil:
+		return u, u.err
+	case c.UndoFile != "":
+		return u, fmt.Errorf("cannot save the present state: %w; %w", u.err, errNotConfirmed)
+	case c.mayAsk(t) && client.ReasonOf(u.err) != api.ReasonToken:
+		return u, confirm(t, fmt.Sprintf("The present state cannot be saved (%v), so the restore cannot be undone.", u.err))
+	}
+	return u, nil
+}
+
+// undoPaths returns where the file may go, the best place first.
+func (c *kvRestoreCmd) undoPaths() (paths []string) {
+	if c.UndoFile != "" {
+		path, _ := filepath.Abs(c.UndoFile)
+		return []string{cmp.Or(path, c.UndoFile)}
+	}
+	name := undoPrefix + time.Now().UTC().Format("20060102T150405Z-") + strings.ToLower(rand.Text()[:8]) + undoSuffix
+	for _, dir := range []string{stateDir(), os.TempDir()} {
+		if absolute, err := filepath.Abs(dir); dir != "" && err == nil {
+			paths = append(paths, filepath.Join(absolute, name))
+		}
+	}
+	return paths
+}
+
+// stateDir returns this user's directory for the state of hearsay, without outdated files; empty if there is none.
+func stateDir() string {
+	base := os.Getenv("XDG_STATE_HOME")
+	if base == "" {
+		home, _ := os.UserHomeDir()
+		if _, err := os.Stat(home); err != nil {
+			return ""
+		}
+		base = filepath.Join(home, ".local", "state")
+	}
+	dir := filepath.Join(base, "hearsay")
+	if os.MkdirAll(dir, 0o700) != nil {
+		return ""
+	}
+	files, _ := os.ReadDir(dir) // what is missed goes the next time
+	for _, f := range files {
+		info, err := f.Info()
+		if err == nil && strings.HasPrefix(f.Name(), undoPrefix) && time.Since(info.ModTime()) > undoKept {
+			_ = os.Remove(filepath.Join(dir, f.Name()))
+		}
+	}
+	return dir
+}
+
+// saveState writes a backup of all that the token may read, which includes all that it may restore.
+func (c *kvRestoreCmd) saveState(t *terminal, path string) error {
+	quiet := &terminal{ctx: t.ctx, stdout: io.Discard, stderr: io.Discard} // the restore has the same warnings
+	saving := kvBackupCmd{localConnection: localConnection{connection: c.connection}, Partial: true, File: path}
+	if _, err := os.Lstat(path); err == nil { // a repeated restore must not replace the state from before the first
+		return fmt.Errorf("%s exists already", path)
+	}
+	return atomicfile.Write(path, func(draft *os.File) error {
+		_, err := saving.save(quiet, draft)
+		return err
+	})
+}
+
+// finishUndo says how the restore can be undone, or removes the file if nothing was changed.
+func (c *kvRestoreCmd) finishUndo(t *terminal, u undo, r *api.RestoreReport, err error) {
+	refused := slices.Contains([]api.Reason{api.ReasonBadJSON, api.ReasonStale, api.ReasonACLOff}, client.ReasonOf(err))
+	unchanged := refused || (err == nil && r.Created+r.Changed+r.Deleted+r.RecordsChanged == 0)
+	switch {
+	case u.path == "" && u.err != nil && err == nil && !unchanged:
+		t.warnf("the restore cannot be undone, since the state before it was not saved: %v", u.err)
+	case u.path == "":
+	case unchanged && (c.UndoFile == "" || err != nil):
+		_ = os.Remove(u.path) // it does no harm
+	default:
+		r.UndoFile = u.path
+		fmt.Fprintf(t.stderr, "hearsay: the state before is saved; to go back to it: hearsay kv restore %s%s\n", c.undoFlags(r), escape(u.path))
+	}
+}
+
+// undoFlags returns the flags with which a restore of the saved state reverses this one, each with a space behind it.
+func (c *kvRestoreCmd) undoFlags(r *api.RestoreReport) string {
+	revokes := func(change api.RestoreChange) bool {
+		return change.Action == "create" && strings.HasPrefix(string(change.Key), records.ACL.Name+"/"+acl.RevokedKey)
+	}
+	switch {
+	case c.KeysOnly:
+		return "--keys-only "
+	case slices.ContainsFunc(r.Records, revokes):
+		return "--unrevoke "
+	}
+	return ""
+}
+
+// mayAsk reports whether somebody is there to answer a question.
+func (c *kvRestoreCmd) mayAsk(t *terminal) bool {
+	in, isFile := t.stdin.(*os.File)
+	return isFile && isTerminal(in) && isTerminal(t.stderr) && !c.File.stdin && !c.Yes && !c.DryRun
+}
+
+// confirm returns [errNotConfirmed] unless the user agrees to go on.
+func confirm(t *terminal, situation string) error {
+	fmt.Fprintf(t.stderr, "%s Restore it? [y/N] ", escape(situation))
+	answer := make(chan string, 1)
+	go func() {
+		line, _ := bufio.NewReader(t.stdin).ReadString('\n') // an error is no consent
+		answer <- strings.ToLower(strings.TrimSpace(line))
+	}()
+	select {
+	case word := <-answer:
+		if word == "y" || word == "yes" {
+			return nil
+		}
+		return errNotConfirmed
+	case <-t.ctx.Done():
+		return errors.Join(context.Cause(t.ctx), errNotConfirmed)
+	}
+}
