@@ -23,7 +23,7 @@ const (
 	apart = 40 * time.Second
 )
 
-// TestFiftyHosts is run by hand (-tags e2e,large): it takes 83 s. It tests the failure
+// TestFiftyHosts is run by .ci/run large: it takes 83 s. It tests the failure
 // detector on real sockets, with one agent per host, and 5 ms of delay and 1 % loss
 // between hosts. The faults are two members with heavy packet loss, a cut into halves,
 // and a crash.
