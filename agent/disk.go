@@ -35,6 +35,7 @@ type disk struct {
 
 	registered [][]byte // the services of an earlier run, until the catalog has them
 	proof      doctor.Proof
+	history    history // is saved only if there is a directory
 
 	probed  time.Time                   // when the last probe began; only for probeIfDue
 	probing atomic.Bool                 // a probe is under way
@@ -65,6 +66,7 @@ func (d *disk) open(n *hearsay.Config, exposed bool) (kept datadir.State, err er
 		return kept, err
 	}
 	d.warnOfDisowned()
+	d.history.load(d.dir)
 	return kept, nil
 }
 
@@ -91,6 +93,7 @@ func (d *disk) startNode(ctx context.Context, cfg hearsay.Config) (*hearsay.Node
 func (d *disk) close(node *hearsay.Node) error {
 	var errs []error
 	if d.services != nil {
+		d.history.save(d.dir)
 		errs = append(errs, d.services.Close())
 	}
 	if node != nil {
@@ -161,12 +164,17 @@ func (d *disk) probeIfDue(running *sync.WaitGroup) {
 	})
 }
 
-// probe writes what the directory lacks, and else one byte.
+// probe writes what the directory lacks, and one byte.
 func (d *disk) probe() error {
 	if err := d.opened.Repair(d.services); err != nil {
 		return err
 	}
-	return cmp.Or(d.writeProof(), d.opened.Probe())
+	if err := cmp.Or(d.writeProof(), d.opened.Probe()); err != nil {
+		return err
+	}
+	defer d.watch().Begin("write in " + d.dir)()
+	d.history.save(d.dir)
+	return doctor.TryIfFull(d.dir) // the byte has its block already
 }
 
 // writeProof writes the file with the secret for diagnoses, unless that is there.

@@ -39,11 +39,23 @@ func (a *Agent) startDoctor(node *hearsay.Config) {
 		Node: a.node, Disk: doctor.NewDisk(a.cfg.DataDir), Try: a.trials(node),
 		Seeds:    func(ctx context.Context) []doctor.Seed { return resolveSeeds(ctx, resolver, *a.seeds.Load(), false) },
 		Problems: func() []api.AgentProblem { return a.listProblems(true) },
+		Ended:    a.endedProblems, Recheck: a.recheck,
 	}
 	if a.keys != nil {
 		a.doctor.Keys = a.keys.Status
 	}
 	a.doctor.Serve(a.ctx, &a.running)
+}
+
+// recheck returns why the next start would fail.
+func (a *Agent) recheck() error {
+	check := a.cfg.Recheck
+	if check == nil {
+		cfg, inForce := a.cfg, a.Reloaded()
+		cfg.TokenFile, cfg.ACLDefaultTokenFile = inForce.TokenFile, inForce.ACLDefaultTokenFile
+		check = func() error { return ValidateFiles(cfg) }
+	}
+	return a.watches.files.Do("a check of the settings", check)
 }
 
 // trials returns the function that tries a path with the agent's present ring.

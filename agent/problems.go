@@ -71,6 +71,7 @@ func (a *Agent) watchProblems() {
 		a.disk.probeIfDue(&a.running)
 		a.audit.Retry()
 		list := a.problems.look()
+		a.disk.history.step(slices.Concat(list, a.reads.published()), a.isSilent)
 		// A write fails only if the node hangs, has left, or has no room. The next one may work.
 		_ = publisher.Publish(time.Now(), list, a.problems.last.Load().OwnPaths(), func(value []byte) error { return a.publishOwn(problem.Key, value) })
 	})

@@ -1,6 +1,7 @@
 package agent
 
 import (
+	"errors"
 	"os"
 	"path/filepath"
 	"syscall"
@@ -59,4 +60,19 @@ func TestAnAgentStartsOnADiskThatCannotBeWrittenAndHeals(t *testing.T) {
 			stop(t, a)
 		})
 	}
+}
+
+func TestAnIdleAgentNoticesAFullDisk(t *testing.T) {
+	dir, _ := smallDisk(t)
+	cfg := config("a", secret(t))
+	cfg.DataDir = filepath.Join(dir, "data")
+	a := start(t, cfg)
+	must(t, a.disk.probe())
+	filler := filepath.Join(dir, "filler")
+	_ = os.WriteFile(filler, make([]byte, 2<<20), 0o600) // it does not fit
+	if err := a.disk.probe(); !errors.Is(err, syscall.ENOSPC) {
+		t.Errorf("the probe: %v", err)
+	}
+	must(t, os.Remove(filler), a.disk.probe())
+	stop(t, a)
 }

@@ -87,6 +87,18 @@ type Diagnosis struct {
 	Tried []string `json:"tried"`
 	// Notes say what was left out on purpose, such as the members outside the sample.
 	Notes []string `json:"notes"`
+	// Ended are the problems of all agents that the agent has seen end in the last day, the oldest first. They are no findings.
+	Ended []EndedProblem `json:"ended,omitempty"`
+}
+
+// EndedProblem is an [AgentProblem] that is over.
+type EndedProblem struct {
+	Node     string      `json:"node"`
+	Code     ProblemCode `json:"code"`
+	Severity string      `json:"severity"`
+	Cause    string      `json:"cause"` // as it was worded last
+	Since    time.Time   `json:"since"`
+	Until    time.Time   `json:"until"` // when the agent that tells of it saw it end
 }
 
 // Finding is one thing that an operator should mend.

@@ -244,6 +244,7 @@ func (c *agentCmd) Run(t *terminal, parsed *kong.Context) error {
 		}
 		return errors.New("the agent is not running yet")
 	}
+	cfg.Recheck = func() error { return recheck(t, parsed) }
 	started := func(a *agent.Agent) {
 		self := a.Node().Self()
 		line := fmt.Sprintf("node %s  id %s  gossip %s  http %s  cluster %s",
@@ -324,6 +325,15 @@ func reread(t *terminal, started *kong.Context) (*agentCmd, error) {
 		err = reload.Warning{Err: errors.New("restart the agent to change " + strings.Join(names, ", "))}
 	}
 	return &cli.Agent, err
+}
+
+// recheck returns why the agent would not start with its settings as they are now.
+func recheck(t *terminal, started *kong.Context) error {
+	now, err := reread(t, started)
+	if now == nil {
+		return err
+	}
+	return now.check()
 }
 
 // isBlank reports whether a file has nothing but white space, as a template that has failed leaves it.

@@ -27,8 +27,8 @@ type doctorCmd struct {
 
 // Help is shown below the line of the command.
 func (doctorCmd) Help() string {
-	return "Prints the problems of all agents. It also has the agent at --http, and a sample of up to 15 other members, try UDP, TCP and large packets " +
-		"to each other, and checks clocks, keys, versions and disks. Each finding has its remedy. Exits with 1 if there is one.\n\n" +
+	return "Prints the problems of all agents, and those that have ended in the last day. It also has the agent at --http, and a sample of up to 15 other members, try UDP, TCP and large packets " +
+		"to each other, and checks clocks, keys, versions, disks and settings. Each finding has its remedy. Exits with 1 if there is one.\n\n" +
 		"With the flag --join it needs no agent. It takes the flags, variables and configuration file of hearsay agent, and tries the files, the disk, " +
 		"the ports and the seeds from this host, without becoming a member. It does the same if no agent answers and the settings name seeds."
 }
@@ -76,12 +76,32 @@ func (c *doctorCmd) diagnoseHost(t *terminal) (api.Diagnosis, error) {
 	if err != nil {
 		return api.Diagnosis{}, err
 	}
-	return agent.Diagnose(t.ctx, cfg)
+	diagnosis, err := agent.Diagnose(t.ctx, cfg)
+	found, invalid := c.checkRest(t)
+	diagnosis.Notes = append(diagnosis.Notes, found.Warnings...)
+	if invalid != nil {
+		for line := range strings.Lines(invalid.Error()) {
+			diagnosis.Findings = append(diagnosis.Findings, api.Finding{
+				Code: api.ProblemServiceFiles, Members: []string{}, Cause: strings.TrimSpace(line), Remedy: "Correct that; the agent starts without it.",
+			})
+		}
+	}
+	return diagnosis, err
 }
 
-// printDiagnosis prints a line for each finding and each note, and a summary.
+// endedShown is how many ended problems are printed, so that the findings stay on the screen.
+const endedShown = 20
+
+// printDiagnosis prints a line for each ended problem, each finding and each note, and a summary.
 func printDiagnosis(w io.Writer, d *api.Diagnosis) error {
 	var text strings.Builder
+	earlier := max(len(d.Ended)-endedShown, 0)
+	if earlier > 0 {
+		fmt.Fprintf(&text, "ended: %s, which --json lists\n", counted(earlier, "earlier problem"))
+	}
+	for _, p := range d.Ended[earlier:] {
+		fmt.Fprintln(&text, escape(fmt.Sprintf("ended: [%s] on %s from %s to %s: %s", p.Code, p.Node, p.Since.Format(time.RFC3339), p.Until.Format(time.RFC3339), p.Cause)))
+	}
 	for _, f := range d.Findings {
 		fmt.Fprintln(&text, escape(fmt.Sprintf("[%s] %s: %s", f.Code, f.Cause, continued(f.Remedy))))
 	}

@@ -13,6 +13,7 @@ import (
 
 	"github.com/hearsay-gossip/hearsay/client"
 	"github.com/hearsay-gossip/hearsay/client/api"
+	"github.com/hearsay-gossip/hearsay/internal/agent/problem"
 )
 
 type membersCmd struct {
@@ -35,9 +36,41 @@ func (c *membersCmd) Run(t *terminal) error {
 		return cl.MembersLike(ctx, to, c.State...)
 	}
 	if c.Short {
-		return show(t, reading{c.connection, c.JSON}, read, summary)
+		return show(t, reading{c.connection, c.JSON}, read, func(t *terminal, members []api.Member) error {
+			if err := summary(t, members); err != nil {
+				return err
+			}
+			return c.printProblems(t, members)
+		})
 	}
 	return showTable(t, reading{c.connection, c.JSON}, read, func(all []api.Member) [][]string { return memberRows(all, time.Now(), c.Wide) })
+}
+
+// printProblems lists the problems of some members, and those of the whole cluster, as hearsay doctor has them.
+func (c *membersCmd) printProblems(t *terminal, members []api.Member) error {
+	problems, err := ask(t, &c.connection, method((*client.Client).ClusterProblems))
+	if err != nil { // the members need less permission
+		t.warnf("the problems of agents are not shown: %v", err)
+		return nil
+	}
+	shown := make(map[string]bool, len(members))
+	for i := range members {
+		shown[members[i].ID] = true
+	}
+	rows := [][]string{{"NAME", "PROBLEM", "SEVERITY", "CAUSE"}}
+	for _, p := range problems {
+		if problem.IsCommon(p.Code) {
+			p.Node = "(cluster)"
+		} else if !shown[p.NodeID] {
+			continue
+		}
+		rows = append(rows, []string{p.Node, string(p.Code), p.Severity, p.Cause})
+	}
+	if len(rows) == 1 {
+		return nil
+	}
+	fmt.Fprintln(t.stdout)
+	return table(t.stdout, rows)
 }
 
 // lineWidth is the width of an ordinary terminal.

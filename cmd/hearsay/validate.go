@@ -24,31 +24,47 @@ func (validateCmd) Help() string {
 		"Exits with 2 if there is a mistake, and prints each with its file and line."
 }
 
-func (c *validateCmd) Run(t *terminal) error {
-	var warnings []string
-	var errs []error
-	what, paths, commands := "", c.Paths, true
-	if len(paths) == 0 {
-		cfg, err := c.config()
-		if err == nil {
-			err = cmp.Or(cfg.Validate(), agent.ValidateFiles(cfg))
-		}
-		errs, what, commands = append(errs, err), "settings, ", c.CheckCommands
-		for _, name := range unknownVariables(t) {
-			warnings = append(warnings, "environment variable "+name+" is not a setting")
-		}
-		if _, err := os.ReadDir(c.ServiceDir); c.ServiceDir != "" && err != nil {
-			errs = append(errs, fmt.Errorf("service-dir: %w", err))
-		} else if c.ServiceDir != "" {
-			paths = []string{c.ServiceDir}
+// check returns what is wrong with the settings, and with the files without which the agent does not start.
+func (c *agentCmd) check() error {
+	cfg, err := c.config()
+	if err != nil {
+		return err
+	}
+	return cmp.Or(cfg.Validate(), agent.ValidateFiles(cfg))
+}
+
+// checkRest checks what does not keep the agent from starting: the definitions of services, and the environment.
+func (c *agentCmd) checkRest(t *terminal) (found validate.Result, err error) {
+	if c.ServiceDir != "" {
+		if _, err = os.ReadDir(c.ServiceDir); err != nil {
+			err = fmt.Errorf("service-dir: %w", err)
+		} else {
+			found, err = validate.Definitions([]string{c.ServiceDir}, c.CheckCommands)
 		}
 	}
-	found, err := validate.Definitions(paths, commands)
-	warnings = append(warnings, found.Warnings...)
+	var unknown []string
+	for _, name := range unknownVariables(t) {
+		unknown = append(unknown, "environment variable "+name+" is not a setting")
+	}
+	found.Warnings = append(unknown, found.Warnings...)
+	return found, err
+}
+
+func (c *validateCmd) Run(t *terminal) error {
+	var found validate.Result
+	var err error
+	what := ""
+	if len(c.Paths) > 0 {
+		found, err = validate.Definitions(c.Paths, true)
+	} else {
+		found, err = c.checkRest(t)
+		what, err = "settings, ", errors.Join(c.check(), err)
+	}
+	warnings := found.Warnings
 	for _, w := range warnings {
 		t.warnf("%s", w)
 	}
-	if err := errors.Join(append(errs, err)...); err != nil {
+	if err != nil {
 		return usagef("%w", err)
 	}
 	if c.Strict && len(warnings) > 0 {

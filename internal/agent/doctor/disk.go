@@ -107,6 +107,18 @@ func tryDirectory(dir string) DiskResult {
 	return DiskResult{}
 }
 
+// TryIfFull returns why a new file cannot be written to a directory that has no free space. It writes nothing while there is some.
+func TryIfFull(dir string) error {
+	if free, known := freeSpace(dir); !known || free > 0 {
+		return nil
+	}
+	err := writeFile(dir) // root may have space in reserve
+	if failed, is := errors.AsType[*fs.PathError](err); is {
+		return fmt.Errorf("write in %s: %w", dir, failed.Err) // without the name of the temporary file, so that the text stays the same
+	}
+	return err
+}
+
 func writeFile(dir string) error {
 	f, err := os.CreateTemp(dir, "doctor-")
 	if err != nil {

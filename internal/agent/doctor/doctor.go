@@ -50,6 +50,9 @@ type Doctor struct {
 	Seeds    func(context.Context) []Seed // resolves the configured seeds
 	Problems func() []api.AgentProblem    // of all agents
 	Keys     func() rotation.Status       // nil if traffic is plaintext
+	Ended    func() []api.EndedProblem    // may be nil
+	// Recheck returns why the next start of this agent would fail. It may be nil.
+	Recheck func() error
 }
 
 // Diagnose makes the trials, and returns their findings with the problems that agents report. It
@@ -72,7 +75,8 @@ func (d *Doctor) Diagnose(ctx context.Context) (api.Diagnosis, error) {
 	links := linksOf(sample, reports)
 	silent, embedded := d.withoutReport(sample, reports)
 	findings := slices.Concat(
-		pathFindings(links), seeds, deadFindings(members, links), diskFindings(sample, reports), clockFindings(reports[0].clocks),
+		pathFindings(links), seeds, deadFindings(members, links), diskFindings(sample, reports), startFindings(sample, reports),
+		clockFindings(reports[0].clocks),
 	)
 	if d.Keys != nil {
 		findings = append(findings, keyFindings(d.Keys())...)
@@ -86,7 +90,11 @@ func (d *Doctor) Diagnose(ctx context.Context) (api.Diagnosis, error) {
 	if len(embedded) > 0 {
 		notes = append(notes, "Paths were tried only towards the members that are no agents: "+list(embedded)+".")
 	}
-	return NewDiagnosis(findings, append(sorted(namesOf(sample)), triedSeeds...), notes), nil
+	diagnosis := NewDiagnosis(findings, append(sorted(namesOf(sample)), triedSeeds...), notes)
+	if d.Ended != nil {
+		diagnosis.Ended = d.Ended()
+	}
+	return diagnosis, nil
 }
 
 // NewDiagnosis returns a diagnosis whose lists are not nil.

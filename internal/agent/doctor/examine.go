@@ -3,7 +3,9 @@ package doctor
 import (
 	"context"
 	"encoding/json"
+	"fmt"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 
@@ -21,6 +23,8 @@ const (
 	answerWait = 2*trial.Patience + 4*time.Second
 	// examinationsMax is how many queries an agent works on at once.
 	examinationsMax = 4
+	// startMax bounds report.Start, in characters.
+	startMax = 200
 )
 
 // report is the answer of one agent. Its JSON is short, to fit into a datagram.
@@ -28,6 +32,8 @@ type report struct {
 	// Paths has an entry for each member of the sample, in its order.
 	Paths []path     `json:"paths"`
 	Disk  DiskResult `json:"disk,omitzero"`
+	// Start is the first reason why the agent would not start again.
+	Start string `json:"start,omitempty"`
 
 	clocks map[string]time.Duration // how far clocks are ahead of this agent's, by name; not sent
 }
@@ -103,6 +109,14 @@ func (d *Doctor) examine(ctx context.Context, sample []hearsay.Member) *report {
 		default:
 			all.Go(func() { results[i] = d.Try(ctx, m.Addr, m.ID) })
 		}
+	}
+	if d.Recheck != nil {
+		all.Go(func() {
+			if err := d.Recheck(); err != nil {
+				first, _, _ := strings.Cut(err.Error(), "\n")
+				r.Start = fmt.Sprintf("%.*s", startMax, first)
+			}
+		})
 	}
 	if d.Disk != nil {
 		r.Disk = d.Disk.Try(ctx)

@@ -62,6 +62,19 @@ func silentFindings(names []string, links []link) []api.Finding {
 		"Run hearsay doctor on these hosts.")
 }
 
+// startFindings names the agents that run, but would not start again.
+func startFindings(sample []hearsay.Member, reports []*report) (findings []api.Finding) {
+	for i, r := range reports {
+		if name := sample[i].Name; r != nil && r.Start != "" {
+			findings = append(findings, api.Finding{
+				Code: api.FindingCannotStart, Members: []string{name}, Cause: name + " would not start again: " + r.Start,
+				Remedy: "Correct that before the next restart; hearsay validate on that host lists all mistakes.",
+			})
+		}
+	}
+	return findings
+}
+
 func diskFindings(sample []hearsay.Member, reports []*report) (findings []api.Finding) {
 	for i, r := range reports {
 		if r != nil {

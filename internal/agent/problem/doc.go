@@ -13,4 +13,5 @@
 //	culprit.go  which member causes a fault that many agents notice
 //	list.go     when a finding has lasted long enough to be a problem
 //	publish.go  how other members learn of it
+//	history.go  which problems have ended
 package problem

@@ -79,6 +79,12 @@ var Kinds = []Kind{
 	{Code: api.ProblemKeyOld, Severity: warning, common: true, rule: keyOld},
 }
 
+// IsCommon reports whether a problem is one of the whole cluster, and not of the agent that lists it.
+func IsCommon(code api.ProblemCode) bool {
+	k := kindOf(code)
+	return k != nil && k.common
+}
+
 // kindOf returns the kind with a code; nil if a later release has added it.
 func kindOf(code api.ProblemCode) *Kind {
 	i := slices.IndexFunc(Kinds, func(k Kind) bool { return k.Code == code })

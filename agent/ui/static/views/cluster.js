@@ -167,7 +167,7 @@ function outagesOf(services) {
  * @param {Member[]} members
  * @param {AgentProblem[]} problems of all agents
  * @param {Summary[]} services
- * @returns {Trouble[]} one for each outage of a service, one for each critical problem of another agent, one for each member or external node in trouble, and one for many that are dead; the worst first
+ * @returns {Trouble[]} one for each outage of a service, one for each problem of another agent, one for each member or external node in trouble, and one for many that are dead; the worst first
  */
 function troublesOf(cluster, members, problems, services) {
 	const partition = (cluster.pulse?.info.missing ?? 0) > 0;
@@ -188,8 +188,8 @@ function troublesOf(cluster, members, problems, services) {
 		}
 	}
 	for (const p of problems) {
-		if (p.severity === "critical" && p.node_id !== cluster.pulse?.info.self.id && cluster.members.get(p.node_id)?.state === "alive") {
-			all.push({ key: `${p.node_id} ${p.code}`, mood: "critical", name: p.node, text: `${p.code}: ${p.cause}. ${p.remedy}`, href: `#/member/${p.node_id}` });
+		if (p.node_id !== cluster.pulse?.info.self.id && cluster.members.has(p.node_id)) {
+			all.push({ key: `${p.node_id} ${p.code}`, mood: p.severity === "critical" ? "critical" : "warning", name: p.node, text: `${p.code}: ${p.cause}. ${p.remedy}`, href: `#/member/${p.node_id}` });
 		}
 	}
 	if (together.size > 0) {
