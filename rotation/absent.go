@@ -2,6 +2,7 @@ package rotation
 
 import (
 	"cmp"
+	"errors"
 	"slices"
 	"time"
 
@@ -12,7 +13,7 @@ import (
 
 // This file decides who gets a key without an operator: a member that was away when it came into use.
 //
-// Invariant: such a node is on a list that was fixed at the member where an operator took the step. No other
+// Invariant: such a node is on a list that was fixed at the member where an operator took the step, or named the node. No other
 // member adds to it, since its own view may have nodes that joined with a leaked key later.
 
 // Dead stands in the omitted [Members] of a step for all dead members that will get the key by
@@ -27,6 +28,8 @@ const (
 	absentMax = 1024
 	// awaitedMax bounds the nodes of all lists that a member keeps.
 	awaitedMax = 4 * absentMax
+	// grantedMax bounds the readmitted nodes in an account. Members that have read an entry keep it.
+	grantedMax = 64
 )
 
 // absentees are the members that were away when a key came into use. The member that has taken the
@@ -82,6 +85,18 @@ func (m *machine) expectEnrolled(key seal.KeyID, members []view.Member, now time
 	m.expect(key, m.others(members, func(mem *view.Member) bool { return m.Enrolled.has(mem.ID) }), now)
 }
 
+var errAwaited = errors.New("it fetches the key by itself when it reaches a member within 30 days")
+
+// grant lets a node fetch the primary key, though it was left out of keys so far. It lifts no expulsion.
+func (m *machine) grant(to *view.Member, now time.Time) {
+	m.lift(func(b *ban) bool { return b.Node == to.ID && !b.Expelled })
+	list := absentees{Key: m.ring.Primary(), Time: now.Unix(), Nodes: nodeSet{to.ID}}
+	m.Granted = append(slices.DeleteFunc(m.Granted, func(old absentees) bool { return old.Nodes.has(to.ID) }), list)
+	m.Granted = m.Granted[max(0, len(m.Granted)-grantedMax):]
+	m.await(&list)
+	m.tidyAwaited([]view.Member{*to}, now) // for its name
+}
+
 // await adds the nodes of a list to those that get the key.
 func (m *machine) await(list *absentees) {
 	for _, id := range list.Nodes[:min(len(list.Nodes), absentMax)] {
@@ -99,9 +114,11 @@ func (m *machine) await(list *absentees) {
 // operator can still expel them when they are no longer listed.
 func (m *machine) tidyAwaited(members []view.Member, now time.Time) {
 	oldest := now.Add(-awaitFor).Unix()
-	if list := m.Absent; list != nil && (list.Time < oldest || !m.has(list.Key) || !m.trusts(list.Key)) {
+	ended := func(list absentees) bool { return list.Time < oldest || !m.has(list.Key) || !m.trusts(list.Key) }
+	if m.Absent != nil && ended(*m.Absent) {
 		m.Absent = nil
 	}
+	m.Granted = slices.DeleteFunc(m.Granted, ended)
 	if len(m.Awaited) == 0 {
 		return
 	}
@@ -127,6 +144,14 @@ func (m *machine) nameable(members []view.Member) []view.Member {
 		}
 	}
 	return withStopped(m.remembered(members), stopped)
+}
+
+// onceBanned returns the nodes of all bans. One that was pardoned may be known in no other way.
+func (m *machine) onceBanned() (nodes []view.Member) {
+	for _, b := range m.Bans {
+		nodes = withStopped(nodes, []awaited{{Node: b.Node, Name: b.Name, Time: b.Time}})
+	}
+	return nodes
 }
 
 // withStopped adds to members those of some stopped nodes that are not among them.

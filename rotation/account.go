@@ -69,7 +69,7 @@ func (a *account) encode() []byte {
 	if text := encodeJSON(w); len(text) <= accountMax {
 		return text
 	}
-	w.Absent = nil // this member still knows them
+	w.Absent, w.Granted = nil, nil // this member still knows them
 	return encodeJSON(w)
 }
 
@@ -79,7 +79,7 @@ func decodeAccount(text []byte) *account {
 	if len(text) > accountMax || json.Unmarshal(text, &w) != nil || len(w.Keys) == 0 {
 		return nil
 	}
-	if len(w.Installed)+len(w.Used)+len(w.Removed) > planMax || len(w.Bans) > 2*bansMax || len(w.Leaked) > leakedMax || len(w.Clean) > cleanMax {
+	if len(w.Installed)+len(w.Used)+len(w.Removed) > planMax || len(w.Bans) > 2*bansMax || len(w.Leaked) > leakedMax || len(w.Clean) > cleanMax || len(w.Granted) > grantedMax {
 		return nil
 	}
 	a := &account{keys: w.Keys, problem: w.Problem, plan: make(plan), proofs: w.Proofs, noRestart: w.NoRestart, exclusions: w.exclusions}

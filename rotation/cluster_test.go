@@ -1,6 +1,7 @@
 package rotation
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"log/slog"
@@ -31,6 +32,7 @@ type cluster struct {
 	nodes       []*node
 	loss        float64
 	restartWait time.Duration // of nodes that start from now on
+	moved       map[int]int   // the addresses of nodes that start elsewhere than at their index
 	changes     []func(*hearsay.Config)
 
 	mu    sync.Mutex
@@ -113,7 +115,7 @@ func (c *cluster) start(i int) {
 			}
 		}
 	}
-	place, err := c.network.Listen(addrOf(i))
+	place, err := c.network.Listen(addrOf(cmp.Or(c.moved[i], i)))
 	if err != nil {
 		c.t.Fatal(err)
 	}

@@ -65,6 +65,8 @@ type exclusions struct {
 	// Absent are the nodes that get a key when they return. Only the member at which an operator has
 	// put it to use has them.
 	Absent *absentees `json:"absent,omitempty"`
+	// Granted are further such lists, each of one node that an operator has readmitted at this member.
+	Granted []absentees `json:"granted,omitempty"`
 }
 
 // add adds a ban that is not lifted, unless it is there or there is no room.

@@ -112,7 +112,7 @@ func (k *Keyring) beginExpulsion(r *roster, without Members) error {
 	ring, p := m.ring, m.plan
 	if r.key == (seal.KeyID{}) {
 		var err error
-		if ring, r.key, err = k.mint(); err != nil {
+		if ring, r.key, err = k.mint(true); err != nil {
 			return err
 		}
 		if err := k.cfg.Save(m.ring); err != nil { // a node that cannot save keys must not tell others of this one

@@ -3,6 +3,7 @@ package rotation
 import (
 	"cmp"
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -134,6 +135,9 @@ func (k *Keyring) Wait() { k.running.Wait() }
 func (k *Keyring) resume() (err error) {
 	m := k.machine
 	if Exposed(k.cfg.Remembered, m.ring) { // an expelled node may have told it of members, keys and bans
+		var kept memo
+		_ = json.Unmarshal(k.cfg.Remembered, &kept) // Exposed has read it
+		m.Served = kept.Served
 		return nil
 	}
 	for _, old := range k.cfg.Former {
@@ -151,7 +155,11 @@ func (k *Keyring) resume() (err error) {
 	if err != nil || m.held == nil {
 		return err
 	}
-	k.cfg.Logger.Warn("the ring has none of the keys of the last run; waiting up to 30 s for a member to say whether one was expelled meanwhile: see \"A node that was away\" in the manual")
+	if followsExpulsion(m.ring) {
+		k.cfg.Logger.Warn("the ring has none of the keys of the last run, and is from after an expulsion; this node stays alone until a member answers: see \"A node that was away\" in the manual")
+	} else {
+		k.cfg.Logger.Warn("the ring has none of the keys of the last run; waiting up to 30 s for a member to say whether one was expelled meanwhile: see \"A node that was away\" in the manual")
+	}
 	return k.node.SetRing(StartRing(k.cfg.Remembered, m.ring))
 }
 
@@ -287,7 +295,7 @@ func (k *Keyring) publish() error {
 func (k *Keyring) Look() {
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	if k.machine.held != nil && !k.machine.strayed && time.Since(k.started) >= holdMax {
+	if m := k.machine; m.held != nil && !m.strayed && !followsExpulsion(m.ring) && time.Since(k.started) >= holdMax {
 		k.cfg.Logger.Warn("no member has said whether one was expelled while this node was away; it goes on with the new key and keeps its shared facts")
 		_ = k.enter(k.machine.ring, installed, &note{}) // it publishes a failure
 	}
@@ -323,6 +331,12 @@ func (k *Keyring) readFile() error {
 		return err
 	case file.Cluster() != k.machine.ring.Cluster():
 		return fmt.Errorf("the ring's file is that of another cluster, %s: to move there, restart with an empty data directory", file.Cluster())
+	}
+	k.machine.noteFile(file)
+	switch {
+	case every(file.KeyIDs(), k.machine.spent):
+		k.file, k.foreign = nil, nil
+		return nil
 	case hasNone(file, k.machine.ring.KeyIDs()) && !k.isWhole(): // with both rings it would connect its cluster with an expelled node
 		if k.foreign != file {
 			k.cfg.Logger.Warn("the ring's file has none of this node's keys, and some members are out of reach; to rotate, first write a file with the old and the new key", "key", file.Primary())

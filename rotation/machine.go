@@ -20,6 +20,8 @@ type machine struct {
 	ring      *seal.Ring
 	plan      plan
 	saved
+	// filed are the keys in the operator's file, once that was read.
+	filed []seal.KeyID
 	// bystanders were live for a while without an account, so they take no part. They are not saved.
 	bystanders nodeSet
 	// held are the keys of the last run, while this node does not use its ring since that has none of them.
@@ -290,7 +292,7 @@ func (m *machine) learn(file *seal.Ring) (ring *seal.Ring, p plan) {
 	for _, id := range slices.DeleteFunc(file.KeyIDs(), m.has) {
 		secret, _ := file.Secret(id)
 		more, err := ring.WithSuite(secret, file.SuiteOf(id)) // an error means that the ring has too many keys
-		if err == nil && !p[id].isRemoved() {
+		if err == nil && !m.spent(id) {
 			ring, p = more, p.with(id, installed)
 		}
 	}
@@ -303,7 +305,7 @@ func (m *machine) learn(file *seal.Ring) (ring *seal.Ring, p plan) {
 func (m *machine) follow(file *seal.Ring, members []view.Member, omit Members, now time.Time) (ring *seal.Ring, p plan, missing []Missing) {
 	ring, p = m.ring, m.plan
 	wanted := file.Primary()
-	if p[wanted].isRemoved() || p[wanted].isUsed() && wanted != ring.Primary() {
+	if m.spent(wanted) || p[wanted].isUsed() && wanted != ring.Primary() {
 		return ring, p, nil
 	}
 	if wanted != ring.Primary() {

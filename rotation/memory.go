@@ -23,6 +23,8 @@ type saved struct {
 	Awaited  []awaited `json:"awaited,omitempty"`
 	// Passed is the first clean key that the node has had itself. A member that was away since lists no later one.
 	Passed seal.KeyID `json:"passed,omitzero"`
+	// Served are the keys in the operator's file that have been in use; see file.go.
+	Served []seal.KeyID `json:"served,omitempty"`
 	// Synced: the node has had the data of its cluster, in this run or an earlier one.
 	Synced bool `json:"synced,omitempty"`
 }

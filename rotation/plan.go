@@ -24,7 +24,7 @@ const (
 	// a later use can always have a larger number.
 	stageTimeMax = 1 << 40
 	// memory is how long a removed key is remembered. If an older ring file turns up after that,
-	// its keys are added again, but nobody seals with them.
+	// its keys count as new. One that has been there all along is no such file; see file.go.
 	memory = 400 * 24 * time.Hour
 )
 

@@ -5,6 +5,7 @@ import (
 	"context"
 	"crypto/hmac"
 	cryptorand "crypto/rand"
+	"crypto/sha256"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -26,9 +27,34 @@ import (
 // node, or another one that has. Members can write in each other's names, so no filter tells that data from the rest.
 //
 // A node that starts with such a ring is held: it runs with a key that nobody else has, so members refuse it, with a note.
+//
+// Silence may mean that the members are out of reach, or that the whole cluster has got a new key, so that nobody can
+// write a note. The key tells which: members mark those that they make from an expulsion on. With a marked key
+// a node waits without a limit.
 
-// holdMax is how long a held node waits for a note. If the whole cluster has got a new key, nobody can write one.
+// holdMax is how long a held node waits for a note, unless its ring has a marked key.
 const holdMax = 30 * time.Second
+
+// markSize is how many bytes of a key are its mark. That leaves 224 random bits, and one in 2^32 other keys seems marked.
+const markSize = 4
+
+// marked returns a key whose last bytes are a hash of the others. So the mark is in every copy of the key,
+// also in one that an earlier release has written.
+func marked(secret seal.Key) seal.Key {
+	random := len(secret) - markSize
+	sum := sha256.Sum256(append([]byte("hearsay key after an expulsion"), secret[:random]...))
+	copy(secret[random:], sum[:])
+	return secret
+}
+
+// followsExpulsion reports whether a ring has a marked key.
+func followsExpulsion(ring *seal.Ring) bool {
+	return slices.ContainsFunc(ring.KeyIDs(), func(id seal.KeyID) bool {
+		secret, _ := ring.Secret(id)
+		want := marked(secret)
+		return hmac.Equal(secret[:], want[:])
+	})
+}
 
 // Exposed reports whether a node must start without the shared facts that it has saved, since they may come
 // from an expelled node. remembered is [Config.Remembered], and ring is the ring to start with. It is true if a member
@@ -40,7 +66,8 @@ func Exposed(remembered []byte, ring *seal.Ring) bool {
 
 // StartRing returns the ring for [hearsay.Config] in a program that sets [Config.Restart]; its arguments are those
 // of [Exposed]. That is ring itself, unless the node has had none of its keys before. It is then one that nobody else has,
-// and the [Keyring] puts ring to use once a member has said that the node has missed no expulsion, or after 30 seconds.
+// and the [Keyring] puts ring to use once a member has said that the node has missed no expulsion. It also does
+// after 30 seconds, unless a member has made a key of the ring in or after an expulsion.
 func StartRing(remembered []byte, ring *seal.Ring) *seal.Ring {
 	var kept memo
 	known := json.Unmarshal(remembered, &kept) == nil && kept.Cluster == ring.Cluster().String()
@@ -71,8 +98,12 @@ func (n *note) proof(ring *seal.Ring, key seal.KeyID, to member.NodeID) []byte {
 	return sign(ring, key, fmt.Sprint("hearsay note ", n.Clean), to)
 }
 
-// holds reports whether a note was written for this node by a holder of a trusted key of a ring.
+// holds reports whether a note was written for this node by a holder of a trusted key of a ring. A
+// writer that knows of no expulsion, though the ring shows one, has not met the cluster.
 func (m *machine) holds(n *note, ring *seal.Ring) bool {
+	if len(n.Clean) == 0 && followsExpulsion(ring) {
+		return false
+	}
 	return slices.ContainsFunc(ring.KeyIDs(), func(id seal.KeyID) bool {
 		want := n.proof(ring, id, m.self)
 		return m.trusts(id) && slices.ContainsFunc(n.Proofs, func(proof []byte) bool { return hmac.Equal(proof, want) })

@@ -8,12 +8,13 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/hearsay-gossip/hearsay/internal/lab/testsize"
 )
 
 // Members are stopped while one is expelled. They then start and stop in any order, reach the cluster or only the
 // expelled node and each other, and get the key by themselves, from an operator, or in a file. The expelled node
-// writes all the time. It never gets a key, and nothing that it writes gets in. No node waits for a note
-// until holdMax, since it would then keep its data, as SECURITY.md says.
+// writes all the time. It never gets a key, and nothing that it writes gets in.
 func TestNothingThatAnExpelledNodeWritesAfterwardsGetsIn(t *testing.T) {
 	for seed := range schedules() {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
@@ -64,12 +65,6 @@ func playReturns(t *testing.T, drawn *rand.Rand) {
 		}
 		pause, begun := time.Duration(drawn.IntN(4000))*time.Millisecond, time.Now()
 		c.await("a pause", func() bool { return time.Since(begun) >= pause })
-		for i := inside; i < inside+away; i++ {
-			if running[i] && cut[i] && c.nodes[i].heldFor() >= holdMax/2 {
-				running[i] = false
-				c.stop(i, false)
-			}
-		}
 	}
 	c.wall(nil)
 	for i := inside; i < inside+away; i++ {
@@ -92,12 +87,44 @@ func playReturns(t *testing.T, drawn *rand.Rand) {
 	wantKey(t, old.Primary(), outlaw)
 }
 
-// heldFor returns how long a node has waited for a note; 0 if it does not wait.
-func (n *node) heldFor() time.Duration {
-	n.Keyring.mu.Lock()
-	defer n.Keyring.mu.Unlock()
-	if n.machine.held == nil {
-		return 0
+// Two members meet the expelled node and get the key by hand. For a long time they then reach only each other, and a new
+// node that has the key and has met nobody.
+func TestSilenceReleasesNoNodeThatHasAKeyFromAfterAnExpulsion(t *testing.T) {
+	testsize.Slow(t)
+	for _, rotations := range []int{0, 2} {
+		synctest.Test(t, func(t *testing.T) {
+			c := newCluster(t, 4)
+			first, away, outlaw := c.nodes[0], c.nodes[1:3], c.nodes[3]
+			first.put(t, "before")
+			time.Sleep(10 * time.Second)
+			c.stop(1, false)
+			c.stop(2, false)
+			first.expel(t, Order{Members: Members{"n3"}, Without: Members{"n1", "n2"}})
+			for range rotations {
+				c.awaitLive(1, first)
+				first.rotate(t, "n1", "n2")
+			}
+			c.wall(func(a, b int) bool { return a == 0 || b == 0 })
+			outlaw.put(t, "after")
+			for _, n := range away {
+				c.start(n.index)
+				c.await("the write", func() bool { return n.knows("after") })
+			}
+			for _, n := range away {
+				c.stop(n.index, false)
+				n.write(first.Ring())
+				c.start(n.index)
+				novice := newMachine(first.Ring(), nil)
+				n.hearNote(novice.noteFor(n.Self().ID, first.Ring().Primary(), true))
+			}
+			time.Sleep(10 * holdMax)
+			c.wall(nil)
+			c.awaitLive(3, c.nodes[:3]...)
+			c.await("the data", func() bool { return away[0].knows("before") && away[1].knows("before") })
+			time.Sleep(10 * time.Second)
+			if first.knows("after") || away[0].knows("after") {
+				t.Errorf("after %d rotations, the write of the expelled node is in", rotations)
+			}
+		})
 	}
-	return time.Since(n.started)
 }

@@ -11,6 +11,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/hearsay-gossip/hearsay"
 	"github.com/hearsay-gossip/hearsay/internal/sleep"
 	"github.com/hearsay-gossip/hearsay/seal"
 	"github.com/hearsay-gossip/hearsay/view"
@@ -174,7 +175,7 @@ func (k *Keyring) chooseKey(id seal.KeyID) (seal.KeyID, error) {
 		}
 		return id, k.cfg.Save(m.ring) // in case its file was lost
 	}
-	ring, id, err := k.mint()
+	ring, id, err := k.mint(false)
 	if err != nil {
 		return id, err
 	}
@@ -194,12 +195,16 @@ func (m *machine) usable(id seal.KeyID) error {
 	return nil
 }
 
-// mint returns the ring with a new key, whose ID no former key has had.
-func (k *Keyring) mint() (*seal.Ring, seal.KeyID, error) {
+// mint returns the ring with a new key, whose ID no former key has had. It is [marked] if it is for an
+// expulsion, or comes after one.
+func (k *Keyring) mint(expelling bool) (*seal.Ring, seal.KeyID, error) {
 	m := k.machine
 	for {
 		var secret seal.Key
 		_, _ = rand.Read(secret[:]) // it never fails
+		if expelling || len(m.Clean) > 0 {
+			secret = marked(secret)
+		}
 		ring, err := m.ring.With(secret)
 		if err != nil {
 			return nil, seal.KeyID{}, err
@@ -259,20 +264,46 @@ func (k *Keyring) deliver(ctx context.Context, to *view.Member, id seal.KeyID) e
 
 // Readmit gives the primary key to a member that lacks it, and does not get it by itself. The
 // member can then join by itself. It takes the key only if it remembers this node, and has not left
-// it out. Errors: [hearsay.ErrUnknownMember], [ErrAmbiguous], [ErrExpelled], [ErrExpelling], and those
+// it out. If the delivery fails, all members note that the node may fetch the key, from any address and
+// for 30 days; the error says so. That right ends if the node is expelled, or left out of a later key.
+// Errors: [hearsay.ErrUnknownMember], [ErrAmbiguous], [ErrExpelled], [ErrExpelling], and those
 // of [hearsay.Node.DeliverKey].
 func (k *Keyring) Readmit(ctx context.Context, nameOrID string) (Step, error) {
 	k.mu.Lock()
 	s := Step{Key: k.machine.ring.Primary()}
 	to, err := k.machine.choose(nameOrID, k.node.Members(), false)
+	if errors.Is(err, hearsay.ErrUnknownMember) {
+		to, err = k.machine.choose(nameOrID, k.machine.onceBanned(), false)
+	}
 	k.mu.Unlock()
 	if err != nil {
 		return s, fmt.Errorf("give key %s to %q: %w", s.Key, nameOrID, err)
 	}
-	if err = k.deliver(ctx, &to, s.Key); err == nil {
-		s.Confirmed = []view.Member{to}
+	if err = k.deliver(ctx, &to, s.Key); err != nil {
+		return s, k.grant(&to, s.Key, err)
 	}
-	return s, err
+	s.Confirmed = []view.Member{to}
+	return s, nil
+}
+
+// grant records the right of a node to a key that could not be delivered, and adds the outcome to that failure.
+func (k *Keyring) grant(to *view.Member, id seal.KeyID, failure error) error {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	m := k.machine
+	overtaken := id != m.ring.Primary() || m.forbids(to.ID, id) != nil // by a step that may have left it out
+	if overtaken || m.held != nil || m.pending() || m.needsOperator(to.ID, len(m.Clean) > 0) || errors.Is(failure, seal.ErrNoKeys) {
+		return failure
+	}
+	m.grant(to, time.Now())
+	if err := k.commit(m.ring, m.plan); err != nil {
+		return errors.Join(failure, err)
+	}
+	if !m.entitled(to.ID) {
+		return failure
+	}
+	k.cfg.Logger.Info("a node may fetch the ring key", "peer", to.Name, "id", to.ID, "key", id)
+	return fmt.Errorf("%w; %w", failure, errAwaited)
 }
 
 // Use makes all members seal with a key. It returns when all live members do, or ctx ends. The

@@ -90,8 +90,14 @@ func (m *machine) believe(from member.NodeID, a *account) {
 	if len(m.Clean) == 0 && m.trusted(a) {
 		m.Clean = slices.Clone(a.Clean)
 	}
-	if a.Absent != nil && slices.Contains(a.proven, a.Absent.Key) && m.trusts(a.Absent.Key) {
-		m.await(a.Absent)
+	lists := slices.Clip(a.Granted)
+	if a.Absent != nil {
+		lists = append(lists, *a.Absent)
+	}
+	for i := range lists {
+		if key := lists[i].Key; slices.Contains(a.proven, key) && m.trusts(key) {
+			m.await(&lists[i])
+		}
 	}
 	m.lift(func(b *ban) bool { return m.lifts(from, a, b) })
 	if a.has(m.ring.Primary()) {
@@ -128,6 +134,7 @@ func (m *machine) mayExpel(from member.NodeID, a *account) bool {
 func (m *machine) adopt(ring *seal.Ring, p plan) {
 	same := ring.Equal(m.ring)
 	m.ring, m.plan = ring, p
+	m.noteServed()
 	if same {
 		return
 	}
