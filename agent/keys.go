@@ -28,6 +28,9 @@ type ringFiles struct {
 	from         string     // the directory whose ring the agent started with
 	read         *seal.Ring // what was in the operator's file when the agent last read or wrote it
 	memo         []byte     // of the last run; nil if there is none
+	// credential: systemd has copied the operator's file for this one host, so it only serves the first
+	// start. Any other file, such as a secret of Kubernetes, may be the one that new nodes get.
+	credential bool
 
 	// What the two files contain, as far as the agent knows, and what follows from that.
 	operator, own *seal.Ring
@@ -44,6 +47,9 @@ func (c Config) ringFiles() *ringFiles {
 	secret, err := os.Stat(f.secret)
 	if data, other := os.Stat(f.data); err == nil && other == nil && os.SameFile(secret, data) {
 		f.data = ""
+	}
+	if credentials, other := os.Stat(os.Getenv("CREDENTIALS_DIRECTORY")); err == nil && other == nil {
+		f.credential = os.SameFile(secret, credentials)
 	}
 	return f
 }
@@ -146,12 +152,12 @@ func (f *ringFiles) changed() (*seal.Ring, error) {
 	return ring, nil
 }
 
-// compareRingFiles tells the other members whether the operator's file lacks the key in use. If that fails,
-// the next call tries again.
+// compareRingFiles tells the other members whether the operator's file lacks the key in use, where that
+// matters. If that fails, the next call tries again.
 func (a *Agent) compareRingFiles() {
 	f := a.ringFiles
 	var now problem.OutdatedKeyFile
-	if _, has := f.operator.Secret(f.own.Primary()); !has && f.data != "" {
+	if _, has := f.operator.Secret(f.own.Primary()); !has && f.data != "" && !f.credential {
 		now = problem.OutdatedKeyFile{Path: ringPath(f.secret), Current: ringPath(f.data)}
 	}
 	if now != f.outdatedFile() && a.publishOwn(problem.KeyFileKey, now.Encode()) == nil {

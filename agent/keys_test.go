@@ -167,3 +167,20 @@ func TestTheProblemOfARingFileLastsUntilItIsMended(t *testing.T) {
 		}
 	}
 }
+
+func TestACredentialOfSystemdMayBeOlderThanTheKeyInUse(t *testing.T) {
+	for _, credential := range []bool{false, true} {
+		cfg := config("a", secret(t))
+		cfg.DataDir = filepath.Join(t.TempDir(), "data")
+		stop(t, start(t, cfg))
+		rotated := seal.RingOf(load(t, cfg.SecretDir).Cluster(), seal.Key{7})
+		if err := seal.ReplaceRing(cfg.DataDir, rotated); err != nil {
+			t.Fatal(err)
+		}
+		t.Setenv("CREDENTIALS_DIRECTORY", map[bool]string{false: t.TempDir(), true: cfg.SecretDir}[credential])
+		a := start(t, cfg)
+		if file := a.ringFiles.outdatedFile(); (file.Path == "") != credential || !a.keys.Ring().Equal(rotated) {
+			t.Errorf("credential %t: %q is outdated, and the keys are %v", credential, file.Path, a.keys.Ring().KeyIDs())
+		}
+	}
+}

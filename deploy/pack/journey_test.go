@@ -63,6 +63,7 @@ func (j *journey) production() {
 	}{
 		{"create", j.create},
 		{"services", j.services},
+		{"company", j.company},
 		{"clients", func() { stopClients = j.start(agents) }},
 		{"monitor", j.monitor},
 		{"backups", j.backups},
@@ -212,6 +213,7 @@ func (j *journey) create() {
 	for _, name := range agents[:5] {
 		j.boot(name)
 	}
+	j.prepareCompany()
 	j.follow("Create the cluster")
 	j.follow("Create the cluster")
 	j.enforced(agents[:5])
@@ -344,7 +346,7 @@ func (j *journey) growAndRotate() {
 	const rotate = "Rotate the key and the certificates"
 	const certificate = "curl -sv --cacert cluster/ca.pem https://web-4:8501/healthz -w '%{certs}' | grep 'Serial Number'"
 	serial := j.enter("cp -a cluster before\n" + certificate)
-	j.restarting(func() { j.follow(rotate) }, agents[:6]...)
+	j.withoutRestarts(func() { j.follow(rotate) }, agents[:6]...)
 	j.until(fmt.Sprintf("now=$(%s); test \"$now\" != '%s'", certificate, strings.TrimSpace(serial)))
 	j.want(j.enter("! hearsay setup host --dir before web-7 2>&1"), "before/ring.key lacks the key", 1)
 	j.until(noOutdatedKey)
@@ -382,11 +384,7 @@ func (j *journey) upgrade() {
 	j.restarting(func() { j.follow("Upgrade") }, agents...)
 	for _, name := range agents {
 		j.want(j.hosts[name].run("dpkg-query --show hearsay"), `^hearsay\s99`, 1)
-		starts := 3
-		if name == "web-2" || name == "web-7" { // set up after the rotation
-			starts = 2
-		}
-		j.started(name, starts)
+		j.started(name, 2)
 	}
 }
 
@@ -523,10 +521,7 @@ func (j *journey) keys() {
 		j.enter("hearsay keys rotate --yes")
 		away.run("systemctl start hearsay; hearsay info --ready --wait 2m")
 	}, away.name)
-	const outdated = "test $(hearsay keys status 2>&1 | grep -c /run/credentials/hearsay.service/ring.key) = "
-	j.until(fmt.Sprint(outdated, len(agents)))
-	j.restarting(func() { away.run(replace[1]) }, away.name)
-	j.until(fmt.Sprint(outdated, len(agents)-1))
+	j.until(noOutdatedKey)
 
 	j.hosts["web-1"].run(j.runbook("keys.md", "A lost key")[0] + "cmp secret/ring.key /var/lib/hearsay/ring.key")
 }
