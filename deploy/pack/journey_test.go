@@ -114,6 +114,7 @@ func (j *journey) securing() {
 	j.hosts["web-2"].run(`mkdir /etc/systemd/system/hearsay.service.d
 		{ printf '[Service]\nExecStart=\n'; grep ^ExecStart= /usr/lib/systemd/system/hearsay.service; } > /etc/systemd/system/hearsay.service.d/own.conf`)
 	j.hosts["web-3"].run(`mkdir /etc/systemd/system/hearsay.service.d; useradd --system other; cp -a /etc/hearsay/ring.key /etc/own.key
+		rm /etc/hearsay/management.token # the last release has made it for the former user
 		printf '%s\n' [Service] User=other RuntimeDirectory=checks Environment=PATH=/opt/checks \
 			LoadCredential= LoadCredential=ring.key:/etc/own.key > /etc/systemd/system/hearsay.service.d/own.conf`)
 	for _, name := range hosts {
