@@ -1,12 +1,15 @@
 package apitest
 
 import (
+	"context"
 	"fmt"
 	"slices"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
+
+	. "github.com/hearsay-gossip/hearsay"
 )
 
 // Tombstones are removed within a few minutes. Neither that nor a write concerns the readers of other keys.
@@ -59,6 +62,51 @@ func TestAChangeWakesOnlyTheReadersOfItsKeys(t *testing.T) {
 		}
 		if want := []string{"resync", "set", "current", "deleted"}; !slices.Equal(kinds, want) {
 			t.Errorf("the watch of a key has %q, want %q", kinds, want)
+		}
+	})
+}
+
+// Readers begin and end their waits while single writes and batches of any size arrive.
+func TestNoReaderSleepsThroughAChangeOfItsKeys(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		facts, ctx := newVirtual(t).cluster(1)[0].Facts(""), t.Context()
+		var seen [2][20]atomic.Value
+		for i := range seen[0] {
+			key := fmt.Sprint("k", i) // k1 is a prefix of others, too
+			note := func(at *atomic.Value, c Change) {
+				if c.Fact.Key == key {
+					at.Store(c.Fact.Value)
+				}
+			}
+			facts.Handle(ctx, key, func(_ context.Context, c Change) { note(&seen[0][i], c) })
+			go func() {
+				for c := range facts.WatchKey(ctx, key) {
+					note(&seen[1][i], c)
+				}
+			}()
+		}
+		for round := range 60 {
+			var writes []FactWrite
+			for n := range round { // most of a large batch is for nobody
+				writes = append(writes, FactWrite{Key: fmt.Sprint("a", n), Value: fmt.Sprint(round)})
+			}
+			i := round % len(seen[0])
+			for _, value := range []string{"first", fmt.Sprint(round)} {
+				if _, _, err := facts.PutAll(ctx, append(writes, FactWrite{Key: fmt.Sprint("k", i), Value: value})); err != nil {
+					t.Fatal(err)
+				}
+				writes = nil
+				if round%2 == 0 {
+					synctest.Wait()
+					if seen[0][i].Load() != value || seen[1][i].Load() != value {
+						t.Fatalf("round %d: the readers have %v and %v", round, seen[0][i].Load(), seen[1][i].Load())
+					}
+				}
+			}
+			synctest.Wait()
+			if want := fmt.Sprint(round); seen[0][i].Load() != want || seen[1][i].Load() != want {
+				t.Fatalf("round %d: at last the readers have %v and %v", round, seen[0][i].Load(), seen[1][i].Load())
+			}
 		}
 	})
 }

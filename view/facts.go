@@ -123,7 +123,7 @@ func (f Facts) Next(ctx context.Context, after FactSnapshot) (FactSnapshot, bool
 
 // NextBelow is [Facts.Next] for the keys that begin with start. The agent uses it; applications have [Facts.Watch].
 func NextBelow(ctx context.Context, f Facts, after FactSnapshot, start string) (FactSnapshot, bool) {
-	_, newer := f.await(ctx, start, after.view.Edition())
+	_, _, newer := f.await(ctx, start, after.view.Edition())
 	return f.Snapshot(), newer
 }
 
@@ -135,17 +135,17 @@ func NextOfKey(ctx context.Context, f Facts, after FactSnapshot, key string) (Fa
 // selective is a [Replica] that wakes a reader only for its own keys. Real nodes do.
 type selective interface {
 	// AwaitBelow is like Await for the keys that begin with a prefix, where each key counts as ending with
-	// partMark. None of them has changed up to the edition quiet.
-	AwaitBelow(ctx context.Context, prefix string, seen uint64) (quiet uint64, changed bool)
+	// partMark. None of them has changed up to the edition quiet. first is the snapshot after that, or an older one.
+	AwaitBelow(ctx context.Context, prefix string, seen uint64) (quiet uint64, first sorted.View[*facts.Entry], changed bool)
 }
 
 // await is AwaitBelow of a [selective] replica, and Await of another.
-func (f Facts) await(ctx context.Context, start string, seen uint64) (quiet uint64, changed bool) {
+func (f Facts) await(ctx context.Context, start string, seen uint64) (quiet uint64, first sorted.View[*facts.Entry], changed bool) {
 	// A reader of everything also hears that tombstones were removed, since it may keep the store on disk.
 	if r, ok := f.replica.(selective); ok && f.prefix+start != "" {
 		return r.AwaitBelow(ctx, f.prefix+start, seen)
 	}
-	return seen, f.replica.Await(ctx, seen)
+	return seen, first, f.replica.Await(ctx, seen)
 }
 
 // Get returns the fact under a key as this node knows it.

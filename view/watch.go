@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/hearsay-gossip/hearsay/core/facts"
+	"github.com/hearsay-gossip/hearsay/core/sorted"
 )
 
 // Change is one of the changes that [Facts.Watch] returns.
@@ -109,7 +110,8 @@ type watcher struct {
 	start string
 	alone bool // start is the whole key
 	begun bool
-	seen  uint64 // the reader has all its changes up to this edition
+	seen  uint64                    // the reader has all its changes up to this edition
+	first sorted.View[*facts.Entry] // the snapshot that has woken the reader, until it reads
 
 	// The snapshot that is being read. The reader may have stopped in the middle of it.
 	telling bool
@@ -132,7 +134,7 @@ func (w *watcher) await(ctx context.Context) (changed bool) {
 	if w.alone {
 		start += partMark
 	}
-	w.seen, changed = w.facts.await(ctx, start, w.seen)
+	w.seen, w.first, changed = w.facts.await(ctx, start, w.seen)
 	return changed
 }
 
@@ -141,7 +143,12 @@ func (w *watcher) await(ctx context.Context) (changed bool) {
 func (w *watcher) tell(yield func(Change) bool) bool {
 	if !w.telling {
 		w.now = w.facts.Snapshot()
-		w.all = !w.begun || w.now.view.Missed(w.seen, w.now.prefix+w.start)
+		below := w.now.prefix + w.start
+		if w.first.Edition() > w.seen && w.now.view.Missed(w.seen, below) { // first still has the tombstone
+			w.now.view = w.first
+		}
+		w.first = sorted.View[*facts.Entry]{}
+		w.all = !w.begun || w.now.view.Missed(w.seen, below)
 		w.begun, w.telling, w.last, w.merged = true, true, "", ""
 		if !w.all {
 			w.changes = w.news()

@@ -2,6 +2,7 @@ package driver
 
 import (
 	"context"
+	"iter"
 	"slices"
 	"sync/atomic"
 	"time"
@@ -26,9 +27,12 @@ func (l *Loop) PublishFacts() {
 	if old != nil && !l.factsChanged() {
 		return
 	}
-	now := l.Machine.SharedShown()
-	l.driver.published.Store(&publishedFacts{now, l.Machine.SharedExpiring(), l.Machine.SharedDisordered(), make(chan struct{})})
+	now := &publishedFacts{
+		facts: l.Machine.SharedShown(), expiring: l.Machine.SharedExpiring(), disordered: l.Machine.SharedDisordered(), replaced: make(chan struct{}),
+	}
+	l.driver.published.Store(now)
 	if old != nil {
+		old.next = now
 		close(old.replaced)
 	}
 }
@@ -42,9 +46,10 @@ func (l *Loop) factsChanged() bool {
 // publishedFacts is the snapshot of the shared facts that readers see.
 type publishedFacts struct {
 	facts      sorted.View[*facts.Entry]
-	expiring   bool          // some of them may have a TTL
-	disordered bool          // it is kept here, so that the node says that it is behind exactly while it shows them
-	replaced   chan struct{} // closed when a newer snapshot is published
+	expiring   bool            // some of them may have a TTL
+	disordered bool            // it is kept here, so that the node says that it is behind exactly while it shows them
+	replaced   chan struct{}   // closed when a newer snapshot is published
+	next       *publishedFacts // that one; set before replaced is closed
 }
 
 // Facts returns the shared facts of the node, as package view reads and writes them.
@@ -127,8 +132,26 @@ func (r replica) Await(ctx context.Context, seen uint64) bool {
 }
 
 // AwaitBelow is Await for the keys that begin with a prefix: see [watchers.Table.Await].
-func (r replica) AwaitBelow(ctx context.Context, prefix string, seen uint64) (quiet uint64, changed bool) {
+func (r replica) AwaitBelow(ctx context.Context, prefix string, seen uint64) (quiet uint64, first sorted.View[*facts.Entry], changed bool) {
 	return r.watchers.Await(ctx, prefix, seen)
+}
+
+// Snapshots implements [watchers.Source]. The sequence is for one consumer.
+func (r replica) Snapshots() (sorted.View[*facts.Entry], iter.Seq[sorted.View[*facts.Entry]]) {
+	p := r.published.Load()
+	return p.facts, func(yield func(sorted.View[*facts.Entry]) bool) {
+		for {
+			select {
+			case <-p.replaced:
+			case <-r.done:
+				return
+			}
+			p = p.next
+			if !yield(p.facts) {
+				return
+			}
+		}
+	}
 }
 
 // Follow implements [view.Replica].

@@ -6,6 +6,7 @@ package watchers
 
 import (
 	"context"
+	"iter"
 	"strings"
 	"sync"
 
@@ -15,10 +16,12 @@ import (
 
 type snapshot = sorted.View[*facts.Entry]
 
-// Source has the snapshots of a node. The methods are those of view.Replica.
+// Source has the snapshots of a node.
 type Source interface {
+	// Shared returns the newest one.
 	Shared() sorted.View[*facts.Entry]
-	Await(ctx context.Context, seen uint64) bool
+	// Snapshots returns the newest one, and a sequence of each later one that ends with the node.
+	Snapshots() (sorted.View[*facts.Entry], iter.Seq[sorted.View[*facts.Entry]])
 }
 
 // end counts as the last byte of each key. So the prefix key+end stands for one key, and for the parts of a counter, a
@@ -40,7 +43,9 @@ type Table struct {
 type group struct {
 	readers int
 	woken   chan struct{}
-	quiet   uint64 // set before woken is closed: the last edition that did not touch the prefix
+	// These are set before woken is closed.
+	quiet uint64   // the last edition that did not touch the prefix
+	first snapshot // the one after it
 }
 
 // New returns a table. Its goroutine begins with the first reader, and ends with the source.
@@ -50,27 +55,30 @@ func New(source Source) *Table {
 
 // Await waits until a key that begins with prefix may have changed after the edition seen. It returns false if ctx
 // or the source ends first. No such key has changed up to the edition quiet, from which the reader can go on.
-func (t *Table) Await(ctx context.Context, prefix string, seen uint64) (quiet uint64, changed bool) {
-	t.start.Do(func() { go t.follow(t.source.Shared()) }) // the snapshot is taken here, before any reader looks
+//
+// first is the snapshot that woke the reader, if one did. It may have a tombstone that the newest one has lost: a node
+// removes that as soon as all members have it, which can be before the reader runs.
+func (t *Table) Await(ctx context.Context, prefix string, seen uint64) (quiet uint64, first sorted.View[*facts.Entry], changed bool) {
+	t.start.Do(func() { go t.follow(t.source.Snapshots()) }) // they begin here, before any reader looks
 	for ended := false; ctx.Err() == nil; {
 		g := t.join(prefix) // before the look, so that no change falls between the two
 		now := t.source.Shared()
 		changed = touches(now, prefix, seen)
 		if changed || ended {
 			t.leave(prefix, g)
-			return seen, changed
+			return seen, first, changed
 		}
-		seen = max(seen, now.Edition())
+		seen, first = max(seen, now.Edition()), snapshot{}
 		select {
 		case <-g.woken:
-			seen = max(seen, g.quiet)
+			seen, first = max(seen, g.quiet), g.first
 		case <-t.ended:
 			ended = true
 		case <-ctx.Done():
 		}
 		t.leave(prefix, g)
 	}
-	return seen, false
+	return seen, first, false
 }
 
 // touches reports whether a snapshot has news below a prefix.
@@ -116,10 +124,9 @@ func (t *Table) drop(prefix string) {
 }
 
 // follow wakes readers until the source ends.
-func (t *Table) follow(old snapshot) {
+func (t *Table) follow(old snapshot, later iter.Seq[snapshot]) {
 	defer close(t.ended)
-	for t.source.Await(context.Background(), old.Edition()) {
-		now := t.source.Shared()
+	for now := range later {
 		t.wake(old, now)
 		old = now
 	}
@@ -132,16 +139,18 @@ func (t *Table) wake(old, now snapshot) {
 	wake := func(prefix string) {
 		if g := t.groups[prefix]; g != nil {
 			t.drop(prefix)
-			g.quiet = old.Edition()
+			g.quiet, g.first = old.Edition(), now
 			close(g.woken)
 		}
 	}
-	if now.Lost() > old.Edition() { // a tombstone has come and gone, and its key is not known
-		for prefix := range t.groups {
-			wake(prefix)
-		}
-	}
+	// A tombstone that has come and gone has left no key to look up.
+	eachGroup, keys := now.Lost() > old.Edition(), 0
 	for e := range now.Since(old.Edition(), "") {
+		keys++
+		if keys > len(t.groups) { // as when the node loads: then it is cheaper to ask the groups
+			eachGroup = true
+			break
+		}
 		key := e.Key()
 		for length := range t.lengths {
 			if length <= len(key) {
@@ -149,6 +158,14 @@ func (t *Table) wake(old, now snapshot) {
 			} else if length == len(key)+len(end) {
 				wake(key + end)
 			}
+		}
+	}
+	if !eachGroup {
+		return
+	}
+	for prefix := range t.groups {
+		if touches(now, prefix, old.Edition()) {
+			wake(prefix)
 		}
 	}
 }
