@@ -71,6 +71,7 @@ func (j *journey) production() {
 		{"rebuild", j.rebuild},
 		{"upgrade", j.upgrade},
 		{"restore", j.restore},
+		{"undo a restore", j.undoRestore},
 
 		{"diagnose", j.diagnose},
 		{"reload", j.reload},
@@ -465,9 +466,10 @@ func (j *journey) fullDisk() {
 	h.run("! cat /dev/zero > /filler")
 	j.enter("head -c 100000 /dev/urandom | hearsay kv put large -")
 	j.alerts(7, "HearsayDiskFailing web-4")
-	h.run("rm /filler")
-	j.until("info=$(ssh root@web-4 hearsay info); [[ $info != *disk-failing* ]]")
 	j.powerOff("monitor") // its alert lasts five minutes longer, and would be counted with the next fault
+	j.badReboot(h)
+	h.run("rm /filler /etc/hearsay/services/broken.hcl")
+	j.until("info=$(ssh root@web-4 hearsay info); [[ $info != *disk-failing* && $info != *service-files-invalid* ]]")
 }
 
 func (j *journey) firewall() {
