@@ -9,6 +9,7 @@ import (
 	"net"
 	"net/netip"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync"
 	"syscall"
@@ -21,6 +22,7 @@ import (
 	"github.com/hearsay-gossip/hearsay/internal/node/hostaddr"
 	"github.com/hearsay-gossip/hearsay/internal/node/resolve"
 	"github.com/hearsay-gossip/hearsay/internal/plaintext"
+	"github.com/hearsay-gossip/hearsay/internal/secretfile"
 	"github.com/hearsay-gossip/hearsay/internal/trial"
 	"github.com/hearsay-gossip/hearsay/member"
 	"github.com/hearsay-gossip/hearsay/seal"
@@ -49,13 +51,18 @@ func (a *Agent) startDoctor(node *hearsay.Config) {
 
 // recheck returns why the next start would fail.
 func (a *Agent) recheck() error {
-	check := a.cfg.Recheck
-	if check == nil {
-		cfg, inForce := a.cfg, a.Reloaded()
-		cfg.TokenFile, cfg.ACLDefaultTokenFile = inForce.TokenFile, inForce.ACLDefaultTokenFile
-		check = func() error { return ValidateFiles(cfg) }
-	}
-	return a.watches.files.Do("a check of the settings", check)
+	cfg, inForce := a.cfg, a.Reloaded()
+	cfg.TokenFile, cfg.ACLDefaultTokenFile = inForce.TokenFile, inForce.ACLDefaultTokenFile
+	return a.watches.files.Do("a check of the settings", func() error {
+		files := []string{cfg.TokenFile, cfg.ACLDefaultTokenFile, cfg.ACLSecretsKeyFile, cfg.TLSCert, cfg.TLSKey, cfg.TLSClientCA}
+		switch {
+		case slices.ContainsFunc(files, secretfile.IsOneShot):
+			return nil
+		case cfg.Recheck != nil:
+			return cfg.Recheck()
+		}
+		return ValidateFiles(cfg)
+	})
 }
 
 // trials returns the function that tries a path with the agent's present ring.

@@ -214,3 +214,16 @@ func TestAnAgentWhoseNodeHangsSaysSo(t *testing.T) {
 	open()
 	awaitProblems(t, c.Problems)
 }
+
+func TestDoctorDoesNotReadATokenFromAPipeAgain(t *testing.T) {
+	cfg := config("a", secret(t))
+	cfg.TokenFile = filepath.Join(t.TempDir(), "token")
+	must(t, os.WriteFile(cfg.TokenFile, []byte("a-token-of-some-length\n"), 0o600))
+	a := start(t, cfg)
+	must(t, a.recheck(), os.Remove(cfg.TokenFile))
+	if err := a.recheck(); !errors.Is(err, os.ErrNotExist) {
+		t.Errorf("without the file: %v", err)
+	}
+	hangAt(t, cfg.TokenFile)
+	must(t, a.recheck())
+}

@@ -27,6 +27,7 @@ import (
 	"github.com/hearsay-gossip/hearsay/agent/dns"
 	"github.com/hearsay-gossip/hearsay/internal/agent/reload"
 	"github.com/hearsay-gossip/hearsay/internal/plaintext"
+	"github.com/hearsay-gossip/hearsay/internal/secretfile"
 )
 
 // agentCmd has a flag for each setting; package configfile has the same names.
@@ -244,7 +245,7 @@ func (c *agentCmd) Run(t *terminal, parsed *kong.Context) error {
 		}
 		return errors.New("the agent is not running yet")
 	}
-	cfg.Recheck = func() error { return recheck(t, parsed) }
+	cfg.Recheck = func() error { return c.recheck(t, parsed) }
 	started := func(a *agent.Agent) {
 		self := a.Node().Self()
 		line := fmt.Sprintf("node %s  id %s  gossip %s  http %s  cluster %s",
@@ -328,7 +329,10 @@ func reread(t *terminal, started *kong.Context) (*agentCmd, error) {
 }
 
 // recheck returns why the agent would not start with its settings as they are now.
-func recheck(t *terminal, started *kong.Context) error {
+func (c *agentCmd) recheck(t *terminal, started *kong.Context) error {
+	if secretfile.IsOneShot(c.Config) {
+		return nil
+	}
 	now, err := reread(t, started)
 	if now == nil {
 		return err

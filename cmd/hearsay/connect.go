@@ -22,6 +22,8 @@ type connection struct {
 	ClientCert string        `placeholder:"FILE" env:"HEARSAY_CLIENT_CERT" help:"Client certificate, for an agent that requires one."`
 	ClientKey  string        `placeholder:"FILE" env:"HEARSAY_CLIENT_KEY" help:"Private key of that certificate (default: in the same file)."`
 	Timeout    time.Duration `default:"20s" env:"HEARSAY_TIMEOUT" help:"How long to wait for the agent."`
+
+	kept *client.Client // see keep
 }
 
 // localConnection is a connection for commands that a unit runs beside the agent, whatever its settings are.
@@ -60,6 +62,11 @@ func (c *connection) Validate() error {
 
 // client returns a client of the agent.
 func (c *connection) client(t *terminal) (*client.Client, error) {
+	if c.kept != nil {
+		cl := *c.kept
+		cl.OnProblem(t.warn)
+		return &cl, nil
+	}
 	token := plaintext.Trim(os.Getenv("HEARSAY_TOKEN"))
 	if c.TokenFile != "" {
 		var err error
@@ -75,6 +82,13 @@ func (c *connection) client(t *terminal) (*client.Client, error) {
 		cl.OnProblem(t.warn)
 	}
 	return cl, err
+}
+
+// keep makes all later requests use one client. A command with several requests needs that, since the files of
+// the token and the certificates may be pipes, which can be read only once.
+func (c *connection) keep(t *terminal) (err error) {
+	c.kept, err = c.client(t)
+	return err
 }
 
 // ask calls an agent and returns its answer.

@@ -41,6 +41,9 @@ func (c *kvBackupCmd) Run(t *terminal) error {
 	if err := atLeast("next-within", *c.NextWithin, 0); err != nil {
 		return err
 	}
+	if err := c.keep(t); err != nil {
+		return err
+	}
 	if err := c.write(t); err != nil {
 		return err
 	}
@@ -153,6 +156,9 @@ func (c *kvRestoreCmd) Run(t *terminal) error {
 	begun := bufio.NewReader(data)
 	if _, err := begun.Peek(1); err != nil && !errors.Is(err, io.EOF) { // the program that writes the data may take long to begin
 		return fmt.Errorf("read backup: %w", err)
+	}
+	if err := c.keep(t); err != nil {
+		return err
 	}
 	if c.mayAsk(t) {
 		var err error

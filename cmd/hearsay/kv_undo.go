@@ -51,7 +51,7 @@ func (c *kvRestoreCmd) saveUndo(t *terminal) (u undo, err error) {
 		}
 	}
 	switch {
-	case errors.Is(u.err, client.ErrUnavailable), errors.Is(u.err, client.ErrAddr), t.ctx.Err() != nil:
+	case errors.Is(u.err, client.ErrUnavailable), t.ctx.Err() != nil:
 		return u, u.err
 	case c.UndoFile != "":
 		return u, fmt.Errorf("cannot save the present state: %w; %w", u.err, errNotConfirmed)

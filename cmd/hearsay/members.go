@@ -36,6 +36,9 @@ func (c *membersCmd) Run(t *terminal) error {
 		return cl.MembersLike(ctx, to, c.State...)
 	}
 	if c.Short {
+		if err := c.keep(t); err != nil {
+			return err
+		}
 		return show(t, reading{c.connection, c.JSON}, read, func(t *terminal, members []api.Member) error {
 			if err := summary(t, members); err != nil {
 				return err
