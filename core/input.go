@@ -20,6 +20,9 @@ type Input interface{ input() }
 type Receive struct {
 	From    effect.Peer
 	Payload []byte
+	// Waited is how long a datagram has been on this host, in the socket and in the driver. It is 0 for a frame, since
+	// a stream does not tell.
+	Waited time.Duration
 }
 
 // Outdated says that a payload was refused because its sender used an epoch that is over. The

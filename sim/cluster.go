@@ -398,6 +398,7 @@ func (c *Cluster) wake(n *node, e event) {
 }
 
 func (c *Cluster) deliver(n *node, e event) {
+	e.data.arrived = min(e.data.arrived, c.now)
 	closed := e.queued && e.arg != n.life // it has waited in the socket of an earlier process
 	if e.queued && !closed {
 		n.queued--
@@ -430,6 +431,9 @@ func (c *Cluster) receiveNow(n *node, e event) {
 	c.receive = core.Receive{
 		From:    core.Peer{ID: from.id, Addr: from.addr, Lane: e.data.lane},
 		Payload: e.data.payload,
+	}
+	if e.data.lane == core.Datagram {
+		c.receive.Waited = c.now.Sub(e.data.arrived)
 	}
 	c.Step(n.index, &c.receive)
 	c.recycle(e.data)

@@ -45,6 +45,7 @@ type delivery struct {
 	to      member.NodeID // the node that it is sealed for; zero: any node that answers
 	lane    core.Lane
 	payload []byte
+	arrived member.Time // at the host of the receiver; member.Never before
 }
 
 // network is the state of the links.
@@ -189,7 +190,7 @@ func (c *Cluster) deliverAfter(delay time.Duration, from, to int, p *core.Packet
 
 func (c *Cluster) deliveryOf(p *core.Packet) *delivery {
 	d := c.newDelivery()
-	d.to, d.lane = p.To, p.Lane
+	d.to, d.lane, d.arrived = p.To, p.Lane, member.Never
 	d.payload = append(d.payload[:0], p.Payload...)
 	return d
 }

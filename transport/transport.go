@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"net"
 	"net/netip"
+	"time"
 )
 
 // MaxPacket is the largest datagram in bytes that a transport carries. It is the most that macOS
@@ -72,6 +73,14 @@ type Transport interface {
 	// no goroutine of the transport is left. Datagrams still queued are dropped. Further calls do
 	// nothing.
 	Close() error
+}
+
+// Waiting is implemented by transports that know how long a datagram has waited to be received. A node
+// needs that to tell a busy CPU from a full link. Without it, the wait counts from when Receive returns.
+type Waiting interface {
+	// Waited returns how long the datagram that Receive has just returned has been on this host; 0 if
+	// that is not known. Only the goroutine that calls Receive may call it.
+	Waited() time.Duration
 }
 
 // Unmap returns addr with an IPv4-mapped IPv6 address as plain IPv4, so that

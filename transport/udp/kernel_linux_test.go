@@ -2,7 +2,9 @@ package udp
 
 import (
 	"net"
+	"runtime"
 	"testing"
+	"time"
 
 	"golang.org/x/sys/unix"
 )
@@ -69,5 +71,36 @@ func TestOverflowOfTheKernelsBufferIsCounted(t *testing.T) {
 	}
 	if got := tr.Stats().Overflow; got != lost {
 		t.Errorf("Overflow = %d after Close, want still %d", got, lost)
+	}
+}
+
+func TestWaitedIsTheTimeInTheKernelsBuffer(t *testing.T) {
+	tr, buf := listen(t, "127.0.0.1:0"), make([]byte, 10)
+	const lying = 2 * time.Millisecond
+	pass := func() (waited, most time.Duration) {
+		begun := time.Now()
+		if err := tr.Send(tr.Addr(), buf); err != nil {
+			t.Fatal(err)
+		}
+		for sent := time.Now(); time.Since(sent) < lying; {
+			runtime.Gosched()
+		}
+		if _, _, err := tr.Receive(buf); err != nil {
+			t.Fatal(err)
+		}
+		return tr.Waited(), time.Since(begun) + time.Millisecond // the stamp is rounded down
+	}
+	// Linux begins to stamp arrivals a moment after the first socket has asked for it.
+	for begun := time.Now(); ; {
+		waited, most := pass()
+		if waited > most || time.Since(begun) > 10*time.Second {
+			t.Fatalf("waited %v, want %v to %v", waited, lying, most)
+		}
+		if waited >= lying {
+			break
+		}
+	}
+	if allocs := testing.AllocsPerRun(20, func() { pass() }); allocs != 0 {
+		t.Errorf("%v allocations for each datagram", allocs)
 	}
 }

@@ -79,6 +79,8 @@ type Transport struct {
 	streams  *tcp.Endpoint
 	buffers  Buffers
 	counters *transport.Counters
+	// control has the timestamp of the last datagram, and room for the next. Only the goroutine that receives uses it.
+	control []byte
 
 	kernelDrops func() uint64 // datagrams that were dropped because the receive buffer was full
 	closing     sync.Once
@@ -198,7 +200,8 @@ func (t *Transport) Send(to netip.AddrPort, packet []byte) error {
 func (t *Transport) Receive(buf []byte) (int, netip.AddrPort, error) {
 	delay := backoff.Delay{Min: readRetryMin, Max: readRetryMax}
 	for {
-		n, _, flags, from, err := t.packets.ReadMsgUDPAddrPort(buf, nil)
+		n, stamped, flags, from, err := t.packets.ReadMsgUDPAddrPort(buf, t.control[:cap(t.control)])
+		t.control = t.control[:max(stamped, 0)]
 		from = transport.Unmap(from)
 		errno, _ := errors.AsType[syscall.Errno](err) // otherwise 0, which is no error's number
 		switch {
@@ -217,6 +220,10 @@ func (t *Transport) Receive(buf []byte) (int, netip.AddrPort, error) {
 		}
 	}
 }
+
+// Waited returns how long the last datagram was in the kernel's buffer; see [transport.Waiting]. It is 0
+// on other systems than Linux.
+func (t *Transport) Waited() time.Duration { return waitedSince(t.control) }
 
 // Dial opens a TCP connection; see [transport.Transport].
 func (t *Transport) Dial(ctx context.Context, to netip.AddrPort) (net.Conn, error) {
@@ -260,6 +267,7 @@ func (t *Transport) tune(conn *net.UDPConn, c Config) error {
 	var optErr error
 	err = raw.Control(func(fd uintptr) {
 		force(fd, c)
+		t.control = stampArrivals(fd)
 		t.buffers, optErr = granted(fd)
 	})
 	t.kernelDrops = func() (drops uint64) {
