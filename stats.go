@@ -67,7 +67,8 @@ type Stats struct {
 	// empty once the node has joined, and if there is nobody to join.
 	JoinProblem string
 
-	Messages MessageStats // of messages and queries
+	Messages   MessageStats // of messages and queries
+	Congestion CongestionStats
 
 	Drops []Drop // all reasons, in a fixed order
 }
@@ -149,6 +150,23 @@ type SharedStats struct {
 	InStep time.Duration
 }
 
+// CongestionStats says how a node copes with its load. If all its peers answer late, a node falls back to plain
+// gossip until the queue has drained. That happens for some seconds on any busy host, and after a pause.
+type CongestionStats struct {
+	// Overloaded is a gauge: for how long the node has been fallen back for at least half of the time. It returns
+	// to 0 at most 5 s after the last fallback.
+	Overloaded time.Duration
+	// Cause is the likely cause as text for people: the CPU or the link, and the member from which most
+	// data comes. It is empty while Overloaded is 0.
+	Cause string
+	// Waited is a gauge: how long recent datagrams have waited on this host until the node handled them.
+	Waited time.Duration
+	// Budget is a gauge: how many packets the node may now spend on resends, repairs and new connections.
+	Budget         int
+	Spent, Refused uint64 // packets that the budget has paid for, and that it has not
+	Fallbacks      uint64 // without those that begin with a pause
+}
+
 // Drop is how often something was dropped for one reason. Reasons come from a fixed set, so they
 // can be labels of a metric.
 type Drop struct {
@@ -227,6 +245,7 @@ func (s *Stats) fill(l *driver.Loop) {
 	s.Suspicions, s.Deaths, s.FalseDeaths, s.Refutations = c.Suspicions, c.Deaths, c.FalseDeaths, c.Refutations
 	s.Pauses, s.Syncs, s.Joins, s.JoinFailures = c.Pauses, c.Syncs, c.Joins, c.JoinFailures
 	s.Messages, s.JoinProblem, s.OldRelease = m.Broadcasts(), l.JoinProblem(), m.Obsolete(l.Now())
+	s.Congestion = CongestionStats(l.Congestion())
 	lag, held := m.Lag(), m.SharedStats()
 	s.Shared = SharedStats{
 		Keys: held.Keys, Bytes: held.Bytes, PercentFull: held.PercentFull, Divergences: held.Divergences,

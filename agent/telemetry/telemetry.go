@@ -189,7 +189,7 @@ type stat struct {
 }
 
 func statsOf(s *hearsay.Stats) []stat {
-	m := &s.Messages
+	m, c := &s.Messages, &s.Congestion
 	return []stat{
 		{"partition_suspected", float64(min(s.Missing, 1)), "1 while so many members are missing that a network partition is suspected."},
 		{"deaf_seconds", s.Deaf.Seconds(), "Seconds since this node last heard from another member, although some should have sent packets; 0 normally."},
@@ -197,6 +197,12 @@ func statsOf(s *hearsay.Stats) []stat {
 		{"clocks_wrong", float64(len(s.WrongClocks)), "Members whose clocks are wrong, including this node."},
 		{"members_held", float64(s.Held), "Dead members that discovery still lists, since too many failed at once."},
 		{"local_health", float64(s.Health), "Local health score: 0 is healthy; the higher it is, the longer are this node's timeouts."},
+		{"overloaded_seconds", c.Overloaded.Seconds(), "For how long this node has mostly been fallen back to plain gossip; 0 normally."},
+		{"fallbacks_total", float64(c.Fallbacks), "Times that this node fell back to plain gossip, since all its peers answered late."},
+		{"packet_wait_seconds", c.Waited.Seconds(), "How long recent datagrams have waited on this host until the node handled them."},
+		{"budget_packets", float64(c.Budget), "Packets that this node may now spend on resends, repairs and new connections."},
+		{"budget_spent_packets_total", float64(c.Spent), "Packets that the budget has paid for."},
+		{"budget_refused_packets_total", float64(c.Refused), "Packets that were not sent, since the budget was used up."},
 		{"hot_rumors", float64(s.HotRumors), "Rumors that are still being spread."},
 		{"metadata_keys", float64(s.MetaKeys), "Keys in the metadata of all members."},
 		{"facts", float64(s.MetaKeys), "Deprecated name of hearsay_metadata_keys."},

@@ -18,7 +18,8 @@ import (
 // packet is an opened datagram on its way to the loop.
 type packet struct {
 	from    core.Peer
-	payload []byte // in room, unless it is larger
+	arrived core.Time // at this host
+	payload []byte    // in room, unless it is larger
 	room    [wire.DatagramMax]byte
 }
 
@@ -61,15 +62,18 @@ func (d *Driver) readDatagrams() {
 // open opens one datagram and hands it to the loop. It returns false if the node is stopping.
 func (d *Driver) open(from netip.AddrPort, sealed []byte) bool {
 	_, _ = d.traffic.Receive(len(sealed), false) // the transport has refused what is empty or too large
-	p := packets.Get().(*packet)
-	payload, peer, err := d.Box.Open(p.room[:0], d.Now(), from, sealed)
+	p, now := packets.Get().(*packet), d.Now()
+	payload, peer, err := d.Box.Open(p.room[:0], now, from, sealed)
 	if err != nil || peer.ID.IsZero() {
 		packets.Put(p)
 		d.refuse(core.Peer{ID: peer.ID, Addr: from, Lane: core.Datagram}, sealed, err)
 		return true
 	}
 	p.from = core.Peer{ID: peer.ID, Addr: from, Lane: core.Datagram}
-	p.payload = payload
+	p.payload, p.arrived = payload, now
+	if t, ok := d.Transport.(transport.Waiting); ok {
+		p.arrived = now.Add(-t.Waited())
+	}
 	select {
 	case d.inbox <- p:
 		return true

@@ -53,7 +53,8 @@ type Loop struct {
 	place        place  // address.go
 	clocks       clocks // clocks.go
 	drops        drops.Watch
-	counts       Counts // stats.go
+	counts       Counts   // stats.go
+	overload     overload // overload.go
 	Journal      view.Journal
 
 	messages  feed.Batch[view.Message]
@@ -187,7 +188,9 @@ func (l *Loop) runCommand(command func(*Loop)) {
 
 func (l *Loop) receiveDatagram(p *packet) {
 	l.misplaced.Heard(p.from)
-	l.take(p.from, p.payload)
+	waited := l.Now().Sub(p.arrived)
+	l.overload.onDatagram(waited)
+	l.give(core.Receive{From: p.from, Payload: p.payload, Waited: waited})
 	p.payload = nil
 	packets.Put(p)
 }
@@ -202,14 +205,19 @@ func (l *Loop) receiveFrame(f streams.Frame) {
 	f.Release()
 }
 
-// take gives a payload to the machine. If the machine drops a part of it, that is attributed to
-// the sender.
+// take gives the machine a payload of which it is not known how long it has waited.
 func (l *Loop) take(from core.Peer, payload []byte) {
+	l.give(core.Receive{From: from, Payload: payload})
+}
+
+// give gives a payload to the machine. If the machine drops a part of it, that is attributed to
+// the sender.
+func (l *Loop) give(in core.Receive) {
 	l.drops.Attribute(core.Peer{}) // earlier drops are not of this peer
-	l.receive = core.Receive{From: from, Payload: payload}
+	l.receive = in
 	l.Step(&l.receive)
 	l.receive.Payload = nil
-	l.drops.Attribute(from)
+	l.drops.Attribute(in.From)
 }
 
 // takeReports gives the reports to the machine, if it is time to.
@@ -230,6 +238,7 @@ func (l *Loop) tick() {
 	l.place.look(now)
 	l.misplaced.Look(now)
 	l.drops.Look(now)
+	l.overload.look(l.Now(), l.Machine.Congestion(l.Now()))
 }
 
 // Step gives one input to the machine, and does what the machine asks for.
@@ -258,6 +267,7 @@ func (l *Loop) Step(in core.Input) {
 	}
 	effect.Trim(&l.slack, now, &l.sealed)
 	for i := range out.Events {
+		l.overload.onEvent(&out.Events[i])
 		l.onEvent(&out.Events[i])
 	}
 	if freed := l.Machine.Freed(); freed != l.freed {

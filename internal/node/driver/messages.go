@@ -83,7 +83,10 @@ func (l *Loop) broadcast(r *Receipt, in *core.Publish) {
 	l.underway.publish(r, in)
 	if in.Err != nil {
 		l.refused(len(in.Payload), in.Err)
-	} else if in.Self && l.messages.Wanted() {
+		return
+	}
+	l.overload.onData(l.id, len(in.Topic)+len(in.Payload))
+	if in.Self && l.messages.Wanted() {
 		l.messages.Add(view.Message{
 			Topic: in.Topic, Payload: in.Payload, Ordered: in.Ordered,
 			OriginID: l.id, OriginName: l.name, Epoch: r.id.Epoch, Seq: in.Seq, Time: l.wall(),
