@@ -29,6 +29,7 @@ type state struct {
 	Nodes  []stateNode `json:"nodes"`
 	Cut    bool        `json:"cut"`
 	Loss   float64     `json:"loss"`
+	Load   load        `json:"load"`
 	Trails []trailHead `json:"trails"`
 }
 
@@ -99,7 +100,7 @@ func answer(w http.ResponseWriter, status int, body any) {
 
 func (p *page) state() state {
 	f := p.cluster.look(entry{})
-	s := state{Cut: f.cut, Loss: p.cluster.network.faults.Load().loss, Nodes: make([]stateNode, len(f.nodes)), Trails: p.cluster.heads()}
+	s := state{Cut: f.cut, Loss: p.cluster.network.faults.Load().loss, Load: p.cluster.load(), Nodes: make([]stateNode, len(f.nodes)), Trails: p.cluster.heads()}
 	for i := range f.nodes {
 		n := &f.nodes[i]
 		s.Nodes[i] = stateNode{p.cluster.places[i].identity.ID().String(), n.name, n.running, n.frozen, n.serves}
@@ -111,7 +112,7 @@ func (p *page) state() state {
 func (p *page) act(ctx context.Context, action string, o order) (outcome, error) {
 	do := map[string]func(context.Context, order) (outcome, error){
 		"kill": p.kill, "pause": p.pause, "resume": p.resume, "restart": p.restart, "cut": p.cut, "heal": p.heal, "lose": p.lose,
-		"fact": p.fact, "event": p.event, "service": p.service,
+		"overload": p.overload, "fact": p.fact, "event": p.event, "service": p.service,
 	}[action]
 	if do == nil {
 		return outcome{}, fmt.Errorf("%q: %w", action, errAction)
@@ -219,6 +220,15 @@ func (p *page) lose(_ context.Context, o order) (outcome, error) {
 		return outcome{Said: "No packet is lost any more."}, nil
 	}
 	return outcome{Said: fmt.Sprintf("%.0f %% of all packets are lost now, at random. Set a fact, and watch the repair.", 100*o.Loss)}, nil
+}
+
+// overloadFor is long enough to watch, and too short for the nodes to take the delay for the usual one.
+const overloadFor = 10 * time.Second
+
+func (p *page) overload(context.Context, order) (outcome, error) {
+	p.cluster.network.link.fill(len(p.cluster.places), overloadFor)
+	return outcome{Said: fmt.Sprintf("Another program fills the link that all nodes share, for %v. Every answer is late, and resends would only "+
+		"lengthen the queue. So the nodes fall back to plain gossip, and recover when the queue has drained.", overloadFor)}, nil
 }
 
 const (

@@ -1,6 +1,7 @@
 package demo
 
 import (
+	"bytes"
 	"context"
 	"fmt"
 	"maps"
@@ -10,7 +11,9 @@ import (
 	"sync"
 	"sync/atomic"
 	"syscall"
+	"time"
 
+	"github.com/hearsay-gossip/hearsay/internal/sleep"
 	"github.com/hearsay-gossip/hearsay/transport"
 )
 
@@ -20,6 +23,7 @@ import (
 type network struct {
 	faults  atomic.Pointer[faults] // never nil, never altered
 	dropped atomic.Uint64          // datagrams that met a fault
+	link    link
 
 	mu      sync.Mutex // serialises changes of faults with the list of streams
 	streams map[*stream]struct{}
@@ -145,14 +149,21 @@ func (p *port) await() {
 // Send drops what would cross a fault and, as with a real one, reports success.
 func (p *port) Send(to netip.AddrPort, packet []byte) error {
 	p.await()
-	dropped := p.apart(to) || p.network.loses()
-	if p.droppedLast.Store(dropped); !dropped {
+	if transport.CheckSend(to, packet) != nil {
+		return p.Transport.Send(to, packet) // which refuses it, and counts that
+	}
+	wait, full := p.network.link.pass(len(packet))
+	dropped := full || p.apart(to) || p.network.loses()
+	p.droppedLast.Store(dropped)
+	switch {
+	case dropped:
+		p.network.dropped.Add(1)
+	case wait > 0:
+		packet := bytes.Clone(packet)
+		time.AfterFunc(wait, func() { _ = p.Transport.Send(to, packet) }) // it is lost if its node has ended
+	default:
 		return p.Transport.Send(to, packet)
 	}
-	if err := transport.CheckSend(to, packet); err != nil {
-		return err
-	}
-	p.network.dropped.Add(1)
 	return nil
 }
 
@@ -207,6 +218,14 @@ type stream struct {
 	net.Conn
 	network  *network
 	from, to netip.AddrPort
+}
+
+// Write waits for the link. What the other end writes does not.
+func (s *stream) Write(b []byte) (int, error) {
+	if wait, _ := s.network.link.pass(len(b)); wait > 0 {
+		sleep.For(context.Background(), wait)
+	}
+	return s.Conn.Write(b)
 }
 
 func (s *stream) Close() error {

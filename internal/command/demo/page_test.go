@@ -8,10 +8,12 @@ import (
 	"net/http"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/hearsay-gossip/hearsay/agent"
 	"github.com/hearsay-gossip/hearsay/agent/httpapi"
 	"github.com/hearsay-gossip/hearsay/internal/lab/testsize"
+	"github.com/hearsay-gossip/hearsay/internal/sleep"
 	"github.com/hearsay-gossip/hearsay/member"
 	"github.com/hearsay-gossip/hearsay/seal"
 )
@@ -170,4 +172,23 @@ func TestWithoutATerminalADemoWritesLines(t *testing.T) {
 	if err := <-ended; err != nil {
 		t.Errorf("an interrupted demo ends with %v", err)
 	}
+}
+
+func TestNodesFallBackOnAnOverloadedLinkAndRecover(t *testing.T) {
+	testsize.Slow(t)
+	ctx, c := served(t)
+	await := func(what string, holds func(load) bool) {
+		t.Helper()
+		for !holds(c.page.state().Load) {
+			if !sleep.For(ctx, 20*time.Millisecond) {
+				t.Fatalf("waited for %s: %+v", what, c.load())
+			}
+		}
+	}
+	if status, out, text := send(t, c, "overload", "{}"); status != http.StatusOK || !out.State.Load.Filled {
+		t.Fatalf("%d, %s", status, text)
+	}
+	await("a fallback", func(l load) bool { return l.FallenBack > 0 && l.QueueMillis > 0 })
+	c.network.link.fill(NodesMin, 0)
+	await("the recovery", func(l load) bool { return l.FallenBack == 0 && l.QueueMillis == 0 })
 }

@@ -2,11 +2,12 @@
 
 import { Refused, get, repeat, send } from "../agent.js";
 import { fill, h } from "../dom.js";
+import { LoadChart } from "./load.js";
 import { Trails } from "./trails.js";
 
 /**
  * @typedef {{ id: string, name: string, running: boolean, paused: boolean, serves: boolean }} DemoNode
- * @typedef {{ nodes: DemoNode[], cut: boolean, loss: number, trails: import("./tree.js").Head[] }} State
+ * @typedef {{ nodes: DemoNode[], cut: boolean, loss: number, load: import("./load.js").Load, trails: import("./tree.js").Head[] }} State
  * @typedef {{ said: string, trail?: number, state: State }} Outcome
  */
 
@@ -21,7 +22,7 @@ const groups = [
 	[["fact", "Set a fact", () => true], ["event", "Send a message", () => true], ["service", "Register a service", () => true]],
 	[["kill", "Kill", (s) => s.nodes.some((n) => works(n) && !n.serves)], ["restart", "Restart", (s) => s.nodes.some((n) => !n.running)],
 		["pause", "Pause", (s) => s.nodes.some((n) => works(n) && !n.serves)], ["resume", "Resume", (s) => s.nodes.some((n) => n.paused)]],
-	[["cut", "Partition", (s) => !s.cut], ["heal", "Heal", (s) => s.cut]],
+	[["cut", "Partition", (s) => !s.cut], ["heal", "Heal", (s) => s.cut], ["overload", "Overload", (s) => !s.load.filled]],
 ];
 
 /** @param {DemoNode} n */
@@ -41,6 +42,7 @@ export function panel(cluster) {
 	const loss = h("select", { id: "demo-loss", onchange: () => press("lose") }, ...losses.map((l) => h("option", { value: l }, `${100 * l} %`)));
 	const buttons = groups.flat().map(([action, text]) => h("button", { type: "button", class: "plain", name: action, onclick: () => press(action) }, text));
 
+	const chart = new LoadChart();
 	const trails = new Trails(path);
 	cluster.exhibit = trails.element;
 	cluster.followRegistrations(new AbortController().signal);
@@ -55,6 +57,7 @@ export function panel(cluster) {
 		node.value = chosen;
 		loss.value = String(next.loss);
 		groups.flat().forEach(([, , can], i) => buttons[i].toggleAttribute("disabled", !can(next)));
+		chart.take(next.load, next.nodes.length);
 		trails.take(next.trails);
 		opened ||= next.trails.some((t) => t.kind === "fact");
 		if (!opened && cluster.pulse?.info.counts.alive === next.nodes.length) {
@@ -94,7 +97,7 @@ export function panel(cluster) {
 
 	let next = 0;
 	const bar = groups.map((group) => h("span", { class: "group" }, ...buttons.slice(next, next += group.length)));
-	return h("section", { id: "demo", "aria-label": "Demonstration" }, said,
+	return h("section", { id: "demo", "aria-label": "Demonstration" }, said, chart.element,
 		h("div", { class: "buttons" }, h("label", {}, "With ", node), ...bar, h("label", {}, "Lose packets ", loss)));
 }
 
