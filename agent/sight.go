@@ -118,6 +118,7 @@ func (a *Agent) sight() *problem.Sight {
 func (a *Agent) seeNode(s *problem.Sight, stats *hearsay.Stats) {
 	s.JoinProblem, s.Deaf, s.LostTogether, s.Twin = stats.JoinProblem, stats.Deaf, stats.Missing, stats.Twin
 	s.OldRelease = stats.OldRelease
+	s.Overloaded, s.OverloadCause = stats.Congestion.Overloaded, stats.Congestion.Cause
 	s.WrongClocks, s.LocalHealth, s.PercentFull, s.Misplaced = stats.WrongClocks, stats.Health, stats.Shared.PercentFull, stats.Misplaced
 	for _, d := range stats.Drops {
 		if d.Reason == "unknown_key" || d.Reason == "wrong_cluster" {

@@ -54,6 +54,7 @@ const (
 	ProblemFilesHung        ProblemCode = "files-hung"
 	ProblemClockWrong       ProblemCode = "clock-wrong"
 	ProblemMemberClockWrong ProblemCode = "member-clock-wrong"
+	ProblemOverloaded       ProblemCode = "overloaded"
 	ProblemSlow             ProblemCode = "slow"
 	ProblemDegraded         ProblemCode = "degraded"
 )

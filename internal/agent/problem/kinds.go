@@ -31,7 +31,9 @@ const (
 	// startup is how far apart the agents of a new cluster may start. With the time between two looks
 	// it must stay below the 30 s after which an agent stops waiting for its seeds.
 	startup = 20 * time.Second
-	day     = 24 * time.Hour
+	// overloadPatience outlasts the fallback after a pause or a burst, and the 5 s for which a node reports one that has ended.
+	overloadPatience = 20 * time.Second
+	day              = 24 * time.Hour
 )
 
 // Kinds are all kinds of problems, in the order in which they are shown: the critical ones first, and
@@ -68,6 +70,7 @@ var Kinds = []Kind{
 	{Code: api.ProblemClockWrong, Severity: warning, patience: brief, rule: clockWrong},
 	{Code: api.ProblemMemberClockWrong, Severity: warning, patience: brief, common: true, rule: memberClockWrong},
 	{Code: api.ProblemNameConflict, Severity: warning, patience: brief, rule: nameConflict},
+	{Code: api.ProblemOverloaded, Severity: warning, patience: overloadPatience, rule: overloaded},
 	{Code: api.ProblemDegraded, Severity: warning, patience: startup, rule: degraded},
 	{Code: api.ProblemSlow, Severity: warning, patience: startup, rule: slow},
 	{Code: api.ProblemForeignTraffic, Severity: warning, patience: 15 * time.Minute, rule: foreignTraffic},

@@ -102,15 +102,18 @@ var faults = map[api.ProblemCode]struct {
 	api.ProblemCertificateExpiring: {"soon in tls-cert", func(s *Sight) {
 		s.Certificates = []Certificate{{"check-ca", 15 * day, 365 * day}, {"check-cert", 7 * time.Hour, day}, {"tls-cert", 4 * time.Hour, day}}
 	}},
-	api.ProblemLastResort:          {"last resort: 2", func(s *Sight) { s.LastResort = 2 }},
-	api.ProblemUDPBlocked:          {"UDP does not get through to or from b, c", broken(view.PathNoUDP)},
-	api.ProblemTCPBlocked:          {"TCP does not get through to or from b, c", broken(view.PathNoTCP)},
-	api.ProblemLargePacketsLost:    {"lost to or from b, c", broken(view.PathNoLargePackets)},
-	api.ProblemStoreNearlyFull:     {"80 % full", func(s *Sight) { s.PercentFull = 80 }},
-	api.ProblemFactsDiffer:         {"held by b", func(s *Sight) { s.Lag = "held by b" }},
-	api.ProblemClockWrong:          {"7s behind", func(s *Sight) { s.WrongClocks = []view.WrongClock{{ID: self, Ahead: -7 * time.Second}} }},
-	api.ProblemMemberClockWrong:    {"b (1m0s ahead)", func(s *Sight) { s.WrongClocks = []view.WrongClock{{ID: b, Name: "b", Ahead: time.Minute}} }},
-	api.ProblemDegraded:            {"probes", func(s *Sight) { s.Self.Degraded = "probes" }},
+	api.ProblemLastResort:       {"last resort: 2", func(s *Sight) { s.LastResort = 2 }},
+	api.ProblemUDPBlocked:       {"UDP does not get through to or from b, c", broken(view.PathNoUDP)},
+	api.ProblemTCPBlocked:       {"TCP does not get through to or from b, c", broken(view.PathNoTCP)},
+	api.ProblemLargePacketsLost: {"lost to or from b, c", broken(view.PathNoLargePackets)},
+	api.ProblemStoreNearlyFull:  {"80 % full", func(s *Sight) { s.PercentFull = 80 }},
+	api.ProblemFactsDiffer:      {"held by b", func(s *Sight) { s.Lag = "held by b" }},
+	api.ProblemClockWrong:       {"7s behind", func(s *Sight) { s.WrongClocks = []view.WrongClock{{ID: self, Ahead: -7 * time.Second}} }},
+	api.ProblemMemberClockWrong: {"b (1m0s ahead)", func(s *Sight) { s.WrongClocks = []view.WrongClock{{ID: b, Name: "b", Ahead: time.Minute}} }},
+	api.ProblemDegraded:         {"probes", func(s *Sight) { s.Self.Degraded = "probes" }},
+	api.ProblemOverloaded: {"plain gossip: its CPU", func(s *Sight) {
+		s.Overloaded, s.OverloadCause, s.LocalHealth = s.Now.Sub(begin), "its CPU", 3
+	}},
 	api.ProblemSlow:                {"slow", func(s *Sight) { s.LocalHealth = 3 }},
 	api.ProblemCertificateUnusable: {"does not match", func(s *Sight) { s.TLSFailure = "the key does not match" }},
 	api.ProblemKeyFileOutdated:     {"/etc/ring.key lacks", func(s *Sight) { s.KeyFile = DecodeKeyFile(OutdatedKeyFile{"/etc/ring.key", "/var/ring.key"}.Encode()) }},
@@ -149,6 +152,7 @@ func TestEachFaultIsListedAfterItsPatienceAndLoggedOnce(t *testing.T) {
 func TestWhatIsNormalIsNoProblem(t *testing.T) {
 	for what, normal := range map[string]func(*Sight){
 		"a disk that is always busy": func(s *Sight) { s.Busy.Disk = hang.Operation{What: "write", Since: s.Now.Add(-3 * time.Second)} },
+		"short fallbacks":            func(s *Sight) { s.Overloaded, s.OverloadCause = 15*time.Second, "its CPU" },
 		"a store below 80 %":         func(s *Sight) { s.PercentFull = 79 },
 		"a few stray packets":        func(s *Sight) { s.Foreign, s.Misplaced = 7, uint64(s.Now.Sub(begin)/(5*time.Minute)) },
 		"a long initial sync": func(s *Sight) {

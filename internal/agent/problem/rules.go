@@ -255,8 +255,18 @@ func degraded(s *Sight) finding {
 	return foundIf(s.Self.Degraded != "", "many members report failures of this node: %s", s.Self.Degraded)
 }
 
-// slow leaves out an agent that is cut off, whose probes all fail.
+func overloaded(s *Sight) finding {
+	if s.Overloaded == 0 {
+		return finding{}
+	}
+	return finding{"this agent has fallen back to plain gossip: " + s.OverloadCause, s.Now.Add(-s.Overloaded)}
+}
+
+// slow leaves out an agent that is cut off, whose probes all fail, and one that is listed as overloaded, which says more.
 func slow(s *Sight) finding {
+	if s.Overloaded >= overloadPatience {
+		return finding{}
+	}
 	return foundIf(s.LocalHealth >= slowScore && s.Deaf == 0, "this agent or its network is slow, so it gives other members more time to answer")
 }
 

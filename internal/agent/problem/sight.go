@@ -31,16 +31,18 @@ type Sight struct {
 	Links     []api.Link
 
 	// These are numbers from the Stats of the node.
-	JoinProblem  string
-	OldRelease   string
-	Deaf         time.Duration
-	LostTogether int
-	Twin         netip.AddrPort
-	WrongClocks  []view.WrongClock
-	LocalHealth  int
-	PercentFull  int
-	Misplaced    uint64 // since the start
-	Foreign      uint64 // packets since the start that were encrypted with another key
+	JoinProblem   string
+	OldRelease    string
+	Deaf          time.Duration
+	LostTogether  int
+	Twin          netip.AddrPort
+	WrongClocks   []view.WrongClock
+	Overloaded    time.Duration
+	OverloadCause string
+	LocalHealth   int
+	PercentFull   int
+	Misplaced     uint64 // since the start
+	Foreign       uint64 // packets since the start that were encrypted with another key
 
 	// LastResort is how many instances are offered since no instance of their service passes.
 	LastResort int
