@@ -105,7 +105,7 @@ func (m *outputMender) readOutput() error {
 // readEscape reads what follows a backslash, and returns the whole escape. A backslash that begins none stands for itself.
 func (m *outputMender) readEscape() string {
 	next, _ := m.from.Peek(len("u0000")) // the next read reports an error
-	size := 0
+	var size int
 	switch {
 	case len(next) > 0 && strings.IndexByte(`"\/bfnrt`, next[0]) >= 0:
 		size = 1
