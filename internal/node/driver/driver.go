@@ -9,12 +9,12 @@ import (
 
 	"github.com/hearsay-gossip/hearsay/core"
 	"github.com/hearsay-gossip/hearsay/internal/node/backpressure"
+	"github.com/hearsay-gossip/hearsay/internal/node/driver/watchers"
 	"github.com/hearsay-gossip/hearsay/internal/node/drops"
 	"github.com/hearsay-gossip/hearsay/internal/node/feed"
 	"github.com/hearsay-gossip/hearsay/internal/node/membership"
 	"github.com/hearsay-gossip/hearsay/internal/node/reports"
 	"github.com/hearsay-gossip/hearsay/internal/node/streams"
-	"github.com/hearsay-gossip/hearsay/internal/node/watchers"
 	"github.com/hearsay-gossip/hearsay/seal"
 	"github.com/hearsay-gossip/hearsay/transport"
 	"github.com/hearsay-gossip/hearsay/view"
