@@ -64,7 +64,10 @@ func TestEventsThatFindNoRoomAreAGap(t *testing.T) {
 	}
 	var kinds []string
 	lost := 0
-	for e := range w.all {
+	for e, err := range w.all {
+		if err != nil {
+			t.Fatal(err)
+		}
 		kinds, lost = append(kinds, e.Kind), lost+e.Count
 	}
 	if got := strings.Join(kinds, " "); got != "lagged joined joined resync" || lost != 3 {
