@@ -1,6 +1,6 @@
 // What the nodes send while their link is overloaded, and how they recover.
 
-import { fill, h } from "../dom.js";
+import { h } from "../dom.js";
 
 /** @typedef {{ filled: boolean, queueMillis: number, packets: number, fallenBack: number }} Load */
 
@@ -37,7 +37,7 @@ export class LoadChart {
 		this.element.hidden = this.#left <= 0;
 		this.#text.textContent = `${phase(load, nodes)} All nodes send ${rate} packets a second.`;
 		const most = Math.max(1, ...this.#samples.map((s) => s.rate));
-		fill(this.#bars, this.#samples.map((s) => {
+		this.#bars.replaceChildren(...this.#samples.map((s) => {
 			const bar = h("span", { class: s.filled ? "full" : "" });
 			bar.style.height = `${100 * s.rate / most}%`;
 			return bar;
