@@ -16,8 +16,9 @@ type link struct {
 }
 
 const (
-	// nodeRate is the bandwidth for each node, in bytes per second: several times what an idle one needs.
-	nodeRate = 8000
+	// nodeRate is the bandwidth for each node, in bytes per second. Nodes send many times their usual packets until
+	// the first late answers come. With a fifth of this rate, these fill the queue, and recovery takes 10 s longer.
+	nodeRate = 40_000
 	// The other program keeps a queue of standingQueue. Datagrams that would wait for queueMax are lost.
 	standingQueue = 500 * time.Millisecond
 	queueMax      = 2 * time.Second
