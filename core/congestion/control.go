@@ -1,6 +1,7 @@
 package congestion
 
 import (
+	"cmp"
 	"time"
 
 	"github.com/hearsay-gossip/hearsay/core/roundtrip"
@@ -50,7 +51,7 @@ func (c *Control) measure(now member.Time, id member.NodeID, sent member.Time, e
 	case sent < c.resumed: // the delay was this node's own
 	case c.judge(now, p, took):
 		c.onLate(now, id, p, took)
-	case exact || took > p.usual.Mean:
+	case exact || took > cmp.Or(p.usual.Mean, c.overall.Mean):
 		c.onPrompt(now, p, took)
 		c.earn(now)
 	default:

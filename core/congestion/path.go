@@ -79,7 +79,11 @@ func (c *Control) onLate(now member.Time, id member.NodeID, p *path, took time.D
 
 func (c *Control) onPrompt(now member.Time, p *path, took time.Duration) {
 	p.shortest = min(p.shortest, max(took, time.Microsecond))
+	first := !p.usual.Known()
 	p.usual.Add(took)
+	if first && c.overall.Known() { // the other paths say more of the jitter than one answer does
+		p.usual.Deviation = min(p.usual.Deviation, c.overall.Deviation)
+	}
 	c.overall.Add(took)
 	c.notePrompt(now)
 	if l := p.lag; l != nil {
