@@ -197,27 +197,35 @@ func (cs *confirmations) tick(now Time) {
 }
 
 // onLate finds out who holds up the waits, and whether laggards have caught up. A question costs three times as many
-// packets as a write, so it is asked only if receipts do not tell, or a laggard answers promptly again.
+// packets as a write, and repairs losses. So it is not asked if the members that are lacking are known, and only late.
 func (cs *confirmations) onLate(now Time) {
 	c := cs.coverage
 	cs.looked = now
-	complete := c.readReceipts(now, cs.broadcasts.Awaited)
+	known := c.readReceipts(now, cs.broadcasts.Awaited)
 	if len(cs.waiting) > 0 {
 		cs.leaveOutSlow(now)
 		cs.settle(now)
 	}
-	isBack := func(id member.NodeID) bool { return !cs.control.Slow(now, id) && !cs.control.Silent(id) }
-	unexplained := len(cs.waiting) > 0 && !complete && !cs.inquiry.covers(now, cs.waiting[0].upTo)
-	if unexplained || slices.ContainsFunc(c.laggards, isBack) {
+	ask := slices.ContainsFunc(c.laggards, func(id member.NodeID) bool { return !cs.control.Slow(now, id) && !cs.control.Silent(id) })
+	if !ask && len(cs.waiting) > 0 {
+		known = known || cs.inquiry.covers(now, cs.waiting[0].upTo)
+		ask = !known || slices.ContainsFunc(cs.holdingUp(), func(id member.NodeID) bool { return !cs.control.Stalls(now, id) })
+	}
+	if ask {
 		cs.inquiry.ask(now)
 	}
+}
+
+// holdingUp returns the members for which the oldest wait waits.
+func (cs *confirmations) holdingUp() []member.NodeID {
+	return slices.DeleteFunc(cs.lacking(cs.waiting[0].upTo), cs.coverage.isLaggard)
 }
 
 // leaveOutSlow makes laggards of the slow members that hold up the oldest wait, if most others do not. The others
 // that do are pinged, since this node does not measure those that get its writes from delegates.
 func (cs *confirmations) leaveOutSlow(now Time) {
 	c := cs.coverage
-	late := slices.DeleteFunc(cs.lacking(cs.waiting[0].upTo), c.isLaggard)
+	late := cs.holdingUp()
 	if len(late) > min(cs.swim.Live()/2, inquiryPings) {
 		return
 	}

@@ -227,3 +227,22 @@ func TestDeliveriesStayAtTheirPeakUnderOverload(t *testing.T) {
 		}
 	}
 }
+
+// Loss is no overload: nobody falls back, and no member is taken for slow.
+func TestLossIsRepairedAtFullSpeed(t *testing.T) {
+	c := formed(t, 5, 1)
+	lossy := DefaultNetwork()
+	lossy.Loss = 0.2
+	c.SetNetwork(lossy)
+	for i := range 200 {
+		if took, lacking := confirmed(t, c, 1, "k", fmt.Sprint(i)); lacking != nil {
+			t.Errorf("write %d: %v are lacking after %v", i, lacking, took)
+		}
+		c.Run(100 * time.Millisecond)
+	}
+	for i := range c.Len() {
+		if s := c.Machine(i).Congestion(c.nodes[i].clock.read(c.now)); s.Fallbacks > 0 || s.Refused > 0 {
+			t.Errorf("n%d: %+v", i, s)
+		}
+	}
+}

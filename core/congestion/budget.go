@@ -30,7 +30,7 @@ var prices = [...]struct{ cost, leave int64 }{
 	Handshake: {20, 256},
 }
 
-// budget pays for the work that late or missing answers cause. It has a fixed income, and earns a packet with each prompt
+// budget pays for the work that late or missing answers cause. It has a fixed income, and earns with each prompt
 // answer. So loss, which leaves most answers prompt, is repaired at once, while a queue stops the earnings.
 type budget struct {
 	saved bucket
@@ -51,6 +51,8 @@ const (
 	// members, which a node needs when its UDP is blocked.
 	income  = 16
 	reserve = 1024
+	// share is what a prompt answer earns. With 40 % loss each way, each answer takes nearly two resends.
+	share = 3
 	// fading is the share of the earnings above the reserve that is lost with each packet of income: half in 7 periods.
 	fading = 160
 	// unprovenMax is more than one dead member costs an idle node: its probe, and the test of its path.
@@ -86,7 +88,11 @@ func (c *Control) purse(now member.Time, thrifty bool) *bucket {
 }
 
 func (c *Control) earn(now member.Time) {
-	c.purse(now, c.Thrifty(now)).tokens++
+	if c.Thrifty(now) {
+		c.purse(now, true).tokens++
+	} else {
+		c.purse(now, false).tokens += share
+	}
 	c.budget.unproven = 0
 }
 

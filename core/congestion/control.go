@@ -49,6 +49,8 @@ func (c *Control) measure(now member.Time, id member.NodeID, sent member.Time, e
 	p.backoff = backoff{}
 	switch {
 	case sent < c.resumed: // the delay was this node's own
+	case p.detoured >= sent && took < c.cfg.Period: // TCP takes 200 ms to repeat a lost segment, which is no sign of a queue
+		c.earn(now)
 	case c.judge(now, p, took):
 		c.onLate(now, id, p, took)
 	case exact || took > cmp.Or(p.usual.Mean, c.overall.Mean):
@@ -65,6 +67,9 @@ func (c *Control) Answered(now member.Time, id member.NodeID) {
 	c.notePrompt(now)
 	c.earn(now)
 }
+
+// OnDetour notes that a datagram goes to a peer on a stream, or has come from it on one.
+func (c *Control) OnDetour(now member.Time, id member.NodeID) { c.paths.Add(id).detoured = now }
 
 // OnStreamAnswer takes the answer to a ping on a stream, and reports whether it was prompt. Then no queue stands,
 // even if no datagram gets through. The ping may have had to wait for a handshake.

@@ -159,7 +159,7 @@ func TestDearWorkStopsFirstAndPromptAnswersPay(t *testing.T) {
 	for range 100 {
 		r.Measure(r.now, peer(1), r.now.Add(-ms))
 	}
-	if got := r.drain(Repair); got != 100 {
+	if got := r.drain(Repair); got != 100*share {
 		t.Errorf("100 answers pay for %d packets", got)
 	}
 }
@@ -197,5 +197,16 @@ func TestASilentPeerGetsFewResends(t *testing.T) {
 	r.answer(1, ms)
 	if !r.Resend(r.now, peer(1), 10*ms) || !r.Resend(r.now, peer(1), 10*ms) {
 		t.Error("an answer does not end the backoff")
+	}
+}
+
+func TestALostSegmentOnADetourIsNoQueue(t *testing.T) {
+	r := newRig()
+	for n := range byte(20) {
+		r.OnDetour(r.now, peer(n%4+1))
+		r.answer(n%4+1, 400*ms)
+	}
+	if r.Thrifty(r.now) || r.Stalls(r.now, peer(1)) {
+		t.Errorf("%+v", r.Status(r.now))
 	}
 }

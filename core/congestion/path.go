@@ -14,6 +14,7 @@ type path struct {
 	lag      *lag               // nil unless the peer has lately been late
 	stalls   *stalls            // nil unless it has lately stalled
 	backoff  backoff
+	detoured member.Time // when a datagram last went to the peer on a stream, or came from it
 }
 
 // lag is a peer's recent lateness. It is apart from the usual round trip, which one long pause would spoil

@@ -42,7 +42,7 @@ func (c *Control) noteStall(now member.Time, p *path, took time.Duration) {
 			s.total = max(s.total-gap/stallsShare, 0) + took
 		}
 		s.last, s.prompt, s.slow = now, 0, s.slow || s.total >= stallsMax
-	default:
+	case now.Sub(s.last) >= c.cfg.Period/4: // right after a stall, any member is prompt
 		s.prompt++
 	}
 	p.stalls = s
@@ -68,6 +68,11 @@ func (c *Control) stallsOf(now member.Time, p *path) *stalls {
 		return nil
 	}
 	return p.stalls
+}
+
+// Stalls reports whether a peer has lately kept this node waiting. A missing answer is then more likely late than lost.
+func (c *Control) Stalls(now member.Time, id member.NodeID) bool {
+	return c.stallsOf(now, c.paths.Find(id)) != nil
 }
 
 // Slow reports whether a peer keeps this node waiting again and again, while the others do not. Nothing should wait for

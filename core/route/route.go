@@ -149,6 +149,7 @@ func (r *Router) Choose(now member.Time) {
 		case len(r.paths) > 0 && r.Lane(s.To) == effect.Stream:
 			s.Lane, s.Use = effect.Stream, effect.Detoured
 			r.byID[s.To].used = now
+			r.cfg.Congestion.OnDetour(now, s.To)
 		}
 	}
 }
@@ -259,6 +260,7 @@ func (r *Router) OnFrame(now member.Time, from member.NodeID, isTest bool) {
 func (r *Router) OnDetour(now member.Time, from member.NodeID) {
 	if p := r.pathTo(now, from); p != nil {
 		p.onDetour(now)
+		r.cfg.Congestion.OnDetour(now, from)
 	}
 }
 
