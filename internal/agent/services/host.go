@@ -24,7 +24,8 @@ type host struct {
 
 	addr      netip.AddrPort // of its member, also once that is gone
 	displaced bool           // another member has answered at addr since it stopped being reachable
-	tenure    tenure
+	// namesakes is what it publishes under namesakesKey.
+	namesakes string
 
 	suspected bool      // see situation
 	since     time.Time // when it stopped being reachable; zero while it is

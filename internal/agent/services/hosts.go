@@ -27,6 +27,8 @@ type hosts struct {
 	members int // that are reachable
 
 	ordered atomic.Pointer[[]*host] // set by readers; nil after a change
+
+	namesakes value // what this node publishes under namesakesKey
 }
 
 // show makes content what a host offers in a bucket.
@@ -170,9 +172,9 @@ func (s *hosts) set(key string, n *Node, r reach) *host {
 	if h.node != nil && h.node.Name != n.Name {
 		s.settleName(h.node.Name)
 	}
-	yielded := h.hidden && h.node.role != predecessor && h.node.Created == n.Created // see settleName
+	yielded := h.hidden && h.node.role != withheld && h.node.Created == n.Created // see settleName
 	gone := r != reachable && (n.State == member.Left || n.replaced || yielded)
-	h.hidden = gone || n.role == predecessor
+	h.hidden = gone || n.role == withheld
 	var leaving []*offer
 	if h.reach == reachable && n.State == member.Left {
 		leaving = slices.Clone(h.services())

@@ -83,7 +83,7 @@ func (s *members) ReadMember(c Cluster, id member.NodeID) {
 		return
 	}
 	meta := c.LastMetaOf(id)
-	keys := append(sortedKeys(h.node.Meta), VersionKey, DNSKey)
+	keys := append(sortedKeys(h.node.Meta), VersionKey, DNSKey, namesakesKey)
 	if h == s.hosts.self {
 		keys = append(keys, sortedKeys(s.outbox.others)...)
 	}
@@ -175,6 +175,10 @@ func (s *members) onKey(h *host, key string, value []byte, deleted bool) {
 	case key == keyringKey, key == aclKey, key == loadingKey, key == DatacenterKey, key == GatewayKey:
 	case key == VersionKey:
 		h.version = string(value)
+		s.hosts.settleListing(h.claim.name)
+	case key == namesakesKey:
+		h.namesakes = string(value)
+		s.hosts.settleListing(h.claim.name)
 	case key == DNSKey:
 		if h.names == deleted {
 			h.names = !deleted

@@ -2,31 +2,29 @@ package services
 
 import (
 	"cmp"
+	"fmt"
 	"net/netip"
 	"slices"
-	"time"
+	"strings"
 
 	"github.com/hearsay-gossip/hearsay/member"
 	"github.com/hearsay-gossip/hearsay/view"
 )
 
 // Two members with one name are either a rebuilt host, whose old process the cluster has not declared dead yet, or
-// two running hosts: a conflict. Only time tells which. So a member goes by its ID only once it is a conflict, and
-// then it takes a confirmed suspicion to stop offering one of the two.
+// two running hosts: a conflict. An agent publishes the IDs of the namesakes that it sees, which only a running one
+// can do. Without that evidence only one of the two is shown. With it both are, and one goes by its ID.
 
-// conflictAfter is how long two namesakes must have been known, to be a conflict if neither is suspected then. On
-// a LAN a silent host is suspected within about 2 s. With less, a rebuilt host may go by its ID; with more, Consul's
-// clients see a name twice for longer.
-const conflictAfter = 5 * time.Second
+// namesakesMax bounds the IDs that an agent publishes. If it has as many, it stands for all namesakes.
+const namesakesMax = 8
 
 // role says what its name does for a node.
 type role uint8
 
 const (
-	bearer      role = iota // it goes by the name, and the name leads to it
-	namesake                // it goes by the name, which leads to another member; that may be its predecessor
+	bearer      role = iota // it goes by the name
 	conflicting             // it goes by its ID
-	predecessor             // the bearer has taken its place, so no answer shows it
+	withheld                // no answer shows it: it is the bearer's predecessor, or waits to succeed the bearer
 )
 
 // claim is what decides the role of a live member.
@@ -38,13 +36,6 @@ type claim struct {
 	suspect bool
 	// confirmed is set for a suspect that is declared dead unless it refutes.
 	confirmed bool
-}
-
-// tenure is what the catalogue has seen of a member under its present name.
-type tenure struct {
-	since    time.Time
-	conflict bool  // it has been found running beside a namesake
-	timer    timer // for conflictAfter
 }
 
 func claimOf(m *view.Member) claim {
@@ -68,10 +59,6 @@ func (c claim) succeeds(holder claim) bool {
 func (s *hosts) setClaim(h *host, c claim) {
 	if former := h.claim; former != c {
 		h.claim = c
-		if c.name != former.name {
-			s.timers.set(&h.tenure.timer, time.Time{})
-			h.tenure = tenure{since: s.now, timer: timer{fire: func() { s.settleListing(c.name) }}}
-		}
 		s.settleListing(former.name)
 		s.settleListing(c.name)
 	}
@@ -90,16 +77,14 @@ func (s *hosts) settleListing(name string) {
 	}
 	heir := newest(all, func(h *host) bool { return holder != s.self && h != holder && h.claim.succeeds(holder.claim) })
 	listed := cmp.Or(heir, holder)
-	if len(all) == 1 {
-		listed.tenure.conflict = false
+	if self := s.self; slices.Contains(all, self) {
+		s.namesakes = namesakesOf(self, all)
+		if s.roleBeside(self, listed) == withheld { // an agent always shows itself
+			listed = self
+		}
 	}
 	for _, h := range all {
-		r := bearer
-		if h != listed {
-			s.awaitConflict(h, listed)
-			r = s.roleBeside(h, listed)
-		}
-		if r != h.node.role {
+		if r := s.roleBeside(h, listed); r != h.node.role {
 			n := *h.node
 			n.role = r
 			s.set(h.key, &n, h.reach)
@@ -107,28 +92,50 @@ func (s *hosts) settleListing(name string) {
 	}
 }
 
-// awaitConflict notes that two namesakes both run, or sets the timer to look again.
-func (s *hosts) awaitConflict(h, listed *host) {
-	end := slices.MaxFunc([]time.Time{h.tenure.since, listed.tenure.since}, time.Time.Compare).Add(conflictAfter)
+// roleBeside returns the role of a member, given the one that is listed under its name.
+func (s *hosts) roleBeside(h, listed *host) role {
 	switch {
-	case !s.due(end):
-		s.timers.set(&h.tenure.timer, end)
-	case !h.claim.suspect && !listed.claim.suspect:
-		h.tenure.conflict, listed.tenure.conflict = true, true
+	case h == listed:
+		return bearer
+	case h != s.self && listed.claim.succeeds(h.claim):
+		if h.claim.confirmed || !h.hasSeen(listed) {
+			return withheld
+		}
+	case h.claim.rival && !listed.claim.rival: // the holder may have ended, and not be suspected yet
+		if listed != s.self && listed.mayStillTell(h) {
+			return withheld
+		}
+	case listed == s.self && listed.claim.rival && !h.claim.rival && h.mayStillTell(listed): // the same, at the rival's own agent
+		return withheld
 	}
+	return conflicting
 }
 
-// roleBeside returns the role of a member whose name leads to another.
-func (s *hosts) roleBeside(h, listed *host) role {
-	conflict := h.tenure.conflict && listed.tenure.conflict
-	succeeded := h != s.self && listed.claim.succeeds(h.claim)
-	switch {
-	case succeeded && (h.claim.confirmed || !conflict):
-		return predecessor
-	case conflict:
-		return conflicting
+// namesakesOf returns what an agent publishes of the other members in a list.
+func namesakesOf(self *host, all []*host) value {
+	var ids []string
+	for _, h := range all {
+		if h != self {
+			ids = append(ids, h.node.ID)
+		}
 	}
-	return namesake
+	if ids == nil {
+		return value{}
+	}
+	slices.Sort(ids)
+	return valueOf([]byte(strings.Join(ids[:min(len(ids), namesakesMax)], ",")))
+}
+
+// hasSeen reports whether a member has shown that it runs beside a namesake.
+func (h *host) hasSeen(other *host) bool {
+	return strings.Contains(h.namesakes, other.node.ID) || strings.Count(h.namesakes, ",") >= namesakesMax-1
+}
+
+// mayStillTell reports whether a member has not shown that it runs beside a namesake, and would. Agents do since 0.6.
+func (h *host) mayStillTell(of *host) bool {
+	var major, minor int
+	_, err := fmt.Sscanf(h.version, "v%d.%d", &major, &minor)
+	return err == nil && (major > 0 || minor >= 6) && !h.hasSeen(of)
 }
 
 // newest returns the wanted host that has started last; nil if none is wanted.

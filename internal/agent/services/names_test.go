@@ -18,7 +18,7 @@ func namesakes(t *testing.T) (reader, old, heir *agent) {
 	old.register("db")
 	old.register("web-old")
 	heir.register("web-new")
-	r.pass(conflictAfter)
+	r.pass(time.Second)
 	reader.hear(heir, func(m *view.Member) { m.NameConflict, m.Epoch = true, 2 })
 	reader.wantListed("both run", "web-new@ID web-old@host")
 	return reader, old, heir
@@ -133,6 +133,9 @@ func rebuilt(t *testing.T, sameAddress bool) (reader, old, heir *agent) {
 	old.register("web-old")
 	heir.register("web-new")
 	r.pass(time.Minute)
+	for _, a := range r.agents {
+		a.receive(old, Write{Key: VersionKey, Value: []byte("v0.6.0-dev")})
+	}
 	reader.hear(heir, func(m *view.Member) {
 		m.Name, m.NameConflict, m.Epoch = "host", true, 2
 		if sameAddress {
@@ -140,6 +143,12 @@ func rebuilt(t *testing.T, sameAddress bool) (reader, old, heir *agent) {
 		}
 	})
 	return reader, old, heir
+}
+
+// notices lets an agent see the present state of a member, and lets all others read what it then publishes.
+func (a *agent) notices(other *agent) {
+	a.hear(other, func(*view.Member) {})
+	a.r.pass(time.Second)
 }
 
 func doubted(m *view.Member) { m.State = member.Suspect }
@@ -163,33 +172,46 @@ func TestAHostThatIsRebuiltAtItsAddressTakesThePlaceOfItsPredecessorAtOnce(t *te
 }
 
 func TestAHostThatIsRebuiltAtAnotherAddressNeverGoesByItsID(t *testing.T) {
-	reader, old, _ := rebuilt(t, false)
-	reader.r.pass(conflictAfter - 1)
-	reader.wantListed("nothing says that the old one has ended", "web-new@host web-old@host")
-	if reader.NodeNamed("host").Member != old.self.ID {
-		t.Error("the name leads to the newcomer")
-	}
-	reader.hear(old, doubted)
+	reader, old, heir := rebuilt(t, false)
 	reader.r.pass(time.Minute)
+	reader.wantListed("nothing says that the old one has ended", "web-old@host")
+	heir.notices(heir)
+	heir.wantListed("its own agent", "web-new@host")
+	reader.hear(old, doubted)
 	reader.wantListed("suspected", "web-new@host")
-	reader.hear(old, func(m *view.Member) { m.State = member.Alive })
-	reader.wantListed("it has refuted", "web-new@ID web-old@host")
 }
 
 func TestAHostThatIsRebuiltWithItsClockBehindNeverGoesByItsID(t *testing.T) {
 	reader, old, heir := rebuilt(t, false)
 	reader.hear(heir, func(m *view.Member) { m.Epoch = 0 })
+	reader.wantListed("nothing says that the old one has ended", "web-old@host")
+	reader.hear(old, func(m *view.Member) { m.State, m.Standing = member.Dead, member.Replaced })
+	reader.wantListed("dead", "web-new@host")
+}
+
+func TestTwoHostsThatRunAreBothShownAsSoonAsTheFirstHasNoticed(t *testing.T) {
+	reader, old, heir := rebuilt(t, false)
+	heir.notices(heir)
+	old.notices(heir)
+	for _, a := range reader.r.agents {
+		a.wantListed("both run", "web-new@ID web-old@host")
+	}
 	reader.hear(old, doubted)
-	reader.r.pass(time.Minute)
-	reader.wantListed("suspected", "web-new@host web-old@host")
+	reader.want("a short pause", "db", "db=passing")
+}
+
+func TestAnOlderAgentIsNotWaitedFor(t *testing.T) {
+	reader, old, _ := rebuilt(t, false)
+	reader.receive(old, Write{Key: VersionKey, Value: []byte("v0.5.0")})
+	reader.wantListed("it will not tell whether it runs", "web-new@ID web-old@host")
 }
 
 // A copied file of settings gives a second host the name and the advertised address of a healthy one.
 func TestAMemberThatStillAnswersIsOfferedAgain(t *testing.T) {
-	reader, _, _ := rebuilt(t, true)
+	reader, old, heir := rebuilt(t, true)
 	index := reader.Index(TopicService("db"))
-	reader.r.pass(conflictAfter)
-	reader.want("nobody suspects it", "db", "db=passing")
+	old.notices(heir)
+	reader.want("it runs", "db", "db=passing")
 	if reader.Index(TopicService("db")) == index {
 		t.Error("the index of its service has not risen")
 	}

@@ -79,6 +79,7 @@ func (o *outbox) finish() {
 	for size := 0; len(o.dirty) > 0 && size < roundBytes; o.dirty = o.dirty[1:] {
 		size += o.writeBucket(o.dirty[0])
 	}
+	o.write(namesakesKey, o.hosts.namesakes)
 	o.busy = len(o.out.Writes) > 0
 }
 
@@ -93,16 +94,18 @@ func (o *outbox) writeBucket(i int) (size int) {
 		marks.set(stampID, stampFor(records.hash, output.hash, self.offerOf("") != nil))
 		health = valueOf(encodeHealth(marks))
 	}
-	write := func(prefix string, v value) {
-		if key := keyOf(prefix, i); v.hash != o.hashes[key] {
-			o.hashes[key], o.out.Writes = v.hash, append(o.out.Writes, Write{Key: key, Value: v.text})
-			size += len(v.text)
-		}
+	size = o.write(keyOf(outputPrefix, i), output)
+	size += o.write(keyOf(healthPrefix, i), health)
+	return size + o.write(keyOf(servicesPrefix, i), records)
+}
+
+// write writes a value unless the key has it already, and returns how many bytes that takes.
+func (o *outbox) write(key string, v value) int {
+	if v.hash == o.hashes[key] {
+		return 0
 	}
-	write(outputPrefix, output)
-	write(healthPrefix, health)
-	write(servicesPrefix, records)
-	return size
+	o.hashes[key], o.out.Writes = v.hash, append(o.out.Writes, Write{Key: key, Value: v.text})
+	return len(v.text)
 }
 
 // value is a value of metadata with its hash.
@@ -129,7 +132,10 @@ func (o *outbox) Wrote(writes []Write) {
 		if size += len(w.Value); w.Err == nil {
 			continue
 		}
-		_, i, _ := parseKey(w.Key)
+		_, i, isBucket := parseKey(w.Key)
+		if !isBucket { // a node whose metadata is full cannot tell of its namesakes
+			continue
+		}
 		o.hashes[w.Key]++ // no longer that of any value
 		if o.failed = append(o.failed, i); o.retry.at.IsZero() {
 			o.note(Note{Kind: NotPublished, Text: w.Err.Error()})

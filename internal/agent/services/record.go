@@ -32,6 +32,9 @@ const (
 	// GatewayKey is where a gateway publishes its links to other datacenters.
 	GatewayKey = Prefix + "gateway"
 
+	// namesakesKey is where an agent publishes the IDs of the live members that have its name, if there are any.
+	namesakesKey = Prefix + "namesakes"
+
 	// keyringKey is where package rotation publishes which keys the agent has.
 	keyringKey = Prefix + "keys"
 
@@ -68,7 +71,8 @@ func keyOf(prefix string, bucket int) string { return prefix + strconv.Itoa(buck
 // Applications may use all others.
 func OwnsKey(key string) bool {
 	_, _, ours := parseKey(key)
-	return ours || key == VersionKey || key == DNSKey || key == aclKey || key == rolesKey || key == DatacenterKey || key == GatewayKey
+	return ours || key == VersionKey || key == DNSKey || key == aclKey || key == rolesKey || key == DatacenterKey || key == GatewayKey ||
+		key == namesakesKey
 }
 
 // parseKey splits a key of the catalogue.
