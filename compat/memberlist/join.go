@@ -41,6 +41,7 @@ func (m *Memberlist) Join(existing []string) (int, error) {
 		m.entering.Store(&until)
 		defer m.entering.CompareAndSwap(&until, nil)
 	}
+	m.seeded.Add(1)
 	m.inbox.hold()
 	defer m.inbox.release()
 	contacts, errs := m.resolve(existing)
@@ -63,6 +64,9 @@ func (m *Memberlist) Join(existing []string) (int, error) {
 		}
 		m.log.Debug("not joined", "addr", contacts[i].addr, "err", err)
 		errs = append(errs, fmt.Errorf("join %s: %w", contacts[i].addr, err))
+	}
+	if len(errs) == 0 && len(m.node.Members()) == 1 && m.size() == 1 { // its only seed is itself
+		m.seeded.Add(-1)
 	}
 	if joined > 0 {
 		return joined, nil

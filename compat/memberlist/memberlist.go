@@ -30,6 +30,7 @@ type Memberlist struct {
 	toAll     bool                      // see Config.BroadcastToAll
 	encrypted bool                      // whether it was started with a key
 	entering  atomic.Pointer[time.Time] // see isEntering
+	seeded    atomic.Int32              // calls of Join that are under way, or were meant for other nodes
 	unknown   atomic.Pointer[time.Time] // until when members may not know this node, which has joined
 	lateKey   atomic.Bool               // set if it got its first key later; hearsay's half is then not used
 	left      atomic.Bool

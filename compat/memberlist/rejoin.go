@@ -12,7 +12,8 @@ import (
 // members ask at a dead member's address whether a lone process with its name runs there, and join that.
 //
 // The question is a push/pull without members or state. Every release answers it, memberlist too, and learns nothing
-// from it. So a process that belongs to another cluster is never merged.
+// from it. A process that has other members, or has tried to join any, is left alone. But nothing tells the first node from
+// a stranger with its name and address that has done neither yet.
 
 // seekers is how many members of a cluster ask for a dead one in each probe period, on average.
 const seekers = 3
@@ -78,10 +79,10 @@ func (m *Memberlist) askIfAlone(ctx context.Context, g gap, w wrapping) (*legacy
 	return s.ask(&legacyMessage{Type: legacyTypePushPull, Greeting: legacyGreeting{To: g.name, Bare: true}})
 }
 
-// answerIfAlone answers the question. Its list of members alone would not show that this node is joining others, or has
+// answerIfAlone answers the question. Its list of members alone would not show that this node has seeds, or has
 // lost members that hearsay will find again.
 func (m *Memberlist) answerIfAlone(s *stream, w wrapping) error {
-	if m.isEntering() || len(m.node.Members()) > 1 {
+	if m.seeded.Load() > 0 || len(m.node.Members()) > 1 {
 		return s.send(&legacyMessage{Type: legacyTypeError, Payload: []byte("this node belongs to a cluster")})
 	}
 	return s.send(m.offer(&legacyMessage{}, w))

@@ -40,6 +40,17 @@ func TestAFirstNodeThatRestartsAfterItsDeathIsTakenBack(t *testing.T) {
 	}
 }
 
+func TestAFirstNodeWhoseSeedIsItselfIsTakenBack(t *testing.T) {
+	each(t, func(w *world) {
+		survivors := w.bereft()
+		w.wait(3 * time.Second)
+		again := w.start("a")
+		again.join(again)
+		survivors[0].gossipFor(5 * time.Second)
+		w.agree(again, survivors[0], survivors[1])
+	})
+}
+
 func TestAFirstNodeStaysAloneOnceGossipToItHasEnded(t *testing.T) {
 	each(t, func(w *world) {
 		survivors := w.bereft()
@@ -78,6 +89,20 @@ func TestAnotherClusterAtTheAddressOfADeadNodeIsNotMerged(t *testing.T) {
 			friend.host.stall(1500 * time.Millisecond)
 			stranger.join(friend)
 			return stranger, "[a x]"
+		},
+		"its join is very slow": func(w *world) (*app, string) {
+			stranger, friend := w.start("a"), w.start("x")
+			friend.host.stall(4500 * time.Millisecond)
+			stranger.join(friend)
+			return stranger, "[a x]"
+		},
+		"its seed is out of reach": func(w *world) (*app, string) {
+			stranger, friend := w.start("a"), w.start("x")
+			w.isolate("x")
+			if stranger.tryJoin(friend) == nil {
+				w.Error("the join succeeds")
+			}
+			return stranger, "[a]"
 		},
 		"its cluster has crashed": func(w *world) (*app, string) {
 			stranger, friend := w.start("a"), w.start("x")
