@@ -9,7 +9,7 @@
 //
 // It begins with the status that each release gave, or "---" if that lacks DNS or one of the flags.
 // For DNS it is the response code: rc0 is NOERROR, and rc3 is NXDOMAIN. After tabs follow headers (+), the
-// body (<), and fields of the response that later requests use (>). {token} is the one in --token-file.
+// body (<), and fields of the response that later requests use (>). {token} is the one in --token-file, and {2 MiB} a text of that size.
 //
 // No result may depend on time or on other programs. So a blocking query waits a millisecond, a stream is closed
 // after its status, nothing expires soon, and checks go to a closed port. isPlayable says what is left out, such as joins.

@@ -1,6 +1,7 @@
 package requests
 
 import (
+	"cmp"
 	"encoding/json"
 	"flag"
 	"fmt"
@@ -121,6 +122,8 @@ func isPlayable(r *request) bool {
 	return len(r.String()) <= 2000 && !unplayable.MatchString(r.target)
 }
 
+var large = strings.Repeat("x", 2<<20)
+
 // player sends requests to one agent.
 type player struct {
 	t         *testing.T
@@ -161,9 +164,9 @@ func startToday(t *testing.T, flags string) *player {
 // newPlayer returns when the agent is ready.
 func newPlayer(t *testing.T, httpAddr, dnsAddr string, stop func()) *player {
 	t.Helper()
-	p := &player{t: t, http: httpAddr, dns: dnsAddr, stop: sync.OnceFunc(stop), bound: []string{"{token}", token}}
+	p := &player{t: t, http: httpAddr, dns: dnsAddr, stop: sync.OnceFunc(stop), bound: []string{"{token}", token, "{2 MiB}", large}}
 	t.Cleanup(p.stop)
-	p.client = http.Client{Transport: &http.Transport{DisableKeepAlives: true}, Timeout: patience}
+	p.client = http.Client{Transport: &http.Transport{DisableKeepAlives: true, ExpectContinueTimeout: patience}, Timeout: patience}
 	for limit := time.Now().Add(patience); p.play(&request{method: "GET", target: "/readyz"}) != "200"; <-time.After(time.Millisecond) {
 		if time.Now().After(limit) {
 			t.Fatal("the agent is not ready")
@@ -198,6 +201,10 @@ func (p *player) play(r *request) string {
 	for _, h := range r.headers {
 		name, value, _ := strings.Cut(fill(h), ": ")
 		req.Header.Add(name, value)
+	}
+	req.Host = cmp.Or(req.Header.Get("Host"), req.Host)
+	if req.ContentLength > int64(len(large)/2) { // otherwise a refusal may reset the connection before it is read
+		req.Header.Set("Expect", "100-continue")
 	}
 	client := p.client
 	if !r.isRead() {
