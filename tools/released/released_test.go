@@ -75,8 +75,22 @@ func (s suite) check(t *testing.T, corrected []string) {
 	passed := strings.Count(out, "--- PASS: ")
 	t.Logf("%d tests pass, and %d expect a wrong result", passed, len(corrected))
 	if err != nil || passed == 0 {
-		t.Errorf("programs of the release would break: %v\n%s", err, routine.ReplaceAllString(out, ""))
+		t.Errorf("programs of the release would break: %v\n%s", err, failures(out))
 	}
+}
+
+// failures returns the last lines before each failure in the output of go test -v, which also has all that passing scripts print.
+func failures(out string) string {
+	const context = 25
+	lines := strings.Split(routine.ReplaceAllString(out, ""), "\n")
+	var shown []string
+	next := 0
+	for i, line := range lines {
+		if strings.Contains(line, "FAIL") || strings.HasPrefix(line, "panic:") {
+			shown, next = append(shown, lines[max(i-context, next):i+1]...), i+1
+		}
+	}
+	return strings.Join(shown, "\n")
 }
 
 // routine matches the lines of go test -v that tell of no failure.

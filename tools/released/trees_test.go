@@ -70,7 +70,7 @@ func redirectScripts(t *testing.T, source, today string) {
 }
 
 // anyFailure matches a line of a script that accepts each exit code but 0.
-var anyFailure = regexp.MustCompile(`^((?:\[\S+\] )*)! exec hearsay\b`)
+var anyFailure = regexp.MustCompile(`^((?:\[\S+\] )*)! exec `)
 
 // prepareScripts makes such lines accept only the code that the release gave: 1, unless codes has another.
 // It leaves out the corrected lines. Both name a line as in "kv.txt:90".
@@ -85,7 +85,7 @@ func prepareScripts(t *testing.T, source string, codes map[string][]string, corr
 			if other := codes[place]; other != nil {
 				code = other[0]
 			}
-			lines[i] = anyFailure.ReplaceAllString(line, `${1}exec sh -c 'hearsay "$$@"; test $$? = `+code+`' sh`)
+			lines[i] = anyFailure.ReplaceAllString(line, `${1}exec sh -c '"$$@"; test $$? = `+code+`' sh `)
 			if slices.Contains(corrected, place) {
 				lines[i] = ""
 			}
