@@ -251,6 +251,9 @@ func (m *Machine) onRelay(now member.Time, l *link, r *wire.Relay) {
 		if !r.Repair {
 			m.links.ack(l, lane, r.Number, wire.AckDuplicate)
 		}
+		if !r.Repair && r.Delegate { // the sender would wait for a report, and the receipt for the sender
+			m.links.report(arrival{from: l, lane: lane, number: r.Number}, 0, 0)
+		}
 		return
 	}
 	if !m.digests.informed {
