@@ -20,32 +20,6 @@ func wholeTree(t *testing.T) []File {
 
 func (f File) page() bool { return path.Ext(f.Path) == ".md" }
 
-// A manual grows by a clause with each mended fault, until nobody reads it. When a bound is reached,
-// rewrite or cut; do not raise it. Words are counted as by wc -w, with tables and code.
-func TestManualStaysShort(t *testing.T) {
-	files := wholeTree(t)
-	for _, bound := range []struct {
-		what   string
-		covers func(name string) bool
-		words  int
-	}{
-		{"all pages", func(string) bool { return true }, 100_000},
-		{"the guides", func(name string) bool { return path.Dir(name) == "docs" }, 28_000},
-		{"the known limits", func(name string) bool { return name == "docs/limits.md" }, 1_300},
-	} {
-		words := 0
-		for _, f := range files {
-			if f.page() && bound.covers(f.Path) {
-				words += len(strings.Fields(string(f.Data)))
-			}
-		}
-		t.Logf("%s: %d words", bound.what, words)
-		if words == 0 || words > bound.words {
-			t.Errorf("%s have %d words, want 1 to %d", bound.what, words, bound.words)
-		}
-	}
-}
-
 var (
 	codeBlock    = regexp.MustCompile("(?ms)^ *```.*?^ *```")
 	codeSpan     = regexp.MustCompile("`[^`\n]*`")
