@@ -103,6 +103,9 @@ func (c *Cluster) schedule(n *node) {
 
 // scheduleTimer gives a node a turn to run its timers.
 func (c *Cluster) scheduleTimer(n *node) {
+	if n.waking { // it was armed twice for this instant
+		return
+	}
 	on := n.work.on
 	n.waking, on.timers = true, append(on.timers, n)
 	c.startTurns(on)

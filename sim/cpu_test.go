@@ -61,3 +61,14 @@ func TestASharedLinkCarriesThePacketsOfAllItsNodes(t *testing.T) {
 		t.Errorf("delivered at %v and %d lost, want %v and one", p.at, c.Stats().Lost, want)
 	}
 }
+
+func TestATimerThatWasArmedTwiceTakesOneTurn(t *testing.T) {
+	c := formed(t, 2, 1)
+	c.ShareCPU([]int{0}, CPU{Cores: 1})
+	n := c.nodes[0]
+	c.scheduleTimer(n)
+	c.scheduleTimer(n)
+	if turns := len(n.work.on.timers); turns != 1 {
+		t.Errorf("its timer waits for %d turns", turns)
+	}
+}
