@@ -156,7 +156,7 @@ func (s *Store) connect(now member.Time) {
 	}
 	s.exchange = exchange{
 		cfg: cfg, drops: drops, clock: &s.clock, own: &s.own, keys: &s.keys, context: &s.context, pace: &s.writer.pace,
-		outgoing: flow.Sender{Subject: wire.FlowFacts, Out: cfg.Out, Flows: cfg.Flows}, incoming: flow.Receiver{Out: cfg.Out},
+		outgoing: flow.Sender{Subject: wire.FlowFacts, Thrifty: cfg.Thrifty, Out: cfg.Out, Flows: cfg.Flows}, incoming: flow.Receiver{Out: cfg.Out},
 	}
 	s.audit = audit{cfg: cfg, own: &s.own, keys: &s.keys, context: &s.context, readers: &s.readers, writer: &s.writer}
 	s.round = round{cfg: cfg, clock: &s.clock, keys: &s.keys, context: &s.context, absent: absent{context: &s.context}}

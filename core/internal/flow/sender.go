@@ -13,8 +13,9 @@ import (
 // Sizes of batches, in bytes. A batch may exceed its size by one value.
 const (
 	// batchLeast is the least answer that counts as a batch. Smaller ones cost little if they are
-	// sent twice.
-	batchLeast = wire.FrameTarget / 2
+	// sent twice, unless the network is congested. Then it is batchLeastThrifty, about a packet.
+	batchLeast        = wire.FrameTarget / 2
+	batchLeastThrifty = 1024
 	batchMin   = wire.FrameTarget
 	// BatchFirst is the size of the first batch. It holds the records of 3,000 members.
 	BatchFirst = 8 * wire.FrameTarget
@@ -42,6 +43,8 @@ type Sender struct {
 	Out     *effect.Out
 	// Flows reports whether a peer is known to take part in flow control. If it is nil, none is.
 	Flows func(member.NodeID) bool
+	// Thrifty reports whether the network is congested. If it is nil, it never is.
+	Thrifty func(member.Time) bool
 
 	transfers []*transfer
 	batches   uint64      // so far
@@ -100,7 +103,7 @@ func (s *Sender) Answered(now member.Time, to effect.Peer, first, size int, left
 			s.tell(t, wire.FlowSent, effect.Stream)
 		}
 		return
-	case size < batchLeast && (t == nil || t.left == 0), !s.Controls(to.ID):
+	case size < s.least(now) && (t == nil || t.left == 0), !s.Controls(to.ID):
 		return
 	case t == nil:
 		t = &transfer{room: BatchFirst}
@@ -116,6 +119,14 @@ func (s *Sender) Answered(now member.Time, to effect.Peer, first, size int, left
 	copy(sends[1:], sends)
 	sends[0] = coming
 	s.tell(t, wire.FlowSent, effect.Stream)
+}
+
+// least returns the size from which an answer counts as a batch.
+func (s *Sender) least(now member.Time) int {
+	if s.Thrifty != nil && s.Thrifty(now) {
+		return batchLeastThrifty
+	}
+	return batchLeast
 }
 
 // Hold tells a peer that more is coming, so that it asks nobody for some seconds.
@@ -180,6 +191,14 @@ func (t *transfer) resize(elapsed time.Duration) {
 	t.room = int(max(min(fits, 2*int64(t.room), batchMax), batchMin))
 }
 
+// reminderPause returns the time until the next reminder. It doubles for a small answer, which waits in the queue of a congested network.
+func (t *transfer) reminderPause(now member.Time) time.Duration {
+	if t.size < batchLeast && t.left == 0 {
+		return max(remindEvery, now.Sub(t.sent))
+	}
+	return remindEvery
+}
+
 // Unreachable ends the transfers to an address to which no stream can be opened.
 func (s *Sender) Unreachable(addr netip.AddrPort) {
 	s.transfers = slices.DeleteFunc(s.transfers, func(t *transfer) bool { return t.to.Addr == addr })
@@ -207,7 +226,7 @@ func (s *Sender) Tick(now member.Time) {
 	s.due = member.Never
 	for _, t := range s.transfers {
 		if now >= t.due {
-			t.due = now.Add(remindEvery)
+			t.due = now.Add(t.reminderPause(now))
 			s.tell(t, wire.FlowComing, effect.Datagram)
 			s.tell(t, wire.FlowSent, effect.Stream)
 		}
