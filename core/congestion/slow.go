@@ -9,7 +9,7 @@ import (
 // stalls is the time for which a peer has lately kept this node waiting while the other peers did not. A
 // distant peer does not stall, since it is compared with its own shortest round trip, and a lost packet is no stall either.
 type stalls struct {
-	total  time.Duration // less a share of the time since
+	total  time.Duration // less a share of the time since; at most stallsMax
 	last   member.Time   // when the last one ended
 	prompt int           // answers since
 	slow   bool
@@ -18,7 +18,8 @@ type stalls struct {
 const (
 	// stallMin is the shortest stall. A CPU quota on Linux stops a process for up to 100 ms.
 	stallMin = 30 * time.Millisecond
-	// A peer is slow once several stalls add up to stallsMax. A stallsShare-th of the time is forgiven.
+	// A peer is slow once several stalls add up to stallsMax. A stallsShare-th of the time is forgiven, and with half of
+	// them the verdict. Otherwise a short stall now and then would renew that for ever.
 	stallsMax   = 300 * time.Millisecond
 	stallsShare = 40
 	// It is no longer slow after recoveryAnswers without a stall, which take recoveryPeriods at least. A
@@ -39,7 +40,8 @@ func (c *Control) noteStall(now member.Time, p *path, took time.Duration) {
 	case stalled: // datagrams that have waited together count once
 		gap := now.Sub(s.last)
 		if took < gap {
-			s.total = max(s.total-gap/stallsShare, 0) + took
+			earlier := max(s.total-gap/stallsShare, 0)
+			s.total, s.slow = min(earlier+took, stallsMax), s.slow && earlier >= stallsMax/2
 		}
 		s.last, s.prompt, s.slow = now, 0, s.slow || s.total >= stallsMax
 	case now.Sub(s.last) >= c.cfg.Period/4: // right after a stall, any member is prompt
