@@ -16,7 +16,7 @@ const (
 	// sent twice, unless the network is congested. Then it is batchLeastThrifty, about a packet.
 	batchLeast        = wire.FrameTarget / 2
 	batchLeastThrifty = 1024
-	batchMin   = wire.FrameTarget
+	batchMin          = wire.FrameTarget
 	// BatchFirst is the size of the first batch. It holds the records of 3,000 members.
 	BatchFirst = 8 * wire.FrameTarget
 	// batchMax bounds the memory that one receiver takes. It allows 10 MB/s at a round trip of 200 ms.
