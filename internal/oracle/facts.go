@@ -85,6 +85,7 @@ func (o *Oracle) Wrote(node int, w *Write) {
 	s.all, s.byKey[w.Key], r.writes = append(s.all, w), append(s.byKey[w.Key], w), append(r.writes, w)
 	w.confined = o.bounds.Notice > 0 && o.isolated(node)
 	o.subject(1, 4)
+	o.load.calls++
 	if len(r.writes) > 1 {
 		o.subject(5)
 	}
@@ -131,6 +132,7 @@ func (o *Oracle) Confirmed(w *Write, copies int) {
 // Answered says that a call which waits for visibility has returned, and which members its warning named.
 func (o *Oracle) Answered(w *Write, warned []int) {
 	o.checked(Visible)
+	o.namesNobody(w, warned)
 	for _, i := range o.running() {
 		r := o.nodes[i].run
 		owed := o.c.Lists(w.by.node, i) == Alive && !slices.Contains(warned, i)

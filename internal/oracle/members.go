@@ -16,6 +16,7 @@ type put struct {
 func (o *Oracle) Put(node int, key, value string) {
 	r := o.nodes[node].run
 	r.changed = o.c.Now()
+	o.load.calls++
 	r.puts = append(slices.DeleteFunc(r.puts, func(p put) bool { return p.key == key }), put{key, value, o.c.Now()})
 }
 

@@ -29,6 +29,7 @@ func (o *Oracle) Suspended(node int, d time.Duration) {
 // a clock that went back, and has not noticed yet that others take it for its former run.
 func (o *Oracle) Sent(node int, number uint64, twin bool) {
 	o.subject(10)
+	o.load.calls++
 	m := &message{o.nodes[node].run, o.c.Now(), twin}
 	o.sent[number], o.order = m, append(o.order, m)
 }

@@ -75,6 +75,7 @@ type Oracle struct {
 	fail   func(rule Rule, node int, what string)
 	nodes  []node
 	world  world
+	load   load
 	skewed bool
 	healed time.Duration // since when all messages must arrive; 0: not yet
 	store  store
@@ -117,6 +118,7 @@ type run struct {
 	changed time.Duration // when it last changed these or its metadata
 	got     map[*message]bool
 	missed  map[int]int // by sender
+	named   map[int]int // in how many of its warnings in a row each member was
 }
 
 // New returns an oracle for a number of nodes. It calls fail for each violation.
@@ -155,7 +157,9 @@ func (o *Oracle) Stopped(i int, refuses bool) *Data {
 	n.left, n.stopped, n.run = n.run.Data, o.c.Now(), nil
 	n.refuses = refuses
 	rested := o.world.whole && o.c.Now()-o.world.since >= o.bounds.Notice
+	judged := o.load.judged && o.load.causes > 0
 	o.changed()
+	o.load.judged = judged
 	if rested {
 		o.world.failure = &i
 		n.released = refuses

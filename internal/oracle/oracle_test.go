@@ -56,6 +56,7 @@ type stage struct {
 	link    Link // between node 0 and the others
 	slow    bool // node 0 itself has that link
 	found   []Rule
+	carried int64
 }
 
 const (
@@ -140,6 +141,29 @@ func (s *stage) isolate(link Link) {
 
 // Each story breaks its rule if wrong is set, and no rule otherwise.
 var stories = map[Rule]func(s *stage, wrong bool){
+	BoundedWork: func(s *stage, wrong bool) {
+		s.overload(Overload{Culprit: -1})
+		s.carry(2*usualFor, choose[int64](wrong, 4, 3)*usualBytes)
+	},
+	Calms: func(s *stage, wrong bool) {
+		s.overload(Overload{Culprit: -1})
+		s.Fits()
+		s.carry(calmAfter, 2*usualBytes)
+		s.carry(2*usualFor, choose[int64](wrong, 2, 1)*usualBytes)
+	},
+	Spared: func(s *stage, wrong bool) {
+		s.overload(Overload{Culprit: choose(wrong, 0, 3)})
+		s.write("a", "1", 0, 2)
+		s.carry(besideBusy, usualBytes)
+	},
+	NamesNobody: func(s *stage, wrong bool) {
+		s.overload(Overload{Culprit: 0})
+		s.Fits()
+		s.carry(calmAfter, usualBytes)
+		for i := range choose(wrong, namedMax+1, namedMax) {
+			s.Answered(s.write("a", fmt.Sprint(i), everybody...), []int{0})
+		}
+	},
 	Copies: func(s *stage, wrong bool) { s.Confirmed(s.write("a", "1", 2), choose(wrong, 3, 2)) },
 	WriteStays: func(s *stage, wrong bool) {
 		s.write("a", "1", 2)

@@ -1,7 +1,7 @@
 package oracle
 
 // Guarantees is how many docs/guarantees.md has. They are numbered from 1.
-const Guarantees = 10
+const Guarantees = 11
 
 // Rule is one claim of a guarantee.
 type Rule uint8
@@ -30,6 +30,10 @@ const (
 	Once
 	OrReported
 	Repaired
+	BoundedWork
+	Calms
+	Spared
+	NamesNobody
 )
 
 // Rules has the guarantee of each rule, and its claim.
@@ -59,6 +63,10 @@ var Rules = [...]struct {
 	Once:          {10, "no message comes twice"},
 	OrReported:    {10, "a message arrives or is reported as missed"},
 	Repaired:      {10, "a short fault of links loses no message"},
+	BoundedWork:   {11, "delay causes a bounded share of extra traffic"},
+	Calms:         {11, "traffic is back to normal after an overload"},
+	Spared:        {11, "a slow member or a busy client holds up no writes between others"},
+	NamesNobody:   {11, "after an overload warnings do not keep naming a member that runs"},
 }
 
 // Exception is a case in which a guarantee does not hold.

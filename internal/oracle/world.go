@@ -31,6 +31,7 @@ const pairsEvery = 2170 * time.Millisecond
 // changed notes that a process or a link has.
 func (o *Oracle) changed() {
 	w, now := &o.world, o.c.Now()
+	o.load.judged = false
 	for _, write := range o.store.all {
 		write.confined = write.confined && o.isolated(write.by.node)
 	}
@@ -77,10 +78,11 @@ func (o *Oracle) Tick() {
 	for _, i := range running {
 		o.inOrder(o.nodes[i].run)
 	}
+	o.checkLoad(running)
 	if w.parted && !w.whole && now-w.since >= o.bounds.Notice {
 		o.smallerSides()
 	}
-	if !w.whole && now > w.noisy && len(running) > 0 && o.allSound(running) {
+	if !w.whole && now > w.noisy && o.load.causes == 0 && len(running) > 0 && o.allSound(running) {
 		o.awaitWhole(running)
 	}
 	due := now-w.since >= o.bounds.Notice

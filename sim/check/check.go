@@ -98,7 +98,7 @@ const (
 	A6
 )
 
-// Guarantee returns the invariant that stands for one of the ten guarantees of docs/guarantees.md, G1 to G10.
+// Guarantee returns the invariant that stands for one of the guarantees of docs/guarantees.md, G1 to G11.
 func Guarantee(number int) Invariant { return A6 + Invariant(number) }
 
 var invariantNames = [...]string{

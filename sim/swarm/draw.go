@@ -33,12 +33,16 @@ type drawing struct {
 
 // Draw returns the schedule of a seed: always the same under the same limits.
 func Draw(seed Seed, limits Limits) *Schedule {
-	d := &drawing{dice: newDice(seed, "schedule"), s: &Schedule{Seed: seed}, next: 1}
-	if d.percent(50) {
-		d.fleet(limits)
-	} else {
-		d.mayhem(limits)
+	if overloaded(seed) {
+		return drawKind(seed, limits, (*drawing).overloads)
 	}
+	return drawKind(seed, limits, (*drawing).failures)
+}
+
+// drawKind returns a schedule of one kind.
+func drawKind(seed Seed, limits Limits, kind func(*drawing, Limits)) *Schedule {
+	d := &drawing{dice: newDice(seed, "schedule"), s: &Schedule{Seed: seed}, next: 1}
+	kind(d, limits)
 	d.s.Network.Refuse = d.percent(50)
 	if d.percent(30) {
 		d.s.Zones = 2 + d.below(2)
@@ -46,6 +50,15 @@ func Draw(seed Seed, limits Limits) *Schedule {
 	slices.SortStableFunc(d.s.Workload, func(a, b Write) int { return cmp.Compare(a.At, b.At) })
 	slices.SortStableFunc(d.s.Faults, func(a, b Fault) int { return cmp.Compare(a.At, b.At) })
 	return d.s
+}
+
+// failures draws a fleet or mayhem.
+func (d *drawing) failures(limits Limits) {
+	if d.percent(50) {
+		d.fleet(limits)
+	} else {
+		d.mayhem(limits)
+	}
 }
 
 // mayhem draws extreme settings, and faults of many kinds that overlap.

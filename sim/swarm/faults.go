@@ -22,6 +22,7 @@ type faults struct {
 	paths     *paths
 	disks     *disks
 	discovery *discovery
+	overload  *overload
 
 	slowUntil map[int]time.Duration // by slot
 }
@@ -31,6 +32,10 @@ func (fs *faults) inflict(f *Fault) {
 	fs.tale.fault("fault %d: %s", f.ID, f.Describe())
 	if slices.Contains(onLinks, f.Op) {
 		fs.onLinks(f)
+		return
+	}
+	if slices.Contains(onCluster, f.Op) || slices.Contains(onCulprit, f.Op) {
+		fs.overload.inflict(f)
 		return
 	}
 	i := f.Node - 1
@@ -195,6 +200,7 @@ func (fs *faults) end() {
 	fs.meddler.close()
 	fs.paths.close()
 	fs.disks.resume()
+	fs.overload.end()
 	fs.oracle.Disturbed(fs.s.backlog())
 	fs.c.SetNetwork(fs.s.Network.calm())
 }

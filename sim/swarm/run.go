@@ -102,6 +102,7 @@ func (r *run) connect(cfg config) {
 	}
 	r.sharing = newSharing(p, r.roster)
 	r.workload = &workload{play: p, roster: r.roster, talk: r.talk, sharing: r.sharing, discovery: r.discovery}
+	r.faults.overload = &overload{play: p, roster: r.roster, workload: r.workload}
 
 	r.liveness = &liveness{
 		play: p, roster: r.roster, tale: tale, faults: r.faults, talk: r.talk,
@@ -128,8 +129,9 @@ func (r *run) begin() {
 	}
 	for i := range r.s.Workload {
 		w := &r.s.Workload[i]
-		r.after(time.Duration(w.At), func() { r.workload.act(w) })
+		r.after(time.Duration(w.At), func() { r.workload.repeat(w) })
 	}
+	r.faults.overload.begin()
 	r.witness.watch()
 }
 

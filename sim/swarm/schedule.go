@@ -64,6 +64,8 @@ type Write struct {
 	// A write or deletion of a shared fact waits until it has so many Copies, and with Visible as that of an agent does.
 	Copies  int  `json:"copies,omitempty"`
 	Visible bool `json:"visible,omitempty"`
+	// Every is the time after which the act is repeated, until the horizon; 0: it happens once.
+	Every Duration `json:"every,omitempty"`
 }
 
 // Fault is one thing that goes wrong. What the fields mean depends on Op; see
@@ -151,6 +153,9 @@ var onNodes = []Op{Crash, Pause, Slow, Narrow, Wipe, Rollback, Move, Leave, Drif
 // minutes, and the cost grows with their square.
 const NodesMax = 300
 
+// paceMin is the shortest time after which anything is repeated.
+const paceMin = Duration(time.Millisecond)
+
 // Encode returns the text of a schedule, as Parse reads it.
 func (s *Schedule) Encode() []byte {
 	text, err := json.MarshalIndent(s, "", " ")
@@ -190,6 +195,12 @@ func (s *Schedule) Validate() error {
 		switch {
 		case slices.Contains(onNodes, f.Op):
 			node(what, f.Node)
+		case slices.Contains(onCulprit, f.Op):
+			node(what, f.Node)
+			want(f.Delay >= paceMin && in(f.Size, 0, valueMax), "%s: out of range", what)
+		case slices.Contains(onCluster, f.Op):
+			want(f.Op != bottleneck || f.Size >= 1000, "%s: out of range", what)
+			want(f.Op != quota || f.Share > 0, "%s: out of range", what)
 		case slices.Contains(onLinks, f.Op):
 			for _, n := range slices.Concat(f.From, f.To) {
 				node(what, n)
@@ -214,7 +225,8 @@ func (s *Schedule) Validate() error {
 			want(false, "%s: cannot %q", what, w.Do)
 		}
 		fits := in(w.Len, 0, w.lenMax()) && len(w.Key) <= 256
-		want(min(w.At, w.For) >= 0 && fits && in(w.Count, 0, burstMax) && w.Copies >= 0, "%s: out of range", what)
+		paced := w.Every == 0 || w.Every >= paceMin
+		want(min(w.At, w.For) >= 0 && fits && paced && in(w.Count, 0, burstMax) && w.Copies >= 0, "%s: out of range", what)
 	}
 	for _, l := range s.Leftovers {
 		node("leftover", l.Node)

@@ -60,7 +60,7 @@ type Guarantee struct {
 	Exceptions map[string]int `json:"exceptions"`
 }
 
-// Guarantees returns all ten, in order.
+// Guarantees returns all guarantees, in order.
 func (t *Total) Guarantees() []Guarantee {
 	var all []Guarantee
 	for g := 1; g <= oracle.Guarantees; g++ {
@@ -167,7 +167,7 @@ func (t *Total) add(s *Schedule, r *Result, twice bool) {
 	case r.Slow:
 		t.Slow++
 	}
-	for _, op := range slices.Concat(onLinks, onNodes) {
+	for _, op := range slices.Concat(onLinks, onNodes, onCluster, onCulprit) {
 		if s.uses(op) {
 			t.Faults[op]++
 		}

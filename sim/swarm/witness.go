@@ -45,6 +45,7 @@ const tickEvery = 310 * time.Millisecond
 // watch lets the oracle look at all nodes from now on.
 func (w *witness) watch() {
 	w.c.After(tickEvery, w.watch)
+	w.oracle.Carried(int64(wireBytes(w.c.Stats())))
 	w.oracle.Tick()
 }
 

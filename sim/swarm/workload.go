@@ -1,6 +1,10 @@
 package swarm
 
-import "github.com/hearsay-gossip/hearsay/core"
+import (
+	"time"
+
+	"github.com/hearsay-gossip/hearsay/core"
+)
 
 // workload runs what the applications of the nodes do.
 type workload struct {
@@ -9,6 +13,14 @@ type workload struct {
 	talk      *talk
 	sharing   *sharing
 	discovery *discovery
+}
+
+// repeat runs an act now, and again if it says so.
+func (wl *workload) repeat(w *Write) {
+	wl.act(w)
+	if w.Every > 0 {
+		wl.after(time.Duration(w.Every), func() { wl.repeat(w) })
+	}
 }
 
 // act runs an act, unless its node is down or frozen.

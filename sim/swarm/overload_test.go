@@ -1,0 +1,36 @@
+package swarm
+
+import (
+	"flag"
+	"testing"
+
+	"github.com/hearsay-gossip/hearsay/internal/lab/testsize"
+	"github.com/hearsay-gossip/hearsay/internal/oracle"
+)
+
+var (
+	overloadRuns = flag.Int("overloads", 8, "schedules that TestOverloads plays")
+	overloadSeed = flag.Uint64("overload-seed", 1, "random seed from which TestOverloads looks for them")
+)
+
+// A seed that fails here also fails in hearsay sim swarm, which shrinks it.
+func TestOverloads(t *testing.T) {
+	testsize.Slow(t)
+	total := &Total{Faults: make(map[Op]int)}
+	for seed := Seed(*overloadSeed); total.Runs < *overloadRuns; seed++ {
+		if !overloaded(seed) {
+			continue
+		}
+		s := Draw(seed, Limits{})
+		result := one(s, false, Options{})
+		total.add(s, result, false)
+		if result.Violation != nil {
+			t.Error(result.Violation)
+		}
+	}
+	calmed := total.tally.Rules[oracle.Calms]
+	t.Logf("%d runs, with the faults %v; %d calmed down", total.Runs, total.Faults, calmed)
+	if 2*calmed < total.Runs {
+		t.Errorf("the traffic after an overload was checked in %d of %d runs", calmed, total.Runs)
+	}
+}
