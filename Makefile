@@ -75,7 +75,7 @@ swarm: ## random faults for five minutes, on seeds that follow from the commit
 	$(GO) run ./cmd/hearsay sim swarm --seed=$$(tools/seed) --for=5m --marks
 
 canary: ## a handful of broken builds, each of which the swarm must catch
-	$(GO) run ./sim/mutants/run map-order never-refute heal-off malformed-panics suspicion-zero harmless-memory
+	$(GO) run ./sim/mutants/run map-order never-refute heal-off malformed-panics suspicion-zero budget-off harmless-memory
 
 mutants: ## every broken build until it is caught
 	$(GO) run ./sim/mutants/run
