@@ -583,3 +583,23 @@ func TestMembersThatHaveLeftWithoutTheKeyAreNamed(t *testing.T) {
 		}
 	})
 }
+
+func TestTheProblemOfAFullDiskEndsWithIt(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newCluster(t, 1)
+		n := c.nodes[0]
+		n.breakDisk(errors.New("no space left on device"))
+		n.Keyring.mu.Lock()
+		n.remembered = nil // as after a start at which the memo could not be saved
+		n.Keyring.mu.Unlock()
+		n.Look()
+		if got := n.Status().Problem; !strings.Contains(got, "no space left") {
+			t.Fatalf("on a full disk the problem is %q", got)
+		}
+		n.breakDisk(nil)
+		n.Look()
+		if got := n.Status().Problem; got != "" {
+			t.Errorf("the disk works, and the problem is %q", got)
+		}
+	})
+}

@@ -67,6 +67,7 @@ type Keyring struct {
 	mu       sync.Mutex // held while a ring is saved
 	machine  *machine
 	problem  string     // why the last step failed; empty if it did not
+	unsaved  string     // why the memo was last not saved
 	file     *seal.Ring // the ring in the operator's file; nil until it changes
 	foreign  *seal.Ring // the same, while it has none of this node's keys and the node may be outside
 	restarts bool       // the next start has another ring, so nothing more is saved
@@ -313,7 +314,13 @@ func (k *Keyring) refresh() {
 	k.report(k.readFile())
 	k.tidyFormer()
 	k.catchUp()
-	k.report(k.remember(k.machine.plan))
+	if err := k.remember(k.machine.plan); err != nil {
+		k.unsaved = err.Error()
+		k.report(err)
+	} else if k.problem != "" && k.problem == k.unsaved { // the disk works again
+		k.problem = ""
+		_ = k.publish() // the next step publishes it again
+	}
 }
 
 // readFile adds new keys from the operator's file to the ring.
