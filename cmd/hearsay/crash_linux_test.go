@@ -76,7 +76,18 @@ func TestAnAgentOutlivesTheReaderOfItsLog(t *testing.T) {
 
 func TestAMissingServiceDirectoryIsNoWrongSetting(t *testing.T) {
 	cmd := exec.CommandContext(t.Context(), "hearsay", strings.Fields("agent --dev --name a --bind 127.0.0.1:0 --http 127.0.0.1:0 --dns off --service-dir none")...)
-	if out, err := cmd.CombinedOutput(); cmd.ProcessState.ExitCode() != exitFailed || !strings.Contains(string(out), "service-dir") {
-		t.Errorf("%v: %s", err, out)
+	var log strings.Builder
+	cmd.Stderr = &log
+	out, err := cmd.StdoutPipe()
+	if err != nil {
+		t.Fatal(err)
+	}
+	if err := cmd.Start(); err != nil {
+		t.Fatal(err)
+	}
+	line, _ := bufio.NewReader(out).ReadString('\n')
+	_ = cmd.Process.Signal(syscall.SIGTERM) // Wait tells if it has ended before
+	if err := cmd.Wait(); err != nil || !strings.HasPrefix(line, "node a ") || !strings.Contains(log.String(), "service-dir") {
+		t.Errorf("%v: %s%s", err, line, &log)
 	}
 }
