@@ -195,8 +195,10 @@ func TestASilentPeerGetsFewResends(t *testing.T) {
 		t.Errorf("%d resends in a second", resends)
 	}
 	r.answer(1, ms)
-	if !r.Resend(r.now, peer(1), 10*ms) || !r.Resend(r.now, peer(1), 10*ms) {
-		t.Error("an answer does not end the backoff")
+	for range 2 {
+		if !r.Resend(r.now, peer(1), 10*ms) {
+			t.Error("an answer does not end the backoff")
+		}
 	}
 }
 
