@@ -10,7 +10,6 @@ import (
 	"time"
 
 	"github.com/hearsay-gossip/hearsay"
-	"github.com/hearsay-gossip/hearsay/internal/agent/reload"
 	"github.com/hearsay-gossip/hearsay/internal/sleep"
 )
 
@@ -33,7 +32,7 @@ const reloadJoin = 2 * time.Minute
 // of the ring again. If one of these fails, it stays as it was.
 //
 // A token is added or replaced in any case. It is removed only if r is complete and nothing else fails,
-// since settings that were cut short look like a request to remove it.
+// since settings that were cut short look like a request to remove it. A token that stays for that reason is an error.
 func (a *Agent) Reload(r Reload) error {
 	defer a.watches.files.Begin("a reload of the settings")()
 	errs := []error{a.certs.reload(), a.audit.Reopen()}
@@ -65,7 +64,7 @@ func (a *Agent) Reload(r Reload) error {
 			a.cfg.Logger.Warn("a reload has removed a token", "setting", t.name)
 			errs = append(errs, t.use(""))
 		default:
-			errs = append(errs, reload.Warning{Err: errors.New(t.name + " stays in force, since the settings are empty or not all of them were applied")})
+			errs = append(errs, fmt.Errorf("%w: %s stays in force, since the settings are empty or not all of them were applied", ErrConfig, t.name))
 		}
 	}
 	return errors.Join(errs...)

@@ -234,16 +234,28 @@ func (c *agentCmd) Run(t *terminal, parsed *kong.Context) error {
 	var running atomic.Pointer[agent.Agent]
 	var accepted atomic.Pointer[agentCmd]
 	accepted.Store(c)
-	cfg.OnReload = func() error {
-		if a := running.Load(); a != nil {
-			now, err := reread(t, parsed)
-			if now != nil {
-				accepted.Store(now)
-			}
-			// A mistake in the settings must not keep a rotated audit log open, or a replaced token valid.
-			return errors.Join(err, accepted.Load().reload(a, &level, err != nil || isBlank(c.Config)))
+	// apply reloads the settings. If some need a restart, it also logs and returns why that restart would fail.
+	apply := func() (err, restart error) {
+		a := running.Load()
+		if a == nil {
+			return errors.New("the agent is not running yet"), nil
 		}
-		return errors.New("the agent is not running yet")
+		now, err := reread(t, parsed)
+		if now != nil {
+			accepted.Store(now)
+		}
+		if now != nil && err != nil {
+			if restart = now.checkBeside(c); restart != nil {
+				cfg.Logger.Error("the agent would not start with these settings", "err", restart)
+			}
+		}
+		// A mistake in the settings must not keep a rotated audit log open, or a replaced token valid.
+		return errors.Join(err, accepted.Load().reload(a, &level, err != nil || isBlank(c.Config))), restart
+	}
+	cfg.OnReload = func() error { return errors.Join(apply()) }
+	onHangup := func() error {
+		err, _ := apply() // a reload by a signal fails whenever a restart is needed
+		return err
 	}
 	cfg.Recheck = func() error { return c.recheck(t, parsed) }
 	started := func(a *agent.Agent) {
@@ -251,7 +263,7 @@ func (c *agentCmd) Run(t *terminal, parsed *kong.Context) error {
 		line := fmt.Sprintf("node %s  id %s  gossip %s  http %s  cluster %s",
 			self.Name, self.ID, self.Addr, a.HTTPAddrs(), a.Cluster())
 		if running.Swap(a) == nil {
-			go reloadOn(ended, hangups, manager, cfg.OnReload, cfg.Logger)
+			go reloadOn(ended, hangups, manager, onHangup, cfg.Logger)
 			fmt.Fprintln(t.stdout, priority(t.stdout, slog.LevelInfo)+line)
 		} else if err := cfg.OnReload(); err != nil { // cfg lacks what earlier reloads have changed
 			cfg.Logger.Warn("some settings were not reloaded", "err", err)

@@ -15,6 +15,9 @@ import (
 func cmdReload(ts *testscript.TestScript, _ bool, args []string) {
 	req, err := http.NewRequest(http.MethodPut, "http://"+ts.Getenv(args[0]+"_HTTP")+"/v1/agent/reload", nil) //nolint:noctx // bounded by the agent
 	ts.Check(err)
+	if token := ts.Getenv("HEARSAY_TOKEN"); token != "" {
+		req.Header.Set("X-Consul-Token", token)
+	}
 	resp, err := http.DefaultClient.Do(req)
 	ts.Check(err)
 	defer http.DefaultClient.CloseIdleConnections()

@@ -33,6 +33,19 @@ func (c *agentCmd) check() error {
 	return cmp.Or(cfg.Validate(), agent.ValidateFiles(cfg))
 }
 
+// checkBeside is like check for settings that follow those of a running agent. A file that is also wrong for
+// that agent, such as a ring.key that was removed, is no mistake of the new settings.
+func (c *agentCmd) checkBeside(running *agentCmd) error {
+	err := c.check()
+	if err == nil {
+		return nil
+	}
+	if former := running.check(); former != nil && former.Error() == err.Error() {
+		return nil
+	}
+	return err
+}
+
 // checkRest checks what does not keep the agent from starting: the definitions of services, and the environment.
 func (c *agentCmd) checkRest(t *terminal) (found validate.Result, err error) {
 	if c.ServiceDir != "" {
