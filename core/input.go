@@ -21,7 +21,7 @@ type Receive struct {
 	From    effect.Peer
 	Payload []byte
 	// Waited is how long a datagram has been on this host, in the socket and in the driver. It is 0 for a frame, since
-	// a stream does not tell.
+	// a stream does not tell. Pings and requests for pings that nobody awaits any more are dropped.
 	Waited time.Duration
 }
 

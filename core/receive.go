@@ -1,6 +1,8 @@
 package core
 
 import (
+	"time"
+
 	"github.com/hearsay-gossip/hearsay/core/agreement"
 	"github.com/hearsay-gossip/hearsay/core/broadcast"
 	"github.com/hearsay-gossip/hearsay/core/effect"
@@ -28,6 +30,7 @@ const (
 	dropVoid
 	dropRejected
 	dropObsolete
+	dropStale
 	dropEnd
 )
 
@@ -36,7 +39,7 @@ type drops [dropEnd]uint64
 
 // receive handles the messages of a payload one by one. A malformed message ends that, since the
 // next one may not begin where it seems to.
-func (m *Machine) receive(now Time, from Peer, payload []byte) {
+func (m *Machine) receive(now Time, from Peer, payload []byte, waited time.Duration) {
 	defer m.sync.reply.end(now)
 	if from.Lane == Stream {
 		defer m.in.Clear() // the decoded messages point into the frame, and would keep it in memory
@@ -72,7 +75,7 @@ func (m *Machine) receive(now Time, from Peer, payload []byte) {
 		if !m.admission.screen(now, from, t, body) || m.fetchTakes(now, from, t, body) {
 			continue
 		}
-		if err := m.dispatch(now, from, broadcasts, t, body, rest); err != nil {
+		if err := m.dispatch(now, from, broadcasts, t, body, rest, waited); err != nil {
 			m.drops[dropMalformed]++
 			return
 		}
@@ -99,7 +102,7 @@ func (m *Machine) takesFromGone(id member.NodeID, t wire.Type) bool {
 // dispatch gives a message to the part that decodes it, or decodes it for handle. Messages about
 // broadcasts go to the machine given, which is that of the application or that of writes. rest is what
 // follows the message in its payload. The error is that of the decoder.
-func (m *Machine) dispatch(now Time, from Peer, broadcasts *broadcast.Machine, t wire.Type, body, rest []byte) (err error) {
+func (m *Machine) dispatch(now Time, from Peer, broadcasts *broadcast.Machine, t wire.Type, body, rest []byte, waited time.Duration) (err error) {
 	switch t {
 	case wire.TypeContext: // it belongs to the ack or the ping before it
 		err = m.compare.context.Decode(body)
@@ -129,7 +132,12 @@ func (m *Machine) dispatch(now Time, from Peer, broadcasts *broadcast.Machine, t
 		err = m.facts.Receive(now, from, t, body)
 	default:
 		var msg wire.Message
-		if msg, err = m.in.Decode(t, body); err == nil {
+		msg, err = m.in.Decode(t, body)
+		switch {
+		case err != nil:
+		case m.stale(msg, waited):
+			m.drops[dropStale]++
+		default:
 			m.handle(now, from, msg, body, rest)
 		}
 	}
@@ -275,6 +283,7 @@ func (m *Machine) Drops(visit func(reason string, count uint64)) {
 	visit("void_generation", m.drops[dropVoid])
 	visit("rejected", m.drops[dropRejected])
 	visit("old_release", m.drops[dropObsolete])
+	visit("stale_probe", m.drops[dropStale])
 	visit("sig_fail", m.swim.Drops(swim.DropSignature)+m.metadata.DroppedSignatures())
 	visit("unknown_subject", m.swim.Drops(swim.DropUnknownSubject))
 	visit("unproven", m.swim.Drops(swim.DropUnproven))

@@ -84,11 +84,11 @@ func (m *Machine) unwrap(now Time, in *Receive) {
 	case err == nil && t == wire.TypeDetour && from.Lane == Stream:
 		m.routes.OnDetour(now, from.ID)
 		from.Lane = Datagram
-		m.receive(now, from, rest)
+		m.receive(now, from, rest, in.Waited)
 	case err == nil && t == wire.TypeFragment && from.Lane == Datagram:
 		m.receiveFragment(now, from, body)
 	default:
-		m.receive(now, from, in.Payload)
+		m.receive(now, from, in.Payload, in.Waited)
 	}
 }
 
@@ -103,6 +103,6 @@ func (m *Machine) receiveFragment(now Time, from Peer, body []byte) {
 	from.Addr, _ = m.swim.Addr(from.ID)
 	from.Lane = Stream
 	for _, frame := range frames {
-		m.receive(now, from, frame)
+		m.receive(now, from, frame, 0)
 	}
 }

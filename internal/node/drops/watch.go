@@ -25,6 +25,7 @@ var Ordinary = map[string]bool{
 	"event_unknown_origin": true, "event_other_life": true, "event_baseline": true, "event_pull": true,
 	"void_generation": true, // metadata from an epoch that has just ended
 	"rejected":        true, // by the rule of the application, which logs it once
+	"stale_probe":     true, // after a pause, which is logged
 	"old_release":     true, // it is logged once for each node
 	"event_answer":    true, // to a query that was cancelled once it had enough answers
 }
