@@ -62,16 +62,21 @@ func withoutPointers(text string) string {
 // filtered returns the items that an expression matches. It refuses an expression with unknown
 // fields, even if there are no items.
 func filtered[T any](f *filter, items []T) ([]T, error) {
+	return filteredAs(f, items, func(item *T) T { return *item })
+}
+
+// filteredAs returns the items whose shapes a filter matches.
+func filteredAs[T, S any](f *filter, items []T, shape func(*T) S) ([]T, error) {
 	if f == nil {
 		return items, nil
 	}
-	matches, err := new(tester).testOf(f.of, reflect.TypeFor[T]())
+	matches, err := new(tester).testOf(f.of, reflect.TypeFor[S]())
 	if err != nil {
 		return nil, refuse(http.StatusBadRequest, api.ReasonBadFilter, "filter: "+err.Error())
 	}
-	kept := []T{}
+	kept, shaped := []T{}, new(S)
 	for i := range items {
-		if matches(reflect.ValueOf(&items[i]).Elem()) {
+		if *shaped = shape(&items[i]); matches(reflect.ValueOf(shaped).Elem()) {
 			kept = append(kept, items[i])
 		}
 	}

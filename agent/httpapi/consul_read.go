@@ -18,20 +18,17 @@ import (
 // reader makes the answer to a read.
 type reader func(a *ask) (result, error)
 
-// listResult returns the items that match the filter of a read, in a shape. It keeps the list, which must not change.
+// listResult returns the items that match the filter of a read, in a shape. It keeps copies of those items, and what
+// they point to must not change.
 func listResult[T, S any](a *ask, items []T, shape func(*T) S, index uint64, held int) (result, error) {
-	res, f := result{index: index, held: held}, a.filter
-	if _, err := filtered(f, []S{}); err != nil {
+	res := result{index: index, held: held}
+	items, err := filteredAs(a.filter, items, shape)
+	if err != nil {
 		return res, err
 	}
 	for some := range slices.Chunk(items, listPart) {
-		matching := func() []S {
-			found, _ := filtered(f, shapes(some, shape)) // the filter was tried above
-			return found
-		}
-		if f == nil || len(matching()) > 0 {
-			res.parts, res.found = append(res.parts, func() any { return matching() }), true
-		}
+		some = slices.Clone(some) // the list may be a small rest of a large array, which a part would keep alive
+		res.parts, res.found = append(res.parts, func() any { return shapes(some, shape) }), true
 	}
 	if !res.found {
 		res.parts = whole([]S{})
