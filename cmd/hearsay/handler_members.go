@@ -3,6 +3,7 @@ package main
 import (
 	"cmp"
 	"context"
+	"errors"
 	"iter"
 	"maps"
 	"slices"
@@ -174,10 +175,13 @@ func (r *roster) tells(e *api.Event) bool {
 	if !r.isNews(e) {
 		return false
 	}
-	ctx, cancel := context.WithTimeout(r.t.ctx, r.timeout)
-	defer cancel()
 	now := r.lives[e.Member.ID]
-	now.tags, _ = r.tagsOf(ctx, e.Member.ID) // if the agent is away, the next list brings them
+	_ = persist(r.t, r.patience, r.timeout, func(ctx context.Context) (err error) { // tagsOf has no other errors
+		if now.tags, err = r.tagsOf(ctx, e.Member.ID); errors.Is(err, client.ErrUnavailable) {
+			return nil // the stream has ended too, and the next list brings them
+		}
+		return err
+	})
 	r.lives[e.Member.ID] = now
 	return true
 }

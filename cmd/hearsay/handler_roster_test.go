@@ -1,0 +1,55 @@
+package main
+
+import (
+	"bytes"
+	"fmt"
+	"net/http"
+	"net/http/httptest"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/hearsay-gossip/hearsay/client"
+	"github.com/hearsay-gossip/hearsay/client/api"
+)
+
+// rosterAt returns a roster that follows an agent, and its standard error. The reader knows some live members,
+// whose IDs are their names.
+func rosterAt(t *testing.T, agent http.HandlerFunc, known ...string) (*roster, *bytes.Buffer) {
+	t.Helper()
+	server := httptest.NewServer(agent)
+	t.Cleanup(server.Close)
+	cl, err := client.New(server.Listener.Addr().String(), client.Options{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	stderr := new(bytes.Buffer)
+	r := &roster{lives: lives{}, t: &terminal{ctx: t.Context(), stderr: stderr}, patience: &patience{reached: true}, client: cl, timeout: time.Minute}
+	for _, name := range known {
+		r.lives[name] = life{member: api.Member{ID: name, Name: name}, status: memberJoin}
+	}
+	return r, stderr
+}
+
+func refuseWith(w http.ResponseWriter, status int, reason api.Reason) {
+	w.Header().Set(api.ReasonHeader, string(reason))
+	http.Error(w, string(reason), status)
+}
+
+func TestAnUpdateWaitsForTheTagsOfItsMember(t *testing.T) {
+	var asked atomic.Int32
+	r, _ := rosterAt(t, func(w http.ResponseWriter, _ *http.Request) {
+		if asked.Add(1) == 1 {
+			refuseWith(w, http.StatusServiceUnavailable, api.ReasonNotReady)
+			return
+		}
+		fmt.Fprint(w, `[{"key": "role", "value": "db"}]`)
+	}, "a")
+	e := api.Event{Kind: "fact-set", Key: "role", Member: &api.Member{ID: "a", Name: "a", Address: "host:1"}}
+	if !r.tells(&e) {
+		t.Fatal("the update is not told")
+	}
+	if got := string(r.line(e.Member)); got != "a\thost\tdb\trole=db\n" {
+		t.Errorf("the handler reads %q", got)
+	}
+}
