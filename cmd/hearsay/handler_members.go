@@ -129,6 +129,7 @@ type roster struct {
 	patience *patience
 	client   *client.Client
 	timeout  time.Duration // of one request
+	warned   bool          // that the token may not read a member
 }
 
 // assume makes the present members known without telling of them.
@@ -149,6 +150,9 @@ func (r *roster) news(stream iter.Seq2[api.Event, error]) iter.Seq2[api.Event, e
 				var list []life
 				var complete bool
 				list, complete, err = r.list()
+				if err == nil && complete {
+					list, err = r.withHidden(list)
+				}
 				events = r.eventsTo(list, complete)
 			}
 			if err != nil {
@@ -210,6 +214,50 @@ func (r *roster) list() (list []life, complete bool, err error) {
 		list = append(list, now)
 	}
 	return list, complete, err
+}
+
+// withHidden adds to a list the members that the reader takes for live and the list lacks, unless the agent confirms
+// that they are gone. A list leaves out what the token may not read, and does not say so to a request without a token.
+func (r *roster) withHidden(list []life) ([]life, error) {
+	unlisted := maps.Clone(r.lives)
+	for i := range list {
+		delete(unlisted, list[i].member.ID)
+	}
+	for _, id := range slices.Sorted(maps.Keys(unlisted)) {
+		was, gone := unlisted[id], false
+		if was.status != memberJoin {
+			continue
+		}
+		err := persist(r.t, r.patience, r.timeout, func(ctx context.Context) (err error) {
+			gone, err = r.isGone(ctx, &was.member)
+			return err
+		})
+		if err != nil {
+			return nil, err
+		}
+		if !gone {
+			list = append(list, was)
+		}
+	}
+	return list, nil
+}
+
+// isGone reports whether the agent confirms that a member is not live. It asks by name, since rules apply to names.
+func (r *roster) isGone(ctx context.Context, m *api.Member) (bool, error) {
+	now, err := r.client.Member(ctx, m.Name)
+	switch reason := client.ReasonOf(err); {
+	case reason == api.ReasonPermission:
+		if !r.warned {
+			r.t.warnf("the token may no longer read some members, such as %s; their changes are not reported", m.Name)
+		}
+		r.warned = true
+		return false, nil
+	case reason == api.ReasonUnknownMember, reason == api.ReasonAmbiguous: // no member has the name
+		return true, nil
+	case err != nil:
+		return false, err
+	}
+	return now.ID != m.ID || now.State == "dead" || now.State == "left", nil
 }
 
 // tagsOf returns the role and the tags of a member. If the agent does not tell them, it returns the last ones,

@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"net/http"
 	"net/http/httptest"
+	"path"
+	"strings"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -51,5 +53,41 @@ func TestAnUpdateWaitsForTheTagsOfItsMember(t *testing.T) {
 	}
 	if got := string(r.line(e.Member)); got != "a\thost\tdb\trole=db\n" {
 		t.Errorf("the handler reads %q", got)
+	}
+}
+
+func TestAMemberThatTheTokenMayNotReadHasNotFailed(t *testing.T) {
+	r, stderr := rosterAt(t, func(w http.ResponseWriter, r *http.Request) {
+		switch path.Base(r.URL.Path) {
+		case "members":
+			fmt.Fprint(w, `[]`)
+		case "hidden":
+			refuseWith(w, http.StatusForbidden, api.ReasonPermission)
+		case "shown-again":
+			fmt.Fprint(w, `{"id": "shown-again", "state": "alive"}`)
+		case "pruned":
+			fmt.Fprint(w, `{"id": "pruned", "state": "dead"}`)
+		default:
+			refuseWith(w, http.StatusNotFound, api.ReasonUnknownMember)
+		}
+	}, "forgotten", "hidden", "pruned", "shown-again")
+	var told []string
+	for e, err := range r.news(func(yield func(api.Event, error) bool) {
+		for range 2 {
+			if !yield(api.Event{Kind: api.KindResync}, nil) {
+				return
+			}
+		}
+	}) {
+		if err != nil {
+			t.Fatal(err)
+		}
+		told = append(told, serfKind(&e)+" "+e.Member.Name)
+	}
+	if got := strings.Join(told, ", "); got != "member-failed forgotten, member-failed pruned" {
+		t.Errorf("told %q", got)
+	}
+	if strings.Count(stderr.String(), "the token may no longer read") != 1 {
+		t.Errorf("want one warning, got %q", stderr)
 	}
 }
