@@ -40,8 +40,10 @@ type patience struct {
 func (p *patience) bears(t *terminal, err error, first bool) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	unanswered := errors.Is(err, client.ErrUnavailable) || errors.Is(err, context.DeadlineExceeded)
-	if !client.Retryable(err) || (unanswered && !p.reached) {
+	timedOut := errors.Is(err, errLate) || errors.Is(err, context.DeadlineExceeded)
+	unanswered := timedOut || errors.Is(err, client.ErrUnavailable)
+	retryable := timedOut || client.Retryable(err)
+	if !retryable || (unanswered && !p.reached) {
 		return false
 	}
 	if p.waiting == 0 {
@@ -112,10 +114,10 @@ func persist(t *terminal, p *patience, limit time.Duration, read func(context.Co
 	for _, err := range follow(t, p, func(ctx context.Context) iter.Seq2[struct{}, error] {
 		ctx, cancel := context.WithTimeout(ctx, limit)
 		defer cancel()
-		err := read(ctx)
+		err := late(read(ctx), limit)
 		return func(yield func(struct{}, error) bool) { yield(struct{}{}, err) }
 	}) {
-		return late(err, limit)
+		return err
 	}
 	return nil
 }

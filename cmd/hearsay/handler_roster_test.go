@@ -2,6 +2,7 @@ package main
 
 import (
 	"bytes"
+	"context"
 	"fmt"
 	"net/http"
 	"net/http/httptest"
@@ -9,6 +10,7 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/hearsay-gossip/hearsay/client"
@@ -90,4 +92,22 @@ func TestAMemberThatTheTokenMayNotReadHasNotFailed(t *testing.T) {
 	if strings.Count(stderr.String(), "the token may no longer read") != 1 {
 		t.Errorf("want one warning, got %q", stderr)
 	}
+}
+
+func TestACommandThatWaitsForALateAgentNamesItsTimeout(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var stderr bytes.Buffer
+		attempts := 0
+		err := persist(&terminal{ctx: t.Context(), stderr: &stderr}, &patience{reached: true}, time.Second, func(ctx context.Context) error {
+			attempts++
+			if attempts < 3 {
+				<-ctx.Done()
+			}
+			return ctx.Err()
+		})
+		want := "hearsay: waiting for the agent: no answer in time: --timeout is 1s\nhearsay: the agent is back\n"
+		if err != nil || stderr.String() != want {
+			t.Errorf("ended with %v, and printed\n%s", err, &stderr)
+		}
+	})
 }
