@@ -121,15 +121,11 @@ func (f Facts) Next(ctx context.Context, after FactSnapshot) (FactSnapshot, bool
 	return NextBelow(ctx, f, after, "")
 }
 
-// NextBelow is [Facts.Next] for the keys that begin with start. The agent uses it; applications have [Facts.Watch].
+// NextBelow is [Facts.Next] for the keys that begin with start. A key followed by the byte 0 selects only that key.
+// The agent uses it; applications have [Facts.Watch] and [Facts.WatchKey].
 func NextBelow(ctx context.Context, f Facts, after FactSnapshot, start string) (FactSnapshot, bool) {
 	_, _, newer := f.await(ctx, start, after.view.Edition())
 	return f.Snapshot(), newer
-}
-
-// NextOfKey is [Facts.Next] for a single key. The agent uses it; applications have [Facts.WatchKey].
-func NextOfKey(ctx context.Context, f Facts, after FactSnapshot, key string) (FactSnapshot, bool) {
-	return NextBelow(ctx, f, after, key+partMark)
 }
 
 // selective is a [Replica] that wakes a reader only for its own keys. Real nodes do.

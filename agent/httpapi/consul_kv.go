@@ -277,12 +277,12 @@ func (h *consulKV) await(r *http.Request, facts hearsay.Facts, read *kvRead) (bo
 	}
 	ctx, cancel := context.WithTimeout(r.Context(), wait)
 	defer cancel()
-	next := view.NextOfKey
-	if read.many {
-		next = view.NextBelow
+	start := read.key
+	if !read.many {
+		start += "\x00" // only this key
 	}
 	for newer := true; newer && read.index(now) <= index; {
-		now, newer = next(ctx, facts, now, read.key)
+		now, newer = view.NextBelow(ctx, facts, now, start)
 	}
 	return true, interrupted(r)
 }
