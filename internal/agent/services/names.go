@@ -75,7 +75,10 @@ func (s *hosts) settleListing(name string) {
 	if holder == nil { // the event that passes the name on is still to come
 		holder = newest(all, func(*host) bool { return true })
 	}
-	heir := newest(all, func(h *host) bool { return holder != s.self && h != holder && h.claim.succeeds(holder.claim) })
+	heir := newest(all, func(h *host) bool {
+		runs := h == s.self || h.hasSeen(holder) || !holder.mayStillTell(h) // the rival may be the one that has ended
+		return holder != s.self && h != holder && runs && h.claim.succeeds(holder.claim)
+	})
 	listed := cmp.Or(heir, holder)
 	if self := s.self; slices.Contains(all, self) {
 		s.namesakes = namesakesOf(self, all)
@@ -98,7 +101,8 @@ func (s *hosts) roleBeside(h, listed *host) role {
 	case h == listed:
 		return bearer
 	case h != s.self && listed.claim.succeeds(h.claim):
-		if h.claim.confirmed || !h.hasSeen(listed) {
+		runs := listed == s.self || listed.hasSeen(h) // clocks alone hide nobody
+		if runs && (h.claim.confirmed || !h.hasSeen(listed)) {
 			return withheld
 		}
 	case h.claim.rival && !listed.claim.rival: // the holder may have ended, and not be suspected yet

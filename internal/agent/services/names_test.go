@@ -155,6 +155,7 @@ func doubted(m *view.Member) { m.State = member.Suspect }
 
 func TestAHostThatIsRebuiltAtItsAddressTakesThePlaceOfItsPredecessorAtOnce(t *testing.T) {
 	reader, old, heir := rebuilt(t, true)
+	heir.notices(heir)
 	want := func(when string) {
 		t.Helper()
 		reader.wantListed(when, "web-new@host")
@@ -229,4 +230,12 @@ func TestAConfirmedSuspicionEndsAConflict(t *testing.T) {
 	reader.wantListed("confirmed", "web-new@host")
 	reader.hear(old, func(m *view.Member) { m.State, m.Confirmed = member.Alive, false })
 	reader.wantListed("refuted", "web-new@ID web-old@host")
+}
+
+// A reader may hear of the predecessor last, and the clock of the rebuilt host may be behind.
+func TestAnEndedProcessWithALaterStartHidesNobody(t *testing.T) {
+	reader, running, ended := rebuilt(t, true)
+	reader.wantListed("the rival has shown nothing", "web-old@host")
+	running.notices(ended)
+	reader.want("the holder has shown that it runs", "db", "db=passing")
 }
