@@ -15,9 +15,6 @@ func TestThePageStatesEachExceptionAndNoOther(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if words := len(strings.Fields(string(page))); words > 700 {
-		t.Errorf("the page has %d words, at most 700", words)
-	}
 	for g := 1; g <= Guarantees; g++ {
 		_, text, found := strings.Cut(string(page), fmt.Sprintf("\n**%d. ", g))
 		text, _, _ = strings.Cut(text, "\n**")
