@@ -603,3 +603,18 @@ func TestTheProblemOfAFullDiskEndsWithIt(t *testing.T) {
 		}
 	})
 }
+
+// Rotations within a second count ahead of the clock, and a member that is away accepts only a key of a later use.
+func TestAMemberThatWasAwayGetsTheKeyOfAnExpulsionAfterQuickRotations(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newCluster(t, 3)
+		for range 20 {
+			c.nodes[0].rotate(t)
+		}
+		c.stop(2, true)
+		key := c.nodes[0].expel(t, Order{Members: Members{"n1"}}).Key
+		c.crash(1)
+		c.start(2)
+		c.await("the key", func() bool { return c.nodes[2].Ring().Primary() == key })
+	})
+}

@@ -250,8 +250,12 @@ func (m *machine) advance(key seal.KeyID, members []view.Member, now time.Time) 
 	}
 	if !m.plan[key].isUsed() {
 		m.expect(key, slices.DeleteFunc(m.leftWithout(key, members), func(mem view.Member) bool { return !m.Recipients.has(mem.ID) }), now)
-		// It needs no later time than the leaked keys have, which the expelled node may have chosen.
+		// Members that are away accept only a later use than theirs. But the expelled node may have chosen that time.
+		const aheadMax = 3600                            // seconds
 		at := stage(max(now.Unix(), int64(installed)+2)) //nolint:gosec // positive
+		if last := m.plan[m.ring.Primary()]; last >= at && last < at+aheadMax {
+			at = last + 1
+		}
 		return move{plan: m.plan.with(m.ring.Primary(), at-1).with(key, at)}, nil
 	}
 	next.missing = m.check(recipients, func(a *account) string { return unless(a.keys[0] == key, ReasonBehind) })
