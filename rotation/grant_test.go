@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/hearsay-gossip/hearsay/internal/lab/testsize"
+	"github.com/hearsay-gossip/hearsay/seal"
 )
 
 // leftOut returns a cluster whose last node is stopped, and has been left out of a key.
@@ -94,6 +95,29 @@ func TestAPardonedNodeFetchesItsKeyAndBringsNoWriteIn(t *testing.T) {
 		time.Sleep(10 * time.Second)
 		if first.knows("after") || outlaw.knows("after") {
 			t.Error("the write of the expelled node is in")
+		}
+	})
+}
+
+// A key of its own would have no mark, and no member could write a note for it.
+func TestANodeThatWaitsForANoteMakesNoKey(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newCluster(t, 3)
+		first, away := c.nodes[0], c.nodes[1]
+		time.Sleep(10 * time.Second)
+		c.stop(1, true)
+		first.expel(t, Order{Members: Members{"n2"}})
+		away.disk = first.Ring()
+		c.stop(0, false)
+		c.stop(2, false)
+		c.start(1)
+		time.Sleep(time.Minute)
+		_, errInstall := away.Install(t.Context(), seal.KeyID{}, Members{Dead})
+		_, errExpel := away.Expel(t.Context(), Order{Members: Members{"n2"}})
+		for _, err := range []error{errInstall, errExpel} {
+			if _, is := errors.AsType[*Blocked](err); !is || !away.Ring().Equal(first.Ring()) {
+				t.Errorf("%v; it has the keys %v", err, away.Ring().KeyIDs())
+			}
 		}
 	})
 }

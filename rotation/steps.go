@@ -26,6 +26,8 @@ const (
 	deliveries = 32
 	// retryEvery is the pause before a delivery that has failed is tried again.
 	retryEvery = 250 * time.Millisecond
+	// reasonUnmet is why a node that knows too little of the others blocks its own step.
+	reasonUnmet = "has not met its cluster yet"
 )
 
 // Members names members by name or ID.
@@ -199,6 +201,9 @@ func (m *machine) usable(id seal.KeyID) error {
 // expulsion, or comes after one.
 func (k *Keyring) mint(expelling bool) (*seal.Ring, seal.KeyID, error) {
 	m := k.machine
+	if m.held != nil && followsExpulsion(m.ring) { // no member could write a note for a key of its own
+		return nil, seal.KeyID{}, &Blocked{m.ring.Primary(), []Missing{{k.node.Self(), reasonUnmet}}}
+	}
 	for {
 		var secret seal.Key
 		_, _ = rand.Read(secret[:]) // it never fails
@@ -318,7 +323,7 @@ func (k *Keyring) Use(ctx context.Context, id seal.KeyID, omit Members) (Step, e
 		return Step{Key: id}, fmt.Errorf("use key %s: %w", id, err)
 	}
 	if !m.Synced && m.alone(k.node.Members()) && (k.node.Ready() != nil || k.node.Freshness().Age > 0) { // it does not know whom it would lock out
-		return Step{Key: id}, &Blocked{id, []Missing{{k.node.Self(), "has not met its cluster yet"}}}
+		return Step{Key: id}, &Blocked{id, []Missing{{k.node.Self(), reasonUnmet}}}
 	}
 	parted := slices.ContainsFunc(m.behind(id, k.node.Members(), omit), func(miss Missing) bool { return m.peers[miss.Member.ID] != nil })
 	if m.ring.Primary() != id || !m.plan[id].isUsed() && parted {
