@@ -243,6 +243,9 @@ func (f *ringFiles) remember(text []byte) error {
 	if err == nil || f.data == "" && isReadOnly(err) {
 		return nil
 	}
+	if failure, is := errors.AsType[*fs.PathError](err); is { // each draft has another name, and would be another problem
+		err = failure.Err
+	}
 	return fmt.Errorf("save %s: %w", memoFile, err)
 }
 

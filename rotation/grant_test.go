@@ -121,3 +121,26 @@ func TestANodeThatWaitsForANoteMakesNoKey(t *testing.T) {
 		}
 	})
 }
+
+func TestAMemoThatIsSavedAtLastIsNoProblem(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newCluster(t, 2)
+		n := c.nodes[1]
+		c.stop(1, true)
+		n.memo, n.full = nil, errors.New("disk is full")
+		c.start(1)
+		time.Sleep(10 * time.Second)
+		if n.Status().Problem == "" {
+			t.Fatal("a full disk is no problem")
+		}
+		n.mu.Lock()
+		n.full = nil
+		n.mu.Unlock()
+		time.Sleep(10 * time.Second)
+		for _, m := range c.nodes[0].Status().Members {
+			if m.Problem != "" {
+				t.Errorf("%s: %s", m.Member.Name, m.Problem)
+			}
+		}
+	})
+}

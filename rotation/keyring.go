@@ -67,7 +67,6 @@ type Keyring struct {
 	mu       sync.Mutex // held while a ring is saved
 	machine  *machine
 	problem  string     // why the last step failed; empty if it did not
-	unsaved  string     // why the memo was last not saved
 	file     *seal.Ring // the ring in the operator's file; nil until it changes
 	foreign  *seal.Ring // the same, while it has none of this node's keys and the node may be outside
 	restarts bool       // the next start has another ring, so nothing more is saved
@@ -79,6 +78,7 @@ type Keyring struct {
 	lapsed   map[member.NodeID]bool // has the former members that have lapsed, so that other events need no search
 
 	remembered []byte // the memo that was saved last
+	unsaved    string // why a memo was not saved, until one is
 	shared     []byte // the exclusions that were saved and published last
 }
 
@@ -314,13 +314,7 @@ func (k *Keyring) refresh() {
 	k.report(k.readFile())
 	k.tidyFormer()
 	k.catchUp()
-	if err := k.remember(k.machine.plan); err != nil {
-		k.unsaved = err.Error()
-		k.report(err)
-	} else if k.problem != "" && k.problem == k.unsaved { // the disk works again
-		k.problem = ""
-		_ = k.publish() // the next step publishes it again
-	}
+	k.report(k.remember(k.machine.plan))
 }
 
 // readFile adds new keys from the operator's file to the ring.

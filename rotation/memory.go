@@ -81,9 +81,14 @@ func (k *Keyring) remember(p plan) error {
 		return nil
 	}
 	if err := k.cfg.Remember(text); err != nil {
+		k.unsaved = err.Error()
 		return err
 	}
-	k.remembered = text
+	if k.unsaved != "" && k.problem == k.unsaved {
+		k.problem = ""
+		_ = k.publish() // the next step publishes it again
+	}
+	k.remembered, k.unsaved = text, ""
 	return nil
 }
 
