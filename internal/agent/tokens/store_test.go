@@ -195,3 +195,25 @@ func TestASecretCanBeUsedAgainInTheMomentOfItsRevocation(t *testing.T) {
 		}
 	})
 }
+
+func TestARevokedSecretStaysRevokedWhenTheRevokedTokenWouldHaveExpired(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var isCut atomic.Bool
+		stores := cluster(t, 2, &isCut)
+		isCut.Store(true)
+		_, err := stores[0].CreateToken(t.Context(), &acl.Token{Accessor: NewID(), Hash: acl.HashOf(secret)})
+		check(t, err)
+		_, err = stores[1].CreateToken(t.Context(), &acl.Token{Accessor: accessor, Hash: acl.HashOf(secret), Expires: time.Now().Add(time.Hour)})
+		check(t, err)
+		time.Sleep(time.Minute)
+		_, err = stores[1].Revoke(t.Context(), acl.TokenKey, accessor, false)
+		check(t, err)
+		isCut.Store(false)
+		for _, pause := range []time.Duration{3 * time.Minute, revokedSlack + 2*time.Hour} {
+			time.Sleep(pause)
+			if grant, err := stores[1].Resolve(secret); !errors.Is(err, acl.ErrNotFound) {
+				t.Errorf("after %v the secret is that of %q: %v", pause, grant.Accessor, err)
+			}
+		}
+	})
+}

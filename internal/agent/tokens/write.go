@@ -177,10 +177,11 @@ func (s *Store) revokeSecret(ctx context.Context, accessor string) error {
 	for i := range twins {
 		r.Time, r.Secret = max(r.Time, twins[i].Created), twins[i].Hash
 	}
+	mayArrive := s.someAreAway() // a token with that secret, which may outlive those that are known
 	var errs []error
 	for i := range twins {
 		ttl := time.Duration(0)
-		if expires := twins[i].Expires; !expires.IsZero() {
+		if expires := twins[i].Expires; !expires.IsZero() && !mayArrive {
 			ttl = max(expires.Sub(now), 0) + revokedSlack
 		}
 		errs = append(errs, s.revoke(ctx, acl.TokenKey, twins[i].Accessor, r, ttl))
@@ -205,14 +206,18 @@ func (s *Store) revoke(ctx context.Context, kind, id string, r acl.Revocation, t
 // allLack reports whether all members are there, and no agent among them has a record with an ID. One that is away
 // may have made the record in a partition, and bring it back.
 func (s *Store) allLack(ctx context.Context, id string) bool {
-	isAway := func(m hearsay.Member) bool { return m.Standing != member.Present && m.Standing != member.Replaced }
-	if slices.ContainsFunc(s.cfg.Node.Members(), isAway) {
+	if s.someAreAway() {
 		return false
 	}
 	members, err := s.Status(ctx, "")
 	mayHave := func(a api.ACLMember) bool { return a.Rules != "" && a.Rules != api.ACLSame }
 	kind, errKind := Read(s, func(d *acl.Directory) (string, error) { return d.KindOf(id), nil }) // it may have arrived meanwhile
 	return kind == "" && cmp.Or(err, errKind) == nil && !slices.ContainsFunc(members, mayHave)
+}
+
+func (s *Store) someAreAway() bool {
+	isAway := func(m hearsay.Member) bool { return m.Standing != member.Present && m.Standing != member.Replaced }
+	return slices.ContainsFunc(s.cfg.Node.Members(), isAway)
 }
 
 // write makes a write, and waits until it is in effect here, on disk, and at the other members.
