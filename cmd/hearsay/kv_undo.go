@@ -76,7 +76,7 @@ func (c *kvRestoreCmd) undoPaths() (paths []string) {
 	return paths
 }
 
-// stateDir returns this user's directory for the state of hearsay, without outdated files; empty if there is none.
+// stateDir returns this user's directory for the state of hearsay; empty if there is none.
 func stateDir() string {
 	base := os.Getenv("XDG_STATE_HOME")
 	if base == "" {
@@ -90,6 +90,11 @@ func stateDir() string {
 	if os.MkdirAll(dir, 0o700) != nil {
 		return ""
 	}
+	return dir
+}
+
+// removeOldUndos removes the files that earlier restores have saved more than [undoKept] ago.
+func removeOldUndos(dir string) {
 	files, _ := os.ReadDir(dir) // what is missed goes the next time
 	for _, f := range files {
 		info, err := f.Info()
@@ -97,7 +102,6 @@ func stateDir() string {
 			_ = os.Remove(filepath.Join(dir, f.Name()))
 		}
 	}
-	return dir
 }
 
 // saveState writes a backup of all that the token may read, which includes all that it may restore.
@@ -125,8 +129,20 @@ func (c *kvRestoreCmd) finishUndo(t *terminal, u undo, r *api.RestoreReport, err
 		_ = os.Remove(u.path) // it does no harm
 	default:
 		r.UndoFile = u.path
-		fmt.Fprintf(t.stderr, "hearsay: the state before is saved; to go back to it: hearsay kv restore %s%s\n", c.undoFlags(r), escape(u.path))
+		fmt.Fprintf(t.stderr, "hearsay: the state before is saved; to go back to it: hearsay kv restore %s\n", escape(c.agentFlag()+c.undoFlags(r)+u.path))
 	}
+	if err == nil && u.path != "" && c.UndoFile == "" && filepath.Dir(u.path) != filepath.Clean(os.TempDir()) { // not earlier, since the backup may be one of these files
+		removeOldUndos(filepath.Dir(u.path))
+	}
+}
+
+// agentFlag returns the flag that has chosen the agent, with a space behind it. Without it the printed command could
+// go to another cluster.
+func (c *kvRestoreCmd) agentFlag() string {
+	if c.HTTP == "" || c.HTTP == os.Getenv("HEARSAY_HTTP") {
+		return ""
+	}
+	return "--http " + c.HTTP + " "
 }
 
 // undoFlags returns the flags with which a restore of the saved state reverses this one, each with a space behind it.
