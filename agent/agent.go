@@ -144,6 +144,7 @@ func (a *Agent) start(ctx context.Context) error {
 		return err
 	}
 	files.secretWatch, files.dataWatch = &a.watches.files, a.disk.watch()
+	files.opened = a.disk.opened
 	at, err := a.cfg.listen(ctx, a.certs)
 	if err != nil {
 		return err

@@ -15,6 +15,7 @@ import (
 	"github.com/hearsay-gossip/hearsay/internal/agent/problem"
 	"github.com/hearsay-gossip/hearsay/internal/agent/reload"
 	"github.com/hearsay-gossip/hearsay/internal/atomicfile"
+	"github.com/hearsay-gossip/hearsay/internal/datadir"
 	"github.com/hearsay-gossip/hearsay/internal/hang"
 	"github.com/hearsay-gossip/hearsay/rotation"
 	"github.com/hearsay-gossip/hearsay/seal"
@@ -37,6 +38,8 @@ type ringFiles struct {
 	outdated      atomic.Pointer[problem.OutdatedKeyFile]
 
 	secretWatch, dataWatch *hang.Watch // of the two directories
+
+	opened *datadir.Dir // the data directory; nil if there is none
 }
 
 func (c Config) ringFiles() *ringFiles {
@@ -82,12 +85,12 @@ func (f *ringFiles) save(ring *seal.Ring) error {
 	if f.secret == "" {
 		return errNoKeyFile
 	}
-	err := replaceRing(f.secretWatch, f.secret, ring)
+	err := f.replaceRing(f.secretWatch, f.secret, ring)
 	if err == nil {
 		f.read, f.operator = ring, ring // so that changed does not report this write as an edit by the operator
 	}
 	if f.data != "" {
-		if err := replaceRing(f.dataWatch, f.data, ring); err != nil {
+		if err := f.replaceRing(f.dataWatch, f.data, ring); err != nil {
 			return err
 		}
 		f.own = ring
@@ -110,8 +113,19 @@ func isReadOnly(err error) bool {
 
 // replaceRing writes a ring, and gives up if that hangs: the keyring waits with its lock held. A write
 // that ends later leaves what a crash just after it would have left.
-func replaceRing(w *hang.Watch, dir string, ring *seal.Ring) error {
-	return w.Do("write "+filepath.Join(dir, seal.RingFile), func() error { return seal.ReplaceRing(dir, ring) })
+func (f *ringFiles) replaceRing(w *hang.Watch, dir string, ring *seal.Ring) error {
+	return f.write(w, dir, seal.RingFile, func() error { return seal.ReplaceRing(dir, ring) })
+}
+
+// write replaces a file in one of the two directories. The data directory keeps a copy for its repair.
+func (f *ringFiles) write(w *hang.Watch, dir, name string, replace func() error) error {
+	isData := dir == cmp.Or(f.data, f.secret) // data is empty if both directories are one
+	return w.Do("write "+filepath.Join(dir, name), func() error {
+		if isData {
+			return f.opened.WriteKey(name, replace)
+		}
+		return replace()
+	})
 }
 
 func (f *ringFiles) loadSecret() (*seal.Ring, error) {
@@ -239,7 +253,7 @@ func (f *ringFiles) remember(text []byte) error {
 	if f.data == "" {
 		watch = f.secretWatch
 	}
-	err := watch.Do("write "+f.memoPath(), func() error { return atomicfile.WriteText(f.memoPath(), text) })
+	err := f.write(watch, cmp.Or(f.data, f.secret), memoFile, func() error { return atomicfile.WriteText(f.memoPath(), text) })
 	if err == nil || f.data == "" && isReadOnly(err) {
 		return nil
 	}
@@ -293,7 +307,8 @@ func (a *Agent) keySince(from string) keySince {
 		}
 	}
 	if now := fmt.Sprintf("%s %s\n", k.id, k.time.UTC().Format(time.RFC3339)); now != string(text) {
-		_ = os.WriteFile(name, []byte(now), 0o600) // if the disk is full, saving the state reports it, and the next start tries again
+		write := func() error { return os.WriteFile(name, []byte(now), 0o600) }
+		_ = a.disk.opened.WriteKey(keySinceFile, write) // if the disk is full, saving the state reports it, and the next start tries again
 	}
 	return k
 }

@@ -27,7 +27,7 @@ var keyFiles = []string{seal.IdentityFile, seal.RingFile, "ring.memo", "ring.sin
 type spares struct {
 	mu     sync.Mutex
 	closed bool
-	keys   map[string][]byte    // the content of keyFiles when the directory was last seen whole
+	keys   map[string][]byte    // the content of keyFiles when they were last written or seen
 	wiped  bool                 // the directory was emptied or replaced, and the keys are not back yet
 	locks  map[string]io.Closer // by directory; they stand in for locks whose files were lost
 }
@@ -111,6 +111,23 @@ func (d *Dir) repairKeys() error {
 		}
 	}
 	d.spares.wiped = false
+	return nil
+}
+
+// WriteKey calls write, which replaces one of the key files, and notes the new content for [Dir.Repair]. Otherwise
+// a repair would bring back an earlier ring, or none. A nil Dir only calls write.
+func (d *Dir) WriteKey(name string, write func() error) error {
+	if d == nil {
+		return write()
+	}
+	d.spares.mu.Lock() // a repair must not replace the new file with its copy
+	defer d.spares.mu.Unlock()
+	if err := write(); err != nil {
+		return err
+	}
+	if text, err := os.ReadFile(filepath.Join(d.cfg.Dir, name)); err == nil { // the next repair reports a failure
+		d.spares.keys[name] = text
+	}
 	return nil
 }
 
