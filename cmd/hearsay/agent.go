@@ -1,7 +1,6 @@
 package main
 
 import (
-	"bytes"
 	"cmp"
 	"context"
 	"errors"
@@ -352,13 +351,13 @@ func (c *agentCmd) recheck(t *terminal, started *kong.Context) error {
 	return now.check()
 }
 
-// isBlank reports whether a file has nothing but white space, as a template that has failed leaves it.
+// isBlank reports whether a file has no setting, as a template that has failed leaves it.
 func isBlank(path string) bool {
 	if info, err := os.Stat(path); err != nil || !info.Mode().IsRegular() {
 		return false
 	}
-	text, err := os.ReadFile(path)
-	return err == nil && len(bytes.TrimSpace(text)) == 0
+	settings, err := configfile.Load(path)
+	return err == nil && len(settings) == 0
 }
 
 func (c *agentCmd) reload(a *agent.Agent, level *slog.LevelVar, incomplete bool) error {
