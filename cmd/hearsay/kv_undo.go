@@ -10,6 +10,7 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+	"runtime"
 	"slices"
 	"strings"
 	"time"
@@ -30,10 +31,17 @@ const (
 // errNotConfirmed ends a restore that the user has not agreed to.
 var errNotConfirmed = errors.New("nothing was changed")
 
+// refusedUnchanged are the reasons that an agent gives only before a restore writes anything.
+var refusedUnchanged = []api.Reason{
+	api.ReasonACLOff, api.ReasonBadJSON, api.ReasonBadRequest, api.ReasonBodyLimit, api.ReasonPermission,
+	api.ReasonRemoteWrite, api.ReasonStale, api.ReasonToken,
+}
+
 // undo is the backup that a restore takes first.
 type undo struct {
-	path string // absolute; empty if none was saved
-	err  error  // why not
+	path  string // absolute; empty if none was saved
+	err   error  // why not
+	shown bool   // the path was printed before the restore
 }
 
 // saveUndo saves the present state. It fails only if the restore must not go on: a script that has no place
@@ -44,7 +52,11 @@ func (c *kvRestoreCmd) saveUndo(t *terminal) (u undo, err error) {
 	}
 	for _, path := range c.undoPaths() {
 		if u.err = c.saveState(t, path); u.err == nil {
-			return undo{path: path}, nil
+			u = undo{path: path, shown: isTerminal(t.stderr) || c.mayChange(t)}
+			if u.shown { // now, since the command may be killed
+				fmt.Fprintf(t.stderr, "hearsay: the present state is saved in %s\n", escape(path))
+			}
+			return u, nil
 		}
 		if _, isLocal := errors.AsType[*os.PathError](u.err); !isLocal { // another place will not help
 			break
@@ -59,6 +71,29 @@ func (c *kvRestoreCmd) saveUndo(t *terminal) (u undo, err error) {
 		return u, confirm(t, fmt.Sprintf("The present state cannot be saved (%v), so the restore cannot be undone.", u.err))
 	}
 	return u, nil
+}
+
+// mayChange reports false if a dry run shows that the restore will change nothing. Such a restore is silent in a script.
+func (c *kvRestoreCmd) mayChange(t *terminal) bool {
+	name := strings.TrimPrefix(c.File.text, "@")
+	if info, err := os.Lstat(name); c.File.stdin || err != nil || !info.Mode().IsRegular() { // it may be readable only once
+		return true
+	}
+	file, err := os.Open(name)
+	if err != nil {
+		return true
+	}
+	defer file.Close()
+	r, err := c.send(&terminal{ctx: t.ctx, stdout: io.Discard, stderr: io.Discard}, file, true)
+	return !isUnchanged(&r, err)
+}
+
+// isUnchanged reports whether the result of a restore shows that it has changed nothing.
+func isUnchanged(r *api.RestoreReport, err error) bool {
+	if err != nil {
+		return slices.Contains(refusedUnchanged, client.ReasonOf(err))
+	}
+	return r.Created+r.Changed+r.Deleted+r.RecordsChanged == 0
 }
 
 // undoPaths returns where the file may go, the best place first.
@@ -119,17 +154,18 @@ func (c *kvRestoreCmd) saveState(t *terminal, path string) error {
 
 // finishUndo says how the restore can be undone, or removes the file if nothing was changed.
 func (c *kvRestoreCmd) finishUndo(t *terminal, u undo, r *api.RestoreReport, err error) {
-	refused := slices.Contains([]api.Reason{api.ReasonBadJSON, api.ReasonStale, api.ReasonACLOff}, client.ReasonOf(err))
-	unchanged := refused || (err == nil && r.Created+r.Changed+r.Deleted+r.RecordsChanged == 0)
+	unchanged := isUnchanged(r, err)
 	switch {
 	case u.path == "" && u.err != nil && err == nil && !unchanged:
 		t.warnf("the restore cannot be undone, since the state before it was not saved: %v", u.err)
 	case u.path == "":
 	case unchanged && (c.UndoFile == "" || err != nil):
-		_ = os.Remove(u.path) // it does no harm
+		if os.Remove(u.path) == nil && u.shown { // otherwise it does no harm
+			fmt.Fprintln(t.stderr, "hearsay: that file is removed, since nothing was changed")
+		}
 	default:
 		r.UndoFile = u.path
-		fmt.Fprintf(t.stderr, "hearsay: the state before is saved; to go back to it: hearsay kv restore %s\n", escape(c.agentFlag()+c.undoFlags(r)+u.path))
+		fmt.Fprintf(t.stderr, "hearsay: the state before is saved; to go back to it: hearsay kv restore %s\n", escape(c.agentFlag()+c.undoFlags(r)+shellQuote(u.path)))
 	}
 	if err == nil && u.path != "" && c.UndoFile == "" && filepath.Dir(u.path) != filepath.Clean(os.TempDir()) { // not earlier, since the backup may be one of these files
 		removeOldUndos(filepath.Dir(u.path))
@@ -142,7 +178,19 @@ func (c *kvRestoreCmd) agentFlag() string {
 	if c.HTTP == "" || c.HTTP == os.Getenv("HEARSAY_HTTP") {
 		return ""
 	}
-	return "--http " + c.HTTP + " "
+	return "--http " + shellQuote(c.HTTP) + " "
+}
+
+// shellQuote returns a word as it must be typed in a shell.
+func shellQuote(word string) string {
+	const plain = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_./:=@+-"
+	switch {
+	case strings.Trim(word, plain+string(filepath.Separator)) == "":
+		return word
+	case runtime.GOOS == "windows": // cmd knows no single quotes, and a path has no double ones
+		return `"` + word + `"`
+	}
+	return "'" + strings.ReplaceAll(word, "'", `'\''`) + "'"
 }
 
 // undoFlags returns the flags with which a restore of the saved state reverses this one, each with a space behind it.
