@@ -218,6 +218,8 @@ func (a *Agent) startKeys() (err error) {
 	return err
 }
 
+func (a *Agent) keyUnconfirmed() bool { return a.keys != nil && a.keys.Unconfirmed() }
+
 // ErrRestart ends an agent that must be started again. It has got the ring key after an absence in which a
 // member was expelled, and gives up its shared facts at the next start.
 var ErrRestart = errors.New("the agent has a new ring key, and must start again")

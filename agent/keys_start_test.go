@@ -1,10 +1,14 @@
 package agent
 
 import (
+	"net/http"
+	"net/http/httptest"
 	"os"
 	"path/filepath"
+	"strings"
 	"testing"
 
+	"github.com/hearsay-gossip/hearsay/client/api"
 	"github.com/hearsay-gossip/hearsay/rotation"
 	"github.com/hearsay-gossip/hearsay/seal"
 )
@@ -29,4 +33,36 @@ func TestARepairBringsBackTheKeysThatWereSavedLast(t *testing.T) {
 			t.Errorf("%s is not what was saved last: %v", name, err)
 		}
 	}
+}
+
+func TestAnAgentThatWaitsForAMemberSaysSo(t *testing.T) {
+	cfg := config("away", secret(t))
+	cfg.DataDir = t.TempDir()
+	stop(t, start(t, cfg))
+	other := config("expelled", t.TempDir())
+	must(t, seal.ReplaceRing(other.SecretDir, load(t, cfg.SecretDir)))
+	first := start(t, config("first", cfg.SecretDir)) // it writes the new key to that directory
+	other.Seeds = []string{first.node.Self().Addr.String()}
+	expelled := start(t, other)
+	must(t, expelled.node.WaitReady(t.Context()))
+	stop(t, expelled)
+	_, err := first.keys.Expel(t.Context(), rotation.Order{Members: rotation.Members{"expelled"}})
+	must(t, err)
+	stop(t, first)
+
+	check := func(want bool) {
+		a := start(t, cfg)
+		defer stop(t, a)
+		w := httptest.NewRecorder()
+		r := httptest.NewRequestWithContext(t.Context(), http.MethodPut, "http://127.0.0.1/v1/kv/k", strings.NewReader("v"))
+		r.RemoteAddr = "127.0.0.1:1"
+		a.http.ServeHTTP(w, r)
+		warned := strings.Contains(strings.Join(w.Header().Values(api.ProblemHeader), ""), "may be given up")
+		if got := a.sight().KeyUnconfirmed; got != want || warned != want || w.Code != http.StatusOK {
+			t.Errorf("unconfirmed: %t, want %t; a write gets %d with %v", got, want, w.Code, w.Header())
+		}
+	}
+	check(true)
+	must(t, os.Remove(filepath.Join(cfg.DataDir, memoFile))) // the remedy
+	check(false)
 }

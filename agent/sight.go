@@ -101,6 +101,7 @@ func (a *Agent) sight() *problem.Sight {
 	}
 	s.BackupDue = backup.Due(a.node)
 	s.KeyFile, s.TLSFailure = a.ringFiles.outdatedFile(), a.certs.refusal()
+	s.KeyUnconfirmed = a.keyUnconfirmed()
 	a.seeNode(s, &p.stats)
 	for _, c := range a.reads.certificates() {
 		s.Certificates = append(s.Certificates, problem.Certificate(c))

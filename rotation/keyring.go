@@ -10,6 +10,7 @@ import (
 	"maps"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/hearsay-gossip/hearsay"
@@ -63,6 +64,8 @@ type Keyring struct {
 	running sync.WaitGroup
 	node    *hearsay.Node
 	cfg     Config
+
+	unconfirmed atomic.Bool // follows machine.waitsForNote, for callers that must not wait for a disk
 
 	mu       sync.Mutex // held while a ring is saved
 	machine  *machine
@@ -179,6 +182,11 @@ func (k *Keyring) Ring() *seal.Ring {
 	return k.machine.ring
 }
 
+// Unconfirmed reports whether the node stays alone until a member answers, since it has started with a key
+// from after an expulsion; see [StartRing]. It gives up its shared facts if it has missed that expulsion.
+// The call does not block.
+func (k *Keyring) Unconfirmed() bool { return k.unconfirmed.Load() }
+
 // concernsKeys selects the events that a keyring follows.
 func concernsKeys(e *hearsay.Event) bool {
 	otherKey := e.Key != "" && e.Key != MetaKey
@@ -232,6 +240,7 @@ func (k *Keyring) catchUp() {
 	close(k.changed) // calls that wait for other members check again, once they have the lock
 	k.changed = make(chan struct{})
 	m := k.machine
+	k.unconfirmed.Store(m.waitsForNote())
 	if !m.Synced && len(m.peers) > 0 && k.node.Ready() == nil {
 		m.Synced = true
 		k.report(k.remember(m.plan))

@@ -110,6 +110,9 @@ func (m *machine) holds(n *note, ring *seal.Ring) bool {
 	})
 }
 
+// waitsForNote reports whether the node is held without a limit.
+func (m *machine) waitsForNote() bool { return m.held != nil && followsExpulsion(m.ring) }
+
 // lastKeys returns the keys with which this node has last met others.
 func (m *machine) lastKeys() []seal.KeyID {
 	if m.held != nil {

@@ -201,7 +201,7 @@ func (m *machine) usable(id seal.KeyID) error {
 // expulsion, or comes after one.
 func (k *Keyring) mint(expelling bool) (*seal.Ring, seal.KeyID, error) {
 	m := k.machine
-	if m.held != nil && followsExpulsion(m.ring) { // no member could write a note for a key of its own
+	if m.waitsForNote() { // no member could write a note for a key of its own
 		return nil, seal.KeyID{}, &Blocked{m.ring.Primary(), []Missing{{k.node.Self(), reasonUnmet}}}
 	}
 	for {

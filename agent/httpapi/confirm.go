@@ -23,6 +23,14 @@ import (
 func (b *backend) confirm(w http.ResponseWriter, r *http.Request) {
 	addProblem(w, records.Confirm(r.Context(), b.node, b.agent.SaveFacts, callerOf(r).mayReadNode)...)
 	warnOfAge(w, b.staleness())
+	b.warnOfKey(w)
+}
+
+// warnOfKey says in the answer to a write if the agent may give up its shared facts.
+func (b *backend) warnOfKey(w http.ResponseWriter) {
+	if b.cfg.KeyUnconfirmed != nil && b.cfg.KeyUnconfirmed() {
+		addProblem(w, "this write may be given up: the ring key of this agent is from after an expulsion, and no member has answered yet")
+	}
 }
 
 // mayReadNode reports whether a warning may name a member.
@@ -98,6 +106,7 @@ func (b *backend) endWrite(w http.ResponseWriter, r *http.Request, g goal, writt
 	case g.copies != 0 && written.first != hearsay.Dot{}:
 		reached = b.awaitCopies(w, r, g, written)
 	}
+	b.warnOfKey(w)
 	if stale := warnOfAge(w, b.staleness()); stale && g.copies < 0 { // "all" are more than it reaches
 		reached = false
 		w.Header().Set(api.ReasonHeader, string(api.ReasonCopies))

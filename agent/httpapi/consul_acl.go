@@ -93,6 +93,7 @@ func (h *consulACL) written(w http.ResponseWriter, receipt tokens.Receipt, shape
 	}
 	addProblem(w, receipt.Problems...)
 	warnOfAge(w, h.staleness())
+	h.warnOfKey(w)
 	return ok(w, answer)
 }
 

@@ -65,6 +65,7 @@ const (
 	ProblemOldRelease          ProblemCode = "old-release"
 	ProblemNameConflict        ProblemCode = "name-conflict"
 	ProblemKeyMissing          ProblemCode = "key-missing"
+	ProblemKeyUnconfirmed      ProblemCode = "key-unconfirmed"
 	ProblemKeyOld              ProblemCode = "key-old"
 	ProblemRotationUnfinished  ProblemCode = "rotation-unfinished"
 	ProblemForeignTraffic      ProblemCode = "foreign-traffic"

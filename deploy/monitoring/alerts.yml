@@ -50,7 +50,7 @@ groups:
           )
       # The agents that run outside their cluster, and know why. HearsayProblem reports them.
       - record: hearsay:outside
-        expr: hearsay:agent and on (job, instance) hearsay:problem{code=~"agent-hung|key-missing|join-failing"}
+        expr: hearsay:agent and on (job, instance) hearsay:problem{code=~"agent-hung|key-missing|key-unconfirmed|join-failing"}
       # The agents that run, while the network keeps them from the others.
       - record: hearsay:cut_off
         expr: |
@@ -193,7 +193,7 @@ groups:
             code!~"clock-wrong|member-clock-wrong|twin|key-old|rotation-unfinished|foreign-traffic|certificate-expir(ing|ed)|backup-overdue",
             code!~"join-failing|overloaded|slow|degraded|address-unreachable|facts-differ|initial-sync-stalled|old-release|store-nearly-full|key-file-outdated|name-conflict"
           }
-          or (hearsay:problem{code="join-failing"} unless on (job, instance) hearsay:problem{code="key-missing"})
+          or (hearsay:problem{code="join-failing"} unless on (job, instance) hearsay:problem{code=~"key-missing|key-unconfirmed"})
           or (hearsay:problem{code=~"overloaded|slow|degraded|address-unreachable|facts-differ|initial-sync-stalled"} unless on (job, instance) hearsay:explained)
           or group by (job, cluster_id, dc, code, severity) (hearsay:problem{code=~"old-release|store-nearly-full"})
           or (count by (job, cluster_id, dc, code, severity) (hearsay:problem{code="key-file-outdated"}) > 1 or on (cluster_id, dc) hearsay:problem{code="key-file-outdated"})

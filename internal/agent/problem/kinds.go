@@ -46,6 +46,7 @@ var Kinds = []Kind{
 	{Code: api.ProblemAuditLogFailing, Severity: critical, rule: func(s *Sight) finding { return finding{cause: s.AuditFailure} }},
 	{Code: api.ProblemTwin, Severity: critical, rule: twin},
 	{Code: api.ProblemKeyMissing, Severity: critical, patience: brief, rule: keyMissing},
+	{Code: api.ProblemKeyUnconfirmed, Severity: critical, patience: brief, rule: keyUnconfirmed},
 	{Code: api.ProblemOldRelease, Severity: critical, common: true, rule: func(s *Sight) finding { return finding{cause: s.OldRelease} }},
 	{Code: api.ProblemJoinFailing, Severity: critical, patience: startup, rule: func(s *Sight) finding { return finding{cause: s.JoinProblem} }},
 	{Code: api.ProblemSyncStalled, Severity: critical, patience: brief, rule: syncStalled},

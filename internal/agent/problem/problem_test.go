@@ -81,6 +81,7 @@ var faults = map[api.ProblemCode]struct {
 	api.ProblemTwin:            {"10.0.0.9:7946", func(s *Sight) { s.Twin = somewhere }},
 	api.ProblemNameConflict:    {"10.0.0.9:7946", func(s *Sight) { s.Rival = somewhere }},
 	api.ProblemKeyMissing:      {"ring key 12ab", func(s *Sight) { s.LackedKey = "12ab" }},
+	api.ProblemKeyUnconfirmed:  {"no member has answered", func(s *Sight) { s.KeyUnconfirmed = true }},
 	api.ProblemOldRelease:      {"runs release 0.3", func(s *Sight) { s.OldRelease = "n1 runs release 0.3" }},
 	api.ProblemJoinFailing:     {"wrong_cluster", func(s *Sight) { s.JoinProblem = "wrong_cluster" }},
 	api.ProblemSyncStalled:     {"no member sends them", func(s *Sight) { s.Loading = loading.Error{Cause: loading.ErrStalled} }},

@@ -79,6 +79,10 @@ func keyMissing(s *Sight) finding {
 	return foundIf(s.LackedKey != "", "the cluster encrypts with the ring key %s, which this node lacks", s.LackedKey)
 }
 
+func keyUnconfirmed(s *Sight) finding {
+	return foundIf(s.KeyUnconfirmed, "the ring key is from after an expulsion, and no member has answered; writes to this agent may be given up")
+}
+
 func syncStalled(s *Sight) finding {
 	return foundIf(errors.Is(s.Loading, loading.ErrStalled) || errors.Is(s.Loading, loading.ErrLost), "%v", s.Loading)
 }

@@ -56,6 +56,9 @@ type Sight struct {
 	TLSFailure                string // why the files for TLS were not loaded
 	Busy                      Busy
 
+	// KeyUnconfirmed is set while the node stays alone until a member answers.
+	KeyUnconfirmed bool
+
 	Keys         int           // ring keys that the node accepts
 	KeyAge       time.Duration // of the primary one
 	LackedKey    string        // the ID of the key that its cluster uses, if the node lacks it and is outside
