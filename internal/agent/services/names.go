@@ -76,7 +76,8 @@ func (s *hosts) settleListing(name string) {
 		holder = newest(all, func(*host) bool { return true })
 	}
 	heir := newest(all, func(h *host) bool {
-		runs := h == s.self || h.hasSeen(holder) || !holder.mayStillTell(h) // the rival may be the one that has ended
+		// Without any of these signs, the rival may be the one that has ended.
+		runs := h == s.self || h.hasSeen(holder) || holder.claim.confirmed || !holder.mayStillTell(h)
 		return holder != s.self && h != holder && runs && h.claim.succeeds(holder.claim)
 	})
 	listed := cmp.Or(heir, holder)
@@ -101,8 +102,9 @@ func (s *hosts) roleBeside(h, listed *host) role {
 	case h == listed:
 		return bearer
 	case h != s.self && listed.claim.succeeds(h.claim):
-		runs := listed == s.self || listed.hasSeen(h) // clocks alone hide nobody
-		if runs && (h.claim.confirmed || !h.hasSeen(listed)) {
+		// Clocks hide nobody. It takes two of three signs that the one runs and the other does not.
+		runs, confirmed, silent := listed == s.self || listed.hasSeen(h), h.claim.confirmed, h.mayStillTell(listed)
+		if (runs && (confirmed || silent)) || (confirmed && silent) {
 			return withheld
 		}
 	case h.claim.rival && !listed.claim.rival: // the holder may have ended, and not be suspected yet

@@ -1,6 +1,7 @@
 package services
 
 import (
+	"errors"
 	"net/netip"
 	"slices"
 	"strings"
@@ -238,4 +239,33 @@ func TestAnEndedProcessWithALaterStartHidesNobody(t *testing.T) {
 	reader.wantListed("the rival has shown nothing", "web-old@host")
 	running.notices(ended)
 	reader.want("the holder has shown that it runs", "db", "db=passing")
+}
+
+func TestARunningAgentOfRelease05IsNotHiddenForItsSilence(t *testing.T) {
+	reader, old, heir := rebuilt(t, true)
+	for _, a := range reader.r.agents {
+		a.receive(old, Write{Key: VersionKey, Value: []byte("v0.5.0")})
+	}
+	heir.notices(heir)
+	reader.wantListed("both may run", "web-new@host web-old@ID")
+}
+
+func TestAConfirmedSuspicionNeedsNoWordOfTheSuccessor(t *testing.T) {
+	reader, old, _ := rebuilt(t, false)
+	reader.hear(old, func(m *view.Member) { m.State, m.Confirmed = member.Suspect, true })
+	reader.wantListed("confirmed", "web-new@host")
+}
+
+func TestNamesakesThatWereRefusedAreWrittenAgain(t *testing.T) {
+	reader, old, _ := rebuilt(t, false)
+	old.Advance(old.r.now)
+	old.OnEvent(old, &view.Event{Kind: view.Updated, Member: old.r.members[2]})
+	writes := old.Drain().Writes
+	if len(writes) != 1 {
+		t.Fatalf("the holder writes %v", writes)
+	}
+	writes[0].Err = errors.New("no room")
+	old.Wrote(writes)
+	old.r.pass(publishRetry)
+	reader.wantListed("after the retry", "web-new@ID web-old@host")
 }

@@ -34,6 +34,7 @@ type outbox struct {
 
 	dirty  []int // the buckets whose metadata is outdated, oldest first
 	failed []int // those to write again at retry
+	untold bool  // the namesakes are to be written again, too
 	busy   bool  // the driver is writing a round
 	pause  timer // set while the next round must wait
 	retry  timer
@@ -132,12 +133,13 @@ func (o *outbox) Wrote(writes []Write) {
 		if size += len(w.Value); w.Err == nil {
 			continue
 		}
-		_, i, isBucket := parseKey(w.Key)
-		if !isBucket { // a node whose metadata is full cannot tell of its namesakes
-			continue
+		if _, i, isBucket := parseKey(w.Key); isBucket {
+			o.hashes[w.Key]++ // no longer that of any value
+			o.failed = append(o.failed, i)
+		} else {
+			o.untold = true
 		}
-		o.hashes[w.Key]++ // no longer that of any value
-		if o.failed = append(o.failed, i); o.retry.at.IsZero() {
+		if o.retry.at.IsZero() {
 			o.note(Note{Kind: NotPublished, Text: w.Err.Error()})
 			o.timers.set(&o.retry, o.now.Add(publishRetry))
 		}
@@ -150,7 +152,10 @@ func (o *outbox) writeAgain() {
 	for _, i := range o.failed {
 		o.put(i)
 	}
-	o.failed = nil
+	if o.untold {
+		o.hashes[namesakesKey]++
+	}
+	o.failed, o.untold = nil, false
 }
 
 // Published reports whether the metadata of this node has all that it offers.
