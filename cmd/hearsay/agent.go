@@ -243,13 +243,15 @@ func (c *agentCmd) Run(t *terminal, parsed *kong.Context) error {
 		if now != nil {
 			accepted.Store(now)
 		}
-		if now != nil && err != nil {
+		needsRestart := now != nil && err != nil
+		// A mistake in the settings must not keep a rotated audit log open, or a replaced token valid.
+		err = errors.Join(err, accepted.Load().reload(a, &level, err != nil || isBlank(c.Config)))
+		if needsRestart {
 			if restart = now.checkBeside(c); restart != nil {
 				cfg.Logger.Error("the agent would not start with these settings", "err", restart)
 			}
 		}
-		// A mistake in the settings must not keep a rotated audit log open, or a replaced token valid.
-		return errors.Join(err, accepted.Load().reload(a, &level, err != nil || isBlank(c.Config))), restart
+		return err, restart
 	}
 	cfg.OnReload = func() error { return errors.Join(apply()) }
 	onHangup := func() error {

@@ -5,9 +5,11 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"slices"
 
 	"github.com/hearsay-gossip/hearsay/agent"
 	"github.com/hearsay-gossip/hearsay/internal/command/validate"
+	"github.com/hearsay-gossip/hearsay/internal/secretfile"
 )
 
 // validateCmd takes all settings of the agent, from the same places.
@@ -36,6 +38,13 @@ func (c *agentCmd) check() error {
 // checkBeside is like check for settings that follow those of a running agent. A file that is also wrong for
 // that agent, such as a ring.key that was removed, is no mistake of the new settings.
 func (c *agentCmd) checkBeside(running *agentCmd) error {
+	if c.hasOneShotFile() || running.hasOneShotFile() {
+		cfg, err := c.config()
+		if err != nil {
+			return err
+		}
+		return cfg.Validate()
+	}
 	err := c.check()
 	if err == nil {
 		return nil
@@ -44,6 +53,11 @@ func (c *agentCmd) checkBeside(running *agentCmd) error {
 		return nil
 	}
 	return err
+}
+
+// hasOneShotFile reports whether a setting names a pipe or the like, which may block if it is opened again.
+func (c *agentCmd) hasOneShotFile() bool {
+	return slices.ContainsFunc([]string{c.TokenFile, c.ACLDefaultTokenFile, c.ACLSecretsKeyFile, c.TLSCert, c.TLSKey, c.TLSClientCA}, secretfile.IsOneShot)
 }
 
 // checkRest checks what does not keep the agent from starting: the definitions of services, and the environment.
