@@ -79,15 +79,21 @@ func (s suite) check(t *testing.T, corrected []string) {
 	}
 }
 
-// failures returns the last lines before each failure in the output of go test -v, which also has all that passing scripts print.
+// failures returns the last lines before each failure and before the end of the output of go test -v, which also has all that passing scripts print.
 func failures(out string) string {
 	const context = 25
 	lines := strings.Split(routine.ReplaceAllString(out, ""), "\n")
 	var shown []string
 	next := 0
 	for i, line := range lines {
-		if strings.Contains(line, "FAIL") || strings.HasPrefix(line, "panic:") {
-			shown, next = append(shown, lines[max(i-context, next):i+1]...), i+1
+		end := i + 1
+		if strings.HasPrefix(line, "panic:") { // a timeout lists the running tests afterwards
+			end = min(end+context, len(lines))
+		} else if !strings.Contains(line, "FAIL") && end < len(lines) {
+			continue
+		}
+		if end > next {
+			shown, next = append(shown, lines[max(i-context, next):end]...), end
 		}
 	}
 	return strings.Join(shown, "\n")
