@@ -183,9 +183,9 @@ func (c *kvRestoreCmd) agentFlag() string {
 
 // shellQuote returns a word as it must be typed in a shell.
 func shellQuote(word string) string {
-	const plain = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_./:=@+-"
+	const plain = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_.:=@+-/"
 	switch {
-	case strings.Trim(word, plain+string(filepath.Separator)) == "":
+	case strings.Trim(filepath.ToSlash(word), plain) == "":
 		return word
 	case runtime.GOOS == "windows": // cmd knows no single quotes, and a path has no double ones
 		return `"` + word + `"`
