@@ -53,7 +53,7 @@ func (h *herd) follow(answers *atomic.Int64, url, index string) error {
 	defer client.CloseIdleConnections()
 	buffer := make([]byte, 64<<10)
 	for {
-		r, err := http.NewRequestWithContext(h.ctx, "GET", url+"wait=10m&index="+index, nil)
+		r, err := http.NewRequestWithContext(h.ctx, http.MethodGet, url+"wait=10m&index="+index, nil)
 		if err != nil {
 			return err
 		}
