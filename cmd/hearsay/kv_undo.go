@@ -165,20 +165,28 @@ func (c *kvRestoreCmd) finishUndo(t *terminal, u undo, r *api.RestoreReport, err
 		}
 	default:
 		r.UndoFile = u.path
-		fmt.Fprintf(t.stderr, "hearsay: the state before is saved; to go back to it: hearsay kv restore %s\n", escape(c.agentFlag()+c.undoFlags(r)+shellQuote(u.path)))
+		fmt.Fprintf(t.stderr, "hearsay: the state before is saved; to go back to it: hearsay kv restore %s\n", escape(c.agentFlags()+c.undoFlags(r)+shellQuote(u.path)))
 	}
 	if err == nil && u.path != "" && c.UndoFile == "" && filepath.Dir(u.path) != filepath.Clean(os.TempDir()) { // not earlier, since the backup may be one of these files
 		removeOldUndos(filepath.Dir(u.path))
 	}
 }
 
-// agentFlag returns the flag that has chosen the agent, with a space behind it. Without it the printed command could
-// go to another cluster.
-func (c *kvRestoreCmd) agentFlag() string {
-	if c.HTTP == "" || c.HTTP == os.Getenv("HEARSAY_HTTP") {
-		return ""
+// agentFlags returns the flags that have chosen the agent and the way to it, each with a space behind it. Without them
+// the printed command could go to another cluster, or without TLS.
+func (c *kvRestoreCmd) agentFlags() (flags string) {
+	for _, f := range []struct{ name, variable, value string }{
+		{"http", "HEARSAY_HTTP", c.HTTP},
+		{"token-file", "HEARSAY_TOKEN_FILE", c.TokenFile},
+		{"ca-file", "HEARSAY_CA_FILE", c.CAFile},
+		{"client-cert", "HEARSAY_CLIENT_CERT", c.ClientCert},
+		{"client-key", "HEARSAY_CLIENT_KEY", c.ClientKey},
+	} {
+		if f.value != "" && f.value != os.Getenv(f.variable) {
+			flags += "--" + f.name + " " + shellQuote(f.value) + " "
+		}
 	}
-	return "--http " + shellQuote(c.HTTP) + " "
+	return flags
 }
 
 // shellQuote returns a word as it must be typed in a shell.
