@@ -261,6 +261,8 @@ func (f *ringFiles) remember(text []byte) error {
 	}
 	if failure, is := errors.AsType[*fs.PathError](err); is { // each draft has another name, and would be another problem
 		err = failure.Err
+	} else if failure, is := errors.AsType[*os.LinkError](err); is {
+		err = failure.Err
 	}
 	return fmt.Errorf("save %s: %w", memoFile, err)
 }
