@@ -350,7 +350,7 @@ func (c *agentCmd) recheck(t *terminal, started *kong.Context) error {
 	if now == nil {
 		return err
 	}
-	return now.check()
+	return now.checkAgain()
 }
 
 // isBlank reports whether a file has no setting, as a template that has failed leaves it.

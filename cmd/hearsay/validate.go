@@ -35,29 +35,29 @@ func (c *agentCmd) check() error {
 	return cmp.Or(cfg.Validate(), agent.ValidateFiles(cfg))
 }
 
-// checkBeside is like check for settings that follow those of a running agent. A file that is also wrong for
+// checkAgain is like check inside a running agent. It opens no files if one is a pipe or the like, which may block.
+func (c *agentCmd) checkAgain() error {
+	if !slices.ContainsFunc([]string{c.TokenFile, c.ACLDefaultTokenFile, c.ACLSecretsKeyFile, c.TLSCert, c.TLSKey, c.TLSClientCA}, secretfile.IsOneShot) {
+		return c.check()
+	}
+	cfg, err := c.config()
+	if err != nil {
+		return err
+	}
+	return cfg.Validate()
+}
+
+// checkBeside is like checkAgain for settings that follow those of a running agent. A file that is also wrong for
 // that agent, such as a ring.key that was removed, is no mistake of the new settings.
 func (c *agentCmd) checkBeside(running *agentCmd) error {
-	if c.hasOneShotFile() || running.hasOneShotFile() {
-		cfg, err := c.config()
-		if err != nil {
-			return err
-		}
-		return cfg.Validate()
-	}
-	err := c.check()
+	err := c.checkAgain()
 	if err == nil {
 		return nil
 	}
-	if former := running.check(); former != nil && former.Error() == err.Error() {
+	if former := running.checkAgain(); former != nil && former.Error() == err.Error() {
 		return nil
 	}
 	return err
-}
-
-// hasOneShotFile reports whether a setting names a pipe or the like, which may block if it is opened again.
-func (c *agentCmd) hasOneShotFile() bool {
-	return slices.ContainsFunc([]string{c.TokenFile, c.ACLDefaultTokenFile, c.ACLSecretsKeyFile, c.TLSCert, c.TLSKey, c.TLSClientCA}, secretfile.IsOneShot)
 }
 
 // checkRest checks what does not keep the agent from starting: the definitions of services, and the environment.
