@@ -704,3 +704,11 @@ func TestInitNeverReplaces(t *testing.T) {
 		t.Errorf("the ring changed: %v", err)
 	}
 }
+
+func TestAFirstAgentIsLoadedWhenItHasStarted(t *testing.T) {
+	for range 10 {
+		if err := start(t, config("a", secret(t))).catalog.Loading(); err != nil {
+			t.Fatal(err)
+		}
+	}
+}

@@ -1,8 +1,10 @@
 package agent
 
 import (
+	"context"
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/hearsay-gossip/hearsay/agent/catalog"
 	"github.com/hearsay-gossip/hearsay/agent/check"
@@ -37,6 +39,7 @@ func (a *Agent) startCatalog() (err error) {
 		a.files.warnOfRefusal(err)
 	}
 	a.catalog.Run(a.checks)
+	a.awaitCatalog()
 	// The indexes of this run are reserved before any is served. The keeper logs a failure, and retries.
 	_ = a.disk.saveServices(a.ctx)
 	if a.cfg.ServiceDir != "" {
@@ -57,3 +60,15 @@ func (a *Agent) closeCatalog() {
 
 // Catalog returns the catalogue of services, for applications that run an agent inside.
 func (a *Agent) Catalog() *catalog.Catalog { return a.catalog }
+
+// awaitCatalog lets the catalog catch up with a node that is loaded from the start, as the first of a cluster is.
+// Otherwise the first request after the start could be refused.
+func (a *Agent) awaitCatalog() {
+	ctx, cancel := context.WithTimeout(a.ctx, time.Second) // the node may meet a cluster meanwhile, and load again
+	defer cancel()
+	for err := range a.node.Loading(ctx) {
+		if err != nil || a.catalog.WaitSynced(ctx) {
+			return
+		}
+	}
+}
