@@ -5,7 +5,7 @@ go 1.26.0
 
 require (
 	github.com/hashicorp/go-metrics v0.5.4
-	github.com/hearsay-gossip/hearsay v0.0.0-20261230091601-039f367bc923
+	github.com/hearsay-gossip/hearsay v0.0.0-20261231014333-1654512a9d28
 )
 
 require (

@@ -3,7 +3,7 @@ module github.com/hearsay-gossip/hearsay/discover/grpcdiscover
 go 1.26.0
 
 require (
-	github.com/hearsay-gossip/hearsay v0.0.0-20261230091601-039f367bc923
+	github.com/hearsay-gossip/hearsay v0.0.0-20261231014333-1654512a9d28
 	google.golang.org/grpc v1.63.2
 )
 
