@@ -101,7 +101,7 @@ var Exceptions = [...]struct {
 	Expulsion:        {1, "Its writer is expelled, or all its holders stay away"},
 	ReplacedByUnseen: {1, "A later write replaced it"},
 	DeletionLost:     {2, "All members that had the deletion lose their data"},
-	LeaseRenewed:     {2, "A lease returns if its writer was cut off and retired"},
+	LeaseRenewed:     {2, "The value is a lease, and its writer was cut off and retired"},
 	SlowSource:       {3, "A member is receiving from a slow writer"},
 	Restarted:        {4, "The member has restarted since"},
 	WriterGone:       {5, "The writer is gone"},
