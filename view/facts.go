@@ -12,6 +12,7 @@ import (
 	"github.com/hearsay-gossip/hearsay/core"
 	"github.com/hearsay-gossip/hearsay/core/facts"
 	"github.com/hearsay-gossip/hearsay/core/sorted"
+	"github.com/hearsay-gossip/hearsay/internal/factread"
 	"github.com/hearsay-gossip/hearsay/wire"
 )
 
@@ -118,12 +119,13 @@ func (f Facts) Now() time.Time {
 // Next waits until the facts have changed since the given snapshot, and returns a new snapshot. It
 // returns false if ctx or the node ends first.
 func (f Facts) Next(ctx context.Context, after FactSnapshot) (FactSnapshot, bool) {
-	return NextBelow(ctx, f, after, "")
+	return nextBelow(ctx, f, after, "")
 }
 
-// NextBelow is [Facts.Next] for the keys that begin with start. A key followed by the byte 0 selects only that key.
-// The agent uses it; applications have [Facts.Watch] and [Facts.WatchKey].
-func NextBelow(ctx context.Context, f Facts, after FactSnapshot, start string) (FactSnapshot, bool) {
+func init() { factread.After, factread.NextBelow = factsAfter, nextBelow }
+
+// nextBelow is [factread.NextBelow].
+func nextBelow(ctx context.Context, f Facts, after FactSnapshot, start string) (FactSnapshot, bool) {
 	_, _, newer := f.await(ctx, start, after.view.Edition())
 	return f.Snapshot(), newer
 }

@@ -37,9 +37,8 @@ func ChangedSince(s FactSnapshot, since uint64) (changed []Fact, edition uint64,
 	return changed, s.view.Edition(), true
 }
 
-// After returns the facts of s in the order of their keys, after a key. The agent uses it; applications
-// do not need it.
-func After(s FactSnapshot, key string) iter.Seq[Fact] {
+// factsAfter returns the facts of s that come after a key, in the order of their keys.
+func factsAfter(s FactSnapshot, key string) iter.Seq[Fact] {
 	return func(yield func(Fact) bool) {
 		for e, revision := range s.view.SinceAfter(0, s.prefix, s.prefix+key) {
 			if s.shows(e) && s.hasFact(e.Key()) && !yield(factOf(e, revision, &s.scope)) {

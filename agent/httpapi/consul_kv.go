@@ -210,7 +210,7 @@ func (k *kvRead) listPairs(res *result, c *caller, now hearsay.FactSnapshot) {
 		res.expires = services.Earliest(res.expires, f.Expires)
 		if size >= partBytes {
 			cut(rest, last)
-			rest, size = view.After(now, last), 0
+			rest, size = factsAfter(now, last), 0
 		}
 	}
 	if size > 0 {
@@ -282,7 +282,7 @@ func (h *consulKV) await(r *http.Request, facts hearsay.Facts, read *kvRead) (bo
 		start += "\x00" // only this key
 	}
 	for newer := true; newer && read.index(now) <= index; {
-		now, newer = view.NextBelow(ctx, facts, now, start)
+		now, newer = nextBelow(ctx, facts, now, start)
 	}
 	return true, interrupted(r)
 }
