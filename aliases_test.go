@@ -11,6 +11,7 @@ import (
 	"go/token"
 	"go/types"
 	"os"
+	"path"
 	"path/filepath"
 	"regexp"
 	"slices"
@@ -20,14 +21,17 @@ import (
 
 var rewrite = flag.Bool("rewrite", false, "rewrite the comments of what is declared in another package")
 
+// packages are the directories that declare what this package has aliases of.
+var packages = []string{"view", "core", "core/broadcast", "core/swim", "wire"}
+
 // TestAliasesAreDocumented checks that an alias of a type or constant has the same documentation as
 // the original, which few readers look up. That includes the fields and methods of types, because
-// go doc shows neither for an alias.
+// go doc shows neither for an alias, and links to the methods.
 func TestAliasesAreDocumented(t *testing.T) {
 	a := aliases{
 		fset: token.NewFileSet(), names: make(map[string]string), specs: make(map[string]declared), methods: make(map[string][]*ast.FuncDecl),
 	}
-	for _, dir := range []string{"view", "core", "core/broadcast", "core/swim", "wire"} {
+	for _, dir := range packages {
 		for _, file := range sources(t, dir) {
 			a.declare(a.parse(t, file, nil), filepath.Base(dir))
 		}
@@ -305,6 +309,7 @@ func (a *aliases) document(t *testing.T, file string, text []byte) []byte {
 		pkg, name, _ := strings.Cut(d.aliasOf(), ".")
 		comment := a.prose(pkg, of.comment)
 		comment = strings.Replace(comment, "// "+name, "// "+d.name, 1)
+		comment += a.methodLinks(a.origin(d.aliasOf()))
 		if shape := a.shape(t, a.origin(d.aliasOf())); shape != "" {
 			comment += "//\n//\t" + strings.ReplaceAll(shape, "\n", "\n//\t")
 			comment = strings.ReplaceAll(comment, "//\t\n", "//\n")
@@ -317,5 +322,49 @@ func (a *aliases) document(t *testing.T, file string, text []byte) []byte {
 		out = append(out, comment...)
 		done = a.fset.Position(d.comment.End()).Offset
 	}
-	return append(out, text[done:]...)
+	return a.qualifyLinks(append(out, text[done:]...))
+}
+
+// linkTo returns a link to a method of a type in another package. A link needs the whole path of a package
+// that this one may not import.
+func linkTo(origin, method string) string {
+	pkg, _, _ := strings.Cut(origin, ".")
+	if pkg != "view" {
+		dir := packages[slices.IndexFunc(packages, func(dir string) bool { return path.Base(dir) == pkg })]
+		origin = path.Join("github.com/hearsay-gossip/hearsay", path.Dir(dir), origin)
+	}
+	return "[" + origin + "." + method + "]"
+}
+
+// methodLinks returns a paragraph with links to the methods of a type; empty if it has none.
+func (a *aliases) methodLinks(origin string) string {
+	var links []string
+	for _, m := range a.methods[origin] {
+		links = append(links, linkTo(origin, m.Name.Name))
+	}
+	if links == nil {
+		return ""
+	}
+	slices.Sort(links)
+	var lines []string
+	for row := range slices.Chunk(links, max(1, 100/len(links[0]+", "))) {
+		lines = append(lines, strings.Join(row, ", "))
+	}
+	return "//\n// Methods: " + strings.Join(lines, ",\n// ") + ".\n"
+}
+
+// qualifyLinks makes links to the methods of aliases lead to the original types, since they would otherwise be shown
+// as plain text. Blocks of code have no links, and stay as they are.
+func (a *aliases) qualifyLinks(text []byte) (out []byte) {
+	for line := range strings.Lines(string(text)) {
+		if strings.HasPrefix(strings.TrimSpace(line), "// ") {
+			for origin, name := range a.names {
+				for _, m := range a.methods[origin] {
+					line = strings.ReplaceAll(line, "["+name+"."+m.Name.Name+"]", linkTo(origin, m.Name.Name))
+				}
+			}
+		}
+		out = append(out, line...)
+	}
+	return out
 }

@@ -212,6 +212,8 @@ type Config struct {
 // and change single fields. With shorter durations a failure is detected sooner, more packets are
 // sent, and more live members are declared dead when a network or a machine is slow for a moment.
 //
+// Methods: [github.com/hearsay-gossip/hearsay/core.Timing.Validate].
+//
 //	type Timing struct {
 //		// ProbePeriod is how often a member probes, and is probed. Load is two
 //		// packets a period and member.

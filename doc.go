@@ -2,18 +2,49 @@
 // which members are alive, what each member publishes about itself, and what all of them share.
 // There is no server.
 //
-// [Start] makes a node, which finds the cluster at its seeds. Call [Node.WaitReady] before you use
-// it, and [Node.Shutdown] to stop it. In between,
+// # What most programs need
 //
-//   - [Node.Members] lists the members as this node sees them,
-//   - [Node.HandleEvents] reports when they join, leave, are suspected, recover or die,
-//   - [Node.Discovery] lists those to talk to, also during a partition, and [Node.Report] tells
-//     the node how requests to them went,
-//   - [Node.Explain] says why this node lists a member as alive, suspect or dead,
-//   - [Node.Meta] is what this node publishes about itself, and [Node.MetaOf] what another one does,
-//   - [Node.Facts] are keys and values that all members hold and any of them may change,
-//   - [Node.Broadcast] sends a message, and [Node.Handle] receives messages,
-//   - [Node.Query] asks members a question, and [Node.HandleQueries] answers.
+// A [Node] has many methods, but these cover the usual tasks.
+//
+// To start and stop:
+//
+//   - [Start] makes a node from a [Config], such as [LAN] returns. The node finds the cluster at its seeds.
+//   - [Node.WaitReady] waits until the node has the data of its cluster. Call it before you read.
+//   - [Node.Shutdown] leaves the cluster and stops the node.
+//
+// To know the members:
+//
+//   - [Node.LiveMembers] lists those to send requests to.
+//   - [Node.Members] lists all, including those that are dead or have left.
+//   - [Node.HandleEvents] reports when they join, leave, are suspected, recover or die.
+//
+// To publish something about a member, such as a port:
+//
+//   - [Node.SetMeta] sets a key of this node's metadata.
+//   - [Node.MetaOf] returns the metadata of a member.
+//
+// To share keys and values that any member may change:
+//
+//   - [Node.Facts] returns the KV store, whose main methods are [view.Facts.Put], [view.Facts.Get],
+//     [view.Facts.Delete] and [view.Facts.Handle].
+//   - [Node.WaitReplicated] waits until other members have a write, and [Node.Sync] until this node's disk has it.
+//   - [Node.Freshness] says how old this node's copy may be.
+//
+// To send messages:
+//
+//   - [Node.Broadcast] sends a message to all members, and [Node.Send] to one.
+//   - [Node.Handle] receives messages.
+//   - [Node.Query] asks members a question, and [Node.HandleQueries] answers it.
+//
+// # The other methods
+//
+// Some offer the same in another form: [Node.Events], [Node.Messages] and [Node.Questions] return
+// sequences in place of calling a handler, and [AnyNode] has the forms that also run in the simulator.
+// Some help to find faults, such as [Node.Explain], [Node.Lag] and [Node.Stats]. [Node.Report] tells
+// the node how requests to a member went, and [Node.RTT] says which members are near.
+//
+// Methods that exist for the agent or for package rotation say so in their first sentence. You can
+// skip them.
 //
 // # Metadata, facts or messages
 //
@@ -47,8 +78,9 @@
 //
 // # Implementation
 //
-// Most types here are aliases of those in package view, which the simulator shares. "go doc
-// hearsay.Facts" shows a whole type; for one method, ask for "view.Facts.Put".
+// Most types here are aliases of those in package view, which the simulator shares. The comment of
+// each alias repeats its fields and methods, and links to the methods. So "go doc hearsay.Facts" shows
+// a whole type. That command finds no single method of an alias, so ask it for "view.Facts.Put".
 //
 // Package core is the protocol, a state machine without I/O. One goroutine drives it, and waits
 // only for [Config.Logger] and, up to 20 ms, for [Config.Admit]. Readers of members and facts use

@@ -82,7 +82,8 @@ func (n *Node) Explain(nameOrID string) (Explanation, error) {
 	return x, nil
 }
 
-// Reach returns how the last probe of each member by this node ended. A node probes one member
+// Reach is for diagnostic tools, such as the agent's "hearsay reach".
+// It returns how the last probe of each member by this node ended. A node probes one member
 // in each probe period, so a result may be as many periods old as there are members. Members
 // that have left, or were never probed, are missing.
 func (n *Node) Reach() (all map[member.NodeID]Reach) {

@@ -23,6 +23,12 @@ type (
 	// it, and is then on its way to the other members; Confirm waits for them.
 	// Facts is a small value that may be copied and used concurrently.
 	//
+	// Methods: [view.Facts.All], [view.Facts.CompareAndSwap], [view.Facts.Confirm], [view.Facts.Conflicts], [view.Facts.Counter],
+	// [view.Facts.DeleteAnyway], [view.Facts.DeleteBelow], [view.Facts.Delete], [view.Facts.Get], [view.Facts.Handle],
+	// [view.Facts.Next], [view.Facts.Now], [view.Facts.On], [view.Facts.PutAll], [view.Facts.Put],
+	// [view.Facts.Register], [view.Facts.Set], [view.Facts.Snapshot], [view.Facts.UpdateLocal], [view.Facts.WatchKey],
+	// [view.Facts.Watch].
+	//
 	//	// All returns all facts in the order of their keys, as of the beginning of the
 	//	// loop. Counters, sets and registers are not among them.
 	//	func (f Facts) All() iter.Seq[Fact]
@@ -159,6 +165,9 @@ type (
 	// FactSnapshot has the facts below a prefix as they were at one moment. It never changes.
 	// Reading it takes no lock, and snapshots share their memory.
 	//
+	// Methods: [view.FactSnapshot.All], [view.FactSnapshot.Below], [view.FactSnapshot.Get], [view.FactSnapshot.RevisionBelow],
+	// [view.FactSnapshot.Revision].
+	//
 	//	// All returns the facts in the order of their keys. Counters, sets and registers
 	//	// are not among them.
 	//	func (s FactSnapshot) All() iter.Seq[Fact]
@@ -195,7 +204,7 @@ type (
 	//		Flags uint64
 	//	}
 	Terms = view.Terms
-	// FactWrite is one write of [Facts.PutAll]: a value for a key, with terms of its own.
+	// FactWrite is one write of [view.Facts.PutAll]: a value for a key, with terms of its own.
 	//
 	//	type FactWrite struct {
 	//		Key, Value string
@@ -205,6 +214,8 @@ type (
 	// Dot identifies a write of shared facts. Origin is the node that made it. Epoch is the epoch in
 	// which the node made it; an epoch lasts from one start of a node to the next. Seq is the number of
 	// the write. No two writes ever have the same dot.
+	//
+	// Methods: [view.Dot.String].
 	//
 	//	type Dot struct {
 	//		Origin     member.NodeID
@@ -220,7 +231,9 @@ type (
 	// the value is the sum of the parts. With [Terms.Lease] the parts of dead members are removed.
 	//
 	// Add and Reset return a [Dot], with which the caller can wait until other members have the
-	// change, as after [Facts.Put]. It is zero if there was nothing to change.
+	// change, as after [view.Facts.Put]. It is zero if there was nothing to change.
+	//
+	// Methods: [view.Counter.Add], [view.Counter.Reset], [view.Counter.Value].
 	//
 	//	// Add adds delta, which may be negative. Errors are those of [Facts.Put], and [ErrCounterRange]
 	//	// if the sum of all that this node has counted would overflow an int64.
@@ -237,6 +250,8 @@ type (
 	// Set is a set of strings that many nodes may change at the same time. If one node removes an
 	// element while another one adds it, the element stays. Methods that change the set return a
 	// [Dot] as those of a [Counter] do.
+	//
+	// Methods: [view.Set.Add], [view.Set.All], [view.Set.Clear], [view.Set.Has], [view.Set.Remove].
 	//
 	//	// Add adds an element, with the terms of the [Facts] that the set belongs to. They replace those of this node's
 	//	// earlier addition. If several nodes add an element, it stays until the last lease or TTL has ended. Errors are those
@@ -259,6 +274,8 @@ type (
 	// write at the same time, both values stay until the next write, which replaces all values that
 	// its node knows. Put and Delete return a [Dot] as the methods of a [Counter] do.
 	//
+	// Methods: [view.Register.Delete], [view.Register.Put], [view.Register.Values].
+	//
 	//	// Delete empties the register.
 	//	func (r Register) Delete(ctx context.Context) (Dot, error)
 	//
@@ -271,7 +288,7 @@ type (
 	//	// Revision.
 	//	func (r Register) Values() []Fact
 	Register = view.Register
-	// Change is one of the changes that [Facts.Watch] returns.
+	// Change is one of the changes that [view.Facts.Watch] returns.
 	//
 	//	type Change struct {
 	//		Kind ChangeKind
@@ -289,6 +306,8 @@ type (
 	//	}
 	Conflict = view.Conflict
 	// ChangeKind says what happened to a key.
+	//
+	// Methods: [view.ChangeKind.String].
 	//
 	//	// String returns the kind in lower case, such as "deleted".
 	//	func (k ChangeKind) String() string
@@ -321,7 +340,8 @@ const (
 // the prefix is empty.
 func (n *Node) Facts(prefix string) Facts { return view.FactsOf(n.driver.Facts(), prefix) }
 
-// ExportFacts returns the shared facts that this node knows, deletions included, for
+// ExportFacts is for programs that store the state of a node themselves, without [Config.DataDir].
+// It returns the shared facts that this node knows, deletions included, for
 // [Config.Facts] of its next epoch. It returns them in records of some 64 KiB, at most a little
 // over 512 KiB. A record is valid until the next one. The node is asked only once and briefly;
 // the records are made while the sequence is read. Keep them in their order, apart or concatenated.

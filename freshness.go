@@ -77,7 +77,8 @@ const (
 // so it may be called for each request.
 func (n *Node) Freshness() Freshness { return n.driver.Freshness() }
 
-// BrokenPaths returns what does not work between this node and live members. A fault of UDP shows
+// BrokenPaths is for diagnostic tools, such as the agent's list of problems.
+// It returns what does not work between this node and live members. A fault of UDP shows
 // within seconds. So does one of TCP when a stream is needed; see docs/reference/membership.md for idle nodes.
 func (n *Node) BrokenPaths() (broken []BrokenPath) {
 	n.driver.Read(func(l *driver.Loop) { broken = l.Lens.BrokenPaths() })

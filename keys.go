@@ -8,19 +8,18 @@ import (
 	"github.com/hearsay-gossip/hearsay/seal"
 )
 
-// These methods are for package rotation, with which programs replace their ring keys.
-
-// SetRing makes the node use another ring of the same cluster. From then on the node seals with
-// the primary key of that ring, and refuses what is sealed with a key that is not in it. That
-// includes open streams: nothing more passes one whose peer has proven only a key that is gone, and
+// SetRing is for package rotation, with which programs replace their ring keys. It makes the node
+// use another ring of the same cluster. From then on the node seals with the primary key of that
+// ring, and refuses what is sealed with a key that is not in it. That includes open streams:
+// nothing more passes one whose peer has proven only a key that is gone, and
 // it is closed within a second, with all that waits for it. If the peer proves a key of the new ring
 // in that time, the stream goes on, and loses nothing.
 func (n *Node) SetRing(ring *seal.Ring) error { return n.driver.SetRing(ring) }
 
-// DeliverKey gives a key of this node's ring to a member, which may be one that this node lists
-// as dead. It returns when the member has the key on disk. The key travels on a TLS connection
-// of its own, to the member's last address, and no subscriber sees it. Errors:
-// [ErrUnknownMember], and those of [seal.Streams.Deliver] and of dialling.
+// DeliverKey is for package rotation. It gives a key of this node's ring to a member, which may be
+// one that this node lists as dead. It returns when the member has the key on disk. The key
+// travels on a TLS connection of its own, to the member's last address, and no subscriber sees it.
+// Errors: [ErrUnknownMember], and those of [seal.Streams.Deliver] and of dialling.
 func (n *Node) DeliverKey(ctx context.Context, to member.NodeID, id seal.KeyID) error {
 	m, known := n.LookupID(to)
 	if !known {
@@ -35,15 +34,17 @@ func (n *Node) DeliverKey(ctx context.Context, to member.NodeID, id seal.KeyID) 
 	return n.driver.Proof.Deliver(ctx, conn, to, id)
 }
 
-// HandleKeys sets the function that takes keys which other members deliver; see
-// [seal.KeyHandler]. Without one the node refuses them.
+// HandleKeys is for package rotation. It sets the function that takes keys which other members
+// deliver; see [seal.KeyHandler]. Without one the node refuses them.
 func (n *Node) HandleKeys(f seal.KeyHandler) { n.driver.Proof.HandleKeys(f) }
 
-// HandleReturns sets the functions by which members that have missed a key get it when they return; see
-// [seal.Returns]. Without them the node neither offers nor takes one.
+// HandleReturns is for package rotation. It sets the functions by which members that have missed a
+// key get it when they return; see [seal.Returns].
+// Without them the node neither offers nor takes one.
 func (n *Node) HandleReturns(r *seal.Returns) { n.driver.Proof.HandleReturns(r) }
 
-// LackedKey returns a ring key that another node of the cluster uses and this node does not
-// have. The node learns this when a connection between the two is refused. It returns false if
-// there is no such key.
+// LackedKey is for package rotation and the agent. It returns a ring key that another node of the
+// cluster uses and this node does not have.
+// The node learns this when a connection between the two is refused. The result is false if there
+// is no such key.
 func (n *Node) LackedKey() (seal.KeyID, bool) { return n.driver.Proof.Lacked() }

@@ -11,6 +11,8 @@ import (
 // Member is one node of the cluster as another node sees it. Addrs is shared and must not be
 // changed.
 //
+// Methods: [view.Member.Discovered], [view.Member.Equal], [view.Member.Live].
+//
 //	type Member struct {
 //		ID    member.NodeID
 //		Name  string
@@ -174,6 +176,8 @@ func (n *Node) LastMetaOf(id member.NodeID) (all map[string][]byte) {
 // their estimated round-trip time (Vivaldi). The distance is |a−b| over the axes, plus both
 // heights, plus both adjustments if the sum stays positive.
 //
+// Methods: [view.Coordinate.RTT].
+//
 //	type Coordinate struct {
 //		Axes               [8]time.Duration
 //		Height, Adjustment time.Duration
@@ -197,8 +201,9 @@ func (n *Node) RTT(a, b member.NodeID) (rtt time.Duration, known bool) {
 	return rtt, known
 }
 
-// Coordinates returns the coordinates of the live members that have sent one. To order many
-// members by distance, compare these by [Coordinate.RTT], which does not ask the node each time.
+// Coordinates is for the agent's HTTP API; most programs use [Node.RTT].
+// It returns the coordinates of the live members that have sent one. To order many
+// members by distance, compare these by [view.Coordinate.RTT], which does not ask the node each time.
 func (n *Node) Coordinates() (all map[member.NodeID]Coordinate) {
 	n.driver.Read(func(l *driver.Loop) { all = l.Lens.Coordinates() })
 	return all

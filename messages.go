@@ -23,6 +23,8 @@ type (
 	// markers. If Lagged is set, all other fields are zero. If Missed is set, only OriginID,
 	// OriginName, Epoch and Time are set beside it.
 	//
+	// Methods: [view.Message.ID].
+	//
 	//	type Message struct {
 	//		// Topic says what it is about: 1 to 128 bytes.
 	//		Topic string
@@ -65,6 +67,8 @@ type (
 	Message = view.Message
 	// MessageID identifies a message: by the node that sent it, its epoch and the number of the message
 	// there. No two messages ever have the same ID.
+	//
+	// Methods: [view.MessageID.String].
 	//
 	//	type MessageID struct {
 	//		Origin     member.NodeID
@@ -137,18 +141,20 @@ func (n *Node) Messages(ctx context.Context, topics ...string) iter.Seq[Message]
 	return n.subscribe(ctx, feed.Messages(n.maxMessageSize), topics, false)
 }
 
-// LatestMessages is like [Node.Messages], but for a subscriber that only needs the latest
+// LatestMessages is for the agent; most programs use [Node.Handle].
+// It is like [Node.Messages], but for a subscriber that only needs the latest
 // messages. If a message does not fit, the oldest ones that wait are dropped, without a marker.
 // So the subscriber never misses one of the last 8,192 messages, unless they are larger than 16
-// MiB together. Most programs use [Node.Handle].
+// MiB together.
 func (n *Node) LatestMessages(ctx context.Context, topics ...string) iter.Seq[Message] {
 	l := feed.Messages(n.maxMessageSize)
 	l.Marker = nil
 	return n.subscribe(ctx, l, topics, false)
 }
 
-// RecentMessages is like [Node.LatestMessages], but a marker ([Message.Lagged]) counts the messages
-// that were dropped. It comes before those that are left. Most programs use [Node.Handle].
+// RecentMessages is for the agent; most programs use [Node.Handle].
+// It is like [Node.LatestMessages], but a marker ([Message.Lagged]) counts the messages
+// that were dropped. It comes before those that are left.
 func (n *Node) RecentMessages(ctx context.Context, topics ...string) iter.Seq[Message] {
 	l := feed.Messages(n.maxMessageSize)
 	l.Latest = true
@@ -200,7 +206,8 @@ func handleTopic[T any](ctx context.Context, n *Node, subscribe func(context.Con
 	}()
 }
 
-// ExportHeard returns which messages this node has had and sent, for [Config.Heard] of its next
+// ExportHeard is for programs that store the state of a node themselves, without [Config.DataDir].
+// It returns which messages this node has had and sent, for [Config.Heard] of its next
 // epoch. Call it after [Node.Close], when no more messages are delivered. It returns nil if the node
 // has never met another member, or has stopped because of a panic.
 func (n *Node) ExportHeard() (heard []byte) {

@@ -47,7 +47,7 @@ func (m *Meta) write(ctx context.Context, key string, in core.Input, refused *er
 	}))
 }
 
-// CompareAndSwap always returns [ErrConsensus], as [Facts.CompareAndSwap] does.
+// CompareAndSwap always returns [ErrConsensus], as [view.Facts.CompareAndSwap] does.
 func (m *Meta) CompareAndSwap(_ context.Context, key string, _, _ []byte) error {
 	return fmt.Errorf("metadata: compare and swap %q: %w", key, ErrConsensus)
 }
@@ -91,7 +91,8 @@ func (n *Node) MetaOf(id member.NodeID) (all map[string][]byte) {
 	return all
 }
 
-// MetaByMember returns copies of the values that live members publish under one key, this node included.
+// MetaByMember is for the agent; most programs use [Node.MetaOf].
+// It returns copies of the values that live members publish under one key, this node included.
 func (n *Node) MetaByMember(key string) map[member.NodeID][]byte {
 	members, values := n.Members(), make(map[member.NodeID][]byte)
 	n.driver.Read(func(l *driver.Loop) {

@@ -34,6 +34,11 @@ type (
 	// of Names, every one of Tags, and Zone must match; names and values may hold the wildcard *.
 	// Tags and Zone are compared with the metadata of the member.
 	//
+	// Methods: [github.com/hearsay-gossip/hearsay/wire.Filter.Clone],
+	// [github.com/hearsay-gossip/hearsay/wire.Filter.Empty],
+	// [github.com/hearsay-gossip/hearsay/wire.Filter.String],
+	// [github.com/hearsay-gossip/hearsay/wire.Filter.Valid].
+	//
 	//	type Filter struct {
 	//		Names []string
 	//		Tags  []Tag

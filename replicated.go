@@ -14,6 +14,8 @@ type (
 	// Lag says which writes of shared facts have not reached all members yet, as far as a node knows,
 	// and how long writes usually take.
 	//
+	// Methods: [view.Lag.Problem].
+	//
 	//	type Lag struct {
 	//		// Facts is the number of keys that have a value, where each part of a counter, a set or a
 	//		// register counts as one. Root is a hash of all of them: nodes with the same Root have the
@@ -88,7 +90,7 @@ func (n *Node) Replicated(dot Dot) int {
 // WaitReplicated waits until at least the given number of live members, this node included, are
 // known to have a write of shared facts. The write must be one that this node has made in its
 // present epoch. [Everybody] means all live members that this node knows; before it has joined,
-// that is only itself. For a zero Dot, which [Facts.Delete] returns if there was nothing to
+// that is only itself. For a zero Dot, which [view.Facts.Delete] returns if there was nothing to
 // delete, WaitReplicated returns at once.
 //
 // This is not a commit: readers see the write before, and a later write may have replaced it

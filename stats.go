@@ -178,6 +178,9 @@ type Drop struct {
 // to 65 s, and the last class counts all longer durations. This type is used for all durations
 // except the round-trip times of probes, which have other bounds.
 //
+// Methods: [github.com/hearsay-gossip/hearsay/core/broadcast.Histogram.Add],
+// [github.com/hearsay-gossip/hearsay/core/broadcast.Histogram.Bound].
+//
 //	type Durations struct {
 //		Counts [21]uint64
 //		Sum    time.Duration

@@ -108,7 +108,7 @@ func (k *Keeper) look(r *Ring, about []member.NodeID) []Member {
 // member are read from its metadata, as [Options] say. After each change of the ring the functions in changed are called,
 // one after another, with the ring before and after it.
 //
-// Right after its start a node knows nobody, and the ring gives it all keys. Call WaitJoined of
+// Right after its start a node knows nobody, and the ring gives it all keys. Call WaitReady of
 // the node before you act on the ring. Errors: [ErrOptions].
 func Follow[D Node[view.Member]](ctx context.Context, node interface {
 	Events(ctx context.Context) iter.Seq[view.Event]
