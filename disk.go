@@ -20,6 +20,8 @@ import (
 var (
 	// ErrNoDataDir: [Config.DataDir] is not set.
 	ErrNoDataDir = view.ErrNoDataDir
+	// ErrUnsaved: enough members show a write, but a disk that was to hold a copy of it fails or hangs.
+	ErrUnsaved = view.ErrUnsaved
 	// ErrFactsDamaged: [Config.Facts] is not all that [Node.ExportFacts] has returned, in its order.
 	ErrFactsDamaged = view.ErrFactsDamaged
 )
@@ -103,6 +105,9 @@ func (d *disk) start(n *Node) {
 	})
 	d.dir.State.Touch() // for Config.Meta
 }
+
+// saveFacts returns when the present shared facts are on the disk, or that has failed or hangs.
+func (d *disk) saveFacts(ctx context.Context) error { return d.dir.Watch.Await(ctx, d.dir.Facts.Flush) }
 
 // close saves a node that has stopped, and unlocks the directory.
 func (d *disk) close(n *Node) error {

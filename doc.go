@@ -27,7 +27,7 @@
 //
 //   - [Node.Facts] returns the KV store, whose main methods are [view.Facts.Put], [view.Facts.Get],
 //     [view.Facts.Delete] and [view.Facts.Handle].
-//   - [Node.WaitReplicated] waits until other members have a write, and [Node.Sync] until this node's disk has it.
+//   - [Node.WaitReplicated] waits until members and their disks have a write, and [Node.Sync] until this node's disk has it.
 //   - [Node.Freshness] says how old this node's copy may be.
 //
 // To send messages:

@@ -103,15 +103,16 @@ func newNode(ctx context.Context, cfg Config, dir *datadir.Dir) (_ *Node, err er
 		return nil, err
 	}
 	var verified []byte
+	var save func(context.Context) error
 	if n.disk != nil {
-		verified = n.disk.dir.Verified()
+		verified, save = n.disk.dir.Verified(), n.disk.saveFacts
 	}
 	n.driver, err = driver.New(ctx, &driver.Config{
 		Name: cfg.Name, Advertise: cfg.Advertise, Seeds: cfg.Seeds, Peers: cfg.Peers, PeerNames: cfg.PeerNames, Port: DefaultPort, Meta: cfg.firstMeta(),
 		GuardShare: cfg.GuardShare, GuardLimit: cfg.GuardLimit, PairWaits: cfg.PairWaits, Admit: cfg.Admit,
 		Identity: cfg.Identity, Epoch: member.Epoch(cfg.Epoch), Ring: cfg.Ring, Insecure: cfg.Insecure,
 		Timing: cfg.Timing, MembersMax: cfg.MembersMax, Facts: cfg.Facts, Heard: cfg.Heard, MaxMessageSize: cfg.MaxMessageSize,
-		Transport: t, Log: n.log, RandomSeed: cfg.RandomSeed, Resolver: cfg.Resolver, OnProbe: n.probeRTT.observe, Verified: verified,
+		Transport: t, Log: n.log, RandomSeed: cfg.RandomSeed, Resolver: cfg.Resolver, OnProbe: n.probeRTT.observe, Verified: verified, Save: save,
 	})
 	if err != nil && cfg.Transport == nil {
 		err = errors.Join(err, t.Close())

@@ -87,17 +87,31 @@ func (n *Node) Replicated(dot Dot) int {
 	return count
 }
 
-// WaitReplicated waits until at least the given number of live members, this node included, are
-// known to have a write of shared facts. The write must be one that this node has made in its
-// present epoch. [Everybody] means all live members that this node knows; before it has joined,
-// that is only itself. For a zero Dot, which [view.Facts.Delete] returns if there was nothing to
-// delete, WaitReplicated returns at once.
+// Saved returns how many live members, this node included, are known to have a write of shared facts
+// on their disks. That is known only of those that [Node.WaitReplicated] has asked, for this write or a
+// later one. It returns 0 for a write that this node has not made in its present epoch.
+func (n *Node) Saved(dot Dot) int {
+	count := 0
+	n.driver.Read(func(l *driver.Loop) { count = l.Machine.SavedOn(wireDot(dot)) })
+	return count
+}
+
+// WaitReplicated waits until at least the given number of live members, this node included, show a
+// write of shared facts, and as many have it in their [Config.DataDir]. It then survives a power cut
+// on all hosts. The write must be one that this node has made in its present epoch. [Everybody] means
+// all live members that this node knows; before it has joined, that is only itself. For a zero Dot,
+// which [view.Facts.Delete] returns if there was nothing to delete, WaitReplicated returns at once.
+//
+// Members without a data directory, and those of release 0.5 or older, confirm no disk. If too few
+// others are left, WaitReplicated succeeds with the disks that there are, and [Node.Saved] counts
+// them. To wait for readers alone, call [view.Facts.Confirm].
 //
 // This is not a commit: readers see the write before, and a later write may have replaced it
 // when WaitReplicated returns.
 //
 // Errors: [ErrDot] for any other write, and for one of this node if it has begun a new epoch
-// since; [ErrClosed]; and that of the context, after which the write may still reach the others.
+// since; [ErrUnsaved] if the disk of this node, or of a member that no other can stand in for, fails
+// or hangs for 8 s; [ErrClosed]; and that of the context. The write may still reach the others.
 func (n *Node) WaitReplicated(ctx context.Context, dot Dot, members int) error {
 	if dot == (Dot{}) {
 		return nil

@@ -34,7 +34,7 @@ type Terms struct {
 // have it so far. For all members, it is also returned if the agent is stale.
 var ErrCopies = errors.New("written, but not yet confirmed by as many members as requested")
 
-// ErrUnsaved is returned if enough members have a fact, but the agent has not saved it on disk.
+// ErrUnsaved is returned if enough members have a fact, but the agent or too many of the others have not saved it on disk.
 var ErrUnsaved = errors.New("written, but not saved on disk")
 
 // Value returns the value of a key of the shared facts. The reason of the error is

@@ -59,6 +59,8 @@ type Config struct {
 	// Shared is what [Machine.SharedState] returned before this node was restarted, as
 	// records; nil for none.
 	Shared iter.Seq[[]byte]
+	// Disk says that the driver keeps the shared facts on a disk; see [Output.Save].
+	Disk bool
 	// Heard is what [Machine.HeardBefore] returned before this node was restarted; nil for
 	// none.
 	Heard []byte

@@ -120,6 +120,12 @@ func (c *coverage) noteBroadcast(number uint64) {
 	}
 }
 
+// awaitsBroadcast reports whether a write waits to be broadcast.
+func (c *coverage) awaitsBroadcast(seq uint64) bool {
+	i, found := slices.BinarySearchFunc(c.pending, seq, func(w ownWrite, seq uint64) int { return cmp.Compare(w.seq, seq) })
+	return found && c.pending[i].waits
+}
+
 // underWay reports whether there are writes that were sent, and that some live member other than a laggard may lack.
 func (c *coverage) underWay() bool {
 	open := c.aboveFloor()

@@ -22,6 +22,7 @@
 //	  - core/rumor chooses the changes that ride on the next packet.
 //	  - core/metadata holds metadata: what each member publishes about itself.
 //	  - core/facts holds facts, which all members may write.
+//	  - core/copies gets writes of facts onto the disks of members.
 //	  - core/broadcast carries messages and queries to all members, and repairs losses.
 //	  - core/coordinate estimates round-trip times between members.
 //	  - core/opinion collects what applications report about members.
@@ -41,6 +42,7 @@
 //     it along with the record of its member.
 //   - write_broadcasts.go: sends new writes of shared facts and metadata to all members, and
 //     meta_broadcasts.go only the newest of the latter; coverage.go and inquiry.go find out which members have them.
+//     replicate.go connects them to core/copies.
 //   - admission.go: keeps nodes out that the application rejects, and obsolete.go those whose release is too old.
 //   - strangers.go: asks for the record of a node that sends messages and is not known here.
 //   - zones.go: knows the zone of each member, for the choice of helpers and witnesses.

@@ -38,6 +38,7 @@ func (m *Machine) finish(now Time) {
 	m.output.finish()
 	m.zones.count(m.cfg.ID, m.output.Packets)
 	m.output.Events = m.out.Events
+	m.output.Save = m.writes.holder.Begin(now)
 	m.swimDeadline = m.swim.Deadline()
 }
 

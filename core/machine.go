@@ -8,6 +8,7 @@ import (
 	"github.com/hearsay-gossip/hearsay/core/census"
 	"github.com/hearsay-gossip/hearsay/core/congestion"
 	"github.com/hearsay-gossip/hearsay/core/coordinate"
+	"github.com/hearsay-gossip/hearsay/core/copies"
 	"github.com/hearsay-gossip/hearsay/core/effect"
 	"github.com/hearsay-gossip/hearsay/core/facts"
 	"github.com/hearsay-gossip/hearsay/core/freshness"
@@ -236,6 +237,12 @@ func (m *Machine) Step(now Time, in Input) *Output {
 		in.Dot, in.Err = erase(now, in.Key)
 	case *Confirm:
 		m.writes.waits.add(now, in)
+	case *Replicate:
+		m.writes.replicate(now, in)
+	case *Abandon:
+		m.writes.copies.Remove((*copies.Wait)(in.Wait))
+	case *Saved:
+		m.writes.holder.End(now, in.Failed)
 	case *Clock:
 		m.clocks.set(now, in.Wall)
 		m.swim.SetWall(now, in.Wall)

@@ -47,6 +47,9 @@ type Packet struct {
 type Output struct {
 	Packets []Packet
 	Events  []Event
+	// Save asks the driver to put the shared facts on the disk, as they are now or later, and then to step the
+	// machine with [Saved]. No other save is asked for until then. It needs [Config.Disk].
+	Save bool
 
 	arena []byte // payloads of datagrams, one after the other
 	ends  []int  // where the payload of each packet ends in the arena, or notInArena

@@ -209,6 +209,10 @@ func (m *Machine) handle(now Time, from Peer, msg wire.Message, body, rest []byt
 		m.swim.OnLeave(from, msg)
 	case *wire.LeaveAck:
 		m.swim.OnLeaveAck(from, msg)
+	case *wire.Save:
+		m.writes.holder.OnSave(now, from.ID, msg)
+	case *wire.Saved:
+		m.writes.copies.OnSaved(now, from.ID, msg)
 	case *wire.Roots:
 		m.facts.OnRoots(now, from, msg)
 		m.compareRoots(now, from, *msg)

@@ -5,6 +5,7 @@ import (
 
 	"github.com/hearsay-gossip/hearsay/core/broadcast"
 	"github.com/hearsay-gossip/hearsay/core/congestion"
+	"github.com/hearsay-gossip/hearsay/core/copies"
 	"github.com/hearsay-gossip/hearsay/core/effect"
 	"github.com/hearsay-gossip/hearsay/core/facts"
 	"github.com/hearsay-gossip/hearsay/core/route"
@@ -39,6 +40,9 @@ type writeBroadcasts struct {
 	coverage coverage       // which members have the shared facts that this node wrote
 	inquiry  *inquiry       // asks them
 	waits    *confirmations // waits for them
+	copies   *copies.Writer // waits for their disks
+	holder   *copies.Holder // saves for them
+	reviewed uint64         // the version of coverage of which copies has been told
 }
 
 // batch is writes of this node that wait to be broadcast together. They are encoded right into the
@@ -145,6 +149,9 @@ func (w *writeBroadcasts) start(now Time, cfg *Config, out *effect.Out, members 
 	w.coverage.swim, w.coverage.control = w.swim, w.control
 	w.inquiry = &inquiry{id: cfg.ID, swim: w.swim, facts: w.facts, broadcasts: w.broadcasts, control: w.control, coverage: &w.coverage, out: out}
 	w.waits = &confirmations{swim: w.swim, broadcasts: w.broadcasts, control: w.control, coverage: &w.coverage, inquiry: w.inquiry}
+	w.copies, w.holder = copies.New(copies.Config{
+		ID: cfg.ID, Disk: cfg.Disk, Members: w.swim, Writes: writeProgress{w.facts, &w.coverage}, Congestion: w.control, Out: out,
+	})
 }
 
 // markSize is the length of an encoded [wire.WriteBroadcasts].
@@ -179,6 +186,7 @@ func (w *writeBroadcasts) publishShared(now Time) {
 	if w.late = !ok; ok {
 		w.full = false
 		w.coverage.noteBroadcast(seq)
+		w.copies.Changed()
 	}
 }
 
@@ -197,7 +205,7 @@ func (w *writeBroadcasts) arriving(now Time) bool { return w.broadcasts.Backlogg
 
 // deadline returns when tick has something to do.
 func (w *writeBroadcasts) deadline() Time {
-	return min(w.broadcasts.Deadline(), w.inquiry.due(), w.waits.deadline(), w.sharedDue(), w.metadataBatch.due())
+	return min(w.broadcasts.Deadline(), w.inquiry.due(), w.waits.deadline(), w.copies.Deadline(), w.sharedDue(), w.metadataBatch.due())
 }
 
 func (w *writeBroadcasts) tick(now Time) {
@@ -206,12 +214,14 @@ func (w *writeBroadcasts) tick(now Time) {
 	w.publishMetadata(now)
 	w.waits.tick(now)
 	w.broadcasts.Tick(now)
+	w.copies.Tick(now)
 }
 
 func (w *writeBroadcasts) flush(now Time) {
 	w.publishShared(now)
 	w.publishMetadata(now)
 	w.broadcasts.Flush(now)
+	w.copies.Review(now)
 }
 
 // onEvents handles the events of the broadcasts: receipts for the writes of this node, and
@@ -249,6 +259,9 @@ func (w *writeBroadcasts) onMember(now Time, e *Event) {
 	case effect.MemberForgotten:
 		w.broadcasts.Forget(now, e.ID)
 		w.coverage.forget(e.ID)
+		w.copies.OnMember(e.ID)
+	case effect.MemberJoined, effect.MemberUpdated, effect.MemberRefuted, effect.MemberDied, effect.MemberLeft:
+		w.copies.OnMember(e.ID)
 	}
 }
 
@@ -288,6 +301,10 @@ func (w *writeBroadcasts) send(now Time, to *effect.Out) {
 	w.onEvents(now)
 	w.inquiry.answer(now)
 	w.waits.look(now)
+	if version := w.coverage.version(); version != w.reviewed {
+		w.reviewed = version
+		w.copies.Changed()
+	}
 	for i := range w.out.Sends {
 		s := &w.out.Sends[i]
 		to.Open(s.To, s.Addr, s.Lane)
@@ -304,6 +321,7 @@ func (w *writeBroadcasts) setEpoch(now Time, epoch member.Epoch) {
 		w.sharedBatch.content = nil
 		w.metadataBatch.empty()
 		w.waits.reset(now)
+		w.copies.Reset()
 		w.coverage.reset()
 		w.inquiry.reset()
 		w.broadcasts.SetEpoch(now, epoch)

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/hearsay-gossip/hearsay/core"
 	"github.com/hearsay-gossip/hearsay/member"
 	"github.com/hearsay-gossip/hearsay/view"
 )
@@ -86,23 +87,34 @@ func (n *Node) WaitJoined(ctx context.Context) error {
 }
 
 // WaitReplicated lets time pass until a number of live members, this node included, are known to have
-// a write of this node; 0 stands for all of them. For a zero Dot it returns at once. Errors are
-// [view.ErrDot] for any other write, and those of [Node.WaitJoined].
+// a write of this node, also on their disks if they have any; 0 stands for all of them. For a zero Dot it returns at
+// once. Errors are [view.ErrDot] for any other write, [view.ErrUnsaved] if a disk that it needs hangs for 8 s, and
+// those of [Node.WaitJoined].
 func (n *Node) WaitReplicated(ctx context.Context, dot Dot, members int) error {
 	if dot == (Dot{}) {
 		return nil
 	}
-	err := n.wait(ctx, func() bool {
-		have := n.Replicated(dot)
-		return have == 0 || members > 0 && have >= members || members <= 0 && have >= n.machine.Live()
-	})
-	if err == nil && n.Replicated(dot) == 0 {
-		err = view.ErrDot
-	}
+	err := n.replicate(ctx, dot, members)
 	if err != nil {
 		return fmt.Errorf("wait for write %s: %w", dot, err)
 	}
 	return nil
+}
+
+func (n *Node) replicate(ctx context.Context, dot Dot, members int) (outcome error) {
+	if err := n.usable(); err != nil {
+		return err
+	}
+	done := false
+	wait := n.lens().Replicate(wireDot(dot), members, func(err error) { outcome, done = err, true })
+	n.lab.cluster.Step(n.index, wait)
+	if err := n.wait(ctx, func() bool { return done }); err != nil {
+		if n.usable() == nil {
+			n.lab.cluster.Step(n.index, &core.Abandon{Wait: wait})
+		}
+		return err
+	}
+	return outcome
 }
 
 // wait lets time pass until a condition holds.

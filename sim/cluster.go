@@ -203,7 +203,7 @@ func (c *Cluster) Start(i int, contacts ...int) {
 	}
 	m, err := core.New(n.clock.read(c.now), core.Config{
 		ID: n.id, PublicKey: n.keys.public, Name: n.name, Epoch: n.epoch, Addrs: []netip.AddrPort{n.addr},
-		Anchor: anchor(c.seed, i, n.life), Shared: n.takeDisk(),
+		Anchor: anchor(c.seed, i, n.life), Shared: n.takeDisk(), Disk: c.opts.KeepDisk,
 		Timing: c.opts.Timing, PairWaits: c.opts.PairWaits, MembersMax: c.opts.MembersMax, PayloadMax: c.opts.PayloadMax, Keys: n.keys, Admit: admit, Intern: c.intern,
 		Held:            func(id member.NodeID) bool { return n.guard != nil && n.guard.Holds(id) },
 		BroadcastLimits: limits, Broadcasts: c.opts.Events, Wall: c.Wall(i).UnixNano() - int64(n.clock.read(c.now)),
@@ -467,6 +467,9 @@ func (c *Cluster) apply(n *node, out *core.Output) {
 	}
 	for i := range out.Events {
 		c.note(n, &out.Events[i])
+	}
+	if out.Save {
+		c.save(n)
 	}
 	if c.opts.Watch != nil {
 		c.opts.Watch.Stepped(n.index, c.Now(), out)

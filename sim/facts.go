@@ -45,8 +45,14 @@ func (n *Node) Lag() Lag { return n.lens().Lag(n.lab.cluster.now) }
 
 // Replicated returns how many live members, this node included, are known to have a write that this
 // node has made in its present epoch. It returns 0 for any other write.
-func (n *Node) Replicated(dot Dot) int {
-	return n.machine.Covered(wire.Dot{Origin: dot.Origin, Epoch: member.Epoch(dot.Epoch), Seq: dot.Seq})
+func (n *Node) Replicated(dot Dot) int { return n.machine.Covered(wireDot(dot)) }
+
+// Saved returns how many live members, this node included, are known to have such a write on their disks. That is
+// known only of those that [Node.WaitReplicated] has asked.
+func (n *Node) Saved(dot Dot) int { return n.machine.SavedOn(wireDot(dot)) }
+
+func wireDot(dot Dot) wire.Dot {
+	return wire.Dot{Origin: dot.Origin, Epoch: member.Epoch(dot.Epoch), Seq: dot.Seq}
 }
 
 // OnConfirmed is [view.Facts.Confirm] that does not wait, and calls f as a handler. f is never called if the

@@ -36,6 +36,8 @@ var (
 	// ErrFactsBusy: the other members cannot keep up with the writes of this node. Try again a
 	// little later.
 	ErrFactsBusy = facts.ErrBackpressure
+	// ErrUnsaved: enough members show a write, but a disk that was to hold a copy of it fails or hangs.
+	ErrUnsaved = errors.New("a disk that is to hold a copy fails or hangs")
 	// ErrDot: this node has not made a write with this dot in its present epoch.
 	ErrDot = errors.New("not a write of this node in its present epoch")
 	// ErrTTL: [Terms.TTL] is below 0.

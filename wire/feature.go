@@ -6,7 +6,7 @@ type Protocol uint8
 
 const (
 	// ProtocolVersion is the version that this code speaks.
-	ProtocolVersion Protocol = 5
+	ProtocolVersion Protocol = 6
 	// ProtocolOldest is the oldest version that a live member may speak.
 	ProtocolOldest Protocol = 4
 )
@@ -32,6 +32,7 @@ const (
 	FeatureState
 	FeatureReferral
 	FeatureEnough
+	FeatureSave
 )
 
 var features = [...]struct {
@@ -55,6 +56,7 @@ var features = [...]struct {
 	FeatureState:             {"state", 5, "0.5", "one signature covers all metadata of a member"},
 	FeatureReferral:          {"referral", 5, "0.5", "a busy contact sends joiners to other members"},
 	FeatureEnough:            {"enough", 5, "0.5", "a joiner declines the rest of a second view"},
+	FeatureSave:              {"save", 6, "0.6", "members say when writes are on their disks"},
 }
 
 // Supports reports whether a version has a feature.

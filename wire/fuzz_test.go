@@ -33,6 +33,8 @@ func FuzzEntries(f *testing.F)   { fuzzBody(f, wire.TypeEntries) }
 func FuzzWant(f *testing.F)      { fuzzBody(f, wire.TypeWant) }
 func FuzzJoin(f *testing.F)      { fuzzBody(f, wire.TypeJoin) }
 func FuzzJoinAck(f *testing.F)   { fuzzBody(f, wire.TypeJoinAck) }
+func FuzzSave(f *testing.F)      { fuzzBody(f, wire.TypeSave) }
+func FuzzSaved(f *testing.F)     { fuzzBody(f, wire.TypeSaved) }
 func FuzzReferral(f *testing.F)  { fuzzBody(f, wire.TypeReferral) }
 func FuzzLeave(f *testing.F)     { fuzzBody(f, wire.TypeLeave) }
 func FuzzLeaveAck(f *testing.F)  { fuzzBody(f, wire.TypeLeaveAck) }

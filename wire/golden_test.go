@@ -64,6 +64,10 @@ func blank(t wire.Type) decoder {
 		return new(wire.JoinAck)
 	case wire.TypeReferral:
 		return new(wire.Referral)
+	case wire.TypeSave:
+		return new(wire.Save)
+	case wire.TypeSaved:
+		return new(wire.Saved)
 	case wire.TypeLeave:
 		return new(wire.Leave)
 	case wire.TypeLeaveAck:
@@ -161,7 +165,7 @@ type golden struct {
 
 // goldens returns all goldens, in the order of the types.
 func goldens() []golden {
-	return slices.Concat(probeGoldens, recordGoldens, metadataGoldens, syncGoldens, joinGoldens, broadcastGoldens, coordinateGoldens, opinionGoldens, sharedGoldens, clockGoldens, refusalGoldens, lateGoldens, observedGoldens, rejectionGoldens, flowGoldens, routeGoldens)
+	return slices.Concat(probeGoldens, recordGoldens, metadataGoldens, syncGoldens, joinGoldens, broadcastGoldens, coordinateGoldens, opinionGoldens, sharedGoldens, clockGoldens, refusalGoldens, lateGoldens, observedGoldens, rejectionGoldens, flowGoldens, routeGoldens, saveGoldens)
 }
 
 func goldenNamed(tb testing.TB, name string) golden {

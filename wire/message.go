@@ -67,6 +67,8 @@ const (
 	TypePublished
 	TypeState
 	TypeReferral
+	TypeSave
+	TypeSaved
 	typeEnd
 )
 
@@ -125,6 +127,8 @@ var kinds = [typeEnd]kind{
 	TypePublished:       kindOf[Published]("published"),
 	TypeState:           kindOf[State]("state"),
 	TypeReferral:        kindOf[Referral]("referral"),
+	TypeSave:            kindOf[Save]("save"),
+	TypeSaved:           kindOf[Saved]("saved"),
 }
 
 type kind struct {

@@ -129,6 +129,8 @@ func TestSmallestBodies(t *testing.T) {
 		{deltaOf(wire.Delta{}), 20},
 		{&wire.State{}, 84},
 		{&wire.Referral{Addr: loopback}, 11},
+		{&wire.Save{Writes: wire.Run{To: 1}}, 3},
+		{&wire.Saved{Seq: 1}, 4},
 		{digestOf(make([]byte, 8)), 9},
 		{entriesOf(1, nil), 2},
 		{&wire.Want{Record: true}, 17},
@@ -182,7 +184,7 @@ func TestTypeNumbers(t *testing.T) {
 		29: "sketch-want", 30: "sketch", 31: "dots", 32: "round", 33: "opinion", 34: "write-broadcasts", 35: "slices", 36: "gist", 37: "clock",
 		38: "refusal", 39: "direct", 40: "late", 41: "observed", 42: "rejection", 43: "flow",
 		44: "detour", 45: "fragment", 46: "fragment-ack", 47: "padding", 48: "context", 49: "echo", 50: "unsure", 51: "published",
-		52: "state", 53: "referral",
+		52: "state", 53: "referral", 54: "save", 55: "saved",
 	}
 	for n := range 256 {
 		typ := wire.Type(n)

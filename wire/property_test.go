@@ -154,6 +154,14 @@ func anyOf(typ wire.Type) *rapid.Generator[decoder] {
 			return &wire.JoinAck{Seq: anySeq.Draw(t, "seq"), Status: status.Draw(t, "status")}
 		case wire.TypeReferral:
 			return &wire.Referral{Seq: anySeq.Draw(t, "seq"), Addr: anyAddr.Draw(t, "address")}
+		case wire.TypeSave:
+			after := rapid.Uint64Range(0, wire.SeqMax-1).Draw(t, "after")
+			return &wire.Save{Epoch: member.Epoch(rapid.Uint64().Draw(t, "epoch")), Writes: wire.Run{After: after, To: rapid.Uint64Range(after+1, wire.SeqMax).Draw(t, "to")}}
+		case wire.TypeSaved:
+			return &wire.Saved{
+				Status: wire.SaveStatus(rapid.IntRange(0, 2).Draw(t, "status")), Epoch: member.Epoch(rapid.Uint64().Draw(t, "epoch")),
+				Seq: rapid.Uint64Range(1, wire.SeqMax).Draw(t, "seq"), Holder: member.Epoch(rapid.Uint64().Draw(t, "holder")),
+			}
 		case wire.TypeLeave:
 			return &wire.Leave{Seq: anySeq.Draw(t, "seq"), ID: anyID.Draw(t, "id")}
 		case wire.TypeLeaveAck:
@@ -325,7 +333,7 @@ func anyWant(t *rapid.T) decoder {
 }
 
 var anyMessage = rapid.Custom(func(t *rapid.T) decoder {
-	typ := wire.Type(rapid.IntRange(int(wire.TypePing), int(wire.TypeReferral)).Draw(t, "type"))
+	typ := wire.Type(rapid.IntRange(int(wire.TypePing), int(wire.TypeSaved)).Draw(t, "type"))
 	return anyOf(typ).Draw(t, "message")
 })
 

@@ -1,7 +1,10 @@
 package httpapi
 
 import (
+	"cmp"
 	"context"
+	"errors"
+	"fmt"
 	"net/http"
 	"net/url"
 	"strconv"
@@ -58,7 +61,7 @@ func warnOfAge(w http.ResponseWriter, data staleness) bool {
 // goal is what a write of keys waits for. The zero value waits for nothing.
 type goal struct {
 	visible bool          // all members that are alive, as far as the bound of [hearsay.Facts.Confirm] allows
-	copies  int           // so many members, or all if it is negative, and the disk of this agent
+	copies  int           // so many members, or all if it is negative, and their disks
 	wait    time.Duration // the longest wait for those copies
 }
 
@@ -117,8 +120,8 @@ func (b *backend) endWrite(w http.ResponseWriter, r *http.Request, g goal, writt
 	return http.StatusOK
 }
 
-// awaitCopies waits until enough live members have some writes, and they are on disk here, and reports
-// whether that happened in time. Headers say how many have them, and why they are not on disk.
+// awaitCopies waits until enough live members have some writes on their disks, and reports whether that
+// happened in time. Headers say how many show them, how many have saved them, and why the others have not.
 func (b *backend) awaitCopies(w http.ResponseWriter, r *http.Request, g goal, written dots) bool {
 	ctx, cancel := context.WithTimeout(r.Context(), g.wait)
 	defer cancel()
@@ -126,23 +129,54 @@ func (b *backend) awaitCopies(w http.ResponseWriter, r *http.Request, g goal, wr
 	if g.copies < 0 {
 		err = b.awaitCurrent(ctx)
 	}
-	dot := written.first
-	for err == nil {
-		err = b.node.WaitReplicated(ctx, dot, max(g.copies, hearsay.Everybody))
-		if err != nil || dot == written.last {
-			break
-		}
-		dot.Seq++
+	current, dot := err == nil, written.last
+	if current {
+		dot, err = b.awaitEach(ctx, written, max(g.copies, hearsay.Everybody))
 	}
-	w.Header().Set(api.CopiesHeader, strconv.Itoa(b.node.Replicated(dot)))
-	if err != nil {
+	shown, wanted := b.node.Replicated(dot), g.copies
+	w.Header().Set(api.CopiesHeader, strconv.Itoa(shown))
+	disks := 0
+	if b.cfg.Saved != nil {
+		disks = b.cfg.Saved(dot)
+		w.Header().Set(api.DisksHeader, strconv.Itoa(disks))
+	}
+	switch {
+	case wanted > 0:
+	case err == nil:
+		wanted = shown
+	default:
+		wanted = 1 + len(b.node.Lag().Members)
+	}
+	switch {
+	case errors.Is(err, hearsay.ErrUnsaved):
+		err = cmp.Or(b.agent.SaveFacts(ctx), errors.Unwrap(err)) // the agent knows what is wrong with its own disk
+	case err != nil && current && shown >= wanted:
+		err = fmt.Errorf("only %d of %d copies have reached a disk in time", disks, wanted)
+	case err != nil:
 		w.Header().Set(api.ReasonHeader, string(api.ReasonCopies))
 		return false
+	case b.cfg.Saved == nil:
+		err = b.agent.SaveFacts(ctx)
+	case disks < wanted:
+		addProblem(w, fmt.Sprintf("only %d of %d copies are known to be on a disk: members have no data directory, or run a release before 0.6", disks, wanted))
 	}
-	if err = b.agent.SaveFacts(ctx); err != nil {
+	if err != nil {
 		addProblem(w, err.Error())
 	}
 	return err == nil
+}
+
+// awaitEach waits for copies of some writes, and returns the one that lacks them, or else the last. It begins with
+// that one, since a disk that has it has the others, too.
+func (b *backend) awaitEach(ctx context.Context, written dots, members int) (hearsay.Dot, error) {
+	for dot := written.last; ; dot.Seq-- {
+		if err := b.node.WaitReplicated(ctx, dot, members); err != nil {
+			return dot, err
+		}
+		if dot.Seq <= written.first.Seq {
+			return written.last, nil
+		}
+	}
 }
 
 // awaitCurrent waits until the node has joined its cluster, if there is one to join, and is loaded and not stale.

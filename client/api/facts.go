@@ -64,8 +64,12 @@ const ReasonHeader = "X-Hearsay-Reason"
 // for them.
 const CopiesHeader = "X-Hearsay-Copies"
 
+// DisksHeader says how many live members are known to have a write on their disks, if the request asked to wait
+// for copies. Agents before release 0.6 do not send it.
+const DisksHeader = "X-Hearsay-Disks"
+
 // ReasonCopies comes with status 202: too few members are known to have a write, or it was for all
-// and the agent is stale. Without it, 202 means that the write is not on disk.
+// and the agent is stale. Without it, 202 means that the write is not on enough disks.
 const ReasonCopies Reason = "copies"
 
 // DeletedHeader says how many keys a recursive deletion has removed.

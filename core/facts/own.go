@@ -48,6 +48,11 @@ func (s *Store) SetEpoch(now member.Time, epoch member.Epoch) {
 	s.OnMember(s.cfg.ID) // leases of earlier epochs are void
 }
 
+// Own returns the present epoch of this node, and the writes that this process has made in it.
+func (s *Store) Own() (member.Epoch, wire.Run) {
+	return s.own.epoch, wire.Run{After: s.own.first, To: s.own.seq}
+}
+
 // SetMuted says whether another process runs with the key of this node, and the other members
 // listen to that process for now. They may then end the leases of this one, which keeps them for its
 // next epoch.

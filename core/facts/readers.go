@@ -74,3 +74,15 @@ func (r *readers) deadline() member.Time {
 	}
 	return member.Never
 }
+
+// ShownAfter returns up to which number readers see all writes of an origin that follow one; 0 if they may lack the next.
+func (s *Store) ShownAfter(id member.NodeID, epoch member.Epoch, after uint64) uint64 {
+	o := s.context.byRef[wire.RefOf(id, epoch)]
+	if o == nil || !o.known.has(after+1) || s.Holding() || s.order.skipped {
+		return 0
+	}
+	if s.Has(wire.Dot{Origin: id, Epoch: epoch, Seq: wire.SeqMax}) { // writes of a closed epoch are known, but may not be here
+		return 0
+	}
+	return o.known[o.known.at(after+1)].To
+}

@@ -9,7 +9,6 @@ import (
 	"github.com/hearsay-gossip/hearsay/internal/sleep"
 	"github.com/hearsay-gossip/hearsay/member"
 	"github.com/hearsay-gossip/hearsay/view"
-	"github.com/hearsay-gossip/hearsay/wire"
 )
 
 // leaving is a goodbye under way.
@@ -66,7 +65,7 @@ func (d *Driver) spreadWrites(ctx context.Context) {
 	deadline, _ := ctx.Deadline()
 	ctx, cancel := context.WithTimeout(ctx, min(leaveGrace, time.Until(deadline)/2))
 	defer cancel()
-	_ = d.WaitReplicated(ctx, wire.Dot{}, 0) // after an error the last writes may be lost
+	_ = d.awaitSpread(ctx) // after an error the last writes may be lost
 }
 
 // wait waits for the first confirmation as long as the context lasts, and then a little for the

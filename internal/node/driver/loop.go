@@ -34,7 +34,8 @@ type Loop struct {
 	name    string // of the node
 	onProbe func(rtt time.Duration)
 	box     *seal.Box
-	hooks   trace.Hooks // mostly nil; see trace.go
+	save    func(context.Context) error // see Config.Save
+	hooks   trace.Hooks                 // mostly nil; see trace.go
 
 	receive core.Receive // reused
 	sealed  []byte       // the datagram being sent, reused
@@ -43,19 +44,19 @@ type Loop struct {
 	armed   core.Time // when timer fires; member.Never after it has fired
 
 	// The parts. Each uses only some of those above it, and alone changes its fields.
-	eventLog     eventlog.Log
-	members      *membership.Publisher
-	joins        joins        // join.go
-	underway     underway     // underway.go
-	replications replications // replications.go
-	outgoing     outgoing.Queue
-	misplaced    misplaced.Watch
-	place        place  // address.go
-	clocks       clocks // clocks.go
-	drops        drops.Watch
-	counts       Counts   // stats.go
-	overload     overload // overload.go
-	Journal      view.Journal
+	eventLog  eventlog.Log
+	members   *membership.Publisher
+	joins     joins     // join.go
+	underway  underway  // underway.go
+	spreading spreading // replications.go
+	outgoing  outgoing.Queue
+	misplaced misplaced.Watch
+	place     place  // address.go
+	clocks    clocks // clocks.go
+	drops     drops.Watch
+	counts    Counts   // stats.go
+	overload  overload // overload.go
+	Journal   view.Journal
 
 	messages  feed.Batch[view.Message]
 	questions feed.Batch[view.Question]
@@ -266,6 +267,9 @@ func (l *Loop) Step(in core.Input) {
 		}
 	}
 	effect.Trim(&l.slack, now, &l.sealed)
+	if out.Save {
+		l.beginSave()
+	}
 	for i := range out.Events {
 		l.overload.onEvent(&out.Events[i])
 		l.onEvent(&out.Events[i])
@@ -290,7 +294,7 @@ func (l *Loop) flush() {
 		l.PublishFacts()
 	}
 	l.publishFreshness()
-	l.replications.look()
+	l.spreading.look()
 	l.messages.Deliver()
 	l.questions.Deliver()
 	// Moving the timer costs less than a needless wake-up, for example at the end of a probe that

@@ -2,89 +2,83 @@ package driver
 
 import (
 	"context"
-	"slices"
 
 	"github.com/hearsay-gossip/hearsay/core"
 	"github.com/hearsay-gossip/hearsay/view"
 	"github.com/hearsay-gossip/hearsay/wire"
 )
 
-// WaitReplicated waits until the given number of live members have a write; 0 means all of them. With
-// a zero dot it ignores members, and waits until all live members have all writes of this node.
+// WaitReplicated waits until the given number of live members have a write; 0 means all of them. See [core.Replicate].
 func (d *Driver) WaitReplicated(ctx context.Context, dot wire.Dot, members int) error {
-	w := &replication{dot: dot, members: members, done: make(chan struct{})}
-	if err := d.Do(ctx, func(l *Loop) { l.replications.add(w) }); err != nil {
+	var wait *core.Replicate
+	ended := make(chan error, 1)
+	err := d.Do(ctx, func(l *Loop) {
+		wait = l.Lens.Replicate(dot, members, func(err error) { ended <- err })
+		l.Step(wait)
+	})
+	if err != nil {
 		return err
 	}
 	select {
-	case <-w.done:
-		return w.err
+	case err := <-ended:
+		return err
 	case <-ctx.Done():
-		d.post(func(l *Loop) { l.replications.forget(w) })
+		d.post(func(l *Loop) { l.Step(&core.Abandon{Wait: wait}) })
 		return ctx.Err()
 	case <-d.done:
 		return view.ErrClosed
 	}
 }
 
-// replication is a call that waits until a write has reached some members.
-type replication struct {
-	dot     wire.Dot // zero: all writes
-	members int      // 0: all that are live
-	done    chan struct{}
-	err     error // once it is done
+// beginSave saves the shared facts for the machine, which goes on meanwhile; see [core.Output.Save].
+func (l *Loop) beginSave() {
+	l.background(func(ctx context.Context) func() {
+		failed := l.save(ctx) != nil // the data directory logs and counts that
+		return func() { l.Step(&core.Saved{Failed: failed}) }
+	})
 }
 
-// replications are the calls that wait until a write has reached some members.
-type replications struct {
+// awaitSpread waits until all live members have all writes of this node, or until it has begun to leave.
+func (d *Driver) awaitSpread(ctx context.Context) error {
+	spread := make(chan struct{})
+	if err := d.Do(ctx, func(l *Loop) { l.spreading.add(spread) }); err != nil {
+		return err
+	}
+	select {
+	case <-spread:
+		return nil
+	case <-ctx.Done():
+		return ctx.Err()
+	case <-d.done:
+		return view.ErrClosed
+	}
+}
+
+// spreading has the calls of [Driver.awaitSpread].
+type spreading struct {
 	*protocol
 
-	waiting  []*replication
-	coverage uint64 // of the machine, when they were checked last
+	waiting []chan struct{}
 }
 
-// add adds a call that waits. While a [core.Confirm] lasts, the machine asks the members that receipts have not counted.
-func (r *replications) add(w *replication) {
-	if !r.end(w) {
-		r.waiting = append(r.waiting, w)
-		r.Step(new(core.Confirm))
-	}
-}
-
-// look ends the calls whose writes have reached enough members since the last time.
-func (r *replications) look() {
-	if len(r.waiting) > 0 && r.coverage != r.Machine.Coverage() {
-		r.coverage = r.Machine.Coverage()
-		r.waiting = slices.DeleteFunc(r.waiting, r.end)
+// add adds a call. While a [core.Confirm] lasts, the machine asks the members that receipts have not counted.
+func (s *spreading) add(call chan struct{}) {
+	s.waiting = append(s.waiting, call)
+	s.look()
+	if len(s.waiting) > 0 {
+		s.Step(new(core.Confirm))
 	}
 }
 
-// end ends a call if it need not wait any longer, and reports whether it has.
-func (r *replications) end(w *replication) bool {
-	reached := r.reached(w)
-	if reached {
-		close(w.done)
+// look ends the calls if they need not wait any longer.
+func (s *spreading) look() {
+	if len(s.waiting) == 0 {
+		return
 	}
-	return reached
-}
-
-// reached reports whether a call need not wait any longer: enough members have its write, or the
-// write is not of the present epoch. The machine does not follow writes of earlier epochs.
-func (r *replications) reached(w *replication) bool {
-	if w.dot == (wire.Dot{}) {
-		return r.leaving != nil || r.Machine.Live() < 2 || r.Machine.Spreading() == 0
+	if s.leaving != nil || s.Machine.Live() < 2 || s.Machine.Spreading() == 0 {
+		for _, call := range s.waiting {
+			close(call)
+		}
+		s.waiting = nil
 	}
-	want, covered := w.members, r.Machine.Covered(w.dot)
-	if want == 0 {
-		want = r.Machine.Live()
-	}
-	if covered == 0 {
-		w.err = view.ErrDot
-	}
-	return covered == 0 || covered >= want
-}
-
-// forget ends the wait of a call that has given up.
-func (r *replications) forget(w *replication) {
-	r.waiting = slices.DeleteFunc(r.waiting, func(other *replication) bool { return other == w })
 }

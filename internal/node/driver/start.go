@@ -138,7 +138,7 @@ func (d *Driver) newLoop(cfg *Config, at place) (*Loop, error) {
 				Guard: guard,
 			},
 		},
-		driver: d, name: cfg.Name, onProbe: cfg.OnProbe, box: d.Box, timer: time.NewTimer(time.Hour), armed: core.Time(time.Hour),
+		driver: d, name: cfg.Name, onProbe: cfg.OnProbe, box: d.Box, save: cfg.Save, timer: time.NewTimer(time.Hour), armed: core.Time(time.Hour),
 		misplaced: misplaced.Watch{Machine: machine, Log: d.log},
 		drops:     drops.Watch{Counter: d.Drops, Machine: machine, Transport: d.Transport, Log: d.log},
 		eventLog:  eventlog.Log{Logger: d.log},
@@ -153,7 +153,7 @@ func (d *Driver) newLoop(cfg *Config, at place) (*Loop, error) {
 		seeding: search, pending: make(map[netip.AddrPort]*joining), own: own, rejections: make(map[member.NodeID]string),
 	}
 	l.underway = underway{protocol: all, receipts: make(map[uint64]*Receipt), queries: make(map[uint64]*Answers)}
-	l.replications = replications{protocol: all}
+	l.spreading = spreading{protocol: all}
 	at.protocol, at.joins, at.misplaced, at.streams = all, &l.joins, &l.misplaced, d.streams
 	l.place = at
 	l.clocks = clocks{protocol: all, box: d.Box, told: wall, lastWall: wall}
@@ -190,7 +190,7 @@ func (d *Driver) newMachine(cfg *Config, addr netip.AddrPort, guard *view.Guard,
 		Addrs: []netip.AddrPort{addr}, Anchor: anchor, Timing: cfg.Timing, PairWaits: cfg.PairWaits, MembersMax: cfg.MembersMax,
 		PayloadMax:      wire.DatagramMax - cfg.Ring.MaxOverhead(),
 		BroadcastLimits: broadcast.Limits{MessageSize: cfg.MaxMessageSize}, Keys: keys{cfg.Identity, cfg.Verified}, Wall: d.base.UnixNano(),
-		Shared: cfg.Facts, Heard: cfg.Heard, Admit: admit, Held: guard.Holds,
+		Shared: cfg.Facts, Disk: cfg.Save != nil, Heard: cfg.Heard, Admit: admit, Held: guard.Holds,
 		Rand: rand.New(rand.NewPCG(cfg.RandomSeed, binary.BigEndian.Uint64(id[:]))),
 	})
 	if err != nil {
@@ -238,6 +238,8 @@ type Config struct {
 	RandomSeed     uint64
 	Resolver       resolve.Resolver
 
+	// Save returns when the present shared facts are on the disk, or that has failed or hangs. It is nil if there is no disk.
+	Save func(context.Context) error
 	// OnProbe is called in the loop with the round-trip time of each probe that was answered
 	// directly. It must not be nil.
 	OnProbe func(rtt time.Duration)

@@ -1,0 +1,59 @@
+// Package copies gets writes of shared facts onto the disks of members. docs/internals/adr/0031-copies-on-disk.md
+// gives the reasons.
+//
+// Writes spread by broadcast, and reach the disks a second later. If an application waits for copies, the [Writer]
+// asks as many members as it needs to save now, and others if those are late. A [Holder] waits until it has all
+// writes that a request names, has its driver save, and then answers. One save serves all requests that were ready when
+// it began, and one answer covers all earlier writes of its writer.
+package copies
+
+import (
+	"iter"
+	"net/netip"
+
+	"github.com/hearsay-gossip/hearsay/core/congestion"
+	"github.com/hearsay-gossip/hearsay/core/effect"
+	"github.com/hearsay-gossip/hearsay/member"
+	"github.com/hearsay-gossip/hearsay/wire"
+)
+
+// Config has what a [Writer] and a [Holder] need. All fields are required.
+type Config struct {
+	ID         member.NodeID
+	Disk       bool // this node has one
+	Members    Members
+	Writes     Writes
+	Congestion *congestion.Control
+	Out        *effect.Out
+}
+
+// Members is the member table.
+type Members interface {
+	// Others yields the other members that are alive or suspect, ordered by ID.
+	Others() iter.Seq2[member.NodeID, member.State]
+	Addr(id member.NodeID) (netip.AddrPort, bool)
+	EpochOf(id member.NodeID) (member.Epoch, bool)
+	Supports(id member.NodeID, f wire.Feature) bool
+}
+
+// Writes tells of the writes of shared facts.
+type Writes interface {
+	// Own returns the epoch of this node, and its writes in that.
+	Own() (member.Epoch, wire.Run)
+	// Sent reports whether one of them no longer waits to be broadcast.
+	Sent(seq uint64) bool
+	// Reached returns how many live members are known to show one of them, this node included.
+	Reached(seq uint64) int
+	// OnShown notes that a member shows them up to one.
+	OnShown(now member.Time, id member.NodeID, seq uint64)
+	// ShownAfter returns up to which number readers here see all writes of a member that follow one; 0 if they see none.
+	ShownAfter(id member.NodeID, epoch member.Epoch, after uint64) uint64
+}
+
+// send sends a datagram to a member.
+func (c *Config) send(to member.NodeID, m wire.Message) {
+	if addr, known := c.Members.Addr(to); known {
+		c.Out.Open(to, addr, effect.Datagram)
+		c.Out.Add(m)
+	}
+}

@@ -1,0 +1,31 @@
+package sim
+
+import (
+	"time"
+
+	"github.com/hearsay-gossip/hearsay/core"
+)
+
+// A simulated disk takes saveTime for a save that somebody waits for. While it hangs, the save fails after
+// saveLimit, as that of a real node does.
+const (
+	saveTime  = time.Millisecond
+	saveLimit = 8 * time.Second
+)
+
+// save carries out [core.Output.Save].
+func (c *Cluster) save(n *node) {
+	life, began := n.life, c.now
+	var try func()
+	try = func() {
+		waited := c.now.Sub(began)
+		switch {
+		case n.life != life:
+		case n.paused, n.hung && waited < saveLimit:
+			c.After(min(waited, saveLimit/16), try)
+		default:
+			c.Step(n.index, &core.Saved{Failed: n.hung})
+		}
+	}
+	c.After(saveTime, try)
+}
