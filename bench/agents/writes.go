@@ -20,13 +20,13 @@ const (
 	turns = 3
 )
 
-// Writes measures writes of keys as they are by default.
+// Writes measures writes of keys as they are by default, and durable ones. The temporary directory must be on a disk.
 func Writes() harness.Workload {
 	var s site
 	var span time.Duration
 	var keys int
 	return s.workload(harness.Workload{
-		Name: "writes", About: "agents: time and rate of answered writes, and of an import, beside Consul", Nodes: []int{10}, Runs: 1,
+		Name: "writes", About: "agents: time and rate of answered and of durable writes, and of an import, beside Consul", Nodes: []int{10}, Runs: 1,
 		Flags: func(flags *flag.FlagSet) {
 			s.consulFlag(flags)
 			flags.DurationVar(&span, "span", 2*time.Second, "length of one turn of a system")
@@ -42,9 +42,11 @@ func Writes() harness.Workload {
 		}
 		time.Sleep(5 * time.Second) // for the joins
 		err = errors.Join(
-			takeTurns(ctx, f, all, "one client", load{1, 1, span}),
-			takeTurns(ctx, f, all, "16 clients at one agent", load{writers, 1, span}),
-			takeTurns(ctx, f, all, "16 clients at several agents", load{writers, s.nodes - servers, span}),
+			takeTurns(ctx, f, all, "one client", load{clients: 1, agents: 1, span: span}),
+			takeTurns(ctx, f, all, "16 clients at one agent", load{clients: writers, agents: 1, span: span}),
+			takeTurns(ctx, f, all, "16 clients at several agents", load{clients: writers, agents: s.nodes - servers, span: span}),
+			takeTurns(ctx, f, all, "one client, durable", load{clients: 1, agents: 1, span: span, durable: true}),
+			takeTurns(ctx, f, all, "16 clients at one agent, durable", load{clients: writers, agents: 1, span: span, durable: true}),
 		)
 		if err != nil || keys == 0 {
 			return err
@@ -60,6 +62,7 @@ func Writes() harness.Workload {
 type load struct {
 	clients, agents int
 	span            time.Duration
+	durable         bool // each write waits for three disks in hearsay; in Consul any write waits for two of three
 }
 
 // takeTurns gives a load to each cluster in turn, and notes the medians.
@@ -99,16 +102,20 @@ func takeTurns(ctx context.Context, f *harness.Figures, all []*cluster, name str
 func (c *cluster) write(ctx context.Context, l load) ([]time.Duration, int64, error) {
 	var warnings atomic.Int64
 	times, end := make([][]time.Duration, l.clients), time.Now().Add(l.span)
+	query := ""
+	if l.durable {
+		query = c.durable
+	}
 	err := benchcluster.Together(l.clients, func(i int) error {
 		a := c.agents[len(c.agents)-1-i%l.agents]
 		for n := 0; n == 0 || time.Now().Before(end); n++ {
 			begun := time.Now()
-			_, header, err := request(ctx, "PUT", a.url(fmt.Sprintf("/v1/kv/load/%d/%d", i, n%100)), fmt.Appendf(nil, "%0100d", begun.UnixNano()))
+			_, header, err := request(ctx, "PUT", a.url(fmt.Sprintf("/v1/kv/load/%d/%d%s", i, n%100, query)), fmt.Appendf(nil, "%0100d", begun.UnixNano()))
 			if err != nil {
 				return err
 			}
 			times[i] = append(times[i], time.Since(begun))
-			if header.Get(api.ProblemHeader) != "" {
+			if header.Get(api.ProblemHeader) != "" { // too few disks give one, too
 				warnings.Add(1)
 			}
 		}
