@@ -20,6 +20,7 @@ type queued struct {
 }
 
 func (q queued) Waited() time.Duration { return time.Duration(q.delay.Load()) }
+func (q queued) Unread() time.Duration { return 0 }
 
 // congestible returns four nodes that know their round trips, and the delay of their network. To the
 // second node that delay is a queue before its CPU.

@@ -176,11 +176,24 @@ func (c *comparisons) pingedAt(a *wire.Ack) (Time, bool) {
 	return c.pinged[int(a.Seq%wire.Seq(len(c.pinged)))], !a.Relayed && c.lastSeq-a.Seq < wire.Seq(len(c.pinged))
 }
 
-// measureAck takes the round trip of a ping.
+// overtakenMax is after how many later pings an ack is taken for one to an earlier process of this node.
+const overtakenMax = 1 << 16
+
+// measureAck takes the round trip of a ping. Behind a long queue its time may be forgotten. It was then
+// sent before the oldest ping that is remembered, which tells something if that is long ago.
 func (m *Machine) measureAck(now Time, from Peer, a *wire.Ack) {
-	_, _, isMember := m.swim.Reach(from.ID)
-	if sent, known := m.compare.pingedAt(a); known && sent != 0 && isMember && from.Lane == Datagram {
+	c := &m.compare
+	if _, _, isMember := m.swim.Reach(from.ID); !isMember || from.Lane != Datagram || a.Relayed {
+		return
+	}
+	sent, known := c.pingedAt(a)
+	oldest := c.pinged[int((c.lastSeq+1)%wire.Seq(len(c.pinged)))]
+	switch {
+	case known && sent != 0:
 		m.control.Measure(now, from.ID, sent)
+	case known || oldest == 0 || c.lastSeq-a.Seq >= overtakenMax:
+	case now.Sub(oldest) > m.cfg.Timing.ProbePeriod:
+		m.control.MeasureRepeated(now, from.ID, oldest)
 	}
 }
 
@@ -211,7 +224,7 @@ func (m *Machine) compareAck(now Time, from Peer, a *wire.Ack, rest []byte) {
 	switch {
 	case a.Root == m.sync.hash(), a.Root == c.root: // in the second case, only this node has got more since
 		m.ledger.Prove(now, freshness.Metadata, from.ID, asOf)
-	case m.ledger.Needs(now, freshness.Metadata) && m.sync.last != now && m.mayAsk(now, from.ID):
+	case m.ledger.Needs(now, freshness.Metadata) && m.sync.last != now && m.sync.rested(now) && m.mayAsk(now, from.ID):
 		m.sync.start(now, from)
 	}
 	mine, _ := m.facts.Roots()
@@ -237,6 +250,9 @@ func (m *Machine) compareAck(now Time, from Peer, a *wire.Ack, rest []byte) {
 func (m *Machine) askVector(now Time, peer Peer, covered uint64) {
 	c := &m.compare
 	if covered == 0 || m.swim.Busy(now, peer.ID) || m.fetch.awaitsVector(now) || !m.ledger.WantsVector(now, peer.ID) {
+		return
+	}
+	if now.Sub(c.asked) < m.control.Rest(now) && m.ledger.Stale(now, freshness.Facts) { // until then it must find out that it is
 		return
 	}
 	inTurn := now.Sub(c.asked) >= m.cfg.Timing.ProbePeriod

@@ -208,8 +208,8 @@ func (cs *confirmations) onLate(now Time) {
 	}
 	ask := slices.ContainsFunc(c.laggards, func(id member.NodeID) bool { return !cs.control.Slow(now, id) && !cs.control.Silent(id) })
 	if !ask && len(cs.waiting) > 0 {
-		known = known || cs.inquiry.covers(now, cs.waiting[0].upTo)
-		ask = !known || slices.ContainsFunc(cs.holdingUp(), func(id member.NodeID) bool { return !cs.control.Stalls(now, id) })
+		lost := func(id member.NodeID) bool { return !cs.control.Stalls(now, id) && (!known || cs.control.Silent(id)) }
+		ask = !known && !cs.inquiry.covers(now, cs.waiting[0].upTo) || slices.ContainsFunc(cs.holdingUp(), lost)
 	}
 	if ask {
 		cs.inquiry.ask(now)

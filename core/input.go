@@ -33,6 +33,10 @@ type Outdated struct{ From effect.Peer }
 // arrived first. Otherwise a probe may time out although its answer is there.
 type Tick struct{}
 
+// Unread says that a datagram has waited for some time, and the driver could not hand it in yet. A driver that knows
+// this gives it before a Tick, if [Machine.Overdue] says so. The answer that is missing may be among those datagrams.
+type Unread struct{ Waited time.Duration }
+
 // Flush sends the messages that were collected, but lets no timeout expire. It is for a driver
 // that has more input to hand in before it may give a Tick.
 type Flush struct{}
@@ -220,6 +224,7 @@ func (*Outdated) input()    {}
 func (*Report) input()      {}
 func (*Reconsider) input()  {}
 func (Tick) input()         {}
+func (*Unread) input()      {}
 func (Flush) input()        {}
 func (*Join) input()        {}
 func (*Unreachable) input() {}

@@ -128,7 +128,7 @@ func (m *Machine) start(now Time) {
 	m.facts = facts.New(now, facts.Config{
 		ID: cfg.ID, Epoch: cfg.Epoch, Anchor: cfg.Anchor, Cluster: cfg.Cluster, Out: &m.out, Members: electorate,
 		Broadcast: m.writes.add, Alive: electorate.alive, Start: electorate.start, Flows: flows,
-		Arriving: m.writes.arriving, Thrifty: m.control.Thrifty, Source: m.source, Wall: cfg.Wall, PayloadMax: cfg.PayloadMax, State: cfg.Shared, Limits: cfg.SharedLimits,
+		Arriving: m.writes.arriving, Thrifty: m.control.Thrifty, Wary: m.control.Wary, Rest: m.control.Rest, Source: m.source, Wall: cfg.Wall, PayloadMax: cfg.PayloadMax, State: cfg.Shared, Limits: cfg.SharedLimits,
 	})
 	m.opinions = opinion.New(cfg.ID, &detector{swim: m.swim}, &m.out)
 
@@ -142,7 +142,7 @@ func (m *Machine) start(now Time) {
 	}
 	m.sync = sync{
 		interval: cfg.Timing.SyncInterval, swim: m.swim, metadata: m.metadata, rumors: &m.gossip.rumors, out: &m.out,
-		admission: &m.admission, ledger: m.ledger, asked: m.addEcho, incoming: &flow.Receiver{Out: &m.out},
+		admission: &m.admission, ledger: m.ledger, control: m.control, asked: m.addEcho, incoming: &flow.Receiver{Out: &m.out},
 		reply: &reply{
 			swim: m.swim, metadata: m.metadata, metaSync: &m.metaSync, out: &m.out, endJoin: m.acceptJoin,
 			flow: flow.Sender{Subject: wire.FlowMembers, Out: &m.out, Flows: flows},
@@ -161,7 +161,9 @@ func (m *Machine) Step(now Time, in Input) *Output {
 	m.out.Begin(now)
 	m.metadata.Begin(now)
 	m.admission.judgedEvents = 0
-	if gap := now.Sub(m.swimDeadline); gap > m.pauseMin() {
+	gap := now.Sub(m.swimDeadline)
+	m.control.OnWait(now, gap)
+	if gap > m.pauseMin() {
 		m.swim.OnPause(now, gap)
 		m.routes.OnPause(now)
 		m.ledger.OnPause(now)
@@ -173,9 +175,12 @@ func (m *Machine) Step(now Time, in Input) *Output {
 	switch in := in.(type) {
 	case *Receive:
 		m.ledgerNode.refusing = nil
+		m.control.OnWait(now, in.Waited)
 		m.unwrap(now, in)
 	case *Outdated:
 		m.swim.TellOutdated(now, in.From)
+	case *Unread:
+		m.control.OnWait(now, in.Waited)
 	case Tick:
 		m.tick(now)
 	case *Reconsider:

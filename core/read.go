@@ -210,5 +210,8 @@ func (m *Machine) WrongClocks() []WrongClock { return m.clocks.wrong() }
 // Congestion returns whether this node has fallen back to plain gossip, and how its budget for extra work stands.
 func (m *Machine) Congestion(now Time) congestion.Status { return m.control.Status(now) }
 
+// Overdue reports whether the next Tick may find that a probe has no answer; see [Unread].
+func (m *Machine) Overdue(now Time) bool { return m.swim.Overdue(now) }
+
 // Outruns reports whether a publisher of messages should wait until [Machine.Freed] changes, since the network is congested.
 func (m *Machine) Outruns(now Time) bool { return m.messages.Outruns(now) }

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/hearsay-gossip/hearsay/core/agreement"
+	"github.com/hearsay-gossip/hearsay/core/congestion"
 	"github.com/hearsay-gossip/hearsay/core/effect"
 	"github.com/hearsay-gossip/hearsay/core/freshness"
 	"github.com/hearsay-gossip/hearsay/core/internal/flow"
@@ -35,6 +36,7 @@ type sync struct {
 	out       *effect.Out
 	admission *admission
 	ledger    *freshness.Ledger
+	control   *congestion.Control
 	asked     func(Time) // is called when a digest has been added to a send
 
 	root    wire.Root // as of the last step
@@ -110,8 +112,11 @@ func (s *sync) onRoot(now Time, from Peer, root wire.Root, answered bool) {
 
 // due reports whether a difference is worth an exchange now.
 func (s *sync) due(now Time) bool {
-	return now.Sub(s.last) >= s.stretch(s.interval) && agreement.Settled(now, s.changed, s.last, s.slowness())
+	return now.Sub(s.last) >= s.stretch(s.interval) && s.rested(now) && agreement.Settled(now, s.changed, s.last, s.slowness())
 }
+
+// rested reports whether the network has room for another exchange.
+func (s *sync) rested(now Time) bool { return now.Sub(s.last) >= s.control.Rest(now) }
 
 // slowness returns the factor by which poor local health lengthens this node's waits. Probes use
 // the same factor. If all members are busy, more exchanges would only add to the load.

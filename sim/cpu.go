@@ -162,6 +162,9 @@ func (c *Cluster) serve(n *node, timer bool) {
 	case timer:
 		w.owed += w.on.Packet
 		n.wakeAt, n.waking = 0, false
+		if len(w.inbox) > 0 && n.machine.Overdue(n.clock.read(c.now)) {
+			c.Step(n.index, &core.Unread{Waited: c.now.Sub(w.inbox[0].data.arrived)})
+		}
 		c.Step(n.index, core.Tick{})
 	case n.clock.when(n.machine.Deadline()) <= c.now:
 		c.Step(n.index, core.Flush{})

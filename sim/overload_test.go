@@ -246,3 +246,23 @@ func TestLossIsRepairedAtFullSpeed(t *testing.T) {
 		}
 	}
 }
+
+// Idle nodes share processors, which become too slow for some seconds, as during a garbage collection. No node is
+// paused, so only the waits of its packets tell it that the others are not to blame.
+func TestABusyMomentOfSharedProcessorsCostsLittle(t *testing.T) {
+	testsize.Slow(t)
+	const nodes = 100
+	c, all := formed(t, nodes, 1), span(0, nodes)
+	c.Run(40 * time.Second)
+	c.ShareCPU(all, CPU{Cores: 0.2})
+	before := trafficOf(c, 5*time.Second)
+	c.ShareCPU(all, CPU{Cores: 0.12})
+	during := trafficOf(c, 5*time.Second)
+	c.ShareCPU(all, CPU{Cores: 0.2})
+	c.Run(2 * time.Second)
+	after := trafficOf(c, 5*time.Second)
+	t.Logf("%v before, %v during, then %v", before, during, after)
+	if during.packets > 3*before.packets || during.connections > 1 || after.cores > 1.5*before.cores || c.Stats().FalseDeaths > 0 {
+		t.Errorf("%v before, %v during, then %v", before, during, after)
+	}
+}

@@ -81,6 +81,9 @@ type Waiting interface {
 	// Waited returns how long the datagram that Receive has just returned has been on this host; 0 if
 	// that is not known. Only the goroutine that calls Receive may call it.
 	Waited() time.Duration
+	// Unread returns how long the oldest datagram that Receive has not taken yet has been on this host; 0 if there is
+	// none, or that is not known. It does not block, and may be called while Receive waits.
+	Unread() time.Duration
 }
 
 // Unmap returns addr with an IPv4-mapped IPv6 address as plain IPv4, so that

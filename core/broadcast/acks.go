@@ -129,6 +129,9 @@ func (tr *tree) overdue(now member.Time, l *link, which wire.Lane, n wire.Number
 		}
 		tr.handouts.settleLane(now, lane, tr.cfg.Congestion.Overall().Mean)
 	}
+	if which != wire.LaneBulk && tr.links.awaitLonger(now, l, which, p) {
+		return
+	}
 	tr.receipts.releasePublisher(p)
 	if until := lane.queuedUntil(p, tr.links.timeoutOf(l, which)); which == wire.LaneBulk && now < until {
 		tr.links.setDue(lane, p, until)

@@ -99,6 +99,21 @@ func (ls *links) await(now member.Time, l *link, which wire.Lane, p *piece) {
 	ls.setDue(&l.lanes[which], p, due)
 }
 
+// awaitLonger goes on waiting for the ack of a datagram if that may be in a queue, and reports whether it does.
+func (ls *links) awaitLonger(now member.Time, l *link, which wire.Lane, p *piece) bool {
+	due := p.sent.Add(ls.patience(l, which, p))
+	if timeout := ls.timeoutOf(l, which); now >= due && ls.cfg.Congestion.Premature(now, p.sent, timeout) {
+		due = now.Add(timeout)
+		if ls.cfg.Unanswered != nil && now.Sub(p.first) >= (1<<delegateTries-1)*timeout { // as if it had been sent again
+			ls.cfg.Unanswered(now, l.peer.ID)
+		}
+	}
+	if now < due {
+		ls.setDue(&l.lanes[which], p, due)
+	}
+	return now < due
+}
+
 // entrust takes note that a delegate has acknowledged a piece, so that only its report is still to
 // come.
 func (ls *links) entrust(now member.Time, l *link, which wire.Lane, p *piece) {

@@ -1,6 +1,7 @@
 package congestion
 
 import (
+	"slices"
 	"testing"
 	"time"
 
@@ -132,7 +133,7 @@ func TestAPauseCountsAsOverloadUntilAPromptAnswer(t *testing.T) {
 		t.Errorf("%+v, and a timeout of %v", r.Status(r.now), timeout)
 	}
 	r.answer(2, ms)
-	if s := r.Status(r.now); r.Overloaded(r.now) || s.Budget < reserve {
+	if s := r.Status(r.now); r.Overloaded(r.now) || s.Budget != share {
 		t.Errorf("after a prompt answer: %+v", s)
 	}
 }
@@ -210,5 +211,77 @@ func TestALostSegmentOnADetourIsNoQueue(t *testing.T) {
 	}
 	if r.Thrifty(r.now) || r.Stalls(r.now, peer(1)) {
 		t.Errorf("%+v", r.Status(r.now))
+	}
+}
+
+func TestTheLongestOwnWaitCountsAndFades(t *testing.T) {
+	r := newRig()
+	r.OnWait(r.now, ms)
+	if d := r.QueueDelay(r.now); d != 0 {
+		t.Errorf("a timer that is 1 ms late delays by %v", d)
+	}
+	r.OnWait(r.now, 40*ms)
+	r.OnWait(r.now, 10*ms)
+	for periods, want := range []time.Duration{160 * ms, 80 * ms, 40 * ms, 20 * ms, 0} {
+		if d := r.QueueDelay(r.now.Add(r.periods(periods))); d != want {
+			t.Errorf("after %d periods: %v, want %v", periods, d, want)
+		}
+	}
+}
+
+func TestWhileNobodyAnswersOnlyAFewDatagramsAreSentAgain(t *testing.T) {
+	r := newRig()
+	r.now = r.now.Add(ms)
+	sent := r.now
+	resent := func(after time.Duration) (count int) {
+		for range 10 {
+			if !r.Premature(sent.Add(after), sent, 10*ms) {
+				count++
+			}
+		}
+		return count
+	}
+	if got := []int{resent(10 * ms), resent(20 * ms), resent(30 * ms), resent(40 * ms), resent(10*ms + slack)}; !slices.Equal(got, []int{2, 1, 0, 1, 10}) {
+		t.Errorf("resends: %v", got)
+	}
+	r.answer(1, ms)
+	if got := resent(10 * ms); got != 10 {
+		t.Errorf("%d resends after another peer has answered", got)
+	}
+}
+
+func TestAQueueOnOnePathLengthensTheTimeoutsOfAll(t *testing.T) {
+	r := newRig()
+	r.answer(1, 40*ms)
+	if timeout, _ := r.Timeout(r.now, peer(2)); timeout < 70*ms {
+		t.Errorf("the timeout is %v", timeout)
+	}
+	r.answer(3, ms)
+	if timeout, _ := r.Timeout(r.now, peer(2)); timeout > 10*ms {
+		t.Errorf("the timeout is %v after the queue has drained", timeout)
+	}
+}
+
+func TestARouteThatHasBecomeALittleLongerIsLearned(t *testing.T) {
+	r := newRig()
+	for began := r.now; r.now.Sub(began) < r.periods(3*recentPeriods); {
+		r.answer(1, 90*ms)
+	}
+	if r.judge(r.now, r.paths.Find(peer(1)), 130*ms) {
+		t.Error("an answer after 130 ms is late where none takes less than 90 ms")
+	}
+}
+
+func TestThePeerThatIsLastInAQueueIsNotSlow(t *testing.T) {
+	r := newRig()
+	for range 20 {
+		sent := r.now
+		for i, took := range []time.Duration{ms, ms, 2 * ms, 2 * ms, 25 * ms, 50 * ms, 75 * ms} {
+			r.Measure(sent.Add(took), peer(byte(i+1)), sent)
+		}
+		r.now = sent.Add(200 * ms)
+	}
+	if r.Stalls(r.now, peer(7)) {
+		t.Error("it stalls")
 	}
 }

@@ -9,12 +9,20 @@ import (
 
 // path is what is known of the round trips to one peer.
 type path struct {
-	shortest time.Duration      // 0 before the first answer
+	shortest time.Duration // 0 before the first answer
+	recent   recent
 	usual    roundtrip.Estimate // of prompt answers
 	lag      *lag               // nil unless the peer has lately been late
 	stalls   *stalls            // nil unless it has lately stalled
 	backoff  backoff
 	detoured member.Time // when a datagram last went to the peer on a stream, or came from it
+}
+
+// recent is the shortest prompt round trip since a time. It takes the place of the shortest one now and then, since a
+// route may have become longer by less than what makes each answer late.
+type recent struct {
+	shortest time.Duration
+	since    member.Time
 }
 
 // lag is a peer's recent lateness. It is apart from the usual round trip, which one long pause would spoil
@@ -39,6 +47,9 @@ const (
 
 	// keptPeriods is for how long a lag or a stall counts without another.
 	keptPeriods = 30
+
+	// recentPeriods is for how long no answer must have been as quick as the shortest one.
+	recentPeriods = 15
 
 	// freeRounds is for how many rounds all that a silent peer lacks is sent again. With 20 % loss each way, a single
 	// packet outlasts them in one case of 170. After that one packet in a round probes the path, as in QUIC
@@ -79,7 +90,7 @@ func (c *Control) onLate(now member.Time, id member.NodeID, p *path, took time.D
 }
 
 func (c *Control) onPrompt(now member.Time, p *path, took time.Duration) {
-	p.shortest = min(p.shortest, max(took, time.Microsecond))
+	c.noteShortest(now, p, max(took, time.Microsecond))
 	first := !p.usual.Known()
 	p.usual.Add(took)
 	if first && c.overall.Known() { // the other paths say more of the jitter than one answer does
@@ -94,6 +105,19 @@ func (c *Control) onPrompt(now member.Time, p *path, took time.Duration) {
 		}
 	}
 	c.noteStall(now, p, took)
+}
+
+// noteShortest takes a prompt round trip. It lets the shortest one grow only up to the timeout of probes, since a
+// queue that stands would otherwise raise it without end.
+func (c *Control) noteShortest(now member.Time, p *path, took time.Duration) {
+	r := &p.recent
+	if r.shortest == 0 {
+		*r = recent{took, now}
+	}
+	r.shortest, p.shortest = min(r.shortest, took), min(p.shortest, took)
+	if now.Sub(r.since) >= c.periods(recentPeriods) {
+		p.shortest, *r = max(p.shortest, min(r.shortest, c.cfg.Timeout)), recent{}
+	}
 }
 
 // lagOf returns the lag of a path; nil if it has none, or that has ended. p may be nil.
@@ -113,7 +137,7 @@ func (c *Control) Timeout(now member.Time, id member.NodeID) (time.Duration, boo
 	if p == nil {
 		return 0, false
 	}
-	return p.usual.Timeout(), p.usual.Known()
+	return max(p.usual.Timeout(), c.burst.timeout(p)), p.usual.Known()
 }
 
 // Overall returns the round trips of all peers. Late ones count only if all peers were late.

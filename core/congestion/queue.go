@@ -78,7 +78,8 @@ func (c *Control) fallBack(now member.Time) {
 }
 
 // OnPause notes that this node was not running. Others may have been paused with it, and all have much to catch up
-// on. So it counts as overloaded until a peer answers promptly.
+// on. So it counts as overloaded until a peer answers promptly. The first answers pass an empty queue, so it also gives
+// up its savings, and extra work has to be earned.
 func (c *Control) OnPause(now member.Time) {
 	q := &c.queue
 	if !c.Overloaded(now) {
@@ -86,6 +87,7 @@ func (c *Control) OnPause(now member.Time) {
 	}
 	c.resumed, q.giveUp = now, max(q.giveUp, now.Add(c.periods(pausedPeriods)))
 	q.waryUntil = max(q.waryUntil, q.giveUp)
+	c.budget.saved = bucket{at: now}
 }
 
 func (c *Control) notePrompt(now member.Time) {
@@ -125,6 +127,15 @@ func (c *Control) Wary(now member.Time) bool { return now < c.queue.waryUntil ||
 // Thrifty reports whether extra work has the pace of plain gossip, since this node is overloaded or its window is small.
 func (c *Control) Thrifty(now member.Time) bool {
 	return c.Overloaded(now) || c.halvings(now) >= thriftyHalvings
+}
+
+// Rest returns the least pause between two comparisons of one kind. While a queue stands, most differences are writes
+// that wait in it. So a comparison begins only when the last one has had twice the time for its two round trips.
+func (c *Control) Rest(now member.Time) time.Duration {
+	if !c.Thrifty(now) {
+		return 0
+	}
+	return 4 * max(c.queue.least, c.cfg.Period)
 }
 
 // Window returns the share of an amount that may be under way to a peer now, and 1 at least.

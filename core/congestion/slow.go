@@ -28,9 +28,19 @@ const (
 	recoveryPeriods = 2
 )
 
+// answer is when a datagram was sent, and when its answer came.
+type answer struct{ sent, at member.Time }
+
 // noteStall notes whether the round trip of a peer was a stall.
 func (c *Control) noteStall(now member.Time, p *path, took time.Duration) {
-	stalled := took > 2*p.shortest+3*c.typical+stallMin
+	sent, own := now.Add(-took), took
+	if last := c.unstalled; last.sent <= sent { // the answers come in order, as from one queue, so only the gap is the peer's
+		own = min(took, now.Sub(last.at))
+	}
+	stalled := took > 2*p.shortest+3*c.typical+stallMin && own > stallMin
+	if !stalled {
+		c.unstalled = answer{sent, now}
+	}
 	c.noteTypical(took)
 	s := c.stallsOf(now, p)
 	switch {

@@ -50,7 +50,7 @@ func (x *exchange) roots() wire.Roots {
 // onDifference begins an exchange with a peer that knows other writes, unless the missing ones may
 // still be on their way.
 func (x *exchange) onDifference(now member.Time, from effect.Peer) {
-	if now.Sub(x.last) < exchangeEvery && x.last != 0 {
+	if now.Sub(x.last) < max(exchangeEvery, x.cfg.Rest(now)) && x.last != 0 {
 		return
 	}
 	if x.context.hash == 0 || agreement.Settled(now, x.context.changed, x.last, 1) {

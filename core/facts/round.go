@@ -97,7 +97,7 @@ func (r *round) tick(now member.Time) {
 	}
 	r.next = now.Add(max(roundStep, now.Sub(r.moved)/2)) // it may wait for a member that does not answer
 	r.takePart(now, present)
-	if r.end(now, members, present) || r.cfg.Thrifty(now) {
+	if r.end(now, members, present) || r.cfg.Wary(now) { // repairs come first
 		return
 	}
 	if to, ok := r.cfg.Members.Random(); ok {

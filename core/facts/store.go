@@ -53,8 +53,10 @@ type Config struct {
 	Flows func(member.NodeID) bool
 	// Arriving reports whether a burst of broadcasts, which may hold writes, is arriving. It may be nil.
 	Arriving func(member.Time) bool
-	// Thrifty reports whether work that can wait should, since the network is congested. Nil: it never is.
-	Thrifty func(member.Time) bool
+	// Thrifty reports whether the network is congested, and Wary whether it lately was. Nil: it never is.
+	Thrifty, Wary func(member.Time) bool
+	// Rest returns the least pause between two exchanges that congestion asks for. Nil: there is none.
+	Rest func(member.Time) time.Duration
 	// Source returns whom to ask for the first facts of this node, which has joined through a contact. Nil: the contact.
 	Source func(contact effect.Peer) effect.Peer
 	// MaxDrift is how far ahead the clock of a writer may be and still move the hybrid clock of
@@ -115,8 +117,11 @@ func New(now member.Time, cfg Config) *Store {
 	if cfg.Start == nil {
 		cfg.Start = func(member.NodeID, member.Epoch) (uint64, bool) { return 0, true }
 	}
-	if cfg.Thrifty == nil {
-		cfg.Thrifty = func(member.Time) bool { return false }
+	if cfg.Rest == nil {
+		cfg.Rest = func(member.Time) time.Duration { return 0 }
+	}
+	if cfg.Wary == nil {
+		cfg.Wary = func(member.Time) bool { return false }
 	}
 	cfg.Limits.setDefaults()
 	if cfg.PayloadMax == 0 {

@@ -219,6 +219,11 @@ func (l *Ledger) Needs(now member.Time, kind Kind) bool {
 	return now >= l.neededAt(l.kinds[kind].proven)
 }
 
+// Stale reports whether this node says that its data of a kind may be old.
+func (l *Ledger) Stale(now member.Time, kind Kind) bool {
+	return l.proof(kind).Proven < now.Add(-l.status.Grace)
+}
+
 func (l *Ledger) neededAt(proven member.Time) member.Time {
 	if proven == none {
 		return 0

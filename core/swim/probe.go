@@ -12,7 +12,7 @@ import (
 )
 
 // stage is how far a probe has gone. Each stage lasts for the timeout of the target, see
-// timeoutOf, and the last one for twice as long.
+// timeoutOf, and the last one for twice as long. The later ones last longer while there are queues.
 type stage uint8
 
 const (
@@ -32,7 +32,10 @@ type probe struct {
 	sent   member.Time  // of the first ping
 	again  wire.Seq     // of the second ping, so that it is known which is answered; seq until then
 	resent member.Time  // of the second ping
-	next   member.Time  // when the stage times out
+	dialed member.Time  // of the ping on a stream
+	due    member.Time  // when the stage times out if there are no queues
+	next   member.Time  // when to look at it again
+	defers bool         // the ping on a stream waits for the next stage
 	asked  int          // how many helpers were asked
 	nacks  int          // how many of them sent a nack
 	late   bool         // this node was overloaded or its timer late, so the fault may be its own
@@ -41,6 +44,8 @@ type probe struct {
 }
 
 func (p *probe) waiting() bool { return p.stage != idle && p.stage != answered }
+
+func (p *probe) enter(s stage, due member.Time) { p.stage, p.due, p.next = s, due, due }
 
 // prober probes one member after the other, and tells the judge which of them do not answer.
 type prober struct {
@@ -65,17 +70,22 @@ func (pr *prober) tick(now member.Time) {
 	p := &pr.probe
 	if p.waiting() && now >= p.next {
 		p.late, p.early = p.late || pr.cfg.overdue(now, p.next) || pr.cfg.Congestion.Overloaded(now), p.early || pr.forming.underway(now)
-		switch p.stage {
-		case direct:
+		switch excused := p.due.Add(pr.cfg.Congestion.QueueDelay(now)); {
+		case p.stage == direct:
 			pr.forming.probed(now, false)
-			p.stage, p.next = repeated, now.Add(pr.timeoutOf(now, p.target))
+			p.enter(repeated, now.Add(pr.timeoutOf(now, p.target)))
 			pr.repeat(now)
-		case repeated:
-			p.stage, p.next = indirect, now.Add(2*pr.timeoutOf(now, p.target))
+		case now < excused && !p.late:
+			p.next = excused
+		case p.stage == repeated:
+			p.enter(indirect, now.Add(2*pr.timeoutOf(now, p.target)))
+			if p.defers {
+				pr.dial(now)
+			}
 			if !p.late && !p.early { // otherwise silence accuses nobody, so it needs no helpers
 				pr.askHelpers(now)
 			}
-		case indirect:
+		default:
 			pr.failed(now)
 		}
 	}
@@ -92,14 +102,26 @@ func (pr *prober) repeat(now member.Time) {
 	}
 	p.again, p.resent = pr.send.nextSeq(), now
 	pr.ping(now, p.target, p.again, effect.Datagram)
-	switch control := pr.cfg.Congestion; {
-	case p.late, p.early && !pr.forming.calm:
-	case (!control.Wary(now) || p.target.suspicion.open()) && control.Spend(now, congestion.Dial):
-		pr.ping(now, p.target, p.seq, effect.Stream)
-	default: // it takes no handshake to find out that the host refuses
+	if p.late || p.early && !pr.forming.calm {
+		return
+	}
+	// If all nodes of a busy host or a narrow link opened connections, the handshakes would turn a short delay into a long one.
+	p.defers = 2*pr.cfg.Congestion.QueueDelay(now) >= p.due.Sub(now)
+	if p.defers || !pr.dial(now) { // it takes no handshake to find out that the host refuses
 		pr.send.open(p.target, effect.Stream)
 		pr.cfg.Out.Last().Use = effect.Knock
 	}
+}
+
+// dial pings the target on a stream, and reports whether this node could afford that.
+func (pr *prober) dial(now member.Time) bool {
+	p, control := &pr.probe, pr.cfg.Congestion
+	if p.late || control.Wary(now) && !p.target.suspicion.open() || !control.Spend(now, congestion.Dial) {
+		return false
+	}
+	p.dialed = now
+	pr.ping(now, p.target, p.seq, effect.Stream)
+	return true
 }
 
 // start begins the next probe.
@@ -228,7 +250,7 @@ func (pr *prober) onAnswer(now member.Time, from effect.Peer, a *wire.Ack) {
 	switch {
 	case from.Lane == effect.Stream:
 		p.target.unreached = true
-		pr.cfg.Congestion.OnStreamAnswer(now, p.resent)
+		pr.cfg.Congestion.OnStreamAnswer(now, p.dialed)
 		pr.reportLate(now, effect.PathStream, member.NodeID{})
 	case a.Seq == p.seq:
 		pr.cfg.Congestion.Measure(now, from.ID, p.sent)

@@ -158,7 +158,9 @@ func (rs *relays) tick(now member.Time) {
 	for i := 0; i < len(rs.running); {
 		r := &rs.running[i]
 		if now >= r.next && now < r.nackAt {
-			rs.ping(now, r, effect.Datagram)
+			if !rs.busy(now) {
+				rs.ping(now, r, effect.Datagram)
+			}
 			r.again--
 			r.next = r.nackAt
 			if r.again > 0 {
@@ -167,7 +169,7 @@ func (rs *relays) tick(now member.Time) {
 		}
 		if now >= r.nackAt && !r.nacked {
 			r.nacked, r.next = true, r.expireAt
-			if rs.forming.underway(now) || rs.cfg.Congestion.Overloaded(now) { // a nack would claim that this node is healthy
+			if rs.forming.underway(now) || rs.busy(now) { // a nack would claim that this node is healthy
 				continue
 			}
 			rs.send.reply(r.asker)
@@ -179,6 +181,11 @@ func (rs *relays) tick(now member.Time) {
 		}
 		i++
 	}
+}
+
+// busy reports whether an answer may be waiting in a queue of this node. More pings would only lengthen that.
+func (rs *relays) busy(now member.Time) bool {
+	return rs.cfg.Congestion.Overloaded(now) || rs.cfg.Congestion.QueueDelay(now) >= rs.cfg.Timing.ProbePeriod
 }
 
 // deadline returns when tick has something to do.

@@ -56,6 +56,11 @@ func (m *Machine) Busy(now member.Time, id member.NodeID) bool {
 	return m.leaving.active || m.forming.underway(now) || known && e.isLate(now)
 }
 
+// Overdue reports whether the next Tick may find that a ping has no answer, be it one of this node's probe or for another member.
+func (m *Machine) Overdue(now member.Time) bool {
+	return m.prober.probe.waiting() && now >= m.prober.probe.next || now >= m.relays.deadline()
+}
+
 // Isolated reports whether this node has heard nobody for two and a half periods. More pings would not help it, and
 // would keep others from noticing that nothing reaches it.
 func (m *Machine) Isolated(now member.Time) bool {

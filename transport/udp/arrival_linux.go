@@ -15,6 +15,17 @@ func stampArrivals(fd uintptr) []byte {
 	return make([]byte, unix.CmsgSpace(int(unsafe.Sizeof(unix.Timeval{}))))
 }
 
+// peekWaited returns the age of the next datagram of a socket, and leaves it there; 0 if there is none.
+func peekWaited(fd uintptr) time.Duration {
+	var first [1]byte
+	var control [64]byte // for one timestamp
+	_, stamped, _, _, err := unix.Recvmsg(int(fd), first[:], control[:], unix.MSG_PEEK|unix.MSG_DONTWAIT)
+	if err != nil {
+		return 0
+	}
+	return waitedSince(control[:stamped])
+}
+
 // waitedSince returns the age of the timestamp in the control message of a datagram; 0 if it has none. The kernel uses the
 // wall clock, so the age is wrong for the datagrams that wait while that is set.
 func waitedSince(control []byte) time.Duration {

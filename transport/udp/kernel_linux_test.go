@@ -104,3 +104,24 @@ func TestWaitedIsTheTimeInTheKernelsBuffer(t *testing.T) {
 		t.Errorf("%v allocations for each datagram", allocs)
 	}
 }
+
+func TestUnreadIsTheAgeOfTheNextDatagramAndLeavesIt(t *testing.T) {
+	tr, buf := listen(t, "127.0.0.1:0"), make([]byte, 10)
+	const lying = 2 * time.Millisecond
+	for begun := time.Now(); ; { // Linux begins to stamp arrivals a moment after the first socket has asked for it
+		if waited := tr.Unread(); waited != 0 || time.Since(begun) > time.Minute {
+			t.Fatalf("an empty socket has a datagram of %v, or none was ever stamped", waited)
+		}
+		if err := tr.Send(tr.Addr(), []byte("whole")); err != nil {
+			t.Fatal(err)
+		}
+		time.Sleep(lying)
+		waited := tr.Unread()
+		if n, _, err := tr.Receive(buf); err != nil || string(buf[:n]) != "whole" {
+			t.Fatalf("received %q, %v", buf[:n], err)
+		}
+		if waited >= lying {
+			return
+		}
+	}
+}

@@ -14,3 +14,5 @@ func dropped(uintptr) uint64 { return 0 }
 func stampArrivals(uintptr) []byte { return nil }
 
 func waitedSince([]byte) time.Duration { return 0 }
+
+func peekWaited(uintptr) time.Duration { return 0 }

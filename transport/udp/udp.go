@@ -75,6 +75,7 @@ type packetConn interface {
 // Transport is a UDP socket and a TCP listener; see [transport.Transport].
 type Transport struct {
 	packets  packetConn
+	raw      syscall.RawConn // of packets
 	patience patience
 	streams  *tcp.Endpoint
 	buffers  Buffers
@@ -225,6 +226,13 @@ func (t *Transport) Receive(buf []byte) (int, netip.AddrPort, error) {
 // on other systems than Linux.
 func (t *Transport) Waited() time.Duration { return waitedSince(t.control) }
 
+// Unread returns how long the oldest datagram has been in the kernel's buffer; see [transport.Waiting]. It is 0
+// on other systems than Linux.
+func (t *Transport) Unread() (waited time.Duration) {
+	_ = t.raw.Control(func(fd uintptr) { waited = peekWaited(fd) }) // after Close it fails, and waited is 0
+	return waited
+}
+
 // Dial opens a TCP connection; see [transport.Transport].
 func (t *Transport) Dial(ctx context.Context, to netip.AddrPort) (net.Conn, error) {
 	return t.streams.Dial(ctx, to)
@@ -264,6 +272,7 @@ func (t *Transport) tune(conn *net.UDPConn, c Config) error {
 	// ask tries smaller and smaller ones, down to tooLittle.
 	ask(conn.SetReadBuffer, c.ReceiveBuffer)
 	ask(conn.SetWriteBuffer, c.SendBuffer)
+	t.raw = raw
 	var optErr error
 	err = raw.Control(func(fd uintptr) {
 		force(fd, c)

@@ -9,6 +9,7 @@ import (
 	"runtime/debug"
 	"time"
 
+	"github.com/hearsay-gossip/hearsay/transport"
 	"github.com/hearsay-gossip/hearsay/core"
 	"github.com/hearsay-gossip/hearsay/core/effect"
 	"github.com/hearsay-gossip/hearsay/internal/node/drops"
@@ -234,6 +235,9 @@ func (l *Loop) tick() {
 	defer l.traceWork()()
 	now := l.Now()
 	l.clocks.compare(now)
+	if t, ok := l.driver.Transport.(transport.Waiting); ok && l.Machine.Overdue(now) {
+		l.Step(&core.Unread{Waited: t.Unread()})
+	}
 	l.Step(core.Tick{})
 	l.joins.seed(now)
 	l.place.look(now)

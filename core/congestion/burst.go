@@ -1,0 +1,48 @@
+package congestion
+
+import (
+	"math/bits"
+	"time"
+
+	"github.com/hearsay-gossip/hearsay/member"
+)
+
+// burst finds a queue that is too short to make answers late, and long enough for the timeouts of a LAN. A node makes one
+// itself when it sends to all its peers at once over a narrow link. Each copy would wait in the same queue, and lengthen it.
+type burst struct {
+	answered member.Time   // when the last answer came, from any peer
+	sent     member.Time   // when that was asked for
+	queued   time.Duration // how much longer it took than the shortest one of its peer; at most slack
+	usual    time.Duration // the moving average of that
+
+	silent member.Time // when the first datagram was sent that has timed out since the last answer
+	probes int         // resends since then
+}
+
+// noteAnswer notes the answer to a datagram that was sent at a time, and has waited in queues for another.
+func (b *burst) noteAnswer(now, sent member.Time, queued time.Duration) {
+	queued = min(max(queued, 0), slack)
+	*b = burst{answered: now, sent: sent, queued: queued, usual: b.usual + (queued-b.usual)/8}
+}
+
+// timeout returns how long an answer may take that passes the same queue as the last one.
+func (b *burst) timeout(p *path) time.Duration { return p.shortest + 2*b.queued }
+
+// Premature reports whether it is too early to take a datagram for lost, although its timeout has passed. If no peer has
+// answered since it was sent, a queue is more likely than the loss of all. So only a few datagrams are sent again, to
+// probe the paths as in QUIC (RFC 9002 section 6.2.4), until the answers would be late.
+func (c *Control) Premature(now, sent member.Time, timeout time.Duration) bool {
+	b := &c.burst
+	if b.answered > sent {
+		return false
+	}
+	if b.probes == 0 {
+		b.silent = sent
+	}
+	silence := now.Sub(b.silent)
+	if silence < timeout+slack && b.probes > bits.Len64(uint64(silence/max(timeout, 1))) {
+		return true
+	}
+	b.probes++
+	return false
+}

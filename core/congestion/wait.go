@@ -1,0 +1,47 @@
+package congestion
+
+import (
+	"time"
+
+	"github.com/hearsay-gossip/hearsay/member"
+)
+
+// wait is the longest time for which a datagram or a timer has lately waited for the CPU of this node. It is the first
+// sign of a busy host: late answers show that only after a round trip, when the timeouts have passed.
+type wait struct {
+	longest time.Duration
+	at      member.Time
+}
+
+const (
+	// waitMin is the shortest wait that counts. It is CoDel's target for a queue (RFC 8289 section 4.3).
+	waitMin = 5 * time.Millisecond
+	// waitsInTrip is how often a round trip waits for a CPU: at each end to be read, and to be handled.
+	waitsInTrip = 4
+	// burstTimes is how much longer than usual the queue of a link gets when several nodes send at once.
+	burstTimes = 8
+)
+
+// OnWait notes for how long an input has waited for this node.
+func (c *Control) OnWait(now member.Time, waited time.Duration) {
+	if waited >= waitMin && waited >= c.waited(now) {
+		c.wait = wait{min(waited, c.cfg.Period), now}
+	}
+}
+
+// waited returns the longest wait, halved for each period since.
+func (c *Control) waited(now member.Time) time.Duration {
+	if left := c.wait.longest >> (now.Sub(c.wait.at) / c.cfg.Period); left >= waitMin {
+		return left
+	}
+	return 0
+}
+
+// QueueDelay returns how much longer than usual an answer may take without being lost: as long as a round trip waits if the
+// peer is as busy as this node, or as long as a link takes whose answers usually wait, if others use it at the same moment.
+func (c *Control) QueueDelay(now member.Time) time.Duration {
+	if c.burst.usual < waitMin {
+		return waitsInTrip * c.waited(now)
+	}
+	return max(waitsInTrip*c.waited(now), burstTimes*c.burst.usual)
+}
