@@ -65,6 +65,10 @@ func (a *account) encode() []byte {
 	if text := encodeJSON(w); len(text) <= accountMax {
 		return text
 	}
+	w.Retired = nil // an operator can repeat these at other members
+	if text := encodeJSON(w); len(text) <= accountMax {
+		return text
+	}
 	w.Recipients = nil // some 2,000 fit; in larger clusters an expulsion goes on only where it was begun
 	if text := encodeJSON(w); len(text) <= accountMax {
 		return text
@@ -79,7 +83,7 @@ func decodeAccount(text []byte) *account {
 	if len(text) > accountMax || json.Unmarshal(text, &w) != nil || len(w.Keys) == 0 {
 		return nil
 	}
-	if len(w.Installed)+len(w.Used)+len(w.Removed) > planMax || len(w.Bans) > 2*bansMax || len(w.Leaked) > leakedMax || len(w.Clean) > cleanMax || len(w.Granted) > grantedMax {
+	if len(w.Installed)+len(w.Used)+len(w.Removed) > planMax || len(w.Bans) > 2*bansMax || len(w.Leaked) > leakedMax || len(w.Clean) > cleanMax || len(w.Granted) > grantedMax || len(w.Retired) > retiredMax {
 		return nil
 	}
 	a := &account{keys: w.Keys, problem: w.Problem, plan: make(plan), proofs: w.Proofs, noRestart: w.NoRestart, exclusions: w.exclusions}

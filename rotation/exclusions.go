@@ -67,6 +67,8 @@ type exclusions struct {
 	Absent *absentees `json:"absent,omitempty"`
 	// Granted are further such lists, each of one node that an operator has readmitted at this member.
 	Granted []absentees `json:"granted,omitempty"`
+	// Retired are the former members that an operator has retired at this member, the last one last; see retire.go.
+	Retired []retirement `json:"retired,omitempty"`
 }
 
 // add adds a ban that is not lifted, unless it is there or there is no room.

@@ -1,8 +1,6 @@
 package rotation
 
 import (
-	"context"
-	"errors"
 	"slices"
 	"time"
 
@@ -23,7 +21,7 @@ func expired(m *view.Member, now time.Time) bool {
 // savedMembers returns the other members that the data directory of a node had at its start.
 func savedMembers(node *hearsay.Node) (former []hearsay.Member) {
 	for _, p := range datadir.PeersOf(node) {
-		former = append(former, hearsay.Member{ID: p.ID, Name: string(p.Name), State: max(p.State, member.Dead), Addr: p.Addr, Since: p.Since, Lapsed: p.Lapsed})
+		former = append(former, hearsay.Member{ID: p.ID, Name: string(p.Name), State: max(p.State, member.Dead), Epoch: uint64(p.Epoch), Addr: p.Addr, Since: p.Since, Lapsed: p.Lapsed})
 	}
 	return former
 }
@@ -31,42 +29,6 @@ func savedMembers(node *hearsay.Node) (former []hearsay.Member) {
 func (k *Keyring) forget(id member.NodeID) {
 	delete(k.machine.peers, id)
 	k.machine.former = slices.DeleteFunc(k.machine.former, func(m view.Member) bool { return m.ID == id && !m.Lapsed })
-}
-
-// RetireMember is [hearsay.Node.Retire] for all members that a step waits for, including those of
-// [Config].Former that the node does not list. No other member hears that one of these was retired.
-func (k *Keyring) RetireMember(ctx context.Context, nameOrID string) error {
-	err := k.node.Retire(ctx, k.expectedAs(nameOrID))
-	if err != nil && !errors.Is(err, hearsay.ErrUnknownMember) {
-		return err
-	}
-	k.mu.Lock()
-	defer k.mu.Unlock()
-	for i := range k.machine.former {
-		if old := &k.machine.former[i]; old.State != member.Left && (Members{nameOrID}).has(old) {
-			old.State, old.Since, err = member.Left, time.Now(), nil
-		}
-	}
-	k.catchUp()
-	return err
-}
-
-// expectedAs replaces the ID of a former member by its name, which is all that the node knows of it. It
-// keeps the ID if the node lists that member, or if another one has the name.
-func (k *Keyring) expectedAs(nameOrID string) string {
-	k.mu.Lock()
-	defer k.mu.Unlock()
-	for _, old := range k.machine.former {
-		if old.State == member.Left || old.ID.String() != nameOrID {
-			continue
-		}
-		listed := slices.ContainsFunc(k.node.Members(), func(m view.Member) bool { return m.ID == old.ID || m.Name == old.Name })
-		namesake := func(m view.Member) bool { return m.ID != old.ID && m.Name == old.Name && m.State != member.Left }
-		if !listed && !slices.ContainsFunc(k.machine.former, namesake) {
-			return old.Name
-		}
-	}
-	return nameOrID
 }
 
 // noteLapse keeps a member among the former ones while it has lapsed.

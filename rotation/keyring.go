@@ -155,6 +155,7 @@ func (k *Keyring) resume() (err error) {
 	if k.cfg.Remembered != nil {
 		err = m.recall(k.cfg.Remembered)
 	}
+	m.heed(m.Retired)
 	k.remembered, k.shared = k.cfg.Remembered, encodeJSON(m.exclusions)
 	if err != nil || m.held == nil {
 		return err
@@ -240,6 +241,7 @@ func (k *Keyring) catchUp() {
 	close(k.changed) // calls that wait for other members check again, once they have the lock
 	k.changed = make(chan struct{})
 	m := k.machine
+	k.tellCensus()
 	k.unconfirmed.Store(m.waitsForNote())
 	if !m.Synced && len(m.peers) > 0 && k.node.Ready() == nil {
 		m.Synced = true

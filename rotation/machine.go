@@ -33,6 +33,8 @@ type machine struct {
 	// cut off knows no others, and must not take a step as if there were none. It also has lapsed
 	// members, which the node forgets sooner than dead ones.
 	former []view.Member
+	// unexpected are the names of former members that were retired, until the node is told.
+	unexpected []string
 	// sealed are the keys of the ring with which another member has sealed, or this one in an
 	// earlier run.
 	sealed map[seal.KeyID]bool

@@ -95,7 +95,7 @@ func (k *Keyring) remember(p plan) error {
 // share saves and publishes the exclusions if they have changed.
 func (k *Keyring) share() {
 	var members []view.Member
-	if m := k.machine; len(m.Awaited)+len(m.Bans)+len(m.Outdated) > 0 { // a list for each member that joins would be quadratic
+	if m := k.machine; len(m.Awaited)+len(m.Bans)+len(m.Outdated)+len(m.Retired) > 0 { // a list for each member that joins would be quadratic
 		members = k.node.Members()
 	}
 	k.machine.tidyExclusions(members, time.Now())

@@ -87,6 +87,7 @@ func (m *machine) believe(from member.NodeID, a *account) {
 	}
 	m.plan = m.plan.merge(a.plan)
 	m.noteSealed(a)
+	m.heed(a.Retired)
 	if len(m.Clean) == 0 && m.trusted(a) {
 		m.Clean = slices.Clone(a.Clean)
 	}
@@ -191,6 +192,7 @@ func (m *machine) tidyExclusions(members []view.Member, now time.Time) {
 	}
 	m.noteClean()
 	m.tidyAwaited(members, now)
+	m.tidyRetired(members, now)
 	if len(m.Bans)+len(m.Outdated) == 0 {
 		return
 	}
