@@ -46,6 +46,7 @@ func (n *Node) Sync(ctx context.Context) error {
 // disk keeps a node in its data directory.
 type disk struct {
 	dir      *datadir.Dir
+	retired  datadir.Retired
 	watching sync.WaitGroup
 	closed   sync.Once
 	err      error // of close
@@ -167,7 +168,7 @@ func (d *disk) collect(n *Node) datadir.State {
 			})
 		}
 	}
-	s.Peers = d.dir.Kept.Remember(s.Peers, fresh.Unmet, time.Now())
+	s.Peers = d.retired.Apply(d.dir.Kept).Remember(s.Peers, fresh.Unmet, time.Now())
 	if n.Err() != nil { // a failed node returns no metadata, so s is incomplete
 		return datadir.State{}
 	}

@@ -3,6 +3,7 @@ package hearsay
 import (
 	"context"
 	"fmt"
+	"time"
 
 	"github.com/hearsay-gossip/hearsay/internal/node/driver"
 )
@@ -42,6 +43,10 @@ func (n *Node) Retire(ctx context.Context, nameOrID string) error {
 	}
 	if retired != nil {
 		return fmt.Errorf("retire %q: %w", nameOrID, retired)
+	}
+	if d := n.disk; d != nil {
+		d.retired.Add(d.dir.Kept.Peers, nameOrID, time.Now())
+		d.dir.State.Touch()
 	}
 	return nil
 }

@@ -6,6 +6,7 @@
 //	keeper.go  the epoch, metadata and peers, in the directory itself; record.go encodes them
 //	facts.go   shared facts and services, each in a directory below it
 //	peers.go   which peers a node returns to
+//	retired.go which of them an operator has retired
 //	heard.go   which messages it has received
 //	repair.go  writes again what an open directory has lost
 //
