@@ -99,6 +99,12 @@ func (c *Client) Retire(ctx context.Context, nameOrID string) error {
 	return c.call(ctx, http.MethodPost, api.Prefix+"retire", api.RetireRequest{Member: nameOrID}, nil)
 }
 
+// Retirable returns the members for which [Client.Retire] would succeed, and needs the same permission.
+// Agents before release 0.6 refuse the request with [api.ReasonMethod].
+func (c *Client) Retirable(ctx context.Context) (api.Retirable, error) {
+	return ask[api.Retirable](ctx, c, http.MethodGet, api.Prefix+"retire", nil)
+}
+
 // Meta returns the agent's own metadata, ordered by key.
 func (c *Client) Meta(ctx context.Context) ([]api.MetaEntry, error) {
 	return ask[[]api.MetaEntry](ctx, c, http.MethodGet, api.Prefix+"meta", nil)

@@ -125,6 +125,35 @@ func (h *hearsayMembers) retire(w http.ResponseWriter, r *http.Request, req api.
 	return reply(w, struct{}{}, h.retireMember(r.Context(), req.Member))
 }
 
+// retirable lists all dead members that this agent counts. A token that may retire them sees them all.
+func (h *hearsayMembers) retirable(w http.ResponseWriter, _ *http.Request) error {
+	known := h.node.Members()
+	if h.cfg.Keys != nil {
+		listed := make(map[member.NodeID]bool, len(known))
+		for i := range known {
+			listed[known[i].ID] = true
+		}
+		for _, row := range h.cfg.Keys.Status().Members {
+			if !listed[row.Member.ID] {
+				known = append(known, row.Member)
+			}
+		}
+	}
+	out, named := api.Retirable{Dead: []api.RingNode{}}, make(map[string]bool, len(known))
+	for i := range known {
+		named[known[i].Name] = true
+		if known[i].State == member.Dead {
+			out.Dead = append(out.Dead, ringNodeOf(&known[i]))
+		}
+	}
+	for _, name := range h.cfg.Agent.Describe().Unmet {
+		if !named[name] {
+			out.Dead = append(out.Dead, api.RingNode{Member: name, State: member.Dead.String()})
+		}
+	}
+	return ok(w, out)
+}
+
 // retireMember retires a member for both APIs, including one that only the keyring remembers.
 func (b *backend) retireMember(ctx context.Context, nameOrID string) error {
 	if keys, can := b.cfg.Keys.(retirer); can {

@@ -116,6 +116,13 @@ type RetireRequest struct {
 	Member string `json:"member"`
 }
 
+// Retirable has the members that an agent can retire: the dead ones that it lists, and those that it knew
+// before its restart and still waits for.
+type Retirable struct {
+	// Dead is never null. A member of which the agent knows only the name has no ID.
+	Dead []RingNode `json:"dead"`
+}
+
 // LeaveReport says how many members were told of the goodbye, and how many confirmed it.
 type LeaveReport struct {
 	Asked int `json:"asked"`

@@ -243,42 +243,18 @@ func (forceLeaveCmd) Help() string {
 	return "The other members then stop trying to reach it. Use it only for a member that will not come back: if it runs behind a partition, this side may take itself for the larger one."
 }
 
+// target is a member to be retired.
+type target struct{ name, nameOrID string }
+
 func (c *forceLeaveCmd) Run(t *terminal) error {
-	type target struct{ name, nameOrID string }
 	var targets []target
 	for _, given := range c.Member {
 		targets = append(targets, target{given, given})
 	}
 	if c.AllDead {
-		members, err := ask(t, &c.connection, method((*client.Client).Members))
-		if err != nil {
+		var err error
+		if targets, err = c.allDead(t); err != nil {
 			return err
-		}
-		for _, m := range members {
-			if m.State == "dead" {
-				targets = append(targets, target{m.Name, m.ID})
-			}
-		}
-		info, err := ask(t, &c.connection, method((*client.Client).Info))
-		if err != nil {
-			return err
-		}
-		for _, name := range info.Unmet {
-			if !slices.ContainsFunc(members, func(m api.Member) bool { return m.Name == name }) {
-				targets = append(targets, target{name, name})
-			}
-		}
-		keys, err := ask(t, &c.connection, method((*client.Client).RingStatus))
-		noKeys := client.ReasonOf(err) == api.ReasonBadRequest || client.ReasonOf(err) == api.ReasonPermission // plaintext, or none for this token
-		if err != nil && !noKeys {
-			return err
-		}
-		for _, m := range keys.Members {
-			covers := func(o target) bool { return o.nameOrID == m.ID || o.nameOrID == m.Member }
-			listed := slices.ContainsFunc(members, func(o api.Member) bool { return o.ID == m.ID })
-			if m.State == "dead" && !listed && !slices.ContainsFunc(targets, covers) {
-				targets = append(targets, target{m.Member, m.ID})
-			}
 		}
 	}
 	var errs []error // one for each target that counts, nil if it was retired
@@ -298,6 +274,56 @@ func (c *forceLeaveCmd) Run(t *terminal) error {
 		return t.println("no member is dead")
 	}
 	return errors.Join(errs...)
+}
+
+// allDead returns the members that the agent can retire.
+func (c *forceLeaveCmd) allDead(t *terminal) (targets []target, err error) {
+	list, err := ask(t, &c.connection, method((*client.Client).Retirable))
+	if err != nil && client.ReasonOf(err) != api.ReasonMethod {
+		return nil, err
+	}
+	if list.Dead == nil {
+		return c.allDeadOfOldAgent(t)
+	}
+	for _, m := range list.Dead {
+		targets = append(targets, target{m.Member, cmp.Or(m.ID, m.Member)})
+	}
+	return targets, nil
+}
+
+// allDeadOfOldAgent gathers the same from an agent before release 0.6, as far as the token may read it.
+func (c *forceLeaveCmd) allDeadOfOldAgent(t *terminal) (targets []target, err error) {
+	members, err := ask(t, &c.connection, method((*client.Client).Members))
+	if err != nil {
+		return nil, err
+	}
+	for _, m := range members {
+		if m.State == "dead" {
+			targets = append(targets, target{m.Name, m.ID})
+		}
+	}
+	info, err := ask(t, &c.connection, method((*client.Client).Info))
+	if err != nil {
+		return nil, err
+	}
+	for _, name := range info.Unmet {
+		if !slices.ContainsFunc(members, func(m api.Member) bool { return m.Name == name }) {
+			targets = append(targets, target{name, name})
+		}
+	}
+	keys, err := ask(t, &c.connection, method((*client.Client).RingStatus))
+	noKeys := client.ReasonOf(err) == api.ReasonBadRequest || client.ReasonOf(err) == api.ReasonPermission // plaintext, or none for this token
+	if err != nil && !noKeys {
+		return nil, err
+	}
+	for _, m := range keys.Members {
+		covers := func(o target) bool { return o.nameOrID == m.ID || o.nameOrID == m.Member }
+		listed := slices.ContainsFunc(members, func(o api.Member) bool { return o.ID == m.ID })
+		if m.State == "dead" && !listed && !slices.ContainsFunc(targets, covers) {
+			targets = append(targets, target{m.Member, m.ID})
+		}
+	}
+	return targets, nil
 }
 
 var errNoSuchMember = errors.New("no such member")
