@@ -9,8 +9,6 @@ import (
 )
 
 // The functions of package factread, with their types.
-//
-//nolint:errcheck,forcetypeassert // a wrong type ends each test of this package at its start
 var (
 	factsAfter = factread.After.(func(hearsay.FactSnapshot, string) iter.Seq[hearsay.Fact])
 	nextBelow  = factread.NextBelow.(func(context.Context, hearsay.Facts, hearsay.FactSnapshot, string) (hearsay.FactSnapshot, bool))
