@@ -13,8 +13,24 @@ const (
 	saveLimit = 8 * time.Second
 )
 
+// Saver is a [Watcher] that takes the place of the disks when nodes ask for saves.
+type Saver interface {
+	// Save is called for [core.Output.Save]. The node must get a [core.Saved] later, unless it ends first.
+	Save(node int)
+}
+
+// WithFacts returns the backup with other shared facts: the records of a state.
+func (b Backup) WithFacts(records [][]byte) Backup {
+	b.of.disk = records
+	return b
+}
+
 // save carries out [core.Output.Save].
 func (c *Cluster) save(n *node) {
+	if saver, ok := c.opts.Watch.(Saver); ok {
+		saver.Save(n.index)
+		return
+	}
 	life, began := n.life, c.now
 	var try func()
 	try = func() {

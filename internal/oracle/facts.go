@@ -20,6 +20,7 @@ type Write struct {
 	by       *run
 	at       time.Duration
 	copies   int             // the most on which it was confirmed
+	disks    int             // the same for disks
 	confined bool            // its writer has been cut off from all others ever since
 	replaces map[*Write]bool // what its writer had seen of the key
 }
@@ -117,7 +118,7 @@ func (o *Oracle) Knows(node int, w *Write) bool { return o.nodes[node].run.knows
 func (o *Oracle) Confirmed(w *Write, copies int) {
 	w.copies = max(w.copies, copies)
 	shows := func(i int) bool { return o.nodes[i].run != nil && !o.lacks(o.nodes[i].run, w) }
-	have := len(o.where(func(i int) bool { return o.nodes[i].stopped >= w.at || shows(i) }))
+	have := len(o.where(func(i int) bool { return shows(i) || o.lenient(HolderStopped, o.nodes[i].stopped >= w.at) }))
 	o.checked(Copies)
 	if have < copies {
 		o.failf(Copies, w.by.node, "only %d members show %v", have, w)
@@ -175,8 +176,8 @@ func (o *Oracle) lookAt(r *run, key string) {
 	switch {
 	case r.over[now]:
 		o.failf(o.ruleAgainst(now), r.node, "it shows %v again, which was deleted or replaced", now)
-	case was == nil || o.mayEnd(was):
-	case now.mayWin(was) || o.mayBeDeleted(r, was) || o.mayBeLost(r, was):
+	case was == nil || o.lenient(MayHaveEnded, o.mayEnd(was)):
+	case now.mayWin(was) || o.lenient(MayBeDeleted, o.mayBeDeleted(r, was)) || o.mayBeLost(r, was):
 		r.over[was] = true
 	case r.looked:
 		o.failf(WriteStays, r.node, "it has dropped %v, which nobody deleted or replaced", was)
@@ -275,7 +276,7 @@ func (o *Oracle) stay(core []int) {
 		}
 		o.checked(rule)
 		first := o.nodes[core[0]].run
-		switch kept := seen || w.copies > gone; {
+		switch kept := seen || w.copies > gone || o.keptOnDisk(w, core); {
 		case !o.lacks(first, w):
 			vanished := kept && !w.Deletes && !o.mayEnd(w) && first.shown[w.Key] == nil
 			explains := func(x *Write) bool {
@@ -284,6 +285,7 @@ func (o *Oracle) stay(core []int) {
 			o.except(ReplacedByUnseen, vanished && !slices.ContainsFunc(o.store.byKey[w.Key], explains))
 		case !kept:
 			o.except(DeletionLost, w.Deletes)
+			o.lenient(CopiesGone, !w.Deletes)
 		case !o.mayBeLost(first, w):
 			o.failf(rule, core[0], "%v is lost, though not all of its copies are", w)
 		}

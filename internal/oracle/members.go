@@ -79,7 +79,8 @@ func (o *Oracle) converge(core []int) {
 	for _, i := range core {
 		for _, key := range o.store.keys {
 			a, b := o.nodes[core[0]].run.shown[key], o.nodes[i].run.shown[key]
-			if one := cmp.Or(a, b); a != b && (a != nil && b != nil || one.TTL == 0) {
+			one, both := cmp.Or(a, b), a != nil && b != nil
+			if a != b && !o.lenient(ExpiresApart, !both && one.TTL > 0) {
 				o.failf(Converges, i, "the members still differ in %q, of which one shows %v", key, one)
 			}
 		}
@@ -128,7 +129,7 @@ func (o *Oracle) smallerSides() {
 			continue
 		}
 		for _, i := range side {
-			if o.nodes[i].run == nil || o.c.Link(i, i) != Sound {
+			if o.nodes[i].run == nil || o.lenient(SlowSide, o.c.Link(i, i) != Sound) {
 				continue
 			}
 			o.checked(rule)
@@ -155,17 +156,21 @@ func (o *Oracle) stayCurrent(group []int) {
 		if !informed {
 			return len(o.where(func(other int) bool { return o.nodes[other].counts || o.nodes[other].left != nil }))
 		}
-		return len(o.where(func(other int) bool { return o.nodes[other].counts || o.misses(i, other) }))
+		return len(o.where(func(other int) bool { return o.nodes[other].counts || o.lenient(StillMissed, o.misses(i, other)) }))
 	}
 	// A node that is no majority by its own count vouches for no other, so it takes two.
 	sure := slices.DeleteFunc(slices.Clone(group), func(i int) bool { return 2*len(group) <= members(i) })
-	if len(sure) < 2 || !o.healthy(group) {
+	if len(sure) < 2 {
+		o.lenient(UnsureMajority, len(group) > 1 && 2*len(group) > len(o.running()))
+		return
+	}
+	if o.lenient(BesideSlowOnes, !o.healthy(group)) {
 		return
 	}
 	o.checked(StaysCurrent)
 	for _, i := range sure {
 		r, now := o.nodes[i].run, o.c.Now()
-		if !o.world.steady || r.stale < o.world.since {
+		if !o.world.timed() || r.stale < o.world.since {
 			r.stale = 0
 		}
 		if r.stale == 0 && o.c.Current(i) {
@@ -177,7 +182,7 @@ func (o *Oracle) stayCurrent(group []int) {
 				o.countUndecided(-1)
 			}
 			r.stale = 0
-		case r.stale == 0 && o.mayBeHidden(group):
+		case r.stale == 0 && o.lenient(HiddenTransfer, o.mayBeHidden(group)):
 			r.stale = now
 			o.countUndecided(+1)
 		case r.stale == 0 || now-r.stale >= hiddenFor:
@@ -202,7 +207,7 @@ func (o *Oracle) mayBeHidden(group []int) bool {
 	missing := func(w *Write) bool {
 		return slices.ContainsFunc(group, func(i int) bool { return !o.hasReached(o.nodes[i].run, w) })
 	}
-	return o.world.steady && slices.ContainsFunc(o.running(), func(i int) bool {
+	return o.world.timed() && slices.ContainsFunc(o.running(), func(i int) bool {
 		return o.c.Link(i, i) != Sound && slices.ContainsFunc(o.nodes[i].run.writes, missing)
 	})
 }
@@ -313,6 +318,7 @@ func (o *Oracle) failureKnown(dead int) {
 		allowed, o.world.failure = 0, nil
 	}
 	late := slices.DeleteFunc(slices.Clone(running), func(i int) bool { return !o.listsLive(i, dead) })
+	o.lenient(MinorityLate, len(late) > 0)
 	if len(late) > allowed {
 		o.failf(CrashKnown, late[0], "%v after a single failure %d members do not list it as dead", passed, len(late))
 	}

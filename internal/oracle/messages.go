@@ -93,7 +93,7 @@ func (o *Oracle) heard(core []int) {
 			case o.except(JustJoined, r.isNew(m)):
 			default:
 				lacks[m.by]++
-				if reported := r.missed[m.by.node]; lacks[m.by] > reported {
+				if reported := r.missed[m.by.node]; !o.lenient(ReportsInSum, lacks[m.by] <= reported) {
 					o.failf(OrReported, i, "it lacks the message of %v, and has reported only %d of that sender", m.at, reported)
 				}
 			}

@@ -68,7 +68,7 @@ type Bounds struct {
 
 // Oracle checks one run of a cluster. Not for concurrent use.
 type Oracle struct {
-	Tally Tally // of this run, so each count is 0 or 1
+	Tally Tally // of this run, so each count of runs is 0 or 1
 
 	c      Cluster
 	bounds Bounds
@@ -82,6 +82,8 @@ type Oracle struct {
 	sent   map[uint64]*message
 	order  []*message
 
+	reunions []*reunion
+
 	undecided int // verdicts that have waited for hiddenFor, and found no excuse
 }
 
@@ -92,6 +94,9 @@ type node struct {
 	stopped  time.Duration
 	refuses  bool          // its host refuses connections since then
 	lostData time.Duration // when it last started without that
+	disk     *Data         // what it has saved last, if the driver tells
+	lostDisk time.Duration // when it last started without that, too
+	rough    time.Duration // until when faults of unknown effect may keep data from flowing to it or from it
 	expelled bool
 	rewound  bool // it has started with a clock that went back
 	away     bool // it was down during an expulsion, so it may set its data aside until it has settled
@@ -137,6 +142,9 @@ func (o *Oracle) Started(i int, data *Data) {
 	}
 	if data == nil || data != n.left {
 		n.lostData = o.c.Now()
+		if data == nil || data != n.disk {
+			n.lostDisk = o.c.Now()
+		}
 	}
 	if data != nil && len(data.shown) > 0 {
 		o.subject(7)

@@ -162,6 +162,12 @@ var stories = map[Rule]func(s *stage, wrong bool){
 		}
 	},
 	Copies: func(s *stage, wrong bool) { s.Confirmed(s.write("a", "1", 2), choose(wrong, 3, 2)) },
+	OnDisks: func(s *stage, wrong bool) {
+		s.Flushed(2)
+		w := s.write("a", "1", everybody...)
+		s.Flushed(1)
+		s.Saved(w, choose(wrong, 2, 1))
+	},
 	WriteStays: func(s *stage, wrong bool) {
 		s.write("a", "1", 2)
 		if !wrong {

@@ -1,5 +1,7 @@
 package oracle
 
+import "time"
+
 // Guarantees is how many docs/guarantees.md has. They are numbered from 1.
 const Guarantees = 11
 
@@ -9,6 +11,7 @@ type Rule uint8
 // The rules.
 const (
 	Copies Rule = iota
+	OnDisks
 	WriteStays
 	DeletionStays
 	Flows
@@ -42,6 +45,7 @@ var Rules = [...]struct {
 	Claim     string
 }{
 	Copies:        {1, "as many members show a write as have confirmed it"},
+	OnDisks:       {1, "as many disks have a write as have confirmed it"},
 	WriteStays:    {1, "a write stays while a copy does"},
 	DeletionStays: {2, "a deleted value does not return"},
 	Flows:         {3, "writes take any path that works"},
@@ -123,6 +127,10 @@ type Tally struct {
 	Rules            [len(Rules)]int
 	Exceptions       [len(Exceptions)]int
 	Undecided        int // runs in which a verdict on StaysCurrent still waited at the next fault, or at the end
+	Leniencies       [len(Leniencies)]int
+	// Faulty is the time from a fault until the cluster was whole again. In Timed of it a bound had passed, and was checked;
+	// in AllTimed that was so for all rules with a bound.
+	Faulty, Timed, AllTimed time.Duration
 }
 
 // Add adds the runs of another tally.
@@ -136,5 +144,9 @@ func (t *Tally) Add(other *Tally) {
 	add(t.Checked[:], other.Checked[:])
 	add(t.Rules[:], other.Rules[:])
 	add(t.Exceptions[:], other.Exceptions[:])
+	add(t.Leniencies[:], other.Leniencies[:])
 	t.Undecided += other.Undecided
+	t.Faulty += other.Faulty
+	t.Timed += other.Timed
+	t.AllTimed += other.AllTimed
 }

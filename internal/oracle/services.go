@@ -41,7 +41,7 @@ func (in Instance) beside(others []Instance) bool {
 // has failed or whose node is down. Changes may take some time to be known.
 func (o *Oracle) offer(group []int, takes time.Duration) {
 	wanted := o.usable(group, takes)
-	if len(wanted) == 0 || o.c.Link(group[0], group[0]) != Sound {
+	if len(wanted) == 0 || o.lenient(SlowLookups, o.c.Link(group[0], group[0]) != Sound) {
 		return
 	}
 	o.checked(Offers)
@@ -52,7 +52,7 @@ func (o *Oracle) offer(group []int, takes time.Duration) {
 	for _, i := range group {
 		offered, answers := o.c.Offered(i)
 		if !answers {
-			if healthy {
+			if !o.lenient(RefusesBesideSlow, !healthy) {
 				o.failf(Answers, i, "it reaches %d other members, and refuses lookups", len(group)-1)
 			}
 			continue
@@ -61,7 +61,7 @@ func (o *Oracle) offer(group []int, takes time.Duration) {
 			o.failf(Offers, i, "it does not offer port %d of %s, which is usable and which it reaches", wanted[at].Port, wanted[at].Service)
 		}
 		for _, in := range offered {
-			if o.failed(in, group, takes) && in.beside(wanted) {
+			if in.beside(wanted) && o.failed(in, group, takes) {
 				o.failf(Offers, i, "it offers port %d of %s, which is dead or has failed, beside a usable instance", in.Port, in.Service)
 			}
 		}
@@ -85,9 +85,10 @@ func (o *Oracle) stillOffering(running []int, dead int) []int {
 func (o *Oracle) failed(in Instance, group []int, takes time.Duration) bool {
 	r := o.nodes[in.Node].run
 	if r == nil { // the last survivor has nobody to confirm its suspicions
-		return o.c.Now()-o.nodes[in.Node].stopped >= 2*takes
+		down := o.c.Now() - o.nodes[in.Node].stopped
+		return down >= takes && !o.lenient(LatelyDead, down < 2*takes)
 	}
-	return !slices.Contains(r.serves, in) && o.c.Now()-r.changed >= takes && slices.Contains(group, in.Node)
+	return !slices.Contains(r.serves, in) && o.c.Now()-r.changed >= takes && !o.lenient(FailedOutOfReach, !slices.Contains(group, in.Node))
 }
 
 // Answers says that an agent has begun to answer, so that it may say that a key does not exist. It must have what
@@ -106,7 +107,8 @@ func (o *Oracle) Answers(node int, founder bool) {
 			}
 			return other.shown[w.Key] != w || other.seen[w] >= r.began || other.began >= r.began
 		}
-		if len(o.running()) > 1 && r.shown[w.Key] == nil && o.lacks(r, w) && !slices.ContainsFunc(others, lacked) && !o.except(Founder, founder) {
+		guesses := len(o.running()) > 1 && r.shown[w.Key] == nil && o.lacks(r, w)
+		if guesses && !o.lenient(NotAllHadIt, slices.ContainsFunc(others, lacked)) && !o.except(Founder, founder) {
 			o.failf(NoGuess, node, "it answers without %v, which all other members showed when it started", w)
 		}
 	}

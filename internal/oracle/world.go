@@ -16,6 +16,7 @@ type world struct {
 	broke          time.Duration
 	since          time.Duration // the last change, or when it became whole
 	met            time.Duration // when the running nodes had met since then; 0: not yet
+	regrouped      time.Duration // the same for each group between which data can pass, if it is not steady
 	members        int           // how many counted at that time
 	noisy          time.Duration // random faults have an effect until then
 	failure        *int          // the node whose end, in a cluster at rest, was the last change
@@ -42,7 +43,8 @@ func (o *Oracle) changed() {
 		w.mended = w.steady && now != w.broke && now-w.broke <= o.bounds.Repair
 	}
 	w.whole, w.steady = false, w.steady && now == w.broke
-	w.since, w.met, w.failure = now, 0, nil
+	w.since, w.met, w.regrouped, w.failure = now, 0, 0, nil
+	o.reviewReunions()
 }
 
 // Relinked says that [Cluster.Link] has changed.
@@ -51,8 +53,19 @@ func (o *Oracle) Relinked() {
 	o.world.parted = o.world.parted && o.c.Now() == o.world.broke
 }
 
-// Disturbed says that faults of unknown effect, such as random loss, go on for a time.
-func (o *Oracle) Disturbed(d time.Duration) {
+// Disturbed says that faults of unknown effect, such as random loss, go on for a time. If it names nodes, the links
+// between the others are spared.
+func (o *Oracle) Disturbed(d time.Duration, nodes ...int) {
+	for i := range o.nodes {
+		if n := &o.nodes[i]; len(nodes) == 0 || slices.Contains(nodes, i) {
+			n.rough = max(n.rough, o.c.Now()+d)
+		}
+	}
+	o.Noisy(d)
+}
+
+// Noisy is [Oracle.Disturbed] for faults through which data must flow in time, such as duplicates or a little loss.
+func (o *Oracle) Noisy(d time.Duration) {
 	o.world.noisy = max(o.world.noisy, o.c.Now()+d)
 	o.changed()
 	o.world = world{noisy: o.world.noisy, next: o.world.next}
@@ -85,16 +98,24 @@ func (o *Oracle) Tick() {
 	if !w.whole && now > w.noisy && o.load.causes == 0 && len(running) > 0 && o.allSound(running) {
 		o.awaitWhole(running)
 	}
-	due := now-w.since >= o.bounds.Notice
-	if !w.steady {
+	o.awaitRegrouping(running)
+	due := now-max(w.since, w.regrouped) >= o.bounds.Notice
+	flows := o.checkReunions(running)
+	if !w.whole {
+		o.countTime(w.timed() && due, flows || o.load.judged)
+	}
+	if !w.timed() {
 		return
 	}
 	for _, group := range o.groups(running, Sound) {
-		if o.allSound(group) {
+		if !o.allSound(group) {
+			continue
+		}
+		if w.steady || due {
 			o.stayAlive(group)
-			if due {
-				o.stayCurrent(group)
-			}
+		}
+		if due {
+			o.stayCurrent(group)
 		}
 	}
 	if !due {
@@ -112,6 +133,32 @@ func (o *Oracle) Tick() {
 	for _, group := range o.groups(running, Usable) {
 		o.flow(group)
 		o.offer(group, o.bounds.Notice)
+	}
+}
+
+// timed reports whether it is known when the bounds began.
+func (w *world) timed() bool { return w.steady || w.regrouped > 0 }
+
+// awaitRegrouping lets the bounds begin anew after several faults, once all nodes list those that they reach.
+func (o *Oracle) awaitRegrouping(running []int) {
+	w, now := &o.world, o.c.Now()
+	if w.timed() || now <= w.noisy || o.load.causes > 0 {
+		return
+	}
+	if !slices.ContainsFunc(o.groups(running, Usable), func(group []int) bool { return !o.listEachOther(group) }) {
+		w.regrouped = now
+	}
+}
+
+// countTime counts the time until the next check of all pairs as one under faults.
+func (o *Oracle) countTime(allTimed, someTimed bool) {
+	t := &o.Tally
+	t.Faulty += pairsEvery
+	if allTimed {
+		t.AllTimed += pairsEvery
+	}
+	if allTimed || someTimed {
+		t.Timed += pairsEvery
 	}
 }
 
@@ -147,6 +194,7 @@ func (o *Oracle) awaitWhole(running []int) {
 
 func (o *Oracle) becomeWhole(running []int) {
 	w := &o.world
+	w.regrouped = 0
 	w.whole, w.steady, w.parted, w.since, w.sure = true, true, true, o.c.Now(), o.c.Now()
 	if w.mended {
 		w.sure = w.broke

@@ -27,7 +27,7 @@
 //	random.go     random draws, and the luck of each packet
 //	draw.go       Draw; drawtalk.go: messages and queries; drawshare.go: shared facts;
 //	              drawservices.go: services; drawhalf.go: half failures and hung disks;
-//	              drawfleet.go: incidents of production
+//	              drawfleet.go: incidents of production; drawstorage.go: those of disks and cleanup
 //
 //	play.go       play: what all parts share, and how time passes; Options
 //	roster.go     roster: which node has which place in the cluster; starts nodes from their disks
@@ -38,11 +38,13 @@
 //	marks.go      marker: counts situations that some runs must reach
 //	damage.go     damage: checks that nodes drop damaged packets
 //	talk.go       talk: messages, queries and answers
+//	cleanup.go    cleanup: checks when deletions are forgotten
 //	share.go      sharing: shared facts
 //	agent.go      agent: drives the catalogue of services on one node
 //	discovery.go  discovery: agents with disks, and acts on services; answers.go: checks what they show
 //	workload.go   workload: what applications do
-//	disks.go      disks: hung disks
+//	disks.go      disks: what nodes save, and hung disks
+//	power.go      power: power cuts
 //	faults.go     faults: all faults, and those of nodes
 //
 //	witness.go    witness: gives the oracle the truth, and what readers are shown

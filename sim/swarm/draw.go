@@ -36,6 +36,9 @@ func Draw(seed Seed, limits Limits) *Schedule {
 	if overloaded(seed) {
 		return drawKind(seed, limits, (*drawing).overloads)
 	}
+	if stored(seed) {
+		return drawKind(seed, limits, (*drawing).storage)
+	}
 	return drawKind(seed, limits, (*drawing).failures)
 }
 
@@ -77,6 +80,7 @@ func (d *drawing) mayhem(limits Limits) {
 	d.apart("services").services(limits.Services)
 	d.apart("links").narrowLinks(sunny)
 	d.apart("half failures").halfFailures(sunny)
+	d.apart("power").powerCuts(sunny)
 }
 
 // apart returns a drawing with a random generator of its own, so that the rest of the schedule does not depend on it.

@@ -30,7 +30,10 @@ var incidents = []func(*fleet) Duration{
 	(*fleet).blip, (*fleet).lastWords,
 }
 
-func (d *drawing) fleet(limits Limits) {
+func (d *drawing) fleet(limits Limits) { d.life(limits, incidents, 1) }
+
+// life draws a fleet that has a least number of some incidents, and up to two more.
+func (d *drawing) life(limits Limits, incidents []func(*fleet) Duration, least int) {
 	s := d.s
 	s.Nodes = min(3+d.below(3)+d.below(3), cmp.Or(limits.Nodes, NodesMax))
 	s.Seeds, s.Disks = 1+d.below(min(s.Nodes, 3)), true
@@ -43,7 +46,7 @@ func (d *drawing) fleet(limits Limits) {
 		f.instances()
 	}
 	f.writes(0, f.at, f.alive)
-	for range 1 + d.below(3) {
+	for range least + d.below(3) {
 		f.at += d.between(10*time.Second, 2*f.notice)
 		f.writes(f.at-d.scale(time.Millisecond, 5*time.Second), f.at, f.alive)
 		length := incidents[d.below(len(incidents))](f)

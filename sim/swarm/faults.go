@@ -21,6 +21,7 @@ type faults struct {
 	meddler   *meddler
 	paths     *paths
 	disks     *disks
+	power     *power
 	discovery *discovery
 	overload  *overload
 
@@ -36,6 +37,10 @@ func (fs *faults) inflict(f *Fault) {
 	}
 	if slices.Contains(onCluster, f.Op) || slices.Contains(onCulprit, f.Op) {
 		fs.overload.inflict(f)
+		return
+	}
+	if f.Op == powerCut {
+		fs.power.arm(f)
 		return
 	}
 	i := f.Node - 1
@@ -59,6 +64,9 @@ func (fs *faults) inflict(f *Fault) {
 		})
 	case LostDisk:
 		fs.swapDisk(i, image{}, length)
+	case damagedDisk:
+		fs.c.Kill(slot)
+		fs.swapDisk(i, fs.disks.damaged(slot, f.ID), length)
 	case OldDisk:
 		old := fs.roster.backup(slot)
 		fs.after(time.Duration(f.Delay), func() {
@@ -73,7 +81,7 @@ func (fs *faults) inflict(f *Fault) {
 		fs.move(i, f.ID, length)
 	case Leave:
 		if fs.awake(slot) {
-			fs.oracle.Disturbed(time.Duration(f.Delay))
+			fs.oracle.Disturbed(time.Duration(f.Delay), slot)
 			fs.leave(i, time.Duration(f.Delay), length)
 		}
 	case Pause, Suspend:
@@ -98,7 +106,7 @@ func (fs *faults) inflict(f *Fault) {
 		fs.c.Skew(slot, time.Duration(f.Count)*time.Second)
 	case Jump:
 		fs.checker.Warped(slot)
-		fs.oracle.Disturbed(0)
+		fs.oracle.Disturbed(0, slot)
 		fs.c.Jump(slot, time.Duration(f.Delay))
 	}
 }
@@ -107,7 +115,7 @@ func (fs *faults) inflict(f *Fault) {
 func (fs *faults) slowDown(slot int, length, drain time.Duration) {
 	fs.slowUntil[slot] = max(fs.slowUntil[slot], fs.c.Now()+length)
 	fs.oracle.Relinked()
-	fs.after(length, func() { fs.oracle.Disturbed(drain) })
+	fs.after(length, func() { fs.oracle.Disturbed(drain, slot) })
 }
 
 // swapDisk restarts a node with another disk.
@@ -124,10 +132,50 @@ func (fs *faults) onLinks(f *Fault) {
 	if half || f.Op == Cut {
 		fs.paths.open(f)
 	} else {
-		fs.oracle.Disturbed(time.Duration(f.For + f.Delay))
+		fs.disturb(fs.s.isLight(f), time.Duration(f.For+f.Delay), fs.endsOf(f)...)
 	}
 	if !half {
 		fs.meddler.open(f)
+	}
+}
+
+// lightLoss is the largest share of lost or damaged datagrams at which data must flow in time.
+const lightLoss = 0.3
+
+// isLight reports whether data must flow in time through a fault on links.
+func (s *Schedule) isLight(f *Fault) bool {
+	switch f.Op {
+	case Duplicate, Replay, Tail, Damage, Slowness:
+		return true
+	case Loss:
+		return f.Share+s.Network.Loss <= lightLoss
+	}
+	return false
+}
+
+// endsOf returns slots of which each link of a fault has one at an end, now and after replacements; none for all.
+func (fs *faults) endsOf(f *Fault) (slots []int) {
+	ends := f.From
+	if len(ends) == 0 || (len(f.To) > 0 && len(f.To) < len(ends)) {
+		ends = f.To
+	}
+	if len(ends) == 0 {
+		return nil
+	}
+	for slot, node := range fs.roster.nodes {
+		if slot >= fs.roster.spare || slices.Contains(ends, node+1) {
+			slots = append(slots, slot)
+		}
+	}
+	return slots
+}
+
+// disturb tells the oracle of random faults.
+func (p *play) disturb(light bool, d time.Duration, slots ...int) {
+	if light {
+		p.oracle.Noisy(d)
+	} else {
+		p.oracle.Disturbed(d, slots...)
 	}
 }
 
@@ -142,7 +190,7 @@ func (fs *faults) freeze(slot int, op Op, length time.Duration) {
 	epoch := fs.c.Epoch(slot)
 	fs.after(length, func() {
 		if fs.c.Epoch(slot) == epoch {
-			fs.oracle.Disturbed(0)
+			fs.oracle.Disturbed(0, slot)
 			fs.c.Resume(slot)
 		}
 	})

@@ -243,6 +243,11 @@ func (lv *liveness) rests() bool {
 			lv.checker.Fail(check.E5, lv.core[0], "%d packets and %d frames in %d periods, long after the last write", packets, frames, periods)
 		}
 	}
+	keeps := func(slot int) bool { return lv.c.Machine(slot).SharedForgetting() }
+	lv.checker.Noted(check.S13)
+	if !lv.await(cleanupTime, func() bool { return !slices.ContainsFunc(lv.core, keeps) }) && lv.goesOn() {
+		lv.checker.Fail(check.S13, lv.core[slices.IndexFunc(lv.core, keeps)], "it still keeps deletions or replaced writes, %v after the cluster has come to rest", cleanupTime)
+	}
 	return lv.goesOn()
 }
 

@@ -1,6 +1,7 @@
 package swarm
 
 import (
+	"cmp"
 	"fmt"
 	"runtime/debug"
 	"strings"
@@ -88,9 +89,12 @@ func (r *run) connect(cfg config) {
 	r.damage = &damage{play: p, marker: r.marker}
 
 	paths := newPaths(p, r.roster)
-	r.disks = &disks{play: p, roster: r.roster, discovery: r.discovery, marker: r.marker, hung: make(map[int]*hang)}
+	r.sharing = newSharing(p, r.roster)
+	r.disks = &disks{play: p, roster: r.roster, discovery: r.discovery, marker: r.marker, sharing: r.sharing, of: make([]journal, slots)}
+	power := &power{play: p, roster: r.roster, disks: r.disks, discovery: r.discovery}
+	r.sharing.answered = power.answered
 	r.faults = &faults{
-		play: p, roster: r.roster, tale: tale, meddler: r.meddler, paths: paths, disks: r.disks,
+		play: p, roster: r.roster, tale: tale, meddler: r.meddler, paths: paths, disks: r.disks, power: power,
 		discovery: r.discovery, slowUntil: make(map[int]time.Duration),
 	}
 	r.witness = &witness{play: p, roster: r.roster, paths: paths, faults: r.faults, discovery: r.discovery}
@@ -100,7 +104,6 @@ func (r *run) connect(cfg config) {
 		play: p, roster: r.roster, marker: r.marker, said: r.said,
 		replies: make(map[reply]bool), mended: make([]uint64, slots),
 	}
-	r.sharing = newSharing(p, r.roster)
 	r.workload = &workload{play: p, roster: r.roster, talk: r.talk, sharing: r.sharing, discovery: r.discovery}
 	r.faults.overload = &overload{play: p, roster: r.roster, workload: r.workload}
 
@@ -116,7 +119,7 @@ func (r *run) begin() {
 		r.checker.Faulty()
 	}
 	if r.s.Network.Loss > 0 {
-		r.oracle.Disturbed(time.Duration(r.s.Horizon))
+		r.disturb(r.s.Network.Loss <= lightLoss, time.Duration(r.s.Horizon))
 	}
 	r.after(0, func() { r.roster.start(0) })
 	for i := 1; i < r.s.Nodes; i++ {
@@ -175,7 +178,7 @@ func (r *run) finish() *Result {
 	}
 	r.marker.drops()
 	res := &Result{
-		Violation: r.checker.Violation(), Slow: r.slow, Cut: r.cut,
+		Violation: cmp.Or(r.checker.Violation(), r.disks.flaw), Slow: r.slow, Cut: r.cut,
 		Hash: r.c.Hash(), Time: r.c.Now(), NodeTime: r.roster.up,
 		Marks: r.marker.marks,
 		Stats: r.c.Stats(), Healed: r.liveness.healed, Missed: r.talk.missed, tally: r.oracle.Tally,
@@ -198,6 +201,7 @@ func (r *run) Started(slot int, now time.Duration, epoch member.Epoch) {
 	r.said.Started(slot, now, epoch)
 	r.oracle.Started(slot, r.roster.data[slot])
 	r.sharing.started(slot)
+	r.disks.started(slot)
 	r.talk.started(slot)
 	if r.opts.Watch != nil {
 		r.opts.Watch.Started(slot, now, epoch)
@@ -210,11 +214,10 @@ func (r *run) Stopping(slot int, now time.Duration) {
 	r.roster.stopping(slot, now)
 	r.metadata.Stopping(slot, now)
 	r.said.Stopping(slot)
-	if data := r.oracle.Stopped(slot, r.s.Network.Refuse); r.s.Disks {
-		r.roster.data[slot] = data
-	}
+	r.disks.stopping(slot)
+	left := r.oracle.Stopped(slot, r.s.Network.Refuse)
 	r.discovery.stopping(slot)
-	r.disks.stopped(slot)
+	r.disks.stopped(slot, left)
 	r.talk.ended(slot)
 	if r.opts.Watch != nil {
 		r.opts.Watch.Stopping(slot, now)
@@ -229,6 +232,7 @@ func (r *run) Stepped(slot int, now time.Duration, out *core.Output) {
 	r.metadata.Stepped(slot, now, out)
 	r.said.Stepped(slot, now, out)
 	r.sharing.stepped(slot)
+	r.disks.stepped(slot)
 	r.talk.stepped(slot, out)
 	r.discovery.stepped(slot, out)
 	r.damage.stepped(slot)
@@ -238,6 +242,9 @@ func (r *run) Stepped(slot int, now time.Duration, out *core.Output) {
 		panic(ended{})
 	}
 }
+
+// Save implements [sim.Saver].
+func (r *run) Save(slot int) { r.disks.ask(slot) }
 
 // Receiving implements [sim.Listener].
 func (r *run) Receiving(slot int, now time.Duration, from int, payload []byte) {

@@ -147,7 +147,7 @@ const (
 var onLinks = []Op{Loss, Slowness, Tail, Duplicate, Replay, Damage, Clog, Cut, Hole, NoUDP, NoTCP, RefusedTCP, StalledTCP, NAT}
 
 // onNodes are the ops that happen to one node.
-var onNodes = []Op{Crash, Pause, Slow, Narrow, Wipe, Rollback, Move, Leave, Drift, Jump, Suspend, Skew, HungDisk, LostDisk, OldDisk, Replace}
+var onNodes = []Op{Crash, Pause, Slow, Narrow, Wipe, Rollback, Move, Leave, Drift, Jump, Suspend, Skew, HungDisk, LostDisk, OldDisk, damagedDisk, Replace}
 
 // NodesMax bounds a schedule: 300 nodes are 11 s of CPU time for three virtual
 // minutes, and the cost grows with their square.
@@ -195,6 +195,8 @@ func (s *Schedule) Validate() error {
 		switch {
 		case slices.Contains(onNodes, f.Op):
 			node(what, f.Node)
+		case f.Op == powerCut:
+			want(in(f.Node, 0, s.Nodes), "%s: no node %d", what, f.Node)
 		case slices.Contains(onCulprit, f.Op):
 			node(what, f.Node)
 			want(f.Delay >= paceMin && in(f.Size, 0, valueMax), "%s: out of range", what)

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/hearsay-gossip/hearsay/core"
+	"github.com/hearsay-gossip/hearsay/core/copies"
 	"github.com/hearsay-gossip/hearsay/core/facts"
 	"github.com/hearsay-gossip/hearsay/internal/oracle"
 	"github.com/hearsay-gossip/hearsay/wire"
@@ -13,7 +14,10 @@ import (
 // sharing makes nodes write shared facts, and tells the oracle of the calls and their results.
 type sharing struct {
 	*play
-	roster *roster
+	roster  *roster
+	cleanup *cleanup
+	// answered is called when a write has got its copies, during a step.
+	answered func(slot, copies int)
 
 	writing  bool          // a write is under way
 	skew     time.Duration // the most by which a clock is wrong
@@ -26,11 +30,13 @@ type call struct {
 	write   *oracle.Write
 	dot     wire.Dot
 	copies  int
-	visible *core.Confirm // nil if it waits for copies
+	visible *core.Confirm   // nil if it waits for copies
+	saved   *core.Replicate // nil unless it waits for their disks, too
 }
 
 func newSharing(p *play, r *roster) *sharing {
 	sh := &sharing{play: p, roster: r, skew: time.Second, editions: make([]uint64, p.c.Len()), calls: make([][]call, p.c.Len())}
+	sh.cleanup = &cleanup{play: p, roster: r, all: p.s.keepsAll()}
 	for _, f := range p.s.Faults {
 		if f.Op == Skew {
 			sh.skew = max(sh.skew, time.Second+(time.Duration(f.Count)*time.Second).Abs())
@@ -43,6 +49,17 @@ func newSharing(p *play, r *roster) *sharing {
 func (sh *sharing) started(slot int) {
 	sh.calls[slot], sh.editions[slot] = nil, sh.c.Machine(slot).SharedEdition()
 	sh.oracle.Look(slot)
+	sh.cleanup.started(slot)
+}
+
+// forgottenAt returns of how many deletions a node has only the record that it has forgotten them.
+func (sh *sharing) forgottenAt(m *core.Machine) (count int) {
+	for _, d := range sh.cleanup.deletions {
+		if m.SharedForgotten(d.key, d.dot) {
+			count++
+		}
+	}
+	return count
 }
 
 // write makes a node write or delete a shared fact.
@@ -66,8 +83,12 @@ func (sh *sharing) write(slot int, act *Write) {
 		return
 	}
 	sh.oracle.Wrote(slot, w)
+	if w.Deletes {
+		sh.cleanup.deleted(w.Key, dot)
+	}
 	if act.Copies > 0 {
 		sh.calls[slot] = append(sh.calls[slot], call{write: w, dot: dot, copies: act.Copies})
+		sh.replicate(slot, w, &core.Replicate{Dot: dot, Members: act.Copies})
 	}
 	if act.Visible {
 		wait := new(core.Confirm)
@@ -75,6 +96,37 @@ func (sh *sharing) write(slot int, act *Write) {
 		sh.c.Step(slot, wait)
 	}
 	sh.stepped(slot)
+}
+
+// copiesWait is how long an agent waits for copies.
+const copiesWait = 20 * time.Second
+
+// replicate waits for the copies of a write as an agent does.
+func (sh *sharing) replicate(slot int, w *oracle.Write, wait *core.Replicate) {
+	m := sh.c.Machine(slot)
+	sh.calls[slot] = append(sh.calls[slot], call{write: w, saved: wait})
+	sh.c.Step(slot, wait)
+	var abandon func()
+	abandon = func() {
+		switch {
+		case sh.c.Machine(slot) != m || wait.Outcome != copies.Pending:
+		case sh.c.Paused(slot):
+			sh.c.After(copiesWait, abandon)
+		default:
+			sh.calls[slot] = slices.DeleteFunc(sh.calls[slot], func(c call) bool { return c.saved == wait })
+			sh.c.Step(slot, &core.Abandon{Wait: wait})
+		}
+	}
+	sh.c.After(copiesWait, abandon)
+}
+
+// replicated tells the oracle of a wait for copies that has succeeded. Where all members have disks, each copy is on one.
+func (sh *sharing) replicated(slot int, w *oracle.Write, wait *core.Replicate) {
+	sh.oracle.Confirmed(w, wait.Members)
+	if sh.s.Disks {
+		sh.oracle.Saved(w, max(wait.Members, sh.c.Machine(slot).SavedOn(wait.Dot)))
+	}
+	sh.answered(slot, wait.Members)
 }
 
 // stepped lets the oracle look at a node whose facts have changed, and ends the calls that may return.
@@ -86,6 +138,7 @@ func (sh *sharing) stepped(slot int) {
 	if edition := m.SharedEdition(); edition != sh.editions[slot] {
 		sh.editions[slot] = edition
 		sh.oracle.Look(slot)
+		sh.cleanup.stepped(slot)
 	}
 	sh.calls[slot] = slices.DeleteFunc(sh.calls[slot], func(c call) bool {
 		switch {
@@ -95,6 +148,10 @@ func (sh *sharing) stepped(slot int) {
 				warned = append(warned, sh.roster.indexOf(id))
 			}
 			sh.oracle.Answered(c.write, warned)
+		case c.saved != nil && c.saved.Outcome == copies.Reached:
+			sh.replicated(slot, c.write, c.saved)
+		case c.saved != nil:
+			return c.saved.Outcome != copies.Pending
 		case c.visible == nil && m.Covered(c.dot) >= c.copies:
 			sh.oracle.Confirmed(c.write, m.Covered(c.dot))
 		default:

@@ -58,19 +58,39 @@ type Guarantee struct {
 	// Rules has the runs in which each of its claims was checked, and Exceptions those in which each exception applied.
 	Rules      map[string]int `json:"rules"`
 	Exceptions map[string]int `json:"exceptions"`
+	// Leniencies has the runs in which the oracle has let something pass that it cannot judge, by the reason.
+	Leniencies map[string]int `json:"leniencies"`
+}
+
+// Timed says for how much of the time under faults the oracle has checked the bounds of the guarantees.
+type Timed struct {
+	// Hours is the virtual time from a fault until the cluster was whole again.
+	Hours float64 `json:"hours"`
+	// Some is the share of that in which a bound had passed and was checked. All is the share in which that was so for all of them.
+	Some float64 `json:"some"`
+	All  float64 `json:"all"`
+}
+
+// Timed returns that for all runs.
+func (t *Total) Timed() Timed {
+	faulty := max(t.tally.Faulty, 1).Hours()
+	return Timed{Hours: t.tally.Faulty.Hours(), Some: t.tally.Timed.Hours() / faulty, All: t.tally.AllTimed.Hours() / faulty}
 }
 
 // Guarantees returns all guarantees, in order.
 func (t *Total) Guarantees() []Guarantee {
 	var all []Guarantee
 	for g := 1; g <= oracle.Guarantees; g++ {
-		all = append(all, Guarantee{g, t.tally.Subject[g], t.tally.Checked[g], make(map[string]int), make(map[string]int)})
+		all = append(all, Guarantee{g, t.tally.Subject[g], t.tally.Checked[g], make(map[string]int), make(map[string]int), make(map[string]int)})
 	}
 	for i, rule := range oracle.Rules {
 		all[rule.Guarantee-1].Rules[rule.Claim] = t.tally.Rules[i]
 	}
 	for i, e := range oracle.Exceptions {
 		all[e.Guarantee-1].Exceptions[e.Words] = t.tally.Exceptions[i]
+	}
+	for i, l := range oracle.Leniencies {
+		all[l.Guarantee-1].Leniencies[l.Words] = t.tally.Leniencies[i]
 	}
 	if runs := t.tally.Undecided; runs > 0 {
 		all[oracle.Rules[oracle.StaysCurrent].Guarantee-1].Exceptions["(undecided: the wait for a slow write was cut short)"] = runs
@@ -167,7 +187,7 @@ func (t *Total) add(s *Schedule, r *Result, twice bool) {
 	case r.Slow:
 		t.Slow++
 	}
-	for _, op := range slices.Concat(onLinks, onNodes, onCluster, onCulprit) {
+	for _, op := range slices.Concat(onLinks, onNodes, onCluster, onCulprit, []Op{powerCut}) {
 		if s.uses(op) {
 			t.Faults[op]++
 		}

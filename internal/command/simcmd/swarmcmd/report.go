@@ -30,6 +30,7 @@ type report struct {
 	Checks     map[string]uint64 `json:"checks"`
 	Marks      map[string]uint64 `json:"sometimes"`
 	Missing    []string          `json:"never"`
+	Timed      swarm.Timed       `json:"timed"`
 	Guarantees []swarm.Guarantee `json:"guarantees"`
 	Failures   []failure         `json:"failures"`
 
@@ -50,7 +51,7 @@ type failure struct {
 func newReport(seed swarm.Seed, t *swarm.Total, took time.Duration) *report {
 	r := &report{
 		Commit: commit(), Seed: seed, Runs: t.Runs, Slow: t.Slow, Cut: t.Cut, Twice: t.Twice, NodeHours: t.NodeTime.Hours(),
-		Seconds: took.Seconds(), Steps: t.Steps, Missed: t.Missed, Faults: t.Faults, Guarantees: t.Guarantees(),
+		Seconds: took.Seconds(), Steps: t.Steps, Missed: t.Missed, Faults: t.Faults, Timed: t.Timed(), Guarantees: t.Guarantees(),
 		Checks: make(map[string]uint64), Marks: make(map[string]uint64), Missing: []string{}, Failures: []failure{},
 	}
 	for i, count := range t.Checks {
@@ -92,6 +93,7 @@ func (r *report) print(w io.Writer, asJSON bool) error {
 		fmt.Fprintf(&b, ", never: %s", strings.Join(r.Missing, ", "))
 	}
 	b.WriteString("\n")
+	fmt.Fprintf(&b, "timed  of %.1f hours under faults, a bound was checked in %.0f %%, and all bounds in %.0f %%\n", r.Timed.Hours, 100*r.Timed.Some, 100*r.Timed.All)
 	for _, g := range r.Guarantees {
 		fmt.Fprintf(&b, "G%-2d %6d  checked, of %d runs with its subject\n", g.Number, g.Checked, g.Subject)
 		for _, claim := range slices.Sorted(maps.Keys(g.Rules)) {
@@ -99,6 +101,9 @@ func (r *report) print(w io.Writer, asJSON bool) error {
 		}
 		for _, words := range slices.Sorted(maps.Keys(g.Exceptions)) {
 			fmt.Fprintf(&b, "    %6d    exception: %s\n", g.Exceptions[words], words)
+		}
+		for _, words := range slices.Sorted(maps.Keys(g.Leniencies)) {
+			fmt.Fprintf(&b, "    %6d    leniency: %s\n", g.Leniencies[words], words)
 		}
 	}
 	for _, seed := range r.SlowSeeds {

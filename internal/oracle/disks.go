@@ -1,0 +1,38 @@
+package oracle
+
+import "slices"
+
+// Flushed says that the disk of a running node has all that its readers have been shown. It returns that, as
+// [Oracle.Started] takes it after a power cut.
+func (o *Oracle) Flushed(i int) *Data {
+	n := &o.nodes[i]
+	n.disk = n.run.clone()
+	return n.disk
+}
+
+// Saved says that the writer was told that some members, itself included, have a write on their disks. From then
+// on it must outlive power cuts. A driver that calls it must report each save with [Oracle.Flushed].
+func (o *Oracle) Saved(w *Write, disks int) {
+	w.disks = max(w.disks, disks)
+	has := func(i int) bool {
+		n := &o.nodes[i]
+		if n.disk != nil && !o.lacks(&run{Data: n.disk, node: i}, w) {
+			return true
+		}
+		return o.lenient(DiskChanged, n.lostDisk >= w.at)
+	}
+	o.checked(OnDisks)
+	if have := len(o.where(has)); have < disks {
+		o.failf(OnDisks, w.by.node, "only %d disks have %v, which was confirmed on %d", have, w, disks)
+	}
+}
+
+// keptOnDisk reports whether one of some nodes must still have a write on its disk.
+func (o *Oracle) keptOnDisk(w *Write, core []int) bool {
+	gone := o.where(func(i int) bool {
+		n := &o.nodes[i]
+		ranSince := n.run != nil || n.stopped >= w.at
+		return n.lostDisk >= w.at || (ranSince && !slices.Contains(core, i))
+	})
+	return w.disks > len(gone)
+}

@@ -1,0 +1,60 @@
+package oracle
+
+// Leniency is a case in which the oracle lets something pass that a guarantee forbids, or gives no verdict, since it cannot
+// see enough or the guarantee gives no bound. A bug can hide behind each, so each is counted.
+type Leniency uint8
+
+// The leniencies.
+const (
+	HolderStopped Leniency = iota
+	DiskChanged
+	CopiesGone
+	MayHaveEnded
+	MayBeDeleted
+	ExpiresApart
+	SlowSide
+	UnsureMajority
+	BesideSlowOnes
+	StillMissed
+	HiddenTransfer
+	NotAllHadIt
+	SlowLookups
+	RefusesBesideSlow
+	LatelyDead
+	FailedOutOfReach
+	MinorityLate
+	ReportsInSum
+)
+
+// Leniencies has the guarantee of each leniency, and what it lets pass.
+var Leniencies = [...]struct {
+	Guarantee int
+	Words     string
+}{
+	HolderStopped:     {1, "a member that has stopped since counts as a copy"},
+	DiskChanged:       {1, "a disk that was lost since counts as a copy"},
+	CopiesGone:        {1, "a write is lost, and as many members as confirmed it may have lost their data"},
+	MayHaveEnded:      {1, "a lease or a value with a TTL vanishes, and may have ended"},
+	MayBeDeleted:      {1, "a value vanishes, and a write that ends its key may have arrived"},
+	ExpiresApart:      {3, "a value with a TTL is shown by only some members at the end"},
+	SlowSide:          {6, "a slow member on a smaller side is not asked whether it is stale"},
+	UnsureMajority:    {6, "fewer than two members are a majority by their own count"},
+	BesideSlowOnes:    {6, "a majority hears more than one slow member"},
+	StillMissed:       {6, "a member counts one that the others have retired"},
+	HiddenTransfer:    {6, "a stale member gets 10 s to show a part of a slow transfer"},
+	NotAllHadIt:       {7, "an agent answers without a write that not all others showed at its start"},
+	SlowLookups:       {8, "the lookups of a slow member are not checked"},
+	RefusesBesideSlow: {8, "a member refuses lookups while it is alone or hears several slow ones"},
+	LatelyDead:        {8, "an instance is offered whose host is down for less than twice the bound"},
+	FailedOutOfReach:  {8, "an instance is offered that has failed at a host out of reach"},
+	MinorityLate:      {9, "a minority does not know of a failure after the first bound"},
+	ReportsInSum:      {10, "missed messages are compared with their reports only by number"},
+}
+
+// lenient counts a leniency if it applies, and reports whether it does.
+func (o *Oracle) lenient(l Leniency, applies bool) bool {
+	if applies {
+		o.Tally.Leniencies[l] = 1
+	}
+	return applies
+}
