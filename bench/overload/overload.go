@@ -93,7 +93,7 @@ func (s *settings) flags(flags *flag.FlagSet) {
 	flags.DurationVar(&s.deadline, "deadline", 2*time.Second, "a delivery is useful until so long after its message was due")
 	flags.DurationVar(&s.step, "step", 5*time.Second, "length of each step but the highest")
 	flags.DurationVar(&s.hold, "hold", 10*time.Second, "length of the highest step")
-	flags.DurationVar(&s.patience, "patience", 15*time.Second, "longest wait for the traffic to calm down")
+	flags.DurationVar(&s.patience, "patience", 15*time.Second, "longest wait for the recovery")
 }
 
 // validate checks the flags for all jobs, so that none fails for them after minutes.
@@ -172,7 +172,7 @@ func (s *settings) measure(ctx context.Context, j harness.Job, f *harness.Figure
 	return nil
 }
 
-// run offers each load, and then the normal one until the traffic is calm.
+// run offers each load, and then the normal one until the cluster has recovered.
 func (s *settings) run(ctx context.Context, c *cluster, capacity float64) (result, error) {
 	r := result{capacity: capacity, nodes: len(c.nodes)}
 	g := newGenerator(c.nodes, c.ledger, s.size, s.clients)

@@ -63,7 +63,7 @@ func TestLoadKeepsItsRateWhateverTheNodesDo(t *testing.T) {
 }
 
 // course returns the figures of a run whose steps deliver so much, and in which the seconds after the
-// overload have so many times the normal traffic. The last of them goes on.
+// overload have so many times the normal traffic. The last of them goes on. They deliver nothing.
 func course(useful []int, traffic ...float64) harness.Figures {
 	const normal = 1000
 	r, now := result{capacity: 10, nodes: 3}, sample{}
@@ -108,6 +108,17 @@ func TestRecoveryBeginsWithFiveCalmSeconds(t *testing.T) {
 		if got := f.Get("back to 1.5 times the normal traffic"); got != c.want {
 			t.Errorf("%s: got %v s, want %v", c.name, got, c.want)
 		}
+	}
+}
+
+func TestSilenceIsNoRecovery(t *testing.T) {
+	const name = "the same, with half the normal deliveries"
+	silent, asBefore := course(collapse, 0), course([]int{0, 5, 10, 20, 15, 5}, 1)
+	if got := silent.Get(name); !math.IsInf(got, 1) {
+		t.Errorf("without its deliveries: got %v s, want never", got)
+	}
+	if got := asBefore.Get(name); got != 0 {
+		t.Errorf("with as many deliveries as in the first step: got %v s, want 0", got)
 	}
 }
 

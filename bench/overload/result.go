@@ -56,25 +56,30 @@ type result struct {
 
 func (r *result) step(i int) rates { return between(r.steps[i], r.steps[i+1]) }
 
-// lastWindow returns the ends of the last calmFor; false if the overload has not been over for so long.
-func (r *result) lastWindow() (from, to sample, ok bool) {
-	to = r.after[len(r.after)-1]
-	for _, from = range slices.Backward(r.after) {
-		if to.at.Sub(from.at) >= calmFor {
-			return from, to, true
+// window is the rates of calmFor that begin some time after the overload.
+type window struct {
+	begins time.Duration
+	rates
+}
+
+// windows returns all that have ended, in order.
+func (r *result) windows() (all []window) {
+	for _, from := range r.after {
+		if i := slices.IndexFunc(r.after, func(to sample) bool { return to.at.Sub(from.at) >= calmFor }); i >= 0 {
+			all = append(all, window{from.at.Sub(r.after[0].at), between(from, r.after[i])})
 		}
 	}
-	return from, to, false
+	return all
 }
 
-func (r *result) calm(from, to sample) bool {
-	return between(from, to).kbit <= calmFactor*r.step(0).kbit
-}
+func (r *result) calm(w window) bool { return w.kbit <= calmFactor*r.step(0).kbit }
 
-// over reports whether the traffic has calmed down, or has failed to within patience.
+// recovered tells a cluster that works again from one that has only fallen silent.
+func (r *result) recovered(w window) bool { return r.calm(w) && w.useful >= r.step(0).useful/2 }
+
+// over reports whether the cluster has recovered, or has failed to within patience.
 func (r *result) over(patience time.Duration) bool {
-	from, to, ok := r.lastWindow()
-	return ok && (r.calm(from, to) || from.at.Sub(r.after[0].at) >= patience)
+	return slices.ContainsFunc(r.windows(), func(w window) bool { return r.recovered(w) || w.begins >= patience })
 }
 
 // report notes the figures of a run that is over.
@@ -96,13 +101,17 @@ func (r *result) report(f *harness.Figures) {
 	f.Add("normal traffic", "kbit/s", r.step(0).kbit)
 	f.Count("false deaths", r.deaths)
 
-	const back = "back to 1.5 times the normal traffic"
-	from, to, _ := r.lastWindow()
-	if r.calm(from, to) {
-		f.Add(back, "s", from.at.Sub(r.after[0].at).Seconds())
-	} else {
-		f.Never(back, "s")
+	windows := r.windows()
+	first := func(name string, holds func(window) bool) {
+		if i := slices.IndexFunc(windows, holds); i >= 0 {
+			f.Add(name, "s", windows[i].begins.Seconds())
+		} else {
+			f.Never(name, "s")
+		}
 	}
-	f.Add("at the end: traffic", "kbit/s", between(from, to).kbit)
-	f.Add("at the end: useful deliveries", "/s", between(from, to).useful)
+	first("back to 1.5 times the normal traffic", r.calm)
+	first("the same, with half the normal deliveries", r.recovered)
+	last := windows[len(windows)-1]
+	f.Add("at the end: traffic", "kbit/s", last.kbit)
+	f.Add("at the end: useful deliveries", "/s", last.useful)
 }
