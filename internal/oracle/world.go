@@ -92,7 +92,8 @@ func (o *Oracle) Tick() {
 		o.inOrder(o.nodes[i].run)
 	}
 	o.checkLoad(running)
-	if w.parted && !w.whole && now-w.since >= o.bounds.Notice {
+	sides := w.parted && !w.whole && now-w.since >= o.bounds.Notice
+	if sides {
 		o.smallerSides()
 	}
 	if !w.whole && now > w.noisy && o.load.causes == 0 && len(running) > 0 && o.allSound(running) {
@@ -102,7 +103,7 @@ func (o *Oracle) Tick() {
 	due := now-max(w.since, w.regrouped) >= o.bounds.Notice
 	flows := o.checkReunions(running)
 	if !w.whole {
-		o.countTime(w.timed() && due, flows || o.load.judged)
+		o.countTime(w.timed() && due, flows || sides || o.load.judged)
 	}
 	if !w.timed() {
 		return

@@ -3,6 +3,7 @@ package swarm
 import (
 	"cmp"
 	"fmt"
+	"maps"
 	"net/netip"
 	"slices"
 	"strings"
@@ -249,7 +250,8 @@ func (fs *faults) end() {
 	fs.paths.close()
 	fs.disks.resume()
 	fs.overload.end()
-	fs.oracle.Disturbed(fs.s.backlog())
+	slow := slices.Sorted(maps.Keys(fs.slowUntil))
+	fs.disturb(len(slow) == 0, fs.s.backlog(), slow...)
 	fs.c.SetNetwork(fs.s.Network.calm())
 }
 
