@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math"
 	"net/http"
 	"net/url"
 	"strconv"
@@ -125,40 +126,23 @@ func (b *backend) endWrite(w http.ResponseWriter, r *http.Request, g goal, writt
 func (b *backend) awaitCopies(w http.ResponseWriter, r *http.Request, g goal, written dots) bool {
 	ctx, cancel := context.WithTimeout(r.Context(), g.wait)
 	defer cancel()
-	var err error
-	if g.copies < 0 {
-		err = b.awaitCurrent(ctx)
-	}
-	current, dot := err == nil, written.last
-	if current {
-		dot, err = b.awaitEach(ctx, written, max(g.copies, hearsay.Everybody))
-	}
-	shown, wanted := b.node.Replicated(dot), g.copies
-	w.Header().Set(api.CopiesHeader, strconv.Itoa(shown))
-	disks := 0
+	c, err := b.gatherCopies(ctx, g, written)
+	w.Header().Set(api.CopiesHeader, strconv.Itoa(c.shown))
 	if b.cfg.Saved != nil {
-		disks = b.cfg.Saved(dot)
-		w.Header().Set(api.DisksHeader, strconv.Itoa(disks))
-	}
-	switch {
-	case wanted > 0:
-	case err == nil:
-		wanted = shown
-	default:
-		wanted = 1 + len(b.node.Lag().Members)
+		w.Header().Set(api.DisksHeader, strconv.Itoa(c.disks))
 	}
 	switch {
 	case errors.Is(err, hearsay.ErrUnsaved):
 		err = cmp.Or(b.agent.SaveFacts(ctx), errors.Unwrap(err)) // the agent knows what is wrong with its own disk
-	case err != nil && current && shown >= wanted:
-		err = fmt.Errorf("only %d of %d copies have reached a disk in time", disks, wanted)
+	case err != nil && c.shown >= c.wanted:
+		err = fmt.Errorf("only %d of %d copies have reached a disk in time", c.disks, c.wanted)
 	case err != nil:
 		w.Header().Set(api.ReasonHeader, string(api.ReasonCopies))
 		return false
 	case b.cfg.Saved == nil:
 		err = b.agent.SaveFacts(ctx)
-	case disks < wanted:
-		addProblem(w, fmt.Sprintf("only %d of %d copies are known to be on a disk: members have no data directory, or run a release before 0.6", disks, wanted))
+	case c.disks < c.wanted:
+		addProblem(w, fmt.Sprintf("only %d of %d copies are known to be on a disk: members have no data directory, or run a release before 0.6", c.disks, c.wanted))
 	}
 	if err != nil {
 		addProblem(w, err.Error())
@@ -166,17 +150,46 @@ func (b *backend) awaitCopies(w http.ResponseWriter, r *http.Request, g goal, wr
 	return err == nil
 }
 
-// awaitEach waits for copies of some writes, and returns the one that lacks them, or else the last. It begins with
-// that one, since a disk that has it has the others, too.
-func (b *backend) awaitEach(ctx context.Context, written dots, members int) (hearsay.Dot, error) {
-	for dot := written.last; ; dot.Seq-- {
-		if err := b.node.WaitReplicated(ctx, dot, members); err != nil {
-			return dot, err
-		}
-		if dot.Seq <= written.first.Seq {
-			return written.last, nil
+// copyCount says how many members were to have a write, how many show it, and how many have saved it.
+type copyCount struct{ wanted, shown, disks int }
+
+// gatherCopies waits for the copies of some writes. It counts those of the write that lacks some, or else of the last.
+func (b *backend) gatherCopies(ctx context.Context, g goal, written dots) (copyCount, error) {
+	if g.copies < 0 {
+		if err := b.awaitCurrent(ctx); err != nil {
+			return b.countCopies(written.last, math.MaxInt, false), err // it does not know how many "all" are
 		}
 	}
+	members := max(g.copies, hearsay.Everybody)
+	err := b.node.WaitReplicated(ctx, written.last, members)
+	last := b.countCopies(written.last, members, err == nil)
+	// A member saves a write only with all earlier ones of its epoch. Otherwise each needs a wait of its own.
+	covered := last.disks >= last.wanted && written.first.Epoch == written.last.Epoch
+	if err != nil || covered {
+		return last, err
+	}
+	for dot := written.first; dot != written.last; dot.Seq++ {
+		if err := b.node.WaitReplicated(ctx, dot, members); err != nil {
+			return b.countCopies(dot, members, false), err
+		}
+	}
+	return last, nil
+}
+
+// countCopies counts the copies of a write after a wait for some members.
+func (b *backend) countCopies(dot hearsay.Dot, members int, succeeded bool) copyCount {
+	c := copyCount{wanted: members, shown: b.node.Replicated(dot)}
+	if b.cfg.Saved != nil {
+		c.disks = b.cfg.Saved(dot)
+	}
+	switch {
+	case members != hearsay.Everybody:
+	case succeeded:
+		c.wanted = c.shown
+	default:
+		c.wanted = 1 + len(b.node.Lag().Members)
+	}
+	return c
 }
 
 // awaitCurrent waits until the node has joined its cluster, if there is one to join, and is loaded and not stale.
