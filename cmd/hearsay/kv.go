@@ -62,7 +62,7 @@ func (c *kvGetCmd) read(ctx context.Context, cl *client.Client) (kvEntry, error)
 
 // copies holds the flag that says how many members must have a write before the command returns.
 type copies struct {
-	Copies string `placeholder:"N" help:"Wait until N members, or all, have the write, and this agent's disk. Exit with 1 if that takes longer than --timeout or 20s (default: wait about 1s at most for the members that are alive, and warn of those that may lack it)."`
+	Copies string `placeholder:"N" help:"Wait until N members, or all, have the write on their disks. Exit with 1 if that takes longer than --timeout or 20s (default: wait about 1s at most for the members that are alive, and warn of those that may lack it)."`
 }
 
 // terms returns the copies to wait for, with a limit that ends before --timeout.
