@@ -17,8 +17,8 @@ const (
 	linkMin   = 32_000 / 8
 	coresMin  = 0.01
 	burstRoom = 4
-	// queueMin is the shortest queue of a bottleneck. Nodes take one that delays nothing for a lossy link, which is a known limit.
-	queueMin = 200 * time.Millisecond
+	// queueMin is the shortest queue of a bottleneck. It loses packets before any is late.
+	queueMin = 20 * time.Millisecond
 )
 
 // overloaded reports whether a seed draws an overload. It has dice of its own, which leave the other kinds as they are.
@@ -72,15 +72,6 @@ func (f *fleet) steadyWork() {
 	}
 }
 
-// fillingPace returns the pace at which writes of a size nearly fill a roomy bottleneck. A client that is faster can
-// hold up the others for longer than guarantee 11 says, which is a known limit.
-func fillingPace(limit Fault, size int) Duration {
-	if limit.Op != bottleneck {
-		return 0
-	}
-	return Duration(size+copyBytes) * second / Duration(burstRoom*limit.Size)
-}
-
 // tooMuch draws one cause of overload, and returns how long it lasts.
 func (f *fleet) tooMuch(limit Fault) Duration {
 	fault := Fault{At: f.at, For: f.scale(2*time.Second, time.Minute)}
@@ -100,7 +91,6 @@ func (f *fleet) tooMuch(limit Fault) Duration {
 		fault.Delay = f.scale(10*time.Millisecond, 80*time.Millisecond)
 		if fault.Op != busyMetadata {
 			drains = fault.For
-			fault.Delay = max(fault.Delay, fillingPace(limit, fault.Size))
 		}
 	}
 	f.add(fault)
