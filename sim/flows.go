@@ -36,7 +36,7 @@ func (c *Cluster) queueFrame(from, to int, p *core.Packet, delay time.Duration) 
 	net := c.net
 	f := net.flowOn[net.link(from, to)]
 	if f == nil {
-		if len(p.Payload) <= segment || net.directions(from, to) == [2]*direction{} {
+		if len(p.Payload) <= segment && !net.overflows(c.now, from) || net.directions(from, to) == [2]*direction{} {
 			return false
 		}
 		if len(net.flows) == 0 {

@@ -102,6 +102,12 @@ func (net *network) transmit(now member.Time, from, to, size int, stream bool) (
 	return wait, false
 }
 
+// overflows reports whether a node is on a shared link whose queue is full. TCP then keeps even a small frame.
+func (net *network) overflows(now member.Time, from int) bool {
+	l := net.limited[from]
+	return l != nil && l.handshakes && l.up.packets.Sub(now) > l.up.Queue
+}
+
 // directions returns the uplink of one node and the downlink of another; nil for one without a limit.
 func (net *network) directions(from, to int) (both [2]*direction) {
 	if l := net.limited[from]; l != nil {

@@ -147,7 +147,7 @@ func (tr *tree) overdue(now member.Time, l *link, which wire.Lane, n wire.Number
 	if p.kind == relayPiece {
 		hopeless = p.tries > leafTries || p.tries == leafTries && now.Sub(p.first) >= leafPatience
 	}
-	if p.kind == relayPiece && p.delegate && !p.orphan && p.tries >= delegateTries && tr.affords(now, which) {
+	if p.kind == relayPiece && p.delegate && !p.orphan && p.tries >= delegateTries && tr.affords(now, which, p) {
 		tr.passOn(now, l, p)
 		p = lane.at(n)
 	}
@@ -170,7 +170,7 @@ func (tr *tree) overdue(now member.Time, l *link, which wire.Lane, n wire.Number
 		tr.receipts.close(now, lane, p)
 		return
 	}
-	if which != wire.LaneBulk && !tr.cfg.Congestion.Resend(now, l.peer.ID, tr.links.timeoutOf(l, which)) {
+	if !tr.mayResend(now, l, which, p) {
 		tr.withhold(now, l, which, p)
 		return
 	}
@@ -193,9 +193,20 @@ func (tr *tree) withhold(now member.Time, l *link, which wire.Lane, p *piece) {
 	tr.links.setDue(&l.lanes[which], p, now.Add(wait))
 }
 
-// affords reports whether a span may be given to two new delegates. Chunks are paced by their streams.
-func (tr *tree) affords(now member.Time, which wire.Lane) bool {
-	return which == wire.LaneBulk || tr.cfg.Congestion.Spend(now, congestion.Retry)
+// mayResend reports whether a piece may be sent again, and pays for that.
+func (tr *tree) mayResend(now member.Time, l *link, which wire.Lane, p *piece) bool {
+	if which == wire.LaneBulk {
+		return tr.affords(now, which, p)
+	}
+	return tr.cfg.Congestion.Resend(now, l.peer.ID, tr.links.timeoutOf(l, which))
+}
+
+// affords reports whether another copy of a piece may be sent, and pays for it.
+func (tr *tree) affords(now member.Time, which wire.Lane, p *piece) bool {
+	if which == wire.LaneBulk {
+		return tr.cfg.Congestion.SpendCopy(now, int(p.bytes))
+	}
+	return tr.cfg.Congestion.Spend(now, congestion.Retry)
 }
 
 // rest returns how long after its first attempt a relay has to wait before the next decision, if

@@ -52,11 +52,15 @@ const (
 	income  = 16
 	reserve = 1024
 	// share is what a prompt answer earns. With 40 % loss each way, each answer takes nearly two resends.
+	// While a short queue stands it earns one, since packets are then lost because that overflows.
 	share = 3
 	// fading is the share of the earnings above the reserve that is lost with each packet of income: half in 7 periods.
 	fading = 160
 	// unprovenMax is more than one dead member costs an idle node: its probe, and the test of its path.
 	unprovenMax = 48
+
+	// smallPacket is the bytes that a token pays for on a stream.
+	smallPacket = 250
 
 	// While a queue stands, the income is one packet, as for the probes.
 	thriftIncome  = 1
@@ -88,8 +92,8 @@ func (c *Control) purse(now member.Time, thrifty bool) *bucket {
 }
 
 func (c *Control) earn(now member.Time) {
-	if c.Thrifty(now) {
-		c.purse(now, true).tokens++
+	if thrifty := c.Thrifty(now); thrifty || c.queuing(now) {
+		c.purse(now, thrifty).tokens++
 	} else {
 		c.purse(now, false).tokens += share
 	}
@@ -110,9 +114,24 @@ func (c *Control) unanswered(now member.Time) bool {
 }
 
 // Spend reports whether extra work may be done now, and pays for it. What is refused is left to a later try, or to anti-entropy.
-func (c *Control) Spend(now member.Time, w Work) bool {
+func (c *Control) Spend(now member.Time, w Work) bool { return c.spend(now, w, prices[w].cost) }
+
+// SpendCopy is Spend for one more copy of a chunk of some size, on a stream or in a tunnel. These have windows of their own, so it is
+// paid for only while there is, or lately was, a sign of a queue that the windows have not prevented.
+func (c *Control) SpendCopy(now member.Time, size int) bool {
+	if !c.Wary(now) && !c.queuing(now) {
+		return true
+	}
+	paid := c.spend(now, Retry, 1+int64(size/smallPacket))
+	if !paid {
+		c.onRefused(now)
+	}
+	return paid
+}
+
+func (c *Control) spend(now member.Time, w Work, cost int64) bool {
 	thrifty := c.Thrifty(now) || (w != Repair && w != Dial && c.unanswered(now))
-	b, from, cost := &c.budget, c.purse(now, thrifty), prices[w].cost
+	b, from := &c.budget, c.purse(now, thrifty)
 	left := from.tokens - cost
 	if left < 0 || (left < prices[w].leave && !thrifty) {
 		b.refused += uint64(cost)
@@ -122,4 +141,12 @@ func (c *Control) Spend(now member.Time, w Work) bool {
 	b.unproven += cost
 	b.spent += uint64(cost)
 	return true
+}
+
+// onRefused narrows the window if resends have used up the savings. Then more is lost than arrives, which is the
+// only sign of overload on a link with a short queue, or behind the buffers of streams.
+func (c *Control) onRefused(now member.Time) {
+	if !c.Thrifty(now) && !c.unanswered(now) {
+		c.shrink(now)
+	}
 }

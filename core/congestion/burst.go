@@ -14,19 +14,32 @@ type burst struct {
 	sent     member.Time   // when that was asked for
 	queued   time.Duration // how much longer it took than the shortest one of its peer; at most slack
 	usual    time.Duration // the moving average of that
+	least    time.Duration // about the shortest of some dozens; jitter leaves it small
 
 	silent member.Time // when the first datagram was sent that has timed out since the last answer
 	probes int         // resends since then
 }
 
-// noteAnswer notes the answer to a datagram that was sent at a time, and has waited in queues for another.
-func (b *burst) noteAnswer(now, sent member.Time, queued time.Duration) {
-	queued = min(max(queued, 0), slack)
-	*b = burst{answered: now, sent: sent, queued: queued, usual: b.usual + (queued-b.usual)/8}
+// noteAnswer notes the answer to a datagram that was sent at a time.
+func (b *burst) noteAnswer(now, sent member.Time) { b.answered, b.sent, b.probes = now, sent, 0 }
+
+// noteWait notes how long an answer has waited in queues.
+func (b *burst) noteWait(queued time.Duration) {
+	b.queued = min(max(queued, 0), slack)
+	b.usual += (b.queued - b.usual) / 8
+	b.least = min(b.queued, b.least+(b.queued-b.least)/32)
 }
 
 // timeout returns how long an answer may take that passes the same queue as the last one.
 func (b *burst) timeout(p *path) time.Duration { return p.shortest + 2*b.queued }
+
+// queueSign is how long all answers must have waited to show that a short queue stands.
+const queueSign = 10 * time.Millisecond
+
+// queuing reports whether a short queue stands.
+func (c *Control) queuing(now member.Time) bool {
+	return c.burst.least >= queueSign && now.Sub(c.burst.answered) < c.cfg.Period
+}
 
 // Premature reports whether it is too early to take a datagram for lost, although its timeout has passed. If no peer has
 // answered since it was sent, a queue is more likely than the loss of all. So only a few datagrams are sent again, to

@@ -17,16 +17,17 @@ type Config struct {
 
 // Control is the congestion control of one node. It needs no timer. Not for concurrent use.
 type Control struct {
-	cfg       Config
-	paths     index.Table[path]  // of the peers that were measured, or are silent
-	overall   roundtrip.Estimate // of all peers, without single late ones
-	typical   time.Duration      // see noteTypical
-	unstalled answer             // the last one that was no stall
-	resumed   member.Time        // when this node last went on after a pause
-	wait      wait
-	burst     burst
-	queue     queue
-	budget    budget
+	cfg     Config
+	paths   index.Table[path]  // of the peers that were measured, or are silent
+	overall roundtrip.Estimate // of all peers, without single late ones
+	typical time.Duration      // see noteTypical
+	beside  answer             // see noteStall
+	resumed member.Time        // when this node last went on after a pause
+	wait    wait
+	backlog backlog
+	burst   burst
+	queue   queue
+	budget  budget
 }
 
 // New returns the control of a node that has measured nothing, and has a full budget.
@@ -50,31 +51,32 @@ func (c *Control) MeasureRepeated(now member.Time, id member.NodeID, sent member
 func (c *Control) measure(now member.Time, id member.NodeID, sent member.Time, exact bool) {
 	p, took := c.paths.Add(id), now.Sub(sent)
 	p.backoff = backoff{}
-	queued := c.burst.queued // unless this answer tells more
+	overtaken := c.burst.sent > sent
+	c.burst.noteAnswer(now, sent)
 	switch {
 	case sent < c.resumed: // the delay was this node's own
+		return
 	case p.detoured >= sent && took < c.cfg.Period: // TCP takes 200 ms to repeat a lost segment, which is no sign of a queue
 		c.earn(now)
+		return
 	case c.judge(now, p, took):
 		c.onLate(now, id, p, took)
-		queued = took - p.shortest
 	case exact || took > cmp.Or(p.usual.Mean, c.overall.Mean):
-		c.onPrompt(now, p, took)
+		c.onPrompt(now, id, p, took)
 		c.earn(now)
-		queued = took - p.shortest
 	default:
 		c.earn(now)
+		return
 	}
-	if c.stallsOf(now, p) != nil && c.burst.sent > sent { // others have overtaken it, so the queue is its own
-		queued = c.burst.queued
+	if !overtaken || c.stallsOf(now, p) == nil { // otherwise the queue is the peer's own
+		c.burst.noteWait(took - p.shortest)
 	}
-	c.burst.noteAnswer(now, sent, queued)
 }
 
 // Answered takes an answer whose time says nothing, since the peer delays its answers on purpose.
 func (c *Control) Answered(now member.Time, id member.NodeID) {
 	c.paths.Add(id).backoff = backoff{}
-	c.burst.noteAnswer(now, now, 0)
+	c.burst.noteAnswer(now, now)
 	c.notePrompt(now)
 	c.earn(now)
 }

@@ -82,14 +82,14 @@ func (c *Control) onLate(now member.Time, id member.NodeID, p *path, took time.D
 	}
 	l.least = min(l.least, took)
 	l.delay, l.last = max(l.delay-l.delay/8, took), now
-	c.noteStall(now, p, took)
+	c.noteStall(now, id, p, took)
 	if c.noteLate(now, id, took) {
 		c.overall.Add(took)
 		c.learn(now)
 	}
 }
 
-func (c *Control) onPrompt(now member.Time, p *path, took time.Duration) {
+func (c *Control) onPrompt(now member.Time, id member.NodeID, p *path, took time.Duration) {
 	c.noteShortest(now, p, max(took, time.Microsecond))
 	first := !p.usual.Known()
 	p.usual.Add(took)
@@ -104,7 +104,7 @@ func (c *Control) onPrompt(now member.Time, p *path, took time.Duration) {
 			p.lag = nil
 		}
 	}
-	c.noteStall(now, p, took)
+	c.noteStall(now, id, p, took)
 }
 
 // noteShortest takes a prompt round trip. It lets the shortest one grow only up to the timeout of probes, since a
@@ -162,8 +162,8 @@ func (c *Control) Resend(now member.Time, id member.NodeID, timeout time.Duratio
 		return false
 	}
 	paid := c.Spend(now, Retry)
-	if !paid && !c.Thrifty(now) && !c.unanswered(now) {
-		c.shrink(now) // more is lost than arrives, which is the only sign of overload on a link with a short queue
+	if !paid {
+		c.onRefused(now)
 	}
 	return paid
 }

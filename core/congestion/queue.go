@@ -124,9 +124,10 @@ func (c *Control) Overloaded(now member.Time) bool { return now < c.queue.giveUp
 // a connection for a late probe, the queue would be back.
 func (c *Control) Wary(now member.Time) bool { return now < c.queue.waryUntil || c.Thrifty(now) }
 
-// Thrifty reports whether extra work has the pace of plain gossip, since this node is overloaded or its window is small.
+// Thrifty reports whether extra work has the pace of plain gossip, since this node is overloaded, its streams are
+// backlogged, or its window is small.
 func (c *Control) Thrifty(now member.Time) bool {
-	return c.Overloaded(now) || c.halvings(now) >= thriftyHalvings
+	return c.Overloaded(now) || c.Backlogged(now) || c.halvings(now) >= thriftyHalvings
 }
 
 // Rest returns the least pause between two comparisons of one kind. While a queue stands, most differences are writes
@@ -134,6 +135,9 @@ func (c *Control) Thrifty(now member.Time) bool {
 func (c *Control) Rest(now member.Time) time.Duration {
 	if !c.Thrifty(now) {
 		return 0
+	}
+	if c.Backlogged(now) {
+		return 4 * c.backlog.delay
 	}
 	return 4 * max(c.queue.least, c.cfg.Period)
 }

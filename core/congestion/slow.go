@@ -28,18 +28,23 @@ const (
 	recoveryPeriods = 2
 )
 
-// answer is when a datagram was sent, and when its answer came.
-type answer struct{ sent, at member.Time }
+// answer is the last round trip to a peer that is not slow.
+type answer struct {
+	of   member.NodeID
+	at   member.Time
+	took time.Duration
+}
 
-// noteStall notes whether the round trip of a peer was a stall.
-func (c *Control) noteStall(now member.Time, p *path, took time.Duration) {
-	sent, own := now.Add(-took), took
-	if last := c.unstalled; last.sent <= sent { // the answers come in order, as from one queue, so only the gap is the peer's
-		own = min(took, now.Sub(last.at))
+// noteStall notes whether the round trip of a peer was a stall. It is none if another peer's answer has just
+// waited half as long, since the two were in one queue.
+func (c *Control) noteStall(now member.Time, id member.NodeID, p *path, took time.Duration) {
+	others := 3 * c.typical
+	if last := c.beside; last.of != id && now.Sub(last.at) < took {
+		others = max(others, 2*last.took)
 	}
-	stalled := took > 2*p.shortest+3*c.typical+stallMin && own > stallMin
-	if !stalled {
-		c.unstalled = answer{sent, now}
+	stalled := took > 2*p.shortest+others+stallMin
+	if !c.Slow(now, id) {
+		c.beside = answer{id, now, took}
 	}
 	c.noteTypical(took)
 	s := c.stallsOf(now, p)

@@ -220,6 +220,9 @@ func (p *path) onAck(now member.Time, lane effect.Lane, seq wire.Seq) {
 			s.recovered = now
 		}
 		prompt := p.r.cfg.Congestion.OnStreamAnswer(now, s.tested) // otherwise the datagrams may be in the same queue
+		if s.waiting != 0 && s.health == working {
+			p.r.cfg.Congestion.OnStreamDelay(now, p.peer, now.Sub(s.waiting))
+		}
 		s.health, s.waiting, s.answered = working, 0, now
 		if d.health == doubted && d.tests >= askStream && prompt {
 			d.health = avoided

@@ -125,7 +125,12 @@ func (p *path) tickTunnel(now member.Time) {
 		}
 		underWay++
 		overtaken := t.delivered.Sub(f.sent) > t.rtt.Mean/4
-		if f.tries == 0 || overtaken || now.Sub(f.sent) >= t.timeout(p.r.cfg.Period, f.tries) {
+		lost := f.tries > 0 && (overtaken || now.Sub(f.sent) >= t.timeout(p.r.cfg.Period, f.tries))
+		if lost && !p.r.cfg.Congestion.SpendCopy(now, len(f.data)) {
+			p.wake(now.Add(t.timeout(p.r.cfg.Period, f.tries)))
+			return
+		}
+		if lost || f.tries == 0 {
 			p.sendFragment(now, i)
 		}
 		p.wake(f.sent.Add(t.timeout(p.r.cfg.Period, f.tries)))

@@ -17,8 +17,13 @@ const (
 	linkMin   = 32_000 / 8
 	coresMin  = 0.01
 	burstRoom = 4
+	// writeTakes is how long the copies of one write take on a roomy link, at most.
+	writeTakes = 64 * time.Millisecond
 	// queueMin is the shortest queue of a bottleneck. It loses packets before any is late.
 	queueMin = 20 * time.Millisecond
+	// Values above datagramValue get a queue of streamQueueMin. On a shorter one nodes take their starved streams for broken, which is a known limit.
+	datagramValue  = 900
+	streamQueueMin = second / 5
 )
 
 // overloaded reports whether a seed draws an overload. It has dice of its own, which leave the other kinds as they are.
@@ -35,16 +40,22 @@ func (d *drawing) overloads(limits Limits) {
 	if limits.Services || d.percent(20) {
 		f.instances()
 	}
-	f.steadyWork()
+	size := f.steadyWork()
 	f.at = formedAfter + 30*second
 	limit := Fault{At: f.at, Op: []Op{bottleneck, bottleneck, quota}[d.below(3)], For: forGood, Count: roomy + d.below(200)}
 	if limit.Op == bottleneck {
 		limit.Delay, limit.Size = d.scale(queueMin, 2*time.Second), linkMin
+		if size > datagramValue {
+			limit.Delay = max(limit.Delay, streamQueueMin)
+		}
 	} else {
 		limit.Share = coresMin
 	}
 	fits := limit
 	fits.Size, fits.Share = burstRoom*limit.Size, burstRoom*limit.Share
+	if limit.Op == bottleneck {
+		fits.Size = max(fits.Size, (size+copyBytes)*int(time.Second/writeTakes))
+	}
 	d.add(fits)
 	f.at += d.between(40*time.Second, 45*time.Second)
 	for range 1 + d.below(2) {
@@ -57,9 +68,10 @@ func (d *drawing) overloads(limits Limits) {
 	s.until(min(f.at, Duration(cmp.Or(limits.Horizon, horizonMax))))
 }
 
-// steadyWork lets each node write every few seconds, and some also send messages or change their metadata.
-func (f *fleet) steadyWork() {
-	every, size := []Duration{3 * second, 5 * second, 6 * second}[f.below(3)], []int{8, 8, 200, 600}[f.below(4)]
+// steadyWork lets each node write every few seconds, and some also send messages or change their metadata. It
+// returns the size of the values. The larger ones travel on streams.
+func (f *fleet) steadyWork() (size int) {
+	every, size := []Duration{3 * second, 5 * second, 6 * second}[f.below(3)], []int{8, 8, 200, 600, 1200, 4000}[f.below(6)]
 	for _, node := range f.alive {
 		w := Write{At: f.within(every), Node: node, Do: share, Key: key2(node), Len: size, Every: every, Visible: true}
 		if f.percent(30) {
@@ -70,6 +82,7 @@ func (f *fleet) steadyWork() {
 			f.s.Workload = append(f.s.Workload, Write{At: f.within(every), Node: node, Do: []string{put, send}[f.below(2)], Key: "a", Len: size, Every: every})
 		}
 	}
+	return size
 }
 
 // tooMuch draws one cause of overload, and returns how long it lasts.

@@ -115,7 +115,9 @@ func TestUnreadIsTheAgeOfTheNextDatagramAndLeavesIt(t *testing.T) {
 		if err := tr.Send(tr.Addr(), []byte("whole")); err != nil {
 			t.Fatal(err)
 		}
-		time.Sleep(lying)
+		for sent := time.Now(); time.Since(sent) < lying; {
+			runtime.Gosched()
+		}
 		waited := tr.Unread()
 		if n, _, err := tr.Receive(buf); err != nil || string(buf[:n]) != "whole" {
 			t.Fatalf("received %q, %v", buf[:n], err)
