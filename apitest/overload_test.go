@@ -60,8 +60,8 @@ func TestBroadcastWaitsAndDoesNotFailWhileTheNetworkIsCongested(t *testing.T) {
 		}
 		delay.Store(int64(time.Second))
 		v.await("a fallback", func() bool { return nodes[0].Stats().Congestion.Fallbacks > 0 })
-		if got := longestWait(time.Hour); got != time.Second {
-			t.Errorf("waited up to %v, want a second", got)
+		if got := longestWait(time.Hour); got < 500*time.Millisecond || got > 5*time.Second {
+			t.Errorf("waited up to %v, want about a round trip", got)
 		}
 		if got := longestWait(100 * time.Millisecond); got != 50*time.Millisecond {
 			t.Errorf("waited up to %v, want half of the time until the deadline", got)

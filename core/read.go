@@ -213,5 +213,5 @@ func (m *Machine) Congestion(now Time) congestion.Status { return m.control.Stat
 // Overdue reports whether the next Tick may find that a probe has no answer; see [Unread].
 func (m *Machine) Overdue(now Time) bool { return m.swim.Overdue(now) }
 
-// Outruns reports whether a publisher of messages should wait until [Machine.Freed] changes, since the network is congested.
+// Outruns reports whether a publisher of messages should wait, since the network is congested.
 func (m *Machine) Outruns(now Time) bool { return m.messages.Outruns(now) }

@@ -11,8 +11,8 @@ import (
 	"github.com/hearsay-gossip/hearsay/internal/lab/harness"
 )
 
-// counts are those of messages, and of their deliveries, since the start.
-type counts struct{ offered, accepted, useful, late int }
+// counts are those of messages, and of their deliveries, since the start. A message is whole if all its deliveries are useful.
+type counts struct{ offered, accepted, useful, late, whole int }
 
 // ledger decides which deliveries are useful: the first of a message at a node other than its origin,
 // if it is within the deadline. It is safe for concurrent use.
@@ -25,15 +25,16 @@ type ledger struct {
 }
 
 type message struct {
-	due time.Time
-	has []bool // by node
+	due     time.Time
+	has     []bool // by node
+	lacking int    // nodes that have not got it in time
 }
 
 func newLedger(deadline time.Duration) *ledger { return &ledger{deadline: deadline} }
 
 // offer returns the payload of a new message: its number, and bytes that do not compress.
 func (l *ledger) offer(origin, nodes, size int, due time.Time) []byte {
-	payload, m := make([]byte, size), message{due, make([]bool, nodes)}
+	payload, m := make([]byte, size), message{due, make([]bool, nodes), nodes - 1}
 	_, _ = rand.Read(payload) // never fails
 	m.has[origin] = true
 	l.mu.Lock()
@@ -61,10 +62,13 @@ func (l *ledger) deliver(node int, payload []byte, now time.Time) {
 	if number >= uint64(len(l.messages)) || l.messages[number].has[node] {
 		return
 	}
-	m := l.messages[number]
+	m := &l.messages[number]
 	m.has[node] = true
 	if now.Sub(m.due) <= l.deadline {
 		l.counts.useful++
+		if m.lacking--; m.lacking == 0 {
+			l.counts.whole++
+		}
 	} else {
 		l.counts.late++
 	}
@@ -127,6 +131,8 @@ func (g *generator) send(ctx context.Context, due time.Time) {
 		return // a queue here would make all messages late for a system that slows its clients down
 	}
 	go func() {
+		ctx, cancel := context.WithDeadline(ctx, due.Add(g.ledger.deadline)) // the message is of no use after that
+		defer cancel()
 		if g.nodes[origin].publish(ctx, payload) == nil {
 			g.ledger.accept()
 		}

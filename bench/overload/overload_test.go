@@ -31,6 +31,16 @@ func TestOnlyTheFirstTimelyDeliveryAtAnotherNodeIsUseful(t *testing.T) {
 	}
 }
 
+func TestAMessageIsWholeOnceAllOthersHaveItInTime(t *testing.T) {
+	l, due := newLedger(time.Second), time.Now()
+	payload := l.offer(0, 3, 16, due)
+	for node, want := range []int{0, 0, 1} {
+		if l.deliver(node, payload, due); l.read().whole != want {
+			t.Errorf("after node %d: %+v", node, l.read())
+		}
+	}
+}
+
 // publisher is a node that only takes messages.
 type publisher struct {
 	node

@@ -31,7 +31,7 @@ type sample struct {
 }
 
 // rates are what has happened between two samples, per second.
-type rates struct{ offered, accepted, useful, late, kbit, cpus, own float64 }
+type rates struct{ offered, accepted, useful, late, whole, kbit, cpus, own float64 }
 
 func between(from, to sample) rates {
 	seconds := to.at.Sub(from.at).Seconds()
@@ -40,6 +40,7 @@ func between(from, to sample) rates {
 		accepted: harness.Per(to.accepted-from.accepted, seconds),
 		useful:   harness.Per(to.useful-from.useful, seconds),
 		late:     harness.Per(to.late-from.late, seconds),
+		whole:    harness.Per(to.whole-from.whole, seconds),
 		kbit:     harness.Per(to.sent-from.sent, seconds) * 8 / 1000,
 		cpus:     harness.Per((to.cpu - from.cpu).Seconds(), seconds),
 		own:      harness.Per((to.own - from.own).Seconds(), seconds),
@@ -93,6 +94,7 @@ func (r *result) report(f *harness.Figures) {
 	}
 	top, atTop := r.step(len(loads)-1), fmt.Sprintf("at load %g: ", loads[len(loads)-1])
 	f.Add(atTop+"useful deliveries, of the peak", "%", 100*harness.Per(top.useful, peak))
+	f.Add(atTop+"messages that reach all nodes in time", "/s", top.whole)
 	f.Add(atTop+"late deliveries", "/s", top.late)
 	f.Add(atTop+"messages accepted", "%", 100*harness.Per(top.accepted, top.offered))
 	f.Add(atTop+"CPU of a node", "%", 100*top.cpus/float64(r.nodes))

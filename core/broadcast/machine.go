@@ -341,12 +341,10 @@ func (m *Machine) Forget(now member.Time, id member.NodeID) {
 }
 
 // Outruns reports whether this node has more messages under way than the congestion window allows. Further ones
-// are taken, but would only wait here and grow old. So a publisher that can wait should, until Freed changes.
+// are taken, but would only wait here and grow old. So a publisher that can wait should.
 func (m *Machine) Outruns(now member.Time) bool {
-	const few = 4
-	limit := m.cfg.Limits.InFlight
-	window := m.cfg.Congestion.Window(now, limit)
-	return window < limit && m.receipts.own.count >= max(window, few)
+	window, own := m.cfg.Congestion.Window(now, smallWindow), &m.receipts.own
+	return window < smallWindow && own.bytes+own.count*relayOverhead >= window
 }
 
 // Freed returns how often a message of this node has made room for others. While the number

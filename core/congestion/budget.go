@@ -36,7 +36,8 @@ type budget struct {
 	saved bucket
 	// thrift takes the place of saved while a queue stands. It holds too little for a question or a handshake.
 	thrift         bucket
-	unproven       int64 // spent since the last prompt answer
+	unproven       int64       // spent since the last prompt answer
+	dryUntil       member.Time // see overflows
 	spent, refused uint64
 }
 
@@ -52,13 +53,15 @@ const (
 	income  = 16
 	reserve = 1024
 	// share is what a prompt answer earns. With 40 % loss each way, each answer takes nearly two resends.
-	// While a short queue stands it earns one, since packets are then lost because that overflows.
+	// While a queue overflows it earns one.
 	share = 3
 	// fading is the share of the earnings above the reserve that is lost with each packet of income: half in 7 periods.
 	fading = 160
 	// unprovenMax is more than one dead member costs an idle node: its probe, and the test of its path.
 	unprovenMax = 48
 
+	// questionTimes is what a question takes with its answers and all acks. That counts while a queue overflows.
+	questionTimes = 4
 	// smallPacket is the bytes that a token pays for on a stream.
 	smallPacket = 250
 
@@ -92,12 +95,18 @@ func (c *Control) purse(now member.Time, thrifty bool) *bucket {
 }
 
 func (c *Control) earn(now member.Time) {
-	if thrifty := c.Thrifty(now); thrifty || c.queuing(now) {
+	if thrifty := c.Thrifty(now); thrifty || c.overflows(now) {
 		c.purse(now, thrifty).tokens++
 	} else {
 		c.purse(now, false).tokens += share
 	}
 	c.budget.unproven = 0
+}
+
+// overflows reports whether packets are probably lost because a short queue is full: all answers wait, or they usually
+// do and resends have lately used up the savings. Jitter or loss alone is no such sign.
+func (c *Control) overflows(now member.Time) bool {
+	return c.queuing(now) || c.burst.usual >= queueSign && now < c.budget.dryUntil
 }
 
 // Repaired notes that a pull has brought a message. That pays for the next pull, unless a queue stands.
@@ -114,7 +123,12 @@ func (c *Control) unanswered(now member.Time) bool {
 }
 
 // Spend reports whether extra work may be done now, and pays for it. What is refused is left to a later try, or to anti-entropy.
-func (c *Control) Spend(now member.Time, w Work) bool { return c.spend(now, w, prices[w].cost) }
+func (c *Control) Spend(now member.Time, w Work) bool {
+	if w == Question && c.overflows(now) {
+		return c.spend(now, w, questionTimes*prices[w].cost)
+	}
+	return c.spend(now, w, prices[w].cost)
+}
 
 // SpendCopy is Spend for one more copy of a chunk of some size, on a stream or in a tunnel. These have windows of their own, so it is
 // paid for only while there is, or lately was, a sign of a queue that the windows have not prevented.
@@ -149,4 +163,5 @@ func (c *Control) onRefused(now member.Time) {
 	if !c.Thrifty(now) && !c.unanswered(now) {
 		c.shrink(now)
 	}
+	c.budget.dryUntil = now.Add(c.periods(waryPeriods))
 }

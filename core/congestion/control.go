@@ -52,11 +52,12 @@ func (c *Control) measure(now member.Time, id member.NodeID, sent member.Time, e
 	p, took := c.paths.Add(id), now.Sub(sent)
 	p.backoff = backoff{}
 	overtaken := c.burst.sent > sent
+	detoured := p.detoured >= sent || !exact && p.detoured != 0 && sent.Sub(p.detoured) < c.periods(2) // an earlier copy may have been
 	c.burst.noteAnswer(now, sent)
 	switch {
 	case sent < c.resumed: // the delay was this node's own
 		return
-	case p.detoured >= sent && took < c.cfg.Period: // TCP takes 200 ms to repeat a lost segment, which is no sign of a queue
+	case detoured && took < c.cfg.Period: // TCP takes 200 ms to repeat a lost segment, which is no sign of a queue
 		c.earn(now)
 		return
 	case c.judge(now, p, took):
@@ -68,7 +69,7 @@ func (c *Control) measure(now member.Time, id member.NodeID, sent member.Time, e
 		c.earn(now)
 		return
 	}
-	if !overtaken || c.stallsOf(now, p) == nil { // otherwise the queue is the peer's own
+	if own := overtaken && c.stallsOf(now, p) != nil; !own && !detoured { // otherwise others do not pass that queue
 		c.burst.noteWait(took - p.shortest)
 	}
 }

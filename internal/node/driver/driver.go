@@ -96,16 +96,21 @@ func (d *Driver) Do(ctx context.Context, f func(*Loop)) error {
 	case <-d.halted:
 		return view.ErrClosed
 	}
+	return d.awaitRun(ran)
+}
+
+// awaitRun waits until the loop has finished something that it has begun.
+func (d *Driver) awaitRun(ran <-chan struct{}) error {
 	select {
 	case <-ran:
 		return nil
 	case <-d.halted:
 	}
 	select {
-	case <-ran: // the node has stopped right after f
+	case <-ran: // the node has stopped right after it
 		return nil
 	default:
-		return view.ErrClosed // f has panicked
+		return view.ErrClosed // it has panicked
 	}
 }
 

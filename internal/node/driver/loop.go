@@ -9,7 +9,6 @@ import (
 	"runtime/debug"
 	"time"
 
-	"github.com/hearsay-gossip/hearsay/transport"
 	"github.com/hearsay-gossip/hearsay/core"
 	"github.com/hearsay-gossip/hearsay/core/effect"
 	"github.com/hearsay-gossip/hearsay/internal/node/drops"
@@ -23,6 +22,7 @@ import (
 	"github.com/hearsay-gossip/hearsay/internal/trace"
 	"github.com/hearsay-gossip/hearsay/member"
 	"github.com/hearsay-gossip/hearsay/seal"
+	"github.com/hearsay-gossip/hearsay/transport"
 	"github.com/hearsay-gossip/hearsay/view"
 )
 
@@ -45,19 +45,20 @@ type Loop struct {
 	armed   core.Time // when timer fires; member.Never after it has fired
 
 	// The parts. Each uses only some of those above it, and alone changes its fields.
-	eventLog  eventlog.Log
-	members   *membership.Publisher
-	joins     joins     // join.go
-	underway  underway  // underway.go
-	spreading spreading // replications.go
-	outgoing  outgoing.Queue
-	misplaced misplaced.Watch
-	place     place  // address.go
-	clocks    clocks // clocks.go
-	drops     drops.Watch
-	counts    Counts   // stats.go
-	overload  overload // overload.go
-	Journal   view.Journal
+	eventLog   eventlog.Log
+	members    *membership.Publisher
+	joins      joins      // join.go
+	underway   underway   // underway.go
+	spreading  spreading  // replications.go
+	publishers publishers // publishers.go
+	outgoing   outgoing.Queue
+	misplaced  misplaced.Watch
+	place      place  // address.go
+	clocks     clocks // clocks.go
+	drops      drops.Watch
+	counts     Counts   // stats.go
+	overload   overload // overload.go
+	Journal    view.Journal
 
 	messages  feed.Batch[view.Message]
 	questions feed.Batch[view.Question]
@@ -67,8 +68,7 @@ type Loop struct {
 	// twin is where another process was seen last that runs with the key of this node.
 	twin     netip.AddrPort
 	twinSeen core.Time
-	freed    uint64        // [core.Machine.Freed] as of the last step
-	room     chan struct{} // see nextRoom; nil if nobody waits
+	freed    uint64 // [core.Machine.Freed] as of the last step
 }
 
 const (
@@ -152,6 +152,7 @@ func (l *Loop) run() {
 		case l.Machine.Deadline() <= l.Now(): // first send what the batch has caused, in as few packets as possible
 			l.Step(core.Flush{})
 		}
+		l.admitPublishers()
 	}
 }
 
@@ -280,7 +281,7 @@ func (l *Loop) Step(in core.Input) {
 	}
 	if freed := l.Machine.Freed(); freed != l.freed {
 		l.freed = freed
-		l.onFreed()
+		l.driver.valve.Open() // publishers that were refused may try again
 	}
 }
 

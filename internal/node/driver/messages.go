@@ -19,59 +19,42 @@ func (d *Driver) HasRoom(size int) bool { return d.valve.Admits(size) }
 // follows the message from then on.
 func (d *Driver) Broadcast(ctx context.Context, r *Receipt, in *core.Publish) error {
 	r.done = make(chan struct{})
-	var patience <-chan time.Time
-	for waits := true; ; {
-		var room <-chan struct{}
-		err := d.Do(ctx, func(l *Loop) {
-			if waits && l.Machine.Outruns(l.Now()) {
-				room = l.nextRoom()
-				return
-			}
+	var waits *publisher
+	err := d.Do(ctx, func(l *Loop) {
+		if l.leaving != nil || !l.Machine.Outruns(l.Now()) {
 			l.broadcast(r, in)
-		})
-		if err != nil {
-			return err
+			return
 		}
-		if room == nil {
-			return in.Err
-		}
-		if patience == nil {
-			patience = time.After(roomWait(ctx))
-		}
-		select {
-		case <-room:
-		case <-patience:
-			waits = false
-		case <-ctx.Done():
-		case <-d.halted:
-		}
+		waits = &publisher{receipt: r, in: in, since: l.Now(), published: make(chan struct{})}
+		l.publishers.add(waits)
+	})
+	if err == nil && waits != nil {
+		err = d.awaitTurn(ctx, waits)
 	}
+	if err != nil {
+		return err
+	}
+	return in.Err
 }
 
-// roomWait returns for how long a publisher is held back while the network is congested. Then its message is taken
-// anyway, so that congestion slows it down, and never makes it fail.
-func roomWait(ctx context.Context) time.Duration {
+// awaitTurn waits until the loop has published a message. After half of the time until a deadline that is done anyway, so
+// that congestion slows a publisher down, and does not make it fail.
+func (d *Driver) awaitTurn(ctx context.Context, p *publisher) error {
+	var patience <-chan time.Time
 	if deadline, has := ctx.Deadline(); has {
-		return min(time.Until(deadline)/2, time.Second)
+		patience = time.After(time.Until(deadline) / 2)
 	}
-	return time.Second
-}
-
-// nextRoom returns a channel that is closed when a message of this node has made room for another.
-func (l *Loop) nextRoom() <-chan struct{} {
-	if l.room == nil {
-		l.room = make(chan struct{})
+	select {
+	case <-p.published:
+		return nil
+	case <-patience:
+	case <-ctx.Done():
+	case <-d.halted:
 	}
-	return l.room
-}
-
-// onFreed lets the publishers that were refused, or that wait, try again.
-func (l *Loop) onFreed() {
-	l.driver.valve.Open()
-	if l.room != nil {
-		close(l.room)
-		l.room = nil
+	if p.claimed.CompareAndSwap(false, true) {
+		return d.Do(ctx, func(l *Loop) { l.broadcast(p.receipt, p.in) }) // it fails unless patience has ended
 	}
+	return d.awaitRun(p.published)
 }
 
 // broadcast is the part of Broadcast that runs in the loop. It leaves its error in in.Err.
