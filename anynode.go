@@ -24,6 +24,7 @@ type AnyNode interface {
 	LookupID(id member.NodeID) (Member, bool)
 	HandleEvents(ctx context.Context, f func(context.Context, Event))
 	WaitJoined(ctx context.Context) error
+	WaitReady(ctx context.Context) error
 
 	SetMeta(ctx context.Context, key string, value []byte) error
 	DeleteMeta(ctx context.Context, key string) error

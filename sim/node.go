@@ -20,6 +20,8 @@ type Node struct {
 	joined  bool         // see WaitJoined
 	leaving *LeaveReport // nil before the goodbye
 
+	readiness readiness
+
 	journal  view.Journal
 	guard    view.Guard
 	nextLook time.Time // when the guard is updated next
