@@ -3,6 +3,7 @@ package swarm
 import (
 	"bytes"
 	"cmp"
+	"hash/fnv"
 	"iter"
 	"slices"
 	"time"
@@ -51,8 +52,11 @@ type saved struct {
 // summary is what a restart must not change.
 type summary struct {
 	roots     wire.Roots
-	bytes     int // of its state
-	forgotten int // records of forgotten deletions
+	entries   uint64 // a hash of what holds the keys, deletions included
+	bytes     int    // of its state
+	forgotten int    // records of forgotten deletions
+	// keeps: something waits for a cleanup. Values expire while a node is down, so it is not set if any has a TTL.
+	keeps bool
 }
 
 // hang is what the disk of the catalogue held when it began to hang.
@@ -170,6 +174,12 @@ func (ds *disks) summarize(m *core.Machine) summary {
 	for b := range state.Records() {
 		s.bytes += len(b)
 	}
+	hash, expiring := fnv.New64a(), false
+	for e := range m.SharedSnapshot().From("") {
+		_, _ = hash.Write(e.AppendWrite(nil)) // it never fails
+		expiring = expiring || e.Expires() != 0
+	}
+	s.entries, s.keeps = hash.Sum64(), m.SharedForgetting() && !expiring
 	return s
 }
 
