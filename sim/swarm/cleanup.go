@@ -9,14 +9,16 @@ import (
 	"github.com/hearsay-gossip/hearsay/wire"
 )
 
-// cleanup checks that no node forgets a deletion before the members have it (S13). An audit repairs most of the harm
+// cleanup checks that no node forgets a deletion before the members have it, or before it has
+// their earlier writes (S13). An audit repairs most of the harm
 // that this does, so the oracle sees it only in rare schedules.
 type cleanup struct {
 	*play
 	roster *roster
 
 	deletions []*deletion
-	all       bool // no member has ceased to count so far, or may have
+	last      []wire.Dot // by slot: the last write of its process; zero if there is none
+	all       bool       // no member has ceased to count so far, or may have
 }
 
 // deletion is one that the members must all get before any forgets it.
@@ -27,11 +29,14 @@ type deletion struct {
 	owed []int
 	// bound are the slots that listed them then, and have not restarted since.
 	bound []int
+	// holders are those of them that have had its tombstone, and have not forgotten it yet.
+	holders []int
+	earlier []wire.Dot // cleanup.last at its time
 }
 
 // deleted notes a deletion.
 func (cl *cleanup) deleted(key string, dot wire.Dot) {
-	d := &deletion{key: key, dot: dot}
+	d := &deletion{key: key, dot: dot, earlier: slices.Clone(cl.last)}
 	for _, slot := range cl.roster.slots {
 		if cl.c.Machine(slot) != nil {
 			d.bound = append(d.bound, slot)
@@ -47,36 +52,48 @@ func (cl *cleanup) deleted(key string, dot wire.Dot) {
 
 // started releases a slot from its duties, since its disk may be older or newer than what the others know of it.
 func (cl *cleanup) started(slot int) {
+	cl.last[slot] = wire.Dot{}
 	for _, d := range cl.deletions {
+		d.earlier[slot] = wire.Dot{}
 		is := func(other int) bool { return other == slot }
-		d.owed, d.bound = slices.DeleteFunc(d.owed, is), slices.DeleteFunc(d.bound, is)
+		d.owed, d.bound, d.holders = slices.DeleteFunc(d.owed, is), slices.DeleteFunc(d.bound, is), slices.DeleteFunc(d.holders, is)
 	}
 }
 
 // stepped checks a node whose facts have changed.
 func (cl *cleanup) stepped(slot int) {
 	m := cl.c.Machine(slot)
+	is := func(other int) bool { return other == slot }
 	for _, d := range cl.deletions {
-		if len(d.owed) == 0 || !m.SharedHas(d.dot) {
+		if !slices.Contains(d.bound, slot) || !m.SharedHas(d.dot) {
 			continue
 		}
-		d.owed = slices.DeleteFunc(d.owed, func(other int) bool { return other == slot })
-		if !slices.Contains(d.bound, slot) || !m.SharedForgotten(d.key, d.dot) {
-			continue
-		}
-		cl.checker.Noted(check.S13)
-		if slices.ContainsFunc(d.owed, func(other int) bool { return cl.lacks(other, d) }) {
-			cl.checker.Fail(check.S13, slot, "it has forgotten the deletion of %q, which a member that counts has not got", d.key)
+		d.owed = slices.DeleteFunc(d.owed, is)
+		held := slices.Contains(d.holders, slot)
+		if m.SharedForgotten(d.key, d.dot) {
+			d.bound = slices.DeleteFunc(d.bound, is)
+			cl.forgot(slot, d, held)
+		} else if e, exists := m.SharedSnapshot().Get(d.key); exists && e.Dot() == d.dot && !held {
+			d.holders = append(d.holders, slot)
 		}
 	}
 }
 
-// lacks reports whether a slot lacks a deletion, and counts for all nodes.
-func (cl *cleanup) lacks(slot int, d *deletion) bool {
-	if m := cl.c.Machine(slot); m != nil && m.SharedHas(d.dot) {
-		return false
+// forgot checks a node that has forgotten a deletion. If it has not held the tombstone, it has only got the record from another.
+func (cl *cleanup) forgot(slot int, d *deletion, held bool) {
+	cl.checker.Noted(check.S13)
+	lacks := func(other int) bool { m := cl.c.Machine(other); return m == nil || !m.SharedHas(d.dot) }
+	if cl.all && slices.ContainsFunc(d.owed, lacks) {
+		cl.checker.Fail(check.S13, slot, "it has forgotten the deletion of %q, which a member that counts has not got", d.key)
 	}
-	return cl.all
+	m := cl.c.Machine(slot)
+	for writer, dot := range d.earlier {
+		v, _ := m.Lookup(dot.Origin)
+		tookPart := dot != wire.Dot{} && v.Claim.Epoch == dot.Epoch && cl.c.StateOf(slot, writer) == member.Alive
+		if held && tookPart && !m.SharedHas(dot) {
+			cl.checker.Fail(check.S13, slot, "it has forgotten the deletion of %q, and lacks an earlier write of a live member", d.key)
+		}
+	}
 }
 
 // keepsAll reports whether all members count until the end of a schedule, for all others and however long they are away.

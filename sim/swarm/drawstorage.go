@@ -14,7 +14,8 @@ func stored(seed Seed) bool { return newDice(seed, "storage").percent(storagePer
 
 var storageIncidents = []func(*fleet) Duration{
 	(*fleet).blackout, (*fleet).blackout, (*fleet).blackout, (*fleet).sickDisk, (*fleet).rot,
-	(*fleet).sleeper, (*fleet).sleeper, (*fleet).sleeper, (*fleet).churn, (*fleet).churn, (*fleet).lastWords, (*fleet).restarts,
+	(*fleet).sleeper, (*fleet).sleeper, (*fleet).sleeper, (*fleet).churn, (*fleet).churn, (*fleet).straggler, (*fleet).expiries,
+	(*fleet).lastWords, (*fleet).restarts,
 }
 
 // storage draws a fleet whose incidents are about what nodes save, and what they forget.
@@ -130,6 +131,25 @@ func (f *fleet) churn() Duration {
 		f.add(Fault{At: f.within(length), Op: []Op{Crash, powerCut}[f.below(2)], Node: f.one(f.alive), For: f.scale(100*time.Millisecond, 2*time.Second)})
 	}
 	return length
+}
+
+// straggler has a host get only small packets, so that it takes part in cleanup while it lacks a large value.
+func (f *fleet) straggler() Duration {
+	node, length := []int{f.one(f.alive)}, 3*cleanupRound
+	f.both(Fault{At: f.at, Op: Hole, Size: 576, From: f.rest(node), To: node, For: length})
+	f.s.Workload = append(f.s.Workload, Write{At: f.at + second, Node: f.one(f.alive), Do: share, Key: f.newKey(), Len: valueMax})
+	f.lifetimes(f.at-2*second, f.alive, f.at+2*second, f.alive)
+	return length
+}
+
+// expiries has values with a TTL outlive some rounds of cleanup.
+func (f *fleet) expiries() Duration {
+	f.lifetimes(f.at, f.alive, f.at+2*second, f.alive)
+	for range 1 + f.below(3) {
+		ttl := f.between(time.Second, time.Duration(4*cleanupRound))
+		f.s.Workload = append(f.s.Workload, Write{At: f.within(cleanupRound), Node: f.one(f.alive), Do: share, Key: f.newKey(), For: ttl})
+	}
+	return 2 * cleanupRound
 }
 
 // powerCuts adds cuts to some schedules of mayhem, each just before a write with copies.

@@ -36,7 +36,7 @@ type call struct {
 
 func newSharing(p *play, r *roster) *sharing {
 	sh := &sharing{play: p, roster: r, skew: time.Second, editions: make([]uint64, p.c.Len()), calls: make([][]call, p.c.Len())}
-	sh.cleanup = &cleanup{play: p, roster: r, all: p.s.keepsAll()}
+	sh.cleanup = &cleanup{play: p, roster: r, last: make([]wire.Dot, p.c.Len()), all: p.s.keepsAll()}
 	for _, f := range p.s.Faults {
 		if f.Op == Skew {
 			sh.skew = max(sh.skew, time.Second+(time.Duration(f.Count)*time.Second).Abs())
@@ -86,6 +86,7 @@ func (sh *sharing) write(slot int, act *Write) {
 	if w.Deletes {
 		sh.cleanup.deleted(w.Key, dot)
 	}
+	sh.cleanup.last[slot] = dot
 	if act.Copies > 0 {
 		sh.calls[slot] = append(sh.calls[slot], call{write: w, dot: dot, copies: act.Copies})
 		sh.replicate(slot, w, &core.Replicate{Dot: dot, Members: act.Copies})
