@@ -183,7 +183,10 @@ func (w *Writer) fail(id member.NodeID, after, to uint64) {
 	}
 }
 
-func (w *Writer) awaitsOwnDisk() bool { return slices.ContainsFunc(w.waits, w.needsOwnDisk) }
+// awaitsOwnDisk reports whether the own disk should save now. The writes of one batch share a save.
+func (w *Writer) awaitsOwnDisk() bool {
+	return slices.ContainsFunc(w.waits, func(wait *Wait) bool { return w.needsOwnDisk(wait) && w.cfg.Writes.Sent(wait.Dot.Seq) })
+}
 
 func (w *Writer) needsOwnDisk(wait *Wait) bool {
 	return w.cfg.Disk && w.saved < wait.Dot.Seq && !slices.Contains(wait.Failed, w.cfg.ID)
