@@ -92,12 +92,16 @@ func (r *round) tick(now member.Time) {
 		r.next = now.Add(roundEvery)
 		return
 	}
+	if r.cfg.Wary(now) { // repairs come first; afterwards the members must not all begin at once
+		r.next = now.Add(roundStep + roundEvery*time.Duration(r.cfg.ID[0])/512)
+		return
+	}
 	if r.done || r.set != hash || r.parts == nil || stuck {
 		r.begin(now, hash, len(present), r.number+1)
 	}
 	r.next = now.Add(max(roundStep, now.Sub(r.moved)/2)) // it may wait for a member that does not answer
 	r.takePart(now, present)
-	if r.end(now, members, present) || r.cfg.Wary(now) { // repairs come first
+	if r.end(now, members, present) {
 		return
 	}
 	if to, ok := r.cfg.Members.Random(); ok {

@@ -16,9 +16,8 @@ type link struct {
 }
 
 const (
-	// nodeRate is the bandwidth for each node, in bytes per second. Nodes send many times their usual packets until
-	// the first late answers come. With a fifth of this rate, these fill the queue, and recovery takes 10 s longer.
-	nodeRate = 40_000
+	// nodeRate is the bandwidth for each node, in bytes per second.
+	nodeRate = 8_000
 	// The other program keeps a queue of standingQueue. Datagrams that would wait for queueMax are lost.
 	standingQueue = 500 * time.Millisecond
 	queueMax      = 2 * time.Second
