@@ -8,8 +8,11 @@
 //     Only silence backs off resends.
 //   - queue.go: if all peers are late, a queue stands. The window for new messages then shrinks. If
 //     that lasts for a probe period, the node is overloaded, and falls back to plain gossip.
+//   - burst.go, wait.go and backlog.go: three queues that make no datagram late, or not yet. They are a short
+//     one before the link, the one before this node's CPU, and the buffers of streams.
+//   - slow.go: a peer that keeps this node waiting while the others do not.
 //   - budget.go: extra work is paid from one budget, which prompt answers refill.
 //
 // Probes, acks, refutations and rumors have a fixed pace of their own, and never wait for this package. Nor do
-// the chunks of large messages, which go by TCP. docs/internals/adr/0029-congestion.md has the reasons.
+// the first copies of chunks, which go by TCP. docs/internals/adr/0029-congestion.md has the reasons.
 package congestion

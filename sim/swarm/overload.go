@@ -37,7 +37,7 @@ const (
 	headBytes, handshakeBytes = 66, 5000
 	// copyBytes bounds what it takes to send a write to one member, beside its value.
 	copyBytes = 400
-	// writerPatience is how long Broadcast waits for a congested network.
+	// writerPatience is how long Broadcast waits for a congested network if its deadline is 2 s.
 	writerPatience = time.Second
 )
 
