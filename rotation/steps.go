@@ -13,6 +13,7 @@ import (
 
 	"github.com/hearsay-gossip/hearsay"
 	"github.com/hearsay-gossip/hearsay/internal/sleep"
+	"github.com/hearsay-gossip/hearsay/member"
 	"github.com/hearsay-gossip/hearsay/seal"
 	"github.com/hearsay-gossip/hearsay/view"
 )
@@ -134,8 +135,12 @@ func (k *Keyring) giveToLive(ctx context.Context, id seal.KeyID, omit Members) {
 		return !m.Live() || k.machine.peers[m.ID].has(id) || k.machine.withholds(m.ID, id) != ""
 	})
 	k.mu.Unlock()
-	defer k.mu.Lock()
-	k.deliverAll(ctx, id, give)
+	got := k.deliverAll(ctx, id, give)
+	k.mu.Lock()
+	// An account from before the delivery may have arrived after its answer. The next one follows.
+	k.await(ctx, clearance, func() bool {
+		return !slices.ContainsFunc(got, func(to member.NodeID) bool { return !k.machine.peers[to].has(id) })
+	})
 }
 
 // restarting returns the members that have left without a key within [Config.RestartWait].
@@ -222,9 +227,10 @@ func (k *Keyring) mint(expelling bool) (*seal.Ring, seal.KeyID, error) {
 }
 
 // deliverAll gives a key to some members. It tries each again until the member has the key, refuses
-// it, or dies.
-func (k *Keyring) deliverAll(ctx context.Context, id seal.KeyID, to []view.Member) {
+// it, or dies. It returns those that have taken it.
+func (k *Keyring) deliverAll(ctx context.Context, id seal.KeyID, to []view.Member) (got []member.NodeID) {
 	var running sync.WaitGroup
+	var noting sync.Mutex
 	places := make(chan struct{}, deliveries)
 	for _, m := range to {
 		running.Go(func() {
@@ -232,6 +238,11 @@ func (k *Keyring) deliverAll(ctx context.Context, id seal.KeyID, to []view.Membe
 				places <- struct{}{}
 				err := k.deliver(ctx, &m, id)
 				<-places
+				if err == nil {
+					noting.Lock()
+					got = append(got, m.ID)
+					noting.Unlock()
+				}
 				if now, known := k.node.LookupID(m.ID); err == nil || isFinal(err) || !known || !now.Live() {
 					return
 				}
@@ -240,6 +251,7 @@ func (k *Keyring) deliverAll(ctx context.Context, id seal.KeyID, to []view.Membe
 		})
 	}
 	running.Wait()
+	return got
 }
 
 // isFinal reports whether the error is a decision, so that another attempt is of no use.
