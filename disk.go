@@ -7,8 +7,10 @@ import (
 	"log/slog"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
+	"github.com/hearsay-gossip/hearsay/core/catchup"
 	"github.com/hearsay-gossip/hearsay/internal/datadir"
 	"github.com/hearsay-gossip/hearsay/internal/node/driver"
 	"github.com/hearsay-gossip/hearsay/member"
@@ -48,6 +50,9 @@ type disk struct {
 	dir      *datadir.Dir
 	retired  datadir.Retired
 	watching sync.WaitGroup
+	saving   sync.Mutex                    // held while caughtUp is replaced and saved
+	caughtUp atomic.Pointer[catchup.Saved] // what the state on the disk may say
+	flushed  *catchup.Saved                // the state other than loaded that the disk is known to have
 	closed   sync.Once
 	err      error // of close
 }
@@ -85,7 +90,13 @@ func peersOf(node any) []datadir.Peer {
 // start begins to save the node. It must be called before the node's facts can change.
 func (d *disk) start(n *Node) {
 	n.driver.Read(func(l *driver.Loop) { l.Machine.SharedChanges() }) // the directory has all up to here
-	d.dir.Run(func() datadir.State { return d.collect(n) }, n.exportChanges)
+	d.caughtUp.Store(new(n.driver.Loading().Saved))
+	d.dir.Run(func() datadir.State { return d.collect(n) }, func(whole bool) (changes, all iter.Seq[[]byte]) {
+		changes, all = n.exportChanges(whole)
+		d.saveUnloaded(n)
+		return changes, all
+	})
+	d.watching.Go(func() { d.followLoading(n) })
 
 	ctx, facts := context.Background(), n.Facts("") // both loops end with the node
 	events, now := n.SelectedEvents(ctx, func(e *Event) bool { return !e.Damped && d.outdates(e, n.id) }), facts.Snapshot()
@@ -109,6 +120,61 @@ func (d *disk) start(n *Node) {
 
 // saveFacts returns when the present shared facts are on the disk, or that has failed or hangs.
 func (d *disk) saveFacts(ctx context.Context) error { return d.dir.Watch.Await(ctx, d.dir.Facts.Flush) }
+
+// The disk must never have a part of a cluster's facts while its state says that it has none, or all. Facts and state
+// are separate logs, so the state says "syncing" before facts of that sync are written, and "loaded" after them.
+
+// saveUnloaded returns when the disk says that the node is not loaded, if that is so. It precedes each save of facts.
+func (d *disk) saveUnloaded(n *Node) {
+	d.saving.Lock()
+	defer d.saving.Unlock()
+	saved := n.driver.Loading().Saved
+	if saved.State == catchup.Loaded || d.flushed != nil && *d.flushed == saved {
+		return
+	}
+	d.caughtUp.Store(&saved)
+	if d.dir.State.Flush(context.Background()) == nil { // a failure is logged, and the facts share the disk
+		d.flushed = &saved
+	}
+}
+
+// followLoading saves each change of how far the node has got, until it has ended.
+func (d *disk) followLoading(n *Node) {
+	for {
+		s := n.driver.Loading()
+		var retry <-chan time.Time
+		if s.Saved.State != catchup.Loaded {
+			d.saveUnloaded(n)
+		} else if *d.caughtUp.Load() != s.Saved && !d.saveLoaded(n, s.Saved) {
+			retry = time.After(loadedRetry)
+		}
+		if s.Ended {
+			return
+		}
+		select {
+		case <-s.Replaced:
+		case <-retry:
+		}
+	}
+}
+
+// loadedRetry is how often a loaded node tries again to save its facts, so that its state can follow.
+const loadedRetry = 10 * time.Second
+
+// saveLoaded writes the facts and then that they are complete. It reports false if the former has failed.
+func (d *disk) saveLoaded(n *Node, saved catchup.Saved) bool {
+	if d.dir.Facts.Flush(context.Background()) != nil {
+		return false
+	}
+	d.saving.Lock()
+	defer d.saving.Unlock()
+	if n.driver.Loading().Saved == saved { // otherwise it has met an older cluster since
+		d.caughtUp.Store(&saved)
+		d.flushed = nil
+		datadir.Hurry(d.dir.State.Saver)
+	}
+	return true
+}
 
 // close saves a node that has stopped, and unlocks the directory.
 func (d *disk) close(n *Node) error {
@@ -149,7 +215,7 @@ func (d *disk) outdates(e *Event, self member.NodeID) bool {
 func (d *disk) collect(n *Node) datadir.State {
 	// The node's epoch may be later than the saved one: it begins a new epoch when it receives its
 	// own record from an epoch that this disk does not remember.
-	s := datadir.State{Epoch: max(d.dir.Kept.Epoch, member.Epoch(n.Self().Epoch))}
+	s := datadir.State{Epoch: max(d.dir.Kept.Epoch, member.Epoch(n.Self().Epoch)), CatchUp: d.caughtUp.Load()}
 	if d.dir.KeepsMeta != nil {
 		for key, value := range n.Meta().All() {
 			if d.dir.KeepsMeta(key) {
@@ -158,11 +224,12 @@ func (d *disk) collect(n *Node) datadir.State {
 		}
 	}
 	fresh, apart := n.Freshness(), n.driver.Apart()
+	refused := errors.Is(n.driver.Loading().Err, catchup.ErrRefused)
 	for _, m := range n.Members() {
 		if apart && slices.Contains(fresh.Missing, m.ID) {
 			m.State = member.Suspect // so that the node still expects it after a restart
 		}
-		if !m.Self && m.Standing != member.Replaced && !n.loader.refused() { // who refuses this node is outside its cluster
+		if !m.Self && m.Standing != member.Replaced && !refused { // who refuses this node is outside its cluster
 			s.Peers = append(s.Peers, datadir.Peer{
 				ID: m.ID, Name: member.Name(m.Name), Epoch: member.Epoch(m.Epoch), State: m.State, Addr: m.Addr, Since: m.Since, Lapsed: m.Lapsed,
 			})

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/hearsay-gossip/hearsay/core"
-	"github.com/hearsay-gossip/hearsay/internal/loading"
+	"github.com/hearsay-gossip/hearsay/core/catchup"
 	"github.com/hearsay-gossip/hearsay/internal/node/driver"
 	"github.com/hearsay-gossip/hearsay/internal/node/resolve"
 	"github.com/hearsay-gossip/hearsay/view"
@@ -28,11 +28,30 @@ import (
 // deadline of the context is more than a minute away.
 func (n *Node) Join(ctx context.Context, addrs ...string) (int, error) {
 	contacts, errs := n.resolve(ctx, addrs)
+	wasLoaded := n.driver.Loading().Err == nil
 	joined, failed, err := n.driver.Join(ctx, contacts)
+	if wasLoaded && joined > 0 {
+		n.awaitSmallSync(ctx)
+	}
 	if err == nil && joined == 0 {
 		err = cmp.Or(errors.Join(append(errs, failed...)...), ErrNoAddress)
 	}
 	return joined, wrap("join", err)
+}
+
+// smallSyncMax is how long Join waits for the sync that it has caused. That takes two round trips if little differs.
+const smallSyncMax = 250 * time.Millisecond
+
+// awaitSmallSync lets a node that has joined an older cluster load from it, if that is quick. So most nodes that
+// were ready before a join are ready after it.
+func (n *Node) awaitSmallSync(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(ctx, smallSyncMax)
+	defer cancel()
+	for err := range n.Loading(ctx) {
+		if err == nil {
+			return
+		}
+	}
 }
 
 // resolve parses and resolves addrs. It returns the addresses found, and for each entry its error or nil.
@@ -83,7 +102,7 @@ func (n *Node) WaitJoined(ctx context.Context) error {
 }
 
 // ErrAlone is returned by [Node.Ready], [Node.WaitReady] and [Node.WaitJoined] while no seed has answered.
-var ErrAlone = loading.ErrNoSeed
+var ErrAlone = catchup.ErrNoSeed
 
 // Candidate is a node that wants to become a member, as it describes itself. Its record and its
 // metadata are signed with its key, so the ID is certain; everything else is what the node

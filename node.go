@@ -5,11 +5,11 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"slices"
 	"sync/atomic"
 	"time"
 
 	"github.com/hearsay-gossip/hearsay/core"
+	"github.com/hearsay-gossip/hearsay/core/catchup"
 	"github.com/hearsay-gossip/hearsay/internal/datadir"
 	"github.com/hearsay-gossip/hearsay/internal/node/driver"
 	"github.com/hearsay-gossip/hearsay/internal/node/feed"
@@ -24,9 +24,8 @@ type Node struct {
 	maxMessageSize int
 	resolver       Resolver
 	log            *slog.Logger
-	closable       core.Time // Close waits until then, so that the next start gets a larger epoch
-	probeRTT       Histogram // belongs to the loop of the driver
-	loader         *loader
+	closable       core.Time    // Close waits until then, so that the next start gets a larger epoch
+	probeRTT       Histogram    // belongs to the loop of the driver
 	disk           *disk        // nil without a data directory
 	started        atomic.Bool  // Config.Subscribe has returned
 	unread         *feed.Unread // of the subscriptions before that
@@ -39,7 +38,7 @@ type Node struct {
 // If the configuration is wrong, the error has all that is wrong with it. Other errors come from
 // opening the data directory and the sockets, and from looking for an address to advertise.
 //
-// A node has three goroutines, two more for each stream in use, and four for a data directory.
+// A node has three goroutines, two more for each stream in use, and five for a data directory.
 func Start(ctx context.Context, cfg Config) (*Node, error) { return start(ctx, cfg, nil) }
 
 func init() { datadir.Start, datadir.PeersOf = start, peersOf }
@@ -79,7 +78,7 @@ func newNode(ctx context.Context, cfg Config, dir *datadir.Dir) (_ *Node, err er
 		return nil, err
 	}
 	cfg = cfg.filled()
-	n := &Node{maxMessageSize: cfg.MaxMessageSize, resolver: cfg.Resolver, log: cfg.Logger.With("node", cfg.Name), loader: new(loader), unread: new(feed.Unread)}
+	n := &Node{maxMessageSize: cfg.MaxMessageSize, resolver: cfg.Resolver, log: cfg.Logger.With("node", cfg.Name), unread: new(feed.Unread)}
 	if n.disk, err = openDisk(dir, &cfg, n.log); err != nil {
 		return nil, err
 	}
@@ -94,18 +93,16 @@ func newNode(ctx context.Context, cfg Config, dir *datadir.Dir) (_ *Node, err er
 	if err := cfg.draw(); err != nil {
 		return nil, err
 	}
-	n.id, n.loader.peers = cfg.Identity.ID(), slices.Clone(cfg.PeerNames)
-	if len(cfg.PeerNames)+len(cfg.Seeds) == 0 { // no member has an address as its name, so only a loaded one ends the wait
-		n.loader.peers = slices.Clone(cfg.Peers)
-	}
+	n.id = cfg.Identity.ID()
 	t, err := cfg.listen(ctx)
 	if err != nil {
 		return nil, err
 	}
 	var verified []byte
 	var save func(context.Context) error
+	var caughtUp *catchup.Saved
 	if n.disk != nil {
-		verified, save = n.disk.dir.Verified(), n.disk.saveFacts
+		verified, save, caughtUp = n.disk.dir.Verified(), n.disk.saveFacts, n.disk.dir.Kept.CatchUp
 	}
 	n.driver, err = driver.New(ctx, &driver.Config{
 		Name: cfg.Name, Advertise: cfg.Advertise, Seeds: cfg.Seeds, Peers: cfg.Peers, PeerNames: cfg.PeerNames, Port: DefaultPort, Meta: cfg.firstMeta(),
@@ -113,6 +110,7 @@ func newNode(ctx context.Context, cfg Config, dir *datadir.Dir) (_ *Node, err er
 		Identity: cfg.Identity, Epoch: member.Epoch(cfg.Epoch), Ring: cfg.Ring, Insecure: cfg.Insecure,
 		Timing: cfg.Timing, MembersMax: cfg.MembersMax, Facts: cfg.Facts, Heard: cfg.Heard, MaxMessageSize: cfg.MaxMessageSize,
 		Transport: t, Log: n.log, RandomSeed: cfg.RandomSeed, Resolver: cfg.Resolver, OnProbe: n.probeRTT.observe, Verified: verified, Save: save,
+		CatchUp: caughtUp,
 	})
 	if err != nil && cfg.Transport == nil {
 		err = errors.Join(err, t.Close())

@@ -21,6 +21,7 @@ import (
 	"github.com/hearsay-gossip/hearsay/agent/recent"
 	"github.com/hearsay-gossip/hearsay/agent/telemetry"
 	"github.com/hearsay-gossip/hearsay/client/api"
+	"github.com/hearsay-gossip/hearsay/core/catchup"
 	"github.com/hearsay-gossip/hearsay/internal/agent/audit"
 	"github.com/hearsay-gossip/hearsay/internal/agent/doctor"
 	"github.com/hearsay-gossip/hearsay/internal/agent/federation"
@@ -223,6 +224,9 @@ func (a *Agent) openState(exposed bool) (hearsay.Config, error) {
 			return n, err
 		}
 		a.disk.opened.KeepsMeta = a.keepsMeta
+		if s := kept.CatchUp; s != nil && s.State == catchup.Syncing && kept.Left && len(a.cfg.Seeds) == 0 {
+			*s = catchup.Saved{} // an operator has taken it out of the cluster for which it would wait
+		}
 	}
 	n.Meta = a.published(kept)
 	n.Meta[tokens.ModeKey] = []byte(a.cfg.ACL)

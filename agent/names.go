@@ -14,8 +14,8 @@ import (
 	"github.com/hearsay-gossip/hearsay/agent/catalog"
 	"github.com/hearsay-gossip/hearsay/agent/dns"
 	"github.com/hearsay-gossip/hearsay/agent/internal/dnsaddr"
+	"github.com/hearsay-gossip/hearsay/core/catchup"
 	"github.com/hearsay-gossip/hearsay/internal/errno"
-	"github.com/hearsay-gossip/hearsay/internal/loading"
 )
 
 const (
@@ -56,7 +56,7 @@ func (a *Agent) serveNames(ctx context.Context) error {
 // must be loaded, as for HTTP.
 func (a *Agent) mayServeNames() bool {
 	if a.cfg.MaxStale == 0 {
-		return loading.Allows(a.catalog.Loading(), loading.Everything)
+		return catchup.Allows(a.catalog.Loading(), catchup.Everything)
 	}
 	return a.catalog.Loading() == nil && a.node.Freshness().MetaAge <= a.cfg.MaxStale
 }

@@ -10,7 +10,6 @@ import (
 	"github.com/hearsay-gossip/hearsay/internal/agent/problem"
 	"github.com/hearsay-gossip/hearsay/internal/agent/services"
 	"github.com/hearsay-gossip/hearsay/internal/datadir"
-	"github.com/hearsay-gossip/hearsay/internal/loading"
 )
 
 // nodeMeta reads NodeMeta. Its limits are those within which the catalog shows metadata.
@@ -40,7 +39,7 @@ func (c *Config) setsMeta(key string) bool {
 }
 
 // published returns the metadata that the node publishes at its start: the saved metadata, that of its
-// settings, the version of the agent, and that it is not loaded.
+// settings and the version of the agent.
 func (a *Agent) published(kept datadir.State) map[string][]byte {
 	meta := make(map[string][]byte, len(kept.Facts))
 	for _, f := range kept.Facts {
@@ -54,14 +53,11 @@ func (a *Agent) published(kept datadir.State) map[string][]byte {
 	configured, _ := a.cfg.nodeMeta() // it is valid
 	maps.Copy(meta, configured)
 	meta[catalog.VersionKey] = []byte(a.build.Version)
-	if len(a.cfg.Seeds) > 0 || len(kept.Seeds()) > 0 { // no member must see the node before it is marked
-		meta[loading.Key] = []byte(loading.Searching)
-	}
 	return meta
 }
 
 // keepsMeta reports whether a key of the node's metadata is saved. Those of the catalog are saved as
-// services, and the mark of loading and the problems are true only of this run. So are the settings.
+// services, and the problems are true only of this run. So are the settings.
 func (a *Agent) keepsMeta(key string) bool {
-	return !catalog.OwnsKey(key) && key != loading.Key && key != problem.Key && !a.cfg.setsMeta(key) && key != problem.KeyFileKey
+	return !catalog.OwnsKey(key) && key != problem.Key && !a.cfg.setsMeta(key) && key != problem.KeyFileKey
 }

@@ -10,7 +10,7 @@ import (
 	"github.com/hearsay-gossip/hearsay"
 	"github.com/hearsay-gossip/hearsay/agent/reach"
 	"github.com/hearsay-gossip/hearsay/client/api"
-	"github.com/hearsay-gossip/hearsay/internal/loading"
+	"github.com/hearsay-gossip/hearsay/core/catchup"
 )
 
 // surface is the agent as its HTTP interface sees it.
@@ -48,7 +48,7 @@ func (s surface) Ready() error {
 	if s.catalog.Synced() {
 		return nil
 	}
-	if err := s.node.Ready(); errors.Is(err, hearsay.ErrAlone) || errors.Is(s.catalog.Loading(), loading.ErrNoName) { // no sync to wait for
+	if err := s.node.Ready(); errors.Is(err, hearsay.ErrAlone) || errors.Is(s.catalog.Loading(), catchup.ErrNoName) { // no sync to wait for
 		return s.withJoinProblem(err)
 	}
 	ctx, cancel := context.WithTimeout(s.ctx, readyWait)

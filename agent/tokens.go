@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"log/slog"
 
+	"github.com/hearsay-gossip/hearsay/core/catchup"
 	"github.com/hearsay-gossip/hearsay/internal/agent/acl"
 	"github.com/hearsay-gossip/hearsay/internal/agent/audit"
 	"github.com/hearsay-gossip/hearsay/internal/agent/tokens"
@@ -66,7 +67,7 @@ func (a *Agent) startTokens(management string) error {
 		return fmt.Errorf("acl-secrets-key-file: %w", err)
 	}
 	a.tokens = tokens.New(tokens.Config{
-		Node: a.node, Mode: string(a.cfg.ACL), Loaded: a.catalog.Loading, Save: surface{a}.SaveFacts, Logger: a.cfg.Logger,
+		Node: a.node, Mode: string(a.cfg.ACL), Loaded: func() error { return catchup.OfFacts(a.catalog.Loading()) }, Save: surface{a}.SaveFacts, Logger: a.cfg.Logger,
 		Datacenter: a.cfg.Datacenter, SecretsKey: key,
 	})
 	a.tokens.SetManagement(management)

@@ -12,7 +12,7 @@ import (
 	"time"
 
 	. "github.com/hearsay-gossip/hearsay"
-	"github.com/hearsay-gossip/hearsay/internal/loading"
+	"github.com/hearsay-gossip/hearsay/core/catchup"
 	"github.com/hearsay-gossip/hearsay/internal/node/seeding"
 	"github.com/hearsay-gossip/hearsay/seal"
 )
@@ -38,13 +38,13 @@ func TestAFirstNodeWaitsOnlyForPeersThatItRemembers(t *testing.T) {
 	}{
 		"no seeds":                {},
 		"its own seed":            {seeds: self},
-		"its own seed, and peers": {self, gone, []string{"gone"}, loading.Patience},
-		"peers alone":             {nil, gone, []string{"gone"}, loading.Patience},
+		"its own seed, and peers": {self, gone, []string{"gone"}, catchup.Patience},
+		"peers alone":             {nil, gone, []string{"gone"}, catchup.Patience},
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			n := newVirtual(t).start(1, func(c *Config) { c.Seeds, c.Peers, c.PeerNames = tt.seeds, tt.peers, tt.names })
 			took, reason := loadedAfter(t, n)
-			if _, marked := n.Meta().Get(loading.Key); took != tt.want || marked {
+			if _, marked := n.Meta().Get(catchup.Key); took != tt.want || marked {
 				t.Errorf("%s: loaded after %v (%v), marked: %v", name, took, reason, marked)
 			}
 		})
@@ -56,14 +56,14 @@ func TestAMemberThatJoinsThroughANodeIsNotItsSeed(t *testing.T) {
 		v := newVirtual(t)
 		start := func(i, seed int) *Node {
 			n := v.start(i, func(c *Config) {
-				c.Seeds, c.Meta = []string{addrOf(seed).String()}, map[string][]byte{loading.Key: []byte(loading.Searching)}
+				c.Seeds, c.Meta = []string{addrOf(seed).String()}, map[string][]byte{catchup.Key: []byte(catchup.MarkSearching)}
 			})
 			n.Loading(t.Context())
 			return n
 		}
 		n := start(2, 1)
 		start(3, 2)
-		time.Sleep(loading.Patience / 2)
+		time.Sleep(catchup.Patience / 2)
 		for err := range n.Loading(t.Context()) {
 			if !errors.Is(err, ErrAlone) {
 				t.Errorf("while its seed is down: %v", err)
@@ -78,7 +78,7 @@ func TestNodesWithTheSameSeedsStartAClusterAtOnce(t *testing.T) {
 		v := newVirtual(t)
 		seeds := func(c *Config) {
 			c.Seeds = []string{addrOf(1).String(), addrOf(2).String(), addrOf(3).String()}
-			c.Meta = map[string][]byte{loading.Key: []byte(loading.Searching)}
+			c.Meta = map[string][]byte{catchup.Key: []byte(catchup.MarkSearching)}
 		}
 		first := v.start(1, seeds)
 		first.Loading(t.Context())
@@ -111,7 +111,7 @@ func TestAWriteMakesNoClusterOfNodesWithAnOldKey(t *testing.T) {
 		for i := 2; i <= 3; i++ {
 			n = v.start(i, func(c *Config) {
 				c.Seeds, c.Ring = []string{addrOf(1).String(), addrOf(2).String()}, old
-				c.Meta = map[string][]byte{loading.Key: []byte(loading.Searching)}
+				c.Meta = map[string][]byte{catchup.Key: []byte(catchup.MarkSearching)}
 			})
 			n.Loading(t.Context())
 			time.Sleep(time.Second)
@@ -119,9 +119,9 @@ func TestAWriteMakesNoClusterOfNodesWithAnOldKey(t *testing.T) {
 		if _, err := n.Facts("").Put(t.Context(), "k", "v"); err != nil {
 			t.Fatal(err)
 		}
-		time.Sleep(3 * loading.Patience)
+		time.Sleep(3 * catchup.Patience)
 		for err := range n.Loading(t.Context()) {
-			if !errors.Is(err, loading.ErrRefused) {
+			if !errors.Is(err, catchup.ErrRefused) {
 				t.Errorf("the reason is %v", err)
 			}
 			break
@@ -182,9 +182,9 @@ func TestANodeWhoseSeedHasNoAddressIsReadyAndNotLoaded(t *testing.T) {
 		if err := n.WaitReady(t.Context()); err != nil {
 			t.Fatal(err)
 		}
-		time.Sleep(3 * loading.Patience)
+		time.Sleep(3 * catchup.Patience)
 		for err := range n.Loading(t.Context()) {
-			if problem := n.Stats().JoinProblem; !errors.Is(err, loading.ErrNoName) || n.Ready() != nil || !strings.Contains(problem, "no such host") {
+			if problem := n.Stats().JoinProblem; !errors.Is(err, catchup.ErrNoName) || n.Ready() != nil || !strings.Contains(problem, "no such host") {
 				t.Errorf("loading: %v, ready: %v, problem: %q", err, n.Ready(), problem)
 			}
 			break

@@ -246,9 +246,6 @@ func TestANodeIsReadyAfterItsOnlySeedHasAnsweredAndLeft(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		v := newVirtual(t)
 		nodes := v.cluster(2)
-		if err := nodes[1].WaitReady(t.Context()); err != nil { // without the seed's facts it must not found a cluster
-			t.Fatal(err)
-		}
 		if _, err := nodes[0].Leave(t.Context()); err != nil {
 			t.Fatal(err)
 		}

@@ -105,6 +105,12 @@ func (c *Client) Retirable(ctx context.Context) (api.Retirable, error) {
 	return ask[api.Retirable](ctx, c, http.MethodGet, api.Prefix+"retire", nil)
 }
 
+// Bootstrap makes an agent that is not loaded go on with the data that it has. The reason of the error is
+// [api.ReasonNotReady] if the agent is getting the data from a member.
+func (c *Client) Bootstrap(ctx context.Context) error {
+	return c.call(ctx, http.MethodPost, api.Prefix+"bootstrap", struct{}{}, nil)
+}
+
 // Meta returns the agent's own metadata, ordered by key.
 func (c *Client) Meta(ctx context.Context) ([]api.MetaEntry, error) {
 	return ask[[]api.MetaEntry](ctx, c, http.MethodGet, api.Prefix+"meta", nil)

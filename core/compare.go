@@ -105,9 +105,9 @@ func (m *Machine) onDigest(now Time, from Peer, d *wire.Digest, rest []byte) {
 func (m *Machine) onEntries(now Time, from Peer, e *wire.Entries, rest []byte) {
 	m.sync.onEntries(now, from, e)
 	if asOf, asked := m.askedAt(now, rest); asked {
-		m.weigh(now, from, rest, asOf)
+		factsAsOf := m.weigh(now, from, rest, asOf)
 		m.ledger.Prove(now, freshness.Metadata, from.ID, asOf)
-		m.onFetchEntries(from, *e, asOf)
+		m.onFetchEntries(from, *e, asOf, factsAsOf)
 	}
 }
 

@@ -27,6 +27,7 @@
 //	  - core/coordinate estimates round-trip times between members.
 //	  - core/opinion collects what applications report about members.
 //	  - core/route sends each payload over a lane that works.
+//	  - core/catchup decides when the node has its cluster's data.
 //	  - core/freshness keeps the evidence for the age of the data.
 //
 // This package connects them. A step begins in machine.go, or for a packet in receive.go, and

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/hearsay-gossip/hearsay/core/catchup"
 	"github.com/hearsay-gossip/hearsay/core/freshness"
 	"github.com/hearsay-gossip/hearsay/member"
 	"github.com/hearsay-gossip/hearsay/wire"
@@ -17,19 +18,6 @@ import (
 type Fetch struct{ From member.NodeID }
 
 func (*Fetch) input() {}
-
-// Fetched is the state of the last [Fetch].
-type Fetched struct {
-	// Answered is set when the member has said what it has, and Complete when readers see all of
-	// that. Later writes do not delay that.
-	Answered, Complete bool
-	// Partial is set while members or metadata are missing that the member has listed.
-	Partial bool
-	// Progress grows, across fetches, when a stream has brought something that was missing.
-	Progress uint64
-	// Arriving is set while a batch of shared facts is on its way, from any member.
-	Arriving bool
-}
 
 // fetch is anti-entropy with a known end: it is complete when this node holds what the member has said
 // that it has. It does not matter who sends the data, or what becomes of a transfer.
@@ -44,12 +32,14 @@ type Fetched struct {
 // An owner may begin a new generation meanwhile, as when it restarts. That voids what was listed, so A must get
 // the new one, as far as it is announced when A has all else.
 type fetch struct {
-	from    member.NodeID
-	began   Time // when the digest was sent, to the millisecond as its echo
-	stage   fetchStage
-	missing map[member.NodeID]wire.Stamp // of the entries, those that this node neither holds nor has refused
-	target  []byte                       // the body of the member's vector
-	pending []wire.Stamp                 // metadata that was announced and not here when the vector came
+	from      member.NodeID
+	began     Time // when the digest was sent, to the millisecond as its echo
+	factsAsOf Time // as of when the answer is evidence for facts; see [freshness.Ledger.Weigh]
+	stage     fetchStage
+	missing   map[member.NodeID]wire.Stamp // of the entries, those that this node neither holds nor has refused
+	target    []byte                       // the body of the member's vector
+	earlier   [][]byte                     // the targets of unfinished fetches from other members; see showsEarlier
+	pending   []wire.Stamp                 // metadata that was announced and not here when the vector came
 
 	generations map[member.NodeID]wire.Generation // of each owner, the one that is held or waited for
 	announced   map[member.NodeID]announcement    // unlike those of metaSync, they do not expire on a slow link
@@ -85,6 +75,46 @@ func (f *fetch) awaitsVector(now Time) bool {
 	return f.stage == fetchVector && now.Sub(f.began) < questionMax
 }
 
+// mayAdvance reports whether [Machine.Fetched] may have news.
+func (f *fetch) mayAdvance() bool { return f.arrived || f.stage == fetchWrites }
+
+// wantFetch replaces the fetch by one from a member.
+func (m *Machine) wantFetch(from member.NodeID) {
+	f := m.fetch
+	if f.stage == fetchWrites && f.from != from && len(f.earlier) < earlierMax {
+		f.earlier = append(f.earlier, f.target)
+	}
+	*f = fetch{from: from, stage: fetchWanted, known: m.knowledge(), progress: f.progress, follows: f.follows, earlier: f.earlier}
+}
+
+// earlierMax bounds the targets that are kept of unfinished fetches.
+const earlierMax = 4
+
+// showsEarlier reports whether the writes of live members are here that earlier sources have named. A transfer leaves
+// out a write that was replaced. If it breaks off before the one that replaced it, and the next source lacks that, readers
+// would see the later writes of that writer without either. Writes of other writers may be gone with the source.
+func (m *Machine) showsEarlier() bool {
+	if len(m.fetch.earlier) == 0 {
+		return true
+	}
+	live := make(map[wire.Ref]bool)
+	for i := 1; i < m.swim.Len(); i++ {
+		if v := m.swim.Member(i); !v.Claim.State.Gone() {
+			live[wire.RefOf(v.ID, v.Claim.Epoch)] = true
+		}
+	}
+	for _, target := range m.fetch.earlier {
+		var v wire.Vector
+		_ = v.Decode(target) // it was decoded when it arrived
+		for writer := range m.facts.Gaps(v) {
+			if live[writer] {
+				return false
+			}
+		}
+	}
+	return true
+}
+
 // startFetch begins a fetch that is wanted, as soon as no transfer of members is arriving. If the
 // member is unknown, no answer will come.
 func (m *Machine) startFetch(now Time) {
@@ -99,7 +129,7 @@ func (m *Machine) startFetch(now Time) {
 }
 
 // onFetchEntries notes what is missing, if some entries answer the fetch. asked is when their digest was sent.
-func (m *Machine) onFetchEntries(from Peer, entries wire.Entries, asked Time) {
+func (m *Machine) onFetchEntries(from Peer, entries wire.Entries, asked, factsAsOf Time) {
 	f := m.fetch
 	if f.stage != fetchEntries || from.ID != f.from || from.Lane != Stream || asked < f.began {
 		return
@@ -116,7 +146,7 @@ func (m *Machine) onFetchEntries(from Peer, entries wire.Entries, asked Time) {
 			f.missing[s.ID], f.generations[s.ID] = s, s.Generation
 		}
 	}
-	f.stage = fetchVector
+	f.stage, f.factsAsOf = fetchVector, factsAsOf
 	m.out.Open(from.ID, from.Addr, from.Lane)
 	m.out.Add(&wire.Vector{Want: true, Covered: allSlices})
 }
@@ -197,7 +227,7 @@ func (m *Machine) fetchTakes(now Time, from Peer, t wire.Type, body []byte) bool
 }
 
 // Fetched returns the state of the last [Fetch].
-func (m *Machine) Fetched(now Time) Fetched {
+func (m *Machine) Fetched(now Time) catchup.Fetch {
 	f := m.fetch
 	if known := m.knowledge(); f.arrived && known != f.known {
 		f.known = known
@@ -212,13 +242,14 @@ func (m *Machine) Fetched(now Time) Fetched {
 		f.pending = slices.DeleteFunc(f.pending, func(s wire.Stamp) bool { return !m.metaSync.pending(s.ID) || m.holds(s.ID, s) })
 		var v wire.Vector
 		hasListed := len(f.missing) == 0 && len(f.pending) == 0 && v.Decode(f.target) == nil && m.facts.ShowsAll(v)
-		if hasListed && !m.followOwners() {
-			m.ledger.Fetched(f.began)
+		if hasListed && m.showsEarlier() && !m.followOwners() {
+			m.ledger.Prove(now, freshness.Metadata, f.from, f.began)
+			m.ledger.Prove(now, freshness.Facts, f.from, f.factsAsOf)
 			*f = fetch{stage: fetchComplete, progress: f.progress}
 		}
 	}
 	_, coming := m.facts.Coming(now)
-	return Fetched{
+	return catchup.Fetch{
 		Answered: f.stage >= fetchWrites, Complete: f.stage == fetchComplete, Partial: len(f.missing) > 0,
 		Progress: f.progress, Arriving: coming > 0,
 	}

@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/hearsay-gossip/hearsay/core/facts"
 	"github.com/hearsay-gossip/hearsay/core/metadata"
 	"github.com/hearsay-gossip/hearsay/member"
 	"github.com/hearsay-gossip/hearsay/wire"
@@ -289,5 +290,35 @@ func TestAFetchFollowsAnOwnerThatRestarts(t *testing.T) {
 			rest(n)
 			expect(n, true, "in the end")
 		})
+	}
+}
+
+func TestAFetchWaitsForTheWritesThatAnEarlierSourceHasNamed(t *testing.T) {
+	for _, writerLives := range []bool{true, false} {
+		n := &mesh{t: t}
+		writer, source, next, late := n.add(0), n.add(0), n.add(0), n.add(0)
+		n.step(writer, &Write{Change: facts.Change{Key: "k", Value: "v"}})
+		n.step(source, &Join{Addrs: []netip.AddrPort{newPerson(writer).addr}})
+		n.edit = func(_, to int, t wire.Type, message []byte) []byte {
+			if to == writer || t == wire.TypeRange || t == wire.TypeFactWrite {
+				return nil
+			}
+			return message
+		}
+		for _, i := range []int{source, next} {
+			n.tell(i, newPerson(late).record(alive))
+			n.tell(late, newPerson(i).record(alive))
+		}
+		n.step(late, &Fetch{From: newPerson(source).id})
+		if f := n.machines[late].Fetched(n.now); !f.Answered || f.Complete {
+			t.Fatalf("the first fetch: %+v", f)
+		}
+		if !writerLives {
+			n.tell(late, newPerson(writer).record(member.Claim{Epoch: 1, State: member.Left}))
+		}
+		n.step(late, &Fetch{From: newPerson(next).id})
+		if f := n.machines[late].Fetched(n.now); !f.Answered || f.Complete == writerLives {
+			t.Errorf("the writer lives: %t; the fetch from a member that lacks its write: %+v", writerLives, f)
+		}
 	}
 }

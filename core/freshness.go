@@ -20,22 +20,21 @@ type aging struct {
 	ledgerNode ledgerNode
 	compare    comparisons
 	census     *census.Census
+	catchUp    *catchingUp
 }
 
 // Freshness returns what this node knows of the age of its data.
 func (m *Machine) Freshness() freshness.Status {
 	s := m.ledger.Status()
 	s.Disordered = m.facts.Disordered()
+	if m.catchUp.status.Err != nil {
+		return s.Unloaded()
+	}
 	return s
 }
 
 // Census returns the last count of the members, which is at most a quarter of a probe period old.
 func (m *Machine) Census() census.Count { return m.census.Last() }
-
-// Unfound returns those of some names whose members are neither present nor known to have ended.
-func (m *Machine) Unfound(names []member.Name) []member.Name {
-	return census.Unfound(names, m.ledgerNode.Known())
-}
 
 // MetaOverdue reports whether a member has published metadata that this node cannot get.
 func (m *Machine) MetaOverdue(id member.NodeID) bool { return m.ledger.Overdue(id) }
@@ -68,7 +67,7 @@ func (n *ledgerNode) onEvents(now Time) {
 	if last := n.isLast(now); last != n.last {
 		n.last, changed = last, true
 	}
-	if m.census.OnStep(now, m.swim.Live()) || changed {
+	if m.catchUp.search.OnStep(now, m.swim.Live()) || changed {
 		n.members = m.swim.Len()
 		m.ledger.OnMembers(now)
 	}
@@ -76,9 +75,10 @@ func (n *ledgerNode) onEvents(now Time) {
 
 // retireFormer stops waiting for a member of an earlier epoch, and reports whether it was one.
 func (m *Machine) retireFormer(now Time, name member.Name) bool {
-	if !m.census.Retire(name) {
+	if !m.catchUp.search.Retire(name) {
 		return false
 	}
+	m.catchUp.hurry(now)
 	m.ledger.OnMembers(now)
 	return true
 }
@@ -92,7 +92,8 @@ func (n *ledgerNode) onUnreachable(now Time, in *Unreachable) {
 		}
 		n.refusing[in.Addr] = true
 	}
-	if n.m.census.OnUnreachable(in.Addr, in.Refused) {
+	n.m.catchUp.hurry(now)
+	if n.m.catchUp.search.OnUnreachable(in.Addr, in.Refused) {
 		n.m.ledger.OnMembers(now)
 	}
 }
@@ -131,6 +132,13 @@ func (n *ledgerNode) Known() iter.Seq[census.Member] {
 		}
 	}
 }
+
+func (n *ledgerNode) Expected() (unmet []member.Name, unanswered bool) {
+	c := n.m.catchUp
+	return c.search.Unmet(n.Known()), c.search.Unanswered(c.status.Saved.State)
+}
+
+func (n *ledgerNode) OnSurePeer() bool { return n.m.catchUp.search.OnSurePeer() }
 
 // Absent counts members whose hosts refuse the last node for its side, since it reaches those hosts.
 func (n *ledgerNode) Absent() (absent []census.Member, present int, hasPeers bool) {

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/hearsay-gossip/hearsay/core/broadcast"
+	"github.com/hearsay-gossip/hearsay/core/catchup"
 	"github.com/hearsay-gossip/hearsay/core/effect"
 	"github.com/hearsay-gossip/hearsay/core/facts"
 	"github.com/hearsay-gossip/hearsay/member"
@@ -58,11 +59,8 @@ type Unreachable struct {
 }
 
 // Seeds replaces the addresses at which the cluster may be found when no other member is known
-// to live. The slice is kept. Unresolved is set if there are seeds whose addresses are not known.
-type Seeds struct {
-	Addrs      []netip.AddrPort
-	Unresolved bool
-}
+// to live. The slices are kept.
+type Seeds catchup.Seeds
 
 // Former names the members that this node counted on before it was restarted: the live ones, and on the
 // smaller side of a partition also those that it missed. It must be the first input. The slice is kept.

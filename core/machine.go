@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/hearsay-gossip/hearsay/core/broadcast"
+	"github.com/hearsay-gossip/hearsay/core/catchup"
 	"github.com/hearsay-gossip/hearsay/core/census"
 	"github.com/hearsay-gossip/hearsay/core/congestion"
 	"github.com/hearsay-gossip/hearsay/core/coordinate"
@@ -98,7 +99,7 @@ func (m *Machine) start(now Time) {
 	m.control = congestion.New(now, congestion.Config{Period: cfg.Timing.ProbePeriod, Timeout: cfg.Timing.ProbeTimeout})
 	m.metadata = metadata.New(metadata.Config{
 		ID: cfg.ID, Epoch: cfg.Epoch, Anchor: cfg.Anchor, Cluster: cfg.Cluster, Keys: cfg.Keys, Out: &m.out,
-		Broadcast: m.writes.addMetadata,
+		Broadcast: m.broadcastMetadata,
 	})
 	m.swim = swim.New(now, swim.Config{
 		ID: cfg.ID, PublicKey: cfg.PublicKey, Name: cfg.Name, Epoch: cfg.Epoch, Cluster: cfg.Cluster,
@@ -109,6 +110,7 @@ func (m *Machine) start(now Time) {
 	m.routes = route.New(route.Config{Members: m.swim, Congestion: m.control, Out: &m.out, Rand: cfg.Rand, Period: cfg.Timing.ProbePeriod, PayloadMax: cfg.PayloadMax})
 	m.aging = &aging{
 		compare: comparisons{lastSeq: m.swim.LastSeq(), base: uint32(m.swim.LastSeq())}, // which is random
+		catchUp: &catchingUp{due: member.Never},
 	}
 	m.ledgerNode = ledgerNode{m: m}
 	m.census = census.New(&m.ledgerNode, cfg.Timing.ProbePeriod, cfg.Timing.SuspicionMax)
@@ -191,15 +193,23 @@ func (m *Machine) Step(now Time, in Input) *Output {
 	case *Join:
 		m.joins.start(now, in)
 	case *Fetch:
-		*m.fetch = fetch{from: in.From, stage: fetchWanted, known: m.knowledge(), progress: m.fetch.progress, follows: m.fetch.follows}
+		m.wantFetch(in.From)
+	case *CatchUp:
+		m.catchUp.begin(now, m.cfg.ID, in)
+	case *LackedKey:
+		m.catchUp.lacksKey = in.Lacked
+		m.catchUp.hurry(now)
+	case *Bootstrap:
+		m.bootstrap(now, in)
 	case *Unreachable:
 		m.onUnreachable(now, in)
 	case *Former:
-		m.census.Expect(in.Names, now.Add(m.silenceMax()))
+		m.catchUp.search.Expect(in.Names, now.Add(m.silenceMax()))
 		m.ledger.OnMembers(now)
 	case *Seeds:
 		m.swim.SetSeeds(in.Addrs)
-		if m.census.SetSeeds(in.Addrs, in.Unresolved) {
+		m.catchUp.hurry(now)
+		if m.catchUp.search.SetSeeds(catchup.Seeds(*in)) {
 			m.ledger.OnMembers(now)
 		}
 	case *Addresses:
@@ -293,5 +303,5 @@ func (m *Machine) tick(now Time) {
 // follows from it can share packets.
 func (m *Machine) Deadline() Time {
 	return min(m.swimDeadline, m.gossip.deadline(), m.sync.deadline(), m.joins.deadline(), m.newcomers.deadline(),
-		m.messages.Deadline(), m.writes.deadline(), m.facts.Deadline(), m.opinions.Deadline(), m.routes.Deadline(), m.ledger.Deadline())
+		m.messages.Deadline(), m.writes.deadline(), m.facts.Deadline(), m.opinions.Deadline(), m.routes.Deadline(), m.ledger.Deadline(), m.catchUp.due)
 }

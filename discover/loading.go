@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/hearsay-gossip/hearsay"
-	"github.com/hearsay-gossip/hearsay/internal/loading"
+	"github.com/hearsay-gossip/hearsay/core/catchup"
 )
 
 // Loading returns nil if the node has the catalogue of its cluster, and otherwise the reason.
@@ -21,7 +21,7 @@ const stalledEvery = 100 * time.Millisecond
 
 func (s *Services) awaitLoaded() {
 	for waits := true; waits; {
-		if err := s.catalog.Loading(); loading.Allows(err, loading.Everything) || errors.Is(err, hearsay.ErrClosed) || errors.Is(err, hearsay.ErrLeft) {
+		if err := s.catalog.Loading(); catchup.Allows(err, catchup.Everything) || errors.Is(err, hearsay.ErrClosed) || errors.Is(err, hearsay.ErrLeft) {
 			return
 		}
 		ctx, cancel := context.WithTimeout(context.Background(), stalledEvery)

@@ -106,7 +106,6 @@ func Start(ctx context.Context, node *hearsay.Node, cfg Config) (*Keyring, error
 	if err := k.resume(); err != nil {
 		return nil, fmt.Errorf("rotation: %w", err)
 	}
-	node.Loading(ctx)                                // begins the initial sync
 	events := node.SelectedEvents(ctx, concernsKeys) // subscribe before reading the members, so that nothing is missed
 	node.HandleKeys(k.take)
 	node.HandleReturns(&seal.Returns{Offer: k.offer, Take: k.takeOffer, Note: k.noteFor, Hear: k.hearNote})

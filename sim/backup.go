@@ -8,12 +8,13 @@ func (c *Cluster) Backup(i int) Backup {
 	n := *c.nodes[i]
 	if n.machine != nil {
 		c.saveDisk(&n)
-		n.former = formerOf(n.machine)
+		c.savePeers(&n)
 	}
-	return Backup{node{disk: n.disk, former: n.former}}
+	return Backup{node{disk: n.disk, former: n.former, caughtUp: n.caughtUp}}
 }
 
 // Restore replaces the data directory of a node that is down. The node keeps its identity.
 func (c *Cluster) Restore(i int, b Backup) {
-	c.nodes[i].disk, c.nodes[i].former = b.of.disk, b.of.former
+	n := c.nodes[i]
+	n.disk, n.former, n.caughtUp = b.of.disk, b.of.former, b.of.caughtUp
 }

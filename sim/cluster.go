@@ -10,6 +10,7 @@ import (
 
 	"github.com/hearsay-gossip/hearsay/core"
 	"github.com/hearsay-gossip/hearsay/core/broadcast"
+	"github.com/hearsay-gossip/hearsay/core/catchup"
 	"github.com/hearsay-gossip/hearsay/core/draw"
 	"github.com/hearsay-gossip/hearsay/member"
 	"github.com/hearsay-gossip/hearsay/sim/internal/agenda"
@@ -39,6 +40,9 @@ type Options struct {
 	// KeepDisk gives each node a disk, like DataDir of the root package's Config. A node then starts
 	// with the shared facts that it had when it stopped; see also [Lab.WipeDisk].
 	KeepDisk bool
+	// InitialSync makes each node decide from its start whether it has its cluster's data, as a real node does. Its
+	// contacts are its seeds, and it is stale until it is loaded; see [Node.OnLoading]. Otherwise nodes count as loaded.
+	InitialSync bool
 	// PayloadMax and MembersMax mean the same as in [core.Config]. PayloadMax defaults to the
 	// core's default, and MembersMax to twice the number of nodes, at least 1,024.
 	PayloadMax, MembersMax int
@@ -98,24 +102,26 @@ type Cluster struct {
 
 // node is one simulated node, across its restarts. Its machine is nil while it is down.
 type node struct {
-	index   int
-	name    member.Name
-	addr    netip.AddrPort
-	keys    *keys
-	id      member.NodeID
-	epoch   member.Epoch
-	machine *core.Machine
-	disk    [][]byte      // its shared facts while it is down; see Options.KeepDisk
-	former  []member.Name // the members that it expects after a restart
-	hung    bool          // its disk finishes no write, and keeps what it had before
-	guard   *view.Guard   // of the node of a Lab; nil without one
-	life    uint64        // number of starts and stops; events scheduled before the last one are ignored
-	wakeAt  member.Time   // of the wake event that counts; others are stale
-	clock   clock
-	moved   bool          // the wall clock and the monotonic clock have moved apart, and the machine has not been told
-	skew    time.Duration // of its wall clock
-	paused  bool
-	waiting []event // deliveries that arrived during the pause
+	index    int
+	name     member.Name
+	addr     netip.AddrPort
+	keys     *keys
+	id       member.NodeID
+	epoch    member.Epoch
+	machine  *core.Machine
+	disk     [][]byte         // its shared facts while it is down; see Options.KeepDisk
+	former   []member.Name    // the members that it expects after a restart
+	caughtUp catchup.Saved    // whether its disk has the data of a cluster
+	seeds    []netip.AddrPort // with which it has started
+	hung     bool             // its disk finishes no write, and keeps what it had before
+	guard    *view.Guard      // of the node of a Lab; nil without one
+	life     uint64           // number of starts and stops; events scheduled before the last one are ignored
+	wakeAt   member.Time      // of the wake event that counts; others are stale
+	clock    clock
+	moved    bool          // the wall clock and the monotonic clock have moved apart, and the machine has not been told
+	skew     time.Duration // of its wall clock
+	paused   bool
+	waiting  []event // deliveries that arrived during the pause
 
 	slow   time.Duration // processing time of one input
 	busy   member.Time   // until when the inputs so far keep it busy
@@ -220,13 +226,18 @@ func (c *Cluster) Start(i int, contacts ...int) {
 	if len(n.former) > 0 {
 		c.Step(i, &core.Former{Names: slices.Clone(n.former)})
 	}
+	n.seeds = nil
+	for _, contact := range contacts {
+		n.seeds = append(n.seeds, c.nodes[contact].addr)
+	}
 	if len(contacts) > 0 {
-		var addrs []netip.AddrPort
-		for _, contact := range contacts {
-			addrs = append(addrs, c.nodes[contact].addr)
-		}
-		c.Step(i, &core.Seeds{Addrs: addrs})
-		c.Step(i, &core.Join{Addrs: addrs})
+		c.Step(i, &core.Seeds{Addrs: n.seeds})
+	}
+	if c.opts.InitialSync {
+		c.Step(i, &core.CatchUp{Saved: n.caughtUp})
+	}
+	if len(contacts) > 0 {
+		c.Step(i, &core.Join{Addrs: n.seeds})
 		return
 	}
 	c.arm(n)
@@ -268,7 +279,7 @@ func (c *Cluster) Kill(i int) {
 		// The node may have raised its epoch itself, and must not go back.
 		n.epoch = max(n.epoch, n.machine.Member(0).Claim.Epoch)
 		c.saveDisk(n)
-		n.former = formerOf(n.machine)
+		c.savePeers(n)
 	}
 	n.machine = nil
 	c.stats.Lost += uint64(len(n.work.inbox))

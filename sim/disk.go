@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/hearsay-gossip/hearsay/core"
+	"github.com/hearsay-gossip/hearsay/core/catchup"
 	"github.com/hearsay-gossip/hearsay/member"
 	"github.com/hearsay-gossip/hearsay/view"
 )
@@ -62,7 +63,8 @@ func (l *Lab) WipeDisk(i int) {
 	if l.cluster.Machine(i) != nil {
 		l.t.Fatalf("sim: wipe of the disk of node %d: it runs", i)
 	}
-	l.cluster.nodes[i].disk, l.cluster.nodes[i].former = nil, nil
+	n := l.cluster.nodes[i]
+	n.disk, n.former, n.caughtUp = nil, nil, catchup.Saved{}
 }
 
 // saveDisk saves the shared facts of a running node, if it has a disk that works.
@@ -70,10 +72,18 @@ func (c *Cluster) saveDisk(n *node) {
 	if !c.opts.KeepDisk || n.hung {
 		return
 	}
-	n.disk = nil
+	n.disk, n.caughtUp = nil, n.machine.Loading().Saved
 	state := n.machine.SharedState()
 	for record := range state.Records() {
 		n.disk = append(n.disk, slices.Clone(record))
+	}
+}
+
+// savePeers saves whom a running node knows. Without a disk it is like a program that keeps only its peers.
+func (c *Cluster) savePeers(n *node) {
+	n.former = formerOf(n.machine)
+	if !c.opts.KeepDisk {
+		n.caughtUp = catchup.Presumed(len(n.former) > 0)
 	}
 }
 

@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/hearsay-gossip/hearsay/internal/loading"
+	"github.com/hearsay-gossip/hearsay/core/catchup"
 	"github.com/hearsay-gossip/hearsay/sim"
 )
 
@@ -74,7 +74,7 @@ func TestALoadedNodeHasAllFactsAndMetadata(t *testing.T) {
 			}
 			n := lab.Restart(3, 1)
 			lab.AdvanceUntil(time.Second, "loaded", allNil(loads(t, lab, n, tt.facts, tt.keys, true)))
-			if _, marked := n.Meta().Get(loading.Key); marked {
+			if _, marked := n.Meta().Get(catchup.Key); marked {
 				t.Error("the loaded node is still marked")
 			}
 		})
@@ -88,7 +88,7 @@ func TestNobodyLoadsFromASeedThatHasJustStarted(t *testing.T) {
 	seed := loads(t, lab, lab.Restart(1, 0), 50, 0, false, "n0", "n2")
 	other := loads(t, lab, lab.Start(2, 1), 50, 0, true)
 	lab.Advance(4 * time.Second)
-	if !errors.Is(*seed, loading.ErrPeers) || !errors.Is(*other, loading.ErrStarting) {
+	if !errors.Is(*seed, catchup.ErrPeers) || !errors.Is(*other, catchup.ErrStarting) {
 		t.Errorf("the seed: %v; the other: %v", *seed, *other)
 	}
 	lab.Heal()
@@ -113,7 +113,7 @@ func TestAClusterThatRestartsLoadsFromTheMemberThatHasTheFacts(t *testing.T) {
 func TestLoadingGoesOnWithAnotherMemberIfTheSourceDies(t *testing.T) {
 	lab := withFacts(t, 3, 8000)
 	state := loads(t, lab, lab.Restart(2, 1), 8000, 0, true)
-	lab.AdvanceUntil(time.Second, "loading", func() bool { return errors.Is(*state, loading.ErrLoading) })
+	lab.AdvanceUntil(time.Second, "loading", func() bool { return errors.Is(*state, catchup.ErrLoading) })
 	lab.Kill(1)
 	lab.AdvanceUntil(10*time.Second, "loaded", allNil(state))
 }

@@ -5,18 +5,31 @@ import (
 	"time"
 
 	"github.com/hearsay-gossip/hearsay/core"
-	"github.com/hearsay-gossip/hearsay/internal/loading"
+	"github.com/hearsay-gossip/hearsay/core/catchup"
+	"github.com/hearsay-gossip/hearsay/member"
 )
 
-// loadEvery is how often a node looks whether it is loaded, as a real one does.
+// loadEvery is how often [Node.OnLoading] looks whether the status has changed.
 const loadEvery = 20 * time.Millisecond
 
-// OnLoading makes a node that has just started load what its cluster knows, as Loading of a real
+// OnLoading follows whether a node that has just started has what its cluster knows, as Loading of a real
 // node does. It calls f now and after each change, with nil if the node is loaded, and otherwise
-// with the reason. seeded says whether the node has seeds other than itself, and peers are the
-// names of the members in its last run. Call it once for each start.
+// with the reason. seeded says whether its contacts are seeds, rather than addresses that it remembers. peers are the
+// names of the members in its last run; with any, the node counts as having been loaded then. Call it once for each start.
+// Without [Options.InitialSync], the call begins the sync.
 func (n *Node) OnLoading(seeded bool, peers []string, f func(error)) {
-	machine := loading.New(n.lab.cluster.now)
+	c, self := n.lab.cluster, n.lab.cluster.nodes[n.index]
+	if !seeded {
+		c.Step(n.index, &core.Seeds{Addrs: self.seeds, Remembered: self.seeds})
+	}
+	if !c.opts.InitialSync || len(peers) > 0 {
+		var former core.Former
+		for _, name := range peers {
+			former.Names = append(former.Names, member.Name(name))
+		}
+		c.Step(n.index, &former)
+		c.Step(n.index, &core.CatchUp{Saved: catchup.Presumed(len(peers) > 0)})
+	}
 	var last error
 	var look func()
 	told := false
@@ -24,13 +37,12 @@ func (n *Node) OnLoading(seeded bool, peers []string, f func(error)) {
 		if n.writable(context.Background()) != nil {
 			return
 		}
-		noSeed := seeded && n.machine.Live() < 2 && n.lab.Len() > 1
-		d := n.lens().Load(n.lab.cluster.now, machine, noSeed, peers, func(in core.Input) { n.lab.cluster.Step(n.index, in) })
-		if !told || d.Err != last { //nolint:errorlint // the errors of a decision are plain values
-			told, last = true, d.Err
-			f(d.Err)
+		s := n.machine.Loading()
+		if !told || s.Err != last { //nolint:errorlint // the errors of a status are plain values
+			told, last = true, s.Err
+			f(s.Err)
 		}
-		if !d.Final {
+		if !s.Settled {
 			n.After(loadEvery, look)
 		}
 	}

@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/hearsay-gossip/hearsay/core"
+	"github.com/hearsay-gossip/hearsay/core/catchup"
 	"github.com/hearsay-gossip/hearsay/core/effect"
 	"github.com/hearsay-gossip/hearsay/member"
 )
@@ -59,7 +60,8 @@ func (l Lens) Event(at time.Time, e *core.Event) (Event, bool) {
 // UndampedEvent is [Lens.Event], but converts the events about flapping members, too.
 func (l Lens) UndampedEvent(at time.Time, e *core.Event) (Event, bool) {
 	kind, shown := eventKinds[e.Kind]
-	if !shown {
+	isMeta := kind == MetaSet || kind == MetaDeleted
+	if !shown || isMeta && catchup.OwnsKey(e.Key) {
 		return Event{}, false
 	}
 	if kind == MetaOverdue && e.Done {

@@ -172,6 +172,9 @@ func (m *MetaWrite) Describe() string {
 // LoadingKey is the key of metadata that a node has while others cannot load the cluster's data from it.
 const LoadingKey = "hearsay/loading"
 
+// FoundingKey is the key of metadata under which a node says which cluster's data it has, and whether all of it.
+const FoundingKey = "hearsay/founding"
+
 // Advert announces a new version of an owner's metadata, in place of a [MetaWrite] that is too large
 // for a datagram. A receiver that lacks it asks the sender by [Want].
 type Advert struct {

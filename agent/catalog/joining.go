@@ -7,6 +7,8 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/hearsay-gossip/hearsay/core/catchup"
+	"github.com/hearsay-gossip/hearsay/internal/agent/services"
 	"github.com/hearsay-gossip/hearsay/internal/sleep"
 )
 
@@ -32,8 +34,8 @@ var errStarting = errors.New("the catalog is starting")
 // [hearsay.Node.Loading] has the rules.
 func (j *joining) Loading() error { return j.state.Load().err }
 
-// Synced reports whether [Catalog.Loading] returns nil. It stays true, except on a node that started
-// a cluster and then meets one that knows more.
+// Synced reports whether [Catalog.Loading] returns nil. It stays true, except on a node that
+// meets an older cluster, or one that knows more than those with which it has started.
 func (j *joining) Synced() bool { return j.Loading() == nil }
 
 // WaitSynced waits until [Catalog.Synced] returns true. It returns false if ctx or the catalogue
@@ -56,24 +58,65 @@ func (j *joining) WaitSynced(ctx context.Context) bool {
 
 // run catches up with the node whenever that has become loaded, and only then says so.
 func (j *joining) run() {
+	first := true
 	for err := range loadingOf(j.ctx, j.cfg.Node) {
 		if err == nil {
 			j.members.load()
 			j.externals.catchUp()
 		}
-		close(j.state.Swap(&joinState{err, make(chan struct{})}).replaced)
+		if err == nil && first {
+			first = false
+			j.awaitHosts()
+		}
+		j.report(err)
+	}
+}
+
+func (j *joining) report(err error) {
+	close(j.state.Swap(&joinState{err, make(chan struct{})}).replaced)
+}
+
+// awaitHosts waits for the hosts whose services have arrived in part. One of them must not keep all new agents
+// from serving, so the wait has an end.
+func (j *joining) awaitHosts() {
+	withholds := func() (some bool) {
+		j.step(func(m *services.Machine) { some = m.Withholds() })
+		return some
+	}
+	j.step(func(m *services.Machine) { m.Withhold() })
+	if !withholds() {
+		return
+	}
+	j.report(catchup.Error{Cause: catchup.ErrInPart, Shows: catchup.Everything})
+	ctx, cancel := context.WithTimeout(j.ctx, catchup.Patience)
+	defer cancel()
+	for sleep.For(ctx, readyEvery) && withholds() {
 	}
 }
 
 // readyEvery is how often a source that is not a [hearsay.Node] is asked whether it is ready.
 const readyEvery = 20 * time.Millisecond
 
-// loadingOf returns [hearsay.Node.Loading]. A source without that method is loaded when it is ready.
+// waitUnloaded is [hearsay.Node.WaitUnloaded]. A source without that method stays loaded.
+func waitUnloaded(ctx context.Context, node Source) bool {
+	n, ok := node.(interface{ WaitUnloaded(context.Context) bool })
+	return ok && ctx.Err() == nil && n.WaitUnloaded(ctx)
+}
+
+// loadingOf returns [hearsay.Node.Loading] for as long as the node runs. A source without that method is loaded when it is ready.
 func loadingOf(ctx context.Context, node Source) iter.Seq[error] {
 	if n, ok := node.(interface {
 		Loading(context.Context) iter.Seq[error]
 	}); ok {
-		return n.Loading(ctx)
+		return func(yield func(error) bool) {
+			for again := true; again; again = waitUnloaded(ctx, node) {
+				for err := range n.Loading(ctx) {
+					if !yield(err) {
+						return
+					}
+				}
+			}
+		}
 	}
 	return func(yield func(error) bool) {
 		for err := node.Ready(); yield(err) && err != nil; err = node.Ready() {

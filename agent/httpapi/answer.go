@@ -87,6 +87,7 @@ var sentinels = []struct {
 	{rotation.ErrPrimary, http.StatusConflict, api.ReasonPrimaryKey},
 	{rotation.ErrRemoved, http.StatusConflict, api.ReasonPrimaryKey},
 	{hearsay.ErrNotDead, http.StatusConflict, api.ReasonNotDead},
+	{hearsay.ErrSyncing, http.StatusConflict, api.ReasonNotReady},
 	{hearsay.ErrMetaKey, http.StatusBadRequest, api.ReasonBadKey},
 	{hearsay.ErrMetaFull, http.StatusBadRequest, api.ReasonKeysLimit},
 	{hearsay.ErrFactKey, http.StatusBadRequest, api.ReasonBadKey},

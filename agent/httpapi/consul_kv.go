@@ -35,7 +35,7 @@ func (h *consulKV) endpoints() []endpoint {
 	return []endpoint{
 		{"GET", path, h.read, byHandler("key:read; a list has what has key:read"), someFacts, "A key, or all that begin with it", "index wait max_stale consistent recurse keys separator raw", nil, []api.KVPair{}},
 		{"PUT", path, h.write, onPath(acl.Key, acl.Write, "key"), newFact, "Write the body as the value of a key", "flags ttl lease copies wait", anyBytes, true},
-		{"DELETE", path, h.delete, byHandler("key:write; with recurse on all below"), allFacts, "Delete a key, or all that begin with it", "recurse copies wait", nil, true},
+		{"DELETE", path, h.delete, byHandler("key:write; with recurse on all below"), changedFacts, "Delete a key, or all that begin with it", "recurse copies wait", nil, true},
 	}
 }
 

@@ -154,6 +154,23 @@ func (h *hearsayMembers) retirable(w http.ResponseWriter, _ *http.Request) error
 	return ok(w, out)
 }
 
+func (h *hearsayMembers) bootstrap(w http.ResponseWriter, r *http.Request, _ struct{}) error {
+	if node, can := h.node.(interface{ Bootstrap(context.Context) error }); can {
+		if err := node.Bootstrap(r.Context()); err != nil {
+			return err
+		}
+	}
+	if h.unloaded() != nil { // the catalog follows the node
+		ctx, cancel := context.WithTimeout(r.Context(), factsWait)
+		defer cancel()
+		h.awaitLoaded(ctx, allFacts.allows)
+	}
+	if err := allFacts.lacks(h.unloaded()); err != nil {
+		return notLoaded(err)
+	}
+	return ok(w, struct{}{})
+}
+
 // retireMember retires a member for both APIs, including one that only the keyring remembers.
 func (b *backend) retireMember(ctx context.Context, nameOrID string) error {
 	if keys, can := b.cfg.Keys.(retirer); can {

@@ -14,7 +14,7 @@ import (
 	"github.com/hearsay-gossip/hearsay"
 	"github.com/hearsay-gossip/hearsay/agent/catalog"
 	"github.com/hearsay-gossip/hearsay/client/api"
-	"github.com/hearsay-gossip/hearsay/internal/loading"
+	"github.com/hearsay-gossip/hearsay/core/catchup"
 	"github.com/hearsay-gossip/hearsay/seal"
 	"github.com/hearsay-gossip/hearsay/transport/mem"
 )
@@ -72,22 +72,21 @@ func whileLoading(t *testing.T, test func(t *testing.T, set func(error), ask fun
 }
 
 func TestAnAgentThatIsNotLoadedSaysSo(t *testing.T) {
-	const always, never = loading.Nothing, loading.Everything + 1
+	const always, never = catchup.Nothing, catchup.Everything + 1
 	whileLoading(t, func(t *testing.T, set func(error), ask func(string) *httptest.ResponseRecorder) {
-		for shows := loading.Nothing; shows < never; shows++ {
-			set(loading.Error{Cause: loading.ErrNoSeed, Shows: shows})
-			for request, from := range map[string]loading.Shows{
+		for shows := catchup.Nothing; shows < never; shows++ {
+			set(catchup.Error{Cause: catchup.ErrNoSeed, Shows: shows})
+			for request, from := range map[string]catchup.Shows{
 				"PUT /v1/kv/new": always, "GET /v1/agent/services": always,
 
-				"GET /v1/kv/k": loading.Facts, "GET /v1/kv/k?raw": loading.Facts, "GET /v1/kv/?keys": loading.Facts, "GET /v1/kv/?recurse": loading.Facts,
-				"GET /v1/hearsay/kv/keys": loading.Facts,
+				"GET /v1/kv/k": catchup.Facts, "GET /v1/kv/k?raw": catchup.Facts, "GET /v1/kv/?keys": catchup.Facts, "GET /v1/kv/?recurse": catchup.Facts,
+				"GET /v1/hearsay/kv/keys": catchup.Facts,
 
-				"GET /v1/health/service/web": loading.Everything, "GET /v1/catalog/nodes": loading.Everything, "GET " + targetsPath: loading.Everything,
-				"GET /v1/hearsay/discovery": loading.Everything, "GET /v1/hearsay/services": loading.Everything, "GET /v1/query/web/execute": loading.Everything,
+				"GET /v1/health/service/web": catchup.Everything, "GET /v1/catalog/nodes": catchup.Everything, "GET " + targetsPath: catchup.Everything,
+				"GET /v1/hearsay/discovery": catchup.Everything, "GET /v1/hearsay/services": catchup.Everything, "GET /v1/query/web/execute": catchup.Everything,
 
 				"GET /v1/hearsay/kv": never, "GET /v1/hearsay/kv/backup": never, "HEAD /v1/hearsay/kv/backup": never, "GET /v1/hearsay/conflicts": never,
-				"POST /v1/hearsay/kv": never, "POST /v1/hearsay/kv/restore": never, "DELETE /v1/kv/x": never, "DELETE /v1/kv/x?recurse": never,
-				"PUT /v1/catalog/deregister": never, "DELETE /v1/query/x": never, "GET /v1/query?pretty": never, "GET /v1/catalog/node-services/b": never,
+				"POST /v1/hearsay/kv/restore": never, "GET /v1/query?pretty": never, "GET /v1/catalog/node-services/b": never,
 				"GET /v1/kv/k?max_stale=1h": never, "GET /v1/health/service/web?consistent": never, "GET /v1/kv/none": never, "HEAD /v1/kv/none": never, "GET /v1/kv/none?keys": never, "GET /v1/hearsay/kv?prefix=none": never,
 				"GET /v1/health/service/db": never, "GET /v1/catalog/node/b": never, "GET " + targetsPath + "?service=db": never,
 				"GET /v1/catalog/services?pretty&filter=ServiceName!=web": never,
@@ -104,9 +103,38 @@ func TestAnAgentThatIsNotLoadedSaysSo(t *testing.T) {
 	})
 }
 
+func TestAnAgentThatIsNotLoadedTakesWritesWithAWarning(t *testing.T) {
+	whileLoading(t, func(t *testing.T, set func(error), ask func(string) *httptest.ResponseRecorder) {
+		for shows, wait := range []time.Duration{catchup.Nothing: factsWait, catchup.Facts: 0, catchup.Everything: 0} {
+			set(catchup.Error{Cause: catchup.ErrNoSeed, Shows: catchup.Shows(shows)})
+			for _, request := range []string{"DELETE /v1/kv/x", "DELETE /v1/kv/x?recurse", "PUT /v1/hearsay/kv/backup/next?within=1h"} {
+				begun := time.Now()
+				w := ask(request)
+				if took := time.Since(begun); w.Code != http.StatusOK || took != wait || !strings.Contains(w.Header().Get(api.ProblemHeader), "no seed") {
+					t.Errorf("%s, showing %d: %d %q after %v, %v", request, shows, w.Code, w.Body, took, w.Header())
+				}
+			}
+		}
+	})
+}
+
+func TestAHostThatHasArrivedInPartHoldsBackOnlyTheCatalog(t *testing.T) {
+	whileLoading(t, func(t *testing.T, set func(error), ask func(string) *httptest.ResponseRecorder) {
+		set(catchup.Error{Cause: catchup.ErrInPart, Shows: catchup.Everything})
+		for request, want := range map[string]int{
+			"GET /v1/kv/none": http.StatusNotFound, "GET /v1/hearsay/kv": http.StatusOK,
+			"GET /v1/health/service/web": http.StatusOK, "GET /v1/health/service/db": http.StatusInternalServerError,
+		} {
+			if w := ask(request); w.Code != want {
+				t.Errorf("%s: %d %q, want %d", request, w.Code, w.Body, want)
+			}
+		}
+	})
+}
+
 func TestListsOfMembersAreServedWhileLoadingWithAWarning(t *testing.T) {
 	whileLoading(t, func(t *testing.T, set func(error), ask func(string) *httptest.ResponseRecorder) {
-		set(loading.Error{Cause: loading.ErrNoSeed})
+		set(catchup.Error{Cause: catchup.ErrNoSeed})
 		for _, path := range strings.Fields("hearsay/members hearsay/members/b hearsay/meta-of/a agent/members status/peers coordinate/nodes operator/keyring") {
 			if w := ask("GET /v1/" + path); w.Code >= http.StatusInternalServerError || !strings.Contains(w.Header().Get(api.ProblemHeader), "no seed") {
 				t.Errorf("%s: %d %v", path, w.Code, w.Header())
@@ -116,7 +144,7 @@ func TestListsOfMembersAreServedWhileLoadingWithAWarning(t *testing.T) {
 }
 
 func TestAWatchOfFactsBeginsWhenAReadWouldBeAnswered(t *testing.T) {
-	busy, cutOff := loading.Error{Cause: loading.ErrNoSeed}, loading.Error{Cause: loading.ErrNoSeed, Shows: loading.Facts}
+	busy, cutOff := catchup.Error{Cause: catchup.ErrNoSeed}, catchup.Error{Cause: catchup.ErrNoSeed, Shows: catchup.Facts}
 	whileLoading(t, func(t *testing.T, set func(error), ask func(string) *httptest.ResponseRecorder) {
 		for _, c := range []struct {
 			query  string
@@ -144,8 +172,8 @@ func TestAWatchOfFactsBeginsWhenAReadWouldBeAnswered(t *testing.T) {
 
 func TestAWaitingReadIsAnsweredOnceTheDiskMayBeShown(t *testing.T) {
 	whileLoading(t, func(t *testing.T, set func(error), ask func(string) *httptest.ResponseRecorder) {
-		set(loading.Error{Cause: loading.ErrNoSeed})
-		time.AfterFunc(time.Second, func() { set(loading.Error{Cause: loading.ErrNoSeed, Shows: loading.Facts}) })
+		set(catchup.Error{Cause: catchup.ErrNoSeed})
+		time.AfterFunc(time.Second, func() { set(catchup.Error{Cause: catchup.ErrNoSeed, Shows: catchup.Facts}) })
 		begun := time.Now()
 		if w := ask("GET /v1/kv/k"); w.Code != http.StatusOK || time.Since(begun) > time.Second+reasonEvery {
 			t.Errorf("status %d after %v", w.Code, time.Since(begun))
@@ -155,7 +183,7 @@ func TestAWaitingReadIsAnsweredOnceTheDiskMayBeShown(t *testing.T) {
 
 func TestAReadWaitsForAnAgentThatIsLoading(t *testing.T) {
 	whileLoading(t, func(t *testing.T, set func(error), ask func(string) *httptest.ResponseRecorder) {
-		busy := loading.Error{Cause: loading.ErrLoading}
+		busy := catchup.Error{Cause: catchup.ErrLoading}
 		set(busy)
 		begun := time.Now()
 		time.AfterFunc(3*time.Second, func() { set(nil) })
@@ -172,7 +200,7 @@ func TestAReadWaitsForAnAgentThatIsLoading(t *testing.T) {
 
 func TestAnAgentWithAnOldKeyTakesNoWrite(t *testing.T) {
 	whileLoading(t, func(t *testing.T, set func(error), ask func(string) *httptest.ResponseRecorder) {
-		set(loading.Error{Cause: loading.ErrRefused})
+		set(catchup.Error{Cause: catchup.ErrRefused})
 		if w := ask("PUT /v1/kv/new"); w.Code != http.StatusInternalServerError || !strings.Contains(w.Body.String(), "ring key") {
 			t.Errorf("%d %q", w.Code, w.Body)
 		}

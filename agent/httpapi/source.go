@@ -7,15 +7,15 @@ import (
 	"time"
 
 	"github.com/hearsay-gossip/hearsay/client/api"
-	"github.com/hearsay-gossip/hearsay/internal/loading"
+	"github.com/hearsay-gossip/hearsay/core/catchup"
 )
 
 // source is the data on which the answer of an endpoint depends. It decides what the endpoint does
 // while the agent is not loaded, or not current: see [Server.vouch].
 type source struct {
-	// shows is what an agent that is not loaded must be allowed to show. With loading.Nothing the
+	// shows is what an agent that is not loaded must be allowed to show. With catchup.Nothing the
 	// endpoint is served at any time.
-	shows loading.Shows
+	shows catchup.Shows
 	// whole is set if the endpoint needs a loaded agent, whatever that may show.
 	whole bool
 	// warns is set if the answer of an agent that is not loaded may lack something, and says so.
@@ -28,6 +28,8 @@ type source struct {
 	diagnostic bool
 	// shares is set if the endpoint fails while the cluster refuses the agent.
 	shares bool
+	// changes is set for a write that depends on what the agent has. It waits as a read does, but is then taken with a warning.
+	changes bool
 }
 
 // The sources.
@@ -36,9 +38,10 @@ var (
 	ownState = source{}
 	// ownChecks is the part of that which the agent publishes, and diagnosis may read.
 	ownChecks = source{published: true}
-	// newFact is a write that depends on no earlier one. At an agent with an old key it would reach nobody, and let
-	// the agent found a cluster at its next start.
+	// newFact is a write that depends on no earlier one. At an agent with an old key it would reach nobody.
 	newFact = source{shares: true}
+	// changedFacts is any other write, such as a deletion, which does nothing about what the agent lacks.
+	changedFacts = source{shares: true, changes: true}
 	// diagnosis is what operators need to find out what is wrong.
 	diagnosis = source{diagnostic: true}
 	// memberView is a diagnosis that lists members, or what they have said.
@@ -48,32 +51,41 @@ var (
 
 	// someFacts and someCatalog are for reads that an agent which has given up waiting for its cluster
 	// may answer, if they have found something: see [noteFound].
-	someFacts   = source{replicated: true, shows: loading.Facts, warns: true}
-	someCatalog = source{replicated: true, published: true, shows: loading.Everything, warns: true}
-	// allFacts and allCatalog are for copies of all data, and for writes that do nothing about what the
-	// agent lacks, such as a deletion. On partial data they would report a false success.
-	allFacts   = source{replicated: true, shows: loading.Facts, whole: true}
-	allCatalog = source{replicated: true, published: true, shows: loading.Everything, whole: true}
+	someFacts   = source{replicated: true, shows: catchup.Facts, warns: true}
+	someCatalog = source{replicated: true, published: true, shows: catchup.Everything, warns: true}
+	// allFacts and allCatalog are for copies of all data, and for a restore, which claims that nothing else
+	// is left. On partial data they would report a false success.
+	allFacts   = source{replicated: true, shows: catchup.Facts, whole: true}
+	allCatalog = source{replicated: true, published: true, shows: catchup.Everything, whole: true}
 	// guardedFacts is for handlers that wait for a loaded agent, or refuse, by themselves.
 	guardedFacts = source{replicated: true}
 )
 
+// lacks returns why the data of the endpoint may be incomplete, where unloaded is why the agent is not loaded.
+func (s source) lacks(unloaded error) error {
+	if s.shows == catchup.Everything {
+		return unloaded
+	}
+	return catchup.OfFacts(unloaded)
+}
+
 // allows reports whether the endpoint may be served, where unloaded is why the agent is not loaded.
 func (s source) allows(unloaded error) bool {
+	unloaded = s.lacks(unloaded)
 	if s.shares {
-		return !errors.Is(unloaded, loading.ErrRefused)
+		return !errors.Is(unloaded, catchup.ErrRefused)
 	}
-	if unloaded == nil || s.shows == loading.Nothing {
+	if unloaded == nil || s.shows == catchup.Nothing {
 		return true
 	}
-	return !s.whole && loading.Allows(unloaded, s.shows)
+	return !s.whole && catchup.Allows(unloaded, s.shows)
 }
 
 // How long a request waits for an agent that is loading. Most agents are loaded within a second. Few
 // clients of the key-value store retry, so they wait until an agent without members shows its disk.
 const (
 	catalogueWait = time.Second
-	factsWait     = loading.FactsAfter + 200*time.Millisecond
+	factsWait     = catchup.FactsAfter + 200*time.Millisecond
 )
 
 // reasonEvery is how often a waiting request asks why the agent is not loaded.
@@ -81,7 +93,7 @@ const reasonEvery = 50 * time.Millisecond
 
 // loadingWait returns how long a request for some data waits.
 func loadingWait(from source) time.Duration {
-	if from.shows == loading.Everything {
+	if from.shows == catchup.Everything {
 		return catalogueWait
 	}
 	return factsWait
@@ -104,7 +116,7 @@ func notLoaded(cause error) error {
 // until a read of the same facts would be answered: the agent is loaded, or may show its disk and
 // hasFacts finds some. That function reports false if the request or the agent ends first.
 func (b *backend) holdStream(w http.ResponseWriter) (wait func(ctx context.Context, hasFacts func() bool) bool) {
-	err := b.unloaded()
+	err := catchup.OfFacts(b.unloaded())
 	if err == nil {
 		return func(context.Context, func() bool) bool { return true }
 	}
@@ -114,7 +126,7 @@ func (b *backend) holdStream(w http.ResponseWriter) (wait func(ctx context.Conte
 	}
 	w.Header().Add(api.ProblemHeader, "the first list may be late or incomplete: "+err.Error())
 	return func(ctx context.Context, hasFacts func() bool) bool {
-		return b.awaitLoaded(ctx, func(err error) bool { return needs.allows(err) && hasFacts() })
+		return b.awaitLoaded(ctx, func(err error) bool { return needs.lacks(err) == nil || needs.allows(err) && hasFacts() })
 	}
 }
 

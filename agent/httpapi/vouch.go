@@ -7,7 +7,7 @@ import (
 	"net/url"
 
 	"github.com/hearsay-gossip/hearsay/client/api"
-	"github.com/hearsay-gossip/hearsay/internal/loading"
+	"github.com/hearsay-gossip/hearsay/core/catchup"
 )
 
 // vouch serves a request if the data of the agent is good enough for it, so that no partial answer
@@ -33,6 +33,9 @@ func (s *Server) vouch(from source, serve handler, w http.ResponseWriter, r *htt
 	if err := out.checkAge(); err != nil {
 		return err
 	}
+	if from.changes {
+		return s.change(serve, w, r)
+	}
 	if !isRead(r) {
 		return serve(w, r)
 	}
@@ -43,6 +46,25 @@ func (s *Server) vouch(from source, serve handler, w http.ResponseWriter, r *htt
 	if refused := out.begin(http.StatusOK); refused != nil {
 		maps.DeleteFunc(w.Header(), func(name string, _ []string) bool { return guardHeaders[name] == nil && name != "Connection" })
 		return refused
+	}
+	return err
+}
+
+// change serves a write of [changedFacts].
+func (s *Server) change(serve handler, w http.ResponseWriter, r *http.Request) error {
+	if !someFacts.allows(s.unloaded()) {
+		ctx, cancel := context.WithTimeout(r.Context(), factsWait)
+		s.awaitLoaded(ctx, someFacts.allows)
+		cancel()
+	}
+	unloaded := someFacts.lacks(s.unloaded())
+	if unloaded == nil {
+		return serve(w, r)
+	}
+	addProblem(w, "the write may miss data that this agent lacks: "+unloaded.Error())
+	err := serve(w, r)
+	if err != nil && refusalOf(err).status == http.StatusNotFound {
+		return notLoaded(unloaded)
 	}
 	return err
 }
@@ -116,8 +138,8 @@ func (w *vouchedWriter) begin(int) error {
 		return w.refusal
 	}
 	w.begun = true
-	unloaded := w.server.unloaded()
-	deniesExistence := w.from.shows != loading.Nothing && !w.found
+	unloaded := w.from.lacks(w.server.unloaded())
+	deniesExistence := w.from.shows != catchup.Nothing && !w.found
 	if unloaded != nil && (deniesExistence || !w.needs().allows(unloaded)) {
 		w.refusal = notLoaded(unloaded)
 	} else {

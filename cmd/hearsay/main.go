@@ -42,6 +42,7 @@ type commands struct {
 	Join       joinCmd       `cmd:"" group:"Members" help:"Make the agent join the cluster of other nodes."`
 	Leave      leaveCmd      `cmd:"" group:"Members" help:"Make the agent leave the cluster and stop."`
 	ForceLeave forceLeaveCmd `cmd:"" group:"Members" help:"Mark a dead member as left."`
+	Bootstrap  bootstrapCmd  `cmd:"" group:"Members" help:"Let an agent go on without its cluster's data."`
 	Meta       metaCmd       `cmd:"" group:"Members" help:"Read and write the metadata of members."`
 
 	Services      servicesCmd    `cmd:"" group:"Services" help:"List the services of the cluster, or the instances of one."`

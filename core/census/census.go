@@ -4,12 +4,10 @@
 //   - standing.go: the standing of one member;
 //   - census.go: the count of all;
 //   - side.go: whether this node is on the smaller side of a partition;
-//   - rollcall.go: pings that find that out sooner than suspicions do;
-//   - expected.go: whom a node that has just started has to look for.
+//   - rollcall.go: pings that find that out sooner than suspicions do.
 package census
 
 import (
-	"iter"
 	"net/netip"
 	"time"
 
@@ -32,8 +30,8 @@ type Node interface {
 	// Absent returns the other members that are not present, how many are on this side, with this node, and
 	// whether one of those may answer.
 	Absent() (absent []Member, present int, hasPeers bool)
-	// Known returns all members.
-	Known() iter.Seq[Member]
+	// Expected returns the fields of a [Count] about nodes that are not in the member table yet.
+	Expected() (unmet []member.Name, unanswered bool)
 	IsAlive(id member.NodeID) bool
 	// Sample returns some other members that are present; all of them if there are no more than that.
 	Sample(most int) []member.NodeID
@@ -70,7 +68,6 @@ type Census struct {
 	period time.Duration // of probes
 	window time.Duration // the longest time that the members behind one partition take to be found missing
 
-	expected
 	call rollCall
 	last Count
 }
@@ -92,6 +89,7 @@ func (c *Census) Take() Count {
 	if since != member.Never {
 		since = min(c.last.Outnumbered, since.Add(-c.period)) // a probe has failed before the first suspicion
 	}
-	c.last = Count{HasPeers: hasPeers, Missing: missing, Outnumbered: since, Unmet: c.unmet(c.node), Unanswered: c.unanswered()}
+	unmet, unanswered := c.node.Expected()
+	c.last = Count{HasPeers: hasPeers, Missing: missing, Outnumbered: since, Unmet: unmet, Unanswered: unanswered}
 	return c.last
 }

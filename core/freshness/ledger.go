@@ -31,6 +31,8 @@ type Node interface {
 	AskFacts(now member.Time, peer member.NodeID)
 	// AskBeside does so during a transfer from another member, if the vector of the peer shows that to be slow.
 	AskBeside(now member.Time, peer member.NodeID, vector []byte)
+	// OnSurePeer notes the answer of a member that is sure of its data, and reports whether the census may change.
+	OnSurePeer() (changed bool)
 	// AskAnybody pings some member, whose answer may be evidence; AskLastHeard one that was running a moment ago.
 	AskAnybody(now member.Time)
 	AskLastHeard(now member.Time)
@@ -166,7 +168,7 @@ func (l *Ledger) behindMost() bool { return l.away != nil || l.count.Unmet != ni
 
 // Weigh returns the time to pass to Prove or Owes for an answer about facts, to a question that was asked at asOf.
 func (l *Ledger) Weigh(now member.Time, peer member.NodeID, asOf member.Time, unsure bool) member.Time {
-	if !unsure && l.cfg.Census.OnSurePeer() {
+	if !unsure && l.cfg.Node.OnSurePeer() {
 		l.OnMembers(now)
 	}
 	if l.changed && l.behindMost() { // the peer may just have returned
@@ -176,14 +178,6 @@ func (l *Ledger) Weigh(now member.Time, peer member.NodeID, asOf member.Time, un
 		return none
 	}
 	return asOf
-}
-
-// Fetched notes that all is here that a peer had at some time.
-func (l *Ledger) Fetched(asOf member.Time) {
-	l.kinds[Metadata].proven = max(l.kinds[Metadata].proven, asOf)
-	if !l.behindMost() {
-		l.kinds[Facts].proven = max(l.kinds[Facts].proven, asOf)
-	}
 }
 
 // isCatchingUp reports whether this node has just started or returned, and a large transfer is arriving. It

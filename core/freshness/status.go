@@ -45,6 +45,12 @@ const (
 	Behind
 )
 
+// Unloaded returns the status of a node that is not loaded. Its peers may lack the same, so it has no evidence.
+func (s Status) Unloaded() Status {
+	s.Proof, s.Meta = Proof{none, NeverSynced}, Proof{none, NeverSynced}
+	return s
+}
+
 // unknownAge is the age of data that was never compared. It is above any limit that a client sets.
 const unknownAge = 365 * 24 * time.Hour
 

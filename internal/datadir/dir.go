@@ -13,6 +13,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/hearsay-gossip/hearsay/core/catchup"
 	"github.com/hearsay-gossip/hearsay/internal/hang"
 	"github.com/hearsay-gossip/hearsay/member"
 	"github.com/hearsay-gossip/hearsay/seal"
@@ -91,6 +92,9 @@ func openDir(cfg Config, aside string) (d *Dir, err error) {
 	}
 	if aside != "" {
 		err = moveFacts(d.cfg, aside)
+		if s := d.Kept.CatchUp; s != nil && s.State == catchup.Loaded { // it is no longer
+			s.State = catchup.Syncing
+		}
 	}
 	if err == nil {
 		d.Facts, d.facts, err = OpenFacts(d.cfg)

@@ -66,7 +66,7 @@ func OpenState(cfg Config) (*Keeper, State, error) {
 		cfg.Logger.Info("data directory belonged to another node: its shared facts and peers are kept, its metadata is not",
 			"dir", cfg.Dir, "former", report.Former)
 		disowned = s.Facts
-		s = State{Peers: s.Peers}
+		s = State{Peers: s.Peers, CatchUp: s.CatchUp}
 	}
 	former := s.Epoch
 	if err == nil {

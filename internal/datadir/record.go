@@ -8,6 +8,7 @@ import (
 	"net/netip"
 	"time"
 
+	"github.com/hearsay-gossip/hearsay/core/catchup"
 	"github.com/hearsay-gossip/hearsay/member"
 	"github.com/hearsay-gossip/hearsay/snapshot"
 )
@@ -28,6 +29,9 @@ type State struct {
 	// Peers are members it knew, the best contacts first; at most PeersMax are
 	// kept.
 	Peers []Peer
+	// CatchUp says whether the shared facts are those of a cluster. It is nil before the first start, and
+	// if release 0.5 or an earlier one has written the state; see [catchup.Presumed].
+	CatchUp *catchup.Saved
 }
 
 // Fact is one key of the node's own metadata.
@@ -54,7 +58,8 @@ const (
 	recordLeft
 	recordFact
 	recordPeer
-	recordLeave // follows the record of its peer; earlier releases skip it
+	recordLeave   // follows the record of its peer; earlier releases skip it
+	recordCatchUp // release 0.5 skips it
 )
 
 // ErrRecord is returned for a record that is undamaged but does not decode, since another program
@@ -74,6 +79,9 @@ func (s *State) records() iter.Seq[snapshot.Record] {
 			left = 1
 		}
 		if !emit(recordEpoch, binary.BigEndian.AppendUint64(b, uint64(s.Epoch))) || !emit(recordLeft, append(b, left)) {
+			return
+		}
+		if s.CatchUp != nil && !emit(recordCatchUp, s.CatchUp.Append(b)) {
 			return
 		}
 		for _, f := range s.Facts {
@@ -135,6 +143,10 @@ func decode(records []snapshot.Record) (State, error) {
 			if ok = len(r.Payload) == 1 && r.Payload[0] <= 1; ok {
 				s.Left = r.Payload[0] == 1
 			}
+		case recordCatchUp:
+			var saved catchup.Saved
+			saved, ok = catchup.ParseSaved(r.Payload)
+			s.CatchUp = &saved
 		case recordFact:
 			var f Fact
 			f, ok = decodeFact(r.Payload)

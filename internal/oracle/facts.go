@@ -51,13 +51,14 @@ type Data struct {
 	shown map[string]*Write
 	seen  map[*Write]time.Duration // since when; of deletions only its own, and those that it has confirmed
 	over  map[*Write]bool          // replaced or deleted
+	past  past
 }
 
 func (d *Data) clone() *Data {
 	if d == nil {
-		return &Data{make(map[string]*Write), make(map[*Write]time.Duration), make(map[*Write]bool)}
+		return &Data{make(map[string]*Write), make(map[*Write]time.Duration), make(map[*Write]bool), past{}}
 	}
-	return &Data{maps.Clone(d.shown), maps.Clone(d.seen), maps.Clone(d.over)}
+	return &Data{maps.Clone(d.shown), maps.Clone(d.seen), maps.Clone(d.over), d.past}
 }
 
 // see notes a write that has arrived.

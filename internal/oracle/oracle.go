@@ -69,6 +69,8 @@ type Bounds struct {
 // Oracle checks one run of a cluster. Not for concurrent use.
 type Oracle struct {
 	Tally Tally // of this run, so each count of runs is 0 or 1
+	// Refusing is set if a host refuses connections while its node is down.
+	Refusing bool
 
 	c      Cluster
 	bounds Bounds
@@ -97,6 +99,7 @@ type node struct {
 	disk     *Data         // what it has saved last, if the driver tells
 	lostDisk time.Duration // when it last started without that, too
 	rough    time.Duration // until when faults of unknown effect may keep data from flowing to it or from it
+	answered time.Duration // when it last began to answer as an agent; 0: never
 	expelled bool
 	rewound  bool // it has started with a clock that went back
 	away     bool // it was down during an expulsion, so it may set its data aside until it has settled
@@ -116,6 +119,8 @@ type run struct {
 	joined  time.Duration // when it first listed another member; 0: not yet
 	slept   time.Duration // how long its clock stood still while it was new
 	stale   time.Duration // when it was stale for no reason that readers saw; 0: it was not
+	answers time.Duration // since when it is an agent that answers; 0: not yet
+	met     []int         // the nodes that it has listed
 	looked  bool
 	writes  []*Write
 	puts    []put

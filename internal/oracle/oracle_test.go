@@ -267,6 +267,17 @@ var stories = map[Rule]func(s *stage, wrong bool){
 		s.dead[0], s.dead[1] = true, !wrong
 		s.pass(2*notice + s.bounds.Meet)
 	},
+	Founding: func(s *stage, wrong bool) {
+		s.Founds(0, nil)
+		s.pass(time.Minute)
+		if wrong {
+			s.Meets(1, 0)
+		}
+		s.Stopped(0, false)
+		s.dead[0] = true
+		s.now += time.Minute
+		s.Founds(1, []int{0})
+	},
 	StaysAlive: func(s *stage, wrong bool) {
 		s.isolate(Broken)
 		s.dead[choose(wrong, 1, 0)] = true

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/hearsay-gossip/hearsay/core"
+	"github.com/hearsay-gossip/hearsay/core/catchup"
 	"github.com/hearsay-gossip/hearsay/core/effect"
 	"github.com/hearsay-gossip/hearsay/core/metadata"
 	"github.com/hearsay-gossip/hearsay/member"
@@ -88,13 +89,16 @@ func (c *Metadata) followOwn(node int, now time.Duration, out *core.Output) {
 	id := c.cluster.ID(node)
 	at := versionOf(m, id)
 	o := &c.owners[node]
-	writes := 0
+	writes, own := 0, wire.Version(0)
 	for i := range out.Events {
 		e := &out.Events[i]
 		if e.ID != id || e.Kind != effect.MetaSet && e.Kind != effect.MetaDeleted {
 			continue
 		}
 		writes++
+		if catchup.OwnsKey(e.Key) {
+			own++
+		}
 		value, ok := m.Meta(id, e.Key)
 		c.counts[C4]++
 		if ok != (e.Kind == effect.MetaSet) || string(value) != string(e.Value) {
@@ -111,6 +115,10 @@ func (c *Metadata) followOwn(node int, now time.Duration, out *core.Output) {
 	}
 	if g := o.last.generation; g != at.generation && g != 0 { // its last write began a new generation at once
 		o.states[version{g, o.last.version + wire.Version(writes)}] = content(m, id)
+	}
+	// The node's own keys of package catchup are written at the end of a step, and are no part of the content.
+	for back := wire.Version(1); back <= own && int(back) < writes && back < at.version; back++ {
+		o.states[version{at.generation, at.version - back}] = content(m, id)
 	}
 	o.last = at
 	o.states[at] = content(m, id)

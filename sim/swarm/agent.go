@@ -1,12 +1,11 @@
 package swarm
 
 import (
-	"slices"
 	"time"
 
 	"github.com/hearsay-gossip/hearsay/core"
+	"github.com/hearsay-gossip/hearsay/core/catchup"
 	"github.com/hearsay-gossip/hearsay/internal/agent/services"
-	"github.com/hearsay-gossip/hearsay/internal/loading"
 	"github.com/hearsay-gossip/hearsay/member"
 	"github.com/hearsay-gossip/hearsay/view"
 )
@@ -21,12 +20,15 @@ type agent struct {
 	stepped func(out *services.Output)
 	wrote   func(done bool)
 	onLoad  func()
+	onReady func() // when the node is loaded, which the catalogue may not be yet
 
-	ended  bool
-	loaded bool
-	events []view.Event // that wait for the catalogue
-	regard bool         // the guard against partitions has to look at the members
-	timers [2]time.Time // for the catalogue, and for that guard
+	ended      bool
+	loaded     bool
+	following  bool         // see follow
+	hostsUntil time.Time    // see awaitHosts; zero until the node is loaded
+	events     []view.Event // that wait for the catalogue
+	regard     bool         // the guard against partitions has to look at the members
+	timers     [2]time.Time // for the catalogue, and for that guard
 }
 
 // newAgent returns the agent of a node that has just started. Its clock begins as the wall clock, and
@@ -110,6 +112,7 @@ func (a *agent) hear(out *core.Output) {
 			a.queue(e)
 		}
 	}
+	a.follow()
 }
 
 func (a *agent) queue(e view.Event) {
@@ -143,38 +146,40 @@ func (a *agent) lookForPartition() {
 	a.at(&a.timers[1], next, a.lookForPartition)
 }
 
-// loadEvery is how often a real node looks whether it is loaded.
-const loadEvery = 20 * time.Millisecond
-
-// load decides whether the node is loaded, again and again until that is final. It looks less often
-// while it only waits, since a node that is alone does so for ever.
-func (a *agent) load(m *loading.Machine, seeded bool, peers []string, pause time.Duration) {
-	noSeed := seeded && a.lens.Machine.Live() < 2
-	d := a.lens.Load(member.Time(a.c.Clock(a.slot)), m, noSeed, peers, func(in core.Input) { a.c.Step(a.slot, in) })
-	was := a.loaded
-	if a.loaded = d.Err == nil; a.loaded && !was {
-		a.deliver()
-		for _, id := range a.machine.Members(a) {
-			a.step(func(m *services.Machine) { m.ReadMember(a, id) })
-		}
-		a.onLoad()
-	}
-	if !d.Fetch.IsZero() {
-		pause = loadEvery
-	}
-	if !d.Final {
-		a.later(pause, func() { a.load(m, seeded, peers, min(pause+pause/16, time.Second)) })
+// follow lets the catalogue catch up with a node that has become loaded, as package agent/catalog does.
+func (a *agent) follow() {
+	s := a.lens.Machine.Loading()
+	if s.Err != nil || s.Saved.State != catchup.Loaded { // the latter holds before the node has begun, too
+		a.loaded = false
+	} else if !a.loaded && !a.following {
+		a.following = true
+		a.onReady()
+		a.later(0, a.load) // not within a step of the node
 	}
 }
 
-// peers returns the names of the other members that an agent would remember.
-func (a *agent) peers() (names []string) {
-	for _, m := range a.Members()[1:] {
-		if m.Live() && !slices.Contains(names, m.Name) {
-			names = append(names, m.Name)
-		}
+func (a *agent) load() {
+	a.deliver()
+	for _, id := range a.machine.Members(a) {
+		a.step(func(m *services.Machine) { m.ReadMember(a, id) })
 	}
-	return names
+	if a.hostsUntil.IsZero() {
+		a.hostsUntil = a.now().Add(catchup.Patience)
+		a.step(func(m *services.Machine) { m.Withhold() })
+	}
+	a.awaitHosts()
+}
+
+// awaitHosts waits for the hosts whose services have arrived in part.
+func (a *agent) awaitHosts() {
+	if a.machine.Withholds() && a.now().Before(a.hostsUntil) {
+		a.later(100*time.Millisecond, a.awaitHosts)
+		return
+	}
+	a.following, a.loaded = false, a.lens.Machine.Loading().Err == nil
+	if a.loaded {
+		a.onLoad()
+	}
 }
 
 // Members implements [services.Cluster].

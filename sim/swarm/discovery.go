@@ -9,9 +9,7 @@ import (
 	"github.com/hearsay-gossip/hearsay/core"
 	"github.com/hearsay-gossip/hearsay/core/effect"
 	"github.com/hearsay-gossip/hearsay/internal/agent/services"
-	"github.com/hearsay-gossip/hearsay/internal/loading"
 	"github.com/hearsay-gossip/hearsay/internal/oracle"
-	"github.com/hearsay-gossip/hearsay/member"
 	"github.com/hearsay-gossip/hearsay/sim/check"
 	"github.com/hearsay-gossip/hearsay/sim/internal/offers"
 )
@@ -44,7 +42,6 @@ type host struct {
 // disk is a data directory, with what applications had been told when it was written.
 type disk struct {
 	saved [][]byte
-	peers []string
 	app   offers.App
 }
 
@@ -76,9 +73,13 @@ func (d *discovery) started(slot int) {
 		}
 	}
 	a.onLoad = func() { d.onLoad(slot) }
+	a.onReady = func() {
+		if d.s.Disks { // otherwise the oracle does not know what a node remembers
+			d.oracle.Founds(slot, d.roster.seedsOf(d.roster.nodes[slot]))
+		}
+	}
 	h.app.Restart(a.now())
 	a.tick()
-	a.load(loading.New(member.Time(d.c.Clock(slot))), d.roster.nodes[slot] >= d.s.Seeds || d.s.Seeds > 1, h.disk.peers, loadEvery)
 	d.patrol(a)
 }
 
@@ -96,7 +97,7 @@ func (d *discovery) stopping(slot int) {
 		return
 	}
 	h := &d.hosts[slot]
-	h.disk.peers, h.agent.ended, h.agent = h.agent.peers(), true, nil
+	h.agent.ended, h.agent = true, nil
 }
 
 // rollback gives a node that is down an old disk, or an empty one.
@@ -116,6 +117,7 @@ func (d *discovery) stepped(slot int, out *core.Output) {
 	if d != nil && d.hosts[slot].agent != nil {
 		d.hosts[slot].agent.hear(out)
 		d.notePublished(slot)
+		d.noteMeetings(slot, out)
 		for i := range out.Events {
 			if e := &out.Events[i]; e.Kind == effect.MetaSet {
 				owner := d.roster.indexOf(e.ID)
@@ -226,7 +228,10 @@ func (d *discovery) onLoad(slot int) {
 		o := &d.hosts[owner]
 		return o.agent != nil && o.loaded < h.begun && o.begun < h.begun && live(owner)
 	}
-	excused := func(owner int) bool { return d.oracle.Except(oracle.SpreadInPart, d.sharesPart(slot, owner, live)) }
+	excused := func(owner int) bool {
+		hasWaited := !h.agent.now().Before(h.agent.hostsUntil)
+		return d.oracle.Except(oracle.SpreadInPart, hasWaited && d.sharesPart(slot, owner, live))
+	}
 	d.offers.Loaded(slot, d.shown(h.agent, true), witnesses, steady, excused)
 }
 

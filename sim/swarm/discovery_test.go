@@ -7,7 +7,7 @@ import (
 	"github.com/hearsay-gossip/hearsay/internal/oracle"
 )
 
-func TestAChangeThatHasSpreadInPartCountsAsAnException(t *testing.T) {
+func TestANewAgentWaitsForAChangeThatHasSpreadInPart(t *testing.T) {
 	text, err := os.ReadFile("../testdata/regressions/start-beside-half-a-change.json")
 	if err != nil {
 		t.Fatal(err)
@@ -20,7 +20,7 @@ func TestAChangeThatHasSpreadInPartCountsAsAnException(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if count := result.tally.Exceptions[oracle.SpreadInPart]; result.Violation != nil || count != 1 {
-		t.Errorf("counted %d times, want once; violation: %v", count, result.Violation)
+	if count := result.tally.Exceptions[oracle.SpreadInPart]; result.Violation != nil || count != 0 {
+		t.Errorf("the exception was needed %d times; violation: %v", count, result.Violation)
 	}
 }

@@ -39,6 +39,9 @@ func Draw(seed Seed, limits Limits) *Schedule {
 	if stored(seed) {
 		return drawKind(seed, limits, (*drawing).storage)
 	}
+	if starting(seed) {
+		return drawKind(seed, limits, (*drawing).firstStarts)
+	}
 	return drawKind(seed, limits, (*drawing).failures)
 }
 

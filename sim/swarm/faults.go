@@ -51,6 +51,8 @@ func (fs *faults) inflict(f *Fault) {
 		fs.oracle.Skewed()
 	}
 	switch f.Op {
+	case late:
+		fs.roster.start(i)
 	case Crash:
 		fs.c.Kill(slot)
 		fs.after(length, func() { fs.roster.start(i) })

@@ -101,7 +101,10 @@ func (r *roster) start(i int) {
 // forgetSeeds removes the seeds of a node when it lists them as members. Until then it goes on
 // asking them. Otherwise two parts of the cluster that never met could not find each other.
 func (r *roster) forgetSeeds(slot int, contacts []int) {
-	r.c.Step(slot, &core.Seeds{})
+	needsSeeds := r.s.hasServices() && r.c.Machine(slot).Loading().Err != nil // an agent without them would found a cluster
+	if !needsSeeds {
+		r.c.Step(slot, &core.Seeds{})
+	}
 	const again = 5 * time.Second
 	r.c.After(again, func() {
 		m := r.c.Machine(slot)
@@ -109,10 +112,10 @@ func (r *roster) forgetSeeds(slot int, contacts []int) {
 			return
 		}
 		unmet := slices.IndexFunc(contacts, func(c int) bool { _, met := m.Lookup(r.c.ID(c)); return !met })
-		if unmet < 0 {
+		if unmet < 0 && !needsSeeds {
 			return
 		}
-		if !r.c.Paused(slot) {
+		if unmet >= 0 && !r.c.Paused(slot) {
 			r.c.Step(slot, &core.Join{Addrs: []netip.AddrPort{r.c.Addr(contacts[unmet])}})
 		}
 		r.forgetSeeds(slot, contacts)

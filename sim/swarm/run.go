@@ -61,7 +61,7 @@ func newRun(s *Schedule, opts Options) *run {
 	c, err := sim.NewCluster(sim.Options{
 		Nodes: slots, Seed: uint64(s.Seed), Timing: cfg.timing, Network: s.Network.model(),
 		PayloadMax: cfg.payloadMax, MembersMax: cfg.membersMax, Events: cfg.talk, EventLimits: cfg.limits,
-		KeepDisk: s.Disks, Watch: r, Meddle: r.meddler,
+		KeepDisk: s.Disks, InitialSync: s.hasServices(), Watch: r, Meddle: r.meddler,
 	})
 	if err != nil {
 		panic(fmt.Sprintf("swarm: %v", err)) // schedules are validated
@@ -99,6 +99,7 @@ func (r *run) connect(cfg config) {
 	}
 	r.witness = &witness{play: p, roster: r.roster, paths: paths, faults: r.faults, discovery: r.discovery}
 	p.oracle = oracle.New(r.witness, slots, p.s.bounds(), p.violated)
+	p.oracle.Refusing = p.s.Network.Refuse
 
 	r.talk = &talk{
 		play: p, roster: r.roster, marker: r.marker, said: r.said,
@@ -121,10 +122,14 @@ func (r *run) begin() {
 	if r.s.Network.Loss > 0 {
 		r.disturb(r.s.Network.Loss <= lightLoss, time.Duration(r.s.Horizon))
 	}
-	r.after(0, func() { r.roster.start(0) })
-	for i := 1; i < r.s.Nodes; i++ {
-		l := luckOf(r.s.Seed, 0, i, 0)
-		r.after(l.within(r.s.Spread), func() { r.roster.start(i) })
+	for i := range r.s.Nodes {
+		switch l := luckOf(r.s.Seed, 0, i, 0); {
+		case r.s.startsLate(i):
+		case i == 0:
+			r.after(0, func() { r.roster.start(0) })
+		default:
+			r.after(l.within(r.s.Spread), func() { r.roster.start(i) })
+		}
 	}
 	for i := range r.s.Faults {
 		f := &r.s.Faults[i]
@@ -136,6 +141,7 @@ func (r *run) begin() {
 	}
 	r.faults.overload.begin()
 	r.witness.watch()
+	r.discovery.operate()
 }
 
 // ended is the value of a panic that stops a run at once, even if the protocol is in a loop.

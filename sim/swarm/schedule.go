@@ -193,7 +193,7 @@ func (s *Schedule) Validate() error {
 		f := &s.Faults[i]
 		what := fmt.Sprintf("fault %d", f.ID)
 		switch {
-		case slices.Contains(onNodes, f.Op):
+		case slices.Contains(onNodes, f.Op), f.Op == late:
 			node(what, f.Node)
 		case f.Op == powerCut:
 			want(in(f.Node, 0, s.Nodes), "%s: no node %d", what, f.Node)

@@ -41,8 +41,20 @@ func graft(t *testing.T, source string) string {
 		must(t, os.RemoveAll(filepath.Join(tree, dir)))
 		must(t, os.CopyFS(filepath.Join(tree, dir), os.DirFS(filepath.Join(source, dir))))
 	}
+	must(t, os.MkdirAll(filepath.Join(tree, "internal/loading"), 0o700))
+	must(t, os.WriteFile(filepath.Join(tree, "internal/loading/loading.go"), []byte(loading), 0o600))
 	return tree
 }
+
+// loading has the internal names that the tests of release 0.5 use, and that are in core/catchup now.
+const loading = `package loading
+
+import "github.com/hearsay-gossip/hearsay/core/catchup"
+
+const Key, Searching, Patience = catchup.Key, catchup.MarkSearching, catchup.Patience
+
+var ErrRefused, ErrNoName = catchup.ErrRefused, catchup.ErrNoName
+`
 
 // redirect is a file for the tests of cmd/hearsay, whose scripts run the test binary under the name hearsay.
 const redirect = `package main

@@ -81,7 +81,7 @@ func (s *hosts) offer(h *host, r *record, c *content, changed bool) {
 			end = h.since.Add(lease)
 		}
 	}
-	if h.hidden || s.due(end) {
+	if h.hidden || h.withheld || s.due(end) {
 		s.place(h, r.Service.ID, nil, changed)
 		return
 	}

@@ -31,6 +31,7 @@ type members struct {
 	datacenter string // see [Config]
 	shared     sharer
 	changed    []*host // whose buckets have received values in this step
+	withheld   []*host // see withheld.go
 }
 
 // OnEvent takes an event of the node. It needs those about flapping members, too. After a
@@ -224,6 +225,7 @@ func (s *members) show(h *host) {
 			s.hosts.show(h, i, h.next(i))
 		}
 	}
+	s.release(h)
 }
 
 // onPlainKey takes metadata of applications. The catalogue shows it with the node if it is short

@@ -46,6 +46,7 @@ type Driver struct {
 	factsClock factsClock
 	watchers   *watchers.Table
 	freshness  publishedFreshness
+	loading    atomic.Pointer[Loading]
 	ready      atomic.Bool   // see Ready
 	joined     chan struct{} // see Joined
 	valve      backpressure.Valve
@@ -180,6 +181,7 @@ func (d *Driver) fail(err error) {
 // stop ends everything that belongs to the node. It is the last thing that the loop does.
 func (d *Driver) stop() {
 	d.cancel()
+	d.endLoading(view.ErrClosed)
 	close(d.halted)
 	d.closeErr = d.Transport.Close()
 	d.streams.Close()

@@ -85,7 +85,7 @@ func (l *Loop) JoinProblem() string {
 	if l.joins.done > 0 { // also at an address that the application has named
 		return ""
 	}
-	if l.Machine.Live() > 1 && !l.NoSeed() { // it has found its cluster over UDP
+	if l.Machine.Live() > 1 && l.Machine.MetSeed() { // it has found its cluster over UDP
 		return ""
 	}
 	return l.joins.seeding.Problem()
@@ -120,11 +120,11 @@ func (s *joins) seed(now core.Time) {
 // seeded gives the addresses of the seeds to the machine, and joins at some of them unless the
 // node has joined already.
 func (s *joins) seeded(res resolve.Resolution) {
-	others, contacts, alone := s.seeding.Resolved(res)
+	_, contacts, alone := s.seeding.Resolved(res)
 	if alone {
 		s.joined()
 	}
-	s.Step(&core.Seeds{Addrs: others, Unresolved: s.seeding.Unresolved()})
+	s.Step(new(core.Seeds(s.seeding.Found())))
 	s.ask(new(round), contacts)
 }
 
@@ -320,17 +320,3 @@ func (s *joins) onSelfRejected(e *core.Event) {
 	by, _ := s.Machine.Lookup(e.By)
 	s.log.Warn("a member does not admit this node", "peer", string(by.Name), "addr", e.Addr, "reason", printable(e.Reason))
 }
-
-// NoSeed reports whether the node has seeds other than itself, and has met none of them or is alone again.
-func (l *Loop) NoSeed() bool {
-	return l.joins.seeding.NoSeed(func(yield func(netip.AddrPort) bool) {
-		for i := 1; i < l.Machine.Len(); i++ {
-			if v := l.Machine.Member(i); !v.Claim.State.Gone() && !yield(v.Addr) {
-				return
-			}
-		}
-	})
-}
-
-// NoAddress reports whether all seeds but the node itself are names that do not exist.
-func (l *Loop) NoAddress() bool { return l.joins.seeding.NoAddress() }

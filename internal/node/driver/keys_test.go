@@ -1,6 +1,7 @@
 package driver
 
 import (
+	"crypto/sha256"
 	"testing"
 	"testing/synctest"
 
@@ -22,7 +23,7 @@ func TestWhatAnEarlierRunHasVerifiedIsNotVerifiedAgain(t *testing.T) {
 				accepts := func(saved []byte) bool {
 					return keys{verified: saved}.Verify(member.NodeID{}, new([wire.PublicKeySize]byte), message, &signature)
 				}
-				if !accepts(saved) || accepts(saved[:len(saved)-1]) || accepts(nil) {
+				if !accepts(saved) || accepts(saved[:sha256.Size-1]) || accepts(nil) {
 					t.Error("only the whole file should stand for a verification")
 				}
 				signature[0]++
@@ -31,8 +32,8 @@ func TestWhatAnEarlierRunHasVerifiedIsNotVerifiedAgain(t *testing.T) {
 				}
 			})
 		})
-		if count != 1 {
-			t.Errorf("%d signed messages, want the record of the peer", count)
+		if count != 2 {
+			t.Errorf("%d signed messages, want the record and the metadata of the peer", count)
 		}
 	})
 }

@@ -111,6 +111,7 @@ func (l *Loop) leave() *leaving {
 	}
 	g := &leaving{together: l.isStopping(), first: make(chan struct{}), all: make(chan struct{})}
 	l.leaving = g
+	l.driver.endLoading(view.ErrLeft)
 	in := core.Leave{}
 	l.Step(&in)
 	g.asked = in.Asked

@@ -63,6 +63,7 @@ type Loop struct {
 	messages  feed.Batch[view.Message]
 	questions feed.Batch[view.Question]
 
+	lackedKey bool      // as the machine was told
 	nextFacts core.Time // the earliest time at which flush publishes facts again
 
 	// twin is where another process was seen last that runs with the key of this node.
@@ -257,6 +258,9 @@ func (l *Loop) Step(in core.Input) {
 	}
 	out := l.Machine.Step(now, in)
 	l.traceStep(in, out)
+	if l.Machine.Loading().Err != nil { // before readers hear of a member that has more
+		l.publishLoading()
+	}
 	if len(out.Packets) > 0 { // they may tell others of facts that readers here do not see yet
 		l.PublishFacts()
 	}
@@ -290,6 +294,8 @@ func (l *Loop) flush() {
 	defer l.traceWork()()
 	now := l.Now()
 	l.publishClock()
+	l.noteLackedKey()
+	l.publishLoading()
 	due := l.Machine.Deadline()
 	due = min(due, l.members.Flush(now), l.joins.seeding.Next(), l.place.next, l.driver.Reports.Next())
 	if dirty := l.factsChanged(); dirty && now < l.nextFacts {

@@ -15,6 +15,7 @@ import (
 
 	"github.com/hearsay-gossip/hearsay/core"
 	"github.com/hearsay-gossip/hearsay/core/broadcast"
+	"github.com/hearsay-gossip/hearsay/core/catchup"
 	"github.com/hearsay-gossip/hearsay/internal/node/advertise"
 	"github.com/hearsay-gossip/hearsay/internal/node/driver/watchers"
 	"github.com/hearsay-gossip/hearsay/internal/node/drops"
@@ -53,8 +54,7 @@ func New(ctx context.Context, cfg *Config) (*Driver, error) {
 		return nil, err
 	}
 	d.loop.hooks = trace.From(ctx)
-	d.loop.PublishFacts()
-	d.loop.publishFreshness()
+	d.loop.publishLoading()
 	return d, nil
 }
 
@@ -119,7 +119,7 @@ func (d *Driver) newLoop(cfg *Config, at place) (*Loop, error) {
 	own := map[netip.AddrPort]bool{at.addr: true}
 	search, err := seeding.New(seeding.Config{
 		Seeds: cfg.Seeds, Peers: cfg.Peers, Port: cfg.Port, Machine: machine, Own: own, Speaks: at.rule.Speaks, Log: d.log,
-		Returns: len(cfg.Peers) > 0 || machine.SharedRoots().Context != 0,
+		Silent: machine.SilentSeeds,
 	})
 	if err != nil {
 		return nil, err
@@ -129,6 +129,11 @@ func (d *Driver) newLoop(cfg *Config, at place) (*Loop, error) {
 	} else {
 		machine.Step(0, &core.Seeds{Unresolved: true})
 	}
+	saved := catchup.Presumed(len(cfg.Peers)+len(cfg.PeerNames) > 0 || machine.SharedRoots().Context != 0)
+	if cfg.CatchUp != nil {
+		saved = *cfg.CatchUp
+	}
+	machine.Step(0, &core.CatchUp{Saved: saved, UnnamedPeers: len(cfg.Peers) > 0 && len(cfg.PeerNames)+len(cfg.Seeds) == 0})
 	id, wall := cfg.Identity.ID(), d.base.Round(0)
 	l = &Loop{
 		protocol: protocol{
@@ -217,6 +222,7 @@ type Config struct {
 	Advertise      string
 	Seeds, Peers   []string
 	PeerNames      []string
+	CatchUp        *catchup.Saved    // from the data directory; nil if that has none
 	Port           uint16            // of seeds that are given without one
 	Meta           map[string][]byte // with the zone among its keys
 	GuardShare     int

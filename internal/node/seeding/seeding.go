@@ -7,7 +7,6 @@ package seeding
 
 import (
 	"errors"
-	"iter"
 	"log/slog"
 	"math/rand/v2"
 	"net/netip"
@@ -15,6 +14,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/hearsay-gossip/hearsay/core/catchup"
 	"github.com/hearsay-gossip/hearsay/internal/node/resolve"
 	"github.com/hearsay-gossip/hearsay/member"
 )
@@ -38,6 +38,9 @@ const (
 	// contactsMax is how many addresses a round asks at first. A name may stand for a thousand nodes,
 	// and any of them knows the others.
 	contactsMax = 5
+	// silentEvery is the pause before the node asks [Config.Silent] again, and silentMax how many of them it asks at once.
+	silentEvery = 2 * RetryMin
+	silentMax   = 3 * contactsMax
 	// RecheckAlone and Recheck are how long an address that has led back to the node is left out,
 	// while the node knows no other live member and while it does. Most such addresses are aliases,
 	// for which each attempt is a wasted handshake.
@@ -57,9 +60,8 @@ type Machine interface {
 type Config struct {
 	Seeds []string // as configured
 	Peers []string // addresses of members in an earlier epoch, which are asked as well
-	// Returns says that the node has peers or facts of an earlier run. A name that does not exist then stands for
-	// hosts that are gone, and not for a cluster that it has yet to meet.
-	Returns bool
+	// Silent returns the seeds whose answer the node needs although it has met other members. It may be nil.
+	Silent  func() []netip.AddrPort
 	Port    uint16 // for seeds without a port
 	Machine Machine
 	Own     map[netip.AddrPort]bool // the address that the node advertises; the caller keeps it current
@@ -79,9 +81,7 @@ type Search struct {
 	next     member.Time        // when the next round begins; member.Never during a round
 	stopped  bool
 	joined   bool
-	met      bool // a configured seed was met, or there is none to meet
 	lookups  lookups
-	direct   bool   // the contacts of this round are seeds or earlier peers
 	failures int    // failed rounds so far, until the node has joined
 	problem  string // the error of name resolution that was logged last
 	refusal  string // the error of joining that was logged last
@@ -94,6 +94,7 @@ type Search struct {
 	batch int              // how many it has asked last
 
 	begun member.Time // when this round was due
+	ended member.Time // when the last one ended
 	// ledBack has the addresses that led to this node when they were last tried, with that time. They
 	// count as its own, but are tried again: a load balancer may choose another node next.
 	ledBack map[netip.AddrPort]member.Time
@@ -121,7 +122,6 @@ func New(c Config) (*Search, error) {
 		}
 		s.seeds = append(s.seeds, one)
 	}
-	s.met = len(c.Seeds) == 0
 	if s.listed == 0 {
 		s.listed = len(c.Peers)
 	}
@@ -133,12 +133,24 @@ func New(c Config) (*Search, error) {
 }
 
 // Next returns when to begin the next round. During a round it returns member.Never.
-func (s *Search) Next() member.Time { return s.next }
+func (s *Search) Next() member.Time {
+	if s.next != member.Never && len(s.silent()) > 0 {
+		return min(s.next, s.ended.Add(silentEvery))
+	}
+	return s.next
+}
+
+func (s *Search) silent() []netip.AddrPort {
+	if s.Silent == nil || s.stopped {
+		return nil
+	}
+	return s.Silent()
+}
 
 // Begin begins a round, and returns the seeds to resolve. Commands do not run while the node is in a
 // cluster: a thousand nodes would exceed the rate limit of a cloud's API.
 func (s *Search) Begin() []resolve.Seed {
-	s.begun, s.next = s.next, member.Never
+	s.begun, s.next = s.Next(), member.Never
 	if !s.joined || s.Machine.Live() == 1 {
 		return s.seeds
 	}
@@ -222,8 +234,6 @@ func (s *Search) Resolved(res resolve.Resolution) (others, contacts []netip.Addr
 		switch {
 		case err == nil:
 			s.found[i] = res.Found[i]
-		case errors.Is(err, resolve.ErrNoAddress) && s.Returns:
-			s.found[i] = nil
 		case errors.Is(err, resolve.ErrNoAddress):
 			s.found[i], outcome = nil, nameAbsent
 		default:
@@ -234,7 +244,10 @@ func (s *Search) Resolved(res resolve.Resolution) (others, contacts []netip.Addr
 		}
 	}
 	others, s.spare = s.others(s.found), nil
-	if !s.joined && !s.stopped {
+	if silent := slices.DeleteFunc(slices.Clone(s.silent()), s.IsOwn); len(silent) > 0 {
+		rand.Shuffle(len(silent), func(i, j int) { silent[i], silent[j] = silent[j], silent[i] })
+		contacts = silent[:min(len(silent), silentMax)]
+	} else if !s.joined && !s.stopped {
 		contacts = s.contacts(others)
 	}
 	if len(s.ledBack) > 0 && !s.stopped {
@@ -242,35 +255,21 @@ func (s *Search) Resolved(res resolve.Resolution) (others, contacts []netip.Addr
 	}
 	alone = s.lookups != lookupFailed && len(s.others(s.found[:s.listed])) == 0
 	s.alone = alone
-	s.met = s.met || s.isOnlySeed()
-	s.direct = len(contacts) > 0 && slices.Contains(others, contacts[0])
 	return others, contacts, alone
 }
 
 // isOnlySeed reports whether all seeds were found, and are the node itself.
 func (s *Search) isOnlySeed() bool { return s.alone && s.lookups == allFound }
 
-// Unresolved reports whether the last lookup of a configured seed has found no address.
-func (s *Search) Unresolved() bool { return s.lookups != allFound }
-
-// NoAddress reports whether all seeds but the node itself are names that do not exist. That does not
-// show that there is no cluster: a name may be misspelt, or not be published yet.
-func (s *Search) NoAddress() bool { return s.alone && s.lookups == nameAbsent }
-
-// NoSeed reports whether the node has configured seeds other than itself, and has met none of them or is alone again.
-// It has met one if a seed or an earlier peer has answered its join, or if one of the addresses of
-// the live members is that of a seed. A member that has merely joined through this node is no seed.
-func (s *Search) NoSeed(members iter.Seq[netip.AddrPort]) bool {
-	if len(s.Seeds) > 0 && !s.isOnlySeed() && s.Machine.Live() == 1 {
-		return true // a seed that was lost again may have had what this node lacks
-	}
-	if !s.met {
-		seeds := s.others(s.found[:s.listed])
-		for addr := range members {
-			s.met = s.met || slices.Contains(seeds, addr)
-		}
-	}
-	return !s.met
+// Found returns the result of the last lookups, for the protocol.
+func (s *Search) Found() catchup.Seeds {
+	configured := s.others(s.found[:len(s.Seeds)])
+	seeds := catchup.Seeds{Addrs: s.others(s.found), Unresolved: s.lookups == lookupFailed, Nameless: s.lookups == nameAbsent}
+	seeds.Remembered = slices.DeleteFunc(slices.Clone(seeds.Addrs), func(a netip.AddrPort) bool {
+		_, is := slices.BinarySearchFunc(configured, a, netip.AddrPort.Compare)
+		return is
+	})
+	return seeds
 }
 
 // others returns the distinct addresses that are not the node's own. It leaves out addresses to
@@ -320,8 +319,8 @@ func (s *Search) More() (contacts []netip.AddrPort) {
 // The next round begins after half to one and a half times the usual pause, so that nodes which
 // start together do not ask together for ever.
 func (s *Search) Asked(now member.Time, errs []error) {
+	s.ended = now
 	s.joined = s.joined || slices.Contains(errs, nil)
-	s.met = s.met || s.direct && slices.Contains(errs, nil)
 	if refusal := describe(errs); !s.joined && len(errs) > 0 && refusal != s.refusal {
 		s.refusal, s.cause = refusal, errors.Join(errs...)
 		s.Log.Warn("join failed, retrying", "err", refusal)

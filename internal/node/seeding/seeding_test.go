@@ -171,13 +171,11 @@ func (r slowResolver) LookupNetIP(ctx context.Context, _, _ string) ([]netip.Add
 	}
 }
 
-func TestOnlyANewNodeWaitsForANameThatDoesNotExist(t *testing.T) {
-	for _, returns := range []bool{false, true} {
-		s := search(t, Config{Seeds: []string{"seed.example"}, Returns: returns})
-		s.Resolved(resolve.Resolution{Found: make([][]netip.AddrPort, 1), Errs: []error{resolve.ErrNoAddress}})
-		if s.NoAddress() == returns || s.Unresolved() == returns {
-			t.Errorf("it returns: %t; no address: %t, unresolved: %t", returns, s.NoAddress(), s.Unresolved())
-		}
+func TestANameThatDoesNotExistIsNoFailedLookup(t *testing.T) {
+	s := search(t, Config{Seeds: []string{"seed.example"}})
+	s.Resolved(resolve.Resolution{Found: make([][]netip.AddrPort, 1), Errs: []error{resolve.ErrNoAddress}})
+	if got := s.Found(); !got.Nameless || got.Unresolved {
+		t.Errorf("%+v", got)
 	}
 }
 
@@ -197,32 +195,19 @@ func TestASilentNameServerOnlyDelaysTheSeeds(t *testing.T) {
 	}
 }
 
-func TestANodeThatIsAloneAgainHasNoSeed(t *testing.T) {
-	own, other := addr("10.0.0.1:7946"), addr("10.0.0.2:7946")
-	for seed, want := range map[netip.AddrPort]bool{other: true, own: false} {
-		s := search(t, Config{Seeds: []string{"a"}, Own: map[netip.AddrPort]bool{own: true}, Machine: members(2)})
-		s.Begin()
-		s.Resolved(found([]netip.AddrPort{seed}))
-		if s.NoSeed(slices.Values([]netip.AddrPort{other})) {
-			t.Errorf("seed %v: no seed beside a live member", seed)
-		}
-		s.Machine = members(1)
-		if got := s.NoSeed(slices.Values([]netip.AddrPort{})); got != want {
-			t.Errorf("seed %v: no seed after the loss of the member: %t, want %t", seed, got, want)
-		}
-	}
-}
-
-func TestASeedWhoseNameHasVanishedIsStillMissing(t *testing.T) {
-	other := addr("10.0.0.2:7946")
-	s := search(t, Config{Seeds: []string{"b"}, Machine: members(2)})
-	s.Resolved(found([]netip.AddrPort{other}))
-	if s.NoSeed(slices.Values([]netip.AddrPort{other})) {
-		t.Error("no seed beside a live member")
-	}
-	s.Machine = members(1)
-	s.Resolved(resolve.Resolution{Found: make([][]netip.AddrPort, 1), Errs: []error{resolve.ErrNoAddress}})
-	if !s.NoSeed(slices.Values([]netip.AddrPort{})) {
-		t.Error("it may found a cluster alone")
+func TestSilentSeedsAreAskedAlsoAfterAJoin(t *testing.T) {
+	first, second := addr("10.0.0.2:7946"), addr("10.0.0.3:7946")
+	var silent []netip.AddrPort
+	s := search(t, Config{Seeds: []string{"a"}, Machine: members(2), Silent: func() []netip.AddrPort { return silent }})
+	s.Begin()
+	s.Resolved(found([]netip.AddrPort{first, second}))
+	s.Asked(0, []error{nil})
+	usual := s.Next()
+	silent = []netip.AddrPort{second}
+	next := s.Next()
+	s.Begin()
+	_, contacts, _ := s.Resolved(found([]netip.AddrPort{first, second}))
+	if next != member.Time(silentEvery) || usual <= next || !slices.Equal(contacts, silent) {
+		t.Errorf("asks %v at %v; without a silent seed at %v", contacts, next, usual)
 	}
 }

@@ -1,4 +1,4 @@
-package loading
+package catchup
 
 import (
 	"errors"
@@ -12,6 +12,9 @@ import (
 
 const s = time.Second
 
+// self has a lower ID than the other members.
+var self = member.NodeID{1}
+
 // with returns members a, b, … with some marks.
 func with(marks ...Mark) (members []Member) {
 	for i, mark := range marks {
@@ -22,8 +25,8 @@ func with(marks ...Mark) (members []Member) {
 
 // story steps a machine for two minutes, and returns the changes of its decision, one a line. world
 // gets the time, and how long ago which member was asked.
-func story(world func(now, asked time.Duration, source byte) Sight) string {
-	m := New(0)
+func story(saved Saved, world func(now, asked time.Duration, source byte) Sight) string {
+	m := New(0, self, saved)
 	var lines []string
 	var last string
 	var mark Mark
@@ -32,18 +35,18 @@ func story(world func(now, asked time.Duration, source byte) Sight) string {
 	for now := time.Duration(0); now < 120*s; now += 100 * time.Millisecond {
 		sight := world(now, now-asked, source)
 		sight.Mark = mark
-		d := m.Step(member.Time(now), sight)
+		d := m.Step(member.Time(now), &sight)
 		if mark = d.Mark; !d.Fetch.IsZero() {
 			asked, source = now, d.Fetch[0]
 		}
 		state := "first"
 		if e := (Error{}); errors.As(d.Err, &e) {
-			names := map[error]string{ErrNoSeed: "no seed", ErrPeers: "peers", ErrStarting: "starting", ErrLoading: "loading", ErrStalled: "stalled", ErrLost: "lost"}
+			names := map[error]string{ErrNoSeed: "no seed", ErrPeers: "peers", ErrStarting: "starting", ErrLoading: "loading", ErrStalled: "stalled", ErrLost: "lost", ErrSilent: "silent", ErrNoName: "no name"}
 			state = names[e.Cause] + [...]string{Facts: "+facts", Everything: "+all"}[e.Shows]
-		} else if d.Final {
+		} else if d.Settled {
 			state = "loaded"
 		}
-		if (d.Err == nil) != (mark == Unmarked) {
+		if (d.Err == nil) != (mark == Unmarked) && !(m.left && member.Time(now) < m.grace) {
 			state += " with a wrong mark"
 		}
 		if state != last {
@@ -61,17 +64,17 @@ func TestWhenANodeIsLoaded(t *testing.T) {
 	}{
 		"a lone node is first at once": {func(_, _ time.Duration, _ byte) Sight { return Sight{} }, "0s first"},
 		"all seeds are down": {
-			func(_, _ time.Duration, _ byte) Sight { return Sight{NoSeed: true} },
+			func(_, _ time.Duration, _ byte) Sight { return Sight{Found: Found{Seeded: true}} },
 			"0s no seed, 5s no seed+facts, 30s no seed+all",
 		},
 		"a seed comes up late": {func(now, asked time.Duration, _ byte) Sight {
 			if now < 50*s {
-				return Sight{NoSeed: true}
+				return Sight{Found: Found{Seeded: true}}
 			}
 			return Sight{Members: with(Unmarked), Fetch: Fetch{Complete: asked >= s}}
 		}, "0s no seed, 5s no seed+facts, 30s no seed+all, 50s loading, 51s loaded"},
 		"remembered peers are gone for good": {
-			func(_, _ time.Duration, _ byte) Sight { return Sight{Missing: 2} },
+			func(_, _ time.Duration, _ byte) Sight { return Sight{Found: Found{Missing: true}} },
 			"0s peers, 5s peers+facts, 30s first",
 		},
 		"a slow transfer has no limit": {func(now, _ time.Duration, _ byte) Sight {
@@ -103,40 +106,40 @@ func TestWhenANodeIsLoaded(t *testing.T) {
 				return Sight{Members: with(Unmarked)}
 			}
 			return Sight{}
-		}, "0s loading, 1.1s lost, 31s lost+all"},
+		}, "0s loading, 1.1s lost, 31.1s lost+all"},
 		"the seed is still looking for its own peers": {func(now, _ time.Duration, source byte) Sight {
 			if now < 10*s {
-				return Sight{Members: with(Searching), Fetch: done}
+				return Sight{Members: with(MarkSearching), Fetch: done}
 			}
-			return Sight{Members: with(Searching, Unmarked), Fetch: Fetch{Complete: source == 'b'}}
+			return Sight{Members: with(MarkSearching, Unmarked), Fetch: Fetch{Complete: source == 'b'}}
 		}, "0s starting, 5s starting+facts, 10s loading, 10.1s loaded"},
 		"the mark of the seed comes with its answer": {func(now, _ time.Duration, _ byte) Sight {
 			if now == 0 {
 				return Sight{Members: with(Unmarked)}
 			}
-			return Sight{Members: with(Starting), Fetch: done}
+			return Sight{Members: with(MarkStarting), Fetch: done}
 		}, "0s loading, 100ms starting, 300ms loading, 400ms first"},
 		"a member searches for ever": {
-			func(_, _ time.Duration, _ byte) Sight { return Sight{Members: with(Searching), Fetch: done} },
+			func(_, _ time.Duration, _ byte) Sight { return Sight{Members: with(MarkSearching), Fetch: done} },
 			"0s starting, 5s starting+facts, 30s loading, 30.1s first",
 		},
 		"all restart, and each is asked": {func(now, _ time.Duration, _ byte) Sight {
 			if now < 2*s {
-				return Sight{Missing: 1, Members: with(Searching, Searching)}
+				return Sight{Found: Found{Missing: true}, Members: with(MarkSearching, MarkSearching)}
 			}
-			return Sight{Members: with(Starting, Starting, Starting), Fetch: done}
+			return Sight{Members: with(MarkStarting, MarkStarting, MarkStarting), Fetch: done}
 		}, "0s peers, 2s starting, 2.3s loading, 2.6s first"},
 		"all restart, and one dies again": {func(now, _ time.Duration, _ byte) Sight {
 			if now < 2*s {
-				return Sight{Members: with(Starting, Searching)}
+				return Sight{Members: with(MarkStarting, MarkSearching)}
 			}
-			return Sight{Members: with(Starting), Fetch: done}
+			return Sight{Members: with(MarkStarting), Fetch: done}
 		}, "0s starting, 2.3s loading, 2.4s first"},
 		"all restart, and the node is cut off": {func(now, _ time.Duration, _ byte) Sight {
 			if now < 2*s {
-				return Sight{Members: with(Starting, Searching)}
+				return Sight{Members: with(MarkStarting, MarkSearching)}
 			}
-			return Sight{Missing: 2}
+			return Sight{Found: Found{Missing: true}}
 		}, "0s starting, 2s peers, 5s peers+facts, 30s first"},
 		"a first node meets a cluster that knows more": {func(now, _ time.Duration, _ byte) Sight {
 			if now < 9*s {
@@ -149,12 +152,12 @@ func TestWhenANodeIsLoaded(t *testing.T) {
 			case now < 9*s:
 				return Sight{}
 			case now < 12*s:
-				return Sight{Members: with(Searching)}
+				return Sight{Members: with(MarkSearching)}
 			}
 			return Sight{Members: with(Unmarked), Fetch: Fetch{Complete: now >= 15*s}}
 		}, "0s first, 15s loaded"},
 	} {
-		if got := story(tt.world); got != tt.want {
+		if got := story(Presumed(strings.HasPrefix(name, "all restart")), tt.world); got != tt.want {
 			t.Errorf("%s:\n got %s\nwant %s", name, got, tt.want)
 		}
 	}
@@ -167,15 +170,15 @@ func TestARefusedNodeFoundsNoCluster(t *testing.T) {
 		want        error
 	}{
 		"alone":                       {s / 10, nil, ErrRefused},
-		"with others that start":      {s / 10, with(Starting, Starting), ErrRefused},
-		"beside one that was refused": {0, with(Starting, Refused), ErrRefused},
-		"when it was first already":   {time.Minute, with(Starting), nil},
+		"with others that start":      {s / 10, with(MarkStarting, MarkStarting), ErrRefused},
+		"beside one that was refused": {0, with(MarkStarting, MarkRefused), ErrRefused},
+		"when it was first already":   {time.Minute, with(MarkStarting), nil},
 	} {
-		m := New(0)
+		m := New(0, self, Saved{})
 		var d Decision
 		for now := time.Duration(0); now < time.Hour; now += s / 10 {
-			m.Refused = tt.refusedFrom != 0 && now >= tt.refusedFrom
-			d = m.Step(member.Time(now), Sight{NoSeed: tt.members == nil, Members: tt.members, Fetch: Fetch{Answered: true, Complete: true}})
+			refused := tt.refusedFrom != 0 && now >= tt.refusedFrom
+			d = m.Step(member.Time(now), &Sight{Refused: refused, Found: Found{Seeded: tt.members == nil}, Members: tt.members, Fetch: Fetch{Answered: true, Complete: true}})
 		}
 		if !errors.Is(d.Err, tt.want) || tt.want != nil && Allows(d.Err, Facts) {
 			t.Errorf("%s: %+v, want %v", name, d, tt.want)
@@ -185,11 +188,10 @@ func TestARefusedNodeFoundsNoCluster(t *testing.T) {
 
 func TestASeedWithoutAnAddressIsNoEvidenceOfBeingFirst(t *testing.T) {
 	for missing, from := range []time.Duration{0, Patience} {
-		m := New(0)
-		m.Unnamed = true
+		m := New(0, self, Saved{})
 		for now := time.Duration(0); now < time.Hour; now += s {
-			d := m.Step(member.Time(now), Sight{NoSeed: true, Missing: missing})
-			if d.Err == nil || errors.Is(d.Err, Error{ErrNoName, Everything}) != (now >= from) {
+			d := m.Step(member.Time(now), &Sight{Found: Found{Nameless: true, Missing: missing > 0}})
+			if d.Err == nil || errors.Is(d.Err, Error{ErrNoName, Everything, true}) != (now >= from) {
 				t.Fatalf("after %v, with %d peers missing: %+v", now, missing, d)
 			}
 		}

@@ -1,0 +1,79 @@
+package catchup
+
+import "errors"
+
+// Status is the one answer to whether a node has its cluster's data. It can be compared with ==.
+type Status struct {
+	// Err is nil if the node is loaded, and otherwise an [Error].
+	Err error
+	// Settled is set if the node stays loaded, unless it meets an older cluster. A node that has gone on by
+	// the founding rule is not settled until it has compared with a loaded member, which may know more.
+	Settled bool
+	// Saved is what the disk should have. Syncing must get there before any fact that has arrived since,
+	// and Loaded after all of them.
+	Saved Saved
+}
+
+// Error says why a node is not loaded, and what it may answer meanwhile. Errors can be compared
+// with ==.
+type Error struct {
+	Cause error
+	Shows Shows
+	// Stuck is set if the node may wait for ever, unless an operator decides; see [Machine.Bootstrap].
+	Stuck bool
+}
+
+// Error implements error.
+func (e Error) Error() string {
+	if e.Stuck {
+		return e.Cause.Error() + ` (if no member will bring the data, "hearsay bootstrap" or Node.Bootstrap lets this node go on with what it has)`
+	}
+	return e.Cause.Error()
+}
+
+// Unwrap returns the cause.
+func (e Error) Unwrap() error { return e.Cause }
+
+// Shows says which answers a node that is not loaded may give. It must say that they may be
+// incomplete, and never answers that something does not exist.
+type Shows uint8
+
+// Each value includes those before it.
+const (
+	// Nothing is for a node that has just started, or makes progress.
+	Nothing Shows = iota
+	// Facts is for a node that has found no loaded member for [FactsAfter]. The facts on its disk
+	// were complete once, whereas the services of other members are not saved.
+	Facts
+	// Everything is for a node that has made no progress for [Patience], or was settled a moment ago.
+	Everything
+)
+
+// Allows reports whether a node may give an answer of some kind, where err is [Status.Err].
+func Allows(err error, kind Shows) bool {
+	e, is := errors.AsType[Error](err)
+	return err == nil || is && e.Shows >= kind
+}
+
+// OfFacts returns what an error says about the shared facts.
+func OfFacts(err error) error {
+	if errors.Is(err, ErrInPart) {
+		return nil
+	}
+	return err
+}
+
+// The causes of an [Error].
+var (
+	ErrNoSeed   = errors.New("no seed has answered yet")
+	ErrSilent   = errors.New("waiting for a silent seed, which may have the cluster's data")
+	ErrNoName   = errors.New("the names of the seeds do not exist")
+	ErrRefused  = errors.New("the cluster uses a ring key that this node lacks")
+	ErrPeers    = errors.New("waiting for the peers of the last run")
+	ErrStarting = errors.New("waiting for other members that are starting, too")
+	ErrLoading  = errors.New("loading members and shared facts from the cluster")
+	ErrStalled  = errors.New("members, metadata or shared facts are missing, and no member sends them")
+	// ErrInPart comes from a catalog, whose node is loaded. It says nothing about the shared facts.
+	ErrInPart = errors.New("the services of a host have arrived only in part")
+	ErrLost   = errors.New("the members from which this node was loading are gone")
+)

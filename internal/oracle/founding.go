@@ -1,0 +1,70 @@
+package oracle
+
+import (
+	"slices"
+	"time"
+)
+
+// patience is how long new agents wait for a silent seed.
+const patience = 30 * time.Second
+
+// past is what an agent has been through with the data directory that it has.
+type past struct {
+	answered bool // it has answered in some run
+	met      bool // it has listed as alive an agent that had long been answering
+}
+
+// Meets says that an agent has begun to list another as alive.
+func (o *Oracle) Meets(node, other int) {
+	r, its := o.nodes[node].run, o.nodes[other].run
+	r.met = append(r.met, other)
+	if its != nil && its.answers != 0 && o.c.Now()-its.answers >= time.Second {
+		r.past.met = true
+	}
+}
+
+// Bootstrapped says that an operator has let an agent go on with what it has.
+func (o *Oracle) Bootstrapped(node int) { o.nodes[node].run.past.answered = true }
+
+// HasCluster reports whether any agent has ever answered.
+func (o *Oracle) HasCluster() bool {
+	return slices.ContainsFunc(o.nodes, func(n node) bool { return n.answered != 0 })
+}
+
+// Founds says that an agent has begun to answer. If it does so for the first time, and no other agent has answered
+// during its run, it founds a cluster. seeds are its seeds other than itself. An agent without any may found one at once.
+func (o *Oracle) Founds(node int, seeds []int) {
+	r := o.nodes[node].run
+	was := r.past
+	if r.answers == 0 {
+		r.answers = o.c.Now() + 1
+	}
+	r.past.answered, o.nodes[node].answered = true, o.c.Now()+1
+	if was.answered || len(seeds) == 0 {
+		return
+	}
+	o.checked(Founding)
+	mayBeSource := func(i int) bool {
+		n := &o.nodes[i]
+		// One that has stopped may have sent its last batch before.
+		runs := n.run != nil && n.run.past.answered
+		return i != node && o.c.Lists(node, i) != Unlisted && (runs || n.answered != 0 && o.c.Now()-n.stopped < patience/2)
+	}
+	if len(o.where(mayBeSource)) > 0 {
+		return
+	}
+	isLive := func(i int) bool { return i != node && (o.c.Lists(node, i) == Alive || o.c.Lists(node, i) == Suspect) }
+	isSilent := func(i int) bool {
+		n := &o.nodes[i]
+		hasRefused := o.Refusing && (n.run == nil || n.run.began > r.began || n.stopped > r.began)
+		return o.c.Lists(node, i) == Unlisted && !slices.Contains(r.met, i) && !hasRefused
+	}
+	switch {
+	case was.met:
+		o.failf(Founding, node, "it founds a cluster, though it has met one and has not finished its first sync")
+	case len(o.where(isLive)) == 0:
+		o.failf(Founding, node, "it founds a cluster alone, though it has seeds")
+	case slices.ContainsFunc(seeds, isSilent) && o.c.Now()-r.began < patience && !o.skewed:
+		o.failf(Founding, node, "it founds a cluster %v after its start, while a seed is silent", (o.c.Now() - r.began).Round(time.Millisecond))
+	}
+}

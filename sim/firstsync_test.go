@@ -1,0 +1,43 @@
+package sim_test
+
+import (
+	"errors"
+	"strconv"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/hearsay-gossip/hearsay/core/catchup"
+	"github.com/hearsay-gossip/hearsay/sim"
+)
+
+// slowSource returns a lab in which n0 is loaded, and takes some seconds to send its facts.
+func slowSource(t *testing.T, facts int) *sim.Lab {
+	t.Helper()
+	lab := sim.Prepare(t, sim.Options{Nodes: 3, Seed: 1, KeepDisk: true, InitialSync: true})
+	source := lab.Start(0, 1)
+	source.OnLoading(false, nil, func(error) {})
+	for i := range facts {
+		must(t, done(source.Facts("old").Put(t.Context(), strconv.Itoa(i), strings.Repeat("v", 10_000))))
+	}
+	lab.Advance(10 * time.Second)
+	lab.SetLink(0, sim.Link{Bandwidth: 500_000})
+	return lab
+}
+
+func TestHalfASyncNeverCounts(t *testing.T) {
+	const facts = 400
+	lab := slowSource(t, facts)
+	lab.Start(1, 0)
+	lab.Start(2, 0)
+	lab.Advance(3 * time.Second)
+	lab.Kill(0)
+	lab.Advance(10 * time.Second)
+	first, second := loads(t, lab, lab.Restart(1, 0, 2), facts, 0, true), loads(t, lab, lab.Restart(2, 0, 1), facts, 0, true)
+	lab.Advance(10 * time.Minute)
+	if n := lab.Node(1); !errors.Is(*first, catchup.ErrLost) || n.Freshness().Cause != "never-synced" || n.Lag().Facts == 0 {
+		t.Errorf("with %d facts: %v, %+v", n.Lag().Facts, *first, n.Freshness())
+	}
+	lab.Start(0, 1)
+	lab.AdvanceUntil(time.Minute, "loaded", allNil(first, second))
+}

@@ -1,0 +1,50 @@
+package swarm
+
+import (
+	"errors"
+	"slices"
+	"time"
+
+	"github.com/hearsay-gossip/hearsay/core"
+	"github.com/hearsay-gossip/hearsay/core/catchup"
+	"github.com/hearsay-gossip/hearsay/core/effect"
+	"github.com/hearsay-gossip/hearsay/member"
+)
+
+// noteMeetings tells the oracle of the members that an agent has begun to list as alive.
+func (d *discovery) noteMeetings(slot int, out *core.Output) {
+	for i := range out.Events {
+		if e := &out.Events[i]; e.Kind == effect.MemberJoined && e.Claim.State == member.Alive {
+			d.oracle.Meets(slot, d.roster.indexOf(e.ID))
+		}
+	}
+}
+
+// operate is the operator of the cluster. If an agent has waited for data that no host will bring, the operator lets
+// it go on. Hosts that are down may return until the faults end, and those that are left behind then never do.
+func (d *discovery) operate() {
+	if d == nil || d.ended {
+		return
+	}
+	d.c.After(2*time.Second, d.operate)
+	left := slices.DeleteFunc(slices.Clone(d.roster.slots), func(slot int) bool { return d.over && d.s.leavesBehind(d.roster.nodes[slot]) })
+	if slices.ContainsFunc(left, func(slot int) bool { return !d.awake(slot) }) {
+		return
+	}
+	for _, slot := range left {
+		s := d.c.Machine(slot).Loading()
+		why, _ := errors.AsType[catchup.Error](s.Err)
+		waiting := catchup.New(0, d.c.ID(slot), s.Saved)
+		hasData := func(other int) bool {
+			saved := d.c.Machine(other).Loading().Saved
+			return saved.State == catchup.Loaded && waiting.IsSource(catchup.Member{Saved: saved})
+		}
+		isLast := len(left) == 1 // its seeds are gone for good
+		isLost := s.Saved.State == catchup.Syncing && d.oracle.HasCluster() && !slices.ContainsFunc(left, hasData)
+		if why.Stuck && why.Shows == catchup.Everything && (isLast || isLost) {
+			d.oracle.Bootstrapped(slot)
+			d.c.Step(slot, new(core.Bootstrap))
+			return
+		}
+	}
+}
