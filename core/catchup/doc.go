@@ -1,5 +1,5 @@
 // Package catchup decides whether a node has its cluster's data: the members, their metadata and the
-// shared facts. Until then an empty answer may be wrong. docs/internals/adr/0031-loaded.md has the reasons.
+// shared facts. Until then an empty answer may be wrong. docs/internals/adr/0032-loaded.md has the reasons.
 //
 //	state      entered when
 //	searching  the node starts, or loses the members from which it syncs
