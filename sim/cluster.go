@@ -68,7 +68,7 @@ type Stats struct {
 	// those that a node gave up.
 	Published, Delivered, Missed uint64
 	Steps                        uint64
-	// Connections counts the streams that were opened, or tried.
+	// Connections counts the streams that were opened.
 	Connections uint64
 	// CPU is the time that nodes have used of the processors of [Cluster.ShareCPU].
 	CPU time.Duration

@@ -140,10 +140,10 @@ func (c *Cluster) shakeHands(from, to int) {
 	if c.net.flowOn[c.net.link(from, to)] != nil || c.net.flowOn[c.net.link(to, from)] != nil {
 		return // a real connection is not idle while its frames wait for a link
 	}
-	c.stats.Connections++
 	if c.nodes[to].machine == nil || !c.net.open(from, to) {
 		return
 	}
+	c.stats.Connections++
 	c.nodes[from].chargeHandshake()
 	c.nodes[to].chargeHandshake()
 	if a, b := c.net.limited[from], c.net.limited[to]; (a != nil && a.handshakes) || (b != nil && b.handshakes) {

@@ -266,3 +266,27 @@ func TestABusyMomentOfSharedProcessorsCostsLittle(t *testing.T) {
 		t.Errorf("%v before, %v during, then %v", before, during, after)
 	}
 }
+
+// The first late answers are much quicker than all later ones.
+func TestACrashIsNoticedAfterADelayHasGrownForGood(t *testing.T) {
+	c := formed(t, 6, 1)
+	c.Run(20 * time.Second)
+	c.SetNetwork(Network{Latency: 75 * time.Millisecond, Jitter: time.Millisecond})
+	c.Run(5 * time.Second)
+	c.SetNetwork(Network{Latency: 300 * time.Millisecond, Jitter: time.Millisecond})
+	c.Run(2 * time.Minute)
+	c.Pause(5)
+	until(t, c, 15*time.Second, "all list it as dead", func() bool { return c.All(member.Dead, 5) })
+}
+
+// Each probe then needs a connection, which costs more than the income of a period.
+func TestAClusterWithoutUDPSuspectsNobody(t *testing.T) {
+	c, all := formed(t, 12, 1), span(0, 12)
+	c.SetLinkFault(all, all, LinkFault{NoUDP: true})
+	c.Run(30 * time.Second)
+	before := c.Stats().Suspicions
+	c.Run(3 * time.Minute)
+	if got := c.Stats().Suspicions - before; got > 0 {
+		t.Errorf("%d suspicions", got)
+	}
+}

@@ -23,9 +23,10 @@ func (c *Control) OnStreamDelay(now member.Time, id member.NodeID, took time.Dur
 	case b.first.IsZero():
 		b.first = id
 	case b.first != id: // the next answer takes longer if the queue grows
-		b.delay, b.until = took, now.Add(min(c.periods(2)+took, c.periods(unansweredPeriods)))
+		b.delay, b.until = took, now.Add(min(c.periods(2)+2*took, c.periods(waryPeriods)))
+		c.budget.sizedUntil = b.until.Add(c.periods(waryPeriods))
 	}
 }
 
-// Backlogged reports whether frames wait on the streams to all peers. A silent stream is then no broken one.
-func (c *Control) Backlogged(now member.Time) bool { return now < c.backlog.until }
+// backlogged reports whether frames wait on the streams to all peers.
+func (c *Control) backlogged(now member.Time) bool { return now < c.backlog.until }

@@ -37,6 +37,7 @@ type budget struct {
 	// thrift takes the place of saved while a queue stands. It holds too little for a question or a handshake.
 	thrift         bucket
 	unproven       int64       // spent since the last prompt answer
+	sizedUntil     member.Time // see SpendCopy
 	dryUntil       member.Time // see overflows
 	spent, refused uint64
 }
@@ -65,9 +66,9 @@ const (
 	// smallPacket is the bytes that a token pays for on a stream.
 	smallPacket = 250
 
-	// While a queue stands, the income is one packet, as for the probes.
+	// While a queue stands, the income is one packet, as for the probes. The reserve pays for a full datagram.
 	thriftIncome  = 1
-	thriftReserve = 4
+	thriftReserve = 8
 )
 
 // fill adds a token for each pause that has passed, up to most. What is above that fades.
@@ -133,7 +134,7 @@ func (c *Control) Spend(now member.Time, w Work) bool {
 // SpendCopy is Spend for one more copy of a chunk of some size, on a stream or in a tunnel. These have windows of their own, so it is
 // paid for only while there is, or lately was, a sign of a queue that the windows have not prevented.
 func (c *Control) SpendCopy(now member.Time, size int) bool {
-	if !c.Wary(now) && !c.queuing(now) {
+	if now >= c.budget.sizedUntil && !c.Thrifty(now) && !c.queuing(now) {
 		return true
 	}
 	paid := c.spend(now, Retry, 1+int64(size/smallPacket))
@@ -147,7 +148,7 @@ func (c *Control) spend(now member.Time, w Work, cost int64) bool {
 	thrifty := c.Thrifty(now) || (w != Repair && w != Dial && c.unanswered(now))
 	b, from := &c.budget, c.purse(now, thrifty)
 	left := from.tokens - cost
-	if left < 0 || (left < prices[w].leave && !thrifty) {
+	if leave := prices[w].leave; left < leave && (!thrifty || left < min(leave, 1)) {
 		b.refused += uint64(cost)
 		return false
 	}

@@ -92,6 +92,8 @@ func (c *Control) OnStreamAnswer(now, sent member.Time) (prompt bool) {
 	prompt = !c.Overloaded(now) && now.Sub(sent) < 2*slack+trips*c.overall.Timeout()
 	if prompt {
 		c.queue.prompt, c.budget.unproven = now, 0
+		saved := c.purse(now, false) // without UDP each probe needs a connection, which is useful work then
+		saved.tokens = max(saved.tokens, min(saved.tokens+prices[Dial].cost, reserve))
 	}
 	return prompt
 }

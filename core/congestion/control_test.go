@@ -133,7 +133,7 @@ func TestAPauseCountsAsOverloadUntilAPromptAnswer(t *testing.T) {
 		t.Errorf("%+v, and a timeout of %v", r.Status(r.now), timeout)
 	}
 	r.answer(2, ms)
-	if s := r.Status(r.now); r.Overloaded(r.now) || s.Budget != share {
+	if s := r.Status(r.now); r.Overloaded(r.now) || s.Budget != int(prices[Retry].leave)+share {
 		t.Errorf("after a prompt answer: %+v", s)
 	}
 }
@@ -171,7 +171,7 @@ func TestOnlyRepairsAndProbesGoOnWhileNobodyAnswers(t *testing.T) {
 		r.Spend(r.now, Retry)
 	}
 	r.now = r.now.Add(2 * time.Second)
-	if retries := r.drain(Retry); retries != thriftReserve || r.Spend(r.now, Handshake) || r.Spend(r.now, Question) {
+	if retries := r.drain(Retry); retries != thriftReserve-1 || !r.Spend(r.now, Repair) || r.Spend(r.now, Handshake) || r.Spend(r.now, Question) {
 		t.Errorf("%d retries, and then %+v", retries, r.Status(r.now))
 	}
 	if !r.Spend(r.now, Repair) || !r.Spend(r.now, Dial) {

@@ -13,6 +13,13 @@
 //   - slow.go: a peer that keeps this node waiting while the others do not.
 //   - budget.go: extra work is paid from one budget, which prompt answers refill.
 //
-// Probes, acks, refutations and rumors have a fixed pace of their own, and never wait for this package. Nor do
-// the first copies of chunks, which go by TCP. docs/internals/adr/0029-congestion.md has the reasons.
+// The other parts ask for these signs, from the weakest to the strongest:
+//
+//	QueueDelay  input or answers lately wait    a probe waits longer before it asks helpers and opens a connection
+//	Wary        overloaded in the last 30 s     probes open no connections, and cleanup waits
+//	Thrifty     a queue stands                  extra work has the pace of plain gossip, and paths are not judged
+//	Overloaded  all answers are late            the same, and a missing answer accuses nobody
+//
+// The first ping of a probe, acks, refutations and rumors have a fixed pace of their own, and never wait for this package. Nor
+// do the first copies of chunks, which go by TCP. docs/internals/adr/0029-congestion.md has the reasons.
 package congestion

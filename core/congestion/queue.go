@@ -74,7 +74,7 @@ func (c *Control) fallBack(now member.Time) {
 	}
 	q.holdUntil, q.giveUp = now.Add(c.cfg.Period), now.Add(c.periods(unansweredPeriods))
 	q.halvings, q.resized, q.waryUntil = halvingsMax, now, now.Add(c.periods(waryPeriods))
-	c.budget.saved = bucket{at: now}
+	c.budget.saved, c.budget.sizedUntil = bucket{at: now}, q.waryUntil
 }
 
 // OnPause notes that this node was not running. Others may have been paused with it, and all have much to catch up
@@ -87,7 +87,7 @@ func (c *Control) OnPause(now member.Time) {
 	}
 	c.resumed, q.giveUp = now, max(q.giveUp, now.Add(c.periods(pausedPeriods)))
 	q.waryUntil = max(q.waryUntil, q.giveUp)
-	c.budget.saved = bucket{at: now}
+	c.budget.saved = bucket{min(c.purse(now, false).tokens, prices[Retry].leave), now}
 }
 
 func (c *Control) notePrompt(now member.Time) {
@@ -97,7 +97,7 @@ func (c *Control) notePrompt(now member.Time) {
 		q.giveUp = 0
 	}
 	if steps := int(now.Sub(q.resized) / growEvery); q.halvings > 0 && steps > 0 {
-		q.halvings, q.resized = max(q.halvings-steps, 0), now
+		q.halvings, q.resized = max(c.halvings(now)-steps, 0), now
 	}
 }
 
@@ -106,6 +106,7 @@ func (c *Control) notePrompt(now member.Time) {
 func (c *Control) learn(now member.Time) {
 	if q := &c.queue; c.Overloaded(now) && now.Sub(max(q.prompt, q.fellBack)) >= c.learnAfter(q.least) {
 		q.learned, c.paths = q.least, index.Table[path]{}
+		q.prompt, q.first, q.second = now, member.NodeID{}, false // if the delay has grown since, that is learned next
 	}
 }
 
@@ -127,7 +128,7 @@ func (c *Control) Wary(now member.Time) bool { return now < c.queue.waryUntil ||
 // Thrifty reports whether extra work has the pace of plain gossip, since this node is overloaded, its streams are
 // backlogged, or its window is small.
 func (c *Control) Thrifty(now member.Time) bool {
-	return c.Overloaded(now) || c.Backlogged(now) || c.halvings(now) >= thriftyHalvings
+	return c.Overloaded(now) || c.backlogged(now) || c.halvings(now) >= thriftyHalvings
 }
 
 // Rest returns the least pause between two comparisons of one kind. While a queue stands, most differences are writes
@@ -136,7 +137,7 @@ func (c *Control) Rest(now member.Time) time.Duration {
 	if !c.Thrifty(now) {
 		return 0
 	}
-	if c.Backlogged(now) {
+	if c.backlogged(now) {
 		return 4 * c.backlog.delay
 	}
 	return 4 * max(c.queue.least, c.cfg.Period)

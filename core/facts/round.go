@@ -1,6 +1,7 @@
 package facts
 
 import (
+	"cmp"
 	"slices"
 	"time"
 
@@ -34,6 +35,8 @@ type round struct {
 	// writes as this node did then, and no proof of an absent member was left to read.
 	ended   standing
 	settled bool
+	// yielded is since when rounds wait for the network; 0 if they do not.
+	yielded member.Time
 	// leasesEnded is when a round last ended leases.
 	leasesEnded member.Time
 	// enough is how many records were left after the last trim; see excess.
@@ -55,6 +58,8 @@ const (
 	roundStep = time.Second
 	// roundEvery is the pause between two rounds. Deleted keys take memory for about that long.
 	roundEvery = 30 * time.Second
+	// yieldMax is how long a round waits for a congested network.
+	yieldMax = 4 * roundEvery
 	// roundMax is how long a round may take before a new one begins. A round cannot end if a
 	// member has added a write that no other member can get.
 	roundMax = 10 * time.Minute
@@ -92,7 +97,7 @@ func (r *round) tick(now member.Time) {
 		r.next = now.Add(roundEvery)
 		return
 	}
-	if r.cfg.Wary(now) { // repairs come first; afterwards the members must not all begin at once
+	if r.yields(now) { // afterwards the members must not all begin at once
 		r.next = now.Add(roundStep + roundEvery*time.Duration(r.cfg.ID[0])/512)
 		return
 	}
@@ -107,6 +112,17 @@ func (r *round) tick(now member.Time) {
 	if to, ok := r.cfg.Members.Random(); ok {
 		r.send(effect.Peer{ID: to.ID, Addr: to.Addr})
 	}
+}
+
+// yields reports whether the round waits for repairs, since the network has lately been congested. It waits
+// for yieldMax at most, since on some networks that is always so.
+func (r *round) yields(now member.Time) bool {
+	if !r.cfg.Wary(now) {
+		r.yielded = 0
+		return false
+	}
+	r.yielded = cmp.Or(r.yielded, now)
+	return now.Sub(r.yielded) < yieldMax
 }
 
 // members returns the members, those of them that must take part in a round, and a hash of both lists.

@@ -336,7 +336,7 @@ func (p *path) tickLarge(now member.Time) {
 		return
 	}
 	at := s.since.Add(time.Duration(s.largeTests+1) * streamConfirm / (largeTestsMax + 2))
-	if now >= at && p.datagram.health == working {
+	if now >= at && p.datagram.health == working && p.r.cfg.Congestion.SpendCopy(now, largePadding) {
 		s.largeSeqs[s.largeTests] = p.r.cfg.Members.Ping(p.peer, effect.Datagram)
 		s.largeTests++
 		p.r.cfg.Out.Add(&wire.Padding{Filler: make([]byte, largePadding)})

@@ -69,7 +69,8 @@ type prober struct {
 func (pr *prober) tick(now member.Time) {
 	p := &pr.probe
 	if p.waiting() && now >= p.next {
-		p.late, p.early = p.late || pr.cfg.overdue(now, p.next) || pr.cfg.Congestion.Overloaded(now), p.early || pr.forming.underway(now)
+		p.late = p.late || pr.cfg.overdue(now, p.next) || pr.cfg.Congestion.Overloaded(now)
+		p.early = p.early || pr.forming.underway(now)
 		switch excused := p.due.Add(pr.cfg.Congestion.QueueDelay(now)); {
 		case p.stage == direct:
 			pr.forming.probed(now, false)
@@ -134,7 +135,8 @@ func (pr *prober) start(now member.Time) {
 	}
 	seq := pr.send.nextSeq()
 	target.unreached = false
-	pr.probe = probe{stage: direct, target: target, epoch: target.claim().Epoch, seq: seq, again: seq, sent: now, next: now.Add(pr.timeoutOf(now, target))}
+	pr.probe = probe{target: target, epoch: target.claim().Epoch, seq: seq, again: seq, sent: now}
+	pr.probe.enter(direct, now.Add(pr.timeoutOf(now, target)))
 	pr.ping(now, target, pr.probe.seq, effect.Datagram)
 }
 

@@ -21,6 +21,8 @@ const (
 	writeTakes = 64 * time.Millisecond
 	// queueMin is the shortest queue of a bottleneck. It loses packets before any is late.
 	queueMin = 20 * time.Millisecond
+	// queueBytesMin is the least that a full link holds: four full packets. A shorter queue is a known limit.
+	queueBytesMin = 6000
 	// Values above datagramValue get a queue of streamQueueMin. On a shorter one nodes take their starved streams for broken, which is a known limit.
 	datagramValue  = 900
 	streamQueueMin = second / 5
@@ -94,6 +96,9 @@ func (f *fleet) tooMuch(limit Fault) Duration {
 		fault.Op, fault.For = standstill, f.scale(time.Second, 20*time.Second)
 	case 2:
 		limit.At, limit.For, limit.Count = fault.At, fault.For, 20+f.below(100)
+		if limit.Op == bottleneck {
+			limit.Delay = max(limit.Delay, queueBytesMin*second/Duration(linkMin*f.s.Nodes))
+		}
 		fault = limit
 	case 3:
 		fault.Op, fault.Node = throttle, f.one(f.alive)

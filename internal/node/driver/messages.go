@@ -25,8 +25,10 @@ func (d *Driver) Broadcast(ctx context.Context, r *Receipt, in *core.Publish) er
 			l.broadcast(r, in)
 			return
 		}
-		waits = &publisher{receipt: r, in: in, since: l.Now(), published: make(chan struct{})}
-		l.publishers.add(waits)
+		waits = &publisher{receipt: r, in: in, since: l.Now(), size: len(in.Payload), published: make(chan struct{})}
+		if !l.publishers.add(waits) {
+			waits, in.Err = nil, broadcast.ErrBackpressure
+		}
 	})
 	if err == nil && waits != nil {
 		err = d.awaitTurn(ctx, waits)

@@ -13,6 +13,7 @@ type publisher struct {
 	receipt *Receipt
 	in      *core.Publish
 	since   core.Time
+	size    int // of the payload
 	// claimed is set by the loop when it publishes the message, or by the caller when it stops waiting.
 	claimed   atomic.Bool
 	published chan struct{}
@@ -22,17 +23,39 @@ type publisher struct {
 // carries, the oldest would always have waited until its caller has nearly given up, and no message would be in time.
 type publishers struct {
 	waiting []*publisher
+	bytes   int  // of their payloads
 	oldest  bool // went last
 }
 
 // publisherPatience is after how long the oldest call gets every other turn, so that none waits for ever.
 const publisherPatience = 5 * time.Second
 
-func (ps *publishers) add(p *publisher) {
-	if len(ps.waiting) == cap(ps.waiting) {
-		ps.waiting = slices.DeleteFunc(ps.waiting, func(other *publisher) bool { return other.claimed.Load() })
+// As many calls may wait as messages may be in flight.
+const (
+	publishersMax     = 1024
+	publisherBytesMax = 8 << 20
+)
+
+// add reports false if too much waits already.
+func (ps *publishers) add(p *publisher) bool {
+	if ps.full() {
+		ps.waiting = slices.DeleteFunc(ps.waiting, func(other *publisher) bool {
+			gone := other.claimed.Load()
+			if gone {
+				ps.bytes -= other.size
+			}
+			return gone
+		})
 	}
-	ps.waiting = append(ps.waiting, p)
+	if ps.full() {
+		return false
+	}
+	ps.waiting, ps.bytes = append(ps.waiting, p), ps.bytes+p.size
+	return true
+}
+
+func (ps *publishers) full() bool {
+	return len(ps.waiting) >= publishersMax || ps.bytes >= publisherBytesMax
 }
 
 // next claims the call whose turn it is; nil if none waits.
@@ -44,7 +67,7 @@ func (ps *publishers) next(now core.Time) *publisher {
 			i = 0
 		}
 		p := ps.waiting[i]
-		ps.waiting[i] = nil
+		ps.waiting[i], ps.bytes = nil, ps.bytes-p.size
 		if oldest {
 			ps.waiting = ps.waiting[1:]
 		} else {

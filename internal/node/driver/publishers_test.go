@@ -23,3 +23,17 @@ func TestTheNewestPublisherGoesFirstAndNoneWaitsForEver(t *testing.T) {
 		t.Errorf("the order is %v, want %v and no more", order, want)
 	}
 }
+
+func TestWaitingPublishersAreBounded(t *testing.T) {
+	for size, want := range map[int]int{1: publishersMax, publisherBytesMax / 4: 4} {
+		var ps publishers
+		for ps.add(&publisher{size: size}) {
+		}
+		if len(ps.waiting) != want {
+			t.Errorf("%d calls with %d bytes wait, want %d", len(ps.waiting), size, want)
+		}
+		if ps.waiting[0].claimed.Store(true); !ps.add(&publisher{size: size}) {
+			t.Errorf("a call with %d bytes that has given up leaves no room", size)
+		}
+	}
+}
