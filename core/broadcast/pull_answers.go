@@ -88,12 +88,17 @@ func (g *giver) chunk(b *broadcast, i int) {
 	case b.chunk(i) == nil:
 		g.lacks = true
 	case g.isOnItsWay(b, i), g.takeBack(b, i), g.hasBetterWay():
-	case g.chunks == 0 || len(g.l.repairs) >= repairsMax:
+	case g.chunks == 0 || len(g.l.repairs) >= repairsMax || !g.affords(len(b.chunk(i))):
 		g.drops[dropPull]++
 	default:
 		g.chunks--
 		g.l.queueRepair(b, i)
 	}
+}
+
+// affords reports whether a chunk may be given. While a queue stands, the last answer to the same pull may still wait in it.
+func (g *giver) affords(size int) bool {
+	return !g.cfg.Congestion.Thrifty(g.now) || g.cfg.Congestion.SpendCopy(g.now, size)
 }
 
 // hasBetterWay reports whether the peer's link is full, and contents have another way, which waits for the link.
