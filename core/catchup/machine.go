@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"encoding/binary"
 	"errors"
-	"math"
 	"slices"
 	"time"
 
@@ -325,7 +324,7 @@ func (m *Machine) goOn(wall int64) {
 	case m.saved.State == Loaded:
 		f = cmp.Or(f, ancient())
 	case f.known():
-		f.Gaps = min(f.Gaps, math.MaxUint8-1) + 1 // younger than members that have it all, so that it syncs if they return
+		f.Gaps = min(f.Gaps, 254) + 1 // younger than members that have it all, so that it syncs if they return
 	default:
 		f, m.founded = Founding{Time: wall, Node: binary.BigEndian.Uint64(m.id[:])}, true
 	}

@@ -3,7 +3,6 @@ package catchup
 import (
 	"cmp"
 	"encoding/binary"
-	"math"
 
 	"github.com/hearsay-gossip/hearsay/wire"
 )
@@ -28,7 +27,7 @@ type Founding struct {
 }
 
 // ancient returns what stands for the founding of a cluster that release 0.5 or an earlier one has begun.
-func ancient() Founding { return Founding{Time: math.MinInt64} }
+func ancient() Founding { return Founding{Time: -1 << 63} }
 
 func (f Founding) known() bool { return f != Founding{} }
 
