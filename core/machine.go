@@ -178,11 +178,16 @@ func (m *Machine) Step(now Time, in Input) *Output {
 	case *Receive:
 		m.ledgerNode.refusing = nil
 		m.control.OnWait(now, in.Waited)
+		if in.From.Lane == Datagram {
+			m.control.OnDatagram(now)
+		}
 		m.unwrap(now, in)
 	case *Outdated:
 		m.swim.TellOutdated(now, in.From)
 	case *Unread:
-		m.control.OnWait(now, in.Waited)
+		if m.control.OnWait(now, in.Waited); in.Waited > 0 {
+			m.control.OnDatagram(now)
+		}
 	case Tick:
 		m.tick(now)
 	case *Reconsider:

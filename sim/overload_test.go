@@ -290,3 +290,24 @@ func TestAClusterWithoutUDPSuspectsNobody(t *testing.T) {
 		t.Errorf("%d suspicions", got)
 	}
 }
+
+// A pause must not keep nodes from the connections that get around blocked UDP.
+func TestUDPIsBlockedDuringAPause(t *testing.T) {
+	for _, blocked := range []int{1, 6} {
+		for seed := range uint64(4) {
+			c, all := formed(t, 6, seed), span(0, 6)
+			c.Run(20 * time.Second)
+			pauseNodes(c, all, 3*time.Second)
+			c.SetLinkFault(all, all[6-blocked:], LinkFault{NoUDP: true})
+			c.SetLinkFault(all[6-blocked:], all, LinkFault{NoUDP: true})
+			c.Run(3*time.Second + time.Millisecond)
+			putAndConfirm(c, 0, "k", "v")
+			until(t, c, 3*time.Second, "all show the write", func() bool {
+				return !slices.ContainsFunc(all, func(i int) bool { return shownAt(c, i, "k") != "v" })
+			})
+			if c.Run(20 * time.Second); c.Stats().Suspicions > 0 {
+				t.Errorf("seed %d, %d blocked: %d suspicions", seed, blocked, c.Stats().Suspicions)
+			}
+		}
+	}
+}

@@ -10,9 +10,9 @@ import (
 // seconds while datagrams are prompt. All that waits there looks lost, and each copy would wait behind it. As with
 // datagrams, one slow peer is no such queue, so the streams to two must be late, and none prompt.
 type backlog struct {
-	first member.NodeID // the first peer that was late since a prompt answer; zero if none was
-	delay time.Duration // of the last late answer
-	until member.Time
+	first        member.NodeID // the first peer that was late since a prompt answer; zero if none was
+	delay        time.Duration // of the last late answer
+	since, until member.Time
 }
 
 // OnStreamDelay notes how long a ping has taken behind the frames of a stream.
@@ -23,6 +23,9 @@ func (c *Control) OnStreamDelay(now member.Time, id member.NodeID, took time.Dur
 	case b.first.IsZero():
 		b.first = id
 	case b.first != id: // the next answer takes longer if the queue grows
+		if !c.backlogged(now) {
+			b.since = now
+		}
 		b.delay, b.until = took, now.Add(min(c.periods(2)+2*took, c.periods(waryPeriods)))
 		c.budget.sizedUntil = b.until.Add(c.periods(waryPeriods))
 	}

@@ -91,6 +91,9 @@ func (c *Control) purse(now member.Time, thrifty bool) *bucket {
 		b.thrift.fill(now, c.cfg.Period/thriftIncome, thriftReserve)
 		return &b.thrift
 	}
+	if !c.pause.lasts(now) {
+		b.saved.tokens, c.pause.frozen = max(b.saved.tokens, min(b.saved.tokens+c.pause.frozen, reserve)), 0
+	}
 	b.saved.fill(now, c.cfg.Period/income, reserve)
 	return &b.saved
 }
@@ -147,6 +150,10 @@ func (c *Control) SpendCopy(now member.Time, size int) bool {
 func (c *Control) spend(now member.Time, w Work, cost int64) bool {
 	thrifty := c.Thrifty(now) || (w != Repair && w != Dial && c.unanswered(now))
 	b, from := &c.budget, c.purse(now, thrifty)
+	if p := &c.pause; w == Handshake && !thrifty && p.frozen >= cost+prices[w].leave { // other peers answer, and this one's path is in doubt
+		p.frozen, b.spent = p.frozen-cost, b.spent+uint64(cost)
+		return true
+	}
 	left := from.tokens - cost
 	if leave := prices[w].leave; left < leave && (!thrifty || left < min(leave, 1)) {
 		b.refused += uint64(cost)

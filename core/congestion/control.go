@@ -22,7 +22,7 @@ type Control struct {
 	overall roundtrip.Estimate // of all peers, without single late ones
 	typical time.Duration      // see noteTypical
 	beside  answer             // see noteStall
-	resumed member.Time        // when this node last went on after a pause
+	pause   pause
 	wait    wait
 	backlog backlog
 	burst   burst
@@ -55,7 +55,7 @@ func (c *Control) measure(now member.Time, id member.NodeID, sent member.Time, e
 	detoured := p.detoured >= sent || !exact && p.detoured != 0 && sent.Sub(p.detoured) < c.periods(2) // an earlier copy may have been
 	c.burst.noteAnswer(now, sent)
 	switch {
-	case sent < c.resumed: // the delay was this node's own
+	case sent < c.pause.resumed: // the delay was this node's own
 		return
 	case detoured && took < c.cfg.Period: // TCP takes 200 ms to repeat a lost segment, which is no sign of a queue
 		c.earn(now)
@@ -103,7 +103,7 @@ func (c *Control) Forget(id member.NodeID) { c.paths.Remove(id) }
 
 // Status says how a node stands.
 type Status struct {
-	// Since is when the node fell back to plain gossip; member.Never unless it is overloaded.
+	// Since is when the node fell back to plain gossip; member.Never unless it is overloaded, or its streams are backlogged.
 	Since member.Time
 	// Delay is the shortest round trip since then.
 	Delay time.Duration
@@ -122,6 +122,8 @@ func (c *Control) Status(now member.Time) Status {
 	s := Status{Since: member.Never, Budget: int(later.purse(now, c.Thrifty(now)).tokens), Spent: b.spent, Refused: b.refused, Fallbacks: q.fallbacks}
 	if c.Overloaded(now) {
 		s.Since, s.Delay = q.fellBack, q.least
+	} else if c.backlogged(now) {
+		s.Since, s.Delay = c.backlog.since, c.backlog.delay
 	}
 	return s
 }

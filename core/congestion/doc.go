@@ -10,6 +10,7 @@
 //     that lasts for a probe period, the node is overloaded, and falls back to plain gossip.
 //   - burst.go, wait.go and backlog.go: three queues that make no datagram late, or not yet. They are a short
 //     one before the link, the one before this node's CPU, and the buffers of streams.
+//   - pause.go: the seconds after this node was not running.
 //   - slow.go: a peer that keeps this node waiting while the others do not.
 //   - budget.go: extra work is paid from one budget, which prompt answers refill.
 //

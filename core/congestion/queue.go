@@ -35,8 +35,6 @@ const (
 	growEvery   = 500 * time.Millisecond
 	// unansweredPeriods is how long a queue counts if nobody answers. A node probes at least once in eight periods.
 	unansweredPeriods = 10
-	// pausedPeriods is the same after a pause.
-	pausedPeriods = 3
 	// waryPeriods is how long a node remembers that it was overloaded; see Wary.
 	waryPeriods = 30
 )
@@ -74,25 +72,13 @@ func (c *Control) fallBack(now member.Time) {
 	}
 	q.holdUntil, q.giveUp = now.Add(c.cfg.Period), now.Add(c.periods(unansweredPeriods))
 	q.halvings, q.resized, q.waryUntil = halvingsMax, now, now.Add(c.periods(waryPeriods))
-	c.budget.saved, c.budget.sizedUntil = bucket{at: now}, q.waryUntil
-}
-
-// OnPause notes that this node was not running. Others may have been paused with it, and all have much to catch up
-// on. So it counts as overloaded until a peer answers promptly. The first answers pass an empty queue, so it also gives
-// up its savings, and extra work has to be earned.
-func (c *Control) OnPause(now member.Time) {
-	q := &c.queue
-	if !c.Overloaded(now) {
-		q.fellBack = now
-	}
-	c.resumed, q.giveUp = now, max(q.giveUp, now.Add(c.periods(pausedPeriods)))
-	q.waryUntil = max(q.waryUntil, q.giveUp)
-	c.budget.saved = bucket{min(c.purse(now, false).tokens, prices[Retry].leave), now}
+	c.budget.saved, c.budget.sizedUntil, c.pause.frozen = bucket{at: now}, q.waryUntil, 0
 }
 
 func (c *Control) notePrompt(now member.Time) {
 	q := &c.queue
 	q.prompt, q.first, q.second = now, member.NodeID{}, false
+	c.pause.unproven = false
 	if now >= q.holdUntil {
 		q.giveUp = 0
 	}
@@ -119,11 +105,15 @@ func (c *Control) halvings(now member.Time) int {
 
 // Overloaded reports whether this node has fallen back to plain gossip, since all its peers have been late for a
 // probe period. A missing answer then proves nothing.
-func (c *Control) Overloaded(now member.Time) bool { return now < c.queue.giveUp }
+func (c *Control) Overloaded(now member.Time) bool {
+	return now < c.queue.giveUp || c.pause.unproven && c.pause.lasts(now)
+}
 
 // Wary reports whether this node has lately been overloaded. Its peers probably were, too, and if each opened
 // a connection for a late probe, the queue would be back.
-func (c *Control) Wary(now member.Time) bool { return now < c.queue.waryUntil || c.Thrifty(now) }
+func (c *Control) Wary(now member.Time) bool {
+	return now < c.queue.waryUntil || c.pause.lasts(now) || c.Thrifty(now)
+}
 
 // Thrifty reports whether extra work has the pace of plain gossip, since this node is overloaded, its streams are
 // backlogged, or its window is small.
