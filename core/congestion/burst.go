@@ -23,11 +23,21 @@ type burst struct {
 // noteAnswer notes the answer to a datagram that was sent at a time.
 func (b *burst) noteAnswer(now, sent member.Time) { b.answered, b.sent, b.probes = now, sent, 0 }
 
-// noteWait notes how long an answer has waited in queues.
-func (b *burst) noteWait(queued time.Duration) {
+// noteWait notes how long an answer has waited in queues. A stall may be the peer's own, so it is not usual.
+func (b *burst) noteWait(queued time.Duration, stall bool) {
 	b.queued = min(max(queued, 0), slack)
-	b.usual += (b.queued - b.usual) / 8
+	if !stall {
+		b.usual += (b.queued - b.usual) / 8
+	}
 	b.least = min(b.queued, b.least+(b.queued-b.least)/32)
+}
+
+// longest returns how long the queue of a link gets when several nodes send at once; 0 if answers usually do not wait.
+func (b *burst) longest() time.Duration {
+	if b.usual < waitMin {
+		return 0
+	}
+	return 8 * b.usual
 }
 
 // timeout returns how long an answer may take that passes the same queue as the last one.

@@ -36,13 +36,13 @@ type answer struct {
 }
 
 // noteStall notes whether the round trip of a peer was a stall. It is none if another peer's answer has just
-// waited half as long, since the two were in one queue.
+// waited half as long, since the two were in one queue, or if the link's own queue is often as long.
 func (c *Control) noteStall(now member.Time, id member.NodeID, p *path, took time.Duration) {
 	others := 3 * c.typical
 	if last := c.beside; last.of != id && now.Sub(last.at) < took {
 		others = max(others, 2*last.took)
 	}
-	stalled := took > 2*p.shortest+others+stallMin
+	stalled := took > 2*p.shortest+others+c.burst.longest()+stallMin
 	if !c.Slow(now, id) {
 		c.beside = answer{id, now, took}
 	}

@@ -18,8 +18,6 @@ const (
 	waitMin = 5 * time.Millisecond
 	// waitsInTrip is how often a round trip waits for a CPU: at each end to be read, and to be handled.
 	waitsInTrip = 4
-	// burstTimes is how much longer than usual the queue of a link gets when several nodes send at once.
-	burstTimes = 8
 )
 
 // OnWait notes for how long an input has waited for this node.
@@ -40,8 +38,5 @@ func (c *Control) waited(now member.Time) time.Duration {
 // QueueDelay returns how much longer than usual an answer may take without being lost: as long as a round trip waits if the
 // peer is as busy as this node, or as long as a link takes whose answers usually wait, if others use it at the same moment.
 func (c *Control) QueueDelay(now member.Time) time.Duration {
-	if c.burst.usual < waitMin {
-		return waitsInTrip * c.waited(now)
-	}
-	return max(waitsInTrip*c.waited(now), burstTimes*c.burst.usual)
+	return max(waitsInTrip*c.waited(now), c.burst.longest())
 }
