@@ -125,8 +125,9 @@ func (h *hearsayMembers) retire(w http.ResponseWriter, r *http.Request, req api.
 	return reply(w, struct{}{}, h.retireMember(r.Context(), req.Member))
 }
 
-// retirable lists all dead members that this agent counts. A token that may retire them sees them all.
-func (h *hearsayMembers) retirable(w http.ResponseWriter, _ *http.Request) error {
+// retirable lists all dead members that this agent counts. Of a node that the token may not read it gives only the
+// ID, which is enough to retire it.
+func (h *hearsayMembers) retirable(w http.ResponseWriter, r *http.Request) error {
 	known := h.node.Members()
 	if h.cfg.Keys != nil {
 		listed := make(map[member.NodeID]bool, len(known))
@@ -140,16 +141,29 @@ func (h *hearsayMembers) retirable(w http.ResponseWriter, _ *http.Request) error
 		}
 	}
 	out, named := api.Retirable{Dead: []api.RingNode{}}, make(map[string]bool, len(known))
+	mayRead, hidden := callerOf(r).mayReadNode, false
 	for i := range known {
-		named[known[i].Name] = true
-		if known[i].State == member.Dead {
-			out.Dead = append(out.Dead, ringNodeOf(&known[i]))
+		m := &known[i]
+		named[m.Name] = true
+		switch {
+		case m.State != member.Dead:
+		case mayRead(m.Name):
+			out.Dead = append(out.Dead, ringNodeOf(m))
+		default:
+			out.Dead = append(out.Dead, api.RingNode{ID: m.ID.String(), State: m.State.String()})
 		}
 	}
 	for _, name := range h.cfg.Agent.Describe().Unmet {
-		if !named[name] {
+		switch {
+		case named[name]:
+		case mayRead(name):
 			out.Dead = append(out.Dead, api.RingNode{Member: name, State: member.Dead.String()})
+		default:
+			hidden = true
 		}
+	}
+	if hidden {
+		addProblem(w, "some dead members are left out: this agent knows only their names, and the token lacks node:read for them")
 	}
 	return ok(w, out)
 }

@@ -120,6 +120,7 @@ type RetireRequest struct {
 // before its restart and still waits for.
 type Retirable struct {
 	// Dead is never null. A member of which the agent knows only the name has no ID.
+	// One that the token may not read has neither name nor address.
 	Dead []RingNode `json:"dead"`
 }
 

@@ -286,7 +286,7 @@ func (c *forceLeaveCmd) allDead(t *terminal) (targets []target, err error) {
 		return c.allDeadOfOldAgent(t)
 	}
 	for _, m := range list.Dead {
-		targets = append(targets, target{m.Member, cmp.Or(m.ID, m.Member)})
+		targets = append(targets, target{cmp.Or(m.Member, m.ID), cmp.Or(m.ID, m.Member)})
 	}
 	return targets, nil
 }
