@@ -167,3 +167,19 @@ func TestAnAbandonedWaitSendsNothingMore(t *testing.T) {
 		t.Errorf("%d more requests", requests.total()-before)
 	}
 }
+
+// In a large cluster a writer's broadcasts go directly to few members, so they do not test the paths to the others.
+func TestRequestsToSaveGoAroundBlockedUDP(t *testing.T) {
+	for _, link := range [][2]int{{0, 1}, {1, 0}, {0, 2}, {2, 0}} {
+		lab, _ := labWithCopies(t, 60, true)
+		lab.SetLinkFault(link[:1], link[1:], sim.LinkFault{NoUDP: true})
+		n := lab.Node(0)
+		dot, err := n.Facts("").Put(t.Context(), "key", "x")
+		must(t, err)
+		ctx, cancel := context.WithCancel(t.Context())
+		lab.After(3*time.Second, cancel) // the writer probes each member only once a minute
+		if err := n.WaitReplicated(ctx, dot, 0); err != nil {
+			t.Errorf("no UDP from %d to %d: on %d disks: %v", link[0], link[1], n.Saved(dot), err)
+		}
+	}
+}

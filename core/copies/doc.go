@@ -25,6 +25,8 @@ type Config struct {
 	Writes     Writes
 	Congestion *congestion.Control
 	Out        *effect.Out
+	// Unanswered is told of a member that has not answered several requests, since datagrams may not reach it.
+	Unanswered func(now member.Time, id member.NodeID)
 }
 
 // Members is the member table.

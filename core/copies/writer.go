@@ -78,6 +78,8 @@ const (
 	saveTrips = 4
 	// The pause between two repeats doubles so many times.
 	doublingsMax = 4
+	// The path to a member is tested when it is late so many times. Once is common for a busy disk.
+	doubtAfter = 2
 )
 
 // Add begins a wait. The writer keeps it until its Outcome is set, or it is removed.
@@ -224,6 +226,9 @@ func (w *Writer) repeat(now member.Time, id member.NodeID, h holding) {
 	h.late++
 	h.due = now.Add(w.patience() << min(h.late, doublingsMax))
 	w.holdings[id] = h
+	if h.late >= doubtAfter {
+		w.cfg.Unanswered(now, id)
+	}
 	if w.cfg.Congestion.Spend(now, congestion.Retry) {
 		w.request(id, h.asked)
 	}
