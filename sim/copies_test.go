@@ -1,6 +1,7 @@
 package sim_test
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -180,6 +181,22 @@ func TestRequestsToSaveGoAroundBlockedUDP(t *testing.T) {
 		lab.After(3*time.Second, cancel) // the writer probes each member only once a minute
 		if err := n.WaitReplicated(ctx, dot, 0); err != nil {
 			t.Errorf("no UDP from %d to %d: on %d disks: %v", link[0], link[1], n.Saved(dot), err)
+		}
+	}
+}
+
+func TestOneCopyDoesNotWaitForTheNetwork(t *testing.T) {
+	lab, _ := labWithCopies(t, 3, true)
+	lab.Pause(1)
+	lab.Pause(2)
+	var first time.Duration
+	for i := range 50 { // later ones wait for their batch
+		began := lab.Now()
+		requireDisks(t, lab, 1, 1)
+		took := lab.Now() - began
+		first = cmp.Or(first, took)
+		if took != first {
+			t.Fatalf("write %d took %v, and the first one %v", i, took, first)
 		}
 	}
 }

@@ -185,9 +185,12 @@ func (w *Writer) fail(id member.NodeID, after, to uint64) {
 	}
 }
 
-// awaitsOwnDisk reports whether the own disk should save now. The writes of one batch share a save.
+// awaitsOwnDisk reports whether the own disk should save now. The writes of one batch share a save, unless one of
+// them needs no other member.
 func (w *Writer) awaitsOwnDisk() bool {
-	return slices.ContainsFunc(w.waits, func(wait *Wait) bool { return w.needsOwnDisk(wait) && w.cfg.Writes.Sent(wait.Dot.Seq) })
+	return slices.ContainsFunc(w.waits, func(wait *Wait) bool {
+		return w.needsOwnDisk(wait) && (wait.Members == 1 || w.cfg.Writes.Sent(wait.Dot.Seq))
+	})
 }
 
 func (w *Writer) needsOwnDisk(wait *Wait) bool {
