@@ -136,7 +136,7 @@ func TestAClusterThatMeetsAnOlderOneLoadsAgain(t *testing.T) {
 		v.await("one founding", func() bool {
 			want, _ := old.Meta().Get(catchup.SavedKey)
 			got, _ := n.Meta().Get(catchup.SavedKey)
-			return n.Ready() == nil && string(got) == string(want)
+			return n.Ready() == nil && string(got) == string(want)+"\x01" // it came from another cluster
 		})
 	})
 }

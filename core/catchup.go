@@ -137,8 +137,8 @@ func (m *Machine) look(now Time) {
 		c.silent = c.search.Silent()
 	}
 	// Reserved keys have room of their own, and a key that is deleted here exists.
-	if d.Publish {
-		_ = m.metadata.Put(now, catchup.SavedKey, d.Saved.Append(nil))
+	if d.Publish != nil {
+		_ = m.metadata.Put(now, catchup.SavedKey, d.Publish)
 	}
 	switch {
 	case d.Mark == s.Mark:
@@ -156,7 +156,7 @@ func (m *Machine) sight(now Time) *catchup.Sight {
 	c := m.catchUp
 	s := &catchup.Sight{
 		Found: c.search.Found(m.ledgerNode.Known()), Refused: c.lacksKey, Mark: m.published(m.cfg.ID).Mark,
-		Fetch: m.Fetched(now), Wall: m.Wall(now), Members: make([]catchup.Member, 0, m.swim.Live()),
+		Fetch: m.Fetched(now), HasFacts: m.SharedRoots().Context != 0, Wall: m.Wall(now), Members: make([]catchup.Member, 0, m.swim.Live()),
 	}
 	s.Found.Missing = s.Found.Missing || c.unnamedPeers
 	var far []catchup.Member
@@ -185,7 +185,7 @@ func (m *Machine) broadcastMetadata(now Time, f *wire.MetaWrite) bool {
 func (m *Machine) published(id member.NodeID) catchup.Member {
 	mark, _ := m.metadata.Lookup(id, catchup.Key)
 	value, _ := m.metadata.Lookup(id, catchup.SavedKey)
-	saved, _ := catchup.ParseSaved(value)
+	saved, brings := catchup.ParsePublished(value)
 	_, version := m.metadata.Stamp(id)
-	return catchup.Member{ID: id, Mark: catchup.Mark(mark), Saved: saved, Unread: version == 0 || m.metaSync.pending(id)}
+	return catchup.Member{ID: id, Mark: catchup.Mark(mark), Saved: saved, Brings: brings, Unread: version == 0 || m.metaSync.pending(id)}
 }

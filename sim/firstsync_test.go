@@ -41,3 +41,30 @@ func TestHalfASyncNeverCounts(t *testing.T) {
 	lab.Start(0, 1)
 	lab.AdvanceUntil(time.Minute, "loaded", allNil(first, second))
 }
+
+// A node that was started earlier than the cluster, or with a clock that is behind, has the older founding and none of the data.
+func TestAnOlderFounderLoadsFromTheClusterThatItJoins(t *testing.T) {
+	const facts = 400
+	lab := sim.Prepare(t, sim.Options{Nodes: 2, Seed: 1, InitialSync: true})
+	lab.Cut([]int{0}, []int{1})
+	var state error
+	older := lab.Start(1)
+	older.OnLoading(false, nil, func(err error) { state = err })
+	lab.Advance(time.Second)
+	younger := lab.Start(0)
+	younger.OnLoading(false, nil, func(error) {})
+	for i := range facts {
+		must(t, done(younger.Facts("old").Put(t.Context(), strconv.Itoa(i), strings.Repeat("v", 10_000))))
+	}
+	lab.Advance(10 * time.Second)
+	lab.SetLink(0, sim.Link{Bandwidth: 500_000})
+	lab.Heal()
+	lab.AdvanceUntil(time.Minute, "a part has arrived", func() bool { return older.Lag().Facts >= facts/2 })
+	if has := older.Lag().Facts; has == facts || !errors.Is(state, catchup.ErrLoading) {
+		t.Errorf("with %d of %d facts: %v", has, facts, state)
+	}
+	lab.AdvanceUntil(time.Minute, "loaded", allNil(&state))
+	if has := older.Lag().Facts; has != facts {
+		t.Errorf("loaded with %d of %d facts", has, facts)
+	}
+}

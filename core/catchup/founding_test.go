@@ -113,6 +113,25 @@ func TestOnlyAnOperatorEndsHalfASync(t *testing.T) {
 	}
 }
 
+func TestAMemberSaysWhetherItBringsTheDataOfAnotherCluster(t *testing.T) {
+	for name, tt := range map[string]struct {
+		saved          Saved
+		hasFacts, want bool
+	}{
+		"a new node":                {Saved{}, true, false},
+		"a member that restarts":    {Saved{Loaded, older}, true, false},
+		"a founder without facts":   {Saved{Loaded, younger}, false, false},
+		"a founder with facts":      {Saved{Loaded, younger}, true, true},
+		"an upgrade of release 0.5": {Presumed(true), true, true},
+	} {
+		m, sight := New(0, self, tt.saved), &Sight{Members: of(Unmarked, Saved{Loaded, older}), Fetch: everything, HasFacts: tt.hasFacts}
+		m.Step(0, sight)
+		if saved, brings := ParsePublished(m.Step(1, sight).Publish); saved != (Saved{Loaded, older}) || brings != tt.want {
+			t.Errorf("%s publishes %+v and %v", name, saved, brings)
+		}
+	}
+}
+
 func TestASavedStateIsReadBack(t *testing.T) {
 	want := Saved{Loaded, Founding{Time: -5, Node: 1 << 63, Gaps: 2}}
 	b := want.Append(nil)

@@ -44,6 +44,8 @@ type Sight struct {
 	Mark Mark
 	// Fetch is the state of the last fetch that a [Decision] has asked for.
 	Fetch Fetch
+	// HasFacts is set if the node has ever held a shared fact.
+	HasFacts bool
 	// Wall is the time in nanoseconds since 1970.
 	Wall int64
 }
@@ -53,6 +55,8 @@ type Member struct {
 	ID    member.NodeID
 	Mark  Mark
 	Saved Saved // zero for a member of release 0.5
+	// Brings is set if it came with the data of another cluster.
+	Brings bool
 	// Unread is set if some or all of its metadata is not here, so that it may have a mark after all.
 	Unread bool
 }
@@ -62,8 +66,8 @@ type Decision struct {
 	Status
 	// Mark is to be published, if it differs from [Sight.Mark].
 	Mark Mark
-	// Publish is set if [Status.Saved] is to be published, before the mark.
-	Publish bool
+	// Publish is the value for [SavedKey], if any. It is to be published before the mark.
+	Publish []byte
 	// Fetch is the member to ask for all that it knows; zero means none. A fetch replaces the one
 	// before it.
 	Fetch member.NodeID
@@ -76,7 +80,8 @@ type Machine struct {
 	settled bool // see Status.Settled; in the other states, the node has been settled before
 	saved   Saved
 	left    bool // it has been loaded in this run, and has met an older cluster since
-	founded bool // it has founded its cluster in this run, so members of that have nothing from before
+	founded bool // it has founded its cluster in this run, so members of that have nothing from before, unless they say so
+	brings  bool // see Member.Brings
 
 	members int             // in the last step
 	sources []member.NodeID // those of the last step that had any
@@ -123,7 +128,9 @@ func (m *Machine) Step(now member.Time, s *Sight) Decision {
 	}
 	d.Settled, d.Saved = m.settled && d.Err == nil, m.saved
 	// That a node has a part matters to others only if they have no source either.
-	d.Publish = m.saved.State == Loaded || m.saved.State == Syncing && !hasSources
+	if m.saved.State == Loaded || m.saved.State == Syncing && !hasSources {
+		d.Publish = published(m.saved, m.brings)
+	}
 	if hasSources && m.saved.State == Searching { // facts may arrive before it is certain that their sender is loaded
 		d.Saved.State = Syncing
 	}
@@ -177,10 +184,13 @@ func (m *Machine) sourcesOf(s *Sight) (sources []member.NodeID, oldest Founding)
 // follow fetches from the sources.
 func (m *Machine) follow(now member.Time, s *Sight, founding Founding) Decision {
 	f := &m.fetcher
+	if m.saved.State != Searching && founding.known() && founding != m.saved.Founding {
+		m.brings = m.brings || m.settled || s.HasFacts
+	}
 	if m.saved.Founding.known() && founding.before(m.saved.Founding) { // what the node has is no longer the whole
 		m.state, m.saved, m.left = Syncing, Saved{Syncing, founding}, m.left || m.state == Loaded
 	}
-	if m.founded && m.state == Loaded && founding == m.saved.Founding {
+	if m.founded && m.state == Loaded && founding == m.saved.Founding && !s.has(func(o Member) bool { return o.Brings }) {
 		m.becomeSettled(founding)
 		return Decision{}
 	}

@@ -77,6 +77,20 @@ func ParseSaved(b []byte) (s Saved, ok bool) {
 	return Saved{State(b[1]), Founding{Gaps: b[2], Time: int64(binary.BigEndian.Uint64(b[3:])), Node: binary.BigEndian.Uint64(b[11:])}}, true
 }
 
+// published returns the value for [SavedKey]: an encoded [Saved], and the byte 1 for [Member.Brings].
+func published(s Saved, brings bool) []byte {
+	if brings {
+		return append(s.Append(nil), 1)
+	}
+	return s.Append(nil)
+}
+
+// ParsePublished reads a value of [SavedKey]. The results are zero if there is none.
+func ParsePublished(b []byte) (s Saved, brings bool) {
+	s, ok := ParseSaved(b)
+	return s, ok && len(b) > savedSize && b[savedSize] == 1
+}
+
 // Presumed returns the state of a node that has saved none: one of release 0.5, or of a program that keeps
 // its peers or facts by itself. hasPast says whether it has either.
 func Presumed(hasPast bool) Saved {
