@@ -92,7 +92,10 @@ func openDir(cfg Config, aside string) (d *Dir, err error) {
 	}
 	if aside != "" {
 		err = moveFacts(d.cfg, aside)
-		if s := d.Kept.CatchUp; s != nil && s.State == catchup.Loaded { // it is no longer
+		if d.Kept.CatchUp == nil {
+			d.Kept.CatchUp = new(catchup.Presumed(len(d.Kept.Peers) > 0))
+		}
+		if s := d.Kept.CatchUp; s.State == catchup.Loaded { // it is no longer
 			s.State = catchup.Syncing
 		}
 	}
