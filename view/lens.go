@@ -35,6 +35,13 @@ func (l Lens) Lookup(id member.NodeID) (Member, bool) {
 	return l.show(&v), true
 }
 
+// Load returns whether the node is loaded. It ignores its arguments, and leaves nothing to carry out.
+//
+// Deprecated: the machine decides that by itself. Use [core.Machine.Loading].
+func (l Lens) Load(member.Time, *catchup.Machine, bool, []string, func(core.Input)) catchup.Decision {
+	return catchup.Decision{Status: l.Machine.Loading()}
+}
+
 func (l Lens) show(v *core.View) Member {
 	return Member{
 		ID: v.ID, Name: string(v.Name), State: v.Claim.State, Standing: v.Standing,

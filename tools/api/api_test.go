@@ -22,7 +22,6 @@ const module = "github.com/hearsay-gossip/hearsay"
 // corrections are the incompatible changes that are allowed, with the reason: what was
 // there could not be used, or did something wrong.
 var corrections = map[string]string{
-	"hearsay/view: Lens.Load: removed":                "it took a type of an internal package, so no program could call it",
 	"hearsay: Answers: old is comparable, new is not": "Query returns a pointer, and nobody compares what it points to",
 	"hearsay/client: (*Client).Meta: changed from func(context.Context) ([]github.com/hearsay-gossip/hearsay/client/api.Fact, error) to func(context.Context) ([]github.com/hearsay-gossip/hearsay/client/api.MetaEntry, error)":                   sameType,
 	"hearsay/client: (*Client).MetaOf: changed from func(context.Context, string) ([]github.com/hearsay-gossip/hearsay/client/api.Fact, error) to func(context.Context, string) ([]github.com/hearsay-gossip/hearsay/client/api.MetaEntry, error)": sameType,
@@ -32,6 +31,8 @@ var corrections = map[string]string{
 	"hearsay/sim/check: Replica.Counts: changed from func(github.com/hearsay-gossip/hearsay/core/shared.Life) bool to func(github.com/hearsay-gossip/hearsay/core/facts.Member) bool":                              sameType,
 	"hearsay/sim/check: Replica.Lookup: changed from func(string) *github.com/hearsay-gossip/hearsay/core/shared.Entry to func(string) *github.com/hearsay-gossip/hearsay/core/facts.Entry":                        sameType,
 	"hearsay/sim/check: Replica.Self: changed from func() github.com/hearsay-gossip/hearsay/core/shared.Life to func() github.com/hearsay-gossip/hearsay/core/facts.Member":                                        sameType,
+
+	"hearsay/view: Lens.Load: changed from func(github.com/hearsay-gossip/hearsay/member.Time, *github.com/hearsay-gossip/hearsay/internal/loading.Machine, bool, []string, func(github.com/hearsay-gossip/hearsay/core.Input)) github.com/hearsay-gossip/hearsay/internal/loading.Decision to func(github.com/hearsay-gossip/hearsay/member.Time, *github.com/hearsay-gossip/hearsay/core/catchup.Machine, bool, []string, func(github.com/hearsay-gossip/hearsay/core.Input)) github.com/hearsay-gossip/hearsay/core/catchup.Decision": "the types were internal, so no program could name them",
 }
 
 // sameType is the reason for reported changes that leave the type the same.
