@@ -26,6 +26,8 @@ import (
 //
 // Each contact has ten seconds to answer, or less if the context ends. The lookup of a name has seven, or forty if the
 // deadline of the context is more than a minute away.
+//
+// A loaded node that joins an older cluster has to load from it. Join waits up to 250 ms for that; use [Node.WaitReady] for the rest.
 func (n *Node) Join(ctx context.Context, addrs ...string) (int, error) {
 	contacts, errs := n.resolve(ctx, addrs)
 	wasLoaded := n.driver.Loading().Err == nil

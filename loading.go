@@ -21,7 +21,7 @@ import (
 // [Node.Bootstrap] ends:
 //
 //   - It is alone although it has seeds other than itself. Names that do not exist count until it has been loaded once.
-//   - It has seen a cluster, and has not finished its first sync. [Config.DataDir] keeps that over a restart.
+//   - It has seen a cluster, or an older one than its own, and has not finished its first sync from that. [Config.DataDir] keeps that over a restart.
 //   - It is new, and [Node.LackedKey] shows that its cluster exists.
 //
 // A loaded node loads again if it meets an older cluster; see [Node.WaitUnloaded].
