@@ -27,9 +27,9 @@ import (
 // A loaded node loads again if it meets an older cluster; see [Node.WaitUnloaded].
 func (n *Node) Loading(ctx context.Context) iter.Seq[error] {
 	return func(yield func(error) bool) {
-		s := n.driver.Loading()
+		s := n.driver.AskLoading()
 		for yield(s.Err) && !s.Settled && !s.Ended {
-			for was := s.Err; s.Err == was && !s.Settled && !s.Ended; s = n.driver.Loading() { //nolint:errorlint // they are plain values
+			for was := s.Err; s.Err == was && !s.Settled && !s.Ended; s = n.driver.AskLoading() { //nolint:errorlint // they are plain values
 				select {
 				case <-s.Replaced:
 				case <-ctx.Done():
@@ -47,7 +47,7 @@ func (n *Node) Loading(ctx context.Context) iter.Seq[error] {
 // A node whose seeds are names that do not exist is ready, since in Kubernetes a name may exist only
 // once a pod is. It is not loaded, so it cannot tell that a key does not exist. No node is ready
 // while it syncs from an older cluster that it meets later.
-func (n *Node) Ready() error { return n.readiness(n.driver.Loading().Err) }
+func (n *Node) Ready() error { return n.readiness(n.driver.AskLoading().Err) }
 
 // WaitReady waits until [Node.Ready] returns nil. Before that, members, their metadata and shared
 // facts may be missing. The error is [ErrClosed], [ErrLeft], or that of the context together with the
@@ -78,7 +78,7 @@ func (n *Node) readiness(unloaded error) error {
 // WaitUnloaded waits until the node is not loaded, as when it has met an older cluster with the same ring key. [Node.Loading]
 // then follows the new sync. It returns false if ctx ends first, or the node leaves or is closed.
 func (n *Node) WaitUnloaded(ctx context.Context) bool {
-	for s := n.driver.Loading(); !s.Ended; s = n.driver.Loading() {
+	for s := n.driver.AskLoading(); !s.Ended; s = n.driver.AskLoading() {
 		if s.Err != nil {
 			return true
 		}

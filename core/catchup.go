@@ -16,6 +16,9 @@ type CatchUp struct {
 	Saved catchup.Saved
 	// UnnamedPeers is set if the node has had members whose names it does not know. It then waits for a loaded one.
 	UnnamedPeers bool
+	// Quiet makes the node publish nothing of its state while it simply joins, has neither metadata nor shared facts, and gets
+	// no [Speak]. Each member would check a signature for it, which takes longer than the rest of a join. Others take it for loaded.
+	Quiet bool
 }
 
 // LackedKey says whether another node of the cluster uses a ring key that this node lacks.
@@ -35,8 +38,8 @@ type catchingUp struct {
 	machine *catchup.Machine // nil without [CatchUp]
 	status  catchup.Status
 
-	unnamedPeers, lacksKey bool
-	silent                 []netip.AddrPort // see [Machine.SilentSeeds]
+	unnamedPeers, lacksKey, quiet bool
+	silent                        []netip.AddrPort // see [Machine.SilentSeeds]
 
 	known   int  // members in the table at the last look; those that died long ago are added without an event
 	due     Time // of the next look
@@ -63,7 +66,7 @@ func (m *Machine) MetSeed() bool { return m.catchUp.search.Found(m.ledgerNode.Kn
 
 func (c *catchingUp) begin(now Time, id member.NodeID, in *CatchUp) {
 	c.machine, c.unnamedPeers = catchup.New(now, id, in.Saved), in.UnnamedPeers
-	c.due, c.allowed = now, now.Add(-lookBurst*lookEvery)
+	c.quiet, c.due, c.allowed = in.Quiet, now, now.Add(-lookBurst*lookEvery)
 }
 
 // hurry makes a node that is not loaded look in this step, since the search may have another result.
@@ -95,6 +98,7 @@ func (m *Machine) keepCatchingUp(now Time) {
 	if c.machine == nil {
 		return
 	}
+	m.speakOfData(now)
 	waits := c.status.Err != nil || c.due != member.Never
 	changed := now >= c.due || waits && (m.fetch.mayAdvance() || m.swim.Len() != c.known)
 	for i := range m.out.Events {
@@ -136,19 +140,26 @@ func (m *Machine) look(now Time) {
 	if d.Mark == catchup.MarkSearching && d.Saved.State == catchup.Searching && len(s.Members) > 0 {
 		c.silent = c.search.Silent()
 	}
+	if c.quiet = c.quiet && !concernsOthers(&d, s); !c.quiet {
+		m.publishDecision(now, &d, s.Mark)
+	}
+	if !d.Fetch.IsZero() {
+		m.wantFetch(d.Fetch)
+	}
+}
+
+// publishDecision tells the members of a decision. mark is what they were told last.
+func (m *Machine) publishDecision(now Time, d *catchup.Decision, mark catchup.Mark) {
 	// Reserved keys have room of their own, and a key that is deleted here exists.
 	if d.Publish != nil {
 		_ = m.metadata.Put(now, catchup.SavedKey, d.Publish)
 	}
 	switch {
-	case d.Mark == s.Mark:
+	case d.Mark == mark:
 	case d.Mark == catchup.Unmarked:
 		_ = m.metadata.Delete(now, catchup.Key)
 	default:
 		_ = m.metadata.Put(now, catchup.Key, []byte(d.Mark))
-	}
-	if !d.Fetch.IsZero() {
-		m.wantFetch(d.Fetch)
 	}
 }
 

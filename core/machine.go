@@ -199,6 +199,8 @@ func (m *Machine) Step(now Time, in Input) *Output {
 		m.joins.start(now, in)
 	case *Fetch:
 		m.wantFetch(in.From)
+	case Speak:
+		m.catchUp.speak(now)
 	case *CatchUp:
 		m.catchUp.begin(now, m.cfg.ID, in)
 	case *LackedKey:

@@ -47,6 +47,7 @@ type Driver struct {
 	watchers   *watchers.Table
 	freshness  publishedFreshness
 	loading    atomic.Pointer[Loading]
+	asked      atomic.Bool   // see AskLoading
 	ready      atomic.Bool   // see Ready
 	joined     chan struct{} // see Joined
 	valve      backpressure.Valve
