@@ -12,23 +12,58 @@ import (
 type backlog struct {
 	first        member.NodeID // the first peer that was late since a prompt answer; zero if none was
 	delay        time.Duration // of the last late answer
+	proven       member.Time   // when that came, or datagrams were last late
 	since, until member.Time
 }
+
+// silentPeriods is for how long streams that give no answer at all prolong a backlog. After that they may be broken.
+const silentPeriods = 120
 
 // OnStreamDelay notes how long a ping has taken behind the frames of a stream.
 func (c *Control) OnStreamDelay(now member.Time, id member.NodeID, took time.Duration) {
 	switch b := &c.backlog; {
-	case took < c.cfg.Period+3*c.overall.Timeout():
-		b.first = member.NodeID{}
-	case b.first.IsZero():
-		b.first = id
-	case b.first != id: // the next answer takes longer if the queue grows
-		if !c.backlogged(now) {
-			b.since = now
-		}
-		b.delay, b.until = took, now.Add(min(c.periods(2)+2*took, c.periods(waryPeriods)))
-		c.budget.sizedUntil = b.until.Add(c.periods(waryPeriods))
+	case !c.streamIsLate(took): // those that are still late will prolong it
+		b.first, b.until = member.NodeID{}, min(b.until, now.Add(c.periods(unansweredPeriods)))
+	case b.isSecond(id): // the next answer takes longer if the queue grows
+		b.delay, b.proven = took, now
+		c.prolongBacklog(now, min(c.periods(2)+2*took, c.periods(waryPeriods)))
 	}
+}
+
+// OnStreamWait notes for how long a ping on a stream has had no answer. The stream may be broken, so that counts only
+// if datagrams are late, too, or there has just been a backlog. Either way the queue may be so long that no answers come.
+func (c *Control) OnStreamWait(now member.Time, id member.NodeID, waited time.Duration) {
+	b := &c.backlog
+	queued := now < c.queue.giveUp
+	lately := b.proven != 0 && now < b.until.Add(c.periods(unansweredPeriods)) && now.Sub(b.proven) < c.periods(silentPeriods)
+	if !queued && !lately || !c.streamIsLate(waited) || !b.isSecond(id) {
+		return
+	}
+	if queued {
+		b.delay, b.proven = waited, now
+	}
+	c.prolongBacklog(now, min(c.periods(2)+2*waited, c.periods(unansweredPeriods)))
+}
+
+func (c *Control) streamIsLate(took time.Duration) bool {
+	return took >= c.cfg.Period+3*c.overall.Timeout()
+}
+
+// isSecond notes that a peer is late, and reports whether another one is, too.
+func (b *backlog) isSecond(id member.NodeID) bool {
+	if b.first.IsZero() {
+		b.first = id
+	}
+	return b.first != id
+}
+
+func (c *Control) prolongBacklog(now member.Time, by time.Duration) {
+	b := &c.backlog
+	if !c.backlogged(now) {
+		b.since = now
+	}
+	b.until = max(b.until, now.Add(by))
+	c.budget.sizedUntil = b.until.Add(c.periods(waryPeriods))
 }
 
 // backlogged reports whether frames wait on the streams to all peers.

@@ -285,3 +285,29 @@ func TestThePeerThatIsLastInAQueueIsNotSlow(t *testing.T) {
 		t.Error("it stalls")
 	}
 }
+
+func TestABacklogLastsWhileStreamsStaySilentAndEndsAfterAPromptAnswer(t *testing.T) {
+	r := newRig()
+	silent := func(periods int) {
+		for range periods {
+			r.now = r.now.Add(time.Second)
+			r.OnStreamWait(r.now, peer(1), 5*time.Second)
+			r.OnStreamWait(r.now, peer(2), 5*time.Second)
+		}
+	}
+	silent(5)
+	if r.OnStreamDelay(r.now, peer(1), 10*time.Second); r.Thrifty(r.now) {
+		t.Error("silent streams, or one slow stream, are a backlog")
+	}
+	r.OnStreamDelay(r.now, peer(2), 10*time.Second)
+	if silent(60); !r.Thrifty(r.now) || r.SpendCopy(r.now, 4000) {
+		t.Error("the backlog has ended although no stream answers")
+	}
+	if silent(silentPeriods); r.Thrifty(r.now) {
+		t.Error("streams that may be broken count as backlogged for ever")
+	}
+	r.OnStreamDelay(r.now, peer(2), 20*time.Second)
+	if r.OnStreamDelay(r.now, peer(3), ms); r.Thrifty(r.now.Add(r.periods(unansweredPeriods))) {
+		t.Error("the backlog outlasts a prompt answer")
+	}
+}

@@ -153,6 +153,9 @@ func (p *path) onStreamUse(now member.Time) {
 		s.tested = now
 	}
 	s.used = now
+	if s.waiting != 0 {
+		p.r.cfg.Congestion.OnStreamWait(now, p.peer, now.Sub(s.waiting))
+	}
 	if s.health == working && now.Sub(s.tested) >= useTest {
 		p.testStream(now)
 	}
