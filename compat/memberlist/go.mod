@@ -5,7 +5,7 @@ go 1.26.0
 
 require (
 	github.com/hashicorp/go-metrics v0.5.4
-	github.com/hearsay-gossip/hearsay v0.0.0-20261231014333-1654512a9d28
+	github.com/hearsay-gossip/hearsay v0.0.0-20261231043830-bba533d77bcf
 )
 
 require (

@@ -3,7 +3,7 @@ module github.com/hearsay-gossip/hearsay/discover/grpcdiscover
 go 1.26.0
 
 require (
-	github.com/hearsay-gossip/hearsay v0.0.0-20261231014333-1654512a9d28
+	github.com/hearsay-gossip/hearsay v0.0.0-20261231043830-bba533d77bcf
 	google.golang.org/grpc v1.63.2
 )
 
