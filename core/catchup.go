@@ -41,9 +41,10 @@ type catchingUp struct {
 	unnamedPeers, lacksKey, quiet bool
 	silent                        []netip.AddrPort // see [Machine.SilentSeeds]
 
-	known   int  // members in the table at the last look; those that died long ago are added without an event
-	due     Time // of the next look
-	allowed Time // from when a look fits the rate
+	answered, joinedEarly bool // a join of this node has succeeded; see onJoin
+	known                 int  // members in the table at the last look; those that died long ago are added without an event
+	due                   Time // of the next look
+	allowed               Time // from when a look fits the rate
 }
 
 const (
@@ -105,6 +106,7 @@ func (m *Machine) keepCatchingUp(now Time) {
 		e := &m.out.Events[i]
 		if e.Kind == effect.JoinDone {
 			c.search.OnAnswer(e.Addr)
+			c.answered = true
 		}
 		matters := e.Kind == effect.JoinDone || e.Claim.State.Valid() || e.Kind == effect.MetaSet || e.Kind == effect.MetaDeleted
 		changed = changed || waits && matters || m.showsSource(e)
@@ -182,6 +184,11 @@ func (m *Machine) sight(now Time) *catchup.Sight {
 		}
 	}
 	s.Members = append(s.Members, far...)
+	for i, o := range s.Members {
+		if m.mayBeQuiet(o) {
+			s.Members[i].Mark = catchup.MarkStarting
+		}
+	}
 	return s
 }
 

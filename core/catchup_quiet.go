@@ -4,6 +4,7 @@ import (
 	"errors"
 
 	"github.com/hearsay-gossip/hearsay/core/catchup"
+	"github.com/hearsay-gossip/hearsay/wire"
 )
 
 // Speak makes a quiet node publish whether it is loaded; see [CatchUp.Quiet].
@@ -19,6 +20,21 @@ func (m *Machine) speakOfData(now Time) {
 	if _, version := m.metadata.Stamp(m.cfg.ID); version > 0 || m.SharedRoots().Context != 0 {
 		m.catchUp.speak(now)
 	}
+}
+
+// onJoin notes that another node joins through this one. If no seed has answered this one yet, neither may take the
+// other for loaded just because it has published nothing.
+func (c *catchingUp) onJoin(now Time) {
+	if c.quiet && !c.answered {
+		c.joinedEarly = true
+		c.speak(now)
+	}
+}
+
+// mayBeQuiet reports whether a member that has published nothing may be a quiet node which waits for this one.
+func (m *Machine) mayBeQuiet(o catchup.Member) bool {
+	unpublished := o.Mark == catchup.Unmarked && o.Saved == catchup.Saved{}
+	return m.catchUp.joinedEarly && !m.catchUp.answered && unpublished && m.swim.Supports(o.ID, wire.FeatureSave)
 }
 
 func (c *catchingUp) speak(now Time) {
