@@ -26,9 +26,9 @@ func TestNodesBecomeFull(t *testing.T) {
 			if !r.FullOK || !r.FullAfter || r.FalseDeaths != 0 {
 				t.Errorf("full %t, after idle %t, %d false deaths; want full and none", r.FullOK, r.FullAfter, r.FalseDeaths)
 			}
-			// Two of the three joined the seed over a stream each.
-			if r.JoinStreamBytesPerNode == 0 || r.JoinPacketsPerNode == 0 {
-				t.Errorf("%v stream bytes and %v packets a node, want some of each", r.JoinStreamBytesPerNode, r.JoinPacketsPerNode)
+			// Two of the three joined the seed over a stream each. Their first sync may fill the views without any datagram.
+			if r.JoinStreamBytesPerNode == 0 {
+				t.Error("no stream bytes were counted")
 			}
 			if r.GoroutinesPerNode < 3 {
 				t.Errorf("%v goroutines a node, want one for each socket and one for the protocol", r.GoroutinesPerNode)
