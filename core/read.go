@@ -187,6 +187,12 @@ func (m *Machine) SharedHas(d wire.Dot) bool { return m.facts.Has(d) }
 // SharedForgotten reports whether a write is the last deletion of a key that this node has forgotten.
 func (m *Machine) SharedForgotten(key string, d wire.Dot) bool { return m.facts.Forgotten(key, d) }
 
+// SharedKeeps reports whether there is an entry or a record of a write of a shared fact; see [facts.Store.Keeps].
+func (m *Machine) SharedKeeps(d wire.Dot) bool { return m.facts.Keeps(d) }
+
+// SharedHorizon returns the time up to which single writes of shared facts are ignored; see [facts.Store.Horizon].
+func (m *Machine) SharedHorizon() facts.Time { return m.facts.Horizon() }
+
 // SharedRoots returns a hash of the writes of shared facts that are known here, and one of the
 // present values. Two machines with the same roots agree.
 func (m *Machine) SharedRoots() wire.Roots {

@@ -259,6 +259,15 @@ func (s *Store) Forgotten(key string, d wire.Dot) bool {
 	return e != nil && e.Dot() == d
 }
 
+// Keeps reports whether a write holds its key, or there is a record that it was replaced or is a forgotten deletion.
+func (s *Store) Keeps(d wire.Dot) bool {
+	o := s.context.byRef[wire.RefOf(d.Origin, d.Epoch)]
+	return o != nil && o.log.get(d.Seq) != nil
+}
+
+// Horizon returns the time up to which single writes are ignored, since a forgotten deletion may be later.
+func (s *Store) Horizon() Time { return s.keys.forgotten.horizon }
+
 // Drops calls visit with each reason for dropping a write or a request, and how often that has
 // happened, in a fixed order.
 func (s *Store) Drops(visit func(reason string, count uint64)) {
