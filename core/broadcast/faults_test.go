@@ -713,3 +713,32 @@ func TestDeepTreesSendNothingTwice(t *testing.T) {
 		}
 	}
 }
+
+// The link to a member passes four datagrams at a time, and drops the rest of a burst without delaying any.
+func TestPullsFollowWhatTheLinkCarries(t *testing.T) {
+	const count, size = 500, 700
+	w := newWorld(t, 3, 1)
+	w.acquainted(2 * time.Millisecond)
+	w.cut = func(from, to *node) bool { return from.n == 2 || to.n == 2 }
+	for range count {
+		w.publish(0, string(make([]byte, size)), false)
+		w.runFor(2 * time.Millisecond)
+	}
+	w.runFor(30 * time.Second) // the origin gives up sending them
+	at, passed := w.now, 0
+	w.cut = func(_, to *node) bool {
+		if w.now != at {
+			at, passed = w.now, 0
+		}
+		if to.n == 2 {
+			passed++
+		}
+		return to.n == 2 && passed > 4
+	}
+	last := w.publish(0, "shows the gap", false)
+	w.runFor(20 * time.Second)
+	w.checkEverybody(0, last)
+	if sent := w.nodes[0].Stats().BytesRepair + w.nodes[1].Stats().BytesRepair; sent > 3*count*size {
+		t.Errorf("the answers to pulls took %d bytes, for messages of %d", sent, count*size)
+	}
+}

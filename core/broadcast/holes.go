@@ -63,6 +63,7 @@ func (rp *repairs) got(now member.Time, o *origin, seq uint64) {
 	}
 	if r.asked > 0 {
 		rp.cfg.Congestion.Repaired(now)
+		r.brought++
 		if r.asked--; r.asked == 0 {
 			r.retry, r.due = now, now
 			rp.due = now

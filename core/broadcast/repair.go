@@ -39,6 +39,8 @@ type repair struct {
 	turn    int         // which peer to ask next
 	retry   member.Time // earliest time of the next pull; one is under way until then
 	asked   int         // broadcasts that were asked for and have not come
+	brought int         // broadcasts that have come since the last pull
+	most    int         // that a pull may ask for; see resize
 	tries   int         // pulls in a row without any broadcast
 	noRoom  bool        // the last new broadcast in chunks was refused, since there was no room
 
@@ -169,7 +171,7 @@ func (rp *repairs) mayStillCome(o *origin) bool {
 func (rp *repairs) pull(now member.Time, o *origin, ripe uint64) {
 	r := o.repair
 	r.tries++
-	r.asked = 0
+	r.resize()
 	var last [2]ad
 	n := 0
 	longest := pullSeldom
@@ -202,6 +204,21 @@ func (rp *repairs) pull(now member.Time, o *origin, ripe uint64) {
 	r.retry = now.Add(r.patience(rp.links.timeout(), longest))
 }
 
+// resize sets how many broadcasts the next pull may ask for. Answers have no acks and no window, so the asker must follow what
+// its link carries: after a pull that was not fully answered, it asks for twice as many as have come. Random loss leaves
+// more than half of them, and slows nothing.
+func (r *repair) resize() {
+	switch {
+	case r.asked > 0:
+		r.most = max(2*r.brought, 1)
+	case r.most == 0:
+		r.most = pullBroadcasts
+	default:
+		r.most = max(r.most, 2*r.brought)
+	}
+	r.asked, r.brought = 0, 0
+}
+
 // liveOrigin returns the member that has published the broadcasts of an origin; nil if it is not
 // live, or is in another epoch.
 func (rp *repairs) liveOrigin(o *origin) *effect.Contact {
@@ -220,7 +237,7 @@ func (r *repair) patience(timeout, longest time.Duration) time.Duration {
 // ask sends a pull for the missing broadcasts in (after, to]. It returns false if there are none.
 func (rp *repairs) ask(o *origin, peer *link, after, to uint64) bool {
 	encoded := rp.runs[:0]
-	most := max(rp.cfg.Congestion.Window(rp.now, pullBroadcasts), pullFew)
+	most := min(max(rp.cfg.Congestion.Window(rp.now, pullBroadcasts), pullFew), o.repair.most)
 	last, runs, left := uint64(0), 0, uint64(most)
 	for at := max(o.base, after); runs < pullRuns && left > 0; {
 		hole, ok := o.nextHole(at, to)
