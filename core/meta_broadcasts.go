@@ -65,7 +65,7 @@ func (w *writeBroadcasts) publishMetadata(now Time) {
 		}
 		b.content = wire.Append(b.content, state)
 	}
-	if _, ok := b.publish(now, w.broadcasts, w.pause()); !ok {
+	if _, ok := b.publish(now, w.broadcasts, w.pause(now)); !ok {
 		b.content = writes
 		return
 	}

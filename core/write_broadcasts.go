@@ -122,8 +122,8 @@ func (b *batch) publish(now Time, to *broadcast.Machine, pause time.Duration) (s
 
 // pause returns the pause between two batches: the time that acks may take. So a steady writer follows what
 // the network carries, and sends fewer and larger batches when a queue builds up.
-func (w *writeBroadcasts) pause() time.Duration {
-	return min(max(w.control.Overall().Timeout(), publishPause), publishPauseMax)
+func (w *writeBroadcasts) pause(now Time) time.Duration {
+	return min(max(w.control.Pace(now), publishPause), publishPauseMax)
 }
 
 // start makes the broadcast machine. It has the timing of messages, but keeps writes for a
@@ -183,7 +183,7 @@ func (w *writeBroadcasts) publishShared(now Time) {
 	if now < w.sharedDue() {
 		return
 	}
-	seq, ok := w.sharedBatch.publish(now, w.broadcasts, w.pause())
+	seq, ok := w.sharedBatch.publish(now, w.broadcasts, w.pause(now))
 	if w.late = !ok; ok {
 		w.full = false
 		w.coverage.noteBroadcast(seq)

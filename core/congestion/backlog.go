@@ -36,7 +36,8 @@ func (c *Control) OnStreamWait(now member.Time, id member.NodeID, waited time.Du
 	b := &c.backlog
 	queued := now < c.queue.giveUp
 	lately := b.proven != 0 && now < b.until.Add(c.periods(unansweredPeriods)) && now.Sub(b.proven) < c.periods(silentPeriods)
-	if !queued && !lately || !c.streamIsLate(waited) || !b.isSecond(id) {
+	counts := queued || lately
+	if !counts || !c.streamIsLate(waited) || !b.isSecond(id) {
 		return
 	}
 	if queued {

@@ -110,7 +110,8 @@ func (c *Control) earn(now member.Time) {
 // overflows reports whether packets are probably lost because a short queue is full: all answers wait, or they usually
 // do and resends have lately used up the savings. Jitter or loss alone is no such sign.
 func (c *Control) overflows(now member.Time) bool {
-	return c.queuing(now) || c.burst.usual >= queueSign && now < c.budget.dryUntil
+	ranDry := c.burst.usual >= queueSign && now < c.budget.dryUntil
+	return c.queuing(now) || ranDry
 }
 
 // Repaired notes that a pull has brought a message. That pays for the next pull, unless a queue stands.

@@ -52,7 +52,8 @@ func (c *Control) measure(now member.Time, id member.NodeID, sent member.Time, e
 	p, took := c.paths.Add(id), now.Sub(sent)
 	p.backoff = backoff{}
 	overtaken := c.burst.sent > sent
-	detoured := p.detoured >= sent || !exact && p.detoured != 0 && sent.Sub(p.detoured) < c.periods(2) // an earlier copy may have been
+	copyDetoured := !exact && p.detoured != 0 && sent.Sub(p.detoured) < c.periods(2)
+	detoured := p.detoured >= sent || copyDetoured
 	c.burst.noteAnswer(now, sent)
 	switch {
 	case sent < c.pause.resumed: // the delay was this node's own

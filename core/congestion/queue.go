@@ -106,7 +106,7 @@ func (c *Control) halvings(now member.Time) int {
 // Overloaded reports whether this node has fallen back to plain gossip, since all its peers have been late for a
 // probe period. A missing answer then proves nothing.
 func (c *Control) Overloaded(now member.Time) bool {
-	return now < c.queue.giveUp || c.pause.unproven && c.pause.lasts(now)
+	return now < c.queue.giveUp || (c.pause.unproven && c.pause.lasts(now))
 }
 
 // Wary reports whether this node has lately been overloaded. Its peers probably were, too, and if each opened
@@ -135,3 +135,7 @@ func (c *Control) Rest(now member.Time) time.Duration {
 
 // Window returns the share of an amount that may be under way to a peer now, and 1 at least.
 func (c *Control) Window(now member.Time, full int) int { return max(full>>c.halvings(now), 1) }
+
+// Pace returns the pause between two batches of a steady writer: the time that acks may take, doubled whenever the window
+// halves. Where round trips stay short because the queue is, even one message in each would be too much.
+func (c *Control) Pace(now member.Time) time.Duration { return c.overall.Timeout() << c.halvings(now) }

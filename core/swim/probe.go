@@ -103,7 +103,7 @@ func (pr *prober) repeat(now member.Time) {
 	}
 	p.again, p.resent = pr.send.nextSeq(), now
 	pr.ping(now, p.target, p.again, effect.Datagram)
-	if p.late || p.early && !pr.forming.calm {
+	if p.late || (p.early && !pr.forming.calm) {
 		return
 	}
 	// If all nodes of a busy host or a narrow link opened connections, the handshakes would turn a short delay into a long one.
@@ -117,7 +117,8 @@ func (pr *prober) repeat(now member.Time) {
 // dial pings the target on a stream, and reports whether this node could afford that.
 func (pr *prober) dial(now member.Time) bool {
 	p, control := &pr.probe, pr.cfg.Congestion
-	if p.late || control.Wary(now) && !p.target.suspicion.open() || !control.Spend(now, congestion.Dial) {
+	holdsBack := control.Wary(now) && !p.target.suspicion.open()
+	if p.late || holdsBack || !control.Spend(now, congestion.Dial) {
 		return false
 	}
 	p.dialed = now
@@ -222,7 +223,7 @@ func (pr *prober) succeeded() {
 func (pr *prober) onAck(now member.Time, from effect.Peer, a *wire.Ack) bool {
 	p := &pr.probe
 	switch {
-	case p.stage == idle || a.Seq != p.seq && a.Seq != p.again:
+	case p.stage == idle || (a.Seq != p.seq && a.Seq != p.again):
 		return false
 	case a.Relayed:
 		if p.waiting() {
