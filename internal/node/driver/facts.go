@@ -13,6 +13,7 @@ import (
 	"github.com/hearsay-gossip/hearsay/core/sorted"
 	"github.com/hearsay-gossip/hearsay/member"
 	"github.com/hearsay-gossip/hearsay/view"
+	"github.com/hearsay-gossip/hearsay/wire"
 )
 
 // factsInterval is how long [Loop.flush] may delay a new snapshot of the facts. After a pause the
@@ -34,6 +35,19 @@ func (l *Loop) PublishFacts() {
 	if old != nil {
 		old.next = now
 		close(old.replaced)
+	}
+}
+
+// publishBeforeRound lets readers see the present facts if a payload may end a round, which forgets the deletions that
+// all members have. A deletion may have arrived in the same batch, and watches that miss it must read everything again.
+func (l *Loop) publishBeforeRound(payload []byte) {
+	if !l.factsChanged() {
+		return
+	}
+	for t := range wire.Messages(payload) {
+		if t == wire.TypeRound {
+			l.PublishFacts()
+		}
 	}
 }
 

@@ -218,6 +218,7 @@ func (l *Loop) take(from core.Peer, payload []byte) {
 // the sender.
 func (l *Loop) give(in core.Receive) {
 	l.drops.Attribute(core.Peer{}) // earlier drops are not of this peer
+	l.publishBeforeRound(in.Payload)
 	l.receive = in
 	l.Step(&l.receive)
 	l.receive.Payload = nil
