@@ -151,7 +151,7 @@ func (w *writeBroadcasts) start(now Time, cfg *Config, out *effect.Out, members 
 	w.waits = &confirmations{swim: w.swim, broadcasts: w.broadcasts, control: w.control, coverage: &w.coverage, inquiry: w.inquiry}
 	w.copies, w.holder = copies.New(copies.Config{
 		ID: cfg.ID, Disk: cfg.Disk, Members: w.swim, Writes: writeProgress{w.facts, &w.coverage}, Congestion: w.control, Out: out,
-		Unanswered: routes.Doubt,
+		Unanswered: routes.Doubt, Cut: routes.Cut,
 	})
 }
 

@@ -200,3 +200,26 @@ func TestOneCopyDoesNotWaitForTheNetwork(t *testing.T) {
 		}
 	}
 }
+
+func TestAMemberThatIsReachedOnlyThroughOthersConfirmsItsDisk(t *testing.T) {
+	writer, holder := []int{0}, []int{4}
+	for name, block := range map[string]func(*sim.Lab){
+		"both ways":     func(lab *sim.Lab) { lab.Cut(writer, holder) },
+		"to the holder": func(lab *sim.Lab) { lab.CutOneWay(writer, holder) },
+		"to the writer": func(lab *sim.Lab) { lab.CutOneWay(holder, writer) },
+		"NAT":           func(lab *sim.Lab) { lab.SetLinkFault([]int{0, 1, 2, 3}, holder, sim.LinkFault{NAT: true}) },
+	} {
+		t.Run(name, func(t *testing.T) {
+			lab, _ := labWithCopies(t, 5, true)
+			block(lab)
+			for _, pause := range []time.Duration{0, time.Second, time.Minute, 0, 0} {
+				lab.Advance(pause)
+				began := lab.Now()
+				requireDisks(t, lab, 0, 5)
+				if took := lab.Now() - began; took > 5*time.Second {
+					t.Errorf("a write at %v took %v", began, took)
+				}
+			}
+		})
+	}
+}

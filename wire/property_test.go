@@ -156,11 +156,14 @@ func anyOf(typ wire.Type) *rapid.Generator[decoder] {
 			return &wire.Referral{Seq: anySeq.Draw(t, "seq"), Addr: anyAddr.Draw(t, "address")}
 		case wire.TypeSave:
 			after := rapid.Uint64Range(0, wire.SeqMax-1).Draw(t, "after")
-			return &wire.Save{Epoch: member.Epoch(rapid.Uint64().Draw(t, "epoch")), Writes: wire.Run{After: after, To: rapid.Uint64Range(after+1, wire.SeqMax).Draw(t, "to")}}
+			return &wire.Save{
+				Epoch: member.Epoch(rapid.Uint64().Draw(t, "epoch")), Writes: wire.Run{After: after, To: rapid.Uint64Range(after+1, wire.SeqMax).Draw(t, "to")},
+				Hop: anyHop(t),
+			}
 		case wire.TypeSaved:
 			return &wire.Saved{
 				Status: wire.SaveStatus(rapid.IntRange(0, 2).Draw(t, "status")), Epoch: member.Epoch(rapid.Uint64().Draw(t, "epoch")),
-				Seq: rapid.Uint64Range(1, wire.SeqMax).Draw(t, "seq"), Holder: member.Epoch(rapid.Uint64().Draw(t, "holder")),
+				Seq: rapid.Uint64Range(1, wire.SeqMax).Draw(t, "seq"), Holder: member.Epoch(rapid.Uint64().Draw(t, "holder")), Hop: anyHop(t),
 			}
 		case wire.TypeLeave:
 			return &wire.Leave{Seq: anySeq.Draw(t, "seq"), ID: anyID.Draw(t, "id")}
@@ -401,4 +404,9 @@ func TestAnyTruncationOfAPayloadIsNoticed(t *testing.T) {
 			t.Fatalf("%d of %d bytes: Next = %s with %d bytes", cut, len(whole), typ, len(body))
 		}
 	})
+}
+
+func anyHop(t *rapid.T) wire.Hop {
+	peer := member.NodeID{rapid.ByteMin(1).Draw(t, "peer")}
+	return rapid.SampledFrom([]wire.Hop{{}, {Peer: peer}, {Forwarded: true, Peer: peer}}).Draw(t, "hop")
 }

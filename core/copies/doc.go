@@ -5,6 +5,8 @@
 // asks as many members as it needs to save now, and others if those are late. A [Holder] waits until it has all
 // writes that a request names, has its driver save, and then answers. One save serves all requests that were ready when
 // it began, and one answer covers all earlier writes of its writer.
+//
+// If no lane works between the two, a third member passes on the request and the answer, as it does for a probe.
 package copies
 
 import (
@@ -27,6 +29,8 @@ type Config struct {
 	Out        *effect.Out
 	// Unanswered is told of a member that has not answered several requests, since datagrams may not reach it.
 	Unanswered func(now member.Time, id member.NodeID)
+	// Cut reports whether no lane works to a member.
+	Cut func(id member.NodeID) bool
 }
 
 // Members is the member table.
@@ -50,6 +54,31 @@ type Writes interface {
 	OnShown(now member.Time, id member.NodeID, seq uint64)
 	// ShownAfter returns up to which number readers here see all writes of a member that follow one; 0 if they see none.
 	ShownAfter(id member.NodeID, epoch member.Epoch, after uint64) uint64
+}
+
+// route returns the first receiver of a message for a member, and its hop. A zero helper stands for the direct way.
+func route(to, helper member.NodeID) (member.NodeID, wire.Hop) {
+	if helper.IsZero() {
+		return to, wire.Hop{}
+	}
+	return helper, wire.Hop{Peer: to}
+}
+
+// arrive returns the member that has made a message, and its helper if it has one. hop is that field of m. If this node
+// is the helper, it passes the message on, and isOwn is false.
+func (c *Config) arrive(from member.NodeID, m wire.Message, hop *wire.Hop) (maker, helper member.NodeID, isOwn bool) {
+	switch {
+	case hop.Peer.IsZero():
+		return from, helper, true
+	case hop.Forwarded:
+		return hop.Peer, from, true
+	}
+	to := hop.Peer
+	if _, isMember := c.Members.EpochOf(from); isMember && to != c.ID {
+		*hop = wire.Hop{Forwarded: true, Peer: from}
+		c.send(to, m)
+	}
+	return maker, helper, false
 }
 
 // send sends a datagram to a member.

@@ -27,13 +27,15 @@ type request struct {
 	// A save is due once the writes up to oldest are here. To wait for newest would starve a steady writer.
 	oldest, newest uint64
 	until          member.Time
+	helper         member.NodeID // through which the last request has come, and the answer goes; zero: none
 }
 
 // promise says that a save has the writes of a member up to a number.
 type promise struct {
-	to    member.NodeID
-	epoch member.Epoch
-	seq   uint64
+	to     member.NodeID
+	epoch  member.Epoch
+	seq    uint64
+	helper member.NodeID // as in request
 }
 
 const (
@@ -52,22 +54,26 @@ func New(cfg Config) (*Writer, *Holder) {
 
 // OnSave takes the request of a member.
 func (h *Holder) OnSave(now member.Time, from member.NodeID, m *wire.Save) {
+	from, helper, isOwn := h.cfg.arrive(from, m, &m.Hop)
+	if !isOwn {
+		return
+	}
 	if epoch, known := h.cfg.Members.EpochOf(from); !known || epoch != m.Epoch || from == h.cfg.ID {
 		return // its writes are not taken either, and it asks again
 	}
-	asked := promise{from, m.Epoch, m.Writes.To}
+	asked := promise{from, m.Epoch, m.Writes.To, helper}
 	switch {
 	case !h.cfg.Disk:
 		h.answer(asked, wire.SaveNoDisk)
 	case now < h.resting:
 		h.answer(asked, wire.SaveFailed)
 	case !slices.ContainsFunc(h.promises, asked.within):
-		h.note(request{from, m.Epoch, m.Writes.After, asked.seq, asked.seq, now.Add(requestLife)})
+		h.note(request{from, m.Epoch, m.Writes.After, asked.seq, asked.seq, now.Add(requestLife), helper})
 	}
 }
 
 func (p promise) within(other promise) bool {
-	return p.to == other.to && p.epoch == other.epoch && p.seq <= other.seq
+	return p.to == other.to && p.epoch == other.epoch && p.seq <= other.seq && p.helper == other.helper
 }
 
 // note adds a request to the earlier ones of its sender.
@@ -91,7 +97,7 @@ func (h *Holder) Begin(now member.Time) bool {
 	waiting := h.requests[:0]
 	for _, r := range h.requests {
 		if seq := h.cfg.Writes.ShownAfter(r.from, r.epoch, r.after); seq >= r.oldest {
-			h.promises = append(h.promises, promise{r.from, r.epoch, seq})
+			h.promises = append(h.promises, promise{r.from, r.epoch, seq, r.helper})
 			if seq >= r.newest {
 				continue
 			}
@@ -104,7 +110,7 @@ func (h *Holder) Begin(now member.Time) bool {
 	h.requests = waiting
 	if h.writer.awaitsOwnDisk() {
 		epoch, own := h.cfg.Writes.Own()
-		h.promises = append(h.promises, promise{h.cfg.ID, epoch, own.To})
+		h.promises = append(h.promises, promise{to: h.cfg.ID, epoch: epoch, seq: own.To})
 	}
 	h.saving = len(h.promises) > 0
 	return h.saving
@@ -128,5 +134,6 @@ func (h *Holder) End(now member.Time, failed bool) {
 
 func (h *Holder) answer(p promise, status wire.SaveStatus) {
 	own, _ := h.cfg.Writes.Own()
-	h.cfg.send(p.to, &wire.Saved{Status: status, Epoch: p.epoch, Seq: p.seq, Holder: own})
+	to, hop := route(p.to, p.helper)
+	h.cfg.send(to, &wire.Saved{Status: status, Epoch: p.epoch, Seq: p.seq, Holder: own, Hop: hop})
 }

@@ -56,6 +56,8 @@ type holding struct {
 	// While it is, it is late at due, and has been late so many times.
 	due  member.Time
 	late int
+	// turn chooses the helper while no lane works to it. It moves on with each repeat.
+	turn int
 }
 
 // disk is what the answers of a member have shown of its disk.
@@ -137,8 +139,9 @@ func (w *Writer) Reset() {
 
 // OnSaved takes the answer of a member.
 func (w *Writer) OnSaved(now member.Time, from member.NodeID, m *wire.Saved) {
+	from, _, isOwn := w.cfg.arrive(from, m, &m.Hop)
 	h, asked := w.holdings[from]
-	if !asked || h.epoch != m.Holder || !w.wrote(m.Epoch, m.Seq) {
+	if !isOwn || !asked || h.epoch != m.Holder || !w.wrote(m.Epoch, m.Seq) {
 		return
 	}
 	switch m.Status {
@@ -227,6 +230,7 @@ func (w *Writer) Tick(now member.Time) {
 
 func (w *Writer) repeat(now member.Time, id member.NodeID, h holding) {
 	h.late++
+	h.turn++
 	h.due = now.Add(w.patience() << min(h.late, doublingsMax))
 	w.holdings[id] = h
 	if h.late >= doubtAfter {
@@ -239,7 +243,25 @@ func (w *Writer) repeat(now member.Time, id member.NodeID, h holding) {
 
 func (w *Writer) request(id member.NodeID, seq uint64) {
 	epoch, own := w.cfg.Writes.Own()
-	w.cfg.send(id, &wire.Save{Epoch: epoch, Writes: wire.Run{After: own.After, To: seq}})
+	to, hop := route(id, w.helperFor(id))
+	w.cfg.send(to, &wire.Save{Epoch: epoch, Writes: wire.Run{After: own.After, To: seq}, Hop: hop})
+}
+
+// helperFor returns the member through which to ask another; zero if a lane works to that, or nobody can help.
+func (w *Writer) helperFor(id member.NodeID) member.NodeID {
+	if !w.cfg.Cut(id) {
+		return member.NodeID{}
+	}
+	var helpers []member.NodeID
+	for other, state := range w.cfg.Members.Others() {
+		if state == member.Alive && !w.cfg.Cut(other) && w.cfg.Members.Supports(other, wire.FeatureSave) {
+			helpers = append(helpers, other)
+		}
+	}
+	if len(helpers) == 0 {
+		return member.NodeID{}
+	}
+	return helpers[w.holdings[id].turn%len(helpers)]
 }
 
 // Review asks the members that the waits need, and ends the waits that are over.
