@@ -224,7 +224,7 @@ func (a *Agent) openState(exposed bool) (hearsay.Config, error) {
 			return n, err
 		}
 		a.disk.opened.KeepsMeta = a.keepsMeta
-		if s := kept.CatchUp; s != nil && s.State == catchup.Syncing && kept.Left && len(a.cfg.Seeds) == 0 {
+		if s := kept.CatchUp; s != nil && s.State != catchup.Loaded && kept.Left && len(a.cfg.Seeds) == 0 {
 			*s = catchup.Saved{} // an operator has taken it out of the cluster for which it would wait
 		}
 	}

@@ -17,7 +17,8 @@ type CatchUp struct {
 	// UnnamedPeers is set if the node has had members whose names it does not know. It then waits for a loaded one.
 	UnnamedPeers bool
 	// Quiet makes the node publish nothing of its state while it simply joins, has neither metadata nor shared facts, and gets
-	// no [Speak]. Each member would check a signature for it, which takes longer than the rest of a join. Others take it for loaded.
+	// no [Speak]. Each member would check a signature for it, which takes longer than the rest of a join. Others take it for
+	// loaded, so it answers no fetch until it is.
 	Quiet bool
 }
 
@@ -41,10 +42,9 @@ type catchingUp struct {
 	unnamedPeers, lacksKey, quiet bool
 	silent                        []netip.AddrPort // see [Machine.SilentSeeds]
 
-	answered, joinedEarly bool // a join of this node has succeeded; see onJoin
-	known                 int  // members in the table at the last look; those that died long ago are added without an event
-	due                   Time // of the next look
-	allowed               Time // from when a look fits the rate
+	known   int  // members in the table at the last look; those that died long ago are added without an event
+	due     Time // of the next look
+	allowed Time // from when a look fits the rate
 }
 
 const (
@@ -100,13 +100,15 @@ func (m *Machine) keepCatchingUp(now Time) {
 		return
 	}
 	m.speakOfData(now)
+	if c.machine.IsEmpty() && m.swim.Live() == 1 && m.SharedRoots().Context != 0 {
+		c.due = min(c.due, now)
+	}
 	waits := c.status.Err != nil || c.due != member.Never
 	changed := now >= c.due || waits && (m.fetch.mayAdvance() || m.swim.Len() != c.known)
 	for i := range m.out.Events {
 		e := &m.out.Events[i]
 		if e.Kind == effect.JoinDone {
 			c.search.OnAnswer(e.Addr)
-			c.answered = true
 		}
 		matters := e.Kind == effect.JoinDone || e.Claim.State.Valid() || e.Kind == effect.MetaSet || e.Kind == effect.MetaDeleted
 		changed = changed || waits && matters || m.showsSource(e)
@@ -184,11 +186,6 @@ func (m *Machine) sight(now Time) *catchup.Sight {
 		}
 	}
 	s.Members = append(s.Members, far...)
-	for i, o := range s.Members {
-		if m.mayBeQuiet(o) {
-			s.Members[i].Mark = catchup.MarkStarting
-		}
-	}
 	return s
 }
 
@@ -205,5 +202,8 @@ func (m *Machine) published(id member.NodeID) catchup.Member {
 	value, _ := m.metadata.Lookup(id, catchup.SavedKey)
 	saved, brings := catchup.ParsePublished(value)
 	_, version := m.metadata.Stamp(id)
-	return catchup.Member{ID: id, Mark: catchup.Mark(mark), Saved: saved, Brings: brings, Unread: version == 0 || m.metaSync.pending(id)}
+	return catchup.Member{
+		ID: id, Mark: catchup.Mark(mark), Saved: saved, Brings: brings, Empty: catchup.SaysEmpty(value),
+		Unread: version == 0 || m.metaSync.pending(id),
+	}
 }

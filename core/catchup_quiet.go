@@ -22,19 +22,23 @@ func (m *Machine) speakOfData(now Time) {
 	}
 }
 
-// onJoin notes that another node joins through this one. If no seed has answered this one yet, neither may take the
-// other for loaded just because it has published nothing.
-func (c *catchingUp) onJoin(now Time) {
-	if c.quiet && !c.answered {
-		c.joinedEarly = true
-		c.speak(now)
+// refusesFetch reports whether a message asks for the end of a fetch that this node must not answer, since it is not
+// loaded and has not said so. It says so now, and the member then asks another one.
+func (m *Machine) refusesFetch(now Time, from Peer, t wire.Type, body []byte) bool {
+	c := m.catchUp
+	if !c.quiet || c.status.Err == nil || t != wire.TypeVector || from.Lane != Stream {
+		return false
 	}
-}
-
-// mayBeQuiet reports whether a member that has published nothing may be a quiet node which waits for this one.
-func (m *Machine) mayBeQuiet(o catchup.Member) bool {
-	unpublished := o.Mark == catchup.Unmarked && o.Saved == catchup.Saved{}
-	return m.catchUp.joinedEarly && !m.catchUp.answered && unpublished && m.swim.Supports(o.ID, wire.FeatureSave)
+	var v wire.Vector
+	if v.Decode(body) != nil || !v.Want || v.Covered != allSlices {
+		return false
+	}
+	if o := m.published(from.ID); o.Mark == catchup.Unmarked && o.Saved.State == catchup.Loaded {
+		return false // a founder compares with its first members, and is loaded whatever they have
+	}
+	c.speak(now)
+	c.allowed = min(c.allowed, now) // the mark must not come after the answer to the next fetch
+	return true
 }
 
 func (c *catchingUp) speak(now Time) {

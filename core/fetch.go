@@ -202,6 +202,9 @@ func (m *Machine) knowledge() uint64 {
 
 // fetchTakes shows a message to the fetch, and reports whether it needs no other handling.
 func (m *Machine) fetchTakes(now Time, from Peer, t wire.Type, body []byte) bool {
+	if m.refusesFetch(now, from, t, body) {
+		return true
+	}
 	var v wire.Vector
 	if t == wire.TypeVector && m.sync.incoming.Busy(now) && v.Decode(body) == nil && v.Want && v.Covered == 0 {
 		return true // release 0.4 would take the answer for the end of entries, though its digest got none

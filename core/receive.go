@@ -202,7 +202,6 @@ func (m *Machine) handle(now Time, from Peer, msg wire.Message, body, rest []byt
 		m.onFlow(now, from, msg)
 	case *wire.Join:
 		m.routes.Forget(from.ID) // its stream works, and it knows no tunnel
-		m.catchUp.onJoin(now)
 		m.onJoin(now, from, msg)
 	case *wire.JoinAck:
 		m.onJoinAck(now, from, msg, rest)

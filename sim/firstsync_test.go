@@ -7,8 +7,10 @@ import (
 	"testing"
 	"time"
 
+	"github.com/hearsay-gossip/hearsay/core"
 	"github.com/hearsay-gossip/hearsay/core/catchup"
 	"github.com/hearsay-gossip/hearsay/sim"
+	"github.com/hearsay-gossip/hearsay/wire"
 )
 
 // slowSource returns a lab in which n0 is loaded, and takes some seconds to send its facts.
@@ -67,4 +69,68 @@ func TestAnOlderFounderLoadsFromTheClusterThatItJoins(t *testing.T) {
 	if has := older.Lag().Facts; has != facts {
 		t.Errorf("loaded with %d of %d facts", has, facts)
 	}
+}
+
+// lateEntries keeps fetches from ending.
+type lateEntries struct{}
+
+func (lateEntries) Meddle(_, _ int, p *core.Packet) (fate sim.Fate) {
+	for t := range wire.Messages(p.Payload) {
+		if t == wire.TypeEntries {
+			fate.Delay = time.Second
+		}
+	}
+	return fate
+}
+
+func TestAClusterWaitsForAnOlderNodeThatHasGoneOnlyIfThatHadFacts(t *testing.T) {
+	for _, hasFacts := range []bool{false, true} {
+		lab := sim.Prepare(t, sim.Options{Nodes: 2, Seed: 1, InitialSync: true, Meddle: lateEntries{}})
+		lab.Cut([]int{0}, []int{1})
+		older := lab.Start(1)
+		older.OnLoading(false, nil, func(error) {})
+		lab.Advance(time.Second)
+		if hasFacts {
+			must(t, done(older.Facts("").Put(t.Context(), "old", "x")))
+		}
+		younger := lab.Start(0)
+		younger.OnLoading(false, nil, func(error) {})
+		must(t, done(younger.Facts("").Put(t.Context(), "young", "x")))
+		lab.Advance(time.Second)
+		lab.Heal()
+		lab.AdvanceUntil(time.Minute, "the founding has arrived", func() bool {
+			_, has := lab.MachineOf(0).Meta(older.ID(), catchup.SavedKey)
+			return has
+		})
+		lab.Kill(1)
+		lab.Advance(2 * time.Minute)
+		if err := lab.MachineOf(0).Loading().Err; (err != nil) != hasFacts {
+			t.Errorf("with facts %v: %v", hasFacts, err)
+		}
+	}
+}
+
+func TestQuietNodesDoNotLoadFromEachOtherWhileTheirSourceIsSlow(t *testing.T) {
+	lab := sim.Prepare(t, sim.Options{Nodes: 3, Seed: 1})
+	source := lab.Start(0)
+	source.OnLoading(false, nil, func(error) {})
+	must(t, done(source.Facts("").Put(t.Context(), "key", strings.Repeat("v", 400_000))))
+	lab.Advance(10 * time.Second)
+	lab.SetLink(0, sim.Link{Bandwidth: 50_000})
+	for i := 1; i <= 2; i++ {
+		lab.Start(i, 0)
+		lab.Step(i, &core.CatchUp{Quiet: true})
+	}
+	lab.AdvanceUntil(2*time.Minute, "loaded", func() bool {
+		loaded := 0
+		for i := 1; i <= 2; i++ {
+			if lab.MachineOf(i).Loading().Err != nil {
+				continue
+			}
+			if loaded++; lab.Node(i).Lag().Facts == 0 {
+				t.Fatalf("node %d is loaded without the key at %v", i, lab.Now())
+			}
+		}
+		return loaded == 2
+	})
 }

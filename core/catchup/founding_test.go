@@ -144,3 +144,16 @@ func TestASavedStateIsReadBack(t *testing.T) {
 		}
 	}
 }
+
+func TestARestartBeforeTheMarkOfAMemberIsHereLeavesAPartOnlyWithFacts(t *testing.T) {
+	saved := New(0, self, Saved{}).Step(0, &Sight{Members: []Member{{ID: member.NodeID{'a'}, Unread: true}}}).Saved
+	saved, _ = ParseSaved(saved.Append(nil))
+	for hasFacts, want := range map[bool]string{false: "0s starting, 300ms loading, 400ms first", true: "0s lost, 5s lost+facts, 30s lost+all"} {
+		got := story(saved, func(_, _ time.Duration, _ byte) Sight {
+			return Sight{Members: with(MarkStarting), Fetch: everything, HasFacts: hasFacts}
+		})
+		if got != want {
+			t.Errorf("with facts %v:\n got %s\nwant %s", hasFacts, got, want)
+		}
+	}
+}

@@ -57,6 +57,8 @@ type Member struct {
 	Saved Saved // zero for a member of release 0.5
 	// Brings is set if it came with the data of another cluster.
 	Brings bool
+	// Empty is set if it has gone on without a source, had no facts while it was alone, and has not compared with a loaded member since.
+	Empty bool
 	// Unread is set if some or all of its metadata is not here, so that it may have a mark after all.
 	Unread bool
 }
@@ -82,6 +84,7 @@ type Machine struct {
 	left    bool // it has been loaded in this run, and has met an older cluster since
 	founded bool // it has founded its cluster in this run, so members of that have nothing from before, unless they say so
 	brings  bool // see Member.Brings
+	blank   bool // it had no facts when it was last alone
 
 	members int             // in the last step
 	sources []member.NodeID // those of the last step that had any
@@ -105,6 +108,16 @@ func New(begun member.Time, id member.NodeID, saved Saved) *Machine {
 
 // Step decides. Call it when the sight may have changed, and at the [Machine.Deadline]. now must not go backwards.
 func (m *Machine) Step(now member.Time, s *Sight) Decision {
+	switch {
+	case m.saved.State != Unsure:
+	case s.HasFacts:
+		m.saved.State = Syncing
+	default:
+		m.saved.State = Searching
+	}
+	if len(s.Members) == 0 {
+		m.blank = !s.HasFacts
+	}
 	if m.members == 0 {
 		m.company = now.Add(Patience)
 	}
@@ -129,10 +142,10 @@ func (m *Machine) Step(now member.Time, s *Sight) Decision {
 	d.Settled, d.Saved = m.settled && d.Err == nil, m.saved
 	// That a node has a part matters to others only if they have no source either.
 	if m.saved.State == Loaded || m.saved.State == Syncing && !hasSources {
-		d.Publish = published(m.saved, m.brings)
+		d.Publish = m.published()
 	}
 	if hasSources && m.saved.State == Searching { // facts may arrive before it is certain that their sender is loaded
-		d.Saved.State = Syncing
+		d.Saved.State = Unsure
 	}
 	return d
 }
@@ -152,6 +165,9 @@ func (m *Machine) Deadline(now member.Time) member.Time {
 	}
 	return next
 }
+
+// IsEmpty reports whether [Member.Empty] holds for this node. If it is alone, its first fact needs a step.
+func (m *Machine) IsEmpty() bool { return m.state == Loaded && !m.settled && m.blank }
 
 // IsSource reports whether the node would sync from a member now.
 func (m *Machine) IsSource(o Member) bool {
@@ -187,7 +203,9 @@ func (m *Machine) follow(now member.Time, s *Sight, founding Founding) Decision 
 	if m.saved.State != Searching && founding.known() && founding != m.saved.Founding {
 		m.brings = m.brings || m.settled || s.HasFacts
 	}
-	if m.saved.Founding.known() && founding.before(m.saved.Founding) { // what the node has is no longer the whole
+	// Empty members have nothing for which the node would have to wait if they went away.
+	isOlder := m.saved.Founding.known() && founding.before(m.saved.Founding)
+	if isOlder && s.has(func(o Member) bool { return o.Saved.Founding == founding && !o.Empty }) { // what the node has is no longer the whole
 		m.state, m.saved, m.left = Syncing, Saved{Syncing, founding}, m.left || m.state == Loaded
 	}
 	if m.founded && m.state == Loaded && founding == m.saved.Founding && !s.has(func(o Member) bool { return o.Brings }) {

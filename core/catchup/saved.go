@@ -15,6 +15,9 @@ const (
 	Searching State = iota
 	Syncing
 	Loaded
+	// Unsure is only for the disk. The node has never seen a cluster, and has a member whose mark is not here yet.
+	// After a restart it counts as Syncing if there are facts, which that member may have sent, and otherwise as Searching.
+	Unsure
 )
 
 // Founding tells clusters with the same ring key apart, which have begun without each other. Nodes inherit it from
@@ -71,25 +74,40 @@ func (s Saved) Append(b []byte) []byte {
 
 // ParseSaved reads what [Saved.Append] wrote. It ignores further bytes, which a later release may add.
 func ParseSaved(b []byte) (s Saved, ok bool) {
-	if len(b) < savedSize || b[0] != savedStart || State(b[1]) > Loaded {
+	if len(b) < savedSize || b[0] != savedStart || State(b[1]) > Unsure {
 		return s, false
 	}
 	return Saved{State(b[1]), Founding{Gaps: b[2], Time: int64(binary.BigEndian.Uint64(b[3:])), Node: binary.BigEndian.Uint64(b[11:])}}, true
 }
 
-// published returns the value for [SavedKey]: an encoded [Saved], and the byte 1 for [Member.Brings].
-func published(s Saved, brings bool) []byte {
-	if brings {
-		return append(s.Append(nil), 1)
+// The value for [SavedKey] is an encoded [Saved], which one of these bytes may follow.
+const (
+	saysBrings = 1 // see [Member.Brings]
+	saysEmpty  = 2 // see [Member.Empty]
+)
+
+// published returns the value for [SavedKey].
+func (m *Machine) published() []byte {
+	b := m.saved.Append(nil)
+	switch {
+	case m.brings:
+		return append(b, saysBrings)
+	case m.IsEmpty():
+		return append(b, saysEmpty)
 	}
-	return s.Append(nil)
+	return b
 }
 
 // ParsePublished reads a value of [SavedKey]. The results are zero if there is none.
 func ParsePublished(b []byte) (s Saved, brings bool) {
 	s, ok := ParseSaved(b)
-	return s, ok && len(b) > savedSize && b[savedSize] == 1
+	return s, ok && says(b, saysBrings)
 }
+
+// SaysEmpty returns [Member.Empty] for a value of [SavedKey].
+func SaysEmpty(b []byte) bool { return says(b, saysEmpty) }
+
+func says(b []byte, what byte) bool { return len(b) > savedSize && b[savedSize] == what }
 
 // Presumed returns the state of a node that has saved none: one of release 0.5, or of a program that keeps
 // its peers or facts by itself. hasPast says whether it has either.
