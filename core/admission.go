@@ -32,7 +32,6 @@ type admission struct {
 	metaSync *metaSync
 	joins    *joins
 	drops    *drops
-	in       *wire.Inbox // to decode into
 
 	judgedEvents int                            // how many events of this step judge has handled
 	waiting      []member.NodeID                // members about which the rule is still to be asked
@@ -99,17 +98,18 @@ func (a *admission) epochOf(id member.NodeID) (member.Epoch, bool) {
 
 // screen reports whether a message of a payload is accepted. Before that, it asks the rule about
 // the nodes that earlier messages have introduced. From a rejected node, only its introduction and
-// its answers to probes are accepted.
-func (a *admission) screen(now Time, from Peer, t wire.Type, body []byte) bool {
+// its answers to probes are accepted. msg is nil if the message is malformed, or its handler decodes it.
+func (a *admission) screen(now Time, from Peer, t wire.Type, msg wire.Message) bool {
 	r := a.rejected[from.ID]
 	if r.isObsolete() {
-		return a.screenObsolete(now, from, r, t, body)
+		return a.screenObsolete(now, from, r, t, msg)
 	}
 	if a.rule == nil {
 		return true
 	}
 	if introduces(t) {
-		return t != wire.TypeRecord || a.mayIntroduce(now, from, body)
+		rec, isRecord := msg.(*wire.Record)
+		return !isRecord || a.mayIntroduce(now, from, rec)
 	}
 	a.judge(now)
 	r = a.rejected[from.ID]
@@ -119,17 +119,16 @@ func (a *admission) screen(now Time, from Peer, t wire.Type, body []byte) bool {
 	a.drops[dropRejected]++
 	r.heard = now
 	if t == wire.TypeJoinAck {
-		a.rejectContact(now, from, r, body)
+		a.rejectContact(now, from, r, msg)
 		return false
 	}
-	a.answerRejected(now, from, r, t, body)
+	a.answerRejected(now, from, r, msg)
 	return false
 }
 
 // rejectContact ends a join at a node that this one does not admit.
-func (a *admission) rejectContact(now Time, from Peer, r *rejected, body []byte) {
-	ack := wire.Last[wire.JoinAck](a.in)
-	if ack.Decode(body) == nil {
+func (a *admission) rejectContact(now Time, from Peer, r *rejected, msg wire.Message) {
+	if ack, wellFormed := msg.(*wire.JoinAck); wellFormed {
 		a.joins.fail(now, ack.Seq, a.refusalOf(from, r))
 	}
 }
@@ -142,11 +141,7 @@ func (a *admission) refusalOf(contact Peer, r *rejected) effect.Event {
 // mayIntroduce reports whether a record is accepted. The record of a rejected node is accepted only
 // if the node itself sent it, if it is from a later epoch, or if a retry is due. The rule is then
 // asked about the node again.
-func (a *admission) mayIntroduce(now Time, from Peer, body []byte) bool {
-	rec := wire.Last[wire.Record](a.in)
-	if len(a.rejected) == 0 || rec.Decode(body) != nil {
-		return true
-	}
+func (a *admission) mayIntroduce(now Time, from Peer, rec *wire.Record) bool {
 	r := a.rejected[rec.ID]
 	if r == nil || r.isObsolete() {
 		return true
@@ -165,9 +160,9 @@ func (a *admission) mayIntroduce(now Time, from Peer, body []byte) bool {
 //
 // A node whose protocol was obsolete may have been upgraded since. It is asked for its record, and is
 // told why if that is refused again.
-func (a *admission) answerRejected(now Time, to Peer, r *rejected, t wire.Type, body []byte) {
-	ping, join := wire.Last[wire.Ping](a.in), wire.Last[wire.Join](a.in)
-	isPing, isJoin := t == wire.TypePing && ping.Decode(body) == nil, t == wire.TypeJoin && join.Decode(body) == nil
+func (a *admission) answerRejected(now Time, to Peer, r *rejected, msg wire.Message) {
+	ping, isPing := msg.(*wire.Ping)
+	join, isJoin := msg.(*wire.Join)
 	due := now.Sub(r.answered) >= rejectionInterval || r.answered == 0 || isJoin
 	if !isPing && !due {
 		return

@@ -22,15 +22,14 @@ func (m *Machine) speakOfData(now Time) {
 	}
 }
 
-// refusesFetch reports whether a message asks for the end of a fetch that this node must not answer, since it is not
+// refusesFetch reports whether a vector asks for the end of a fetch that this node must not answer, since it is not
 // loaded and has not said so. It says so now, and the member then asks another one.
-func (m *Machine) refusesFetch(now Time, from Peer, t wire.Type, body []byte) bool {
+func (m *Machine) refusesFetch(now Time, from Peer, v *wire.Vector) bool {
 	c := m.catchUp
-	if !c.quiet || c.status.Err == nil || t != wire.TypeVector || from.Lane != Stream {
+	if !c.quiet || c.status.Err == nil || from.Lane != Stream {
 		return false
 	}
-	var v wire.Vector
-	if v.Decode(body) != nil || !v.Want || v.Covered != allSlices {
+	if !v.Want || v.Covered != allSlices {
 		return false
 	}
 	if o := m.published(from.ID); o.Mark == catchup.Unmarked && o.Saved.State == catchup.Loaded {

@@ -29,6 +29,7 @@ type comparisons struct {
 
 	// Reused.
 	context   wire.Context
+	roots     wire.Roots
 	want      wire.Vector
 	echo      wire.Echo
 	unsure    wire.Unsure
@@ -44,11 +45,10 @@ func (m *Machine) addEcho(now Time) {
 	m.out.Add(&m.compare.echo)
 }
 
-// repeatEcho adds the echo of a question to the answer that was just made, if both exist. rest is
-// what follows the question.
-func (m *Machine) repeatEcho(now Time, from Peer, rest []byte) {
-	if body, found := echoOf(rest); found && m.compare.echo.Decode(body) == nil && m.out.Reopen(from.ID, from.Addr, from.Lane) {
-		m.out.Add(&m.compare.echo)
+// repeatEcho adds the echo of a question to the answer that was just made, if both exist.
+func (m *Machine) repeatEcho(now Time, from Peer, echo *wire.Echo) {
+	if echo != nil && m.out.Reopen(from.ID, from.Addr, from.Lane) {
+		m.out.Add(echo)
 		m.addUnsure(now, from.ID)
 	}
 }
@@ -61,51 +61,43 @@ func (m *Machine) addUnsure(now Time, to member.NodeID) {
 	}
 }
 
-// echoOf returns the body of the echo with which rest begins.
-func echoOf(rest []byte) ([]byte, bool) {
-	t, body, _, err := wire.Next(rest)
-	return body, err == nil && t == wire.TypeEcho
-}
-
-// askedAt returns when this node asked the question that a message answers; false if it did not.
-// rest is what follows the answer.
-func (m *Machine) askedAt(now Time, rest []byte) (Time, bool) {
+// askedAt returns when this node asked the question whose echo an answer has; false if it did not.
+func (m *Machine) askedAt(now Time, echo *wire.Echo) (Time, bool) {
 	c, millis := &m.compare, now/Time(time.Millisecond)
-	body, found := echoOf(rest)
-	if !found || c.echo.Decode(body) != nil {
+	if echo == nil {
 		return 0, false
 	}
-	asOf := (millis - Time(c.base+uint32(millis)-c.echo.Value)) * Time(time.Millisecond)
+	asOf := (millis - Time(c.base+uint32(millis)-echo.Value)) * Time(time.Millisecond)
 	return asOf, asOf >= 0 && now.Sub(asOf) < echoMax
 }
 
 // weigh takes the mark of an answer to a question that was asked at asOf. It returns as of which time the
 // answer is evidence for facts.
-func (m *Machine) weigh(now Time, from Peer, rest []byte, asOf Time) Time {
-	body, unsure := find(rest, wire.TypeUnsure)
-	if u := &m.compare.unsure; unsure && u.Decode(body) == nil && !u.Holder.IsZero() && !u.Facts {
-		m.ledger.Told(now, asOf, u)
+func (m *Machine) weigh(now Time, from Peer, mark *wire.Unsure, asOf Time) Time {
+	unsure := mark != nil
+	if unsure && !mark.Holder.IsZero() && !mark.Facts {
+		m.ledger.Told(now, asOf, mark)
 		unsure = false
 	}
 	return m.ledger.Weigh(now, from.ID, asOf, unsure)
 }
 
-// onDigest answers a digest. rest is what follows it.
-func (m *Machine) onDigest(now Time, from Peer, d *wire.Digest, rest []byte) {
+// onDigest answers a digest.
+func (m *Machine) onDigest(now Time, from Peer, d *wire.Digest, with wire.Trailers) {
 	waits := m.compare.differed == from.ID // the write that made the difference may have come since
 	if waits {
 		m.compare.differed = member.NodeID{}
 	}
 	if m.sync.onDigest(now, from, d, waits) {
-		m.repeatEcho(now, from, rest)
+		m.repeatEcho(now, from, with.Echo)
 	}
 }
 
-// onEntries takes the answer to a digest. rest is what follows it.
-func (m *Machine) onEntries(now Time, from Peer, e *wire.Entries, rest []byte) {
+// onEntries takes the answer to a digest.
+func (m *Machine) onEntries(now Time, from Peer, e *wire.Entries, with wire.Trailers) {
 	m.sync.onEntries(now, from, e)
-	if asOf, asked := m.askedAt(now, rest); asked {
-		factsAsOf := m.weigh(now, from, rest, asOf)
+	if asOf, asked := m.askedAt(now, with.Echo); asked {
+		factsAsOf := m.weigh(now, from, with.Unsure, asOf)
 		m.ledger.Prove(now, freshness.Metadata, from.ID, asOf)
 		m.onFetchEntries(from, *e, asOf, factsAsOf)
 	}
@@ -119,25 +111,15 @@ func (m *Machine) notePings(now Time) {
 	}
 }
 
-// find returns the body of the first message of a type in a payload.
-func find(payload []byte, want wire.Type) (body []byte, found bool) {
-	for t, body := range wire.Messages(payload) {
-		if t == want {
-			return body, true
-		}
-	}
-	return nil, false
-}
-
 // comparePing adds to the ack of a ping which writes of facts this node knows, and which metadata it has
-// published. A node that is not known here is told neither. rest is what follows the ping in its payload.
-func (m *Machine) comparePing(now Time, from Peer, rest []byte) {
+// published. A node that is not known here is told neither.
+func (m *Machine) comparePing(now Time, from Peer, ping *wire.Ping, with wire.Trailers) {
 	if !m.swim.Supports(from.ID, wire.FeatureEvidence) || !m.out.Reopen(from.ID, from.Addr, from.Lane) {
 		return
 	}
-	theirs := wire.Last[wire.Roots](&m.in)
-	if body, found := find(rest, wire.TypeRoots); !found || theirs.Decode(body) != nil {
-		*theirs = wire.Roots{}
+	var theirs wire.Roots
+	if with.Roots != nil {
+		theirs = *with.Roots
 	}
 	mine, _ := m.facts.Roots()
 	c := &m.compare
@@ -148,27 +130,26 @@ func (m *Machine) comparePing(now Time, from Peer, rest []byte) {
 	}
 	m.out.Add(&c.context)
 	m.addUnsure(now, from.ID)
-	if _, asks := find(rest, wire.TypeContext); asks && mine == *theirs { // see inquiry.pingNewcomers
-		m.out.Add(theirs)
+	if asksRoots := with.Context != nil; asksRoots && mine == theirs { // see inquiry.pingNewcomers
+		c.roots = mine
+		m.out.Add(&c.roots)
 	}
-	if p := &c.published; wire.Last[wire.Ping](&m.in).Root != m.sync.hash() {
+	if ping.Root != m.sync.hash() {
+		p := &c.published
 		c.differed = from.ID
-		if p.Generation, p.Version = m.metadata.Stamp(m.cfg.ID); p.Version > 0 {
+		p.Generation, p.Version = m.metadata.Stamp(m.cfg.ID)
+		if p.Version > 0 {
 			m.out.Add(p)
 		}
 	}
 }
 
 // onPublished notes that a peer has written metadata, if that is not here.
-func (m *Machine) onPublished(now Time, from Peer, body []byte) error {
-	p := &m.compare.published
-	if err := p.Decode(body); err != nil {
-		return err
-	}
-	if v := (freshness.Version{Generation: p.Generation, Version: p.Version}); m.ledgerNode.IsAlive(from.ID) && !m.ledgerNode.HasMetadata(from.ID, v) {
+func (m *Machine) onPublished(now Time, from Peer, p *wire.Published) {
+	v := freshness.Version{Generation: p.Generation, Version: p.Version}
+	if m.ledgerNode.IsAlive(from.ID) && !m.ledgerNode.HasMetadata(from.ID, v) {
 		m.ledger.Lacks(now, from.ID, v)
 	}
-	return nil
 }
 
 // pingedAt returns when the ping was sent that an ack answers; false if that is not known.
@@ -202,9 +183,8 @@ func (m *Machine) mayAsk(now Time, id member.NodeID) bool {
 	return !m.swim.Busy(now, id) && m.control.Spend(now, congestion.Repair)
 }
 
-// compareAck takes the ack of a peer as evidence, or asks what the peer has. rest is what follows the
-// ack in its payload.
-func (m *Machine) compareAck(now Time, from Peer, a *wire.Ack, rest []byte) {
+// compareAck takes the ack of a peer as evidence, or asks what the peer has.
+func (m *Machine) compareAck(now Time, from Peer, a *wire.Ack, with wire.Trailers) {
 	c := &m.compare
 	asOf, known := c.pingedAt(a)
 	if !known {
@@ -214,12 +194,11 @@ func (m *Machine) compareAck(now Time, from Peer, a *wire.Ack, rest []byte) {
 		m.swim.Answered(now, from.ID, asOf)
 	}
 	m.ledger.Answered(now, from.ID, asOf)
-	theirs := &c.context
-	body, knowsThisNode := find(rest, wire.TypeContext)
-	knowsThisNode = knowsThisNode && theirs.Decode(body) == nil
+	theirs := with.Context
+	knowsThisNode := theirs != nil
 	var factsAsOf Time
 	if knowsThisNode { // otherwise the ack lacks the mark even if the peer is unsure
-		factsAsOf = m.weigh(now, from, rest, asOf)
+		factsAsOf = m.weigh(now, from, with.Unsure, asOf)
 	}
 	switch {
 	case a.Root == m.sync.hash(), a.Root == c.root: // in the second case, only this node has got more since
@@ -268,24 +247,28 @@ func (m *Machine) askVector(now Time, peer Peer, covered uint64) {
 
 // onVector hands a vector to the facts, unless it answers askVector. Such an answer must not count as a
 // request for writes, which its sender may be getting from another member. It has an echo.
-func (m *Machine) onVector(now Time, from Peer, body, rest []byte) error {
-	var v wire.Vector
-	if err := v.Decode(body); err != nil {
-		return err
+func (m *Machine) onVector(now Time, from Peer, v *wire.Vector, in *wire.Received) {
+	if m.refusesFetch(now, from, v) {
+		return
 	}
-	if _, marked := echoOf(rest); marked && v.Ask {
-		asOf, asked := m.askedAt(now, rest)
+	if v.Want && v.Covered == 0 && m.sync.incoming.Busy(now) {
+		return // release 0.4 would take the answer for the end of entries, though its digest got none
+	}
+	if handled := m.onFetchVector(from, v, in.Body); handled {
+		return
+	}
+	if in.Echo != nil && v.Ask {
+		asOf, asked := m.askedAt(now, in.Echo)
 		if asked {
-			m.ledger.Owes(now, from.ID, m.weigh(now, from, rest, asOf), body)
+			m.ledger.Owes(now, from.ID, m.weigh(now, from, in.Unsure, asOf), in.Body)
 		}
 		if asked && from.Lane == Stream && m.routes.Lane(from.ID) == Stream { // no ping with roots reaches this peer
 			m.facts.OnDifference(now, from)
 		}
-		return nil
+		return
 	}
-	err := m.facts.Receive(now, from, wire.TypeVector, body)
+	m.facts.OnVector(now, from, v)
 	if v.Want {
-		m.repeatEcho(now, from, rest)
+		m.repeatEcho(now, from, in.Echo)
 	}
-	return err
 }

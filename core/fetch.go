@@ -200,24 +200,22 @@ func (m *Machine) knowledge() uint64 {
 	return uint64(m.sync.hash()) ^ roots.Context
 }
 
-// fetchTakes shows a message to the fetch, and reports whether it needs no other handling.
-func (m *Machine) fetchTakes(now Time, from Peer, t wire.Type, body []byte) bool {
-	if m.refusesFetch(now, from, t, body) {
-		return true
+// isUnderWay reports whether a fetch is wanted or has begun, and is not complete.
+func (f *fetch) isUnderWay() bool { return f.stage != fetchIdle && f.stage != fetchComplete }
+
+// onMessage notes that a message has arrived, which may have brought data.
+func (f *fetch) onMessage(from Peer, t wire.Type) {
+	hasData := t == wire.TypeRange || t == wire.TypeDelta || t == wire.TypeState || t == wire.TypeRecord
+	if hasData && from.Lane == Stream && f.isUnderWay() {
+		f.arrived = true
 	}
-	var v wire.Vector
-	if t == wire.TypeVector && m.sync.incoming.Busy(now) && v.Decode(body) == nil && v.Want && v.Covered == 0 {
-		return true // release 0.4 would take the answer for the end of entries, though its digest got none
-	}
+}
+
+// onFetchVector shows a vector to the fetch, and reports whether it needs no other handling. body is the encoded vector.
+func (m *Machine) onFetchVector(from Peer, v *wire.Vector, body []byte) (handled bool) {
 	f := m.fetch
-	if f.stage == fetchIdle || f.stage == fetchComplete || from.Lane != Stream {
-		return false
-	}
-	f.arrived = f.arrived || t == wire.TypeRange || t == wire.TypeDelta || t == wire.TypeState || t == wire.TypeRecord
-	if t != wire.TypeVector || f.stage != fetchVector || from.ID != f.from {
-		return false
-	}
-	if v.Decode(body) != nil || !v.Ask || v.Covered != allSlices {
+	isAwaited := f.stage == fetchVector && from.ID == f.from && from.Lane == Stream
+	if !isAwaited || !v.Ask || v.Covered != allSlices {
 		return false
 	}
 	f.stage, f.target = fetchWrites, bytes.Clone(body)

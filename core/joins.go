@@ -125,6 +125,13 @@ func (j *joins) repeat(now Time) {
 	}
 }
 
+// onIgnored notes that a message was dropped, since its sender is listed as gone.
+func (j *joins) onIgnored(t wire.Type) {
+	if t == wire.TypeJoinAck || t == wire.TypeReferral {
+		j.missed = true
+	}
+}
+
 // repeatMissed is repeat after the refutation of another member, which matters only if an answer was dropped.
 func (j *joins) repeatMissed(now Time) {
 	if j.missed {
@@ -288,16 +295,11 @@ func (m *Machine) onJoin(now Time, from Peer, j *wire.Join) {
 }
 
 // onReferral goes on with a join at the member that a busy contact has named.
-func (m *Machine) onReferral(now Time, from Peer, body []byte) error {
-	var r wire.Referral
-	if err := r.Decode(body); err != nil {
-		return err
-	}
+func (m *Machine) onReferral(now Time, from Peer, r *wire.Referral) {
 	if one := m.joins.find(r.Seq); one != nil && !one.insists() {
 		m.metaSync.sendSignature(from)
 		m.joins.follow(now, one, from.ID, r.Addr)
 	}
-	return nil
 }
 
 // acceptJoin ends the answer to a join, after all members have been sent.
@@ -316,9 +318,8 @@ func (m *Machine) addJoinAck(now Time, seq wire.Seq, status wire.JoinStatus) {
 	}
 }
 
-// onJoinAck ends a join: the contact has sent all it knows, or has refused this node. rest is what
-// follows the ack in its payload.
-func (m *Machine) onJoinAck(now Time, from Peer, a *wire.JoinAck, rest []byte) {
+// onJoinAck ends a join: the contact has sent all it knows, or has refused this node.
+func (m *Machine) onJoinAck(now Time, from Peer, a *wire.JoinAck, with wire.Trailers) {
 	one := m.joins.find(a.Seq)
 	if one == nil {
 		return
@@ -328,9 +329,8 @@ func (m *Machine) onJoinAck(now Time, from Peer, a *wire.JoinAck, rest []byte) {
 		return
 	}
 	j := m.joins.end(a.Seq)
-	clock := wire.Last[wire.Clock](&m.in)
-	if body, timed := find(rest, wire.TypeClock); timed && clock.Decode(body) == nil {
-		m.clocks.adopt(now, j.asked, clock)
+	if with.Clock != nil {
+		m.clocks.adopt(now, j.asked, with.Clock)
 	}
 	m.joins.lacksView = false
 	m.joins.decline()

@@ -64,7 +64,7 @@ type Machine struct {
 	drops        drops
 
 	// Reused messages. A new one would be allocated whenever it is passed as a [wire.Message].
-	in  wire.Inbox
+	in  wire.Scanner
 	msg outbound
 }
 
@@ -134,13 +134,13 @@ func (m *Machine) start(now Time) {
 	})
 	m.opinions = opinion.New(cfg.ID, &detector{swim: m.swim}, &m.out)
 
-	m.metaSync = metaSync{swim: m.swim, metadata: m.metadata, out: &m.out, drops: &m.drops, in: &m.in, payloadMax: cfg.PayloadMax, period: cfg.Timing.ProbePeriod, putOff: m.sync.putOff, ledger: m.ledger, fetch: m.fetch, control: m.control}
+	m.metaSync = metaSync{swim: m.swim, metadata: m.metadata, out: &m.out, drops: &m.drops, payloadMax: cfg.PayloadMax, period: cfg.Timing.ProbePeriod, putOff: m.sync.putOff, ledger: m.ledger, fetch: m.fetch, control: m.control}
 	m.out.AddMetadata = m.metaSync.add
 	m.joins = joins{swim: m.swim, messages: m.messages, out: &m.out, seq: seq}
 	m.gossip = gossip{swim: m.swim, out: &m.out, interval: cfg.Timing.GossipInterval, fanout: cfg.Timing.Fanout}
 	m.admission = admission{
 		rule: cfg.Admit, swim: m.swim, metadata: m.metadata, rumors: &m.gossip.rumors, out: &m.out,
-		metaSync: &m.metaSync, joins: &m.joins, drops: &m.drops, in: &m.in,
+		metaSync: &m.metaSync, joins: &m.joins, drops: &m.drops,
 	}
 	m.sync = sync{
 		interval: cfg.Timing.SyncInterval, swim: m.swim, metadata: m.metadata, rumors: &m.gossip.rumors, out: &m.out,

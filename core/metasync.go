@@ -26,7 +26,6 @@ type metaSync struct {
 	metadata   *metadata.Store
 	out        *effect.Out
 	drops      *drops
-	in         *wire.Inbox // to decode into
 	payloadMax int
 	period     time.Duration // of probes
 	ledger     *freshness.Ledger
@@ -39,6 +38,7 @@ type metaSync struct {
 
 	// Reused.
 	advert wire.Advert
+	write  wire.MetaWrite
 	want   wire.Want
 	key    [wire.PublicKeySize]byte // of an owner
 }
@@ -79,7 +79,7 @@ func (d *metaSync) onRumor(now Time, from Peer, f *wire.MetaWrite) {
 
 // take handles a write of a member that came in a broadcast of that member.
 func (d *metaSync) take(now Time, e *Event, body []byte) error {
-	f := wire.Last[wire.MetaWrite](d.in)
+	f := &d.write
 	if err := f.Decode(body); err != nil {
 		return err
 	}
@@ -89,6 +89,17 @@ func (d *metaSync) take(now Time, e *Event, body []byte) error {
 		d.onOutcome(now, Peer{ID: e.ID, Addr: addr}, f, d.metadata.OnBroadcast(publicKey, f))
 	}
 	*f = wire.MetaWrite{} // it points into the payload
+	return nil
+}
+
+// takeState handles a state that came in a broadcast of its owner.
+func (d *metaSync) takeState(now Time, e *Event, body []byte) error {
+	var s wire.State
+	if err := s.Decode(body); err != nil {
+		return err
+	}
+	addr, _ := d.swim.Addr(e.ID)
+	d.onState(now, Peer{ID: e.ID, Addr: addr}, &s)
 	return nil
 }
 
@@ -120,13 +131,9 @@ func (d *metaSync) onDelta(now Time, delta *wire.Delta) {
 }
 
 // onState handles a delta with the signature of the state. If entries turn out to be missing here, it asks for all.
-func (d *metaSync) onState(now Time, from Peer, body []byte) error {
-	var s wire.State
-	if err := s.Decode(body); err != nil {
-		return err
-	}
+func (d *metaSync) onState(now Time, from Peer, s *wire.State) {
 	if publicKey := d.owner(s.Owner, s.Generation); publicKey != nil {
-		outcome := d.metadata.OnState(publicKey, &s)
+		outcome := d.metadata.OnState(publicKey, s)
 		switch {
 		case outcome == metadata.Incomplete:
 			d.askAbove(now, from, s.Owner, s.Generation, 0)
@@ -136,7 +143,6 @@ func (d *metaSync) onState(now Time, from Peer, body []byte) error {
 		}
 		d.onMerged(now, &s.Delta, outcome)
 	}
-	return nil
 }
 
 // onMerged acts on the outcome of a delta.

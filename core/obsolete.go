@@ -64,23 +64,23 @@ func (a *admission) reviewRefusal(id member.NodeID) {
 }
 
 // screenObsolete is screen for the messages of a node that is rejected for its protocol.
-func (a *admission) screenObsolete(now Time, from Peer, r *rejected, t wire.Type, body []byte) bool {
+func (a *admission) screenObsolete(now Time, from Peer, r *rejected, t wire.Type, msg wire.Message) bool {
 	r.heard, a.obsolete = now, r
 	switch t {
 	case wire.TypeRecord:
-		if rec := wire.Last[wire.Record](a.in); rec.Decode(body) != nil || rec.ID == from.ID {
+		if rec, wellFormed := msg.(*wire.Record); !wellFormed || rec.ID == from.ID {
 			return true
 		}
 	case wire.TypeAck: // it may be for a member that has asked this node to probe, but is no evidence of data
-		if ack := wire.Last[wire.Ack](a.in); ack.Decode(body) == nil {
+		if ack, wellFormed := msg.(*wire.Ack); wellFormed {
 			a.swim.OnAck(now, from, ack)
 		}
 	case wire.TypeJoinAck:
-		a.rejectContact(now, from, r, body)
+		a.rejectContact(now, from, r, msg)
 	case wire.TypeFlow: // a large view comes in batches, and its end would never be sent
 		a.joins.failAt(now, from.Addr, a.refusalOf(from, r))
 	case wire.TypePing, wire.TypeJoin:
-		a.answerRejected(now, from, r, t, body)
+		a.answerRejected(now, from, r, msg)
 	}
 	a.drops[dropObsolete]++
 	return false

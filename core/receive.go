@@ -45,43 +45,36 @@ func (m *Machine) receive(now Time, from Peer, payload []byte, waited time.Durat
 		defer m.in.Clear() // the decoded messages point into the frame, and would keep it in memory
 	}
 	m.swim.Heard(now, from.ID)
-	count, broadcasts := 0, m.messages
-	for rest := payload; len(rest) > 0; {
-		t, body, after, err := wire.Next(rest)
-		if err != nil {
-			m.drops[dropMalformed]++
-			return
-		}
-		rest = after
-		if count++; count > wire.MessagesMax && from.Lane == Datagram {
+	broadcasts := m.messages // until a mark says that the rest is about writes
+	m.in.Begin(payload)
+	for count := 1; m.in.More(); count++ {
+		t, body, err := m.in.Next()
+		switch {
+		case err != nil:
+		case count > wire.MessagesMax && from.Lane == Datagram:
 			m.drops[dropTooMany]++
 			return
-		}
-		if t == wire.TypeWriteBroadcasts {
-			if (&wire.WriteBroadcasts{}).Decode(body) != nil {
-				m.drops[dropMalformed]++
-				return
-			}
+		case t == wire.TypeWriteBroadcasts:
 			broadcasts = m.writes.broadcasts
-			continue
-		}
-		if m.swim.Ignores(from.ID) && !m.takesFromGone(from.ID, t) && !m.admission.refuses(from.ID) {
+			err = new(wire.WriteBroadcasts).Decode(body)
+		case m.ignores(from.ID, t):
 			m.swim.TellGone(now, from)
-			if t == wire.TypeJoinAck || t == wire.TypeReferral {
-				m.joins.missed = true
-			}
-			continue
+			m.joins.onIgnored(t)
+		default:
+			err = m.dispatch(now, from, &wire.Received{Type: t, Body: body}, broadcasts, waited)
 		}
-		if !m.admission.screen(now, from, t, body) || m.fetchTakes(now, from, t, body) {
-			continue
-		}
-		if err := m.dispatch(now, from, broadcasts, t, body, rest, waited); err != nil {
+		if err != nil {
 			m.drops[dropMalformed]++
 			return
 		}
 	}
 	m.admission.judge(now)
 	m.swim.Confront(now, from)
+}
+
+// ignores reports whether a message is dropped because its sender is listed as dead or left.
+func (m *Machine) ignores(id member.NodeID, t wire.Type) bool {
+	return m.swim.Ignores(id) && !m.takesFromGone(id, t) && !m.admission.refuses(id)
 }
 
 // takesFromGone reports whether a message is accepted although its sender is listed as dead or
@@ -99,57 +92,73 @@ func (m *Machine) takesFromGone(id member.NodeID, t wire.Type) bool {
 	return false
 }
 
-// dispatch gives a message to the part that decodes it, or decodes it for handle. Messages about
-// broadcasts go to the machine given, which is that of the application or that of writes. rest is what
-// follows the message in its payload. The error is that of the decoder.
-func (m *Machine) dispatch(now Time, from Peer, broadcasts *broadcast.Machine, t wire.Type, body, rest []byte, waited time.Duration) (err error) {
+// way is how a message gets to its handler.
+type way uint8
+
+const (
+	decoded      way = iota // the machine decodes it, and calls handle
+	toBroadcasts            // a machine of broadcasts decodes it: that of the application, or that of writes
+	toMessages              // that of the application decodes it
+	toFacts                 // the store of shared facts decodes it
+	skipped                 // it says nothing
+	misplaced               // it counts only at the beginning of a payload; see unwrap
+)
+
+func wayOf(t wire.Type) way {
 	switch t {
-	case wire.TypeContext: // it belongs to the ack or the ping before it
-		err = m.compare.context.Decode(body)
-	case wire.TypeEcho: // it belongs to the question or the answer before it
-		err = m.compare.echo.Decode(body)
-	case wire.TypeUnsure:
-		err = m.compare.unsure.Decode(body)
-	case wire.TypePublished:
-		err = m.onPublished(now, from, body)
-	case wire.TypePadding:
-	case wire.TypeDetour, wire.TypeFragment: // they count only at the beginning of a payload; see unwrap
-		m.drops[dropMalformed]++
-	case wire.TypeState:
-		err = m.metaSync.onState(now, from, body)
-	case wire.TypeReferral:
-		err = m.onReferral(now, from, body)
 	case wire.TypeRelay, wire.TypeRelayAck, wire.TypeReport, wire.TypeHeard, wire.TypeHeardRoot, wire.TypePull, wire.TypeAnswer:
-		err = broadcasts.Receive(now, from, t, body)
-		m.stranger.ask(now, from, broadcasts, &m.out)
+		return toBroadcasts
 	case wire.TypeDirect:
-		err = m.messages.Receive(now, from, t, body)
-		m.stranger.ask(now, from, m.messages, &m.out)
-	case wire.TypeVector:
-		err = m.onVector(now, from, body, rest)
+		return toMessages
 	case wire.TypeFactWrite, wire.TypeRange, wire.TypeSketchWant, wire.TypeSketch, wire.TypeDots, wire.TypeRound,
 		wire.TypeSlices, wire.TypeGist:
-		err = m.facts.Receive(now, from, t, body)
-	default:
-		var msg wire.Message
-		msg, err = m.in.Decode(t, body)
-		switch {
-		case err != nil:
-		case m.stale(msg, waited):
+		return toFacts
+	case wire.TypePadding:
+		return skipped
+	case wire.TypeDetour, wire.TypeFragment:
+		return misplaced
+	}
+	return decoded
+}
+
+// dispatch sends a message on its way, if admission lets it pass. The error is that of the decoder.
+func (m *Machine) dispatch(now Time, from Peer, in *wire.Received, broadcasts *broadcast.Machine, waited time.Duration) (err error) {
+	way := wayOf(in.Type)
+	if way == decoded {
+		err = m.in.Decode(in)
+	}
+	if !m.admission.screen(now, from, in.Type, in.Message) {
+		return nil
+	}
+	m.fetch.onMessage(from, in.Type)
+	switch way {
+	case decoded:
+		if m.stale(in.Message, waited) {
 			m.drops[dropStale]++
-		default:
-			m.handle(now, from, msg, body, rest)
+		} else if err == nil {
+			m.handle(now, from, in)
 		}
+	case toBroadcasts:
+		err = broadcasts.Receive(now, from, in.Type, in.Body)
+		m.stranger.ask(now, from, broadcasts, &m.out)
+	case toMessages:
+		err = m.messages.Receive(now, from, in.Type, in.Body)
+		m.stranger.ask(now, from, m.messages, &m.out)
+	case toFacts:
+		err = m.facts.Receive(now, from, in.Type, in.Body)
+	case skipped:
+	case misplaced:
+		m.drops[dropMalformed]++
 	}
 	return err
 }
 
 // handle hands a decoded message to the part that it is for.
-func (m *Machine) handle(now Time, from Peer, msg wire.Message, body, rest []byte) {
-	switch msg := msg.(type) {
+func (m *Machine) handle(now Time, from Peer, in *wire.Received) {
+	switch msg := in.Message.(type) {
 	case *wire.Ping:
 		m.swim.OnPing(from, msg)
-		m.comparePing(now, from, rest)
+		m.comparePing(now, from, msg, in.Trailers)
 		m.addCoordinate(from)
 		m.clocks.addClock(now, from)
 		m.sync.onRoot(now, from, msg.Root, false)
@@ -158,10 +167,15 @@ func (m *Machine) handle(now Time, from Peer, msg wire.Message, body, rest []byt
 			m.measureAck(now, from, msg)
 		}
 		m.sync.onRoot(now, from, msg.Root, true)
-		m.compareAck(now, from, msg, rest)
+		m.compareAck(now, from, msg, in.Trailers)
 		if !msg.Relayed {
 			m.routes.OnAck(now, from, msg.Seq)
 		}
+	case *wire.Context, *wire.Unsure, *wire.Echo: // they were handled as trailers
+	case *wire.Published:
+		m.onPublished(now, from, msg)
+	case *wire.Vector:
+		m.onVector(now, from, msg, in)
 	case *wire.FragmentAck:
 		m.routes.OnFragmentAck(now, from.ID, msg)
 	case *wire.Coordinate:
@@ -183,7 +197,7 @@ func (m *Machine) handle(now Time, from Peer, msg wire.Message, body, rest []byt
 	case *wire.Rejection:
 		m.admission.onRejection(from, msg)
 	case *wire.Record:
-		m.onRecord(now, from, msg, body)
+		m.onRecord(now, from, msg, in.Body)
 	case *wire.Accuse:
 		m.swim.OnAccuse(now, from, msg)
 	case *wire.MetaWrite:
@@ -192,10 +206,12 @@ func (m *Machine) handle(now Time, from Peer, msg wire.Message, body, rest []byt
 		m.metaSync.onAdvert(now, from, msg)
 	case *wire.Delta:
 		m.metaSync.onDelta(now, msg)
+	case *wire.State:
+		m.metaSync.onState(now, from, msg)
 	case *wire.Digest:
-		m.onDigest(now, from, msg, rest)
+		m.onDigest(now, from, msg, in.Trailers)
 	case *wire.Entries:
-		m.onEntries(now, from, msg, rest)
+		m.onEntries(now, from, msg, in.Trailers)
 	case *wire.Want:
 		m.sync.onWant(now, from, msg)
 	case *wire.Flow:
@@ -204,7 +220,9 @@ func (m *Machine) handle(now Time, from Peer, msg wire.Message, body, rest []byt
 		m.routes.Forget(from.ID) // its stream works, and it knows no tunnel
 		m.onJoin(now, from, msg)
 	case *wire.JoinAck:
-		m.onJoinAck(now, from, msg, rest)
+		m.onJoinAck(now, from, msg, in.Trailers)
+	case *wire.Referral:
+		m.onReferral(now, from, msg)
 	case *wire.Leave:
 		m.swim.OnLeave(from, msg)
 	case *wire.LeaveAck:

@@ -206,3 +206,13 @@ func payload(messages ...wire.Message) (b []byte) {
 	}
 	return b
 }
+
+// find returns the body of the first message of a type in a payload.
+func find(payload []byte, want wire.Type) (body []byte, found bool) {
+	for t, body := range wire.Messages(payload) {
+		if t == want {
+			return body, true
+		}
+	}
+	return nil, false
+}

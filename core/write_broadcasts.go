@@ -280,8 +280,7 @@ func (w *writeBroadcasts) take(now Time, e *Event) bool {
 		case e.Key == metaTopic && t == wire.TypeMetaWrite:
 			err = w.metaSync.take(now, e, body)
 		case e.Key == metaTopic && t == wire.TypeState:
-			addr, _ := w.swim.Addr(e.ID)
-			err = w.metaSync.onState(now, Peer{ID: e.ID, Addr: addr}, body)
+			err = w.metaSync.takeState(now, e, body)
 		}
 		if err != nil {
 			w.drops[dropMalformed]++

@@ -24,8 +24,9 @@ func (s *Store) Receive(now member.Time, from effect.Peer, t wire.Type, body []b
 		}
 	case wire.TypeVector:
 		var m wire.Vector
-		if err = m.Decode(body); err == nil && (m.Want || !s.audit.silences(now)) {
-			s.exchange.onVector(now, from, &m)
+		if err = m.Decode(body); err == nil {
+			s.OnVector(now, from, &m)
+			return nil
 		}
 	case wire.TypeRange:
 		var m wire.Range
@@ -69,6 +70,14 @@ func (s *Store) Receive(now member.Time, from effect.Peer, t wire.Type, body []b
 	}
 	s.reviewOrder(now)
 	return err
+}
+
+// OnVector is [Store.Receive] for a vector that the caller has decoded.
+func (s *Store) OnVector(now member.Time, from effect.Peer, v *wire.Vector) {
+	if v.Want || !s.audit.silences(now) {
+		s.exchange.onVector(now, from, v)
+	}
+	s.reviewOrder(now)
 }
 
 // reviewOrder must follow whatever makes writes known, or ends an audit or a transfer.
