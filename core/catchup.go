@@ -189,11 +189,11 @@ func (m *Machine) sight(now Time) *catchup.Sight {
 	return s
 }
 
-// broadcastMetadata is [writeBroadcasts.addMetadata], but leaves out what package catchup writes before the node has
+// broadcastMetadata is [writes.Broadcaster.AddMetadata], but leaves out what package catchup writes before the node has
 // had any contact. That comes with its record, and as a broadcast it would hold up the next one, which must follow it.
 func (m *Machine) broadcastMetadata(now Time, f *wire.MetaWrite) bool {
 	isUnknown := m.swim.Len() == 1 && m.joins.deadline() == member.Never
-	return isUnknown && catchup.OwnsKey(string(f.Entry.Key)) || m.writes.addMetadata(now, f)
+	return isUnknown && catchup.OwnsKey(string(f.Entry.Key)) || m.writes.AddMetadata(now, f)
 }
 
 // published returns what a member says of its data.

@@ -12,7 +12,7 @@ func (m *Machine) finish(now Time) {
 	m.keepCatchingUp(now)
 	m.startFetch(now)
 	m.keepEpoch(now)
-	m.writes.onEvents(now)
+	m.writes.DeliverEvents(now)
 	m.admission.dropMessages()
 	for i := range m.out.Rumors {
 		r := &m.out.Rumors[i]
@@ -23,11 +23,11 @@ func (m *Machine) finish(now Time) {
 	if _, epoch, ok := m.swim.Owner(m.cfg.ID); ok {
 		m.metadata.Advance(epoch) // the epoch changes if another process uses the key of this node
 		m.messages.SetEpoch(now, epoch)
-		m.writes.setEpoch(now, epoch)
+		m.writes.SetEpoch(now, epoch)
 	}
 	m.sync.noteRoot(now)
 	m.gossip.push(now)
-	m.writes.send(now, &m.out)
+	m.finishWrites(now)
 	m.ledgerNode.onEvents(now)
 	m.routes.Choose(now)
 	m.notePings(now)
@@ -39,8 +39,18 @@ func (m *Machine) finish(now Time) {
 	m.output.finish()
 	m.zones.count(m.cfg.ID, m.output.Packets)
 	m.output.Events = m.out.Events
-	m.output.Save = m.writes.holder.Begin(now)
+	m.output.Save = m.holder.Begin(now)
 	m.swimDeadline = m.swim.Deadline()
+}
+
+// finishWrites ends the waits for writes that are over, and adds the packets of their broadcasts to those of the step.
+func (m *Machine) finishWrites(now Time) {
+	m.confirm.Settle(now)
+	m.writes.DeliverEvents(now)
+	if m.confirm.Review(now) {
+		m.copies.Changed()
+	}
+	m.writes.Send(now, &m.out)
 }
 
 // keepEpoch begins a new epoch of this node if its shared facts need one, and tells them the
@@ -62,21 +72,24 @@ func (m *Machine) deliverEvents(now Time) {
 		if m.zones.note(now, e) {
 			m.swim.Rezoned()
 		}
-		m.writes.onMember(now, e)
+		m.writes.OnMember(now, e)
+		m.confirm.OnMember(now, e)
 		m.routeEvent(now, e)
 		switch e.Kind {
 		case effect.ProbeAcked:
 			m.messages.OnProbe(e.ID)
 			m.space.Observe(e.ID, e.Elapsed)
-			m.clocks.read(now, e.ID, e.Elapsed)
+			m.clocks.Read(now, e.ID, e.Elapsed)
 		case effect.MemberForgotten:
 			m.messages.Forget(now, e.ID)
 			m.admission.forget(e.ID)
 			m.space.Forget(e.ID)
 			m.control.Forget(e.ID)
-			m.clocks.forget(e.ID)
+			m.clocks.Forget(e.ID)
+			m.copies.OnMember(e.ID)
 			m.facts.OnMember(e.ID)
 		case effect.MemberJoined, effect.MemberUpdated, effect.MemberRefuted:
+			m.copies.OnMember(e.ID)
 			m.messages.Arrived(now, e.ID, e.Claim.Epoch, e.Kind == effect.MemberJoined || e.Former == 0)
 			if e.Kind == effect.MemberRefuted {
 				m.messages.Recovered(now, e.ID)
@@ -94,6 +107,7 @@ func (m *Machine) deliverEvents(now Time) {
 			m.messages.Woke(now, e.Elapsed)
 		case effect.MemberDied, effect.MemberLeft:
 			id := e.ID // the calls below append events, which may invalidate e
+			m.copies.OnMember(id)
 			if e.Kind == effect.MemberDied {
 				m.messages.Lost(now, id)
 			}

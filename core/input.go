@@ -8,6 +8,7 @@ import (
 	"github.com/hearsay-gossip/hearsay/core/catchup"
 	"github.com/hearsay-gossip/hearsay/core/effect"
 	"github.com/hearsay-gossip/hearsay/core/facts"
+	"github.com/hearsay-gossip/hearsay/core/parts/confirm"
 	"github.com/hearsay-gossip/hearsay/member"
 	"github.com/hearsay-gossip/hearsay/wire"
 )
@@ -204,12 +205,17 @@ type Erase struct {
 	Err    error
 }
 
+// Confirm waits until readers at the other members see all writes of shared facts that this node has made so
+// far; see [confirm.Wait]. The machine keeps the input until it sets Done, in this step or a later one.
+type Confirm confirm.Wait
+
 // Clock says what the wall clock shows, in nanoseconds since 1970. A driver sends it when the wall
 // clock and the machine's time have moved apart.
 type Clock struct{ Wall int64 }
 
 func (*Write) input()       {}
 func (*Erase) input()       {}
+func (*Confirm) input()     {}
 func (*Clock) input()       {}
 func (*Publish) input()     {}
 func (*Send) input()        {}

@@ -311,7 +311,7 @@ func (m *Machine) acceptJoin(now Time, seq wire.Seq) {
 func (m *Machine) addJoinAck(now Time, seq wire.Seq, status wire.JoinStatus) {
 	m.msg.joinAck = wire.JoinAck{Seq: seq, Status: status}
 	m.out.Add(&m.msg.joinAck)
-	m.clocks.addTime(now)
+	m.clocks.AddTime(now)
 	if roots, any := m.facts.Roots(); any { // so that the node asks for the shared facts at once
 		m.msg.roots = roots
 		m.out.Add(&m.msg.roots)
@@ -330,7 +330,7 @@ func (m *Machine) onJoinAck(now Time, from Peer, a *wire.JoinAck, with wire.Trai
 	}
 	j := m.joins.end(a.Seq)
 	if with.Clock != nil {
-		m.clocks.adopt(now, j.asked, with.Clock)
+		m.clocks.Adopt(now, j.asked, with.Clock)
 	}
 	m.joins.lacksView = false
 	m.joins.decline()
@@ -341,7 +341,7 @@ func (m *Machine) onJoinAck(now Time, from Peer, a *wire.JoinAck, with wire.Trai
 	for i := range m.swim.Len() {
 		if m.swim.FoundGone(i) {
 			m.messages.Lost(now, m.swim.IDOf(i))
-			m.writes.coverage.onMember(now, &Event{Kind: effect.MemberDied, ID: m.swim.IDOf(i)}) // no event has said so
+			m.confirm.OnFoundGone(now, m.swim.IDOf(i))
 		}
 	}
 	m.out.Report(effect.Event{Kind: effect.JoinDone, ID: from.ID, Addr: j.addr})

@@ -42,18 +42,18 @@ type MemberLag struct {
 
 // Lag returns the present lag.
 func (m *Machine) Lag() Lag {
-	c := &m.writes.coverage
 	roots, _ := m.facts.Roots()
-	l := Lag{Root: roots.Content, LoadingUntil: m.facts.LoadingUntil(), Spread: c.spread()}
+	l := Lag{Root: roots.Content, LoadingUntil: m.facts.LoadingUntil(), Spread: m.confirm.Spread()}
 	for i := 1; i < m.swim.Len(); i++ {
 		if v := m.swim.Member(i); !v.Claim.State.Gone() {
-			lag := c.lagOf(v.ID)
+			lag := MemberLag{ID: v.ID}
+			lag.InStep, lag.Apart = m.confirm.Agreement(v.ID)
 			lag.Missing = m.facts.Missing(v.ID, v.Claim.Epoch, wire.Start(v.Record.Anchor(), v.Claim.Epoch))
 			l.Members = append(l.Members, lag)
 		}
 	}
 	if len(l.Members) > 0 {
-		l.Writes, l.Oldest = c.uncovered()
+		l.Writes, l.Oldest = m.confirm.Uncovered()
 	}
 	return l
 }
@@ -63,7 +63,7 @@ func (m *Machine) Coming(now Time) (from member.NodeID, writes uint64) { return 
 
 // Spreading returns how many writes of this node are on their way. Unlike [Machine.Lag], it does
 // not count older writes that a member lacks because it has just joined or returned.
-func (m *Machine) Spreading() int { return m.writes.coverage.spreading() }
+func (m *Machine) Spreading() int { return m.confirm.Spreading() }
 
 // InStep returns how long ago a member last knew the same writes of shared facts as this node. It
 // returns 0 if there are no shared facts or no other live members.
@@ -71,7 +71,7 @@ func (m *Machine) InStep(now Time) time.Duration {
 	if _, any := m.facts.Roots(); !any || m.swim.Live() < 2 {
 		return 0
 	}
-	return m.writes.coverage.sinceAgreement(now)
+	return now.Sub(m.confirm.LastAgreement())
 }
 
 // SharedStats returns the statistics of the store of shared facts.

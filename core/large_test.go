@@ -140,7 +140,7 @@ func BenchmarkLongestStep(b *testing.B) {
 		{"answers", func(f *fullTable) {
 			f.step(&Confirm{})
 			for n := 1; n <= largeLive; n++ {
-				f.writes.coverage.confirm(f.now, scattered(n).id, f.writes.coverage.lastWrite())
+				f.confirm.OnShown(f.now, scattered(n).id, f.SharedDot().Seq)
 				f.step(Flush{})
 			}
 		}},

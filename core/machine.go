@@ -16,6 +16,9 @@ import (
 	"github.com/hearsay-gossip/hearsay/core/internal/flow"
 	"github.com/hearsay-gossip/hearsay/core/metadata"
 	"github.com/hearsay-gossip/hearsay/core/opinion"
+	"github.com/hearsay-gossip/hearsay/core/parts/clocks"
+	"github.com/hearsay-gossip/hearsay/core/parts/confirm"
+	"github.com/hearsay-gossip/hearsay/core/parts/writes"
 	"github.com/hearsay-gossip/hearsay/core/route"
 	"github.com/hearsay-gossip/hearsay/core/swim"
 	"github.com/hearsay-gossip/hearsay/member"
@@ -41,6 +44,8 @@ type Machine struct {
 	opinions *opinion.Machine
 	routes   *route.Router
 	control  *congestion.Control
+	copies   *copies.Writer
+	holder   *copies.Holder
 
 	// What connects them. Each part has a file.
 	gossip    gossip
@@ -50,8 +55,9 @@ type Machine struct {
 	joins     joins
 	newcomers *newcomers
 	fetch     *fetch
-	writes    writeBroadcasts
-	clocks    *clocks
+	writes    *writes.Broadcaster
+	confirm   *confirm.Tracker
+	clocks    *clocks.Clocks
 	zones     *zones
 	stranger  stranger
 	*aging
@@ -129,8 +135,8 @@ func (m *Machine) start(now Time) {
 	flows := func(id member.NodeID) bool { return m.swim.Supports(id, wire.FeatureFlow) }
 	m.facts = facts.New(now, facts.Config{
 		ID: cfg.ID, Epoch: cfg.Epoch, Anchor: cfg.Anchor, Cluster: cfg.Cluster, Out: &m.out, Members: electorate,
-		Broadcast: m.writes.add, Alive: electorate.alive, Start: electorate.start, Flows: flows,
-		Arriving: m.writes.arriving, Thrifty: m.control.Thrifty, Wary: m.control.Wary, Rest: m.control.Rest, Source: m.source, Wall: cfg.Wall, PayloadMax: cfg.PayloadMax, State: cfg.Shared, Limits: cfg.SharedLimits,
+		Broadcast: func(now Time, e *facts.Entry) bool { return m.writes.AddShared(now, e) }, Alive: electorate.alive, Start: electorate.start, Flows: flows,
+		Arriving: func(now Time) bool { return m.writes.Arriving(now) }, Thrifty: m.control.Thrifty, Wary: m.control.Wary, Rest: m.control.Rest, Source: m.source, Wall: cfg.Wall, PayloadMax: cfg.PayloadMax, State: cfg.Shared, Limits: cfg.SharedLimits,
 	})
 	m.opinions = opinion.New(cfg.ID, &detector{swim: m.swim}, &m.out)
 
@@ -151,9 +157,21 @@ func (m *Machine) start(now Time) {
 		},
 	}
 	m.newcomers = &newcomers{reply: m.sync.reply, gossip: &m.gossip, incoming: m.sync.incoming}
-	m.clocks = &clocks{swim: m.swim, out: &m.out, apply: m.facts.SetWall, own: cfg.Wall}
-	m.writes = writeBroadcasts{swim: m.swim, facts: m.facts, metaSync: &m.metaSync, control: m.control, drops: &m.drops}
-	m.writes.start(now, cfg, &m.out, members, m.zones, m.routes)
+	m.clocks = clocks.New(clocks.Config{Swim: m.swim, Out: &m.out, Wall: cfg.Wall, Apply: m.facts.SetWall})
+	m.writes = writes.New(now, writes.Config{
+		Node: forWrites{m}, Swim: m.swim, Facts: m.facts, Metadata: m.metadata,
+		Broadcast: broadcast.Config{
+			ID: cfg.ID, Epoch: cfg.Epoch, Members: members, Congestion: m.control, Rand: cfg.Rand, Timing: cfg.Broadcasts,
+			Place: m.zones.place, Unanswered: m.routes.Doubt, Congested: m.routes.Congested, PayloadMax: cfg.PayloadMax,
+		},
+	})
+	m.confirm = confirm.New(confirm.Config{
+		ID: cfg.ID, Swim: m.swim, Facts: m.facts, Control: m.control, Out: &m.out, Broadcasts: m.writes.Broadcasts(), Topic: writes.Topic,
+	})
+	m.copies, m.holder = copies.New(copies.Config{
+		ID: cfg.ID, Disk: cfg.Disk, Members: m.swim, Writes: writeProgress{m.facts, m.confirm}, Congestion: m.control, Out: &m.out,
+		Unanswered: m.routes.Doubt, Cut: m.routes.Cut,
+	})
 }
 
 // Step tells the machine one thing, and returns the packets and events that follow from it. They
@@ -194,7 +212,9 @@ func (m *Machine) Step(now Time, in Input) *Output {
 		m.admission.reconsider(now, in.ID)
 	case Flush:
 		m.messages.Flush(now)
-		m.writes.flush(now)
+		m.writes.Publish(now)
+		m.writes.Flush(now)
+		m.copies.Review(now)
 	case *Join:
 		m.joins.start(now, in)
 	case *Fetch:
@@ -258,15 +278,15 @@ func (m *Machine) Step(now Time, in Input) *Output {
 		}
 		in.Dot, in.Err = erase(now, in.Key)
 	case *Confirm:
-		m.writes.waits.add(now, in)
+		m.confirm.Add(now, (*confirm.Wait)(in))
 	case *Replicate:
-		m.writes.replicate(now, in)
+		m.replicate(now, in)
 	case *Abandon:
-		m.writes.copies.Remove((*copies.Wait)(in.Wait))
+		m.copies.Remove((*copies.Wait)(in.Wait))
 	case *Saved:
-		m.writes.holder.End(now, in.Failed)
+		m.holder.End(now, in.Failed)
 	case *Clock:
-		m.clocks.set(now, in.Wall)
+		m.clocks.Set(now, in.Wall)
 		m.swim.SetWall(now, in.Wall)
 	case *Leave:
 		m.messages.Flush(now) // nothing repeats a message that is sent once
@@ -298,7 +318,11 @@ func (m *Machine) tick(now Time) {
 	m.metaSync.tick(now)
 	m.admission.tick(now)
 	m.messages.Tick(now)
-	m.writes.tick(now)
+	m.confirm.Inquire(now)
+	m.writes.Publish(now)
+	m.confirm.Tick(now)
+	m.writes.Tick(now)
+	m.copies.Tick(now)
 	m.facts.Tick(now)
 	m.opinions.Tick(now)
 	m.routes.Tick(now)
@@ -310,5 +334,6 @@ func (m *Machine) tick(now Time) {
 // follows from it can share packets.
 func (m *Machine) Deadline() Time {
 	return min(m.swimDeadline, m.gossip.deadline(), m.sync.deadline(), m.joins.deadline(), m.newcomers.deadline(),
-		m.messages.Deadline(), m.writes.deadline(), m.facts.Deadline(), m.opinions.Deadline(), m.routes.Deadline(), m.ledger.Deadline(), m.catchUp.due)
+		m.messages.Deadline(), m.writes.Deadline(), m.confirm.Deadline(), m.copies.Deadline(),
+		m.facts.Deadline(), m.opinions.Deadline(), m.routes.Deadline(), m.ledger.Deadline(), m.catchUp.due)
 }

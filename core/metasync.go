@@ -38,7 +38,6 @@ type metaSync struct {
 
 	// Reused.
 	advert wire.Advert
-	write  wire.MetaWrite
 	want   wire.Want
 	key    [wire.PublicKeySize]byte // of an owner
 }
@@ -77,30 +76,11 @@ func (d *metaSync) onRumor(now Time, from Peer, f *wire.MetaWrite) {
 	}
 }
 
-// take handles a write of a member that came in a broadcast of that member.
-func (d *metaSync) take(now Time, e *Event, body []byte) error {
-	f := &d.write
-	if err := f.Decode(body); err != nil {
-		return err
-	}
+// onBroadcast handles a write of a member that came in a broadcast of that member.
+func (d *metaSync) onBroadcast(now Time, from Peer, f *wire.MetaWrite) {
 	if publicKey := d.owner(f.Owner, f.Generation); publicKey != nil {
-		f.Hops = max(e.Hops, 1) - 1
-		addr, _ := d.swim.Addr(e.ID)
-		d.onOutcome(now, Peer{ID: e.ID, Addr: addr}, f, d.metadata.OnBroadcast(publicKey, f))
+		d.onOutcome(now, from, f, d.metadata.OnBroadcast(publicKey, f))
 	}
-	*f = wire.MetaWrite{} // it points into the payload
-	return nil
-}
-
-// takeState handles a state that came in a broadcast of its owner.
-func (d *metaSync) takeState(now Time, e *Event, body []byte) error {
-	var s wire.State
-	if err := s.Decode(body); err != nil {
-		return err
-	}
-	addr, _ := d.swim.Addr(e.ID)
-	d.onState(now, Peer{ID: e.ID, Addr: addr}, &s)
-	return nil
 }
 
 // onOutcome acts on the outcome of a write. If earlier writes are missing, it asks for them. If the

@@ -10,6 +10,7 @@ import (
 	"github.com/hearsay-gossip/hearsay/core/congestion"
 	"github.com/hearsay-gossip/hearsay/core/facts"
 	"github.com/hearsay-gossip/hearsay/core/opinion"
+	"github.com/hearsay-gossip/hearsay/core/parts/clocks"
 	"github.com/hearsay-gossip/hearsay/core/sorted"
 	"github.com/hearsay-gossip/hearsay/core/swim"
 	"github.com/hearsay-gossip/hearsay/member"
@@ -204,7 +205,7 @@ func (m *Machine) SharedRoots() wire.Roots {
 func (m *Machine) MetaPending(id member.NodeID) bool { return m.metaSync.pending(id) }
 
 // Coverage returns a number that changes whenever [Machine.Covered] may.
-func (m *Machine) Coverage() uint64 { return m.writes.coverage.version() }
+func (m *Machine) Coverage() uint64 { return m.confirm.Version() }
 
 // Covered returns how many live members are known to have a write that this node made in its
 // present epoch, this node included. Readers there find the write, or a later one of the same key.
@@ -213,19 +214,22 @@ func (m *Machine) Covered(d wire.Dot) int {
 	if !m.facts.Wrote(d) {
 		return 0
 	}
-	return m.writes.coverage.reached(d.Seq)
+	return m.confirm.Reached(d.Seq)
 }
 
 // Wall returns the time by which shared facts are dated, in nanoseconds since 1970. It is that of
 // this node's wall clock or, if that is wrong, of most other clocks.
-func (m *Machine) Wall(now Time) int64 { return m.clocks.wall(now) }
+func (m *Machine) Wall(now Time) int64 { return m.clocks.Wall(now) }
 
 // ClockAhead returns how far the wall clock of this node is ahead of most others; 0 if it is right,
 // as far as is known.
-func (m *Machine) ClockAhead() time.Duration { return m.clocks.ahead() }
+func (m *Machine) ClockAhead() time.Duration { return m.clocks.Ahead() }
+
+// WrongClock is a member whose wall clock is wrong.
+type WrongClock = clocks.WrongClock
 
 // WrongClocks returns the members whose wall clocks are wrong, this node first, then by ID.
-func (m *Machine) WrongClocks() []WrongClock { return m.clocks.wrong() }
+func (m *Machine) WrongClocks() []WrongClock { return m.clocks.Wrong() }
 
 // Congestion returns whether this node has fallen back to plain gossip, and how its budget for extra work stands.
 func (m *Machine) Congestion(now Time) congestion.Status { return m.control.Status(now) }

@@ -55,7 +55,7 @@ func (m *Machine) receive(now Time, from Peer, payload []byte, waited time.Durat
 			m.drops[dropTooMany]++
 			return
 		case t == wire.TypeWriteBroadcasts:
-			broadcasts = m.writes.broadcasts
+			broadcasts = m.writes.Broadcasts()
 			err = new(wire.WriteBroadcasts).Decode(body)
 		case m.ignores(from.ID, t):
 			m.swim.TellGone(now, from)
@@ -160,7 +160,7 @@ func (m *Machine) handle(now Time, from Peer, in *wire.Received) {
 		m.swim.OnPing(from, msg)
 		m.comparePing(now, from, msg, in.Trailers)
 		m.addCoordinate(from)
-		m.clocks.addClock(now, from)
+		m.clocks.AddClock(now, from)
 		m.sync.onRoot(now, from, msg.Root, false)
 	case *wire.Ack:
 		if unmeasured := m.swim.OnAck(now, from, msg); unmeasured {
@@ -181,7 +181,7 @@ func (m *Machine) handle(now Time, from Peer, in *wire.Received) {
 	case *wire.Coordinate:
 		m.onCoordinate(from, msg)
 	case *wire.Clock:
-		m.clocks.onClock(now, from, msg)
+		m.clocks.OnClock(now, from, msg)
 	case *wire.Opinion:
 		m.opinions.Receive(now, from, msg)
 	case *wire.PingReq:
@@ -228,9 +228,9 @@ func (m *Machine) handle(now Time, from Peer, in *wire.Received) {
 	case *wire.LeaveAck:
 		m.swim.OnLeaveAck(from, msg)
 	case *wire.Save:
-		m.writes.holder.OnSave(now, from.ID, msg)
+		m.holder.OnSave(now, from.ID, msg)
 	case *wire.Saved:
-		m.writes.copies.OnSaved(now, from.ID, msg)
+		m.copies.OnSaved(now, from.ID, msg)
 	case *wire.Roots:
 		m.facts.OnRoots(now, from, msg)
 		m.compareRoots(now, from, *msg)
@@ -271,13 +271,8 @@ func (m *Machine) onFlow(now Time, from Peer, f *wire.Flow) {
 // compareRoots finds out whether a peer knows the same writes of shared facts as this node. If
 // several in a row do, the rumors about such writes are dropped, as sync.onRoot does with others.
 func (m *Machine) compareRoots(now Time, from Peer, theirs wire.Roots) {
-	switch mine, any := m.facts.Roots(); {
-	case !any:
-	case theirs == mine:
-		m.writes.coverage.noteAgreement(now, from.ID)
-		m.writes.waits.onAgreement(now, from.ID)
-	default:
-		m.writes.coverage.noteDifference(now, from.ID, mine, theirs)
+	if mine, any := m.facts.Roots(); any {
+		m.confirm.OnRoots(now, from.ID, mine, theirs)
 	}
 	if m.facts.Agreed() == agreement.Enough {
 		m.gossip.rumors.Forget(func(k effect.RumorKey) bool { return k.Kind == effect.SharedWrite })
@@ -288,7 +283,7 @@ func (m *Machine) compareRoots(now Time, from Peer, theirs wire.Roots) {
 // compares it before and after a step knows which peer has sent them.
 func (m *Machine) Dropped() uint64 {
 	count := m.swim.Dropped() + m.metadata.DroppedSignatures() + m.metadata.DroppedKeys() + m.facts.Dropped() +
-		m.messages.Dropped() + m.writes.broadcasts.Dropped()
+		m.messages.Dropped() + m.writes.Broadcasts().Dropped() + m.writes.Malformed()
 	for _, n := range m.drops {
 		count += n
 	}
@@ -298,7 +293,7 @@ func (m *Machine) Dropped() uint64 {
 // Drops calls visit with each reason for dropping a message and how often that has happened, in a
 // fixed order. The metrics use the same reasons.
 func (m *Machine) Drops(visit func(reason string, count uint64)) {
-	visit("malformed", m.drops[dropMalformed])
+	visit("malformed", m.drops[dropMalformed]+m.writes.Malformed())
 	visit("unknown_type", m.drops[dropUnknownType])
 	visit("too_many_messages", m.drops[dropTooMany])
 	visit("unknown_owner", m.drops[dropNoOwner])
@@ -322,7 +317,7 @@ func (m *Machine) Drops(visit func(reason string, count uint64)) {
 // dropsOfBroadcasts calls visit with the drops of both machines of broadcasts, added up.
 func (m *Machine) dropsOfBroadcasts(visit func(reason string, count uint64)) {
 	var ofWrites []uint64
-	m.writes.broadcasts.Drops(func(_ string, count uint64) { ofWrites = append(ofWrites, count) })
+	m.writes.Broadcasts().Drops(func(_ string, count uint64) { ofWrites = append(ofWrites, count) })
 	m.messages.Drops(func(reason string, count uint64) {
 		visit(reason, count+ofWrites[0])
 		ofWrites = ofWrites[1:]

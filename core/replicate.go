@@ -3,7 +3,7 @@ package core
 import (
 	"github.com/hearsay-gossip/hearsay/core/copies"
 	"github.com/hearsay-gossip/hearsay/core/facts"
-	"github.com/hearsay-gossip/hearsay/member"
+	"github.com/hearsay-gossip/hearsay/core/parts/confirm"
 	"github.com/hearsay-gossip/hearsay/wire"
 )
 
@@ -27,30 +27,23 @@ func (m *Machine) SavedOn(d wire.Dot) int {
 	if !m.facts.Wrote(d) {
 		return 0
 	}
-	return m.writes.copies.Disks(d.Seq)
+	return m.copies.Disks(d.Seq)
 }
 
 // replicate begins a wait for copies.
-func (w *writeBroadcasts) replicate(now Time, in *Replicate) {
-	w.copies.Add(now, (*copies.Wait)(in))
+func (m *Machine) replicate(now Time, in *Replicate) {
+	m.copies.Add(now, (*copies.Wait)(in))
 	wanted := in.Members
 	if wanted == 0 {
-		wanted = w.swim.Live()
+		wanted = m.swim.Live()
 	}
-	if in.Outcome == copies.Pending && w.coverage.reached(in.Dot.Seq) < wanted {
-		w.waits.add(now, new(Confirm)) // while that lasts, the members that receipts have not counted are asked
+	if in.Outcome == copies.Pending && m.confirm.Reached(in.Dot.Seq) < wanted {
+		m.confirm.Add(now, new(confirm.Wait)) // while that lasts, the members that receipts have not counted are asked
 	}
 }
 
 // writeProgress implements [copies.Writes].
 type writeProgress struct {
 	*facts.Store
-	coverage *coverage
-}
-
-func (p writeProgress) Sent(seq uint64) bool   { return !p.coverage.awaitsBroadcast(seq) }
-func (p writeProgress) Reached(seq uint64) int { return p.coverage.reached(seq) }
-
-func (p writeProgress) OnShown(now Time, id member.NodeID, seq uint64) {
-	p.coverage.confirm(now, id, min(seq, p.coverage.lastWrite())) // it does not follow renewed leases
+	*confirm.Tracker
 }

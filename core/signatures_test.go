@@ -9,6 +9,7 @@ import (
 
 	"github.com/hearsay-gossip/hearsay/core/effect"
 	"github.com/hearsay-gossip/hearsay/core/metadata"
+	"github.com/hearsay-gossip/hearsay/core/parts/writes"
 	"github.com/hearsay-gossip/hearsay/member"
 	"github.com/hearsay-gossip/hearsay/wire"
 )
@@ -228,7 +229,7 @@ func TestRelease04IsSentNoState(t *testing.T) {
 }
 
 func TestWritesThatShareABroadcastShareASignature(t *testing.T) {
-	const writes = 200
+	const count = 200
 	n := &mesh{t: t}
 	n.add(0)
 	n.join(n.add(0), 0)
@@ -247,12 +248,12 @@ func TestWritesThatShareABroadcastShareASignature(t *testing.T) {
 		}
 		return message
 	}
-	for i := range writes {
+	for i := range count {
 		n.step(0, &Put{Key: fmt.Sprint(i), Value: []byte("v")})
 	}
 	n.run(100 * time.Millisecond)
-	const single = publishBurst // the first writes of a burst go one by one
-	if m := n.machines[1]; states > single+2 || m.MetaCount(newPerson(0).id) != writes || m.metadata.Unsigned(newPerson(0).id) {
+	const single = writes.PublishBurst // the first writes of a burst go one by one
+	if m := n.machines[1]; states > single+2 || m.MetaCount(newPerson(0).id) != count || m.metadata.Unsigned(newPerson(0).id) {
 		t.Errorf("%d signatures; %d keys have arrived", states, m.MetaCount(newPerson(0).id))
 	}
 }

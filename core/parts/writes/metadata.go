@@ -1,8 +1,9 @@
-package core
+package writes
 
 import (
 	"github.com/hearsay-gossip/hearsay/core/broadcast"
 	"github.com/hearsay-gossip/hearsay/core/effect"
+	"github.com/hearsay-gossip/hearsay/member"
 	"github.com/hearsay-gossip/hearsay/wire"
 )
 
@@ -20,14 +21,14 @@ type metadataBatch struct {
 
 func (b *metadataBatch) empty() { b.content, b.keys, b.replaced = nil, nil, false }
 
-// addMetadata broadcasts a write of this node's metadata. It returns false if the write has to
+// AddMetadata broadcasts a write of this node's metadata. It returns false if the write has to
 // spread as a rumor instead, since it is large or there is no room.
 //
 // Members fetch a large value, so that they skip one that was replaced meanwhile. But where there are zones,
 // each would fetch it across them.
-func (w *writeBroadcasts) addMetadata(now Time, f *wire.MetaWrite) bool {
+func (w *Broadcaster) AddMetadata(now member.Time, f *wire.MetaWrite) bool {
 	b, size := &w.metadataBatch, len(f.Entry.Key)+len(f.Entry.Value)
-	zone, _ := w.metaSync.metadata.Lookup(f.Owner, broadcast.ZoneKey)
+	zone, _ := w.metadata.Lookup(f.Owner, broadcast.ZoneKey)
 	if b.full() || (size > effect.InlineMax && len(zone) == 0) {
 		return false
 	}
@@ -49,8 +50,8 @@ func (w *writeBroadcasts) addMetadata(now Time, f *wire.MetaWrite) bool {
 }
 
 // publishMetadata publishes the writes of metadata that wait, with the signature of the state, if that is due.
-func (w *writeBroadcasts) publishMetadata(now Time) {
-	b, store, self := &w.metadataBatch, w.metaSync.metadata, w.swim.IDOf(0)
+func (w *Broadcaster) publishMetadata(now member.Time) {
+	b, store, self := &w.metadataBatch, w.metadata, w.swim.IDOf(0)
 	if now < b.due() {
 		return
 	}
@@ -65,7 +66,8 @@ func (w *writeBroadcasts) publishMetadata(now Time) {
 		}
 		b.content = wire.Append(b.content, state)
 	}
-	if _, ok := b.publish(now, w.broadcasts, w.pause(now)); !ok {
+	_, published := b.publish(now, w.broadcasts, w.pause(now))
+	if !published {
 		b.content = writes
 		return
 	}
@@ -73,4 +75,31 @@ func (w *writeBroadcasts) publishMetadata(now Time) {
 		store.Announce()
 	}
 	b.empty()
+}
+
+// takeMetaWrite takes a write of metadata that came in a broadcast of its owner.
+func (w *Broadcaster) takeMetaWrite(now member.Time, e *effect.Event, body []byte) error {
+	err := w.write.Decode(body)
+	if err == nil {
+		w.write.Hops = max(e.Hops, 1) - 1
+		w.node.OnMetaWrite(now, w.origin(e), &w.write)
+	}
+	w.write = wire.MetaWrite{} // it points into the payload
+	return err
+}
+
+// takeState takes the signature of a state that came in a broadcast of its owner.
+func (w *Broadcaster) takeState(now member.Time, e *effect.Event, body []byte) error {
+	err := w.state.Decode(body)
+	if err == nil {
+		w.node.OnState(now, w.origin(e), &w.state)
+	}
+	w.state = wire.State{} // it points into the payload
+	return err
+}
+
+// origin returns the member that has published a broadcast.
+func (w *Broadcaster) origin(e *effect.Event) effect.Peer {
+	addr, _ := w.swim.Addr(e.ID)
+	return effect.Peer{ID: e.ID, Addr: addr}
 }

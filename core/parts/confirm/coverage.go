@@ -1,4 +1,4 @@
-package core
+package confirm
 
 import (
 	"cmp"
@@ -27,21 +27,21 @@ type coverage struct {
 	// floor is a write up to which receipts vouch for all live members, except the laggards and those that
 	// receipts have left out; see shownBy.
 	floor uint64
-	// laggards are the members that were lacking at the end of a [Confirm], and have not caught up since, or are still slow.
+	// laggards are the members that were lacking at the end of a [Wait], and have not caught up since, or are still slow.
 	// They are ordered by ID. Broadcasts keep the slice, so each change makes a new one.
 	laggards []member.NodeID
 	// behind bounds how many writes of this node a member may lack since it joined or returned at
 	// behindAt. With several such members, it is the largest bound.
 	behind   int
-	behindAt Time
+	behindAt member.Time
 	// durations has how long each write took until all live members were known to have it.
 	durations broadcast.Histogram
 	// peers says what each member has. A member without an entry lacks no write, as far as is
 	// known.
 	peers   map[member.NodeID]progress
-	inStep  Time   // when a member last knew the same writes as this node
-	short   Time   // when a receipt last ended without a member that it had waited for
-	changes uint64 // grows whenever reached or shownBy may return something else
+	inStep  member.Time // when a member last knew the same writes as this node
+	short   member.Time // when a receipt last ended without a member that it had waited for
+	changes uint64      // grows whenever reached or shownBy may return something else
 }
 
 // ownWrite is a write of this node that some member may lack.
@@ -51,7 +51,7 @@ type ownWrite struct {
 	waits     bool   // it waits to be broadcast
 	confirmed bool   // by its receipt, all members have it but the laggards
 	bytes     int32
-	at        Time
+	at        member.Time
 	reached   int // members that have it by the receipts, this node included
 	lost      int // members that have died or left since it was made; reached may include them
 }
@@ -59,15 +59,15 @@ type ownWrite struct {
 // backlog sums up the oldest pending writes of this node.
 type backlog struct {
 	writes int
-	bytes  int    // of those above the floor
-	at     Time   // when the first of them was made
-	last   uint64 // number of the last one
+	bytes  int         // of those above the floor
+	at     member.Time // when the first of them was made
+	last   uint64      // number of the last one
 }
 
 // progress is what a member has of this node's writes.
 type progress struct {
-	at   Time   // when it last knew the same writes as this node; 0: never
-	upTo uint64 // it has all writes up to this one
+	at   member.Time // when it last knew the same writes as this node; 0: never
+	upTo uint64      // it has all writes up to this one
 	// countedFrom: receipts include this member for writes with larger numbers. It has the special
 	// value away (a constant below) while the member is dead or has left.
 	countedFrom uint64
@@ -75,15 +75,15 @@ type progress struct {
 	// it is how many writes there were when it went.
 	lacks      int
 	skipped    uint64      // it was a laggard up to this write, so receipts did not wait for it
-	back       Time        // when it joined or returned
+	back       member.Time // when it joined or returned
 	difference *difference // nil while there is none
 }
 
 // difference records that this node and a member have different roots of shared facts, and for how
-// long neither root has changed. Lag reports that time, since a repair would have changed one.
+// long neither root has changed. [Tracker.Agreement] reports that time, since a repair would have changed one.
 type difference struct {
 	mine, theirs wire.Roots
-	since, until Time // when it was first and last found
+	since, until member.Time // when it was first and last found
 }
 
 // length returns for how long the difference has been seen.
@@ -102,7 +102,7 @@ const away = ^uint64(0)
 const pendingMax = 4096
 
 // noteWrite notes a write of this node, its size, and whether it waits to be broadcast.
-func (c *coverage) noteWrite(now Time, seq uint64, bytes int, waits bool) {
+func (c *coverage) noteWrite(now member.Time, seq uint64, bytes int, waits bool) {
 	if len(c.pending) == pendingMax {
 		c.moveToBacklog(pendingMax / 2)
 	}
@@ -180,7 +180,7 @@ func (c *coverage) followsFloor(id member.NodeID) bool {
 // readReceipts notes that the members for which no open receipt waits show all writes. awaited is
 // [broadcast.Machine.Awaited]. It reports whether that leaves nothing that a question could find out: each member
 // that is lacking is a laggard, or is being sent a write again.
-func (c *coverage) readReceipts(now Time, awaited func(seq uint64) ([]member.NodeID, bool)) (complete bool) {
+func (c *coverage) readReceipts(now member.Time, awaited func(seq uint64) ([]member.NodeID, bool)) (complete bool) {
 	if c.floor < c.backlog.last {
 		return false
 	}
@@ -257,8 +257,9 @@ func (c *coverage) moveToBacklog(count int) {
 // uncovered returns how many writes of this node some live member may lack, and when the first of
 // them was made. For a member that joined or returned after that, the time is that of the join or
 // return.
-func (c *coverage) uncovered() (writes int, oldest Time) {
-	switch writes = c.spreading(); {
+func (c *coverage) uncovered() (writes int, oldest member.Time) {
+	writes = c.spreading()
+	switch {
 	case c.backlog.writes > 0:
 		oldest = c.backlog.at
 	case writes > 0:
@@ -284,7 +285,7 @@ func (c *coverage) newcomers() (ids []member.NodeID) {
 }
 
 // onReceipt notes how many members have the writes of a broadcast.
-func (c *coverage) onReceipt(now Time, e *Event) {
+func (c *coverage) onReceipt(now member.Time, e *effect.Event) {
 	c.changes++
 	if e.Done && !e.Confirmed {
 		c.short = now
@@ -306,7 +307,7 @@ func (c *coverage) onReceipt(now Time, e *Event) {
 }
 
 // noteAgreement notes that a member knows the same writes as this node, and holds the same values.
-func (c *coverage) noteAgreement(now Time, id member.NodeID) {
+func (c *coverage) noteAgreement(now member.Time, id member.NodeID) {
 	a := c.peers[id]
 	a.at, a.difference = now, nil
 	c.setProgress(id, a)
@@ -330,7 +331,7 @@ func (c *coverage) setProgress(id member.NodeID, a progress) {
 }
 
 // noteDifference notes that a member knows other writes than this node, or holds other values.
-func (c *coverage) noteDifference(now Time, id member.NodeID, mine, theirs wire.Roots) {
+func (c *coverage) noteDifference(now member.Time, id member.NodeID, mine, theirs wire.Roots) {
 	a := c.peers[id]
 	if a.difference == nil || a.difference.mine != mine || a.difference.theirs != theirs {
 		a.difference = &difference{mine: mine, theirs: theirs, since: now}
@@ -340,13 +341,14 @@ func (c *coverage) noteDifference(now Time, id member.NodeID, mine, theirs wire.
 }
 
 // confirm notes that a member has all writes of this node up to the one with number own.
-func (c *coverage) confirm(now Time, id member.NodeID, own uint64) {
+func (c *coverage) confirm(now member.Time, id member.NodeID, own uint64) {
 	c.changes++
 	if own == c.last && !c.control.Slow(now, id) {
 		c.removeLaggard(id)
 	}
 	a := c.peers[id]
-	if a.upTo = max(a.upTo, own); a.upTo >= a.countedFrom {
+	a.upTo = max(a.upTo, own)
+	if a.upTo >= a.countedFrom {
 		a.lacks = 0
 	}
 	c.setProgress(id, a)
@@ -354,7 +356,7 @@ func (c *coverage) confirm(now Time, id member.NodeID, own uint64) {
 }
 
 // settle removes the pending writes that all live members have.
-func (c *coverage) settle(now Time) {
+func (c *coverage) settle(now member.Time) {
 	if c.spreading()+c.behind == 0 || c.swim.Live() < 2 {
 		return
 	}
@@ -397,7 +399,7 @@ func (c *coverage) oldestPending() uint64 {
 // onMember handles news of a member that has joined, restarted, returned or gone. After that, the
 // receipts of earlier writes no longer say what the member has. It reports whether the news
 // changes anything.
-func (c *coverage) onMember(now Time, e *Event) bool {
+func (c *coverage) onMember(now member.Time, e *effect.Event) bool {
 	a := c.peers[e.ID]
 	foundGone := e.Kind == effect.MemberRefuted && e.Former == 0 // no event has said that it was gone
 	switch {
@@ -434,7 +436,7 @@ func (c *coverage) forget(id member.NodeID) {
 }
 
 // isBackSince reports whether a member that may lack writes has joined, restarted or returned after a time.
-func (c *coverage) isBackSince(id member.NodeID, t Time) bool { return c.peers[id].back > t }
+func (c *coverage) isBackSince(id member.NodeID, t member.Time) bool { return c.peers[id].back > t }
 
 // version returns a number that changes whenever reached or shownBy may return something else.
 func (c *coverage) version() uint64 { return c.changes }
@@ -460,18 +462,6 @@ func (c *coverage) reached(seq uint64) int {
 
 // lastWrite returns the number of the last write of this node in its epoch; 0: none.
 func (c *coverage) lastWrite() uint64 { return c.last }
-
-// sinceAgreement returns how long ago a member last knew the same writes as this node.
-func (c *coverage) sinceAgreement(now Time) time.Duration { return now.Sub(c.inStep) }
-
-// lagOf returns the lag between a member and this node. The caller fills in MemberLag.Missing.
-func (c *coverage) lagOf(id member.NodeID) MemberLag {
-	p := c.peers[id]
-	return MemberLag{ID: id, InStep: p.at, Apart: p.difference.length()}
-}
-
-// spread returns how long each write took until all live members were known to have it.
-func (c *coverage) spread() broadcast.Histogram { return c.durations }
 
 // reset begins a new epoch of this node, in which its writes are numbered anew.
 func (c *coverage) reset() {

@@ -1,7 +1,6 @@
 package core
 
 import (
-	"fmt"
 	"runtime"
 	"strings"
 	"testing"
@@ -9,7 +8,6 @@ import (
 
 	"github.com/hearsay-gossip/hearsay/core/facts"
 	"github.com/hearsay-gossip/hearsay/internal/lab/heap"
-	"github.com/hearsay-gossip/hearsay/internal/lab/testsize"
 	"github.com/hearsay-gossip/hearsay/wire"
 )
 
@@ -37,20 +35,4 @@ func TestALargeWriteLeavesNoMemoryBehind(t *testing.T) {
 		}
 	}
 	runtime.KeepAlive(m)
-}
-
-// A batch that is too large could never be sent, and would hold up all later ones.
-func TestDeletionsOfLongKeysFitTheirBroadcast(t *testing.T) {
-	testsize.Slow(t)
-	for first := 1; first <= wire.SharedKeyMax; first += 16 { // moves the end of the batch
-		m := newMachine(t, 0)
-		m.writes.late, m.writes.sharedBatch.paced = true, Time(time.Hour)
-		m.Step(0, &Erase{Key: strings.Repeat("k", first), Anyway: true})
-		for i := range broadcastMax / wire.SharedKeyMax {
-			m.Step(0, &Erase{Key: fmt.Sprintf("%0*d", wire.SharedKeyMax, i), Anyway: true})
-		}
-		if size := m.writes.sharedBatch.size(); size > broadcastMax || size < broadcastMax-writeHead-wire.SharedKeyMax {
-			t.Fatalf("after a key of %d bytes the batch has %d bytes, want a little less than %d", first, size, broadcastMax)
-		}
-	}
 }

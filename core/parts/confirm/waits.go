@@ -1,4 +1,4 @@
-package core
+package confirm
 
 import (
 	"slices"
@@ -6,14 +6,15 @@ import (
 
 	"github.com/hearsay-gossip/hearsay/core/broadcast"
 	"github.com/hearsay-gossip/hearsay/core/congestion"
+	"github.com/hearsay-gossip/hearsay/core/effect"
 	"github.com/hearsay-gossip/hearsay/core/swim"
 	"github.com/hearsay-gossip/hearsay/member"
 )
 
-// Confirm waits until readers at the other members see all writes of shared facts that this node has made so
-// far. It does not wait for suspects and laggards, and not for longer than a bound. The machine keeps the
-// input until it sets Done, in this step or a later one.
-type Confirm struct {
+// Wait waits until readers at the other members see all writes of shared facts that this node has made so
+// far. It does not wait for suspects and laggards, and not for longer than a bound. It is kept
+// until Done is set, in this step or a later one.
+type Wait struct {
 	// Then, if set, is called in the step that sets Done. It may read members, and must not step the machine.
 	Then func()
 
@@ -21,13 +22,12 @@ type Confirm struct {
 	// Lacking are the members that are alive or suspect, and not known to show all of those writes.
 	Lacking []member.NodeID
 
-	upTo         uint64 // number of the last write
-	began, until Time
+	upTo    uint64 // number of the last write
+	began   member.Time
+	timeout effect.Timer
 }
 
-func (*Confirm) input() {}
-
-// confirmations decides when a [Confirm] is done; see docs/internals/adr/0026-answered-means-visible.md.
+// confirmations decides when a [Wait] is done.
 //
 // As a rule the receipt of the writes' broadcast says so, which costs nothing. If the receipt is late, it often
 // tells for whom it waits. Otherwise all members are asked, and answer by name. A member that is lacking at the end of
@@ -39,12 +39,12 @@ type confirmations struct {
 	coverage   *coverage
 	inquiry    *inquiry
 
-	waiting []*Confirm // in the order of upTo and of until
-	seen    uint64     // the version of coverage at the last look
-	looked  Time       // when the waits were last found late
-	warned  Time       // when a wait last ended without some member
-	// lostUntil is until when a wait may be for writes of an epoch that has ended, which nobody follows.
-	lostUntil Time
+	waiting []*Wait     // in the order of upTo and of their timeouts
+	seen    uint64      // the version of coverage at the last look
+	looked  member.Time // when the waits were last found late
+	warned  member.Time // when a wait last ended without some member
+	// lostWrites runs while a wait may be for writes of an epoch that has ended, which nobody follows.
+	lostWrites effect.Timer
 }
 
 const (
@@ -68,22 +68,23 @@ func bound(roundTrip time.Duration, bytes int) time.Duration {
 }
 
 // add begins a wait.
-func (cs *confirmations) add(now Time, w *Confirm) {
+func (cs *confirmations) add(now member.Time, w *Wait) {
 	c := cs.coverage
-	*w = Confirm{Then: w.Then, upTo: c.lastWrite(), began: now}
-	if now < cs.lostUntil {
+	*w = Wait{Then: w.Then, upTo: c.lastWrite(), began: now}
+	if cs.lostWrites.Running(now) {
 		w.end(cs.lacking(away))
 		return
 	}
-	w.until = now.Add(bound(cs.control.Overall().Mean, c.bytesUnderWay()))
+	until := now.Add(bound(cs.control.Overall().Mean, c.bytesUnderWay()))
 	if n := len(cs.waiting); n > 0 {
-		w.until = max(w.until, cs.waiting[n-1].until)
+		until = max(until, cs.waiting[n-1].timeout.Deadline())
 	}
+	w.timeout.Set(until)
 	cs.waiting = append(cs.waiting, w)
 	cs.settle(now)
 }
 
-func (w *Confirm) end(lacking []member.NodeID) {
+func (w *Wait) end(lacking []member.NodeID) {
 	w.Done, w.Lacking = true, lacking
 	if w.Then != nil {
 		w.Then()
@@ -92,27 +93,27 @@ func (w *Confirm) end(lacking []member.NodeID) {
 
 // onAgreement notes that a member has all writes, since its roots are those of this node. No wait rests on that:
 // readers at a member that is catching up see the writes only after this node's answer to those roots.
-func (cs *confirmations) onAgreement(now Time, id member.NodeID) {
+func (cs *confirmations) onAgreement(now member.Time, id member.NodeID) {
 	if len(cs.waiting) == 0 {
 		cs.coverage.confirm(now, id, cs.coverage.lastWrite())
 	}
 }
 
 // look ends the waits that are over, if more is known than at the last look.
-func (cs *confirmations) look(now Time) {
+func (cs *confirmations) look(now member.Time) {
 	if len(cs.waiting) > 0 && cs.seen != cs.coverage.version() {
 		cs.settle(now)
 	}
 }
 
 // settle ends the waits that are over.
-func (cs *confirmations) settle(now Time) {
+func (cs *confirmations) settle(now member.Time) {
 	c := cs.coverage
 	awaited, all := cs.shown(cs.waiting[0].upTo)
 	var behind []member.NodeID // lack some write; found once for all waits
 	ended := 0
 	for _, w := range cs.waiting {
-		if w.upTo > awaited && now < w.until {
+		if w.upTo > awaited && w.timeout.Running(now) {
 			break
 		}
 		var lacking []member.NodeID
@@ -162,7 +163,7 @@ func (cs *confirmations) lacking(upTo uint64) (ids []member.NodeID) {
 
 // askDue returns when to ask the members. While a wait lasts, the pauses double. While waits end without some
 // members, they are asked at a steady pace whether they have caught up.
-func (cs *confirmations) askDue() Time {
+func (cs *confirmations) askDue() member.Time {
 	due, asked := member.Never, max(cs.inquiry.askedAt, cs.looked)
 	live := cs.swim.Live()
 	if cs.warned > asked && len(cs.coverage.laggards) > 0 {
@@ -180,15 +181,15 @@ func (cs *confirmations) askDue() Time {
 	return due
 }
 
-func (cs *confirmations) deadline() Time {
+func (cs *confirmations) deadline() member.Time {
 	if len(cs.waiting) == 0 {
 		return cs.askDue()
 	}
-	return min(cs.askDue(), cs.waiting[0].until)
+	return min(cs.askDue(), cs.waiting[0].timeout.Deadline())
 }
 
-func (cs *confirmations) tick(now Time) {
-	if len(cs.waiting) > 0 && now >= cs.waiting[0].until {
+func (cs *confirmations) tick(now member.Time) {
+	if len(cs.waiting) > 0 && cs.waiting[0].timeout.Due(now) {
 		cs.settle(now)
 	}
 	if now >= cs.askDue() {
@@ -198,7 +199,7 @@ func (cs *confirmations) tick(now Time) {
 
 // onLate finds out who holds up the waits, and whether laggards have caught up. A question costs three times as many
 // packets as a write, and repairs losses. So it is not asked if the members that are lacking are known, and only late.
-func (cs *confirmations) onLate(now Time) {
+func (cs *confirmations) onLate(now member.Time) {
 	c := cs.coverage
 	cs.looked = now
 	known := c.readReceipts(now, cs.broadcasts.Awaited)
@@ -209,7 +210,8 @@ func (cs *confirmations) onLate(now Time) {
 	ask := slices.ContainsFunc(c.laggards, func(id member.NodeID) bool { return !cs.control.Slow(now, id) && !cs.control.Silent(id) })
 	if !ask && len(cs.waiting) > 0 {
 		lost := func(id member.NodeID) bool { return !cs.control.Stalls(now, id) && (!known || cs.control.Silent(id)) }
-		ask = !known && !cs.inquiry.covers(now, cs.waiting[0].upTo) || slices.ContainsFunc(cs.holdingUp(), lost)
+		nobodyTells := !known && !cs.inquiry.covers(now, cs.waiting[0].upTo)
+		ask = nobodyTells || slices.ContainsFunc(cs.holdingUp(), lost)
 	}
 	if ask {
 		cs.inquiry.ask(now)
@@ -223,7 +225,7 @@ func (cs *confirmations) holdingUp() []member.NodeID {
 
 // leaveOutSlow makes laggards of the slow members that hold up the oldest wait, if most others do not. The others
 // that do are pinged, since this node does not measure those that get its writes from delegates.
-func (cs *confirmations) leaveOutSlow(now Time) {
+func (cs *confirmations) leaveOutSlow(now member.Time) {
 	c := cs.coverage
 	late := cs.holdingUp()
 	if len(late) > min(cs.swim.Live()/2, inquiryPings) {
@@ -234,18 +236,18 @@ func (cs *confirmations) leaveOutSlow(now Time) {
 		case cs.control.Slow(now, id):
 			c.addLaggards([]member.NodeID{id})
 		case !cs.control.Silent(id) && !cs.swim.Busy(now, id) && cs.control.Spend(now, congestion.Repair):
-			cs.swim.Ping(id, Datagram)
+			cs.swim.Ping(id, effect.Datagram)
 		}
 	}
 }
 
 // reset ends the epoch of this node. It is called before coverage forgets the writes.
-func (cs *confirmations) reset(now Time) {
+func (cs *confirmations) reset(now member.Time) {
 	for _, w := range cs.waiting {
 		w.end(cs.lacking(w.upTo))
 	}
 	cs.waiting = nil
 	if _, all := cs.shown(0); all < cs.coverage.lastWrite() {
-		cs.lostUntil = now.Add(confirmWait)
+		cs.lostWrites.Start(now, confirmWait)
 	}
 }

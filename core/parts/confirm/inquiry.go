@@ -1,4 +1,4 @@
-package core
+package confirm
 
 import (
 	"slices"
@@ -20,6 +20,7 @@ import (
 // writes answers.
 type inquiry struct {
 	id         member.NodeID // of this node
+	topic      string
 	swim       *swim.Machine
 	facts      *facts.Store
 	broadcasts *broadcast.Machine
@@ -28,8 +29,8 @@ type inquiry struct {
 	out        *effect.Out // of swim
 
 	asked   []asked       // the queries of this node that may still get answers
-	askedAt Time          // when the last one was due
-	next    Time          // earliest time of the next query that no wait needs
+	askedAt member.Time   // when the last one was due
+	rest    effect.Timer  // before the next query that no wait needs
 	pause   time.Duration // between the last such query and the next
 
 	open []question // the queries of others that name writes which readers here do not see yet
@@ -39,14 +40,14 @@ type inquiry struct {
 type asked struct {
 	seq uint64
 	own uint64 // number of the last write that it is about
-	at  Time
+	at  member.Time
 }
 
 // question is a query of another member.
 type question struct {
-	id     wire.Dot
-	writes wire.Vector
-	until  Time
+	id      wire.Dot
+	writes  wire.Vector
+	timeout effect.Timer
 }
 
 const (
@@ -74,39 +75,45 @@ const (
 
 // due returns when the members should be asked: never while all of them are known to have all
 // writes.
-func (q *inquiry) due() Time {
+func (q *inquiry) due() member.Time {
 	writes, oldest := q.coverage.uncovered()
 	if writes == 0 {
 		return member.Never
 	}
-	return max(q.next, oldest.Add(inquiryDelay))
+	return max(q.rest.End(), oldest.Add(inquiryDelay))
 }
 
 // hurry makes the next query due soon. It is called when a member has joined, returned or gone.
-func (q *inquiry) hurry(now Time) { q.next, q.pause = now.Add(inquiryDelay), 0 }
+func (q *inquiry) hurry(now member.Time) {
+	q.rest.Start(now, inquiryDelay)
+	q.pause = 0
+}
 
 // tick sends a query to all members if it is due.
-func (q *inquiry) tick(now Time) {
+func (q *inquiry) tick(now member.Time) {
 	if now < q.due() {
 		return
 	}
 	live := q.swim.Live()
 	q.pause = min(max(2*q.pause, inquiryPause), inquiryPauseMax)
-	q.next = now.Add(q.pause + time.Duration(live)*inquiryShare)
-	if live < 2 || q.pause <= inquiryPingPause && q.pingNewcomers() {
+	q.rest.Start(now, q.pause+time.Duration(live)*inquiryShare)
+	if live < 2 {
+		return
+	}
+	if q.pause <= inquiryPingPause && q.pingNewcomers() {
 		return
 	}
 	q.ask(now)
 }
 
 // ask sends a query to all members, if the budget allows.
-func (q *inquiry) ask(now Time) {
+func (q *inquiry) ask(now member.Time) {
 	q.askedAt = now
 	if !q.control.Spend(now, congestion.Question) {
 		return
 	}
 	q.asked = slices.DeleteFunc(q.asked, func(a asked) bool { return now.Sub(a.at) >= inquiryTimeout })
-	seq, _, err := q.broadcasts.Ask(now, broadcast.Query{Topic: writeTopic, Payload: q.facts.AppendOwn(nil), Timeout: inquiryTimeout})
+	seq, _, err := q.broadcasts.Ask(now, broadcast.Query{Topic: q.topic, Payload: q.facts.AppendOwn(nil), Timeout: inquiryTimeout})
 	if err == nil { // otherwise too much is under way, and the next query will do
 		q.asked = append(q.asked, asked{seq, q.coverage.lastWrite(), now})
 	}
@@ -114,7 +121,7 @@ func (q *inquiry) ask(now Time) {
 
 // covers reports whether a query about the writes up to a number is still on its way. Members answer it as soon as they
 // show those, so another would only repeat the answers of the rest.
-func (q *inquiry) covers(now Time, upTo uint64) bool {
+func (q *inquiry) covers(now member.Time, upTo uint64) bool {
 	if len(q.asked) == 0 {
 		return false
 	}
@@ -138,7 +145,7 @@ func (q *inquiry) pingNewcomers() bool {
 }
 
 // onQuestion takes a member's query. It is answered as soon as readers here see all writes that it names.
-func (q *inquiry) onQuestion(now Time, e *Event) {
+func (q *inquiry) onQuestion(now member.Time, e *effect.Event) {
 	t, body, _, err := wire.Next(e.Value)
 	var v wire.Vector
 	if e.ID == q.id || err != nil || t != wire.TypeVector || v.Decode(body) != nil {
@@ -147,14 +154,16 @@ func (q *inquiry) onQuestion(now Time, e *Event) {
 	if len(q.open) == questionsMax {
 		q.open = slices.Delete(q.open, 0, 1)
 	}
-	q.open = append(q.open, question{wire.Dot{Origin: e.ID, Epoch: e.Epoch, Seq: e.Seq}, v, now.Add(min(e.Elapsed, inquiryTimeout))})
+	o := question{id: wire.Dot{Origin: e.ID, Epoch: e.Epoch, Seq: e.Seq}, writes: v}
+	o.timeout.Start(now, min(e.Elapsed, inquiryTimeout))
+	q.open = append(q.open, o)
 	q.answer(now)
 }
 
 // answer answers the queries whose writes readers see by now, and forgets those that are over.
-func (q *inquiry) answer(now Time) {
+func (q *inquiry) answer(now member.Time) {
 	q.open = slices.DeleteFunc(q.open, func(o question) bool {
-		if now >= o.until {
+		if o.timeout.Due(now) {
 			return true
 		}
 		shown := q.facts.ShowsAll(o.writes)
@@ -167,7 +176,7 @@ func (q *inquiry) answer(now Time) {
 
 // onAnswer notes that a member has all writes that it was asked about. If it says so within the bound of a
 // wait, and is not slow, it is no laggard.
-func (q *inquiry) onAnswer(now Time, e *Event) {
+func (q *inquiry) onAnswer(now member.Time, e *effect.Event) {
 	i := slices.IndexFunc(q.asked, func(a asked) bool { return a.seq == e.Seq })
 	if !e.Done || e.ID == q.id || i < 0 {
 		return
@@ -183,4 +192,7 @@ func (q *inquiry) onAnswer(now Time, e *Event) {
 }
 
 // reset begins a new epoch of this node.
-func (q *inquiry) reset() { q.asked, q.next, q.pause = nil, 0, 0 }
+func (q *inquiry) reset() {
+	q.asked, q.pause = nil, 0
+	q.rest.Stop()
+}

@@ -1,0 +1,20 @@
+// Package confirm knows which members have the writes of shared facts that this node has made. A caller can
+// wait until readers at all of them see those; docs/internals/adr/0026-answered-means-visible.md has the promise.
+//
+// It learns that in three ways, the cheapest first:
+//
+//	receipt    of the broadcast that has carried a write
+//	agreement  a member has the same roots as this node
+//	answer     to a query, which this package sends to all members if the receipt is late
+//
+// A member that is lacking at the end of a wait becomes a laggard. Later waits and receipts leave it out until it
+// has caught up.
+//
+//   - tracker.go: what other packages may call;
+//   - coverage.go: what each member has;
+//   - inquiry.go: the query, and the answer to those of others;
+//   - waits.go: when a [Wait] ends.
+//
+// Package writes sends the broadcasts, and package copies waits for disks. core/testdata/26-confirmed-write.txt
+// shows the packets.
+package confirm

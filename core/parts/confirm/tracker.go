@@ -1,0 +1,171 @@
+package confirm
+
+import (
+	"time"
+
+	"github.com/hearsay-gossip/hearsay/core/broadcast"
+	"github.com/hearsay-gossip/hearsay/core/congestion"
+	"github.com/hearsay-gossip/hearsay/core/effect"
+	"github.com/hearsay-gossip/hearsay/core/facts"
+	"github.com/hearsay-gossip/hearsay/core/swim"
+	"github.com/hearsay-gossip/hearsay/member"
+	"github.com/hearsay-gossip/hearsay/wire"
+)
+
+// Config has what a [Tracker] needs. All fields are required. It needs nothing of other parts.
+type Config struct {
+	ID      member.NodeID
+	Swim    *swim.Machine
+	Facts   *facts.Store
+	Control *congestion.Control
+	Out     *effect.Out // of Swim
+	// Broadcasts is the machine that carries the writes. Queries about them use it too, under Topic.
+	Broadcasts *broadcast.Machine
+	Topic      string
+}
+
+// Tracker follows the writes of this node to its members. Writes are named by their numbers in the present epoch.
+type Tracker struct {
+	coverage coverage
+	inquiry  inquiry
+	waits    confirmations
+
+	unsettled bool   // members have changed in this step
+	reviewed  uint64 // the version of coverage at the last Review
+}
+
+// New returns the tracker of a node that has made no write.
+func New(cfg Config) *Tracker {
+	t := &Tracker{coverage: coverage{swim: cfg.Swim, control: cfg.Control}}
+	t.inquiry = inquiry{
+		id: cfg.ID, topic: cfg.Topic, swim: cfg.Swim, facts: cfg.Facts, broadcasts: cfg.Broadcasts, control: cfg.Control,
+		coverage: &t.coverage, out: cfg.Out,
+	}
+	t.waits = confirmations{swim: cfg.Swim, broadcasts: cfg.Broadcasts, control: cfg.Control, coverage: &t.coverage, inquiry: &t.inquiry}
+	return t
+}
+
+// Add begins a wait. It may end at once.
+func (t *Tracker) Add(now member.Time, w *Wait) { t.waits.add(now, w) }
+
+// OnWrite notes a write of this node, its size, and whether it waits to be broadcast.
+func (t *Tracker) OnWrite(now member.Time, seq uint64, bytes int, waits bool) {
+	t.coverage.noteWrite(now, seq, bytes, waits)
+}
+
+// OnPublished notes the number of the broadcast that carries the writes that waited for one.
+func (t *Tracker) OnPublished(number uint64) { t.coverage.noteBroadcast(number) }
+
+// OnBroadcastEvent takes a receipt, a query or an answer from [Config.Broadcasts]. Receipts and answers must be
+// of the present epoch.
+func (t *Tracker) OnBroadcastEvent(now member.Time, e *effect.Event) {
+	switch e.Kind {
+	case effect.ReceiptUpdated:
+		t.coverage.onReceipt(now, e)
+	case effect.QueryReceived:
+		t.inquiry.onQuestion(now, e)
+	case effect.QueryAnswered:
+		t.inquiry.onAnswer(now, e)
+	}
+}
+
+// OnRoots compares the roots of shared facts that a member has sent with those of this node.
+func (t *Tracker) OnRoots(now member.Time, id member.NodeID, mine, theirs wire.Roots) {
+	if mine != theirs {
+		t.coverage.noteDifference(now, id, mine, theirs)
+		return
+	}
+	t.coverage.noteAgreement(now, id)
+	t.waits.onAgreement(now, id)
+}
+
+// OnShown notes that a member has said in another way that it shows all writes up to one.
+func (t *Tracker) OnShown(now member.Time, id member.NodeID, seq uint64) {
+	t.coverage.confirm(now, id, min(seq, t.coverage.lastWrite())) // it does not follow renewed leases
+}
+
+// OnMember takes an event, which may be news of a member. [Tracker.Settle] must follow the last one of a step.
+func (t *Tracker) OnMember(now member.Time, e *effect.Event) {
+	if t.coverage.onMember(now, e) {
+		t.inquiry.hurry(now)
+		t.unsettled = true
+	}
+	if e.Kind == effect.MemberForgotten {
+		t.coverage.forget(e.ID)
+	}
+}
+
+// OnFoundGone notes a member that was dead or had left when this node first heard of it, so that no event says so.
+func (t *Tracker) OnFoundGone(now member.Time, id member.NodeID) {
+	t.coverage.onMember(now, &effect.Event{Kind: effect.MemberDied, ID: id})
+}
+
+// Settle stops following the writes that all live members have, if the members have changed in this step.
+func (t *Tracker) Settle(now member.Time) {
+	if t.unsettled {
+		t.unsettled = false
+		t.coverage.settle(now)
+	}
+}
+
+// Review ends a step: it answers the queries of others, and ends the waits that are over. It reports whether
+// [Tracker.Version] has changed since the last call.
+func (t *Tracker) Review(now member.Time) (changed bool) {
+	t.inquiry.answer(now)
+	t.waits.look(now)
+	changed = t.Version() != t.reviewed
+	t.reviewed = t.Version()
+	return changed
+}
+
+// Inquire asks the members about old writes that some may lack, if that is due. It belongs to a Tick, before new
+// writes are published.
+func (t *Tracker) Inquire(now member.Time) { t.inquiry.tick(now) }
+
+// Tick ends the waits whose time is over, and finds out who holds up the others.
+func (t *Tracker) Tick(now member.Time) { t.waits.tick(now) }
+
+// Deadline returns when Inquire or Tick has something to do.
+func (t *Tracker) Deadline() member.Time { return min(t.inquiry.due(), t.waits.deadline()) }
+
+// Reset begins a new epoch of this node, in which its writes are numbered anew. All waits end.
+func (t *Tracker) Reset(now member.Time) {
+	t.waits.reset(now)
+	t.coverage.reset()
+	t.inquiry.reset()
+}
+
+// Version returns a number that changes whenever [Tracker.Reached] may return something else.
+func (t *Tracker) Version() uint64 { return t.coverage.version() }
+
+// Reached returns how many live members are known to have seen a write, this node included. There may be more.
+func (t *Tracker) Reached(seq uint64) int { return t.coverage.reached(seq) }
+
+// Sent reports whether a write no longer waits to be broadcast.
+func (t *Tracker) Sent(seq uint64) bool { return !t.coverage.awaitsBroadcast(seq) }
+
+// UnderWay reports whether there are writes that were sent, and that some live member other than a laggard may lack.
+func (t *Tracker) UnderWay() bool { return t.coverage.underWay() }
+
+// Laggards returns the members for which nothing waits, ordered by ID. The slice is replaced, never changed.
+func (t *Tracker) Laggards() []member.NodeID { return t.coverage.laggards }
+
+// Spreading returns how many writes are on their way to some live member.
+func (t *Tracker) Spreading() int { return t.coverage.spreading() }
+
+// Uncovered returns how many writes some live member may lack, and since when. Unlike [Tracker.Spreading], it counts
+// older writes that a member lacks because it has just joined or returned.
+func (t *Tracker) Uncovered() (writes int, oldest member.Time) { return t.coverage.uncovered() }
+
+// Spread returns how long each write took until all live members were known to have it.
+func (t *Tracker) Spread() broadcast.Histogram { return t.coverage.durations }
+
+// Agreement returns when a member last knew the same writes as this node, and for how long both have differed
+// while neither changed. Each is 0 if that has not happened.
+func (t *Tracker) Agreement(id member.NodeID) (inStep member.Time, apart time.Duration) {
+	p := t.coverage.peers[id]
+	return p.at, p.difference.length()
+}
+
+// LastAgreement returns when any member last knew the same writes as this node.
+func (t *Tracker) LastAgreement() member.Time { return t.coverage.inStep }

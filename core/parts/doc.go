@@ -1,0 +1,17 @@
+// Package parts has no code. The packages below it are the connecting parts of the protocol. Each does one job
+// that needs several of the machines in core/*, such as the member table and the store of metadata.
+//
+// All parts have the same shape:
+//
+//   - Config lists the machines that the part uses. It calls them directly.
+//   - Node is an interface with all that the part needs of other parts. A part imports neither another part nor
+//     package core, and the linter checks that. core/wiring.go implements each Node, so that one file shows
+//     every call from a part to another.
+//   - Methods named On… take a decoded message or a piece of news; core/receive.go and core/finish.go call them.
+//     Tick and Deadline are those of the part's timers; see effect.Timer.
+//
+// A part asks for packets, rumors and events through an effect.Out, as the machines do. None is for
+// concurrent use. Most tests of the parts are in package core, since they need whole nodes that talk to each other.
+//
+// ARCHITECTURE.md lists the parts with their jobs.
+package parts

@@ -1,0 +1,202 @@
+package writes
+
+import (
+	"time"
+
+	"github.com/hearsay-gossip/hearsay/core/broadcast"
+	"github.com/hearsay-gossip/hearsay/core/congestion"
+	"github.com/hearsay-gossip/hearsay/core/effect"
+	"github.com/hearsay-gossip/hearsay/core/facts"
+	"github.com/hearsay-gossip/hearsay/core/metadata"
+	"github.com/hearsay-gossip/hearsay/core/swim"
+	"github.com/hearsay-gossip/hearsay/member"
+	"github.com/hearsay-gossip/hearsay/wire"
+)
+
+// Node is what a [Broadcaster] needs of other parts.
+type Node interface {
+	// OnWrite notes a write of a shared fact, its size, and whether it waits to be broadcast.
+	OnWrite(now member.Time, seq uint64, bytes int, waits bool)
+	// OnPublished notes the number of the broadcast that carries the writes that waited for one.
+	OnPublished(number uint64)
+	// OnEvent takes a query of another member, or a receipt or an answer for the present epoch of this node.
+	OnEvent(now member.Time, e *effect.Event)
+	// OnEpoch notes that the writes of this node are numbered anew.
+	OnEpoch(now member.Time)
+	// UnderWay reports whether some member may lack a write that was sent.
+	UnderWay() bool
+	// Laggards returns the members for which receipts do not wait.
+	Laggards() []member.NodeID
+
+	// OnMetaWrite and OnState take metadata that its owner has broadcast.
+	OnMetaWrite(now member.Time, from effect.Peer, f *wire.MetaWrite)
+	OnState(now member.Time, from effect.Peer, s *wire.State)
+}
+
+// Config has what a [Broadcaster] needs. All fields are required.
+type Config struct {
+	Node     Node
+	Swim     *swim.Machine
+	Facts    *facts.Store
+	Metadata *metadata.Store
+	// Broadcast has what all broadcast machines of this node have in common. [New] sets the rest.
+	Broadcast broadcast.Config
+}
+
+// Broadcaster sends the writes of this node, and takes those of others.
+type Broadcaster struct {
+	node       Node
+	swim       *swim.Machine
+	facts      *facts.Store
+	metadata   *metadata.Store
+	control    *congestion.Control
+	broadcasts *broadcast.Machine
+	out        effect.Out   // the packets and events of the broadcast machine
+	epoch      member.Epoch // of this node
+
+	sharedBatch   batch // writes of shared facts
+	metadataBatch metadataBatch
+	full          bool   // the last value did not fit into sharedBatch
+	late          bool   // sharedBatch was due, but earlier broadcasts left no room for it
+	malformed     uint64 // broadcasts that could not be decoded
+
+	// Reused.
+	mark  wire.WriteBroadcasts
+	write wire.MetaWrite
+	state wire.State
+}
+
+const (
+	// writesWindow is how long writes are kept for members that ask for them: as long as it
+	// takes to ask twice. After that, members find missing writes by comparing roots.
+	writesWindow = 5 * time.Second
+	// writesBytes bounds what is kept; it holds four of the largest writes.
+	writesBytes = 4 << 20
+	// Topic is the topic of writes of shared facts, and of questions about them.
+	Topic = "w"
+	// metaTopic is the topic of writes of metadata.
+	metaTopic = "m"
+)
+
+// New returns a broadcaster. Its broadcast machine has the timing of messages, but keeps writes for a
+// shorter time, and sends no digests of what was heard: comparing roots serves the same purpose.
+func New(now member.Time, cfg Config) *Broadcaster {
+	b := cfg.Broadcast
+	w := &Broadcaster{node: cfg.Node, swim: cfg.Swim, facts: cfg.Facts, metadata: cfg.Metadata, control: b.Congestion}
+	b.Out, b.Take, b.Laggards = &w.out, w.take, w.node.Laggards
+	b.Timing.Window, b.Timing.HeardDelay = writesWindow, -1
+	b.Limits = broadcast.Limits{MessageSize: broadcastMax, WindowBytes: writesBytes, InFlightBytes: writesBytes}
+	b.PayloadMax -= markSize
+	b.Sums = func(id member.NodeID) bool { return w.swim.Supports(id, wire.FeatureReportSum) }
+	b.Superseded = func(now member.Time) bool {
+		_, coming := w.facts.Coming(now)
+		return coming > 0
+	}
+	w.broadcasts = broadcast.New(now, b)
+	w.sharedBatch = newBatch(wire.Content{Topic: []byte(Topic)})
+	// Writes of metadata are ordered, since a member can apply one only after the previous one.
+	w.metadataBatch.batch = newBatch(wire.Content{Topic: []byte(metaTopic), Ordered: true})
+	return w
+}
+
+// Broadcasts returns the machine that takes the messages which follow the mark write-broadcasts in a payload.
+func (w *Broadcaster) Broadcasts() *broadcast.Machine { return w.broadcasts }
+
+// Malformed returns how many broadcasts could not be decoded.
+func (w *Broadcaster) Malformed() uint64 { return w.malformed }
+
+// markSize is the length of an encoded [wire.WriteBroadcasts].
+const markSize = 2
+
+// Arriving reports whether a burst of broadcasts, which may hold writes, is arriving.
+func (w *Broadcaster) Arriving(now member.Time) bool { return w.broadcasts.Backlogged(now) }
+
+// Deadline returns when Publish or Tick has something to do.
+func (w *Broadcaster) Deadline() member.Time {
+	return min(w.broadcasts.Deadline(), w.sharedDue(), w.metadataBatch.due())
+}
+
+// Publish publishes the batches that are due. Tick or Flush must follow, which send them.
+func (w *Broadcaster) Publish(now member.Time) {
+	w.publishShared(now)
+	w.publishMetadata(now)
+}
+
+// Tick sends what was published, and repeats what is overdue.
+func (w *Broadcaster) Tick(now member.Time) { w.broadcasts.Tick(now) }
+
+// Flush sends what was published, but lets no timeout expire.
+func (w *Broadcaster) Flush(now member.Time) { w.broadcasts.Flush(now) }
+
+// DeliverEvents gives the events of the broadcasts to [Node.OnEvent]: receipts for the writes of this node, and
+// questions about writes with their answers.
+func (w *Broadcaster) DeliverEvents(now member.Time) {
+	for i := range w.out.Events {
+		e := &w.out.Events[i]
+		if e.Kind == effect.QueryReceived || e.Epoch == w.epoch { // in another epoch, the number belongs to another broadcast
+			w.node.OnEvent(now, e)
+		}
+	}
+	clear(w.out.Events)
+	w.out.Events = w.out.Events[:0]
+}
+
+// OnMember handles news of a member. Unlike the broadcast machine of messages, that of writes is not
+// told when a member dies or returns. It need not recover what was missed in between, since members
+// find missing writes by comparing roots.
+func (w *Broadcaster) OnMember(now member.Time, e *effect.Event) {
+	switch e.Kind {
+	case effect.ProbeAcked:
+		w.broadcasts.OnProbe(e.ID)
+	case effect.MemberForgotten:
+		w.broadcasts.Forget(now, e.ID)
+	}
+}
+
+// take applies the writes of a broadcast. It reports whether readers on this node now find all of
+// them, which the receipt then says. Other members get them from the broadcast itself.
+func (w *Broadcaster) take(now member.Time, e *effect.Event) bool {
+	found := true
+	for batch := e.Value; len(batch) > 0; {
+		t, body, rest, err := wire.Next(batch)
+		shown := true
+		switch {
+		case err != nil:
+		case e.Key == Topic && t == wire.TypeFactWrite:
+			shown, err = w.facts.Take(now, body)
+		case e.Key == metaTopic && t == wire.TypeMetaWrite:
+			err = w.takeMetaWrite(now, e, body)
+		case e.Key == metaTopic && t == wire.TypeState:
+			err = w.takeState(now, e, body)
+		}
+		if err != nil {
+			w.malformed++
+			return false
+		}
+		found, batch = found && shown, rest
+	}
+	return found
+}
+
+// Send moves the packets of the broadcasts to the output of this step. Each begins with a
+// [wire.WriteBroadcasts], which tells the receiver that they are not messages of applications.
+func (w *Broadcaster) Send(now member.Time, to *effect.Out) {
+	for i := range w.out.Sends {
+		s := &w.out.Sends[i]
+		to.Open(s.To, s.Addr, s.Lane)
+		to.Add(&w.mark)
+		to.AddEncoded(w.out.Parts(s))
+	}
+	w.out.Begin(now)
+}
+
+// SetEpoch begins a new epoch of this node, in which its writes are numbered anew.
+func (w *Broadcaster) SetEpoch(now member.Time, epoch member.Epoch) {
+	if epoch != w.epoch {
+		w.epoch, w.full, w.late = epoch, false, false
+		w.sharedBatch.content = nil
+		w.metadataBatch.empty()
+		w.node.OnEpoch(now)
+		w.broadcasts.SetEpoch(now, epoch)
+	}
+}
