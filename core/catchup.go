@@ -192,7 +192,7 @@ func (m *Machine) sight(now Time) *catchup.Sight {
 // broadcastMetadata is [writes.Broadcaster.AddMetadata], but leaves out what package catchup writes before the node has
 // had any contact. That comes with its record, and as a broadcast it would hold up the next one, which must follow it.
 func (m *Machine) broadcastMetadata(now Time, f *wire.MetaWrite) bool {
-	isUnknown := m.swim.Len() == 1 && m.joins.deadline() == member.Never
+	isUnknown := m.swim.Len() == 1 && m.joiner.Deadline() == member.Never
 	return isUnknown && catchup.OwnsKey(string(f.Entry.Key)) || m.writes.AddMetadata(now, f)
 }
 
@@ -204,6 +204,6 @@ func (m *Machine) published(id member.NodeID) catchup.Member {
 	_, version := m.metadata.Stamp(id)
 	return catchup.Member{
 		ID: id, Mark: catchup.Mark(mark), Saved: saved, Brings: brings, Empty: catchup.SaysEmpty(value),
-		Unread: version == 0 || m.metaSync.pending(id),
+		Unread: version == 0 || m.metaSync.Pending(id),
 	}
 }

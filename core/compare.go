@@ -88,14 +88,14 @@ func (m *Machine) onDigest(now Time, from Peer, d *wire.Digest, with wire.Traile
 	if waits {
 		m.compare.differed = member.NodeID{}
 	}
-	if m.sync.onDigest(now, from, d, waits) {
+	if m.sync.OnDigest(now, from, d, waits) {
 		m.repeatEcho(now, from, with.Echo)
 	}
 }
 
 // onEntries takes the answer to a digest.
 func (m *Machine) onEntries(now Time, from Peer, e *wire.Entries, with wire.Trailers) {
-	m.sync.onEntries(now, from, e)
+	m.sync.OnEntries(now, from, e)
 	if asOf, asked := m.askedAt(now, with.Echo); asked {
 		factsAsOf := m.weigh(now, from, with.Unsure, asOf)
 		m.ledger.Prove(now, freshness.Metadata, from.ID, asOf)
@@ -106,7 +106,7 @@ func (m *Machine) onEntries(now Time, from Peer, e *wire.Entries, with wire.Trai
 // notePings notes the time of the pings of this step.
 func (m *Machine) notePings(now Time) {
 	for c := &m.compare; c.lastSeq != m.swim.LastSeq(); {
-		c.lastSeq, c.root = c.lastSeq+1, m.sync.hash()
+		c.lastSeq, c.root = c.lastSeq+1, m.sync.Root()
 		c.pinged[int(c.lastSeq%wire.Seq(len(c.pinged)))] = now
 	}
 }
@@ -134,7 +134,7 @@ func (m *Machine) comparePing(now Time, from Peer, ping *wire.Ping, with wire.Tr
 		c.roots = mine
 		m.out.Add(&c.roots)
 	}
-	if ping.Root != m.sync.hash() {
+	if ping.Root != m.sync.Root() {
 		p := &c.published
 		c.differed = from.ID
 		p.Generation, p.Version = m.metadata.Stamp(m.cfg.ID)
@@ -201,10 +201,10 @@ func (m *Machine) compareAck(now Time, from Peer, a *wire.Ack, with wire.Trailer
 		factsAsOf = m.weigh(now, from, with.Unsure, asOf)
 	}
 	switch {
-	case a.Root == m.sync.hash(), a.Root == c.root: // in the second case, only this node has got more since
+	case a.Root == m.sync.Root(), a.Root == c.root: // in the second case, only this node has got more since
 		m.ledger.Prove(now, freshness.Metadata, from.ID, asOf)
-	case m.ledger.Needs(now, freshness.Metadata) && m.sync.last != now && m.sync.rested(now) && m.mayAsk(now, from.ID):
-		m.sync.start(now, from)
+	case m.ledger.Needs(now, freshness.Metadata) && m.sync.MayStart(now) && m.mayAsk(now, from.ID):
+		m.sync.Start(now, from)
 	}
 	mine, _ := m.facts.Roots()
 	switch {
@@ -251,7 +251,7 @@ func (m *Machine) onVector(now Time, from Peer, v *wire.Vector, in *wire.Receive
 	if m.refusesFetch(now, from, v) {
 		return
 	}
-	if v.Want && v.Covered == 0 && m.sync.incoming.Busy(now) {
+	if v.Want && v.Covered == 0 && m.incoming.Busy(now) {
 		return // release 0.4 would take the answer for the end of entries, though its digest got none
 	}
 	if handled := m.onFetchVector(from, v, in.Body); handled {

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/hearsay-gossip/hearsay/core/effect"
+	"github.com/hearsay-gossip/hearsay/core/parts/antientropy"
 	"github.com/hearsay-gossip/hearsay/internal/lab/heap"
 	"github.com/hearsay-gossip/hearsay/member"
 	"github.com/hearsay-gossip/hearsay/wire"
@@ -246,7 +247,7 @@ func TestTheRecordOfAnUnknownOriginIsAskedFor(t *testing.T) {
 	if n := slices.IndexFunc(out.Events, func(e Event) bool { return e.Kind == effect.MessageReceived && string(e.Value) == "x" }); n < 0 {
 		t.Errorf("not delivered: %v", out.Events)
 	}
-	now = now.Add(strangerPatience)
+	now = now.Add(antientropy.StrangerPatience)
 	if n := asked(hear(relay(0, 2))); n != 0 {
 		t.Error("the record was requested for an earlier epoch")
 	}

@@ -41,9 +41,9 @@ type fetch struct {
 	earlier   [][]byte                     // the targets of unfinished fetches from other members; see showsEarlier
 	pending   []wire.Stamp                 // metadata that was announced and not here when the vector came
 
-	generations map[member.NodeID]wire.Generation // of each owner, the one that is held or waited for
-	announced   map[member.NodeID]announcement    // unlike those of metaSync, they do not expire on a slow link
-	follows     int                               // since a fetch was last complete; see followsMax
+	generations map[member.NodeID]wire.Generation   // of each owner, the one that is held or waited for
+	announced   map[member.NodeID]freshness.Version // unlike those of metaSync, they do not expire on a slow link
+	follows     int                                 // since a fetch was last complete; see followsMax
 
 	arrived  bool   // a stream has brought data since the last look
 	known    uint64 // hash of all that was known at the last look
@@ -119,12 +119,12 @@ func (m *Machine) showsEarlier() bool {
 // member is unknown, no answer will come.
 func (m *Machine) startFetch(now Time) {
 	f := m.fetch
-	if f.stage != fetchWanted || m.sync.incoming.Busy(now) {
+	if f.stage != fetchWanted || m.incoming.Busy(now) {
 		return
 	}
 	f.stage, f.began = fetchEntries, now-now%Time(time.Millisecond)
 	if addr, known := m.swim.Addr(f.from); known {
-		m.sync.sendDigest(now, Peer{ID: f.from, Addr: addr, Lane: Stream}, true)
+		m.sync.Insist(now, Peer{ID: f.from, Addr: addr, Lane: Stream})
 	}
 }
 
@@ -135,7 +135,7 @@ func (m *Machine) onFetchEntries(from Peer, entries wire.Entries, asked, factsAs
 		return
 	}
 	f.missing = make(map[member.NodeID]wire.Stamp)
-	f.announced = make(map[member.NodeID]announcement)
+	f.announced = make(map[member.NodeID]freshness.Version)
 	f.generations = make(map[member.NodeID]wire.Generation)
 	for i := 1; i < m.swim.Len(); i++ {
 		id := m.swim.IDOf(i)
@@ -154,7 +154,7 @@ func (m *Machine) onFetchEntries(from Peer, entries wire.Entries, asked, factsAs
 // holds reports whether this node has the record and the metadata that a stamp names, or later ones, or does
 // not want them. It may disagree on the state of the member, which a suspicion has to decide.
 func (m *Machine) holds(id member.NodeID, s wire.Stamp) bool {
-	if id == m.cfg.ID || m.admission.ignores(&s) {
+	if id == m.cfg.ID || m.admission.Ignores(s) {
 		return true
 	}
 	v, known := m.swim.Lookup(id)
@@ -166,9 +166,9 @@ func (m *Machine) holds(id member.NodeID, s wire.Stamp) bool {
 }
 
 // stampOf returns the stamp of a known member that names what was announced.
-func (m *Machine) stampOf(id member.NodeID, a announcement) wire.Stamp {
+func (m *Machine) stampOf(id member.NodeID, a freshness.Version) wire.Stamp {
 	v, _ := m.swim.Lookup(id)
-	return wire.Stamp{ID: id, Claim: v.Claim, Generation: a.generation, Version: a.version}
+	return wire.Stamp{ID: id, Claim: v.Claim, Generation: a.Generation, Version: a.Version}
 }
 
 // followOwners makes the fetch wait for the generations that were begun during it, and reports whether any is
@@ -180,7 +180,7 @@ func (m *Machine) followOwners() bool {
 	}
 	for i := 1; i < m.swim.Len(); i++ {
 		id := m.swim.IDOf(i)
-		if f.announced[id].generation <= f.generations[id] || m.swim.IsGone(id) {
+		if f.announced[id].Generation <= f.generations[id] || m.swim.IsGone(id) {
 			continue
 		}
 		if s := m.stampOf(id, f.announced[id]); !m.holds(id, s) {
@@ -197,7 +197,7 @@ func (m *Machine) followOwners() bool {
 // knowledge returns a hash of the members, their metadata and the writes of shared facts.
 func (m *Machine) knowledge() uint64 {
 	roots, _ := m.facts.Roots()
-	return uint64(m.sync.hash()) ^ roots.Context
+	return uint64(m.sync.Root()) ^ roots.Context
 }
 
 // isUnderWay reports whether a fetch is wanted or has begun, and is not complete.
@@ -220,8 +220,8 @@ func (m *Machine) onFetchVector(from Peer, v *wire.Vector, body []byte) (handled
 	}
 	f.stage, f.target = fetchWrites, bytes.Clone(body)
 	for i := 1; i < m.swim.Len(); i++ {
-		if id := m.swim.IDOf(i); m.metaSync.pending(id) {
-			f.pending = append(f.pending, m.stampOf(id, m.metaSync.announced[id]))
+		if id := m.swim.IDOf(i); m.metaSync.Pending(id) {
+			f.pending = append(f.pending, m.stampOf(id, m.metaSync.Announced(id)))
 		}
 	}
 	return m.facts.Holding() // the writes are on their way, and would come twice
@@ -236,11 +236,11 @@ func (m *Machine) Fetched(now Time) catchup.Fetch {
 	}
 	f.arrived = false
 	if f.announced != nil {
-		maps.Copy(f.announced, m.metaSync.announced)
+		m.metaSync.CopyAnnounced(f.announced)
 	}
 	if f.stage == fetchWrites {
 		maps.DeleteFunc(f.missing, m.holds)
-		f.pending = slices.DeleteFunc(f.pending, func(s wire.Stamp) bool { return !m.metaSync.pending(s.ID) || m.holds(s.ID, s) })
+		f.pending = slices.DeleteFunc(f.pending, func(s wire.Stamp) bool { return !m.metaSync.Pending(s.ID) || m.holds(s.ID, s) })
 		var v wire.Vector
 		hasListed := len(f.missing) == 0 && len(f.pending) == 0 && v.Decode(f.target) == nil && m.facts.ShowsAll(v)
 		if hasListed && m.showsEarlier() && !m.followOwners() {

@@ -1,7 +1,6 @@
 package core
 
 import (
-	"errors"
 	"fmt"
 	"net/netip"
 	"testing"
@@ -9,6 +8,8 @@ import (
 
 	"github.com/hearsay-gossip/hearsay/core/facts"
 	"github.com/hearsay-gossip/hearsay/core/metadata"
+	"github.com/hearsay-gossip/hearsay/core/parts/admission"
+	"github.com/hearsay-gossip/hearsay/core/parts/metasync"
 	"github.com/hearsay-gossip/hearsay/member"
 	"github.com/hearsay-gossip/hearsay/wire"
 )
@@ -143,8 +144,8 @@ func TestAFetchIgnoresTheAnswerToAnEarlierOne(t *testing.T) {
 
 // Each source would list the same, so the node would never be ready.
 func TestAFetchDoesNotWaitForWhatHasArrivedAndWasRefused(t *testing.T) {
-	for name, refuse := range map[string]func(*mesh, *Machine){
-		"metadata": func(n *mesh, _ *Machine) {
+	for name, refuse := range map[string]func(n *mesh, late int){
+		"metadata": func(n *mesh, _ int) {
 			n.edit = func(_, _ int, t wire.Type, message []byte) []byte {
 				if t == wire.TypeDelta {
 					message[len(message)-1]++ // in the signature
@@ -152,22 +153,17 @@ func TestAFetchDoesNotWaitForWhatHasArrivedAndWasRefused(t *testing.T) {
 				return message
 			}
 		},
-		"members beyond those that are remembered": func(_ *mesh, m *Machine) {
-			m.admission.rule = func(id member.NodeID) error {
-				if id == newPerson(0).id {
-					return nil
-				}
-				return errors.New("not wanted")
-			}
-			for k := range rejectedMax {
-				m.admission.remember(0, newPerson(1000+k).id, "")
+		"members beyond those that are remembered": func(n *mesh, late int) {
+			n.machines[late] = newMachineAdmitting(t, late, func(id member.NodeID) bool { return id == newPerson(0).id })
+			for k := range admission.RejectedMax {
+				n.tell(late, newPerson(1000+k).record(alive))
 			}
 		},
 	} {
 		n := &mesh{t: t}
 		source, late := n.addSource(1), n.add(0)
+		refuse(n, late)
 		n.tell(late, newPerson(source).record(alive))
-		refuse(n, n.machines[late])
 		n.step(late, &Fetch{From: newPerson(source).id})
 		if f := n.machines[late].Fetched(n.now); !f.Complete || n.machines[late].MetaCount(newPerson(listedFirst).id) > 0 {
 			t.Errorf("%s: %+v", name, f)
@@ -239,7 +235,7 @@ func TestAFetchFollowsAnOwnerThatRestarts(t *testing.T) {
 			n.tell(late, second.begin())
 			n.tell(late, second.part(1, 2))
 			expect(n, false, "without the other owner")
-			n.machines[late].metaSync.tick(n.now.Add(announcementMax))
+			n.machines[late].metaSync.Tick(n.now.Add(metasync.AnnouncementMax))
 			n.tell(late, other.part(2, 2))
 			expect(n, false, "after the announcement has expired")
 			n.tell(late, second.part(2, 2))
@@ -267,7 +263,7 @@ func TestAFetchFollowsAnOwnerThatRestarts(t *testing.T) {
 			n.tell(late, second.begin())
 			n.tell(late, second.part(1, 2), other.part(2, 2))
 			expect(n, false, "with half of the second run")
-			n.machines[late].metaSync.tick(n.now.Add(announcementMax))
+			n.machines[late].metaSync.Tick(n.now.Add(metasync.AnnouncementMax))
 			n.step(late, fetch)
 		},
 	} {

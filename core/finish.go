@@ -13,19 +13,19 @@ func (m *Machine) finish(now Time) {
 	m.startFetch(now)
 	m.keepEpoch(now)
 	m.writes.DeliverEvents(now)
-	m.admission.dropMessages()
+	m.admission.DropMessages()
 	for i := range m.out.Rumors {
 		r := &m.out.Rumors[i]
-		m.gossip.rumors.Push(r.Key, m.metaSync.introduce(r))
+		m.gossip.rumors.Push(r.Key, m.metaSync.Introduce(r))
 	}
-	m.metaSync.forget()
+	m.metaSync.DropOutdated()
 	m.deliverEvents(now)
 	if _, epoch, ok := m.swim.Owner(m.cfg.ID); ok {
 		m.metadata.Advance(epoch) // the epoch changes if another process uses the key of this node
 		m.messages.SetEpoch(now, epoch)
 		m.writes.SetEpoch(now, epoch)
 	}
-	m.sync.noteRoot(now)
+	m.sync.NoteRoot(now)
 	m.gossip.push(now)
 	m.finishWrites(now)
 	m.ledgerNode.onEvents(now)
@@ -82,7 +82,7 @@ func (m *Machine) deliverEvents(now Time) {
 			m.clocks.Read(now, e.ID, e.Elapsed)
 		case effect.MemberForgotten:
 			m.messages.Forget(now, e.ID)
-			m.admission.forget(e.ID)
+			m.admission.Forget(e.ID)
 			m.space.Forget(e.ID)
 			m.control.Forget(e.ID)
 			m.clocks.Forget(e.ID)
@@ -93,7 +93,7 @@ func (m *Machine) deliverEvents(now Time) {
 			m.messages.Arrived(now, e.ID, e.Claim.Epoch, e.Kind == effect.MemberJoined || e.Former == 0)
 			if e.Kind == effect.MemberRefuted {
 				m.messages.Recovered(now, e.ID)
-				m.joins.repeatMissed(now)
+				m.joiner.RepeatMissed(now)
 			}
 			m.facts.OnMember(e.ID)
 		case effect.MemberUnreachable: // this node may go on without it
@@ -101,7 +101,7 @@ func (m *Machine) deliverEvents(now Time) {
 		case effect.SelfRefuted:
 			m.messages.Accused(now, e.By)
 			if e.Done {
-				m.joins.repeat(now)
+				m.joiner.Repeat(now)
 			}
 		case effect.Paused:
 			m.messages.Woke(now, e.Elapsed)

@@ -192,7 +192,7 @@ func (n *ledgerNode) IsAlive(id member.NodeID) bool {
 
 func (n *ledgerNode) Loading(now Time, kind freshness.Kind) bool {
 	if kind == freshness.Metadata {
-		return n.m.sync.incoming.Busy(now)
+		return n.m.incoming.Busy(now)
 	}
 	_, writes := n.m.facts.Coming(now)
 	return writes > 0 || n.m.facts.Holding()
@@ -203,7 +203,7 @@ func (n *ledgerNode) HasMetadata(owner member.NodeID, v freshness.Version) bool 
 	if m.metadata.Compare(&wire.Stamp{ID: owner, Generation: v.Generation, Version: v.Version}) <= 0 {
 		return true
 	}
-	if _, rejected := m.admission.epochOf(owner); rejected || owner == m.cfg.ID {
+	if _, rejected := m.admission.EpochOf(owner); rejected || owner == m.cfg.ID {
 		return true
 	}
 	if _, epoch, current := m.swim.Owner(owner); current {
@@ -243,9 +243,9 @@ func (n *ledgerNode) AskMetadata(now Time, owner member.NodeID, overdue bool) {
 	case !known:
 	case overdue:
 		m.swim.Ping(to.ID, m.routes.Lane(to.ID)) // its ack is small
-		m.sync.start(now, Peer{ID: to.ID, Addr: to.Addr})
+		m.sync.Start(now, Peer{ID: to.ID, Addr: to.Addr})
 	default:
-		m.metaSync.ask(now, Peer{ID: to.ID, Addr: to.Addr}, owner)
+		m.metaSync.Ask(now, Peer{ID: to.ID, Addr: to.Addr}, owner)
 	}
 }
 

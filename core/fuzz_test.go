@@ -153,12 +153,12 @@ func anySpeech(t *rapid.T, m *Machine) wire.Message {
 		Epoch:       member.Epoch(rapid.SampledFrom([]uint64{1, 1, 1, 2, uint64(member.EpochMax), ^uint64(0)}).Draw(t, "epoch")),
 		Incarnation: member.Incarnation(rapid.SampledFrom([]uint64{0, 0, 1, 2, ^uint64(0)}).Draw(t, "incarnation")),
 	}
-	seq := m.joins.seq + wire.Seq(rapid.IntRange(-1, 1).Draw(t, "seq"))
+	seq := m.joiner.LastSeq() + wire.Seq(rapid.IntRange(-1, 1).Draw(t, "seq"))
 	g := metadata.FirstGeneration(member.Epoch(rapid.IntRange(1, 2).Draw(t, "epoch"))) + wire.Generation(rapid.IntRange(0, 2).Draw(t, "generation"))
 	v := wire.Version(rapid.IntRange(1, 6).Draw(t, "version"))
 	age := rapid.SampledFrom([]time.Duration{0, time.Minute, 100 * time.Hour}).Draw(t, "age")
 	key, value := fmt.Sprint(v%3), rapid.SampledFrom([]string{"", "v", string(make([]byte, 1000))}).Draw(t, "value")
-	root := rapid.SampledFrom([]wire.Root{0, m.sync.hash()}).Draw(t, "root")
+	root := rapid.SampledFrom([]wire.Root{0, m.sync.Root()}).Draw(t, "root")
 	switch rapid.IntRange(1, 28).Draw(t, "type") {
 	case 23, 24, 25, 26:
 		return anySharedSpeech(t, m, one.id, claim.Epoch)

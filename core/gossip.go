@@ -18,7 +18,7 @@ type gossip struct {
 	fanout   int           // members that a push goes to
 
 	rumors   rumor.Queue
-	next     Time // earliest time of the next push
+	rest     effect.Timer // before the next push
 	contacts []effect.Contact
 }
 
@@ -28,7 +28,7 @@ func (g *gossip) push(now Time) {
 	if now < g.deadline() {
 		return
 	}
-	g.next = now.Add(g.interval)
+	g.rest.Start(now, g.interval)
 	g.contacts = g.swim.Ready(now, g.contacts[:0], g.fanout)
 	for _, c := range g.contacts {
 		g.out.Open(c.ID, c.Addr, effect.Datagram)
@@ -38,18 +38,10 @@ func (g *gossip) push(now Time) {
 	}
 }
 
-// forgetJoins drops the rumors that say only that a member has joined; see type newcomers.
-func (g *gossip) forgetJoins() {
-	g.rumors.Forget(func(k effect.RumorKey) bool {
-		v, _ := g.swim.Lookup(k.Subject)
-		return k.Kind == effect.Membership && v.Claim.State == member.Alive && v.Claim.Incarnation == 0
-	})
-}
-
 // deadline returns when the next push is due.
 func (g *gossip) deadline() Time {
 	if g.rumors.Len() == 0 {
 		return member.Never
 	}
-	return g.next
+	return g.rest.End()
 }

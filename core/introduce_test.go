@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/hearsay-gossip/hearsay/core/metadata"
+	"github.com/hearsay-gossip/hearsay/core/parts/metasync"
 	"github.com/hearsay-gossip/hearsay/member"
 	"github.com/hearsay-gossip/hearsay/wire"
 )
@@ -59,9 +60,9 @@ func TestMetadataIsAnnouncedByANodeThatWaitsForIt(t *testing.T) {
 	}
 
 	// The newcomer dies before any node has the rest.
-	m.Step(now.Add(announcementMax), Tick{})
+	m.Step(now.Add(metasync.AnnouncementMax), Tick{})
 	if m.MetaPending(newcomer.id) {
-		t.Errorf("metadata is still awaited after %v", announcementMax)
+		t.Errorf("metadata is still awaited after %v", metasync.AnnouncementMax)
 	}
 }
 

@@ -1,7 +1,6 @@
 package core
 
 import (
-	"errors"
 	"fmt"
 	"net/netip"
 	"slices"
@@ -9,6 +8,7 @@ import (
 	"time"
 
 	"github.com/hearsay-gossip/hearsay/core/effect"
+	"github.com/hearsay-gossip/hearsay/core/parts/join"
 	"github.com/hearsay-gossip/hearsay/member"
 	"github.com/hearsay-gossip/hearsay/wire"
 )
@@ -34,7 +34,7 @@ func TestEachJoinHasOneEnd(t *testing.T) {
 	if len(out.Packets) < 4 {
 		t.Fatalf("%d packets", len(out.Packets))
 	}
-	first := m.joins.seq - 3
+	first := m.joiner.LastSeq() - 3
 	answer := func(n int, seq wire.Seq, status wire.JoinStatus) []string {
 		b := payload(newPerson(n).record(alive), &wire.JoinAck{Seq: seq, Status: status})
 		return kinds(m.Step(2, &Receive{From: newPerson(n).peer(Stream), Payload: b}))
@@ -53,11 +53,11 @@ func TestEachJoinHasOneEnd(t *testing.T) {
 	}
 	var ended []string
 	now := Time(3)
-	for now < Time(1).Add(joinTimeout) {
+	for now < Time(1).Add(join.Timeout) {
 		if len(ended) != 0 {
 			t.Fatalf("%v after %v", ended, now.Sub(1))
 		}
-		now = max(now, min(m.Deadline(), Time(1).Add(joinTimeout)))
+		now = max(now, min(m.Deadline(), Time(1).Add(join.Timeout)))
 		ended = kinds(m.Step(now, Tick{}))
 	}
 	if !slices.Equal(ended, []string{"join-failed 10.0.0.4"}) || now.Sub(1) != 10*time.Second {
@@ -214,28 +214,25 @@ func TestAJoinerGoesBackToItsContactIfAReferralFails(t *testing.T) {
 	contact, other := newPerson(1), newPerson(2)
 	for name, fail := range map[string]func(*Machine) *Output{
 		"unreachable": func(m *Machine) *Output { return m.Step(3, &Unreachable{Addr: other.addr}) },
-		"silent":      func(m *Machine) *Output { return m.Step(Time(3).Add(referralTimeout), Tick{}) },
+		"silent":      func(m *Machine) *Output { return m.Step(Time(3).Add(join.ReferralTimeout), Tick{}) },
 		"still joining": func(m *Machine) *Output {
-			return m.Step(3, &Receive{From: other.peer(Stream), Payload: payload(other.record(alive), &wire.JoinAck{Seq: m.joins.seq, Status: wire.JoinAccepted})})
+			return m.Step(3, &Receive{From: other.peer(Stream), Payload: payload(other.record(alive), &wire.JoinAck{Seq: m.joiner.LastSeq(), Status: wire.JoinAccepted})})
 		},
 		"rejected": func(m *Machine) *Output {
-			m.admission.rule = func(id member.NodeID) error {
-				if id == other.id {
-					return errors.New("not wanted")
-				}
-				return nil
-			}
-			view := payload(other.record(alive), contact.record(alive), &wire.JoinAck{Seq: m.joins.seq, Status: wire.JoinAccepted})
+			view := payload(other.record(alive), contact.record(alive), &wire.JoinAck{Seq: m.joiner.LastSeq(), Status: wire.JoinAccepted})
 			return m.Step(3, &Receive{From: other.peer(Stream), Payload: view})
 		},
 		"obsolete": func(m *Machine) *Output {
 			return m.Step(3, &Receive{From: other.peer(Stream), Payload: payload(other.recordOf(3, alive), &wire.Flow{Batch: 1})})
 		},
 		"full": func(m *Machine) *Output {
-			return m.Step(3, &Receive{From: other.peer(Stream), Payload: payload(&wire.JoinAck{Seq: m.joins.seq, Status: wire.JoinFull})})
+			return m.Step(3, &Receive{From: other.peer(Stream), Payload: payload(&wire.JoinAck{Seq: m.joiner.LastSeq(), Status: wire.JoinFull})})
 		},
 	} {
 		m := newMachine(t, 0)
+		if name == "rejected" {
+			m = newMachineAdmitting(t, 0, func(id member.NodeID) bool { return id != other.id })
+		}
 		want := func(out *Output, to person) {
 			t.Helper()
 			if got := joinedAt(out); !slices.Equal(got, []netip.AddrPort{to.addr}) || kinds(out) != nil {
@@ -243,15 +240,15 @@ func TestAJoinerGoesBackToItsContactIfAReferralFails(t *testing.T) {
 			}
 		}
 		want(m.Step(1, &Join{Addrs: []netip.AddrPort{contact.addr}}), contact)
-		referral := &Receive{From: contact.peer(Stream), Payload: payload(&wire.Referral{Seq: m.joins.seq, Addr: other.addr})}
+		referral := &Receive{From: contact.peer(Stream), Payload: payload(&wire.Referral{Seq: m.joiner.LastSeq(), Addr: other.addr})}
 		want(m.Step(2, referral), other)
-		referred := m.joins.seq
+		referred := m.joiner.LastSeq()
 		want(fail(m), contact)
-		later := Time(2).Add(joinTimeout / 2)
+		later := Time(2).Add(join.Timeout / 2)
 		if late := m.Step(later, &Receive{From: other.peer(Stream), Payload: payload(&wire.JoinAck{Seq: referred, Status: wire.JoinFull})}); kinds(late) != nil {
 			t.Errorf("%s: a late refusal of the other member has ended the join", name)
 		}
-		ack := payload(contact.record(alive), &wire.JoinAck{Seq: m.joins.seq, Status: wire.JoinAccepted})
+		ack := payload(contact.record(alive), &wire.JoinAck{Seq: m.joiner.LastSeq(), Status: wire.JoinAccepted})
 		if got := kinds(m.Step(later, &Receive{From: contact.peer(Stream), Payload: ack})); !slices.Equal(got, []string{"join-done 10.0.0.1"}) {
 			t.Errorf("%s: %v", name, got)
 		}
@@ -272,7 +269,7 @@ func TestABusyContactRefersNeitherAJoinThatInsistsNorRelease04(t *testing.T) {
 		p := newPerson(n)
 		return refers(m.Step(1, &Receive{From: p.peer(Stream), Payload: payload(p.recordOf(protocol, alive), &wire.Join{Seq: 5})}))
 	}
-	for n := 1; n <= rushMin; n++ {
+	for n := 1; n <= join.RushMin; n++ {
 		if referred(n, wire.ProtocolVersion) {
 			t.Fatalf("joiner %d was referred", n)
 		}
@@ -288,7 +285,7 @@ func TestABusyContactRefersNeitherAJoinThatInsistsNorRelease04(t *testing.T) {
 
 // referTo answers the last join of a machine with a referral.
 func referTo(m *Machine, now Time, by, to person) *Output {
-	return m.Step(now, &Receive{From: by.peer(Stream), Payload: payload(&wire.Referral{Seq: m.joins.seq, Addr: to.addr})})
+	return m.Step(now, &Receive{From: by.peer(Stream), Payload: payload(&wire.Referral{Seq: m.joiner.LastSeq(), Addr: to.addr})})
 }
 
 // accept answers a join of a machine with a view of the sender and one more member.
@@ -298,30 +295,30 @@ func accept(m *Machine, now Time, seq wire.Seq, from, other person) *Output {
 }
 
 func TestASlowContactHasItsWholeTimeAfterASilentReferral(t *testing.T) {
-	const slow = joinTimeout - time.Second
+	const slow = join.Timeout - time.Second
 	m, contact, silent := newMachine(t, 0), newPerson(1), newPerson(2)
 	m.Step(1, &Join{Addrs: []netip.AddrPort{contact.addr}})
 	referTo(m, Time(1).Add(slow), contact, silent)
-	back := m.joins.deadline()
+	back := m.joiner.Deadline()
 	m.Step(back, Tick{})
 	if ended := kinds(m.Step(back.Add(slow), Tick{})); ended != nil {
 		t.Fatal(ended)
 	}
-	if got := kinds(accept(m, back.Add(slow), m.joins.seq, contact, silent)); !slices.Equal(got, []string{"join-done 10.0.0.1"}) {
+	if got := kinds(accept(m, back.Add(slow), m.joiner.LastSeq(), contact, silent)); !slices.Equal(got, []string{"join-done 10.0.0.1"}) {
 		t.Error(got)
 	}
 }
 
 func TestAReferralAlsoGetsTheTimeThatTheContactTook(t *testing.T) {
 	for took, want := range map[time.Duration]time.Duration{
-		0:               referralTimeout,
-		2 * time.Second: referralTimeout + 2*time.Second,
-		9 * time.Second: joinTimeout,
+		0:               join.ReferralTimeout,
+		2 * time.Second: join.ReferralTimeout + 2*time.Second,
+		9 * time.Second: join.Timeout,
 	} {
 		m, contact, referred := newMachine(t, 0), newPerson(1), Time(1).Add(took)
 		m.Step(1, &Join{Addrs: []netip.AddrPort{contact.addr}})
 		referTo(m, referred, contact, newPerson(2))
-		if got := m.joins.deadline().Sub(referred); got != want {
+		if got := m.joiner.Deadline().Sub(referred); got != want {
 			t.Errorf("the contact took %v, and the other member gets %v, want %v", took, got, want)
 		}
 	}
@@ -346,10 +343,10 @@ func joinBy(m *Machine, now Time, p person) *Output {
 
 func TestNewcomersAreHeldBeforeAnybodyIsReferredToThem(t *testing.T) {
 	m := newMachine(t, 0)
-	for n := 1; n < rushMin; n++ {
+	for n := 1; n < join.RushMin; n++ {
 		joinBy(m, 1, newPerson(n))
 	}
-	if held := told(joinBy(m, 1, newPerson(rushMin)), wire.FlowHold); held != rushMin {
+	if held := told(joinBy(m, 1, newPerson(join.RushMin)), wire.FlowHold); held != join.RushMin {
 		t.Errorf("%d newcomers are held", held)
 	}
 }
@@ -360,21 +357,21 @@ func TestAMemberDoesNotEndTheRushBecauseItsContactIsLate(t *testing.T) {
 		m.Step(now, &Receive{From: contact.peer(Stream), Payload: payload(&wire.Flow{Stage: wire.FlowHold, Batch: batch})})
 	}
 	releases := func(from, until Time) (count int) {
-		for now := from; now < until; now = now.Add(roundMin) {
+		for now := from; now < until; now = now.Add(join.RoundMin) {
 			count += told(m.Step(now, Tick{}), wire.FlowSent)
 		}
 		return count
 	}
 	m.Step(1, &Join{Addrs: []netip.AddrPort{contact.addr}})
-	accept(m, 1, m.joins.seq, contact, newPerson(2))
+	accept(m, 1, m.joiner.LastSeq(), contact, newPerson(2))
 	hold(1, 1)
 	joinBy(m, 1, newPerson(3))
-	late := Time(4 * rushPause)
+	late := Time(4 * join.RushPause)
 	if releases(1, late) != 0 {
 		t.Fatal("the newcomer was released while the contact was silent")
 	}
 	hold(late, 2)
-	if releases(late, late.Add(rushPause)) != 1 {
+	if releases(late, late.Add(join.RushPause)) != 1 {
 		t.Error("the newcomer was not released after a round that brought nobody")
 	}
 }
@@ -382,7 +379,7 @@ func TestAMemberDoesNotEndTheRushBecauseItsContactIsLate(t *testing.T) {
 func TestReferralsInACircleLeadBackToTheContact(t *testing.T) {
 	m, contact, other := newMachine(t, 0), newPerson(1), newPerson(2)
 	m.Step(1, &Join{Addrs: []netip.AddrPort{contact.addr}})
-	for range referralsMax {
+	for range join.ReferralsMax {
 		referTo(m, 2, other, other)
 	}
 	if got := joinedAt(referTo(m, 2, other, other)); !slices.Equal(got, []netip.AddrPort{contact.addr}) {
@@ -397,12 +394,12 @@ func TestAJoinThatInsistsReplacesOneThatWasReferred(t *testing.T) {
 	m, contact, other := newMachine(t, 0), newPerson(1), newPerson(2)
 	m.Step(1, &Join{Addrs: []netip.AddrPort{contact.addr}})
 	referTo(m, 2, contact, other)
-	referred := m.joins.seq
+	referred := m.joiner.LastSeq()
 	m.Step(3, &Join{Addrs: []netip.AddrPort{contact.addr}, Insist: true})
 	if got := kinds(accept(m, 4, referred, other, contact)); got != nil {
 		t.Errorf("the other member has ended the join: %v", got)
 	}
-	if got := kinds(accept(m, 5, m.joins.seq, contact, other)); !slices.Equal(got, []string{"join-done 10.0.0.1"}) {
+	if got := kinds(accept(m, 5, m.joiner.LastSeq(), contact, other)); !slices.Equal(got, []string{"join-done 10.0.0.1"}) {
 		t.Error(got)
 	}
 }
@@ -411,7 +408,7 @@ func TestAJoinerSpreadsNoRumorOfTheMemberToWhichItWasReferred(t *testing.T) {
 	m, contact, other := newMachine(t, 0), newPerson(1), newPerson(2)
 	m.Step(1, &Join{Addrs: []netip.AddrPort{contact.addr}})
 	referTo(m, 2, contact, other)
-	accept(m, 3, m.joins.seq, other, contact)
+	accept(m, 3, m.joiner.LastSeq(), other, contact)
 	if m.Hot() != 0 {
 		t.Errorf("%d rumors", m.Hot())
 	}
@@ -437,8 +434,8 @@ func TestAViewThatStallsDoesNotHoldUpAnother(t *testing.T) {
 		return message
 	}
 	n.join(late, hung, well)
-	n.run(leadMax + 1500*time.Millisecond)
-	if open := n.machines[late].joins.open; len(open) != 1 || open[0].addr != newPerson(hung).addr {
+	n.run(join.LeadMax + 1500*time.Millisecond)
+	if open := n.machines[late].joiner.Contacts(); len(open) != 1 || open[0] != newPerson(hung).addr {
 		t.Errorf("open joins: %v", open)
 	}
 }
@@ -447,7 +444,7 @@ func TestEachJoinThatReachesOneMemberIsAnswered(t *testing.T) {
 	n := &mesh{t: t}
 	contact, late := n.addLarge(), n.add(0)
 	n.join(late, contact, contact)
-	if open := n.machines[late].joins.open; len(open) != 0 {
+	if open := n.machines[late].joiner.Contacts(); len(open) != 0 {
 		t.Errorf("open joins: %v", open)
 	}
 }
@@ -476,7 +473,7 @@ func TestAMemberThatIsHeldAnswersOnlyWithAWholeView(t *testing.T) {
 	if !referred(3) {
 		t.Error("it has answered after the first batch")
 	}
-	accept(m, 3, m.joins.seq, contact, newPerson(5))
+	accept(m, 3, m.joiner.LastSeq(), contact, newPerson(5))
 	m.Step(3, hold)
 	if referred(4) {
 		t.Error("it has not answered, though one view is whole")

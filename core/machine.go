@@ -16,8 +16,12 @@ import (
 	"github.com/hearsay-gossip/hearsay/core/internal/flow"
 	"github.com/hearsay-gossip/hearsay/core/metadata"
 	"github.com/hearsay-gossip/hearsay/core/opinion"
+	"github.com/hearsay-gossip/hearsay/core/parts/admission"
+	"github.com/hearsay-gossip/hearsay/core/parts/antientropy"
 	"github.com/hearsay-gossip/hearsay/core/parts/clocks"
 	"github.com/hearsay-gossip/hearsay/core/parts/confirm"
+	"github.com/hearsay-gossip/hearsay/core/parts/join"
+	"github.com/hearsay-gossip/hearsay/core/parts/metasync"
 	"github.com/hearsay-gossip/hearsay/core/parts/writes"
 	"github.com/hearsay-gossip/hearsay/core/route"
 	"github.com/hearsay-gossip/hearsay/core/swim"
@@ -49,17 +53,17 @@ type Machine struct {
 
 	// What connects them. Each part has a file.
 	gossip    gossip
-	sync      sync
-	metaSync  metaSync
-	admission admission
-	joins     joins
-	newcomers *newcomers
+	sync      *antientropy.Exchanger
+	metaSync  *metasync.Syncer
+	admission *admission.Gate
+	joiner    *join.Joiner
+	contact   *join.Contact
+	incoming  flow.Receiver
 	fetch     *fetch
 	writes    *writes.Broadcaster
 	confirm   *confirm.Tracker
 	clocks    *clocks.Clocks
 	zones     *zones
-	stranger  stranger
 	*aging
 
 	out    effect.Out
@@ -110,7 +114,7 @@ func (m *Machine) start(now Time) {
 	m.swim = swim.New(now, swim.Config{
 		ID: cfg.ID, PublicKey: cfg.PublicKey, Name: cfg.Name, Epoch: cfg.Epoch, Cluster: cfg.Cluster,
 		Addrs: cfg.Addrs, Anchor: cfg.Anchor, Timing: cfg.Timing.Timing, PairWaits: cfg.PairWaits, MembersMax: cfg.MembersMax,
-		Keys: cfg.Keys, Rand: cfg.Rand, Out: &m.out, Root: m.sync.hash,
+		Keys: cfg.Keys, Rand: cfg.Rand, Out: &m.out, Root: m.root,
 		Wall: cfg.Wall, RTT: m.space.RTT, Zone: m.Zone, Held: cfg.Held, Intern: cfg.Intern, Congestion: m.control,
 	})
 	m.routes = route.New(route.Config{Members: m.swim, Congestion: m.control, Out: &m.out, Rand: cfg.Rand, Period: cfg.Timing.ProbePeriod, PayloadMax: cfg.PayloadMax})
@@ -121,7 +125,10 @@ func (m *Machine) start(now Time) {
 	m.ledgerNode = ledgerNode{m: m}
 	m.census = census.New(&m.ledgerNode, cfg.Timing.ProbePeriod, cfg.Timing.SuspicionMax)
 	m.ledger = freshness.New(now, freshness.Config{ID: cfg.ID, Node: &m.ledgerNode, Census: m.census, Out: &m.out, Period: cfg.Timing.ProbePeriod})
-	members := &roster{swim: m.swim, zones: m.zones, rejected: m.admission.epochOf}
+	m.admission = admission.New(admission.Config{
+		Node: forAdmission{m}, Swim: m.swim, Metadata: m.metadata, Rumors: &m.gossip.rumors, Out: &m.out, Rule: cfg.Admit,
+	})
+	members := &roster{swim: m.swim, zones: m.zones, rejected: m.admission.EpochOf}
 	electorate := &electorate{swim: m.swim, census: m.census, seedsUntil: now.Add(m.silenceMax())}
 	if cfg.Broadcasts.RTOStart == 0 {
 		cfg.Broadcasts.RTOStart = cfg.Timing.ProbeTimeout
@@ -140,23 +147,21 @@ func (m *Machine) start(now Time) {
 	})
 	m.opinions = opinion.New(cfg.ID, &detector{swim: m.swim}, &m.out)
 
-	m.metaSync = metaSync{swim: m.swim, metadata: m.metadata, out: &m.out, drops: &m.drops, payloadMax: cfg.PayloadMax, period: cfg.Timing.ProbePeriod, putOff: m.sync.putOff, ledger: m.ledger, fetch: m.fetch, control: m.control}
-	m.out.AddMetadata = m.metaSync.add
-	m.joins = joins{swim: m.swim, messages: m.messages, out: &m.out, seq: seq}
 	m.gossip = gossip{swim: m.swim, out: &m.out, interval: cfg.Timing.GossipInterval, fanout: cfg.Timing.Fanout}
-	m.admission = admission{
-		rule: cfg.Admit, swim: m.swim, metadata: m.metadata, rumors: &m.gossip.rumors, out: &m.out,
-		metaSync: &m.metaSync, joins: &m.joins, drops: &m.drops,
-	}
-	m.sync = sync{
-		interval: cfg.Timing.SyncInterval, swim: m.swim, metadata: m.metadata, rumors: &m.gossip.rumors, out: &m.out,
-		admission: &m.admission, ledger: m.ledger, control: m.control, asked: m.addEcho, incoming: &flow.Receiver{Out: &m.out},
-		reply: &reply{
-			swim: m.swim, metadata: m.metadata, metaSync: &m.metaSync, out: &m.out, endJoin: m.acceptJoin,
-			flow: flow.Sender{Subject: wire.FlowMembers, Out: &m.out, Flows: flows},
-		},
-	}
-	m.newcomers = &newcomers{reply: m.sync.reply, gossip: &m.gossip, incoming: m.sync.incoming}
+	m.incoming.Out = &m.out
+	m.metaSync = metasync.New(metasync.Config{
+		Node: forMetaSync{m}, Swim: m.swim, Metadata: m.metadata, Ledger: m.ledger, Control: m.control, Out: &m.out,
+		PayloadMax: cfg.PayloadMax, Period: cfg.Timing.ProbePeriod,
+	})
+	m.out.AddMetadata = m.metaSync.Add
+	m.sync = antientropy.New(antientropy.Config{
+		Node: forAntiEntropy{m}, Rejected: m.admission, Swim: m.swim, Metadata: m.metadata, Rumors: &m.gossip.rumors,
+		Ledger: m.ledger, Control: m.control, Incoming: &m.incoming, Out: &m.out, Interval: cfg.Timing.SyncInterval,
+	})
+	m.joiner, m.contact = join.New(join.Config{
+		Node: forJoin{m}, Reply: m.sync.Reply(), Swim: m.swim, Metadata: m.metadata, Facts: m.facts, Messages: m.messages,
+		Rumors: &m.gossip.rumors, Incoming: &m.incoming, Out: &m.out, Seq: seq,
+	})
 	m.clocks = clocks.New(clocks.Config{Swim: m.swim, Out: &m.out, Wall: cfg.Wall, Apply: m.facts.SetWall})
 	m.writes = writes.New(now, writes.Config{
 		Node: forWrites{m}, Swim: m.swim, Facts: m.facts, Metadata: m.metadata,
@@ -174,13 +179,16 @@ func (m *Machine) start(now Time) {
 	})
 }
 
+// root returns the hash of all that is known of members and their metadata.
+func (m *Machine) root() wire.Root { return m.sync.Root() }
+
 // Step tells the machine one thing, and returns the packets and events that follow from it. They
 // are valid until the next step. now must not go backwards. A Tick that comes too early, or for
 // no reason, is harmless.
 func (m *Machine) Step(now Time, in Input) *Output {
 	m.out.Begin(now)
 	m.metadata.Begin(now)
-	m.admission.judgedEvents = 0
+	m.admission.Begin()
 	gap := now.Sub(m.swimDeadline)
 	m.control.OnWait(now, gap)
 	if gap > m.pauseMin() {
@@ -209,14 +217,14 @@ func (m *Machine) Step(now Time, in Input) *Output {
 	case Tick:
 		m.tick(now)
 	case *Reconsider:
-		m.admission.reconsider(now, in.ID)
+		m.admission.Reconsider(now, in.ID)
 	case Flush:
 		m.messages.Flush(now)
 		m.writes.Publish(now)
 		m.writes.Flush(now)
 		m.copies.Review(now)
 	case *Join:
-		m.joins.start(now, in)
+		m.joiner.Start(now, in.Addrs, in.Insist)
 	case *Fetch:
 		m.wantFetch(in.From)
 	case Speak:
@@ -312,11 +320,11 @@ func (m *Machine) tick(now Time) {
 		m.endTransfers(addr)
 	}
 	m.swim.Tick(now)
-	m.joins.tick(now)
-	m.newcomers.tick(now)
-	m.sync.tick(now)
-	m.metaSync.tick(now)
-	m.admission.tick(now)
+	m.joiner.Tick(now)
+	m.contact.Tick(now)
+	m.sync.Tick(now)
+	m.metaSync.Tick(now)
+	m.admission.Tick(now)
 	m.messages.Tick(now)
 	m.confirm.Inquire(now)
 	m.writes.Publish(now)
@@ -333,7 +341,7 @@ func (m *Machine) tick(now Time) {
 // be sent. A driver should hand in all input that has arrived before that Tick, so that what
 // follows from it can share packets.
 func (m *Machine) Deadline() Time {
-	return min(m.swimDeadline, m.gossip.deadline(), m.sync.deadline(), m.joins.deadline(), m.newcomers.deadline(),
+	return min(m.swimDeadline, m.gossip.deadline(), m.sync.Deadline(), m.joiner.Deadline(), m.contact.Deadline(),
 		m.messages.Deadline(), m.writes.Deadline(), m.confirm.Deadline(), m.copies.Deadline(),
 		m.facts.Deadline(), m.opinions.Deadline(), m.routes.Deadline(), m.ledger.Deadline(), m.catchUp.due)
 }

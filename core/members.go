@@ -18,7 +18,7 @@ import (
 // needed after a change, so a cluster that sends no messages never makes it.
 type roster struct {
 	swim     *swim.Machine
-	rejected func(member.NodeID) (member.Epoch, bool) // see admission.epochOf: their messages are passed on
+	rejected func(member.NodeID) (member.Epoch, bool) // see [admission.Gate.EpochOf]: their messages are passed on
 	zones    *zones
 	version  uint64
 	live     []effect.Contact

@@ -81,7 +81,7 @@ func (u *upgraded) wantListed(want member.Claim) {
 func (u *upgraded) wantRoot(c member.Claim) {
 	u.t.Helper()
 	want := wire.HashClaim(u.cfg.ID, alive) ^ wire.HashClaim(u.peer.id, alive) ^ wire.HashClaim(u.old.id, c)
-	if uint64(u.sync.hash()) != want {
+	if uint64(u.sync.Root()) != want {
 		u.t.Errorf("the root is not that of a member which lists the old node as %v", c)
 	}
 }
@@ -112,11 +112,10 @@ func TestAJoinOfAnOldReleaseIsRefusedWithTheWay(t *testing.T) {
 func TestAJoinAtAnOldReleaseFailsWithTheWayAndTakesNothing(t *testing.T) {
 	seed, dead := newPerson(1), newPerson(2)
 	for _, end := range []wire.Message{
-		&wire.JoinAck{Seq: 1, Status: wire.JoinAccepted},
+		&wire.JoinAck{Seq: newMachine(t, 0).joiner.LastSeq() + 1, Status: wire.JoinAccepted},
 		&wire.Flow{Subject: wire.FlowMembers, Stage: wire.FlowSent, Batch: 1, Left: 1},
 	} {
 		u := &upgraded{Machine: newMachine(t, 0), t: t}
-		u.joins.seq = 0
 		u.Step(0, &Seeds{Addrs: []netip.AddrPort{seed.addr}})
 		u.Step(0, &Join{Addrs: []netip.AddrPort{seed.addr}})
 		u.hear(seed, seed.oldRecord(1), dead.verdict(1, member.Dead), dead.record(alive), end)

@@ -3,11 +3,13 @@ package core
 import (
 	"iter"
 	"net/netip"
+	"slices"
 	"time"
 
 	"github.com/hearsay-gossip/hearsay/core/broadcast"
 	"github.com/hearsay-gossip/hearsay/core/catchup"
 	"github.com/hearsay-gossip/hearsay/core/congestion"
+	"github.com/hearsay-gossip/hearsay/core/effect"
 	"github.com/hearsay-gossip/hearsay/core/facts"
 	"github.com/hearsay-gossip/hearsay/core/opinion"
 	"github.com/hearsay-gossip/hearsay/core/parts/clocks"
@@ -22,7 +24,7 @@ import (
 
 // Root returns the hash of all that is known of members and their metadata. Two machines
 // with the same root agree.
-func (m *Machine) Root() uint64 { return uint64(m.sync.hash()) }
+func (m *Machine) Root() uint64 { return uint64(m.sync.Root()) }
 
 // Len returns the number of members known, including this node and members that are dead or have
 // left.
@@ -90,6 +92,10 @@ func (m *Machine) HeardBefore(unread broadcast.Unread) []byte {
 // Freed returns how often a message of this node has made room for others; see
 // [broadcast.Machine.Freed].
 func (m *Machine) Freed() uint64 { return m.messages.Freed() }
+
+// Obsolete names a node of an old release that was heard of within five minutes, and says what to do. It is empty
+// if there is none.
+func (m *Machine) Obsolete(now Time) string { return m.admission.Obsolete(now) }
 
 // Deaf returns for how long this node has heard from no member, though some should have sent
 // it packets.
@@ -202,7 +208,20 @@ func (m *Machine) SharedRoots() wire.Roots {
 }
 
 // MetaPending reports whether metadata of a member was announced and has not arrived yet.
-func (m *Machine) MetaPending(id member.NodeID) bool { return m.metaSync.pending(id) }
+func (m *Machine) MetaPending(id member.NodeID) bool { return m.metaSync.Pending(id) }
+
+// EachSigned calls visit with the records and the metadata of the other members, as a join would have them verified:
+// the signed bytes, followed by the signature, valid during the call. The bytes are genuine. The signature of a state
+// may have been accepted without a verification, since its writes had theirs.
+func (m *Machine) EachSigned(visit func([]byte)) {
+	for i := 1; i < m.swim.Len(); i++ {
+		v := m.swim.Member(i)
+		visit(slices.Concat([]byte(effect.DomainRecord), m.cfg.Cluster[:], []byte(v.Record)))
+		if signed := m.metadata.Signed(v.ID); signed != nil {
+			visit(signed)
+		}
+	}
+}
 
 // Coverage returns a number that changes whenever [Machine.Covered] may.
 func (m *Machine) Coverage() uint64 { return m.confirm.Version() }

@@ -13,7 +13,6 @@ import (
 
 // outbound holds the messages that the Machine itself sends, reused.
 type outbound struct {
-	joinAck    wire.JoinAck
 	heardRoot  wire.HeardRoot
 	coordinate wire.Coordinate
 	roots      wire.Roots
@@ -26,10 +25,6 @@ const (
 	dropMalformed dropReason = iota
 	dropUnknownType
 	dropTooMany
-	dropNoOwner
-	dropVoid
-	dropRejected
-	dropObsolete
 	dropStale
 	dropEnd
 )
@@ -40,7 +35,7 @@ type drops [dropEnd]uint64
 // receive handles the messages of a payload one by one. A malformed message ends that, since the
 // next one may not begin where it seems to.
 func (m *Machine) receive(now Time, from Peer, payload []byte, waited time.Duration) {
-	defer m.sync.reply.end(now)
+	defer m.sync.Reply().End(now)
 	if from.Lane == Stream {
 		defer m.in.Clear() // the decoded messages point into the frame, and would keep it in memory
 	}
@@ -59,7 +54,7 @@ func (m *Machine) receive(now Time, from Peer, payload []byte, waited time.Durat
 			err = new(wire.WriteBroadcasts).Decode(body)
 		case m.ignores(from.ID, t):
 			m.swim.TellGone(now, from)
-			m.joins.onIgnored(t)
+			m.joiner.OnIgnored(t)
 		default:
 			err = m.dispatch(now, from, &wire.Received{Type: t, Body: body}, broadcasts, waited)
 		}
@@ -68,13 +63,13 @@ func (m *Machine) receive(now Time, from Peer, payload []byte, waited time.Durat
 			return
 		}
 	}
-	m.admission.judge(now)
+	m.admission.Judge(now)
 	m.swim.Confront(now, from)
 }
 
 // ignores reports whether a message is dropped because its sender is listed as dead or left.
 func (m *Machine) ignores(id member.NodeID, t wire.Type) bool {
-	return m.swim.Ignores(id) && !m.takesFromGone(id, t) && !m.admission.refuses(id)
+	return m.swim.Ignores(id) && !m.takesFromGone(id, t) && !m.admission.Refuses(id)
 }
 
 // takesFromGone reports whether a message is accepted although its sender is listed as dead or
@@ -127,7 +122,7 @@ func (m *Machine) dispatch(now Time, from Peer, in *wire.Received, broadcasts *b
 	if way == decoded {
 		err = m.in.Decode(in)
 	}
-	if !m.admission.screen(now, from, in.Type, in.Message) {
+	if !m.admission.Screen(now, from, in.Type, in.Message) {
 		return nil
 	}
 	m.fetch.onMessage(from, in.Type)
@@ -140,10 +135,10 @@ func (m *Machine) dispatch(now Time, from Peer, in *wire.Received, broadcasts *b
 		}
 	case toBroadcasts:
 		err = broadcasts.Receive(now, from, in.Type, in.Body)
-		m.stranger.ask(now, from, broadcasts, &m.out)
+		m.sync.AskAboutStranger(now, from, broadcasts)
 	case toMessages:
 		err = m.messages.Receive(now, from, in.Type, in.Body)
-		m.stranger.ask(now, from, m.messages, &m.out)
+		m.sync.AskAboutStranger(now, from, m.messages)
 	case toFacts:
 		err = m.facts.Receive(now, from, in.Type, in.Body)
 	case skipped:
@@ -161,12 +156,12 @@ func (m *Machine) handle(now Time, from Peer, in *wire.Received) {
 		m.comparePing(now, from, msg, in.Trailers)
 		m.addCoordinate(from)
 		m.clocks.AddClock(now, from)
-		m.sync.onRoot(now, from, msg.Root, false)
+		m.sync.OnRoot(now, from, msg.Root, false)
 	case *wire.Ack:
 		if unmeasured := m.swim.OnAck(now, from, msg); unmeasured {
 			m.measureAck(now, from, msg)
 		}
-		m.sync.onRoot(now, from, msg.Root, true)
+		m.sync.OnRoot(now, from, msg.Root, true)
 		m.compareAck(now, from, msg, in.Trailers)
 		if !msg.Relayed {
 			m.routes.OnAck(now, from, msg.Seq)
@@ -195,34 +190,34 @@ func (m *Machine) handle(now Time, from Peer, in *wire.Received) {
 	case *wire.Observed:
 		m.swim.OnObserved(from, msg)
 	case *wire.Rejection:
-		m.admission.onRejection(from, msg)
+		m.joiner.OnRejection(from, msg)
 	case *wire.Record:
 		m.onRecord(now, from, msg, in.Body)
 	case *wire.Accuse:
 		m.swim.OnAccuse(now, from, msg)
 	case *wire.MetaWrite:
-		m.metaSync.onRumor(now, from, msg)
+		m.metaSync.OnRumor(now, from, msg)
 	case *wire.Advert:
-		m.metaSync.onAdvert(now, from, msg)
+		m.metaSync.OnAdvert(now, from, msg)
 	case *wire.Delta:
-		m.metaSync.onDelta(now, msg)
+		m.metaSync.OnDelta(now, msg)
 	case *wire.State:
-		m.metaSync.onState(now, from, msg)
+		m.metaSync.OnState(now, from, msg)
 	case *wire.Digest:
 		m.onDigest(now, from, msg, in.Trailers)
 	case *wire.Entries:
 		m.onEntries(now, from, msg, in.Trailers)
 	case *wire.Want:
-		m.sync.onWant(now, from, msg)
+		m.sync.OnWant(now, from, msg)
 	case *wire.Flow:
 		m.onFlow(now, from, msg)
 	case *wire.Join:
 		m.routes.Forget(from.ID) // its stream works, and it knows no tunnel
-		m.onJoin(now, from, msg)
+		m.contact.OnJoin(now, from, msg)
 	case *wire.JoinAck:
-		m.onJoinAck(now, from, msg, in.Trailers)
+		m.joiner.OnJoinAck(now, from, msg, in.Trailers)
 	case *wire.Referral:
-		m.onReferral(now, from, msg)
+		m.joiner.OnReferral(now, from, msg)
 	case *wire.Leave:
 		m.swim.OnLeave(from, msg)
 	case *wire.LeaveAck:
@@ -242,10 +237,10 @@ func (m *Machine) handle(now Time, from Peer, in *wire.Received) {
 // onRecord hands a record to the member table, and its decision to admission.
 func (m *Machine) onRecord(now Time, from Peer, rec *wire.Record, body []byte) {
 	if refused := m.swim.OnRecord(now, from, rec, body); refused {
-		m.admission.refuse(now, from, rec)
+		m.admission.Refuse(now, from, rec)
 	} else {
-		m.admission.reviewRefusal(rec.ID)
-		m.joins.hush(from)
+		m.admission.ReviewRefusal(rec.ID)
+		m.joiner.Hush(from)
 	}
 }
 
@@ -255,21 +250,15 @@ func (m *Machine) onFlow(now Time, from Peer, f *wire.Flow) {
 		m.facts.OnFlow(now, from, f)
 		return
 	}
-	if f.Stage == wire.FlowComing || f.Stage == wire.FlowSent {
-		m.joins.extend(now)
-	}
-	if f.Stage == wire.FlowHold {
-		m.gossip.forgetJoins()
-	}
-	if m.joins.postpones(now, from, f) {
+	if postponed := m.joiner.OnFlow(now, from, f); postponed {
 		return
 	}
-	m.sync.onFlow(now, from, f)
-	m.newcomers.onFlow(now, f.Stage)
+	m.sync.OnFlow(now, from, f)
+	m.contact.OnFlow(now, f.Stage)
 }
 
 // compareRoots finds out whether a peer knows the same writes of shared facts as this node. If
-// several in a row do, the rumors about such writes are dropped, as sync.onRoot does with others.
+// several in a row do, the rumors about such writes are dropped, as antientropy does with others.
 func (m *Machine) compareRoots(now Time, from Peer, theirs wire.Roots) {
 	if mine, any := m.facts.Roots(); any {
 		m.confirm.OnRoots(now, from.ID, mine, theirs)
@@ -284,6 +273,8 @@ func (m *Machine) compareRoots(now Time, from Peer, theirs wire.Roots) {
 func (m *Machine) Dropped() uint64 {
 	count := m.swim.Dropped() + m.metadata.DroppedSignatures() + m.metadata.DroppedKeys() + m.facts.Dropped() +
 		m.messages.Dropped() + m.writes.Broadcasts().Dropped() + m.writes.Malformed()
+	ofMetadata, ofAdmission := m.metaSync.Drops(), m.admission.Drops()
+	count += ofMetadata.NoOwner + ofMetadata.Void + ofAdmission.Rejected + ofAdmission.Obsolete
 	for _, n := range m.drops {
 		count += n
 	}
@@ -296,10 +287,10 @@ func (m *Machine) Drops(visit func(reason string, count uint64)) {
 	visit("malformed", m.drops[dropMalformed]+m.writes.Malformed())
 	visit("unknown_type", m.drops[dropUnknownType])
 	visit("too_many_messages", m.drops[dropTooMany])
-	visit("unknown_owner", m.drops[dropNoOwner])
-	visit("void_generation", m.drops[dropVoid])
-	visit("rejected", m.drops[dropRejected])
-	visit("old_release", m.drops[dropObsolete])
+	visit("unknown_owner", m.metaSync.Drops().NoOwner)
+	visit("void_generation", m.metaSync.Drops().Void)
+	visit("rejected", m.admission.Drops().Rejected)
+	visit("old_release", m.admission.Drops().Obsolete)
 	visit("stale_probe", m.drops[dropStale])
 	visit("sig_fail", m.swim.Drops(swim.DropSignature)+m.metadata.DroppedSignatures())
 	visit("unknown_subject", m.swim.Drops(swim.DropUnknownSubject))

@@ -3,6 +3,7 @@ package core
 import (
 	"crypto/sha256"
 	"encoding/binary"
+	"errors"
 	"fmt"
 	"math/rand/v2"
 	"net/netip"
@@ -76,6 +77,22 @@ func (p person) config(seed uint64) Config {
 
 func newMachine(t testing.TB, n int) *Machine {
 	m, err := New(0, newPerson(n).config(uint64(n)))
+	if err != nil {
+		t.Fatal(err)
+	}
+	return m
+}
+
+// newMachineAdmitting returns a machine that rejects the nodes for which admits returns false.
+func newMachineAdmitting(t testing.TB, n int, admits func(member.NodeID) bool) *Machine {
+	cfg := newPerson(n).config(uint64(n))
+	cfg.Admit = func(id member.NodeID) error {
+		if !admits(id) {
+			return errors.New("not wanted")
+		}
+		return nil
+	}
+	m, err := New(0, cfg)
 	if err != nil {
 		t.Fatal(err)
 	}

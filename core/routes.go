@@ -55,7 +55,7 @@ func (m *Machine) knock(now Time) {
 
 // onUnreachable takes the news that no stream to an address could be opened.
 func (m *Machine) onUnreachable(now Time, in *Unreachable) {
-	m.joins.failAt(now, in.Addr, effect.Event{Kind: effect.JoinFailed})
+	m.joiner.FailAt(now, in.Addr, effect.Event{Kind: effect.JoinFailed})
 	if !m.routes.Tunneling(in.Addr) { // otherwise only a test has failed, and batches are still on their way
 		m.endTransfers(in.Addr)
 	}
@@ -68,7 +68,7 @@ func (m *Machine) onUnreachable(now Time, in *Unreachable) {
 
 // endTransfers stops telling a peer that batches are coming, so that it asks another member.
 func (m *Machine) endTransfers(addr netip.AddrPort) {
-	m.sync.reply.flow.Unreachable(addr)
+	m.sync.Reply().Unreachable(addr)
 	m.facts.Unreachable(addr)
 }
 

@@ -209,7 +209,7 @@ func TestRelease04IsSentNoState(t *testing.T) {
 	deltas := 0
 	for _, in := range []Input{
 		&Join{Addrs: []netip.AddrPort{old.addr}},
-		&Receive{From: old.peer(Stream), Payload: payload(rec, &wire.JoinAck{Seq: m.joins.seq + 1, Status: wire.JoinAccepted})},
+		&Receive{From: old.peer(Stream), Payload: payload(rec, &wire.JoinAck{Seq: m.joiner.LastSeq() + 1, Status: wire.JoinAccepted})},
 		&Receive{From: old.peer(Stream), Payload: payload(&wire.Join{Seq: 1})},
 		&Receive{From: old.peer(Stream), Payload: payload(&wire.Want{ID: m.cfg.ID, Record: true})},
 		&Receive{From: old.peer(Stream), Payload: payload(&wire.Want{ID: m.cfg.ID, Metadata: true, Generation: g, From: v})},

@@ -1,12 +1,52 @@
 package core
 
 import (
+	"net/netip"
+
 	"github.com/hearsay-gossip/hearsay/member"
 	"github.com/hearsay-gossip/hearsay/wire"
 )
 
-// Each type below is the Node of one part: what that part needs of the others. There is no other way from
-// a part to another.
+// Each type below is the Node of one part: what that part needs of the others.
+
+// forAdmission implements [admission.Node].
+type forAdmission struct{ m *Machine }
+
+func (n forAdmission) MetadataPending(id member.NodeID) bool    { return n.m.metaSync.Pending(id) }
+func (n forAdmission) OnRejected(id member.NodeID)              { delete(n.m.fetch.missing, id) }
+func (n forAdmission) FailJoin(now Time, seq wire.Seq, e Event) { n.m.joiner.Fail(now, seq, e) }
+func (n forAdmission) FailJoinsAt(now Time, at netip.AddrPort, e Event) {
+	n.m.joiner.FailAt(now, at, e)
+}
+
+// forJoin implements [join.Node].
+type forJoin struct{ m *Machine }
+
+func (n forJoin) AddTime(now Time)                         { n.m.clocks.AddTime(now) }
+func (n forJoin) AdoptTime(now, asked Time, c *wire.Clock) { n.m.clocks.Adopt(now, asked, c) }
+func (n forJoin) SendSignature(to Peer)                    { n.m.metaSync.SendSignature(to) }
+func (n forJoin) OnFoundGone(now Time, id member.NodeID)   { n.m.confirm.OnFoundGone(now, id) }
+func (n forJoin) OnJoined(now Time, contact member.NodeID) { n.m.sync.StartBurst(now, contact) }
+
+// forAntiEntropy implements [antientropy.Node].
+type forAntiEntropy struct{ m *Machine }
+
+func (n forAntiEntropy) AddEcho(now Time)               { n.m.addEcho(now) }
+func (n forAntiEntropy) EndView(now Time, seq wire.Seq) { n.m.contact.EndView(now, seq) }
+
+func (n forAntiEntropy) Announcement(id member.NodeID) wire.Message {
+	return n.m.metaSync.Announcement(id)
+}
+
+func (n forAntiEntropy) Signed(peer, owner member.NodeID, delta *wire.Delta) wire.Message {
+	return n.m.metaSync.Signed(peer, owner, delta)
+}
+
+// forMetaSync implements [metasync.Node].
+type forMetaSync struct{ m *Machine }
+
+func (n forMetaSync) PutOff(now Time) bool          { return n.m.sync.PutOff(now) }
+func (n forMetaSync) OnRefused(owner member.NodeID) { delete(n.m.fetch.missing, owner) }
 
 // forWrites implements [writes.Node].
 type forWrites struct{ m *Machine }
@@ -28,8 +68,8 @@ func (n forWrites) OnEpoch(now Time) {
 func (n forWrites) OnEvent(now Time, e *Event)                 { n.m.confirm.OnBroadcastEvent(now, e) }
 func (n forWrites) UnderWay() bool                             { return n.m.confirm.UnderWay() }
 func (n forWrites) Laggards() []member.NodeID                  { return n.m.confirm.Laggards() }
-func (n forWrites) OnState(now Time, from Peer, s *wire.State) { n.m.metaSync.onState(now, from, s) }
+func (n forWrites) OnState(now Time, from Peer, s *wire.State) { n.m.metaSync.OnState(now, from, s) }
 
 func (n forWrites) OnMetaWrite(now Time, from Peer, f *wire.MetaWrite) {
-	n.m.metaSync.onBroadcast(now, from, f)
+	n.m.metaSync.OnBroadcast(now, from, f)
 }

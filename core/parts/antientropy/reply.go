@@ -1,7 +1,8 @@
-package core
+package antientropy
 
 import (
 	"maps"
+	"net/netip"
 	"slices"
 
 	"github.com/hearsay-gossip/hearsay/core/effect"
@@ -12,23 +13,21 @@ import (
 	"github.com/hearsay-gossip/hearsay/wire"
 )
 
-// reply writes the records and the metadata that answer one payload of a peer. A small answer is one
+// Reply writes the records and the metadata that answer one payload of a peer. A small answer is one
 // payload, and a large one several frames. What has no room in the present batch is only noted, and
 // is read and sent when that batch has arrived; see package flow.
-type reply struct {
+type Reply struct {
+	node     Node
 	swim     *swim.Machine
 	metadata *metadata.Store
-	metaSync *metaSync
 	out      *effect.Out
 	flow     flow.Sender
-	// endJoin adds the last messages of the answer to a join.
-	endJoin func(Time, wire.Seq)
 
 	debts map[member.NodeID]*debt
 
 	// The answer of this step.
 	begun      bool
-	to         Peer
+	to         effect.Peer
 	first      int  // index of its first send
 	size, room int  // in bytes
 	hold       bool // more will follow soon, though nothing is owed yet
@@ -39,7 +38,7 @@ type debt struct {
 	items []item
 	has   map[member.NodeID]bool // members whose metadata is among the items
 	joins []wire.Seq             // that these items answer
-	hold  bool                   // see reply.hold
+	hold  bool                   // see Reply.hold
 }
 
 // item is what a peer lacks of one member.
@@ -51,8 +50,8 @@ type item struct {
 	gen      wire.Generation
 }
 
-// begin begins the answer of this step, unless it was begun before.
-func (r *reply) begin(to Peer) {
+// Begin begins the answer of this step, unless it was begun before.
+func (r *Reply) Begin(to effect.Peer) {
 	if r.begun {
 		return
 	}
@@ -65,41 +64,47 @@ func (r *reply) begin(to Peer) {
 	}
 }
 
-// setHold says whether more will follow this answer, also if its end is sent in a later batch.
-func (r *reply) setHold(hold bool) {
+// SetHold says whether more will follow this answer, also if its end is sent in a later batch.
+func (r *Reply) SetHold(hold bool) {
 	r.hold = hold
 	if b := r.debts[r.to.ID]; b != nil {
 		b.hold = hold
 	}
 }
 
-// isJoining reports whether a peer is still to get a part of the answer to its join.
-func (r *reply) isJoining(id member.NodeID) bool {
+// IsJoining reports whether a peer is still to get a part of the answer to its join.
+func (r *Reply) IsJoining(id member.NodeID) bool {
 	b := r.debts[id]
 	return b != nil && len(b.joins) > 0
 }
 
-// next makes sure that there is an open send with room for one more message.
-func (r *reply) next() {
+// Next makes sure that there is an open send with room for one more message.
+func (r *Reply) Next() {
 	if !r.out.Reopen(r.to.ID, r.to.Addr, r.to.Lane) || r.out.Last().Size() > wire.FrameTarget {
 		r.out.Open(r.to.ID, r.to.Addr, r.to.Lane)
 	}
 }
 
+// AddMember sends all that is known of a member, now or in a later batch.
+func (r *Reply) AddMember(now member.Time, id member.NodeID) {
+	r.add(now, item{id: id, standing: true, metadata: true})
+}
+
 // add sends an item, or as much of it as there is room for. The rest is added to the debt.
-func (r *reply) add(now Time, it item) {
+func (r *Reply) add(now member.Time, it item) {
 	if r.write(now, &it) {
 		return
 	}
 	b := r.debt()
-	if b.has[it.id] && !it.standing || len(b.items) >= 2*r.swim.Len() {
+	isNoted := b.has[it.id] && !it.standing
+	if isNoted || len(b.items) >= 2*r.swim.Len() {
 		return // the peer has asked twice
 	}
 	b.items = append(b.items, it)
 	b.has[it.id] = b.has[it.id] || it.metadata
 }
 
-func (r *reply) debt() *debt {
+func (r *Reply) debt() *debt {
 	b := r.debts[r.to.ID]
 	if b == nil {
 		if r.debts == nil {
@@ -116,7 +121,7 @@ func (r *reply) debt() *debt {
 //
 // The first part of the metadata is in the same frame as the record, and says how much there is. So
 // the receiver knows that it has to wait for the rest.
-func (r *reply) write(now Time, it *item) bool {
+func (r *Reply) write(now member.Time, it *item) bool {
 	for it.standing || it.metadata {
 		if r.size >= r.room {
 			return false
@@ -125,12 +130,12 @@ func (r *reply) write(now Time, it *item) bool {
 		var msg wire.Message
 		if it.metadata {
 			d = r.metadata.Delta(it.id, it.gen, it.from, wire.FrameTarget)
-			msg = r.metaSync.signed(r.to.ID, it.id, d)
+			msg = r.node.Signed(r.to.ID, it.id, d)
 		}
 		if msg == nil && !it.standing {
 			break
 		}
-		r.next()
+		r.Next()
 		before := r.out.Last().Size()
 		if it.standing {
 			r.swim.AddStanding(now, it.id)
@@ -141,8 +146,10 @@ func (r *reply) write(now Time, it *item) bool {
 		if d != nil {
 			it.gen, it.from = d.Generation, d.To
 		}
-		if it.standing && it.metadata && r.metaSync.pending(it.id) {
-			r.out.Add(r.metaSync.announcementOf(it.id))
+		if it.standing && it.metadata {
+			if a := r.node.Announcement(it.id); a != nil {
+				r.out.Add(a)
+			}
 		}
 		it.standing, it.metadata = false, d != nil && d.To < d.Latest
 		r.size += r.out.Last().Size() - before
@@ -153,16 +160,16 @@ func (r *reply) write(now Time, it *item) bool {
 // joinsMax bounds the joins of one peer that wait for the same view.
 const joinsMax = 16
 
-// addView answers a join with all members. Referrals may bring several joins of a peer here, and all get their
+// AddView answers a join with all members. Referrals may bring several joins of a peer here, and all get their
 // ack. The view begins again, since the earlier join may be that of another process.
-func (r *reply) addView(now Time, join wire.Seq) {
+func (r *Reply) AddView(now member.Time, join wire.Seq) {
 	joins := []wire.Seq{join}
 	if b := r.debts[r.to.ID]; b != nil {
 		joins = append(joins, b.joins[:min(len(b.joins), joinsMax-1)]...)
 	}
 	delete(r.debts, r.to.ID)
 	for i := range r.swim.Len() {
-		r.add(now, item{id: r.swim.IDOf(i), standing: true, metadata: true})
+		r.AddMember(now, r.swim.IDOf(i))
 	}
 	if b := r.debts[r.to.ID]; b != nil {
 		b.joins = joins
@@ -171,16 +178,16 @@ func (r *reply) addView(now Time, join wire.Seq) {
 	r.endJoins(now, joins)
 }
 
-func (r *reply) endJoins(now Time, joins []wire.Seq) {
+func (r *Reply) endJoins(now member.Time, joins []wire.Seq) {
 	for _, join := range joins {
-		r.next()
-		r.endJoin(now, join)
+		r.Next()
+		r.node.EndView(now, join)
 	}
 }
 
 // resume sends the next batch to a peer that has taken the last one.
-func (r *reply) resume(now Time, to Peer, answer wire.FlowStage) {
-	r.begin(to)
+func (r *Reply) resume(now member.Time, to effect.Peer, answer wire.FlowStage) {
+	r.Begin(to)
 	b := r.debts[to.ID]
 	if b == nil {
 		return
@@ -193,15 +200,16 @@ func (r *reply) resume(now Time, to Peer, answer wire.FlowStage) {
 	for ; done < len(b.items) && r.write(now, &b.items[done]); done++ {
 		delete(b.has, b.items[done].id)
 	}
-	if b.items = slices.Delete(b.items, 0, done); len(b.items) > 0 {
+	b.items = slices.Delete(b.items, 0, done)
+	if len(b.items) > 0 {
 		return
 	}
 	delete(r.debts, to.ID)
 	r.endJoins(now, b.joins)
 }
 
-// end ends the answer of this step, if there is one.
-func (r *reply) end(now Time) {
+// End ends the answer of this step, if there is one.
+func (r *Reply) End(now member.Time) {
 	if !r.begun {
 		return
 	}
@@ -217,8 +225,17 @@ func (r *reply) end(now Time) {
 	}
 }
 
+// Release tells a peer that nothing more will follow; see [Reply.SetHold].
+func (r *Reply) Release(to effect.Peer) { r.flow.Release(to) }
+
+// Transfers returns how many peers are still to get a part of an answer.
+func (r *Reply) Transfers() int { return len(r.debts) }
+
+// Unreachable stops telling the peer at an address that batches are coming, so that it asks another member.
+func (r *Reply) Unreachable(addr netip.AddrPort) { r.flow.Unreachable(addr) }
+
 // tick sends reminders, and drops the debts of transfers that were given up.
-func (r *reply) tick(now Time) {
+func (r *Reply) tick(now member.Time) {
 	r.flow.Tick(now)
 	maps.DeleteFunc(r.debts, func(id member.NodeID, _ *debt) bool { return !r.flow.Active(id) })
 }

@@ -1,4 +1,4 @@
-package core
+package metasync
 
 import (
 	"slices"
@@ -16,9 +16,9 @@ const introducedMax = 900
 // deltaHead is the most that a delta takes beside its entries.
 const deltaHead = 4 + member.NodeIDSize + 4*10
 
-// add adds the metadata of a member to the open send, or announces it if there is no room; see
+// Add adds the metadata of a member to the open send, or announces it if there is no room; see
 // [effect.Out.Introduce].
-func (d *metaSync) add(id member.NodeID) {
+func (d *Syncer) Add(id member.NodeID) {
 	s := d.out.Last()
 	room := d.payloadMax - s.Size()
 	if s.Lane == effect.Stream {
@@ -26,17 +26,17 @@ func (d *metaSync) add(id member.NodeID) {
 	}
 	msg := d.within(id, room)
 	if delta, whole := msg.(*wire.Delta); whole && deltaHead+delta.Size()+wire.SignatureSize <= room {
-		msg = d.signed(s.To, id, delta)
+		msg = d.Signed(s.To, id, delta)
 	}
 	if msg != nil {
 		d.out.Add(msg)
 	}
 }
 
-// introduce returns the messages of a rumor. If the rumor is the record of a member that is new in
+// Introduce returns the messages of a rumor. If the rumor is the record of a member that is new in
 // this step, its metadata is added. If the member has refuted an accusation, its metadata is announced:
 // nodes that could not reach it may have missed changes, and use it again at once.
-func (d *metaSync) introduce(r *effect.Rumor) []byte {
+func (d *Syncer) Introduce(r *effect.Rumor) []byte {
 	body, id := d.out.Body(r), r.Key.Subject
 	if r.Key.Kind != effect.Membership || wire.Type(body[0]) != wire.TypeRecord {
 		return body
@@ -55,15 +55,15 @@ func (d *metaSync) introduce(r *effect.Rumor) []byte {
 }
 
 // happened reports whether this step has an event of some kind about a member.
-func (d *metaSync) happened(id member.NodeID, kinds ...Kind) bool {
-	return slices.ContainsFunc(d.out.Events, func(e Event) bool { return e.ID == id && slices.Contains(kinds, e.Kind) })
+func (d *Syncer) happened(id member.NodeID, kinds ...effect.Kind) bool {
+	return slices.ContainsFunc(d.out.Events, func(e effect.Event) bool { return e.ID == id && slices.Contains(kinds, e.Kind) })
 }
 
 // within returns a message with all metadata of a member, if that is here and fits into room bytes.
 // Otherwise it returns an announcement of the metadata, or nil if there is none.
-func (d *metaSync) within(id member.NodeID, room int) wire.Message {
-	if d.pending(id) {
-		return d.announcementOf(id)
+func (d *Syncer) within(id member.NodeID, room int) wire.Message {
+	if a := d.Announcement(id); a != nil {
+		return a
 	}
 	_, epoch, current := d.swim.Owner(id)
 	if !current {
@@ -80,8 +80,12 @@ func (d *metaSync) within(id member.NodeID, room int) wire.Message {
 	return &d.advert
 }
 
-// announcementOf returns a message that passes on what another member has announced; see pending.
-func (d *metaSync) announcementOf(id member.NodeID) wire.Message {
+// Announcement returns a message that passes on what another member has announced; nil unless that is pending.
+// It is valid until the next call.
+func (d *Syncer) Announcement(id member.NodeID) wire.Message {
+	if !d.Pending(id) {
+		return nil
+	}
 	a := d.announced[id]
 	d.advert = wire.Advert{Owner: id, Generation: a.generation, Version: a.version}
 	return &d.advert

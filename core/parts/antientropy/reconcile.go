@@ -1,6 +1,7 @@
-package core
+package antientropy
 
 import (
+	"github.com/hearsay-gossip/hearsay/core/effect"
 	"github.com/hearsay-gossip/hearsay/core/freshness"
 	"github.com/hearsay-gossip/hearsay/core/metadata"
 	"github.com/hearsay-gossip/hearsay/member"
@@ -22,21 +23,21 @@ func bucketCount(members int) int {
 
 // bucketHashes returns the hashes of n buckets: of all that is known of the members in each. They
 // are valid until the next call.
-func (s *sync) bucketHashes(n int) []uint64 {
+func (s *Exchanger) bucketHashes(n int) []uint64 {
 	if cap(s.hashes) < n {
 		s.hashes = make([]uint64, n)
 	}
 	hashes := s.hashes[:n]
 	s.swim.HashBuckets(hashes)
 	s.metadata.AddToBuckets(hashes)
-	s.admission.addTo(hashes)
+	s.rejected.AddTo(hashes)
 	return hashes
 }
 
-// onDigest answers with what this node knows of the members in the buckets that differ, and reports
+// OnDigest answers with what this node knows of the members in the buckets that differ, and reports
 // whether it has answered. A peer that waits for evidence also gets an answer if none differs.
-func (s *sync) onDigest(now Time, from Peer, d *wire.Digest, waits bool) bool {
-	if s.putOff(now) { // the peer would send what is on its way from another
+func (s *Exchanger) OnDigest(now member.Time, from effect.Peer, d *wire.Digest, waits bool) bool {
+	if s.PutOff(now) { // the peer would send what is on its way from another
 		return false
 	}
 	n := d.Buckets()
@@ -69,40 +70,40 @@ func (s *sync) onDigest(now Time, from Peer, d *wire.Digest, waits bool) bool {
 
 // stamp returns how much this node knows of member i: the claim about it, and the version of its
 // metadata.
-func (s *sync) stamp(now Time, i int) (stamp wire.Stamp) {
+func (s *Exchanger) stamp(now member.Time, i int) (stamp wire.Stamp) {
 	s.swim.Stamp(now, i, &stamp)
 	stamp.Generation, stamp.Version = s.metadata.Stamp(stamp.ID)
 	return stamp
 }
 
-// onEntries sends what the peer lacks, and asks for what this node lacks. Before that, it handles
+// OnEntries sends what the peer lacks, and asks for what this node lacks. Before that, it handles
 // the stamps that list a member as dead or left.
-func (s *sync) onEntries(now Time, from Peer, e *wire.Entries) {
+func (s *Exchanger) OnEntries(now member.Time, from effect.Peer, e *wire.Entries) {
 	s.swim.Compared(now, from.ID)
 	s.pass++
 	walk := *e
 	for theirs := (wire.Stamp{}); walk.Next(&theirs); {
 		s.swim.OnStamp(now, from, &theirs)
 		s.swim.Mark(theirs.ID, s.pass)
-		s.admission.noteListed(&theirs, s.pass)
+		s.rejected.NoteListed(theirs, s.pass)
 	}
-	s.admission.noteUnlisted(e, s.pass)
-	s.reply.begin(from)
+	s.rejected.NoteUnlisted(e, s.pass)
+	s.reply.Begin(from)
 	walk = *e
 	for theirs := (wire.Stamp{}); walk.Next(&theirs); {
 		s.answerStamp(now, from.ID, &theirs)
 	}
 	for i := range s.swim.Len() {
 		if e.Covers(s.swim.BucketOf(i, e.Buckets())) && !s.swim.Marked(i, s.pass) {
-			s.reply.add(now, item{id: s.swim.IDOf(i), standing: true, metadata: true})
+			s.reply.AddMember(now, s.swim.IDOf(i))
 		}
 	}
 }
 
 // answerStamp handles one member that the peer has listed. It sends what the peer lacks of that
 // member, and asks for what this node lacks.
-func (s *sync) answerStamp(now Time, peer member.NodeID, theirs *wire.Stamp) {
-	if s.admission.ignores(theirs) {
+func (s *Exchanger) answerStamp(now member.Time, peer member.NodeID, theirs *wire.Stamp) {
+	if s.rejected.Ignores(*theirs) {
 		return
 	}
 	w := &s.want
@@ -125,24 +126,24 @@ func (s *sync) answerStamp(now Time, peer member.NodeID, theirs *wire.Stamp) {
 		w.Generation, w.From = s.metadata.Wanted(theirs.ID)
 	}
 	if w.Record || w.Metadata {
-		s.reply.next()
+		s.reply.Next()
 		s.out.Add(w)
 	}
 }
 
-// onWant sends what was asked for.
-func (s *sync) onWant(now Time, from Peer, w *wire.Want) {
-	s.reply.begin(from)
+// OnWant sends what was asked for.
+func (s *Exchanger) OnWant(now member.Time, from effect.Peer, w *wire.Want) {
+	s.reply.Begin(from)
 	if w.Metadata {
 		s.reply.add(now, item{id: w.ID, standing: w.Record, metadata: true, gen: w.Generation, from: w.From})
 	} else if w.Record {
-		s.reply.next()
+		s.reply.Next()
 		s.swim.Introduce(now, w.ID)
 	}
 }
 
-// onFlow handles a message about a transfer of members, in either direction.
-func (s *sync) onFlow(now Time, from Peer, f *wire.Flow) {
+// OnFlow handles a message about a transfer of members, in either direction.
+func (s *Exchanger) OnFlow(now member.Time, from effect.Peer, f *wire.Flow) {
 	if f.Stage == wire.FlowHeard || f.Stage == wire.FlowTaken || f.Stage == wire.FlowEnough {
 		if s.reply.flow.Receive(now, from.ID, f) {
 			s.reply.resume(now, from, f.Stage)
@@ -151,13 +152,13 @@ func (s *sync) onFlow(now Time, from Peer, f *wire.Flow) {
 	}
 	s.incoming.Receive(now, from, f)
 	if s.owed && !s.incoming.Busy(now) {
-		s.start(now, Peer{ID: from.ID, Addr: from.Addr})
+		s.Start(now, effect.Peer{ID: from.ID, Addr: from.Addr})
 	}
 }
 
-// putOff reports whether a transfer of members is arriving, so that nothing more should be asked for
+// PutOff reports whether a transfer of members is arriving, so that nothing more should be asked for
 // now. If so, an exchange follows the transfer.
-func (s *sync) putOff(now Time) bool {
+func (s *Exchanger) PutOff(now member.Time) bool {
 	busy := s.incoming.Busy(now)
 	s.owed = s.owed || busy
 	return busy

@@ -1,4 +1,4 @@
-package core
+package admission
 
 import (
 	"fmt"
@@ -9,7 +9,7 @@ import (
 	"github.com/hearsay-gossip/hearsay/wire"
 )
 
-// This file is the part of admission for nodes whose protocol is obsolete. The member table decides
+// This file is about nodes whose protocol is obsolete. The member table decides
 // that: it lists such a node only as dead or left, and refuses each record that would make it live.
 // A node that was listed stays so, and holds back the cleanup of deletions as any dead member does.
 //
@@ -19,21 +19,21 @@ import (
 // isObsolete reports whether a node is rejected for its protocol. r may be nil.
 func (r *rejected) isObsolete() bool { return r != nil && r.refused.State.Valid() }
 
-// refuses reports whether a node is rejected for its protocol.
-func (a *admission) refuses(id member.NodeID) bool { return a.rejected[id].isObsolete() }
+// Refuses reports whether a node is rejected for its protocol.
+func (a *Gate) Refuses(id member.NodeID) bool { return a.rejected[id].isObsolete() }
 
 // Obsolete names a node of an old release that was heard of within five minutes, and says what to do. It is empty
 // if there is none. In a large cluster such a node probes each member seldom, and an alert needs a minute.
-func (m *Machine) Obsolete(now Time) string {
-	if r := m.admission.obsolete; r.isObsolete() && now.Sub(r.heard) < 5*time.Minute {
+func (a *Gate) Obsolete(now member.Time) string {
+	if r := a.obsolete; r.isObsolete() && now.Sub(r.heard) < 5*time.Minute {
 		return string(r.why.Reason)
 	}
 	return ""
 }
 
-// refuse rejects the node of a record that the member table has refused.
-func (a *admission) refuse(now Time, from Peer, rec *wire.Record) {
-	a.drops[dropObsolete]++
+// Refuse rejects the node of a record that the member table has refused.
+func (a *Gate) Refuse(now member.Time, from effect.Peer, rec *wire.Record) {
+	a.drops.Obsolete++
 	reason := fmt.Sprintf("%s runs release %s, which is too old: upgrade it to %s first, one release at a time",
 		rec.Name, rec.Protocol.Release(), wire.ProtocolOldest.Release())
 	r, news := a.remember(now, rec.ID, reason)
@@ -41,7 +41,7 @@ func (a *admission) refuse(now Time, from Peer, rec *wire.Record) {
 	if rec.Claim.Supersedes(r.refused) {
 		r.refused, r.epoch = rec.Claim, rec.Claim.Epoch
 	}
-	if news && a.refuses(rec.ID) { // a node that is not remembered would be reported again and again
+	if news && a.Refuses(rec.ID) { // a node that is not remembered would be reported again and again
 		a.out.Report(effect.Event{Kind: effect.MemberObsolete, ID: rec.ID, Name: rec.Name, Addr: rec.Addrs[0], Reason: reason})
 	}
 	if from.ID == rec.ID {
@@ -50,9 +50,9 @@ func (a *admission) refuse(now Time, from Peer, rec *wire.Record) {
 	}
 }
 
-// reviewRefusal is called after a record that the member table has not refused. It ends the refusal of
+// ReviewRefusal is called after a record that the member table has not refused. It ends the refusal of
 // a node that was upgraded, or is now listed as gone.
-func (a *admission) reviewRefusal(id member.NodeID) {
+func (a *Gate) ReviewRefusal(id member.NodeID) {
 	r := a.rejected[id]
 	if !r.isObsolete() {
 		return
@@ -63,8 +63,8 @@ func (a *admission) reviewRefusal(id member.NodeID) {
 	}
 }
 
-// screenObsolete is screen for the messages of a node that is rejected for its protocol.
-func (a *admission) screenObsolete(now Time, from Peer, r *rejected, t wire.Type, msg wire.Message) bool {
+// screenObsolete is Screen for the messages of a node that is rejected for its protocol.
+func (a *Gate) screenObsolete(now member.Time, from effect.Peer, r *rejected, t wire.Type, msg wire.Message) bool {
 	r.heard, a.obsolete = now, r
 	switch t {
 	case wire.TypeRecord:
@@ -78,10 +78,10 @@ func (a *admission) screenObsolete(now Time, from Peer, r *rejected, t wire.Type
 	case wire.TypeJoinAck:
 		a.rejectContact(now, from, r, msg)
 	case wire.TypeFlow: // a large view comes in batches, and its end would never be sent
-		a.joins.failAt(now, from.Addr, a.refusalOf(from, r))
+		a.node.FailJoinsAt(now, from.Addr, a.refusalOf(from, r))
 	case wire.TypePing, wire.TypeJoin:
 		a.answerRejected(now, from, r, msg)
 	}
-	a.drops[dropObsolete]++
+	a.drops.Obsolete++
 	return false
 }

@@ -1,0 +1,19 @@
+// Package join gives a new node the view of the cluster: the records and the metadata of all members. It has both
+// sides of that, the [Joiner] and its [Contact]:
+//
+//	A  its record, join
+//	B  all records with their metadata, in batches if there are many; join-ack
+//
+// A busy contact answers with a referral instead, which names another member. Whatever goes wrong there, the
+// joiner asks the contact again, and then insists. When hundreds of nodes join at once, the contact keeps sending
+// each of them those that came later.
+//
+//   - join.go: what the package needs;
+//   - joiner.go: the open joins of this node, and their timeouts;
+//   - answers.go: what ends or redirects one;
+//   - contact.go: the answer to the join of another node;
+//   - newcomers.go: referrals, and the rounds of a rush.
+//
+// The driver decides where to join and when to try again (internal/node/seeding). Package admission decides whether a
+// node is let in, and package catchup when it has its data. core/testdata/01-join.txt shows the packets.
+package join
