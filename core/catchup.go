@@ -63,7 +63,7 @@ func (m *Machine) Loading() catchup.Status { return m.catchUp.status }
 func (m *Machine) SilentSeeds() []netip.AddrPort { return m.catchUp.silent }
 
 // MetSeed reports whether a seed or a former peer has answered, or is a member.
-func (m *Machine) MetSeed() bool { return m.catchUp.search.Found(m.ledgerNode.Known()).Met }
+func (m *Machine) MetSeed() bool { return m.catchUp.search.Found(m.evidence.Known()).Met }
 
 func (c *catchingUp) begin(now Time, id member.NodeID, in *CatchUp) {
 	c.machine, c.unnamedPeers = catchup.New(now, id, in.Saved), in.UnnamedPeers
@@ -104,7 +104,7 @@ func (m *Machine) keepCatchingUp(now Time) {
 		c.due = min(c.due, now)
 	}
 	waits := c.status.Err != nil || c.due != member.Never
-	changed := now >= c.due || waits && (m.fetch.mayAdvance() || m.swim.Len() != c.known)
+	changed := now >= c.due || waits && (m.fetch.MayAdvance() || m.swim.Len() != c.known)
 	for i := range m.out.Events {
 		e := &m.out.Events[i]
 		if e.Kind == effect.JoinDone {
@@ -148,7 +148,7 @@ func (m *Machine) look(now Time) {
 		m.publishDecision(now, &d, s.Mark)
 	}
 	if !d.Fetch.IsZero() {
-		m.wantFetch(d.Fetch)
+		m.fetch.Want(d.Fetch)
 	}
 }
 
@@ -170,7 +170,7 @@ func (m *Machine) publishDecision(now Time, d *catchup.Decision, mark catchup.Ma
 func (m *Machine) sight(now Time) *catchup.Sight {
 	c := m.catchUp
 	s := &catchup.Sight{
-		Found: c.search.Found(m.ledgerNode.Known()), Refused: c.lacksKey, Mark: m.published(m.cfg.ID).Mark,
+		Found: c.search.Found(m.evidence.Known()), Refused: c.lacksKey, Mark: m.published(m.cfg.ID).Mark,
 		Fetch: m.Fetched(now), HasFacts: m.SharedRoots().Context != 0, Wall: m.Wall(now), Members: make([]catchup.Member, 0, m.swim.Live()),
 	}
 	s.Found.Missing = s.Found.Missing || c.unnamedPeers
@@ -206,4 +206,14 @@ func (m *Machine) published(id member.NodeID) catchup.Member {
 		ID: id, Mark: catchup.Mark(mark), Saved: saved, Brings: brings, Empty: catchup.SaysEmpty(value),
 		Unread: version == 0 || m.metaSync.Pending(id),
 	}
+}
+
+// retireFormer stops waiting for a member of an earlier epoch, and reports whether it was one.
+func (m *Machine) retireFormer(now Time, name member.Name) bool {
+	if !m.catchUp.search.Retire(name) {
+		return false
+	}
+	m.catchUp.hurry(now)
+	m.ledger.OnMembers(now)
+	return true
 }

@@ -29,7 +29,7 @@ func (m *Machine) refusesFetch(now Time, from Peer, v *wire.Vector) bool {
 	if !c.quiet || c.status.Err == nil || from.Lane != Stream {
 		return false
 	}
-	if !v.Want || v.Covered != allSlices {
+	if !v.Want || v.Covered != wire.AllSlices {
 		return false
 	}
 	if o := m.published(from.ID); o.Mark == catchup.Unmarked && o.Saved.State == catchup.Loaded {

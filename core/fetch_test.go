@@ -9,6 +9,7 @@ import (
 	"github.com/hearsay-gossip/hearsay/core/facts"
 	"github.com/hearsay-gossip/hearsay/core/metadata"
 	"github.com/hearsay-gossip/hearsay/core/parts/admission"
+	"github.com/hearsay-gossip/hearsay/core/parts/fetch"
 	"github.com/hearsay-gossip/hearsay/core/parts/metasync"
 	"github.com/hearsay-gossip/hearsay/member"
 	"github.com/hearsay-gossip/hearsay/wire"
@@ -183,7 +184,7 @@ func TestAFetchDoesNotWaitForAGenerationThatIsBeingReplaced(t *testing.T) {
 	}
 	m.Step(1, &Receive{From: owner.peer(Stream), Payload: payload(messages...)})
 	holds := func(g wire.Generation) bool {
-		return m.holds(owner.id, wire.Stamp{ID: owner.id, Claim: alive, Generation: g, Version: 2})
+		return m.fetch.Holds(owner.id, wire.Stamp{ID: owner.id, Claim: alive, Generation: g, Version: 2})
 	}
 	if !holds(g) || holds(g+1) {
 		t.Errorf("holds the earlier generation: %v, and the later one: %v", holds(g), holds(g+1))
@@ -209,7 +210,7 @@ func (r run) part(v, latest wire.Version) *wire.Delta {
 func TestAFetchFollowsAnOwnerThatRestarts(t *testing.T) {
 	const source, late = 0, 1
 	first, second, other := run{newPerson(100), 1}, run{newPerson(100), 2}, run{newPerson(101), 1}
-	fetch := &Fetch{From: newPerson(source).id}
+	request := &Fetch{From: newPerson(source).id}
 	expect := func(n *mesh, complete bool, when string) {
 		n.t.Helper()
 		if f := n.machines[late].Fetched(n.now); f.Complete != complete {
@@ -249,11 +250,11 @@ func TestAFetchFollowsAnOwnerThatRestarts(t *testing.T) {
 		"again and again": func(n *mesh) {
 			n.tell(late, other.part(2, 2))
 			next := second
-			for range followsMax {
+			for range fetch.FollowsMax {
 				n.tell(late, next.begin())
 				n.tell(late, next.part(1, 2))
 				expect(n, false, "with half of a run")
-				n.step(late, fetch)
+				n.step(late, request)
 				next.epoch++
 			}
 			n.tell(late, next.begin())
@@ -264,7 +265,7 @@ func TestAFetchFollowsAnOwnerThatRestarts(t *testing.T) {
 			n.tell(late, second.part(1, 2), other.part(2, 2))
 			expect(n, false, "with half of the second run")
 			n.machines[late].metaSync.Tick(n.now.Add(metasync.AnnouncementMax))
-			n.step(late, fetch)
+			n.step(late, request)
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -281,7 +282,7 @@ func TestAFetchFollowsAnOwnerThatRestarts(t *testing.T) {
 				}
 				return message
 			}
-			n.step(late, fetch)
+			n.step(late, request)
 			expect(n, false, "with half of the first run")
 			rest(n)
 			expect(n, true, "in the end")

@@ -10,7 +10,7 @@ import (
 // (SWIM section 4.1).
 func (m *Machine) finish(now Time) {
 	m.keepCatchingUp(now)
-	m.startFetch(now)
+	m.fetch.Start(now)
 	m.keepEpoch(now)
 	m.writes.DeliverEvents(now)
 	m.admission.DropMessages()
@@ -28,9 +28,9 @@ func (m *Machine) finish(now Time) {
 	m.sync.NoteRoot(now)
 	m.gossip.push(now)
 	m.finishWrites(now)
-	m.ledgerNode.onEvents(now)
+	m.evidence.OnEvents(now)
 	m.routes.Choose(now)
-	m.notePings(now)
+	m.evidence.NotePings(now)
 	m.output.reset(now)
 	budget := rumor.Budget(m.swim.Live())
 	for i := range m.out.Sends {

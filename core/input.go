@@ -52,6 +52,11 @@ type Join struct {
 	Insist bool
 }
 
+// Fetch asks a member for all that it knows and this node lacks: members, metadata and shared facts.
+// [Machine.Fetched] says when that has arrived. A fetch replaces the one before it, and is not
+// repeated if a message is lost.
+type Fetch struct{ From member.NodeID }
+
 // Unreachable says that no stream to an address could be opened or kept. Refused is set if the
 // host has answered that no process listens there.
 type Unreachable struct {
@@ -230,6 +235,7 @@ func (*Reconsider) input()  {}
 func (Tick) input()         {}
 func (*Unread) input()      {}
 func (Flush) input()        {}
+func (*Fetch) input()       {}
 func (*Join) input()        {}
 func (*Unreachable) input() {}
 func (*Former) input()      {}

@@ -6,7 +6,6 @@ import (
 
 	"github.com/hearsay-gossip/hearsay/core/broadcast"
 	"github.com/hearsay-gossip/hearsay/core/catchup"
-	"github.com/hearsay-gossip/hearsay/core/census"
 	"github.com/hearsay-gossip/hearsay/core/congestion"
 	"github.com/hearsay-gossip/hearsay/core/coordinate"
 	"github.com/hearsay-gossip/hearsay/core/copies"
@@ -20,6 +19,8 @@ import (
 	"github.com/hearsay-gossip/hearsay/core/parts/antientropy"
 	"github.com/hearsay-gossip/hearsay/core/parts/clocks"
 	"github.com/hearsay-gossip/hearsay/core/parts/confirm"
+	"github.com/hearsay-gossip/hearsay/core/parts/evidence"
+	"github.com/hearsay-gossip/hearsay/core/parts/fetch"
 	"github.com/hearsay-gossip/hearsay/core/parts/join"
 	"github.com/hearsay-gossip/hearsay/core/parts/metasync"
 	"github.com/hearsay-gossip/hearsay/core/parts/writes"
@@ -50,6 +51,7 @@ type Machine struct {
 	control  *congestion.Control
 	copies   *copies.Writer
 	holder   *copies.Holder
+	ledger   *freshness.Ledger
 
 	// What connects them. Each part has a file.
 	gossip    gossip
@@ -59,12 +61,13 @@ type Machine struct {
 	joiner    *join.Joiner
 	contact   *join.Contact
 	incoming  flow.Receiver
-	fetch     *fetch
+	fetch     *fetch.Fetcher
+	evidence  *evidence.Collector
+	catchUp   *catchingUp
 	writes    *writes.Broadcaster
 	confirm   *confirm.Tracker
 	clocks    *clocks.Clocks
 	zones     *zones
-	*aging
 
 	out    effect.Out
 	output Output
@@ -90,7 +93,7 @@ func New(now Time, cfg Config) (*Machine, error) {
 	if err := cfg.Validate(); err != nil {
 		return nil, err
 	}
-	m := &Machine{cfg: cfg, fetch: new(fetch)}
+	m := &Machine{cfg: cfg}
 	m.start(now)
 	if err := m.facts.Damage(); err != nil {
 		return nil, err
@@ -118,18 +121,13 @@ func (m *Machine) start(now Time) {
 		Wall: cfg.Wall, RTT: m.space.RTT, Zone: m.Zone, Held: cfg.Held, Intern: cfg.Intern, Congestion: m.control,
 	})
 	m.routes = route.New(route.Config{Members: m.swim, Congestion: m.control, Out: &m.out, Rand: cfg.Rand, Period: cfg.Timing.ProbePeriod, PayloadMax: cfg.PayloadMax})
-	m.aging = &aging{
-		compare: comparisons{lastSeq: m.swim.LastSeq(), base: uint32(m.swim.LastSeq())}, // which is random
-		catchUp: &catchingUp{due: member.Never},
-	}
-	m.ledgerNode = ledgerNode{m: m}
-	m.census = census.New(&m.ledgerNode, cfg.Timing.ProbePeriod, cfg.Timing.SuspicionMax)
-	m.ledger = freshness.New(now, freshness.Config{ID: cfg.ID, Node: &m.ledgerNode, Census: m.census, Out: &m.out, Period: cfg.Timing.ProbePeriod})
+	m.catchUp = &catchingUp{due: member.Never}
 	m.admission = admission.New(admission.Config{
 		Node: forAdmission{m}, Swim: m.swim, Metadata: m.metadata, Rumors: &m.gossip.rumors, Out: &m.out, Rule: cfg.Admit,
 	})
 	members := &roster{swim: m.swim, zones: m.zones, rejected: m.admission.EpochOf}
-	electorate := &electorate{swim: m.swim, census: m.census, seedsUntil: now.Add(m.silenceMax())}
+	electorate := &electorate{swim: m.swim, count: m.Census}
+	electorate.seeds.Start(now, m.silenceMax())
 	if cfg.Broadcasts.RTOStart == 0 {
 		cfg.Broadcasts.RTOStart = cfg.Timing.ProbeTimeout
 	}
@@ -145,6 +143,11 @@ func (m *Machine) start(now Time) {
 		Broadcast: func(now Time, e *facts.Entry) bool { return m.writes.AddShared(now, e) }, Alive: electorate.alive, Start: electorate.start, Flows: flows,
 		Arriving: func(now Time) bool { return m.writes.Arriving(now) }, Thrifty: m.control.Thrifty, Wary: m.control.Wary, Rest: m.control.Rest, Source: m.source, Wall: cfg.Wall, PayloadMax: cfg.PayloadMax, State: cfg.Shared, Limits: cfg.SharedLimits,
 	})
+	m.evidence = evidence.New(now, evidence.Config{
+		Node: forEvidence{m}, ID: cfg.ID, Swim: m.swim, Metadata: m.metadata, Facts: m.facts, Routes: m.routes, Control: m.control,
+		Search: &m.catchUp.search, Incoming: &m.incoming, Out: &m.out, Timing: cfg.Timing.Timing,
+	})
+	m.ledger = m.evidence.Ledger()
 	m.opinions = opinion.New(cfg.ID, &detector{swim: m.swim}, &m.out)
 
 	m.gossip = gossip{swim: m.swim, out: &m.out, interval: cfg.Timing.GossipInterval, fanout: cfg.Timing.Fanout}
@@ -161,6 +164,9 @@ func (m *Machine) start(now Time) {
 	m.joiner, m.contact = join.New(join.Config{
 		Node: forJoin{m}, Reply: m.sync.Reply(), Swim: m.swim, Metadata: m.metadata, Facts: m.facts, Messages: m.messages,
 		Rumors: &m.gossip.rumors, Incoming: &m.incoming, Out: &m.out, Seq: seq,
+	})
+	m.fetch = fetch.New(fetch.Config{
+		Node: forFetch{m}, ID: cfg.ID, Swim: m.swim, Metadata: m.metadata, Facts: m.facts, Ledger: m.ledger, Incoming: &m.incoming, Out: &m.out,
 	})
 	m.clocks = clocks.New(clocks.Config{Swim: m.swim, Out: &m.out, Wall: cfg.Wall, Apply: m.facts.SetWall})
 	m.writes = writes.New(now, writes.Config{
@@ -202,7 +208,7 @@ func (m *Machine) Step(now Time, in Input) *Output {
 	}
 	switch in := in.(type) {
 	case *Receive:
-		m.ledgerNode.refusing = nil
+		m.evidence.OnHeard()
 		m.control.OnWait(now, in.Waited)
 		if in.From.Lane == Datagram {
 			m.control.OnDatagram(now)
@@ -226,7 +232,7 @@ func (m *Machine) Step(now Time, in Input) *Output {
 	case *Join:
 		m.joiner.Start(now, in.Addrs, in.Insist)
 	case *Fetch:
-		m.wantFetch(in.From)
+		m.fetch.Want(in.From)
 	case Speak:
 		m.catchUp.speak(now)
 	case *CatchUp:

@@ -63,13 +63,13 @@ func (r *roster) Named(names []string) ([]effect.Contact, bool) {
 // electorate is the member table as shared facts see it: these members decide together which
 // deletions can be forgotten. The list is made again only if it is needed after a change.
 type electorate struct {
-	swim       *swim.Machine
-	census     *census.Census
-	seedsUntil Time // when seeds that have never answered cease to count
-	version    uint64
-	hash       uint64
-	members    []facts.Member
-	present    []facts.Member // those of them that are not dead; the same slice if none is
+	swim    *swim.Machine
+	count   func() census.Count // the last one
+	seeds   effect.Timer        // runs while seeds count that have never answered
+	version uint64
+	hash    uint64
+	members []facts.Member
+	present []facts.Member // those of them that are not dead; the same slice if none is
 }
 
 // Set implements [facts.Members].
@@ -96,8 +96,8 @@ func (e *electorate) Set() (hash uint64, members, present []facts.Member) {
 
 // Apart implements [facts.Members].
 func (e *electorate) Apart(now Time) bool {
-	count := e.census.Last()
-	awaitsSeeds := count.Unanswered && now < e.seedsUntil
+	count := e.count()
+	awaitsSeeds := count.Unanswered && e.seeds.Running(now)
 	return count.Apart() || awaitsSeeds
 }
 

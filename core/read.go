@@ -8,9 +8,11 @@ import (
 
 	"github.com/hearsay-gossip/hearsay/core/broadcast"
 	"github.com/hearsay-gossip/hearsay/core/catchup"
+	"github.com/hearsay-gossip/hearsay/core/census"
 	"github.com/hearsay-gossip/hearsay/core/congestion"
 	"github.com/hearsay-gossip/hearsay/core/effect"
 	"github.com/hearsay-gossip/hearsay/core/facts"
+	"github.com/hearsay-gossip/hearsay/core/freshness"
 	"github.com/hearsay-gossip/hearsay/core/opinion"
 	"github.com/hearsay-gossip/hearsay/core/parts/clocks"
 	"github.com/hearsay-gossip/hearsay/core/sorted"
@@ -206,6 +208,25 @@ func (m *Machine) SharedRoots() wire.Roots {
 	roots, _ := m.facts.Roots()
 	return roots
 }
+
+// Freshness returns what this node knows of the age of its data.
+func (m *Machine) Freshness() freshness.Status {
+	s := m.ledger.Status()
+	s.Disordered = m.facts.Disordered()
+	if m.catchUp.status.Err != nil {
+		return s.Unloaded()
+	}
+	return s
+}
+
+// Census returns the last count of the members, which is at most a quarter of a probe period old.
+func (m *Machine) Census() census.Count { return m.evidence.Count() }
+
+// MetaOverdue reports whether a member has published metadata that this node cannot get.
+func (m *Machine) MetaOverdue(id member.NodeID) bool { return m.ledger.Overdue(id) }
+
+// Fetched returns the state of the last [Fetch].
+func (m *Machine) Fetched(now Time) catchup.Fetch { return m.fetch.Status(now) }
 
 // MetaPending reports whether metadata of a member was announced and has not arrived yet.
 func (m *Machine) MetaPending(id member.NodeID) bool { return m.metaSync.Pending(id) }

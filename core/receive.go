@@ -125,7 +125,7 @@ func (m *Machine) dispatch(now Time, from Peer, in *wire.Received, broadcasts *b
 	if !m.admission.Screen(now, from, in.Type, in.Message) {
 		return nil
 	}
-	m.fetch.onMessage(from, in.Type)
+	m.fetch.OnMessage(from, in.Type)
 	switch way {
 	case decoded:
 		if m.stale(in.Message, waited) {
@@ -153,22 +153,22 @@ func (m *Machine) handle(now Time, from Peer, in *wire.Received) {
 	switch msg := in.Message.(type) {
 	case *wire.Ping:
 		m.swim.OnPing(from, msg)
-		m.comparePing(now, from, msg, in.Trailers)
+		m.evidence.OnPing(now, from, msg, in.Trailers)
 		m.addCoordinate(from)
 		m.clocks.AddClock(now, from)
 		m.sync.OnRoot(now, from, msg.Root, false)
 	case *wire.Ack:
 		if unmeasured := m.swim.OnAck(now, from, msg); unmeasured {
-			m.measureAck(now, from, msg)
+			m.evidence.MeasureAck(now, from, msg)
 		}
 		m.sync.OnRoot(now, from, msg.Root, true)
-		m.compareAck(now, from, msg, in.Trailers)
+		m.evidence.OnAck(now, from, msg, in.Trailers)
 		if !msg.Relayed {
 			m.routes.OnAck(now, from, msg.Seq)
 		}
 	case *wire.Context, *wire.Unsure, *wire.Echo: // they were handled as trailers
 	case *wire.Published:
-		m.onPublished(now, from, msg)
+		m.evidence.OnPublished(now, from, msg)
 	case *wire.Vector:
 		m.onVector(now, from, msg, in)
 	case *wire.FragmentAck:
@@ -241,6 +241,38 @@ func (m *Machine) onRecord(now Time, from Peer, rec *wire.Record, body []byte) {
 	} else {
 		m.admission.ReviewRefusal(rec.ID)
 		m.joiner.Hush(from)
+	}
+}
+
+// onDigest answers a digest, and marks the answer for a peer that takes it as evidence.
+func (m *Machine) onDigest(now Time, from Peer, d *wire.Digest, with wire.Trailers) {
+	if answered := m.sync.OnDigest(now, from, d, m.evidence.Waits(from.ID)); answered {
+		m.evidence.RepeatEcho(now, from, with.Echo)
+	}
+}
+
+// onEntries hands the answer to a digest to all parts that may have asked for it.
+func (m *Machine) onEntries(now Time, from Peer, e *wire.Entries, with wire.Trailers) {
+	m.sync.OnEntries(now, from, e)
+	if asOf, factsAsOf, asked := m.evidence.OnEntries(now, from, with); asked {
+		m.fetch.OnEntries(from, *e, asOf, factsAsOf)
+	}
+}
+
+// onVector hands a vector to the part that has asked for it, and otherwise to the shared facts.
+func (m *Machine) onVector(now Time, from Peer, v *wire.Vector, in *wire.Received) {
+	if m.refusesFetch(now, from, v) {
+		return
+	}
+	if v.Want && v.Covered == 0 && m.incoming.Busy(now) {
+		return // release 0.4 would take the answer for the end of entries, though its digest got none
+	}
+	if m.fetch.OnVector(from, v, in.Body) || m.evidence.OnVector(now, from, v, in.Body, in.Trailers) {
+		return
+	}
+	m.facts.OnVector(now, from, v)
+	if v.Want {
+		m.evidence.RepeatEcho(now, from, in.Echo)
 	}
 }
 

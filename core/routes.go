@@ -60,7 +60,11 @@ func (m *Machine) onUnreachable(now Time, in *Unreachable) {
 		m.endTransfers(in.Addr)
 	}
 	m.routes.Unreachable(now, in.Addr)
-	m.ledgerNode.onUnreachable(now, in)
+	m.evidence.OnUnreachable(in.Addr, in.Refused)
+	m.catchUp.hurry(now)
+	if m.catchUp.search.OnUnreachable(in.Addr, in.Refused) {
+		m.ledger.OnMembers(now)
+	}
 	if in.Refused {
 		m.swim.OnRefused(now, in.Addr)
 	}

@@ -3,6 +3,8 @@ package core
 import (
 	"net/netip"
 
+	"github.com/hearsay-gossip/hearsay/core/catchup"
+	"github.com/hearsay-gossip/hearsay/core/freshness"
 	"github.com/hearsay-gossip/hearsay/member"
 	"github.com/hearsay-gossip/hearsay/wire"
 )
@@ -13,7 +15,7 @@ import (
 type forAdmission struct{ m *Machine }
 
 func (n forAdmission) MetadataPending(id member.NodeID) bool    { return n.m.metaSync.Pending(id) }
-func (n forAdmission) OnRejected(id member.NodeID)              { delete(n.m.fetch.missing, id) }
+func (n forAdmission) OnRejected(id member.NodeID)              { n.m.fetch.Forgo(id) }
 func (n forAdmission) FailJoin(now Time, seq wire.Seq, e Event) { n.m.joiner.Fail(now, seq, e) }
 func (n forAdmission) FailJoinsAt(now Time, at netip.AddrPort, e Event) {
 	n.m.joiner.FailAt(now, at, e)
@@ -31,7 +33,7 @@ func (n forJoin) OnJoined(now Time, contact member.NodeID) { n.m.sync.StartBurst
 // forAntiEntropy implements [antientropy.Node].
 type forAntiEntropy struct{ m *Machine }
 
-func (n forAntiEntropy) AddEcho(now Time)               { n.m.addEcho(now) }
+func (n forAntiEntropy) AddEcho(now Time)               { n.m.evidence.AddEcho(now) }
 func (n forAntiEntropy) EndView(now Time, seq wire.Seq) { n.m.contact.EndView(now, seq) }
 
 func (n forAntiEntropy) Announcement(id member.NodeID) wire.Message {
@@ -46,7 +48,7 @@ func (n forAntiEntropy) Signed(peer, owner member.NodeID, delta *wire.Delta) wir
 type forMetaSync struct{ m *Machine }
 
 func (n forMetaSync) PutOff(now Time) bool          { return n.m.sync.PutOff(now) }
-func (n forMetaSync) OnRefused(owner member.NodeID) { delete(n.m.fetch.missing, owner) }
+func (n forMetaSync) OnRefused(owner member.NodeID) { n.m.fetch.Forgo(owner) }
 
 // forWrites implements [writes.Node].
 type forWrites struct{ m *Machine }
@@ -72,4 +74,37 @@ func (n forWrites) OnState(now Time, from Peer, s *wire.State) { n.m.metaSync.On
 
 func (n forWrites) OnMetaWrite(now Time, from Peer, f *wire.MetaWrite) {
 	n.m.metaSync.OnBroadcast(now, from, f)
+}
+
+// forFetch implements [fetch.Node].
+type forFetch struct{ m *Machine }
+
+func (n forFetch) Root() wire.Root           { return n.m.sync.Root() }
+func (n forFetch) Insist(now Time, to Peer)  { n.m.sync.Insist(now, to) }
+func (n forFetch) Ignores(s wire.Stamp) bool { return n.m.admission.Ignores(s) }
+
+func (n forFetch) HasMetadata(owner member.NodeID, v freshness.Version) bool {
+	return n.m.evidence.HasMetadata(owner, v)
+}
+
+func (n forFetch) Pending(id member.NodeID) (freshness.Version, bool) {
+	return n.m.metaSync.Announced(id), n.m.metaSync.Pending(id)
+}
+
+func (n forFetch) CopyAnnounced(into map[member.NodeID]freshness.Version) {
+	n.m.metaSync.CopyAnnounced(into)
+}
+
+// forEvidence implements [evidence.Node].
+type forEvidence struct{ m *Machine }
+
+func (n forEvidence) Root() wire.Root                  { return n.m.sync.Root() }
+func (n forEvidence) Exchange(now Time, with Peer)     { n.m.sync.Start(now, with) }
+func (n forEvidence) MayExchange(now Time) bool        { return n.m.sync.MayStart(now) }
+func (n forEvidence) IsRejected(id member.NodeID) bool { return n.m.admission.Rejects(id) }
+func (n forEvidence) AwaitsVector(now Time) bool       { return n.m.fetch.AwaitsVector(now) }
+func (n forEvidence) SavedState() catchup.State        { return n.m.Loading().Saved.State }
+
+func (n forEvidence) AskMetadata(now Time, peer Peer, owner member.NodeID) {
+	n.m.metaSync.Ask(now, peer, owner)
 }

@@ -96,6 +96,9 @@ type Vector struct {
 	entries []byte
 }
 
+// AllSlices is [Vector.Covered] for the writes of all origins.
+const AllSlices = ^uint64(0)
+
 const (
 	vectorAsk  = 1
 	vectorWant = 2

@@ -114,8 +114,8 @@ func (r *rejected) startPauses(now member.Time) {
 	r.retryPause.Start(now, rejectionRetry)
 }
 
-// rejects reports whether a node is not admitted.
-func (a *Gate) rejects(id member.NodeID) bool { return a.rejected[id] != nil }
+// Rejects reports whether a node is not admitted.
+func (a *Gate) Rejects(id member.NodeID) bool { return a.rejected[id] != nil }
 
 // EpochOf returns the epoch of a rejected node that other members list.
 func (a *Gate) EpochOf(id member.NodeID) (member.Epoch, bool) {

@@ -112,6 +112,6 @@ func (a *Gate) DropMessages() {
 	}
 	a.out.Events = slices.DeleteFunc(a.out.Events, func(e effect.Event) bool {
 		isMessage := e.Kind == effect.MessageReceived || e.Kind == effect.MessageMissed || e.Kind == effect.QueryReceived || e.Kind == effect.QueryAnswered
-		return isMessage && a.rejects(e.ID)
+		return isMessage && a.Rejects(e.ID)
 	})
 }
