@@ -16,8 +16,8 @@ import (
 //	go test ./core -run Conversations -rewrite
 //
 // and commit only differences that you can explain. The commands are the
-// methods of talk named after them: see talk_test.go. If a command has the argument
-// only=(member-died,member-left), it shows only these events. A script lists its essential lines
+// methods of talk named after them: see talk_test.go and talk_status_test.go. If a command has the
+// argument only=(member-died,member-left), it shows only these events. A script lists its essential lines
 // with expect, so that -rewrite fails if one of them disappears.
 func TestConversations(t *testing.T) {
 	datadriven.Walk(t, "testdata", func(t *testing.T, path string) {
@@ -35,35 +35,40 @@ func TestConversations(t *testing.T) {
 // run dispatches one command and returns its output.
 func (k *talk) run(d *datadriven.TestData) string {
 	commands := map[string]func(*datadriven.TestData){
-		"add-nodes": k.addNodes,
-		"formed":    k.formed,
-		"restart":   k.restart,
-		"join":      k.join,
-		"advance":   k.advance,
-		"deliver":   k.deliver,
-		"stabilize": k.stabilize,
-		"drop":      k.drop,
-		"cut":       k.cut,
-		"lose":      k.lose,
-		"heal":      k.heal,
-		"kill":      k.kill,
-		"pause":     k.pause,
-		"put":       k.put,
-		"delete":    k.delete,
-		"publish":   k.publish,
-		"send":      k.send,
-		"ask":       k.ask,
-		"answer":    k.answer,
-		"leave":     k.leave,
-		"retire":    k.retire,
-		"status":    k.status,
-		"metadata":  k.metadata,
-		"write":     k.write,
-		"erase":     k.erase,
-		"shared":    k.facts,
-		"quiet":     k.setQuiet,
-		"watch":     k.watch,
-		"expect":    k.expect,
+		"add-nodes":  k.addNodes,
+		"formed":     k.formed,
+		"restart":    k.restart,
+		"join":       k.join,
+		"advance":    k.advance,
+		"deliver":    k.deliver,
+		"stabilize":  k.stabilize,
+		"drop":       k.drop,
+		"cut":        k.cut,
+		"lose":       k.lose,
+		"heal":       k.heal,
+		"kill":       k.kill,
+		"pause":      k.pause,
+		"put":        k.put,
+		"delete":     k.delete,
+		"publish":    k.publish,
+		"send":       k.send,
+		"ask":        k.ask,
+		"answer":     k.answer,
+		"leave":      k.leave,
+		"retire":     k.retire,
+		"status":     k.status,
+		"metadata":   k.metadata,
+		"write":      k.write,
+		"erase":      k.erase,
+		"shared":     k.facts,
+		"confirm":    k.confirm,
+		"start":      k.start,
+		"age":        k.age,
+		"congestion": k.congestion,
+		"delay":      k.delay,
+		"quiet":      k.setQuiet,
+		"watch":      k.watch,
+		"expect":     k.expect,
 	}
 	command, ok := commands[d.Cmd]
 	if !ok {

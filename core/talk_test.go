@@ -30,6 +30,8 @@ type talk struct {
 	talkers []*talker
 	wire    []parcel
 	cuts    map[[2]int]bool // from, to
+	blocked map[[2]int]bool // likewise, for datagrams alone
+	latency time.Duration   // of the packets that are sent now
 	losses  map[int]int     // of what a node sends, in percent
 	luck    *rand.Rand      // draws what is lost
 	said    []byte
@@ -48,16 +50,19 @@ type talker struct {
 	addr    netip.AddrPort
 	name    member.Name
 	machine *core.Machine
+	wait    *core.Confirm // nil unless the script waits for one
+	loading string        // as it was last shown; empty: it is not shown
 }
 
 type parcel struct {
 	from, to int
 	lane     core.Lane
 	payload  []byte
+	arrives  core.Time // not before the packets that were sent earlier
 }
 
 func newTalk(t *testing.T) *talk {
-	return &talk{t: t, now: 1, cuts: map[[2]int]bool{}, losses: map[int]int{}, luck: rand.New(rand.NewPCG(1, 1)), seqs: map[string]int{}, numbers: map[string]int{}, roots: map[string]int{}}
+	return &talk{t: t, now: 1, cuts: map[[2]int]bool{}, blocked: map[[2]int]bool{}, losses: map[int]int{}, luck: rand.New(rand.NewPCG(1, 1)), seqs: map[string]int{}, numbers: map[string]int{}, roots: map[string]int{}}
 }
 
 // echoKeys signs with a copy of the message's end, since scripts forge no signatures.
@@ -150,7 +155,7 @@ func (k *talk) advance(d *datadriven.TestData) {
 	k.wakeUntil(k.now.Add(duration(k, d, d.CmdArgs[0].Key)), false)
 }
 
-// stabilize 10s: lets time pass and delivers every packet at once.
+// stabilize 10s: lets time pass and delivers every packet at once, or after the delay.
 func (k *talk) stabilize(d *datadriven.TestData) {
 	k.wakeUntil(k.now.Add(duration(k, d, d.CmdArgs[0].Key)), true)
 }
@@ -166,10 +171,19 @@ func (k *talk) wakeUntil(end core.Time, deliver bool) {
 				next = n
 			}
 		}
-		if next == nil || next.machine.Deadline() > end {
+		due := member.Never
+		if next != nil {
+			due = next.machine.Deadline()
+		}
+		if deliver && len(k.wire) > 0 && k.wire[0].arrives <= min(due, end) {
+			k.now = k.wire[0].arrives
+			k.deliverAll(nil)
+			continue
+		}
+		if due > end {
 			break
 		}
-		k.now = max(k.now, next.machine.Deadline())
+		k.now = max(k.now, due)
 		k.step(next, core.Tick{})
 		if deliver {
 			k.deliverAll(nil)
@@ -191,14 +205,16 @@ func (k *talk) deliver(d *datadriven.TestData) {
 }
 
 func (k *talk) deliverAll(lost []string) {
-	for rounds := 0; len(k.wire) > 0; rounds++ {
+	for rounds := 0; len(k.wire) > 0 && k.wire[0].arrives <= k.now; rounds++ {
 		if rounds > 10_000 {
 			k.t.Fatal("the conversation does not end")
 		}
 		p := k.wire[0]
 		k.wire = k.wire[1:]
 		from, to := k.talkers[p.from-1], k.talkers[p.to-1]
-		if to.machine == nil || k.cuts[[2]int{p.from, p.to}] || k.luck.IntN(100) < k.losses[p.from] || slices.Contains(lost, strconv.Itoa(p.to)) {
+		way := [2]int{p.from, p.to}
+		isCut := k.cuts[way] || (k.blocked[way] && p.lane == core.Datagram)
+		if to.machine == nil || isCut || k.luck.IntN(100) < k.losses[p.from] || slices.Contains(lost, strconv.Itoa(p.to)) {
 			if !k.quiet {
 				k.show("lost ", &p)
 			}
@@ -221,7 +237,7 @@ func (k *talk) drop(*datadriven.TestData) {
 	k.wire = nil
 }
 
-// cut from=(1) to=(2,3): packets that way are lost from now on.
+// cut from=(1) to=(2,3) [udp]: packets that way are lost from now on; with udp, only datagrams.
 func (k *talk) cut(d *datadriven.TestData) {
 	var from, to []string
 	for _, arg := range d.CmdArgs {
@@ -232,11 +248,15 @@ func (k *talk) cut(d *datadriven.TestData) {
 			to = arg.Vals
 		}
 	}
+	cuts := k.cuts
+	if d.HasArg("udp") {
+		cuts = k.blocked
+	}
 	for _, f := range from {
 		for _, t := range to {
 			a, _ := strconv.Atoi(f)
 			b, _ := strconv.Atoi(t)
-			k.cuts[[2]int{a, b}] = true
+			cuts[[2]int{a, b}] = true
 		}
 	}
 }
@@ -248,10 +268,15 @@ func (k *talk) lose(d *datadriven.TestData) {
 	k.losses[k.node(d, "n").number] = percent
 }
 
-// heal: ends all cuts and losses.
+// delay 700ms: each packet takes so long from now on, as behind a queue.
+func (k *talk) delay(d *datadriven.TestData) { k.latency = duration(k, d, d.CmdArgs[0].Key) }
+
+// heal: ends all cuts, losses and delays.
 func (k *talk) heal(*datadriven.TestData) {
 	clear(k.cuts)
+	clear(k.blocked)
 	clear(k.losses)
+	k.latency = 0
 }
 
 // kill n=2: the node crashes without notice.
@@ -494,7 +519,7 @@ func (k *talk) step(n *talker, in core.Input) (news bool) {
 		p := &out.Packets[i]
 		for _, to := range k.talkers {
 			if to.addr == p.Addr {
-				k.wire = append(k.wire, parcel{n.number, to.number, p.Lane, slices.Clone(p.Payload)})
+				k.wire = append(k.wire, parcel{n.number, to.number, p.Lane, slices.Clone(p.Payload), k.now.Add(k.latency)})
 				news = news || !chatter(k.t, p.Payload)
 			}
 		}
@@ -509,7 +534,7 @@ func (k *talk) step(n *talker, in core.Input) (news bool) {
 			news = news || e.Kind != effect.ProbeAcked
 		}
 	}
-	return news
+	return k.tellStatus(n) || news
 }
 
 // chatter reports whether a payload is an ack or rumors alone.
