@@ -17,26 +17,39 @@
 // not checked. They refuse what exceeds the limits in limits.go, and name the field and the
 // offset at which they stopped. docs/internals/protocol.md draws every body.
 //
-// The messages, by purpose:
+// A [Scanner] reads the messages of a payload, each with its [Trailers].
 //
-//	ping ack ping-req nack       failure detection (SWIM, Lifeguard)
-//	late refusal                 what is known of a silent member: it is busy, or its process has ended
-//	coordinate                   estimates of round-trip times (Vivaldi)
-//	clock                        comparison of wall clocks
-//	opinion                      what applications report about members (Panorama)
-//	record accuse                claims about members
-//	observed                     tells a member from where its datagrams come
-//	meta advert delta            metadata of members (Scuttlebutt)
-//	digest entries want          anti-entropy for members and metadata
-//	join join-ack rejection      a new member
-//	leave leave-ack              a goodbye
-//	relay relay-ack report       messages and queries to all members, and receipts
-//	heard heard-root pull        repair of these
-//	answer                       an answer to a query
-//	direct                       a message to a single member
-//	fact                         a write of a shared fact
-//	roots slices vector range    anti-entropy for shared facts
-//	gist sketch-want sketch dots the same for members with few differences
-//	round                        finds out which writes all members know
-//	write-broadcasts             marks broadcasts that carry writes
+// These are all messages, by the package that handles them. core/receive.go hands them over.
+//
+//	core/swim               ping ack ping-req nack        failure detection (SWIM, Lifeguard)
+//	core/swim               late refusal                  a silent member is busy, or its process has ended
+//	core/swim               record accuse                 claims about members
+//	core/swim               observed                      tells a member from where its datagrams come
+//	core/swim               leave leave-ack               a goodbye
+//	core/broadcast          relay relay-ack report        messages and queries to all members, and receipts
+//	core/broadcast          heard heard-root pull         repair of these
+//	core/broadcast          answer                        an answer to a query
+//	core/broadcast          direct                        a message to a single member
+//	core/facts              fact                          a write of a shared fact
+//	core/facts              roots slices vector range     anti-entropy for shared facts
+//	core/facts              gist sketch-want sketch dots  the same for members with few differences
+//	core/facts              round                         finds out which writes all members know
+//	core/copies             save saved                    gets a write of a shared fact onto disks
+//	core                    detour                        marks a datagram that goes on a stream
+//	core/route              fragment fragment-ack         a frame that goes in datagrams
+//	core/route              padding                       tests whether large datagrams arrive
+//	core/coordinate         coordinate                    estimates of round-trip times (Vivaldi)
+//	core/opinion            opinion                       what applications report about members (Panorama)
+//	core/internal/flow      flow                          paces a large answer of anti-entropy
+//	core/parts/join         join join-ack referral        a new member
+//	core/parts/join         rejection                     tells a node why it is not admitted
+//	core/parts/antientropy  digest entries want           anti-entropy for members and metadata
+//	core/parts/metasync     meta advert delta state       metadata of members (Scuttlebutt)
+//	core/parts/writes       write-broadcasts              marks broadcasts that carry writes
+//	core/parts/evidence     context published             what the sender of an ack has
+//	core/parts/evidence     echo unsure                   as of when an answer is evidence, and whether it is
+//	core/parts/clocks       clock                         comparison of wall clocks
+//
+// Some are read by further parts: ping, ack, entries and vector by core/parts/evidence, the last two by
+// core/parts/fetch, and roots by core/parts/confirm.
 package wire
