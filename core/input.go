@@ -6,6 +6,7 @@ import (
 
 	"github.com/hearsay-gossip/hearsay/core/broadcast"
 	"github.com/hearsay-gossip/hearsay/core/catchup"
+	"github.com/hearsay-gossip/hearsay/core/copies"
 	"github.com/hearsay-gossip/hearsay/core/effect"
 	"github.com/hearsay-gossip/hearsay/core/facts"
 	"github.com/hearsay-gossip/hearsay/core/parts/confirm"
@@ -214,6 +215,16 @@ type Erase struct {
 // far; see [confirm.Wait]. The machine keeps the input until it sets Done, in this step or a later one.
 type Confirm confirm.Wait
 
+// Replicate waits for copies of a write of shared facts; see [copies.Wait]. The machine keeps the input until it
+// sets Outcome, in this step or a later one, or until it is abandoned.
+type Replicate copies.Wait
+
+// Abandon gives up a wait for copies.
+type Abandon struct{ Wait *Replicate }
+
+// Saved ends the save that [Output.Save] has asked for.
+type Saved struct{ Failed bool }
+
 // Clock says what the wall clock shows, in nanoseconds since 1970. A driver sends it when the wall
 // clock and the machine's time have moved apart.
 type Clock struct{ Wall int64 }
@@ -221,6 +232,9 @@ type Clock struct{ Wall int64 }
 func (*Write) input()       {}
 func (*Erase) input()       {}
 func (*Confirm) input()     {}
+func (*Replicate) input()   {}
+func (*Abandon) input()     {}
+func (*Saved) input()       {}
 func (*Clock) input()       {}
 func (*Publish) input()     {}
 func (*Send) input()        {}

@@ -40,7 +40,7 @@ type View = swim.View
 type Machine struct {
 	cfg Config
 
-	// The sub-machines; see the package comment.
+	// The machines, each with a state of its own; see the package comment.
 	swim     *swim.Machine
 	metadata *metadata.Store
 	facts    *facts.Store
@@ -49,25 +49,27 @@ type Machine struct {
 	opinions *opinion.Machine
 	routes   *route.Router
 	control  *congestion.Control
+	ledger   *freshness.Ledger
 	copies   *copies.Writer
 	holder   *copies.Holder
-	ledger   *freshness.Ledger
+	incoming flow.Receiver // the transfers of members to this node
 
-	// What connects them. Each part has a file.
-	gossip    gossip
-	sync      *antientropy.Exchanger
-	metaSync  *metasync.Syncer
+	// The parts that connect them; see wiring.go.
 	admission *admission.Gate
 	joiner    *join.Joiner
 	contact   *join.Contact
-	incoming  flow.Receiver
-	fetch     *fetch.Fetcher
-	evidence  *evidence.Collector
-	catchUp   *catchingUp
+	sync      *antientropy.Exchanger
+	metaSync  *metasync.Syncer
 	writes    *writes.Broadcaster
 	confirm   *confirm.Tracker
+	fetch     *fetch.Fetcher
+	catchUp   *catchingUp
+	evidence  *evidence.Collector
 	clocks    *clocks.Clocks
-	zones     *zones
+
+	gossip gossip
+	zones  zones
+	roster roster
 
 	out    effect.Out
 	output Output
@@ -94,7 +96,9 @@ func New(now Time, cfg Config) (*Machine, error) {
 		return nil, err
 	}
 	m := &Machine{cfg: cfg}
-	m.start(now)
+	seq := wire.Seq(cfg.Rand.Uint32())
+	m.startMachines(now)
+	m.startParts(now, seq)
 	if err := m.facts.Damage(); err != nil {
 		return nil, err
 	}
@@ -102,91 +106,6 @@ func New(now Time, cfg Config) (*Machine, error) {
 	m.finish(now)
 	return m, nil
 }
-
-// start makes the sub-machines and what connects them.
-func (m *Machine) start(now Time) {
-	cfg := &m.cfg
-	seq := wire.Seq(cfg.Rand.Uint32())
-	m.zones = &zones{of: make(map[member.NodeID]broadcast.Place)}
-	m.space = coordinate.New(cfg.ID)
-	m.control = congestion.New(now, congestion.Config{Period: cfg.Timing.ProbePeriod, Timeout: cfg.Timing.ProbeTimeout})
-	m.metadata = metadata.New(metadata.Config{
-		ID: cfg.ID, Epoch: cfg.Epoch, Anchor: cfg.Anchor, Cluster: cfg.Cluster, Keys: cfg.Keys, Out: &m.out,
-		Broadcast: m.broadcastMetadata,
-	})
-	m.swim = swim.New(now, swim.Config{
-		ID: cfg.ID, PublicKey: cfg.PublicKey, Name: cfg.Name, Epoch: cfg.Epoch, Cluster: cfg.Cluster,
-		Addrs: cfg.Addrs, Anchor: cfg.Anchor, Timing: cfg.Timing.Timing, PairWaits: cfg.PairWaits, MembersMax: cfg.MembersMax,
-		Keys: cfg.Keys, Rand: cfg.Rand, Out: &m.out, Root: m.root,
-		Wall: cfg.Wall, RTT: m.space.RTT, Zone: m.Zone, Held: cfg.Held, Intern: cfg.Intern, Congestion: m.control,
-	})
-	m.routes = route.New(route.Config{Members: m.swim, Congestion: m.control, Out: &m.out, Rand: cfg.Rand, Period: cfg.Timing.ProbePeriod, PayloadMax: cfg.PayloadMax})
-	m.catchUp = &catchingUp{due: member.Never}
-	m.admission = admission.New(admission.Config{
-		Node: forAdmission{m}, Swim: m.swim, Metadata: m.metadata, Rumors: &m.gossip.rumors, Out: &m.out, Rule: cfg.Admit,
-	})
-	members := &roster{swim: m.swim, zones: m.zones, rejected: m.admission.EpochOf}
-	electorate := &electorate{swim: m.swim, count: m.Census}
-	electorate.seeds.Start(now, m.silenceMax())
-	if cfg.Broadcasts.RTOStart == 0 {
-		cfg.Broadcasts.RTOStart = cfg.Timing.ProbeTimeout
-	}
-	m.messages = broadcast.New(now, broadcast.Config{
-		ID: cfg.ID, Epoch: cfg.Epoch, Name: cfg.Name, Members: members, Congestion: m.control, Out: &m.out, Rand: cfg.Rand,
-		Meta:  func(key string) ([]byte, bool) { return m.metadata.Lookup(cfg.ID, key) },
-		Named: members.Named, Place: m.zones.place, Unanswered: m.routes.Doubt, Cut: m.routes.Cut, Congested: m.routes.Congested,
-		Timing: cfg.Broadcasts, Limits: cfg.BroadcastLimits, PayloadMax: cfg.PayloadMax, Heard: cfg.Heard,
-	})
-	flows := func(id member.NodeID) bool { return m.swim.Supports(id, wire.FeatureFlow) }
-	m.facts = facts.New(now, facts.Config{
-		ID: cfg.ID, Epoch: cfg.Epoch, Anchor: cfg.Anchor, Cluster: cfg.Cluster, Out: &m.out, Members: electorate,
-		Broadcast: func(now Time, e *facts.Entry) bool { return m.writes.AddShared(now, e) }, Alive: electorate.alive, Start: electorate.start, Flows: flows,
-		Arriving: func(now Time) bool { return m.writes.Arriving(now) }, Thrifty: m.control.Thrifty, Wary: m.control.Wary, Rest: m.control.Rest, Source: m.source, Wall: cfg.Wall, PayloadMax: cfg.PayloadMax, State: cfg.Shared, Limits: cfg.SharedLimits,
-	})
-	m.evidence = evidence.New(now, evidence.Config{
-		Node: forEvidence{m}, ID: cfg.ID, Swim: m.swim, Metadata: m.metadata, Facts: m.facts, Routes: m.routes, Control: m.control,
-		Search: &m.catchUp.search, Incoming: &m.incoming, Out: &m.out, Timing: cfg.Timing.Timing,
-	})
-	m.ledger = m.evidence.Ledger()
-	m.opinions = opinion.New(cfg.ID, &detector{swim: m.swim}, &m.out)
-
-	m.gossip = gossip{swim: m.swim, out: &m.out, interval: cfg.Timing.GossipInterval, fanout: cfg.Timing.Fanout}
-	m.incoming.Out = &m.out
-	m.metaSync = metasync.New(metasync.Config{
-		Node: forMetaSync{m}, Swim: m.swim, Metadata: m.metadata, Ledger: m.ledger, Control: m.control, Out: &m.out,
-		PayloadMax: cfg.PayloadMax, Period: cfg.Timing.ProbePeriod,
-	})
-	m.out.AddMetadata = m.metaSync.Add
-	m.sync = antientropy.New(antientropy.Config{
-		Node: forAntiEntropy{m}, Rejected: m.admission, Swim: m.swim, Metadata: m.metadata, Rumors: &m.gossip.rumors,
-		Ledger: m.ledger, Control: m.control, Incoming: &m.incoming, Out: &m.out, Interval: cfg.Timing.SyncInterval,
-	})
-	m.joiner, m.contact = join.New(join.Config{
-		Node: forJoin{m}, Reply: m.sync.Reply(), Swim: m.swim, Metadata: m.metadata, Facts: m.facts, Messages: m.messages,
-		Rumors: &m.gossip.rumors, Incoming: &m.incoming, Out: &m.out, Seq: seq,
-	})
-	m.fetch = fetch.New(fetch.Config{
-		Node: forFetch{m}, ID: cfg.ID, Swim: m.swim, Metadata: m.metadata, Facts: m.facts, Ledger: m.ledger, Incoming: &m.incoming, Out: &m.out,
-	})
-	m.clocks = clocks.New(clocks.Config{Swim: m.swim, Out: &m.out, Wall: cfg.Wall, Apply: m.facts.SetWall})
-	m.writes = writes.New(now, writes.Config{
-		Node: forWrites{m}, Swim: m.swim, Facts: m.facts, Metadata: m.metadata,
-		Broadcast: broadcast.Config{
-			ID: cfg.ID, Epoch: cfg.Epoch, Members: members, Congestion: m.control, Rand: cfg.Rand, Timing: cfg.Broadcasts,
-			Place: m.zones.place, Unanswered: m.routes.Doubt, Congested: m.routes.Congested, PayloadMax: cfg.PayloadMax,
-		},
-	})
-	m.confirm = confirm.New(confirm.Config{
-		ID: cfg.ID, Swim: m.swim, Facts: m.facts, Control: m.control, Out: &m.out, Broadcasts: m.writes.Broadcasts(), Topic: writes.Topic,
-	})
-	m.copies, m.holder = copies.New(copies.Config{
-		ID: cfg.ID, Disk: cfg.Disk, Members: m.swim, Writes: writeProgress{m.facts, m.confirm}, Congestion: m.control, Out: &m.out,
-		Unanswered: m.routes.Doubt, Cut: m.routes.Cut,
-	})
-}
-
-// root returns the hash of all that is known of members and their metadata.
-func (m *Machine) root() wire.Root { return m.sync.Root() }
 
 // Step tells the machine one thing, and returns the packets and events that follow from it. They
 // are valid until the next step. now must not go backwards. A Tick that comes too early, or for
@@ -217,7 +136,8 @@ func (m *Machine) Step(now Time, in Input) *Output {
 	case *Outdated:
 		m.swim.TellOutdated(now, in.From)
 	case *Unread:
-		if m.control.OnWait(now, in.Waited); in.Waited > 0 {
+		m.control.OnWait(now, in.Waited)
+		if in.Waited > 0 {
 			m.control.OnDatagram(now)
 		}
 	case Tick:
@@ -312,6 +232,18 @@ func (m *Machine) Step(now Time, in Input) *Output {
 	return &m.output
 }
 
+// replicate begins a wait for copies.
+func (m *Machine) replicate(now Time, in *Replicate) {
+	m.copies.Add(now, (*copies.Wait)(in))
+	wanted := in.Members
+	if wanted == 0 {
+		wanted = m.swim.Live()
+	}
+	if in.Outcome == copies.Pending && m.confirm.Reached(in.Dot.Seq) < wanted {
+		m.confirm.Add(now, new(confirm.Wait)) // while that lasts, the members that receipts have not counted are asked
+	}
+}
+
 // silenceMax returns for how long a node counts of which nothing is heard.
 func (m *Machine) silenceMax() time.Duration {
 	return cmp.Or(m.cfg.Timing.ForgetDeadAfter, m.cfg.Timing.DeadRetention)
@@ -321,6 +253,7 @@ func (m *Machine) silenceMax() time.Duration {
 // come from a busy scheduler, and local health allows for it.
 func (m *Machine) pauseMin() time.Duration { return max(m.cfg.Timing.ProbePeriod, time.Second) }
 
+// tick lets all do what has come due. Their order is that of the packets, and so a part of each trace.
 func (m *Machine) tick(now Time) {
 	for _, addr := range m.routes.Stalled(now) {
 		m.endTransfers(addr)
@@ -347,7 +280,8 @@ func (m *Machine) tick(now Time) {
 // be sent. A driver should hand in all input that has arrived before that Tick, so that what
 // follows from it can share packets.
 func (m *Machine) Deadline() Time {
-	return min(m.swimDeadline, m.gossip.deadline(), m.sync.Deadline(), m.joiner.Deadline(), m.contact.Deadline(),
-		m.messages.Deadline(), m.writes.Deadline(), m.confirm.Deadline(), m.copies.Deadline(),
-		m.facts.Deadline(), m.opinions.Deadline(), m.routes.Deadline(), m.ledger.Deadline(), m.catchUp.due)
+	ofMachines := min(m.swimDeadline, m.gossip.deadline(), m.messages.Deadline(), m.facts.Deadline(), m.copies.Deadline(),
+		m.opinions.Deadline(), m.routes.Deadline(), m.ledger.Deadline())
+	ofParts := min(m.joiner.Deadline(), m.contact.Deadline(), m.sync.Deadline(), m.writes.Deadline(), m.confirm.Deadline(), m.catchUp.due)
+	return min(ofMachines, ofParts)
 }

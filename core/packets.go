@@ -9,6 +9,13 @@ import (
 // of wire.MessagesMax is for rumors.
 const ownMessagesMax = 8
 
+// outbound holds the messages that the Machine itself sends, reused.
+type outbound struct {
+	heardRoot  wire.HeardRoot
+	coordinate wire.Coordinate
+	roots      wire.Roots
+}
+
 // assemble makes a packet of a send whose lane is chosen.
 func (m *Machine) assemble(s *effect.Send, budget int) {
 	if s.Lane == Stream {
@@ -16,12 +23,14 @@ func (m *Machine) assemble(s *effect.Send, budget int) {
 			s.Addr = addr // the address at which the peer listens, not the port from which it connected
 		}
 	}
-	switch o := &m.output; {
+	o := &m.output
+	takesRumors := s.Lane == Datagram && (s.Use == effect.Data || s.Use == effect.Test)
+	switch {
 	case s.Use == effect.Tunnelled:
 	case s.Use == effect.Knock:
 		o.addWhole(s, nil, nil)
 		o.Packets[len(o.Packets)-1].Knock = true
-	case s.Use == effect.Detoured, s.Lane == Datagram && (s.Use == effect.Data || s.Use == effect.Test):
+	case s.Use == effect.Detoured, takesRumors:
 		m.assembleDatagram(s, budget)
 	case s.Lane == Stream && s.Use == effect.Test && isProbe(m.out.Payload(s)): // the only probes of a member without UDP
 		start := len(o.arena)
@@ -82,6 +91,15 @@ func (m *Machine) addHeardRoot(b []byte, start int) []byte {
 	}
 	m.msg.heardRoot.Root = root
 	return wire.Append(b, &m.msg.heardRoot)
+}
+
+// addCoordinate adds the coordinate of this node to the ack that was just written. Round trips on
+// streams are not measured, so acks there have none.
+func (m *Machine) addCoordinate(to Peer) {
+	if to.Lane == Datagram && m.out.Reopen(to.ID, to.Addr, to.Lane) {
+		m.msg.coordinate, _ = m.space.Of(m.cfg.ID)
+		m.out.Add(&m.msg.coordinate)
+	}
 }
 
 // isProbe reports whether a payload begins with a ping or an ack.

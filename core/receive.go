@@ -6,31 +6,8 @@ import (
 	"github.com/hearsay-gossip/hearsay/core/agreement"
 	"github.com/hearsay-gossip/hearsay/core/broadcast"
 	"github.com/hearsay-gossip/hearsay/core/effect"
-	"github.com/hearsay-gossip/hearsay/core/swim"
-	"github.com/hearsay-gossip/hearsay/member"
 	"github.com/hearsay-gossip/hearsay/wire"
 )
-
-// outbound holds the messages that the Machine itself sends, reused.
-type outbound struct {
-	heardRoot  wire.HeardRoot
-	coordinate wire.Coordinate
-	roots      wire.Roots
-}
-
-// dropReason says why a payload, or a message in it, was dropped.
-type dropReason uint8
-
-const (
-	dropMalformed dropReason = iota
-	dropUnknownType
-	dropTooMany
-	dropStale
-	dropEnd
-)
-
-// drops counts what was dropped, by reason.
-type drops [dropEnd]uint64
 
 // receive handles the messages of a payload one by one. A malformed message ends that, since the
 // next one may not begin where it seems to.
@@ -65,26 +42,6 @@ func (m *Machine) receive(now Time, from Peer, payload []byte, waited time.Durat
 	}
 	m.admission.Judge(now)
 	m.swim.Confront(now, from)
-}
-
-// ignores reports whether a message is dropped because its sender is listed as dead or left.
-func (m *Machine) ignores(id member.NodeID, t wire.Type) bool {
-	return m.swim.Ignores(id) && !m.takesFromGone(id, t) && !m.admission.Refuses(id)
-}
-
-// takesFromGone reports whether a message is accepted although its sender is listed as dead or
-// left. Records are accepted, and with them the metadata that follows each: a record of a new epoch voids
-// the earlier metadata. So are messages in which the sender speaks about itself, and the broadcasts and
-// answers of a member that has left, since its goodbye may have overtaken them.
-func (m *Machine) takesFromGone(id member.NodeID, t wire.Type) bool {
-	switch t {
-	case wire.TypeRecord, wire.TypeState, wire.TypeDelta, wire.TypeAdvert, wire.TypeAccuse, wire.TypeLeave:
-		return true
-	case wire.TypeRelay, wire.TypeRelayAck, wire.TypeReport, wire.TypeAnswer:
-		v, _ := m.swim.Lookup(id)
-		return v.Claim.State == member.Left
-	}
-	return false
 }
 
 // way is how a message gets to its handler.
@@ -234,6 +191,14 @@ func (m *Machine) handle(now Time, from Peer, in *wire.Received) {
 	}
 }
 
+// onCoordinate stores the coordinate of a member. Those of unknown nodes are ignored, so that there
+// are never more coordinates than members.
+func (m *Machine) onCoordinate(from Peer, c *wire.Coordinate) {
+	if _, known := m.swim.EpochOf(from.ID); known {
+		m.space.Place(from.ID, c)
+	}
+}
+
 // onRecord hands a record to the member table, and its decision to admission.
 func (m *Machine) onRecord(now Time, from Peer, rec *wire.Record, body []byte) {
 	if refused := m.swim.OnRecord(now, from, rec, body); refused {
@@ -298,51 +263,4 @@ func (m *Machine) compareRoots(now Time, from Peer, theirs wire.Roots) {
 	if m.facts.Agreed() == agreement.Enough {
 		m.gossip.rumors.Forget(func(k effect.RumorKey) bool { return k.Kind == effect.SharedWrite })
 	}
-}
-
-// Dropped returns how many messages of peers were dropped, for any reason. A driver that
-// compares it before and after a step knows which peer has sent them.
-func (m *Machine) Dropped() uint64 {
-	count := m.swim.Dropped() + m.metadata.DroppedSignatures() + m.metadata.DroppedKeys() + m.facts.Dropped() +
-		m.messages.Dropped() + m.writes.Broadcasts().Dropped() + m.writes.Malformed()
-	ofMetadata, ofAdmission := m.metaSync.Drops(), m.admission.Drops()
-	count += ofMetadata.NoOwner + ofMetadata.Void + ofAdmission.Rejected + ofAdmission.Obsolete
-	for _, n := range m.drops {
-		count += n
-	}
-	return count
-}
-
-// Drops calls visit with each reason for dropping a message and how often that has happened, in a
-// fixed order. The metrics use the same reasons.
-func (m *Machine) Drops(visit func(reason string, count uint64)) {
-	visit("malformed", m.drops[dropMalformed]+m.writes.Malformed())
-	visit("unknown_type", m.drops[dropUnknownType])
-	visit("too_many_messages", m.drops[dropTooMany])
-	visit("unknown_owner", m.metaSync.Drops().NoOwner)
-	visit("void_generation", m.metaSync.Drops().Void)
-	visit("rejected", m.admission.Drops().Rejected)
-	visit("old_release", m.admission.Drops().Obsolete)
-	visit("stale_probe", m.drops[dropStale])
-	visit("sig_fail", m.swim.Drops(swim.DropSignature)+m.metadata.DroppedSignatures())
-	visit("unknown_subject", m.swim.Drops(swim.DropUnknownSubject))
-	visit("unproven", m.swim.Drops(swim.DropUnproven))
-	visit("not_member", m.swim.Drops(swim.DropNotMember))
-	visit("limit_members", m.swim.Drops(swim.DropMembersMax))
-	visit("limit_relays", m.swim.Drops(swim.DropRelays))
-	visit("limit_keys", m.metadata.DroppedKeys())
-	visit("queue_full", m.gossip.rumors.Evicted())
-	visit("tunnel_lost", m.routes.Dropped())
-	m.dropsOfBroadcasts(visit)
-	m.facts.Drops(visit)
-}
-
-// dropsOfBroadcasts calls visit with the drops of both machines of broadcasts, added up.
-func (m *Machine) dropsOfBroadcasts(visit func(reason string, count uint64)) {
-	var ofWrites []uint64
-	m.writes.Broadcasts().Drops(func(_ string, count uint64) { ofWrites = append(ofWrites, count) })
-	m.messages.Drops(func(reason string, count uint64) {
-		visit(reason, count+ofWrites[0])
-		ofWrites = ofWrites[1:]
-	})
 }

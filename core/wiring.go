@@ -3,11 +3,132 @@ package core
 import (
 	"net/netip"
 
+	"github.com/hearsay-gossip/hearsay/core/broadcast"
 	"github.com/hearsay-gossip/hearsay/core/catchup"
+	"github.com/hearsay-gossip/hearsay/core/congestion"
+	"github.com/hearsay-gossip/hearsay/core/coordinate"
+	"github.com/hearsay-gossip/hearsay/core/copies"
+	"github.com/hearsay-gossip/hearsay/core/facts"
 	"github.com/hearsay-gossip/hearsay/core/freshness"
+	"github.com/hearsay-gossip/hearsay/core/metadata"
+	"github.com/hearsay-gossip/hearsay/core/opinion"
+	"github.com/hearsay-gossip/hearsay/core/parts/admission"
+	"github.com/hearsay-gossip/hearsay/core/parts/antientropy"
+	"github.com/hearsay-gossip/hearsay/core/parts/clocks"
+	"github.com/hearsay-gossip/hearsay/core/parts/confirm"
+	"github.com/hearsay-gossip/hearsay/core/parts/evidence"
+	"github.com/hearsay-gossip/hearsay/core/parts/fetch"
+	"github.com/hearsay-gossip/hearsay/core/parts/join"
+	"github.com/hearsay-gossip/hearsay/core/parts/metasync"
+	"github.com/hearsay-gossip/hearsay/core/parts/writes"
+	"github.com/hearsay-gossip/hearsay/core/route"
+	"github.com/hearsay-gossip/hearsay/core/swim"
 	"github.com/hearsay-gossip/hearsay/member"
 	"github.com/hearsay-gossip/hearsay/wire"
 )
+
+// startMachines makes the machines. Some draw random numbers, so their order is a part of each trace. The functions
+// that lead to parts are not called before the first step.
+func (m *Machine) startMachines(now Time) {
+	cfg := &m.cfg
+	m.zones.of = make(map[member.NodeID]broadcast.Place)
+	m.incoming.Out = &m.out
+	m.space = coordinate.New(cfg.ID)
+	m.control = congestion.New(now, congestion.Config{Period: cfg.Timing.ProbePeriod, Timeout: cfg.Timing.ProbeTimeout})
+	m.metadata = metadata.New(metadata.Config{
+		ID: cfg.ID, Epoch: cfg.Epoch, Anchor: cfg.Anchor, Cluster: cfg.Cluster, Keys: cfg.Keys, Out: &m.out,
+		Broadcast: m.broadcastMetadata,
+	})
+	m.swim = swim.New(now, swim.Config{
+		ID: cfg.ID, PublicKey: cfg.PublicKey, Name: cfg.Name, Epoch: cfg.Epoch, Cluster: cfg.Cluster,
+		Addrs: cfg.Addrs, Anchor: cfg.Anchor, Timing: cfg.Timing.Timing, PairWaits: cfg.PairWaits, MembersMax: cfg.MembersMax,
+		Keys: cfg.Keys, Rand: cfg.Rand, Out: &m.out, Root: func() wire.Root { return m.sync.Root() },
+		Wall: cfg.Wall, RTT: m.space.RTT, Zone: m.Zone, Held: cfg.Held, Intern: cfg.Intern, Congestion: m.control,
+	})
+	m.gossip = gossip{swim: m.swim, out: &m.out, interval: cfg.Timing.GossipInterval, fanout: cfg.Timing.Fanout}
+	m.routes = route.New(route.Config{
+		Members: m.swim, Congestion: m.control, Out: &m.out, Rand: cfg.Rand, Period: cfg.Timing.ProbePeriod, PayloadMax: cfg.PayloadMax,
+	})
+	m.roster = roster{
+		swim: m.swim, zones: &m.zones, rejected: func(id member.NodeID) (member.Epoch, bool) { return m.admission.EpochOf(id) },
+	}
+	if cfg.Broadcasts.RTOStart == 0 {
+		cfg.Broadcasts.RTOStart = cfg.Timing.ProbeTimeout
+	}
+	messages := m.broadcastConfig()
+	messages.Name, messages.Out, messages.Limits, messages.Heard = cfg.Name, &m.out, cfg.BroadcastLimits, cfg.Heard
+	messages.Named, messages.Cut = m.roster.Named, m.routes.Cut
+	messages.Meta = func(key string) ([]byte, bool) { return m.metadata.Lookup(cfg.ID, key) }
+	m.messages = broadcast.New(now, messages)
+	electorate := &electorate{swim: m.swim, count: m.Census}
+	electorate.seeds.Start(now, m.silenceMax())
+	m.facts = facts.New(now, facts.Config{
+		ID: cfg.ID, Epoch: cfg.Epoch, Anchor: cfg.Anchor, Cluster: cfg.Cluster, Out: &m.out,
+		Wall: cfg.Wall, PayloadMax: cfg.PayloadMax, State: cfg.Shared, Limits: cfg.SharedLimits,
+		Members: electorate, Alive: electorate.alive, Start: electorate.start, Source: m.source,
+		Thrifty: m.control.Thrifty, Wary: m.control.Wary, Rest: m.control.Rest,
+		Flows:     func(id member.NodeID) bool { return m.swim.Supports(id, wire.FeatureFlow) },
+		Broadcast: func(now Time, e *facts.Entry) bool { return m.writes.AddShared(now, e) },
+		Arriving:  func(now Time) bool { return m.writes.Arriving(now) },
+	})
+	m.opinions = opinion.New(cfg.ID, &detector{swim: m.swim}, &m.out)
+}
+
+// broadcastConfig returns what the broadcasts of messages and those of writes have in common.
+func (m *Machine) broadcastConfig() broadcast.Config {
+	cfg := &m.cfg
+	return broadcast.Config{
+		ID: cfg.ID, Epoch: cfg.Epoch, Rand: cfg.Rand, Timing: cfg.Broadcasts, PayloadMax: cfg.PayloadMax,
+		Members: &m.roster, Place: m.zones.place, Congestion: m.control, Unanswered: m.routes.Doubt, Congested: m.routes.Congested,
+	}
+}
+
+// startParts makes the parts, and the two machines that rest on one: the ledger and the copies. The numbers of joins follow seq.
+func (m *Machine) startParts(now Time, seq wire.Seq) {
+	cfg, out, rumors := &m.cfg, &m.out, &m.gossip.rumors
+	m.catchUp = &catchingUp{due: member.Never}
+	m.evidence = evidence.New(now, evidence.Config{
+		Node: forEvidence{m}, ID: cfg.ID, Swim: m.swim, Metadata: m.metadata, Facts: m.facts, Routes: m.routes, Control: m.control,
+		Search: &m.catchUp.search, Incoming: &m.incoming, Out: out, Timing: cfg.Timing.Timing,
+	})
+	m.ledger = m.evidence.Ledger()
+	m.admission = admission.New(admission.Config{
+		Node: forAdmission{m}, Swim: m.swim, Metadata: m.metadata, Rumors: rumors, Out: out, Rule: cfg.Admit,
+	})
+	m.metaSync = metasync.New(metasync.Config{
+		Node: forMetaSync{m}, Swim: m.swim, Metadata: m.metadata, Ledger: m.ledger, Control: m.control, Out: out,
+		PayloadMax: cfg.PayloadMax, Period: cfg.Timing.ProbePeriod,
+	})
+	out.AddMetadata = m.metaSync.Add
+	m.sync = antientropy.New(antientropy.Config{
+		Node: forAntiEntropy{m}, Rejected: m.admission, Swim: m.swim, Metadata: m.metadata, Rumors: rumors,
+		Ledger: m.ledger, Control: m.control, Incoming: &m.incoming, Out: out, Interval: cfg.Timing.SyncInterval,
+	})
+	m.joiner, m.contact = join.New(join.Config{
+		Node: forJoin{m}, Reply: m.sync.Reply(), Swim: m.swim, Metadata: m.metadata, Facts: m.facts, Messages: m.messages,
+		Rumors: rumors, Incoming: &m.incoming, Out: out, Seq: seq,
+	})
+	m.fetch = fetch.New(fetch.Config{
+		Node: forFetch{m}, ID: cfg.ID, Swim: m.swim, Metadata: m.metadata, Facts: m.facts, Ledger: m.ledger, Incoming: &m.incoming, Out: out,
+	})
+	m.clocks = clocks.New(clocks.Config{Swim: m.swim, Out: out, Wall: cfg.Wall, Apply: m.facts.SetWall})
+	m.writes = writes.New(now, writes.Config{
+		Node: forWrites{m}, Swim: m.swim, Facts: m.facts, Metadata: m.metadata, Broadcast: m.broadcastConfig(),
+	})
+	m.confirm = confirm.New(confirm.Config{
+		ID: cfg.ID, Swim: m.swim, Facts: m.facts, Control: m.control, Out: out, Broadcasts: m.writes.Broadcasts(), Topic: writes.Topic,
+	})
+	m.copies, m.holder = copies.New(copies.Config{
+		ID: cfg.ID, Disk: cfg.Disk, Members: m.swim, Writes: writeProgress{m.facts, m.confirm}, Congestion: m.control, Out: out,
+		Unanswered: m.routes.Doubt, Cut: m.routes.Cut,
+	})
+}
+
+// writeProgress implements [copies.Writes].
+type writeProgress struct {
+	*facts.Store
+	*confirm.Tracker
+}
 
 // Each type below is the Node of one part: what that part needs of the others.
 
