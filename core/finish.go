@@ -9,7 +9,7 @@ import (
 // those that are spread, and makes packets. A datagram that has room left is filled with rumors
 // (SWIM section 4.1).
 func (m *Machine) finish(now Time) {
-	m.keepCatchingUp(now)
+	m.loader.OnEvents(now)
 	m.fetch.Start(now)
 	m.keepEpoch(now)
 	m.writes.DeliverEvents(now)

@@ -10,6 +10,7 @@ import (
 	"github.com/hearsay-gossip/hearsay/core/effect"
 	"github.com/hearsay-gossip/hearsay/core/facts"
 	"github.com/hearsay-gossip/hearsay/core/parts/confirm"
+	"github.com/hearsay-gossip/hearsay/core/parts/loading"
 	"github.com/hearsay-gossip/hearsay/member"
 	"github.com/hearsay-gossip/hearsay/wire"
 )
@@ -72,6 +73,20 @@ type Seeds catchup.Seeds
 // Former names the members that this node counted on before it was restarted: the live ones, and on the
 // smaller side of a partition also those that it missed. It must be the first input. The slice is kept.
 type Former struct{ Names []member.Name }
+
+// CatchUp makes the node get its cluster's data, and decide when it has it; see package catchup. A driver gives it at the
+// start, after [Former] and the first [Seeds]. A machine that gets none counts as loaded, and publishes nothing about that.
+type CatchUp loading.Options
+
+// Speak makes a quiet node publish whether it is loaded; see [loading.Options.Quiet].
+type Speak struct{}
+
+// LackedKey says whether another node of the cluster uses a ring key that this node lacks.
+type LackedKey struct{ Lacked bool }
+
+// Bootstrap makes a node that is not loaded go on with the data that it has. The step sets Busy, and changes
+// nothing, if the node is getting the data from a member.
+type Bootstrap struct{ Busy bool }
 
 // Addresses says where others reach this node from now on, best first. The slice is
 // kept.
@@ -254,6 +269,10 @@ func (*Join) input()        {}
 func (*Unreachable) input() {}
 func (*Former) input()      {}
 func (*Seeds) input()       {}
+func (*CatchUp) input()     {}
+func (Speak) input()        {}
+func (*LackedKey) input()   {}
+func (*Bootstrap) input()   {}
 func (*Addresses) input()   {}
 func (*Put) input()         {}
 func (*Delete) input()      {}

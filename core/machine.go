@@ -22,6 +22,7 @@ import (
 	"github.com/hearsay-gossip/hearsay/core/parts/evidence"
 	"github.com/hearsay-gossip/hearsay/core/parts/fetch"
 	"github.com/hearsay-gossip/hearsay/core/parts/join"
+	"github.com/hearsay-gossip/hearsay/core/parts/loading"
 	"github.com/hearsay-gossip/hearsay/core/parts/metasync"
 	"github.com/hearsay-gossip/hearsay/core/parts/writes"
 	"github.com/hearsay-gossip/hearsay/core/route"
@@ -52,6 +53,7 @@ type Machine struct {
 	ledger   *freshness.Ledger
 	copies   *copies.Writer
 	holder   *copies.Holder
+	search   catchup.Search
 	incoming flow.Receiver // the transfers of members to this node
 
 	// The parts that connect them; see wiring.go.
@@ -63,7 +65,7 @@ type Machine struct {
 	writes    *writes.Broadcaster
 	confirm   *confirm.Tracker
 	fetch     *fetch.Fetcher
-	catchUp   *catchingUp
+	loader    *loading.Loader
 	evidence  *evidence.Collector
 	clocks    *clocks.Clocks
 
@@ -154,25 +156,22 @@ func (m *Machine) Step(now Time, in Input) *Output {
 	case *Fetch:
 		m.fetch.Want(in.From)
 	case Speak:
-		m.catchUp.speak(now)
+		m.loader.Speak(now)
 	case *CatchUp:
-		m.catchUp.begin(now, m.cfg.ID, in)
+		m.loader.Begin(now, loading.Options(*in))
 	case *LackedKey:
-		m.catchUp.lacksKey = in.Lacked
-		m.catchUp.hurry(now)
+		m.loader.SetLacksKey(now, in.Lacked)
 	case *Bootstrap:
-		m.bootstrap(now, in)
+		if m.loader.Bootstrap(now) {
+			in.Busy = true
+		}
 	case *Unreachable:
 		m.onUnreachable(now, in)
 	case *Former:
-		m.catchUp.search.Expect(in.Names, now.Add(m.silenceMax()))
-		m.ledger.OnMembers(now)
+		m.loader.Expect(now, in.Names, now.Add(m.silenceMax()))
 	case *Seeds:
 		m.swim.SetSeeds(in.Addrs)
-		m.catchUp.hurry(now)
-		if m.catchUp.search.SetSeeds(catchup.Seeds(*in)) {
-			m.ledger.OnMembers(now)
-		}
+		m.loader.SetSeeds(now, catchup.Seeds(*in))
 	case *Addresses:
 		m.swim.SetAddrs(in.Addrs)
 	case *Report:
@@ -226,7 +225,7 @@ func (m *Machine) Step(now Time, in Input) *Output {
 		m.messages.Flush(now) // nothing repeats a message that is sent once
 		in.Asked = m.swim.Leave(now)
 	case *Retire:
-		in.OK = m.swim.Retire(now, in.ID) || m.retireFormer(now, in.Name)
+		in.OK = m.swim.Retire(now, in.ID) || m.loader.Retire(now, in.Name)
 	}
 	m.finish(now)
 	return &m.output
@@ -282,6 +281,6 @@ func (m *Machine) tick(now Time) {
 func (m *Machine) Deadline() Time {
 	ofMachines := min(m.swimDeadline, m.gossip.deadline(), m.messages.Deadline(), m.facts.Deadline(), m.copies.Deadline(),
 		m.opinions.Deadline(), m.routes.Deadline(), m.ledger.Deadline())
-	ofParts := min(m.joiner.Deadline(), m.contact.Deadline(), m.sync.Deadline(), m.writes.Deadline(), m.confirm.Deadline(), m.catchUp.due)
+	ofParts := min(m.joiner.Deadline(), m.contact.Deadline(), m.sync.Deadline(), m.writes.Deadline(), m.confirm.Deadline(), m.loader.Deadline())
 	return min(ofMachines, ofParts)
 }

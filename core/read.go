@@ -209,11 +209,21 @@ func (m *Machine) SharedRoots() wire.Roots {
 	return roots
 }
 
+// Loading returns whether the node has its cluster's data.
+func (m *Machine) Loading() catchup.Status { return m.loader.Status() }
+
+// SilentSeeds returns the seeds for which the node and its members wait before they found a cluster. A driver
+// should join at them, also if it has joined elsewhere. The slice is replaced, never changed.
+func (m *Machine) SilentSeeds() []netip.AddrPort { return m.loader.SilentSeeds() }
+
+// MetSeed reports whether a seed or a former peer has answered, or is a member.
+func (m *Machine) MetSeed() bool { return m.loader.MetSeed() }
+
 // Freshness returns what this node knows of the age of its data.
 func (m *Machine) Freshness() freshness.Status {
 	s := m.ledger.Status()
 	s.Disordered = m.facts.Disordered()
-	if m.catchUp.status.Err != nil {
+	if m.Loading().Err != nil {
 		return s.Unloaded()
 	}
 	return s

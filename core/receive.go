@@ -226,7 +226,7 @@ func (m *Machine) onEntries(now Time, from Peer, e *wire.Entries, with wire.Trai
 
 // onVector hands a vector to the part that has asked for it, and otherwise to the shared facts.
 func (m *Machine) onVector(now Time, from Peer, v *wire.Vector, in *wire.Received) {
-	if m.refusesFetch(now, from, v) {
+	if m.loader.RefusesFetch(now, from, v) {
 		return
 	}
 	if v.Want && v.Covered == 0 && m.incoming.Busy(now) {

@@ -61,10 +61,7 @@ func (m *Machine) onUnreachable(now Time, in *Unreachable) {
 	}
 	m.routes.Unreachable(now, in.Addr)
 	m.evidence.OnUnreachable(in.Addr, in.Refused)
-	m.catchUp.hurry(now)
-	if m.catchUp.search.OnUnreachable(in.Addr, in.Refused) {
-		m.ledger.OnMembers(now)
-	}
+	m.loader.OnUnreachable(now, in.Addr, in.Refused)
 	if in.Refused {
 		m.swim.OnRefused(now, in.Addr)
 	}

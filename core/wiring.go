@@ -1,10 +1,12 @@
 package core
 
 import (
+	"iter"
 	"net/netip"
 
 	"github.com/hearsay-gossip/hearsay/core/broadcast"
 	"github.com/hearsay-gossip/hearsay/core/catchup"
+	"github.com/hearsay-gossip/hearsay/core/census"
 	"github.com/hearsay-gossip/hearsay/core/congestion"
 	"github.com/hearsay-gossip/hearsay/core/coordinate"
 	"github.com/hearsay-gossip/hearsay/core/copies"
@@ -19,6 +21,7 @@ import (
 	"github.com/hearsay-gossip/hearsay/core/parts/evidence"
 	"github.com/hearsay-gossip/hearsay/core/parts/fetch"
 	"github.com/hearsay-gossip/hearsay/core/parts/join"
+	"github.com/hearsay-gossip/hearsay/core/parts/loading"
 	"github.com/hearsay-gossip/hearsay/core/parts/metasync"
 	"github.com/hearsay-gossip/hearsay/core/parts/writes"
 	"github.com/hearsay-gossip/hearsay/core/route"
@@ -86,10 +89,9 @@ func (m *Machine) broadcastConfig() broadcast.Config {
 // startParts makes the parts, and the two machines that rest on one: the ledger and the copies. The numbers of joins follow seq.
 func (m *Machine) startParts(now Time, seq wire.Seq) {
 	cfg, out, rumors := &m.cfg, &m.out, &m.gossip.rumors
-	m.catchUp = &catchingUp{due: member.Never}
 	m.evidence = evidence.New(now, evidence.Config{
 		Node: forEvidence{m}, ID: cfg.ID, Swim: m.swim, Metadata: m.metadata, Facts: m.facts, Routes: m.routes, Control: m.control,
-		Search: &m.catchUp.search, Incoming: &m.incoming, Out: out, Timing: cfg.Timing.Timing,
+		Search: &m.search, Incoming: &m.incoming, Out: out, Timing: cfg.Timing.Timing,
 	})
 	m.ledger = m.evidence.Ledger()
 	m.admission = admission.New(admission.Config{
@@ -111,6 +113,9 @@ func (m *Machine) startParts(now Time, seq wire.Seq) {
 	m.fetch = fetch.New(fetch.Config{
 		Node: forFetch{m}, ID: cfg.ID, Swim: m.swim, Metadata: m.metadata, Facts: m.facts, Ledger: m.ledger, Incoming: &m.incoming, Out: out,
 	})
+	m.loader = loading.New(loading.Config{
+		Node: forLoading{m}, ID: cfg.ID, Swim: m.swim, Metadata: m.metadata, Facts: m.facts, Ledger: m.ledger, Search: &m.search, Out: out,
+	})
 	m.clocks = clocks.New(clocks.Config{Swim: m.swim, Out: out, Wall: cfg.Wall, Apply: m.facts.SetWall})
 	m.writes = writes.New(now, writes.Config{
 		Node: forWrites{m}, Swim: m.swim, Facts: m.facts, Metadata: m.metadata, Broadcast: m.broadcastConfig(),
@@ -122,6 +127,17 @@ func (m *Machine) startParts(now Time, seq wire.Seq) {
 		ID: cfg.ID, Disk: cfg.Disk, Members: m.swim, Writes: writeProgress{m.facts, m.confirm}, Congestion: m.control, Out: out,
 		Unanswered: m.routes.Doubt, Cut: m.routes.Cut,
 	})
+}
+
+// broadcastMetadata broadcasts a write of this node's metadata, and returns false if that has to spread as a rumor. It
+// leaves out what package loading writes before the node has had any contact. That comes with its record, and as a
+// broadcast it would hold up the next one, which must follow it.
+func (m *Machine) broadcastMetadata(now Time, f *wire.MetaWrite) bool {
+	isUnknown := m.swim.Len() == 1 && m.joiner.Deadline() == member.Never
+	if isUnknown && catchup.OwnsKey(string(f.Entry.Key)) {
+		return true
+	}
+	return m.writes.AddMetadata(now, f)
 }
 
 // writeProgress implements [copies.Writes].
@@ -216,6 +232,17 @@ func (n forFetch) CopyAnnounced(into map[member.NodeID]freshness.Version) {
 	n.m.metaSync.CopyAnnounced(into)
 }
 
+// forLoading implements [loading.Node].
+type forLoading struct{ m *Machine }
+
+func (n forLoading) Fetch(from member.NodeID)              { n.m.fetch.Want(from) }
+func (n forLoading) Fetched(now Time) catchup.Fetch        { return n.m.fetch.Status(now) }
+func (n forLoading) FetchMayAdvance() bool                 { return n.m.fetch.MayAdvance() }
+func (n forLoading) Known() iter.Seq[census.Member]        { return n.m.evidence.Known() }
+func (n forLoading) MetadataPending(id member.NodeID) bool { return n.m.metaSync.Pending(id) }
+func (n forLoading) Zone(id member.NodeID) string          { return n.m.Zone(id) }
+func (n forLoading) Wall(now Time) int64                   { return n.m.clocks.Wall(now) }
+
 // forEvidence implements [evidence.Node].
 type forEvidence struct{ m *Machine }
 
@@ -224,7 +251,7 @@ func (n forEvidence) Exchange(now Time, with Peer)     { n.m.sync.Start(now, wit
 func (n forEvidence) MayExchange(now Time) bool        { return n.m.sync.MayStart(now) }
 func (n forEvidence) IsRejected(id member.NodeID) bool { return n.m.admission.Rejects(id) }
 func (n forEvidence) AwaitsVector(now Time) bool       { return n.m.fetch.AwaitsVector(now) }
-func (n forEvidence) SavedState() catchup.State        { return n.m.Loading().Saved.State }
+func (n forEvidence) SavedState() catchup.State        { return n.m.loader.Status().Saved.State }
 
 func (n forEvidence) AskMetadata(now Time, peer Peer, owner member.NodeID) {
 	n.m.metaSync.Ask(now, peer, owner)
