@@ -49,9 +49,10 @@ linters:
           allow: [bytes$, cmp$, encoding/binary$, encoding/hex$, errors$, fmt$, hash/crc32$, iter$, math/bits$, net/netip$,
             slices$, strconv$, strings$, time$, unicode/utf8$,
             github.com/hearsay-gossip/hearsay/member, github.com/hearsay-gossip/hearsay/wire]
-        sub-machine: # siblings meet only in core; agreement, census, congestion, draw, effect, flow, roundtrip, sketch, sorted, internal/glob and internal/index are leaves that all may use
+        # The three layers below package core; see "The protocol" in ARCHITECTURE.md.
+        machine: # a machine imports only leaves, which are the packages listed here
           list-mode: strict
-          files: ["**/core/*/**", "!**/core/shared/**", "!$test"] # shared has former names of facts
+          files: ["**/core/*/**", "!**/core/parts/**", "!**/core/shared/**", "!$test"] # shared has former names of facts
           allow: [bytes$, cmp$, crypto/sha256$, encoding/binary$, errors$, fmt$, iter$, maps$, math/bits$, math/rand/v2$, net/netip$, slices$,
             strconv$, strings$, time$,
             github.com/hearsay-gossip/hearsay/core/agreement$, github.com/hearsay-gossip/hearsay/core/census$, github.com/hearsay-gossip/hearsay/core/draw$, github.com/hearsay-gossip/hearsay/core/effect$,
@@ -59,6 +60,22 @@ linters:
             github.com/hearsay-gossip/hearsay/core/roundtrip$, github.com/hearsay-gossip/hearsay/core/sketch$, github.com/hearsay-gossip/hearsay/core/sorted$,
             github.com/hearsay-gossip/hearsay/internal/glob$, github.com/hearsay-gossip/hearsay/internal/index$,
             github.com/hearsay-gossip/hearsay/member,
+            github.com/hearsay-gossip/hearsay/wire]
+        part: # a part imports machines and leaves, and neither another part nor package core
+          list-mode: strict
+          files: ["**/core/parts/**", "!$test"]
+          allow: [bytes$, cmp$, encoding/binary$, errors$, fmt$, iter$, maps$, math/bits$, net/netip$, slices$, strconv$, strings$, time$,
+            github.com/hearsay-gossip/hearsay/core/broadcast$, github.com/hearsay-gossip/hearsay/core/catchup$,
+            github.com/hearsay-gossip/hearsay/core/coordinate$, github.com/hearsay-gossip/hearsay/core/copies$,
+            github.com/hearsay-gossip/hearsay/core/facts$, github.com/hearsay-gossip/hearsay/core/freshness$,
+            github.com/hearsay-gossip/hearsay/core/metadata$, github.com/hearsay-gossip/hearsay/core/opinion$,
+            github.com/hearsay-gossip/hearsay/core/route$, github.com/hearsay-gossip/hearsay/core/rumor$,
+            github.com/hearsay-gossip/hearsay/core/swim$,
+            github.com/hearsay-gossip/hearsay/core/agreement$, github.com/hearsay-gossip/hearsay/core/census$,
+            github.com/hearsay-gossip/hearsay/core/congestion$, github.com/hearsay-gossip/hearsay/core/draw$,
+            github.com/hearsay-gossip/hearsay/core/effect$, github.com/hearsay-gossip/hearsay/core/internal/flow$,
+            github.com/hearsay-gossip/hearsay/core/sketch$, github.com/hearsay-gossip/hearsay/core/sorted$,
+            github.com/hearsay-gossip/hearsay/internal/index$, github.com/hearsay-gossip/hearsay/member,
             github.com/hearsay-gossip/hearsay/wire]
         services: # the catalogue's state machine
           list-mode: lax
