@@ -52,12 +52,12 @@ linters:
         # The three layers below package core; see "The protocol" in ARCHITECTURE.md.
         machine: # a machine imports only leaves, which are the packages listed here
           list-mode: strict
-          files: ["**/core/*/**", "!**/core/parts/**", "!**/core/shared/**", "!$test"] # shared has former names of facts
+          files: ["**/core/*/**", "!**/core/parts/**", "!**/core/shared/**", "!$test"] # shared has former names of facts, which the API of releases shows
           allow: [bytes$, cmp$, crypto/sha256$, encoding/binary$, errors$, fmt$, iter$, maps$, math/bits$, math/rand/v2$, net/netip$, slices$,
             strconv$, strings$, time$,
-            github.com/hearsay-gossip/hearsay/core/agreement$, github.com/hearsay-gossip/hearsay/core/census$, github.com/hearsay-gossip/hearsay/core/draw$, github.com/hearsay-gossip/hearsay/core/effect$,
+            github.com/hearsay-gossip/hearsay/core/census$, github.com/hearsay-gossip/hearsay/core/draw$, github.com/hearsay-gossip/hearsay/core/effect$,
             github.com/hearsay-gossip/hearsay/core/congestion$, github.com/hearsay-gossip/hearsay/core/internal/flow$,
-            github.com/hearsay-gossip/hearsay/core/roundtrip$, github.com/hearsay-gossip/hearsay/core/sketch$, github.com/hearsay-gossip/hearsay/core/sorted$,
+            github.com/hearsay-gossip/hearsay/core/sketch$, github.com/hearsay-gossip/hearsay/core/sorted$,
             github.com/hearsay-gossip/hearsay/internal/glob$, github.com/hearsay-gossip/hearsay/internal/index$,
             github.com/hearsay-gossip/hearsay/member,
             github.com/hearsay-gossip/hearsay/wire]
@@ -71,7 +71,7 @@ linters:
             github.com/hearsay-gossip/hearsay/core/metadata$, github.com/hearsay-gossip/hearsay/core/opinion$,
             github.com/hearsay-gossip/hearsay/core/route$, github.com/hearsay-gossip/hearsay/core/rumor$,
             github.com/hearsay-gossip/hearsay/core/swim$,
-            github.com/hearsay-gossip/hearsay/core/agreement$, github.com/hearsay-gossip/hearsay/core/census$,
+            github.com/hearsay-gossip/hearsay/core/census$,
             github.com/hearsay-gossip/hearsay/core/congestion$, github.com/hearsay-gossip/hearsay/core/draw$,
             github.com/hearsay-gossip/hearsay/core/effect$, github.com/hearsay-gossip/hearsay/core/internal/flow$,
             github.com/hearsay-gossip/hearsay/core/sketch$, github.com/hearsay-gossip/hearsay/core/sorted$,

@@ -11,8 +11,8 @@ import (
 	"time"
 	"unsafe"
 
-	"github.com/hearsay-gossip/hearsay/core/agreement"
 	"github.com/hearsay-gossip/hearsay/core/effect"
+	"github.com/hearsay-gossip/hearsay/core/internal/flow"
 	"github.com/hearsay-gossip/hearsay/core/metadata"
 	"github.com/hearsay-gossip/hearsay/member"
 	"github.com/hearsay-gossip/hearsay/wire"
@@ -272,11 +272,11 @@ func TestAgreementEndsRumors(t *testing.T) {
 	ping := func(root uint64) {
 		m.Step(3, &Receive{From: friend.peer(Datagram), Payload: payload(&wire.Ping{Root: wire.Root(root)})})
 	}
-	for range agreement.Enough - 1 {
+	for range flow.AgreeingPeers - 1 {
 		ping(m.Root())
 	}
 	ping(m.Root() + 1) // not in a row
-	for range agreement.Enough - 1 {
+	for range flow.AgreeingPeers - 1 {
 		ping(m.Root())
 	}
 	if m.Hot() != 3 {

@@ -3,9 +3,9 @@ package core
 import (
 	"time"
 
-	"github.com/hearsay-gossip/hearsay/core/agreement"
 	"github.com/hearsay-gossip/hearsay/core/broadcast"
 	"github.com/hearsay-gossip/hearsay/core/effect"
+	"github.com/hearsay-gossip/hearsay/core/internal/flow"
 	"github.com/hearsay-gossip/hearsay/wire"
 )
 
@@ -85,9 +85,11 @@ func (m *Machine) dispatch(now Time, from Peer, in *wire.Received, broadcasts *b
 	m.fetch.OnMessage(from, in.Type)
 	switch way {
 	case decoded:
-		if m.stale(in.Message, waited) {
+		switch {
+		case err != nil:
+		case m.stale(in.Message, waited):
 			m.drops[dropStale]++
-		} else if err == nil {
+		default:
 			m.handle(now, from, in)
 		}
 	case toBroadcasts:
@@ -260,7 +262,7 @@ func (m *Machine) compareRoots(now Time, from Peer, theirs wire.Roots) {
 	if mine, any := m.facts.Roots(); any {
 		m.confirm.OnRoots(now, from.ID, mine, theirs)
 	}
-	if m.facts.Agreed() == agreement.Enough {
+	if m.facts.Agreed() == flow.AgreeingPeers {
 		m.gossip.rumors.Forget(func(k effect.RumorKey) bool { return k.Kind == effect.SharedWrite })
 	}
 }

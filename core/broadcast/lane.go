@@ -1,7 +1,7 @@
 package broadcast
 
 import (
-	"github.com/hearsay-gossip/hearsay/core/roundtrip"
+	"github.com/hearsay-gossip/hearsay/core/congestion"
 	"github.com/hearsay-gossip/hearsay/member"
 	"github.com/hearsay-gossip/hearsay/wire"
 )
@@ -61,17 +61,17 @@ type piece struct {
 //	The piece at first is not closed, unless first = unsent.
 type lane struct {
 	first, unsent, next wire.Number
-	pieces              []piece            // the piece with number n is at n modulo the length, a power of two
-	again               []wire.Number      // to be sent once more
-	inFlight            int                // bytes that were sent and are not acknowledged
-	blocked             bool               // pieces wait because the window is full
-	silent              bool               // the peer has acknowledged nothing since an overdue piece was sent; only for bulk
-	slow                bool               // the last ack took much longer than those of other peers; only for bulk
-	spared              member.Time        // until when the peer gets no chunks; see dropLate
-	answered            member.Time        // when the last ack came
-	rtt                 roundtrip.Estimate // only for bulk; a chunk waits for the link much longer than a datagram
-	congestion          ledbat             // only for bulk
-	due                 member.Time        // no piece is due before
+	pieces              []piece              // the piece with number n is at n modulo the length, a power of two
+	again               []wire.Number        // to be sent once more
+	inFlight            int                  // bytes that were sent and are not acknowledged
+	blocked             bool                 // pieces wait because the window is full
+	silent              bool                 // the peer has acknowledged nothing since an overdue piece was sent; only for bulk
+	slow                bool                 // the last ack took much longer than those of other peers; only for bulk
+	spared              member.Time          // until when the peer gets no chunks; see dropLate
+	answered            member.Time          // when the last ack came
+	rtt                 congestion.RoundTrip // only for bulk; a chunk waits for the link much longer than a datagram
+	congestion          ledbat               // only for bulk
+	due                 member.Time          // no piece is due before
 }
 
 // Bounds of a lane.

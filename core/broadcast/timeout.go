@@ -3,7 +3,7 @@ package broadcast
 import (
 	"time"
 
-	"github.com/hearsay-gossip/hearsay/core/roundtrip"
+	"github.com/hearsay-gossip/hearsay/core/congestion"
 	"github.com/hearsay-gossip/hearsay/member"
 	"github.com/hearsay-gossip/hearsay/wire"
 )
@@ -74,7 +74,7 @@ func (ls *links) measure(now member.Time, l *link, which wire.Lane, p *piece) {
 // link, and would stretch each later wait to bulkTimeoutMax. Its stream may have been closed with some of them.
 func (ls *links) restartBulk(now member.Time, l *link) {
 	lane := &l.lanes[wire.LaneBulk]
-	lane.rtt = roundtrip.Estimate{}
+	lane.rtt = congestion.RoundTrip{}
 	for n := lane.first; n != lane.unsent; n++ {
 		if p := lane.at(n); p.state == sent && !p.again && p.kind == directPiece {
 			p.first, p.sent, p.tries = now, now, 1

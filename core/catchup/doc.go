@@ -18,5 +18,5 @@
 //   - fetcher.go: whom it asks for the data, and when;
 //   - status.go: the result.
 //
-// The package sends nothing. Package core calls [Machine.Step] with a [Sight], and carries out the [Decision].
+// The package sends nothing. Package loading calls [Machine.Step] with a [Sight], and carries out the [Decision].
 package catchup

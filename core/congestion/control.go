@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"time"
 
-	"github.com/hearsay-gossip/hearsay/core/roundtrip"
 	"github.com/hearsay-gossip/hearsay/internal/index"
 	"github.com/hearsay-gossip/hearsay/member"
 )
@@ -18,10 +17,10 @@ type Config struct {
 // Control is the congestion control of one node. It needs no timer. Not for concurrent use.
 type Control struct {
 	cfg     Config
-	paths   index.Table[path]  // of the peers that were measured, or are silent
-	overall roundtrip.Estimate // of all peers, without single late ones
-	typical time.Duration      // see noteTypical
-	beside  answer             // see noteStall
+	paths   index.Table[path] // of the peers that were measured, or are silent
+	overall RoundTrip         // of all peers, without single late ones
+	typical time.Duration     // see noteTypical
+	beside  answer            // see noteStall
 	pause   pause
 	wait    wait
 	backlog backlog

@@ -4,6 +4,7 @@
 // only wait in a queue, the same work makes the queue longer, and can keep it full after its cause is gone.
 // So all parts of a node tell one [Control] what they have measured, and ask it before they add work:
 //
+//   - roundtrip.go: a smoothed round trip, which other packages use too.
 //   - path.go: the round trips to each peer. A peer is late if it takes much longer than it once did.
 //     Only silence backs off resends.
 //   - queue.go: if all peers are late, a queue stands. The window for new messages then shrinks. If

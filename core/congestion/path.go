@@ -3,7 +3,6 @@ package congestion
 import (
 	"time"
 
-	"github.com/hearsay-gossip/hearsay/core/roundtrip"
 	"github.com/hearsay-gossip/hearsay/member"
 )
 
@@ -11,9 +10,9 @@ import (
 type path struct {
 	shortest time.Duration // 0 before the first answer
 	recent   recent
-	usual    roundtrip.Estimate // of prompt answers
-	lag      *lag               // nil unless the peer has lately been late
-	stalls   *stalls            // nil unless it has lately stalled
+	usual    RoundTrip // of prompt answers
+	lag      *lag      // nil unless the peer has lately been late
+	stalls   *stalls   // nil unless it has lately stalled
 	backoff  backoff
 	detoured member.Time // when a datagram last went to the peer on a stream, or came from it
 }
@@ -141,7 +140,7 @@ func (c *Control) Timeout(now member.Time, id member.NodeID) (time.Duration, boo
 }
 
 // Overall returns the round trips of all peers. Late ones count only if all peers were late.
-func (c *Control) Overall() *roundtrip.Estimate { return &c.overall }
+func (c *Control) Overall() *RoundTrip { return &c.overall }
 
 // Silent reports whether a peer has not answered a datagram that was sent again.
 func (c *Control) Silent(id member.NodeID) bool {

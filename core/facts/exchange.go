@@ -3,7 +3,6 @@ package facts
 import (
 	"time"
 
-	"github.com/hearsay-gossip/hearsay/core/agreement"
 	"github.com/hearsay-gossip/hearsay/core/effect"
 	"github.com/hearsay-gossip/hearsay/core/internal/flow"
 	"github.com/hearsay-gossip/hearsay/member"
@@ -53,7 +52,7 @@ func (x *exchange) onDifference(now member.Time, from effect.Peer) {
 	if now.Sub(x.last) < max(exchangeEvery, x.cfg.Rest(now)) && x.last != 0 {
 		return
 	}
-	if x.context.hash == 0 || agreement.Settled(now, x.context.changed, x.last, 1) {
+	if x.context.hash == 0 || flow.Settled(now, x.context.changed, x.last, 1) {
 		x.begin(now, from)
 	}
 }

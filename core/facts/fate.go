@@ -1,7 +1,7 @@
 package facts
 
 import (
-	"github.com/hearsay-gossip/hearsay/core/agreement"
+	"github.com/hearsay-gossip/hearsay/core/internal/flow"
 	"github.com/hearsay-gossip/hearsay/wire"
 )
 
@@ -26,13 +26,13 @@ func (c *context) dead(ref wire.Ref, seq uint64) bool {
 	}
 	e := o.log.get(seq)
 	if e == nil || e.Deleted() {
-		return !o.trimmed.has(seq) || c.agreed >= agreement.Enough
+		return !o.trimmed.has(seq) || c.agreed >= flow.AgreeingPeers
 	}
 	// The log has a record. The write is dead anyway if its key was deleted, and the peer may not
 	// get the deletion: it is forgotten, its epoch is closed, or all peers know the same writes
 	// already.
 	holder, holds := c.keys.Get(e.Key())
-	return !holds || holder.Deleted() && (holder.origin.closed || c.agreed >= agreement.Enough)
+	return !holds || holder.Deleted() && (holder.origin.closed || c.agreed >= flow.AgreeingPeers)
 }
 
 // replacedTooLate takes a write that a peer holds. If a value of a closed epoch has replaced it here, it returns

@@ -4,8 +4,8 @@ import (
 	"slices"
 	"time"
 
+	"github.com/hearsay-gossip/hearsay/core/congestion"
 	"github.com/hearsay-gossip/hearsay/core/effect"
-	"github.com/hearsay-gossip/hearsay/core/roundtrip"
 	"github.com/hearsay-gossip/hearsay/member"
 	"github.com/hearsay-gossip/hearsay/wire"
 )
@@ -21,7 +21,7 @@ type tunnel struct {
 
 	window    int // fragments that may be on their way, up to windowMax
 	credit    int // fragments acknowledged since the window grew
-	rtt       roundtrip.Estimate
+	rtt       congestion.RoundTrip
 	progress  member.Time // when base last advanced, or the tunnel stopped being empty
 	halved    member.Time // fragments that were sent before do not halve the window again
 	delivered member.Time // when the latest fragment was sent that is known to have arrived

@@ -1,4 +1,9 @@
-// Package flow is flow control for anti-entropy. On a slow link an answer may be on its way for many
+// Package flow paces anti-entropy. Its rules are the same for members and metadata as for shared facts.
+//
+// agreement.go says when to begin an exchange, and when to stop spreading rumors. Each peer sends a hash of all that it
+// knows, and equal hashes mean equal knowledge.
+//
+// sender.go and receiver.go are flow control for the answers. On a slow link an answer may be on its way for many
 // seconds, in which the receiver still seems to lack the data. If it asked again, the link would
 // fill with copies.
 //

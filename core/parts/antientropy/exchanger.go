@@ -4,7 +4,6 @@ import (
 	"encoding/binary"
 	"time"
 
-	"github.com/hearsay-gossip/hearsay/core/agreement"
 	"github.com/hearsay-gossip/hearsay/core/congestion"
 	"github.com/hearsay-gossip/hearsay/core/effect"
 	"github.com/hearsay-gossip/hearsay/core/freshness"
@@ -143,10 +142,10 @@ func (s *Exchanger) OnRoot(now member.Time, from effect.Peer, root wire.Root, an
 	switch {
 	case root == mine && mine == s.root:
 		s.agreed++
-		if s.agreed >= agreement.Enough {
+		if s.agreed >= flow.AgreeingPeers {
 			s.swim.Agree(now)
 		}
-		if s.agreed == agreement.Enough {
+		if s.agreed == flow.AgreeingPeers {
 			s.rumors.Forget(func(k effect.RumorKey) bool { return k.Kind.InRoot() })
 		}
 	case root != mine:
@@ -159,7 +158,7 @@ func (s *Exchanger) OnRoot(now member.Time, from effect.Peer, root wire.Root, an
 
 // due reports whether a difference is worth an exchange now.
 func (s *Exchanger) due(now member.Time) bool {
-	return now.Sub(s.last) >= s.stretch(s.interval) && s.rested(now) && agreement.Settled(now, s.changed, s.last, s.slowness())
+	return now.Sub(s.last) >= s.stretch(s.interval) && s.rested(now) && flow.Settled(now, s.changed, s.last, s.slowness())
 }
 
 // rested reports whether the network has room for another exchange.

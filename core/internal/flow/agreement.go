@@ -1,7 +1,4 @@
-// Package agreement has the rules by which a node decides when to compare what it knows with a
-// peer. They are the same for members and metadata as for shared facts. In both cases each peer
-// sends a hash of all that it knows, and equal hashes mean equal knowledge.
-package agreement
+package flow
 
 import (
 	"time"
@@ -9,10 +6,10 @@ import (
 	"github.com/hearsay-gossip/hearsay/member"
 )
 
-// Enough is how many peers in a row must know the same as this node before it assumes that all do.
+// AgreeingPeers is how many peers in a row must know the same as this node before it assumes that all do.
 // It is the feedback of Demers (1987 section 1.4), for all rumors at once. If a share s of the
 // members lacks something, k peers in a row all have it with probability (1−s)^k.
-const Enough = 3
+const AgreeingPeers = 3
 
 const (
 	// settle is how long a node must have learnt nothing new before a difference is worth an

@@ -1,15 +1,13 @@
-package roundtrip_test
+package congestion
 
 import (
 	"testing"
 	"time"
-
-	"github.com/hearsay-gossip/hearsay/core/roundtrip"
 )
 
 // The figures follow from RFC 6298 section 2, except for the first deviation.
 func TestSamplesAreSmoothed(t *testing.T) {
-	var e roundtrip.Estimate
+	var e RoundTrip
 	if e.Known() {
 		t.Error("known without a sample")
 	}
@@ -26,7 +24,7 @@ func TestSamplesAreSmoothed(t *testing.T) {
 }
 
 func TestAZeroSampleCounts(t *testing.T) {
-	var e roundtrip.Estimate
+	var e RoundTrip
 	e.Add(0)
 	if !e.Known() {
 		t.Error("not known after a sample of a coarse clock")
@@ -35,7 +33,7 @@ func TestAZeroSampleCounts(t *testing.T) {
 
 // Constant round-trip times give the timeout a margin of 25 %; varying ones give more.
 func TestTheTimeoutFollowsRoundTrips(t *testing.T) {
-	var r roundtrip.Estimate
+	var r RoundTrip
 	for range 50 {
 		r.Add(100 * time.Millisecond)
 	}

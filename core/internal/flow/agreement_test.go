@@ -1,10 +1,9 @@
-package agreement_test
+package flow
 
 import (
 	"testing"
 	"time"
 
-	"github.com/hearsay-gossip/hearsay/core/agreement"
 	"github.com/hearsay-gossip/hearsay/member"
 )
 
@@ -20,7 +19,7 @@ func TestADifferenceWaitsForRumors(t *testing.T) {
 		{9_999 * ms, 9_000 * ms, 1, true},  // changes keep arriving
 		{9_999 * ms, 9_000 * ms, 2, false}, // a slow node waits longer for that
 	} {
-		if got := agreement.Settled(10_000*ms, tt.changed, tt.exchanged, tt.slowness); got != tt.want {
+		if got := Settled(10_000*ms, tt.changed, tt.exchanged, tt.slowness); got != tt.want {
 			t.Errorf("changed at %v, exchanged at %v, slowness %d: %v", tt.changed, tt.exchanged, tt.slowness, got)
 		}
 	}
