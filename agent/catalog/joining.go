@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"iter"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -18,7 +19,8 @@ type joining struct {
 	members   *members
 	externals *externals
 
-	state atomic.Pointer[joinState]
+	state  atomic.Pointer[joinState]
+	served bool // the catalog has been complete; only run uses it
 }
 
 // joinState is whether the catalogue is complete, until that changes.
@@ -58,18 +60,26 @@ func (j *joining) WaitSynced(ctx context.Context) bool {
 
 // run catches up with the node whenever that has become loaded, and only then says so.
 func (j *joining) run() {
-	first := true
+	for j.follow() {
+	}
+}
+
+// follow reports the states of the node. It returns true if one was out of date before it could be reported.
+func (j *joining) follow() (outdated bool) {
 	for err := range loadingOf(j.ctx, j.cfg.Node) {
 		if err == nil {
 			j.members.load()
 			j.externals.catchUp()
 		}
-		if err == nil && first {
-			first = false
-			j.awaitHosts()
+		if err == nil && !j.served {
+			if unloaded := j.awaitHosts(); unloaded {
+				return true
+			}
+			j.served = true
 		}
 		j.report(err)
 	}
+	return false
 }
 
 func (j *joining) report(err error) {
@@ -77,21 +87,31 @@ func (j *joining) report(err error) {
 }
 
 // awaitHosts waits for the hosts whose services have arrived in part. One of them must not keep all new agents
-// from serving, so the wait has an end.
-func (j *joining) awaitHosts() {
+// from serving, so the wait has an end. It also ends if the node is no longer loaded, and reports that.
+func (j *joining) awaitHosts() (unloaded bool) {
 	withholds := func() (some bool) {
 		j.step(func(m *services.Machine) { some = m.Withholds() })
 		return some
 	}
 	j.step(func(m *services.Machine) { m.Withhold() })
 	if !withholds() {
-		return
+		return false
 	}
 	j.report(catchup.Error{Cause: catchup.ErrInPart, Shows: catchup.Everything})
 	ctx, cancel := context.WithTimeout(j.ctx, catchup.Patience)
 	defer cancel()
+	var watching sync.WaitGroup
+	watching.Go(func() {
+		unloaded = waitUnloaded(ctx, j.cfg.Node)
+		if unloaded {
+			cancel()
+		}
+	})
 	for sleep.For(ctx, readyEvery) && withholds() {
 	}
+	cancel()
+	watching.Wait()
+	return unloaded
 }
 
 // readyEvery is how often a source that is not a [hearsay.Node] is asked whether it is ready.

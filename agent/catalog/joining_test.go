@@ -6,10 +6,12 @@ import (
 	"fmt"
 	"iter"
 	"log/slog"
+	"strings"
 	"testing"
 	"time"
 
 	"github.com/hearsay-gossip/hearsay"
+	"github.com/hearsay-gossip/hearsay/core/catchup"
 )
 
 // slowNode is a node that is as far with loading as a test says.
@@ -91,5 +93,78 @@ func TestANewCatalogueHasAllInstancesWhenItIsComplete(t *testing.T) {
 				t.Errorf("%d instances pass, want %d", got, hosts*each)
 			}
 		}
+	})
+}
+
+// relapsingNode is a node that is loaded, except between the closing of two channels.
+type relapsingNode struct {
+	*hearsay.Node
+	from, until chan struct{}
+}
+
+var errRelapse = errors.New("it has met an older cluster")
+
+func isClosed(c chan struct{}) bool {
+	select {
+	case <-c:
+		return true
+	default:
+		return false
+	}
+}
+
+func (n relapsingNode) Loading(ctx context.Context) iter.Seq[error] {
+	return func(yield func(error) bool) {
+		if isClosed(n.from) && !isClosed(n.until) && !yield(errRelapse) {
+			return
+		}
+		if isClosed(n.from) {
+			select {
+			case <-n.until:
+			case <-ctx.Done():
+				return
+			}
+		}
+		yield(nil)
+	}
+}
+
+func (n relapsingNode) WaitUnloaded(ctx context.Context) bool {
+	select {
+	case <-n.from:
+	case <-ctx.Done():
+	}
+	if isClosed(n.until) {
+		<-ctx.Done()
+	}
+	return ctx.Err() == nil
+}
+
+func TestACatalogueFollowsItsNodeWhileItWaitsForAHost(t *testing.T) {
+	inCluster(t, 2, func(t *testing.T, c *cluster) {
+		c.must(c.Register(webService("web"), true))
+		c.pass(time.Second)
+		for key := range c.nodes[0].Meta().All() {
+			if strings.HasPrefix(key, Prefix+"services/") {
+				c.must(c.nodes[0].Meta().Delete(t.Context(), key)) // the results stay, so the host is here in part
+			}
+		}
+		c.pass(time.Second)
+		node := relapsingNode{c.nodes[1], make(chan struct{}), make(chan struct{})}
+		late, err := Start(Config{Node: node, Logger: slog.New(slog.DiscardHandler)})
+		c.must(err)
+		defer late.Close()
+		want := func(when string, after time.Duration, cause error) {
+			c.pass(after)
+			if err := late.Loading(); !errors.Is(err, cause) {
+				t.Errorf("%s: %v, want %v", when, err, cause)
+			}
+		}
+		want("at first", time.Second, catchup.ErrInPart)
+		close(node.from)
+		want("while the node is not loaded", time.Millisecond, errRelapse)
+		close(node.until)
+		want("when it is loaded again", time.Second, catchup.ErrInPart)
+		want("in the end", catchup.Patience, nil)
 	})
 }
