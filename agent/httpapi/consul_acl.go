@@ -31,13 +31,13 @@ var (
 func onRecord(level acl.Level) permission {
 	return permission{aboutOf(acl.ACL, level), func(c *caller, r *http.Request) error {
 		if store, id := c.server.cfg.Tokens, r.PathValue("id"); store != nil && id != "" {
-			_ = store.View(func(d *acl.Directory) error { // while it fails, so does the request
+			_, _ = tokens.ReadKnown(store, func(d *acl.Directory) (none struct{}, _ error) { // it cannot fail
 				if p, err := d.Policy(d.KindOf(id), id); err == nil {
 					noteObject(r, acl.Noun(p.Kind()), p.Name)
 				} else if _, err := d.Token(id, store.Now()); err == nil {
 					noteObject(r, "token", id)
 				}
-				return nil
+				return none, nil
 			})
 		}
 		return c.need(acl.ACL, level, "")
@@ -52,10 +52,8 @@ func noteObject(r *http.Request, kind, name string) {
 func (h *consulACL) on(serve handler) handler {
 	return ifOffered(h.cfg.Tokens != nil, errACLOff, func(w http.ResponseWriter, r *http.Request) error {
 		if id := r.PathValue("id"); id != "" {
-			_ = h.cfg.Tokens.View(func(d *acl.Directory) error { // while it fails, so does the request
-				r.SetPathValue("id", d.Spelled(id))
-				return nil
-			})
+			id, _ = tokens.ReadKnown(h.cfg.Tokens, func(d *acl.Directory) (string, error) { return d.Spelled(id), nil }) // it cannot fail
+			r.SetPathValue("id", id)
 		}
 		return serve(w, r)
 	})
@@ -87,7 +85,7 @@ func (h *consulACL) read(w http.ResponseWriter, r *http.Request, look func(*acl.
 
 // written answers a write with what shape returns.
 func (h *consulACL) written(w http.ResponseWriter, receipt tokens.Receipt, shape func(*acl.Directory) any) error {
-	answer, err := tokens.Read(h.cfg.Tokens, func(d *acl.Directory) (any, error) { return shape(d), nil })
+	answer, err := tokens.ReadKnown(h.cfg.Tokens, func(d *acl.Directory) (any, error) { return shape(d), nil })
 	if err != nil {
 		return err
 	}
@@ -265,7 +263,7 @@ func (h *consulACL) body(w http.ResponseWriter, r *http.Request) (body tokenBody
 		return body, refuse(http.StatusNotImplemented, api.ReasonBadRequest, "only a policy can have Rules")
 	}
 	body.token = acl.Token{Accessor: body.AccessorID, Description: body.Description, Local: body.Local, Expires: body.ExpirationTime.UTC()}
-	body.token.Grants, err = tokens.Read(h.cfg.Tokens, func(d *acl.Directory) (acl.Grants, error) { return d.GrantsOf(&body.ACLToken) })
+	body.token.Grants, err = tokens.ReadKnown(h.cfg.Tokens, func(d *acl.Directory) (acl.Grants, error) { return d.GrantsOf(&body.ACLToken) })
 	return body, err
 }
 
@@ -300,6 +298,10 @@ func (h *consulACL) cloneToken(w http.ResponseWriter, r *http.Request) error {
 
 // issue stores a new token. It draws the accessor and the secret unless the client has chosen them.
 func (h *consulACL) issue(w http.ResponseWriter, r *http.Request, t *acl.Token, secret string) error {
+	isChosen := t.Accessor != "" || secret != ""
+	if err := h.cfg.Tokens.Ready(); err != nil && isChosen { // it may be in use, or revoked
+		return err
+	}
 	t.Accessor, secret = cmp.Or(t.Accessor, tokens.NewID()), cmp.Or(secret, tokens.NewID())
 	if err := cmp.Or(acl.CheckID("AccessorID", t.Accessor), acl.CheckID("SecretID", secret)); err != nil {
 		return err

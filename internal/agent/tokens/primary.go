@@ -92,7 +92,7 @@ func (s *Store) ServeFeed(w http.ResponseWriter, r *http.Request) {
 	for newer := true; newer && strconv.FormatUint(indexOf(now), 10) == q.Get("index"); {
 		now, newer = s.facts.Next(ctx, now)
 	}
-	if err := s.ready(); err != nil {
+	if err := s.Ready(); err != nil {
 		http.Error(w, err.Error(), http.StatusServiceUnavailable)
 		return
 	}
@@ -140,7 +140,7 @@ func (s *Store) CopyFrom(ctx context.Context, f *federation.Federation, primary 
 
 // round waits for a change in the primary, and copies it.
 func (c *copier) round(ctx context.Context) error {
-	if err := cmp.Or(c.fetch(ctx, c.index), c.ready()); err != nil {
+	if err := cmp.Or(c.fetch(ctx, c.index), c.Ready()); err != nil {
 		return err
 	}
 	if c.hasLostAll() {

@@ -177,14 +177,15 @@ func (s *Store) SetDefault(secret string) {
 	s.announce()
 }
 
-// ready returns nil once the directory has what the cluster knew when the agent joined it. What is
-// on disk is not enough: a token may have been revoked since.
-func (s *Store) ready() error {
-	if err := s.cfg.Loaded(); err != nil {
-		return fmt.Errorf("%w: %w", ErrLoading, err)
-	}
+// Ready returns nil once the directory has what the cluster knew when the agent joined it. What is
+// on disk is not enough: a token may have been revoked since. Error: [ErrLoading].
+func (s *Store) Ready() error {
+	err := s.cfg.Loaded()                                     // first, so that the directory gets all that has arrived by then
 	if s.facts.Snapshot().RevisionBelow("") > s.seen.Load() { // Run is behind, and the writer may have been told that this agent has the write
 		s.catchUp()
+	}
+	if err != nil {
+		return fmt.Errorf("%w: %w", ErrLoading, err)
 	}
 	return nil
 }
@@ -196,7 +197,7 @@ func (s *Store) Resolve(secret string) (acl.Grant, error) {
 	if secret != "" {
 		hash = acl.HashOf(secret)
 	}
-	loading := s.ready()
+	loading := s.Ready()
 	zone := cmp.Or(s.cfg.Datacenter, s.cfg.Node.Self().Zone, "dc1") // as Consul's interface names it
 	s.mu.RLock()
 	defer s.mu.RUnlock()
@@ -224,10 +225,23 @@ func Read[T any](s *Store, look func(*acl.Directory) (T, error)) (found T, err e
 
 // View is [Read] without a result.
 func (s *Store) View(look func(*acl.Directory) error) error {
-	if err := s.ready(); err != nil {
+	if err := s.Ready(); err != nil {
 		return err
 	}
 	s.mu.RLock()
 	defer s.mu.RUnlock()
 	return look(s.directory)
+}
+
+// ReadKnown is [Read] for a write, which an agent also takes while it is not loaded. The function then sees the records
+// that are here. If it fails, the error is [ErrLoading], since it may have missed one.
+func ReadKnown[T any](s *Store, look func(*acl.Directory) (T, error)) (T, error) {
+	loading := s.Ready()
+	s.mu.RLock()
+	defer s.mu.RUnlock()
+	found, err := look(s.directory)
+	if err != nil && loading != nil {
+		err = fmt.Errorf("%w; by those that are here: %s", loading, err.Error())
+	}
+	return found, err
 }

@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/hearsay-gossip/hearsay"
@@ -41,11 +42,14 @@ func (s *Store) PutPolicy(ctx context.Context, p *acl.Policy) (Receipt, error) {
 	}
 	var warnings []string
 	receipt, err := s.write(ctx, p.Kind()+p.ID, func() error {
-		record, err := Read(s, func(d *acl.Directory) (record string, err error) {
+		loading := s.Ready()
+		isNewName := false
+		record, err := ReadKnown(s, func(d *acl.Directory) (record string, err error) {
 			old, err := d.Policy(p.Kind(), p.ID)
 			if err != nil && !isNew {
 				return "", err
 			}
+			isNewName = !strings.EqualFold(old.Name, p.Name)
 			now := uint64(s.Now().UnixMilli())
 			p.Created, p.Changed = old.Created, max(now, old.Changed+1)
 			if isNew {
@@ -54,6 +58,9 @@ func (s *Store) PutPolicy(ctx context.Context, p *acl.Policy) (Receipt, error) {
 			record, warnings, err = d.AdmitPolicy(p)
 			return record, err
 		})
+		if isNewName && loading != nil { // if the cluster has it, links by that name would fail everywhere
+			return loading
+		}
 		if err == nil {
 			_, err = s.facts.Put(ctx, p.Kind()+p.ID, record)
 		}
@@ -63,7 +70,8 @@ func (s *Store) PutPolicy(ctx context.Context, p *acl.Policy) (Receipt, error) {
 	return receipt, err
 }
 
-// CreateToken stores a new token, and fills in its indexes.
+// CreateToken stores a new token, and fills in its indexes. An accessor or a secret that a client has chosen
+// needs [Store.Ready], since it may be in use or revoked.
 func (s *Store) CreateToken(ctx context.Context, t *acl.Token) (Receipt, error) {
 	return s.putToken(ctx, t, func(d *acl.Directory, now time.Time) error {
 		if _, err := d.Token(d.Spelled(t.Accessor), now); err == nil {
@@ -97,7 +105,7 @@ func (s *Store) UpdateToken(ctx context.Context, t *acl.Token) (Receipt, error) 
 
 func (s *Store) putToken(ctx context.Context, t *acl.Token, prepare func(*acl.Directory, time.Time) error) (Receipt, error) {
 	return s.write(ctx, acl.TokenKey+t.Accessor, func() error {
-		record, err := Read(s, func(d *acl.Directory) (string, error) {
+		record, err := ReadKnown(s, func(d *acl.Directory) (string, error) {
 			now := s.Now()
 			t.Created, t.Changed = uint64(now.UnixMilli()), uint64(now.UnixMilli())
 			if err := prepare(d, now); err != nil {
@@ -133,18 +141,18 @@ func (s *Store) Revoke(ctx context.Context, kind, id string, mayBeElsewhere bool
 		return Receipt{}, err
 	}
 	ctx = context.WithoutCancel(ctx) // the revocation may end its own request
-	unknown := false
-	if err := s.View(func(d *acl.Directory) error {
+	unknown, err := ReadKnown(s, func(d *acl.Directory) (bool, error) {
 		now, found := s.Now(), d.KindOf(id)
-		unknown = found == "" && !d.Revoked(id)
+		unknown := found == "" && !d.Revoked(id)
 		switch {
 		case found == "" && d.Holder(acl.HashOf(id), now).Accessor != "":
-			return fmt.Errorf("%w: that is the secret of a token; name its accessor", acl.ErrInvalid)
+			return false, fmt.Errorf("%w: that is the secret of a token; name its accessor", acl.ErrInvalid)
 		case found != kind && !unknown:
-			return acl.ErrNotFound
+			return false, acl.ErrNotFound
 		}
-		return nil
-	}); err != nil {
+		return unknown, nil
+	})
+	if err != nil {
 		return Receipt{}, err
 	}
 	if unknown && !mayBeElsewhere && s.allLack(ctx, id) {
@@ -215,9 +223,10 @@ func (s *Store) allLack(ctx context.Context, id string) bool {
 	return kind == "" && cmp.Or(err, errKind) == nil && !slices.ContainsFunc(members, mayHave)
 }
 
+// someAreAway reports whether members may have records that have not arrived.
 func (s *Store) someAreAway() bool {
 	isAway := func(m hearsay.Member) bool { return m.Standing != member.Present && m.Standing != member.Replaced }
-	return slices.ContainsFunc(s.cfg.Node.Members(), isAway)
+	return s.cfg.Loaded() != nil || slices.ContainsFunc(s.cfg.Node.Members(), isAway)
 }
 
 // write makes a write, and waits until it is in effect here, on disk, and at the other members.
