@@ -295,7 +295,7 @@ func (a *Agent) serve(at listeners, token string) error {
 		ListLeft: a.cfg.ListLeft, Hosts: a.cfg.HTTPHosts, RequireToken: a.cfg.RequireToken, Pprof: a.cfg.Pprof, Demo: a.cfg.Demo,
 		Tokens: a.tokens, Audit: a.audit, ConnsPerClient: a.cfg.HTTPMaxConnsPerClient, WriteNetworks: writers,
 		Federation: a.federation, Queries: a.queries, Diagnose: a.doctor.Diagnose, Proof: proof,
-		Saved: a.node.Saved, Freshness: a.node.Freshness, MaxStale: a.cfg.MaxStale, KVCopies: a.cfg.kvCopies(), KeyUnconfirmed: a.keyUnconfirmed,
+		Freshness: a.node.Freshness, MaxStale: a.cfg.MaxStale, KVCopies: a.cfg.kvCopies(), KeyUnconfirmed: a.keyUnconfirmed,
 	})
 	a.http.SetToken(token)
 	a.serveGateway()

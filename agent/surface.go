@@ -145,3 +145,6 @@ func (s surface) saved(ctx context.Context, key string) api.WriteReport {
 	}
 	return api.WriteReport{Durable: true}
 }
+
+// Saved lets the answers to writes count the disks.
+func (s surface) Saved(dot hearsay.Dot) int { return s.node.Saved(dot) }

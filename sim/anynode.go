@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/hearsay-gossip/hearsay/core"
+	"github.com/hearsay-gossip/hearsay/core/copies"
 	"github.com/hearsay-gossip/hearsay/member"
 	"github.com/hearsay-gossip/hearsay/view"
 )
@@ -106,7 +107,8 @@ func (n *Node) replicate(ctx context.Context, dot Dot, members int) (outcome err
 		return err
 	}
 	done := false
-	wait := n.lens().Replicate(wireDot(dot), members, func(err error) { outcome, done = err, true })
+	wait := &core.Replicate{Dot: wireDot(dot), Members: max(members, 0)}
+	wait.Then = func() { outcome, done = (*copies.Wait)(wait).Err(), true }
 	n.lab.cluster.Step(n.index, wait)
 	if err := n.wait(ctx, func() bool { return done }); err != nil {
 		if n.usable() == nil {

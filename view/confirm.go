@@ -3,11 +3,8 @@ package view
 import (
 	"context"
 	"fmt"
-	"slices"
 
 	"github.com/hearsay-gossip/hearsay/core"
-	"github.com/hearsay-gossip/hearsay/core/copies"
-	"github.com/hearsay-gossip/hearsay/wire"
 )
 
 // Confirm waits until readers at all other members see the writes that the node has made so far, under any prefix,
@@ -43,24 +40,6 @@ func (l Lens) Confirm(then func(lacking []Member)) *core.Confirm {
 			lacking = append(lacking, m)
 		}
 		then(lacking)
-	}
-	return w
-}
-
-// Replicate returns the input that begins a wait for copies, at whose end then is called with nil, [ErrDot] or [ErrUnsaved].
-func (l Lens) Replicate(dot wire.Dot, members int, then func(error)) *core.Replicate {
-	w := &core.Replicate{Dot: dot, Members: max(members, 0)}
-	w.Then = func() {
-		switch {
-		case w.Outcome == copies.Unknown:
-			then(ErrDot)
-		case w.Outcome != copies.Unsaved:
-			then(nil)
-		case slices.Contains(w.Failed, l.ID):
-			then(fmt.Errorf("%w at this node", ErrUnsaved))
-		default:
-			then(fmt.Errorf("%w at %d of the other members", ErrUnsaved, len(w.Failed)))
-		}
 	}
 	return w
 }

@@ -4,6 +4,7 @@ import (
 	"errors"
 
 	"github.com/hearsay-gossip/hearsay/core/broadcast"
+	"github.com/hearsay-gossip/hearsay/core/copies"
 	"github.com/hearsay-gossip/hearsay/core/facts"
 )
 
@@ -37,9 +38,9 @@ var (
 	// little later.
 	ErrFactsBusy = facts.ErrBackpressure
 	// ErrUnsaved: enough members show a write, but a disk that was to hold a copy of it fails or hangs.
-	ErrUnsaved = errors.New("a disk that is to hold a copy fails or hangs")
+	ErrUnsaved = copies.ErrUnsaved
 	// ErrDot: this node has not made a write with this dot in its present epoch.
-	ErrDot = errors.New("not a write of this node in its present epoch")
+	ErrDot = copies.ErrDot
 	// ErrTTL: [Terms.TTL] is below 0.
 	ErrTTL = errors.New("time to live below 0")
 	// ErrCounterRange: the sum of all that this node has counted would overflow an int64.

@@ -128,7 +128,8 @@ func (b *backend) awaitCopies(w http.ResponseWriter, r *http.Request, g goal, wr
 	defer cancel()
 	c, err := b.gatherCopies(ctx, g, written)
 	w.Header().Set(api.CopiesHeader, strconv.Itoa(c.shown))
-	if b.cfg.Saved != nil {
+	_, countsDisks := b.agent.(diskCounter)
+	if countsDisks {
 		w.Header().Set(api.DisksHeader, strconv.Itoa(c.disks))
 	}
 	switch {
@@ -139,7 +140,7 @@ func (b *backend) awaitCopies(w http.ResponseWriter, r *http.Request, g goal, wr
 	case err != nil:
 		w.Header().Set(api.ReasonHeader, string(api.ReasonCopies))
 		return false
-	case b.cfg.Saved == nil:
+	case !countsDisks:
 		err = b.agent.SaveFacts(ctx)
 	case c.disks < c.wanted:
 		addProblem(w, fmt.Sprintf("only %d of %d copies are known to be on a disk: members have no data directory, or run a release before 0.6", c.disks, c.wanted))
@@ -149,6 +150,10 @@ func (b *backend) awaitCopies(w http.ResponseWriter, r *http.Request, g goal, wr
 	}
 	return err == nil
 }
+
+// diskCounter is an [Agent] whose node saves the shared facts itself; see [hearsay.Node.Saved]. With any other, answers
+// count no disks, and a write with copies ends with [Agent.SaveFacts].
+type diskCounter interface{ Saved(hearsay.Dot) int }
 
 // copyCount says how many members were to have a write, how many show it, and how many have saved it.
 type copyCount struct{ wanted, shown, disks int }
@@ -179,8 +184,8 @@ func (b *backend) gatherCopies(ctx context.Context, g goal, written dots) (copyC
 // countCopies counts the copies of a write after a wait for some members.
 func (b *backend) countCopies(dot hearsay.Dot, members int, succeeded bool) copyCount {
 	c := copyCount{wanted: members, shown: b.node.Replicated(dot)}
-	if b.cfg.Saved != nil {
-		c.disks = b.cfg.Saved(dot)
+	if agent, counts := b.agent.(diskCounter); counts {
+		c.disks = agent.Saved(dot)
 	}
 	switch {
 	case members != hearsay.Everybody:

@@ -124,9 +124,6 @@ type Config struct {
 	RequireToken bool
 	// Freshness says how old the data of the node is; nil: it is always current.
 	Freshness func() hearsay.Freshness
-	// Saved is [hearsay.Node.Saved], if the node saves the shared facts itself. With nil, answers count no disks, and a
-	// write with copies ends with [Agent.SaveFacts].
-	Saved func(hearsay.Dot) int
 	// KeyUnconfirmed reports whether writes may be given up; see rotation.Keyring.Unconfirmed. Nil: never.
 	KeyUnconfirmed func() bool
 	// MaxStale makes all reads of replicated data fail while that is older. Policies and tokens are then

@@ -2,6 +2,8 @@ package copies
 
 import (
 	"cmp"
+	"errors"
+	"fmt"
 	"slices"
 	"time"
 
@@ -35,6 +37,25 @@ const (
 	Unsaved // enough members show the write, but a disk that was needed has failed
 	Unknown // this node has not made the write in its present epoch
 )
+
+// The errors of a [Wait].
+var (
+	ErrDot     = errors.New("not a write of this node in its present epoch")
+	ErrUnsaved = errors.New("a disk that is to hold a copy fails or hangs")
+)
+
+// Err returns the error of a wait that has ended: nil, [ErrDot] or [ErrUnsaved].
+func (wait *Wait) Err() error {
+	switch {
+	case wait.Outcome == Unknown:
+		return ErrDot
+	case wait.Outcome != Unsaved:
+		return nil
+	case slices.Contains(wait.Failed, wait.Dot.Origin):
+		return fmt.Errorf("%w at this node", ErrUnsaved)
+	}
+	return fmt.Errorf("%w at %d of the other members", ErrUnsaved, len(wait.Failed))
+}
 
 // Writer ends the waits of this node.
 type Writer struct {

@@ -4,19 +4,16 @@ import (
 	"context"
 
 	"github.com/hearsay-gossip/hearsay/core"
+	"github.com/hearsay-gossip/hearsay/core/copies"
 	"github.com/hearsay-gossip/hearsay/view"
 	"github.com/hearsay-gossip/hearsay/wire"
 )
 
 // WaitReplicated waits until the given number of live members have a write; 0 means all of them. See [core.Replicate].
 func (d *Driver) WaitReplicated(ctx context.Context, dot wire.Dot, members int) error {
-	var wait *core.Replicate
-	ended := make(chan error, 1)
-	err := d.Do(ctx, func(l *Loop) {
-		wait = l.Lens.Replicate(dot, members, func(err error) { ended <- err })
-		l.Step(wait)
-	})
-	if err != nil {
+	wait, ended := &core.Replicate{Dot: dot, Members: members}, make(chan error, 1)
+	wait.Then = func() { ended <- (*copies.Wait)(wait).Err() }
+	if err := d.Do(ctx, func(l *Loop) { l.Step(wait) }); err != nil {
 		return err
 	}
 	select {
