@@ -8,8 +8,10 @@
 //
 // To start and stop:
 //
-//   - [Start] makes a node from a [Config], such as [LAN] returns. The node finds the cluster at its seeds.
-//   - [Node.WaitReady] waits until the node has the data of its cluster. Call it before you read.
+//   - [Start] makes a node from a [Config], such as [LAN] returns. Set its seeds, at which the node finds
+//     the cluster, and its ring, which holds the cluster's key ([seal.LoadRing]).
+//   - [Node.WaitReady] waits until the node has the data of its cluster, or has no seed that exists. Call
+//     it before you read.
 //   - [Node.Shutdown] leaves the cluster and stops the node.
 //
 // To know the members:
@@ -27,6 +29,7 @@
 //
 //   - [Node.Facts] returns the KV store, whose main methods are [view.Facts.Put], [view.Facts.Get],
 //     [view.Facts.Delete] and [view.Facts.Handle].
+//   - [view.Facts.Confirm] waits until all live members show a write.
 //   - [Node.WaitReplicated] waits until members and their disks have a write, and [Node.Sync] until this node's disk has it.
 //   - [Node.Freshness] says how old this node's copy may be.
 //
@@ -62,9 +65,9 @@
 //
 // # Consistency
 //
-// The views of different nodes agree eventually: on a quiet LAN within a second or two, after a
-// partition within the heal period. Gossip gives no consensus, so there are no locks, no leader
-// election and no compare-and-swap ([ErrConsensus]).
+// The views of different nodes agree eventually: on a quiet LAN within a second or two, and
+// usually within seconds after a partition has ended. Gossip gives no consensus, so there are no locks,
+// no leader election and no compare-and-swap ([ErrConsensus]).
 //
 // # Security
 //
