@@ -85,19 +85,24 @@ func (s *Scanner) Decode(r *Received) error {
 		return err
 	}
 	r.Message = m
-	wanted := trailersOf(r.Type)
-	for rest := s.rest; wanted != 0 && len(rest) > 0; wanted &^= 1 << TypeEcho {
-		t, body, after, malformed := Next(rest)
-		if malformed != nil {
-			break
+	s.decodeTrailers(&r.Trailers, trailersOf(r.Type))
+	return nil
+}
+
+// decodeTrailers decodes the first message of each of some types in the rest of the payload.
+func (s *Scanner) decodeTrailers(into *Trailers, wanted typeSet) {
+	for rest := s.rest; wanted != 0 && len(rest) > 0; {
+		t, body, after, err := Next(rest)
+		if err != nil {
+			return
 		}
 		if wanted.has(t) {
 			wanted &^= 1 << t
-			s.decodeTrailer(&r.Trailers, t, body, after)
+			s.decodeTrailer(into, t, body, after)
 		}
+		wanted &^= 1 << TypeEcho // it counts only if it follows at once
 		rest = after
 	}
-	return nil
 }
 
 func (s *Scanner) decodeTrailer(into *Trailers, t Type, body, after []byte) {
