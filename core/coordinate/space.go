@@ -9,8 +9,8 @@
 // sum into one rounding.
 //
 // Estimates order peers by distance, and give the timeout of the first probe of a member.
-// They play no part in failure detection, since they do not tell whether a member can be
-// reached.
+// Beyond that they play no part in failure detection, since they do not tell whether a member
+// can be reached.
 package coordinate
 
 import (

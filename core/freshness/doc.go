@@ -8,6 +8,9 @@
 // what one member alone has is that member's problem. The evidence for facts is also held back while
 // the census says that this node may be cut off from most members. That for metadata is not.
 //
+// A node is stale once its evidence is older than three probe periods (gracePeriods in ledger.go). Missing data is
+// overdue after the same time.
+//
 //   - ledger.go: the evidence, and what holds it back;
 //   - lacks.go, debts.go: the metadata and the facts that are known to be missing;
 //   - secondhand.go: what members tell each other of that;

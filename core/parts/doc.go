@@ -4,10 +4,11 @@
 // All parts have the same shape:
 //
 //   - Config lists the machines that the part uses. It calls them directly.
-//   - Node is an interface with all that the part needs of other parts. A part imports neither another part nor
+//   - Node is an interface with all that the part needs of other parts, if it needs any. A part imports neither another part nor
 //     package core, and the linter checks that. core/wiring.go implements each Node, so that one file shows
 //     the calls from a part to another. Where a part uses another as a whole, Config takes that under an interface.
-//   - Methods named On… take a decoded message or a piece of news; core/receive.go and core/finish.go call them.
+//   - Methods named On… take a decoded message or a piece of news; core/receive.go and core/finish.go call them,
+//     and may pass what one part returns to another.
 //     Tick and Deadline are those of the part's timers; see effect.Timer.
 //
 // A part asks for packets, rumors and events through an effect.Out, as the machines do. None is for

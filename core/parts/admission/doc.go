@@ -1,5 +1,5 @@
-// Package admission keeps nodes out of the member table: those that a rule of the application rejects, and those
-// whose release is too old.
+// Package admission keeps nodes out of the member table: those that a rule of the application rejects. It also
+// answers those that package swim keeps out, since their release is older than [wire.ProtocolOldest].
 //
 // It calls the rule when a node is introduced, by itself or by another member, as soon as the node's metadata has
 // arrived. A node that is rejected is taken out of the table before anything about it is shown or passed on. Each
@@ -12,5 +12,5 @@
 //   - gate.go: when the rule is asked, and what is remembered of a rejected node;
 //   - screen.go: what becomes of its messages;
 //   - listed.go: its share in the root;
-//   - obsolete.go: nodes of old releases.
+//   - obsolete.go: tells nodes of old releases why they are refused.
 package admission

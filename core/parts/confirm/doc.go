@@ -7,6 +7,7 @@
 //	agreement  a member has the same roots as this node
 //	answer     to a query, which this package sends to all members if the receipt is late
 //
+// A wait also ends after one to ten seconds, and then names the members that are lacking; see view/confirm.go.
 // A member that is lacking at the end of a wait becomes a laggard. Later waits and receipts leave it out until it
 // has caught up.
 //

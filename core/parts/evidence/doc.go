@@ -1,5 +1,5 @@
 // Package evidence collects the evidence for the age of this node's data. Package freshness keeps and judges it, and
-// package census says whether enough members are in reach; neither of those sends anything.
+// package census says whether enough members are in reach; both send only through this package.
 //
 // Each ack has the hashes of what its sender knows. If they are those of this node, it lacked nothing when it sent the
 // ping. Where they differ, as they always do while members write, this node asks what the peer has:
