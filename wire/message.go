@@ -207,7 +207,7 @@ func (in *Inbox) of(t Type) Decoder {
 	return in.held[in.at[t]-1]
 }
 
-// Last returns the message of a type that an inbox holds. The caller may decode another into it.
+// Last returns the message of a type that an inbox holds.
 func Last[M any, P pointer[M]](in *Inbox) P { return in.of(P(nil).Type()).(P) }
 
 // Clear lets go of the bytes that the messages refer to.

@@ -20,27 +20,21 @@ type Trailers struct {
 	Echo    *Echo
 }
 
-// typeSet has one bit for each of some types.
-type typeSet uint64
-
-// has reports whether a type is in the set. A type from a later version is in none.
-func (s typeSet) has(t Type) bool { return s&(1<<t) != 0 }
-
-// trailersOf returns the types that may trail a message; see [Trailers].
-func trailersOf(t Type) typeSet {
-	switch t {
-	case TypePing:
-		return 1<<TypeRoots | 1<<TypeContext
-	case TypeAck:
-		return 1<<TypeContext | 1<<TypeUnsure
-	case TypeJoinAck:
-		return 1 << TypeClock
-	case TypeDigest:
-		return 1 << TypeEcho
-	case TypeEntries, TypeVector:
-		return 1<<TypeEcho | 1<<TypeUnsure
+// trailersOf returns the types that may trail a message; see [Trailers]. The slice must not be changed.
+func trailersOf(t Type) []Type {
+	if t >= typeEnd {
+		return nil
 	}
-	return 0
+	return trailerTypes[t]
+}
+
+var trailerTypes = [typeEnd][]Type{
+	TypePing:    {TypeRoots, TypeContext},
+	TypeAck:     {TypeContext, TypeUnsure},
+	TypeJoinAck: {TypeClock},
+	TypeDigest:  {TypeEcho},
+	TypeEntries: {TypeEcho, TypeUnsure},
+	TypeVector:  {TypeEcho, TypeUnsure},
 }
 
 // Received is one message of a payload. What it points to is valid until its [Scanner] returns the next one.
@@ -58,15 +52,22 @@ type Received struct {
 type Scanner struct {
 	inbox Inbox
 	rest  []byte
-	ahead positions
+	ahead lookaheads
 }
 
-// positions says which trailer of each type an inbox holds. A position is one more than the number of bytes that
-// follow the trailer in its payload; 0: none.
-type positions struct{ roots, context, unsure, clock, echo int }
+// lookaheads has what a scanner knows of each type of trailer.
+type lookaheads struct{ roots, context, unsure, clock, echo lookahead }
+
+// lookahead is what a scanner knows of one type of trailer. A position is one more than the number of bytes of the
+// payload that are left; 0: none.
+type lookahead struct {
+	held int // the position after the trailer that the inbox holds
+	// searched is up to where no later trailer has this type. So each byte is searched once, however many messages look for one.
+	searched int
+}
 
 // Begin begins a payload.
-func (s *Scanner) Begin(payload []byte) { s.rest, s.ahead = payload, positions{} }
+func (s *Scanner) Begin(payload []byte) { s.rest, s.ahead = payload, lookaheads{} }
 
 // More reports whether the payload has another message.
 func (s *Scanner) More() bool { return len(s.rest) > 0 }
@@ -85,24 +86,33 @@ func (s *Scanner) Decode(r *Received) error {
 		return err
 	}
 	r.Message = m
-	s.decodeTrailers(&r.Trailers, trailersOf(r.Type))
+	for _, t := range trailersOf(r.Type) {
+		if body, after, found := s.find(t); found {
+			s.decodeTrailer(&r.Trailers, t, body, after)
+		}
+	}
 	return nil
 }
 
-// decodeTrailers decodes the first message of each of some types in the rest of the payload.
-func (s *Scanner) decodeTrailers(into *Trailers, wanted typeSet) {
-	for rest := s.rest; wanted != 0 && len(rest) > 0; {
-		t, body, after, err := Next(rest)
-		if err != nil {
-			return
-		}
-		if wanted.has(t) {
-			wanted &^= 1 << t
-			s.decodeTrailer(into, t, body, after)
-		}
-		wanted &^= 1 << TypeEcho // it counts only if it follows at once
-		rest = after
+// find returns the body of the first trailer of a type in the rest of the payload, and what follows it.
+func (s *Scanner) find(wanted Type) (body, after []byte, found bool) {
+	rest, ahead := s.rest, s.aheadOf(wanted)
+	if left := ahead.searched - 1; left >= 0 && left < len(rest) {
+		rest = rest[len(rest)-left:]
 	}
+	for len(rest) > 0 {
+		t, body, after, err := Next(rest)
+		switch {
+		case err != nil:
+			return nil, nil, false
+		case t == wanted:
+			return body, after, true
+		case wanted == TypeEcho: // it counts only if it follows at once
+			return nil, nil, false
+		}
+		rest, ahead.searched = after, len(after)+1
+	}
+	return nil, nil, false
 }
 
 func (s *Scanner) decodeTrailer(into *Trailers, t Type, body, after []byte) {
@@ -129,23 +139,23 @@ func (s *Scanner) decodeTrailer(into *Trailers, t Type, body, after []byte) {
 
 // decode decodes a message, unless the inbox holds it already. after is what follows it in the payload.
 func (s *Scanner) decode(t Type, body, after []byte) (Message, error) {
-	held := s.aheadOf(t)
-	if held == nil {
+	ahead := s.aheadOf(t)
+	if ahead == nil {
 		return s.inbox.Decode(t, body)
 	}
-	if *held == len(after)+1 {
+	if ahead.held == len(after)+1 {
 		return s.inbox.of(t), nil
 	}
-	*held = 0
+	ahead.held = 0
 	m, err := s.inbox.Decode(t, body)
 	if err == nil {
-		*held = len(after) + 1
+		ahead.held = len(after) + 1
 	}
 	return m, err
 }
 
 // aheadOf returns the field of Scanner.ahead for a type; nil if the type is no trailer.
-func (s *Scanner) aheadOf(t Type) *int {
+func (s *Scanner) aheadOf(t Type) *lookahead {
 	switch t {
 	case TypeRoots:
 		return &s.ahead.roots

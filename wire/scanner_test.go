@@ -79,3 +79,18 @@ func TestAMalformedTrailerFailsInItsOwnTurn(t *testing.T) {
 		t.Errorf("decoded %v, %v", r.Message, err)
 	}
 }
+
+// Otherwise a frame of a megabyte would keep a node busy for minutes.
+func TestTheSearchForATrailerGoesOnWhereItEnded(t *testing.T) {
+	unsure := encodeAll(new(Unsure))
+	var s Scanner
+	s.Begin(append(encodeAll(new(Ack), new(Ack), new(Ack)), unsure...))
+	for i := range 3 {
+		if r := scanNext(t, &s); r.Unsure == nil || r.Context != nil {
+			t.Errorf("ack %d has the trailers %+v", i, r.Trailers)
+		}
+		if s.ahead.unsure.searched != len(unsure)+1 || s.ahead.context.searched != 1 {
+			t.Errorf("after ack %d: %+v", i, s.ahead)
+		}
+	}
+}
