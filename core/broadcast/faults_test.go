@@ -738,7 +738,27 @@ func TestPullsFollowWhatTheLinkCarries(t *testing.T) {
 	last := w.publish(0, "shows the gap", false)
 	w.runFor(20 * time.Second)
 	w.checkEverybody(0, last)
-	if sent := w.nodes[0].Stats().BytesRepair + w.nodes[1].Stats().BytesRepair; sent > 3*count*size {
+	if sent := w.nodes[0].Stats().BytesRepair + w.nodes[1].Stats().BytesRepair; sent > 4*count*size {
 		t.Errorf("the answers to pulls took %d bytes, for messages of %d", sent, count*size)
+	}
+}
+
+// With 30 % loss each way, half of the pulls bring nothing or only a part.
+func TestLossDoesNotShrinkPulls(t *testing.T) {
+	const count, rtt = 1000, 100 * time.Millisecond
+	for seed := range uint64(5) {
+		w := newWorld(t, 3, seed)
+		w.delay = func(*rand.Rand) time.Duration { return rtt / 2 }
+		w.acquainted(rtt)
+		w.cut = func(from, to *node) bool { return from.n == 2 || to.n == 2 }
+		for range count {
+			w.publish(0, string(make([]byte, 100)), false)
+			w.runFor(time.Millisecond)
+		}
+		w.runFor(30 * time.Second)
+		w.cut, w.loss = nil, 300
+		last := w.publish(0, "shows the gap", false)
+		w.runFor(50 * rtt)
+		w.checkEverybody(0, last)
 	}
 }

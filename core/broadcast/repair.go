@@ -71,6 +71,8 @@ const (
 	pullRuns       = 64
 	// pullFew is how many it asks for while a queue stands: those of one datagram or two.
 	pullFew = 8
+	// pullLeast is how many it asks for when one answer after the other is lost; see resize.
+	pullLeast = 2
 	// quickTries is how many peers are asked one round trip apart. After that the pauses grow,
 	// up to pullEvery. If the origin is not live, they grow up to pullSeldom: probably no other
 	// member has the missing broadcasts, but the origin may only be cut off, and have them when it
@@ -205,16 +207,16 @@ func (rp *repairs) pull(now member.Time, o *origin, ripe uint64) {
 }
 
 // resize sets how many broadcasts the next pull may ask for. Answers have no acks and no window, so the asker must follow what
-// its link carries: after a pull that was not fully answered, it asks for twice as many as have come. Random loss leaves
-// more than half of them, and slows nothing.
+// its link carries. It asks for half as many if most of the last answer is missing, and otherwise for twice as many. Random
+// loss of up to a third seldom takes most of an answer, or the pull itself several times in a row.
 func (r *repair) resize() {
 	switch {
-	case r.asked > 0:
-		r.most = max(2*r.brought, 1)
 	case r.most == 0:
 		r.most = pullBroadcasts
+	case r.asked > r.brought:
+		r.most = max(r.most/2, pullLeast)
 	default:
-		r.most = max(r.most, 2*r.brought)
+		r.most = min(2*r.most, pullBroadcasts)
 	}
 	r.asked, r.brought = 0, 0
 }

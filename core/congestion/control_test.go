@@ -311,22 +311,3 @@ func TestABacklogLastsWhileStreamsStaySilentAndEndsAfterAPromptAnswer(t *testing
 		t.Error("the backlog outlasts a prompt answer")
 	}
 }
-
-// A short queue loses packets, and leaves the round trips as they are.
-func TestBatchesSlowDownWhileResendsUseUpTheBudget(t *testing.T) {
-	r := newRig()
-	usual := r.Pace(r.now)
-	for range 3 {
-		r.answer(1, ms)
-		r.drain(Retry)
-		r.Resend(r.now, peer(1), ms)
-		r.now = r.now.Add(shrinkEvery)
-	}
-	if pace := r.Pace(r.now); pace < 4*usual {
-		t.Errorf("a pause of %v, after %v", pace, usual)
-	}
-	r.probe(3*time.Second, ms)
-	if pace := r.Pace(r.now); pace > usual {
-		t.Errorf("afterwards a pause of %v, and %v at first", pace, usual)
-	}
-}

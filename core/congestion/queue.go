@@ -135,7 +135,3 @@ func (c *Control) Rest(now member.Time) time.Duration {
 
 // Window returns the share of an amount that may be under way to a peer now, and 1 at least.
 func (c *Control) Window(now member.Time, full int) int { return max(full>>c.halvings(now), 1) }
-
-// Pace returns the pause between two batches of a steady writer: the time that acks may take, doubled whenever the window
-// halves. Where round trips stay short because the queue is, even one message in each would be too much.
-func (c *Control) Pace(now member.Time) time.Duration { return c.overall.Timeout() << c.halvings(now) }

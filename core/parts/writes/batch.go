@@ -76,6 +76,6 @@ func (b *batch) publish(now member.Time, to *broadcast.Machine, pause time.Durat
 
 // pause returns the pause between two batches: the time that acks may take. So a steady writer follows what
 // the network carries, and sends fewer and larger batches when a queue builds up.
-func (w *Broadcaster) pause(now member.Time) time.Duration {
-	return min(max(w.control.Pace(now), publishPause), publishPauseMax)
+func (w *Broadcaster) pause() time.Duration {
+	return min(max(w.control.Overall().Timeout(), publishPause), publishPauseMax)
 }

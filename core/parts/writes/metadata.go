@@ -66,7 +66,7 @@ func (w *Broadcaster) publishMetadata(now member.Time) {
 		}
 		b.content = wire.Append(b.content, state)
 	}
-	_, published := b.publish(now, w.broadcasts, w.pause(now))
+	_, published := b.publish(now, w.broadcasts, w.pause())
 	if !published {
 		b.content = writes
 		return

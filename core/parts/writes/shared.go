@@ -30,7 +30,7 @@ func (w *Broadcaster) publishShared(now member.Time) {
 	if now < w.sharedDue() {
 		return
 	}
-	seq, ok := w.sharedBatch.publish(now, w.broadcasts, w.pause(now))
+	seq, ok := w.sharedBatch.publish(now, w.broadcasts, w.pause())
 	w.late = !ok
 	if ok {
 		w.full = false
