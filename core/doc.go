@@ -26,7 +26,8 @@
 //   - members.go: the member table as broadcasts, shared facts and opinions see it, and the zones of members.
 //   - machine.go: [Machine.Step], which hands each input to its machine or part.
 //   - routes.go: unwraps a payload that came on another lane, and tells core/route of signs of trouble.
-//   - receive.go: decodes each message once, and hands it to its handler. Package wire has the table of those.
+//   - receive.go: hands each message to its handler, decoded unless that is a machine with a decoder of its own.
+//     Package wire has the table of the handlers.
 //   - drops.go: the messages that get no handler, and their counts.
 //   - finish.go: ends a step, in which each machine and part learns what the others have found out.
 //   - gossip.go, packets.go: push rumors, and make the packets of the step.
