@@ -57,7 +57,8 @@ type Member struct {
 	Saved Saved // zero for a member of release 0.5
 	// Brings is set if it came with the data of another cluster.
 	Brings bool
-	// Empty is set if it has gone on without a source, had no facts while it was alone, and has not compared with a loaded member since.
+	// Empty is set if it has gone on without a source, has no facts but those that members of a cluster may have sent,
+	// and has not compared with a loaded member since.
 	Empty bool
 	// Unread is set if some or all of its metadata is not here, so that it may have a mark after all.
 	Unread bool
@@ -84,13 +85,15 @@ type Machine struct {
 	left    bool // it has been loaded in this run, and has met an older cluster since
 	founded bool // it has founded its cluster in this run, so members of that have nothing from before, unless they say so
 	brings  bool // see Member.Brings
-	blank   bool // it had no facts when it was last alone
+	blank   bool // it had no facts when it last had no member that may have seen a cluster
 
-	members int             // in the last step
-	sources []member.NodeID // those of the last step that had any
-	sure    bool            // the metadata of one of them was here
-	fetcher fetcher
-	fetched []member.NodeID // starting members of which the node has everything
+	hasFacts bool            // in the last step
+	met      Founding        // a bound for the founding of its sources, from when they appeared
+	members  int             // in the last step
+	sources  []member.NodeID // those of the last step that had any
+	sure     bool            // the metadata of one of them was here
+	fetcher  fetcher
+	fetched  []member.NodeID // starting members of which the node has everything
 
 	// The timers, as the times at which they end.
 	hideFacts member.Time // FactsAfter from the start
@@ -111,11 +114,12 @@ func (m *Machine) Step(now member.Time, s *Sight) Decision {
 	switch {
 	case m.saved.State != Unsure:
 	case s.HasFacts:
-		m.saved.State = Syncing
+		m.saved = Saved{Syncing, cmp.Or(m.saved.Founding, s.bound())}
 	default:
-		m.saved.State = Searching
+		m.saved = Saved{}
 	}
-	if len(s.Members) == 0 {
+	m.hasFacts = s.HasFacts
+	if !s.has(Member.mayHaveSeenCluster) {
 		m.blank = !s.HasFacts
 	}
 	if m.members == 0 {
@@ -128,6 +132,9 @@ func (m *Machine) Step(now member.Time, s *Sight) Decision {
 	hasSources := len(sources) > 0
 	if hadSources := m.grace != 0; hadSources != hasSources {
 		m.grace, m.await, m.fetcher = 0, now.Add(Patience), fetcher{turn: m.fetcher.turn}
+		if hasSources {
+			m.met = s.bound()
+		}
 	}
 	var d Decision
 	switch {
@@ -145,7 +152,7 @@ func (m *Machine) Step(now member.Time, s *Sight) Decision {
 		d.Publish = m.published()
 	}
 	if hasSources && m.saved.State == Searching { // facts may arrive before it is certain that their sender is loaded
-		d.Saved.State = Unsure
+		d.Saved = Saved{Unsure, m.met}
 	}
 	return d
 }
@@ -166,7 +173,7 @@ func (m *Machine) Deadline(now member.Time) member.Time {
 	return next
 }
 
-// IsEmpty reports whether [Member.Empty] holds for this node. If it is alone, its first fact needs a step.
+// IsEmpty reports whether [Member.Empty] holds for this node. Its first fact then needs a step, and so does being left alone with facts.
 func (m *Machine) IsEmpty() bool { return m.state == Loaded && !m.settled && m.blank }
 
 // IsSource reports whether the node would sync from a member now.
@@ -176,8 +183,20 @@ func (m *Machine) IsSource(o Member) bool {
 		return false
 	case m.state == Loaded && m.settled:
 		return o.Saved.Founding.before(m.saved.Founding)
+	case o.Empty && m.needsOtherThan(o.Saved.Founding):
+		return false
 	}
 	return !o.Saved.Founding.known() || m.saved.takes(o.Saved.Founding)
+}
+
+// needsOtherThan reports whether the node is known to need the data of another cluster than f.
+func (m *Machine) needsOtherThan(f Founding) bool {
+	own := m.saved.Founding
+	if m.saved == Presumed(true) {
+		return m.hasFacts && f != ancient()
+	}
+	isSame := own.Time == f.Time && own.Node == f.Node
+	return m.saved.State == Syncing && own.named().known() && !isSame
 }
 
 // sourcesOf returns the sources of the oldest cluster with its founding, and after them those that name none.
@@ -216,7 +235,7 @@ func (m *Machine) follow(now member.Time, s *Sight, founding Founding) Decision 
 	// A member that names no founding may only seem to be loaded, until its metadata is here.
 	isCertain := founding.known() || ask.IsZero() && s.Fetch.Answered && !s.Fetch.Partial
 	if isCertain && m.saved.State != Loaded {
-		m.saved = Saved{Syncing, cmp.Or(founding, m.saved.Founding)}
+		m.saved = Saved{Syncing, cmp.Or(founding, m.saved.Founding, m.met)}
 	}
 	// Which mark the node has matters only while nobody is loaded.
 	stalled, mark := f.stalled(now), cmp.Or(s.Mark, MarkStarting)
@@ -244,7 +263,7 @@ func (m *Machine) follow(now member.Time, s *Sight, founding Founding) Decision 
 }
 
 func (m *Machine) becomeSettled(founding Founding) {
-	m.state, m.settled, m.saved = Loaded, true, Saved{Loaded, cmp.Or(founding, m.saved.Founding, ancient())}
+	m.state, m.settled, m.saved = Loaded, true, Saved{Loaded, cmp.Or(founding, m.saved.Founding.named(), ancient())}
 	m.sources, m.grace, m.fetcher = nil, 0, fetcher{}
 }
 
@@ -254,8 +273,12 @@ func waits(err Error, mark Mark) Decision { return Decision{Status: Status{Err: 
 func (m *Machine) search(now member.Time, s *Sight) Decision {
 	// A source that is still there has restarted, or its mark came late.
 	lost := len(s.idsOf(func(o Member) bool { return slices.Contains(m.sources, o.ID) })) < len(m.sources)
-	if m.saved.State == Searching && (lost && m.sure || s.has(func(o Member) bool { return o.Saved.State != Searching })) {
-		m.saved.State = Syncing // there is a cluster, and anti-entropy brings its data in any order
+	switch { // if there is a cluster, anti-entropy brings its data in any order
+	case m.saved.State != Searching:
+	case s.has(func(o Member) bool { return o.Saved.State != Searching }):
+		m.saved = Saved{Syncing, s.bound()}
+	case lost && (m.sure || s.HasFacts):
+		m.saved = Saved{Syncing, m.met}
 	}
 	alone, patient := len(s.Members) == 0, now < m.await
 	why := Error{Cause: m.expected(s, lost, patient)}
@@ -367,6 +390,20 @@ func (m *Machine) Bootstrap(s *Sight) {
 		return
 	}
 	m.goOn(s.Wall)
+}
+
+// mayHaveSeenCluster is false for a member that is known to be new, whose facts can only come from its clients.
+func (o Member) mayHaveSeenCluster() bool {
+	return o.Mark == Unmarked || o.Unread || o.Saved.State != Searching
+}
+
+// bound returns the latest founding that a cluster which exists now can have. Its founder's clock may be ahead.
+func (s *Sight) bound() Founding {
+	wall := s.Wall
+	for _, o := range s.Members {
+		wall = max(wall, o.Saved.Founding.Time)
+	}
+	return noLaterThan(wall)
 }
 
 func (s *Sight) has(wanted func(Member) bool) bool { return slices.ContainsFunc(s.Members, wanted) }

@@ -32,6 +32,21 @@ type Founding struct {
 // ancient returns what stands for the founding of a cluster that release 0.5 or an earlier one has begun.
 func ancient() Founding { return Founding{Time: -1 << 63} }
 
+// noLaterThan returns what a node saves while it has seen a cluster and does not know its founding, as with a source
+// of release 0.5. A cluster that is founded after that time is another one.
+func noLaterThan(wall int64) Founding { return Founding{Time: wall, Node: 1<<64 - 1} }
+
+// isBound reports whether f comes from [noLaterThan].
+func (f Founding) isBound() bool { return f == noLaterThan(f.Time) }
+
+// named returns f, or the zero value if it is only a bound.
+func (f Founding) named() Founding {
+	if f.isBound() {
+		return Founding{}
+	}
+	return f
+}
+
 func (f Founding) known() bool { return f != Founding{} }
 
 // before reports whether f is older than g. One that is not known is the youngest.
@@ -51,8 +66,8 @@ type Saved struct {
 
 // takes reports whether the members of a cluster have what the node needs.
 func (s Saved) takes(f Founding) bool {
-	if s.State == Syncing {
-		f.Gaps = 0 // the operator has decided for all who wait for this cluster
+	if s.State == Syncing && f.Gaps > 0 { // the operator has decided for all who may wait for this cluster
+		return s.Founding.isBound() || !s.Founding.before(Founding{Time: f.Time, Node: f.Node})
 	}
 	return !s.Founding.before(f)
 }
@@ -88,7 +103,7 @@ const (
 
 // published returns the value for [SavedKey].
 func (m *Machine) published() []byte {
-	b := m.saved.Append(nil)
+	b := Saved{m.saved.State, m.saved.Founding.named()}.Append(nil)
 	switch {
 	case m.brings:
 		return append(b, saysBrings)

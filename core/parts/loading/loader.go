@@ -73,6 +73,7 @@ type Loader struct {
 	silent                        []netip.AddrPort // see SilentSeeds
 
 	known    int          // members in the table at the last look; those that died long ago are added without an event
+	hadFacts bool         // at the last look
 	nextLook effect.Timer // it is stopped while only news can change the decision
 	allowed  member.Time  // from when a look fits the rate
 }
@@ -181,7 +182,7 @@ func (l *Loader) OnEvents(now member.Time) {
 		return
 	}
 	l.speakOfData(now)
-	if l.machine.IsEmpty() && l.swim.Live() == 1 && l.hasFacts() {
+	if l.machine.IsEmpty() && l.hasFacts() && (!l.hadFacts || l.swim.Live() == 1) {
 		l.nextLook.Hasten(now)
 	}
 	waits := l.status.Err != nil || !l.nextLook.Stopped()

@@ -11,7 +11,7 @@ func (l *Loader) look(now member.Time) {
 	d := l.machine.Step(now, s)
 	l.status, l.silent = d.Status, nil
 	l.nextLook.Set(l.machine.Deadline(now))
-	l.known = l.swim.Len()
+	l.known, l.hadFacts = l.swim.Len(), s.HasFacts
 	if d.Mark == catchup.MarkSearching && d.Saved.State == catchup.Searching && len(s.Members) > 0 {
 		l.silent = l.search.Silent()
 	}

@@ -1,0 +1,113 @@
+package catchup
+
+import (
+	"testing"
+	"time"
+
+	"github.com/hearsay-gossip/hearsay/member"
+)
+
+// loadedMember returns member b, which is loaded.
+func loadedMember(f Founding, empty bool) []Member {
+	return []Member{{ID: member.NodeID{'b'}, Saved: Saved{Loaded, f}, Empty: empty}}
+}
+
+func TestWhichClusterEndsHalfASync(t *testing.T) {
+	const met = 150
+	before, own, after := Founding{Time: 50}, Founding{Time: 100}, Founding{Time: 200}
+	const waits, loads = "0s loading, 2s lost, 32s lost+all", "0s loading, 2s lost, 10s loading, 10.1s loaded"
+	for name, tt := range map[string]struct {
+		source Saved
+		then   []Member
+		want   string
+	}{
+		"release 0.5, then an empty new founder":    {Saved{}, loadedMember(after, true), waits},
+		"release 0.5, then a new cluster with data": {Saved{}, loadedMember(after, false), waits},
+		"release 0.5, then its upgrade":             {Saved{}, loadedMember(ancient(), false), loads},
+		"release 0.5, then an operator's decision":  {Saved{}, loadedMember(Founding{Time: after.Time, Gaps: 1}, false), loads},
+		"a quiet source, then its founder":          {Saved{}, loadedMember(own, true), loads},
+		"an older founder that is empty":            {Saved{Loaded, own}, loadedMember(before, true), waits},
+		"an older cluster":                          {Saved{Loaded, own}, loadedMember(before, false), loads},
+		"its own founder, which is empty":           {Saved{Loaded, own}, loadedMember(own, true), loads},
+	} {
+		got := story(Saved{}, func(now, _ time.Duration, source byte) Sight {
+			sight := Sight{HasFacts: true, Wall: met + int64(now)}
+			switch {
+			case now < 2*s:
+				sight.Members, sight.Fetch = of(Unmarked, tt.source), Fetch{Answered: true}
+			case now >= 10*s:
+				sight.Members, sight.Fetch = tt.then, Fetch{Complete: source == 'b'}
+			}
+			return sight
+		})
+		if got != tt.want {
+			t.Errorf("%s:\n got %s\nwant %s", name, got, tt.want)
+		}
+	}
+}
+
+func TestARestartBesideANewFounderWaitsAsItWouldWithoutIt(t *testing.T) {
+	unsure := New(0, self, Saved{}).Step(0, &Sight{Members: []Member{{ID: member.NodeID{'a'}, Unread: true}}, Wall: older.Time}).Saved
+	for name, tt := range map[string]struct {
+		saved    Saved
+		hasFacts bool
+		want     string
+	}{
+		"unsure, with facts":       {unsure, true, "0s peers, 5s peers+facts, 30s lost+all"},
+		"unsure, without facts":    {unsure, false, "0s loading, 100ms loaded"},
+		"a directory of 0.5":       {Presumed(true), true, "0s peers, 5s peers+facts, 30s loading, 30.1s first"},
+		"a program that has peers": {Presumed(true), false, "0s loading, 100ms loaded"},
+	} {
+		got := story(tt.saved, func(_, _ time.Duration, _ byte) Sight {
+			return Sight{Found: Found{Missing: true}, Members: loadedMember(younger, true), Fetch: everything, HasFacts: tt.hasFacts, Wall: 9}
+		})
+		if got != tt.want {
+			t.Errorf("%s:\n got %s\nwant %s", name, got, tt.want)
+		}
+	}
+}
+
+func TestOneBootstrapEndsTheWaitOfAllWhoKnowNoFounding(t *testing.T) {
+	first, second := New(0, self, Saved{Syncing, noLaterThan(1)}), New(0, self, Saved{Syncing, noLaterThan(2)})
+	second.Bootstrap(&Sight{Wall: 9})
+	saved, _ := ParsePublished(second.Step(0, new(Sight)).Publish)
+	if !first.IsSource(Member{Saved: saved}) || !saved.Founding.before(Founding{Time: 3}) {
+		t.Errorf("it publishes %+v", saved)
+	}
+}
+
+func TestANewNodeLoadsFromARestartingClusterWhoseClockIsAhead(t *testing.T) {
+	got := story(Saved{}, func(now, _ time.Duration, _ byte) Sight {
+		if now < s {
+			return Sight{Members: of(MarkStarting, Saved{Loaded, younger})}
+		}
+		return Sight{Members: loadedMember(younger, true), Fetch: everything}
+	})
+	if want := "0s starting, 1s loading, 1.1s loaded"; got != want {
+		t.Errorf("\n got %s\nwant %s", got, want)
+	}
+}
+
+func TestFactsFromAMemberThatDiesUnreadAreAPart(t *testing.T) {
+	got := story(Saved{}, func(now, _ time.Duration, _ byte) Sight {
+		company := Member{ID: member.NodeID{'b'}, Mark: MarkStarting}
+		if now < 2*s {
+			return Sight{Members: []Member{{ID: member.NodeID{'a'}, Unread: true}, company}, HasFacts: now > s}
+		}
+		return Sight{Members: []Member{company}, HasFacts: true, Fetch: everything}
+	})
+	if want := "0s loading, 2s lost, 32s lost+all"; got != want {
+		t.Errorf("\n got %s\nwant %s", got, want)
+	}
+}
+
+func TestAFounderStaysEmptyOnlyWithFactsThatAClusterMayHaveSent(t *testing.T) {
+	for its, want := range map[State]bool{Searching: false, Syncing: true} {
+		m := New(0, self, Saved{})
+		m.Step(0, &Sight{Wall: 1})
+		d := m.Step(1, &Sight{Members: of(MarkStarting, Saved{State: its}), HasFacts: true})
+		if got := SaysEmpty(d.Publish); got != want {
+			t.Errorf("beside a member in state %d: %v", its, got)
+		}
+	}
+}
