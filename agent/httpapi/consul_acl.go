@@ -262,6 +262,10 @@ func (h *consulACL) body(w http.ResponseWriter, r *http.Request) (body tokenBody
 		w.Header().Set(unsupportedHeader, "acl")
 		return body, refuse(http.StatusNotImplemented, api.ReasonBadRequest, "only a policy can have Rules")
 	}
+	hasName := slices.ContainsFunc(slices.Concat(body.Policies, body.Roles), func(l api.ACLLink) bool { return l.ID == "" })
+	if err := h.cfg.Tokens.Ready(); err != nil && hasName { // the cluster may have given the name to another record
+		return body, err
+	}
 	body.token = acl.Token{Accessor: body.AccessorID, Description: body.Description, Local: body.Local, Expires: body.ExpirationTime.UTC()}
 	body.token.Grants, err = tokens.ReadKnown(h.cfg.Tokens, func(d *acl.Directory) (acl.Grants, error) { return d.GrantsOf(&body.ACLToken) })
 	return body, err

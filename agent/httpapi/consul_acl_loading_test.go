@@ -22,10 +22,13 @@ func TestAnAgentThatIsNotLoadedChangesRulesUnlessItWouldHaveToGuess(t *testing.T
 	a.loading.Store(new(errors.New("no seed has answered")))
 	const refused = "no seed has answered"
 	a.check([]step{
-		{master, "PUT", "/v1/acl/token", `{"Roles": [{"Name": "r"}]}`, 200, `"Name":"r"`},
-		{master, "PUT", "/v1/acl/policy/" + h.policy, `{"Name": "` + h.policy + `", "Description": "changed"}`, 200, "changed"},
-		{master, "PUT", "/v1/acl/token/" + h.accessor, `{"Description": "changed"}`, 200, "changed"},
+		{master, "PUT", "/v1/acl/token", `{"Policies": [{"ID": "` + h.policy + `"}]}`, 200, h.policy},
 
+		{master, "PUT", "/v1/acl/token", `{"Policies": [{"Name": "` + h.policy + `"}]}`, 500, refused},
+		{master, "PUT", "/v1/acl/token", `{"Roles": [{"Name": "r"}]}`, 500, refused},
+		{master, "PUT", "/v1/acl/token", `{"NodeIdentities": [{"NodeName": "n", "Datacenter": "dc1"}]}`, 500, refused},
+		{master, "PUT", "/v1/acl/policy/" + h.policy, `{"Name": "` + h.policy + `", "Description": "changed"}`, 500, refused},
+		{master, "PUT", "/v1/acl/token/" + h.accessor, `{"Description": "changed"}`, 500, refused},
 		{master, "PUT", "/v1/acl/role", `{"Name": "new"}`, 500, refused},
 		{master, "PUT", "/v1/acl/policy/" + h.policy, `{"Name": "new"}`, 500, refused},
 		{master, "PUT", "/v1/acl/token", `{"Policies": [{"Name": "elsewhere"}]}`, 500, refused},
@@ -38,12 +41,17 @@ func TestAnAgentThatIsNotLoadedChangesRulesUnlessItWouldHaveToGuess(t *testing.T
 		{h.secret, "PUT", "/v1/acl/token", `{}`, 500, refused},
 
 		{master, "DELETE", "/v1/acl/token/" + h.accessor, "", 200, "true"},
-		{master, "DELETE", "/v1/acl/token/" + elsewhere, "", 200, "true"},
+		{master, "DELETE", "/v1/acl/policy/" + h.policy, "", 200, "true"},
+		{master, "DELETE", "/v1/acl/token/" + elsewhere, "", 500, refused},
+		{master, "DELETE", "/v1/acl/token/" + strings.ToUpper(elsewhere), "", 500, refused},
 	})
 	a.loading.Store(new(error))
 	check(t, a.store.View(func(d *acl.Directory) error {
-		if !d.Revoked(h.accessor) || !d.Revoked(elsewhere) {
+		if !d.Revoked(h.accessor) || !d.Revoked(h.policy) {
 			t.Error("a revocation is lost")
+		}
+		if d.Revoked(elsewhere) {
+			t.Error("it has stored text that may be a secret")
 		}
 		return nil
 	}))

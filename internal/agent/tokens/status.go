@@ -63,10 +63,14 @@ func agents(node *hearsay.Node) (all []api.ACLMember) {
 // ErrOldAgents refuses a write of a token that some agents would not accept.
 var ErrOldAgents = errors.New("a token with roles, node identities or templated policies needs release 0.5 on all agents")
 
-// CheckAgents returns [ErrOldAgents] if a live agent could not read a new record.
+// CheckAgents returns [ErrOldAgents] if a live agent could not read a new record. If that depends on the
+// releases of the members, which an agent knows only once it is loaded, the error may also be [ErrLoading].
 func (s *Store) CheckAgents(key, record string) error {
 	if f, _ := s.facts.Get(key); !acl.IsExtended(record) || f.Value == record {
 		return nil
+	}
+	if err := s.Ready(); err != nil {
+		return err
 	}
 	var old []string
 	for _, m := range s.cfg.Node.Members() {

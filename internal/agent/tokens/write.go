@@ -7,7 +7,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/hearsay-gossip/hearsay"
@@ -42,14 +41,11 @@ func (s *Store) PutPolicy(ctx context.Context, p *acl.Policy) (Receipt, error) {
 	}
 	var warnings []string
 	receipt, err := s.write(ctx, p.Kind()+p.ID, func() error {
-		loading := s.Ready()
-		isNewName := false
-		record, err := ReadKnown(s, func(d *acl.Directory) (record string, err error) {
+		record, err := Read(s, func(d *acl.Directory) (record string, err error) {
 			old, err := d.Policy(p.Kind(), p.ID)
 			if err != nil && !isNew {
 				return "", err
 			}
-			isNewName = !strings.EqualFold(old.Name, p.Name)
 			now := uint64(s.Now().UnixMilli())
 			p.Created, p.Changed = old.Created, max(now, old.Changed+1)
 			if isNew {
@@ -58,9 +54,6 @@ func (s *Store) PutPolicy(ctx context.Context, p *acl.Policy) (Receipt, error) {
 			record, warnings, err = d.AdmitPolicy(p)
 			return record, err
 		})
-		if isNewName && loading != nil { // if the cluster has it, links by that name would fail everywhere
-			return loading
-		}
 		if err == nil {
 			_, err = s.facts.Put(ctx, p.Kind()+p.ID, record)
 		}
@@ -86,6 +79,9 @@ func (s *Store) CreateToken(ctx context.Context, t *acl.Token) (Receipt, error) 
 // UpdateToken replaces the description and the grants of the token with the accessor of t. The
 // hash, Local and the expiry of t must be zero or those of that token; it fills them in.
 func (s *Store) UpdateToken(ctx context.Context, t *acl.Token) (Receipt, error) {
+	if err := s.Ready(); err != nil { // the copy that is here may be old
+		return Receipt{}, err
+	}
 	return s.putToken(ctx, t, func(d *acl.Directory, now time.Time) error {
 		old, err := d.Token(t.Accessor, now)
 		switch {
@@ -135,12 +131,14 @@ func (s *Store) lifeOf(t *acl.Token) time.Duration {
 // Revoke deletes a policy, a role or a token for good; kind is the beginning of its key. With a token go all
 // others that have its secret. An unknown ID is
 // [acl.ErrNotFound], and nothing is changed. But if another agent may have the ID, it is revoked with a warning.
-// mayBeElsewhere says that the caller has a reason of its own to think so.
+// mayBeElsewhere says that the caller has a reason of its own to think so. An agent that is not loaded revokes only
+// what it has: other text may be a secret, or an accessor in another spelling.
 func (s *Store) Revoke(ctx context.Context, kind, id string, mayBeElsewhere bool) (Receipt, error) {
 	if err := acl.CheckID("ID", id); err != nil {
 		return Receipt{}, err
 	}
 	ctx = context.WithoutCancel(ctx) // the revocation may end its own request
+	loading := s.Ready()
 	unknown, err := ReadKnown(s, func(d *acl.Directory) (bool, error) {
 		now, found := s.Now(), d.KindOf(id)
 		unknown := found == "" && !d.Revoked(id)
@@ -154,6 +152,9 @@ func (s *Store) Revoke(ctx context.Context, kind, id string, mayBeElsewhere bool
 	})
 	if err != nil {
 		return Receipt{}, err
+	}
+	if unknown && loading != nil {
+		return Receipt{}, loading
 	}
 	if unknown && !mayBeElsewhere && s.allLack(ctx, id) {
 		return Receipt{}, acl.ErrNotFound
