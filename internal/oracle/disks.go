@@ -5,10 +5,12 @@ import "slices"
 // Flushed says that the disk of a running node has all that its readers have been shown. It returns that, as
 // [Oracle.Started] takes it after a power cut.
 func (o *Oracle) Flushed(i int) *Data {
-	n := &o.nodes[i]
-	n.disk = n.run.clone()
-	return n.disk
+	o.Stored(i, o.Backup(i))
+	return o.nodes[i].disk
 }
+
+// Stored is [Oracle.Flushed] for a save that has taken some time. data is what [Oracle.Backup] returned when it began.
+func (o *Oracle) Stored(i int, data *Data) { o.nodes[i].disk = data }
 
 // Saved says that the writer was told that some members, itself included, have a write on their disks. From then
 // on it must outlive power cuts. A driver that calls it must report each save with [Oracle.Flushed].

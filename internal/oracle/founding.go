@@ -50,7 +50,7 @@ func (o *Oracle) Founds(node int, seeds []int) {
 		runs := n.run != nil && n.run.past.answered
 		return i != node && o.c.Lists(node, i) != Unlisted && (runs || n.answered != 0 && o.c.Now()-n.stopped < patience/2)
 	}
-	if len(o.where(mayBeSource)) > 0 {
+	if o.lenient(MayHaveSynced, len(o.where(mayBeSource)) > 0) {
 		return
 	}
 	isLive := func(i int) bool { return i != node && (o.c.Lists(node, i) == Alive || o.c.Lists(node, i) == Suspect) }

@@ -80,7 +80,7 @@ func (o *Oracle) converge(core []int) {
 		for _, key := range o.store.keys {
 			a, b := o.nodes[core[0]].run.shown[key], o.nodes[i].run.shown[key]
 			one, both := cmp.Or(a, b), a != nil && b != nil
-			if a != b && !o.lenient(ExpiresApart, !both && one.TTL > 0) {
+			if a != b && !o.lenient(ExpiresApart, !both && one.TTL > 0 && o.mayEnd(one)) {
 				o.failf(Converges, i, "the members still differ in %q, of which one shows %v", key, one)
 			}
 		}

@@ -170,9 +170,7 @@ func (o *Oracle) Stopped(i int, refuses bool) *Data {
 	n.left, n.stopped, n.run = n.run.Data, o.c.Now(), nil
 	n.refuses = refuses
 	rested := o.world.whole && o.c.Now()-o.world.since >= o.bounds.Notice
-	judged := o.load.judged && o.load.causes > 0
-	o.changed()
-	o.load.judged = judged
+	o.keepJudging(o.load.causes > 0, o.changed)
 	if rested {
 		o.world.failure = &i
 		n.released = refuses

@@ -71,7 +71,8 @@ func (o *Oracle) Overloaded(cause Overload) {
 	o.subject(11)
 	if l.causes == 0 {
 		l.Overload, l.began, l.fits = cause, now, 0
-		l.judged = w.whole && now-w.since >= usualFor && len(l.samples) > 1
+		atRest := w.whole && now-w.since >= usualFor && len(l.samples) > 1
+		l.judged = !o.lenient(NotAtRest, !atRest)
 		if l.judged {
 			l.first = l.samples[len(l.samples)-1]
 			l.normal = l.first.since(l.samples[0])
@@ -82,9 +83,17 @@ func (o *Oracle) Overloaded(cause Overload) {
 	}
 	l.causes++
 	l.Busy = l.Busy || cause.Busy
-	judged := l.judged
-	o.Disturbed(0)
-	l.judged = judged
+	o.keepJudging(true, func() { o.Disturbed(0) })
+}
+
+// keepJudging makes a change, which ends the judging of an overload unless keep is set.
+func (o *Oracle) keepJudging(keep bool, change func()) {
+	judged := o.load.judged && keep
+	if keep {
+		o.load.judged = false
+	}
+	change()
+	o.load.judged = judged
 }
 
 // Overloads returns how many causes of overload have begun and not ended.
@@ -116,30 +125,32 @@ func (o *Oracle) checkLoad(running []int) {
 	}
 	if l.Culprit >= 0 {
 		o.spared(others)
+		listsDead := func(i int) bool { return o.c.Lists(i, l.Culprit) == Dead }
+		o.lenient(CulpritDead, l.causes > 0 && o.nodes[l.Culprit].run != nil && slices.ContainsFunc(others, listsDead))
 	}
 	last := l.samples[len(l.samples)-1]
 	calm := l.causes == 0 && now-l.fits >= calmAfter
-	if !calm && !l.Busy && now-l.began >= usualFor {
-		o.sendsAtMost(BoundedWork, extraTimes*l.normal.bytes+extraBytes*float64(len(o.nodes)), last.since(l.first))
+	if !calm && now-l.began >= usualFor && !o.lenient(BusyTraffic, l.Busy) {
+		o.sendsAtMost(BoundedWork, extraTimes, extraBytes, last.since(l.first))
 	}
 	if calm && now-l.fits >= o.bounds.Notice {
 		o.lossesKnown(running)
 	}
 	if calm && now-l.fits >= calmAfter+usualFor {
-		connections := connectionBytes * float64(len(o.nodes)) / usualFor.Seconds()
-		o.sendsAtMost(Calms, normalTimes*l.normal.bytes+connections, last.since(l.samples[0]))
+		o.sendsAtMost(Calms, normalTimes, connectionBytes/usualFor.Seconds(), last.since(l.samples[0]))
 		l.judged = false
 	}
 }
 
-// sendsAtMost checks the bytes in a second, unless applications ask for more than they did then.
-func (o *Oracle) sendsAtMost(rule Rule, bytes float64, used usage) {
+// sendsAtMost checks that the bytes in a second are at most some times the normal ones, and an extra for each node.
+func (o *Oracle) sendsAtMost(rule Rule, times, extra float64, used usage) {
 	normal := o.load.normal
-	if used.calls > normalTimes*normal.calls {
+	if o.lenient(MoreCalls, used.calls > normalTimes*normal.calls) {
 		return
 	}
 	o.checked(rule)
-	if used.bytes > bytes {
+	excess := used.bytes - times*normal.bytes
+	if excess > 0 && !o.lenient(FixedExtra, excess <= extra*float64(len(o.nodes))) {
 		o.failf(rule, 0, "the nodes send %.1f times the bytes that they did before the overload of %v", used.bytes/normal.bytes, o.load.began)
 	}
 }
@@ -179,7 +190,7 @@ func (o *Oracle) namesNobody(w *Write, warned []int) {
 	named := make(map[int]int)
 	for _, i := range warned {
 		named[i] = w.by.named[i] + 1
-		if o.nodes[i].run != nil && named[i] > namedMax {
+		if o.nodes[i].run != nil && !o.lenient(NamedBriefly, named[i] <= namedMax) {
 			o.failf(NamesNobody, i, "long after the overload, warnings keep naming it, the last time for %v", w)
 		}
 	}

@@ -30,21 +30,34 @@ func (o *Oracle) isTroubled(node int) bool {
 	return o.c.Link(node, node) != Sound || o.c.Now() <= o.nodes[node].rough
 }
 
-// reviewReunions keeps what a change has left of the reunions. One whose links are not all sound may have depended on what has changed.
+// reviewReunions keeps what a change has left of the reunions: the parts whose links are still sound. A reunion whose
+// links were not all sound may have depended on what has changed.
 func (o *Oracle) reviewReunions() {
-	o.reunions = slices.DeleteFunc(o.reunions, func(r *reunion) bool {
-		r.runs = slices.DeleteFunc(r.runs, func(run *run) bool {
-			return o.nodes[run.node].run != run || o.isTroubled(run.node)
-		})
-		return !r.sound || len(r.runs) < 2 || !o.allSound(r.nodes())
-	})
+	var left []*reunion
+	for _, r := range o.reunions {
+		rest := slices.DeleteFunc(r.runs, func(run *run) bool { return o.nodes[run.node].run != run || o.isTroubled(run.node) })
+		for r.sound && len(rest) > 1 {
+			part := &reunion{met: r.met, sound: true}
+			rest = slices.DeleteFunc(rest, func(next *run) bool {
+				joins := !slices.ContainsFunc(part.runs, func(in *run) bool { return o.c.Link(in.node, next.node) != Sound })
+				if joins {
+					part.runs = append(part.runs, next)
+				}
+				return joins
+			})
+			if len(part.runs) > 1 && !slices.ContainsFunc(left, func(earlier *reunion) bool { return earlier.includes(part) }) {
+				left = append(left, part)
+			}
+		}
+	}
+	o.reunions = left
 }
 
-// checkReunions finds new reunions, and checks that data flows in those whose bound has passed. It reports whether there are such.
-func (o *Oracle) checkReunions(running []int) bool {
+// checkReunions finds new reunions, and checks that data flows in those whose bound has passed. It returns how many nodes these have.
+func (o *Oracle) checkReunions(running []int) int {
 	now := o.c.Now()
 	if o.load.causes > 0 {
-		return false
+		return 0
 	}
 	calm := slices.DeleteFunc(slices.Clone(running), o.isTroubled)
 	for _, group := range slices.Concat(o.groups(calm, Sound), o.groups(calm, Usable)) {
@@ -59,6 +72,7 @@ func (o *Oracle) checkReunions(running []int) bool {
 		}
 		o.reunions = append(o.reunions, r)
 	}
+	covered := make(map[int]bool)
 	var checked *reunion // one that is due makes earlier ones within it needless, unless those can outlast it
 	for at, r := range slices.Backward(o.reunions) {
 		group := r.nodes()
@@ -72,9 +86,12 @@ func (o *Oracle) checkReunions(running []int) bool {
 			}
 			o.flow(group)
 			checked = r
+			for _, i := range group {
+				covered[i] = true
+			}
 		}
 	}
-	return checked != nil
+	return len(covered)
 }
 
 func (o *Oracle) listEachOther(group []int) bool {

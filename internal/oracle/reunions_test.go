@@ -44,3 +44,16 @@ func TestAllBoundsBeginAgainAfterSeveralFaults(t *testing.T) {
 		t.Errorf("found %v, with all bounds for %v", s.found, s.Tally.AllTimed)
 	}
 }
+
+func TestAPartitionDoesNotRestartTheBoundWithinASide(t *testing.T) {
+	s := newStage()
+	s.Noisy(time.Hour)
+	s.write("a", "1", 1, 2)
+	s.pass(notice / 2)
+	s.isolate(Severed)
+	s.pass(notice/2 + 2*pairsEvery)
+	shares := s.Tally.Shares()
+	if !slices.Contains(s.found, Flows) || shares.Nodes >= shares.Some {
+		t.Errorf("found %v, with the shares %+v", s.found, shares)
+	}
+}

@@ -133,6 +133,22 @@ type Tally struct {
 	// Faulty is the time from a fault until the cluster was whole again. In Timed of it a bound had passed, and was checked;
 	// in AllTimed that was so for all rules with a bound.
 	Faulty, Timed, AllTimed time.Duration
+	// NodesFaulty is Faulty summed over the running nodes. In NodesTimed of it the bound of guarantee 3 was checked for that node.
+	NodesFaulty, NodesTimed time.Duration
+}
+
+// Shares are the times of a [Tally] as shares of the time under faults.
+type Shares struct {
+	Hours float64 `json:"hours"` // under faults
+	Some  float64 `json:"some"`
+	Nodes float64 `json:"nodes"`
+	All   float64 `json:"all"`
+}
+
+// Shares returns in how much of the time under faults bounds were checked.
+func (t *Tally) Shares() Shares {
+	of := func(part, whole time.Duration) float64 { return float64(part) / float64(max(whole, 1)) }
+	return Shares{Hours: t.Faulty.Hours(), Some: of(t.Timed, t.Faulty), Nodes: of(t.NodesTimed, t.NodesFaulty), All: of(t.AllTimed, t.Faulty)}
 }
 
 // Add adds the runs of another tally.
@@ -151,4 +167,6 @@ func (t *Tally) Add(other *Tally) {
 	t.Faulty += other.Faulty
 	t.Timed += other.Timed
 	t.AllTimed += other.AllTimed
+	t.NodesFaulty += other.NodesFaulty
+	t.NodesTimed += other.NodesTimed
 }

@@ -32,6 +32,7 @@ const pairsEvery = 2170 * time.Millisecond
 // changed notes that a process or a link has.
 func (o *Oracle) changed() {
 	w, now := &o.world, o.c.Now()
+	o.lenient(OtherFault, o.load.judged)
 	o.load.judged = false
 	for _, write := range o.store.all {
 		write.confined = write.confined && o.isolated(write.by.node)
@@ -101,9 +102,9 @@ func (o *Oracle) Tick() {
 	}
 	o.awaitRegrouping(running)
 	due := now-max(w.since, w.regrouped) >= o.bounds.Notice
-	flows := o.checkReunions(running)
+	covered := o.checkReunions(running)
 	if !w.whole {
-		o.countTime(w.timed() && due, flows || sides || o.load.judged)
+		o.countTime(len(running), covered, w.timed() && due, sides)
 	}
 	if !w.timed() {
 		return
@@ -151,16 +152,20 @@ func (o *Oracle) awaitRegrouping(running []int) {
 	}
 }
 
-// countTime counts the time until the next check of all pairs as one under faults.
-func (o *Oracle) countTime(allTimed, someTimed bool) {
+// countTime counts the time until the next check of all pairs as one under faults. covered is for how many of the running nodes a
+// bound on their data was checked.
+func (o *Oracle) countTime(running, covered int, allTimed, sides bool) {
 	t := &o.Tally
-	t.Faulty += pairsEvery
 	if allTimed {
 		t.AllTimed += pairsEvery
+		covered = running
 	}
-	if allTimed || someTimed {
+	if allTimed || covered > 0 || sides || o.load.judged {
 		t.Timed += pairsEvery
 	}
+	t.Faulty += pairsEvery
+	t.NodesFaulty += time.Duration(running) * pairsEvery
+	t.NodesTimed += time.Duration(covered) * pairsEvery
 }
 
 // awaitWhole ends the time that nodes with sound links have to recover, when it is over or they need no more.

@@ -6,6 +6,7 @@ import (
 
 	"github.com/hearsay-gossip/hearsay/core"
 	"github.com/hearsay-gossip/hearsay/core/broadcast"
+	"github.com/hearsay-gossip/hearsay/core/facts"
 	"github.com/hearsay-gossip/hearsay/sim"
 )
 
@@ -19,6 +20,7 @@ type config struct {
 	membersMax int
 	talk       broadcast.Timing
 	limits     broadcast.Limits
+	shared     facts.Limits
 }
 
 // site is a legal extreme of the configuration, on or off for a whole run.
@@ -75,6 +77,19 @@ const (
 	inFlightMany = "in-flight-many"
 )
 
+// storeSites are the sites for shared facts. With them a few deletions do what otherwise takes 10,000.
+var storeSites = []site{
+	{forgottenNone, func(c *config) { c.shared.Forgotten = -1 }},
+	{recordsFew, func(c *config) { c.shared.Records = 1 }},
+}
+
+const (
+	// forgottenNone keeps no records of forgotten deletions, so that only an audit tells a node that was away of them.
+	forgottenNone = "forgotten-none"
+	// recordsFew makes nodes drop records of replaced writes that a dead member holds back.
+	recordsFew = "records-few"
+)
+
 // tightMembers makes the member table just large enough for the nodes.
 const tightMembers = "members-tight"
 
@@ -84,7 +99,7 @@ func (s *Schedule) config() config {
 		timing: presets[s.Preset](), talk: broadcast.Timing{Window: time.Minute},
 		limits: broadcast.Limits{}.Filled(),
 	}
-	for _, site := range slices.Concat(sites, talkSites) {
+	for _, site := range slices.Concat(sites, talkSites, storeSites) {
 		switch {
 		case !s.buggified(site.name):
 		case site.name == tightMembers:

@@ -37,6 +37,7 @@ type host struct {
 	revision      uint64        // of the catalogue on disk
 	published     int           // the state that its metadata stands for
 	writing       bool
+	bootstrapped  bool // an operator has told it to go on, and it has not yet
 }
 
 // disk is a data directory, with what applications had been told when it was written.

@@ -3,12 +3,13 @@ package swarm
 import (
 	"bytes"
 	"cmp"
-	"hash/fnv"
 	"iter"
 	"slices"
 	"time"
 
 	"github.com/hearsay-gossip/hearsay/core"
+	"github.com/hearsay-gossip/hearsay/core/draw"
+	"github.com/hearsay-gossip/hearsay/core/effect"
 	"github.com/hearsay-gossip/hearsay/core/facts"
 	"github.com/hearsay-gossip/hearsay/internal/oracle"
 	"github.com/hearsay-gossip/hearsay/sim"
@@ -20,10 +21,12 @@ import (
 // they were made or when a node asks for it. A process that ends saves the rest, unless its disk hangs or its power is cut.
 type disks struct {
 	*play
-	roster    *roster
-	discovery *discovery
-	marker    *marker
-	sharing   *sharing
+	roster     *roster
+	discovery  *discovery
+	marker     *marker
+	history    *history
+	cleanup    *cleanup
+	durability *durability
 
 	of []journal // by slot
 	// flaw is the first difference between a node and what it has saved. It is reported at the end of the run, so that
@@ -33,30 +36,40 @@ type disks struct {
 
 // journal is the disk of one process.
 type journal struct {
-	saved   // what the last save has left
-	saves   int
-	edition uint64 // of the facts when the last save began
-	due     bool   // one is scheduled
-	unsaved bool   // its process ends without a last save
+	saved // what the last save has left
+	// begun is the same for the last one that was begun.
+	begun   saved
+	due     bool // one is scheduled
+	unsaved bool // its process ends without a last save
 	hung    *hang
 }
 
 // saved is what a disk holds.
 type saved struct {
+	number  int        // of the saves of its process
+	edition uint64     // of the facts
 	records [][]byte   // a snapshot, and the changes since
 	rest    sim.Backup // all but the facts
 	data    *oracle.Data
+	claims  []*claim
 	summary summary
+	memory  memory
 }
 
-// summary is what a restart must not change.
+// summary is what a restart must not change. It does not come from the encoding, which might leave something out.
 type summary struct {
-	roots     wire.Roots
-	entries   uint64 // a hash of what holds the keys, deletions included
-	bytes     int    // of its state
-	forgotten int    // records of forgotten deletions
+	roots      wire.Roots
+	entries    uint64    // a hash of what holds the keys, deletions included
+	holdings   []holding // of each write so far
+	remembered int       // records of forgotten deletions
 	// keeps: something waits for a cleanup. Values expire while a node is down, so it is not set if any has a TTL.
 	keeps bool
+}
+
+// follows reports whether a summary is the same as an earlier one, apart from later writes.
+func (s summary) follows(last summary) bool {
+	same := s.roots == last.roots && s.entries == last.entries && s.remembered == last.remembered && s.keeps == last.keeps
+	return same && slices.Equal(s.holdings[:len(last.holdings)], last.holdings)
 }
 
 // hang is what the disk of the catalogue held when it began to hang.
@@ -72,15 +85,29 @@ const (
 	compactEvery = 50
 )
 
+// isKept reports whether a node starts from what its last process has saved.
+func (ds *disks) isKept(slot int) bool {
+	last := ds.of[slot].data
+	return last != nil && last == ds.roster.data[slot]
+}
+
+// memoryOf returns the memory with which a node starts.
+func (ds *disks) memoryOf(slot int) memory {
+	if !ds.isKept(slot) {
+		return memory{}
+	}
+	return ds.of[slot].memory
+}
+
 // started gives a process a new journal, and checks that it has what the last one has saved.
 func (ds *disks) started(slot int) {
 	if !ds.s.Disks {
 		return
 	}
-	m, last := ds.c.Machine(slot), ds.of[slot].saved
-	if last.data != nil && last.data == ds.roster.data[slot] && ds.summarize(m) != last.summary {
+	if ds.isKept(slot) && !ds.summarize(ds.c.Machine(slot)).follows(ds.of[slot].summary) {
 		ds.noteFlaw(slot, "it has started with other facts than it had saved")
 	}
+	ds.cleanup.restored(ds.history.running[slot])
 	ds.of[slot] = journal{}
 	ds.save(slot)
 }
@@ -101,15 +128,21 @@ func (ds *disks) stepped(slot int) {
 	})
 }
 
-// ask carries out [core.Output.Save].
+// ask carries out [core.Output.Save]. The save has nothing that arrives while it is under way.
 func (ds *disks) ask(slot int) {
 	j := &ds.of[slot]
-	l := luckOf(ds.s.Seed, -1, slot, uint32(j.saves))
+	l := luckOf(ds.s.Seed, -1, slot, uint32(j.number))
+	var asked saved
+	ds.whenWritable(slot, 0, func(time.Duration) bool {
+		asked = ds.begin(slot)
+		return true
+	})
 	ds.whenWritable(slot, l.within(syncMax), func(waited time.Duration) bool {
-		if j.hung == nil {
-			ds.save(slot)
-		} else if waited < hangLimit {
+		if asked.number == 0 || (j.hung != nil && waited < hangLimit) {
 			return false
+		}
+		if j.hung == nil {
+			ds.finish(slot, asked)
 		}
 		ds.c.Step(slot, &core.Saved{Failed: j.hung != nil})
 		return true
@@ -130,32 +163,68 @@ func (ds *disks) whenWritable(slot int, after time.Duration, try func(waited tim
 }
 
 // save writes what has changed in a running node.
-func (ds *disks) save(slot int) {
-	j, m := &ds.of[slot], ds.c.Machine(slot)
+func (ds *disks) save(slot int) { ds.finish(slot, ds.begin(slot)) }
+
+// begin returns what the disk of a running node will hold after a save that begins now.
+func (ds *disks) begin(slot int) saved {
+	s, m := &ds.of[slot].begun, ds.c.Machine(slot)
 	changes := m.SharedChanges()
 	if changes != nil {
-		j.records = append(j.records, cloned(changes)...)
+		s.records = append(s.records, cloned(changes)...)
 	}
-	j.saves++
-	if changes == nil || j.saves%compactEvery == 0 {
+	s.number++
+	if changes == nil || s.number%compactEvery == 0 {
 		ds.compare(slot)
-		j.records = stateOf(m)
+		s.records = stateOf(m)
 	}
-	j.edition, j.data = m.SharedEdition(), ds.oracle.Flushed(slot)
+	s.edition, s.data, s.claims = m.SharedEdition(), ds.oracle.Backup(slot), ds.durability.known(slot)
 	if ds.s.losesUnsaved() {
-		j.rest, j.summary = ds.c.Backup(slot), ds.summarize(m)
+		ds.describe(slot, s)
+	}
+	return *s
+}
+
+// describe adds to a save what is needed to start from it. That is costly.
+func (ds *disks) describe(slot int, s *saved) {
+	p := ds.history.running[slot]
+	s.rest, s.summary, s.memory = ds.c.Backup(slot), ds.summarize(p.Machine), p.clone()
+	s.memory.peers = nil
+	for i := 1; i < p.Len(); i++ {
+		if v := p.Member(i); !v.Claim.State.Gone() {
+			s.memory.peers = append(s.memory.peers, v.Name)
+		}
 	}
 }
 
-// compare checks that the journal of a node leads to its present state.
+// finish puts a save on the disk, unless a later one is there.
+func (ds *disks) finish(slot int, s saved) {
+	ds.durability.saved(slot, s.claims)
+	if j := &ds.of[slot]; s.number > j.number {
+		j.saved = s
+		ds.oracle.Stored(slot, s.data)
+	}
+}
+
+// compare checks that the journal of a node leads to its present state, and that damage to that state would be noticed.
 func (ds *disks) compare(slot int) {
-	records := ds.of[slot].records
+	records := ds.of[slot].begun.records
 	if records == nil {
 		return
 	}
 	ds.checker.Noted(check.S2)
-	if !slices.EqualFunc(ds.recovered(slot, records), stateOf(ds.c.Machine(slot)), bytes.Equal) {
+	state := stateOf(ds.c.Machine(slot))
+	if !slices.EqualFunc(ds.recovered(slot, records), state, bytes.Equal) {
 		ds.noteFlaw(slot, "its saved changes do not lead to its state")
+	}
+	if len(state) < 2 {
+		return
+	}
+	_, withoutFirst := facts.Recover(state[1:])
+	_, withoutLast := facts.Recover(state[:len(state)-1])
+	state[0][len(state[0])-1] ^= 1
+	_, flipped := facts.Recover(state)
+	if withoutFirst == nil || withoutLast == nil || flipped == nil {
+		ds.noteFlaw(slot, "it would start from a damaged state without noticing")
 	}
 }
 
@@ -170,16 +239,21 @@ func (ds *disks) recovered(slot int, records [][]byte) [][]byte {
 }
 
 func (ds *disks) summarize(m *core.Machine) summary {
-	s, state := summary{roots: m.SharedRoots(), forgotten: ds.sharing.forgottenAt(m)}, m.SharedState()
-	for b := range state.Records() {
-		s.bytes += len(b)
+	s := summary{roots: m.SharedRoots(), holdings: make([]holding, len(ds.history.all))}
+	for i, w := range ds.history.all {
+		s.holdings[i], _ = holdingOf(m, w)
+		if m.SharedForgotten(w.entry.Key(), w.dot) {
+			s.remembered++
+		}
 	}
-	hash, expiring := fnv.New64a(), false
+	expiring := false
 	for e := range m.SharedSnapshot().From("") {
-		_, _ = hash.Write(e.AppendWrite(nil)) // it never fails
+		for _, part := range [...]uint64{e.Dot().Seq, uint64(e.Time()), e.Expires(), e.Flags(), uint64(len(e.Value()))} {
+			s.entries = draw.Mix(s.entries ^ part)
+		}
 		expiring = expiring || e.Expires() != 0
 	}
-	s.entries, s.keeps = hash.Sum64(), m.SharedForgetting() && !expiring
+	s.keeps = m.SharedForgetting() && !expiring
 	return s
 }
 
@@ -239,7 +313,7 @@ func (ds *disks) stopping(slot int) {
 	if j.hung == nil && !j.unsaved {
 		ds.save(slot)
 		ds.compare(slot)
-		j.rest, j.summary = ds.c.Backup(slot), ds.summarize(ds.c.Machine(slot))
+		ds.describe(slot, &j.saved)
 	}
 }
 
@@ -269,7 +343,14 @@ func (ds *disks) damaged(slot, fault int) image {
 	}
 	l := luckOf(ds.s.Seed, fault, slot, 0)
 	at := int(l.below(uint64(len(j.records))))
-	return image{backup: j.rest.WithFacts(cloned(facts.Salvage(slices.Delete(slices.Clone(j.records), at, at+1))))}
+	state := facts.Salvage(slices.Delete(slices.Clone(j.records), at, at+1))
+	store := facts.New(0, facts.Config{Out: new(effect.Out), State: state})
+	for _, w := range ds.history.all {
+		if e, exists := store.Snapshot().Get(w.entry.Key()); store.Has(w.dot) != (exists && e.Dot() == w.dot) {
+			ds.noteFlaw(slot, "after damage to its disk it knows other writes than it holds")
+		}
+	}
+	return image{backup: j.rest.WithFacts(cloned(state))}
 }
 
 // losesUnsaved reports whether a node may have to start from a save that was not its last act.

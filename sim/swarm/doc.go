@@ -25,8 +25,8 @@
 //	schedule.go   Schedule: what happens in a run; parse.go reads it from a file
 //	config.go     the configuration and the time limits that follow from it
 //	random.go     random draws, and the luck of each packet
-//	draw.go       Draw; drawtalk.go: messages and queries; drawshare.go: shared facts;
-//	              drawservices.go: services; drawhalf.go: half failures and hung disks;
+//	draw.go       Draw; drawfaults.go: the faults of mayhem; drawtalk.go: messages and queries;
+//	              drawshare.go: shared facts; drawservices.go: services; drawhalf.go: half failures and hung disks;
 //	              drawfleet.go: incidents of production; drawstorage.go: those of disks and cleanup
 //
 //	play.go       play: what all parts share, and how time passes; Options
@@ -38,10 +38,14 @@
 //	marks.go      marker: counts situations that some runs must reach
 //	damage.go     damage: checks that nodes drop damaged packets
 //	talk.go       talk: messages, queries and answers
-//	cleanup.go    cleanup: checks when deletions are forgotten
+//	history.go    history: all writes of shared facts, and what each process has of them
+//	values.go     values: checks the entries of stores, and when values end
+//	cleanup.go    cleanup: checks what stores forget, and when
+//	durability.go durability: checks the disks that writers count
 //	share.go      sharing: shared facts
 //	agent.go      agent: drives the catalogue of services on one node
 //	discovery.go  discovery: agents with disks, and acts on services; answers.go: checks what they show
+//	firstsync.go  firstSync: checks when nodes say that they are loaded
 //	workload.go   workload: what applications do
 //	disks.go      disks: what nodes save, and hung disks
 //	power.go      power: power cuts

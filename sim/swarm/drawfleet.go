@@ -241,6 +241,9 @@ func (f *fleet) blip() Duration {
 	return Duration(f.notice)
 }
 
+// lastWordsKey begins the keys of lastWords.
+const lastWordsKey = "gone"
+
 // lastWords has a host delete a value that only it has got, and vanish as soon as the deletion is confirmed. The
 // writer returns when all have forgotten both hosts, and the deletion.
 func (f *fleet) lastWords() Duration {
@@ -248,7 +251,7 @@ func (f *fleet) lastWords() Duration {
 		return f.outage()
 	}
 	const ms = Duration(time.Millisecond)
-	pair, key, length := f.alive[len(f.alive)-2:], fmt.Sprint("gone", f.next), Duration(5*f.notice)
+	pair, key, length := f.alive[len(f.alive)-2:], fmt.Sprint(lastWordsKey, f.next), Duration(5*f.notice)
 	f.both(Fault{At: f.at, Op: Cut, From: pair, To: f.rest(pair), For: 100 * ms})
 	f.s.Workload = append(f.s.Workload, Write{At: f.at + ms, Node: pair[0], Do: share, Key: key}, Write{At: f.at + 101*ms, Node: pair[1], Do: erase, Key: key, Copies: len(f.alive) - 1})
 	f.add(Fault{At: f.at + 50*ms, Op: Crash, Node: pair[0], For: length})

@@ -17,8 +17,6 @@ const (
 	linkMin   = 32_000 / 8
 	coresMin  = 0.01
 	burstRoom = 4
-	// writeTakes is how long the copies of one write take on a roomy link, at most.
-	writeTakes = 64 * time.Millisecond
 	// queueMin is the shortest queue of a bottleneck. It loses packets before any is late.
 	queueMin = 20 * time.Millisecond
 	// queueBytesMin is the least that a full link holds: four full packets. A shorter queue is a known limit.
@@ -55,9 +53,6 @@ func (d *drawing) overloads(limits Limits) {
 	}
 	fits := limit
 	fits.Size, fits.Share = burstRoom*limit.Size, burstRoom*limit.Share
-	if limit.Op == bottleneck {
-		fits.Size = max(fits.Size, (size+copyBytes)*int(time.Second/writeTakes))
-	}
 	d.add(fits)
 	f.at += d.between(40*time.Second, 45*time.Second)
 	for range 1 + d.below(2) {

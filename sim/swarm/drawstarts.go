@@ -21,7 +21,7 @@ func (s *Schedule) startsLate(i int) bool {
 }
 
 // firstStarts draws agents that are installed in any order, in groups. Those that run write between the groups. As a group
-// starts, they may be out of its reach, or crash during its sync. Its agents may write and restart while they wait.
+// starts, they may be out of its reach, be slow, or crash during its sync. Its agents may write and restart while they wait.
 func (d *drawing) firstStarts(limits Limits) {
 	s := d.s
 	s.Nodes = min(3+d.below(4), cmp.Or(limits.Nodes, NodesMax))
@@ -53,6 +53,18 @@ func (d *drawing) firstStarts(limits Limits) {
 		case d.percent(35):
 			fault(Fault{At: at - second, Op: Cut, From: running, To: group, For: trouble})
 			fault(Fault{At: at - second, Op: Cut, From: group, To: running, For: trouble})
+		case d.percent(35): // the sync takes a while, and new agents lose power in it
+			for _, node := range running {
+				fault(Fault{At: at - second, Op: Narrow, Node: node, Size: 20_000, Delay: second / 5, For: 10 * second})
+			}
+			fault(Fault{At: at + d.between(time.Second, 4*time.Second), Op: powerCut, Node: group[0], For: second / 10})
+			trouble = 10 * second
+		case d.percent(35): // the sync stalls, while its sources answer pings
+			trouble = d.between(40*time.Second, 100*time.Second)
+			for _, node := range running {
+				fault(Fault{At: at - second, Op: Narrow, Node: node, Size: 20_000, Delay: second / 5, For: 3 * second})
+			}
+			fault(Fault{At: at + d.between(100*time.Millisecond, time.Second), Op: Hole, Size: 576, From: running, To: group, For: trouble})
 		default:
 			crash := at + d.scale(2*time.Millisecond, time.Second)
 			for _, node := range running {

@@ -3,6 +3,7 @@ package swarm
 import (
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 )
 
@@ -15,11 +16,23 @@ func stored(seed Seed) bool { return newDice(seed, "storage").percent(storagePer
 var storageIncidents = []func(*fleet) Duration{
 	(*fleet).blackout, (*fleet).blackout, (*fleet).blackout, (*fleet).sickDisk, (*fleet).rot,
 	(*fleet).sleeper, (*fleet).sleeper, (*fleet).sleeper, (*fleet).churn, (*fleet).churn, (*fleet).straggler, (*fleet).expiries,
-	(*fleet).lastWords, (*fleet).restarts,
+	(*fleet).lastWords, (*fleet).restarts, (*fleet).split, (*fleet).split, (*fleet).wrongClocks, (*fleet).rewind,
 }
 
 // storage draws a fleet whose incidents are about what nodes save, and what they forget.
-func (d *drawing) storage(limits Limits) { d.life(limits, storageIncidents, 2) }
+func (d *drawing) storage(limits Limits) {
+	d.life(limits, storageIncidents, 2)
+	if d.percent(30) {
+		d.s.Buggify = append(d.s.Buggify, recordsFew)
+	}
+	hasLastWords := slices.ContainsFunc(d.s.Workload, func(w Write) bool { return strings.HasPrefix(w.Key, lastWordsKey) })
+	if d.percent(40) && !hasLastWords { // their value would return; see the known gap of guarantee 2
+		d.s.Buggify = append(d.s.Buggify, forgottenNone)
+		for i := range d.s.Workload {
+			d.s.Workload[i].Lease = false // a deleted one may return then, by an exception of guarantee 2
+		}
+	}
+}
 
 // cleanupRound is about how long after a deletion the members forget it.
 const cleanupRound = 35 * second
@@ -61,6 +74,9 @@ func (f *fleet) blackout() Duration {
 // sickDisk has a disk hang while members wait for copies. Its host, or all, may lose power meanwhile.
 func (f *fleet) sickDisk() Duration {
 	node, length := f.one(f.alive), f.scale(100*time.Millisecond, 30*time.Second)
+	if f.percent(40) { // so that saves fail
+		length += Duration(2 * hangLimit)
+	}
 	f.add(Fault{At: f.at, Op: HungDisk, Node: node, For: length})
 	for range 2 + f.below(6) {
 		f.durable(f.within(length), f.one(f.alive))
@@ -82,6 +98,9 @@ func (f *fleet) rot() Duration {
 func (f *fleet) lifetimes(written Duration, writers []int, ended Duration, enders []int) {
 	for range 2 + f.below(4) {
 		first := Write{At: written + f.between(0, time.Second), Node: f.one(writers), Do: share, Key: f.newKey(), Len: 8}
+		if f.percent(45) { // the hashes that nodes compare leave out values with a TTL
+			first.For = forGood
+		}
 		f.s.Workload = append(f.s.Workload, first)
 		for at := ended; at == ended || f.percent(30); at += f.scale(time.Millisecond, 5*time.Second) {
 			last := Write{At: at, Node: f.one(enders), Do: erase, Key: first.Key, Copies: f.below(1 + len(enders))}
@@ -90,6 +109,14 @@ func (f *fleet) lifetimes(written Duration, writers []int, ended Duration, ender
 			}
 			f.s.Workload = append(f.s.Workload, last)
 		}
+	}
+}
+
+// rewrites has a node write one key so often that the records outnumber the keys.
+func (f *fleet) rewrites(node int) {
+	key := f.newKey()
+	for i := range 2 * len(f.keys) {
+		f.s.Workload = append(f.s.Workload, Write{At: f.at + Duration(i-1)*second/2, Node: node, Do: share, Key: key, Len: 8})
 	}
 }
 
@@ -102,7 +129,11 @@ func (f *fleet) sleeper() Duration {
 	}
 	f.lifetimes(f.at, f.alive, f.at+3*second+f.scale(10*time.Millisecond, 20*time.Second), others)
 	f.at += 3 * second
-	switch f.below(4) {
+	unseen := Write{At: f.at + Duration(time.Millisecond), Node: node, Do: share, Key: f.keys[len(f.keys)-1]}
+	if f.percent(40) {
+		f.rewrites(f.one(others))
+	}
+	switch f.below(5) {
 	case 0:
 		f.add(Fault{At: f.at, Op: Crash, Node: node, For: length})
 	case 1:
@@ -111,8 +142,9 @@ func (f *fleet) sleeper() Duration {
 		f.add(Fault{At: f.at, Op: OldDisk, Node: node, Delay: length, For: second})
 	default:
 		f.both(Fault{At: f.at, Op: Cut, From: []int{node}, To: f.rest([]int{node}), For: length})
+		f.s.Workload = append(f.s.Workload, unseen) // the others delete its key without knowing of it
 	}
-	if f.percent(40) {
+	if f.percent(60) {
 		f.s.Workload = append(f.s.Workload, Write{At: f.at + cleanupRound, Node: f.one(others), Do: retire, About: node})
 	}
 	if f.percent(40) {
@@ -150,6 +182,68 @@ func (f *fleet) expiries() Duration {
 		f.s.Workload = append(f.s.Workload, Write{At: f.within(cleanupRound), Node: f.one(f.alive), Do: share, Key: f.newKey(), For: ttl})
 	}
 	return 2 * cleanupRound
+}
+
+// split parts the cluster while it has something to forget, and both sides hold leases. Nodes may restart on their side.
+func (f *fleet) split() Duration {
+	side, length := f.half(), 3*cleanupRound
+	other := f.rest(side)
+	if len(other) == 0 {
+		return 0
+	}
+	if len(side) < len(other) && f.percent(70) { // the larger side goes on with its cleanup
+		side, other = other, side
+	}
+	f.lifetimes(f.at, f.alive, f.at+2*second, f.alive)
+	for _, hosts := range [][]int{side, other} {
+		f.s.Workload = append(f.s.Workload,
+			Write{At: f.at, Node: f.one(hosts), Do: share, Key: f.newKey(), Lease: true},
+			Write{At: f.at, Node: f.one(f.alive), Do: share, Key: f.newKey(), For: f.between(time.Second, time.Duration(length))})
+	}
+	f.at += f.between(2*time.Second, time.Duration(cleanupRound))
+	f.both(Fault{At: f.at, Op: Cut, From: side, To: other, For: length})
+	f.lifetimes(f.at-second, f.alive, f.at+5*second, f.alive)
+	if f.percent(70) {
+		at := f.within(cleanupRound)
+		for _, node := range side {
+			if slices.Contains(f.alive, node) {
+				f.add(Fault{At: at, Op: Crash, Node: node, For: second})
+			}
+		}
+	}
+	return length
+}
+
+// wrongClocks sets the clocks of up to half of the hosts ahead for a while, so that values expire too soon there. These hosts may be cut off.
+func (f *fleet) wrongClocks() Duration {
+	hosts, length := f.some(max(f.s.Nodes/2, 1), f.s.Nodes), 3*cleanupRound
+	for range 2 {
+		ttl := length + f.between(0, time.Minute)
+		f.s.Workload = append(f.s.Workload, Write{At: f.at, Node: f.one(f.alive), Do: share, Key: f.newKey(), For: ttl})
+	}
+	for _, node := range hosts {
+		f.add(Fault{At: f.at + second, Op: Skew, Node: node, Count: skewMax / 2})
+		f.add(Fault{At: f.at + length - 10*second, Op: Skew, Node: node})
+	}
+	if f.percent(40) {
+		f.both(Fault{At: f.at + second, Op: Cut, From: hosts, To: f.rest(hosts), For: length})
+	}
+	f.lifetimes(f.at, f.alive, f.at+length-15*second, f.alive)
+	return length
+}
+
+// rewind starts a host in an epoch that it has used. It waits for copies before it notices that, and afterwards.
+func (f *fleet) rewind() Duration {
+	node, alone := f.one(f.alive), f.between(2*time.Second, 10*time.Second)
+	f.durable(f.at, node)
+	f.at += second
+	f.add(Fault{At: f.at, Op: Rollback, Node: node, Count: 1, For: second})
+	f.both(Fault{At: f.at, Op: Cut, From: []int{node}, To: f.rest([]int{node}), For: alone})
+	f.s.Workload = append(f.s.Workload, Write{At: f.at + second*3/2, Node: node, Do: share, Key: f.newKey(), Copies: 1})
+	for range 3 {
+		f.durable(f.at+alone+f.between(0, 15*time.Second), node)
+	}
+	return alone + 15*second
 }
 
 // powerCuts adds cuts to some schedules of mayhem, each just before a write with copies.

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/hearsay-gossip/hearsay/core"
+	"github.com/hearsay-gossip/hearsay/core/copies"
 	"github.com/hearsay-gossip/hearsay/core/draw"
 	"github.com/hearsay-gossip/hearsay/core/effect"
 	"github.com/hearsay-gossip/hearsay/member"
@@ -21,6 +22,7 @@ type liveness struct {
 	talk      *talk
 	workload  *workload
 	discovery *discovery
+	firstSync *firstSync
 
 	core   []int         // the slots that must agree
 	healed time.Duration // how long they needed for that
@@ -51,12 +53,15 @@ func (lv *liveness) run() {
 	lv.healed = lv.c.Now() - begun
 	lv.tale.fault("the core agrees")
 	lv.discovery.offerOne(lv.core[0])
-	if !lv.settles(max(limit-lv.healed, 0) + lv.s.patience()) {
+	if !lv.settles(max(limit-lv.healed, 0)+lv.s.patience()) || !lv.firstSync.agree(lv.core) {
 		return
 	}
 	lv.discovery.end()
 	lv.workload.put(lv.pick(0), "last", 16)
 	if !lv.pass(max(underWay, lv.s.patience(), lv.s.backlog()-lv.healed)) || !lv.settles(lv.s.patience()) || !lv.agrees(limit) {
+		return
+	}
+	if !lv.savesLastWrite() {
 		return
 	}
 	if lv.talk.said.Any() && !lv.hearsLastMessages() {
@@ -125,6 +130,20 @@ func (lv *liveness) disagreement() (rule check.Invariant, slot int, what string)
 func (lv *liveness) settles(limit time.Duration) bool {
 	if !lv.await(limit, func() bool { return !lv.oracle.Unsettled(lv.core, nil) }) && lv.goesOn() {
 		lv.oracle.Unsettled(lv.core, lv.violated)
+	}
+	return lv.goesOn()
+}
+
+// savesLastWrite checks that a write gets its copies on all nodes of the core, if the run has shared facts.
+func (lv *liveness) savesLastWrite() bool {
+	sharing, writer := lv.workload.sharing, lv.pick(4)
+	if len(sharing.history.all) == 0 {
+		return lv.goesOn()
+	}
+	sharing.write(writer, &Write{Do: share, Key: "last", Copies: len(lv.core)})
+	wait := sharing.durability.claims[len(sharing.durability.claims)-1].wait
+	if !lv.await(copiesWait, func() bool { return wait.Outcome == copies.Reached }) && lv.goesOn() {
+		lv.checker.Fail(check.S1, writer, "long after the faults its write does not get its copies")
 	}
 	return lv.goesOn()
 }
@@ -243,7 +262,7 @@ func (lv *liveness) rests() bool {
 			lv.checker.Fail(check.E5, lv.core[0], "%d packets and %d frames in %d periods, long after the last write", packets, frames, periods)
 		}
 	}
-	keeps := func(slot int) bool { return lv.c.Machine(slot).SharedForgetting() }
+	keeps := func(slot int) bool { return hasGarbage(lv.c.Machine(slot)) }
 	lv.checker.Noted(check.S13)
 	if !lv.await(cleanupTime, func() bool { return !slices.ContainsFunc(lv.core, keeps) }) && lv.goesOn() {
 		lv.checker.Fail(check.S13, lv.core[slices.IndexFunc(lv.core, keeps)], "it still keeps deletions or replaced writes, %v after the cluster has come to rest", cleanupTime)

@@ -43,6 +43,7 @@ func (d *discovery) operate() {
 		isLost := s.Saved.State == catchup.Syncing && d.oracle.HasCluster() && !slices.ContainsFunc(left, hasData)
 		if why.Stuck && why.Shows == catchup.Everything && (isLast || isLost) {
 			d.oracle.Bootstrapped(slot)
+			d.hosts[slot].bootstrapped = true
 			d.c.Step(slot, new(core.Bootstrap))
 			return
 		}

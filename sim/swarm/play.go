@@ -5,6 +5,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/hearsay-gossip/hearsay/core"
 	"github.com/hearsay-gossip/hearsay/internal/oracle"
 	"github.com/hearsay-gossip/hearsay/sim"
 	"github.com/hearsay-gossip/hearsay/sim/check"
@@ -81,6 +82,9 @@ func (p *play) await(limit time.Duration, condition func() bool) bool {
 
 // awake reports whether a node runs, and is not frozen.
 func (p *play) awake(slot int) bool { return p.c.Machine(slot) != nil && !p.c.Paused(slot) }
+
+// clockOf returns the time on which the protocol of a node runs.
+func (p *play) clockOf(slot int) core.Time { return core.Time(p.c.Clock(slot)) }
 
 // givenUp notes and reports whether the run must end without a result.
 func (p *play) givenUp() bool {

@@ -27,6 +27,9 @@ type run struct {
 	marker    *marker
 	damage    *damage
 	talk      *talk
+	history   *history
+	cleanup   *cleanup
+	firstSync *firstSync
 	sharing   *sharing
 	discovery *discovery
 	workload  *workload
@@ -60,7 +63,7 @@ func newRun(s *Schedule, opts Options) *run {
 	slots := s.Nodes + s.count(Wipe) + s.count(Replace)
 	c, err := sim.NewCluster(sim.Options{
 		Nodes: slots, Seed: uint64(s.Seed), Timing: cfg.timing, Network: s.Network.model(),
-		PayloadMax: cfg.payloadMax, MembersMax: cfg.membersMax, Events: cfg.talk, EventLimits: cfg.limits,
+		PayloadMax: cfg.payloadMax, MembersMax: cfg.membersMax, Events: cfg.talk, EventLimits: cfg.limits, SharedLimits: cfg.shared,
 		KeepDisk: s.Disks, InitialSync: s.hasServices(), Watch: r, Meddle: r.meddler,
 	})
 	if err != nil {
@@ -89,8 +92,15 @@ func (r *run) connect(cfg config) {
 	r.damage = &damage{play: p, marker: r.marker}
 
 	paths := newPaths(p, r.roster)
-	r.sharing = newSharing(p, r.roster)
-	r.disks = &disks{play: p, roster: r.roster, discovery: r.discovery, marker: r.marker, sharing: r.sharing, of: make([]journal, slots)}
+	r.history = newHistory(p, r.roster)
+	values, durability := &values{play: p, history: r.history}, &durability{play: p, roster: r.roster}
+	r.cleanup = &cleanup{play: p, history: r.history, values: values}
+	r.firstSync = newFirstSync(r.history, r.discovery)
+	r.sharing = newSharing(values, durability)
+	r.disks = &disks{
+		play: p, roster: r.roster, discovery: r.discovery, marker: r.marker,
+		history: r.history, cleanup: r.cleanup, durability: durability, of: make([]journal, slots),
+	}
 	power := &power{play: p, roster: r.roster, disks: r.disks, discovery: r.discovery}
 	r.sharing.answered = power.answered
 	r.faults = &faults{
@@ -110,7 +120,7 @@ func (r *run) connect(cfg config) {
 
 	r.liveness = &liveness{
 		play: p, roster: r.roster, tale: tale, faults: r.faults, talk: r.talk,
-		workload: r.workload, discovery: r.discovery,
+		workload: r.workload, discovery: r.discovery, firstSync: r.firstSync,
 	}
 }
 
@@ -141,6 +151,8 @@ func (r *run) begin() {
 	}
 	r.faults.overload.begin()
 	r.witness.watch()
+	r.cleanup.watch()
+	r.firstSync.watch()
 	r.discovery.operate()
 }
 
@@ -206,6 +218,9 @@ func (r *run) Started(slot int, now time.Duration, epoch member.Epoch) {
 	r.metadata.Started(slot, now, epoch)
 	r.said.Started(slot, now, epoch)
 	r.oracle.Started(slot, r.roster.data[slot])
+	process := r.history.started(slot, r.disks.memoryOf(slot))
+	r.cleanup.look(process)
+	r.firstSync.started(process)
 	r.sharing.started(slot)
 	r.disks.started(slot)
 	r.talk.started(slot)
@@ -220,7 +235,10 @@ func (r *run) Stopping(slot int, now time.Duration) {
 	r.roster.stopping(slot, now)
 	r.metadata.Stopping(slot, now)
 	r.said.Stopping(slot)
+	r.cleanup.look(r.history.running[slot])
+	r.firstSync.stopping(slot)
 	r.disks.stopping(slot)
+	r.history.running[slot] = nil
 	left := r.oracle.Stopped(slot, r.s.Network.Refuse)
 	r.discovery.stopping(slot)
 	r.disks.stopped(slot, left)
@@ -237,6 +255,10 @@ func (r *run) Stepped(slot int, now time.Duration, out *core.Output) {
 	}
 	r.metadata.Stepped(slot, now, out)
 	r.said.Stepped(slot, now, out)
+	r.history.stepped(slot, out)
+	r.cleanup.stepped(r.history.running[slot], out)
+	r.firstSync.stepped(slot)
+	r.sharing.durability.stepped(slot, out)
 	r.sharing.stepped(slot)
 	r.disks.stepped(slot)
 	r.talk.stepped(slot, out)
@@ -258,4 +280,5 @@ func (r *run) Receiving(slot int, now time.Duration, from int, payload []byte) {
 		l.Receiving(slot, now, from, payload)
 	}
 	r.damage.receiving(slot, payload)
+	r.cleanup.receiving(payload)
 }

@@ -186,7 +186,7 @@ func (s *Schedule) Validate() error {
 	want(in(net.Duplicate, 0, 1), "network duplicate %v, want 0 to 1", net.Duplicate)
 	want(in(s.Spread, 0, day), "spread %v, want up to 24 h", s.Spread)
 	for _, name := range s.Buggify {
-		want(slices.ContainsFunc(slices.Concat(sites, talkSites), func(b site) bool { return b.name == name }), "no site %q", name)
+		want(slices.ContainsFunc(slices.Concat(sites, talkSites, storeSites), func(b site) bool { return b.name == name }), "no site %q", name)
 	}
 	node := func(what string, n int) { want(in(n, 1, s.Nodes), "%s: no node %d", what, n) }
 	for i := range s.Faults {

@@ -14,8 +14,10 @@ import (
 // sharing makes nodes write shared facts, and tells the oracle of the calls and their results.
 type sharing struct {
 	*play
-	roster  *roster
-	cleanup *cleanup
+	roster     *roster
+	history    *history
+	values     *values
+	durability *durability
 	// answered is called when a write has got its copies, during a step.
 	answered func(slot, copies int)
 
@@ -30,13 +32,16 @@ type call struct {
 	write   *oracle.Write
 	dot     wire.Dot
 	copies  int
-	visible *core.Confirm   // nil if it waits for copies
-	saved   *core.Replicate // nil unless it waits for their disks, too
+	visible *core.Confirm // nil if it waits for copies
+	saved   *claim        // nil unless it waits for their disks, too
 }
 
-func newSharing(p *play, r *roster) *sharing {
-	sh := &sharing{play: p, roster: r, skew: time.Second, editions: make([]uint64, p.c.Len()), calls: make([][]call, p.c.Len())}
-	sh.cleanup = &cleanup{play: p, roster: r, last: make([]wire.Dot, p.c.Len()), all: p.s.keepsAll()}
+func newSharing(v *values, d *durability) *sharing {
+	p := v.play
+	sh := &sharing{
+		play: p, roster: d.roster, history: v.history, values: v, durability: d,
+		skew: time.Second, editions: make([]uint64, p.c.Len()), calls: make([][]call, p.c.Len()),
+	}
 	for _, f := range p.s.Faults {
 		if f.Op == Skew {
 			sh.skew = max(sh.skew, time.Second+(time.Duration(f.Count)*time.Second).Abs())
@@ -49,17 +54,6 @@ func newSharing(p *play, r *roster) *sharing {
 func (sh *sharing) started(slot int) {
 	sh.calls[slot], sh.editions[slot] = nil, sh.c.Machine(slot).SharedEdition()
 	sh.oracle.Look(slot)
-	sh.cleanup.started(slot)
-}
-
-// forgottenAt returns of how many deletions a node has only the record that it has forgotten them.
-func (sh *sharing) forgottenAt(m *core.Machine) (count int) {
-	for _, d := range sh.cleanup.deletions {
-		if m.SharedForgotten(d.key, d.dot) {
-			count++
-		}
-	}
-	return count
 }
 
 // write makes a node write or delete a shared fact.
@@ -74,7 +68,7 @@ func (sh *sharing) write(slot int, act *Write) {
 		dot = in.Dot
 	} else {
 		w.Value, w.TTL, w.Lease = sh.newValue(act.Len), time.Duration(act.For), act.Lease
-		in := core.Write{Change: facts.Change{Key: w.Key, Value: w.Value, TTL: w.TTL, Lease: w.Lease}}
+		in := core.Write{Change: facts.Change{Key: w.Key, Value: w.Value, TTL: w.TTL, Lease: w.Lease, Flags: uint64(act.Copies)}}
 		sh.c.Step(slot, &in)
 		dot = in.Dot
 	}
@@ -83,10 +77,9 @@ func (sh *sharing) write(slot int, act *Write) {
 		return
 	}
 	sh.oracle.Wrote(slot, w)
-	if w.Deletes {
-		sh.cleanup.deleted(w.Key, dot)
+	if e, exists := sh.c.Machine(slot).SharedSnapshot().Get(w.Key); exists && e.Dot() == dot {
+		sh.values.wrote(sh.history.running[slot], sh.history.wrote(slot, e), w.TTL)
 	}
-	sh.cleanup.last[slot] = dot
 	if act.Copies > 0 {
 		sh.calls[slot] = append(sh.calls[slot], call{write: w, dot: dot, copies: act.Copies})
 		sh.replicate(slot, w, &core.Replicate{Dot: dot, Members: act.Copies})
@@ -105,7 +98,8 @@ const copiesWait = 20 * time.Second
 // replicate waits for the copies of a write as an agent does.
 func (sh *sharing) replicate(slot int, w *oracle.Write, wait *core.Replicate) {
 	m := sh.c.Machine(slot)
-	sh.calls[slot] = append(sh.calls[slot], call{write: w, saved: wait})
+	asked := sh.durability.asked(slot, wait)
+	sh.calls[slot] = append(sh.calls[slot], call{write: w, saved: asked})
 	sh.c.Step(slot, wait)
 	var abandon func()
 	abandon = func() {
@@ -114,7 +108,7 @@ func (sh *sharing) replicate(slot int, w *oracle.Write, wait *core.Replicate) {
 		case sh.c.Paused(slot):
 			sh.c.After(copiesWait, abandon)
 		default:
-			sh.calls[slot] = slices.DeleteFunc(sh.calls[slot], func(c call) bool { return c.saved == wait })
+			sh.calls[slot] = slices.DeleteFunc(sh.calls[slot], func(c call) bool { return c.saved == asked })
 			sh.c.Step(slot, &core.Abandon{Wait: wait})
 		}
 	}
@@ -122,10 +116,12 @@ func (sh *sharing) replicate(slot int, w *oracle.Write, wait *core.Replicate) {
 }
 
 // replicated tells the oracle of a wait for copies that has succeeded. Where all members have disks, each copy is on one.
-func (sh *sharing) replicated(slot int, w *oracle.Write, wait *core.Replicate) {
+func (sh *sharing) replicated(slot int, w *oracle.Write, asked *claim) {
+	wait := asked.wait
 	sh.oracle.Confirmed(w, wait.Members)
 	if sh.s.Disks {
 		sh.oracle.Saved(w, max(wait.Members, sh.c.Machine(slot).SavedOn(wait.Dot)))
+		sh.durability.reached(asked)
 	}
 	sh.answered(slot, wait.Members)
 }
@@ -139,7 +135,6 @@ func (sh *sharing) stepped(slot int) {
 	if edition := m.SharedEdition(); edition != sh.editions[slot] {
 		sh.editions[slot] = edition
 		sh.oracle.Look(slot)
-		sh.cleanup.stepped(slot)
 	}
 	sh.calls[slot] = slices.DeleteFunc(sh.calls[slot], func(c call) bool {
 		switch {
@@ -149,10 +144,10 @@ func (sh *sharing) stepped(slot int) {
 				warned = append(warned, sh.roster.indexOf(id))
 			}
 			sh.oracle.Answered(c.write, warned)
-		case c.saved != nil && c.saved.Outcome == copies.Reached:
+		case c.saved != nil && c.saved.wait.Outcome == copies.Reached:
 			sh.replicated(slot, c.write, c.saved)
 		case c.saved != nil:
-			return c.saved.Outcome != copies.Pending
+			return c.saved.wait.Outcome != copies.Pending
 		case c.visible == nil && m.Covered(c.dot) >= c.copies:
 			sh.oracle.Confirmed(c.write, m.Covered(c.dot))
 		default:

@@ -62,20 +62,9 @@ type Guarantee struct {
 	Leniencies map[string]int `json:"leniencies"`
 }
 
-// Timed says for how much of the time under faults the oracle has checked the bounds of the guarantees.
-type Timed struct {
-	// Hours is the virtual time from a fault until the cluster was whole again.
-	Hours float64 `json:"hours"`
-	// Some is the share of that in which a bound had passed and was checked. All is the share in which that was so for all of them.
-	Some float64 `json:"some"`
-	All  float64 `json:"all"`
-}
-
-// Timed returns that for all runs.
-func (t *Total) Timed() Timed {
-	faulty := max(t.tally.Faulty, 1).Hours()
-	return Timed{Hours: t.tally.Faulty.Hours(), Some: t.tally.Timed.Hours() / faulty, All: t.tally.AllTimed.Hours() / faulty}
-}
+// Timed says for how much of the time under faults the oracle has checked bounds. It is for the report of hearsay
+// sim swarm, and its result may change in any release.
+func (t *Total) Timed() oracle.Shares { return t.tally.Shares() }
 
 // Guarantees returns all guarantees, in order.
 func (t *Total) Guarantees() []Guarantee {

@@ -27,7 +27,10 @@ func (s *Schedule) bounds() oracle.Bounds {
 	// A node may have to probe each member once before it has found the one that it needs.
 	b := oracle.Bounds{Notice: s.patience() + time.Duration(s.Nodes)*t.ProbePeriod, Forget: cmp.Or(t.ForgetDeadAfter, t.DeadRetention)}
 	b.Meet = s.healLimit()
-	if s.Preset == "LAN" && !slices.ContainsFunc(s.Buggify, func(site string) bool { return site != shortRetention && site != forgetSoon }) {
+	changesTiming := func(site string) bool {
+		return !slices.Contains([]string{shortRetention, forgetSoon, forgottenNone, recordsFew}, site)
+	}
+	if s.Preset == "LAN" && !slices.ContainsFunc(s.Buggify, changesTiming) {
 		b.Crash, b.Silence, b.Repair = 2*time.Second, 8*time.Second, 20*time.Second
 		b.Meet = 5 * time.Minute
 	}

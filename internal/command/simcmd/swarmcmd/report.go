@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/hearsay-gossip/hearsay/internal/oracle"
 	"github.com/hearsay-gossip/hearsay/sim/check"
 	"github.com/hearsay-gossip/hearsay/sim/swarm"
 )
@@ -30,7 +31,7 @@ type report struct {
 	Checks     map[string]uint64 `json:"checks"`
 	Marks      map[string]uint64 `json:"sometimes"`
 	Missing    []string          `json:"never"`
-	Timed      swarm.Timed       `json:"timed"`
+	Timed      oracle.Shares     `json:"timed"`
 	Guarantees []swarm.Guarantee `json:"guarantees"`
 	Failures   []failure         `json:"failures"`
 
@@ -93,7 +94,8 @@ func (r *report) print(w io.Writer, asJSON bool) error {
 		fmt.Fprintf(&b, ", never: %s", strings.Join(r.Missing, ", "))
 	}
 	b.WriteString("\n")
-	fmt.Fprintf(&b, "timed  of %.1f hours under faults, a bound was checked in %.0f %%, and all bounds in %.0f %%\n", r.Timed.Hours, 100*r.Timed.Some, 100*r.Timed.All)
+	fmt.Fprintf(&b, "timed  of %.1f hours under faults, a bound was checked in %.0f %%, that of a node's data in %.0f %%, and all bounds in %.0f %%\n",
+		r.Timed.Hours, 100*r.Timed.Some, 100*r.Timed.Nodes, 100*r.Timed.All)
 	for _, g := range r.Guarantees {
 		fmt.Fprintf(&b, "G%-2d %6d  checked, of %d runs with its subject\n", g.Number, g.Checked, g.Subject)
 		for _, claim := range slices.Sorted(maps.Keys(g.Rules)) {
