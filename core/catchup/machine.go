@@ -280,7 +280,9 @@ func (m *Machine) search(now member.Time, s *Sight) Decision {
 	case lost && (m.sure || s.HasFacts):
 		m.saved = Saved{Syncing, m.met}
 	}
-	alone, patient := len(s.Members) == 0, now < m.await
+	// A loaded member that is no source is of a younger cluster. It denies this one's keys for as long as this node waits.
+	isAwaited := m.saved.State == Loaded && s.has(Member.isLoaded)
+	alone, patient := len(s.Members) == 0, now < m.await && !isAwaited
 	why := Error{Cause: m.expected(s, lost, patient)}
 	switch {
 	case errors.Is(why.Cause, ErrNoName) || m.settled: // there is no address that could answer soon, or it has served until now
@@ -391,6 +393,8 @@ func (m *Machine) Bootstrap(s *Sight) {
 	}
 	m.goOn(s.Wall)
 }
+
+func (o Member) isLoaded() bool { return o.Mark == Unmarked && !o.Unread && o.Saved.State == Loaded }
 
 // mayHaveSeenCluster is false for a member that is known to be new, whose facts can only come from its clients.
 func (o Member) mayHaveSeenCluster() bool {

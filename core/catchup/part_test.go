@@ -46,7 +46,7 @@ func TestWhichClusterEndsHalfASync(t *testing.T) {
 	}
 }
 
-func TestARestartBesideANewFounderWaitsAsItWouldWithoutIt(t *testing.T) {
+func TestARestartBesideANewFounderDoesNotLoadFromIt(t *testing.T) {
 	unsure := New(0, self, Saved{}).Step(0, &Sight{Members: []Member{{ID: member.NodeID{'a'}, Unread: true}}, Wall: older.Time}).Saved
 	for name, tt := range map[string]struct {
 		saved    Saved
@@ -55,7 +55,8 @@ func TestARestartBesideANewFounderWaitsAsItWouldWithoutIt(t *testing.T) {
 	}{
 		"unsure, with facts":       {unsure, true, "0s peers, 5s peers+facts, 30s lost+all"},
 		"unsure, without facts":    {unsure, false, "0s loading, 100ms loaded"},
-		"a directory of 0.5":       {Presumed(true), true, "0s peers, 5s peers+facts, 30s loading, 30.1s first"},
+		"a directory of 0.5":       {Presumed(true), true, "0s starting, 300ms loading, 400ms first"},
+		"loaded before":            {Saved{Loaded, older}, true, "0s starting, 300ms loading, 400ms first"},
 		"a program that has peers": {Presumed(true), false, "0s loading, 100ms loaded"},
 	} {
 		got := story(tt.saved, func(_, _ time.Duration, _ byte) Sight {
