@@ -114,9 +114,9 @@ func (m *Machine) Step(now member.Time, s *Sight) Decision {
 	switch {
 	case m.saved.State != Unsure:
 	case s.HasFacts:
-		m.saved = Saved{Syncing, cmp.Or(m.saved.Founding, s.bound())}
+		m.saved = Saved{Syncing, noLaterThan(s.Wall)}
 	default:
-		m.saved = Saved{}
+		m.saved.State = Searching
 	}
 	m.hasFacts = s.HasFacts
 	if !s.has(Member.mayHaveSeenCluster) {
@@ -133,7 +133,7 @@ func (m *Machine) Step(now member.Time, s *Sight) Decision {
 	if hadSources := m.grace != 0; hadSources != hasSources {
 		m.grace, m.await, m.fetcher = 0, now.Add(Patience), fetcher{turn: m.fetcher.turn}
 		if hasSources {
-			m.met = s.bound()
+			m.met = noLaterThan(s.Wall)
 		}
 	}
 	var d Decision
@@ -152,7 +152,7 @@ func (m *Machine) Step(now member.Time, s *Sight) Decision {
 		d.Publish = m.published()
 	}
 	if hasSources && m.saved.State == Searching { // facts may arrive before it is certain that their sender is loaded
-		d.Saved = Saved{Unsure, m.met}
+		d.Saved.State = Unsure
 	}
 	return d
 }
@@ -272,11 +272,15 @@ func waits(err Error, mark Mark) Decision { return Decision{Status: Status{Err: 
 // search is the founding rule, for a node without a source.
 func (m *Machine) search(now member.Time, s *Sight) Decision {
 	// A source that is still there has restarted, or its mark came late.
-	lost := len(s.idsOf(func(o Member) bool { return slices.Contains(m.sources, o.ID) })) < len(m.sources)
+	present := s.idsOf(func(o Member) bool { return slices.Contains(m.sources, o.ID) })
+	lost := len(present) < len(m.sources)
+	if !lost && !m.sure { // they have only seemed to be sources, so their end means nothing
+		m.sources = m.sources[:0]
+	}
 	switch { // if there is a cluster, anti-entropy brings its data in any order
 	case m.saved.State != Searching:
 	case s.has(func(o Member) bool { return o.Saved.State != Searching }):
-		m.saved = Saved{Syncing, s.bound()}
+		m.saved.State = Syncing // without a bound, since a cluster may just be founded by a clock that is ahead
 	case lost && (m.sure || s.HasFacts):
 		m.saved = Saved{Syncing, m.met}
 	}
@@ -376,7 +380,8 @@ func (m *Machine) goOn(wall int64) {
 	switch {
 	case m.saved.State == Loaded:
 		f = cmp.Or(f, ancient())
-	case f.known():
+	case m.saved.State != Searching:
+		f = cmp.Or(f, noLaterThan(wall))
 		f.Gaps = min(f.Gaps, 254) + 1 // younger than members that have it all, so that it syncs if they return
 	default:
 		f, m.founded = Founding{Time: wall, Node: binary.BigEndian.Uint64(m.id[:])}, true
@@ -399,15 +404,6 @@ func (o Member) isLoaded() bool { return o.Mark == Unmarked && !o.Unread && o.Sa
 // mayHaveSeenCluster is false for a member that is known to be new, whose facts can only come from its clients.
 func (o Member) mayHaveSeenCluster() bool {
 	return o.Mark == Unmarked || o.Unread || o.Saved.State != Searching
-}
-
-// bound returns the latest founding that a cluster which exists now can have. Its founder's clock may be ahead.
-func (s *Sight) bound() Founding {
-	wall := s.Wall
-	for _, o := range s.Members {
-		wall = max(wall, o.Saved.Founding.Time)
-	}
-	return noLaterThan(wall)
 }
 
 func (s *Sight) has(wanted func(Member) bool) bool { return slices.ContainsFunc(s.Members, wanted) }

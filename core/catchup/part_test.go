@@ -47,7 +47,7 @@ func TestWhichClusterEndsHalfASync(t *testing.T) {
 }
 
 func TestARestartBesideANewFounderDoesNotLoadFromIt(t *testing.T) {
-	unsure := New(0, self, Saved{}).Step(0, &Sight{Members: []Member{{ID: member.NodeID{'a'}, Unread: true}}, Wall: older.Time}).Saved
+	unsure := New(0, self, Saved{}).Step(0, &Sight{Members: []Member{{ID: member.NodeID{'a'}, Unread: true}}}).Saved
 	for name, tt := range map[string]struct {
 		saved    Saved
 		hasFacts bool
@@ -60,7 +60,7 @@ func TestARestartBesideANewFounderDoesNotLoadFromIt(t *testing.T) {
 		"a program that has peers": {Presumed(true), false, "0s loading, 100ms loaded"},
 	} {
 		got := story(tt.saved, func(_, _ time.Duration, _ byte) Sight {
-			return Sight{Found: Found{Missing: true}, Members: loadedMember(younger, true), Fetch: everything, HasFacts: tt.hasFacts, Wall: 9}
+			return Sight{Found: Found{Missing: true}, Members: loadedMember(younger, true), Fetch: everything, HasFacts: tt.hasFacts, Wall: older.Time}
 		})
 		if got != tt.want {
 			t.Errorf("%s:\n got %s\nwant %s", name, got, tt.want)
@@ -69,22 +69,24 @@ func TestARestartBesideANewFounderDoesNotLoadFromIt(t *testing.T) {
 }
 
 func TestOneBootstrapEndsTheWaitOfAllWhoKnowNoFounding(t *testing.T) {
-	first, second := New(0, self, Saved{Syncing, noLaterThan(1)}), New(0, self, Saved{Syncing, noLaterThan(2)})
-	second.Bootstrap(&Sight{Wall: 9})
-	saved, _ := ParsePublished(second.Step(0, new(Sight)).Publish)
-	if !first.IsSource(Member{Saved: saved}) || !saved.Founding.before(Founding{Time: 3}) {
-		t.Errorf("it publishes %+v", saved)
+	for _, f := range []Founding{noLaterThan(2), {}} {
+		first, second := New(0, self, Saved{Syncing, noLaterThan(1)}), New(0, self, Saved{Syncing, f})
+		second.Bootstrap(&Sight{Wall: 9})
+		saved, _ := ParsePublished(second.Step(0, new(Sight)).Publish)
+		if !first.IsSource(Member{Saved: saved}) {
+			t.Errorf("after %+v it publishes %+v", f, saved)
+		}
 	}
 }
 
-func TestANewNodeLoadsFromARestartingClusterWhoseClockIsAhead(t *testing.T) {
+func TestANewNodeLoadsFromAClusterWhoseClockIsAhead(t *testing.T) {
 	got := story(Saved{}, func(now, _ time.Duration, _ byte) Sight {
 		if now < s {
-			return Sight{Members: of(MarkStarting, Saved{Loaded, younger})}
+			return Sight{Members: of(MarkStarting, Saved{State: Syncing})}
 		}
 		return Sight{Members: loadedMember(younger, true), Fetch: everything}
 	})
-	if want := "0s starting, 1s loading, 1.1s loaded"; got != want {
+	if want := "0s lost, 1s loading, 1.1s loaded"; got != want {
 		t.Errorf("\n got %s\nwant %s", got, want)
 	}
 }
@@ -98,6 +100,23 @@ func TestFactsFromAMemberThatDiesUnreadAreAPart(t *testing.T) {
 		return Sight{Members: []Member{company}, HasFacts: true, Fetch: everything}
 	})
 	if want := "0s loading, 2s lost, 32s lost+all"; got != want {
+		t.Errorf("\n got %s\nwant %s", got, want)
+	}
+}
+
+func TestTheEndOfAMemberWhoseMarkCameLateLeavesNoPart(t *testing.T) {
+	got := story(Saved{}, func(now, _ time.Duration, _ byte) Sight {
+		sight := Sight{Members: with(MarkStarting), HasFacts: true, Fetch: everything}
+		late := Member{ID: member.NodeID{'b'}, Mark: MarkSearching}
+		if now == 0 {
+			late.Mark, late.Unread = Unmarked, true
+		}
+		if now < s {
+			sight.Members = append(sight.Members, late)
+		}
+		return sight
+	})
+	if want := "0s loading, 100ms starting, 1.3s loading, 1.4s first"; got != want {
 		t.Errorf("\n got %s\nwant %s", got, want)
 	}
 }
