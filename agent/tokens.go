@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"log/slog"
 
-	"github.com/hearsay-gossip/hearsay/core/catchup"
 	"github.com/hearsay-gossip/hearsay/internal/agent/acl"
 	"github.com/hearsay-gossip/hearsay/internal/agent/audit"
 	"github.com/hearsay-gossip/hearsay/internal/agent/tokens"
@@ -67,7 +66,7 @@ func (a *Agent) startTokens(management string) error {
 		return fmt.Errorf("acl-secrets-key-file: %w", err)
 	}
 	a.tokens = tokens.New(tokens.Config{
-		Node: a.node, Mode: string(a.cfg.ACL), Loaded: func() error { return catchup.OfFacts(a.catalog.Loading()) }, Save: surface{a}.SaveFacts, Logger: a.cfg.Logger,
+		Node: a.node, Mode: string(a.cfg.ACL), Loaded: a.nodeLoading, Save: surface{a}.SaveFacts, Logger: a.cfg.Logger,
 		Datacenter: a.cfg.Datacenter, SecretsKey: key,
 	})
 	a.tokens.SetManagement(management)
@@ -100,4 +99,12 @@ func (a *Agent) tokenFailure() string {
 		return ""
 	}
 	return "the default token is unknown, revoked or expired, so DNS and requests without a token fail"
+}
+
+// nodeLoading returns why the node is not loaded; nil if it is. The catalog says the same only a moment later.
+func (a *Agent) nodeLoading() (err error) {
+	for err = range a.node.Loading(a.ctx) {
+		break
+	}
+	return err
 }
