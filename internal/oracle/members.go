@@ -177,7 +177,7 @@ func (o *Oracle) stayCurrent(group []int) {
 			continue
 		}
 		switch {
-		case o.except(ArrivesInPart, o.arrivesInPart(group)):
+		case o.except(ArrivesInPart, o.arrivesInPart(group)), o.lenient(ReplacedPart, o.partMayBeReplaced(group)):
 			if r.stale != 0 {
 				o.countUndecided(-1)
 			}
@@ -247,6 +247,26 @@ func (o *Oracle) arrivesInPart(group []int) bool {
 		if has && gaps[w.by] && o.nodes[w.by.node].run == w.by {
 			return true
 		}
+	}
+	return false
+}
+
+// partMayBeReplaced is [Oracle.arrivesInPart] for a part that no reader can see: some of a group lack a write of a node
+// outside it, and show a newer value of another writer in the place of a later write of that node.
+func (o *Oracle) partMayBeReplaced(group []int) bool {
+	gaps := make(map[*run]bool)
+	for _, w := range o.store.all {
+		if slices.Contains(group, w.by.node) || o.nodes[w.by.node].run != w.by || w.at < o.world.broke {
+			continue
+		}
+		replaced := slices.ContainsFunc(group, func(i int) bool {
+			shown := o.nodes[i].run.shown[w.Key]
+			return shown != nil && shown.by != w.by && shown.at >= w.at
+		})
+		if replaced && gaps[w.by] {
+			return true
+		}
+		gaps[w.by] = gaps[w.by] || slices.ContainsFunc(group, func(i int) bool { return o.lacks(o.nodes[i].run, w) })
 	}
 	return false
 }
