@@ -1,6 +1,7 @@
 package swarm
 
 import (
+	"cmp"
 	"slices"
 	"time"
 
@@ -125,13 +126,18 @@ func (fs *firstSync) loaded(l *loader, was catchup.Status) {
 	}
 }
 
-// gathered checks that a process which goes on without a source has found its former peers, and has what its members had.
+// gathered checks that a process which goes on without a source has found its former peers, unless a younger
+// cluster is serving already, and has what its members had.
 func (fs *firstSync) gathered(l *loader) {
 	missing := slices.Clone(l.peers)
-	for i := 1; i < l.Len(); i++ {
+	for i := range l.Len() { // a former peer of its own name is its predecessor
 		missing = slices.DeleteFunc(missing, func(name member.Name) bool { return name == l.Member(i).Name })
 	}
-	if len(missing) > 0 {
+	isYounger := func(f catchup.Founding) bool {
+		own := l.status.Saved.Founding
+		return cmp.Or(cmp.Compare(own.Time, f.Time), cmp.Compare(own.Node, f.Node), cmp.Compare(own.Gaps, f.Gaps)) < 0
+	}
+	if len(missing) > 0 && !fs.knowsLoaded(l, isYounger) {
 		fs.checker.Fail(check.D6, l.slot, "it goes on without waiting for its former peer %s", missing[0])
 	}
 	for slot, other := range fs.running {
@@ -195,13 +201,17 @@ func (fs *firstSync) ignoresOlder(l *loader) bool {
 	if !isLoaded(l.status) || l.Len() > 1+gatherMax { // larger clusters would take too long
 		return false
 	}
+	return fs.knowsLoaded(l, func(f catchup.Founding) bool { return f.Time < l.status.Saved.Founding.Time })
+}
+
+// knowsLoaded reports whether a live member has told a process that it is loaded, with a founding that meets a condition.
+func (fs *firstSync) knowsLoaded(l *loader, holds func(catchup.Founding) bool) bool {
 	for i := 1; i < l.Len(); i++ {
 		v := l.Member(i)
 		_, marked := l.Meta(v.ID, catchup.Key)
 		text, _ := l.Meta(v.ID, catchup.SavedKey)
 		saved, _ := catchup.ParsePublished(text)
-		isOlder := saved.State == catchup.Loaded && saved.Founding.Time < l.status.Saved.Founding.Time
-		if isOlder && !marked && !v.Claim.State.Gone() {
+		if saved.State == catchup.Loaded && holds(saved.Founding) && !marked && !v.Claim.State.Gone() {
 			return true
 		}
 	}

@@ -264,8 +264,12 @@ func (lv *liveness) rests() bool {
 	}
 	keeps := func(slot int) bool { return hasGarbage(lv.c.Machine(slot)) }
 	lv.checker.Noted(check.S13)
-	if !lv.await(cleanupTime, func() bool { return !slices.ContainsFunc(lv.core, keeps) }) && lv.goesOn() {
-		lv.checker.Fail(check.S13, lv.core[slices.IndexFunc(lv.core, keeps)], "it still keeps deletions or replaced writes, %v after the cluster has come to rest", cleanupTime)
+	limit := cleanupTime
+	if lv.s.uses(Skew) { // an expired value is kept until it has expired by all clocks
+		limit += 2 * skewMax * time.Second
+	}
+	if !lv.await(limit, func() bool { return !slices.ContainsFunc(lv.core, keeps) }) && lv.goesOn() {
+		lv.checker.Fail(check.S13, lv.core[slices.IndexFunc(lv.core, keeps)], "it still keeps deletions or replaced writes, %v after the cluster has come to rest", limit)
 	}
 	return lv.goesOn()
 }
