@@ -256,7 +256,8 @@ func (o *Oracle) arrivesInPart(group []int) bool {
 func (o *Oracle) partMayBeReplaced(group []int) bool {
 	gaps := make(map[*run]bool)
 	for _, w := range o.store.all {
-		if slices.Contains(group, w.by.node) || o.nodes[w.by.node].run != w.by || w.at < o.world.broke {
+		isSlowWriters := !slices.Contains(group, w.by.node) && o.nodes[w.by.node].run == w.by && !o.severed(w.by.node, group)
+		if !isSlowWriters || w.at < o.world.broke {
 			continue
 		}
 		replaced := slices.ContainsFunc(group, func(i int) bool {

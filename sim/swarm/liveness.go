@@ -265,7 +265,8 @@ func (lv *liveness) rests() bool {
 	keeps := func(slot int) bool { return hasGarbage(lv.c.Machine(slot)) }
 	lv.checker.Noted(check.S13)
 	limit := cleanupTime
-	if lv.s.uses(Skew) { // an expired value is kept until it has expired by all clocks
+	hasTTL := slices.ContainsFunc(lv.s.Workload, func(w Write) bool { return w.For > 0 })
+	if hasTTL && lv.s.uses(Skew) { // an expired value is kept until it has expired by all clocks
 		limit += 2 * skewMax * time.Second
 	}
 	if !lv.await(limit, func() bool { return !slices.ContainsFunc(lv.core, keeps) }) && lv.goesOn() {
