@@ -3,7 +3,7 @@ module github.com/hearsay-gossip/hearsay/discover/grpcdiscover
 go 1.26.0
 
 require (
-	github.com/hearsay-gossip/hearsay v0.0.0-20261231063849-45ea6e732587
+	github.com/hearsay-gossip/hearsay v0.0.0-20261231071553-2b1e2683398c
 	google.golang.org/grpc v1.63.2
 )
 
