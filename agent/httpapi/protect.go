@@ -30,9 +30,9 @@ func (s *Server) protect(next http.Handler) http.Handler {
 			return err
 		}
 		if hasOutput(r) {
-			r.Body = mendOutputs(http.MaxBytesReader(w, r.Body, reportMax))
+			r.Body = mendOutputs(http.MaxBytesReader(innermost(w), r.Body, reportMax))
 		}
-		r.Body = http.MaxBytesReader(w, r.Body, s.bodyMax(r))
+		r.Body = http.MaxBytesReader(innermost(w), r.Body, s.bodyMax(r))
 		next.ServeHTTP(w, r)
 		return nil
 	}))
@@ -45,6 +45,18 @@ func (s *Server) protect(next http.Handler) http.Handler {
 		guarded.ServeHTTP(w, r)
 		return nil
 	})
+}
+
+// innermost returns the server's own writer. Only through that does a body that is too long make the server wait before
+// it closes the connection. Otherwise a client that is still sending may get a reset in place of the refusal.
+func innermost(w http.ResponseWriter) http.ResponseWriter {
+	for {
+		wrapper, is := w.(interface{ Unwrap() http.ResponseWriter })
+		if !is {
+			return w
+		}
+		w = wrapper.Unwrap()
+	}
 }
 
 // guardHeaders are set on every answer, so that no browser runs it as a script or caches it.
