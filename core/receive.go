@@ -163,6 +163,7 @@ func (m *Machine) handle(now Time, from Peer, in *wire.Received) {
 	case *wire.State:
 		m.metaSync.OnState(now, from, msg)
 	case *wire.Digest:
+		m.loader.OnDigest(from)
 		m.onDigest(now, from, msg, in.Trailers)
 	case *wire.Entries:
 		m.onEntries(now, from, msg, in.Trailers)

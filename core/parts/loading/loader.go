@@ -70,7 +70,8 @@ type Loader struct {
 	status  catchup.Status
 
 	unnamedPeers, lacksKey, quiet bool
-	silent                        []netip.AddrPort // see SilentSeeds
+	misled                        map[member.NodeID]bool // see [Loader.OnDigest]
+	silent                        []netip.AddrPort       // see SilentSeeds
 
 	known    int          // members in the table at the last look; those that died long ago are added without an event
 	hadFacts bool         // at the last look

@@ -19,13 +19,27 @@ func (l *Loader) speakOfData(now member.Time) {
 	}
 }
 
-// RefusesFetch reports whether a vector asks for the end of a fetch that this node must not answer, since it is not
-// loaded and has not said so. It says so now, and the member then asks another one.
-func (l *Loader) RefusesFetch(now member.Time, from effect.Peer, v *wire.Vector) bool {
+// OnDigest notes a member that may begin a fetch, and will find no mark in the answer. The mark of a node that speaks
+// a moment later may arrive after the end of that fetch.
+func (l *Loader) OnDigest(from effect.Peer) {
 	if !l.quiet || l.status.Err == nil || from.Lane != effect.Stream {
+		return
+	}
+	if l.misled == nil {
+		l.misled = make(map[member.NodeID]bool)
+	}
+	l.misled[from.ID] = true
+}
+
+// RefusesFetch reports whether a vector asks for the end of a fetch that this node must not answer, since it is not
+// loaded and had not said so when that began. It says so now, and the member then asks another one.
+func (l *Loader) RefusesFetch(now member.Time, from effect.Peer, v *wire.Vector) bool {
+	if from.Lane != effect.Stream || !v.Want || v.Covered != wire.AllSlices {
 		return false
 	}
-	if !v.Want || v.Covered != wire.AllSlices {
+	wasQuiet := l.quiet || l.misled[from.ID]
+	delete(l.misled, from.ID)
+	if !wasQuiet || l.status.Err == nil {
 		return false
 	}
 	if o := l.published(from.ID); o.Mark == catchup.Unmarked && o.Saved.State == catchup.Loaded {
