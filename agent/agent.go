@@ -73,6 +73,7 @@ type Agent struct {
 	queries    *storedquery.Store
 
 	doctor *doctor.Doctor
+	reread func() error // see doctor.WithRecheck; may be nil
 
 	// These settings are as the last reload has left them.
 	seeds                       atomic.Pointer[[]string]
@@ -102,6 +103,7 @@ func Start(ctx context.Context, cfg Config) (*Agent, error) {
 		return nil, err
 	}
 	a := &Agent{cfg: cfg, disk: disk{dir: cfg.DataDir}, build: cfg.build(), begun: time.Now(), done: make(chan struct{})}
+	a.reread = doctor.RecheckFrom(ctx)
 	a.tokenFile.Store(&cfg.TokenFile)
 	a.defaultTokenFile.Store(&cfg.ACLDefaultTokenFile)
 	a.output = hang.NewLog(&a.watches.log, cfg.Logger.Handler())
@@ -295,7 +297,7 @@ func (a *Agent) serve(at listeners, token string) error {
 		ListLeft: a.cfg.ListLeft, Hosts: a.cfg.HTTPHosts, RequireToken: a.cfg.RequireToken, Pprof: a.cfg.Pprof, Demo: a.cfg.Demo,
 		Tokens: a.tokens, Audit: a.audit, ConnsPerClient: a.cfg.HTTPMaxConnsPerClient, WriteNetworks: writers,
 		Federation: a.federation, Queries: a.queries, Diagnose: a.doctor.Diagnose, Proof: proof,
-		Freshness: a.node.Freshness, MaxStale: a.cfg.MaxStale, KVCopies: a.cfg.kvCopies(), KeyUnconfirmed: a.keyUnconfirmed,
+		Freshness: a.node.Freshness, MaxStale: a.cfg.MaxStale, KVCopies: a.cfg.kvCopies(),
 	})
 	a.http.SetToken(token)
 	a.serveGateway()

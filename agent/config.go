@@ -174,9 +174,6 @@ type Config struct {
 	// OnReload is called when a client of the HTTP interface asks for a reload. It reads the
 	// settings again, and applies them by [Agent.Reload]. Nil: such requests are refused.
 	OnReload func() error
-	// Recheck is called for hearsay doctor. It reads the settings again without applying them, and returns why the
-	// next start would fail. Nil: [ValidateFiles] checks the files of this configuration.
-	Recheck func() error
 
 	// DNS is the address of the DNS server, "host:port", or [NoDNS]. Default [DefaultDNS]; if
 	// another process has that, there is no server.

@@ -58,8 +58,8 @@ func (a *Agent) recheck() error {
 		switch {
 		case slices.ContainsFunc(files, secretfile.IsOneShot):
 			return nil
-		case cfg.Recheck != nil:
-			return cfg.Recheck()
+		case a.reread != nil:
+			return a.reread()
 		}
 		return ValidateFiles(cfg)
 	})

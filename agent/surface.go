@@ -148,3 +148,6 @@ func (s surface) saved(ctx context.Context, key string) api.WriteReport {
 
 // Saved lets the answers to writes count the disks.
 func (s surface) Saved(dot hearsay.Dot) int { return s.node.Saved(dot) }
+
+// KeyUnconfirmed lets the answers to writes warn that these may be given up.
+func (s surface) KeyUnconfirmed() bool { return s.keyUnconfirmed() }

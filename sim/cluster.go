@@ -12,7 +12,6 @@ import (
 	"github.com/hearsay-gossip/hearsay/core/broadcast"
 	"github.com/hearsay-gossip/hearsay/core/catchup"
 	"github.com/hearsay-gossip/hearsay/core/draw"
-	"github.com/hearsay-gossip/hearsay/core/facts"
 	"github.com/hearsay-gossip/hearsay/member"
 	"github.com/hearsay-gossip/hearsay/sim/internal/agenda"
 	"github.com/hearsay-gossip/hearsay/view"
@@ -55,8 +54,6 @@ type Options struct {
 	// defaults.
 	Events      broadcast.Timing
 	EventLimits broadcast.Limits
-	// SharedLimits bound the shared facts of each node. Zero fields have defaults.
-	SharedLimits facts.Limits
 }
 
 // Stats counts what happened.
@@ -212,7 +209,7 @@ func (c *Cluster) Start(i int, contacts ...int) {
 	}
 	m, err := core.New(n.clock.read(c.now), core.Config{
 		ID: n.id, PublicKey: n.keys.public, Name: n.name, Epoch: n.epoch, Addrs: []netip.AddrPort{n.addr},
-		Anchor: anchor(c.seed, i, n.life), Shared: n.takeDisk(), SharedLimits: c.opts.SharedLimits, Disk: c.opts.KeepDisk,
+		Anchor: anchor(c.seed, i, n.life), Shared: n.takeDisk(), SharedLimits: c.factLimits(), Disk: c.opts.KeepDisk,
 		Timing: c.opts.Timing, PairWaits: c.opts.PairWaits, MembersMax: c.opts.MembersMax, PayloadMax: c.opts.PayloadMax, Keys: n.keys, Admit: admit, Intern: c.intern,
 		Held:            func(id member.NodeID) bool { return n.guard != nil && n.guard.Holds(id) },
 		BroadcastLimits: limits, Broadcasts: c.opts.Events, Wall: c.Wall(i).UnixNano() - int64(n.clock.read(c.now)),

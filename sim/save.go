@@ -4,6 +4,8 @@ import (
 	"time"
 
 	"github.com/hearsay-gossip/hearsay/core"
+	"github.com/hearsay-gossip/hearsay/core/facts"
+	"github.com/hearsay-gossip/hearsay/sim/internal/storage"
 )
 
 // A simulated disk takes saveTime for a save that somebody waits for. While it hangs, the save fails after
@@ -13,22 +15,25 @@ const (
 	saveLimit = 8 * time.Second
 )
 
-// Saver is a [Watcher] that takes the place of the disks when nodes ask for saves.
-type Saver interface {
-	// Save is called for [core.Output.Save]. The node must get a [core.Saved] later, unless it ends first.
-	Save(node int)
-}
+func init() { storage.WithFacts = withFacts }
 
-// WithFacts returns the backup with other shared facts: the records of a state.
-func (b Backup) WithFacts(records [][]byte) Backup {
+func withFacts(b Backup, records [][]byte) Backup {
 	b.of.disk = records
 	return b
 }
 
+// factLimits returns the limits of each node's shared facts.
+func (c *Cluster) factLimits() facts.Limits {
+	if keeper, ok := c.opts.Watch.(storage.Keeper); ok {
+		return keeper.FactLimits()
+	}
+	return facts.Limits{}
+}
+
 // save carries out [core.Output.Save].
 func (c *Cluster) save(n *node) {
-	if saver, ok := c.opts.Watch.(Saver); ok {
-		saver.Save(n.index)
+	if keeper, ok := c.opts.Watch.(storage.Keeper); ok {
+		keeper.Save(n.index)
 		return
 	}
 	life, began := n.life, c.now

@@ -30,9 +30,12 @@ func (b *backend) confirm(w http.ResponseWriter, r *http.Request) {
 	b.warnOfKey(w)
 }
 
+// keyHolder is an [Agent] that knows whether its writes may be given up; see rotation.Keyring.Unconfirmed.
+type keyHolder interface{ KeyUnconfirmed() bool }
+
 // warnOfKey says in the answer to a write if the agent may give up its shared facts.
 func (b *backend) warnOfKey(w http.ResponseWriter) {
-	if b.cfg.KeyUnconfirmed != nil && b.cfg.KeyUnconfirmed() {
+	if agent, ok := b.agent.(keyHolder); ok && agent.KeyUnconfirmed() {
 		addProblem(w, "this write may be given up: the ring key of this agent is from after an expulsion, and no member has answered yet")
 	}
 }

@@ -124,8 +124,6 @@ type Config struct {
 	RequireToken bool
 	// Freshness says how old the data of the node is; nil: it is always current.
 	Freshness func() hearsay.Freshness
-	// KeyUnconfirmed reports whether writes may be given up; see rotation.Keyring.Unconfirmed. Nil: never.
-	KeyUnconfirmed func() bool
 	// MaxStale makes all reads of replicated data fail while that is older. Policies and tokens are then
 	// good only for diagnosis. 0 sets no limit.
 	MaxStale time.Duration

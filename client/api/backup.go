@@ -60,8 +60,6 @@ type RestoreReport struct {
 	Time time.Time `json:"time,omitzero"`
 	// OtherCluster is the ID of the cluster whose backup it is, if the backup names one and that is not this cluster.
 	OtherCluster string `json:"other_cluster,omitempty"`
-	// UndoFile is where hearsay kv restore has saved the state before. Agents leave it empty.
-	UndoFile string `json:"undo_file,omitempty"`
 	// Problem says why the agent cannot save the facts on disk.
 	Problem string `json:"problem,omitempty"`
 }

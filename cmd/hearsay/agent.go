@@ -24,6 +24,7 @@ import (
 	"github.com/hearsay-gossip/hearsay/agent"
 	"github.com/hearsay-gossip/hearsay/agent/configfile"
 	"github.com/hearsay-gossip/hearsay/agent/dns"
+	"github.com/hearsay-gossip/hearsay/internal/agent/doctor"
 	"github.com/hearsay-gossip/hearsay/internal/agent/reload"
 	"github.com/hearsay-gossip/hearsay/internal/plaintext"
 	"github.com/hearsay-gossip/hearsay/internal/secretfile"
@@ -258,7 +259,7 @@ func (c *agentCmd) Run(t *terminal, parsed *kong.Context) error {
 		err, _ := apply() // a reload by a signal fails whenever a restart is needed
 		return err
 	}
-	cfg.Recheck = func() error { return c.recheck(t, parsed) }
+	ctx := doctor.WithRecheck(t.ctx, func() error { return c.recheck(t, parsed) })
 	started := func(a *agent.Agent) {
 		self := a.Node().Self()
 		line := fmt.Sprintf("node %s  id %s  gossip %s  http %s  cluster %s",
@@ -272,7 +273,7 @@ func (c *agentCmd) Run(t *terminal, parsed *kong.Context) error {
 		following.Go(func() { manager.follow(ended, t.ctx, a, line, cfg.Logger) })
 	}
 	for {
-		if err := agent.Run(t.ctx, cfg, started); !errors.Is(err, agent.ErrRestart) {
+		if err := agent.Run(ctx, cfg, started); !errors.Is(err, agent.ErrRestart) {
 			return err
 		}
 		inForce := running.Load().Reloaded() // the next run must not serve a single request without the token

@@ -171,7 +171,7 @@ func (c *kvRestoreCmd) Run(t *terminal) error {
 		return err
 	}
 	report, err := c.send(t, begun, c.DryRun)
-	c.finishUndo(t, before, &report, err)
+	undoFile := c.finishUndo(t, before, &report, err)
 	if err != nil {
 		return err
 	}
@@ -191,9 +191,16 @@ func (c *kvRestoreCmd) Run(t *terminal) error {
 		t.warn(fmt.Sprintf("the backup is %v old: it was taken at %s", age.Round(time.Minute), report.Time.Format(time.RFC3339)))
 	}
 	if c.JSON {
-		return printJSON(t.stdout, report)
+		return printJSON(t.stdout, restoreResult{report, undoFile})
 	}
 	return c.print(t, &report)
+}
+
+// restoreResult is the output of kv restore --json.
+type restoreResult struct {
+	api.RestoreReport
+	// UndoFile is where the state before the restore is saved.
+	UndoFile string `json:"undo_file,omitempty"`
 }
 
 func (c *kvRestoreCmd) send(t *terminal, from io.Reader, dryRun bool) (report api.RestoreReport, err error) {

@@ -152,8 +152,9 @@ func (c *kvRestoreCmd) saveState(t *terminal, path string) error {
 	})
 }
 
-// finishUndo says how the restore can be undone, or removes the file if nothing was changed.
-func (c *kvRestoreCmd) finishUndo(t *terminal, u undo, r *api.RestoreReport, err error) {
+// finishUndo says how the restore can be undone, or removes the file if nothing was changed. It returns the
+// path of the file that undoes the restore, if there is one.
+func (c *kvRestoreCmd) finishUndo(t *terminal, u undo, r *api.RestoreReport, err error) (path string) {
 	unchanged := isUnchanged(r, err)
 	switch {
 	case u.path == "" && u.err != nil && err == nil && !unchanged:
@@ -164,12 +165,13 @@ func (c *kvRestoreCmd) finishUndo(t *terminal, u undo, r *api.RestoreReport, err
 			fmt.Fprintln(t.stderr, "hearsay: that file is removed, since nothing was changed")
 		}
 	default:
-		r.UndoFile = u.path
+		path = u.path
 		fmt.Fprintf(t.stderr, "hearsay: the state before is saved; to go back to it: hearsay kv restore %s\n", escape(c.agentFlags()+c.undoFlags(r)+shellQuote(u.path)))
 	}
 	if err == nil && u.path != "" && c.UndoFile == "" && filepath.Dir(u.path) != filepath.Clean(os.TempDir()) { // not earlier, since the backup may be one of these files
 		removeOldUndos(filepath.Dir(u.path))
 	}
+	return path
 }
 
 // agentFlags returns the flags that have chosen the agent and the way to it, each with a space behind it. Without them

@@ -14,6 +14,7 @@ import (
 	"github.com/hearsay-gossip/hearsay/internal/oracle"
 	"github.com/hearsay-gossip/hearsay/sim"
 	"github.com/hearsay-gossip/hearsay/sim/check"
+	"github.com/hearsay-gossip/hearsay/sim/internal/storage"
 	"github.com/hearsay-gossip/hearsay/wire"
 )
 
@@ -331,9 +332,12 @@ func (ds *disks) stopped(slot int, left *oracle.Data) {
 	}
 	j.hung = nil
 	if ds.s.Disks {
-		ds.roster.restore(slot, image{j.rest.WithFacts(ds.recovered(slot, j.records)), j.data})
+		ds.roster.restore(slot, image{withFacts(j.rest, ds.recovered(slot, j.records)), j.data})
 	}
 }
+
+// withFacts returns a backup with other shared facts: the records of a state.
+var withFacts = storage.WithFacts.(func(b sim.Backup, records [][]byte) sim.Backup)
 
 // damaged returns the disk of a node that is down, as it is read after one of its records was destroyed.
 func (ds *disks) damaged(slot, fault int) image {
@@ -350,7 +354,7 @@ func (ds *disks) damaged(slot, fault int) image {
 			ds.noteFlaw(slot, "after damage to its disk it knows other writes than it holds")
 		}
 	}
-	return image{backup: j.rest.WithFacts(cloned(state))}
+	return image{backup: withFacts(j.rest, cloned(state))}
 }
 
 // losesUnsaved reports whether a node may have to start from a save that was not its last act.

@@ -8,10 +8,12 @@ import (
 	"time"
 
 	"github.com/hearsay-gossip/hearsay/core"
+	"github.com/hearsay-gossip/hearsay/core/facts"
 	"github.com/hearsay-gossip/hearsay/internal/oracle"
 	"github.com/hearsay-gossip/hearsay/member"
 	"github.com/hearsay-gossip/hearsay/sim"
 	"github.com/hearsay-gossip/hearsay/sim/check"
+	"github.com/hearsay-gossip/hearsay/sim/internal/storage"
 )
 
 // run connects the parts of a run, and tells them what the nodes do.
@@ -63,7 +65,7 @@ func newRun(s *Schedule, opts Options) *run {
 	slots := s.Nodes + s.count(Wipe) + s.count(Replace)
 	c, err := sim.NewCluster(sim.Options{
 		Nodes: slots, Seed: uint64(s.Seed), Timing: cfg.timing, Network: s.Network.model(),
-		PayloadMax: cfg.payloadMax, MembersMax: cfg.membersMax, Events: cfg.talk, EventLimits: cfg.limits, SharedLimits: cfg.shared,
+		PayloadMax: cfg.payloadMax, MembersMax: cfg.membersMax, Events: cfg.talk, EventLimits: cfg.limits,
 		KeepDisk: s.Disks, InitialSync: s.hasServices(), Watch: r, Meddle: r.meddler,
 	})
 	if err != nil {
@@ -271,7 +273,12 @@ func (r *run) Stepped(slot int, now time.Duration, out *core.Output) {
 	}
 }
 
-// Save implements [sim.Saver].
+var _ storage.Keeper = (*run)(nil)
+
+// FactLimits implements [storage.Keeper].
+func (r *run) FactLimits() facts.Limits { return r.s.config().shared }
+
+// Save implements [storage.Keeper].
 func (r *run) Save(slot int) { r.disks.ask(slot) }
 
 // Receiving implements [sim.Listener].

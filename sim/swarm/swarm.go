@@ -62,9 +62,9 @@ type Guarantee struct {
 	Leniencies map[string]int `json:"leniencies"`
 }
 
-// Timed says for how much of the time under faults the oracle has checked bounds. It is for the report of hearsay
-// sim swarm, and its result may change in any release.
-func (t *Total) Timed() oracle.Shares { return t.tally.Shares() }
+func init() { oracle.SharesOf = sharesOf }
+
+func sharesOf(total any) oracle.Shares { return total.(*Total).tally.Shares() }
 
 // Guarantees returns all guarantees, in order.
 func (t *Total) Guarantees() []Guarantee {
