@@ -57,7 +57,8 @@ func (f *fetcher) step(now member.Time, state Fetch, candidates []member.NodeID)
 			since = max(since, f.moved)
 		}
 		// Even with progress a fetch is renewed: the source may have forgotten what it named.
-		if state.Complete || now.Sub(since) < f.pause && now.Sub(f.asked) < Patience {
+		waiting := now.Sub(since) < f.pause && now.Sub(f.asked) < Patience
+		if state.Complete || waiting {
 			return member.NodeID{}, state.Complete
 		}
 		if state.Answered && !state.Partial && !state.Arriving {

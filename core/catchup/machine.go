@@ -148,7 +148,7 @@ func (m *Machine) Step(now member.Time, s *Sight) Decision {
 	}
 	d.Settled, d.Saved = m.settled && d.Err == nil, m.saved
 	// That a node has a part matters to others only if they have no source either.
-	if m.saved.State == Loaded || m.saved.State == Syncing && !hasSources {
+	if m.saved.State == Loaded || (m.saved.State == Syncing && !hasSources) {
 		d.Publish = m.published()
 	}
 	if hasSources && m.saved.State == Searching { // facts may arrive before it is certain that their sender is loaded
@@ -233,7 +233,8 @@ func (m *Machine) follow(now member.Time, s *Sight, founding Founding) Decision 
 	}
 	ask, complete := f.step(now, s.Fetch, m.sources)
 	// A member that names no founding may only seem to be loaded, until its metadata is here.
-	isCertain := founding.known() || ask.IsZero() && s.Fetch.Answered && !s.Fetch.Partial
+	answeredInFull := ask.IsZero() && s.Fetch.Answered && !s.Fetch.Partial
+	isCertain := founding.known() || answeredInFull
 	if isCertain && m.saved.State != Loaded {
 		m.saved = Saved{Syncing, cmp.Or(founding, m.saved.Founding, m.met)}
 	}
@@ -349,7 +350,7 @@ func partial(s *Sight, why Error, patient bool) Error {
 	switch {
 	case returns:
 		why.Cause = ErrStarting
-	case why.Cause == nil || !patient && len(s.Members) > 0:
+	case why.Cause == nil || (!patient && len(s.Members) > 0):
 		why.Cause = ErrLost
 	}
 	if !patient {

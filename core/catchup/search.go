@@ -143,7 +143,7 @@ func (s *Search) Silent() []netip.AddrPort {
 // Unanswered returns what [census.Count].Unanswered says, for a node that has saved some state.
 func (s *Search) Unanswered(saved State) bool {
 	mayRun := func(addr netip.AddrPort) bool { return s.outcomes[addr] != refused }
-	mayExist := s.seeds.Unresolved || s.seeds.Nameless && saved != Loaded
+	mayExist := s.seeds.Unresolved || (s.seeds.Nameless && saved != Loaded)
 	return !s.company && (mayExist || slices.ContainsFunc(s.seeds.Addrs, mayRun))
 }
 

@@ -52,7 +52,7 @@ const (
 // Allows reports whether a node may give an answer of some kind, where err is [Status.Err].
 func Allows(err error, kind Shows) bool {
 	e, is := errors.AsType[Error](err)
-	return err == nil || is && e.Shows >= kind
+	return err == nil || (is && e.Shows >= kind)
 }
 
 // OfFacts returns what an error says about the shared facts.
