@@ -1,0 +1,142 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"iter"
+	"time"
+
+	"github.com/hearsay-gossip/hearsay/client"
+	"github.com/hearsay-gossip/hearsay/client/api"
+)
+
+type queryCmd struct {
+	connection
+	Name string `arg:"" name:"topic" help:"Topic of the query."`
+	payload
+	filter
+	For  time.Duration `default:"5s" placeholder:"TIME" help:"How long to wait for answers (default 5s). In addition, the agent may take --timeout to reply."`
+	Acks bool          `help:"Make each member confirm that it got the query, and print how many did."`
+	JSON bool          `name:"json" help:"Print one JSON object per line."`
+}
+
+func (c *queryCmd) Run(t *terminal) error {
+	if err := errors.Join(topic(c.Name), atLeast("for", c.For, time.Millisecond)); err != nil {
+		return err
+	}
+	body, err := c.payload.read(t)
+	if err != nil {
+		return err
+	}
+	to, err := c.filter.shape()
+	if err != nil {
+		return err
+	}
+	cl, err := c.client(t)
+	if err != nil {
+		return err
+	}
+	ctx, cancel := context.WithTimeout(t.ctx, c.For+c.Timeout)
+	defer cancel()
+	answers := 0
+	for news, err := range cl.Query(ctx, api.QueryRequest{
+		Topic: c.Name, Payload: body, Filter: to, TimeoutSeconds: c.For.Seconds(), WantAck: c.Acks,
+	}) {
+		if err != nil && t.ctx.Err() != nil {
+			return fmt.Errorf("interrupted after %s", counted(answers, "answer"))
+		}
+		if err == nil {
+			err = c.print(t, &news)
+		}
+		if err != nil {
+			return late(err, c.Timeout)
+		}
+		if news.Answer != nil {
+			answers++
+		}
+	}
+	return nil
+}
+
+func (c *queryCmd) print(t *terminal, news *api.QueryNews) error {
+	if c.JSON {
+		return printLine(t.stdout, news)
+	}
+	switch a, s := news.Answer, news.Stats; {
+	case a != nil && a.Lagged > 0:
+		return t.printf("-- %d answers lost: this reader is too slow\n", a.Lagged)
+	case a != nil:
+		return t.printf("%s  after %s  %s\n", escape(a.Name), seconds(a.ElapsedSeconds), shown(&a.Payload))
+	case s != nil:
+		warnOfNobody(t, s.Matched)
+		acks := ""
+		if c.Acks {
+			acks = fmt.Sprintf("%d members have confirmed the query, ", s.Acks)
+		}
+		_, err := fmt.Fprintf(t.stderr, "%s%s, %d of %d members reached, %s\n", acks, counted(s.Answers, "answer"), s.Reached, s.Live, seconds(s.ElapsedSeconds))
+		return err
+	}
+	return nil
+}
+
+type answerCmd struct {
+	connection
+	Name  string `arg:"" name:"topic" help:"Topic of the queries to answer."`
+	Text  source `arg:"" optional:"" help:"The answer to each query; - reads it from standard input."`
+	Exec  string `placeholder:"COMMAND" help:"Run a shell command for each query, with the payload as its input; the answer is its output."`
+	Count int    `placeholder:"N" help:"Stop after N queries."`
+}
+
+func (c *answerCmd) Run(t *terminal) error {
+	t, release := untilHangup(t)
+	defer release()
+	if (c.Text.text != "") == (c.Exec != "") {
+		return usagef("want either a text or --exec")
+	}
+	if err := errors.Join(topic(c.Name), atLeast("count", c.Count, 0)); err != nil {
+		return err
+	}
+	cl, err := c.client(t)
+	if err != nil {
+		return err
+	}
+	text, err := c.Text.read(t, "", payloadMax)
+	if err != nil {
+		return err
+	}
+	count := 0
+	for q, err := range follow(t, new(patience), func(ctx context.Context) iter.Seq2[api.Question, error] { return cl.Questions(ctx, c.Name) }) {
+		switch {
+		case err != nil:
+			return err
+		case q.Lagged > 0:
+			t.warnf("%d queries were lost: answers take too long", q.Lagged)
+			continue
+		}
+		if err := c.answer(t, cl, &q, text); err != nil {
+			t.warnf("query of %s: %s", q.AskerName, err)
+		}
+		if count++; count == c.Count {
+			return nil
+		}
+	}
+	return nil
+}
+
+// answer answers one question within its time.
+func (c *answerCmd) answer(t *terminal, cl *client.Client, q *api.Question, text []byte) error {
+	ctx, cancel := context.WithTimeout(t.ctx, time.Duration(q.SecondsLeft*float64(time.Second)))
+	defer cancel()
+	if c.Exec != "" {
+		var err error
+		if text, err = execute(ctx, t, c.Exec, q); err != nil {
+			return err
+		}
+	}
+	err := cl.Answer(ctx, q.ID, text)
+	if errors.Is(err, context.DeadlineExceeded) {
+		return errors.New("too late: the query has timed out")
+	}
+	return err
+}
