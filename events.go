@@ -22,7 +22,7 @@ type (
 	//		Member  Member
 	//		Key     string
 	//		Value   []byte
-	//		Hops    int            // 0: written by this node
+	//		Hops    int            // 0: written by this node, or it came from a third member by anti-entropy
 	//		By      member.NodeID  // the member that said so, or the other one in a conflict
 	//		Addr    netip.AddrPort // IdentityOutdated: of the other process, if there is one
 	//		Reason  string         // one of a fixed set of words or phrases, for people

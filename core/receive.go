@@ -159,7 +159,7 @@ func (m *Machine) handle(now Time, from Peer, in *wire.Received) {
 	case *wire.Advert:
 		m.metaSync.OnAdvert(now, from, msg)
 	case *wire.Delta:
-		m.metaSync.OnDelta(now, msg)
+		m.metaSync.OnDelta(now, from, msg)
 	case *wire.State:
 		m.metaSync.OnState(now, from, msg)
 	case *wire.Digest:

@@ -204,10 +204,12 @@ func (n forWrites) OnEpoch(now Time) {
 	n.m.copies.Reset()
 }
 
-func (n forWrites) OnEvent(now Time, e *Event)                 { n.m.confirm.OnBroadcastEvent(now, e) }
-func (n forWrites) UnderWay() bool                             { return n.m.confirm.UnderWay() }
-func (n forWrites) Laggards() []member.NodeID                  { return n.m.confirm.Laggards() }
-func (n forWrites) OnState(now Time, from Peer, s *wire.State) { n.m.metaSync.OnState(now, from, s) }
+func (n forWrites) OnEvent(now Time, e *Event) { n.m.confirm.OnBroadcastEvent(now, e) }
+func (n forWrites) UnderWay() bool             { return n.m.confirm.UnderWay() }
+func (n forWrites) Laggards() []member.NodeID  { return n.m.confirm.Laggards() }
+func (n forWrites) OnState(now Time, from Peer, s *wire.State, hops uint8) {
+	n.m.metaSync.OnRelayedState(now, from, s, hops)
+}
 
 func (n forWrites) OnMetaWrite(now Time, from Peer, f *wire.MetaWrite) {
 	n.m.metaSync.OnBroadcast(now, from, f)

@@ -218,7 +218,7 @@ type Event struct {
 	Addr    netip.AddrPort
 	Key     string
 	Value   []byte
-	Hops    uint8 // how many members a write or message came through; 0: written here, or it came by anti-entropy
+	Hops    uint8 // how many members a write or message came through; 0: written here, or it came by anti-entropy and the way is not known
 	Count   int
 	Elapsed time.Duration
 	Epoch   member.Epoch // of ID, in which it numbered the message

@@ -110,17 +110,9 @@ func (f *follower) OnAdvert(m *wire.Advert) Outcome {
 	return Known
 }
 
-// OnDelta handles a range of writes, and applies all of it or nothing.
-func (f *follower) OnDelta(publicKey *[wire.PublicKeySize]byte, m *wire.Delta) Outcome {
-	return f.merge(publicKey, m, nil)
-}
-
-// OnState is OnDelta for a range with the signature of the state at its end.
-func (f *follower) OnState(publicKey *[wire.PublicKeySize]byte, m *wire.State) Outcome {
-	return f.merge(publicKey, &m.Delta, &m.Signature)
-}
-
-func (f *follower) merge(publicKey *[wire.PublicKeySize]byte, m *wire.Delta, signature *[wire.SignatureSize]byte) Outcome {
+// Merge handles a range of writes, and applies all of it or nothing. signature is that of the state at its end, or nil.
+// hops is how far the range has come from its owner; 0 if that is not known.
+func (f *follower) Merge(publicKey *[wire.PublicKeySize]byte, m *wire.Delta, signature *[wire.SignatureSize]byte, hops uint8) Outcome {
 	if m.Owner == f.cfg.ID {
 		outcome := Known
 		walk := *m
@@ -164,7 +156,7 @@ func (f *follower) merge(publicKey *[wire.PublicKeySize]byte, m *wire.Delta, sig
 	// Without new writes, this may still complete a generation: the sender has no more of it either.
 	// The rest may have been lost with the member that announced it.
 	if have > 0 || len(fresh) > 0 {
-		f.extend(o, m.Generation, fresh, m.Latest, 0, fetched)
+		f.extend(o, m.Generation, fresh, m.Latest, hops, fetched)
 	}
 	if signed {
 		f.target(o, m.Generation).setSignature(signature)

@@ -34,6 +34,15 @@ type rig struct {
 	out    effect.Out
 }
 
+// OnDelta and OnState merge what has come by anti-entropy.
+func (r *rig) OnDelta(publicKey *[wire.PublicKeySize]byte, m *wire.Delta) Outcome {
+	return r.Merge(publicKey, m, nil, 0)
+}
+
+func (r *rig) OnState(publicKey *[wire.PublicKeySize]byte, m *wire.State) Outcome {
+	return r.Merge(publicKey, &m.Delta, &m.Signature, 0)
+}
+
 func newRig(t testing.TB, n int) *rig {
 	r := &rig{TB: t, id: member.NodeID{0xaa, byte(n)}, public: [wire.PublicKeySize]byte{byte(n)}}
 	r.Store = New(Config{ID: r.id, Epoch: 1, Keys: hashKeys{r.public}, Out: &r.out})

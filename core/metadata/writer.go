@@ -153,7 +153,7 @@ func (w *writer) begin(g wire.Generation) {
 	log := old.log()
 	for i, e := range log {
 		// The newest write is kept even if it is a deletion, so that there is always a signed
-		// entry with the latest version; see [Store.OnDelta].
+		// entry with the latest version; see [Store.Merge].
 		if !e.Tombstone() || i == len(log)-1 {
 			moved := e.Entry()
 			w.append(&moved)

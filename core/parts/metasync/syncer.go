@@ -141,16 +141,29 @@ func (d *Syncer) OnAdvert(now member.Time, from effect.Peer, a *wire.Advert) {
 }
 
 // OnDelta handles a range of the writes of a member.
-func (d *Syncer) OnDelta(now member.Time, delta *wire.Delta) {
+func (d *Syncer) OnDelta(now member.Time, from effect.Peer, delta *wire.Delta) {
 	if publicKey := d.owner(delta.Owner, delta.Generation); publicKey != nil {
-		d.onMerged(now, delta, d.metadata.OnDelta(publicKey, delta))
+		d.onMerged(now, delta, d.metadata.Merge(publicKey, delta, nil, hopsOf(from, delta)))
 	}
+}
+
+// hopsOf returns how far a delta has come. That is known only if its owner has sent it.
+func hopsOf(from effect.Peer, delta *wire.Delta) uint8 {
+	if from.ID == delta.Owner {
+		return 1
+	}
+	return 0
 }
 
 // OnState handles a delta with the signature of the state. If entries turn out to be missing here, it asks for all.
 func (d *Syncer) OnState(now member.Time, from effect.Peer, s *wire.State) {
+	d.OnRelayedState(now, from, s, hopsOf(from, &s.Delta))
+}
+
+// OnRelayedState is OnState for one that is known to have taken some hops.
+func (d *Syncer) OnRelayedState(now member.Time, from effect.Peer, s *wire.State, hops uint8) {
 	if publicKey := d.owner(s.Owner, s.Generation); publicKey != nil {
-		outcome := d.metadata.OnState(publicKey, s)
+		outcome := d.metadata.Merge(publicKey, &s.Delta, &s.Signature, hops)
 		switch {
 		case outcome == metadata.Incomplete:
 			d.askAbove(now, from, s.Owner, s.Generation, 0)

@@ -92,7 +92,7 @@ func (w *Broadcaster) takeMetaWrite(now member.Time, e *effect.Event, body []byt
 func (w *Broadcaster) takeState(now member.Time, e *effect.Event, body []byte) error {
 	err := w.state.Decode(body)
 	if err == nil {
-		w.node.OnState(now, w.origin(e), &w.state)
+		w.node.OnState(now, w.origin(e), &w.state, max(e.Hops, 1))
 	}
 	w.state = wire.State{} // it points into the payload
 	return err

@@ -30,7 +30,7 @@ type Node interface {
 
 	// OnMetaWrite and OnState take metadata that its owner has broadcast.
 	OnMetaWrite(now member.Time, from effect.Peer, f *wire.MetaWrite)
-	OnState(now member.Time, from effect.Peer, s *wire.State)
+	OnState(now member.Time, from effect.Peer, s *wire.State, hops uint8)
 }
 
 // Config has what a [Broadcaster] needs. All fields are required.
