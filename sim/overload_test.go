@@ -279,6 +279,25 @@ func TestACrashIsNoticedAfterADelayHasGrownForGood(t *testing.T) {
 	until(t, c, 15*time.Second, "all list it as dead", func() bool { return c.All(member.Dead, 5) })
 }
 
+// A queue excuses silence, but not a host that refuses connections. Unless a firewall does that.
+func TestACrashIsNoticedWhileAQueueStands(t *testing.T) {
+	for _, trip := range []time.Duration{200 * time.Millisecond, 500 * time.Millisecond, time.Second, 2 * time.Second} {
+		for seed := range uint64(3) {
+			c, network := formed(t, 12, seed), DefaultNetwork()
+			c.Run(20 * time.Second)
+			network.Refuse, network.Latency = true, trip/2
+			c.SetNetwork(network)
+			c.SetLinkFault(span(0, 10), []int{10}, LinkFault{TCP: TCPRefused})
+			c.Run(6 * time.Second)
+			c.Kill(11)
+			until(t, c, 5*time.Second+10*trip, "all list it as dead", func() bool { return c.All(member.Dead, 11) })
+			if c.Run(20 * time.Second); c.Stats().FalseDeaths > 0 {
+				t.Errorf("a round trip of %v, seed %d: %d false deaths", trip, seed, c.Stats().FalseDeaths)
+			}
+		}
+	}
+}
+
 // Each probe then needs a connection, which costs more than the income of a period.
 func TestAClusterWithoutUDPSuspectsNobody(t *testing.T) {
 	c, all := formed(t, 12, 1), span(0, 12)

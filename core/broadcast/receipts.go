@@ -225,6 +225,9 @@ func (rc *receipts) closePiece(now member.Time, t *tally) {
 		return
 	}
 	rc.free(t)
+	if 2*t.reached > t.live {
+		rc.cfg.Congestion.Carried(t.bytes)
+	}
 	if t.reached >= t.live {
 		rc.stats.Latency.Add(now.Sub(t.published), 1)
 	}

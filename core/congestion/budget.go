@@ -19,6 +19,8 @@ const (
 	// Dial is the connection of a late probe. It goes on while nobody answers, since it tells blocked UDP from a queue.
 	Dial
 	Handshake // any other new connection
+	// Knock is a connection without a handshake, which tells a process that has ended from one that is late.
+	Knock
 )
 
 // prices has the cost of each kind in small packets, and how much of the savings it must leave. So the dearer kinds stop first.
@@ -28,6 +30,7 @@ var prices = [...]struct{ cost, leave int64 }{
 	Question:  {16, 32}, // as far as this node sends it
 	Dial:      {20, 32}, // 14 packets with 5 kB, and the CPU time of ten more
 	Handshake: {20, 256},
+	Knock:     {3, 0}, // 7 packets without data; 2 if it is refused
 }
 
 // budget pays for the work that late or missing answers cause. It has a fixed income, and earns with each prompt
@@ -39,6 +42,7 @@ type budget struct {
 	unproven       int64       // spent since the last prompt answer
 	sizedUntil     member.Time // see SpendCopy
 	dryUntil       member.Time // see overflows
+	carried        int         // bytes of this node's broadcasts that have arrived, and have paid for no question yet
 	spent, refused uint64
 }
 
@@ -63,6 +67,8 @@ const (
 
 	// questionTimes is what a question takes with its answers and all acks. That counts while a queue overflows.
 	questionTimes = 4
+	// questionBytes is how many bytes of broadcasts pay for a question. That takes an eighth as many for each member.
+	questionBytes = 3000
 	// smallPacket is the bytes that a token pays for on a stream.
 	smallPacket = 250
 
@@ -121,6 +127,10 @@ func (c *Control) Repaired(now member.Time) {
 	}
 }
 
+// Carried notes that a broadcast of this node has reached most members. However long the queue is, enough of
+// them pay for one question, without which a writer might not learn that its writes have arrived.
+func (c *Control) Carried(bytes int) { c.budget.carried = min(c.budget.carried+bytes, questionBytes) }
+
 // unanswered reports whether extra work has brought no prompt answer for a probe period. A long queue shows in no other way
 // for some seconds.
 func (c *Control) unanswered(now member.Time) bool {
@@ -129,10 +139,15 @@ func (c *Control) unanswered(now member.Time) bool {
 
 // Spend reports whether extra work may be done now, and pays for it. What is refused is left to a later try, or to anti-entropy.
 func (c *Control) Spend(now member.Time, w Work) bool {
-	if w == Question && c.overflows(now) {
-		return c.spend(now, w, questionTimes*prices[w].cost)
+	b, cost := &c.budget, prices[w].cost
+	if w == Question && b.carried == questionBytes {
+		b.carried, b.spent = 0, b.spent+uint64(cost)
+		return true
 	}
-	return c.spend(now, w, prices[w].cost)
+	if w == Question && c.overflows(now) {
+		cost *= questionTimes
+	}
+	return c.spend(now, w, cost)
 }
 
 // SpendCopy is Spend for one more copy of a chunk of some size, on a stream or in a tunnel. These have windows of their own, so it is

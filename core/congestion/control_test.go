@@ -68,6 +68,36 @@ func TestANodeFallsBackWhileAllPeersAreLate(t *testing.T) {
 	}
 }
 
+// Seed 70002429 of the swarm: the nodes fell back at each burst of writes, and then asked nobody who had them.
+func TestABurstAfterAnIdleTimeIsNoOverload(t *testing.T) {
+	r := newRig()
+	r.now = r.now.Add(900 * ms)
+	r.answer(1, 150*ms)
+	r.answer(2, 150*ms)
+	if r.Thrifty(r.now) || r.Window(r.now, 64<<10) != 32<<10 {
+		t.Errorf("%+v, with a window of %d", r.Status(r.now), r.Window(r.now, 64<<10))
+	}
+	for range 5 {
+		r.answer(1, 150*ms)
+	}
+	if !r.Overloaded(r.now) {
+		t.Errorf("after a period of late answers: %+v", r.Status(r.now))
+	}
+}
+
+func TestBroadcastsThatHaveArrivedPayForOneQuestion(t *testing.T) {
+	r := newRig()
+	r.probe(3*time.Second, 500*ms)
+	r.Carried(questionBytes / 2)
+	if got := r.drain(Question); got != 0 {
+		t.Errorf("half of the price pays for %d", got)
+	}
+	r.Carried(10 * questionBytes)
+	if got := r.drain(Question); got != 1 {
+		t.Errorf("ten times the price pays for %d", got)
+	}
+}
+
 func TestOneSlowPeerIsNoQueue(t *testing.T) {
 	r := newRig()
 	for range 10 {

@@ -14,6 +14,7 @@ type queue struct {
 	first  member.NodeID // the first peer that was late since; zero if none was
 	second bool          // another one was late, too
 	least  time.Duration // the shortest of those late round trips
+	began  member.Time   // when the first of them began
 
 	halvings int         // of the window, as of resized; from 0 to halvingsMax
 	resized  member.Time // when it last shrank, or grew
@@ -43,10 +44,10 @@ const (
 func (c *Control) noteLate(now member.Time, id member.NodeID, took time.Duration) bool {
 	q := &c.queue
 	if q.first.IsZero() {
-		q.first, q.least = id, took
+		q.first, q.least, q.began = id, took, now.Add(-took)
 	}
 	q.second, q.least = q.second || id != q.first, min(q.least, took)
-	without := now.Sub(q.prompt)
+	without := now.Sub(max(q.prompt, q.began)) // the time in which nothing was asked shows no queue
 	if !q.second || without < slack {
 		return false
 	}
@@ -107,6 +108,14 @@ func (c *Control) halvings(now member.Time) int {
 // probe period. A missing answer then proves nothing.
 func (c *Control) Overloaded(now member.Time) bool {
 	return now < c.queue.giveUp || (c.pause.unproven && c.pause.lasts(now))
+}
+
+// Standing returns the round trip through the queue for which this node has fallen back; 0 if it has measured none.
+func (c *Control) Standing(now member.Time) time.Duration {
+	if now >= c.queue.giveUp {
+		return 0
+	}
+	return c.queue.least
 }
 
 // Wary reports whether this node has lately been overloaded. Its peers probably were, too, and if each opened

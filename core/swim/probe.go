@@ -58,10 +58,11 @@ type prober struct {
 	forming  *forming
 	judge    *judge
 
-	probe  probe
-	next   member.Time // when the next probe begins
-	urgent *entry      // the next target, if it is probed out of turn
-	chosen []*entry    // the last result of helpers, reused
+	probe   probe
+	knocked probe       // the last one that failed behind a queue, and whose target's host may still refuse
+	next    member.Time // when the next probe begins
+	urgent  *entry      // the next target, if it is probed out of turn
+	chosen  []*entry    // the last result of helpers, reused
 }
 
 // tick moves the probe under way on, and starts the next one when the period is over (SWIM
@@ -109,9 +110,21 @@ func (pr *prober) repeat(now member.Time) {
 	// If all nodes of a busy host or a narrow link opened connections, the handshakes would turn a short delay into a long one.
 	p.defers = 2*pr.cfg.Congestion.QueueDelay(now) >= p.due.Sub(now)
 	if p.defers || !pr.dial(now) { // it takes no handshake to find out that the host refuses
-		pr.send.open(p.target, effect.Stream)
-		pr.cfg.Out.Last().Use = effect.Knock
+		pr.knock()
 	}
+}
+
+// outlastsQueue reports whether this node is overloaded, and the target has been silent for longer than the queue
+// explains. That accuses nobody, but a refused connection would.
+func (pr *prober) outlastsQueue(now member.Time) bool {
+	trip := pr.cfg.Congestion.Standing(now)
+	return trip > 0 && now.Sub(pr.probe.sent) > trip+trip/4
+}
+
+// knock finds out whether the host of the target refuses connections.
+func (pr *prober) knock() {
+	pr.send.open(pr.probe.target, effect.Stream)
+	pr.cfg.Out.Last().Use = effect.Knock
 }
 
 // dial pings the target on a stream, and reports whether this node could afford that.
@@ -190,6 +203,10 @@ func (pr *prober) failed(now member.Time) {
 	if !p.late && !p.early {
 		pr.judge.doubt(now, p.target)
 	}
+	if pr.outlastsQueue(now) && pr.cfg.Congestion.Spend(now, congestion.Knock) {
+		pr.knocked = p
+		pr.knock()
+	}
 }
 
 // overdue reports whether a timer fires so late that this node is slow, and not the network.
@@ -209,6 +226,9 @@ func (pr *prober) delay(now member.Time) {
 func (pr *prober) heard(id member.NodeID) {
 	if pr.probe.waiting() && pr.probe.target.ID() == id {
 		pr.succeeded()
+	}
+	if pr.knocked.waiting() && pr.knocked.target.ID() == id {
+		pr.knocked = probe{}
 	}
 }
 
@@ -304,10 +324,14 @@ func (pr *prober) probeSoon(now member.Time, e *entry) {
 // onRefused ends the probe of a member whose host has refused a stream: no process listens
 // there. Since the host has answered, neither this node nor the network is to blame.
 func (pr *prober) onRefused(now member.Time, addr netip.AddrPort) {
-	p := &pr.probe
-	if !p.waiting() || p.stage == direct || p.target.Addr() != addr {
-		return
+	for _, p := range []*probe{&pr.probe, &pr.knocked} {
+		if p.waiting() && p.stage != direct && p.target.Addr() == addr {
+			pr.refused(now, p)
+		}
 	}
+}
+
+func (pr *prober) refused(now member.Time, p *probe) {
 	e := p.target
 	p.stage = answered
 	e.unreached = true
@@ -315,7 +339,7 @@ func (pr *prober) onRefused(now member.Time, addr netip.AddrPort) {
 		return
 	}
 	pr.cfg.Out.Report(effect.Event{Kind: effect.ProbeFailed, ID: e.ID(), Name: e.Name(), Claim: e.claim(), Path: effect.PathRefused})
-	if !p.late && p.epoch == e.claim().Epoch { // otherwise the host may have refused before the new process listened
+	if p.epoch == e.claim().Epoch { // otherwise the host may have refused before the new process listened
 		pr.judge.refused(now, e)
 	}
 }
@@ -369,7 +393,7 @@ func (pr *prober) deadline() member.Time {
 // onPause drops the probe under way, since its answers may have been missed, and begins the next
 // one soon.
 func (pr *prober) onPause(now member.Time) {
-	pr.probe = probe{}
+	pr.probe, pr.knocked = probe{}, probe{}
 	pr.next = now.Add(draw.Within(pr.cfg.Rand, pr.cfg.Timing.ProbeTimeout))
 }
 
@@ -377,6 +401,9 @@ func (pr *prober) onPause(now member.Time) {
 func (pr *prober) forget(e *entry) {
 	if pr.probe.target == e {
 		pr.probe = probe{}
+	}
+	if pr.knocked.target == e {
+		pr.knocked = probe{}
 	}
 	if pr.urgent == e {
 		pr.urgent = nil

@@ -17,6 +17,8 @@ import (
 //   - it is silent: each member probes another one in the first part of each period, the
 //     beat, and the one that this member should have probed has not heard from it;
 //   - it has been a suspect for a quarter of a period, and has not refuted that.
+//
+// A host refuses at once, however busy its processes are. So each of these waits is longer while a queue stands.
 const (
 	// refusersNeeded is how many members must have been refused.
 	refusersNeeded = 2
@@ -35,7 +37,7 @@ func (j *judge) refused(now member.Time, e *entry) {
 	if !s.open() {
 		return
 	}
-	s.heardBy = j.schedule.beatOf(now).Add(j.schedule.beatEnd())
+	s.heardBy = j.schedule.beatOf(now).Add(j.schedule.beatEnd() + j.cfg.Congestion.Standing(now))
 	j.addRefuser(e, j.table.self.ID())
 	if news {
 		j.reportAccuser(e, effect.PathRefused)
@@ -104,7 +106,7 @@ func (j *judge) isRefused(e *entry) bool {
 // considerRefused considers the suspicion of a member whose host refuses streams, and reports
 // whether nothing else is to be done now.
 func (j *judge) considerRefused(now member.Time, e *entry) bool {
-	s, grace := &e.suspicion, j.cfg.Timing.ProbePeriod/4
+	s, grace := &e.suspicion, j.cfg.Timing.ProbePeriod/4+2*j.cfg.Congestion.Standing(now)
 	if len(s.refusers) == 0 || e.shielded {
 		return false
 	}

@@ -83,6 +83,9 @@ func (rs *relays) onPingReq(now member.Time, from effect.Peer, req *wire.PingReq
 		asker: from, theirs: req.Seq, ours: rs.send.nextSeq(), target: req.Target,
 		nackAt: nackAt, expireAt: now.Add(budget), next: nackAt, addr: to, urgent: urgent,
 	}
+	if urgent { // a refusal passes the same queue as an answer
+		r.expireAt = r.expireAt.Add(rs.cfg.Congestion.Standing(now))
+	}
 	if r.pace = budget / 4; r.pace > rs.cfg.Timing.ProbeTimeout {
 		r.again, r.next = relayTries-1, now.Add(r.pace)
 	}

@@ -401,7 +401,7 @@ func (j *judge) spreadVerdict(now member.Time, e *entry) {
 // postpone drops a quiet suspicion, unless witnesses may still confirm a refusal. A public one is
 // judged when the cluster has formed, and this node is not overloaded.
 func (j *judge) postpone(now member.Time, e *entry) {
-	if s := &e.suspicion; s.public == 0 && (len(s.refusers) == 0 || j.ageOf(now, e) >= j.witnessWait()) {
+	if s := &e.suspicion; s.public == 0 && (len(s.refusers) == 0 || j.ageOf(now, e) >= j.witnessWait()+2*j.cfg.Congestion.Standing(now)) {
 		j.drop(e)
 		return
 	}
