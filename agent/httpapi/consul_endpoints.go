@@ -30,7 +30,7 @@ func (s *Server) consulEndpoints() []endpoint {
 		{"GET", v1 + "catalog/node-services/{node}", catalogue.nodeServices, readableInstances, someCatalog, "A node with a list of its services", paramsBlocking, nil, api.CatalogNodeServices{}},
 		{"GET", v1 + "catalog/datacenters", catalogue.datacenters, anyone, memberView, "All datacenters, nearest first", "", nil, []string{}},
 		{"PUT", v1 + "catalog/register", catalogue.register, byHandler("node:write for a node and its checks, service:write for a service and its checks"), changedFacts, "Register a node that runs no agent", "", api.NodeRegistration{}, true},
-		{"PUT", v1 + "catalog/deregister", with(consulBody, catalogue.deregister), byHandler("node:write for a node and its checks, service:write for a service and its checks"), changedFacts, "Deregister a node that runs no agent, or a service or check there", "", api.NodeDeregistration{}, true},
+		{"PUT", v1 + "catalog/deregister", with(consulBody, catalogue.deregister), byHandler("node:write for a node and its checks, service:write for a service and its checks"), searchedFacts, "Deregister a node that runs no agent, or a service or check there", "", api.NodeDeregistration{}, true},
 
 		{"GET", v1 + "health/service/{name}", instancesAs(b, entryShape), readableInstances, someCatalog, "Instances of a service with their checks", paramsService + " passing", nil, []api.ServiceEntry{}},
 		{"GET", v1 + "health/checks/{name}", catalogue.checks, readableInstances, someCatalog, "Checks of a service", paramsBlocking, nil, []api.HealthCheck{}},
@@ -40,9 +40,9 @@ func (s *Server) consulEndpoints() []endpoint {
 		{"GET", v1 + "query/{name}/explain", queries.on(queries.explain), byHandler("query:read"), someFacts, "The prepared query that answers a name", "dc pretty", nil, api.QueryExplanation{}},
 		{"GET", v1 + "query", queries.on(queries.list), byHandler("lists what has query:read"), someFacts, "All prepared queries", "index wait dc pretty", nil, []api.StoredQuery{}},
 		{"GET", v1 + "query/{id}", queries.on(queries.list), byHandler("query:read"), someFacts, "One prepared query, as a list", "index wait dc pretty", nil, []api.StoredQuery{}},
-		{"POST", v1 + "query", queries.on(queries.put), byHandler("query:write"), changedFacts, "Store a query", "dc", api.StoredQuery{}, struct{ ID string }{}},
-		{"PUT", v1 + "query/{id}", queries.on(queries.put), byHandler("query:write"), changedFacts, "Replace a prepared query", "dc", api.StoredQuery{}, nil},
-		{"DELETE", v1 + "query/{id}", queries.on(queries.delete), byHandler("query:write"), changedFacts, "Delete a prepared query", "dc", nil, nil},
+		{"POST", v1 + "query", queries.on(queries.put), byHandler("query:write"), searchedFacts, "Store a query", "dc", api.StoredQuery{}, struct{ ID string }{}},
+		{"PUT", v1 + "query/{id}", queries.on(queries.put), byHandler("query:write"), searchedFacts, "Replace a prepared query", "dc", api.StoredQuery{}, nil},
+		{"DELETE", v1 + "query/{id}", queries.on(queries.delete), byHandler("query:write"), searchedFacts, "Delete a prepared query", "dc", nil, nil},
 
 		{"GET", v1 + "status/leader", cluster.leader, anyone, diagnosis, "The address of this agent", "", nil, ""},
 		{"GET", v1 + "status/peers", cluster.peers, anyone, memberView, "The addresses of all live members", "", nil, []string{}},

@@ -45,6 +45,10 @@ func (s *Server) serveKV(w http.ResponseWriter, r *http.Request) error {
 	r.SetPathValue("key", strings.TrimPrefix(r.URL.Path, api.KVPath))
 	for i := range s.kv {
 		if e := &s.kv[i]; e.method == r.Method || e.method == http.MethodGet && r.Method == http.MethodHead {
+			if r.Method == http.MethodDelete && r.URL.Query().Has("recurse") {
+				e = new(*e)
+				e.from = searchedFacts
+			}
 			return s.handle(e, w, r)
 		}
 	}

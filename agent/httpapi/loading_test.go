@@ -60,10 +60,11 @@ func whileLoading(t *testing.T, test func(t *testing.T, set func(error), ask fun
 			synctest.Wait()
 		}
 		test(t, set, func(request string) *httptest.ResponseRecorder {
-			method, path, _ := strings.Cut(request, " ")
+			method, rest, _ := strings.Cut(request, " ")
+			path, body, _ := strings.Cut(rest, " ")
 			ctx, cancel := context.WithTimeout(t.Context(), time.Minute) // ends streams
 			defer cancel()
-			r, w := httptest.NewRequestWithContext(ctx, method, "http://localhost"+path, nil), httptest.NewRecorder()
+			r, w := httptest.NewRequestWithContext(ctx, method, "http://localhost"+path, strings.NewReader(body)), httptest.NewRecorder()
 			r.RemoteAddr = "127.0.0.1:1"
 			s.ServeHTTP(w, r)
 			return w
@@ -107,13 +108,42 @@ func TestAnAgentThatIsNotLoadedTakesWritesWithAWarning(t *testing.T) {
 	whileLoading(t, func(t *testing.T, set func(error), ask func(string) *httptest.ResponseRecorder) {
 		for shows, wait := range []time.Duration{catchup.Nothing: factsWait, catchup.Facts: 0, catchup.Everything: 0} {
 			set(catchup.Error{Cause: catchup.ErrNoSeed, Shows: catchup.Shows(shows)})
-			for _, request := range []string{"DELETE /v1/kv/x", "DELETE /v1/kv/x?recurse", "PUT /v1/hearsay/kv/backup/next?within=1h"} {
+			for _, request := range []string{"DELETE /v1/kv/x", "PUT /v1/hearsay/kv/backup/next?within=1h"} {
 				begun := time.Now()
 				w := ask(request)
 				if took := time.Since(begun); w.Code != http.StatusOK || took != wait || !strings.Contains(w.Header().Get(api.ProblemHeader), "no seed") {
 					t.Errorf("%s, showing %d: %d %q after %v, %v", request, shows, w.Code, w.Body, took, w.Header())
 				}
 			}
+		}
+	})
+}
+
+func TestAWriteThatRestsOnWhatIsMissingWaitsForTheClustersData(t *testing.T) {
+	const recursive, unknownQuery = "DELETE /v1/kv/k?recurse", "DELETE /v1/query/x"
+	writes := []string{recursive, `PUT /v1/catalog/deregister {"Node":"db"}`, `POST /v1/query {"Name":"q","Service":{"Service":"web"}}`}
+	whileLoading(t, func(t *testing.T, set func(error), ask func(string) *httptest.ResponseRecorder) {
+		for _, cause := range []error{catchup.ErrNoSeed, catchup.ErrPeers, catchup.ErrLoading, catchup.ErrLost} {
+			set(catchup.Error{Cause: cause, Shows: catchup.Everything})
+			for _, request := range append(writes, unknownQuery) {
+				if w := ask(request); w.Code != http.StatusInternalServerError || !strings.Contains(w.Body.String(), cause.Error()) {
+					t.Errorf("%s, while %v: %d %q", request, cause, w.Code, w.Body)
+				}
+			}
+		}
+		time.AfterFunc(time.Second, func() { set(nil) })
+		if w := ask(recursive); w.Header().Get(api.DeletedHeader) != "1" || w.Header().Get(api.ProblemHeader) != "" {
+			t.Errorf("at the end of the sync: %d %v", w.Code, w.Header())
+		}
+		time.Sleep(time.Second) // the call of set above has returned
+		set(catchup.Error{Cause: catchup.ErrNoName, Shows: catchup.Everything})
+		for _, request := range writes {
+			if w := ask(request); w.Code != http.StatusOK || !strings.Contains(w.Header().Get(api.ProblemHeader), "may miss") {
+				t.Errorf("%s, with nobody to load from: %d %v", request, w.Code, w.Header())
+			}
+		}
+		if w := ask(unknownQuery); !strings.Contains(w.Body.String(), "not loaded") {
+			t.Errorf("an unknown query, with nobody to load from: %d %q", w.Code, w.Body)
 		}
 	})
 }

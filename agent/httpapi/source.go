@@ -16,7 +16,8 @@ type source struct {
 	// shows is what an agent that is not loaded must be allowed to show. With catchup.Nothing the
 	// endpoint is served at any time.
 	shows catchup.Shows
-	// whole is set if the endpoint needs a loaded agent, whatever that may show.
+	// whole is set if the endpoint needs a loaded agent, whatever that may show. For a write it is enough that
+	// the agent has no seed from which it could load.
 	whole bool
 	// warns is set if the answer of an agent that is not loaded may lack something, and says so.
 	warns bool
@@ -40,8 +41,11 @@ var (
 	ownChecks = source{published: true}
 	// newFact is a write that depends on no earlier one. At an agent with an old key it would reach nobody.
 	newFact = source{shares: true}
-	// changedFacts is any other write, such as a deletion, which does nothing about what the agent lacks.
+	// changedFacts is a write that reads earlier ones, and takes effect also if some are missing, such as an import.
 	changedFacts = source{shares: true, changes: true}
+	// searchedFacts is a write that must find all that it concerns, such as a recursive deletion, or a new name that
+	// must be free. On partial data it would report a false success.
+	searchedFacts = source{shares: true, changes: true, whole: true}
 	// diagnosis is what operators need to find out what is wrong.
 	diagnosis = source{diagnostic: true}
 	// memberView is a diagnosis that lists members, or what they have said.
@@ -72,6 +76,9 @@ func (s source) lacks(unloaded error) error {
 // allows reports whether the endpoint may be served, where unloaded is why the agent is not loaded.
 func (s source) allows(unloaded error) bool {
 	unloaded = s.lacks(unloaded)
+	if s.shares && s.whole {
+		return unloaded == nil || errors.Is(unloaded, catchup.ErrNoName)
+	}
 	if s.shares {
 		return !errors.Is(unloaded, catchup.ErrRefused)
 	}

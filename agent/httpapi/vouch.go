@@ -50,7 +50,7 @@ func (s *Server) vouch(from source, serve handler, w http.ResponseWriter, r *htt
 	return err
 }
 
-// change serves a write of [changedFacts].
+// change serves a write of [changedFacts] or [searchedFacts].
 func (s *Server) change(serve handler, w http.ResponseWriter, r *http.Request) error {
 	if !someFacts.allows(s.unloaded()) {
 		ctx, cancel := context.WithTimeout(r.Context(), factsWait)
@@ -63,7 +63,10 @@ func (s *Server) change(serve handler, w http.ResponseWriter, r *http.Request) e
 	}
 	addProblem(w, "the write may miss data that this agent lacks: "+unloaded.Error())
 	err := serve(w, r)
-	if err != nil && refusalOf(err).status == http.StatusNotFound {
+	if err == nil {
+		return nil
+	}
+	if refused := refusalOf(err); refused.status == http.StatusNotFound || refused.Reason == api.ReasonNotFound {
 		return notLoaded(unloaded)
 	}
 	return err
