@@ -24,8 +24,11 @@ import (
 
 const (
 	undoPrefix, undoSuffix = "hearsay-undo-", ".json.gz"
-	// undoKept is how long such files stay in the directory for state, as long as the packages keep backups.
+	// undoKept is how long such files stay, as long as the packages keep backups.
 	undoKept = 30 * 24 * time.Hour
+	// undoRoom is what the earlier ones may take together, so that a job which restores each minute fills no disk.
+	// undoLeast of them may take more: after a restore that was interrupted and repeated, the first file counts.
+	undoRoom, undoLeast = 256 << 20, 2
 )
 
 // errNotConfirmed ends a restore that the user has not agreed to.
@@ -128,13 +131,27 @@ func stateDir() string {
 	return dir
 }
 
-// removeOldUndos removes the files that earlier restores have saved more than [undoKept] ago.
-func removeOldUndos(dir string) {
+// removeOldUndos removes the files of this user's earlier restores beside the latest one, if they are older than
+// [undoKept] or exceed [undoRoom].
+func removeOldUndos(latest string) {
+	dir := filepath.Dir(latest)
 	files, _ := os.ReadDir(dir) // what is missed goes the next time
+	var earlier []os.FileInfo
 	for _, f := range files {
-		info, err := f.Info()
-		if err == nil && strings.HasPrefix(f.Name(), undoPrefix) && time.Since(info.ModTime()) > undoKept {
-			_ = os.Remove(filepath.Join(dir, f.Name()))
+		if !strings.HasPrefix(f.Name(), undoPrefix) || f.Name() == filepath.Base(latest) {
+			continue
+		}
+		if info, err := f.Info(); err == nil && !isOtherUsers(info) {
+			earlier = append(earlier, info)
+		}
+	}
+	slices.SortFunc(earlier, func(a, b os.FileInfo) int { return b.ModTime().Compare(a.ModTime()) })
+	var size int64
+	for i, info := range earlier {
+		size += info.Size()
+		fits := size <= undoRoom || i < undoLeast
+		if !fits || time.Since(info.ModTime()) > undoKept {
+			_ = os.Remove(filepath.Join(dir, info.Name()))
 		}
 	}
 }
@@ -168,8 +185,8 @@ func (c *kvRestoreCmd) finishUndo(t *terminal, u undo, r *api.RestoreReport, err
 		path = u.path
 		fmt.Fprintf(t.stderr, "hearsay: the state before is saved; to go back to it: hearsay kv restore %s\n", escape(c.agentFlags()+c.undoFlags(r)+shellQuote(u.path)))
 	}
-	if err == nil && u.path != "" && c.UndoFile == "" && filepath.Dir(u.path) != filepath.Clean(os.TempDir()) { // not earlier, since the backup may be one of these files
-		removeOldUndos(filepath.Dir(u.path))
+	if err == nil && u.path != "" && c.UndoFile == "" { // not earlier, since the backup may be one of these files
+		removeOldUndos(u.path)
 	}
 	return path
 }

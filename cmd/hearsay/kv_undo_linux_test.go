@@ -1,15 +1,18 @@
 package main
 
 import (
+	"errors"
 	"fmt"
 	"io"
 	"net/http"
 	"net/http/httptest"
 	"os"
 	"path/filepath"
+	"strconv"
 	"strings"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"golang.org/x/sys/unix"
 )
@@ -83,6 +86,64 @@ func TestOnATerminalTheBackupOfAnotherClusterNeedsConsent(t *testing.T) {
 			if info, err := os.Stat(path); err != nil || info.Mode().Perm() != 0o600 {
 				t.Errorf("others can read %s: %v", path, err)
 			}
+		}
+	}
+}
+
+func TestRegularRestoresDoNotFillTheDisk(t *testing.T) {
+	const empty = `{"hearsay_backup": 1, "entries": []}`
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		w.Header().Set("Content-Type", "application/json")
+		_, _ = io.Copy(io.Discard, r.Body)
+		switch {
+		case strings.HasSuffix(r.URL.Path, "/backup"):
+			fmt.Fprint(w, empty)
+		case strings.HasSuffix(r.URL.Path, "/restore"):
+			fmt.Fprint(w, `{"deleted": 1}`)
+		default:
+			fmt.Fprint(w, "null")
+		}
+	}))
+	defer server.Close()
+	for _, c := range []struct {
+		hasHome bool
+		size    int64
+		kept    string // of the earlier files, by their age in minutes
+	}{
+		{true, 1 << 20, "123456"},
+		{true, 60 << 20, "1234"},
+		{true, 1 << 30, "12"},
+		{false, 60 << 20, "1234"},
+	} {
+		base := filepath.Join(t.TempDir(), "state")
+		dir := filepath.Join(base, "hearsay")
+		if err := os.MkdirAll(dir, 0o700); err != nil {
+			t.Fatal(err)
+		}
+		t.Setenv("XDG_STATE_HOME", base)
+		if !c.hasHome {
+			t.Setenv("XDG_STATE_HOME", "")
+			t.Setenv("HOME", "")
+			t.Setenv("TMPDIR", dir)
+		}
+		earlier := func(age int) string { return filepath.Join(dir, fmt.Sprint(undoPrefix, age, undoSuffix)) }
+		for age := 1; age <= 6; age++ {
+			path, at := earlier(age), time.Now().Add(-time.Duration(age)*time.Minute)
+			if err := errors.Join(os.WriteFile(path, nil, 0o600), os.Truncate(path, c.size), os.Chtimes(path, at, at)); err != nil {
+				t.Fatal(err)
+			}
+		}
+		code := run(&terminal{ctx: t.Context(), stdin: strings.NewReader(empty), stdout: io.Discard, stderr: io.Discard, args: []string{
+			"kv", "restore", "-", "--http", server.Listener.Addr().String(),
+		}})
+		var kept string
+		for age := 1; age <= 6; age++ {
+			if _, err := os.Stat(earlier(age)); err == nil {
+				kept += strconv.Itoa(age)
+			}
+		}
+		if all, _ := os.ReadDir(dir); code != exitDone || kept != c.kept || len(all) != len(kept)+1 {
+			t.Errorf("%+v: exit code %d, kept %s among %d files", c, code, kept, len(all))
 		}
 	}
 }
