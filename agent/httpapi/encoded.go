@@ -101,18 +101,16 @@ func (e *encoded) describe(w http.ResponseWriter) {
 	}
 }
 
-// send writes the body of an answer. A reader that has waited takes a turn first, since many others woke with it.
+// send writes the body of an answer. If that is long, a reader that has waited takes a turn first, since many others
+// woke with it.
 func (c *answers) send(w http.ResponseWriter, r *http.Request, e *encoded, waited bool) {
-	if waited {
-		c.turn.pass()
-	}
 	if len(e.parts) == 1 && e.size <= gatherMax {
 		writeWhole(w, r, e.texts[0])
 		return
 	}
 	writeInBulk(w)
 	for i := range e.parts {
-		if i > 0 {
+		if waited || i > 0 {
 			c.turn.pass()
 		}
 		text, err := c.text(e, i)

@@ -129,7 +129,9 @@ func (ws *waiters) writeEvents(ctx context.Context, w http.ResponseWriter, event
 
 func (ws *waiters) writeEvent(w http.ResponseWriter, e any) error {
 	if e, is := e.(serviceEvent); is {
-		ws.turn.pass()
+		if len(e.text) > gatherMax {
+			ws.turn.pass()
+		}
 		_, err := fmt.Fprintf(w, "event: %s\nid: %d\ndata: ", api.NewsService, e.index)
 		return cmp.Or(err, ws.turn.write(w, e.text), flush(w, "\n"))
 	}

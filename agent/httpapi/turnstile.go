@@ -15,9 +15,15 @@ import (
 //
 // Making an answer takes as many turns as sending one. So under load few versions are made, and many readers
 // share each.
+//
+// If other clients keep the processors busy, one turn takes as long as all of them need. The turnstile then makes up
+// for the turns that it has missed, and lets as many requests pass at once.
 type turnstile struct {
+	yield   func()        // lets other goroutines go first
 	held    chan struct{} // has an element while a request passes
+	missed  chan struct{} // has an element for each request that may pass without a turn
 	waiting atomic.Int64
+	freed   time.Time // when the last turn ended. Guarded by held
 	crowded time.Time // since when others have waited, without a rest; zero if none does. Guarded by held
 }
 
@@ -28,16 +34,41 @@ const (
 	restTime  = 20 * time.Microsecond // an idle process sleeps for a millisecond
 )
 
-func newTurnstile() *turnstile { return &turnstile{held: make(chan struct{}, 1)} }
+const (
+	// turnEvery is the slowest pace of turns. A part must take much less to send, also on an overloaded host, or
+	// the requests that pass together make the next turn just as late. With 1 ms, DNS waited up to 400 ms there.
+	turnEvery = 4 * time.Millisecond
+	// missedMax bounds the turns that are made up at once, as after a pause of the process.
+	missedMax = 64
+)
+
+func newTurnstile() *turnstile {
+	return &turnstile{yield: runtime.Gosched, held: make(chan struct{}, 1), missed: make(chan struct{}, missedMax)}
+}
 
 // pass takes a turn. A nil turnstile lets everyone pass at once.
 func (t *turnstile) pass() {
 	if t == nil {
 		return
 	}
+	select {
+	case <-t.missed:
+		return
+	default:
+	}
+	arrived := time.Now()
 	t.waiting.Add(1)
-	t.held <- struct{}{}
-	runtime.Gosched()
+	select {
+	case <-t.missed:
+		t.waiting.Add(-1)
+		return
+	case t.held <- struct{}{}:
+	}
+	t.yield()
+	late := min(time.Since(arrived), time.Since(t.freed))
+	for range min(int(late/turnEvery), missedMax-len(t.missed)) {
+		t.missed <- struct{}{} // there is room, since only the holder adds
+	}
 	switch {
 	case t.waiting.Add(-1) == 0:
 		t.crowded = time.Time{}
@@ -47,6 +78,7 @@ func (t *turnstile) pass() {
 		time.Sleep(restTime)
 		t.crowded = time.Now()
 	}
+	t.freed = time.Now()
 	<-t.held
 }
 
