@@ -397,6 +397,9 @@ func (m *Machine) Bootstrap(s *Sight) {
 		m.becomeSettled(founding)
 		return
 	}
+	if m.saved.State == Syncing && !m.saved.Founding.named().known() { // members that know more would wait on
+		m.saved.Founding = cmp.Or(s.oldestAwaited(), m.saved.Founding)
+	}
 	m.goOn(s.Wall)
 }
 
@@ -405,6 +408,16 @@ func (o Member) isLoaded() bool { return o.Mark == Unmarked && !o.Unread && o.Sa
 // mayHaveSeenCluster is false for a member that is known to be new, whose facts can only come from its clients.
 func (o Member) mayHaveSeenCluster() bool {
 	return o.Mark == Unmarked || o.Unread || o.Saved.State != Searching
+}
+
+// oldestAwaited returns the oldest cluster of which members have a part; zero if they name none.
+func (s *Sight) oldestAwaited() (oldest Founding) {
+	for _, o := range s.Members {
+		if o.Saved.State == Syncing && o.Saved.Founding.before(oldest) {
+			oldest = o.Saved.Founding
+		}
+	}
+	return oldest
 }
 
 func (s *Sight) has(wanted func(Member) bool) bool { return slices.ContainsFunc(s.Members, wanted) }

@@ -79,6 +79,18 @@ func TestOneBootstrapEndsTheWaitOfAllWhoKnowNoFounding(t *testing.T) {
 	}
 }
 
+// All were killed before the founder had saved its founding.
+func TestOneBootstrapEndsTheWaitOfThoseWhoKnowTheFounding(t *testing.T) {
+	part := Saved{Syncing, Founding{Time: 1, Node: 1}}
+	founder, sight := New(0, self, Saved{}), &Sight{Members: of(MarkStarting, part), Wall: 9}
+	founder.Step(0, sight)
+	founder.Bootstrap(sight)
+	saved, _ := ParsePublished(founder.Step(0, sight).Publish)
+	if saved.State != Loaded || !New(0, self, part).IsSource(Member{Saved: saved}) {
+		t.Errorf("it publishes %+v", saved)
+	}
+}
+
 func TestANewNodeLoadsFromAClusterWhoseClockIsAhead(t *testing.T) {
 	got := story(Saved{}, func(now, _ time.Duration, _ byte) Sight {
 		if now < s {
