@@ -59,7 +59,7 @@ func (c *common) wake(now time.Time, changed []Topic) {
 
 // Wait waits until the index of a topic is larger than seen, or the context ends, and returns the
 // index. If seen is larger than the topic's present index, it waits for the next change, and for a second
-// at most.
+// at most. After [Catalog.Close] it does not wait.
 func (r *Reader) Wait(ctx context.Context, t Topic, seen uint64) uint64 {
 	index, readers := r.await(t, seen)
 	if readers == nil {

@@ -48,6 +48,15 @@ func (c *catalogue) ready() error {
 	return nil
 }
 
+// await is [catalog.Catalog.Wait], but fails if the catalogue is closed. That never blocks, so a caller would spin.
+func (c *catalogue) await(ctx context.Context, topic catalog.Topic, seen uint64) error {
+	isPresent := seen == c.Index(topic)
+	if c.Wait(ctx, topic, seen) == seen && isPresent && ctx.Err() == nil {
+		return catalog.ErrClosed
+	}
+	return nil
+}
+
 // apply makes a change unless may refuses it. No other request comes between the two, so the change
 // hits the service that the decision was about.
 func (c *catalogue) apply(may, call func(*catalog.Catalog) error) error {

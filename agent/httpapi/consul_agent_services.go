@@ -92,7 +92,9 @@ func (h *consulAgentServices) one(w http.ResponseWriter, r *http.Request) error 
 		out.Datacenter = h.datacenterNames()[0]
 		out.ContentHash = hashOf(&out)
 		if out.ContentHash == known && ctx.Err() == nil {
-			h.catalogue.Wait(ctx, topic, index)
+			if err := h.catalogue.await(ctx, topic, index); err != nil {
+				return err
+			}
 			continue
 		}
 		if err := interrupted(r); err != nil {

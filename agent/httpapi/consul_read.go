@@ -1,6 +1,7 @@
 package httpapi
 
 import (
+	"cmp"
 	"context"
 	"maps"
 	"net/http"
@@ -51,8 +52,10 @@ func (b *backend) answerRead(w http.ResponseWriter, r *http.Request, topic catal
 	if err != nil {
 		return err
 	}
-	if err := block(r, a.index, a.wait, func(ctx context.Context, index uint64) { b.catalogue.Wait(ctx, topic, index) }); err != nil {
-		return err
+	var closed error
+	err = block(r, a.index, a.wait, func(ctx context.Context, index uint64) { closed = b.catalogue.await(ctx, topic, index) })
+	if err != nil || closed != nil {
+		return cmp.Or(err, closed)
 	}
 	e, err := b.shared(r.URL.Path, topic, a, read)
 	if err != nil {

@@ -33,7 +33,9 @@ func (h *hearsayServices) watch(w http.ResponseWriter, r *http.Request, a *ask) 
 	name := r.PathValue("name")
 	return h.waiters.stream(w, r, func(ctx context.Context, send sender) {
 		for {
-			h.catalogue.Wait(ctx, catalog.TopicService(name), seen)
+			if h.catalogue.await(ctx, catalog.TopicService(name), seen) != nil {
+				return
+			}
 			news, err := h.newsOf(a, name)
 			if err != nil || (news.index != seen && !send(news)) || ctx.Err() != nil {
 				return
@@ -73,7 +75,9 @@ func (h *hearsayServices) watchAll(w http.ResponseWriter, r *http.Request, a *as
 				return
 			}
 			seen = index
-			h.catalogue.Wait(ctx, catalog.TopicServices, seen)
+			if h.catalogue.await(ctx, catalog.TopicServices, seen) != nil {
+				return
+			}
 		}
 	})
 }
