@@ -79,7 +79,7 @@ func (m *merger) observe(now member.Time, e *Entry) {
 // reports whether writes became known without a record, so that entries here may be dead.
 func (m *merger) takeRange(now member.Time, r *wire.Range) (unrecorded bool) {
 	o := m.context.originOf(r.Origin, r.Epoch)
-	m.order.watch(o)
+	m.order.watch(now, o)
 	m.clock.hear(now, Time(r.Time))
 	claimed := decodeRuns(nil, r.Runs)
 	if o.epoch == wire.PastEpoch && o.id == m.cfg.ID {
@@ -101,7 +101,7 @@ func (m *merger) takeRange(now member.Time, r *wire.Range) (unrecorded bool) {
 			}
 			refused[e.Key()] = true
 		case e.origin != o || !claimed.has(e.seq):
-			m.order.watch(e.origin)
+			m.order.watch(now, e.origin)
 			m.merge(now, e, 0)
 		case !o.known.has(e.seq): // it becomes known below, with the others
 			m.observe(now, e)

@@ -189,8 +189,8 @@ func TestATransferLooksAtEachWriterAFewTimes(t *testing.T) {
 			r.say(0, 1, m)
 		}
 		lost := r.now.Add(waitMax)
-		if !n.order.broken || n.order.deadline() != lost || len(n.order.parked) != writers+1 {
-			t.Errorf("broken: %t until %v, want %v; %d are parked", n.order.broken, n.order.deadline(), lost, len(n.order.parked))
+		if !n.order.broken || n.order.deadline() != lost || len(n.order.open) != writers+1 {
+			t.Errorf("broken: %t until %v, want %v; %d are open", n.order.broken, n.order.deadline(), lost, len(n.order.open))
 		}
 		r.now = r.now.Add(time.Second)
 		n.OnFlow(r.now, r.nodes[0].peer, &wire.Flow{Stage: wire.FlowSent, Batch: 1})
@@ -199,6 +199,71 @@ func TestATransferLooksAtEachWriterAFewTimes(t *testing.T) {
 		}
 		if n.Tick(lost); n.Disordered() {
 			t.Error("the gap of a former writer counts for too long")
+		}
+	}
+}
+
+// A join costs a few looks for each writer, whatever has made the gaps, and also without flow control.
+func TestLooksGrowWithTheWritersOfAJoin(t *testing.T) {
+	for name, rangeOf := range map[string]func(writer member.NodeID) *wire.Range{
+		"a write is missing": func(writer member.NodeID) *wire.Range {
+			m := &wire.Range{Origin: writer, Epoch: 1}
+			m.SetItems(runs{{To: 1}, {After: 2, To: 3}}.encode(0), 2, nil)
+			return m
+		},
+		"writes come with the range of another writer": func(writer member.NodeID) *wire.Range {
+			m := &wire.Range{Origin: member.NodeID{8}, Epoch: 1}
+			var items []byte
+			for _, seq := range []uint64{1, 3} {
+				items = m.AppendItem(items, &wire.Item{Dot: wire.Dot{Origin: writer, Epoch: 1, Seq: seq}, Time: 1, Key: append(writer[:], byte(seq))})
+			}
+			m.SetItems(runsOfAll(1), 1, items)
+			return m
+		},
+	} {
+		for _, writers := range []int{100, 1000} {
+			r, looks := newRig(2), 0
+			n := r.nodes[1]
+			n.cfg.Start = func(member.NodeID, member.Epoch) (uint64, bool) { looks++; return 0, false }
+			for i := range writers {
+				r.now = r.now.Add(100 * time.Microsecond)
+				r.say(0, 1, rangeOf(member.NodeID{9, byte(i), byte(i >> 8)}))
+			}
+			t.Logf("%s: %d looks at %d writers", name, looks, writers)
+			if !n.Disordered() || looks > 4*writers {
+				t.Errorf("%s: disordered: %t after %d looks at %d writers", name, n.Disordered(), looks, writers)
+			}
+		}
+	}
+}
+
+// While the gap of one writer decides, that of another one ends neither earlier nor later.
+func TestAGapBehindAnotherOneKeepsItsTime(t *testing.T) {
+	for _, filledAfter := range []time.Duration{waitMax / 2, 2 * waitMax} {
+		r, mortal, alive := newRig(2), member.NodeID{8}, true
+		n := r.nodes[1]
+		n.cfg.Start = func(id member.NodeID, _ member.Epoch) (uint64, bool) { return 0, alive || id != mortal }
+		send := func(writer member.NodeID, known runs) {
+			m := &wire.Range{Origin: writer, Epoch: 1}
+			m.SetItems(known.encode(0), len(known), nil)
+			r.say(0, 1, m)
+		}
+		pass := func(d time.Duration) {
+			for range d / time.Second {
+				r.now = r.now.Add(time.Second)
+				n.Tick(r.now)
+			}
+		}
+		for _, writer := range []member.NodeID{mortal, {9}} {
+			send(writer, runs{{To: 1}, {After: 2, To: 3}})
+		}
+		pass(time.Minute)
+		alive = false
+		pass(filledAfter)
+		send(member.NodeID{9}, runs{{To: 3}})
+		n.OnLevel(r.now)
+		if got := len(n.order.open) > 0; got != (filledAfter < waitMax) {
+			t.Errorf("%v after the death of its writer the gap counts: %t", filledAfter, got)
 		}
 	}
 }

@@ -37,8 +37,8 @@ type origin struct {
 	met bool
 	// begun: the writer has shown that the first known write is its first one; see [order.onAgreement].
 	begun bool
-	// parked: the origin is in [order.parked].
-	parked bool
+	// lost is when a gap stops counting, unless the missing write is expected; 0 unless the origin is in [order.open].
+	lost member.Time
 	// missed is when a round first found that the writer of leases is no member; 0: it is one.
 	missed member.Time
 	// saved is nil until [Store.Changes] has seen the origin.
