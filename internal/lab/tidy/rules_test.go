@@ -65,6 +65,9 @@ func names(files []File) []Problem {
 type lineRule struct {
 	name    string
 	applies func(File) bool
+	// words has a part of each text that the pattern matches, in lower case. Searching for these first
+	// saves seconds, since the pattern then sees few lines.
+	words   []string
 	pattern *regexp.Regexp
 	what    string
 }
@@ -73,34 +76,48 @@ type lineRule struct {
 var lineRules = []lineRule{
 	{
 		"path", File.text,
+		[]string{"/home", "/root", "/work", "/users", "/tmp"},
 		regexp.MustCompile(`(^|[^\w.)}\]-])/(home|root|work|workspace|Users|tmp)/[\w.-]`),
 		"path of one machine",
 	},
 	{
 		"host", File.text,
+		[]string{".org", "artifactory", "nexus", "goproxy"},
 		regexp.MustCompile(`(proxy|sum)\.golang[.]org|registry\.npmjs[.]org|(files\.pythonhosted|pypi)[.]org|deb\.debian[.]org|(?i:artifactory|nexus)[.-]|GOPROXY[=]`),
 		"registry host",
 	},
 	{
 		"swallow", File.script,
+		[]string{"||"},
 		regexp.MustCompile(`\|\|\s*(true|:)\s*([;)#&]|$)`),
 		"failure ignored",
 	},
 	{
 		"marker", File.text,
+		[]string{"fixme", "xxx", "<<<", ">>>"},
 		regexp.MustCompile(`(?m)\b(FIX[M]E|X[X]X)\b|^(<{7}|>{7}) `),
 		"forgotten marker",
 	},
 }
 
+// mayMatch reports whether a text in lower case has one of the rule's words.
+func (r *lineRule) mayMatch(lower string) bool {
+	return slices.ContainsFunc(r.words, func(word string) bool { return strings.Contains(lower, word) })
+}
+
 func lines(files []File) []Problem {
 	var problems []Problem
 	for _, f := range files {
+		lower := strings.ToLower(string(f.Data))
 		for _, rule := range lineRules {
-			if !rule.applies(f) || !rule.pattern.Match(f.Data) {
+			if !rule.applies(f) || !rule.mayMatch(lower) {
 				continue
 			}
+			lowerLines := strings.Split(lower, "\n")
 			for i, line := range bytes.Split(f.Data, []byte("\n")) {
+				if !rule.mayMatch(lowerLines[i]) {
+					continue
+				}
 				if m := rule.pattern.Find(line); m != nil {
 					problems = append(problems, Problem{rule.name, f.Path, i + 1, fmt.Sprintf("%s: %q", rule.what, m)})
 				}
