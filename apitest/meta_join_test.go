@@ -24,7 +24,7 @@ func TestAMemberIsNotSeenWithoutItsMetadata(t *testing.T) {
 				for i := range tt.keys {
 					meta[fmt.Sprint("key", i)] = bytes.Repeat([]byte("x"), tt.size)
 				}
-				const nodes = 20
+				nodes := testsize.Pick(8, 8, 20)
 				var joined, bare atomic.Int32
 				for i := range nodes {
 					n := v.start(i+1, func(c *Config) { c.Meta = meta; c.Zone = "a" })
@@ -42,7 +42,7 @@ func TestAMemberIsNotSeenWithoutItsMetadata(t *testing.T) {
 					}()
 				}
 				time.Sleep(time.Minute)
-				if joined.Load() != nodes*(nodes-1) || bare.Load() > 0 {
+				if int(joined.Load()) != nodes*(nodes-1) || bare.Load() > 0 {
 					t.Errorf("%d of %d members were seen without their metadata", bare.Load(), joined.Load())
 				}
 			})

@@ -158,7 +158,7 @@ func TestANewKeyForAStoppedClusterWaitsForNobody(t *testing.T) {
 	} {
 		t.Run(tc.name, func(t *testing.T) {
 			if tc.size > 4 {
-				testsize.Slow(t)
+				testsize.Large(t)
 			}
 			synctest.Test(t, func(t *testing.T) {
 				c := newCluster(t, tc.size)

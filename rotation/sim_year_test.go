@@ -35,7 +35,7 @@ func (p *play) rotate() {
 // The first host stays. Each month the two others are replaced: one leaves and one crashes, and both miss a rotation.
 // Removed keys are remembered for 400 days, so the size must be flat from the 15th month on.
 func TestYearsOfRotationsLeaveNothingBehind(t *testing.T) {
-	testsize.Slow(t)
+	testsize.Large(t)
 	const months = 28
 	p := newPlayWith(t, slowTiming(), 3, 2*months, 1)
 	var sizes []int

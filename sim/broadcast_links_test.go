@@ -102,7 +102,7 @@ func TestSlowHelpersGetSmallerShares(t *testing.T) {
 
 // Acks come unevenly when the links are full. A helper whose acks are quick must not get more than its uplink can pass on.
 func TestSeveralSendersAtOnceShareTheHelpersEvenly(t *testing.T) {
-	testsize.Slow(t)
+	testsize.Large(t)
 	const size, bandwidth, senders = 4 << 20, 2_500_000, 3
 	lab := newLimitedLab(t, 1, 16, bandwidth, bandwidth)
 	for round := range 2 {
@@ -130,7 +130,7 @@ func TestASlowReceiverDoesNotAskForWhatWaitsForItsLink(t *testing.T) {
 
 // A delegate that cannot keep up sends late chunks all the time. They must not keep others from asking for the rest.
 func TestAnOverloadedMemberDelaysNoOtherForLong(t *testing.T) {
-	testsize.Slow(t)
+	testsize.Large(t)
 	const nodes, size, messages, behindMax = 12, 500_000, 30, 6
 	for seed := uint64(7); seed < 10; seed++ {
 		lab := newLimitedLab(t, seed, nodes, 2_500_000, 50_000)

@@ -70,7 +70,7 @@ func TestAllMembersPassOnEqualSharesOfALargeBroadcast(t *testing.T) {
 }
 
 func TestALargeBroadcastRunsAtTheSpeedOfTheLinks(t *testing.T) {
-	testsize.Slow(t)
+	testsize.Large(t)
 	const nodes, size, bandwidth = 16, 4 << 20, 2_500_000
 	for last, most := range map[string]struct{ times, copies float64 }{"well": {1.6, 1.1}, "dead": {3, 1.3}, "slow": {3, 2}} {
 		t.Run(last, func(t *testing.T) {
@@ -108,7 +108,7 @@ func inZones(t testing.TB, lab *sim.Lab, zones int) {
 }
 
 func TestTheSenderIsNoBottleneckOnSlowLinksOrInSmallZones(t *testing.T) {
-	testsize.Slow(t)
+	testsize.Large(t)
 	for _, c := range []struct {
 		nodes, zones, size, mbit int
 		times, copies            float64

@@ -13,7 +13,7 @@ import (
 // each ping that late. With these random seeds most of the others used to declare it dead, because
 // they did not wait for its denial.
 func TestANodeThatAllJoinIsNotHeldDeadForBeingBusy(t *testing.T) {
-	testsize.Slow(t)
+	testsize.Large(t)
 	const nodes, each, rush = 100, 50 * time.Millisecond, 30 * time.Second
 	for _, seed := range []uint64{3, 16} {
 		c := newCluster(t, Options{Nodes: nodes, Seed: seed})
@@ -32,7 +32,7 @@ func TestANodeThatAllJoinIsNotHeldDeadForBeingBusy(t *testing.T) {
 
 // A few nodes have a slow processor, while the others process packets without delay.
 func TestANodeWithASlowProcessorIsNotHeldDead(t *testing.T) {
-	testsize.Slow(t)
+	testsize.Large(t)
 	for _, tt := range []struct {
 		nodes, slow int
 		each        time.Duration

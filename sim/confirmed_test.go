@@ -26,7 +26,7 @@ func forbidDoubts(t *testing.T, l *Lab, healthy func(observer, subject int) bool
 
 // Small clusters are the hardest case, since they have few witnesses.
 func TestNobodyIsDoubtedInAnHourOfLoss(t *testing.T) {
-	testsize.Slow(t)
+	testsize.Large(t)
 	for _, nodes := range []int{2, 3, 4, 10} {
 		l := New(t, Options{Nodes: nodes, Seed: 1})
 		forbidDoubts(t, l, func(_, _ int) bool { return true })

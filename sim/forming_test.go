@@ -17,7 +17,7 @@ func TestACrashInTheFirstSeconds(t *testing.T) {
 	testsize.Slow(t)
 	const n, writes = 32, 20 // a second
 	for _, after := range []time.Duration{0, 3 * time.Second} {
-		for seed := range uint64(5) {
+		for seed := range testsize.Pick[uint64](1, 1, 5) {
 			c := newCluster(t, Options{Nodes: n, Seed: seed, Network: DefaultNetwork()})
 			count := 0
 			var write func()
@@ -70,7 +70,7 @@ func TestARushOfJoins(t *testing.T) {
 
 // With metadata the views take several batches, which the later members have to follow.
 func TestARushOfJoinsWithLargeViews(t *testing.T) {
-	testsize.Slow(t)
+	testsize.Large(t)
 	const n = 150
 	c := newCluster(t, Options{Nodes: n, Seed: 1})
 	for i := range n {
@@ -91,7 +91,7 @@ func TestARushOfJoinsWithLargeViews(t *testing.T) {
 
 // After a long rush, silence is no evidence for a while. A refused stream is.
 func TestAProcessThatEndsAfterARushIsKnownAtOnce(t *testing.T) {
-	testsize.Slow(t)
+	testsize.Large(t)
 	const n = 150
 	network := DefaultNetwork()
 	network.Refuse = true

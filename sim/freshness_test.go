@@ -122,7 +122,7 @@ func TestATunnelCarriesLargeValuesUnderLoss(t *testing.T) {
 }
 
 func TestNodesStayCurrentUnderSteadyWrites(t *testing.T) {
-	testsize.Slow(t)
+	testsize.Large(t)
 	for name, network := range map[string]sim.Network{
 		"quiet": sim.DefaultNetwork(),
 		"far":   {Latency: 50 * time.Millisecond, Jitter: 20 * time.Millisecond},
@@ -372,7 +372,7 @@ func TestTCPThatIsBlockedOneWayStaysNamed(t *testing.T) {
 }
 
 func TestTheSmallerSideFindsOutSoon(t *testing.T) {
-	testsize.Slow(t)
+	testsize.Large(t)
 	for _, size := range [][2]int{{2, 5}, {3, 6}, {3, 26}} {
 		for seed := range uint64(5) {
 			small, all := size[0], size[1]

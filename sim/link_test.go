@@ -91,7 +91,7 @@ var slowLinks = []slowLink{
 }
 
 func TestFactsPassASlowLinkOnce(t *testing.T) {
-	testsize.Slow(t)
+	testsize.Large(t)
 	for _, link := range slowLinks {
 		t.Run(link.String(), func(t *testing.T) {
 			lab := newSlowLab(t, link)
@@ -214,7 +214,7 @@ func TestLargeMessagesPassASlowLinkOnce(t *testing.T) {
 // A burst of writes is broadcast to four members. The slow one is left to anti-entropy, and gets twice only what was
 // under way by then. On the fastest link the writing itself takes 1.5 times the least time.
 func TestWritesReachAMemberBehindASlowLink(t *testing.T) {
-	testsize.Slow(t)
+	testsize.Large(t)
 	for _, link := range slowLinks {
 		t.Run(link.String(), func(t *testing.T) {
 			lab := newSlowLab(t, link)

@@ -14,7 +14,7 @@ func TestManyCrashesAtOnceAreKnownSoon(t *testing.T) {
 	testsize.Slow(t)
 	for _, dead := range []int{45, 25, 10} {
 		const all = 50
-		for seed := range uint64(4) {
+		for seed := range testsize.Pick[uint64](1, 1, 4) {
 			c := refusing(t, all, seed, nil)
 			for i := all - dead; i < all; i++ {
 				c.Kill(i)

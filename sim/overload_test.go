@@ -102,7 +102,7 @@ func TestASharedLinkCalmsDown(t *testing.T) {
 // Idle nodes need a quarter of the processors that they share, and stand still for three seconds.
 func TestSharedProcessorsCalmDown(t *testing.T) {
 	testsize.Slow(t)
-	nodes := testsize.Pick(100, 300, 1000)
+	nodes := testsize.Pick(100, 100, 1000)
 	c, all := formed(t, nodes, 1), span(0, nodes)
 	c.Run(40 * time.Second)
 	c.ShareCPU(all, CPU{Cores: float64(nodes) / 500})
@@ -122,7 +122,7 @@ func throttle(c *Cluster, node int, runs, period time.Duration) (stop func()) {
 }
 
 func TestASlowMemberCostsTheOthersFewPackets(t *testing.T) {
-	testsize.Slow(t)
+	testsize.Large(t)
 	for _, nodes := range []int{12, 60} { // without and with delegates
 		c, slow := formed(t, nodes, 1), nodes-1
 		every(c, 190*time.Millisecond, func(n int) { putAndConfirm(c, n%11, fmt.Sprint("k", n%11), fmt.Sprint(n)) })
@@ -198,7 +198,7 @@ func TestOfMetadataOnlyTheNewestTravels(t *testing.T) {
 
 // A writer offers up to three times what the link carries, and waits when it is told to.
 func TestDeliveriesStayAtTheirPeakUnderOverload(t *testing.T) {
-	testsize.Slow(t)
+	testsize.Large(t)
 	const nodes, bandwidth, capacity = 12, 1_000_000 / 8, 30 // messages a second, each in packets of its own
 	peak := 0.0
 	for _, rate := range []int{capacity / 2, capacity, 3 * capacity, 30 * capacity} {

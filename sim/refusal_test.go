@@ -110,7 +110,7 @@ func TestAQuickRestartIsNoDeath(t *testing.T) {
 	testsize.Slow(t)
 	for _, n := range []int{3, 32} {
 		for _, gap := range []time.Duration{50 * time.Millisecond, 400 * time.Millisecond, time.Second} {
-			for seed := range uint64(8) {
+			for seed := range testsize.Pick[uint64](1, 1, 8) {
 				var c *Cluster
 				wrong := 0
 				c = refusing(t, n, seed, func(_ int, _ time.Duration, e *core.Event) {

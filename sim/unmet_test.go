@@ -29,7 +29,7 @@ func expectTally(t *testing.T, l *Lab, node, wantGot, wantMissed int) {
 // A node starts during a partition, sends three messages, and restarts or ends. The other side has
 // never seen it in that epoch. It gets the messages if they are still kept, or else their number.
 func TestMessagesOfASenderThatWasNeverMet(t *testing.T) {
-	testsize.Slow(t)
+	testsize.Large(t)
 	const sender = 5
 	restart := func(l *Lab) {
 		l.Kill(sender)

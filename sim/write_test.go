@@ -96,7 +96,7 @@ func after(lab *sim.Lab, has func(*sim.Node) bool) (times []time.Duration) {
 // The traffic of 100 nodes at rest does not depend on the number of facts: a ping carries 18 bytes
 // of roots.
 func TestFactsAtRestCostTheirRootsAlone(t *testing.T) {
-	testsize.Slow(t)
+	testsize.Large(t)
 	lab := sim.New(t, sim.Options{Nodes: 100, Seed: 1})
 	rest := func() float64 {
 		lab.Advance(time.Minute)

@@ -59,7 +59,7 @@ func BenchmarkFleet(b *testing.B) {
 }
 
 func TestAnAgentServesAFleetOfStandIns(t *testing.T) {
-	testsize.Slow(t)
+	testsize.Large(t)
 	measure(t, size{30, 600}, pace{rest: time.Millisecond}, func(value float64, unit string) { t.Logf("%.1f %s", value, unit) })
 }
 

@@ -36,7 +36,7 @@ func TestDocumentationIsComplete(t *testing.T) {
 	example, _, _ = strings.Cut(example, "```")
 	// The example must pass with many random seeds, not just with a lucky one.
 	opts := options(t, "nodes 30\n"+example)
-	const seeds = 40
+	seeds := testsize.Pick(1, 4, 40)
 	results, err := RunSeeds(t.Context(), opts, seeds, runtime.GOMAXPROCS(0), nil)
 	if err != nil || len(results) != seeds {
 		t.Fatalf("%d of %d seeds: %v", len(results), seeds, err)

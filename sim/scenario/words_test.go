@@ -267,7 +267,7 @@ func TestRefusedBroadcastsAreCounted(t *testing.T) {
 }
 
 func TestSameSeedSameRunOnAnyNumberOfJobs(t *testing.T) {
-	testsize.Slow(t)
+	testsize.Large(t)
 	text, err := Text("partition")
 	if err != nil {
 		t.Fatal(err)

@@ -1,6 +1,7 @@
 package swarm
 
 import (
+	"cmp"
 	"flag"
 	"testing"
 
@@ -9,7 +10,7 @@ import (
 )
 
 var (
-	overloadRuns = flag.Int("overloads", 8, "schedules that TestOverloads plays")
+	overloadRuns = flag.Int("overloads", 0, "schedules that TestOverloads plays (default 2, and 8 with LARGE_TESTS)")
 	overloadSeed = flag.Uint64("overload-seed", 1, "random seed from which TestOverloads looks for them")
 )
 
@@ -17,7 +18,8 @@ var (
 func TestOverloads(t *testing.T) {
 	testsize.Slow(t)
 	total := &Total{Faults: make(map[Op]int)}
-	for seed := Seed(*overloadSeed); total.Runs < *overloadRuns; seed++ {
+	runs := cmp.Or(*overloadRuns, testsize.Pick(2, 2, 8))
+	for seed := Seed(*overloadSeed); total.Runs < runs; seed++ {
 		if !overloaded(seed) {
 			continue
 		}

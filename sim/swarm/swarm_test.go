@@ -143,13 +143,18 @@ func TestRegressions(t *testing.T) {
 		if s.Cause == "" || s.Found == nil {
 			t.Errorf("%s: the file lacks the violation or its cause", file)
 		}
-		result, err := Run(s, Options{})
-		if err != nil {
-			t.Fatal(err)
-		}
-		if result.Violation != nil {
-			t.Errorf("%s: %v", file, result.Violation)
-		}
+		t.Run(filepath.Base(file), func(t *testing.T) {
+			if s.Nodes > 5 { // a third of the files, and four fifths of the time
+				testsize.Large(t)
+			}
+			result, err := Run(s, Options{})
+			if err != nil {
+				t.Fatal(err)
+			}
+			if result.Violation != nil {
+				t.Error(result.Violation)
+			}
+		})
 	}
 }
 

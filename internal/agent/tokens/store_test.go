@@ -15,6 +15,7 @@ import (
 	"github.com/hearsay-gossip/hearsay"
 	"github.com/hearsay-gossip/hearsay/internal/agent/acl"
 	"github.com/hearsay-gossip/hearsay/internal/lab/partition"
+	"github.com/hearsay-gossip/hearsay/internal/lab/testsize"
 	"github.com/hearsay-gossip/hearsay/seal"
 )
 
@@ -197,6 +198,7 @@ func TestASecretCanBeUsedAgainInTheMomentOfItsRevocation(t *testing.T) {
 }
 
 func TestARevokedSecretStaysRevokedWhenTheRevokedTokenWouldHaveExpired(t *testing.T) {
+	testsize.Large(t) // two nodes run for more than a day
 	synctest.Test(t, func(t *testing.T) {
 		var isCut atomic.Bool
 		stores := cluster(t, 2, &isCut)

@@ -18,8 +18,8 @@ func Slow(t testing.TB) {
 	}
 }
 
-// Large skips a test unless LARGE_TESTS is set. It is for tests that take seconds of CPU to repeat
-// at scale what other tests show.
+// Large skips a test unless LARGE_TESTS is set. It is for tests that take a second of CPU or more, mostly
+// to repeat at scale what other tests show.
 func Large(t testing.TB) {
 	t.Helper()
 	if !Pick(false, false, true) {
