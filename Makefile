@@ -19,13 +19,9 @@ export GOGC ?= 400
 check: ## the rules, short tests and the linter, for what has changed
 	tools/check
 
-# Our packages compile sooner without debug information, and on one thread each. The variable also reaches the
-# tests that call go themselves. With LARGE_TESTS the flags stay as they are, so that the steps of CI share their builds.
-QUICK = $(if $(LARGE_TESTS),,GOFLAGS="$$($(GO) env GOFLAGS) '-gcflags=github.com/hearsay-gossip/hearsay/...=-dwarf=false -c=1'")
-
 # The linter has vet.
 test: ## every gate that needs only Go; LARGE_TESTS=1 adds the large simulations
-	$(QUICK) $(GO) test -vet=off -p $$(tools/jobs) -parallel $$(tools/jobs) $(PKG)
+	$(GO) test -vet=off -p $$(tools/jobs) -parallel $$(tools/jobs) $(PKG)
 
 # The detector would make each of the hundreds of commands in the scripts of cmd/hearsay sleep for a
 # second at its end.
