@@ -323,6 +323,32 @@ func TestEachRuleFindsItsFaultAndNoOther(t *testing.T) {
 	}
 }
 
+func TestAWarningIsRightOnlyIfAFullWaitFoundTheWriteLate(t *testing.T) {
+	for _, c := range []struct {
+		arrives, answered time.Duration
+		right             bool
+	}{
+		{fullWait, fullWait, true},
+		{fullWait / 4, fullWait, false},
+		{fullWait * 3 / 4, fullWait * 3 / 4, false},
+	} {
+		s := newStage()
+		s.overload(Overload{Culprit: 0})
+		s.Fits()
+		s.carry(calmAfter, usualBytes)
+		for i := range namedMax + 1 {
+			w := s.write("a", fmt.Sprint(i), 2, 3)
+			s.now += c.arrives
+			s.show("a", w.Value, 0)
+			s.now += c.answered - c.arrives
+			s.Answered(w, []int{0})
+		}
+		if slices.Contains(s.found, NamesNobody) == c.right {
+			t.Errorf("%+v: found %v", c, s.found)
+		}
+	}
+}
+
 func TestNoAnswerOfANodeSuspendsTheRules(t *testing.T) {
 	for _, rule := range []Rule{StaysCurrent, StaysAlive} {
 		s := newStage()

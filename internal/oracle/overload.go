@@ -189,10 +189,23 @@ func (o *Oracle) namesNobody(w *Write, warned []int) {
 	o.checked(NamesNobody)
 	named := make(map[int]int)
 	for _, i := range warned {
-		named[i] = w.by.named[i] + 1
+		named[i] = w.by.named[i]
+		if r := o.nodes[i].run; r != nil && o.lenient(NamedRightly, o.cameLate(r, w)) {
+			continue
+		}
+		named[i]++
 		if o.nodes[i].run != nil && !o.lenient(NamedBriefly, named[i] <= namedMax) {
 			o.failf(NamesNobody, i, "long after the overload, warnings keep naming it, the last time for %v", w)
 		}
 	}
 	w.by.named = named
+}
+
+// fullWait is for how long a writer waits for a member that it does not take for slow.
+const fullWait = time.Second
+
+// cameLate reports whether a writer has waited in full, and a member lacked the write for more than half of that time.
+// A link with room for the usual traffic may still lose the handshakes of a burst. The bound of guarantee 3 holds meanwhile.
+func (o *Oracle) cameLate(r *run, w *Write) bool {
+	return o.c.Now()-w.at >= fullWait && (o.lacks(r, w) || r.seen[w]-w.at > fullWait/2)
 }
