@@ -279,22 +279,71 @@ func TestACrashIsNoticedAfterADelayHasGrownForGood(t *testing.T) {
 	until(t, c, 15*time.Second, "all list it as dead", func() bool { return c.All(member.Dead, 5) })
 }
 
-// A queue excuses silence, but not a host that refuses connections. Unless a firewall does that.
+// A queue excuses silence, but not a host that refuses connections.
 func TestACrashIsNoticedWhileAQueueStands(t *testing.T) {
-	for _, trip := range []time.Duration{200 * time.Millisecond, 500 * time.Millisecond, time.Second, 2 * time.Second} {
-		for seed := range uint64(3) {
-			c, network := formed(t, 12, seed), DefaultNetwork()
-			c.Run(20 * time.Second)
-			network.Refuse, network.Latency = true, trip/2
-			c.SetNetwork(network)
-			c.SetLinkFault(span(0, 10), []int{10}, LinkFault{TCP: TCPRefused})
-			c.Run(6 * time.Second)
-			c.Kill(11)
-			until(t, c, 5*time.Second+10*trip, "all list it as dead", func() bool { return c.All(member.Dead, 11) })
-			if c.Run(20 * time.Second); c.Stats().FalseDeaths > 0 {
-				t.Errorf("a round trip of %v, seed %d: %d false deaths", trip, seed, c.Stats().FalseDeaths)
+	for _, nodes := range []int{3, 12} {
+		for _, trip := range []time.Duration{200 * time.Millisecond, 500 * time.Millisecond, time.Second, 2 * time.Second} {
+			for seed := range uint64(3) {
+				c := behindQueue(t, nodes, seed, trip)
+				c.Kill(0)
+				until(t, c, 5*time.Second+10*trip, "all list it as dead", func() bool { return c.All(member.Dead, 0) })
 			}
 		}
+	}
+}
+
+// A firewall refuses at once, while the answers of its member wait. This one is also busy now and then.
+func TestAMemberBehindAFirewallAndAQueueStaysAlive(t *testing.T) {
+	for seed := range uint64(8) {
+		c := behindQueue(t, 6, seed, 2*time.Second)
+		c.SetLinkFault(span(1, 6), []int{0}, LinkFault{TCP: TCPRefused})
+		throttle(c, 0, time.Second, 3*time.Second)
+		if c.Run(30 * time.Second); c.Stats().Deaths > 0 {
+			t.Errorf("seed %d: %d deaths", seed, c.Stats().Deaths)
+		}
+	}
+}
+
+// behindQueue returns a cluster whose round trips have lately become long.
+func behindQueue(t *testing.T, nodes int, seed uint64, trip time.Duration) *Cluster {
+	c, network := formed(t, nodes, seed), DefaultNetwork()
+	c.Run(20 * time.Second)
+	network.Refuse, network.Latency = true, trip/2
+	c.SetNetwork(network)
+	c.Run(6 * time.Second)
+	return c
+}
+
+// Many answers are late, and others are not.
+func TestJitterIsNoOverload(t *testing.T) {
+	const nodes, rate, seconds = 6, 50, 20
+	for _, jitter := range []time.Duration{250 * time.Millisecond, 500 * time.Millisecond} {
+		c := formed(t, nodes, 1)
+		c.SetNetwork(Network{Latency: 20 * time.Millisecond, Jitter: jitter, Loss: 0.01})
+		c.Run(time.Minute)
+		every(c, time.Second/rate, func(int) {
+			if !c.Machine(0).Outruns(c.nodes[0].clock.read(c.now)) {
+				c.Step(0, &core.Publish{Topic: "t", Payload: make([]byte, 200)})
+			}
+		})
+		c.Run(seconds * time.Second)
+		before := c.Stats().Published
+		c.Run(seconds * time.Second)
+		if got := (c.Stats().Published - before) / seconds; got < rate*9/10 {
+			t.Errorf("a jitter of %v lets %d of %d messages a second pass", jitter, got, rate)
+		}
+	}
+}
+
+// To go on without it would spare no other member.
+func TestAWriterWaitsForItsOnlyPeer(t *testing.T) {
+	c := formed(t, 2, 1)
+	throttle(c, 1, 300*time.Millisecond, 500*time.Millisecond)
+	for i := range 200 {
+		if took, lacking := confirmed(t, c, 0, "k", fmt.Sprint(i)); lacking != nil {
+			t.Fatalf("write %d: %v are lacking after %v", i, lacking, took)
+		}
+		c.Run(20 * time.Millisecond)
 	}
 }
 

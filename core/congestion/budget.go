@@ -67,7 +67,7 @@ const (
 
 	// questionTimes is what a question takes with its answers and all acks. That counts while a queue overflows.
 	questionTimes = 4
-	// questionBytes is how many bytes of broadcasts pay for a question. That takes an eighth as many for each member.
+	// questionBytes is how many bytes of broadcasts pay for a question. A question takes some 400 bytes for each member, so it adds an eighth.
 	questionBytes = 3000
 	// smallPacket is the bytes that a token pays for on a stream.
 	smallPacket = 250

@@ -48,7 +48,8 @@ func (c *Control) noteLate(now member.Time, id member.NodeID, took time.Duration
 	}
 	q.second, q.least = q.second || id != q.first, min(q.least, took)
 	without := now.Sub(max(q.prompt, q.began)) // the time in which nothing was asked shows no queue
-	if !q.second || without < slack {
+	// Jitter makes some answers late, too. So there must have been the time for a prompt one.
+	if !q.second || without < max(slack, min(2*q.least, c.cfg.Period)) {
 		return false
 	}
 	c.shrink(now)

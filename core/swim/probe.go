@@ -114,13 +114,6 @@ func (pr *prober) repeat(now member.Time) {
 	}
 }
 
-// outlastsQueue reports whether this node is overloaded, and the target has been silent for longer than the queue
-// explains. That accuses nobody, but a refused connection would.
-func (pr *prober) outlastsQueue(now member.Time) bool {
-	trip := pr.cfg.Congestion.Standing(now)
-	return trip > 0 && now.Sub(pr.probe.sent) > trip+trip/4
-}
-
 // knock finds out whether the host of the target refuses connections.
 func (pr *prober) knock() {
 	pr.send.open(pr.probe.target, effect.Stream)
@@ -203,7 +196,8 @@ func (pr *prober) failed(now member.Time) {
 	if !p.late && !p.early {
 		pr.judge.doubt(now, p.target)
 	}
-	if pr.outlastsQueue(now) && pr.cfg.Congestion.Spend(now, congestion.Knock) {
+	// Behind a queue silence accuses nobody, but a refused connection does.
+	if control := pr.cfg.Congestion; control.Standing(now) > 0 && control.Spend(now, congestion.Knock) {
 		pr.knocked = p
 		pr.knock()
 	}
@@ -338,7 +332,9 @@ func (pr *prober) refused(now member.Time, p *probe) {
 	if e.state.Gone() {
 		return
 	}
-	pr.cfg.Out.Report(effect.Event{Kind: effect.ProbeFailed, ID: e.ID(), Name: e.Name(), Claim: e.claim(), Path: effect.PathRefused})
+	if p != &pr.knocked { // that one was reported when it failed
+		pr.cfg.Out.Report(effect.Event{Kind: effect.ProbeFailed, ID: e.ID(), Name: e.Name(), Claim: e.claim(), Path: effect.PathRefused})
+	}
 	if p.epoch == e.claim().Epoch { // otherwise the host may have refused before the new process listened
 		pr.judge.refused(now, e)
 	}

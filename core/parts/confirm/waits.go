@@ -228,7 +228,7 @@ func (cs *confirmations) holdingUp() []member.NodeID {
 func (cs *confirmations) leaveOutSlow(now member.Time) {
 	c := cs.coverage
 	late := cs.holdingUp()
-	if len(late) > min(cs.swim.Live()/2, inquiryPings) {
+	if len(late) > min((cs.swim.Live()-1)/2, inquiryPings) {
 		return
 	}
 	for _, id := range late {
