@@ -10,6 +10,7 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+	"regexp"
 	"runtime"
 	"slices"
 	"strings"
@@ -30,6 +31,9 @@ const (
 	// undoLeast of them may take more: after a restore that was interrupted and repeated, the first file counts.
 	undoRoom, undoLeast = 256 << 20, 2
 )
+
+// undoName matches the names that the command gives those files, and none that a user is likely to choose.
+var undoName = regexp.MustCompile(`^` + undoPrefix + `\d{8}T\d{6}Z-\w{8}` + regexp.QuoteMeta(undoSuffix) + `$`)
 
 // errNotConfirmed ends a restore that the user has not agreed to.
 var errNotConfirmed = errors.New("nothing was changed")
@@ -138,7 +142,7 @@ func removeOldUndos(latest string) {
 	files, _ := os.ReadDir(dir) // what is missed goes the next time
 	var earlier []os.FileInfo
 	for _, f := range files {
-		if !strings.HasPrefix(f.Name(), undoPrefix) || f.Name() == filepath.Base(latest) {
+		if !undoName.MatchString(f.Name()) || f.Name() == filepath.Base(latest) {
 			continue
 		}
 		if info, err := f.Info(); err == nil && !isOtherUsers(info) {

@@ -126,7 +126,9 @@ func TestRegularRestoresDoNotFillTheDisk(t *testing.T) {
 			t.Setenv("HOME", "")
 			t.Setenv("TMPDIR", dir)
 		}
-		earlier := func(age int) string { return filepath.Join(dir, fmt.Sprint(undoPrefix, age, undoSuffix)) }
+		earlier := func(age int) string {
+			return filepath.Join(dir, fmt.Sprintf("%s20000101T000000Z-%08d%s", undoPrefix, age, undoSuffix))
+		}
 		for age := 1; age <= 6; age++ {
 			path, at := earlier(age), time.Now().Add(-time.Duration(age)*time.Minute)
 			if err := errors.Join(os.WriteFile(path, nil, 0o600), os.Truncate(path, c.size), os.Chtimes(path, at, at)); err != nil {
