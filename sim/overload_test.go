@@ -292,14 +292,18 @@ func TestACrashIsNoticedWhileAQueueStands(t *testing.T) {
 	}
 }
 
-// A firewall refuses at once, while the answers of its member wait. This one is also busy now and then.
+// A firewall refuses at once, while the answers of its member wait. Behind the longest queue that one is also busy.
 func TestAMemberBehindAFirewallAndAQueueStaysAlive(t *testing.T) {
-	for seed := range uint64(8) {
-		c := behindQueue(t, 6, seed, 2*time.Second)
-		c.SetLinkFault(span(1, 6), []int{0}, LinkFault{TCP: TCPRefused})
-		throttle(c, 0, time.Second, 3*time.Second)
-		if c.Run(30 * time.Second); c.Stats().Deaths > 0 {
-			t.Errorf("seed %d: %d deaths", seed, c.Stats().Deaths)
+	for _, trip := range []time.Duration{200 * time.Millisecond, 500 * time.Millisecond, time.Second, 2 * time.Second} {
+		for seed := range uint64(8) {
+			c := behindQueue(t, 6+6*int(seed/6), seed, trip)
+			c.SetLinkFault(span(1, c.Len()), []int{0}, LinkFault{TCP: TCPRefused})
+			if trip == 2*time.Second {
+				throttle(c, 0, time.Second, 3*time.Second)
+			}
+			if c.Run(30 * time.Second); c.Stats().Deaths > 0 {
+				t.Errorf("a round trip of %v, seed %d: %d deaths", trip, seed, c.Stats().Deaths)
+			}
 		}
 	}
 }

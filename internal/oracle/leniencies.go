@@ -68,7 +68,7 @@ var Leniencies = [...]struct {
 	MoreCalls:         {11, "traffic is not compared, since applications ask for more than before"},
 	FixedExtra:        {11, "traffic is within its bound only by the fixed allowance of each node"},
 	NamedBriefly:      {11, "long after an overload a warning names a member that runs, at most twice in a row"},
-	NamedRightly:      {11, "long after an overload a warning names a member that has lacked the write for most of a full wait"},
+	NamedRightly:      {11, "long after an overload a warning names a member that has lacked a large value for most of a full wait"},
 }
 
 // lenient counts a leniency if it applies, and reports whether it does.

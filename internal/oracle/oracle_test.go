@@ -326,18 +326,20 @@ func TestEachRuleFindsItsFaultAndNoOther(t *testing.T) {
 func TestAWarningIsRightOnlyIfAFullWaitFoundTheWriteLate(t *testing.T) {
 	for _, c := range []struct {
 		arrives, answered time.Duration
+		size              int
 		right             bool
 	}{
-		{fullWait, fullWait, true},
-		{fullWait / 4, fullWait, false},
-		{fullWait * 3 / 4, fullWait * 3 / 4, false},
+		{fullWait, fullWait, 1200, true},
+		{fullWait, fullWait, 100, false},
+		{fullWait / 4, fullWait, 1200, false},
+		{fullWait * 3 / 4, fullWait * 3 / 4, 1200, false},
 	} {
 		s := newStage()
 		s.overload(Overload{Culprit: 0})
 		s.Fits()
 		s.carry(calmAfter, usualBytes)
 		for i := range namedMax + 1 {
-			w := s.write("a", fmt.Sprint(i), 2, 3)
+			w := s.write("a", fmt.Sprintf("%0*d", c.size, i), 2, 3)
 			s.now += c.arrives
 			s.show("a", w.Value, 0)
 			s.now += c.answered - c.arrives

@@ -201,11 +201,16 @@ func (o *Oracle) namesNobody(w *Write, warned []int) {
 	w.by.named = named
 }
 
-// fullWait is for how long a writer waits for a member that it does not take for slow.
-const fullWait = time.Second
+const (
+	// fullWait is for how long a writer waits for a member that it does not take for slow.
+	fullWait = time.Second
+	// Values above datagramValue may need a new connection to each member.
+	datagramValue = 900
+)
 
-// cameLate reports whether a writer has waited in full, and a member lacked the write for more than half of that time.
+// cameLate reports whether a writer has waited in full, and a member lacked a large value for more than half of that time.
 // A link with room for the usual traffic may still lose the handshakes of a burst. The bound of guarantee 3 holds meanwhile.
 func (o *Oracle) cameLate(r *run, w *Write) bool {
-	return o.c.Now()-w.at >= fullWait && (o.lacks(r, w) || r.seen[w]-w.at > fullWait/2)
+	late := o.lacks(r, w) || r.seen[w]-w.at > fullWait/2
+	return late && len(w.Value) > datagramValue && o.c.Now()-w.at >= fullWait
 }

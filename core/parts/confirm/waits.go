@@ -223,7 +223,7 @@ func (cs *confirmations) holdingUp() []member.NodeID {
 	return slices.DeleteFunc(cs.lacking(cs.waiting[0].upTo), cs.coverage.isLaggard)
 }
 
-// leaveOutSlow makes laggards of the slow members that hold up the oldest wait, if most others do not. The others
+// leaveOutSlow makes laggards of the slow members that hold up the oldest wait, if at least half of the members do not. The others
 // that do are pinged, since this node does not measure those that get its writes from delegates.
 func (cs *confirmations) leaveOutSlow(now member.Time) {
 	c := cs.coverage
