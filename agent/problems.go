@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"log/slog"
+	"math/rand/v2"
 	"slices"
 	"strings"
 	"sync"
@@ -66,12 +67,14 @@ func (p *problems) culprits(yield func(member, code string) bool) {
 // watchProblems keeps the list current, and tells the other members, until the agent is closed.
 func (a *Agent) watchProblems() {
 	var publisher problem.Publisher
+	share := rand.Float64()
 	a.problems.look() // patience counts from here
 	sleep.Every(a.ctx, problem.Every, func() {
 		a.disk.probeIfDue(&a.running)
 		a.audit.Retry()
 		list := a.problems.look()
 		a.disk.history.step(slices.Concat(list, a.reads.published()), a.isSilent)
+		publisher.Spread(share, len(a.node.Members()))
 		// A write fails only if the node hangs, has left, or has no room. The next one may work.
 		_ = publisher.Publish(time.Now(), list, a.problems.last.Load().OwnPaths(), func(value []byte) error { return a.publishOwn(problem.Key, value) })
 	})

@@ -20,6 +20,8 @@ type Kind struct {
 	// common is set if every agent of the cluster finds the same. Such problems are not published,
 	// since a thousand agents would tell each other what they know already.
 	common bool
+	// ofLoad is set if an overload makes many agents find it at the same moment; see [Publisher.Spread].
+	ofLoad bool
 	rule   func(*Sight) finding
 }
 
@@ -71,9 +73,9 @@ var Kinds = []Kind{
 	{Code: api.ProblemClockWrong, Severity: warning, patience: brief, rule: clockWrong},
 	{Code: api.ProblemMemberClockWrong, Severity: warning, patience: brief, common: true, rule: memberClockWrong},
 	{Code: api.ProblemNameConflict, Severity: warning, patience: brief, rule: nameConflict},
-	{Code: api.ProblemOverloaded, Severity: warning, patience: overloadPatience, rule: overloaded},
+	{Code: api.ProblemOverloaded, Severity: warning, patience: overloadPatience, ofLoad: true, rule: overloaded},
 	{Code: api.ProblemDegraded, Severity: warning, patience: startup, rule: degraded},
-	{Code: api.ProblemSlow, Severity: warning, patience: startup, rule: slow},
+	{Code: api.ProblemSlow, Severity: warning, patience: startup, ofLoad: true, rule: slow},
 	{Code: api.ProblemForeignTraffic, Severity: warning, patience: 15 * time.Minute, rule: foreignTraffic},
 	{Code: api.ProblemCertificateExpiring, Severity: warning, rule: certificateExpiring},
 	{Code: api.ProblemCertificateUnusable, Severity: warning, patience: brief, rule: func(s *Sight) finding { return finding{cause: s.TLSFailure} }},

@@ -246,6 +246,23 @@ func TestOnlyChangesArePublished(t *testing.T) {
 	}
 }
 
+// Twelve agents on a narrow link fell back again each time that they all told each other of the overload, or of its end.
+func TestProblemsOfTheLoadWaitForTheTurnOfTheAgent(t *testing.T) {
+	var w writes
+	w.Spread(0.5, 10)
+	const s, turn = time.Second, 15 * time.Second
+	disk, load := one(api.ProblemDiskHung, "sync hangs"), one(api.ProblemOverloaded, "its link")
+	counts := []int{
+		w.publish(0, load), w.publish(turn-s, load), w.publish(turn), // it has ended in time
+		w.publish(20*s, load), w.publish(20*s+turn, load), // it lasts
+		w.publish(40*s, disk, load), // other problems do not wait
+		w.publish(50*s, disk), w.publish(50*s+turn, disk),
+	}
+	if want := []int{0, 0, 0, 0, 1, 2, 2, 3}; !slices.Equal(counts, want) {
+		t.Errorf("writes so far: %v, want %v", counts, want)
+	}
+}
+
 func TestAllProblemsAtOnceFitIntoADatagram(t *testing.T) {
 	var all []api.AgentProblem
 	for _, k := range Kinds {

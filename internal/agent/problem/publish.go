@@ -39,6 +39,8 @@ const (
 	pathsMax = 4
 	// rewordEvery is how often an agent publishes other causes for the same codes.
 	rewordEvery = time.Minute
+	// spreadEach is the usual time between the writes of two agents that find a problem of the load together.
+	spreadEach = 3 * time.Second
 
 	unknownRemedy = "Run hearsay info on that host, whose release is newer."
 )
@@ -49,6 +51,15 @@ type Publisher struct {
 	codes []api.ProblemCode
 	paths []Path
 	at    time.Time
+
+	delay   time.Duration // of a change that concerns only the load
+	changed time.Time     // since when one waits; zero if none does
+}
+
+// Spread sets for how long a change waits that concerns only problems of the load. If all agents published those at
+// once, the packets would prolong the overload, or bring it back. share is the agent's own, from 0 to 1.
+func (p *Publisher) Spread(share float64, members int) {
+	p.delay = time.Duration(share * float64(min(time.Duration(members)*spreadEach, rewordEvery)))
 }
 
 // Publish calls write if the other members should learn of a change. The value is nil if the key is to
@@ -64,13 +75,27 @@ func (p *Publisher) Publish(now time.Time, problems []api.AgentProblem, paths []
 	value := encode(own, paths)
 	onlyReworded := slices.Equal(codes, p.codes) && slices.Equal(paths, p.paths) && now.Sub(p.at) < rewordEvery
 	if onlyReworded || bytes.Equal(value, p.value) {
+		p.changed = time.Time{}
+		return nil
+	}
+	if p.changed.IsZero() {
+		p.changed = now
+	}
+	if concernsOnlyLoad(p.codes, codes) && slices.Equal(paths, p.paths) && now.Sub(p.changed) < p.delay {
 		return nil
 	}
 	if err := write(value); err != nil {
 		return err
 	}
-	*p = Publisher{value, codes, paths, now}
+	*p = Publisher{value: value, codes: codes, paths: paths, at: now, delay: p.delay}
 	return nil
+}
+
+// concernsOnlyLoad reports whether one of two lists has problems of the load, and the other problems are the same.
+func concernsOnlyLoad(before, after []api.ProblemCode) bool {
+	ofLoad := func(c api.ProblemCode) bool { return kindOf(c).ofLoad }
+	others := func(codes []api.ProblemCode) []api.ProblemCode { return slices.DeleteFunc(slices.Clone(codes), ofLoad) }
+	return slices.ContainsFunc(slices.Concat(before, after), ofLoad) && slices.Equal(others(before), others(after))
 }
 
 // encode shares the room among the causes. What one does not need is left to those after it.
