@@ -187,6 +187,7 @@ func (m *Machine) handle(now Time, from Peer, in *wire.Received) {
 	case *wire.Saved:
 		m.copies.OnSaved(now, from.ID, msg)
 	case *wire.Roots:
+		m.loader.OnRoots(now, msg)
 		m.facts.OnRoots(now, from, msg)
 		m.compareRoots(now, from, *msg)
 	default:

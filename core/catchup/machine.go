@@ -46,6 +46,8 @@ type Sight struct {
 	Fetch Fetch
 	// HasFacts is set if the node has ever held a shared fact.
 	HasFacts bool
+	// HasAll is set if the answer to its join has brought all that there is. One fetch confirms that, but is not repeated.
+	HasAll bool
 	// Wall is the time in nanoseconds since 1970.
 	Wall int64
 }
@@ -62,6 +64,8 @@ type Member struct {
 	Empty bool
 	// Unread is set if some or all of its metadata is not here, so that it may have a mark after all.
 	Unread bool
+	// Tells is set if its release publishes a founding whenever it has data. Until that is here, it has shown none.
+	Tells bool
 }
 
 // Decision is what the node has to do after a step.
@@ -231,7 +235,10 @@ func (m *Machine) follow(now member.Time, s *Sight, founding Founding) Decision 
 		m.becomeSettled(founding)
 		return Decision{}
 	}
+	hasAsked := !f.source.IsZero()
 	ask, complete := f.step(now, s.Fetch, m.sources)
+	wouldRepeat := hasAsked && !ask.IsZero()
+	complete = complete || (wouldRepeat && s.HasAll)
 	// A member that names no founding may only seem to be loaded, until its metadata is here.
 	answeredInFull := ask.IsZero() && s.Fetch.Answered && !s.Fetch.Partial
 	isCertain := founding.known() || answeredInFull
@@ -240,11 +247,12 @@ func (m *Machine) follow(now member.Time, s *Sight, founding Founding) Decision 
 	}
 	// Which mark the node has matters only while nobody is loaded.
 	stalled, mark := f.stalled(now), cmp.Or(s.Mark, MarkStarting)
+	lacksData := f.received && (s.Fetch.Arriving || s.has(m.mayBringData))
 	switch {
 	case complete, stalled && f.fruitless >= fruitlessMax && !s.Fetch.Arriving:
 		m.becomeSettled(founding)
 		return Decision{}
-	case m.state == Loaded && (!f.received || now < m.grace || stalled):
+	case m.state == Loaded && (!lacksData || now < m.grace || stalled):
 		return Decision{Fetch: ask}
 	case m.state != Loaded:
 		m.state = Syncing
@@ -261,6 +269,12 @@ func (m *Machine) follow(now member.Time, s *Sight, founding Founding) Decision 
 		err.Shows = Everything
 	}
 	return Decision{Status: Status{Err: err}, Mark: mark, Fetch: ask}
+}
+
+// mayBringData reports whether a member is a source that may have data. What arrives beside other sources is the
+// records of nodes that join, and a founder that waited for a thousand of those would keep them all from loading.
+func (m *Machine) mayBringData(o Member) bool {
+	return m.IsSource(o) && (o.Saved.Founding.known() || !o.Tells)
 }
 
 func (m *Machine) becomeSettled(founding Founding) {

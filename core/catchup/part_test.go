@@ -91,6 +91,41 @@ func TestOneBootstrapEndsTheWaitOfThoseWhoKnowTheFounding(t *testing.T) {
 	}
 }
 
+// In a rush of joins no fetch is answered in time, and records keep arriving.
+func TestAFounderStaysLoadedBesideMembersThatShowNoData(t *testing.T) {
+	for name, tt := range map[string]struct {
+		other          Member
+		factsArrive    bool
+		becomesUnready bool
+	}{
+		"a quiet node":          {other: Member{Tells: true, Unread: true}},
+		"facts before its mark": {Member{Tells: true, Unread: true}, true, true},
+		"release 0.5":           {Member{Unread: true}, false, true},
+		"an older cluster":      {Member{Tells: true, Saved: Saved{Loaded, Founding{Time: 1}}}, false, true},
+	} {
+		m := New(0, self, Saved{})
+		tt.other.ID = member.NodeID{'a'}
+		m.Step(0, &Sight{Wall: 9})
+		var d Decision
+		for i := range 10 {
+			d = m.Step(member.Time(0).Add(time.Duration(i)*s), &Sight{Members: []Member{tt.other}, Fetch: Fetch{Progress: uint64(i), Arriving: tt.factsArrive}})
+		}
+		if (d.Err != nil) != tt.becomesUnready {
+			t.Errorf("%s: %+v", name, d)
+		}
+	}
+}
+
+func TestAFetchIsNotRepeatedIfTheJoinHasBroughtAll(t *testing.T) {
+	for _, hasAll := range []bool{false, true} {
+		m, sight := New(0, self, Saved{}), &Sight{Members: loadedMember(older, false), HasAll: hasAll}
+		first, second := m.Step(0, sight), m.Step(member.Time(0).Add(retryMin), sight)
+		if first.Err == nil || first.Fetch.IsZero() || (second.Err == nil) != hasAll || second.Fetch.IsZero() != hasAll {
+			t.Errorf("it has all: %t; first %+v, then %+v", hasAll, first, second)
+		}
+	}
+}
+
 func TestANewNodeLoadsFromAClusterWhoseClockIsAhead(t *testing.T) {
 	got := story(Saved{}, func(now, _ time.Duration, _ byte) Sight {
 		if now < s {

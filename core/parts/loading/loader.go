@@ -51,7 +51,7 @@ type Options struct {
 	UnnamedPeers bool
 	// Quiet makes the node publish nothing of its state while it simply joins, has neither metadata nor shared facts, and gets
 	// no [Loader.Speak]. Each member would check a signature for it, which takes longer than the rest of a join. Others take it for
-	// loaded, so it answers no fetch until it is.
+	// loaded, so it answers no fetch while it may lack something.
 	Quiet bool
 }
 
@@ -71,6 +71,7 @@ type Loader struct {
 
 	unnamedPeers, lacksKey, quiet bool
 	misled                        map[member.NodeID]bool // see [Loader.OnDigest]
+	contact                       member.NodeID          // has answered the last join
 	silent                        []netip.AddrPort       // see SilentSeeds
 
 	known    int          // members in the table at the last look; those that died long ago are added without an event
@@ -192,6 +193,7 @@ func (l *Loader) OnEvents(now member.Time) {
 		e := &l.out.Events[i]
 		if e.Kind == effect.JoinDone {
 			l.search.OnAnswer(e.Addr)
+			l.contact = e.ID
 		}
 		matters := e.Kind == effect.JoinDone || e.Claim.State.Valid() || e.Kind == effect.MetaSet || e.Kind == effect.MetaDeleted
 		changed = changed || (waits && matters) || l.showsSource(e)

@@ -3,6 +3,7 @@ package loading
 import (
 	"github.com/hearsay-gossip/hearsay/core/catchup"
 	"github.com/hearsay-gossip/hearsay/member"
+	"github.com/hearsay-gossip/hearsay/wire"
 )
 
 // look makes one step of the machine, and carries out its decision.
@@ -43,7 +44,8 @@ func (l *Loader) publishDecision(now member.Time, d *catchup.Decision, mark catc
 func (l *Loader) sight(now member.Time) *catchup.Sight {
 	s := &catchup.Sight{
 		Found: l.search.Found(l.node.Known()), Refused: l.lacksKey, Mark: l.published(l.id).Mark,
-		Fetch: l.node.Fetched(now), HasFacts: l.hasFacts(), Wall: l.node.Wall(now), Members: make([]catchup.Member, 0, l.swim.Live()),
+		Fetch: l.node.Fetched(now), HasFacts: l.hasFacts(), HasAll: l.hasAllByJoin(),
+		Wall: l.node.Wall(now), Members: make([]catchup.Member, 0, l.swim.Live()),
 	}
 	s.Found.Missing = s.Found.Missing || l.unnamedPeers
 	var far []catchup.Member
@@ -69,7 +71,7 @@ func (l *Loader) published(id member.NodeID) catchup.Member {
 	_, version := l.metadata.Stamp(id)
 	return catchup.Member{
 		ID: id, Mark: catchup.Mark(mark), Saved: saved, Brings: brings, Empty: catchup.SaysEmpty(value),
-		Unread: version == 0 || l.node.MetadataPending(id),
+		Unread: version == 0 || l.node.MetadataPending(id), Tells: l.swim.Supports(id, wire.FeatureSave),
 	}
 }
 

@@ -22,7 +22,7 @@ func (l *Loader) speakOfData(now member.Time) {
 // OnDigest notes a member that may begin a fetch, and will find no mark in the answer. The mark of a node that speaks
 // a moment later may arrive after the end of that fetch.
 func (l *Loader) OnDigest(from effect.Peer) {
-	if !l.quiet || l.status.Err == nil || from.Lane != effect.Stream {
+	if !l.mustRefuse() || from.Lane != effect.Stream {
 		return
 	}
 	if l.misled == nil {
@@ -37,7 +37,7 @@ func (l *Loader) RefusesFetch(now member.Time, from effect.Peer, v *wire.Vector)
 	if from.Lane != effect.Stream || !v.Want || v.Covered != wire.AllSlices {
 		return false
 	}
-	wasQuiet := l.quiet || l.misled[from.ID]
+	wasQuiet := l.mustRefuse() || l.misled[from.ID]
 	delete(l.misled, from.ID)
 	if !wasQuiet || l.status.Err == nil {
 		return false
@@ -45,9 +45,41 @@ func (l *Loader) RefusesFetch(now member.Time, from effect.Peer, v *wire.Vector)
 	if o := l.published(from.ID); o.Mark == catchup.Unmarked && o.Saved.State == catchup.Loaded {
 		return false // a founder compares with its first members, and is loaded whatever they have
 	}
-	l.Speak(now)
-	l.allowed = min(l.allowed, now) // the mark must not come after the answer to the next fetch
+	if l.mustRefuse() {
+		l.speakAtOnce(now)
+	}
 	return true
+}
+
+// mustRefuse reports whether members take this node for loaded, and it may lack something.
+func (l *Loader) mustRefuse() bool { return l.quiet && l.status.Err != nil && !l.hasAllByJoin() }
+
+// hasAllByJoin reports whether the answer to the join of a quiet node had all that there is: its contact passes for loaded,
+// it names a member that is, and nobody has shown any shared facts. When a thousand nodes join at once, their fetches
+// would take longer than they wait, and the mark of each would cost all members a signature.
+func (l *Loader) hasAllByJoin() bool {
+	if !l.quiet || l.contact.IsZero() || l.published(l.contact).Mark != catchup.Unmarked {
+		return false
+	}
+	for i := 1; i < l.swim.Len(); i++ {
+		if o := l.published(l.swim.IDOf(i)); o.Mark == catchup.Unmarked && o.Saved.State == catchup.Loaded {
+			return true
+		}
+	}
+	return false
+}
+
+// OnRoots ends the quiet of a node when a member shows that there are shared facts.
+func (l *Loader) OnRoots(now member.Time, roots *wire.Roots) {
+	if l.quiet && roots.Context != 0 {
+		l.speakAtOnce(now)
+	}
+}
+
+// speakAtOnce is Speak in this step, since the mark must not come after the answer to the next fetch.
+func (l *Loader) speakAtOnce(now member.Time) {
+	l.Speak(now)
+	l.allowed = min(l.allowed, now)
 }
 
 // Speak makes a quiet node publish whether it is loaded; see [Options.Quiet].
