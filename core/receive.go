@@ -233,6 +233,7 @@ func (m *Machine) onVector(now Time, from Peer, v *wire.Vector, in *wire.Receive
 	if m.loader.RefusesFetch(now, from, v) {
 		return
 	}
+	m.loader.OnVector(now, v)
 	if v.Want && v.Covered == 0 && m.incoming.Busy(now) {
 		return // release 0.4 would take the answer for the end of entries, though its digest got none
 	}

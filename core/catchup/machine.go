@@ -46,7 +46,7 @@ type Sight struct {
 	Fetch Fetch
 	// HasFacts is set if the node has ever held a shared fact.
 	HasFacts bool
-	// HasAll is set if the answer to its join has brought all that there is. One fetch confirms that, but is not repeated.
+	// HasAll is set if the answer to its join is taken for all that there is. It then fetches only once.
 	HasAll bool
 	// Wall is the time in nanoseconds since 1970.
 	Wall int64

@@ -30,7 +30,7 @@ const (
 	callMax = 16
 	// callTries is how often, twice a period. With 20 % loss, one in 500 live members stays silent.
 	callTries = 6
-	// callStream is the try that takes a stream, in case UDP is blocked.
+	// callStream is the try that takes a stream, in case UDP is blocked, unless the node has lately been overloaded.
 	callStream = 3
 	// callKept is for how many periods a result counts. Failed probes renew it sooner.
 	callKept = 30

@@ -71,7 +71,7 @@ type Loader struct {
 
 	unnamedPeers, lacksKey, quiet bool
 	misled                        map[member.NodeID]bool // see [Loader.OnDigest]
-	contact                       member.NodeID          // has answered the last join
+	contact                       member.NodeID          // see onJoined; zero once the node is loaded
 	silent                        []netip.AddrPort       // see SilentSeeds
 
 	known    int          // members in the table at the last look; those that died long ago are added without an event
@@ -193,7 +193,7 @@ func (l *Loader) OnEvents(now member.Time) {
 		e := &l.out.Events[i]
 		if e.Kind == effect.JoinDone {
 			l.search.OnAnswer(e.Addr)
-			l.contact = e.ID
+			l.onJoined(e.ID)
 		}
 		matters := e.Kind == effect.JoinDone || e.Claim.State.Valid() || e.Kind == effect.MetaSet || e.Kind == effect.MetaDeleted
 		changed = changed || (waits && matters) || l.showsSource(e)

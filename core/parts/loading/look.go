@@ -12,6 +12,9 @@ func (l *Loader) look(now member.Time) {
 	d := l.machine.Step(now, s)
 	l.status, l.silent = d.Status, nil
 	l.nextLook.Set(l.machine.Deadline(now))
+	if d.Err == nil { // its join says nothing of a cluster that it meets later
+		l.contact = member.NodeID{}
+	}
 	l.known, l.hadFacts = l.swim.Len(), s.HasFacts
 	if d.Mark == catchup.MarkSearching && d.Saved.State == catchup.Searching && len(s.Members) > 0 {
 		l.silent = l.search.Silent()

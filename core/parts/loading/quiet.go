@@ -54,19 +54,32 @@ func (l *Loader) RefusesFetch(now member.Time, from effect.Peer, v *wire.Vector)
 // mustRefuse reports whether members take this node for loaded, and it may lack something.
 func (l *Loader) mustRefuse() bool { return l.quiet && l.status.Err != nil && !l.hasAllByJoin() }
 
-// hasAllByJoin reports whether the answer to the join of a quiet node had all that there is: its contact passes for loaded,
-// it names a member that is, and nobody has shown any shared facts. When a thousand nodes join at once, their fetches
-// would take longer than they wait, and the mark of each would cost all members a signature.
+// hasAllByJoin reports whether the answer to the join of a quiet node had all that there is, and nobody has shown any
+// shared facts since. When a thousand nodes join at once, their fetches would take longer than they wait, and the mark of
+// each would cost all members a signature.
 func (l *Loader) hasAllByJoin() bool {
-	if !l.quiet || l.contact.IsZero() || l.published(l.contact).Mark != catchup.Unmarked {
-		return false
+	return l.quiet && !l.contact.IsZero() && l.published(l.contact).Mark == catchup.Unmarked // a mark may come late
+}
+
+// onJoined notes the contact of a join if it passes for loaded, and its answer has a live member that says so of itself.
+func (l *Loader) onJoined(contact member.NodeID) {
+	l.contact = member.NodeID{}
+	if !l.quiet || l.published(contact).Mark != catchup.Unmarked {
+		return
 	}
-	for i := 1; i < l.swim.Len(); i++ {
-		if o := l.published(l.swim.IDOf(i)); o.Mark == catchup.Unmarked && o.Saved.State == catchup.Loaded {
-			return true
+	for id := range l.swim.Others() {
+		if o := l.published(id); o.Mark == catchup.Unmarked && o.Saved.State == catchup.Loaded {
+			l.contact = contact
+			return
 		}
 	}
-	return false
+}
+
+// OnVector ends the quiet of a node when a member names writes of shared facts.
+func (l *Loader) OnVector(now member.Time, v *wire.Vector) {
+	if l.quiet && !l.facts.KnowsAll(*v) {
+		l.speakAtOnce(now)
+	}
 }
 
 // OnRoots ends the quiet of a node when a member shows that there are shared facts.

@@ -81,7 +81,7 @@ func (p *Publisher) Publish(now time.Time, problems []api.AgentProblem, paths []
 	if p.changed.IsZero() {
 		p.changed = now
 	}
-	if concernsOnlyLoad(p.codes, codes) && slices.Equal(paths, p.paths) && now.Sub(p.changed) < p.delay {
+	if differOnlyInLoad(p.codes, codes) && slices.Equal(paths, p.paths) && now.Sub(p.changed) < p.delay {
 		return nil
 	}
 	if err := write(value); err != nil {
@@ -91,11 +91,11 @@ func (p *Publisher) Publish(now time.Time, problems []api.AgentProblem, paths []
 	return nil
 }
 
-// concernsOnlyLoad reports whether one of two lists has problems of the load, and the other problems are the same.
-func concernsOnlyLoad(before, after []api.ProblemCode) bool {
+// differOnlyInLoad reports whether two lists differ, and only in problems of the load.
+func differOnlyInLoad(before, after []api.ProblemCode) bool {
 	ofLoad := func(c api.ProblemCode) bool { return kindOf(c).ofLoad }
 	others := func(codes []api.ProblemCode) []api.ProblemCode { return slices.DeleteFunc(slices.Clone(codes), ofLoad) }
-	return slices.ContainsFunc(slices.Concat(before, after), ofLoad) && slices.Equal(others(before), others(after))
+	return !slices.Equal(before, after) && slices.Equal(others(before), others(after))
 }
 
 // encode shares the room among the causes. What one does not need is left to those after it.
