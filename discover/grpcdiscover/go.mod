@@ -3,7 +3,7 @@ module github.com/hearsay-gossip/hearsay/discover/grpcdiscover
 go 1.26.0
 
 require (
-	github.com/hearsay-gossip/hearsay v0.0.0-20261231071553-2b1e2683398c
+	github.com/hearsay-gossip/hearsay v0.0.0-20261231104313-2a8b35ae1ae2
 	google.golang.org/grpc v1.63.2
 )
 
