@@ -11,7 +11,8 @@
 // All go by stream, where a member answers in order. So the vector is no older than the entries.
 //
 // An owner may begin a new generation meanwhile, as when it restarts. That voids what was listed, so A must get
-// the new one, as far as it is announced when A has all else.
+// the new one, as far as it is announced when A has all else. If that owner is B, its answer is void: A judges
+// by B's metadata whether B is loaded, so both must come from one run.
 //
 // Package catchup decides whom to ask, and when to ask again. core/testdata/29-first-sync.txt shows the packets.
 package fetch

@@ -73,6 +73,7 @@ type fetch struct {
 	began     member.Time // when the digest was sent, to the millisecond as its echo
 	factsAsOf member.Time // as of when the answer is evidence for facts; see [freshness.Ledger.Weigh]
 	stage     stage
+	source    wire.Stamp                   // what the member's entries say of itself
 	missing   map[member.NodeID]wire.Stamp // of the entries, those that this node neither holds nor has refused
 	target    []byte                       // the body of the member's vector
 	earlier   [][]byte                     // the targets of unfinished fetches from other members; see showsEarlier
@@ -175,6 +176,9 @@ func (f *Fetcher) OnEntries(from effect.Peer, entries wire.Entries, asked, facts
 		f.generations[id], _ = f.metadata.Stamp(id)
 	}
 	for s := (wire.Stamp{}); entries.Next(&s); {
+		if s.ID == f.from {
+			f.source = s
+		}
 		if !f.Holds(s.ID, s) {
 			f.missing[s.ID], f.generations[s.ID] = s, s.Generation
 		}
@@ -226,6 +230,17 @@ func (f *Fetcher) followOwners() bool {
 	return true
 }
 
+// knowsOtherRun reports whether this node's record or metadata of the member is from another run than the answer.
+// A member that has started from an old disk seems loaded by the metadata of its last run, until it learns of that.
+func (f *Fetcher) knowsOtherRun() bool {
+	if f.source.Generation == 0 { // the run that has answered has no mark to hide
+		return false
+	}
+	epoch, _ := f.swim.EpochOf(f.from)
+	generation, _ := f.metadata.Wanted(f.from)
+	return epoch > f.source.Claim.Epoch || generation > f.source.Generation
+}
+
 // knowledge returns a hash of the members, their metadata and the writes of shared facts.
 func (f *Fetcher) knowledge() uint64 {
 	roots, _ := f.facts.Roots()
@@ -272,7 +287,8 @@ func (f *Fetcher) Status(now member.Time) catchup.Fetch {
 	if f.announced != nil {
 		f.node.CopyAnnounced(f.announced)
 	}
-	if f.stage == awaitsData {
+	isAnswered := f.stage >= awaitsData && !f.knowsOtherRun()
+	if isAnswered && f.stage == awaitsData {
 		maps.DeleteFunc(f.missing, f.Holds)
 		f.pending = slices.DeleteFunc(f.pending, func(s wire.Stamp) bool {
 			_, pending := f.node.Pending(s.ID)
@@ -288,7 +304,7 @@ func (f *Fetcher) Status(now member.Time) catchup.Fetch {
 	}
 	_, coming := f.facts.Coming(now)
 	return catchup.Fetch{
-		Answered: f.stage >= awaitsData, Complete: f.stage == complete, Partial: len(f.missing) > 0,
+		Answered: isAnswered, Complete: f.stage == complete, Partial: len(f.missing) > 0,
 		Progress: f.progress, Arriving: coming > 0,
 	}
 }
