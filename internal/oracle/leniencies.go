@@ -18,6 +18,7 @@ const (
 	StillMissed
 	HiddenTransfer
 	ReplacedPart
+	DeletedGap
 	NotAllHadIt
 	MayHaveSynced
 	SlowLookups
@@ -53,6 +54,7 @@ var Leniencies = [...]struct {
 	StillMissed:       {6, "a member counts one that the others have retired"},
 	HiddenTransfer:    {6, "a stale member gets 10 s to show a part of a slow transfer"},
 	ReplacedPart:      {6, "a member is stale, and may have a part of a slow member's writes under a newer value"},
+	DeletedGap:        {6, "a member is stale, and may still lack a slow member's write that has been deleted since"},
 	NotAllHadIt:       {7, "an agent answers without a write that not all others showed at its start"},
 	MayHaveSynced:     {7, "a new agent beside one that has answered is not taken for a founder"},
 	SlowLookups:       {8, "the lookups of a slow member are not checked"},

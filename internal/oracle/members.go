@@ -177,7 +177,8 @@ func (o *Oracle) stayCurrent(group []int) {
 			continue
 		}
 		switch {
-		case o.except(ArrivesInPart, o.arrivesInPart(group)), o.lenient(ReplacedPart, o.partMayBeReplaced(group)):
+		case o.except(ArrivesInPart, o.arrivesInPart(group)), o.lenient(ReplacedPart, o.partMayBeReplaced(group)),
+			o.lenient(DeletedGap, o.gapMayBeDeleted(group)):
 			if r.stale != 0 {
 				o.countUndecided(-1)
 			}
@@ -256,8 +257,7 @@ func (o *Oracle) arrivesInPart(group []int) bool {
 func (o *Oracle) partMayBeReplaced(group []int) bool {
 	gaps := make(map[*run]bool)
 	for _, w := range o.store.all {
-		isSlowWriters := !slices.Contains(group, w.by.node) && o.nodes[w.by.node].run == w.by && !o.severed(w.by.node, group)
-		if !isSlowWriters || w.at < o.world.broke {
+		if !o.isSlowWrite(w, group) {
 			continue
 		}
 		replaced := slices.ContainsFunc(group, func(i int) bool {
@@ -270,6 +270,32 @@ func (o *Oracle) partMayBeReplaced(group []int) bool {
 		gaps[w.by] = gaps[w.by] || slices.ContainsFunc(group, func(i int) bool { return o.lacks(o.nodes[i].run, w) })
 	}
 	return false
+}
+
+// gapMayBeDeleted is [Oracle.arrivesInPart] for a gap that no reader can see: one of a group has never shown a value of a
+// node outside it, and has a later write of that node to another key. The value has been deleted since, and the
+// key looks the same whether or not that deletion has arrived.
+func (o *Oracle) gapMayBeDeleted(group []int) bool {
+	for _, w := range o.store.all {
+		if w.Deletes || !o.isSlowWrite(w, group) {
+			continue
+		}
+		later := w.by.writes[slices.Index(w.by.writes, w)+1:]
+		for _, i := range group {
+			r := o.nodes[i].run
+			overtook := func(x *Write) bool { return x.Key != w.Key && o.hasReached(r, x) }
+			if !r.knows(w) && o.mayBeDeleted(r, w) && slices.ContainsFunc(later, overtook) {
+				return true
+			}
+		}
+	}
+	return false
+}
+
+// isSlowWrite reports whether a write was made during the present fault, by a process outside a group that the group still hears.
+func (o *Oracle) isSlowWrite(w *Write, group []int) bool {
+	by := w.by.node
+	return w.at >= o.world.broke && !slices.Contains(group, by) && o.nodes[by].run == w.by && !o.severed(by, group)
 }
 
 // hasReached reports whether a write may have reached a node. One that can end unseen must have been seen,
