@@ -24,7 +24,10 @@ func (o *Oracle) Meets(node, other int) {
 }
 
 // Bootstrapped says that an operator has let an agent go on with what it has.
-func (o *Oracle) Bootstrapped(node int) { o.nodes[node].run.past.answered = true }
+func (o *Oracle) Bootstrapped(node int) {
+	r := o.nodes[node].run
+	r.past.answered, r.bootstrapped = true, true
+}
 
 // HasCluster reports whether any agent has ever answered.
 func (o *Oracle) HasCluster() bool {

@@ -129,6 +129,8 @@ type run struct {
 	got     map[*message]bool
 	missed  map[int]int // by sender
 	named   map[int]int // in how many of its warnings in a row each member was
+
+	bootstrapped bool // an operator has told it to go on, and it has not answered since
 }
 
 // New returns an oracle for a number of nodes. It calls fail for each violation.
