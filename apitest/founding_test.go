@@ -3,6 +3,7 @@ package apitest
 import (
 	"errors"
 	"net"
+	"os"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -138,5 +139,27 @@ func TestAClusterThatMeetsAnOlderOneLoadsAgain(t *testing.T) {
 			got, _ := n.Meta().Get(catchup.SavedKey)
 			return n.Ready() == nil && string(got) == string(want)+"\x01" // it came from another cluster
 		})
+	})
+}
+
+func TestAFoundingThatIsPublishedSurvivesACrash(t *testing.T) {
+	dir, crashed := t.TempDir(), t.TempDir()
+	synctest.Test(t, func(t *testing.T) {
+		v := newVirtual(t)
+		foundingIn := func(dir string) (*Node, string) {
+			n := v.start(1, func(c *Config) { c.Seeds, c.DataDir, c.Epoch = nil, dir, 0 })
+			synctest.Wait()
+			founding, _ := n.Meta().Get(catchup.SavedKey)
+			return n, string(founding)
+		}
+		n, before := foundingIn(dir)
+		if err := os.CopyFS(crashed, os.DirFS(dir)); err != nil {
+			t.Fatal(err)
+		}
+		closeNode(t, n)
+		time.Sleep(time.Second)
+		if _, after := foundingIn(crashed); before == "" || after != before {
+			t.Errorf("it has published %q, and after the crash %q", before, after)
+		}
 	})
 }

@@ -29,6 +29,9 @@ const (
 	// turnMax is how long a new node leaves the founding to the new member with the lowest ID. If each
 	// founded a cluster, all but one would have to sync again a moment after they were ready.
 	turnMax = 3 * time.Second
+	// saveMax is how long a founder waits for its disk before it tells the members all the same. It is enough for
+	// two syncs of a slow disk, and one that hangs delays the other new nodes by this much.
+	saveMax = 500 * time.Millisecond
 )
 
 // Sight is what a node knows at one moment.
@@ -48,6 +51,8 @@ type Sight struct {
 	HasFacts bool
 	// HasAll is set if the answer to its join is taken for all that there is. It then fetches only once.
 	HasAll bool
+	// MustSave is set if the node has a disk that has not answered [Status.AwaitsDisk].
+	MustSave bool
 	// Wall is the time in nanoseconds since 1970.
 	Wall int64
 }
@@ -106,6 +111,7 @@ type Machine struct {
 	settling  member.Time // settle from the last change of the number of members
 	grace     member.Time // grace from when sources appeared; 0 while there are none
 	turn      member.Time // turnMax from when the node could have founded a cluster; 0 before
+	saving    member.Time // saveMax from when it has founded one; 0 before, and once the disk has answered
 }
 
 // New returns the machine of a node that has started at a time.
@@ -151,8 +157,16 @@ func (m *Machine) Step(now member.Time, s *Sight) Decision {
 		d = m.search(now, s)
 	}
 	d.Settled, d.Saved = m.settled && d.Err == nil, m.saved
-	// That a node has a part matters to others only if they have no source either.
-	if m.saved.State == Loaded || (m.saved.State == Syncing && !hasSources) {
+	if !s.MustSave {
+		m.saving = 0
+	}
+	switch {
+	case d.Err == nil && now < m.saving:
+		// Members save that they need the data of this cluster. If all crashed before any disk says that it has
+		// that, they would wait for ever.
+		d.AwaitsDisk, d.Mark = true, MarkSearching
+	case m.saved.State == Loaded, m.saved.State == Syncing && !hasSources:
+		// That a node has a part matters to others only if they have no source either.
 		d.Publish = m.published()
 	}
 	if hasSources && m.saved.State == Searching { // facts may arrive before it is certain that their sender is loaded
@@ -164,7 +178,7 @@ func (m *Machine) Step(now member.Time, s *Sight) Decision {
 // Deadline returns when a step may decide differently on the same sight.
 func (m *Machine) Deadline(now member.Time) member.Time {
 	fetch := m.fetcher.deadlines()
-	timers := append(fetch[:], m.grace)
+	timers := append(fetch[:], m.grace, m.saving)
 	if m.state == Searching {
 		timers = append(timers, m.hideFacts, m.await, m.company, m.settling, m.turn)
 	}
@@ -334,6 +348,9 @@ func (m *Machine) search(now member.Time, s *Sight) Decision {
 	m.turn = cmp.Or(m.turn, now.Add(turnMax))
 	if m.saved.State == Searching && now < m.turn && s.has(func(o Member) bool { return o.ID.Compare(m.id) < 0 }) {
 		return waits(why, MarkStarting)
+	}
+	if m.saved.State == Searching {
+		m.saving = now.Add(saveMax)
 	}
 	m.goOn(s.Wall)
 	return Decision{}

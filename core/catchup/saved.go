@@ -147,7 +147,7 @@ type Mark string
 const (
 	// Unmarked is a node without the key: it is loaded, or does not say.
 	Unmarked Mark = ""
-	// MarkSearching is a node that expects members which it has not met.
+	// MarkSearching is a node that expects members which it has not met, or is saving its founding. Others found no cluster beside it.
 	MarkSearching Mark = "\xffsearching"
 	// MarkRefused is a node that knows of a cluster whose ring key it lacks.
 	MarkRefused Mark = "\xffrefused"

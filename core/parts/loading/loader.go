@@ -53,6 +53,8 @@ type Options struct {
 	// no [Loader.Speak]. Each member would check a signature for it, which takes longer than the rest of a join. Others take it for
 	// loaded, so it answers no fetch while it may lack something.
 	Quiet bool
+	// Saves is set if the driver answers [catchup.Status.AwaitsDisk] with [Loader.OnFoundingSaved].
+	Saves bool
 }
 
 // Loader gets a node its cluster's data. Until [Loader.Begin], the node counts as loaded, and publishes nothing about that.
@@ -70,6 +72,7 @@ type Loader struct {
 	status  catchup.Status
 
 	unnamedPeers, lacksKey, quiet bool
+	mustSave                      bool                   // see [catchup.Sight.MustSave]
 	misled                        map[member.NodeID]bool // see [Loader.OnDigest]
 	contact                       member.NodeID          // see onJoined; zero once the node is loaded
 	silent                        []netip.AddrPort       // see SilentSeeds
@@ -98,6 +101,7 @@ func New(cfg Config) *Loader {
 // Begin makes the node look for its cluster's data.
 func (l *Loader) Begin(now member.Time, o Options) {
 	l.machine, l.unnamedPeers, l.quiet = catchup.New(now, l.id, o.Saved), o.UnnamedPeers, o.Quiet
+	l.mustSave = o.Saves
 	l.nextLook.Set(now)
 	l.allowed = now.Add(-lookBurst * lookEvery)
 }
@@ -127,6 +131,12 @@ func (l *Loader) SetSeeds(now member.Time, seeds catchup.Seeds) {
 func (l *Loader) SetLacksKey(now member.Time, lacks bool) {
 	l.lacksKey = lacks
 	l.hurry(now)
+}
+
+// OnFoundingSaved notes that the disk has the node's founding, or has failed.
+func (l *Loader) OnFoundingSaved(now member.Time) {
+	l.mustSave = false
+	l.nextLook.Hasten(now)
 }
 
 // Expect makes the node wait for the members of an earlier epoch, up to a time.

@@ -47,7 +47,7 @@ func (l *Loader) publishDecision(now member.Time, d *catchup.Decision, mark catc
 func (l *Loader) sight(now member.Time) *catchup.Sight {
 	s := &catchup.Sight{
 		Found: l.search.Found(l.node.Known()), Refused: l.lacksKey, Mark: l.published(l.id).Mark,
-		Fetch: l.node.Fetched(now), HasFacts: l.hasFacts(), HasAll: l.hasAllByJoin(),
+		Fetch: l.node.Fetched(now), HasFacts: l.hasFacts(), HasAll: l.hasAllByJoin(), MustSave: l.mustSave,
 		Wall: l.node.Wall(now), Members: make([]catchup.Member, 0, l.swim.Live()),
 	}
 	s.Found.Missing = s.Found.Missing || l.unnamedPeers

@@ -27,6 +27,9 @@ func (d *Driver) AskLoading() *Loading {
 	return d.Loading()
 }
 
+// FoundingSaved answers [catchup.Status.AwaitsDisk].
+func (d *Driver) FoundingSaved() { d.post(func(l *Loop) { l.Step(core.FoundingSaved{}) }) }
+
 func (d *Driver) replaceLoading(s catchup.Status, ended bool) {
 	if old := d.loading.Swap(&Loading{s, ended, make(chan struct{})}); old != nil {
 		close(old.Replaced)
