@@ -22,7 +22,7 @@ func (l *Loader) speakOfData(now member.Time) {
 // OnDigest notes a member that may begin a fetch, and will find no mark in the answer. The mark of a node that speaks
 // a moment later may arrive after the end of that fetch.
 func (l *Loader) OnDigest(from effect.Peer) {
-	if !l.mustRefuse() || from.Lane != effect.Stream {
+	if !l.quiet || l.status.Err == nil || from.Lane != effect.Stream {
 		return
 	}
 	if l.misled == nil {
@@ -31,28 +31,23 @@ func (l *Loader) OnDigest(from effect.Peer) {
 	l.misled[from.ID] = true
 }
 
-// RefusesFetch reports whether a vector asks for the end of a fetch that this node must not answer, since it is not
-// loaded and had not said so when that began. It says so now, and the member then asks another one.
+// RefusesFetch reports whether a vector asks for the end of a fetch that this node must not answer, since it may lack
+// something and had not said so when that began. It says so now, and the member then asks another one.
 func (l *Loader) RefusesFetch(now member.Time, from effect.Peer, v *wire.Vector) bool {
 	if from.Lane != effect.Stream || !v.Want || v.Covered != wire.AllSlices {
 		return false
 	}
-	wasQuiet := l.mustRefuse() || l.misled[from.ID]
+	wasQuiet := l.quiet || l.misled[from.ID]
 	delete(l.misled, from.ID)
-	if !wasQuiet || l.status.Err == nil {
+	if !wasQuiet || l.status.Err == nil || l.hasAllByJoin() {
 		return false
 	}
-	if o := l.published(from.ID); o.Mark == catchup.Unmarked && o.Saved.State == catchup.Loaded {
+	if l.saysLoaded(from.ID) {
 		return false // a founder compares with its first members, and is loaded whatever they have
 	}
-	if l.mustRefuse() {
-		l.speakAtOnce(now)
-	}
+	l.Speak(now)
 	return true
 }
-
-// mustRefuse reports whether members take this node for loaded, and it may lack something.
-func (l *Loader) mustRefuse() bool { return l.quiet && l.status.Err != nil && !l.hasAllByJoin() }
 
 // hasAllByJoin reports whether the answer to the join of a quiet node had all that there is, and nobody has shown any
 // shared facts since. When a thousand nodes join at once, their fetches would take longer than they wait, and the mark of
@@ -68,38 +63,40 @@ func (l *Loader) onJoined(contact member.NodeID) {
 		return
 	}
 	for id := range l.swim.Others() {
-		if o := l.published(id); o.Mark == catchup.Unmarked && o.Saved.State == catchup.Loaded {
+		if l.saysLoaded(id) {
 			l.contact = contact
 			return
 		}
 	}
 }
 
+// saysLoaded reports whether a member has published that it is loaded, and is not merely without a mark.
+func (l *Loader) saysLoaded(id member.NodeID) bool {
+	o := l.published(id)
+	return o.Mark == catchup.Unmarked && o.Saved.State == catchup.Loaded
+}
+
 // OnVector ends the quiet of a node when a member names writes of shared facts.
 func (l *Loader) OnVector(now member.Time, v *wire.Vector) {
 	if l.quiet && !l.facts.KnowsAll(*v) {
-		l.speakAtOnce(now)
+		l.Speak(now)
 	}
 }
 
 // OnRoots ends the quiet of a node when a member shows that there are shared facts.
 func (l *Loader) OnRoots(now member.Time, roots *wire.Roots) {
-	if l.quiet && roots.Context != 0 {
-		l.speakAtOnce(now)
+	if roots.Context != 0 {
+		l.Speak(now)
 	}
 }
 
-// speakAtOnce is Speak in this step, since the mark must not come after the answer to the next fetch.
-func (l *Loader) speakAtOnce(now member.Time) {
-	l.Speak(now)
-	l.allowed = min(l.allowed, now)
-}
-
-// Speak makes a quiet node publish whether it is loaded; see [Options.Quiet].
+// Speak makes a quiet node publish whether it is loaded; see [Options.Quiet]. It does so in this step, since the mark must
+// not come after the answer to the next fetch.
 func (l *Loader) Speak(now member.Time) {
 	if l.quiet {
 		l.quiet = false
 		l.nextLook.Hasten(now)
+		l.allowed = min(l.allowed, now)
 	}
 }
 
