@@ -164,3 +164,32 @@ func TestABusyNodeSpeaksAtOnce(t *testing.T) {
 		t.Error("it has no mark")
 	}
 }
+
+// Only the end of a view says whether there are shared facts.
+func TestHalfAViewIsNotPassedOnAsAll(t *testing.T) {
+	for _, later := range []time.Duration{0, 12 * time.Second} { // while the join of the contact is open, and after it has failed
+		n := &mesh{t: t}
+		source := n.addSource(60_000)
+		loaded := catchup.Saved{State: catchup.Loaded, Founding: catchup.Founding{Time: 1}}
+		n.step(source, &Put{Key: catchup.SavedKey, Value: loaded.Append(nil)})
+		n.edit = func(_, to int, t wire.Type, message []byte) []byte {
+			if to == source && t != wire.TypeJoin && t != wire.TypeRecord {
+				return nil
+			}
+			return message
+		}
+		contact := n.addQuiet(source)
+		n.edit = func(from, to int, _ wire.Type, message []byte) []byte {
+			if from == source || to == source {
+				return nil
+			}
+			return message
+		}
+		n.run(later)
+		i := n.addQuiet(contact)
+		n.run(20 * time.Second)
+		if n.isLoaded(i) {
+			t.Errorf("a node that joins after %v is loaded", later)
+		}
+	}
+}

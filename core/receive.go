@@ -173,7 +173,9 @@ func (m *Machine) handle(now Time, from Peer, in *wire.Received) {
 		m.onFlow(now, from, msg)
 	case *wire.Join:
 		m.routes.Forget(from.ID) // its stream works, and it knows no tunnel
-		m.contact.OnJoin(now, from, msg)
+		if served := m.contact.OnJoin(now, from, msg); served {
+			m.loader.OnViewSent(now)
+		}
 	case *wire.JoinAck:
 		m.joiner.OnJoinAck(now, from, msg, in.Trailers)
 	case *wire.Referral:

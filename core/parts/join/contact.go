@@ -33,18 +33,19 @@ type Contact struct {
 }
 
 // OnJoin sends all that this node knows to a node that joins, or refers it to another member. The record of
-// that node came in the same payload. If the member table had no room for it, the join is refused.
-func (c *Contact) OnJoin(now member.Time, from effect.Peer, j *wire.Join) {
+// that node came in the same payload. If the member table had no room for it, the join is refused. It reports whether
+// it sends its view.
+func (c *Contact) OnJoin(now member.Time, from effect.Peer, j *wire.Join) (served bool) {
 	c.reply.Begin(from)
 	if _, known := c.swim.Lookup(from.ID); !known {
 		c.reply.Next()
 		c.addJoinAck(now, j.Seq, wire.JoinFull)
-		return
+		return false
 	}
 	if addr, referred := c.refer(now, from, j); referred {
 		c.reply.Next()
 		c.out.Add(&wire.Referral{Seq: j.Seq, Addr: addr})
-		return
+		return false
 	}
 	c.reply.AddView(now, j.Seq)
 	c.add(now, from)
@@ -52,6 +53,7 @@ func (c *Contact) OnJoin(now member.Time, from effect.Peer, j *wire.Join) {
 	// The timer of a busy node may be seconds late.
 	c.reply.End(now)
 	c.Tick(now)
+	return true
 }
 
 // EndView ends the answer to a join, after all members have been sent.

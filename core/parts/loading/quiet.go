@@ -39,7 +39,7 @@ func (l *Loader) RefusesFetch(now member.Time, from effect.Peer, v *wire.Vector)
 	}
 	wasQuiet := l.quiet || l.misled[from.ID]
 	delete(l.misled, from.ID)
-	if !wasQuiet || l.status.Err == nil || l.hasAllByJoin() {
+	if !wasQuiet || !l.mayLack() {
 		return false
 	}
 	if l.saysLoaded(from.ID) {
@@ -59,15 +59,28 @@ func (l *Loader) hasAllByJoin() bool {
 // onJoined notes the contact of a join if it passes for loaded, and its answer has a live member that says so of itself.
 func (l *Loader) onJoined(contact member.NodeID) {
 	l.contact = member.NodeID{}
-	if !l.quiet || l.published(contact).Mark != catchup.Unmarked {
-		return
+	if l.quiet && l.published(contact).Mark == catchup.Unmarked && l.knowsLoaded() {
+		l.contact = contact
 	}
+}
+
+// OnViewSent ends the quiet of a node that may lack something, if a joiner would take its view for all that there is.
+func (l *Loader) OnViewSent(now member.Time) {
+	if l.quiet && l.mayLack() && l.knowsLoaded() {
+		l.Speak(now)
+	}
+}
+
+func (l *Loader) mayLack() bool { return l.status.Err != nil && !l.hasAllByJoin() }
+
+// knowsLoaded reports whether a live member says that it is loaded.
+func (l *Loader) knowsLoaded() bool {
 	for id := range l.swim.Others() {
 		if l.saysLoaded(id) {
-			l.contact = contact
-			return
+			return true
 		}
 	}
+	return false
 }
 
 // saysLoaded reports whether a member has published that it is loaded, and is not merely without a mark.
