@@ -10,7 +10,7 @@ import (
 // An agent makes little garbage, so it collects twice as often as Go does by default. That saves an eighth
 // of the memory with 3,000 services. But a small heap then has room for only some hundred requests, and
 // under load collections would take a third of the CPU time. So the room grows while they follow each
-// other within gcPause, up to gcRoomMax bytes, and returns to the minimum when they are rare again.
+// other within gcPause, up to gcRoomMax bytes, and returns to the minimum when they are gcRare apart.
 // A collection of a heap that grows, as in a join, frees little, so such a heap gets the room that Go gives it.
 // A large heap that has not been collected for gcRest, as after a join, is collected then, and gets less room.
 const (
@@ -19,7 +19,8 @@ const (
 	gcPercentGrow = 100
 	gcPercentMax  = 400
 	gcRoomMax     = 16 << 20
-	gcPause       = 100 * time.Millisecond
+	gcPause       = 300 * time.Millisecond
+	gcRare        = time.Second
 	gcRest        = 10 * time.Second
 )
 
@@ -64,7 +65,7 @@ func nextPercent(percent int, after time.Duration, before, live uint64) int {
 		percent *= 2
 	case after >= gcRest && live > 2*gcRoomMax:
 		return gcPercentRest
-	case after > 10*gcPause:
+	case after > gcRare:
 		return gcPercentMin
 	}
 	return max(least, min(percent, gcPercentMax, int(100*gcRoomMax/max(live, 1))))

@@ -35,6 +35,13 @@ func TestGarbageGetsRoomOnlyWhileCollectionsAreFrequent(t *testing.T) {
 	}
 }
 
+// So often collects an agent that only receives some thousand writes a second.
+func TestFiveCollectionsASecondAreFrequent(t *testing.T) {
+	if got := nextPercent(gcPercentMin, 200*time.Millisecond, 2<<20, 2<<20); got != 2*gcPercentMin {
+		t.Errorf("GOGC is %d, want %d", got, 2*gcPercentMin)
+	}
+}
+
 func TestALargeHeapGetsRoomWhileItGrows(t *testing.T) {
 	for before, want := range map[uint64]int{40: gcPercentGrow, 48: gcPercentMin} {
 		if got := nextPercent(gcPercentGrow, time.Second, before<<20, 50<<20); got != want {
