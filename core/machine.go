@@ -213,6 +213,7 @@ func (m *Machine) Step(now Time, in Input) *Output {
 		}
 		in.Dot, in.Err = erase(now, in.Key)
 	case *Confirm:
+		m.copies.Release()
 		m.confirm.Add(now, (*confirm.Wait)(in))
 	case *Replicate:
 		m.replicate(now, in)

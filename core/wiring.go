@@ -125,7 +125,7 @@ func (m *Machine) startParts(now Time, seq wire.Seq) {
 	})
 	m.copies, m.holder = copies.New(copies.Config{
 		ID: cfg.ID, Disk: cfg.Disk, Members: m.swim, Writes: writeProgress{m.facts, m.confirm}, Congestion: m.control, Out: out,
-		Unanswered: m.routes.Doubt, Cut: m.routes.Cut,
+		Unanswered: m.routes.Doubt, Cut: m.routes.Cut, Fill: func() { m.writes.Fill(out, cfg.PayloadMax) },
 	})
 }
 
@@ -194,9 +194,9 @@ func (n forWrites) OnWrite(now Time, seq uint64, bytes int, waits bool) {
 	n.m.confirm.OnWrite(now, seq, bytes, waits)
 }
 
-func (n forWrites) OnPublished(number uint64) {
+func (n forWrites) OnPublished(now Time, number uint64) {
 	n.m.confirm.OnPublished(number)
-	n.m.copies.Changed()
+	n.m.copies.OnPublished(now)
 }
 
 func (n forWrites) OnEpoch(now Time) {
@@ -206,6 +206,7 @@ func (n forWrites) OnEpoch(now Time) {
 
 func (n forWrites) OnEvent(now Time, e *Event) { n.m.confirm.OnBroadcastEvent(now, e) }
 func (n forWrites) UnderWay() bool             { return n.m.confirm.UnderWay() }
+func (n forWrites) HeldUntil() Time            { return n.m.copies.HeldUntil() }
 func (n forWrites) Laggards() []member.NodeID  { return n.m.confirm.Laggards() }
 func (n forWrites) OnState(now Time, from Peer, s *wire.State, hops uint8) {
 	n.m.metaSync.OnRelayedState(now, from, s, hops)

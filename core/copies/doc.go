@@ -4,7 +4,8 @@
 // Writes spread by broadcast, and reach the disks a second later. If an application waits for copies, the [Writer]
 // asks as many members as it needs to save now, and others if those are late. A [Holder] waits until it has all
 // writes that a request names, has its driver save, and then answers. One save serves all requests that were ready when
-// it began, and one answer covers all earlier writes of its writer.
+// it began, and one answer covers all earlier writes of its writer. Under load, the writes of concurrent clients are
+// gathered into one batch; see group.go.
 //
 // If no lane works between the two, a third member passes on the request and the answer, as it does for a probe.
 package copies
@@ -31,6 +32,8 @@ type Config struct {
 	Unanswered func(now member.Time, id member.NodeID)
 	// Cut reports whether no lane works to a member.
 	Cut func(id member.NodeID) bool
+	// Fill adds to the datagram that was opened last the writes that are about to be sent to its receiver.
+	Fill func()
 }
 
 // Members is the member table.
@@ -86,5 +89,6 @@ func (c *Config) send(to member.NodeID, m wire.Message) {
 	if addr, known := c.Members.Addr(to); known {
 		c.Out.Open(to, addr, effect.Datagram)
 		c.Out.Add(m)
+		c.Fill()
 	}
 }

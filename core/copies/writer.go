@@ -66,6 +66,7 @@ type Writer struct {
 	saved    uint64                    // the own disk has all writes up to this one
 	changed  bool                      // since the last Review
 	due      member.Time               // of the next repeat; only while there are waits
+	group    group
 }
 
 // holding is what is known of the disk of a member in one of its epochs.
@@ -116,7 +117,12 @@ func (w *Writer) Add(now member.Time, wait *Wait) {
 		return
 	}
 	at, _ := slices.BinarySearchFunc(w.waits, wait, func(a, b *Wait) int { return cmp.Compare(b.Dot.Seq, a.Dot.Seq) })
-	w.waits, w.changed = slices.Insert(w.waits, at, wait), true
+	w.waits = slices.Insert(w.waits, at, wait)
+	w.schedule()
+	w.group.onAdd(len(w.waits))
+	if wait.Members == 1 {
+		w.Release()
+	}
 }
 
 // Remove gives up a wait.
@@ -139,7 +145,7 @@ func (w *Writer) wrote(epoch member.Epoch, seq uint64) bool {
 // Disks returns how many live members are known to have a write of this node on their disks, this node included.
 func (w *Writer) Disks(seq uint64) int { return w.tally(&Wait{Dot: wire.Dot{Seq: seq}}).saved }
 
-// Changed says that [Writes.Sent] or [Writes.Reached] may return something else.
+// Changed says that [Writes.Reached] may return something else.
 func (w *Writer) Changed() { w.changed = true }
 
 // OnMember takes news of a member. What is known of its disk ends with its epoch.
@@ -291,7 +297,13 @@ func (w *Writer) Review(now member.Time) {
 		return
 	}
 	w.waits = slices.DeleteFunc(w.waits, func(wait *Wait) bool { return w.advance(now, wait) })
-	w.changed, w.due = false, member.Never
+	w.changed = false
+	w.schedule()
+}
+
+// schedule finds the time of the next repeat.
+func (w *Writer) schedule() {
+	w.due = member.Never
 	for id := range w.cfg.Members.Others() {
 		if h := w.holdings[id]; h.asked > h.saved {
 			w.due = min(w.due, h.due)
@@ -309,6 +321,7 @@ func (w *Writer) advance(now member.Time, wait *Wait) bool {
 		w.recruit(now, wait, t)
 	}
 	if outcome != Pending {
+		w.group.onEnd(now, wait.Dot.Seq)
 		wait.end(outcome)
 	}
 	return outcome != Pending

@@ -1,8 +1,8 @@
 // Package writes broadcasts the new writes of this node, of shared facts and of metadata, to all members.
 //
 // They travel like messages of applications: as fast, and in one copy to each member. They have a broadcast
-// machine of their own, so that they do not push messages out of its window, and do not share their numbers. Each
-// of its packets begins with the mark write-broadcasts. Members that miss a write find that out by comparing roots,
+// machine of their own, so that they do not push messages out of its window, and do not share their numbers. In a
+// packet they follow the mark write-broadcasts. Members that miss a write find that out by comparing roots,
 // so writes are kept for repair only for seconds.
 //
 //   - writes.go: the broadcast machine, and what arrives through it;

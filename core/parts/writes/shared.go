@@ -34,19 +34,22 @@ func (w *Broadcaster) publishShared(now member.Time) {
 	w.late = !ok
 	if ok {
 		w.full = false
-		w.node.OnPublished(seq)
+		w.node.OnPublished(now, seq)
 	}
 }
 
-// sharedDue returns when to publish writes of shared facts: at once if no earlier one is under way, or
-// the batch is full.
+// sharedDue returns when to publish writes of shared facts: at once if the batch is full. The pace applies
+// only while an earlier write is under way.
 func (w *Broadcaster) sharedDue() member.Time {
 	due := w.sharedBatch.due()
 	if due == member.Never || w.late {
 		return due
 	}
-	if !w.node.UnderWay() || w.sharedBatch.full() {
+	if w.sharedBatch.full() {
 		return 0
 	}
-	return due
+	if !w.node.UnderWay() {
+		due = 0
+	}
+	return max(due, w.node.HeldUntil())
 }

@@ -1,6 +1,7 @@
 package writes
 
 import (
+	"slices"
 	"time"
 
 	"github.com/hearsay-gossip/hearsay/core/broadcast"
@@ -18,13 +19,15 @@ type Node interface {
 	// OnWrite notes a write of a shared fact, its size, and whether it waits to be broadcast.
 	OnWrite(now member.Time, seq uint64, bytes int, waits bool)
 	// OnPublished notes the number of the broadcast that carries the writes that waited for one.
-	OnPublished(number uint64)
+	OnPublished(now member.Time, number uint64)
 	// OnEvent takes a query of another member, or a receipt or an answer for the present epoch of this node.
 	OnEvent(now member.Time, e *effect.Event)
 	// OnEpoch notes that the writes of this node are numbered anew.
 	OnEpoch(now member.Time)
 	// UnderWay reports whether some member may lack a write that was sent.
 	UnderWay() bool
+	// HeldUntil returns until when writes of shared facts wait for others that will share their syncs; 0 if they do not.
+	HeldUntil() member.Time
 	// Laggards returns the members for which receipts do not wait.
 	Laggards() []member.NodeID
 
@@ -188,6 +191,19 @@ func (w *Broadcaster) Send(now member.Time, to *effect.Out) {
 		to.AddEncoded(w.out.Parts(s))
 	}
 	w.out.Begin(now)
+}
+
+// Fill moves the next packet for the receiver of the datagram that was opened last into that datagram, if both fit
+// into payloadMax. So the receiver wakes once, and before those that [Broadcaster.Send] serves.
+func (w *Broadcaster) Fill(to *effect.Out, payloadMax int) {
+	open := to.Last()
+	i := slices.IndexFunc(w.out.Sends, func(s effect.Send) bool { return s.To == open.To && s.Addr == open.Addr && s.Lane == open.Lane })
+	if i < 0 || open.Size()+markSize+w.out.Sends[i].Size() > payloadMax {
+		return
+	}
+	to.Add(&w.mark)
+	to.AddEncoded(w.out.Parts(&w.out.Sends[i]))
+	w.out.Sends = slices.Delete(w.out.Sends, i, i+1)
 }
 
 // SetEpoch begins a new epoch of this node, in which its writes are numbered anew.
