@@ -319,3 +319,27 @@ func TestAFetchWaitsForTheWritesThatAnEarlierSourceHasNamed(t *testing.T) {
 		}
 	}
 }
+
+func TestANodeDoesWithoutFactsOnlyIfItHasRefusedThem(t *testing.T) {
+	for _, arrive := range []bool{true, false} {
+		n := &mesh{t: t}
+		source := n.addFounder()
+		n.step(source, &Write{Change: facts.Change{Key: "k", Value: string(make([]byte, 10_000))}})
+		n.run(time.Second)
+		small := n.add(0)
+		cfg := newPerson(small).config(1)
+		cfg.SharedLimits.Bytes = 1000
+		var err error
+		if n.machines[small], err = New(n.now, cfg); err != nil {
+			t.Fatal(err)
+		}
+		if !arrive {
+			n.lose(wire.TypeRange)
+		}
+		n.begin(small, CatchUp{}, source)
+		n.run(time.Minute)
+		if n.isLoaded(small) != arrive {
+			t.Errorf("the facts arrive: %t; %+v", arrive, n.machines[small].Loading())
+		}
+	}
+}

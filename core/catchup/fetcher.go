@@ -11,8 +11,8 @@ const (
 	// retryMin is how long a fetch may be unanswered or make no progress before the next member is asked.
 	// It doubles up to retryMax, since on a slow link the answer waits behind the data.
 	retryMin, retryMax = 2 * time.Second, 8 * time.Second
-	// fruitlessMax is how many fetches members must answer without any progress before the node
-	// concludes that it cannot hold the rest of the facts, as when its store is full. Those that lack metadata do not count.
+	// fruitlessMax is how many fetches members must answer without any progress before a node that refuses
+	// writes concludes that it cannot hold the rest of the facts. Those that lack metadata do not count.
 	fruitlessMax = 3
 )
 
@@ -28,6 +28,9 @@ type Fetch struct {
 	// Arriving is set while a batch of shared facts is on its way, from any member. On a slow link one may
 	// take longer than [Patience].
 	Arriving bool
+	// Refuses is set if the node's store has refused a write of another node, as when it is full. Otherwise what is
+	// missing has not arrived, and still may.
+	Refuses bool
 }
 
 // fetcher asks members in turn until a fetch is complete.
@@ -61,7 +64,7 @@ func (f *fetcher) step(now member.Time, state Fetch, candidates []member.NodeID)
 		if state.Complete || waiting {
 			return member.NodeID{}, state.Complete
 		}
-		if state.Answered && !state.Partial && !state.Arriving {
+		if state.Answered && state.Refuses && !state.Partial && !state.Arriving {
 			f.fruitless++
 		}
 		f.turn, f.pause = f.turn+1, min(2*f.pause, retryMax)

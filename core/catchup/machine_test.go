@@ -91,13 +91,13 @@ func TestWhenANodeIsLoaded(t *testing.T) {
 		}, "0s loading, 30s stalled+all, 1m0s loading, 1m10s loaded"},
 		"members answer, and the rest does not fit": {
 			func(_, _ time.Duration, _ byte) Sight {
-				return Sight{Members: with(Unmarked), Fetch: Fetch{Answered: true}}
+				return Sight{Members: with(Unmarked), Fetch: Fetch{Answered: true, Refuses: true}}
 			},
 			"0s loading, 30s loaded",
 		},
 		"members answer, and their metadata does not arrive": {
 			func(_, _ time.Duration, _ byte) Sight {
-				return Sight{Members: with(Unmarked), Fetch: Fetch{Answered: true, Partial: true}}
+				return Sight{Members: with(Unmarked), Fetch: Fetch{Answered: true, Partial: true, Refuses: true}}
 			},
 			"0s loading, 30s stalled+all",
 		},

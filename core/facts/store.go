@@ -278,6 +278,9 @@ func (s *Store) Drops(visit func(reason string, count uint64)) {
 	visit("limit_peer", s.drops[dropBudget])
 }
 
+// HasRefused reports whether a limit has ever kept a write of another node out of the store.
+func (s *Store) HasRefused() bool { return s.drops[dropFull]+s.drops[dropGaps]+s.drops[dropAhead] > 0 }
+
 // Dropped returns the sum of all drops.
 func (s *Store) Dropped() (count uint64) {
 	for _, n := range s.drops {

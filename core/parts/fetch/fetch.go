@@ -305,6 +305,6 @@ func (f *Fetcher) Status(now member.Time) catchup.Fetch {
 	_, coming := f.facts.Coming(now)
 	return catchup.Fetch{
 		Answered: isAnswered, Complete: f.stage == complete, Partial: len(f.missing) > 0,
-		Progress: f.progress, Arriving: coming > 0,
+		Progress: f.progress, Arriving: coming > 0, Refuses: f.facts.HasRefused(),
 	}
 }
