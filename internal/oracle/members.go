@@ -273,8 +273,9 @@ func (o *Oracle) partMayBeReplaced(group []int) bool {
 }
 
 // gapMayBeDeleted is [Oracle.arrivesInPart] for a gap that no reader can see: one of a group has never shown a value of a
-// node outside it, and has a later write of that node to another key. The value has been deleted since, and the
-// key looks the same whether or not that deletion has arrived.
+// node outside it, and has a later write of that node. The value has been deleted since, and the key looks the same
+// whether or not that deletion has arrived. The deletion itself is such a later write only for the time in which a member
+// finds out what it has skipped.
 func (o *Oracle) gapMayBeDeleted(group []int) bool {
 	for _, w := range o.store.all {
 		if w.Deletes || !o.isSlowWrite(w, group) {
@@ -283,7 +284,10 @@ func (o *Oracle) gapMayBeDeleted(group []int) bool {
 		later := w.by.writes[slices.Index(w.by.writes, w)+1:]
 		for _, i := range group {
 			r := o.nodes[i].run
-			overtook := func(x *Write) bool { return x.Key != w.Key && o.hasReached(r, x) }
+			overtook := func(x *Write) bool {
+				counts := x.Key != w.Key || o.c.Now()-x.at < o.bounds.Notice/2
+				return counts && o.hasReached(r, x)
+			}
 			if !r.knows(w) && o.mayBeDeleted(r, w) && slices.ContainsFunc(later, overtook) {
 				return true
 			}
