@@ -45,6 +45,7 @@ type serviceFiles struct {
 	stamp    string                           // of all files, as they were read last
 	services map[string]*catalog.Registration // as they were registered last, by ID
 	checks   map[string]*catalog.Definition   // the same for checks outside of services
+	held     map[string]bool                  // see chooseHeld; nil once the holds have ended
 }
 
 type serviceFile struct {
@@ -70,6 +71,7 @@ func (f *serviceFiles) update(restore bool) error {
 	var errs []error
 	var files []*definition.File
 	var broken []string // names of files
+	var unread []string // paths of those that have been broken all this run
 	read := make(map[string]serviceFile, len(paths))
 	for _, path := range paths {
 		now, err := f.readFile(path)
@@ -78,6 +80,8 @@ func (f *serviceFiles) update(restore bool) error {
 		}
 		if now.says != nil {
 			read[path], files = now, append(files, now.says)
+		} else {
+			unread = append(unread, path)
 		}
 	}
 	set := definition.Merge(files)
@@ -90,6 +94,13 @@ func (f *serviceFiles) update(restore bool) error {
 			pending, stamp = append(pending, path), "pending"
 		}
 	}
+	unknown := f.unknownChecks(unread)
+	if unknown != "" {
+		if f.read == nil {
+			f.held = f.chooseHeld(set)
+		}
+		errs = append(errs, f.hold(set, unknown))
+	}
 	f.read, f.stamp = read, stamp
 	// A removal ends a maintenance mode for good, and a file that cannot be read may define anything.
 	allRead := errors.Join(errs...) == nil
@@ -98,6 +109,9 @@ func (f *serviceFiles) update(restore bool) error {
 	}
 	unfit := unfitOf(files)
 	err = errors.Join(append(errs, f.offer(set, unfit, removable, restore))...)
+	if unknown == "" { // only now, since the real checks must be there first
+		err = errors.Join(err, f.endHolds(pending))
+	}
 	refused := make(map[string]bool) // checks
 	for i := range set.Checks {
 		refused[set.Checks[i].ID] = f.checks[set.Checks[i].ID] == nil

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/hearsay-gossip/hearsay/agent/catalog"
+	"github.com/hearsay-gossip/hearsay/internal/lab/testsize"
 )
 
 // serviceDir returns an agent's configuration with a directory of definitions, and a function that
@@ -304,5 +305,73 @@ func TestABrokenFileIsAProblemUntilItIsCorrected(t *testing.T) {
 		if got := a.sight().FilesFailure; (got != "") != (port == "eighty") {
 			t.Errorf("port %s: error %v, problem %q", port, err, got)
 		}
+	}
+}
+
+// passingOf returns those of the agent's services that have only passing checks, as does their node.
+func passingOf(a *Agent) string {
+	failing := make(map[string]bool)
+	for _, k := range a.Catalog().OwnChecks() {
+		failing[k.ServiceID] = failing[k.ServiceID] || k.Status != catalog.Passing
+	}
+	var ids []string
+	for _, s := range a.Catalog().OwnServices() {
+		if !failing[s.ID] && !failing[""] {
+			ids = append(ids, s.ID)
+		}
+	}
+	return strings.Join(ids, " ")
+}
+
+func TestAStartOffersNoNewServiceWhoseChecksAreUnknown(t *testing.T) {
+	testsize.Slow(t)
+	const (
+		db     = `service { name = "db" }`
+		broken = `check { name = "up", service_id = "web", ttl = "1h", status = "passing" `
+	)
+	for name, c := range map[string]struct {
+		earlier       map[string]string // the files of an earlier run
+		mended        string
+		during, after string
+	}{
+		"the first start":        {nil, broken + "}", "", "api web"},
+		"the file is removed":    {nil, "", "", "api web"},
+		"a saved service":        {map[string]string{"db.hcl": db}, broken + "}", "api db", "api db web"},
+		"the file was read once": {map[string]string{"up.hcl": db}, broken + "}", "api db web", "api db web"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			cfg, write := serviceDir(t)
+			cfg.DataDir = t.TempDir()
+			for file, content := range c.earlier {
+				write(file, content)
+			}
+			a := start(t, cfg)
+			for range 2 {
+				if err := a.Close(); err != nil {
+					t.Fatal(err)
+				}
+				write("web.hcl", `service { name = "web" }`)
+				write("other.hcl", `service { name = "other" `) // it stays broken
+				write("up.hcl", broken)
+				a = start(t, cfg)
+				if err := a.Catalog().Register(catalog.Registration{Service: catalog.Service{Name: "api"}}, false); err != nil {
+					t.Fatal(err)
+				}
+				if got := passingOf(a); got != c.during {
+					t.Errorf("%q pass, want %q: %s", got, c.during, idsOf(a))
+				}
+			}
+			if err := a.files.load(); err == nil || passingOf(a) != c.during {
+				t.Errorf("after a reload: %s, %v", idsOf(a), err)
+			}
+			write("up.hcl", c.mended)
+			var last polled
+			for range 2 {
+				a.files.poll(time.Now(), &last)
+			}
+			if got := passingOf(a); got != c.after {
+				t.Errorf("at last %q pass, want %q: %s", got, c.after, idsOf(a))
+			}
+		})
 	}
 }
