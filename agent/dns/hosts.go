@@ -9,12 +9,9 @@ import (
 )
 
 const (
-	// askAllAfter is when a lookup asks all recursors whose turn has not come. It leaves a second recursor that
-	// works the time to answer, so that those behind it do not learn of the name.
-	askAllAfter = recurseTimeout + 250*time.Millisecond
-	// resolveTimeout is how long an answer waits for host names. Every recursor has had its time by then,
-	// and it is below the five seconds after which stub resolvers give up.
-	resolveTimeout = askAllAfter + recurseTimeout + 500*time.Millisecond
+	// lastWait is how long an answer waits for the last of three or more recursors. With three, it then comes
+	// within the five seconds after which stub resolvers ask again or give up.
+	lastWait = 750 * time.Millisecond
 	// resolveWindow is how many lookups one answer has in flight.
 	resolveWindow = 64
 	// waitingMax bounds the answers that wait for host names. Further ones take what is there.
@@ -33,6 +30,13 @@ type hostLookup struct {
 	until   time.Time  // zero while the lookup runs; the lock of the recursors guards it
 }
 
+// resolveTimeout returns how long an answer waits for host names: until each recursor has had its turn. A client that
+// asks again meanwhile shares the lookup. Asking several at once would be faster, but would tell a public recursor
+// the names that a slow inner one knows.
+func (r *recursors) resolveTimeout() time.Duration {
+	return time.Duration(max(len(r.addrs)-1, 2))*recurseTimeout + lastWait
+}
+
 // resolve returns the records for each question, as far as they arrive in time.
 func (r *recursors) resolve(questions []miekg.Question) [][]miekg.RR {
 	if len(questions) == 0 {
@@ -40,7 +44,7 @@ func (r *recursors) resolve(questions []miekg.Question) [][]miekg.RR {
 	}
 	patient := r.waiting.Add(1) <= waitingMax
 	defer r.waiting.Add(-1)
-	timeout := time.NewTimer(resolveTimeout)
+	timeout := time.NewTimer(r.resolveTimeout())
 	defer timeout.Stop()
 	lookups, all := make([]*hostLookup, 0, len(questions)), make([][]miekg.RR, len(questions))
 	for i := range questions {
@@ -100,9 +104,9 @@ func (r *recursors) lookUp(q miekg.Question) *hostLookup {
 // addressesOf asks the recursors for the A or AAAA records of a name, and the CNAMEs that lead to them.
 func (r *recursors) addressesOf(q miekg.Question) []miekg.RR {
 	req := new(miekg.Msg).SetQuestion(q.Name, q.Qtype).SetEdns0(hostsPacket, false)
-	answer, from := r.askInTime(req)
+	answer, from := r.ask(r.addrs, req, false)
 	if answer != nil && answer.Truncated {
-		if whole := r.ask(r.addrs[from:], req, true); whole != nil {
+		if whole, _ := r.ask(r.addrs[from:], req, true); whole != nil {
 			answer = whole
 		}
 	}
@@ -110,37 +114,4 @@ func (r *recursors) addressesOf(q miekg.Question) []miekg.RR {
 		return nil
 	}
 	return slices.DeleteFunc(answer.Answer, func(rr miekg.RR) bool { return !isAlias(rr) && rr.Header().Rrtype != q.Qtype })
-}
-
-// askInTime returns the answer that ask would over UDP, and the index of its recursor. It takes at most askAllAfter
-// and one recurseTimeout, however many recursors are silent: their times overlap, but their answers count in order.
-func (r *recursors) askInTime(req *miekg.Msg) (*miekg.Msg, int) {
-	var answers []chan *miekg.Msg // of the recursors that were asked
-	askNext := func(done func()) {
-		i, answer, own := len(answers), make(chan *miekg.Msg, 1), req.Copy() // packing writes to a message
-		answers = append(answers, answer)
-		r.running.Go(func() {
-			defer done()
-			answer <- r.ask(r.addrs[i:i+1], own, false)
-		})
-	}
-	late := time.NewTimer(askAllAfter)
-	defer late.Stop()
-	for turn := 0; turn < len(r.addrs); {
-		if turn == len(answers) {
-			askNext(func() {}) // in the place that the lookup holds
-		}
-		select {
-		case answer := <-answers[turn]:
-			if answer != nil {
-				return answer, turn
-			}
-			turn++
-		case <-late.C:
-			for len(answers) < len(r.addrs) && r.enter() {
-				askNext(r.leave)
-			}
-		}
-	}
-	return nil, 0
 }

@@ -3,6 +3,7 @@ package dns
 import (
 	"sync"
 	"testing"
+	"time"
 
 	miekg "github.com/miekg/dns"
 
@@ -25,16 +26,11 @@ func TestHostNamesResolveWhileAnyRecursorWorks(t *testing.T) {
 	testsize.Slow(t)
 	t.Parallel() // it waits for recurseTimeout
 	silent, works, denies := silentRecursor(t), recursor(t, example), recursor(t, failing(miekg.RcodeNameError))
-	// This recursor answers only after the one behind it, which knows no name.
-	overtaken := make(chan struct{})
-	overtake := sync.OnceFunc(func() { close(overtaken) })
-	quick := recursor(t, func(m *miekg.Msg, _ miekg.Question) {
-		m.Rcode = miekg.RcodeNameError
-		overtake()
-	})
+	// The slow recursor answers within its time, so the public one behind it must not learn the name.
+	public := recursor(t, func(_ *miekg.Msg, q miekg.Question) { t.Errorf("the last recursor was asked for %s", q.Name) })
 	slow := recursor(t, func(m *miekg.Msg, q miekg.Question) {
 		select {
-		case <-overtaken:
+		case <-time.After(recurseTimeout / 5):
 		case <-t.Context().Done():
 		}
 		example(m, q)
@@ -46,11 +42,11 @@ func TestHostNamesResolveWhileAnyRecursorWorks(t *testing.T) {
 		kind      uint16
 		records   int
 	}{
-		"the third works":         {[]string{silent, silent, works}, "db", miekg.TypeA, 2},
+		"the third works":         {[]string{silent, silent, works, public}, "db", miekg.TypeA, 2},
 		"the third works for SRV": {[]string{silent, silent, works}, "db", miekg.TypeSRV, 3},
-		"the sixth works":         {[]string{silent, silent, silent, silent, silent, works}, "db", miekg.TypeA, 2},
+		"the fourth works":        {[]string{silent, silent, silent, works}, "db", miekg.TypeA, 2},
 		"the answer needs TCP":    {[]string{silent, silent, works}, "big", miekg.TypeA, 101},
-		"the order decides":       {[]string{silent, slow, quick}, "db", miekg.TypeA, 2},
+		"the order decides":       {[]string{silent, slow, public}, "db", miekg.TypeA, 2},
 		"a denial counts":         {[]string{silent, silent, denies, works}, "db", miekg.TypeA, 1},
 		"none works":              {[]string{silent, silent, silent}, "db", miekg.TypeA, 1},
 	} {

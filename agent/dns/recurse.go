@@ -53,7 +53,7 @@ func (r *recursors) forward(m *miekg.Msg, q *query) *miekg.Msg {
 	}
 	var answer *miekg.Msg
 	if r.enter() {
-		answer = r.ask(r.addrs, q.Msg, q.overTCP)
+		answer, _ = r.ask(r.addrs, q.Msg, q.overTCP)
 		r.leave()
 	}
 	if answer == nil {
@@ -79,19 +79,19 @@ func (r *recursors) enter() bool {
 
 func (r *recursors) leave() { <-r.asking }
 
-// ask returns the first answer that says whether the name exists, or nil. A recursor that fails or
+// ask returns the first answer that says whether the name exists, and the index of its recursor; or nil. One that fails or
 // refuses says nothing about the name, so the next one is asked.
 //
 // The order never changes. Recursors may know different names, and one that is silent on some names
 // cannot be told from one that is down: skipping it would turn its other names into NXDOMAIN.
-func (r *recursors) ask(addrs []string, req *miekg.Msg, overTCP bool) *miekg.Msg {
-	for _, addr := range addrs {
+func (r *recursors) ask(addrs []string, req *miekg.Msg, overTCP bool) (*miekg.Msg, int) {
+	for i, addr := range addrs {
 		answer, err := r.exchange(req, addr, overTCP)
 		if err == nil && (answer.Rcode == miekg.RcodeSuccess || answer.Rcode == miekg.RcodeNameError) {
-			return answer
+			return answer, i
 		}
 	}
-	return nil
+	return nil, 0
 }
 
 func (r *recursors) exchange(req *miekg.Msg, addr string, overTCP bool) (*miekg.Msg, error) {
