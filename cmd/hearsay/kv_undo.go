@@ -129,10 +129,21 @@ func stateDir() string {
 		base = filepath.Join(home, ".local", "state")
 	}
 	dir := filepath.Join(base, "hearsay")
-	if os.MkdirAll(dir, 0o700) != nil {
+	if rootIntrudes(dir) || os.MkdirAll(dir, 0o700) != nil {
 		return ""
 	}
 	return dir
+}
+
+// rootIntrudes reports whether the user is root, and the part of a path that exists is another user's, as after
+// "sudo -E". That user could not write to the directories that root would make there.
+func rootIntrudes(path string) bool {
+	info, err := os.Stat(path)
+	if err != nil {
+		parent := filepath.Dir(path)
+		return parent != path && rootIntrudes(parent)
+	}
+	return os.Geteuid() == 0 && isOtherUsers(info)
 }
 
 // removeOldUndos removes the files of this user's earlier restores beside the latest one, if they are older than

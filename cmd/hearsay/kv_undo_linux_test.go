@@ -149,3 +149,23 @@ func TestRegularRestoresDoNotFillTheDisk(t *testing.T) {
 		}
 	}
 }
+
+func TestRootCreatesNothingInAnotherUsersHome(t *testing.T) {
+	home := t.TempDir()
+	if os.Geteuid() != 0 || os.Chown(home, 1000, 1000) != nil {
+		t.Skip("needs root")
+	}
+	t.Setenv("HOME", home)
+	for _, state := range []string{"", filepath.Join(home, "state")} {
+		t.Setenv("XDG_STATE_HOME", state)
+		paths := new(kvRestoreCmd).undoPaths()
+		if made, _ := os.ReadDir(home); len(made) > 0 || len(paths) != 1 {
+			t.Errorf("XDG_STATE_HOME=%s: the home has %v, and the file goes to %v", state, made, paths)
+		}
+	}
+	t.Setenv("XDG_STATE_HOME", "")
+	t.Setenv("HOME", t.TempDir())
+	if stateDir() == "" {
+		t.Error("root does not use its own home")
+	}
+}
