@@ -17,6 +17,14 @@ const (
 	// answersBytes bounds the memory of all encoded answers, whether they are cached or being sent. Beyond it the
 	// oldest parts are dropped, and a reader that still needs one encodes it again. So nobody waits for room.
 	answersBytes = 64 << 20
+	// idleCatalogBytes bounds the answers about the catalog that nobody is reading. Clients repeat such lookups, and
+	// those of 10,000 services with one instance each take 10 MB.
+	idleCatalogBytes = 16 << 20
+	// idleOtherBytes does so for keys, and for answers above this size. They stay for watchers that wake a little later
+	// than the first. More room would only let a client that reads each key once make a copy of the store.
+	idleOtherBytes = 4 << 20
+	// idleWeightMin is the least that an answer counts there, which bounds their number.
+	idleWeightMin = 1 << 10
 	// answersAge is how long a part is kept. A long answer keeps alive the snapshot that it was made of.
 	answersAge = time.Minute
 	// answerWeight is what an answer counts beside its text, and decisionWeight what each decision adds.
@@ -39,7 +47,8 @@ type query struct {
 // cacheRead is what a request needs of the cache.
 type cacheRead struct {
 	query
-	caller *caller
+	caller    *caller
+	ofCatalog bool
 	// version returns a number that grows whenever the data changes.
 	version func() uint64
 	// now is the time of the cluster, if the data may expire.
@@ -57,6 +66,20 @@ type answers struct {
 	queue   list.List // of keptPart, oldest first
 	bytes   int       // of queue
 	timer   *time.Timer
+
+	idleCatalog, idleOther idleAnswers
+}
+
+// idleAnswers are answers that are kept for future readers. One that is read again keeps its place, so that a hit costs nothing.
+type idleAnswers struct {
+	queue list.List // of idleAnswer, oldest first
+	bytes int       // at most limit, unless there is only one answer
+	limit int
+}
+
+type idleAnswer struct {
+	*encoded
+	bytes int
 }
 
 // variants are the answers to one query.
@@ -78,6 +101,7 @@ type keptPart struct {
 
 func newAnswers() *answers {
 	c := &answers{turn: newTurnstile(), byQuery: make(map[query]*variants)}
+	c.idleCatalog.limit, c.idleOther.limit = idleCatalogBytes, idleOtherBytes
 	c.timer = time.AfterFunc(answersAge, func() { c.locked(c.trim) })
 	return c
 }
@@ -133,7 +157,7 @@ func (c *answers) obtain(d *cacheRead, v *variants, rights string, current func(
 		}
 	}
 
-	e := &encoded{version: d.version(), turn: c.turn}
+	e := &encoded{version: d.version(), turn: c.turn, idle: &c.idleOther}
 	witness := d.caller.noting(&e.decisions)
 	res, err := d.read(witness)
 	if err == nil {
@@ -141,6 +165,9 @@ func (c *answers) obtain(d *cacheRead, v *variants, rights string, current func(
 	}
 	if err != nil {
 		return nil, err
+	}
+	if d.ofCatalog && e.length() <= idleOtherBytes {
+		e.idle = &c.idleCatalog
 	}
 	if witness != nil {
 		e.hidden, witness.noted = witness.missed.Load(), nil
@@ -171,6 +198,9 @@ func (c *answers) release(e *encoded) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	e.readers--
+	if e.readers == 0 && e.of != nil && e.idleAt == nil {
+		c.keepIdle(e)
+	}
 	c.free(e)
 }
 
@@ -209,6 +239,32 @@ func (c *answers) list(e *encoded, v *variants, rights string) {
 	v.byRights[rights], e.rights = e, append(e.rights, rights)
 }
 
+// keepIdle keeps a listed answer for future readers, in the place of the oldest such answers.
+func (c *answers) keepIdle(e *encoded) {
+	idle, bytes := e.idle, max(e.length()+e.keyBytes(), idleWeightMin)
+	for idle.queue.Len() > 0 && idle.bytes+bytes > idle.limit {
+		oldest := idle.queue.Front().Value.(idleAnswer).encoded
+		idle.remove(oldest)
+		if oldest.readers == 0 { // otherwise its last reader brings it back
+			c.unlist(oldest)
+		}
+	}
+	e.idleAt = idle.queue.PushBack(idleAnswer{e, bytes})
+	idle.bytes += bytes
+}
+
+func (a *idleAnswers) remove(e *encoded) {
+	if e.idleAt != nil {
+		a.bytes -= a.queue.Remove(e.idleAt).(idleAnswer).bytes
+		e.idleAt = nil
+	}
+}
+
+// keyBytes returns the size of what readers find a listed answer by.
+func (e *encoded) keyBytes() int {
+	return len(e.of.path) + len(e.of.params) + decisionWeight*len(e.decisions.allowed)
+}
+
 // unlist hides an answer from new readers.
 func (c *answers) unlist(e *encoded) {
 	v := e.of
@@ -220,6 +276,7 @@ func (c *answers) unlist(e *encoded) {
 	}
 	v.latest = slices.DeleteFunc(v.latest, func(other *encoded) bool { return other == e })
 	e.of, e.rights = nil, nil
+	e.idle.remove(e)
 	c.tidy(v)
 	c.free(e)
 }
@@ -248,7 +305,7 @@ func (c *answers) keep(e *encoded, i int, text []byte) {
 	if i > 0 {
 		e.texts[i] = text
 	} else {
-		part.bytes += answerWeight + len(e.of.path) + len(e.of.params) + decisionWeight*len(e.decisions.allowed)
+		part.bytes += answerWeight + e.keyBytes()
 	}
 	e.kept[i] = c.queue.PushBack(part)
 	c.bytes += part.bytes

@@ -226,3 +226,37 @@ func TestAListOfKeysInPartsHasEachKeyOnce(t *testing.T) {
 		t.Errorf("got %s", got)
 	}
 }
+
+func TestAnswersThatNobodyReadsTakeLittleMemory(t *testing.T) {
+	c, made, value := newAnswers(), 0, rawText(strings.Repeat("x", 256<<10))
+	get := func(path string, ofCatalog bool) *encoded {
+		d := cacheRead{query: query{path: path}, ofCatalog: ofCatalog, version: func() uint64 { return 1 }, read: func(*caller) (result, error) {
+			made++
+			return result{parts: whole(value)}, nil
+		}}
+		e, err := c.get(&d)
+		check(t, err)
+		return e
+	}
+	c.release(get("service", true))
+	c.release(get("watched", false))
+	defer c.release(get("watched", false))
+	for i := range 100 {
+		c.release(get(fmt.Sprint("key", i), false))
+	}
+	if c.bytes > 5<<20 {
+		t.Errorf("%d bytes are kept after a read of each key", c.bytes)
+	}
+	made = 0
+	c.release(get("service", true))
+	c.release(get("watched", false))
+	if made > 0 {
+		t.Errorf("the keys have displaced %d answers that are of the catalog, or being read", made)
+	}
+	for i := range 100 {
+		c.release(get(fmt.Sprint("service", i), true))
+	}
+	if c.bytes > 21<<20 {
+		t.Errorf("%d bytes are kept after a read of each service", c.bytes)
+	}
+}

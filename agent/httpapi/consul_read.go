@@ -72,7 +72,7 @@ func (b *backend) answerRead(w http.ResponseWriter, r *http.Request, topic catal
 // shared returns the present answer to a read of a topic. The caller must release it.
 func (b *backend) shared(path string, topic catalog.Topic, a ask, read reader) (*encoded, error) {
 	d := cacheRead{
-		query: query{path: path, params: a.params(), pretty: a.pretty}, caller: a.caller,
+		query: query{path: path, params: a.params(), pretty: a.pretty}, caller: a.caller, ofCatalog: true,
 		version: func() uint64 { return b.catalogue.Index(topic) },
 		read: func(c *caller) (result, error) {
 			a.caller = c

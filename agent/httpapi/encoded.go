@@ -42,6 +42,7 @@ type encoded struct {
 	pretty bool
 	size   int // of the body; -1 if that is too large to be encoded before it is sent
 	turn   *turnstile
+	idle   *idleAnswers // where it goes after its last reader
 
 	version   uint64      // the data was at least this new
 	decisions decisions   // on which it depends
@@ -55,6 +56,7 @@ type encoded struct {
 	of      *variants       // where new readers find it; nil if they do not
 	rights  []string        // under which they do
 	readers int
+	idleAt  *list.Element // its place in idle; nil if it is not there
 }
 
 // encode encodes a result, or as much of its beginning as may be kept.
@@ -90,6 +92,14 @@ func (e *encoded) encodePart(i int) ([]byte, error) {
 		text = bytes.TrimSpace(bytes.TrimSuffix(text, []byte("]\n")))
 	}
 	return text, err
+}
+
+// length returns how many bytes of the body may be kept.
+func (e *encoded) length() int {
+	if e.size < 0 {
+		return answersBytes
+	}
+	return e.size
 }
 
 // describe sets the headers that come from an answer.
