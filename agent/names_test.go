@@ -108,6 +108,32 @@ func TestAnAgentWhoseSeedHasNoAddressIsReadyAndDeniesNothing(t *testing.T) {
 	}
 }
 
+func TestOnlyAnEmptySeedListLetsAnAgentDeleteWhatItHasNotLoaded(t *testing.T) {
+	testsize.Slow(t) // a refusal waits for the sync
+	for seed, want := range map[string]int{"seed.example": http.StatusInternalServerError, "exec:exit 0": http.StatusOK} {
+		cfg := config("a", secret(t))
+		cfg.Seeds = []string{seed}
+		cfg.Prepare = func(c *hearsay.Config) { c.Resolver = noNames{} }
+		a := start(t, cfg)
+		if err := a.node.WaitReady(t.Context()); err != nil {
+			t.Fatal(err)
+		}
+		req, err := http.NewRequestWithContext(t.Context(), http.MethodDelete, "http://"+a.HTTPAddr().String()+"/v1/kv/app?recurse", nil)
+		if err != nil {
+			t.Fatal(err)
+		}
+		req.Close = true
+		resp, err := http.DefaultClient.Do(req)
+		if err != nil {
+			t.Fatal(err)
+		}
+		_ = resp.Body.Close()
+		if resp.StatusCode != want {
+			t.Errorf("with the seed %q: %s", seed, resp.Status)
+		}
+	}
+}
+
 func TestOnlyPassingLeavesOutInstancesWithAWarning(t *testing.T) {
 	for onlyPassing, want := range map[bool]int{false: 1, true: 0} {
 		cfg := config("a", secret(t))

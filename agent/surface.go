@@ -5,6 +5,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net/netip"
+	"slices"
+	"strings"
 	"time"
 
 	"github.com/hearsay-gossip/hearsay"
@@ -55,6 +58,15 @@ func (s surface) Ready() error {
 	defer cancel()
 	s.catalog.WaitSynced(ctx)
 	return s.withJoinProblem(s.catalog.Loading())
+}
+
+// HasSeedNames reports whether a configured seed is neither a command nor an IP address.
+func (s surface) HasSeedNames() bool {
+	return slices.ContainsFunc(*s.seeds.Load(), func(seed string) bool {
+		addr, _ := netip.ParseAddr(seed)
+		addrPort, _ := netip.ParseAddrPort(seed)
+		return !strings.HasPrefix(seed, "exec:") && !addr.IsValid() && !addrPort.IsValid()
+	})
 }
 
 // withJoinProblem adds why the joins fail to an error that says that no seed has answered.

@@ -38,6 +38,10 @@ func (n slowNode) Loading(ctx context.Context) iter.Seq[error] {
 	}
 }
 
+type seedsByCommand struct{ Agent }
+
+func (seedsByCommand) HasSeedNames() bool { return false }
+
 // whileLoading runs a test in virtual time with an agent that has the service web and the key k.
 func whileLoading(t *testing.T, test func(t *testing.T, set func(error), ask func(request string) *httptest.ResponseRecorder)) {
 	t.Helper()
@@ -54,7 +58,7 @@ func whileLoading(t *testing.T, test func(t *testing.T, set func(error), ask fun
 		check(t, c.Register(catalog.Registration{Service: catalog.Service{Name: "web"}}, true))
 		_, err = n.Facts("").Put(t.Context(), "k", "[]")
 		check(t, err)
-		s := New(Config{Node: n, Agent: newFake(), Catalog: c, Logger: discard, Metrics: http.NotFoundHandler()})
+		s := New(Config{Node: n, Agent: seedsByCommand{newFake()}, Catalog: c, Logger: discard, Metrics: http.NotFoundHandler()})
 		set := func(err error) {
 			node.states <- err
 			synctest.Wait()

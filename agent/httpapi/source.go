@@ -16,9 +16,10 @@ type source struct {
 	// shows is what an agent that is not loaded must be allowed to show. With catchup.Nothing the
 	// endpoint is served at any time.
 	shows catchup.Shows
-	// whole is set if the endpoint needs a loaded agent, whatever that may show. For a write it is enough that
-	// the agent has no seed from which it could load.
+	// whole is set if the endpoint needs a loaded agent, whatever that may show.
 	whole bool
+	// mayBeFirst is set if it is enough for such a write that the list of seeds is empty; see [seedLister].
+	mayBeFirst bool
 	// warns is set if the answer of an agent that is not loaded may lack something, and says so.
 	warns bool
 	// replicated is set if reads fail when the data is older than they allow.
@@ -65,6 +66,10 @@ var (
 	guardedFacts = source{replicated: true}
 )
 
+// seedLister is an [Agent] that knows what it means if its seeds have no address. A command that prints none says that
+// there is no other agent. A name that does not exist may be misspelt, while the cluster has data.
+type seedLister interface{ HasSeedNames() bool }
+
 // lacks returns why the data of the endpoint may be incomplete, where unloaded is why the agent is not loaded.
 func (s source) lacks(unloaded error) error {
 	if s.shows == catchup.Everything {
@@ -77,7 +82,7 @@ func (s source) lacks(unloaded error) error {
 func (s source) allows(unloaded error) bool {
 	unloaded = s.lacks(unloaded)
 	if s.shares && s.whole {
-		return unloaded == nil || errors.Is(unloaded, catchup.ErrNoName)
+		return unloaded == nil || (s.mayBeFirst && errors.Is(unloaded, catchup.ErrNoName))
 	}
 	if s.shares {
 		return !errors.Is(unloaded, catchup.ErrRefused)

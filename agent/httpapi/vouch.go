@@ -14,6 +14,10 @@ import (
 // passes for a complete one, and no old one for a current one. A request is judged before it begins.
 // A read is judged again when it answers, since it may have waited for long.
 func (s *Server) vouch(from source, serve handler, w http.ResponseWriter, r *http.Request, q url.Values) error {
+	if from == searchedFacts {
+		agent, knows := s.cfg.Agent.(seedLister)
+		from.mayBeFirst = knows && !agent.HasSeedNames()
+	}
 	out := &vouchedWriter{server: s, from: from, byRules: !from.diagnostic && callerOf(r).reliesOnRules()}
 	out.gate = gate{w, out}
 	if from.replicated && isRead(r) {
