@@ -89,7 +89,10 @@ func peersOf(node any) []datadir.Peer {
 
 // start begins to save the node. It must be called before the node's facts can change.
 func (d *disk) start(n *Node) {
-	n.driver.Read(func(l *driver.Loop) { l.Machine.SharedChanges() }) // the directory has all up to here
+	n.driver.Read(func(l *driver.Loop) {
+		l.Machine.SharedChanges() // the directory has all up to here
+		l.OnFacts = d.dir.Facts.Touch
+	})
 	d.caughtUp.Store(new(n.driver.Loading().Saved))
 	d.dir.Run(func() datadir.State { return d.collect(n) }, func(whole bool) (changes, all iter.Seq[[]byte]) {
 		changes, all = n.exportChanges(whole)
@@ -98,8 +101,8 @@ func (d *disk) start(n *Node) {
 	})
 	d.watching.Go(func() { d.followLoading(n) })
 
-	ctx, facts := context.Background(), n.Facts("") // both loops end with the node
-	events, now := n.SelectedEvents(ctx, func(e *Event) bool { return !e.Damped && d.outdates(e, n.id) }), facts.Snapshot()
+	ctx := context.Background() // the loop ends with the node
+	events := n.SelectedEvents(ctx, func(e *Event) bool { return !e.Damped && d.outdates(e, n.id) })
 	d.watching.Go(func() {
 		knowsNobody := len(d.dir.Kept.Peers) == 0
 		for e := range events {
@@ -110,11 +113,7 @@ func (d *disk) start(n *Node) {
 			d.dir.State.Touch()
 		}
 	})
-	d.watching.Go(func() {
-		for newer := true; newer; now, newer = facts.Next(ctx, now) {
-			d.dir.Facts.Touch()
-		}
-	})
+	d.dir.Facts.Touch() // for Config.Facts
 	d.dir.State.Touch() // for Config.Meta
 }
 

@@ -38,10 +38,10 @@ type Node struct {
 // If the configuration is wrong, the error has all that is wrong with it. Other errors come from
 // opening the data directory and the sockets, and from looking for an address to advertise.
 //
-// A node has three goroutines, two more for each stream in use, and five for a data directory.
+// A node has three goroutines, two more for each stream in use, and four for a data directory.
 func Start(ctx context.Context, cfg Config) (*Node, error) { return start(ctx, cfg, nil) }
 
-func init() { datadir.Start, datadir.PeersOf = start, peersOf }
+func init() { datadir.Start, datadir.PeersOf, datadir.WaitCopies = start, peersOf, (*Node).waitCopies }
 
 // start is [Start] with an open data directory, if dir is not nil.
 func start(ctx context.Context, cfg Config, dir *datadir.Dir) (*Node, error) {

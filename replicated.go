@@ -113,13 +113,20 @@ func (n *Node) Saved(dot Dot) int {
 // since; [ErrUnsaved] if the disk of this node, or of a member that no other can stand in for, fails
 // or hangs for 8 s; [ErrClosed]; and that of the context. The write may still reach the others.
 func (n *Node) WaitReplicated(ctx context.Context, dot Dot, members int) error {
+	_, _, err := n.waitCopies(ctx, dot, members)
+	return err
+}
+
+// waitCopies is datadir.WaitCopies.
+func (n *Node) waitCopies(ctx context.Context, dot Dot, members int) (shown, disks int, err error) {
 	if dot == (Dot{}) {
-		return nil
+		return 0, 0, nil
 	}
-	if err := n.driver.WaitReplicated(ctx, wireDot(dot), max(members, Everybody)); err != nil {
-		return fmt.Errorf("wait for write %s: %w", dot, err)
+	shown, disks, err = n.driver.WaitReplicated(ctx, wireDot(dot), max(members, Everybody))
+	if err != nil {
+		return 0, 0, fmt.Errorf("wait for write %s: %w", dot, err)
 	}
-	return nil
+	return shown, disks, nil
 }
 
 func wireDot(d Dot) wire.Dot {

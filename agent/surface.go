@@ -14,6 +14,7 @@ import (
 	"github.com/hearsay-gossip/hearsay/agent/reach"
 	"github.com/hearsay-gossip/hearsay/client/api"
 	"github.com/hearsay-gossip/hearsay/core/catchup"
+	"github.com/hearsay-gossip/hearsay/internal/datadir"
 )
 
 // surface is the agent as its HTTP interface sees it.
@@ -160,6 +161,11 @@ func (s surface) saved(ctx context.Context, key string) api.WriteReport {
 
 // Saved lets the answers to writes count the disks.
 func (s surface) Saved(dot hearsay.Dot) int { return s.node.Saved(dot) }
+
+// WaitCopies gives them the counts with the end of the wait; see [datadir.WaitCopies].
+func (s surface) WaitCopies(ctx context.Context, dot hearsay.Dot, members int) (shown, disks int, err error) {
+	return datadir.WaitCopies.(func(*hearsay.Node, context.Context, hearsay.Dot, int) (int, int, error))(s.node, ctx, dot, members)
+}
 
 // KeyUnconfirmed lets the answers to writes warn that these may be given up.
 func (s surface) KeyUnconfirmed() bool { return s.keyUnconfirmed() }

@@ -156,7 +156,11 @@ func (b *backend) awaitCopies(w http.ResponseWriter, r *http.Request, g goal, wr
 
 // diskCounter is an [Agent] whose node saves the shared facts itself; see [hearsay.Node.Saved]. With any other, answers
 // count no disks, and a write with copies ends with [Agent.SaveFacts].
-type diskCounter interface{ Saved(hearsay.Dot) int }
+type diskCounter interface {
+	Saved(hearsay.Dot) int
+	// WaitCopies is [Node.WaitReplicated]. If it succeeds it also counts the copies, which saves two calls of the node.
+	WaitCopies(ctx context.Context, dot hearsay.Dot, members int) (shown, disks int, err error)
+}
 
 // copyCount says how many members were to have a write, how many show it, and how many have saved it.
 type copyCount struct{ wanted, shown, disks int }
@@ -165,12 +169,11 @@ type copyCount struct{ wanted, shown, disks int }
 func (b *backend) gatherCopies(ctx context.Context, g goal, written dots) (copyCount, error) {
 	if g.copies < 0 {
 		if err := b.awaitCurrent(ctx); err != nil {
-			return b.countCopies(written.last, math.MaxInt, false), err // it does not know how many "all" are
+			return b.countCopies(written.last, math.MaxInt), err // it does not know how many "all" are
 		}
 	}
 	members := max(g.copies, hearsay.Everybody)
-	err := b.node.WaitReplicated(ctx, written.last, members)
-	last := b.countCopies(written.last, members, err == nil)
+	last, err := b.waitForOne(ctx, written.last, members)
 	// A member saves a write only with all earlier ones of its epoch. Otherwise each needs a wait of its own.
 	covered := last.disks >= last.wanted && written.first.Epoch == written.last.Epoch
 	if err != nil || covered {
@@ -178,23 +181,37 @@ func (b *backend) gatherCopies(ctx context.Context, g goal, written dots) (copyC
 	}
 	for dot := written.first; dot != written.last; dot.Seq++ {
 		if err := b.node.WaitReplicated(ctx, dot, members); err != nil {
-			return b.countCopies(dot, members, false), err
+			return b.countCopies(dot, members), err
 		}
 	}
 	return last, nil
 }
 
-// countCopies counts the copies of a write after a wait for some members.
-func (b *backend) countCopies(dot hearsay.Dot, members int, succeeded bool) copyCount {
+// waitForOne waits for the copies of one write, and counts them.
+func (b *backend) waitForOne(ctx context.Context, dot hearsay.Dot, members int) (c copyCount, err error) {
+	if agent, counts := b.agent.(diskCounter); counts {
+		c.shown, c.disks, err = agent.WaitCopies(ctx, dot, members)
+	} else {
+		err = b.node.WaitReplicated(ctx, dot, members)
+		c.shown = b.node.Replicated(dot)
+	}
+	if err != nil {
+		return b.countCopies(dot, members), err
+	}
+	c.wanted = members
+	if members == hearsay.Everybody {
+		c.wanted = c.shown
+	}
+	return c, nil
+}
+
+// countCopies counts the copies of a write after a wait for some members has failed.
+func (b *backend) countCopies(dot hearsay.Dot, members int) copyCount {
 	c := copyCount{wanted: members, shown: b.node.Replicated(dot)}
 	if agent, counts := b.agent.(diskCounter); counts {
 		c.disks = agent.Saved(dot)
 	}
-	switch {
-	case members != hearsay.Everybody:
-	case succeeded:
-		c.wanted = c.shown
-	default:
+	if members == hearsay.Everybody {
 		c.wanted = 1 + len(b.node.Lag().Members)
 	}
 	return c

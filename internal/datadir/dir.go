@@ -183,6 +183,10 @@ func (d *Dir) FormerStart() time.Time {
 // package sets it, to a func(context.Context, hearsay.Config, *Dir) (*hearsay.Node, error).
 var Start any
 
+// WaitCopies is hearsay.Node.WaitReplicated for the agent. If it succeeds, it also returns what Replicated and Saved
+// would. The root package sets it, to a func(*hearsay.Node, context.Context, hearsay.Dot, int) (shown, disks int, err error).
+var WaitCopies any
+
 // PeersOf returns the members that the directory of a *hearsay.Node had at its start, for package rotation. The root
 // package sets it.
 var PeersOf func(node any) []Peer

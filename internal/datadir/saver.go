@@ -139,6 +139,10 @@ func (s *Saver) run() {
 	defer timer.Stop()
 	pending := false // the timer runs
 	save := func() error {
+		select {
+		case <-s.touched: // this save has that change
+		default:
+		}
 		rest, err := s.save()
 		if err = s.note(err); err == nil {
 			timer.Stop()
@@ -151,15 +155,17 @@ func (s *Saver) run() {
 		return err
 	}
 	for {
+		touched := s.touched
+		if pending {
+			touched = nil // further changes need not wake this goroutine
+		}
 		select {
 		case <-s.closing:
 			s.last = s.note(s.saveLast())
 			return
-		case <-s.touched:
-			if !pending {
-				timer.Reset(pause)
-				pending = true
-			}
+		case <-touched:
+			timer.Reset(pause)
+			pending = true
 		case <-s.hurried:
 			_ = save()
 		case <-timer.C:

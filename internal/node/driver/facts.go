@@ -36,6 +36,9 @@ func (l *Loop) PublishFacts() {
 		old.next = now
 		close(old.replaced)
 	}
+	if l.OnFacts != nil {
+		l.OnFacts()
+	}
 }
 
 // publishBeforeRound lets readers see the present facts if a payload may end a round, which forgets the deletions that

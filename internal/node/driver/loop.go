@@ -38,6 +38,9 @@ type Loop struct {
 	save    func(context.Context) error // see Config.Save
 	hooks   trace.Hooks                 // mostly nil; see trace.go
 
+	// OnFacts, if set, is called when readers get a new snapshot of the facts. It must not block.
+	OnFacts func()
+
 	receive core.Receive // reused
 	sealed  []byte       // the datagram being sent, reused
 	slack   effect.Slack // of sealed
