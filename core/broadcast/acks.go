@@ -132,6 +132,7 @@ func (tr *tree) overdue(now member.Time, l *link, which wire.Lane, n wire.Number
 	if which != wire.LaneBulk && tr.links.awaitLonger(now, l, which, p) {
 		return
 	}
+	lane.settle(p)
 	tr.receipts.releasePublisher(p)
 	if until := lane.queuedUntil(p, tr.links.timeoutOf(l, which)); which == wire.LaneBulk && now < until {
 		tr.links.setDue(lane, p, until)

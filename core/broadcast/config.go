@@ -79,6 +79,9 @@ type Config struct {
 	// message.
 	Take func(now member.Time, e *effect.Event) bool
 
+	// Batched says that the publisher cannot wait, and makes fewer and larger broadcasts under congestion. They take no [turns].
+	Batched bool
+
 	// Laggards returns the members, ordered by ID, that must not delay the receipt of a broadcast that is published
 	// now. They get it from this node itself, and are in no delegate's span. The slice is kept. Laggards may be nil.
 	Laggards func() []member.NodeID

@@ -59,7 +59,9 @@ func (dg *digests) announce(now member.Time, o *origin) {
 		o.announced = true
 		dg.news = append(dg.news, o)
 	}
-	dg.due = min(dg.due, now.Add(dg.cfg.Timing.HeardDelay))
+	// Behind a queue, an earlier digest would only list what is still on its way.
+	queued := min(dg.cfg.Congestion.QueueDelay(now), exchangeEvery)
+	dg.due = min(dg.due, now.Add(max(dg.cfg.Timing.HeardDelay, queued)))
 }
 
 // withdraw removes an origin whose epoch has ended from the next digest. o.announced stays as it is,
@@ -206,7 +208,8 @@ func (dg *digests) onRoot(now member.Time, l *link, r *wire.HeardRoot) {
 	if !again && dg.isFar(l.peer.ID) {
 		return // a broadcast that is on its way makes the roots differ once
 	}
-	if now.Sub(dg.lastNews) < exchangeSettle && since < 2*exchangeEvery {
+	rest := min(dg.cfg.Congestion.Rest(now), dg.cfg.Timing.Window/8)
+	if now.Sub(dg.lastNews) < max(exchangeSettle, rest/2) && since < 2*max(exchangeEvery, rest) {
 		return // broadcasts are still on their way
 	}
 	dg.lastExchange = now

@@ -36,6 +36,7 @@
 //	          window, delivers them                                             delivery.go
 //	heard     which broadcasts have come, by origin and epoch                   origin.go, heard.go,
 //	                                                                            endings.go
+//	turns     when publishers and links may send, while the node is congested   turns.go
 //	repairs   which broadcasts are missing; pulls for them, and answers to      holes.go, repair.go,
 //	          the pulls of others                                               pull_answers.go
 //	absences  members that were away or are new, and when to tell them          absence.go

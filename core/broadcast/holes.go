@@ -107,9 +107,13 @@ func (rp *repairs) end(o *origin) {
 }
 
 // pullDelay returns how long to wait for a broadcast that others have, since it may still be on its
-// way.
+// way, or wait for this node's turn at its origin.
 func (rp *repairs) pullDelay() time.Duration {
-	return max(rp.cfg.Timing.PullDelay, min(rp.links.timeout(), pullDelayMax))
+	delay := min(rp.links.timeout(), pullDelayMax)
+	if rp.inTurns(rp.now) {
+		delay *= originsMax
+	}
+	return max(rp.cfg.Timing.PullDelay, delay)
 }
 
 // stallWait returns how long to wait for the next chunk before asking for the missing ones.

@@ -38,6 +38,7 @@ type piece struct {
 	early     bool // the report came before the ack (tree)
 	again     bool // listed in lane.again, to be repeated
 	lapsed    bool // no longer counted in tally.prompt; the publisher need not wait for it (receipts)
+	fresh     bool // counted in lane.fresh
 	tries     uint8
 	depth     uint8 // how often its span was taken from a silent delegate
 	chunk     int32
@@ -64,6 +65,7 @@ type lane struct {
 	pieces              []piece              // the piece with number n is at n modulo the length, a power of two
 	again               []wire.Number        // to be sent once more
 	inFlight            int                  // bytes that were sent and are not acknowledged
+	fresh               int                  // those of them that were never overdue; only they take up the congestion window
 	blocked             bool                 // pieces wait because the window is full
 	silent              bool                 // the peer has acknowledged nothing since an overdue piece was sent; only for bulk
 	slow                bool                 // the last ack took much longer than those of other peers; only for bulk
@@ -137,10 +139,12 @@ func (l *lane) grow() {
 
 // wrote takes note that a piece was written into a packet, in which it takes size bytes.
 func (l *lane) wrote(now member.Time, p *piece, size int) {
+	l.settle(p)
 	l.inFlight += size - int(p.bytes) // the age in a repeated relay may take more bytes
 	p.bytes = int32(size)
 	if p.tries == 0 {
-		p.first = now
+		p.first, p.fresh = now, true
+		l.fresh += size
 	}
 	p.tries++
 	p.sent = now
@@ -148,9 +152,17 @@ func (l *lane) wrote(now member.Time, p *piece, size int) {
 
 // acked takes note that the peer has acknowledged a piece.
 func (l *lane) acked(now member.Time, p *piece) {
+	l.settle(p)
 	l.inFlight -= int(p.bytes)
 	p.bytes = 0
 	l.answered, l.silent = now, false
+}
+
+// settle takes note that the first copy of a piece has left the network: it has arrived, or is taken for lost.
+func (l *lane) settle(p *piece) {
+	if p.fresh {
+		l.fresh, p.fresh = l.fresh-int(p.bytes), false
+	}
 }
 
 // repeat lets a piece be sent once more.
@@ -172,6 +184,7 @@ func (l *lane) fallSilent(p *piece) bool {
 
 // close removes a piece that is acknowledged or given up. The caller has to trim the lane.
 func (l *lane) close(p *piece) {
+	l.settle(p)
 	l.inFlight -= int(p.bytes)
 	*p = piece{sent: p.ackDue()}
 }

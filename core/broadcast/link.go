@@ -17,6 +17,7 @@ type links struct {
 	byID    map[member.NodeID]*link
 	all     []*link
 	listed  []*link     // links that have something to send
+	line    []*link     // links that wait for their turn, in order (turns)
 	flushAt member.Time // when the first listed link is to be flushed
 	laneDue member.Time // no piece on any lane is overdue before
 

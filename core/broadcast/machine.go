@@ -31,6 +31,7 @@ type Machine struct {
 	directs
 	queries
 	digests
+	turns
 }
 
 // New returns a machine that has heard nothing. It draws nothing from
@@ -56,6 +57,7 @@ func New(now member.Time, cfg Config) *Machine {
 		due: member.Never, lastExchange: now, met: member.Never,
 	}
 	m.tree = tree{common: s, links: &m.links, receipts: &m.receipts, directs: &m.directs, digests: &m.digests}
+	m.turns = turns{common: s, links: &m.links, receipts: &m.receipts, heard: &m.heard}
 	m.digests.restore(now, cfg.Heard)
 	return m
 }
@@ -65,7 +67,7 @@ func New(now member.Time, cfg Config) *Machine {
 // and then call Tick, so that all of it shares packets.
 func (m *Machine) Deadline() member.Time {
 	return min(m.links.flushAt, m.links.laneDue, m.directs.idleAt, m.window.due(), m.heard.pastDue,
-		m.repairs.due, m.repairs.chunksDue, m.away.due(), m.digests.due)
+		m.repairs.due, m.repairs.chunksDue, m.away.due(), m.digests.due, m.turns.rest.Deadline())
 }
 
 // Tick handles everything that is due, and sends what was collected.
@@ -90,6 +92,7 @@ func (m *Machine) Flush(now member.Time) {
 		m.links.flush(now)
 		m.receipts.show()
 	}
+	m.turns.tick(now)
 }
 
 // Message is what [Machine.Publish] sends. Members that do not match Filter pass the message on
@@ -215,6 +218,7 @@ func (m *Machine) Receive(now member.Time, from effect.Peer, t wire.Type, body [
 		m.onRelay(now, m.links.linkFrom(from), msg)
 	case *wire.RelayAck:
 		m.tree.onAck(now, m.links.linkFrom(from), msg)
+		m.turns.onAck()
 	case *wire.Report:
 		m.tree.onReport(now, m.links.linkFrom(from), msg)
 	case *wire.Heard:
@@ -338,13 +342,6 @@ func (m *Machine) Forget(now member.Time, id member.NodeID) {
 	m.away.forget(id)
 	m.directs.forget(id)
 	m.heard.forget(now, id)
-}
-
-// Outruns reports whether this node has more messages under way than the congestion window allows. Further ones
-// are taken, but would only wait here and grow old. So a publisher that can wait should.
-func (m *Machine) Outruns(now member.Time) bool {
-	window, own := m.cfg.Congestion.Window(now, smallWindow), &m.receipts.own
-	return window < smallWindow && own.bytes+own.count*relayOverhead >= window
 }
 
 // Freed returns how often a message of this node has made room for others. While the number

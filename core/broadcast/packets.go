@@ -91,14 +91,20 @@ func (w *writer) pieces(now member.Time, which wire.Lane) {
 		}
 	}
 	lane.again = lane.again[:0]
-	window := smallWindow
-	switch which {
-	case wire.LaneSmall:
-		window = w.links.cfg.Congestion.Window(now, smallWindow)
-	case wire.LaneBulk:
+	count := lane.waiting()
+	if which == wire.LaneSmall {
+		count = w.links.sendable(now, w.l)
+	}
+	w.queued(now, which, count)
+}
+
+// queued writes up to a number of the queued pieces of a lane, as far as its own window allows.
+func (w *writer) queued(now member.Time, which wire.Lane, count int) {
+	lane, window := &w.l.lanes[which], smallWindow
+	if which == wire.LaneBulk {
 		window = lane.congestion.window()
 	}
-	for lane.unsent != lane.next && lane.inFlight < window {
+	for ; count > 0 && lane.unsent != lane.next && lane.inFlight < window; count-- {
 		n := lane.unsent
 		lane.unsent++
 		p := lane.at(n)

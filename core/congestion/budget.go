@@ -184,7 +184,7 @@ func (c *Control) spend(now member.Time, w Work, cost int64) bool {
 // onRefused narrows the window if resends have used up the savings. Then more is lost than arrives, which is the
 // only sign of overload on a link with a short queue, or behind the buffers of streams.
 func (c *Control) onRefused(now member.Time) {
-	if !c.Thrifty(now) && !c.unanswered(now) {
+	if c.queuing(now) || (!c.Thrifty(now) && !c.unanswered(now)) {
 		c.shrink(now)
 	}
 	c.budget.dryUntil = now.Add(c.periods(waryPeriods))

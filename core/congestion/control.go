@@ -26,6 +26,8 @@ type Control struct {
 	backlog backlog
 	burst   burst
 	queue   queue
+	steady  steady
+	trial   trial
 	budget  budget
 }
 
@@ -78,7 +80,7 @@ func (c *Control) measure(now member.Time, id member.NodeID, sent member.Time, e
 func (c *Control) Answered(now member.Time, id member.NodeID) {
 	c.paths.Add(id).backoff = backoff{}
 	c.burst.noteAnswer(now, now)
-	c.notePrompt(now)
+	c.notePrompt(now, 0)
 	c.earn(now)
 }
 

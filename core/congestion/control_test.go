@@ -141,15 +141,62 @@ func TestWhoIsSlow(t *testing.T) {
 	}
 }
 
+// swing measures one peer after the other behind a queue, whose delay varies by a tenth.
+func (r *rig) swing(d, took time.Duration) {
+	for n := range d / (250 * ms) {
+		r.now = r.now.Add(250 * ms)
+		r.Measure(r.now, peer(byte(n%4+1)), r.now.Add(-took-n%2*took/10))
+	}
+}
+
 func TestALastingDelayBecomesUsual(t *testing.T) {
 	r := newRig()
-	r.probe(10*time.Second, 150*ms)
+	r.swing(10*time.Second, 150*ms)
 	if !r.Overloaded(r.now) {
 		t.Fatal("a delay that is new is taken for usual")
 	}
-	r.probe(15*time.Second, 150*ms)
+	r.swing(15*time.Second, 150*ms)
 	if r.Thrifty(r.now) {
 		t.Errorf("after 25 s: %+v", r.Status(r.now))
+	}
+}
+
+func TestASteadyDelayWithoutLossIsARoute(t *testing.T) {
+	for _, c := range []struct {
+		took         time.Duration
+		loses, route bool
+	}{{150 * ms, false, true}, {350 * ms, false, true}, {150 * ms, true, false}, {900 * ms, false, false}} {
+		r := newRig()
+		for range 3 {
+			r.probe(2*time.Second, c.took)
+			if c.loses {
+				r.Resend(r.now, peer(1), c.took)
+			}
+		}
+		if r.Overloaded(r.now) == c.route {
+			t.Errorf("%+v: %+v", c, r.Status(r.now))
+		}
+	}
+}
+
+func TestALearnedDelayOpensTheWindowOnlyIfItDoesNotGrowWithIt(t *testing.T) {
+	const full = 1 << halvingsMax
+	widest := func(delay func(window int) time.Duration) (most int) {
+		r := newRig()
+		r.swing(5*time.Second, delay(1))
+		for range 300 {
+			r.OnHeldBack(r.now)
+			r.swing(time.Second, delay(r.Window(r.now, full)))
+			most = max(most, r.Window(r.now, full))
+		}
+		return most
+	}
+	if got := widest(func(int) time.Duration { return 300 * ms }); got != full {
+		t.Errorf("on a long route the window reaches %d of %d", got, full)
+	}
+	overflowing := func(window int) time.Duration { return min(time.Duration(window)*300*ms, 600*ms) }
+	if got := widest(overflowing); got > 4 {
+		t.Errorf("behind its own queue the window reaches %d of %d", got, full)
 	}
 }
 

@@ -9,6 +9,7 @@
 //     Only silence backs off resends.
 //   - queue.go: if all peers are late, a queue stands. The window for new messages then shrinks. If
 //     that lasts for a probe period, the node is overloaded, and falls back to plain gossip.
+//   - learn.go and trial.go: a delay that lasts becomes the usual one, and whether the window may then grow.
 //   - burst.go, wait.go and backlog.go: three queues that make no datagram late, or not yet. They are a short
 //     one before the link, the one before this node's CPU, and the buffers of streams.
 //   - pause.go: the seconds after this node was not running.

@@ -44,6 +44,9 @@ const (
 	// messages delays answers by some 10 ms. Probes are repeated after 100 ms, so a longer queue is what causes extra work.
 	slack = 100 * time.Millisecond
 
+	// swing is how many times the mean round trip an answer may take while a queue fills and drains.
+	swing = 3
+
 	// keptPeriods is for how long a lag or a stall counts without another.
 	keptPeriods = 30
 
@@ -56,16 +59,14 @@ const (
 	freeRounds = 4
 )
 
-// learnAfter returns after how long a steady delay is taken for the new length of a path. A node that has
-// fallen back sends so little that a queue of its own making drains in a few times the delay.
-func (c *Control) learnAfter(delay time.Duration) time.Duration { return c.periods(10) + 30*delay }
-
 // judge reports whether a round trip is late, and keeps the shortest one up to date.
 func (c *Control) judge(now member.Time, p *path, took time.Duration) (late bool) {
 	if p.shortest == 0 {
 		p.shortest = max(c.cfg.Timeout, c.queue.learned)
 	}
-	if l := c.lagOf(now, p); l != nil && l.since != 0 && now.Sub(l.since) >= c.learnAfter(l.least) {
+	l := c.lagOf(now, p)
+	lasts := l != nil && l.since != 0 && now.Sub(l.since) >= c.learnAfter(l.least)
+	if lasts && !c.Overloaded(now) { // otherwise all paths are learned together
 		*p = path{shortest: l.least}
 	}
 	return took > 2*p.shortest+slack
@@ -82,6 +83,7 @@ func (c *Control) onLate(now member.Time, id member.NodeID, p *path, took time.D
 	l.least = min(l.least, took)
 	l.delay, l.last = max(l.delay-l.delay/8, took), now
 	c.noteStall(now, id, p, took)
+	c.steady.add(now, took-p.shortest)
 	if c.noteLate(now, id, took) {
 		c.overall.Add(took)
 		c.learn(now)
@@ -96,7 +98,7 @@ func (c *Control) onPrompt(now member.Time, id member.NodeID, p *path, took time
 		p.usual.Deviation = min(p.usual.Deviation, c.overall.Deviation)
 	}
 	c.overall.Add(took)
-	c.notePrompt(now)
+	c.notePrompt(now, took)
 	if l := p.lag; l != nil {
 		l.delay, l.since = l.delay/2, 0
 		if l.delay <= p.usual.Mean {
@@ -116,6 +118,9 @@ func (c *Control) noteShortest(now member.Time, p *path, took time.Duration) {
 	r.shortest, p.shortest = min(r.shortest, took), min(p.shortest, took)
 	if now.Sub(r.since) >= c.periods(recentPeriods) {
 		p.shortest, *r = max(p.shortest, min(r.shortest, c.cfg.Timeout)), recent{}
+		if !c.onTrial(now) {
+			c.beginTrial(now)
+		}
 	}
 }
 
@@ -130,13 +135,17 @@ func (c *Control) lagOf(now member.Time, p *path) *lag {
 // Timeout returns how long the answer of a peer may take; false if the peer was never measured.
 func (c *Control) Timeout(now member.Time, id member.NodeID) (time.Duration, bool) {
 	p := c.paths.Find(id)
-	if l := c.lagOf(now, p); l != nil {
-		return max(p.usual.Timeout(), l.delay+l.delay/2), true
-	}
 	if p == nil {
 		return 0, false
 	}
-	return max(p.usual.Timeout(), c.burst.timeout(p)), p.usual.Known()
+	timeout := p.usual.Timeout()
+	if c.halvings(now) > 0 { // a queue swings more than the few answers of one peer show
+		timeout = max(timeout, swing*c.overall.Mean)
+	}
+	if l := c.lagOf(now, p); l != nil {
+		return max(timeout, l.delay+l.delay/2), true
+	}
+	return max(timeout, c.burst.timeout(p)), p.usual.Known()
 }
 
 // Overall returns the round trips of all peers. Late ones count only if all peers were late.
@@ -156,6 +165,10 @@ func (c *Control) Resend(now member.Time, id member.NodeID, timeout time.Duratio
 		b.rounds++
 		doublings := min(max(b.rounds-freeRounds, 0), 16)
 		b.until = now.Add(max(timeout, min(timeout<<doublings, c.cfg.Period)))
+	}
+	if b.rounds == 1 { // the peer was answering, so it is not dead
+		c.trial.bad++
+		c.steady = steady{}
 	}
 	if b.rounds > freeRounds && !opens {
 		return false

@@ -3,7 +3,6 @@ package congestion
 import (
 	"time"
 
-	"github.com/hearsay-gossip/hearsay/internal/index"
 	"github.com/hearsay-gossip/hearsay/member"
 )
 
@@ -77,24 +76,24 @@ func (c *Control) fallBack(now member.Time) {
 	c.budget.saved, c.budget.sizedUntil, c.pause.frozen = bucket{at: now}, q.waryUntil, 0
 }
 
-func (c *Control) notePrompt(now member.Time) {
+func (c *Control) notePrompt(now member.Time, took time.Duration) {
 	q := &c.queue
 	q.prompt, q.first, q.second = now, member.NodeID{}, false
-	c.pause.unproven = false
+	c.pause.unproven, c.steady = false, steady{}
 	if now >= q.holdUntil {
 		q.giveUp = 0
 	}
-	if steps := int(now.Sub(q.resized) / growEvery); q.halvings > 0 && steps > 0 {
-		q.halvings, q.resized = max(c.halvings(now)-steps, 0), now
+	if c.onTrial(now) {
+		c.tryWindow(now, took)
+	} else {
+		c.grow(now, int(now.Sub(q.resized)/growEvery))
 	}
 }
 
-// learn takes a delay that no answer has undercut for a long time for that of the network, as after a change of routes.
-// Otherwise a node of a large cluster would stay overloaded until it has probed each member twice.
-func (c *Control) learn(now member.Time) {
-	if q := &c.queue; c.Overloaded(now) && now.Sub(max(q.prompt, q.fellBack)) >= c.learnAfter(q.least) {
-		q.learned, c.paths = q.least, index.Table[path]{}
-		q.prompt, q.first, q.second = now, member.NodeID{}, false // if the delay has grown since, that is learned next
+// grow doubles the window some times.
+func (c *Control) grow(now member.Time, steps int) {
+	if q := &c.queue; q.halvings > 0 && steps > 0 {
+		q.halvings, q.resized = max(c.halvings(now)-steps, 0), now
 	}
 }
 

@@ -89,6 +89,7 @@ func New(now member.Time, cfg Config) *Broadcaster {
 	b.Out, b.Take, b.Laggards = &w.out, w.take, w.node.Laggards
 	b.Timing.Window, b.Timing.HeardDelay = writesWindow, -1
 	b.Limits = broadcast.Limits{MessageSize: broadcastMax, WindowBytes: writesBytes, InFlightBytes: writesBytes}
+	b.Batched = true
 	b.PayloadMax -= markSize
 	b.Sums = func(id member.NodeID) bool { return w.swim.Supports(id, wire.FeatureReportSum) }
 	b.Superseded = func(now member.Time) bool {

@@ -1,0 +1,178 @@
+package broadcast
+
+import (
+	"slices"
+	"time"
+
+	"github.com/hearsay-gossip/hearsay/core/draw"
+	"github.com/hearsay-gossip/hearsay/core/effect"
+	"github.com/hearsay-gossip/hearsay/member"
+	"github.com/hearsay-gossip/hearsay/wire"
+)
+
+// turns sends the broadcasts of this node while its congestion window is smaller than a datagram. One message in each
+// datagram would leave much of a full link to headers and acks, and a full datagram to each peer at once would overflow its
+// queue. So publishers fill one datagram and wait, the links pool their windows, and they take turns to send it.
+type turns struct {
+	*common
+	links    *links
+	receipts *receipts
+	heard    *heard
+
+	sending []*link      // whose datagram is neither acknowledged nor overdue
+	began   member.Time  // when the first of them had its turn
+	rest    effect.Timer // while the publishers leave the network to other origins
+}
+
+const (
+	// smallestWindows is how many of the smallest windows make a datagram. So the origins together may always send one to each peer.
+	smallestWindows = 8
+	// originsMax is how many origins should send at once. With more, each message would take longer, and no more would pass.
+	originsMax = 6
+	// restMax bounds the rest. An origin counts for twice as long after its last message.
+	restMax = 4 * time.Second
+)
+
+// inTurns reports whether the links take turns.
+func (s *common) inTurns(now member.Time) bool {
+	return !s.cfg.Batched && s.cfg.Congestion.Window(now, smallWindow) < s.cfg.PayloadMax
+}
+
+// Outruns reports whether this node has as many messages under way as the congestion window allows. Further ones
+// are taken, but would only wait here and grow old. So a publisher that can wait should.
+func (ts *turns) Outruns(now member.Time) bool {
+	window, own := ts.cfg.Congestion.Window(now, smallWindow), &ts.receipts.own
+	switch {
+	case window == smallWindow:
+		return false
+	case len(ts.sending) > 0: // the links that have had their turn would send the next message alone
+		return true
+	case ts.rest.Running(now):
+		return true
+	case own.count == 0:
+		return false
+	}
+	bytes := own.bytes + own.count*relayOverhead
+	return bytes+bytes/own.count > max(window, ts.cfg.PayloadMax)
+}
+
+// onAck asks for a flush if an ack may have ended a turn.
+func (ts *turns) onAck() {
+	if len(ts.sending) > 0 {
+		ts.links.flushSoon()
+	}
+}
+
+// tick gives the turns that are due. After the last one the publishers rest, if more origins send than should at once.
+func (ts *turns) tick(now member.Time) {
+	wasSending := len(ts.sending) > 0
+	ts.sending = slices.DeleteFunc(ts.sending, func(l *link) bool { return l.lanes[wire.LaneSmall].fresh == 0 })
+	if len(ts.links.line) > 0 {
+		ts.give(now)
+	}
+	switch sending := len(ts.sending) > 0; {
+	case sending && !wasSending:
+		ts.began = now
+	case wasSending && !sending:
+		mean := now.Sub(ts.began) * time.Duration(ts.origins(now)-originsMax) / originsMax
+		if mean > 0 { // origins that rested equally long would stay in step
+			ts.rest.Start(now, draw.Within(ts.cfg.Rand, min(2*mean, restMax)))
+		}
+	}
+	if ts.rest.Due(now) {
+		ts.rest.Stop()
+	}
+}
+
+// give lets the links in line send a datagram each, as many as come closest to the pool, and one at least.
+func (ts *turns) give(now member.Time) {
+	ls := ts.links
+	room := ts.pool(now)
+	for _, l := range ts.sending {
+		room -= l.lanes[wire.LaneSmall].fresh
+	}
+	served := 0
+	for _, l := range ls.line {
+		count, bytes := l.lanes[wire.LaneSmall].fitting(ts.cfg.PayloadMax)
+		if bytes/2 > room && len(ts.sending) > 0 {
+			ts.cfg.Congestion.OnHeldBack(now)
+			break
+		}
+		w := writer{links: ls, l: l, lane: effect.Datagram}
+		w.queued(now, wire.LaneSmall, count)
+		if l.lanes[wire.LaneSmall].fresh > 0 {
+			ts.sending = append(ts.sending, l)
+		}
+		room -= bytes
+		served++
+	}
+	ls.line = slices.Delete(ls.line, 0, served)
+}
+
+// origins returns how many members have lately sent messages, with this node.
+func (ts *turns) origins(now member.Time) int {
+	origins := 1
+	for _, o := range ts.heard.origins {
+		if o.id != ts.cfg.ID && now.Sub(o.cameAt) < 2*restMax {
+			origins++
+		}
+	}
+	return origins
+}
+
+// pool returns how many bytes all links together may have under way.
+func (ts *turns) pool(now member.Time) int {
+	peers := fanout(ts.cfg.Members.Count()-1, 0, leavesMax)
+	return peers * ts.cfg.Congestion.Window(now, smallWindow) * smallestWindows / min(ts.origins(now), originsMax)
+}
+
+// sendable returns how many queued pieces of the small lane the congestion window allows now. It puts a link in line that
+// has to wait for its turn.
+func (ls *links) sendable(now member.Time, l *link) int {
+	lane, control := &l.lanes[wire.LaneSmall], ls.cfg.Congestion
+	window := control.Window(now, smallWindow)
+	if window == smallWindow || lane.waiting() == 0 {
+		return lane.waiting()
+	}
+	next := lane.at(lane.unsent).broadcast
+	if next != nil && next.hops > 0 { // its origin's window has allowed it, and would not notice a backlog here
+		return lane.waiting()
+	}
+	holdsUp := control.Silent(l.peer.ID) || control.Slow(now, l.peer.ID)
+	if next != nil && ls.inTurns(now) && !holdsUp {
+		if lane.fresh == 0 && !slices.Contains(ls.line, l) {
+			ls.line = append(ls.line, l)
+		}
+		return 0
+	}
+	if lane.fresh >= window {
+		return 0
+	}
+	count, _ := lane.fitting(max(window-lane.fresh, ls.cfg.PayloadMax))
+	return count
+}
+
+// fitting returns how many queued pieces fit into some bytes, and what they take. The first one always fits.
+func (l *lane) fitting(room int) (count, bytes int) {
+	for n := l.unsent; n != l.next; n++ {
+		size := l.at(n).sizeMax()
+		if bytes > 0 && bytes+size > room {
+			break
+		}
+		count, bytes = count+1, bytes+size
+	}
+	return count, bytes
+}
+
+// sizeMax returns the most that a queued piece takes in a datagram; 0 if it was recalled.
+func (p *piece) sizeMax() int {
+	switch {
+	case p.state != queued:
+		return 0
+	case p.kind == relayPiece:
+		return relayOverhead + p.broadcast.size
+	case p.kind == directPiece:
+		return directOverhead + len(p.delivery.content)
+	}
+	return wire.Size(answerOverhead + len(p.body))
+}

@@ -1,0 +1,120 @@
+package sim
+
+import (
+	"encoding/binary"
+	"testing"
+	"time"
+
+	"github.com/hearsay-gossip/hearsay/core"
+	"github.com/hearsay-gossip/hearsay/core/effect"
+	"github.com/hearsay-gossip/hearsay/internal/lab/testsize"
+)
+
+const (
+	offerSize     = 256
+	offerDeadline = 2 * time.Second
+)
+
+// offering is a cluster whose clients wait as those of Broadcast do, and give up at a deadline.
+type offering struct {
+	*Cluster
+	waiting [][]time.Duration // since when, by node
+	timely  []int             // deliveries, by origin
+}
+
+func newOffering(t *testing.T, nodes int) *offering {
+	o := &offering{waiting: make([][]time.Duration, nodes), timely: make([]int, nodes)}
+	o.Cluster = newCluster(t, Options{Nodes: nodes, Seed: 1, Observe: func(_ int, now time.Duration, e *core.Event) {
+		if e.Kind == effect.MessageReceived && now-time.Duration(binary.BigEndian.Uint64(e.Value)) <= offerDeadline {
+			origin, _ := o.Index(e.ID)
+			o.timely[origin]++
+		}
+	}})
+	o.StartAll(0)
+	o.Run(15 * time.Second)
+	every(o.Cluster, 2*time.Millisecond, func(int) {
+		for i := range nodes {
+			o.admit(i)
+		}
+	})
+	return o
+}
+
+func (o *offering) admit(i int) {
+	for len(o.waiting[i]) > 0 && !o.Machine(i).Outruns(o.nodes[i].clock.read(o.now)) {
+		last := len(o.waiting[i]) - 1
+		since := o.waiting[i][last]
+		o.waiting[i] = o.waiting[i][:last]
+		if o.Now()-since < offerDeadline {
+			payload := make([]byte, offerSize)
+			binary.BigEndian.PutUint64(payload, uint64(since))
+			o.Step(i, &core.Publish{Topic: "t", Payload: payload})
+		}
+	}
+}
+
+// offer lets some nodes take turns at a number of messages a second.
+func (o *offering) offer(nodes []int, rate float64) {
+	every(o.Cluster, time.Duration(float64(time.Second)/rate), func(n int) {
+		i := nodes[n%len(nodes)]
+		o.waiting[i] = append(o.waiting[i], o.Now())
+	})
+}
+
+// goodput lets time pass, and returns how many messages of some origins have reached a member in time, in a second.
+func (o *offering) goodput(origins []int, d time.Duration) float64 {
+	clear(o.timely)
+	o.Run(d)
+	sum := 0
+	for _, i := range origins {
+		sum += o.timely[i]
+	}
+	return float64(sum) / float64(o.Len()-1) / d.Seconds()
+}
+
+// Clients offer three times what would fit a link without any headers, for longer than it takes to learn a delay.
+func TestALastingOverloadLeavesMostOfALinkToMessages(t *testing.T) {
+	testsize.Large(t)
+	for _, c := range []struct {
+		nodes, origins, kbit int
+		least                float64
+	}{{6, 6, 192, 0.5}, {12, 1, 1000, 0.6}, {12, 12, 384, 0.4}, {30, 5, 2000, 0.5}} {
+		o, origins := newOffering(t, c.nodes), span(0, c.origins)
+		o.ShareLink(span(0, c.nodes), Link{Bandwidth: c.kbit * 125, Queue: 500 * time.Millisecond})
+		capacity := float64(c.kbit*125) / float64(offerSize*(c.nodes-1))
+		o.offer(origins, 3*capacity)
+		o.Run(30 * time.Second)
+		for minute := range 3 {
+			share := o.goodput(origins, time.Minute) / capacity
+			t.Logf("%+v, minute %d: %.2f of the link", c, minute, share)
+			if share < c.least || o.Stats().FalseDeaths > 0 {
+				t.Errorf("%+v, minute %d: %.2f of the link, %d false deaths", c, minute, share, o.Stats().FalseDeaths)
+			}
+		}
+	}
+}
+
+func TestABusyOriginLeavesTheOthersTheirShare(t *testing.T) {
+	testsize.Slow(t)
+	o, modest := newOffering(t, 6), span(1, 6)
+	o.ShareLink(span(0, 6), Link{Bandwidth: 384 * 125, Queue: 500 * time.Millisecond})
+	o.offer(modest, 5)
+	o.offer([]int{0}, 200)
+	o.Run(20 * time.Second)
+	if got := o.goodput(modest, time.Minute); got < 4.75 {
+		t.Errorf("%.1f of their 5 messages a second arrive in time", got)
+	}
+}
+
+func TestMessagesSoonPassALongerRouteAtFullSpeed(t *testing.T) {
+	for _, trip := range []time.Duration{120 * time.Millisecond, 300 * time.Millisecond} {
+		o := newOffering(t, 6)
+		o.offer([]int{0}, 50)
+		o.Run(5 * time.Second)
+		o.SetNetwork(Network{Latency: trip / 2, Jitter: time.Millisecond})
+		o.Run(7 * time.Second)
+		if got := o.goodput([]int{0}, 3*time.Second); got < 45 {
+			t.Errorf("a round trip of %v lets %.0f of 50 messages a second pass", trip, got)
+		}
+	}
+}
