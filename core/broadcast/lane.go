@@ -22,7 +22,7 @@ type pieceState uint8
 
 const (
 	closed    pieceState = iota // or the place was never used
-	queued                      // has its number, and waits for room in the window
+	queued                      // waits for room in the window
 	sent                        // waits for its ack
 	entrusted                   // acknowledged by a delegate, whose report is still to come
 )
@@ -65,7 +65,7 @@ type lane struct {
 	pieces              []piece              // the piece with number n is at n modulo the length, a power of two
 	again               []wire.Number        // to be sent once more
 	inFlight            int                  // bytes that were sent and are not acknowledged
-	fresh               int                  // those of them that were never overdue; only they take up the congestion window
+	fresh               int                  // those of them that take up the congestion window: this node's own, until they are overdue
 	blocked             bool                 // pieces wait because the window is full
 	silent              bool                 // the peer has acknowledged nothing since an overdue piece was sent; only for bulk
 	slow                bool                 // the last ack took much longer than those of other peers; only for bulk
@@ -143,7 +143,9 @@ func (l *lane) wrote(now member.Time, p *piece, size int) {
 	l.inFlight += size - int(p.bytes) // the age in a repeated relay may take more bytes
 	p.bytes = int32(size)
 	if p.tries == 0 {
-		p.first, p.fresh = now, true
+		p.first, p.fresh = now, !p.passesOn()
+	}
+	if p.fresh {
 		l.fresh += size
 	}
 	p.tries++

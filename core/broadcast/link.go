@@ -255,6 +255,9 @@ func (ls *links) reap() {
 		useless := l.idle() && ls.livePeer(l.peer.ID) == nil
 		if useless {
 			delete(ls.byID, l.peer.ID)
+			for i := range l.lanes { // an origin may refer to the link for days
+				l.lanes[i].pieces = nil
+			}
 		}
 		return useless
 	})

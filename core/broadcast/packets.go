@@ -91,11 +91,13 @@ func (w *writer) pieces(now member.Time, which wire.Lane) {
 		}
 	}
 	lane.again = lane.again[:0]
-	count := lane.waiting()
-	if which == wire.LaneSmall {
-		count = w.links.sendable(now, w.l)
+	window := w.links.cfg.Congestion.Window(now, smallWindow)
+	if which != wire.LaneSmall || window == smallWindow {
+		w.queued(now, which, lane.waiting())
+		return
 	}
-	w.queued(now, which, count)
+	w.queued(now, which, lane.promote())
+	w.queued(now, which, w.links.sendable(now, w.l, window))
 }
 
 // queued writes up to a number of the queued pieces of a lane, as far as its own window allows.

@@ -66,7 +66,7 @@ func (ls *links) measure(now member.Time, l *link, which wire.Lane, p *piece) {
 	case p.tries == 1:
 		control.Measure(now, l.peer.ID, p.sent)
 	default:
-		control.MeasureRepeated(now, l.peer.ID, p.sent)
+		control.MeasureCopies(now, l.peer.ID, p.first, p.sent)
 	}
 }
 

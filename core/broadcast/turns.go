@@ -128,18 +128,13 @@ func (ts *turns) pool(now member.Time) int {
 
 // sendable returns how many queued pieces of the small lane the congestion window allows now. It puts a link in line that
 // has to wait for its turn.
-func (ls *links) sendable(now member.Time, l *link) int {
+func (ls *links) sendable(now member.Time, l *link, window int) int {
 	lane, control := &l.lanes[wire.LaneSmall], ls.cfg.Congestion
-	window := control.Window(now, smallWindow)
-	if window == smallWindow || lane.waiting() == 0 {
-		return lane.waiting()
-	}
-	next := lane.at(lane.unsent).broadcast
-	if next != nil && next.hops > 0 { // its origin's window has allowed it, and would not notice a backlog here
-		return lane.waiting()
+	if lane.waiting() == 0 {
+		return 0
 	}
 	holdsUp := control.Silent(l.peer.ID) || control.Slow(now, l.peer.ID)
-	if next != nil && ls.inTurns(now) && !holdsUp {
+	if lane.at(lane.unsent).kind == relayPiece && ls.inTurns(now) && !holdsUp {
 		if lane.fresh == 0 && !slices.Contains(ls.line, l) {
 			ls.line = append(ls.line, l)
 		}
@@ -150,6 +145,26 @@ func (ls *links) sendable(now member.Time, l *link) int {
 	}
 	count, _ := lane.fitting(max(window-lane.fresh, ls.cfg.PayloadMax))
 	return count
+}
+
+// passesOn reports whether a piece carries the broadcast of another member. The window of its origin has allowed it, and
+// the origin would not notice a backlog here. So it neither waits for the congestion window, nor takes it up.
+func (p *piece) passesOn() bool { return p.broadcast != nil && p.broadcast.hops > 0 }
+
+// promote moves the queued pieces that are passed on before the others, and returns how many they are. Nobody
+// knows the number of a piece before it is sent.
+func (l *lane) promote() int {
+	front := l.unsent
+	for n := l.unsent; n != l.next; n++ {
+		if !l.at(n).passesOn() {
+			continue
+		}
+		for m := n; m != front; m-- {
+			*l.at(m), *l.at(m - 1) = *l.at(m - 1), *l.at(m)
+		}
+		front++
+	}
+	return int(front - l.unsent)
 }
 
 // fitting returns how many queued pieces fit into some bytes, and what they take. The first one always fits.

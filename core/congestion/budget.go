@@ -164,7 +164,8 @@ func (c *Control) SpendCopy(now member.Time, size int) bool {
 }
 
 func (c *Control) spend(now member.Time, w Work, cost int64) bool {
-	thrifty := c.Thrifty(now) || (w != Repair && w != Dial && c.unanswered(now))
+	connects := w == Dial || w == Handshake
+	thrifty := c.Thrifty(now) || (connects && c.building(now)) || (w != Repair && w != Dial && c.unanswered(now))
 	b, from := &c.budget, c.purse(now, thrifty)
 	if p := &c.pause; w == Handshake && !thrifty && p.frozen >= cost+prices[w].leave { // other peers answer, and this one's path is in doubt
 		p.frozen, b.spent = p.frozen-cost, b.spent+uint64(cost)

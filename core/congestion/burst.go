@@ -12,6 +12,7 @@ import (
 type burst struct {
 	answered member.Time   // when the last answer came, from any peer
 	sent     member.Time   // when that was asked for
+	newest   member.Time   // the latest time at which a datagram was sent that has been answered
 	queued   time.Duration // how much longer it took than the shortest one of its peer; at most slack
 	usual    time.Duration // the moving average of that
 	least    time.Duration // about the shortest of some dozens; jitter leaves it small
@@ -21,7 +22,9 @@ type burst struct {
 }
 
 // noteAnswer notes the answer to a datagram that was sent at a time.
-func (b *burst) noteAnswer(now, sent member.Time) { b.answered, b.sent, b.probes = now, sent, 0 }
+func (b *burst) noteAnswer(now, sent member.Time) {
+	b.answered, b.sent, b.newest, b.probes = now, sent, max(b.newest, sent), 0
+}
 
 // noteWait notes how long an answer has waited in queues. A stall may be the peer's own, so it is not usual.
 func (b *burst) noteWait(queued time.Duration, stall bool) {
@@ -53,11 +56,12 @@ func (c *Control) queuing(now member.Time) bool {
 
 // Premature reports whether it is too early to take a datagram for lost, although its timeout has passed. If no peer has
 // answered since it was sent, a queue is more likely than the loss of all. So only a few datagrams are sent again, to
-// probe the paths as in QUIC (RFC 9002 section 6.2.4), until the answers would be late.
+// probe the paths as in QUIC (RFC 9002 section 6.2.4), until the answers would be late. Nor is a datagram lost while answers
+// to earlier ones keep coming out of a queue, and none has overtaken it, as in RACK (RFC 8985).
 func (c *Control) Premature(now, sent member.Time, timeout time.Duration) bool {
 	b := &c.burst
 	if b.answered > sent {
-		return false
+		return b.newest < sent && b.queued >= queueSign && now.Sub(b.answered) < timeout
 	}
 	if b.probes == 0 {
 		b.silent = sent

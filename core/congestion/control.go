@@ -49,6 +49,16 @@ func (c *Control) MeasureRepeated(now member.Time, id member.NodeID, sent member
 	c.measure(now, id, sent, false)
 }
 
+// MeasureCopies takes the first answer to a datagram that was sent several times. If the earlier copies were lost, it
+// comes as soon after the last one as answers usually do. If it comes later, all have waited in a queue, and it answers the first.
+func (c *Control) MeasureCopies(now member.Time, id member.NodeID, first, last member.Time) {
+	sent := last
+	if p := c.paths.Find(id); p != nil && p.usual.Known() && now.Sub(last) > p.usual.Timeout()+queueSign {
+		sent = first
+	}
+	c.MeasureRepeated(now, id, sent)
+}
+
 func (c *Control) measure(now member.Time, id member.NodeID, sent member.Time, exact bool) {
 	p, took := c.paths.Add(id), now.Sub(sent)
 	p.backoff = backoff{}

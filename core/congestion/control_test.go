@@ -388,3 +388,42 @@ func TestABacklogLastsWhileStreamsStaySilentAndEndsAfterAPromptAnswer(t *testing
 		t.Error("the backlog outlasts a prompt answer")
 	}
 }
+
+func TestNoConnectionIsOpenedRightAfterALateAnswer(t *testing.T) {
+	r := newRig()
+	r.answer(1, 150*ms)
+	if r.Spend(r.now, Dial) || r.Spend(r.now, Handshake) || !r.Spend(r.now, Retry) {
+		t.Error("a connection is allowed, or a resend is not")
+	}
+	r.answer(2, ms)
+	if !r.Spend(r.now, Dial) {
+		t.Error("a prompt answer allows no connection")
+	}
+}
+
+func TestADatagramThatNothingHasOvertakenInAQueueIsNotLost(t *testing.T) {
+	r := newRig()
+	sent := r.now.Add(10 * ms)
+	r.answer(1, 60*ms)
+	if !r.Premature(r.now, sent, 20*ms) {
+		t.Error("it is lost while an earlier one has just been answered")
+	}
+	if r.Premature(r.now.Add(20*ms), sent, 20*ms) {
+		t.Error("it is not lost a timeout after the last answer")
+	}
+	r.answer(2, 60*ms)
+	if r.Premature(r.now, sent, 20*ms) {
+		t.Error("it is not lost although a later one was answered")
+	}
+}
+
+func TestAnAnswerThatFitsNoLossIsForTheFirstCopy(t *testing.T) {
+	r := newRig()
+	r.MeasureCopies(r.now, peer(1), r.now.Add(-400*ms), r.now.Add(-ms))
+	r.MeasureCopies(r.now, peer(2), r.now.Add(-400*ms), r.now.Add(-40*ms))
+	lossy, _ := r.Timeout(r.now, peer(1))
+	queued, _ := r.Timeout(r.now, peer(2))
+	if lossy >= 400*ms || queued <= 400*ms {
+		t.Errorf("timeouts of %v after a loss, and %v behind a queue", lossy, queued)
+	}
+}

@@ -58,6 +58,12 @@ func (c *Control) noteLate(now member.Time, id member.NodeID, took time.Duration
 	return true
 }
 
+// building reports whether a queue may be building up: the last answer was late. It is too early to
+// slow down, but TCP would carry a handshake through the queue long after that has become clear.
+func (c *Control) building(now member.Time) bool {
+	return !c.queue.first.IsZero() && now.Sub(c.burst.answered) < c.cfg.Period
+}
+
 // shrink halves the window.
 func (c *Control) shrink(now member.Time) {
 	if q := &c.queue; now.Sub(q.resized) >= shrinkEvery {

@@ -12,7 +12,7 @@ import (
 )
 
 // stage is how far a probe has gone. Each stage lasts for the timeout of the target, see
-// timeoutOf, and the last one for twice as long. The later ones last longer while there are queues.
+// timeoutOf, and the last one for twice as long. The later ones last longer while there are queues, and all do while one stands.
 type stage uint8
 
 const (
@@ -73,12 +73,12 @@ func (pr *prober) tick(now member.Time) {
 		p.late = p.late || pr.cfg.overdue(now, p.next) || pr.cfg.Congestion.Overloaded(now)
 		p.early = p.early || pr.forming.underway(now)
 		switch excused := p.due.Add(pr.cfg.Congestion.QueueDelay(now)); {
+		case now < excused && !p.late && (p.stage != direct || pr.cfg.Congestion.Thrifty(now)):
+			p.next = excused
 		case p.stage == direct:
 			pr.forming.probed(now, false)
 			p.enter(repeated, now.Add(pr.timeoutOf(now, p.target)))
 			pr.repeat(now)
-		case now < excused && !p.late:
-			p.next = excused
 		case p.stage == repeated:
 			p.enter(indirect, now.Add(2*pr.timeoutOf(now, p.target)))
 			if p.defers {
