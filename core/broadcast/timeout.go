@@ -55,14 +55,18 @@ func (ls *links) timeout() time.Duration {
 	return ls.cfg.Timing.RTOStart
 }
 
-// measure takes the round trip of a piece that was just acknowledged. The ack of a repeated chunk is nearly always
-// for the first copy, since a stream loses nothing. An ack that the peer may have delayed gives no round trip.
+// measure takes the round trip of a piece that was just acknowledged. A stream loses nothing, so the ack of a repeated chunk is
+// for the first copy. But if it comes within a round trip of the last, and no queue stands, the first ack was probably lost. That
+// gives no round trip, and nor does an ack that the peer may have delayed.
 func (ls *links) measure(now member.Time, l *link, which wire.Lane, p *piece) {
 	switch control := ls.cfg.Congestion; {
 	case ls.cfg.Timing.AckDelay != 0:
 		control.Answered(now, l.peer.ID)
 	case which == wire.LaneBulk:
-		l.lanes[which].rtt.Add(now.Sub(p.first))
+		ackLost := p.tries > 1 && now.Sub(p.sent) <= ls.timeoutOf(l, wire.LaneSmall) && !control.Thrifty(now)
+		if !ackLost {
+			l.lanes[which].rtt.Add(now.Sub(p.first))
+		}
 	case p.tries == 1:
 		control.Measure(now, l.peer.ID, p.sent)
 	default:
