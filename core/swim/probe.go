@@ -328,6 +328,7 @@ func (pr *prober) onRefused(now member.Time, addr netip.AddrPort) {
 func (pr *prober) refused(now member.Time, p *probe) {
 	e := p.target
 	p.stage = answered
+	pr.health.adjust(-1) // a last survivor gets no other answers, and would stay slow
 	e.unreached = true
 	if e.state.Gone() {
 		return
