@@ -34,6 +34,12 @@ func (o *Oracle) HasCluster() bool {
 	return slices.ContainsFunc(o.nodes, func(n node) bool { return n.answered != 0 })
 }
 
+// isFirstAfterWait reports whether an agent is the only one that has ever answered, and has waited for the other new ones.
+func (o *Oracle) isFirstAfterWait(node int) bool {
+	answered := o.where(func(i int) bool { return o.nodes[i].answered != 0 })
+	return slices.Equal(answered, []int{node}) && o.c.Now()-o.nodes[node].run.began >= patience
+}
+
 // Founds says that an agent has begun to answer. If it does so for the first time, and no other agent has answered
 // during its run, it founds a cluster. seeds are its seeds other than itself. An agent without any may found one at once.
 func (o *Oracle) Founds(node int, seeds []int) {

@@ -95,7 +95,7 @@ func (o *Oracle) failed(in Instance, group []int, takes time.Duration) bool {
 // all other members showed when it started. A founder has no seeds but itself, or their hosts refuse connections.
 func (o *Oracle) Answers(node int, founder bool) {
 	r := o.nodes[node].run
-	founder = founder || r.bootstrapped
+	founder = founder || r.bootstrapped || o.isFirstAfterWait(node)
 	r.bootstrapped = false
 	ranSince := func(i int) bool { return o.nodes[i].run != nil || o.nodes[i].stopped > r.began }
 	others := o.where(func(i int) bool { return i != node && ranSince(i) })
