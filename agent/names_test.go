@@ -110,7 +110,11 @@ func TestAnAgentWhoseSeedHasNoAddressIsReadyAndDeniesNothing(t *testing.T) {
 
 func TestOnlyAnEmptySeedListLetsAnAgentDeleteWhatItHasNotLoaded(t *testing.T) {
 	testsize.Slow(t) // a refusal waits for the sync
-	for seed, want := range map[string]int{"seed.example": http.StatusInternalServerError, "exec:exit 0": http.StatusOK} {
+	for seed, want := range map[string]int{
+		"seed.example": http.StatusInternalServerError,
+		"exec:7946":    http.StatusInternalServerError, // a host and its port
+		"exec:exit 0":  http.StatusOK,
+	} {
 		cfg := config("a", secret(t))
 		cfg.Seeds = []string{seed}
 		cfg.Prepare = func(c *hearsay.Config) { c.Resolver = noNames{} }

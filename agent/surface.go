@@ -5,9 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"net/netip"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/hearsay-gossip/hearsay"
@@ -15,6 +13,7 @@ import (
 	"github.com/hearsay-gossip/hearsay/client/api"
 	"github.com/hearsay-gossip/hearsay/core/catchup"
 	"github.com/hearsay-gossip/hearsay/internal/datadir"
+	"github.com/hearsay-gossip/hearsay/internal/node/resolve"
 )
 
 // surface is the agent as its HTTP interface sees it.
@@ -63,11 +62,7 @@ func (s surface) Ready() error {
 
 // HasSeedNames reports whether a configured seed is neither a command nor an IP address.
 func (s surface) HasSeedNames() bool {
-	return slices.ContainsFunc(*s.seeds.Load(), func(seed string) bool {
-		addr, _ := netip.ParseAddr(seed)
-		addrPort, _ := netip.ParseAddrPort(seed)
-		return !strings.HasPrefix(seed, "exec:") && !addr.IsValid() && !addrPort.IsValid()
-	})
+	return slices.ContainsFunc(*s.seeds.Load(), resolve.IsName)
 }
 
 // withJoinProblem adds why the joins fail to an error that says that no seed has answered.
