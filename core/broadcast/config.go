@@ -76,7 +76,7 @@ type Config struct {
 
 	// Take, if set, is called with each message in place of the event MessageReceived. It
 	// reports whether this node counts, in the receipt of the sender, as one that has the
-	// message.
+	// message. It may get a message that is not ordered more than once.
 	Take func(now member.Time, e *effect.Event) bool
 
 	// Batched says that the publisher cannot wait, and makes fewer and larger broadcasts under congestion. They take no [turns].

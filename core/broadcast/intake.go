@@ -1,6 +1,7 @@
 package broadcast
 
 import (
+	"slices"
 	"time"
 
 	"github.com/hearsay-gossip/hearsay/member"
@@ -39,6 +40,9 @@ func (in *intake) take(now member.Time, o *origin, r *wire.Relay, from *link) (b
 	case b != nil && b.notice != r.Notice && r.Delegate, in.isNoticeForHere(r):
 		return nil, false, false // another delegate will get the span
 	case o.has(r.Seq):
+		if b == nil {
+			in.takeLate(now, o, r)
+		}
 		return b, false, true
 	case r.Seq > o.base+aheadMax:
 		in.drops[dropWindow]++
@@ -57,6 +61,16 @@ func (in *intake) take(now member.Time, o *origin, r *wire.Relay, from *link) (b
 	b.content = append(make([]byte, 0, size), r.Body...)
 	in.accept(now, b)
 	return b, true, true
+}
+
+// takeLate gives Config.Take a message that may have been given up while it waited in a queue.
+func (in *intake) takeLate(now member.Time, o *origin, r *wire.Relay) {
+	var c wire.Content
+	whole := !r.Chunked || r.Size == len(r.Body)
+	if in.cfg.Take == nil || !whole || c.Decode(slices.Clone(r.Body)) != nil || c.Query || c.Ordered {
+		return
+	}
+	in.deliverContent(now, &broadcast{origin: o, seq: r.Seq, hops: r.Hops}, &c)
 }
 
 // takeOwn stores a broadcast of this node.

@@ -308,13 +308,15 @@ func (ls *links) queueReports(l *link) {
 	l.reports = l.reports[:0]
 }
 
-// eachOpen calls visit for each piece on a small lane that is not closed.
+// eachOpen calls visit for each piece that is not closed.
 func (ls *links) eachOpen(visit func(*link, *piece)) {
 	for _, l := range ls.all {
-		lane := &l.lanes[wire.LaneSmall]
-		for n := lane.first; n != lane.next; n++ {
-			if p := lane.at(n); p.state != closed {
-				visit(l, p)
+		for i := range l.lanes {
+			lane := &l.lanes[i]
+			for n := lane.first; n != lane.next; n++ {
+				if p := lane.at(n); p.state != closed {
+					visit(l, p)
+				}
 			}
 		}
 	}

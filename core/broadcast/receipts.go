@@ -121,7 +121,8 @@ func (t *tally) confirmed() bool {
 }
 
 // Awaited returns the members for whose acks the receipt of a broadcast of this node still waits. It returns false unless all
-// others but the laggards are known to be counted: a delegate has yet to report, a member was given up, or the receipt has ended.
+// others but the laggards are known to be counted: a delegate has yet to report, a member was given up, the receipt has ended,
+// or the broadcast has several chunks.
 func (m *Machine) Awaited(seq uint64) (ids []member.NodeID, known bool) {
 	var t *tally
 	var sum uint32
@@ -131,7 +132,7 @@ func (m *Machine) Awaited(seq uint64) (ids []member.NodeID, known bool) {
 			t, ids, sum = p.tally, append(ids, l.peer.ID), sum+wire.Mark(l.peer.ID)
 		}
 	})
-	return ids, t != nil && !t.bulk && t.awaited == len(ids) && t.roll.summed && t.sum+sum == t.roll.sum
+	return ids, t != nil && wire.Chunks(t.bytes) == 1 && t.awaited == len(ids) && t.roll.summed && t.sum+sum == t.roll.sum
 }
 
 // beginReport returns the tally for the report that a relay asks for. Its open count starts at 1,

@@ -140,10 +140,11 @@ func (ls *links) sendable(now member.Time, l *link, window int) int {
 		}
 		return 0
 	}
-	if lane.fresh >= window {
+	room := max(window, ls.cfg.PayloadMax) - lane.fresh
+	count, bytes := lane.fitting(room)
+	if bytes > room && lane.fresh > 0 {
 		return 0
 	}
-	count, _ := lane.fitting(max(window-lane.fresh, ls.cfg.PayloadMax))
 	return count
 }
 

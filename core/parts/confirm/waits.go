@@ -190,6 +190,7 @@ func (cs *confirmations) deadline() member.Time {
 
 func (cs *confirmations) tick(now member.Time) {
 	if len(cs.waiting) > 0 && cs.waiting[0].timeout.Due(now) {
+		cs.coverage.readReceipts(now, cs.broadcasts.Awaited) // so that no member is named that has acknowledged
 		cs.settle(now)
 	}
 	if now >= cs.askDue() {
