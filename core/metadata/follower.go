@@ -297,6 +297,12 @@ func (f *follower) MayAsk(now member.Time, id member.NodeID) bool {
 	return true
 }
 
+// AskAfter makes the next question about an owner wait until a time, at least.
+func (f *follower) AskAfter(id member.NodeID, at member.Time) {
+	m := f.ownerOf(id).miss()
+	m.askAfter = max(m.askAfter, at)
+}
+
 // Drop forgets an owner that is no longer a member.
 func (f *follower) Drop(id member.NodeID) {
 	if o := f.find(id); o != nil && o != f.own {

@@ -53,6 +53,7 @@ type streamLane struct {
 	health    health
 	since     member.Time // of the first failure, unless it is working
 	waiting   member.Time // since when a ping has no answer; 0: none is under way
+	awaited   wire.Seq    // of that ping
 	tested    member.Time // of the last ping, or the beginning of the present use
 	due       member.Time // of the next ping, unless it is working or waiting
 	used      member.Time // when data last went over it
@@ -183,10 +184,10 @@ func (r *Router) onDetourFound(now member.Time) {
 
 func (p *path) testStream(now member.Time) {
 	s := &p.stream
-	p.r.cfg.Members.Ping(p.peer, effect.Stream)
+	seq := p.r.cfg.Members.Ping(p.peer, effect.Stream)
 	s.tested = now
 	if s.waiting == 0 {
-		s.waiting = now
+		s.waiting, s.awaited = now, seq
 	}
 	p.wake(s.waiting.Add(streamPatience))
 }
@@ -219,6 +220,11 @@ func (p *path) onStreamFailed(now member.Time) {
 func (p *path) onAck(now member.Time, lane effect.Lane, seq wire.Seq) {
 	d, s := &p.datagram, &p.stream
 	if lane == effect.Stream {
+		earlier := s.waiting != 0 && int32(seq-s.awaited) < 0
+		if earlier && s.health == working { // it was given up in a long queue, and must not pass for a prompt answer
+			s.answered = now
+			return
+		}
 		if s.health >= avoided {
 			s.recovered = now
 		}
