@@ -148,7 +148,7 @@ func (tr *tree) overdue(now member.Time, l *link, which wire.Lane, n wire.Number
 	if p.kind == relayPiece {
 		hopeless = p.tries > leafTries || p.tries == leafTries && now.Sub(p.first) >= leafPatience
 	}
-	if p.kind == relayPiece && p.delegate && !p.orphan && p.tries >= delegateTries && tr.affords(now, which, p) {
+	if p.kind == relayPiece && p.delegate && !p.orphan && p.tries >= delegateTries && tr.mayReplace(now, l, which, p) {
 		tr.passOn(now, l, p)
 		p = lane.at(n)
 	}
@@ -200,6 +200,13 @@ func (tr *tree) mayResend(now member.Time, l *link, which wire.Lane, p *piece) b
 		return tr.affords(now, which, p)
 	}
 	return tr.cfg.Congestion.Resend(now, l.peer.ID, tr.links.timeoutOf(l, which))
+}
+
+// mayReplace reports whether the span of a delegate may be given to others, and pays for that. If no queue explains the
+// silence of the first delegate, these are the span's first copies, and no extra work.
+func (tr *tree) mayReplace(now member.Time, l *link, which wire.Lane, p *piece) bool {
+	first := which == wire.LaneSmall && p.depth == 0 && tr.cfg.Congestion.SilentAlone(l.peer.ID, p.sent)
+	return tr.affords(now, which, p) || first
 }
 
 // affords reports whether another copy of a piece may be sent, and pays for it.

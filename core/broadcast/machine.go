@@ -138,7 +138,7 @@ func (m *Machine) PublishContent(now member.Time, content []byte, size int) (seq
 	if err = m.admit(now, size); err != nil {
 		return 0, 0, err
 	}
-	seq, live = m.begin(now, content)
+	seq, live = m.begin(now, content, false)
 	return seq, live, nil
 }
 
@@ -150,7 +150,7 @@ func (m *Machine) publish(now member.Time, c *wire.Content, topic string, payloa
 	if err = m.admit(now, len(payload)); err != nil {
 		return 0, 0, err
 	}
-	seq, live = m.begin(now, m.encode(c, topic, payload))
+	seq, live = m.begin(now, m.encode(c, topic, payload), !c.Query)
 	return seq, live, nil
 }
 
@@ -167,11 +167,13 @@ func (m *Machine) admit(now member.Time, size int) error {
 }
 
 // begin numbers a broadcast of this node, keeps it, and sends it to all members.
-func (m *Machine) begin(now member.Time, content []byte) (seq uint64, live int) {
+func (m *Machine) begin(now member.Time, content []byte, takesTurns bool) (seq uint64, live int) {
 	m.seq++
 	m.stats.Published++
 	o := m.heard.originOf(now, m.cfg.ID, m.cfg.Epoch)
-	return m.seq, m.tree.send(now, m.intake.takeOwn(now, o, m.seq, content))
+	b := m.intake.takeOwn(now, o, m.seq, content)
+	b.takesTurns = takesTurns
+	return m.seq, m.tree.send(now, b)
 }
 
 // checkTopic returns an error for a topic that is empty or too long.

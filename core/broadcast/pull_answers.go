@@ -5,7 +5,7 @@ import (
 	"github.com/hearsay-gossip/hearsay/wire"
 )
 
-// The most that a peer gets for one pull.
+// The most that a peer gets for one pull. Under congestion the bytes shrink to a datagram.
 const (
 	repairBytes  = 64 << 10
 	repairChunks = 16
@@ -22,7 +22,8 @@ func (rp *repairs) onPull(now member.Time, l *link, p *wire.Pull) {
 	if o == nil {
 		return
 	}
-	give := giver{common: rp.common, links: rp.links, tree: rp.tree, l: l, bytes: repairBytes, chunks: repairChunks}
+	bytes := max(rp.cfg.Congestion.Window(now, repairBytes), wire.PayloadMax)
+	give := giver{common: rp.common, links: rp.links, tree: rp.tree, l: l, bytes: bytes, chunks: repairChunks}
 	if rp.cfg.Congested != nil && rp.cfg.Congested(l.peer.ID) { // the answer to its last pull may still be in the queue
 		give.chunks = 0
 	}

@@ -124,7 +124,17 @@ func (t *tally) confirmed() bool {
 // others but the laggards are known to be counted: a delegate has yet to report, a member was given up, the receipt has ended,
 // or the broadcast has several chunks.
 func (m *Machine) Awaited(seq uint64) (ids []member.NodeID, known bool) {
-	var t *tally
+	ids, t := m.awaited(seq)
+	return ids, t != nil
+}
+
+// Retrying is Awaited for a broadcast in datagrams, which those members will soon get again. A chunk whose ack was lost is repeated much later.
+func (m *Machine) Retrying(seq uint64) (ids []member.NodeID, known bool) {
+	ids, t := m.awaited(seq)
+	return ids, t != nil && !t.bulk
+}
+
+func (m *Machine) awaited(seq uint64) (ids []member.NodeID, t *tally) {
 	var sum uint32
 	m.links.eachOpen(func(l *link, p *piece) {
 		ours := p.tally != nil && p.tally.seq == seq && p.tally.epoch == m.cfg.Epoch
@@ -132,7 +142,11 @@ func (m *Machine) Awaited(seq uint64) (ids []member.NodeID, known bool) {
 			t, ids, sum = p.tally, append(ids, l.peer.ID), sum+wire.Mark(l.peer.ID)
 		}
 	})
-	return ids, t != nil && wire.Chunks(t.bytes) == 1 && t.awaited == len(ids) && t.roll.summed && t.sum+sum == t.roll.sum
+	known := t != nil && wire.Chunks(t.bytes) == 1 && t.awaited == len(ids) && t.roll.summed && t.sum+sum == t.roll.sum
+	if !known {
+		return nil, nil
+	}
+	return ids, t
 }
 
 // beginReport returns the tally for the report that a relay asks for. Its open count starts at 1,

@@ -10,7 +10,7 @@ import (
 	"github.com/hearsay-gossip/hearsay/wire"
 )
 
-// turns sends the broadcasts of this node while its congestion window is smaller than a datagram. One message in each
+// turns sends the messages of this node while its congestion window is smaller than a datagram. One message in each
 // datagram would leave much of a full link to headers and acks, and a full datagram to each peer at once would overflow its
 // queue. So publishers fill one datagram and wait, the links pool their windows, and they take turns to send it.
 type turns struct {
@@ -19,9 +19,21 @@ type turns struct {
 	receipts *receipts
 	heard    *heard
 
-	sending []*link      // whose datagram is neither acknowledged nor overdue
+	sending []turn       // whose datagram is neither acknowledged nor overdue
 	began   member.Time  // when the first of them had its turn
 	rest    effect.Timer // while the publishers leave the network to other origins
+}
+
+// turn is a datagram under way.
+type turn struct {
+	lane  *lane
+	first wire.Number // of its pieces
+	bytes int
+}
+
+func (t turn) over() bool {
+	p := t.lane.find(t.first)
+	return p == nil || !p.fresh
 }
 
 const (
@@ -66,7 +78,7 @@ func (ts *turns) onAck() {
 // tick gives the turns that are due. After the last one the publishers rest, if more origins send than should at once.
 func (ts *turns) tick(now member.Time) {
 	wasSending := len(ts.sending) > 0
-	ts.sending = slices.DeleteFunc(ts.sending, func(l *link) bool { return l.lanes[wire.LaneSmall].fresh == 0 })
+	ts.sending = slices.DeleteFunc(ts.sending, turn.over)
 	if len(ts.links.line) > 0 {
 		ts.give(now)
 	}
@@ -87,26 +99,29 @@ func (ts *turns) tick(now member.Time) {
 // give lets the links in line send a datagram each, as many as come closest to the pool, and one at least.
 func (ts *turns) give(now member.Time) {
 	ls := ts.links
-	room := ts.pool(now)
-	for _, l := range ts.sending {
-		room -= l.lanes[wire.LaneSmall].fresh
+	origins := ts.origins(now)
+	room := ts.pool(now, origins)
+	for _, t := range ts.sending {
+		room -= t.bytes
 	}
 	served := 0
 	for _, l := range ls.line {
-		count, bytes := l.lanes[wire.LaneSmall].fitting(ts.cfg.PayloadMax)
+		lane := &l.lanes[wire.LaneSmall]
+		count, bytes := lane.fitting(ts.cfg.PayloadMax)
 		if bytes/2 > room && len(ts.sending) > 0 {
-			ts.cfg.Congestion.OnHeldBack(now)
 			break
 		}
-		w := writer{links: ls, l: l, lane: effect.Datagram}
+		t, w := turn{lane, lane.unsent, bytes}, writer{links: ls, l: l, lane: effect.Datagram}
 		w.queued(now, wire.LaneSmall, count)
-		if l.lanes[wire.LaneSmall].fresh > 0 {
-			ts.sending = append(ts.sending, l)
+		if !t.over() {
+			ts.sending, room = append(ts.sending, t), room-bytes
 		}
-		room -= bytes
 		served++
 	}
 	ls.line = slices.Delete(ls.line, 0, served)
+	if origins > 1 && len(ls.line) > 0 {
+		ts.cfg.Congestion.OnHeldBack(now)
+	}
 }
 
 // origins returns how many members have lately sent messages, with this node.
@@ -121,21 +136,21 @@ func (ts *turns) origins(now member.Time) int {
 }
 
 // pool returns how many bytes all links together may have under way.
-func (ts *turns) pool(now member.Time) int {
+func (ts *turns) pool(now member.Time, origins int) int {
 	peers := fanout(ts.cfg.Members.Count()-1, 0, leavesMax)
-	return peers * ts.cfg.Congestion.Window(now, smallWindow) * smallestWindows / min(ts.origins(now), originsMax)
+	return peers * ts.cfg.Congestion.Window(now, smallWindow) * smallestWindows / min(origins, originsMax)
 }
 
 // sendable returns how many queued pieces of the small lane the congestion window allows now. It puts a link in line that
 // has to wait for its turn.
 func (ls *links) sendable(now member.Time, l *link, window int) int {
-	lane, control := &l.lanes[wire.LaneSmall], ls.cfg.Congestion
+	lane := &l.lanes[wire.LaneSmall]
 	if lane.waiting() == 0 {
 		return 0
 	}
-	holdsUp := control.Silent(l.peer.ID) || control.Slow(now, l.peer.ID)
-	if lane.at(lane.unsent).kind == relayPiece && ls.inTurns(now) && !holdsUp {
-		if lane.fresh == 0 && !slices.Contains(ls.line, l) {
+	next := lane.at(lane.unsent).broadcast
+	if next != nil && next.takesTurns && ls.inTurns(now) && !ls.cfg.Congestion.HoldsUp(now, l.peer.ID) {
+		if !slices.Contains(ls.line, l) {
 			ls.line = append(ls.line, l)
 		}
 		return 0

@@ -23,6 +23,8 @@ type broadcast struct {
 	handed  member.Time // when this node gave its last chunk to a helper; 0 if it has not (tree)
 	hops    uint8       // how many times it was sent on the way to this node; 0 for one of this node
 
+	takesTurns bool // a message of this node whose publisher could wait; see [turns]
+
 	ordered   bool // to be delivered after all earlier ones of its origin
 	delivered bool // also set if it never will be: own, filtered out, invalid or too late
 	refused   bool // Config.Take has returned false for it

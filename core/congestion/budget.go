@@ -185,7 +185,8 @@ func (c *Control) spend(now member.Time, w Work, cost int64) bool {
 // onRefused narrows the window if resends have used up the savings. Then more is lost than arrives, which is the
 // only sign of overload on a link with a short queue, or behind the buffers of streams.
 func (c *Control) onRefused(now member.Time) {
-	if c.queuing(now) || (!c.Thrifty(now) && !c.unanswered(now)) {
+	full := c.queuing(now) && 3*c.burst.least >= 2*c.burst.usual // with jitter, some answers wait much less than others
+	if full || (!c.Thrifty(now) && !c.unanswered(now)) {
 		c.shrink(now)
 	}
 	c.budget.dryUntil = now.Add(c.periods(waryPeriods))

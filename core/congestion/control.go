@@ -90,7 +90,7 @@ func (c *Control) measure(now member.Time, id member.NodeID, sent member.Time, e
 func (c *Control) Answered(now member.Time, id member.NodeID) {
 	c.paths.Add(id).backoff = backoff{}
 	c.burst.noteAnswer(now, now)
-	c.notePrompt(now, 0)
+	c.notePrompt(now)
 	c.earn(now)
 }
 

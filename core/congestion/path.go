@@ -98,7 +98,7 @@ func (c *Control) onPrompt(now member.Time, id member.NodeID, p *path, took time
 		p.usual.Deviation = min(p.usual.Deviation, c.overall.Deviation)
 	}
 	c.overall.Add(took)
-	c.notePrompt(now, took)
+	c.notePrompt(now)
 	if l := p.lag; l != nil {
 		l.delay, l.since = l.delay/2, 0
 		if l.delay <= p.usual.Mean {
@@ -117,10 +117,11 @@ func (c *Control) noteShortest(now member.Time, p *path, took time.Duration) {
 	}
 	r.shortest, p.shortest = min(r.shortest, took), min(p.shortest, took)
 	if now.Sub(r.since) >= c.periods(recentPeriods) {
-		p.shortest, *r = max(p.shortest, min(r.shortest, c.cfg.Timeout)), recent{}
-		if !c.onTrial(now) {
+		raised := max(p.shortest, min(r.shortest, c.cfg.Timeout))
+		if raised > p.shortest+queueSign && !c.OnTrial(now) {
 			c.beginTrial(now)
 		}
+		p.shortest, *r = raised, recent{}
 	}
 }
 
@@ -157,6 +158,11 @@ func (c *Control) Silent(id member.NodeID) bool {
 	return p != nil && p.backoff.rounds > 0
 }
 
+// SilentAlone reports whether a peer is silent, while another has answered a datagram that was sent after a time.
+func (c *Control) SilentAlone(id member.NodeID, since member.Time) bool {
+	return c.Silent(id) && c.burst.newest > since
+}
+
 // Resend reports whether a datagram that a peer has not answered in time may be sent again, and pays for it.
 func (c *Control) Resend(now member.Time, id member.NodeID, timeout time.Duration) bool {
 	b := &c.paths.Add(id).backoff
@@ -167,7 +173,7 @@ func (c *Control) Resend(now member.Time, id member.NodeID, timeout time.Duratio
 		b.until = now.Add(max(timeout, min(timeout<<doublings, c.cfg.Period)))
 	}
 	if b.rounds == 1 { // the peer was answering, so it is not dead
-		c.trial.bad++
+		c.trial.lost++
 		c.steady = steady{}
 	}
 	if b.rounds > freeRounds && !opens {

@@ -82,15 +82,15 @@ func (c *Control) fallBack(now member.Time) {
 	c.budget.saved, c.budget.sizedUntil, c.pause.frozen = bucket{at: now}, q.waryUntil, 0
 }
 
-func (c *Control) notePrompt(now member.Time, took time.Duration) {
+func (c *Control) notePrompt(now member.Time) {
 	q := &c.queue
 	q.prompt, q.first, q.second = now, member.NodeID{}, false
 	c.pause.unproven, c.steady = false, steady{}
 	if now >= q.holdUntil {
 		q.giveUp = 0
 	}
-	if c.onTrial(now) {
-		c.tryWindow(now, took)
+	if c.OnTrial(now) {
+		c.tryWindow(now)
 	} else {
 		c.grow(now, int(now.Sub(q.resized)/growEvery))
 	}

@@ -98,3 +98,13 @@ func (c *Control) Slow(now member.Time, id member.NodeID) bool {
 	s := c.stallsOf(now, c.paths.Find(id))
 	return s != nil && s.slow && !c.Thrifty(now)
 }
+
+// HoldsUp reports whether other peers should not wait for the answers of one, even behind a queue: it is slow, or has been
+// silent for longer than the losses of a full queue explain.
+func (c *Control) HoldsUp(now member.Time, id member.NodeID) bool {
+	p := c.paths.Find(id)
+	if s := c.stallsOf(now, p); s != nil && s.slow {
+		return true
+	}
+	return p != nil && p.backoff.rounds >= freeRounds
+}

@@ -8,59 +8,58 @@ import (
 
 // trial tests a delay that has become the usual one while the smallest windows were in use. It may be a queue that these keep
 // filled. If they grew with the answers that now seem prompt, a longer queue would be learned next, until it overflows.
-// Only a queue answers more traffic with more delay or loss. So the window doubles after a round in which neither
-// has grown. After any other round it halves, and stays for a while.
+// Only a queue answers more traffic with more delay or loss. So the window doubles after a round that shows
+// neither. After any other round it halves, and stays for a while.
 type trial struct {
 	usedUntil member.Time // see OnHeldBack
 
 	// These hold while limit > 0.
-	limit     time.Duration // the longest round trip that is expected with the smallest window
-	holdUntil member.Time   // the window does not grow before
-	passed    member.Time   // when the trial began, or a round last went well
-	good, bad int           // packets of this round, which began when the window was resized
+	limit          time.Duration // a little more than the mean round trip at the beginning
+	holdUntil      member.Time   // the window does not grow before
+	passed         member.Time   // when the trial began, or a round last went well
+	answered, lost int           // packets of this round, which began when the window was resized
 }
 
-const (
-	// goodShare is how many packets of a round must be in time for each that is late or lost.
-	goodShare = 3
-	// holdPeriods is how long the window stays. A round that fails makes the messages of a second or two late.
-	holdPeriods = 10
-)
+// holdPeriods is how long the window stays. A round that fails makes the messages of a second or two late.
+const holdPeriods = 10
 
-// OnHeldBack notes that the window has made a datagram wait for those to other peers.
-func (c *Control) OnHeldBack(now member.Time) { c.trial.usedUntil = now.Add(c.periods(holdPeriods)) }
+// OnHeldBack notes that the window has made a datagram wait, while other nodes were sending, too.
+func (c *Control) OnHeldBack(now member.Time) {
+	if !c.OnTrial(now) {
+		c.trial = trial{}
+	}
+	c.trial.usedUntil = now.Add(c.periods(holdPeriods))
+}
 
-// onTrial reports whether a trial sizes the window. It ends when nothing is held back, the window has grown for
-// several rounds, or the delay has halved.
-func (c *Control) onTrial(now member.Time) bool {
+// OnTrial reports whether the usual delay may be a queue that many nodes keep filled. That ends when nothing is
+// held back, the window has grown for several rounds, or the delay has halved.
+func (c *Control) OnTrial(now member.Time) bool {
 	t := &c.trial
-	if now >= t.usedUntil || c.halvings(now) <= thriftyHalvings || 3*c.overall.Mean < t.limit {
-		t.limit = 0
-	}
-	return t.limit > 0
+	return t.limit > 0 && now < t.usedUntil && c.halvings(now) > thriftyHalvings && 3*c.overall.Mean >= t.limit
 }
 
+// beginTrial expects no more delay than a route may have, or than was learned. A full queue would pass any longer limit.
 func (c *Control) beginTrial(now member.Time) {
-	limit := min(c.overall.Timeout(), 2*c.overall.Mean)
-	c.trial = trial{usedUntil: c.trial.usedUntil, limit: limit, holdUntil: now.Add(c.periods(holdPeriods)), passed: now}
+	c.expect(now, min(c.overall.Mean, max(routeMax, c.queue.learned)))
 }
 
-// tryWindow counts a round trip for the trial, and resizes the window at the end of a round.
-func (c *Control) tryWindow(now member.Time, took time.Duration) {
+func (c *Control) expect(now member.Time, mean time.Duration) {
+	c.trial = trial{usedUntil: c.trial.usedUntil, limit: mean + mean/4, holdUntil: now.Add(c.periods(holdPeriods)), passed: now}
+}
+
+// tryWindow counts an answer for the trial, and resizes the window at the end of a round.
+func (c *Control) tryWindow(now member.Time) {
 	t, q := &c.trial, &c.queue
-	if took <= t.limit {
-		t.good++
-	} else {
-		t.bad++
-	}
+	t.answered++
 	if now.Sub(q.resized) < max(growEvery, 2*t.limit) {
 		return
 	}
-	failed := t.good < goodShare*t.bad
-	t.good, t.bad = 0, 0
+	overflows := 2*t.lost > t.answered && c.overall.Mean > routeMax // a full queue grows no longer
+	failed := c.overall.Mean > t.limit || overflows
+	t.answered, t.lost = 0, 0
 	switch {
-	case failed && now.Sub(t.passed) >= c.learnAfter(t.limit): // the delay has grown again, and not by this node's window
-		c.beginTrial(now)
+	case failed && !overflows && now.Sub(t.passed) >= c.learnAfter(t.limit): // this node's window is not the cause
+		c.expect(now, c.overall.Mean)
 	case failed:
 		c.shrink(now)
 		t.holdUntil = now.Add(c.periods(holdPeriods))

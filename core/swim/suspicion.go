@@ -273,6 +273,8 @@ func (j *judge) considerPublic(now member.Time, e *entry) {
 	switch {
 	case age < t.SuspicionMax && e.isLate(now):
 		s.next = e.lateUntil
+	case age < t.SuspicionMax && j.cfg.Congestion.OnTrial(now): // a full queue may lose the refutation several times
+		s.next = now.Add(t.ProbePeriod)
 	case age < t.Suspicion:
 		s.next = now.Add(t.Suspicion - age)
 	case known < t.Suspicion/2:

@@ -178,7 +178,7 @@ func (c *coverage) followsFloor(id member.NodeID) bool {
 }
 
 // readReceipts notes that the members for which no open receipt waits show all writes. awaited is
-// [broadcast.Machine.Awaited]. It reports whether that leaves nothing that a question could find out: each member
+// [broadcast.Machine.Awaited] or Retrying. For the latter it reports whether that leaves nothing that a question could find out: each member
 // that is lacking is a laggard, or is being sent a write again.
 func (c *coverage) readReceipts(now member.Time, awaited func(seq uint64) ([]member.NodeID, bool)) (complete bool) {
 	if c.floor < c.backlog.last {

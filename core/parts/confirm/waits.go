@@ -203,7 +203,7 @@ func (cs *confirmations) tick(now member.Time) {
 func (cs *confirmations) onLate(now member.Time) {
 	c := cs.coverage
 	cs.looked = now
-	known := c.readReceipts(now, cs.broadcasts.Awaited)
+	known := c.readReceipts(now, cs.broadcasts.Retrying)
 	if len(cs.waiting) > 0 {
 		cs.leaveOutSlow(now)
 		cs.settle(now)
