@@ -15,7 +15,7 @@ const (
 	offerDeadline = 2 * time.Second
 )
 
-// offering is a cluster whose clients wait as those of Broadcast do, and give up at a deadline.
+// offering is a cluster whose clients wait for Broadcast, and cancel it when their message is too old, as those of an agent do.
 type offering struct {
 	*Cluster
 	waiting [][]time.Duration // since when, by node
@@ -116,5 +116,51 @@ func TestMessagesSoonPassALongerRouteAtFullSpeed(t *testing.T) {
 		if got := o.goodput([]int{0}, 3*time.Second); got < 45 {
 			t.Errorf("a round trip of %v lets %.0f of 50 messages a second pass", trip, got)
 		}
+	}
+}
+
+// At first the link loses nine packets in ten, and the few acks are for pieces that were given up long before.
+func TestASuddenFloodIsNoticed(t *testing.T) {
+	testsize.Large(t)
+	for seed := range uint64(6) {
+		c := formed(t, 6, seed)
+		c.ShareLink(span(0, 6), Link{Bandwidth: 192 * 125, Queue: 500 * time.Millisecond})
+		every(c, 10*time.Millisecond, func(n int) {
+			if i := n % 5; !c.Machine(i).Outruns(c.nodes[i].clock.read(c.now)) {
+				c.Step(i, &core.Publish{Topic: "t", Payload: make([]byte, 900)})
+			}
+		})
+		c.Run(15 * time.Second)
+		if sent := trafficOf(c, time.Minute); sent.bytes > 1.5*192*125 || c.Stats().FalseDeaths > 0 {
+			t.Errorf("seed %d: %v, and %d false deaths", seed, sent, c.Stats().FalseDeaths)
+		}
+	}
+}
+
+func TestTheWindowOpensAgainDespiteJitterAndLoss(t *testing.T) {
+	testsize.Slow(t)
+	o, poor := newOffering(t, 8), Network{Latency: 20 * time.Millisecond, Jitter: 50 * time.Millisecond, Loss: 0.2}
+	o.SetNetwork(poor)
+	o.Run(time.Minute)
+	o.offer([]int{0}, 50)
+	for spike := range 3 {
+		o.SetNetwork(Network{Latency: 500 * time.Millisecond, Loss: poor.Loss})
+		o.Run(4 * time.Second)
+		o.SetNetwork(poor)
+		o.Run(30 * time.Second)
+		if got := o.goodput([]int{0}, 10*time.Second); got < 45 {
+			t.Errorf("after spike %d, %.0f of 50 messages a second pass", spike, got)
+		}
+	}
+}
+
+func TestQueriesKeepNoPublisherWaiting(t *testing.T) {
+	o := newOffering(t, 6)
+	o.offer([]int{0}, 2)
+	every(o.Cluster, 500*time.Millisecond, func(int) { o.Step(0, &core.Ask{Topic: "q", Timeout: 5 * time.Second}) })
+	o.SetNetwork(Network{Latency: 250 * time.Millisecond, Jitter: 100 * time.Millisecond})
+	o.Run(5 * time.Second)
+	if got := o.goodput([]int{0}, 15*time.Second); got < 1.8 {
+		t.Errorf("%.1f of 2 messages a second pass", got)
 	}
 }

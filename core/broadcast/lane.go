@@ -70,6 +70,7 @@ type lane struct {
 	silent              bool                 // the peer has acknowledged nothing since an overdue piece was sent; only for bulk
 	slow                bool                 // the last ack took much longer than those of other peers; only for bulk
 	spared              member.Time          // until when the peer gets no chunks; see dropLate
+	replaced            member.Time          // see lastClosed
 	answered            member.Time          // when the last ack came
 	rtt                 congestion.RoundTrip // only for bulk; a chunk waits for the link much longer than a datagram
 	congestion          ledbat               // only for bulk
@@ -125,6 +126,7 @@ func (l *lane) add() *piece {
 	}
 	p := l.at(l.next)
 	l.next++
+	l.replaced = p.sent
 	*p = piece{state: queued, due: member.Never}
 	return p
 }
@@ -200,10 +202,16 @@ func (p *piece) ackDue() member.Time {
 }
 
 // lastClosed returns when the last of a run of numbers was sent, if that piece is closed and the ack of its last
-// copy was still due; otherwise 0. A closed piece keeps its place until a new one needs it.
+// copy was still due; otherwise 0. A closed piece keeps its place until a new one needs it. From then on the last piece
+// that has lost its place stands in for it. A busy sender behind a long queue would otherwise measure nothing.
 func (l *lane) lastClosed(run *wire.AckRun) member.Time {
 	n := run.First + wire.Number(run.Length) - 1
-	if age := l.next - n; age == 0 || age > wire.Number(len(l.pieces)) || l.at(n).state != closed {
+	switch age := l.next - n; {
+	case age == 0 || age > runMax:
+		return 0
+	case age > wire.Number(len(l.pieces)):
+		return l.replaced
+	case l.at(n).state != closed:
 		return 0
 	}
 	return l.at(n).sent
