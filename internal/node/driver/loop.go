@@ -284,7 +284,7 @@ func (l *Loop) Step(in core.Input) {
 		l.beginSave()
 	}
 	for i := range out.Events {
-		l.overload.onEvent(&out.Events[i])
+		l.overload.onEvent(&out.Events[i], l.Machine)
 		l.onEvent(&out.Events[i])
 	}
 	if freed := l.Machine.Freed(); freed != l.freed {

@@ -45,9 +45,17 @@ func (o *overload) onData(origin member.NodeID, size int) {
 	}
 }
 
-func (o *overload) onEvent(e *core.Event) {
+// onEvent notes the data of an event. That of a shared fact has no value, so it is looked up.
+func (o *overload) onEvent(e *core.Event, m *core.Machine) {
+	if !o.active() {
+		return
+	}
 	switch e.Kind {
-	case effect.MessageReceived, effect.QueryReceived, effect.SharedSet, effect.SharedDeleted, effect.MetaSet, effect.MetaDeleted:
+	case effect.SharedSet:
+		if entry := m.Shared(e.Key); entry != nil {
+			o.onData(e.ID, len(e.Key)+len(entry.Value()))
+		}
+	case effect.MessageReceived, effect.QueryReceived, effect.SharedDeleted, effect.MetaSet, effect.MetaDeleted:
 		o.onData(e.ID, len(e.Key)+len(e.Value))
 	}
 }
