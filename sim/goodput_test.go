@@ -2,6 +2,9 @@ package sim
 
 import (
 	"encoding/binary"
+	"fmt"
+	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -162,5 +165,26 @@ func TestQueriesKeepNoPublisherWaiting(t *testing.T) {
 	o.Run(5 * time.Second)
 	if got := o.goodput([]int{0}, 15*time.Second); got < 1.8 {
 		t.Errorf("%.1f of 2 messages a second pass", got)
+	}
+}
+
+// The client waits for each answer, and would write five times or more what the link carries.
+func TestAWriterOfLargeValuesFollowsItsLink(t *testing.T) {
+	testsize.Large(t)
+	for name, limit := range map[string]func(*Cluster){
+		"shared": func(c *Cluster) { c.ShareLink(span(0, 6), Link{Bandwidth: 80_000, Queue: 500 * time.Millisecond}) },
+		"own":    func(c *Cluster) { c.SetLink(0, Link{Bandwidth: 32_000, Queue: 200 * time.Millisecond}) },
+	} {
+		c, writes := formed(t, 6, 1), 0
+		limit(c)
+		value := strings.Repeat("v", 20_000)
+		for end := c.Now() + 2*time.Minute; c.Now() < end; c.Run(250 * time.Millisecond) {
+			writes++
+			confirmed(t, c, 0, fmt.Sprint("k", writes), value)
+		}
+		took := until(t, c, time.Minute, name+": all show the last write", func() bool {
+			return !slices.ContainsFunc(span(0, 6), func(i int) bool { return shownAt(c, i, fmt.Sprint("k", writes)) != value })
+		})
+		t.Logf("%s: %d writes, the last after %v", name, writes, took)
 	}
 }

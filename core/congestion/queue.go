@@ -130,6 +130,11 @@ func (c *Control) Wary(now member.Time) bool {
 	return now < c.queue.waryUntil || c.pause.lasts(now) || c.Thrifty(now)
 }
 
+// Queued reports whether answers keep coming, and take as long as they do behind a queue. The delay may have been learned.
+func (c *Control) Queued(now member.Time) bool {
+	return c.backlogged(now) || (c.overall.Mean >= slack && now.Sub(c.burst.answered) < c.periods(unansweredPeriods))
+}
+
 // Thrifty reports whether extra work has the pace of plain gossip, since this node is overloaded, its streams are
 // backlogged, or its window is small.
 func (c *Control) Thrifty(now member.Time) bool {

@@ -12,7 +12,7 @@ import (
 )
 
 // Wait waits until readers at the other members see all writes of shared facts that this node has made so
-// far. It does not wait for suspects and laggards, and not for longer than a bound. It is kept
+// far. As a rule it does not wait for suspects and laggards, and never for longer than a bound. It is kept
 // until Done is set, in this step or a later one.
 type Wait struct {
 	// Then, if set, is called in the step that sets Done. It may read members, and must not step the machine.
@@ -23,6 +23,7 @@ type Wait struct {
 	Lacking []member.NodeID
 
 	upTo    uint64 // number of the last write
+	forAll  bool   // it waits for laggards, too; see outruns
 	began   member.Time
 	timeout effect.Timer
 }
@@ -55,6 +56,8 @@ const (
 	confirmTrips   = 12
 	confirmByte    = time.Microsecond
 	confirmWaitMax = 10 * time.Second
+	// aheadMax is how many bytes of writes most members may lack before their writer is slowed down: one full window.
+	aheadMax = 64 << 10
 	// A receipt is late after receiptWait, receiptTrips round trips, and receiptShare for each member. It takes
 	// two or three round trips, and a question costs three times as many packets as a write.
 	receiptWait  = 50 * time.Millisecond
@@ -76,12 +79,36 @@ func (cs *confirmations) add(now member.Time, w *Wait) {
 		return
 	}
 	until := now.Add(bound(cs.control.Overall().Mean, c.bytesUnderWay()))
+	if cs.outruns(now) {
+		w.forAll, until = true, now.Add(confirmWaitMax)
+	}
 	if n := len(cs.waiting); n > 0 {
 		until = max(until, cs.waiting[n-1].timeout.Deadline())
 	}
 	w.timeout.Set(until)
 	cs.waiting = append(cs.waiting, w)
 	cs.settle(now)
+}
+
+// outruns reports whether this node writes more than the network carries: most members answer, are laggards, and lack much. To go on
+// without them would spare nobody, and the client would only speed up.
+func (cs *confirmations) outruns(now member.Time) bool {
+	c, live := cs.coverage, cs.swim.Live()
+	if len(c.laggards) < 2 || !cs.control.Queued(now) {
+		return false
+	}
+	answering, bytes := 0, 0
+	for id, state := range cs.swim.Others() {
+		if state == member.Alive && c.isLaggard(id) && !cs.control.Silent(id) {
+			answering++
+		}
+	}
+	for _, w := range c.pending {
+		if 2*w.reached <= live && now.Sub(w.at) >= confirmWait {
+			bytes += int(w.bytes)
+		}
+	}
+	return 2*answering >= live && bytes > aheadMax
 }
 
 func (w *Wait) end(lacking []member.NodeID) {
@@ -113,7 +140,8 @@ func (cs *confirmations) settle(now member.Time) {
 	var behind []member.NodeID // lack some write; found once for all waits
 	ended := 0
 	for _, w := range cs.waiting {
-		if w.upTo > awaited && w.timeout.Running(now) {
+		unfinished := w.upTo > awaited || (w.forAll && w.upTo > all)
+		if unfinished && w.timeout.Running(now) {
 			break
 		}
 		var lacking []member.NodeID
