@@ -94,6 +94,7 @@ func (f *serviceFiles) update(restore bool) error {
 			pending, stamp = append(pending, path), "pending"
 		}
 	}
+	f.leaveOutUnchecked(set)
 	unknown := f.unknownChecks(unread)
 	if unknown != "" {
 		if f.read == nil {
@@ -215,11 +216,11 @@ func inFile(path string, err error) error {
 // this order a service is never without its checks. A service that is unfit stays as it was, and so does
 // what came from a file that is not removable.
 func (f *serviceFiles) offer(set *definition.Set, unfit map[string]bool, removable func(source string) bool, restore bool) error {
-	owners := ownersOf(set)
+	owners, exists := ownersOf(set), f.existing(set)
 	var errs []error
 	present := make(map[string]bool) // checks; one that was deregistered over HTTP is registered again
 	for _, k := range f.own.OwnChecks() {
-		if owner, defined := owners[k.ID]; defined && owner != k.ServiceID {
+		if owner, defined := owners[k.ID]; defined && owner != k.ServiceID && exists[owner] {
 			errs = append(errs, f.own.DeregisterCheck(k.ID)) // its ID has moved to another service
 		} else {
 			present[k.ID] = true
@@ -238,6 +239,18 @@ func (f *serviceFiles) offer(set *definition.Set, unfit map[string]bool, removab
 		}
 	}
 	return errors.Join(errs...)
+}
+
+// existing returns the IDs to which a check can belong: the services of the files and of the agent, and the empty one for the node.
+func (f *serviceFiles) existing(set *definition.Set) map[string]bool {
+	ids := map[string]bool{"": true}
+	for i := range set.Services {
+		ids[set.Services[i].Service.ID] = true
+	}
+	for _, s := range f.own.OwnServices() {
+		ids[s.ID] = true
+	}
+	return ids
 }
 
 // ownersOf returns the ID of the service of each check.

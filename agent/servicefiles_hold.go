@@ -104,3 +104,17 @@ func (f *serviceFiles) endHolds(pending []string) error {
 	}
 	return errors.Join(errs...)
 }
+
+// leaveOutUnchecked takes the new services out of a set for which a check gives the name in place of the ID. That check
+// is refused, and they would pass without it.
+func (f *serviceFiles) leaveOutUnchecked(set *definition.Set) {
+	exists, registered := f.existing(set), f.existing(new(definition.Set))
+	stray := make(map[string]bool)
+	for i := range set.Checks {
+		id := set.Checks[i].ServiceID
+		stray[id] = !exists[id]
+	}
+	set.Services = slices.DeleteFunc(set.Services, func(r catalog.Registration) bool {
+		return stray[r.Service.Name] && !registered[r.Service.ID]
+	})
+}

@@ -375,3 +375,21 @@ func TestAStartOffersNoNewServiceWhoseChecksAreUnknown(t *testing.T) {
 		})
 	}
 }
+
+func TestAServiceDoesNotPassWithoutACheckThatGivesItsNameForItsID(t *testing.T) {
+	cfg, write := serviceDir(t)
+	write("db.hcl", `service { name = "db", id = "db1" }`)
+	write("web.hcl", `service { name = "web" }`)
+	write("up.hcl", `check { name = "up", service_id = "db", ttl = "1h" }`)
+	a := start(t, cfg)
+	if got := passingOf(a); got != "web" {
+		t.Errorf("at the start %q pass", got)
+	}
+	for _, id := range []string{"db1", "db"} {
+		write("up.hcl", `check { name = "up", service_id = "`+id+`", ttl = "1h" }`)
+		err := a.files.load()
+		if got := passingOf(a); got != "web" || (err == nil) != (id == "db1") {
+			t.Errorf("with a critical check of %s, %q pass: %v", id, got, err)
+		}
+	}
+}
