@@ -247,9 +247,12 @@ func (l *lane) trim() {
 		l.first++
 	}
 	if l.first == l.next && len(l.pieces) > piecesKeep {
-		l.pieces = nil
+		l.free()
 	}
 }
+
+// free releases the buffer of an empty lane.
+func (l *lane) free() { l.pieces, l.replaced = nil, 0 }
 
 // piecesKeep bounds the places that an idle lane keeps for pieces, at 150 B each.
 const piecesKeep = 64

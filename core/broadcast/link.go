@@ -256,7 +256,7 @@ func (ls *links) reap() {
 		if useless {
 			delete(ls.byID, l.peer.ID)
 			for i := range l.lanes { // an origin may refer to the link for days
-				l.lanes[i].pieces = nil
+				l.lanes[i].free()
 			}
 		}
 		return useless

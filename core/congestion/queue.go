@@ -130,9 +130,11 @@ func (c *Control) Wary(now member.Time) bool {
 	return now < c.queue.waryUntil || c.pause.lasts(now) || c.Thrifty(now)
 }
 
-// Queued reports whether answers keep coming, and take as long as they do behind a queue. The delay may have been learned.
+// Queued reports whether a queue has made this node fall back, and may still stand, even if its delay has become the usual one.
 func (c *Control) Queued(now member.Time) bool {
-	return c.backlogged(now) || (c.overall.Mean >= slack && now.Sub(c.burst.answered) < c.periods(unansweredPeriods))
+	fellBack := now < c.queue.waryUntil || c.queue.learned > 0
+	measured := now.Sub(c.burst.answered) < c.periods(unansweredPeriods)
+	return c.backlogged(now) || (fellBack && measured && c.overall.Mean >= slack)
 }
 
 // Thrifty reports whether extra work has the pace of plain gossip, since this node is overloaded, its streams are

@@ -218,7 +218,8 @@ func (j *judge) mayBeHealing(now member.Time, e *entry) bool {
 //	        SuspicionMax is over              → dead
 //
 // Both times begin with the first accusation. Before a member is declared dead, the suspicion must
-// also have been public for half of Suspicion, so that the member has heard of it.
+// also have been public for half of Suspicion, so that the member has heard of it. While a queue may
+// pass for the usual delay, only SuspicionMax counts.
 func (j *judge) consider(now member.Time, e *entry) {
 	defer j.confirm(now, e)
 	if j.considerRefused(now, e) {

@@ -23,7 +23,7 @@ type Wait struct {
 	Lacking []member.NodeID
 
 	upTo    uint64 // number of the last write
-	forAll  bool   // it waits for laggards, too; see outruns
+	paced   bool   // it waits for half of the members, also if they are laggards; see outruns
 	began   member.Time
 	timeout effect.Timer
 }
@@ -80,7 +80,7 @@ func (cs *confirmations) add(now member.Time, w *Wait) {
 	}
 	until := now.Add(bound(cs.control.Overall().Mean, c.bytesUnderWay()))
 	if cs.outruns(now) {
-		w.forAll, until = true, now.Add(confirmWaitMax)
+		w.paced, until = true, now.Add(confirmWaitMax)
 	}
 	if n := len(cs.waiting); n > 0 {
 		until = max(until, cs.waiting[n-1].timeout.Deadline())
@@ -90,25 +90,33 @@ func (cs *confirmations) add(now member.Time, w *Wait) {
 	cs.settle(now)
 }
 
-// outruns reports whether this node writes more than the network carries: most members answer, are laggards, and lack much. To go on
-// without them would spare nobody, and the client would only speed up.
+// outruns reports whether this node writes more than the network carries: a queue stands, and most members are laggards that
+// lack much. To go on without them would spare nobody, and the client would only speed up.
 func (cs *confirmations) outruns(now member.Time) bool {
-	c, live := cs.coverage, cs.swim.Live()
-	if len(c.laggards) < 2 || !cs.control.Queued(now) {
+	c := cs.coverage
+	if 2*len(c.laggards) <= cs.swim.Live() || !cs.control.Queued(now) {
 		return false
 	}
-	answering, bytes := 0, 0
-	for id, state := range cs.swim.Others() {
-		if state == member.Alive && c.isLaggard(id) && !cs.control.Silent(id) {
-			answering++
-		}
-	}
+	shown, bytes := cs.shownByHalf(), 0
 	for _, w := range c.pending {
-		if 2*w.reached <= live && now.Sub(w.at) >= confirmWait {
+		if w.seq > shown && now.Sub(w.at) >= confirmWait {
 			bytes += int(w.bytes)
 		}
 	}
-	return 2*answering >= live && bytes > aheadMax
+	return bytes > aheadMax
+}
+
+// shownByHalf returns up to which number at least half of the other live members show the writes of this node.
+func (cs *confirmations) shownByHalf() uint64 {
+	var shown []uint64
+	for id := range cs.swim.Others() {
+		shown = append(shown, cs.coverage.shownBy(id))
+	}
+	if len(shown) == 0 {
+		return cs.coverage.lastWrite()
+	}
+	slices.Sort(shown)
+	return shown[len(shown)/2]
 }
 
 func (w *Wait) end(lacking []member.NodeID) {
@@ -140,7 +148,7 @@ func (cs *confirmations) settle(now member.Time) {
 	var behind []member.NodeID // lack some write; found once for all waits
 	ended := 0
 	for _, w := range cs.waiting {
-		unfinished := w.upTo > awaited || (w.forAll && w.upTo > all)
+		unfinished := w.upTo > awaited || (w.paced && w.upTo > cs.shownByHalf())
 		if unfinished && w.timeout.Running(now) {
 			break
 		}
@@ -218,7 +226,7 @@ func (cs *confirmations) deadline() member.Time {
 
 func (cs *confirmations) tick(now member.Time) {
 	if len(cs.waiting) > 0 && cs.waiting[0].timeout.Due(now) {
-		cs.coverage.readReceipts(now, cs.broadcasts.Awaited) // so that no member is named that has acknowledged
+		cs.coverage.readReceipts(now, cs.broadcasts.Awaited) // they may tell who need not be named
 		cs.settle(now)
 	}
 	if now >= cs.askDue() {
