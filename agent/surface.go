@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 	"time"
 
 	"github.com/hearsay-gossip/hearsay"
@@ -13,7 +12,6 @@ import (
 	"github.com/hearsay-gossip/hearsay/client/api"
 	"github.com/hearsay-gossip/hearsay/core/catchup"
 	"github.com/hearsay-gossip/hearsay/internal/datadir"
-	"github.com/hearsay-gossip/hearsay/internal/node/resolve"
 )
 
 // surface is the agent as its HTTP interface sees it.
@@ -58,11 +56,6 @@ func (s surface) Ready() error {
 	defer cancel()
 	s.catalog.WaitSynced(ctx)
 	return s.withJoinProblem(s.catalog.Loading())
-}
-
-// HasSeedNames reports whether a configured seed is neither a command nor an IP address.
-func (s surface) HasSeedNames() bool {
-	return slices.ContainsFunc(*s.seeds.Load(), resolve.IsName)
 }
 
 // withJoinProblem adds why the joins fail to an error that says that no seed has answered.

@@ -145,7 +145,7 @@ func TestWhoIsSlow(t *testing.T) {
 func (r *rig) swing(d, took time.Duration) {
 	for n := range d / (250 * ms) {
 		r.now = r.now.Add(250 * ms)
-		r.Measure(r.now, peer(byte(n%4+1)), r.now.Add(-took-n%2*took/10))
+		r.Measure(r.now, peer(byte(n%4+1)), r.now.Add(-[]time.Duration{took, took + took/10}[n%2]))
 	}
 }
 
