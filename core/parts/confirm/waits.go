@@ -226,11 +226,21 @@ func (cs *confirmations) deadline() member.Time {
 
 func (cs *confirmations) tick(now member.Time) {
 	if len(cs.waiting) > 0 && cs.waiting[0].timeout.Due(now) {
+		cs.prolong()
 		cs.coverage.readReceipts(now, cs.broadcasts.Awaited) // they may tell who need not be named
 		cs.settle(now)
 	}
 	if now >= cs.askDue() {
 		cs.onLate(now)
+	}
+}
+
+// prolong gives the waits the bound of the present round trip, which the pauses between questions follow, too. Otherwise
+// a wait that began before a burst could end before its question is due.
+func (cs *confirmations) prolong() {
+	longest := bound(cs.control.Overall().Mean, 0)
+	for _, w := range cs.waiting {
+		w.timeout.Set(max(w.timeout.Deadline(), w.began.Add(longest)))
 	}
 }
 
