@@ -3,7 +3,7 @@ module github.com/hearsay-gossip/hearsay/discover/grpcdiscover
 go 1.26.0
 
 require (
-	github.com/hearsay-gossip/hearsay v0.0.0-20261231104313-2a8b35ae1ae2
+	github.com/hearsay-gossip/hearsay v0.0.0-20261231142856-96fae4d31ba4
 	google.golang.org/grpc v1.63.2
 )
 
