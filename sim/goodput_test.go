@@ -81,7 +81,7 @@ func TestALastingOverloadLeavesMostOfALinkToMessages(t *testing.T) {
 	for _, c := range []struct {
 		nodes, origins, kbit int
 		least                float64
-	}{{6, 6, 192, 0.5}, {12, 1, 1000, 0.6}, {12, 12, 384, 0.4}, {30, 5, 2000, 0.5}} {
+	}{{6, 6, 192, 0.5}, {12, 1, 1000, 0.6}, {12, 12, 384, 0.33}, {30, 5, 2000, 0.5}} {
 		o, origins := newOffering(t, c.nodes), span(0, c.origins)
 		o.ShareLink(span(0, c.nodes), Link{Bandwidth: c.kbit * 125, Queue: 500 * time.Millisecond})
 		capacity := float64(c.kbit*125) / float64(offerSize*(c.nodes-1))

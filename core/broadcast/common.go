@@ -74,3 +74,11 @@ func (t *topics) name(b []byte) string {
 	(*t)[s] = s
 	return s
 }
+
+// others returns the number of live members without this node, whether or not Members lists it.
+func (s *common) others() int {
+	if s.livePeer(s.cfg.ID) != nil {
+		return s.cfg.Members.Count() - 1
+	}
+	return s.cfg.Members.Count()
+}

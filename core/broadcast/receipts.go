@@ -89,10 +89,7 @@ func (rc *receipts) begin(now member.Time, b *broadcast) *tally {
 	t := rc.newTally()
 	t.epoch, t.seq, t.bytes, t.published, t.bulk = rc.cfg.Epoch, b.seq, b.size, now, b.chunked
 	t.reached, t.open, t.prompt = 1, 1, 1
-	t.live = rc.cfg.Members.Count()
-	if rc.livePeer(rc.cfg.ID) == nil {
-		t.live++
-	}
+	t.live = rc.others() + 1
 	t.awaited, t.roll = t.live-1, rc.rollCall()
 	if rc.cfg.Laggards != nil && !b.isShared() { // to go around them, the origin would send each chunk several times
 		t.laggards = rc.cfg.Laggards()

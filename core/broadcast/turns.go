@@ -137,7 +137,7 @@ func (ts *turns) origins(now member.Time) int {
 
 // pool returns how many bytes all links together may have under way.
 func (ts *turns) pool(now member.Time, origins int) int {
-	peers := fanout(ts.cfg.Members.Count()-1, 0, leavesMax)
+	peers := fanout(ts.others(), 0, leavesMax)
 	return peers * ts.cfg.Congestion.Window(now, smallWindow) * smallestWindows / min(origins, originsMax)
 }
 

@@ -203,8 +203,8 @@ func (d *Syncer) askAbove(now member.Time, from effect.Peer, owner member.NodeID
 	if d.control.Thrifty(now) && !d.control.Spend(now, congestion.Repair) { // otherwise it is how a large value travels
 		return
 	}
-	// The answer may wait in a queue, and each advert until then would draw another copy into it.
-	d.metadata.AskAfter(owner, now.Add(min(d.control.Rest(now)/2, AnnouncementMax)))
+	// The answer may wait in a queue, and each advert until then would draw another copy into it. A rest is four round trips.
+	d.metadata.AskAfter(owner, now.Add(min(d.control.Rest(now)/4, AnnouncementMax)))
 	d.sendWant(from, owner, g, v)
 }
 
