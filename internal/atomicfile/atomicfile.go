@@ -14,20 +14,21 @@ import (
 const (
 	// draftSuffix ends the name of a draft, which begins with a dot. No file of anybody else has such a name.
 	draftSuffix = ".hearsay-draft"
-	// abandonedAfter is how long a draft must be unchanged to count as abandoned, where there are no locks.
+	// abandonedAfter is how long a draft must be unchanged to count as abandoned. It allows for the clock of a file server.
+	// NB: a lock would tell sooner, but backups go to shares. Other hosts do not see it on NFS with nolock or on most
+	// FUSE mounts, and on SMB it makes writes through any other descriptor fail; see flock(2).
 	abandonedAfter = 24 * time.Hour
 )
 
 // Write lets fill write a draft beside the file, which only its owner can read. Unless fill fails, the
-// draft then becomes the file. First it removes the drafts that killed processes have left in that directory.
+// draft then becomes the file. First it removes the drafts that killed processes left in that directory over a day ago.
 func Write(path string, fill func(draft *os.File) error) error {
 	dir := filepath.Dir(path)
 	removeAbandoned(dir)
-	draft, release, err := newDraft(path)
+	draft, err := os.CreateTemp(dir, "."+filepath.Base(path)+"-*"+draftSuffix)
 	if err != nil {
 		return err
 	}
-	defer release()
 	err = errors.Join(fill(draft), draft.Sync(), draft.Close())
 	if err == nil {
 		err = os.Rename(draft.Name(), path)
@@ -38,21 +39,6 @@ func Write(path string, fill func(draft *os.File) error) error {
 	return errno.SyncDir(dir)
 }
 
-// newDraft creates a draft that no other Write removes until release is called.
-func newDraft(path string) (draft *os.File, release func(), err error) {
-	for {
-		if draft, err = os.CreateTemp(filepath.Dir(path), "."+filepath.Base(path)+"-*"+draftSuffix); err != nil {
-			return nil, nil, err
-		}
-		release, _, taken := hold(draft.Name())
-		if !taken {
-			return draft, release, nil
-		}
-		release() // another Write came before the lock, and removes the draft
-		_ = draft.Close()
-	}
-}
-
 // removeAbandoned ignores errors: a draft that stays only takes room.
 func removeAbandoned(dir string) {
 	files, _ := os.ReadDir(dir)
@@ -60,14 +46,9 @@ func removeAbandoned(dir string) {
 		if !strings.HasPrefix(f.Name(), ".") || !strings.HasSuffix(f.Name(), draftSuffix) || !f.Type().IsRegular() {
 			continue
 		}
-		path := filepath.Join(dir, f.Name())
-		release, sure, taken := hold(path)
-		info, err := f.Info()
-		isOld := err == nil && time.Since(info.ModTime()) > abandonedAfter
-		if !taken && (sure || isOld) {
-			_ = os.Remove(path)
+		if info, err := f.Info(); err == nil && time.Since(info.ModTime()) > abandonedAfter {
+			_ = os.Remove(filepath.Join(dir, f.Name()))
 		}
-		release()
 	}
 }
 

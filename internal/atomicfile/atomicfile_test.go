@@ -5,12 +5,17 @@ import (
 	"path/filepath"
 	"slices"
 	"testing"
+	"time"
 )
 
 func TestAWriteRemovesAbandonedDraftsAndNothingElse(t *testing.T) {
 	dir := t.TempDir()
+	old := time.Now().Add(-abandonedAfter - time.Hour)
 	for _, name := range []string{".monday-123" + draftSuffix, ".monday-notes", "monday" + draftSuffix} {
 		if err := os.WriteFile(filepath.Join(dir, name), nil, 0o600); err != nil {
+			t.Fatal(err)
+		}
+		if err := os.Chtimes(filepath.Join(dir, name), old, old); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -27,5 +32,20 @@ func TestAWriteRemovesAbandonedDraftsAndNothingElse(t *testing.T) {
 	}
 	if want := []string{".monday-notes", "monday" + draftSuffix, "tuesday", "wednesday"}; err != nil || !slices.Equal(names, want) {
 		t.Errorf("%v, %v; want %v", names, err, want)
+	}
+}
+
+// On a share, nothing but its age may show that another host is writing a draft.
+func TestAWriteLeavesTheDraftOfAnotherHost(t *testing.T) {
+	dir := t.TempDir()
+	other := filepath.Join(dir, ".host2-123"+draftSuffix)
+	if err := os.WriteFile(other, nil, 0o600); err != nil {
+		t.Fatal(err)
+	}
+	if err := WriteText(filepath.Join(dir, "host1"), nil); err != nil {
+		t.Fatal(err)
+	}
+	if _, err := os.Stat(other); err != nil {
+		t.Error(err)
 	}
 }
