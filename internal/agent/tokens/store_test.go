@@ -219,3 +219,39 @@ func TestARevokedSecretStaysRevokedWhenTheRevokedTokenWouldHaveExpired(t *testin
 		}
 	})
 }
+
+func TestTheRevocationOfACopyFromConsulSparesItsReplacement(t *testing.T) {
+	for name, c := range map[string]struct {
+		created, changed int // of the other token; the revoked copy was created at 20
+		isLate, works    bool
+	}{
+		"a newer copy":                    {created: 30, changed: 1, works: true},
+		"a newer copy that arrives later": {created: 30, changed: 1, isLate: true, works: true},
+		"an older copy":                   {created: 10, changed: 1},
+		"an older token that comes later": {created: 10, changed: 10, isLate: true},
+		"a newer token of hearsay":        {created: 30, changed: 30},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				s, hash := cluster(t, 1, new(atomic.Bool))[0], acl.HashOf(secret)
+				put := func(id string, created, changed int) {
+					record := fmt.Sprintf(`{"accessor":%q,"hash":"%x","created":%d,"changed":%d}`, id, hash[:], created, changed)
+					_, err := s.facts.Put(t.Context(), acl.TokenKey+id, record)
+					check(t, err)
+				}
+				put(accessor, 20, 1)
+				if !c.isLate {
+					put(NewID(), c.created, c.changed)
+				}
+				_, err := s.Revoke(t.Context(), acl.TokenKey, accessor, false)
+				check(t, err)
+				if c.isLate {
+					put(NewID(), c.created, c.changed)
+				}
+				if grant, err := s.Resolve(secret); (err == nil) != c.works || grant.Accessor == accessor {
+					t.Errorf("the secret is that of %q: %v", grant.Accessor, err)
+				}
+			})
+		})
+	}
+}
