@@ -37,6 +37,7 @@ type settings struct {
 	ForgetDead    string   `toml:"forget-dead-after,omitempty"`
 	Data          string   `toml:"data"`
 	HTTP          string   `toml:"http"`
+	HTTPHosts     []string `toml:"http-hosts,omitempty"`
 	WriteNetworks []string `toml:"http-write-networks,omitempty"`
 	TLSCert       string   `toml:"tls-cert,omitempty"`
 	TLSKey        string   `toml:"tls-key,omitempty"`
@@ -174,6 +175,10 @@ func (s *survey) listeners(out *settings, f *folder) {
 	}
 	if !slices.ContainsFunc(*local, func(a netip.Addr) bool { return a == loopback || a.IsUnspecified() }) {
 		*local = slices.Insert(*local, 0, loopback)
+	}
+	// Some clients send this name whatever address they call. Listeners beyond loopback accept it anyway.
+	if slices.ContainsFunc(slices.Concat(plain, secure), netip.Addr.IsLoopback) {
+		out.HTTPHosts = []string{"consul"}
 	}
 	var addrs []string
 	for _, a := range plain {
