@@ -198,7 +198,11 @@ func (c *kvRestoreCmd) finishUndo(t *terminal, u undo, r *api.RestoreReport, err
 		}
 	default:
 		path = u.path
-		fmt.Fprintf(t.stderr, "hearsay: the state before is saved; to go back to it: hearsay kv restore %s\n", escape(c.agentFlags()+c.undoFlags(r)+shellQuote(u.path)))
+		flags, piped := c.agentFlags()
+		fmt.Fprintf(t.stderr, "hearsay: the state before is saved; to go back to it: hearsay kv restore %s\n", escape(flags+c.undoFlags(r)+shellQuote(u.path)))
+		if piped {
+			fmt.Fprintln(t.stderr, "hearsay: in place of PIPE, repeat what you have given to that flag, such as <(...)")
+		}
 	}
 	if err == nil && u.path != "" && c.UndoFile == "" { // not earlier, since the backup may be one of these files
 		removeOldUndos(u.path)
@@ -207,8 +211,9 @@ func (c *kvRestoreCmd) finishUndo(t *terminal, u undo, r *api.RestoreReport, err
 }
 
 // agentFlags returns the flags that have chosen the agent and the way to it, each with a space behind it. Without them
-// the printed command could go to another cluster, or without TLS.
-func (c *kvRestoreCmd) agentFlags() (flags string) {
+// the printed command could go to another cluster, or without TLS. The path of a pipe, such as /dev/fd/63, ends with this
+// process, so the word PIPE stands for it, and piped is true.
+func (c *kvRestoreCmd) agentFlags() (flags string, piped bool) {
 	for _, f := range []struct{ name, variable, value string }{
 		{"http", "HEARSAY_HTTP", c.HTTP},
 		{"token-file", "HEARSAY_TOKEN_FILE", c.TokenFile},
@@ -216,11 +221,15 @@ func (c *kvRestoreCmd) agentFlags() (flags string) {
 		{"client-cert", "HEARSAY_CLIENT_CERT", c.ClientCert},
 		{"client-key", "HEARSAY_CLIENT_KEY", c.ClientKey},
 	} {
-		if f.value != "" && f.value != os.Getenv(f.variable) {
-			flags += "--" + f.name + " " + shellQuote(f.value) + " "
+		if f.value == "" || f.value == os.Getenv(f.variable) {
+			continue
 		}
+		if info, err := os.Stat(f.value); err == nil && info.Mode()&os.ModeNamedPipe != 0 {
+			f.value, piped = "PIPE", true
+		}
+		flags += "--" + f.name + " " + shellQuote(f.value) + " "
 	}
-	return flags
+	return flags, piped
 }
 
 // shellQuote returns a word as it must be typed in a shell.

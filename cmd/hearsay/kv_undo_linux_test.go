@@ -15,6 +15,8 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/hearsay-gossip/hearsay/client/api"
 )
 
 // pseudoTerminal returns the two ends of a terminal.
@@ -167,5 +169,22 @@ func TestRootCreatesNothingInAnotherUsersHome(t *testing.T) {
 	t.Setenv("HOME", t.TempDir())
 	if stateDir() == "" {
 		t.Error("root does not use its own home")
+	}
+}
+
+// docs/production.md restores with --token-file <(ssh ...).
+func TestTheWayBackDoesNotNameAPipeThatIsGone(t *testing.T) {
+	r, w, err := os.Pipe()
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer r.Close()
+	defer w.Close()
+	var c kvRestoreCmd
+	c.TokenFile = fmt.Sprint("/dev/fd/", r.Fd())
+	var said strings.Builder
+	c.finishUndo(&terminal{stderr: &said}, undo{path: filepath.Join(t.TempDir(), "before.json")}, &api.RestoreReport{Deleted: 1}, nil)
+	if text := said.String(); !strings.Contains(text, "restore --token-file PIPE ") || !strings.Contains(text, "in place of PIPE") {
+		t.Errorf("the command says:\n%s", text)
 	}
 }
