@@ -27,6 +27,7 @@ func (h *hearsaySelf) show(w http.ResponseWriter, r *http.Request) error {
 }
 
 func (h *hearsaySelf) info() api.Info {
+	notReady := h.agent.Ready() // first, since it may wait for the sync that changes all the rest
 	info := h.agent.Describe()
 	self, stats := h.node.Self(), h.node.Stats()
 	_, hidden := h.listedMembers()
@@ -43,8 +44,8 @@ func (h *hearsaySelf) info() api.Info {
 	for _, c := range stats.WrongClocks {
 		info.WrongClocks = append(info.WrongClocks, api.WrongClock{ID: c.ID.String(), Name: c.Name, AheadSeconds: c.Ahead.Seconds()})
 	}
-	if err := h.agent.Ready(); err != nil {
-		info.NotReady = err.Error()
+	if notReady != nil {
+		info.NotReady = notReady.Error()
 	} else {
 		info.Ready = true
 	}
