@@ -27,7 +27,11 @@ func TestHostNamesResolveWhileAnyRecursorWorks(t *testing.T) {
 	t.Parallel() // it waits for recurseTimeout
 	silent, works, denies := silentRecursor(t), recursor(t, example), recursor(t, failing(miekg.RcodeNameError))
 	// The slow recursor answers within its time, so the public one behind it must not learn the name.
-	public := recursor(t, func(_ *miekg.Msg, q miekg.Question) { t.Errorf("the last recursor was asked for %s", q.Name) })
+	public := recursor(t, func(_ *miekg.Msg, q miekg.Question) {
+		if q.Name != "localhost." {
+			t.Errorf("the last recursor was asked for %s", q.Name)
+		}
+	})
 	slow := recursor(t, func(m *miekg.Msg, q miekg.Question) {
 		select {
 		case <-time.After(recurseTimeout / 5):
@@ -70,5 +74,26 @@ func TestLaterRecursorsLearnNoHostNameThatAnEarlierOneKnows(t *testing.T) {
 	offer(t, c, catalog.Service{Name: "web", Address: "db.example.com"})
 	if m := s.ask("web.service.consul", miekg.TypeA); len(m.Answer) != 2 {
 		t.Errorf("the answer is %s", inOrder(m))
+	}
+}
+
+// The last recursor ignores the probe, so at first it cannot be told from the silent ones.
+func TestAnAnswerWaitsOnlyForRecursorsThatHaveShownThatTheyWork(t *testing.T) {
+	testsize.Slow(t)
+	t.Parallel() // it waits for recurseTimeout
+	silent := silentRecursor(t)
+	last := recursor(t, func(m *miekg.Msg, q miekg.Question) {
+		if q.Name == "localhost." {
+			<-t.Context().Done()
+		}
+		example(m, q)
+	})
+	s, c := serverOf(t, func(c *Config) { c.Recursors = []string{silent, silent, last} })
+	for i, name := range []string{"first", "second"} {
+		offer(t, c, catalog.Service{Name: name, Address: name + ".example.com"})
+		if m := s.ask(name+".service.consul", miekg.TypeA); len(m.Answer) != 1+i {
+			t.Errorf("%s, want %d addresses", inOrder(m), i)
+		}
+		s.recursors.running.Wait()
 	}
 }

@@ -28,10 +28,15 @@ type recursors struct {
 	running sync.WaitGroup
 	asking  chan struct{} // semaphore that limits the queries in flight
 	waiting atomic.Int64  // answers that wait for host names
+	// foundLate is set if the last lookup that outlasted silentWait got an answer. It speaks for a recursor that ignores probes.
+	foundLate atomic.Bool
 
 	mu    sync.Mutex
 	hosts map[miekg.Question]*hostLookup
 	swept time.Time // when old lookups were last removed
+
+	probed        time.Time    // when the last probe began
+	probeAnswered *atomic.Bool // its result
 }
 
 func newRecursors(cfg *Config) *recursors {
