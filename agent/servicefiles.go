@@ -1,6 +1,7 @@
 package agent
 
 import (
+	"cmp"
 	"context"
 	"crypto/sha256"
 	"errors"
@@ -94,9 +95,11 @@ func (f *serviceFiles) update(restore bool) error {
 			pending, stamp = append(pending, path), "pending"
 		}
 	}
-	f.leaveOutUnchecked(set)
-	unknown := f.unknownChecks(unread)
-	if unknown != "" {
+	unfit := unfitOf(files)
+	strays := f.strayChecks(set, unfit, unread)
+	unknown := cmp.Or(f.unknownChecks(unread), f.unknownOwner(set, strays))
+	f.leaveOutUnchecked(set, strays)
+	if unknown != nil {
 		if f.read == nil {
 			f.held = f.chooseHeld(set)
 		}
@@ -108,9 +111,8 @@ func (f *serviceFiles) update(restore bool) error {
 	removable := func(source string) bool {
 		return source != "" && allRead && !slices.Contains(pending, source)
 	}
-	unfit := unfitOf(files)
 	err = errors.Join(append(errs, f.offer(set, unfit, removable, restore))...)
-	if unknown == "" { // only now, since the real checks must be there first
+	if unknown == nil { // only now, since the real checks must be there first
 		err = errors.Join(err, f.endHolds(pending))
 	}
 	refused := make(map[string]bool) // checks
@@ -234,7 +236,9 @@ func (f *serviceFiles) offer(set *definition.Set, unfit map[string]bool, removab
 		}
 	}
 	for _, k := range f.own.OwnChecks() {
-		if _, defined := owners[k.ID]; removable(k.Definition.Source) && !defined && !unfit[k.ServiceID] {
+		_, defined := owners[k.ID]
+		stays := defined || unfit[k.ServiceID] || isHold(&k.Definition) // endHolds removes those
+		if removable(k.Definition.Source) && !stays {
 			errs = append(errs, f.own.DeregisterCheck(k.ID))
 		}
 	}

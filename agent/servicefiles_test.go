@@ -188,7 +188,7 @@ func TestBrokenDefinitionsAreNamedAtTheStart(t *testing.T) {
 	write("c.hcl", `service { name = "web" }`)
 	write("d.hcl", `service { name = "db", port = 80800 }`)
 	a := start(t, cfg)
-	if cause := a.sight().FilesFailure; idsOf(a) != "api web" || !strings.HasSuffix(cause, ": a.hcl, b.hcl, d.hcl") {
+	if cause := a.sight().FilesFailure; idsOf(a) != "web _unread_file=critical" || !strings.HasSuffix(cause, ": a.hcl, b.hcl, d.hcl") {
 		t.Errorf("the services are %q, and the problem is %q", idsOf(a), cause)
 	}
 	err := a.Reload(Reload{})
@@ -391,5 +391,60 @@ func TestAServiceDoesNotPassWithoutACheckThatGivesItsNameForItsID(t *testing.T) 
 		if got := passingOf(a); got != "web" || (err == nil) != (id == "db1") {
 			t.Errorf("with a critical check of %s, %q pass: %v", id, got, err)
 		}
+	}
+}
+
+func TestAStartOffersNoNewServiceBesideACheckOfAnUnknownService(t *testing.T) {
+	testsize.Slow(t)
+	checkOf := func(id string) string {
+		return `check { name = "up", service_id = "` + id + `", ttl = "1h", status = "passing" }`
+	}
+	const db = `service { name = "db" }`
+	for name, c := range map[string]struct {
+		earlier       map[string]string // the files of an earlier run, which stay
+		during, after string
+	}{
+		"the first start":             {nil, "", "web"},
+		"a saved service":             {map[string]string{"db.hcl": db}, "db", "db web"},
+		"the earlier check stays":     {map[string]string{"db.hcl": db, "up.hcl": checkOf("db")}, "db web", "db web"},
+		"its service exceeds a limit": {map[string]string{"x.hcl": `service { name = "wbe", port = 80800 }`}, "web", "web"},
+		"its service is unreadable":   {map[string]string{"x.hcl": `service { name = "wbe" `}, "web", "web"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			cfg, write := serviceDir(t)
+			cfg.DataDir = t.TempDir()
+			for file, content := range c.earlier {
+				write(file, content)
+			}
+			a := start(t, cfg)
+			for range 2 {
+				if err := a.Close(); err != nil {
+					t.Fatal(err)
+				}
+				write("web.hcl", `service { name = "web" }`)
+				write("up.hcl", checkOf("wbe"))
+				a = start(t, cfg)
+				if got := passingOf(a); got != c.during {
+					t.Errorf("%q pass, want %q: %s", got, c.during, idsOf(a))
+				}
+			}
+			if err := a.files.load(); passingOf(a) != c.during {
+				t.Errorf("after a reload: %s, %v", idsOf(a), err)
+			}
+			write("up.hcl", checkOf("web"))
+			if err := a.files.load(); passingOf(a) != c.after {
+				t.Errorf("after the correction: %s, %v", idsOf(a), err)
+			}
+		})
+	}
+}
+
+func TestARunningAgentTakesNoNewServiceFromAFileWithACheckOfAnUnknownService(t *testing.T) {
+	cfg, write := serviceDir(t)
+	a := start(t, cfg)
+	write("db.hcl", `service { name = "db" }`)
+	write("web.json", `{"service": {"name": "web"}, "check": {"name": "up", "service_id": "wbe", "ttl": "1h"}}`)
+	if err := a.files.load(); err == nil || passingOf(a) != "db" {
+		t.Errorf("%s, %v", idsOf(a), err)
 	}
 }
