@@ -3,6 +3,8 @@ package apitest
 import (
 	"context"
 	"net/netip"
+	"strconv"
+	"strings"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
@@ -115,4 +117,27 @@ func TestAnOverloadedNodeNamesTheLikelyCause(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestAWriterOfLargeValuesIsNamedBeforeOneOfManySmallOnes(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		_, nodes, delay := congestible(t)
+		put := func(n *Node, key string, size int) {
+			_, err := n.Facts("").Put(t.Context(), key, strings.Repeat("v", size))
+			mustSucceed(t, err)
+		}
+		delay.Store(int64(500 * time.Millisecond))
+		for i := range 200 {
+			put(nodes[3], "small"+strconv.Itoa(i), 1)
+			if i%10 == 0 {
+				put(nodes[2], "large"+strconv.Itoa(i), 20_000)
+			}
+			time.Sleep(100 * time.Millisecond)
+		}
+		for i, n := range nodes {
+			if got := n.Stats().Congestion; !strings.HasSuffix(got.Cause, "come from node-3") {
+				t.Errorf("node %d: %+v", i+1, got)
+			}
+		}
+	})
 }
