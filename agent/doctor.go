@@ -253,8 +253,3 @@ func (a *Agent) newDiagnosisSecret() (p doctor.Proof, err error) {
 	_ = a.disk.watch().Do("write "+p.File, a.disk.writeProof) // each probe of the disk tries again, and reports a failure
 	return p, nil
 }
-
-// HasSeedNames reports whether a configured seed is neither a command nor an IP address.
-func (s surface) HasSeedNames() bool {
-	return slices.ContainsFunc(*s.seeds.Load(), resolve.IsName)
-}

@@ -110,31 +110,42 @@ func TestAnAgentWhoseSeedHasNoAddressIsReadyAndDeniesNothing(t *testing.T) {
 
 func TestOnlyAnEmptySeedListLetsAnAgentDeleteWhatItHasNotLoaded(t *testing.T) {
 	testsize.Slow(t) // a refusal waits for the sync
-	for seed, want := range map[string]int{
-		"seed.example": http.StatusInternalServerError,
-		"exec:7946":    http.StatusInternalServerError, // a host and its port
-		"exec:exit 0":  http.StatusOK,
+	for _, c := range []struct {
+		seeds, reloaded []string
+		want            int
+	}{
+		{[]string{"seed.example"}, nil, http.StatusInternalServerError},
+		{[]string{"exec:7946"}, nil, http.StatusInternalServerError}, // a host and its port
+		{[]string{"exec:echo seed.example", "exec:exit 0"}, nil, http.StatusInternalServerError},
+		{[]string{"exec:exit 0"}, []string{"seed.example"}, http.StatusInternalServerError},
+		{[]string{"exec:exit 0"}, nil, http.StatusOK},
 	} {
-		cfg := config("a", secret(t))
-		cfg.Seeds = []string{seed}
-		cfg.Prepare = func(c *hearsay.Config) { c.Resolver = noNames{} }
-		a := start(t, cfg)
-		if err := a.node.WaitReady(t.Context()); err != nil {
-			t.Fatal(err)
-		}
-		req, err := http.NewRequestWithContext(t.Context(), http.MethodDelete, "http://"+a.HTTPAddr().String()+"/v1/kv/app?recurse", nil)
-		if err != nil {
-			t.Fatal(err)
-		}
-		req.Close = true
-		resp, err := http.DefaultClient.Do(req)
-		if err != nil {
-			t.Fatal(err)
-		}
-		_ = resp.Body.Close()
-		if resp.StatusCode != want {
-			t.Errorf("with the seed %q: %s", seed, resp.Status)
-		}
+		t.Run(fmt.Sprint(c.seeds, c.reloaded), func(t *testing.T) {
+			t.Parallel()
+			cfg := config("a", secret(t))
+			cfg.Seeds = c.seeds
+			cfg.Prepare = func(c *hearsay.Config) { c.Resolver = noNames{} }
+			a := start(t, cfg)
+			if err := a.node.WaitReady(t.Context()); err != nil {
+				t.Fatal(err)
+			}
+			if err := a.Reload(Reload{Seeds: append(c.reloaded, c.seeds...)}); err != nil {
+				t.Fatal(err)
+			}
+			req, err := http.NewRequestWithContext(t.Context(), http.MethodDelete, "http://"+a.HTTPAddr().String()+"/v1/kv/app?recurse", nil)
+			if err != nil {
+				t.Fatal(err)
+			}
+			req.Close = true
+			resp, err := http.DefaultClient.Do(req)
+			if err != nil {
+				t.Fatal(err)
+			}
+			_ = resp.Body.Close()
+			if resp.StatusCode != c.want {
+				t.Errorf("%s, want %d", resp.Status, c.want)
+			}
+		})
 	}
 }
 

@@ -92,6 +92,11 @@ func (t tokenSetting) use(file string) error {
 	return err
 }
 
+// HasNewSeeds reports whether a reload has added a seed.
+func (s surface) HasNewSeeds() bool {
+	return slices.ContainsFunc(*s.seeds.Load(), func(seed string) bool { return !slices.Contains(s.cfg.Seeds, seed) })
+}
+
 func (a *Agent) reloadSeeds(seeds []string) error {
 	fresh := slices.DeleteFunc(slices.Clone(seeds), func(s string) bool { return slices.Contains(a.cfg.Seeds, s) })
 	if err := (hearsay.Config{Name: a.cfg.Name, Insecure: true, Seeds: fresh}).Validate(); err != nil {

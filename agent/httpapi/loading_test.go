@@ -40,7 +40,7 @@ func (n slowNode) Loading(ctx context.Context) iter.Seq[error] {
 
 type seedsByCommand struct{ Agent }
 
-func (seedsByCommand) HasSeedNames() bool { return false }
+func (seedsByCommand) HasNewSeeds() bool { return false }
 
 // whileLoading runs a test in virtual time with an agent that has the service web and the key k.
 func whileLoading(t *testing.T, test func(t *testing.T, set func(error), ask func(request string) *httptest.ResponseRecorder)) {
@@ -127,7 +127,7 @@ func TestAWriteThatRestsOnWhatIsMissingWaitsForTheClustersData(t *testing.T) {
 	const recursive, unknownQuery = "DELETE /v1/kv/k?recurse", "DELETE /v1/query/x"
 	writes := []string{recursive, `PUT /v1/catalog/deregister {"Node":"db"}`, `POST /v1/query {"Name":"q","Service":{"Service":"web"}}`}
 	whileLoading(t, func(t *testing.T, set func(error), ask func(string) *httptest.ResponseRecorder) {
-		for _, cause := range []error{catchup.ErrNoSeed, catchup.ErrPeers, catchup.ErrLoading, catchup.ErrLost} {
+		for _, cause := range []error{catchup.ErrNoSeed, catchup.ErrPeers, catchup.ErrLoading, catchup.ErrLost, catchup.ErrNoName} {
 			set(catchup.Error{Cause: cause, Shows: catchup.Everything})
 			for _, request := range append(writes, unknownQuery) {
 				if w := ask(request); w.Code != http.StatusInternalServerError || !strings.Contains(w.Body.String(), cause.Error()) {
@@ -140,7 +140,7 @@ func TestAWriteThatRestsOnWhatIsMissingWaitsForTheClustersData(t *testing.T) {
 			t.Errorf("at the end of the sync: %d %v", w.Code, w.Header())
 		}
 		time.Sleep(time.Second) // the call of set above has returned
-		set(catchup.Error{Cause: catchup.ErrNoName, Shows: catchup.Everything})
+		set(catchup.Error{Cause: catchup.ErrEmptyList, Shows: catchup.Everything})
 		for _, request := range writes {
 			if w := ask(request); w.Code != http.StatusOK || !strings.Contains(w.Header().Get(api.ProblemHeader), "may miss") {
 				t.Errorf("%s, with nobody to load from: %d %v", request, w.Code, w.Header())

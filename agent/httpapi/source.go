@@ -66,9 +66,8 @@ var (
 	guardedFacts = source{replicated: true}
 )
 
-// seedLister is an [Agent] that knows what it means if its seeds have no address. A command that prints none says that
-// there is no other agent. A name that does not exist may be misspelt, while the cluster has data.
-type seedLister interface{ HasSeedNames() bool }
+// seedLister is an [Agent] that knows whether a reload has added seeds. [catchup.ErrEmptyList] speaks only for those of the start.
+type seedLister interface{ HasNewSeeds() bool }
 
 // lacks returns why the data of the endpoint may be incomplete, where unloaded is why the agent is not loaded.
 func (s source) lacks(unloaded error) error {
@@ -82,7 +81,7 @@ func (s source) lacks(unloaded error) error {
 func (s source) allows(unloaded error) bool {
 	unloaded = s.lacks(unloaded)
 	if s.shares && s.whole {
-		return unloaded == nil || (s.mayBeFirst && errors.Is(unloaded, catchup.ErrNoName))
+		return unloaded == nil || (s.mayBeFirst && errors.Is(unloaded, catchup.ErrEmptyList))
 	}
 	if s.shares {
 		return !errors.Is(unloaded, catchup.ErrRefused)

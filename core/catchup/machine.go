@@ -367,6 +367,9 @@ func (m *Machine) expected(s *Sight, lost, patient bool) error {
 	case s.Found.Missing && patient:
 		return ErrPeers
 	case s.Found.Nameless && isNew && !hasSeed: // a node that was loaded takes such a name for hosts that are gone
+		if s.Found.EmptyList {
+			return ErrEmptyList
+		}
 		return ErrNoName
 	case s.Found.Silent && isNew: // a node that was loaded knows its peers better than its seeds do
 		return ErrSilent

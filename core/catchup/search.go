@@ -17,6 +17,8 @@ type Seeds struct {
 	Remembered []netip.AddrPort
 	// Unresolved is set if the lookup of a configured seed has failed or not ended, and Nameless if its name does not exist.
 	Unresolved, Nameless bool
+	// EmptyList is set with Nameless if all seeds without an address are commands that have printed nothing.
+	EmptyList bool
 }
 
 // Found is what has become of the seeds and the former peers of a node.
@@ -25,6 +27,8 @@ type Found struct {
 	Seeded bool
 	// Nameless: the name of a seed does not exist. It may be misspelt, or not be published yet.
 	Nameless bool
+	// EmptyList: see [Seeds].
+	EmptyList bool
 	// Met: a seed or a former peer has answered. A member that has merely joined through this node is neither.
 	Met bool
 	// Silent: a configured seed has neither answered nor refused the connection.
@@ -128,7 +132,7 @@ func (s *Search) Found(known iter.Seq[census.Member]) Found {
 		}
 	}
 	return Found{
-		Seeded: s.seeds.Unresolved || len(s.seeds.Addrs) > len(s.seeds.Remembered), Nameless: s.seeds.Nameless, Met: s.met,
+		Seeded: s.seeds.Unresolved || len(s.seeds.Addrs) > len(s.seeds.Remembered), Nameless: s.seeds.Nameless, EmptyList: s.seeds.EmptyList, Met: s.met,
 		Silent: s.seeds.Unresolved || len(s.Silent()) > 0, Missing: len(s.unfound(known)) > 0,
 	}
 }

@@ -1,6 +1,9 @@
 package catchup
 
-import "errors"
+import (
+	"errors"
+	"fmt"
+)
 
 // Status is the one answer to whether a node has its cluster's data. It can be compared with ==.
 type Status struct {
@@ -78,4 +81,7 @@ var (
 	// ErrInPart comes from a catalog, whose node is loaded. It says nothing about the shared facts.
 	ErrInPart = errors.New("the services of a host have arrived only in part")
 	ErrLost   = errors.New("the members from which this node was loading are gone")
+	// ErrEmptyList is the [ErrNoName] of seed commands that print nothing. They say that there is no other node, whereas
+	// a name that does not exist may be misspelt.
+	ErrEmptyList = fmt.Errorf("%w", ErrNoName)
 )

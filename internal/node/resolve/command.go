@@ -28,6 +28,9 @@ const (
 // ErrNotLocal is the error of a command that does not come from the settings of the node.
 var ErrNotLocal = errors.New("a command runs only if it is among the seeds with which the node was started")
 
+// ErrEmptyList is the [ErrNoAddress] of a command that has printed nothing.
+var ErrEmptyList = fmt.Errorf("%w", ErrNoAddress)
+
 // errProvider is the error for the syntax of Consul's cloud auto-join.
 var errProvider = errors.New(`there is no cloud auto-join; let the cloud's own tool print the addresses, as in ` +
 	`--join "exec:aws ec2 describe-instances --filters Name=tag:role,Values=hearsay --query 'Reservations[].Instances[].PrivateIpAddress' --output text"`)
@@ -82,7 +85,7 @@ func (s Seed) run(ctx context.Context, r Resolver) (all []netip.AddrPort, err er
 	if err != nil {
 		return nil, err
 	}
-	err = ErrNoAddress
+	err = ErrEmptyList
 	for _, word := range plaintext.List(text) {
 		printed, invalid := ParseSeed(word, s.port)
 		if invalid != nil || printed.command != "" {

@@ -66,14 +66,6 @@ func ParseSeed(text string, port uint16) (Seed, error) {
 	return s, s.check(host)
 }
 
-// IsName reports whether a seed is looked up in DNS: it is neither a command nor an IP address.
-func IsName(text string) bool {
-	_, isCommand := commandOf(text)
-	host, _, _ := CutPort(text)
-	_, err := netip.ParseAddr(host)
-	return !isCommand && err != nil
-}
-
 // check refuses invalid DNS names: RFC 1035 section 2.3.4 for the length; the underscore is that of
 // RFC 2782.
 func (s Seed) check(name string) error {

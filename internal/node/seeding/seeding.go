@@ -105,6 +105,7 @@ type lookups uint8
 
 const (
 	allFound lookups = iota
+	listEmpty
 	nameAbsent
 	lookupFailed
 )
@@ -234,6 +235,8 @@ func (s *Search) Resolved(res resolve.Resolution) (others, contacts []netip.Addr
 		switch {
 		case err == nil:
 			s.found[i] = res.Found[i]
+		case errors.Is(err, resolve.ErrEmptyList):
+			s.found[i], outcome = nil, listEmpty
 		case errors.Is(err, resolve.ErrNoAddress):
 			s.found[i], outcome = nil, nameAbsent
 		default:
@@ -264,7 +267,8 @@ func (s *Search) isOnlySeed() bool { return s.alone && s.lookups == allFound }
 // Found returns the result of the last lookups, for the protocol.
 func (s *Search) Found() catchup.Seeds {
 	configured := s.others(s.found[:len(s.Seeds)])
-	seeds := catchup.Seeds{Addrs: s.others(s.found), Unresolved: s.lookups == lookupFailed, Nameless: s.lookups == nameAbsent}
+	seeds := catchup.Seeds{Addrs: s.others(s.found), Unresolved: s.lookups == lookupFailed, EmptyList: s.lookups == listEmpty}
+	seeds.Nameless = seeds.EmptyList || s.lookups == nameAbsent
 	seeds.Remembered = slices.DeleteFunc(slices.Clone(seeds.Addrs), func(a netip.AddrPort) bool {
 		_, is := slices.BinarySearchFunc(configured, a, netip.AddrPort.Compare)
 		return is
