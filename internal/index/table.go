@@ -1,7 +1,6 @@
 package index
 
 import (
-	"cmp"
 	"encoding/binary"
 	"iter"
 	"slices"
@@ -30,7 +29,15 @@ func halfOf(id [16]byte) uint64 { return binary.BigEndian.Uint64(id[:]) }
 
 // search returns where a member is or belongs in t.rows, and whether it is there.
 func (t *Table[T]) search(id [16]byte) (int, bool) {
-	return slices.BinarySearchFunc(t.rows, halfOf(id), func(r row[T], half uint64) int { return cmp.Compare(r.half, half) })
+	half, low, high := halfOf(id), 0, len(t.rows)
+	for low < high { // slices.BinarySearchFunc would copy each row that it looks at
+		if middle := int(uint(low+high) / 2); t.rows[middle].half < half {
+			low = middle + 1
+		} else {
+			high = middle
+		}
+	}
+	return low, low < len(t.rows) && t.rows[low].half == half
 }
 
 // Find returns the value of a member, nil if it has none. The value may move when another one is
