@@ -165,6 +165,9 @@ func (c *Control) SpendCopy(now member.Time, size int) bool {
 
 func (c *Control) spend(now member.Time, w Work, cost int64) bool {
 	connects := w == Dial || w == Handshake
+	if connects && c.silence.holdsConnections(now) { // that happens beside any dead peer, and is no lack of budget
+		return false
+	}
 	thrifty := c.Thrifty(now) || (connects && c.building(now)) || (w != Repair && w != Dial && c.unanswered(now))
 	b, from := &c.budget, c.purse(now, thrifty)
 	if p := &c.pause; w == Handshake && !thrifty && p.frozen >= cost+prices[w].leave { // other peers answer, and this one's path is in doubt
@@ -175,6 +178,9 @@ func (c *Control) spend(now member.Time, w Work, cost int64) bool {
 	if leave := prices[w].leave; left < leave && (!thrifty || left < min(leave, 1)) {
 		b.refused += uint64(cost)
 		return false
+	}
+	if connects {
+		c.noteDial(now)
 	}
 	from.tokens = left
 	b.unproven += cost

@@ -25,6 +25,7 @@ type Control struct {
 	wait    wait
 	backlog backlog
 	burst   burst
+	silence silence
 	queue   queue
 	steady  steady
 	trial   trial
@@ -61,7 +62,7 @@ func (c *Control) MeasureCopies(now member.Time, id member.NodeID, first, last m
 
 func (c *Control) measure(now member.Time, id member.NodeID, sent member.Time, exact bool) {
 	p, took := c.paths.Add(id), now.Sub(sent)
-	p.backoff = backoff{}
+	p.backoff, c.silence = backoff{}, silence{}
 	overtaken := c.burst.sent > sent
 	copyDetoured := !exact && p.detoured != 0 && sent.Sub(p.detoured) < c.periods(2)
 	detoured := p.detoured >= sent || copyDetoured
@@ -88,7 +89,7 @@ func (c *Control) measure(now member.Time, id member.NodeID, sent member.Time, e
 
 // Answered takes an answer whose time says nothing, since the peer delays its answers on purpose.
 func (c *Control) Answered(now member.Time, id member.NodeID) {
-	c.paths.Add(id).backoff = backoff{}
+	c.paths.Add(id).backoff, c.silence = backoff{}, silence{}
 	c.burst.noteAnswer(now, now)
 	c.notePrompt(now)
 	c.earn(now)
@@ -103,7 +104,7 @@ func (c *Control) OnStreamAnswer(now, sent member.Time) (prompt bool) {
 	const trips = 3 // of TCP, TLS and the ping
 	prompt = !c.Overloaded(now) && now.Sub(sent) < 2*slack+trips*c.overall.Timeout()
 	if prompt {
-		c.queue.prompt, c.budget.unproven = now, 0
+		c.queue.prompt, c.budget.unproven, c.silence = now, 0, silence{}
 		saved := c.purse(now, false) // without UDP each probe needs a connection, which is useful work then
 		saved.tokens = max(saved.tokens, min(saved.tokens+prices[Dial].cost, reserve))
 	}

@@ -401,6 +401,60 @@ func TestNoConnectionIsOpenedRightAfterALateAnswer(t *testing.T) {
 	}
 }
 
+func TestNoConnectionIsOpenedWhenAnswersStopAndDatagramsStillCome(t *testing.T) {
+	for name, c := range map[string]struct {
+		silent                 byte
+		answered, comes, opens bool
+	}{
+		"a queue":           {silent: 4, comes: true},
+		"blocked UDP":       {silent: 4, opens: true},
+		"one dead peer":     {silent: 1, comes: true, opens: true},
+		"two blocked paths": {silent: 2, answered: true, comes: true, opens: true},
+	} {
+		r := newRig()
+		sent := r.now
+		if c.answered {
+			r.answer(4, ms)
+		}
+		r.now = r.now.Add(20 * ms)
+		for n := range c.silent {
+			if !r.Premature(r.now, sent, 10*ms) {
+				r.Resend(r.now, peer(n+1), 10*ms)
+			}
+		}
+		r.now = r.now.Add(slack)
+		if c.comes {
+			r.OnDatagram(r.now)
+		}
+		if opens := r.Spend(r.now, Dial); opens != c.opens {
+			t.Errorf("%s: a connection is allowed: %v", name, opens)
+		}
+		if !r.Spend(sent.Add(time.Second), Dial) {
+			t.Errorf("%s: no connection is allowed after a period", name)
+		}
+	}
+}
+
+func TestAConnectionWithoutAnAnswerHoldsUpTheNext(t *testing.T) {
+	for name, end := range map[string]func(*rig){
+		"an ack":             func(r *rig) { r.answer(1, ms) },
+		"an ack on a stream": func(r *rig) { r.OnStreamAnswer(r.now, r.now.Add(-slack)) },
+		"some periods":       func(r *rig) { r.now = r.now.Add(dialPeriods * time.Second) },
+	} {
+		r := newRig()
+		r.Spend(r.now, Dial)
+		r.now = r.now.Add(slack)
+		r.OnDatagram(r.now)
+		if r.Spend(r.now, Dial) {
+			t.Fatal("a second connection is allowed")
+		}
+		end(r)
+		if !r.Spend(r.now, Dial) {
+			t.Errorf("no connection is allowed after %s", name)
+		}
+	}
+}
+
 func TestADatagramThatNothingHasOvertakenInAQueueIsNotLost(t *testing.T) {
 	r := newRig()
 	sent := r.now.Add(10 * ms)

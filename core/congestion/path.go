@@ -172,6 +172,9 @@ func (c *Control) Resend(now member.Time, id member.NodeID, timeout time.Duratio
 		doublings := min(max(b.rounds-freeRounds, 0), 16)
 		b.until = now.Add(max(timeout, min(timeout<<doublings, c.cfg.Period)))
 	}
+	if opens && b.rounds == 1 && c.burst.probes > 0 {
+		c.noteSilent()
+	}
 	if b.rounds == 1 { // the peer was answering, so it is not dead
 		c.trial.lost++
 		c.steady = steady{}
