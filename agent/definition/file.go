@@ -92,8 +92,7 @@ func Read(source string, data []byte) (File, error) {
 			r.addService(r.object("a service", labelled))
 		}
 	}
-	checks := o.objects("checks", "check")
-	for _, v := range append(r.misspeltChecks(o, ""), checks...) {
+	for _, v := range o.objects("checks", "check") {
 		r.addCheck(v)
 	}
 	r.settings(o)
@@ -115,10 +114,9 @@ func (r *fileReader) addService(o *object) {
 		r.warn(o.at, "hearsay has no service mesh: kind, connect and proxy have no effect")
 	}
 	s, checks := r.service(o)
+	r.unknown(o, "a service")
 	r.adaptService(o, &s.Service)
 	s.Source, s.Service.ID = r.source, cmp.Or(s.Service.ID, s.Service.Name)
-	checks = append(checks, r.addMisspelt(o, &s)...)
-	r.unknown(o, "a service")
 	places := make(map[string]position, len(checks))
 	for i := range s.Checks {
 		d := &s.Checks[i]
