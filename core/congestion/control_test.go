@@ -455,6 +455,24 @@ func TestAConnectionWithoutAnAnswerHoldsUpTheNext(t *testing.T) {
 	}
 }
 
+func TestAQueueMayOverflowIfDatagramsComeAndNoAnswers(t *testing.T) {
+	for _, comes := range []bool{false, true} {
+		r := newRig()
+		r.Spend(r.now, Dial)
+		r.now = r.now.Add(5 * time.Second)
+		if comes {
+			r.OnDatagram(r.now)
+		}
+		if got := r.MayOverflow(r.now); got != comes {
+			t.Errorf("datagrams come: %v, but it may overflow: %v", comes, got)
+		}
+		r.answer(1, ms)
+		if r.MayOverflow(r.now) {
+			t.Error("it may overflow after a prompt answer")
+		}
+	}
+}
+
 func TestADatagramThatNothingHasOvertakenInAQueueIsNotLost(t *testing.T) {
 	r := newRig()
 	sent := r.now.Add(10 * ms)

@@ -30,3 +30,10 @@ func (c *Control) noteDial(now member.Time) {
 func (s *silence) onDatagram(now member.Time) { s.heard = s.until != 0 && now.Sub(s.since) >= slack/4 }
 
 func (s *silence) holdsConnections(now member.Time) bool { return s.heard && now < s.until }
+
+// MayOverflow reports whether a queue may be full although no answer is late: it passes for the usual delay, or
+// datagrams come and all answers have been lost for several periods.
+func (c *Control) MayOverflow(now member.Time) bool {
+	quiet := now.Sub(max(c.burst.answered, c.queue.prompt))
+	return c.OnTrial(now) || (c.silence.heard && quiet >= c.periods(dialPeriods))
+}

@@ -219,7 +219,7 @@ func (j *judge) mayBeHealing(now member.Time, e *entry) bool {
 //
 // Both times begin with the first accusation. Before a member is declared dead, the suspicion must
 // also have been public for half of Suspicion, so that the member has heard of it. While a queue may
-// pass for the usual delay, only SuspicionMax counts.
+// be full without showing, only SuspicionMax counts.
 func (j *judge) consider(now member.Time, e *entry) {
 	defer j.confirm(now, e)
 	if j.considerRefused(now, e) {
@@ -274,7 +274,7 @@ func (j *judge) considerPublic(now member.Time, e *entry) {
 	switch {
 	case age < t.SuspicionMax && e.isLate(now):
 		s.next = e.lateUntil
-	case age < t.SuspicionMax && j.cfg.Congestion.OnTrial(now): // a full queue may lose the refutation several times
+	case age < t.SuspicionMax && j.cfg.Congestion.MayOverflow(now): // a full queue may lose the refutation several times
 		s.next = now.Add(t.ProbePeriod)
 	case age < t.Suspicion:
 		s.next = now.Add(t.Suspicion - age)
