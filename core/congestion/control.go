@@ -18,7 +18,7 @@ type Config struct {
 type Control struct {
 	cfg     Config
 	paths   index.Table[path] // of the peers that were measured, or are silent
-	overall RoundTrip         // of all peers, without single late ones
+	overall RoundTrip         // of all peers, without single late or slow ones
 	typical time.Duration     // see noteTypical
 	beside  answer            // see noteStall
 	pause   pause

@@ -97,7 +97,9 @@ func (c *Control) onPrompt(now member.Time, id member.NodeID, p *path, took time
 	if first && c.overall.Known() { // the other paths say more of the jitter than one answer does
 		p.usual.Deviation = min(p.usual.Deviation, c.overall.Deviation)
 	}
-	c.overall.Add(took)
+	if !c.Slow(now, id) {
+		c.overall.Add(took)
+	}
 	c.notePrompt(now)
 	if l := p.lag; l != nil {
 		l.delay, l.since = l.delay/2, 0

@@ -26,6 +26,8 @@ const (
 	// member that runs for a tenth of the time answers promptly in a fifth of the cases.
 	recoveryAnswers = 3
 	recoveryPeriods = 2
+	// Stalls do not add up if the peer is prompt in between, and they take at most a pausesShare-th of the time.
+	pausesShare = 4
 )
 
 // answer is the last round trip to a peer that is not slow.
@@ -48,6 +50,9 @@ func (c *Control) noteStall(now member.Time, id member.NodeID, p *path, took tim
 	}
 	c.noteTypical(took)
 	s := c.stallsOf(now, p)
+	if stalled && s != nil && s.prompt >= recoveryAnswers && now.Sub(s.last) >= pausesShare*took {
+		s = nil
+	}
 	switch {
 	case s == nil && stalled:
 		s = &stalls{total: min(took, stallsMax/2), last: now}
