@@ -12,7 +12,8 @@ import (
 // under load collections would take a third of the CPU time. So the room grows while they follow each
 // other within gcPause, up to gcRoomMax bytes, and returns to the minimum when they are gcRare apart.
 // A collection of a heap that grows, as in a join, frees little, so such a heap gets the room that Go gives it.
-// A large heap that has not been collected for gcRest, as after a join, is collected then, and gets less room.
+// Room that has not been filled within gcRest is taken back by a collection, or an idle agent would fill it after
+// each burst. A large heap then gets less than the minimum.
 const (
 	gcPercentRest = 20
 	gcPercentMin  = 50
@@ -34,7 +35,7 @@ func paceCollector(percent int) {
 func watchCollector(percent int) {
 	since, before := time.Now(), liveHeap()
 	resting := time.AfterFunc(gcRest, func() {
-		if nextPercent(percent, gcRest, before, before) < min(percent, gcPercentMin) {
+		if hasSpareRoom(percent, before) {
 			debug.FreeOSMemory()
 		}
 	})
@@ -46,6 +47,11 @@ func watchCollector(percent int) {
 			watchCollector(percent)
 		}
 	}, since)
+}
+
+// hasSpareRoom reports whether GOGC is higher than a heap at rest needs.
+func hasSpareRoom(percent int, live uint64) bool {
+	return nextPercent(percent, gcRest, live, live) < percent
 }
 
 func liveHeap() uint64 {

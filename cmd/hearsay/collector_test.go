@@ -56,6 +56,14 @@ func TestTheCollectionsOfAGrowingHeapAreNoSignOfLoad(t *testing.T) {
 	}
 }
 
+func TestTheRoomOfABurstIsTakenBackAtRest(t *testing.T) {
+	for percent, want := range map[int]bool{gcPercentMax: true, gcPercentGrow: true, gcPercentMin: false, gcPercentRest: false} {
+		if got := hasSpareRoom(percent, 8<<20); got != want {
+			t.Errorf("GOGC %d: %v, want %v", percent, got, want)
+		}
+	}
+}
+
 // The pacing never ends, so it runs in a process of its own.
 func TestFrequentCollectionsRaiseGOGC(t *testing.T) {
 	if os.Getenv("PACE_COLLECTOR") == "" {
