@@ -18,7 +18,7 @@ var foreignVariable = regexp.MustCompile(`^HEARSAY_(EVENT|QUERY)[_=]` +
 	`|^\w+_SERVICE_(HOST=|PORT[_=])|^\w+_PORT(=(tcp|udp|sctp)://|_\d+_(TCP|UDP|SCTP))`)
 
 // unknownVariables returns the environment variables that look like settings and are none, sorted.
-// It reads the grammar of all commands only if it must, and does not keep it: that takes 1.5 MB.
+// It reads the grammar of all commands only for names that the agent does not know: that allocates 14 MB.
 func unknownVariables(t *terminal) (unknown []string) {
 	for _, v := range os.Environ() {
 		name, _, _ := strings.Cut(v, "=")
@@ -26,17 +26,23 @@ func unknownVariables(t *terminal) (unknown []string) {
 			unknown = append(unknown, name)
 		}
 	}
+	slices.Sort(unknown)
+	unknown = withoutSettings(t, grammarFor([]string{"agent"}), unknown)
+	return withoutSettings(t, new(commands), unknown)
+}
+
+// withoutSettings removes the names of variables that a grammar knows.
+func withoutSettings(t *terminal, grammar any, unknown []string) []string {
 	if len(unknown) == 0 {
 		return nil
 	}
-	parser, _ := newParser(new(commands), t, func(int) {}) // tests build it, too
+	parser, _ := newParser(grammar, t, func(int) {}) // tests build it, too
 	_ = kong.Visit(parser.Model, func(n kong.Visitable, next kong.Next) error {
 		if f, isFlag := n.(*kong.Flag); isFlag {
 			unknown = slices.DeleteFunc(unknown, func(name string) bool { return slices.Contains(f.Envs, name) })
 		}
 		return next(nil)
 	})
-	slices.Sort(unknown)
 	return unknown
 }
 
