@@ -13,6 +13,7 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"syscall"
@@ -73,7 +74,8 @@ type soak struct {
 	replaced, rotations int
 	crashed             []crash // not retired yet, the oldest first
 	slowestReturn       time.Duration
-	peaks               [4]use // of the lasting agents, in each quarter of the time
+	peaks               [4]use     // of the lasting agents, in each quarter of the time
+	memory              [4][]int64 // all their samples: peaks show bursts, and the median shows a leak
 }
 
 type crash struct {
@@ -191,9 +193,11 @@ func (r *soak) upgrade(ctx context.Context) error {
 func (r *soak) operate(ctx context.Context) (err error) {
 	begun := time.Now()
 	for passed := time.Duration(0); passed < r.lasts && err == nil; passed = time.Since(begun) {
-		quarter := &r.peaks[4*passed/r.lasts]
+		quarter := 4 * passed / r.lasts
 		for _, a := range r.agents[:lasting] {
-			*quarter = quarter.max(a.use())
+			u := a.use()
+			r.peaks[quarter] = r.peaks[quarter].max(u)
+			r.memory[quarter] = append(r.memory[quarter], u.memory)
 		}
 		switch {
 		case passed >= time.Duration(r.rotations+1)*r.rotate:
@@ -273,6 +277,12 @@ func (a *agent) use() (u use) {
 func (r *soak) report(f *harness.Figures) {
 	for i, peak := range r.peaks {
 		f.Add(fmt.Sprint("most memory in quarter ", i+1), "MB", float64(peak.memory)/1e6)
+	}
+	for i, samples := range r.memory {
+		if len(samples) > 0 {
+			slices.Sort(samples)
+			f.Add(fmt.Sprint("median memory in quarter ", i+1), "MB", float64(samples[len(samples)/2])/1e6)
+		}
 	}
 	for i, peak := range r.peaks {
 		f.Add(fmt.Sprint("most descriptors in quarter ", i+1), "", float64(peak.files))
