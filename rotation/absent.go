@@ -194,10 +194,14 @@ func (m *machine) catchesUp(mem *view.Member) bool {
 // noteBystanders notes the members that take no part in rotations. Once one is gone, it cannot be told from a member
 // whose account this node has missed.
 func (m *machine) noteBystanders(members []view.Member, now time.Time) {
-	m.bystanders = setOf(m.others(members, func(mem *view.Member) bool {
+	var found nodeSet
+	for _, mem := range m.remembered(members) {
 		settled := mem.State == member.Alive && now.Sub(mem.Since) >= lookEvery
-		return m.peers[mem.ID] == nil && (settled || m.bystanders.has(mem.ID))
-	}))
+		if !mem.Self && m.peers[mem.ID] == nil && (settled || m.bystanders.has(mem.ID)) {
+			found = found.with(mem.ID)
+		}
+	}
+	m.bystanders = found
 }
 
 func (m *machine) standsBy(id member.NodeID) bool { return m.peers[id] == nil && m.bystanders.has(id) }

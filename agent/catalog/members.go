@@ -38,6 +38,9 @@ const (
 	stepEvents = 128
 )
 
+// spareNews has the memory of steps that are done.
+var spareNews = sync.Pool{New: func() any { return new([stepEvents]news) }}
+
 // selector is a source that puts its events right into the queue, as a [hearsay.Node] does.
 type selector interface {
 	SelectedEvents(context.Context, func(*hearsay.Event) bool) iter.Seq[hearsay.Event]
@@ -96,11 +99,8 @@ func (s *members) enqueue(e *hearsay.Event) bool {
 		return true
 	}
 	first := len(s.queue) == 0
-	switch {
-	case first:
-		s.queue = append(s.queue, nil)
-	case len(s.queue[len(s.queue)-1]) == stepEvents:
-		s.queue = append(s.queue, make([]news, 0, stepEvents))
+	if first || len(s.queue[len(s.queue)-1]) == stepEvents {
+		s.queue = append(s.queue, spareNews.Get().(*[stepEvents]news)[:0])
 	}
 	last := &s.queue[len(s.queue)-1]
 	*last = append(*last, news{e.Kind, e.Member.ID, e.Key, e.Value})
@@ -120,6 +120,8 @@ func (s *members) catchUp() {
 	}
 	for _, some := range queue {
 		s.hand(some)
+		clear(some) // so that the values can be freed
+		spareNews.Put((*[stepEvents]news)(some[:stepEvents]))
 	}
 }
 

@@ -137,7 +137,8 @@ func (f *follower) Merge(publicKey *[wire.PublicKeySize]byte, m *wire.Delta, sig
 	if !needed {
 		signature = nil
 	}
-	fresh, last := r.lacking(*m)
+	var room [usualKeys]wire.SignedEntry
+	fresh, last := r.appendLacking(room[:0], *m)
 	// The range is not signed. So the last entry must have the last version of the range. Otherwise a
 	// member could claim versions that the owner never wrote.
 	if m.To > have && last != m.To {
@@ -170,8 +171,11 @@ func (f *follower) Merge(publicKey *[wire.PublicKeySize]byte, m *wire.Delta, sig
 	return Known
 }
 
-// lacking returns copies of the entries of a delta that a replica lacks, and the version of its last entry.
-func (r *replica) lacking(m wire.Delta) (fresh []wire.SignedEntry, last wire.Version) {
+// usualKeys is how many entries of a delta are listed without an allocation: those of a host with 20 services.
+const usualKeys = 72
+
+// appendLacking appends copies of the entries of a delta that a replica lacks. It also returns the version of the last entry.
+func (r *replica) appendLacking(fresh []wire.SignedEntry, m wire.Delta) (_ []wire.SignedEntry, last wire.Version) {
 	for e := (wire.Entry{}); m.Next(&e); {
 		last = e.Version
 		if r.lacks(&e) {
@@ -225,13 +229,14 @@ func (f *follower) extend(o *owner, g wire.Generation, entries []wire.SignedEntr
 		r = o.next()
 	}
 	r.generation = g
+	r.reserve(len(entries))
 	for _, e := range entries {
-		_, seen := r.value(string(e.Key()))
+		shows := !e.Tombstone() || r.hasValue(e.Key())
 		r.apply(e)
 		if r != &o.current {
 			continue
 		}
-		if seen || !e.Tombstone() { // otherwise it deletes a key that had no value here
+		if shows {
 			f.report(o.id, e, hops)
 		}
 		if came == rumored || came == fetched && !fits(e) { // a large one that was fetched is announced to others

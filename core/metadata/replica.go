@@ -110,6 +110,12 @@ func (r *replica) value(key string) ([]byte, bool) {
 	return e.Value(), true
 }
 
+// hasValue reports whether a key has a value.
+func (r *replica) hasValue(key []byte) bool {
+	_, has := r.value(string(key))
+	return has
+}
+
 // lacks reports whether a write is newer than what is held of its key.
 func (r *replica) lacks(e *wire.Entry) bool {
 	if e.Version > r.version() {
@@ -120,6 +126,13 @@ func (r *replica) lacks(e *wire.Entry) bool {
 	}
 	held := r.find(string(e.Key))
 	return held == nil || held.Version() < e.Version
+}
+
+// reserve makes room in an empty replica for the writes that are applied next.
+func (r *replica) reserve(writes int) {
+	if writes > 1 && r.version() == 0 {
+		r.many = &keys{log: slices.Grow([]wire.SignedEntry(nil), writes), tags: slices.Grow([]byte(nil), writes)}
+	}
 }
 
 // apply makes e the newest write of its key.

@@ -89,6 +89,9 @@ func (m *Machine) Advance(now time.Time) {
 	m.timers.fire(now)
 }
 
+// changedKept is for how many topics the next step reuses memory: more than a step of a join changes.
+const changedKept = 256
+
 // Drain ends a step, and returns what the driver must do.
 func (m *Machine) Drain() Output {
 	m.members.finish()
@@ -98,6 +101,9 @@ func (m *Machine) Drain() Output {
 	m.outbox.finish()
 	out := m.out
 	m.out, m.own.indexes.taken = Output{}, false
+	if cap(out.Changed) <= changedKept {
+		m.out.Changed = out.Changed[:0]
+	}
 	return out
 }
 

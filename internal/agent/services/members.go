@@ -3,7 +3,6 @@ package services
 import (
 	"cmp"
 	"maps"
-	"slices"
 	"strings"
 	"unicode/utf8"
 
@@ -199,13 +198,15 @@ func (s *members) receive(h *host, prefix string, i int, value []byte) {
 		s.note(Note{Kind: Unreadable, Node: h.node.Name, Text: keyOf(prefix, i) + ": " + err.Error()})
 	}
 	b.unshown = true
-	s.changed = append(s.changed, h)
+	if n := len(s.changed); n == 0 || s.changed[n-1] != h {
+		s.changed = append(s.changed, h)
+	}
 }
 
 // finish shows what was received, at the end of a step. So the three values of a bucket that come in
 // one step make its offers once.
 func (s *members) finish() {
-	for _, h := range slices.Compact(s.changed) {
+	for _, h := range s.changed {
 		if s.hosts.byKey[h.key] == h {
 			s.show(h)
 		}

@@ -7,7 +7,7 @@ import (
 
 // Output is what a driver must do after a step.
 type Output struct {
-	// Changed are the topics whose indexes have grown.
+	// Changed are the topics whose indexes have grown. The slice is valid until the next step.
 	Changed []Topic
 	// Writes go into the metadata of this node, in this order. Unless there are none, the driver
 	// must then call [Machine.Wrote]; no more come before.

@@ -129,7 +129,7 @@ func (s *Service) validate() error {
 			return err
 		}
 	}
-	if a, err := netip.ParseAddr(s.Address); err == nil && a.IsUnspecified() {
+	if isUnspecified(s.Address) {
 		return invalid("service %q: Address %s means all addresses of a host; leave it out to use the address of the node", s.ID, s.Address)
 	}
 	if err := s.fillPorts(); err != nil {
@@ -148,6 +148,15 @@ func (s *Service) validate() error {
 		return invalid("service %q: weights are 0 to 65535", s.ID)
 	}
 	return validateMeta("service %q", s.ID, s.Meta)
+}
+
+// isUnspecified reports whether an address is 0.0.0.0 or ::, however it is written.
+func isUnspecified(address string) bool {
+	if address == "" { // as most are, and the parser would allocate an error
+		return false
+	}
+	a, err := netip.ParseAddr(address)
+	return err == nil && a.IsUnspecified()
 }
 
 func validateTags(id string, tags []string) error {
