@@ -4,15 +4,19 @@ import (
 	"context"
 	"errors"
 	"math/rand/v2"
+	"slices"
 	"time"
+
+	"github.com/hearsay-gossip/hearsay"
 )
 
 // A first node has no seeds, so it knows nobody when it restarts. memberlist takes it back by gossiping to the dead for
 // [Config.GossipToTheDeadTime]. hearsay's protocol cannot reach a new process in that way. So for the same time the
-// members ask at a dead member's address whether a lone process with its name runs there, and join that.
+// members ask at a dead member's address whether a lone process with its name runs there, and join that. It still counts
+// as lone if it knows only members that this cluster has lost: those that restart with it have it as their seed.
 //
 // The question is a push/pull without members or state. Every release answers it, memberlist too, and learns nothing
-// from it. A process that has other members, or has tried to join any, is left alone. But nothing tells the first node from
+// from it. A process that knows other nodes, or has tried to join any, is left alone. But nothing tells the first node from
 // a stranger with its name and address that has done neither yet.
 
 // seekers is how many members of a cluster ask for a dead one in each probe period, on average.
@@ -32,7 +36,7 @@ func (m *Memberlist) sought(now time.Time) (due []gap) {
 	return due
 }
 
-// takeBack joins the process at the address of a dead member, if it has that member's name and knows nobody. It asks
+// takeBack joins the process at the address of a dead member, if it has that member's name and is alone. It asks
 // twice, a probe period apart, since a process of another cluster is alone between its Create and its Join, too.
 func (m *Memberlist) takeBack(g gap) {
 	if m.findLone(g) == nil || !sleep(m.ctx, m.probePeriod) {
@@ -48,7 +52,7 @@ func (m *Memberlist) takeBack(g gap) {
 	m.bridge(g)
 }
 
-// findLone returns the answer of the process at a member's address, if it has that member's name and knows nobody.
+// findLone returns the answer of the process at a member's address, if it has that member's name and is alone.
 func (m *Memberlist) findLone(g gap) *legacyMessage {
 	ctx, cancel := m.within(m.patience())
 	defer cancel()
@@ -60,10 +64,11 @@ func (m *Memberlist) findLone(g gap) *legacyMessage {
 	if errors.Is(err, errClosed) {
 		answer, err = m.askIfAlone(ctx, g, overHearsay)
 	}
-	if err != nil || len(answer.Members) != 1 {
-		return nil
+	isSought := func(its legacyMember) bool { return its.Name == g.name && its.State == legacyAlive }
+	isStranger := func(its legacyMember) bool {
+		return !view(m, func() bool { return m.roster.hasLost(its.Name, unmapped(its.Addr)) })
 	}
-	if its := answer.Members[0]; its.Name != g.name || its.State != legacyAlive || unmapped(its.Addr) != g.addr {
+	if err != nil || !slices.ContainsFunc(answer.Members, isSought) || slices.ContainsFunc(answer.Members, isStranger) {
 		return nil
 	}
 	return answer
@@ -79,11 +84,17 @@ func (m *Memberlist) askIfAlone(ctx context.Context, g gap, w wrapping) (*legacy
 	return s.ask(&legacyMessage{Type: legacyTypePushPull, Greeting: legacyGreeting{To: g.name, Bare: true}})
 }
 
-// answerIfAlone answers the question. Its list of members alone would not show that this node has seeds, or has
-// lost members that hearsay will find again.
+// answerIfAlone answers the question. Its list of members alone would not show that this node has seeds, has
+// lost members that hearsay will find again, or has members that speak only hearsay's protocol.
 func (m *Memberlist) answerIfAlone(s *stream, w wrapping) error {
-	if m.seeded.Load() > 0 || len(m.node.Members()) > 1 {
+	answer := m.offer(&legacyMessage{}, w)
+	unlisted := func(seen hearsay.Member) bool {
+		p := m.process(seen.ID)
+		named := func(its legacyMember) bool { return p != nil && its.Name == p.node.Name }
+		return !seen.Self && !slices.ContainsFunc(answer.Members, named)
+	}
+	if m.seeded.Load() > 0 || slices.ContainsFunc(m.node.Members(), unlisted) {
 		return s.send(&legacyMessage{Type: legacyTypeError, Payload: []byte("this node belongs to a cluster")})
 	}
-	return s.send(m.offer(&legacyMessage{}, w))
+	return s.send(answer)
 }

@@ -241,6 +241,12 @@ func (r *roster) newlyDead(now time.Time) (nodes []*Node) {
 	return nodes
 }
 
+// hasLost reports whether a member with this name and address is gone, and still remembered.
+func (r *roster) hasLost(name string, addr netip.AddrPort) bool {
+	e := r.entries[name]
+	return e != nil && e.lost != nil && e.lost.addrPort() == addr
+}
+
 // says returns what a detector says about a name.
 func (r *roster) says(d detector, name string) report {
 	if e := r.entries[name]; e != nil {

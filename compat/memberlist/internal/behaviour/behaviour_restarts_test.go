@@ -51,6 +51,20 @@ func TestAFirstNodeWhoseSeedIsItselfIsTakenBack(t *testing.T) {
 	})
 }
 
+func TestAFirstNodeIsTakenBackWithAMemberThatRestartsBesideIt(t *testing.T) {
+	each(t, func(w *world) {
+		all := w.cluster(5)
+		w.must(all[0].Shutdown())
+		w.must(all[1].Shutdown())
+		w.agree(all[2:]...)
+		w.wait(3 * time.Second)
+		first, second := w.start("a"), w.start("b")
+		second.join(first)
+		all[2].gossipFor(time.Minute)
+		w.agree(first, second, all[2], all[3], all[4])
+	})
+}
+
 func TestAFirstNodeStaysAloneOnceGossipToItHasEnded(t *testing.T) {
 	each(t, func(w *world) {
 		survivors := w.bereft()
@@ -82,6 +96,23 @@ func TestAnotherClusterAtTheAddressOfADeadNodeIsNotMerged(t *testing.T) {
 			w.wait(900 * time.Millisecond)
 			stranger.join(w.start("x"))
 			return stranger, "[a x]"
+		},
+		"a stranger joins it": func(w *world) (*app, string) {
+			stranger := w.start("a")
+			w.start("x").join(stranger)
+			return stranger, "[a x]"
+		},
+		"a namesake of a member joins it": func(w *world) (*app, string) {
+			stranger := w.start("a")
+			w.start("x", named("b")).join(stranger)
+			return stranger, "[a b]"
+		},
+		"it has lost a stranger that joined it": func(w *world) (*app, string) {
+			stranger := w.start("a")
+			w.start("x").join(stranger)
+			w.wait(100 * time.Millisecond)
+			w.isolate("x")
+			return stranger, "[a]"
 		},
 		"its join is slow": func(w *world) (*app, string) {
 			stranger, friend := w.start("a"), w.start("x")

@@ -405,3 +405,14 @@ func TestAFirstNodeIsTakenBackWithOtherProtocols(t *testing.T) {
 		})
 	}
 }
+
+func TestAFirstNodeIsNotTakenBackWithAStrangerThatLacksTheOldProtocol(t *testing.T) {
+	each(t, func(w *world) {
+		survivors := w.bereft()
+		w.wait(3 * time.Second)
+		first := w.start("a")
+		w.start("x", withoutLegacy).join(first)
+		w.wait(time.Minute)
+		w.equal("members", []any{first.names(), survivors[0].names()}, "[[a x] [b c]]")
+	})
+}
