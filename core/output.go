@@ -37,6 +37,8 @@ type Packet struct {
 	// Knock asks for a connection to Addr that is closed at once, without a handshake or a payload. If
 	// it cannot be made, the driver answers with [Unreachable].
 	Knock bool
+	// Fresh asks for another connection to To than those in use, which may hang.
+	Fresh bool
 	// Tail is the rest of the payload, if a frame ends with a part of a large message. So that
 	// part need not be copied. It never changes.
 	Tail []byte
@@ -64,7 +66,7 @@ func (o *Output) reset(now Time) {
 
 // add adds a packet whose payload was just appended to the arena.
 func (o *Output) add(s *effect.Send) {
-	o.Packets = append(o.Packets, Packet{To: s.To, Addr: s.Addr, Lane: s.Lane})
+	o.Packets = append(o.Packets, Packet{To: s.To, Addr: s.Addr, Lane: s.Lane, Fresh: s.Fresh})
 	o.ends = append(o.ends, len(o.arena))
 }
 
@@ -73,7 +75,7 @@ const notInArena = -1
 
 // addWhole adds a packet whose payload is elsewhere, and stays there until the next step.
 func (o *Output) addWhole(s *effect.Send, payload, tail []byte) {
-	o.Packets = append(o.Packets, Packet{To: s.To, Addr: s.Addr, Lane: s.Lane, Payload: payload, Tail: tail})
+	o.Packets = append(o.Packets, Packet{To: s.To, Addr: s.Addr, Lane: s.Lane, Fresh: s.Fresh, Payload: payload, Tail: tail})
 	o.ends = append(o.ends, notInArena)
 }
 

@@ -40,7 +40,7 @@ type connection struct {
 // dial fails, the sender is told. If an open connection hangs, nobody is.
 func (c *Cluster) connect(from, to int, p *core.Packet, delay time.Duration) bool {
 	conn, side := c.openConnection(from, to)
-	if conn == nil || p.To.IsZero() { // a join always has a connection of its own
+	if conn == nil || p.Fresh || p.To.IsZero() { // a join always has a connection of its own
 		conn, side = c.dial(from, to, delay), dialler
 	}
 	if conn.failsAt != 0 {

@@ -66,6 +66,7 @@ type Send struct {
 	Addr       netip.AddrPort
 	Lane       Lane
 	Use        Use
+	Fresh      bool // a frame that must not use a connection that was opened for others
 	start, end int
 	tail       []byte // the rest of the payload, which is not in the arena
 }

@@ -150,16 +150,15 @@ func (pr *prober) start(now member.Time) {
 // ping pings a member. A suspect is told first what it is accused of, so
 // that it can refute at once (Lifeguard's buddy system, section IV-C).
 func (pr *prober) ping(now member.Time, e *entry, seq wire.Seq, lane effect.Lane) {
-	to := e.ID()
+	pr.send.open(e, lane)
 	switch {
 	case lane == effect.Datagram:
 		pr.answers.await(now, e, seq)
 	case slices.Contains(e.suspicion.accusers, pr.table.self.ID()) && !e.isLate(now):
 		// An earlier probe got no answer on the stream, so its connection may hang, and further pings would keep that
-		// open for ever. A frame to an address, and not to a member, gets a connection of its own.
-		to = member.NodeID{}
+		// open for ever.
+		pr.cfg.Out.Last().Fresh = true
 	}
-	pr.cfg.Out.Open(to, e.Addr(), lane)
 	if e.state == member.Suspect {
 		pr.send.accuse(wire.Accuse{Subject: e.ID(), Claim: e.claim(), Accuser: e.accuser()})
 	}

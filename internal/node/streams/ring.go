@@ -134,7 +134,7 @@ func (s *Pool) proven(fresh *link) {
 // askProof opens another link to the peer of a link, unless one is being opened. The caller holds
 // mu.
 func (s *Pool) askProof(of *link) {
-	to, known := destination{of.peer, of.addr}, of.dialled
+	to, known := destination{to: of.peer, addr: of.addr}, of.dialled
 	if !known {
 		to.addr, known = s.addrOf(of.peer)
 	}

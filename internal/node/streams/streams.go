@@ -144,8 +144,9 @@ type Pool struct {
 // destination is the node and the address for which a link was dialled. A zero ID stands for
 // whichever node answers at the address.
 type destination struct {
-	to   member.NodeID
-	addr netip.AddrPort
+	to    member.NodeID
+	addr  netip.AddrPort
+	fresh bool // see [Pool.SendFresh]
 }
 
 // New returns a pool without streams.
@@ -165,6 +166,15 @@ func (s *Pool) clear() {
 // it and may be nil, is not and must never change. The zero ID stands for any node that answers at
 // the address. A payload that cannot be sent is counted as dropped.
 func (s *Pool) Send(peer member.NodeID, addr netip.AddrPort, payload, tail []byte) {
+	s.send(destination{to: peer, addr: addr}, payload, tail)
+}
+
+// SendFresh is like Send, but avoids the streams that Send or the peer have opened.
+func (s *Pool) SendFresh(peer member.NodeID, addr netip.AddrPort, payload, tail []byte) {
+	s.send(destination{to: peer, addr: addr, fresh: true}, payload, tail)
+}
+
+func (s *Pool) send(to destination, payload, tail []byte) {
 	f := newFrame(payload, tail)
 	c := classOf(payload)
 	if len(tail) > 0 {
@@ -172,7 +182,7 @@ func (s *Pool) Send(peer member.NodeID, addr netip.AddrPort, payload, tail []byt
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	l := s.linkTo(destination{peer, addr})
+	l := s.linkTo(to)
 	switch {
 	case l == nil:
 		s.cfg.Drops.Add(drops.StreamLimit)
@@ -186,7 +196,7 @@ func (s *Pool) Send(peer member.NodeID, addr netip.AddrPort, payload, tail []byt
 // linkTo returns the link to a destination, and begins to dial if there is none. It returns nil
 // if there are too many links.
 func (s *Pool) linkTo(to destination) *link {
-	if open := s.peers[to.to]; len(open) > 0 {
+	if open := s.peers[to.to]; len(open) > 0 && !to.fresh {
 		return open[len(open)-1]
 	}
 	if l := s.dialled[to]; l != nil {
