@@ -170,20 +170,21 @@ func TestAMemberThatKeepsHoldingWritesUpIsNamedUntilItIsPrompt(t *testing.T) {
 func TestWritesWaitForShortPausesAndNotForACPUQuota(t *testing.T) {
 	const ms, writes = time.Millisecond, 600
 	for name, tt := range map[string]struct {
-		runs, period time.Duration
-		leftOut      bool
+		runs, period, gap time.Duration
+		leftOut           bool
 	}{
-		"garbage collections": {1800 * ms, 2000 * ms, false},
-		"a tenth of a CPU":    {10 * ms, 100 * ms, true},
+		"garbage collections":      {1800 * ms, 2000 * ms, 15 * ms, false},
+		"the same, and few writes": {800 * ms, 1000 * ms, 700 * ms, false},
+		"a tenth of a CPU":         {10 * ms, 100 * ms, 15 * ms, true},
 	} {
 		c, named, waited := formed(t, 5, 1), 0, time.Duration(0)
 		throttle(c, 4, tt.runs, tt.period)
 		for i := range writes {
 			took, lacking := confirmed(t, c, 1, "k", fmt.Sprint(i))
 			named, waited = named+len(lacking), waited+took
-			c.Run(15 * ms)
+			c.Run(tt.gap)
 		}
-		if (named > 0) != tt.leftOut || waited > writes*5*ms {
+		if (named > 0) != tt.leftOut || waited > writes*tt.gap/3 {
 			t.Errorf("%s: %d writes have waited for %v, and %d name a member", name, writes, waited, named)
 		}
 	}

@@ -165,7 +165,7 @@ func (c *Control) SpendCopy(now member.Time, size int) bool {
 
 func (c *Control) spend(now member.Time, w Work, cost int64) bool {
 	connects := w == Dial || w == Handshake
-	if connects && c.silence.holdsConnections(now) { // that happens beside any dead peer, and is no lack of budget
+	if connects && c.holdsConnections(now) { // that happens beside any dead peer, and is no lack of budget
 		return false
 	}
 	thrifty := c.Thrifty(now) || (connects && c.building(now)) || (w != Repair && w != Dial && c.unanswered(now))

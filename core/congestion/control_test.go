@@ -455,6 +455,17 @@ func TestAConnectionWithoutAnAnswerHoldsUpTheNext(t *testing.T) {
 	}
 }
 
+func TestADeadHostHoldsUpNoConnectionWhileStreamsAreTheWay(t *testing.T) {
+	r := newRig()
+	r.OnStreamAnswer(r.now, r.now.Add(-ms))
+	r.Spend(r.now, Dial)
+	r.now = r.now.Add(time.Second)
+	r.OnDatagram(r.now)
+	if !r.Spend(r.now, Dial) {
+		t.Error("the next probe gets no connection")
+	}
+}
+
 func TestAQueueMayOverflowIfDatagramsComeAndNoAnswers(t *testing.T) {
 	for _, comes := range []bool{false, true} {
 		r := newRig()

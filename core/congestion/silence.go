@@ -29,7 +29,10 @@ func (c *Control) noteDial(now member.Time) {
 
 func (s *silence) onDatagram(now member.Time) { s.heard = s.until != 0 && now.Sub(s.since) >= slack/4 }
 
-func (s *silence) holdsConnections(now member.Time) bool { return s.heard && now < s.until }
+// holdsConnections reports whether new connections wait, since no answers come. That is not so if streams have lately been the way.
+func (c *Control) holdsConnections(now member.Time) bool {
+	return c.silence.heard && now < c.silence.until && now >= c.streamsUntil
+}
 
 // MayOverflow reports whether a queue may be full although no answer is late: it passes for the usual delay, or
 // datagrams come and all answers have been lost for several periods.

@@ -50,7 +50,7 @@ func (c *Control) noteStall(now member.Time, id member.NodeID, p *path, took tim
 	}
 	c.noteTypical(took)
 	s := c.stallsOf(now, p)
-	if stalled && s != nil && s.prompt >= recoveryAnswers && now.Sub(s.last) >= pausesShare*took {
+	if stalled && s != nil && s.wasPrompt() && now.Sub(s.last) >= pausesShare*took {
 		s = nil
 	}
 	switch {
@@ -69,6 +69,9 @@ func (c *Control) noteStall(now member.Time, id member.NodeID, p *path, took tim
 	}
 	p.stalls = s
 }
+
+// wasPrompt reports whether the peer has been prompt since its last stall. A slow one is so by chance now and then.
+func (s *stalls) wasPrompt() bool { return s.prompt >= recoveryAnswers || (s.prompt > 0 && !s.slow) }
 
 // noteTypical moves towards the round trip that a third of all answers stay below.
 func (c *Control) noteTypical(took time.Duration) {
