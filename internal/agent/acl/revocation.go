@@ -5,24 +5,18 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"time"
 )
 
 // Agents that get the same secret at the same time each make a token of it. A revocation therefore ends all tokens
 // with its secret that were created until then, also those that arrive later. A token that is created afterwards
 // may have the secret again, as in Consul.
-//
-// Consul never has two tokens with one secret. So of two copies from Consul, the later has replaced the earlier, and
-// the revocation of the earlier leaves it alone, however late that is made.
-
-// CopyIndex is the Changed of a record that was copied from Consul, until it is changed in hearsay.
-const CopyIndex = 1
 
 // Revocation is the value of the record under [RevokedKey]. Release 0.5 takes any value for the revocation of that
 // one ID, and writes "1", which is the zero Revocation.
 type Revocation struct {
 	Time   uint64 // as Token.Created
 	Secret Hash   // zero unless the agent knew the ID as that of a token
+	Local  bool   // as Token.Local
 }
 
 // Record returns the value to store.
@@ -30,7 +24,11 @@ func (r Revocation) Record() string {
 	if r == (Revocation{}) {
 		return "1"
 	}
-	return fmt.Sprintf("1 %d %x", r.Time, r.Secret[:])
+	record := fmt.Sprintf("1 %d %x", r.Time, r.Secret[:])
+	if r.Local {
+		record += " local"
+	}
+	return record
 }
 
 // ReadRevocation reads a record. What it cannot read revokes only its own ID.
@@ -40,6 +38,7 @@ func ReadRevocation(record string) (r Revocation) {
 		return Revocation{}
 	}
 	r.Time, _ = strconv.ParseUint(fields[1], 10, 64) // 0 ends nothing
+	r.Local = slices.Contains(fields[3:], "local")
 	return r
 }
 
@@ -70,25 +69,14 @@ func (d *Directory) RevokedUntil(secret Hash) (last uint64) {
 	return last
 }
 
-// RevocationOf returns the revocation of a token at a time, and the tokens that it ends: that one, and the others
-// with its secret, unless they are revoked or have replaced it.
-func (d *Directory) RevocationOf(accessor string, now time.Time) (r Revocation, twins []Token) {
-	r.Time = uint64(now.UnixMilli())
-	t := d.tokens[accessor]
-	if t == nil {
-		return r, nil
-	}
-	isCopy := t.Changed == CopyIndex
-	if isCopy {
-		r.Time = t.Created
-	}
-	for _, id := range d.byHash[t.Hash] {
-		other := d.tokens[id]
-		replaces := isCopy && other.Changed == CopyIndex && other.Created > t.Created
-		if !replaces && !d.Revoked(id) {
-			r.Time, r.Secret = max(r.Time, other.Created), t.Hash
-			twins = append(twins, other.Token)
+// Twins returns the tokens with the secret of a token, that one included, unless they are revoked.
+func (d *Directory) Twins(accessor string) (all []Token) {
+	if t := d.tokens[accessor]; t != nil {
+		for _, id := range d.byHash[t.Hash] {
+			if !d.Revoked(id) {
+				all = append(all, d.tokens[id].Token)
+			}
 		}
 	}
-	return r, twins
+	return all
 }

@@ -60,6 +60,18 @@ func isLocal(f *hearsay.Fact) bool {
 	return strings.HasPrefix(f.Key, acl.TokenKey) && strings.Contains(f.Value, `"local"`) && json.Unmarshal([]byte(f.Value), &t) == nil && t.Local
 }
 
+// globalSecrets returns the secrets of the tokens that are not local.
+func globalSecrets(now hearsay.FactSnapshot) map[acl.Hash]bool {
+	secrets := make(map[acl.Hash]bool)
+	for f := range now.Below(acl.TokenKey) {
+		var t acl.Token
+		if json.Unmarshal([]byte(f.Value), &t) == nil && !t.Local {
+			secrets[t.Hash] = true
+		}
+	}
+	return secrets
+}
+
 func indexOf(now hearsay.FactSnapshot) uint64 { return max(now.RevisionBelow(""), 1) }
 
 func (f *feed) of(now hearsay.FactSnapshot) *[buckets]bucket {
@@ -70,9 +82,17 @@ func (f *feed) of(now hearsay.FactSnapshot) *[buckets]bucket {
 	}
 	var sums [buckets][8]byte
 	f.index, f.buckets = indexOf(now), new([buckets]bucket)
+	global := sync.OnceValue(func() map[acl.Hash]bool { return globalSecrets(now) })
 	for fact := range now.All() {
 		if owner, found := now.Get(acl.OwnerOf(fact.Key)); !found || isLocal(&owner) {
 			continue
+		}
+		// Another datacenter may have a local token with the same secret. So the revocation of a local token names
+		// its secret there only if a token of the feed has it, too.
+		if strings.HasPrefix(fact.Key, acl.RevokedKey) {
+			if r := acl.ReadRevocation(fact.Value); r.Local && !global()[r.Secret] {
+				fact.Value = acl.Revocation{}.Record()
+			}
 		}
 		at, sum := sha256.Sum256([]byte(fact.Key))[0], sha256.Sum256([]byte(fact.Key+"\x00"+fact.Value))
 		subtle.XORBytes(sums[at][:], sums[at][:], sum[:8])

@@ -220,38 +220,30 @@ func TestARevokedSecretStaysRevokedWhenTheRevokedTokenWouldHaveExpired(t *testin
 	})
 }
 
-func TestTheRevocationOfACopyFromConsulSparesItsReplacement(t *testing.T) {
-	for name, c := range map[string]struct {
-		created, changed int // of the other token; the revoked copy was created at 20
-		isLate, works    bool
-	}{
-		"a newer copy":                    {created: 30, changed: 1, works: true},
-		"a newer copy that arrives later": {created: 30, changed: 1, isLate: true, works: true},
-		"an older copy":                   {created: 10, changed: 1},
-		"an older token that comes later": {created: 10, changed: 10, isLate: true},
-		"a newer token of hearsay":        {created: 30, changed: 30},
-	} {
-		t.Run(name, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
-				s, hash := cluster(t, 1, new(atomic.Bool))[0], acl.HashOf(secret)
-				put := func(id string, created, changed int) {
-					record := fmt.Sprintf(`{"accessor":%q,"hash":"%x","created":%d,"changed":%d}`, id, hash[:], created, changed)
-					_, err := s.facts.Put(t.Context(), acl.TokenKey+id, record)
+func TestTheRevocationOfALocalTokenSparesThoseOfOtherDatacenters(t *testing.T) {
+	for _, c := range []struct{ local, globalArrives, works bool }{{true, false, true}, {true, true, false}, {false, false, false}} {
+		synctest.Test(t, func(t *testing.T) {
+			primary, secondary, hash := cluster(t, 1, new(atomic.Bool))[0], acl.NewDirectory(), acl.HashOf(secret)
+			twin := func(local bool) string { return fmt.Sprintf(`{"hash":"%x","created":1,"local":%t}`, hash[:], local) }
+			_, err := secondary.Set(acl.TokenKey+NewID(), twin(true))
+			check(t, err)
+			_, err = primary.CreateToken(t.Context(), &acl.Token{Accessor: accessor, Hash: hash, Local: c.local})
+			check(t, err)
+			_, err = primary.Revoke(t.Context(), acl.TokenKey, accessor, false)
+			check(t, err)
+			if c.globalArrives {
+				_, err = primary.facts.Put(t.Context(), acl.TokenKey+NewID(), twin(false))
+				check(t, err)
+			}
+			for _, b := range primary.feed.of(primary.facts.Snapshot()) {
+				for _, r := range b.Records {
+					_, err = secondary.Set(r.Key, r.Value)
 					check(t, err)
 				}
-				put(accessor, 20, 1)
-				if !c.isLate {
-					put(NewID(), c.created, c.changed)
-				}
-				_, err := s.Revoke(t.Context(), acl.TokenKey, accessor, false)
-				check(t, err)
-				if c.isLate {
-					put(NewID(), c.created, c.changed)
-				}
-				if grant, err := s.Resolve(secret); (err == nil) != c.works || grant.Accessor == accessor {
-					t.Errorf("the secret is that of %q: %v", grant.Accessor, err)
-				}
-			})
+			}
+			if _, err := secondary.Resolve(hash, "", time.Now()); (err == nil) != c.works {
+				t.Errorf("%+v: in the other datacenter: %v", c, err)
+			}
 		})
 	}
 }

@@ -175,12 +175,16 @@ func (s *Store) Revoke(ctx context.Context, kind, id string, mayBeElsewhere bool
 // release 0.5 knows no other revocation.
 func (s *Store) revokeSecret(ctx context.Context, accessor string) error {
 	s.catchUp()
-	now := s.Now()
 	s.mu.RLock()
-	r, twins := s.directory.RevocationOf(accessor, now)
+	twins := s.directory.Twins(accessor)
 	s.mu.RUnlock()
+	now := s.Now()
+	r := acl.Revocation{Time: uint64(now.UnixMilli())}
 	if len(twins) == 0 {
 		return s.revoke(ctx, acl.TokenKey, accessor, r, 0)
+	}
+	for i := range twins {
+		r.Time, r.Secret = max(r.Time, twins[i].Created), twins[i].Hash
 	}
 	mayArrive := s.someAreAway() // a token with that secret, which may outlive those that are known
 	var errs []error
@@ -189,6 +193,7 @@ func (s *Store) revokeSecret(ctx context.Context, accessor string) error {
 		if expires := twins[i].Expires; !expires.IsZero() && !mayArrive {
 			ttl = max(expires.Sub(now), 0) + revokedSlack
 		}
+		r.Local = twins[i].Local
 		errs = append(errs, s.revoke(ctx, acl.TokenKey, twins[i].Accessor, r, ttl))
 	}
 	return cmp.Or(errs...)

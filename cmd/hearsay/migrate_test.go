@@ -1,0 +1,100 @@
+package main
+
+import (
+	"cmp"
+	"fmt"
+	"log/slog"
+	"net/http"
+	"net/http/httptest"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/hearsay-gossip/hearsay/agent"
+	"github.com/hearsay-gossip/hearsay/internal/agent/acl"
+	"github.com/hearsay-gossip/hearsay/internal/agent/tokens"
+)
+
+// tokenMove is an agent to which the tokens of a Consul are copied.
+type tokenMove struct {
+	*testing.T
+	addr, management, file string
+}
+
+func newTokenMove(t *testing.T) *tokenMove {
+	t.Helper()
+	m := &tokenMove{T: t, management: tokens.NewID(), file: filepath.Join(t.TempDir(), "token")}
+	if err := os.WriteFile(m.file, []byte(m.management), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	a, err := agent.Start(t.Context(), agent.Config{
+		Name: "a", Bind: "127.0.0.1:0", HTTP: "127.0.0.1:0", Security: agent.Dev, ACL: agent.ACLEnforce, TokenFile: m.file,
+		Logger: slog.New(slog.DiscardHandler),
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { _ = a.Close() })
+	m.addr = a.HTTPAddr().String()
+	return m
+}
+
+// migrate copies from a Consul whose one token has a secret, and returns that token's accessor.
+func (m *tokenMove) migrate(secret string, year, exit int) string {
+	m.Helper()
+	accessor := tokens.NewID()
+	answers := map[string]string{
+		"/v1/agent/self":     `{"Config": {"Datacenter": "dc1"}, "DebugConfig": {"ACLsEnabled": true}}`,
+		"/v1/acl/token/self": `{"Policies": [{"ID": "` + acl.ManagementPolicy + `"}]}`,
+		"/v1/acl/tokens":     fmt.Sprintf(`[{"AccessorID": %q, "SecretID": %q, "CreateTime": "%d-01-01T00:00:00Z"}]`, accessor, secret, year),
+	}
+	consul := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { fmt.Fprint(w, cmp.Or(answers[r.URL.Path], "[]")) }))
+	defer consul.Close()
+	cmd := exec.Command("hearsay", "migrate", "records", consul.Listener.Addr().String(), "--http", m.addr, "--token-file", m.file)
+	if out, err := cmd.CombinedOutput(); cmd.ProcessState.ExitCode() != exit {
+		m.Errorf("migrate records: %v, want exit code %d\n%s", err, exit, out)
+	}
+	return accessor
+}
+
+func (m *tokenMove) expect(status int, method, path, secret, body string) {
+	m.Helper()
+	req, err := http.NewRequestWithContext(m.Context(), method, "http://"+m.addr+"/v1/acl/"+path, strings.NewReader(body))
+	if err != nil {
+		m.Fatal(err)
+	}
+	req.Close = true
+	req.Header.Set("X-Consul-Token", secret)
+	resp, err := http.DefaultClient.Do(req)
+	if err != nil {
+		m.Fatal(err)
+	}
+	defer resp.Body.Close()
+	if resp.StatusCode != status {
+		m.Errorf("%s %s: %d, want %d", method, path, resp.StatusCode, status)
+	}
+}
+
+func TestAMigratedSecretWorksAsLongAsConsulHasIt(t *testing.T) {
+	m, secret := newTokenMove(t), tokens.NewID()
+	m.expect(http.StatusOK, http.MethodPut, "token", m.management, `{"SecretID": "`+secret+`"}`)
+	former := m.migrate(secret, 2020, 0)
+	for _, year := range []int{2021, 2019} {
+		present := m.migrate(secret, year, 0)
+		m.expect(http.StatusOK, http.MethodGet, "token/self", secret, "")
+		m.expect(http.StatusOK, http.MethodGet, "token/"+present, m.management, "")
+		m.expect(http.StatusNotFound, http.MethodDelete, "token/"+former, m.management, "")
+		former = present
+	}
+	m.migrate(tokens.NewID(), 2022, 0)
+	m.expect(http.StatusForbidden, http.MethodGet, "token/self", secret, "")
+}
+
+func TestAMigratedSecretStaysRevoked(t *testing.T) {
+	m, secret := newTokenMove(t), tokens.NewID()
+	m.expect(http.StatusOK, http.MethodDelete, "token/"+m.migrate(secret, 2020, 0), m.management, "")
+	m.migrate(secret, 2021, exitFailed)
+	m.expect(http.StatusForbidden, http.MethodGet, "token/self", secret, "")
+}
