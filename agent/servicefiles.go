@@ -47,6 +47,7 @@ type serviceFiles struct {
 	services map[string]*catalog.Registration // as they were registered last, by ID
 	checks   map[string]*catalog.Definition   // the same for checks outside of services
 	held     map[string]bool                  // see chooseHeld; nil once the holds have ended
+	awaited  map[string]bool                  // the IDs that checks of the files name, and that no service had at the last load
 }
 
 type serviceFile struct {
@@ -96,17 +97,20 @@ func (f *serviceFiles) update(restore bool) error {
 		}
 	}
 	unfit := unfitOf(files)
-	strays := f.strayChecks(set, unfit, unread)
+	leaving := f.leaving(set, unfit, slices.Concat(unread, pending))
+	strays := f.strayChecks(set, unfit, unread, leaving)
 	unknown := cmp.Or(f.unknownChecks(unread), f.unknownOwner(set, strays))
-	f.leaveOutUnchecked(set, strays)
+	refused, err := f.leaveOutUnchecked(set, strays, leaving)
+	errs = append(errs, err)
 	if unknown != nil {
 		if f.read == nil {
 			f.held = f.chooseHeld(set)
 		}
 		errs = append(errs, f.hold(set, unknown))
 	}
-	f.read, f.stamp = read, stamp
-	// A removal ends a maintenance mode for good, and a file that cannot be read may define anything.
+	f.read, f.stamp, f.awaited = read, stamp, f.missingOwners(set)
+	// A removal ends a maintenance mode for good, and a file that cannot be read may define anything. A service
+	// that was left out may be the successor of any other.
 	allRead := errors.Join(errs...) == nil
 	removable := func(source string) bool {
 		return source != "" && allRead && !slices.Contains(pending, source)
@@ -115,9 +119,9 @@ func (f *serviceFiles) update(restore bool) error {
 	if unknown == nil { // only now, since the real checks must be there first
 		err = errors.Join(err, f.endHolds(pending))
 	}
-	refused := make(map[string]bool) // checks
 	for i := range set.Checks {
-		refused[set.Checks[i].ID] = f.checks[set.Checks[i].ID] == nil
+		id := set.Checks[i].ID
+		refused[id] = refused[id] || f.checks[id] == nil
 	}
 	if err == nil && len(unfit) == 0 {
 		f.invalid.Store(nil)
@@ -358,15 +362,15 @@ type polled struct {
 	whole time.Time // when no file was being rewritten
 }
 
-// poll loads the files again if they have changed. It first waits until they stay the same
-// for a while, so that it does not read a file that is being written.
+// poll loads the files again if they have changed, or if a check's service has been registered. It first waits until they
+// stay the same for a while, so that it does not read a file that is being written.
 func (f *serviceFiles) poll(now time.Time, last *polled) {
 	_, stamp, err := f.list()
 	if before := f.unlisted.Swap(err != nil); err != nil && !before {
 		f.warnOfRefusal(err)
 	}
 	f.mu.Lock()
-	changed := err == nil && stamp != f.stamp
+	changed := err == nil && (stamp != f.stamp || f.ownerHasCome())
 	rewriting := changed && len(f.rewriting()) > 0
 	f.mu.Unlock()
 	steady := stamp == last.stamp

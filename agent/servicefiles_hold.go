@@ -1,7 +1,9 @@
 package agent
 
 import (
+	"cmp"
 	"errors"
+	"fmt"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -22,12 +24,12 @@ import (
 const holdID = "_unread_file"
 
 // holdCause is a file because of which any service may lack a check.
-type holdCause struct{ path, mistake string }
+type holdCause struct{ path, name, mistake string }
 
 func holdOf(serviceID string, cause *holdCause) catalog.Definition {
 	why := filepath.Base(cause.path) + " in service-dir " + cause.mistake + "; correct or remove it"
 	d := catalog.Definition{
-		ID: holdID, Name: "Unread file of checks", ServiceID: serviceID, Source: cause.path, Notes: why, Problem: why, Interval: time.Minute,
+		ID: holdID, Name: cause.name, ServiceID: serviceID, Source: cause.path, Notes: why, Problem: why, Interval: time.Minute,
 	}
 	if serviceID != "" {
 		d.ID += ":" + serviceID
@@ -52,7 +54,7 @@ func (f *serviceFiles) unknownChecks(unread []string) *holdCause {
 	}
 	for _, path := range unread {
 		if !known[path] && mayContain(path, "check") { // a lost brace hides to what a check belongs
-			return &holdCause{path, "may define a check, and has never been readable"}
+			return &holdCause{path, "Unread file of checks", "may define a check, and has never been readable"}
 		}
 	}
 	return nil
@@ -109,9 +111,52 @@ func (f *serviceFiles) endHolds(pending []string) error {
 	return errors.Join(errs...)
 }
 
+// leaving returns the registered services that their files no longer define, by ID. The content of the files in undecided is unknown.
+func (f *serviceFiles) leaving(set *definition.Set, unfit map[string]bool, undecided []string) map[string]origin {
+	leaving := make(map[string]origin)
+	for _, s := range f.own.OwnServices() {
+		if s.Source != "" && !unfit[s.ID] && !slices.Contains(undecided, s.Source) {
+			leaving[s.ID] = origin{s.Name, s.Source}
+		}
+	}
+	for i := range set.Services {
+		delete(leaving, set.Services[i].Service.ID)
+	}
+	return leaving
+}
+
+// origin is the name and the file of a service. One that gets another ID usually keeps one of them.
+type origin struct{ name, path string }
+
+// missingOwners returns the IDs that checks name, and that no service has.
+func (f *serviceFiles) missingOwners(set *definition.Set) map[string]bool {
+	exists, missing := f.existing(set), make(map[string]bool)
+	for i := range set.Checks {
+		if id := set.Checks[i].ServiceID; !exists[id] {
+			missing[id] = true
+		}
+	}
+	return missing
+}
+
+// ownerHasCome reports whether a service that a check has lacked is there now, as after a registration over HTTP.
+func (f *serviceFiles) ownerHasCome() bool {
+	if len(f.awaited) > 0 {
+		for _, s := range f.own.OwnServices() {
+			if f.awaited[s.ID] {
+				return true
+			}
+		}
+	}
+	return false
+}
+
 // strayChecks returns the checks whose service is defined nowhere, not even by a definition that is refused.
-func (f *serviceFiles) strayChecks(set *definition.Set, unfit map[string]bool, unread []string) []catalog.Definition {
+func (f *serviceFiles) strayChecks(set *definition.Set, unfit map[string]bool, unread []string, leaving map[string]origin) []catalog.Definition {
 	exists := f.existing(set)
+	for id := range leaving {
+		delete(exists, id)
+	}
 	names := namesOf(set)
 	return slices.DeleteFunc(slices.Clone(set.Checks), func(d catalog.Definition) bool {
 		if exists[d.ServiceID] || names[d.ServiceID] {
@@ -138,25 +183,43 @@ func (f *serviceFiles) unknownOwner(set *definition.Set, strays []catalog.Defini
 	}
 	for i := range strays {
 		if d := &strays[i]; !names[d.ServiceID] && !runs[d.ID] {
-			return &holdCause{d.Source, "has a check whose service_id is unknown"}
+			return &holdCause{d.Source, "Check of an unknown service", "has a check whose service_id is unknown"}
 		}
 	}
 	return nil
 }
 
 // leaveOutUnchecked takes the new services out of a set that a stray check points to: those whose name it gives in place
-// of the ID, or else those of its file. That check is refused, and they would pass without it.
-func (f *serviceFiles) leaveOutUnchecked(set *definition.Set, strays []catalog.Definition) {
+// of the ID, or else those of its file; and those that may succeed the service for which it runs. They would pass without
+// that check. It returns the IDs of the checks that have kept a service out, and an error for each service.
+func (f *serviceFiles) leaveOutUnchecked(set *definition.Set, strays []catalog.Definition, leaving map[string]origin) (map[string]bool, error) {
 	names, registered := namesOf(set), f.existing(new(definition.Set))
-	byName, byFile := make(map[string]bool), make(map[string]bool)
+	former := make(map[string]origin) // by the ID of the check
+	for _, k := range f.own.OwnChecks() {
+		former[k.ID] = leaving[k.ServiceID]
+	}
+	byName, byFile := make(map[string]*catalog.Definition), make(map[string]*catalog.Definition)
 	for i := range strays {
-		if d := &strays[i]; names[d.ServiceID] {
-			byName[d.ServiceID] = true
+		d := &strays[i]
+		if names[d.ServiceID] {
+			byName[d.ServiceID] = d
 		} else {
-			byFile[d.Source] = true
+			byFile[d.Source] = d
+		}
+		if was := cmp.Or(leaving[d.ServiceID], former[d.ID]); was != (origin{}) {
+			byName[was.name], byFile[was.path] = d, d
 		}
 	}
+	var errs []error
+	causes := make(map[string]bool)
 	set.Services = slices.DeleteFunc(set.Services, func(r catalog.Registration) bool {
-		return (byName[r.Service.Name] || byFile[r.Source]) && !registered[r.Service.ID]
+		d := cmp.Or(byName[r.Service.Name], byFile[r.Source])
+		if d == nil || registered[r.Service.ID] {
+			return false
+		}
+		causes[d.ID] = true
+		errs = append(errs, set.CheckError(d.ID, fmt.Errorf("no file defines the service_id %q, so the new service %q is left out", d.ServiceID, r.Service.ID)))
+		return true
 	})
+	return causes, errors.Join(errs...)
 }

@@ -448,3 +448,55 @@ func TestARunningAgentTakesNoNewServiceFromAFileWithACheckOfAnUnknownService(t *
 		t.Errorf("%s, %v", idsOf(a), err)
 	}
 }
+
+func TestAServiceKeepsItsIDUntilItsCheckFollows(t *testing.T) {
+	checkOf := func(id string) string { return `check { name = "up", service_id = "` + id + `", ttl = "1h" }` }
+	for name, c := range map[string]struct{ id, newName, owner string }{
+		"it gets an ID":          {"db", "db", "db"},
+		"it gets another ID":     {"db1", "db", "db1"},
+		"it gets another name":   {"db", "sql", "db"},
+		"the check has its name": {"db1", "db", "db"},
+		"the check has a typo":   {"db1", "db", "bd2"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			cfg, write := serviceDir(t)
+			cfg.DataDir = t.TempDir()
+			write("db.hcl", `service { name = "db", id = "`+c.id+`" }`)
+			write("up.hcl", checkOf(c.id))
+			a, want := start(t, cfg), c.id+" up=critical"
+			write("db.hcl", `service { name = "`+c.newName+`", id = "db2" }`)
+			write("up.hcl", checkOf(c.owner))
+			if err := a.files.load(); err == nil || idsOf(a) != want {
+				t.Errorf("after a reload: %s, %v", idsOf(a), err)
+			}
+			stop(t, a)
+			a = start(t, cfg)
+			if cause := a.files.problem(); idsOf(a) != want || !strings.HasSuffix(cause, ": up.hcl") {
+				t.Errorf("after a restart: %s, with the problem %q", idsOf(a), cause)
+			}
+			write("up.hcl", checkOf("db2"))
+			if err := a.files.load(); err != nil || idsOf(a) != "db2 up=critical" {
+				t.Errorf("after the correction: %s, %v", idsOf(a), err)
+			}
+		})
+	}
+}
+
+func TestACheckOfAFileStartsWhenItsServiceIsRegistered(t *testing.T) {
+	cfg, write := serviceDir(t)
+	write("up.hcl", `check { name = "up", service_id = "db", ttl = "1h", status = "passing" }`)
+	a := start(t, cfg)
+	if checks := a.Catalog().OwnChecks(); len(checks) != 1 || checks[0].Definition.Name != "Check of an unknown service" {
+		t.Errorf("the checks at the start: %+v", checks)
+	}
+	if err := a.Catalog().Register(catalog.Registration{Service: catalog.Service{Name: "db"}}, false); err != nil {
+		t.Fatal(err)
+	}
+	var last polled
+	for range 2 {
+		a.files.poll(time.Now(), &last)
+	}
+	if cause := a.files.problem(); idsOf(a) != "db up=passing" || cause != "" {
+		t.Errorf("%s, with the problem %q", idsOf(a), cause)
+	}
+}
