@@ -449,9 +449,6 @@ func (a *Agent) close() error {
 // Run runs an agent until it is made to leave, or until its context ends: then it says goodbye,
 // within the leave timeout. It calls started, unless that is nil, when all sockets are open. Call it again if
 // the error is [ErrRestart].
-//
-// If the agent was made to leave, Run returns nil and only logs an error of [Agent.Close]: a supervisor
-// restarts an agent that fails, which would undo the leave.
 func Run(ctx context.Context, cfg Config, started func(*Agent)) error {
 	a, err := Start(ctx, cfg)
 	if err != nil {
@@ -462,18 +459,11 @@ func Run(ctx context.Context, cfg Config, started func(*Agent)) error {
 	}
 	select {
 	case <-a.Done():
+		return errors.Join(a.Err(), a.Close())
 	case <-ctx.Done():
-		a.sayGoodbye()
-		return a.Close()
 	}
-	if err := a.Err(); err != nil {
-		return errors.Join(err, a.Close())
-	}
-	if err := a.Close(); err != nil {
-		a.cfg.Logger.Error("the agent has left, but did not stop cleanly", "err", err)
-		a.output.Flush()
-	}
-	return nil
+	a.sayGoodbye()
+	return a.Close()
 }
 
 func (a *Agent) sayGoodbye() {

@@ -77,21 +77,18 @@ func TestAnIdleAgentNoticesAFullDisk(t *testing.T) {
 	stop(t, a)
 }
 
-// A supervisor restarts an agent that fails, which would undo the leave.
-func TestALeaveOnAFullDiskIsNoFailure(t *testing.T) {
+func TestRunReportsAFullDiskAfterALeave(t *testing.T) {
 	dir, _ := smallDisk(t)
 	cfg := config("a", secret(t))
 	cfg.DataDir = filepath.Join(dir, "data")
-	var ran *Agent
-	must(t, Run(t.Context(), cfg, func(a *Agent) {
-		ran = a
+	err := Run(t.Context(), cfg, func(a *Agent) {
 		_ = os.WriteFile(filepath.Join(dir, "filler"), make([]byte, 2<<20), 0o600) // it does not fit
 		_, err := a.node.Facts("").Put(t.Context(), "unsaved", string(make([]byte, 256<<10)))
 		must(t, err)
 		_, err = clientOf(t, a).Leave(t.Context())
 		must(t, err)
-	}))
-	if err := ran.Close(); !errors.Is(err, syscall.ENOSPC) {
+	})
+	if !errors.Is(err, syscall.ENOSPC) {
 		t.Errorf("the last save: %v, want a full disk", err)
 	}
 }

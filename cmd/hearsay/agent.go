@@ -274,7 +274,7 @@ func (c *agentCmd) Run(t *terminal, parsed *kong.Context) error {
 	}
 	for {
 		if err := agent.Run(ctx, cfg, started); !errors.Is(err, agent.ErrRestart) {
-			return err
+			return manager.outcome(t.ctx, running.Load(), err, cfg.Logger)
 		}
 		inForce := running.Load().Reloaded() // the next run must not serve a single request without the token
 		cfg.TokenFile, cfg.ACLDefaultTokenFile = inForce.TokenFile, inForce.ACLDefaultTokenFile

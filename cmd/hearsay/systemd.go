@@ -89,6 +89,18 @@ func (s *systemd) follow(ended, signalled context.Context, a *agent.Agent, statu
 	}
 }
 
+// outcome returns the error with which the process ends; a is nil if no agent has started. systemd restarts an agent
+// that fails, which would undo a leave. So under systemd an error after a leave is only logged.
+func (s *systemd) outcome(signalled context.Context, a *agent.Agent, err error, log *slog.Logger) error {
+	// Without a signal or a failure, only a leave ends an agent.
+	hasLeft := a != nil && a.Err() == nil && signalled.Err() == nil
+	if err == nil || s.socket == "" || !hasLeft {
+		return err
+	}
+	log.Error("the agent has left, but did not stop cleanly", "err", err)
+	return nil
+}
+
 // during calls reload, and tells systemd when that begins and ends. The message contains the
 // time, by which systemd tells this reload from an earlier one.
 func (s *systemd) during(reload func() error) error {

@@ -1,6 +1,8 @@
 package main
 
 import (
+	"context"
+	"log/slog"
 	"net"
 	"os"
 	"os/exec"
@@ -10,6 +12,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"github.com/hearsay-gossip/hearsay/agent"
 )
 
 // An agent that runs under systemd notifies it of each change of state.
@@ -99,5 +103,28 @@ func TestAWatchdogOfAnotherProcessIsNone(t *testing.T) {
 		if os.Getenv("NOTIFY_SOCKET") != "" {
 			t.Errorf("%+v: processes that the agent starts see its socket", tt)
 		}
+	}
+}
+
+func TestOnlySystemdIsSparedAnErrorAfterALeave(t *testing.T) {
+	for name, c := range map[string]struct {
+		socket           string
+		ran              *agent.Agent
+		signalled, fails bool
+	}{
+		"a leave":                 {socket: "@systemd", ran: new(agent.Agent)},
+		"a leave without systemd": {ran: new(agent.Agent), fails: true},
+		"a signal":                {socket: "@systemd", ran: new(agent.Agent), signalled: true, fails: true},
+		"a start that fails":      {socket: "@systemd", fails: true},
+	} {
+		ctx, signal := context.WithCancel(t.Context())
+		if c.signalled {
+			signal()
+		}
+		manager := systemd{socket: c.socket}
+		if err := manager.outcome(ctx, c.ran, syscall.ENOSPC, slog.New(slog.DiscardHandler)); (err != nil) != c.fails {
+			t.Errorf("%s: %v", name, err)
+		}
+		signal()
 	}
 }
