@@ -241,10 +241,10 @@ func (r *roster) newlyDead(now time.Time) (nodes []*Node) {
 	return nodes
 }
 
-// hasLost reports whether a member with this name and address is gone, and still remembered.
+// hasLost reports whether a member with this name and address has died, and is still remembered. One that has left is not lost.
 func (r *roster) hasLost(name string, addr netip.AddrPort) bool {
 	e := r.entries[name]
-	return e != nil && e.lost != nil && e.lost.addrPort() == addr
+	return e != nil && e.lost != nil && e.lost.State == StateDead && e.lost.addrPort() == addr
 }
 
 // says returns what a detector says about a name.

@@ -87,6 +87,21 @@ func TestAFirstNodeThatHasLeftStaysAlone(t *testing.T) {
 	})
 }
 
+func TestAMemberThatHasLeftIsNotTakenBackWithAFirstNode(t *testing.T) {
+	each(t, func(w *world) {
+		all := w.cluster(5)
+		w.must(all[1].Leave(time.Minute))
+		w.must(all[1].Shutdown())
+		w.must(all[0].Shutdown())
+		w.agree(all[2:]...)
+		w.wait(3 * time.Second)
+		first := w.start("a")
+		w.start("b").join(first)
+		w.wait(time.Minute)
+		w.equal("members", []any{first.names(), all[2].names()}, "[[a b] [c d e]]")
+	})
+}
+
 // The survivors are quiet. memberlist's gossip to the dead would unite the clusters.
 func TestAnotherClusterAtTheAddressOfADeadNodeIsNotMerged(t *testing.T) {
 	for name, play := range map[string]func(w *world) (stranger *app, members string){
