@@ -48,5 +48,9 @@ func TestAFirstStartThatCannotWriteLeavesNoEmptyToken(t *testing.T) {
 		if failed != "" || made == "" || kept != made {
 			t.Errorf("%s: three starts leave the tokens %q, %q and %q", target, failed, made, kept)
 		}
+		must(t, os.Remove(filepath.Join(dir, target)))
+		if start("chown() { false; }; ") == "" {
+			t.Errorf("%s: a chown that fails removes the token", target)
+		}
 	}
 }
