@@ -27,8 +27,10 @@ func TestHostNamesResolveWhileAnyRecursorWorks(t *testing.T) {
 	t.Parallel() // it waits for recurseTimeout
 	silent, works, denies := silentRecursor(t), recursor(t, example), recursor(t, failing(miekg.RcodeNameError))
 	// The slow recursor answers within its time, so the public one behind it must not learn the name.
-	public := recursor(t, func(_ *miekg.Msg, q miekg.Question) {
-		if q.Name != "localhost." {
+	public := recursor(t, func(_ *miekg.Msg, q miekg.Question) { t.Errorf("the last recursor was asked for %s", q.Name) })
+	// Only a lookup that outlasts the first recursor's turn may send a probe.
+	probed := recursor(t, func(_ *miekg.Msg, q miekg.Question) {
+		if q.Name != "localhost." || q.Qtype != miekg.TypeA {
 			t.Errorf("the last recursor was asked for %s", q.Name)
 		}
 	})
@@ -46,11 +48,12 @@ func TestHostNamesResolveWhileAnyRecursorWorks(t *testing.T) {
 		kind      uint16
 		records   int
 	}{
-		"the third works":         {[]string{silent, silent, works, public}, "db", miekg.TypeA, 2},
+		"the third works":         {[]string{silent, silent, works, probed}, "db", miekg.TypeA, 2},
 		"the third works for SRV": {[]string{silent, silent, works}, "db", miekg.TypeSRV, 3},
 		"the fourth works":        {[]string{silent, silent, silent, works}, "db", miekg.TypeA, 2},
 		"the answer needs TCP":    {[]string{silent, silent, works}, "big", miekg.TypeA, 101},
-		"the order decides":       {[]string{silent, slow, public}, "db", miekg.TypeA, 2},
+		"the order decides":       {[]string{silent, slow, probed}, "db", miekg.TypeA, 2},
+		"the first is slow":       {[]string{slow, public, public}, "db", miekg.TypeA, 2},
 		"a denial counts":         {[]string{silent, silent, denies, works}, "db", miekg.TypeA, 1},
 		"none works":              {[]string{silent, silent, silent}, "db", miekg.TypeA, 1},
 	} {
