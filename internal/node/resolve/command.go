@@ -73,7 +73,7 @@ func (s Seed) Paused(addrs []netip.AddrPort) Seed {
 }
 
 // run returns the addresses that the command prints, as "host:port" or "host" between white space or
-// commas.
+// commas. If some names cannot be resolved, it returns the addresses of the others with the error.
 func (s Seed) run(ctx context.Context, r Resolver) (all []netip.AddrPort, err error) {
 	switch {
 	case !s.local:
@@ -85,21 +85,22 @@ func (s Seed) run(ctx context.Context, r Resolver) (all []netip.AddrPort, err er
 	if err != nil {
 		return nil, err
 	}
-	err = ErrEmptyList
-	for _, word := range plaintext.List(text) {
+	words := plaintext.List(text)
+	if len(words) == 0 {
+		return nil, ErrEmptyList
+	}
+	for _, word := range words {
 		printed, invalid := ParseSeed(word, s.port)
 		if invalid != nil || printed.command != "" {
 			return nil, fmt.Errorf("it printed %w, which is no address", quotedOutput(fmt.Sprintf("%.80q", word)))
 		}
 		addrs, failed := printed.resolve(ctx, r)
-		if all = append(all, addrs...); failed != nil && errors.Is(err, ErrNoAddress) {
+		all = append(all, addrs...)
+		if failed != nil && (err == nil || errors.Is(err, ErrNoAddress)) {
 			err = failed
 		}
 	}
-	if len(all) == 0 {
-		return nil, err
-	}
-	return all, nil
+	return all, err
 }
 
 // output runs a command in the shell, and returns what it prints.

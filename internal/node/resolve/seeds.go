@@ -103,7 +103,7 @@ func (s Seed) resolve(ctx context.Context, r Resolver) ([]netip.AddrPort, error)
 	defer cancel()
 	addrs, err := find(ctx, r)
 	if err != nil {
-		return nil, fmt.Errorf("seed %q: %w", s.text, err)
+		return addrs, fmt.Errorf("seed %q: %w", s.text, err)
 	}
 	return addrs, nil
 }
@@ -153,7 +153,7 @@ func at(ctx context.Context, r Resolver, host string, port uint16) ([]netip.Addr
 type Resolution struct {
 	Addrs []netip.AddrPort   // of all seeds, each once and in order
 	Found [][]netip.AddrPort // of each seed
-	Errs  []error            // of each seed, nil where it has addresses
+	Errs  []error            // of each seed, nil where all its names have addresses
 }
 
 // Seeds resolves some seeds, all at once.

@@ -238,9 +238,12 @@ func (s *Search) Resolved(res resolve.Resolution) (others, contacts []netip.Addr
 		case errors.Is(err, resolve.ErrEmptyList):
 			s.found[i], outcome = nil, listEmpty
 		case errors.Is(err, resolve.ErrNoAddress):
-			s.found[i], outcome = nil, nameAbsent
+			s.found[i], outcome = res.Found[i], nameAbsent
 		default:
 			s.seeds[i], outcome = s.seeds[i].Patient(), lookupFailed
+			if len(res.Found[i]) > 0 {
+				s.found[i] = res.Found[i]
+			}
 		}
 		if i < s.listed {
 			s.lookups = max(s.lookups, outcome)

@@ -4,12 +4,15 @@ import (
 	"context"
 	"errors"
 	"log/slog"
+	"net"
 	"net/netip"
+	"reflect"
 	"slices"
 	"testing"
 	"testing/synctest"
 	"time"
 
+	"github.com/hearsay-gossip/hearsay/core/catchup"
 	"github.com/hearsay-gossip/hearsay/internal/node/resolve"
 	"github.com/hearsay-gossip/hearsay/member"
 )
@@ -209,5 +212,31 @@ func TestSilentSeedsAreAskedAlsoAfterAJoin(t *testing.T) {
 	_, contacts, _ := s.Resolved(found([]netip.AddrPort{first, second}))
 	if next != member.Time(silentEvery) || usual <= next || !slices.Equal(contacts, silent) {
 		t.Errorf("asks %v at %v; without a silent seed at %v", contacts, next, usual)
+	}
+}
+
+// failing is a resolver whose lookups of addresses fail.
+type failing struct {
+	resolve.Resolver
+	err error
+}
+
+func (f failing) LookupNetIP(context.Context, string, string) ([]netip.Addr, error) {
+	return nil, f.err
+}
+
+func TestWhatACommandPrintsCountsLikeAListOfSeeds(t *testing.T) {
+	own := map[netip.AddrPort]bool{addr("127.0.0.1:7946"): true}
+	for _, err := range []error{&net.DNSError{IsNotFound: true}, errSilent} {
+		result := func(seeds ...string) catchup.Seeds {
+			s := search(t, Config{Seeds: seeds, Own: own})
+			s.Resolved(resolve.Seeds(t.Context(), failing{err: err}, s.Begin()))
+			return s.Found()
+		}
+		for _, known := range []string{"127.0.0.1", "127.0.0.2"} {
+			if got, want := result("exec:echo "+known+" other.test"), result(known, "other.test"); !reflect.DeepEqual(got, want) {
+				t.Errorf("%s, %v: %+v, want %+v", known, err, got, want)
+			}
+		}
 	}
 }
