@@ -66,6 +66,18 @@ func (conn *connection) use(side int, at member.Time) {
 	conn.idleAt[side] = max(conn.idleAt[side], at.Add(idle))
 }
 
+// keepOpen notes when a frame arrives that has waited for a link. Its connection is in use until then, and the reply needs no other.
+func (c *Cluster) keepOpen(from, to int, arrival member.Time) {
+	conn := c.net.connections[c.net.link(from, to)]
+	if theirs := c.net.connections[c.net.link(to, from)]; conn == nil || (theirs != nil && theirs.opened > conn.opened) {
+		conn = theirs
+	}
+	if conn != nil {
+		conn.use(dialler, arrival)
+		conn.use(acceptor, arrival)
+	}
+}
+
 // dropsAll reports whether a fault drops all segments of a connection, of which from is the side.
 func (net *network) dropsAll(from, to, side int) bool {
 	if side == acceptor {

@@ -70,6 +70,7 @@ func (c *Cluster) share() {
 		for len(f.frames) > 0 && f.sent >= f.frames[0].size {
 			first := f.frames[0]
 			f.frames, f.sent = f.frames[1:], f.sent-first.size
+			c.keepOpen(f.from, f.to, c.now.Add(first.delay))
 			c.deliverFrame(first.delay, f.from, f.to, first.delivery)
 		}
 		if len(f.frames) == 0 {
