@@ -331,6 +331,25 @@ func TestAMemberBehindAFirewallAndAQueueStaysAlive(t *testing.T) {
 	}
 }
 
+// A firewall may react to a flood in this way.
+func TestBlockedUDPIsFoundRightAfterAnOverload(t *testing.T) {
+	testsize.Slow(t)
+	all := span(0, 8)
+	for name, senders := range map[string][]int{"all": all, "one": {1}} {
+		c := behindQueue(t, len(all), 1, 600*time.Millisecond)
+		c.SetNetwork(DefaultNetwork())
+		c.Run(time.Second)
+		c.SetLinkFault(senders, all, LinkFault{NoUDP: true})
+		putAndConfirm(c, 1, "k", "1")
+		until(t, c, 20*time.Second, name+": all show a write", func() bool {
+			if !c.All(member.Alive, all...) {
+				t.Fatalf("%s: a member is suspected", name)
+			}
+			return !slices.ContainsFunc(all, func(i int) bool { return shownAt(c, i, "k") != "1" })
+		})
+	}
+}
+
 // behindQueue returns a cluster whose round trips have lately become long.
 func behindQueue(t *testing.T, nodes int, seed uint64, trip time.Duration) *Cluster {
 	c, network := formed(t, nodes, seed), DefaultNetwork()

@@ -165,7 +165,7 @@ func (c *Control) SpendCopy(now member.Time, size int) bool {
 
 func (c *Control) spend(now member.Time, w Work, cost int64) bool {
 	connects := w == Dial || w == Handshake
-	if connects && c.holdsConnections(now) { // that happens beside any dead peer, and is no lack of budget
+	if connects && c.holdsConnections(now) { // that also happens with loss, and is no lack of budget
 		return false
 	}
 	thrifty := c.Thrifty(now) || (connects && c.building(now)) || (w != Repair && w != Dial && c.unanswered(now))
@@ -178,9 +178,6 @@ func (c *Control) spend(now member.Time, w Work, cost int64) bool {
 	if leave := prices[w].leave; left < leave && (!thrifty || left < min(leave, 1)) {
 		b.refused += uint64(cost)
 		return false
-	}
-	if connects {
-		c.noteDial(now)
 	}
 	from.tokens = left
 	b.unproven += cost

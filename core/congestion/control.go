@@ -30,8 +30,6 @@ type Control struct {
 	steady  steady
 	trial   trial
 	budget  budget
-
-	streamsUntil member.Time // until then the last prompt answer on a stream counts
 }
 
 // New returns the control of a node that has measured nothing, and has a full budget.
@@ -104,10 +102,12 @@ func (c *Control) OnDetour(now member.Time, id member.NodeID) { c.paths.Add(id).
 // even if no datagram gets through. The ping may have had to wait for a handshake.
 func (c *Control) OnStreamAnswer(now, sent member.Time) (prompt bool) {
 	const trips = 3 // of TCP, TLS and the ping
+	if sent != 0 && sent == c.silence.scouted {
+		c.onScoutAnswer(now, now.Sub(sent))
+	}
 	prompt = !c.Overloaded(now) && now.Sub(sent) < 2*slack+trips*c.overall.Timeout()
 	if prompt {
 		c.queue.prompt, c.budget.unproven, c.silence = now, 0, silence{}
-		c.streamsUntil = now.Add(c.periods(unansweredPeriods))
 		saved := c.purse(now, false) // without UDP each probe needs a connection, which is useful work then
 		saved.tokens = max(saved.tokens, min(saved.tokens+prices[Dial].cost, reserve))
 	}

@@ -435,41 +435,27 @@ func TestNoConnectionIsOpenedWhenAnswersStopAndDatagramsStillCome(t *testing.T) 
 	}
 }
 
-func TestAConnectionWithoutAnAnswerHoldsUpTheNext(t *testing.T) {
-	for name, end := range map[string]func(*rig){
-		"an ack":             func(r *rig) { r.answer(1, ms) },
-		"an ack on a stream": func(r *rig) { r.OnStreamAnswer(r.now, r.now.Add(-slack)) },
-		"some periods":       func(r *rig) { r.now = r.now.Add(dialPeriods * time.Second) },
-	} {
-		r := newRig()
-		r.Spend(r.now, Dial)
-		r.now = r.now.Add(slack)
-		r.OnDatagram(r.now)
-		if r.Spend(r.now, Dial) {
-			t.Fatal("a second connection is allowed")
-		}
-		end(r)
-		if !r.Spend(r.now, Dial) {
-			t.Errorf("no connection is allowed after %s", name)
+func TestASilenceThatNoQueueExplainsGetsFewConnections(t *testing.T) {
+	r := newRig()
+	r.probe(3*time.Second, 600*ms)
+	scouts, last := 0, member.Time(0)
+	for range 9 {
+		r.now = r.now.Add(time.Second)
+		if r.Scout(r.now, r.now.Add(-200*ms)) {
+			scouts, last = scouts+1, r.now
 		}
 	}
-}
-
-func TestADeadHostHoldsUpNoConnectionWhileStreamsAreTheWay(t *testing.T) {
-	r := newRig()
-	r.OnStreamAnswer(r.now, r.now.Add(-ms))
-	r.Spend(r.now, Dial)
-	r.now = r.now.Add(time.Second)
-	r.OnDatagram(r.now)
-	if !r.Spend(r.now, Dial) {
-		t.Error("the next probe gets no connection")
+	if scouts != 2 {
+		t.Errorf("%d connections in nine periods", scouts)
+	}
+	if r.OnStreamAnswer(last.Add(2*time.Second), last) || !r.Wary(r.now) {
+		t.Error("a late answer on a stream ends the overload")
 	}
 }
 
 func TestAQueueMayOverflowIfDatagramsComeAndNoAnswers(t *testing.T) {
 	for _, comes := range []bool{false, true} {
 		r := newRig()
-		r.Spend(r.now, Dial)
 		r.now = r.now.Add(5 * time.Second)
 		if comes {
 			r.OnDatagram(r.now)

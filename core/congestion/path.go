@@ -175,7 +175,7 @@ func (c *Control) Resend(now member.Time, id member.NodeID, timeout time.Duratio
 		b.until = now.Add(max(timeout, min(timeout<<doublings, c.cfg.Period)))
 	}
 	if opens && b.rounds == 1 && c.burst.probes > 0 {
-		c.noteSilent()
+		c.silence.peers++
 	}
 	if b.rounds == 1 { // the peer was answering, so it is not dead
 		c.trial.lost++

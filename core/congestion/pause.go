@@ -31,7 +31,7 @@ func (c *Control) OnPause(now member.Time) {
 // OnDatagram notes that a datagram has arrived. A queue keeps delivering them. If none comes for a period
 // after a pause, there is no queue, and UDP may be blocked.
 func (c *Control) OnDatagram(now member.Time) {
-	c.silence.onDatagram(now)
+	c.silence.came = now
 	if p := &c.pause; p.lasts(now) {
 		p.until = min(now.Add(c.cfg.Period), p.resumed.Add(c.periods(pausedPeriods)))
 	}

@@ -1,42 +1,65 @@
 package congestion
 
-import "github.com/hearsay-gossip/hearsay/member"
+import (
+	"time"
 
-// silence is a time without any answer. If datagrams still come, UDP is not blocked in both directions, and the answers
-// probably wait in a queue that has filled within one round trip. That may take seconds to show, so connections
-// wait: the first for a period if several peers have fallen silent together, and each further one for the one before it.
+	"github.com/hearsay-gossip/hearsay/member"
+)
+
+// silence is a time in which no datagram is answered. At first that may be a queue which has filled within one round trip,
+// and connections would lengthen it. But a queue gives late answers in the end. If none comes, UDP may be blocked, and only a
+// connection can tell.
 type silence struct {
-	peers        int // that have fallen silent
-	since, until member.Time
-	heard        bool // a datagram has come, and so long after since that a loss would have been repaired
+	peers   int         // that have fallen silent together
+	came    member.Time // when the last datagram came
+	probed  member.Time // when the first probe began
+	scouted member.Time // see Scout
 }
 
-// dialPeriods is for how long a connection without an answer holds up the next.
-const dialPeriods = 4
+// lostPeriods is after how long answers that have not come count as lost.
+const lostPeriods = 4
 
-// noteSilent notes that a peer has not answered a datagram, and that nobody has answered since that was sent.
-func (c *Control) noteSilent() {
-	s := &c.silence
-	s.peers++
-	if s.peers == 2 && s.until == 0 {
-		s.since, s.until = c.burst.silent, c.burst.silent.Add(c.cfg.Period)
-	}
-}
-
-func (c *Control) noteDial(now member.Time) {
-	c.silence = silence{since: now, until: now.Add(c.periods(dialPeriods))}
-}
-
-func (s *silence) onDatagram(now member.Time) { s.heard = s.until != 0 && now.Sub(s.since) >= slack/4 }
-
-// holdsConnections reports whether new connections wait, since no answers come. That is not so if streams have lately been the way.
+// holdsConnections reports whether several peers have just fallen silent, while datagrams still come, and a loss would have been repaired.
 func (c *Control) holdsConnections(now member.Time) bool {
-	return c.silence.heard && now < c.silence.until && now >= c.streamsUntil
+	since := c.burst.silent
+	return c.silence.peers >= 2 && c.silence.came.Sub(since) >= slack/4 && now.Sub(since) < c.cfg.Period
 }
 
 // MayOverflow reports whether a queue may be full although no answer is late: it passes for the usual delay, or
 // datagrams come and all answers have been lost for several periods.
 func (c *Control) MayOverflow(now member.Time) bool {
-	quiet := now.Sub(max(c.burst.answered, c.queue.prompt))
-	return c.OnTrial(now) || (c.silence.heard && quiet >= c.periods(dialPeriods))
+	return c.OnTrial(now) || c.silence.came.Sub(max(c.burst.answered, c.queue.prompt)) >= c.periods(lostPeriods)
+}
+
+// Scout takes a late probe that began at a time, and reports whether it should open a connection although this node is wary.
+// That is so when the silence has lasted longer than the queue explains, and again each time that it has doubled.
+func (c *Control) Scout(now, began member.Time) bool {
+	s := &c.silence
+	if s.probed == 0 {
+		s.probed = max(began, c.burst.answered)
+	}
+	patience := c.cfg.Period
+	if now.Sub(s.came) < c.periods(2) { // a block of one direction is less likely than a queue that overflows
+		patience = c.periods(lostPeriods)
+	}
+	due := max(patience+swing*max(c.overall.Mean, c.QueueDelay(now)), 2*s.scouted.Sub(s.probed))
+	return now.Sub(s.probed) >= due && c.ScoutNow(now)
+}
+
+// ScoutNow reports whether this node is wary, and if so notes a connection that is opened all the same.
+func (c *Control) ScoutNow(now member.Time) bool {
+	if !c.Wary(now) || c.OnTrial(now) {
+		return false
+	}
+	c.silence.scouted = now
+	c.budget.spent += uint64(prices[Dial].cost)
+	return true
+}
+
+// onScoutAnswer forgets the queue if a handshake and a ping together have taken hardly longer than one round trip through it.
+func (c *Control) onScoutAnswer(now member.Time, took time.Duration) {
+	if q := &c.queue; took < slack+q.least {
+		*q = queue{prompt: now, fallbacks: q.fallbacks, learned: q.learned}
+		c.budget.saved = bucket{reserve, now}
+	}
 }

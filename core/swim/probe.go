@@ -72,6 +72,9 @@ func (pr *prober) tick(now member.Time) {
 	if p.waiting() && now >= p.next {
 		p.late = p.late || pr.cfg.overdue(now, p.next) || pr.cfg.Congestion.Overloaded(now)
 		p.early = p.early || pr.forming.underway(now)
+		if p.dialed == 0 && pr.cfg.Congestion.Scout(now, p.sent) {
+			pr.pingOnStream(now)
+		}
 		switch excused := p.due.Add(pr.cfg.Congestion.QueueDelay(now)); {
 		case now < excused && !p.late && (p.stage != direct || pr.cfg.Congestion.Thrifty(now)):
 			p.next = excused
@@ -123,13 +126,21 @@ func (pr *prober) knock() {
 // dial pings the target on a stream, and reports whether this node could afford that.
 func (pr *prober) dial(now member.Time) bool {
 	p, control := &pr.probe, pr.cfg.Congestion
+	if p.dialed != 0 {
+		return true
+	}
 	holdsBack := control.Wary(now) && !p.target.suspicion.open()
 	if p.late || holdsBack || !control.Spend(now, congestion.Dial) {
 		return false
 	}
+	pr.pingOnStream(now)
+	return true
+}
+
+func (pr *prober) pingOnStream(now member.Time) {
+	p := &pr.probe
 	p.dialed = now
 	pr.ping(now, p.target, p.seq, effect.Stream)
-	return true
 }
 
 // start begins the next probe.
@@ -193,6 +204,9 @@ func (pr *prober) failed(now member.Time) {
 	}
 	pr.cfg.Out.Report(effect.Event{Kind: effect.ProbeFailed, ID: p.target.ID(), Name: p.target.Name(), Claim: p.target.claim(), Count: p.nacks, Total: p.asked})
 	if !p.late && !p.early {
+		if p.dialed == 0 && pr.cfg.Congestion.ScoutNow(now) { // its answer comes before those of the witnesses
+			pr.pingOnStream(now)
+		}
 		pr.judge.doubt(now, p.target)
 	}
 	// Behind a queue silence accuses nobody, but a refused connection does.
