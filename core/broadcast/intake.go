@@ -124,7 +124,6 @@ func (in *intake) expire(now member.Time) {
 		in.keepNews(b)
 		in.evict(now, b)
 	}
-	in.window.shrink()
 }
 
 // clear drops all broadcasts of an origin whose epoch has ended.

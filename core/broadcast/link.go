@@ -255,12 +255,25 @@ func (ls *links) reap() {
 		useless := l.idle() && ls.livePeer(l.peer.ID) == nil
 		if useless {
 			delete(ls.byID, l.peer.ID)
-			for i := range l.lanes { // an origin may refer to the link for days
-				l.lanes[i].free()
-			}
+			l.shrink() // an origin may refer to the link for days
 		}
 		return useless
 	})
+}
+
+// shrink releases the buffers of all empty lanes. One takes more memory than all else that is known of a member.
+func (ls *links) shrink() {
+	for _, l := range ls.all {
+		l.shrink()
+	}
+}
+
+func (l *link) shrink() {
+	for i := range l.lanes {
+		if l.lanes[i].open() == 0 {
+			l.lanes[i].free()
+		}
+	}
 }
 
 func (ls *links) flushLink(now member.Time, l *link) {

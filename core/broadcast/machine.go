@@ -74,6 +74,9 @@ func (m *Machine) Deadline() member.Time {
 func (m *Machine) Tick(now member.Time) {
 	m.now = now
 	m.intake.expire(now)
+	if m.intake.window.shrink() {
+		m.links.shrink()
+	}
 	m.heard.tickPasts(now)
 	m.queries.expire(now)
 	m.tree.tickLanes(now)

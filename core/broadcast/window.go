@@ -290,9 +290,11 @@ func (w *window) due() member.Time {
 	return at
 }
 
-// shrink releases the memory of a busy time when no broadcast is kept any more.
-func (w *window) shrink() {
-	if len(w.broadcasts) == 0 && w.broadcasts != nil {
-		*w = window{common: w.common}
+// shrink releases the memory of a busy time when no broadcast is kept any more, and reports whether it has.
+func (w *window) shrink() bool {
+	if len(w.broadcasts) > 0 || w.broadcasts == nil {
+		return false
 	}
+	*w = window{common: w.common}
+	return true
 }
