@@ -119,6 +119,9 @@ func TestQuietNodesDoNotLoadFromEachOtherWhileTheirSourceIsSlow(t *testing.T) {
 	lab.SetLink(0, sim.Link{Bandwidth: 50_000})
 	for i := 1; i <= 2; i++ {
 		lab.Start(i, 0)
+		if i == 2 {
+			lab.Step(i, &core.Put{Key: "role", Value: []byte("web")})
+		}
 		lab.Step(i, &core.CatchUp{Quiet: true})
 	}
 	lab.AdvanceUntil(2*time.Minute, "loaded", func() bool {

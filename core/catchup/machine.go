@@ -67,7 +67,7 @@ type Member struct {
 	// Empty is set if it has gone on without a source, has no facts but those that members of a cluster may have sent,
 	// and has not compared with a loaded member since.
 	Empty bool
-	// Unread is set if some or all of its metadata is not here, so that it may have a mark after all.
+	// Unread is set if some or all of its metadata is not here, or it has not published its state yet, so that it may have a mark after all.
 	Unread bool
 	// Tells is set if its release publishes a founding whenever it has data. Until that is here, it has shown none.
 	Tells bool

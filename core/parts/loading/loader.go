@@ -49,7 +49,7 @@ type Options struct {
 	Saved catchup.Saved
 	// UnnamedPeers is set if the node has had members whose names it does not know. It then waits for a loaded one.
 	UnnamedPeers bool
-	// Quiet makes the node publish nothing of its state while it simply joins, has neither metadata nor shared facts, and gets
+	// Quiet makes the node publish nothing of its state while it simply joins, has no shared facts, and gets
 	// no [Loader.Speak]. Each member would check a signature for it, which takes longer than the rest of a join. Others take it for
 	// loaded, so it answers no fetch while it may lack something.
 	Quiet bool

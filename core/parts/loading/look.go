@@ -72,9 +72,11 @@ func (l *Loader) published(id member.NodeID) catchup.Member {
 	value, _ := l.metadata.Lookup(id, catchup.SavedKey)
 	saved, brings := catchup.ParsePublished(value)
 	_, version := l.metadata.Stamp(id)
+	tells := l.swim.Supports(id, wire.FeatureSave)
+	isQuiet := tells && len(mark) == 0 && len(value) == 0
 	return catchup.Member{
 		ID: id, Mark: catchup.Mark(mark), Saved: saved, Brings: brings, Empty: catchup.SaysEmpty(value),
-		Unread: version == 0 || l.node.MetadataPending(id), Tells: l.swim.Supports(id, wire.FeatureSave),
+		Unread: version == 0 || isQuiet || l.node.MetadataPending(id), Tells: tells,
 	}
 }
 

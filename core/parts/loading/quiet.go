@@ -9,12 +9,9 @@ import (
 	"github.com/hearsay-gossip/hearsay/wire"
 )
 
-// speakOfData ends the quiet of a node once it has data that others could load from it.
+// speakOfData ends the quiet of a node once it has shared facts, which others could load from it. Its own metadata travels with its record.
 func (l *Loader) speakOfData(now member.Time) {
-	if !l.quiet {
-		return
-	}
-	if _, version := l.metadata.Stamp(l.id); version > 0 || l.hasFacts() {
+	if l.quiet && l.hasFacts() {
 		l.Speak(now)
 	}
 }
