@@ -115,7 +115,7 @@ var carried = strings.Fields(`acl.enabled acl.default_policy acl.tokens acl.enab
 	addresses advertise_addr alt_domain autopilot bind_addr bootstrap bootstrap_expect client_addr data_dir datacenter disable_update_check
 	dns_config.node_ttl dns_config.only_passing dns_config.service_ttl domain enable_local_script_checks enable_script_checks encrypt http_config.allow_write_http_from
 	node_id node_meta node_name performance ports primary_datacenter raft_protocol reconnect_timeout recursors retry_join retry_join_wan server start_join
-	check_update_interval discard_check_output
+	check_update_interval discard_check_output dns_config.enable_truncate
 	ca_file cert_file key_file verify_incoming verify_incoming_https verify_incoming_rpc verify_outgoing verify_server_hostname tls.internal_rpc
 	tls.defaults.ca_file tls.defaults.cert_file tls.defaults.key_file tls.defaults.verify_incoming tls.defaults.verify_outgoing
 	tls.https.ca_file tls.https.cert_file tls.https.key_file tls.https.verify_incoming`)
