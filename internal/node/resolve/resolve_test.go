@@ -146,3 +146,13 @@ func TestBadTargetsHideNoGoodOne(t *testing.T) {
 		}
 	})
 }
+
+// A node that finds only itself would otherwise found a cluster.
+func TestATargetWhoseLookupFailsIsReportedBesideTheOthers(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := patchyResolver{fakeResolver{"all": {"silent:1", "self:2"}, "self.": {"10.0.0.1"}}}
+		if got, err := (Seed{srv: "all"}).resolve(t.Context(), r); len(got) != 1 || err == nil {
+			t.Errorf("%v, %v", got, err)
+		}
+	})
+}

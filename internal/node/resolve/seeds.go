@@ -111,7 +111,7 @@ func (s Seed) resolve(ctx context.Context, r Resolver) ([]netip.AddrPort, error)
 // lookupsMax is how many targets are looked up at once, so that a few silent ones hide no others.
 const lookupsMax = 16
 
-// records returns the addresses of all targets of SRV records.
+// records returns the addresses of all targets of SRV records. If the lookups of some fail, it returns the others with the error.
 func (s Seed) records(ctx context.Context, r Resolver) (all []netip.AddrPort, err error) {
 	_, records, err := r.LookupSRV(ctx, "", "", s.srv)
 	if err != nil && len(records) == 0 { // valid records come together with the error about invalid ones
@@ -130,10 +130,10 @@ func (s Seed) records(ctx context.Context, r Resolver) (all []netip.AddrPort, er
 		})
 	}
 	lookups.Wait()
-	if all = slices.Concat(found...); len(all) > 0 {
-		return all, nil
-	}
 	unknown := slices.DeleteFunc(slices.Clone(errs), func(err error) bool { return errors.Is(err, ErrNoAddress) })
+	if all = slices.Concat(found...); len(all) > 0 {
+		return all, errors.Join(unknown...)
+	}
 	return nil, cmp.Or(errors.Join(unknown...), errors.Join(errs...), ErrNoAddress)
 }
 
