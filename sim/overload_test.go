@@ -336,17 +336,19 @@ func TestBlockedUDPIsFoundRightAfterAnOverload(t *testing.T) {
 	testsize.Slow(t)
 	all := span(0, 8)
 	for name, senders := range map[string][]int{"all": all, "one": {1}} {
-		c := behindQueue(t, len(all), 1, 600*time.Millisecond)
-		c.SetNetwork(DefaultNetwork())
-		c.Run(time.Second)
-		c.SetLinkFault(senders, all, LinkFault{NoUDP: true})
-		putAndConfirm(c, 1, "k", "1")
-		until(t, c, 20*time.Second, name+": all show a write", func() bool {
-			if !c.All(member.Alive, all...) {
-				t.Fatalf("%s: a member is suspected", name)
-			}
-			return !slices.ContainsFunc(all, func(i int) bool { return shownAt(c, i, "k") != "1" })
-		})
+		for seed := range uint64(4) {
+			c := behindQueue(t, len(all), seed, 600*time.Millisecond)
+			c.SetNetwork(DefaultNetwork())
+			c.Run(time.Duration(seed) * time.Second)
+			c.SetLinkFault(senders, all, LinkFault{NoUDP: true})
+			putAndConfirm(c, 1, "k", "1")
+			until(t, c, 20*time.Second, name+": all show a write", func() bool {
+				if !c.All(member.Alive, all...) {
+					t.Fatalf("%s, seed %d: a member is suspected", name, seed)
+				}
+				return !slices.ContainsFunc(all, func(i int) bool { return shownAt(c, i, "k") != "1" })
+			})
+		}
 	}
 }
 

@@ -26,6 +26,7 @@ type Control struct {
 	backlog backlog
 	burst   burst
 	silence silence
+	scouts  scouts
 	queue   queue
 	steady  steady
 	trial   trial
@@ -102,9 +103,6 @@ func (c *Control) OnDetour(now member.Time, id member.NodeID) { c.paths.Add(id).
 // even if no datagram gets through. The ping may have had to wait for a handshake.
 func (c *Control) OnStreamAnswer(now, sent member.Time) (prompt bool) {
 	const trips = 3 // of TCP, TLS and the ping
-	if sent != 0 && sent == c.silence.scouted {
-		c.onScoutAnswer(now, now.Sub(sent))
-	}
 	prompt = !c.Overloaded(now) && now.Sub(sent) < 2*slack+trips*c.overall.Timeout()
 	if prompt {
 		c.queue.prompt, c.budget.unproven, c.silence = now, 0, silence{}

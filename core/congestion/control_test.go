@@ -439,17 +439,25 @@ func TestASilenceThatNoQueueExplainsGetsFewConnections(t *testing.T) {
 	r := newRig()
 	r.probe(3*time.Second, 600*ms)
 	scouts, last := 0, member.Time(0)
-	for range 9 {
+	for n := range 25 {
 		r.now = r.now.Add(time.Second)
+		if n%5 == 4 { // most answers are lost
+			r.Measure(r.now, peer(1), r.now.Add(-600*ms))
+		}
 		if r.Scout(r.now, r.now.Add(-200*ms)) {
 			scouts, last = scouts+1, r.now
 		}
 	}
 	if scouts != 2 {
-		t.Errorf("%d connections in nine periods", scouts)
+		t.Errorf("%d connections in 25 periods", scouts)
 	}
-	if r.OnStreamAnswer(last.Add(2*time.Second), last) || !r.Wary(r.now) {
+	r.OnScoutAnswer(r.now, last)
+	if !r.Wary(r.now) {
 		t.Error("a late answer on a stream ends the overload")
+	}
+	r.OnScoutAnswer(r.now, r.now.Add(-5*ms))
+	if r.Wary(r.now) || !r.Spend(r.now, Handshake) {
+		t.Errorf("after a prompt answer: %+v", r.Status(r.now))
 	}
 }
 

@@ -85,7 +85,7 @@ func (c *Control) fallBack(now member.Time) {
 func (c *Control) notePrompt(now member.Time) {
 	q := &c.queue
 	q.prompt, q.first, q.second = now, member.NodeID{}, false
-	c.pause.unproven, c.steady = false, steady{}
+	c.pause.unproven, c.steady, c.scouts.pause = false, steady{}, 0
 	if now >= q.holdUntil {
 		q.giveUp = 0
 	}

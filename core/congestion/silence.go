@@ -10,10 +10,15 @@ import (
 // and connections would lengthen it. But a queue gives late answers in the end. If none comes, UDP may be blocked, and only a
 // connection can tell.
 type silence struct {
-	peers   int         // that have fallen silent together
-	came    member.Time // when the last datagram came
-	probed  member.Time // when the first probe began
-	scouted member.Time // see Scout
+	peers  int         // that have fallen silent together
+	came   member.Time // when the last datagram came
+	probed member.Time // when the first probe began
+}
+
+// scouts are the connections that a wary node has opened since the last prompt answer.
+type scouts struct {
+	last  member.Time
+	pause time.Duration // before the next one that silence alone causes
 }
 
 // lostPeriods is after how long answers that have not come count as lost.
@@ -32,7 +37,7 @@ func (c *Control) MayOverflow(now member.Time) bool {
 }
 
 // Scout takes a late probe that began at a time, and reports whether it should open a connection although this node is wary.
-// That is so when the silence has lasted longer than the queue explains, and again each time that it has doubled.
+// That is so when the silence has lasted longer than the queue explains. The pauses between such connections double.
 func (c *Control) Scout(now, began member.Time) bool {
 	s := &c.silence
 	if s.probed == 0 {
@@ -42,8 +47,8 @@ func (c *Control) Scout(now, began member.Time) bool {
 	if now.Sub(s.came) < c.periods(2) { // a block of one direction is less likely than a queue that overflows
 		patience = c.periods(lostPeriods)
 	}
-	due := max(patience+swing*max(c.overall.Mean, c.QueueDelay(now)), 2*s.scouted.Sub(s.probed))
-	return now.Sub(s.probed) >= due && c.ScoutNow(now)
+	due := patience + swing*max(c.overall.Mean, c.QueueDelay(now))
+	return now.Sub(s.probed) >= due && now.Sub(c.scouts.last) >= c.scouts.pause && c.ScoutNow(now)
 }
 
 // ScoutNow reports whether this node is wary, and if so notes a connection that is opened all the same.
@@ -51,14 +56,14 @@ func (c *Control) ScoutNow(now member.Time) bool {
 	if !c.Wary(now) || c.OnTrial(now) {
 		return false
 	}
-	c.silence.scouted = now
+	c.scouts = scouts{now, min(max(2*c.scouts.pause, c.periods(unansweredPeriods)), c.periods(waryPeriods))}
 	c.budget.spent += uint64(prices[Dial].cost)
 	return true
 }
 
-// onScoutAnswer forgets the queue if a handshake and a ping together have taken hardly longer than one round trip through it.
-func (c *Control) onScoutAnswer(now member.Time, took time.Duration) {
-	if q := &c.queue; took < slack+q.least {
+// OnScoutAnswer forgets the queue if a handshake and a ping together have taken hardly longer than one round trip through it.
+func (c *Control) OnScoutAnswer(now, sent member.Time) {
+	if q := &c.queue; now.Sub(sent) < slack+q.least {
 		*q = queue{prompt: now, fallbacks: q.fallbacks, learned: q.learned}
 		c.budget.saved = bucket{reserve, now}
 	}

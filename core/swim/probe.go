@@ -60,6 +60,7 @@ type prober struct {
 
 	probe   probe
 	knocked probe       // the last one that failed behind a queue, and whose target's host may still refuse
+	scouted probe       // the last one for which scout was called; its answer may come when the next has begun
 	next    member.Time // when the next probe begins
 	urgent  *entry      // the next target, if it is probed out of turn
 	chosen  []*entry    // the last result of helpers, reused
@@ -73,7 +74,7 @@ func (pr *prober) tick(now member.Time) {
 		p.late = p.late || pr.cfg.overdue(now, p.next) || pr.cfg.Congestion.Overloaded(now)
 		p.early = p.early || pr.forming.underway(now)
 		if p.dialed == 0 && pr.cfg.Congestion.Scout(now, p.sent) {
-			pr.pingOnStream(now)
+			pr.scout(now)
 		}
 		switch excused := p.due.Add(pr.cfg.Congestion.QueueDelay(now)); {
 		case now < excused && !p.late && (p.stage != direct || pr.cfg.Congestion.Thrifty(now)):
@@ -135,6 +136,13 @@ func (pr *prober) dial(now member.Time) bool {
 	}
 	pr.pingOnStream(now)
 	return true
+}
+
+// scout pings the target on a new connection. On an open one, the answer would be quick even behind a queue.
+func (pr *prober) scout(now member.Time) {
+	pr.pingOnStream(now)
+	pr.cfg.Out.Last().Fresh = true
+	pr.scouted = pr.probe
 }
 
 func (pr *prober) pingOnStream(now member.Time) {
@@ -205,7 +213,7 @@ func (pr *prober) failed(now member.Time) {
 	pr.cfg.Out.Report(effect.Event{Kind: effect.ProbeFailed, ID: p.target.ID(), Name: p.target.Name(), Claim: p.target.claim(), Count: p.nacks, Total: p.asked})
 	if !p.late && !p.early {
 		if p.dialed == 0 && pr.cfg.Congestion.ScoutNow(now) { // its answer comes before those of the witnesses
-			pr.pingOnStream(now)
+			pr.scout(now)
 		}
 		pr.judge.doubt(now, p.target)
 	}
@@ -249,6 +257,10 @@ func (pr *prober) succeeded() {
 // reports false for an answer to any other ping.
 func (pr *prober) onAck(now member.Time, from effect.Peer, a *wire.Ack) bool {
 	p := &pr.probe
+	if s := &pr.scouted; s.target != nil && a.Seq == s.seq && from.ID == s.target.ID() && from.Lane == effect.Stream {
+		pr.cfg.Congestion.OnScoutAnswer(now, s.dialed)
+		*s = probe{}
+	}
 	switch {
 	case p.stage == idle || (a.Seq != p.seq && a.Seq != p.again):
 		return false
@@ -332,7 +344,7 @@ func (pr *prober) probeSoon(now member.Time, e *entry) {
 // there. Since the host has answered, neither this node nor the network is to blame.
 func (pr *prober) onRefused(now member.Time, addr netip.AddrPort) {
 	for _, p := range []*probe{&pr.probe, &pr.knocked} {
-		if p.waiting() && p.stage != direct && p.target.Addr() == addr {
+		if p.waiting() && (p.stage != direct || p.dialed != 0) && p.target.Addr() == addr {
 			pr.refused(now, p)
 		}
 	}
@@ -414,6 +426,9 @@ func (pr *prober) forget(e *entry) {
 	}
 	if pr.knocked.target == e {
 		pr.knocked = probe{}
+	}
+	if pr.scouted.target == e {
+		pr.scouted = probe{}
 	}
 	if pr.urgent == e {
 		pr.urgent = nil
