@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"maps"
 	"os"
 	"path/filepath"
 	"reflect"
@@ -97,11 +98,11 @@ func (f *serviceFiles) update(restore bool) error {
 		}
 	}
 	unfit := unfitOf(files)
-	leaving := f.leaving(set, unfit, slices.Concat(unread, pending))
-	strays := f.strayChecks(set, unfit, unread, leaving)
+	undecided := slices.Concat(unread, pending)
+	leaving := f.leaving(set, unfit, undecided)
+	strays := slices.Concat(f.strayChecks(set, unfit, unread, leaving), f.savedStrays(set, undecided, leaving))
 	unknown := cmp.Or(f.unknownChecks(unread), f.unknownOwner(set, strays))
-	refused, err := f.leaveOutUnchecked(set, strays, leaving)
-	errs = append(errs, err)
+	refused, errLeftOut := f.leaveOutUnchecked(set, strays, leaving)
 	if unknown != nil {
 		if f.read == nil {
 			f.held = f.chooseHeld(set)
@@ -109,15 +110,19 @@ func (f *serviceFiles) update(restore bool) error {
 		errs = append(errs, f.hold(set, unknown))
 	}
 	f.read, f.stamp, f.awaited = read, stamp, f.missingOwners(set)
-	// A removal ends a maintenance mode for good, and a file that cannot be read may define anything. A service
-	// that was left out may be the successor of any other.
+	// A removal ends a maintenance mode for good, and a file that cannot be read may define anything.
 	allRead := errors.Join(errs...) == nil
 	removable := func(source string) bool {
 		return source != "" && allRead && !slices.Contains(pending, source)
 	}
-	err = errors.Join(append(errs, f.offer(set, unfit, removable, restore))...)
+	for _, l := range leaving {
+		l.waits = l.waits || !allRead
+	}
+	err = errors.Join(append(errs, errLeftOut, f.offer(set, unfit, leaving, removable, restore))...)
+	maps.Copy(f.awaited, f.missingOwners(set)) // adds those that were just removed
+
 	if unknown == nil { // only now, since the real checks must be there first
-		err = errors.Join(err, f.endHolds(pending))
+		err = errors.Join(err, f.endHolds(pending, leaving))
 	}
 	for i := range set.Checks {
 		id := set.Checks[i].ID
@@ -219,15 +224,18 @@ func inFile(path string, err error) error {
 }
 
 // offer registers what is new or changed in the files, and then removes what is in none of them. In
-// this order a service is never without its checks. A service that is unfit stays as it was, and so does
-// what came from a file that is not removable.
-func (f *serviceFiles) offer(set *definition.Set, unfit map[string]bool, removable func(source string) bool, restore bool) error {
+// this order a service is never without its checks. A service that is unfit stays as it was, and so do
+// one that waits and the checks of a file that is not removable.
+func (f *serviceFiles) offer(set *definition.Set, unfit map[string]bool, leaving map[string]*leaver, removable func(source string) bool, restore bool) error {
 	owners, exists := ownersOf(set), f.existing(set)
 	var errs []error
 	present := make(map[string]bool) // checks; one that was deregistered over HTTP is registered again
 	for _, k := range f.own.OwnChecks() {
 		if owner, defined := owners[k.ID]; defined && owner != k.ServiceID && exists[owner] {
 			errs = append(errs, f.own.DeregisterCheck(k.ID)) // its ID has moved to another service
+			if l := leaving[k.ServiceID]; l != nil {
+				l.waits = false
+			}
 		} else {
 			present[k.ID] = true
 		}
@@ -235,13 +243,14 @@ func (f *serviceFiles) offer(set *definition.Set, unfit map[string]bool, removab
 	f.offerServices(set, present, unfit, restore)
 	errs = append(errs, f.offerChecks(set, present, unfit))
 	for _, s := range f.own.OwnServices() {
-		if removable(s.Source) && f.services[s.ID] == nil && !unfit[s.ID] {
+		if l := leaving[s.ID]; l != nil && !l.waits && s.Source != "" {
 			errs = append(errs, f.own.Deregister(s.ID))
 		}
 	}
 	for _, k := range f.own.OwnChecks() {
 		_, defined := owners[k.ID]
-		stays := defined || unfit[k.ServiceID] || isHold(&k.Definition) // endHolds removes those
+		unchanged := unfit[k.ServiceID] || leaving[k.ServiceID] != nil
+		stays := defined || unchanged || isHold(&k.Definition) // endHolds removes those
 		if removable(k.Definition.Source) && !stays {
 			errs = append(errs, f.own.DeregisterCheck(k.ID))
 		}

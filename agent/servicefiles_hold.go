@@ -99,12 +99,12 @@ func (f *serviceFiles) hold(set *definition.Set, cause *holdCause) error {
 	return nil
 }
 
-// endHolds removes the holds, except those for files that are being rewritten.
-func (f *serviceFiles) endHolds(pending []string) error {
+// endHolds removes the holds, except those for files that are being rewritten, and those of leavers.
+func (f *serviceFiles) endHolds(pending []string, leaving map[string]*leaver) error {
 	f.held = nil
 	var errs []error
 	for _, k := range f.own.OwnChecks() {
-		if isHold(&k.Definition) && !slices.Contains(pending, k.Definition.Source) {
+		if isHold(&k.Definition) && !slices.Contains(pending, k.Definition.Source) && leaving[k.ServiceID] == nil {
 			errs = append(errs, f.own.DeregisterCheck(k.ID))
 		}
 	}
@@ -112,11 +112,11 @@ func (f *serviceFiles) endHolds(pending []string) error {
 }
 
 // leaving returns the registered services that their files no longer define, by ID. The content of the files in undecided is unknown.
-func (f *serviceFiles) leaving(set *definition.Set, unfit map[string]bool, undecided []string) map[string]origin {
-	leaving := make(map[string]origin)
+func (f *serviceFiles) leaving(set *definition.Set, unfit map[string]bool, undecided []string) map[string]*leaver {
+	leaving := make(map[string]*leaver)
 	for _, s := range f.own.OwnServices() {
 		if s.Source != "" && !unfit[s.ID] && !slices.Contains(undecided, s.Source) {
-			leaving[s.ID] = origin{s.Name, s.Source}
+			leaving[s.ID] = &leaver{name: s.Name, path: s.Source}
 		}
 	}
 	for i := range set.Services {
@@ -125,8 +125,27 @@ func (f *serviceFiles) leaving(set *definition.Set, unfit map[string]bool, undec
 	return leaving
 }
 
-// origin is the name and the file of a service. One that gets another ID usually keeps one of them.
-type origin struct{ name, path string }
+// leaver is a registered service that no file defines any more. It waits with all of its checks, or it goes. It waits
+// while a file has a mistake or its successor is left out, unless another service takes one of its checks.
+type leaver struct {
+	name, path string // a service that gets another ID usually keeps one of them
+	waits      bool
+}
+
+// keepPredecessors lets the leavers with the name of a service wait, or else those of its file.
+func keepPredecessors(r *catalog.Registration, leaving map[string]*leaver) {
+	named := false
+	for _, l := range leaving {
+		if l.name == r.Service.Name {
+			l.waits, named = true, true
+		}
+	}
+	for _, l := range leaving {
+		if !named && l.path == r.Source {
+			l.waits = true
+		}
+	}
+}
 
 // missingOwners returns the IDs that checks name, and that no service has.
 func (f *serviceFiles) missingOwners(set *definition.Set) map[string]bool {
@@ -152,7 +171,7 @@ func (f *serviceFiles) ownerHasCome() bool {
 }
 
 // strayChecks returns the checks whose service is defined nowhere, not even by a definition that is refused.
-func (f *serviceFiles) strayChecks(set *definition.Set, unfit map[string]bool, unread []string, leaving map[string]origin) []catalog.Definition {
+func (f *serviceFiles) strayChecks(set *definition.Set, unfit map[string]bool, unread []string, leaving map[string]*leaver) []catalog.Definition {
 	exists := f.existing(set)
 	for id := range leaving {
 		delete(exists, id)
@@ -164,6 +183,17 @@ func (f *serviceFiles) strayChecks(set *definition.Set, unfit map[string]bool, u
 		}
 		return unfit[d.ServiceID] || slices.ContainsFunc(unread, func(path string) bool { return mayContain(path, `"`+d.ServiceID+`"`) })
 	})
+}
+
+// savedStrays returns the checks of leavers that came from files whose content is unknown. They cannot follow a new ID.
+func (f *serviceFiles) savedStrays(set *definition.Set, undecided []string, leaving map[string]*leaver) (strays []catalog.Definition) {
+	owners := ownersOf(set)
+	for _, k := range f.own.OwnChecks() {
+		if _, defined := owners[k.ID]; !defined && leaving[k.ServiceID] != nil && slices.Contains(undecided, k.Definition.Source) {
+			strays = append(strays, k.Definition)
+		}
+	}
+	return strays
 }
 
 func namesOf(set *definition.Set) map[string]bool {
@@ -191,10 +221,10 @@ func (f *serviceFiles) unknownOwner(set *definition.Set, strays []catalog.Defini
 
 // leaveOutUnchecked takes the new services out of a set that a stray check points to: those whose name it gives in place
 // of the ID, or else those of its file; and those that may succeed the service for which it runs. They would pass without
-// that check. It returns the IDs of the checks that have kept a service out, and an error for each service.
-func (f *serviceFiles) leaveOutUnchecked(set *definition.Set, strays []catalog.Definition, leaving map[string]origin) (map[string]bool, error) {
+// that check. Their predecessors wait. It returns the IDs of the checks that have kept a service out, and an error for each service.
+func (f *serviceFiles) leaveOutUnchecked(set *definition.Set, strays []catalog.Definition, leaving map[string]*leaver) (map[string]bool, error) {
 	names, registered := namesOf(set), f.existing(new(definition.Set))
-	former := make(map[string]origin) // by the ID of the check
+	former := make(map[string]*leaver) // by the ID of the check
 	for _, k := range f.own.OwnChecks() {
 		former[k.ID] = leaving[k.ServiceID]
 	}
@@ -206,7 +236,7 @@ func (f *serviceFiles) leaveOutUnchecked(set *definition.Set, strays []catalog.D
 		} else {
 			byFile[d.Source] = d
 		}
-		if was := cmp.Or(leaving[d.ServiceID], former[d.ID]); was != (origin{}) {
+		if was := cmp.Or(leaving[d.ServiceID], former[d.ID]); was != nil {
 			byName[was.name], byFile[was.path] = d, d
 		}
 	}
@@ -218,7 +248,12 @@ func (f *serviceFiles) leaveOutUnchecked(set *definition.Set, strays []catalog.D
 			return false
 		}
 		causes[d.ID] = true
-		errs = append(errs, set.CheckError(d.ID, fmt.Errorf("no file defines the service_id %q, so the new service %q is left out", d.ServiceID, r.Service.ID)))
+		if was := cmp.Or(leaving[d.ServiceID], former[d.ID]); was != nil {
+			was.waits = true
+		}
+		keepPredecessors(&r, leaving)
+		errs = append(errs, set.ServiceError(r.Service.ID, fmt.Errorf(
+			"no file defines the service_id %q of the check %q in %s, so the new service %q is left out", d.ServiceID, d.ID, filepath.Base(d.Source), r.Service.ID)))
 		return true
 	})
 	return causes, errors.Join(errs...)

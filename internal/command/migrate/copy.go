@@ -10,7 +10,6 @@ import (
 	"maps"
 	"slices"
 	"strings"
-	"sync"
 
 	"github.com/hearsay-gossip/hearsay/client"
 	"github.com/hearsay-gossip/hearsay/client/api"
@@ -24,7 +23,6 @@ import (
 // Only tokens are deleted even if the write fails. Other records may have a replacement that was not written.
 func (r *Records) Copy(ctx context.Context, to *client.Client, dryRun bool) (changes, conflicts []string, err error) {
 	c := copier{Records: r, to: to, gone: make(map[string]func() error), written: make(map[string]bool)}
-	c.replaced = sync.OnceValues(func() (map[string]bool, error) { return c.findReplaced(ctx) })
 	if len(r.backup.Records) > 0 { // otherwise a comparison needs no right to write
 		if err := c.meet(ctx); err != nil {
 			return nil, nil, err
@@ -55,10 +53,9 @@ type copier struct {
 	// leave copies that the primary does not know, and so never revokes.
 	secondary          bool
 	errWrite           error
-	gone               map[string]func() error         // the copies whose originals are gone, each with the call that deletes it
-	written            map[string]bool                 // by kind, a slash, and key
-	hidden             []string                        // the secrets that hearsay does not show
-	replaced           func() (map[string]bool, error) // findReplaced, at most once
+	gone               map[string]func() error // the copies whose originals are gone, each with the call that deletes it
+	written            map[string]bool         // by kind, a slash, and key
+	hidden             []string                // the secrets that hearsay does not show
 	changes, conflicts []string
 }
 
@@ -108,48 +105,6 @@ func (c *copier) write(ctx context.Context, dryRun bool) error {
 	if more := report.RecordsChanged - len(report.Records); more > 0 {
 		add(&c.changes, "%d more records differ", more)
 	}
-	return err
-}
-
-// findReplaced returns the accessors of hearsay's tokens whose secrets Consul accepts. Only a backup has their hashes.
-func (c *copier) findReplaced(ctx context.Context) (map[string]bool, error) {
-	var text bytes.Buffer
-	if err := c.to.Backup(ctx, &text); err != nil {
-		return nil, err
-	}
-	var b struct {
-		Records map[string][]api.BackupEntry `json:"records"`
-	}
-	err := json.Unmarshal(text.Bytes(), &b)
-	replaced := make(map[string]bool)
-	for _, e := range b.Records[records.ACL.Name] {
-		var t acl.Token
-		if id, isToken := strings.CutPrefix(string(e.Key), acl.TokenKey); isToken && json.Unmarshal(e.Value, &t) == nil {
-			replaced[id] = c.valid[t.Hash]
-		}
-	}
-	return replaced, err
-}
-
-// deleteToken revokes a copy whose original is gone. A deletion ends the secret for good, so if Consul has given
-// that to another token, only the accessor is revoked.
-func (c *copier) deleteToken(ctx context.Context, accessor string) error {
-	replaced, err := c.replaced()
-	if replaced[accessor] {
-		return c.revokeAccessor(ctx, accessor)
-	}
-	if err != nil && c.revokeAccessor(ctx, accessor) == nil { // in doubt the copy must end, with the least harm
-		return nil
-	}
-	return c.to.DeleteToken(ctx, accessor)
-}
-
-func (c *copier) revokeAccessor(ctx context.Context, accessor string) error {
-	mark := api.BackupEntry{Key: api.Bytes(acl.RevokedKey + accessor), Type: "value", Value: api.Bytes(acl.Revocation{}.Record())}
-	b := c.backup
-	b.Records = map[string][]api.BackupEntry{records.ACL.Name: {mark}}
-	text, _ := json.Marshal(b) // cannot fail: strings and times
-	_, err := c.to.Restore(ctx, bytes.NewReader(text), client.RestoreOptions{KeepOthers: true})
 	return err
 }
 
@@ -207,7 +162,7 @@ func (c *copier) readBack(ctx context.Context) error {
 		if secret := c.secrets[t.AccessorID]; t.SecretID == "" && secret != "" && !acl.IsBuiltIn(t.AccessorID) {
 			c.hidden = append(c.hidden, secret)
 		}
-		note(prefix+acl.TokenKey+t.AccessorID, "token", "", t.AccessorID, t.ModifyIndex, c.deleteToken, c.secondary && !t.Local)
+		note(prefix+acl.TokenKey+t.AccessorID, "token", "", t.AccessorID, t.ModifyIndex, c.to.DeleteToken, c.secondary && !t.Local)
 	}
 	rulesStay := c.secondary || c.errWrite != nil
 	policies, errPolicies := c.to.Policies(ctx)

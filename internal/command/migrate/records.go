@@ -35,7 +35,6 @@ type Records struct {
 	titles     map[string]string // by kind, a slash, and key
 	local      map[string]bool   // the keys of local tokens
 	secrets    map[string]string // by accessor
-	valid      map[acl.Hash]bool // the secrets that Consul accepts, also of tokens that are left out
 }
 
 // Count returns the number of all records.
@@ -142,13 +141,8 @@ func (r *Records) readACL(ctx context.Context, from *Consul) error {
 		grants, err := c.grantsOf(role.ACLToken)
 		c.addPolicy(&acl.Policy{IsRole: true, ID: role.ID, Name: role.Name, Description: role.Description, Grants: grants}, err)
 	}
-	r.valid = make(map[acl.Hash]bool, len(tokens))
 	for i := range tokens {
-		t := &tokens[i]
-		if t.ExpirationTime.IsZero() || time.Until(t.ExpirationTime) > 0 {
-			r.valid[acl.HashOf(t.SecretID)] = true
-			c.addToken(t)
-		}
+		c.addToken(&tokens[i])
 	}
 	return nil
 }
@@ -227,6 +221,9 @@ func (c *converter) addToken(from *consulToken) {
 	}
 	if t.Accessor == acl.AnonymousToken { // each datacenter of Consul has made its own
 		t.Created = copyIndex
+	}
+	if !t.Expires.IsZero() && time.Until(t.Expires) <= 0 {
+		return
 	}
 	title, record := fmt.Sprintf("token %s (%.60q)", t.Accessor, t.Description), ""
 	grants, err := c.grantsOf(from.ACLToken)
