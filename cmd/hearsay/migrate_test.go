@@ -42,7 +42,7 @@ func newTokenMove(t *testing.T) *tokenMove {
 }
 
 // migrate copies from a Consul whose one token has a secret, and returns that token's accessor.
-func (m *tokenMove) migrate(secret string, year, exit int) string {
+func (m *tokenMove) migrate(secret string, year int) string {
 	m.Helper()
 	accessor := tokens.NewID()
 	answers := map[string]string{
@@ -53,8 +53,8 @@ func (m *tokenMove) migrate(secret string, year, exit int) string {
 	consul := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { fmt.Fprint(w, cmp.Or(answers[r.URL.Path], "[]")) }))
 	defer consul.Close()
 	cmd := exec.Command("hearsay", "migrate", "records", consul.Listener.Addr().String(), "--http", m.addr, "--token-file", m.file)
-	if out, err := cmd.CombinedOutput(); cmd.ProcessState.ExitCode() != exit {
-		m.Errorf("migrate records: %v, want exit code %d\n%s", err, exit, out)
+	if out, err := cmd.CombinedOutput(); err != nil {
+		m.Errorf("migrate records: %v\n%s", err, out)
 	}
 	return accessor
 }
@@ -80,21 +80,27 @@ func (m *tokenMove) expect(status int, method, path, secret, body string) {
 func TestAMigratedSecretWorksAsLongAsConsulHasIt(t *testing.T) {
 	m, secret := newTokenMove(t), tokens.NewID()
 	m.expect(http.StatusOK, http.MethodPut, "token", m.management, `{"SecretID": "`+secret+`"}`)
-	former := m.migrate(secret, 2020, 0)
+	former := m.migrate(secret, 2020)
 	for _, year := range []int{2021, 2019} {
-		present := m.migrate(secret, year, 0)
+		present := m.migrate(secret, year)
 		m.expect(http.StatusOK, http.MethodGet, "token/self", secret, "")
 		m.expect(http.StatusOK, http.MethodGet, "token/"+present, m.management, "")
 		m.expect(http.StatusNotFound, http.MethodDelete, "token/"+former, m.management, "")
 		former = present
 	}
-	m.migrate(tokens.NewID(), 2022, 0)
+	m.migrate(tokens.NewID(), 2022)
 	m.expect(http.StatusForbidden, http.MethodGet, "token/self", secret, "")
+	m.migrate(secret, 2023) // made before the last run has deleted its predecessor
+	m.expect(http.StatusOK, http.MethodGet, "token/self", secret, "")
 }
 
-func TestAMigratedSecretStaysRevoked(t *testing.T) {
+func TestTheDeletionOfAnEditedCopySparesItsReplacement(t *testing.T) {
 	m, secret := newTokenMove(t), tokens.NewID()
-	m.expect(http.StatusOK, http.MethodDelete, "token/"+m.migrate(secret, 2020, 0), m.management, "")
-	m.migrate(secret, 2021, exitFailed)
-	m.expect(http.StatusForbidden, http.MethodGet, "token/self", secret, "")
+	edited := m.migrate(secret, 2020)
+	for range 2 {
+		m.expect(http.StatusOK, http.MethodPut, "token/"+edited, m.management, `{"Description": "edited"}`)
+	}
+	m.migrate(secret, 2021)
+	m.expect(http.StatusOK, http.MethodDelete, "token/"+edited, m.management, "")
+	m.expect(http.StatusOK, http.MethodGet, "token/self", secret, "")
 }

@@ -103,6 +103,8 @@ type Token struct {
 	Expires time.Time `json:"expires,omitzero"`
 	Created uint64    `json:"created"` // as those of Policy
 	Changed uint64    `json:"changed"`
+	// Copied marks a copy from Consul that was changed in hearsay; see [Token.IsCopy].
+	Copied bool `json:"copied,omitempty"`
 	// Secret is known only to the request that brings it, and is no part of the record.
 	Secret string `json:"-"`
 }

@@ -5,11 +5,21 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 )
 
 // Agents that get the same secret at the same time each make a token of it. A revocation therefore ends all tokens
 // with its secret that were created until then, also those that arrive later. A token that is created afterwards
 // may have the secret again, as in Consul.
+//
+// Consul decides about the secret of a copy, and may give it to another token at any time. So the deletion of a copy
+// revokes accessors, and never the secret.
+
+// CopyIndex is the Changed of a record that was copied from Consul, until it is changed in hearsay.
+const CopyIndex = 1
+
+// IsCopy reports whether a token came from Consul. A change at an agent of release 0.5 loses that.
+func (t *Token) IsCopy() bool { return t.Changed == CopyIndex || t.Copied }
 
 // Revocation is the value of the record under [RevokedKey]. Release 0.5 takes any value for the revocation of that
 // one ID, and writes "1", which is the zero Revocation.
@@ -21,7 +31,7 @@ type Revocation struct {
 
 // Record returns the value to store.
 func (r Revocation) Record() string {
-	if r == (Revocation{}) {
+	if r.Time == 0 {
 		return "1"
 	}
 	record := fmt.Sprintf("1 %d %x", r.Time, r.Secret[:])
@@ -69,14 +79,25 @@ func (d *Directory) RevokedUntil(secret Hash) (last uint64) {
 	return last
 }
 
-// Twins returns the tokens with the secret of a token, that one included, unless they are revoked.
-func (d *Directory) Twins(accessor string) (all []Token) {
-	if t := d.tokens[accessor]; t != nil {
-		for _, id := range d.byHash[t.Hash] {
-			if !d.Revoked(id) {
-				all = append(all, d.tokens[id].Token)
-			}
+// RevocationOf returns the revocation of a token at a time, and the known tokens that get it: those with its secret.
+// But a copy goes alone if another, unchanged copy has the secret. A changed one may have outlived its original.
+func (d *Directory) RevocationOf(accessor string, now time.Time) (r Revocation, ended []Token) {
+	r.Time = uint64(now.UnixMilli())
+	t := d.tokens[accessor]
+	if t == nil {
+		return r, nil
+	}
+	for _, id := range d.byHash[t.Hash] {
+		if twin := d.tokens[id]; !d.Revoked(id) {
+			r.Time, r.Secret = max(r.Time, twin.Created), t.Hash
+			ended = append(ended, twin.Token)
 		}
 	}
-	return all
+	if !t.IsCopy() {
+		return r, ended
+	}
+	if slices.ContainsFunc(ended, func(twin Token) bool { return twin.Changed == CopyIndex && twin.Accessor != accessor }) {
+		ended = []Token{t.Token}
+	}
+	return Revocation{}, ended
 }

@@ -72,6 +72,7 @@ func (s *Store) CreateToken(ctx context.Context, t *acl.Token) (Receipt, error) 
 		}
 		t.Created = max(t.Created, d.RevokedUntil(t.Hash)+1) // whatever the clocks say, it comes after the revocations that are known
 		t.Changed = t.Created
+		t.Copied = false // also for the clone of a copy
 		return nil
 	})
 }
@@ -94,6 +95,7 @@ func (s *Store) UpdateToken(ctx context.Context, t *acl.Token) (Receipt, error) 
 		case !t.Expires.IsZero() && !t.Expires.Equal(old.Expires):
 			return fmt.Errorf("%w: ExpirationTime cannot be changed", acl.ErrInvalid)
 		}
+		t.Copied = old.IsCopy()
 		t.Hash, t.Local, t.Expires, t.Created, t.Changed = old.Hash, old.Local, old.Expires, old.Created, max(t.Changed, old.Changed+1)
 		return nil
 	})
@@ -128,8 +130,8 @@ func (s *Store) lifeOf(t *acl.Token) time.Duration {
 	return max(t.Expires.Sub(s.Now()), time.Millisecond)
 }
 
-// Revoke deletes a policy, a role or a token for good; kind is the beginning of its key. With a token go all
-// others that have its secret. An unknown ID is
+// Revoke deletes a policy, a role or a token for good; kind is the beginning of its key. With a token go
+// others that have its secret; see [acl.Directory.RevocationOf]. An unknown ID is
 // [acl.ErrNotFound], and nothing is changed. But if another agent may have the ID, it is revoked with a warning.
 // mayBeElsewhere says that the caller has a reason of its own to think so. An agent that is not loaded revokes only
 // what it has: other text may be a secret, or an accessor in another spelling.
@@ -171,20 +173,16 @@ func (s *Store) Revoke(ctx context.Context, kind, id string, mayBeElsewhere bool
 	return receipt, err
 }
 
-// revokeSecret revokes a token, and each other one with its secret. Those get their own records, since
+// revokeSecret revokes a token, and the others that end with it. Those get their own records, since
 // release 0.5 knows no other revocation.
 func (s *Store) revokeSecret(ctx context.Context, accessor string) error {
 	s.catchUp()
-	s.mu.RLock()
-	twins := s.directory.Twins(accessor)
-	s.mu.RUnlock()
 	now := s.Now()
-	r := acl.Revocation{Time: uint64(now.UnixMilli())}
+	s.mu.RLock()
+	r, twins := s.directory.RevocationOf(accessor, now)
+	s.mu.RUnlock()
 	if len(twins) == 0 {
 		return s.revoke(ctx, acl.TokenKey, accessor, r, 0)
-	}
-	for i := range twins {
-		r.Time, r.Secret = max(r.Time, twins[i].Created), twins[i].Hash
 	}
 	mayArrive := s.someAreAway() // a token with that secret, which may outlive those that are known
 	var errs []error

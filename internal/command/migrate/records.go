@@ -21,7 +21,7 @@ import (
 
 // copyIndex is the ModifyIndex of a copy, until it is changed in hearsay. Being the same in all
 // datacenters, it also makes their copies of one token equal.
-const copyIndex = 1
+const copyIndex = acl.CopyIndex
 
 // Records are the policies, roles, tokens and prepared queries of a Consul, as hearsay stores them. They keep
 // their IDs, so they can be copied as a backup is restored.
