@@ -315,6 +315,21 @@ func TestACrashIsNoticedWhileAQueueStands(t *testing.T) {
 	}
 }
 
+// Their suspicions would need more CPU time than the nodes have afterwards.
+func TestNodesWithoutCPUTimeForTheirProbesAccuseNobody(t *testing.T) {
+	testsize.Slow(t)
+	c, all := formed(t, 100, 1), span(0, 100)
+	c.ShareCPU(all, CPU{Cores: 0.04})
+	c.Run(25 * time.Second)
+	c.ShareCPU(all, CPU{Cores: 0.2})
+	c.Run(30 * time.Second)
+	if after := trafficOf(c, 10*time.Second); after.cores > 0.075 || c.Stats().Suspicions > 0 {
+		t.Errorf("%d suspicions, and afterwards %v", c.Stats().Suspicions, after)
+	}
+	c.Pause(99)
+	until(t, c, time.Minute, "a silent host is dead", func() bool { return c.StateOf(0, 99) == member.Dead })
+}
+
 // A firewall refuses at once, while the answers of its member wait. Behind the longest queue that one is also busy.
 func TestAMemberBehindAFirewallAndAQueueStaysAlive(t *testing.T) {
 	for _, trip := range []time.Duration{200 * time.Millisecond, 500 * time.Millisecond, time.Second, 2 * time.Second} {

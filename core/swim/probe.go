@@ -38,7 +38,7 @@ type probe struct {
 	defers bool         // the ping on a stream waits for the next stage
 	asked  int          // how many helpers were asked
 	nacks  int          // how many of them sent a nack
-	late   bool         // this node was overloaded or its timer late, so the fault may be its own
+	late   bool         // this node was overloaded or starved, or its timer late, so the fault may be its own
 	early  bool         // the cluster was forming, so silence proves nothing
 	acked  bool         // the target itself has answered a ping
 }
@@ -72,6 +72,9 @@ func (pr *prober) tick(now member.Time) {
 	p := &pr.probe
 	if p.waiting() && now >= p.next {
 		p.late = p.late || pr.cfg.overdue(now, p.next) || pr.cfg.Congestion.Overloaded(now)
+		if p.stage != direct && pr.cfg.Congestion.Starved(now) { // the refusal of its knock may be as late as an answer
+			p.late, pr.knocked = true, *p
+		}
 		p.early = p.early || pr.forming.underway(now)
 		if p.dialed == 0 && pr.cfg.Congestion.Scout(now, p.sent) {
 			pr.scout(now)
