@@ -200,9 +200,17 @@ func (r *runner) form() error {
 	if err := r.guard(func() { r.cluster.StartAll(spreadOf(r.n)) }); err != nil {
 		return err
 	}
-	ok := r.await(formLimit, func() bool { return r.cluster.Running() == r.n && r.ledger.converged() })
+	// If packets take longer than the rest, views may be right for a moment while accusations are on their way. Those
+	// show within two round trips.
+	steady := 4 * max(r.cluster.Network().Latency-rest, 0)
+	ok := r.await(formLimit, func() bool {
+		return r.cluster.Running() == r.n && r.ledger.converged() && r.cluster.Now()-r.ledger.rightAt >= steady
+	})
 	if err := r.stopped(); err != nil {
 		return err
+	}
+	if !ok && steady > 0 && r.ledger.converged() {
+		return fmt.Errorf("%w within %v: the views did not stay right for %v", ErrNotFormed, formLimit, steady)
 	}
 	if !ok {
 		return fmt.Errorf("%w within %v: %s", ErrNotFormed, formLimit, r.ledger.disagreement())

@@ -462,3 +462,13 @@ func TestProfilesAreNamed(t *testing.T) {
 		t.Errorf("error %v", err)
 	}
 }
+
+func TestViewsThatAreRightForAMomentAreNoCluster(t *testing.T) {
+	for seed := range uint64(8) {
+		opts := options(t, "nodes 4\nlatency 1m\nat 1s end")
+		opts.Seed = seed
+		if _, err := Run(t.Context(), opts); !errors.Is(err, ErrNotFormed) {
+			t.Errorf("seed %d: error %v, want %v", seed, err, ErrNotFormed)
+		}
+	}
+}
