@@ -21,7 +21,7 @@ func (s *Server) consulEndpoints() []endpoint {
 	b := s.backend
 	catalogue, queries := &consulCatalog{b}, &consulQueries{b}
 	agent, services, cluster := &consulAgent{b}, &consulAgentServices{b}, &consulCluster{b}
-	events, coordinates, rules := &consulEvents{b}, &consulCoordinates{backend: b}, &consulACL{b}
+	events, coordinates, rules := &consulEvents{backend: b}, &consulCoordinates{backend: b}, &consulACL{b}
 	return []endpoint{
 		{"GET", v1 + "catalog/services", catalogue.services, readableServices, someCatalog, "Names of all services with their tags", paramsBlocking + " registered", nil, map[string][]string{}},
 		{"GET", v1 + "catalog/service/{name}", instancesAs(b, instanceShape), readableInstances, someCatalog, "Instances of a service", paramsService, nil, []api.CatalogService{}},

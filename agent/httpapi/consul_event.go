@@ -9,16 +9,31 @@ import (
 	"net/url"
 	"regexp"
 	"slices"
+	"sync/atomic"
 	"time"
 
 	"github.com/hearsay-gossip/hearsay"
 	"github.com/hearsay-gossip/hearsay/agent/recent"
 	"github.com/hearsay-gossip/hearsay/client/api"
 	"github.com/hearsay-gossip/hearsay/internal/agent/acl"
+	"github.com/hearsay-gossip/hearsay/internal/glob"
 )
 
 // consulEvents serves messages in the form of Consul's user events.
-type consulEvents struct{ *backend }
+type consulEvents struct {
+	*backend
+	own atomic.Pointer[ownEvent] // the last one
+}
+
+// ownEvent is an event that was fired at this agent, and is for it, too.
+type ownEvent struct {
+	id    hearsay.MessageID
+	topic string
+	fired time.Time // before the node got it
+}
+
+// listedWithin is for how long after an event a list waits for it.
+const listedWithin = time.Second
 
 // fire publishes the body of a request as a message on the topic of its path.
 func (h *consulEvents) fire(w http.ResponseWriter, r *http.Request) error {
@@ -47,6 +62,7 @@ func (h *consulEvents) fire(w http.ResponseWriter, r *http.Request) error {
 func (h *consulEvents) publish(ctx context.Context, m hearsay.Message, filters []hearsay.Filter) (id hearsay.MessageID, err error) {
 	for i, f := range filters {
 		m.Filter = f
+		fired := time.Now()
 		receipt, err := h.node.Broadcast(ctx, m)
 		for limit := time.Now().Add(receiptMax); i > 0 && errors.Is(err, hearsay.ErrBackpressure) && time.Now().Before(limit) && ctx.Err() == nil; {
 			time.Sleep(roomEvery)
@@ -59,6 +75,9 @@ func (h *consulEvents) publish(ctx context.Context, m hearsay.Message, filters [
 			return id, err
 		case i == 0:
 			id = receipt.ID()
+		}
+		if glob.Allows(f.Names, h.node.Self().Name) {
+			h.own.Store(&ownEvent{receipt.ID(), m.Topic, fired})
 		}
 	}
 	return id, nil
@@ -129,6 +148,7 @@ func (h *consulEvents) list(w http.ResponseWriter, r *http.Request) error {
 	}
 	ctx, cancel := context.WithTimeout(r.Context(), wait)
 	defer cancel()
+	h.awaitOwn(r.Context())
 	for {
 		messages, changed := h.cfg.Recent.List(q.Get("name"))
 		messages = seen(messages, func(m hearsay.Message) bool { return callerOf(r).sees(acl.Event, m.Topic) })
@@ -142,6 +162,28 @@ func (h *consulEvents) list(w http.ResponseWriter, r *http.Request) error {
 		}
 		setIndex(w, now)
 		return ok(w, shapes(messages, userEventOf))
+	}
+}
+
+// awaitOwn lets a client read the event that it has just fired, although the log fills in the background.
+func (h *consulEvents) awaitOwn(ctx context.Context) {
+	own := h.own.Load()
+	if own == nil {
+		return
+	}
+	ctx, cancel := context.WithDeadline(ctx, own.fired.Add(listedWithin))
+	defer cancel()
+	for ctx.Err() == nil {
+		messages, changed := h.cfg.Recent.List(own.topic)
+		listed := slices.ContainsFunc(messages, func(m hearsay.Message) bool { return m.ID() == own.id })
+		if listed || h.cfg.Recent.Lacks(own.fired, own.topic) {
+			h.own.CompareAndSwap(own, nil)
+			return
+		}
+		select {
+		case <-changed:
+		case <-ctx.Done():
+		}
 	}
 }
 
