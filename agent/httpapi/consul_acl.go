@@ -396,6 +396,7 @@ func tokenShape(d *acl.Directory, t *acl.Token, secret string) api.ACLToken {
 	out.AccessorID, out.SecretID, out.Description, out.Local = t.Accessor, secret, t.Description, t.Local
 	out.CreateTime, out.ExpirationTime = time.UnixMilli(int64(t.Created)).UTC(), t.Expires
 	out.Hash, out.CreateIndex, out.ModifyIndex = versionHash(t.Accessor, t.Changed), t.Created, t.Changed
+	out.EditedCopy = t.Copied
 	if t.Accessor == acl.AnonymousToken && secret != "" {
 		out.SecretID = acl.AnonymousSecret
 	}

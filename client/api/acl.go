@@ -68,6 +68,9 @@ type ACLToken struct {
 	Hash           []byte
 	CreateIndex    uint64
 	ModifyIndex    uint64
+	// EditedCopy is set if the token was copied from Consul and then changed in hearsay. The next copy undoes the
+	// change, or deletes the token if Consul has. It is ignored in requests.
+	EditedCopy bool `json:",omitempty"`
 }
 
 // ACLHidden stands in the place of a secret that cannot be read back.

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"bytes"
 	"cmp"
 	"fmt"
 	"log/slog"
@@ -45,18 +46,23 @@ func newTokenMove(t *testing.T) *tokenMove {
 func (m *tokenMove) migrate(secret string, year int) string {
 	m.Helper()
 	accessor := tokens.NewID()
+	if out, err := m.copy(fmt.Sprintf(`{"AccessorID": %q, "SecretID": %q, "CreateTime": "%d-01-01T00:00:00Z"}`, accessor, secret, year)); err != nil {
+		m.Errorf("migrate records: %v\n%s", err, out)
+	}
+	return accessor
+}
+
+// copy runs migrate records for a Consul with one token.
+func (m *tokenMove) copy(token string) (output []byte, err error) {
 	answers := map[string]string{
 		"/v1/agent/self":     `{"Config": {"Datacenter": "dc1"}, "DebugConfig": {"ACLsEnabled": true}}`,
 		"/v1/acl/token/self": `{"Policies": [{"ID": "` + acl.ManagementPolicy + `"}]}`,
-		"/v1/acl/tokens":     fmt.Sprintf(`[{"AccessorID": %q, "SecretID": %q, "CreateTime": "%d-01-01T00:00:00Z"}]`, accessor, secret, year),
+		"/v1/acl/tokens":     "[" + token + "]",
 	}
 	consul := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { fmt.Fprint(w, cmp.Or(answers[r.URL.Path], "[]")) }))
 	defer consul.Close()
 	cmd := exec.Command("hearsay", "migrate", "records", consul.Listener.Addr().String(), "--http", m.addr, "--token-file", m.file)
-	if out, err := cmd.CombinedOutput(); err != nil {
-		m.Errorf("migrate records: %v\n%s", err, out)
-	}
-	return accessor
+	return cmd.CombinedOutput()
 }
 
 func (m *tokenMove) expect(status int, method, path, secret, body string) {
@@ -101,6 +107,27 @@ func TestTheDeletionOfAnEditedCopySparesItsReplacement(t *testing.T) {
 		m.expect(http.StatusOK, http.MethodPut, "token/"+edited, m.management, `{"Description": "edited"}`)
 	}
 	m.migrate(secret, 2021)
-	m.expect(http.StatusOK, http.MethodDelete, "token/"+edited, m.management, "")
+	m.expect(http.StatusNotFound, http.MethodDelete, "token/"+edited, m.management, "")
 	m.expect(http.StatusOK, http.MethodGet, "token/self", secret, "")
+}
+
+func TestAnEditedCopyStaysWhileItsOriginalCannotBeCopied(t *testing.T) {
+	m, secret := newTokenMove(t), tokens.NewID()
+	edited := m.migrate(secret, 2020)
+	m.expect(http.StatusOK, http.MethodPut, "token/"+edited, m.management, `{"Description": "edited"}`)
+	if out, err := m.copy(fmt.Sprintf(`{"AccessorID": %q, "SecretID": %q, "Legacy": true}`, edited, secret)); !bytes.Contains(out, []byte("is not copied")) {
+		t.Errorf("migrate records: %v\n%s", err, out)
+	}
+	m.expect(http.StatusOK, http.MethodGet, "token/self", secret, "")
+}
+
+func TestAnEditedCopyEndsWithItsOriginalAndOtherTokensStay(t *testing.T) {
+	m, secret, own, ownID := newTokenMove(t), tokens.NewID(), tokens.NewID(), tokens.NewID()
+	m.expect(http.StatusOK, http.MethodPut, "token", m.management, fmt.Sprintf(`{"AccessorID": %q, "SecretID": %q, "EditedCopy": true}`, ownID, own))
+	for _, id := range []string{m.migrate(secret, 2020), ownID} {
+		m.expect(http.StatusOK, http.MethodPut, "token/"+id, m.management, fmt.Sprintf(`{"Description": "edited", "EditedCopy": %t}`, id == ownID))
+	}
+	m.migrate(tokens.NewID(), 2021)
+	m.expect(http.StatusForbidden, http.MethodGet, "token/self", secret, "")
+	m.expect(http.StatusOK, http.MethodGet, "token/self", own, "")
 }

@@ -136,9 +136,9 @@ const identityPolicy = "Stands for an identity or a templated policy of Consul"
 func (c *copier) readBack(ctx context.Context) error {
 	listed, names := make(map[string]bool), make(map[string]string)
 	// note takes a record. stays says that this copier must not delete it.
-	note := func(key, what, name, id string, index uint64, remove func(context.Context, string) error, stays bool) {
+	note := func(key, what, name, id string, isCopy bool, remove func(context.Context, string) error, stays bool) {
 		listed[key] = true
-		if !stays && index == copyIndex && !acl.IsBuiltIn(id) && c.titles[key] == "" {
+		if !stays && isCopy && !acl.IsBuiltIn(id) && c.titles[key] == "" {
 			c.gone[what+" "+id] = func() error { return remove(ctx, id) }
 			return
 		}
@@ -150,7 +150,7 @@ func (c *copier) readBack(ctx context.Context) error {
 	queries, err := c.to.StoredQueries(ctx)
 	for i := range queries {
 		q := &queries[i]
-		note(records.Queries.Name+"/"+q.ID, "prepared query", q.Name, q.ID, q.ModifyIndex, c.to.DeleteStoredQuery, c.errWrite != nil)
+		note(records.Queries.Name+"/"+q.ID, "prepared query", q.Name, q.ID, q.ModifyIndex == copyIndex, c.to.DeleteStoredQuery, c.errWrite != nil)
 	}
 	if err != nil || !c.hasACL() {
 		return err
@@ -162,18 +162,20 @@ func (c *copier) readBack(ctx context.Context) error {
 		if secret := c.secrets[t.AccessorID]; t.SecretID == "" && secret != "" && !acl.IsBuiltIn(t.AccessorID) {
 			c.hidden = append(c.hidden, secret)
 		}
-		note(prefix+acl.TokenKey+t.AccessorID, "token", "", t.AccessorID, t.ModifyIndex, c.to.DeleteToken, c.secondary && !t.Local)
+		// An edit may stand in for rights that cannot be copied.
+		isCopy := t.ModifyIndex == copyIndex || (t.EditedCopy && !c.refused[t.AccessorID])
+		note(prefix+acl.TokenKey+t.AccessorID, "token", "", t.AccessorID, isCopy, c.to.DeleteToken, c.secondary && !t.Local)
 	}
 	rulesStay := c.secondary || c.errWrite != nil
 	policies, errPolicies := c.to.Policies(ctx)
 	for _, p := range policies {
 		isIdentity := p.Description == identityPolicy // tokens that were made in hearsay may have it
-		note(prefix+acl.PolicyKey+p.ID, "policy", p.Name, p.ID, p.ModifyIndex, c.to.DeletePolicy, rulesStay || isIdentity)
+		note(prefix+acl.PolicyKey+p.ID, "policy", p.Name, p.ID, p.ModifyIndex == copyIndex, c.to.DeletePolicy, rulesStay || isIdentity)
 	}
 	roles, errRoles := c.to.Roles(ctx)
 	for i := range roles {
 		role := &roles[i]
-		note(prefix+acl.RoleKey+role.ID, "role", role.Name, role.ID, role.ModifyIndex, c.to.DeleteRole, rulesStay)
+		note(prefix+acl.RoleKey+role.ID, "role", role.Name, role.ID, role.ModifyIndex == copyIndex, c.to.DeleteRole, rulesStay)
 	}
 	if err := cmp.Or(errTokens, errPolicies, errRoles); err != nil {
 		return err
