@@ -77,7 +77,7 @@ func (h *consulEvents) publish(ctx context.Context, m hearsay.Message, filters [
 			id = receipt.ID()
 		}
 		if glob.Allows(f.Names, h.node.Self().Name) {
-			h.own.Store(&ownEvent{receipt.ID(), m.Topic, fired})
+			h.noteOwn(&ownEvent{receipt.ID(), m.Topic, fired})
 		}
 	}
 	return id, nil
@@ -162,6 +162,16 @@ func (h *consulEvents) list(w http.ResponseWriter, r *http.Request) error {
 		}
 		setIndex(w, now)
 		return ok(w, shapes(messages, userEventOf))
+	}
+}
+
+// noteOwn keeps the latest of concurrent events. The log gets the others before it.
+func (h *consulEvents) noteOwn(e *ownEvent) {
+	for {
+		last := h.own.Load()
+		if overtaken := last != nil && last.id.Epoch == e.id.Epoch && last.id.Seq > e.id.Seq; overtaken || h.own.CompareAndSwap(last, e) {
+			return
+		}
 	}
 }
 
