@@ -163,7 +163,7 @@ func (c *copier) readBack(ctx context.Context) error {
 			c.hidden = append(c.hidden, secret)
 		}
 		// An edit may stand in for rights that cannot be copied.
-		isCopy := t.ModifyIndex == copyIndex || (t.EditedCopy && !c.refused[t.AccessorID])
+		isCopy := t.ModifyIndex == copyIndex || (t.EditedCopy && !slices.Contains(c.refused, t.AccessorID))
 		note(prefix+acl.TokenKey+t.AccessorID, "token", "", t.AccessorID, isCopy, c.to.DeleteToken, c.secondary && !t.Local)
 	}
 	rulesStay := c.secondary || c.errWrite != nil

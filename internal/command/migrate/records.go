@@ -35,7 +35,7 @@ type Records struct {
 	titles     map[string]string // by kind, a slash, and key
 	local      map[string]bool   // the keys of local tokens
 	secrets    map[string]string // by accessor
-	refused    map[string]bool   // the accessors of the tokens that are left out
+	refused    []string          // the accessors of the tokens that are left out
 }
 
 // Count returns the number of all records.
@@ -49,7 +49,7 @@ func ReadRecords(ctx context.Context, from *Consul) (*Records, error) {
 	}
 	r := &Records{
 		backup: api.Backup{Format: 1, Entries: []api.BackupEntry{}, Records: make(map[string][]api.BackupEntry)}, titles: make(map[string]string),
-		datacenter: me.Config.Datacenter, local: make(map[string]bool), secrets: make(map[string]string), refused: make(map[string]bool),
+		datacenter: me.Config.Datacenter, local: make(map[string]bool), secrets: make(map[string]string),
 	}
 	if me.DebugConfig.ACLsEnabled {
 		if err := r.readACL(ctx, from); err != nil {
@@ -236,7 +236,7 @@ func (c *converter) addToken(from *consulToken) {
 		record, err = c.directory.AdmitToken(t, time.Now())
 	}
 	if err != nil {
-		c.refused[t.Accessor] = true
+		c.refused = append(c.refused, t.Accessor)
 		add(&c.Blocks, "%s is not copied: %v.", title, err)
 		return
 	}
