@@ -264,8 +264,12 @@ func (s *Search) Resolved(res resolve.Resolution) (others, contacts []netip.Addr
 	return others, contacts, alone
 }
 
-// isOnlySeed reports whether all seeds were found, and are the node itself.
-func (s *Search) isOnlySeed() bool { return s.alone && s.lookups == allFound }
+// isOnlySeed reports whether the node is the only seed that exists. A name without an address leaves that in doubt
+// until the node has members, which have the same seeds and count as joined.
+func (s *Search) isOnlySeed() bool {
+	isSeed := slices.ContainsFunc(slices.Concat(s.found[:s.listed]...), s.IsOwn)
+	return s.alone && (s.lookups == allFound || (isSeed && s.Machine.Live() > 1))
+}
 
 // Found returns the result of the last lookups, for the protocol.
 func (s *Search) Found() catchup.Seeds {

@@ -240,3 +240,25 @@ func TestWhatACommandPrintsCountsLikeAListOfSeeds(t *testing.T) {
 		}
 	}
 }
+
+func TestASeedWithMembersNeedsNoOtherSeedToExist(t *testing.T) {
+	own, other := addr("10.0.0.1:7946"), addr("10.0.0.2:7946")
+	for name, c := range map[string]struct {
+		found   []netip.AddrPort
+		err     error
+		live    members
+		problem bool
+	}{
+		"a seed with members":    {[]netip.AddrPort{own}, resolve.ErrNoAddress, 3, false},
+		"a seed alone":           {[]netip.AddrPort{own}, resolve.ErrNoAddress, 1, true},
+		"no seed":                {nil, resolve.ErrNoAddress, 3, true},
+		"another seed is silent": {[]netip.AddrPort{own, other}, resolve.ErrNoAddress, 3, true},
+		"DNS is silent":          {[]netip.AddrPort{own}, errSilent, 3, true},
+	} {
+		s := search(t, Config{Seeds: []string{"a"}, Own: map[netip.AddrPort]bool{own: true}, Machine: c.live})
+		s.Resolved(resolve.Resolution{Found: [][]netip.AddrPort{c.found}, Errs: []error{c.err}})
+		if got := s.Problem(); (got != "") != c.problem {
+			t.Errorf("%s: the problem is %q", name, got)
+		}
+	}
+}
