@@ -41,7 +41,7 @@ func (c *Control) QueueDelay(now member.Time) time.Duration {
 	return max(waitsInTrip*c.waited(now), c.burst.longest())
 }
 
-// Starved reports whether a round trip waits for CPUs for longer than a probe period, and datagrams come, but no prompt
+// Starved reports whether a round trip waits for CPUs for a probe period or longer, and datagrams come, but no prompt
 // answers. That shows much earlier than the late answers for which a node falls back.
 func (c *Control) Starved(now member.Time) bool {
 	hears := now.Sub(max(c.silence.came, c.burst.answered)) < c.periods(unansweredPeriods)

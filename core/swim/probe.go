@@ -59,7 +59,7 @@ type prober struct {
 	judge    *judge
 
 	probe   probe
-	knocked probe       // the last one that failed behind a queue, and whose target's host may still refuse
+	knocked probe       // the last one that was starved or failed behind a queue, and whose target's host may still refuse
 	scouted probe       // the last one for which scout was called; its answer may come when the next has begun
 	next    member.Time // when the next probe begins
 	urgent  *entry      // the next target, if it is probed out of turn

@@ -201,7 +201,7 @@ func (r *runner) form() error {
 		return err
 	}
 	// If packets take longer than the rest, views may be right for a moment while accusations are on their way. Those
-	// show within two round trips.
+	// show within two round trips, of which only the latency above the rest counts, so that other networks need no wait.
 	steady := 4 * max(r.cluster.Network().Latency-rest, 0)
 	ok := r.await(formLimit, func() bool {
 		return r.cluster.Running() == r.n && r.ledger.converged() && r.cluster.Now()-r.ledger.rightAt >= steady
