@@ -3,7 +3,7 @@ module github.com/hearsay-gossip/hearsay/discover/grpcdiscover
 go 1.26.0
 
 require (
-	github.com/hearsay-gossip/hearsay v0.0.0-20261231182030-a8b84101fb52
+	github.com/hearsay-gossip/hearsay v0.0.0-20261231194813-31578df44f46
 	google.golang.org/grpc v1.63.2
 )
 

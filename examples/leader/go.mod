@@ -5,7 +5,7 @@ go 1.26.0
 
 require (
 	github.com/hashicorp/raft v1.7.3
-	github.com/hearsay-gossip/hearsay v0.0.0-20261231182030-a8b84101fb52
+	github.com/hearsay-gossip/hearsay v0.0.0-20261231194813-31578df44f46
 )
 
 require (
