@@ -110,8 +110,17 @@ func parse(name, text string) (Mutant, error) {
 	case !h.whole():
 		return m, fmt.Errorf("%w %s: its last hunk is shorter than it says", ErrPatch, name)
 	}
+	if m.Oracle {
+		m.files = append(m.files, onlyGuarantees)
+	}
 	return m, nil
 }
+
+// onlyGuarantees turns the inner invariants off. They would end a run before its fault reaches the oracle.
+var onlyGuarantees = file{path: "sim/check/check.go", hunks: []hunk{{
+	before: "if c.failed == nil {\n\t\tc.failed = ",
+	after:  "if c.failed == nil && (i >= Guarantee(1) || i == X1) {\n\t\tc.failed = ",
+}}}
 
 // startHunk begins a hunk of the last file, and reports whether there is one and
 // the line says how long the hunk is.
