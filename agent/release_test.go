@@ -66,6 +66,11 @@ var written = map[string]struct {
 		checkKeys(t, a, "dea7cb19", "f9e057bf")
 		checkStoredQuery(t, clientOf(t, a))
 	}},
+	"dca1d40": {"2b74c8a7", func(t *testing.T, a *Agent) {
+		checkServices(t, a)
+		checkKeys(t, a, "cab4fdd1", "65e8c419")
+		checkStoredQuery(t, clientOf(t, a))
+	}},
 }
 
 // A data directory of any release is read completely: the node's identity, its
@@ -90,7 +95,11 @@ func checkRelease(t *testing.T, release string) {
 	if len(a.disk.opened.Kept.Peers) != 1 || a.disk.opened.Kept.Peers[0].Name != "b" {
 		t.Errorf("it remembers %+v, want b", a.disk.opened.Kept.Peers)
 	}
-	checkShared(t, a, "last/a")
+	if slices.Contains(releases.Since(t, "dca1d40"), release) { // a confirmed copy is on the disk
+		checkShared(t, a, "last/a", "last/b")
+	} else {
+		checkShared(t, a, "last/a")
+	}
 	checkOwn(t, a, map[string]string{"role": "primary", "region": "region of a"})
 
 	cfgB.Seeds = []string{gossipOf(a)}
@@ -167,13 +176,6 @@ func checkStoredQuery(t *testing.T, c *client.Client) {
 	}
 }
 
-// releasesSince returns a release and all later ones.
-func releasesSince(t *testing.T, first string) []string {
-	t.Helper()
-	all := releases.All(t)
-	return all[slices.Index(all, first):]
-}
-
 const managementToken = "the-management-token-of-the-test"
 
 // enforcing returns a configuration with ACLs.
@@ -215,7 +217,7 @@ func checkTokens(t *testing.T, a *Agent) {
 
 func TestTokensOfEveryReleaseKeepTheirRights(t *testing.T) {
 	testsize.Slow(t)
-	for _, release := range releasesSince(t, "5441aec") {
+	for _, release := range releases.Since(t, "5441aec") {
 		t.Run(release, func(t *testing.T) {
 			t.Parallel()
 			cfgA, cfgB := leftBy(t, release)
@@ -241,13 +243,13 @@ func restore(t *testing.T, c *client.Client, release string, options client.Rest
 }
 
 func TestBackupsOfEveryReleaseAreRestored(t *testing.T) {
-	for _, release := range releasesSince(t, "5441aec") {
+	for _, release := range releases.Since(t, "5441aec") {
 		t.Run(release, func(t *testing.T) {
 			t.Parallel()
 			cfg, _ := leftBy(t, release)
 			cfg.DataDir = ""
 			a := start(t, cfg)
-			hasTokens := slices.Contains(releasesSince(t, "22380f5"), release) // which an agent without ACLs refuses
+			hasTokens := slices.Contains(releases.Since(t, "22380f5"), release) // which an agent without ACLs refuses
 			restore(t, clientOf(t, a), release, client.RestoreOptions{KeysOnly: hasTokens})
 			checkShared(t, a)
 			awaitCatalog(t, a, map[string]string{"ipp": "printer:631"})
@@ -256,7 +258,7 @@ func TestBackupsOfEveryReleaseAreRestored(t *testing.T) {
 }
 
 func TestRecordsInBackupsOfEveryReleaseAreRestored(t *testing.T) {
-	for _, release := range releasesSince(t, "22380f5") {
+	for _, release := range releases.Since(t, "22380f5") {
 		t.Run(release, func(t *testing.T) {
 			t.Parallel()
 			cfg, _ := leftBy(t, release)
@@ -272,7 +274,7 @@ func TestRecordsInBackupsOfEveryReleaseAreRestored(t *testing.T) {
 
 func TestRolesAndReadableSecretsOfEveryReleaseAreKept(t *testing.T) {
 	testsize.Slow(t)
-	for _, release := range releasesSince(t, "3ce7098") {
+	for _, release := range releases.Since(t, "3ce7098") {
 		t.Run(release+"/directory", func(t *testing.T) {
 			t.Parallel()
 			cfgA, cfgB := leftBy(t, release)
@@ -283,6 +285,7 @@ func TestRolesAndReadableSecretsOfEveryReleaseAreKept(t *testing.T) {
 				t.Fatal(err)
 			}
 			checkRoles(t, a)
+			checkEditedCopy(t, a, release)
 		})
 		t.Run(release+"/backup", func(t *testing.T) {
 			t.Parallel()
@@ -291,6 +294,7 @@ func TestRolesAndReadableSecretsOfEveryReleaseAreKept(t *testing.T) {
 			a := start(t, keepingSecrets(t, cfg))
 			restore(t, holderOf(t, a, managementToken), release, client.RestoreOptions{})
 			checkRoles(t, a)
+			checkEditedCopy(t, a, release)
 		})
 	}
 }
@@ -322,6 +326,18 @@ func checkRoles(t *testing.T, a *Agent) {
 	}
 	if err := holderOf(t, a, secret).Put(t.Context(), "config/mode", nil, client.Terms{}); err == nil {
 		t.Error("it may write")
+	}
+}
+
+// checkEditedCopy checks that a token from Consul that was changed is still known as a copy, if the release has stored that.
+func checkEditedCopy(t *testing.T, a *Agent, release string) {
+	t.Helper()
+	if !slices.Contains(releases.Since(t, "dca1d40"), release) {
+		return
+	}
+	token, err := holderOf(t, a, managementToken).Token(t.Context(), "44444444-0000-4000-8000-000000000000")
+	if err != nil || !token.EditedCopy || token.Description != "edited" {
+		t.Errorf("the token is %+v, %v, want an edited copy", token, err)
 	}
 }
 

@@ -19,15 +19,21 @@ import (
 	"github.com/hearsay-gossip/hearsay/client"
 	"github.com/hearsay-gossip/hearsay/client/api"
 	"github.com/hearsay-gossip/hearsay/internal/lab/ports"
+	"github.com/hearsay-gossip/hearsay/internal/lab/releases"
 )
 
-// TestRollingUpgrade replaces the agents of the last release with the current build,
-// one after the other, and then downgrades them the same way. The running agents write,
+// TestRollingUpgrade replaces the agents of a release with the current build,
+// one after the other, and then downgrades them the same way. The running agents read, write,
 // delete, send events and query each other all the time, whatever their release, and no
 // data or service is lost. The ring key is replaced while both releases run, by an agent
 // of each, and once more before the way back.
 func TestRollingUpgrade(t *testing.T) {
-	old := lastRelease(t)
+	for _, release := range releases.Since(t, releases.OldestToRoll) {
+		t.Run(release, func(t *testing.T) { rollAndBack(t, buildRelease(t, release)) })
+	}
+}
+
+func rollAndBack(t *testing.T, old string) {
 	plans := keyed(t, 3)
 	for i := range plans {
 		plans[i].program, plans[i].bind, plans[i].web = old, ports.Addr(t), ports.Addr(t)
@@ -63,11 +69,18 @@ func (f *fleet) replaceKey(at *agent) {
 	}
 }
 
-// lastRelease builds the program of the last release, beside the one under test.
+// lastRelease builds the program of the last release.
 func lastRelease(t *testing.T) string {
 	t.Helper()
-	source, program := t.TempDir(), filepath.Join(filepath.Dir(binary), "last-release")
-	if out, err := exec.CommandContext(t.Context(), "../tools/release", source).CombinedOutput(); err != nil {
+	all := releases.All(t)
+	return buildRelease(t, all[len(all)-1])
+}
+
+// buildRelease builds the program of a release, beside the one under test.
+func buildRelease(t *testing.T, name string) string {
+	t.Helper()
+	source, program := t.TempDir(), filepath.Join(filepath.Dir(binary), "release-"+name)
+	if out, err := exec.CommandContext(t.Context(), "../tools/release", source, name).CombinedOutput(); err != nil {
 		if os.Getenv("CI") != "true" {
 			t.Skipf("%s", out)
 		}
@@ -76,7 +89,7 @@ func lastRelease(t *testing.T) string {
 	build := exec.CommandContext(t.Context(), "go", "build", "-trimpath", "-o", program, "./cmd/hearsay")
 	build.Dir = source
 	if out, err := build.CombinedOutput(); err != nil {
-		t.Fatalf("build the last release: %v\n%s", err, out)
+		t.Fatalf("build release %s: %v\n%s", name, err, out)
 	}
 	return program
 }

@@ -5,6 +5,7 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"testing"
 )
 
@@ -28,4 +29,14 @@ func All(t testing.TB) (names []string) {
 		t.Fatalf("no releases were found in tools/release: %v", err)
 	}
 	return names
+}
+
+// OldestToRoll is the oldest release from which a running cluster can go straight to today's code, and back.
+const OldestToRoll = "3ce7098"
+
+// Since returns a release and all later ones.
+func Since(t *testing.T, first string) []string {
+	t.Helper()
+	all := All(t)
+	return all[slices.Index(all, first):]
 }

@@ -27,7 +27,7 @@ var (
 	logPath     = flag.String("log", "", "add the requests in this file, which testdata/tap has written")
 	clientName  = flag.String("client", "", "the name of their client")
 	comment     = flag.String("comment", "", "the command that has recorded them")
-	releasesDir = flag.String("releases", "", "ask the releases, whose programs are NAME/hearsay in this directory")
+	releasesDir = flag.String("releases", "", "ask those releases whose programs are NAME/hearsay in this directory")
 )
 
 // tapped is a line of the log.
@@ -157,7 +157,12 @@ func TestAskReleases(t *testing.T) {
 		c.releases = releases.All(t)
 		for _, s := range c.sessions {
 			for column, release := range c.releases {
-				for i, status := range askRelease(t, filepath.Join(*releasesDir, release, "hearsay"), s) {
+				program := filepath.Join(*releasesDir, release, "hearsay")
+				isUnasked := func(r *request) bool { return len(r.statuses) <= column }
+				if _, err := os.Stat(program); err != nil && !slices.ContainsFunc(s.requests, isUnasked) {
+					continue
+				}
+				for i, status := range askRelease(t, program, s) {
 					s.requests[i].statuses = append(s.requests[i].statuses[:column], status)
 				}
 			}
