@@ -32,7 +32,7 @@ type lists struct {
 	create func(ctx context.Context, n *listNode, cfg *memberlist.Config) error
 	key    []byte // empty: plaintext
 	meter  benchcluster.Meter
-	nodes  []*listNode // [0] is the seed
+	nodes  []*listNode // the seeds come first
 	joins  sync.WaitGroup
 	stop   context.CancelFunc // nil before Start
 	copies atomic.Uint64
@@ -49,7 +49,7 @@ type listNode struct {
 	shutdown func() error // may be called twice
 }
 
-// Start implements [benchcluster.Cluster]. The seed comes first, since its address is not known
+// Start implements [benchcluster.Cluster]. The seeds come first, since their addresses are not known
 // earlier; all others start and join at once, unless they are staggered.
 func (c *lists) Start(ctx context.Context, nodes int) error {
 	ctx, c.stop = context.WithCancel(ctx)
@@ -60,20 +60,32 @@ func (c *lists) Start(ctx context.Context, nodes int) error {
 	for i := range nodes {
 		c.nodes = append(c.nodes, &listNode{index: i, shutdown: func() error { return nil }})
 	}
-	if err := c.open(ctx, c.nodes[0]); err != nil {
-		return err
-	}
-	seeds := []string{c.nodes[0].list.LocalNode().Address()}
-	return benchcluster.Together(nodes-1, func(i int) error {
-		n := c.nodes[i+1]
-		time.Sleep(time.Duration(n.index) * c.setup.Stagger)
+	var seeds []string
+	for _, n := range c.nodes[:c.setup.SeedsAmong(nodes)] {
 		if err := c.open(ctx, n); err != nil {
 			return err
 		}
-		c.joins.Go(func() { // Full tells whether it has joined
-			_ = harness.Until(ctx, joinRetry, "joined", func() bool { _, err := n.join(seeds); return err == nil })
-		})
+		c.join(ctx, n, seeds)
+		seeds = append(seeds, n.list.LocalNode().Address())
+	}
+	return benchcluster.Together(nodes-len(seeds), func(i int) error {
+		n := c.nodes[len(seeds)+i]
+		time.Sleep(time.Duration(i+1) * c.setup.Stagger)
+		if err := c.open(ctx, n); err != nil {
+			return err
+		}
+		c.join(ctx, n, seeds)
 		return nil
+	})
+}
+
+// join tries the seeds in the background, if there are any. Full tells whether the node has joined.
+func (c *lists) join(ctx context.Context, n *listNode, seeds []string) {
+	if len(seeds) == 0 {
+		return
+	}
+	c.joins.Go(func() {
+		_ = harness.Until(ctx, joinRetry, "joined", func() bool { _, err := n.join(seeds); return err == nil }) // it fails only at the end
 	})
 }
 

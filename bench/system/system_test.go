@@ -19,7 +19,7 @@ func TestEverySystemCarriesAndCountsAMessage(t *testing.T) {
 			defer cancel()
 			payload := bytes.Repeat([]byte{7}, 1024) // above Serf's default limit
 			var got sync.Map
-			c := Open(name, Setup{Setup: benchcluster.Setup{Sealed: true}, Size: len(payload), Deliver: func(node int, p []byte) {
+			c := Open(name, Setup{Setup: benchcluster.Production(), Size: len(payload), Deliver: func(node int, p []byte) {
 				got.Store(node, bytes.Equal(p, payload))
 			}})
 			must := func(err error) {

@@ -21,7 +21,7 @@ func Cluster() harness.Workload {
 		Flags: func(flags *flag.FlagSet) {
 			flags.BoolVar(&setup.Sealed, "encrypt", true, "encrypt what nodes send")
 			flags.DurationVar(&setup.Stagger, "stagger", 0, "time between the starts of two nodes")
-			flags.IntVar(&setup.Metadata, "metadata", 0, "`bytes` of metadata of each node of memberlist or hearsay; above 0, its events get a subscriber, too")
+			setupFlags(flags, &setup.Setup)
 			flags.DurationVar(&o.Patience, "patience", 2*time.Minute, "longest wait for full views, and for the news of a crash")
 			flags.DurationVar(&o.Settle, "settle", 10*time.Second, "pause after the join, in which its rumors end")
 			flags.DurationVar(&o.Idle, "idle", 15*time.Second, "length of the idle phase")

@@ -35,19 +35,24 @@ type work func(context.Context, *session, *harness.Figures) error
 // messages completes a workload with what all workloads of messages share.
 func messages(w harness.Workload, do func(harness.Job) work) harness.Workload {
 	s, own := new(session), w.Flags
+	var settings benchcluster.Setup
 	w.Systems = []string{"hearsay", "gossipsub", "memberlist", "serf"}
 	w.Flags = func(flags *flag.FlagSet) {
 		flags.IntVar(&s.size, "size", 64, "`bytes` of a payload")
 		flags.BoolVar(&s.encrypt, "encrypt", false, "let memberlist and Serf encrypt, as the others always do")
 		flags.DurationVar(&s.settle, "settle", 2*time.Second, "pause after the join, in which its rumors end")
 		flags.DurationVar(&s.timeout, "timeout", 10*time.Second, "after which a node has missed a message")
+		setupFlags(flags, &settings)
 		own(flags)
 	}
 	w.Measure = func(ctx context.Context, j harness.Job, f *harness.Figures) error {
 		if s.size < sizeMin || s.size > sizeMax {
 			return fmt.Errorf("-size %d: want %d to %d", s.size, sizeMin, sizeMax)
 		}
-		setup := system.Setup{Size: s.size, Deliver: s.deliver}
+		if err := settings.Validate(); err != nil {
+			return err
+		}
+		setup := system.Setup{Setup: settings, Size: s.size, Deliver: s.deliver}
 		setup.Sealed = s.encrypt || j.System == "hearsay"
 		s.Broadcaster = system.Open(j.System, setup)
 		return s.run(ctx, j, do(j), f)

@@ -15,12 +15,16 @@ type benchCmd struct {
 // benchClusterCmd makes one measurement. Comparisons with other libraries, and
 // medians over several runs, are the work of the module bench.
 type benchClusterCmd struct {
-	Nodes    int           `default:"100" placeholder:"N" help:"Number of nodes. All join the same seed at the same time (default: ${default})."`
-	JSON     bool          `name:"json" help:"Print JSON."`
-	Metadata int           `placeholder:"BYTES" help:"Size of the metadata that each node publishes. If it is above 0, each node also has a subscriber for its events."`
-	Patience time.Duration `default:"2m" help:"How long to wait until all nodes know each other, and until they know of a crash (default: ${default})."`
-	Settle   time.Duration `default:"10s" help:"Pause after all nodes know each other, before the idle phase begins (default: ${default})."`
-	Idle     time.Duration `default:"15s" help:"Length of the idle phase, in which the cost is measured (default: ${default})."`
+	Nodes     int           `default:"100" placeholder:"N" help:"Number of nodes. All join the same seeds at the same time (default: ${default})."`
+	JSON      bool          `name:"json" help:"Print JSON."`
+	Metadata  int           `placeholder:"BYTES" help:"Size of the metadata that each node publishes. If it is above 0, each node also has a subscriber for its events."`
+	Seeds     int           `default:"1" placeholder:"N" help:"Number of seeds. They start first, and all nodes have the same list (default: ${default})."`
+	Disk      bool          `help:"Give each node a data directory. These are made in the temporary directory, and removed at the end."`
+	Facts     int           `placeholder:"N" help:"Number of shared facts of 100 bytes that a seed writes first. The join lasts until all nodes have them."`
+	WaitReady bool          `help:"Call WaitReady at each node. The join lasts until all are ready."`
+	Patience  time.Duration `default:"2m" help:"How long to wait until all nodes know each other, and until they know of a crash (default: ${default})."`
+	Settle    time.Duration `default:"10s" help:"Pause after all nodes know each other, before the idle phase begins (default: ${default})."`
+	Idle      time.Duration `default:"15s" help:"Length of the idle phase, in which the cost is measured (default: ${default})."`
 }
 
 // benchPoll is how often the benchmark checks whether all views are full. A check is cheap.
@@ -30,7 +34,7 @@ func (c *benchClusterCmd) Run(t *terminal) error {
 	options := benchcluster.Options{
 		Nodes: c.Nodes, Patience: c.Patience, Poll: benchPoll, Settle: c.Settle, Idle: c.Idle,
 	}
-	setup := benchcluster.Setup{Sealed: true, Metadata: c.Metadata}
+	setup := benchcluster.Setup{Sealed: true, Metadata: c.Metadata, Seeds: c.Seeds, Disk: c.Disk, Facts: c.Facts, WaitReady: c.WaitReady}
 	if err := errors.Join(options.Validate(), setup.Validate()); err != nil {
 		return errors.Join(err, silent{errUsage})
 	}
@@ -46,6 +50,8 @@ func (c *benchClusterCmd) Run(t *terminal) error {
 	}
 	result.Library, result.Version = benchcluster.Library, version()
 	result.Sealed, result.Metadata = setup.Sealed, setup.Metadata
+	result.Seeds, result.Disk = setup.SeedsAmong(c.Nodes), setup.Disk
+	result.Facts, result.WaitReady = setup.Facts, setup.WaitReady
 	if c.JSON {
 		return printJSON(t.stdout, result)
 	}

@@ -2,7 +2,7 @@
 //
 // A measurement has three phases, all in one process over loopback sockets:
 //
-//	join    every node starts at once and joins one seed; the phase ends when
+//	join    every node starts at once and joins the seeds; the phase ends when
 //	        every node lists every node, or when patience runs out
 //	settle  nothing is asked of the nodes, so that rumors of the join die out
 //	idle    nothing is asked of the nodes, and everything they do is counted

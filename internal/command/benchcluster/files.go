@@ -10,6 +10,8 @@ const (
 	// connection or two, and every connection has both its ends here. Eight
 	// leaves room for a pool of connections as well.
 	filesPerNode = 8
+	// A data directory has a lock and a log for the state, and the same for the facts.
+	filesPerDisk = 4
 	// The rest of the process: standard streams, the poller, files of the
 	// name resolver.
 	filesBase = 64

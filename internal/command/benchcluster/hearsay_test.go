@@ -4,6 +4,8 @@ import (
 	"context"
 	"io"
 	"net"
+	"os"
+	"slices"
 	"testing"
 	"time"
 
@@ -34,6 +36,29 @@ func TestNodesBecomeFull(t *testing.T) {
 				t.Errorf("%v goroutines a node, want one for each socket and one for the protocol", r.GoroutinesPerNode)
 			}
 		})
+	}
+}
+
+func TestAFullClusterOfProductionIsReadyAndHasItsFactsOnDisks(t *testing.T) {
+	testsize.Slow(t)
+	for _, nodes := range []int{2, 4} { // fewer than the seeds, and more
+		c := NewNodes(Production())
+		if err := c.Start(t.Context(), nodes); err != nil {
+			t.Fatal(err, c.Close())
+		}
+		await(t.Context(), c.Full, time.Millisecond)
+		for i, n := range c.All() {
+			facts := slices.Collect(n.Facts("").All())
+			if ready, saved := n.Ready(), n.Sync(t.Context()); ready != nil || saved != nil || len(facts) != Production().Facts {
+				t.Errorf("node %d of %d has %d facts; ready: %v; saved: %v", i, nodes, len(facts), ready, saved)
+			}
+		}
+		if err := c.Close(); err != nil {
+			t.Error(err)
+		}
+		if _, err := os.Stat(c.dir); err == nil {
+			t.Errorf("%s is left behind", c.dir)
+		}
 	}
 }
 

@@ -6,7 +6,7 @@ import "context"
 // called once and Close once; the other methods are called between them, from
 // one goroutine, and often enough that they should cost little.
 type Cluster interface {
-	// Start creates the given number of nodes, the first of which is the seed of all
+	// Start creates the given number of nodes, the first of which are the seeds of all
 	// others. It returns when every node has its sockets and has begun to join. Joining
 	// goes on in the background, with retries, until ctx ends. After an error the cluster
 	// still has to be closed.
@@ -61,6 +61,12 @@ type Result struct {
 	Sealed   bool   `json:"sealed"`  // datagrams and streams were encrypted
 	Nodes    int    `json:"nodes"`
 	Metadata int    `json:"metadata_bytes"` // of each node; see [Setup]
+
+	// These are those of the [Setup].
+	Seeds     int  `json:"seeds,omitempty"`
+	Disk      bool `json:"disk,omitempty"`
+	Facts     int  `json:"facts,omitempty"`
+	WaitReady bool `json:"wait_ready,omitempty"`
 
 	FullSeconds float64 `json:"full_s"`          // from Start to full views; time waited when FullOK is false
 	FullOK      bool    `json:"full_ok"`         // all views were full before patience ran out

@@ -25,32 +25,6 @@ type Options struct {
 	Idle     time.Duration // length of the idle phase
 }
 
-// Setup says what the nodes of a cluster do.
-type Setup struct {
-	// Sealed nodes encrypt datagrams and streams. Records are signed and verified in any case.
-	Sealed bool
-	// Metadata is the size of the value that each node publishes about itself, in bytes. If it is
-	// more than 0, the program also subscribes to the events of each node.
-	Metadata int
-	// Stagger is the time between the starts of two nodes; 0 starts all at once. It lets a cluster
-	// form whose joins would overload the machine.
-	Stagger time.Duration
-}
-
-// MetadataMax is the largest [Setup.Metadata] that all libraries can carry.
-const MetadataMax = 512
-
-// Validate returns an error if no cluster can be made of s.
-func (s Setup) Validate() error {
-	if s.Metadata < 0 || s.Metadata > MetadataMax {
-		return fmt.Errorf("%w: %d bytes of metadata, want 0 to %d", ErrOptions, s.Metadata, MetadataMax)
-	}
-	if s.Stagger < 0 {
-		return fmt.Errorf("%w: stagger of %v, want 0 or more", ErrOptions, s.Stagger)
-	}
-	return nil
-}
-
 // Validate returns everything that is wrong with o, joined.
 func (o Options) Validate() error {
 	var errs []error
