@@ -83,12 +83,13 @@ func (m *Memberlist) look(id member.NodeID, answered bool) {
 	case !seen.Live() || seen.Unreachable && !answered:
 		m.change(func(now time.Time) { m.check(m.doubtAbout(m.processes.known[id], now)) })
 	default:
-		m.place(seen)
+		m.place(seen, answered)
 	}
 }
 
-// place takes a live member, if its record is here and the program accepts it.
-func (m *Memberlist) place(seen hearsay.Member) {
+// place takes a live member, if its record is here and the program accepts it. A new one that has
+// probably ended must answer first, unless probes are off: then nobody would ask.
+func (m *Memberlist) place(seen hearsay.Member, answered bool) {
 	meta := m.node.MetaOf(seen.ID)
 	node, err := decodeRecord(meta[recordKey])
 	if err != nil {
@@ -100,15 +101,18 @@ func (m *Memberlist) place(seen hearsay.Member) {
 		base:   decodeBase(meta[baseKey]),
 		id:     seen.ID, epoch: seen.Epoch, self: seen.Self, incarnation: seen.Incarnation, since: seen.Since,
 	}
-	switch old := m.process(p.id); {
+	old := m.process(p.id)
+	switch {
 	case old != nil && old.epoch == p.epoch && old.base == p.base && old.node.equal(node):
 		return
 	case !p.self && (old == nil && m.refusesPlaintext() || !m.accepts(node)):
 		return
 	}
+	mayAsk := old == nil && !answered && !p.self && m.settings.ProbeInterval > 0
+	replaced := mayAsk && m.hasSuccessor(&seen)
 	m.change(func(now time.Time) {
-		if now.Before(m.unproven[node.Name]) && m.processes.known[p.id] == nil {
-			delete(m.unproven, node.Name)
+		accused := mayAsk && now.Before(m.unproven[node.Name])
+		if replaced || accused {
 			m.giveUp(p, now)
 			m.check(m.doubts[p.id])
 		}
@@ -119,13 +123,24 @@ func (m *Memberlist) place(seen hearsay.Member) {
 	})
 }
 
+// hasSuccessor reports whether a later process has or had the name and address of a member. hearsay keeps those that are
+// gone, and sends them to a new node. So that node finds out what the others have seen happen; see [process.replaces].
+func (m *Memberlist) hasSuccessor(of *hearsay.Member) bool {
+	members := m.node.Members()
+	for i := range members {
+		if other := &members[i]; other.Addr == of.Addr && other.Name == of.Name && other.Epoch > of.Epoch && !other.Self {
+			return true
+		}
+	}
+	return false
+}
+
 // distrust takes the members of the answer to a join. hearsay's own answer lists a suspect as alive, but
-// memberlist does not report one to a new node. So it has to answer first, unless probes are off: then nobody would ask.
+// memberlist does not report one to a new node. So it has to answer first, as does a process with the name of one that is gone.
 func (m *Memberlist) distrust(members []legacyMember) {
 	m.change(func(now time.Time) {
 		for _, each := range members {
-			accused := each.State == legacySuspect || each.State == legacyDead
-			if accused && each.Name != m.name && m.settings.ProbeInterval > 0 {
+			if each.State != legacyAlive {
 				m.unproven[each.Name] = now.Add(m.patience())
 			}
 		}
