@@ -98,10 +98,11 @@ type (
 	//
 	//	// PutAll writes facts one after another, much faster than as many calls of [Facts.Put]. It skips
 	//	// a write if the key already has the same value and flags, and neither of the two has a TTL or a
-	//	// lease.
+	//	// lease. It skips nothing while the node is stale or misses members, since another member may then
+	//	// have another value.
 	//	//
 	//	// PutAll stops at the first write that fails. taken is how many writes come before that one, and
-	//	// changed how many of these were not skipped. On [ErrFactsBusy] wait a little and continue with
+	//	// changed how many of these were new to this node. On [ErrFactsBusy] wait a little and continue with
 	//	// writes[taken:]. Errors are those of [Facts.Put].
 	//	func (f Facts) PutAll(ctx context.Context, writes []FactWrite) (taken, changed int, err error)
 	//

@@ -21,19 +21,22 @@ const putBatch = 64
 
 // PutAll writes facts one after another, much faster than as many calls of [Facts.Put]. It skips
 // a write if the key already has the same value and flags, and neither of the two has a TTL or a
-// lease.
+// lease. It skips nothing while the node is stale or misses members, since another member may then
+// have another value.
 //
 // PutAll stops at the first write that fails. taken is how many writes come before that one, and
-// changed how many of these were not skipped. On [ErrFactsBusy] wait a little and continue with
+// changed how many of these were new to this node. On [ErrFactsBusy] wait a little and continue with
 // writes[taken:]. Errors are those of [Facts.Put].
 func (f Facts) PutAll(ctx context.Context, writes []FactWrite) (taken, changed int, err error) {
 	for batch := range slices.Chunk(writes, putBatch) {
 		var refused error
 		err := f.replica.Write(ctx, func(m Machine, step func(core.Input)) {
+			maySkip := f.lacksNothing()
 			for i := range batch {
 				w := &batch[i]
 				in, err := f.On(w.Terms).write(w.Key, w.Value)
-				if err == nil && holds(m.Shared(in.Key), w) {
+				isHeld := err == nil && holds(m.Shared(in.Key), w)
+				if isHeld && maySkip {
 					taken++
 					continue
 				}
@@ -46,7 +49,9 @@ func (f Facts) PutAll(ctx context.Context, writes []FactWrite) (taken, changed i
 					return
 				}
 				taken++
-				changed++
+				if !isHeld {
+					changed++
+				}
 			}
 		})
 		if err = errors.Join(err, refused); err != nil {
@@ -54,6 +59,17 @@ func (f Facts) PutAll(ctx context.Context, writes []FactWrite) (taken, changed i
 		}
 	}
 	return taken, changed, nil
+}
+
+// lacksNothing reports whether the node has evidence that no member has other facts than it. Real and
+// simulated nodes know that; any other replica has no members.
+func (f Facts) lacksNothing() bool {
+	r, ok := f.replica.(interface{ Freshness() Freshness })
+	if !ok {
+		return true
+	}
+	fresh := r.Freshness()
+	return fresh.Age == 0 && len(fresh.Missing) == 0 && len(fresh.Behind) == 0
 }
 
 // holds reports whether a key already has what is to be written, without a TTL or a lease.

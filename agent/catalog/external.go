@@ -2,6 +2,7 @@ package catalog
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"sync"
@@ -47,6 +48,13 @@ func (s *externals) DeregisterNode(ctx context.Context, node, serviceID, checkID
 	node = s.ExternalName(node)
 	facts := records.Externals.Facts(s.cfg.Node)
 	keys := services.ExternalDeletes(facts.Snapshot().Below(services.ExternalKeys(node)), serviceID, checkID)
+	named := services.ExternalKeyOf(node, serviceID, checkID)
+	if _, known := facts.Get(named); !known {
+		err := records.Externals.Delete(ctx, s.cfg.Node, named)
+		if err != nil && !errors.Is(err, hearsay.ErrFactKey) { // nothing is registered under such a key
+			return fmt.Errorf("deregister node %q: %w", node, err)
+		}
+	}
 	for _, key := range keys {
 		if _, err := facts.Delete(ctx, key); err != nil {
 			return fmt.Errorf("deregister node %q: %w", node, err)

@@ -239,7 +239,11 @@ func (h *consulCatalog) deregister(w http.ResponseWriter, r *http.Request, body 
 		if n := c.NodeNamed(body.Node); n != nil && dc != "" && n.Datacenter != dc {
 			return badRequest("node " + quote(n.Name) + " is in " + quote(n.Datacenter) + ", not in " + quote(dc))
 		}
-		if !hasExternal(h.node, &body) { // Consul answers true all the same
+		switch {
+		case hasExternal(h.node, &body):
+		case h.staleness().Age > 0:
+			addProblem(w, "this agent is stale and does not have that: it is removed if others have it, but what belongs to it may stay")
+		default: // Consul answers true all the same
 			addProblem(w, "nothing was removed: no node without an agent has that; members remove their own services")
 		}
 		return c.DeregisterNode(r.Context(), body.Node, body.ServiceID, body.CheckID)

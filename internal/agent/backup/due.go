@@ -15,7 +15,7 @@ const dueKey = "due"
 func SetDue(ctx context.Context, node records.Node, within time.Duration) (err error) {
 	facts := records.Backups.Facts(node)
 	if within == 0 {
-		_, err = facts.Delete(ctx, dueKey)
+		err = records.Backups.Delete(ctx, node, dueKey)
 	} else {
 		_, err = facts.Put(ctx, dueKey, facts.Now().Add(within).UTC().Format(time.RFC3339))
 	}

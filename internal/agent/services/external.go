@@ -185,6 +185,17 @@ func (s *externals) ExternalName(name string) string {
 // ExternalKeys returns how the keys of the facts about a node from outside begin.
 func ExternalKeys(name string) string { return externalKey(name) + "/" }
 
+// ExternalKeyOf returns the key of a service or a check of a node from outside, or of the node if neither is named.
+func ExternalKeyOf(node, serviceID, checkID string) string {
+	switch {
+	case serviceID != "":
+		return externalKey(node, "service", serviceID)
+	case checkID != "":
+		return externalKey(node, "check", checkID)
+	}
+	return externalKey(node, "node")
+}
+
 // ExternalDeletes returns the keys to delete, among the facts about a node from outside, to remove a
 // service or a check, or the whole node if neither is named. Their order lets no service outlast its
 // checks.

@@ -1,0 +1,100 @@
+package catalog
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/hearsay-gossip/hearsay"
+)
+
+func printer(port int) External {
+	return External{Node: Node{Name: "printer", Address: "192.0.2.1"}, Service: &Service{Name: "ipp", Port: port}}
+}
+
+// isolateLast cuts off the last of three nodes, until all have noticed it.
+func (c *cluster) isolateLast() {
+	c.pass(10 * time.Second)
+	c.partition(2)
+	c.pass(15 * time.Second)
+}
+
+func (c *cluster) heal() {
+	c.partition(0)
+	c.pass(time.Minute)
+}
+
+func TestARegistrationThatEqualsOldDataIsMadeOnEitherSide(t *testing.T) {
+	for _, writer := range []int{0, 2} {
+		inCluster(t, 3, func(t *testing.T, c *cluster) {
+			c.must(c.RegisterNode(t.Context(), printer(631)))
+			c.isolateLast()
+			c.must(c.all[2-writer].RegisterNode(t.Context(), printer(632)))
+			c.pass(time.Second)
+			c.must(c.all[writer].RegisterNode(t.Context(), printer(631)))
+			c.heal()
+			for i, one := range c.all {
+				if port := one.Service("ipp").Instances[0].Service.Port; port != 631 {
+					t.Errorf("node %d has port %d, but node %d has registered 631 later", i, port, writer)
+				}
+			}
+		})
+	}
+}
+
+func TestOnlyACurrentNodeSkipsAnEqualWrite(t *testing.T) {
+	inCluster(t, 3, func(t *testing.T, c *cluster) {
+		facts := c.nodes[2].Facts("")
+		put := func(want int) hearsay.Dot {
+			taken, changed, err := facts.PutAll(t.Context(), []hearsay.FactWrite{{Key: "k", Value: "v"}})
+			if taken != 1 || changed != want || err != nil {
+				t.Errorf("%d taken, %d changed, %v; want %d changed", taken, changed, err, want)
+			}
+			fact, _ := facts.Get("k")
+			return fact.Dot
+		}
+		first := put(1)
+		c.pass(10 * time.Second)
+		current := put(0)
+		c.isolateLast()
+		if stale := put(0); current != first || stale == first {
+			t.Errorf("the first write is %v, the value at a current node %v, and at a stale one %v", first, current, stale)
+		}
+	})
+}
+
+func TestAStaleNodeDeregistersWhatItLacks(t *testing.T) {
+	for _, service := range []string{"", "ipp"} {
+		inCluster(t, 3, func(t *testing.T, c *cluster) {
+			c.isolateLast()
+			c.must(c.RegisterNode(t.Context(), printer(631)))
+			c.pass(time.Second)
+			c.must(c.all[2].DeregisterNode(t.Context(), "printer", service, ""))
+			c.heal()
+			for i, one := range c.all {
+				if len(one.Service("ipp").Instances) > 0 {
+					t.Errorf("node %d offers the printer after the deregistration of service %q", i, service)
+				}
+			}
+		})
+	}
+}
+
+func TestAnOverrideThatEqualsOldTagsIsMadeOrFails(t *testing.T) {
+	inCluster(t, 3, func(t *testing.T, c *cluster) {
+		owner, primary := c.nodes[0].Self().ID, []string{"primary"}
+		c.must(c.Register(Registration{Service: Service{Name: "db", Tags: primary, EnableTagOverride: true}}, false))
+		c.isolateLast()
+		c.must(c.OverrideTags(t.Context(), owner, "db", []string{"standby"}))
+		if err := c.all[2].OverrideTags(t.Context(), owner, "db", primary); !errors.Is(err, context.DeadlineExceeded) {
+			t.Errorf("at a node that is cut off: %v", err)
+		}
+		c.heal()
+		c.must(c.all[2].OverrideTags(t.Context(), owner, "db", primary))
+		if tags := c.Service("db").Instances[0].Service.Tags; !slices.Equal(tags, primary) {
+			t.Errorf("the tags are %q", tags)
+		}
+	})
+}
