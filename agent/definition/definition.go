@@ -51,7 +51,7 @@ func (r *reader) serviceWithoutMesh(o *object) catalog.Registration {
 	if r.mesh(o) {
 		r.errs = append(r.errs, ErrMesh)
 	}
-	out, _ := r.service(o)
+	out, _, _ := r.service(o)
 	return out
 }
 
@@ -74,8 +74,9 @@ type part struct {
 	broken bool
 }
 
-// service reads a service, and returns the position of each of its checks.
-func (r *reader) service(o *object) (out catalog.Registration, checks []part) {
+// service reads a service, and returns the position of each of its checks. unread has the keys of checks
+// in which no key is known.
+func (r *reader) service(o *object) (out catalog.Registration, checks []part, unread []field) {
 	s := catalog.Service{
 		ID: o.text("id"), Name: o.text("name", "service"), Tags: o.texts("tags"), Address: o.text("address"), Port: o.number("port"),
 		SocketPath: o.text("socketpath"), Meta: o.table("meta"), EnableTagOverride: o.truth("enabletagoverride"),
@@ -112,6 +113,7 @@ func (r *reader) service(o *object) (out catalog.Registration, checks []part) {
 		r.unknown(k, "a check")
 		if len(r.errs) == before && reflect.ValueOf(d).IsZero() {
 			r.doubt(v.at, "an empty check has no effect")
+			unread = append(unread, k.rest()...)
 			continue
 		}
 		out.Checks, checks = append(out.Checks, d), append(checks, part{v.at, len(r.errs) > before})
@@ -124,7 +126,7 @@ func (r *reader) service(o *object) (out catalog.Registration, checks []part) {
 	if s.Name != "" && !catalog.Askable(s.Name) {
 		r.warn(o.at, "%q cannot be found over DNS, where names have up to 63 letters, digits, hyphens and underscores", s.Name)
 	}
-	return out, checks
+	return out, checks, unread
 }
 
 // onlyDefault refuses namespaces and partitions other than the default one, since the service would

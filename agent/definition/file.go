@@ -95,6 +95,9 @@ func Read(source string, data []byte) (File, error) {
 	for _, v := range o.objects("checks", "check") {
 		r.addCheck(v)
 	}
+	for _, key := range misspeltChecks(o) {
+		r.addStandIns(key)
+	}
 	r.settings(o)
 	r.out.Warnings = r.warnings
 	slices.SortStableFunc(r.out.Warnings, func(a, b Warning) int { return cmp.Compare(a.Line, b.Line) })
@@ -113,7 +116,7 @@ func (r *fileReader) addService(o *object) {
 	if r.mesh(o) {
 		r.warn(o.at, "hearsay has no service mesh: kind, connect and proxy have no effect")
 	}
-	s, checks := r.service(o)
+	s, checks, unread := r.service(o)
 	r.unknown(o, "a service")
 	r.adaptService(o, &s.Service)
 	s.Source, s.Service.ID = r.source, cmp.Or(s.Service.ID, s.Service.Name)
@@ -129,6 +132,11 @@ func (r *fileReader) addService(o *object) {
 			r.warn(earlier, "check %q has no effect: the check in line %d has the same ID", d.ID, checks[i].at.line)
 		}
 		places[d.ID] = checks[i].at
+	}
+	if keys := append(misspeltChecks(o), unread...); len(keys) > 0 { // only now, so that the other checks keep their IDs
+		d := r.standIn(keys[0], s.Service.ID)
+		s.Checks = append(s.Checks, d)
+		places[d.ID] = keys[0].at
 	}
 	if len(r.errs) > before {
 		return

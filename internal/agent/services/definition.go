@@ -64,6 +64,9 @@ type Definition struct {
 	DeregisterAfter time.Duration `json:",omitzero"`
 }
 
+// MisspeltPrefix begins the ID of a check that stands in for one under a misspelt key of a file.
+const MisspeltPrefix = "_misspelt_key:"
+
 // Kind is the way in which a check is made.
 type Kind string
 
