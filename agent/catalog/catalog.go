@@ -37,7 +37,7 @@ func Start(cfg Config) (*Catalog, error) {
 	}
 	machine, err := services.New(time.Now(), services.Config{
 		Self: cfg.Node.Self(), Meta: maps.Collect(cfg.Node.Meta().All()), Saved: cfg.Saved, Guard: cfg.Guard, Datacenter: cfg.Datacenter,
-		OutputInterval: cfg.OutputInterval, DiscardOutput: cfg.DiscardOutput,
+		OutputInterval: cfg.OutputInterval, DiscardOutput: cfg.DiscardOutput, Unpublished: cfg.PublishAtRun,
 	})
 	if err != nil {
 		return nil, err
@@ -45,6 +45,7 @@ func Start(cfg Config) (*Catalog, error) {
 	cfg.Saved = nil
 	c := &Catalog{common: common{cfg: cfg, machine: machine, writes: make(chan []services.Write, 1)}}
 	all := &c.common
+	all.door = all.step
 	c.ctx, c.cancel = context.WithCancel(context.Background())
 	c.Reader, c.Own, c.members.common, c.externals.common = &Reader{all}, &Own{all}, all, all
 	c.overrides = overrides{all, c.Reader}

@@ -10,8 +10,12 @@ import (
 	"github.com/hearsay-gossip/hearsay/internal/agent/services"
 )
 
+// door keeps the embedded field out of the API.
+type door = services.Door
+
 // common drives the state machine. All parts of a catalogue share it.
 type common struct {
+	door
 	cfg     Config
 	ctx     context.Context // ends with Close
 	cancel  context.CancelFunc

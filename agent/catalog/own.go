@@ -13,6 +13,7 @@ type Own struct{ *common }
 
 // Run hands the checks of this node to a runner, now and whenever some are registered later.
 func (o *Own) Run(r Runner) {
+	o.step((*services.Machine).Publish)
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	o.runner = r
@@ -21,7 +22,8 @@ func (o *Own) Run(r Runner) {
 
 // Register offers a service on this node, and replaces one with the same ID. A check that was there
 // before keeps its status. Checks that the registration does not name stay, unless replaceChecks is
-// set. Even then, a registration from a file removes only checks that came from a file.
+// set. Even then, a registration from a file removes only checks that came from a file. In an agent, the service
+// also gets the checks that service files define for its ID.
 //
 // Errors: [ErrInvalid], [ErrFull].
 func (o *Own) Register(r Registration, replaceChecks bool) error {

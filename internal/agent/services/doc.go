@@ -32,5 +32,6 @@
 //	outputs.go      outputs: when the output of a check is published
 //	results.go      results: of checks, and their timers; alias.go: of alias checks
 //	own.go          own: registers and deregisters; see also maintenance.go, tags.go and save.go
-//	machine.go      connects the parts
+//	declared.go     what service files define, applied in one step; standing.go: what outlives a registration
+//	machine.go      connects the parts; door.go: how the agent reaches them
 package services

@@ -25,6 +25,8 @@ type Config struct {
 	OutputInterval time.Duration
 	// DiscardOutput keeps the outputs of this node's checks out of the catalogue.
 	DiscardOutput bool
+	// Unpublished keeps the services of this node from other members until [Machine.Publish].
+	Unpublished bool
 	// Unlisted is how many members the cluster has beside those that the machine is told of. The stand-ins of a
 	// benchmark are told of none.
 	Unlisted int
@@ -56,7 +58,11 @@ func New(now time.Time, cfg Config) (*Machine, error) {
 	m.standIn.port = int(cfg.Self.Addr.Port())
 	m.adopt(cfg.Meta)
 	for _, id := range sortedKeys(saved) {
-		m.restore(saved[id])
+		if r := saved[id]; r.Standing != nil {
+			m.setStanding(id, *r.Standing)
+		} else {
+			m.restore(r)
+		}
 	}
 	return m, nil
 }
@@ -71,8 +77,9 @@ func (m *Machine) connect(cfg *Config) {
 	m.standIn = &standIn{indexes: x, listings: l, hosts: h}
 	m.externals = &externals{step: s, hosts: h, byName: make(map[string]*externalFacts)}
 
-	r := &registry{entries: map[string]*entry{"": newEntry(new(Service))}, checks: make(map[string]*ownCheck)}
+	r := &registry{entries: map[string]*entry{"": newEntry(new(Service))}, checks: make(map[string]*ownCheck), standing: make(map[string]standing)}
 	m.outbox = &outbox{step: s, hosts: h, registry: r, hashes: make(map[string]uint64), others: make(map[string]bool)}
+	m.outbox.closed = cfg.Unpublished
 	m.pause.fire, m.retry.fire = func() {}, m.writeAgain
 	m.members = &members{step: s, indexes: x, hosts: h, outbox: m.outbox}
 	p := &publisher{step: s, indexes: x, hosts: h, registry: r, outbox: m.outbox, discard: cfg.DiscardOutput}

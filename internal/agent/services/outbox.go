@@ -35,6 +35,7 @@ type outbox struct {
 	dirty  []int // the buckets whose metadata is outdated, oldest first
 	failed []int // those to write again at retry
 	untold bool  // the namesakes are to be written again, too
+	closed bool  // see [Config.Unpublished]
 	busy   bool  // the driver is writing a round
 	pause  timer // set while the next round must wait
 	retry  timer
@@ -43,11 +44,19 @@ type outbox struct {
 	others map[string]bool   // the other keys of this node
 }
 
+// Publish ends [Config.Unpublished].
+func (o *outbox) Publish() { o.closed = false }
+
 // put marks a bucket as outdated.
 func (o *outbox) put(i int) {
 	if !slices.Contains(o.dirty, i) {
 		o.dirty = append(o.dirty, i)
 	}
+}
+
+// putFirst is put for a bucket that must be written before all others.
+func (o *outbox) putFirst(i int) {
+	o.dirty = slices.Insert(slices.DeleteFunc(o.dirty, func(other int) bool { return other == i }), 0, i)
 }
 
 // adopt takes over the metadata that the node has already, perhaps from an earlier catalogue.
@@ -74,7 +83,7 @@ func (o *outbox) onOtherKey(key string, deleted bool) {
 
 // finish ends a step: it begins a round of writes, if it is time for one.
 func (o *outbox) finish() {
-	if o.busy || !o.pause.at.IsZero() {
+	if o.closed || o.busy || !o.pause.at.IsZero() {
 		return
 	}
 	for size := 0; len(o.dirty) > 0 && size < roundBytes; o.dirty = o.dirty[1:] {

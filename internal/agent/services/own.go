@@ -17,7 +17,9 @@ type own struct {
 	results   *results
 	aliases   *aliases
 
-	serial uint64 // of the last [Run]
+	serial   uint64 // of the last [Run]
+	hold     *Hold  // see [Declared]
+	wasValid bool   // the opposite of [Declared.NeverValid]
 }
 
 // OwnService is a service of this node.
@@ -49,6 +51,11 @@ func (o *own) Register(r Registration, replaceChecks bool) error {
 	if err := r.Fill(); err != nil {
 		return err
 	}
+	return o.register(r, replaceChecks, o.checksOfFiles(&r))
+}
+
+// register takes a valid registration, and the checks that files declare for it.
+func (o *own) register(r Registration, replaceChecks bool, declared []Definition) error {
 	s, index := &r.Service, o.indexes.present()
 	e := o.registry.entries[s.ID]
 	s.Created, s.Changed = index, index
@@ -70,15 +77,18 @@ func (o *own) Register(r Registration, replaceChecks bool) error {
 			}
 		}
 	}
-	changed, err := o.change(e, s, r.Source, checks, r.Checks)
-	if err == nil && !kept && e.overridden != nil {
+	changed, err := o.change(e, s, r.Source, checks, r.Checks, declared)
+	if err != nil {
+		return err
+	}
+	if !kept && e.overridden != nil {
 		e.overridden = nil
 		o.publisher.save(e)
 	}
 	if changed {
 		o.note(Note{Kind: ServiceRegistered, Service: s.ID, Text: s.Name})
 	}
-	return err
+	return o.resumeMaintenance(e)
 }
 
 // RegisterCheck adds a check to a service or to the node. Errors: [ErrInvalid], [ErrUnknownService],
@@ -92,20 +102,26 @@ func (o *own) RegisterCheck(d Definition) error {
 		_, err := o.registry.service(d.ServiceID)
 		return err
 	}
-	changed, err := o.change(e, e.service, e.source, e.with(), []Definition{d})
+	changed, err := o.change(e, e.service, e.source, e.with(), []Definition{d}, nil)
 	if changed {
 		o.note(Note{Kind: CheckRegistered, Service: d.ServiceID, Check: d.ID})
 	}
 	return err
 }
 
-// change gives an entry a service, and the checks that stay together with those that are defined. It
-// reports whether that is any different.
-func (o *own) change(e *entry, s *Service, source string, checks map[string]*ownCheck, defined []Definition) (bool, error) {
-	for i := range defined {
-		if err := o.registry.mayHave(&defined[i]); err != nil {
+// change gives an entry a service, and the checks that stay together with those that are requested over an API
+// or declared by files. Only the latter may take an ID from another service. It reports whether that is any different.
+func (o *own) change(e *entry, s *Service, source string, checks map[string]*ownCheck, requested, declared []Definition) (bool, error) {
+	for i := range requested {
+		if err := o.registry.mayHave(&requested[i]); err != nil {
 			return false, err
 		}
+	}
+	if source == "" && len(requested) > 0 {
+		delete(checks, HoldID(s.ID)) // it was held for having no check
+	}
+	defined := slices.Concat(requested, declared)
+	for i := range defined {
 		checks[defined[i].ID] = o.define(defined[i])
 	}
 	changed := e.record == nil || !sameService(e.service, s) || e.source != source || len(checks) != len(e.checks) ||
@@ -113,6 +129,9 @@ func (o *own) change(e *entry, s *Service, source string, checks map[string]*own
 	if changed {
 		if err := o.publisher.fits(s, checks, recordsMax); err != nil {
 			return false, err
+		}
+		for i := range declared {
+			o.takeCheck(&declared[i])
 		}
 		e.service, e.source, o.registry.entries[s.ID] = s, source, e
 		for _, k := range sortedChecks(e.checks) {
@@ -148,7 +167,11 @@ func (o *own) define(d Definition) *ownCheck {
 	k := &ownCheck{
 		definition: d, kind: d.Kind(), created: index, status: d.Status, changed: index, output: FirstOutput, told: FirstOutput, heard: o.now,
 	}
-	switch former := o.registry.checks[d.ID]; {
+	former := o.registry.checks[d.ID]
+	if former != nil && former.definition.ServiceID != d.ServiceID {
+		former = nil // its results are about another service
+	}
+	switch {
 	case former == nil && k.status == Critical:
 		k.critical = o.now
 	case former == nil:
@@ -235,6 +258,9 @@ func (o *own) deregister(e *entry, cause string) {
 		o.remove(k)
 	}
 	delete(o.registry.entries, e.service.ID)
+	s := o.registry.standing[e.service.ID]
+	s.Expected = e.source == ""
+	o.setStanding(e.service.ID, s)
 	o.note(Note{Kind: ServiceDeregistered, Service: e.service.ID, Text: cause})
 	o.publisher.publish(e)
 }

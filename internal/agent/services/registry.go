@@ -11,8 +11,9 @@ import (
 type registry struct {
 	entries  map[string]*entry // by service ID; "" has the checks of the node, and is always there
 	checks   map[string]*ownCheck
-	revision uint64          // see [Machine.Revision]
-	unsaved  map[string]bool // IDs of the entries that have changed; nil until [Machine.ExportChanges] is called
+	standing map[string]standing // by service ID
+	revision uint64              // see [Machine.Revision]
+	unsaved  map[string]bool     // IDs of the entries that have changed; nil until [Machine.ExportChanges] is called
 }
 
 // entry is a service of this node with its checks.

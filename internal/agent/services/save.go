@@ -11,8 +11,9 @@ import (
 // savedRecord is one service with its checks, or the node's own checks, as they are saved. The
 // first record has only the reserved index. A record replaces an earlier one with the same service ID.
 type savedRecord struct {
-	// Removed is the ID of a service that is gone. Only changes have it.
+	// Removed is the ID of a service that is gone. Only changes have it, and records with Standing.
 	Removed  *string      `json:"removed,omitempty"`
+	Standing *standing    `json:"standing,omitempty"`
 	Reserved uint64       `json:"reserved,omitempty"`
 	Service  *Service     `json:"service,omitempty"`
 	Source   string       `json:"source,omitempty"`
@@ -47,7 +48,21 @@ func (o *own) Export() [][]byte {
 			texts = append(texts, e.exported())
 		}
 	}
+	for _, id := range sortedKeys(o.registry.standing) {
+		if o.registry.entries[id] == nil {
+			texts = append(texts, o.exportRemoved(id))
+		}
+	}
 	return texts
+}
+
+func (o *own) exportRemoved(id string) []byte {
+	r := savedRecord{Removed: &id}
+	if s, found := o.registry.standing[id]; found {
+		r.Standing = &s
+	}
+	text, _ := json.Marshal(&r) // cannot fail before the year 10,000
+	return text
 }
 
 // ExportChanges returns records for what has changed since its last call. [Config.Saved] takes them
@@ -63,8 +78,7 @@ func (o *own) ExportChanges() [][]byte {
 		if e := o.registry.entries[id]; e != nil && e.record != nil {
 			texts = append(texts, e.exported())
 		} else {
-			text, _ := json.Marshal(savedRecord{Removed: &id}) // cannot fail: only a string
-			texts = append(texts, text)
+			texts = append(texts, o.exportRemoved(id))
 		}
 	}
 	return texts
@@ -120,6 +134,8 @@ func readSaved(from iter.Seq[[]byte]) (reserved uint64, records map[string]*save
 			return 0, nil, fmt.Errorf("%w: %w", ErrSaved, err)
 		}
 		switch reserved = max(reserved, r.Reserved); {
+		case r.Removed != nil && r.Standing != nil:
+			records[*r.Removed] = r
 		case r.Removed != nil:
 			delete(records, *r.Removed)
 		case r.Service != nil && (r.Service.ID != "" || len(r.Checks) > 0):
@@ -159,6 +175,11 @@ func (o *own) restore(r *savedRecord) {
 		o.add(k)
 	}
 	o.publisher.publish(e)
+	id := e.service.ID
+	o.setStanding(id, standing{Checks: e.declaration().standingChecks()})
+	if id != "" && e.checks[HoldID(id)] == nil {
+		o.wasValid = true
+	}
 }
 
 // restoreCheck returns a saved check. Its result counts only while it is younger than its TTL or

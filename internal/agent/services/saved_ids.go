@@ -11,7 +11,7 @@ func SavedIDs(saved iter.Seq[[]byte]) (ids []string) {
 	_, records, _ := readSaved(saved) // what cannot be read has no name
 	for _, id := range sortedKeys(records) {
 		r := records[id]
-		if id != "" && r.Source == "" {
+		if id != "" && r.Source == "" && r.Standing == nil {
 			ids = append(ids, id)
 		}
 		for i := range r.Checks {

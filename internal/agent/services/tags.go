@@ -49,7 +49,7 @@ func (o *own) OverrideTags(id string, to TagOverride) error {
 	}
 	s, defined := *e.service, e.definedTags()
 	s.Tags, s.Changed = to.Tags, o.indexes.present()
-	if _, err := o.change(e, &s, e.source, e.with(), nil); err != nil {
+	if _, err := o.change(e, &s, e.source, e.with(), nil, nil); err != nil {
 		return err
 	}
 	e.overridden = append([]string{}, defined...)
