@@ -1,16 +1,13 @@
 package agent
 
 import (
-	"cmp"
 	"context"
 	"crypto/sha256"
 	"errors"
 	"fmt"
 	"log/slog"
-	"maps"
 	"os"
 	"path/filepath"
-	"reflect"
 	"slices"
 	"strings"
 	"sync"
@@ -19,6 +16,8 @@ import (
 
 	"github.com/hearsay-gossip/hearsay/agent/catalog"
 	"github.com/hearsay-gossip/hearsay/agent/definition"
+	"github.com/hearsay-gossip/hearsay/internal/agent/servicedir"
+	"github.com/hearsay-gossip/hearsay/internal/agent/services"
 	"github.com/hearsay-gossip/hearsay/internal/hang"
 	"github.com/hearsay-gossip/hearsay/internal/plaintext"
 	"github.com/hearsay-gossip/hearsay/internal/sleep"
@@ -28,37 +27,34 @@ import (
 const filesEvery = 2 * time.Second
 
 // rewriteMax is how long a file may be empty, or a link without a target, before its services are removed. With
-// "generator > file" that lasts as long as the generator runs, and a removal would end their maintenance mode.
+// "generator > file" that lasts as long as the generator runs.
 const rewriteMax = time.Minute
 
-// serviceFiles registers the services that the files of a directory define. While a file cannot be
-// read, what it defined last stays.
+// serviceFiles reads the files of a directory, and hands them to [servicedir.Apply] when they change.
 type serviceFiles struct {
 	dir  string // empty: there are no files
 	own  *catalog.Own
 	log  *slog.Logger
 	tags atomic.Pointer[map[string][]string] // of the services by ID, for readers that must not wait for a file
-	// invalid has the names of the files in which the last load has refused a definition; nil if it has refused none.
+	// invalid has the names of the files in which the last load has refused a definition.
 	invalid  atomic.Pointer[[]string]
 	unlisted atomic.Bool // the directory could not be read at the last attempt
 
-	mu       sync.Mutex
-	read     map[string]serviceFile           // by path
-	stamp    string                           // of all files, as they were read last
-	services map[string]*catalog.Registration // as they were registered last, by ID
-	checks   map[string]*catalog.Definition   // the same for checks outside of services
-	held     map[string]bool                  // see chooseHeld; nil once the holds have ended
-	awaited  map[string]bool                  // the IDs that checks of the files name, and that no service had at the last load
+	mu      sync.Mutex
+	read    map[string]serviceFile // by path; nil before the first load
+	stamp   string                 // of all files, as they were read last
+	applied servicedir.Applied     // see [servicedir.Result]
+	awaited []string               // the same
 }
 
 type serviceFile struct {
-	sum  [sha256.Size]byte // of its content
-	says *definition.File  // nil if it could never be read
+	servicedir.File
+	sum [sha256.Size]byte // of its content
 }
 
 // load reads the files and registers what they define. It removes services that came from a file
 // and are in none any more. The error lists the mistakes in the files; what is right in them is
-// registered all the same. What Consul would load is only logged.
+// registered all the same.
 func (f *serviceFiles) load() error { return f.update(true) }
 
 // update is load. Unless restore is set, a service that was deregistered stays so while its definition is
@@ -71,86 +67,56 @@ func (f *serviceFiles) update(restore bool) error {
 		f.stamp = "unlisted"
 		return err // the registered services stay unchanged
 	}
-	var errs []error
-	var files []*definition.File
-	var broken []string // names of files
-	var unread []string // paths of those that have been broken all this run
-	read := make(map[string]serviceFile, len(paths))
-	for _, path := range paths {
-		now, err := f.readFile(path)
-		if err != nil {
-			errs, broken = append(errs, err), append(broken, filepath.Base(path))
-		}
-		if now.says != nil {
-			read[path], files = now, append(files, now.says)
-		} else {
-			unread = append(unread, path)
-		}
-	}
-	set := definition.Merge(files)
-	for _, w := range set.Replaced {
-		f.warn(w)
-	}
-	var pending []string // a later poll decides about these
+	var files []servicedir.File
+	// Only polls wait for a blank file. A start leaves it to them, and so does a reload unless the file is there.
 	for _, path := range f.rewriting() {
 		if dangling := !slices.Contains(paths, path); f.read == nil || (restore && dangling) {
-			pending, stamp = append(pending, path), "pending"
+			files = append(files, servicedir.File{Path: path})
+			stamp = "pending"
 		}
 	}
-	unfit := unfitOf(files)
-	undecided := slices.Concat(unread, pending)
-	leaving := f.leaving(set, unfit, undecided)
-	strays := slices.Concat(f.strayChecks(set, unfit, unread, leaving), f.savedStrays(set, undecided, leaving))
-	unknown := cmp.Or(f.unknownChecks(unread), f.unknownOwner(set, strays))
-	refused, errLeftOut := f.leaveOutUnchecked(set, strays, leaving)
-	if unknown != nil {
-		if f.read == nil {
-			f.held = f.chooseHeld(set)
-		}
-		errs = append(errs, f.hold(set, unknown))
-	}
-	f.read, f.stamp, f.awaited = read, stamp, f.missingOwners(set)
-	// A removal ends a maintenance mode for good, and a file that cannot be read may define anything.
-	allRead := errors.Join(errs...) == nil
-	removable := func(source string) bool {
-		return source != "" && allRead && !slices.Contains(pending, source)
-	}
-	for _, l := range leaving {
-		l.waits = l.waits || !allRead
-	}
-	err = errors.Join(append(errs, errLeftOut, f.offer(set, unfit, leaving, removable, restore))...)
-	maps.Copy(f.awaited, f.missingOwners(set)) // adds those that were just removed
-
-	if unknown == nil { // only now, since the real checks must be there first
-		err = errors.Join(err, f.endHolds(pending, leaving))
-	}
-	for i := range set.Checks {
-		id := set.Checks[i].ID
-		refused[id] = refused[id] || f.checks[id] == nil
-	}
-	if err == nil && len(unfit) == 0 {
-		f.invalid.Store(nil)
-		return nil
-	}
+	read := make(map[string]serviceFile, len(paths))
 	for _, path := range paths {
-		if read[path].defines(unfit, refused) {
-			broken = append(broken, filepath.Base(path))
-		}
+		read[path] = f.readFile(path)
+		files = append(files, read[path].File)
 	}
-	slices.Sort(broken)
-	f.invalid.Store(new(slices.Compact(broken)))
-	return err
+	f.read, f.stamp = read, stamp
+	if restore {
+		f.applied = nil
+	}
+	var result servicedir.Result
+	services.Enter(f.own, func(m *services.Machine) { result = servicedir.Apply(m, files, f.applied) })
+	f.applied, f.awaited = result.Applied, result.Awaited
+	if f.dir != "" {
+		f.report(&result)
+	}
+	return result.Err()
 }
 
-// defines reports whether a file has one of some services, or one of some checks outside of services.
-func (s serviceFile) defines(services, checks map[string]bool) bool {
-	if s.says == nil {
-		return false
+// report logs the warnings of a load, and keeps what other goroutines ask about it.
+func (f *serviceFiles) report(r *servicedir.Result) {
+	for _, w := range r.Set.Replaced {
+		f.warn(w.Error())
 	}
-	set := definition.Merge([]*definition.File{s.says})
-	return len(s.says.Unfit) > 0 ||
-		slices.ContainsFunc(set.Services, func(r catalog.Registration) bool { return services[r.Service.ID] }) ||
-		slices.ContainsFunc(set.Checks, func(d catalog.Definition) bool { return checks[d.ID] })
+	for _, w := range servicedir.Skipped(f.dir) {
+		f.warn(w)
+	}
+	tags := make(map[string][]string, len(r.Applied))
+	for id, defined := range r.Applied {
+		tags[id] = append([]string{}, defined.Service.Tags...)
+	}
+	for id, d := range r.ByID { // adds the last definitions of broken files
+		if _, _, registered := f.own.OwnService(id); registered && d.Service != nil {
+			tags[id] = append([]string{}, d.Service.Tags...)
+		}
+	}
+	f.tags.Store(&tags)
+	var names []string
+	for _, m := range r.Mistakes {
+		names = append(names, filepath.Base(m.Path))
+	}
+	slices.Sort(names)
+	f.invalid.Store(new(slices.Compact(names)))
 }
 
 // problem says why the services may differ from the files. It quotes no content, since all members get the text.
@@ -159,8 +125,8 @@ func (f *serviceFiles) problem() string {
 	switch names := f.invalid.Load(); {
 	case f.unlisted.Load():
 		return "service-dir cannot be read"
-	case names != nil:
-		return strings.TrimSuffix("a definition in service-dir is not accepted: "+plaintext.Some(*names, namesMax), ": ")
+	case names != nil && len(*names) > 0:
+		return "a definition in service-dir is not accepted: " + plaintext.Some(*names, namesMax)
 	}
 	return ""
 }
@@ -169,19 +135,8 @@ func (f *serviceFiles) warnOfRefusal(err error) {
 	f.log.Warn("some definitions of services were not accepted", "err", err)
 }
 
-func (f *serviceFiles) warn(problem error) {
+func (f *serviceFiles) warn(problem string) {
 	f.log.Warn("problem in a definition of services", "dir", f.dir, "warning", problem)
-}
-
-// unfitOf returns the IDs of the services whose definitions exceed a limit.
-func unfitOf(files []*definition.File) map[string]bool {
-	unfit := make(map[string]bool)
-	for _, file := range files {
-		for _, u := range file.Unfit {
-			unfit[u.ID] = true
-		}
-	}
-	return unfit
 }
 
 // list returns the files, ordered by name, and a text that changes when one of them does.
@@ -197,155 +152,44 @@ func (f *serviceFiles) list() (paths []string, stamp string, err error) {
 	for i, info := range infos {
 		fmt.Fprintln(&stamps, paths[i], info.Size(), info.ModTime().UnixNano(), identityOf(info))
 	}
+	fmt.Fprintln(&stamps, servicedir.Skipped(f.dir))
 	return paths, stamps.String(), nil
 }
 
-func (f *serviceFiles) readFile(path string) (serviceFile, error) {
-	before := f.read[path]
+func (f *serviceFiles) readFile(path string) serviceFile {
 	content, err := definition.Content(path)
-	sum := sha256.Sum256(content)
-	if err != nil || sum == before.sum {
-		return before, err
-	}
-	says, err := definition.Read(path, content)
 	if err != nil {
-		return before, inFile(path, err)
+		return serviceFile{File: servicedir.File{Path: path, Err: err}}
 	}
-	for _, w := range says.Warnings {
+	sum := sha256.Sum256(content)
+	if before := f.read[path]; sum == before.sum {
+		return before
+	}
+	file, warnings := servicedir.Parse(path, content)
+	for _, w := range warnings {
 		f.log.Warn("problem in a definition of services", "file", path, "warning", w)
 	}
-	says.Settings = nil // they may hold secrets
-	return serviceFile{sum, &says}, nil
+	return serviceFile{file, sum}
 }
 
-// inFile puts the path before each line of an error.
-func inFile(path string, err error) error {
-	return errors.New(path + ": " + strings.ReplaceAll(err.Error(), "\n", "\n"+path+": "))
-}
-
-// offer registers what is new or changed in the files, and then removes what is in none of them. In
-// this order a service is never without its checks. A service that is unfit stays as it was, and so do
-// one that waits and the checks of a file that is not removable.
-func (f *serviceFiles) offer(set *definition.Set, unfit map[string]bool, leaving map[string]*leaver, removable func(source string) bool, restore bool) error {
-	owners, exists := ownersOf(set), f.existing(set)
-	var errs []error
-	present := make(map[string]bool) // checks; one that was deregistered over HTTP is registered again
-	for _, k := range f.own.OwnChecks() {
-		if owner, defined := owners[k.ID]; defined && owner != k.ServiceID && exists[owner] {
-			errs = append(errs, f.own.DeregisterCheck(k.ID)) // its ID has moved to another service
-			if l := leaving[k.ServiceID]; l != nil {
-				l.waits = false
-			}
-		} else {
-			present[k.ID] = true
-		}
-	}
-	f.offerServices(set, present, unfit, restore)
-	errs = append(errs, f.offerChecks(set, present, unfit))
-	for _, s := range f.own.OwnServices() {
-		if l := leaving[s.ID]; l != nil && !l.waits && s.Source != "" {
-			errs = append(errs, f.own.Deregister(s.ID))
-		}
-	}
-	for _, k := range f.own.OwnChecks() {
-		_, defined := owners[k.ID]
-		unchanged := unfit[k.ServiceID] || leaving[k.ServiceID] != nil
-		stays := defined || unchanged || isHold(&k.Definition) // endHolds removes those
-		if removable(k.Definition.Source) && !stays {
-			errs = append(errs, f.own.DeregisterCheck(k.ID))
-		}
-	}
-	return errors.Join(errs...)
-}
-
-// existing returns the IDs to which a check can belong: the services of the files and of the agent, and the empty one for the node.
-func (f *serviceFiles) existing(set *definition.Set) map[string]bool {
-	ids := map[string]bool{"": true}
-	for i := range set.Services {
-		ids[set.Services[i].Service.ID] = true
-	}
-	for _, s := range f.own.OwnServices() {
-		ids[s.ID] = true
-	}
-	return ids
-}
-
-// ownersOf returns the ID of the service of each check.
-func ownersOf(set *definition.Set) map[string]string {
-	owners := make(map[string]string)
-	note := func(checks []catalog.Definition) {
-		for i := range checks {
-			owners[checks[i].ID] = checks[i].ServiceID
-		}
-	}
-	for i := range set.Services {
-		note(set.Services[i].Checks)
-	}
-	note(set.Checks)
-	return owners
-}
-
-// offerServices adds the services that the catalog has no room for to unfit.
-func (f *serviceFiles) offerServices(set *definition.Set, present, unfit map[string]bool, restore bool) {
-	offered := make(map[string]bool)
-	for _, s := range f.own.OwnServices() {
-		offered[s.ID] = s.Source != ""
-	}
-	tags := make(map[string][]string, len(set.Services))
-	now := make(map[string]*catalog.Registration, len(set.Services))
-	for i := range set.Services {
-		s := &set.Services[i]
-		id := s.Service.ID
-		fromFile, registered := offered[id]
-		whole := fromFile && !slices.ContainsFunc(s.Checks, func(d catalog.Definition) bool { return !present[d.ID] })
-		if !whole && (registered || restore) || !reflect.DeepEqual(f.services[id], s) {
-			if err := f.own.Register(*s, false); err != nil {
-				f.warn(set.ServiceError(id, fmt.Errorf("%w; this definition has no effect", err)))
-				unfit[id] = true
-				continue
-			}
-		}
-		now[id], tags[id] = s, append([]string{}, s.Service.Tags...)
-	}
-	if f.services = now; f.dir != "" {
-		f.tags.Store(&tags)
-	}
-}
-
-func (f *serviceFiles) offerChecks(set *definition.Set, present, unfit map[string]bool) error {
-	var errs []error
-	now := make(map[string]*catalog.Definition, len(set.Checks))
-	for i := range set.Checks {
-		d := &set.Checks[i]
-		if !present[d.ID] || !reflect.DeepEqual(f.checks[d.ID], d) {
-			err := f.own.RegisterCheck(*d)
-			if errors.Is(err, catalog.ErrUnknownService) && (unfit[d.ServiceID] || f.services[d.ServiceID] != nil) {
-				continue // its service has the warning, or was deregistered
-			}
-			if err != nil {
-				errs = append(errs, set.CheckError(d.ID, err))
-				continue
-			}
-		}
-		now[d.ID] = d
-	}
-	f.checks = now
-	return errors.Join(errs...)
+// ownerHasCome reports whether a service that a check has lacked is there now, which ends that mistake.
+func (f *serviceFiles) ownerHasCome() bool {
+	return slices.ContainsFunc(f.awaited, func(id string) bool {
+		s, _, found := f.own.OwnService(id)
+		return found && s.Source == ""
+	})
 }
 
 // rewriting returns the files of services and checks that are still in the directory, but have no content.
 func (f *serviceFiles) rewriting() (paths []string) {
 	for _, s := range f.own.OwnServices() {
-		if f.isBlank(s.Source) {
-			paths = append(paths, s.Source)
-		}
+		paths = append(paths, s.Source)
 	}
 	for _, k := range f.own.OwnChecks() {
-		if f.isBlank(k.Definition.Source) {
-			paths = append(paths, k.Definition.Source)
-		}
+		paths = append(paths, k.Definition.Source)
 	}
-	return paths
+	slices.Sort(paths)
+	return slices.DeleteFunc(slices.Compact(paths), func(path string) bool { return !f.isBlank(path) })
 }
 
 func (f *serviceFiles) isBlank(path string) bool {

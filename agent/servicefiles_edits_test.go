@@ -8,7 +8,6 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/hearsay-gossip/hearsay/agent/catalog"
 	"github.com/hearsay-gossip/hearsay/internal/lab/testsize"
@@ -53,6 +52,8 @@ func (l fileLayout) texts(edits map[string]fileEdit) map[string]string {
 	}
 	return texts
 }
+
+func isHold(d *catalog.Definition) bool { return strings.HasPrefix(d.ID, "_unread_file") }
 
 // judge returns what is wrong with the instances of a service after its edit.
 func (l fileLayout) judge(own *catalog.Own, name string, edit, other fileEdit) error {
@@ -127,13 +128,10 @@ func TestACheckStartsAgainWhenItsServiceMovesFromAFileToHTTP(t *testing.T) {
 	write("up.hcl", `check { name = "up", service_id = "db", ttl = "1h" }`)
 	a := start(t, cfg)
 	write("db.hcl", "")
-	if err := errors.Join(a.files.load(), a.Catalog().Register(catalog.Registration{Service: catalog.Service{Name: "db"}}, false)); err != nil {
-		t.Fatal(err)
+	if err := a.files.load(); err == nil || idsOf(a) != "" {
+		t.Fatalf("with a check that has no service: %s, %v", idsOf(a), err)
 	}
-	var last polled
-	for range 2 {
-		a.files.poll(time.Now(), &last)
-	}
+	must(t, a.Catalog().Register(catalog.Registration{Service: catalog.Service{Name: "db"}}, false))
 	if ids := idsOf(a); ids != "db up=critical" {
 		t.Errorf("there are %s", ids)
 	}

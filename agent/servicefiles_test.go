@@ -140,7 +140,7 @@ func TestAChangeOfFilesKeepsWhatItCan(t *testing.T) {
 		{"a check that moves", `services = [{ name = "api", check { id = "up", ttl = "1h", status = "warning" } }, { name = "web" }]`, "api web more=passing up=warning"},
 	} {
 		write("web.hcl", step.text)
-		if err := a.files.load(); err != nil || idsOf(a) != step.want {
+		if err := a.files.load(); (err != nil) != strings.Contains(step.text, "80800") || idsOf(a) != step.want {
 			t.Errorf("%s: %s, %v; want %s", step.what, idsOf(a), err, step.want)
 		}
 	}
@@ -188,7 +188,7 @@ func TestBrokenDefinitionsAreNamedAtTheStart(t *testing.T) {
 	write("c.hcl", `service { name = "web" }`)
 	write("d.hcl", `service { name = "db", port = 80800 }`)
 	a := start(t, cfg)
-	if cause := a.sight().FilesFailure; idsOf(a) != "web _unread_file=critical" || !strings.HasSuffix(cause, ": a.hcl, b.hcl, d.hcl") {
+	if cause := a.sight().FilesFailure; idsOf(a) != "api web _unread_file:api=critical _unread_file:web=critical" || !strings.HasSuffix(cause, ": a.hcl, b.hcl, d.hcl") {
 		t.Errorf("the services are %q, and the problem is %q", idsOf(a), cause)
 	}
 	err := a.Reload(Reload{})
@@ -337,7 +337,7 @@ func TestAStartOffersNoNewServiceWhoseChecksAreUnknown(t *testing.T) {
 		"the first start":        {nil, broken + "}", "", "api web"},
 		"the file is removed":    {nil, "", "", "api web"},
 		"a saved service":        {map[string]string{"db.hcl": db}, broken + "}", "api db", "api db web"},
-		"the file was read once": {map[string]string{"up.hcl": db}, broken + "}", "api db web", "api db web"},
+		"the file was read once": {map[string]string{"up.hcl": db}, broken + "}", "api db", "api web"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			cfg, write := serviceDir(t)
@@ -351,7 +351,6 @@ func TestAStartOffersNoNewServiceWhoseChecksAreUnknown(t *testing.T) {
 					t.Fatal(err)
 				}
 				write("web.hcl", `service { name = "web" }`)
-				write("other.hcl", `service { name = "other" `) // it stays broken
 				write("up.hcl", broken)
 				a = start(t, cfg)
 				if err := a.Catalog().Register(catalog.Registration{Service: catalog.Service{Name: "api"}}, false); err != nil {
@@ -379,7 +378,7 @@ func TestAStartOffersNoNewServiceWhoseChecksAreUnknown(t *testing.T) {
 func TestAServiceDoesNotPassWithoutACheckThatGivesItsNameForItsID(t *testing.T) {
 	cfg, write := serviceDir(t)
 	write("db.hcl", `service { name = "db", id = "db1" }`)
-	write("web.hcl", `service { name = "web" }`)
+	write("web.hcl", `service { name = "web", check { ttl = "1h", status = "passing" } }`)
 	write("up.hcl", `check { name = "up", service_id = "db", ttl = "1h" }`)
 	a := start(t, cfg)
 	if got := passingOf(a); got != "web" {
@@ -406,9 +405,9 @@ func TestAStartOffersNoNewServiceBesideACheckOfAnUnknownService(t *testing.T) {
 	}{
 		"the first start":             {nil, "", "web"},
 		"a saved service":             {map[string]string{"db.hcl": db}, "db", "db web"},
-		"the earlier check stays":     {map[string]string{"db.hcl": db, "up.hcl": checkOf("db")}, "db web", "db web"},
+		"the earlier check stays":     {map[string]string{"db.hcl": db, "up.hcl": checkOf("db")}, "db", "db web"},
 		"its service exceeds a limit": {map[string]string{"x.hcl": `service { name = "wbe", port = 80800 }`}, "web", "web"},
-		"its service is unreadable":   {map[string]string{"x.hcl": `service { name = "wbe" `}, "web", "web"},
+		"its service is unreadable":   {map[string]string{"x.hcl": `service { name = "wbe" `}, "", "web"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			cfg, write := serviceDir(t)
@@ -442,7 +441,7 @@ func TestAStartOffersNoNewServiceBesideACheckOfAnUnknownService(t *testing.T) {
 func TestARunningAgentTakesNoNewServiceFromAFileWithACheckOfAnUnknownService(t *testing.T) {
 	cfg, write := serviceDir(t)
 	a := start(t, cfg)
-	write("db.hcl", `service { name = "db" }`)
+	write("db.hcl", `service { name = "db", check { ttl = "1h", status = "passing" } }`)
 	write("web.json", `{"service": {"name": "web"}, "check": {"name": "up", "service_id": "wbe", "ttl": "1h"}}`)
 	if err := a.files.load(); err == nil || passingOf(a) != "db" {
 		t.Errorf("%s, %v", idsOf(a), err)
@@ -486,7 +485,7 @@ func TestACheckOfAFileStartsWhenItsServiceIsRegistered(t *testing.T) {
 	cfg, write := serviceDir(t)
 	write("up.hcl", `check { name = "up", service_id = "db", ttl = "1h", status = "passing" }`)
 	a := start(t, cfg)
-	if checks := a.Catalog().OwnChecks(); len(checks) != 1 || checks[0].Definition.Name != "Check of an unknown service" {
+	if checks := a.Catalog().OwnChecks(); len(checks) != 0 || a.files.problem() == "" {
 		t.Errorf("the checks at the start: %+v", checks)
 	}
 	if err := a.Catalog().Register(catalog.Registration{Service: catalog.Service{Name: "db"}}, false); err != nil {

@@ -16,6 +16,7 @@ func (a *Agent) startCatalog() (err error) {
 	cfg := catalog.Config{
 		Node: a.node, Logger: a.cfg.Logger, Saved: slices.Values(a.disk.registered), Guard: a.cfg.ServiceGuard, Datacenter: a.cfg.Datacenter,
 		OutputInterval: a.cfg.CheckUpdateInterval, DiscardOutput: a.cfg.DiscardCheckOutput,
+		PublishAtRun: true, // the files may give a saved service a new check
 	}
 	if a.disk.services != nil {
 		cfg.Changed = a.disk.services.Touch

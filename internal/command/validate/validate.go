@@ -6,10 +6,12 @@ import (
 	"fmt"
 	"os"
 	"slices"
-	"strings"
+	"time"
 
 	"github.com/hearsay-gossip/hearsay/agent/catalog"
 	"github.com/hearsay-gossip/hearsay/agent/definition"
+	"github.com/hearsay-gossip/hearsay/internal/agent/servicedir"
+	"github.com/hearsay-gossip/hearsay/internal/agent/services"
 )
 
 // Result is what some files define.
@@ -23,69 +25,62 @@ type Result struct {
 func Definitions(paths []string, commands bool) (Result, error) {
 	var r Result
 	var errs []error
-	var files []*definition.File
+	var files []servicedir.File
 	for _, path := range paths {
 		inside := []string{path}
 		if info, err := os.Stat(path); err == nil && info.IsDir() {
 			inside, _, err = definition.List(path)
 			errs = append(errs, err)
+			r.Warnings = append(r.Warnings, servicedir.Skipped(path)...)
 		}
 		for _, path := range inside {
-			file, err := r.read(path)
-			if errs = append(errs, err); err == nil {
-				files = append(files, file)
-			}
+			files = append(files, r.read(path))
 		}
 	}
-	if err := errors.Join(errs...); err != nil {
-		return r, err // what these files define would be missed below
+	empty, err := services.New(time.Now(), services.Config{})
+	if err != nil {
+		return r, err
 	}
-	err := r.combine(files, commands)
-	return r, err
+	plan := servicedir.Apply(empty, files, nil)
+	allRead := errors.Join(errs...) == nil && !slices.ContainsFunc(files, func(f servicedir.File) bool { return f.Err != nil })
+	for _, m := range plan.Mistakes {
+		switch d := m.Stray; {
+		case d == nil:
+			errs = append(errs, m.Err)
+		case allRead: // or else its service may be in a broken file
+			errs = append(errs, plan.Set.CheckError(d.ID, fmt.Errorf("check %q is for the service %q, which no file defines", d.ID, d.ServiceID)))
+		}
+	}
+	r.describe(plan.Set, commands)
+	return r, errors.Join(errs...)
 }
 
-func (r *Result) read(path string) (*definition.File, error) {
+func (r *Result) read(path string) servicedir.File {
 	content, err := definition.Content(path)
 	if err != nil {
-		return nil, err
+		return servicedir.File{Path: path, Err: err}
 	}
-	file, err := definition.Read(path, content)
-	for _, w := range file.Warnings {
+	file, warnings := servicedir.Parse(path, content)
+	for _, w := range warnings {
 		r.Warnings = append(r.Warnings, path+": "+w.String())
 	}
-	if err != nil {
-		return nil, errors.New(path + ": " + strings.ReplaceAll(err.Error(), "\n", "\n"+path+": "))
-	}
-	return &file, nil
+	return file
 }
 
-// combine checks what the files say about each other.
-func (r *Result) combine(files []*definition.File, commands bool) error {
-	set := definition.Merge(files)
+// describe counts what the files define together, and adds the warnings about it.
+func (r *Result) describe(set *definition.Set, commands bool) {
 	for _, w := range set.Replaced {
 		r.Warnings = append(r.Warnings, w.Error())
 	}
-	known := map[string]bool{"": true} // services, and the node
-	for _, file := range files {
-		for _, u := range file.Unfit {
-			known[u.ID] = true
-		}
-	}
 	checks := slices.Clone(set.Checks)
 	for i := range set.Services {
-		known[set.Services[i].Service.ID], checks = true, append(checks, set.Services[i].Checks...)
+		checks = append(checks, set.Services[i].Checks...)
 	}
-	var errs []error
 	for i := range checks {
-		d := &checks[i]
-		if !known[d.ServiceID] {
-			errs = append(errs, set.CheckError(d.ID, fmt.Errorf("check %q is for the service %q, which no file defines", d.ID, d.ServiceID)))
-		}
-		if len(d.Args) > 0 && d.Kind() == catalog.KindCommand && !commands {
+		if d := &checks[i]; len(d.Args) > 0 && d.Kind() == catalog.KindCommand && !commands {
 			problem := fmt.Errorf("check %q runs a command, and stays critical without check-commands", d.ID)
 			r.Warnings = append(r.Warnings, set.CheckError(d.ID, problem).Error())
 		}
 	}
 	r.Services, r.Checks = len(set.Services), len(checks)
-	return errors.Join(errs...)
 }

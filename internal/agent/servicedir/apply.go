@@ -1,0 +1,52 @@
+package servicedir
+
+import (
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/hearsay-gossip/hearsay/agent/definition"
+	"github.com/hearsay-gossip/hearsay/internal/agent/services"
+)
+
+// Parse reads the content of a file. It returns the warnings of a broken one, too.
+func Parse(path string, content []byte) (File, []definition.Warning) {
+	says, err := definition.Read(path, content)
+	if err != nil {
+		return File{Path: path, Err: errors.New(path + ": " + strings.ReplaceAll(err.Error(), "\n", "\n"+path+": "))}, says.Warnings
+	}
+	says.Settings = nil // they may hold secrets
+	return File{Path: path, Says: &says}, slices.DeleteFunc(slices.Clone(says.Warnings), func(w definition.Warning) bool {
+		return slices.ContainsFunc(says.Unfit, func(u definition.Unfit) bool { // Plan reports these as mistakes
+			at, _ := errors.AsType[*definition.Error](u.Err)
+			return w.Repeats && at != nil && at.Line == w.Line && at.Column == w.Column
+		})
+	})
+}
+
+// Apply carries out the [Plan] for a machine, within its present step. What finds no room is a further mistake.
+func Apply(m *services.Machine, files []File, applied Applied) Result {
+	r := Plan(files, m.Declared(), applied)
+	refused := m.Declare(r.Declared)
+	for _, id := range slices.Sorted(maps.Keys(refused)) {
+		d := r.ByID[id]
+		path := d.Source
+		if path == "" && len(d.Checks) > 0 {
+			path = d.Checks[len(d.Checks)-1].Source
+		}
+		delete(r.Applied, id)
+		r.refuse(path, fmt.Errorf("%s: %w", path, refused[id]))
+	}
+	return r
+}
+
+// Err returns all mistakes, each on a line; nil if there are none.
+func (r *Result) Err() error {
+	var errs []error
+	for _, m := range r.Mistakes {
+		errs = append(errs, m.Err)
+	}
+	return errors.Join(errs...)
+}
