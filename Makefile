@@ -14,7 +14,7 @@ export RAPID_SEED ?= 20261220
 # The compiler takes less CPU if it collects garbage less often.
 export GOGC ?= 400
 
-.PHONY: check test race lint install modules pin api released compat vuln fuzz sim stores fleet spot swarm canary mutants model twice bench benchstat e2e golden docs cross test32 picture packages tag fmt
+.PHONY: check test race lint install modules pin api released compat vuln fuzz sim stores fleet spot swarm costs canary mutants model twice bench benchstat e2e golden docs cross test32 picture packages tag fmt
 
 check: ## the rules, short tests and the linter, for what has changed
 	tools/check
@@ -73,6 +73,9 @@ spot: ## HOURS in the life of a fleet that loses half of its hosts in each
 
 swarm: ## random faults for five minutes, on seeds that follow from the commit
 	$(GO) run ./cmd/hearsay sim swarm --seed=$$(tools/seed) --for=5m --marks
+
+costs: ## traffic, memory and times of clusters, against the best figures of the releases
+	tools/costs check
 
 canary: ## a handful of broken builds, each of which the swarm must catch
 	$(GO) run ./sim/mutants/run map-order never-refute heal-off malformed-panics suspicion-zero budget-off harmless-memory

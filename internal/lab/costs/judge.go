@@ -1,0 +1,152 @@
+package main
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/hearsay-gossip/hearsay/internal/lab/costs/cell"
+)
+
+const (
+	firstSeeds = 3  // are enough for a cell that shows nothing suspect
+	fullSeeds  = 15 // are played for a record, and before a cell fails
+)
+
+// seedsOf gives large cells fewer seeds. A run of theirs takes seconds, and its figures are means of many nodes.
+func seedsOf(name string) int {
+	c, _ := cell.Parse(name) // the player reports a wrong name
+	switch {
+	case c.Nodes > 64:
+		return 5
+	case c.Nodes > 16:
+		return 7
+	}
+	return fullSeeds
+}
+
+// playWhile plays the first seeds of a cell, and the others as long as undecided says so.
+func (p player) playWhile(name string, undecided func([]result) bool) (runs []result, err error) {
+	for seed := range seedsOf(name) {
+		if seed >= firstSeeds && !undecided(runs) {
+			break
+		}
+		r, err := p(name, seed+1)
+		if err != nil {
+			return nil, err
+		}
+		runs = append(runs, r)
+	}
+	return runs, nil
+}
+
+func (p player) playAll(name string) ([]result, error) {
+	return p.playWhile(name, func([]result) bool { return true })
+}
+
+// exceeded returns the figures of a cell that are worse than their bounds in a share of the runs.
+func (t *table) exceeded(name string, runs []result, s share) []figure {
+	return slices.DeleteFunc(slices.Clone(figures), func(f figure) bool {
+		bound, found := t.bound(key{name, f.name})
+		return !found || !f.exceeds(runs, bound, s)
+	})
+}
+
+// judge plays a cell, and returns a line for each figure that is worse than the table allows.
+func (t *table) judge(p player, name string) (report string, err error) {
+	if _, found := t.best[key{name, "stuck"}]; !found {
+		return "", fmt.Errorf("%s has no figures yet: see tools/costs record", name)
+	}
+	runs, err := p.playWhile(name, func(runs []result) bool { return len(t.exceeded(name, runs, suspect)) > 0 })
+	for _, f := range t.exceeded(name, runs, failing) {
+		bound, _ := t.bound(key{name, f.name})
+		report += fmt.Sprintf("\t%s is %g, was %g (%s), limit %g\n",
+			f.name, summarize(f.values(runs), "").median, bound.median, bound.source, round(f.limit(bound)))
+	}
+	return report, err
+}
+
+// enter takes the figures of a release that are better than the best so far.
+func (t *table) enter(name string, runs []result, release string) {
+	for _, f := range figures {
+		k := key{name, f.name}
+		best, found := t.best[k]
+		e, right := f.record(runs, release)
+		if right && (!found || f.beats(e, best)) {
+			t.best[k] = e
+		}
+	}
+}
+
+// beats reports whether an entry is better than another by more than chance. Taking the luckiest of many equal
+// entries would tighten a limit until the same code fails.
+func (f figure) beats(e, other entry) bool {
+	return e.high < other.median && f.limit(e) < f.limit(other)
+}
+
+// worseThanBest reports whether a figure belongs on the list of worse ones.
+func (t *table) worseThanBest(name string, f figure, runs []result) bool {
+	best, found := t.best[key{name, f.name}]
+	return found && f.exceeds(runs, best, listed)
+}
+
+// list starts the list of worse figures for a new cell.
+func (t *table) list(name string, runs []result, release string) {
+	for _, f := range figures {
+		if t.worseThanBest(name, f, runs) {
+			t.worse[key{name, f.name}] = summarize(f.values(runs), release)
+		}
+	}
+}
+
+// shrink takes the figures of a cell off the list that are as good as the best, and lowers those that have improved.
+// A figure that no release has, since the results of all were wrong, gets its first value.
+func (t *table) shrink(name string, runs []result) {
+	for _, f := range figures {
+		k := key{name, f.name}
+		_, recorded := t.best[k]
+		was, found := t.worse[k]
+		now, right := f.record(runs, "improved")
+		switch {
+		case !right:
+		case !recorded:
+			t.best[k] = now
+		case !found:
+		case !t.worseThanBest(name, f, runs):
+			delete(t.worse, k)
+		case f.beats(now, was):
+			t.worse[k] = now
+		}
+	}
+}
+
+// accept makes today's value of a figure the best one, if it is worse.
+func (t *table) accept(name string, f figure, runs []result, decision string) {
+	if t.worseThanBest(name, f, runs) {
+		t.best[key{name, f.name}] = summarize(f.values(runs), decision)
+		delete(t.worse, key{name, f.name})
+	}
+}
+
+// traded reports whether a decision record has accepted a worse value of a figure on the same kind of network. The
+// trade holds for drawn cells, too.
+func (t *table) traded(drawn key) bool {
+	network := func(name string) string { return name[:strings.IndexAny(name, ":/")] }
+	for k, e := range t.best {
+		if k.figure == drawn.figure && network(k.cell) == network(drawn.cell) && strings.HasPrefix(e.source, "adr-") {
+			return true
+		}
+	}
+	return false
+}
+
+// verdict says for people how a figure compares with the table.
+func (t *table) verdict(name string, f figure, runs []result) string {
+	if bound, found := t.bound(key{name, f.name}); found && f.exceeds(runs, bound, failing) {
+		return "FAILS"
+	}
+	if t.worseThanBest(name, f, runs) {
+		return "worse than the best"
+	}
+	return ""
+}

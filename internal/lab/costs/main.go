@@ -1,0 +1,108 @@
+// Command costs compares what clusters cost with the best figures that a release has had. Run it as tools/costs.
+// docs/internals/costs.md is its manual.
+//
+// Package play measures one run. player.go and patches.go build that for a commit, figures.go and judge.go compare
+// runs, table.go keeps the files, and commands.go puts these together.
+package main
+
+import (
+	"errors"
+	"flag"
+	"fmt"
+	"os"
+	"regexp"
+	"runtime"
+)
+
+const usage = `usage: tools/costs COMMAND [FLAGS] [ARGUMENTS]
+
+  check                      fail if a figure is worse than the table allows
+  shrink                     take what has improved off the list of worse figures
+  show CELL [COMMIT...]      print the figures of any cell: the table's, today's, and those of commits
+  draw SEED COUNT COMMIT     compare today's code with a commit on random cells
+  record COMMIT...           enter the figures of releases, oldest first
+  accept adr-NNNN FIGURE...  enter today's worse values, for the reason in a decision record
+
+`
+
+var (
+	pattern    = flag.String("cells", "", "only the cells that match this regular `expression`")
+	long       = flag.Bool("long", false, "also the cells that are marked as long")
+	jobs       = flag.Int("jobs", runtime.GOMAXPROCS(0), "how many cells are played at a time")
+	fresh      = flag.Bool("fresh", false, "use no cached results")
+	seedOffset = flag.Int("seed", 0, "add this to all random seeds")
+)
+
+var errUsage = errors.New("unknown command, or wrong arguments")
+
+func main() {
+	flag.Usage = func() {
+		fmt.Fprint(os.Stderr, usage)
+		flag.PrintDefaults()
+	}
+	flag.Parse()
+	if err := run(flag.Args()); err != nil {
+		fmt.Fprintln(os.Stderr, "costs:", err)
+		if errors.Is(err, errUsage) {
+			flag.Usage()
+		}
+		os.Exit(1)
+	}
+}
+
+func run(args []string) error {
+	if len(args) == 0 || flag.CommandLine.Parse(args[1:]) != nil {
+		return errUsage
+	}
+	command, args := args[0], flag.Args()
+	s, err := newSession()
+	if err != nil {
+		return err
+	}
+	defer remove(s.scratch)
+	switch {
+	case command == "check" && len(args) == 0:
+		return s.check()
+	case command == "shrink" && len(args) == 0:
+		return s.shrink()
+	case command == "show" && len(args) >= 1:
+		return s.show(args[0], args[1:])
+	case command == "draw" && len(args) == 3:
+		return s.draw(args[0], args[1], args[2])
+	case command == "record" && len(args) >= 1:
+		return s.record(args)
+	case command == "accept" && len(args) >= 2:
+		return s.accept(args[0], args[1:])
+	}
+	return errUsage
+}
+
+// session is what the commands work on.
+type session struct {
+	table   *table
+	cells   []string // that the flags select
+	scratch string
+}
+
+func newSession() (*session, error) {
+	selects, err := regexp.Compile(*pattern)
+	if err != nil {
+		return nil, err
+	}
+	t, err := readTable(os.ReadFile)
+	if err != nil {
+		return nil, err
+	}
+	s := &session{table: t}
+	for _, name := range t.cells {
+		inStep := *long || !t.long[name]
+		if name == *pattern || (inStep && selects.MatchString(name)) {
+			s.cells = append(s.cells, name)
+		}
+	}
+	if len(s.cells) == 0 {
+		return nil, fmt.Errorf("no cell matches %q; the large ones need -long", *pattern)
+	}
+	s.scratch, err = os.MkdirTemp("", "costs")
+	return s, err
+}
