@@ -55,8 +55,12 @@ type records struct {
 // lookup returns the records of a type that a name in the domain has. The name is in lower case.
 func (r *records) lookup(of *query, name, domain string, kind uint16) found {
 	labels := labelsOf(name)
-	labels = labels[:len(labels)-miekg.CountLabel(domain)]
+	labels, port := cutPort(labels[:len(labels)-miekg.CountLabel(domain)])
+	if len(labels) == 0 && port != "" {
+		return found{exists: true}
+	}
 	q := parse(labels)
+	q.port = port
 	q.full, q.client = name, of.subnet()
 	v := of.viewer
 	var out found
@@ -263,7 +267,8 @@ func (r *records) instances(v *viewer, instances []catalog.Instance, q question,
 		out.exists = true
 		all := instanceAddresses(in, q.full)
 		if kind == miekg.TypeSRV {
-			if of, ok := r.srvOf(in, all[0], domain, ttl); ok && !seen[of.ranking] {
+			port, _ := portOf(in.Service, q.port)
+			if of, ok := r.srvOf(in, all[0], port, domain, ttl); ok && !seen[of.ranking] {
 				seen[of.ranking] = true
 				out.items = append(out.items, of)
 			}
@@ -293,7 +298,8 @@ func (r *records) serves(in *catalog.Instance, q *question) bool {
 	if !q.chosen && (in.Status == catalog.Critical || in.Status == catalog.Maintenance || r.cfg.OnlyPassing && in.Status != catalog.Passing) {
 		return false
 	}
-	return isIn(in.Node, q.zone) &&
+	_, hasPort := portOf(in.Service, q.port)
+	return hasPort && isIn(in.Node, q.zone) &&
 		(q.tag == "" || slices.ContainsFunc(in.Service.Tags, func(t string) bool { return strings.EqualFold(t, q.tag) }))
 }
 
@@ -313,7 +319,7 @@ func (f *found) isAlias() bool { return len(f.items) > 0 && isAlias(f.items[0].a
 // srvOf returns the SRV record of an instance at an address, with the addresses of its target. The
 // target is the address if that is a host name, the node's name if it is the node's IP address, and
 // otherwise a name that encodes it.
-func (r *records) srvOf(in *catalog.Instance, addr, domain string, ttl uint32) (item, bool) {
+func (r *records) srvOf(in *catalog.Instance, addr string, port int, domain string, ttl uint32) (item, bool) {
 	var out item
 	var target string
 	if ip, err := netip.ParseAddr(addr); err != nil {
@@ -334,8 +340,8 @@ func (r *records) srvOf(in *catalog.Instance, addr, domain string, ttl uint32) (
 	if in.Status == catalog.Warning {
 		weight = in.Service.Weights.Warning
 	}
-	out.answer = &miekg.SRV{Hdr: header("", miekg.TypeSRV, ttl), Priority: 1, Weight: uint16(weight), Port: uint16(in.Service.Port), Target: target}
-	out.ranking = in.Node.ID + "\x00" + target + "\x00" + strconv.Itoa(in.Service.Port)
+	out.answer = &miekg.SRV{Hdr: header("", miekg.TypeSRV, ttl), Priority: 1, Weight: uint16(weight), Port: uint16(port), Target: target}
+	out.ranking = in.Node.ID + "\x00" + target + "\x00" + strconv.Itoa(port)
 	return out, true
 }
 

@@ -30,6 +30,7 @@ type question struct {
 	kind kind
 	name string // of the node, service or query, or the address
 	tag  string
+	port string // empty: the default one
 	zone string // empty: all
 	full string // the whole name, in lower case and with its final dot
 

@@ -24,7 +24,7 @@ func TestANamesakeIsNoTarget(t *testing.T) {
 	other.ID = "another"
 	for node, want := range map[*catalog.Node]string{in.Node: ".node.", &other: ".addr."} {
 		in.Node = node
-		if of, _ := s.records.srvOf(&in, addressesOf(node)[0], "consul.", 0); !strings.Contains(of.answer.String(), want) {
+		if of, _ := s.records.srvOf(&in, addressesOf(node)[0], in.Service.Port, "consul.", 0); !strings.Contains(of.answer.String(), want) {
 			t.Errorf("%v, want %s", of.answer, want)
 		}
 	}

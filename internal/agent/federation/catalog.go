@@ -142,5 +142,8 @@ func serviceOf(s *api.AgentService) *services.Service {
 	for name, a := range s.TaggedAddresses {
 		out.Tagged[name] = services.Endpoint(a)
 	}
+	for _, p := range s.Ports {
+		out.Ports = append(out.Ports, services.Port(p))
+	}
 	return out
 }
