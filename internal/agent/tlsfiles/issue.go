@@ -125,7 +125,12 @@ func (a *Authority) Issue(names []string, end time.Time, uses ...x509.ExtKeyUsag
 	if err != nil {
 		return Pair{}, nil, err
 	}
+	forbidden := forbiddenSubjects(append([]*x509.Certificate{leaf}, a.chain...))
+	shortfalls = append(shortfalls, forbidden...)
 	if err := a.verify(leaf, own, uses[:min(1, len(uses))]...); err != nil {
+		if len(forbidden) > 0 { // of a critical constraint, package x509 says only that it does not know it
+			err = fmt.Errorf("%w; %s", err, forbidden[0])
+		}
 		return Pair{}, nil, fmt.Errorf("clients would refuse the certificate: %w", err)
 	}
 	for _, use := range uses {
