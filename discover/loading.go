@@ -16,12 +16,25 @@ import (
 // that from a complete answer.
 func (s *Services) Loading() error { return s.catalog.Loading() }
 
+// Stalled is [Services.Loading] for a node that is not worth waiting for: it has made no progress for 30 s, or it
+// has ended. For one that is loaded, or still getting on, it returns nil.
+func (s *Services) Stalled() error {
+	if err := s.catalog.Loading(); endsWaiting(err) {
+		return err
+	}
+	return nil
+}
+
+func endsWaiting(loading error) bool {
+	return catchup.Allows(loading, catchup.Everything) || errors.Is(loading, hearsay.ErrClosed) || errors.Is(loading, hearsay.ErrLeft)
+}
+
 // stalledEvery is how often a waiting call looks whether the node has stopped making progress.
 const stalledEvery = 100 * time.Millisecond
 
 func (s *Services) awaitLoaded() {
 	for waits := true; waits; {
-		if err := s.catalog.Loading(); catchup.Allows(err, catchup.Everything) || errors.Is(err, hearsay.ErrClosed) || errors.Is(err, hearsay.ErrLeft) {
+		if endsWaiting(s.catalog.Loading()) {
 			return
 		}
 		ctx, cancel := context.WithTimeout(context.Background(), stalledEvery)

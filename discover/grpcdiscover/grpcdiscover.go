@@ -5,6 +5,9 @@
 // The connection follows the instances that can be used, as package discover tells of them.
 // "hearsay:///web?tag=v2&tag=eu" takes only those with both tags.
 //
+// Calls wait while the node syncs with its cluster. If that makes no progress for 30 s, they fail with the code
+// Unavailable and the reason, unless they have WaitForReady. They work again once the node has synced.
+//
 // By default gRPC sends all calls of a connection to the first instance that it can reach. Each
 // connection gets the instances in a random order of its own, so many clients spread over them.
 // To spread the calls of one client, add the dial option
@@ -23,6 +26,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"time"
 
 	"google.golang.org/grpc/resolver"
 
@@ -52,11 +56,42 @@ func (b builder) Build(target resolver.Target, conn resolver.ClientConn, _ resol
 	r := &watcher{cancel: cancel}
 	order := maphash.MakeSeed()
 	r.running.Go(func() {
+		stopReports := b.reportStalls(ctx, conn, name)
+		told := false
 		for found := range b.services.Watch(ctx, name, target.URL.Query()["tag"]...) {
+			stopReports()
 			tell(conn, name, found, order)
+			told = true
+		}
+		stopReports()
+		if !told && ctx.Err() == nil {
+			conn.ReportError(fmt.Errorf("service %q is unknown, since the node or its catalogue is closed", name))
 		}
 	})
 	return r, nil
+}
+
+// stallEvery is how often a resolver without a first result looks whether its node has stalled.
+const stallEvery = time.Second
+
+// reportStalls tells a connection why the node cannot sync, until stop has returned. It says nothing of a sync that
+// gets on, since an error fails the calls that are waiting.
+func (b builder) reportStalls(ctx context.Context, conn resolver.ClientConn, name string) (stop func()) {
+	ctx, cancel := context.WithCancel(ctx)
+	reporter := &watcher{cancel: cancel}
+	reporter.running.Go(func() {
+		for said := ""; ctx.Err() == nil; {
+			if err := b.services.Stalled(); err != nil && err.Error() != said {
+				said = err.Error()
+				conn.ReportError(fmt.Errorf("service %q is unknown, since the node cannot sync with its cluster: %w", name, err))
+			}
+			select {
+			case <-ctx.Done():
+			case <-time.After(stallEvery):
+			}
+		}
+	})
+	return reporter.Close
 }
 
 // tell gives a connection the instances of its service. With the same seed, those that stay keep their
