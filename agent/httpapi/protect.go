@@ -138,12 +138,18 @@ func (s *Server) authorize(r *http.Request) error {
 	return c.unruled
 }
 
+// dashboardHeader marks the requests of the dashboard.
+const dashboardHeader = "X-Hearsay-Dashboard"
+
 // authorizeOne decides who may read and who may write while rules are off, and there is one token.
 func (s *Server) authorizeOne(r *http.Request) error {
 	read, open := isRead(r) || s.leavesDatacenter(r), isOpen(r)
 	denied := http.StatusUnauthorized
 	if isConsul(r.URL.Path) && !isEarlier(r.URL.Path) {
 		denied = http.StatusForbidden // the only one that Consul's clients know
+	}
+	if r.Header.Get(dashboardHeader) != "" {
+		denied = http.StatusForbidden // at a 401, the browser would forget the password of a proxy
 	}
 	client, _ := netip.ParseAddrPort(r.RemoteAddr) // zero for a Unix socket and for another datacenter
 	isTrusted := slices.ContainsFunc(s.cfg.WriteNetworks, func(p netip.Prefix) bool { return p.Contains(client.Addr().Unmap().WithZone("")) })

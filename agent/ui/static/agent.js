@@ -14,6 +14,9 @@ export class Refused extends Error {
 
 const tokenKey = "hearsay-token";
 
+/** A bare path would inherit a password from the address of the page, and fetch refuses such a URL. */
+const site = globalThis.location?.origin ?? "";
+
 /** Asks for the token, until there is one. Several requests wait for one answer.
  * @type {Promise<void> | undefined} */
 let asking;
@@ -54,7 +57,9 @@ function askToken(why) {
 export async function ask(path, signal, request) {
 	for (;;) {
 		const token = sessionStorage.getItem(tokenKey);
-		const answer = await fetch(path, { ...request, signal, headers: token ? { Authorization: `Bearer ${token}` } : {} });
+		// Authorization is left to the browser, which may have a password for a proxy.
+		const headers = { "X-Hearsay-Dashboard": "1", "X-Consul-Token": token ?? "" };
+		const answer = await fetch(site + path, { ...request, signal, headers });
 		if (token || answer.status === 403) {
 			/** @type {HTMLElement} */ (document.getElementById("change-token")).hidden = false;
 		}
