@@ -1,4 +1,6 @@
-# Alert rules for Prometheus over the metrics of hearsay agents. Load them with rule_files. What to do about each
+# Generated from alerts.in.yml, which is easier to read. DO NOT EDIT.
+#
+# Alert rules for Prometheus and vmalert over the metrics of hearsay agents. What to do about each
 # alert is in docs/reference/symptoms.md.
 #
 # One fault raises one alert, however many agents notice it. Alerts have these labels:
@@ -7,7 +9,9 @@
 #   member           the name of the member that causes the fault, unless it concerns the whole cluster.
 #
 # Alerts about one agent keep the labels of its target, of which none may be named member.
-# The rules are one group, since each needs the results of those before it.
+#
+# vmalert shows the result of a recording rule only some rounds later. So in alerts.yml each rule computes the present state
+# from the agents' own metrics. From recorded series it takes only the past, and the names in hearsay:agent.
 groups:
   - name: hearsay
     rules:
@@ -21,66 +25,72 @@ groups:
       - record: hearsay:agent
         expr: |
           topk by (job, instance) (1, group by (job, instance, cluster_id, dc, member) (
-            label_replace(hearsay:info and on (job, instance, dc) up{dc!=""}, "dc", "$1", "exported_dc", "(.*)")
-            or on (job, instance) hearsay:info
+            label_replace((hearsay_agent_info or on (job, instance) label_replace(label_replace(hearsay_cluster_info, "cluster_id", "$1", "cluster", "(.*)"), "member", "$1", "instance", "(.*)")) and on (job, instance, dc) up{dc!=""}, "dc", "$1", "exported_dc", "(.*)")
+            or on (job, instance) (hearsay_agent_info or on (job, instance) label_replace(label_replace(hearsay_cluster_info, "cluster_id", "$1", "cluster", "(.*)"), "member", "$1", "instance", "(.*)"))
             or on (job, instance) (hearsay:agent and on (job, instance) up)
           ))
       # The problems that agents have now.
       - record: hearsay:problem
-        expr: (hearsay_problem > 0) * on (job, instance) group_left (cluster_id, dc, member) hearsay:agent
+        expr: |
+          (hearsay_problem > 0) * on (job, instance) group_left (cluster_id, dc, member) topk by (job, instance) (1, hearsay:agent)
       # How many members each agent reaches. One that hangs reports an old number.
       - record: hearsay:reach
         expr: |
-          hearsay:agent * on (job, instance) group_left hearsay_members{state="alive"}
-          unless on (job, instance) hearsay:problem{code="agent-hung"}
+          topk by (job, instance) (1, hearsay:agent) * on (job, instance) group_left hearsay_members{state="alive"}
+          unless on (job, instance) hearsay_problem{code="agent-hung"} > 0
       # The agents that reach the most members speak for their cluster. To one that is cut off, all others look dead.
       - record: hearsay:witness
-        expr: hearsay:agent and (hearsay:reach == on (cluster_id, dc) group_left max by (cluster_id, dc) (hearsay:reach))
+        expr: |
+          clamp_max((topk by (job, instance) (1, hearsay:agent) * on (job, instance) group_left hearsay_members{state="alive"} unless on (job, instance) hearsay_problem{code="agent-hung"} > 0) == on (cluster_id, dc) group_left max by (cluster_id, dc) ((topk by (job, instance) (1, hearsay:agent) * on (job, instance) group_left hearsay_members{state="alive"} unless on (job, instance) hearsay_problem{code="agent-hung"} > 0)), 1)
       # The members that the witnesses miss.
       - record: hearsay:down
         expr: |
           group by (job, cluster_id, dc, member) (
-            hearsay_member_problem{code=~"members-.*"} * on (job, instance) group_left (cluster_id, dc) hearsay:witness
+            hearsay_member_problem{code=~"members-.*"} * on (job, instance) group_left (cluster_id, dc) (clamp_max((topk by (job, instance) (1, hearsay:agent) * on (job, instance) group_left hearsay_members{state="alive"} unless on (job, instance) hearsay_problem{code="agent-hung"} > 0) == on (cluster_id, dc) group_left max by (cluster_id, dc) ((topk by (job, instance) (1, hearsay:agent) * on (job, instance) group_left hearsay_members{state="alive"} unless on (job, instance) hearsay_problem{code="agent-hung"} > 0)), 1))
           )
       # The members whose port is partly blocked.
       - record: hearsay:blocked
         expr: |
           group by (job, cluster_id, dc, member) (
-            hearsay_member_problem{code!~"members-.*"} * on (job, instance) group_left (cluster_id, dc) hearsay:agent
+            hearsay_member_problem{code!~"members-.*"} * on (job, instance) group_left (cluster_id, dc) topk by (job, instance) (1, hearsay:agent)
           )
       # The agents that run outside their cluster, and know why. HearsayProblem reports them.
       - record: hearsay:outside
-        expr: hearsay:agent and on (job, instance) hearsay:problem{code=~"agent-hung|key-missing|key-unconfirmed|join-failing"}
+        expr: |
+          hearsay:agent and on (job, instance) hearsay_problem{code=~"agent-hung|key-missing|key-unconfirmed|join-failing"} > 0
       # The agents that run, while the network keeps them from the others.
       - record: hearsay:cut_off
         expr: |
-          ((hearsay:reach and on (cluster_id, dc, member) hearsay:down) or (hearsay:reach and on (job, instance) hearsay_deaf_seconds > 0))
-          unless hearsay:outside
+          (((topk by (job, instance) (1, hearsay:agent) * on (job, instance) group_left hearsay_members{state="alive"} unless on (job, instance) hearsay_problem{code="agent-hung"} > 0) and on (cluster_id, dc, member) (group by (job, cluster_id, dc, member) ( hearsay_member_problem{code=~"members-.*"} * on (job, instance) group_left (cluster_id, dc) (clamp_max((topk by (job, instance) (1, hearsay:agent) * on (job, instance) group_left hearsay_members{state="alive"} unless on (job, instance) hearsay_problem{code="agent-hung"} > 0) == on (cluster_id, dc) group_left max by (cluster_id, dc) ((topk by (job, instance) (1, hearsay:agent) * on (job, instance) group_left hearsay_members{state="alive"} unless on (job, instance) hearsay_problem{code="agent-hung"} > 0)), 1)) ))) or ((topk by (job, instance) (1, hearsay:agent) * on (job, instance) group_left hearsay_members{state="alive"} unless on (job, instance) hearsay_problem{code="agent-hung"} > 0) and on (job, instance) hearsay_deaf_seconds > 0))
+          unless (hearsay:agent and on (job, instance) hearsay_problem{code=~"agent-hung|key-missing|key-unconfirmed|join-failing"} > 0)
       # The clusters that have lost many members at once. Agents suspect that for ten minutes at most.
       - record: hearsay:mass_loss
-        expr: group by (job, cluster_id, dc) (hearsay:witness and on (job, instance) hearsay_partition_suspected > 0)
+        expr: |
+          group by (job, cluster_id, dc) ((clamp_max((topk by (job, instance) (1, hearsay:agent) * on (job, instance) group_left hearsay_members{state="alive"} unless on (job, instance) hearsay_problem{code="agent-hung"} > 0) == on (cluster_id, dc) group_left max by (cluster_id, dc) ((topk by (job, instance) (1, hearsay:agent) * on (job, instance) group_left hearsay_members{state="alive"} unless on (job, instance) hearsay_problem{code="agent-hung"} > 0)), 1)) and on (job, instance) hearsay_partition_suspected > 0)
       - record: hearsay:partition
-        expr: hearsay:mass_loss or count by (job, cluster_id, dc) (hearsay:cut_off) > 1
+        expr: |
+          (group by (job, cluster_id, dc) ((clamp_max((topk by (job, instance) (1, hearsay:agent) * on (job, instance) group_left hearsay_members{state="alive"} unless on (job, instance) hearsay_problem{code="agent-hung"} > 0) == on (cluster_id, dc) group_left max by (cluster_id, dc) ((topk by (job, instance) (1, hearsay:agent) * on (job, instance) group_left hearsay_members{state="alive"} unless on (job, instance) hearsay_problem{code="agent-hung"} > 0)), 1)) and on (job, instance) hearsay_partition_suspected > 0)) or count by (job, cluster_id, dc) (((((topk by (job, instance) (1, hearsay:agent) * on (job, instance) group_left hearsay_members{state="alive"} unless on (job, instance) hearsay_problem{code="agent-hung"} > 0) and on (cluster_id, dc, member) (group by (job, cluster_id, dc, member) ( hearsay_member_problem{code=~"members-.*"} * on (job, instance) group_left (cluster_id, dc) (clamp_max((topk by (job, instance) (1, hearsay:agent) * on (job, instance) group_left hearsay_members{state="alive"} unless on (job, instance) hearsay_problem{code="agent-hung"} > 0) == on (cluster_id, dc) group_left max by (cluster_id, dc) ((topk by (job, instance) (1, hearsay:agent) * on (job, instance) group_left hearsay_members{state="alive"} unless on (job, instance) hearsay_problem{code="agent-hung"} > 0)), 1)) ))) or ((topk by (job, instance) (1, hearsay:agent) * on (job, instance) group_left hearsay_members{state="alive"} unless on (job, instance) hearsay_problem{code="agent-hung"} > 0) and on (job, instance) hearsay_deaf_seconds > 0)) unless (hearsay:agent and on (job, instance) hearsay_problem{code=~"agent-hung|key-missing|key-unconfirmed|join-failing"} > 0))) > 1
       # The agents that have one of the faults above. Its effects on them, such as old data, raise no further alerts.
       - record: hearsay:explained
         expr: |
-          hearsay:outside or hearsay:cut_off
-          or (hearsay:agent and on (cluster_id, dc, member) hearsay:blocked)
-          or (hearsay:agent and on (cluster_id, dc) hearsay:partition)
+          (hearsay:agent and on (job, instance) hearsay_problem{code=~"agent-hung|key-missing|key-unconfirmed|join-failing"} > 0) or ((((topk by (job, instance) (1, hearsay:agent) * on (job, instance) group_left hearsay_members{state="alive"} unless on (job, instance) hearsay_problem{code="agent-hung"} > 0) and on (cluster_id, dc, member) (group by (job, cluster_id, dc, member) ( hearsay_member_problem{code=~"members-.*"} * on (job, instance) group_left (cluster_id, dc) (clamp_max((topk by (job, instance) (1, hearsay:agent) * on (job, instance) group_left hearsay_members{state="alive"} unless on (job, instance) hearsay_problem{code="agent-hung"} > 0) == on (cluster_id, dc) group_left max by (cluster_id, dc) ((topk by (job, instance) (1, hearsay:agent) * on (job, instance) group_left hearsay_members{state="alive"} unless on (job, instance) hearsay_problem{code="agent-hung"} > 0)), 1)) ))) or ((topk by (job, instance) (1, hearsay:agent) * on (job, instance) group_left hearsay_members{state="alive"} unless on (job, instance) hearsay_problem{code="agent-hung"} > 0) and on (job, instance) hearsay_deaf_seconds > 0)) unless (hearsay:agent and on (job, instance) hearsay_problem{code=~"agent-hung|key-missing|key-unconfirmed|join-failing"} > 0))
+          or (hearsay:agent and on (cluster_id, dc, member) (group by (job, cluster_id, dc, member) ( hearsay_member_problem{code!~"members-.*"} * on (job, instance) group_left (cluster_id, dc) topk by (job, instance) (1, hearsay:agent) )))
+          or (hearsay:agent and on (cluster_id, dc) ((group by (job, cluster_id, dc) ((clamp_max((topk by (job, instance) (1, hearsay:agent) * on (job, instance) group_left hearsay_members{state="alive"} unless on (job, instance) hearsay_problem{code="agent-hung"} > 0) == on (cluster_id, dc) group_left max by (cluster_id, dc) ((topk by (job, instance) (1, hearsay:agent) * on (job, instance) group_left hearsay_members{state="alive"} unless on (job, instance) hearsay_problem{code="agent-hung"} > 0)), 1)) and on (job, instance) hearsay_partition_suspected > 0)) or count by (job, cluster_id, dc) (((((topk by (job, instance) (1, hearsay:agent) * on (job, instance) group_left hearsay_members{state="alive"} unless on (job, instance) hearsay_problem{code="agent-hung"} > 0) and on (cluster_id, dc, member) (group by (job, cluster_id, dc, member) ( hearsay_member_problem{code=~"members-.*"} * on (job, instance) group_left (cluster_id, dc) (clamp_max((topk by (job, instance) (1, hearsay:agent) * on (job, instance) group_left hearsay_members{state="alive"} unless on (job, instance) hearsay_problem{code="agent-hung"} > 0) == on (cluster_id, dc) group_left max by (cluster_id, dc) ((topk by (job, instance) (1, hearsay:agent) * on (job, instance) group_left hearsay_members{state="alive"} unless on (job, instance) hearsay_problem{code="agent-hung"} > 0)), 1)) ))) or ((topk by (job, instance) (1, hearsay:agent) * on (job, instance) group_left hearsay_members{state="alive"} unless on (job, instance) hearsay_problem{code="agent-hung"} > 0) and on (job, instance) hearsay_deaf_seconds > 0)) unless (hearsay:agent and on (job, instance) hearsay_problem{code=~"agent-hung|key-missing|key-unconfirmed|join-failing"} > 0))) > 1))
 
       # Members and the network
 
       - alert: HearsayMemberDead
         expr: |
-          hearsay:down
+          (group by (job, cluster_id, dc, member) ( hearsay_member_problem{code=~"members-.*"} * on (job, instance) group_left (cluster_id, dc) (clamp_max((topk by (job, instance) (1, hearsay:agent) * on (job, instance) group_left hearsay_members{state="alive"} unless on (job, instance) hearsay_problem{code="agent-hung"} > 0) == on (cluster_id, dc) group_left max by (cluster_id, dc) ((topk by (job, instance) (1, hearsay:agent) * on (job, instance) group_left hearsay_members{state="alive"} unless on (job, instance) hearsay_problem{code="agent-hung"} > 0)), 1)) ))
           unless on (cluster_id, dc, member) (hearsay:agent and on (job, instance) up == 1)
-          unless on (cluster_id, dc) hearsay:mass_loss
+          unless on (cluster_id, dc) (group by (job, cluster_id, dc) ((clamp_max((topk by (job, instance) (1, hearsay:agent) * on (job, instance) group_left hearsay_members{state="alive"} unless on (job, instance) hearsay_problem{code="agent-hung"} > 0) == on (cluster_id, dc) group_left max by (cluster_id, dc) ((topk by (job, instance) (1, hearsay:agent) * on (job, instance) group_left hearsay_members{state="alive"} unless on (job, instance) hearsay_problem{code="agent-hung"} > 0)), 1)) and on (job, instance) hearsay_partition_suspected > 0))
         for: 5m
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.member }} has crashed, or does not answer"
       - alert: HearsayAgentCutOff
-        expr: up * on (job, instance) group_left (cluster_id, dc, member) hearsay:cut_off unless on (cluster_id, dc) hearsay:partition
+        expr: |
+          up * on (job, instance) group_left (cluster_id, dc, member) ((((topk by (job, instance) (1, hearsay:agent) * on (job, instance) group_left hearsay_members{state="alive"} unless on (job, instance) hearsay_problem{code="agent-hung"} > 0) and on (cluster_id, dc, member) (group by (job, cluster_id, dc, member) ( hearsay_member_problem{code=~"members-.*"} * on (job, instance) group_left (cluster_id, dc) (clamp_max((topk by (job, instance) (1, hearsay:agent) * on (job, instance) group_left hearsay_members{state="alive"} unless on (job, instance) hearsay_problem{code="agent-hung"} > 0) == on (cluster_id, dc) group_left max by (cluster_id, dc) ((topk by (job, instance) (1, hearsay:agent) * on (job, instance) group_left hearsay_members{state="alive"} unless on (job, instance) hearsay_problem{code="agent-hung"} > 0)), 1)) ))) or ((topk by (job, instance) (1, hearsay:agent) * on (job, instance) group_left hearsay_members{state="alive"} unless on (job, instance) hearsay_problem{code="agent-hung"} > 0) and on (job, instance) hearsay_deaf_seconds > 0)) unless (hearsay:agent and on (job, instance) hearsay_problem{code=~"agent-hung|key-missing|key-unconfirmed|join-failing"} > 0)) unless on (cluster_id, dc) ((group by (job, cluster_id, dc) ((clamp_max((topk by (job, instance) (1, hearsay:agent) * on (job, instance) group_left hearsay_members{state="alive"} unless on (job, instance) hearsay_problem{code="agent-hung"} > 0) == on (cluster_id, dc) group_left max by (cluster_id, dc) ((topk by (job, instance) (1, hearsay:agent) * on (job, instance) group_left hearsay_members{state="alive"} unless on (job, instance) hearsay_problem{code="agent-hung"} > 0)), 1)) and on (job, instance) hearsay_partition_suspected > 0)) or count by (job, cluster_id, dc) (((((topk by (job, instance) (1, hearsay:agent) * on (job, instance) group_left hearsay_members{state="alive"} unless on (job, instance) hearsay_problem{code="agent-hung"} > 0) and on (cluster_id, dc, member) (group by (job, cluster_id, dc, member) ( hearsay_member_problem{code=~"members-.*"} * on (job, instance) group_left (cluster_id, dc) (clamp_max((topk by (job, instance) (1, hearsay:agent) * on (job, instance) group_left hearsay_members{state="alive"} unless on (job, instance) hearsay_problem{code="agent-hung"} > 0) == on (cluster_id, dc) group_left max by (cluster_id, dc) ((topk by (job, instance) (1, hearsay:agent) * on (job, instance) group_left hearsay_members{state="alive"} unless on (job, instance) hearsay_problem{code="agent-hung"} > 0)), 1)) ))) or ((topk by (job, instance) (1, hearsay:agent) * on (job, instance) group_left hearsay_members{state="alive"} unless on (job, instance) hearsay_problem{code="agent-hung"} > 0) and on (job, instance) hearsay_deaf_seconds > 0)) unless (hearsay:agent and on (job, instance) hearsay_problem{code=~"agent-hung|key-missing|key-unconfirmed|join-failing"} > 0))) > 1)
         for: 1m
         labels: {severity: critical}
         annotations:
@@ -88,14 +98,15 @@ groups:
       # More than three at once are one fault, such as a firewall between two zones.
       - alert: HearsayPortBlocked
         expr: |
-          count by (job, cluster_id, dc) (hearsay:blocked) > 3
-          or on (cluster_id, dc) (hearsay:blocked unless on (cluster_id, dc, member) hearsay:down)
+          count by (job, cluster_id, dc) ((group by (job, cluster_id, dc, member) ( hearsay_member_problem{code!~"members-.*"} * on (job, instance) group_left (cluster_id, dc) topk by (job, instance) (1, hearsay:agent) ))) > 3
+          or ((group by (job, cluster_id, dc, member) ( hearsay_member_problem{code!~"members-.*"} * on (job, instance) group_left (cluster_id, dc) topk by (job, instance) (1, hearsay:agent) )) unless on (cluster_id, dc, member) (group by (job, cluster_id, dc, member) ( hearsay_member_problem{code=~"members-.*"} * on (job, instance) group_left (cluster_id, dc) (clamp_max((topk by (job, instance) (1, hearsay:agent) * on (job, instance) group_left hearsay_members{state="alive"} unless on (job, instance) hearsay_problem{code="agent-hung"} > 0) == on (cluster_id, dc) group_left max by (cluster_id, dc) ((topk by (job, instance) (1, hearsay:agent) * on (job, instance) group_left hearsay_members{state="alive"} unless on (job, instance) hearsay_problem{code="agent-hung"} > 0)), 1)) )) unless on (cluster_id, dc) count by (cluster_id, dc) ((group by (job, cluster_id, dc, member) ( hearsay_member_problem{code!~"members-.*"} * on (job, instance) group_left (cluster_id, dc) topk by (job, instance) (1, hearsay:agent) ))) > 3)
         for: 1m
         labels: {severity: warning}
         annotations:
           summary: "TCP, UDP or large packets do not get through to or from the gossip port of {{ or $labels.member `many members` }}"
       - alert: HearsayPartition
-        expr: hearsay:partition
+        expr: |
+          ((group by (job, cluster_id, dc) ((clamp_max((topk by (job, instance) (1, hearsay:agent) * on (job, instance) group_left hearsay_members{state="alive"} unless on (job, instance) hearsay_problem{code="agent-hung"} > 0) == on (cluster_id, dc) group_left max by (cluster_id, dc) ((topk by (job, instance) (1, hearsay:agent) * on (job, instance) group_left hearsay_members{state="alive"} unless on (job, instance) hearsay_problem{code="agent-hung"} > 0)), 1)) and on (job, instance) hearsay_partition_suspected > 0)) or count by (job, cluster_id, dc) (((((topk by (job, instance) (1, hearsay:agent) * on (job, instance) group_left hearsay_members{state="alive"} unless on (job, instance) hearsay_problem{code="agent-hung"} > 0) and on (cluster_id, dc, member) (group by (job, cluster_id, dc, member) ( hearsay_member_problem{code=~"members-.*"} * on (job, instance) group_left (cluster_id, dc) (clamp_max((topk by (job, instance) (1, hearsay:agent) * on (job, instance) group_left hearsay_members{state="alive"} unless on (job, instance) hearsay_problem{code="agent-hung"} > 0) == on (cluster_id, dc) group_left max by (cluster_id, dc) ((topk by (job, instance) (1, hearsay:agent) * on (job, instance) group_left hearsay_members{state="alive"} unless on (job, instance) hearsay_problem{code="agent-hung"} > 0)), 1)) ))) or ((topk by (job, instance) (1, hearsay:agent) * on (job, instance) group_left hearsay_members{state="alive"} unless on (job, instance) hearsay_problem{code="agent-hung"} > 0) and on (job, instance) hearsay_deaf_seconds > 0)) unless (hearsay:agent and on (job, instance) hearsay_problem{code=~"agent-hung|key-missing|key-unconfirmed|join-failing"} > 0))) > 1)
         for: 1m
         labels: {severity: critical}
         annotations:
@@ -104,31 +115,33 @@ groups:
             {{- range printf "group by (member) (hearsay:down{cluster_id=%q, dc=%q})" $labels.cluster_id $labels.dc | query | sortByLabel "member" }} {{ .Labels.member }}{{ end }}
       - alert: HearsayDataStale
         expr: |
-          (hearsay_data_age_seconds > 10) * on (job, instance) group_left (cluster_id, dc, member) hearsay:agent
-          unless on (job, instance) hearsay:explained
+          (hearsay_data_age_seconds > 10) * on (job, instance) group_left (cluster_id, dc, member) topk by (job, instance) (1, hearsay:agent)
+          unless on (job, instance) ((hearsay:agent and on (job, instance) hearsay_problem{code=~"agent-hung|key-missing|key-unconfirmed|join-failing"} > 0) or ((((topk by (job, instance) (1, hearsay:agent) * on (job, instance) group_left hearsay_members{state="alive"} unless on (job, instance) hearsay_problem{code="agent-hung"} > 0) and on (cluster_id, dc, member) (group by (job, cluster_id, dc, member) ( hearsay_member_problem{code=~"members-.*"} * on (job, instance) group_left (cluster_id, dc) (clamp_max((topk by (job, instance) (1, hearsay:agent) * on (job, instance) group_left hearsay_members{state="alive"} unless on (job, instance) hearsay_problem{code="agent-hung"} > 0) == on (cluster_id, dc) group_left max by (cluster_id, dc) ((topk by (job, instance) (1, hearsay:agent) * on (job, instance) group_left hearsay_members{state="alive"} unless on (job, instance) hearsay_problem{code="agent-hung"} > 0)), 1)) ))) or ((topk by (job, instance) (1, hearsay:agent) * on (job, instance) group_left hearsay_members{state="alive"} unless on (job, instance) hearsay_problem{code="agent-hung"} > 0) and on (job, instance) hearsay_deaf_seconds > 0)) unless (hearsay:agent and on (job, instance) hearsay_problem{code=~"agent-hung|key-missing|key-unconfirmed|join-failing"} > 0)) or (hearsay:agent and on (cluster_id, dc, member) (group by (job, cluster_id, dc, member) ( hearsay_member_problem{code!~"members-.*"} * on (job, instance) group_left (cluster_id, dc) topk by (job, instance) (1, hearsay:agent) ))) or (hearsay:agent and on (cluster_id, dc) ((group by (job, cluster_id, dc) ((clamp_max((topk by (job, instance) (1, hearsay:agent) * on (job, instance) group_left hearsay_members{state="alive"} unless on (job, instance) hearsay_problem{code="agent-hung"} > 0) == on (cluster_id, dc) group_left max by (cluster_id, dc) ((topk by (job, instance) (1, hearsay:agent) * on (job, instance) group_left hearsay_members{state="alive"} unless on (job, instance) hearsay_problem{code="agent-hung"} > 0)), 1)) and on (job, instance) hearsay_partition_suspected > 0)) or count by (job, cluster_id, dc) (((((topk by (job, instance) (1, hearsay:agent) * on (job, instance) group_left hearsay_members{state="alive"} unless on (job, instance) hearsay_problem{code="agent-hung"} > 0) and on (cluster_id, dc, member) (group by (job, cluster_id, dc, member) ( hearsay_member_problem{code=~"members-.*"} * on (job, instance) group_left (cluster_id, dc) (clamp_max((topk by (job, instance) (1, hearsay:agent) * on (job, instance) group_left hearsay_members{state="alive"} unless on (job, instance) hearsay_problem{code="agent-hung"} > 0) == on (cluster_id, dc) group_left max by (cluster_id, dc) ((topk by (job, instance) (1, hearsay:agent) * on (job, instance) group_left hearsay_members{state="alive"} unless on (job, instance) hearsay_problem{code="agent-hung"} > 0)), 1)) ))) or ((topk by (job, instance) (1, hearsay:agent) * on (job, instance) group_left hearsay_members{state="alive"} unless on (job, instance) hearsay_problem{code="agent-hung"} > 0) and on (job, instance) hearsay_deaf_seconds > 0)) unless (hearsay:agent and on (job, instance) hearsay_problem{code=~"agent-hung|key-missing|key-unconfirmed|join-failing"} > 0))) > 1)))
         for: 1m
         labels: {severity: critical}
         annotations:
           summary: "the data of {{ $labels.member }} may be {{ $value | humanizeDuration }} old"
       - alert: HearsayFactsBehind
         expr: |
-          (hearsay_shared_facts_missing > 0) * on (job, instance) group_left (cluster_id, dc, member) hearsay:agent
-          unless on (job, instance) (hearsay:explained or hearsay_data_age_seconds > 10)
+          (hearsay_shared_facts_missing > 0) * on (job, instance) group_left (cluster_id, dc, member) topk by (job, instance) (1, hearsay:agent)
+          unless on (job, instance) (((hearsay:agent and on (job, instance) hearsay_problem{code=~"agent-hung|key-missing|key-unconfirmed|join-failing"} > 0) or ((((topk by (job, instance) (1, hearsay:agent) * on (job, instance) group_left hearsay_members{state="alive"} unless on (job, instance) hearsay_problem{code="agent-hung"} > 0) and on (cluster_id, dc, member) (group by (job, cluster_id, dc, member) ( hearsay_member_problem{code=~"members-.*"} * on (job, instance) group_left (cluster_id, dc) (clamp_max((topk by (job, instance) (1, hearsay:agent) * on (job, instance) group_left hearsay_members{state="alive"} unless on (job, instance) hearsay_problem{code="agent-hung"} > 0) == on (cluster_id, dc) group_left max by (cluster_id, dc) ((topk by (job, instance) (1, hearsay:agent) * on (job, instance) group_left hearsay_members{state="alive"} unless on (job, instance) hearsay_problem{code="agent-hung"} > 0)), 1)) ))) or ((topk by (job, instance) (1, hearsay:agent) * on (job, instance) group_left hearsay_members{state="alive"} unless on (job, instance) hearsay_problem{code="agent-hung"} > 0) and on (job, instance) hearsay_deaf_seconds > 0)) unless (hearsay:agent and on (job, instance) hearsay_problem{code=~"agent-hung|key-missing|key-unconfirmed|join-failing"} > 0)) or (hearsay:agent and on (cluster_id, dc, member) (group by (job, cluster_id, dc, member) ( hearsay_member_problem{code!~"members-.*"} * on (job, instance) group_left (cluster_id, dc) topk by (job, instance) (1, hearsay:agent) ))) or (hearsay:agent and on (cluster_id, dc) ((group by (job, cluster_id, dc) ((clamp_max((topk by (job, instance) (1, hearsay:agent) * on (job, instance) group_left hearsay_members{state="alive"} unless on (job, instance) hearsay_problem{code="agent-hung"} > 0) == on (cluster_id, dc) group_left max by (cluster_id, dc) ((topk by (job, instance) (1, hearsay:agent) * on (job, instance) group_left hearsay_members{state="alive"} unless on (job, instance) hearsay_problem{code="agent-hung"} > 0)), 1)) and on (job, instance) hearsay_partition_suspected > 0)) or count by (job, cluster_id, dc) (((((topk by (job, instance) (1, hearsay:agent) * on (job, instance) group_left hearsay_members{state="alive"} unless on (job, instance) hearsay_problem{code="agent-hung"} > 0) and on (cluster_id, dc, member) (group by (job, cluster_id, dc, member) ( hearsay_member_problem{code=~"members-.*"} * on (job, instance) group_left (cluster_id, dc) (clamp_max((topk by (job, instance) (1, hearsay:agent) * on (job, instance) group_left hearsay_members{state="alive"} unless on (job, instance) hearsay_problem{code="agent-hung"} > 0) == on (cluster_id, dc) group_left max by (cluster_id, dc) ((topk by (job, instance) (1, hearsay:agent) * on (job, instance) group_left hearsay_members{state="alive"} unless on (job, instance) hearsay_problem{code="agent-hung"} > 0)), 1)) ))) or ((topk by (job, instance) (1, hearsay:agent) * on (job, instance) group_left hearsay_members{state="alive"} unless on (job, instance) hearsay_problem{code="agent-hung"} > 0) and on (job, instance) hearsay_deaf_seconds > 0)) unless (hearsay:agent and on (job, instance) hearsay_problem{code=~"agent-hung|key-missing|key-unconfirmed|join-failing"} > 0))) > 1))) or hearsay_data_age_seconds > 10)
         for: 10m
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.member }} lacks {{ $value }} writes to the KV store"
       - alert: HearsayDatacenterUnreachable
-        expr: max by (job, cluster_id, dc, datacenter, exported_datacenter) (hearsay_links_up * on (job, instance) group_left (cluster_id, dc) hearsay:witness) == 0
+        expr: |
+          max by (job, cluster_id, dc, datacenter, exported_datacenter) (hearsay_links_up * on (job, instance) group_left (cluster_id, dc) (clamp_max((topk by (job, instance) (1, hearsay:agent) * on (job, instance) group_left hearsay_members{state="alive"} unless on (job, instance) hearsay_problem{code="agent-hung"} > 0) == on (cluster_id, dc) group_left max by (cluster_id, dc) ((topk by (job, instance) (1, hearsay:agent) * on (job, instance) group_left hearsay_members{state="alive"} unless on (job, instance) hearsay_problem{code="agent-hung"} > 0)), 1))) == 0
         for: 1m
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.dc }} cannot reach the datacenter {{ or $labels.exported_datacenter $labels.datacenter }}"
-      # A partition ends with many false deaths, and has had its alert.
+      # A partition ends with many false deaths, and has had its alert. The delay lets the record of a short one arrive.
       - alert: HearsayFalseDeaths
         expr: |
-          quantile by (job, cluster_id, dc) (0.5, increase(hearsay_false_deaths_total[1h]) * on (job, instance) group_left (cluster_id, dc) hearsay:agent) > 2
+          quantile by (job, cluster_id, dc) (0.5, increase(hearsay_false_deaths_total[1h]) * on (job, instance) group_left (cluster_id, dc) topk by (job, instance) (1, hearsay:agent)) > 2
           unless on (cluster_id, dc) max_over_time(hearsay:partition[1h5m])
+        for: 3m
         labels: {severity: warning}
         annotations:
           summary: >-
@@ -137,9 +150,9 @@ groups:
       - alert: HearsayForeignTraffic
         expr: |
           sum by (job, cluster_id, dc) (
-            rate(hearsay_packets_dropped_total{reason=~"unknown_key|wrong_cluster"}[5m]) * on (job, instance) group_left (cluster_id, dc) hearsay:witness
+            rate(hearsay_packets_dropped_total{reason=~"unknown_key|wrong_cluster"}[5m]) * on (job, instance) group_left (cluster_id, dc) (clamp_max((topk by (job, instance) (1, hearsay:agent) * on (job, instance) group_left hearsay_members{state="alive"} unless on (job, instance) hearsay_problem{code="agent-hung"} > 0) == on (cluster_id, dc) group_left max by (cluster_id, dc) ((topk by (job, instance) (1, hearsay:agent) * on (job, instance) group_left hearsay_members{state="alive"} unless on (job, instance) hearsay_problem{code="agent-hung"} > 0)), 1))
           ) > 0
-          unless on (cluster_id, dc) hearsay:problem{code="key-missing"}
+          unless on (cluster_id, dc) ((hearsay_problem{code="key-missing"} > 0) * on (job, instance) group_left (cluster_id, dc, member) topk by (job, instance) (1, hearsay:agent))
         for: 15m
         labels: {severity: warning}
         annotations:
@@ -150,7 +163,7 @@ groups:
       - alert: HearsayServiceFailing
         expr: |
           sum by (job, cluster_id, dc, service, exported_service) (
-            hearsay_service_instances{status!="critical"} * on (job, instance) group_left (cluster_id, dc) hearsay:witness
+            hearsay_service_instances{status!="critical"} * on (job, instance) group_left (cluster_id, dc) (clamp_max((topk by (job, instance) (1, hearsay:agent) * on (job, instance) group_left hearsay_members{state="alive"} unless on (job, instance) hearsay_problem{code="agent-hung"} > 0) == on (cluster_id, dc) group_left max by (cluster_id, dc) ((topk by (job, instance) (1, hearsay:agent) * on (job, instance) group_left hearsay_members{state="alive"} unless on (job, instance) hearsay_problem{code="agent-hung"} > 0)), 1))
           ) == 0
         for: 2m
         labels: {severity: critical}
@@ -162,10 +175,11 @@ groups:
       # The clusters of several agents of which none can be scraped.
       - record: hearsay:dark
         expr: |
-          count by (job, cluster_id, dc) (hearsay:agent) > 1
+          count by (job, cluster_id, dc) (hearsay:agent and on (job, instance) up) > 1
           unless on (cluster_id, dc) (hearsay:agent and on (job, instance) up == 1)
       - alert: HearsayClusterDown
-        expr: hearsay:dark
+        expr: |
+          (count by (job, cluster_id, dc) (hearsay:agent and on (job, instance) up) > 1 unless on (cluster_id, dc) (hearsay:agent and on (job, instance) up == 1))
         for: 1m
         labels: {severity: critical}
         annotations:
@@ -174,11 +188,11 @@ groups:
       - alert: HearsayScrapeFailing
         expr: |
           (
-            (up == 0) * on (job, instance) group_left (cluster_id, dc, member) hearsay:agent
-            or on (job, instance) (up == 0 and on (job) (hearsay:agent or up{job=~".*hearsay.*"}))
+            (up == 0) * on (job, instance) group_left (cluster_id, dc, member) topk by (job, instance) (1, hearsay:agent)
+            or on (job, instance) (up == 0 and on (job) (topk by (job, instance) (1, hearsay:agent) or up{job=~".*hearsay.*"}))
           )
-          unless on (cluster_id, dc, member) hearsay:down
-          unless on (cluster_id, dc) (hearsay:mass_loss or hearsay:dark)
+          unless on (cluster_id, dc, member) (group by (job, cluster_id, dc, member) ( hearsay_member_problem{code=~"members-.*"} * on (job, instance) group_left (cluster_id, dc) (clamp_max((topk by (job, instance) (1, hearsay:agent) * on (job, instance) group_left hearsay_members{state="alive"} unless on (job, instance) hearsay_problem{code="agent-hung"} > 0) == on (cluster_id, dc) group_left max by (cluster_id, dc) ((topk by (job, instance) (1, hearsay:agent) * on (job, instance) group_left hearsay_members{state="alive"} unless on (job, instance) hearsay_problem{code="agent-hung"} > 0)), 1)) ))
+          unless on (cluster_id, dc) ((group by (job, cluster_id, dc) ((clamp_max((topk by (job, instance) (1, hearsay:agent) * on (job, instance) group_left hearsay_members{state="alive"} unless on (job, instance) hearsay_problem{code="agent-hung"} > 0) == on (cluster_id, dc) group_left max by (cluster_id, dc) ((topk by (job, instance) (1, hearsay:agent) * on (job, instance) group_left hearsay_members{state="alive"} unless on (job, instance) hearsay_problem{code="agent-hung"} > 0)), 1)) and on (job, instance) hearsay_partition_suspected > 0)) or (count by (job, cluster_id, dc) (hearsay:agent and on (job, instance) up) > 1 unless on (cluster_id, dc) (hearsay:agent and on (job, instance) up == 1)))
         for: 5m
         labels: {severity: warning}
         annotations:
@@ -188,18 +202,19 @@ groups:
       # faults of other members, for agents of release 0.4, which do not name those.
       - alert: HearsayProblem
         expr: |
-          hearsay:problem{
+          ((hearsay_problem{
             code!~"cut-off|data-stale|partition|members-.*|.*-blocked|large-packets-lost|datacenter-unreachable|last-resort|disk-failing|audit-log-failing",
             code!~"clock-wrong|member-clock-wrong|twin|key-old|rotation-unfinished|foreign-traffic|certificate-expir(ing|ed)|backup-overdue",
             code!~"join-failing|overloaded|slow|degraded|address-unreachable|facts-differ|initial-sync-stalled|old-release|store-nearly-full|key-file-outdated|name-conflict"
-          }
-          or (hearsay:problem{code="join-failing"} unless on (job, instance) hearsay:problem{code=~"key-missing|key-unconfirmed"})
-          or (hearsay:problem{code=~"overloaded|slow|degraded|address-unreachable|facts-differ|initial-sync-stalled"} unless on (job, instance) hearsay:explained)
-          or group by (job, cluster_id, dc, code, severity) (hearsay:problem{code=~"old-release|store-nearly-full"})
-          or (count by (job, cluster_id, dc, code, severity) (hearsay:problem{code="key-file-outdated"}) > 1 or on (cluster_id, dc) hearsay:problem{code="key-file-outdated"})
-          or group by (job, cluster_id, dc, code, severity, member) (hearsay:problem{code="name-conflict"})
+          } > 0) * on (job, instance) group_left (cluster_id, dc, member) topk by (job, instance) (1, hearsay:agent))
+          or (((hearsay_problem{code="join-failing"} > 0) * on (job, instance) group_left (cluster_id, dc, member) topk by (job, instance) (1, hearsay:agent)) unless on (job, instance) ((hearsay_problem{code=~"key-missing|key-unconfirmed"} > 0) * on (job, instance) group_left (cluster_id, dc, member) topk by (job, instance) (1, hearsay:agent)))
+          or (((hearsay_problem{code=~"overloaded|slow|degraded|address-unreachable|facts-differ|initial-sync-stalled"} > 0) * on (job, instance) group_left (cluster_id, dc, member) topk by (job, instance) (1, hearsay:agent)) unless on (job, instance) ((hearsay:agent and on (job, instance) hearsay_problem{code=~"agent-hung|key-missing|key-unconfirmed|join-failing"} > 0) or ((((topk by (job, instance) (1, hearsay:agent) * on (job, instance) group_left hearsay_members{state="alive"} unless on (job, instance) hearsay_problem{code="agent-hung"} > 0) and on (cluster_id, dc, member) (group by (job, cluster_id, dc, member) ( hearsay_member_problem{code=~"members-.*"} * on (job, instance) group_left (cluster_id, dc) (clamp_max((topk by (job, instance) (1, hearsay:agent) * on (job, instance) group_left hearsay_members{state="alive"} unless on (job, instance) hearsay_problem{code="agent-hung"} > 0) == on (cluster_id, dc) group_left max by (cluster_id, dc) ((topk by (job, instance) (1, hearsay:agent) * on (job, instance) group_left hearsay_members{state="alive"} unless on (job, instance) hearsay_problem{code="agent-hung"} > 0)), 1)) ))) or ((topk by (job, instance) (1, hearsay:agent) * on (job, instance) group_left hearsay_members{state="alive"} unless on (job, instance) hearsay_problem{code="agent-hung"} > 0) and on (job, instance) hearsay_deaf_seconds > 0)) unless (hearsay:agent and on (job, instance) hearsay_problem{code=~"agent-hung|key-missing|key-unconfirmed|join-failing"} > 0)) or (hearsay:agent and on (cluster_id, dc, member) (group by (job, cluster_id, dc, member) ( hearsay_member_problem{code!~"members-.*"} * on (job, instance) group_left (cluster_id, dc) topk by (job, instance) (1, hearsay:agent) ))) or (hearsay:agent and on (cluster_id, dc) ((group by (job, cluster_id, dc) ((clamp_max((topk by (job, instance) (1, hearsay:agent) * on (job, instance) group_left hearsay_members{state="alive"} unless on (job, instance) hearsay_problem{code="agent-hung"} > 0) == on (cluster_id, dc) group_left max by (cluster_id, dc) ((topk by (job, instance) (1, hearsay:agent) * on (job, instance) group_left hearsay_members{state="alive"} unless on (job, instance) hearsay_problem{code="agent-hung"} > 0)), 1)) and on (job, instance) hearsay_partition_suspected > 0)) or count by (job, cluster_id, dc) (((((topk by (job, instance) (1, hearsay:agent) * on (job, instance) group_left hearsay_members{state="alive"} unless on (job, instance) hearsay_problem{code="agent-hung"} > 0) and on (cluster_id, dc, member) (group by (job, cluster_id, dc, member) ( hearsay_member_problem{code=~"members-.*"} * on (job, instance) group_left (cluster_id, dc) (clamp_max((topk by (job, instance) (1, hearsay:agent) * on (job, instance) group_left hearsay_members{state="alive"} unless on (job, instance) hearsay_problem{code="agent-hung"} > 0) == on (cluster_id, dc) group_left max by (cluster_id, dc) ((topk by (job, instance) (1, hearsay:agent) * on (job, instance) group_left hearsay_members{state="alive"} unless on (job, instance) hearsay_problem{code="agent-hung"} > 0)), 1)) ))) or ((topk by (job, instance) (1, hearsay:agent) * on (job, instance) group_left hearsay_members{state="alive"} unless on (job, instance) hearsay_problem{code="agent-hung"} > 0) and on (job, instance) hearsay_deaf_seconds > 0)) unless (hearsay:agent and on (job, instance) hearsay_problem{code=~"agent-hung|key-missing|key-unconfirmed|join-failing"} > 0))) > 1))))
+          or group by (job, cluster_id, dc, code, severity) (((hearsay_problem{code=~"old-release|store-nearly-full"} > 0) * on (job, instance) group_left (cluster_id, dc, member) topk by (job, instance) (1, hearsay:agent)))
+          or count by (job, cluster_id, dc, code, severity) (((hearsay_problem{code="key-file-outdated"} > 0) * on (job, instance) group_left (cluster_id, dc, member) topk by (job, instance) (1, hearsay:agent))) > 1
+          or (((hearsay_problem{code="key-file-outdated"} > 0) * on (job, instance) group_left (cluster_id, dc, member) topk by (job, instance) (1, hearsay:agent)) and on (cluster_id, dc) count by (cluster_id, dc) (((hearsay_problem{code="key-file-outdated"} > 0) * on (job, instance) group_left (cluster_id, dc, member) topk by (job, instance) (1, hearsay:agent))) == 1)
+          or group by (job, cluster_id, dc, code, severity, member) (((hearsay_problem{code="name-conflict"} > 0) * on (job, instance) group_left (cluster_id, dc, member) topk by (job, instance) (1, hearsay:agent)))
           or group by (job, cluster_id, dc, code, severity) (
-            hearsay:problem{code=~"members-.*|.*-blocked|large-packets-lost"} unless on (job) hearsay_agent_info
+            ((hearsay_problem{code=~"members-.*|.*-blocked|large-packets-lost"} > 0) * on (job, instance) group_left (cluster_id, dc, member) topk by (job, instance) (1, hearsay:agent)) unless on (job) hearsay_agent_info
           )
         for: 1m
         annotations:
@@ -209,7 +224,7 @@ groups:
           up * on (job, instance) group_left (cluster_id, dc, member) hearsay:agent and on (job, instance) (
             increase(hearsay_state_save_failures_total[5m]) > 0
             or increase(hearsay_audit_lines_lost_total[5m]) > 0
-            or hearsay:problem{code=~"disk-failing|audit-log-failing"}
+            or ((hearsay_problem{code=~"disk-failing|audit-log-failing"} > 0) * on (job, instance) group_left (cluster_id, dc, member) topk by (job, instance) (1, hearsay:agent))
           )
         for: 2m
         labels: {severity: critical}
@@ -217,19 +232,22 @@ groups:
           summary: "{{ $labels.member }} cannot write its data directory or its audit log"
       # Agents expect a backup once hearsay-backup.service, or another job with --next-within, has written one.
       - alert: HearsayBackupStopped
-        expr: group by (job, cluster_id, dc) (hearsay:problem{code="backup-overdue"})
+        expr: |
+          group by (job, cluster_id, dc) (((hearsay_problem{code="backup-overdue"} > 0) * on (job, instance) group_left (cluster_id, dc, member) topk by (job, instance) (1, hearsay:agent)))
         for: 10m
         labels: {severity: warning}
         annotations:
           summary: "the regular backup of the cluster has not been written"
       - alert: HearsayClockWrong
-        expr: (hearsay_clock_ahead_seconds != 0) * on (job, instance) group_left (cluster_id, dc, member) hearsay:agent
+        expr: |
+          (hearsay_clock_ahead_seconds != 0) * on (job, instance) group_left (cluster_id, dc, member) topk by (job, instance) (1, hearsay:agent)
         for: 5m
         labels: {severity: warning}
         annotations:
           summary: "the clock of {{ $labels.member }} is {{ $value }} s ahead of the others"
       - alert: HearsayTwin
-        expr: group by (job, cluster_id, dc, member) (hearsay:agent and on (job, instance) hearsay_twin > 0)
+        expr: |
+          group by (job, cluster_id, dc, member) (hearsay:agent and on (job, instance) hearsay_twin > 0)
         for: 1m
         labels: {severity: critical}
         annotations:
@@ -238,13 +256,15 @@ groups:
       # Keys, certificates and releases
 
       - alert: HearsayKeyOld
-        expr: group by (job, cluster_id, dc) (hearsay:agent and on (job, instance) hearsay_ring_key_age_seconds > 365 * 86400)
+        expr: |
+          group by (job, cluster_id, dc) (hearsay:agent and on (job, instance) hearsay_ring_key_age_seconds > 365 * 86400)
         for: 10m
         labels: {severity: warning}
         annotations:
           summary: "the cluster has encrypted with one ring key for a year"
       - alert: HearsayKeysUnfinished
-        expr: group by (job, cluster_id, dc) (hearsay:agent and on (job, instance) hearsay_ring_keys > 1)
+        expr: |
+          group by (job, cluster_id, dc) (hearsay:agent and on (job, instance) hearsay_ring_keys > 1)
         for: 1d
         labels: {severity: warning}
         annotations:
@@ -254,26 +274,28 @@ groups:
       - record: hearsay:certificate_due
         expr: |
           (hearsay_tls_certificate_expiry_seconds < clamp_max(hearsay_tls_certificate_lifetime_seconds / 5, 14 * 86400))
-          * on (job, instance) group_left (cluster_id, dc, member) hearsay:agent
+          * on (job, instance) group_left (cluster_id, dc, member) topk by (job, instance) (1, hearsay:agent)
       - record: hearsay:certificate_left
         expr: |
-          (min by (job, cluster_id, dc, setting) (hearsay:certificate_due) and count by (job, cluster_id, dc, setting) (hearsay:certificate_due) > 1)
-          or on (cluster_id, dc, setting) hearsay:certificate_due
+          (min by (job, cluster_id, dc, setting) (((hearsay_tls_certificate_expiry_seconds < clamp_max(hearsay_tls_certificate_lifetime_seconds / 5, 14 * 86400)) * on (job, instance) group_left (cluster_id, dc, member) topk by (job, instance) (1, hearsay:agent))) and count by (job, cluster_id, dc, setting) (((hearsay_tls_certificate_expiry_seconds < clamp_max(hearsay_tls_certificate_lifetime_seconds / 5, 14 * 86400)) * on (job, instance) group_left (cluster_id, dc, member) topk by (job, instance) (1, hearsay:agent))) > 1)
+          or on (cluster_id, dc, setting) ((hearsay_tls_certificate_expiry_seconds < clamp_max(hearsay_tls_certificate_lifetime_seconds / 5, 14 * 86400)) * on (job, instance) group_left (cluster_id, dc, member) topk by (job, instance) (1, hearsay:agent))
       - alert: HearsayCertificateExpiring
-        expr: hearsay:certificate_left > 0
+        expr: |
+          ((min by (job, cluster_id, dc, setting) (((hearsay_tls_certificate_expiry_seconds < clamp_max(hearsay_tls_certificate_lifetime_seconds / 5, 14 * 86400)) * on (job, instance) group_left (cluster_id, dc, member) topk by (job, instance) (1, hearsay:agent))) and count by (job, cluster_id, dc, setting) (((hearsay_tls_certificate_expiry_seconds < clamp_max(hearsay_tls_certificate_lifetime_seconds / 5, 14 * 86400)) * on (job, instance) group_left (cluster_id, dc, member) topk by (job, instance) (1, hearsay:agent))) > 1) or on (cluster_id, dc, setting) ((hearsay_tls_certificate_expiry_seconds < clamp_max(hearsay_tls_certificate_lifetime_seconds / 5, 14 * 86400)) * on (job, instance) group_left (cluster_id, dc, member) topk by (job, instance) (1, hearsay:agent))) > 0
         for: 5m
         labels: {severity: warning}
         annotations:
           summary: "a certificate in {{ $labels.setting }}{{ with $labels.member }} of {{ . }}{{ end }} expires in {{ $value | humanizeDuration }}"
       - alert: HearsayCertificateExpired
-        expr: hearsay:certificate_left <= 0
+        expr: |
+          ((min by (job, cluster_id, dc, setting) (((hearsay_tls_certificate_expiry_seconds < clamp_max(hearsay_tls_certificate_lifetime_seconds / 5, 14 * 86400)) * on (job, instance) group_left (cluster_id, dc, member) topk by (job, instance) (1, hearsay:agent))) and count by (job, cluster_id, dc, setting) (((hearsay_tls_certificate_expiry_seconds < clamp_max(hearsay_tls_certificate_lifetime_seconds / 5, 14 * 86400)) * on (job, instance) group_left (cluster_id, dc, member) topk by (job, instance) (1, hearsay:agent))) > 1) or on (cluster_id, dc, setting) ((hearsay_tls_certificate_expiry_seconds < clamp_max(hearsay_tls_certificate_lifetime_seconds / 5, 14 * 86400)) * on (job, instance) group_left (cluster_id, dc, member) topk by (job, instance) (1, hearsay:agent))) <= 0
         labels: {severity: critical}
         annotations:
           summary: "a certificate in {{ $labels.setting }}{{ with $labels.member }} of {{ . }}{{ end }} has expired"
       - alert: HearsayVersionsDiffer
         expr: |
           count by (job, cluster_id) (
-            count by (job, cluster_id, version) (hearsay_build_info * on (job, instance) group_left (cluster_id) hearsay:agent)
+            count by (job, cluster_id, version) (hearsay_build_info * on (job, instance) group_left (cluster_id) topk by (job, instance) (1, hearsay:agent))
           ) > 1
         for: 1d
         labels: {severity: warning}

@@ -1,6 +1,7 @@
 package monitoring
 
 import (
+	"bytes"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -8,11 +9,12 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 )
 
-// A fault strikes the cluster eu, of the agents a to e, after it was healthy for ten minutes. The cluster us
+// A fault strikes the cluster eu, of the agents a to e, after it was healthy for three minutes. The cluster us
 // has agents and a service of the same names, is scraped by the same job, and stays healthy.
 type fault struct {
 	name string
@@ -105,11 +107,11 @@ var faults = []fault{
 
 // input returns the series of both clusters for promtool, with a sample each minute. With buildings, the
 // targets have a label dc that differs within a cluster.
-func (f *fault) input(buildings bool) (all []map[string]string) {
+func (f *fault) input(job string, buildings bool) (all []map[string]string) {
 	for _, dc := range []string{"eu", "us"} {
 		for _, agent := range strings.Split("abcde", "") {
 			before := maps.Clone(healthy)
-			before[fmt.Sprintf(`hearsay_agent_info{cluster_id="id-%s",dc=%q,member=%q}`, dc, dc, agent)] = "1"
+			before[fmt.Sprintf(`hearsay_agent_info{cluster_id="%s-%s",dc=%q,member=%q}`, job, dc, dc, agent)] = "1"
 			during := maps.Clone(before)
 			for line := range strings.Lines(f.changes) {
 				switch words := strings.Fields(line); {
@@ -128,8 +130,8 @@ func (f *fault) input(buildings bool) (all []map[string]string) {
 					labels = fmt.Sprintf(`dc="building-%d",%s`, agent[0]%3, strings.Replace(labels, ",dc=", ",exported_dc=", 1))
 				}
 				all = append(all, map[string]string{
-					"series": fmt.Sprintf(`%s{job="agents",instance="%s-%s",%s}`, name, dc, agent, labels),
-					"values": samples(before[series], 10) + samples(during[series], 20),
+					"series": fmt.Sprintf(`%s{job=%q,instance="%s-%s",%s}`, name, job, dc, agent, labels),
+					"values": samples(before[series], 3) + samples(during[series], 20),
 				})
 			}
 		}
@@ -144,17 +146,27 @@ func samples(value string, count int) string {
 	return strings.Repeat(value+" ", count)
 }
 
-// fired lists the alerts that have fired at any time, each as the label "alert" with the cluster before it.
+// fired lists the alerts of a job that have fired at any time, each as the label "alert" with the cluster before it.
 const fired = `sum by (alert) (label_replace(
-	label_join(group without () (max_over_time(ALERTS{alertstate="firing"}[1h])), "alert", " ", "dc", "alertname", "member", "service", "code"),
+	label_join(group without () (max_over_time(ALERTS{alertstate="firing",job=%q}[1h])), "alert", " ", "dc", "alertname", "member", "service", "code"),
 	"alert", "$1 $2 $3 $4", "alert", "(\\S*) +(\\S*) *(\\S*) *(\\S*) *"))`
+
+// reversed returns the rules in the opposite order. Then none sees what those before it have recorded in the same
+// round, as under vmalert.
+func reversed(rules []byte) []byte {
+	begin := []byte("\n      - ")
+	parts := bytes.Split(rules, begin)
+	slices.Reverse(parts[1:])
+	return bytes.Join(parts, begin)
+}
 
 func TestEachFaultRaisesOneAlertThatNamesItsCulprit(t *testing.T) {
 	if _, err := exec.LookPath("promtool"); err != nil && os.Getenv("CI") != "true" {
 		t.Skip("needs promtool, which comes with Prometheus")
 	}
 	type object = map[string]any
-	var tests []object
+	var input []map[string]string // all faults happen at once, each in a job of its own, since a query costs more than its series
+	var checks []object
 	for _, f := range faults {
 		want := []object{}
 		for _, alert := range f.want {
@@ -162,20 +174,20 @@ func TestEachFaultRaisesOneAlertThatNamesItsCulprit(t *testing.T) {
 			want = append(want, object{"labels": fmt.Sprintf("{alert=%q}", "eu "+alert+padding), "value": 1})
 		}
 		for _, buildings := range []bool{false, true} {
-			tests = append(tests, object{
-				"name": f.name, "interval": "1m", "input_series": f.input(buildings),
-				"promql_expr_test": []object{{"expr": "# " + f.name + "\n" + fired, "eval_time": "29m", "exp_samples": want}},
-			})
+			job := fmt.Sprint("agents-", len(checks))
+			input = append(input, f.input(job, buildings)...)
+			checks = append(checks, object{"expr": "# " + f.name + "\n" + fmt.Sprintf(fired, job), "eval_time": "22m", "exp_samples": want})
 		}
 	}
+	tests := []object{{"interval": "1m", "input_series": input, "promql_expr_test": checks}}
 	rules, err := os.ReadFile("alerts.yml") // here, so that go test notices changes
 	if err != nil {
 		t.Fatal(err)
 	}
-	text, err := json.Marshal(object{"rule_files": []string{"alerts.yml"}, "evaluation_interval": "1m", "tests": tests})
+	text, err := json.Marshal(object{"rule_files": []string{"alerts.yml"}, "evaluation_interval": "3m", "tests": tests})
 	dir := t.TempDir()
 	file := filepath.Join(dir, "tests.yml")
-	if err := errors.Join(err, os.WriteFile(file, text, 0o600), os.WriteFile(filepath.Join(dir, "alerts.yml"), rules, 0o600)); err != nil {
+	if err := errors.Join(err, os.WriteFile(file, text, 0o600), os.WriteFile(filepath.Join(dir, "alerts.yml"), reversed(rules), 0o600)); err != nil {
 		t.Fatal(err)
 	}
 	if out, err := exec.CommandContext(t.Context(), "promtool", "test", "rules", file).CombinedOutput(); err != nil {
