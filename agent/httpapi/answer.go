@@ -150,11 +150,25 @@ func encode(body any, pretty bool) (text []byte, err error) {
 	return append(text, '\n'), err
 }
 
-func writeJSON(w http.ResponseWriter, status int, body any) { writeIndented(w, status, body, false) }
+// prettyWriter marks the response to a request with ?pretty on one of Consul's paths.
+type prettyWriter struct{ http.ResponseWriter }
 
-// writeIndented is writeJSON that indents if pretty is set.
-func writeIndented(w http.ResponseWriter, status int, body any, pretty bool) {
-	text, err := encode(body, pretty)
+// Unwrap is for http.ResponseController.
+func (w prettyWriter) Unwrap() http.ResponseWriter { return w.ResponseWriter }
+
+// isPretty reports whether w is a prettyWriter, or wraps one.
+func isPretty(w http.ResponseWriter) bool {
+	switch w := w.(type) {
+	case prettyWriter:
+		return true
+	case interface{ Unwrap() http.ResponseWriter }:
+		return isPretty(w.Unwrap())
+	}
+	return false
+}
+
+func writeJSON(w http.ResponseWriter, status int, body any) {
+	text, err := encode(body, isPretty(w))
 	if err != nil { // all types of package api can be encoded
 		status, text = http.StatusInternalServerError, []byte(`{"error":"cannot encode the answer","reason":"internal"}`+"\n")
 	}
@@ -172,12 +186,6 @@ func write(w http.ResponseWriter, status int, kind string, body []byte) {
 
 func ok(w http.ResponseWriter, body any) error {
 	writeJSON(w, http.StatusOK, body)
-	return nil
-}
-
-// answerPretty writes body as JSON, indented if pretty is set.
-func answerPretty(w http.ResponseWriter, pretty bool, body any) error {
-	writeIndented(w, http.StatusOK, body, pretty)
 	return nil
 }
 

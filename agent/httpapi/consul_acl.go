@@ -80,7 +80,7 @@ func (h *consulACL) read(w http.ResponseWriter, r *http.Request, look func(*acl.
 		return err
 	}
 	setIndex(w, index)
-	return answerPretty(w, q.Has("pretty"), answer)
+	return ok(w, answer)
 }
 
 // written answers a write with what shape returns.

@@ -91,7 +91,7 @@ func (h *consulAgent) members(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return err
 	}
-	return answerPretty(w, q.Has("pretty"), out)
+	return ok(w, out)
 }
 
 // agentStates are Consul's numbers for states. It shows suspects as alive.

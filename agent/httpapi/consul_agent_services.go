@@ -57,7 +57,7 @@ func answerByID[T any](w http.ResponseWriter, r *http.Request, items []T, id fun
 	for i := range items {
 		out[id(&items[i])] = items[i]
 	}
-	return answerPretty(w, q.Has("pretty"), out)
+	return ok(w, out)
 }
 
 // contentHashHeader carries the hash of a service. Clients pass it as ?hash= to wait for a change.
@@ -101,7 +101,7 @@ func (h *consulAgentServices) one(w http.ResponseWriter, r *http.Request) error 
 			return err
 		}
 		w.Header().Set(contentHashHeader, out.ContentHash)
-		return answerPretty(w, q.Has("pretty"), out)
+		return ok(w, out)
 	}
 }
 

@@ -33,7 +33,7 @@ type consulKV struct {
 func (h *consulKV) endpoints() []endpoint {
 	const path = api.KVPath + "{key}"
 	return []endpoint{
-		{"GET", path, h.read, byHandler("key:read; a list has what has key:read"), someFacts, "A key, or all that begin with it", "index wait max_stale consistent recurse keys separator raw", nil, []api.KVPair{}},
+		{"GET", path, h.read, byHandler("key:read; a list has what has key:read"), someFacts, "A key, or all that begin with it", "index wait max_stale consistent recurse keys separator raw pretty", nil, []api.KVPair{}},
 		{"PUT", path, h.write, onPath(acl.Key, acl.Write, "key"), newFact, "Write the body as the value of a key", "flags ttl lease copies wait", anyBytes, true},
 		{"DELETE", path, h.delete, byHandler("key:write; with recurse on all below"), changedFacts, "Delete a key, or all that begin with it", "recurse copies wait", nil, true},
 	}
@@ -116,7 +116,7 @@ func (h *consulKV) read(w http.ResponseWriter, r *http.Request) error {
 		return err
 	}
 	e, err := h.cache.get(&cacheRead{
-		query: query{path: r.URL.Path, params: read.params()}, caller: callerOf(r), now: facts.Now(),
+		query: query{path: r.URL.Path, params: read.params(), pretty: isPretty(w)}, caller: callerOf(r), now: facts.Now(),
 		// The index does not count a write that changes only the TTL.
 		version: func() uint64 { return read.index(values.Snapshot()) + read.index(facts.Snapshot()) },
 		read:    func(c *caller) (result, error) { return read.result(c, values.Snapshot()), nil },

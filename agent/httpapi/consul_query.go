@@ -91,7 +91,7 @@ func (h *consulQueries) list(w http.ResponseWriter, r *http.Request) error {
 	}
 	all = seen(all, func(q api.StoredQuery) bool { return callerOf(r).sees(acl.Query, q.Name) })
 	noteFound(w, len(all) > 0)
-	return answerPretty(w, r.URL.Query().Has("pretty"), all)
+	return ok(w, all)
 }
 
 func (h *consulQueries) explain(w http.ResponseWriter, r *http.Request) error {
@@ -104,7 +104,7 @@ func (h *consulQueries) explain(w http.ResponseWriter, r *http.Request) error {
 	}
 	setIndex(w, q.ModifyIndex)
 	noteFound(w, true)
-	return answerPretty(w, r.URL.Query().Has("pretty"), api.QueryExplanation{Query: q})
+	return ok(w, api.QueryExplanation{Query: q})
 }
 
 // queryFields are the fields that clients of Consul send in a query. Others are refused: without a
@@ -207,7 +207,7 @@ func (h *consulQueries) executeStored(w http.ResponseWriter, r *http.Request, li
 	if h.catalogue.doubts(w, 0); found.Held {
 		w.Header().Set(panicHeader, "true")
 	}
-	return answerPretty(w, params.Has("pretty"), api.QueryResult{
+	return ok(w, api.QueryResult{
 		Service: q.Service.Service, Nodes: entries, DNS: q.DNS, Datacenter: found.Datacenter, Failovers: found.Failovers,
 	})
 }

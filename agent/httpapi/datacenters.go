@@ -271,7 +271,7 @@ func (s *Server) replication(w http.ResponseWriter, r *http.Request) error {
 			out.LastError = time.Now().UTC()
 		}
 	}
-	return answerPretty(w, r.URL.Query().Has("pretty"), out)
+	return ok(w, out)
 }
 
 // ForwardedRights returns what a token of another datacenter may read here. The agent uses it; applications
