@@ -14,6 +14,7 @@ import (
 	"testing"
 
 	"github.com/hearsay-gossip/hearsay/agent"
+	"github.com/hearsay-gossip/hearsay/client"
 	"github.com/hearsay-gossip/hearsay/internal/agent/acl"
 	"github.com/hearsay-gossip/hearsay/internal/agent/tokens"
 )
@@ -22,6 +23,7 @@ import (
 type tokenMove struct {
 	*testing.T
 	addr, management, file string
+	further                map[string]string // responses of Consul, by path
 }
 
 func newTokenMove(t *testing.T) *tokenMove {
@@ -59,7 +61,9 @@ func (m *tokenMove) copy(token string) (output []byte, err error) {
 		"/v1/acl/token/self": `{"Policies": [{"ID": "` + acl.ManagementPolicy + `"}]}`,
 		"/v1/acl/tokens":     "[" + token + "]",
 	}
-	consul := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { fmt.Fprint(w, cmp.Or(answers[r.URL.Path], "[]")) }))
+	consul := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		fmt.Fprint(w, cmp.Or(answers[r.URL.Path], m.further[r.URL.Path], "[]"))
+	}))
 	defer consul.Close()
 	cmd := exec.Command("hearsay", "migrate", "records", consul.Listener.Addr().String(), "--http", m.addr, "--token-file", m.file)
 	return cmd.CombinedOutput()
@@ -130,4 +134,46 @@ func TestAnEditedCopyEndsWithItsOriginalAndOtherTokensStay(t *testing.T) {
 	m.migrate(tokens.NewID(), 2021)
 	m.expect(http.StatusForbidden, http.MethodGet, "token/self", secret, "")
 	m.expect(http.StatusOK, http.MethodGet, "token/self", own, "")
+}
+
+func (m *tokenMove) client() *client.Client {
+	m.Helper()
+	cl, err := client.New(m.addr, client.Options{Token: m.management})
+	if err != nil {
+		m.Fatal(err)
+	}
+	m.Cleanup(cl.CloseIdle)
+	return cl
+}
+
+func TestEditedPoliciesAndRolesEndWithTheirOriginals(t *testing.T) {
+	m, policy, role := newTokenMove(t), tokens.NewID(), tokens.NewID()
+	copyWith := func(rules string) ([]byte, error) {
+		one := fmt.Sprintf(`{"ID": %q, "Name": "copied", "Rules": %q}`, policy, rules)
+		m.further = map[string]string{
+			"/v1/acl/policies": "[" + one + "]", "/v1/acl/policy/" + policy: one,
+			"/v1/acl/roles": fmt.Sprintf(`[{"ID": %q, "Name": "copied", "Policies": [{"ID": %q}]}]`, role, policy),
+		}
+		return m.copy("")
+	}
+	expect := func(name string, status int) {
+		t.Helper()
+		m.expect(status, http.MethodGet, "policy/name/"+name, m.management, "")
+		m.expect(status, http.MethodGet, "role/name/"+name, m.management, "")
+	}
+	if out, err := copyWith(`operator = "read"`); err != nil {
+		t.Fatalf("%v\n%s", err, out)
+	}
+	for kind, id := range map[string]string{"policy": policy, "role": role} {
+		m.expect(http.StatusOK, http.MethodPut, kind+"/"+id, m.management, `{"Name": "edited"}`)
+		m.expect(http.StatusOK, http.MethodPut, kind, m.management, `{"Name": "own", "CreateIndex": 1}`)
+	}
+	if out, err := copyWith("{{"); err == nil {
+		t.Fatalf("broken rules are copied:\n%s", out)
+	}
+	expect("edited", http.StatusOK)
+	m.further = nil
+	m.migrate(tokens.NewID(), 2020)
+	expect("edited", http.StatusNotFound)
+	expect("own", http.StatusOK)
 }

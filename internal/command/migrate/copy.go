@@ -132,6 +132,12 @@ func (c *copier) keepSecrets(ctx context.Context) error {
 // identityPolicy is the description of a policy that release 0.4 has made for a node identity or a template.
 const identityPolicy = "Stands for an identity or a templated policy of Consul"
 
+// follows reports whether a record of hearsay is a copy that ends with its original. An edited copy does, too, but it
+// may stand in for an original that cannot be copied.
+func (c *copier) follows(id string, modifyIndex uint64, wasCopied bool) bool {
+	return modifyIndex == copyIndex || (wasCopied && !slices.Contains(c.refused, id))
+}
+
 // readBack compares what hearsay lists with the originals.
 func (c *copier) readBack(ctx context.Context) error {
 	listed, names := make(map[string]bool), make(map[string]string)
@@ -150,7 +156,7 @@ func (c *copier) readBack(ctx context.Context) error {
 	queries, err := c.to.StoredQueries(ctx)
 	for i := range queries {
 		q := &queries[i]
-		note(records.Queries.Name+"/"+q.ID, "prepared query", q.Name, q.ID, q.ModifyIndex == copyIndex, c.to.DeleteStoredQuery, c.errWrite != nil)
+		note(records.Queries.Name+"/"+q.ID, "prepared query", q.Name, q.ID, c.follows(q.ID, q.ModifyIndex, q.CreateIndex == copyIndex), c.to.DeleteStoredQuery, c.errWrite != nil)
 	}
 	if err != nil || !c.hasACL() {
 		return err
@@ -162,20 +168,19 @@ func (c *copier) readBack(ctx context.Context) error {
 		if secret := c.secrets[t.AccessorID]; t.SecretID == "" && secret != "" && !acl.IsBuiltIn(t.AccessorID) {
 			c.hidden = append(c.hidden, secret)
 		}
-		// An edit may stand in for rights that cannot be copied.
-		isCopy := t.ModifyIndex == copyIndex || (t.EditedCopy && !slices.Contains(c.refused, t.AccessorID))
+		isCopy := c.follows(t.AccessorID, t.ModifyIndex, t.EditedCopy)
 		note(prefix+acl.TokenKey+t.AccessorID, "token", "", t.AccessorID, isCopy, c.to.DeleteToken, c.secondary && !t.Local)
 	}
 	rulesStay := c.secondary || c.errWrite != nil
 	policies, errPolicies := c.to.Policies(ctx)
 	for _, p := range policies {
 		isIdentity := p.Description == identityPolicy // tokens that were made in hearsay may have it
-		note(prefix+acl.PolicyKey+p.ID, "policy", p.Name, p.ID, p.ModifyIndex == copyIndex, c.to.DeletePolicy, rulesStay || isIdentity)
+		note(prefix+acl.PolicyKey+p.ID, "policy", p.Name, p.ID, c.follows(p.ID, p.ModifyIndex, p.CreateIndex == copyIndex), c.to.DeletePolicy, rulesStay || isIdentity)
 	}
 	roles, errRoles := c.to.Roles(ctx)
 	for i := range roles {
 		role := &roles[i]
-		note(prefix+acl.RoleKey+role.ID, "role", role.Name, role.ID, role.ModifyIndex == copyIndex, c.to.DeleteRole, rulesStay)
+		note(prefix+acl.RoleKey+role.ID, "role", role.Name, role.ID, c.follows(role.ID, role.ModifyIndex, role.CreateIndex == copyIndex), c.to.DeleteRole, rulesStay)
 	}
 	if err := cmp.Or(errTokens, errPolicies, errRoles); err != nil {
 		return err

@@ -20,7 +20,7 @@ import (
 )
 
 // copyIndex is the ModifyIndex of a copy, until it is changed in hearsay. Being the same in all
-// datacenters, it also makes their copies of one token equal.
+// datacenters, it also makes their copies of one token equal. It stays the CreateIndex of a policy, a role and a query.
 const copyIndex = acl.CopyIndex
 
 // Records are the policies, roles, tokens and prepared queries of a Consul, as hearsay stores them. They keep
@@ -35,7 +35,7 @@ type Records struct {
 	titles     map[string]string // by kind, a slash, and key
 	local      map[string]bool   // the keys of local tokens
 	secrets    map[string]string // by accessor
-	refused    []string          // the accessors of the tokens that are left out
+	refused    []string          // the IDs of the records that are left out
 }
 
 // Count returns the number of all records.
@@ -92,6 +92,7 @@ func (r *Records) addQuery(from *consulQuery) {
 		err = errors.New("it needs a session, the service mesh, a peer or a namespace")
 	}
 	if err != nil {
+		r.refused = append(r.refused, strings.ToLower(q.ID))
 		add(&r.Blocks, "%s is not copied: %v.", title, err)
 		return
 	}
@@ -124,7 +125,7 @@ func (r *Records) readACL(ctx context.Context, from *Consul) error {
 	if !slices.ContainsFunc(own.Policies, func(p api.ACLLink) bool { return p.ID == acl.ManagementPolicy }) {
 		return errWeakToken
 	}
-	c := converter{Records: r, directory: acl.NewDirectory(), failed: make(map[string]bool)}
+	c := converter{Records: r, directory: acl.NewDirectory()}
 	r.backup.Records[records.ACL.Name] = []api.BackupEntry{}
 	// A token that is made meanwhile must not name a role or a policy that is read too early to be there.
 	tokens, err := getAll(ctx, from, "acl/tokens", "acl/token/", func(t *consulToken) (string, bool) { return t.AccessorID, t.SecretID != "" })
@@ -171,7 +172,6 @@ func getAll[T any](ctx context.Context, from *Consul, list, one string, idOf fun
 type converter struct {
 	*Records
 	directory *acl.Directory
-	failed    map[string]bool // IDs of the policies and roles that are left out
 }
 
 // policyID returns the ID of a policy in hearsay, which has only one of Consul's built-in ones.
@@ -195,7 +195,7 @@ func (c *converter) addPolicy(p *acl.Policy, fault error) {
 	record, warnings, err := c.directory.AdmitPolicy(p)
 	err = cmp.Or(fault, err)
 	if err != nil {
-		c.failed[p.ID] = true
+		c.refused = append(c.refused, p.ID)
 		add(&c.Blocks, "%s is not copied: %v.", title, err)
 		return
 	}
@@ -249,7 +249,7 @@ func (c *converter) addToken(from *consulToken) {
 // grantsOf returns what a token or a role gives. It fails if some of that is not copied, since it may deny something.
 func (c *converter) grantsOf(from api.ACLToken) (acl.Grants, error) {
 	for _, link := range slices.Concat(from.Policies, from.Roles) {
-		if c.failed[policyID(link.ID)] {
+		if slices.Contains(c.refused, policyID(link.ID)) {
 			return acl.Grants{}, fmt.Errorf("its policy or role %q is not", link.Name)
 		}
 	}
