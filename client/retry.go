@@ -11,8 +11,8 @@ import (
 )
 
 // Retryable reports whether a read or a stream that failed with err may succeed if it is tried again
-// unchanged. That is so if the agent is away, loading, stale or busy. It is not so if the agent has refused
-// the token or an argument. A write with such an error may have been made.
+// unchanged. That is so if the agent is away, loading, stale or busy, or a proxy limits the rate. It is not so
+// if the agent has refused the token or an argument. A write with such an error may have been made.
 //
 // The reason of a refusal decides, and not its status: on Consul's paths, 500 stands both for an agent
 // that is loading and for some mistakes of the caller.
@@ -27,7 +27,8 @@ func Retryable(err error) bool {
 		api.ReasonConnections, api.ReasonBackpressure, api.ReasonTimeout, api.ReasonInternal:
 		return true
 	case "": // a proxy has answered in the agent's place
-		return refusal.Status >= http.StatusInternalServerError && refusal.Status != http.StatusNotImplemented
+		busy := refusal.Status == http.StatusTooManyRequests || refusal.Status == http.StatusRequestTimeout
+		return busy || (refusal.Status >= http.StatusInternalServerError && refusal.Status != http.StatusNotImplemented)
 	}
 	return false
 }

@@ -19,6 +19,8 @@ func TestTheReasonDecidesWhetherToTryAgain(t *testing.T) {
 		{&Error{Status: 500, Reason: api.ReasonStale}, true},
 		{&Error{Status: 503, Reason: api.ReasonConnections}, true},
 		{&Error{Status: 502}, true},
+		{&Error{Status: 429}, true},
+		{&Error{Status: 408}, true},
 		{ErrUnavailable, true},
 		{io.ErrUnexpectedEOF, true},
 		{context.DeadlineExceeded, true},

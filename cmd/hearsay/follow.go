@@ -8,6 +8,7 @@ import (
 	"io"
 	"iter"
 	"maps"
+	"net/http"
 	"slices"
 	"strconv"
 	"strings"
@@ -17,6 +18,7 @@ import (
 	"github.com/hearsay-gossip/hearsay"
 	"github.com/hearsay-gossip/hearsay/client"
 	"github.com/hearsay-gossip/hearsay/client/api"
+	"github.com/hearsay-gossip/hearsay/internal/agent/tlsfiles"
 )
 
 // Pauses between attempts to reach an agent again. They grow: most agents are back within a second
@@ -30,9 +32,9 @@ const (
 // why it waits, once for each reason, and when that is over. It is safe for concurrent use.
 type patience struct {
 	mu      sync.Mutex
-	reached bool                // an agent has answered
-	waiting int                 // how many streams and reads have failed, and not yet succeeded again
-	said    map[api.Reason]bool // since none was waiting; "" stands for an agent that does not answer
+	reached bool            // an agent has answered
+	waiting int             // how many streams and reads have failed, and not yet succeeded again
+	said    map[string]bool // the reasons and obstacles since none was waiting; "" stands for an agent that does not answer
 }
 
 // bears reports whether the command waits after an error. It does not wait for an agent that has never
@@ -42,17 +44,18 @@ func (p *patience) bears(t *terminal, err error, first bool) bool {
 	defer p.mu.Unlock()
 	timedOut := errors.Is(err, errLate) || errors.Is(err, context.DeadlineExceeded)
 	unanswered := timedOut || errors.Is(err, client.ErrUnavailable)
-	retryable := timedOut || client.Retryable(err)
+	obstacle := obstacleOf(err)
+	retryable := timedOut || client.Retryable(err) || (p.reached && obstacle != "")
 	if !retryable || (unanswered && !p.reached) {
 		return false
 	}
 	if p.waiting == 0 {
-		p.said = make(map[api.Reason]bool)
+		p.said = make(map[string]bool)
 	}
 	if first {
 		p.waiting++
 	}
-	reason := client.ReasonOf(err)
+	reason := cmp.Or(obstacle, string(client.ReasonOf(err)))
 	switch {
 	case p.said[reason]:
 	case errors.Is(err, io.ErrUnexpectedEOF):
@@ -62,6 +65,19 @@ func (p *patience) bears(t *terminal, err error, first bool) bool {
 	}
 	p.reached, p.said[reason] = true, true
 	return true
+}
+
+// obstacleOf names what has kept a request from the agent: TLS, or a proxy that has answered in its place. On a way
+// that has worked, somebody will mend that. It returns "" for other errors, and for a refusal of the credentials.
+func obstacleOf(err error) string {
+	if failed, is := errors.AsType[*tlsfiles.HandshakeError](err); is {
+		return failed.Cause
+	}
+	refusal, is := errors.AsType[*client.Error](err)
+	if !is || refusal.Reason != "" || refusal.Status == http.StatusUnauthorized || refusal.Status == http.StatusForbidden {
+		return ""
+	}
+	return strconv.Itoa(refusal.Status)
 }
 
 // answered notes a success. waited is set if the caller was waiting.

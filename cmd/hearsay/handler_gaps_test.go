@@ -12,6 +12,7 @@ import (
 
 	"github.com/hearsay-gossip/hearsay/client"
 	"github.com/hearsay-gossip/hearsay/client/api"
+	"github.com/hearsay-gossip/hearsay/internal/agent/tlsfiles"
 )
 
 func TestAfterAGapAReaderIsToldTheDifference(t *testing.T) {
@@ -95,4 +96,27 @@ func TestACommandSaysOnceWhyItWaitsAndEndsAtARefusedToken(t *testing.T) {
 			t.Errorf("ended with %v, and printed\n%s", last, &stderr)
 		}
 	})
+}
+
+func TestACommandWaitsOutWhatKeepsItFromAnAgentThatItHasReached(t *testing.T) {
+	for _, c := range []struct {
+		err            error
+		atFirst, later bool
+	}{
+		{&client.Error{Status: 429}, true, true},
+		{&client.Error{Status: 404}, false, true}, // a proxy has dropped the route to an agent that restarts
+		{&tlsfiles.HandshakeError{Cause: "expired"}, false, true},
+		{&client.Error{Status: 401}, false, false},
+		{&client.Error{Status: 404, Reason: api.ReasonNotFound}, false, false},
+	} {
+		var said strings.Builder
+		out, p := &terminal{stderr: &said}, patience{reached: true}
+		p.bears(out, client.ErrUnavailable, true)
+		if p.bears(out, c.err, false) != c.later || strings.Contains(said.String(), c.err.Error()) != c.later {
+			t.Errorf("%v: the command should wait: %t; it says %q", c.err, c.later, &said)
+		}
+		if new(patience).bears(out, c.err, true) != c.atFirst {
+			t.Errorf("%v at the start: the command should wait: %t", c.err, c.atFirst)
+		}
+	}
 }
