@@ -75,6 +75,8 @@ type Client struct {
 	prove bool // see Options.Diagnose
 	http  *http.Client
 	warn  *func(problem string) // see OnProblem; a pointer, since clients can be compared
+
+	restore string // see RestoreOptions.ID; set only in a copy for that request
 }
 
 // ErrAddr is returned by New for an invalid address.
@@ -240,6 +242,9 @@ func (c *Client) exchange(ctx context.Context, method, path, kind string, body i
 	}
 	if c.token != "" {
 		req.Header.Set("Authorization", "Bearer "+c.token)
+	}
+	if c.restore != "" {
+		req.Header.Set(api.RestoreHeader, c.restore)
 	}
 	do := c.http.Do
 	if c.prove {

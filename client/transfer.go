@@ -78,6 +78,8 @@ type RestoreOptions struct {
 	KeepOthers bool // do not delete the keys that the backup lacks
 	KeysOnly   bool // leave policies, tokens and prepared queries as they are
 	Unrevoke   bool // bring back policies and tokens that the cluster has revoked
+	// ID is a random text that names this restore for [Client.RestoreProgress]. It is optional.
+	ID string
 }
 
 // Restore makes the shared facts equal to a backup. A backup that is malformed or truncated changes
@@ -89,7 +91,15 @@ func (c *Client) Restore(ctx context.Context, from io.Reader, o RestoreOptions) 
 			q.Set(name, "true")
 		}
 	}
-	return upload[api.RestoreReport](ctx, c, "restore", api.Prefix+"kv/restore?"+q.Encode(), from)
+	named := *c
+	named.restore = o.ID
+	return upload[api.RestoreReport](ctx, &named, "restore", api.Prefix+"kv/restore?"+q.Encode(), from)
+}
+
+// RestoreProgress returns the state of the restore with an ID. The reason of the error is [api.ReasonNotFound] if
+// the agent is too old to tell.
+func (c *Client) RestoreProgress(ctx context.Context, id string) (api.RestoreProgress, error) {
+	return ask[api.RestoreProgress](ctx, c, http.MethodGet, api.Prefix+"restores/"+segment(id), nil)
 }
 
 // MergedKeys returns the keys that begin with start and hold a counter, a set or a register, in

@@ -30,7 +30,10 @@ func onAllFacts(level acl.Level) permission {
 }
 
 // backups serves backups and restores.
-type backups struct{ *backend }
+type backups struct {
+	*backend
+	running runningRestores
+}
 
 // rightOn returns the access to all records of a kind.
 func rightOn(kind string, level acl.Level) acl.Access {
@@ -77,7 +80,9 @@ func (h *backups) restore(w http.ResponseWriter, r *http.Request) error {
 	if err := cmp.Or(errDry, errKeep, errOnly, errUnrevoke); err != nil {
 		return err
 	}
-	b, err := backup.Read(r.Body)
+	step, end := h.running.begin(r)
+	defer end()
+	b, err := backup.Read(steppingReader{r.Body, step})
 	if errors.Is(err, backup.ErrInvalid) {
 		return refuse(http.StatusBadRequest, api.ReasonBadJSON, err.Error()+"; nothing was changed")
 	} else if err != nil {
@@ -99,7 +104,7 @@ func (h *backups) restore(w http.ResponseWriter, r *http.Request) error {
 			"; nothing was changed: restore at an agent that is current, or first retire lost members with hearsay force-leave")
 	}
 	h.awaitFacts(r.Context())
-	options := backup.Options{DryRun: dryRun, KeepOthers: keepOthers, Unrevoke: unrevoke}
+	options := backup.Options{DryRun: dryRun, KeepOthers: keepOthers, Unrevoke: unrevoke, Step: step}
 	if err := backup.CheckRights(h.node, b, options); err != nil {
 		return badRequest(err.Error() + "; nothing was changed: delete the token or role, or use hearsay kv restore with unrevoke or keys-only")
 	}

@@ -11,7 +11,7 @@ func (s *Server) endpoints() []endpoint {
 	b := s.backend
 	members, self, meta := &hearsayMembers{b}, &hearsaySelf{b}, &hearsayMeta{b}
 	events, queries, services := &hearsayEvents{b}, &hearsayQueries{backend: b}, &hearsayServices{b}
-	facts, kv, backups := &hearsayFacts{b}, &hearsayKV{b}, &backups{b}
+	facts, kv, backups := &hearsayFacts{b}, &hearsayKV{b}, &backups{backend: b}
 	keys, rules := &hearsayKeys{b}, &consulACL{b}
 	return []endpoint{
 		{"GET", v1 + "members", members.list, readableNodes, memberView, "All members, including dead ones", "state node tag zone", nil, []api.Member{}},
@@ -44,6 +44,7 @@ func (s *Server) endpoints() []endpoint {
 		{"GET", v1 + transferPath + "/backup", s.strict(backups.backup), onAllFacts(acl.Read), allFacts, "A backup of all shared facts, external nodes, policies, tokens and prepared queries", "", nil, api.Backup{}},
 		{"PUT", v1 + transferPath + "/backup/next", s.strict(backups.expectNext), onAllFacts(acl.Write), changedFacts, "Say within which time the next backup follows; after that, agents report it as overdue", "within", nil, struct{}{}},
 		{"POST", v1 + restorePath, s.strict(backups.restore), onAllFacts(acl.Write), allFacts, "Make all that a backup has equal to it", "dry-run keep-others keys-only unrevoke", api.Backup{}, api.RestoreReport{}},
+		{"GET", v1 + "restores/{id}", s.strict(backups.running.progress), onAllFacts(acl.Write), ownState, "The progress of the restore whose header X-Hearsay-Restore has this ID", "", nil, api.RestoreProgress{}},
 		{"GET", v1 + "conflicts", s.strict(facts.conflicts), readableKeys, allFacts, "Registers with several values, which were written at the same time", "prefix", nil, []api.Conflict{}},
 		{"GET", v1 + "lag", facts.lag, agentRead, memberView, "Which writes of shared facts some members may lack", "", nil, api.Lag{}},
 		{"PUT", v1 + messagesPath + "{topic}", s.strict(events.send), onPath(acl.Event, acl.Write, "topic"), ownState, "Publish the body as a message to all members", "wait ordered node tag zone", anyBytes, api.SendReport{}},

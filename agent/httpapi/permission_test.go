@@ -37,7 +37,7 @@ var demands = []demand{
 	{"key read color", "", []string{"GET kv/color", "GET hearsay/watch?key=color"}},
 	{"key read color", "color", []string{"GET kv/?recurse", "GET kv/?keys", "GET hearsay/kv", "GET hearsay/kv/keys", "GET hearsay/watch"}},
 	{"key_prefix read , node_prefix read , service_prefix read ", "", []string{"GET hearsay/kv/backup"}},
-	{"key_prefix write , node_prefix write , service_prefix write ", "", []string{`POST hearsay/kv/restore?dry-run {"hearsay_backup": 1, "entries": []}`, "PUT hearsay/kv/backup/next?within=0"}},
+	{"key_prefix write , node_prefix write , service_prefix write ", "", []string{`POST hearsay/kv/restore?dry-run {"hearsay_backup": 1, "entries": []}`, "PUT hearsay/kv/backup/next?within=0", "GET hearsay/restores/x"}},
 	{"key read torn", "torn", []string{"GET hearsay/conflicts"}},
 	{"key write copy/color", "", []string{"PUT kv/copy/color 1", "DELETE kv/copy/color", `POST hearsay/kv?prefix=copy [{"key": "color"}]`}},
 	{"key_prefix write copy/", "", []string{"DELETE kv/copy/?recurse"}},

@@ -97,3 +97,14 @@ type ImportReport struct {
 	// Problem says why the agent cannot save the facts on disk.
 	Problem string `json:"problem,omitempty"`
 }
+
+// RestoreHeader gives a restore an ID, by which its client can ask for the [RestoreProgress].
+const RestoreHeader = "X-Hearsay-Restore"
+
+// RestoreProgress is the state of a restore.
+type RestoreProgress struct {
+	// Running is false if the restore has not reached this agent, or has ended.
+	Running bool `json:"running"`
+	// Steps grows as long as the agent reads, compares or writes entries.
+	Steps uint64 `json:"steps"`
+}

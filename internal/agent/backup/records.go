@@ -15,10 +15,17 @@ import (
 )
 
 // Options are those of a restore; see client.RestoreOptions.
-type Options struct{ DryRun, KeepOthers, Unrevoke bool }
+type Options struct {
+	DryRun, KeepOthers, Unrevoke bool
+	// Step, unless it is nil, is called for each entry that is compared or written.
+	Step func()
+}
 
 // Restore makes the facts and records of a node equal to a backup, which it uses up.
 func Restore(ctx context.Context, node records.Node, b *api.Backup, o Options, now func() time.Time) (api.RestoreReport, error) {
+	if o.Step == nil {
+		o.Step = func() {}
+	}
 	apply := func(p *Plan, f view.Facts) error {
 		if o.DryRun {
 			return nil
@@ -26,7 +33,7 @@ func Restore(ctx context.Context, node records.Node, b *api.Backup, o Options, n
 		return p.Apply(ctx, f, now)
 	}
 	facts := node.Facts("")
-	plan := NewPlan(facts.Snapshot(), b.Entries, now(), func(string) bool { return o.KeepOthers })
+	plan := NewPlan(facts.Snapshot(), b.Entries, now(), func(string) bool { return o.KeepOthers }, o.Step)
 	report := plan.Report
 	report.Time = b.Time
 	if err := apply(plan, facts); err != nil {
@@ -45,7 +52,7 @@ func Restore(ctx context.Context, node records.Node, b *api.Backup, o Options, n
 		if kind == records.ACL {
 			entries, stays = withRevocations(present, entries, o, &report)
 		}
-		plan := NewPlan(present, entries, now(), stays)
+		plan := NewPlan(present, entries, now(), stays, o.Step)
 		report.RecordsChanged += plan.Report.Created + plan.Report.Changed + plan.Report.Deleted
 		for _, c := range plan.Report.Changes {
 			report.Records = append(report.Records, api.RestoreChange{Action: c.Action, Key: append(api.Bytes(kind.Name+"/"), c.Key...)})

@@ -26,6 +26,7 @@ type Plan struct {
 	Report  api.RestoreReport
 	adds    []*api.BackupEntry
 	deletes []view.Entry
+	step    func()
 }
 
 // content is what makes two entries the same, except for their expiry.
@@ -39,13 +40,14 @@ type content struct {
 type keyState struct{ present, wanted, differs bool }
 
 // NewPlan compares a snapshot with the entries of a backup. stays says which keys are left alone if the
-// backup does not have them.
-func NewPlan(s view.FactSnapshot, entries []api.BackupEntry, now time.Time, stays func(key string) bool) *Plan {
-	p := &Plan{Report: api.RestoreReport{Changes: []api.RestoreChange{}}}
+// backup does not have them. step is that of [Options].
+func NewPlan(s view.FactSnapshot, entries []api.BackupEntry, now time.Time, stays func(key string) bool, step func()) *Plan {
+	p := &Plan{Report: api.RestoreReport{Changes: []api.RestoreChange{}}, step: step}
 	keys := make(map[string]keyState)
 	var present []view.Entry
 	unmatched := make(map[content][]int) // indices of present
 	for e := range view.Entries(s, "") {
+		step()
 		if !e.Leased {
 			c := content{slot{e.Key, e.Type, e.Share}, e.Value, e.Flags}
 			unmatched[c], present = append(unmatched[c], len(present)), append(present, e)
@@ -54,6 +56,7 @@ func NewPlan(s view.FactSnapshot, entries []api.BackupEntry, now time.Time, stay
 	}
 	matched, filled := make([]bool, len(present)), make(map[slot]bool)
 	for i := range entries {
+		step()
 		e := &entries[i]
 		if e.Leased {
 			p.Report.Leased++
@@ -74,6 +77,7 @@ func NewPlan(s view.FactSnapshot, entries []api.BackupEntry, now time.Time, stay
 		keys[c.key] = state
 	}
 	for i, e := range present {
+		step()
 		state := keys[e.Key]
 		if matched[i] || (!state.wanted && stays(e.Key)) {
 			continue
@@ -85,6 +89,7 @@ func NewPlan(s view.FactSnapshot, entries []api.BackupEntry, now time.Time, stay
 		keys[e.Key] = state
 	}
 	for _, key := range slices.Sorted(maps.Keys(keys)) {
+		step()
 		p.count(key, keys[key])
 	}
 	return p
@@ -115,6 +120,7 @@ func (p *Plan) Apply(ctx context.Context, f view.Facts, now func() time.Time) er
 		return err
 	}
 	for _, e := range p.deletes {
+		p.step()
 		if err := patiently(ctx, func() error { return view.DeleteEntry(ctx, f, e) }); err != nil {
 			return err
 		}
@@ -138,6 +144,7 @@ func (p *Plan) add(ctx context.Context, f view.Facts, now func() time.Time) erro
 			return err
 		}
 		e.Value = nil
+		p.step()
 	}
 	return nil
 }
