@@ -13,6 +13,7 @@ import (
 
 	"github.com/hearsay-gossip/hearsay/client/api"
 	"github.com/hearsay-gossip/hearsay/internal/agent/acl"
+	"github.com/hearsay-gossip/hearsay/internal/command/cmdline"
 	"github.com/hearsay-gossip/hearsay/internal/plaintext"
 	"github.com/hearsay-gossip/hearsay/member"
 )
@@ -46,8 +47,9 @@ type Options struct {
 // survey makes a report.
 type survey struct {
 	Report
-	from *Consul
-	self *self
+	from  *Consul
+	self  *self
+	local cmdline.Agent // how commands on this host reach the agent of the settings
 	Options
 }
 
@@ -76,6 +78,7 @@ func Check(ctx context.Context, from *Consul, o Options) (*Report, error) {
 	s.programs(ctx)
 	s.access(ctx)
 	s.Settings = s.settings(ctx, folder)
+	s.watches(folder)
 	return &s.Report, ctx.Err()
 }
 
@@ -134,7 +137,7 @@ func (s *survey) agent(ctx context.Context, f *folder) {
 			s.Differs = append(s.Differs, setting.effect)
 		}
 	}
-	if more := len(config.Watches) - f.watches; more > 0 {
+	if more := len(config.Watches) - len(f.watches); more > 0 {
 		add(&s.Blocks, "Watches that are in no file that was read (%d). Replace each by a command with --exec.", more)
 	}
 }
@@ -221,7 +224,8 @@ func (s *survey) consensus(ctx context.Context) {
 		addAny(&s.Blocks, "Further "+places, slices.DeleteFunc(list(places, plainly), isDefault), "hearsay has only the default one, and copies nothing from the others.")
 	}
 	if s.self.DebugConfig.ACLsEnabled {
-		addAny(&s.Blocks, "ACL auth methods", list("acl/auth-methods", plainly), "hearsay has no login: give these clients tokens.")
+		addAny(&s.Blocks, "ACL auth methods", list("acl/auth-methods", plainly),
+			"hearsay has no login: give these clients tokens. For Nomad, remove its workload identities for Consul, and set consul.token.")
 	}
 }
 

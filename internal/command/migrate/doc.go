@@ -4,6 +4,7 @@
 //	check.go     "hearsay migrate check": what works, differs and blocks the move
 //	folder.go    the same for Consul's configuration files
 //	settings.go  the settings of hearsay that correspond to those of Consul
+//	watches.go   the commands that replace Consul's watches
 //	nodes.go     "hearsay migrate nodes": copies external nodes
 //	records.go   "hearsay migrate records": reads and converts policies, roles, tokens and prepared queries
 //	copy.go      writes them to hearsay

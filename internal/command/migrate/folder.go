@@ -1,12 +1,10 @@
 package migrate
 
 import (
-	"cmp"
 	"fmt"
 	"maps"
 	"os"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strings"
 
@@ -19,7 +17,7 @@ type folder struct {
 	dir              string          // empty if there is none
 	services, checks map[string]bool // by ID
 	commands         bool            // some check runs a command
-	watches          int
+	watches          []watch
 	// settings has the values of the agent's settings by names such as "acl.tokens.default". Later files win.
 	settings map[string]any
 }
@@ -47,7 +45,7 @@ func (s *survey) folder(dir string) *folder {
 		files = append(files, file)
 		for _, setting := range file.Settings {
 			if setting.Name == "watches" {
-				f.watches += s.watches(path, setting)
+				f.watches = append(f.watches, watchesOf(path, setting)...)
 			} else {
 				f.note(setting.Name, setting.Value)
 			}
@@ -160,50 +158,6 @@ func hidden(dir string) (names []string) {
 	return names
 }
 
-// watches reports the watches of a setting, and returns how many there are.
-func (s *survey) watches(path string, setting definition.Setting) int {
-	list, isList := setting.Value.([]any)
-	if !isList {
-		list = []any{setting.Value}
-	}
-	for _, one := range list {
-		w, _ := one.(map[string]any)
-		add(&s.Blocks, "%s: line %d: the agent runs no watches. %s", path, setting.Line, replacement(w))
-	}
-	return len(list)
-}
-
-// replacement says what to run in the place of a watch.
-func replacement(w map[string]any) string {
-	text := func(name string) string { s, _ := w[name].(string); return s }
-	handler := textsOf(w["args"])
-	if len(handler) == 0 {
-		handler = []string{"sh", "-c", text("handler")}
-	}
-	var command []string
-	switch kind := text("type"); {
-	case text("handler_type") == "http":
-		return fmt.Sprintf("For the %s watch with an HTTP handler, run a command with --exec that makes the request.", kind)
-	case kind == "key":
-		command = []string{"kv", "watch", "--exact", text("key")}
-	case kind == "keyprefix":
-		command = []string{"kv", "watch", text("prefix")}
-	case kind == "services":
-		command = []string{"services"}
-	case kind == "service":
-		command = []string{"services", text("service")}
-		for _, tag := range textsOf(w["tag"]) {
-			command = append(command, "--tag", tag)
-		}
-		if w["passingonly"] == true {
-			command = append(command, "--passing")
-		}
-	default:
-		return fmt.Sprintf("Run consul watch -type=%s against hearsay.", cmp.Or(kind, "TYPE"))
-	}
-	return "Run this as a service: hearsay " + shellWords(append(command, "--exec", shellWords(handler)))
-}
-
 // textsOf returns a string, or those in a list.
 func textsOf(value any) (texts []string) {
 	list, isList := value.([]any)
@@ -216,21 +170,4 @@ func textsOf(value any) (texts []string) {
 		}
 	}
 	return texts
-}
-
-var plainWord = regexp.MustCompile(`^[\w./:=@,+-]+$`)
-
-// shellWords quotes words for a shell, and for --exec, which splits them in the same way.
-func shellWords(words []string) string {
-	quoted := slices.Clone(words)
-	for i, word := range words {
-		switch {
-		case plainWord.MatchString(word):
-		case strings.Contains(word, "'") && !strings.ContainsAny(word, "\"\\$`!"):
-			quoted[i] = `"` + word + `"`
-		default:
-			quoted[i] = "'" + strings.ReplaceAll(word, "'", `'"'"'`) + "'"
-		}
-	}
-	return strings.Join(quoted, " ")
 }

@@ -15,6 +15,7 @@ import (
 
 	"github.com/hearsay-gossip/hearsay"
 	"github.com/hearsay-gossip/hearsay/client/api"
+	"github.com/hearsay-gossip/hearsay/internal/command/cmdline"
 	"github.com/hearsay-gossip/hearsay/member"
 )
 
@@ -188,6 +189,13 @@ func (s *survey) listeners(out *settings, f *folder) {
 		addrs = append(addrs, "https://"+net.JoinHostPort(a.String(), httpsPort))
 	}
 	out.HTTP = strings.Join(addrs, ",")
+	s.local = cmdline.Agent{HTTP: net.JoinHostPort(loopback.String(), httpPort)}
+	if len(plain) == 0 {
+		s.local = cmdline.Agent{HTTP: "https://" + net.JoinHostPort(loopback.String(), httpsPort), CAFile: f.ofHTTPS("ca_file")}
+		if out.TLSClientCA != "" { // Consul's own watches show the certificate of their agent, too
+			s.local.ClientCert, s.local.ClientKey = out.TLSCert, out.TLSKey
+		}
+	}
 	if len(names) > 0 {
 		out.DNS = net.JoinHostPort(names[0].String(), dnsPort)
 	}
@@ -216,9 +224,8 @@ func (s *survey) writers(out *settings, f *folder) {
 
 // certificates sets the files for HTTPS, and reports whether Consul's files name all that are needed.
 func (s *survey) certificates(out *settings, f *folder) bool {
-	setting := func(name string) string { return f.text("tls.https."+name, "tls.defaults."+name, name) }
-	cert, key, ca := setting("cert_file"), setting("key_file"), setting("ca_file")
-	verifies := setting("verify_incoming") == "true" || f.text("verify_incoming_https") == "true"
+	cert, key, ca := f.ofHTTPS("cert_file"), f.ofHTTPS("key_file"), f.ofHTTPS("ca_file")
+	verifies := f.ofHTTPS("verify_incoming") == "true" || f.text("verify_incoming_https") == "true"
 	if cert == "" || key == "" || (verifies && ca == "") {
 		add(&s.Blocks, "Consul serves HTTPS, and its files do not name cert_file, key_file and ca_file. Change http to an https address, "+
 			"with tls-cert and tls-key, and tls-client-ca for verify_incoming.")
@@ -230,6 +237,11 @@ func (s *survey) certificates(out *settings, f *folder) bool {
 	}
 	add(&s.Works, "Consul serves HTTPS. hearsay does so on port %s with the same files, which its user must be able to read.", httpsPort)
 	return true
+}
+
+// ofHTTPS returns a setting of TLS as it applies to HTTPS.
+func (f *folder) ofHTTPS(name string) string {
+	return f.text("tls.https."+name, "tls.defaults."+name, name)
 }
 
 var loopback = netip.AddrFrom4([4]byte{127, 0, 0, 1})
