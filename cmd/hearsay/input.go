@@ -4,8 +4,11 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"strings"
 
 	"github.com/alecthomas/kong"
+
+	"github.com/hearsay-gossip/hearsay/internal/command/cmdline"
 )
 
 // source is a value on the command line: the text itself, or standard input for a lone dash. After
@@ -28,7 +31,19 @@ func (s *source) Decode(c *kong.DecodeContext) error {
 
 // read returns the value, or the content of a file if one is named; most is one byte more than an
 // agent takes, so that the agent refuses values that are too large.
+//
+// Consul's commands take @FILE for the content of a file. Here it is a value like any other, so it gets a warning.
 func (s *source) read(t *terminal, file string, most int64) ([]byte, error) {
+	if name, marked := strings.CutPrefix(s.text, "@"); marked && file == "" {
+		if info, err := os.Stat(name); err == nil && !info.IsDir() {
+			t.warnf("the value is the text %s; for the content of that file, write %s", s.text, cmdline.Join("--file", name))
+		}
+	}
+	return s.content(t, file, most)
+}
+
+// content is [source.read] without that warning, for a command that has no --file.
+func (s *source) content(t *terminal, file string, most int64) ([]byte, error) {
 	var from io.Reader
 	switch {
 	case s.given && file != "":

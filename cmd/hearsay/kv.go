@@ -254,10 +254,13 @@ func (c *kvWatchCmd) Run(t *terminal) error {
 	if c.Exact && c.Start == "" {
 		return usagef("--exact needs a key")
 	}
-	cl, err := c.client(t)
-	if err != nil {
+	if err := c.keep(t); err != nil {
 		return err
 	}
+	if err := straySlash(t, &c.connection, c.Start, c.Exact); err != nil { // such a key may yet be written
+		t.warn(err.Error())
+	}
+	cl := c.kept
 	watch := cl.Watch
 	if c.Exact {
 		watch = cl.WatchKey

@@ -101,7 +101,7 @@ func (c *answerCmd) Run(t *terminal) error {
 	if err != nil {
 		return err
 	}
-	text, err := c.Text.read(t, "", payloadMax)
+	text, err := c.Text.content(t, "", payloadMax)
 	if err != nil {
 		return err
 	}
