@@ -37,6 +37,7 @@ func revoke(t *terminal, c *connection, remove func(context.Context, *client.Cli
 		t.warn("deleted, but which agents have that is not known: " + err.Error())
 		return nil //nolint:nilerr // the deletion has succeeded
 	}
+	status := c.target().Command("acl", "status", "--revoked", id)
 	confirmed := 0
 	var stopped []string
 	for _, m := range members {
@@ -46,14 +47,14 @@ func revoke(t *terminal, c *connection, remove func(context.Context, *client.Cli
 		case m.Mode != tokens.Enforce:
 			t.warn(fmt.Sprintf("%s does not enforce rules (%s)", m.Member, m.Mode))
 		case !m.Revoked:
-			t.warn(fmt.Sprintf("%s has not confirmed it (%s); see hearsay acl status --revoked %s", m.Member, m.State, id))
+			t.warn(fmt.Sprintf("%s has not confirmed it (%s); see %s", m.Member, m.State, status))
 		}
 		if m.Revoked {
 			confirmed++
 		}
 	}
 	if len(stopped) > 0 {
-		t.warn(fmt.Sprintf("stopped agents have not confirmed it: %s; see hearsay acl status --revoked %s", tokens.ListOf(stopped), id))
+		t.warn(fmt.Sprintf("stopped agents have not confirmed it: %s; see %s", tokens.ListOf(stopped), status))
 	}
 	return t.printf("deleted at %d of %s\n", confirmed, counted(len(members), "agent"))
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/hearsay-gossip/hearsay/agent"
 	"github.com/hearsay-gossip/hearsay/agent/configfile"
 	"github.com/hearsay-gossip/hearsay/client"
+	"github.com/hearsay-gossip/hearsay/internal/command/cmdline"
 	"github.com/hearsay-gossip/hearsay/internal/plaintext"
 )
 
@@ -82,6 +83,19 @@ func (c *connection) client(t *terminal) (*client.Client, error) {
 		cl.OnProblem(t.warn)
 	}
 	return cl, err
+}
+
+// target returns the agent for the commands that this one prints, whether a flag or a variable has named it. It leaves
+// out the default address, which is safe for a command that only reads, or has an ID that no other cluster knows.
+func (c *connection) target() cmdline.Agent {
+	return cmdline.Agent{HTTP: c.HTTP, TokenFile: c.TokenFile, CAFile: c.CAFile, ClientCert: c.ClientCert, ClientKey: c.ClientKey}
+}
+
+// fixedTarget is [connection.target] for a command that would change any cluster: no variable can redirect it.
+func (c *connection) fixedTarget() cmdline.Agent {
+	at := c.target()
+	at.HTTP = cmp.Or(at.HTTP, client.DefaultAddr)
+	return at
 }
 
 // keep makes all later requests use one client. A command with several requests needs that, since the files of

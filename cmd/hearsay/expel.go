@@ -203,7 +203,7 @@ func (c *keysReadmitCmd) Run(t *terminal) error {
 	case err != nil:
 		return fmt.Errorf("%[1]s is no longer expelled, but did not get the key: %[2]w\n"+
 			"to bring it back now: stop %[1]s, delete facts and any ring.key in its data directory, copy ring.key to it from a member, and start it again\n"+
-			"or run hearsay keys install --to %[3]s once %[1]s runs and lists all other members as dead, a minute or two after the expulsion", name, err, escape(node.ID))
+			"or run %[3]s once %[1]s runs and lists all other members as dead, a minute or two after the expulsion", name, err, c.target().Command("keys", "install", "--to", node.ID))
 	case c.JSON:
 		return printJSON(t.stdout, step)
 	}

@@ -4,6 +4,7 @@ import (
 	"path/filepath"
 
 	"github.com/hearsay-gossip/hearsay/agent"
+	"github.com/hearsay-gossip/hearsay/internal/command/cmdline"
 	"github.com/hearsay-gossip/hearsay/seal"
 )
 
@@ -31,6 +32,6 @@ func (c *initCmd) Run(t *terminal) error {
 		return printJSON(t.stdout, map[string]string{"cluster": cluster.String(), "file": file})
 	}
 	return t.printf("cluster %s\nring key in %s\n"+
-		"Copy that file to the other hosts over a secure channel, then run on each: hearsay agent --secret %s\n",
-		cluster, escape(file), escape(c.Dir))
+		"Copy that file to the other hosts over a secure channel, then run on each: %s\n",
+		cluster, escape(file), cmdline.Agent{}.Command("agent", "--secret", c.Dir))
 }

@@ -11,6 +11,7 @@ import (
 
 	"github.com/hearsay-gossip/hearsay/client"
 	"github.com/hearsay-gossip/hearsay/client/api"
+	"github.com/hearsay-gossip/hearsay/internal/command/cmdline"
 	"github.com/hearsay-gossip/hearsay/rotation"
 )
 
@@ -79,17 +80,17 @@ func (c *keysInstallCmd) Run(t *terminal) error {
 		}
 		return cl.InstallRingKey(ctx, api.RingRequest{ID: c.ID, Without: list(c.Without)})
 	})
-	without := withoutFlag(list(c.Without))
+	without := list(c.Without)
 	if err == nil {
 		if s, known := c.status(t); known {
-			without = withoutFlag(append(list(c.Without), leftOut(&s)...))
+			without = append(without, leftOut(&s)...)
 		}
 	}
-	next := "next: hearsay keys use " + step.ID + without
+	next := "next: " + keysCommand(c.target(), without, "use", step.ID)
 	if c.To != "" {
 		next = ""
 	}
-	return c.report(t, &step, err, "installed on", "hearsay keys install "+step.ID+without, next)
+	return c.report(t, &step, err, "installed on", keysCommand(c.target(), without, "install", step.ID), next)
 }
 
 type keysUseCmd struct {
@@ -108,7 +109,7 @@ func (c *keysUseCmd) Run(t *terminal) error {
 	next := ""
 	if err == nil {
 		if s, known := c.status(t); known {
-			next = nextKeyStep(&s)
+			next = nextKeyStep(c.target(), &s)
 		}
 	}
 	return c.report(t, &step, err, "used by", "", next)
@@ -159,9 +160,9 @@ func (c *keysForm) report(t *terminal, step *api.RingStep, err error, done, agai
 	case client.ReasonOf(err) == api.ReasonExpelled:
 		return fmt.Errorf("%w\nif the node can be trusted again, run hearsay keys readmit", err)
 	case client.ReasonOf(err) == api.ReasonExpelling:
-		return fmt.Errorf("%w\nrepeat hearsay expel; hearsay keys status shows for whom", err)
+		return fmt.Errorf("%w\nrepeat hearsay expel; %s shows for whom", err, c.target().Command("keys", "status"))
 	case errors.Is(err, errLate):
-		return fmt.Errorf("%w; the agent may still finish the step: see hearsay keys status", err)
+		return fmt.Errorf("%w; the agent may still finish the step: see %s", err, c.target().Command("keys", "status"))
 	case err != nil:
 		return err
 	case c.JSON:
@@ -242,30 +243,30 @@ func (c *keysStatusCmd) Run(t *terminal) error {
 	if err := errors.Join(table(t.stdout, rows), printNodes(t.stdout, "expelled:", status.Expelled), printAbsent(t.stdout, &status)); err != nil {
 		return err
 	}
-	_, err = fmt.Fprintln(t.stdout, escape(nextKeyStep(&status)))
+	_, err = fmt.Fprintln(t.stdout, escape(nextKeyStep(c.target(), &status)))
 	return err
 }
 
 // nextKeyStep says how a rotation goes on. No command that it names gives a key to a member that
 // was left out.
-func nextKeyStep(s *api.RingStatus) string {
-	without := withoutFlag(leftOut(s))
+func nextKeyStep(at cmdline.Agent, s *api.RingStatus) string {
+	without := leftOut(s)
 	switch used := primaries(s.Members); {
 	case len(s.Members) > 0 && slices.Contains(nodeIDs(s.Expelled), s.Members[0].ID):
 		return "this node is expelled: if it can be trusted again, run hearsay keys readmit " + s.Members[0].ID + " on a member"
 	case s.Lacks != "":
 		return fmt.Sprintf("this node lacks key %s, which its cluster uses: on a member, run hearsay keys install --to %s; or stop this node, delete any ring.key in its data directory, copy ring.key from there, and start it again", s.Lacks, s.Members[0].Member)
 	case s.Expelling:
-		return "an expulsion is not finished; next: hearsay expel " + strings.Join(nodeIDs(s.Expelled), " ")
+		return "an expulsion is not finished; next: " + at.Command(append([]string{"expel"}, nodeIDs(s.Expelled)...)...)
 	case len(used) > 1:
-		return fmt.Sprintf("members encrypt with different keys, %s: to make all use the newer one, run hearsay keys use ID%s", strings.Join(used, " and "), without)
+		return fmt.Sprintf("members encrypt with different keys, %s: to make all use the newer one, run %s", strings.Join(used, " and "), keysCommand(at, without, "use", "ID"))
 	}
 	for _, k := range s.Keys {
 		switch k.State {
 		case "installed":
-			return afterInstall(s, k.ID, without)
+			return afterInstall(at, s, k.ID, without)
 		case "retiring":
-			return "next: hearsay keys remove " + k.ID + without
+			return "next: " + keysCommand(at, without, "remove", k.ID)
 		}
 	}
 	return "no rotation is in progress"
@@ -273,7 +274,7 @@ func nextKeyStep(s *api.RingStatus) string {
 
 // afterInstall says how to go on with a key that is installed. A live member that lacks it may have
 // joined with a leaked key, or was left out at an agent that does not remember that.
-func afterInstall(s *api.RingStatus, id, without string) string {
+func afterInstall(at cmdline.Agent, s *api.RingStatus, id string, without []string) string {
 	var live []string
 	lacked := false
 	for _, m := range s.Members {
@@ -283,7 +284,7 @@ func afterInstall(s *api.RingStatus, id, without string) string {
 			}
 		}
 	}
-	install, use := "hearsay keys install "+id+without, "hearsay keys use "+id+without
+	install, use := keysCommand(at, without, "install", id), keysCommand(at, without, "use", id)
 	switch {
 	case len(live) > 0:
 		return fmt.Sprintf("key %s is missing on %s: if you do not know one, run hearsay expel; if you trust all, run %s, then %s", id, strings.Join(live, ", "), install, use)
@@ -307,12 +308,13 @@ func leftOut(s *api.RingStatus) (names []string) {
 	return names
 }
 
-// withoutFlag returns the flag that leaves members out, after a space; empty if there are none.
-func withoutFlag(names []string) string {
-	if len(names) == 0 {
-		return ""
+// keysCommand returns the command for a step that leaves some members out.
+func keysCommand(at cmdline.Agent, without []string, step ...string) string {
+	words := append([]string{"keys"}, step...)
+	if len(without) > 0 {
+		words = append(words, "--without", strings.Join(slices.Compact(slices.Sorted(slices.Values(without))), ","))
 	}
-	return " --without " + escape(strings.Join(slices.Compact(slices.Sorted(slices.Values(names))), ","))
+	return at.Command(words...)
 }
 
 // primaries returns the keys with which live members seal, except those that were left out.

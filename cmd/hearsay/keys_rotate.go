@@ -3,7 +3,6 @@ package main
 import (
 	"bufio"
 	"context"
-	"errors"
 	"fmt"
 	"strings"
 
@@ -49,7 +48,7 @@ func (c *keysRotateCmd) installAndUse(t *terminal) error {
 	}
 	if !c.Yes {
 		if !confirmed(t, "Copy ring.key from the data directory of an agent (its secret directory if it has none) into the images and secrets of new hosts. Type yes when that is done: ") {
-			return errors.New("the new key is installed, and not in use yet: run hearsay keys rotate again when new hosts get it")
+			return fmt.Errorf("the new key is installed, and not in use yet: run %s again when new hosts get it", c.again())
 		}
 		if _, err := c.step(t, (*client.Client).InstallRingKey, id, "installed on"); err != nil { // members may have returned meanwhile
 			return err
@@ -66,9 +65,14 @@ func (c *keysRotateCmd) step(t *terminal, take func(*client.Client, context.Cont
 	})
 	again := ""
 	if id == "" {
-		again = "hearsay keys rotate" + withoutFlag(list(c.Without))
+		again = c.again()
 	}
 	return step.ID, c.form().report(t, &step, err, done, again, "")
+}
+
+// again returns the command that continues this rotation.
+func (c *keysRotateCmd) again() string {
+	return keysCommand(c.fixedTarget(), list(c.Without), "rotate")
 }
 
 func (c *keysRotateCmd) form() *keysForm { return &keysForm{connection: c.connection, partial: true} }

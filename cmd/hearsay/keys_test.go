@@ -4,6 +4,7 @@ import (
 	"testing"
 
 	"github.com/hearsay-gossip/hearsay/client/api"
+	"github.com/hearsay-gossip/hearsay/internal/command/cmdline"
 )
 
 func TestTheNextStepOfAKeyIsNamed(t *testing.T) {
@@ -58,7 +59,7 @@ func TestTheNextStepOfAKeyIsNamed(t *testing.T) {
 			"members encrypt with different keys, a and b: to make all use the newer one, run hearsay keys use ID",
 		},
 	} {
-		if got := nextKeyStep(&api.RingStatus{Keys: tt.keys, Members: tt.members}); got != tt.want {
+		if got := nextKeyStep(cmdline.Agent{}, &api.RingStatus{Keys: tt.keys, Members: tt.members}); got != tt.want {
 			t.Errorf("%s: %q, want %q", tt.name, got, tt.want)
 		}
 	}

@@ -2,7 +2,6 @@ package main
 
 import (
 	"bufio"
-	"bytes"
 	"compress/gzip"
 	"context"
 	"errors"
@@ -127,7 +126,8 @@ type kvRestoreCmd struct {
 	Unrevoke   bool   `help:"Bring back policies and tokens that this cluster has revoked."`
 	UndoFile   string `placeholder:"FILE" xor:"undo" help:"Save the present state in this new file, or fail (default: a file in ~/.local/state/hearsay, if that is possible)."`
 	NoUndo     bool   `xor:"undo" help:"Do not save the present state."`
-	Yes        bool   `help:"Do not ask, also if the backup is that of another cluster."`
+	Cluster    string `placeholder:"ID" help:"Fail unless the agent is of this cluster."`
+	Yes        bool   `help:"Deprecated: has no effect, since a restore asks nothing."`
 	JSON       bool   `name:"json" help:"Print JSON."`
 	File       source `arg:"" help:"The file of the backup, or - for standard input."`
 }
@@ -135,13 +135,9 @@ type kvRestoreCmd struct {
 // Help is shown below the line of the command.
 func (kvRestoreCmd) Help() string {
 	return "Makes the whole cluster equal to the output of \"kv backup\", which may be compressed with gzip. This deletes the keys, external nodes, policies, tokens and prepared queries that the backup lacks: try --dry-run first. " +
-		"It first saves the present state, and prints the command that goes back to it. On a terminal it asks before it restores the backup of another cluster. " +
+		"It first saves the present state, and prints the command that goes back to it. It warns if the backup is that of another cluster. " +
 		"A malformed or truncated backup changes nothing. If a restore is interrupted, repeat it. Values with a lease are neither restored nor deleted."
 }
-
-// restoreRate is the time that a restore may take for each byte of its backup, beyond --timeout. The
-// agent responds only at its end. That is 100 kB a second, which a slow link manages.
-const restoreRate = 10 * time.Microsecond
 
 func (c *kvRestoreCmd) Run(t *terminal) error {
 	data := t.stdin
@@ -160,11 +156,8 @@ func (c *kvRestoreCmd) Run(t *terminal) error {
 	if err := c.keep(t); err != nil {
 		return err
 	}
-	if c.mayAsk(t) {
-		var err error
-		if begun, err = c.confirmOrigin(t, begun); err != nil {
-			return err
-		}
+	if err := c.checkCluster(t); err != nil {
+		return err
 	}
 	before, err := c.saveUndo(t)
 	if err != nil {
@@ -175,9 +168,7 @@ func (c *kvRestoreCmd) Run(t *terminal) error {
 	if err != nil {
 		return err
 	}
-	if report.OtherCluster != "" {
-		t.warn("the backup is that of another cluster, " + report.OtherCluster)
-	}
+	warnOfOrigin(t, &report)
 	if report.Problem != "" {
 		t.warn(report.Problem)
 	}
@@ -207,25 +198,28 @@ func (c *kvRestoreCmd) send(t *terminal, from io.Reader, dryRun bool) (report ap
 	err = c.transfer(t, func(ctx context.Context, cl *client.Client, p *progress) (err error) {
 		warnOfOldAgent(ctx, t, cl, "policies, tokens and prepared queries are not restored")
 		options := client.RestoreOptions{DryRun: dryRun, KeepOthers: c.KeepOthers, KeysOnly: c.KeysOnly, Unrevoke: c.Unrevoke}
-		report, err = cl.Restore(ctx, &pacedInput{from, p, restoreRate}, options)
+		report, err = p.restore(ctx, cl, from, options)
 		return err
 	})
 	return report, err
 }
 
-// confirmOrigin asks the user if a dry run shows that the backup is another cluster's. Afterwards the backup can be
-// read again.
-func (c *kvRestoreCmd) confirmOrigin(t *terminal, data io.Reader) (again *bufio.Reader, err error) {
-	text, err := io.ReadAll(data) // it may come from a pipe
-	if err != nil {
-		return nil, fmt.Errorf("read backup: %w", err)
+// checkCluster enforces --cluster. An address may lead elsewhere on another host or at another time, as that of a tunnel does.
+func (c *kvRestoreCmd) checkCluster(t *terminal) error {
+	if c.Cluster == "" {
+		return nil
 	}
-	r, err := c.send(t, bytes.NewReader(text), true)
-	if err == nil && r.OtherCluster != "" {
-		err = confirm(t, fmt.Sprintf("The backup is that of another cluster, %s. It would delete %s here, change %d, and change %s of policies, tokens and prepared queries.",
-			r.OtherCluster, counted(r.Deleted, "key"), r.Changed, counted(r.RecordsChanged, "record")))
+	found, err := c.clusterOf(t)
+	if err == nil && found != c.Cluster {
+		return fmt.Errorf("the agent at %s is of the cluster %s, and not of %s; nothing was changed", c.kept.Addr(), found, c.Cluster)
 	}
-	return bufio.NewReader(bytes.NewReader(text)), err
+	return err
+}
+
+func warnOfOrigin(t *terminal, r *api.RestoreReport) {
+	if r.OtherCluster != "" {
+		t.warn("the backup is that of another cluster, " + r.OtherCluster)
+	}
 }
 
 func (c *kvRestoreCmd) print(t *terminal, r *api.RestoreReport) error {

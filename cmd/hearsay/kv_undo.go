@@ -1,9 +1,7 @@
 package main
 
 import (
-	"bufio"
 	"cmp"
-	"context"
 	"crypto/rand"
 	"errors"
 	"fmt"
@@ -11,7 +9,6 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
-	"runtime"
 	"slices"
 	"strings"
 	"time"
@@ -21,6 +18,7 @@ import (
 	"github.com/hearsay-gossip/hearsay/internal/agent/acl"
 	"github.com/hearsay-gossip/hearsay/internal/agent/records"
 	"github.com/hearsay-gossip/hearsay/internal/atomicfile"
+	"github.com/hearsay-gossip/hearsay/internal/command/cmdline"
 )
 
 const (
@@ -35,9 +33,6 @@ const (
 // undoName matches the names that the command gives those files, and none that a user is likely to choose.
 var undoName = regexp.MustCompile(`^` + undoPrefix + `\d{8}T\d{6}Z-\w{8}` + regexp.QuoteMeta(undoSuffix) + `$`)
 
-// errNotConfirmed ends a restore that the user has not agreed to.
-var errNotConfirmed = errors.New("nothing was changed")
-
 // refusedUnchanged are the reasons that an agent gives only before a restore writes anything.
 var refusedUnchanged = []api.Reason{
 	api.ReasonACLOff, api.ReasonBadJSON, api.ReasonBadRequest, api.ReasonBodyLimit, api.ReasonPermission,
@@ -46,21 +41,23 @@ var refusedUnchanged = []api.Reason{
 
 // undo is the backup that a restore takes first.
 type undo struct {
-	path  string // absolute; empty if none was saved
-	err   error  // why not
-	shown bool   // the path was printed before the restore
+	path    string // absolute; empty if none was saved
+	err     error  // why not
+	cluster string // whose state it is; empty if that is not known
+	shown   bool   // the path was printed before the restore
 }
 
-// saveUndo saves the present state. It fails only if the restore must not go on: a script that has no place
-// for the file restores without one.
+// saveUndo saves the present state. It fails only if the restore must not go on: if there is no place
+// for the file, it goes on without one.
 func (c *kvRestoreCmd) saveUndo(t *terminal) (u undo, err error) {
 	if c.DryRun || c.NoUndo {
 		return u, nil
 	}
 	for _, path := range c.undoPaths() {
 		if u.err = c.saveState(t, path); u.err == nil {
-			u = undo{path: path, shown: isTerminal(t.stderr) || c.mayChange(t)}
-			if u.shown { // now, since the command may be killed
+			u = undo{path: path, shown: c.preview(t) || isTerminal(t.stderr)}
+			u.cluster, _ = c.clusterOf(t) // the token may lack that right
+			if u.shown {                  // now, since the command may be killed
 				fmt.Fprintf(t.stderr, "hearsay: the present state is saved in %s\n", escape(path))
 			}
 			return u, nil
@@ -73,15 +70,14 @@ func (c *kvRestoreCmd) saveUndo(t *terminal) (u undo, err error) {
 	case errors.Is(u.err, client.ErrUnavailable), t.ctx.Err() != nil:
 		return u, u.err
 	case c.UndoFile != "":
-		return u, fmt.Errorf("cannot save the present state: %w; %w", u.err, errNotConfirmed)
-	case c.mayAsk(t) && client.ReasonOf(u.err) != api.ReasonToken:
-		return u, confirm(t, fmt.Sprintf("The present state cannot be saved (%v), so the restore cannot be undone.", u.err))
+		return u, fmt.Errorf("cannot save the present state: %w; nothing was changed", u.err)
 	}
 	return u, nil
 }
 
-// mayChange reports false if a dry run shows that the restore will change nothing. Such a restore is silent in a script.
-func (c *kvRestoreCmd) mayChange(t *terminal) bool {
+// preview makes a dry run if it can, so as to warn early. It reports false if the restore will change nothing. Such a
+// restore is silent in a script.
+func (c *kvRestoreCmd) preview(t *terminal) (mayChange bool) {
 	name := strings.TrimPrefix(c.File.text, "@")
 	if info, err := os.Lstat(name); c.File.stdin || err != nil || !info.Mode().IsRegular() { // it may be readable only once
 		return true
@@ -91,7 +87,8 @@ func (c *kvRestoreCmd) mayChange(t *terminal) bool {
 		return true
 	}
 	defer file.Close()
-	r, err := c.send(&terminal{ctx: t.ctx, stdout: io.Discard, stderr: io.Discard}, file, true)
+	r, err := c.send(quietly(t), file, true)
+	warnOfOrigin(t, &r)
 	return !isUnchanged(&r, err)
 }
 
@@ -173,13 +170,12 @@ func removeOldUndos(latest string) {
 
 // saveState writes a backup of all that the token may read, which includes all that it may restore.
 func (c *kvRestoreCmd) saveState(t *terminal, path string) error {
-	quiet := &terminal{ctx: t.ctx, stdout: io.Discard, stderr: io.Discard} // the restore has the same warnings
 	saving := kvBackupCmd{localConnection: localConnection{connection: c.connection}, Partial: true, File: path}
 	if _, err := os.Lstat(path); err == nil { // a repeated restore must not replace the state from before the first
 		return fmt.Errorf("%s exists already", path)
 	}
 	return atomicfile.Write(path, func(draft *os.File) error {
-		_, err := saving.save(quiet, draft)
+		_, err := saving.save(quietly(t), draft)
 		return err
 	})
 }
@@ -198,11 +194,7 @@ func (c *kvRestoreCmd) finishUndo(t *terminal, u undo, r *api.RestoreReport, err
 		}
 	default:
 		path = u.path
-		flags, piped := c.agentFlags()
-		fmt.Fprintf(t.stderr, "hearsay: the state before is saved; to go back to it: hearsay kv restore %s\n", escape(flags+c.undoFlags(r)+shellQuote(u.path)))
-		if piped {
-			fmt.Fprintln(t.stderr, "hearsay: in place of PIPE, repeat what you have given to that flag, such as <(...)")
-		}
+		c.printUndo(t, u, r)
 	}
 	if err == nil && u.path != "" && c.UndoFile == "" { // not earlier, since the backup may be one of these files
 		removeOldUndos(u.path)
@@ -210,75 +202,42 @@ func (c *kvRestoreCmd) finishUndo(t *terminal, u undo, r *api.RestoreReport, err
 	return path
 }
 
-// agentFlags returns the flags that have chosen the agent and the way to it, each with a space behind it. Without them
-// the printed command could go to another cluster, or without TLS. The path of a pipe, such as /dev/fd/63, ends with this
-// process, so the word PIPE stands for it, and piped is true.
-func (c *kvRestoreCmd) agentFlags() (flags string, piped bool) {
-	for _, f := range []struct{ name, variable, value string }{
-		{"http", "HEARSAY_HTTP", c.HTTP},
-		{"token-file", "HEARSAY_TOKEN_FILE", c.TokenFile},
-		{"ca-file", "HEARSAY_CA_FILE", c.CAFile},
-		{"client-cert", "HEARSAY_CLIENT_CERT", c.ClientCert},
-		{"client-key", "HEARSAY_CLIENT_KEY", c.ClientKey},
-	} {
-		if f.value == "" || f.value == os.Getenv(f.variable) {
-			continue
-		}
-		if info, err := os.Stat(f.value); err == nil && info.Mode()&os.ModeNamedPipe != 0 {
-			f.value, piped = "PIPE", true
-		}
-		flags += "--" + f.name + " " + shellQuote(f.value) + " "
-	}
-	return flags, piped
-}
-
-// shellQuote returns a word as it must be typed in a shell.
-func shellQuote(word string) string {
-	const plain = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_.:=@+-/"
-	switch {
-	case strings.Trim(filepath.ToSlash(word), plain) == "":
-		return word
-	case runtime.GOOS == "windows": // cmd knows no single quotes, and a path has no double ones
-		return `"` + word + `"`
-	}
-	return "'" + strings.ReplaceAll(word, "'", `'\''`) + "'"
-}
-
-// undoFlags returns the flags with which a restore of the saved state reverses this one, each with a space behind it.
-func (c *kvRestoreCmd) undoFlags(r *api.RestoreReport) string {
+// printUndo prints the command that reverses this restore, and what it needs that cannot be printed.
+func (c *kvRestoreCmd) printUndo(t *terminal, u undo, r *api.RestoreReport) {
 	revokes := func(change api.RestoreChange) bool {
 		return change.Action == "create" && strings.HasPrefix(string(change.Key), records.ACL.Name+"/"+acl.RevokedKey)
 	}
+	at := c.fixedTarget()
+	var flags []string
+	if u.cluster != "" {
+		flags = append(flags, "--cluster", u.cluster)
+	}
 	switch {
 	case c.KeysOnly:
-		return "--keys-only "
+		flags = append(flags, "--keys-only")
 	case slices.ContainsFunc(r.Records, revokes):
-		return "--unrevoke "
+		flags = append(flags, "--unrevoke")
 	}
-	return ""
+	command := at.Command(slices.Concat([]string{"kv", "restore", cmdline.Here}, flags, []string{u.path})...)
+	fmt.Fprintf(t.stderr, "hearsay: the state before is saved; to go back to it: %s\n", command)
+	if slices.Contains(at.Flags(), cmdline.Pipe) {
+		fmt.Fprintln(t.stderr, "hearsay: in place of PIPE, repeat what you have given to that flag, such as <(...)")
+	}
+	if c.TokenFile == "" && os.Getenv("HEARSAY_TOKEN") != "" {
+		fmt.Fprintln(t.stderr, "hearsay: that command needs HEARSAY_TOKEN, too")
+	}
+	if os.Getenv("HEARSAY_TLS_CERT") != "" {
+		fmt.Fprintln(t.stderr, "hearsay: that command needs HEARSAY_TLS_CERT, too")
+	}
 }
 
-// mayAsk reports whether somebody is there to answer a question.
-func (c *kvRestoreCmd) mayAsk(t *terminal) bool {
-	in, isFile := t.stdin.(*os.File)
-	return isFile && isTerminal(in) && isTerminal(t.stderr) && !c.File.stdin && !c.Yes && !c.DryRun
+// clusterOf returns the ID of the agent's cluster.
+func (c *kvRestoreCmd) clusterOf(t *terminal) (string, error) {
+	info, err := ask(quietly(t), &c.connection, method((*client.Client).Info))
+	return info.Cluster, err
 }
 
-// confirm returns [errNotConfirmed] unless the user agrees to go on.
-func confirm(t *terminal, situation string) error {
-	fmt.Fprintf(t.stderr, "%s Restore it? [y/N] ", escape(situation))
-	answer := make(chan string, 1)
-	go func() {
-		line, _ := bufio.NewReader(t.stdin).ReadString('\n') // an error is no consent
-		answer <- strings.ToLower(strings.TrimSpace(line))
-	}()
-	select {
-	case word := <-answer:
-		if word == "y" || word == "yes" {
-			return nil
-		}
-		return errNotConfirmed
-	case <-t.ctx.Done():
-		return errors.Join(context.Cause(t.ctx), errNotConfirmed)
-	}
+// quietly returns a terminal for the requests before a restore, which has the same warnings.
+func quietly(t *terminal) *terminal {
+	return &terminal{ctx: t.ctx, stdout: io.Discard, stderr: io.Discard}
 }

@@ -41,21 +41,13 @@ func pseudoTerminal(t *testing.T) (user, program *os.File) {
 	return user, program
 }
 
-func TestOnATerminalTheBackupOfAnotherClusterNeedsConsent(t *testing.T) {
+func TestOnATerminalARestoreAsksNothing(t *testing.T) {
 	const empty = `{"hearsay_backup": 1, "entries": []}`
 	file := filepath.Join(t.TempDir(), "backup.json")
 	if err := os.WriteFile(file, []byte(empty), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	for _, c := range []struct {
-		other, typed, flag string
-		restores           bool
-	}{
-		{"abc", "\n", "--timeout=1m", false},
-		{"abc", "y\n", "--timeout=1m", true},
-		{"abc", "\n", "--yes", true},
-		{"", "\n", "--timeout=1m", true},
-	} {
+	for _, flag := range []string{"--timeout=1m", "--yes"} {
 		state := t.TempDir()
 		t.Setenv("XDG_STATE_HOME", state)
 		var restored atomic.Bool
@@ -67,22 +59,22 @@ func TestOnATerminalTheBackupOfAnotherClusterNeedsConsent(t *testing.T) {
 				fmt.Fprint(w, empty)
 			case strings.HasSuffix(r.URL.Path, "/restore"):
 				restored.Store(r.URL.Query().Get("dry-run") == "false" && string(body) == empty)
-				fmt.Fprintf(w, `{"deleted": 1, "other_cluster": %q}`, c.other)
+				fmt.Fprint(w, `{"deleted": 1, "other_cluster": "abc"}`)
 			default:
 				fmt.Fprint(w, "null")
 			}
 		}))
 		user, program := pseudoTerminal(t)
-		if _, err := user.WriteString(c.typed); err != nil {
+		if _, err := user.WriteString("no\n"); err != nil {
 			t.Fatal(err)
 		}
 		code := run(&terminal{ctx: t.Context(), stdin: program, stdout: io.Discard, stderr: program, args: []string{
-			"kv", "restore", file, c.flag, "--http", server.Listener.Addr().String(),
+			"kv", "restore", file, flag, "--http", server.Listener.Addr().String(),
 		}})
 		server.Close()
 		saved, _ := filepath.Glob(filepath.Join(state, "hearsay", "*"))
-		if restored.Load() != c.restores || (code == exitDone) != c.restores || (len(saved) == 1) != c.restores {
-			t.Errorf("%+v: restored %t, exit code %d, saved %v", c, restored.Load(), code, saved)
+		if !restored.Load() || code != exitDone || len(saved) != 1 {
+			t.Errorf("%s: restored %t, exit code %d, saved %v", flag, restored.Load(), code, saved)
 		}
 		for _, path := range saved {
 			if info, err := os.Stat(path); err != nil || info.Mode().Perm() != 0o600 {
@@ -184,7 +176,7 @@ func TestTheWayBackDoesNotNameAPipeThatIsGone(t *testing.T) {
 	c.TokenFile = fmt.Sprint("/dev/fd/", r.Fd())
 	var said strings.Builder
 	c.finishUndo(&terminal{stderr: &said}, undo{path: filepath.Join(t.TempDir(), "before.json")}, &api.RestoreReport{Deleted: 1}, nil)
-	if text := said.String(); !strings.Contains(text, "restore --token-file PIPE ") || !strings.Contains(text, "in place of PIPE") {
+	if text := said.String(); !strings.Contains(text, "restore --http 127.0.0.1:8500 --token-file PIPE ") || !strings.Contains(text, "in place of PIPE") {
 		t.Errorf("the command says:\n%s", text)
 	}
 }

@@ -21,6 +21,7 @@ type messageWatchCmd struct {
 	connection
 	Names       []string      `arg:"" optional:"" name:"topic" help:"Only these topics."`
 	Members     bool          `help:"Also print members that join, leave, fail or change."`
+	ChangesOnly bool          `help:"With --members and --exec: do not run the program for the members that are there at the start."`
 	Exec        string        `placeholder:"COMMAND" help:"Run a program for each message, one at a time, with the payload as its input. For a shell write: sh -c '…'."`
 	ExecTimeout time.Duration `placeholder:"TIME" help:"Stop a command after this time (default: never)."`
 	Count       int           `placeholder:"N" help:"Stop after N messages."`
@@ -33,7 +34,7 @@ type messageWatchCmd struct {
 func (messageWatchCmd) Help() string {
 	return "No shell runs the command of --exec: it is split at spaces outside of quotes. It finds the kind of the event in HEARSAY_EVENT (user, " +
 		"member-join, member-leave, member-failed or member-update), its topic or member in HEARSAY_EVENT_NAME, and also what Serf tells its handlers. " +
-		"With --members and without --count it first runs for each live member, as for one that joins. " +
+		"With --members and without --count or --changes-only it first runs for each live member, as for one that joins. " +
 		"A command that fails is reported, and not run again."
 }
 
@@ -83,9 +84,9 @@ func (c *messageWatchCmd) roster(t *terminal, cl *client.Client) *roster {
 }
 
 // begin decides what the reader knows at first. A handler that runs until it is interrupted knows nobody, and so
-// is told of all live members. Other readers wait for what happens next.
+// is told of all live members, unless it asks only for changes. Other readers wait for what happens next.
 func (c *messageWatchCmd) begin(r *roster) error {
-	if !c.Members || (c.Exec != "" && c.Count == 0) {
+	if !c.Members || (c.Exec != "" && c.Count == 0 && !c.ChangesOnly) {
 		return nil
 	}
 	return r.assume()

@@ -6,6 +6,7 @@ import (
 	"path/filepath"
 
 	"github.com/hearsay-gossip/hearsay/client/api"
+	"github.com/hearsay-gossip/hearsay/internal/command/cmdline"
 	"github.com/hearsay-gossip/hearsay/seal"
 )
 
@@ -47,8 +48,8 @@ func (dir ringIn) install(id string) (string, error) {
 	var added seal.KeyID
 	err = dir.change(func(ring *seal.Ring) (*seal.Ring, error) {
 		if ids := ring.KeyIDs(); len(ids) > 1 {
-			return nil, fmt.Errorf("%s has a second key already, %s: if it is the new one, continue with hearsay keys use %[2]s --dir %[3]s; if it is the old one, with hearsay keys remove %[2]s --dir %[3]s",
-				filepath.Join(string(dir), seal.RingFile), ids[1], string(dir))
+			return nil, fmt.Errorf("%s has a second key already, %s: if it is the new one, continue with %s; if it is the old one, with %s",
+				filepath.Join(string(dir), seal.RingFile), ids[1], dir.command("use", ids[1]), dir.command("remove", ids[1]))
 		}
 		more, err := ring.With(secret)
 		if err == nil {
@@ -99,7 +100,12 @@ func (dir ringIn) next(id string) string {
 	case len(ids) == 1:
 		return give
 	case ids[0].String() == id:
-		return fmt.Sprintf("%s; once all encrypt with the key (hearsay keys status), hearsay keys remove %s --dir %s", give, ids[1], escape(string(dir)))
+		return fmt.Sprintf("%s; once all encrypt with the key (hearsay keys status), %s", give, dir.command("remove", ids[1]))
 	}
-	return fmt.Sprintf("%s; once all have the key (hearsay keys status), hearsay keys use %s --dir %s", give, ids[1], escape(string(dir)))
+	return fmt.Sprintf("%s; once all have the key (hearsay keys status), %s", give, dir.command("use", ids[1]))
+}
+
+// command returns the command that takes a step on this file.
+func (dir ringIn) command(step string, id seal.KeyID) string {
+	return cmdline.Agent{}.Command("keys", step, id.String(), "--dir", cmdline.Path(string(dir)))
 }

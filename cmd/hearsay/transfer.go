@@ -9,6 +9,7 @@ import (
 	"os"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/hearsay-gossip/hearsay/client"
@@ -72,7 +73,7 @@ func (c *kvImportCmd) Run(t *terminal) error {
 	var sieve *migrate.Sieve
 	var report api.ImportReport
 	err = c.transfer(t, func(ctx context.Context, cl *client.Client, p *progress) (err error) {
-		sieve, err = migrate.NewSieve(&pacedInput{begun, p, 0}, c.Prefix, func(l migrate.LeftOut) {
+		sieve, err = migrate.NewSieve(&pacedInput{begun, p}, c.Prefix, func(l migrate.LeftOut) {
 			mu.Lock()
 			defer mu.Unlock()
 			left = append(left, l)
@@ -149,6 +150,9 @@ func imported(r *api.ImportReport) string {
 // progress limits how long an agent may take for the next part of the data, not for all of it.
 type progress struct {
 	limit time.Duration
+	sent  atomic.Int64 // bytes of input
+
+	mu    sync.Mutex
 	timer *time.Timer
 }
 
@@ -160,7 +164,7 @@ func (c *connection) transfer(t *terminal, call func(context.Context, *client.Cl
 	}
 	ctx, stop := context.WithCancelCause(t.ctx)
 	defer stop(nil)
-	p := &progress{c.Timeout, time.AfterFunc(c.Timeout, func() { stop(context.DeadlineExceeded) })}
+	p := &progress{limit: c.Timeout, timer: time.AfterFunc(c.Timeout, func() { stop(context.DeadlineExceeded) })}
 	defer p.timer.Stop()
 	err = call(ctx, cl, p)
 	if err != nil && errors.Is(context.Cause(ctx), context.DeadlineExceeded) && !errors.Is(err, client.ErrUnavailable) {
@@ -172,23 +176,31 @@ func (c *connection) transfer(t *terminal, call func(context.Context, *client.Cl
 // pause stops the clock while the command waits for its own input or output, and not for the
 // agent.
 func (p *progress) pause() (resume func()) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
 	p.timer.Stop()
 	return func() { p.timer.Reset(p.limit) }
+}
+
+// renew gives the agent the whole limit again, unless the clock is stopped.
+func (p *progress) renew() {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.timer.Stop() {
+		p.timer.Reset(p.limit)
+	}
 }
 
 type pacedInput struct {
 	io.Reader
 	*progress
-	perByte time.Duration // by which each byte that is read raises the limit
 }
 
 // Read implements io.Reader.
 func (i *pacedInput) Read(into []byte) (int, error) {
 	defer i.pause()()
 	n, err := i.Reader.Read(into)
-	if i.perByte > 0 { // else the limit is only read, also by other goroutines
-		i.limit += time.Duration(n) * i.perByte
-	}
+	i.sent.Add(int64(n))
 	return n, err
 }
 
