@@ -65,6 +65,7 @@ type network struct {
 	hungry  []*flow          // scratch
 
 	faults      map[int]LinkFault   // per link; none is zero
+	paths       map[int]Path        // per link; none is zero
 	mapped      map[int]member.Time // per link with a NAT: until when datagrams pass
 	connections map[int]*connection // per link, from the side that has dialled
 	broken      map[int]member.Time // per link: when a meddler last lost a frame
@@ -75,7 +76,7 @@ func newNetwork(n int, model Network) *network {
 		n: n, cut: make([]bool, n*n), lossy: make(map[int]uint32),
 		sent: make([]uint32, n*n), pipes: make(map[int]member.Time),
 		faults: make(map[int]LinkFault), mapped: make(map[int]member.Time), connections: make(map[int]*connection),
-		broken: make(map[int]member.Time), flowOn: make(map[int]*flow),
+		broken: make(map[int]member.Time), flowOn: make(map[int]*flow), paths: make(map[int]Path),
 	}
 	net.set(model)
 	return net
@@ -109,6 +110,8 @@ func (c *Cluster) send(from, to int, p *core.Packet) {
 			return
 		}
 	}
+	late, inBurst := c.travel(from, to, p)
+	work += late
 	loss := net.loss
 	if net.lossy[link] > 0 {
 		loss = net.lossy[link]
@@ -119,7 +122,7 @@ func (c *Cluster) send(from, to int, p *core.Packet) {
 	}
 	wait, overflows := net.transmit(c.now, from, to, len(p.Payload), false)
 	blocked := !net.passes(c.now, from, to, len(p.Payload))
-	if f.hits(loss) || overflows || blocked {
+	if f.hits(loss) || overflows || blocked || inBurst {
 		c.stats.Lost++
 		return
 	}
@@ -238,13 +241,14 @@ func (c *Cluster) Mend(from, to []int) { c.setCut(from, to, false) }
 // Open reports whether no cut stops packets from one node to another.
 func (c *Cluster) Open(from, to int) bool { return from == to || c.net.open(from, to) }
 
-// Heal ends all cuts, all link faults and all loss of single links.
+// Heal ends all cuts, all link faults, all paths and all loss of single links.
 func (c *Cluster) Heal() {
 	for link := range c.net.faults {
 		c.net.setFault(link/c.net.n, link%c.net.n, LinkFault{})
 	}
 	clear(c.net.cut)
 	clear(c.net.lossy)
+	clear(c.net.paths)
 }
 
 // LossOn sets the share of datagrams lost from some nodes to others, one way,

@@ -38,7 +38,14 @@
 //	block udp SET | SET [for 20s]   links fail in part; with ->, one way. Also
 //	                                tcp, tcp-refused, tcp-stalled, unasked (NAT)
 //	                                and above 1280 (bytes of an IP packet)
-//	heal                            end all cuts, blocks and loss of single links
+//	reroute 110ms [SET | SET] [for 20s]
+//	                                packets take that much longer each way; with
+//	                                ->, one way; without sets, all; 0s ends it
+//	queue 200ms …                   likewise: foreign traffic fills a queue
+//	spikes 400ms …                  likewise: spikes of delay
+//	bursts 100ms …                  likewise: 5 % are lost, in bursts that long
+//	heal                            end these four, and all cuts, blocks and loss
+//	                                of single links
 //	slow SET by 50ms [for 20s]      each input takes that long; 0s ends it
 //	loss 20% [for 20s]              of all datagrams; 0% ends it
 //	loss 20% SET -> SET [for 20s]   of those from the first to the second

@@ -5,6 +5,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/hearsay-gossip/hearsay/sim"
 )
 
 // settings read the head of a script.
@@ -37,6 +39,10 @@ func init() { // the tables refer to functions that refer to the tables
 		"slow":      readSlow,
 		"loss":      readLoss,
 		"latency":   readLatency,
+		"reroute":   readPath("reroute", func(p *sim.Path) *time.Duration { return &p.Delay }),
+		"queue":     readPath("queue", func(p *sim.Path) *time.Duration { return &p.Queue }),
+		"spikes":    readPath("spikes", func(p *sim.Path) *time.Duration { return &p.Spike }),
+		"bursts":    readPath("bursts", func(p *sim.Path) *time.Duration { return &p.Burst }),
 		"churn":     readChurn,
 		"let":       readLet,
 		"set":       func(p *parser) action { return &put{p.set(), p.key(), p.next("a value").text} },

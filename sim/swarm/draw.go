@@ -64,6 +64,7 @@ func (d *drawing) failures(limits Limits) {
 	} else {
 		d.mayhem(limits)
 	}
+	d.apart("late paths").latePaths()
 }
 
 // mayhem draws extreme settings, and faults of many kinds that overlap.

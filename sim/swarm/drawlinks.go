@@ -27,3 +27,28 @@ func (d *drawing) narrowLinks(sunny bool) {
 		at = min(at+d.between(0, 200*time.Millisecond), s.Horizon)
 	}
 }
+
+// latePaths gives a fifth of the schedules one or two of the faults of [sim.Path]: on all links, on the uplink of
+// one node, or between some nodes and the rest.
+func (d *drawing) latePaths() {
+	if len(d.s.Faults) == 0 || !d.percent(20) {
+		return
+	}
+	for range 1 + d.below(2) {
+		f := Fault{
+			At: d.at(), Op: []Op{reroute, foreignQueue, spikes, bursts}[d.below(4)],
+			Delay: d.scale(20*time.Millisecond, 400*time.Millisecond), For: d.between(20*time.Second, 2*time.Minute),
+		}
+		switch d.below(3) {
+		case 0:
+			d.add(f)
+		case 1:
+			f.From = []int{d.node()}
+			d.add(f)
+		default:
+			f.From = d.few()
+			f.To = d.rest(f.From)
+			d.both(f)
+		}
+	}
+}

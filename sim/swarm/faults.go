@@ -148,7 +148,7 @@ const lightLoss = 0.3
 // isLight reports whether data must flow in time through a fault on links.
 func (s *Schedule) isLight(f *Fault) bool {
 	switch f.Op {
-	case Duplicate, Replay, Tail, Damage, Slowness:
+	case Duplicate, Replay, Tail, Damage, Slowness, reroute, foreignQueue, spikes, bursts:
 		return true
 	case Loss:
 		return f.Share+s.Network.Loss <= lightLoss

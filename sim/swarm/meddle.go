@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/hearsay-gossip/hearsay/core"
+	"github.com/hearsay-gossip/hearsay/internal/netpath"
 	"github.com/hearsay-gossip/hearsay/sim"
 )
 
@@ -73,7 +74,7 @@ func (m *meddler) Meddle(from, to int, p *core.Packet) sim.Fate {
 		link := a*n + b
 		w.packets[link]++
 		l := luckOf(m.s.Seed, w.ID, link, w.packets[link])
-		m.apply(w, &l, p, &fate)
+		m.apply(w, a, &l, p, &fate)
 		cut = cut || w.Op == Cut
 	}
 	if !cut {
@@ -89,7 +90,7 @@ const (
 	resends = 6
 )
 
-func (m *meddler) apply(w *window, l *luck, p *core.Packet, fate *sim.Fate) {
+func (m *meddler) apply(w *window, sender int, l *luck, p *core.Packet, fate *sim.Fate) {
 	datagram := p.Lane == core.Datagram
 	switch w.Op {
 	case Loss:
@@ -104,6 +105,14 @@ func (m *meddler) apply(w *window, l *luck, p *core.Packet, fate *sim.Fate) {
 		fate.Lost = fate.Lost || tries == resends
 	case Slowness:
 		fate.Delay += l.exponential(w.Delay)
+	case reroute, foreignQueue, spikes, bursts:
+		delay, lost := w.path().At(uint64(m.s.Seed), sender, m.c.Now())
+		fate.Delay += delay
+		if lost && datagram {
+			fate.Lost = true
+		} else if lost {
+			fate.Delay += resend + time.Duration(w.Delay)
+		}
 	case Tail:
 		if l.hits(w.Share) {
 			fate.Delay += l.within(w.Delay)
@@ -121,6 +130,21 @@ func (m *meddler) apply(w *window, l *luck, p *core.Packet, fate *sim.Fate) {
 	case Cut:
 		fate.Lost = true
 	}
+}
+
+// path returns the path that a fault stands for; zero for other ops.
+func (f *Fault) path() (p netpath.Path) {
+	switch d := time.Duration(f.Delay); f.Op {
+	case reroute:
+		p.Delay = d
+	case foreignQueue:
+		p.Queue = d
+	case spikes:
+		p.Spike = d
+	case bursts:
+		p.Burst = d
+	}
+	return p
 }
 
 // damage truncates a payload or flips one of its bits. The packet is delivered only if the codec

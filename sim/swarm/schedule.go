@@ -7,6 +7,8 @@ import (
 	"fmt"
 	"slices"
 	"time"
+
+	"github.com/hearsay-gossip/hearsay/internal/netpath"
 )
 
 // Schedule says everything about a run. Nodes are numbered from 1.
@@ -136,6 +138,14 @@ const (
 	HungDisk   Op = "hung-disk"   // the disk finishes no write
 )
 
+// The ops that make links late or lossy, as the fields of [sim.Path] do.
+const (
+	reroute      Op = "reroute" // packets take delay longer
+	foreignQueue Op = "queue"   // foreign traffic fills a queue of delay
+	spikes       Op = "spikes"  // now and then packets take about delay longer
+	bursts       Op = "bursts"  // all packets are lost for about delay, in 5 % of the time
+)
+
 // The ops on hosts and their disks; see [Schedule.Disks].
 const (
 	LostDisk Op = "lost-disk" // down, then with its identity and an empty disk
@@ -144,7 +154,7 @@ const (
 )
 
 // onLinks are the ops that say what becomes of packets.
-var onLinks = []Op{Loss, Slowness, Tail, Duplicate, Replay, Damage, Clog, Cut, Hole, NoUDP, NoTCP, RefusedTCP, StalledTCP, NAT}
+var onLinks = []Op{Loss, Slowness, Tail, Duplicate, Replay, Damage, Clog, Cut, Hole, NoUDP, NoTCP, RefusedTCP, StalledTCP, NAT, reroute, foreignQueue, spikes, bursts}
 
 // onNodes are the ops that happen to one node.
 var onNodes = []Op{Crash, Pause, Slow, Narrow, Wipe, Rollback, Move, Leave, Drift, Jump, Suspend, Skew, HungDisk, LostDisk, OldDisk, damagedDisk, Replace}
@@ -210,6 +220,7 @@ func (s *Schedule) Validate() error {
 		default:
 			want(false, "%s: no op %q", what, f.Op)
 		}
+		want(f.path() == netpath.Path{} || f.Delay <= minute, "%s: delay %v, want up to 1m", what, f.Delay)
 		wideEnough := f.Op != Narrow || f.Size >= 1000
 		want(min(f.At, f.For, f.Delay) >= 0 && wideEnough && in(f.Share, 0, 1) && in(f.Count, -1_000_000, 1_000_000), "%s: out of range", what)
 	}
