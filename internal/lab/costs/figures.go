@@ -84,7 +84,9 @@ func summarize(sorted []float64, source string) entry {
 	switch {
 	case n >= fullSeeds: // one may be far out
 		high = sorted[n-2]
-	case 2*n < fullSeeds: // so few show only a part of the spread
+	case n <= firstSeeds: // so few show only a part of the spread
+		high += high - sorted[0]
+	case 2*n < fullSeeds:
 		high += (high - sorted[0]) / 2
 	}
 	return entry{round(sorted[n/2]), round(high), source}

@@ -10,15 +10,16 @@ import (
 
 const (
 	firstSeeds = 3  // are enough for a cell that shows nothing suspect
-	fullSeeds  = 15 // are played for a record, and before a cell fails
+	fullSeeds  = 15 // are played before a cell fails
 )
 
-// seedsOf gives large cells fewer seeds. A run of theirs takes seconds, and its figures are means of many nodes.
+// seedsOf returns how many seeds make a record. Large cells get fewer: a run of theirs takes seconds, and its
+// figures are means of many nodes.
 func seedsOf(name string) int {
 	c, _ := cell.Parse(name) // the player reports a wrong name
 	switch {
 	case c.Nodes > 64:
-		return 5
+		return firstSeeds
 	case c.Nodes > 16:
 		return 7
 	}
@@ -27,7 +28,7 @@ func seedsOf(name string) int {
 
 // playWhile plays the first seeds of a cell, and the others as long as undecided says so.
 func (p player) playWhile(name string, undecided func([]result) bool) (runs []result, err error) {
-	for seed := range seedsOf(name) {
+	for seed := range fullSeeds {
 		if seed >= firstSeeds && !undecided(runs) {
 			break
 		}
@@ -41,7 +42,7 @@ func (p player) playWhile(name string, undecided func([]result) bool) (runs []re
 }
 
 func (p player) playAll(name string) ([]result, error) {
-	return p.playWhile(name, func([]result) bool { return true })
+	return p.playWhile(name, func(runs []result) bool { return len(runs) < seedsOf(name) })
 }
 
 // exceeded returns the figures of a cell that are worse than their bounds in a share of the runs.
