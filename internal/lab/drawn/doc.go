@@ -10,6 +10,7 @@
 //
 // A read is right if it shows the last write, wherever that was made. Many reads cannot be right, as at a node that has joined
 // nobody, and no model says which. The releases decide: a read that is right in every run of one must be right today.
+// corrections_test.go has the exceptions, for what a release got right by a behavior that was itself wrong.
 //
 // Some reads win a race in most runs. So a read that is wrong today is played more often, as often on the release as today.
 // The test fails when it was wrong 24 times today and never in the release. If both were equally good, the chance of that

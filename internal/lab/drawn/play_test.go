@@ -152,14 +152,20 @@ func (w *world) close(index int) {
 	}
 }
 
-// write deletes the keys below a prefix that it does not overwrite. One key always remains, so a
+// write deletes the keys below a prefix that it does not overwrite, also those that the node lacks. One key always remains, so a
 // node that has heard nothing does not seem to know of the deletions.
 func (w *world) write(ctx context.Context, p *process, s step) (err error) {
 	facts := p.node.Facts(s.Prefix)
-	before, exists := w.written[s.Prefix]
+	time.Sleep(2 * time.Millisecond) // writes at different nodes are ordered to the millisecond
+	most := 0
+	for _, earlier := range w.program.Steps[:w.step] {
+		if earlier.Prefix == s.Prefix {
+			most = max(most, earlier.Keys)
+		}
+	}
 	w.written[s.Prefix] = w.step
-	for key := s.Keys; exists && key < w.program.Steps[before].Keys; key++ {
-		if _, err = facts.Delete(ctx, fmt.Sprint(key)); err != nil {
+	for key := s.Keys; key < most; key++ {
+		if _, err = facts.DeleteAnyway(ctx, fmt.Sprint(key)); err != nil {
 			return err
 		}
 	}

@@ -36,7 +36,7 @@ func TestReadsAreAsRightAsInTheReleases(t *testing.T) {
 			for name, binary := range binaries {
 				players[name] = playerOf(t, binary)
 			}
-			report(t, number, compare(draw(number), playerOf(t, today), players, *runsMax))
+			report(t, number, compare(draw(number), playerOf(t, today), players, bindingOf(t, number), *runsMax))
 		})
 	}
 }

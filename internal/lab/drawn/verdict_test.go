@@ -26,7 +26,7 @@ type suspect struct {
 
 // compare plays a program until no suspect is left, one is proven, or it was played runsMax times. It returns
 // the suspects, beginning with the one that was wrong most often.
-func compare(p program, today player, releases map[string]player, runsMax int) []suspect {
+func compare(p program, today player, releases map[string]player, binds binding, runsMax int) []suspect {
 	var suspects []suspect
 	j := job{Program: p, End: firstRuns}
 	for {
@@ -36,7 +36,8 @@ func compare(p program, today player, releases map[string]player, runsMax int) [
 			case known >= 0:
 				suspects[known].wrong++
 			case j.First == 0:
-				suspects = append(suspects, suspect{mistake: m, wrong: 1, releases: slices.Sorted(maps.Keys(releases))})
+				names := slices.DeleteFunc(slices.Sorted(maps.Keys(releases)), func(name string) bool { return !binds(name, m.Read.Step) })
+				suspects = append(suspects, suspect{mistake: m, wrong: 1, releases: names})
 			}
 		}
 		for name, release := range releases {
@@ -93,7 +94,7 @@ func TestOnlyAReadThatAReleaseAlwaysGetsRightIsProven(t *testing.T) {
 		"the same race":          {wrongIn(0, 40), wrongIn(39, 40), wrongIn(20, 40), false, false},
 		"too seldom to decide":   {wrongIn(0, 40), never, never, true, false},
 	} {
-		found := compare(draw(1), c.today, map[string]player{"older": c.older, "newer": c.newer}, 100)
+		found := compare(draw(1), c.today, map[string]player{"older": c.older, "newer": c.newer}, func(string, int) bool { return true }, 100)
 		suspected := len(found) > 0
 		if proven := suspected && found[0].wrong >= proof; suspected != c.suspected || proven != c.proven {
 			t.Errorf("%s: found %+v", name, found)
