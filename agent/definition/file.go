@@ -30,8 +30,9 @@ type File struct {
 
 // Unfit is a service that the catalog cannot hold.
 type Unfit struct {
-	ID  string
-	Err error // with line and column
+	ID   string
+	Err  error // with line and column
+	Name string
 }
 
 // Setting is a setting of Consul.
@@ -142,7 +143,7 @@ func (r *fileReader) addService(o *object) {
 		return
 	}
 	if err := s.Fill(); err != nil {
-		r.out.Unfit = append(r.out.Unfit, Unfit{s.Service.ID, errorAt(o.at, err)})
+		r.out.Unfit = append(r.out.Unfit, Unfit{ID: s.Service.ID, Name: s.Service.Name, Err: errorAt(o.at, err)})
 		r.repeat(o.at, "%s; until this is changed, this definition has no effect", problemOf(err))
 		return
 	}

@@ -48,7 +48,7 @@ type Result struct {
 // deregistered stays so while its definition is the one in applied, which may be nil.
 func Plan(files []File, last services.Declared, applied Applied) Result {
 	p := planner{
-		last: last.ByID, unread: make(map[string]*services.Hold), unfit: make(map[string]bool),
+		last: last.ByID, unread: make(map[string]*services.Hold), unfit: make(map[string]bool), unfitKin: make(map[kin]bool),
 		checks: make(map[string][]services.Definition), owners: make(map[string]string), sources: make(map[string]string),
 		strayIn: make(map[string]*services.Hold), strayFor: make(map[string]*services.Hold),
 	}
@@ -70,10 +70,11 @@ type planner struct {
 	Result
 	last map[string]services.Declaration
 
-	checks  map[string][]services.Definition // of the readable files, by the ID of the service
-	owners  map[string]string                // the service of each of them
-	sources map[string]string                // the file of each service that the files define, in force or not
-	unfit   map[string]bool                  // the services that exceed a limit
+	checks   map[string][]services.Definition // of the readable files, by the ID of the service
+	owners   map[string]string                // the service of each of them
+	sources  map[string]string                // the file of each service that the files define, in force or not
+	unfit    map[string]bool                  // the services that exceed a limit
+	unfitKin map[kin]bool                     // the names and the files of those among them that are new
 
 	doubt     *services.Hold            // the first mistake that may hide a check of any service; nil if there is none
 	broken    bool                      // a file cannot be read, so any service may have moved into it
@@ -106,6 +107,10 @@ func (p *planner) read(files []File) {
 		readable = append(readable, f.Says)
 		for _, u := range f.Says.Unfit {
 			p.unfit[u.ID] = true
+			if !p.wasRegistered(u.ID) {
+				p.unfitKin[kin{name: u.Name}] = true
+				p.unfitKin[kin{file: f.Path}] = true
+			}
 			p.sources[u.ID] = f.Path
 			p.overLimit = cmp.Or(p.overLimit, holdFor(f.Path, "Refused definition", "has a service that exceeds a limit"))
 			p.refuse(f.Path, fmt.Errorf("%s: %w", f.Path, u.Err))
@@ -243,11 +248,12 @@ func (p *planner) stays(k *services.Definition) bool {
 	return exists && p.mayBeHidden(k)
 }
 
-// mayBeHidden reports whether a check that has left its file may have moved to a broken one, or become a stray.
+// mayBeHidden reports whether a check that has left its file may have moved to a broken one or into an unfit
+// service, or become a stray.
 func (p *planner) mayBeHidden(k *services.Definition) bool {
 	isStray := p.strayFor[p.owners[k.ID]] != nil
 	wasLast := k.ServiceID != "" && len(p.checks[k.ServiceID]) == 0
-	return p.broken || isStray || p.strayIn[k.Source] != nil || (wasLast && p.doubt != nil)
+	return p.broken || p.unfit[k.ServiceID] || isStray || p.strayIn[k.Source] != nil || (wasLast && p.doubt != nil)
 }
 
 // hasMoved reports whether a check will run for another service.

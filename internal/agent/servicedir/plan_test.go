@@ -165,3 +165,26 @@ func TestFilesThatLookLikeDefinitionsAreNotSkippedSilently(t *testing.T) {
 		}
 	}
 }
+
+func TestAServiceAboveALimitKeepsOnlyItsPredecessors(t *testing.T) {
+	h := newHost(t)
+	h.files["db.hcl"] = `service { name = "db" }`
+	h.files["old.hcl"] = web
+	h.edit("web.hcl", `service { name = "www" }`, true, "db:0[] web:0[] www:0[]")
+	clear(h.files)
+	h.edit("web.hcl", `service { name = "web", id = "web2", port = 80800 }`, false, "web:0[] www:0[]")
+}
+
+func TestAServiceIsRemovedBesideARunningOneAboveALimit(t *testing.T) {
+	h := newHost(t)
+	h.edit("web.hcl", web+`service { name = "web", id = "web2" }`, true, "web:0[] web2:0[]")
+	h.edit("web.hcl", `service { name = "web", port = 80800 }`, false, "web:0[]")
+}
+
+func TestARegisteredServiceKeepsItsCheckIfItsNewFileIsAboveALimit(t *testing.T) {
+	h := newHost(t)
+	h.register("web")
+	h.edit("web.hcl", checkWeb, true, "web:0[up]")
+	h.edit("web.hcl", `service { name = "web", port = 80800 }`+checkWeb, false, "web:0[up]")
+	h.edit("web.hcl", `service { name = "web", port = 80800, check { id = "up", ttl = "1h" } }`, false, "web:0[up]")
+}

@@ -9,6 +9,9 @@ import (
 	"github.com/hearsay-gossip/hearsay/internal/agent/services"
 )
 
+// kin is what a service keeps when it gets another ID. One of the fields is set.
+type kin struct{ name, file string }
+
 // predecessors are services that no file defines any more, and that new ones may replace under other IDs.
 type predecessors struct {
 	stuck    *services.Hold // why one of their checks cannot follow; nil if all can
@@ -28,7 +31,6 @@ func (p *planner) planRemovals() {
 			comingNames[p.ByID[id].Service.Name] = true
 		}
 	}
-	type kin struct{ name, file string } // one of them is set
 	kinOf := func(was services.Declaration) kin {
 		if comingNames[was.Service.Name] {
 			return kin{name: was.Service.Name}
@@ -65,7 +67,7 @@ func (p *planner) planRemovals() {
 		was := p.last[id]
 		g := groups[kinOf(was)]
 		replaced := g.replaced || slices.ContainsFunc(was.Checks, func(k services.Definition) bool { return p.hasMoved(&k) })
-		mayBeHidden := p.broken || p.overLimit != nil // it may be there under another ID
+		mayBeHidden := p.broken || p.unfitKin[kin{name: was.Service.Name}] || p.unfitKin[kin{file: was.Source}]
 		if g.waiting || (mayBeHidden && !replaced) {
 			p.keep(id)
 		}
