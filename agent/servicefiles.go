@@ -182,11 +182,13 @@ func (f *serviceFiles) ownerHasCome() bool {
 
 // rewriting returns the files of services and checks that are still in the directory, but have no content.
 func (f *serviceFiles) rewriting() (paths []string) {
-	for _, s := range f.own.OwnServices() {
-		paths = append(paths, s.Source)
-	}
-	for _, k := range f.own.OwnChecks() {
-		paths = append(paths, k.Definition.Source)
+	var declared services.Declared // it also has the checks that wait for their service
+	services.Enter(f.own, func(m *services.Machine) { declared = m.Declared() })
+	for _, d := range declared.ByID {
+		paths = append(paths, d.Source)
+		for i := range d.Checks {
+			paths = append(paths, d.Checks[i].Source)
+		}
 	}
 	slices.Sort(paths)
 	return slices.DeleteFunc(slices.Compact(paths), func(path string) bool { return !f.isBlank(path) })

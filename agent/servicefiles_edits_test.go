@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"log/slog"
 	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -131,6 +132,18 @@ func TestACheckStartsAgainWhenItsServiceMovesFromAFileToHTTP(t *testing.T) {
 	if err := a.files.load(); err == nil || idsOf(a) != "" {
 		t.Fatalf("with a check that has no service: %s, %v", idsOf(a), err)
 	}
+	must(t, a.Catalog().Register(catalog.Registration{Service: catalog.Service{Name: "db"}}, false))
+	if ids := idsOf(a); ids != "db up=critical" {
+		t.Errorf("there are %s", ids)
+	}
+}
+
+func TestACheckOutlivesARewriteOfItsFileWhileItsServiceIsAway(t *testing.T) {
+	cfg, write := serviceDir(t)
+	write("up.hcl", `check { name = "up", service_id = "db", ttl = "1h" }`)
+	a := start(t, cfg)
+	must(t, os.Truncate(filepath.Join(cfg.ServiceDir, "up.hcl"), 0))
+	pollTwice(a)
 	must(t, a.Catalog().Register(catalog.Registration{Service: catalog.Service{Name: "db"}}, false))
 	if ids := idsOf(a); ids != "db up=critical" {
 		t.Errorf("there are %s", ids)
