@@ -51,7 +51,10 @@ func (r *reader) serviceWithoutMesh(o *object) catalog.Registration {
 	if r.mesh(o) {
 		r.errs = append(r.errs, ErrMesh)
 	}
-	out, _, _ := r.service(o)
+	out, _, unread := r.service(o)
+	for _, key := range append(misspeltChecks(o), unread...) { // other unknown keys may be those of a newer Consul
+		r.warn(key.at, "the unknown key %q seems to hide a check, which has no effect", key.name)
+	}
 	return out
 }
 
@@ -113,7 +116,7 @@ func (r *reader) service(o *object) (out catalog.Registration, checks []part, un
 		r.unknown(k, "a check")
 		if len(r.errs) == before && reflect.ValueOf(d).IsZero() {
 			r.doubt(v.at, "an empty check has no effect")
-			unread = append(unread, k.rest()...)
+			unread = append(unread, slices.DeleteFunc(k.rest(), func(f field) bool { return f.value.isEmpty() })...)
 			continue
 		}
 		out.Checks, checks = append(out.Checks, d), append(checks, part{v.at, len(r.errs) > before})
