@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/hearsay-gossip/hearsay/internal/command/cmdline"
 	"github.com/hearsay-gossip/hearsay/internal/oracle"
 	"github.com/hearsay-gossip/hearsay/sim/check"
 	"github.com/hearsay-gossip/hearsay/sim/swarm"
@@ -112,8 +113,8 @@ func (r *report) print(w io.Writer, asJSON bool) error {
 		fmt.Fprintf(&b, "SLOW   seed %v took more than %v\n", seed, patience)
 	}
 	for _, f := range r.Failures {
-		fmt.Fprintf(&b, "FAIL   %s  seed %v  n=%d  t=%v  node %d  %s\n       %d -> %d events in %d runs  hearsay sim replay %s\n",
-			f.Found.Invariant, f.Seed, f.Nodes, f.Found.At, f.Found.Node, f.Found.What, f.Before, f.After, f.Runs, f.File)
+		fmt.Fprintf(&b, "FAIL   %s  seed %v  n=%d  t=%v  node %d  %s\n       %d -> %d events in %d runs  %s\n",
+			f.Found.Invariant, f.Seed, f.Nodes, f.Found.At, f.Found.Node, f.Found.What, f.Before, f.After, f.Runs, cmdline.Agent{}.Command("sim", "replay", cmdline.Path(f.File)))
 	}
 	_, err := io.WriteString(w, b.String())
 	return err
