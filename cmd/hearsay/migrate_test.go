@@ -15,6 +15,7 @@ import (
 
 	"github.com/hearsay-gossip/hearsay/agent"
 	"github.com/hearsay-gossip/hearsay/client"
+	"github.com/hearsay-gossip/hearsay/client/api"
 	"github.com/hearsay-gossip/hearsay/internal/agent/acl"
 	"github.com/hearsay-gossip/hearsay/internal/agent/tokens"
 )
@@ -176,4 +177,22 @@ func TestEditedPoliciesAndRolesEndWithTheirOriginals(t *testing.T) {
 	m.migrate(tokens.NewID(), 2020)
 	expect("edited", http.StatusNotFound)
 	expect("own", http.StatusOK)
+}
+
+func TestOnlyAnEditedQueryOutlivesItsOriginal(t *testing.T) {
+	m := newTokenMove(t)
+	edited := api.StoredQuery{ID: tokens.NewID(), Service: api.ServiceQuery{Service: "www"}}
+	m.further = map[string]string{
+		"/v1/query": fmt.Sprintf(`[{"ID": %q, "Service": {"Service": "web"}}, {"ID": %q, "Service": {"Service": "db"}}]`, edited.ID, tokens.NewID()),
+	}
+	m.migrate(tokens.NewID(), 2020)
+	cl := m.client()
+	if err := cl.UpdateStoredQuery(t.Context(), edited); err != nil {
+		t.Fatal(err)
+	}
+	m.further = nil
+	m.migrate(tokens.NewID(), 2020)
+	if left, err := cl.StoredQueries(t.Context()); err != nil || len(left) != 1 || left[0].ID != edited.ID {
+		t.Errorf("the queries are %+v: %v", left, err)
+	}
 }

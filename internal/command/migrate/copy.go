@@ -132,7 +132,7 @@ func (c *copier) keepSecrets(ctx context.Context) error {
 // identityPolicy is the description of a policy that release 0.4 has made for a node identity or a template.
 const identityPolicy = "Stands for an identity or a templated policy of Consul"
 
-// follows reports whether a record of hearsay is a copy that ends with its original. An edited copy does, too, but it
+// follows reports whether a token, a policy or a role is a copy that ends with its original. An edited copy does, too, but it
 // may stand in for an original that cannot be copied.
 func (c *copier) follows(id string, modifyIndex uint64, wasCopied bool) bool {
 	return modifyIndex == copyIndex || (wasCopied && !slices.Contains(c.refused, id))
@@ -156,7 +156,7 @@ func (c *copier) readBack(ctx context.Context) error {
 	queries, err := c.to.StoredQueries(ctx)
 	for i := range queries {
 		q := &queries[i]
-		note(records.Queries.Name+"/"+q.ID, "prepared query", q.Name, q.ID, c.follows(q.ID, q.ModifyIndex, q.CreateIndex == copyIndex), c.to.DeleteStoredQuery, c.errWrite != nil)
+		note(records.Queries.Name+"/"+q.ID, "prepared query", q.Name, q.ID, q.ModifyIndex == copyIndex, c.to.DeleteStoredQuery, c.errWrite != nil)
 	}
 	if err != nil || !c.hasACL() {
 		return err

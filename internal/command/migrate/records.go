@@ -20,7 +20,7 @@ import (
 )
 
 // copyIndex is the ModifyIndex of a copy, until it is changed in hearsay. Being the same in all
-// datacenters, it also makes their copies of one token equal. It stays the CreateIndex of a policy, a role and a query.
+// datacenters, it also makes their copies of one token equal. It stays the CreateIndex of a policy and a role.
 const copyIndex = acl.CopyIndex
 
 // Records are the policies, roles, tokens and prepared queries of a Consul, as hearsay stores them. They keep
@@ -35,7 +35,7 @@ type Records struct {
 	titles     map[string]string // by kind, a slash, and key
 	local      map[string]bool   // the keys of local tokens
 	secrets    map[string]string // by accessor
-	refused    []string          // the IDs of the records that are left out
+	refused    []string          // the IDs of the tokens, policies and roles that are left out
 }
 
 // Count returns the number of all records.
@@ -92,7 +92,6 @@ func (r *Records) addQuery(from *consulQuery) {
 		err = errors.New("it needs a session, the service mesh, a peer or a namespace")
 	}
 	if err != nil {
-		r.refused = append(r.refused, strings.ToLower(q.ID))
 		add(&r.Blocks, "%s is not copied: %v.", title, err)
 		return
 	}
