@@ -180,14 +180,23 @@ func TestEachFaultRaisesOneAlertThatNamesItsCulprit(t *testing.T) {
 		}
 	}
 	tests := []object{{"interval": "1m", "input_series": input, "promql_expr_test": checks}}
-	rules, err := os.ReadFile("alerts.yml") // here, so that go test notices changes
-	if err != nil {
+	source, errSource := os.ReadFile("alerts.in.yml") // here, so that go test notices changes
+	generated, errGenerated := os.ReadFile("alerts.yml")
+	if err := errors.Join(errSource, errGenerated); err != nil {
 		t.Fatal(err)
 	}
-	text, err := json.Marshal(object{"rule_files": []string{"alerts.yml"}, "evaluation_interval": "3m", "tests": tests})
+	// A wrong alert may last only a minute. The generated rules take too much CPU to be evaluated that often.
+	t.Run("source", func(t *testing.T) { evaluate(t, source, "1m", tests) })
+	t.Run("generated", func(t *testing.T) { evaluate(t, reversed(generated), "3m", tests) })
+}
+
+// evaluate has promtool run tests of some rules.
+func evaluate(t *testing.T, rules []byte, interval string, tests any) {
+	t.Helper()
+	text, err := json.Marshal(map[string]any{"rule_files": []string{"alerts.yml"}, "evaluation_interval": interval, "tests": tests})
 	dir := t.TempDir()
 	file := filepath.Join(dir, "tests.yml")
-	if err := errors.Join(err, os.WriteFile(file, text, 0o600), os.WriteFile(filepath.Join(dir, "alerts.yml"), reversed(rules), 0o600)); err != nil {
+	if err := errors.Join(err, os.WriteFile(file, text, 0o600), os.WriteFile(filepath.Join(dir, "alerts.yml"), rules, 0o600)); err != nil {
 		t.Fatal(err)
 	}
 	if out, err := exec.CommandContext(t.Context(), "promtool", "test", "rules", file).CombinedOutput(); err != nil {
