@@ -137,19 +137,26 @@ func (d *disk) saveUnloaded(n *Node) {
 	}
 }
 
+// noteUnloaded is saveUnloaded for when no facts are about to be saved, so that there is time.
+func (d *disk) noteUnloaded(n *Node) {
+	d.saving.Lock()
+	defer d.saving.Unlock()
+	if saved := n.driver.Loading().Saved; saved.State != catchup.Loaded {
+		d.caughtUp.Store(&saved)
+		d.flushed = nil
+		d.dir.State.Touch()
+	}
+}
+
 // followLoading saves each change of how far the node has got, until it has ended.
 func (d *disk) followLoading(n *Node) {
 	for {
 		s := n.driver.Loading()
 		var retry <-chan time.Time
 		if s.Saved.State != catchup.Loaded {
-			d.saveUnloaded(n)
+			d.noteUnloaded(n)
 		} else if *d.caughtUp.Load() != s.Saved && !d.saveLoaded(n, s.Saved) {
 			retry = time.After(loadedRetry)
-		}
-		if s.AwaitsDisk {
-			_ = d.dir.State.Flush(context.Background()) // a failure is logged, and must not hold up the other nodes
-			n.driver.FoundingSaved()
 		}
 		if s.Ended {
 			return
@@ -171,10 +178,15 @@ func (d *disk) saveLoaded(n *Node, saved catchup.Saved) bool {
 	}
 	d.saving.Lock()
 	defer d.saving.Unlock()
-	if n.driver.Loading().Saved == saved { // otherwise it has met an older cluster since
-		d.caughtUp.Store(&saved)
-		d.flushed = nil
+	if n.driver.Loading().Saved != saved { // it has met another cluster since
+		return true
+	}
+	d.caughtUp.Store(&saved)
+	d.flushed = nil
+	if len(n.Members()) > 1 || saved.Bootstrapped {
 		datadir.Hurry(d.dir.State.Saver)
+	} else { // a restart would decide the same, and its first member causes a save
+		d.dir.State.Touch()
 	}
 	return true
 }
@@ -219,6 +231,9 @@ func (d *disk) collect(n *Node) datadir.State {
 	// The node's epoch may be later than the saved one: it begins a new epoch when it receives its
 	// own record from an epoch that this disk does not remember.
 	s := datadir.State{Epoch: max(d.dir.Kept.Epoch, member.Epoch(n.Self().Epoch)), CatchUp: d.caughtUp.Load()}
+	if saved := n.driver.Loading().Saved; saved.State != catchup.Loaded { // so that it is saved with the first peer
+		s.CatchUp = &saved
+	}
 	if d.dir.KeepsMeta != nil {
 		for key, value := range n.Meta().All() {
 			if d.dir.KeepsMeta(key) {

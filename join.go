@@ -27,7 +27,7 @@ import (
 // Each contact has ten seconds to answer, or less if the context ends. The lookup of a name has seven, or forty if the
 // deadline of the context is more than a minute away.
 //
-// A loaded node that joins an older cluster has to load from it. Join waits up to 250 ms for that; use [Node.WaitReady] for the rest.
+// A ready node that joins another cluster has to sync from it. Join waits up to 250 ms for that; use [Node.WaitReady] for the rest.
 func (n *Node) Join(ctx context.Context, addrs ...string) (int, error) {
 	contacts, errs := n.resolve(ctx, addrs)
 	wasLoaded := n.driver.Loading().Err == nil
@@ -44,16 +44,12 @@ func (n *Node) Join(ctx context.Context, addrs ...string) (int, error) {
 // smallSyncMax is how long Join waits for the sync that it has caused. That takes two round trips if little differs.
 const smallSyncMax = 250 * time.Millisecond
 
-// awaitSmallSync lets a node that has joined an older cluster load from it, if that is quick. So most nodes that
+// awaitSmallSync lets a node that has joined another cluster sync from it, if that is quick. So most nodes that
 // were ready before a join are ready after it.
 func (n *Node) awaitSmallSync(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, smallSyncMax)
 	defer cancel()
-	for err := range n.Loading(ctx) {
-		if err == nil {
-			return
-		}
-	}
+	_ = n.awaitData(ctx) // the join itself has succeeded
 }
 
 // resolve parses and resolves addrs. It returns the addresses found, and for each entry its error or nil.

@@ -1,6 +1,7 @@
 package hearsay
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -12,7 +13,7 @@ import (
 
 // Loading reports whether the node knows what its cluster knew when it started: the members, their
 // metadata and the shared facts. The sequence has the present state and then its changes: nil when
-// the node is loaded, and otherwise the reason. It ends when the node has synced from a loaded member, with ctx, or
+// the node is loaded, and otherwise the reason. It ends when the node has synced with its members, with ctx, or
 // when the node leaves or is closed; the last reason is then [ErrLeft] or [ErrClosed], unless it was
 // loaded. A slow reader gets only the latest state. Most programs need only [Node.WaitReady].
 //
@@ -20,16 +21,16 @@ import (
 // [Config.PeerNames], and then counts as loaded. It does not in three cases, which only a loaded member or
 // [Node.Bootstrap] ends:
 //
-//   - It is alone although it has seeds other than itself. Names that do not exist count until it has been loaded once.
-//   - It has seen a cluster, or an older one than its own, and has not finished its first sync from that. [Config.DataDir] keeps that over a restart.
+//   - It is alone although it has seeds other than itself. Names that do not exist count until it has been loaded once, and then for 30 s.
+//   - It has met a cluster with shared facts, and has not finished its initial sync from that. [Config.DataDir] keeps that over a restart.
 //   - It is new, and [Node.LackedKey] shows that its cluster exists.
 //
-// A loaded node loads again if it meets an older cluster; see [Node.WaitUnloaded].
+// A loaded node loads again only if it is alone and meets a cluster, or if its cluster meets a larger one; see [Node.WaitUnloaded].
 func (n *Node) Loading(ctx context.Context) iter.Seq[error] {
 	return func(yield func(error) bool) {
-		s := n.driver.AskLoading()
+		s := n.driver.Loading()
 		for yield(s.Err) && !s.Settled && !s.Ended {
-			for was := s.Err; s.Err == was && !s.Settled && !s.Ended; s = n.driver.AskLoading() { //nolint:errorlint // they are plain values
+			for was := s.Err; s.Err == was && !s.Settled && !s.Ended; s = n.driver.Loading() { //nolint:errorlint // they are plain values
 				select {
 				case <-s.Replaced:
 				case <-ctx.Done():
@@ -45,23 +46,42 @@ func (n *Node) Loading(ctx context.Context) iter.Seq[error] {
 // Use [Node.WaitReady] unless you must not block.
 //
 // A node whose seeds are names that do not exist is ready, since in Kubernetes a name may exist only
-// once a pod is. It is not loaded, so it cannot tell that a key does not exist. No node is ready
-// while it syncs from an older cluster that it meets later.
-func (n *Node) Ready() error { return n.readiness(n.driver.AskLoading().Err) }
+// once a pod is. It is not loaded, so it cannot tell that a key does not exist.
+//
+// A node that has started alone is not ready while it syncs from a cluster that it meets later. Nor are the members of a
+// cluster that meets a larger one, for as long as that answers.
+func (n *Node) Ready() error { return n.readiness(n.driver.Loading().Err) }
 
-// WaitReady waits until [Node.Ready] returns nil. Before that, members, their metadata and shared
-// facts may be missing. The error is [ErrClosed], [ErrLeft], or that of the context together with the
+// WaitReady waits until [Node.Ready] returns nil, and the node has the data of the members that it has joined by
+// [Node.Join]. Before that, members, their metadata and shared facts may be missing.
+//
+// The error is [ErrClosed], [ErrLeft], or that of the context together with the
 // reason why the node is not ready.
-func (n *Node) WaitReady(ctx context.Context) (err error) {
-	for unloaded := range n.Loading(ctx) {
-		if err = n.readiness(unloaded); err == nil {
-			return nil
-		}
+func (n *Node) WaitReady(ctx context.Context) error {
+	err := n.awaitData(ctx)
+	if err == nil {
+		return nil
 	}
 	if errors.Is(err, ErrAlone) {
 		n.driver.Read(func(l *driver.Loop) { err = errors.Join(err, l.SeedError()) })
 	}
 	return fmt.Errorf("wait for the initial sync: %w", errors.Join(ctx.Err(), err))
+}
+
+// awaitData is WaitReady. It returns the last reason to wait.
+func (n *Node) awaitData(ctx context.Context) error {
+	for {
+		s := n.driver.Loading()
+		err := n.readiness(s.Err)
+		if s.Ended || (err == nil && !s.Joining) {
+			return err
+		}
+		select {
+		case <-s.Replaced:
+		case <-ctx.Done():
+			return cmp.Or(err, catchup.ErrLoading)
+		}
+	}
 }
 
 // readiness turns the reason why the node is not loaded into the reason why it is not ready.
@@ -75,10 +95,10 @@ func (n *Node) readiness(unloaded error) error {
 	return unloaded
 }
 
-// WaitUnloaded waits until the node is not loaded, as when it has met an older cluster with the same ring key. [Node.Loading]
+// WaitUnloaded waits until the node is not loaded, as when it has met a larger cluster with the same ring key. [Node.Loading]
 // then follows the new sync. It returns false if ctx ends first, or the node leaves or is closed.
 func (n *Node) WaitUnloaded(ctx context.Context) bool {
-	for s := n.driver.AskLoading(); !s.Ended; s = n.driver.AskLoading() {
+	for s := n.driver.Loading(); !s.Ended; s = n.driver.Loading() {
 		if s.Err != nil {
 			return true
 		}

@@ -3,7 +3,6 @@ package apitest
 import (
 	"errors"
 	"net"
-	"os"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -104,64 +103,51 @@ func TestNewNodesDoNotWaitForManySeedsThatRefuse(t *testing.T) {
 	})
 }
 
-func TestAClusterThatMeetsAnOlderOneLoadsAgain(t *testing.T) {
+func TestOnlyTheNewcomerWaits(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		v := newVirtual(t)
-		old := v.start(1)
-		putKey(t, old, "old")
+		newcomer := v.start(3, func(c *Config) { c.Seeds = nil })
+		putKey(t, newcomer, "old")
 		time.Sleep(time.Second)
-		founder := v.start(2, func(c *Config) { c.Seeds = nil })
-		n := v.start(3, func(c *Config) { c.Seeds = []string{addrOf(2).String()} })
-		if err := n.WaitReady(t.Context()); err != nil {
-			t.Fatal(err)
-		}
-		for _, young := range []*Node{founder, n} {
-			events := young.Events(t.Context())
+		members := v.cluster(2)
+		putKey(t, members[0], "new")
+		time.Sleep(time.Second)
+		for _, n := range members {
 			go func() {
-				for e := range events {
-					isReady := young.Ready() == nil
-					if _, has := young.Facts("").Get("old"); e.Member.ID == old.Self().ID && isReady && !has {
-						t.Errorf("%s is ready without the key, beside a member of the older cluster", young.Self().Name)
-					}
+				if n.WaitUnloaded(t.Context()) {
+					t.Errorf("%s waits for the newcomer", n.Self().Name)
 				}
 			}()
 		}
-		go func() {
-			if old.WaitUnloaded(t.Context()) {
-				t.Error("the older cluster has loaded again")
-			}
-		}()
-		if _, err := old.Join(t.Context(), addrOf(2).String()); err != nil {
-			t.Fatal(err)
-		}
-		v.await("one founding", func() bool {
-			want, _ := old.Meta().Get(catchup.SavedKey)
-			got, _ := n.Meta().Get(catchup.SavedKey)
-			return n.Ready() == nil && string(got) == string(want)+"\x01" // it came from another cluster
+		joinAndRead(t, newcomer, 1, "new")
+		v.await("the newcomer's key", func() bool {
+			_, has := members[1].Facts("").Get("old")
+			return has
 		})
 	})
 }
 
-func TestAFoundingThatIsPublishedSurvivesACrash(t *testing.T) {
-	dir, crashed := t.TempDir(), t.TempDir()
-	synctest.Test(t, func(t *testing.T) {
-		v := newVirtual(t)
-		foundingIn := func(dir string) (*Node, string) {
-			n := v.start(1, func(c *Config) { c.Seeds, c.DataDir, c.Epoch = nil, dir, 0 })
-			synctest.Wait()
-			founding, _ := n.Meta().Get(catchup.SavedKey)
-			return n, string(founding)
-		}
-		n, before := foundingIn(dir)
-		if err := os.CopyFS(crashed, os.DirFS(dir)); err != nil {
-			t.Fatal(err)
-		}
-		closeNode(t, n)
-		time.Sleep(time.Second)
-		if _, after := foundingIn(crashed); before == "" || after != before {
-			t.Errorf("it has published %q, and after the crash %q", before, after)
-		}
-	})
+func joinAndRead(t *testing.T, n *Node, contact int, key string) {
+	t.Helper()
+	_, err := n.Join(t.Context(), addrOf(contact).String())
+	if err = errors.Join(err, n.WaitReady(t.Context())); err != nil {
+		t.Fatal(err)
+	}
+	if _, has := n.Facts("").Get(key); !has {
+		t.Errorf("%s is ready without the key %q", n.Self().Name, key)
+	}
+}
+
+func TestAfterAJoinWaitReadyReturnsWithTheDataOfTheContact(t *testing.T) {
+	for size := 1; size <= 2; size++ {
+		synctest.Test(t, func(t *testing.T) {
+			v := newVirtual(t)
+			worker := v.cluster(size)[0]
+			time.Sleep(time.Second)
+			putKey(t, v.start(3, func(c *Config) { c.Seeds = nil }), "mode")
+			joinAndRead(t, worker, 3, "mode")
+		})
+	}
 }
 
 // Each member would check a signature for that, and keep a link for its broadcast.

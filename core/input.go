@@ -75,14 +75,8 @@ type Seeds catchup.Seeds
 type Former struct{ Names []member.Name }
 
 // CatchUp makes the node get its cluster's data, and decide when it has it; see package catchup. A driver gives it at the
-// start, after [Former] and the first [Seeds]. A machine that gets none counts as loaded, and publishes nothing about that.
+// start, after [Former] and the first [Seeds]. A machine that gets none counts as ready.
 type CatchUp loading.Options
-
-// Speak makes a quiet node publish whether it is loaded; see [loading.Options.Quiet].
-type Speak struct{}
-
-// FoundingSaved answers [catchup.Status.AwaitsDisk]: the disk has the state, or has failed.
-type FoundingSaved struct{}
 
 // LackedKey says whether another node of the cluster uses a ring key that this node lacks.
 type LackedKey struct{ Lacked bool }
@@ -247,38 +241,36 @@ type Saved struct{ Failed bool }
 // clock and the machine's time have moved apart.
 type Clock struct{ Wall int64 }
 
-func (*Write) input()        {}
-func (*Erase) input()        {}
-func (*Confirm) input()      {}
-func (*Replicate) input()    {}
-func (*Abandon) input()      {}
-func (*Saved) input()        {}
-func (*Clock) input()        {}
-func (*Publish) input()      {}
-func (*Send) input()         {}
-func (*Withdraw) input()     {}
-func (*Ask) input()          {}
-func (*EndQuery) input()     {}
-func (*Answer) input()       {}
-func (*Receive) input()      {}
-func (*Outdated) input()     {}
-func (*Report) input()       {}
-func (*Reconsider) input()   {}
-func (Tick) input()          {}
-func (*Unread) input()       {}
-func (Flush) input()         {}
-func (*Fetch) input()        {}
-func (*Join) input()         {}
-func (*Unreachable) input()  {}
-func (*Former) input()       {}
-func (*Seeds) input()        {}
-func (*CatchUp) input()      {}
-func (Speak) input()         {}
-func (FoundingSaved) input() {}
-func (*LackedKey) input()    {}
-func (*Bootstrap) input()    {}
-func (*Addresses) input()    {}
-func (*Put) input()          {}
-func (*Delete) input()       {}
-func (*Leave) input()        {}
-func (*Retire) input()       {}
+func (*Write) input()       {}
+func (*Erase) input()       {}
+func (*Confirm) input()     {}
+func (*Replicate) input()   {}
+func (*Abandon) input()     {}
+func (*Saved) input()       {}
+func (*Clock) input()       {}
+func (*Publish) input()     {}
+func (*Send) input()        {}
+func (*Withdraw) input()    {}
+func (*Ask) input()         {}
+func (*EndQuery) input()    {}
+func (*Answer) input()      {}
+func (*Receive) input()     {}
+func (*Outdated) input()    {}
+func (*Report) input()      {}
+func (*Reconsider) input()  {}
+func (Tick) input()         {}
+func (*Unread) input()      {}
+func (Flush) input()        {}
+func (*Fetch) input()       {}
+func (*Join) input()        {}
+func (*Unreachable) input() {}
+func (*Former) input()      {}
+func (*Seeds) input()       {}
+func (*CatchUp) input()     {}
+func (*LackedKey) input()   {}
+func (*Bootstrap) input()   {}
+func (*Addresses) input()   {}
+func (*Put) input()         {}
+func (*Delete) input()      {}
+func (*Leave) input()       {}
+func (*Retire) input()      {}

@@ -155,10 +155,6 @@ func (m *Machine) Step(now Time, in Input) *Output {
 		m.joiner.Start(now, in.Addrs, in.Insist)
 	case *Fetch:
 		m.fetch.Want(in.From)
-	case Speak:
-		m.loader.Speak(now)
-	case FoundingSaved:
-		m.loader.OnFoundingSaved(now)
 	case *CatchUp:
 		m.loader.Begin(now, loading.Options(*in))
 	case *LackedKey:

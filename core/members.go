@@ -189,25 +189,3 @@ func (z *zones) count(self member.NodeID, packets []Packet) {
 		}
 	}
 }
-
-// source returns from whom a new node loads the shared facts: its contact, unless that is in another zone, and a
-// member of its own is loaded. It reads the metadata, since that may have come in the same payload.
-func (m *Machine) source(contact Peer) Peer {
-	zoneOf := func(id member.NodeID) string {
-		zone, _ := m.metadata.Lookup(id, broadcast.ZoneKey)
-		return string(zone)
-	}
-	own := zoneOf(m.cfg.ID)
-	if own == "" || zoneOf(contact.ID) == own {
-		return contact
-	}
-	others := m.swim.Len() - 1
-	for i := range others {
-		v := m.Member(1 + (int(m.cfg.ID[0])+i)%others) // so that new nodes do not share one uplink
-		if _, starting := m.metadata.Lookup(v.ID, wire.LoadingKey); !starting && v.Claim.State == member.Alive && zoneOf(v.ID) == own {
-			addr, _ := m.swim.Addr(v.ID)
-			return Peer{ID: v.ID, Addr: addr, Lane: Stream}
-		}
-	}
-	return contact
-}

@@ -221,11 +221,18 @@ func (m *Machine) MetSeed() bool { return m.loader.MetSeed() }
 
 // Freshness returns what this node knows of the age of its data.
 func (m *Machine) Freshness() freshness.Status {
-	s := m.ledger.Status()
-	s.Disordered = m.facts.Disordered()
+	s := m.Evidence()
+	s.Merging = m.Loading().Stale
 	if m.Loading().Err != nil {
 		return s.Unloaded()
 	}
+	return s
+}
+
+// Evidence is [Machine.Freshness] without regard to [Machine.Loading].
+func (m *Machine) Evidence() freshness.Status {
+	s := m.ledger.Status()
+	s.Disordered = m.facts.Disordered()
 	return s
 }
 
@@ -281,9 +288,6 @@ func (m *Machine) SavedOn(d wire.Dot) int {
 type Lag struct {
 	// Root is the hash of what the keys hold. Nodes with the same root hold the same values.
 	Root uint64
-	// LoadingUntil is in the future while this node, which has started without facts, gets those
-	// of a member.
-	LoadingUntil Time
 	// Writes is how many writes of this node some live member may lack. The first of them was
 	// made at Oldest.
 	Writes int
@@ -310,7 +314,7 @@ type MemberLag struct {
 // Lag returns the present lag.
 func (m *Machine) Lag() Lag {
 	roots, _ := m.facts.Roots()
-	l := Lag{Root: roots.Content, LoadingUntil: m.facts.LoadingUntil(), Spread: m.confirm.Spread()}
+	l := Lag{Root: roots.Content, Spread: m.confirm.Spread()}
 	for i := 1; i < m.swim.Len(); i++ {
 		if v := m.swim.Member(i); !v.Claim.State.Gone() {
 			lag := MemberLag{ID: v.ID}

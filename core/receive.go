@@ -82,7 +82,7 @@ func (m *Machine) dispatch(now Time, from Peer, in *wire.Received, broadcasts *b
 	if !m.admission.Screen(now, from, in.Type, in.Message) {
 		return nil
 	}
-	m.fetch.OnMessage(from, in.Type)
+	m.fetch.OnMessage(from, in.Type, len(in.Body))
 	switch way {
 	case decoded:
 		switch {
@@ -163,7 +163,6 @@ func (m *Machine) handle(now Time, from Peer, in *wire.Received) {
 	case *wire.State:
 		m.metaSync.OnState(now, from, msg)
 	case *wire.Digest:
-		m.loader.OnDigest(from)
 		m.onDigest(now, from, msg, in.Trailers)
 	case *wire.Entries:
 		m.onEntries(now, from, msg, in.Trailers)
@@ -173,9 +172,10 @@ func (m *Machine) handle(now Time, from Peer, in *wire.Received) {
 		m.onFlow(now, from, msg)
 	case *wire.Join:
 		m.routes.Forget(from.ID) // its stream works, and it knows no tunnel
-		if served := m.contact.OnJoin(now, from, msg); served {
-			m.loader.OnViewSent(now)
-		}
+		m.loader.OnRequest(now, from)
+		m.contact.OnJoin(now, from, msg)
+	case *wire.SyncState:
+		m.loader.OnState(now, from, msg)
 	case *wire.JoinAck:
 		m.joiner.OnJoinAck(now, from, msg, in.Trailers)
 	case *wire.Referral:
@@ -189,7 +189,6 @@ func (m *Machine) handle(now Time, from Peer, in *wire.Received) {
 	case *wire.Saved:
 		m.copies.OnSaved(now, from.ID, msg)
 	case *wire.Roots:
-		m.loader.OnRoots(now, msg)
 		m.facts.OnRoots(now, from, msg)
 		m.compareRoots(now, from, *msg)
 	default:
@@ -217,6 +216,10 @@ func (m *Machine) onRecord(now Time, from Peer, rec *wire.Record, body []byte) {
 
 // onDigest answers a digest, and marks the answer for a peer that takes it as evidence.
 func (m *Machine) onDigest(now Time, from Peer, d *wire.Digest, with wire.Trailers) {
+	if m.loader.MayMislead(from) {
+		return
+	}
+	m.loader.OnRequest(now, from)
 	if answered := m.sync.OnDigest(now, from, d, m.evidence.Waits(from.ID)); answered {
 		m.evidence.RepeatEcho(now, from, with.Echo)
 	}
@@ -225,17 +228,14 @@ func (m *Machine) onDigest(now Time, from Peer, d *wire.Digest, with wire.Traile
 // onEntries hands the answer to a digest to all parts that may have asked for it.
 func (m *Machine) onEntries(now Time, from Peer, e *wire.Entries, with wire.Trailers) {
 	m.sync.OnEntries(now, from, e)
-	if asOf, factsAsOf, asked := m.evidence.OnEntries(now, from, with); asked {
-		m.fetch.OnEntries(from, *e, asOf, factsAsOf)
+	asOf, factsAsOf, asked := m.evidence.OnEntries(now, from, with)
+	if asked && m.fetch.OnEntries(from, *e, asOf, factsAsOf) {
+		m.loader.OnFetchAnswer(from.ID)
 	}
 }
 
 // onVector hands a vector to the part that has asked for it, and otherwise to the shared facts.
 func (m *Machine) onVector(now Time, from Peer, v *wire.Vector, in *wire.Received) {
-	if m.loader.RefusesFetch(now, from, v) {
-		return
-	}
-	m.loader.OnVector(now, v)
 	if v.Want && v.Covered == 0 && m.incoming.Busy(now) {
 		return // release 0.4 would take the answer for the end of entries, though its digest got none
 	}

@@ -605,7 +605,7 @@ func describe(t *testing.T, typ wire.Type, body []byte) string {
 		wire.TypeRound: &wire.Round{}, wire.TypeWriteBroadcasts: &wire.WriteBroadcasts{}, wire.TypeSlices: &wire.SliceHashes{},
 		wire.TypeDetour: &wire.Detour{}, wire.TypeFragment: &wire.Fragment{}, wire.TypeFragmentAck: &wire.FragmentAck{}, wire.TypePadding: &wire.Padding{}, wire.TypeContext: &wire.Context{},
 		wire.TypeUnsure: &wire.Unsure{}, wire.TypePublished: &wire.Published{}, wire.TypeState: &wire.State{}, wire.TypeReferral: &wire.Referral{},
-		wire.TypeSave: &wire.Save{}, wire.TypeSaved: &wire.Saved{},
+		wire.TypeSave: &wire.Save{}, wire.TypeSaved: &wire.Saved{}, wire.TypeSyncState: &wire.SyncState{},
 	}[typ]
 	if err := m.Decode(body); err != nil {
 		t.Fatal(err)

@@ -40,7 +40,7 @@ func (m *Machine) startMachines(now Time) {
 	m.control = congestion.New(now, congestion.Config{Period: cfg.Timing.ProbePeriod, Timeout: cfg.Timing.ProbeTimeout})
 	m.metadata = metadata.New(metadata.Config{
 		ID: cfg.ID, Epoch: cfg.Epoch, Anchor: cfg.Anchor, Cluster: cfg.Cluster, Keys: cfg.Keys, Out: &m.out,
-		Broadcast: m.broadcastMetadata,
+		Broadcast: func(now Time, f *wire.MetaWrite) bool { return m.writes.AddMetadata(now, f) },
 	})
 	m.swim = swim.New(now, swim.Config{
 		ID: cfg.ID, PublicKey: cfg.PublicKey, Name: cfg.Name, Epoch: cfg.Epoch, Cluster: cfg.Cluster,
@@ -68,7 +68,7 @@ func (m *Machine) startMachines(now Time) {
 	m.facts = facts.New(now, facts.Config{
 		ID: cfg.ID, Epoch: cfg.Epoch, Anchor: cfg.Anchor, Cluster: cfg.Cluster, Out: &m.out,
 		Wall: cfg.Wall, PayloadMax: cfg.PayloadMax, State: cfg.Shared, Limits: cfg.SharedLimits,
-		Members: electorate, Alive: electorate.alive, Start: electorate.start, Source: m.source,
+		Members: electorate, Alive: electorate.alive, Start: electorate.start, Fetches: func() bool { return m.loader.HasBegun() },
 		Thrifty: m.control.Thrifty, Wary: m.control.Wary, Rest: m.control.Rest,
 		Flows:     func(id member.NodeID) bool { return m.swim.Supports(id, wire.FeatureFlow) },
 		Broadcast: func(now Time, e *facts.Entry) bool { return m.writes.AddShared(now, e) },
@@ -129,17 +129,6 @@ func (m *Machine) startParts(now Time, seq wire.Seq) {
 	})
 }
 
-// broadcastMetadata broadcasts a write of this node's metadata, and returns false if that has to spread as a rumor. It
-// leaves out what package loading writes before the node has had any contact. That comes with its record, and as a
-// broadcast it would hold up the next one, which must follow it.
-func (m *Machine) broadcastMetadata(now Time, f *wire.MetaWrite) bool {
-	isUnknown := m.swim.Len() == 1 && m.joiner.Deadline() == member.Never
-	if isUnknown && catchup.OwnsKey(string(f.Entry.Key)) {
-		return true
-	}
-	return m.writes.AddMetadata(now, f)
-}
-
 // writeProgress implements [copies.Writes].
 type writeProgress struct {
 	*facts.Store
@@ -167,10 +156,18 @@ func (n forJoin) SendSignature(to Peer)                    { n.m.metaSync.SendSi
 func (n forJoin) OnFoundGone(now Time, id member.NodeID)   { n.m.confirm.OnFoundGone(now, id) }
 func (n forJoin) OnJoined(now Time, contact member.NodeID) { n.m.sync.StartBurst(now, contact) }
 
+func (n forJoin) BeginAnswer(now Time, to member.NodeID, serves bool) {
+	n.m.loader.AddToJoinAnswer(now, to, serves)
+}
+
 // forAntiEntropy implements [antientropy.Node].
 type forAntiEntropy struct{ m *Machine }
 
-func (n forAntiEntropy) AddEcho(now Time)               { n.m.evidence.AddEcho(now) }
+func (n forAntiEntropy) EndDigest(now Time, to member.NodeID) {
+	n.m.evidence.AddEcho(now)
+	n.m.loader.AddToDigest(to)
+}
+
 func (n forAntiEntropy) EndView(now Time, seq wire.Seq) { n.m.contact.EndView(now, seq) }
 
 func (n forAntiEntropy) Announcement(id member.NodeID) wire.Message {
@@ -238,13 +235,11 @@ func (n forFetch) CopyAnnounced(into map[member.NodeID]freshness.Version) {
 // forLoading implements [loading.Node].
 type forLoading struct{ m *Machine }
 
-func (n forLoading) Fetch(from member.NodeID)              { n.m.fetch.Want(from) }
-func (n forLoading) Fetched(now Time) catchup.Fetch        { return n.m.fetch.Status(now) }
-func (n forLoading) FetchMayAdvance() bool                 { return n.m.fetch.MayAdvance() }
-func (n forLoading) Known() iter.Seq[census.Member]        { return n.m.evidence.Known() }
-func (n forLoading) MetadataPending(id member.NodeID) bool { return n.m.metaSync.Pending(id) }
-func (n forLoading) Zone(id member.NodeID) string          { return n.m.Zone(id) }
-func (n forLoading) Wall(now Time) int64                   { return n.m.clocks.Wall(now) }
+func (n forLoading) Fetch(from member.NodeID)       { n.m.fetch.Want(from) }
+func (n forLoading) Fetched(now Time) catchup.Fetch { return n.m.fetch.Status(now) }
+func (n forLoading) FetchMayAdvance() bool          { return n.m.fetch.MayAdvance() }
+func (n forLoading) Known() iter.Seq[census.Member] { return n.m.evidence.Known() }
+func (n forLoading) Wall(now Time) int64            { return n.m.clocks.Wall(now) }
 
 // forEvidence implements [evidence.Node].
 type forEvidence struct{ m *Machine }

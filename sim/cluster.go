@@ -40,8 +40,9 @@ type Options struct {
 	// KeepDisk gives each node a disk, like DataDir of the root package's Config. A node then starts
 	// with the shared facts that it had when it stopped; see also [Lab.WipeDisk].
 	KeepDisk bool
-	// InitialSync makes each node decide from its start whether it has its cluster's data, as a real node does. Its
-	// contacts are its seeds, and it is stale until it is loaded; see [Node.OnLoading]. Otherwise nodes count as loaded.
+	// Every node runs the initial sync of a real one, with its contacts as seeds. With InitialSync it is also stale
+	// until it is ready, and otherwise only from the first call of [Node.WaitReady] or [Node.OnLoading]. A node
+	// without a disk then restarts like a program that keeps its peers, and otherwise as a new one.
 	InitialSync bool
 	// PayloadMax and MembersMax mean the same as in [core.Config]. PayloadMax defaults to the
 	// core's default, and MembersMax to twice the number of nodes, at least 1,024.
@@ -233,9 +234,7 @@ func (c *Cluster) Start(i int, contacts ...int) {
 	if len(contacts) > 0 {
 		c.Step(i, &core.Seeds{Addrs: n.seeds})
 	}
-	if c.opts.InitialSync {
-		c.Step(i, &core.CatchUp{Saved: n.caughtUp})
-	}
+	c.Step(i, &core.CatchUp{Saved: n.caughtUp})
 	if len(contacts) > 0 {
 		c.Step(i, &core.Join{Addrs: n.seeds})
 		return

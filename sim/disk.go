@@ -79,11 +79,11 @@ func (c *Cluster) saveDisk(n *node) {
 	}
 }
 
-// savePeers saves whom a running node knows. Without a disk it is like a program that keeps only its peers.
+// savePeers saves whom a running node knows. See [Options.InitialSync] for a node without a disk.
 func (c *Cluster) savePeers(n *node) {
 	n.former = formerOf(n.machine)
 	if !c.opts.KeepDisk {
-		n.caughtUp = catchup.Presumed(len(n.former) > 0)
+		n.caughtUp = catchup.Presumed(c.opts.InitialSync && len(n.former) > 0)
 	}
 }
 

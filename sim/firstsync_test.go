@@ -10,13 +10,12 @@ import (
 	"github.com/hearsay-gossip/hearsay/core"
 	"github.com/hearsay-gossip/hearsay/core/catchup"
 	"github.com/hearsay-gossip/hearsay/sim"
-	"github.com/hearsay-gossip/hearsay/wire"
 )
 
 // slowSource returns a lab in which n0 is loaded, and takes some seconds to send its facts.
 func slowSource(t *testing.T, facts int) *sim.Lab {
 	t.Helper()
-	lab := sim.Prepare(t, sim.Options{Nodes: 3, Seed: 1, KeepDisk: true, InitialSync: true})
+	lab := sim.Prepare(t, sim.Options{Nodes: 3, Seed: 1, KeepDisk: true})
 	source := lab.Start(0, 1)
 	source.OnLoading(false, nil, func(error) {})
 	for i := range facts {
@@ -47,7 +46,7 @@ func TestHalfASyncNeverCounts(t *testing.T) {
 // A node that was started earlier than the cluster, or with a clock that is behind, has the older founding and none of the data.
 func TestAnOlderFounderLoadsFromTheClusterThatItJoins(t *testing.T) {
 	const facts = 400
-	lab := sim.Prepare(t, sim.Options{Nodes: 2, Seed: 1, InitialSync: true})
+	lab := sim.Prepare(t, sim.Options{Nodes: 2, Seed: 1})
 	lab.Cut([]int{0}, []int{1})
 	var state error
 	older := lab.Start(1)
@@ -71,46 +70,7 @@ func TestAnOlderFounderLoadsFromTheClusterThatItJoins(t *testing.T) {
 	}
 }
 
-// lateEntries keeps fetches from ending.
-type lateEntries struct{}
-
-func (lateEntries) Meddle(_, _ int, p *core.Packet) (fate sim.Fate) {
-	for t := range wire.Messages(p.Payload) {
-		if t == wire.TypeEntries {
-			fate.Delay = time.Second
-		}
-	}
-	return fate
-}
-
-func TestAClusterWaitsForAnOlderNodeThatHasGoneOnlyIfThatHadFacts(t *testing.T) {
-	for _, hasFacts := range []bool{false, true} {
-		lab := sim.Prepare(t, sim.Options{Nodes: 2, Seed: 1, InitialSync: true, Meddle: lateEntries{}})
-		lab.Cut([]int{0}, []int{1})
-		older := lab.Start(1)
-		older.OnLoading(false, nil, func(error) {})
-		lab.Advance(time.Second)
-		if hasFacts {
-			must(t, done(older.Facts("").Put(t.Context(), "old", "x")))
-		}
-		younger := lab.Start(0)
-		younger.OnLoading(false, nil, func(error) {})
-		must(t, done(younger.Facts("").Put(t.Context(), "young", "x")))
-		lab.Advance(time.Second)
-		lab.Heal()
-		lab.AdvanceUntil(time.Minute, "the founding has arrived", func() bool {
-			_, has := lab.MachineOf(0).Meta(older.ID(), catchup.SavedKey)
-			return has
-		})
-		lab.Kill(1)
-		lab.Advance(2 * time.Minute)
-		if err := lab.MachineOf(0).Loading().Err; (err != nil) != hasFacts {
-			t.Errorf("with facts %v: %v", hasFacts, err)
-		}
-	}
-}
-
-func TestQuietNodesDoNotLoadFromEachOtherWhileTheirSourceIsSlow(t *testing.T) {
+func TestNewNodesDoNotLoadFromEachOtherWhileTheirSourceIsSlow(t *testing.T) {
 	lab := sim.Prepare(t, sim.Options{Nodes: 3, Seed: 1})
 	source := lab.Start(0)
 	source.OnLoading(false, nil, func(error) {})
@@ -122,7 +82,6 @@ func TestQuietNodesDoNotLoadFromEachOtherWhileTheirSourceIsSlow(t *testing.T) {
 		if i == 2 {
 			lab.Step(i, &core.Put{Key: "role", Value: []byte("web")})
 		}
-		lab.Step(i, &core.CatchUp{Quiet: true})
 	}
 	lab.AdvanceUntil(2*time.Minute, "loaded", func() bool {
 		loaded := 0
@@ -136,4 +95,19 @@ func TestQuietNodesDoNotLoadFromEachOtherWhileTheirSourceIsSlow(t *testing.T) {
 		}
 		return loaded == 2
 	})
+}
+
+func TestWaitReadyWaitsForASilentSeed(t *testing.T) {
+	lab := sim.Prepare(t, sim.Options{Nodes: 4, Seed: 1})
+	first := lab.Start(0, 1)
+	must(t, lab.Start(1, 0).WaitReady(t.Context()))
+	must(t, done(first.Facts("").Put(t.Context(), "mode", "on")))
+	lab.Cut([]int{0, 1}, []int{2, 3})
+	lab.After(10*time.Second, lab.Heal)
+	lab.Start(2, 0, 3)
+	n := lab.Start(3, 0, 2)
+	must(t, n.WaitReady(t.Context()))
+	if _, has := n.Facts("").Get("mode"); !has {
+		t.Errorf("it is ready without the key at %v", lab.Now())
+	}
 }

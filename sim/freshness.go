@@ -4,8 +4,11 @@ import "github.com/hearsay-gossip/hearsay/view"
 
 // Freshness says how old the metadata and the shared facts of this node may be.
 func (n *Node) Freshness() view.Freshness {
-	c := n.lab.cluster
-	return view.FreshnessAt(c.nodes[n.index].clock.read(c.now), n.machine.Freshness())
+	c, status := n.lab.cluster, n.machine.Freshness
+	if !c.opts.InitialSync && !n.followsSync {
+		status = n.machine.Evidence
+	}
+	return view.FreshnessAt(c.nodes[n.index].clock.read(c.now), status())
 }
 
 // BrokenPaths returns what does not work between this node and live members.

@@ -16,19 +16,19 @@ const loadEvery = 20 * time.Millisecond
 // node does. It calls f now and after each change, with nil if the node is loaded, and otherwise
 // with the reason. seeded says whether its contacts are seeds, rather than addresses that it remembers. peers are the
 // names of the members in its last run; with any, the node counts as having been loaded then. Call it once for each start.
-// Without [Options.InitialSync], the call begins the sync.
 func (n *Node) OnLoading(seeded bool, peers []string, f func(error)) {
 	c, self := n.lab.cluster, n.lab.cluster.nodes[n.index]
+	n.followSync()
 	if !seeded {
 		c.Step(n.index, &core.Seeds{Addrs: self.seeds, Remembered: self.seeds})
 	}
-	if !c.opts.InitialSync || len(peers) > 0 {
+	if len(peers) > 0 {
 		var former core.Former
 		for _, name := range peers {
 			former.Names = append(former.Names, member.Name(name))
 		}
 		c.Step(n.index, &former)
-		c.Step(n.index, &core.CatchUp{Saved: catchup.Presumed(len(peers) > 0)})
+		c.Step(n.index, &core.CatchUp{Saved: catchup.Presumed(true)})
 	}
 	var last error
 	var look func()

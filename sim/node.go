@@ -20,7 +20,7 @@ type Node struct {
 	joined  bool         // see WaitJoined
 	leaving *LeaveReport // nil before the goodbye
 
-	readiness readiness
+	followsSync bool
 
 	journal  view.Journal
 	guard    view.Guard

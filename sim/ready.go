@@ -4,28 +4,34 @@ import (
 	"context"
 	"errors"
 	"fmt"
+
+	"github.com/hearsay-gossip/hearsay/core"
 )
 
-// readiness is what [Node.WaitReady] knows of the initial sync.
-type readiness struct {
-	followed bool
-	unready  error // once followed: why the node is not ready, or nil
-}
-
 // WaitReady lets time pass until the node has the members, metadata and shared facts of its cluster, or is
-// the first of it, as WaitReady of a real node does. The first call begins the initial sync, even in a handler.
-// Errors are those of [Node.WaitJoined], together with the reason why the node is not ready.
+// the first of it, as WaitReady of a real node does. Errors are those of [Node.WaitJoined], together with the reason
+// why the node is not ready.
 func (n *Node) WaitReady(ctx context.Context) error {
-	r := &n.readiness
-	if !r.followed {
+	if !n.followsSync {
 		if err := n.writable(ctx); err != nil {
 			return fmt.Errorf("wait for the initial sync: %w", err)
 		}
-		r.followed = true
-		n.OnLoading(true, nil, func(err error) { r.unready = err })
+		n.followSync()
 	}
-	if err := n.wait(ctx, func() bool { return r.unready == nil }); err != nil {
-		return fmt.Errorf("wait for the initial sync: %w", errors.Join(err, r.unready))
+	err := n.wait(ctx, func() bool {
+		s := n.machine.Loading()
+		return s.Err == nil && !s.Joining
+	})
+	if err != nil {
+		return fmt.Errorf("wait for the initial sync: %w", errors.Join(err, n.machine.Loading().Err))
 	}
 	return nil
+}
+
+// followSync notes that the application cares about the initial sync; see [Options.InitialSync].
+func (n *Node) followSync() {
+	n.followsSync = true
+	if c := n.lab.cluster; !c.opts.InitialSync && !c.opts.KeepDisk { // a new node waits for no former peers
+		c.Step(n.index, new(core.Former))
+	}
 }

@@ -62,7 +62,7 @@ func FreshnessAt(now member.Time, s freshness.Status) Freshness {
 	if f.Age > 0 {
 		f.Cause = staleCauses[s.Cause]
 	}
-	if s.Disordered && s.Cause == freshness.NoContact {
+	if (s.Disordered || s.Merging) && s.Cause == freshness.NoContact {
 		f.Cause = StaleBehind
 	}
 	if f.MetaAge > 0 {

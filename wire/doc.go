@@ -35,6 +35,7 @@
 //	core/facts              gist sketch-want sketch dots  the same for members with few differences
 //	core/facts              round                         finds out which writes all members know
 //	core/copies             save saved                    gets a write of a shared fact onto disks
+//	core/parts/loading      sync-state                    says whether a member has its cluster's data
 //	core                    detour                        marks a datagram that goes on a stream
 //	core/route              fragment fragment-ack         a frame that goes in datagrams
 //	core/route              padding                       tests whether large datagrams arrive

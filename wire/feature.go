@@ -6,7 +6,7 @@ type Protocol uint8
 
 const (
 	// ProtocolVersion is the version that this code speaks.
-	ProtocolVersion Protocol = 6
+	ProtocolVersion Protocol = 7
 	// ProtocolOldest is the oldest version that a live member may speak.
 	ProtocolOldest Protocol = 4
 )
@@ -33,6 +33,7 @@ const (
 	FeatureReferral
 	FeatureEnough
 	FeatureSave
+	FeatureSyncState
 )
 
 var features = [...]struct {
@@ -57,6 +58,7 @@ var features = [...]struct {
 	FeatureReferral:          {"referral", 5, "0.5", "a busy contact sends joiners to other members"},
 	FeatureEnough:            {"enough", 5, "0.5", "a joiner declines the rest of a second view"},
 	FeatureSave:              {"save", 6, "0.6", "members say when writes are on their disks"},
+	FeatureSyncState:         {"sync-state", 7, "0.7", "the state of the initial sync goes only to members that ask"},
 }
 
 // Supports reports whether a version has a feature.

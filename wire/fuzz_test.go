@@ -34,6 +34,7 @@ func FuzzWant(f *testing.F)      { fuzzBody(f, wire.TypeWant) }
 func FuzzJoin(f *testing.F)      { fuzzBody(f, wire.TypeJoin) }
 func FuzzJoinAck(f *testing.F)   { fuzzBody(f, wire.TypeJoinAck) }
 func FuzzSave(f *testing.F)      { fuzzBody(f, wire.TypeSave) }
+func FuzzSyncState(f *testing.F) { fuzzBody(f, wire.TypeSyncState) }
 func FuzzSaved(f *testing.F)     { fuzzBody(f, wire.TypeSaved) }
 func FuzzReferral(f *testing.F)  { fuzzBody(f, wire.TypeReferral) }
 func FuzzLeave(f *testing.F)     { fuzzBody(f, wire.TypeLeave) }

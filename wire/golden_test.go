@@ -66,6 +66,8 @@ func blank(t wire.Type) decoder {
 		return new(wire.Referral)
 	case wire.TypeSave:
 		return new(wire.Save)
+	case wire.TypeSyncState:
+		return new(wire.SyncState)
 	case wire.TypeSaved:
 		return new(wire.Saved)
 	case wire.TypeLeave:
@@ -165,7 +167,7 @@ type golden struct {
 
 // goldens returns all goldens, in the order of the types.
 func goldens() []golden {
-	return slices.Concat(probeGoldens, recordGoldens, metadataGoldens, syncGoldens, joinGoldens, broadcastGoldens, coordinateGoldens, opinionGoldens, sharedGoldens, clockGoldens, refusalGoldens, lateGoldens, observedGoldens, rejectionGoldens, flowGoldens, routeGoldens, saveGoldens)
+	return slices.Concat(probeGoldens, recordGoldens, metadataGoldens, syncGoldens, joinGoldens, broadcastGoldens, coordinateGoldens, opinionGoldens, sharedGoldens, clockGoldens, refusalGoldens, lateGoldens, observedGoldens, rejectionGoldens, flowGoldens, routeGoldens, saveGoldens, syncStateGoldens)
 }
 
 func goldenNamed(tb testing.TB, name string) golden {

@@ -69,6 +69,7 @@ const (
 	TypeReferral
 	TypeSave
 	TypeSaved
+	TypeSyncState
 	typeEnd
 )
 
@@ -129,6 +130,7 @@ var kinds = [typeEnd]kind{
 	TypeReferral:        kindOf[Referral]("referral"),
 	TypeSave:            kindOf[Save]("save"),
 	TypeSaved:           kindOf[Saved]("saved"),
+	TypeSyncState:       kindOf[SyncState]("sync-state"),
 }
 
 type kind struct {

@@ -160,6 +160,8 @@ func anyOf(typ wire.Type) *rapid.Generator[decoder] {
 				Epoch: member.Epoch(rapid.Uint64().Draw(t, "epoch")), Writes: wire.Run{After: after, To: rapid.Uint64Range(after+1, wire.SeqMax).Draw(t, "to")},
 				Hop: anyHop(t),
 			}
+		case wire.TypeSyncState:
+			return anySyncState(t)
 		case wire.TypeSaved:
 			return &wire.Saved{
 				Status: wire.SaveStatus(rapid.IntRange(0, 2).Draw(t, "status")), Epoch: member.Epoch(rapid.Uint64().Draw(t, "epoch")),
@@ -336,7 +338,7 @@ func anyWant(t *rapid.T) decoder {
 }
 
 var anyMessage = rapid.Custom(func(t *rapid.T) decoder {
-	typ := wire.Type(rapid.IntRange(int(wire.TypePing), int(wire.TypeSaved)).Draw(t, "type"))
+	typ := wire.Type(rapid.IntRange(int(wire.TypePing), int(wire.TypeSyncState)).Draw(t, "type"))
 	return anyOf(typ).Draw(t, "message")
 })
 

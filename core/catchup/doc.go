@@ -1,21 +1,35 @@
 // Package catchup decides whether a node has its cluster's data: the members, their metadata and the
-// shared facts. Until then an empty answer may be wrong. docs/internals/adr/0032-loaded.md has the reasons.
+// shared facts. Until then an empty answer may be wrong. ADRs 32 and 35 have the reasons.
 //
-//	state      entered when
-//	searching  the node starts, or loses the members from which it syncs
-//	syncing    it meets a loaded member; from loaded, only if that one belongs to an older cluster
-//	loaded     it has all that this member had when it was asked, or the founding rule holds
+//	state      ready  event                                                           next state
+//	searching  no     found: a ready member has the data that the node needs          syncing
+//	                  isolated: it bootstraps, and has no members                     alone
+//	                  done: it bootstraps among members                               synced
+//	syncing    no     done: it has all that its source had when it was asked          synced
+//	                  lost: no source is left                                         searching
+//	alone      yes    reset: it has no facts, and meets a cluster that has some       searching
+//	                  found: it meets any other member that brings data               joining
+//	                  done: its members take their data from it                       synced
+//	joining    no     done                                                            synced
+//	                  lost                                                            alone
+//	                  stalled: nothing has arrived for Patience                       merging
+//	synced     yes    found: a member has the data of another cluster                 merging
+//	merging    yes    outweighed: that cluster is larger, or the node is a newcomer   yielding
+//	                  done, lost                                                      synced
+//	yielding   no     done, lost                                                      synced
+//	                  stalled                                                         merging
 //
-// The founding rule says when a node needs no loaded member. Each of its seeds must be itself, or have answered or
-// refused the connection, and one must have answered. Its former peers must be present or have ended. After
-// [Patience] it does without the absent ones, but a node that has seeds never goes on alone. It then fetches what the
-// other starting members have. A node that has seen a cluster and has not finished its first sync from it may have a part
-// of the data, and goes on only by [Machine.Bootstrap].
+// So only a newcomer or the smaller of two clusters waits, and a node with data of its own waits only
+// while its source answers. A node knows the state of a member only if it was told: unknown means not synced.
 //
-//   - machine.go: the states, and the founding rule;
-//   - saved.go: what a node saves of that, and tells its members;
+//   - machine.go: that table, and the work of each state;
+//   - sight.go: the input and the output of a step;
+//   - sources.go: from whom a node syncs;
+//   - bootstrap.go: when it needs no source;
 //   - search.go: what has become of its seeds and former peers;
-//   - fetcher.go: whom it asks for the data, and when;
+//   - fetcher.go: when it asks the next source;
+//   - lineage.go, saved.go: which clusters' data it has, and what it saves of that;
+//   - legacy.go: the metadata in which releases 0.5 and 0.6 publish their state;
 //   - status.go: the result.
 //
 // The package sends nothing. Package loading calls [Machine.Step] with a [Sight], and carries out the [Decision].

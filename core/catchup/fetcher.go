@@ -14,10 +14,16 @@ const (
 	// fruitlessMax is how many fetches members must answer without any progress before a node that refuses
 	// writes concludes that it cannot hold the rest of the facts. Those that lack metadata do not count.
 	fruitlessMax = 3
+	// A member of the node's zone is slow if fewer than trialBytes of facts have come in trialTime.
+	trialTime  = 5 * time.Second
+	trialBytes = 1 << 20
 )
 
 // Fetch is the state of a request for all that a member knows.
 type Fetch struct {
+	// Held is set while the request waits for the end of a transfer of members. Sent is when it was sent.
+	Held bool
+	Sent member.Time
 	// Answered is set when the member has said what it has, and Complete when readers on this node
 	// see all of that. Later writes do not delay that.
 	Answered, Complete bool
@@ -28,6 +34,9 @@ type Fetch struct {
 	// Arriving is set while a batch of shared facts is on its way, from any member. On a slow link one may
 	// take longer than [Patience].
 	Arriving bool
+	// Sender is that member, and Bytes the size of all facts that have arrived during fetches.
+	Sender member.NodeID
+	Bytes  int
 	// Refuses is set if the node's store has refused a write of another node, as when it is full. Otherwise what is
 	// missing has not arrived, and still may.
 	Refuses bool
@@ -37,24 +46,25 @@ type Fetch struct {
 type fetcher struct {
 	source    member.NodeID // the member that was asked last; zero: none was
 	turn      int           // which of the candidates is asked next
+	began     member.Time   // when the first was asked
 	asked     member.Time
 	pause     time.Duration // without progress, until the next member is asked
 	progress  uint64        // as last seen
 	moved     member.Time   // when there was progress last, or the first member was asked
-	received  bool          // there was progress
 	fruitless int           // fetches that were answered since then
 }
 
 // step returns the member to ask now, if any, and whether the fetch is complete. A fetch counts only
-// if its source is still a candidate: its mark may have arrived with the answer.
-func (f *fetcher) step(now member.Time, state Fetch, candidates []member.NodeID) (ask member.NodeID, complete bool) {
+// if its source is still a candidate: its state may have arrived with the answer.
+func (f *fetcher) step(now member.Time, state Fetch, candidates []Member) (ask member.NodeID, complete bool) {
 	switch {
 	case f.source.IsZero():
-		f.progress, f.moved, f.pause = state.Progress, now, retryMin
+		*f = fetcher{began: now, pause: retryMin, progress: state.Progress, moved: now}
 	case state.Progress != f.progress:
-		f.progress, f.moved, f.received, f.fruitless = state.Progress, now, true, 0
+		f.progress, f.moved, f.fruitless = state.Progress, now, 0
 	}
-	if slices.Contains(candidates, f.source) {
+	if _, isCandidate := find(candidates, f.source); isCandidate && !state.Held { // until it is sent, a better source may appear
+		f.asked = max(f.asked, state.Sent)
 		since := f.asked
 		if state.Answered { // before that, progress may come from others while the request is lost
 			since = max(since, f.moved)
@@ -69,7 +79,7 @@ func (f *fetcher) step(now member.Time, state Fetch, candidates []member.NodeID)
 		}
 		f.turn, f.pause = f.turn+1, min(2*f.pause, retryMax)
 	}
-	f.source, f.asked = candidates[f.turn%len(candidates)], now
+	f.source, f.asked = candidates[f.turn%len(candidates)].ID, now
 	return f.source, false
 }
 
@@ -78,10 +88,38 @@ func (f *fetcher) stalled(now member.Time) bool {
 	return !f.source.IsZero() && now.Sub(f.moved) >= Patience
 }
 
-// deadlines returns the times at which the next member may have to be asked, or the fetch may be stalled.
-func (f *fetcher) deadlines() [4]member.Time {
-	if f.source.IsZero() {
-		return [4]member.Time{}
+// reason returns why a node that fetches its first data is not ready.
+func (f *fetcher) reason(now member.Time) Error {
+	if f.stalled(now) {
+		return Error{ErrStalled, Everything, true}
 	}
-	return [...]member.Time{f.asked.Add(f.pause), f.moved.Add(f.pause), f.asked.Add(Patience), f.moved.Add(Patience)}
+	return Error{Cause: ErrLoading}
+}
+
+// isFull reports whether the node has all that its store can hold.
+func (f *fetcher) isFull(now member.Time, state Fetch) bool {
+	return f.stalled(now) && f.fruitless >= fruitlessMax && !state.Arriving
+}
+
+// leavesSlowNeighbor turns to the contact in another zone if the facts come slowly from the node's own, and reports whether it does.
+func (f *fetcher) leavesSlowNeighbor(now member.Time, state Fetch, candidates []Member) bool {
+	sender, _ := find(candidates, state.Sender)
+	contact := slices.IndexFunc(candidates, func(o Member) bool { return o.Contact && !o.Near })
+	isSlow := now.Sub(f.began) >= trialTime && state.Bytes < trialBytes
+	if !sender.Near || !isSlow || contact < 0 {
+		return false
+	}
+	f.turn, f.source, f.asked = contact, candidates[contact].ID, now
+	return true
+}
+
+// deadlines returns the times at which another member may have to be asked, or the fetch may be stalled.
+func (f *fetcher) deadlines() []member.Time {
+	if f.source.IsZero() {
+		return nil
+	}
+	return []member.Time{
+		f.asked.Add(f.pause), f.moved.Add(f.pause), f.asked.Add(Patience), f.moved.Add(Patience),
+		max(f.asked, f.moved).Add(askMin), f.began.Add(trialTime), f.moved.Add(retryMax),
+	}
 }

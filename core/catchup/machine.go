@@ -2,465 +2,330 @@ package catchup
 
 import (
 	"cmp"
-	"encoding/binary"
-	"errors"
 	"slices"
 	"time"
 
 	"github.com/hearsay-gossip/hearsay/member"
 )
 
+// phase is a state of the table in the package comment. A node is a newcomer until it gets to synced.
+type phase uint8
+
+const (
+	searching phase = iota + 1
+	syncing
+	alone
+	joining
+	synced
+	merging
+	yielding
+	phases
+)
+
+// event is an event of that table.
+type event uint8
+
+const (
+	none event = iota
+	found
+	done
+	lost
+	isolated
+	reset
+	outweighed
+	stalled
+	events
+)
+
+// after returns the state that follows an event; 0 if that cannot happen.
+func (p phase) after(e event) phase {
+	return [phases][events]phase{
+		searching: {found: syncing, isolated: alone, done: synced},
+		syncing:   {done: synced, lost: searching},
+		alone:     {reset: searching, found: joining, done: synced},
+		joining:   {done: synced, lost: alone, stalled: merging},
+		synced:    {found: merging},
+		merging:   {outweighed: yielding, done: synced, lost: synced},
+		yielding:  {done: synced, lost: synced, stalled: merging},
+	}[p][e]
+}
+
 const (
 	// Patience is how long a node waits for members that it expects, and for progress. Hosts that
 	// boot together are seldom further apart, and a join is tried several times meanwhile.
 	Patience = 30 * time.Second
-	// FactsAfter is how long a node looks for a loaded member before it shows its own facts.
+	// FactsAfter is how long a node looks for a source before it shows its own facts.
 	FactsAfter = 5 * time.Second
 
-	// settle is how long the number of members must stay the same before starting members decide
-	// that nobody is loaded. The answers to joins that were made together arrive within it.
-	settle = 300 * time.Millisecond
-	// gatherMax is how many starting members a node fetches from. One would do if all had kept
-	// their disks.
-	gatherMax = 8
-	// grace is how long a node that is loaded but not settled stays so while it fetches from a loaded member.
-	// Most such members have joined through it, and bring only their own metadata.
-	grace = 250 * time.Millisecond
-	// turnMax is how long a new node leaves the founding to the new member with the lowest ID. If each
-	// founded a cluster, all but one would have to sync again a moment after they were ready.
-	turnMax = 3 * time.Second
-	// saveMax is how long a founder waits for its disk before it tells the members all the same. It is enough for
-	// two syncs of a slow disk, and one that hangs delays the other new nodes by this much.
-	saveMax = 500 * time.Millisecond
+	// A node that knows fewer than askFew sources asks that many members for their state, every askMin at
+	// first. Members tell it when they become ready, so the pause may grow to retryMax.
+	askFew = 3
+	askMin = time.Second
 )
 
-// Sight is what a node knows at one moment.
-type Sight struct {
-	// Members are the other live members, those of its zone first, in the order in which the node met them.
-	Members []Member
-	// Found says what has become of its seeds and former peers. It counts only while no member is a source.
-	Found Found
-	// Refused is set if a node of the cluster uses a key that this node lacks. That is not authenticated, so
-	// it only keeps a node that has never seen a cluster from founding one, and those that it meets.
-	Refused bool
-	// Mark is what the node has published.
-	Mark Mark
-	// Fetch is the state of the last fetch that a [Decision] has asked for.
-	Fetch Fetch
-	// HasFacts is set if the node has ever held a shared fact.
-	HasFacts bool
-	// HasAll is set if the answer to its join is taken for all that there is. It then fetches only once.
-	HasAll bool
-	// MustSave is set if the node has a disk that has not answered [Status.AwaitsDisk].
-	MustSave bool
-	// Wall is the time in nanoseconds since 1970.
-	Wall int64
-}
-
-// Member is another live member, with what it has published.
-type Member struct {
-	ID    member.NodeID
-	Mark  Mark
-	Saved Saved // zero for a member of release 0.5
-	// Brings is set if it came with the data of another cluster.
-	Brings bool
-	// Empty is set if it has gone on without a source, has no facts but those that members of a cluster may have sent,
-	// and has not compared with a loaded member since.
-	Empty bool
-	// Unread is set if some or all of its metadata is not here, or it has not published its state yet, so that it may have a mark after all.
-	Unread bool
-	// Tells is set if its release publishes a founding whenever it has data. Until that is here, it has shown none.
-	Tells bool
-}
-
-// Decision is what the node has to do after a step.
-type Decision struct {
-	Status
-	// Mark is to be published, if it differs from [Sight.Mark].
-	Mark Mark
-	// Publish is the value for [SavedKey], if any. It is to be published before the mark.
-	Publish []byte
-	// Fetch is the member to ask for all that it knows; zero means none. A fetch replaces the one
-	// before it.
-	Fetch member.NodeID
-}
-
-// Machine decides whether one run of a node is loaded. It is not safe for concurrent use.
+// Machine decides whether one run of a node is ready. It is not safe for concurrent use.
 type Machine struct {
-	id      member.NodeID
-	state   State
-	settled bool // see Status.Settled; in the other states, the node has been settled before
+	id       member.NodeID
+	hadPeers bool // in its last run
+
+	phase   phase
 	saved   Saved
-	left    bool // it has been loaded in this run, and has met an older cluster since
-	founded bool // it has founded its cluster in this run, so members of that have nothing from before, unless they say so
-	brings  bool // see Member.Brings
-	blank   bool // it had no facts when it last had no member that may have seen a cluster
-
-	hasFacts bool            // in the last step
-	met      Founding        // a bound for the founding of its sources, from when they appeared
-	members  int             // in the last step
-	sources  []member.NodeID // those of the last step that had any
-	sure     bool            // the metadata of one of them was here
-	fetcher  fetcher
-	fetched  []member.NodeID // starting members of which the node has everything
-
-	// The timers, as the times at which they end.
-	hideFacts member.Time // FactsAfter from the start
-	await     member.Time // Patience from the start, or from when a source was last seen
-	company   member.Time // Patience from when the node was last alone
-	settling  member.Time // settle from the last change of the number of members
-	grace     member.Time // grace from when sources appeared; 0 while there are none
-	turn      member.Time // turnMax from when the node could have founded a cluster; 0 before
-	saving    member.Time // saveMax from when it has founded one; 0 before, and once the disk has answered
+	entered member.Time // when the phase began
+	asked   member.Time // when members were last asked for their state, or the phase began
+	company company
+	fetcher fetcher
+	search  bootstrap // while it is searching
 }
 
-// New returns the machine of a node that has started at a time.
-func New(begun member.Time, id member.NodeID, saved Saved) *Machine {
-	return &Machine{id: id, saved: saved, hideFacts: begun.Add(FactsAfter), await: begun.Add(Patience)}
+// company is what a machine remembers of the number of other live members.
+type company struct {
+	count   int
+	began   member.Time // when it last rose from 0
+	changed member.Time
+}
+
+func (c *company) note(now member.Time, count int) {
+	if count == c.count {
+		return
+	}
+	if c.count == 0 {
+		c.began = now
+	}
+	c.count, c.changed = count, now
+}
+
+// Past is what a node has from its last run.
+type Past struct {
+	Saved              Saved
+	HasPeers, HasFacts bool
+}
+
+// New returns the machine of a node that has started at a time. A node without peers and facts has nothing of any
+// cluster, and so is new although it has run before.
+func New(begun member.Time, id member.NodeID, past Past) *Machine {
+	saved := past.Saved.resolved(past.HasFacts)
+	if saved.State == Loaded && !past.HasPeers && !past.HasFacts && !saved.Bootstrapped {
+		saved = Saved{}
+	}
+	return &Machine{id: id, hadPeers: past.HasPeers, phase: searching, saved: saved, entered: begun, asked: begun}
 }
 
 // Step decides. Call it when the sight may have changed, and at the [Machine.Deadline]. now must not go backwards.
 func (m *Machine) Step(now member.Time, s *Sight) Decision {
+	m.company.note(now, s.Others)
+	if s.Others > 0 {
+		m.saved.Bootstrapped = false
+	}
+	var fetched member.NodeID
+	d, e := m.work(now, s)
+	for e != none {
+		if !d.Fetched.IsZero() {
+			fetched, s = d.Fetched, s.without(d.Fetched)
+		}
+		m.enter(now, e)
+		d, e = m.work(now, s)
+	}
+	if d.Ask > 0 {
+		m.asked = now
+	}
+	d.Saved, d.Settled, d.Fetched = m.saved, m.phase == synced, fetched
+	r := &d.Report
+	r.Ready, r.Lone, r.Facts = d.Err == nil, m.isLone(), s.Facts
+	r.Data, r.Lineage = m.saved.resolved(false).State, m.saved.Lineage
+	return d
+}
+
+// work does what the present phase has to do, or returns the event that ends it.
+func (m *Machine) work(now member.Time, s *Sight) (Decision, event) {
+	switch m.phase {
+	case searching:
+		return m.whileSearching(now, s)
+	case syncing:
+		return m.whileSyncing(now, s)
+	case alone:
+		return m.whileAlone(now, s)
+	case joining, yielding:
+		return m.whileWaiting(now, s)
+	case synced:
+		return m.whileSynced(s)
+	case merging:
+		return m.whileMerging(now, s)
+	}
+	panic("catchup: a transition that is not in the table")
+}
+
+func (m *Machine) enter(now member.Time, e event) {
+	m.phase = m.phase.after(e)
+	m.entered, m.asked = now, now
+	m.search = bootstrap{}
+	if e == lost {
+		m.search.lost = m.fetcher.source
+	}
+	if e != outweighed && e != stalled { // these keep their sources
+		m.fetcher = fetcher{}
+	}
+}
+
+// HasSynced reports whether the node is no newcomer.
+func (m *Machine) HasSynced() bool { return m.phase >= synced }
+
+func (m *Machine) isLone() bool {
+	if m.phase < alone {
+		return m.saved.State == Loaded && !m.hadPeers
+	}
+	return m.phase < synced
+}
+
+func (m *Machine) whileSyncing(now member.Time, s *Sight) (Decision, event) {
+	sources := m.sources(s)
+	if len(sources) == 0 {
+		m.saved = m.saved.resolved(s.Facts != 0)
+		return Decision{}, lost
+	}
+	m.expectPartOf(s, sources[0])
+	d, e := m.follow(now, s, withNeighbor(s, sources))
+	d.Err, d.Report.Expects = m.fetcher.reason(now), true
+	return d, e
+}
+
+// expectPartOf notes what a new node would be left with if it lost its source.
+func (m *Machine) expectPartOf(s *Sight, source Member) {
+	lineage := cmp.Or(source.Lineage, s.Unnamed, ancient())
 	switch {
-	case m.saved.State != Unsure:
-	case s.HasFacts:
-		m.saved = Saved{Syncing, noLaterThan(s.Wall)}
+	case m.saved.State == Loaded:
+	case m.saved.State == Syncing:
+		m.saved.Lineage = cmp.Or(m.saved.Lineage, lineage)
+	case source.Facts == 0:
+		m.saved = Saved{State: Unsure, Lineage: lineage}
 	default:
-		m.saved.State = Searching
+		m.saved = Saved{State: Syncing, Lineage: lineage}
 	}
-	m.hasFacts = s.HasFacts
-	if !s.has(Member.mayHaveSeenCluster) {
-		m.blank = !s.HasFacts
+}
+
+func (m *Machine) whileAlone(now member.Time, s *Sight) (d Decision, e event) {
+	showsFacts := func(o Member) bool {
+		if o.Ready {
+			return o.Facts != 0 && (o.Contact || !o.Lone)
+		}
+		return o.Contact && o.Data == Syncing && !o.Lineage.overlaps(m.saved.Lineage)
 	}
-	if m.members == 0 {
-		m.company = now.Add(Patience)
+	isBlankContact := func(o Member) bool { return o.Contact && o.Ready && o.Lone && o.Facts == 0 }
+	needsOthers := func(o Member) bool { return !o.Lone && !m.saved.Lineage.covers(o.Lineage) }
+	switch {
+	case s.Others == 0:
+	case s.Facts == 0 && s.has(showsFacts):
+		m.saved = Saved{}
+		return d, reset
+	case s.Others == 1 && s.has(isBlankContact): // its record is all that it has
+		m.inherit(s, s.Members[0])
+		return d, done
+	case s.has(m.IsSource):
+		return d, found
+	case s.has(needsOthers) || len(s.Members) == 0:
+		d.Joining = s.hasUnknown() && now.Sub(m.company.began) < retryMin
+		m.askSome(now, &d, s.hasUnknown() && now == m.company.changed)
+	default:
+		return d, done
 	}
-	if len(s.Members) != m.members {
-		m.members, m.settling = len(s.Members), now.Add(settle)
+	return d, none
+}
+
+// whileWaiting is for a node that has data to show, and denies nothing until it has that of its source, too.
+func (m *Machine) whileWaiting(now member.Time, s *Sight) (d Decision, e event) {
+	switch sources := m.sources(s); {
+	case m.fetcher.stalled(now) && m.fetcher.progress == s.Fetch.Progress && len(sources) > 0:
+		return d, stalled
+	case len(sources) > 0:
+		d, e = m.follow(now, s, sources)
+	case s.hasUnknown() && !m.fetcher.stalled(now): // the source's cluster may have other members
+		m.askSome(now, &d, false)
+	default:
+		return d, lost
 	}
-	sources, founding := m.sourcesOf(s)
-	hasSources := len(sources) > 0
-	if hadSources := m.grace != 0; hadSources != hasSources {
-		m.grace, m.await, m.fetcher = 0, now.Add(Patience), fetcher{turn: m.fetcher.turn}
-		if hasSources {
-			m.met = noLaterThan(s.Wall)
+	d.Err, d.Report.Expects = Error{Cause: ErrLoading, Shows: Everything}, true
+	return d, e
+}
+
+func (m *Machine) whileSynced(s *Sight) (Decision, event) {
+	for _, o := range s.Members {
+		hasMerged := o.Lineage.overlaps(m.saved.Lineage) && !s.mayLackFactsOf(o)
+		if hasMerged && m.IsSource(o) {
+			m.inherit(s, o)
 		}
 	}
-	var d Decision
-	switch {
-	case hasSources:
-		m.sources, m.grace = sources, cmp.Or(m.grace, now.Add(grace))
-		m.sure = s.has(func(o Member) bool { return !o.Unread && m.IsSource(o) })
-		d = m.follow(now, s, founding)
-	case m.state != Loaded:
-		m.state = Searching
-		d = m.search(now, s)
+	if s.has(m.IsSource) {
+		return Decision{}, found
 	}
-	d.Settled, d.Saved = m.settled && d.Err == nil, m.saved
-	if !s.MustSave {
-		m.saving = 0
+	return Decision{}, none
+}
+
+func (m *Machine) whileMerging(now member.Time, s *Sight) (Decision, event) {
+	sources := m.sources(s)
+	if len(sources) == 0 {
+		return Decision{}, lost
 	}
-	switch {
-	case d.Err == nil && now < m.saving:
-		// Members save that they need the data of this cluster. If all crashed before any disk says that it has
-		// that, they would wait for ever.
-		d.AwaitsDisk, d.Mark = true, MarkSearching
-	case m.saved.State == Loaded, m.saved.State == Syncing && !hasSources:
-		// That a node has a part matters to others only if they have no source either.
-		d.Publish = m.published()
+	weight := slices.MaxFunc(sources, func(a, b Member) int { return cmp.Compare(a.Weight, b.Weight) }).Weight
+	if weight == Heavy && !m.fetcher.stalled(now) {
+		return Decision{}, outweighed
 	}
-	if hasSources && m.saved.State == Searching { // facts may arrive before it is certain that their sender is loaded
-		d.Saved.State = Unsure
+	d, e := m.follow(now, s, sources)
+	d.Stale = weight > Light && slices.ContainsFunc(sources, s.mayLackFactsOf)
+	d.Joining = slices.ContainsFunc(sources, func(o Member) bool { return o.Contact })
+	return d, e
+}
+
+// follow fetches from the sources, until the node has all of one of them.
+func (m *Machine) follow(now member.Time, s *Sight, sources []Member) (d Decision, e event) {
+	f, state := &m.fetcher, s.Fetch
+	source, _ := find(sources, f.source)
+	if s.Answer.Data < source.Data || (source.Ready && !s.Answer.Ready) { // it has answered before it had the data
+		state.Answered, state.Complete = false, false
 	}
-	return d
+	ask, complete := f.step(now, state, sources)
+	source, _ = find(sources, f.source)
+	if complete || f.isFull(now, state) {
+		source.Report = cmp.Or(s.Answer, source.Report)
+		m.inherit(s, source)
+		return Decision{Fetched: source.ID}, done
+	}
+	if f.leavesSlowNeighbor(now, state, sources) {
+		ask, d.Abandon = f.source, true
+	}
+	d.Fetch, d.Source = ask, f.source
+	d.GetsFacts = s.mayLackFactsOf(source) && (state.Arriving || now.Sub(f.moved) < retryMax)
+	if len(sources) < askFew && !state.Held && now.Sub(max(f.moved, f.asked)) >= askMin {
+		m.askSome(now, &d, false)
+	}
+	return d, none
+}
+
+// askSome asks a few members for their state, if that is due or urgent.
+func (m *Machine) askSome(now member.Time, d *Decision, isUrgent bool) {
+	if isUrgent || now >= m.nextAsk() {
+		d.Ask, d.AskSince = askFew, now.Add(-askMin)
+	}
+}
+
+// nextAsk returns when members may be asked again. The pause is half of the time since anything has changed.
+func (m *Machine) nextAsk() member.Time {
+	quiet := m.asked.Sub(max(m.entered, m.company.changed))
+	return m.asked.Add(min(max(quiet/2, askMin), retryMax))
 }
 
 // Deadline returns when a step may decide differently on the same sight.
 func (m *Machine) Deadline(now member.Time) member.Time {
-	fetch := m.fetcher.deadlines()
-	timers := append(fetch[:], m.grace, m.saving)
-	if m.state == Searching {
-		timers = append(timers, m.hideFacts, m.await, m.company, m.settling, m.turn)
+	timers := m.fetcher.deadlines()
+	if m.phase == searching {
+		timers = append(timers, m.entered.Add(FactsAfter), m.entered.Add(Patience), m.search.turn)
+	}
+	if c := &m.company; m.phase != synced && c.count > 0 {
+		timers = append(timers, m.nextAsk(), c.changed.Add(settle), c.changed.Add(askMin), c.began.Add(retryMin), c.began.Add(Patience))
 	}
 	next := member.Never
 	for _, at := range timers {
-		if at > now && (at != m.company || m.members > 0) {
+		if at > now {
 			next = min(next, at)
 		}
 	}
 	return next
-}
-
-// IsEmpty reports whether [Member.Empty] holds for this node. Its first fact then needs a step, and so does being left alone with facts.
-func (m *Machine) IsEmpty() bool { return m.state == Loaded && !m.settled && m.blank }
-
-// IsSource reports whether the node would sync from a member now.
-func (m *Machine) IsSource(o Member) bool {
-	switch {
-	case o.Mark != Unmarked:
-		return false
-	case m.state == Loaded && m.settled:
-		return o.Saved.Founding.before(m.saved.Founding)
-	case o.Empty && m.needsOtherThan(o.Saved.Founding):
-		return false
-	}
-	return !o.Saved.Founding.known() || m.saved.takes(o.Saved.Founding)
-}
-
-// needsOtherThan reports whether the node is known to need the data of another cluster than f.
-func (m *Machine) needsOtherThan(f Founding) bool {
-	own := m.saved.Founding
-	if m.saved == Presumed(true) {
-		return m.hasFacts && f != ancient()
-	}
-	isSame := own.Time == f.Time && own.Node == f.Node
-	return m.saved.State == Syncing && own.named().known() && !isSame
-}
-
-// sourcesOf returns the sources of the oldest cluster with its founding, and after them those that name none.
-func (m *Machine) sourcesOf(s *Sight) (sources []member.NodeID, oldest Founding) {
-	var unnamed []member.NodeID
-	for _, o := range s.Members {
-		switch f := o.Saved.Founding; {
-		case !m.IsSource(o):
-		case !f.known():
-			unnamed = append(unnamed, o.ID)
-		case f.before(oldest):
-			sources, oldest = append(sources[:0], o.ID), f
-		case f == oldest:
-			sources = append(sources, o.ID)
-		}
-	}
-	return append(sources, unnamed...), oldest
-}
-
-// follow fetches from the sources.
-func (m *Machine) follow(now member.Time, s *Sight, founding Founding) Decision {
-	f := &m.fetcher
-	if m.saved.State != Searching && founding.known() && founding != m.saved.Founding {
-		m.brings = m.brings || m.settled || s.HasFacts
-	}
-	// Empty members have nothing for which the node would have to wait if they went away.
-	isOlder := m.saved.Founding.known() && founding.before(m.saved.Founding)
-	if isOlder && s.has(func(o Member) bool { return o.Saved.Founding == founding && !o.Empty }) { // what the node has is no longer the whole
-		m.state, m.saved, m.left = Syncing, Saved{Syncing, founding}, m.left || m.state == Loaded
-	}
-	if m.founded && m.state == Loaded && founding == m.saved.Founding && !s.has(func(o Member) bool { return o.Brings }) {
-		m.becomeSettled(founding)
-		return Decision{}
-	}
-	hasAsked := !f.source.IsZero()
-	ask, complete := f.step(now, s.Fetch, m.sources)
-	wouldRepeat := hasAsked && !ask.IsZero()
-	complete = complete || (wouldRepeat && s.HasAll)
-	// A member that names no founding may only seem to be loaded, until its metadata is here.
-	answeredInFull := ask.IsZero() && s.Fetch.Answered && !s.Fetch.Partial
-	isCertain := founding.known() || answeredInFull
-	if isCertain && m.saved.State != Loaded {
-		m.saved = Saved{Syncing, cmp.Or(founding, m.saved.Founding, m.met)}
-	}
-	// Which mark the node has matters only while nobody is loaded.
-	stalled, mark := f.stalled(now), cmp.Or(s.Mark, MarkStarting)
-	lacksData := f.received && (s.Fetch.Arriving || s.has(m.mayBringData))
-	switch {
-	case complete, stalled && f.fruitless >= fruitlessMax && !s.Fetch.Arriving:
-		m.becomeSettled(founding)
-		return Decision{}
-	case m.state == Loaded && (!lacksData || now < m.grace || stalled):
-		return Decision{Fetch: ask}
-	case m.state != Loaded:
-		m.state = Syncing
-	}
-	// The founding that it has published keeps members from loading from it, except those of release 0.5. So
-	// a small sync needs no mark.
-	if s.Mark == Unmarked && m.left && now < m.grace {
-		mark = Unmarked
-	}
-	err := Error{Cause: ErrLoading}
-	if stalled {
-		err = Error{ErrStalled, Everything, true}
-	} else if m.settled {
-		err.Shows = Everything
-	}
-	return Decision{Status: Status{Err: err}, Mark: mark, Fetch: ask}
-}
-
-// mayBringData reports whether a member is a source that may have data. What arrives beside other sources is the
-// records of nodes that join, and a founder that waited for a thousand of those would keep them all from loading.
-func (m *Machine) mayBringData(o Member) bool {
-	return m.IsSource(o) && (o.Saved.Founding.known() || !o.Tells)
-}
-
-func (m *Machine) becomeSettled(founding Founding) {
-	m.state, m.settled, m.saved = Loaded, true, Saved{Loaded, cmp.Or(founding, m.saved.Founding.named(), ancient())}
-	m.sources, m.grace, m.fetcher = nil, 0, fetcher{}
-}
-
-func waits(err Error, mark Mark) Decision { return Decision{Status: Status{Err: err}, Mark: mark} }
-
-// search is the founding rule, for a node without a source.
-func (m *Machine) search(now member.Time, s *Sight) Decision {
-	// A source that is still there has restarted, or its mark came late.
-	present := s.idsOf(func(o Member) bool { return slices.Contains(m.sources, o.ID) })
-	lost := len(present) < len(m.sources)
-	if !lost && !m.sure { // they have only seemed to be sources, so their end means nothing
-		m.sources = m.sources[:0]
-	}
-	switch { // if there is a cluster, anti-entropy brings its data in any order
-	case m.saved.State != Searching:
-	case s.has(func(o Member) bool { return o.Saved.State != Searching }):
-		m.saved.State = Syncing // without a bound, since a cluster may just be founded by a clock that is ahead
-	case lost && (m.sure || s.HasFacts):
-		m.saved = Saved{Syncing, m.met}
-	}
-	// A loaded member that is no source is of a younger cluster. It denies this one's keys for as long as this node waits.
-	isAwaited := m.saved.State == Loaded && s.has(Member.isLoaded)
-	alone, patient := len(s.Members) == 0, now < m.await && !isAwaited
-	why := Error{Cause: m.expected(s, lost, patient)}
-	switch {
-	case errors.Is(why.Cause, ErrNoName) || m.settled: // there is no address that could answer soon, or it has served until now
-		why.Shows = Everything
-	case now >= m.hideFacts && m.sources == nil:
-		why.Shows = Facts
-	}
-	switch {
-	case s.Refused && m.saved.State == Searching:
-		return waits(Error{Cause: ErrRefused}, MarkRefused)
-	case s.has(func(o Member) bool { return o.Mark == MarkRefused }):
-		return waits(Error{Cause: ErrRefused}, MarkStarting)
-	case m.saved.State == Syncing:
-		return waits(partial(s, why, patient), MarkStarting)
-	case why.Cause != nil && patient:
-		why.Stuck = errors.Is(why.Cause, ErrNoName)
-		return waits(why, MarkSearching)
-	case alone && why.Cause != nil:
-		return waits(Error{why.Cause, Everything, true}, MarkStarting)
-	}
-	why.Cause = ErrStarting
-	othersSearch := now < m.company && s.has(func(o Member) bool { return o.Mark == MarkSearching })
-	if !alone && (now < m.settling || othersSearch) {
-		m.fetcher = fetcher{turn: m.fetcher.turn}
-		return waits(why, MarkStarting)
-	}
-	if ask, done := m.gather(now, s); !done {
-		return Decision{Status: Status{Err: Error{Cause: ErrLoading}}, Mark: MarkStarting, Fetch: ask}
-	}
-	m.turn = cmp.Or(m.turn, now.Add(turnMax))
-	if m.saved.State == Searching && now < m.turn && s.has(func(o Member) bool { return o.ID.Compare(m.id) < 0 }) {
-		return waits(why, MarkStarting)
-	}
-	if m.saved.State == Searching {
-		m.saving = now.Add(saveMax)
-	}
-	m.goOn(s.Wall)
-	return Decision{}
-}
-
-// expected returns whom the node itself waits for; nil if nobody.
-func (m *Machine) expected(s *Sight, lost, patient bool) error {
-	isNew, hasSeed := m.saved.State != Loaded, s.Found.Met && len(s.Members) > 0
-	switch {
-	case lost:
-		return ErrLost
-	case s.Found.Seeded && !hasSeed:
-		return ErrNoSeed
-	case s.Found.Missing && patient:
-		return ErrPeers
-	case s.Found.Nameless && isNew && !hasSeed: // a node that was loaded takes such a name for hosts that are gone
-		if s.Found.EmptyList {
-			return ErrEmptyList
-		}
-		return ErrNoName
-	case s.Found.Silent && isNew: // a node that was loaded knows its peers better than its seeds do
-		return ErrSilent
-	}
-	return nil
-}
-
-// partial returns the error of a node that has not finished its first sync, and has no source. why is what it
-// would say otherwise.
-func partial(s *Sight, why Error, patient bool) Error {
-	returns := s.has(func(o Member) bool { return o.Mark != Unmarked && o.Saved.State == Loaded })
-	switch {
-	case returns:
-		why.Cause = ErrStarting
-	case why.Cause == nil || (!patient && len(s.Members) > 0):
-		why.Cause = ErrLost
-	}
-	if !patient {
-		why.Shows = Everything
-	}
-	why.Stuck = !patient || errors.Is(why.Cause, ErrLost) || errors.Is(why.Cause, ErrNoName)
-	return why
-}
-
-// gather fetches from the members, one after another. None of them has data of a cluster that this node has never
-// held in full, so it can do without one that does not answer.
-func (m *Machine) gather(now member.Time, s *Sight) (ask member.NodeID, done bool) {
-	left := s.idsOf(func(o Member) bool { return !slices.Contains(m.fetched, o.ID) })
-	if len(left) == 0 || len(m.fetched) >= gatherMax || m.fetcher.stalled(now) {
-		return ask, true
-	}
-	ask, complete := m.fetcher.step(now, s.Fetch, left)
-	if complete {
-		m.fetched, m.fetcher = append(m.fetched, m.fetcher.source), fetcher{}
-		return m.gather(now, s)
-	}
-	return ask, false
-}
-
-// goOn makes the node loaded with what it has.
-func (m *Machine) goOn(wall int64) {
-	f := m.saved.Founding
-	switch {
-	case m.saved.State == Loaded:
-		f = cmp.Or(f, ancient())
-	case m.saved.State != Searching:
-		f = cmp.Or(f, noLaterThan(wall))
-		f.Gaps = min(f.Gaps, 254) + 1 // younger than members that have it all, so that it syncs if they return
-	default:
-		f, m.founded = Founding{Time: wall, Node: binary.BigEndian.Uint64(m.id[:])}, true
-	}
-	m.state, m.settled, m.saved, m.fetcher = Loaded, false, Saved{Loaded, f}, fetcher{}
-}
-
-// Bootstrap is an operator's decision that the node goes on with what it has. The next step shows the result. If
-// there are sources, which do not send what they have, the node stays in their cluster.
-func (m *Machine) Bootstrap(s *Sight) {
-	if sources, founding := m.sourcesOf(s); len(sources) > 0 {
-		m.becomeSettled(founding)
-		return
-	}
-	if m.saved.State == Syncing && !m.saved.Founding.named().known() { // members that know more would wait on
-		m.saved.Founding = cmp.Or(s.oldestAwaited(), m.saved.Founding)
-	}
-	m.goOn(s.Wall)
-}
-
-func (o Member) isLoaded() bool { return o.Mark == Unmarked && !o.Unread && o.Saved.State == Loaded }
-
-// mayHaveSeenCluster is false for a member that is known to be new, whose facts can only come from its clients.
-func (o Member) mayHaveSeenCluster() bool {
-	return o.Mark == Unmarked || o.Unread || o.Saved.State != Searching
-}
-
-// oldestAwaited returns the oldest cluster of which members have a part; zero if they name none.
-func (s *Sight) oldestAwaited() (oldest Founding) {
-	for _, o := range s.Members {
-		if o.Saved.State == Syncing && o.Saved.Founding.before(oldest) {
-			oldest = o.Saved.Founding
-		}
-	}
-	return oldest
-}
-
-func (s *Sight) has(wanted func(Member) bool) bool { return slices.ContainsFunc(s.Members, wanted) }
-
-func (s *Sight) idsOf(wanted func(Member) bool) (ids []member.NodeID) {
-	for _, o := range s.Members {
-		if wanted(o) {
-			ids = append(ids, o.ID)
-		}
-	}
-	return ids
 }

@@ -3,6 +3,7 @@ package catchup
 import (
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -12,188 +13,256 @@ import (
 
 const s = time.Second
 
-// self has a lower ID than the other members.
-var self = member.NodeID{1}
+var (
+	ours, theirs = Lineage{{Time: 2}}, Lineage{{Time: 1}}
 
-// with returns members a, b, … with some marks.
-func with(marks ...Mark) (members []Member) {
-	for i, mark := range marks {
-		members = append(members, Member{ID: member.NodeID{byte('a' + i)}, Mark: mark})
-	}
-	return members
+	// Members.
+	ready      = Member{Report: Report{Ready: true, Data: Loaded, Lineage: ours, Facts: 7}}
+	empty      = Member{Report: Report{Ready: true, Data: Loaded, Lineage: ours}}
+	foreign    = Member{Report: Report{Ready: true, Data: Loaded, Lineage: theirs, Facts: 8}, Weight: Foreign}
+	larger     = Member{Report: foreign.Report, Weight: Heavy}
+	lone       = Member{Report: Report{Ready: true, Lone: true, Data: Loaded, Lineage: theirs, Facts: 8}}
+	contact    = Member{Report: lone.Report, Contact: true, Wanted: true}
+	fresh      = Member{}
+	expecting  = Member{Report: Report{Expects: true}}
+	restarting = Member{Report: Report{Data: Loaded, Lineage: ours, Facts: 7}}
+	halfSynced = Member{Report: Report{Data: Syncing, Lineage: ours, Facts: 5}}
+	gone       = Member{Heard: -1} // it keeps a place in a list
+
+	// Pasts.
+	wasLoaded  = Past{Saved{State: Loaded, Lineage: ours}, true, true}
+	wasSyncing = Past{Saved{State: Syncing, Lineage: ours}, true, true}
+
+	complete = Fetch{Answered: true, Complete: true}
+)
+
+// scene is what a node sees from some time on. Its members are a, b, and so on.
+type scene struct {
+	from          time.Duration
+	members       []Member
+	unknown, rank int
+	found         Found
+	fetch         Fetch
+	frozen        byte // this member answers no fetch
+	moves         bool // the fetch makes progress
+	facts         uint64
+	refused       bool
+	bootstrap     bool
 }
 
-// story steps a machine for two minutes, and returns the changes of its decision, one a line. world
-// gets the time, and how long ago which member was asked.
-func story(saved Saved, world func(now, asked time.Duration, source byte) Sight) string {
-	m := New(0, self, saved)
+func with(members ...Member) []Member { return members }
+
+func (c *scene) sight(now member.Time, asked member.NodeID) *Sight {
+	sight := &Sight{Found: func() Found { return c.found }, Rank: func() int { return c.rank }, Facts: c.facts, Refused: c.refused, Wall: 9}
+	for i, o := range c.members {
+		if o != gone {
+			o.ID, o.Heard = member.NodeID{byte('a' + i)}, now
+			sight.Members = append(sight.Members, o)
+		}
+	}
+	sight.Others = len(sight.Members) + c.unknown
+	if o, ok := find(sight.Members, asked); ok && asked[0] != c.frozen {
+		sight.Fetch, sight.Answer = c.fetch, o.Report
+	}
+	if c.moves {
+		sight.Fetch.Progress = uint64(now)
+	}
+	return sight
+}
+
+// story steps a machine for two minutes, and returns the changes of its status.
+func story(past Past, scenes []scene) string {
+	m := New(0, member.NodeID{'z'}, past)
 	var lines []string
 	var last string
-	var mark Mark
-	var asked time.Duration
-	var source byte
+	var asked member.NodeID
 	for now := time.Duration(0); now < 120*s; now += 100 * time.Millisecond {
-		sight := world(now, now-asked, source)
-		sight.Mark = mark
-		d := m.Step(member.Time(now), &sight)
-		if mark = d.Mark; !d.Fetch.IsZero() {
-			asked, source = now, d.Fetch[0]
+		if len(scenes) > 1 && now >= scenes[1].from {
+			scenes = scenes[1:]
 		}
-		state := "first"
-		if e := (Error{}); errors.As(d.Err, &e) {
-			names := map[error]string{ErrNoSeed: "no seed", ErrPeers: "peers", ErrStarting: "starting", ErrLoading: "loading", ErrStalled: "stalled", ErrLost: "lost", ErrSilent: "silent", ErrNoName: "no name"}
-			state = names[e.Cause] + [...]string{Facts: "+facts", Everything: "+all"}[e.Shows]
-		} else if d.Settled {
-			state = "loaded"
+		sight := scenes[0].sight(member.Time(now), asked)
+		if scenes[0].bootstrap && now == scenes[0].from {
+			m.Bootstrap(member.Time(now), sight)
 		}
-		if (d.Err == nil) != (mark == Unmarked) && !(m.left && member.Time(now) < m.grace) {
-			state += " with a wrong mark"
+		d := m.Step(member.Time(now), sight)
+		if !d.Fetched.IsZero() {
+			scenes[0].members[d.Fetched[0]-'a'].Wanted = false
 		}
-		if state != last {
-			last, lines = state, append(lines, fmt.Sprint(now, " ", state))
+		if !d.Fetch.IsZero() {
+			asked = d.Fetch
+		}
+		if status := describe(d.Status); status != last {
+			last, lines = status, append(lines, fmt.Sprint(now, " ", status))
 		}
 	}
 	return strings.Join(lines, ", ")
 }
 
-func TestWhenANodeIsLoaded(t *testing.T) {
-	done := Fetch{Answered: true, Complete: true}
-	for name, tt := range map[string]struct {
-		world func(now, asked time.Duration, source byte) Sight
-		want  string
-	}{
-		"a lone node is first at once": {func(_, _ time.Duration, _ byte) Sight { return Sight{} }, "0s first"},
-		"all seeds are down": {
-			func(_, _ time.Duration, _ byte) Sight { return Sight{Found: Found{Seeded: true}} },
-			"0s no seed, 5s no seed+facts, 30s no seed+all",
-		},
-		"a seed comes up late": {func(now, asked time.Duration, _ byte) Sight {
-			if now < 50*s {
-				return Sight{Found: Found{Seeded: true}}
-			}
-			return Sight{Members: with(Unmarked), Fetch: Fetch{Complete: asked >= s}}
-		}, "0s no seed, 5s no seed+facts, 30s no seed+all, 50s loading, 51s loaded"},
-		"remembered peers are gone for good": {
-			func(_, _ time.Duration, _ byte) Sight { return Sight{Found: Found{Missing: true}} },
-			"0s peers, 5s peers+facts, 30s first",
-		},
-		"a slow transfer has no limit": {func(now, _ time.Duration, _ byte) Sight {
-			return Sight{Members: with(Unmarked), Fetch: Fetch{Progress: uint64(now / (20 * s)), Complete: now >= 110*s}}
-		}, "0s loading, 1m50s loaded"},
-		"the first member is frozen": {func(_, _ time.Duration, source byte) Sight {
-			return Sight{Members: with(Unmarked, Unmarked), Fetch: Fetch{Complete: source == 'b'}}
-		}, "0s loading, 2.1s loaded"},
-		"the request is lost, while other members bring new writes": {func(now, _ time.Duration, source byte) Sight {
-			return Sight{Members: with(Unmarked, Unmarked), Fetch: Fetch{Progress: uint64(now), Complete: source == 'b'}}
-		}, "0s loading, 2.1s loaded"},
-		"no member answers": {func(now, _ time.Duration, _ byte) Sight {
-			return Sight{Members: with(Unmarked), Fetch: Fetch{Progress: uint64(max(now-59*s, 0) / s), Complete: now >= 70*s}}
-		}, "0s loading, 30s stalled+all, 1m0s loading, 1m10s loaded"},
-		"members answer, and the rest does not fit": {
-			func(_, _ time.Duration, _ byte) Sight {
-				return Sight{Members: with(Unmarked), Fetch: Fetch{Answered: true, Refuses: true}}
-			},
-			"0s loading, 30s loaded",
-		},
-		"members answer, and their metadata does not arrive": {
-			func(_, _ time.Duration, _ byte) Sight {
-				return Sight{Members: with(Unmarked), Fetch: Fetch{Answered: true, Partial: true, Refuses: true}}
-			},
-			"0s loading, 30s stalled+all",
-		},
-		"the only source dies": {func(now, _ time.Duration, _ byte) Sight {
-			if now <= s {
-				return Sight{Members: with(Unmarked)}
-			}
-			return Sight{}
-		}, "0s loading, 1.1s lost, 31.1s lost+all"},
-		"the seed is still looking for its own peers": {func(now, _ time.Duration, source byte) Sight {
-			if now < 10*s {
-				return Sight{Members: with(MarkSearching), Fetch: done}
-			}
-			return Sight{Members: with(MarkSearching, Unmarked), Fetch: Fetch{Complete: source == 'b'}}
-		}, "0s starting, 5s starting+facts, 10s loading, 10.1s loaded"},
-		"the mark of the seed comes with its answer": {func(now, _ time.Duration, _ byte) Sight {
-			if now == 0 {
-				return Sight{Members: with(Unmarked)}
-			}
-			return Sight{Members: with(MarkStarting), Fetch: done}
-		}, "0s loading, 100ms starting, 300ms loading, 400ms first"},
-		"a member searches for ever": {
-			func(_, _ time.Duration, _ byte) Sight { return Sight{Members: with(MarkSearching), Fetch: done} },
-			"0s starting, 5s starting+facts, 30s loading, 30.1s first",
-		},
-		"all restart, and each is asked": {func(now, _ time.Duration, _ byte) Sight {
-			if now < 2*s {
-				return Sight{Found: Found{Missing: true}, Members: with(MarkSearching, MarkSearching)}
-			}
-			return Sight{Members: with(MarkStarting, MarkStarting, MarkStarting), Fetch: done}
-		}, "0s peers, 2s starting, 2.3s loading, 2.6s first"},
-		"all restart, and one dies again": {func(now, _ time.Duration, _ byte) Sight {
-			if now < 2*s {
-				return Sight{Members: with(MarkStarting, MarkSearching)}
-			}
-			return Sight{Members: with(MarkStarting), Fetch: done}
-		}, "0s starting, 2.3s loading, 2.4s first"},
-		"all restart, and the node is cut off": {func(now, _ time.Duration, _ byte) Sight {
-			if now < 2*s {
-				return Sight{Members: with(MarkStarting, MarkSearching)}
-			}
-			return Sight{Found: Found{Missing: true}}
-		}, "0s starting, 2s peers, 5s peers+facts, 30s first"},
-		"a first node meets a cluster that knows more": {func(now, _ time.Duration, _ byte) Sight {
-			if now < 9*s {
-				return Sight{}
-			}
-			return Sight{Members: with(Unmarked), Fetch: Fetch{Progress: uint64(now), Complete: now >= 20*s}}
-		}, "0s first, 9.3s loading, 20s loaded"},
-		"a first node is not disturbed by those that join it": {func(now, _ time.Duration, _ byte) Sight {
-			switch {
-			case now < 9*s:
-				return Sight{}
-			case now < 12*s:
-				return Sight{Members: with(MarkSearching)}
-			}
-			return Sight{Members: with(Unmarked), Fetch: Fetch{Complete: now >= 15*s}}
-		}, "0s first, 15s loaded"},
-	} {
-		if got := story(Presumed(strings.HasPrefix(name, "all restart")), tt.world); got != tt.want {
+func describe(status Status) string {
+	names := map[error]string{
+		ErrNoSeed: "no seed", ErrPeers: "peers", ErrStarting: "starting", ErrLoading: "loading", ErrStalled: "stalled",
+		ErrLost: "lost", ErrSilent: "silent", ErrNoName: "no name", ErrRefused: "refused",
+	}
+	switch e, waits := errors.AsType[Error](status.Err); {
+	case waits:
+		return names[e.Cause] + [...]string{Facts: "+facts", Everything: "+all"}[e.Shows]
+	case status.Stale:
+		return "stale"
+	case status.Joining:
+		return "joining"
+	case status.Settled:
+		return "synced"
+	}
+	return "ready"
+}
+
+type stories map[string]struct {
+	past   Past
+	scenes []scene
+	want   string
+}
+
+func (all stories) check(t *testing.T) {
+	t.Helper()
+	for name, tt := range all {
+		if got := story(tt.past, tt.scenes); got != tt.want {
 			t.Errorf("%s:\n got %s\nwant %s", name, got, tt.want)
 		}
 	}
 }
 
-func TestARefusedNodeFoundsNoCluster(t *testing.T) {
-	for name, tt := range map[string]struct {
-		refusedFrom time.Duration // 0: never
-		members     []Member
-		want        error
-	}{
-		"alone":                       {s / 10, nil, ErrRefused},
-		"with others that start":      {s / 10, with(MarkStarting, MarkStarting), ErrRefused},
-		"beside one that was refused": {0, with(MarkStarting, MarkRefused), ErrRefused},
-		"when it was first already":   {time.Minute, with(MarkStarting), nil},
-	} {
-		m := New(0, self, Saved{})
-		var d Decision
-		for now := time.Duration(0); now < time.Hour; now += s / 10 {
-			refused := tt.refusedFrom != 0 && now >= tt.refusedFrom
-			d = m.Step(member.Time(now), &Sight{Refused: refused, Found: Found{Seeded: tt.members == nil}, Members: tt.members, Fetch: Fetch{Answered: true, Complete: true}})
+func TestANodeIsReadyOnlyWithAllOfItsSource(t *testing.T) {
+	stories{
+		"a seed comes up late": {
+			Past{},
+			[]scene{{found: Found{Seeded: true}}, {from: 50 * s, members: with(ready), fetch: complete}},
+			"0s no seed, 5s no seed+facts, 30s no seed+all, 50s loading, 50.1s synced",
+		},
+		"a slow transfer has no limit": {
+			Past{}, []scene{{members: with(ready), moves: true}, {from: 110 * s, members: with(ready), fetch: complete}}, "0s loading, 1m50s synced",
+		},
+		"the first member is frozen": {Past{}, []scene{{members: with(ready, ready), fetch: complete, frozen: 'a'}}, "0s loading, 2.1s synced"},
+		"the request is lost, while others bring new writes": {
+			Past{}, []scene{{members: with(ready, ready), fetch: complete, frozen: 'a', moves: true}}, "0s loading, 2.1s synced",
+		},
+		"no member answers":             {Past{}, []scene{{members: with(ready), fetch: Fetch{Refuses: true}}}, "0s loading, 30s stalled+all"},
+		"the rest does not fit":         {Past{}, []scene{{members: with(ready), fetch: Fetch{Answered: true, Refuses: true}}}, "0s loading, 30s synced"},
+		"metadata does not arrive":      {Past{}, []scene{{members: with(ready), fetch: Fetch{Answered: true, Partial: true, Refuses: true}}}, "0s loading, 30s stalled+all"},
+		"its seeds are of two clusters": {Past{}, []scene{{members: with(ready, larger), fetch: complete}}, "0s loading, 100ms loading+all, 200ms synced"},
+	}.check(t)
+}
+
+func TestWhenANodeBootstraps(t *testing.T) {
+	const atOnce, waits = "0s starting, 300ms loading, 400ms synced", "0s starting, 5s starting+facts"
+	met, silent, nameless := Found{Seeded: true, Met: true}, Found{Seeded: true, Met: true, Silent: true}, []scene{{found: Found{Nameless: true}}}
+	stories{
+		"it has no seeds":          {Past{}, []scene{{}}, "0s ready"},
+		"its peers are gone":       {wasLoaded, []scene{{found: Found{Missing: true}}}, "0s peers, 5s peers+facts, 30s ready"},
+		"all seeds have answered":  {Past{}, []scene{{members: with(fresh), found: met, fetch: complete}}, atOnce},
+		"a seed is silent":         {Past{}, []scene{{members: with(fresh), found: silent, fetch: complete}}, "0s silent, 5s silent+facts, 30s loading, 30.1s synced"},
+		"and the peers are back":   {wasLoaded, []scene{{members: with(restarting), found: silent, fetch: complete}}, atOnce},
+		"a member has not told":    {Past{}, []scene{{members: with(fresh), unknown: 1, fetch: complete}}, waits},
+		"a member expects others":  {Past{}, []scene{{members: with(expecting), fetch: complete}}, waits + ", 30s loading, 30.1s synced"},
+		"a member has a lower ID":  {Past{}, []scene{{members: with(fresh), rank: 1, fetch: complete}}, "0s starting, 3.3s loading, 3.4s synced"},
+		"members have other facts": {wasLoaded, []scene{{members: with(restarting, restarting, restarting), fetch: complete}}, "0s starting, 300ms loading, 600ms synced"},
+		"members have the same":    {wasLoaded, []scene{{members: with(restarting, restarting, restarting), fetch: complete, facts: 7}}, atOnce},
+		"it lacks the ring key":    {Past{}, []scene{{members: with(fresh), fetch: complete, refused: true}}, "0s refused"},
+		"a member lacks the key":   {Past{}, []scene{{members: with(Member{Report: Report{Refused: true}}), fetch: complete}}, "0s refused"},
+
+		"no name, and it is new":             {Past{}, nameless, "0s no name+all"},
+		"no name, and it has stored nothing": {Past{Saved: wasLoaded.Saved}, nameless, "0s no name+all"},
+		"no name, and it was the last":       {Past{Saved: wasLoaded.Saved, HasFacts: true}, nameless, "0s no name+all, 30s ready"},
+		"no name, and an operator's word":    {Past{Saved: Saved{Loaded, ours, true}}, nameless, "0s ready"},
+	}.check(t)
+}
+
+func TestOnlyItsClusterOrAnOperatorEndsHalfASync(t *testing.T) {
+	const stuck, goesOn = "0s lost, 5s lost+facts, 30s lost+all", "0s loading, 1s lost, 31s loading, 31.1s synced"
+	dies := func(source Member, facts uint64) []scene {
+		return []scene{{members: with(source, fresh)}, {from: s, members: with(gone, fresh), fetch: complete, facts: facts}}
+	}
+	beside := func(o Member) []scene { return []scene{{members: with(o), fetch: complete}} }
+	decided, merged, unsure := ready, ready, Saved{State: Unsure, Lineage: ours}
+	decided.Lineage, merged.Lineage = ours.withGap(), ours.Union(theirs)
+	stories{
+		"the source dies":                  {Past{}, dies(ready, 0), "0s loading, 1s lost, 31s lost+all"},
+		"it had no facts":                  {Past{}, dies(empty, 0), goesOn},
+		"it may have got some since":       {Past{}, dies(empty, 5), "0s loading, 1s lost, 31s lost+all"},
+		"the node was loaded before":       {wasLoaded, dies(ready, 7), goesOn},
+		"a restart":                        {wasSyncing, beside(fresh), stuck},
+		"a restart, unsure with facts":     {Past{Saved: unsure, HasFacts: true}, beside(fresh), stuck},
+		"a restart, unsure without":        {Past{Saved: unsure}, beside(fresh), "0s starting, 300ms loading, 400ms synced"},
+		"a member has a part":              {Past{}, beside(halfSynced), stuck},
+		"another cluster":                  {wasSyncing, beside(larger), stuck},
+		"its cluster has merged":           {wasSyncing, beside(merged), "0s loading, 100ms synced"},
+		"an operator has decided for both": {wasSyncing, beside(decided), "0s loading, 100ms synced"},
+		"its source restarts, and hangs":   {wasSyncing, []scene{{members: with(restarting)}}, "0s starting, 300ms loading, 30.3s stalled+all"},
+		"an operator decides, and the source returns": {
+			wasSyncing,
+			[]scene{{facts: 5}, {from: s, facts: 5, bootstrap: true}, {from: 2 * s, facts: 5, members: with(ready), fetch: complete}},
+			"0s lost, 1s ready, 2s loading+all, 2.1s synced",
+		},
+	}.check(t)
+}
+
+func TestALoneNodeIsTheNewcomer(t *testing.T) {
+	meets := func(o Member, facts uint64, then scene) []scene {
+		then.from, then.facts = 2*s, facts
+		return []scene{{facts: facts}, {from: s, facts: facts, members: with(o)}, then}
+	}
+	stories{
+		"of a cluster":                  {Past{}, meets(ready, 1, scene{members: with(ready), fetch: complete}), "0s ready, 1s loading+all, 2s synced"},
+		"of a lone node with facts":     {Past{}, meets(lone, 0, scene{members: with(lone), fetch: complete}), "0s ready, 1s loading+all, 2s synced"},
+		"which stops":                   {Past{}, meets(lone, 0, scene{}), "0s ready, 1s loading+all, 2s ready"},
+		"which hangs":                   {Past{}, meets(lone, 0, scene{members: with(lone)}), "0s ready, 1s loading+all, 31s synced"},
+		"of its contact, which stops":   {Past{}, meets(contact, 0, scene{}), "0s ready, 1s loading, 2s lost, 32s lost+all"},
+		"not of a new node":             {Past{}, meets(fresh, 1, scene{members: with(fresh)}), "0s ready, 1s synced"},
+		"nor of one that tells nothing": {Past{}, []scene{{}, {from: s, unknown: 1}}, "0s ready, 1s joining, 3s ready"},
+	}.check(t)
+}
+
+func TestAMemberWaitsOnlyForALargerClusterThatAnswers(t *testing.T) {
+	const first = "0s loading, 100ms synced"
+	meets := func(o, later Member, fetch Fetch) []scene {
+		return []scene{{members: with(ready), fetch: complete}, {from: s, members: with(ready, o)}, {from: 2 * s, members: with(ready, later), fetch: fetch}}
+	}
+	stories{
+		"a lone node":       {Past{}, meets(lone, gone, Fetch{}), first},
+		"its contact":       {Past{}, meets(contact, contact, complete), first + ", 1s joining, 2s synced"},
+		"a smaller cluster": {Past{}, meets(foreign, foreign, complete), first + ", 1s stale, 2s synced"},
+		"a larger one":      {Past{}, meets(larger, larger, complete), first + ", 1s loading+all, 2s synced"},
+		"which stops":       {Past{}, meets(larger, gone, Fetch{}), first + ", 1s loading+all, 2s synced"},
+		"which hangs":       {Past{}, meets(larger, larger, Fetch{}), first + ", 1s loading+all, 31s stale"},
+	}.check(t)
+}
+
+func TestLineagesAgreeInAnyOrder(t *testing.T) {
+	order := []int64{3, 7, 1, 5, 2, 6, 4}
+	for range order {
+		order = append(order[1:], order[0])
+		var halves [2]Lineage
+		for i, at := range order {
+			halves[i%2] = halves[i%2].Union(Lineage{{Time: at}})
 		}
-		if !errors.Is(d.Err, tt.want) || tt.want != nil && Allows(d.Err, Facts) {
-			t.Errorf("%s: %+v, want %v", name, d, tt.want)
+		if got := halves[0].Union(halves[1]); got != (Lineage{{Time: 1}, {Time: 5}, {Time: 6}, {Time: 7}}) {
+			t.Errorf("%v: %v", order, got)
 		}
 	}
 }
 
-func TestASeedWithoutAnAddressIsNoEvidenceOfBeingFirst(t *testing.T) {
-	for missing, from := range []time.Duration{0, Patience} {
-		m := New(0, self, Saved{})
-		for now := time.Duration(0); now < time.Hour; now += s {
-			d := m.Step(member.Time(now), &Sight{Found: Found{Nameless: true, Missing: missing > 0}})
-			if d.Err == nil || errors.Is(d.Err, Error{ErrNoName, Everything, true}) != (now >= from) {
-				t.Fatalf("after %v, with %d peers missing: %+v", now, missing, d)
-			}
+func TestASavedStateIsReadBackAlsoByRelease06(t *testing.T) {
+	want := Saved{Loaded, Lineage{{Time: -1, Node: 3, Gaps: 2}, {Time: 4}}, true}
+	b := want.Append(nil)
+	if got, ok := ParseSaved(append(b, "later"...)); !ok || got != want {
+		t.Errorf("got %+v", got)
+	}
+	old := []byte("\xff\x02\x02\xff\xff\xff\xff\xff\xff\xff\xff\x00\x00\x00\x00\x00\x00\x00\x03")
+	if got, _ := ParseSaved(old); !slices.Equal(b[:len(old)], old) || got != (Saved{State: Loaded, Lineage: Lineage{want.Lineage[0]}}) {
+		t.Errorf("it writes %q, and reads %+v", b, got)
+	}
+	for n := range old {
+		if _, ok := ParseSaved(b[:n]); ok {
+			t.Errorf("%d bytes are enough", n)
 		}
 	}
 }

@@ -1,128 +1,31 @@
 package catchup
 
-import (
-	"cmp"
-	"encoding/binary"
+import "encoding/binary"
 
-	"github.com/hearsay-gossip/hearsay/wire"
-)
-
-// State says how far a node has got.
+// State says how much a node has of a cluster's shared facts. Writes of its own clients do not count.
 type State uint8
 
 // The states.
 const (
+	// Searching is a node that has none.
 	Searching State = iota
+	// Syncing is a node that may have a part.
 	Syncing
+	// Loaded is a node that has had all.
 	Loaded
-	// Unsure is only for the disk. The node has never seen a cluster, and has a member whose mark is not here yet.
-	// After a restart it counts as Syncing if there are facts, which that member may have sent, and otherwise as Searching.
+	// Unsure is a node whose source has shown no facts. Without that source it counts as Syncing if
+	// there are facts, which may have come from there, and otherwise as Searching.
 	Unsure
 )
 
-// Founding tells clusters with the same ring key apart, which have begun without each other. Nodes inherit it from
-// their source. The zero value is a founding that is not known.
-type Founding struct {
-	Time int64  // by the founder's clock, in nanoseconds since 1970
-	Node uint64 // the start of the founder's ID
-	// Gaps is how often an operator has let the cluster go on with a part of its data.
-	Gaps uint8
-}
-
-// ancient returns what stands for the founding of a cluster that release 0.5 or an earlier one has begun.
-func ancient() Founding { return Founding{Time: -1 << 63} }
-
-// noLaterThan returns what a node saves while it has seen a cluster and does not know its founding, as with a source
-// of release 0.5. A cluster that is founded after that time is another one.
-func noLaterThan(wall int64) Founding { return Founding{Time: wall, Node: 1<<64 - 1} }
-
-// isBound reports whether f comes from [noLaterThan].
-func (f Founding) isBound() bool { return f == noLaterThan(f.Time) }
-
-// named returns f, or the zero value if it is only a bound.
-func (f Founding) named() Founding {
-	if f.isBound() {
-		return Founding{}
-	}
-	return f
-}
-
-func (f Founding) known() bool { return f != Founding{} }
-
-// before reports whether f is older than g. One that is not known is the youngest.
-func (f Founding) before(g Founding) bool {
-	if !f.known() || !g.known() {
-		return f.known()
-	}
-	return cmp.Or(cmp.Compare(f.Time, g.Time), cmp.Compare(f.Node, g.Node), cmp.Compare(f.Gaps, g.Gaps)) < 0
-}
-
-// Saved is what a node remembers over a restart. Its State is Searching if the node has never seen a cluster,
-// Syncing if it has and may hold a part of its data, and Loaded if it has held all of it. Writes of clients change nothing.
+// Saved is what a node remembers over a restart.
 type Saved struct {
-	State    State
-	Founding Founding
+	State State
+	// Lineage is that of its data. Until it is loaded, it is that of its source.
+	Lineage Lineage
+	// Bootstrapped is set if an operator has let the node go on alone, and it has had no member since.
+	Bootstrapped bool
 }
-
-// takes reports whether the members of a cluster have what the node needs.
-func (s Saved) takes(f Founding) bool {
-	if s.State == Syncing && f.Gaps > 0 { // the operator has decided for all who may wait for this cluster
-		return s.Founding.isBound() || !s.Founding.before(Founding{Time: f.Time, Node: f.Node})
-	}
-	return !s.Founding.before(f)
-}
-
-// SavedKey is the key of metadata under which a node publishes its [Saved].
-const SavedKey = wire.FoundingKey
-
-// savedStart begins an encoded [Saved]. It is no valid UTF-8, for the same reason as a [Mark].
-const savedStart = 0xff
-
-const savedSize = 3 + 8 + 8
-
-// Append appends the encoding for the disk and for metadata: 0xff, state u8, gaps u8, time i64, node u64.
-func (s Saved) Append(b []byte) []byte {
-	b = append(b, savedStart, byte(s.State), s.Founding.Gaps)
-	b = binary.BigEndian.AppendUint64(b, uint64(s.Founding.Time))
-	return binary.BigEndian.AppendUint64(b, s.Founding.Node)
-}
-
-// ParseSaved reads what [Saved.Append] wrote. It ignores further bytes, which a later release may add.
-func ParseSaved(b []byte) (s Saved, ok bool) {
-	if len(b) < savedSize || b[0] != savedStart || State(b[1]) > Unsure {
-		return s, false
-	}
-	return Saved{State(b[1]), Founding{Gaps: b[2], Time: int64(binary.BigEndian.Uint64(b[3:])), Node: binary.BigEndian.Uint64(b[11:])}}, true
-}
-
-// The value for [SavedKey] is an encoded [Saved], which one of these bytes may follow.
-const (
-	saysBrings = 1 // see [Member.Brings]
-	saysEmpty  = 2 // see [Member.Empty]
-)
-
-// published returns the value for [SavedKey].
-func (m *Machine) published() []byte {
-	b := Saved{m.saved.State, m.saved.Founding.named()}.Append(nil)
-	switch {
-	case m.brings:
-		return append(b, saysBrings)
-	case m.IsEmpty():
-		return append(b, saysEmpty)
-	}
-	return b
-}
-
-// ParsePublished reads a value of [SavedKey]. The results are zero if there is none.
-func ParsePublished(b []byte) (s Saved, brings bool) {
-	s, ok := ParseSaved(b)
-	return s, ok && says(b, saysBrings)
-}
-
-// SaysEmpty returns [Member.Empty] for a value of [SavedKey].
-func SaysEmpty(b []byte) bool { return says(b, saysEmpty) }
-
-func says(b []byte, what byte) bool { return len(b) > savedSize && b[savedSize] == what }
 
 // Presumed returns the state of a node that has saved none: one of release 0.5, or of a program that keeps
 // its peers or facts by itself. hasPast says whether it has either.
@@ -133,24 +36,64 @@ func Presumed(hasPast bool) Saved {
 	return Saved{}
 }
 
-// Key is the key of metadata under which a node publishes its [Mark].
-const Key = wire.LoadingKey
+// resolved returns the state of a node that has no source.
+func (s Saved) resolved(hasFacts bool) Saved {
+	switch {
+	case s.State != Unsure:
+		return s
+	case hasFacts:
+		return Saved{State: Syncing, Lineage: s.Lineage}
+	}
+	return Saved{}
+}
 
-// OwnsKey reports whether a key of metadata is [Key] or [SavedKey].
-func OwnsKey(key string) bool { return key == Key || key == SavedKey }
-
-// Mark tells other members why they cannot rely on a node yet. It is the value under [Key]. No mark
-// is valid UTF-8, so that no release shows it among the metadata of a node in the catalog.
-type Mark string
-
-// The marks.
 const (
-	// Unmarked is a node without the key: it is loaded, or does not say.
-	Unmarked Mark = ""
-	// MarkSearching is a node that expects members which it has not met, or is saving its founding. Others found no cluster beside it.
-	MarkSearching Mark = "\xffsearching"
-	// MarkRefused is a node that knows of a cluster whose ring key it lacks.
-	MarkRefused Mark = "\xffrefused"
-	// MarkStarting is any other node that is not loaded.
-	MarkStarting Mark = "\xffstarting"
+	// savedStart begins an encoded [Saved]. It is no valid UTF-8, for the same reason as a [Mark].
+	savedStart   = 0xff
+	foundingSize = 1 + 8 + 8
+	// headSize is how much of an encoded [Saved] release 0.6 writes and reads.
+	headSize = 2 + foundingSize
 )
+
+// Append appends the encoding for the disk: 0xff, state u8, the first founding, bootstrapped u8, and the other
+// foundings. A founding is gaps u8, time i64, node u64.
+func (s Saved) Append(b []byte) []byte {
+	b = append(s.appendHead(b), 0)
+	if s.Bootstrapped {
+		b[len(b)-1] = 1
+	}
+	for _, f := range s.Lineage[1:] {
+		b = appendFounding(b, f)
+	}
+	return b
+}
+
+func (s Saved) appendHead(b []byte) []byte {
+	return appendFounding(append(b, savedStart, byte(s.State)), s.Lineage[0])
+}
+
+func appendFounding(b []byte, f Founding) []byte {
+	return binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint64(append(b, f.Gaps), uint64(f.Time)), f.Node)
+}
+
+// ParseSaved reads what [Saved.Append] or release 0.6 wrote. It ignores further bytes, which a later release may add.
+func ParseSaved(b []byte) (s Saved, ok bool) {
+	if len(b) < headSize || b[0] != savedStart || State(b[1]) > Unsure {
+		return s, false
+	}
+	s.State = State(b[1])
+	if first := parseFounding(b[2:]); !isBound(first) {
+		s.Lineage[0] = first
+	}
+	if rest := b[headSize:]; len(rest) > (len(s.Lineage)-1)*foundingSize {
+		s.Bootstrapped = rest[0] == 1
+		for i := range len(s.Lineage) - 1 {
+			s.Lineage = s.Lineage.Union(Lineage{parseFounding(rest[1+i*foundingSize:])})
+		}
+	}
+	return s, true
+}
+
+func parseFounding(b []byte) Founding {
+	return Founding{Gaps: b[0], Time: int64(binary.BigEndian.Uint64(b[1:])), Node: binary.BigEndian.Uint64(b[9:])}
+}

@@ -67,6 +67,9 @@ func (s *Search) Expect(former []member.Name, until member.Time) {
 	s.former, s.counts, s.until = former, former != nil, until
 }
 
+// HasFormer reports whether the node had members in its last run.
+func (s *Search) HasFormer() bool { return len(s.former) > 0 }
+
 // OnStep takes the number of members that are not gone.
 func (s *Search) OnStep(now member.Time, live int) (changed bool) {
 	s.live, s.company = live, s.company || live > 1

@@ -9,14 +9,18 @@ import (
 type Status struct {
 	// Err is nil if the node is loaded, and otherwise an [Error].
 	Err error
-	// Settled is set if the node stays loaded, unless it meets an older cluster. A node that has gone on by
-	// the founding rule is not settled until it has compared with a loaded member, which may know more.
+	// Settled is set if the node has synced, and merges with nobody. Only a larger cluster can then make it wait.
 	Settled bool
+	// GetsFacts is set while the node syncs from a member whose facts it may not show yet, unless that has fallen silent.
+	GetsFacts bool
+	// Stale is set while a ready node lacks facts of a cluster with which its own is merging.
+	Stale bool
+	// Joining is set while a ready node may lack data because of a join: one that it has made itself, or the first
+	// that it has answered.
+	Joining bool
 	// Saved is what the disk should have. Syncing must get there before any fact that has arrived since,
 	// and Loaded after all of them.
 	Saved Saved
-	// AwaitsDisk is set while a founder, which is loaded, tells its members nothing of that until Saved is on its disk.
-	AwaitsDisk bool
 }
 
 // Error says why a node is not loaded, and what it may answer meanwhile. Errors can be compared
@@ -50,7 +54,7 @@ const (
 	// Facts is for a node that has found no loaded member for [FactsAfter]. The facts on its disk
 	// were complete once, whereas the services of other members are not saved.
 	Facts
-	// Everything is for a node that has made no progress for [Patience], or was settled a moment ago.
+	// Everything is for a node that has made no progress for [Patience], or was ready a moment ago.
 	Everything
 )
 

@@ -46,7 +46,7 @@
 //	order.go      keeps the writes of each origin in their order
 //	merge.go      applies the writes of others
 //	readers.go    shows readers the former values while this node catches up
-//	loading.go    says whether a node that has started without facts still waits for them
+//	loading.go    follows the first transfer to a node that has started without facts
 //	write.go      makes the writes of this node
 //	pace.go       how fast it may write
 //

@@ -131,27 +131,37 @@ func (s *Store) OnRoots(now member.Time, from effect.Peer, r *wire.Roots) {
 		s.readers.release()
 		s.onComplete(now)
 	}
-	source, _ := s.Coming(now)
 	begins := s.loading.onRoots(now, from, r.Context)
-	switch slow := s.loading.isSlow(now, source); {
+	switch {
 	case r.Context == s.context.hash:
 		s.onAgreement(now, from, r.Content)
 	case begins && from.Lane == effect.Stream: // the answer to a join: ask at once, also if this node has just written
-		first := from
-		if s.cfg.Source != nil {
-			first = s.cfg.Source(from)
+		s.loading.unasked = true
+		if s.cfg.Fetches == nil || !s.cfg.Fetches() {
+			s.AskFirst(now, from)
 		}
-		if first.ID != from.ID {
-			s.loading.prefer(now, first.ID, from)
-		}
-		s.exchange.begin(now, first)
-	case slow:
-		s.exchange.incoming.Drop(source)
-		s.exchange.begin(now, s.loading.contact)
 	default:
 		s.exchange.onDifference(now, from)
 	}
 	s.reviewOrder(now)
+}
+
+// AskFirst asks a peer for its facts, if this node has heard of its first ones and has not asked anybody yet. It
+// reports whether it does.
+func (s *Store) AskFirst(now member.Time, source effect.Peer) bool {
+	asks := s.loading.unasked && s.exchange.mayAsk(now, source.ID)
+	s.loading.unasked = false
+	if asks {
+		s.exchange.begin(now, source)
+	}
+	return asks
+}
+
+// Abandon gives up the transfer that is arriving. [Store.AskFirst] then asks for the rest.
+func (s *Store) Abandon(now member.Time) {
+	sender, _ := s.Coming(now)
+	s.exchange.incoming.Drop(sender)
+	s.loading.unasked = true
 }
 
 // CaughtUp notes that a peer knows the same writes as this node, so that readers need not wait for more.

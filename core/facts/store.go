@@ -57,8 +57,8 @@ type Config struct {
 	Thrifty, Wary func(member.Time) bool
 	// Rest returns the least pause between two exchanges that congestion asks for. Nil: there is none.
 	Rest func(member.Time) time.Duration
-	// Source returns whom to ask for the first facts of this node, which has joined through a contact. Nil: the contact.
-	Source func(contact effect.Peer) effect.Peer
+	// Fetches reports whether the caller chooses the source of the first facts, by [Store.AskFirst]. Nil: the contact is asked.
+	Fetches func() bool
 	// MaxDrift is how far ahead the clock of a writer may be and still move the hybrid clock of
 	// this node. Writes from further ahead are accepted as well, but do not move it. With the
 	// default of 30 minutes, the clocks of members may be wrong by ten minutes in either direction.
@@ -317,10 +317,6 @@ func (s *Store) Disordered() bool {
 	}
 	return s.order.broken
 }
-
-// LoadingUntil returns until when this node, which has started without facts, waits for those of a
-// peer. It returns 0 or a past time if the node does not wait.
-func (s *Store) LoadingUntil() member.Time { return s.loading.until }
 
 // ShowsAll reports whether readers see each write that a vector names, or a later one of the same
 // key.

@@ -23,6 +23,8 @@ type Status struct {
 	// Disordered is set while readers may see a write of a shared fact without an earlier one of its writer.
 	// The node is then behind at once, whatever its evidence.
 	Disordered bool
+	// Merging is set while the node lacks facts of another cluster that it has met. It is then behind at once, too.
+	Merging bool
 	// Unsent is set while members say that they cannot get metadata of this node.
 	Unsent bool
 }
@@ -56,7 +58,7 @@ const unknownAge = 365 * 24 * time.Hour
 
 // Age returns the age of all data; 0 while the node is current.
 func (s *Status) Age(now member.Time) time.Duration {
-	if s.Disordered {
+	if s.Disordered || s.Merging {
 		return max(s.age(now, 0), s.Grace)
 	}
 	return s.age(now, s.Grace)

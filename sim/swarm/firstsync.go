@@ -1,7 +1,7 @@
 package swarm
 
 import (
-	"cmp"
+	"errors"
 	"slices"
 	"time"
 
@@ -27,13 +27,13 @@ type loader struct {
 	stints []stint
 	// wasLoaded: it has been loaded, in this process or by its disk.
 	wasLoaded bool
-	// wrong is since when it has published the wrong mark, or ignores an older cluster; never if it does not.
-	wrong time.Duration
+	// wasReady and wasSettled are about this process.
+	wasReady, wasSettled bool
 }
 
 // stint is a time in which a process was loaded.
 type stint struct {
-	founding    catchup.Founding
+	lineage     catchup.Lineage
 	from, until time.Duration
 }
 
@@ -54,7 +54,7 @@ func newFirstSync(h *history, d *discovery) *firstSync {
 // started begins to follow a process.
 func (fs *firstSync) started(p *process) {
 	if fs != nil {
-		l := &loader{process: p, wrong: never}
+		l := &loader{process: p}
 		fs.all, fs.running[p.slot] = append(fs.all, l), l
 	}
 }
@@ -87,21 +87,43 @@ func (fs *firstSync) stepped(slot int) {
 		return
 	}
 	l.status = is
-	l.wasLoaded = l.wasLoaded || is.Err == nil || (was == catchup.Status{} && is.Saved.State == catchup.Loaded)
-	if is.Saved.State == catchup.Loaded && !l.wasLoaded {
-		fs.checker.Fail(check.D6, slot, "it saves that it is loaded before it has been")
+	// A node that has the data of one cluster may go on to wait for that of another.
+	why, _ := errors.AsType[catchup.Error](is.Err)
+	savesLoaded := was != catchup.Status{} && was.Saved.State != catchup.Loaded && is.Saved.State == catchup.Loaded
+	waitsForMore := !l.wasReady && errors.Is(why, catchup.ErrLoading) && why.Shows == catchup.Everything
+	if is.Err != nil && (savesLoaded || waitsForMore) {
+		fs.loaded(l, was)
+		l.wasReady = true
 	}
-	if was.Saved.Founding != (catchup.Founding{}) && is.Saved.State == catchup.Searching {
+	l.wasLoaded = l.wasLoaded || is.Saved.State == catchup.Loaded
+	if was.Saved.State == catchup.Syncing && is.Saved.State == catchup.Searching {
 		fs.checker.Fail(check.D6, slot, "it has forgotten that it has met a cluster")
 	}
+	if l.wasSettled && was.Err == nil && is.Err != nil && !fs.hasOtherCluster(l) {
+		fs.checker.Fail(check.D6, slot, "it has synced, and waits again although there is no other cluster")
+	}
+	l.wasSettled = l.wasSettled || is.Settled
 	if isLoaded(was) && isLoaded(is) && was.Saved == is.Saved {
 		return
 	}
 	l.endStint(fs.c.Now())
 	if isLoaded(is) {
 		fs.loaded(l, was)
-		l.stints = append(l.stints, stint{is.Saved.Founding, fs.c.Now(), never})
+		l.stints, l.wasReady = append(l.stints, stint{is.Saved.Lineage, fs.c.Now(), never}), true
 	}
+}
+
+// shares reports whether two lineages have a cluster in common.
+func shares(a, b catchup.Lineage) bool {
+	return slices.ContainsFunc(a[:], func(f catchup.Founding) bool { return f != catchup.Founding{} && slices.Contains(b[:], f) })
+}
+
+// hasOtherCluster reports whether another process has been loaded in a cluster whose data a process lacks.
+func (fs *firstSync) hasOtherCluster(l *loader) bool {
+	own := l.status.Saved.Lineage
+	return slices.ContainsFunc(fs.all, func(other *loader) bool {
+		return other.wasSettled && slices.ContainsFunc(other.stints, func(s stint) bool { return own.Union(s.lineage) != own })
+	})
 }
 
 // loaded checks a process that has become loaded, by a sync or by the founding rule.
@@ -110,34 +132,35 @@ func (fs *firstSync) loaded(l *loader, was catchup.Status) {
 		h.bootstrapped = false
 		return
 	}
+	// A member that restarts has the data on its disk before it is loaded.
+	hasFetched := func(other *loader) bool {
+		met := l.members[other.slot].first
+		return other.slot != l.slot && other.wasLoaded && met != never && fs.showsAll(l, other, met)
+	}
 	switch {
-	case l.status.Settled && was.Saved.State == catchup.Searching:
-		fs.checker.Fail(check.D6, l.slot, "it has synced without saving that it may have only a part")
-	case l.status.Settled:
-		if !slices.ContainsFunc(fs.all, func(source *loader) bool { return fs.hasSynced(l, source) }) {
-			fs.checker.Fail(check.D6, l.slot, "it is loaded, and lacks writes of each loaded member that it may have asked")
+	case l.wasReady && was.Saved == l.status.Saved: // it may have lost its source, and has kept its own data
+	case slices.ContainsFunc(fs.all, func(source *loader) bool { return fs.hasSynced(l, source) }):
+	case l.wasReady || was.Saved.State == catchup.Syncing:
+		if !slices.ContainsFunc(fs.all, hasFetched) {
+			fs.checker.Fail(check.D6, l.slot, "it goes on with a part of a cluster's data")
 		}
-	case was.Saved.State == catchup.Syncing && was.Saved.Founding != catchup.Founding{}:
-		fs.checker.Fail(check.D6, l.slot, "it goes on with a part of its first sync")
-	case was.Saved.State == catchup.Loaded && was.Saved.Founding != catchup.Founding{} && was.Saved != l.status.Saved:
+	case was.GetsFacts:
+		fs.checker.Fail(check.D6, l.slot, "it is loaded, and lacks writes of each loaded member that it may have asked")
+	case was.Saved.State == catchup.Loaded && was.Saved.Lineage.Known() && !shares(was.Saved.Lineage, l.status.Saved.Lineage):
 		fs.checker.Fail(check.D6, l.slot, "it was loaded, and founds another cluster")
 	case fs.c.Clock(l.slot)-l.clockBegan < catchup.Patience-reactsIn: // later it may do without a member
 		fs.gathered(l)
 	}
 }
 
-// gathered checks that a process which goes on without a source has found its former peers, unless a younger
-// cluster is serving already, and has what its members had.
+// gathered checks that a process which goes on without a source has found its former peers, and
+// has what its members had.
 func (fs *firstSync) gathered(l *loader) {
 	missing := slices.Clone(l.peers)
 	for i := range l.Len() { // a former peer of its own name is its predecessor
 		missing = slices.DeleteFunc(missing, func(name member.Name) bool { return name == l.Member(i).Name })
 	}
-	isYounger := func(f catchup.Founding) bool {
-		own := l.status.Saved.Founding
-		return cmp.Or(cmp.Compare(own.Time, f.Time), cmp.Compare(own.Node, f.Node), cmp.Compare(own.Gaps, f.Gaps)) < 0
-	}
-	if len(missing) > 0 && !fs.knowsLoaded(l, isYounger) {
+	if len(missing) > 0 {
 		fs.checker.Fail(check.D6, l.slot, "it goes on without waiting for its former peer %s", missing[0])
 	}
 	for slot, other := range fs.running {
@@ -153,7 +176,7 @@ func (fs *firstSync) gathered(l *loader) {
 func (fs *firstSync) hasSynced(l, source *loader) bool {
 	met := l.members[source.slot].first
 	return source.slot != l.slot && met != never && slices.ContainsFunc(source.stints, func(s stint) bool {
-		return s.founding == l.status.Saved.Founding && s.until >= met-reactsIn && fs.showsAll(l, source, max(met, s.from))
+		return shares(s.lineage, l.status.Saved.Lineage) && s.until >= met-reactsIn && fs.showsAll(l, source, max(met, s.from))
 	})
 }
 
@@ -173,62 +196,17 @@ func (fs *firstSync) showsAll(l, other *loader, before time.Duration) bool {
 	return true
 }
 
-// watch checks from now on that nodes tell whether they are loaded, and do not stay so beside an older cluster.
-func (fs *firstSync) watch() {
-	if fs == nil {
-		return
-	}
-	fs.c.After(reactsIn, fs.watch)
-	for slot, l := range fs.running {
-		if l == nil {
-			continue
-		}
-		_, marked := l.Meta(fs.c.ID(slot), catchup.Key)
-		isIdle := fs.c.Paused(slot) || l.Member(0).Claim.State.Gone() || l.Overdue(fs.clockOf(slot))
-		switch isWrong := marked == isLoaded(l.status) || fs.ignoresOlder(l); {
-		case isIdle || !isWrong:
-			l.wrong = never
-		case l.wrong == never:
-			l.wrong = fs.c.Now()
-		case fs.c.Now()-l.wrong > reactsIn:
-			fs.checker.Fail(check.D6, slot, "it is loaded: %v; it tells the opposite, or knows a loaded member of an older cluster", isLoaded(l.status))
-		}
-	}
-}
-
-// ignoresOlder reports whether a process is loaded, although a live member has told it of an older cluster.
-func (fs *firstSync) ignoresOlder(l *loader) bool {
-	if !isLoaded(l.status) || l.Len() > 1+gatherMax { // larger clusters would take too long
-		return false
-	}
-	return fs.knowsLoaded(l, func(f catchup.Founding) bool { return f.Time < l.status.Saved.Founding.Time })
-}
-
-// knowsLoaded reports whether a live member has told a process that it is loaded, with a founding that meets a condition.
-func (fs *firstSync) knowsLoaded(l *loader, holds func(catchup.Founding) bool) bool {
-	for i := 1; i < l.Len(); i++ {
-		v := l.Member(i)
-		_, marked := l.Meta(v.ID, catchup.Key)
-		text, _ := l.Meta(v.ID, catchup.SavedKey)
-		saved, _ := catchup.ParsePublished(text)
-		if saved.State == catchup.Loaded && holds(saved.Founding) && !marked && !v.Claim.State.Gone() {
-			return true
-		}
-	}
-	return false
-}
-
-// agree waits until the nodes of the core are loaded, as members of one cluster, and reports whether the run goes on.
+// agree waits until the nodes of the core are loaded and have ended their merges, and reports whether the run goes on.
 func (fs *firstSync) agree(core []int) bool {
 	if fs == nil {
 		return true
 	}
 	differs := func(slot int) bool {
 		s := fs.running[slot].status
-		return !isLoaded(s) || s.Saved != fs.running[core[0]].status.Saved
+		return !isLoaded(s) || (!s.Settled && len(core) > 1)
 	}
 	if !fs.await(fs.s.healLimit(), func() bool { return !slices.ContainsFunc(core, differs) }) && fs.goesOn() {
-		fs.checker.Fail(check.D6, core[slices.IndexFunc(core, differs)], "long after the faults it is not loaded, or of another cluster than the others")
+		fs.checker.Fail(check.D6, core[slices.IndexFunc(core, differs)], "long after the faults it is not loaded, or still merges")
 	}
 	return fs.goesOn()
 }

@@ -34,10 +34,10 @@ func (d *discovery) operate() {
 	for _, slot := range left {
 		s := d.c.Machine(slot).Loading()
 		why, _ := errors.AsType[catchup.Error](s.Err)
-		waiting := catchup.New(0, d.c.ID(slot), s.Saved)
+		waiting := catchup.New(0, d.c.ID(slot), catchup.Past{Saved: s.Saved})
 		hasData := func(other int) bool {
 			saved := d.c.Machine(other).Loading().Saved
-			return saved.State == catchup.Loaded && waiting.IsSource(catchup.Member{Saved: saved})
+			return waiting.IsSource(catchup.Member{Report: catchup.Report{Ready: saved.Lineage.Known(), Data: saved.State, Lineage: saved.Lineage}})
 		}
 		isLast := len(left) == 1 // its seeds are gone for good
 		isLost := s.Saved.State == catchup.Syncing && d.oracle.HasCluster() && !slices.ContainsFunc(left, hasData)

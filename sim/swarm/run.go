@@ -66,7 +66,7 @@ func newRun(s *Schedule, opts Options) *run {
 	c, err := sim.NewCluster(sim.Options{
 		Nodes: slots, Seed: uint64(s.Seed), Timing: cfg.timing, Network: s.Network.model(),
 		PayloadMax: cfg.payloadMax, MembersMax: cfg.membersMax, Events: cfg.talk, EventLimits: cfg.limits,
-		KeepDisk: s.Disks, InitialSync: s.hasServices(), Watch: r, Meddle: r.meddler,
+		KeepDisk: s.Disks, InitialSync: true, Watch: r, Meddle: r.meddler,
 	})
 	if err != nil {
 		panic(fmt.Sprintf("swarm: %v", err)) // schedules are validated
@@ -154,7 +154,6 @@ func (r *run) begin() {
 	r.faults.overload.begin()
 	r.witness.watch()
 	r.cleanup.watch()
-	r.firstSync.watch()
 	r.discovery.operate()
 }
 

@@ -22,8 +22,8 @@ type Node interface {
 	Signed(peer, owner member.NodeID, delta *wire.Delta) wire.Message
 	// Announcement returns a message about metadata of a member that this node still waits for; nil if there is none.
 	Announcement(id member.NodeID) wire.Message
-	// AddEcho is called when a digest has been added to a send.
-	AddEcho(now member.Time)
+	// EndDigest is called when a digest has been added to a send.
+	EndDigest(now member.Time, to member.NodeID)
 	// EndView adds the last messages of the answer to a join.
 	EndView(now member.Time, join wire.Seq)
 }
@@ -207,7 +207,7 @@ func (s *Exchanger) sendDigest(now member.Time, with effect.Peer, insist bool) {
 	s.swim.Comparing(now, id)
 	s.out.Open(id, addr, with.Lane)
 	s.out.Add(&s.digest)
-	s.node.AddEcho(now)
+	s.node.EndDigest(now, id)
 	s.out.Report(effect.Event{Kind: effect.SyncStarted, ID: id})
 }
 

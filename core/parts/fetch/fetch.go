@@ -56,6 +56,8 @@ type Fetcher struct {
 	incoming *flow.Receiver
 	out      *effect.Out
 
+	bytes int // of the facts that have arrived during fetches
+
 	fetch
 }
 
@@ -69,15 +71,16 @@ func New(cfg Config) *Fetcher {
 
 // fetch is the state of the last fetch.
 type fetch struct {
-	from      member.NodeID
-	began     member.Time // when the digest was sent, to the millisecond as its echo
-	factsAsOf member.Time // as of when the answer is evidence for facts; see [freshness.Ledger.Weigh]
-	stage     stage
-	source    wire.Stamp                   // what the member's entries say of itself
-	missing   map[member.NodeID]wire.Stamp // of the entries, those that this node neither holds nor has refused
-	target    []byte                       // the body of the member's vector
-	earlier   [][]byte                     // the targets of unfinished fetches from other members; see showsEarlier
-	pending   []wire.Stamp                 // metadata that was announced and not here when the vector came
+	from       member.NodeID
+	began      member.Time // when the digest was sent, to the millisecond as its echo
+	factsAsOf  member.Time // as of when the answer is evidence for facts; see [freshness.Ledger.Weigh]
+	stage      stage
+	askedFacts bool                         // the request for the writes went with the digest
+	source     wire.Stamp                   // what the member's entries say of itself
+	missing    map[member.NodeID]wire.Stamp // of the entries, those that this node neither holds nor has refused
+	target     []byte                       // the body of the member's vector
+	earlier    [][]byte                     // the targets of unfinished fetches from other members; see showsEarlier
+	pending    []wire.Stamp                 // metadata that was announced and not here when the vector came
 
 	generations map[member.NodeID]wire.Generation   // of each owner, the one that is held or waited for
 	announced   map[member.NodeID]freshness.Version // unlike those of Node.Pending, they do not expire on a slow link
@@ -109,7 +112,7 @@ const FollowsMax = 3
 
 // AwaitsVector reports whether the next vector of the member may be for the fetch.
 func (f *Fetcher) AwaitsVector(now member.Time) bool {
-	return f.stage == awaitsVector && now.Sub(f.began) < questionMax
+	return (f.stage == awaitsEntries || f.stage == awaitsVector) && now.Sub(f.began) < questionMax
 }
 
 // MayAdvance reports whether [Fetcher.Status] may have news.
@@ -159,14 +162,18 @@ func (f *Fetcher) Start(now member.Time) {
 	}
 	f.stage, f.began = awaitsEntries, now-now%member.Time(time.Millisecond)
 	if addr, known := f.swim.Addr(f.from); known {
-		f.node.Insist(now, effect.Peer{ID: f.from, Addr: addr, Lane: effect.Stream})
+		source := effect.Peer{ID: f.from, Addr: addr, Lane: effect.Stream}
+		f.node.Insist(now, source)
+		f.out.Open(source.ID, source.Addr, source.Lane)
+		f.out.Add(&wire.Vector{Want: true, Covered: wire.AllSlices})
+		f.askedFacts = f.facts.AskFirst(now, source)
 	}
 }
 
-// OnEntries notes what is missing, if some entries answer the fetch. asked is when their digest was sent.
-func (f *Fetcher) OnEntries(from effect.Peer, entries wire.Entries, asked, factsAsOf member.Time) {
+// OnEntries notes what is missing, if some entries answer the fetch, and reports whether they do. asked is when their digest was sent.
+func (f *Fetcher) OnEntries(from effect.Peer, entries wire.Entries, asked, factsAsOf member.Time) bool {
 	if f.stage != awaitsEntries || from.ID != f.from || from.Lane != effect.Stream || asked < f.began {
-		return
+		return false
 	}
 	f.missing = make(map[member.NodeID]wire.Stamp)
 	f.announced = make(map[member.NodeID]freshness.Version)
@@ -184,8 +191,7 @@ func (f *Fetcher) OnEntries(from effect.Peer, entries wire.Entries, asked, facts
 		}
 	}
 	f.stage, f.factsAsOf = awaitsVector, factsAsOf
-	f.out.Open(from.ID, from.Addr, from.Lane)
-	f.out.Add(&wire.Vector{Want: true, Covered: wire.AllSlices})
+	return true
 }
 
 // Holds reports whether this node has the record and the metadata that a stamp names, or later ones, or does
@@ -254,10 +260,13 @@ func (f *Fetcher) Forgo(id member.NodeID) { delete(f.missing, id) }
 func (f *Fetcher) isUnderWay() bool { return f.stage != idle && f.stage != complete }
 
 // OnMessage notes that a message has arrived, which may have brought data.
-func (f *Fetcher) OnMessage(from effect.Peer, t wire.Type) {
+func (f *Fetcher) OnMessage(from effect.Peer, t wire.Type, size int) {
 	hasData := t == wire.TypeRange || t == wire.TypeDelta || t == wire.TypeState || t == wire.TypeRecord
 	if hasData && from.Lane == effect.Stream && f.isUnderWay() {
 		f.arrived = true
+		if t == wire.TypeRange {
+			f.bytes += size
+		}
 	}
 }
 
@@ -274,7 +283,7 @@ func (f *Fetcher) OnVector(from effect.Peer, v *wire.Vector, body []byte) (handl
 			f.pending = append(f.pending, f.stampOf(id, announced))
 		}
 	}
-	return f.facts.Holding() // the writes are on their way, and would come twice
+	return f.askedFacts || f.facts.Holding() // the writes are on their way, and would come twice
 }
 
 // Status returns the state of the last fetch, which it completes if all has arrived.
@@ -302,9 +311,10 @@ func (f *Fetcher) Status(now member.Time) catchup.Fetch {
 			f.fetch = fetch{stage: complete, progress: f.progress}
 		}
 	}
-	_, coming := f.facts.Coming(now)
+	sender, coming := f.facts.Coming(now)
 	return catchup.Fetch{
 		Answered: isAnswered, Complete: f.stage == complete, Partial: len(f.missing) > 0,
+		Held: f.stage == wanted, Sent: f.began, Sender: sender, Bytes: f.bytes,
 		Progress: f.progress, Arriving: coming > 0, Refuses: f.facts.HasRefused(),
 	}
 }

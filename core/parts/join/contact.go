@@ -33,19 +33,20 @@ type Contact struct {
 }
 
 // OnJoin sends all that this node knows to a node that joins, or refers it to another member. The record of
-// that node came in the same payload. If the member table had no room for it, the join is refused. It reports whether
-// it sends its view.
-func (c *Contact) OnJoin(now member.Time, from effect.Peer, j *wire.Join) (served bool) {
+// that node came in the same payload. If the member table had no room for it, the join is refused.
+func (c *Contact) OnJoin(now member.Time, from effect.Peer, j *wire.Join) {
 	c.reply.Begin(from)
 	if _, known := c.swim.Lookup(from.ID); !known {
 		c.reply.Next()
 		c.addJoinAck(now, j.Seq, wire.JoinFull)
-		return false
+		return
 	}
-	if addr, referred := c.refer(now, from, j); referred {
-		c.reply.Next()
+	addr, referred := c.refer(now, from, j)
+	c.reply.Next()
+	c.node.BeginAnswer(now, from.ID, !referred)
+	if referred {
 		c.out.Add(&wire.Referral{Seq: j.Seq, Addr: addr})
-		return false
+		return
 	}
 	c.reply.AddView(now, j.Seq)
 	c.add(now, from)
@@ -53,7 +54,6 @@ func (c *Contact) OnJoin(now member.Time, from effect.Peer, j *wire.Join) (serve
 	// The timer of a busy node may be seconds late.
 	c.reply.End(now)
 	c.Tick(now)
-	return true
 }
 
 // EndView ends the answer to a join, after all members have been sent.

@@ -117,7 +117,7 @@ func (c *Contact) substitute(now member.Time, joiner member.NodeID) (id member.N
 	return id, ok
 }
 
-// established returns a random member that has been alive for longer than a rush lasts, and is loaded.
+// established returns a random member that has been alive for longer than a rush lasts, and has published no mark.
 func (c *Contact) established(now member.Time, joiner member.NodeID) (member.NodeID, bool) {
 	for _, candidate := range c.swim.Contacts(nil, candidatesMax) {
 		v, _ := c.swim.Lookup(candidate.ID)

@@ -1,10 +1,14 @@
-// Package loading runs the first sync of a node. Package catchup has the rules for when a node has its cluster's
-// data, and sends nothing. This package shows it the members, and carries out what it decides: it publishes the
-// node's state in its metadata, and has package fetch ask a member for the data.
+// Package loading runs the initial sync of a node. Package catchup has the rules for when a node has its cluster's
+// data, and sends nothing. This package learns the states of members, and carries out what catchup decides.
+//
+// A state is never broadcast, so a start costs each node the same in a cluster of any size. It travels with the
+// answer to a join, with a digest and its answer, and to members that have asked for it.
 //
 //   - loader.go: the news that may change a decision, and how often one is made;
 //   - look.go: what package catchup sees, and what becomes of its decision;
-//   - quiet.go: a node that publishes nothing of its state.
+//   - states.go: the messages;
+//   - peers.go: what is kept of them;
+//   - legacy.go: members of releases 0.5 and 0.6, which publish their state as metadata.
 //
 // core/testdata/29-first-sync.txt and 30-founding.txt show the result.
 package loading

@@ -13,6 +13,7 @@ import (
 	"github.com/hearsay-gossip/hearsay/core/metadata"
 	"github.com/hearsay-gossip/hearsay/core/swim"
 	"github.com/hearsay-gossip/hearsay/member"
+	"github.com/hearsay-gossip/hearsay/wire"
 )
 
 // Node is what a [Loader] needs of other parts.
@@ -24,10 +25,6 @@ type Node interface {
 	FetchMayAdvance() bool
 	// Known yields all members of the table, as the census sees them.
 	Known() iter.Seq[census.Member]
-	// MetadataPending reports whether metadata of a member was announced and has not arrived yet.
-	MetadataPending(id member.NodeID) bool
-	// Zone returns the zone of a member; "" if it has none.
-	Zone(id member.NodeID) string
 	// Wall returns the time of the cluster, in nanoseconds since 1970.
 	Wall(now member.Time) int64
 }
@@ -47,17 +44,13 @@ type Config struct {
 // Options say how a node begins.
 type Options struct {
 	Saved catchup.Saved
-	// UnnamedPeers is set if the node has had members whose names it does not know. It then waits for a loaded one.
+	// HasPeers is set if the node has the addresses of former members. With UnnamedPeers it has neither their names nor
+	// seeds, and waits for a ready one.
+	HasPeers     bool
 	UnnamedPeers bool
-	// Quiet makes the node publish nothing of its state while it simply joins, has no shared facts, and gets
-	// no [Loader.Speak]. Each member would check a signature for it, which takes longer than the rest of a join. Others take it for
-	// loaded, so it answers no fetch while it may lack something.
-	Quiet bool
-	// Saves is set if the driver answers [catchup.Status.AwaitsDisk] with [Loader.OnFoundingSaved].
-	Saves bool
 }
 
-// Loader gets a node its cluster's data. Until [Loader.Begin], the node counts as loaded, and publishes nothing about that.
+// Loader gets a node its cluster's data. Until [Loader.Begin], the node counts as ready, and says so only if it is asked.
 type Loader struct {
 	node     Node
 	id       member.NodeID
@@ -69,22 +62,34 @@ type Loader struct {
 	out      *effect.Out
 
 	machine *catchup.Machine // nil until Begin
-	status  catchup.Status
 
-	unnamedPeers, lacksKey, quiet bool
-	mustSave                      bool                   // see [catchup.Sight.MustSave]
-	misled                        map[member.NodeID]bool // see [Loader.OnDigest]
-	contact                       member.NodeID          // see onJoined; zero once the node is loaded
-	silent                        []netip.AddrPort       // see SilentSeeds
+	// The last decision.
+	status catchup.Status
+	report catchup.Report
+	seq    uint64 // counts the reports
+	source member.NodeID
+	silent []netip.AddrPort // see SilentSeeds
+
+	unnamedPeers, lacksKey bool
+
+	peers     peers
+	hasLegacy bool // a member of an earlier release may be live
+	size      stableSize
+	cursor    int            // the member that was considered last for a question
+	message   wire.SyncState // reused
+
+	contact member.NodeID // the member that has ended a join in this step
+	fetching  member.NodeID  // the member of the last fetch
+	answering member.NodeID  // the same, in the step in which it answers
+	answer    catchup.Report // its state at that time
 
 	known    int          // members in the table at the last look; those that died long ago are added without an event
-	hadFacts bool         // at the last look
 	nextLook effect.Timer // it is stopped while only news can change the decision
 	allowed  member.Time  // from when a look fits the rate
 }
 
 const (
-	// A look reads all members. So that looks take a small share of the time, there is one in lookEvery and lookShare
+	// A look may read all members. So that looks take a small share of the time, there is one in lookEvery and lookShare
 	// for each member, which is some twenty times what it takes. Up to lookBurst come at once, which is enough for a small sync.
 	lookEvery = 20 * time.Millisecond
 	lookShare = 25 * time.Microsecond
@@ -95,16 +100,20 @@ const (
 func New(cfg Config) *Loader {
 	return &Loader{
 		node: cfg.Node, id: cfg.ID, swim: cfg.Swim, metadata: cfg.Metadata, facts: cfg.Facts, ledger: cfg.Ledger, search: cfg.Search, out: cfg.Out,
+		report: catchup.Report{Ready: true, Data: catchup.Loaded}, cursor: int(cfg.ID[0])<<8 | int(cfg.ID[1]),
 	}
 }
 
 // Begin makes the node look for its cluster's data.
 func (l *Loader) Begin(now member.Time, o Options) {
-	l.machine, l.unnamedPeers, l.quiet = catchup.New(now, l.id, o.Saved), o.UnnamedPeers, o.Quiet
-	l.mustSave = o.Saves
+	l.machine = catchup.New(now, l.id, catchup.Past{Saved: o.Saved, HasPeers: o.HasPeers || l.search.HasFormer(), HasFacts: l.factsHash() != 0})
+	l.unnamedPeers = o.UnnamedPeers
 	l.nextLook.Set(now)
 	l.allowed = now.Add(-lookBurst * lookEvery)
 }
+
+// HasBegun reports whether Begin was called.
+func (l *Loader) HasBegun() bool { return l.machine != nil }
 
 // Status returns whether the node has its cluster's data.
 func (l *Loader) Status() catchup.Status { return l.status }
@@ -133,15 +142,10 @@ func (l *Loader) SetLacksKey(now member.Time, lacks bool) {
 	l.hurry(now)
 }
 
-// OnFoundingSaved notes that the disk has the node's founding, or has failed.
-func (l *Loader) OnFoundingSaved(now member.Time) {
-	l.mustSave = false
-	l.nextLook.Hasten(now)
-}
-
 // Expect makes the node wait for the members of an earlier epoch, up to a time.
 func (l *Loader) Expect(now member.Time, names []member.Name, until member.Time) {
 	l.search.Expect(names, until)
+	l.hurry(now)
 	l.ledger.OnMembers(now)
 }
 
@@ -180,7 +184,7 @@ func (l *Loader) Bootstrap(now member.Time) (busy bool) {
 	if err.Cause == catchup.ErrLoading { //nolint:errorlint // nor is this
 		return true
 	}
-	l.machine.Bootstrap(l.sight(now))
+	l.machine.Bootstrap(now, l.sight(now))
 	l.search.End()
 	l.nextLook.Set(now)
 	l.allowed = min(l.allowed, now)
@@ -193,40 +197,45 @@ func (l *Loader) OnEvents(now member.Time) {
 	if l.machine == nil {
 		return
 	}
-	l.speakOfData(now)
-	if l.machine.IsEmpty() && l.hasFacts() && (!l.hadFacts || l.swim.Live() == 1) {
-		l.nextLook.Hasten(now)
-	}
-	waits := l.status.Err != nil || !l.nextLook.Stopped()
-	changed := l.nextLook.Due(now) || (waits && (l.node.FetchMayAdvance() || l.swim.Len() != l.known))
+	l.answering, l.contact = member.NodeID{}, member.NodeID{}
+	l.size.note(now, l.swim.Live(), l.status.Settled)
+	changed := l.nextLook.Due(now) || (!l.status.Settled && (l.node.FetchMayAdvance() || l.swim.Len() != l.known))
 	for i := range l.out.Events {
-		e := &l.out.Events[i]
-		if e.Kind == effect.JoinDone {
-			l.search.OnAnswer(e.Addr)
-			l.onJoined(e.ID)
-		}
-		matters := e.Kind == effect.JoinDone || e.Claim.State.Valid() || e.Kind == effect.MetaSet || e.Kind == effect.MetaDeleted
-		changed = changed || (waits && matters) || l.showsSource(e)
+		changed = l.onEvent(now, &l.out.Events[i]) || changed
 	}
 	switch {
 	case !changed:
 	case l.swim.IsGone(l.id):
 		l.nextLook.Stop()
-	case now < l.allowed:
+	case now < l.allowed && !l.isAtRest():
 		l.nextLook.Set(l.allowed)
 	default:
 		pause := lookEvery + time.Duration(l.swim.Len())*lookShare
-		l.allowed = max(l.allowed, now.Add(-lookBurst*pause)).Add(pause)
+		l.allowed = max(min(l.allowed, now), now.Add(-lookBurst*pause)).Add(pause)
 		l.look(now)
+	}
+	if !l.contact.IsZero() && l.source.IsZero() { // no fetch asks for its facts
+		addr, _ := l.swim.Addr(l.contact)
+		l.facts.AskFirst(now, effect.Peer{ID: l.contact, Addr: addr, Lane: effect.Stream})
 	}
 }
 
-// showsSource reports whether an event is about a member from which the node would sync.
-func (l *Loader) showsSource(e *effect.Event) bool {
-	isAboutState := e.Claim.State.Valid() || catchup.OwnsKey(e.Key)
-	if e.ID == l.id || !isAboutState {
+// isAtRest reports whether the node is ready and fetches nothing. It must then act on news at once, before its clients hear of
+// a member whose data it lacks.
+func (l *Loader) isAtRest() bool { return l.status.Err == nil && l.source.IsZero() }
+
+// onEvent reports whether an event may change the decision.
+func (l *Loader) onEvent(now member.Time, e *effect.Event) bool {
+	if e.Kind == effect.JoinDone {
+		l.search.OnAnswer(e.Addr)
+		l.contact = e.ID
+		if l.isLegacy(e.ID) {
+			l.peers.add(now, e.ID).contact = true
+		}
+	} else if !e.Claim.State.Valid() && !catchup.OwnsKey(e.Key) {
 		return false
 	}
-	_, state, known := l.swim.Reach(e.ID)
-	return known && !state.Gone() && l.machine.IsSource(l.published(e.ID))
+	isLegacy := l.isLegacy(e.ID)
+	l.hasLegacy = l.hasLegacy || isLegacy
+	return !l.status.Settled || l.peers.byID[e.ID] != nil || (isLegacy && l.isOlder(l.published(e.ID).Lineage))
 }

@@ -1,87 +1,129 @@
 package loading
 
 import (
+	"github.com/hearsay-gossip/hearsay/core/broadcast"
 	"github.com/hearsay-gossip/hearsay/core/catchup"
 	"github.com/hearsay-gossip/hearsay/member"
-	"github.com/hearsay-gossip/hearsay/wire"
 )
 
 // look makes one step of the machine, and carries out its decision.
 func (l *Loader) look(now member.Time) {
-	s := l.sight(now)
-	d := l.machine.Step(now, s)
-	l.status, l.silent = d.Status, nil
+	d := l.machine.Step(now, l.sight(now))
+	l.status, l.source, l.silent = d.Status, d.Source, nil
 	l.nextLook.Set(l.machine.Deadline(now))
-	if d.Err == nil { // its join says nothing of a cluster that it meets later
-		l.contact = member.NodeID{}
-	}
-	l.known, l.hadFacts = l.swim.Len(), s.HasFacts
-	if d.Mark == catchup.MarkSearching && d.Saved.State == catchup.Searching && len(s.Members) > 0 {
+	l.known = l.swim.Len()
+	if d.Report.Expects && d.Saved.State == catchup.Searching && l.swim.Live() > 1 {
 		l.silent = l.search.Silent()
 	}
-	l.quiet = l.quiet && !concernsOthers(&d, s)
-	if !l.quiet {
-		l.publishDecision(now, &d, s.Mark)
-	}
+	l.setReport(now, d.Report)
+	l.updatePublished(now)
+	l.ask(now, d.Ask, d.AskSince)
 	if !d.Fetch.IsZero() {
+		l.fetching, l.answer = d.Fetch, catchup.Report{}
 		l.node.Fetch(d.Fetch)
 	}
+	if p := l.peers.byID[d.Fetched]; p != nil {
+		p.wanted = false
+	}
+	if d.Abandon {
+		l.facts.Abandon(now)
+	}
+	l.peers.remove(func(p *peer) bool {
+		if d.Settled && (p.state == nil || !l.machine.IsSource(p.member())) {
+			return true
+		}
+		return !l.isLive(p.id) && now.Sub(p.heard) >= catchup.Patience // until then its record may be on the way
+	})
 }
 
-// publishDecision tells the members of a decision. mark is what they were told last.
-func (l *Loader) publishDecision(now member.Time, d *catchup.Decision, mark catchup.Mark) {
-	// Reserved keys have room of their own, and a key that is deleted here exists.
-	if d.Publish != nil {
-		_ = l.metadata.Put(now, catchup.SavedKey, d.Publish)
-	}
-	switch {
-	case d.Mark == mark:
-	case d.Mark == catchup.Unmarked:
-		_ = l.metadata.Delete(now, catchup.Key)
-	default:
-		_ = l.metadata.Put(now, catchup.Key, []byte(d.Mark))
-	}
-}
-
-// sight returns what the machine needs for a decision. The members of this node's zone come first.
+// sight returns what the machine needs for a decision.
 func (l *Loader) sight(now member.Time) *catchup.Sight {
 	s := &catchup.Sight{
-		Found: l.search.Found(l.node.Known()), Refused: l.lacksKey, Mark: l.published(l.id).Mark,
-		Fetch: l.node.Fetched(now), HasFacts: l.hasFacts(), HasAll: l.hasAllByJoin(), MustSave: l.mustSave,
-		Wall: l.node.Wall(now), Members: make([]catchup.Member, 0, l.swim.Live()),
+		Members: make([]catchup.Member, 0, len(l.peers.all)), Others: l.swim.Live() - 1, Found: l.found, Rank: l.rank, Refused: l.lacksKey,
+		Fetch: l.node.Fetched(now), Answer: l.answer, Facts: l.factsHash(), Hidden: l.facts.Holding(), Wall: l.node.Wall(now),
 	}
-	s.Found.Missing = s.Found.Missing || l.unnamedPeers
-	var far []catchup.Member
-	zone := l.node.Zone(l.id)
-	for i := 1; i < l.swim.Len(); i++ {
-		switch id := l.swim.IDOf(i); {
-		case l.swim.IsGone(id):
-		case zone == "" || l.node.Zone(id) == zone:
-			s.Members = append(s.Members, l.published(id))
-		default:
-			far = append(far, l.published(id))
+	for _, p := range l.peers.all {
+		if l.isCurrent(p) {
+			p.wanted = p.wanted && (p.state.Facts != s.Facts || s.Hidden)
+			s.Members = append(s.Members, p.member())
 		}
 	}
-	s.Members = append(s.Members, far...)
+	if l.hasLegacy {
+		l.addLegacy(now, s)
+	}
+	if zone := l.zone(l.id); zone != "" {
+		for i := range s.Members {
+			s.Members[i].Near = l.zone(s.Members[i].ID) == zone
+		}
+		s.Neighbor = l.neighbor(zone, s)
+	}
 	return s
 }
 
-// published returns what a member says of its data.
-func (l *Loader) published(id member.NodeID) catchup.Member {
-	mark, _ := l.metadata.Lookup(id, catchup.Key)
-	value, _ := l.metadata.Lookup(id, catchup.SavedKey)
-	saved, brings := catchup.ParsePublished(value)
-	_, version := l.metadata.Stamp(id)
-	tells := l.swim.Supports(id, wire.FeatureSave)
-	isQuiet := tells && len(mark) == 0 && len(value) == 0
-	return catchup.Member{
-		ID: id, Mark: catchup.Mark(mark), Saved: saved, Brings: brings, Empty: catchup.SaysEmpty(value),
-		Unread: version == 0 || isQuiet || l.node.MetadataPending(id), Tells: tells,
+// neighborsMax is how many members of its zone must turn out to have no data before a node stops trying others.
+const neighborsMax = 3
+
+// neighbor returns [catchup.Sight.Neighbor].
+func (l *Loader) neighbor(zone string, s *catchup.Sight) member.NodeID {
+	tried := 0
+	for i := range s.Members {
+		if s.Members[i].Near {
+			tried++
+		}
 	}
+	fits := func(id member.NodeID) bool {
+		_, state, _ := l.swim.Reach(id)
+		return state == member.Alive && l.zone(id) == zone && l.tells(id) && !l.isCurrent(l.peers.byID[id])
+	}
+	if fits(l.fetching) {
+		return l.fetching
+	}
+	others := l.swim.Len() - 1
+	for i := 0; i < others && tried < neighborsMax; i++ {
+		if id := l.swim.IDOf(1 + (int(l.id[0])+i)%others); fits(id) { // so that new nodes do not share one uplink
+			return id
+		}
+	}
+	return member.NodeID{}
 }
 
-// hasFacts reports whether this node knows any write of a shared fact.
-func (l *Loader) hasFacts() bool {
+// zone reads the metadata, since that may have come in this step.
+func (l *Loader) zone(id member.NodeID) string {
+	zone, _ := l.metadata.Lookup(id, broadcast.ZoneKey)
+	return string(zone)
+}
+
+func (l *Loader) found() catchup.Found {
+	found := l.search.Found(l.node.Known())
+	found.Missing = found.Missing || l.unnamedPeers
+	return found
+}
+
+func (l *Loader) rank() (lower int) {
+	for id := range l.swim.Others() {
+		if id.Compare(l.id) > 0 {
+			break
+		}
+		lower++
+	}
+	return lower
+}
+
+func (l *Loader) isLive(id member.NodeID) bool {
+	_, state, known := l.swim.Reach(id)
+	return known && !state.Gone()
+}
+
+// isCurrent reports whether a peer, which may be nil, is a live member that has told its state in its present run.
+func (l *Loader) isCurrent(p *peer) bool {
+	if p == nil || p.state == nil || !l.isLive(p.id) || !l.tells(p.id) {
+		return false
+	}
+	epoch, _ := l.swim.EpochOf(p.id)
+	return p.state.Epoch >= epoch
+}
+
+func (l *Loader) factsHash() uint64 {
 	roots, _ := l.facts.Roots()
-	return roots.Context != 0
+	return roots.Context
 }

@@ -47,11 +47,11 @@ type Driver struct {
 	watchers   *watchers.Table
 	freshness  publishedFreshness
 	loading    atomic.Pointer[Loading]
-	asked      atomic.Bool   // see AskLoading
-	ready      atomic.Bool   // see Ready
-	joined     chan struct{} // see Joined
-	valve      backpressure.Valve
-	traffic    transport.Counters // of datagrams; not every transport counts
+
+	ready   atomic.Bool   // see Ready
+	joined  chan struct{} // see Joined
+	valve   backpressure.Valve
+	traffic transport.Counters // of datagrams; not every transport counts
 
 	ctx     context.Context // ends when the node is to stop
 	cancel  context.CancelFunc

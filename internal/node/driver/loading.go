@@ -19,17 +19,6 @@ type Loading struct {
 // Loading returns whether the node has its cluster's data.
 func (d *Driver) Loading() *Loading { return d.loading.Load() }
 
-// AskLoading is like Loading for the program. A node that was quiet then tells its members, too.
-func (d *Driver) AskLoading() *Loading {
-	if !d.asked.Load() && !d.asked.Swap(true) {
-		d.post(func(l *Loop) { l.Step(core.Speak{}) })
-	}
-	return d.Loading()
-}
-
-// FoundingSaved answers [catchup.Status.AwaitsDisk].
-func (d *Driver) FoundingSaved() { d.post(func(l *Loop) { l.Step(core.FoundingSaved{}) }) }
-
 func (d *Driver) replaceLoading(s catchup.Status, ended bool) {
 	if old := d.loading.Swap(&Loading{s, ended, make(chan struct{})}); old != nil {
 		close(old.Replaced)
@@ -55,7 +44,7 @@ func (l *Loop) publishLoading() {
 	if old != nil && (old.Ended || old.Status == s) {
 		return
 	}
-	if old != nil && s.Err == nil {
+	if old != nil && s.Err == nil && !s.Stale && !s.Joining {
 		l.DeliverEvents()
 	}
 	l.PublishFacts()

@@ -262,7 +262,7 @@ func (l *Loop) Step(in core.Input) {
 	}
 	out := l.Machine.Step(now, in)
 	l.traceStep(in, out)
-	if l.Machine.Loading().Err != nil { // before readers hear of a member that has more
+	if s := l.Machine.Loading(); s.Err != nil || s.Stale || s.Joining { // before readers hear of a member that has more
 		l.publishLoading()
 	}
 	if len(out.Packets) > 0 { // they may tell others of facts that readers here do not see yet

@@ -133,9 +133,8 @@ func (d *Driver) newLoop(cfg *Config, at place) (*Loop, error) {
 	if cfg.CatchUp != nil {
 		saved = *cfg.CatchUp
 	}
-	quiet := cfg.Save == nil && len(cfg.Seeds) == 1 // with several seeds, two new nodes could take each other for loaded
 	machine.Step(0, &core.CatchUp{
-		Saved: saved, Quiet: quiet, Saves: cfg.Save != nil, UnnamedPeers: len(cfg.Peers) > 0 && len(cfg.PeerNames)+len(cfg.Seeds) == 0,
+		Saved: saved, HasPeers: len(cfg.Peers) > 0, UnnamedPeers: len(cfg.Peers) > 0 && len(cfg.PeerNames)+len(cfg.Seeds) == 0,
 	})
 	id, wall := cfg.Identity.ID(), d.base.Round(0)
 	l = &Loop{

@@ -1,0 +1,229 @@
+package catchup
+
+import (
+	"cmp"
+	"encoding/binary"
+	"errors"
+	"slices"
+	"time"
+
+	"github.com/hearsay-gossip/hearsay/member"
+)
+
+// A node that finds no source may be the first of its cluster, or all members may be restarting. It bootstraps, and so
+// takes its data for complete, after these steps:
+//
+//  1. It expects nobody. One seed has answered, each other one has too or refuses connections, and its former peers
+//     are present or have ended. After Patience it does without the absent ones, but a node that has seeds never goes on alone.
+//  2. It has the turn. Members take turns in the order of their IDs, so usually one node pays for the next two steps,
+//     and the others sync from it.
+//  3. Each live member has said that it is not ready, and expects nobody either.
+//  4. It has fetched from the members that have other facts.
+//
+// A node that may have a part of a cluster's facts needs a member that has had all of them, or [Machine.Bootstrap].
+
+const (
+	// settle is how long the number of members must stay the same before starting members decide
+	// that nobody is ready. The answers to joins that were made together arrive within it.
+	settle = 300 * time.Millisecond
+	// turnLength is how long a node waits for each member that has a lower ID.
+	turnLength = 3 * time.Second
+	// gatherMax is how many starting members a node fetches from. One would do if all had kept their disks.
+	gatherMax = 8
+)
+
+// bootstrap is how far a searching node has got.
+type bootstrap struct {
+	lost member.NodeID // its last source, if it had one
+	// free is when it finished step 1, turn when step 2 ends, and polled when step 3 began. Each is 0 until it is known.
+	free, turn, polled member.Time
+	fetched            []Member
+}
+
+func (m *Machine) whileSearching(now member.Time, s *Sight) (Decision, event) {
+	if s.has(m.IsSource) {
+		return Decision{}, found
+	}
+	hasClusterFacts := func(o Member) bool { return o.Data == Syncing || (o.Data == Loaded && o.Facts != 0) }
+	if m.saved.State == Searching && s.has(hasClusterFacts) { // anti-entropy brings them in any order
+		m.saved.State = Syncing
+	}
+	d, isFree := m.awaitExpected(now, s)
+	switch {
+	case !isFree:
+		m.search.free, m.search.polled = 0, 0
+	case s.Others == 0:
+		m.goOn(s)
+		return d, isolated
+	case m.hasTurn(now, s) && m.poll(now, s, &d):
+		return m.gather(now, s)
+	}
+	m.fetcher = fetcher{}
+	// While members keep arriving, their contacts tell the node all that it needs.
+	isUrgent := now == m.entered || (len(s.Members) == 0 && now == m.company.changed)
+	if d.Ask == 0 && m.search.polled == 0 && (isUrgent || now.Sub(m.company.changed) >= askMin) {
+		m.askSome(now, &d, isUrgent)
+	}
+	return d, none
+}
+
+// awaitExpected is step 1. It returns why the node is not ready, and whether it only waits for its members.
+func (m *Machine) awaitExpected(now member.Time, s *Sight) (d Decision, isFree bool) {
+	patient := now.Sub(m.entered) < Patience
+	why := Error{Cause: m.expected(s, patient)}
+	switch {
+	case errors.Is(why.Cause, ErrNoName): // there is no address that could answer soon
+		why.Shows, why.Stuck = Everything, m.saved.State != Loaded
+	case now.Sub(m.entered) >= FactsAfter && m.search.lost.IsZero():
+		why.Shows = Facts
+	}
+	switch {
+	case s.Refused && m.saved.State == Searching:
+		why, d.Report.Refused = Error{Cause: ErrRefused}, true
+	case s.has(func(o Member) bool { return o.Refused }):
+		why = Error{Cause: ErrRefused}
+	case m.saved.State == Syncing && !s.has(m.completes):
+		why = partial(s, why, patient)
+	case why.Cause != nil && patient:
+		d.Report.Expects = m.saved.State != Syncing // otherwise it has found what it was looking for
+	case why.Cause != nil && s.Others == 0:
+		why.Shows, why.Stuck = Everything, true
+	default:
+		why.Cause, why.Stuck, isFree = ErrStarting, false, true
+	}
+	d.Err = why
+	return d, isFree
+}
+
+// expected returns whom the node itself waits for; nil if nobody.
+func (m *Machine) expected(s *Sight, patient bool) error {
+	if _, isBack := find(s.Members, m.search.lost); !isBack && !m.search.lost.IsZero() {
+		return ErrLost
+	}
+	found := s.Found()
+	isNew, hasSeed := m.saved.State != Loaded, found.Met && s.Others > 0
+	// After a while, a node that was loaded takes a name without an address for hosts that are gone.
+	awaitsName := isNew || (patient && !m.saved.Bootstrapped)
+	switch {
+	case found.Seeded && !hasSeed:
+		return ErrNoSeed
+	case found.Missing && patient:
+		return ErrPeers
+	case found.Nameless && awaitsName && !hasSeed:
+		if found.EmptyList {
+			return ErrEmptyList
+		}
+		return ErrNoName
+	case found.Silent && isNew: // a node that was loaded knows its peers better than its seeds do
+		return ErrSilent
+	}
+	return nil
+}
+
+// partial returns the error of a node that has not finished its initial sync, and has no source. why is what it
+// would say otherwise.
+func partial(s *Sight, why Error, patient bool) Error {
+	if why.Cause == nil || (!patient && s.Others > 0) {
+		why.Cause = ErrLost
+	}
+	if !patient {
+		why.Shows = Everything
+	}
+	why.Stuck = !patient || errors.Is(why.Cause, ErrLost) || errors.Is(why.Cause, ErrNoName)
+	return why
+}
+
+// hasTurn is step 2.
+func (m *Machine) hasTurn(now member.Time, s *Sight) bool {
+	b := &m.search
+	if now.Sub(m.company.changed) < settle {
+		return false
+	}
+	b.free = cmp.Or(b.free, now)
+	isOut := func(o Member) bool { return o.Data == Syncing && o.ID.Compare(m.id) < 0 && m.saved.State == Loaded }
+	b.turn = b.free.Add(time.Duration(s.Rank()-len(s.filter(isOut))) * turnLength)
+	return now >= b.turn
+}
+
+// poll is step 3. It reports whether that is done. Members that expect somebody are waited for up to Patience.
+func (m *Machine) poll(now member.Time, s *Sight, d *Decision) bool {
+	isFirst := m.search.polled == 0
+	if isFirst {
+		m.search.polled = now
+	}
+	since, patient := m.search.polled.Add(-askMin), now.Sub(m.company.began) < Patience
+	if !s.hasUnknown() && !s.has(func(o Member) bool { return o.Heard < since || (o.Expects && patient) }) {
+		return true
+	}
+	if isFirst || now >= m.nextAsk() || m.asked < m.company.changed {
+		d.Ask, d.AskSince = s.Others, since
+	}
+	return false
+}
+
+// gather is step 4. It fetches from at least one member, for the metadata. Unless the node has a part of the
+// facts, it can do without members that do not answer.
+func (m *Machine) gather(now member.Time, s *Sight) (Decision, event) {
+	b := &m.search
+	left := s.filter(func(o Member) bool {
+		_, isFetched := find(b.fetched, o.ID)
+		return !isFetched && (len(b.fetched) == 0 || s.mayLackFactsOf(o))
+	})
+	if m.saved.State == Syncing && !slices.ContainsFunc(b.fetched, m.completes) {
+		left = s.filter(m.completes)
+	} else if len(left) == 0 || len(b.fetched) >= gatherMax || m.fetcher.stalled(now) {
+		m.goOn(s)
+		return Decision{}, done
+	}
+	slices.SortStableFunc(left, func(a, b Member) int {
+		return cmp.Or(trueFirst(a.Data == Loaded, b.Data == Loaded), trueFirst(s.mayLackFactsOf(a), s.mayLackFactsOf(b)))
+	})
+	ask, complete := m.fetcher.step(now, s.Fetch, left)
+	if complete {
+		o, _ := find(left, m.fetcher.source)
+		b.fetched, m.fetcher = append(b.fetched, o), fetcher{}
+		return m.gather(now, s)
+	}
+	return Decision{Status: Status{Err: m.fetcher.reason(now)}, Fetch: ask}, none
+}
+
+// goOn makes the node loaded with what it has.
+func (m *Machine) goOn(s *Sight) {
+	lineage := m.saved.Lineage
+	for _, o := range m.search.fetched {
+		if o.Data == Loaded {
+			lineage = lineage.Union(o.Lineage)
+		}
+	}
+	if m.saved.State == Loaded && s.Facts != 0 {
+		lineage = cmp.Or(lineage, ancient())
+	}
+	m.saved.State = Loaded
+	m.saved.Lineage = cmp.Or(lineage, Lineage{{Time: s.Wall, Node: binary.BigEndian.Uint64(m.id[:])}})
+}
+
+// Bootstrap is an operator's decision that a searching or syncing node goes on with what it has. It also decides for the
+// members that wait with the node. If there are sources, which do not send what they have, the node stays in their
+// cluster. The next step shows the result.
+func (m *Machine) Bootstrap(now member.Time, s *Sight) {
+	if sources := m.sources(s); len(sources) > 0 {
+		m.inherit(s, sources[0])
+		m.enter(now, done)
+		return
+	}
+	var awaited Lineage
+	if m.saved.State != Loaded {
+		awaited, m.saved.Lineage = m.saved.Lineage, Lineage{}
+	}
+	for _, o := range s.filter(func(o Member) bool { return o.Data == Syncing && !m.saved.Lineage.continues(o.Lineage) }) {
+		awaited = awaited.Union(o.Lineage)
+	}
+	m.saved.Lineage = m.saved.Lineage.Union(awaited.withGap())
+	m.goOn(s)
+	m.saved.Bootstrapped = s.Others == 0
+	if m.phase == searching && s.Others == 0 {
+		m.enter(now, isolated)
+		return
+	}
+	m.enter(now, done)
+}

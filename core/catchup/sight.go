@@ -1,0 +1,125 @@
+package catchup
+
+import (
+	"slices"
+
+	"github.com/hearsay-gossip/hearsay/member"
+)
+
+// Report is what a node tells members that ask for its state.
+type Report struct {
+	// Ready is set if it has its cluster's data.
+	Ready bool
+	// Lone is set if it has data that belongs to no cluster but itself.
+	Lone bool
+	// Expects is set while it waits for seeds, former peers or a source. Others do not bootstrap beside it.
+	Expects bool
+	// Refused is set if it knows of a cluster whose ring key it lacks.
+	Refused bool
+	// Data and Lineage are those of [Saved]. Data is never [Unsure].
+	Data    State
+	Lineage Lineage
+	// Facts is the hash of the writes of shared facts that it knows; 0 if there are none.
+	Facts uint64
+}
+
+// Member is another live member whose state is known.
+type Member struct {
+	ID member.NodeID
+	Report
+	Heard member.Time // when that was
+	// Contact is set if it has answered a join of this node, and Near if it is in the same zone.
+	Contact, Near bool
+	// Wanted is set from when [Machine.Wants] has held for it until [Decision.Fetched] names it, or it has the same facts.
+	Wanted bool
+	// Weight is the highest that [Machine.Weigh] has returned for it.
+	Weight Weight
+}
+
+// Weight says what a node gives up while it lacks the data of a member's cluster.
+type Weight uint8
+
+// The weights.
+const (
+	// Light changes nothing for the node's clients.
+	Light Weight = iota
+	// Foreign makes the node say that it is stale.
+	Foreign
+	// Heavy makes it wait.
+	Heavy
+)
+
+// Sight is what a node knows at one moment.
+type Sight struct {
+	// Members are those whose state is known, in the order in which they told it. Others counts all other live members.
+	Members []Member
+	Others  int
+	// Neighbor is a member of the node's zone whose state is not known; zero if there is none.
+	Neighbor member.NodeID
+	// Found returns what has become of the seeds and former peers, and Rank how many live members have a
+	// lower ID than the node. Both read all members.
+	Found func() Found
+	Rank  func() int
+	// Refused is set if a node of the cluster uses a key that this node lacks. That is not authenticated, so
+	// it only keeps a node that has never seen a cluster from bootstrapping, and those that it meets.
+	Refused bool
+	// Fetch is the state of the last fetch that a [Decision] has asked for, and Answer the report that came with it.
+	Fetch  Fetch
+	Answer Report
+	// Facts is the [Report.Facts] of the node. Hidden is set while its readers do not see all of them yet.
+	Facts  uint64
+	Hidden bool
+	// Unnamed is the likely lineage of members that name none, if any is known.
+	Unnamed Lineage
+	// Wall is the time in nanoseconds since 1970. It only makes the name of a new cluster unique.
+	Wall int64
+}
+
+// Decision is what the node has to do after a step.
+type Decision struct {
+	Status
+	Report Report
+	// Fetch is the member to ask for all that it knows; zero means none. A fetch replaces the one before it.
+	// With Abandon, the node also gives up the transfer of facts that is arriving.
+	Fetch   member.NodeID
+	Abandon bool
+	// Source is the member from which the node syncs, and Fetched the one of which it has just got all. Both may be zero.
+	Source, Fetched member.NodeID
+	// Ask is how many members to ask for their state, of those that have not told it since AskSince or expect somebody.
+	Ask      int
+	AskSince member.Time
+}
+
+func (s *Sight) has(wanted func(Member) bool) bool { return slices.ContainsFunc(s.Members, wanted) }
+
+func (s *Sight) filter(wanted func(Member) bool) (members []Member) {
+	for _, o := range s.Members {
+		if wanted(o) {
+			members = append(members, o)
+		}
+	}
+	return members
+}
+
+// without returns the sight in which a member is no longer wanted.
+func (s Sight) without(fetched member.NodeID) *Sight {
+	s.Members = slices.Clone(s.Members)
+	for i := range s.Members {
+		s.Members[i].Wanted = s.Members[i].Wanted && s.Members[i].ID != fetched
+	}
+	return &s
+}
+
+func (s *Sight) hasUnknown() bool { return len(s.Members) < s.Others }
+
+// mayLackFactsOf reports whether a member may have facts that the node's readers do not see.
+func (s *Sight) mayLackFactsOf(o Member) bool {
+	return o.Facts != 0 && (o.Facts != s.Facts || s.Hidden)
+}
+
+func find(members []Member, id member.NodeID) (Member, bool) {
+	if i := slices.IndexFunc(members, func(o Member) bool { return o.ID == id }); i >= 0 {
+		return members[i], true
+	}
+	return Member{}, false
+}

@@ -1,0 +1,118 @@
+package catchup
+
+import (
+	"cmp"
+	"slices"
+)
+
+// IsSource reports whether the node would sync from a member now.
+func (m *Machine) IsSource(o Member) bool {
+	switch m.phase {
+	case searching, syncing:
+		return o.Ready && m.completes(o)
+	case alone, joining:
+		return o.Wanted || m.brings(o)
+	}
+	return o.Wanted || (o.Data == Loaded && !o.Lone && !m.saved.Lineage.covers(o.Lineage))
+}
+
+// Wants reports whether the node must fetch from a member that has just answered its join, since no cluster may have its
+// facts yet. That is a lone or new one for a node that has asked for the join, and for a restarting node one that restarts, too.
+func (m *Machine) Wants(contact *Report) bool {
+	switch {
+	case contact.Facts == 0:
+		return false
+	case m.phase < alone:
+		return m.saved.State == Loaded && contact.Data == Loaded && !contact.Ready
+	}
+	return contact.Lone || contact.Data == Searching
+}
+
+// completes reports whether a member has what a starting node needs. Only a cluster can complete a part of its own data.
+func (m *Machine) completes(o Member) bool {
+	switch {
+	case o.Data != Loaded:
+		return false
+	case m.saved.State != Syncing || !m.saved.Lineage.Known():
+		return true
+	case !o.Lineage.Known():
+		return o.Ready
+	}
+	return o.Lineage.continues(m.saved.Lineage)
+}
+
+// brings reports whether a member may have data that a lone node lacks.
+func (m *Machine) brings(o Member) bool {
+	switch {
+	case o.Data != Loaded:
+		return false
+	case o.Contact:
+		return true
+	case o.Ready:
+		return !o.Lone || o.Facts != 0
+	}
+	isReturning := m.phase == alone && o.Lineage.overlaps(m.saved.Lineage)
+	return o.Facts != 0 && !isReturning
+}
+
+// Weigh judges a member that has just told its state. isLarger says whether its cluster has more live members than
+// that of the node. That can only be known when the two meet, since both soon list all.
+func (m *Machine) Weigh(r *Report, isLarger bool) Weight {
+	switch {
+	case !m.HasSynced():
+		return Heavy
+	case r.Lone || r.Lineage.overlaps(m.saved.Lineage):
+		return Light
+	case isLarger:
+		return Heavy
+	}
+	return Foreign
+}
+
+// sources returns the members to sync from, the best first: those of the node's zone, and then those to which
+// it has a stream. One that is not ready counts only if none is.
+func (m *Machine) sources(s *Sight) []Member {
+	sources := s.filter(m.IsSource)
+	if slices.ContainsFunc(sources, func(o Member) bool { return o.Ready }) {
+		sources = slices.DeleteFunc(sources, func(o Member) bool { return !o.Ready })
+	}
+	slices.SortStableFunc(sources, func(a, b Member) int {
+		return cmp.Or(trueFirst(a.Near, b.Near), trueFirst(a.Contact, b.Contact))
+	})
+	return sources
+}
+
+// withNeighbor lets a member of the node's zone be tried first, if facts would otherwise cross zones. Its answer
+// shows whether it is a source.
+func withNeighbor(s *Sight, sources []Member) []Member {
+	if s.Neighbor.IsZero() || sources[0].Near || !s.mayLackFactsOf(sources[0]) {
+		return sources
+	}
+	return slices.Insert(sources, 0, Member{ID: s.Neighbor, Report: sources[0].Report, Near: true})
+}
+
+func trueFirst(a, b bool) int {
+	switch {
+	case a == b:
+		return 0
+	case a:
+		return -1
+	}
+	return 1
+}
+
+// inherit notes that the node has all data of a source. A lone node takes the lineage of the cluster that it
+// joins, and adds nothing to it. Otherwise each member would have to hear of each newcomer.
+func (m *Machine) inherit(s *Sight, source Member) {
+	lineage := m.saved.Lineage
+	switch {
+	case m.saved.State != Loaded:
+		lineage = source.Lineage
+	case source.Data != Loaded:
+	case m.isLone() && (source.Contact || !source.Lone):
+		lineage = source.Lineage
+	case !source.Lone:
+		lineage = lineage.Union(source.Lineage)
+	}
+	m.saved = Saved{State: Loaded, Lineage: cmp.Or(lineage, source.Lineage, s.Unnamed, ancient())}
+}

@@ -1,0 +1,105 @@
+package loading
+
+import (
+	"cmp"
+	"slices"
+	"time"
+
+	"github.com/hearsay-gossip/hearsay/core/catchup"
+	"github.com/hearsay-gossip/hearsay/core/effect"
+	"github.com/hearsay-gossip/hearsay/member"
+	"github.com/hearsay-gossip/hearsay/wire"
+)
+
+// peer is a member with which this node has exchanged states. A node that has synced keeps none.
+type peer struct {
+	id      member.NodeID
+	state   *wire.SyncState // the latest; nil until it has told one
+	heard   member.Time     // when it has done so, or was added
+	weight  catchup.Weight
+	contact bool // it has answered a join of this node
+	wanted  bool // see [catchup.Member.Wanted]
+	follows bool // it is told when the state of this node changes
+
+	question effect.Timer // runs while its answer may be on the way
+	stream   effect.Timer // runs while a stream to it is likely to be open
+}
+
+const (
+	// questionWait is the least time between two questions to one member.
+	questionWait = 500 * time.Millisecond
+	// streamKept is less than the time after which drivers close an idle stream. A datagram is cheaper than a new
+	// stream, but needs a session.
+	streamKept = 2 * time.Second
+)
+
+// peers keeps them in the order in which they were added. The zero value is empty.
+type peers struct {
+	all  []*peer
+	byID map[member.NodeID]*peer
+}
+
+// add returns a peer, which it adds if need be.
+func (ps *peers) add(now member.Time, id member.NodeID) *peer {
+	p := ps.byID[id]
+	if p == nil {
+		if ps.byID == nil {
+			ps.byID = make(map[member.NodeID]*peer)
+		}
+		p = &peer{id: id, heard: now}
+		ps.all, ps.byID[id] = append(ps.all, p), p
+	}
+	return p
+}
+
+func (ps *peers) remove(unwanted func(*peer) bool) {
+	ps.all = slices.DeleteFunc(ps.all, func(p *peer) bool {
+		isUnwanted := unwanted(p)
+		if isUnwanted {
+			delete(ps.byID, p.id)
+		}
+		return isUnwanted
+	})
+	if len(ps.all) == 0 {
+		*ps = peers{}
+	}
+}
+
+// take keeps a state, unless a later one has overtaken it.
+func (p *peer) take(now member.Time, s *wire.SyncState) {
+	if p.state == nil || cmp.Or(cmp.Compare(s.Epoch, p.state.Epoch), cmp.Compare(s.Seq, p.state.Seq)) >= 0 {
+		p.state, p.heard = new(*s), now
+	}
+}
+
+func (p *peer) member() catchup.Member {
+	return catchup.Member{ID: p.id, Report: reportOf(p.state), Heard: p.heard, Contact: p.contact, Wanted: p.wanted, Weight: p.weight}
+}
+
+func reportOf(s *wire.SyncState) catchup.Report {
+	return catchup.Report{
+		Ready: s.Ready, Lone: s.Lone, Expects: s.Expects, Refused: s.Refused, Data: catchup.State(s.Data),
+		Lineage: catchup.Lineage{}.Union(s.Lineage), Facts: s.Facts,
+	}
+}
+
+// stableSize is the least number of live members in this period and the last. When two clusters meet, it leaves out the
+// members that the other one has just brought. So no node seems to be of a larger cluster than it is.
+type stableSize struct {
+	last, least int
+	period      effect.Timer
+}
+
+// stablePeriod is enough for the news of a merge to reach the members.
+const stablePeriod = time.Second
+
+// note takes the number of live members. The size grows only if mayGrow is set.
+func (s *stableSize) note(now member.Time, live int, mayGrow bool) {
+	if mayGrow && !s.period.Running(now) {
+		s.last, s.least = s.least, live
+		s.period.Start(now, stablePeriod)
+	}
+	s.least = min(s.least, live)
+}
+
+func (s *stableSize) get() int { return min(s.last, s.least) }

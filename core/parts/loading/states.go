@@ -1,0 +1,184 @@
+package loading
+
+import (
+	"github.com/hearsay-gossip/hearsay/core/catchup"
+	"github.com/hearsay-gossip/hearsay/core/effect"
+	"github.com/hearsay-gossip/hearsay/member"
+	"github.com/hearsay-gossip/hearsay/wire"
+)
+
+// forwardShare bounds the load of a merge: a node tells its members of another cluster only if
+// at most this many of them would fetch from each member of that one. Otherwise anti-entropy brings its data.
+const forwardShare = 4
+
+// add adds the state of this node to the open send.
+func (l *Loader) add(kind wire.SyncKind) {
+	r := &l.report
+	epoch, _ := l.swim.EpochOf(l.id)
+	l.message = wire.SyncState{
+		Kind: kind, Epoch: epoch, Seq: l.seq, Ready: r.Ready, Lone: r.Lone, Expects: r.Expects, Refused: r.Refused,
+		Data: uint8(r.Data), Members: l.swim.Live(), Stable: l.size.get(), Facts: l.factsHash(), Lineage: r.Lineage,
+	}
+	l.out.Add(&l.message)
+}
+
+// addForwarded adds the state of another member to the open send.
+func (l *Loader) addForwarded(p *peer) {
+	l.message = *p.state
+	l.message.Kind, l.message.About = wire.SyncForwarded, p.id
+	l.out.Add(&l.message)
+}
+
+// tells reports whether this node sends its state to a member that has not asked. An earlier release would log a warning.
+func (l *Loader) tells(id member.NodeID) bool {
+	return l.machine != nil && l.swim.Supports(id, wire.FeatureSyncState)
+}
+
+// AddToDigest adds the state to a digest. Members of two clusters learn of each other by digests, so each
+// merge begins with one, or with a join.
+func (l *Loader) AddToDigest(to member.NodeID) {
+	if l.tells(to) {
+		l.add(wire.SyncCompare)
+	}
+}
+
+// AddToJoinAnswer begins the answer to a join with the state of this node and of its source. serves is false for a referral.
+func (l *Loader) AddToJoinAnswer(now member.Time, to member.NodeID, serves bool) {
+	if !l.tells(to) {
+		return
+	}
+	if source := l.peers.byID[l.source]; source != nil && source.state != nil && !l.report.Ready {
+		l.addForwarded(source)
+	}
+	if !serves {
+		l.add(wire.SyncNotice)
+		return
+	}
+	l.add(wire.SyncContact)
+	if !l.status.Settled {
+		p := l.peers.add(now, to)
+		p.follows = !l.report.Ready
+		p.question.Start(now, questionWait)
+		p.stream.Start(now, streamKept)
+	}
+}
+
+// OnFetchAnswer notes that a member has answered the fetch. Its state follows in the same payload.
+func (l *Loader) OnFetchAnswer(from member.NodeID) { l.answering = from }
+
+// OnState takes the state of a member, and answers it.
+func (l *Loader) OnState(now member.Time, from effect.Peer, s *wire.SyncState) {
+	switch s.Kind {
+	case wire.SyncQuestion, wire.SyncContact:
+		l.out.Open(from.ID, from.Addr, from.Lane)
+		l.add(wire.SyncNotice)
+	case wire.SyncCompare:
+		if hasAnswered := l.out.Reopen(from.ID, from.Addr, from.Lane); hasAnswered {
+			l.add(wire.SyncNotice)
+		}
+	case wire.SyncNotice:
+		if from.ID == l.answering {
+			l.answer = reportOf(s)
+		}
+	case wire.SyncForwarded:
+		from = effect.Peer{ID: s.About}
+	}
+	if l.machine != nil && from.ID != l.id {
+		l.keep(now, from, s)
+	}
+}
+
+// keep stores a state that may change a decision.
+func (l *Loader) keep(now member.Time, from effect.Peer, s *wire.SyncState) {
+	o := catchup.Member{Report: reportOf(s), Contact: s.Kind == wire.SyncContact}
+	o.Wanted = o.Contact && l.machine.Wants(&o.Report)
+	if l.peers.byID[from.ID] == nil {
+		isUseless := l.status.Settled && !l.machine.IsSource(o)
+		if isUseless || len(l.peers.all) >= l.swim.Len()+strangersMax {
+			return
+		}
+	}
+	own := l.swim.Live()
+	if l.isLive(from.ID) {
+		own--
+	}
+	p := l.peers.add(now, from.ID)
+	p.take(now, s)
+	p.contact = p.contact || o.Contact
+	p.wanted = p.wanted || o.Wanted
+	waitsToo := o.Contact && !o.Ready
+	p.follows = p.follows || waitsToo || s.Kind == wire.SyncQuestion
+	if from.Lane == effect.Stream {
+		p.stream.Start(now, streamKept)
+	}
+	weight := l.machine.Weigh(&o.Report, s.Stable > own)
+	isNews := l.status.Settled && p.weight == catchup.Light && weight > catchup.Light && s.Kind != wire.SyncForwarded
+	p.weight = max(p.weight, weight)
+	if isNews && own/forwardShare <= s.Members {
+		l.forward(p)
+	}
+	l.nextLook.Hasten(now)
+}
+
+// strangersMax bounds the states of nodes whose records are not here yet.
+const strangersMax = 64
+
+// forward tells the members of the first member of another cluster. They hear of it before they list that cluster's
+// members, and so can still compare the sizes.
+func (l *Loader) forward(p *peer) {
+	for id := range l.swim.Others() {
+		if addr, _ := l.swim.Addr(id); id != p.id && l.tells(id) {
+			l.out.Open(id, addr, effect.Datagram)
+			l.addForwarded(p)
+		}
+	}
+}
+
+// send sends the state to a peer, by the cheaper lane.
+func (l *Loader) send(now member.Time, p *peer, kind wire.SyncKind) {
+	lane := effect.Datagram
+	if p.stream.Running(now) {
+		lane = effect.Stream
+	}
+	addr, _ := l.swim.Addr(p.id)
+	l.out.Open(p.id, addr, lane)
+	l.add(kind)
+}
+
+// setReport replaces the state of this node, and tells its followers if they may wait for that.
+func (l *Loader) setReport(now member.Time, r catchup.Report) {
+	was := l.report
+	if r == was {
+		return
+	}
+	l.report = r
+	l.seq++
+	if r.Ready == was.Ready && r.Refused == was.Refused && (r.Expects || !was.Expects) {
+		return
+	}
+	for _, p := range l.peers.all {
+		isReady := p.state != nil && p.state.Ready
+		if p.follows && !isReady && l.isLive(p.id) {
+			l.send(now, p, wire.SyncNotice)
+		}
+	}
+}
+
+// ask carries out [catchup.Decision.Ask]. It goes round the table, from a place that differs between nodes.
+func (l *Loader) ask(now member.Time, count int, since member.Time) {
+	others := l.swim.Len() - 1
+	for i := 0; i < others && count > 0; i++ {
+		l.cursor = (l.cursor + 1) % others
+		id := l.swim.IDOf(1 + l.cursor)
+		if !l.isLive(id) || !l.tells(id) {
+			continue
+		}
+		p := l.peers.add(now, id)
+		isKnown := l.isCurrent(p) && p.heard >= since && !p.state.Expects
+		if !isKnown && !p.question.Running(now) {
+			p.question.Start(now, questionWait)
+			l.send(now, p, wire.SyncQuestion)
+			count--
+		}
+	}
+}

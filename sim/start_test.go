@@ -1,0 +1,133 @@
+package sim
+
+import (
+	"fmt"
+	"net/netip"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/hearsay-gossip/hearsay/core"
+	"github.com/hearsay-gossip/hearsay/core/facts"
+	"github.com/hearsay-gossip/hearsay/wire"
+)
+
+// startSide starts a cluster of some nodes, with facts that take each of them seconds to send.
+func startSide(c *Cluster, nodes []int, keys int) {
+	c.Start(nodes[0])
+	for _, i := range nodes[1:] {
+		c.Start(i, nodes[0])
+	}
+	for k := range keys {
+		c.Step(nodes[0], &core.Write{Change: facts.Change{Key: fmt.Sprint(nodes[0], "/", k), Value: strings.Repeat("v", 10_000)}})
+	}
+	c.Run(10 * time.Second)
+	for _, i := range nodes {
+		c.SetLink(i, Link{Bandwidth: 200_000})
+	}
+}
+
+func (c *Cluster) joinAt(i, contact int) {
+	c.Step(i, &core.Join{Addrs: []netip.AddrPort{c.Addr(contact)}})
+}
+
+func (c *Cluster) isReady(i int) bool { return c.Machine(i).Loading().Err == nil }
+
+func TestOnlyTheSmallerSideWaitsWhenClustersMeet(t *testing.T) {
+	const keys = 50
+	for _, sizes := range [][2]int{{1, 3}, {3, 1}, {2, 3}, {3, 2}, {3, 3}} {
+		for joiner := range 2 {
+			all := sizes[0] + sizes[1]
+			c, sides := newCluster(t, Options{Nodes: all, Seed: 1}), [2][]int{span(0, sizes[0]), span(sizes[0], all)}
+			startSide(c, sides[0], keys)
+			startSide(c, sides[1], keys)
+			c.joinAt(sides[joiner][0], sides[1-joiner][0])
+			for range 600 {
+				c.Run(100 * time.Millisecond)
+				for i := range all {
+					own, other := sizes[min(i/sizes[0], 1)], sizes[1-min(i/sizes[0], 1)]
+					lacks, fresh := c.Machine(i).SharedStats().Keys < 2*keys, c.Machine(i).Freshness()
+					switch {
+					case own >= other && !c.isReady(i):
+						t.Fatalf("%v, side %d joins: node %d waits at %v", sizes, joiner, i, c.Now())
+					case own < other && lacks && c.isReady(i):
+						t.Fatalf("%v, side %d joins: node %d is ready without the data at %v", sizes, joiner, i, c.Now())
+					case other > 1 && lacks && fresh.Age(core.Time(c.Clock(i))) == 0:
+						t.Fatalf("%v, side %d joins: node %d is current without the data at %v", sizes, joiner, i, c.Now())
+					}
+				}
+			}
+			for i := range all {
+				if s := c.Machine(i).Loading(); !s.Settled || s.Saved != c.Machine(0).Loading().Saved {
+					t.Errorf("%v, side %d joins: in the end node %d has %+v", sizes, joiner, i, s)
+				}
+			}
+		}
+	}
+}
+
+func TestTheSmallerSideGoesOnIfTheLargerOneStops(t *testing.T) {
+	c := newCluster(t, Options{Nodes: 5, Seed: 1})
+	startSide(c, span(0, 2), 0)
+	startSide(c, span(2, 5), 50)
+	c.joinAt(2, 0)
+	c.Run(time.Second)
+	if c.isReady(0) || c.isReady(1) {
+		t.Fatal("it does not wait")
+	}
+	for _, i := range span(2, 5) {
+		c.Pause(i)
+	}
+	c.Run(35 * time.Second)
+	if !c.isReady(0) || !c.isReady(1) {
+		t.Errorf("%+v, %+v", c.Machine(0).Loading(), c.Machine(1).Loading())
+	}
+}
+
+// stateCounter counts the packets that have nothing but a state, and the writes of metadata.
+type stateCounter struct{ states, broadcasts int }
+
+func (s *stateCounter) Meddle(_, _ int, p *core.Packet) Fate {
+	if len(p.Payload) > 0 && wire.Type(p.Payload[0]) == wire.TypeSyncState {
+		s.states++
+	}
+	for t := range wire.Messages(p.Payload) {
+		if t == wire.TypeRelay || t == wire.TypeMetaWrite {
+			s.broadcasts++
+		}
+	}
+	return Fate{}
+}
+
+func TestAStartCostsANodeTheSameInAClusterOfAnySize(t *testing.T) {
+	for name, start := range map[string]func(c *Cluster, i int){
+		"one seed": func(c *Cluster, i int) { c.Start(i, span(0, min(i, 1))...) },
+		"three seeds": func(c *Cluster, i int) {
+			c.Start(i, slices.DeleteFunc(span(0, 3), func(s int) bool { return s == i })...)
+		},
+		"join": func(c *Cluster, i int) {
+			c.Start(i)
+			if i > 0 {
+				c.joinAt(i, 0)
+			}
+		},
+	} {
+		for _, nodes := range []int{10, 100} {
+			count := new(stateCounter)
+			c := newCluster(t, Options{Nodes: nodes, Seed: 1, KeepDisk: true, Meddle: count})
+			for i := range nodes {
+				start(c, i)
+			}
+			c.Run(3 * time.Second)
+			for i := range nodes {
+				if s := c.Machine(i).Loading(); !s.Settled || s.Saved != c.Machine(0).Loading().Saved {
+					t.Fatalf("%s, %d nodes: node %d has %+v", name, nodes, i, s)
+				}
+			}
+			if count.broadcasts > 0 || count.states > 20*nodes {
+				t.Errorf("%s, %d nodes: %+v", name, nodes, *count)
+			}
+		}
+	}
+}
