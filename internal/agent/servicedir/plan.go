@@ -223,7 +223,7 @@ func (p *planner) planChecks() {
 			i := slices.IndexFunc(d.Checks, func(now services.Definition) bool { return now.ID == k.ID })
 			switch {
 			case isNew && copies[k.ID] > 1:
-			case i >= 0 && p.overrides(k.Source, d.Checks[i].Source):
+			case i >= 0 && p.overrides(k.Source, d.Checks[i].Source), i >= 0 && numberOf(&k) > 0 && p.keepsNumbered(id):
 				d.Checks[i] = k
 			case i < 0 && p.stays(&k):
 				d.Checks = append(d.Checks, k)
@@ -243,6 +243,8 @@ func (p *planner) stays(k *services.Definition) bool {
 		return true
 	case strings.HasPrefix(k.ID, services.MisspeltPrefix): // its file was corrected
 		return false
+	case p.isRenumbered(k) && p.strayFor[p.owners[k.ID]] == nil:
+		return false
 	}
 	exists := p.willBeRegistered(id) || p.last[id].API == services.Expected
 	return exists && p.mayBeHidden(k)
@@ -251,7 +253,7 @@ func (p *planner) stays(k *services.Definition) bool {
 // mayBeHidden reports whether a check that has left its file may have moved to a broken one or into an unfit
 // service, or become a stray.
 func (p *planner) mayBeHidden(k *services.Definition) bool {
-	isStray := p.strayFor[p.owners[k.ID]] != nil
+	isStray := p.strayFor[p.owners[k.ID]] != nil || p.lostToStray(k.ServiceID)
 	wasLast := k.ServiceID != "" && len(p.checks[k.ServiceID]) == 0
 	return p.broken || p.unfit[k.ServiceID] || isStray || p.strayIn[k.Source] != nil || (wasLast && p.doubt != nil)
 }
