@@ -37,7 +37,7 @@ var errStarting = errors.New("the catalog is starting")
 func (j *joining) Loading() error { return j.state.Load().err }
 
 // Synced reports whether [Catalog.Loading] returns nil. It stays true, except on a node that
-// meets an older cluster, or one that knows more than those with which it has started.
+// has started alone and meets a cluster, or whose cluster meets a larger one.
 func (j *joining) Synced() bool { return j.Loading() == nil }
 
 // WaitSynced waits until [Catalog.Synced] returns true. It returns false if ctx or the catalogue
