@@ -166,3 +166,13 @@ func TestMetadataAloneMakesANodePublishNothingOfItsFirstSync(t *testing.T) {
 		}
 	})
 }
+
+func TestAJoinTakesOneStream(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		joiner := newVirtual(t).cluster(2)[1]
+		time.Sleep(10 * time.Second)
+		if opened := joiner.Stats().StreamsOpened; opened != 1 {
+			t.Errorf("%d streams", opened)
+		}
+	})
+}

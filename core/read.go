@@ -216,6 +216,9 @@ func (m *Machine) Loading() catchup.Status { return m.loader.Status() }
 // should join at them, also if it has joined elsewhere. The slice is replaced, never changed.
 func (m *Machine) SilentSeeds() []netip.AddrPort { return m.loader.SilentSeeds() }
 
+// JoinWaitsFor reports whether an open join waits for the node at an address.
+func (m *Machine) JoinWaitsFor(addr netip.AddrPort) bool { return m.joiner.WaitsFor(addr) }
+
 // MetSeed reports whether a seed or a former peer has answered, or is a member.
 func (m *Machine) MetSeed() bool { return m.loader.MetSeed() }
 

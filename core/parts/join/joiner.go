@@ -109,6 +109,11 @@ func (j *Joiner) Contacts() (addrs []netip.AddrPort) {
 	return addrs
 }
 
+// WaitsFor reports whether an open join waits for the node at an address.
+func (j *Joiner) WaitsFor(addr netip.AddrPort) bool {
+	return slices.ContainsFunc(j.open, func(one attempt) bool { return one.at() == addr })
+}
+
 // LastSeq returns the number of the last join that was sent.
 func (j *Joiner) LastSeq() wire.Seq { return j.seq }
 

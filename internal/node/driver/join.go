@@ -241,6 +241,9 @@ func (s *joins) moved(from, to netip.AddrPort) {
 // unreachable takes note that no stream to an address could be opened, or that it ended without
 // an answer.
 func (s *joins) unreachable(addr netip.AddrPort, err error) {
+	if errors.Is(err, streams.ErrNoAnswer) && !s.Machine.JoinWaitsFor(addr) {
+		return // the stream of a join has ended after its answer, as each does when it is idle
+	}
 	j := s.pending[addr]
 	if j != nil {
 		j.cause = err
