@@ -97,8 +97,9 @@ var (
 // member delivers a message at most once. A member that joins later, or restarts meanwhile without
 // [Config.DataDir], may not get it at all.
 //
-// While the network is congested, Broadcast waits for earlier messages of this node, as a write on TCP does,
-// but for no more than half of the time until the deadline of the context. Of several calls the newest goes first.
+// While the network is congested, Broadcast waits for earlier messages of this node, as a write on TCP does.
+// Of several calls the newest goes first. After half of the time until the deadline of the context, the message is
+// taken if only little waits to be sent. Otherwise the call waits on, and may fail with the error of the context.
 //
 // The context only bounds the wait for this node. Errors: [ErrTopic]; [ErrFilter]; [ErrSize]
 // above [Config.MaxMessageSize]; [ErrBackpressure] if 1,024 messages or 8 MiB of this node are

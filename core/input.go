@@ -142,6 +142,7 @@ type Publish struct {
 	Payload []byte
 	Ordered bool
 	Filter  broadcast.Filter
+	Insist  bool // the caller cannot wait, so the message is taken even if [Machine.Full] holds
 	Seq     uint64
 	Live    int
 	Self    bool

@@ -176,7 +176,7 @@ func (m *Machine) Step(now Time, in Input) *Output {
 		m.opinions.Report(now, in.Peer, in.Outcome, in.Context[:min(len(in.Context), wire.OpinionContextMax)])
 	case *Publish:
 		in.Self = m.messages.Matches(&in.Filter)
-		msg := broadcast.Message{Topic: in.Topic, Payload: in.Payload, Ordered: in.Ordered, Filter: in.Filter}
+		msg := broadcast.Message{Topic: in.Topic, Payload: in.Payload, Ordered: in.Ordered, Filter: in.Filter, Insist: in.Insist}
 		in.Seq, in.Live, in.Err = m.messages.Publish(now, &msg)
 		in.Payload = msg.Payload
 	case *Send:

@@ -373,3 +373,6 @@ func (m *Machine) Overdue(now Time) bool { return m.swim.Overdue(now) }
 
 // Outruns reports whether a publisher of messages should wait, since the network is congested.
 func (m *Machine) Outruns(now Time) bool { return m.messages.Outruns(now) }
+
+// Full reports whether so many messages wait for the network that a [Publish] is refused.
+func (m *Machine) Full(now Time) bool { return m.messages.Full(now) }

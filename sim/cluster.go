@@ -12,6 +12,7 @@ import (
 	"github.com/hearsay-gossip/hearsay/core/broadcast"
 	"github.com/hearsay-gossip/hearsay/core/catchup"
 	"github.com/hearsay-gossip/hearsay/core/draw"
+	"github.com/hearsay-gossip/hearsay/core/publishers"
 	"github.com/hearsay-gossip/hearsay/member"
 	"github.com/hearsay-gossip/hearsay/sim/internal/agenda"
 	"github.com/hearsay-gossip/hearsay/view"
@@ -103,6 +104,8 @@ type Cluster struct {
 
 // node is one simulated node, across its restarts. Its machine is nil while it is down.
 type node struct {
+	publishers publishers.Queue // see [Cluster.Offer]
+
 	index    int
 	name     member.Name
 	addr     netip.AddrPort
@@ -220,6 +223,7 @@ func (c *Cluster) Start(i int, contacts ...int) {
 		panic(fmt.Sprintf("sim: node %d: %v", i, err)) // the options were validated
 	}
 	n.machine, n.wakeAt = m, 0
+	n.publishers = publishers.Queue{}
 	c.trace.note(c.now, i, 'S', nil)
 	if c.opts.Watch != nil {
 		c.opts.Watch.Started(i, c.Now(), n.epoch)
@@ -326,6 +330,22 @@ func (c *Cluster) Step(i int, in core.Input) {
 		c.countPublished(in.Err)
 	}
 	c.apply(n, out)
+	_, ticks := in.(core.Tick)
+	if now := n.clock.read(c.now); ticks && n.machine != nil && now >= n.publishers.Deadline(now, n.machine) {
+		n.publishers.Admit(now, n.machine)
+		c.arm(n)
+	}
+}
+
+// Offer is a call of Broadcast at a node. It is published at once, or waits for a congested network as on a real node.
+// Offer reports false if the node is down, or too many calls wait. Those that wait end with the node.
+func (c *Cluster) Offer(i int, call *publishers.Call) bool {
+	n := c.nodes[i]
+	if n.machine == nil || !n.publishers.Add(n.clock.read(c.now), n.machine, call) {
+		return false
+	}
+	c.arm(n)
+	return true
 }
 
 // After calls f when d has passed.

@@ -142,7 +142,8 @@ func (c *Cluster) arm(n *node) {
 	if n.waking || n.paused {
 		return
 	}
-	if at := max(n.clock.when(n.machine.Deadline()), c.now); at != n.wakeAt {
+	due := min(n.machine.Deadline(), n.publishers.Deadline(n.clock.read(c.now), n.machine))
+	if at := max(n.clock.when(due), c.now); at != n.wakeAt {
 		n.wakeAt = at
 		c.queue.Add(at, event{kind: eventWake, node: int32(n.index), arg: n.life})
 	}

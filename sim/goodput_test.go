@@ -10,6 +10,7 @@ import (
 
 	"github.com/hearsay-gossip/hearsay/core"
 	"github.com/hearsay-gossip/hearsay/core/effect"
+	"github.com/hearsay-gossip/hearsay/core/publishers"
 	"github.com/hearsay-gossip/hearsay/internal/lab/testsize"
 )
 
@@ -21,12 +22,11 @@ const (
 // offering is a cluster whose clients wait for Broadcast, and cancel it when their message is too old, as those of an agent do.
 type offering struct {
 	*Cluster
-	waiting [][]time.Duration // since when, by node
-	timely  []int             // deliveries, by origin
+	timely []int // deliveries, by origin
 }
 
 func newOffering(t *testing.T, nodes int) *offering {
-	o := &offering{waiting: make([][]time.Duration, nodes), timely: make([]int, nodes)}
+	o := &offering{timely: make([]int, nodes)}
 	o.Cluster = newCluster(t, Options{Nodes: nodes, Seed: 1, Observe: func(_ int, now time.Duration, e *core.Event) {
 		if e.Kind == effect.MessageReceived && now-time.Duration(binary.BigEndian.Uint64(e.Value)) <= offerDeadline {
 			origin, _ := o.Index(e.ID)
@@ -35,32 +35,20 @@ func newOffering(t *testing.T, nodes int) *offering {
 	}})
 	o.StartAll(0)
 	o.Run(15 * time.Second)
-	every(o.Cluster, 2*time.Millisecond, func(int) {
-		for i := range nodes {
-			o.admit(i)
-		}
-	})
 	return o
-}
-
-func (o *offering) admit(i int) {
-	for len(o.waiting[i]) > 0 && !o.Machine(i).Outruns(o.nodes[i].clock.read(o.now)) {
-		last := len(o.waiting[i]) - 1
-		since := o.waiting[i][last]
-		o.waiting[i] = o.waiting[i][:last]
-		if o.Now()-since < offerDeadline {
-			payload := make([]byte, offerSize)
-			binary.BigEndian.PutUint64(payload, uint64(since))
-			o.Step(i, &core.Publish{Topic: "t", Payload: payload})
-		}
-	}
 }
 
 // offer lets some nodes take turns at a number of messages a second.
 func (o *offering) offer(nodes []int, rate float64) {
 	every(o.Cluster, time.Duration(float64(time.Second)/rate), func(n int) {
 		i := nodes[n%len(nodes)]
-		o.waiting[i] = append(o.waiting[i], o.Now())
+		since, payload := o.Now(), make([]byte, offerSize)
+		binary.BigEndian.PutUint64(payload, uint64(since))
+		o.Offer(i, &publishers.Call{
+			Size:     offerSize,
+			Publish:  func() { o.Step(i, &core.Publish{Topic: "t", Payload: payload}) },
+			Canceled: func() bool { return o.Now()-since >= offerDeadline },
+		})
 	})
 }
 

@@ -7,6 +7,7 @@ import (
 
 	"github.com/hearsay-gossip/hearsay/core"
 	"github.com/hearsay-gossip/hearsay/core/broadcast"
+	"github.com/hearsay-gossip/hearsay/core/publishers"
 	"github.com/hearsay-gossip/hearsay/view"
 )
 
@@ -49,9 +50,32 @@ func (r *Receipt) Progress() Progress { return r.progress }
 // Broadcast sends a message to all members, and to this node's own handlers, like Broadcast of the
 // root package. Others get it while time passes. Errors: [ErrTopic], [ErrFilter], [ErrSize],
 // [ErrBackpressure], [ErrLeft], [ErrClosed], [ErrPaused], and that of the context.
+//
+// While the network is congested, Broadcast lets time pass until it is the message's turn, as a real call waits.
+// A handler cannot wait, so its message waits in the node instead. So does one that has had no turn for a minute.
 func (n *Node) Broadcast(ctx context.Context, m Message) (*Receipt, error) {
+	if n.lab.advancing || n.writable(ctx) != nil {
+		return n.broadcast(ctx, m)
+	}
+	var r *Receipt
+	var err error
+	published := func() bool { return r != nil || err != nil }
+	publish := func() {
+		r, err = n.broadcast(ctx, m)
+		n.lab.changed = true
+	}
+	n.lab.cluster.Offer(n.index, &publishers.Call{Size: len(m.Payload), Publish: publish, Canceled: published})
+	_ = n.wait(ctx, published) // publish finds the errors that count
+	if !published() {
+		publish()
+	}
+	return r, err
+}
+
+// broadcast is Broadcast without the wait.
+func (n *Node) broadcast(ctx context.Context, m Message) (*Receipt, error) {
 	r := &Receipt{begun: n.lab.cluster.now}
-	in := core.Publish{Topic: m.Topic, Payload: m.Payload, Ordered: m.Ordered, Filter: m.Filter.Clone()}
+	in := core.Publish{Topic: m.Topic, Payload: m.Payload, Ordered: m.Ordered, Filter: m.Filter.Clone(), Insist: true}
 	n.publishing = r
 	err := n.command(ctx, &in, &in.Err)
 	n.publishing = nil

@@ -105,6 +105,7 @@ type Message struct {
 	Payload []byte
 	Ordered bool
 	Filter  Filter
+	Insist  bool // it is taken even if the machine is full
 }
 
 // Publish sends a message to all members. It returns its number in this epoch,
@@ -118,6 +119,9 @@ func (m *Machine) Publish(now member.Time, msg *Message) (seq uint64, live int, 
 	m.now = now
 	if seq, live, sent, err := m.directs.publishTo(msg); sent {
 		return seq, live, err
+	}
+	if !msg.Insist && m.Full(now) {
+		return 0, 0, fmt.Errorf("the network is congested: %w", ErrBackpressure)
 	}
 	c := wire.Content{Ordered: msg.Ordered}
 	c.SetFilter(&msg.Filter)

@@ -68,6 +68,12 @@ func (ts *turns) Outruns(now member.Time) bool {
 	return bytes+bytes/own.count > max(window, ts.cfg.PayloadMax)
 }
 
+// Full reports whether a further message is refused, since it would wait for more than one round of the congestion window.
+func (ts *turns) Full(now member.Time) bool {
+	window, own := ts.cfg.Congestion.Window(now, smallWindow), &ts.receipts.own
+	return ts.Outruns(now) && own.bytes+own.count*relayOverhead >= 2*max(window, ts.cfg.PayloadMax)
+}
+
 // onAck asks for a flush if an ack may have ended a turn.
 func (ts *turns) onAck() {
 	if len(ts.sending) > 0 {

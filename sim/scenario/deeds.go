@@ -2,6 +2,7 @@ package scenario
 
 import (
 	"github.com/hearsay-gossip/hearsay/core"
+	"github.com/hearsay-gossip/hearsay/core/publishers"
 )
 
 // startNode runs a node, which joins through the first one that is active.
@@ -69,7 +70,16 @@ func (r *runner) publish(i int, bytes []byte) {
 		r.say("node %d does not run: nothing is broadcast", i+1)
 		return
 	}
-	r.messages.begin(r.ledger, &message{payload: r.payload(i)})
+	m := &message{payload: r.payload(i)} // its time includes the wait for a congested network
+	call := &publishers.Call{Size: len(bytes), Publish: func() { r.publishNow(i, m, bytes) }, Canceled: func() bool { return !r.ledger.active(i) }}
+	if !r.cluster.Offer(i, call) {
+		r.messages.refused++
+		r.say("node %d: too many broadcasts wait for the network", i+1)
+	}
+}
+
+func (r *runner) publishNow(i int, m *message, bytes []byte) {
+	r.messages.begin(r.ledger, m)
 	in := &core.Publish{Topic: topic, Payload: bytes}
 	r.cluster.Step(i, in)
 	r.messages.published(r.ledger.epoch[i], in)

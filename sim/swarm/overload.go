@@ -6,7 +6,6 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/hearsay-gossip/hearsay/core"
 	"github.com/hearsay-gossip/hearsay/internal/oracle"
 	"github.com/hearsay-gossip/hearsay/sim"
 )
@@ -37,8 +36,6 @@ const (
 	headBytes, handshakeBytes = 66, 5000
 	// copyBytes bounds what it takes to send a write to one member, beside its value.
 	copyBytes = 400
-	// writerPatience is how long Broadcast waits for a congested network if its deadline is 2 s.
-	writerPatience = time.Second
 )
 
 // overload limits what the nodes may use, and plays the clients that ask for too much.
@@ -177,7 +174,7 @@ func (ov *overload) end() {
 func (ov *overload) runAway(f *Fault) {
 	slot, began := ov.roster.slots[f.Node-1], ov.c.Now()
 	ov.oracle.Overloaded(oracle.Overload{Culprit: slot, Busy: true})
-	written, last := 0, began
+	written, waitsUntil := 0, began
 	var next func()
 	next = func() {
 		now := ov.c.Now()
@@ -185,18 +182,22 @@ func (ov *overload) runAway(f *Fault) {
 			ov.after(max(began+ov.carrying(f, written)-now, 0), ov.oracle.Fits)
 			return
 		}
-		if ov.awake(slot) && !ov.holdsBack(f, slot, now-last) {
+		switch talk := ov.workload.talk; {
+		case !ov.awake(slot) || now < waitsUntil:
+		case f.Op == busyMessages:
+			waitsUntil = now + sendTimeout
+			talk.offer(slot, f.Size, func() {
+				talk.publish(slot, f.Size, false)
+				written++
+				waitsUntil = 0
+			})
+		default:
 			ov.workload.act(busyAct(f, written))
-			written, last = written+1, now
+			written++
 		}
 		ov.after(time.Duration(f.Delay), next)
 	}
 	next()
-}
-
-// holdsBack reports whether a client that has waited for some time waits on.
-func (ov *overload) holdsBack(f *Fault, slot int, waited time.Duration) bool {
-	return f.Op == busyMessages && waited < writerPatience && ov.c.Machine(slot).Outruns(core.Time(ov.c.Clock(slot)))
 }
 
 // carrying returns how long half of the bottleneck takes for some writes of a busy client. Of metadata only the last one counts.
@@ -209,7 +210,7 @@ func (ov *overload) carrying(f *Fault, writes int) time.Duration {
 
 // busyAct returns a numbered write of a busy client.
 func busyAct(f *Fault, number int) *Write {
-	w := &Write{Node: f.Node, Do: send, Len: f.Size}
+	w := &Write{Node: f.Node, Len: f.Size}
 	switch f.Op {
 	case busyFacts:
 		w.Do, w.Key, w.Visible = share, "busy"+strconv.Itoa(number%16), number%5 == 0

@@ -10,6 +10,7 @@ import (
 	"github.com/hearsay-gossip/hearsay/core/broadcast"
 	"github.com/hearsay-gossip/hearsay/core/draw"
 	"github.com/hearsay-gossip/hearsay/core/effect"
+	"github.com/hearsay-gossip/hearsay/core/publishers"
 	"github.com/hearsay-gossip/hearsay/member"
 	"github.com/hearsay-gossip/hearsay/sim/check"
 )
@@ -51,8 +52,24 @@ func (t *talk) started(slot int) {
 	t.mended[slot] = 0
 }
 
-// send publishes one message, unless the node refuses it.
+// sendTimeout is the deadline of each call of Broadcast.
+const sendTimeout = 2 * time.Second
+
+// send calls Broadcast.
 func (t *talk) send(slot, size int, ordered bool) {
+	t.offer(slot, size, func() { t.publish(slot, size, ordered) })
+}
+
+// offer calls publish when it is the turn of a message, unless the call fails.
+func (t *talk) offer(slot, size int, publish func()) {
+	canceled := func() bool { return t.over || !t.awake(slot) }
+	if !t.c.Offer(slot, &publishers.Call{Size: size, Timeout: sendTimeout, Publish: publish, Canceled: canceled}) {
+		t.marker.count(markRefused, 1)
+	}
+}
+
+// publish publishes one message, unless the node refuses it.
+func (t *talk) publish(slot, size int, ordered bool) {
 	t.sends++
 	in := core.Publish{Topic: "t", Payload: payload(t.sends, size), Ordered: ordered}
 	t.said.Publishing(slot)

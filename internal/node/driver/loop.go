@@ -11,6 +11,7 @@ import (
 
 	"github.com/hearsay-gossip/hearsay/core"
 	"github.com/hearsay-gossip/hearsay/core/effect"
+	"github.com/hearsay-gossip/hearsay/core/publishers"
 	"github.com/hearsay-gossip/hearsay/internal/node/drops"
 	"github.com/hearsay-gossip/hearsay/internal/node/eventlog"
 	"github.com/hearsay-gossip/hearsay/internal/node/feed"
@@ -50,10 +51,10 @@ type Loop struct {
 	// The parts. Each uses only some of those above it, and alone changes its fields.
 	eventLog   eventlog.Log
 	members    *membership.Publisher
-	joins      joins      // join.go
-	underway   underway   // underway.go
-	spreading  spreading  // replications.go
-	publishers publishers // publishers.go
+	joins      joins            // join.go
+	underway   underway         // underway.go
+	spreading  spreading        // replications.go
+	publishers publishers.Queue // messages.go
 	outgoing   outgoing.Queue
 	misplaced  misplaced.Watch
 	place      place  // address.go
@@ -302,7 +303,7 @@ func (l *Loop) flush() {
 	l.publishClock()
 	l.noteLackedKey()
 	l.publishLoading()
-	due := l.Machine.Deadline()
+	due := min(l.Machine.Deadline(), l.publishers.Deadline(now, l.Machine))
 	due = min(due, l.members.Flush(now), l.joins.seeding.Next(), l.place.next, l.driver.Reports.Next())
 	if dirty := l.factsChanged(); dirty && now < l.nextFacts {
 		due = min(due, l.nextFacts)

@@ -1,12 +1,15 @@
 package driver
 
 import (
+	"cmp"
 	"context"
 	"errors"
+	"sync/atomic"
 	"time"
 
 	"github.com/hearsay-gossip/hearsay/core"
 	"github.com/hearsay-gossip/hearsay/core/broadcast"
+	"github.com/hearsay-gossip/hearsay/core/publishers"
 	"github.com/hearsay-gossip/hearsay/internal/node/outgoing"
 	"github.com/hearsay-gossip/hearsay/view"
 )
@@ -25,10 +28,7 @@ func (d *Driver) Broadcast(ctx context.Context, r *Receipt, in *core.Publish) er
 			l.broadcast(r, in)
 			return
 		}
-		waits = &publisher{receipt: r, in: in, since: l.Now(), size: len(in.Payload), published: make(chan struct{})}
-		if !l.publishers.add(waits) {
-			waits, in.Err = nil, broadcast.ErrBackpressure
-		}
+		waits = l.enqueue(ctx, r, in)
 	})
 	if err == nil && waits != nil {
 		err = d.awaitTurn(ctx, waits)
@@ -39,24 +39,52 @@ func (d *Driver) Broadcast(ctx context.Context, r *Receipt, in *core.Publish) er
 	return in.Err
 }
 
-// awaitTurn waits until the loop has published a message. After half of the time until a deadline that is done anyway, so
-// that congestion slows a publisher down, and does not make it fail.
-func (d *Driver) awaitTurn(ctx context.Context, p *publisher) error {
-	var patience <-chan time.Time
+// publisher is a call of Broadcast that waits while the network is congested.
+type publisher struct {
+	// claimed is set by the loop when it publishes the message, or by the caller when it stops waiting.
+	claimed   atomic.Bool
+	published chan struct{}
+}
+
+// enqueue lets a call wait for its turn. If too many do, it returns nil and leaves an error in in.Err.
+func (l *Loop) enqueue(ctx context.Context, r *Receipt, in *core.Publish) *publisher {
+	p := &publisher{published: make(chan struct{})}
+	call := &publishers.Call{Size: len(in.Payload), Canceled: p.claimed.Load, Publish: func() {
+		if p.claimed.CompareAndSwap(false, true) {
+			l.broadcast(r, in)
+			close(p.published)
+		}
+	}}
 	if deadline, has := ctx.Deadline(); has {
-		patience = time.After(time.Until(deadline) / 2)
+		call.Timeout = max(time.Until(deadline), 1)
 	}
+	if !l.publishers.Add(l.Now(), l.Machine, call) {
+		in.Err = broadcast.ErrBackpressure
+		return nil
+	}
+	return p
+}
+
+// awaitTurn waits until the loop has published a message.
+func (d *Driver) awaitTurn(ctx context.Context, p *publisher) error {
 	select {
 	case <-p.published:
 		return nil
-	case <-patience:
 	case <-ctx.Done():
 	case <-d.halted:
 	}
 	if p.claimed.CompareAndSwap(false, true) {
-		return d.Do(ctx, func(l *Loop) { l.broadcast(p.receipt, p.in) }) // it fails unless patience has ended
+		return cmp.Or(ctx.Err(), view.ErrClosed)
 	}
 	return d.awaitRun(p.published)
+}
+
+// admitPublishers publishes the messages of waiting calls, as far as there is room.
+func (l *Loop) admitPublishers() {
+	if l.leaving != nil {
+		l.publishers.Release(l.Now())
+	}
+	l.publishers.Admit(l.Now(), l.Machine)
 }
 
 // broadcast is the part of Broadcast that runs in the loop. It leaves its error in in.Err.

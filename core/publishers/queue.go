@@ -1,0 +1,139 @@
+// Package publishers decides when a call of Broadcast may publish its message. Each driver keeps one [Queue] for a node, so
+// simulated calls wait as real ones do.
+package publishers
+
+import (
+	"slices"
+	"time"
+
+	"github.com/hearsay-gossip/hearsay/member"
+)
+
+// Node is the machine that sends the messages.
+type Node interface {
+	// Outruns reports whether a further message would have to wait in the node.
+	Outruns(now member.Time) bool
+	// Full reports whether so much waits there already that a further message is refused.
+	Full(now member.Time) bool
+}
+
+// Call is a call of Broadcast.
+type Call struct {
+	Size    int           // of the payload
+	Timeout time.Duration // after which the caller gives up; 0: it has no deadline
+	// Publish steps the machine with the message. It is called at most once, and never after the timeout.
+	Publish func()
+	// Canceled reports whether the caller has stopped waiting. It may be nil.
+	Canceled func() bool
+
+	since member.Time
+}
+
+// urgentAt returns from when the call takes any room that the node has, so that a short congestion does not make it fail.
+func (c *Call) urgentAt() member.Time {
+	if c.Timeout == 0 {
+		return member.Never
+	}
+	return c.since.Add(c.Timeout / 2)
+}
+
+func (c *Call) over(now member.Time) bool {
+	expired := c.Timeout != 0 && now.Sub(c.since) >= c.Timeout
+	return expired || (c.Canceled != nil && c.Canceled())
+}
+
+// Queue has the calls that wait for a congested network. The newest goes first: if more is offered than the network
+// carries, the oldest would always have waited until its caller has nearly given up, and no message would be in time.
+// The zero value is an empty queue. Not for concurrent use.
+type Queue struct {
+	waiting    []*Call     // the oldest first
+	bytes      int         // of their payloads
+	urgent     member.Time // no call is urgent before
+	oldestWent bool        // in the last turn
+}
+
+const (
+	// patience is after how long the oldest call gets every other turn, so that none waits for ever.
+	patience = 5 * time.Second
+	// As many calls may wait as messages may be in flight.
+	callsMax = 1024
+	bytesMax = 8 << 20
+)
+
+// Add publishes a call at once, or keeps it. It reports false if too much waits already.
+func (q *Queue) Add(now member.Time, n Node, c *Call) bool {
+	if !n.Outruns(now) {
+		c.Publish()
+		return true
+	}
+	if q.full() {
+		q.sweep(now)
+	}
+	if q.full() {
+		return false
+	}
+	c.since = now
+	q.waiting = append(q.waiting, c)
+	q.bytes += c.Size
+	q.urgent = min(q.urgent, c.urgentAt())
+	return true
+}
+
+func (q *Queue) full() bool { return len(q.waiting) >= callsMax || q.bytes >= bytesMax }
+
+// sweep drops the calls whose callers have given up.
+func (q *Queue) sweep(now member.Time) {
+	q.waiting = slices.DeleteFunc(q.waiting, func(c *Call) bool { return c.over(now) })
+	q.bytes, q.urgent = 0, member.Never
+	for _, c := range q.waiting {
+		q.bytes += c.Size
+		q.urgent = min(q.urgent, c.urgentAt())
+	}
+}
+
+// Deadline returns when to call Admit. It may change with each step of the machine.
+func (q *Queue) Deadline(now member.Time, n Node) member.Time {
+	switch {
+	case len(q.waiting) == 0 || n.Full(now):
+		return member.Never
+	case n.Outruns(now):
+		return q.urgent
+	}
+	return now
+}
+
+// Admit publishes the calls whose turn it is.
+func (q *Queue) Admit(now member.Time, n Node) {
+	if now < q.Deadline(now, n) {
+		return
+	}
+	q.sweep(now)
+	for len(q.waiting) > 0 && !n.Outruns(now) {
+		q.oldestWent = !q.oldestWent && now.Sub(q.waiting[0].since) >= patience
+		if q.oldestWent {
+			q.publish(0)
+		} else {
+			q.publish(len(q.waiting) - 1)
+		}
+	}
+	for i := len(q.waiting) - 1; i >= 0 && !n.Full(now); i-- {
+		if now >= q.waiting[i].urgentAt() {
+			q.publish(i)
+		}
+	}
+}
+
+// Release ends the wait of all calls, as when the node leaves.
+func (q *Queue) Release(now member.Time) {
+	q.sweep(now)
+	for len(q.waiting) > 0 {
+		q.publish(0)
+	}
+}
+
+func (q *Queue) publish(i int) {
+	c := q.waiting[i]
+	q.waiting = slices.Delete(q.waiting, i, i+1)
+	q.bytes -= c.Size
+	c.Publish()
+}
