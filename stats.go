@@ -150,7 +150,7 @@ type SharedStats struct {
 	InStep time.Duration
 }
 
-// CongestionStats says how a node copes with its load. If all its peers answer late, a node falls back to plain
+// CongestionStats says how a node copes with its load. If the network delivers much less than it sends, a node falls back to plain
 // gossip until the queue has drained. That happens for some seconds on any busy host, and after a pause.
 type CongestionStats struct {
 	// Overloaded is a gauge: for how long the node has been fallen back for at least half of the time. It returns

@@ -29,18 +29,29 @@ func (m *Machine) finish(now Time) {
 	m.gossip.push(now)
 	m.finishWrites(now)
 	m.evidence.OnEvents(now)
+	m.probeRTT(now)
 	m.routes.Choose(now)
 	m.evidence.NotePings(now)
 	m.output.reset(now)
 	budget := rumor.Budget(m.swim.Live())
 	for i := range m.out.Sends {
-		m.assemble(&m.out.Sends[i], budget)
+		m.assemble(now, &m.out.Sends[i], budget)
 	}
 	m.output.finish()
 	m.zones.count(m.cfg.ID, m.output.Packets)
 	m.output.Events = m.out.Events
 	m.output.Save = m.holder.Begin(now)
-	m.swimDeadline = m.swim.Deadline()
+	// What this step has made due was not late before. Otherwise the end of a long probe would look like a wait for the CPU.
+	m.swimDeadline = max(m.swim.Deadline(), min(m.swimDeadline, now))
+}
+
+// probeRTT sends the ping that a drain of the congestion control needs.
+func (m *Machine) probeRTT(now Time) {
+	if id, ping := m.control.ProbeRTT(now); ping {
+		if _, _, known := m.swim.Reach(id); known {
+			m.swim.Ping(id, Datagram)
+		}
+	}
 }
 
 // finishWrites ends the waits for writes that are over, and adds the packets of their broadcasts to those of the step.

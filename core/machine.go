@@ -117,13 +117,13 @@ func (m *Machine) Step(now Time, in Input) *Output {
 	m.metadata.Begin(now)
 	m.admission.Begin()
 	gap := now.Sub(m.swimDeadline)
-	m.control.OnWait(now, gap)
 	if gap > m.pauseMin() {
 		m.swim.OnPause(now, gap)
 		m.routes.OnPause(now)
 		m.ledger.OnPause(now)
 		m.control.OnPause(now)
 	}
+	m.control.OnWait(now, gap)
 	if _, corrects := in.(*Clock); !corrects {
 		m.facts.Expire(now) // the Tick for that may wait behind other input
 	}
@@ -220,6 +220,7 @@ func (m *Machine) Step(now Time, in Input) *Output {
 	case *Clock:
 		m.clocks.Set(now, in.Wall)
 		m.swim.SetWall(now, in.Wall)
+		m.control.SetWall(now, in.Wall)
 	case *Leave:
 		m.messages.Flush(now) // nothing repeats a message that is sent once
 		in.Asked = m.swim.Leave(now)

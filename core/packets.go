@@ -17,7 +17,7 @@ type outbound struct {
 }
 
 // assemble makes a packet of a send whose lane is chosen.
-func (m *Machine) assemble(s *effect.Send, budget int) {
+func (m *Machine) assemble(now Time, s *effect.Send, budget int) {
 	if s.Lane == Stream {
 		if addr, ok := m.swim.Addr(s.To); ok {
 			s.Addr = addr // the address at which the peer listens, not the port from which it connected
@@ -31,7 +31,7 @@ func (m *Machine) assemble(s *effect.Send, budget int) {
 		o.addWhole(s, nil, nil)
 		o.Packets[len(o.Packets)-1].Knock = true
 	case s.Use == effect.Detoured, takesRumors:
-		m.assembleDatagram(s, budget)
+		m.assembleDatagram(now, s, budget)
 	case s.Lane == Stream && s.Use == effect.Test && isProbe(m.out.Payload(s)): // the only probes of a member without UDP
 		start := len(o.arena)
 		o.arena = m.addHeardRoot(append(o.arena, m.out.Payload(s)...), start)
@@ -43,10 +43,11 @@ func (m *Machine) assemble(s *effect.Send, budget int) {
 }
 
 // assembleDatagram adds roots and rumors to a send.
-func (m *Machine) assembleDatagram(s *effect.Send, budget int) {
+func (m *Machine) assembleDatagram(now Time, s *effect.Send, budget int) {
 	o, payload := &m.output, m.out.Payload(s)
 	marked := s.Use == effect.Detoured
-	if len(payload) > 0 && !isProbe(payload) && m.gossip.rumors.Len() == 0 && !marked { // nothing is added, so it need not be copied
+	notifies := len(payload) > 0 && m.control.Notifies(now) && m.swim.Supports(s.To, wire.FeatureCongested)
+	if len(payload) > 0 && !isProbe(payload) && m.gossip.rumors.Len() == 0 && !marked && !notifies { // nothing is added, so it need not be copied
 		o.addWhole(s, payload, nil)
 		return
 	}
@@ -57,6 +58,9 @@ func (m *Machine) assembleDatagram(s *effect.Send, budget int) {
 	before := len(o.arena)
 	o.arena = append(o.arena, payload...)
 	o.arena = m.addRoots(o.arena, before)
+	if notifies && len(o.arena)-before+wire.Size(0) <= m.cfg.PayloadMax {
+		o.arena = wire.Append(o.arena, &wire.Congested{})
+	}
 	o.arena, _ = m.gossip.rumors.Fill(o.arena, m.cfg.PayloadMax-(len(o.arena)-before), wire.MessagesMax-ownMessagesMax, budget)
 	if len(o.arena) == before {
 		o.arena = o.arena[:start]

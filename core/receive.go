@@ -144,6 +144,8 @@ func (m *Machine) handle(now Time, from Peer, in *wire.Received) {
 		m.swim.OnNack(now, from, msg)
 	case *wire.Refusal:
 		m.swim.OnRefusal(now, from, msg)
+	case *wire.Congested:
+		m.control.OnNotice(now)
 	case *wire.Late:
 		m.swim.OnLate(now, from, msg)
 	case *wire.Observed:

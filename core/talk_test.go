@@ -602,7 +602,7 @@ func describe(t *testing.T, typ wire.Type, body []byte) string {
 		wire.TypeHeardRoot: &wire.HeardRoot{}, wire.TypeOpinion: &wire.Opinion{}, wire.TypeRefusal: &wire.Refusal{}, wire.TypeLate: &wire.Late{}, wire.TypeFlow: &wire.Flow{}, wire.TypeObserved: &wire.Observed{}, wire.TypeRejection: &wire.Rejection{}, wire.TypeFactWrite: &wire.FactWrite{}, wire.TypeRoots: &wire.Roots{},
 		wire.TypeVector: &wire.Vector{}, wire.TypeRange: &wire.Range{},
 		wire.TypeGist: &wire.Gist{}, wire.TypeSketchWant: &wire.SketchWant{}, wire.TypeSketch: &wire.Sketch{}, wire.TypeDots: &wire.Dots{},
-		wire.TypeRound: &wire.Round{}, wire.TypeWriteBroadcasts: &wire.WriteBroadcasts{}, wire.TypeSlices: &wire.SliceHashes{},
+		wire.TypeCongested: &wire.Congested{}, wire.TypeRound: &wire.Round{}, wire.TypeWriteBroadcasts: &wire.WriteBroadcasts{}, wire.TypeSlices: &wire.SliceHashes{},
 		wire.TypeDetour: &wire.Detour{}, wire.TypeFragment: &wire.Fragment{}, wire.TypeFragmentAck: &wire.FragmentAck{}, wire.TypePadding: &wire.Padding{}, wire.TypeContext: &wire.Context{},
 		wire.TypeUnsure: &wire.Unsure{}, wire.TypePublished: &wire.Published{}, wire.TypeState: &wire.State{}, wire.TypeReferral: &wire.Referral{},
 		wire.TypeSave: &wire.Save{}, wire.TypeSaved: &wire.Saved{}, wire.TypeSyncState: &wire.SyncState{},

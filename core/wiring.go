@@ -37,7 +37,10 @@ func (m *Machine) startMachines(now Time) {
 	m.zones.of = make(map[member.NodeID]broadcast.Place)
 	m.incoming.Out = &m.out
 	m.space = coordinate.New(cfg.ID)
-	m.control = congestion.New(now, congestion.Config{Period: cfg.Timing.ProbePeriod, Timeout: cfg.Timing.ProbeTimeout})
+	m.control = congestion.New(now, congestion.Config{
+		Period: cfg.Timing.ProbePeriod, Timeout: cfg.Timing.ProbeTimeout, Peers: func() int { return m.swim.Live() - 1 },
+	})
+	m.control.SetWall(0, cfg.Wall)
 	m.metadata = metadata.New(metadata.Config{
 		ID: cfg.ID, Epoch: cfg.Epoch, Anchor: cfg.Anchor, Cluster: cfg.Cluster, Keys: cfg.Keys, Out: &m.out,
 		Broadcast: func(now Time, f *wire.MetaWrite) bool { return m.writes.AddMetadata(now, f) },
@@ -69,7 +72,7 @@ func (m *Machine) startMachines(now Time) {
 		ID: cfg.ID, Epoch: cfg.Epoch, Anchor: cfg.Anchor, Cluster: cfg.Cluster, Out: &m.out,
 		Wall: cfg.Wall, PayloadMax: cfg.PayloadMax, State: cfg.Shared, Limits: cfg.SharedLimits,
 		Members: electorate, Alive: electorate.alive, Start: electorate.start, Fetches: func() bool { return m.loader.HasBegun() },
-		Thrifty: m.control.Thrifty, Wary: m.control.Wary, Rest: m.control.Rest,
+		Thrifty: m.reached(congestion.Delayed), Wary: m.reached(congestion.Recovery), Rest: m.control.Rest,
 		Flows:     func(id member.NodeID) bool { return m.swim.Supports(id, wire.FeatureFlow) },
 		Broadcast: func(now Time, e *facts.Entry) bool { return m.writes.AddShared(now, e) },
 		Arriving:  func(now Time) bool { return m.writes.Arriving(now) },
@@ -253,4 +256,9 @@ func (n forEvidence) SavedState() catchup.State        { return n.m.loader.Statu
 
 func (n forEvidence) AskMetadata(now Time, peer Peer, owner member.NodeID) {
 	n.m.metaSync.Ask(now, peer, owner)
+}
+
+// reached returns a function that reports whether the congestion control is in a state, or a later one.
+func (m *Machine) reached(s congestion.State) func(Time) bool {
+	return func(now Time) bool { return m.control.State(now) >= s }
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/hearsay-gossip/hearsay/core/effect"
 	"github.com/hearsay-gossip/hearsay/core/publishers"
 	"github.com/hearsay-gossip/hearsay/internal/lab/testsize"
+	"github.com/hearsay-gossip/hearsay/member"
 )
 
 const (
@@ -175,4 +176,60 @@ func TestAWriterOfLargeValuesFollowsItsLink(t *testing.T) {
 		})
 		t.Logf("%s: %d writes, the last after %v", name, writes, took)
 	}
+}
+
+func TestALongerRouteWithLossSlowsNoMessageAndHidesNoSilentHost(t *testing.T) {
+	o := newOffering(t, 4)
+	o.offer([]int{0}, 40)
+	o.SetNetwork(Network{Latency: 200 * time.Millisecond, Jitter: 40 * time.Millisecond, Loss: 0.02})
+	if got := o.goodput([]int{0}, 6*time.Second); got < 37 {
+		t.Errorf("%.0f of 40 messages a second pass", got)
+	}
+	o.Pause(3)
+	until(t, o.Cluster, 12*time.Second, "all list it as dead", func() bool { return o.All(member.Dead, 3) })
+}
+
+// Calls with deadlines offer three times what a link carries.
+func TestAnAcceptedMessageArrives(t *testing.T) {
+	testsize.Large(t)
+	const bandwidth = 32_000
+	for _, tt := range []struct {
+		nodes, size int
+		noUDP       bool
+	}{{2, 256, false}, {5, 256, false}, {2, 256, true}, {2, 20_000, false}, {4, 80_000, false}} {
+		c, all := formed(t, tt.nodes, 1), span(0, tt.nodes)
+		c.SetLinkFault(all, all, LinkFault{NoUDP: tt.noUDP})
+		c.Run(20 * time.Second)
+		c.ShareLink(all, Link{Bandwidth: bandwidth, Queue: 300 * time.Millisecond})
+		bytes := tt.size * (tt.nodes - 1)
+		stop := every(c, time.Duration(bytes)*time.Second/(3*bandwidth), func(int) {
+			c.Offer(0, &publishers.Call{Size: tt.size, Timeout: offerDeadline, Publish: func() {
+				c.Step(0, &core.Publish{Topic: "t", Payload: make([]byte, tt.size)})
+			}})
+		})
+		c.Run(90 * time.Second)
+		stop()
+		c.Run(time.Minute)
+		s := c.Stats()
+		if share := float64(s.Published) * float64(bytes) / (90 * bandwidth); s.Delivered != s.Published*uint64(tt.nodes-1) || share < 0.4 {
+			t.Errorf("%+v: %d messages take %.2f of the link, and make %d deliveries", tt, s.Published, share, s.Delivered)
+		}
+	}
+}
+
+func TestBroadcastOfASimulatedNodeWaitsForAFullLink(t *testing.T) {
+	lab, waited := New(t, Options{Nodes: 3, Seed: 1}), time.Duration(0)
+	lab.cluster.ShareLink(span(0, 3), Link{Bandwidth: 32_000, Queue: 300 * time.Millisecond})
+	for range 300 {
+		began := lab.Now()
+		if _, err := lab.Node(0).Broadcast(t.Context(), Message{Topic: "t", Payload: make([]byte, 800)}); err != nil {
+			t.Fatal(err)
+		}
+		waited += lab.Now() - began
+		lab.Advance(15 * time.Millisecond)
+	}
+	if waited < time.Second {
+		t.Errorf("the calls have waited for %v", waited)
+	}
+	lab.AdvanceUntil(time.Minute, "all messages", func() bool { return lab.Stats().Delivered == 600 })
 }

@@ -37,6 +37,7 @@
 //	core/copies             save saved                    gets a write of a shared fact onto disks
 //	core/parts/loading      sync-state                    says whether a member has its cluster's data
 //	core                    detour                        marks a datagram that goes on a stream
+//	core                    congested                     says that a link is full
 //	core/route              fragment fragment-ack         a frame that goes in datagrams
 //	core/route              padding                       tests whether large datagrams arrive
 //	core/coordinate         coordinate                    estimates of round-trip times (Vivaldi)

@@ -34,6 +34,7 @@ const (
 	FeatureEnough
 	FeatureSave
 	FeatureSyncState
+	FeatureCongested
 )
 
 var features = [...]struct {
@@ -59,6 +60,7 @@ var features = [...]struct {
 	FeatureEnough:            {"enough", 5, "0.5", "a joiner declines the rest of a second view"},
 	FeatureSave:              {"save", 6, "0.6", "members say when writes are on their disks"},
 	FeatureSyncState:         {"sync-state", 7, "0.7", "the state of the initial sync goes only to members that ask"},
+	FeatureCongested:         {"congested", 7, "0.7", "members tell each other when a link is full"},
 }
 
 // Supports reports whether a version has a feature.

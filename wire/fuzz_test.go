@@ -510,3 +510,5 @@ func TestEveryFuzzTargetHasSeeds(t *testing.T) {
 		}
 	}
 }
+
+func FuzzCongested(f *testing.F) { fuzzBody(f, wire.TypeCongested) }

@@ -134,6 +134,8 @@ func blank(t wire.Type) decoder {
 		return new(wire.Sketch)
 	case wire.TypeDots:
 		return new(wire.Dots)
+	case wire.TypeCongested:
+		return new(wire.Congested)
 	case wire.TypeWriteBroadcasts:
 		return new(wire.WriteBroadcasts)
 	case wire.TypeRound:

@@ -70,6 +70,7 @@ const (
 	TypeSave
 	TypeSaved
 	TypeSyncState
+	TypeCongested
 	typeEnd
 )
 
@@ -131,6 +132,7 @@ var kinds = [typeEnd]kind{
 	TypeSave:            kindOf[Save]("save"),
 	TypeSaved:           kindOf[Saved]("saved"),
 	TypeSyncState:       kindOf[SyncState]("sync-state"),
+	TypeCongested:       kindOf[Congested]("congested"),
 }
 
 type kind struct {

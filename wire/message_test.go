@@ -184,7 +184,7 @@ func TestTypeNumbers(t *testing.T) {
 		29: "sketch-want", 30: "sketch", 31: "dots", 32: "round", 33: "opinion", 34: "write-broadcasts", 35: "slices", 36: "gist", 37: "clock",
 		38: "refusal", 39: "direct", 40: "late", 41: "observed", 42: "rejection", 43: "flow",
 		44: "detour", 45: "fragment", 46: "fragment-ack", 47: "padding", 48: "context", 49: "echo", 50: "unsure", 51: "published",
-		52: "state", 53: "referral", 54: "save", 55: "saved", 56: "sync-state",
+		52: "state", 53: "referral", 54: "save", 55: "saved", 56: "sync-state", 57: "congested",
 	}
 	for n := range 256 {
 		typ := wire.Type(n)

@@ -255,9 +255,9 @@ func anyOf(typ wire.Type) *rapid.Generator[decoder] {
 			return &wire.Sketch{Run: rapid.SliceOfN(rapid.Byte(), 1, 100).Draw(t, "run")}
 		case wire.TypeDots:
 			return anyDots(t)
-		case wire.TypeWriteBroadcasts:
+		case wire.TypeWriteBroadcasts, wire.TypeCongested:
 			rapid.Bool().Draw(t, "nothing") // a generator has to draw
-			return new(wire.WriteBroadcasts)
+			return blank(typ)
 		case wire.TypeRound:
 			return anyRound(t)
 		case wire.TypeSlices:
@@ -338,7 +338,7 @@ func anyWant(t *rapid.T) decoder {
 }
 
 var anyMessage = rapid.Custom(func(t *rapid.T) decoder {
-	typ := wire.Type(rapid.IntRange(int(wire.TypePing), int(wire.TypeSyncState)).Draw(t, "type"))
+	typ := wire.Type(rapid.IntRange(int(wire.TypePing), int(wire.TypeCongested)).Draw(t, "type"))
 	return anyOf(typ).Draw(t, "message")
 })
 

@@ -36,6 +36,12 @@ var routeGoldens = []golden{
 			04 ; beyond, uvarint`,
 	},
 	{
+		name: "congested", message: &wire.Congested{}, size: 2, describe: "congested",
+		text: `
+			39 ; type
+			00 ; length, uvarint`,
+	},
+	{
 		name: "padding", message: &wire.Padding{Filler: make([]byte, 3)}, size: 5, describe: "padding of 3 bytes", open: true, ends: []int{0, 1, 2},
 		text: `
 			2f ; type

@@ -37,6 +37,7 @@ const (
 func (tr *tree) onAck(now member.Time, l *link, a *wire.RelayAck) {
 	lane := &l.lanes[a.Lane]
 	for run := (wire.AckRun{}); a.Next(&run); {
+		tr.cfg.Congestion.OnAcked(now, l.peer.ID, lane.delivery(a.Lane, &run))
 		// The ack of a piece that was given up, or a second one, shows that the peer is late and has lost nothing.
 		if sent := lane.lastClosed(&run); sent != 0 && a.Lane != wire.LaneBulk && tr.cfg.Timing.AckDelay == 0 {
 			tr.cfg.Congestion.MeasureRepeated(now, l.peer.ID, sent)

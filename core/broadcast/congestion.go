@@ -25,14 +25,12 @@ const (
 type ledbat struct {
 	bytes   int           // 0 means bulkWindowFirst
 	fastest time.Duration // the shortest time to an ack; 0: there was none
-	latest  member.Time   // the latest time at which a piece was sent that is acknowledged now
 }
 
 func (c *ledbat) window() int { return cmp.Or(c.bytes, bulkWindowFirst) }
 
 // acked adapts the window to the ack of a piece.
 func (c *ledbat) acked(now member.Time, p *piece) {
-	c.latest = max(c.latest, p.first)
 	elapsed := now.Sub(p.first)
 	if c.fastest == 0 || elapsed < c.fastest {
 		c.fastest = elapsed
@@ -60,10 +58,10 @@ func (l *lane) delay(now member.Time) time.Duration {
 	return l.rtt.Mean
 }
 
-// queuedUntil returns until when an overdue piece on a bulk lane counts as waiting for the link. It does
+// queuedUntil returns until when an overdue piece on a stream counts as waiting for the link. It does
 // so while the peer acknowledges the pieces before it.
 func (l *lane) queuedUntil(p *piece, timeout time.Duration) member.Time {
-	if l.congestion.latest > p.sent { // a later piece has arrived, so this one or its ack is lost
+	if l.latest > p.sent { // a later piece has arrived, so this one or its ack is lost
 		return 0
 	}
 	return l.answered.Add(timeout)

@@ -4,6 +4,7 @@ import (
 	"math/rand/v2"
 	"time"
 
+	"github.com/hearsay-gossip/hearsay/core/congestion"
 	"github.com/hearsay-gossip/hearsay/core/draw"
 	"github.com/hearsay-gossip/hearsay/member"
 	"github.com/hearsay-gossip/hearsay/wire"
@@ -103,7 +104,7 @@ func (dg *digests) tick(now member.Time) {
 	if now < dg.due {
 		return
 	}
-	if dg.cfg.Congestion.Thrifty(now) { // meanwhile comparisons of roots find the gaps
+	if dg.cfg.Congestion.State(now) >= congestion.Delayed { // meanwhile comparisons of roots find the gaps
 		dg.due = now.Add(exchangeEvery)
 		return
 	}

@@ -61,6 +61,8 @@ type piece struct {
 //	first ≤ unsent ≤ next; pieces in [first, unsent) were sent, those in [unsent, next) are queued.
 //	The piece at first is not closed, unless first = unsent.
 type lane struct {
+	latest member.Time // the latest time at which a piece was sent that is acknowledged now
+
 	first, unsent, next wire.Number
 	pieces              []piece              // the piece with number n is at n modulo the length, a power of two
 	again               []wire.Number        // to be sent once more
@@ -156,6 +158,7 @@ func (l *lane) wrote(now member.Time, p *piece, size int) {
 
 // acked takes note that the peer has acknowledged a piece.
 func (l *lane) acked(now member.Time, p *piece) {
+	l.latest = max(l.latest, p.first)
 	l.settle(p)
 	l.inFlight -= int(p.bytes)
 	p.bytes = 0
@@ -190,7 +193,7 @@ func (l *lane) fallSilent(p *piece) bool {
 func (l *lane) close(p *piece) {
 	l.settle(p)
 	l.inFlight -= int(p.bytes)
-	*p = piece{sent: p.ackDue()}
+	*p = piece{first: p.first, sent: p.ackDue()}
 }
 
 // ackDue returns when a piece was last sent, if that copy may still be acknowledged; otherwise 0.
@@ -215,6 +218,20 @@ func (l *lane) lastClosed(run *wire.AckRun) member.Time {
 		return 0
 	}
 	return l.at(n).sent
+}
+
+// delivery describes a run of acks to the congestion control.
+func (l *lane) delivery(which wire.Lane, run *wire.AckRun) congestion.Delivery {
+	d := congestion.Delivery{Lane: which, Pieces: int(run.Length)}
+	n := run.First + wire.Number(run.Length) - 1
+	if age := l.next - n; age == 0 || age > wire.Number(len(l.pieces)) {
+		d.Sent = l.lastClosed(run)
+		return d
+	}
+	p := l.at(n)
+	d.Sent = p.first
+	d.Exact = p.first == p.sent || which == wire.LaneBulk // a stream loses no copy
+	return d
 }
 
 // eachOverdue calls visit for each piece whose ack or report is overdue, and sets when the next one

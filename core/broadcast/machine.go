@@ -248,6 +248,9 @@ func (m *Machine) Receive(now member.Time, from effect.Peer, t wire.Type, body [
 // on.
 func (m *Machine) onRelay(now member.Time, l *link, r *wire.Relay) {
 	m.stats.Copies++
+	if !m.cfg.Batched {
+		m.cfg.Congestion.OnMessage(now)
+	}
 	o := m.heard.originOf(now, r.Origin, r.Epoch)
 	if o == nil {
 		if present, known := m.epochOf(r.Origin); !known || present < r.Epoch {

@@ -1,6 +1,7 @@
 package broadcast
 
 import (
+	"github.com/hearsay-gossip/hearsay/core/congestion"
 	"github.com/hearsay-gossip/hearsay/member"
 	"github.com/hearsay-gossip/hearsay/wire"
 )
@@ -22,7 +23,7 @@ func (rp *repairs) onPull(now member.Time, l *link, p *wire.Pull) {
 	if o == nil {
 		return
 	}
-	bytes := max(rp.cfg.Congestion.Window(now, repairBytes), wire.PayloadMax)
+	bytes := max(rp.cfg.Congestion.RepairWindow(now, repairBytes), wire.PayloadMax)
 	give := giver{common: rp.common, links: rp.links, tree: rp.tree, l: l, bytes: bytes, chunks: repairChunks}
 	if rp.cfg.Congested != nil && rp.cfg.Congested(l.peer.ID) { // the answer to its last pull may still be in the queue
 		give.chunks = 0
@@ -99,7 +100,7 @@ func (g *giver) chunk(b *broadcast, i int) {
 
 // affords reports whether a chunk may be given. While a queue stands, the last answer to the same pull may still wait in it.
 func (g *giver) affords(size int) bool {
-	return !g.cfg.Congestion.Thrifty(g.now) || g.cfg.Congestion.SpendCopy(g.now, size)
+	return g.cfg.Congestion.State(g.now) < congestion.Delayed || g.cfg.Congestion.SpendCopy(g.now, size)
 }
 
 // hasBetterWay reports whether the peer's link is full, and contents have another way, which waits for the link.

@@ -16,12 +16,13 @@ type receipts struct {
 	links  *links
 	window *window
 
-	changed []*tally // receipts that have changed since the last flush
-	spare   []*tally // for reuse
-	own     load
-	freed   uint64   // how often a message of this node has made room for others; see [Machine.Freed]
-	lagging []*tally // large messages of this node that some members have not acknowledged in time, the oldest first
-	roll    roll     // see rollCall
+	changed   []*tally // receipts that have changed since the last flush
+	spare     []*tally // for reuse
+	own       load
+	freed     uint64   // how often a message of this node has made room for others; see [Machine.Freed]
+	lagging   []*tally // large messages of this node that some members have not acknowledged in time, the oldest first
+	spreading []*tally // large messages of this node that have not reached most members yet, the oldest first
+	roll      roll     // see rollCall
 }
 
 // roll is the other live members of one version, as reports sum them up.
@@ -99,6 +100,9 @@ func (rc *receipts) begin(now member.Time, b *broadcast) *tally {
 			t.awaited--
 			t.roll.sum -= wire.Mark(id)
 		}
+	}
+	if t.bulk {
+		rc.spreading = append(rc.spreading, t)
 	}
 	rc.own.count++
 	rc.own.bytes += b.size
@@ -213,6 +217,11 @@ func (rc *receipts) countPeer(t *tally, id member.NodeID) {
 
 // touch notes that a receipt has changed, so that the next flush reports it.
 func (rc *receipts) touch(t *tally) {
+	if spread := t.done || 2*t.reached > t.live; t.bulk && spread {
+		if i := slices.Index(rc.spreading, t); i >= 0 {
+			rc.spreading = slices.Delete(rc.spreading, i, i+1)
+		}
+	}
 	if t.seq != 0 && !t.changed {
 		t.changed = true
 		rc.changed = append(rc.changed, t)

@@ -233,13 +233,13 @@ func (rp *repairs) liveOrigin(o *origin) *effect.Contact {
 // patience returns how long to wait for the answer to a pull: one round trip at first, so that
 // the next peer is asked soon, and longer after several pulls without any broadcast.
 func (r *repair) patience(timeout, longest time.Duration) time.Duration {
-	return max(timeout, min(timeout<<min(max(r.tries-quickTries, 0), 10), longest))
+	return congestion.Backoff{First: timeout, Max: longest}.After(r.tries - quickTries)
 }
 
 // ask sends a pull for the missing broadcasts in (after, to]. It returns false if there are none.
 func (rp *repairs) ask(o *origin, peer *link, after, to uint64) bool {
 	encoded := rp.runs[:0]
-	most := min(max(rp.cfg.Congestion.Window(rp.now, pullBroadcasts), pullFew), o.repair.most)
+	most := min(max(rp.cfg.Congestion.RepairWindow(rp.now, pullBroadcasts), pullFew), o.repair.most)
 	last, runs, left := uint64(0), 0, uint64(most)
 	for at := max(o.base, after); runs < pullRuns && left > 0; {
 		hole, ok := o.nextHole(at, to)
@@ -325,7 +325,7 @@ func (rp *repairs) pullChunks(now member.Time, b *broadcast) {
 		sources = append(sources, p.source)
 	}
 	rp.sources = sources
-	p.due = now.Add(rp.stallWait() << min(max(p.fruitless-len(sources), 0), 3))
+	p.due = now.Add(congestion.Backoff{First: rp.stallWait(), Max: 8 * rp.stallWait()}.After(p.fruitless - len(sources)))
 	p.fruitless++
 	if len(sources) == 0 {
 		return

@@ -63,7 +63,7 @@ func (ls *links) measure(now member.Time, l *link, which wire.Lane, p *piece) {
 	case ls.cfg.Timing.AckDelay != 0:
 		control.Answered(now, l.peer.ID)
 	case which == wire.LaneBulk:
-		ackLost := p.tries > 1 && now.Sub(p.sent) <= ls.timeoutOf(l, wire.LaneSmall) && !control.Thrifty(now)
+		ackLost := p.tries > 1 && now.Sub(p.sent) <= ls.timeoutOf(l, wire.LaneSmall) && control.State(now) < congestion.Delayed
 		if !ackLost {
 			l.lanes[which].rtt.Add(now.Sub(p.first))
 		}
@@ -106,6 +106,10 @@ func (ls *links) await(now member.Time, l *link, which wire.Lane, p *piece) {
 // awaitLonger goes on waiting for the ack of a datagram if that may be in a queue, and reports whether it does.
 func (ls *links) awaitLonger(now member.Time, l *link, which wire.Lane, p *piece) bool {
 	due := p.sent.Add(ls.patience(l, which, p))
+	// Behind a backlog on a detour, a copy would wait in the same stream. If only its ack is lost, a later one soon shows that.
+	if l.lanes[which].inFlight > 2*ls.cfg.PayloadMax && ls.cfg.Congestion.Detoured(l.peer.ID, p.sent) {
+		due = max(due, min(l.lanes[which].queuedUntil(p, bulkTimeoutStart), now.Add(bulkTimeoutMin/5)))
+	}
 	if timeout := ls.timeoutOf(l, which); now >= due && ls.cfg.Congestion.Premature(now, p.sent, timeout) {
 		due = now.Add(timeout)
 		if ls.cfg.Unanswered != nil && now.Sub(p.first) >= (1<<delegateTries-1)*timeout { // as if it had been sent again
@@ -148,10 +152,11 @@ func (ls *links) eachOverdue(now member.Time, visit func(l *link, which wire.Lan
 func (ls *links) patience(l *link, which wire.Lane, p *piece) time.Duration {
 	d := ls.timeoutOf(l, which)
 	if !p.delegate || p.orphan || p.tries > delegateTries {
-		first := d
-		if d <<= min(max(p.tries, 1)-1, backoffMax-1); p.kind == directPiece {
-			d = max(first, min(d, directPatience))
+		backoff := congestion.Backoff{First: d, Max: d << (backoffMax - 1)}
+		if p.kind == directPiece {
+			backoff.Max = min(backoff.Max, directPatience)
 		}
+		d = backoff.After(int(p.tries) - 1)
 	}
 	return d + ls.cfg.Timing.AckDelay
 }

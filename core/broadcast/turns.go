@@ -55,11 +55,13 @@ func (s *common) inTurns(now member.Time) bool {
 func (ts *turns) Outruns(now member.Time) bool {
 	window, own := ts.cfg.Congestion.Window(now, smallWindow), &ts.receipts.own
 	switch {
+	case ts.chunksWait(now, window):
+		return true
 	case window == smallWindow:
 		return false
 	case len(ts.sending) > 0: // the links that have had their turn would send the next message alone
 		return true
-	case ts.rest.Running(now):
+	case ts.rest.Running(now), ts.cfg.Congestion.Draining(now):
 		return true
 	case own.count == 0:
 		return false
@@ -71,7 +73,22 @@ func (ts *turns) Outruns(now member.Time) bool {
 // Full reports whether a further message is refused, since it would wait for more than one round of the congestion window.
 func (ts *turns) Full(now member.Time) bool {
 	window, own := ts.cfg.Congestion.Window(now, smallWindow), &ts.receipts.own
-	return ts.Outruns(now) && own.bytes+own.count*relayOverhead >= 2*max(window, ts.cfg.PayloadMax)
+	return ts.chunksWait(now, window) || (ts.Outruns(now) && own.bytes >= max(2*window, ts.cfg.PayloadMax/2))
+}
+
+// spreadMax is how long a large message may take to reach most members before publishers wait for it.
+const spreadMax = 5 * time.Second
+
+// chunksWait reports whether large messages of this node wait for links that work. Their acks say too little, since
+// the members that pass the chunks on may have the backlog.
+func (ts *turns) chunksWait(now member.Time, window int) bool {
+	spreading := ts.receipts.spreading
+	if len(spreading) < 2 {
+		return false
+	}
+	oldest := spreading[0]
+	fills := window < smallWindow && len(spreading)*oldest.bytes > window
+	return ts.links.pace.last > oldest.published && (fills || now.Sub(oldest.published) >= spreadMax)
 }
 
 // onAck asks for a flush if an ack may have ended a turn.
@@ -85,7 +102,7 @@ func (ts *turns) onAck() {
 func (ts *turns) tick(now member.Time) {
 	wasSending := len(ts.sending) > 0
 	ts.sending = slices.DeleteFunc(ts.sending, turn.over)
-	if len(ts.links.line) > 0 {
+	if len(ts.links.line) > 0 && !ts.cfg.Congestion.Draining(now) {
 		ts.give(now)
 	}
 	switch sending := len(ts.sending) > 0; {
@@ -99,6 +116,9 @@ func (ts *turns) tick(now member.Time) {
 	}
 	if ts.rest.Due(now) {
 		ts.rest.Stop()
+	}
+	if ts.receipts.own.count+len(ts.receipts.spreading) > 0 && ts.Outruns(now) {
+		ts.cfg.Congestion.OnHeldBack(now)
 	}
 }
 
@@ -125,9 +145,6 @@ func (ts *turns) give(now member.Time) {
 		served++
 	}
 	ls.line = slices.Delete(ls.line, 0, served)
-	if origins > 1 && len(ls.line) > 0 {
-		ts.cfg.Congestion.OnHeldBack(now)
-	}
 }
 
 // origins returns how many members have lately sent messages, with this node.

@@ -22,11 +22,11 @@ const silentPeriods = 120
 // OnStreamDelay notes how long a ping has taken behind the frames of a stream.
 func (c *Control) OnStreamDelay(now member.Time, id member.NodeID, took time.Duration) {
 	switch b := &c.backlog; {
-	case !c.streamIsLate(took): // those that are still late will prolong it
+	case !c.streamIsLate(now, id, took): // those that are still late will prolong it
 		b.first, b.until = member.NodeID{}, min(b.until, now.Add(c.periods(unansweredPeriods)))
-	case b.isSecond(id): // the next answer takes longer if the queue grows
+	case c.allStreamsLate(id): // the next answer takes longer if the queue grows
 		b.delay, b.proven = took, now
-		c.prolongBacklog(now, min(c.periods(2)+2*took, c.periods(waryPeriods)))
+		c.prolongBacklog(now, min(c.periods(2)+2*took, c.periods(recoveryPeriods)))
 	}
 }
 
@@ -34,10 +34,10 @@ func (c *Control) OnStreamDelay(now member.Time, id member.NodeID, took time.Dur
 // if datagrams are late, too, or there has just been a backlog. Either way the queue may be so long that no answers come.
 func (c *Control) OnStreamWait(now member.Time, id member.NodeID, waited time.Duration) {
 	b := &c.backlog
-	queued := now < c.queue.giveUp
+	queued := c.queue.delayed.Running(now) && c.deficit.verdict.Running(now)
 	lately := b.proven != 0 && now < b.until.Add(c.periods(unansweredPeriods)) && now.Sub(b.proven) < c.periods(silentPeriods)
 	counts := queued || lately
-	if !counts || !c.streamIsLate(waited) || !b.isSecond(id) {
+	if !counts || !c.streamIsLate(now, id, waited) || !c.allStreamsLate(id) {
 		return
 	}
 	if queued {
@@ -46,16 +46,20 @@ func (c *Control) OnStreamWait(now member.Time, id member.NodeID, waited time.Du
 	c.prolongBacklog(now, min(c.periods(2)+2*waited, c.periods(unansweredPeriods)))
 }
 
-func (c *Control) streamIsLate(took time.Duration) bool {
-	return took >= c.cfg.Period+3*c.overall.Timeout()
+func (c *Control) streamIsLate(now member.Time, id member.NodeID, took time.Duration) bool {
+	trip := c.overall.Timeout()
+	if l := c.lagOf(now, c.paths.Find(id)); l != nil {
+		trip = max(trip, l.delay)
+	}
+	return took >= c.cfg.Period+3*trip
 }
 
-// isSecond notes that a peer is late, and reports whether another one is, too.
-func (b *backlog) isSecond(id member.NodeID) bool {
-	if b.first.IsZero() {
-		b.first = id
-	}
-	return b.first != id
+// allStreamsLate notes that the stream to a peer is late, and reports whether the others are, too.
+func (c *Control) allStreamsLate(id member.NodeID) bool {
+	late := peerSet{first: c.backlog.first}
+	late.add(id, c.cfg.Peers())
+	c.backlog.first = late.first
+	return late.all
 }
 
 func (c *Control) prolongBacklog(now member.Time, by time.Duration) {
@@ -64,7 +68,7 @@ func (c *Control) prolongBacklog(now member.Time, by time.Duration) {
 		b.since = now
 	}
 	b.until = max(b.until, now.Add(by))
-	c.budget.sizedUntil = b.until.Add(c.periods(waryPeriods))
+	c.budget.sizedUntil = b.until.Add(c.periods(recoveryPeriods))
 }
 
 // backlogged reports whether frames wait on the streams to all peers.

@@ -33,13 +33,14 @@ var prices = [...]struct{ cost, leave int64 }{
 	Knock:     {3, 0}, // 7 packets without data; 2 if it is refused
 }
 
-// budget pays for the work that late or missing answers cause. It has a fixed income, and earns with each prompt
-// answer. So loss, which leaves most answers prompt, is repaired at once, while a queue stops the earnings.
+// budget pays for the work that late or missing answers cause. It has a fixed income, and earns with each
+// answer, but after a deficit only with prompt ones. So loss is repaired at once, while a full queue stops the earnings.
 type budget struct {
 	saved bucket
 	// thrift takes the place of saved while a queue stands. It holds too little for a question or a handshake.
 	thrift         bucket
-	unproven       int64       // spent since the last prompt answer
+	unproven       int64       // spent since an answer last earned something
+	earned         member.Time // when that was
 	sizedUntil     member.Time // see SpendCopy
 	dryUntil       member.Time // see overflows
 	carried        int         // bytes of this node's broadcasts that have arrived, and have paid for no question yet
@@ -57,6 +58,8 @@ const (
 	// members, which a node needs when its UDP is blocked.
 	income  = 16
 	reserve = 1024
+	// delayedReserve bounds the savings while the node is delayed, so that resends follow the answers.
+	delayedReserve = 128
 	// share is what a prompt answer earns. With 40 % loss each way, each answer takes nearly two resends.
 	// While a queue overflows it earns one.
 	share = 3
@@ -105,12 +108,15 @@ func (c *Control) purse(now member.Time, thrifty bool) *bucket {
 }
 
 func (c *Control) earn(now member.Time) {
-	if thrifty := c.Thrifty(now); thrifty || c.overflows(now) {
-		c.purse(now, thrifty).tokens++
-	} else {
+	switch {
+	case c.State(now) >= Congested:
+		c.purse(now, true).tokens++
+	case c.overflows(now):
+		c.purse(now, false).tokens++
+	default:
 		c.purse(now, false).tokens += share
 	}
-	c.budget.unproven = 0
+	c.budget.unproven, c.budget.earned = 0, now
 }
 
 // overflows reports whether packets are probably lost because a short queue is full: all answers wait, or they usually
@@ -120,10 +126,13 @@ func (c *Control) overflows(now member.Time) bool {
 	return c.queuing(now) || ranDry
 }
 
-// Repaired notes that a pull has brought a message. That pays for the next pull, unless a queue stands.
+// Repaired notes that a pull has brought a message. That pays for the next pull, unless the node is congested.
 func (c *Control) Repaired(now member.Time) {
-	if !c.Thrifty(now) {
+	switch state := c.State(now); {
+	case state < Delayed:
 		c.earn(now)
+	case state == Delayed:
+		c.purse(now, true).tokens++
 	}
 }
 
@@ -134,7 +143,7 @@ func (c *Control) Carried(bytes int) { c.budget.carried = min(c.budget.carried+b
 // unanswered reports whether extra work has brought no prompt answer for a probe period. A long queue shows in no other way
 // for some seconds.
 func (c *Control) unanswered(now member.Time) bool {
-	return c.budget.unproven >= unprovenMax && now.Sub(c.queue.prompt) > c.cfg.Period
+	return c.budget.unproven >= unprovenMax && now.Sub(max(c.queue.prompt, c.budget.earned)) > c.cfg.Period
 }
 
 // Spend reports whether extra work may be done now, and pays for it. What is refused is left to a later try, or to anti-entropy.
@@ -153,7 +162,8 @@ func (c *Control) Spend(now member.Time, w Work) bool {
 // SpendCopy is Spend for one more copy of a chunk of some size, on a stream or in a tunnel. These have windows of their own, so it is
 // paid for only while there is, or lately was, a sign of a queue that the windows have not prevented.
 func (c *Control) SpendCopy(now member.Time, size int) bool {
-	if now >= c.budget.sizedUntil && !c.Thrifty(now) && !c.queuing(now) {
+	short := c.queuing(now) && !c.queue.late.all && c.queue.former == 0 // a long one counts only with a deficit
+	if now >= c.budget.sizedUntil && c.State(now) < Congested && !short {
 		return true
 	}
 	paid := c.spend(now, Retry, 1+int64(size/smallPacket))
@@ -168,7 +178,11 @@ func (c *Control) spend(now member.Time, w Work, cost int64) bool {
 	if connects && c.holdsConnections(now) { // that also happens with loss, and is no lack of budget
 		return false
 	}
-	thrifty := c.Thrifty(now) || (connects && c.building(now)) || (w != Repair && w != Dial && c.unanswered(now))
+	stopsAt := Delayed
+	if w == Retry { // it is not optional
+		stopsAt = Congested
+	}
+	thrifty := c.State(now) >= stopsAt || (connects && c.building(now)) || (w != Repair && w != Dial && c.unanswered(now))
 	b, from := &c.budget, c.purse(now, thrifty)
 	if p := &c.pause; w == Handshake && !thrifty && p.frozen >= cost+prices[w].leave { // other peers answer, and this one's path is in doubt
 		p.frozen, b.spent = p.frozen-cost, b.spent+uint64(cost)
@@ -189,8 +203,10 @@ func (c *Control) spend(now member.Time, w Work, cost int64) bool {
 // only sign of overload on a link with a short queue, or behind the buffers of streams.
 func (c *Control) onRefused(now member.Time) {
 	full := c.queuing(now) && 3*c.burst.least >= 2*c.burst.usual // with jitter, some answers wait much less than others
-	if full || (!c.Thrifty(now) && !c.unanswered(now)) {
+	dry := c.State(now) < Congested && !c.unanswered(now)
+	measured := c.queue.late.all && !c.deficit.verdict.Running(now) // behind a long queue the delivery rate decides
+	if (full || dry) && !measured {
 		c.shrink(now)
 	}
-	c.budget.dryUntil = now.Add(c.periods(waryPeriods))
+	c.budget.dryUntil = now.Add(c.periods(recoveryPeriods))
 }

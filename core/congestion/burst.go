@@ -10,6 +10,7 @@ import (
 // burst finds a queue that is too short to make answers late, and long enough for the timeouts of a LAN. A node makes one
 // itself when it sends to all its peers at once over a narrow link. Each copy would wait in the same queue, and lengthen it.
 type burst struct {
+	answers  uint32        // so far; it may wrap around
 	answered member.Time   // when the last answer came, from any peer
 	sent     member.Time   // when that was asked for
 	newest   member.Time   // the latest time at which a datagram was sent that has been answered
@@ -23,6 +24,7 @@ type burst struct {
 
 // noteAnswer notes the answer to a datagram that was sent at a time.
 func (b *burst) noteAnswer(now, sent member.Time) {
+	b.answers++
 	b.answered, b.sent, b.newest, b.probes = now, sent, max(b.newest, sent), 0
 }
 

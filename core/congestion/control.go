@@ -8,10 +8,11 @@ import (
 	"github.com/hearsay-gossip/hearsay/member"
 )
 
-// Config has the timing of the failure detector. Both fields are required.
+// Config has the timing of the failure detector. Both durations are required.
 type Config struct {
 	Period  time.Duration // of probes
 	Timeout time.Duration // of a probe: the longest round trip that is expected of a peer
+	Peers   func() int    // returns how many other members are live; nil stands for several
 }
 
 // Control is the congestion control of one node. It needs no timer. Not for concurrent use.
@@ -28,14 +29,22 @@ type Control struct {
 	silence silence
 	scouts  scouts
 	queue   queue
-	steady  steady
-	trial   trial
+	deficit deficit
+	surge   surge
+	window  window
+	drain   drain
 	budget  budget
+
+	measured  bool // an answer was prompt, so a later one shows that the delay has grown
+	fallbacks uint64
 }
 
 // New returns the control of a node that has measured nothing, and has a full budget.
 func New(now member.Time, cfg Config) *Control {
-	return &Control{cfg: cfg, queue: queue{prompt: now}, budget: budget{saved: bucket{reserve, now}}}
+	if cfg.Peers == nil {
+		cfg.Peers = func() int { return 2 }
+	}
+	return &Control{cfg: cfg, queue: queue{prompt: now, initial: cfg.Timeout}, budget: budget{saved: bucket{reserve, now}}}
 }
 
 func (c *Control) periods(n int) time.Duration { return time.Duration(n) * c.cfg.Period }
@@ -55,7 +64,8 @@ func (c *Control) MeasureRepeated(now member.Time, id member.NodeID, sent member
 // comes as soon after the last one as answers usually do. If it comes later, all have waited in a queue, and it answers the first.
 func (c *Control) MeasureCopies(now member.Time, id member.NodeID, first, last member.Time) {
 	sent := last
-	if p := c.paths.Find(id); p != nil && p.usual.Known() && now.Sub(last) > p.usual.Timeout()+queueSign {
+	expected := c.State(now) == Delayed // timeouts allow for the delay by now
+	if p := c.paths.Find(id); !expected && p != nil && p.usual.Known() && now.Sub(last) > p.usual.Timeout()+queueSign {
 		sent = first
 	}
 	c.MeasureRepeated(now, id, sent)
@@ -63,7 +73,7 @@ func (c *Control) MeasureCopies(now member.Time, id member.NodeID, first, last m
 
 func (c *Control) measure(now member.Time, id member.NodeID, sent member.Time, exact bool) {
 	p, took := c.paths.Add(id), now.Sub(sent)
-	p.backoff, c.silence = backoff{}, silence{}
+	p.resends, c.silence = resends{answers: c.burst.answers}, silence{}
 	overtaken := c.burst.sent > sent
 	copyDetoured := !exact && p.detoured != 0 && sent.Sub(p.detoured) < c.periods(2)
 	detoured := p.detoured >= sent || copyDetoured
@@ -71,13 +81,13 @@ func (c *Control) measure(now member.Time, id member.NodeID, sent member.Time, e
 	switch {
 	case sent < c.pause.resumed: // the delay was this node's own
 		return
-	case detoured && took < c.cfg.Period: // TCP takes 200 ms to repeat a lost segment, which is no sign of a queue
+	case detoured && took < c.cfg.Period && !c.deficit.verdict.Running(now): // TCP takes 200 ms to repeat a lost segment, which is no sign of a queue
 		c.earn(now)
 		return
 	case c.judge(now, p, took):
-		c.onLate(now, id, p, took)
+		c.onLate(now, id, p, took, exact)
 	case exact || took > cmp.Or(p.usual.Mean, c.overall.Mean):
-		c.onPrompt(now, id, p, took)
+		c.onPrompt(now, id, p, took, exact)
 		c.earn(now)
 	default:
 		c.earn(now)
@@ -90,7 +100,7 @@ func (c *Control) measure(now member.Time, id member.NodeID, sent member.Time, e
 
 // Answered takes an answer whose time says nothing, since the peer delays its answers on purpose.
 func (c *Control) Answered(now member.Time, id member.NodeID) {
-	c.paths.Add(id).backoff, c.silence = backoff{}, silence{}
+	c.paths.Add(id).resends, c.silence = resends{answers: c.burst.answers}, silence{}
 	c.burst.noteAnswer(now, now)
 	c.notePrompt(now)
 	c.earn(now)
@@ -99,11 +109,17 @@ func (c *Control) Answered(now member.Time, id member.NodeID) {
 // OnDetour notes that a datagram goes to a peer on a stream, or has come from it on one.
 func (c *Control) OnDetour(now member.Time, id member.NodeID) { c.paths.Add(id).detoured = now }
 
+// Detoured reports whether datagrams of a peer have taken a stream since a time.
+func (c *Control) Detoured(id member.NodeID, since member.Time) bool {
+	p := c.paths.Find(id)
+	return p != nil && p.detoured >= since
+}
+
 // OnStreamAnswer takes the answer to a ping on a stream, and reports whether it was prompt. Then no queue stands,
 // even if no datagram gets through. The ping may have had to wait for a handshake.
 func (c *Control) OnStreamAnswer(now, sent member.Time) (prompt bool) {
 	const trips = 3 // of TCP, TLS and the ping
-	prompt = !c.Overloaded(now) && now.Sub(sent) < 2*slack+trips*c.overall.Timeout()
+	prompt = !c.queue.delayed.Running(now) && !c.pause.unanswered(now) && now.Sub(sent) < 2*slack+trips*c.overall.Timeout()
 	if prompt {
 		c.queue.prompt, c.budget.unproven, c.silence = now, 0, silence{}
 		saved := c.purse(now, false) // without UDP each probe needs a connection, which is useful work then
@@ -117,7 +133,7 @@ func (c *Control) Forget(id member.NodeID) { c.paths.Remove(id) }
 
 // Status says how a node stands.
 type Status struct {
-	// Since is when the node fell back to plain gossip; member.Never unless it is overloaded, or its streams are backlogged.
+	// Since is when the node fell back to plain gossip; member.Never unless there is evidence of a deficit, or it was just paused.
 	Since member.Time
 	// Delay is the shortest round trip since then.
 	Delay time.Duration
@@ -133,9 +149,11 @@ type Status struct {
 func (c *Control) Status(now member.Time) Status {
 	later := *c // reading must change nothing
 	b, q := &c.budget, &c.queue
-	s := Status{Since: member.Never, Budget: int(later.purse(now, c.Thrifty(now)).tokens), Spent: b.spent, Refused: b.refused, Fallbacks: q.fallbacks}
-	if c.Overloaded(now) {
-		s.Since, s.Delay = q.fellBack, q.least
+	s := Status{Since: member.Never, Budget: int(later.purse(now, c.State(now) >= Congested).tokens), Spent: b.spent, Refused: b.refused, Fallbacks: c.fallbacks}
+	fellBack := q.delayed.Running(now) && c.deficit.verdict.Running(now)
+	long := c.surge.reported.Running(now) && c.burst.answered.Sub(c.burst.sent) >= c.cfg.Period
+	if fellBack || long || c.pause.unanswered(now) {
+		s.Since, s.Delay = q.since, q.least
 	} else if c.backlogged(now) {
 		s.Since, s.Delay = c.backlog.since, c.backlog.delay
 	}

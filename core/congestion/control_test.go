@@ -47,10 +47,10 @@ func (r *rig) drain(w Work) (times int) {
 	return times
 }
 
-func TestANodeFallsBackWhileAllPeersAreLate(t *testing.T) {
+func TestLatenessStopsOnlyOptionalWork(t *testing.T) {
 	r := newRig()
 	r.probe(2*time.Second, 500*ms)
-	if !r.Overloaded(r.now) || r.Window(r.now, 64<<10) != 128 {
+	if r.State(r.now) != Delayed || r.Window(r.now, 64<<10) != 64<<10 || !r.Spend(r.now, Retry) {
 		t.Fatalf("%+v, with a window of %d", r.Status(r.now), r.Window(r.now, 64<<10))
 	}
 	r.drain(Repair)
@@ -59,11 +59,11 @@ func TestANodeFallsBackWhileAllPeersAreLate(t *testing.T) {
 		t.Errorf("three periods pay for %d connections and %d packets", dials, repairs)
 	}
 	r.probe(time.Second, ms)
-	if r.Overloaded(r.now) || !r.Wary(r.now) {
+	if r.State(r.now) >= Delayed || r.State(r.now) < Recovery {
 		t.Errorf("after a prompt answer: %+v", r.Status(r.now))
 	}
 	r.probe(30*time.Second, ms)
-	if s := r.Status(r.now); r.Wary(r.now) || r.Window(r.now, 64<<10) != 64<<10 || s.Fallbacks != 1 || s.Budget < 400 {
+	if s := r.Status(r.now); r.State(r.now) >= Recovery || r.Window(r.now, 64<<10) != 64<<10 || s.Fallbacks != 0 || s.Budget < 400 {
 		t.Errorf("half a minute later: %+v", s)
 	}
 }
@@ -74,13 +74,13 @@ func TestABurstAfterAnIdleTimeIsNoOverload(t *testing.T) {
 	r.now = r.now.Add(900 * ms)
 	r.answer(1, 150*ms)
 	r.answer(2, 150*ms)
-	if r.Thrifty(r.now) || r.Window(r.now, 64<<10) != 32<<10 {
+	if r.State(r.now) >= Delayed || r.Window(r.now, 64<<10) != 64<<10 {
 		t.Errorf("%+v, with a window of %d", r.Status(r.now), r.Window(r.now, 64<<10))
 	}
 	for range 5 {
 		r.answer(1, 150*ms)
 	}
-	if !r.Overloaded(r.now) {
+	if r.State(r.now) < Delayed {
 		t.Errorf("after a period of late answers: %+v", r.Status(r.now))
 	}
 }
@@ -103,7 +103,7 @@ func TestOneSlowPeerIsNoQueue(t *testing.T) {
 	for range 10 {
 		r.answer(1, 500*ms)
 	}
-	if r.Thrifty(r.now) || r.Overall().Mean > 2*ms {
+	if r.State(r.now) >= Delayed || r.Overall().Mean > 2*ms {
 		t.Errorf("%+v, with a round trip of %v", r.Status(r.now), r.Overall().Mean)
 	}
 	if timeout, _ := r.Timeout(r.now, peer(1)); timeout <= 500*ms {
@@ -113,16 +113,18 @@ func TestOneSlowPeerIsNoQueue(t *testing.T) {
 
 func TestWhoIsSlow(t *testing.T) {
 	for _, tt := range []struct {
-		what  string
-		peer  byte
-		took  time.Duration
-		times int
-		slow  bool
+		what        string
+		peer        byte
+		took        time.Duration
+		times       int
+		stops, slow bool
 	}{
-		{"one long pause", 1, 5 * time.Second, 1, false},
-		{"a few short stalls", 1, 40 * ms, 3, false},
-		{"a CPU quota", 1, 90 * ms, 5, true},
-		{"a distant peer", 9, 150 * ms, 50, false},
+		{"one long pause", 1, 5 * time.Second, 1, true, false},
+		{"a few short stalls", 1, 40 * ms, 3, true, false},
+		{"a CPU quota", 1, 90 * ms, 5, true, true},
+		{"a distant peer", 9, 150 * ms, 50, false, false},
+		{"a peer behind a satellite", 9, 600 * ms, 20, false, false},
+		{"a route that has become longer", 1, 300 * ms, 20, false, false},
 	} {
 		r := newRig()
 		for range tt.times {
@@ -130,6 +132,9 @@ func TestWhoIsSlow(t *testing.T) {
 				r.answer(other+2, ms)
 			}
 			r.answer(tt.peer, tt.took)
+			if tt.stops { // a later datagram is answered at the same time
+				r.Measure(r.now, peer(tt.peer), r.now.Add(-tt.took/4))
+			}
 		}
 		if got := r.Slow(r.now, peer(tt.peer)); got != tt.slow {
 			t.Errorf("%s: slow is %v", tt.what, got)
@@ -152,51 +157,12 @@ func (r *rig) swing(d, took time.Duration) {
 func TestALastingDelayBecomesUsual(t *testing.T) {
 	r := newRig()
 	r.swing(10*time.Second, 150*ms)
-	if !r.Overloaded(r.now) {
+	if r.State(r.now) < Delayed {
 		t.Fatal("a delay that is new is taken for usual")
 	}
 	r.swing(15*time.Second, 150*ms)
-	if r.Thrifty(r.now) {
+	if r.State(r.now) >= Delayed {
 		t.Errorf("after 25 s: %+v", r.Status(r.now))
-	}
-}
-
-func TestASteadyDelayWithoutLossIsARoute(t *testing.T) {
-	for _, c := range []struct {
-		took         time.Duration
-		loses, route bool
-	}{{150 * ms, false, true}, {350 * ms, false, true}, {150 * ms, true, false}, {900 * ms, false, false}} {
-		r := newRig()
-		for range 3 {
-			r.probe(2*time.Second, c.took)
-			if c.loses {
-				r.Resend(r.now, peer(1), c.took)
-			}
-		}
-		if r.Overloaded(r.now) == c.route {
-			t.Errorf("%+v: %+v", c, r.Status(r.now))
-		}
-	}
-}
-
-func TestALearnedDelayOpensTheWindowOnlyIfItDoesNotGrowWithIt(t *testing.T) {
-	const full = 1 << halvingsMax
-	widest := func(delay func(window int) time.Duration) (most int) {
-		r := newRig()
-		r.swing(5*time.Second, delay(1))
-		for range 300 {
-			r.OnHeldBack(r.now)
-			r.swing(time.Second, delay(r.Window(r.now, full)))
-			most = max(most, r.Window(r.now, full))
-		}
-		return most
-	}
-	if got := widest(func(int) time.Duration { return 300 * ms }); got != full {
-		t.Errorf("on a long route the window reaches %d of %d", got, full)
-	}
-	overflowing := func(window int) time.Duration { return min(time.Duration(window)*300*ms, 600*ms) }
-	if got := widest(overflowing); got > 4 {
-		t.Errorf("behind its own queue the window reaches %d of %d", got, full)
 	}
 }
 
@@ -206,11 +172,11 @@ func TestAPauseCountsAsOverloadUntilAPromptAnswer(t *testing.T) {
 	r.now = r.now.Add(5 * time.Second)
 	r.OnPause(r.now)
 	r.Measure(r.now, peer(1), sent)
-	if timeout, _ := r.Timeout(r.now, peer(1)); !r.Overloaded(r.now) || timeout > 10*ms {
+	if timeout, _ := r.Timeout(r.now, peer(1)); r.State(r.now) != Overloaded || timeout > 10*ms {
 		t.Errorf("%+v, and a timeout of %v", r.Status(r.now), timeout)
 	}
 	r.answer(2, ms)
-	if s := r.Status(r.now); r.Overloaded(r.now) || s.Budget != int(prices[Retry].leave)+share {
+	if s := r.Status(r.now); r.State(r.now) >= Delayed || s.Budget != int(prices[Retry].leave)+share {
 		t.Errorf("after a prompt answer: %+v", s)
 	}
 }
@@ -286,7 +252,7 @@ func TestALostSegmentOnADetourIsNoQueue(t *testing.T) {
 		r.OnDetour(r.now, peer(n%4+1))
 		r.answer(n%4+1, 400*ms)
 	}
-	if r.Thrifty(r.now) || r.Stalls(r.now, peer(1)) {
+	if r.State(r.now) >= Delayed || r.Stalls(r.now, peer(1)) {
 		t.Errorf("%+v", r.Status(r.now))
 	}
 }
@@ -373,18 +339,18 @@ func TestABacklogLastsWhileStreamsStaySilentAndEndsAfterAPromptAnswer(t *testing
 		}
 	}
 	silent(5)
-	if r.OnStreamDelay(r.now, peer(1), 10*time.Second); r.Thrifty(r.now) {
+	if r.OnStreamDelay(r.now, peer(1), 10*time.Second); r.State(r.now) >= Delayed {
 		t.Error("silent streams, or one slow stream, are a backlog")
 	}
 	r.OnStreamDelay(r.now, peer(2), 10*time.Second)
-	if silent(60); !r.Thrifty(r.now) || r.SpendCopy(r.now, 4000) {
+	if silent(60); r.State(r.now) < Delayed || r.SpendCopy(r.now, 4000) {
 		t.Error("the backlog has ended although no stream answers")
 	}
-	if silent(silentPeriods); r.Thrifty(r.now) {
+	if silent(silentPeriods); r.State(r.now) >= Delayed {
 		t.Error("streams that may be broken count as backlogged for ever")
 	}
 	r.OnStreamDelay(r.now, peer(2), 20*time.Second)
-	if r.OnStreamDelay(r.now, peer(3), ms); r.Thrifty(r.now.Add(r.periods(unansweredPeriods))) {
+	if r.OnStreamDelay(r.now, peer(3), ms); r.State(r.now.Add(r.periods(unansweredPeriods))) >= Delayed {
 		t.Error("the backlog outlasts a prompt answer")
 	}
 }
@@ -452,11 +418,11 @@ func TestASilenceThatNoQueueExplainsGetsFewConnections(t *testing.T) {
 		t.Errorf("%d connections in 25 periods", scouts)
 	}
 	r.OnScoutAnswer(r.now, last)
-	if !r.Wary(r.now) {
+	if r.State(r.now) < Recovery {
 		t.Error("a late answer on a stream ends the overload")
 	}
 	r.OnScoutAnswer(r.now, r.now.Add(-5*ms))
-	if r.Wary(r.now) || !r.Spend(r.now, Handshake) {
+	if r.State(r.now) >= Recovery || !r.Spend(r.now, Handshake) {
 		t.Errorf("after a prompt answer: %+v", r.Status(r.now))
 	}
 }
@@ -468,11 +434,11 @@ func TestAQueueMayOverflowIfDatagramsComeAndNoAnswers(t *testing.T) {
 		if comes {
 			r.OnDatagram(r.now)
 		}
-		if got := r.MayOverflow(r.now); got != comes {
+		if got := r.AnswersLost(); got != comes {
 			t.Errorf("datagrams come: %v, but it may overflow: %v", comes, got)
 		}
 		r.answer(1, ms)
-		if r.MayOverflow(r.now) {
+		if r.AnswersLost() {
 			t.Error("it may overflow after a prompt answer")
 		}
 	}

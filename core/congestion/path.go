@@ -13,7 +13,7 @@ type path struct {
 	usual    RoundTrip // of prompt answers
 	lag      *lag      // nil unless the peer has lately been late
 	stalls   *stalls   // nil unless it has lately stalled
-	backoff  backoff
+	resends  resends
 	detoured member.Time // when a datagram last went to the peer on a stream, or came from it
 }
 
@@ -33,10 +33,11 @@ type lag struct {
 	least time.Duration // the shortest round trip since then
 }
 
-// backoff counts the rounds of resends since a peer last answered. A round lasts for a timeout.
-type backoff struct {
-	rounds int
-	until  member.Time
+// resends counts the rounds of resends since a peer last answered. A round lasts for a timeout.
+type resends struct {
+	rounds  int
+	answers uint32 // of all peers, when this one last answered
+	until   member.Time
 }
 
 const (
@@ -62,17 +63,20 @@ const (
 // judge reports whether a round trip is late, and keeps the shortest one up to date.
 func (c *Control) judge(now member.Time, p *path, took time.Duration) (late bool) {
 	if p.shortest == 0 {
-		p.shortest = max(c.cfg.Timeout, c.queue.learned)
+		p.shortest = c.queue.initial
+		if other := c.paths.Find(c.beside.of); other != nil && c.building(now) { // this answer has passed the same queue
+			p.shortest = min(p.shortest, max(other.shortest, time.Microsecond))
+		}
 	}
 	l := c.lagOf(now, p)
-	lasts := l != nil && l.since != 0 && now.Sub(l.since) >= c.learnAfter(l.least)
-	if lasts && !c.Overloaded(now) { // otherwise all paths are learned together
+	lasts := l != nil && l.since != 0 && now.Sub(l.since) >= c.minRTTLifetime(l.least)
+	if lasts && !c.queue.delayed.Running(now) && !c.limited(now) { // otherwise all paths are learned together
 		*p = path{shortest: l.least}
 	}
 	return took > 2*p.shortest+slack
 }
 
-func (c *Control) onLate(now member.Time, id member.NodeID, p *path, took time.Duration) {
+func (c *Control) onLate(now member.Time, id member.NodeID, p *path, took time.Duration, exact bool) {
 	if c.lagOf(now, p) == nil {
 		p.lag = new(lag)
 	}
@@ -82,16 +86,27 @@ func (c *Control) onLate(now member.Time, id member.NodeID, p *path, took time.D
 	}
 	l.least = min(l.least, took)
 	l.delay, l.last = max(l.delay-l.delay/8, took), now
-	c.noteStall(now, id, p, took)
-	c.steady.add(now, took-p.shortest)
-	if c.noteLate(now, id, took) {
-		c.overall.Add(took)
-		c.learn(now)
+	c.noteStall(now, id, p, took, exact)
+	if !c.deficit.verdict.Running(now) && c.queue.late.all {
+		c.earn(now)
 	}
+	if !c.noteLate(now, id, took) {
+		return
+	}
+	c.overall.Add(took)
+	if c.measured {
+		c.noteSurge(now, took-p.shortest, exact)
+	}
+	c.onQueue(now, p)
+	c.noteRelief(now, p, took, true)
 }
 
-func (c *Control) onPrompt(now member.Time, id member.NodeID, p *path, took time.Duration) {
+func (c *Control) onPrompt(now member.Time, id member.NodeID, p *path, took time.Duration, exact bool) {
 	c.noteShortest(now, p, max(took, time.Microsecond))
+	c.measured = true
+	if took <= 2*c.queue.former { // the adopted delay has ended
+		c.queue.former = 0
+	}
 	first := !p.usual.Known()
 	p.usual.Add(took)
 	if first && c.overall.Known() { // the other paths say more of the jitter than one answer does
@@ -100,6 +115,7 @@ func (c *Control) onPrompt(now member.Time, id member.NodeID, p *path, took time
 	if !c.Slow(now, id) {
 		c.overall.Add(took)
 	}
+	c.noteRelief(now, p, took, false)
 	c.notePrompt(now)
 	if l := p.lag; l != nil {
 		l.delay, l.since = l.delay/2, 0
@@ -107,7 +123,7 @@ func (c *Control) onPrompt(now member.Time, id member.NodeID, p *path, took time
 			p.lag = nil
 		}
 	}
-	c.noteStall(now, id, p, took)
+	c.noteStall(now, id, p, took, exact)
 }
 
 // noteShortest takes a prompt round trip. It lets the shortest one grow only up to the timeout of probes, since a
@@ -118,12 +134,9 @@ func (c *Control) noteShortest(now member.Time, p *path, took time.Duration) {
 		*r = recent{took, now}
 	}
 	r.shortest, p.shortest = min(r.shortest, took), min(p.shortest, took)
-	if now.Sub(r.since) >= c.periods(recentPeriods) {
-		raised := max(p.shortest, min(r.shortest, c.cfg.Timeout))
-		if raised > p.shortest+queueSign && !c.OnTrial(now) {
-			c.beginTrial(now)
-		}
-		p.shortest, *r = raised, recent{}
+	if now.Sub(r.since) >= c.periods(recentPeriods) && !c.limited(now) {
+		p.shortest = max(p.shortest, min(r.shortest, c.cfg.Timeout))
+		*r = recent{}
 	}
 }
 
@@ -145,6 +158,9 @@ func (c *Control) Timeout(now member.Time, id member.NodeID) (time.Duration, boo
 	if c.halvings(now) > 0 { // a queue swings more than the few answers of one peer show
 		timeout = max(timeout, swing*c.overall.Mean)
 	}
+	if c.starved(now) {
+		timeout = max(timeout, c.QueueDelay(now))
+	}
 	if l := c.lagOf(now, p); l != nil {
 		return max(timeout, l.delay+l.delay/2), true
 	}
@@ -157,7 +173,7 @@ func (c *Control) Overall() *RoundTrip { return &c.overall }
 // Silent reports whether a peer has not answered a datagram that was sent again.
 func (c *Control) Silent(id member.NodeID) bool {
 	p := c.paths.Find(id)
-	return p != nil && p.backoff.rounds > 0
+	return p != nil && p.resends.rounds > 0
 }
 
 // SilentAlone reports whether a peer is silent, while another has answered a datagram that was sent after a time.
@@ -165,23 +181,27 @@ func (c *Control) SilentAlone(id member.NodeID, since member.Time) bool {
 	return c.Silent(id) && c.burst.newest > since
 }
 
+// muteAnswers is after how many answers of other peers a silent one is more likely dead than unlucky.
+const muteAnswers = 16
+
+func (c *Control) mute(p *path) bool {
+	return p.resends.rounds > 0 && c.burst.answers-p.resends.answers >= muteAnswers
+}
+
 // Resend reports whether a datagram that a peer has not answered in time may be sent again, and pays for it.
 func (c *Control) Resend(now member.Time, id member.NodeID, timeout time.Duration) bool {
-	b := &c.paths.Add(id).backoff
+	p := c.paths.Add(id)
+	b := &p.resends
 	opens := now >= b.until
 	if opens {
 		b.rounds++
-		doublings := min(max(b.rounds-freeRounds, 0), 16)
-		b.until = now.Add(max(timeout, min(timeout<<doublings, c.cfg.Period)))
+		b.until = now.Add(Backoff{First: timeout, Max: c.cfg.Period}.After(b.rounds - freeRounds))
 	}
 	if opens && b.rounds == 1 && c.burst.probes > 0 {
 		c.silence.peers++
 	}
-	if b.rounds == 1 { // the peer was answering, so it is not dead
-		c.trial.lost++
-		c.steady = steady{}
-	}
-	if b.rounds > freeRounds && !opens {
+	alone := c.queue.late.all && c.mute(p) // it would use up what the others earn
+	if (alone || b.rounds > freeRounds) && !opens {
 		return false
 	}
 	paid := c.Spend(now, Retry)

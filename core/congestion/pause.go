@@ -16,11 +16,13 @@ const pausedPeriods = 3
 
 func (p *pause) lasts(now member.Time) bool { return now < p.until }
 
+func (p *pause) unanswered(now member.Time) bool { return p.unproven && p.lasts(now) }
+
 // OnPause notes that this node was not running. It counts as overloaded until a peer answers promptly, and
 // has to earn its resends for some periods.
 func (c *Control) OnPause(now member.Time) {
-	if !c.Overloaded(now) {
-		c.queue.fellBack = now
+	if c.State(now) < Delayed {
+		c.queue.since = now
 	}
 	saved := c.purse(now, false)
 	frozen := max(saved.tokens-prices[Retry].leave, 0)

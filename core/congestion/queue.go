@@ -1,159 +1,145 @@
 package congestion
 
 import (
+	"cmp"
 	"time"
 
+	"github.com/hearsay-gossip/hearsay/core/effect"
+	"github.com/hearsay-gossip/hearsay/internal/index"
 	"github.com/hearsay-gossip/hearsay/member"
 )
 
-// queue finds a queue that all packets of this node pass: before its link, or before its CPU. As in CoDel (RFC 8289), a queue
-// stands if even the shortest delay is long. One slow peer is no such queue, so two must be late, and none prompt.
+// queue finds a delay that all packets of this node have. As in CoDel (RFC 8289), a queue stands if even the shortest delay is
+// long. One slow peer among several is no such queue. A longer route looks the same, and so does a queue of other programs.
 type queue struct {
-	prompt member.Time   // when the last prompt answer came
-	first  member.NodeID // the first peer that was late since; zero if none was
-	second bool          // another one was late, too
-	least  time.Duration // the shortest of those late round trips
-	began  member.Time   // when the first of them began
+	prompt member.Time // when the last prompt answer came
 
-	halvings int         // of the window, as of resized; from 0 to halvingsMax
-	resized  member.Time // when it last shrank, or grew
+	// These are about the late answers since then.
+	late  peerSet
+	least time.Duration // their shortest round trip
+	began member.Time   // when the first of them was asked for
 
-	// The node is overloaded from fellBack until a prompt answer that comes after holdUntil, and at most until giveUp.
-	fellBack, holdUntil, giveUp member.Time
-	fallbacks                   uint64
+	delayed  effect.Timer // a prompt answer stops it, unless hold runs
+	hold     effect.Timer
+	since    member.Time // when delayed was started
+	recovery effect.Timer
 
-	waryUntil member.Time
-	learned   time.Duration // see learn
+	initial time.Duration // the shortest round trip of a peer that was not measured; see adopt
+	former  time.Duration // the shortest round trip before a delay was adopted; 0 if none was
 }
 
-const (
-	// halvingsMax leaves a window of 64 KiB one small message. From thriftyHalvings on, the budget is that of plain gossip.
-	halvingsMax     = 9
-	thriftyHalvings = 4
-	// The window is halved at most every shrinkEvery, and doubles every growEvery while answers are prompt.
-	shrinkEvery = slack / 2
-	growEvery   = 500 * time.Millisecond
-	// unansweredPeriods is how long a queue counts if nobody answers. A node probes at least once in eight periods.
-	unansweredPeriods = 10
-	// waryPeriods is how long a node remembers that it was overloaded; see Wary.
-	waryPeriods = 30
-)
+// peerSet tells whether something holds for one peer alone.
+type peerSet struct {
+	first member.NodeID // zero if it holds for none
+	all   bool          // it holds for another one, too, or there is no other
+}
+
+func (l *peerSet) add(id member.NodeID, peers int) {
+	if l.first.IsZero() {
+		l.first = id
+	}
+	l.all = l.all || id != l.first || peers == 1
+}
+
+// unansweredPeriods is how long a queue counts if nobody answers. A node probes at least once in eight periods.
+const unansweredPeriods = 10
 
 // noteLate notes a late answer, and reports whether the queue stands.
 func (c *Control) noteLate(now member.Time, id member.NodeID, took time.Duration) bool {
 	q := &c.queue
-	if q.first.IsZero() {
-		q.first, q.least, q.began = id, took, now.Add(-took)
+	if q.late.first.IsZero() {
+		q.least, q.began = took, now.Add(-took)
 	}
-	q.second, q.least = q.second || id != q.first, min(q.least, took)
-	without := now.Sub(max(q.prompt, q.began)) // the time in which nothing was asked shows no queue
+	q.late.add(id, c.cfg.Peers())
+	q.least = min(q.least, took)
 	// Jitter makes some answers late, too. So there must have been the time for a prompt one.
-	if !q.second || without < max(slack, min(2*q.least, c.cfg.Period)) {
-		return false
-	}
-	c.shrink(now)
-	if without > c.cfg.Period { // a probe has had its turn, too
-		c.fallBack(now)
-	}
-	return true
+	return q.late.all && q.lateFor(now) >= max(slack, min(2*q.least, c.cfg.Period))
 }
 
-// building reports whether a queue may be building up: the last answer was late. It is too early to
-// slow down, but TCP would carry a handshake through the queue long after that has become clear.
-func (c *Control) building(now member.Time) bool {
-	return !c.queue.first.IsZero() && now.Sub(c.burst.answered) < c.cfg.Period
-}
+// lateFor returns for how long all answers have been late. The time in which nothing was asked does not count.
+func (q *queue) lateFor(now member.Time) time.Duration { return now.Sub(max(q.prompt, q.began)) }
 
-// shrink halves the window.
-func (c *Control) shrink(now member.Time) {
-	if q := &c.queue; now.Sub(q.resized) >= shrinkEvery {
-		q.halvings, q.resized = min(c.halvings(now)+1, halvingsMax), now
-	}
-}
-
-func (c *Control) fallBack(now member.Time) {
+// onQueue takes an answer that has passed a standing queue.
+func (c *Control) onQueue(now member.Time, p *path) {
 	q := &c.queue
-	if !c.Overloaded(now) {
-		q.fellBack = now
-		q.fallbacks++
+	persistent := q.lateFor(now) > c.cfg.Period // a probe has had its turn, too
+	if persistent {
+		c.becomeDelayed(now)
 	}
-	q.holdUntil, q.giveUp = now.Add(c.cfg.Period), now.Add(c.periods(unansweredPeriods))
-	q.halvings, q.resized, q.waryUntil = halvingsMax, now, now.Add(c.periods(waryPeriods))
-	c.budget.saved, c.budget.sizedUntil, c.pause.frozen = bucket{at: now}, q.waryUntil, 0
+	switch {
+	case !c.deficit.verdict.Running(now):
+		c.grow(now)
+	case persistent:
+		c.collapse(now)
+	default:
+		c.shrink(now)
+	}
+	if !c.deficit.verdict.Running(now) && q.lateFor(now) >= c.minRTTLifetime(q.least) {
+		c.adopt(now, p, c.overall.Mean)
+	}
+}
+
+func (c *Control) becomeDelayed(now member.Time) {
+	q := &c.queue
+	if !q.delayed.Running(now) {
+		q.since = now
+	}
+	saved := c.purse(now, false)
+	saved.tokens = min(saved.tokens, delayedReserve)
+	q.hold.Start(now, c.cfg.Period)
+	q.delayed.Start(now, c.periods(unansweredPeriods))
+	q.recovery.Start(now, c.periods(recoveryPeriods))
 }
 
 func (c *Control) notePrompt(now member.Time) {
 	q := &c.queue
-	q.prompt, q.first, q.second = now, member.NodeID{}, false
-	c.pause.unproven, c.steady, c.scouts.pause = false, steady{}, 0
-	if now >= q.holdUntil {
-		q.giveUp = 0
+	q.prompt, q.late = now, peerSet{}
+	c.pause.unproven = false
+	c.scouts.pause = 0
+	c.surge.peak = 0
+	c.surge.cautious.Stop()
+	c.drain.timeout.Stop()
+	if !q.hold.Running(now) {
+		q.delayed.Stop()
 	}
-	if c.OnTrial(now) {
-		c.tryWindow(now)
-	} else {
-		c.grow(now, int(now.Sub(q.resized)/growEvery))
+	c.grow(now)
+}
+
+// minRTTLifetime returns for how long all round trips must have been late before the shortest of them becomes the usual one. A queue
+// of optional work drains in a few times its delay.
+func (c *Control) minRTTLifetime(delay time.Duration) time.Duration { return c.periods(10) + 30*delay }
+
+// adopt takes a round trip for that of the network, and measures all paths anew. Otherwise a node of a large cluster would
+// stay delayed until it has probed each member twice.
+func (c *Control) adopt(now member.Time, p *path, roundTrip time.Duration) {
+	c.queue.former = cmp.Or(c.queue.former, p.shortest)
+	c.queue.initial = max(roundTrip, c.cfg.Timeout)
+	c.paths = index.Table[path]{}
+	c.deficit.verdict.Stop()
+	c.notePrompt(now)
+}
+
+// disown takes back the adoption of a delay, which may have been that of a full queue.
+func (c *Control) disown() {
+	if q := &c.queue; q.former != 0 {
+		q.initial, q.former = q.former, 0
+		c.paths = index.Table[path]{}
 	}
 }
 
-// grow doubles the window some times.
-func (c *Control) grow(now member.Time, steps int) {
-	if q := &c.queue; q.halvings > 0 && steps > 0 {
-		q.halvings, q.resized = max(c.halvings(now)-steps, 0), now
-	}
+// possible reports whether answers may be passing a long queue: they are late, or their delay was adopted.
+func (q *queue) possible() bool { return q.late.all || q.former != 0 }
+
+// building reports whether a queue may be building up: the last answer was late. It is too early to
+// slow down, but TCP would carry a handshake through the queue long after that has become clear.
+func (c *Control) building(now member.Time) bool {
+	return !c.queue.late.first.IsZero() && now.Sub(c.burst.answered) < c.cfg.Period
 }
 
-func (c *Control) halvings(now member.Time) int {
-	if now.Sub(c.queue.resized) >= c.periods(unansweredPeriods) {
-		return 0
-	}
-	return c.queue.halvings
-}
-
-// Overloaded reports whether this node has fallen back to plain gossip, since all its peers have been late for a
-// probe period. A missing answer then proves nothing.
-func (c *Control) Overloaded(now member.Time) bool {
-	return now < c.queue.giveUp || (c.pause.unproven && c.pause.lasts(now))
-}
-
-// Standing returns the round trip through the queue for which this node has fallen back; 0 if it has measured none.
+// Standing returns the round trip through a queue that has stood for a probe period; 0 if none has.
 func (c *Control) Standing(now member.Time) time.Duration {
-	if now >= c.queue.giveUp {
+	if !c.queue.delayed.Running(now) {
 		return 0
 	}
-	return c.queue.least
+	return min(max(c.queue.least, c.overall.Mean), c.periods(unansweredPeriods))
 }
-
-// Wary reports whether this node has lately been overloaded. Its peers probably were, too, and if each opened
-// a connection for a late probe, the queue would be back.
-func (c *Control) Wary(now member.Time) bool {
-	return now < c.queue.waryUntil || c.pause.lasts(now) || c.Thrifty(now)
-}
-
-// Queued reports whether a queue has made this node fall back, and may still stand, even if its delay has become the usual one.
-func (c *Control) Queued(now member.Time) bool {
-	fellBack := now < c.queue.waryUntil || c.queue.learned > 0
-	measured := now.Sub(c.burst.answered) < c.periods(unansweredPeriods)
-	return c.backlogged(now) || (fellBack && measured && c.overall.Mean >= slack)
-}
-
-// Thrifty reports whether extra work has the pace of plain gossip, since this node is overloaded, its streams are
-// backlogged, or its window is small.
-func (c *Control) Thrifty(now member.Time) bool {
-	return c.Overloaded(now) || c.backlogged(now) || c.halvings(now) >= thriftyHalvings
-}
-
-// Rest returns the least pause between two comparisons of one kind. While a queue stands, most differences are writes
-// that wait in it. So a comparison begins only when the last one has had twice the time for its two round trips.
-func (c *Control) Rest(now member.Time) time.Duration {
-	if !c.Thrifty(now) {
-		return 0
-	}
-	if c.backlogged(now) {
-		return 4 * c.backlog.delay
-	}
-	return 4 * max(c.queue.least, c.cfg.Period)
-}
-
-// Window returns the share of an amount that may be under way to a peer now, and 1 at least.
-func (c *Control) Window(now member.Time, full int) int { return max(full>>c.halvings(now), 1) }

@@ -15,7 +15,7 @@ type silence struct {
 	probed member.Time // when the first probe began
 }
 
-// scouts are the connections that a wary node has opened since the last prompt answer.
+// scouts are the connections that a node that holds back has opened since the last prompt answer.
 type scouts struct {
 	last  member.Time
 	pause time.Duration // before the next one that silence alone causes
@@ -30,13 +30,13 @@ func (c *Control) holdsConnections(now member.Time) bool {
 	return c.silence.peers >= 2 && c.silence.came.Sub(since) >= slack/4 && now.Sub(since) < c.cfg.Period
 }
 
-// MayOverflow reports whether a queue may be full although no answer is late: it passes for the usual delay, or
-// datagrams come and all answers have been lost for several periods.
-func (c *Control) MayOverflow(now member.Time) bool {
-	return c.OnTrial(now) || c.silence.came.Sub(max(c.burst.answered, c.queue.prompt)) >= c.periods(lostPeriods)
+// AnswersLost reports whether datagrams come, and all answers have been lost for several periods. A queue may then be full
+// although no answer is late.
+func (c *Control) AnswersLost() bool {
+	return c.silence.came.Sub(max(c.burst.answered, c.queue.prompt)) >= c.periods(lostPeriods)
 }
 
-// Scout takes a late probe that began at a time, and reports whether it should open a connection although this node is wary.
+// Scout takes a late probe that began at a time, and reports whether it should open a connection although this node holds back.
 // That is so when the silence has lasted longer than the queue explains. The pauses between such connections double.
 func (c *Control) Scout(now, began member.Time) bool {
 	s := &c.silence
@@ -51,12 +51,12 @@ func (c *Control) Scout(now, began member.Time) bool {
 	return now.Sub(s.probed) >= due && now.Sub(c.scouts.last) >= c.scouts.pause && c.ScoutNow(now)
 }
 
-// ScoutNow reports whether this node is wary, and if so notes a connection that is opened all the same.
+// ScoutNow reports whether this node holds back, and if so notes a connection that is opened all the same.
 func (c *Control) ScoutNow(now member.Time) bool {
-	if !c.Wary(now) || c.OnTrial(now) {
+	if c.State(now) == Open {
 		return false
 	}
-	c.scouts = scouts{now, min(max(2*c.scouts.pause, c.periods(unansweredPeriods)), c.periods(waryPeriods))}
+	c.scouts = scouts{now, min(max(2*c.scouts.pause, c.periods(unansweredPeriods)), c.periods(recoveryPeriods))}
 	c.budget.spent += uint64(prices[Dial].cost)
 	return true
 }
@@ -64,7 +64,8 @@ func (c *Control) ScoutNow(now member.Time) bool {
 // OnScoutAnswer forgets the queue if a handshake and a ping together have taken hardly longer than one round trip through it.
 func (c *Control) OnScoutAnswer(now, sent member.Time) {
 	if q := &c.queue; now.Sub(sent) < slack+q.least {
-		*q = queue{prompt: now, fallbacks: q.fallbacks, learned: q.learned}
+		*q = queue{prompt: now, initial: q.initial, former: q.former}
+		c.window, c.deficit, c.surge = window{}, deficit{}, surge{}
 		c.budget.saved = bucket{reserve, now}
 	}
 }

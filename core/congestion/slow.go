@@ -1,6 +1,7 @@
 package congestion
 
 import (
+	"cmp"
 	"time"
 
 	"github.com/hearsay-gossip/hearsay/member"
@@ -11,8 +12,18 @@ import (
 type stalls struct {
 	total  time.Duration // less a share of the time since; at most stallsMax
 	last   member.Time   // when the last one ended
+	began  member.Time   // when it began; 0 for the first one, which is never enough
 	prompt int           // answers since
 	slow   bool
+
+	least, most time.Duration // of the round trips since the first stall; see varies
+	samples     int
+}
+
+// varies reports whether the round trips are those of a process that stops and goes on, which answers old and new datagrams
+// together. Those of a longer route, or of a queue before the peer, are all long.
+func (s *stalls) varies() bool {
+	return s.samples < steadySamples || s.least < slack || s.most > 3*s.least
 }
 
 const (
@@ -22,10 +33,12 @@ const (
 	// them the verdict. Otherwise a short stall now and then would renew that for ever.
 	stallsMax   = 300 * time.Millisecond
 	stallsShare = 40
-	// It is no longer slow after recoveryAnswers without a stall, which take recoveryPeriods at least. A
+	// It is no longer slow after promptAnswers without a stall, which take promptPeriods at least. A
 	// member that runs for a tenth of the time answers promptly in a fifth of the cases.
-	recoveryAnswers = 3
-	recoveryPeriods = 2
+	promptAnswers = 3
+	promptPeriods = 2
+	// steadySamples is how many round trips it takes to show that a peer is only far.
+	steadySamples = 3
 	// Stalls do not add up if the peer is prompt in between, and they take at most a pausesShare-th of the time.
 	pausesShare = 4
 )
@@ -39,12 +52,13 @@ type answer struct {
 
 // noteStall notes whether the round trip of a peer was a stall. It is none if another peer's answer has just
 // waited half as long, since the two were in one queue, or if the link's own queue is often as long.
-func (c *Control) noteStall(now member.Time, id member.NodeID, p *path, took time.Duration) {
+func (c *Control) noteStall(now member.Time, id member.NodeID, p *path, took time.Duration, exact bool) {
 	others := 3 * c.typical
 	if last := c.beside; last.of != id && now.Sub(last.at) < took {
 		others = max(others, 2*last.took)
 	}
-	stalled := took > 2*p.shortest+others+c.burst.longest()+stallMin
+	judged := p.usual.Known() && c.cfg.Peers() > 1
+	stalled := judged && took > 2*p.shortest+others+c.burst.longest()+stallMin
 	if !c.Slow(now, id) {
 		c.beside = answer{id, now, took}
 	}
@@ -57,21 +71,29 @@ func (c *Control) noteStall(now member.Time, id member.NodeID, p *path, took tim
 	case s == nil && stalled:
 		s = &stalls{total: min(took, stallsMax/2), last: now}
 	case s == nil:
-	case stalled: // datagrams that have waited together count once
-		gap := now.Sub(s.last)
+	case stalled: // datagrams that have waited together count once, with the longest wait
+		gap, sent := now.Sub(s.last), now.Add(-took)
 		if took < gap {
 			earlier := max(s.total-gap/stallsShare, 0)
 			s.total, s.slow = min(earlier+took, stallsMax), s.slow && earlier >= stallsMax/2
+			s.began = sent
+		} else if sent < s.began {
+			s.total = min(s.total+s.began.Sub(sent), stallsMax)
+			s.began = sent
 		}
 		s.last, s.prompt, s.slow = now, 0, s.slow || s.total >= stallsMax
 	case now.Sub(s.last) >= c.cfg.Period/4: // right after a stall, any member is prompt
 		s.prompt++
 	}
+	if s != nil && exact {
+		s.least, s.most = min(cmp.Or(s.least, took), took), max(s.most, took)
+		s.samples++
+	}
 	p.stalls = s
 }
 
 // wasPrompt reports whether the peer has been prompt since its last stall. A slow one is so by chance now and then.
-func (s *stalls) wasPrompt() bool { return s.prompt >= recoveryAnswers || (s.prompt > 0 && !s.slow) }
+func (s *stalls) wasPrompt() bool { return s.prompt >= promptAnswers || (s.prompt > 0 && !s.slow) }
 
 // noteTypical moves towards the round trip that a third of all answers stay below.
 func (c *Control) noteTypical(took time.Duration) {
@@ -88,7 +110,7 @@ func (c *Control) stallsOf(now member.Time, p *path) *stalls {
 		return nil
 	}
 	quiet := now.Sub(p.stalls.last)
-	recovered := p.stalls.prompt >= recoveryAnswers && quiet >= c.periods(recoveryPeriods)
+	recovered := p.stalls.prompt >= promptAnswers && quiet >= c.periods(promptPeriods)
 	if recovered || quiet >= c.periods(keptPeriods) {
 		return nil
 	}
@@ -104,7 +126,7 @@ func (c *Control) Stalls(now member.Time, id member.NodeID) bool {
 // it until it has been prompt for a while.
 func (c *Control) Slow(now member.Time, id member.NodeID) bool {
 	s := c.stallsOf(now, c.paths.Find(id))
-	return s != nil && s.slow && !c.Thrifty(now)
+	return s != nil && s.slow && s.varies() && c.State(now) < Delayed
 }
 
 // HoldsUp reports whether other peers should not wait for the answers of one, even behind a queue: it is slow, or has been
@@ -114,5 +136,5 @@ func (c *Control) HoldsUp(now member.Time, id member.NodeID) bool {
 	if s := c.stallsOf(now, p); s != nil && s.slow {
 		return true
 	}
-	return p != nil && p.backoff.rounds >= freeRounds
+	return p != nil && p.resends.rounds >= freeRounds
 }

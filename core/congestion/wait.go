@@ -25,6 +25,10 @@ func (c *Control) OnWait(now member.Time, waited time.Duration) {
 	if waited >= waitMin && waited >= c.waited(now) {
 		c.wait = wait{min(waited, c.cfg.Period), now}
 	}
+	if waited >= waitMin && c.starved(now) { // this node reads less than arrives
+		c.onDeficit(now, waitsInTrip*c.waited(now))
+		c.collapse(now)
+	}
 }
 
 // waited returns the longest wait, halved for each period since.
@@ -41,9 +45,9 @@ func (c *Control) QueueDelay(now member.Time) time.Duration {
 	return max(waitsInTrip*c.waited(now), c.burst.longest())
 }
 
-// Starved reports whether a round trip waits for CPUs for a probe period or longer, and datagrams come, but no prompt
+// starved reports whether a round trip waits for CPUs for a probe period or longer, and datagrams come, but no prompt
 // answers. That shows much earlier than the late answers for which a node falls back.
-func (c *Control) Starved(now member.Time) bool {
+func (c *Control) starved(now member.Time) bool {
 	hears := now.Sub(max(c.silence.came, c.burst.answered)) < c.periods(unansweredPeriods)
-	return hears && waitsInTrip*c.waited(now) >= c.cfg.Period && now.Sub(c.queue.prompt) > c.periods(3)
+	return hears && waitsInTrip*c.waited(now) >= c.cfg.Period && now.Sub(max(c.queue.prompt, c.pause.resumed)) > c.periods(3)
 }

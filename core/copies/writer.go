@@ -258,7 +258,7 @@ func (w *Writer) Tick(now member.Time) {
 func (w *Writer) repeat(now member.Time, id member.NodeID, h holding) {
 	h.late++
 	h.turn++
-	h.due = now.Add(w.patience() << min(h.late, doublingsMax))
+	h.due = now.Add(congestion.Backoff{First: w.patience(), Max: w.patience() << doublingsMax}.After(h.late))
 	w.holdings[id] = h
 	if h.late >= doubtAfter {
 		w.cfg.Unanswered(now, id)

@@ -170,7 +170,7 @@ func (r *Router) chooseForFrame(now member.Time, s *effect.Send) {
 
 // busy reports whether a missing answer of a member is more likely due to a queue than to its path.
 func (r *Router) busy(now member.Time, id member.NodeID) bool {
-	return r.cfg.Members.Busy(now, id) || r.cfg.Congestion.Thrifty(now)
+	return r.cfg.Members.Busy(now, id) || r.cfg.Congestion.State(now) >= congestion.Delayed
 }
 
 // Doubt tests whether datagrams reach a member, after some got no answer.

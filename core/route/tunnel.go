@@ -101,7 +101,7 @@ func (t *tunnel) timeout(period time.Duration, tries int) time.Duration {
 	if t.rtt.Known() {
 		wait = max(t.rtt.Mean+max(4*t.rtt.Deviation, t.rtt.Mean/2), resendMin)
 	}
-	return max(wait, min(wait<<min(tries-1, 4), period))
+	return congestion.Backoff{First: wait, Max: min(16*wait, period)}.After(tries - 1)
 }
 
 // tickTunnel sends the fragments that the window allows, and repeats those that are lost.

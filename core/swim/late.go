@@ -21,6 +21,7 @@ type answers struct {
 	cfg     *Config
 	table   *table
 	prompt  member.Time // when any member last answered in time
+	resumed member.Time // when this node went on after a pause
 	message wire.Late   // reused, see sender
 
 	pings       index.Table[ping]        // the first one that each member has not answered
@@ -102,6 +103,7 @@ func (m *Machine) Answered(now member.Time, id member.NodeID, asked member.Time)
 func (a *answers) measure(now member.Time, e *entry, asked member.Time) {
 	switch took := now.Sub(asked); {
 	case a.cfg.off(RuleLate):
+	case asked < a.resumed: // the delay was this node's own
 	case took < a.lateAfter():
 		a.prompt = now
 	case now.Sub(a.prompt) < promptFor*a.cfg.Timing.ProbePeriod:

@@ -3,6 +3,7 @@ package swim
 import (
 	"net/netip"
 	"slices"
+	"time"
 
 	"github.com/hearsay-gossip/hearsay/core/congestion"
 	"github.com/hearsay-gossip/hearsay/core/draw"
@@ -71,16 +72,17 @@ type prober struct {
 func (pr *prober) tick(now member.Time) {
 	p := &pr.probe
 	if p.waiting() && now >= p.next {
-		p.late = p.late || pr.cfg.overdue(now, p.next) || pr.cfg.Congestion.Overloaded(now)
-		if p.stage != direct && pr.cfg.Congestion.Starved(now) { // the refusal of its knock may be as late as an answer
-			p.late, pr.knocked = true, *p
+		overloaded := pr.cfg.Congestion.State(now) == congestion.Overloaded
+		p.late = p.late || pr.cfg.overdue(now, p.next) || overloaded
+		if p.stage != direct && overloaded { // the refusal of its knock may be as late as an answer
+			pr.knocked = *p
 		}
 		p.early = p.early || pr.forming.underway(now)
 		if p.dialed == 0 && pr.cfg.Congestion.Scout(now, p.sent) {
 			pr.scout(now)
 		}
-		switch excused := p.due.Add(pr.cfg.Congestion.QueueDelay(now)); {
-		case now < excused && !p.late && (p.stage != direct || pr.cfg.Congestion.Thrifty(now)):
+		switch excused := p.due.Add(pr.stretch(now)); {
+		case now < excused && !p.late:
 			p.next = excused
 		case p.stage == direct:
 			pr.forming.probed(now, false)
@@ -103,10 +105,24 @@ func (pr *prober) tick(now member.Time) {
 	}
 }
 
+// stretch returns how much longer than its timeout the present stage waits, since answers pass queues. A second
+// ping costs little, so it waits only for a long queue.
+func (pr *prober) stretch(now member.Time) time.Duration {
+	control := pr.cfg.Congestion
+	if standing := control.Standing(now); standing > 0 && pr.probe.stage == direct {
+		return standing
+	}
+	delay := max(control.QueueDelay(now), control.Standing(now))
+	if pr.probe.stage == direct && control.State(now) < congestion.Delayed && delay <= 4*pr.cfg.Timing.ProbeTimeout {
+		return 0
+	}
+	return delay
+}
+
 // repeat pings the target again, and on a stream, too. An overloaded node sends one ping a period.
 func (pr *prober) repeat(now member.Time) {
 	p := &pr.probe
-	if pr.cfg.Congestion.Overloaded(now) {
+	if pr.cfg.Congestion.State(now) == congestion.Overloaded {
 		return
 	}
 	p.again, p.resent = pr.send.nextSeq(), now
@@ -133,7 +149,7 @@ func (pr *prober) dial(now member.Time) bool {
 	if p.dialed != 0 {
 		return true
 	}
-	holdsBack := control.Wary(now) && !p.target.suspicion.open()
+	holdsBack := control.State(now) >= congestion.Recovery && !p.target.suspicion.open()
 	if p.late || holdsBack || !control.Spend(now, congestion.Dial) {
 		return false
 	}
@@ -220,7 +236,7 @@ func (pr *prober) failed(now member.Time) {
 		}
 		pr.judge.doubt(now, p.target)
 	}
-	// Behind a queue silence accuses nobody, but a refused connection does.
+	// Behind a queue silence is slow to convict, but a refused connection is not.
 	if control := pr.cfg.Congestion; control.Standing(now) > 0 && control.Spend(now, congestion.Knock) {
 		pr.knocked = p
 		pr.knock()

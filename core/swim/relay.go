@@ -4,6 +4,7 @@ import (
 	"net/netip"
 	"time"
 
+	"github.com/hearsay-gossip/hearsay/core/congestion"
 	"github.com/hearsay-gossip/hearsay/core/effect"
 	"github.com/hearsay-gossip/hearsay/member"
 	"github.com/hearsay-gossip/hearsay/wire"
@@ -78,13 +79,11 @@ func (rs *relays) onPingReq(now member.Time, from effect.Peer, req *wire.PingReq
 	}
 	budget := min(req.Budget, rs.health.period())
 	// The nack leaves at 80 % of the asker's budget (Lifeguard section IV-A).
-	nackAt := now.Add(budget * 4 / 5)
+	standing := rs.cfg.Congestion.Standing(now)
+	nackAt := now.Add(budget*4/5 + standing)
 	r := relay{
 		asker: from, theirs: req.Seq, ours: rs.send.nextSeq(), target: req.Target,
-		nackAt: nackAt, expireAt: now.Add(budget), next: nackAt, addr: to, urgent: urgent,
-	}
-	if urgent { // a refusal passes the same queue as an answer
-		r.expireAt = r.expireAt.Add(rs.cfg.Congestion.Standing(now))
+		nackAt: nackAt, expireAt: now.Add(budget + standing), next: nackAt, addr: to, urgent: urgent,
 	}
 	if r.pace = budget / 4; r.pace > rs.cfg.Timing.ProbeTimeout {
 		r.again, r.next = relayTries-1, now.Add(r.pace)
@@ -188,7 +187,7 @@ func (rs *relays) tick(now member.Time) {
 
 // busy reports whether an answer may be waiting in a queue of this node. More pings would only lengthen that.
 func (rs *relays) busy(now member.Time) bool {
-	return rs.cfg.Congestion.Overloaded(now) || rs.cfg.Congestion.QueueDelay(now) >= rs.cfg.Timing.ProbePeriod
+	return rs.cfg.Congestion.State(now) == congestion.Overloaded || rs.cfg.Congestion.QueueDelay(now) >= rs.cfg.Timing.ProbePeriod
 }
 
 // deadline returns when tick has something to do.

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/hearsay-gossip/hearsay/core/congestion"
 	"github.com/hearsay-gossip/hearsay/core/effect"
 	"github.com/hearsay-gossip/hearsay/member"
 	"github.com/hearsay-gossip/hearsay/wire"
@@ -225,7 +226,7 @@ func (j *judge) consider(now member.Time, e *entry) {
 	if j.considerRefused(now, e) {
 		return
 	}
-	if j.forming.underway(now) || j.cfg.Congestion.Overloaded(now) {
+	if j.forming.underway(now) || j.cfg.Congestion.State(now) == congestion.Overloaded {
 		j.postpone(now, e)
 		return
 	}
@@ -250,9 +251,10 @@ func (j *judge) convinced(now member.Time, e *entry) bool {
 // considerQuiet considers a quiet suspicion that has too few accusers to become public.
 func (j *judge) considerQuiet(now member.Time, e *entry) {
 	s, t := &e.suspicion, &j.cfg.Timing
+	wait := j.witnessWait() + 2*j.cfg.Congestion.Standing(now)
 	switch age := j.ageOf(now, e); {
-	case age < j.witnessWait():
-		s.next = now.Add(j.witnessWait() - age)
+	case age < wait:
+		s.next = now.Add(wait - age)
 	case s.denials > 0:
 		j.drop(e)
 	case age < t.Suspicion:
@@ -270,11 +272,12 @@ func (j *judge) considerQuiet(now member.Time, e *entry) {
 // considerPublic considers a suspicion that all members know of.
 func (j *judge) considerPublic(now member.Time, e *entry) {
 	s, t := &e.suspicion, j.cfg.Timing.among(j.table.Live())
-	age, known := j.ageOf(now, e), j.knownFor(now, e)
+	age := j.ageOf(now, e)
+	known := j.knownFor(now, e) - 2*j.cfg.Congestion.Standing(now) // the rumor and the refutation take two hops each
 	switch {
 	case age < t.SuspicionMax && e.isLate(now):
 		s.next = e.lateUntil
-	case age < t.SuspicionMax && j.cfg.Congestion.MayOverflow(now): // a full queue may lose the refutation several times
+	case age < t.SuspicionMax && j.cfg.Congestion.AnswersLost(): // a full queue may lose the refutation several times
 		s.next = now.Add(t.ProbePeriod)
 	case age < t.Suspicion:
 		s.next = now.Add(t.Suspicion - age)

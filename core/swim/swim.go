@@ -199,6 +199,7 @@ func (m *Machine) OnPause(now member.Time, gap time.Duration) {
 	m.cfg.Out.Report(effect.Event{Kind: effect.Paused, Elapsed: gap})
 	m.evidence.onPause(now, gap)
 	m.prober.onPause(now)
+	m.answers.resumed = now
 	m.judge.onPause(now, gap)
 	m.flaps.onPause(now)
 	m.degraded.onPause(now)

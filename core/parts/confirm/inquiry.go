@@ -28,10 +28,10 @@ type inquiry struct {
 	coverage   *coverage
 	out        *effect.Out // of swim
 
-	asked   []asked       // the queries of this node that may still get answers
-	askedAt member.Time   // when the last one was due
-	rest    effect.Timer  // before the next query that no wait needs
-	pause   time.Duration // between the last such query and the next
+	asked   []asked      // the queries of this node that may still get answers
+	askedAt member.Time  // when the last one was due
+	rest    effect.Timer // before the next query that no wait needs
+	repeats int          // such queries in a row
 
 	open []question // the queries of others that name writes which readers here do not see yet
 }
@@ -86,7 +86,7 @@ func (q *inquiry) due() member.Time {
 // hurry makes the next query due soon. It is called when a member has joined, returned or gone.
 func (q *inquiry) hurry(now member.Time) {
 	q.rest.Start(now, inquiryDelay)
-	q.pause = 0
+	q.repeats = 0
 }
 
 // tick sends a query to all members if it is due.
@@ -95,12 +95,13 @@ func (q *inquiry) tick(now member.Time) {
 		return
 	}
 	live := q.swim.Live()
-	q.pause = min(max(2*q.pause, inquiryPause), inquiryPauseMax)
-	q.rest.Start(now, q.pause+time.Duration(live)*inquiryShare)
+	pause := congestion.Backoff{First: inquiryPause, Max: inquiryPauseMax}.After(q.repeats)
+	q.repeats++
+	q.rest.Start(now, pause+time.Duration(live)*inquiryShare)
 	if live < 2 {
 		return
 	}
-	if q.pause <= inquiryPingPause && q.pingNewcomers() {
+	if pause <= inquiryPingPause && q.pingNewcomers() {
 		return
 	}
 	q.ask(now)
@@ -193,6 +194,6 @@ func (q *inquiry) onAnswer(now member.Time, e *effect.Event) {
 
 // reset begins a new epoch of this node.
 func (q *inquiry) reset() {
-	q.asked, q.pause = nil, 0
+	q.asked, q.repeats = nil, 0
 	q.rest.Stop()
 }

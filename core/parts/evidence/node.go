@@ -62,7 +62,7 @@ func (n ledgerNode) Sample(most int) (ids []member.NodeID) {
 func (n ledgerNode) Ping(now member.Time, id member.NodeID, stream bool) (afforded bool) {
 	switch {
 	case n.swim.Isolated(now):
-	case stream && !n.control.Wary(now) && n.control.Spend(now, congestion.Handshake): // after a pause or an overload all would connect to all
+	case stream && n.control.State(now) < congestion.Recovery && n.control.Spend(now, congestion.Handshake): // after a pause or an overload all would connect to all
 		n.swim.Ping(id, effect.Stream)
 	case n.control.Spend(now, congestion.Repair):
 		n.swim.Ping(id, n.routes.Lane(id))

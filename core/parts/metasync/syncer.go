@@ -200,7 +200,7 @@ func (d *Syncer) askAbove(now member.Time, from effect.Peer, owner member.NodeID
 	if d.node.PutOff(now) || !d.metadata.MayAsk(now, owner) {
 		return
 	}
-	if d.control.Thrifty(now) && !d.control.Spend(now, congestion.Repair) { // otherwise it is how a large value travels
+	if d.control.State(now) >= congestion.Delayed && !d.control.Spend(now, congestion.Repair) { // otherwise it is how a large value travels
 		return
 	}
 	// The answer may wait in a queue, and each advert until then would draw another copy into it. A rest is four round trips.

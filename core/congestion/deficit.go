@@ -1,0 +1,139 @@
+package congestion
+
+import (
+	"time"
+
+	"github.com/hearsay-gossip/hearsay/core/effect"
+	"github.com/hearsay-gossip/hearsay/member"
+	"github.com/hearsay-gossip/hearsay/wire"
+)
+
+// deficit is the evidence that less comes out of the network than goes in, and the verdict that follows from it.
+type deficit struct {
+	datagrams, streams meter // apart, since datagrams overtake what waits in the buffers of streams
+	lastSent           member.Time
+
+	fresh   effect.Timer // there has just been evidence
+	notify  effect.Timer // this node has just measured it itself
+	verdict effect.Timer // delay steers the window; it lasts for as long as that holds something back
+	held    effect.Timer // the window has just done so
+}
+
+// meter sums up the recent samples of a delivery rate. What is missing is either lost or queued.
+type meter struct {
+	rate      rate
+	shortfall int           // hundredths of pieces by which the deliveries were below their least share
+	ackers    peerSet       // since shortfall was 0
+	growth    time.Duration // of the round trip
+}
+
+const (
+	// While answers are late, the network must deliver leastLate percent. A loss of 20 % each way leaves 64. Otherwise
+	// leastPrompt is enough, since random loss is the likelier cause.
+	leastLate, leastPrompt = 55, 40
+	// shortfallMax is 30 pieces. With 18, chance reached it about once a minute at 64 percent.
+	shortfallMax = 30 * 100
+	// samplesMin is how many bad samples make a deficit. One or two are also bad if a route changes, or a link drops out.
+	samplesMin = 3
+
+	// Evidence is fresh for freshPeriods and a round trip. Peers are told of it for notifyPeriods.
+	freshPeriods  = 3
+	notifyPeriods = 2
+)
+
+func (d *deficit) meter(lane wire.Lane) *meter {
+	if lane == wire.LaneBulk {
+		return &d.streams
+	}
+	return &d.datagrams
+}
+
+// add takes a sample, as a CUSUM test does: good samples make up for bad ones, but cannot be saved up.
+func (m *meter) add(s sample, least int, growthMax time.Duration) {
+	weight := shortfallMax / samplesMin
+	if 10*s.delivered < s.sent { // so few acks return that each sample takes seconds
+		weight = shortfallMax / (samplesMin - 1)
+	}
+	m.shortfall = min(max(m.shortfall+min(s.sent*least-100*s.delivered, weight), 0), shortfallMax)
+	m.growth = min(max(m.growth+min(s.growth, growthMax/2), 0), growthMax) // one step is a new route
+	if m.shortfall == 0 {
+		m.ackers = peerSet{}
+	}
+}
+
+// OnSent notes that a piece was sent which the peer will acknowledge. A peer that may be dead does not count.
+func (c *Control) OnSent(now member.Time, id member.NodeID, lane wire.Lane) {
+	c.deficit.lastSent = now
+	if p := c.paths.Find(id); p == nil || !c.mute(p) {
+		c.deficit.meter(lane).rate.onSent(now)
+	}
+}
+
+// OnAcked notes a peer's ack for some pieces.
+func (c *Control) OnAcked(now member.Time, id member.NodeID, ack Delivery) {
+	if ack.Lane == wire.LaneBulk { // streams go on sending what they have taken
+		c.drain.postpone(now)
+	}
+	m, peers := c.deficit.meter(ack.Lane), c.cfg.Peers()
+	m.ackers.add(id, peers)
+	s, complete := m.rate.onAcked(now, ack)
+	if !complete {
+		return
+	}
+	least := leastPrompt
+	if c.queue.late.all {
+		least = leastLate
+	}
+	m.add(s, least, c.cfg.Period)
+	shared := m.ackers.all || 2*s.delivered*peers < s.sent // otherwise all other peers may be dead
+	queued := c.queue.possible() || c.queuing(now)
+	overflows := m.shortfall == shortfallMax && shared && queued
+	grows := m.growth == c.cfg.Period && c.queue.late.all
+	if overflows || grows {
+		*m = meter{rate: m.rate}
+		c.deficit.notify.Start(now, c.periods(notifyPeriods))
+		c.onDeficit(now, min(m.rate.trip, c.overall.Timeout())) // probes do not wait in the buffers of streams
+	}
+}
+
+// Notifies reports whether datagrams should tell their receivers that this node has just measured a deficit. Where many
+// send a little, few have enough samples for that. If only those slowed down, the others would keep the link full.
+func (c *Control) Notifies(now member.Time) bool { return c.deficit.notify.Running(now) }
+
+// OnNotice takes the deficit of a peer for this node's own, if its answers pass a queue, too.
+func (c *Control) OnNotice(now member.Time) {
+	c.drain.confirm(now, drainEvery/2)
+	slowed := c.deficit.verdict.Running(now) && c.halvings(now) >= congestedHalvings
+	if c.queue.possible() && !slowed {
+		c.onDeficit(now, c.overall.Mean)
+	}
+}
+
+// onDeficit begins or renews the verdict.
+func (c *Control) onDeficit(now member.Time, trip time.Duration) {
+	d := &c.deficit
+	if !d.verdict.Running(now) {
+		c.fallbacks++
+	}
+	d.fresh.Start(now, c.periods(freshPeriods)+trip)
+	d.verdict.Start(now, c.periods(unansweredPeriods)+trip)
+	c.shrink(now)
+	c.window.halvings = max(c.window.halvings, congestedHalvings+1)
+	c.drain.onDeficit(now, trip)
+	if !c.queue.late.all {
+		c.disown()
+	}
+}
+
+// OnHeldBack notes that the window makes a message or its publisher wait.
+func (c *Control) OnHeldBack(now member.Time) {
+	if d := &c.deficit; d.verdict.Running(now) {
+		d.verdict.Start(now, c.periods(unansweredPeriods))
+		d.held.Start(now, drainEvery+c.overall.Mean)
+	}
+}
+
+// limited reports whether this node would send more if its window allowed that.
+func (c *Control) limited(now member.Time) bool {
+	return c.deficit.verdict.Running(now) && c.deficit.held.Running(now)
+}

@@ -1,0 +1,57 @@
+package congestion
+
+import (
+	"time"
+
+	"github.com/hearsay-gossip/hearsay/member"
+)
+
+// State is how far a node holds back. Each state also has the restrictions of those before it, so callers compare states.
+// The package comment has the transitions.
+type State uint8
+
+// The states.
+const (
+	// Open has no restriction but the budget.
+	Open State = iota
+	// Recovery follows the later states. Late probes open no connections, and cleanup waits. The peers were probably held
+	// up, too, and if all caught up at once, the queue would be back.
+	Recovery
+	// Delayed stops optional work: connections, digests, questions, and the judging of paths.
+	Delayed
+	// Congested slows messages down, and gives resends the pace of plain gossip.
+	Congested
+	// Overloaded rests the failure detector, since a missing answer proves nothing.
+	Overloaded
+)
+
+// recoveryPeriods is how long Recovery lasts.
+const recoveryPeriods = 30
+
+// State returns the present state.
+func (c *Control) State(now member.Time) State {
+	delayed := c.queue.delayed.Running(now)
+	switch {
+	case c.pause.unanswered(now), c.starved(now), delayed && c.deficit.fresh.Running(now):
+		return Overloaded
+	case c.backlogged(now), c.halvings(now) >= congestedHalvings:
+		return Congested
+	case delayed:
+		return Delayed
+	case c.queue.recovery.Running(now), c.pause.lasts(now):
+		return Recovery
+	}
+	return Open
+}
+
+// Rest returns the least pause between two comparisons of one kind. While a queue stands, most differences are writes
+// that wait in it. So a comparison begins only when the last one has had twice the time for its two round trips.
+func (c *Control) Rest(now member.Time) time.Duration {
+	if c.State(now) < Delayed {
+		return 0
+	}
+	if c.backlogged(now) {
+		return 4 * c.backlog.delay
+	}
+	return 4 * max(c.queue.least, c.cfg.Period)
+}

@@ -1,0 +1,65 @@
+package congestion
+
+import (
+	"time"
+
+	"github.com/hearsay-gossip/hearsay/member"
+)
+
+// window is the congestion window for messages, as a share of the full one.
+type window struct {
+	halvings int         // as of resized; from 0 to halvingsMax
+	resized  member.Time // when it last shrank, or grew
+}
+
+const (
+	// halvingsMax leaves a window of 64 KiB one small message. From congestedHalvings on, the node is Congested.
+	halvingsMax       = 9
+	congestedHalvings = 4
+	// The window is halved at most every shrinkEvery, and doubles every growEvery while answers are prompt.
+	shrinkEvery = slack / 2
+	growEvery   = 500 * time.Millisecond
+)
+
+// Window returns the share of an amount that may be under way to a peer now, and 1 at least.
+func (c *Control) Window(now member.Time, full int) int { return max(full>>c.halvings(now), 1) }
+
+func (c *Control) halvings(now member.Time) int {
+	if c.surge.cautious.Running(now) {
+		return halvingsMax
+	}
+	if now.Sub(c.window.resized) >= c.periods(unansweredPeriods) {
+		return 0
+	}
+	return c.window.halvings
+}
+
+// shrink halves the window.
+func (c *Control) shrink(now member.Time) {
+	if now.Sub(c.window.resized) >= shrinkEvery {
+		c.window = window{min(c.halvings(now)+1, halvingsMax), now}
+	}
+}
+
+// grow doubles the window as often as is due.
+func (c *Control) grow(now member.Time) {
+	if steps := int(now.Sub(c.window.resized) / growEvery); c.window.halvings > 0 && steps > 0 {
+		c.window = window{max(c.halvings(now)-steps, 0), now}
+	}
+}
+
+// collapse leaves the smallest window, and no savings, as persistent congestion does in RFC 9002 section 7.6.
+func (c *Control) collapse(now member.Time) {
+	c.window = window{halvingsMax, now}
+	c.budget.saved = bucket{at: now}
+	c.budget.sizedUntil = now.Add(c.periods(recoveryPeriods))
+	c.pause.frozen = 0
+}
+
+// RepairWindow is Window for pulls and their answers. Those have no acks, so a deficit would not show, and a delay is enough to keep them small.
+func (c *Control) RepairWindow(now member.Time, full int) int {
+	if c.queue.delayed.Running(now) {
+		return max(full>>halvingsMax, 1)
+	}
+	return c.Window(now, full)
+}
