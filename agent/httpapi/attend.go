@@ -48,6 +48,7 @@ func (s *Server) attempt(w http.ResponseWriter, r *http.Request, next http.Handl
 		c.unruled = s.authorizeOne(r)
 	}
 	s.awaitRules(c, r)
+	s.awaitToken(c, r)
 	ctx, cancel := context.WithCancel(context.WithValue(r.Context(), callerKey{}, c))
 	defer cancel()
 	c.cancel = cancel
@@ -79,6 +80,16 @@ func (s *Server) awaitRules(c *caller, r *http.Request) {
 	ctx, cancel := context.WithTimeout(r.Context(), loadingWait(from))
 	defer cancel()
 	s.cfg.Catalog.WaitSynced(ctx)
+}
+
+// awaitToken looks for an unknown token in the input that waits, since its writer may not have waited for this agent.
+func (s *Server) awaitToken(c *caller, r *http.Request) {
+	if s.cfg.Tokens == nil || c.secret == "" || c.diagnoses {
+		return
+	}
+	if _, err := s.cfg.Tokens.Resolve(c.secret); errors.Is(err, acl.ErrNotFound) {
+		s.cfg.Tokens.Refresh(r.Context())
+	}
 }
 
 // judge returns the present standing of the caller's token.

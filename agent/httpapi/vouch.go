@@ -34,6 +34,9 @@ func (s *Server) vouch(from source, serve handler, w http.ResponseWriter, r *htt
 			return notLoaded(err)
 		}
 	}
+	if node, can := s.cfg.Node.(interface{ AwaitInput(context.Context) }); can && from.replicated && !from.published {
+		node.AwaitInput(r.Context())
+	}
 	if err := out.checkAge(); err != nil {
 		return err
 	}

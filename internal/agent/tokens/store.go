@@ -82,6 +82,12 @@ func (s *Store) Run(ctx context.Context) {
 	}
 }
 
+// Refresh takes in the records that have reached this host, and that a throttled agent has not read yet.
+func (s *Store) Refresh(ctx context.Context) {
+	s.cfg.Node.AwaitInput(ctx)
+	s.catchUp()
+}
+
 // catchUp brings the directory up to date, and returns the facts that it has now.
 func (s *Store) catchUp() hearsay.FactSnapshot {
 	s.reading.Lock()

@@ -63,6 +63,12 @@ func (d *Driver) readDatagrams() {
 func (d *Driver) open(from netip.AddrPort, sealed []byte) bool {
 	_, _ = d.traffic.Receive(len(sealed), false) // the transport has refused what is empty or too large
 	p, now := packets.Get().(*packet), d.Now()
+	p.arrived = now
+	if t, ok := d.Transport.(transport.Waiting); ok {
+		p.arrived = now.Add(-t.Waited())
+	}
+	d.arrivals.begin(now, p.arrived)
+	defer d.arrivals.end()
 	payload, peer, err := d.Box.Open(p.room[:0], now, from, sealed)
 	if err != nil || peer.ID.IsZero() {
 		packets.Put(p)
@@ -70,10 +76,7 @@ func (d *Driver) open(from netip.AddrPort, sealed []byte) bool {
 		return true
 	}
 	p.from = core.Peer{ID: peer.ID, Addr: from, Lane: core.Datagram}
-	p.payload, p.arrived = payload, now
-	if t, ok := d.Transport.(transport.Waiting); ok {
-		p.arrived = now.Add(-t.Waited())
-	}
+	p.payload = payload
 	select {
 	case d.inbox <- p:
 		return true

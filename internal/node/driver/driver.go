@@ -38,6 +38,7 @@ type Driver struct {
 	log     *slog.Logger
 
 	inbox    chan *packet
+	arrivals arrivals
 	frames   chan streams.Frame
 	commands chan func(*Loop)
 

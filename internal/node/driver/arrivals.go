@@ -1,0 +1,77 @@
+package driver
+
+import (
+	"context"
+	"sync/atomic"
+	"time"
+
+	"github.com/hearsay-gossip/hearsay/core"
+	"github.com/hearsay-gossip/hearsay/transport"
+)
+
+// arrivals tells other goroutines whether datagrams wait for this node, as they do when its process is throttled.
+type arrivals struct {
+	stalledUntil atomic.Int64 // a core.Time: a datagram has lately waited for stallMin
+	opening      atomic.Int64 // when the datagram arrived that is between the socket and the inbox; 0 if none is
+}
+
+const (
+	// stallMin is less than any writer waits for a member before it goes on without it.
+	stallMin = 20 * time.Millisecond
+	// stallMemory is for how long writers may go on without a member after its last stall.
+	stallMemory = 30 * time.Second
+	// inputWaitMax bounds the wait of a reader for a node that hangs.
+	inputWaitMax = time.Second
+)
+
+func (a *arrivals) begin(now, arrived core.Time) {
+	a.opening.Store(int64(arrived))
+	if now.Sub(arrived) >= stallMin {
+		a.stalledUntil.Store(int64(now.Add(stallMemory)))
+	}
+}
+
+func (a *arrivals) end() { a.opening.Store(0) }
+
+// AwaitInput waits until readers see what the datagrams have brought that are on this host now, if the node has lately stalled.
+func (d *Driver) AwaitInput(ctx context.Context) {
+	socket, tells := d.Transport.(transport.Waiting)
+	began := d.Now()
+	if !tells || (socket.Unread() < stallMin && int64(began) >= d.arrivals.stalledUntil.Load()) {
+		return
+	}
+	ctx, cancel := context.WithTimeout(ctx, inputWaitMax)
+	defer cancel()
+	for ctx.Err() == nil {
+		unread := socket.Unread() > d.Now().Sub(began)
+		opening := core.Time(d.arrivals.opening.Load())
+		if !unread && (opening == 0 || opening > began) {
+			d.emptyInbox(ctx)
+			return
+		}
+		<-time.After(time.Millisecond)
+	}
+}
+
+// emptyInbox lets the loop handle the datagrams that wait for it. Unlike Do, it gives up on a loop that hangs.
+func (d *Driver) emptyInbox(ctx context.Context) {
+	done := make(chan struct{})
+	command := func(l *Loop) {
+		for range len(d.inbox) {
+			l.receiveDatagram(<-d.inbox)
+		}
+		l.PublishFacts()
+		close(done)
+	}
+	for commands := d.commands; ; commands = nil {
+		select {
+		case commands <- command:
+		case <-done:
+			return
+		case <-ctx.Done():
+			return
+		case <-d.halted:
+			return
+		}
+	}
+}
