@@ -222,7 +222,7 @@ func (l *lane) lastClosed(run *wire.AckRun) member.Time {
 
 // delivery describes a run of acks to the congestion control.
 func (l *lane) delivery(which wire.Lane, run *wire.AckRun) congestion.Delivery {
-	d := congestion.Delivery{Lane: which, Pieces: int(run.Length)}
+	d := congestion.Delivery{Lane: which, Pieces: run.Length}
 	n := run.First + wire.Number(run.Length) - 1
 	if age := l.next - n; age == 0 || age > wire.Number(len(l.pieces)) {
 		d.Sent = l.lastClosed(run)

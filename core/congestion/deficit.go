@@ -55,7 +55,7 @@ func (m *meter) add(s sample, least int, growthMax time.Duration) {
 		weight = shortfallMax / (samplesMin - 1)
 	}
 	m.shortfall = min(max(m.shortfall+min(s.sent*least-100*s.delivered, weight), 0), shortfallMax)
-	m.growth = min(max(m.growth+min(s.growth, growthMax/2), 0), growthMax) // one step is a new route
+	m.growth = min(max(m.growth+min(s.growth, growthMax/samplesMin+1), 0), growthMax)
 	if m.shortfall == 0 {
 		m.ackers = peerSet{}
 	}

@@ -17,11 +17,11 @@ func (r *rig) flow(d time.Duration, fate func(at time.Duration, to byte) time.Du
 		sent, acked member.Time
 	}
 	var flying []piece
-	for n := range d / (5 * ms) {
+	for at := time.Duration(0); at < d; at += 5 * ms {
 		r.now = r.now.Add(5 * ms)
-		to := byte(n%4 + 1)
+		to := byte(at/(5*ms)%4 + 1)
 		r.OnSent(r.now, peer(to), wire.LaneSmall)
-		if trip := fate(n*5*ms, to); trip > 0 {
+		if trip := fate(at, to); trip > 0 {
 			flying = append(flying, piece{to, r.now, r.now.Add(trip)})
 		}
 		flying = slices.DeleteFunc(flying, func(p piece) bool {
