@@ -94,8 +94,7 @@ func (cs *confirmations) add(now member.Time, w *Wait) {
 // lack much. To go on without them would spare nobody, and the client would only speed up.
 func (cs *confirmations) outruns(now member.Time) bool {
 	c := cs.coverage
-	queued := cs.control.State(now) > congestion.Open && cs.control.QueueDelay(now) > 0
-	if 2*len(c.laggards) <= cs.swim.Live() || !queued {
+	if 2*len(c.laggards) <= cs.swim.Live() || !cs.control.Queued(now) {
 		return false
 	}
 	shown, bytes := cs.shownByHalf(), 0
