@@ -157,7 +157,13 @@ func (n forJoin) AddTime(now Time)                         { n.m.clocks.AddTime(
 func (n forJoin) AdoptTime(now, asked Time, c *wire.Clock) { n.m.clocks.Adopt(now, asked, c) }
 func (n forJoin) SendSignature(to Peer)                    { n.m.metaSync.SendSignature(to) }
 func (n forJoin) OnFoundGone(now Time, id member.NodeID)   { n.m.confirm.OnFoundGone(now, id) }
-func (n forJoin) OnJoined(now Time, contact member.NodeID) { n.m.sync.StartBurst(now, contact) }
+
+func (n forJoin) OnJoined(now Time, contact member.NodeID) {
+	n.m.sync.StartBurst(now, contact)
+	if n.m.loader.HasSynced() { // only this node can tell its members of the contact
+		n.m.gossip.rest.Stop()
+	}
+}
 
 func (n forJoin) BeginAnswer(now Time, to member.NodeID, serves bool) {
 	n.m.loader.AddToJoinAnswer(now, to, serves)

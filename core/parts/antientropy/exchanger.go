@@ -234,7 +234,7 @@ func (s *Exchanger) Tick(now member.Time) {
 		s.burst.next.Stop()
 	}
 	if c := s.burst.contact; s.burst.left >= burstCount-burstContact && s.mayAskAgain(c) {
-		s.Start(now, effect.Peer{ID: c.ID, Addr: c.Addr})
+		s.Start(now, effect.Peer{ID: c.ID, Addr: c.Addr, Lane: effect.Stream})
 		return
 	}
 	if c, ok := s.swim.Anybody(); ok {

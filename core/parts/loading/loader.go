@@ -115,6 +115,9 @@ func (l *Loader) Begin(now member.Time, o Options) {
 // HasBegun reports whether Begin was called.
 func (l *Loader) HasBegun() bool { return l.machine != nil }
 
+// HasSynced is [catchup.Machine.HasSynced].
+func (l *Loader) HasSynced() bool { return l.machine != nil && l.machine.HasSynced() }
+
 // Status returns whether the node has its cluster's data.
 func (l *Loader) Status() catchup.Status { return l.status }
 
