@@ -158,6 +158,10 @@ func (d *disk) followLoading(n *Node) {
 		} else if *d.caughtUp.Load() != s.Saved && !d.saveLoaded(n, s.Saved) {
 			retry = time.After(loadedRetry)
 		}
+		if s.AwaitsDisk {
+			_ = d.dir.State.Flush(context.Background()) // a failure is logged, and must not hold up the other nodes
+			n.driver.FoundingSaved()
+		}
 		if s.Ended {
 			return
 		}

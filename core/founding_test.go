@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/hearsay-gossip/hearsay/core/catchup"
+	"github.com/hearsay-gossip/hearsay/core/facts"
 	"github.com/hearsay-gossip/hearsay/wire"
 )
 
@@ -47,5 +48,32 @@ func TestAMemberWhoseStateIsUnknownIsNoSource(t *testing.T) {
 	n.run(10 * time.Second)
 	if !n.isLoaded(joiner) {
 		t.Errorf("once states arrive: %+v", n.machines[joiner].Loading())
+	}
+}
+
+// A member that has saved nothing of a cluster does not wait for it after a crash.
+func TestNoMemberSavesAFoundingBeforeItsFounder(t *testing.T) {
+	for _, diskHangs := range []bool{false, true} {
+		n := &mesh{t: t}
+		founder, other := n.add(0), n.add(0)
+		n.step(other, &Seeds{Unresolved: true}, &CatchUp{Saves: true}, &Write{Change: facts.Change{Key: "k", Value: "v"}})
+		n.begin(founder, CatchUp{Saves: true}, other)
+		n.begin(other, CatchUp{Saves: true}, founder)
+		n.run(450 * time.Millisecond)
+		if !n.isLoaded(founder) {
+			founder, other = other, founder
+		}
+		if saved := n.machines[other].Loading().Saved; !n.isLoaded(founder) || saved != (catchup.Saved{}) {
+			t.Fatalf("the founder is loaded: %t; the other node saves %+v", n.isLoaded(founder), saved)
+		}
+		if diskHangs {
+			n.run(300 * time.Millisecond)
+		} else {
+			n.step(founder, FoundingSaved{})
+		}
+		n.run(100 * time.Millisecond)
+		if got, want := n.machines[other].Loading(), n.machines[founder].Loading(); got != want {
+			t.Errorf("the other node: %+v; the founder: %+v", got, want)
+		}
 	}
 }

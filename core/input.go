@@ -78,6 +78,9 @@ type Former struct{ Names []member.Name }
 // start, after [Former] and the first [Seeds]. A machine that gets none counts as ready.
 type CatchUp loading.Options
 
+// FoundingSaved answers [catchup.Status.AwaitsDisk]: the disk has the state, or has failed.
+type FoundingSaved struct{}
+
 // LackedKey says whether another node of the cluster uses a ring key that this node lacks.
 type LackedKey struct{ Lacked bool }
 
@@ -242,36 +245,37 @@ type Saved struct{ Failed bool }
 // clock and the machine's time have moved apart.
 type Clock struct{ Wall int64 }
 
-func (*Write) input()       {}
-func (*Erase) input()       {}
-func (*Confirm) input()     {}
-func (*Replicate) input()   {}
-func (*Abandon) input()     {}
-func (*Saved) input()       {}
-func (*Clock) input()       {}
-func (*Publish) input()     {}
-func (*Send) input()        {}
-func (*Withdraw) input()    {}
-func (*Ask) input()         {}
-func (*EndQuery) input()    {}
-func (*Answer) input()      {}
-func (*Receive) input()     {}
-func (*Outdated) input()    {}
-func (*Report) input()      {}
-func (*Reconsider) input()  {}
-func (Tick) input()         {}
-func (*Unread) input()      {}
-func (Flush) input()        {}
-func (*Fetch) input()       {}
-func (*Join) input()        {}
-func (*Unreachable) input() {}
-func (*Former) input()      {}
-func (*Seeds) input()       {}
-func (*CatchUp) input()     {}
-func (*LackedKey) input()   {}
-func (*Bootstrap) input()   {}
-func (*Addresses) input()   {}
-func (*Put) input()         {}
-func (*Delete) input()      {}
-func (*Leave) input()       {}
-func (*Retire) input()      {}
+func (*Write) input()        {}
+func (*Erase) input()        {}
+func (*Confirm) input()      {}
+func (*Replicate) input()    {}
+func (*Abandon) input()      {}
+func (*Saved) input()        {}
+func (*Clock) input()        {}
+func (*Publish) input()      {}
+func (*Send) input()         {}
+func (*Withdraw) input()     {}
+func (*Ask) input()          {}
+func (*EndQuery) input()     {}
+func (*Answer) input()       {}
+func (*Receive) input()      {}
+func (*Outdated) input()     {}
+func (*Report) input()       {}
+func (*Reconsider) input()   {}
+func (Tick) input()          {}
+func (*Unread) input()       {}
+func (Flush) input()         {}
+func (*Fetch) input()        {}
+func (*Join) input()         {}
+func (*Unreachable) input()  {}
+func (*Former) input()       {}
+func (*Seeds) input()        {}
+func (FoundingSaved) input() {}
+func (*CatchUp) input()      {}
+func (*LackedKey) input()    {}
+func (*Bootstrap) input()    {}
+func (*Addresses) input()    {}
+func (*Put) input()          {}
+func (*Delete) input()       {}
+func (*Leave) input()        {}
+func (*Retire) input()       {}

@@ -155,6 +155,8 @@ func (m *Machine) Step(now Time, in Input) *Output {
 		m.joiner.Start(now, in.Addrs, in.Insist)
 	case *Fetch:
 		m.fetch.Want(in.From)
+	case FoundingSaved:
+		m.loader.OnFoundingSaved(now)
 	case *CatchUp:
 		m.loader.Begin(now, loading.Options(*in))
 	case *LackedKey:

@@ -85,6 +85,41 @@ func TestTheSmallerSideGoesOnIfTheLargerOneStops(t *testing.T) {
 	}
 }
 
+func TestTheLastMemberOfAnotherClusterIsANewcomerToo(t *testing.T) {
+	c := newCluster(t, Options{Nodes: 5, Seed: 1})
+	startSide(c, span(0, 3), 1)
+	startSide(c, span(3, 5), 50)
+	c.Kill(4)
+	c.Run(2 * time.Minute)
+	c.joinAt(3, 0)
+	for range 200 {
+		c.Run(100 * time.Millisecond)
+		for i := range 3 {
+			if s := c.Machine(i).Loading(); !s.Settled {
+				t.Fatalf("at %v node %d has %+v", c.Now(), i, s)
+			}
+		}
+	}
+}
+
+func TestWipedSeedsWaitForALargerClusterThatRestarts(t *testing.T) {
+	const keys = 50
+	c := newCluster(t, Options{Nodes: 7, Seed: 1, KeepDisk: true})
+	startSide(c, span(2, 7), keys)
+	for _, i := range span(2, 7) {
+		c.Kill(i)
+	}
+	startSide(c, span(0, 2), 0)
+	for _, i := range span(2, 7) {
+		c.Start(i, 0, 1)
+	}
+	c.Run(100 * time.Millisecond)
+	until(t, c, time.Minute, "the seed is ready", func() bool { return c.isReady(0) })
+	if has := c.Machine(0).SharedStats().Keys; has < keys {
+		t.Errorf("it has %d keys", has)
+	}
+}
+
 // stateCounter counts the packets that have nothing but a state, and the writes of metadata.
 type stateCounter struct{ states, broadcasts int }
 

@@ -12,7 +12,7 @@ import (
 // SyncState says whether a member has its cluster's data, and of which cluster. Package catchup explains the fields.
 //
 //	kind (1) | about (0 or 16) | epoch (uvarint) | seq (uvarint) | flags (1) | data (1) |
-//	members (uvarint) | stable (uvarint) | facts (8) | 0 to 4 of: time (8), node (8), gaps (1)
+//	size (uvarint) | facts (8) | 0 to 4 of: time (8), node (8), gaps (1)
 type SyncState struct {
 	Kind  SyncKind
 	About member.NodeID // only with SyncForwarded; the other kinds are about the sender
@@ -22,9 +22,9 @@ type SyncState struct {
 
 	Ready, Lone, Expects, Refused bool
 	// Data is 0 if the member has nothing of a cluster's shared facts, 1 if it may have a part, and 2 if it has had all.
-	Data            uint8
-	Members, Stable int
-	Facts           uint64
+	Data  uint8
+	Size  int
+	Facts uint64
 	// Lineage is filled from the start. The rest is zero.
 	Lineage [LineageMax]Founding
 }
@@ -49,7 +49,7 @@ const (
 	SyncQuestion                  // the sender wants the receiver's state, and its changes until the receiver is ready
 	SyncContact                   // it begins the answer to a join; the joiner answers with a notice
 	SyncCompare                   // it follows a digest; a notice follows the entries
-	SyncForwarded                 // it is the state of the member from which the sender syncs
+	SyncForwarded                 // it is the state of the member from which the sender syncs, at its start or in a merge
 	syncKinds
 )
 
@@ -73,7 +73,7 @@ func (m *SyncState) AppendBody(b []byte) []byte {
 		}
 	}
 	b = append(b, bits, m.Data)
-	b = binary.AppendUvarint(binary.AppendUvarint(b, uint64(m.Members)), uint64(m.Stable))
+	b = binary.AppendUvarint(b, uint64(m.Size))
 	b = binary.BigEndian.AppendUint64(b, m.Facts)
 	for _, f := range m.Lineage {
 		if f != (Founding{}) {
@@ -97,7 +97,7 @@ func (m *SyncState) Decode(body []byte) error {
 		*flag = bits>>i&1 == 1
 	}
 	m.Data = r.below(3, "sync-state data")
-	m.Members, m.Stable = r.length(math.MaxInt32, "sync-state members"), r.length(math.MaxInt32, "sync-state stable")
+	m.Size = r.length(math.MaxInt32, "sync-state size")
 	m.Facts = r.u64("sync-state facts")
 	for i := 0; i < LineageMax && r.more(); i++ {
 		m.Lineage[i] = Founding{int64(r.u64("sync-state time")), r.u64("sync-state node"), r.u8("sync-state gaps")}

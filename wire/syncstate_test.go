@@ -12,22 +12,21 @@ import (
 var syncStateGoldens = []golden{{
 	name: "sync-state",
 	message: &wire.SyncState{
-		Kind: wire.SyncContact, Epoch: 2, Seq: 3, Ready: true, Data: 2, Members: 5, Stable: 4, Facts: 9,
+		Kind: wire.SyncContact, Epoch: 2, Seq: 3, Ready: true, Data: 2, Size: 4, Facts: 9,
 		Lineage: [wire.LineageMax]wire.Founding{{Time: 1, Node: 0xabcd << 48}},
 	},
-	ends:     []int{15},
-	size:     34,
+	ends:     []int{14},
+	size:     33,
 	describe: "sync-state contact ready data=all cluster=abcd",
 	text: `
 		38                      ; type
-		20                      ; length, uvarint
+		1f                      ; length, uvarint
 		02                      ; kind
 		02                      ; epoch, uvarint
 		03                      ; seq, uvarint
 		01                      ; flags
 		02                      ; data
-		05                      ; members, uvarint
-		04                      ; stable, uvarint
+		04                      ; size, uvarint
 		00 00 00 00 00 00 00 09 ; facts
 		00 00 00 00 00 00 00 01 ; time
 		ab cd 00 00 00 00 00 00 ; node
@@ -42,7 +41,7 @@ func anySyncState(t *rapid.T) *wire.SyncState {
 		Kind:  wire.SyncKind(rapid.IntRange(0, int(wire.SyncForwarded)).Draw(t, "kind")),
 		Epoch: member.Epoch(rapid.Uint64().Draw(t, "epoch")), Seq: rapid.Uint64().Draw(t, "seq"),
 		Ready: flag.Draw(t, "ready"), Lone: flag.Draw(t, "lone"), Expects: flag.Draw(t, "expects"), Refused: flag.Draw(t, "refused"),
-		Data: rapid.Uint8Max(2).Draw(t, "data"), Members: count.Draw(t, "members"), Stable: count.Draw(t, "stable"), Facts: rapid.Uint64().Draw(t, "facts"),
+		Data: rapid.Uint8Max(2).Draw(t, "data"), Size: count.Draw(t, "size"), Facts: rapid.Uint64().Draw(t, "facts"),
 	}
 	if m.Kind == wire.SyncForwarded {
 		m.About = anyID.Draw(t, "about")

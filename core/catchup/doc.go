@@ -7,20 +7,20 @@
 //	                  done: it bootstraps among members                               synced
 //	syncing    no     done: it has all that its source had when it was asked          synced
 //	                  lost: no source is left                                         searching
-//	alone      yes    reset: it has no facts, and meets a cluster that has some       searching
+//	alone      yes    reset: it joins a cluster with facts, or meets one and has none searching
 //	                  found: it meets any other member that brings data               joining
 //	                  done: its members take their data from it                       synced
 //	joining    no     done                                                            synced
 //	                  lost                                                            alone
 //	                  stalled: nothing has arrived for Patience                       merging
-//	synced     yes    found: a member has the data of another cluster                 merging
+//	synced     yes    found: it joins another cluster, or meets several of its membersmerging
 //	merging    yes    outweighed: that cluster is larger, or the node is a newcomer   yielding
 //	                  done, lost                                                      synced
 //	yielding   no     done, lost                                                      synced
 //	                  stalled                                                         merging
 //
-// So only a newcomer or the smaller of two clusters waits, and a node with data of its own waits only
-// while its source answers. A node knows the state of a member only if it was told: unknown means not synced.
+// So only a newcomer or the smaller of two clusters waits. In joining and yielding it waits at most
+// Patience without progress. A node knows the state of a member only if it was told: unknown means not synced.
 //
 //   - machine.go: that table, and the work of each state;
 //   - sight.go: the input and the output of a step;

@@ -182,7 +182,7 @@ func (m *Machine) whileSyncing(now member.Time, s *Sight) (Decision, event) {
 		m.saved = m.saved.resolved(s.Facts != 0)
 		return Decision{}, lost
 	}
-	m.expectPartOf(s, sources[0])
+	m.expectPartOf(s, sources[max(slices.IndexFunc(sources, func(o Member) bool { return o.Facts != 0 }), 0)])
 	d, e := m.follow(now, s, withNeighbor(s, sources))
 	d.Err, d.Report.Expects = m.fetcher.reason(now), true
 	return d, e
@@ -209,11 +209,12 @@ func (m *Machine) whileAlone(now member.Time, s *Sight) (d Decision, e event) {
 		}
 		return o.Contact && o.Data == Syncing && !o.Lineage.overlaps(m.saved.Lineage)
 	}
+	isChosenCluster := func(o Member) bool { return o.Contact && o.Ready && o.Facts != 0 && m.IsApart(&o.Report) }
 	isBlankContact := func(o Member) bool { return o.Contact && o.Ready && o.Lone && o.Facts == 0 }
 	needsOthers := func(o Member) bool { return !o.Lone && !m.saved.Lineage.covers(o.Lineage) }
 	switch {
 	case s.Others == 0:
-	case s.Facts == 0 && s.has(showsFacts):
+	case s.has(isChosenCluster), s.Facts == 0 && s.has(showsFacts):
 		m.saved = Saved{}
 		return d, reset
 	case s.Others == 1 && s.has(isBlankContact): // its record is all that it has
@@ -249,7 +250,7 @@ func (m *Machine) whileWaiting(now member.Time, s *Sight) (d Decision, e event) 
 func (m *Machine) whileSynced(s *Sight) (Decision, event) {
 	for _, o := range s.Members {
 		hasMerged := o.Lineage.overlaps(m.saved.Lineage) && !s.mayLackFactsOf(o)
-		if hasMerged && m.IsSource(o) {
+		if hasMerged && m.Lacks(&o.Report) {
 			m.inherit(s, o)
 		}
 	}

@@ -211,13 +211,14 @@ func TestALoneNodeIsTheNewcomer(t *testing.T) {
 		return []scene{{facts: facts}, {from: s, facts: facts, members: with(o)}, then}
 	}
 	stories{
-		"of a cluster":                  {Past{}, meets(ready, 1, scene{members: with(ready), fetch: complete}), "0s ready, 1s loading+all, 2s synced"},
-		"of a lone node with facts":     {Past{}, meets(lone, 0, scene{members: with(lone), fetch: complete}), "0s ready, 1s loading+all, 2s synced"},
-		"which stops":                   {Past{}, meets(lone, 0, scene{}), "0s ready, 1s loading+all, 2s ready"},
-		"which hangs":                   {Past{}, meets(lone, 0, scene{members: with(lone)}), "0s ready, 1s loading+all, 31s synced"},
-		"of its contact, which stops":   {Past{}, meets(contact, 0, scene{}), "0s ready, 1s loading, 2s lost, 32s lost+all"},
-		"not of a new node":             {Past{}, meets(fresh, 1, scene{members: with(fresh)}), "0s ready, 1s synced"},
-		"nor of one that tells nothing": {Past{}, []scene{{}, {from: s, unknown: 1}}, "0s ready, 1s joining, 3s ready"},
+		"of a cluster":                            {Past{}, meets(ready, 1, scene{members: with(ready), fetch: complete}), "0s ready, 1s loading+all, 2s synced"},
+		"of a lone node with facts":               {Past{}, meets(lone, 0, scene{members: with(lone), fetch: complete}), "0s ready, 1s loading+all, 2s synced"},
+		"which stops":                             {Past{}, meets(lone, 0, scene{}), "0s ready, 1s loading+all, 2s ready"},
+		"which hangs":                             {Past{}, meets(lone, 0, scene{members: with(lone)}), "0s ready, 1s loading+all, 31s synced"},
+		"of its contact, which stops":             {Past{}, meets(contact, 0, scene{}), "0s ready, 1s loading, 2s lost, 32s lost+all"},
+		"of a cluster that it joins, which stops": {Past{}, meets(Member{Report: ready.Report, Contact: true}, 1, scene{}), "0s ready, 1s loading, 2s lost, 32s lost+all"},
+		"not of a new node":                       {Past{}, meets(fresh, 1, scene{members: with(fresh)}), "0s ready, 1s synced"},
+		"nor of one that tells nothing":           {Past{}, []scene{{}, {from: s, unknown: 1}}, "0s ready, 1s joining, 3s ready"},
 	}.check(t)
 }
 
@@ -227,12 +228,13 @@ func TestAMemberWaitsOnlyForALargerClusterThatAnswers(t *testing.T) {
 		return []scene{{members: with(ready), fetch: complete}, {from: s, members: with(ready, o)}, {from: 2 * s, members: with(ready, later), fetch: fetch}}
 	}
 	stories{
-		"a lone node":       {Past{}, meets(lone, gone, Fetch{}), first},
-		"its contact":       {Past{}, meets(contact, contact, complete), first + ", 1s joining, 2s synced"},
-		"a smaller cluster": {Past{}, meets(foreign, foreign, complete), first + ", 1s stale, 2s synced"},
-		"a larger one":      {Past{}, meets(larger, larger, complete), first + ", 1s loading+all, 2s synced"},
-		"which stops":       {Past{}, meets(larger, gone, Fetch{}), first + ", 1s loading+all, 2s synced"},
-		"which hangs":       {Past{}, meets(larger, larger, Fetch{}), first + ", 1s loading+all, 31s stale"},
+		"a lone node":                 {Past{}, meets(lone, gone, Fetch{}), first},
+		"the last of another cluster": {Past{}, meets(Member{Report: foreign.Report}, gone, Fetch{}), first},
+		"its contact":                 {Past{}, meets(contact, contact, complete), first + ", 1s joining, 2s synced"},
+		"a smaller cluster":           {Past{}, meets(foreign, foreign, complete), first + ", 1s stale, 2s synced"},
+		"a larger one":                {Past{}, meets(larger, larger, complete), first + ", 1s loading+all, 2s synced"},
+		"which stops":                 {Past{}, meets(larger, gone, Fetch{}), first + ", 1s loading+all, 2s synced"},
+		"which hangs":                 {Past{}, meets(larger, larger, Fetch{}), first + ", 1s loading+all, 31s stale"},
 	}.check(t)
 }
 

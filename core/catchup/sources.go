@@ -13,8 +13,16 @@ func (m *Machine) IsSource(o Member) bool {
 	case alone, joining:
 		return o.Wanted || m.brings(o)
 	}
-	return o.Wanted || (o.Data == Loaded && !o.Lone && !m.saved.Lineage.covers(o.Lineage))
+	return o.Wanted || (m.Lacks(&o.Report) && (o.Contact || o.Weight > Light))
 }
+
+// Lacks reports whether a member has the data of a cluster that is not in the node's lineage.
+func (m *Machine) Lacks(r *Report) bool {
+	return r.Data == Loaded && !r.Lone && !m.saved.Lineage.covers(r.Lineage)
+}
+
+// IsApart reports whether a member is of another cluster, with which that of the node has not merged.
+func (m *Machine) IsApart(r *Report) bool { return m.Lacks(r) && !r.Lineage.overlaps(m.saved.Lineage) }
 
 // Wants reports whether the node must fetch from a member that has just answered its join, since no cluster may have its
 // facts yet. That is a lone or new one for a node that has asked for the join, and for a restarting node one that restarts, too.
@@ -55,18 +63,16 @@ func (m *Machine) brings(o Member) bool {
 	return o.Facts != 0 && !isReturning
 }
 
-// Weigh judges a member that has just told its state. isLarger says whether its cluster has more live members than
-// that of the node. That can only be known when the two meet, since both soon list all.
-func (m *Machine) Weigh(r *Report, isLarger bool) Weight {
+// Weigh judges another cluster by its number of live members, and that of the node's own. A single
+// member is a newcomer whatever its past, so anti-entropy is enough for its data.
+func (m *Machine) Weigh(theirs, own int) Weight {
 	switch {
-	case !m.HasSynced():
+	case !m.HasSynced() || theirs > own:
 		return Heavy
-	case r.Lone || r.Lineage.overlaps(m.saved.Lineage):
-		return Light
-	case isLarger:
-		return Heavy
+	case theirs > 1 || own == 1:
+		return Foreign
 	}
-	return Foreign
+	return Light
 }
 
 // sources returns the members to sync from, the best first: those of the node's zone, and then those to which

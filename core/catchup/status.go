@@ -21,6 +21,8 @@ type Status struct {
 	// Saved is what the disk should have. Syncing must get there before any fact that has arrived since,
 	// and Loaded after all of them.
 	Saved Saved
+	// AwaitsDisk is set while a founder, which is ready, tells its members nothing of that until Saved is on its disk.
+	AwaitsDisk bool
 }
 
 // Error says why a node is not loaded, and what it may answer meanwhile. Errors can be compared

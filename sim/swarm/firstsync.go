@@ -99,8 +99,11 @@ func (fs *firstSync) stepped(slot int) {
 	if was.Saved.State == catchup.Syncing && is.Saved.State == catchup.Searching {
 		fs.checker.Fail(check.D6, slot, "it has forgotten that it has met a cluster")
 	}
+	if is.GetsFacts && is.Saved.State != catchup.Syncing && is.Saved.State != catchup.Loaded {
+		fs.checker.Fail(check.D6, slot, "it gets facts without saving that it may have only a part")
+	}
 	if l.wasSettled && was.Err == nil && is.Err != nil && !fs.hasOtherCluster(l) {
-		fs.checker.Fail(check.D6, slot, "it has synced, and waits again although there is no other cluster")
+		fs.checker.Fail(check.D6, slot, "it has synced, and waits again although there is at most one newcomer")
 	}
 	l.wasSettled = l.wasSettled || is.Settled
 	if isLoaded(was) && isLoaded(is) && was.Saved == is.Saved {
@@ -118,11 +121,17 @@ func shares(a, b catchup.Lineage) bool {
 	return slices.ContainsFunc(a[:], func(f catchup.Founding) bool { return f != catchup.Founding{} && slices.Contains(b[:], f) })
 }
 
-// hasOtherCluster reports whether another process has been loaded in a cluster whose data a process lacks.
+// hasOtherCluster reports whether more than one node has been outside the cluster of a process.
 func (fs *firstSync) hasOtherCluster(l *loader) bool {
-	own := l.status.Saved.Lineage
+	own, first := l.status.Saved.Lineage, -1
 	return slices.ContainsFunc(fs.all, func(other *loader) bool {
-		return other.wasSettled && slices.ContainsFunc(other.stints, func(s stint) bool { return own.Union(s.lineage) != own })
+		if own.Union(other.status.Saved.Lineage) == own && (other.wasReady || other.status.Saved.Lineage.Known()) {
+			return false
+		}
+		if first < 0 {
+			first = other.slot
+		}
+		return other.slot != first
 	})
 }
 
@@ -135,7 +144,9 @@ func (fs *firstSync) loaded(l *loader, was catchup.Status) {
 	// A member that restarts has the data on its disk before it is loaded.
 	hasFetched := func(other *loader) bool {
 		met := l.members[other.slot].first
-		return other.slot != l.slot && other.wasLoaded && met != never && fs.showsAll(l, other, met)
+		its := other.status.Saved.Lineage
+		isOfItsCluster := l.wasReady || !was.Saved.Lineage.Known() || shares(its, l.status.Saved.Lineage)
+		return other.slot != l.slot && other.wasLoaded && isOfItsCluster && met != never && fs.showsAll(l, other, met)
 	}
 	switch {
 	case l.wasReady && was.Saved == l.status.Saved: // it may have lost its source, and has kept its own data

@@ -8,6 +8,8 @@
 //   - look.go: what package catchup sees, and what becomes of its decision;
 //   - states.go: the messages;
 //   - peers.go: what is kept of them;
+//   - merge.go: the sizes of two clusters that meet;
+//   - founder.go: the wait for the disk of a node that has bootstrapped;
 //   - legacy.go: members of releases 0.5 and 0.6, which publish their state as metadata.
 //
 // core/testdata/29-first-sync.txt and 30-founding.txt show the result.

@@ -95,9 +95,8 @@ func (l *Loader) addLegacy(now member.Time, s *catchup.Sight) {
 	l.hasLegacy = len(s.Members) > first
 	for i := first; i < len(s.Members); i++ {
 		o := &s.Members[i]
-		size := sizes[o.Lineage]
-		if size > 1 {
-			o.Weight = l.machine.Weigh(&o.Report, 2*size > l.swim.Live())
+		if size := sizes[o.Lineage]; size > 1 {
+			o.Weight = l.machine.Weigh(size, l.swim.Live()-size)
 		}
 		if l.machine.HasSynced() && !o.Contact && !l.isOlder(o.Lineage) { // it syncs from this node's cluster
 			o.Lineage = catchup.Lineage{}

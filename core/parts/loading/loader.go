@@ -48,6 +48,8 @@ type Options struct {
 	// seeds, and waits for a ready one.
 	HasPeers     bool
 	UnnamedPeers bool
+	// Saves is set if the driver answers [catchup.Status.AwaitsDisk] with [Loader.OnFoundingSaved].
+	Saves bool
 }
 
 // Loader gets a node its cluster's data. Until [Loader.Begin], the node counts as ready, and says so only if it is asked.
@@ -70,7 +72,8 @@ type Loader struct {
 	source member.NodeID
 	silent []netip.AddrPort // see SilentSeeds
 
-	unnamedPeers, lacksKey bool
+	unnamedPeers, lacksKey, saves bool
+	saving                        effect.Timer // see awaitDisk
 
 	peers     peers
 	hasLegacy bool // a member of an earlier release may be live
@@ -78,7 +81,7 @@ type Loader struct {
 	cursor    int            // the member that was considered last for a question
 	message   wire.SyncState // reused
 
-	contact member.NodeID // the member that has ended a join in this step
+	contact   member.NodeID  // the member that has ended a join in this step
 	fetching  member.NodeID  // the member of the last fetch
 	answering member.NodeID  // the same, in the step in which it answers
 	answer    catchup.Report // its state at that time
@@ -107,7 +110,7 @@ func New(cfg Config) *Loader {
 // Begin makes the node look for its cluster's data.
 func (l *Loader) Begin(now member.Time, o Options) {
 	l.machine = catchup.New(now, l.id, catchup.Past{Saved: o.Saved, HasPeers: o.HasPeers || l.search.HasFormer(), HasFacts: l.factsHash() != 0})
-	l.unnamedPeers = o.UnnamedPeers
+	l.unnamedPeers, l.saves = o.UnnamedPeers, o.Saves
 	l.nextLook.Set(now)
 	l.allowed = now.Add(-lookBurst * lookEvery)
 }
@@ -240,5 +243,8 @@ func (l *Loader) onEvent(now member.Time, e *effect.Event) bool {
 	}
 	isLegacy := l.isLegacy(e.ID)
 	l.hasLegacy = l.hasLegacy || isLegacy
+	if l.hasLegacy && !isLegacy && l.status.Settled { // the last one may be gone; members delete their keys a second apart
+		l.nextLook.Hasten(now.Add(time.Duration(1+l.rank()) * time.Second))
+	}
 	return !l.status.Settled || l.peers.byID[e.ID] != nil || (isLegacy && l.isOlder(l.published(e.ID).Lineage))
 }

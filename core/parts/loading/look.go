@@ -9,8 +9,9 @@ import (
 // look makes one step of the machine, and carries out its decision.
 func (l *Loader) look(now member.Time) {
 	d := l.machine.Step(now, l.sight(now))
-	l.status, l.source, l.silent = d.Status, d.Source, nil
 	l.nextLook.Set(l.machine.Deadline(now))
+	l.awaitDisk(now, &d)
+	l.status, l.source, l.silent = d.Status, d.Source, nil
 	l.known = l.swim.Len()
 	if d.Report.Expects && d.Saved.State == catchup.Searching && l.swim.Live() > 1 {
 		l.silent = l.search.Silent()
@@ -29,11 +30,20 @@ func (l *Loader) look(now member.Time) {
 		l.facts.Abandon(now)
 	}
 	l.peers.remove(func(p *peer) bool {
-		if d.Settled && (p.state == nil || !l.machine.IsSource(p.member())) {
+		if d.Settled && !l.mayMerge(p) {
 			return true
 		}
 		return !l.isLive(p.id) && now.Sub(p.heard) >= catchup.Patience // until then its record may be on the way
 	})
+}
+
+// mayMerge reports whether a synced node may still have to fetch from a peer.
+func (l *Loader) mayMerge(p *peer) bool {
+	if p.state == nil {
+		return false
+	}
+	o := p.member()
+	return l.machine.IsSource(o) || (p.cluster != catchup.Founding{} && l.machine.Lacks(&o.Report))
 }
 
 // sight returns what the machine needs for a decision.

@@ -11,15 +11,16 @@ import (
 	"github.com/hearsay-gossip/hearsay/wire"
 )
 
-// peer is a member with which this node has exchanged states. A node that has synced keeps none.
+// peer is a member with which this node has exchanged states. A node that has synced keeps only those of other clusters.
 type peer struct {
 	id      member.NodeID
 	state   *wire.SyncState // the latest; nil until it has told one
 	heard   member.Time     // when it has done so, or was added
 	weight  catchup.Weight
-	contact bool // it has answered a join of this node
-	wanted  bool // see [catchup.Member.Wanted]
-	follows bool // it is told when the state of this node changes
+	cluster catchup.Founding // if it was of another cluster when they met
+	contact bool             // it has answered a join of this node
+	wanted  bool             // see [catchup.Member.Wanted]
+	follows bool             // it is told when the state of this node changes
 
 	question effect.Timer // runs while its answer may be on the way
 	stream   effect.Timer // runs while a stream to it is likely to be open
@@ -82,24 +83,3 @@ func reportOf(s *wire.SyncState) catchup.Report {
 		Lineage: catchup.Lineage{}.Union(s.Lineage), Facts: s.Facts,
 	}
 }
-
-// stableSize is the least number of live members in this period and the last. When two clusters meet, it leaves out the
-// members that the other one has just brought. So no node seems to be of a larger cluster than it is.
-type stableSize struct {
-	last, least int
-	period      effect.Timer
-}
-
-// stablePeriod is enough for the news of a merge to reach the members.
-const stablePeriod = time.Second
-
-// note takes the number of live members. The size grows only if mayGrow is set.
-func (s *stableSize) note(now member.Time, live int, mayGrow bool) {
-	if mayGrow && !s.period.Running(now) {
-		s.last, s.least = s.least, live
-		s.period.Start(now, stablePeriod)
-	}
-	s.least = min(s.least, live)
-}
-
-func (s *stableSize) get() int { return min(s.last, s.least) }

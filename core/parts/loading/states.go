@@ -7,17 +7,15 @@ import (
 	"github.com/hearsay-gossip/hearsay/wire"
 )
 
-// forwardShare bounds the load of a merge: a node tells its members of another cluster only if
-// at most this many of them would fetch from each member of that one. Otherwise anti-entropy brings its data.
-const forwardShare = 4
-
 // add adds the state of this node to the open send.
-func (l *Loader) add(kind wire.SyncKind) {
+func (l *Loader) add(kind wire.SyncKind) { l.addWithSize(kind, l.size.get()) }
+
+func (l *Loader) addWithSize(kind wire.SyncKind, size int) {
 	r := &l.report
 	epoch, _ := l.swim.EpochOf(l.id)
 	l.message = wire.SyncState{
 		Kind: kind, Epoch: epoch, Seq: l.seq, Ready: r.Ready, Lone: r.Lone, Expects: r.Expects, Refused: r.Refused,
-		Data: uint8(r.Data), Members: l.swim.Live(), Stable: l.size.get(), Facts: l.factsHash(), Lineage: r.Lineage,
+		Data: uint8(r.Data), Size: size, Facts: l.factsHash(), Lineage: r.Lineage,
 	}
 	l.out.Add(&l.message)
 }
@@ -54,7 +52,7 @@ func (l *Loader) AddToJoinAnswer(now member.Time, to member.NodeID, serves bool)
 		l.add(wire.SyncNotice)
 		return
 	}
-	l.add(wire.SyncContact)
+	l.addWithSize(wire.SyncContact, l.sizeBeforeJoin(to))
 	if !l.status.Settled {
 		p := l.peers.add(now, to)
 		p.follows = !l.report.Ready
@@ -69,7 +67,10 @@ func (l *Loader) OnFetchAnswer(from member.NodeID) { l.answering = from }
 // OnState takes the state of a member, and answers it.
 func (l *Loader) OnState(now member.Time, from effect.Peer, s *wire.SyncState) {
 	switch s.Kind {
-	case wire.SyncQuestion, wire.SyncContact:
+	case wire.SyncContact:
+		l.out.Open(from.ID, from.Addr, from.Lane)
+		l.addWithSize(wire.SyncNotice, l.sizeBeforeJoin(from.ID))
+	case wire.SyncQuestion:
 		l.out.Open(from.ID, from.Addr, from.Lane)
 		l.add(wire.SyncNotice)
 	case wire.SyncCompare:
@@ -93,14 +94,10 @@ func (l *Loader) keep(now member.Time, from effect.Peer, s *wire.SyncState) {
 	o := catchup.Member{Report: reportOf(s), Contact: s.Kind == wire.SyncContact}
 	o.Wanted = o.Contact && l.machine.Wants(&o.Report)
 	if l.peers.byID[from.ID] == nil {
-		isUseless := l.status.Settled && !l.machine.IsSource(o)
+		isUseless := l.status.Settled && !o.Wanted && !l.machine.Lacks(&o.Report)
 		if isUseless || len(l.peers.all) >= l.swim.Len()+strangersMax {
 			return
 		}
-	}
-	own := l.swim.Live()
-	if l.isLive(from.ID) {
-		own--
 	}
 	p := l.peers.add(now, from.ID)
 	p.take(now, s)
@@ -111,28 +108,12 @@ func (l *Loader) keep(now member.Time, from effect.Peer, s *wire.SyncState) {
 	if from.Lane == effect.Stream {
 		p.stream.Start(now, streamKept)
 	}
-	weight := l.machine.Weigh(&o.Report, s.Stable > own)
-	isNews := l.status.Settled && p.weight == catchup.Light && weight > catchup.Light && s.Kind != wire.SyncForwarded
-	p.weight = max(p.weight, weight)
-	if isNews && own/forwardShare <= s.Members {
-		l.forward(p)
-	}
+	l.weigh(now, p)
 	l.nextLook.Hasten(now)
 }
 
 // strangersMax bounds the states of nodes whose records are not here yet.
 const strangersMax = 64
-
-// forward tells the members of the first member of another cluster. They hear of it before they list that cluster's
-// members, and so can still compare the sizes.
-func (l *Loader) forward(p *peer) {
-	for id := range l.swim.Others() {
-		if addr, _ := l.swim.Addr(id); id != p.id && l.tells(id) {
-			l.out.Open(id, addr, effect.Datagram)
-			l.addForwarded(p)
-		}
-	}
-}
 
 // send sends the state to a peer, by the cheaper lane.
 func (l *Loader) send(now member.Time, p *peer, kind wire.SyncKind) {

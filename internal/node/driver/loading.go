@@ -19,6 +19,9 @@ type Loading struct {
 // Loading returns whether the node has its cluster's data.
 func (d *Driver) Loading() *Loading { return d.loading.Load() }
 
+// FoundingSaved answers [catchup.Status.AwaitsDisk].
+func (d *Driver) FoundingSaved() { d.post(func(l *Loop) { l.Step(core.FoundingSaved{}) }) }
+
 func (d *Driver) replaceLoading(s catchup.Status, ended bool) {
 	if old := d.loading.Swap(&Loading{s, ended, make(chan struct{})}); old != nil {
 		close(old.Replaced)

@@ -134,7 +134,7 @@ func (d *Driver) newLoop(cfg *Config, at place) (*Loop, error) {
 		saved = *cfg.CatchUp
 	}
 	machine.Step(0, &core.CatchUp{
-		Saved: saved, HasPeers: len(cfg.Peers) > 0, UnnamedPeers: len(cfg.Peers) > 0 && len(cfg.PeerNames)+len(cfg.Seeds) == 0,
+		Saved: saved, Saves: cfg.Save != nil, HasPeers: len(cfg.Peers) > 0, UnnamedPeers: len(cfg.Peers) > 0 && len(cfg.PeerNames)+len(cfg.Seeds) == 0,
 	})
 	id, wall := cfg.Identity.ID(), d.base.Round(0)
 	l = &Loop{
