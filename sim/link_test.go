@@ -106,6 +106,7 @@ func TestFactsPassASlowLinkOnce(t *testing.T) {
 			}
 			lab.require(1.5, 1.3, lab.hasFacts)
 			lab.AdvanceUntil(10*time.Second, "the node is loaded", allNil(loaded))
+			lab.Advance(link.trip) // the end of the batch follows its last write
 			if lag := lab.Node(far).Lag(); lag.Coming != 0 {
 				t.Errorf("%d writes are still said to be coming", lag.Coming)
 			}

@@ -63,6 +63,8 @@ func TestEveryWordWorks(t *testing.T) {
 		"nodes 8\nat 1s slow 3 by 2s for 1m\nat 1m10s expect suspicions > 0\nthen expect converged within 2m",
 		"nodes 8\nat 1s loss 100% for 20s\nat 1s block tcp 1 | rest for 20s\nat 10s loss 30% 1 -> {2, 3} for 5s\nat 21s expect suspicions > 0\nthen expect converged within 1m",
 		"nodes 8\nat 1s latency 3s jitter 1ms\nat 20s expect suspicions > 0\nthen latency 1ms\nthen expect converged within 1m",
+		"nodes 8\nat 1s reroute 3s for 20s\nat 21s expect suspicions > 0\nthen expect converged within 1m",
+		"nodes 8\nat 1s queue 200ms for 10s\nat 11s spikes 400ms for 10s\nat 21s bursts 100ms for 10s\nat 40s expect verdicts = 0",
 		"nodes 8\nat 1s churn any 1 of {2..8} every 10s down 2s until 35s\nat 45s expect converged within 5s",
 		"nodes 8\nat 1s let some = {5..7}\nthen kill 5\nthen kill any 2 of some\nthen expect dead some within 2m",
 		"nodes 8\nat 1s let bad = any 2\nthen kill bad\nthen expect dead bad within 1m",
