@@ -88,7 +88,8 @@ func (c *Control) OnAcked(now member.Time, id member.NodeID, ack Delivery) {
 	shared := m.ackers.all || 2*s.delivered*peers < s.sent // otherwise all other peers may be dead
 	queued := c.queue.possible() || c.queuing(now)
 	overflows := m.shortfall == shortfallMax && shared && queued
-	grows := m.growth == c.cfg.Period && c.queue.late.all
+	deep := m.rate.trip >= c.periods(2) && 2*m.growth > c.cfg.Period && m.shortfall > 0 // a third sample would take seconds
+	grows := (m.growth == c.cfg.Period || deep) && c.queue.late.all
 	if overflows || grows {
 		*m = meter{rate: m.rate}
 		c.deficit.notify.Start(now, c.periods(notifyPeriods))
