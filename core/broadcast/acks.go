@@ -50,6 +50,7 @@ func (tr *tree) onAck(now member.Time, l *link, a *wire.RelayAck) {
 		}
 	}
 	if a.Lane == wire.LaneBulk {
+		lane.answered = now // the ack of a second copy also shows that the stream moves; see queuedUntil
 		tr.dropLate(now, l)
 	}
 	lane.trim()
