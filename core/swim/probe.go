@@ -110,7 +110,7 @@ func (pr *prober) tick(now member.Time) {
 func (pr *prober) stretch(now member.Time) time.Duration {
 	control := pr.cfg.Congestion
 	if standing := control.Standing(now); standing > 0 && pr.probe.stage == direct {
-		return standing
+		return max(standing+standing/4-pr.probe.due.Sub(pr.probe.sent), 0) // the timeout allows for a part of it
 	}
 	delay := max(control.QueueDelay(now), control.Standing(now))
 	if pr.probe.stage == direct && control.State(now) < congestion.Delayed && delay <= 4*pr.cfg.Timing.ProbeTimeout {

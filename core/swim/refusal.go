@@ -37,7 +37,7 @@ func (j *judge) refused(now member.Time, e *entry) {
 	if !s.open() {
 		return
 	}
-	s.heardBy = j.schedule.beatOf(now).Add(j.schedule.beatEnd() + j.cfg.Congestion.Standing(now))
+	s.heardBy = j.schedule.beatOf(now).Add(j.schedule.beatEnd())
 	j.addRefuser(e, j.table.self.ID())
 	if news {
 		j.reportAccuser(e, effect.PathRefused)
@@ -114,6 +114,9 @@ func (j *judge) considerRefused(now member.Time, e *entry) bool {
 	switch {
 	case s.public == 0 && now < s.heardBy:
 		s.next = s.heardBy
+		return true
+	case s.public == 0 && now < s.heardBy.Add(j.cfg.Congestion.Standing(now)): // only a queue that still stands can hold its ping
+		s.next = s.heardBy.Add(j.cfg.Congestion.Standing(now))
 		return true
 	case !alone && !j.isRefused(e):
 		return false
