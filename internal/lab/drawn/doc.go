@@ -13,6 +13,7 @@
 // corrections_test.go has the exceptions, for what a release got right by a behavior that was itself wrong.
 //
 // Some reads win a race in most runs. So a read that is wrong today is played more often, as often on the release as today.
+// Only a read that is wrong in one of the first three runs counts, so one that is seldom wrong may go unnoticed.
 // The test fails when it was wrong 24 times today and never in the release. If both were equally good, the chance of that
 // would be 1 in 2^24. A read that is too seldom wrong to decide that within -runs is logged.
 package drawn
