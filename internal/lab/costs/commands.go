@@ -24,24 +24,24 @@ func (s *session) check() error {
 	if err != nil {
 		return err
 	}
-	if worse > 0 {
-		return fmt.Errorf("%d of %d cells are worse than the table allows", worse, len(s.cells))
+	if len(worse) > 0 {
+		return fmt.Errorf("%d of %d cells are worse than the table allows", len(worse), len(s.cells))
 	}
 	fmt.Printf("ok: %d cells; %s lists %d figures\n", len(s.cells), worseFile, len(s.table.worse))
 	return nil
 }
 
-// judge plays the cells on today's code, prints the worse ones as commands with a last argument, and counts them.
-func (s *session) judge(argument string) (worse int, err error) {
+// judge plays the cells on today's code, prints the worse ones as commands with a last argument, and returns them.
+func (s *session) judge(argument string) (worse []finding, err error) {
 	today, err := newPlayer(s.scratch, "")
 	if err != nil {
-		return 0, err
+		return nil, err
 	}
-	reports, err := forEach(s.cells, func(name string) (string, error) { return s.table.judge(today, name) })
-	for i, report := range reports {
-		if report != "" {
-			fmt.Printf("--- FAIL: %s\n%s\ttools/costs show -seed %d %s\n", s.cells[i], report, *seedOffset, strings.TrimSpace(s.cells[i]+" "+argument))
-			worse++
+	findings, err := forEach(s.cells, func(name string) (finding, error) { return s.table.judge(today, name) })
+	for i, f := range findings {
+		if f.report != "" {
+			fmt.Printf("--- FAIL: %s\n%s\ttools/costs show -seed %d %s\n", s.cells[i], f.report, *seedOffset, strings.TrimSpace(s.cells[i]+" "+argument))
+			worse = append(worse, f)
 		}
 	}
 	return worse, err
@@ -53,7 +53,7 @@ func (s *session) shrink() error {
 		open[k.cell] = true
 	}
 	for k, e := range s.table.best {
-		if e.high > 0 && slices.Contains(slices.Concat(startFaults, workFaults), k.figure) {
+		if e.high > 0 && isFault(k.figure) {
 			open[k.cell] = true
 		}
 	}
@@ -131,8 +131,16 @@ func (s *session) draw(seedText, countText, release string) error {
 	if err != nil {
 		return err
 	}
-	fmt.Printf("%d of %d drawn cells are worse than on %s\n", worse, count, release)
-	if worse*drawnPerWorse > len(s.cells) {
+	fmt.Printf("%d of %d drawn cells are worse than on %s\n", len(worse), count, release)
+	return tolerate(worse, len(s.cells))
+}
+
+// tolerate returns an error unless the worse ones among drawn cells are few, and only cost more.
+func tolerate(worse []finding, drawn int) error {
+	if slices.ContainsFunc(worse, func(f finding) bool { return f.wrong }) {
+		return errors.New("a drawn cell has wrong results")
+	}
+	if len(worse)*drawnPerWorse > drawn {
 		return fmt.Errorf("that is more than one in %d", drawnPerWorse)
 	}
 	return nil

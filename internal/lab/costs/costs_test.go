@@ -31,6 +31,9 @@ func TestCellsCoverEachPairOfValues(t *testing.T) {
 	var rows [][]string
 	for _, name := range committed(t).cells {
 		c, _ := cell.Parse(name) // readTable has checked it
+		if c.Operation != "" {
+			continue
+		}
 		row := []string{c.Network, fmt.Sprint(c.Nodes), c.Load, c.Profile, c.Contact, c.Order}
 		for _, feature := range cell.Features {
 			row = append(row, fmt.Sprint(feature, c.Has(feature)))
@@ -92,8 +95,8 @@ func recorded(releases ...player) *table {
 }
 
 func fails(all *table, p player) bool {
-	report, err := all.judge(p, example)
-	return report != "" || err != nil
+	worse, err := all.judge(p, example)
+	return worse.report != "" || err != nil
 }
 
 func TestOtherRandomNumbersPassAndHigherCostsFail(t *testing.T) {
@@ -158,6 +161,68 @@ func TestOnlyADecisionLoosensTheTable(t *testing.T) {
 		tt.edit(all)
 		if found := all.loosened(before, func(source string) bool { return source == "adr" }); (len(found) > 0) != tt.refused {
 			t.Errorf("%s: loosened %v", name, found)
+		}
+	}
+}
+
+func TestEachSettingAndOperationHasACell(t *testing.T) {
+	cells := committed(t).cells
+	for _, word := range slices.Concat(cell.Settings, cell.Operations) {
+		if !slices.ContainsFunc(cells, func(name string) bool {
+			c, _ := cell.Parse(name) // readTable has checked it
+			return c.Has(word) || c.Operation == word
+		}) {
+			t.Errorf("no cell has %s", word)
+		}
+	}
+}
+
+func TestWrongResultsInAFewSeedsFailAlsoInADrawnCell(t *testing.T) {
+	for _, fault := range slices.Concat(startFaults, workFaults) {
+		wrongIn := func(seeds ...int) player {
+			return func(_ string, seed int) (result, error) {
+				r := result{"stuck": 0, fault: 0}
+				if slices.Contains(seeds, seed) {
+					r[fault] = 1
+				}
+				return r, nil
+			}
+		}
+		all := recorded(wrongIn(9))
+		if fails(all, wrongIn(1)) {
+			t.Errorf("%s: as few wrong runs as in the release fail", fault)
+		}
+		worse, err := all.judge(wrongIn(3, 10, 14, 15), example)
+		if err != nil || worse.report == "" || tolerate([]finding{worse}, 40) == nil {
+			t.Errorf("%s: four wrong runs pass: %+v, %v", fault, worse, err)
+		}
+	}
+	if err := tolerate([]finding{{report: "kB"}}, drawnPerWorse); err != nil {
+		t.Error(err)
+	}
+}
+
+func TestTheCommitThatLoosensMustChangeTheDecision(t *testing.T) {
+	const cited, other = decisionsDir + "0034-costs.md", decisionsDir + "0001-other.md"
+	for name, edit := range map[string]func(*table){
+		"limit":   func(all *table) { all.best[traffic] = entry{900, 900, "adr-0034"} },
+		"edition": func(all *table) { all.edition = "2" },
+		"long":    func(all *table) { all.long[example] = true },
+	} {
+		tight, loose := recorded(steady(100)), recorded(steady(100))
+		edit(loose)
+		for _, tt := range []struct {
+			history []revision
+			refused bool
+		}{
+			{[]revision{{"with its record", loose, cited}}, false},
+			{[]revision{{"with another record", loose, other}}, true},
+			{[]revision{{"with a later record", loose, cited}, {"", loose, ""}}, true},
+			{[]revision{{"taken back", tight, cited}, {"", loose, ""}}, false},
+		} {
+			if err := checkRevisions(append(tt.history, revision{"", tight, cited})); (err != nil) != tt.refused {
+				t.Errorf("%s %s: %v", name, tt.history[0].name, err)
+			}
 		}
 	}
 }

@@ -19,7 +19,7 @@ type figure struct {
 
 var (
 	startFaults = []string{"stuck", "start-deaths", "ready-early"}
-	workFaults  = []string{"deaths", "lost"}
+	workFaults  = []string{"deaths", "lost", "undone"}
 )
 
 var figures = []figure{
@@ -35,6 +35,8 @@ var figures = []figure{
 	{"start-heap-kB", 16, startFaults},
 	{"deaths", 0, nil},
 	{"lost", 0, nil},
+	{"undone", 0, nil},
+	{"done-ms", 3, workFaults},
 	{"alarms", 0, workFaults},
 	{"refused", 0, workFaults},
 	{"p50-ms", 1, workFaults},
@@ -43,6 +45,7 @@ var figures = []figure{
 	{"notice-ms", 100, workFaults},
 	{"datagrams", 1, workFaults},
 	{"kB", 0.1, workFaults},
+	{"far-kB", 0.1, workFaults},
 	{"handshakes", 0.2, workFaults},
 	{"signatures", 1, workFaults},
 	{"fsyncs", 1, workFaults},
@@ -112,8 +115,19 @@ var (
 	failing = share{4, 5}
 )
 
+// strict replaces the shares for a wrong result whose record is 0. Such a record allows that one run in 15 was wrong.
+var strict = map[share]share{listed: {2, fullSeeds}, suspect: {1, fullSeeds}, failing: {4, fullSeeds}}
+
+// isFault reports whether a figure counts wrong results.
+func isFault(name string) bool {
+	return slices.Contains(startFaults, name) || slices.Contains(workFaults, name)
+}
+
 // exceeds reports whether at least a share of the runs is worse than an entry.
 func (f figure) exceeds(runs []result, e entry, s share) bool {
+	if isFault(f.name) && e.high == 0 {
+		s = strict[s]
+	}
 	above := slices.DeleteFunc(f.values(runs), func(v float64) bool { return v <= f.limit(e) })
 	return len(above) > 0 && len(above)*s.of >= len(runs)*s.some
 }

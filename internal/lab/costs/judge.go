@@ -53,18 +53,25 @@ func (t *table) exceeded(name string, runs []result, s share) []figure {
 	})
 }
 
-// judge plays a cell, and returns a line for each figure that is worse than the table allows.
-func (t *table) judge(p player, name string) (report string, err error) {
+// A finding says how a cell is worse than the table allows.
+type finding struct {
+	report string // a line for each figure; empty if none is worse
+	wrong  bool   // one of them counts wrong results
+}
+
+// judge plays a cell, and compares it with the table.
+func (t *table) judge(p player, name string) (worse finding, err error) {
 	if _, found := t.best[key{name, "stuck"}]; !found {
-		return "", fmt.Errorf("%s has no figures yet: see tools/costs record", name)
+		return finding{}, fmt.Errorf("%s has no figures yet: see tools/costs record", name)
 	}
 	runs, err := p.playWhile(name, func(runs []result) bool { return len(t.exceeded(name, runs, suspect)) > 0 })
 	for _, f := range t.exceeded(name, runs, failing) {
 		bound, _ := t.bound(key{name, f.name})
-		report += fmt.Sprintf("\t%s is %g, was %g (%s), limit %g\n",
+		worse.wrong = worse.wrong || isFault(f.name)
+		worse.report += fmt.Sprintf("\t%s is %g, was %g (%s), limit %g\n",
 			f.name, summarize(f.values(runs), "").median, bound.median, bound.source, round(f.limit(bound)))
 	}
-	return report, err
+	return worse, err
 }
 
 // enter takes the figures of a release that are better than the best so far.
@@ -130,11 +137,14 @@ func (t *table) accept(name string, f figure, runs []result, decision string) {
 }
 
 // traded reports whether a decision record has accepted a worse value of a figure on the same kind of network. The
-// trade holds for drawn cells, too.
+// trade holds for drawn cells, too, but never for wrong results. A trade for one operation does not hold for them.
 func (t *table) traded(drawn key) bool {
-	network := func(name string) string { return name[:strings.IndexAny(name, ":/")] }
+	network := drawn.cell[:strings.IndexAny(drawn.cell, ":/")]
 	for k, e := range t.best {
-		if k.figure == drawn.figure && network(k.cell) == network(drawn.cell) && strings.HasPrefix(e.source, "adr-") {
+		if k.figure != drawn.figure || isFault(k.figure) || !strings.HasPrefix(e.source, "adr-") {
+			continue
+		}
+		if c, err := cell.Parse(k.cell); err == nil && c.Operation == "" && c.Network == network {
 			return true
 		}
 	}

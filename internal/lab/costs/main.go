@@ -2,7 +2,7 @@
 // docs/internals/costs.md is its manual.
 //
 // Package play measures one run. player.go and patches.go build that for a commit, figures.go and judge.go compare
-// runs, table.go keeps the files, and commands.go puts these together.
+// runs, table.go keeps the files, history.go checks their changes, and commands.go puts these together.
 package main
 
 import (

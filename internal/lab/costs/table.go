@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"fmt"
 	"os"
-	"path/filepath"
 	"strings"
 
 	"github.com/hearsay-gossip/hearsay/internal/lab/costs/cell"
@@ -99,56 +98,4 @@ func (t *table) format(all entries, title string) []byte {
 		}
 	}
 	return text
-}
-
-// loosened returns the figures for which t allows more than an earlier table, without a decision record.
-func (t *table) loosened(earlier *table, decided func(source string) bool) (found []key) {
-	played := map[string]bool{}
-	for _, name := range t.cells {
-		played[name] = true
-	}
-	for _, name := range earlier.cells {
-		for _, f := range figures {
-			k := key{name, f.name}
-			looser := func(is entry, has bool, was entry) bool {
-				return !has || !played[name] || (f.limit(is) > f.limit(was) && !decided(is.source))
-			}
-			bound, hasBound := t.bound(k)
-			best, hasBest := t.best[k]
-			if was, had := earlier.bound(k); had && looser(bound, hasBound, was) {
-				found = append(found, k)
-			} else if was, had := earlier.best[k]; had && looser(best, hasBest, was) {
-				found = append(found, k)
-			}
-		}
-	}
-	return found
-}
-
-// checkHistory compares the table with each committed one of its edition.
-func (t *table) checkHistory() error {
-	commits, err := git("log", "--format=%h", "--", cellsFile, bestFile, worseFile)
-	if err != nil {
-		return err
-	}
-	for commit := range strings.FieldsSeq(commits) {
-		earlier, err := readTable(func(file string) ([]byte, error) {
-			text, err := git("show", commit+":"+file)
-			return []byte(text), err
-		})
-		if err != nil || earlier.edition != t.edition {
-			return err
-		}
-		if found := t.loosened(earlier, isDecision); len(found) > 0 {
-			return fmt.Errorf("the table allows more than in commit %s, without a decision record: %v", commit, found)
-		}
-	}
-	return nil
-}
-
-// isDecision reports whether a source such as "adr-0034" names a decision record.
-func isDecision(source string) bool {
-	number, found := strings.CutPrefix(source, "adr-")
-	files, err := filepath.Glob("docs/internals/adr/" + number + "-*.md")
-	return found && err == nil && len(files) == 1
 }

@@ -18,6 +18,13 @@ var (
 	Contacts = []string{"seed", "seeds", "join", "invite"}
 	Orders   = []string{"together", "serial", "restart"}
 	Features = []string{"disk", "meta", "facts", "ready"}
+
+	// Settings are further features. They and the operations have small cells of their own, and are not drawn.
+	Settings   = []string{"zones", "tcp", "insecure", "admit", "local"}
+	Operations = []string{
+		"rest", "exit", "leave", "return", "roll", "newcomer", "heal", "rekey",
+		"send", "unreliable", "query", "ordered", "filtered", "bulk", "bulksend", "bigmeta", "put", "delete", "count", "sync", "lease",
+	}
 )
 
 // usualMillis has the default of [Cell.Delay] for the networks that have one.
@@ -26,7 +33,7 @@ var usualMillis = map[string]int{"regions": 150, "reroute": 250, "queue": 400, "
 const (
 	usualPayload = 256
 	leastPayload = 8 // a message carries the time of its call
-	syntax       = "NETWORK[:MILLISECONDS]/NODES/LOAD[:BYTES]/PROFILE/CONTACT/ORDER/FEATURES"
+	syntax       = "NETWORK[:MILLISECONDS]/NODES/LOAD[:BYTES]/PROFILE/CONTACT/ORDER/FEATURES[/OPERATION]"
 )
 
 // Cell is a cluster with its settings, its network and its load.
@@ -40,15 +47,17 @@ type Cell struct {
 	Contact  string
 	Order    string
 	Features []string
+	// Operation, if set, is measured in place of the changing network and the silent host.
+	Operation string
 }
 
-// Has reports whether the nodes use one of [Features].
+// Has reports whether the nodes use one of [Features] or [Settings].
 func (c Cell) Has(feature string) bool { return slices.Contains(c.Features, feature) }
 
 // Parse reads a name such as "reroute:300/5/busy/wan/seeds/together/disk+meta". "bare" stands for no features.
 func Parse(name string) (Cell, error) {
 	parts := strings.Split(name, "/")
-	if len(parts) != 7 {
+	if len(parts) != 7 && len(parts) != 8 {
 		return Cell{}, fmt.Errorf("cell %q: want %s", name, syntax)
 	}
 	var err error
@@ -80,8 +89,11 @@ func Parse(name string) (Cell, error) {
 	}
 	if parts[6] != "bare" {
 		for feature := range strings.SplitSeq(parts[6], "+") {
-			c.Features = append(c.Features, word(feature, Features))
+			c.Features = append(c.Features, word(feature, slices.Concat(Features, Settings)))
 		}
+	}
+	if len(parts) == 8 {
+		c.Operation = word(parts[7], Operations)
 	}
 	return c, err
 }

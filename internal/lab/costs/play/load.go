@@ -24,26 +24,30 @@ func busyDeliveries(c cell.Cell) float64 { return float64(min(40*(c.Nodes-1), 24
 // load is the work of an application: messages, confirmed writes and changes of metadata.
 type load struct {
 	*run
-	topic string
-	stop  context.CancelFunc
+	topic   string
+	readers []*hearsay.Node
+	stop    context.CancelFunc
 
 	mu                         sync.Mutex
 	offered, accepted, refused int
 	delays, writes             []time.Duration
+	ledger                     ledger
 }
 
 // startLoad lets up to three nodes work in turn. The last node is never among them.
-func (r *run) startLoad(topic string) *load {
+func (r *run) startLoad(topic string, readers []*hearsay.Node) *load {
 	ctx, stop := context.WithCancel(r.ctx)
-	l := &load{run: r, topic: topic, stop: stop}
+	l := &load{run: r, topic: topic, readers: readers, stop: stop}
 	if r.cell.Load == "idle" {
 		return l
 	}
-	for _, node := range r.nodes {
+	for i, node := range readers {
 		self := node.Self().ID
 		node.Handle(r.ctx, topic, func(_ context.Context, m hearsay.Message) {
 			if m.Topic == topic && m.OriginID != self {
-				l.note(&l.delays, time.Unix(0, int64(binary.BigEndian.Uint64(m.Payload))))
+				stamp := binary.BigEndian.Uint64(m.Payload)
+				l.ledger.deliver(stamp, i)
+				l.note(&l.delays, time.Unix(0, int64(stamp)))
 			}
 		})
 	}
@@ -71,12 +75,14 @@ func (l *load) broadcast(node *hearsay.Node, _ int) {
 	ctx, cancel := context.WithTimeout(l.ctx, callDeadline)
 	defer cancel()
 	payload := make([]byte, l.cell.Payload)
-	binary.BigEndian.PutUint64(payload, uint64(time.Now().UnixNano()))
+	stamp := uint64(time.Now().UnixNano())
+	binary.BigEndian.PutUint64(payload, stamp)
 	l.count(&l.offered)
 	if _, err := node.Broadcast(ctx, hearsay.Message{Topic: l.topic, Payload: payload}); err != nil {
 		l.count(&l.refused)
 		return
 	}
+	l.ledger.expect(stamp, len(l.readers)-1)
 	l.count(&l.accepted)
 }
 
@@ -87,7 +93,7 @@ func (l *load) write(node *hearsay.Node, turn int) {
 	must(err)
 	_, err = node.Facts(l.topic).Confirm(l.ctx)
 	must(err)
-	arrived := each(l.nodes, func(reader *hearsay.Node) bool {
+	arrived := each(l.readers, func(reader *hearsay.Node) bool {
 		_, found := reader.Facts(l.topic).Get(key)
 		return found
 	})
@@ -109,8 +115,6 @@ func (l *load) note(times *[]time.Duration, began time.Time) {
 	*times = append(*times, time.Since(began))
 }
 
-func (l *load) undelivered() int { return l.accepted*(len(l.nodes)-1) - len(l.delays) }
-
 // finish ends the load, waits for its messages, and notes its figures. It returns the share of accepted messages.
 func (l *load) finish() float64 {
 	l.stop()
@@ -120,11 +124,11 @@ func (l *load) finish() float64 {
 	l.until(func() bool {
 		l.mu.Lock()
 		defer l.mu.Unlock()
-		return l.offered == l.accepted+l.refused && l.undelivered() <= 0
+		return l.offered == l.accepted+l.refused && l.ledger.complete()
 	})
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.figures["lost"] = float64(l.undelivered())
+	l.figures["lost"] = float64(l.ledger.settle())
 	l.figures["refused"] = float64(l.offered - l.accepted)
 	l.figures["p50-ms"] = percentile(l.delays, 50)
 	l.figures["p99-ms"] = percentile(l.delays, 99)

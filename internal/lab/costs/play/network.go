@@ -29,6 +29,7 @@ type network struct {
 	mu       sync.Mutex
 	random   *rand.Rand
 	changed  bool
+	split    bool // between the lower and the upper half of the hosts
 	hosts    []host
 	linkFree time.Time // when the shared link will have sent its queue
 	traffic  traffic
@@ -40,7 +41,7 @@ type host struct {
 	arrives []time.Duration // by receiver: when its latest packet arrives, since network.began
 }
 
-type traffic struct{ datagrams, bytes, handshakes int }
+type traffic struct{ datagrams, bytes, farBytes, handshakes int }
 
 func newNetwork(c cell.Cell, seed uint64) *network {
 	n := &network{cell: c, seed: seed, began: time.Now(), random: rand.New(rand.NewPCG(seed, 0)), hosts: make([]host, c.Nodes)}
@@ -82,6 +83,9 @@ func (n *network) path(from, to int) (p netpath.Path, jitter time.Duration, loss
 
 // travel sends a packet, and returns how long it takes. Packets between two hosts keep their order.
 func (n *network) travel(from, to, size int) (delay time.Duration, lost bool) {
+	if from%3 != to%3 {
+		n.traffic.farBytes += size + headerBytes
+	}
 	now := time.Since(n.began)
 	path, jitter, loss := n.path(from, to)
 	delay, lost = path.At(n.seed, from, now)
@@ -177,7 +181,25 @@ func (n *network) dial(from, to netip.AddrPort) {
 func (n *network) cut(from, to netip.AddrPort) bool {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	return n.hosts[index(from)].silent || n.hosts[index(to)].silent
+	return n.hosts[index(from)].silent || n.hosts[index(to)].silent || n.across(from, to)
+}
+
+func (n *network) across(from, to netip.AddrPort) bool {
+	half := len(n.hosts) / 2
+	return n.split && (index(from) < half) != (index(to) < half)
+}
+
+// partitioned reports whether two hosts are cut off from each other for a time.
+func (n *network) partitioned(from, to netip.AddrPort) bool {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	return n.across(from, to)
+}
+
+func (n *network) partition(split bool) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	n.split = split
 }
 
 // change begins the longer route, the foreign traffic, or the limit of the link or the CPU.

@@ -34,6 +34,7 @@ type run struct {
 	network  *network
 	nodes    []*hearsay.Node
 	figures  map[string]float64
+	stored   int    // facts that operations have written
 	heapBase uint64 // before the first node
 	heapLive uint64 // after the last collection
 }
@@ -50,6 +51,10 @@ func Run(c cell.Cell, seed uint64, dir string) map[string]float64 {
 		r.figures["stuck"] = 1
 		return r.figures
 	}
+	if c.Operation != "" {
+		r.operate()
+		return r.figures
+	}
 	r.work()
 	r.loseHost()
 	return r.figures
@@ -57,7 +62,7 @@ func Run(c cell.Cell, seed uint64, dir string) map[string]float64 {
 
 // work measures the running cluster while its network changes.
 func (r *run) work() {
-	load := r.startLoad("work")
+	load := r.startLoad("work", r.nodes)
 	r.sleep(calm)
 	r.network.change()
 	r.sleep(alarmAfter)
@@ -79,7 +84,7 @@ func (r *run) work() {
 
 // loseHost measures how long it takes under load until all know that the last host is silent.
 func (r *run) loseHost() {
-	r.startLoad("loss")
+	r.startLoad("loss", r.nodes)
 	r.sleep(callDeadline)
 	last := len(r.nodes) - 1
 	id := r.nodes[last].Self().ID
@@ -119,6 +124,9 @@ func (r *run) meter(prefix string, done float64) {
 	r.figures[prefix+"kB"] = float64(t.bytes) / 1000 / nodes / done
 	r.figures[prefix+"handshakes"] = float64(t.handshakes) / nodes / done
 	r.figures[prefix+"signatures"] = float64(*signatureChecks) / nodes / done
+	if r.cell.Has("zones") && prefix == "" {
+		r.figures["far-kB"] = float64(t.farBytes) / 1000 / nodes / done
+	}
 	if r.cell.Has("disk") {
 		r.figures[prefix+"fsyncs"] = float64(*fileSyncs) / nodes
 	}

@@ -16,6 +16,7 @@ import (
 )
 
 const (
+	ringName  = "costs"
 	factCount = 20
 	serialGap = 250 * time.Millisecond // between nodes that start one by one
 	aftermath = 5 * time.Second        // counts as a part of the start
@@ -80,9 +81,12 @@ func (r *run) startNode(i int) *hearsay.Node {
 	if r.cell.Profile == "wan" {
 		cfg = hearsay.WAN()
 	}
+	if r.cell.Has("local") {
+		cfg.Timing = hearsay.Local().Timing
+	}
 	cfg.Name = fmt.Sprint("n", i)
 	cfg.Transport = r.network.listen(i)
-	cfg.Ring = seal.DevRing("costs")
+	cfg.Ring = seal.DevRing(ringName)
 	cfg.Logger = slog.New(slog.DiscardHandler)
 	seeds := map[string]int{"seed": 1, "seeds": 3}[r.cell.Contact]
 	for k := range min(seeds, len(r.nodes)) {
@@ -93,6 +97,15 @@ func (r *run) startNode(i int) *hearsay.Node {
 	}
 	if r.cell.Has("meta") {
 		cfg.Meta = map[string][]byte{"role": []byte("web"), "version": []byte("1.4.2")}
+	}
+	if r.cell.Has("zones") {
+		cfg.Zone = fmt.Sprint("region", i%3)
+	}
+	if r.cell.Has("insecure") {
+		cfg.Ring, cfg.Insecure = nil, true
+	}
+	if r.cell.Has("admit") {
+		cfg.Admit = func(hearsay.Candidate) error { return nil }
 	}
 	node, err := hearsay.Start(context.Background(), cfg)
 	must(err)

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/hearsay-gossip/hearsay/transport"
+	"github.com/hearsay-gossip/hearsay/transport/stream"
 )
 
 // handshakePackets is the CPU time of a TLS handshake at each end, in packets, as in the simulator.
@@ -18,6 +19,11 @@ func (n *network) listen(i int) transport.Transport {
 	inner, err := n.mem.Listen(address(i))
 	must(err)
 	s := &socket{inner, n}
+	if n.cell.Has("tcp") { // what Config.StreamOnly opens
+		t, err := stream.Config{}.Over(s)
+		must(err)
+		return t
+	}
 	if n.cell.Network != "cpu" {
 		return s
 	}
@@ -44,9 +50,13 @@ func (s *socket) wrap(pipe net.Conn, err error) (net.Conn, error) {
 		return nil, err
 	}
 	s.network.compute(s.Addr(), handshakePackets)
+	window := windowSegments
+	if op := s.network.cell.Operation; op == "bulk" || op == "bulksend" {
+		window = bulkSegments
+	}
 	c := &conn{
 		Conn: pipe, network: s.network, from: s.Addr(), to: pipe.RemoteAddr().(*net.TCPAddr).AddrPort(),
-		unsent: make(chan []byte, windowSegments), flying: make(chan packet, windowSegments),
+		unsent: make(chan []byte, windowSegments), flying: make(chan packet, window),
 	}
 	c.open, c.shut = context.WithCancel(context.Background())
 	go c.send()
@@ -56,6 +66,9 @@ func (s *socket) wrap(pipe net.Conn, err error) (net.Conn, error) {
 
 // windowSegments is the size of a connection's send buffer, and of its window.
 const windowSegments = 48
+
+// bulkSegments is the window for large messages. It is so wide that only the node's own windows hold them up.
+const bulkSegments = 2048
 
 // conn is one end of a connection. Writes go through a send buffer and the network into the pipe.
 type conn struct {
@@ -116,6 +129,9 @@ func (c *conn) send() {
 func (c *conn) deliver() {
 	for p := range c.flying {
 		time.Sleep(time.Until(p.arrives))
+		for c.network.partitioned(c.from, c.to) {
+			time.Sleep(time.Second) // until the next retransmission
+		}
 		if c.network.cut(c.from, c.to) {
 			return
 		}
