@@ -64,7 +64,8 @@ const (
 func (c *Control) judge(now member.Time, p *path, took time.Duration) (late bool) {
 	if p.shortest == 0 {
 		p.shortest = c.queue.initial
-		if other := c.paths.Find(c.beside.of); other != nil && c.building(now) { // this answer has passed the same queue
+		queued := c.building(now) || c.deficit.verdict.Running(now)
+		if other := c.paths.Find(c.beside.of); other != nil && queued { // this answer has passed the same queue
 			p.shortest = min(p.shortest, max(other.shortest, time.Microsecond))
 		}
 	}
