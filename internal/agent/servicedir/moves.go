@@ -37,17 +37,38 @@ func (p *planner) keepsNumbered(id string) bool {
 	return highestNumber(p.checks[id]) < highestNumber(p.last[id].Checks) && (p.broken || p.lostToStray(id))
 }
 
-// isRenumbered reports whether a check was the only one of its service, which now has several.
+// isRenumbered reports whether a check was the only one of its service, which now has several. Beside a broken
+// file, one of them must do the same, or else the check may have moved there.
 func (p *planner) isRenumbered(k *services.Definition) bool {
-	return k.ID == "service:"+k.ServiceID && highestNumber(p.checks[k.ServiceID]) > 1
+	now := p.checks[k.ServiceID]
+	return k.ID == "service:"+k.ServiceID && highestNumber(now) > 1 && (!p.broken || hasTheSame(now, k))
+}
+
+// addDisplaced adds the checks whose numbers are still taken, with the next free ones, unless they run already.
+func (p *planner) addDisplaced(checks, displaced []services.Definition) []services.Definition {
+	kept := checks
+	for _, k := range displaced {
+		if hasTheSame(kept, &k) {
+			continue
+		}
+		for n, taken := highestNumber(checks)+1, true; taken; n++ {
+			k.ID = "service:" + k.ServiceID + ":" + strconv.Itoa(n)
+			_, taken = p.owners[k.ID]
+		}
+		checks = append(checks, k)
+	}
+	return checks
+}
+
+func hasTheSame(checks []services.Definition, k *services.Definition) bool {
+	return slices.ContainsFunc(checks, func(other services.Definition) bool { return doesTheSame(other, *k) })
 }
 
 // lostToStray reports whether a service has fewer checks than before, and a stray does the same as one that it had.
 func (p *planner) lostToStray(id string) bool {
 	had := p.last[id].Checks
 	return len(p.checks[id]) < len(had) && slices.ContainsFunc(p.Mistakes, func(m Mistake) bool {
-		return m.Stray != nil && p.strayFor[m.Stray.ServiceID] != nil &&
-			slices.ContainsFunc(had, func(k services.Definition) bool { return doesTheSame(k, *m.Stray) })
+		return m.Stray != nil && p.strayFor[m.Stray.ServiceID] != nil && hasTheSame(had, m.Stray)
 	})
 }
 

@@ -3,6 +3,7 @@ package servicedir
 import (
 	"fmt"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -50,7 +51,44 @@ func TestChecksWithoutIDsChangeBesideAnUnrelatedMistake(t *testing.T) {
 	h := newHost(t)
 	h.files["b.hcl"] = "{"
 	h.edit("a.hcl", webWith(1), false, "web:0[service]")
-	h.edit("a.hcl", webWith(2, 3), false, "web:0[service service]")
+	h.edit("a.hcl", webWith(2, 3), false, "web:0[service service service]") // the first may be in b.hcl
 	h.files["b.hcl"] = `check { id = "k", ttl = "9h", service_id = "db" }`
 	h.edit("a.hcl", webWith(2), false, "web:0[service]")
+}
+
+func TestOnlyRemovalsOfChecksWithoutIDsWaitForABrokenFile(t *testing.T) {
+	for name, c := range map[string]struct{ before, after, meanwhile []int }{
+		"the only one leaves and two come": {[]int{1}, []int{2, 3}, []int{1, 2, 3}},
+		"the only one is renumbered":       {[]int{1}, []int{2, 1}, []int{1, 2}},
+		"two leave and one comes":          {[]int{1, 2, 3}, []int{1, 4}, []int{1, 2, 3, 4}},
+		"all leave and two come":           {[]int{1, 2, 3}, []int{4, 5}, []int{1, 2, 3, 4, 5}},
+		"the first leaves":                 {[]int{1, 2, 3}, []int{2, 3}, []int{1, 2, 3}},
+	} {
+		for kind, fields := range map[string]string{"TTL": "ttl", "HTTP": `http = "http://127.0.0.1:1", interval`} {
+			t.Run(name+"/"+kind, func(t *testing.T) {
+				h := newHost(t)
+				load := func(hours, want []int) {
+					t.Helper()
+					h.files["a.hcl"] = strings.ReplaceAll(webWith(hours...), "ttl", fields)
+					err := h.load()
+					var got []int
+					for _, k := range h.m.OwnChecks() {
+						got = append(got, int(max(k.Definition.TTL, k.Definition.Interval)/time.Hour))
+					}
+					slices.Sort(got)
+					if !slices.Equal(got, want) {
+						t.Fatalf("the checks are %v, want %v; error: %v", got, want, err)
+					}
+				}
+				load(c.before, c.before)
+				h.files["b.hcl"] = "{"
+				load(c.after, c.meanwhile)
+				load(c.after, c.meanwhile)
+				h.restart()
+				load(c.after, c.meanwhile)
+				delete(h.files, "b.hcl")
+				load(c.after, slices.Sorted(slices.Values(c.after)))
+			})
+		}
+	}
 }

@@ -219,16 +219,21 @@ func (p *planner) planChecks() {
 	for id, was := range p.last {
 		d := p.ByID[id]
 		isNew := d.Service != nil && !p.wasRegistered(id)
+		var displaced []services.Definition
 		for _, k := range was.Checks {
 			i := slices.IndexFunc(d.Checks, func(now services.Definition) bool { return now.ID == k.ID })
 			switch {
 			case isNew && copies[k.ID] > 1:
-			case i >= 0 && p.overrides(k.Source, d.Checks[i].Source), i >= 0 && numberOf(&k) > 0 && p.keepsNumbered(id):
+			case i >= 0 && p.overrides(k.Source, d.Checks[i].Source):
+				d.Checks[i] = k
+			case i >= 0 && numberOf(&k) > 0 && p.keepsNumbered(id):
+				displaced = append(displaced, d.Checks[i])
 				d.Checks[i] = k
 			case i < 0 && p.stays(&k):
 				d.Checks = append(d.Checks, k)
 			}
 		}
+		d.Checks = p.addDisplaced(d.Checks, displaced)
 		p.ByID[id] = d
 	}
 }
