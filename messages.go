@@ -112,6 +112,7 @@ func (n *Node) Broadcast(ctx context.Context, m Message) (*Receipt, error) {
 	err := n.checkSize(len(m.Payload))
 	if err == nil {
 		in := core.Publish{Topic: m.Topic, Payload: m.Payload, Ordered: m.Ordered, Filter: m.Filter.Clone()}
+		in.Insist = true // the driver decides when it is the message's turn
 		err = n.driver.Broadcast(ctx, &r.state, &in)
 	}
 	if err != nil {

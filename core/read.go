@@ -376,3 +376,6 @@ func (m *Machine) Outruns(now Time) bool { return m.messages.Outruns(now) }
 
 // Full reports whether so many messages wait for the network that a [Publish] is refused.
 func (m *Machine) Full(now Time) bool { return m.messages.Full(now) }
+
+// Passes reports whether a message of some size is taken whatever Outruns and Full say.
+func (m *Machine) Passes(now Time, size int) bool { return m.messages.Passes(now, size) }

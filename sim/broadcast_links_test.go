@@ -162,3 +162,18 @@ func TestABurstOfFactsCrossesEachZoneOnce(t *testing.T) {
 		}
 	}
 }
+
+func TestLargeMessagesForFrozenMembersHoldUpNoSmallOne(t *testing.T) {
+	lab := sim.New(t, sim.Options{Nodes: 4, Seed: 1})
+	lab.Pause(2)
+	lab.Pause(3)
+	for range 2 {
+		must(t, lab.Node(0).Publish(t.Context(), sim.Message{Topic: "block", Payload: make([]byte, 10_000)}))
+	}
+	lab.Advance(5100 * time.Millisecond)
+	began := lab.Now()
+	must(t, lab.Node(0).Publish(t.Context(), sim.Message{Topic: "note"}))
+	if waited := lab.Now() - began; waited > 0 {
+		t.Errorf("it has waited for %v", waited)
+	}
+}

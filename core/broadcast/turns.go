@@ -76,6 +76,11 @@ func (ts *turns) Full(now member.Time) bool {
 	return ts.chunksWait(now, window) || (ts.Outruns(now) && own.bytes >= max(2*window, ts.cfg.PayloadMax/2))
 }
 
+// Passes reports whether a message of some size need not wait for large ones. Those may only have slow receivers.
+func (ts *turns) Passes(now member.Time, size int) bool {
+	return size <= ts.cfg.PayloadMax && ts.cfg.Congestion.Window(now, smallWindow) == smallWindow
+}
+
 // spreadMax is how long a large message may take to reach most members before publishers wait for it.
 const spreadMax = 5 * time.Second
 

@@ -105,7 +105,9 @@ func (c *Control) Notifies(now member.Time) bool { return c.deficit.notify.Runni
 func (c *Control) OnNotice(now member.Time) {
 	c.drain.confirm(now, drainEvery/2)
 	slowed := c.deficit.verdict.Running(now) && c.halvings(now) >= congestedHalvings
-	if c.queue.possible() && !slowed {
+	// A delay that was adopted long ago is that of the route, and the peer has filled some other link.
+	isRecent := c.queue.late.all || c.queue.recovery.Running(now)
+	if c.queue.possible() && isRecent && !slowed {
 		c.onDeficit(now, c.overall.Mean)
 	}
 }

@@ -15,6 +15,8 @@ type Node interface {
 	Outruns(now member.Time) bool
 	// Full reports whether so much waits there already that a further message is refused.
 	Full(now member.Time) bool
+	// Passes reports whether a message of some size is taken all the same.
+	Passes(now member.Time, size int) bool
 }
 
 // Call is a call of Broadcast.
@@ -62,7 +64,7 @@ const (
 
 // Add publishes a call at once, or keeps it. It reports false if too much waits already.
 func (q *Queue) Add(now member.Time, n Node, c *Call) bool {
-	if !n.Outruns(now) {
+	if !n.Outruns(now) || n.Passes(now, c.Size) {
 		c.Publish()
 		return true
 	}

@@ -14,8 +14,9 @@ type node struct {
 	published   []int
 }
 
-func (n *node) Outruns(member.Time) bool { return len(n.published) >= n.room }
-func (n *node) Full(member.Time) bool    { return len(n.published) >= n.room+n.spare }
+func (n *node) Outruns(member.Time) bool   { return len(n.published) >= n.room }
+func (*node) Passes(member.Time, int) bool { return false }
+func (n *node) Full(member.Time) bool      { return len(n.published) >= n.room+n.spare }
 
 func (n *node) call(number int, timeout time.Duration) *Call {
 	return &Call{Timeout: timeout, Publish: func() { n.published = append(n.published, number) }}

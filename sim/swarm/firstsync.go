@@ -125,7 +125,9 @@ func shares(a, b catchup.Lineage) bool {
 func (fs *firstSync) hasOtherCluster(l *loader) bool {
 	own, first := l.status.Saved.Lineage, -1
 	return slices.ContainsFunc(fs.all, func(other *loader) bool {
-		if own.Union(other.status.Saved.Lineage) == own && (other.wasReady || other.status.Saved.Lineage.Known()) {
+		its := other.status.Saved.Lineage
+		mayBeOutside := !its.Known() && fs.running[other.slot] == other
+		if own.Union(its) == own && !mayBeOutside {
 			return false
 		}
 		if first < 0 {

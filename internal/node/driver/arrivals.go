@@ -43,7 +43,8 @@ func (d *Driver) AwaitInput(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, inputWaitMax)
 	defer cancel()
 	for ctx.Err() == nil {
-		unread := socket.Unread() > d.Now().Sub(began)
+		waited := d.Now().Sub(began) // first, so that a stall between the two makes no datagram seem new
+		unread := socket.Unread() > waited
 		opening := core.Time(d.arrivals.opening.Load())
 		if !unread && (opening == 0 || opening > began) {
 			d.emptyInbox(ctx)

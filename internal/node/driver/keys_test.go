@@ -4,7 +4,9 @@ import (
 	"crypto/sha256"
 	"testing"
 	"testing/synctest"
+	"time"
 
+	"github.com/hearsay-gossip/hearsay/core"
 	"github.com/hearsay-gossip/hearsay/member"
 	"github.com/hearsay-gossip/hearsay/wire"
 )
@@ -12,7 +14,9 @@ import (
 // The keys are given no public key, so they accept only what they need not verify.
 func TestWhatAnEarlierRunHasVerifiedIsNotVerifiedAgain(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		a, _, _ := startTwo(t)
+		a, b, _ := startTwo(t)
+		b.Read(func(l *Loop) { l.Step(&core.Put{Key: "role", Value: []byte("web")}) })
+		time.Sleep(time.Second)
 		count := 0
 		a.Read(func(l *Loop) {
 			saved := l.Verified()

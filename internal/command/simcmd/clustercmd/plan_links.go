@@ -66,8 +66,8 @@ func (p *Plan) simulateLinks(ctx context.Context, run int) (f linkFigures, err e
 			err = errors.Join(ctx.Err(), do(i))
 			lab.Advance(100 * time.Millisecond)
 		}
-		lab.Advance(window - (lab.Now() - began))
-		return max(crossed(lab)-before-f.idle*window.Seconds(), 0) / float64(max(calls, 1))
+		lab.Advance(max(window-(lab.Now()-began), 0))
+		return max(crossed(lab)-before-f.idle*(lab.Now()-began).Seconds(), 0) / float64(max(calls, 1))
 	}
 	sender := lab.Node(0)
 	send := func(size int) func(int) error {
