@@ -24,9 +24,9 @@ type (
 	//		// see the same.
 	//		Facts int
 	//		Root  uint64
-	//		// Loading is set while a node that has started without facts gets those of a member, for 10 s at
-	//		// most. It begins when a member says that it has some, which a seed does when it answers the
-	//		// join. A seed that has just started may have none yet.
+	//		// Loading is set while the node syncs from a member whose facts it does not show yet, in its initial sync or when
+	//		// two clusters merge. It begins when that member answers the join, and ends if that sends nothing for 8 s.
+	//		// To wait for the data, use WaitReady.
 	//		Loading bool
 	//		// Coming is about how many writes a member is still sending to this node, which lacks so many that
 	//		// they come in batches. It is 0 otherwise.
