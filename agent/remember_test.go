@@ -17,9 +17,7 @@ func TestTheMarksOfLoadingAndOfRolesAreNotSaved(t *testing.T) {
 	cfg.Seeds, cfg.DataDir = []string{"127.0.0.1:9"}, filepath.Join(t.TempDir(), "data")
 	cfg.ACL = ACLLog
 	a := start(t, cfg)
-	if a.keepsMeta(catchup.Key) || a.keepsMeta(catchup.SavedKey) { // they are published only beside earlier releases
-		t.Error("the keys of the initial sync would be saved")
-	}
+	marked := a.node.Meta().Set(t.Context(), catchup.Key, []byte(catchup.MarkStarting)) == nil // as beside a member of 0.6
 	_, hasRoles := a.node.Meta().Get(tokens.RolesKey)
 	if shown := a.catalog.NodeNamed("a").Meta; shown[tokens.RolesKey] != "" {
 		t.Errorf("the catalog shows %q", shown)
@@ -31,7 +29,7 @@ func TestTheMarksOfLoadingAndOfRolesAreNotSaved(t *testing.T) {
 	}
 	defer dir.Close(nil) //nolint:errcheck // only unlocks
 	isMark := func(f datadir.Fact) bool { return f.Key == catchup.Key || f.Key == tokens.RolesKey }
-	if saved := dir.Kept.Facts; !hasRoles || slices.ContainsFunc(saved, isMark) {
-		t.Errorf("it knows roles: %v, saved: %v", hasRoles, saved)
+	if saved := dir.Kept.Facts; !marked || !hasRoles || slices.ContainsFunc(saved, isMark) {
+		t.Errorf("marked: %v and %v, saved: %v", marked, hasRoles, saved)
 	}
 }

@@ -3,7 +3,6 @@ package wire
 import (
 	"encoding/binary"
 	"fmt"
-	"math"
 	"strings"
 
 	"github.com/hearsay-gossip/hearsay/member"
@@ -97,7 +96,7 @@ func (m *SyncState) Decode(body []byte) error {
 		*flag = bits>>i&1 == 1
 	}
 	m.Data = r.below(3, "sync-state data")
-	m.Size = r.length(math.MaxInt32, "sync-state size")
+	m.Size = r.length(1<<31-1, "sync-state size")
 	m.Facts = r.u64("sync-state facts")
 	for i := 0; i < LineageMax && r.more(); i++ {
 		m.Lineage[i] = Founding{int64(r.u64("sync-state time")), r.u64("sync-state node"), r.u8("sync-state gaps")}

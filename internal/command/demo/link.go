@@ -18,9 +18,8 @@ type link struct {
 const (
 	// nodeRate is the bandwidth for each node, in bytes per second.
 	nodeRate = 8_000
-	// The other program keeps a queue of standingQueue, which adds more than a probe period to a round trip. Nodes
-	// report less as no overload. Datagrams that would wait for queueMax are lost.
-	standingQueue = 750 * time.Millisecond
+	// The other program keeps a queue of standingQueue. Datagrams that would wait for queueMax are lost.
+	standingQueue = 500 * time.Millisecond
 	queueMax      = 2 * time.Second
 	// packetHead is the size of the headers of IP and UDP.
 	packetHead = 28
