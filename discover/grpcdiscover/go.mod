@@ -3,7 +3,7 @@ module github.com/hearsay-gossip/hearsay/discover/grpcdiscover
 go 1.26.0
 
 require (
-	github.com/hearsay-gossip/hearsay v0.0.0-20261231212749-93d274c8fe23
+	github.com/hearsay-gossip/hearsay v0.0.0-20270101030746-7bdfa6c9d44c
 	google.golang.org/grpc v1.63.2
 )
 
