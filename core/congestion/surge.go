@@ -34,7 +34,10 @@ func (c *Control) noteSurge(now member.Time, delay time.Duration, exact bool) {
 		c.deficit.fresh.Start(now, c.periods(freshPeriods)+delay)
 		c.fallbacks++
 	}
-	if idle {
+	isQuiet := now.Sub(c.deficit.lastSent) > c.periods(2) || s.cautious.Running(now)
+	if isQuiet && delay >= c.periods(2) { // it has no delivery rate to go by, and each sample of one takes seconds
+		s.cautious.Start(now, surgeReport)
+	} else if idle {
 		s.cautious.Start(c.deficit.fresh.End(), delay) // its first acks take a round trip more
 	}
 }
