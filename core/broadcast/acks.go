@@ -207,7 +207,8 @@ func (tr *tree) mayResend(now member.Time, l *link, which wire.Lane, p *piece) b
 // mayReplace reports whether the span of a delegate may be given to others, and pays for that. If no queue explains the
 // silence of the first delegate, these are the span's first copies, and no extra work.
 func (tr *tree) mayReplace(now member.Time, l *link, which wire.Lane, p *piece) bool {
-	first := which == wire.LaneSmall && p.depth == 0 && tr.cfg.Congestion.SilentAlone(l.peer.ID, p.sent)
+	silentAlone := tr.cfg.Congestion.Timeouts(l.peer.ID) > 0 && tr.cfg.Congestion.NewestAnswered() > p.sent
+	first := which == wire.LaneSmall && p.depth == 0 && silentAlone
 	return tr.affords(now, which, p) || first
 }
 

@@ -1,6 +1,7 @@
 package broadcast
 
 import (
+	"github.com/hearsay-gossip/hearsay/core/congestion"
 	"github.com/hearsay-gossip/hearsay/member"
 	"github.com/hearsay-gossip/hearsay/wire"
 )
@@ -40,7 +41,7 @@ func (tr *tree) push(now member.Time, l *link, p push, delegate bool, span wire.
 		return false
 	}
 	q.chunk, q.delegate, q.span, q.depth, q.turn = int32(p.chunk), delegate, span, p.depth, p.turn
-	tr.receipts.attach(q, p.broadcast, p.tally, lane.silent || tr.cfg.Congestion.Slow(now, l.peer.ID))
+	tr.receipts.attach(q, p.broadcast, p.tally, lane.silent || tr.cfg.Congestion.Pace(now, l.peer.ID) == congestion.Slow)
 	tr.stats.QueueBytes += p.broadcast.chunkSize(p.chunk)
 	tr.links.wake(l, tr.cfg.Timing.BatchWindow)
 	return true

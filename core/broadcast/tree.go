@@ -5,6 +5,7 @@ import (
 	"encoding/binary"
 	"slices"
 
+	"github.com/hearsay-gossip/hearsay/core/congestion"
 	"github.com/hearsay-gossip/hearsay/core/draw"
 	"github.com/hearsay-gossip/hearsay/core/effect"
 	"github.com/hearsay-gossip/hearsay/member"
@@ -97,7 +98,9 @@ func (tr *tree) spread(now member.Time, p push, span wire.Span, from *link) {
 // because it sent it, another member of the span gets it.
 func (tr *tree) sendTo(now member.Time, p push, t target, from *link) {
 	has := func(l *link) bool { return l == from || l.peer.ID == p.broadcast.origin.id }
-	busy := func(l *link) bool { return l.busy(now, p.chunk) || tr.cfg.Congestion.Slow(now, l.peer.ID) }
+	busy := func(l *link) bool {
+		return l.busy(now, p.chunk) || tr.cfg.Congestion.Pace(now, l.peer.ID) == congestion.Slow
+	}
 	to := t.to
 	if t.delegate && (has(to) || busy(to)) {
 		for _, other := range t.others {

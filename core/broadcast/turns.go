@@ -4,6 +4,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/hearsay-gossip/hearsay/core/congestion"
 	"github.com/hearsay-gossip/hearsay/core/draw"
 	"github.com/hearsay-gossip/hearsay/core/effect"
 	"github.com/hearsay-gossip/hearsay/member"
@@ -177,7 +178,7 @@ func (ls *links) sendable(now member.Time, l *link, window int) int {
 		return 0
 	}
 	next := lane.at(lane.unsent).broadcast
-	if next != nil && next.takesTurns && ls.inTurns(now) && !ls.cfg.Congestion.HoldsUp(now, l.peer.ID) {
+	if next != nil && next.takesTurns && ls.inTurns(now) && !ls.losesTurns(now, l) {
 		if !slices.Contains(ls.line, l) {
 			ls.line = append(ls.line, l)
 		}
@@ -189,6 +190,15 @@ func (ls *links) sendable(now member.Time, l *link, window int) int {
 		return 0
 	}
 	return count
+}
+
+// silentTimeouts is more timeouts in a row than the losses of a full queue explain.
+const silentTimeouts = 4
+
+// losesTurns reports whether the turns of a link would hold up the others.
+func (ls *links) losesTurns(now member.Time, l *link) bool {
+	control := ls.cfg.Congestion
+	return control.Pace(now, l.peer.ID) >= congestion.Lagging || control.Timeouts(l.peer.ID) >= silentTimeouts
 }
 
 // passesOn reports whether a piece carries the broadcast of another member. The window of its origin has allowed it, and

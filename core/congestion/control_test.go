@@ -136,11 +136,11 @@ func TestWhoIsSlow(t *testing.T) {
 				r.Measure(r.now, peer(tt.peer), r.now.Add(-tt.took/4))
 			}
 		}
-		if got := r.Slow(r.now, peer(tt.peer)); got != tt.slow {
+		if got := r.Pace(r.now, peer(tt.peer)) == Slow; got != tt.slow {
 			t.Errorf("%s: slow is %v", tt.what, got)
 		}
 		r.probe(12*time.Second, ms)
-		if r.Slow(r.now, peer(tt.peer)) {
+		if r.Pace(r.now, peer(tt.peer)) == Slow {
 			t.Errorf("%s: still slow after three prompt answers", tt.what)
 		}
 	}
@@ -235,7 +235,7 @@ func TestASilentPeerGetsFewResends(t *testing.T) {
 			}
 		}
 	}
-	if want := freeRounds * 100; resends < want || resends > want+10 || !r.Silent(peer(1)) {
+	if want := freeRounds * 100; resends < want || resends > want+10 || r.Timeouts(peer(1)) == 0 {
 		t.Errorf("%d resends in a second", resends)
 	}
 	r.answer(1, ms)
@@ -252,7 +252,7 @@ func TestALostSegmentOnADetourIsNoQueue(t *testing.T) {
 		r.OnDetour(r.now, peer(n%4+1))
 		r.answer(n%4+1, 400*ms)
 	}
-	if r.State(r.now) >= Delayed || r.Stalls(r.now, peer(1)) {
+	if r.State(r.now) >= Delayed || r.Pace(r.now, peer(1)) >= Stalling {
 		t.Errorf("%+v", r.Status(r.now))
 	}
 }
@@ -324,7 +324,7 @@ func TestThePeerThatIsLastInAQueueIsNotSlow(t *testing.T) {
 		}
 		r.now = sent.Add(200 * ms)
 	}
-	if r.Stalls(r.now, peer(7)) {
+	if r.Pace(r.now, peer(7)) >= Stalling {
 		t.Error("it stalls")
 	}
 }

@@ -113,7 +113,7 @@ func (c *Control) onPrompt(now member.Time, id member.NodeID, p *path, took time
 	if first && c.overall.Known() { // the other paths say more of the jitter than one answer does
 		p.usual.Deviation = min(p.usual.Deviation, c.overall.Deviation)
 	}
-	if !c.Slow(now, id) {
+	if c.Pace(now, id) != Slow {
 		c.overall.Add(took)
 	}
 	c.noteRelief(now, p, took, false)
@@ -171,16 +171,16 @@ func (c *Control) Timeout(now member.Time, id member.NodeID) (time.Duration, boo
 // Overall returns the round trips of all peers. Late ones count only if all peers were late.
 func (c *Control) Overall() *RoundTrip { return &c.overall }
 
-// Silent reports whether a peer has not answered a datagram that was sent again.
-func (c *Control) Silent(id member.NodeID) bool {
-	p := c.paths.Find(id)
-	return p != nil && p.resends.rounds > 0
+// Timeouts returns for how many timeouts in a row a peer has not answered: pto_count in RFC 9002.
+func (c *Control) Timeouts(id member.NodeID) int {
+	if p := c.paths.Find(id); p != nil {
+		return p.resends.rounds
+	}
+	return 0
 }
 
-// SilentAlone reports whether a peer is silent, while another has answered a datagram that was sent after a time.
-func (c *Control) SilentAlone(id member.NodeID, since member.Time) bool {
-	return c.Silent(id) && c.burst.newest > since
-}
+// NewestAnswered returns when the newest datagram was sent that any peer has answered.
+func (c *Control) NewestAnswered() member.Time { return c.burst.newest }
 
 // muteAnswers is after how many answers of other peers a silent one is more likely dead than unlucky.
 const muteAnswers = 16

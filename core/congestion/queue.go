@@ -143,10 +143,3 @@ func (c *Control) Standing(now member.Time) time.Duration {
 	}
 	return min(max(c.queue.least, c.overall.Mean), c.periods(unansweredPeriods))
 }
-
-// Queued reports whether a queue has delayed this node and may still stand, even if its delay was adopted.
-func (c *Control) Queued(now member.Time) bool {
-	delayed := c.queue.recovery.Running(now) || c.queue.former != 0
-	measured := now.Sub(c.burst.answered) < c.periods(unansweredPeriods)
-	return c.backlogged(now) || (delayed && measured && c.overall.Mean >= slack)
-}

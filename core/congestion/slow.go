@@ -59,7 +59,7 @@ func (c *Control) noteStall(now member.Time, id member.NodeID, p *path, took tim
 	}
 	judged := p.usual.Known() && c.cfg.Peers() > 1
 	stalled := judged && took > 2*p.shortest+others+c.burst.longest()+stallMin
-	if !c.Slow(now, id) {
+	if c.Pace(now, id) != Slow {
 		c.beside = answer{id, now, took}
 	}
 	c.noteTypical(took)
@@ -117,24 +117,30 @@ func (c *Control) stallsOf(now member.Time, p *path) *stalls {
 	return p.stalls
 }
 
-// Stalls reports whether a peer has lately kept this node waiting. A missing answer is then more likely late than lost.
-func (c *Control) Stalls(now member.Time, id member.NodeID) bool {
-	return c.stallsOf(now, c.paths.Find(id)) != nil
-}
+// Pace is the judgment of how a peer answers datagrams, compared with the other peers. Each value includes those before it.
+type Pace uint8
 
-// Slow reports whether a peer keeps this node waiting again and again, while the others do not. Nothing should wait for
-// it until it has been prompt for a while.
-func (c *Control) Slow(now member.Time, id member.NodeID) bool {
-	s := c.stallsOf(now, c.paths.Find(id))
-	return s != nil && s.slow && s.varies() && c.State(now) < Delayed
-}
+// The paces.
+const (
+	// Prompt has lately not kept this node waiting.
+	Prompt Pace = iota
+	// Stalling has. A missing answer is more likely late than lost.
+	Stalling
+	// Lagging does so again and again. It may only be far, or last in a queue, so writes wait for it, but other peers do not.
+	Lagging
+	// Slow stops and goes on, as under a CPU quota. Nothing waits for it.
+	Slow
+)
 
-// HoldsUp reports whether other peers should not wait for the answers of one, even behind a queue: it is slow, or has been
-// silent for longer than the losses of a full queue explain.
-func (c *Control) HoldsUp(now member.Time, id member.NodeID) bool {
-	p := c.paths.Find(id)
-	if s := c.stallsOf(now, p); s != nil && s.slow {
-		return true
+// Pace judges a peer.
+func (c *Control) Pace(now member.Time, id member.NodeID) Pace {
+	switch s := c.stallsOf(now, c.paths.Find(id)); {
+	case s == nil:
+		return Prompt
+	case !s.slow:
+		return Stalling
+	case !s.varies(), c.State(now) >= Delayed:
+		return Lagging
 	}
-	return p != nil && p.resends.rounds >= freeRounds
+	return Slow
 }
