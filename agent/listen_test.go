@@ -13,10 +13,11 @@ import (
 	"github.com/hearsay-gossip/hearsay"
 	"github.com/hearsay-gossip/hearsay/client"
 	"github.com/hearsay-gossip/hearsay/client/api"
+	"github.com/hearsay-gossip/hearsay/internal/lab/ports"
 )
 
 func TestToolsReachAnAgentByASocket(t *testing.T) {
-	path := filepath.Join(t.TempDir(), "http.sock")
+	path := ports.Socket(t)
 	abandoned, err := net.Listen("unix", path)
 	if err != nil {
 		t.Fatal(err)

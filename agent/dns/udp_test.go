@@ -2,7 +2,6 @@ package dns
 
 import (
 	"net"
-	"runtime"
 	"strconv"
 	"testing"
 	"time"
@@ -10,6 +9,7 @@ import (
 	miekg "github.com/miekg/dns"
 
 	"github.com/hearsay-gossip/hearsay/agent/catalog"
+	"github.com/hearsay-gossip/hearsay/internal/lab/ports"
 )
 
 // dial starts a server on one host address, and connects a UDP socket to it at another.
@@ -84,8 +84,8 @@ func TestNoDatagramEndsTheServer(t *testing.T) {
 
 // A client takes no answer from another address than the one that it has asked.
 func TestAnswersComeFromTheAddressThatWasAsked(t *testing.T) {
-	if runtime.GOOS != "linux" {
-		t.Skip("only Linux has more than one loopback address by default")
+	if !ports.HasSecondLoopback() {
+		t.Skip("needs 127.0.0.2")
 	}
 	s, c := serverOf(t, nil)
 	offer(t, c, catalog.Service{Name: "web"})

@@ -1,11 +1,13 @@
 package main
 
 import (
+	"errors"
 	"os"
 	"testing"
 
 	"github.com/rogpeppe/go-internal/testscript"
 
+	"github.com/hearsay-gossip/hearsay/internal/lab/ports"
 	"github.com/hearsay-gossip/hearsay/internal/lab/testsize"
 )
 
@@ -22,8 +24,15 @@ func TestScripts(t *testing.T) {
 		RequireUniqueNames:  true,
 		Setup: func(e *testscript.Env) error {
 			e.Setenv("COLUMNS", "80")
+			e.Setenv("SOCKET", ports.Socket(t))
 			e.Values[agentsKey{}] = &agents{env: e, running: make(map[string]*process)}
 			return nil
+		},
+		Condition: func(name string) (bool, error) {
+			if name != "second-loopback" {
+				return false, errors.New("unknown condition")
+			}
+			return ports.HasSecondLoopback(), nil
 		},
 		Cmds: map[string]func(*testscript.TestScript, bool, []string){
 			"start":  cmdStart,
