@@ -2,7 +2,6 @@ package check
 
 import (
 	"context"
-	"os/exec"
 	"syscall"
 	"time"
 
@@ -23,7 +22,7 @@ func (r *Runner) runCommand(ctx context.Context, d *catalog.Definition, timeout 
 		return critical("This agent does not run commands: start it with --check-commands")
 	}
 	var output tail
-	command := exec.CommandContext(ctx, d.Args[0], d.Args[1:]...)
+	command := reaper.Command(ctx, d.Args...)
 	command.Stdout, command.Stderr = &output, &output
 	command.WaitDelay = killDelay
 	reaper.InGroup(command, syscall.SIGKILL)

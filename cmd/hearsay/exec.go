@@ -8,7 +8,6 @@ import (
 	"os"
 	"os/exec"
 	"os/signal"
-	"runtime"
 	"syscall"
 	"time"
 
@@ -19,19 +18,10 @@ import (
 // killDelay is how long a command may take to end once its time is over.
 const killDelay = time.Second
 
-// shell returns the program, with its flag, that runs a command line.
-func shell() (program, flag string) {
-	if runtime.GOOS == "windows" {
-		return "cmd", "/C"
-	}
-	return "/bin/sh", "-c"
-}
-
 // execute runs a command of the user's shell for a question and returns what it prints. Data of
 // peers reaches the command only as input and environment, never as part of its text.
 func execute(ctx context.Context, t *terminal, command string, q *api.Question) ([]byte, error) {
-	program, flag := shell()
-	cmd := exec.CommandContext(ctx, program, flag, command)
+	cmd := reaper.Shell(ctx, command)
 	reaper.InGroup(cmd, syscall.SIGKILL)
 	cmd.WaitDelay = killDelay
 	cmd.Stdin = bytes.NewReader(asLine(q.Payload))

@@ -85,7 +85,7 @@ func (h *handler) run(ctx context.Context, env []string, input []byte) error {
 		ctx, cancel = context.WithTimeout(ctx, h.limit)
 		defer cancel()
 	}
-	command := exec.CommandContext(ctx, h.command[0], h.command[1:]...)
+	command := reaper.Command(ctx, h.command...)
 	if runtime.GOOS != "windows" { // which has no signal that asks a process to end, so it is killed
 		command.Cancel = func() error { return command.Process.Signal(syscall.SIGTERM) }
 	}
@@ -99,7 +99,8 @@ func (h *handler) run(ctx context.Context, env []string, input []byte) error {
 	go h.complain(done)
 	err := reaper.Run(command)
 	close(done)
-	if sh, _ := shell(); errors.Is(err, syscall.ENOEXEC) && h.command[0] != sh { // a script without #!, which Serf's shell would run
+	const sh = "/bin/sh"
+	if errors.Is(err, syscall.ENOEXEC) && h.command[0] != sh { // a script without #!, which Serf's shell would run
 		h.command = slices.Concat([]string{sh, command.Path}, h.command[1:])
 		return h.run(ctx, env, input)
 	}

@@ -1,4 +1,6 @@
-// Package reaper collects the orphans that a process inherits as process 1 of a container. Without it,
+// Package reaper runs the commands of users without leaving processes behind.
+//
+// It collects the orphans that a process inherits as process 1 of a container. Otherwise
 // each process that outlives the command which started it stays a zombie.
 //
 // The exit status of a command must be left to os/exec. So a program that calls [Start] has to run all
@@ -22,7 +24,8 @@ var (
 // Run is like cmd.Run, and keeps the reaper away from the command.
 func Run(cmd *exec.Cmd) error {
 	starting.RLock()
-	err := cmd.Start()
+	release, err := start(cmd)
+	defer release()
 	if err == nil {
 		commands.Store(cmd.Process.Pid, cmd)
 	}
