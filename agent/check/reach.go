@@ -96,16 +96,25 @@ func (r *Runner) askUDP(ctx context.Context, d *catalog.Definition) result {
 	defer conn.Close()
 	stop := context.AfterFunc(ctx, func() { _ = conn.SetDeadline(time.Now()) }) // fails only if conn is closed
 	defer stop()
-	if _, err = conn.Write(nil); err == nil {
-		_, err = conn.Read(make([]byte, 1))
-	}
-	switch {
+	errOption := reportRefusals(conn.(*net.UDPConn))
+	switch err := exchange(conn); {
 	case err == nil, errno.Is(err, syscall.EMSGSIZE): // Windows fails if the answer is longer than the buffer
 		return passing("UDP %s: answered", d.UDP)
-	case errors.Is(err, os.ErrDeadlineExceeded):
-		return passing("UDP %s: no answer, but not refused", d.UDP)
+	case !errors.Is(err, os.ErrDeadlineExceeded):
+		return critical("UDP %s: %v", d.UDP, plainly(err))
+	case errOption != nil || !seesRefusals():
+		return result{catalog.Warning, "UDP " + d.UDP + ": no answer, and this host cannot tell whether the port is closed"}
 	}
-	return critical("UDP %s: %v", d.UDP, plainly(err))
+	return passing("UDP %s: no answer, but not refused", d.UDP)
+}
+
+// exchange sends an empty datagram, and waits for any answer.
+func exchange(conn net.Conn) error {
+	if _, err := conn.Write(nil); err != nil {
+		return err
+	}
+	_, err := conn.Read(make([]byte, 1))
+	return err
 }
 
 // plainly returns the cause of a network error, without the operation and the address, which
