@@ -2,7 +2,6 @@ package demo
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"net/netip"
 	"sync"
@@ -12,6 +11,7 @@ import (
 	"github.com/hearsay-gossip/hearsay/agent"
 	"github.com/hearsay-gossip/hearsay/agent/ui"
 	"github.com/hearsay-gossip/hearsay/discover"
+	"github.com/hearsay-gossip/hearsay/internal/errno"
 )
 
 // server is the node that is an agent and serves the page.
@@ -40,7 +40,8 @@ func (c *cluster) serve(ctx context.Context, http, version string) error {
 	}
 	c.page.http = pageHTTP
 	err := c.start(ctx, server)
-	if errors.Is(err, syscall.EADDRINUSE) {
+	// Windows denies access to a port that is reserved, as for Hyper-V, or in exclusive use.
+	if errno.Is(err, syscall.EADDRINUSE) || errno.Is(err, syscall.EACCES) {
 		c.page.http = "127.0.0.1:0"
 		err = c.start(ctx, server)
 	}
