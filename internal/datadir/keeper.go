@@ -2,9 +2,12 @@ package datadir
 
 import (
 	"context"
+	"crypto/sha256"
+	"encoding/binary"
 	"errors"
 	"log/slog"
 	"sync/atomic"
+	"time"
 
 	"github.com/hearsay-gossip/hearsay/internal/errno"
 	"github.com/hearsay-gossip/hearsay/member"
@@ -99,16 +102,35 @@ func nextEpoch(last member.Epoch, cfg Config) (member.Epoch, error) {
 // Run starts the goroutine that writes to the disk. It calls collect before each save, for the
 // present state. If collect returns a state without an epoch, since it does not know the present
 // one, nothing is written, and Flush returns [ErrUnknown]. Run must be called at most once, and
-// before Flush.
+// before Flush. If several events ask for the same state within [SaveDelay], it is written once.
 func (k *Keeper) Run(collect func() State) {
-	k.start(func(bool) (changes, state records) {
+	var last [sha256.Size]byte
+	var lastAt time.Time
+	k.start(func(whole bool) (changes, state records) {
 		s := collect()
 		if s.Epoch == 0 {
 			return nil, nil
 		}
 		s.Left = k.left.Load()
+		sum := checksum(s.records())
+		if sum == last && time.Since(lastAt) < SaveDelay && !whole { // whole is set after a failure
+			return func(func(snapshot.Record) bool) {}, nil
+		}
+		last, lastAt = sum, time.Now()
 		return nil, s.records()
 	})
+}
+
+func checksum(all records) [sha256.Size]byte {
+	h := sha256.New()
+	head := make([]byte, 1+4)
+	for r := range all {
+		head[0] = r.Type
+		binary.BigEndian.PutUint32(head[1:], uint32(len(r.Payload)))
+		h.Write(head)
+		h.Write(r.Payload)
+	}
+	return [sha256.Size]byte(h.Sum(nil))
 }
 
 // Disowned returns the metadata that OpenState has dropped, since it was that of another node. It is no method,

@@ -343,3 +343,27 @@ func FuzzDecode(f *testing.F) {
 		}
 	})
 }
+
+func TestAStateIsWrittenOnceForSeveralEvents(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		disk, state := snapshottest.NewDisk(1), full()
+		k, _ := open(t, disk)
+		k.Run(func() State { return state })
+		flush := func() []string {
+			err := k.Flush(t.Context())
+			names, unlisted := disk.List("data")
+			if err = errors.Join(err, unlisted); err != nil {
+				t.Fatal(err)
+			}
+			return slices.Sorted(slices.Values(names))
+		}
+		first, again := flush(), flush()
+		state.Epoch++
+		if changed := flush(); !slices.Equal(first, again) || slices.Equal(again, changed) {
+			t.Errorf("files: %v, for the same state %v, for another %v", first, again, changed)
+		}
+		if err := k.Close(); err != nil {
+			t.Fatal(err)
+		}
+	})
+}
