@@ -166,16 +166,16 @@ func (l *link) startWriting() {
 func (l *link) write() {
 	var start []byte
 	for {
-		f, ok := l.nextFrame()
-		if !ok {
+		f, count := l.nextFrames()
+		if count == 0 {
 			return
 		}
 		if err := l.writeFrame(f, &start); err != nil {
-			l.pool.cfg.Drops.Add(drops.StreamLost)
+			l.pool.cfg.Drops.AddSome(drops.StreamLost, count)
 			l.end()
 			return
 		}
-		l.pool.framesSent.Add(1)
+		l.pool.framesSent.Add(uint64(count))
 		l.pool.bytesSent.Add(uint64(f.size()))
 	}
 }
@@ -207,20 +207,20 @@ func (l *link) writeChunks(b []byte) error {
 	return nil
 }
 
-// nextFrame removes a frame from the queue. It returns false if there is none, and the writer
+// nextFrames removes the frames for one write from the queue. If there are none, the writer
 // has to end.
-func (l *link) nextFrame() (f outFrame, ok bool) {
+func (l *link) nextFrames() (f outFrame, count int) {
 	s := l.pool
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if l.closed || l.queue.len() == 0 {
 		l.writing = false
-		return f, false
+		return f, 0
 	}
-	f = l.queue.pop()
+	f, count = l.queue.popRun()
 	l.unanswered = false
 	s.queued -= f.size()
-	return f, true
+	return f, count
 }
 
 // read gives every frame to the driver until the link ends, and returns the reason.

@@ -97,6 +97,20 @@ func (q *queue) pop() outFrame {
 	return first.pop()
 }
 
+// popRun is pop, but also removes the small control frames that follow, so that all take one write and often one
+// packet. It returns them as one frame, and their number.
+func (q *queue) popRun() (run outFrame, count int) {
+	run, count = q.pop(), 1
+	for next := &q.of[control]; len(next.queue) > 0 && len(q.of[bulk].queue) == 0; count++ {
+		if len(run.tail) > 0 || run.size()+next.queue[0].size() > chunkSize {
+			break
+		}
+		f := q.pop()
+		run = outFrame{append(run.head, f.head...), f.tail}
+	}
+	return run, count
+}
+
 func (f *frames) pop() outFrame {
 	frame := f.queue[0]
 	f.queue[0] = outFrame{}

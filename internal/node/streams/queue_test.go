@@ -55,3 +55,16 @@ func TestLargeMessagesAndAnswersAreBulk(t *testing.T) {
 		t.Errorf("an empty frame is of class %d, want control", got)
 	}
 }
+
+func TestSmallControlFramesShareAWrite(t *testing.T) {
+	var q queue
+	for _, f := range []outFrame{{head: []byte{1}}, {[]byte{2}, []byte{3}}, {head: []byte{4}}, {head: make([]byte, chunkSize)}} {
+		q.push(control, f)
+	}
+	if run, count := q.popRun(); count != 2 || !slices.Equal(slices.Concat(run.head, run.tail), []byte{1, 2, 3}) {
+		t.Errorf("the first write has %d frames: %v", count, run)
+	}
+	if _, count := q.popRun(); count != 1 || q.bytes() != chunkSize {
+		t.Errorf("the second write has %d frames, and leaves %d bytes", count, q.bytes())
+	}
+}
