@@ -143,6 +143,28 @@ func TestAFetchIgnoresTheAnswerToAnEarlierOne(t *testing.T) {
 	}
 }
 
+func TestARetryTakesALateAnswer(t *testing.T) {
+	n := &mesh{t: t}
+	source, late := n.add(0), n.add(0)
+	n.join(late, source)
+	var answer []byte
+	n.edit = func(from, _ int, _ wire.Type, message []byte) []byte {
+		if from != source {
+			return message
+		}
+		answer = append(answer, message...)
+		return nil
+	}
+	n.step(late, &Fetch{From: newPerson(source).id})
+	n.edit, n.now = nil, n.now.Add(time.Millisecond)
+	n.machines[late].fetch.Want(newPerson(source).id, true)
+	n.tell(late) // its digest is lost
+	n.step(late, &Receive{From: newPerson(source).peer(Stream), Payload: answer})
+	if f := n.machines[late].Fetched(n.now); !f.Complete {
+		t.Errorf("%+v", f)
+	}
+}
+
 // Each source would list the same, so the node would never be ready.
 func TestAFetchDoesNotWaitForWhatHasArrivedAndWasRefused(t *testing.T) {
 	for name, refuse := range map[string]func(n *mesh, late int){

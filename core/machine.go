@@ -154,7 +154,7 @@ func (m *Machine) Step(now Time, in Input) *Output {
 	case *Join:
 		m.joiner.Start(now, in.Addrs, in.Insist)
 	case *Fetch:
-		m.fetch.Want(in.From)
+		m.fetch.Want(in.From, false)
 	case FoundingSaved:
 		m.loader.OnFoundingSaved(now)
 	case *CatchUp:

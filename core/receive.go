@@ -222,6 +222,7 @@ func (m *Machine) onDigest(now Time, from Peer, d *wire.Digest, with wire.Traile
 		return
 	}
 	m.loader.OnRequest(now, from)
+	m.contact.OnDigest(now, from)
 	if answered := m.sync.OnDigest(now, from, d, m.evidence.Waits(from.ID)); answered {
 		m.evidence.RepeatEcho(now, from, with.Echo)
 	}

@@ -3,6 +3,7 @@ package core
 import (
 	"iter"
 	"net/netip"
+	"time"
 
 	"github.com/hearsay-gossip/hearsay/core/broadcast"
 	"github.com/hearsay-gossip/hearsay/core/catchup"
@@ -158,7 +159,8 @@ func (n forJoin) AdoptTime(now, asked Time, c *wire.Clock) { n.m.clocks.Adopt(no
 func (n forJoin) SendSignature(to Peer)                    { n.m.metaSync.SendSignature(to) }
 func (n forJoin) OnFoundGone(now Time, id member.NodeID)   { n.m.confirm.OnFoundGone(now, id) }
 
-func (n forJoin) OnJoined(now Time, contact member.NodeID) {
+func (n forJoin) OnJoined(now Time, contact member.NodeID, took time.Duration) {
+	n.m.fetch.SetDelay(took)
 	n.m.sync.StartBurst(now, contact)
 	if n.m.loader.HasSynced() { // only this node can tell its members of the contact
 		n.m.gossip.rest.Stop()
@@ -176,6 +178,8 @@ func (n forAntiEntropy) EndDigest(now Time, to member.NodeID) {
 	n.m.evidence.AddEcho(now)
 	n.m.loader.AddToDigest(to)
 }
+
+func (n forAntiEntropy) AskSignatures(contact Peer) { n.m.metaSync.AskSignatures(contact) }
 
 func (n forAntiEntropy) EndView(now Time, seq wire.Seq) { n.m.contact.EndView(now, seq) }
 
@@ -244,11 +248,11 @@ func (n forFetch) CopyAnnounced(into map[member.NodeID]freshness.Version) {
 // forLoading implements [loading.Node].
 type forLoading struct{ m *Machine }
 
-func (n forLoading) Fetch(from member.NodeID)       { n.m.fetch.Want(from) }
-func (n forLoading) Fetched(now Time) catchup.Fetch { return n.m.fetch.Status(now) }
-func (n forLoading) FetchMayAdvance() bool          { return n.m.fetch.MayAdvance() }
-func (n forLoading) Known() iter.Seq[census.Member] { return n.m.evidence.Known() }
-func (n forLoading) Wall(now Time) int64            { return n.m.clocks.Wall(now) }
+func (n forLoading) Fetch(from member.NodeID, takesLate bool) { n.m.fetch.Want(from, takesLate) }
+func (n forLoading) Fetched(now Time) catchup.Fetch           { return n.m.fetch.Status(now) }
+func (n forLoading) FetchMayAdvance() bool                    { return n.m.fetch.MayAdvance() }
+func (n forLoading) Known() iter.Seq[census.Member]           { return n.m.evidence.Known() }
+func (n forLoading) Wall(now Time) int64                      { return n.m.clocks.Wall(now) }
 
 // forEvidence implements [evidence.Node].
 type forEvidence struct{ m *Machine }

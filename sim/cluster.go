@@ -41,9 +41,9 @@ type Options struct {
 	// KeepDisk gives each node a disk, like DataDir of the root package's Config. A node then starts
 	// with the shared facts that it had when it stopped; see also [Lab.WipeDisk].
 	KeepDisk bool
-	// Every node runs the initial sync of a real one, with its contacts as seeds. With InitialSync it is also stale
-	// until it is ready, and otherwise only from the first call of [Node.WaitReady] or [Node.OnLoading]. A node
-	// without a disk then restarts like a program that keeps its peers, and otherwise as a new one.
+	// InitialSync makes a node stale from its start until it is ready, and lets a node without a disk restart like a
+	// program that keeps its peers. Without it, a node is stale only from the first call of [Node.WaitReady] or
+	// [Node.OnLoading], and restarts as a new one. The sync itself always runs, with the node's contacts as seeds.
 	InitialSync bool
 	// PayloadMax and MembersMax mean the same as in [core.Config]. PayloadMax defaults to the
 	// core's default, and MembersMax to twice the number of nodes, at least 1,024.

@@ -166,3 +166,18 @@ func TestAStartCostsANodeTheSameInAClusterOfAnySize(t *testing.T) {
 		}
 	}
 }
+
+func TestAClusterWithoutUDPBootstrapsInSeconds(t *testing.T) {
+	const nodes = 12
+	for seed := range uint64(5) {
+		c := newCluster(t, Options{Nodes: nodes, Seed: seed})
+		c.SetLinkFault(span(0, nodes), span(0, nodes), LinkFault{NoUDP: true})
+		for i := range nodes {
+			c.Start(i, slices.DeleteFunc(span(0, 3), func(contact int) bool { return contact == i })...)
+		}
+		c.Run(3 * time.Second)
+		if waiting := slices.DeleteFunc(span(0, nodes), c.isReady); len(waiting) > 0 {
+			t.Errorf("seed %d: the nodes %v are not ready", seed, waiting)
+		}
+	}
+}

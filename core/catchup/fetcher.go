@@ -11,6 +11,8 @@ const (
 	// retryMin is how long a fetch may be unanswered or make no progress before the next member is asked.
 	// It doubles up to retryMax, since on a slow link the answer waits behind the data.
 	retryMin, retryMax = 2 * time.Second, 8 * time.Second
+	// declinedMin is the pause after a member has declined. It doubles, too.
+	declinedMin = 100 * time.Millisecond
 	// fruitlessMax is how many fetches members must answer without any progress before a node that refuses
 	// writes concludes that it cannot hold the rest of the facts. Those that lack metadata do not count.
 	fruitlessMax = 3
@@ -24,6 +26,10 @@ type Fetch struct {
 	// Held is set while the request waits for the end of a transfer of members. Sent is when it was sent.
 	Held bool
 	Sent member.Time
+	// Declined is set if the member will not answer, since a transfer of members is arriving there.
+	Declined bool
+	// Delay is how long the node's last join has taken. An answer may take as long.
+	Delay time.Duration
 	// Answered is set when the member has said what it has, and Complete when readers on this node
 	// see all of that. Later writes do not delay that.
 	Answered, Complete bool
@@ -49,6 +55,7 @@ type fetcher struct {
 	began     member.Time   // when the first was asked
 	asked     member.Time
 	pause     time.Duration // without progress, until the next member is asked
+	soon      time.Duration // the same after a member has declined
 	progress  uint64        // as last seen
 	moved     member.Time   // when there was progress last, or the first member was asked
 	fruitless int           // fetches that were answered since then
@@ -59,7 +66,7 @@ type fetcher struct {
 func (f *fetcher) step(now member.Time, state Fetch, candidates []Member) (ask member.NodeID, complete bool) {
 	switch {
 	case f.source.IsZero():
-		*f = fetcher{began: now, pause: retryMin, progress: state.Progress, moved: now}
+		*f = fetcher{began: now, pause: min(max(2*state.Delay, retryMin), retryMax), soon: declinedMin, progress: state.Progress, moved: now}
 	case state.Progress != f.progress:
 		f.progress, f.moved, f.fruitless = state.Progress, now, 0
 	}
@@ -69,19 +76,26 @@ func (f *fetcher) step(now member.Time, state Fetch, candidates []Member) (ask m
 		if state.Answered { // before that, progress may come from others while the request is lost
 			since = max(since, f.moved)
 		}
+		pause := &f.pause
+		if state.Declined && f.soon < f.pause {
+			pause = &f.soon
+		}
 		// Even with progress a fetch is renewed: the source may have forgotten what it named.
-		waiting := now.Sub(since) < f.pause && now.Sub(f.asked) < Patience
+		waiting := now.Sub(since) < *pause && now.Sub(f.asked) < Patience
 		if state.Complete || waiting {
 			return member.NodeID{}, state.Complete
 		}
 		if state.Answered && state.Refuses && !state.Partial && !state.Arriving {
 			f.fruitless++
 		}
-		f.turn, f.pause = f.turn+1, min(2*f.pause, retryMax)
+		f.turn, *pause = f.turn+1, min(*pause*2, retryMax)
 	}
 	f.source, f.asked = candidates[f.turn%len(candidates)].ID, now
 	return f.source, false
 }
+
+// overdue returns when the node begins to look for another source, so that it has one at the end of the pause.
+func (f *fetcher) overdue() member.Time { return max(f.asked, f.moved).Add(f.pause / 2) }
 
 // stalled reports whether nothing has arrived for too long.
 func (f *fetcher) stalled(now member.Time) bool {
@@ -120,6 +134,6 @@ func (f *fetcher) deadlines() []member.Time {
 	}
 	return []member.Time{
 		f.asked.Add(f.pause), f.moved.Add(f.pause), f.asked.Add(Patience), f.moved.Add(Patience),
-		max(f.asked, f.moved).Add(askMin), f.began.Add(trialTime), f.moved.Add(retryMax),
+		f.overdue(), f.asked.Add(f.soon), f.began.Add(trialTime), f.moved.Add(retryMax),
 	}
 }

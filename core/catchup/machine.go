@@ -294,7 +294,7 @@ func (m *Machine) follow(now member.Time, s *Sight, sources []Member) (d Decisio
 	}
 	d.Fetch, d.Source = ask, f.source
 	d.GetsFacts = s.mayLackFactsOf(source) && (state.Arriving || now.Sub(f.moved) < retryMax)
-	if len(sources) < askFew && !state.Held && now.Sub(max(f.moved, f.asked)) >= askMin {
+	if len(sources) < askFew && !state.Held && now >= f.overdue() {
 		m.askSome(now, &d, false)
 	}
 	return d, none

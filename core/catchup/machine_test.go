@@ -268,3 +268,22 @@ func TestASavedStateIsReadBackAlsoByRelease06(t *testing.T) {
 		}
 	}
 }
+
+func TestTheSourceIsAskedAgainAtThePaceOfItsAnswers(t *testing.T) {
+	for want, fetch := range map[string]Fetch{
+		"[0s 2s 6s]":                            {},
+		"[0s 6s]":                               {Delay: 3 * s},
+		"[0s 100ms 300ms 700ms 1.5s 3.1s 5.1s]": {Declined: true},
+	} {
+		m, c := New(0, member.NodeID{'z'}, Past{}), scene{members: with(ready), fetch: fetch}
+		var asked []time.Duration
+		for now := member.Time(0); now < member.Time(7*s); now = m.Deadline(now) {
+			if !m.Step(now, c.sight(now, member.NodeID{'a'})).Fetch.IsZero() {
+				asked = append(asked, time.Duration(now))
+			}
+		}
+		if got := fmt.Sprint(asked); got != want {
+			t.Errorf("%+v: asked at %s, want %s", fetch, got, want)
+		}
+	}
+}

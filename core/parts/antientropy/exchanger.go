@@ -24,6 +24,8 @@ type Node interface {
 	Announcement(id member.NodeID) wire.Message
 	// EndDigest is called when a digest has been added to a send.
 	EndDigest(now member.Time, to member.NodeID)
+	// AskSignatures asks the contact of a join for the signatures of metadata that are missing.
+	AskSignatures(contact effect.Peer)
 	// EndView adds the last messages of the answer to a join.
 	EndView(now member.Time, join wire.Seq)
 }
@@ -234,7 +236,10 @@ func (s *Exchanger) Tick(now member.Time) {
 		s.burst.next.Stop()
 	}
 	if c := s.burst.contact; s.burst.left >= burstCount-burstContact && s.mayAskAgain(c) {
-		s.Start(now, effect.Peer{ID: c.ID, Addr: c.Addr, Lane: effect.Stream})
+		if contact := (effect.Peer{ID: c.ID, Addr: c.Addr, Lane: effect.Stream}); !s.PutOff(now) {
+			s.sendDigest(now, contact, false)
+			s.node.AskSignatures(contact)
+		}
 		return
 	}
 	if c, ok := s.swim.Anybody(); ok {

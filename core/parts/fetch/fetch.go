@@ -56,7 +56,8 @@ type Fetcher struct {
 	incoming *flow.Receiver
 	out      *effect.Out
 
-	bytes int // of the facts that have arrived during fetches
+	bytes int           // of the facts that have arrived during fetches
+	delay time.Duration // see [catchup.Fetch.Delay]
 
 	fetch
 }
@@ -73,6 +74,8 @@ func New(cfg Config) *Fetcher {
 type fetch struct {
 	from       member.NodeID
 	began      member.Time // when the digest was sent, to the millisecond as its echo
+	first      member.Time // the same for the first of the digests that the member has not answered
+	declined   bool        // its vector has come without entries
 	factsAsOf  member.Time // as of when the answer is evidence for facts; see [freshness.Ledger.Weigh]
 	stage      stage
 	askedFacts bool                         // the request for the writes went with the digest
@@ -87,6 +90,7 @@ type fetch struct {
 	follows     int                                 // since a fetch was last complete; see FollowsMax
 
 	arrived  bool   // a stream has brought data since the last look
+	isNews   bool   // the member has declined since the last look
 	known    uint64 // hash of all that was known at the last look
 	progress uint64
 }
@@ -116,14 +120,22 @@ func (f *Fetcher) AwaitsVector(now member.Time) bool {
 }
 
 // MayAdvance reports whether [Fetcher.Status] may have news.
-func (f *Fetcher) MayAdvance() bool { return f.arrived || f.stage == awaitsData }
+func (f *Fetcher) MayAdvance() bool { return f.arrived || f.isNews || f.stage == awaitsData }
 
-// Want replaces the fetch by one from a member. It is not repeated if a message is lost.
-func (f *Fetcher) Want(from member.NodeID) {
+// SetDelay notes how long a join has taken.
+func (f *Fetcher) SetDelay(took time.Duration) { f.delay = took }
+
+// Want replaces the fetch by one from a member. It is not repeated if a message is lost. With takesLate, the member's
+// answer to the replaced fetch still counts. Otherwise one that is slower than the retries is never heard.
+func (f *Fetcher) Want(from member.NodeID, takesLate bool) {
 	if f.stage == awaitsData && f.from != from && len(f.earlier) < earlierMax {
 		f.earlier = append(f.earlier, f.target)
 	}
-	f.fetch = fetch{from: from, stage: wanted, known: f.knowledge(), progress: f.progress, follows: f.follows, earlier: f.earlier}
+	first := member.Never
+	if takesLate && f.from == from && f.stage <= awaitsVector {
+		first = f.first
+	}
+	f.fetch = fetch{from: from, first: first, stage: wanted, known: f.knowledge(), progress: f.progress, follows: f.follows, earlier: f.earlier}
 }
 
 // earlierMax bounds the targets that are kept of unfinished fetches.
@@ -161,6 +173,7 @@ func (f *Fetcher) Start(now member.Time) {
 		return
 	}
 	f.stage, f.began = awaitsEntries, now-now%member.Time(time.Millisecond)
+	f.first = min(f.first, f.began)
 	if addr, known := f.swim.Addr(f.from); known {
 		source := effect.Peer{ID: f.from, Addr: addr, Lane: effect.Stream}
 		f.node.Insist(now, source)
@@ -172,7 +185,7 @@ func (f *Fetcher) Start(now member.Time) {
 
 // OnEntries notes what is missing, if some entries answer the fetch, and reports whether they do. asked is when their digest was sent.
 func (f *Fetcher) OnEntries(from effect.Peer, entries wire.Entries, asked, factsAsOf member.Time) bool {
-	if f.stage != awaitsEntries || from.ID != f.from || from.Lane != effect.Stream || asked < f.began {
+	if f.stage != awaitsEntries || from.ID != f.from || from.Lane != effect.Stream || asked < f.first {
 		return false
 	}
 	f.missing = make(map[member.NodeID]wire.Stamp)
@@ -190,7 +203,7 @@ func (f *Fetcher) OnEntries(from effect.Peer, entries wire.Entries, asked, facts
 			f.missing[s.ID], f.generations[s.ID] = s, s.Generation
 		}
 	}
-	f.stage, f.factsAsOf = awaitsVector, factsAsOf
+	f.stage, f.began, f.factsAsOf = awaitsVector, min(f.began, asked), factsAsOf
 	return true
 }
 
@@ -272,8 +285,13 @@ func (f *Fetcher) OnMessage(from effect.Peer, t wire.Type, size int) {
 
 // OnVector shows a vector to the fetch, and reports whether it needs no other handling. body is the encoded vector.
 func (f *Fetcher) OnVector(from effect.Peer, v *wire.Vector, body []byte) (handled bool) {
-	isAwaited := f.stage == awaitsVector && from.ID == f.from && from.Lane == effect.Stream
-	if !isAwaited || !v.Ask || v.Covered != wire.AllSlices {
+	if from.ID != f.from || from.Lane != effect.Stream || !v.Ask || v.Covered != wire.AllSlices {
+		return false
+	}
+	if f.stage == awaitsEntries {
+		f.declined, f.isNews = true, true
+	}
+	if f.stage != awaitsVector {
 		return false
 	}
 	f.stage, f.target = awaitsData, bytes.Clone(body)
@@ -292,7 +310,7 @@ func (f *Fetcher) Status(now member.Time) catchup.Fetch {
 		f.known = known
 		f.progress++
 	}
-	f.arrived = false
+	f.arrived, f.isNews = false, false
 	if f.announced != nil {
 		f.node.CopyAnnounced(f.announced)
 	}
@@ -314,7 +332,7 @@ func (f *Fetcher) Status(now member.Time) catchup.Fetch {
 	sender, coming := f.facts.Coming(now)
 	return catchup.Fetch{
 		Answered: isAnswered, Complete: f.stage == complete, Partial: len(f.missing) > 0,
-		Held: f.stage == wanted, Sent: f.began, Sender: sender, Bytes: f.bytes,
+		Held: f.stage == wanted, Declined: f.declined && f.stage == awaitsEntries, Sent: f.began, Delay: f.delay, Sender: sender, Bytes: f.bytes,
 		Progress: f.progress, Arriving: coming > 0, Refuses: f.facts.HasRefused(),
 	}
 }

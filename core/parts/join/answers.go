@@ -37,7 +37,7 @@ func (j *Joiner) OnJoinAck(now member.Time, from effect.Peer, a *wire.JoinAck, w
 	}
 	j.out.Report(effect.Event{Kind: effect.JoinDone, ID: from.ID, Addr: ended.addr})
 	j.swim.DelayProbe(now)
-	j.node.OnJoined(now, from.ID)
+	j.node.OnJoined(now, from.ID, ended.took(now))
 }
 
 // lacksContact reports whether a member has answered a referred join without the record of the contact. Then

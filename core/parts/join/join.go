@@ -1,6 +1,8 @@
 package join
 
 import (
+	"time"
+
 	"github.com/hearsay-gossip/hearsay/core/broadcast"
 	"github.com/hearsay-gossip/hearsay/core/effect"
 	"github.com/hearsay-gossip/hearsay/core/facts"
@@ -23,8 +25,8 @@ type Node interface {
 	SendSignature(to effect.Peer)
 	// OnFoundGone notes a member that a view lists as dead or left, so that no event says so.
 	OnFoundGone(now member.Time, id member.NodeID)
-	// OnJoined notes that the whole view of a contact has arrived.
-	OnJoined(now member.Time, contact member.NodeID)
+	// OnJoined notes that the whole view of a contact has arrived, and how long the join took.
+	OnJoined(now member.Time, contact member.NodeID, took time.Duration)
 }
 
 // Reply writes the answers of a [Contact], in batches if they are large. It writes one at a time.

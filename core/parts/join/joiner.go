@@ -76,6 +76,14 @@ func (one *attempt) at() netip.AddrPort {
 	return one.addr
 }
 
+// took returns how long the contact and the node that was asked last have taken.
+func (one *attempt) took(now member.Time) time.Duration {
+	if one.referral != nil {
+		return one.referral.took + now.Sub(one.asked)
+	}
+	return now.Sub(one.asked)
+}
+
 // insists reports whether the contact has to answer itself.
 func (one *attempt) insists() bool { return one.seq&wire.Insisting != 0 }
 

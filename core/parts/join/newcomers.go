@@ -40,6 +40,8 @@ const (
 	// RushMin is how many joins make a rush. Fewer are spread quickly by rumors and exchanges. With twice as
 	// many, the contact would send an eighth of all views when a thousand nodes join.
 	RushMin = 64
+	// fewMax is up to how many newcomers each is sent the next one at once. That costs the square of their number.
+	fewMax = 3
 	// transfersMax is how many answers of several batches keep a contact busy. More would only share its link.
 	transfersMax = 4
 	// candidatesMax is how many random members a busy contact considers for a referral.
@@ -200,9 +202,32 @@ func (c *Contact) Tick(now member.Time) {
 	}
 }
 
-// update sends a newcomer the members that were added since the last round. Members that were removed
-// meanwhile may make it miss some, which anti-entropy repairs.
+// OnDigest comes before the answer to a digest. A newcomer gets its next round first, or it would ask for the same members.
+func (c *Contact) OnDigest(now member.Time, from effect.Peer) {
+	i := slices.IndexFunc(c.all, func(n newcomer) bool { return n.peer.ID == from.ID })
+	if c.rushed && i >= 0 && from.Lane == effect.Stream && c.all[i].has < c.swim.Len() {
+		c.update(now, &c.all[i], false)
+	}
+}
+
+// updateFew tells the first newcomers of each other at once. The next push of rumors may be a whole interval away.
+func (c *Contact) updateFew(now member.Time) {
+	for i := 0; !c.rushed && len(c.all) <= fewMax && i < len(c.all)-1; i++ {
+		c.send(now, &c.all[i], false)
+	}
+}
+
+// update makes a round for one newcomer.
 func (c *Contact) update(now member.Time, to *newcomer, last bool) {
+	c.send(now, to, !last)
+	if last && !c.swim.IsGone(to.peer.ID) {
+		c.reply.Release(to.peer)
+	}
+}
+
+// send sends a newcomer the members that were added since the last time. Members that were removed
+// meanwhile may make it miss some, which anti-entropy repairs.
+func (c *Contact) send(now member.Time, to *newcomer, hold bool) {
 	if c.swim.IsGone(to.peer.ID) {
 		to.has = c.swim.Len()
 		return
@@ -211,9 +236,6 @@ func (c *Contact) update(now member.Time, to *newcomer, last bool) {
 	for ; to.has < c.swim.Len(); to.has++ {
 		c.reply.AddMember(now, c.swim.IDOf(to.has))
 	}
-	c.reply.SetHold(!last)
+	c.reply.SetHold(hold)
 	c.reply.End(now)
-	if last {
-		c.reply.Release(to.peer)
-	}
 }

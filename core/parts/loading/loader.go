@@ -20,7 +20,7 @@ import (
 type Node interface {
 	// Fetch asks a member for all that it has, in place of the last fetch. Fetched returns how far that has come,
 	// and FetchMayAdvance whether that may have changed.
-	Fetch(from member.NodeID)
+	Fetch(from member.NodeID, takesLate bool)
 	Fetched(now member.Time) catchup.Fetch
 	FetchMayAdvance() bool
 	// Known yields all members of the table, as the census sees them.
@@ -75,11 +75,12 @@ type Loader struct {
 	unnamedPeers, lacksKey, saves bool
 	saving                        effect.Timer // see awaitDisk
 
-	peers     peers
-	hasLegacy bool // a member of an earlier release may be live
-	size      stableSize
-	cursor    int            // the member that was considered last for a question
-	message   wire.SyncState // reused
+	peers        peers
+	hasLegacy    bool // a member of an earlier release may be live
+	hasDatagrams bool // a member has told its state in one
+	size         stableSize
+	cursor       int            // the member that was considered last for a question
+	message      wire.SyncState // reused
 
 	contact   member.NodeID  // the member that has ended a join in this step
 	fetching  member.NodeID  // the member of the last fetch

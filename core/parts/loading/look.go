@@ -21,7 +21,7 @@ func (l *Loader) look(now member.Time) {
 	l.ask(now, d.Ask, d.AskSince)
 	if !d.Fetch.IsZero() {
 		l.fetching, l.answer = d.Fetch, catchup.Report{}
-		l.node.Fetch(d.Fetch)
+		l.node.Fetch(d.Fetch, l.tells(d.Fetch)) // its answer then says whether it had the data by that time
 	}
 	if p := l.peers.byID[d.Fetched]; p != nil {
 		p.wanted = false

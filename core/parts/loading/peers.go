@@ -20,6 +20,7 @@ type peer struct {
 	cluster catchup.Founding // if it was of another cluster when they met
 	contact bool             // it has answered a join of this node
 	wanted  bool             // see [catchup.Member.Wanted]
+	asked   bool             // for its state
 	follows bool             // it is told when the state of this node changes
 
 	question effect.Timer // runs while its answer may be on the way

@@ -78,6 +78,7 @@ func (l *Loader) OnState(now member.Time, from effect.Peer, s *wire.SyncState) {
 			l.add(wire.SyncNotice)
 		}
 	case wire.SyncNotice:
+		l.hasDatagrams = l.hasDatagrams || from.Lane == effect.Datagram
 		if from.ID == l.answering {
 			l.answer = reportOf(s)
 		}
@@ -115,10 +116,11 @@ func (l *Loader) keep(now member.Time, from effect.Peer, s *wire.SyncState) {
 // strangersMax bounds the states of nodes whose records are not here yet.
 const strangersMax = 64
 
-// send sends the state to a peer, by the cheaper lane.
+// send sends the state to a peer, by the cheaper lane. Until a datagram has brought an answer, UDP may be blocked, so only the
+// first question to a peer is risked there.
 func (l *Loader) send(now member.Time, p *peer, kind wire.SyncKind) {
 	lane := effect.Datagram
-	if p.stream.Running(now) {
+	if p.stream.Running(now) || (!l.hasDatagrams && (kind != wire.SyncQuestion || p.asked)) {
 		lane = effect.Stream
 	}
 	addr, _ := l.swim.Addr(p.id)
@@ -159,6 +161,7 @@ func (l *Loader) ask(now member.Time, count int, since member.Time) {
 		if !isKnown && !p.question.Running(now) {
 			p.question.Start(now, questionWait)
 			l.send(now, p, wire.SyncQuestion)
+			p.asked = true
 			count--
 		}
 	}

@@ -100,6 +100,27 @@ func (d *Syncer) askSignatures(now member.Time) {
 	}
 }
 
+// AskSignatures asks a contact in one frame for all signatures that nobody was asked for yet. Nodes that joined together with this
+// one have sent it theirs by now, and asking each of them would cost a session.
+func (d *Syncer) AskSignatures(contact effect.Peer) {
+	if !d.swim.Supports(contact.ID, wire.FeatureState) {
+		return
+	}
+	isOpen := false
+	for _, id := range d.unsigned.queue {
+		if d.unsigned.asks[id] > 0 || d.Pending(id) || !d.lacksSignature(id) {
+			continue
+		}
+		if !isOpen {
+			d.out.Open(contact.ID, contact.Addr, contact.Lane)
+			isOpen = true
+		}
+		g, v := d.metadata.Wanted(id)
+		d.want = wire.Want{ID: id, Metadata: true, Generation: g, From: v}
+		d.out.Add(&d.want)
+	}
+}
+
 // askSignature asks the owner and a random member in turn. If the owner is dead and entries may be missing, it
 // asks for all entries, which prove themselves, and which release 0.4 can send, too.
 func (d *Syncer) askSignature(id member.NodeID, turn uint) {
