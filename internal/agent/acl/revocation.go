@@ -27,6 +27,8 @@ type Revocation struct {
 	Time   uint64 // as Token.Created
 	Secret Hash   // zero unless the agent knew the ID as that of a token
 	Local  bool   // as Token.Local
+	// Extended marks a revocation that was written again without its expiry. Gateways copy only what has a new value.
+	Extended bool
 }
 
 // Record returns the value to store.
@@ -37,6 +39,9 @@ func (r Revocation) Record() string {
 	record := fmt.Sprintf("1 %d %x", r.Time, r.Secret[:])
 	if r.Local {
 		record += " local"
+	}
+	if r.Extended {
+		record += " extended"
 	}
 	return record
 }
@@ -49,6 +54,7 @@ func ReadRevocation(record string) (r Revocation) {
 	}
 	r.Time, _ = strconv.ParseUint(fields[1], 10, 64) // 0 ends nothing
 	r.Local = slices.Contains(fields[3:], "local")
+	r.Extended = slices.Contains(fields[3:], "extended")
 	return r
 }
 
@@ -100,4 +106,16 @@ func (d *Directory) RevocationOf(accessor string, now time.Time) (r Revocation, 
 		ended = []Token{t.Token}
 	}
 	return Revocation{}, ended
+}
+
+// LateTokens returns the tokens that have no revocation of their own, and are revoked only by that of their secret.
+func (d *Directory) LateTokens() (late []Token) {
+	for secret := range d.revokedByHash {
+		for _, id := range d.byHash[secret] {
+			if _, hasOwn := d.sums[RevokedKey+id]; !hasOwn && d.Revoked(id) {
+				late = append(late, d.tokens[id].Token)
+			}
+		}
+	}
+	return late
 }

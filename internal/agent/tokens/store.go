@@ -77,6 +77,9 @@ func New(cfg Config) *Store {
 // Run follows the records, and answers the [Store.Status] of other agents, until ctx ends.
 func (s *Store) Run(ctx context.Context) {
 	s.cfg.Node.HandleQueries(ctx, statusTopic, s.answer)
+	var sweeper sync.WaitGroup
+	defer sweeper.Wait()
+	sweeper.Go(func() { s.sweep(ctx) })
 	for more := true; more; {
 		_, more = s.facts.Next(ctx, s.catchUp())
 	}

@@ -167,6 +167,11 @@ func (s *Store) Revoke(ctx context.Context, kind, id string, mayBeElsewhere bool
 		}
 		return s.revoke(ctx, kind, id, acl.Revocation{}, 0)
 	})
+	if kind == acl.TokenKey && err == nil && (len(receipt.Problems) > 0 || s.someAreAway()) {
+		if err := s.extend(ctx, id); err != nil {
+			receipt.Problems = append(receipt.Problems, "the revocation ends a day after the token's expiry: "+err.Error())
+		}
+	}
 	if unknown {
 		receipt.Problems = append(receipt.Problems, "this agent does not know the ID; it is revoked, since other agents may know it")
 	}
