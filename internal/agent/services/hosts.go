@@ -224,22 +224,37 @@ func (s *hosts) setAddr(h *host, addr netip.AddrPort) {
 func (h *host) answers() bool { return h.claim.name != "" && !h.claim.suspect }
 
 // settleName decides between a member and a node from outside that have one name. The member is hidden
-// until it is reachable again, the other node only while the member is reachable.
+// until it is reachable again, the other node only while the member is reachable. It also hides a dead member
+// whose successor spells the name in another case, which the member table does not count as the same name.
 func (s *hosts) settleName(name string) {
 	all := s.byName[fold(name)]
 	outside := slices.DeleteFunc(slices.Clone(all), func(h *host) bool { return !h.node.Member.IsZero() })
+	var latest *host // the reachable member that has started last
+	for _, h := range all {
+		runs := h.reach == reachable && !h.node.Member.IsZero()
+		if runs && (latest == nil || h.node.Created > latest.node.Created) {
+			latest = h
+		}
+	}
 	for _, h := range all {
 		others := outside // members do not yield to each other, and there may be thousands with one name
 		if h.node.Member.IsZero() {
 			others = all
 		}
-		hidden := slices.ContainsFunc(others, h.yieldsTo)
+		hidden := slices.ContainsFunc(others, h.yieldsTo) || h.isRespelledBy(latest)
 		if hidden != h.hidden && (hidden || h.node.Member.IsZero()) {
 			h.hidden = hidden
 			s.touchHost(h)
 			s.renew(h, true)
 		}
 	}
+}
+
+// isRespelledBy reports whether h is dead, and a member with another case of its name has started after it. That
+// member may be nil. A host that may be behind a partition stays, so no instance that is offered gets lost.
+func (h *host) isRespelledBy(other *host) bool {
+	dead := h.node.State == member.Dead && h.reach == missing
+	return dead && other != nil && other.node.Name != h.node.Name && other.node.Created > h.node.Created
 }
 
 // yieldsTo reports whether another host takes the name of h. Between two members their standing decides.

@@ -269,3 +269,36 @@ func TestNamesakesThatWereRefusedAreWrittenAgain(t *testing.T) {
 	old.r.pass(publishRetry)
 	reader.wantListed("after the retry", "web-new@ID web-old@host")
 }
+
+func TestARebuiltHostReplacesItsDeadPredecessorInAnyCase(t *testing.T) {
+	dies := func(m *view.Member) { m.State = member.Dead }
+	for name, c := range map[string]struct {
+		old   func(*view.Member)
+		epoch uint64
+		nodes int
+	}{
+		"dead":                 {dies, 2, 2},
+		"both run":             {func(*view.Member) {}, 2, 3},
+		"the newer host died":  {dies, 0, 3},
+		"partition is assumed": {func(m *view.Member) { m.State, m.Held = member.Dead, true }, 2, 3},
+	} {
+		for _, diesFirst := range []bool{true, false} {
+			r := newRig(t, "reader", "HOST", "new")
+			reader, old, heir := r.agents[0], r.agents[1], r.agents[2]
+			old.register("db")
+			r.pass(time.Second)
+			if diesFirst {
+				reader.hear(old, c.old)
+			}
+			reader.hear(heir, func(m *view.Member) { m.Name, m.Epoch = "host", c.epoch })
+			if !diesFirst {
+				reader.hear(old, c.old)
+			}
+			if nodes := len(reader.Nodes()); nodes != c.nodes {
+				t.Errorf("%s, first %t: %d nodes, want %d", name, diesFirst, nodes, c.nodes)
+			}
+			reader.hear(old, func(m *view.Member) { m.State, m.Held = member.Alive, false })
+			reader.want(name+", and back", "db", "db=passing")
+		}
+	}
+}
