@@ -116,7 +116,7 @@ func (p *planner) read(files []File) {
 			p.refuse(f.Path, fmt.Errorf("%s: %w", f.Path, u.Err))
 		}
 	}
-	p.Set = definition.Merge(readable)
+	p.Set = p.merge(readable)
 	add := func(checks []services.Definition) {
 		for _, k := range checks {
 			p.checks[k.ServiceID] = append(p.checks[k.ServiceID], k)
