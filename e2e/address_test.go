@@ -59,6 +59,17 @@ func TestAgentsFindTheirAddress(t *testing.T) {
 	configure(1, "addr del 10.77.0.2/24 dev eth0", "addr add 10.77.0.102/24 dev eth0")
 	took := await(t, patience, "the new address is known", at("10.77.0.1", "10.77.0.102", "10.77.0.3"))
 	t.Logf("a new address is known everywhere after %v", took)
+	if six := lab.Host(1).Addr6(); six.IsValid() {
+		configure(1, "addr del 10.77.0.102/24 dev eth0")
+		await(t, patience, "a host without IPv4 moves to IPv6", func() error {
+			if m := find(agents[1].members(t), "n1"); len(m) != 1 || m[0].Address != fmt.Sprintf("[%s]:%d", six, gossipPort) {
+				return fmt.Errorf("it lists itself as %+v", m)
+			}
+			return nil
+		})
+		configure(1, "addr add 10.77.0.2/24 dev eth0")
+		await(t, patience, "it returns to IPv4", at("10.77.0.1", "10.77.0.2", "10.77.0.3"))
+	}
 }
 
 // TestLinkLocalAddresses: agents that are bound to link-local addresses reach each other

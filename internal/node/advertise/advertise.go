@@ -72,7 +72,15 @@ func (r Rule) Interval() time.Duration {
 
 // Again looks for the address of a node that had one before, and led says whether that one led
 // to other hosts. It returns the present address, and whether it does.
-func (r Rule) Again(ctx context.Context, before netip.AddrPort, led bool) (addr netip.AddrPort, leads bool) {
+//
+// uses4 says that the cluster uses IPv4. An IPv6 address is then a stopgap, as while a DHCP lease is renewed, which
+// some members may not reach. The node leaves it as soon as a new node would choose IPv4.
+func (r Rule) Again(ctx context.Context, before netip.AddrPort, led, uses4 bool) (addr netip.AddrPort, leads bool) {
+	if uses4 && before.Addr().Is6() {
+		if addr, leads, err := r.Find(ctx, netip.Addr{}); err == nil && leads && addr.Addr().Is4() {
+			return addr, true
+		}
+	}
 	if r.Text == "" && led && hostaddr.Has(before.Addr()) {
 		return before, true
 	}

@@ -89,3 +89,18 @@ func TestAHostNameIsNotTakenAtItsWord(t *testing.T) {
 		t.Errorf("a name without an IPv4 address, on an IPv4 node: %s, %v", got, err)
 	}
 }
+
+func TestANodeReturnsToIPv4OnlyIfItsClusterUsesThat(t *testing.T) {
+	const four, six = "10.9.8.7", "2001:db8::1"
+	for _, c := range []struct {
+		has   []string
+		uses4 bool
+		want  string
+	}{{[]string{four, six}, true, four}, {[]string{four, six}, false, six}, {[]string{"2001:db8::2", six}, true, six}} {
+		rule := Rule{Text: "host", Bound: netip.MustParseAddrPort("[::]:1"), Resolver: fakeResolver{"host": c.has}}
+		got, leads := rule.Again(t.Context(), netip.AddrPortFrom(netip.MustParseAddr(six), 1), true, c.uses4)
+		if got.Addr().String() != c.want || !leads {
+			t.Errorf("%+v: %v, leads to others %t", c, got, leads)
+		}
+	}
+}

@@ -23,6 +23,7 @@ type place struct {
 	rule  advertise.Rule
 	addr  netip.AddrPort
 	leads bool      // whether other hosts can reach addr, as far as this one can tell
+	uses4 bool      // this node or another member has been seen at an IPv4 address
 	next  core.Time // when to look again; never while that is under way, or if the address cannot change
 }
 
@@ -32,11 +33,21 @@ func (p *place) look(now core.Time) {
 		return
 	}
 	p.next = member.Never
-	rule, addr, leads := p.rule, p.addr, p.leads
+	p.uses4 = p.uses4 || p.sees4()
+	rule, addr, leads, uses4 := p.rule, p.addr, p.leads, p.uses4
 	p.background(func(ctx context.Context) func() {
-		addr, leads := rule.Again(ctx, addr, leads)
+		addr, leads := rule.Again(ctx, addr, leads, uses4)
 		return func() { p.found(addr, leads) }
 	})
+}
+
+// sees4 reports whether this node, or a random live member, is reached over IPv4.
+func (p *place) sees4() bool {
+	if p.addr.Addr().Is4() {
+		return p.leads
+	}
+	peer, _ := p.Machine.Contact() // zero if there is none
+	return peer.Addr().Is4()
 }
 
 // found takes the address that look has found, if it leads to other hosts. If this host has
