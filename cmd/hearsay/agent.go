@@ -25,6 +25,7 @@ import (
 	"github.com/hearsay-gossip/hearsay/agent/configfile"
 	"github.com/hearsay-gossip/hearsay/agent/dns"
 	"github.com/hearsay-gossip/hearsay/internal/agent/doctor"
+	"github.com/hearsay-gossip/hearsay/internal/agent/memory"
 	"github.com/hearsay-gossip/hearsay/internal/agent/reload"
 	"github.com/hearsay-gossip/hearsay/internal/plaintext"
 	"github.com/hearsay-gossip/hearsay/internal/secretfile"
@@ -216,6 +217,11 @@ func (c *agentCmd) Run(t *terminal, parsed *kong.Context) error {
 	}
 	var level slog.LevelVar
 	cfg.Logger = c.logger(t, &level)
+	if os.Getenv("GOMEMLIMIT") == "" {
+		if limit := memory.FollowCgroup(os.DirFS("/")); limit != memory.Unlimited {
+			cfg.Logger.Info("using the memory limit of the cgroup", "bytes", limit)
+		}
+	}
 	for _, name := range unknownVariables(t) {
 		cfg.Logger.Warn("environment variable is not a setting", "name", name)
 	}

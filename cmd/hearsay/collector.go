@@ -41,7 +41,9 @@ func watchCollector(percent int) {
 	})
 	runtime.AddCleanup(new(*byte), func(since time.Time) {
 		resting.Stop()
-		if next := nextPercent(percent, time.Since(since), before, liveHeap()); next != percent {
+		live := liveHeap()
+		next := min(nextPercent(percent, time.Since(since), before, live), usefulPercent(live, readMetric("/gc/scan/heap:bytes")))
+		if next != percent {
 			paceCollector(next)
 		} else {
 			watchCollector(percent)
@@ -54,10 +56,19 @@ func hasSpareRoom(percent int, live uint64) bool {
 	return nextPercent(percent, gcRest, live, live) < percent
 }
 
-func liveHeap() uint64 {
-	live := []metrics.Sample{{Name: "/gc/heap/live:bytes"}}
-	metrics.Read(live)
-	return live[0].Value.Uint64()
+func liveHeap() uint64 { return readMetric("/gc/heap/live:bytes") }
+
+func readMetric(name string) uint64 {
+	sample := []metrics.Sample{{Name: name}}
+	metrics.Read(sample)
+	return sample[0].Value.Uint64()
+}
+
+// usefulPercent returns the GOGC above which more room saves little. A collection costs as much as the bytes that it
+// scans for pointers. Large values have none, so a store of them needs no room in proportion to its size.
+func usefulPercent(live, scanned uint64) int {
+	room := max(gcRoomMax, 2*scanned)
+	return max(gcPercentRest, int(min(100*room/max(live, 1), gcPercentMax)))
 }
 
 // nextPercent returns GOGC after a collection that came some time after the last one. That had left

@@ -64,6 +64,17 @@ func TestTheRoomOfABurstIsTakenBackAtRest(t *testing.T) {
 	}
 }
 
+func TestLargeValuesGetNoRoomInProportionToTheirSize(t *testing.T) {
+	for _, c := range []struct {
+		live, scanned uint64 // MiB
+		want          int
+	}{{0, 0, gcPercentMax}, {40, 1, 40}, {400, 1, gcPercentRest}, {400, 200, gcPercentGrow}} {
+		if got := usefulPercent(c.live<<20, c.scanned<<20); got != c.want {
+			t.Errorf("%+v: GOGC is at most %d", c, got)
+		}
+	}
+}
+
 // The pacing never ends, so it runs in a process of its own.
 func TestFrequentCollectionsRaiseGOGC(t *testing.T) {
 	if os.Getenv("PACE_COLLECTOR") == "" {

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/hearsay-gossip/hearsay/internal/agent/federation/watch"
+	"github.com/hearsay-gossip/hearsay/internal/agent/memory"
 )
 
 const (
@@ -56,7 +57,7 @@ func newStage(ctx context.Context, running *sync.WaitGroup, next carrier) *stage
 		remotes: make(map[string]*remoteRules), lags: make(map[string]lagsAt),
 	}
 	random := mathrand.New(mathrand.NewPCG(mathrand.Uint64(), 0)) //nolint:gosec // for jitter
-	s.table = watch.New(watch.Config{Source: rand.Text(), Random: random, Send: s.send, Until: s.until, Max: watchesMax, Bytes: watchesBytes})
+	s.table = watch.New(watch.Config{Source: rand.Text(), Random: random, Send: s.send, Until: s.until, Max: watchesMax, Bytes: memory.CacheSize(watchesBytes)})
 	running.Go(s.tick)
 	return s
 }

@@ -1,0 +1,83 @@
+// Package memory fits the agent into the memory that it may use.
+//
+// The soft limit of the Go runtime is the one figure that counts. It comes from GOMEMLIMIT, from a program that embeds
+// the agent, or from [FollowCgroup]. The garbage collector obeys it, and caches ask [CacheSize].
+package memory
+
+import (
+	"io/fs"
+	"math"
+	"runtime"
+	"runtime/debug"
+	"runtime/metrics"
+	"time"
+)
+
+// Unlimited is the limit of a process that has none.
+const Unlimited int64 = math.MaxInt64
+
+const (
+	// ample is the soft limit from which caches have their full sizes. The largest then takes an eighth.
+	ample = 512 << 20
+	// reserve, and a tenth of the cgroup's limit, are for what Go does not count: the pages of the program that are
+	// in use, the buffers of sockets, and the commands of checks.
+	reserve = 12 << 20
+	// garbageMin, and a tenth of the live heap, are the least room between two collections.
+	garbageMin = 2 << 20
+	// rereadAfter is how long the limit of the cgroup is trusted. It can change while the process runs.
+	rereadAfter = 10 * time.Second
+)
+
+// CacheSize returns how many bytes a cache may take that has a full size where memory is ample.
+func CacheSize(full int) int {
+	return int(int64(full) * min(debug.SetMemoryLimit(-1), ample) / ample)
+}
+
+// FollowCgroup sets the soft limit by that of the process's cgroup, now and after each garbage collection until the
+// process ends. root is the root of the file system. It returns the present limit of the cgroup in bytes.
+func FollowCgroup(root fs.FS) int64 {
+	limit := cgroupLimit(root)
+	follower{root: root, limit: limit, read: time.Now()}.adjust()
+	return limit
+}
+
+type follower struct {
+	root  fs.FS
+	limit int64     // of the cgroup
+	read  time.Time // when that was read
+}
+
+func (f follower) adjust() {
+	if time.Since(f.read) >= rereadAfter {
+		f.limit, f.read = cgroupLimit(f.root), time.Now()
+	}
+	live, overhead := usage()
+	debug.SetMemoryLimit(softLimit(f.limit, live, overhead))
+	runtime.AddCleanup(new(*byte), follower.adjust, f) // nothing refers to the object, so the next collection frees it
+}
+
+// softLimit returns the limit for the runtime. It gives way to data that does not fit: collections without a pause
+// would free nothing, and would slow down an agent that can live on its reserve or with swap.
+func softLimit(cgroup, live, overhead int64) int64 {
+	if cgroup == Unlimited {
+		return Unlimited
+	}
+	return max(cgroup-cgroup/10-reserve, overhead+live+live/10+garbageMin)
+}
+
+// usage returns the live heap, and what the runtime needs beside its objects, such as stacks.
+func usage() (live, overhead int64) {
+	samples := []metrics.Sample{
+		{Name: "/gc/heap/live:bytes"},
+		{Name: "/memory/classes/total:bytes"},
+		{Name: "/memory/classes/heap/objects:bytes"},
+		{Name: "/memory/classes/heap/free:bytes"},
+		{Name: "/memory/classes/heap/released:bytes"},
+	}
+	metrics.Read(samples)
+	overhead = int64(samples[1].Value.Uint64())
+	for _, heap := range samples[2:] {
+		overhead -= int64(heap.Value.Uint64())
+	}
+	return int64(samples[0].Value.Uint64()), overhead
+}
