@@ -32,10 +32,10 @@ const (
 	// answer, and cannot wait for changes. So health checks succeed even if many clients watch an
 	// agent.
 	connsSpare = 64
-	// sendBuffer is the size of the send buffer of a connection. The system accepts more data only
-	// when a third of the buffer is free. With the 4 MB of Linux, a client that reads 100 kB a
-	// second would seem to read nothing for longer than [partTimeout].
-	sendBuffer = 128 << 10
+	// unsentMax bounds what the system holds for a client that does not read. Without it Linux takes 4 MB, and
+	// accepts more only when a third of that is free. A client that reads 100 kB a second would then seem to read
+	// nothing for longer than [partTimeout].
+	unsentMax = 128 << 10
 )
 
 // Bound returns a listener that closes connections beyond the limits as soon as they are accepted.
@@ -82,8 +82,8 @@ func (l *boundListener) Accept() (net.Conn, error) {
 			_ = conn.Close() // nothing was sent or read
 			continue
 		}
-		if tcp, ok := conn.(*net.TCPConn); ok {
-			_ = tcp.SetWriteBuffer(sendBuffer) // without it slow readers are cut off sooner
+		if tcp, ok := conn.(*net.TCPConn); ok && !boundUnsent(tcp) {
+			_ = tcp.SetWriteBuffer(unsentMax) // without it slow readers are cut off sooner
 		}
 		return &boundConn{Conn: conn, of: l, place: place, release: sync.OnceFunc(func() { l.release(ip, place) })}, nil
 	}

@@ -113,7 +113,7 @@ func (b *pacedBody) Read(into []byte) (int, error) {
 // Each takes a system call and wakes the client, which is most of the cost of a cached response.
 const (
 	gatherMin = 3 << 10
-	gatherMax = sendBuffer / 2
+	gatherMax = unsentMax / 2
 )
 
 var gatherBuffers = sync.Pool{New: func() any { return new([]byte) }}
