@@ -7,12 +7,18 @@ import (
 	"time"
 
 	"github.com/hearsay-gossip/hearsay/internal/agent/acl"
+	"github.com/hearsay-gossip/hearsay/internal/agent/gzipped"
+	"github.com/hearsay-gossip/hearsay/internal/agent/memory"
 )
 
 // An answer depends on three things: the query, the data, and what the token was allowed to see while the answer was
 // made. So the cache notes each of those decisions. A reader shares an answer if it has the same query, the data is
 // new enough, and its own token decides each of them in the same way. It would have made the same bytes.
+//
+// A short answer is encoded at once. A long one is streamed: each part is encoded when a reader comes to it, and is kept
+// only if there is a second reader. So one export makes no copy of the store.
 
+// The three sizes shrink under a memory limit; see [memory.CacheSize].
 const (
 	// answersBytes bounds the memory of all encoded answers, whether they are cached or being sent. Beyond it the
 	// oldest parts are dropped, and a reader that still needs one encodes it again. So nobody waits for room.
@@ -20,7 +26,7 @@ const (
 	// idleCatalogBytes bounds the answers about the catalog that nobody is reading. Clients repeat such lookups, and
 	// those of 10,000 services with one instance each take 10 MB.
 	idleCatalogBytes = 16 << 20
-	// idleOtherBytes does so for keys, and for answers above this size. They stay for watchers that wake a little later
+	// idleOtherBytes does so for keys, and for streamed answers. They stay for watchers that wake a little later
 	// than the first. More room would only let a client that reads each key once make a copy of the store.
 	idleOtherBytes = 4 << 20
 	// idleWeightMin is the least that an answer counts there, which bounds their number.
@@ -41,6 +47,7 @@ type query struct {
 	path    string
 	params  string // quoted, so that no two lists of them read the same
 	pretty  bool
+	gzip    gzipped.Level
 	lenient bool // see [standing]
 }
 
@@ -59,7 +66,8 @@ type cacheRead struct {
 
 // answers is the cache of encoded answers. It is safe for concurrent use.
 type answers struct {
-	turn *turnstile
+	turn  *turnstile
+	limit int // of bytes
 
 	mu      sync.Mutex
 	byQuery map[query]*variants
@@ -100,8 +108,8 @@ type keptPart struct {
 }
 
 func newAnswers() *answers {
-	c := &answers{turn: newTurnstile(), byQuery: make(map[query]*variants)}
-	c.idleCatalog.limit, c.idleOther.limit = idleCatalogBytes, idleOtherBytes
+	c := &answers{turn: newTurnstile(), limit: memory.CacheSize(answersBytes), byQuery: make(map[query]*variants)}
+	c.idleCatalog.limit, c.idleOther.limit = memory.CacheSize(idleCatalogBytes), memory.CacheSize(idleOtherBytes)
 	c.timer = time.AfterFunc(answersAge, func() { c.locked(c.trim) })
 	return c
 }
@@ -157,16 +165,16 @@ func (c *answers) obtain(d *cacheRead, v *variants, rights string, current func(
 		}
 	}
 
-	e := &encoded{version: d.version(), turn: c.turn, idle: &c.idleOther}
+	e := &encoded{version: d.version(), turn: c.turn, idle: &c.idleOther, ofCatalog: d.ofCatalog, gzip: gzipped.Stream{Level: d.gzip}}
 	witness := d.caller.noting(&e.decisions)
 	res, err := d.read(witness)
 	if err == nil {
-		err = e.encode(&res, d.pretty)
+		err = e.encode(&res, d.pretty, c.idleOther.limit)
 	}
 	if err != nil {
 		return nil, err
 	}
-	if d.ofCatalog && e.length() <= idleOtherBytes {
+	if d.ofCatalog && !e.isStreamed() {
 		e.idle = &c.idleCatalog
 	}
 	if witness != nil {
@@ -198,7 +206,11 @@ func (c *answers) release(e *encoded) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	e.readers--
-	if e.readers == 0 && e.of != nil && e.idleAt == nil {
+	switch {
+	case e.readers > 0 || e.of == nil:
+	case e.isStreamed() && !e.ofCatalog: // unlike a lookup, an export is not repeated soon
+		c.unlist(e)
+	case e.idleAt == nil:
 		c.keepIdle(e)
 	}
 	c.free(e)
@@ -217,14 +229,19 @@ func (c *answers) text(e *encoded, i int) (text []byte, err error) {
 	}
 	if text, err = e.encodePart(i); err == nil {
 		c.locked(func() {
-			c.keep(e, i, text)
-			c.trim()
+			if e.isShared() {
+				c.keep(e, i, text)
+				c.trim()
+			}
 		})
 	}
 	return text, err
 }
 
 // The methods below need the lock.
+
+// isShared reports whether an answer that is being read has a second reader, or was kept after an earlier one.
+func (e *encoded) isShared() bool { return e.readers > 1 || e.idleAt != nil }
 
 // list gives an answer one more reader, and makes it the one for some rights in the place of an older one.
 func (c *answers) list(e *encoded, v *variants, rights string) {
@@ -328,7 +345,7 @@ func (c *answers) trim() {
 	for c.queue.Len() > 0 {
 		oldest := c.queue.Front()
 		left := answersAge - time.Since(oldest.Value.(keptPart).since)
-		if left > 0 && c.bytes <= answersBytes {
+		if left > 0 && c.bytes <= c.limit {
 			c.timer.Reset(left)
 			return
 		}

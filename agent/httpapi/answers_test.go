@@ -7,6 +7,7 @@ import (
 	"math/rand/v2"
 	"net/http"
 	"net/http/httptest"
+	"runtime/debug"
 	"slices"
 	"strings"
 	"sync"
@@ -138,6 +139,7 @@ func TestStalledReadersHoldNoMoreThanTheBoundAndStillGetTheirAnswers(t *testing.
 		e, err := c.get(d.read(nil))
 		check(t, err)
 		stalled = append(stalled, e)
+		bodyOf(c, mustGet(t, c, d.read(nil))) // a second reader makes the copy
 	}
 	held := 0
 	for _, e := range stalled {
@@ -158,15 +160,62 @@ func TestStalledReadersHoldNoMoreThanTheBoundAndStillGetTheirAnswers(t *testing.
 	}
 }
 
+func mustGet(t *testing.T, c *answers, d *cacheRead) *encoded {
+	t.Helper()
+	e, err := c.get(d)
+	check(t, err)
+	return e
+}
+
+// longList returns a small cache, and data that it streams.
+func longList() (*answers, *catalogOf) {
+	c := newAnswers()
+	c.idleOther.limit = 16 << 10
+	return c, &catalogOf{names: slices.Repeat([]string{"a", "b"}, 20), padding: strings.Repeat("x", 1<<10)}
+}
+
 func TestReadersShareAnAnswerThatIsEncodedWhileItIsSent(t *testing.T) {
-	testsize.Slow(t)
-	c, d := newAnswers(), &catalogOf{names: slices.Repeat([]string{"a"}, 40), padding: strings.Repeat("x", 1<<20)}
-	for range 2 {
-		e, err := c.get(d.read(nil))
-		check(t, err)
+	c, d := longList()
+	for _, e := range []*encoded{mustGet(t, c, d.read(nil)), mustGet(t, c, d.read(nil))} {
 		if e.size != -1 || bodyOf(c, e) != d.body(0, d.names...) || d.encoded.Load() != 40 {
 			t.Errorf("the size is %d, and %d parts were encoded", e.size, d.encoded.Load())
 		}
+	}
+}
+
+func TestExportsOneAfterAnotherMakeNoCopy(t *testing.T) {
+	c, d := longList()
+	for range 3 {
+		e := mustGet(t, c, d.read(nil))
+		for i := range d.names {
+			if _, err := c.text(e, i); err != nil || c.queue.Len() != 1 {
+				t.Fatalf("%d parts are kept at part %d: %v", c.queue.Len(), i, err)
+			}
+		}
+		if bodyOf(c, e) != d.body(0, d.names...) || c.bytes != 0 {
+			t.Errorf("the body is wrong, or %d bytes are left", c.bytes)
+		}
+	}
+}
+
+func TestALongLookupIsKeptOnceItIsRepeated(t *testing.T) {
+	c, d := longList()
+	read := d.read(nil)
+	read.ofCatalog = true
+	for i, want := range []int64{40, 39, 0} {
+		body := bodyOf(c, mustGet(t, c, read))
+		if got := d.encoded.Swap(0); got != want || body != d.body(0, d.names...) {
+			t.Errorf("read %d has encoded %d parts, want %d and the whole body", i, got, want)
+		}
+	}
+}
+
+func TestTheCacheShrinksUnderAMemoryLimit(t *testing.T) {
+	before := debug.SetMemoryLimit(256 << 20)
+	c := newAnswers()
+	debug.SetMemoryLimit(before)
+	if c.limit != 32<<20 || c.idleCatalog.limit != 8<<20 || c.idleOther.limit != 2<<20 {
+		t.Errorf("the limits are %d, %d and %d", c.limit, c.idleCatalog.limit, c.idleOther.limit)
 	}
 }
 

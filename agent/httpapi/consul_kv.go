@@ -116,7 +116,7 @@ func (h *consulKV) read(w http.ResponseWriter, r *http.Request) error {
 		return err
 	}
 	e, err := h.cache.get(&cacheRead{
-		query: query{path: r.URL.Path, params: read.params(), pretty: isPretty(w)}, caller: callerOf(r), now: facts.Now(),
+		query: query{path: r.URL.Path, params: read.params(), pretty: isPretty(w), gzip: compressionOf(r)}, caller: callerOf(r), now: facts.Now(),
 		// The index does not count a write that changes only the TTL.
 		version: func() uint64 { return read.index(values.Snapshot()) + read.index(facts.Snapshot()) },
 		read:    func(c *caller) (result, error) { return read.result(c, values.Snapshot()), nil },

@@ -12,6 +12,7 @@ import (
 
 	"github.com/hearsay-gossip/hearsay/agent/catalog"
 	"github.com/hearsay-gossip/hearsay/client/api"
+	"github.com/hearsay-gossip/hearsay/internal/agent/gzipped"
 	"github.com/hearsay-gossip/hearsay/internal/agent/storedquery"
 	"github.com/hearsay-gossip/hearsay/member"
 )
@@ -57,7 +58,7 @@ func (b *backend) answerRead(w http.ResponseWriter, r *http.Request, topic catal
 	if err != nil || closed != nil {
 		return cmp.Or(err, closed)
 	}
-	e, err := b.shared(r.URL.Path, topic, a, read)
+	e, err := b.shared(r.URL.Path, topic, a, compressionOf(r), read)
 	if err != nil {
 		return err
 	}
@@ -70,9 +71,9 @@ func (b *backend) answerRead(w http.ResponseWriter, r *http.Request, topic catal
 }
 
 // shared returns the present answer to a read of a topic. The caller must release it.
-func (b *backend) shared(path string, topic catalog.Topic, a ask, read reader) (*encoded, error) {
+func (b *backend) shared(path string, topic catalog.Topic, a ask, level gzipped.Level, read reader) (*encoded, error) {
 	d := cacheRead{
-		query: query{path: path, params: a.params(), pretty: a.pretty}, caller: a.caller, ofCatalog: true,
+		query: query{path: path, params: a.params(), pretty: a.pretty, gzip: level}, caller: a.caller, ofCatalog: true,
 		version: func() uint64 { return b.catalogue.Index(topic) },
 		read: func(c *caller) (result, error) {
 			a.caller = c

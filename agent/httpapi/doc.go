@@ -36,6 +36,7 @@
 // consul_shapes.go. What all endpoints share is in files without a prefix: request.go for parameters
 // and bodies, answer.go for answers and errors, lookup.go for members, catalogue.go for services,
 // facts.go for shared facts, and stream.go for streams and blocking queries. Equal reads share one
-// answer: answers.go says which, encoded.go how it is sent, and turnstile.go when. Each endpoint names the
+// answer: answers.go says which, encoded.go how it is sent, compress.go in which form, and turnstile.go when.
+// Each endpoint names the
 // data that it depends on (source.go), and vouch.go decides whether the agent's copy is good enough.
 package httpapi

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/hearsay-gossip/hearsay/internal/agent/acl"
+	"github.com/hearsay-gossip/hearsay/internal/agent/gzipped"
 )
 
 // result is the answer to a read, before it is encoded.
@@ -39,16 +40,19 @@ const (
 // encoded is an answer as it goes to readers.
 type encoded struct {
 	result
-	pretty bool
-	size   int // of the body; -1 if that is too large to be encoded before it is sent
-	turn   *turnstile
-	idle   *idleAnswers // where it goes after its last reader
+	pretty    bool
+	ofCatalog bool
+	size      int // of the body; -1 if it is streamed
+	plain     int // the size before compression, unless it is streamed
+	turn      *turnstile
+	idle      *idleAnswers // where it goes after its last reader
 
 	version   uint64      // the data was at least this new
 	decisions decisions   // on which it depends
 	hidden    *acl.Access // the first object that its readers may not see, if there is one
 
-	encoding sync.Mutex // held while a part is encoded again
+	encoding sync.Mutex     // held while a reader encodes a part
+	gzip     gzipped.Stream // guarded by encoding, except for its level
 
 	// The lock of [answers] guards the rest.
 	texts   [][]byte        // of the parts; nil for one that is not kept. The first always is
@@ -59,27 +63,56 @@ type encoded struct {
 	idleAt  *list.Element // its place in idle; nil if it is not there
 }
 
-// encode encodes a result, or as much of its beginning as may be kept.
-func (e *encoded) encode(res *result, pretty bool) (err error) {
+// encode encodes a result. If that has more than about most bytes before compression, it encodes only the beginning,
+// and the rest is streamed.
+func (e *encoded) encode(res *result, pretty bool, most int) error {
 	e.result, e.pretty, e.texts = *res, pretty, make([][]byte, len(res.parts))
 	for i := range e.texts {
-		if e.size > answersBytes/2 {
-			e.size = -1
-			break
-		}
 		if i > 0 {
+			if e.plain/i > most/len(e.parts) { // the parts are of similar size
+				e.size = -1
+				break
+			}
 			e.turn.pass()
 		}
-		if e.texts[i], err = e.encodePart(i); err != nil {
+		text, err := e.plainPart(i)
+		if err != nil {
 			return err
 		}
+		if len(e.parts) == 1 && len(text) < compressMin {
+			e.gzip.Level = gzipped.None
+		}
+		e.texts[i] = e.compressPart(i, text)
+		e.plain += len(text)
 		e.size += len(e.texts[i])
+	}
+	if e.plain > gatherMax && !e.isStreamed() && e.size <= gatherMax { // compression has made it too short for turns
+		e.texts, e.parts = [][]byte{bytes.Join(e.texts, nil)}, whole(nil)
+		e.gzip = gzipped.Stream{Level: e.gzip.Level} // no part is made again
 	}
 	e.parts[0] = nil // so a short answer does not keep its snapshot alive
 	return nil
 }
 
+func (e *encoded) isStreamed() bool { return e.size < 0 }
+
+// encodePart returns a part as it is sent.
 func (e *encoded) encodePart(i int) ([]byte, error) {
+	text, err := e.plainPart(i)
+	if err != nil {
+		return nil, err
+	}
+	return e.compressPart(i, text), nil
+}
+
+func (e *encoded) compressPart(i int, text []byte) []byte {
+	if e.gzip.Level == gzipped.None {
+		return text
+	}
+	return e.gzip.Part(i, text, i == len(e.parts)-1)
+}
+
+func (e *encoded) plainPart(i int) ([]byte, error) {
 	body := e.parts[i]()
 	if raw, is := body.(rawText); is {
 		return []byte(raw), nil
@@ -94,10 +127,13 @@ func (e *encoded) encodePart(i int) ([]byte, error) {
 	return text, err
 }
 
-// length returns how many bytes of the body may be kept.
+// length returns about how many bytes the answer may keep in memory.
 func (e *encoded) length() int {
-	if e.size < 0 {
+	switch {
+	case e.isStreamed():
 		return answersBytes
+	case len(e.parts) > 1: // they hold their data, however well that compresses
+		return e.plain
 	}
 	return e.size
 }
@@ -106,8 +142,15 @@ func (e *encoded) length() int {
 func (e *encoded) describe(w http.ResponseWriter) {
 	setIndex(w, e.index)
 	noteFound(w, e.found)
-	if e.size >= 0 {
-		w.Header()["Content-Length"] = []string{strconv.Itoa(e.size)}
+	e.describeBody(w.Header())
+}
+
+func (e *encoded) describeBody(h http.Header) {
+	if e.gzip.Level != gzipped.None {
+		markCompressed(h)
+	}
+	if !e.isStreamed() {
+		h["Content-Length"] = []string{strconv.Itoa(e.size)}
 	}
 }
 
@@ -116,6 +159,9 @@ func (e *encoded) describe(w http.ResponseWriter) {
 func (c *answers) send(w http.ResponseWriter, r *http.Request, e *encoded, waited bool) {
 	if len(e.parts) == 1 && e.size <= gatherMax {
 		writeWhole(w, r, e.texts[0])
+		return
+	}
+	if r.Method == http.MethodHead {
 		return
 	}
 	writeInBulk(w)

@@ -15,6 +15,7 @@ import (
 	"github.com/hearsay-gossip/hearsay/agent/catalog"
 	"github.com/hearsay-gossip/hearsay/client/api"
 	"github.com/hearsay-gossip/hearsay/internal/agent/acl"
+	"github.com/hearsay-gossip/hearsay/internal/agent/gzipped"
 	"github.com/hearsay-gossip/hearsay/member"
 )
 
@@ -97,7 +98,7 @@ type serviceEvent struct {
 }
 
 func (h *hearsayServices) newsOf(a *ask, name string) (serviceEvent, error) {
-	e, err := h.shared(api.Prefix+"services/"+name+"/watch", catalog.TopicService(name), *a, func(a *ask) (result, error) {
+	e, err := h.shared(api.Prefix+"services/"+name+"/watch", catalog.TopicService(name), *a, gzipped.None, func(a *ask) (result, error) {
 		found, index, held := h.catalogue.instances(a, name)
 		news := api.ServiceNews{Kind: api.NewsService, Service: name, Index: index, Held: held, Instances: shapes(found, entryShape)}
 		return result{parts: whole(news), index: index, found: len(found) > 0}, nil

@@ -1,0 +1,99 @@
+// Package gzipped writes gzip (RFC 1952) in parts that are compressed one by one.
+//
+// A compressor takes about a megabyte. Here none is held between two parts, so a reader that stalls costs nothing,
+// and a part that a cache has dropped can be made again by itself. Together the parts are one gzip member,
+// since some HTTP clients ignore all members but the first.
+package gzipped
+
+import (
+	"bytes"
+	"compress/flate"
+	"encoding/binary"
+	"hash/crc32"
+	"sync"
+)
+
+// Level is how hard a text is compressed.
+type Level uint8
+
+// The levels.
+const (
+	None  Level = 0               // the text stays as it is; no [Stream] has this level
+	Fast  Level = flate.BestSpeed // for data that may not compress well, on which Small is slower than a LAN
+	Small Level = 6               // the default of gzip
+)
+
+// header says: deflate, no name, no time, unknown system.
+const header = "\x1f\x8b\x08\x00\x00\x00\x00\x00\x00\xff"
+
+// A part may refer to the last tailBytes of the one before it. Otherwise each part of a list spells out its first item,
+// which adds a seventh to 1,000 instances. Only the first tailsMax parts leave a tail, which bounds a stream's memory.
+const (
+	tailBytes = 2 << 10
+	tailsMax  = 16
+)
+
+type compressor struct {
+	deflate *flate.Writer
+	out     bytes.Buffer
+}
+
+var (
+	compressors [Small + 1]sync.Pool // by level
+	// inUse bounds the compressors, since one change may answer thousands of different queries at once.
+	inUse = make(chan struct{}, 4)
+)
+
+// Stream compresses one text. It is not safe for concurrent use.
+type Stream struct {
+	Level Level
+
+	parts    int // that the fields below cover
+	checksum uint32
+	length   uint32 // modulo 2^32
+	tails    [][]byte
+}
+
+// Next is [Stream.Part] for the first part that has not been made yet.
+func (s *Stream) Next(text []byte, last bool) []byte { return s.Part(s.parts, text, last) }
+
+// Part returns the compressed form of the part with an index. All parts before it must have been made.
+// A part may be made again from the same text, and then has the same bytes.
+func (s *Stream) Part(index int, text []byte, last bool) []byte {
+	if index == s.parts {
+		s.parts++
+		s.checksum = crc32.Update(s.checksum, crc32.IEEETable, text)
+		s.length += uint32(len(text))
+		if index < tailsMax && !last {
+			s.tails = append(s.tails, bytes.Clone(text[max(len(text)-tailBytes, 0):]))
+		}
+	}
+
+	inUse <- struct{}{}
+	defer func() { <-inUse }()
+	c, reused := compressors[s.Level].Get().(*compressor)
+	if !reused {
+		c = new(compressor)
+		c.deflate, _ = flate.NewWriter(nil, int(s.Level)) // the level is valid
+	}
+	defer compressors[s.Level].Put(c)
+	c.out.Reset()
+	c.deflate.Reset(&c.out)
+
+	// Writes to a buffer never fail.
+	if index == 0 {
+		c.out.WriteString(header)
+	} else if index <= len(s.tails) { // flate.NewWriterDict would allocate a compressor for each part
+		_, _ = c.deflate.Write(s.tails[index-1])
+		_ = c.deflate.Flush()
+		c.out.Reset()
+	}
+	_, _ = c.deflate.Write(text)
+	if last {
+		_ = c.deflate.Close()
+		_ = binary.Write(&c.out, binary.LittleEndian, []uint32{s.checksum, s.length})
+	} else {
+		_ = c.deflate.Flush() // ends at a whole byte, where the next part can begin
+	}
+	return bytes.Clone(c.out.Bytes())
+}
