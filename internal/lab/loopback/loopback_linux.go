@@ -58,6 +58,9 @@ func change(flags func(uint16) uint16) (up bool, err error) {
 		return false, err
 	}
 	old := request.Uint16()
+	if flags(old) == old { // even that would need privileges
+		return old&unix.IFF_UP != 0, nil
+	}
 	request.SetUint16(flags(old))
 	return old&unix.IFF_UP != 0, unix.IoctlIfreq(socket, unix.SIOCSIFFLAGS, request)
 }
