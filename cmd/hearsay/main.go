@@ -96,6 +96,8 @@ type terminal struct {
 	stdout io.Writer
 	stderr io.Writer
 
+	service *serviceLink // nil unless the process is a Windows service
+
 	warned    []string // warnings that were printed, each once
 	agentCert string   // the setting tls-cert, if the command has read the settings of an agent
 }
@@ -140,7 +142,7 @@ func main() {
 	reaper.Start()
 	ctx, restore := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	context.AfterFunc(ctx, restore) // a second signal kills a command that ignores the first
-	code := run(&terminal{
+	code := runProcess(&terminal{
 		ctx: ctx, args: os.Args[1:],
 		stdin: os.Stdin, stdout: os.Stdout, stderr: os.Stderr,
 	})

@@ -22,6 +22,8 @@ type systemd struct {
 	socket   string        // a path, or "@" and a name in the abstract namespace; "": nobody listens
 	watchdog time.Duration // how long the agent may be silent; 0: for ever
 	runtime  string        // the RuntimeDirectory of the unit; "": it has none
+
+	isWindowsService bool // that manager restarts a failed agent, too
 }
 
 // underSystemd reads the variables that systemd has set for this process. It removes them from the
@@ -94,7 +96,8 @@ func (s *systemd) follow(ended, signalled context.Context, a *agent.Agent, statu
 func (s *systemd) outcome(signalled context.Context, a *agent.Agent, err error, log *slog.Logger) error {
 	// Without a signal or a failure, only a leave ends an agent.
 	hasLeft := a != nil && a.Err() == nil && signalled.Err() == nil
-	if err == nil || s.socket == "" || !hasLeft {
+	isManaged := s.socket != "" || s.isWindowsService
+	if err == nil || !isManaged || !hasLeft {
 		return err
 	}
 	log.Error("the agent has left, but did not stop cleanly", "err", err)

@@ -1,0 +1,38 @@
+package main
+
+import (
+	"errors"
+	"log/slog"
+	"os"
+	"path/filepath"
+	"runtime/debug"
+)
+
+// serviceLink connects an agent with the service manager of Windows.
+type serviceLink struct {
+	started chan struct{}  // closed when the agent listens
+	reloads chan os.Signal // gets a value when the manager asks for a reload
+}
+
+// onStarted tells the manager, if there is one, that the agent listens.
+func (s *serviceLink) onStarted(dataDir string, log *slog.Logger) {
+	if s == nil {
+		return
+	}
+	if err := recordCrashes(dataDir); err != nil {
+		log.Info("a crash will leave no stack trace", "err", err)
+	}
+	close(s.started)
+}
+
+// recordCrashes makes Go write the stack trace of a crash to a file, since a service has no standard error.
+func recordCrashes(dataDir string) error {
+	if dataDir == "" {
+		return errors.New("there is no data directory")
+	}
+	file, err := os.OpenFile(filepath.Join(dataDir, "crash.log"), os.O_WRONLY|os.O_CREATE|os.O_APPEND, 0o600)
+	if err != nil {
+		return err
+	}
+	return errors.Join(debug.SetCrashOutput(file, debug.CrashOptions{}), file.Close())
+}
