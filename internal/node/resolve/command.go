@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"net/netip"
+	"os"
 	"os/exec"
 	"runtime"
 	"slices"
@@ -13,6 +14,7 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/hearsay-gossip/hearsay/internal/argv"
 	"github.com/hearsay-gossip/hearsay/internal/plaintext"
 	"github.com/hearsay-gossip/hearsay/internal/reaper"
 )
@@ -103,11 +105,34 @@ func (s Seed) run(ctx context.Context, r Resolver) (all []netip.AddrPort, err er
 	return all, err
 }
 
-// output runs a command in the shell, and returns what it prints.
+// process returns the process for a command: a shell, or the program itself on a system that has none, such as the image.
+func process(ctx context.Context, command string) (*exec.Cmd, error) {
+	if _, err := os.Stat("/bin/sh"); err == nil || runtime.GOOS == "windows" {
+		return reaper.Shell(ctx, command), nil
+	}
+	return withoutShell(ctx, command)
+}
+
+// withoutShell takes what a shell calls a simple command: variables, a program and its arguments. Nothing is expanded.
+func withoutShell(ctx context.Context, command string) (*exec.Cmd, error) {
+	words, err := argv.Split(strings.ReplaceAll(command, "\\\n", ""))
+	if err != nil {
+		return nil, fmt.Errorf("there is no /bin/sh: %w", err)
+	}
+	program := slices.IndexFunc(words, func(word string) bool { return !strings.Contains(word, "=") })
+	if program < 0 {
+		return nil, errors.New("no program is given")
+	}
+	cmd := exec.CommandContext(ctx, words[program], words[program+1:]...)
+	cmd.Env = append(os.Environ(), words[:program]...)
+	return cmd, nil
+}
+
+// output runs a command, and returns what it prints.
 func output(ctx context.Context, command string) (string, error) {
-	cmd := exec.CommandContext(ctx, "/bin/sh", "-c", command)
-	if runtime.GOOS == "windows" {
-		cmd = exec.CommandContext(ctx, "cmd", "/C", command)
+	cmd, err := process(ctx, command)
+	if err != nil {
+		return "", err
 	}
 	stdout, stderr := &capped{room: outputMax, strict: true}, &capped{room: 300}
 	cmd.Stdout, cmd.Stderr = stdout, stderr

@@ -86,3 +86,24 @@ func TestSeedsThatLookLikeCommands(t *testing.T) {
 		}
 	}
 }
+
+func TestASimpleCommandNeedsNoShell(t *testing.T) {
+	for command, want := range map[string]string{
+		"printf %s, 'a[] b' \\\n tag=c": "a[] b,tag=c,",
+		"REGION='eu 1' printenv REGION": "eu 1\n",
+		"list --key secret | head":      "there is no /bin/sh: '|' needs a shell, or quotes",
+		"KEY=secret":                    "no program is given",
+	} {
+		var got []byte
+		cmd, err := withoutShell(t.Context(), command)
+		if err == nil {
+			got, err = cmd.Output()
+		}
+		if err != nil {
+			got = []byte(err.Error())
+		}
+		if string(got) != want {
+			t.Errorf("%s: %q, want %q", command, got, want)
+		}
+	}
+}
