@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net"
 	"net/netip"
 	"slices"
 	"strings"
@@ -21,6 +22,10 @@ type Seed struct {
 	port uint16
 
 	patient bool
+
+	// See pod.go.
+	prefixes []string
+	own      []netip.AddrPort
 
 	// See command.go.
 	command string // if it is set, only port is used beside it
@@ -97,7 +102,7 @@ func (s Seed) resolve(ctx context.Context, r Resolver) ([]netip.AddrPort, error)
 	if s.command != "" {
 		find, limit = s.run, commandTimeout
 	} else if s.srv == "" {
-		find = func(ctx context.Context, r Resolver) ([]netip.AddrPort, error) { return at(ctx, r, s.host, s.port) }
+		find = s.addresses
 	}
 	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
@@ -117,6 +122,16 @@ func (s Seed) records(ctx context.Context, r Resolver) (all []netip.AddrPort, er
 	if err != nil && len(records) == 0 { // valid records come together with the error about invalid ones
 		return nil, absent(err)
 	}
+	found, errs := targets(ctx, r, records)
+	unknown := slices.DeleteFunc(slices.Clone(errs), func(err error) bool { return errors.Is(err, ErrNoAddress) })
+	if all = slices.Concat(found...); len(all) > 0 {
+		return all, errors.Join(unknown...)
+	}
+	return nil, cmp.Or(errors.Join(unknown...), errors.Join(errs...), ErrNoAddress)
+}
+
+// targets returns the addresses and the error of each record.
+func targets(ctx context.Context, r Resolver, records []*net.SRV) ([][]netip.AddrPort, []error) {
 	found, errs := make([][]netip.AddrPort, len(records)), make([]error, len(records))
 	var lookups sync.WaitGroup
 	places := make(chan struct{}, lookupsMax)
@@ -130,11 +145,7 @@ func (s Seed) records(ctx context.Context, r Resolver) (all []netip.AddrPort, er
 		})
 	}
 	lookups.Wait()
-	unknown := slices.DeleteFunc(slices.Clone(errs), func(err error) bool { return errors.Is(err, ErrNoAddress) })
-	if all = slices.Concat(found...); len(all) > 0 {
-		return all, errors.Join(unknown...)
-	}
-	return nil, cmp.Or(errors.Join(unknown...), errors.Join(errs...), ErrNoAddress)
+	return found, errs
 }
 
 func at(ctx context.Context, r Resolver, host string, port uint16) ([]netip.AddrPort, error) {

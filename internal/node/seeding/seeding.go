@@ -8,6 +8,7 @@ package seeding
 import (
 	"errors"
 	"log/slog"
+	"maps"
 	"math/rand/v2"
 	"net/netip"
 	"slices"
@@ -63,6 +64,7 @@ type Config struct {
 	// Silent returns the seeds whose answer the node needs although it has met other members. It may be nil.
 	Silent  func() []netip.AddrPort
 	Port    uint16 // for seeds without a port
+	InPod   bool   // see [resolve.InPod]
 	Machine Machine
 	Own     map[netip.AddrPort]bool // the address that the node advertises; the caller keeps it current
 	Speaks  func(netip.Addr) bool   // reports whether the node can send to an address
@@ -90,6 +92,8 @@ type Search struct {
 	resolved bool   // Resolved has been called
 	alone    bool   // as Resolved has returned it last
 
+	pod podSearch
+
 	spare []netip.AddrPort // the seeds that this round may still ask
 	batch int              // how many it has asked last
 
@@ -113,6 +117,7 @@ const (
 // New returns a search that begins at once, or never if there are no seeds.
 func New(c Config) (*Search, error) {
 	s := &Search{Config: c, next: member.Never, listed: len(c.Seeds), ledBack: make(map[netip.AddrPort]member.Time)}
+	s.pod.began = member.Never
 	for i, text := range slices.Concat(c.Seeds, c.Peers) {
 		one, err := resolve.ParseSeed(text, c.Port)
 		if err != nil {
@@ -152,12 +157,15 @@ func (s *Search) silent() []netip.AddrPort {
 // cluster: a thousand nodes would exceed the rate limit of a cloud's API.
 func (s *Search) Begin() []resolve.Seed {
 	s.begun, s.next = s.Next(), member.Never
-	if !s.joined || s.Machine.Live() == 1 {
-		return s.seeds
-	}
+	prefixes := s.pod.ask(s.begun, s.joined)
+	own := slices.Collect(maps.Keys(s.Own))
+	inCluster := s.joined && s.Machine.Live() > 1
 	seeds := make([]resolve.Seed, len(s.seeds))
 	for i, seed := range s.seeds {
-		seeds[i] = seed.Paused(s.found[i])
+		if inCluster {
+			seed = seed.Paused(s.found[i])
+		}
+		seeds[i] = seed.AsService(prefixes, own)
 	}
 	return seeds
 }
@@ -347,6 +355,10 @@ func (s *Search) Asked(now member.Time, errs []error) {
 		wait = IntervalAlone
 	}
 	s.next = now.Add(wait/2 + rand.N(wait))
+	if s.InPod && !s.joined {
+		s.pod.began = min(s.pod.began, now)
+		s.next = min(s.next, max(now, s.pod.next()))
+	}
 }
 
 // describe returns the texts of all errors, each once and in alphabetical order.
