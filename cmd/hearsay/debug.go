@@ -125,7 +125,7 @@ func (c *debugCmd) write(t *terminal, b *bundle, name string) error {
 	path := cmp.Or(c.Output, name+".tar.gz")
 	file, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
 	if err != nil {
-		return err
+		return fmt.Errorf("%w; --output names another file, or - for standard output", err)
 	}
 	if err := errors.Join(b.write(file, name), file.Close()); err != nil {
 		return errors.Join(err, os.Remove(path))

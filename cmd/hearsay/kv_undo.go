@@ -6,6 +6,8 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"iter"
+	"net/url"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -53,7 +55,7 @@ func (c *kvRestoreCmd) saveUndo(t *terminal) (u undo, err error) {
 	if c.DryRun || c.NoUndo {
 		return u, nil
 	}
-	for _, path := range c.undoPaths() {
+	for path := range c.allUndoPaths(t) {
 		if u.err = c.saveState(t, path); u.err == nil {
 			u = undo{path: path, shown: c.preview(t) || isTerminal(t.stderr)}
 			u.cluster, _ = c.clusterOf(t) // the token may lack that right
@@ -106,13 +108,46 @@ func (c *kvRestoreCmd) undoPaths() (paths []string) {
 		path, _ := filepath.Abs(c.UndoFile)
 		return []string{cmp.Or(path, c.UndoFile)}
 	}
-	name := undoPrefix + time.Now().UTC().Format("20060102T150405Z-") + strings.ToLower(rand.Text()[:8]) + undoSuffix
+	name := newUndoName()
 	for _, dir := range []string{stateDir(), os.TempDir()} {
 		if absolute, err := filepath.Abs(dir); dir != "" && err == nil {
 			paths = append(paths, filepath.Join(absolute, name))
 		}
 	}
 	return paths
+}
+
+func newUndoName() string {
+	return undoPrefix + time.Now().UTC().Format("20060102T150405Z-") + strings.ToLower(rand.Text()[:8]) + undoSuffix
+}
+
+// allUndoPaths adds the last resort to undoPaths. Its directory is made only if it is needed.
+func (c *kvRestoreCmd) allUndoPaths(t *terminal) iter.Seq[string] {
+	return func(yield func(string) bool) {
+		for _, path := range c.undoPaths() {
+			if !yield(path) || c.UndoFile != "" {
+				return
+			}
+		}
+		if dir := c.dataUndoDir(t); dir != "" {
+			yield(filepath.Join(dir, newUndoName()))
+		}
+	}
+}
+
+// dataUndoDir returns a directory below the agent's data, which is all that a container may be able to write to;
+// empty if there is none. Several clusters may share that data directory.
+func (c *kvRestoreCmd) dataUndoDir(t *terminal) string {
+	data := os.Getenv("HEARSAY_DATA")
+	if data == "" {
+		return ""
+	}
+	cluster, _ := c.clusterOf(t) // the token may lack that right
+	dir, err := filepath.Abs(filepath.Join(data, "undo", url.QueryEscape(cluster)))
+	if err != nil || rootIntrudes(dir) || os.MkdirAll(dir, 0o700) != nil {
+		return ""
+	}
+	return dir
 }
 
 // stateDir returns this user's directory for the state of hearsay; empty if there is none.
