@@ -102,6 +102,9 @@ func Start(ctx context.Context, cfg Config) (*Agent, error) {
 	if err != nil {
 		return nil, err
 	}
+	if err := cfg.claimData(ctx); err != nil {
+		return nil, err
+	}
 	a := &Agent{cfg: cfg, disk: disk{dir: cfg.DataDir}, build: cfg.build(), begun: time.Now(), done: make(chan struct{})}
 	a.reread = doctor.RecheckFrom(ctx)
 	a.tokenFile.Store(&cfg.TokenFile)

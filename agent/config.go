@@ -108,6 +108,11 @@ type Config struct {
 	// with the same metadata. Empty: nothing is kept, and each start is a new
 	// node. One process may use it at a time.
 	DataDir string
+	// DataOwner names this installation, so that several can share DataDir. If that has the data of another
+	// owner or cluster, the agent uses a subdirectory. Empty: it always uses DataDir itself.
+	DataOwner string
+	// StrictReady keeps an agent whose seed names do not exist from being ready before it has its cluster's data.
+	StrictReady bool
 
 	// HTTP is the address of the HTTP interface: "host:port", "https://host:port" for TLS,
 	// "unix:///path" for a socket in the file system, or several of these, separated by commas.

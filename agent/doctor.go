@@ -140,6 +140,7 @@ func Diagnose(ctx context.Context, cfg Config) (api.Diagnosis, error) {
 	if err != nil {
 		return doctor.NewDiagnosis(findings, nil, []string{noTrials}), ctx.Err()
 	}
+	findings = append(findings, cannotStart(cfg.findData(operator), "Mend the file, or its permissions.")...)
 	ring, err := cfg.ringFiles().load(operator)
 	if err != nil {
 		findings, ring = append(findings, cannotStart(err, "Mend the file, or remove it.")...), operator

@@ -49,7 +49,8 @@ func (s surface) Ready() error {
 	if s.catalog.Synced() {
 		return nil
 	}
-	if err := s.node.Ready(); errors.Is(err, hearsay.ErrAlone) || errors.Is(s.catalog.Loading(), catchup.ErrNoName) { // no sync to wait for
+	excused := !s.cfg.StrictReady && errors.Is(s.catalog.Loading(), catchup.ErrNoName)
+	if err := s.node.Ready(); errors.Is(err, hearsay.ErrAlone) || excused { // no sync to wait for
 		return s.withJoinProblem(err)
 	}
 	ctx, cancel := context.WithTimeout(s.ctx, readyWait)

@@ -48,6 +48,8 @@ type file struct {
 	MaxMessage    *uint32  `toml:"max-message-size"`
 	Secret        *string  `toml:"secret"`
 	Data          *string  `toml:"data"`
+	DataOwner     *string  `toml:"data-owner"`
+	StrictReady   *bool    `toml:"strict-ready"`
 	Dev           *bool    `toml:"dev"`
 	Insecure      *bool    `toml:"insecure"`
 	HTTP          *string  `toml:"http"`

@@ -53,6 +53,9 @@ type agentCmd struct {
 	Dev      bool   `env:"HEARSAY_DEV" help:"Try hearsay on this host: use a publicly known key, and only loopback addresses."`
 	Insecure bool   `env:"HEARSAY_INSECURE" help:"Send plaintext, which anybody on the network can read and forge."`
 
+	DataOwner   string `placeholder:"NAME" env:"HEARSAY_DATA_OWNER" help:"Name of this installation. If --data has the data of another one, or of another cluster, use a subdirectory."`
+	StrictReady bool   `env:"HEARSAY_STRICT_READY" help:"Never be ready without the cluster's data, even if the names of the seeds do not exist."`
+
 	HTTP         string   `name:"http" placeholder:"HOST:PORT" env:"HEARSAY_HTTP" help:"Address of the HTTP interface: host:port, https://host:port, unix:///path, or several, separated by commas (default ${default_http})."`
 	HTTPMode     string   `name:"http-socket-mode" placeholder:"MODE" env:"HEARSAY_HTTP_SOCKET_MODE" help:"Permissions of a Unix socket in --http (default ${default_http_socket_mode})."`
 	HTTPHosts    []string `name:"http-hosts" placeholder:"NAME" env:"HEARSAY_HTTP_HOSTS" help:"Names of this host that URLs may use, besides localhost and IP addresses."`
@@ -166,7 +169,7 @@ func (c *agentCmd) config() (agent.Config, error) {
 	cfg := agent.Config{
 		Name: c.Name, Bind: c.Bind, Advertise: c.Advertise, Seeds: seeds(c.Join), Network: agent.Network(c.Network),
 		Zone: c.Zone, PairWaits: c.PairWaits, StreamOnly: c.StreamOnly, MembersMax: int(c.MembersMax), MaxMessageSize: int(c.MaxMessageSize),
-		SecretDir: c.Secret, DataDir: c.Data,
+		SecretDir: c.Secret, DataDir: c.Data, DataOwner: c.DataOwner, StrictReady: c.StrictReady,
 		HTTP: c.HTTP, HTTPHosts: list(c.HTTPHosts), HTTPMaxConnsPerClient: int(c.HTTPConns), TokenFile: c.TokenFile, RequireToken: c.RequireToken, Pprof: c.Pprof,
 		TLSCert: c.TLSCert, TLSKey: c.TLSKey, TLSClientCA: c.TLSClientCA, CheckCA: c.CheckCA, CheckCert: c.CheckCert, CheckKey: c.CheckKey,
 		ACL: agent.ACL(c.ACL), ACLDefaultTokenFile: c.ACLDefaultTokenFile, ACLSecretsKeyFile: c.ACLSecretsKeyFile, AuditLog: c.AuditLog,

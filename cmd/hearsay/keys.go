@@ -22,6 +22,7 @@ type keysCmd struct {
 	Use     keysUseCmd     `cmd:"" help:"Make all members encrypt with a key."`
 	Remove  keysRemoveCmd  `cmd:"" help:"Make all members forget a key."`
 	Status  keysStatusCmd  `cmd:"" help:"Show which member has which keys, and what comes next."`
+	Export  keysExportCmd  `cmd:"" help:"Print the ring.key that the agent of this host uses."`
 	Readmit keysReadmitCmd `cmd:"" help:"End the expulsion of a node, and give it the key in use."`
 }
 

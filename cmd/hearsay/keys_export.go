@@ -1,0 +1,38 @@
+package main
+
+import (
+	"os"
+
+	"github.com/hearsay-gossip/hearsay/agent"
+)
+
+type keysExportCmd struct {
+	Secret    string `required:"" placeholder:"DIR" env:"HEARSAY_SECRET" help:"The agent's secret directory."`
+	Data      string `required:"" placeholder:"DIR" env:"HEARSAY_DATA" help:"The agent's data directory."`
+	DataOwner string `placeholder:"NAME" env:"HEARSAY_DATA_OWNER" help:"The agent's setting of this name."`
+}
+
+// Help is shown below the line of the command.
+func (keysExportCmd) Help() string {
+	return "For containers that have no other way to read a file. The output is secret. " +
+		"The command reads the agent's files, so it must run beside the agent, as its user."
+}
+
+func (c *keysExportCmd) Run(t *terminal) error {
+	if isTerminal(t.stdout) {
+		return usagef("the key is secret: redirect the output to a file, and run kubectl exec without -t")
+	}
+	if _, err := os.Stat(c.Data); err != nil { // the output would be the key from before all rotations
+		return err
+	}
+	path, err := agent.RingPath(agent.Config{SecretDir: c.Secret, DataDir: c.Data, DataOwner: c.DataOwner})
+	if err != nil {
+		return err
+	}
+	text, err := os.ReadFile(path)
+	if err != nil {
+		return err
+	}
+	_, err = t.stdout.Write(text)
+	return err
+}

@@ -1,0 +1,102 @@
+package datadir
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"log/slog"
+	"net/url"
+	"os"
+	"path/filepath"
+	"strings"
+	"time"
+
+	"github.com/hearsay-gossip/hearsay/internal/atomicfile"
+	"github.com/hearsay-gossip/hearsay/seal"
+	"github.com/hearsay-gossip/hearsay/snapshot"
+)
+
+const (
+	ownerFile = "owner"
+	othersDir = "others"
+	// predecessorWait is how long an agent that has named no owner may take to end. The chart allows a pod 35 s,
+	// and restarts one that has not answered for 50 s.
+	predecessorWait = 40 * time.Second
+	lockEvery       = 100 * time.Millisecond
+)
+
+// Share is one installation's part of a directory that several may use, as Helm releases do with a directory of their node.
+//
+// The first installation has the directory itself, where agents that name no owner keep their data. So nothing moves in
+// an upgrade or on the way back. Each other one has a subdirectory. Nothing is ever deleted.
+type Share struct {
+	Root    string
+	Owner   string
+	Cluster seal.ClusterID
+}
+
+func (s Share) name() string { return url.QueryEscape(s.Owner) + "@" + s.Cluster.String() }
+
+func (s Share) subdirectory() string { return filepath.Join(s.Root, othersDir, s.name()) }
+
+// Find returns the data directory, and writes nothing. settled is false if that is the root, and nobody has claimed it.
+func (s Share) Find() (dir string, settled bool, err error) {
+	if _, err := os.Stat(s.subdirectory()); err == nil {
+		return s.subdirectory(), true, nil
+	}
+	if cluster, err := snapshot.ClusterOf(snapshot.OS(), s.Root); err == nil && cluster != s.Cluster {
+		return s.subdirectory(), true, nil
+	}
+	owner, err := os.ReadFile(filepath.Join(s.Root, ownerFile))
+	switch {
+	case errors.Is(err, fs.ErrNotExist):
+		return s.Root, false, nil
+	case err != nil:
+		return "", false, fmt.Errorf("data directory: %w", err)
+	case strings.TrimSpace(string(owner)) == s.name():
+		return s.Root, true, nil
+	}
+	return s.subdirectory(), true, nil
+}
+
+// Claim returns the data directory, and takes the root if that is free. An agent of the same cluster that runs there
+// without an owner is this one's predecessor if it ends soon, and otherwise another installation.
+func (s Share) Claim(ctx context.Context, log *slog.Logger) (string, error) {
+	dir, err := s.tryClaim()
+	if errors.Is(err, snapshot.ErrLocked) {
+		log.Info("waiting for the agent that uses the data directory to end", "dir", s.Root, "limit", predecessorWait)
+	}
+	for limit := time.After(predecessorWait); errors.Is(err, snapshot.ErrLocked); {
+		select {
+		case <-time.After(lockEvery):
+			dir, err = s.tryClaim()
+		case <-limit:
+			dir, err = s.subdirectory(), nil
+		case <-ctx.Done():
+			return "", errors.Join(err, ctx.Err())
+		}
+	}
+	if dir == s.subdirectory() {
+		log.Info("the data directory has another owner or cluster: using a subdirectory", "dir", dir)
+	}
+	return dir, err
+}
+
+func (s Share) tryClaim() (string, error) {
+	if dir, settled, err := s.Find(); settled || err != nil {
+		return dir, err
+	}
+	_ = snapshot.OS().MkdirAll(s.Root) // otherwise the lock fails
+	lock, err := snapshot.OS().Lock(filepath.Join(s.Root, lockFile))
+	if err != nil {
+		return "", fmt.Errorf("data directory %s: %w", s.Root, err)
+	}
+	defer lock.Close()
+	if dir, settled, err := s.Find(); settled || err != nil { // another one was faster
+		return dir, err
+	}
+	// An agent starts on a full disk, too, and reports that. Its next start tries again.
+	_ = atomicfile.WriteText(filepath.Join(s.Root, ownerFile), []byte(s.name()+"\n"))
+	return s.Root, nil
+}

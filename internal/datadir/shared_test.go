@@ -1,0 +1,29 @@
+package datadir
+
+import (
+	"log/slog"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/hearsay-gossip/hearsay/seal"
+	"github.com/hearsay-gossip/hearsay/snapshot"
+)
+
+func TestAnAgentWithoutAnOwnerLeavesItsDataOnlyToASuccessor(t *testing.T) {
+	for runs, inherits := range map[time.Duration]bool{35 * time.Second: true, time.Hour: false} {
+		synctest.Test(t, func(t *testing.T) {
+			share := Share{Root: t.TempDir(), Owner: "a", Cluster: seal.ClusterID{1}}
+			running, _, _, err := snapshot.Open(snapshot.OS(), share.Root, snapshot.Identity{Cluster: share.Cluster})
+			if err != nil {
+				t.Fatal(err)
+			}
+			time.AfterFunc(runs, func() { _ = running.Close() })
+			dir, err := share.Claim(t.Context(), slog.New(slog.DiscardHandler))
+			if err != nil || (dir == share.Root) != inherits {
+				t.Errorf("beside an agent that runs for %v: %s, %v", runs, dir, err)
+			}
+			time.Sleep(runs)
+		})
+	}
+}
