@@ -114,7 +114,7 @@ func (s *apiServer) start(t *testing.T, name string, args ...string) {
 }
 
 // get decodes what the server has at a path, unless into is nil.
-func (s *apiServer) get(t *testing.T, path string, into any) error {
+func (s *apiServer) get(t testing.TB, path string, into any) error {
 	t.Helper()
 	req, err := http.NewRequestWithContext(t.Context(), http.MethodGet, s.url+path, nil)
 	must(t, err)
@@ -190,7 +190,7 @@ func helm(t *testing.T, args ...string) (string, error) {
 	return string(out), nil
 }
 
-func must(t *testing.T, errs ...error) {
+func must(t testing.TB, errs ...error) {
 	t.Helper()
 	if err := errors.Join(errs...); err != nil {
 		t.Fatal(err)

@@ -13,6 +13,8 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+
+	appsv1 "k8s.io/api/apps/v1"
 )
 
 var update = flag.Bool("update", false, "rewrite the plain manifests")
@@ -36,6 +38,7 @@ func TestChartRefusesWhatItCannotPassOn(t *testing.T) {
 		"--set=acl=on":                                  "want off, log or enforce",
 		"--set=stopDelaySeconds=5s":                     "want a number of seconds",
 		"--set=updateStrategy.rollingUpdate.maxSurge=1": "maxSurge must be 0",
+		`--set=podLabels.app\.kubernetes\.io/name=x`:    "is set by the chart",
 		"--set=tls.clientCA=true":                       "needs tls.secret",
 		"--set=settings.a b=1":                          "not the name of a setting",
 		"--set-json=image.tag=1.10":                     "in quotes",
@@ -54,6 +57,7 @@ func TestHelm(t *testing.T) {
 	t.Run("what YAML takes for another type arrives as it was written", s.testOtherTypes)
 	t.Run("ports and probes follow TLS and settings", s.testPorts)
 	t.Run("pods are scheduled, updated and stopped as the values say", s.testScheduling)
+	t.Run("placement, storage and additions reach the pod", s.testAdditions)
 	t.Run("tokens are turned on and off", s.testACL)
 	t.Run("the documented upgrade from the last release keeps ACLs and TLS", s.testDocumentedUpgrade)
 	t.Run("an upgrade turns no protection off unless it is told to", s.testProtections)
@@ -208,6 +212,46 @@ stopDelaySeconds: 40
 		got := fmt.Sprintln(spec.PriorityClassName, spec.ImagePullSecrets, r.strategy, r.agent.Lifecycle.PreStop.Sleep.Seconds, *spec.TerminationGracePeriodSeconds)
 		if want := "system-node-critical [{one} {two}] OnDelete 40 70\n"; got != want {
 			t.Errorf("%s has %q, want %q", kind, got, want)
+		}
+	}
+}
+
+func (s *apiServer) testAdditions(t *testing.T) {
+	r := s.apply(t, "more", `
+kind: StatefulSet
+storageClass: fast
+podLabels: {tier: 1}
+serviceAccountName: cloud
+affinity: {podAntiAffinity: {requiredDuringSchedulingIgnoredDuringExecution: [{topologyKey: rack}]}}
+topologySpreadConstraints:
+  - {maxSkew: 1, topologyKey: zone, whenUnsatisfiable: DoNotSchedule}
+  - {maxSkew: 1, topologyKey: rack, whenUnsatisfiable: DoNotSchedule, labelSelector: {matchLabels: {a: b}}}
+extraVolumes: [{name: tools, emptyDir: {}}]
+extraVolumeMounts: [{name: tools, mountPath: /tools}]
+extraEnv: [{name: REGION, value: eu}]
+initContainers: [{name: copy, image: tools}]
+settings: {join: [elsewhere, "exec:list a,b"]}
+`)
+	var set appsv1.StatefulSet
+	must(t, s.get(t, "/apis/apps/v1/namespaces/default/statefulsets/more", &set))
+	spec := &r.pod.Spec
+	for want, got := range map[string]any{
+		"fast":     *set.Spec.VolumeClaimTemplates[0].Spec.StorageClassName,
+		"1":        r.pod.Labels["tier"],
+		"cloud":    spec.ServiceAccountName,
+		"rack":     spec.Affinity.PodAntiAffinity.RequiredDuringSchedulingIgnoredDuringExecution[0].TopologyKey,
+		"more":     spec.TopologySpreadConstraints[0].LabelSelector.MatchLabels["app.kubernetes.io/instance"],
+		"map[a:b]": spec.TopologySpreadConstraints[1].LabelSelector.MatchLabels,
+		"tools":    spec.Volumes[1].Name,
+		"/tools":   r.agent.VolumeMounts[2].MountPath,
+		"eu":       r.env["REGION"],
+		"copy":     spec.InitContainers[0].Name,
+		"":         r.env["HEARSAY_JOIN"] + r.env["HEARSAY_STRICT_READY"],
+
+		"[agent --join=elsewhere --join=exec:list a,b]": r.agent.Args,
+	} {
+		if fmt.Sprint(got) != want {
+			t.Errorf("got %v, want %q", got, want)
 		}
 	}
 }

@@ -105,22 +105,24 @@ spec:
         - name: agent
           image: "hearsay:latest"
           imagePullPolicy: IfNotPresent
-          args: [agent]
+          args: ["agent"]
           env:
             - name: HEARSAY_NAME
               valueFrom: {fieldRef: {fieldPath: metadata.name}}
             - name: HEARSAY_ADVERTISE
               valueFrom: {fieldRef: {fieldPath: status.podIP}}
-            # Newer versions of Kubernetes copy this label from the node.
+            # Kubernetes 1.35 and later copy this label from the node.
             - name: HEARSAY_ZONE
               valueFrom: {fieldRef: {fieldPath: "metadata.labels['topology.kubernetes.io/zone']"}}
             - {name: HEARSAY_DATA, value: "/var/lib/hearsay"}
+            - {name: HEARSAY_DATA_OWNER, value: "volume"}
             - {name: HEARSAY_DATACENTER, value: "dc1"}
             - {name: HEARSAY_DNS, value: ":8600"}
             - {name: HEARSAY_HTTP, value: ":8500"}
             - {name: HEARSAY_HTTP_HOSTS, value: "hearsay hearsay.default hearsay.default.svc hearsay.default.svc.cluster.local $(HEARSAY_NAME).hearsay-members $(HEARSAY_NAME).hearsay-members.default"}
             - {name: HEARSAY_JOIN, value: "hearsay-members"}
             - {name: HEARSAY_SECRET, value: "/etc/hearsay"}
+            - {name: HEARSAY_STRICT_READY, value: "true"}
             - {name: HEARSAY_TOKEN_FILE, value: "/etc/hearsay/token"}
           ports:
             - {name: gossip, containerPort: 7946, protocol: TCP}
@@ -128,10 +130,11 @@ spec:
             - {name: http, containerPort: 8500, protocol: TCP}
             - {name: dns, containerPort: 8600, protocol: UDP}
             - {name: dns-tcp, containerPort: 8600, protocol: TCP}
-          # Ready once it has met another agent, or there is none to meet.
+          # Ready once it has the cluster's data. Clients wait for this probe after each restart, so it runs often.
           readinessProbe:
             httpGet: {path: /readyz, port: http}
-            periodSeconds: 5
+            periodSeconds: 1
+            failureThreshold: 15
           livenessProbe:
             httpGet: {path: /healthz, port: http}
             periodSeconds: 10

@@ -21,7 +21,8 @@ func documented(t *testing.T, verb, tree string) []string {
 	if found == nil {
 		t.Fatalf("the manual has no helm %s", verb)
 	}
-	return strings.Fields(strings.Replace(string(found[1]), chartDir, filepath.Join(tree, chartDir), 1))
+	command := strings.Replace(string(found[1]), " --wait", "", 1) // no pod runs here
+	return strings.Fields(strings.Replace(command, chartDir, filepath.Join(tree, chartDir), 1))
 }
 
 func wantRefusal(t *testing.T, err error, lost string) {

@@ -15,7 +15,7 @@ imagePullSecrets: []
 
 # The secret holds the key of the cluster, ring.key, and the token that writes need, token:
 #   hearsay init --dir secret
-#   head -c 24 /dev/urandom | base64 > secret/token
+#   head -c 24 /dev/urandom | base64 | tr -d '\n' > secret/token
 #   kubectl create secret generic hearsay --from-file=secret
 secret: hearsay
 
@@ -43,8 +43,10 @@ allowWeakerSecurity: false
 settings: {}
 
 # The StatefulSet asks for a volume of this size for each pod. An agent of the DaemonSet keeps
-# its state in a directory of its node.
+# its state in a directory of its node, which several releases can share.
 storage: 1Gi
+# Empty is the default class, and "-" is none. Kubernetes allows no change of size or class after the install.
+storageClass: ""
 hostPath: /var/lib/hearsay
 
 # For clusters with members outside of Kubernetes that cannot reach the addresses of pods.
@@ -63,4 +65,16 @@ priorityClassName: ""
 resources: {}
 tolerations: []
 nodeSelector: {}
+affinity: {}
+# They replace the StatefulSet's spread over nodes. One without a labelSelector selects the pods of this release.
+topologySpreadConstraints: []
 podAnnotations: {}
+podLabels: {}
+# An existing account, as for the credentials of a cloud. The agent itself does not use the API of Kubernetes.
+serviceAccountName: ""
+
+# Added to the pod and to the agent's container as they are: for service files, or the program of a seed command.
+extraVolumes: []
+extraVolumeMounts: []
+extraEnv: []
+initContainers: []

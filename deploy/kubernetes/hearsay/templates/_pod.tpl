@@ -18,13 +18,28 @@ app.kubernetes.io/managed-by: {{ .Release.Service }}
 {{- /* An upgrade that reuses the values of an older chart has none. */}}
 {{- $delay := ternary 5 .Values.stopDelaySeconds (kindIs "invalid" .Values.stopDelaySeconds) | include "text" -}}
 {{- if not (regexMatch "^[0-9]{1,4}$" $delay) }}{{ fail "stopDelaySeconds: want a number of seconds, such as 5" }}{{ end -}}
+{{- $selector := include "selector" . | fromYaml -}}
+{{- /* In a variable, a seed command cannot be told from the seeds beside it. */}}
+{{- $args := list "agent" -}}
+{{- $join := get (.Values.settings | default dict) "join" -}}
+{{- if and (kindIs "slice" $join) (contains "exec:" $settings.join) (gt (len $join) 1) }}
+  {{- range $join }}{{ $args = append $args (printf "--join=%v" .) }}{{ end }}
+  {{- $settings = omit $settings "join" }}
+{{- end -}}
 metadata:
   labels: {{- include "selector" . | nindent 4 }}
+  {{- range $key, $value := include "strings" .Values.podLabels | fromYaml }}
+    {{- if hasKey $selector $key }}{{ fail (printf "podLabels: %s is set by the chart, which finds its pods by it" $key) }}{{ end }}
+    {{ quote $key }}: {{ quote $value }}
+  {{- end }}
   {{- with .Values.podAnnotations }}
   annotations: {{- include "strings" . | nindent 4 }}
   {{- end }}
 spec:
   automountServiceAccountToken: false
+  {{- with .Values.serviceAccountName }}
+  serviceAccountName: {{ include "text" . | quote }}
+  {{- end }}
   # Kubernetes would add variables that begin with the name of each service.
   enableServiceLinks: false
   {{- if and $daemon .Values.hostNetwork }}
@@ -53,7 +68,15 @@ spec:
     runAsGroup: 65532
     fsGroup: 65532
     seccompProfile: {type: RuntimeDefault}
-  {{- if not $daemon }}
+  {{- with .Values.affinity }}
+  affinity: {{- toYaml . | nindent 4 }}
+  {{- end }}
+  {{- if .Values.topologySpreadConstraints }}
+  topologySpreadConstraints:
+    {{- range .Values.topologySpreadConstraints }}
+    - {{ hasKey . "labelSelector" | ternary . (merge (dict "labelSelector" (dict "matchLabels" $selector)) (omit . "labelSelector")) | toJson }}
+    {{- end }}
+  {{- else if not $daemon }}
   topologySpreadConstraints:
     - maxSkew: 1
       topologyKey: kubernetes.io/hostname
@@ -67,12 +90,16 @@ spec:
   {{- with .Values.tolerations }}
   tolerations: {{- toYaml . | nindent 4 }}
   {{- end }}
+  {{- with .Values.initContainers }}
+  initContainers: {{- toYaml . | nindent 4 }}
+  {{- end }}
   containers:
     - name: agent
       image: {{ printf "%s:%s" .Values.image.repository (include "text" .Values.image.tag) | quote }}
       imagePullPolicy: {{ .Values.image.pullPolicy }}
-      args: [agent]
+      args: {{ toJson $args }}
       env:
+        {{- with .Values.extraEnv }}{{ toYaml . | nindent 8 }}{{ end }}
         {{- if not (hasKey $settings "name") }}
         - name: HEARSAY_NAME
           valueFrom: {fieldRef: {fieldPath: {{ if $daemon }}spec.nodeName{{ else }}metadata.name{{ end }}}}
@@ -82,7 +109,7 @@ spec:
           valueFrom: {fieldRef: {fieldPath: status.podIP}}
         {{- end }}
         {{- if not (hasKey $settings "zone") }}
-        # Newer versions of Kubernetes copy this label from the node.
+        # Kubernetes 1.35 and later copy this label from the node.
         - name: HEARSAY_ZONE
           valueFrom: {fieldRef: {fieldPath: "metadata.labels['topology.kubernetes.io/zone']"}}
         {{- end }}
@@ -102,7 +129,7 @@ spec:
         - {name: dns, containerPort: {{ . }}, protocol: UDP}
         - {name: dns-tcp, containerPort: {{ . }}, protocol: TCP}
         {{- end }}
-      # Ready once it has met another agent, or there is none to meet.
+      # Ready once it has the cluster's data. Clients wait for this probe after each restart, so it runs often.
       readinessProbe:
         {{- if $ports.http }}
         httpGet: {path: /readyz, port: http}
@@ -112,7 +139,13 @@ spec:
         exec: {command: [/usr/bin/hearsay, info, --ready]}
         timeoutSeconds: 5
         {{- end }}
-        periodSeconds: 5
+        {{- if or $ports.http $https }}
+        periodSeconds: 1
+        failureThreshold: 15
+        {{- else }}
+        periodSeconds: 2
+        failureThreshold: 8
+        {{- end }}
       livenessProbe:
         {{- if $ports.http }}
         httpGet: {path: /healthz, port: http}
@@ -143,6 +176,7 @@ spec:
         - {name: tls, mountPath: /etc/hearsay-tls, readOnly: true}
         {{- end }}
         - {name: data, mountPath: /var/lib/hearsay}
+        {{- with .Values.extraVolumeMounts }}{{ toYaml . | nindent 8 }}{{ end }}
   volumes:
     - name: secret
       secret: {secretName: {{ include "text" .Values.secret | quote }}, defaultMode: 0440}
@@ -154,4 +188,5 @@ spec:
     - name: data
       hostPath: {path: {{ quote .Values.hostPath }}, type: DirectoryOrCreate}
     {{- end }}
+    {{- with .Values.extraVolumes }}{{ toYaml . | nindent 4 }}{{ end }}
 {{- end }}

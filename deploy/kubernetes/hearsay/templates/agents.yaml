@@ -45,6 +45,9 @@ spec:
     - metadata: {name: data}
       spec:
         accessModes: [ReadWriteOnce]
+        {{- with include "text" .Values.storageClass }}
+        storageClassName: {{ eq . "-" | ternary "" . | quote }}
+        {{- end }}
         resources: {requests: {storage: {{ include "text" .Values.storage | quote }}}}
 ---
 # Drains of nodes take one pod after the other.
