@@ -66,6 +66,9 @@ type Stats struct {
 	// JoinProblem is a gauge: why the node has not joined its cluster yet, as text for people. It is
 	// empty once the node has joined, and if there is nobody to join.
 	JoinProblem string
+	// SeedProblem is a gauge: why the cluster may have started in two parts, as text for people. It is set at a
+	// node with members that is the only seed which it can resolve, if the name of another has never resolved.
+	SeedProblem string
 
 	Messages   MessageStats // of messages and queries
 	Congestion CongestionStats
@@ -248,6 +251,7 @@ func (s *Stats) fill(l *driver.Loop) {
 	s.Suspicions, s.Deaths, s.FalseDeaths, s.Refutations = c.Suspicions, c.Deaths, c.FalseDeaths, c.Refutations
 	s.Pauses, s.Syncs, s.Joins, s.JoinFailures = c.Pauses, c.Syncs, c.Joins, c.JoinFailures
 	s.Messages, s.JoinProblem, s.OldRelease = m.Broadcasts(), l.JoinProblem(), m.Obsolete(l.Now())
+	s.SeedProblem = l.SeedProblem()
 	s.Congestion = CongestionStats(l.Congestion())
 	lag, held := m.Lag(), m.SharedStats()
 	s.Shared = SharedStats{

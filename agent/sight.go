@@ -118,6 +118,7 @@ func (a *Agent) sight() *problem.Sight {
 // seeNode adds what follows from the statistics and the members of the node.
 func (a *Agent) seeNode(s *problem.Sight, stats *hearsay.Stats) {
 	s.JoinProblem, s.Deaf, s.LostTogether, s.Twin = stats.JoinProblem, stats.Deaf, stats.Missing, stats.Twin
+	s.SeedProblem = stats.SeedProblem
 	s.OldRelease = stats.OldRelease
 	s.Overloaded, s.OverloadCause = stats.Congestion.Overloaded, stats.Congestion.Cause
 	s.WrongClocks, s.LocalHealth, s.PercentFull, s.Misplaced = stats.WrongClocks, stats.Health, stats.Shared.PercentFull, stats.Misplaced

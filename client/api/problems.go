@@ -114,7 +114,7 @@ type Finding struct {
 	Reported bool `json:"reported"`
 }
 
-// The codes that only findings have. Findings also have the codes of problems.
+// The codes of findings. Only FindingSeedUnusable can be a problem, too. Findings also have the codes of problems.
 const (
 	FindingUnreachable    ProblemCode = "unreachable"
 	FindingWrongPeer      ProblemCode = "wrong-peer"

@@ -63,6 +63,7 @@ var Kinds = []Kind{
 	{Code: api.ProblemTCPBlocked, Severity: warning, patience: brief, rule: brokenPaths(view.PathNoTCP, "TCP does not get through to or from ")},
 	{Code: api.ProblemLargePacketsLost, Severity: warning, patience: brief, rule: brokenPaths(view.PathNoLargePackets, "large packets are lost to or from ")},
 	{Code: api.ProblemAddressUnreachable, Severity: warning, patience: startup, rule: addressUnreachable},
+	{Code: api.FindingSeedUnusable, Severity: warning, patience: startup, rule: func(s *Sight) finding { return finding{cause: s.SeedProblem} }},
 	{Code: api.ProblemMembersMissing, Severity: warning, patience: brief, common: true, rule: membersMissing},
 	{Code: api.ProblemMembersDead, Severity: warning, patience: 5 * time.Minute, common: true, rule: membersDead},
 	{Code: api.ProblemStoreNearlyFull, Severity: warning, rule: storeNearlyFull},

@@ -84,6 +84,7 @@ var faults = map[api.ProblemCode]struct {
 	api.ProblemKeyUnconfirmed:  {"no member has answered", func(s *Sight) { s.KeyUnconfirmed = true }},
 	api.ProblemOldRelease:      {"runs release 0.3", func(s *Sight) { s.OldRelease = "n1 runs release 0.3" }},
 	api.ProblemJoinFailing:     {"wrong_cluster", func(s *Sight) { s.JoinProblem = "wrong_cluster" }},
+	api.FindingSeedUnusable:    {"no such host", func(s *Sight) { s.SeedProblem = "no such host" }},
 	api.ProblemSyncStalled:     {"no member sends them", func(s *Sight) { s.Loading = catchup.Error{Cause: catchup.ErrStalled} }},
 	api.ProblemCutOff:          {"no other member", func(s *Sight) { s.Deaf = s.Now.Sub(begin) }},
 	api.ProblemPartition: {"missing: b, c", func(s *Sight) {

@@ -32,6 +32,7 @@ type Sight struct {
 
 	// These are numbers from the Stats of the node.
 	JoinProblem   string
+	SeedProblem   string
 	OldRelease    string
 	Deaf          time.Duration
 	LostTogether  int

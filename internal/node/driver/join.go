@@ -91,6 +91,9 @@ func (l *Loop) JoinProblem() string {
 	return l.joins.seeding.Problem()
 }
 
+// SeedProblem is [seeding.Search.Doubt].
+func (l *Loop) SeedProblem() string { return l.joins.seeding.Doubt() }
+
 // joins are the attempts of this node to join its cluster.
 type joins struct {
 	*protocol

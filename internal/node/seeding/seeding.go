@@ -80,6 +80,7 @@ type Search struct {
 	seeds    []resolve.Seed     // the configured ones first
 	listed   int                // how many of them decide whether the node is alone
 	found    [][]netip.AddrPort // of each seed, as far as known
+	existed  []bool             // of each seed: it has had an address since the start
 	next     member.Time        // when the next round begins; member.Never during a round
 	stopped  bool
 	joined   bool
@@ -135,6 +136,7 @@ func New(c Config) (*Search, error) {
 		s.next = 0
 	}
 	s.found = make([][]netip.AddrPort, len(s.seeds))
+	s.existed = make([]bool, len(s.seeds))
 	return s, nil
 }
 
@@ -191,6 +193,16 @@ func (s *Search) Problem() string {
 		return "the seeds have not answered yet"
 	}
 	return "the lookup of the seeds has not ended"
+}
+
+// Doubt says why another seed may run a cluster of its own: this node has members, but of its seeds it finds only
+// itself, and the name of another has never had an address. Otherwise it is empty. A name that has lost its
+// address does not count, since that is what a stopped container looks like.
+func (s *Search) Doubt() string {
+	if s.stopped || s.lookups != nameAbsent || !s.isOnlySeed() || !slices.Contains(s.existed[:s.listed], false) {
+		return ""
+	}
+	return "this node is the only seed that it can resolve, so another seed may have started a second cluster: " + s.lookup
 }
 
 // LedBack notes that an address has led to the node itself.
@@ -253,6 +265,7 @@ func (s *Search) Resolved(res resolve.Resolution) (others, contacts []netip.Addr
 				s.found[i] = res.Found[i]
 			}
 		}
+		s.existed[i] = s.existed[i] || len(s.found[i]) > 0
 		if i < s.listed {
 			s.lookups = max(s.lookups, outcome)
 		}
@@ -273,7 +286,7 @@ func (s *Search) Resolved(res resolve.Resolution) (others, contacts []netip.Addr
 }
 
 // isOnlySeed reports whether the node is the only seed that exists. A name without an address leaves that in doubt
-// until the node has members, which have the same seeds and count as joined.
+// until the node has members. The doubt that is left then is [Search.Doubt].
 func (s *Search) isOnlySeed() bool {
 	isSeed := slices.ContainsFunc(slices.Concat(s.found[:s.listed]...), s.IsOwn)
 	return s.alone && (s.lookups == allFound || (isSeed && s.Machine.Live() > 1))
