@@ -66,6 +66,17 @@ func (s *session) shrink() error {
 	return s.table.write()
 }
 
+func (s *session) keep() error {
+	err := s.measure("", func(name string, runs []result) {
+		s.table.shrink(name, runs)
+		s.table.enter(name, runs, "improved")
+	})
+	if err != nil {
+		return err
+	}
+	return s.table.write()
+}
+
 func (s *session) record(releases []string) error {
 	before := maps.Clone(s.table.best)
 	for i, release := range releases {

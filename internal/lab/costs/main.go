@@ -18,6 +18,7 @@ const usage = `usage: tools/costs COMMAND [FLAGS] [ARGUMENTS]
 
   check                      fail if a figure is worse than the table allows
   shrink                     take what has improved off the list of worse figures
+  keep                       do that, and enter today's gains, so that they cannot be lost before the release
   show CELL [COMMIT...]      print the figures of any cell: the table's, today's, and those of commits
   draw SEED COUNT COMMIT     compare today's code with a commit on random cells
   record COMMIT...           enter the figures of releases, oldest first
@@ -65,6 +66,8 @@ func run(args []string) error {
 		return s.check()
 	case command == "shrink" && len(args) == 0:
 		return s.shrink()
+	case command == "keep" && len(args) == 0:
+		return s.keep()
 	case command == "show" && len(args) >= 1:
 		return s.show(args[0], args[1:])
 	case command == "draw" && len(args) == 3:
