@@ -53,6 +53,7 @@ type disk struct {
 	saving   sync.Mutex                    // held while caughtUp is replaced and saved
 	caughtUp atomic.Pointer[catchup.Saved] // what the state on the disk may say
 	flushed  *catchup.Saved                // the state other than loaded that the disk is known to have
+	peers    atomic.Int64                  // how many the last save had
 	closed   sync.Once
 	err      error // of close
 }
@@ -103,18 +104,33 @@ func (d *disk) start(n *Node) {
 
 	ctx := context.Background() // the loop ends with the node
 	events := n.SelectedEvents(ctx, func(e *Event) bool { return !e.Damped && d.outdates(e, n.id) })
-	d.watching.Go(func() {
-		knowsNobody := len(d.dir.Kept.Peers) == 0
-		for e := range events {
-			if knowsNobody && e.Kind == Joined && e.Member.ID != n.id { // a node takes a missed key only from a member that it remembers
-				knowsNobody = false
-				datadir.Hurry(d.dir.State.Saver)
-			}
-			d.dir.State.Touch()
-		}
-	})
+	d.watching.Go(func() { d.followMembers(events, n.id) })
 	d.dir.Facts.Touch() // for Config.Facts
 	d.dir.State.Touch() // for Config.Meta
+}
+
+// peerShare is how long a new member may go unsaved, for each peer that the disk has. Each save writes all of them, and
+// one more among a thousand hardly helps to find the cluster.
+const peerShare = 10 * time.Millisecond
+
+// followMembers has the state saved after each event.
+func (d *disk) followMembers(events iter.Seq[Event], self member.NodeID) {
+	knowsNobody := len(d.dir.Kept.Peers) == 0
+	var due time.Time // of the last save that was put off
+	for e := range events {
+		wait := time.Duration(d.peers.Load())*peerShare - datadir.SaveDelay
+		switch {
+		case knowsNobody && e.Kind == Joined && e.Member.ID != self: // a node takes a missed key only from a member that it remembers
+			knowsNobody = false
+			datadir.Hurry(d.dir.State.Saver)
+			d.dir.State.Touch()
+		case e.Kind != Joined || wait <= 0:
+			d.dir.State.Touch()
+		case time.Now().After(due):
+			due = time.Now().Add(wait)
+			time.AfterFunc(wait, d.dir.State.Touch)
+		}
+	}
 }
 
 // saveFacts returns when the present shared facts are on the disk, or that has failed or hangs.
@@ -258,6 +274,7 @@ func (d *disk) collect(n *Node) datadir.State {
 		}
 	}
 	s.Peers = d.retired.Apply(d.dir.Kept).Remember(s.Peers, fresh.Unmet, time.Now())
+	d.peers.Store(int64(min(len(s.Peers), datadir.PeersMax)))
 	if n.Err() != nil { // a failed node returns no metadata, so s is incomplete
 		return datadir.State{}
 	}
