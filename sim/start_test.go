@@ -137,10 +137,8 @@ func (s *stateCounter) Meddle(_, _ int, p *core.Packet) Fate {
 
 func TestAStartCostsANodeTheSameInAClusterOfAnySize(t *testing.T) {
 	for name, start := range map[string]func(c *Cluster, i int){
-		"one seed": func(c *Cluster, i int) { c.Start(i, span(0, min(i, 1))...) },
-		"three seeds": func(c *Cluster, i int) {
-			c.Start(i, slices.DeleteFunc(span(0, 3), func(s int) bool { return s == i })...)
-		},
+		"one seed":    func(c *Cluster, i int) { c.Start(i, span(0, min(i, 1))...) },
+		"three seeds": (*Cluster).startWithSeeds,
 		"join": func(c *Cluster, i int) {
 			c.Start(i)
 			if i > 0 {
@@ -173,11 +171,81 @@ func TestAClusterWithoutUDPBootstrapsInSeconds(t *testing.T) {
 		c := newCluster(t, Options{Nodes: nodes, Seed: seed})
 		c.SetLinkFault(span(0, nodes), span(0, nodes), LinkFault{NoUDP: true})
 		for i := range nodes {
-			c.Start(i, slices.DeleteFunc(span(0, 3), func(contact int) bool { return contact == i })...)
+			c.startWithSeeds(i)
 		}
 		c.Run(3 * time.Second)
 		if waiting := slices.DeleteFunc(span(0, nodes), c.isReady); len(waiting) > 0 {
 			t.Errorf("seed %d: the nodes %v are not ready", seed, waiting)
 		}
+	}
+}
+
+// startWithSeeds starts a node whose seeds are the first three.
+func (c *Cluster) startWithSeeds(i int) {
+	c.Start(i, slices.DeleteFunc(span(0, 3), func(seed int) bool { return seed == i })...)
+}
+
+func TestSeedsBootstrapWhileNodesKeepArriving(t *testing.T) {
+	const nodes = 40
+	for seed := range uint64(3) {
+		c := newCluster(t, Options{Nodes: nodes, Seed: seed})
+		for i := range nodes {
+			c.startWithSeeds(i)
+			if i >= 2 {
+				c.Run(100 * time.Millisecond)
+			}
+		}
+		for i := range nodes {
+			if s := c.Machine(i).Loading(); s.Err != nil || s.Saved != c.Machine(0).Loading().Saved {
+				t.Fatalf("seed %d: node %d has %+v", seed, i, s)
+			}
+		}
+	}
+}
+
+// viewCounter counts the answers to joins that each node gets, and the nodes that get facts from a seed.
+type viewCounter struct {
+	views     map[int]int
+	fromSeeds map[int]bool
+}
+
+func (v viewCounter) Meddle(from, to int, p *core.Packet) Fate {
+	for t := range wire.Messages(p.Payload) {
+		switch {
+		case t == wire.TypeJoinAck:
+			v.views[to]++
+		case t == wire.TypeRange && from < 3:
+			v.fromSeeds[to] = true
+		}
+	}
+	return Fate{}
+}
+
+func TestANodeThatAllSeedsReferGetsOneViewAndSyncsElsewhere(t *testing.T) {
+	const served, nodes = 70, 90
+	count := viewCounter{make(map[int]int), make(map[int]bool)}
+	c := newCluster(t, Options{Nodes: nodes, Seed: 1, Meddle: count})
+	for i := range nodes {
+		switch i {
+		case 3:
+			c.Step(0, &core.Write{Change: facts.Change{Key: "key", Value: "value"}})
+			c.Run(10 * time.Second)
+		case served:
+			c.Run(20 * time.Millisecond)
+		}
+		c.startWithSeeds(i)
+	}
+	c.Run(2 * time.Second)
+	fromSeeds := 0
+	for i := served; i < nodes; i++ {
+		if !c.isReady(i) || count.views[i] != 1 {
+			t.Errorf("node %d: %d views, %+v", i, count.views[i], c.Machine(i).Loading())
+		}
+		if count.fromSeeds[i] {
+			fromSeeds++
+		}
+	}
+	if fromSeeds > (nodes-served)/4 { // a few meet a seed by chance
+		t.Errorf("%d of them have got facts from a seed", fromSeeds)
 	}
 }

@@ -20,14 +20,18 @@ import (
 //  3. Each live member has said that it is not ready, and expects nobody either.
 //  4. It has fetched from the members that have other facts.
 //
+// A crowd that keeps arriving would put off steps 2 and 3 for ever, so the first of its seeds skips them; see [Machine.leadsCrowd].
+//
 // A node that may have a part of a cluster's facts needs a member that has had all of them, or [Machine.Bootstrap].
 
 const (
 	// settle is how long the number of members must stay the same before starting members decide
 	// that nobody is ready. The answers to joins that were made together arrive within it.
 	settle = 300 * time.Millisecond
-	// turnLength is how long a node waits for each member that has a lower ID.
-	turnLength = 3 * time.Second
+	// turnLength is for how many pauses between questions a node waits for each member that has a lower ID.
+	turnLength = 3
+	// crowdMin is how many new nodes must have joined a seed to be a crowd.
+	crowdMin = 16
 	// gatherMax is how many starting members a node fetches from. One would do if all had kept their disks.
 	gatherMax = 8
 )
@@ -55,13 +59,21 @@ func (m *Machine) whileSearching(now member.Time, s *Sight) (Decision, event) {
 	case s.Others == 0:
 		m.goOn(s)
 		return d, isolated
+	case m.leadsCrowd(s):
+		e := none
+		if now.Sub(m.company.began) >= settle {
+			d, e = m.gather(now, s)
+		}
+		d.Report.Expects = true // so that the member with the turn waits
+		return d, e
 	case m.hasTurn(now, s) && m.poll(now, s, &d):
 		return m.gather(now, s)
 	}
 	m.fetcher = fetcher{}
 	// While members keep arriving, their contacts tell the node all that it needs.
 	isUrgent := now == m.entered || (len(s.Members) == 0 && now == m.company.changed)
-	if d.Ask == 0 && m.search.polled == 0 && (isUrgent || now.Sub(m.company.changed) >= askMin) {
+	isQuiet := now.Sub(m.company.changed) >= m.pace && !s.Fetch.Receiving
+	if d.Ask == 0 && m.search.polled == 0 && (isUrgent || isQuiet) {
 		m.askSome(now, &d, isUrgent)
 	}
 	return d, none
@@ -123,6 +135,9 @@ func (m *Machine) expected(s *Sight, patient bool) error {
 // partial returns the error of a node that has not finished its initial sync, and has no source. why is what it
 // would say otherwise.
 func partial(s *Sight, why Error, patient bool) Error {
+	if why.Cause == nil && patient && s.hasUnknown() { // one of those may be a source
+		return Error{Cause: ErrStarting, Shows: why.Shows}
+	}
 	if why.Cause == nil || (!patient && s.Others > 0) {
 		why.Cause = ErrLost
 	}
@@ -133,6 +148,25 @@ func partial(s *Sight, why Error, patient bool) Error {
 	return why
 }
 
+// leadsCrowd reports whether the node's own seeds and a crowd of others have joined it, and all are new. It then counts as a
+// single seed, which asks nobody either. A member with data would have said so, when it joined or compared its digest.
+// Of two seeds that have joined each other, the one with the lower ID leads.
+func (m *Machine) leadsCrowd(s *Sight) bool {
+	seeds, joiners := 0, 0
+	for _, o := range s.Members {
+		isSeed := o.Seed || o.Contact
+		switch {
+		case o.Data != Searching, isSeed && (!o.Joiner || o.Expects), o.Contact && o.ID.Compare(m.id) < 0:
+			return false
+		case isSeed:
+			seeds++
+		case o.Joiner:
+			joiners++
+		}
+	}
+	return m.saved.State == Searching && joiners >= crowdMin && seeds > 0 && seeds >= s.Found().Answers
+}
+
 // hasTurn is step 2.
 func (m *Machine) hasTurn(now member.Time, s *Sight) bool {
 	b := &m.search
@@ -141,7 +175,7 @@ func (m *Machine) hasTurn(now member.Time, s *Sight) bool {
 	}
 	b.free = cmp.Or(b.free, now)
 	isOut := func(o Member) bool { return o.Data == Syncing && o.ID.Compare(m.id) < 0 && m.saved.State == Loaded }
-	b.turn = b.free.Add(time.Duration(s.Rank()-len(s.filter(isOut))) * turnLength)
+	b.turn = b.free.Add(time.Duration(s.Rank()-len(s.filter(isOut))) * turnLength * m.pace)
 	return now >= b.turn
 }
 

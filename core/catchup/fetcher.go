@@ -26,6 +26,8 @@ type Fetch struct {
 	// Held is set while the request waits for the end of a transfer of members. Sent is when it was sent.
 	Held bool
 	Sent member.Time
+	// Receiving is set during any transfer of members.
+	Receiving bool
 	// Declined is set if the member will not answer, since a transfer of members is arriving there.
 	Declined bool
 	// Delay is how long the node's last join has taken. An answer may take as long.

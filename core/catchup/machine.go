@@ -70,8 +70,9 @@ type Machine struct {
 
 	phase   phase
 	saved   Saved
-	entered member.Time // when the phase began
-	asked   member.Time // when members were last asked for their state, or the phase began
+	entered member.Time   // when the phase began
+	asked   member.Time   // when members were last asked for their state, or the phase began
+	pace    time.Duration // the least pause between questions: askMin, or as long as the join took
 	company company
 	fetcher fetcher
 	search  bootstrap // while it is searching
@@ -107,12 +108,13 @@ func New(begun member.Time, id member.NodeID, past Past) *Machine {
 	if saved.State == Loaded && !past.HasPeers && !past.HasFacts && !saved.Bootstrapped {
 		saved = Saved{}
 	}
-	return &Machine{id: id, hadPeers: past.HasPeers, phase: searching, saved: saved, entered: begun, asked: begun}
+	return &Machine{id: id, hadPeers: past.HasPeers, phase: searching, saved: saved, entered: begun, asked: begun, pace: askMin}
 }
 
 // Step decides. Call it when the sight may have changed, and at the [Machine.Deadline]. now must not go backwards.
 func (m *Machine) Step(now member.Time, s *Sight) Decision {
 	m.company.note(now, s.Others)
+	m.pace = min(max(s.Fetch.Delay, askMin), retryMax)
 	if s.Others > 0 {
 		m.saved.Bootstrapped = false
 	}
@@ -310,7 +312,7 @@ func (m *Machine) askSome(now member.Time, d *Decision, isUrgent bool) {
 // nextAsk returns when members may be asked again. The pause is half of the time since anything has changed.
 func (m *Machine) nextAsk() member.Time {
 	quiet := m.asked.Sub(max(m.entered, m.company.changed))
-	return m.asked.Add(min(max(quiet/2, askMin), retryMax))
+	return m.asked.Add(min(max(quiet/2, m.pace), retryMax))
 }
 
 // Deadline returns when a step may decide differently on the same sight.
@@ -320,7 +322,7 @@ func (m *Machine) Deadline(now member.Time) member.Time {
 		timers = append(timers, m.entered.Add(FactsAfter), m.entered.Add(Patience), m.search.turn)
 	}
 	if c := &m.company; m.phase != synced && c.count > 0 {
-		timers = append(timers, m.nextAsk(), c.changed.Add(settle), c.changed.Add(askMin), c.began.Add(retryMin), c.began.Add(Patience))
+		timers = append(timers, m.nextAsk(), c.changed.Add(settle), c.changed.Add(m.pace), c.began.Add(settle), c.began.Add(retryMin), c.began.Add(Patience))
 	}
 	next := member.Never
 	for _, at := range timers {

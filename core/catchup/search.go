@@ -23,6 +23,8 @@ type Seeds struct {
 
 // Found is what has become of the seeds and the former peers of a node.
 type Found struct {
+	// Answers is how many of their addresses have answered.
+	Answers int
 	// Seeded: a configured seed other than the node has an address, or may have one.
 	Seeded bool
 	// Nameless: the name of a seed does not exist. It may be misspelt, or not be published yet.
@@ -99,6 +101,12 @@ func (s *Search) OnAnswer(addr netip.AddrPort) {
 	}
 }
 
+// IsSeed reports whether an address is among the seeds.
+func (s *Search) IsSeed(addr netip.AddrPort) bool {
+	_, is := s.outcomes[addr]
+	return is
+}
+
 // OnUnreachable notes that a stream has failed, or was refused by the host.
 func (s *Search) OnUnreachable(addr netip.AddrPort, isRefused bool) (changed bool) {
 	if _, isSeed := s.outcomes[addr]; !isSeed {
@@ -129,14 +137,25 @@ func (s *Search) isLooking() bool { return !s.company || s.counts }
 
 // Found returns what the founding rule needs. It notes the live members among the seeds.
 func (s *Search) Found(known iter.Seq[census.Member]) Found {
+	open := 0
+	for _, o := range s.outcomes {
+		if o != answered {
+			open++
+		}
+	}
 	for m := range known {
-		if m.Standing == member.Present {
+		if open == 0 {
+			break
+		}
+		if o, isSeed := s.outcomes[m.Addr]; isSeed && o != answered && m.Standing == member.Present {
 			s.OnAnswer(m.Addr)
+			open--
 		}
 	}
 	return Found{
 		Seeded: s.seeds.Unresolved || len(s.seeds.Addrs) > len(s.seeds.Remembered), Nameless: s.seeds.Nameless, EmptyList: s.seeds.EmptyList, Met: s.met,
 		Silent: s.seeds.Unresolved || len(s.Silent()) > 0, Missing: len(s.unfound(known)) > 0,
+		Answers: len(s.outcomes) - open,
 	}
 }
 

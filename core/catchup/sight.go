@@ -28,8 +28,10 @@ type Member struct {
 	ID member.NodeID
 	Report
 	Heard member.Time // when that was
-	// Contact is set if it has answered a join of this node, and Near if it is in the same zone.
-	Contact, Near bool
+	// Contact is set if it has answered a join of this node, Joiner if it has joined here, and Near if it is in the same zone.
+	Contact, Joiner, Near bool
+	// Seed is set if its address is among the node's seeds.
+	Seed bool
 	// Wanted is set from when [Machine.Wants] has held for it until [Decision.Fetched] names it, or it has the same facts.
 	Wanted bool
 	// Weight is the highest that [Machine.Weigh] has returned for it.

@@ -332,7 +332,8 @@ func (f *Fetcher) Status(now member.Time) catchup.Fetch {
 	sender, coming := f.facts.Coming(now)
 	return catchup.Fetch{
 		Answered: isAnswered, Complete: f.stage == complete, Partial: len(f.missing) > 0,
-		Held: f.stage == wanted, Declined: f.declined && f.stage == awaitsEntries, Sent: f.began, Delay: f.delay, Sender: sender, Bytes: f.bytes,
+		Held: f.stage == wanted, Receiving: f.incoming.Busy(now),
+		Declined: f.declined && f.stage == awaitsEntries, Sent: f.began, Delay: f.delay, Sender: sender, Bytes: f.bytes,
 		Progress: f.progress, Arriving: coming > 0, Refuses: f.facts.HasRefused(),
 	}
 }

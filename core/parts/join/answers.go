@@ -38,6 +38,7 @@ func (j *Joiner) OnJoinAck(now member.Time, from effect.Peer, a *wire.JoinAck, w
 	j.out.Report(effect.Event{Kind: effect.JoinDone, ID: from.ID, Addr: ended.addr})
 	j.swim.DelayProbe(now)
 	j.node.OnJoined(now, from.ID, ended.took(now))
+	j.followNext(now)
 }
 
 // lacksContact reports whether a member has answered a referred join without the record of the contact. Then
@@ -67,16 +68,19 @@ func (j *Joiner) refusalBy(contact member.NodeID) string {
 
 // OnReferral goes on with a join at the member that a busy contact has named.
 func (j *Joiner) OnReferral(now member.Time, from effect.Peer, r *wire.Referral) {
-	if one := j.find(r.Seq); one != nil && !one.insists() {
+	if one := j.find(r.Seq); one != nil && !one.insists() && !one.waits() {
 		j.node.SendSignature(from)
 		j.follow(now, one, from.ID, r.Addr)
+		j.followNext(now)
 	}
 }
 
 // follow goes on with a join at the member that a node has named.
 func (j *Joiner) follow(now member.Time, one *attempt, by member.NodeID, addr netip.AddrPort) {
 	if one.referral == nil {
-		one.referral = &referral{by: by, took: now.Sub(one.asked)}
+		one.referral = &referral{by: by, addr: addr, count: 1, took: now.Sub(one.asked), waits: true}
+		one.renew(now)
+		return
 	}
 	if one.referral.count == ReferralsMax {
 		j.goBack(now, one)
@@ -85,6 +89,22 @@ func (j *Joiner) follow(now member.Time, one *attempt, by member.NodeID, addr ne
 	one.referral.addr = addr
 	one.referral.count++
 	j.ask(now, one)
+}
+
+// followNext follows one referral at a time. Busy seeds are mostly of one cluster, and each referral would cost a
+// handshake and the same view. So a join that waits is done if another has brought a view that lists its contact.
+func (j *Joiner) followNext(now member.Time) {
+	for _, one := range slices.Clone(j.open) {
+		if !one.waits() || j.lacksView || j.lacksContact(&one) || j.swim.IsGone(one.referral.by) {
+			continue
+		}
+		j.out.Report(effect.Event{Kind: effect.JoinDone, ID: one.referral.by, Addr: j.end(one.seq).addr})
+	}
+	isFollowing := slices.ContainsFunc(j.open, func(one attempt) bool { return one.insists() || (one.referral != nil && !one.waits()) })
+	if i := slices.IndexFunc(j.open, func(one attempt) bool { return one.waits() }); i >= 0 && !isFollowing {
+		j.open[i].referral.waits = false
+		j.ask(now, &j.open[i])
+	}
 }
 
 // goBack insists on an answer of the contact, under a number that no other member can answer.

@@ -48,6 +48,7 @@ type referral struct {
 	addr  netip.AddrPort
 	count int           // of the referrals that have led there
 	took  time.Duration // how long the contact took to send the first
+	waits bool          // it is not followed yet; see [Joiner.followNext]
 }
 
 // batchOf names a batch of a contact.
@@ -68,13 +69,18 @@ const (
 	LeadMax = 3 * time.Second
 )
 
-// at returns the address of the node that was asked last.
+// at returns the address of the node that was asked last; none if the join waits for another.
 func (one *attempt) at() netip.AddrPort {
-	if one.referral != nil {
+	switch {
+	case one.waits():
+		return netip.AddrPort{}
+	case one.referral != nil:
 		return one.referral.addr
 	}
 	return one.addr
 }
+
+func (one *attempt) waits() bool { return one.referral != nil && one.referral.waits }
 
 // took returns how long the contact and the node that was asked last have taken.
 func (one *attempt) took(now member.Time) time.Duration {
@@ -89,9 +95,13 @@ func (one *attempt) insists() bool { return one.seq&wire.Insisting != 0 }
 
 // renew gives the node that was asked last its whole time.
 func (one *attempt) renew(now member.Time) {
-	one.silence.Start(now, Timeout)
-	if one.referral != nil {
+	switch {
+	case one.waits():
+		one.silence.Stop()
+	case one.referral != nil:
 		one.silence.Start(now, min(ReferralTimeout+one.referral.took, Timeout))
+	default:
+		one.silence.Start(now, Timeout)
 	}
 }
 
@@ -107,6 +117,7 @@ func (j *Joiner) Start(now member.Time, addrs []netip.AddrPort, insist bool) {
 		j.open, j.lacksView = append(j.open, one), true
 	}
 	j.setJoining()
+	j.followNext(now)
 }
 
 // Contacts returns the addresses of the contacts whose joins are open.
@@ -152,7 +163,9 @@ func (j *Joiner) send(now member.Time, one *attempt) {
 func (j *Joiner) Repeat(now member.Time) {
 	j.missed = false
 	for i := range j.open {
-		j.send(now, &j.open[i])
+		if !j.open[i].waits() {
+			j.send(now, &j.open[i])
+		}
 	}
 }
 
@@ -180,6 +193,7 @@ func (j *Joiner) Fail(now member.Time, seq wire.Seq, e effect.Event) {
 		e.Addr = j.end(seq).addr
 		j.out.Report(e)
 	}
+	j.followNext(now)
 }
 
 // find returns the join with a number; nil if there is none.

@@ -77,6 +77,7 @@ type Loader struct {
 
 	peers        peers
 	hasLegacy    bool // a member of an earlier release may be live
+	referred     bool // see OnReferral
 	hasDatagrams bool // a member has told its state in one
 	size         stableSize
 	cursor       int            // the member that was considered last for a question

@@ -55,7 +55,10 @@ func (l *Loader) sight(now member.Time) *catchup.Sight {
 	for _, p := range l.peers.all {
 		if l.isCurrent(p) {
 			p.wanted = p.wanted && (p.state.Facts != s.Facts || s.Hidden)
-			s.Members = append(s.Members, p.member())
+			o := p.member()
+			addr, _ := l.swim.Addr(p.id)
+			o.Seed = l.search.IsSeed(addr)
+			s.Members = append(s.Members, o)
 		}
 	}
 	if l.hasLegacy {

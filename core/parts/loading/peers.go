@@ -19,6 +19,7 @@ type peer struct {
 	weight  catchup.Weight
 	cluster catchup.Founding // if it was of another cluster when they met
 	contact bool             // it has answered a join of this node
+	joiner  bool             // this node has answered a join of it
 	wanted  bool             // see [catchup.Member.Wanted]
 	asked   bool             // for its state
 	follows bool             // it is told when the state of this node changes
@@ -75,7 +76,7 @@ func (p *peer) take(now member.Time, s *wire.SyncState) {
 }
 
 func (p *peer) member() catchup.Member {
-	return catchup.Member{ID: p.id, Report: reportOf(p.state), Heard: p.heard, Contact: p.contact, Wanted: p.wanted, Weight: p.weight}
+	return catchup.Member{ID: p.id, Report: reportOf(p.state), Heard: p.heard, Contact: p.contact, Joiner: p.joiner, Wanted: p.wanted, Weight: p.weight}
 }
 
 func reportOf(s *wire.SyncState) catchup.Report {

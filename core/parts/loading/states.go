@@ -55,9 +55,18 @@ func (l *Loader) AddToJoinAnswer(now member.Time, to member.NodeID, serves bool)
 	l.addWithSize(wire.SyncContact, l.sizeBeforeJoin(to))
 	if !l.status.Settled {
 		p := l.peers.add(now, to)
-		p.follows = !l.report.Ready
+		p.joiner, p.follows = true, !l.report.Ready
 		p.question.Start(now, questionWait)
 		p.stream.Start(now, streamKept)
+	}
+}
+
+// OnReferral notes that a contact is too busy for a join. A starting node then forgets the sources that busy members have named,
+// and syncs from the member that answers in their place, or from a random one. Otherwise a whole crowd would fetch from one seed.
+func (l *Loader) OnReferral() {
+	if l.machine != nil && !l.machine.HasSynced() && !l.report.Lone && l.source.IsZero() {
+		l.referred = true
+		l.peers.remove(func(p *peer) bool { return !p.contact && p.state != nil && p.state.Ready })
 	}
 }
 
@@ -83,6 +92,9 @@ func (l *Loader) OnState(now member.Time, from effect.Peer, s *wire.SyncState) {
 			l.answer = reportOf(s)
 		}
 	case wire.SyncForwarded:
+		if l.referred && !l.machine.HasSynced() {
+			return
+		}
 		from = effect.Peer{ID: s.About}
 	}
 	if l.machine != nil && from.ID != l.id {
