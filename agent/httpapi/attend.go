@@ -224,8 +224,11 @@ func (w *callerWriter) begin(status int) error {
 	if w.status != 0 {
 		return nil
 	}
-	if c.reads && c.ended.Load() != nil {
-		return context.Canceled
+	if c.reads {
+		c.review() // the write that has woken the read may have changed its rights, and follow may come later
+		if c.ended.Load() != nil {
+			return context.Canceled
+		}
 	}
 	w.status = status
 	if st := c.standing.Load(); c.missed.Load() != nil && st.holder && !st.lenient && status != http.StatusForbidden && c.reads {

@@ -358,3 +358,19 @@ func TestTheServicesOfFilesNeedTheRightToReadAll(t *testing.T) {
 		}
 	}
 }
+
+func TestAReadThatAPolicyWakesIsAnsweredByThatPolicy(t *testing.T) {
+	a := ruledAgent(t, "a", tokens.Enforce, nil)
+	a.must("PUT", "/v1/kv/hidden", "x")
+	h := a.holderOf(readAll)
+	a.awaitOpen(0)
+	answer := a.block(h.secret, "/v1/kv/?recurse")
+	a.awaitOpen(1)
+	a.server.callers.mu.Lock()
+	clear(a.server.callers.open) // as if the review of all callers came late
+	a.server.callers.mu.Unlock()
+	a.setRules(h, `key "other" { policy = "read" }`)
+	if got := <-answer; got.status != http.StatusNotFound {
+		t.Errorf("got %d %s", got.status, got.text)
+	}
+}
