@@ -4,6 +4,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/hearsay-gossip/hearsay/core/congestion"
 	"github.com/hearsay-gossip/hearsay/member"
 )
 
@@ -90,7 +91,7 @@ func (f *fetcher) step(now member.Time, state Fetch, candidates []Member) (ask m
 		if state.Answered && state.Refuses && !state.Partial && !state.Arriving {
 			f.fruitless++
 		}
-		f.turn, *pause = f.turn+1, min(*pause*2, retryMax)
+		f.turn, *pause = f.turn+1, congestion.Backoff{First: *pause, Max: retryMax}.After(1)
 	}
 	f.source, f.asked = candidates[f.turn%len(candidates)].ID, now
 	return f.source, false

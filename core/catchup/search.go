@@ -138,8 +138,8 @@ func (s *Search) isLooking() bool { return !s.company || s.counts }
 // Found returns what the founding rule needs. It notes the live members among the seeds.
 func (s *Search) Found(known iter.Seq[census.Member]) Found {
 	open := 0
-	for _, o := range s.outcomes {
-		if o != answered {
+	for _, addr := range s.seeds.Addrs {
+		if s.outcomes[addr] != answered {
 			open++
 		}
 	}
@@ -155,7 +155,7 @@ func (s *Search) Found(known iter.Seq[census.Member]) Found {
 	return Found{
 		Seeded: s.seeds.Unresolved || len(s.seeds.Addrs) > len(s.seeds.Remembered), Nameless: s.seeds.Nameless, EmptyList: s.seeds.EmptyList, Met: s.met,
 		Silent: s.seeds.Unresolved || len(s.Silent()) > 0, Missing: len(s.unfound(known)) > 0,
-		Answers: len(s.outcomes) - open,
+		Answers: len(s.seeds.Addrs) - open,
 	}
 }
 
