@@ -209,6 +209,9 @@ func (c *agentCmd) Run(t *terminal, parsed *kong.Context) error {
 	// Neither an early reload nor a log whose reader has gone may end the agent. Commands of checks would inherit
 	// signal.Ignore.
 	hangups := make(chan os.Signal, 1)
+	if t.service != nil {
+		hangups = t.service.reloads
+	}
 	signal.Notify(hangups, syscall.SIGHUP)
 	signal.Notify(make(chan os.Signal, 1), syscall.SIGPIPE)
 	if os.Getenv("GOGC") == "" {
@@ -235,6 +238,7 @@ func (c *agentCmd) Run(t *terminal, parsed *kong.Context) error {
 	if err != nil {
 		return err
 	}
+	manager.isWindowsService = t.service != nil
 	var following sync.WaitGroup
 	defer following.Wait()
 	ended, end := context.WithCancel(context.Background())
@@ -276,6 +280,7 @@ func (c *agentCmd) Run(t *terminal, parsed *kong.Context) error {
 		if running.Swap(a) == nil {
 			go reloadOn(ended, hangups, manager, onHangup, cfg.Logger)
 			fmt.Fprintln(t.stdout, priority(t.stdout, slog.LevelInfo)+line)
+			t.service.onStarted(c.Data, cfg.Logger)
 		} else if err := cfg.OnReload(); err != nil { // cfg lacks what earlier reloads have changed
 			cfg.Logger.Warn("some settings were not reloaded", "err", err)
 		}
