@@ -73,9 +73,10 @@ func (m *Machine) startMachines(now Time) {
 		ID: cfg.ID, Epoch: cfg.Epoch, Anchor: cfg.Anchor, Cluster: cfg.Cluster, Out: &m.out,
 		Wall: cfg.Wall, PayloadMax: cfg.PayloadMax, State: cfg.Shared, Limits: cfg.SharedLimits,
 		Members: electorate, Alive: electorate.alive, Start: electorate.start, Fetches: func() bool { return m.loader.HasBegun() },
-		Thrifty: m.reached(congestion.Delayed), Wary: m.reached(congestion.Recovery), Rest: m.control.Rest,
+		Delayed: m.reached(congestion.Delayed), Recovering: m.reached(congestion.Recovery), Rest: m.control.Rest,
 		Flows:     func(id member.NodeID) bool { return m.swim.Supports(id, wire.FeatureFlow) },
 		Broadcast: func(now Time, e *facts.Entry) bool { return m.writes.AddShared(now, e) },
+		Withheld:  func() (uint64, bool) { return m.writes.Withheld() },
 		Arriving:  func(now Time) bool { return m.writes.Arriving(now) },
 	})
 	m.opinions = opinion.New(cfg.ID, &detector{swim: m.swim}, &m.out)
@@ -126,6 +127,7 @@ func (m *Machine) startParts(now Time, seq wire.Seq) {
 	})
 	m.confirm = confirm.New(confirm.Config{
 		ID: cfg.ID, Swim: m.swim, Facts: m.facts, Control: m.control, Out: out, Broadcasts: m.writes.Broadcasts(), Topic: writes.Topic,
+		Backlogged: m.writes.Backlogged, Hurry: m.writes.Hurry,
 	})
 	m.copies, m.holder = copies.New(copies.Config{
 		ID: cfg.ID, Disk: cfg.Disk, Members: m.swim, Writes: writeProgress{m.facts, m.confirm}, Congestion: m.control, Out: out,
@@ -200,12 +202,12 @@ func (n forMetaSync) OnRefused(owner member.NodeID) { n.m.fetch.Forgo(owner) }
 // forWrites implements [writes.Node].
 type forWrites struct{ m *Machine }
 
-func (n forWrites) OnWrite(now Time, seq uint64, bytes int, waits bool) {
-	n.m.confirm.OnWrite(now, seq, bytes, waits)
+func (n forWrites) OnWrite(now Time, seq uint64, bytes int) {
+	n.m.confirm.OnWrite(now, seq, bytes)
 }
 
-func (n forWrites) OnPublished(now Time, number uint64) {
-	n.m.confirm.OnPublished(number)
+func (n forWrites) OnPublished(now Time, number, upTo uint64) {
+	n.m.confirm.OnPublished(now, number, upTo)
 	n.m.copies.OnPublished(now)
 }
 
@@ -215,6 +217,7 @@ func (n forWrites) OnEpoch(now Time) {
 }
 
 func (n forWrites) OnEvent(now Time, e *Event) { n.m.confirm.OnBroadcastEvent(now, e) }
+func (n forWrites) Wall(now Time) int64        { return n.m.clocks.Wall(now) }
 func (n forWrites) UnderWay() bool             { return n.m.confirm.UnderWay() }
 func (n forWrites) HeldUntil() Time            { return n.m.copies.HeldUntil() }
 func (n forWrites) Laggards() []member.NodeID  { return n.m.confirm.Laggards() }

@@ -2,6 +2,7 @@ package sim_test
 
 import (
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 	"testing"
@@ -10,6 +11,7 @@ import (
 	"github.com/hearsay-gossip/hearsay/core"
 	"github.com/hearsay-gossip/hearsay/internal/lab/testsize"
 	"github.com/hearsay-gossip/hearsay/sim"
+	"github.com/hearsay-gossip/hearsay/view"
 )
 
 // slowLink is a link, and how much is to pass it.
@@ -101,7 +103,9 @@ func TestFactsPassASlowLinkOnce(t *testing.T) {
 			loaded := new(error)
 			lab.Start(far, 0).OnLoading(true, nil, func(err error) { *loaded = err })
 			lab.Advance(link.least() / 2)
-			if lag := lab.Node(far).Lag(); lag.Coming < link.values/4 || lag.Coming > link.values || lag.Members[0].Missing < lag.Coming || *loaded == nil {
+			lag := lab.Node(far).Lag()
+			namesSource := slices.ContainsFunc(lag.Members, func(m view.MemberLag) bool { return m.Missing >= lag.Coming })
+			if lag.Coming < link.values/4 || lag.Coming > link.values || !namesSource || *loaded == nil {
 				t.Errorf("halfway, %d of %d writes are said to be coming, and loading says %v", lag.Coming, link.values, *loaded)
 			}
 			lab.require(1.5, 1.3, lab.hasFacts)

@@ -52,6 +52,7 @@
 //
 //	exchange.go   finds out which writes a peer lacks: roots, slices and vectors
 //	answer.go     sends them, in ranges; package flow sets the size of each batch
+//	beside.go     asks other peers during a slow transfer
 //	audit.go      finds entries that should have been deleted
 //	absent.go     keeps what dead members have seen
 //	round.go      finds what all members have seen, and forgets it (collect.go)

@@ -21,7 +21,7 @@ import (
 // a hash of each slice, and the vectors have only the slices that differ.
 //
 // Many ranges come in batches, and the receiver asks for each batch with a new vector; see package
-// flow. Meanwhile it asks no other peer.
+// flow. Meanwhile it asks other peers only as type beside allows.
 type exchange struct {
 	cfg     *Config
 	clock   *clock
@@ -29,10 +29,11 @@ type exchange struct {
 	own     *own
 	keys    *keys
 	context *context
-	pace    *pace // slowed down when a peer lacks own writes
 
-	last     member.Time // when this node last began an exchange
+	last     member.Time  // when this node last began an exchange
+	putOff   effect.Timer // since a burst of broadcasts has first prevented one
 	served   served
+	beside   beside
 	outgoing flow.Sender
 	incoming flow.Receiver
 	buffer   []byte // reused for vectors and ranges
@@ -40,6 +41,10 @@ type exchange struct {
 
 // exchangeEvery is the least time between two exchanges that a node begins.
 const exchangeEvery = 250 * time.Millisecond
+
+// putOffMax is how long the broadcasts of one writer may keep a node from syncing with others. Chunks that have waited
+// for so long are no longer sent.
+const putOffMax = 5 * time.Second
 
 // roots returns the hashes of the writes that this node knows, and of what its keys hold.
 func (x *exchange) roots() wire.Roots {
@@ -78,11 +83,19 @@ func (x *exchange) mayAsk(now member.Time, id member.NodeID) bool {
 	if source, busy := x.incoming.Reliable(now); busy {
 		return source == id
 	}
-	return x.cfg.Arriving == nil || !x.cfg.Arriving(now)
+	if x.cfg.Arriving == nil || !x.cfg.Arriving(now) {
+		x.putOff.Stop()
+		return true
+	}
+	if x.putOff.Stopped() || now.Sub(x.putOff.End()) > putOffMax { // that was an earlier burst
+		x.putOff.Start(now, putOffMax)
+	}
+	return x.putOff.Due(now)
 }
 
 // onFlow handles a message about a transfer of writes, in either direction.
 func (x *exchange) onFlow(now member.Time, from effect.Peer, f *wire.Flow) {
+	x.beside.onFlow(now, from.ID, f)
 	switch {
 	case f.Stage == wire.FlowHeard || f.Stage == wire.FlowTaken:
 		x.outgoing.Receive(now, from.ID, f)
@@ -193,11 +206,7 @@ func (x *exchange) onVector(now member.Time, from effect.Peer, v *wire.Vector) {
 		case o.epoch == wire.PastEpoch && o.id == left: // the past epochs come first, then the past that ends them
 			continue
 		}
-		wasFull := a.full()
-		a.add(o, o.known.without(nil, theirs[o]))
-		if !wasFull && a.full() && o == x.own.origin && len(theirs[o]) > 0 && x.isBehind(now, theirs[o]) {
-			x.pace.slowDown(now)
-		}
+		a.add(o, x.offered(o, theirs[o]).without(nil, theirs[o]))
 	}
 	if a.most > 0 { // otherwise the vector was sent before the last batch had arrived
 		a.end()
@@ -218,14 +227,15 @@ func runsOf(e *wire.VectorEntry) runs {
 	return decodeRuns(known, e.Above)
 }
 
-// isBehind reports whether a peer lacks a write of this node that should have reached it by now.
-func (x *exchange) isBehind(now member.Time, theirs runs) bool {
-	const underWay = 2 * time.Second
-	first := x.own.known.without(nil, theirs)[0]
-	for e := range x.own.log.from(first.After + 1) {
-		if e.time != 0 { // the record of a replaced write has no time
-			return x.clock.wall(now).Millis()-e.time.Millis() > underWay.Milliseconds()
-		}
+// offered returns the writes of an origin that a peer may be sent. Nothing is withheld from a peer that lacks a write whose record is
+// gone, since it has to get the write that has replaced that one.
+func (x *exchange) offered(o *origin, theirs runs) runs {
+	if o != x.own.origin || x.cfg.Withheld == nil {
+		return o.known
 	}
-	return false
+	first, withholds := x.cfg.Withheld()
+	if !withholds || !o.recorded(o.known.upTo(first-1).without(nil, theirs)) {
+		return o.known
+	}
+	return o.known.upTo(first - 1)
 }

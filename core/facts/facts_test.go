@@ -391,17 +391,6 @@ func TestAWriterIsHeldBack(t *testing.T) {
 	}
 }
 
-// Writes that are still on their way do not slow their writer down.
-func TestWritesUnderWayAreNoLag(t *testing.T) {
-	r := newRig(1)
-	s := r.nodes[0]
-	s.put(r.now, Change{Key: "a"})
-	s.put(r.now, Change{Key: "b"})
-	if theirs := (runs{{To: 1}}); s.exchange.isBehind(r.now, theirs) || !s.exchange.isBehind(r.now.Add(3*time.Second), theirs) {
-		t.Error("the peer counts as behind at once, or not even after 3 s")
-	}
-}
-
 // The numbers of ended epochs do not count as missing writes.
 func TestEpochsAreNotMissing(t *testing.T) {
 	s := newRig(1).nodes[0]

@@ -17,7 +17,7 @@ type Limits struct {
 	// default half of Bytes. So a node that writes too much leaves room for the others.
 	OriginBytes int
 	// Rate is how fast a node may write, in bytes a second; default 16 MiB. In each second in which
-	// others cannot keep up, the node halves its rate. Afterwards the rate rises by a sixteenth of
+	// it has a lasting backlog of some MiB, the node halves its rate. Afterwards the rate rises by a sixteenth of
 	// the limit a second.
 	Rate int
 	// PeerRate is how much a peer that catches up may be sent, in bytes a second; default 128 MiB.

@@ -54,8 +54,10 @@ func (p *pace) admit(now member.Time, size int) bool {
 	return true
 }
 
-// slowDown halves the rate, at most once a second. It is called when a peer lacks more writes of
-// this node than fit into one answer.
+// SlowDown tells the store that its writes pile up, since the network does not carry them.
+func (s *Store) SlowDown(now member.Time) { s.writer.pace.slowDown(now) }
+
+// slowDown halves the rate, at most once a second.
 func (p *pace) slowDown(now member.Time) {
 	if now >= p.halveAfter {
 		p.raiseAfter, p.halveAfter = now.Add(time.Second), now.Add(time.Second)

@@ -191,19 +191,8 @@ func (s *Store) Compare(now member.Time, with effect.Peer) { s.exchange.begin(no
 // OnDifference begins an exchange with a peer that knows other writes, unless they may be on their way.
 func (s *Store) OnDifference(now member.Time, with effect.Peer) { s.exchange.onDifference(now, with) }
 
-// AskBeside asks a peer for the writes in its vector, although a transfer from another member is under way. It
-// does so only if they are fewer than half of what that member has left to send. Then the peer waits for it, too, so the slow link
-// is not that of this node.
-func (s *Store) AskBeside(now member.Time, peer effect.Peer, v wire.Vector) {
-	source, left := s.Coming(now)
-	left /= 2
-	for _, gap := range s.Gaps(v) {
-		left -= min(left, gap.To-gap.After)
-	}
-	if left > 0 && source != peer.ID {
-		s.exchange.sendVector(peer, false, allSlices)
-	}
-}
+// AskBeside asks a peer for the writes that are missing, although a transfer from another member is under way; see type beside.
+func (s *Store) AskBeside(now member.Time, peer effect.Peer) { s.exchange.askBeside(now, peer) }
 
 // OnLevel notes that all is here that some peer has. Readers then do not wait for the end of a slow transfer.
 func (s *Store) OnLevel(now member.Time) {
@@ -262,7 +251,7 @@ func (s *Store) OnFlow(now member.Time, from effect.Peer, f *wire.Flow) {
 	s.exchange.onFlow(now, from, f)
 	isLast := f.Stage == wire.FlowSent && f.Left == 0
 	switch source, busy := s.exchange.incoming.Reliable(now); {
-	case f.Stage == wire.FlowComing && busy && source == from.ID:
+	case f.Stage == wire.FlowComing && busy && source == from.ID && (from.Lane == effect.Stream || s.Holding()): // a reminder begins no hold
 		s.readers.hold(now, from.ID)
 	case isLast && from.ID == s.readers.from:
 		s.readers.release()

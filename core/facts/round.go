@@ -117,7 +117,7 @@ func (r *round) tick(now member.Time) {
 // yields reports whether the round waits for repairs, since the network has lately been congested. It waits
 // for yieldMax at most, since on some networks that is always so.
 func (r *round) yields(now member.Time) bool {
-	if !r.cfg.Wary(now) {
+	if !r.cfg.Recovering(now) {
 		r.yielded = 0
 		return false
 	}

@@ -105,3 +105,6 @@ func decodeRuns(s runs, l wire.Runs) runs {
 	}
 	return s
 }
+
+// upTo returns the numbers that are not above one.
+func (s runs) upTo(last uint64) runs { return s.without(nil, runs{{After: last, To: wire.SeqMax}}) }

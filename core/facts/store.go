@@ -38,6 +38,9 @@ type Config struct {
 	// Broadcast sends a write of this node to all members. If it reports false, or is nil, the
 	// write travels as a rumor.
 	Broadcast func(now member.Time, e *Entry) bool
+	// Withheld returns the first write of this node that anti-entropy should leave to Broadcast, along with all later
+	// ones. Otherwise the members would fetch a backlog all at once. It may be nil.
+	Withheld func() (first uint64, any bool)
 	// Members says which members must have seen a deletion before it can be forgotten. If it is
 	// nil, deletions are never forgotten.
 	Members Members
@@ -53,8 +56,8 @@ type Config struct {
 	Flows func(member.NodeID) bool
 	// Arriving reports whether a burst of broadcasts, which may hold writes, is arriving. It may be nil.
 	Arriving func(member.Time) bool
-	// Thrifty reports whether the network is congested, and Wary whether it lately was. Nil: it never is.
-	Thrifty, Wary func(member.Time) bool
+	// Delayed reports whether the network is congested, and Recovering whether it lately was. Nil: it never is.
+	Delayed, Recovering func(member.Time) bool
 	// Rest returns the least pause between two exchanges that congestion asks for. Nil: there is none.
 	Rest func(member.Time) time.Duration
 	// Fetches reports whether the caller chooses the source of the first facts, by [Store.AskFirst]. Nil: the contact is asked.
@@ -120,8 +123,8 @@ func New(now member.Time, cfg Config) *Store {
 	if cfg.Rest == nil {
 		cfg.Rest = func(member.Time) time.Duration { return 0 }
 	}
-	if cfg.Wary == nil {
-		cfg.Wary = func(member.Time) bool { return false }
+	if cfg.Recovering == nil {
+		cfg.Recovering = func(member.Time) bool { return false }
 	}
 	cfg.Limits.setDefaults()
 	if cfg.PayloadMax == 0 {
@@ -160,8 +163,8 @@ func (s *Store) connect(now member.Time) {
 		pace: newPace(now, cfg.Limits.Rate),
 	}
 	s.exchange = exchange{
-		cfg: cfg, drops: drops, clock: &s.clock, own: &s.own, keys: &s.keys, context: &s.context, pace: &s.writer.pace,
-		outgoing: flow.Sender{Subject: wire.FlowFacts, Thrifty: cfg.Thrifty, Out: cfg.Out, Flows: cfg.Flows}, incoming: flow.Receiver{Out: cfg.Out},
+		cfg: cfg, drops: drops, clock: &s.clock, own: &s.own, keys: &s.keys, context: &s.context,
+		outgoing: flow.Sender{Subject: wire.FlowFacts, Delayed: cfg.Delayed, Out: cfg.Out, Flows: cfg.Flows}, incoming: flow.Receiver{Out: cfg.Out},
 	}
 	s.audit = audit{cfg: cfg, own: &s.own, keys: &s.keys, context: &s.context, readers: &s.readers, writer: &s.writer}
 	s.round = round{cfg: cfg, clock: &s.clock, keys: &s.keys, context: &s.context, absent: absent{context: &s.context}}
@@ -345,10 +348,10 @@ func (s *Store) Gaps(v wire.Vector) iter.Seq2[wire.Ref, wire.Run] {
 	}
 }
 
-// AppendOwn appends a [wire.Vector] that names all writes of this node in its present epoch.
-func (s *Store) AppendOwn(b []byte) []byte {
+// AppendOwn appends a [wire.Vector] that names the writes of this node in its present epoch, up to one.
+func (s *Store) AppendOwn(b []byte, upTo uint64) []byte {
 	var v wire.Vector
-	v.SetEntries(appendVector(nil, s.own.ref, s.own.known))
+	v.SetEntries(appendVector(nil, s.own.ref, s.own.known.upTo(upTo)))
 	return wire.Append(b, &v)
 }
 

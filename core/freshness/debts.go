@@ -77,14 +77,15 @@ func (l *Ledger) reviewDebts(now member.Time) {
 	}
 }
 
-// askFor asks for the writes of the oldest debt only, since several answers would fill a slow link with
-// copies. During a transfer it asks a peer whose vector is new: an old one understates how much that has.
+// askFor asks for the writes of one debt only, since several answers would fill a slow link with copies. That is the
+// oldest one. But its peer may be a slow writer, and so may the sender of a transfer. Then the others are asked beside it.
 func (l *Ledger) askFor(now member.Time, d *debt) {
 	switch loading := l.cfg.Node.Loading(now, Facts); {
 	case !loading && d == l.debts[0]:
 		l.cfg.Node.AskFacts(now, d.peer)
-	case loading && now.Sub(d.asOf) < l.periods(3)/2 && !l.isCatchingUp(now, Facts):
-		l.cfg.Node.AskBeside(now, d.peer, d.vector)
+	case l.isCatchingUp(now, Facts):
+	case loading, now.Sub(l.debts[0].since) >= l.status.Grace:
+		l.cfg.Node.AskBeside(now, d.peer)
 	}
 }
 

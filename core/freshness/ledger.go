@@ -29,8 +29,8 @@ type Node interface {
 	AskMetadata(now member.Time, owner member.NodeID, overdue bool)
 	// AskFacts asks a peer for the writes of facts that are missing.
 	AskFacts(now member.Time, peer member.NodeID)
-	// AskBeside does so during a transfer from another member, if the vector of the peer shows that to be slow.
-	AskBeside(now member.Time, peer member.NodeID, vector []byte)
+	// AskBeside does so while this node waits for the writes of another member.
+	AskBeside(now member.Time, peer member.NodeID)
 	// OnSurePeer notes the answer of a member that is sure of its data, and reports whether the census may change.
 	OnSurePeer() (changed bool)
 	// AskAnybody pings some member, whose answer may be evidence; AskLastHeard one that was running a moment ago.

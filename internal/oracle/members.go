@@ -178,7 +178,7 @@ func (o *Oracle) stayCurrent(group []int) {
 		}
 		switch {
 		case o.except(ArrivesInPart, o.arrivesInPart(group)), o.lenient(ReplacedPart, o.partMayBeReplaced(group)),
-			o.lenient(DeletedGap, o.gapMayBeDeleted(group)), o.except(SlowSource, o.waitsForSlowSource(i, group)):
+			o.lenient(DeletedGap, o.gapMayBeDeleted(group)):
 			if r.stale != 0 {
 				o.countUndecided(-1)
 			}
@@ -294,16 +294,6 @@ func (o *Oracle) gapMayBeDeleted(group []int) bool {
 		}
 	}
 	return false
-}
-
-// waitsForSlowSource reports whether a node is receiving from a slow writer, and lacks a write of its own group that most
-// of that have. It need not ask them meanwhile, and then has to say that it is stale.
-func (o *Oracle) waitsForSlowSource(node int, group []int) bool {
-	isSource := func(i int) bool { return o.receives(node, o.nodes[i].run) }
-	return slices.ContainsFunc(o.running(), isSource) && slices.ContainsFunc(o.store.all, func(w *Write) bool {
-		have := o.where(func(i int) bool { return slices.Contains(group, i) && o.Knows(i, w) })
-		return slices.Contains(group, w.by.node) && 2*len(have) >= len(group) && o.lacks(o.nodes[node].run, w)
-	})
 }
 
 // isSlowWrite reports whether a write was made during the present fault, by a process outside a group that the group still hears.

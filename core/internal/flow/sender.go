@@ -13,9 +13,9 @@ import (
 // Sizes of batches, in bytes. A batch may exceed its size by one value.
 const (
 	// batchLeast is the least answer that counts as a batch. Smaller ones cost little if they are
-	// sent twice, unless the network is congested. Then it is batchLeastThrifty, about a packet.
+	// sent twice, unless the network is congested. Then it is batchLeastDelayed, about a packet.
 	batchLeast        = wire.FrameTarget / 2
-	batchLeastThrifty = 1024
+	batchLeastDelayed = 1024
 	batchMin          = wire.FrameTarget
 	// BatchFirst is the size of the first batch. It holds the records of 3,000 members.
 	BatchFirst = 8 * wire.FrameTarget
@@ -43,8 +43,8 @@ type Sender struct {
 	Out     *effect.Out
 	// Flows reports whether a peer is known to take part in flow control. If it is nil, none is.
 	Flows func(member.NodeID) bool
-	// Thrifty reports whether the network is congested. If it is nil, it never is.
-	Thrifty func(member.Time) bool
+	// Delayed reports whether the network is congested. If it is nil, it never is.
+	Delayed func(member.Time) bool
 
 	transfers []*transfer
 	batches   uint64      // so far
@@ -123,8 +123,8 @@ func (s *Sender) Answered(now member.Time, to effect.Peer, first, size int, left
 
 // least returns the size from which an answer counts as a batch.
 func (s *Sender) least(now member.Time) int {
-	if s.Thrifty != nil && s.Thrifty(now) {
-		return batchLeastThrifty
+	if s.Delayed != nil && s.Delayed(now) {
+		return batchLeastDelayed
 	}
 	return batchLeast
 }

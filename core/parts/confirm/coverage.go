@@ -16,13 +16,15 @@ import (
 // coverage records which members have the shared facts that this node wrote. It learns that from
 // the receipts of broadcasts, and from members that know the same writes as this node.
 type coverage struct {
-	swim    *swim.Machine
-	control *congestion.Control
+	swim       *swim.Machine
+	control    *congestion.Control
+	backlogged func() bool
 	// pending are the writes of this node that some live member may lack, oldest first. If there
 	// are too many, the oldest ones are in backlog.
 	pending []ownWrite
 	backlog backlog
 	last    uint64 // number of the last write of this node in its epoch; 0: none
+	sent    uint64 // number of the last one that no longer waits to be broadcast
 	count   int    // how many writes this node has made in its epoch
 	// floor is a write up to which receipts vouch for all live members, except the laggards and those that
 	// receipts have left out; see shownBy.
@@ -48,7 +50,6 @@ type coverage struct {
 type ownWrite struct {
 	seq       uint64 // of its dot
 	broadcast uint64 // number of the broadcast that carries it; 0: none
-	waits     bool   // it waits to be broadcast
 	confirmed bool   // by its receipt, all members have it but the laggards
 	bytes     int32
 	at        member.Time
@@ -101,35 +102,40 @@ const away = ^uint64(0)
 // half moves to the backlog.
 const pendingMax = 4096
 
-// noteWrite notes a write of this node, its size, and whether it waits to be broadcast.
-func (c *coverage) noteWrite(now member.Time, seq uint64, bytes int, waits bool) {
+// noteWrite notes a write of this node and its size.
+func (c *coverage) noteWrite(now member.Time, seq uint64, bytes int) {
 	if len(c.pending) == pendingMax {
 		c.moveToBacklog(pendingMax / 2)
 	}
 	c.last = seq
 	c.count++
-	c.pending = append(c.pending, ownWrite{seq: seq, waits: waits, bytes: int32(bytes), at: now, reached: 1})
+	c.pending = append(c.pending, ownWrite{seq: seq, bytes: int32(bytes), at: now, reached: 1})
 }
 
-// noteBroadcast notes the number of the broadcast that carries the writes that waited for one.
-func (c *coverage) noteBroadcast(number uint64) {
-	for i := range c.pending {
-		if w := &c.pending[i]; w.waits {
-			w.broadcast, w.waits = number, false
-		}
+// noteBroadcast notes the number of the broadcast that carries the waiting writes up to one.
+func (c *coverage) noteBroadcast(number, upTo uint64) {
+	waiting := c.above(c.sent)
+	for i := range len(waiting) - len(c.above(upTo)) {
+		waiting[i].broadcast = number
 	}
+	c.sent = upTo
 }
 
 // awaitsBroadcast reports whether a write waits to be broadcast.
-func (c *coverage) awaitsBroadcast(seq uint64) bool {
-	i, found := slices.BinarySearchFunc(c.pending, seq, func(w ownWrite, seq uint64) int { return cmp.Compare(w.seq, seq) })
-	return found && c.pending[i].waits
+func (c *coverage) awaitsBroadcast(seq uint64) bool { return seq > c.sent && seq <= c.last }
+
+// lastAdmitted returns the number of the last write that does not wait for room in the network.
+func (c *coverage) lastAdmitted() uint64 {
+	if c.backlogged() {
+		return c.sent
+	}
+	return c.last
 }
 
 // underWay reports whether there are writes that were sent, and that some live member other than a laggard may lack.
 func (c *coverage) underWay() bool {
 	open := c.aboveFloor()
-	firstSent := len(open) > 0 && !open[0].waits
+	firstSent := len(open) > 0 && open[0].seq <= c.sent
 	return c.floor < c.backlog.last || firstSent
 }
 
@@ -143,8 +149,11 @@ func (c *coverage) bytesUnderWay() int {
 }
 
 // aboveFloor returns the pending writes that are above the floor.
-func (c *coverage) aboveFloor() []ownWrite {
-	i, _ := slices.BinarySearchFunc(c.pending, c.floor+1, func(w ownWrite, seq uint64) int { return cmp.Compare(w.seq, seq) })
+func (c *coverage) aboveFloor() []ownWrite { return c.above(c.floor) }
+
+// above returns the pending writes that follow one.
+func (c *coverage) above(seq uint64) []ownWrite {
+	i, _ := slices.BinarySearchFunc(c.pending, seq+1, func(w ownWrite, seq uint64) int { return cmp.Compare(w.seq, seq) })
 	return c.pending[i:]
 }
 
@@ -343,7 +352,7 @@ func (c *coverage) noteDifference(now member.Time, id member.NodeID, mine, their
 // confirm notes that a member has all writes of this node up to the one with number own.
 func (c *coverage) confirm(now member.Time, id member.NodeID, own uint64) {
 	c.changes++
-	if own == c.last && !c.control.Slow(now, id) {
+	if own == c.last && c.control.Pace(now, id) != congestion.Slow {
 		c.removeLaggard(id)
 	}
 	a := c.peers[id]
@@ -465,7 +474,7 @@ func (c *coverage) lastWrite() uint64 { return c.last }
 
 // reset begins a new epoch of this node, in which its writes are numbered anew.
 func (c *coverage) reset() {
-	*c = coverage{swim: c.swim, control: c.control, durations: c.durations, inStep: c.inStep, changes: c.changes}
+	*c = coverage{swim: c.swim, control: c.control, backlogged: c.backlogged, durations: c.durations, inStep: c.inStep, changes: c.changes}
 	c.changes++
 	for i := 1; i < c.swim.Len(); i++ {
 		if id := c.swim.IDOf(i); c.swim.IsGone(id) {

@@ -114,9 +114,10 @@ func (q *inquiry) ask(now member.Time) {
 		return
 	}
 	q.asked = slices.DeleteFunc(q.asked, func(a asked) bool { return now.Sub(a.at) >= inquiryTimeout })
-	seq, _, err := q.broadcasts.Ask(now, broadcast.Query{Topic: q.topic, Payload: q.facts.AppendOwn(nil), Timeout: inquiryTimeout})
+	upTo := q.coverage.lastAdmitted()
+	seq, _, err := q.broadcasts.Ask(now, broadcast.Query{Topic: q.topic, Payload: q.facts.AppendOwn(nil, upTo), Timeout: inquiryTimeout})
 	if err == nil { // otherwise too much is under way, and the next query will do
-		q.asked = append(q.asked, asked{seq, q.coverage.lastWrite(), now})
+		q.asked = append(q.asked, asked{seq, upTo, now})
 	}
 }
 
@@ -186,7 +187,7 @@ func (q *inquiry) onAnswer(now member.Time, e *effect.Event) {
 	if q.coverage.isBackSince(e.ID, a.at) { // an earlier process may have answered
 		return
 	}
-	if now.Sub(a.at) < bound(q.control.Overall().Mean, 0) && !q.control.Slow(now, e.ID) {
+	if now.Sub(a.at) < bound(q.control.Overall().Mean, 0) && q.control.Pace(now, e.ID) != congestion.Slow {
 		q.coverage.removeLaggard(e.ID)
 	}
 	q.coverage.confirm(now, e.ID, a.own)

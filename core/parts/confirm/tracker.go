@@ -12,7 +12,7 @@ import (
 	"github.com/hearsay-gossip/hearsay/wire"
 )
 
-// Config has what a [Tracker] needs. All fields are required. It needs nothing of other parts.
+// Config has what a [Tracker] needs. All fields are required.
 type Config struct {
 	ID      member.NodeID
 	Swim    *swim.Machine
@@ -22,6 +22,10 @@ type Config struct {
 	// Broadcasts is the machine that carries the writes. Queries about them use it too, under Topic.
 	Broadcasts *broadcast.Machine
 	Topic      string
+	// Backlogged reports whether writes wait for room in the network.
+	Backlogged func() bool
+	// Hurry sends them without regard to that; see [Wait.Last].
+	Hurry func()
 }
 
 // Tracker follows the writes of this node to its members. Writes are named by their numbers in the present epoch.
@@ -29,6 +33,7 @@ type Tracker struct {
 	coverage coverage
 	inquiry  inquiry
 	waits    confirmations
+	hurry    func()
 
 	unsettled bool   // members have changed in this step
 	reviewed  uint64 // the version of coverage at the last Review
@@ -36,7 +41,7 @@ type Tracker struct {
 
 // New returns the tracker of a node that has made no write.
 func New(cfg Config) *Tracker {
-	t := &Tracker{coverage: coverage{swim: cfg.Swim, control: cfg.Control}}
+	t := &Tracker{coverage: coverage{swim: cfg.Swim, control: cfg.Control, backlogged: cfg.Backlogged}, hurry: cfg.Hurry}
 	t.inquiry = inquiry{
 		id: cfg.ID, topic: cfg.Topic, swim: cfg.Swim, facts: cfg.Facts, broadcasts: cfg.Broadcasts, control: cfg.Control,
 		coverage: &t.coverage, out: cfg.Out,
@@ -46,15 +51,23 @@ func New(cfg Config) *Tracker {
 }
 
 // Add begins a wait. It may end at once.
-func (t *Tracker) Add(now member.Time, w *Wait) { t.waits.add(now, w) }
-
-// OnWrite notes a write of this node, its size, and whether it waits to be broadcast.
-func (t *Tracker) OnWrite(now member.Time, seq uint64, bytes int, waits bool) {
-	t.coverage.noteWrite(now, seq, bytes, waits)
+func (t *Tracker) Add(now member.Time, w *Wait) {
+	if w.Last {
+		t.hurry()
+	}
+	t.waits.add(now, w)
 }
 
-// OnPublished notes the number of the broadcast that carries the writes that waited for one.
-func (t *Tracker) OnPublished(number uint64) { t.coverage.noteBroadcast(number) }
+// OnWrite notes a write of this node, which waits to be broadcast, and its size.
+func (t *Tracker) OnWrite(now member.Time, seq uint64, bytes int) {
+	t.coverage.noteWrite(now, seq, bytes)
+}
+
+// OnPublished notes the number of the broadcast that carries the waiting writes up to one; 0 if anti-entropy will.
+func (t *Tracker) OnPublished(now member.Time, number, upTo uint64) {
+	t.waits.onSent(now, upTo)
+	t.coverage.noteBroadcast(number, upTo)
+}
 
 // OnBroadcastEvent takes a receipt, a query or an answer from [Config.Broadcasts]. Receipts and answers must be
 // of the present epoch.

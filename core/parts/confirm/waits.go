@@ -17,14 +17,16 @@ import (
 type Wait struct {
 	// Then, if set, is called in the step that sets Done. It may read members, and must not step the machine.
 	Then func()
+	// Last says that this node is about to leave, so its writes no longer give way to those of others.
+	Last bool
 
 	Done bool
 	// Lacking are the members that are alive or suspect, and not known to show all of those writes.
 	Lacking []member.NodeID
 
 	upTo    uint64 // number of the last write
-	paced   bool   // it waits for half of the members, also if they are laggards; see outruns
 	began   member.Time
+	sent    member.Time // when its last write got room in the network; began if it did not have to wait
 	timeout effect.Timer
 }
 
@@ -56,8 +58,6 @@ const (
 	confirmTrips   = 12
 	confirmByte    = time.Microsecond
 	confirmWaitMax = 10 * time.Second
-	// aheadMax is how many bytes of writes most members may lack before their writer is slowed down: one full window.
-	aheadMax = 64 << 10
 	// A receipt is late after receiptWait, receiptTrips round trips, and receiptShare for each member. It takes
 	// two or three round trips, and a question costs three times as many packets as a write.
 	receiptWait  = 50 * time.Millisecond
@@ -73,15 +73,12 @@ func bound(roundTrip time.Duration, bytes int) time.Duration {
 // add begins a wait.
 func (cs *confirmations) add(now member.Time, w *Wait) {
 	c := cs.coverage
-	*w = Wait{Then: w.Then, upTo: c.lastWrite(), began: now}
+	*w = Wait{Then: w.Then, upTo: c.lastWrite(), began: now, sent: now}
 	if cs.lostWrites.Running(now) {
 		w.end(cs.lacking(away))
 		return
 	}
 	until := now.Add(bound(cs.control.Overall().Mean, c.bytesUnderWay()))
-	if cs.outruns(now) {
-		w.paced, until = true, now.Add(confirmWaitMax)
-	}
 	if n := len(cs.waiting); n > 0 {
 		until = max(until, cs.waiting[n-1].timeout.Deadline())
 	}
@@ -90,33 +87,30 @@ func (cs *confirmations) add(now member.Time, w *Wait) {
 	cs.settle(now)
 }
 
-// outruns reports whether this node writes more than the network carries: a queue stands, and most members are laggards that
-// lack much. To go on without them would spare nobody, and the client would only speed up.
-func (cs *confirmations) outruns(now member.Time) bool {
+// onSent lets the time of the waits begin anew whose writes have waited for room in the network until now.
+func (cs *confirmations) onSent(now member.Time, upTo uint64) {
 	c := cs.coverage
-	if 2*len(c.laggards) <= cs.swim.Live() || !cs.control.Queued(now) {
-		return false
+	if !c.backlogged() {
+		return
 	}
-	shown, bytes := cs.shownByHalf(), 0
-	for _, w := range c.pending {
-		if w.seq > shown && now.Sub(w.at) >= confirmWait {
-			bytes += int(w.bytes)
+	for _, w := range cs.waiting {
+		if w.upTo > c.sent && w.upTo <= upTo {
+			w.sent = now
+			w.timeout.Set(min(now.Add(bound(cs.control.Overall().Mean, c.bytesUnderWay())), w.began.Add(confirmWaitMax)))
 		}
 	}
-	return bytes > aheadMax
+	c.changes++
 }
 
-// shownByHalf returns up to which number at least half of the other live members show the writes of this node.
-func (cs *confirmations) shownByHalf() uint64 {
-	var shown []uint64
-	for id := range cs.swim.Others() {
-		shown = append(shown, cs.coverage.shownBy(id))
+// isHeld reports whether a write of a wait has yet to get room in the network. That is no fault of any member.
+func (cs *confirmations) isHeld(w *Wait) bool { return w.upTo > cs.coverage.lastAdmitted() }
+
+// endOf returns when a wait ends at the latest.
+func (cs *confirmations) endOf(w *Wait) member.Time {
+	if cs.isHeld(w) {
+		return w.began.Add(confirmWaitMax)
 	}
-	if len(shown) == 0 {
-		return cs.coverage.lastWrite()
-	}
-	slices.Sort(shown)
-	return shown[len(shown)/2]
+	return w.timeout.Deadline()
 }
 
 func (w *Wait) end(lacking []member.NodeID) {
@@ -148,8 +142,8 @@ func (cs *confirmations) settle(now member.Time) {
 	var behind []member.NodeID // lack some write; found once for all waits
 	ended := 0
 	for _, w := range cs.waiting {
-		unfinished := w.upTo > awaited || (w.paced && w.upTo > cs.shownByHalf())
-		if unfinished && w.timeout.Running(now) {
+		held := cs.isHeld(w) // also if all members are laggards, or the client would only speed up
+		if (w.upTo > awaited || held) && now < cs.endOf(w) {
 			break
 		}
 		var lacking []member.NodeID
@@ -158,15 +152,24 @@ func (cs *confirmations) settle(now member.Time) {
 				behind = cs.lacking(c.lastWrite())
 			}
 			lacking = slices.DeleteFunc(slices.Clone(behind), func(id member.NodeID) bool { return c.shownBy(id) >= w.upTo })
-			cs.warned = now
-			c.addLaggards(lacking)
 		}
-		c.raiseFloor(w.upTo) // each member shows the writes, or is a laggard
+		if !held {
+			cs.leaveOut(now, lacking, w.upTo)
+		}
 		w.end(lacking)
 		ended++
 	}
 	cs.waiting = slices.Delete(cs.waiting, 0, ended)
 	cs.seen = c.version()
+}
+
+// leaveOut makes laggards of the members that lack the writes up to a number. All others show those.
+func (cs *confirmations) leaveOut(now member.Time, lacking []member.NodeID, upTo uint64) {
+	if len(lacking) > 0 {
+		cs.warned = now
+		cs.coverage.addLaggards(lacking)
+	}
+	cs.coverage.raiseFloor(upTo)
 }
 
 // shown returns up to which number the writes of this node are shown by the members that are waited for, and by all
@@ -205,8 +208,8 @@ func (cs *confirmations) askDue() member.Time {
 	if cs.warned > asked && len(cs.coverage.laggards) > 0 {
 		due = asked.Add(inquiryPause + time.Duration(live)*inquiryShare)
 	}
-	if len(cs.waiting) > 0 {
-		began := cs.waiting[0].began
+	if len(cs.waiting) > 0 && !cs.isHeld(cs.waiting[0]) {
+		began := cs.waiting[0].sent
 		last := max(began, asked)
 		trips := receiptTrips*cs.control.Overall().Mean + time.Duration(live)*receiptShare
 		due = min(due, last.Add(max(receiptWait+trips, last.Sub(began))))
@@ -221,11 +224,11 @@ func (cs *confirmations) deadline() member.Time {
 	if len(cs.waiting) == 0 {
 		return cs.askDue()
 	}
-	return min(cs.askDue(), cs.waiting[0].timeout.Deadline())
+	return min(cs.askDue(), cs.endOf(cs.waiting[0]))
 }
 
 func (cs *confirmations) tick(now member.Time) {
-	if len(cs.waiting) > 0 && cs.waiting[0].timeout.Due(now) {
+	if len(cs.waiting) > 0 && now >= cs.endOf(cs.waiting[0]) {
 		cs.prolong()
 		cs.coverage.readReceipts(now, cs.broadcasts.Awaited) // they may tell who need not be named
 		cs.settle(now)
@@ -254,9 +257,13 @@ func (cs *confirmations) onLate(now member.Time) {
 		cs.leaveOutSlow(now)
 		cs.settle(now)
 	}
-	ask := slices.ContainsFunc(c.laggards, func(id member.NodeID) bool { return !cs.control.Slow(now, id) && !cs.control.Silent(id) })
+	ask := slices.ContainsFunc(c.laggards, func(id member.NodeID) bool {
+		return cs.control.Pace(now, id) != congestion.Slow && cs.control.Timeouts(id) == 0
+	})
 	if !ask && len(cs.waiting) > 0 {
-		lost := func(id member.NodeID) bool { return !cs.control.Stalls(now, id) && (!known || cs.control.Silent(id)) }
+		lost := func(id member.NodeID) bool {
+			return cs.control.Pace(now, id) == congestion.Prompt && (!known || cs.control.Timeouts(id) > 0)
+		}
 		nobodyTells := !known && !cs.inquiry.covers(now, cs.waiting[0].upTo)
 		ask = nobodyTells || slices.ContainsFunc(cs.holdingUp(), lost)
 	}
@@ -280,9 +287,9 @@ func (cs *confirmations) leaveOutSlow(now member.Time) {
 	}
 	for _, id := range late {
 		switch {
-		case cs.control.Slow(now, id):
+		case cs.control.Pace(now, id) == congestion.Slow:
 			c.addLaggards([]member.NodeID{id})
-		case !cs.control.Silent(id) && !cs.swim.Busy(now, id) && cs.control.Spend(now, congestion.Repair):
+		case cs.control.Timeouts(id) == 0 && !cs.swim.Busy(now, id) && cs.control.Spend(now, congestion.Repair):
 			cs.swim.Ping(id, effect.Datagram)
 		}
 	}

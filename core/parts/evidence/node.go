@@ -127,10 +127,9 @@ func (n ledgerNode) AskFacts(now member.Time, peer member.NodeID) {
 	n.facts.OnDifference(now, effect.Peer{ID: peer, Addr: addr})
 }
 
-func (n ledgerNode) AskBeside(now member.Time, peer member.NodeID, vector []byte) {
-	var v wire.Vector
-	if addr, known := n.swim.Addr(peer); known && v.Decode(vector) == nil {
-		n.facts.AskBeside(now, effect.Peer{ID: peer, Addr: addr}, v)
+func (n ledgerNode) AskBeside(now member.Time, peer member.NodeID) {
+	if addr, known := n.swim.Addr(peer); known {
+		n.facts.AskBeside(now, effect.Peer{ID: peer, Addr: addr})
 	}
 }
 

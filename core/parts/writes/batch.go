@@ -27,14 +27,14 @@ const (
 	publishPause    = 5 * time.Millisecond
 	publishPauseMax = time.Second
 	PublishBurst    = 20
-	// batchMax is the size at which a batch takes no more values. Writes that do not fit travel as
-	// rumors and by anti-entropy.
+	// batchMax is the size at which a batch takes no more values.
 	batchMax = 128 << 10
 	// writeHead is the most that an encoded write takes beside its key, value and signature.
 	writeHead = 72
 	// broadcastMax is the largest payload of one broadcast: a full batch, the largest value, and
 	// the deletions that go with it.
-	broadcastMax = batchMax + wire.SharedValueMax + 64<<10
+	broadcastMax = batchMax + wire.SharedValueMax + deletionsMax
+	deletionsMax = 64 << 10
 )
 
 // newBatch returns an empty batch, whose broadcasts begin as the given content does.

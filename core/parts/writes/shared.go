@@ -1,55 +1,175 @@
 package writes
 
 import (
+	"strings"
+	"time"
+
+	"github.com/hearsay-gossip/hearsay/core/effect"
 	"github.com/hearsay-gossip/hearsay/core/facts"
 	"github.com/hearsay-gossip/hearsay/member"
 )
 
-// AddShared adds a write of a shared fact to the batch, which the next Publish publishes if it is due. So
-// writes that are made together arrive together. It reports false if the batch is full. A
-// deletion goes into the batch exactly if the value before it did: a register deletes its former
-// value right after it has written the new one, and both must arrive together.
-func (w *Broadcaster) AddShared(now member.Time, e *facts.Entry) bool {
-	if !e.Deleted() {
-		if w.sharedBatch.full() {
-			w.publishShared(now)
-		}
-		w.full = w.sharedBatch.full()
-	}
-	size := len(e.Key()) + len(e.Value())
-	fits := !w.full && w.sharedBatch.size()+writeHead+size <= broadcastMax
-	w.node.OnWrite(now, e.Dot().Seq, writeHead+size, fits)
-	if fits {
-		w.sharedBatch.content = e.AppendWrite(w.sharedBatch.begun(size))
-	}
-	return fits
+// shared is the way of this node's KV writes into the network. They wait in the backlog until the window admits them.
+type shared struct {
+	backlog backlog
+	window  window
+	batch   batch // has content only while it is being published
+	blocked bool  // the window had no room, and no receipt has come since
+	late    bool  // the broadcast machine had none
+
+	// review runs from when the window is first full until the backlog is empty. reviewed is the last write that there was
+	// at its last start.
+	review   effect.Timer
+	reviewed uint64
+	stall    stall
 }
 
-// publishShared publishes the writes of shared facts that wait, if that is due.
+const (
+	reviewEvery = time.Second
+	// obsoleteMin is the least backlog for which it pays to skip replaced values.
+	obsoleteMin = 64 << 10
+)
+
+// AddShared adds a write of a shared fact to the backlog. The next Publish sends what is due, so writes that are made
+// together arrive together. It reports false if the write should also travel as a rumor: a revocation must not wait for an import.
+func (w *Broadcaster) AddShared(now member.Time, e *facts.Entry) bool {
+	w.shared.backlog.add(e)
+	w.node.OnWrite(now, e.Dot().Seq, sizeOf(e))
+	return !w.Backlogged() || !strings.HasPrefix(e.Key(), facts.InternalPrefix)
+}
+
+// Hurry opens the window for good, since this node is about to leave. What it has not sent by then is lost.
+func (w *Broadcaster) Hurry() {
+	w.shared.window.open = true
+	w.shared.blocked = false
+}
+
+// Backlogged reports whether writes of shared facts wait for room in the window.
+func (w *Broadcaster) Backlogged() bool { return !w.shared.review.Stopped() }
+
+// Withheld implements [facts.Config.Withheld].
+func (w *Broadcaster) Withheld() (first uint64, any bool) {
+	switch s := &w.shared; {
+	case !w.Backlogged() || s.window.open:
+		return 0, false
+	case len(s.window.flights) > 0:
+		return s.window.flights[0].first, true
+	default:
+		return s.backlog.entries[0].Dot().Seq, true
+	}
+}
+
+// onReceipt takes the receipt of any broadcast of this node.
+func (s *shared) onReceipt(now member.Time, e *effect.Event) {
+	if s.window.onReceipt(now, e) {
+		s.stall.progress = now
+	}
+	s.stall.onReceipt(now, e, &s.window.trip)
+	s.blocked = false
+}
+
+// publishShared publishes the batches that are due and have room.
 func (w *Broadcaster) publishShared(now member.Time) {
-	if now < w.sharedDue() {
+	s := &w.shared
+	s.window.trip.onSample(w.control.Overall().Mean)
+	if now >= s.window.deadline() {
+		s.window.tick(now)
+		s.blocked = false
+	}
+	for due := now >= w.batchDue(); due; due = len(s.backlog.entries) > 0 && !s.blocked && !s.late {
+		w.publishBatch(now)
+	}
+	switch {
+	case len(s.backlog.entries) == 0:
+		s.review.Stop()
+	case !w.Backlogged():
+		if s.blocked || s.late {
+			s.stall, s.reviewed = stall{progress: now}, 0
+			s.review.Start(now, reviewEvery)
+		}
+	case s.stall.isProven(now):
+		s.window.flights = nil
+		w.handOver(now)
+	case s.review.Due(now):
+		w.reviewBacklog(now)
+	case now >= s.stall.probeDue(&s.window):
+		s.stall.sent = now
+		s.stall.probe, _, _ = w.broadcasts.PublishContent(now, s.batch.begun(0), 0) // without room, the next probe will do
+	}
+}
+
+// publishBatch publishes the next batch, or sets blocked or late.
+func (w *Broadcaster) publishBatch(now member.Time) {
+	s := &w.shared
+	entries, bytes := s.backlog.next(s.window.batchSize(now))
+	first := entries[0].Dot().Seq
+	s.blocked = !s.window.admits(now, bytes)
+	if w.Backlogged() && !s.window.open && s.window.trip.drain.Due(now) {
+		entries, bytes = nil, 0 // the probe
+		s.blocked = len(s.window.flights) > 0
+	}
+	if s.blocked {
 		return
 	}
-	seq, ok := w.sharedBatch.publish(now, w.broadcasts, w.pause())
-	w.late = !ok
-	if ok {
-		w.full = false
-		w.node.OnPublished(now, seq)
+	s.batch.content = s.batch.begun(bytes)
+	for _, e := range entries {
+		s.batch.content = e.AppendWrite(s.batch.content)
+	}
+	number, ok := s.batch.publish(now, w.broadcasts, w.pause())
+	s.batch.content, s.late = nil, !ok
+	if !ok {
+		return
+	}
+	s.window.onSent(now, flight{broadcast: number, first: first, bytes: bytes})
+	if bytes > 0 {
+		w.node.OnPublished(now, number, entries[len(entries)-1].Dot().Seq)
+		s.backlog.remove(len(entries), bytes)
 	}
 }
 
-// sharedDue returns when to publish writes of shared facts: at once if the batch is full. The pace applies
-// only while an earlier write is under way.
+// reviewBacklog looks at a backlog that has lasted since the last review. A large one slows down the application.
+func (w *Broadcaster) reviewBacklog(now member.Time) {
+	s := &w.shared
+	entries := s.backlog.entries
+	lasts := entries[0].Dot().Seq <= s.reviewed
+	s.reviewed = entries[len(entries)-1].Dot().Seq
+	s.review.Start(now, reviewEvery)
+	if lasts && s.backlog.bytes > writesBytes {
+		w.facts.SlowDown(now)
+	}
+	if lasts && s.backlog.bytes > obsoleteMin && s.backlog.isObsolete(w.facts) {
+		w.handOver(now)
+	}
+}
+
+// handOver leaves the backlog to anti-entropy, which finds paths that broadcasts lack, and skips replaced values.
+func (w *Broadcaster) handOver(now member.Time) {
+	s := &w.shared
+	w.node.OnPublished(now, 0, s.backlog.entries[len(s.backlog.entries)-1].Dot().Seq)
+	*s = shared{window: s.window, batch: s.batch}
+}
+
+// sharedDue returns when publishShared has something to do.
 func (w *Broadcaster) sharedDue() member.Time {
-	due := w.sharedBatch.due()
-	if due == member.Never || w.late {
-		return due
+	s := &w.shared
+	if !w.Backlogged() {
+		return w.batchDue()
 	}
-	if w.sharedBatch.full() {
+	return min(w.batchDue(), s.window.deadline(), s.review.Deadline(), s.stall.probeDue(&s.window))
+}
+
+// batchDue returns when to publish the next batch: at once if it is full, or has had to wait for the window. The pace
+// applies only while an earlier write is under way.
+func (w *Broadcaster) batchDue() member.Time {
+	switch s := &w.shared; {
+	case len(s.backlog.entries) == 0 || s.blocked:
+		return member.Never
+	case s.late:
+		return s.batch.paced
+	case w.Backlogged() || s.backlog.bytes >= batchMax:
 		return 0
+	case w.node.UnderWay():
+		return max(s.batch.paced, w.node.HeldUntil())
 	}
-	if !w.node.UnderWay() {
-		due = 0
-	}
-	return max(due, w.node.HeldUntil())
+	return w.node.HeldUntil()
 }

@@ -16,10 +16,10 @@ import (
 
 // Node is what a [Broadcaster] needs of other parts.
 type Node interface {
-	// OnWrite notes a write of a shared fact, its size, and whether it waits to be broadcast.
-	OnWrite(now member.Time, seq uint64, bytes int, waits bool)
-	// OnPublished notes the number of the broadcast that carries the writes that waited for one.
-	OnPublished(now member.Time, number uint64)
+	// OnWrite notes a write of a shared fact, which waits to be broadcast, and its size.
+	OnWrite(now member.Time, seq uint64, bytes int)
+	// OnPublished notes the number of the broadcast that carries the waiting writes up to one; 0 if anti-entropy will.
+	OnPublished(now member.Time, number, upTo uint64)
 	// OnEvent takes a query of another member, or a receipt or an answer for the present epoch of this node.
 	OnEvent(now member.Time, e *effect.Event)
 	// OnEpoch notes that the writes of this node are numbered anew.
@@ -28,6 +28,8 @@ type Node interface {
 	UnderWay() bool
 	// HeldUntil returns until when writes of shared facts wait for others that will share their syncs; 0 if they do not.
 	HeldUntil() member.Time
+	// Wall returns the time of the cluster, in nanoseconds since 1970.
+	Wall(now member.Time) int64
 	// Laggards returns the members for which receipts do not wait.
 	Laggards() []member.NodeID
 
@@ -57,10 +59,8 @@ type Broadcaster struct {
 	out        effect.Out   // the packets and events of the broadcast machine
 	epoch      member.Epoch // of this node
 
-	sharedBatch   batch // writes of shared facts
+	shared        shared
 	metadataBatch metadataBatch
-	full          bool   // the last value did not fit into sharedBatch
-	late          bool   // sharedBatch was due, but earlier broadcasts left no room for it
 	malformed     uint64 // broadcasts that could not be decoded
 
 	// Reused.
@@ -97,7 +97,8 @@ func New(now member.Time, cfg Config) *Broadcaster {
 		return coming > 0
 	}
 	w.broadcasts = broadcast.New(now, b)
-	w.sharedBatch = newBatch(wire.Content{Topic: []byte(Topic)})
+	w.shared.window.wall = w.node.Wall
+	w.shared.batch = newBatch(wire.Content{Topic: []byte(Topic)})
 	// Writes of metadata are ordered, since a member can apply one only after the previous one.
 	w.metadataBatch.batch = newBatch(wire.Content{Topic: []byte(metaTopic), Ordered: true})
 	return w
@@ -137,6 +138,9 @@ func (w *Broadcaster) Flush(now member.Time) { w.broadcasts.Flush(now) }
 func (w *Broadcaster) DeliverEvents(now member.Time) {
 	for i := range w.out.Events {
 		e := &w.out.Events[i]
+		if e.Kind == effect.ReceiptUpdated && e.Epoch == w.epoch {
+			w.shared.onReceipt(now, e)
+		}
 		if e.Kind == effect.QueryReceived || e.Epoch == w.epoch { // in another epoch, the number belongs to another broadcast
 			w.node.OnEvent(now, e)
 		}
@@ -210,8 +214,7 @@ func (w *Broadcaster) Fill(to *effect.Out, payloadMax int) {
 // SetEpoch begins a new epoch of this node, in which its writes are numbered anew.
 func (w *Broadcaster) SetEpoch(now member.Time, epoch member.Epoch) {
 	if epoch != w.epoch {
-		w.epoch, w.full, w.late = epoch, false, false
-		w.sharedBatch.content = nil
+		w.epoch, w.shared = epoch, shared{batch: w.shared.batch, window: window{wall: w.node.Wall}}
 		w.metadataBatch.empty()
 		w.node.OnEpoch(now)
 		w.broadcasts.SetEpoch(now, epoch)

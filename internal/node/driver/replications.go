@@ -71,7 +71,7 @@ func (s *spreading) add(call chan struct{}) {
 	s.waiting = append(s.waiting, call)
 	s.look()
 	if len(s.waiting) > 0 {
-		s.Step(new(core.Confirm))
+		s.Step(&core.Confirm{Last: true})
 	}
 }
 

@@ -1,0 +1,57 @@
+package writes
+
+import (
+	"time"
+
+	"github.com/hearsay-gossip/hearsay/core/effect"
+	"github.com/hearsay-gossip/hearsay/member"
+)
+
+// minTrip is the round trip without the queue that writes cause. It falls with any shorter sample, and rises only by a
+// test, as in BBR's ProbeRTT: a writer whose window has stopped growing lets it drain, and sends probes, which are empty batches. A delay
+// that remains is that of the route or of foreign traffic, and to send less would not help.
+type minTrip struct {
+	value time.Duration // 0: unknown
+	drain effect.Timer  // from when it is due, a backlog waits for the probes
+
+	probes int           // of this drain that were late
+	least  time.Duration // the shortest of those
+}
+
+const (
+	// drainEvery is by the cluster's clock, so that all writers drain at once and none measures the queue of another.
+	drainEvery = 4 * time.Second
+	// The value rises after probesLate probes in a row that were late by more than probeSlack, while their delay did not fall.
+	probesLate = 3
+	probeSlack = 15 * time.Millisecond
+)
+
+// onSample takes a round trip that may include a queue.
+func (m *minTrip) onSample(d time.Duration) {
+	if m.value == 0 || d < m.value {
+		m.value = d
+	}
+}
+
+// doubt schedules a drain. wall is in nanoseconds since 1970.
+func (m *minTrip) doubt(now member.Time, wall int64) {
+	m.drain.Hasten(now.Add(drainEvery - time.Duration(wall)%drainEvery))
+}
+
+// isPrompt reports whether a probe has passed no queue.
+func (m *minTrip) isPrompt(took time.Duration) bool { return took <= m.value+m.value/4+probeSlack }
+
+// onProbe takes the time of a probe.
+func (m *minTrip) onProbe(took time.Duration) {
+	if m.probes == 0 || took < m.least*3/4 {
+		m.probes, m.least = 0, took
+	}
+	m.probes++
+	m.least = min(m.least, took)
+	switch {
+	case m.isPrompt(took):
+		*m = minTrip{value: min(m.value, took)}
+	case m.probes == probesLate:
+		*m = minTrip{value: m.least}
+	}
+}

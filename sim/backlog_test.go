@@ -1,0 +1,146 @@
+package sim
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/hearsay-gossip/hearsay/core"
+	"github.com/hearsay-gossip/hearsay/core/facts"
+	"github.com/hearsay-gossip/hearsay/member"
+)
+
+// putMany writes values at once, as Facts.Put does without Confirm, and returns the last key.
+func putMany(t *testing.T, c *Cluster, node, count, size int) (last string) {
+	t.Helper()
+	value := strings.Repeat("x", size)
+	for i := range count {
+		last = fmt.Sprintf("many/%d/%d", node, i)
+		w := &core.Write{Change: facts.Change{Key: last, Value: value}}
+		c.Step(node, w)
+		if w.Err != nil {
+			t.Fatal(w.Err)
+		}
+	}
+	return last
+}
+
+// showKey returns a condition that holds when all the nodes show a key.
+func showKey(c *Cluster, nodes []int, key string) func() bool {
+	return func() bool {
+		return !slices.ContainsFunc(nodes, func(i int) bool { return shownAt(c, i, key) == "" })
+	}
+}
+
+func requireCurrent(t *testing.T, c *Cluster, nodes []int) {
+	t.Helper()
+	for _, i := range nodes {
+		if f := c.Machine(i).Freshness(); f.Age(member.Time(c.Clock(i))) > 0 {
+			t.Fatalf("seed %d, at %v: n%d is stale: %+v", c.seed, c.Now(), i, f)
+		}
+	}
+}
+
+// behindOneLink returns six nodes that share 2 Mbit/s. A megabyte takes 20 s to reach all of them.
+func behindOneLink(t *testing.T, seed uint64) (*Cluster, []int) {
+	t.Helper()
+	c, all := formed(t, 6, seed), span(0, 6)
+	c.ShareLink(all, Link{Bandwidth: 250_000, Queue: 2 * time.Second})
+	return c, all
+}
+
+func TestABacklogDelaysNoOtherWriter(t *testing.T) {
+	for seed, size := range []int{300, 5000} {
+		c, all := behindOneLink(t, uint64(seed))
+		began, last := c.Now(), putMany(t, c, 5, 1_000_000/size, size)
+		for i := range 15 {
+			c.Run(time.Second)
+			if took, lacking := confirmed(t, c, i%5, fmt.Sprint("k", i), "1"); took > time.Second || lacking != nil {
+				t.Fatalf("beside values of %d bytes, write %d takes %v, and %v lack it", size, i, took, lacking)
+			}
+			requireCurrent(t, c, span(0, 5))
+		}
+		until(t, c, began+32*time.Second-c.Now(), "the backlog has arrived", showKey(c, all, last))
+	}
+}
+
+func TestAWriteBehindABacklogWaitsForItsTurn(t *testing.T) {
+	c, _ := behindOneLink(t, 1)
+	putMany(t, c, 5, 500, 500)
+	if took, lacking := confirmed(t, c, 5, "k", "1"); lacking != nil {
+		t.Errorf("after %v, %v are lacking", took, lacking)
+	}
+}
+
+func TestARevocationOvertakesABacklog(t *testing.T) {
+	c, all := behindOneLink(t, 1)
+	putMany(t, c, 5, 2000, 500)
+	c.Run(time.Second)
+	putAndConfirm(c, 5, facts.InternalPrefix+"revoked", "1")
+	until(t, c, 5*time.Second, "all show it", showKey(c, all, facts.InternalPrefix+"revoked"))
+}
+
+func TestReplacedValuesOfABacklogAreSkipped(t *testing.T) {
+	c, all := behindOneLink(t, 1)
+	for range 500 {
+		putMany(t, c, 5, 1, 5000)
+	}
+	putAndConfirm(c, 5, "last", "1")
+	until(t, c, 8*time.Second, "all show the last write", showKey(c, all, "last"))
+}
+
+func TestABacklogWaitsOnlyForBandwidth(t *testing.T) {
+	for name, test := range map[string]struct {
+		trouble func(*Cluster)
+		within  time.Duration
+	}{
+		"none":          {func(*Cluster) {}, 200 * time.Millisecond},
+		"slow member":   {func(c *Cluster) { c.SetLink(5, Link{Bandwidth: 125_000}) }, 5 * time.Second},
+		"frozen member": {func(c *Cluster) { c.Pause(5) }, 5 * time.Second},
+		"longer route":  {func(c *Cluster) { c.SetNetwork(Network{Latency: 40 * time.Millisecond}) }, 10 * time.Second},
+	} {
+		t.Run(name, func(t *testing.T) {
+			c := formed(t, 6, 1)
+			test.trouble(c)
+			until(t, c, test.within, "the backlog has arrived", showKey(c, span(0, 5), putMany(t, c, 0, 300, 10_000)))
+		})
+	}
+}
+
+func TestANodeThatLeavesSendsItsBacklogAtOnce(t *testing.T) {
+	c := formed(t, 3, 1)
+	c.SetNetwork(Network{Latency: 40 * time.Millisecond})
+	last := putMany(t, c, 0, 200, 1000)
+	c.Step(0, &core.Confirm{Last: true})
+	until(t, c, time.Second, "the backlog has arrived", showKey(c, span(0, 3), last))
+}
+
+// n0 misses the broadcasts of n1 while it gets the writes of n4, in small batches or in one long transfer.
+func TestASlowWriterKeepsNobodyFromSyncing(t *testing.T) {
+	for _, size := range []int{500, 300_000} {
+		c := formed(t, 5, 1)
+		c.SetLink(4, Link{Bandwidth: 32_000, Queue: 200 * time.Millisecond})
+		putMany(t, c, 4, 900_000/size, size)
+		for i := range 10 {
+			c.Run(4 * time.Second)
+			key := fmt.Sprint("k", i)
+			c.Cut(span(1, 5), []int{0})
+			c.After(300*time.Millisecond, func() { c.Mend(span(2, 5), []int{0}) })
+			putAndConfirm(c, 1, key, strings.Repeat("y", 2000))
+			until(t, c, 4*time.Second, "the healthy members show "+key, showKey(c, span(0, 4), key))
+		}
+	}
+}
+
+func TestTheLastSurvivorHasNoBacklog(t *testing.T) {
+	c := formed(t, 2, 1)
+	c.Kill(1)
+	putMany(t, c, 0, 20, 500) // nothing confirms these, so a drain becomes due
+	c.Run(2 * time.Minute)
+	putMany(t, c, 0, 20, 5000)
+	if took, _ := confirmed(t, c, 0, "k", "1"); took > 0 {
+		t.Errorf("a write takes %v", took)
+	}
+}
