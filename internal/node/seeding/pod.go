@@ -11,7 +11,7 @@ import (
 // each name and type, and SRV records list the same pods. A pod that has not joined therefore asks for these, too, but
 // not before they are likely to be right. See ADR 39.
 var freshQuestions = []struct {
-	after  time.Duration // since the first round
+	after  time.Duration // since the start of the node
 	prefix string
 }{
 	{2 * time.Second, ""},
@@ -23,25 +23,35 @@ const cacheMax = time.Minute
 
 // podSearch says which of the freshQuestions a pod asks.
 type podSearch struct {
-	began    member.Time // when the first round ended; member.Never before that, and outside of pods
-	prefixes []string    // of the questions that have become due
+	answered  bool     // a node has let this one join
+	resolving bool     // the lookups of a round are under way
+	prefixes  []string // of the questions that have become due
 }
 
-// next returns when another question is due; member.Never if none is left.
-func (p *podSearch) next() member.Time {
-	if p.began == member.Never || len(p.prefixes) == len(freshQuestions) {
+// due returns when to ask another question; member.Never if none is left or needed.
+func (p *podSearch) due() member.Time {
+	if p.answered || len(p.prefixes) == len(freshQuestions) {
 		return member.Never
 	}
-	return p.began.Add(freshQuestions[len(p.prefixes)].after)
+	return member.Time(0).Add(freshQuestions[len(p.prefixes)].after)
 }
 
-// ask returns the prefixes for a round. A node that has joined repeats its questions, so that it keeps
-// their addresses, and adds none.
-func (p *podSearch) ask(now member.Time, joined bool) []string {
-	if !joined && now >= p.next() && p.next() != member.Never {
+// next returns when a round begins that is planned for some time. A new question does not wait for the joins of the
+// last round, since those at pods that are gone take ten seconds. Lookups never overlap.
+func (p *podSearch) next(planned member.Time) member.Time {
+	if p.resolving {
+		return member.Never
+	}
+	return min(planned, p.due())
+}
+
+// begin returns the prefixes for a round. It repeats earlier questions, so that the node keeps their addresses.
+func (p *podSearch) begin(now member.Time) []string {
+	p.resolving = true
+	if due := p.due(); due != member.Never && now >= due {
 		p.prefixes = append(p.prefixes, freshQuestions[len(p.prefixes)].prefix)
 	}
-	if len(p.prefixes) == 0 || now.Sub(p.began) > cacheMax {
+	if now.Sub(0) > cacheMax {
 		return nil
 	}
 	return p.prefixes

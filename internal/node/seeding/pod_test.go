@@ -94,3 +94,19 @@ func TestOnlyAListWithThePodItselfReplacesAnother(t *testing.T) {
 		}
 	}
 }
+
+func TestAPodAsksAgainWithoutWaitingForSilentAddressesUntilOneAnswers(t *testing.T) {
+	s := search(t, Config{Seeds: []string{"peers"}, InPod: true})
+	s.Begin()
+	if s.Next() != member.Never {
+		t.Error("a round begins during a lookup")
+	}
+	s.Resolved(found([]netip.AddrPort{addr("10.0.0.8:7946"), addr("10.0.0.9:7946")}))
+	if after := s.Next().Sub(0); after != 2*time.Second {
+		t.Errorf("the next question is due after %v", after)
+	}
+	s.LedOn(addr("10.0.0.8:7946"))
+	if s.Next() != member.Never {
+		t.Error("a pod that has joined asks another question")
+	}
+}

@@ -118,7 +118,6 @@ const (
 // New returns a search that begins at once, or never if there are no seeds.
 func New(c Config) (*Search, error) {
 	s := &Search{Config: c, next: member.Never, listed: len(c.Seeds), ledBack: make(map[netip.AddrPort]member.Time)}
-	s.pod.began = member.Never
 	for i, text := range slices.Concat(c.Seeds, c.Peers) {
 		one, err := resolve.ParseSeed(text, c.Port)
 		if err != nil {
@@ -140,12 +139,16 @@ func New(c Config) (*Search, error) {
 	return s, nil
 }
 
-// Next returns when to begin the next round. During a round it returns member.Never.
+// Next returns when to begin the next round. During a round it returns member.Never, unless a pod has a new question.
 func (s *Search) Next() member.Time {
+	next := s.next
 	if s.next != member.Never && len(s.silent()) > 0 {
-		return min(s.next, s.ended.Add(silentEvery))
+		next = min(next, s.ended.Add(silentEvery))
 	}
-	return s.next
+	if s.InPod && len(s.Seeds) > 0 && !s.stopped {
+		return s.pod.next(next)
+	}
+	return next
 }
 
 func (s *Search) silent() []netip.AddrPort {
@@ -159,7 +162,10 @@ func (s *Search) silent() []netip.AddrPort {
 // cluster: a thousand nodes would exceed the rate limit of a cloud's API.
 func (s *Search) Begin() []resolve.Seed {
 	s.begun, s.next = s.Next(), member.Never
-	prefixes := s.pod.ask(s.begun, s.joined)
+	var prefixes []string
+	if s.InPod {
+		prefixes = s.pod.begin(s.begun)
+	}
 	own := slices.Collect(maps.Keys(s.Own))
 	inCluster := s.joined && s.Machine.Live() > 1
 	seeds := make([]resolve.Seed, len(s.seeds))
@@ -209,7 +215,10 @@ func (s *Search) Doubt() string {
 func (s *Search) LedBack(now member.Time, addr netip.AddrPort) { s.ledBack[addr] = now }
 
 // LedOn notes that an address has led to another node.
-func (s *Search) LedOn(addr netip.AddrPort) { delete(s.ledBack, addr) }
+func (s *Search) LedOn(addr netip.AddrPort) {
+	delete(s.ledBack, addr)
+	s.pod.answered = true
+}
 
 // IsOwn reports whether an address is that of the node, or led to it when it was last tried.
 func (s *Search) IsOwn(addr netip.AddrPort) bool {
@@ -249,6 +258,7 @@ func (s *Search) Resolved(res resolve.Resolution) (others, contacts []netip.Addr
 		}
 	}
 	s.resolved, s.lookup = true, describe(resolve.WithoutOutput(res.Errs))
+	s.pod.resolving = false
 	s.lookups = allFound
 	for i, err := range res.Errs {
 		outcome := allFound
@@ -368,10 +378,6 @@ func (s *Search) Asked(now member.Time, errs []error) {
 		wait = IntervalAlone
 	}
 	s.next = now.Add(wait/2 + rand.N(wait))
-	if s.InPod && !s.joined {
-		s.pod.began = min(s.pod.began, now)
-		s.next = min(s.next, max(now, s.pod.next()))
-	}
 }
 
 // describe returns the texts of all errors, each once and in alphabetical order.
