@@ -19,6 +19,9 @@ import (
 // so long that even in a large cluster one agent usually writes before the next looks.
 const sweepPause = 10 * time.Minute
 
+// extendWait bounds the second wait for the disk.
+const extendWait = 2 * time.Second
+
 // extend removes the expiry from the revocation of a token. It does not wait again for the members that have just been late.
 func (s *Store) extend(ctx context.Context, accessor string) error {
 	key := acl.RevokedKey + accessor
@@ -28,8 +31,13 @@ func (s *Store) extend(ctx context.Context, accessor string) error {
 		return nil
 	}
 	r.Extended = true
-	_, err := s.facts.Put(ctx, key, r.Record())
-	return err
+	if _, err := s.facts.Put(ctx, key, r.Record()); err != nil {
+		return err
+	}
+	ctx, cancel := context.WithTimeout(ctx, extendWait)
+	defer cancel()
+	_ = s.cfg.Save(ctx) // the receipt of the revocation has told of a disk that fails
+	return nil
 }
 
 // sweep revokes the [acl.Directory.LateTokens] from time to time, until ctx ends.
