@@ -23,7 +23,7 @@ type place struct {
 	rule  advertise.Rule
 	addr  netip.AddrPort
 	leads bool      // whether other hosts can reach addr, as far as this one can tell
-	uses4 bool      // this node or another member has been seen at an IPv4 address
+	uses4 bool      // this node or most members have been seen at an IPv4 address
 	next  core.Time // when to look again; never while that is under way, or if the address cannot change
 }
 
@@ -41,13 +41,18 @@ func (p *place) look(now core.Time) {
 	})
 }
 
-// sees4 reports whether this node, or a random live member, is reached over IPv4.
+// sees4 reports whether this node, or each of several random live members, is reached over IPv4.
 func (p *place) sees4() bool {
 	if p.addr.Addr().Is4() {
 		return p.leads
 	}
-	peer, _ := p.Machine.Contact() // zero if there is none
-	return peer.Addr().Is4()
+	const samples = 32 // so that a minority practically never decides
+	for range samples {
+		if peer, _ := p.Machine.Contact(); !peer.Addr().Is4() { // zero if there is none
+			return false
+		}
+	}
+	return true
 }
 
 // found takes the address that look has found, if it leads to other hosts. If this host has
