@@ -233,10 +233,12 @@ func (c *Cluster) Start(i int, contacts ...int) {
 	}
 	n.seeds = nil
 	for _, contact := range contacts {
-		n.seeds = append(n.seeds, c.nodes[contact].addr)
+		if contact != i || len(contacts) == 1 {
+			n.seeds = append(n.seeds, c.nodes[contact].addr)
+		}
 	}
 	if len(contacts) > 0 {
-		c.Step(i, &core.Seeds{Addrs: n.seeds})
+		c.Step(i, &core.Seeds{Addrs: n.seeds, Listed: slices.Contains(contacts, i)})
 	}
 	c.Step(i, &core.CatchUp{Saved: n.caughtUp})
 	if len(contacts) > 0 {

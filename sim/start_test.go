@@ -181,23 +181,40 @@ func TestAClusterWithoutUDPBootstrapsInSeconds(t *testing.T) {
 }
 
 // startWithSeeds starts a node whose seeds are the first three.
-func (c *Cluster) startWithSeeds(i int) {
-	c.Start(i, slices.DeleteFunc(span(0, 3), func(seed int) bool { return seed == i })...)
-}
+func (c *Cluster) startWithSeeds(i int) { c.Start(i, 0, 1, 2) }
 
 func TestSeedsBootstrapWhileNodesKeepArriving(t *testing.T) {
 	const nodes = 40
-	for seed := range uint64(3) {
+	for seed := range uint64(6) {
 		c := newCluster(t, Options{Nodes: nodes, Seed: seed})
 		for i := range nodes {
 			c.startWithSeeds(i)
-			if i >= 2 {
-				c.Run(100 * time.Millisecond)
-			}
+			c.Run(100 * time.Millisecond)
 		}
 		for i := range nodes {
 			if s := c.Machine(i).Loading(); s.Err != nil || s.Saved != c.Machine(0).Loading().Saved {
 				t.Fatalf("seed %d: node %d has %+v", seed, i, s)
+			}
+		}
+	}
+}
+
+func TestACrowdWaitsForTheDataThatOneOfItsSeedsHasFound(t *testing.T) {
+	const nodes, holder, keys = 25, 24, 20
+	for seed := range 6 {
+		c := newCluster(t, Options{Nodes: nodes, Seed: uint64(seed / 3)})
+		startSide(c, []int{holder}, keys)
+		for i := range holder {
+			c.startWithSeeds(i)
+		}
+		c.Run(250 * time.Millisecond)
+		c.joinAt(holder, seed%3)
+		for range 40 {
+			c.Run(50 * time.Millisecond)
+			for i := range nodes {
+				if c.isReady(i) && c.Machine(i).SharedStats().Keys < keys {
+					t.Fatalf("seed %d: node %d is ready without the data at %v", seed, i, c.Now())
+				}
 			}
 		}
 	}

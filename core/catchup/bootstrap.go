@@ -20,7 +20,7 @@ import (
 //  3. Each live member has said that it is not ready, and expects nobody either.
 //  4. It has fetched from the members that have other facts.
 //
-// A crowd that keeps arriving would put off steps 2 and 3 for ever, so the first of its seeds skips them; see [Machine.leadsCrowd].
+// A crowd that keeps arriving would put off steps 2 and 3 for ever, so the first of its seeds takes the turn; see [Machine.lead].
 //
 // A node that may have a part of a cluster's facts needs a member that has had all of them, or [Machine.Bootstrap].
 
@@ -28,8 +28,8 @@ const (
 	// settle is how long the number of members must stay the same before starting members decide
 	// that nobody is ready. The answers to joins that were made together arrive within it.
 	settle = 300 * time.Millisecond
-	// turnLength is for how many pauses between questions a node waits for each member that has a lower ID.
-	turnLength = 3
+	// A node waits turnLength for each member that has a lower ID, or in a large cluster turnShare for each that this one has to ask.
+	turnLength, turnShare = 3 * time.Second, 10 * time.Millisecond
 	// crowdMin is how many new nodes must have joined a seed to be a crowd.
 	crowdMin = 16
 	// gatherMax is how many starting members a node fetches from. One would do if all had kept their disks.
@@ -41,6 +41,7 @@ type bootstrap struct {
 	lost member.NodeID // its last source, if it had one
 	// free is when it finished step 1, turn when step 2 ends, and polled when step 3 began. Each is 0 until it is known.
 	free, turn, polled member.Time
+	led                member.Time // when step 3 begins for the leader of a crowd
 	fetched            []Member
 }
 
@@ -55,17 +56,12 @@ func (m *Machine) whileSearching(now member.Time, s *Sight) (Decision, event) {
 	d, isFree := m.awaitExpected(now, s)
 	switch {
 	case !isFree:
-		m.search.free, m.search.polled = 0, 0
+		m.search.free, m.search.polled, m.search.led = 0, 0, 0
 	case s.Others == 0:
 		m.goOn(s)
 		return d, isolated
 	case m.leadsCrowd(s):
-		e := none
-		if now.Sub(m.company.began) >= settle {
-			d, e = m.gather(now, s)
-		}
-		d.Report.Expects = true // so that the member with the turn waits
-		return d, e
+		return m.lead(now, s, d)
 	case m.hasTurn(now, s) && m.poll(now, s, &d):
 		return m.gather(now, s)
 	}
@@ -148,23 +144,40 @@ func partial(s *Sight, why Error, patient bool) Error {
 	return why
 }
 
-// leadsCrowd reports whether the node's own seeds and a crowd of others have joined it, and all are new. It then counts as a
-// single seed, which asks nobody either. A member with data would have said so, when it joined or compared its digest.
-// Of two seeds that have joined each other, the one with the lower ID leads.
+// leadsCrowd reports whether the node is the seed with the lowest ID, a crowd has joined it, and all that it knows of are new.
 func (m *Machine) leadsCrowd(s *Sight) bool {
-	seeds, joiners := 0, 0
+	joiners := 0
 	for _, o := range s.Members {
-		isSeed := o.Seed || o.Contact
-		switch {
-		case o.Data != Searching, isSeed && (!o.Joiner || o.Expects), o.Contact && o.ID.Compare(m.id) < 0:
+		if o.Data != Searching {
 			return false
-		case isSeed:
-			seeds++
-		case o.Joiner:
+		}
+		if o.Joiner {
 			joiners++
 		}
 	}
-	return m.saved.State == Searching && joiners >= crowdMin && seeds > 0 && seeds >= s.Found().Answers
+	if joiners < crowdMin || m.saved.State != Searching || !s.Found().Listed {
+		return false
+	}
+	seeds := s.Seeds()
+	return len(seeds) > 0 && m.id.Compare(slices.MinFunc(seeds, member.NodeID.Compare)) < 0
+}
+
+// lead is steps 3 and 4 for the leader of a crowd. It asks only the other seeds, since a member with data turns to one of them.
+func (m *Machine) lead(now member.Time, s *Sight, d Decision) (_ Decision, e event) {
+	b := &m.search
+	b.led = cmp.Or(b.led, max(now, m.company.began.Add(settle)))
+	open := slices.DeleteFunc(s.Seeds(), func(id member.NodeID) bool {
+		o, known := find(s.Members, id)
+		return known && o.Heard >= b.led && (!o.Expects || now.Sub(m.company.began) >= Patience)
+	})
+	switch {
+	case len(open) == 0:
+		d, e = m.gather(now, s)
+	case now >= b.led && (m.asked < b.led || now >= m.nextAsk()):
+		d.Ask, d.AskSince, d.AskOnly = len(open), b.led, open
+	}
+	d.Report.Expects = true // so that the member with the turn waits
+	return d, e
 }
 
 // hasTurn is step 2.
@@ -175,7 +188,7 @@ func (m *Machine) hasTurn(now member.Time, s *Sight) bool {
 	}
 	b.free = cmp.Or(b.free, now)
 	isOut := func(o Member) bool { return o.Data == Syncing && o.ID.Compare(m.id) < 0 && m.saved.State == Loaded }
-	b.turn = b.free.Add(time.Duration(s.Rank()-len(s.filter(isOut))) * turnLength * m.pace)
+	b.turn = b.free.Add(time.Duration(s.Rank()-len(s.filter(isOut))) * max(turnLength, time.Duration(s.Others)*turnShare))
 	return now >= b.turn
 }
 

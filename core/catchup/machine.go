@@ -319,10 +319,10 @@ func (m *Machine) nextAsk() member.Time {
 func (m *Machine) Deadline(now member.Time) member.Time {
 	timers := m.fetcher.deadlines()
 	if m.phase == searching {
-		timers = append(timers, m.entered.Add(FactsAfter), m.entered.Add(Patience), m.search.turn)
+		timers = append(timers, m.entered.Add(FactsAfter), m.entered.Add(Patience), m.search.turn, m.search.led)
 	}
 	if c := &m.company; m.phase != synced && c.count > 0 {
-		timers = append(timers, m.nextAsk(), c.changed.Add(settle), c.changed.Add(m.pace), c.began.Add(settle), c.began.Add(retryMin), c.began.Add(Patience))
+		timers = append(timers, m.nextAsk(), c.changed.Add(settle), c.changed.Add(m.pace), c.began.Add(retryMin), c.began.Add(Patience))
 	}
 	next := member.Never
 	for _, at := range timers {

@@ -15,6 +15,8 @@ type Seeds struct {
 	Addrs []netip.AddrPort
 	// Remembered are those of Addrs that are not configured, but belonged to members in an earlier epoch.
 	Remembered []netip.AddrPort
+	// Listed is set if the node is itself among the configured seeds.
+	Listed bool
 	// Unresolved is set if the lookup of a configured seed has failed or not ended, and Nameless if its name does not exist.
 	Unresolved, Nameless bool
 	// EmptyList is set with Nameless if all seeds without an address are commands that have printed nothing.
@@ -23,8 +25,8 @@ type Seeds struct {
 
 // Found is what has become of the seeds and the former peers of a node.
 type Found struct {
-	// Answers is how many of their addresses have answered.
-	Answers int
+	// Listed: see [Seeds].
+	Listed bool
 	// Seeded: a configured seed other than the node has an address, or may have one.
 	Seeded bool
 	// Nameless: the name of a seed does not exist. It may be misspelt, or not be published yet.
@@ -155,7 +157,7 @@ func (s *Search) Found(known iter.Seq[census.Member]) Found {
 	return Found{
 		Seeded: s.seeds.Unresolved || len(s.seeds.Addrs) > len(s.seeds.Remembered), Nameless: s.seeds.Nameless, EmptyList: s.seeds.EmptyList, Met: s.met,
 		Silent: s.seeds.Unresolved || len(s.Silent()) > 0, Missing: len(s.unfound(known)) > 0,
-		Answers: len(s.seeds.Addrs) - open,
+		Listed: s.seeds.Listed,
 	}
 }
 

@@ -30,8 +30,6 @@ type Member struct {
 	Heard member.Time // when that was
 	// Contact is set if it has answered a join of this node, Joiner if it has joined here, and Near if it is in the same zone.
 	Contact, Joiner, Near bool
-	// Seed is set if its address is among the node's seeds.
-	Seed bool
 	// Wanted is set from when [Machine.Wants] has held for it until [Decision.Fetched] names it, or it has the same facts.
 	Wanted bool
 	// Weight is the highest that [Machine.Weigh] has returned for it.
@@ -59,9 +57,10 @@ type Sight struct {
 	// Neighbor is a member of the node's zone whose state is not known; zero if there is none.
 	Neighbor member.NodeID
 	// Found returns what has become of the seeds and former peers, and Rank how many live members have a
-	// lower ID than the node. Both read all members.
+	// lower ID than the node. Seeds returns the live members at the addresses of seeds. Each may read all members.
 	Found func() Found
 	Rank  func() int
+	Seeds func() []member.NodeID
 	// Refused is set if a node of the cluster uses a key that this node lacks. That is not authenticated, so
 	// it only keeps a node that has never seen a cluster from bootstrapping, and those that it meets.
 	Refused bool
@@ -90,6 +89,8 @@ type Decision struct {
 	// Ask is how many members to ask for their state, of those that have not told it since AskSince or expect somebody.
 	Ask      int
 	AskSince member.Time
+	// AskOnly names the members to choose from; nil means all.
+	AskOnly []member.NodeID
 }
 
 func (s *Sight) has(wanted func(Member) bool) bool { return slices.ContainsFunc(s.Members, wanted) }

@@ -1,6 +1,8 @@
 package loading
 
 import (
+	"time"
+
 	"github.com/hearsay-gossip/hearsay/core/broadcast"
 	"github.com/hearsay-gossip/hearsay/core/catchup"
 	"github.com/hearsay-gossip/hearsay/member"
@@ -8,8 +10,12 @@ import (
 
 // look makes one step of the machine, and carries out its decision.
 func (l *Loader) look(now member.Time) {
-	d := l.machine.Step(now, l.sight(now))
+	s := l.sight(now)
+	d := l.machine.Step(now, s)
 	l.nextLook.Set(l.machine.Deadline(now))
+	if d.Err != nil && s.Fetch.Receiving { // no event tells of its end
+		l.nextLook.Hasten(now.Add(time.Second))
+	}
 	l.awaitDisk(now, &d)
 	l.status, l.source, l.silent = d.Status, d.Source, nil
 	l.known = l.swim.Len()
@@ -18,7 +24,7 @@ func (l *Loader) look(now member.Time) {
 	}
 	l.setReport(now, d.Report)
 	l.updatePublished(now)
-	l.ask(now, d.Ask, d.AskSince)
+	l.ask(now, d.Ask, d.AskSince, d.AskOnly)
 	if !d.Fetch.IsZero() {
 		l.fetching, l.answer = d.Fetch, catchup.Report{}
 		l.node.Fetch(d.Fetch, l.tells(d.Fetch)) // its answer then says whether it had the data by that time
@@ -49,16 +55,13 @@ func (l *Loader) mayMerge(p *peer) bool {
 // sight returns what the machine needs for a decision.
 func (l *Loader) sight(now member.Time) *catchup.Sight {
 	s := &catchup.Sight{
-		Members: make([]catchup.Member, 0, len(l.peers.all)), Others: l.swim.Live() - 1, Found: l.found, Rank: l.rank, Refused: l.lacksKey,
+		Members: make([]catchup.Member, 0, len(l.peers.all)), Others: l.swim.Live() - 1, Found: l.found, Rank: l.rank, Seeds: l.seeds, Refused: l.lacksKey,
 		Fetch: l.node.Fetched(now), Answer: l.answer, Facts: l.factsHash(), Hidden: l.facts.Holding(), Wall: l.node.Wall(now),
 	}
 	for _, p := range l.peers.all {
 		if l.isCurrent(p) {
 			p.wanted = p.wanted && (p.state.Facts != s.Facts || s.Hidden)
-			o := p.member()
-			addr, _ := l.swim.Addr(p.id)
-			o.Seed = l.search.IsSeed(addr)
-			s.Members = append(s.Members, o)
+			s.Members = append(s.Members, p.member())
 		}
 	}
 	if l.hasLegacy {
@@ -110,6 +113,15 @@ func (l *Loader) found() catchup.Found {
 	found := l.search.Found(l.node.Known())
 	found.Missing = found.Missing || l.unnamedPeers
 	return found
+}
+
+func (l *Loader) seeds() (ids []member.NodeID) {
+	for id := range l.swim.Others() {
+		if addr, _ := l.swim.Addr(id); l.search.IsSeed(addr) {
+			ids = append(ids, id)
+		}
+	}
+	return ids
 }
 
 func (l *Loader) rank() (lower int) {

@@ -1,6 +1,8 @@
 package loading
 
 import (
+	"slices"
+
 	"github.com/hearsay-gossip/hearsay/core/catchup"
 	"github.com/hearsay-gossip/hearsay/core/effect"
 	"github.com/hearsay-gossip/hearsay/member"
@@ -148,7 +150,8 @@ func (l *Loader) setReport(now member.Time, r catchup.Report) {
 	}
 	l.report = r
 	l.seq++
-	if r.Ready == was.Ready && r.Refused == was.Refused && (r.Expects || !was.Expects) {
+	beginsSync := r.Expects && !l.source.IsZero() // they hear of its end
+	if r.Ready == was.Ready && r.Refused == was.Refused && (r.Expects == was.Expects || beginsSync) {
 		return
 	}
 	for _, p := range l.peers.all {
@@ -160,12 +163,12 @@ func (l *Loader) setReport(now member.Time, r catchup.Report) {
 }
 
 // ask carries out [catchup.Decision.Ask]. It goes round the table, from a place that differs between nodes.
-func (l *Loader) ask(now member.Time, count int, since member.Time) {
+func (l *Loader) ask(now member.Time, count int, since member.Time, only []member.NodeID) {
 	others := l.swim.Len() - 1
 	for i := 0; i < others && count > 0; i++ {
 		l.cursor = (l.cursor + 1) % others
 		id := l.swim.IDOf(1 + l.cursor)
-		if !l.isLive(id) || !l.tells(id) {
+		if !l.isLive(id) || !l.tells(id) || (only != nil && !slices.Contains(only, id)) {
 			continue
 		}
 		p := l.peers.add(now, id)

@@ -306,6 +306,7 @@ func (s *Search) isOnlySeed() bool {
 func (s *Search) Found() catchup.Seeds {
 	configured := s.others(s.found[:len(s.Seeds)])
 	seeds := catchup.Seeds{Addrs: s.others(s.found), Unresolved: s.lookups == lookupFailed, EmptyList: s.lookups == listEmpty}
+	seeds.Listed = slices.ContainsFunc(slices.Concat(s.found[:len(s.Seeds)]...), s.IsOwn)
 	seeds.Nameless = seeds.EmptyList || s.lookups == nameAbsent
 	seeds.Remembered = slices.DeleteFunc(slices.Clone(seeds.Addrs), func(a netip.AddrPort) bool {
 		_, is := slices.BinarySearchFunc(configured, a, netip.AddrPort.Compare)
