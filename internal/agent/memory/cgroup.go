@@ -24,25 +24,33 @@ var hierarchies = []hierarchy{
 // limitMax is above all real limits. Version 1 shows the largest multiple of a page where there is none.
 const limitMax = 1 << 60
 
-// cgroupLimit returns the lowest memory limit of this process's cgroup and of those above it that it can see.
-func cgroupLimit(root fs.FS) int64 {
-	read := func(name string) string {
-		text, _ := fs.ReadFile(root, strings.TrimPrefix(name, "/")) // what cannot be read sets no limit
-		return strings.TrimSpace(string(text))
-	}
-	groups, mounts := read("/proc/self/cgroup"), read("/proc/self/mountinfo")
-	lowest := Unlimited
+// limitFiles returns the files that may have a memory limit: those of this process's cgroup, and of its visible ancestors.
+func limitFiles(root fs.FS) (files []string) {
+	groups, mounts := read(root, "/proc/self/cgroup"), read(root, "/proc/self/mountinfo")
 	for _, h := range hierarchies {
 		for _, dir := range h.directories(groups, mounts) {
 			for _, name := range h.limits {
-				limit, err := strconv.ParseInt(read(path.Join(dir, name)), 10, 64) // fails for "max"
-				if err == nil && limit > 0 && limit < limitMax {
-					lowest = min(lowest, limit)
-				}
+				files = append(files, path.Join(dir, name))
 			}
 		}
 	}
+	return files
+}
+
+func lowestLimit(root fs.FS, files []string) int64 {
+	lowest := Unlimited
+	for _, name := range files {
+		limit, err := strconv.ParseInt(read(root, name), 10, 64) // fails for "max"
+		if err == nil && limit > 0 && limit < limitMax {
+			lowest = min(lowest, limit)
+		}
+	}
 	return lowest
+}
+
+func read(root fs.FS, name string) string {
+	text, _ := fs.ReadFile(root, strings.TrimPrefix(name, "/")) // what cannot be read sets no limit
+	return strings.TrimSpace(string(text))
 }
 
 // directories returns those of the process's cgroup and its ancestors.

@@ -10,6 +10,7 @@ import (
 	"runtime"
 	"runtime/debug"
 	"runtime/metrics"
+	"sync/atomic"
 	"time"
 )
 
@@ -33,26 +34,36 @@ func CacheSize(full int) int {
 	return int(int64(full) * min(debug.SetMemoryLimit(-1), ample) / ample)
 }
 
+// short belongs to the process, as the soft limit does.
+var short atomic.Bool
+
+// IsShort reports whether the last garbage collection has left more than the cgroup has room for beside the reserve.
+func IsShort() bool { return short.Load() }
+
 // FollowCgroup sets the soft limit by that of the process's cgroup, now and after each garbage collection until the
 // process ends. root is the root of the file system. It returns the present limit of the cgroup in bytes.
 func FollowCgroup(root fs.FS) int64 {
-	limit := cgroupLimit(root)
-	follower{root: root, limit: limit, read: time.Now()}.adjust()
+	files := limitFiles(root)
+	limit := lowestLimit(root, files)
+	follower{root: root, files: files, limit: limit, read: time.Now()}.adjust()
 	return limit
 }
 
 type follower struct {
 	root  fs.FS
+	files []string
 	limit int64     // of the cgroup
 	read  time.Time // when that was read
 }
 
 func (f follower) adjust() {
 	if time.Since(f.read) >= rereadAfter {
-		f.limit, f.read = cgroupLimit(f.root), time.Now()
+		f.limit, f.read = lowestLimit(f.root, f.files), time.Now()
 	}
 	live, overhead := usage()
-	debug.SetMemoryLimit(softLimit(f.limit, live, overhead))
+	soft := softLimit(f.limit, live, overhead)
+	short.Store(soft > softLimit(f.limit, 0, 0))
+	debug.SetMemoryLimit(soft)
 	runtime.AddCleanup(new(*byte), follower.adjust, f) // nothing refers to the object, so the next collection frees it
 }
 

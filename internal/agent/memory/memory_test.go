@@ -42,7 +42,7 @@ func TestTheLowestLimitAboveTheProcessCounts(t *testing.T) {
 		"another container":     {host("4:memory:/docker/1f2", mountV1, "mem/memory.limit_in_bytes=100"), Unlimited},
 		"nonsense":              {host("0\n0::/", "1 - cgroup2\n"+mountV2, "cg/memory.max=-1,cg/memory.high="), Unlimited},
 	} {
-		if got := cgroupLimit(c.root); got != c.want {
+		if got := lowestLimit(c.root, limitFiles(c.root)); got != c.want {
 			t.Errorf("%s: the limit is %d, want %d", name, got, c.want)
 		}
 	}
@@ -75,11 +75,11 @@ func TestTheRuntimeFollowsTheCgroupAndTheHeap(t *testing.T) {
 		t.Errorf("a cache may take %d bytes", got)
 	}
 	data := make([]byte, soft)
-	for debug.SetMemoryLimit(-1) <= soft {
+	for debug.SetMemoryLimit(-1) <= soft || !IsShort() {
 		runtime.GC()
 	}
 	runtime.KeepAlive(data)
-	for debug.SetMemoryLimit(-1) != soft {
+	for debug.SetMemoryLimit(-1) != soft || IsShort() {
 		runtime.GC()
 	}
 }
