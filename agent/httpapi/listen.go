@@ -32,10 +32,10 @@ const (
 	// answer, and cannot wait for changes. So health checks succeed even if many clients watch an
 	// agent.
 	connsSpare = 64
-	// unsentMax bounds what the system holds for a client that does not read. Without it Linux takes 4 MB, and
+	// sendBuffer bounds what the system holds for a client that does not read. Without it Linux takes 4 MB, and
 	// accepts more only when a third of that is free. A client that reads 100 kB a second would then seem to read
 	// nothing for longer than [partTimeout].
-	unsentMax = 128 << 10
+	sendBuffer = 128 << 10
 )
 
 // Bound returns a listener that closes connections beyond the limits as soon as they are accepted.
@@ -83,7 +83,7 @@ func (l *boundListener) Accept() (net.Conn, error) {
 			continue
 		}
 		if tcp, ok := conn.(*net.TCPConn); ok && !boundUnsent(tcp) {
-			_ = tcp.SetWriteBuffer(unsentMax) // without it slow readers are cut off sooner
+			_ = tcp.SetWriteBuffer(sendBuffer) // without it slow readers are cut off sooner
 		}
 		return &boundConn{Conn: conn, of: l, place: place, release: sync.OnceFunc(func() { l.release(ip, place) })}, nil
 	}

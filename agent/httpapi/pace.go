@@ -3,7 +3,9 @@ package httpapi
 import (
 	"errors"
 	"io"
+	"net"
 	"net/http"
+	"os"
 	"sync"
 	"time"
 )
@@ -113,7 +115,7 @@ func (b *pacedBody) Read(into []byte) (int, error) {
 // Each takes a system call and wakes the client, which is most of the cost of a cached response.
 const (
 	gatherMin = 3 << 10
-	gatherMax = unsentMax / 2
+	gatherMax = sendBuffer / 2
 )
 
 var gatherBuffers = sync.Pool{New: func() any { return new([]byte) }}
@@ -142,10 +144,24 @@ func writeWhole(w http.ResponseWriter, r *http.Request, body []byte) {
 // Write implements net.Conn.
 func (c *boundConn) Write(b []byte) (int, error) {
 	if c.gathered == nil {
-		return c.Conn.Write(b)
+		return c.send(b)
 	}
 	*c.gathered = append(*c.gathered, b...)
 	return len(b), nil
+}
+
+// alertMax bounds the record with which TLS closes a connection. That may time out behind a complete answer,
+// which a slow client must still get.
+const alertMax = 128
+
+// send writes to the socket. After a timeout, Close resets the connection. Otherwise the kernel would keep what is
+// in flight to a silent client, which can be megabytes.
+func (c *boundConn) send(b []byte) (int, error) {
+	n, err := c.Conn.Write(b)
+	if tcp, is := c.Conn.(*net.TCPConn); is && len(b) > alertMax && errors.Is(err, os.ErrDeadlineExceeded) {
+		_ = tcp.SetLinger(0) // it fails only if the connection is closed
+	}
+	return n, err
 }
 
 // SetWriteDeadline implements net.Conn.
