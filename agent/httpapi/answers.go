@@ -66,8 +66,9 @@ type cacheRead struct {
 
 // answers is the cache of encoded answers. It is safe for concurrent use.
 type answers struct {
-	turn  *turnstile
-	limit int // of bytes
+	turn    *turnstile
+	limit   int         // of bytes
+	isShort func() bool // of memory
 
 	mu      sync.Mutex
 	byQuery map[query]*variants
@@ -108,8 +109,8 @@ type keptPart struct {
 }
 
 func newAnswers() *answers {
-	c := &answers{turn: newTurnstile(), limit: memory.CacheSize(answersBytes), byQuery: make(map[query]*variants)}
-	c.idleCatalog.limit, c.idleOther.limit = memory.CacheSize(idleCatalogBytes), memory.CacheSize(idleOtherBytes)
+	c := &answers{turn: newTurnstile(), limit: memory.CacheSize(answersBytes), isShort: memory.IsShort, byQuery: make(map[query]*variants)}
+	c.idleCatalog.limit, c.idleOther.limit = min(idleCatalogBytes, c.limit/2), min(idleOtherBytes, c.limit/4)
 	c.timer = time.AfterFunc(answersAge, func() { c.locked(c.trim) })
 	return c
 }
@@ -166,16 +167,20 @@ func (c *answers) obtain(d *cacheRead, v *variants, rights string, current func(
 	}
 
 	e := &encoded{version: d.version(), turn: c.turn, idle: &c.idleOther, ofCatalog: d.ofCatalog, gzip: gzipped.Stream{Level: d.gzip}}
+	if d.ofCatalog {
+		e.idle = &c.idleCatalog
+	}
+	e.streamAbove = min(idleOtherBytes, e.idle.limit)
 	witness := d.caller.noting(&e.decisions)
 	res, err := d.read(witness)
 	if err == nil {
-		err = e.encode(&res, d.pretty, c.idleOther.limit)
+		err = e.encode(&res, d.pretty)
 	}
 	if err != nil {
 		return nil, err
 	}
-	if d.ofCatalog && !e.isStreamed() {
-		e.idle = &c.idleCatalog
+	if e.isStreamed() {
+		e.idle = &c.idleOther
 	}
 	if witness != nil {
 		e.hidden, witness.noted = witness.missed.Load(), nil
@@ -208,12 +213,17 @@ func (c *answers) release(e *encoded) {
 	e.readers--
 	switch {
 	case e.readers > 0 || e.of == nil:
-	case e.isStreamed() && !e.ofCatalog: // unlike a lookup, an export is not repeated soon
+	case c.isExport(e):
 		c.unlist(e)
 	case e.idleAt == nil:
 		c.keepIdle(e)
 	}
 	c.free(e)
+}
+
+// isExport reports whether an answer has so many keys that only readers at the same time are worth a copy.
+func (c *answers) isExport(e *encoded) bool {
+	return e.isStreamed() && !e.ofCatalog && e.plain > c.limit/2
 }
 
 // text returns a part of an answer that the caller has not released.
@@ -342,10 +352,14 @@ func (c *answers) drop(place *list.Element) {
 
 // trim drops parts until the rest is within the bounds, and sets the timer for when the oldest no longer is.
 func (c *answers) trim() {
+	limit := c.limit
+	if c.isShort() {
+		limit /= 4 // encoding again is better than being killed
+	}
 	for c.queue.Len() > 0 {
 		oldest := c.queue.Front()
 		left := answersAge - time.Since(oldest.Value.(keptPart).since)
-		if left > 0 && c.bytes <= c.limit {
+		if left > 0 && c.bytes <= limit {
 			c.timer.Reset(left)
 			return
 		}

@@ -170,7 +170,7 @@ func mustGet(t *testing.T, c *answers, d *cacheRead) *encoded {
 // longList returns a small cache, and data that it streams.
 func longList() (*answers, *catalogOf) {
 	c := newAnswers()
-	c.idleOther.limit = 16 << 10
+	c.idleCatalog.limit, c.idleOther.limit = 16<<10, 16<<10
 	return c, &catalogOf{names: slices.Repeat([]string{"a", "b"}, 20), padding: strings.Repeat("x", 1<<10)}
 }
 
@@ -185,6 +185,7 @@ func TestReadersShareAnAnswerThatIsEncodedWhileItIsSent(t *testing.T) {
 
 func TestExportsOneAfterAnotherMakeNoCopy(t *testing.T) {
 	c, d := longList()
+	c.limit = 64 << 10
 	for range 3 {
 		e := mustGet(t, c, d.read(nil))
 		for i := range d.names {
@@ -198,23 +199,61 @@ func TestExportsOneAfterAnotherMakeNoCopy(t *testing.T) {
 	}
 }
 
-func TestALongLookupIsKeptOnceItIsRepeated(t *testing.T) {
-	c, d := longList()
-	read := d.read(nil)
-	read.ofCatalog = true
-	for i, want := range []int64{40, 39, 0} {
-		body := bodyOf(c, mustGet(t, c, read))
-		if got := d.encoded.Swap(0); got != want || body != d.body(0, d.names...) {
-			t.Errorf("read %d has encoded %d parts, want %d and the whole body", i, got, want)
+func TestALongAnswerIsKeptOnceItIsRepeated(t *testing.T) {
+	for _, ofCatalog := range []bool{false, true} {
+		c, d := longList()
+		read := d.read(nil)
+		read.ofCatalog = ofCatalog
+		for i, want := range []int64{40, 39, 0} {
+			body := bodyOf(c, mustGet(t, c, read))
+			if got := d.encoded.Swap(0); got != want || body != d.body(0, d.names...) {
+				t.Errorf("catalog %t: read %d has encoded %d parts, want %d and the whole body", ofCatalog, i, got, want)
+			}
 		}
 	}
 }
 
-func TestTheCacheShrinksUnderAMemoryLimit(t *testing.T) {
-	before := debug.SetMemoryLimit(256 << 20)
+func TestLookupsAndKeysStayCachedInASmallContainer(t *testing.T) {
+	before := debug.SetMemoryLimit(45 << 20) // of 64 MiB
 	c := newAnswers()
 	debug.SetMemoryLimit(before)
-	if c.limit != 32<<20 || c.idleCatalog.limit != 8<<20 || c.idleOther.limit != 2<<20 {
+	d := &catalogOf{names: strings.Split("abcdefg", ""), padding: strings.Repeat("x", 100_000)} // as 1,000 instances
+	for _, path := range slices.Repeat([]string{"web", "db", "keys"}, 2) {
+		read := d.read(nil)
+		read.path, read.ofCatalog = path, path != "keys"
+		bodyOf(c, mustGet(t, c, read))
+	}
+	if got := d.encoded.Load(); got != 3*7 {
+		t.Errorf("%d parts were encoded", got)
+	}
+}
+
+func TestTheCacheGivesWayWhileMemoryIsShort(t *testing.T) {
+	c, d := longList()
+	c.limit, c.isShort = 64<<10, func() bool { return true }
+	for _, e := range []*encoded{mustGet(t, c, d.read(nil)), mustGet(t, c, d.read(nil))} {
+		if bodyOf(c, e) != d.body(0, d.names...) || c.bytes > 16<<10 {
+			t.Errorf("the body is wrong, or %d bytes are kept", c.bytes)
+		}
+	}
+}
+
+func TestALargeFirstValueDoesNotMakeAShortListAStream(t *testing.T) {
+	_, addr := withCatalog(t, "a")
+	consul(t, "PUT", addr, "/v1/kv/a", strings.Repeat("x", 250_000))
+	for i := range 14 {
+		consul(t, "PUT", addr, fmt.Sprint("/v1/kv/b", i), strings.Repeat("x", 50_000))
+	}
+	if consul(t, "GET", addr, "/v1/kv/?recurse", "").header.Get("Content-Length") == "" {
+		t.Error("it is streamed")
+	}
+}
+
+func TestTheCacheShrinksUnderAMemoryLimit(t *testing.T) {
+	before := debug.SetMemoryLimit(64 << 20)
+	c := newAnswers()
+	debug.SetMemoryLimit(before)
+	if c.limit != 8<<20 || c.idleCatalog.limit != 4<<20 || c.idleOther.limit != 2<<20 {
 		t.Errorf("the limits are %d, %d and %d", c.limit, c.idleCatalog.limit, c.idleOther.limit)
 	}
 }

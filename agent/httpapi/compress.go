@@ -1,6 +1,7 @@
 package httpapi
 
 import (
+	"bytes"
 	"crypto/sha256"
 	"net/http"
 	"slices"
@@ -14,8 +15,8 @@ import (
 const (
 	// compressMin is the size from which a body is compressed. A smaller one is three packets at most.
 	compressMin = 4 << 10
-	// compressPart is how much of a finished body is compressed at once.
-	compressPart = 4 * partBytes
+	// compressChunk is how much of a finished body is compressed at once.
+	compressChunk = 4 * partBytes
 )
 
 // compressionOf returns how a large answer to a request is compressed. On this host that would only cost time.
@@ -41,10 +42,38 @@ func compressionAt(path string) gzipped.Level {
 	switch {
 	case below(api.KVPath), path == api.Prefix+transferPath, path == api.Prefix+"conflicts", path == "/v1/event/list":
 		return gzipped.Fast
-	case slices.ContainsFunc(compressedLists, below), below(api.StoredQueryPath) && strings.HasSuffix(path, "/execute"):
+	case slices.ContainsFunc(compressedLists, below), executesQuery(path):
 		return gzipped.Small
 	}
 	return gzipped.None
+}
+
+// executesQuery reports whether a path is that of a prepared query's result.
+func executesQuery(path string) bool {
+	rest, below := strings.CutPrefix(path, api.StoredQueryPath)
+	return below && strings.HasSuffix(strings.TrimPrefix(rest, "/"), "/execute")
+}
+
+// shouldCompress reports whether a whole body is large enough to compress, and safe.
+func shouldCompress(body []byte) bool { return len(body) >= compressMin && !mayHaveCredentials(body) }
+
+// mayHaveCredentials reports whether JSON may have an [api.CheckDefinition] with headers, a body, or a URL with a user
+// or a query. It searches the text, since that is all there is of another datacenter's answer.
+func mayHaveCredentials(text []byte) bool {
+	if bytes.Contains(text, []byte(`"Header":`)) || bytes.Contains(text, []byte(`"Body":`)) {
+		return true
+	}
+	for {
+		_, rest, found := bytes.Cut(text, []byte(`"HTTP":`))
+		if !found {
+			return false
+		}
+		var url []byte
+		url, text, _ = bytes.Cut(bytes.TrimLeft(rest, ` "`), []byte(`"`))
+		if bytes.ContainsAny(url, `@?\`) { // an escaped quote would hide the rest
+			return true
+		}
+	}
 }
 
 // acceptsGzip reports whether Accept-Encoding names gzip with a weight above 0 (RFC 9110, section 12.5.3).
@@ -72,12 +101,14 @@ func markCompressed(h http.Header) {
 
 // sendCompressed answers with a body that is not empty. It is compressed once for all who get the same bytes.
 func (c *answers) sendCompressed(w http.ResponseWriter, r *http.Request, body []byte, level gzipped.Level) error {
+	c.turn.pass() // many readers may have woken together
 	sum := sha256.Sum256(body)
 	e, err := c.get(&cacheRead{
-		query:   query{params: string(sum[:]), gzip: level},
-		version: func() uint64 { return 0 },
+		query:     query{params: string(sum[:]), gzip: level},
+		ofCatalog: !strings.HasPrefix(r.URL.Path, api.KVPath),
+		version:   func() uint64 { return 0 },
 		read: func(*caller) (res result, _ error) {
-			for part := range slices.Chunk(body, compressPart) {
+			for part := range slices.Chunk(body, compressChunk) {
 				res.parts = append(res.parts, func() any { return rawText(part) })
 			}
 			return res, nil
@@ -88,19 +119,19 @@ func (c *answers) sendCompressed(w http.ResponseWriter, r *http.Request, body []
 	}
 	defer c.release(e)
 	e.describeBody(w.Header())
-	c.send(w, r, e, true)
+	c.send(w, r, e, false)
 	return nil
 }
 
-// compress compresses the answers that are made for a single request. Shared ones are compressed in [answers].
-func compress(next http.Handler) http.Handler {
+// compress compresses the answers that are made for a single request, at the level that costs least. Shared ones
+// are compressed in [answers].
+func (s *Server) compress(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		level := compressionOf(r)
-		if level == gzipped.None {
+		if compressionOf(r) == gzipped.None {
 			next.ServeHTTP(w, r)
 			return
 		}
-		out := &gzipWriter{ResponseWriter: w, level: level}
+		out := &gzipWriter{ResponseWriter: w, turn: s.cache.turn}
 		next.ServeHTTP(out, r)
 		if out.stream != nil {
 			_, _ = w.Write(out.stream.Next(nil, true)) // an error means that the client is gone
@@ -111,7 +142,7 @@ func compress(next http.Handler) http.Handler {
 // gzipWriter compresses an answer with status 200 that begins with a large write. It holds nothing back.
 type gzipWriter struct {
 	http.ResponseWriter
-	level  gzipped.Level
+	turn   *turnstile
 	begun  bool            // the headers are final
 	stream *gzipped.Stream // nil unless it compresses
 }
@@ -128,15 +159,18 @@ func (w *gzipWriter) WriteHeader(status int) {
 func (w *gzipWriter) Write(b []byte) (n int, err error) {
 	h := w.Header()
 	isEncoded := h["Content-Encoding"] != nil || h["Content-Length"] != nil
-	if !w.begun && !isEncoded && len(b) >= compressMin {
-		w.stream = &gzipped.Stream{Level: w.level}
+	if !w.begun && !isEncoded && shouldCompress(b) {
+		w.stream = &gzipped.Stream{Level: gzipped.Fast}
 		markCompressed(h)
 	}
 	w.begun = true
 	if w.stream == nil {
 		return w.ResponseWriter.Write(b)
 	}
-	for part := range slices.Chunk(b, compressPart) {
+	for part := range slices.Chunk(b, compressChunk) {
+		if len(part) >= partBytes {
+			w.turn.pass()
+		}
 		if _, err := w.ResponseWriter.Write(w.stream.Next(part, false)); err != nil {
 			return n, err
 		}

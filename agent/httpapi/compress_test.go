@@ -121,6 +121,11 @@ func TestAnAnswerOfAnotherDatacenterIsCompressedOnce(t *testing.T) {
 			t.Errorf("%d copies are kept", n)
 		}
 	})
+	us.must("PUT", "/v1/catalog/register", declaredWith(`"HTTP": "http://localhost/", "Body": "s3cret"`))
+	eu.until(path, "s3cret")
+	if _, compressed := eu.readAs(otherHost, "gzip", path); compressed {
+		t.Error("the body of a check is compressed")
+	}
 }
 
 func TestStreamsAndErrorsAreNotCompressed(t *testing.T) {
@@ -130,11 +135,61 @@ func TestStreamsAndErrorsAreNotCompressed(t *testing.T) {
 		http.StatusTooManyRequests: func(w http.ResponseWriter) { w.WriteHeader(http.StatusTooManyRequests) },
 	} {
 		got := httptest.NewRecorder()
-		w := &gzipWriter{ResponseWriter: got, level: gzipped.Small}
+		w := &gzipWriter{ResponseWriter: got}
 		begin(w)
 		check(t, flush(w, text))
 		if got.Code != status || got.Body.String() != text {
 			t.Errorf("status %d with %d bytes, want %d", got.Code, got.Body.Len(), status)
 		}
+	}
+}
+
+// declaredWith returns the registration of a large instance whose check has a definition.
+func declaredWith(definition string) string {
+	return fmt.Sprintf(`{"Node": "db", "Address": "127.0.0.1", "Service": {"Service": "web", "Tags": [%[1]q]},
+		"Check": {"Name": "c", "ServiceID": "web", "Status": "passing", "Notes": %[1]q, "Output": %[1]q, "Definition": {%s}}}`, strings.Repeat("<", 250), definition)
+}
+
+func TestTheCredentialsOfChecksAreNotCompressed(t *testing.T) {
+	a := ruledAgent(t, "a", tokens.Enforce, nil)
+	for _, definition := range []string{
+		`"HTTP": "http://localhost/"`,
+		`"HTTP": "http://localhost/", "Header": {"X-Consul-Token": ["s3cret"]}`,
+		`"HTTP": "http://localhost/", "Body": "s3cret"`,
+		`"HTTP": "http://localhost/?token=s3cret"`,
+		`"HTTP": "http://me:s3cret@localhost/"`,
+	} {
+		a.must("PUT", "/v1/catalog/register", declaredWith(definition))
+		secret := strings.Contains(definition, "s3cret")
+		for _, path := range []string{"/v1/health/service/web", "/v1/health/state/any?pretty", "/v1/query/web/execute"} {
+			if got, compressed := a.readAs(otherHost, "gzip", path); compressed == secret || strings.Contains(got, "s3cret") != secret {
+				t.Errorf("%s with %s: %d bytes, compressed %t", path, definition, len(got), compressed)
+			}
+		}
+	}
+	if compressionAt("/v1/query/execute") != gzipped.None {
+		t.Error("the definition of a query is compressed")
+	}
+}
+
+func TestTheSizeOfALongListDoesNotDependOnItsSecrets(t *testing.T) {
+	const guess = "5f0c1d7e-93ab-4c26"
+	size := func(secret string) int {
+		c, _ := longList()
+		var res result
+		for _, body := range []string{"", secret, ""} {
+			k := api.HealthCheck{Name: guess, Output: strings.Repeat("x", 8<<10), Definition: api.CheckDefinition{Body: body}}
+			res.parts = append(res.parts, func() any { return []api.HealthCheck{k} })
+		}
+		packed := bodyOf(c, mustGet(t, c, &cacheRead{
+			query: query{gzip: gzipped.Small}, version: func() uint64 { return 1 }, read: func(*caller) (result, error) { return res, nil },
+		}))
+		if text := gunzip(t, packed); !strings.Contains(text, secret) || len(packed) > len(text)/2 {
+			t.Errorf("the secret is missing, or the rest is not compressed: %d of %d bytes", len(packed), len(text))
+		}
+		return len(packed)
+	}
+	if right, wrong := size(guess), size("a81b64f2-07de-49c3"); right != wrong {
+		t.Errorf("%d bytes with a right guess, and %d with a wrong one", right, wrong)
 	}
 }

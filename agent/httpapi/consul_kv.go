@@ -193,6 +193,7 @@ func (k *kvRead) listPairs(res *result, c *caller, now hearsay.FactSnapshot) {
 	sees := seesBelow(c, k.key)
 	rest, last, size := now.Below(k.key), "", 0
 	cut := func(facts iter.Seq[hearsay.Fact], last string) {
+		res.bytes += size
 		res.parts = append(res.parts, func() any {
 			var pairs []api.KVPair
 			for f := range facts {

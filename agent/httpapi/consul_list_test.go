@@ -53,7 +53,7 @@ func TestAFilterLooksAtEachItemOnce(t *testing.T) {
 		return *k
 	}, 1, 0)
 	check(t, err)
-	check(t, new(encoded).encode(&res, false, answersBytes))
+	check(t, new(encoded).encode(&res, false))
 	if shaped["even"] != count/2 {
 		t.Errorf("%d items that do not match were converted %d times", count/2, shaped["even"])
 	}

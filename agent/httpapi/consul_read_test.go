@@ -15,7 +15,7 @@ func TestAListInPartsHasTheTextOfTheWhole(t *testing.T) {
 			res, err := checksResult(new(ask), checks, 1, 0)
 			check(t, err)
 			var e encoded
-			check(t, e.encode(&res, pretty, answersBytes))
+			check(t, e.encode(&res, pretty))
 			want, err := encode(checkShapes(checks), pretty)
 			check(t, err)
 			if got := bytes.Join(e.texts, nil); !bytes.Equal(got, want) || e.size != len(want) {

@@ -152,7 +152,7 @@ func (s *Server) sendTo(dc string, w http.ResponseWriter, r *http.Request) error
 	if resp.Age > 0 {
 		h.Set("Age", strconv.Itoa(int(resp.Age.Seconds())))
 	}
-	if level := compressionOf(r); level != gzipped.None && resp.Status == http.StatusOK && len(resp.Body) >= compressMin {
+	if level := compressionOf(r); level != gzipped.None && resp.Status == http.StatusOK && shouldCompress(resp.Body) {
 		return s.cache.sendCompressed(w, r, resp.Body, level)
 	}
 	h.Set("Content-Length", strconv.Itoa(len(resp.Body)))
@@ -187,7 +187,7 @@ func (s *Server) requestFor(dc string, r *http.Request) (req federation.Request,
 	if req.Index, req.Wait, err = s.waiters.blocking(r, q); err != nil {
 		return req, err
 	}
-	if strings.HasSuffix(r.URL.Path, "/execute") && strings.HasPrefix(r.URL.Path, api.StoredQueryPath) {
+	if executesQuery(r.URL.Path) {
 		req.Index = 0 // it never blocks
 	}
 	req.Follow, req.Stale = q.Has("cached"), q.Has("stale") || q.Has("cached") || q.Has("max_stale")

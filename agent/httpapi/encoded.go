@@ -17,6 +17,7 @@ type result struct {
 	// parts make the body: one value, or lists that are joined. A part may be called again at any time, and must
 	// then return the same.
 	parts   []func() any
+	bytes   int // about how long the body is; 0 if the parts are of similar size
 	index   uint64
 	found   bool      // see [noteFound]
 	held    int       // how many instances are a last resort
@@ -40,12 +41,13 @@ const (
 // encoded is an answer as it goes to readers.
 type encoded struct {
 	result
-	pretty    bool
-	ofCatalog bool
-	size      int // of the body; -1 if it is streamed
-	plain     int // the size before compression, unless it is streamed
-	turn      *turnstile
-	idle      *idleAnswers // where it goes after its last reader
+	pretty      bool
+	ofCatalog   bool
+	streamAbove int // the size before compression above which it is streamed; 0: never
+	size        int // of the body; -1 if it is streamed
+	plain       int // the size before compression; an estimate if it is streamed
+	turn        *turnstile
+	idle        *idleAnswers // where it goes after its last reader
 
 	version   uint64      // the data was at least this new
 	decisions decisions   // on which it depends
@@ -63,14 +65,13 @@ type encoded struct {
 	idleAt  *list.Element // its place in idle; nil if it is not there
 }
 
-// encode encodes a result. If that has more than about most bytes before compression, it encodes only the beginning,
-// and the rest is streamed.
-func (e *encoded) encode(res *result, pretty bool, most int) error {
+// encode encodes a result, or only the beginning of one that is streamed.
+func (e *encoded) encode(res *result, pretty bool) error {
 	e.result, e.pretty, e.texts = *res, pretty, make([][]byte, len(res.parts))
 	for i := range e.texts {
 		if i > 0 {
-			if e.plain/i > most/len(e.parts) { // the parts are of similar size
-				e.size = -1
+			if total := e.estimate(i); e.streamAbove > 0 && total > e.streamAbove {
+				e.size, e.plain = -1, total
 				break
 			}
 			e.turn.pass()
@@ -79,19 +80,32 @@ func (e *encoded) encode(res *result, pretty bool, most int) error {
 		if err != nil {
 			return err
 		}
-		if len(e.parts) == 1 && len(text) < compressMin {
+		if len(e.parts) == 1 && !shouldCompress(text) {
 			e.gzip.Level = gzipped.None
 		}
 		e.texts[i] = e.compressPart(i, text)
 		e.plain += len(text)
 		e.size += len(e.texts[i])
 	}
-	if e.plain > gatherMax && !e.isStreamed() && e.size <= gatherMax { // compression has made it too short for turns
+	e.joinIfShort()
+	e.parts[0] = nil // so a short answer does not keep its snapshot alive
+	return nil
+}
+
+// estimate returns about how long the body is before compression, once some parts are encoded.
+func (e *encoded) estimate(parts int) int {
+	if e.bytes > 0 {
+		return max(e.bytes, e.plain)
+	}
+	return e.plain / parts * len(e.parts)
+}
+
+// joinIfShort makes one part of an answer that compression has made too short for turns.
+func (e *encoded) joinIfShort() {
+	if e.plain > gatherMax && !e.isStreamed() && e.size <= gatherMax {
 		e.texts, e.parts = [][]byte{bytes.Join(e.texts, nil)}, whole(nil)
 		e.gzip = gzipped.Stream{Level: e.gzip.Level} // no part is made again
 	}
-	e.parts[0] = nil // so a short answer does not keep its snapshot alive
-	return nil
 }
 
 func (e *encoded) isStreamed() bool { return e.size < 0 }
@@ -109,7 +123,11 @@ func (e *encoded) compressPart(i int, text []byte) []byte {
 	if e.gzip.Level == gzipped.None {
 		return text
 	}
-	return e.gzip.Part(i, text, i == len(e.parts)-1)
+	last := i == len(e.parts)-1
+	if mayHaveCredentials(text) { // the headers may have been sent, so it is too late to do without gzip
+		return e.gzip.SecretPart(i, text, last)
+	}
+	return e.gzip.Part(i, text, last)
 }
 
 func (e *encoded) plainPart(i int) ([]byte, error) {

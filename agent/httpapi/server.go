@@ -248,7 +248,7 @@ func (s *Server) pipeline() http.Handler {
 		closeSpare,       // before any answer, so that each one ends a spare connection
 		s.countRequests,  // before anything that waits, so that waiting requests are bounded
 		s.mendURL,        // before the path and the query decide anything, such as which token counts
-		compress,         // after mendURL, since the path decides, and before all that may withhold an answer
+		s.compress,       // after mendURL, since the path decides, and before all that may withhold an answer
 		s.admitDiagnosis, // before attend, so that a request for the proof is no refusal in the audit log
 		s.attend,         // finds the caller for protect, and writes its refusals to the audit log
 		s.protect,        // before a request has any effect, here or in another datacenter

@@ -60,23 +60,37 @@ func (s *Stream) Next(text []byte, last bool) []byte { return s.Part(s.parts, te
 // Part returns the compressed form of the part with an index. All parts before it must have been made.
 // A part may be made again from the same text, and then has the same bytes.
 func (s *Stream) Part(index int, text []byte, last bool) []byte {
+	return s.part(index, text, last, s.Level)
+}
+
+// SecretPart is [Stream.Part] for a text of which sizes must reveal only the length. It is stored as it is, and no
+// other part refers to it.
+func (s *Stream) SecretPart(index int, text []byte, last bool) []byte {
+	return s.part(index, text, last, None)
+}
+
+func (s *Stream) part(index int, text []byte, last bool, level Level) []byte {
 	if index == s.parts {
 		s.parts++
 		s.checksum = crc32.Update(s.checksum, crc32.IEEETable, text)
 		s.length += uint32(len(text))
 		if index < tailsMax && !last {
-			s.tails = append(s.tails, bytes.Clone(text[max(len(text)-tailBytes, 0):]))
+			var tail []byte
+			if level != None {
+				tail = bytes.Clone(text[max(len(text)-tailBytes, 0):])
+			}
+			s.tails = append(s.tails, tail)
 		}
 	}
 
 	inUse <- struct{}{}
 	defer func() { <-inUse }()
-	c, reused := compressors[s.Level].Get().(*compressor)
+	c, reused := compressors[level].Get().(*compressor)
 	if !reused {
 		c = new(compressor)
-		c.deflate, _ = flate.NewWriter(nil, int(s.Level)) // the level is valid
+		c.deflate, _ = flate.NewWriter(nil, int(level)) // the level is valid
 	}
-	defer compressors[s.Level].Put(c)
+	defer compressors[level].Put(c)
 	c.out.Reset()
 	c.deflate.Reset(&c.out)
 
