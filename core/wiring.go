@@ -131,7 +131,7 @@ func (m *Machine) startParts(now Time, seq wire.Seq) {
 	})
 	m.copies, m.holder = copies.New(copies.Config{
 		ID: cfg.ID, Disk: cfg.Disk, Members: m.swim, Writes: writeProgress{m.facts, m.confirm}, Congestion: m.control, Out: out,
-		Unanswered: m.routes.Doubt, Cut: m.routes.Cut, Fill: func() { m.writes.Fill(out, cfg.PayloadMax) },
+		Unanswered: m.routes.Doubt, Cut: m.routes.Cut, Zone: m.Zone, Fill: func() { m.writes.Fill(out, cfg.PayloadMax) },
 	})
 }
 

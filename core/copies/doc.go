@@ -5,7 +5,7 @@
 // asks as many members as it needs to save now, and others if those are late. A [Holder] waits until it has all
 // writes that a request names, has its driver save, and then answers. One save serves all requests that were ready when
 // it began, and one answer covers all earlier writes of its writer. Under load, the writes of concurrent clients are
-// gathered into one batch; see group.go.
+// gathered into one batch; see group.go. zones.go spreads the copies over zones.
 //
 // If no lane works between the two, a third member passes on the request and the answer, as it does for a probe.
 package copies
@@ -32,6 +32,8 @@ type Config struct {
 	Unanswered func(now member.Time, id member.NodeID)
 	// Cut reports whether no lane works to a member.
 	Cut func(id member.NodeID) bool
+	// Zone returns the zone of a member, or of this node; "" if it has none.
+	Zone func(id member.NodeID) string
 	// Fill adds to the datagram that was opened last the writes that are about to be sent to its receiver.
 	Fill func()
 }

@@ -82,6 +82,8 @@ type holding struct {
 	turn int
 }
 
+func (h *holding) overdue() bool { return h.asked > h.saved && h.late > 0 }
+
 // disk is what the answers of a member have shown of its disk.
 type disk uint8
 
@@ -180,7 +182,7 @@ func (w *Writer) OnSaved(now member.Time, from member.NodeID, m *wire.Saved) {
 		if h.late > 0 {
 			h.disk = diskSlow
 		}
-		h.due, h.late = now.Add(w.patience()), 0 // for the rest of what was asked
+		h.due, h.late = now.Add(w.patience(now, from)), 0 // for the rest of what was asked
 		w.cfg.Writes.OnShown(now, from, m.Seq)
 	case wire.SaveFailed:
 		h.disk, h.asked = diskSlow, 0
@@ -227,8 +229,13 @@ func (w *Writer) needsOwnDisk(wait *Wait) bool {
 	return w.cfg.Disk && w.saved < wait.Dot.Seq && !slices.Contains(wait.Failed, w.cfg.ID)
 }
 
-func (w *Writer) patience() time.Duration {
-	return saveTime + saveTrips*w.cfg.Congestion.Overall().Mean
+// patience returns after how long the answer of a member is late. Another zone may be much farther than the average member.
+func (w *Writer) patience(now member.Time, id member.NodeID) time.Duration {
+	trip := w.cfg.Congestion.Overall().Mean
+	if timeout, measured := w.cfg.Congestion.Timeout(now, id); measured && w.cfg.Zone(id) != w.cfg.Zone(w.cfg.ID) {
+		trip = max(trip, timeout)
+	}
+	return saveTime + saveTrips*trip
 }
 
 // Deadline returns when Tick has something to do. It is in the past while Review has.
@@ -258,7 +265,8 @@ func (w *Writer) Tick(now member.Time) {
 func (w *Writer) repeat(now member.Time, id member.NodeID, h holding) {
 	h.late++
 	h.turn++
-	h.due = now.Add(congestion.Backoff{First: w.patience(), Max: w.patience() << doublingsMax}.After(h.late))
+	patience := w.patience(now, id)
+	h.due = now.Add(congestion.Backoff{First: patience, Max: patience << doublingsMax}.After(h.late))
 	w.holdings[id] = h
 	if h.late >= doubtAfter {
 		w.cfg.Unanswered(now, id)
@@ -313,8 +321,12 @@ func (w *Writer) schedule() {
 
 // advance asks the members that a wait needs, and reports whether it has ended.
 func (w *Writer) advance(now member.Time, wait *Wait) bool {
+	lacksZones := w.spreadOut(now, wait)
 	t := w.tally(wait)
 	outcome := w.judge(wait, t)
+	if outcome == Reached && lacksZones && t.anyDisk {
+		outcome = Pending
+	}
 	// A write that waits for its batch shares the request with the others in it. A wait that ends
 	// without enough disks still asks, so that the next one knows more members.
 	if outcome == Reached || w.cfg.Writes.Sent(wait.Dot.Seq) {
@@ -400,21 +412,25 @@ func (w *Writer) recruit(now member.Time, wait *Wait, t tally) {
 	candidates := w.candidates(wait)
 	// Each member without a disk is replaced by two, which finds a few disks among many members in a few round trips.
 	for i, id := range candidates[:min(lacking+wait.misses, len(candidates))] {
-		h := w.holdings[id]
-		if i < t.late && !w.cfg.Congestion.Spend(now, congestion.Retry) {
-			continue
+		if i >= t.late || w.cfg.Congestion.Spend(now, congestion.Retry) {
+			w.ask(now, id, wait.Dot.Seq)
 		}
-		if h.asked <= h.saved {
-			h.due, h.late = now.Add(w.patience()), 0
-		}
-		h.epoch, _ = w.cfg.Members.EpochOf(id)
-		h.asked = wait.Dot.Seq
-		if w.holdings == nil {
-			w.holdings = make(map[member.NodeID]holding)
-		}
-		w.holdings[id] = h
-		w.request(id, h.asked)
 	}
+}
+
+// ask asks a member to save the writes up to one.
+func (w *Writer) ask(now member.Time, id member.NodeID, seq uint64) {
+	h := w.holdings[id]
+	if h.asked <= h.saved {
+		h.due, h.late = now.Add(w.patience(now, id)), 0
+	}
+	h.epoch, _ = w.cfg.Members.EpochOf(id)
+	h.asked = seq
+	if w.holdings == nil {
+		w.holdings = make(map[member.NodeID]holding)
+	}
+	w.holdings[id] = h
+	w.request(id, seq)
 }
 
 // candidates returns the members that may save the write of a wait and were not asked for it, the best first. Among
@@ -428,7 +444,7 @@ func (w *Writer) candidates(wait *Wait) []member.NodeID {
 			continue
 		}
 		class, lap := rank[h.disk], 0
-		if overdue := h.asked > h.saved && h.late > 0; overdue || state != member.Alive {
+		if h.overdue() || state != member.Alive {
 			class = doubtful
 		}
 		if id.Compare(w.cfg.ID) < 0 {
