@@ -38,6 +38,8 @@ type audit struct {
 	until   member.Time     // when to stop waiting for its answer
 	decoder *sketch.Decoder // has what arrived of its sketch; nil while no audit runs
 
+	divergence divergence
+
 	asker   member.NodeID // the last peer that was sent a part of the sketch
 	askedAt member.Time
 	asked   uint64 // the end of that part
@@ -81,7 +83,12 @@ func (a *audit) start(now member.Time, with effect.Peer) {
 }
 
 // end ends an audit whose difference has been found.
-func (a *audit) end(now member.Time) { a.until, a.due, a.decoder = now, false, nil }
+func (a *audit) end(now member.Time) {
+	if a.due { // its verdicts may still be on their way
+		a.divergence.expect(now)
+	}
+	a.until, a.due, a.decoder = now, false, nil
+}
 
 // onGist answers with the difference if the gist is enough to find it, and otherwise with as much
 // of the sketch as is necessary.
@@ -273,5 +280,8 @@ func (a *audit) onVerdict(now member.Time, from member.NodeID, e *Entry, fate wi
 	default:
 		a.readers.hold(now, from) // the key may hold another value elsewhere, which is still on its way
 		a.keys.deleteDead(e)
+		if !a.due {
+			a.divergence.onDead(now, e, a.context.hash)
+		}
 	}
 }

@@ -138,14 +138,6 @@ func (r *round) endLeases(now member.Time, members []Member) {
 		_, restarted := slices.BinarySearchFunc(members, o.id, byNode)
 		if o.met || restarted || now.Sub(o.missed) >= unmetMax {
 			r.keys.endLeases(o)
-			r.leasesEnded = now
 		}
 	}
-}
-
-// endsLeases reports whether a peer with the same writes may hold other values for a good reason: one of the two
-// has ended leases, and the other has not yet.
-func (r *round) endsLeases(now member.Time) bool {
-	endedLately := r.leasesEnded != 0 && now.Sub(r.leasesEnded) < roundEvery
-	return r.keys.voidedBytes > 0 || endedLately
 }

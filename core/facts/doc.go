@@ -54,6 +54,7 @@
 //	answer.go     sends them, in ranges; package flow sets the size of each batch
 //	beside.go     asks other peers during a slow transfer
 //	audit.go      finds entries that should have been deleted
+//	divergence.go counts those that only a fault explains
 //	absent.go     keeps what dead members have seen
 //	round.go      finds what all members have seen, and forgets it (collect.go)
 //

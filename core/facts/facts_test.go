@@ -613,8 +613,8 @@ func TestReplacedWritesTakeNoMoreMemoryForADeadMember(t *testing.T) {
 	}
 	r.settle(60)
 	for i, n := range r.nodes {
-		if n.keys.garbage != 0 || n.round.enough != 0 || n.diverged != 0 {
-			t.Errorf("node %d keeps %d records and allows twice %d, and has diverged %d times", i, n.keys.garbage, n.round.enough, n.diverged)
+		if n.keys.garbage != 0 || n.round.enough != 0 || n.Stats().Divergences != 0 {
+			t.Errorf("node %d keeps %d records and allows twice %d, and has diverged %d times", i, n.keys.garbage, n.round.enough, n.Stats().Divergences)
 		}
 	}
 }

@@ -37,8 +37,6 @@ type round struct {
 	settled bool
 	// yielded is since when rounds wait for the network; 0 if they do not.
 	yielded member.Time
-	// leasesEnded is when a round last ended leases.
-	leasesEnded member.Time
 	// enough is how many records were left after the last trim; see excess.
 	enough int
 }

@@ -18,7 +18,7 @@ type Stats struct {
 
 // Stats returns the present numbers.
 func (s *Store) Stats() Stats {
-	return Stats{Keys: s.keys.visible, Bytes: s.keys.bytes + s.keys.expiredBytes, PercentFull: s.keys.percentFull(), Divergences: s.diverged}
+	return Stats{Keys: s.keys.visible, Bytes: s.keys.bytes + s.keys.expiredBytes, PercentFull: s.keys.percentFull(), Divergences: s.audit.divergence.count}
 }
 
 // Missing returns how many writes of a node are missing here: those between two known ones. The

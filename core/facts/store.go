@@ -96,7 +96,6 @@ type Store struct {
 	round    round
 
 	liveMembers uint32 // as last saved; see Store.contextHead
-	diverged    uint64 // see Stats.Divergences
 	damage      error  // see Store.Damage
 }
 
@@ -139,6 +138,7 @@ func New(now member.Time, cfg Config) *Store {
 	s.keys.Skip(editionAt(cfg.Wall))
 	if cfg.State != nil {
 		s.restore(now, cfg.State)
+		s.audit.divergence.expect(now) // it may have stopped before an audit
 	}
 	s.loading.empty = s.context.hash == 0
 	s.SetEpoch(now, cfg.Epoch)
