@@ -98,16 +98,24 @@ func (w *Broadcaster) publishShared(now member.Time) {
 	}
 }
 
+// nextBatch returns the writes of the next batch, and whether the window admits them. A probe has none.
+func (w *Broadcaster) nextBatch(now member.Time) (entries []*facts.Entry, bytes int, admitted bool) {
+	backlog, window := &w.shared.backlog, &w.shared.window
+	switch {
+	case w.Backlogged() && !window.open && window.trip.drain.Due(now):
+		return nil, 0, len(window.flights) == 0
+	case window.takesWhole(now, backlog.bytes):
+		return backlog.entries, backlog.bytes, true
+	}
+	entries, bytes = backlog.next(window.batchSize(now))
+	return entries, bytes, window.admits(now, bytes)
+}
+
 // publishBatch publishes the next batch, or sets blocked or late.
 func (w *Broadcaster) publishBatch(now member.Time) {
 	s := &w.shared
-	entries, bytes := s.backlog.next(s.window.batchSize(now))
-	first := entries[0].Dot().Seq
-	s.blocked = !s.window.admits(now, bytes)
-	if w.Backlogged() && !s.window.open && s.window.trip.drain.Due(now) {
-		entries, bytes = nil, 0 // the probe
-		s.blocked = len(s.window.flights) > 0
-	}
+	entries, bytes, admitted := w.nextBatch(now)
+	s.blocked = !admitted
 	if s.blocked {
 		return
 	}
@@ -120,7 +128,7 @@ func (w *Broadcaster) publishBatch(now member.Time) {
 	if !ok {
 		return
 	}
-	s.window.onSent(now, flight{broadcast: number, first: first, bytes: bytes})
+	s.window.onSent(now, flight{broadcast: number, first: s.backlog.entries[0].Dot().Seq, bytes: bytes})
 	if bytes > 0 {
 		w.node.OnPublished(now, number, entries[len(entries)-1].Dot().Seq)
 		s.backlog.remove(len(entries), bytes)

@@ -38,9 +38,12 @@ const (
 	windowFirst = 4 << 10
 	rateFirst   = 256 << 10
 	windowMin   = 1 << 10
-	// Up to datagramsMax, each batch fits into a datagram. The handshake of a connection would take more than the whole window.
+	// In a window that was measured to be at most datagramsMax, each batch fits into a datagram.
+	// The handshake of a connection would take more than the whole window.
 	datagramsMax = 6 << 10
-	windowValid  = 10 * time.Second
+	// burstMax is the largest backlog that an unused window takes as one batch. To divide it would cost more packets than it spares others.
+	burstMax    = 16 << 10
+	windowValid = 10 * time.Second
 	// growthMax is by which factor the window may grow in one round. A LAN is in full use after three.
 	growthMax = 8
 	// A batch should be confirmed within targetQueue and targetTrips round trips. A large one takes several hops, and
@@ -75,10 +78,11 @@ func (w *window) target() time.Duration {
 
 // batchSize returns how large a batch may be. With two under way, the network is not idle while one is confirmed.
 func (w *window) batchSize(now member.Time) int {
-	if size := w.size(now); size > datagramsMax {
-		return min(size/2, batchMax)
+	size := w.size(now)
+	if size <= datagramsMax && w.valid.Running(now) {
+		return windowMin
 	}
-	return windowMin
+	return min(size/2, batchMax)
 }
 
 // admits reports whether a batch may be sent. A single large value leaves room for small writes.
@@ -91,6 +95,11 @@ func (w *window) admits(now member.Time, bytes int) bool {
 		size = windowMin
 	}
 	return w.load()+bytes <= max(size, oldest.bytes+size/2)
+}
+
+// takesWhole reports whether a backlog is a short burst after a rest. Its first write may have gone ahead.
+func (w *window) takesWhole(now member.Time, bytes int) bool {
+	return bytes <= burstMax && !w.valid.Running(now) && w.load() <= windowMin
 }
 
 func (w *window) load() (bytes int) {
