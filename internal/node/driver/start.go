@@ -119,7 +119,7 @@ func (d *Driver) newLoop(cfg *Config, at place) (*Loop, error) {
 	own := map[netip.AddrPort]bool{at.addr: true}
 	search, err := seeding.New(seeding.Config{
 		Seeds: cfg.Seeds, Peers: cfg.Peers, Port: cfg.Port, Machine: machine, Own: own, Speaks: at.rule.Speaks, Log: d.log,
-		Silent: machine.SilentSeeds, InPod: resolve.InPod(cfg.Resolver),
+		Silent: machine.SilentSeeds, InPod: resolve.InPod(cfg.Resolver), HasData: cfg.CatchUp != nil && cfg.CatchUp.State == catchup.Loaded,
 	})
 	if err != nil {
 		return nil, err

@@ -21,8 +21,8 @@ func InPod(r Resolver) bool {
 }
 
 // AsService returns a seed whose host name, if it is that of a headless Service, also stands for the pods
-// in its SRV records. Each prefix, such as "" or "_gossip._tcp.", makes one name of such records. own are the
-// addresses of this pod.
+// in its SRV records. Each prefix, such as "" or "_gossip._tcp.", makes one name of such records. A list with
+// one of the addresses own replaces one without.
 func (s Seed) AsService(prefixes []string, own []netip.AddrPort) Seed {
 	if _, err := netip.ParseAddr(s.host); err != nil {
 		s.prefixes = prefixes

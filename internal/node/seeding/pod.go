@@ -28,9 +28,10 @@ type podSearch struct {
 	prefixes  []string // of the questions that have become due
 }
 
-// due returns when to ask another question; member.Never if none is left or needed.
-func (p *podSearch) due() member.Time {
-	if p.answered || len(p.prefixes) == len(freshQuestions) {
+// due returns when to ask another question; member.Never if none is left or needed. A pod that has joined needs
+// one only if it waits for silent seeds, which may be pods that are gone.
+func (p *podSearch) due(waits bool) member.Time {
+	if (p.answered && !waits) || len(p.prefixes) == len(freshQuestions) {
 		return member.Never
 	}
 	return member.Time(0).Add(freshQuestions[len(p.prefixes)].after)
@@ -38,17 +39,17 @@ func (p *podSearch) due() member.Time {
 
 // next returns when a round begins that is planned for some time. A new question does not wait for the joins of the
 // last round, since those at pods that are gone take ten seconds. Lookups never overlap.
-func (p *podSearch) next(planned member.Time) member.Time {
+func (p *podSearch) next(planned member.Time, waits bool) member.Time {
 	if p.resolving {
 		return member.Never
 	}
-	return min(planned, p.due())
+	return min(planned, p.due(waits))
 }
 
 // begin returns the prefixes for a round. It repeats earlier questions, so that the node keeps their addresses.
-func (p *podSearch) begin(now member.Time) []string {
+func (p *podSearch) begin(now member.Time, waits bool) []string {
 	p.resolving = true
-	if due := p.due(); due != member.Never && now >= due {
+	if due := p.due(waits); due != member.Never && now >= due {
 		p.prefixes = append(p.prefixes, freshQuestions[len(p.prefixes)].prefix)
 	}
 	if now.Sub(0) > cacheMax {

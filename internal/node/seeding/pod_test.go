@@ -81,16 +81,25 @@ func TestPodsFindEachOtherAlthoughDNSRepeatsThatTheirNameDoesNotExist(t *testing
 	}
 }
 
-func TestOnlyAListWithThePodItselfReplacesAnother(t *testing.T) {
-	for own, want := range map[string]string{"10.0.0.1:7946": "[]", "10.0.0.2:7946": "[10.0.0.1:7946 10.0.0.9:7946]", "10.0.0.9:7946": "[]"} {
-		s := search(t, Config{Seeds: []string{"peers"}, InPod: true, Own: map[netip.AddrPort]bool{addr(own): true}})
+func TestOnlyAPodWithDataDropsAListFromBeforeItsStart(t *testing.T) {
+	for _, c := range []struct {
+		own     string
+		hasData bool
+		want    string
+	}{
+		{"10.0.0.1:7946", true, "[]"},
+		{"10.0.0.1:7946", false, "[10.0.0.9:7946]"},
+		{"10.0.0.2:7946", true, "[10.0.0.1:7946 10.0.0.9:7946]"},
+		{"10.0.0.9:7946", true, "[]"},
+	} {
+		s := search(t, Config{Seeds: []string{"peers"}, InPod: true, HasData: c.hasData, Own: map[netip.AddrPort]bool{addr(c.own): true}})
 		dns := &clusterDNS{pods: []string{"pod1.peers."}, gone: []netip.Addr{netip.MustParseAddr("10.0.0.9")}, cache: make(map[string][]*net.SRV)}
 		for now := s.Next(); now.Sub(0) <= 2*time.Second; now = s.Next() {
 			s.Resolved(resolve.Seeds(t.Context(), dns, s.Begin()))
 			s.Asked(now, nil)
 		}
-		if got := fmt.Sprint(s.Found().Addrs); got != want {
-			t.Errorf("the pod at %s has the seeds %s, want %s", own, got, want)
+		if got := fmt.Sprint(s.Found().Addrs); got != c.want {
+			t.Errorf("%+v: the seeds are %s", c, got)
 		}
 	}
 }
@@ -108,5 +117,9 @@ func TestAPodAsksAgainWithoutWaitingForSilentAddressesUntilOneAnswers(t *testing
 	s.LedOn(addr("10.0.0.8:7946"))
 	if s.Next() != member.Never {
 		t.Error("a pod that has joined asks another question")
+	}
+	s.Silent = func() []netip.AddrPort { return []netip.AddrPort{addr("10.0.0.9:7946")} }
+	if s.Next() == member.Never {
+		t.Error("a pod that waits for a silent seed asks no other question")
 	}
 }

@@ -65,6 +65,7 @@ type Config struct {
 	Silent  func() []netip.AddrPort
 	Port    uint16 // for seeds without a port
 	InPod   bool   // see [resolve.InPod]
+	HasData bool   // the node had its cluster's data in its last run
 	Machine Machine
 	Own     map[netip.AddrPort]bool // the address that the node advertises; the caller keeps it current
 	Speaks  func(netip.Addr) bool   // reports whether the node can send to an address
@@ -146,7 +147,7 @@ func (s *Search) Next() member.Time {
 		next = min(next, s.ended.Add(silentEvery))
 	}
 	if s.InPod && len(s.Seeds) > 0 && !s.stopped {
-		return s.pod.next(next)
+		return s.pod.next(next, len(s.silent()) > 0)
 	}
 	return next
 }
@@ -164,9 +165,12 @@ func (s *Search) Begin() []resolve.Seed {
 	s.begun, s.next = s.Next(), member.Never
 	var prefixes []string
 	if s.InPod {
-		prefixes = s.pod.begin(s.begun)
+		prefixes = s.pod.begin(s.begun, len(s.silent()) > 0)
 	}
-	own := slices.Collect(maps.Keys(s.Own))
+	var own []netip.AddrPort
+	if s.HasData { // a new node that dropped the former pods would start an empty cluster before their successors are back
+		own = slices.Collect(maps.Keys(s.Own))
+	}
 	inCluster := s.joined && s.Machine.Live() > 1
 	seeds := make([]resolve.Seed, len(s.seeds))
 	for i, seed := range s.seeds {
@@ -364,7 +368,8 @@ func (s *Search) More() (contacts []netip.AddrPort) {
 func (s *Search) Asked(now member.Time, errs []error) {
 	s.ended = now
 	s.joined = s.joined || slices.Contains(errs, nil)
-	if refusal := describe(errs); !s.joined && len(errs) > 0 && refusal != s.refusal {
+	overtaken := s.InPod && s.pod.answered // by a later round
+	if refusal := describe(errs); !s.joined && !overtaken && len(errs) > 0 && refusal != s.refusal {
 		s.refusal, s.cause = refusal, errors.Join(errs...)
 		s.Log.Warn("join failed, retrying", "err", refusal)
 	}
