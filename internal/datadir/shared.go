@@ -20,7 +20,7 @@ import (
 const (
 	ownerFile = "owner"
 	othersDir = "others"
-	// predecessorWait is how long an agent that has named no owner may take to end. The chart allows a pod 35 s,
+	// predecessorWait is how long an agent that has named no owner may take to end. By default the chart allows a pod 35 s,
 	// and restarts one that has not answered for 50 s.
 	predecessorWait = 40 * time.Second
 	lockEvery       = 100 * time.Millisecond
@@ -77,10 +77,16 @@ func (s Share) Claim(ctx context.Context, log *slog.Logger) (string, error) {
 			return "", errors.Join(err, ctx.Err())
 		}
 	}
-	if dir == s.subdirectory() {
-		log.Info("the data directory has another owner or cluster: using a subdirectory", "dir", dir)
+	if dir != s.subdirectory() {
+		return dir, err
 	}
-	return dir, err
+	if _, err := os.Stat(dir); err == nil {
+		log.Info("using a subdirectory of the shared data directory", "dir", dir)
+	} else {
+		owner, _ := os.ReadFile(filepath.Join(s.Root, ownerFile)) // an older release writes none
+		log.Warn("data directory belongs to another installation: starting empty in a subdirectory", "dir", dir, "other", strings.TrimSpace(string(owner)))
+	}
+	return dir, nil
 }
 
 func (s Share) tryClaim() (string, error) {
