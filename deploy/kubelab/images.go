@@ -106,7 +106,7 @@ const toolFiles = `cd "$0"; mkdir -p tools/bin tools/usr/bin tools/www; mkdir -m
 	for applet in $(tools/bin/busybox --list | grep -vx busybox); do ln -s busybox "tools/bin/$applet"; done
 	cp --dereference --parents /usr/bin/curl $(ldd /usr/bin/curl | grep -o '/[^ ]*') tools/
 	CGO_ENABLED=0 go -C "$1/deploy" build -o "$0/tools/usr/bin/" ./kubelab/testdata/discover
-	echo hello > tools/www/index.html
+	echo hello > tools/www/web-health
 	tar -cf tools.tar -C tools .`
 
 // makeToolImages makes the images of applications, and the one that holds the namespaces of each pod.

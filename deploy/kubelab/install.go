@@ -20,7 +20,7 @@ var (
 // install provides the programs of a cluster. Debian's packages are only unpacked, so that no service starts on the host.
 func (l lab) install(ctx context.Context) error {
 	err := l.cached("conda", condaPackages, func(dir string) error {
-		return run(ctx, "micromamba", append([]string{"create", "--yes", "--quiet", "--prefix", dir, "--channel", "conda-forge"}, condaPackages...)...)
+		return run(ctx, "micromamba", append([]string{"create", "--yes", "--quiet", "--prefix", dir, "--override-channels", "--channel", "conda-forge"}, condaPackages...)...)
 	})
 	if err != nil {
 		return err

@@ -98,8 +98,10 @@ spec:
             # Kubernetes 1.35 and later copy this label from the node.
             - name: HEARSAY_ZONE
               valueFrom: {fieldRef: {fieldPath: "metadata.labels['topology.kubernetes.io/zone']"}}
+            - name: RELEASE_NAMESPACE
+              valueFrom: {fieldRef: {fieldPath: metadata.namespace}}
             - {name: HEARSAY_DATA, value: "/var/lib/hearsay"}
-            - {name: HEARSAY_DATA_OWNER, value: "hearsay.default"}
+            - {name: HEARSAY_DATA_OWNER, value: "hearsay.$(RELEASE_NAMESPACE)"}
             - {name: HEARSAY_DATACENTER, value: "dc1"}
             - {name: HEARSAY_DNS, value: ":8600"}
             - {name: HEARSAY_HTTP, value: ":8500"}

@@ -35,6 +35,7 @@ func TestManifestsAreWhatTheChartRenders(t *testing.T) {
 
 func TestChartRefusesWhatItCannotPassOn(t *testing.T) {
 	for flag, want := range map[string]string{
+		"--set=extraEnv[0].name=HEARSAY_ZONE":           "use settings.zone",
 		"--set=acl=on":                                  "want off, log or enforce",
 		"--set=stopDelaySeconds=5s":                     "want a number of seconds",
 		"--set=updateStrategy.rollingUpdate.maxSurge=1": "maxSurge must be 0",
@@ -222,7 +223,7 @@ kind: StatefulSet
 storageClass: fast
 podLabels: {tier: 1}
 serviceAccountName: cloud
-affinity: {podAntiAffinity: {requiredDuringSchedulingIgnoredDuringExecution: [{topologyKey: rack}]}}
+affinity: {podAntiAffinity: {requiredDuringSchedulingIgnoredDuringExecution: [{topologyKey: rack, labelSelector: {}}]}}
 topologySpreadConstraints:
   - {maxSkew: 1, topologyKey: zone, whenUnsatisfiable: DoNotSchedule}
   - {maxSkew: 1, topologyKey: rack, whenUnsatisfiable: DoNotSchedule, labelSelector: {matchLabels: {a: b}}}
@@ -230,7 +231,7 @@ extraVolumes: [{name: tools, emptyDir: {}}]
 extraVolumeMounts: [{name: tools, mountPath: /tools}]
 extraEnv: [{name: REGION, value: eu}]
 initContainers: [{name: copy, image: tools}]
-settings: {join: [elsewhere, "exec:list a,b"]}
+settings: {join: [no-more-members, "exec:list a,b"]}
 `)
 	var set appsv1.StatefulSet
 	must(t, s.get(t, "/apis/apps/v1/namespaces/default/statefulsets/more", &set))
@@ -248,7 +249,7 @@ settings: {join: [elsewhere, "exec:list a,b"]}
 		"copy":     spec.InitContainers[0].Name,
 		"":         r.env["HEARSAY_JOIN"] + r.env["HEARSAY_STRICT_READY"],
 
-		"[agent --join=elsewhere --join=exec:list a,b]": r.agent.Args,
+		"[agent --join=no-more-members --join=exec:list a,b]": r.agent.Args,
 	} {
 		if fmt.Sprint(got) != want {
 			t.Errorf("got %v, want %q", got, want)

@@ -34,8 +34,8 @@ func TestGuide(t *testing.T) {
 	trees := releaseTrees(t)
 	for _, tree := range trees {
 		story("daemonset-from-"+filepath.Base(tree), func(o *operator) { o.playUpgrade(tree, "DaemonSet") })
+		story("statefulset-from-"+filepath.Base(tree), func(o *operator) { o.playUpgrade(tree, "StatefulSet") })
 	}
-	story("statefulset-from-"+filepath.Base(trees[0]), func(o *operator) { o.playUpgrade(trees[0], "StatefulSet") })
 	story("manifest-of-"+filepath.Base(trees[1]), func(o *operator) { o.playManifest(trees[1]) })
 }
 
@@ -94,7 +94,9 @@ func (o *operator) playDaemonSet() {
 	members = o.awaitCluster(3)
 	o.wantWhole(members, "light")
 
-	o.run(deleteAgents)
+	// The agents are frozen first, so they end by SIGKILL, without a goodbye. /proc has only the lab's processes.
+	o.run(`kill -STOP $(grep -lszx HEARSAY_DATA_OWNER=hearsay.` + o.namespace + ` /proc/[0-9]*/environ | cut -d/ -f3)`)
+	o.run(deleteAgents + " --grace-period=1")
 	o.wantWhole(members, "light")
 	o.awaitKeys()
 	o.awaitInstances(2)
@@ -172,7 +174,10 @@ func (o *operator) playStatefulSet() {
 	members := o.awaitCluster(3)
 	o.put("dark")
 	o.run(o.guide("Scaling"))
-	o.wantWhole(o.awaitCluster(5), "dark")
+	five := o.awaitCluster(5)
+	o.run("kubectl delete pods hearsay-0 hearsay-2 hearsay-4")
+	o.wantWhole(five, "dark")
+	o.removed = []string{"hearsay-3", "hearsay-4"}
 	o.run(o.guide("Scaling") + " --set replicas=3")
 	o.wantWhole(members, "dark")
 

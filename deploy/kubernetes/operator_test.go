@@ -6,6 +6,7 @@ import (
 	"context"
 	"crypto/tls"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"io"
 	"maps"
@@ -39,6 +40,8 @@ type operator struct {
 	t              testing.TB
 	dir, namespace string
 	release        string
+	removed        []string // the members that have left for good
+	writers        []string // the pods that have written a key of their own
 	api            *apiServer
 }
 
@@ -184,11 +187,19 @@ func (o *operator) read(pod *corev1.Pod, path string, into any) error {
 	return json.Unmarshal([]byte(text), into)
 }
 
-// put sets the key that the tests follow through the life of a cluster.
+// put sets the key that the tests follow through the life of a cluster. The first time, each agent also writes a key of its own.
 func (o *operator) put(value string) {
 	o.t.Helper()
 	_, err := o.request(&o.agents()[0], http.MethodPut, "/v1/kv/mode?copies=all", value)
 	must(o.t, err)
+	if o.writers != nil {
+		return
+	}
+	for _, pod := range o.agents() {
+		_, err := o.request(&pod, http.MethodPut, "/v1/kv/of/"+pod.Name+"?copies=all", "")
+		must(o.t, err)
+		o.writers = append(o.writers, pod.Name)
+	}
 }
 
 // wantEmpty checks, without waiting, that each of count agents says that the key does not exist.
@@ -216,17 +227,27 @@ func (o *operator) awaitCluster(count int) (live identities) {
 		if len(agents) != count {
 			return fmt.Errorf("%d agents, want %d", len(agents), count)
 		}
+		live = nil
 		for _, pod := range agents {
 			var members []struct{ Name, ID, State string }
 			if err := o.read(&pod, "/v1/hearsay/members", &members); err != nil {
 				return err
 			}
-			live = make(identities)
+			seen := make(identities)
 			for _, m := range members {
-				if m.State == "alive" {
-					live[m.Name] = m.ID
+				_, twice := seen[m.Name]
+				switch {
+				case m.State == "left" && slices.Contains(o.removed, m.Name):
+				case m.State != "alive" || twice:
+					return fmt.Errorf("%s sees %v", pod.Name, members)
+				default:
+					seen[m.Name] = m.ID
 				}
 			}
+			if live != nil && !maps.Equal(seen, live) {
+				return fmt.Errorf("%s sees %v, and another pod %v", pod.Name, seen, live)
+			}
+			live = seen
 			status := pod.Status.ContainerStatuses[0]
 			if status.RestartCount > 0 {
 				o.t.Fatalf("%s has crashed: %v", pod.Name, status.LastTerminationState.Terminated)
@@ -251,6 +272,9 @@ func (o *operator) wantWhole(before identities, value string) {
 			got, err := o.request(&pod, http.MethodGet, "/v1/kv/mode?raw", "")
 			if err == nil && got != value {
 				err = fmt.Errorf("%s has %q, want %q", pod.Name, got, value)
+			}
+			for _, writer := range o.writers {
+				err = errors.Join(err, o.read(&pod, "/v1/kv/of/"+writer, new(any)))
 			}
 			return err
 		})

@@ -99,6 +99,13 @@ spec:
       imagePullPolicy: {{ .Values.image.pullPolicy }}
       args: {{ toJson $args }}
       env:
+        {{- range .Values.extraEnv }}
+          {{- $setting := trimPrefix "HEARSAY_" .name | lower | replace "_" "-" }}
+          {{- $taken := or (hasKey $settings $setting) (has $setting (list "name" "advertise" "zone")) }}
+          {{- if and (hasPrefix "HEARSAY_" .name) (or $taken (hasKey . "value")) }}
+            {{- fail (printf "extraEnv: use settings.%s for %s, so that the chart knows of it" $setting .name) }}
+          {{- end }}
+        {{- end }}
         {{- with .Values.extraEnv }}{{ toYaml . | nindent 8 }}{{ end }}
         {{- if not (hasKey $settings "name") }}
         - name: HEARSAY_NAME
@@ -112,6 +119,10 @@ spec:
         # Kubernetes 1.35 and later copy this label from the node.
         - name: HEARSAY_ZONE
           valueFrom: {fieldRef: {fieldPath: "metadata.labels['topology.kubernetes.io/zone']"}}
+        {{- end }}
+        {{- if contains "$(RELEASE_NAMESPACE)" (get $settings "data-owner") }}
+        - name: RELEASE_NAMESPACE
+          valueFrom: {fieldRef: {fieldPath: metadata.namespace}}
         {{- end }}
         {{- range $name, $value := $settings }}
         - {name: HEARSAY_{{ $name | upper | replace "-" "_" }}, value: {{ quote $value }}}

@@ -58,9 +58,9 @@ A list becomes a,b and a map a=1,b=2.
   "dns" ":8600"
 }}
 {{- /* Releases share the directory of a node. A volume may be left from another secret, or be restored under another name. */}}
-{{- $_ := set $all "data-owner" (eq .Values.kind "DaemonSet" | ternary $service "volume") }}
+{{- $_ := set $all "data-owner" (eq .Values.kind "DaemonSet" | ternary (printf "%s.$(RELEASE_NAMESPACE)" $name) "volume") }}
 {{- /* The chart's Service lists pods that are not ready. Another one may not, and its first pod would wait for ever. */}}
-{{- if contains (printf "%s-members" $name) (get $given "join" | default $all.join) }}{{ $_ := set $all "strict-ready" "true" }}{{ end }}
+{{- if regexMatch (printf "(^|[,;\\s])%s-members($|[,;:.\\s])" $name) (get $given "join" | default $all.join) }}{{ $_ := set $all "strict-ready" "true" }}{{ end }}
 {{- /* The short names of the pod itself. Kubernetes expands the variable, which is the pod's name. */}}
 {{- if and (eq .Values.kind "StatefulSet") (not (hasKey $given "name")) }}
   {{- $pod := printf "$(HEARSAY_NAME).%s-members" $name }}
