@@ -14,11 +14,24 @@ type evidence struct {
 	health *health
 	heard  member.Time   // when any member was heard last
 	lost   time.Duration // the part of the time before heard that does not count
+	spent  time.Duration // the deafness in lost since a ping was last answered
 }
 
 // connectedTime returns the time on the clock of evidence.
 func (c *evidence) connectedTime(now member.Time) member.Time {
-	return now.Add(-c.lost - c.deafness(now))
+	return now.Add(-c.lost - c.excused(now))
+}
+
+// excused returns for how much of the present deafness the clock stands still. Only an answer renews that allowance.
+// Otherwise the rare packets of a member that hears nothing would put off all verdicts for minutes.
+func (c *evidence) excused(now member.Time) time.Duration {
+	return min(c.deafness(now), 2*c.cfg.Timing.SuspicionMax-c.spent)
+}
+
+// onAnswer records that a member has answered a ping.
+func (c *evidence) onAnswer(now member.Time) {
+	c.onHeard(now)
+	c.spent = 0
 }
 
 // deafness returns how long this node has heard nobody although some member should have sent
@@ -48,7 +61,9 @@ func (c *evidence) onPause(now member.Time, gap time.Duration) {
 
 // onHeard records that a member was heard.
 func (c *evidence) onHeard(now member.Time) {
-	c.lost += c.deafness(now)
+	excused := c.excused(now)
+	c.lost += excused
+	c.spent += excused
 	c.heard = now
 }
 
@@ -56,7 +71,7 @@ func (c *evidence) onHeard(now member.Time) {
 // returns 0 from now on. So what it returned until now is added to c.lost. Otherwise the clock would
 // leap ahead, and a suspicion of that last member would end at once.
 func (c *evidence) moveToGone(now member.Time, e *entry) {
-	deaf := c.deafness(now)
+	deaf := c.excused(now)
 	c.table.exit(e)
-	c.lost += deaf - c.deafness(now)
+	c.lost += deaf - c.excused(now)
 }
