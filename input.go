@@ -1,10 +1,18 @@
 package hearsay
 
-import "context"
+import (
+	"context"
 
-// AwaitInput lets a node whose process is throttled handle the datagrams that have reached its host. Writers do not wait for
-// such a member, so a fact that was just confirmed elsewhere may still be in its socket. Call it before a read that should see that fact.
-//
-// It returns at once unless the node has lately stalled, and after a second at most. It does not wait for values that
-// are too large for a datagram, and does nothing on other systems than Linux.
-func (n *Node) AwaitInput(ctx context.Context) { n.driver.AwaitInput(ctx) }
+	"github.com/hearsay-gossip/hearsay/internal/factread"
+)
+
+func init() { factread.AwaitInput = awaitInput }
+
+// awaitInput is [factread.AwaitInput].
+func awaitInput(ctx context.Context, node any) {
+	if n, isReal := node.(interface{ awaitInput(context.Context) }); isReal { // also a type that embeds a Node
+		n.awaitInput(ctx)
+	}
+}
+
+func (n *Node) awaitInput(ctx context.Context) { n.driver.AwaitInput(ctx) }

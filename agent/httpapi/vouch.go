@@ -8,6 +8,7 @@ import (
 
 	"github.com/hearsay-gossip/hearsay/client/api"
 	"github.com/hearsay-gossip/hearsay/core/catchup"
+	"github.com/hearsay-gossip/hearsay/internal/factread"
 )
 
 // vouch serves a request if the data of the agent is good enough for it, so that no partial answer
@@ -34,8 +35,8 @@ func (s *Server) vouch(from source, serve handler, w http.ResponseWriter, r *htt
 			return notLoaded(err)
 		}
 	}
-	if node, can := s.cfg.Node.(interface{ AwaitInput(context.Context) }); can && from.replicated && !from.published {
-		node.AwaitInput(r.Context())
+	if from.replicated && !from.published {
+		factread.AwaitInput(r.Context(), s.cfg.Node)
 	}
 	if err := out.checkAge(); err != nil {
 		return err

@@ -19,6 +19,7 @@ import (
 	"github.com/hearsay-gossip/hearsay"
 	"github.com/hearsay-gossip/hearsay/internal/agent/acl"
 	"github.com/hearsay-gossip/hearsay/internal/agent/records"
+	"github.com/hearsay-gossip/hearsay/internal/factread"
 	"github.com/hearsay-gossip/hearsay/view"
 )
 
@@ -87,7 +88,7 @@ func (s *Store) Run(ctx context.Context) {
 
 // Refresh takes in the records that have reached this host, and that a throttled agent has not read yet.
 func (s *Store) Refresh(ctx context.Context) {
-	s.cfg.Node.AwaitInput(ctx)
+	factread.AwaitInput(ctx, s.cfg.Node)
 	s.catchUp()
 }
 

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/hearsay-gossip/hearsay/core"
+	"github.com/hearsay-gossip/hearsay/internal/sleep"
 	"github.com/hearsay-gossip/hearsay/transport"
 )
 
@@ -13,6 +14,7 @@ import (
 type arrivals struct {
 	stalledUntil atomic.Int64 // a core.Time: a datagram has lately waited for stallMin
 	opening      atomic.Int64 // when the datagram arrived that is between the socket and the inbox; 0 if none is
+	streamsRead  atomic.Int64 // stalledUntil, as it was when awaitStreams last finished
 }
 
 const (
@@ -22,6 +24,9 @@ const (
 	stallMemory = 30 * time.Second
 	// inputWaitMax bounds the wait of a reader for a node that hangs.
 	inputWaitMax = time.Second
+	// The streams count as read after quietPolls without a frame, or after streamPolls in all. Polls are a millisecond
+	// apart, and are counted because the process may stall again.
+	quietPolls, streamPolls = 3, 20
 )
 
 func (a *arrivals) begin(now, arrived core.Time) {
@@ -33,7 +38,7 @@ func (a *arrivals) begin(now, arrived core.Time) {
 
 func (a *arrivals) end() { a.opening.Store(0) }
 
-// AwaitInput waits until readers see what the datagrams have brought that are on this host now, if the node has lately stalled.
+// AwaitInput waits until readers see what the datagrams and frames have brought that are on this host now, if the node has lately stalled.
 func (d *Driver) AwaitInput(ctx context.Context) {
 	socket, tells := d.Transport.(transport.Waiting)
 	began := d.Now()
@@ -47,11 +52,30 @@ func (d *Driver) AwaitInput(ctx context.Context) {
 		unread := socket.Unread() > waited
 		opening := core.Time(d.arrivals.opening.Load())
 		if !unread && (opening == 0 || opening > began) {
+			d.awaitStreams(ctx)
 			d.emptyInbox(ctx)
 			return
 		}
 		<-time.After(time.Millisecond)
 	}
+}
+
+// awaitStreams gives the readers of streams time to catch up, once after each stall. Behind TLS and their buffers, nothing tells how much waits.
+func (d *Driver) awaitStreams(ctx context.Context) {
+	stall, seen := d.arrivals.stalledUntil.Load(), d.streams.Stats()
+	if stall == d.arrivals.streamsRead.Load() || seen.Open == 0 {
+		return
+	}
+	for polls, quiet := 0, 0; polls < streamPolls && quiet < quietPolls; polls++ {
+		if !sleep.For(ctx, time.Millisecond) {
+			return
+		}
+		quiet++
+		if now := d.streams.Stats(); now.FramesReceived != seen.FramesReceived {
+			seen, quiet = now, 0
+		}
+	}
+	d.arrivals.streamsRead.Store(stall)
 }
 
 // emptyInbox lets the loop handle the datagrams that wait for it. Unlike Do, it gives up on a loop that hangs.

@@ -1,4 +1,4 @@
-package apitest
+package hearsay
 
 import (
 	"net/netip"
@@ -7,7 +7,6 @@ import (
 	"testing/synctest"
 	"time"
 
-	. "github.com/hearsay-gossip/hearsay"
 	"github.com/hearsay-gossip/hearsay/transport"
 )
 
@@ -38,19 +37,23 @@ func TestAwaitInputShowsAWriteThatWaitsInTheSocket(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		v := newVirtual(t)
 		inner, err := v.network.Listen(addrOf(2))
-		mustSucceed(t, err)
+		if err != nil {
+t.Fatal(err)
+}
 		socket := &stalling{Transport: inner}
 		writer, reader := v.start(1), v.start(2, func(c *Config) { c.Transport = socket })
 		time.Sleep(5 * time.Second)
 		socket.until.Store(time.Now().Add(50 * time.Millisecond).UnixNano())
 		_, err = writer.Facts("").Put(t.Context(), "k", "v")
-		mustSucceed(t, err)
-		reader.AwaitInput(t.Context())
+		if err != nil {
+t.Fatal(err)
+}
+		awaitInput(t.Context(), reader)
 		if _, found := reader.Facts("").Get("k"); !found {
 			t.Error("the write is missing")
 		}
 		began := time.Now()
-		reader.AwaitInput(t.Context())
+		awaitInput(t.Context(), reader)
 		if took := time.Since(began); took != 0 {
 			t.Errorf("a node that keeps up has waited for %v", took)
 		}
