@@ -64,6 +64,7 @@ const (
 
 // Add publishes a call at once, or keeps it. It reports false if too much waits already.
 func (q *Queue) Add(now member.Time, n Node, c *Call) bool {
+	q.Admit(now, n) // or a stream of new calls would take all room
 	if !n.Outruns(now) || n.Passes(now, c.Size) {
 		c.Publish()
 		return true
@@ -80,6 +81,9 @@ func (q *Queue) Add(now member.Time, n Node, c *Call) bool {
 	q.urgent = min(q.urgent, c.urgentAt())
 	return true
 }
+
+// Len returns how many calls wait.
+func (q *Queue) Len() int { return len(q.waiting) }
 
 func (q *Queue) full() bool { return len(q.waiting) >= callsMax || q.bytes >= bytesMax }
 
@@ -110,19 +114,32 @@ func (q *Queue) Admit(now member.Time, n Node) {
 		return
 	}
 	q.sweep(now)
-	for len(q.waiting) > 0 && !n.Outruns(now) {
+	for {
+		i := q.newestDue(now, n)
+		if i < 0 {
+			return
+		}
 		q.oldestWent = !q.oldestWent && now.Sub(q.waiting[0].since) >= patience
 		if q.oldestWent {
-			q.publish(0)
-		} else {
-			q.publish(len(q.waiting) - 1)
+			i = 0
 		}
+		q.publish(i)
 	}
-	for i := len(q.waiting) - 1; i >= 0 && !n.Full(now); i-- {
-		if now >= q.waiting[i].urgentAt() {
-			q.publish(i)
-		}
+}
+
+// newestDue returns the index of the newest call for which the node has room; -1 if there is none.
+func (q *Queue) newestDue(now member.Time, n Node) int {
+	i := len(q.waiting) - 1
+	if !n.Outruns(now) {
+		return i
 	}
+	if n.Full(now) {
+		return -1
+	}
+	for i >= 0 && now < q.waiting[i].urgentAt() {
+		i--
+	}
+	return i
 }
 
 // Release ends the wait of all calls, as when the node leaves.

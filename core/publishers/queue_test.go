@@ -68,3 +68,22 @@ func TestWaitingCallsAreBounded(t *testing.T) {
 		}
 	}
 }
+
+func TestCallsWithDeadlinesDoNotStarveOneWithout(t *testing.T) {
+	for name, free := range map[string]func(*node){
+		"urgent calls keep the window full": func(n *node) { n.spare++ },
+		"each new call finds room":          func(n *node) { n.room++ },
+	} {
+		q, n := new(Queue), new(node)
+		q.Add(0, n, n.call(0, 0))
+		for second := 1; second <= 7; second++ {
+			now := member.Time(second) * member.Time(time.Second)
+			free(n)
+			q.Add(now, n, n.call(second, 2*time.Second))
+			q.Admit(now, n)
+		}
+		if !slices.Contains(n.published, 0) {
+			t.Errorf("%s: only %v are published", name, n.published)
+		}
+	}
+}

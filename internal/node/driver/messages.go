@@ -24,7 +24,7 @@ func (d *Driver) Broadcast(ctx context.Context, r *Receipt, in *core.Publish) er
 	r.done = make(chan struct{})
 	var waits *publisher
 	err := d.Do(ctx, func(l *Loop) {
-		if l.leaving != nil || !l.Machine.Outruns(l.Now()) {
+		if l.leaving != nil || (l.publishers.Len() == 0 && !l.Machine.Outruns(l.Now())) {
 			l.broadcast(r, in)
 			return
 		}
