@@ -156,12 +156,16 @@ func (lv *liveness) hearsLastMessages() bool {
 	speaker := lv.pick(1)
 	for _, slot := range lv.core {
 		if slot == speaker {
-			lv.talk.send(slot, 10, true)
-			lv.talk.send(slot, largeMin+int(uint64(lv.s.Seed)%(100<<10)), false)
+			lv.talk.sendLast(slot, 10, true)
+			lv.talk.sendLast(slot, largeMin+int(uint64(lv.s.Seed)%(100<<10)), false)
 		}
 		if said.Spoke(slot) {
-			lv.talk.send(slot, 20, slot%2 == 0)
+			lv.talk.sendLast(slot, 20, slot%2 == 0)
 		}
+	}
+	accepted := func() bool { return len(lv.talk.waiting) == 0 }
+	if !accepted() && !lv.await(lv.s.patience(), accepted) && lv.goesOn() {
+		lv.checker.Fail(check.L6, lv.talk.waiting[0], "long after the faults its call of Broadcast still waits")
 	}
 	if !lv.settles(window + 2*lv.s.patience()) { // an ordered message waits for a lost one while that may be kept
 		return false

@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 	"errors"
 	"maps"
+	"slices"
 	"time"
 
 	"github.com/hearsay-gossip/hearsay/core"
@@ -24,6 +25,7 @@ type talk struct {
 
 	sends   uint64
 	missed  uint64 // reported as missed, though their origin went on
+	waiting []int  // slots; see sendLast
 	replies map[reply]bool
 	mended  []uint64 // of each slot: messages that it had to pull, so far
 }
@@ -60,12 +62,32 @@ func (t *talk) send(slot, size int, ordered bool) {
 	t.offer(slot, size, func() { t.publish(slot, size, ordered) })
 }
 
-// offer calls publish when it is the turn of a message, unless the call fails.
+// offer calls publish when it is the turn of a message. A call that has not had its turn by its deadline counts as refused.
 func (t *talk) offer(slot, size int, publish func()) {
+	accepted := false
 	canceled := func() bool { return t.over || !t.awake(slot) }
-	if !t.c.Offer(slot, &publishers.Call{Size: size, Timeout: sendTimeout, Publish: publish, Canceled: canceled}) {
-		t.marker.count(markRefused, 1)
+	t.c.Offer(slot, &publishers.Call{Size: size, Timeout: sendTimeout, Canceled: canceled, Publish: func() {
+		accepted = true
+		publish()
+	}})
+	if accepted {
+		return
 	}
+	t.after(sendTimeout, func() {
+		if !accepted && !canceled() {
+			t.marker.count(markRefused, 1)
+		}
+	})
+}
+
+// sendLast calls Broadcast without a deadline, after the faults. The call is in t.waiting until it has had its turn.
+func (t *talk) sendLast(slot, size int, ordered bool) {
+	t.waiting = append(t.waiting, slot)
+	t.c.Offer(slot, &publishers.Call{Size: size, Publish: func() {
+		i := slices.Index(t.waiting, slot)
+		t.waiting = slices.Delete(t.waiting, i, i+1)
+		t.publish(slot, size, ordered)
+	}})
 }
 
 // publish publishes one message, unless the node refuses it.
