@@ -29,7 +29,7 @@ func (m *Machine) finish(now Time) {
 	m.gossip.push(now)
 	m.finishWrites(now)
 	m.evidence.OnEvents(now)
-	m.probeRTT(now)
+	m.testQueue(now)
 	m.routes.Choose(now)
 	m.evidence.NotePings(now)
 	m.output.reset(now)
@@ -45,8 +45,11 @@ func (m *Machine) finish(now Time) {
 	m.swimDeadline = max(m.swim.Deadline(), min(m.swimDeadline, now))
 }
 
-// probeRTT sends the ping that a drain of the congestion control needs.
-func (m *Machine) probeRTT(now Time) {
+// testQueue sends the pings that the congestion control needs: a scout, or that of a drain.
+func (m *Machine) testQueue(now Time) {
+	if id, ok := m.control.NextScout(now); ok {
+		m.swim.Scout(now, id)
+	}
 	if id, ping := m.control.ProbeRTT(now); ping {
 		if _, _, known := m.swim.Reach(id); known {
 			m.swim.Ping(id, Datagram)

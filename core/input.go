@@ -111,6 +111,9 @@ type Delete struct {
 // gone itself.
 type Leave struct{ Asked int }
 
+// PrepareLeave says that a [Leave] follows as soon as the messages of this node have been sent.
+type PrepareLeave struct{}
+
 // Retire turns a dead member into one that has left. The step sets OK to false if the member is
 // unknown or not dead. With a Name instead of an ID, it is one of [Former] that is not in the table.
 type Retire struct {
@@ -277,5 +280,6 @@ func (*Bootstrap) input()    {}
 func (*Addresses) input()    {}
 func (*Put) input()          {}
 func (*Delete) input()       {}
+func (PrepareLeave) input()  {}
 func (*Leave) input()        {}
 func (*Retire) input()       {}

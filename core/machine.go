@@ -223,7 +223,11 @@ func (m *Machine) Step(now Time, in Input) *Output {
 		m.clocks.Set(now, in.Wall)
 		m.swim.SetWall(now, in.Wall)
 		m.control.SetWall(now, in.Wall)
+	case PrepareLeave:
+		m.control.OnLeave(now)
+		m.messages.Flush(now)
 	case *Leave:
+		m.control.OnLeave(now)
 		m.messages.Flush(now) // nothing repeats a message that is sent once
 		in.Asked = m.swim.Leave(now)
 	case *Retire:
@@ -284,5 +288,5 @@ func (m *Machine) Deadline() Time {
 	ofMachines := min(m.swimDeadline, m.gossip.deadline(), m.messages.Deadline(), m.facts.Deadline(), m.copies.Deadline(),
 		m.opinions.Deadline(), m.routes.Deadline(), m.ledger.Deadline())
 	ofParts := min(m.joiner.Deadline(), m.contact.Deadline(), m.sync.Deadline(), m.writes.Deadline(), m.confirm.Deadline(), m.loader.Deadline())
-	return min(ofMachines, ofParts)
+	return min(ofMachines, ofParts, m.control.Deadline())
 }

@@ -28,6 +28,9 @@ func (m *Machine) routeEvent(now Time, e *Event) {
 		if e.Path != effect.PathRepeated {
 			m.routes.Doubt(now, e.ID)
 		}
+		if e.Path == effect.PathStream {
+			m.doubtSilent(now)
+		}
 	case effect.MemberSuspected:
 		if m.routes.Lane(e.ID) == effect.Stream { // this may be the only way on which it can hear of that
 			m.swim.TellSuspect(e.ID, effect.Stream)
@@ -38,6 +41,15 @@ func (m *Machine) routeEvent(now Time, e *Event) {
 		}
 	case effect.MemberUpdated, effect.MemberRefuted, effect.MemberDied, effect.MemberLeft, effect.MemberForgotten:
 		m.routes.OnMember(now, e.ID, e.Claim, e.Kind == effect.MemberRefuted)
+	}
+}
+
+// doubtSilent tests the paths to all members that owe an answer. Their timeouts may have been put down to a queue.
+func (m *Machine) doubtSilent(now Time) {
+	for id := range m.swim.Others() {
+		if m.control.Timeouts(id) > 0 {
+			m.routes.Doubt(now, id)
+		}
 	}
 }
 

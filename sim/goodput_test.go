@@ -194,26 +194,63 @@ func TestAnAcceptedMessageArrives(t *testing.T) {
 	testsize.Large(t)
 	const bandwidth = 32_000
 	for _, tt := range []struct {
-		nodes, size int
-		noUDP       bool
-	}{{2, 256, false}, {5, 256, false}, {2, 256, true}, {2, 20_000, false}, {4, 80_000, false}} {
+		nodes, origins, size int
+		noUDP                bool
+	}{{2, 1, 256, false}, {5, 1, 256, false}, {2, 1, 256, true}, {4, 1, 256, true}, {4, 3, 256, true}, {2, 1, 20_000, false}, {4, 1, 80_000, false}} {
 		c, all := formed(t, tt.nodes, 1), span(0, tt.nodes)
 		c.SetLinkFault(all, all, LinkFault{NoUDP: tt.noUDP})
 		c.Run(20 * time.Second)
 		c.ShareLink(all, Link{Bandwidth: bandwidth, Queue: 300 * time.Millisecond})
 		bytes := tt.size * (tt.nodes - 1)
-		stop := every(c, time.Duration(bytes)*time.Second/(3*bandwidth), func(int) {
-			c.Offer(0, &publishers.Call{Size: tt.size, Timeout: offerDeadline, Publish: func() {
-				c.Step(0, &core.Publish{Topic: "t", Payload: make([]byte, tt.size)})
-			}})
-		})
+		stop := every(c, time.Duration(bytes)*time.Second/(3*bandwidth), func(n int) { call(c, n%tt.origins, tt.size, offerDeadline) })
 		c.Run(90 * time.Second)
 		stop()
 		c.Run(time.Minute)
 		s := c.Stats()
-		if share := float64(s.Published) * float64(bytes) / (90 * bandwidth); s.Delivered != s.Published*uint64(tt.nodes-1) || share < 0.4 {
-			t.Errorf("%+v: %d messages take %.2f of the link, and make %d deliveries", tt, s.Published, share, s.Delivered)
+		share := float64(s.Published) * float64(bytes) / (90 * bandwidth)
+		if s.Delivered != s.Published*uint64(tt.nodes-1) || share < 0.4 || s.FalseDeaths > 0 {
+			t.Errorf("%+v: %d messages take %.2f of the link, and make %d deliveries; %d false deaths", tt, s.Published, share, s.Delivered, s.FalseDeaths)
 		}
+	}
+}
+
+// call calls Broadcast as a driver does.
+func call(c *Cluster, node, size int, timeout time.Duration) {
+	c.Offer(node, &publishers.Call{Size: size, Timeout: timeout, Publish: func() {
+		c.Step(node, &core.Publish{Topic: "t", Payload: make([]byte, size), Insist: true})
+	}})
+}
+
+// The narrow link needs minutes for the burst, and members keep a message for one.
+func TestABurstOfLargeMessagesWaitsOnlyForANarrowLink(t *testing.T) {
+	testsize.Slow(t)
+	const calls = 30
+	for _, tt := range []struct {
+		nodes, origins, size, bandwidth int
+		within                          time.Duration
+	}{{4, 1, 100_000, 0, 50 * time.Millisecond}, {4, 1, 100_000, 64_000, 4 * time.Minute}, {8, 3, 30_000, 64_000, 3 * time.Minute}} {
+		c := formed(t, tt.nodes, 1)
+		c.Run(10 * time.Second)
+		c.ShareLink(span(0, tt.nodes), Link{Bandwidth: tt.bandwidth, Queue: 500 * time.Millisecond})
+		for n := range calls {
+			call(c, n%tt.origins, tt.size, 0)
+		}
+		if _, all := c.RunUntil(tt.within, tt.within/50, func() bool { return c.Stats().Delivered == uint64(calls*(tt.nodes-1)) }); !all {
+			t.Errorf("%+v: %d messages make %d deliveries", tt, c.Stats().Published, c.Stats().Delivered)
+		}
+	}
+}
+
+func TestASilentHostIsNoticedBehindABacklogOfLargeMessages(t *testing.T) {
+	testsize.Slow(t)
+	for seed := range uint64(3) {
+		c := formed(t, 5, seed)
+		c.Run(10 * time.Second)
+		c.ShareLink(span(0, 5), Link{Bandwidth: 64_000, Queue: 500 * time.Millisecond})
+		every(c, 80*time.Millisecond, func(n int) { call(c, n%3, 4000, offerDeadline) })
+		c.Run(6 * time.Second)
+		c.Pause(4)
+		until(t, c, 15*time.Second, "all list it as dead", func() bool { return c.All(member.Dead, 4) })
 	}
 }
 

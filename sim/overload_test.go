@@ -357,7 +357,7 @@ func TestBlockedUDPIsFoundRightAfterAnOverload(t *testing.T) {
 			c.Run(time.Duration(seed) * time.Second)
 			c.SetLinkFault(senders, all, LinkFault{NoUDP: true})
 			putAndConfirm(c, 1, "k", "1")
-			until(t, c, 20*time.Second, name+": all show a write", func() bool {
+			until(t, c, 5*time.Second, name+": all show a write", func() bool {
 				if !c.All(member.Alive, all...) {
 					t.Fatalf("%s, seed %d: a member is suspected", name, seed)
 				}

@@ -62,6 +62,8 @@ func (tr *tree) acked(now member.Time, l *link, which wire.Lane, p *piece, kind 
 	lane := &l.lanes[which]
 	if which == wire.LaneBulk {
 		lane.congestion.acked(now, p)
+		tr.receipts.onChunkAcked(now, p)
+		tr.cfg.Congestion.OnStreamWait(now, l.peer.ID, now.Sub(p.sent))
 		lane.slow = now.Sub(p.first) >= tr.links.pace.limit()
 		tr.links.pace.acked(now, now.Sub(p.first))
 		tr.handouts.settle(now, p, tr.cfg.Congestion.Overall().Mean)
@@ -131,6 +133,12 @@ func (tr *tree) overdue(now member.Time, l *link, which wire.Lane, n wire.Number
 		}
 		tr.handouts.settleLane(now, lane, tr.cfg.Congestion.Overall().Mean)
 	}
+	if which != wire.LaneBulk && lane.answered < p.first {
+		tr.cfg.Congestion.OnTimeout(now, l.peer.ID, p.first)
+	}
+	if which != wire.LaneBulk && tr.awaitDetour(now, l, which, p) {
+		return
+	}
 	if which != wire.LaneBulk && tr.links.awaitLonger(now, l, which, p) {
 		return
 	}
@@ -139,6 +147,9 @@ func (tr *tree) overdue(now member.Time, l *link, which wire.Lane, n wire.Number
 	if until := lane.queuedUntil(p, tr.links.timeoutOf(l, which)); which == wire.LaneBulk && now < until {
 		tr.links.setDue(lane, p, until)
 		return
+	}
+	if which == wire.LaneBulk && lane.latest <= p.first && lane.inFlight > int(p.bytes) { // otherwise its ack may be lost
+		tr.cfg.Congestion.OnStreamWait(now, l.peer.ID, now.Sub(p.first))
 	}
 	if which == wire.LaneBulk && lane.fallSilent(p) {
 		tr.receipts.releaseQueued(lane)
@@ -150,11 +161,12 @@ func (tr *tree) overdue(now member.Time, l *link, which wire.Lane, n wire.Number
 	if p.kind == relayPiece {
 		hopeless = p.tries > leafTries || p.tries == leafTries && now.Sub(p.first) >= leafPatience
 	}
-	if p.kind == relayPiece && p.delegate && !p.orphan && p.tries >= delegateTries && tr.mayReplace(now, l, which, p) {
+	gone := tr.livePeer(l.peer.ID) == nil
+	strandsChunk := gone && which == wire.LaneBulk // a congested cluster would not repair it
+	if p.holdsUp() && (strandsChunk || (p.tries >= delegateTries && tr.mayReplace(now, l, which, p))) {
 		tr.passOn(now, l, p)
 		p = lane.at(n)
 	}
-	gone := tr.livePeer(l.peer.ID) == nil
 	if gone && which == wire.LaneBulk {
 		tr.dropQueued(now, l)
 		p = lane.at(n)
@@ -183,10 +195,11 @@ func (tr *tree) overdue(now member.Time, l *link, which wire.Lane, n wire.Number
 }
 
 // withhold does without a resend for now. For a relay that counts as a lost copy, since repair can bring it.
-// Nothing else brings the other pieces, so they keep their tries.
+// Nothing else brings the other pieces, so they keep their tries. So does a chunk whose delegate may yet turn out to be dead.
 func (tr *tree) withhold(now member.Time, l *link, which wire.Lane, p *piece) {
 	waited := now.Sub(p.sent)
-	if p.kind == relayPiece || (p.kind != directPiece && waited >= withholdMax) {
+	spanWaits := which == wire.LaneBulk && p.holdsUp() && !p.early && p.tries >= delegateTries && waited < tr.cfg.Timing.Window/2
+	if !spanWaits && (p.kind == relayPiece || (p.kind != directPiece && waited >= withholdMax)) {
 		p.tries++
 	}
 	wait := tr.links.patience(l, which, p)

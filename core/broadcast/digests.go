@@ -62,6 +62,9 @@ func (dg *digests) announce(now member.Time, o *origin) {
 	}
 	// Behind a queue, an earlier digest would only list what is still on its way.
 	queued := min(dg.cfg.Congestion.QueueDelay(now), exchangeEvery)
+	if o.source != nil && dg.cfg.Congestion.Detoured(o.source.peer.ID, now) { // streams leave few gaps
+		queued = max(queued, bulkTimeoutMin)
+	}
 	dg.due = min(dg.due, now.Add(max(dg.cfg.Timing.HeardDelay, queued)))
 }
 

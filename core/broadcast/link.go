@@ -21,6 +21,8 @@ type links struct {
 	flushAt member.Time // when the first listed link is to be flushed
 	laneDue member.Time // no piece on any lane is overdue before
 
+	detoursJudged member.Time // see awaitDetour
+
 	pace    pace
 	scratch []byte
 	msg     outbound
@@ -39,12 +41,15 @@ type outbound struct {
 // link holds what this node sends to one peer, and how far the peer has acknowledged it.
 type link struct {
 	peer    effect.Contact
-	checked uint64 // version of the members at which peer.Addr was looked up
+	checked uint64      // version of the members at which peer.Addr was looked up
+	heard   member.Time // when a message of the peer came last
 	lanes   [wire.LaneEnd]lane
 	out     *outbox // messages to this peer alone; nil if there are none (directs)
 
 	handed    uint64      // up to which handouts.total it has had its share of chunks (tree)
 	slowUntil member.Time // until when it is given chunks to pass on only if no other can take them (tree)
+
+	answering effect.Timer // the answer to its last pull is still in a queue (repairs)
 
 	// What waits for the next flush, in the order in which it is sent.
 	acks    []ackRun
@@ -137,6 +142,7 @@ func (ls *links) linkFrom(from effect.Peer) *link {
 		l = ls.linkTo(effect.Contact{ID: from.ID, Addr: from.Addr})
 		l.checked = 0
 	}
+	l.heard = ls.now
 	return l
 }
 

@@ -120,7 +120,7 @@ func (m *Machine) Publish(now member.Time, msg *Message) (seq uint64, live int, 
 	if seq, live, sent, err := m.directs.publishTo(msg); sent {
 		return seq, live, err
 	}
-	if !msg.Insist && !m.Passes(now, len(msg.Payload)) && m.Full(now) {
+	if !msg.Insist && !m.Passes(now, len(msg.Payload)) && m.refuses(now) {
 		return 0, 0, fmt.Errorf("the network is congested: %w", ErrBackpressure)
 	}
 	c := wire.Content{Ordered: msg.Ordered}

@@ -1,7 +1,6 @@
 package broadcast
 
 import (
-	"github.com/hearsay-gossip/hearsay/core/congestion"
 	"github.com/hearsay-gossip/hearsay/member"
 	"github.com/hearsay-gossip/hearsay/wire"
 )
@@ -23,6 +22,10 @@ func (rp *repairs) onPull(now member.Time, l *link, p *wire.Pull) {
 	if o == nil {
 		return
 	}
+	if !p.Chunks && l.answering.Running(now) { // a peer that only receives is the last to learn of a queue, and asks too often
+		rp.drops[dropPull]++
+		return
+	}
 	bytes := max(rp.cfg.Congestion.RepairWindow(now, repairBytes), wire.PayloadMax)
 	give := giver{common: rp.common, links: rp.links, tree: rp.tree, l: l, bytes: bytes, chunks: repairChunks}
 	if rp.cfg.Congested != nil && rp.cfg.Congested(l.peer.ID) { // the answer to its last pull may still be in the queue
@@ -37,6 +40,9 @@ func (rp *repairs) onPull(now member.Time, l *link, p *wire.Pull) {
 			give.broadcast(rp.window.find(o, seq))
 		}
 		give.lacks = give.lacks || run.To > o.top
+	}
+	if give.bytes < bytes {
+		l.answering.Start(now, min(rp.cfg.Congestion.Standing(now)/2, pullEvery))
 	}
 	if give.lacks {
 		d := rp.links.msg.digest.begin()
@@ -90,17 +96,12 @@ func (g *giver) chunk(b *broadcast, i int) {
 	case b.chunk(i) == nil:
 		g.lacks = true
 	case g.isOnItsWay(b, i), g.takeBack(b, i), g.hasBetterWay():
-	case g.chunks == 0 || len(g.l.repairs) >= repairsMax || !g.affords(len(b.chunk(i))):
+	case g.chunks == 0 || len(g.l.repairs) >= repairsMax || !g.cfg.Congestion.SpendCopy(g.now, len(b.chunk(i))):
 		g.drops[dropPull]++
 	default:
 		g.chunks--
 		g.l.queueRepair(b, i)
 	}
-}
-
-// affords reports whether a chunk may be given. While a queue stands, the last answer to the same pull may still wait in it.
-func (g *giver) affords(size int) bool {
-	return g.cfg.Congestion.State(g.now) < congestion.Delayed || g.cfg.Congestion.SpendCopy(g.now, size)
 }
 
 // hasBetterWay reports whether the peer's link is full, and contents have another way, which waits for the link.
@@ -139,7 +140,7 @@ func (g *giver) isOnItsWay(b *broadcast, chunk int) bool {
 
 // isSending reports whether the uplink of this node may still be busy with a broadcast.
 func (g *giver) isSending(b *broadcast) bool {
-	return g.now.Sub(max(g.links.pace.last, b.born)) < bulkTimeoutMin
+	return g.links.pace.last < b.born || g.now.Sub(g.links.pace.last) < bulkTimeoutMin
 }
 
 // takeBack gives a chunk to others if its delegate for all members has not acknowledged it, and reports

@@ -22,7 +22,8 @@ type receipts struct {
 	freed     uint64   // how often a message of this node has made room for others; see [Machine.Freed]
 	lagging   []*tally // large messages of this node that some members have not acknowledged in time, the oldest first
 	spreading []*tally // large messages of this node that have not reached most members yet, the oldest first
-	roll      roll     // see rollCall
+	allowance allowance
+	roll      roll // see rollCall
 }
 
 // roll is the other live members of one version, as reports sum them up.
@@ -49,8 +50,8 @@ func (rc *receipts) rollCall() roll {
 
 // load has the number and the bytes of the messages of this node that hold back the publisher.
 // late has the bytes of large messages that no longer do, but are kept for members that have not
-// acknowledged them in time.
-type load struct{ count, bytes, late int }
+// acknowledged them in time, and spreading those of receipts.spreading.
+type load struct{ count, bytes, late, spreading int }
 
 // tally counts the members that a broadcast, or one chunk of it, has reached. At the origin it is
 // for all members and becomes the receipt. At a delegate it is for one span and becomes the
@@ -66,15 +67,16 @@ type tally struct {
 	parent  arrival // the relay that asked for the report; zero at the origin
 
 	// The rest is only set at the origin.
-	epoch     member.Epoch
-	seq       uint64
-	live      int             // members when it was published
-	laggards  []member.NodeID // see [Config.Laggards]
-	awaited   int             // how many of the other members have yet to be counted
-	roll      roll            // of those others
-	bytes     int
-	published member.Time
-	changed   bool // in receipts.changed
+	epoch       member.Epoch
+	seq         uint64
+	live        int             // members when it was published
+	laggards    []member.NodeID // see [Config.Laggards]
+	awaited     int             // how many of the other members have yet to be counted
+	roll        roll            // of those others
+	bytes       int
+	published   member.Time
+	ackedBefore uint64 // allowance.acked at that time
+	changed     bool   // in receipts.changed
 	// prompt counts the relays that hold back the publisher: those that are neither acknowledged
 	// nor overdue, and do not wait for a silent peer. At zero the publisher may go on, so one
 	// silent member does not stop it. While relays are still being added, prompt is one more.
@@ -103,6 +105,8 @@ func (rc *receipts) begin(now member.Time, b *broadcast) *tally {
 	}
 	if t.bulk {
 		rc.spreading = append(rc.spreading, t)
+		rc.own.spreading += t.bytes
+		t.ackedBefore = rc.allowance.acked
 	}
 	rc.own.count++
 	rc.own.bytes += b.size
@@ -220,6 +224,7 @@ func (rc *receipts) touch(t *tally) {
 	if spread := t.done || 2*t.reached > t.live; t.bulk && spread {
 		if i := slices.Index(rc.spreading, t); i >= 0 {
 			rc.spreading = slices.Delete(rc.spreading, i, i+1)
+			rc.own.spreading -= t.bytes
 		}
 	}
 	if t.seq != 0 && !t.changed {

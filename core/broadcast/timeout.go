@@ -100,16 +100,26 @@ func (ls *links) await(now member.Time, l *link, which wire.Lane, p *piece) {
 	if which == wire.LaneBulk && p.holdsUp() { // see relieve
 		due = min(due, max(p.sent.Add(ls.pace.limit()), now.Add(slowMin/4)))
 	}
+	if which != wire.LaneBulk {
+		due = ls.nextLook(now, due)
+	}
 	ls.setDue(&l.lanes[which], p, due)
+}
+
+// queueLook is how often a timeout is computed again that a queue has lengthened. The queue may be gone.
+const queueLook = 250 * time.Millisecond
+
+// nextLook returns when to look at a datagram whose ack is due at a time.
+func (ls *links) nextLook(now, due member.Time) member.Time {
+	if due.Sub(now) <= queueLook || ls.cfg.Congestion.State(now) == congestion.Open {
+		return due
+	}
+	return now.Add(queueLook)
 }
 
 // awaitLonger goes on waiting for the ack of a datagram if that may be in a queue, and reports whether it does.
 func (ls *links) awaitLonger(now member.Time, l *link, which wire.Lane, p *piece) bool {
 	due := p.sent.Add(ls.patience(l, which, p))
-	// Behind a backlog on a detour, a copy would wait in the same stream. If only its ack is lost, a later one soon shows that.
-	if l.lanes[which].inFlight > 2*ls.cfg.PayloadMax && ls.cfg.Congestion.Detoured(l.peer.ID, p.sent) {
-		due = max(due, min(l.lanes[which].queuedUntil(p, bulkTimeoutStart), now.Add(bulkTimeoutMin/5)))
-	}
 	if timeout := ls.timeoutOf(l, which); now >= due && ls.cfg.Congestion.Premature(now, p.sent, timeout) {
 		due = now.Add(timeout)
 		if ls.cfg.Unanswered != nil && now.Sub(p.first) >= (1<<delegateTries-1)*timeout { // as if it had been sent again
@@ -117,7 +127,7 @@ func (ls *links) awaitLonger(now member.Time, l *link, which wire.Lane, p *piece
 		}
 	}
 	if now < due {
-		ls.setDue(&l.lanes[which], p, due)
+		ls.setDue(&l.lanes[which], p, ls.nextLook(now, due))
 	}
 	return now < due
 }

@@ -54,6 +54,10 @@ func (s *common) inTurns(now member.Time) bool {
 // Outruns reports whether this node has as many messages under way as the congestion window allows. Further ones
 // are taken, but would only wait here and grow old. So a publisher that can wait should.
 func (ts *turns) Outruns(now member.Time) bool {
+	return ts.fillsWindow(now) || ts.receipts.exceedsAllowance(now)
+}
+
+func (ts *turns) fillsWindow(now member.Time) bool {
 	window, own := ts.cfg.Congestion.Window(now, smallWindow), &ts.receipts.own
 	switch {
 	case ts.chunksWait(now, window):
@@ -71,10 +75,15 @@ func (ts *turns) Outruns(now member.Time) bool {
 	return bytes+bytes/own.count > max(window, ts.cfg.PayloadMax)
 }
 
-// Full reports whether a further message is refused, since it would wait for more than one round of the congestion window.
+// Full reports whether even a publisher whose deadline is near has to wait.
 func (ts *turns) Full(now member.Time) bool {
+	return ts.refuses(now) || ts.receipts.exceedsAllowance(now)
+}
+
+// refuses reports whether a further message would wait for more than one round of the congestion window.
+func (ts *turns) refuses(now member.Time) bool {
 	window, own := ts.cfg.Congestion.Window(now, smallWindow), &ts.receipts.own
-	return ts.chunksWait(now, window) || (ts.Outruns(now) && own.bytes >= max(2*window, ts.cfg.PayloadMax/2))
+	return ts.chunksWait(now, window) || (ts.fillsWindow(now) && own.bytes >= max(2*window, ts.cfg.PayloadMax))
 }
 
 // Passes reports whether a message of some size need not wait for large ones. Those may only have slow receivers.

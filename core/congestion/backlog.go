@@ -14,6 +14,8 @@ type backlog struct {
 	delay        time.Duration // of the last late answer
 	proven       member.Time   // when that came, or datagrams were last late
 	since, until member.Time
+
+	last answer // on any stream
 }
 
 // silentPeriods is for how long streams that give no answer at all prolong a backlog. After that they may be broken.
@@ -21,6 +23,7 @@ const silentPeriods = 120
 
 // OnStreamDelay notes how long a ping has taken behind the frames of a stream.
 func (c *Control) OnStreamDelay(now member.Time, id member.NodeID, took time.Duration) {
+	c.backlog.last = answer{id, now, took}
 	switch b := &c.backlog; {
 	case !c.streamIsLate(now, id, took): // those that are still late will prolong it
 		b.first, b.until = member.NodeID{}, min(b.until, now.Add(c.periods(unansweredPeriods)))
@@ -30,12 +33,21 @@ func (c *Control) OnStreamDelay(now member.Time, id member.NodeID, took time.Dur
 	}
 }
 
-// OnStreamWait notes for how long a ping on a stream has had no answer. The stream may be broken, so that counts only
+// streamDelay returns the last round trip on a stream if that was long, and all datagrams have to go that way; otherwise 0.
+func (c *Control) streamDelay(now member.Time) time.Duration {
+	last := c.backlog.last
+	if c.withoutUDP(now) && last.took >= c.cfg.Period && now.Sub(last.at) < c.periods(lostPeriods)+last.took {
+		return last.took
+	}
+	return 0
+}
+
+// OnStreamWait notes for how long a ping or a chunk on a stream has had no answer. The stream may be broken, so that counts only
 // if datagrams are late, too, or there has just been a backlog. Either way the queue may be so long that no answers come.
 func (c *Control) OnStreamWait(now member.Time, id member.NodeID, waited time.Duration) {
 	b := &c.backlog
-	queued := c.queue.delayed.Running(now) && c.deficit.verdict.Running(now)
-	lately := b.proven != 0 && now < b.until.Add(c.periods(unansweredPeriods)) && now.Sub(b.proven) < c.periods(silentPeriods)
+	queued := c.queue.delayed.Running(now) || (c.queue.former != 0 && c.queue.recovery.Running(now))
+	lately := c.wasBacklogged(now) && now.Sub(b.proven) < c.periods(silentPeriods)
 	counts := queued || lately
 	if !counts || !c.streamIsLate(now, id, waited) || !c.allStreamsLate(id) {
 		return
@@ -71,5 +83,19 @@ func (c *Control) prolongBacklog(now member.Time, by time.Duration) {
 	c.budget.sizedUntil = b.until.Add(c.periods(recoveryPeriods))
 }
 
+// wasBacklogged reports whether there is a backlog, or has just been one.
+func (c *Control) wasBacklogged(now member.Time) bool {
+	return c.backlog.proven != 0 && now < c.backlog.until.Add(c.periods(unansweredPeriods))
+}
+
 // backlogged reports whether frames wait on the streams to all peers.
 func (c *Control) backlogged(now member.Time) bool { return now < c.backlog.until }
+
+// OnDetourBacklog notes that the datagrams to most peers have waited on streams for some time. That is a deficit, which the
+// delivery rate would show much later, since the acks wait, too.
+func (c *Control) OnDetourBacklog(now member.Time, waited time.Duration) {
+	c.deficit.notify.Start(now, c.periods(notifyPeriods))
+	c.onDeficit(now, min(waited, c.cfg.Period))
+	c.becomeDelayed(now)
+	c.collapse(now)
+}

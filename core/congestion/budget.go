@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/hearsay-gossip/hearsay/member"
+	"github.com/hearsay-gossip/hearsay/wire"
 )
 
 // Work is a kind of extra work.
@@ -163,8 +164,13 @@ func (c *Control) Spend(now member.Time, w Work) bool {
 // paid for only while there is, or lately was, a sign of a queue that the windows have not prevented.
 func (c *Control) SpendCopy(now member.Time, size int) bool {
 	short := c.queuing(now) && !c.queue.late.all && c.queue.former == 0 // a long one counts only with a deficit
+	// A stream loses nothing, so the first copy of a chunk is probably in the queue.
+	needless := size > wire.PayloadMax && (c.queue.possible() || c.queue.recovery.Running(now))
+	if needless && c.queue.late.all && c.wasBacklogged(now) {
+		return false
+	}
 	if now >= c.budget.sizedUntil && c.State(now) < Congested && !short {
-		return true
+		return !needless || c.spend(now, Retry, 1+int64(size/smallPacket))
 	}
 	paid := c.spend(now, Retry, 1+int64(size/smallPacket))
 	if !paid {

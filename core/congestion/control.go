@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"time"
 
+	"github.com/hearsay-gossip/hearsay/core/effect"
 	"github.com/hearsay-gossip/hearsay/internal/index"
 	"github.com/hearsay-gossip/hearsay/member"
 )
@@ -15,13 +16,13 @@ type Config struct {
 	Peers   func() int    // returns how many other members are live; nil stands for several
 }
 
-// Control is the congestion control of one node. It needs no timer. Not for concurrent use.
+// Control is the congestion control of one node. Not for concurrent use.
 type Control struct {
 	cfg     Config
 	paths   index.Table[path] // of the peers that were measured, or are silent
 	overall RoundTrip         // of all peers, without single late or slow ones
 	typical time.Duration     // see noteTypical
-	beside  answer            // see noteStall
+	beside  answer            // the last one of a peer that is not slow; see noteStall
 	pause   pause
 	wait    wait
 	backlog backlog
@@ -35,7 +36,10 @@ type Control struct {
 	drain   drain
 	budget  budget
 
-	measured  bool // an answer was prompt, so a later one shows that the delay has grown
+	detouring, receiving effect.Timer // see withoutUDP
+
+	emptied   member.Time // when a scout last found the queue gone
+	measured  bool        // an answer was prompt, so a later one shows that the delay has grown
 	fallbacks uint64
 }
 
@@ -73,7 +77,7 @@ func (c *Control) MeasureCopies(now member.Time, id member.NodeID, first, last m
 
 func (c *Control) measure(now member.Time, id member.NodeID, sent member.Time, exact bool) {
 	p, took := c.paths.Add(id), now.Sub(sent)
-	p.resends, c.silence = resends{answers: c.burst.answers}, silence{}
+	c.endSilence(id, p)
 	overtaken := c.burst.sent > sent
 	copyDetoured := !exact && p.detoured != 0 && sent.Sub(p.detoured) < c.periods(2)
 	detoured := p.detoured >= sent || copyDetoured
@@ -100,19 +104,27 @@ func (c *Control) measure(now member.Time, id member.NodeID, sent member.Time, e
 
 // Answered takes an answer whose time says nothing, since the peer delays its answers on purpose.
 func (c *Control) Answered(now member.Time, id member.NodeID) {
-	c.paths.Add(id).resends, c.silence = resends{answers: c.burst.answers}, silence{}
+	c.endSilence(id, c.paths.Add(id))
 	c.burst.noteAnswer(now, now)
 	c.notePrompt(now)
 	c.earn(now)
 }
 
 // OnDetour notes that a datagram goes to a peer on a stream, or has come from it on one.
-func (c *Control) OnDetour(now member.Time, id member.NodeID) { c.paths.Add(id).detoured = now }
+func (c *Control) OnDetour(now member.Time, id member.NodeID) {
+	c.paths.Add(id).detoured = now
+	c.detouring.Start(now, c.periods(unansweredPeriods))
+}
+
+// withoutUDP reports whether this node's datagrams take streams, and no real one has lately come.
+func (c *Control) withoutUDP(now member.Time) bool {
+	return c.detouring.Running(now) && !c.receiving.Running(now)
+}
 
 // Detoured reports whether datagrams of a peer have taken a stream since a time.
 func (c *Control) Detoured(id member.NodeID, since member.Time) bool {
 	p := c.paths.Find(id)
-	return p != nil && p.detoured >= since
+	return p != nil && p.detoured != 0 && p.detoured >= since
 }
 
 // OnStreamAnswer takes the answer to a ping on a stream, and reports whether it was prompt. Then no queue stands,
@@ -127,6 +139,9 @@ func (c *Control) OnStreamAnswer(now, sent member.Time) (prompt bool) {
 	}
 	return prompt
 }
+
+// Deadline returns when [Control.NextScout] or [Control.ProbeRTT] has something to do.
+func (c *Control) Deadline() member.Time { return min(c.scoutDue(), c.drain.deadline()) }
 
 // Forget drops what is known of the path to a member.
 func (c *Control) Forget(id member.NodeID) { c.paths.Remove(id) }

@@ -124,6 +124,8 @@ func TestWhoIsSlow(t *testing.T) {
 		{"a CPU quota", 1, 90 * ms, 5, true, true},
 		{"a distant peer", 9, 150 * ms, 50, false, false},
 		{"a peer behind a satellite", 9, 600 * ms, 20, false, false},
+		{"a route that has become a little longer", 1, 45 * ms, 20, false, false},
+		{"or nearly late", 1, 95 * ms, 20, false, false},
 		{"a route that has become longer", 1, 300 * ms, 20, false, false},
 	} {
 		r := newRig()
@@ -404,26 +406,23 @@ func TestNoConnectionIsOpenedWhenAnswersStopAndDatagramsStillCome(t *testing.T) 
 func TestASilenceThatNoQueueExplainsGetsFewConnections(t *testing.T) {
 	r := newRig()
 	r.probe(3*time.Second, 600*ms)
-	scouts, last := 0, member.Time(0)
-	for n := range 25 {
-		r.now = r.now.Add(time.Second)
-		if n%5 == 4 { // most answers are lost
-			r.Measure(r.now, peer(1), r.now.Add(-600*ms))
-		}
-		if r.Scout(r.now, r.now.Add(-200*ms)) {
-			scouts, last = scouts+1, r.now
+	var scouts []time.Duration
+	for began := r.now; r.now.Sub(began) < 25*time.Second; r.now = r.now.Add(50 * ms) {
+		r.OnTimeout(r.now, peer(1), began)
+		if _, ok := r.NextScout(r.now); ok {
+			scouts = append(scouts, r.now.Sub(began))
 		}
 	}
-	if scouts != 2 {
-		t.Errorf("%d connections in 25 periods", scouts)
+	if want := []time.Duration{750 * ms, 4750 * ms, 12750 * ms}; !slices.Equal(scouts, want) {
+		t.Errorf("connections after %v, want %v", scouts, want)
 	}
-	r.OnScoutAnswer(r.now, last)
+	r.OnScoutAnswer(r.now, r.now.Add(-1800*ms))
 	if r.State(r.now) < Recovery {
 		t.Error("a late answer on a stream ends the overload")
 	}
 	r.OnScoutAnswer(r.now, r.now.Add(-5*ms))
-	if r.State(r.now) >= Recovery || !r.Spend(r.now, Handshake) {
-		t.Errorf("after a prompt answer: %+v", r.Status(r.now))
+	if timeout, _ := r.Timeout(r.now, peer(2)); r.State(r.now) >= Recovery || !r.Spend(r.now, Handshake) || timeout > 10*ms {
+		t.Errorf("after a prompt answer: %+v, and a timeout of %v", r.Status(r.now), timeout)
 	}
 }
 

@@ -12,6 +12,7 @@ import (
 type deficit struct {
 	datagrams, streams meter // apart, since datagrams overtake what waits in the buffers of streams
 	lastSent           member.Time
+	cut                member.Time // when a deficit last cut the window
 
 	fresh   effect.Timer // there has just been evidence
 	notify  effect.Timer // this node has just measured it itself
@@ -25,6 +26,7 @@ type meter struct {
 	shortfall int           // hundredths of pieces by which the deliveries were below their least share
 	ackers    peerSet       // since shortfall was 0
 	growth    time.Duration // of the round trip
+	leaps     int           // samples in a row that have added much to that
 }
 
 const (
@@ -56,14 +58,22 @@ func (m *meter) add(s sample, least int, growthMax time.Duration) {
 	}
 	m.shortfall = min(max(m.shortfall+min(s.sent*least-100*s.delivered, weight), 0), shortfallMax)
 	m.growth = min(max(m.growth+min(s.growth, growthMax/samplesMin+1), 0), growthMax)
+	m.leaps++
+	if 2*samplesMin*s.growth < growthMax {
+		m.leaps = 0
+	}
 	if m.shortfall == 0 {
 		m.ackers = peerSet{}
 	}
 }
 
-// OnSent notes that a piece was sent which the peer will acknowledge. A peer that may be dead does not count.
+// OnSent notes that a piece was sent which the peer will acknowledge. A peer that may be dead does not count, nor
+// does a single detour, which first needs a handshake.
 func (c *Control) OnSent(now member.Time, id member.NodeID, lane wire.Lane) {
 	c.deficit.lastSent = now
+	if lane != wire.LaneBulk && c.Detoured(id, now.Add(-slack)) && !c.withoutUDP(now) {
+		return
+	}
 	if p := c.paths.Find(id); p == nil || !c.mute(p) {
 		c.deficit.meter(lane).rate.onSent(now)
 	}
@@ -80,6 +90,9 @@ func (c *Control) OnAcked(now member.Time, id member.NodeID, ack Delivery) {
 	if !complete {
 		return
 	}
+	if ack.Lane == wire.LaneBulk && c.deficit.verdict.Running(now) && ack.Sent < c.deficit.cut { // a backlog from before is no news (RFC 9002 section 7.3.2)
+		return
+	}
 	least := leastPrompt
 	if c.queue.late.all {
 		least = leastLate
@@ -88,7 +101,7 @@ func (c *Control) OnAcked(now member.Time, id member.NodeID, ack Delivery) {
 	shared := m.ackers.all || 2*s.delivered*peers < s.sent // otherwise all other peers may be dead
 	queued := c.queue.possible() || c.queuing(now)
 	overflows := m.shortfall == shortfallMax && shared && queued
-	deep := m.rate.trip >= c.periods(2) && 2*m.growth > c.cfg.Period && m.shortfall > 0 // a third sample would take seconds
+	deep := 2*m.rate.trip >= c.periods(3) && m.leaps >= 2 && m.shortfall > 0 // a third sample would take seconds
 	grows := (m.growth == c.cfg.Period || deep) && c.queue.late.all
 	if overflows || grows {
 		*m = meter{rate: m.rate}
@@ -107,7 +120,8 @@ func (c *Control) OnNotice(now member.Time) {
 	slowed := c.deficit.verdict.Running(now) && c.halvings(now) >= congestedHalvings
 	// A delay that was adopted long ago is that of the route, and the peer has filled some other link.
 	isRecent := c.queue.late.all || c.queue.recovery.Running(now)
-	if c.queue.possible() && isRecent && !slowed {
+	sharesQueue := (c.queue.possible() && isRecent) || c.withoutUDP(now) // without UDP, only senders measure round trips
+	if sharesQueue && !slowed {
 		c.onDeficit(now, c.overall.Mean)
 	}
 }
@@ -120,6 +134,7 @@ func (c *Control) onDeficit(now member.Time, trip time.Duration) {
 	}
 	d.fresh.Start(now, c.periods(freshPeriods)+trip)
 	d.verdict.Start(now, c.periods(unansweredPeriods)+trip)
+	d.cut = now
 	c.shrink(now)
 	c.window.halvings = max(c.window.halvings, congestedHalvings+1)
 	c.drain.onDeficit(now, trip)

@@ -22,6 +22,7 @@ type drain struct {
 	// confirmed runs after the delay has fallen. One drain may show nothing, since others have ended theirs first.
 	confirmed effect.Timer
 	acquitted effect.Timer // a drain has lately ended a verdict
+	leaving   effect.Timer // see OnLeave
 	heard     member.Time  // when a message of another member came last
 }
 
@@ -34,6 +35,16 @@ const (
 	// If others send during the drains, the verdict ends after noisyDrains without new evidence.
 	noisyDrains = 2
 )
+
+// nextPing returns when the next ping of a drain is due.
+func (d *drain) nextPing() member.Time { return d.pinged.Add(max(d.before/2, slack)) }
+
+func (d *drain) deadline() member.Time {
+	if d.timeout.Stopped() {
+		return member.Never
+	}
+	return min(d.timeout.Deadline(), d.nextPing())
+}
 
 // postpone notes that messages are still in the network.
 func (d *drain) postpone(now member.Time) { d.empty = now.Add(2*d.before + slack) }
@@ -53,6 +64,12 @@ func (d *drain) onDeficit(now member.Time, trip time.Duration) {
 // OnMessage notes that a message of another member has arrived.
 func (c *Control) OnMessage(now member.Time) { c.drain.heard = now }
 
+// OnLeave notes that this node is about to leave. The messages that it has accepted cannot wait for a drain.
+func (c *Control) OnLeave(now member.Time) {
+	c.drain.timeout.Stop()
+	c.drain.leaving.Start(now, 2*drainEvery)
+}
+
 // SetWall says what the wall clock shows, in nanoseconds since 1970.
 func (c *Control) SetWall(now member.Time, wall int64) { c.drain.wall = wall - int64(now) }
 
@@ -63,14 +80,17 @@ func (c *Control) Draining(now member.Time) bool { return c.drain.timeout.Runnin
 func (c *Control) ProbeRTT(now member.Time) (id member.NodeID, ping bool) {
 	d := &c.drain
 	slot := (d.wall + int64(now)) / int64(drainEvery)
-	due := slot != d.slot && c.limited(now) && c.queue.delayed.Running(now)
+	due := slot != d.slot && !d.leaving.Running(now) && c.limited(now) && c.queue.delayed.Running(now)
 	d.slot = slot
+	if d.timeout.Due(now) {
+		d.timeout.Stop()
+	}
 	if due && !c.Draining(now) && !c.deficit.fresh.Running(now) {
 		d.before = c.overall.Mean
 		d.postpone(now)
 		d.timeout.Start(d.empty, 2*d.before+c.periods(2))
 	}
-	if !c.Draining(now) || now.Sub(d.pinged) < max(d.before, slack)/2 {
+	if !c.Draining(now) || now < d.nextPing() {
 		return id, false
 	}
 	d.pinged = now
@@ -96,7 +116,7 @@ func (c *Control) noteRelief(now member.Time, p *path, took time.Duration, late 
 	}
 	quiet := now.Sub(d.heard) > took+slack // otherwise the queue may be that of members that do not drain
 	conclusive := quiet || now.Sub(c.deficit.fresh.End()) > noisyDrains*drainEvery
-	if !tested || d.confirmed.Running(now) || c.backlogged(now) || !conclusive {
+	if !tested || d.confirmed.Running(now) || c.wasBacklogged(now) || !conclusive {
 		return
 	}
 	c.deficit.verdict.Stop()

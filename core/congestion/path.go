@@ -143,7 +143,7 @@ func (c *Control) noteShortest(now member.Time, p *path, took time.Duration) {
 
 // lagOf returns the lag of a path; nil if it has none, or that has ended. p may be nil.
 func (c *Control) lagOf(now member.Time, p *path) *lag {
-	if p == nil || p.lag == nil || now.Sub(p.lag.last) >= c.periods(keptPeriods) {
+	if p == nil || p.lag == nil || p.lag.last < c.emptied || now.Sub(p.lag.last) >= c.periods(keptPeriods) {
 		return nil
 	}
 	return p.lag
@@ -166,6 +166,14 @@ func (c *Control) Timeout(now member.Time, id member.NodeID) (time.Duration, boo
 		return max(timeout, l.delay+l.delay/2), true
 	}
 	return max(timeout, c.burst.timeout(p)), p.usual.Known()
+}
+
+// Shortest returns the shortest round trip of a peer, or a guess if it was not measured.
+func (c *Control) Shortest(id member.NodeID) time.Duration {
+	if p := c.paths.Find(id); p != nil && p.shortest != 0 {
+		return p.shortest
+	}
+	return c.queue.initial
 }
 
 // Overall returns the round trips of all peers. Late ones count only if all peers were late.

@@ -74,7 +74,8 @@ func (c *Control) onQueue(now member.Time, p *path) {
 	default:
 		c.shrink(now)
 	}
-	if !c.deficit.verdict.Running(now) && q.lateFor(now) >= c.minRTTLifetime(q.least) {
+	own := c.deficit.verdict.Running(now) || c.wasBacklogged(now)
+	if !own && q.lateFor(now) >= c.minRTTLifetime(q.least) {
 		c.adopt(now, p, c.overall.Mean)
 	}
 }
@@ -95,7 +96,9 @@ func (c *Control) notePrompt(now member.Time) {
 	q := &c.queue
 	q.prompt, q.late = now, peerSet{}
 	c.pause.unproven = false
-	c.scouts.pause = 0
+	if !q.recovery.Running(now) {
+		c.scouts = scouts{}
+	}
 	c.surge.peak = 0
 	c.surge.cautious.Stop()
 	c.drain.timeout.Stop()
@@ -138,8 +141,9 @@ func (c *Control) building(now member.Time) bool {
 
 // Standing returns the round trip through a queue that has stood for a probe period; 0 if none has.
 func (c *Control) Standing(now member.Time) time.Duration {
-	if !c.queue.delayed.Running(now) {
-		return 0
+	trip := c.streamDelay(now)
+	if c.queue.delayed.Running(now) {
+		trip = max(trip, c.queue.least, c.overall.Mean)
 	}
-	return min(max(c.queue.least, c.overall.Mean), c.periods(unansweredPeriods))
+	return min(trip, c.periods(unansweredPeriods))
 }

@@ -39,7 +39,7 @@ type sample struct {
 }
 
 // intervalMin is the shortest interval. A queue that fills stretches its acks over many times as long.
-const intervalMin = 25 * time.Millisecond
+const intervalMin = 10 * time.Millisecond
 
 // sampleMin is the shortest time over which acks are counted, since they come in bunches.
 const sampleMin = 100 * time.Millisecond
@@ -48,7 +48,7 @@ const sampleMin = 100 * time.Millisecond
 const densePieces = 2
 
 // intervalsMax bounds the open intervals. Behind a longer delay the last one grows.
-const intervalsMax = 128
+const intervalsMax = 256
 
 func (r *rate) onSent(now member.Time) {
 	n := len(r.open)

@@ -3,6 +3,7 @@ package congestion
 import (
 	"time"
 
+	"github.com/hearsay-gossip/hearsay/core/effect"
 	"github.com/hearsay-gossip/hearsay/member"
 )
 
@@ -10,19 +11,32 @@ import (
 // and connections would lengthen it. But a queue gives late answers in the end. If none comes, UDP may be blocked, and only a
 // connection can tell.
 type silence struct {
-	peers  int         // that have fallen silent together
-	came   member.Time // when the last datagram came
-	probed member.Time // when the first probe began
+	peers int         // that have fallen silent together
+	came  member.Time // when the last datagram came
 }
 
-// scouts are the connections that a node that holds back has opened since the last prompt answer.
+// scouts are the connections that a node opens to tell the two apart, although it holds back.
 type scouts struct {
-	last  member.Time
-	pause time.Duration // before the next one that silence alone causes
+	peer  member.NodeID // that has timed out, and may get the next one; zero if none has
+	sent  member.Time   // of the datagram that it has not answered
+	count int           // since the node was last Open
+	pause effect.Timer
 }
+
+// scoutPeriods is the first pause between two scouts.
+const scoutPeriods = 4
 
 // lostPeriods is after how long answers that have not come count as lost.
 const lostPeriods = 4
+
+// endSilence takes the answer of a peer.
+func (c *Control) endSilence(id member.NodeID, p *path) {
+	p.resends = resends{answers: c.burst.answers}
+	c.silence = silence{}
+	if c.scouts.peer == id {
+		c.scouts.peer = member.NodeID{}
+	}
+}
 
 // holdsConnections reports whether several peers have just fallen silent, while datagrams still come, and a loss would have been repaired.
 func (c *Control) holdsConnections(now member.Time) bool {
@@ -36,36 +50,78 @@ func (c *Control) AnswersLost() bool {
 	return c.silence.came.Sub(max(c.burst.answered, c.queue.prompt)) >= c.periods(lostPeriods)
 }
 
-// Scout takes a late probe that began at a time, and reports whether it should open a connection although this node holds back.
-// That is so when the silence has lasted longer than the queue explains. The pauses between such connections double.
-func (c *Control) Scout(now, began member.Time) bool {
-	s := &c.silence
-	if s.probed == 0 {
-		s.probed = max(began, c.burst.answered)
+// scoutAfter is the least time for which a peer is silent before it gets a scout. An open node tests a stream after as long.
+const scoutAfter = 250 * time.Millisecond
+
+// OnTimeout notes that a peer has not answered a datagram that was first sent at a time.
+func (c *Control) OnTimeout(now member.Time, id member.NodeID, sent member.Time) {
+	if s := &c.scouts; s.peer.IsZero() && c.State(now) != Open && !s.pause.Running(now) && !c.Detoured(id, sent.Add(-c.periods(2))) {
+		s.peer, s.sent = id, sent
 	}
-	patience := c.cfg.Period
-	if now.Sub(s.came) < c.periods(2) { // a block of one direction is less likely than a queue that overflows
-		patience = c.periods(lostPeriods)
-	}
-	due := patience + swing*max(c.overall.Mean, c.QueueDelay(now))
-	return now.Sub(s.probed) >= due && now.Sub(c.scouts.last) >= c.scouts.pause && c.ScoutNow(now)
 }
 
-// ScoutNow reports whether this node holds back, and if so notes a connection that is opened all the same.
-func (c *Control) ScoutNow(now member.Time) bool {
+// scoutDue returns from when no queue explains the silence of the peer that has timed out; member.Never if one does.
+func (c *Control) scoutDue() member.Time {
+	s, b := &c.scouts, &c.burst
+	switch {
+	case s.peer.IsZero():
+		return member.Never
+	case b.sent < s.sent: // nothing that was sent since has been answered
+		return c.silenceDue(s.sent)
+	case b.queued < queueSign && !c.limited(b.answered): // other peers answer at once
+		return s.sent.Add(scoutAfter)
+	}
+	return member.Never
+}
+
+// silenceDue returns when the queue would have let some answer through, for a datagram that was sent at a time.
+func (c *Control) silenceDue(sent member.Time) member.Time {
+	b := &c.burst
+	trip, oneWayPeriods := b.answered.Sub(b.sent)*5/4, lostPeriods/2
+	if c.deficit.verdict.Running(sent) {
+		trip, oneWayPeriods = max(trip, swing*c.overall.Mean), lostPeriods
+	}
+	patience := max(trip, scoutAfter) + waitsInTrip*c.waited(max(sent, c.wait.at))
+	due := max(sent, b.answered).Add(patience)
+	// While datagrams come, a block of one direction is less likely than a queue that overflows.
+	return min(max(due, c.silence.came.Add(patience)), due.Add(c.periods(oneWayPeriods)))
+}
+
+// NextScout returns the peer to ping on a new connection, if any. A node calls it in each step.
+func (c *Control) NextScout(now member.Time) (id member.NodeID, ok bool) {
+	due := c.scoutDue()
+	if now >= due || due == member.Never {
+		id, c.scouts.peer = c.scouts.peer, member.NodeID{}
+	}
+	return id, now >= due && c.SpendScout(now)
+}
+
+// SpendScout reports whether this node holds back, and if so notes a connection that is opened all the same.
+func (c *Control) SpendScout(now member.Time) bool {
 	if c.State(now) == Open {
 		return false
 	}
-	c.scouts = scouts{now, min(max(2*c.scouts.pause, c.periods(unansweredPeriods)), c.periods(recoveryPeriods))}
+	s := &c.scouts
+	s.pause.Start(now, Backoff{First: c.periods(scoutPeriods), Max: c.periods(recoveryPeriods)}.After(s.count))
+	s.count++
+	s.peer = member.NodeID{}
 	c.budget.spent += uint64(prices[Dial].cost)
 	return true
 }
 
-// OnScoutAnswer forgets the queue if a handshake and a ping together have taken hardly longer than one round trip through it.
-func (c *Control) OnScoutAnswer(now, sent member.Time) {
-	if q := &c.queue; now.Sub(sent) < slack+q.least {
-		*q = queue{prompt: now, initial: q.initial, former: q.former}
-		c.window, c.deficit, c.surge = window{}, deficit{}, surge{}
-		c.budget.saved = bucket{reserve, now}
+// OnScoutAnswer forgets the queue, and reports that, if a handshake and a ping together have taken less than one round trip through it.
+func (c *Control) OnScoutAnswer(now, sent member.Time) (empty bool) {
+	q := &c.queue
+	stillQueued := c.burst.answered > sent && c.burst.queued >= queueSign
+	if now.Sub(sent) >= slack+q.least*3/4 || stillQueued || (c.withoutUDP(now) && c.limited(now)) {
+		return false
 	}
+	*q = queue{prompt: now, initial: q.initial, former: q.former}
+	c.window, c.deficit, c.surge, c.scouts = window{}, deficit{}, surge{}, scouts{}
+	c.overall = RoundTrip{}
+	c.overall.Add(now.Sub(sent))
+	c.emptied = now
+	c.burst.queued, c.burst.usual, c.burst.least = 0, 0, 0
+	c.budget.saved = bucket{reserve, now}
+	return true
 }

@@ -23,7 +23,11 @@ type stalls struct {
 // varies reports whether the round trips are those of a process that stops and goes on, which answers old and new datagrams
 // together. Those of a longer route, or of a queue before the peer, are all long.
 func (s *stalls) varies() bool {
-	return s.samples < steadySamples || s.least < slack || s.most > 3*s.least
+	spread := 2 * s.least
+	if s.least < slack { // the stalls of a CPU quota are that short, and a steady writer meets each at about the same point
+		spread = s.least / 2
+	}
+	return s.samples < steadySamples || s.least < stallMin || s.most > s.least+spread
 }
 
 const (
@@ -43,7 +47,7 @@ const (
 	pausesShare = 4
 )
 
-// answer is the last round trip to a peer that is not slow.
+// answer is a round trip to a peer.
 type answer struct {
 	of   member.NodeID
 	at   member.Time

@@ -8,7 +8,10 @@ import (
 )
 
 // surge is a delay that has grown by a whole probe period. Few routes differ by that much, so it has probably gone into a
-// queue. It is all the evidence that a node has which only probes. It counts while it is fresh, and leaves no verdict.
+// queue. It is all the evidence that a node has which only probes. It counts for a few round trips, and leaves no verdict.
+//
+// This is the one place where a delay counts without a deficit. Programs rely on it: behind such a delay Broadcast waits,
+// and Stats reports an overload.
 type surge struct {
 	peak     time.Duration // the last delay that has counted; 0 after a prompt answer
 	cautious effect.Timer  // a node that begins to send has the smallest window
@@ -17,6 +20,9 @@ type surge struct {
 
 // surgeReport is for how long a surge is reported. An agent lists the problem after 20 s.
 const surgeReport = 30 * time.Second
+
+// cautiousTrips is how many round trips a node that begins to send may need for the samples of a delivery rate.
+const cautiousTrips = samplesMin + 1
 
 // noteSurge takes by how much an answer was later than usual, while all are late.
 func (c *Control) noteSurge(now member.Time, delay time.Duration, exact bool) {
@@ -34,10 +40,7 @@ func (c *Control) noteSurge(now member.Time, delay time.Duration, exact bool) {
 		c.deficit.fresh.Start(now, c.periods(freshPeriods)+delay)
 		c.fallbacks++
 	}
-	isQuiet := now.Sub(c.deficit.lastSent) > c.periods(2) || s.cautious.Running(now)
-	if isQuiet && delay >= c.periods(2) { // it has no delivery rate to go by, and each sample of one takes seconds
-		s.cautious.Start(now, surgeReport)
-	} else if idle {
-		s.cautious.Start(c.deficit.fresh.End(), delay) // its first acks take a round trip more
+	if quiet := now.Sub(c.deficit.lastSent) > c.periods(2); s.cautious.Running(now) || (quiet && c.deficit.fresh.Running(now)) {
+		s.cautious.Start(now, cautiousTrips*delay)
 	}
 }

@@ -42,7 +42,12 @@ func (c *Control) waited(now member.Time) time.Duration {
 // QueueDelay returns how much longer than usual an answer may take without being lost: as long as a round trip waits if the
 // peer is as busy as this node, or as long as a link takes whose answers usually wait, if others use it at the same moment.
 func (c *Control) QueueDelay(now member.Time) time.Duration {
-	return max(waitsInTrip*c.waited(now), c.burst.longest())
+	link := c.burst.longest()
+	settled := c.queue.former != 0 || (c.queue.late.all && c.queue.lateFor(now) > c.periods(lostPeriods+1))
+	if settled && !c.deficit.verdict.Running(now) { // a lasting queue that this node does not fill swings less
+		link = min(link, c.overall.Mean/2)
+	}
+	return max(waitsInTrip*c.waited(now), link)
 }
 
 // starved reports whether a round trip waits for CPUs for a probe period or longer, and datagrams come, but no prompt

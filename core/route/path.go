@@ -231,6 +231,9 @@ func (p *path) onAck(now member.Time, lane effect.Lane, seq wire.Seq) {
 		prompt := p.r.cfg.Congestion.OnStreamAnswer(now, s.tested) // otherwise the datagrams may be in the same queue
 		if s.waiting != 0 && s.health == working {
 			p.r.cfg.Congestion.OnStreamDelay(now, p.peer, now.Sub(s.waiting))
+			if p.detours() && !prompt { // it is the only round trip of a node that only receives
+				p.r.cfg.Congestion.MeasureRepeated(now, p.peer, s.waiting)
+			}
 		}
 		s.health, s.waiting, s.answered = working, 0, now
 		if d.health == doubted && d.tests >= askStream && prompt {

@@ -61,7 +61,7 @@ type prober struct {
 
 	probe   probe
 	knocked probe       // the last one that was starved or failed behind a queue, and whose target's host may still refuse
-	scouted probe       // the last one for which scout was called; its answer may come when the next has begun
+	scouted probe       // the last scout; its answer may come when another probe has begun
 	next    member.Time // when the next probe begins
 	urgent  *entry      // the next target, if it is probed out of turn
 	chosen  []*entry    // the last result of helpers, reused
@@ -78,8 +78,9 @@ func (pr *prober) tick(now member.Time) {
 			pr.knocked = *p
 		}
 		p.early = p.early || pr.forming.underway(now)
-		if p.dialed == 0 && pr.cfg.Congestion.Scout(now, p.sent) {
-			pr.scout(now)
+		maySpike := p.stage != indirect && pr.cfg.Congestion.State(now) < congestion.Congested // a short delay is not worth a connection
+		if p.dialed == 0 && !maySpike {
+			pr.cfg.Congestion.OnTimeout(now, p.target.ID(), p.sent)
 		}
 		switch excused := p.due.Add(pr.stretch(now)); {
 		case now < excused && !p.late:
@@ -109,14 +110,29 @@ func (pr *prober) tick(now member.Time) {
 // ping costs little, so it waits only for a long queue.
 func (pr *prober) stretch(now member.Time) time.Duration {
 	control := pr.cfg.Congestion
-	if standing := control.Standing(now); standing > 0 && pr.probe.stage == direct {
-		return max(standing+standing/4-pr.probe.due.Sub(pr.probe.sent), 0) // the timeout allows for a part of it
+	if standing := control.Standing(now); standing > 0 {
+		switch trip := standing + standing/4; { // the timeouts allow for a part of it
+		case pr.probe.stage == direct:
+			return max(trip-pr.probe.due.Sub(pr.probe.sent), 0)
+		case control.State(now) == congestion.Delayed && control.QueueDelay(now) < standing:
+			return max(trip-pr.timeoutOf(now, pr.probe.target), 0)
+		}
 	}
 	delay := max(control.QueueDelay(now), control.Standing(now))
 	if pr.probe.stage == direct && control.State(now) < congestion.Delayed && delay <= 4*pr.cfg.Timing.ProbeTimeout {
-		return 0
+		return pr.overshoot(now)
 	}
 	return delay
+}
+
+// overshoot returns by how much the usual round trips exceed the longest timeout, up to as much again. Without it
+// each probe on such a network would be repeated, and open a connection.
+func (pr *prober) overshoot(now member.Time) time.Duration {
+	control, p := pr.cfg.Congestion, &pr.probe
+	if control.QueueDelay(now) == 0 || control.Overall().Mean < pr.timeoutMax()*3/4 {
+		return 0
+	}
+	return max(min(control.Overall().Timeout(), 2*pr.timeoutMax())-p.due.Sub(p.sent), 0)
 }
 
 // repeat pings the target again, and on a stream, too. An overloaded node sends one ping a period.
@@ -157,11 +173,23 @@ func (pr *prober) dial(now member.Time) bool {
 	return true
 }
 
-// scout pings the target on a new connection. On an open one, the answer would be quick even behind a queue.
-func (pr *prober) scout(now member.Time) {
-	pr.pingOnStream(now)
+// Scout pings a member on a new connection, to find out whether a queue or a firewall keeps its datagrams from being answered.
+func (m *Machine) Scout(now member.Time, id member.NodeID) {
+	if e, known := m.table.find(id); known && !e.state.Gone() {
+		m.prober.scout(now, e)
+	}
+}
+
+// scout needs a new connection. On an open one, the answer would be quick even behind a queue.
+func (pr *prober) scout(now member.Time, e *entry) {
+	if p := &pr.probe; p.target == e && p.dialed == 0 && !p.acked {
+		p.dialed = now
+		pr.scouted = *p
+	} else {
+		pr.scouted = probe{target: e, seq: pr.send.nextSeq(), dialed: now}
+	}
+	pr.ping(now, e, pr.scouted.seq, effect.Stream)
 	pr.cfg.Out.Last().Fresh = true
-	pr.scouted = pr.probe
 }
 
 func (pr *prober) pingOnStream(now member.Time) {
@@ -231,8 +259,8 @@ func (pr *prober) failed(now member.Time) {
 	}
 	pr.cfg.Out.Report(effect.Event{Kind: effect.ProbeFailed, ID: p.target.ID(), Name: p.target.Name(), Claim: p.target.claim(), Count: p.nacks, Total: p.asked})
 	if !p.late && !p.early {
-		if p.dialed == 0 && pr.cfg.Congestion.ScoutNow(now) { // its answer comes before those of the witnesses
-			pr.scout(now)
+		if p.dialed == 0 && pr.cfg.Congestion.SpendScout(now) { // its answer comes before those of the witnesses
+			pr.scout(now, p.target)
 		}
 		pr.judge.doubt(now, p.target)
 	}
@@ -277,8 +305,14 @@ func (pr *prober) succeeded() {
 func (pr *prober) onAck(now member.Time, from effect.Peer, a *wire.Ack) bool {
 	p := &pr.probe
 	if s := &pr.scouted; s.target != nil && a.Seq == s.seq && from.ID == s.target.ID() && from.Lane == effect.Stream {
-		pr.cfg.Congestion.OnScoutAnswer(now, s.dialed)
+		scout := *s
 		*s = probe{}
+		if pr.cfg.Congestion.OnScoutAnswer(now, scout.dialed) {
+			pr.cfg.Out.Report(effect.Event{Kind: effect.ProbeLate, ID: from.ID, Path: effect.PathStream, Elapsed: now.Sub(scout.dialed)})
+		}
+		if scout.seq != p.seq {
+			return true
+		}
 	}
 	switch {
 	case p.stage == idle || (a.Seq != p.seq && a.Seq != p.again):

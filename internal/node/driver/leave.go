@@ -51,7 +51,13 @@ func (d *Driver) spreadMessages(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, time.Until(deadline)/2)
 	defer cancel()
 	open := false
-	for d.Do(ctx, func(l *Loop) { open = l.Machine.BroadcastsUnderWay(l.Now()) }) == nil && open {
+	look := func(l *Loop) {
+		open = l.Machine.BroadcastsUnderWay(l.Now())
+		if open {
+			l.Step(core.PrepareLeave{})
+		}
+	}
+	for d.Do(ctx, look) == nil && open {
 		if !sleep.For(ctx, 10*time.Millisecond) {
 			d.Read(func(l *Loop) { l.log.Warn("leaving while messages are under way") })
 			return

@@ -1,0 +1,69 @@
+package broadcast
+
+import (
+	"time"
+
+	"github.com/hearsay-gossip/hearsay/core/congestion"
+	"github.com/hearsay-gossip/hearsay/member"
+	"github.com/hearsay-gossip/hearsay/wire"
+)
+
+// Where UDP is blocked, datagrams take a detour over a stream. That loses nothing, and its buffers take minutes of a narrow
+// link. So an overdue piece must keep its place in the window, and a copy would only wait behind it.
+
+// detourLook is how often a piece is looked at that waits on a detour.
+const detourLook = 100 * time.Millisecond
+
+// backedUp reports whether more is under way on a lane than a lost ack explains.
+func (ls *links) backedUp(lane *lane) bool { return lane.inFlight > 2*ls.cfg.PayloadMax }
+
+// awaitDetour goes on waiting for the ack of a piece that is probably still in a stream, and reports whether it does.
+func (tr *tree) awaitDetour(now member.Time, l *link, which wire.Lane, p *piece) bool {
+	control, lane := tr.cfg.Congestion, &l.lanes[which]
+	overtaken := lane.latest > p.sent
+	if overtaken || !control.Detoured(l.peer.ID, p.sent) || tr.livePeer(l.peer.ID) == nil {
+		return false
+	}
+	var until member.Time
+	switch {
+	case control.State(now) >= congestion.Congested:
+		until = max(lane.answered, p.sent).Add(bulkTimeoutMax)
+	case tr.links.backedUp(lane):
+		until = max(lane.answered, p.first).Add(bulkTimeoutStart)
+	}
+	if now >= until {
+		return false
+	}
+	if waited := now.Sub(p.first); now >= tr.links.detoursJudged.Add(detourLook) && waited >= tr.links.detourLimit(l) {
+		tr.links.detoursJudged = now
+		if tr.links.mostDetoursAreLate(now) {
+			control.OnDetourBacklog(now, waited)
+		}
+	}
+	tr.links.setDue(lane, p, min(until, now.Add(detourLook)))
+	return true
+}
+
+// detourLimit returns how long a piece may take on a detour that repeats a lost segment or two.
+func (ls *links) detourLimit(l *link) time.Duration {
+	return time.Second + 3*ls.cfg.Congestion.Shortest(l.peer.ID)
+}
+
+// mostDetoursAreLate reports whether most links in use have a backlog on a detour, although this node is not cut off.
+func (ls *links) mostDetoursAreLate(now member.Time) bool {
+	late, all, hears := 0, 0, false
+	for _, l := range ls.all {
+		lane := &l.lanes[wire.LaneSmall]
+		hears = hears || now.Sub(l.heard) < bulkTimeoutMin
+		if lane.inFlight == 0 && now.Sub(lane.answered) >= bulkTimeoutStart {
+			continue
+		}
+		all++
+		oldest := now.Add(-lane.delay(now))
+		stuck := lane.latest <= oldest && now.Sub(oldest) >= ls.detourLimit(l)
+		if stuck && ls.backedUp(lane) && ls.cfg.Congestion.Detoured(l.peer.ID, oldest) {
+			late++
+		}
+	}
+	return hears && 2*late > all
+}
