@@ -224,7 +224,7 @@ func (c *agentCmd) Run(t *terminal, parsed *kong.Context) error {
 	var level slog.LevelVar
 	cfg.Logger = c.logger(t, &level)
 	if os.Getenv("GOMEMLIMIT") == "" {
-		if limit := memory.FollowCgroup(os.DirFS("/")); limit != memory.Unlimited {
+		if limit := memory.FollowCgroup(os.DirFS("/"), cfg.Logger); limit != memory.Unlimited {
 			cfg.Logger.Info("using the memory limit of the cgroup", "bytes", limit)
 		}
 	}

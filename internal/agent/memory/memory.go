@@ -6,6 +6,7 @@ package memory
 
 import (
 	"io/fs"
+	"log/slog"
 	"math"
 	"runtime"
 	"runtime/debug"
@@ -27,6 +28,8 @@ const (
 	garbageMin = 2 << 20
 	// rereadAfter is how long the limit of the cgroup is trusted. It can change while the process runs.
 	rereadAfter = 10 * time.Second
+	// warnEvery is the least time between two warnings that memory is short.
+	warnEvery = time.Hour
 )
 
 // CacheSize returns how many bytes a cache may take that has a full size where memory is ample.
@@ -42,18 +45,20 @@ func IsShort() bool { return short.Load() }
 
 // FollowCgroup sets the soft limit by that of the process's cgroup, now and after each garbage collection until the
 // process ends. root is the root of the file system. It returns the present limit of the cgroup in bytes.
-func FollowCgroup(root fs.FS) int64 {
+func FollowCgroup(root fs.FS, log *slog.Logger) int64 {
 	files := limitFiles(root)
 	limit := lowestLimit(root, files)
-	follower{root: root, files: files, limit: limit, read: time.Now()}.adjust()
+	follower{root: root, files: files, log: log, limit: limit, read: time.Now()}.adjust()
 	return limit
 }
 
 type follower struct {
-	root  fs.FS
-	files []string
-	limit int64     // of the cgroup
-	read  time.Time // when that was read
+	root   fs.FS
+	files  []string
+	log    *slog.Logger
+	warned time.Time
+	limit  int64     // of the cgroup
+	read   time.Time // when that was read
 }
 
 func (f follower) adjust() {
@@ -63,6 +68,10 @@ func (f follower) adjust() {
 	live, overhead := usage()
 	soft := softLimit(f.limit, live, overhead)
 	short.Store(soft > softLimit(f.limit, 0, 0))
+	if IsShort() && time.Since(f.warned) >= warnEvery {
+		f.warned = time.Now()
+		f.log.Warn("memory is nearly used up: raise the limit of the cgroup", "limit", f.limit, "used", live+overhead)
+	}
 	debug.SetMemoryLimit(soft)
 	runtime.AddCleanup(new(*byte), follower.adjust, f) // nothing refers to the object, so the next collection frees it
 }

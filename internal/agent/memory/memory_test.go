@@ -1,6 +1,7 @@
 package memory
 
 import (
+	"log/slog"
 	"os"
 	"os/exec"
 	"runtime"
@@ -64,13 +65,13 @@ func TestTheRuntimeFollowsTheCgroupAndTheHeap(t *testing.T) {
 	if os.Getenv("FOLLOW_CGROUP") == "" {
 		cmd := exec.CommandContext(t.Context(), os.Args[0], "-test.run=^"+t.Name()+"$", "-test.timeout=2m")
 		cmd.Env = append(os.Environ(), "FOLLOW_CGROUP=1")
-		if out, err := cmd.CombinedOutput(); err != nil {
+		if out, err := cmd.CombinedOutput(); err != nil || strings.Count(string(out), "nearly used up") != 1 {
 			t.Fatalf("%v\n%s", err, out)
 		}
 		return
 	}
 	const soft = 78 << 20
-	FollowCgroup(host("0::/", mountV2, "cg/memory.max=104857600"))
+	FollowCgroup(host("0::/", mountV2, "cg/memory.max=104857600"), slog.Default())
 	if got := CacheSize(64 << 20); got != soft/8 {
 		t.Errorf("a cache may take %d bytes", got)
 	}
