@@ -1,6 +1,7 @@
 package freshness
 
 import (
+	"slices"
 	"time"
 
 	"github.com/hearsay-gossip/hearsay/member"
@@ -75,4 +76,11 @@ func (p Proof) age(now member.Time, grace time.Duration) time.Duration {
 		return 0
 	}
 	return now.Sub(p.Proven)
+}
+
+// SameButForTimes reports whether two states differ at most in the times of their proofs.
+func (s Status) SameButForTimes(o *Status) bool {
+	return s.Cause == o.Cause && s.Meta.Cause == o.Meta.Cause && s.Grace == o.Grace &&
+		s.Apart == o.Apart && s.Disordered == o.Disordered && s.Merging == o.Merging && s.Unsent == o.Unsent &&
+		slices.Equal(s.Missing, o.Missing) && slices.Equal(s.Behind, o.Behind) && slices.Equal(s.Unmet, o.Unmet)
 }

@@ -213,8 +213,7 @@ func (l *Loop) publishFreshness() {
 	p.proven.Store(int64(s.Proven))
 	p.metaProven.Store(int64(s.Meta.Proven))
 	old := p.rest.Load()
-	if old == nil || old.Cause != s.Cause || old.Meta.Cause != s.Meta.Cause || old.Apart != s.Apart || old.Unsent != s.Unsent ||
-		!slices.Equal(old.Missing, s.Missing) || !slices.Equal(old.Behind, s.Behind) || !slices.Equal(old.Unmet, s.Unmet) {
+	if old == nil || !old.SameButForTimes(&s) {
 		p.rest.Store(new(s))
 	}
 }
