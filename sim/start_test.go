@@ -67,6 +67,22 @@ func TestOnlyTheSmallerSideWaitsWhenClustersMeet(t *testing.T) {
 	}
 }
 
+func TestOfEqualSidesTheOneWithoutFactsWaits(t *testing.T) {
+	const keys = 50
+	for _, join := range [][2]int{{0, 3}, {3, 0}} {
+		c := newCluster(t, Options{Nodes: 6, Seed: 1})
+		startSide(c, span(0, 3), 0)
+		startSide(c, span(3, 6), keys)
+		c.joinAt(join[0], join[1])
+		c.Run(time.Second)
+		for i := range 6 {
+			if c.isReady(i) != (i >= 3) {
+				t.Errorf("%d joins: node %d has %v", join[0], i, c.Machine(i).Loading().Err)
+			}
+		}
+	}
+}
+
 func TestTheSmallerSideGoesOnIfTheLargerOneStops(t *testing.T) {
 	c := newCluster(t, Options{Nodes: 5, Seed: 1})
 	startSide(c, span(0, 2), 0)

@@ -231,10 +231,19 @@ func TestAMemberWaitsOnlyForALargerClusterThatAnswers(t *testing.T) {
 		"a lone node":                 {Past{}, meets(lone, gone, Fetch{}), first},
 		"the last of another cluster": {Past{}, meets(Member{Report: foreign.Report}, gone, Fetch{}), first},
 		"its contact":                 {Past{}, meets(contact, contact, complete), first + ", 1s joining, 2s synced"},
-		"a smaller cluster":           {Past{}, meets(foreign, foreign, complete), first + ", 1s stale, 2s synced"},
-		"a larger one":                {Past{}, meets(larger, larger, complete), first + ", 1s loading+all, 2s synced"},
-		"which stops":                 {Past{}, meets(larger, gone, Fetch{}), first + ", 1s loading+all, 2s synced"},
-		"which hangs":                 {Past{}, meets(larger, larger, Fetch{}), first + ", 1s loading+all, 31s stale"},
+		"a contact whose facts have come from others": {
+			Past{},
+			[]scene{
+				{members: with(ready), fetch: complete},
+				{from: s, members: with(ready, Member{Report: ready.Report, Wanted: true, Weight: Heavy}), unknown: 20},
+				{from: 2 * s, members: with(ready, ready), unknown: 20},
+			},
+			first + ", 1s loading+all, 2s synced",
+		},
+		"a smaller cluster": {Past{}, meets(foreign, foreign, complete), first + ", 1s stale, 2s synced"},
+		"a larger one":      {Past{}, meets(larger, larger, complete), first + ", 1s loading+all, 2s synced"},
+		"which stops":       {Past{}, meets(larger, gone, Fetch{}), first + ", 1s loading+all, 2s synced"},
+		"which hangs":       {Past{}, meets(larger, larger, Fetch{}), first + ", 1s loading+all, 31s stale"},
 	}.check(t)
 }
 

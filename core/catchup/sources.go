@@ -64,10 +64,11 @@ func (m *Machine) brings(o Member) bool {
 }
 
 // Weigh judges another cluster by its number of live members, and that of the node's own. A single
-// member is a newcomer whatever its past, so anti-entropy is enough for its data.
-func (m *Machine) Weigh(theirs, own int) Weight {
+// member is a newcomer whatever its past, so anti-entropy is enough for its data. Between equal clusters, onlyTheirs
+// decides: that one has facts, and the node has none.
+func (m *Machine) Weigh(theirs, own int, onlyTheirs bool) Weight {
 	switch {
-	case !m.HasSynced() || theirs > own:
+	case !m.HasSynced(), theirs > own, theirs == own && theirs > 1 && onlyTheirs:
 		return Heavy
 	case theirs > 1 || own == 1:
 		return Foreign

@@ -96,7 +96,7 @@ func (l *Loader) addLegacy(now member.Time, s *catchup.Sight) {
 	for i := first; i < len(s.Members); i++ {
 		o := &s.Members[i]
 		if size := sizes[o.Lineage]; size > 1 {
-			o.Weight = l.machine.Weigh(size, l.swim.Live()-size)
+			o.Weight = l.machine.Weigh(size, l.swim.Live()-size, false)
 		}
 		if l.machine.HasSynced() && !o.Contact && !l.isOlder(o.Lineage) { // it syncs from this node's cluster
 			o.Lineage = catchup.Lineage{}

@@ -45,7 +45,7 @@ func (l *Loader) weigh(now member.Time, p *peer) {
 	if v, _ := l.swim.Lookup(p.id); l.isLive(p.id) && now.Sub(v.Since) >= stablePeriod { // it may count this side by now
 		size = max(met, p.state.Size-own)
 	}
-	p.weight = max(p.weight, l.machine.Weigh(size, own))
+	p.weight = max(p.weight, l.machine.Weigh(size, own, r.Facts != 0 && l.factsHash() == 0))
 	if isNews && p.weight > catchup.Light && own <= forwardShare*size {
 		p.state.Size = size
 		l.forward(p)
