@@ -120,6 +120,9 @@ func (s *session) accept(decision string, names []string) error {
 // drawnPerWorse drawn cells may have one that is worse.
 const drawnPerWorse = 20
 
+// tradedFactor is how far a cost may rise in drawn cells, if a decision record has accepted its rise in the table.
+const tradedFactor = 2
+
 func (s *session) draw(seedText, countText, release string) error {
 	seed, badSeed := strconv.ParseUint(seedText, 0, 64)
 	count, badCount := strconv.ParseUint(countText, 10, 16)
@@ -137,7 +140,11 @@ func (s *session) draw(seedText, countText, release string) error {
 	if err != nil {
 		return err
 	}
-	maps.DeleteFunc(s.table.best, func(k key, _ entry) bool { return kept.traded(k) })
+	for k, e := range s.table.best {
+		if kept.traded(k) {
+			s.table.best[k] = entry{tradedFactor * e.median, tradedFactor * e.high, e.source}
+		}
+	}
 	worse, err := s.judge(release)
 	if err != nil {
 		return err

@@ -81,7 +81,7 @@ func (all entries) parse(line string) error {
 
 func (t *table) write() error {
 	return cmp.Or(
-		os.WriteFile(bestFile, t.format(t.best, "The best figures that a release has had."), 0o644),
+		os.WriteFile(bestFile, t.format(t.best, "The best figures that a release has had, and gains since then."), 0o644),
 		os.WriteFile(worseFile, t.format(t.worse, "Figures that are worse than the best. This list can only shrink."), 0o644),
 	)
 }
