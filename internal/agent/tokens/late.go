@@ -36,8 +36,7 @@ func (s *Store) extend(ctx context.Context, accessor string) error {
 	}
 	ctx, cancel := context.WithTimeout(ctx, extendWait)
 	defer cancel()
-	_ = s.cfg.Save(ctx) // the receipt of the revocation has told of a disk that fails
-	return nil
+	return s.cfg.Save(ctx)
 }
 
 // sweep revokes the [acl.Directory.LateTokens] from time to time, until ctx ends.

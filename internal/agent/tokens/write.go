@@ -169,7 +169,7 @@ func (s *Store) Revoke(ctx context.Context, kind, id string, mayBeElsewhere bool
 	})
 	if kind == acl.TokenKey && err == nil && (len(receipt.Problems) > 0 || s.someAreAway()) {
 		if err := s.extend(ctx, id); err != nil {
-			receipt.Problems = append(receipt.Problems, "the revocation ends a day after the token's expiry: "+err.Error())
+			receipt.Problems = append(receipt.Problems, "the revocation may end a day after the token's expiry: "+err.Error())
 		}
 	}
 	if unknown {
