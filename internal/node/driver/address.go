@@ -41,18 +41,18 @@ func (p *place) look(now core.Time) {
 	})
 }
 
-// sees4 reports whether this node, or each of several random live members, is reached over IPv4.
+// sees4 reports whether this node, or most live members, are reached over IPv4.
 func (p *place) sees4() bool {
 	if p.addr.Addr().Is4() {
 		return p.leads
 	}
-	const samples = 32 // so that a minority practically never decides
-	for range samples {
-		if peer, _ := p.Machine.Contact(); !peer.Addr().Is4() { // zero if there is none
-			return false
+	on4 := 0
+	for i := range p.Machine.Len() {
+		if v := p.Machine.Member(i); !v.Claim.State.Gone() && v.Addr.Addr().Is4() {
+			on4++
 		}
 	}
-	return true
+	return 2*on4 > p.Machine.Live()
 }
 
 // found takes the address that look has found, if it leads to other hosts. If this host has
