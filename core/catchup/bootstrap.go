@@ -174,6 +174,9 @@ func (m *Machine) lead(now member.Time, s *Sight, d Decision) (_ Decision, e eve
 	case len(open) == 0:
 		d, e = m.gather(now, s)
 	case now >= b.led && (m.asked < b.led || now >= m.nextAsk()):
+		if s.has(func(o Member) bool { return o.Expects && slices.Contains(open, o.ID) }) { // the others may find data meanwhile
+			b.led, open = now, s.Seeds()
+		}
 		d.Ask, d.AskSince, d.AskOnly = len(open), b.led, open
 	}
 	d.Report.Expects = true // so that the member with the turn waits

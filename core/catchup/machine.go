@@ -236,12 +236,13 @@ func (m *Machine) whileAlone(now member.Time, s *Sight) (d Decision, e event) {
 // whileWaiting is for a node that has data to show, and denies nothing until it has that of its source, too.
 func (m *Machine) whileWaiting(now member.Time, s *Sight) (d Decision, e event) {
 	last, _ := find(s.Members, m.fetcher.source)
+	hasGivenAll := last.Data == Loaded || (last.Facts != 0 && !s.mayLackFactsOf(last))
 	switch sources := m.sources(s); {
 	case m.fetcher.stalled(now) && m.fetcher.progress == s.Fetch.Progress && len(sources) > 0:
 		return d, stalled
 	case len(sources) > 0:
 		d, e = m.follow(now, s, sources)
-	case last.Data != Loaded && s.hasUnknown() && !m.fetcher.stalled(now): // the source is gone, but its cluster may have other members
+	case !hasGivenAll && s.hasUnknown() && !m.fetcher.stalled(now): // the source is gone, but its cluster may have other members
 		m.askSome(now, &d, false)
 	default:
 		return d, lost

@@ -57,7 +57,7 @@ type Sight struct {
 	// Neighbor is a member of the node's zone whose state is not known; zero if there is none.
 	Neighbor member.NodeID
 	// Found returns what has become of the seeds and former peers, and Rank how many live members have a
-	// lower ID than the node. Seeds returns the live members at the addresses of seeds. Each may read all members.
+	// lower ID than the node. Seeds returns the live members that are seeds. Each may read all members.
 	Found func() Found
 	Rank  func() int
 	Seeds func() []member.NodeID

@@ -117,7 +117,8 @@ func (l *Loader) found() catchup.Found {
 
 func (l *Loader) seeds() (ids []member.NodeID) {
 	for id := range l.swim.Others() {
-		if addr, _ := l.swim.Addr(id); l.search.IsSeed(addr) {
+		addr, _ := l.swim.Addr(id)
+		if p := l.peers.byID[id]; l.search.IsSeed(addr) || (p != nil && p.contact) { // a contact may advertise another address
 			ids = append(ids, id)
 		}
 	}

@@ -42,8 +42,10 @@ func (l *Loader) weigh(now member.Time, p *peer) {
 		}
 	}
 	size, own := max(met, p.state.Size), l.swim.Live()-listed
-	if v, _ := l.swim.Lookup(p.id); l.isLive(p.id) && now.Sub(v.Since) >= stablePeriod { // it may count this side by now
-		size = max(met, p.state.Size-own)
+	v, _ := l.swim.Lookup(p.id)
+	mayCountThisSide := l.isLive(p.id) && now.Sub(v.Since) >= stablePeriod
+	if mayCountThisSide && p.state.Kind != wire.SyncForwarded { // who forwards a size has already corrected it
+		size = max(met, p.state.Size-own, min(p.state.Size, 2)) // in doubt it is a cluster, so that this node says that it is stale
 	}
 	p.weight = max(p.weight, l.machine.Weigh(size, own, r.Facts != 0 && l.factsHash() == 0))
 	if isNews && p.weight > catchup.Light && own <= forwardShare*size {
