@@ -77,8 +77,7 @@ func TestAWriteBehindABacklogWaitsForItsTurn(t *testing.T) {
 func TestARevocationOvertakesABacklog(t *testing.T) {
 	c, all := behindOneLink(t, 1)
 	putMany(t, c, 5, 2000, 500)
-	c.Run(time.Second)
-	putAndConfirm(c, 5, facts.InternalPrefix+"revoked", "1")
+	putAndConfirm(c, 5, facts.InternalPrefix+"revoked", strings.Repeat("x", 3000))
 	until(t, c, 5*time.Second, "all show it", showKey(c, all, facts.InternalPrefix+"revoked"))
 }
 
@@ -117,17 +116,19 @@ func TestANodeThatLeavesSendsItsBacklogAtOnce(t *testing.T) {
 	until(t, c, time.Second, "the backlog has arrived", showKey(c, span(0, 3), last))
 }
 
-// n0 misses the broadcasts of n1 while it gets the writes of n4, in small batches or in one long transfer.
+// n0 misses the broadcasts of n1 while it gets the writes of n4 and n5, in small batches or in one long transfer.
 func TestASlowWriterKeepsNobodyFromSyncing(t *testing.T) {
 	for _, size := range []int{500, 300_000} {
-		c := formed(t, 5, 1)
-		c.SetLink(4, Link{Bandwidth: 32_000, Queue: 200 * time.Millisecond})
-		putMany(t, c, 4, 900_000/size, size)
+		c := formed(t, 6, 1)
+		for _, slow := range []int{4, 5} {
+			c.SetLink(slow, Link{Bandwidth: 32_000, Queue: 200 * time.Millisecond})
+			putMany(t, c, slow, 900_000/size, size)
+		}
 		for i := range 10 {
 			c.Run(4 * time.Second)
 			key := fmt.Sprint("k", i)
-			c.Cut(span(1, 5), []int{0})
-			c.After(300*time.Millisecond, func() { c.Mend(span(2, 5), []int{0}) })
+			c.Cut(span(1, 6), []int{0})
+			c.After(300*time.Millisecond, func() { c.Mend(span(2, 6), []int{0}) })
 			putAndConfirm(c, 1, key, strings.Repeat("y", 2000))
 			until(t, c, 4*time.Second, "the healthy members show "+key, showKey(c, span(0, 4), key))
 		}

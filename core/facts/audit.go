@@ -281,7 +281,7 @@ func (a *audit) onVerdict(now member.Time, from member.NodeID, e *Entry, fate wi
 		a.readers.hold(now, from) // the key may hold another value elsewhere, which is still on its way
 		a.keys.deleteDead(e)
 		if !a.due {
-			a.divergence.onDead(now, e, a.context.hash)
+			a.divergence.onDead(now, from, e, a.context.hash)
 		}
 	}
 }

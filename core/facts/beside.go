@@ -2,6 +2,7 @@ package facts
 
 import (
 	"cmp"
+	"slices"
 	"time"
 
 	"github.com/hearsay-gossip/hearsay/core/effect"
@@ -12,35 +13,57 @@ import (
 // beside lets a node sync with other members during a transfer. If the sender of that is slow, the others answer at once, and
 // may be asked again soon. If this node is slow, their answers take long and are mostly copies. So each answer is followed by a
 // rest that is a multiple of its own time, which bounds the share of the link that copies take.
+//
+// There are two slots, so that a second slow writer takes up only one.
 type beside struct {
-	peer  member.NodeID // that was asked last; zero once its answer has come
-	began member.Time   // when it announced a large answer; 0 if it has not
+	slots [2]besideSlot
+	pause effect.Timer // between any two questions
+}
+
+type besideSlot struct {
+	peer  member.NodeID // that was asked last
+	state besideState
+	began member.Time // of a large answer
 	rest  effect.Timer
 }
 
+type besideState uint8
+
+const (
+	besideIdle besideState = iota
+	besideAsked
+	besideReceiving
+)
+
 // besideRest is that multiple.
-const besideRest = 15
+const besideRest = 31
 
 // askBeside asks a peer other than the sender of a transfer for one batch, unless this node rests.
 func (x *exchange) askBeside(now member.Time, peer effect.Peer) {
+	b := &x.beside
 	source, _, _ := x.incoming.Source(now)
-	if source == peer.ID || x.beside.rest.Running(now) {
+	free := slices.IndexFunc(b.slots[:], func(s besideSlot) bool { return !s.rest.Running(now) || s.peer == source })
+	rests := slices.ContainsFunc(b.slots[:], func(s besideSlot) bool { return s.peer == peer.ID && s.rest.Running(now) })
+	if source == peer.ID || b.pause.Running(now) || free < 0 || rests {
 		return
 	}
-	x.beside = beside{peer: peer.ID}
-	x.beside.rest.Start(now, max(2*exchangeEvery, x.cfg.Rest(now)))
+	b.slots[free] = besideSlot{peer: peer.ID, state: besideAsked}
+	b.pause.Start(now, max(2*exchangeEvery, x.cfg.Rest(now)))
 	x.sendVector(peer, false, allSlices)
 }
 
 // onFlow measures a large answer. Its sender repeats the announcement every second.
 func (b *beside) onFlow(now member.Time, from member.NodeID, f *wire.Flow) {
-	switch {
-	case from != b.peer:
+	i := slices.IndexFunc(b.slots[:], func(s besideSlot) bool { return s.peer == from && s.state != besideIdle })
+	if i < 0 {
+		return
+	}
+	switch s := &b.slots[i]; {
 	case f.Stage == wire.FlowComing:
-		b.began = cmp.Or(b.began, now)
-		b.rest.Start(now, 3*time.Second)
-	case f.Stage == wire.FlowSent && b.began != 0:
-		b.rest.Start(now, besideRest*now.Sub(b.began))
-		b.peer = member.NodeID{}
+		s.state, s.began = besideReceiving, cmp.Or(s.began, now)
+		s.rest.Start(now, 3*time.Second)
+	case f.Stage == wire.FlowSent && s.state == besideReceiving:
+		s.state = besideIdle
+		s.rest.Start(now, besideRest*now.Sub(s.began))
 	}
 }

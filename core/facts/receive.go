@@ -175,7 +175,7 @@ func (s *Store) onAgreement(now member.Time, from effect.Peer, content uint64) {
 	if s.keys.garbage > 0 {
 		s.round.absent.onAgreement(from.ID)
 	}
-	s.audit.divergence.onAgreement(now, s.exchange.roots(), content)
+	s.audit.divergence.onAgreement(now, from.ID, s.exchange.roots(), content)
 	if content != s.keys.hash || s.audit.due {
 		s.audit.start(now, from)
 	} else if s.context.agreed == 1 {

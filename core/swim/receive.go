@@ -75,7 +75,9 @@ func (m *Machine) OnPing(from effect.Peer, p *wire.Ping) {
 // is left to the caller to measure. The prober measures its own, and a relay may have repeated its ping.
 func (m *Machine) OnAck(now member.Time, from effect.Peer, a *wire.Ack) (unmeasured bool) {
 	if e, known := m.table.find(from.ID); known && !a.Relayed {
-		m.evidence.onAnswer(now)
+		if e.state != member.Left {
+			m.evidence.onAnswer(now)
+		}
 		if from.Lane == effect.Datagram {
 			m.answers.onAck(now, e, a.Seq)
 		}

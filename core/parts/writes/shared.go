@@ -1,6 +1,7 @@
 package writes
 
 import (
+	"slices"
 	"strings"
 	"time"
 
@@ -31,11 +32,11 @@ const (
 )
 
 // AddShared adds a write of a shared fact to the backlog. The next Publish sends what is due, so writes that are made
-// together arrive together. It reports false if the write should also travel as a rumor: a revocation must not wait for an import.
+// together arrive together. It always reports true, as [facts.Config.Broadcast].
 func (w *Broadcaster) AddShared(now member.Time, e *facts.Entry) bool {
 	w.shared.backlog.add(e)
 	w.node.OnWrite(now, e.Dot().Seq, sizeOf(e))
-	return !w.Backlogged() || !strings.HasPrefix(e.Key(), facts.InternalPrefix)
+	return true
 }
 
 // Hurry opens the window for good, since this node is about to leave. What it has not sent by then is lost.
@@ -63,6 +64,7 @@ func (w *Broadcaster) Withheld() (first uint64, any bool) {
 func (s *shared) onReceipt(now member.Time, e *effect.Event) {
 	if s.window.onReceipt(now, e) {
 		s.stall.progress = now
+		s.stall.prompt = 0
 	}
 	s.stall.onReceipt(now, e, &s.window.trip)
 	s.blocked = false
@@ -140,6 +142,7 @@ func (w *Broadcaster) reviewBacklog(now member.Time) {
 	s := &w.shared
 	entries := s.backlog.entries
 	lasts := entries[0].Dot().Seq <= s.reviewed
+	w.overtake(now)
 	s.reviewed = entries[len(entries)-1].Dot().Seq
 	s.review.Start(now, reviewEvery)
 	if lasts && s.backlog.bytes > writesBytes {
@@ -147,6 +150,23 @@ func (w *Broadcaster) reviewBacklog(now member.Time) {
 	}
 	if lasts && s.backlog.bytes > obsoleteMin && s.backlog.isObsolete(w.facts) {
 		w.handOver(now)
+	}
+}
+
+// overtakeMax bounds the records that overtake a backlog at one review. More than that are an import themselves.
+const overtakeMax = 16
+
+// overtake broadcasts the newest ACL records since the last review ahead of their turn: a revocation must not wait for an import.
+func (w *Broadcaster) overtake(now member.Time) {
+	s, left := &w.shared, overtakeMax
+	for _, e := range slices.Backward(s.backlog.entries) {
+		if e.Dot().Seq <= s.reviewed || left == 0 {
+			return
+		}
+		if strings.HasPrefix(e.Key(), facts.InternalPrefix) {
+			left--
+			_, _, _ = w.broadcasts.PublishContent(now, e.AppendWrite(s.batch.begun(0)), sizeOf(e)) // without room, it keeps its turn
+		}
 	}
 }
 
