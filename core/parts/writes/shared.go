@@ -34,6 +34,9 @@ const (
 // AddShared adds a write of a shared fact to the backlog. The next Publish sends what is due, so writes that are made
 // together arrive together. It always reports true, as [facts.Config.Broadcast].
 func (w *Broadcaster) AddShared(now member.Time, e *facts.Entry) bool {
+	if len(w.shared.backlog.entries) == 0 && !w.node.UnderWay() && len(w.node.Laggards()) == 0 {
+		w.shared.window.flights = w.shared.window.flights[:0] // all members have them, and only receipts were lost
+	}
 	w.shared.backlog.add(e)
 	w.node.OnWrite(now, e.Dot().Seq, sizeOf(e))
 	return true
