@@ -62,6 +62,7 @@ func TestHelm(t *testing.T) {
 	t.Run("tokens are turned on and off", s.testACL)
 	t.Run("the documented upgrade from the last release keeps ACLs and TLS", s.testDocumentedUpgrade)
 	t.Run("an upgrade turns no protection off unless it is told to", s.testProtections)
+	t.Run("an upgrade does not drop the owner of the data", s.testOwner)
 }
 
 // specimens has a value for each type of setting: in a file, in --set, and as the agent must get it.

@@ -19,6 +19,12 @@ version of the chart has made them. helm template sees no cluster, and so checks
       {{- end }}
     {{- end }}
   {{- end }}
+  {{- /* Under another owner the agents would start empty. */}}
+  {{- $owner := get $before "data-owner" }}
+  {{- $isDefault := has $owner (list "" "volume" (printf "%s.$(RELEASE_NAMESPACE)" .Release.Name)) }}
+  {{- if not (or $isDefault (hasKey (include "given" . | fromJson) "data-owner")) }}
+    {{- fail (printf "this upgrade would drop settings.data-owner=%s, by which the agents find their data. Set it again, or add --reset-then-reuse-values" $owner) }}
+  {{- end }}
   {{- $after := include "protections" (include "settings" . | fromJson) | fromJson }}
   {{- $lost := list }}
   {{- range $name, $on := include "protections" $before | fromJson }}
