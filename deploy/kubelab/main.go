@@ -18,6 +18,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"flag"
@@ -77,7 +78,7 @@ func (l lab) runHost(dist string, command []string) (err error) {
 	if l.dir, err = os.MkdirTemp("", "kubelab-"); err != nil {
 		return err
 	}
-	defer os.RemoveAll(l.dir)
+	defer func() { err = cmp.Or(err, os.RemoveAll(l.dir)) }()
 	if err := errors.Join(os.Chmod(l.dir, 0o755), l.mkdirs("bin", "images", "log", "releases")); err != nil {
 		return err
 	}
