@@ -52,9 +52,10 @@ func TestChecksKeepTheirQuotes(t *testing.T) {
 		check{"name": "batch", "args": []string{`C:/my tools/tool.bat`, "a b", "c"}},
 		check{"name": "line", "args": []string{"cmd", "/C", `"C:\my tools\tool.exe" "a b" c`}},
 		check{"name": "words", "args": []string{"CMD.EXE", "/c", `C:\my tools\tool.exe`, "a b", "c"}},
+		check{"name": "call", "args": []string{"cmd", "/C", `C:\my tools\tool.bat`, "a b", "c"}},
 		check{"name": "missing", "args": []string{`C:\my tools\missing.bat`}},
 	)
-	for _, name := range []string{"program", "batch", "line", "words"} {
+	for _, name := range []string{"program", "batch", "line", "words", "call"} {
 		awaitCheck(t, name, "passing", "a b,c")
 	}
 	awaitCheck(t, "missing", "critical", `[^}]*missing.bat`)
@@ -76,7 +77,7 @@ func TestACheckThatTimesOutEndsItsChildren(t *testing.T) {
 	}
 }
 
-// Wine 8 never reports a closed port.
+// Wine 8 never reports a closed port. With a Wine that does, expect "critical" here.
 func TestAUDPCheckDoesNotPassOnAClosedPort(t *testing.T) {
 	port, err := net.ListenPacket("udp", "127.0.0.1:5300")
 	must(t, err)

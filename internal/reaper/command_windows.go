@@ -22,18 +22,25 @@ func keepQuotes(cmd *exec.Cmd) *exec.Cmd {
 	afterFlag := 1 + slices.IndexFunc(cmd.Args, func(word string) bool { return strings.EqualFold(word, "/C") })
 	var shell, line string
 	switch {
-	case filepath.Ext(program) == ".bat", filepath.Ext(program) == ".cmd":
+	case isBatch(program):
 		shell, line = "cmd /C", batchLine(cmd.Path, cmd.Args[1:])
 		cmd.Path, cmd.Err = interpreter(cmd.Path)
 	case strings.TrimSuffix(program, ".exe") != "cmd", afterFlag == 0:
 		return cmd
 	case afterFlag == len(cmd.Args)-1:
 		shell, line = windows.ComposeCommandLine(cmd.Args[:afterFlag]), cmd.Args[afterFlag]
+	case afterFlag < len(cmd.Args) && isBatch(cmd.Args[afterFlag]):
+		shell, line = windows.ComposeCommandLine(cmd.Args[:afterFlag]), batchLine(cmd.Args[afterFlag], cmd.Args[afterFlag+1:])
 	default:
 		shell, line = windows.ComposeCommandLine(cmd.Args[:afterFlag]), windows.ComposeCommandLine(cmd.Args[afterFlag:])
 	}
 	cmd.SysProcAttr = &syscall.SysProcAttr{CmdLine: shell + ` "` + line + `"`}
 	return cmd
+}
+
+func isBatch(path string) bool {
+	ext := strings.ToLower(filepath.Ext(path))
+	return ext == ".bat" || ext == ".cmd"
 }
 
 // interpreter returns the path of cmd.exe, and an error if the batch file is missing. cmd.exe would then exit
@@ -46,11 +53,11 @@ func interpreter(batch string) (string, error) {
 	return filepath.Join(system, "cmd.exe"), err
 }
 
-// batchLine returns the line that calls a batch file.
+// batchLine returns the line that calls a batch file. Other special characters than quotes are left to cmd.exe.
 func batchLine(path string, args []string) string {
 	words := []string{`"` + filepath.FromSlash(path) + `"`}
 	for _, word := range args {
-		if word == "" || strings.ContainsAny(word, " \t\"&|<>^()") {
+		if word == "" || strings.ContainsAny(word, " \t\"") {
 			word = `"` + strings.ReplaceAll(word, `"`, `""`) + `"`
 		}
 		words = append(words, word)

@@ -5,9 +5,11 @@ import (
 	"errors"
 	"fmt"
 	"os/exec"
+	"runtime"
 	"sync"
 	"syscall"
 	"time"
+	"unsafe"
 
 	"golang.org/x/sys/windows"
 )
@@ -49,6 +51,9 @@ func start(cmd *exec.Cmd) (release func(), err error) {
 		jobs.Delete(cmd)
 		_ = windows.CloseHandle(job) // fails only for an invalid handle
 	}
+	if err := allowBreakaway(job); err != nil {
+		return release, fmt.Errorf("set up a job object: %w", err)
+	}
 	if err := cmd.Start(); err != nil {
 		return release, err
 	}
@@ -58,6 +63,17 @@ func start(cmd *exec.Cmd) (release func(), err error) {
 		return release, errors.Join(err, cmd.Process.Kill(), cmd.Wait())
 	}
 	return release, nil
+}
+
+// allowBreakaway lets a command start a daemon outside the job, as setsid does on Unix.
+func allowBreakaway(job windows.Handle) error {
+	var limits windows.JOBOBJECT_EXTENDED_LIMIT_INFORMATION
+	limits.BasicLimitInformation.LimitFlags = windows.JOB_OBJECT_LIMIT_BREAKAWAY_OK
+	var pinner runtime.Pinner // the address is passed as a number
+	pinner.Pin(&limits)
+	defer pinner.Unpin()
+	_, err := windows.SetInformationJobObject(job, windows.JobObjectExtendedLimitInformation, uintptr(unsafe.Pointer(&limits)), uint32(unsafe.Sizeof(limits)))
+	return err
 }
 
 func resumeIn(job windows.Handle, process uintptr) error {
