@@ -238,12 +238,16 @@ func (c *agentCmd) Run(t *terminal, parsed *kong.Context) error {
 	if err != nil {
 		return err
 	}
-	manager.isWindowsService = t.service != nil
+	manager.otherManager = t.service != nil
 	var following sync.WaitGroup
 	defer following.Wait()
 	ended, end := context.WithCancel(context.Background())
 	defer end()
-	go hurry(ended, t)
+	if t.service == nil {
+		go hurry(ended, t)
+	} else if err := recordCrashes(c.Data); err != nil {
+		cfg.Logger.Info("a crash will leave no stack trace", "err", err)
+	}
 	var running atomic.Pointer[agent.Agent]
 	var accepted atomic.Pointer[agentCmd]
 	accepted.Store(c)
@@ -280,7 +284,7 @@ func (c *agentCmd) Run(t *terminal, parsed *kong.Context) error {
 		if running.Swap(a) == nil {
 			go reloadOn(ended, hangups, manager, onHangup, cfg.Logger)
 			fmt.Fprintln(t.stdout, priority(t.stdout, slog.LevelInfo)+line)
-			t.service.onStarted(c.Data, cfg.Logger)
+			t.service.onStarted()
 		} else if err := cfg.OnReload(); err != nil { // cfg lacks what earlier reloads have changed
 			cfg.Logger.Warn("some settings were not reloaded", "err", err)
 		}

@@ -23,7 +23,7 @@ type systemd struct {
 	watchdog time.Duration // how long the agent may be silent; 0: for ever
 	runtime  string        // the RuntimeDirectory of the unit; "": it has none
 
-	isWindowsService bool // that manager restarts a failed agent, too
+	otherManager bool // another manager, that of Windows, restarts an agent that fails
 }
 
 // underSystemd reads the variables that systemd has set for this process. It removes them from the
@@ -96,7 +96,7 @@ func (s *systemd) follow(ended, signalled context.Context, a *agent.Agent, statu
 func (s *systemd) outcome(signalled context.Context, a *agent.Agent, err error, log *slog.Logger) error {
 	// Without a signal or a failure, only a leave ends an agent.
 	hasLeft := a != nil && a.Err() == nil && signalled.Err() == nil
-	isManaged := s.socket != "" || s.isWindowsService
+	isManaged := s.socket != "" || s.otherManager
 	if err == nil || !isManaged || !hasLeft {
 		return err
 	}

@@ -2,7 +2,6 @@ package main
 
 import (
 	"errors"
-	"log/slog"
 	"os"
 	"path/filepath"
 	"runtime/debug"
@@ -15,20 +14,19 @@ type serviceLink struct {
 }
 
 // onStarted tells the manager, if there is one, that the agent listens.
-func (s *serviceLink) onStarted(dataDir string, log *slog.Logger) {
-	if s == nil {
-		return
+func (s *serviceLink) onStarted() {
+	if s != nil {
+		close(s.started)
 	}
-	if err := recordCrashes(dataDir); err != nil {
-		log.Info("a crash will leave no stack trace", "err", err)
-	}
-	close(s.started)
 }
 
 // recordCrashes makes Go write the stack trace of a crash to a file, since a service has no standard error.
 func recordCrashes(dataDir string) error {
 	if dataDir == "" {
 		return errors.New("there is no data directory")
+	}
+	if err := os.MkdirAll(dataDir, 0o700); err != nil {
+		return err
 	}
 	file, err := os.OpenFile(filepath.Join(dataDir, "crash.log"), os.O_WRONLY|os.O_CREATE|os.O_APPEND, 0o600)
 	if err != nil {

@@ -3,7 +3,9 @@ package main
 import (
 	"context"
 	"errors"
+	"fmt"
 	"os"
+	"os/signal"
 	"strings"
 	"syscall"
 	"time"
@@ -16,6 +18,9 @@ import (
 // waitHint is how long the service manager is asked to wait for the next report during a start or a stop.
 // One is sent each second.
 const waitHint = 30 * time.Second
+
+// pendingMax bounds a start or a stop, which may hang on a disk. The manager cannot end a service meanwhile.
+const pendingMax = 5 * time.Minute
 
 // runProcess is [run], as a service if the service manager has started an agent.
 func runProcess(t *terminal) int {
@@ -51,7 +56,9 @@ type windowsService struct{ t *terminal }
 
 // Execute implements [svc.Handler]. The first argument is the name of the service.
 func (s windowsService) Execute(args []string, requests <-chan svc.ChangeRequest, reports chan<- svc.Status) (isOwnCode bool, code uint32) {
-	ctx, stop := context.WithCancel(s.t.ctx)
+	// Only the manager stops a service. Go would turn a logoff into SIGTERM.
+	signal.Notify(make(chan os.Signal, 1), os.Interrupt, syscall.SIGTERM)
+	ctx, stop := context.WithCancel(context.WithoutCancel(s.t.ctx))
 	defer stop()
 	t := s.t.with(ctx)
 	t.service = &serviceLink{started: make(chan struct{}), reloads: make(chan os.Signal, 1)}
@@ -73,6 +80,9 @@ func (s windowsService) Execute(args []string, requests <-chan svc.ChangeRequest
 		select {
 		case <-ticks:
 			status.CheckPoint++
+			if time.Duration(status.CheckPoint)*time.Second > pendingMax {
+				return serviceExit(status, report(t, fmt.Errorf("the service did not start or stop within %v", pendingMax)))
+			}
 		case <-started:
 			started = nil
 			// PreShutdown comes while the network still works, so the agent can leave.
@@ -89,9 +99,18 @@ func (s windowsService) Execute(args []string, requests <-chan svc.ChangeRequest
 				}
 			}
 		case code := <-exited:
-			return code != exitDone, uint32(code)
+			return serviceExit(status, code)
 		}
 	}
+}
+
+// serviceExit returns what the manager is told at the end. It may restart a service that fails, which would undo
+// a stop, so an error during a stop is only logged.
+func serviceExit(last svc.Status, code int) (isOwnCode bool, reported uint32) {
+	if last.State == svc.StopPending || code == exitDone {
+		return false, 0
+	}
+	return true, uint32(code)
 }
 
 func pending(state svc.State) svc.Status {

@@ -4,6 +4,7 @@ package wine
 
 import (
 	"os"
+	"strings"
 	"testing"
 )
 
@@ -20,7 +21,9 @@ func TestTheServiceOfTheManualStartsReloadsAndLeaves(t *testing.T) {
 	write(t, home+"/hearsay.toml", settings)
 	run(t, linux, "init", "--dir", home)
 	for _, line := range documented(t, "docs/windows.md", "Create the service") {
-		typed(t, line)
+		if !strings.Contains(line, "failureflag") { // Wine lacks it
+			typed(t, line)
+		}
 	}
 	await(t, `RUNNING`, wine, "sc", "query", "hearsay")
 	await(t, `trace:eventlog.*"node service `, "cat", eventLog)
