@@ -16,6 +16,8 @@
 //	Overloaded  Delayed, with evidence of a deficit         that is 3 periods and a round trip old
 //	            the node was paused, or lacks CPU time      an answer is prompt
 //
+// A scout that finds the queue gone ends Recovery, Delayed and the deficit at once.
+//
 // The files, in reading order:
 //
 //   - state.go, window.go and budget.go: what callers ask for.
@@ -24,8 +26,8 @@
 //   - drain.go: the test that ends a wrong verdict.
 //   - burst.go, wait.go and backlog.go: three queues that make no datagram late, or not yet. They are a short
 //     one before the link, the one before this node's CPU, and the buffers of streams.
-//   - pause.go and silence.go: this node was not running, or nothing is answered.
-//   - slow.go: a peer that keeps this node waiting while the others do not.
+//   - pause.go and silence.go: this node was not running, or nothing is answered, and a scout has to find out why.
+//   - slow.go: the [Pace] of a peer that keeps this node waiting while the others do not.
 //   - roundtrip.go and backoff.go: two formulas, which other packages use too.
 //
 // The first ping of a probe, acks, refutations and rumors have a fixed pace of their own, and never wait for this package. Nor
