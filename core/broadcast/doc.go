@@ -28,8 +28,8 @@
 //	links     peers, and what is to be sent to each: lanes of numbered pieces   link.go, lane.go,
 //	          that are acknowledged, control messages, timeouts                 timeout.go, packets.go,
 //	                                                                            congestion.go
-//	receipts  how many members a broadcast has reached, and which messages of   receipts.go
-//	          this node are under way
+//	receipts  how many members a broadcast has reached, and which messages of   receipts.go,
+//	          this node are under way                                           allowance.go
 //	directs   messages to single members, on the same links and lanes           direct.go, inbox.go
 //	queries   queries that wait for answers, and their filters                  query.go, pending.go
 //	intake    takes in broadcasts: joins their chunks, keeps them in the        intake.go, chunks.go,
@@ -44,7 +44,8 @@
 //	          or read again after a restart                                     heard_before.go
 //	tree      the spans of IDs and their delegates, and what to do when         tree.go, push.go,
 //	          a delegate is silent                                              acks.go, zones.go,
-//	                                                                            handout.go, slow.go
+//	                                                                            handout.go, slow.go,
+//	                                                                            detour.go
 //
 // There are two exceptions to the order. intake tells digests which broadcasts are new, and repairs
 // which are missing. And repairs tells tree when a pull shows that a delegate is silent.
