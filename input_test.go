@@ -38,16 +38,16 @@ func TestAwaitInputShowsAWriteThatWaitsInTheSocket(t *testing.T) {
 		v := newVirtual(t)
 		inner, err := v.network.Listen(addrOf(2))
 		if err != nil {
-t.Fatal(err)
-}
+			t.Fatal(err)
+		}
 		socket := &stalling{Transport: inner}
 		writer, reader := v.start(1), v.start(2, func(c *Config) { c.Transport = socket })
 		time.Sleep(5 * time.Second)
 		socket.until.Store(time.Now().Add(50 * time.Millisecond).UnixNano())
 		_, err = writer.Facts("").Put(t.Context(), "k", "v")
 		if err != nil {
-t.Fatal(err)
-}
+			t.Fatal(err)
+		}
 		awaitInput(t.Context(), reader)
 		if _, found := reader.Facts("").Get("k"); !found {
 			t.Error("the write is missing")

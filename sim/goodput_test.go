@@ -241,6 +241,55 @@ func TestABurstOfLargeMessagesWaitsOnlyForANarrowLink(t *testing.T) {
 	}
 }
 
+// The link stays narrow, so no handshake is quick.
+func TestUDPIsBlockedAfterAFloodOnANarrowLink(t *testing.T) {
+	testsize.Slow(t)
+	for seed := range uint64(3) {
+		c, all := formed(t, 5, seed), span(0, 5)
+		c.Run(10 * time.Second)
+		c.ShareLink(all, Link{Bandwidth: 62_500, Queue: 400 * time.Millisecond})
+		every(c, 200*time.Millisecond, func(int) { call(c, 1, 100, 20*time.Second) })
+		stop := every(c, 5*time.Millisecond, func(int) { call(c, 0, 800, offerDeadline) })
+		c.Run(20 * time.Second)
+		stop()
+		c.SetLinkFault(all, all, LinkFault{NoUDP: true})
+		putAndConfirm(c, 2, "k", "v")
+		took := until(t, c, time.Minute, "all show the write", func() bool {
+			return !slices.ContainsFunc(all, func(i int) bool { return shownAt(c, i, "k") != "v" })
+		})
+		c.Run(80 * time.Second)
+		t.Logf("seed %d: %v", seed, took)
+		if s := c.Stats(); took > 10*time.Second || s.Missed > 0 || s.FalseDeaths > 0 {
+			t.Errorf("seed %d: the write takes %v; %d messages are missed; %d false deaths", seed, took, s.Missed, s.FalseDeaths)
+		}
+	}
+}
+
+// The first ack takes so long that the network looks broken.
+func TestABurstWaitsForTheNarrowestLinkWithoutUDP(t *testing.T) {
+	c, both := formed(t, 2, 1), span(0, 2)
+	c.SetLinkFault(both, both, LinkFault{NoUDP: true})
+	c.Run(20 * time.Second)
+	c.ShareLink(both, Link{Bandwidth: 4000})
+	for range 30 {
+		call(c, 0, 50_000, 0)
+	}
+	c.Run(8 * time.Second)
+	if got := c.Stats().Published; got > 2 {
+		t.Errorf("%d messages are accepted", got)
+	}
+}
+
+func TestShortDeadlinesDoNotFailOnALongRouteThatIsNotMeasured(t *testing.T) {
+	c := formed(t, 3, 1)
+	c.SetNetwork(Network{Latency: 75 * time.Millisecond})
+	c.Run(time.Minute)
+	for range 4 {
+		call(c, 0, 40_000, 100*time.Millisecond)
+	}
+	until(t, c, 2*time.Second, "all arrive", func() bool { return c.Stats().Delivered == 8 })
+}
+
 func TestASilentHostIsNoticedBehindABacklogOfLargeMessages(t *testing.T) {
 	testsize.Slow(t)
 	for seed := range uint64(3) {
@@ -248,7 +297,7 @@ func TestASilentHostIsNoticedBehindABacklogOfLargeMessages(t *testing.T) {
 		c.Run(10 * time.Second)
 		c.ShareLink(span(0, 5), Link{Bandwidth: 64_000, Queue: 500 * time.Millisecond})
 		every(c, 80*time.Millisecond, func(n int) { call(c, n%3, 4000, offerDeadline) })
-		c.Run(6 * time.Second)
+		c.Run(10 * time.Second)
 		c.Pause(4)
 		until(t, c, 15*time.Second, "all list it as dead", func() bool { return c.All(member.Dead, 4) })
 	}

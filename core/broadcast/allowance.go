@@ -12,6 +12,7 @@ import (
 // slow start, and from the first ack on it follows the delivery rate.
 type allowance struct {
 	acked    uint64 // bytes of this node's chunks, so far
+	resumed  uint64 // acked, after the last idle time
 	earned   int64  // bytes, by the last sample of the rate
 	measured effect.Timer
 }
@@ -21,8 +22,11 @@ const (
 	allowanceFirst = 32 << 10
 	// allowanceTime is for how long the allowance keeps a link busy, and for how long a sample counts.
 	allowanceTime = 10 * time.Second
-	// sampleMin is the least time over which acks count, since a traffic shaper lets its first bytes pass at once.
-	sampleMin = 50 * time.Millisecond
+	// Calls whose deadline is near get allowanceUrgent for measuringTime. A long route has not been measured by then, however wide it is.
+	allowanceUrgent = 4 * allowanceFirst
+	measuringTime   = time.Second
+	// growthMax is how many bytes an acknowledged one earns at most, since a traffic shaper lets its first bytes pass at once.
+	growthMax = 8
 	// copiesMax bounds the copies of a message that are taken to share a link. With more, the allowance could not grow on a long route.
 	copiesMax = 8
 )
@@ -33,22 +37,30 @@ func (rc *receipts) onChunkAcked(now member.Time, p *piece) {
 		return
 	}
 	a, oldest := &rc.allowance, rc.spreading[0]
+	if !a.measured.Running(now) {
+		a.resumed = a.acked
+	}
 	a.acked += uint64(p.bytes)
-	took := max(now.Sub(oldest.published), sampleMin)
+	took := max(now.Sub(oldest.published), time.Millisecond)
 	copies := int64(min(max(rc.others(), 1), copiesMax))
 	a.earned = int64(a.acked-oldest.ackedBefore) * allowanceTime.Milliseconds() / took.Milliseconds() / copies
+	a.earned = min(a.earned, growthMax*int64(a.acked-a.resumed))
 	a.measured.Start(now, allowanceTime)
 }
 
-// exceedsAllowance reports whether a further large message should wait. It need not if the network is broken rather than slow.
-func (rc *receipts) exceedsAllowance(now member.Time) bool {
+// exceedsAllowance reports whether a further large message should wait. first is the allowance while the link is being measured.
+// If nothing is answered, the network may be broken rather than slow, and a message is taken now and then.
+func (rc *receipts) exceedsAllowance(now member.Time, first int64) bool {
+	if len(rc.spreading) == 0 {
+		return false
+	}
+	began, last := rc.spreading[0].published, rc.spreading[len(rc.spreading)-1].published
 	allowed := int64(allowanceFirst)
 	if a := &rc.allowance; a.measured.Running(now) {
 		allowed = max(allowed, a.earned)
+	} else if now.Sub(began) < measuringTime {
+		allowed = first
 	}
-	if int64(rc.own.spreading) < allowed {
-		return false
-	}
-	began := rc.spreading[0].published
-	return now.Sub(began) < spreadMax || max(rc.links.pace.last, rc.cfg.Congestion.NewestAnswered()) > began
+	answered := max(rc.links.pace.last, rc.cfg.Congestion.NewestAnswered()) > began
+	return int64(rc.own.spreading) >= allowed && (answered || now.Sub(last) < spreadMax)
 }

@@ -49,12 +49,11 @@ func (ls *links) detourLimit(l *link) time.Duration {
 	return time.Second + 3*ls.cfg.Congestion.Shortest(l.peer.ID)
 }
 
-// mostDetoursAreLate reports whether most links in use have a backlog on a detour, although this node is not cut off.
+// mostDetoursAreLate reports whether most links in use have a backlog on a detour, and not because their peers have stopped.
 func (ls *links) mostDetoursAreLate(now member.Time) bool {
 	late, all, hears := 0, 0, false
 	for _, l := range ls.all {
 		lane := &l.lanes[wire.LaneSmall]
-		hears = hears || now.Sub(l.heard) < bulkTimeoutMin
 		if lane.inFlight == 0 && now.Sub(lane.answered) >= bulkTimeoutStart {
 			continue
 		}
@@ -63,7 +62,8 @@ func (ls *links) mostDetoursAreLate(now member.Time) bool {
 		stuck := lane.latest <= oldest && now.Sub(oldest) >= ls.detourLimit(l)
 		if stuck && ls.backedUp(lane) && ls.cfg.Congestion.Detoured(l.peer.ID, oldest) {
 			late++
+			hears = hears || now.Sub(l.heard) < bulkTimeoutMin
 		}
 	}
-	return hears && 2*late > all
+	return hears && 2*late > all && late >= min(2, ls.others())
 }

@@ -90,7 +90,7 @@ func (rp *repairs) gotChunk(now member.Time, b *broadcast, from *link, r *wire.R
 		p.asked = 0
 		rp.backlog.pushed(now, r.Age, first)
 		if first { // a node that only receives has no other sign of a backlog
-			rp.cfg.Congestion.OnStreamWait(now, from.peer.ID, now.Sub(b.origin.repair.knownSince(now, b.seq)))
+			rp.cfg.Congestion.OnStreamWait(now, b.origin.id, now.Sub(b.origin.repair.knownSince(now, b.seq)))
 		}
 		p.until = rp.backlog.until
 	case first || p.asked == 1:

@@ -49,7 +49,9 @@ type link struct {
 	handed    uint64      // up to which handouts.total it has had its share of chunks (tree)
 	slowUntil member.Time // until when it is given chunks to pass on only if no other can take them (tree)
 
-	answering effect.Timer // the answer to its last pull is still in a queue (repairs)
+	// While answering runs, the answers to the peer's pulls for these origins are still in a queue (repairs).
+	answering effect.Timer
+	answered  []member.NodeID
 
 	// What waits for the next flush, in the order in which it is sent.
 	acks    []ackRun

@@ -1,6 +1,8 @@
 package broadcast
 
 import (
+	"slices"
+
 	"github.com/hearsay-gossip/hearsay/member"
 	"github.com/hearsay-gossip/hearsay/wire"
 )
@@ -22,7 +24,11 @@ func (rp *repairs) onPull(now member.Time, l *link, p *wire.Pull) {
 	if o == nil {
 		return
 	}
-	if !p.Chunks && l.answering.Running(now) { // a peer that only receives is the last to learn of a queue, and asks too often
+	if !l.answering.Running(now) {
+		l.answered = nil
+		l.answering.Start(now, min(rp.cfg.Congestion.Standing(now)/2, pullEvery))
+	}
+	if !p.Chunks && slices.Contains(l.answered, o.id) { // a peer that only receives is the last to learn of a queue, and asks too often
 		rp.drops[dropPull]++
 		return
 	}
@@ -41,8 +47,8 @@ func (rp *repairs) onPull(now member.Time, l *link, p *wire.Pull) {
 		}
 		give.lacks = give.lacks || run.To > o.top
 	}
-	if give.bytes < bytes {
-		l.answering.Start(now, min(rp.cfg.Congestion.Standing(now)/2, pullEvery))
+	if give.bytes < bytes && l.answering.Running(now) {
+		l.answered = append(l.answered, o.id)
 	}
 	if give.lacks {
 		d := rp.links.msg.digest.begin()

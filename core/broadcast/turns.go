@@ -54,7 +54,7 @@ func (s *common) inTurns(now member.Time) bool {
 // Outruns reports whether this node has as many messages under way as the congestion window allows. Further ones
 // are taken, but would only wait here and grow old. So a publisher that can wait should.
 func (ts *turns) Outruns(now member.Time) bool {
-	return ts.fillsWindow(now) || ts.receipts.exceedsAllowance(now)
+	return ts.fillsWindow(now) || ts.receipts.exceedsAllowance(now, allowanceFirst)
 }
 
 func (ts *turns) fillsWindow(now member.Time) bool {
@@ -77,7 +77,7 @@ func (ts *turns) fillsWindow(now member.Time) bool {
 
 // Full reports whether even a publisher whose deadline is near has to wait.
 func (ts *turns) Full(now member.Time) bool {
-	return ts.refuses(now) || ts.receipts.exceedsAllowance(now)
+	return ts.refuses(now) || ts.receipts.exceedsAllowance(now, allowanceUrgent)
 }
 
 // refuses reports whether a further message would wait for more than one round of the congestion window.

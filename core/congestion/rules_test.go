@@ -324,6 +324,16 @@ func TestRulesOfScouts(t *testing.T) {
 			r.overload()
 			return wait(r) > 800*ms
 		},
+		"a queue that loses most answers gets few": func(r *rig) bool {
+			r.delay()
+			for range 5 {
+				wait(r)
+				r.pass(5 * time.Second)
+				r.NextScout(r.now)
+				r.answered(1, 600*ms)
+			}
+			return r.scouts.count == 2
+		},
 		"their pauses begin anew with each overload": func(r *rig) bool {
 			for range 2 {
 				r.probe(40*time.Second, ms)

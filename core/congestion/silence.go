@@ -117,7 +117,7 @@ func (c *Control) OnScoutAnswer(now, sent member.Time) (empty bool) {
 		return false
 	}
 	*q = queue{prompt: now, initial: q.initial, former: q.former}
-	c.window, c.deficit, c.surge, c.scouts = window{}, deficit{}, surge{}, scouts{}
+	c.window, c.deficit, c.surge = window{}, deficit{}, surge{}
 	c.overall = RoundTrip{}
 	c.overall.Add(now.Sub(sent))
 	c.emptied = now

@@ -51,6 +51,7 @@ type Queue struct {
 	waiting    []*Call     // the oldest first
 	bytes      int         // of their payloads
 	urgent     member.Time // no call is urgent before
+	smallest   int         // no call has fewer bytes
 	oldestWent bool        // in the last turn
 }
 
@@ -77,9 +78,14 @@ func (q *Queue) Add(now member.Time, n Node, c *Call) bool {
 	}
 	c.since = now
 	q.waiting = append(q.waiting, c)
+	q.count(c)
+	return true
+}
+
+func (q *Queue) count(c *Call) {
 	q.bytes += c.Size
 	q.urgent = min(q.urgent, c.urgentAt())
-	return true
+	q.smallest = min(q.smallest, c.Size)
 }
 
 // Len returns how many calls wait.
@@ -90,17 +96,20 @@ func (q *Queue) full() bool { return len(q.waiting) >= callsMax || q.bytes >= by
 // sweep drops the calls whose callers have given up.
 func (q *Queue) sweep(now member.Time) {
 	q.waiting = slices.DeleteFunc(q.waiting, func(c *Call) bool { return c.over(now) })
-	q.bytes, q.urgent = 0, member.Never
+	q.bytes, q.urgent, q.smallest = 0, member.Never, bytesMax
 	for _, c := range q.waiting {
-		q.bytes += c.Size
-		q.urgent = min(q.urgent, c.urgentAt())
+		q.count(c)
 	}
 }
 
 // Deadline returns when to call Admit. It may change with each step of the machine.
 func (q *Queue) Deadline(now member.Time, n Node) member.Time {
 	switch {
-	case len(q.waiting) == 0 || n.Full(now):
+	case len(q.waiting) == 0:
+		return member.Never
+	case n.Passes(now, q.smallest):
+		return now
+	case n.Full(now):
 		return member.Never
 	case n.Outruns(now):
 		return q.urgent
@@ -117,7 +126,7 @@ func (q *Queue) Admit(now member.Time, n Node) {
 	for {
 		i := q.newestDue(now, n)
 		if i < 0 {
-			return
+			break
 		}
 		q.oldestWent = !q.oldestWent && now.Sub(q.waiting[0].since) >= patience
 		if q.oldestWent {
@@ -125,6 +134,11 @@ func (q *Queue) Admit(now member.Time, n Node) {
 		}
 		q.publish(i)
 	}
+	passes := func(c *Call) bool { return n.Passes(now, c.Size) }
+	for i := slices.IndexFunc(q.waiting, passes); i >= 0; i = slices.IndexFunc(q.waiting, passes) {
+		q.publish(i)
+	}
+	q.sweep(now)
 }
 
 // newestDue returns the index of the newest call for which the node has room; -1 if there is none.

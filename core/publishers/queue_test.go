@@ -11,12 +11,13 @@ import (
 // node has room in its window for some messages, and takes a few spare ones beyond that.
 type node struct {
 	room, spare int
+	small       int // messages below this size pass
 	published   []int
 }
 
-func (n *node) Outruns(member.Time) bool   { return len(n.published) >= n.room }
-func (*node) Passes(member.Time, int) bool { return false }
-func (n *node) Full(member.Time) bool      { return len(n.published) >= n.room+n.spare }
+func (n *node) Outruns(member.Time) bool            { return len(n.published) >= n.room }
+func (n *node) Passes(_ member.Time, size int) bool { return size < n.small }
+func (n *node) Full(member.Time) bool               { return len(n.published) >= n.room+n.spare }
 
 func (n *node) call(number int, timeout time.Duration) *Call {
 	return &Call{Timeout: timeout, Publish: func() { n.published = append(n.published, number) }}
@@ -85,5 +86,19 @@ func TestCallsWithDeadlinesDoNotStarveOneWithout(t *testing.T) {
 		if !slices.Contains(n.published, 0) {
 			t.Errorf("%s: only %v are published", name, n.published)
 		}
+	}
+}
+
+func TestAWaitingSmallCallPassesLargeOnes(t *testing.T) {
+	q, n := new(Queue), new(node)
+	for _, size := range []int{5000, 10, 6000} {
+		c := n.call(size, 0)
+		c.Size = size
+		q.Add(0, n, c)
+	}
+	n.small = 1000
+	q.Admit(0, n)
+	if !slices.Equal(n.published, []int{10}) || q.Deadline(0, n) != member.Never {
+		t.Errorf("%v are published, and the next is due at %v", n.published, q.Deadline(0, n))
 	}
 }
