@@ -243,12 +243,12 @@ func TestABurstOfLargeMessagesWaitsOnlyForANarrowLink(t *testing.T) {
 
 // The link stays narrow, so no handshake is quick.
 func TestUDPIsBlockedAfterAFloodOnANarrowLink(t *testing.T) {
-	testsize.Slow(t)
+	testsize.Large(t)
 	for seed := range uint64(3) {
 		c, all := formed(t, 5, seed), span(0, 5)
 		c.Run(10 * time.Second)
 		c.ShareLink(all, Link{Bandwidth: 62_500, Queue: 400 * time.Millisecond})
-		every(c, 200*time.Millisecond, func(int) { call(c, 1, 100, 20*time.Second) })
+		stopLight := every(c, 200*time.Millisecond, func(int) { call(c, 1, 100, 20*time.Second) })
 		stop := every(c, 5*time.Millisecond, func(int) { call(c, 0, 800, offerDeadline) })
 		c.Run(20 * time.Second)
 		stop()
@@ -258,7 +258,8 @@ func TestUDPIsBlockedAfterAFloodOnANarrowLink(t *testing.T) {
 			return !slices.ContainsFunc(all, func(i int) bool { return shownAt(c, i, "k") != "v" })
 		})
 		c.Run(80 * time.Second)
-		t.Logf("seed %d: %v", seed, took)
+		stopLight()
+		until(t, c, 70*time.Second, "all messages arrive", func() bool { return c.Stats().Delivered == 4*c.Stats().Published })
 		if s := c.Stats(); took > 10*time.Second || s.Missed > 0 || s.FalseDeaths > 0 {
 			t.Errorf("seed %d: the write takes %v; %d messages are missed; %d false deaths", seed, took, s.Missed, s.FalseDeaths)
 		}

@@ -118,7 +118,7 @@ func (in *intake) evict(now member.Time, b *broadcast) {
 	in.window.remove(b)
 }
 
-// expire evicts the broadcasts that are older than Timing.Window.
+// expire evicts the broadcasts that have expired.
 func (in *intake) expire(now member.Time) {
 	for b := in.window.expired(now); b != nil; b = in.window.expired(now) {
 		in.keepNews(b)

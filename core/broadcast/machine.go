@@ -283,6 +283,7 @@ func (m *Machine) onRelay(now member.Time, l *link, r *wire.Relay) {
 		m.stats.Duplicates++
 	}
 	if r.Repair {
+		m.window.onRepair(now, r.Age)
 		return
 	}
 	o.source = l

@@ -83,6 +83,7 @@ func (g *giver) broadcast(b *broadcast) {
 		g.drops[dropPull]++
 	default:
 		g.bytes -= b.size
+		g.links.window.onRepair(g.now, g.now.Sub(b.born))
 		g.l.queueRepair(b, small)
 	}
 }

@@ -36,7 +36,8 @@ type Control struct {
 	drain   drain
 	budget  budget
 
-	detouring, receiving effect.Timer // see withoutUDP
+	detouring effect.Timer // a datagram has lately taken a stream
+	received  member.Time  // when a real one came last
 
 	emptied   member.Time // when a scout last found the queue gone
 	measured  bool        // an answer was prompt, so a later one shows that the delay has grown
@@ -118,7 +119,7 @@ func (c *Control) OnDetour(now member.Time, id member.NodeID) {
 
 // withoutUDP reports whether this node's datagrams take streams, and no real one has lately come.
 func (c *Control) withoutUDP(now member.Time) bool {
-	return c.detouring.Running(now) && !c.receiving.Running(now)
+	return c.detouring.Running(now) && now.Sub(c.received) >= c.periods(2)
 }
 
 // Detoured reports whether datagrams of a peer have taken a stream since a time.

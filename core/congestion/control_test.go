@@ -416,6 +416,7 @@ func TestASilenceThatNoQueueExplainsGetsFewConnections(t *testing.T) {
 	if want := []time.Duration{750 * ms, 4750 * ms, 12750 * ms}; !slices.Equal(scouts, want) {
 		t.Errorf("connections after %v, want %v", scouts, want)
 	}
+	r.OnDatagram(r.now)
 	r.OnScoutAnswer(r.now, r.now.Add(-1800*ms))
 	if r.State(r.now) < Recovery {
 		t.Error("a late answer on a stream ends the overload")

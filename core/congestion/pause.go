@@ -34,7 +34,7 @@ func (c *Control) OnPause(now member.Time) {
 // after a pause, there is no queue, and UDP may be blocked.
 func (c *Control) OnDatagram(now member.Time) {
 	c.silence.came = now
-	c.receiving.Start(now, c.periods(2))
+	c.received = now
 	if p := &c.pause; p.lasts(now) {
 		p.until = min(now.Add(c.cfg.Period), p.resumed.Add(c.periods(pausedPeriods)))
 	}

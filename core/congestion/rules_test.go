@@ -334,6 +334,10 @@ func TestRulesOfScouts(t *testing.T) {
 			}
 			return r.scouts.count == 2
 		},
+		"a slow one counts if no datagram has come meanwhile": func(r *rig) bool {
+			r.delay()
+			return r.OnScoutAnswer(r.now.Add(2*time.Second), r.now)
+		},
 		"their pauses begin anew with each overload": func(r *rig) bool {
 			for range 2 {
 				r.probe(40*time.Second, ms)

@@ -110,10 +110,13 @@ func (c *Control) SpendScout(now member.Time) bool {
 }
 
 // OnScoutAnswer forgets the queue, and reports that, if a handshake and a ping together have taken less than one round trip through it.
+// On a narrow link none is that quick, so it also counts that they have passed while no datagram has.
 func (c *Control) OnScoutAnswer(now, sent member.Time) (empty bool) {
 	q := &c.queue
 	stillQueued := c.burst.answered > sent && c.burst.queued >= queueSign
-	if now.Sub(sent) >= slack+q.least*3/4 || stillQueued || (c.withoutUDP(now) && c.limited(now)) {
+	quick := now.Sub(sent) < slack+q.least*3/4 && !stillQueued && (!c.withoutUDP(now) || !c.limited(now))
+	onlyTCP := c.received < sent.Add(-scoutAfter) && !c.detouring.Running(now)
+	if !quick && !onlyTCP {
 		return false
 	}
 	*q = queue{prompt: now, initial: q.initial, former: q.former}
