@@ -83,7 +83,11 @@ func (ts *turns) Full(now member.Time) bool {
 // refuses reports whether a further message would wait for more than one round of the congestion window.
 func (ts *turns) refuses(now member.Time) bool {
 	window, own := ts.cfg.Congestion.Window(now, smallWindow), &ts.receipts.own
-	return ts.chunksWait(now, window) || (ts.fillsWindow(now) && own.bytes >= max(2*window, ts.cfg.PayloadMax))
+	spare := ts.cfg.PayloadMax / 2
+	if ts.cfg.Congestion.CPUDelay(now) > 0 { // a full datagram takes hardly more CPU time than half of one
+		spare = ts.cfg.PayloadMax
+	}
+	return ts.chunksWait(now, window) || (ts.fillsWindow(now) && own.bytes >= max(2*window, spare))
 }
 
 // Passes reports whether a message of some size need not wait for large ones. Those may only have slow receivers.

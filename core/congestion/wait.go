@@ -39,6 +39,9 @@ func (c *Control) waited(now member.Time) time.Duration {
 	return 0
 }
 
+// CPUDelay returns how long a round trip waits for CPUs if the peer is as busy as this node.
+func (c *Control) CPUDelay(now member.Time) time.Duration { return waitsInTrip * c.waited(now) }
+
 // QueueDelay returns how much longer than usual an answer may take without being lost: as long as a round trip waits if the
 // peer is as busy as this node, or as long as a link takes whose answers usually wait, if others use it at the same moment.
 func (c *Control) QueueDelay(now member.Time) time.Duration {
@@ -47,7 +50,7 @@ func (c *Control) QueueDelay(now member.Time) time.Duration {
 	if settled && !c.deficit.verdict.Running(now) { // a lasting queue that this node does not fill swings less
 		link = min(link, c.overall.Mean/2)
 	}
-	return max(waitsInTrip*c.waited(now), link)
+	return max(c.CPUDelay(now), link)
 }
 
 // starved reports whether a round trip waits for CPUs for a probe period or longer, and datagrams come, but no prompt
