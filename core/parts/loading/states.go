@@ -173,7 +173,7 @@ func (l *Loader) ask(now member.Time, count int, since member.Time, only []membe
 		}
 		p := l.peers.add(now, id)
 		isKnown := l.isCurrent(p) && p.heard >= since && !p.state.Expects
-		if !isKnown && !p.question.Running(now) {
+		if !isKnown && (only != nil || !p.question.Running(now)) {
 			p.question.Start(now, questionWait)
 			l.send(now, p, wire.SyncQuestion)
 			p.asked = true
