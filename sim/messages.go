@@ -64,11 +64,7 @@ func (n *Node) Broadcast(ctx context.Context, m Message) (*Receipt, error) {
 		r, err = n.broadcast(ctx, m)
 		n.lab.changed = true
 	}
-	call := &publishers.Call{Publish: publish, Canceled: published}
-	if len(n.lab.cluster.net.limited) > 0 { // otherwise a large message need not wait until the links are measured
-		call.Size = len(m.Payload)
-	}
-	n.lab.cluster.Offer(n.index, call)
+	n.lab.cluster.Offer(n.index, &publishers.Call{Size: len(m.Payload), Publish: publish, Canceled: published})
 	_ = n.wait(ctx, published) // publish finds the errors that count
 	if !published() {
 		publish()
