@@ -41,7 +41,7 @@ type (
 	//	// and also those of counters, sets and registers. It does not wait for disks.
 	//	//
 	//	// It returns the members that are alive or suspect and not known to have them; nil if there are none. The wait ends
-	//	// after a second, or up to ten on slow links and after large writes. A member that is suspect or has missed a wait
+	//	// after a second, or up to ten on slow links and behind a backlog of writes. A member that is suspect or has missed a wait
 	//	// is not waited for until it has caught up. Members that the node lists as dead do not count, so see the node's
 	//	// Freshness for whether it may be cut off.
 	//	//
