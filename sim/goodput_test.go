@@ -114,7 +114,7 @@ func TestMessagesSoonPassALongerRouteAtFullSpeed(t *testing.T) {
 // At first the link loses nine packets in ten, and the few acks are for pieces that were given up long before.
 func TestASuddenFloodIsNoticed(t *testing.T) {
 	testsize.Large(t)
-	for seed := range uint64(6) {
+	for seed := range uint64(16) {
 		c := formed(t, 6, seed)
 		c.ShareLink(span(0, 6), Link{Bandwidth: 192 * 125, Queue: 500 * time.Millisecond})
 		every(c, 10*time.Millisecond, func(n int) {

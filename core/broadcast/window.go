@@ -282,6 +282,7 @@ func (w *window) onRepair(now member.Time, age time.Duration) {
 	heldUp := w.repairing.Running(now) || w.cfg.Congestion.State(now) != congestion.Open
 	if heldUp && !w.cfg.Batched && age >= w.cfg.Timing.Window/4 {
 		w.repairing.Start(now, w.cfg.Timing.Window*2/3)
+		w.cfg.Congestion.OnLateRepair(now)
 	}
 }
 

@@ -125,3 +125,7 @@ func (c *Control) noteRelief(now member.Time, p *path, took time.Duration, late 
 		c.adopt(now, p, took)
 	}
 }
+
+// OnLateRepair notes that a pull has just moved a message which was lost long ago. The repair of a flood does not stop
+// for a drain, so a delay that stays is still the cluster's own.
+func (c *Control) OnLateRepair(now member.Time) { c.drain.confirm(now, confirmedDrains*drainEvery) }

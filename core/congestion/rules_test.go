@@ -64,9 +64,9 @@ func (r *rig) beginDrain() {
 // stretch sends groups of pieces 20 ms apart. It returns a function that acknowledges one of the next group after a round trip.
 func (r *rig) stretch(lane wire.Lane, pieces int) (ack func(trips ...time.Duration)) {
 	sent := r.now
-	for group := range time.Duration(12) {
+	for group := range 12 {
 		for range pieces {
-			r.OnSent(sent.Add(group*20*ms), peer(1), lane)
+			r.OnSent(sent.Add(time.Duration(group)*20*ms), peer(1), lane)
 		}
 	}
 	return func(trips ...time.Duration) {

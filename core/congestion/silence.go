@@ -116,7 +116,9 @@ func (c *Control) OnScoutAnswer(now, sent member.Time) (empty bool) {
 	stillQueued := c.burst.answered > sent && c.burst.queued >= queueSign
 	quick := now.Sub(sent) < slack+q.least*3/4 && !stillQueued && (!c.withoutUDP(now) || !c.limited(now))
 	onlyTCP := c.received < sent.Add(-scoutAfter) && !c.detouring.Running(now)
-	if !quick && !onlyTCP {
+	// The queue of a full link is empty for a moment whenever the senders hold back.
+	isLull := c.deficit.verdict.Running(now) && c.received > sent
+	if isLull || (!quick && !onlyTCP) {
 		return false
 	}
 	*q = queue{prompt: now, initial: q.initial, former: q.former}
