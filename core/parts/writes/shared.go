@@ -81,6 +81,9 @@ func (w *Broadcaster) publishShared(now member.Time) {
 		s.window.tick(now)
 		s.blocked = false
 	}
+	if w.swim.Len() == 1 && s.backlog.bytes >= batchMax { // it would be copied for nobody
+		w.handOver(now)
+	}
 	for due := now >= w.batchDue(); due; due = len(s.backlog.entries) > 0 && !s.blocked && !s.late {
 		w.publishBatch(now)
 	}
