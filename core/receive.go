@@ -181,7 +181,7 @@ func (m *Machine) handle(now Time, from Peer, in *wire.Received) {
 	case *wire.JoinAck:
 		m.joiner.OnJoinAck(now, from, msg, in.Trailers)
 	case *wire.Referral:
-		m.loader.OnReferral()
+		m.loader.OnReferral(now)
 		m.joiner.OnReferral(now, from, msg)
 	case *wire.Leave:
 		m.swim.OnLeave(from, msg)

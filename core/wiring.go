@@ -181,6 +181,8 @@ func (n forAntiEntropy) EndDigest(now Time, to member.NodeID) {
 	n.m.loader.AddToDigest(to)
 }
 
+func (n forAntiEntropy) AwaitsMembers() bool { return n.m.fetch.AwaitsMembers() }
+
 func (n forAntiEntropy) AskSignatures(contact Peer) { n.m.metaSync.AskSignatures(contact) }
 
 func (n forAntiEntropy) EndView(now Time, seq wire.Seq) { n.m.contact.EndView(now, seq) }

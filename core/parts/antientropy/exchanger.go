@@ -24,6 +24,8 @@ type Node interface {
 	Announcement(id member.NodeID) wire.Message
 	// EndDigest is called when a digest has been added to a send.
 	EndDigest(now member.Time, to member.NodeID)
+	// AwaitsMembers reports whether members are on their way that a fetch has asked for. An exchange would bring them twice.
+	AwaitsMembers() bool
 	// AskSignatures asks the contact of a join for the signatures of metadata that are missing.
 	AskSignatures(contact effect.Peer)
 	// EndView adds the last messages of the answer to a join.
@@ -236,7 +238,7 @@ func (s *Exchanger) Tick(now member.Time) {
 		s.burst.next.Stop()
 	}
 	if c := s.burst.contact; s.burst.left >= burstCount-burstContact && s.mayAskAgain(c) {
-		if contact := (effect.Peer{ID: c.ID, Addr: c.Addr, Lane: effect.Stream}); !s.PutOff(now) {
+		if contact := (effect.Peer{ID: c.ID, Addr: c.Addr, Lane: effect.Stream}); !s.PutOff(now) && !s.node.AwaitsMembers() {
 			s.sendDigest(now, contact, false)
 			s.node.AskSignatures(contact)
 		}

@@ -119,6 +119,9 @@ func (f *Fetcher) AwaitsVector(now member.Time) bool {
 	return (f.stage == awaitsEntries || f.stage == awaitsVector) && now.Sub(f.began) < questionMax
 }
 
+// AwaitsMembers reports whether records or metadata are missing that the member has listed.
+func (f *Fetcher) AwaitsMembers() bool { return len(f.missing) > 0 }
+
 // MayAdvance reports whether [Fetcher.Status] may have news.
 func (f *Fetcher) MayAdvance() bool { return f.arrived || f.isNews || f.stage == awaitsData }
 

@@ -76,9 +76,10 @@ type Loader struct {
 	saving                        effect.Timer // see awaitDisk
 
 	peers        peers
-	hasLegacy    bool // a member of an earlier release may be live
-	referred     bool // see OnReferral
-	hasDatagrams bool // a member has told its state in one
+	hasLegacy    bool         // a member of an earlier release may be live
+	referred     bool         // see OnReferral
+	viewDue      effect.Timer // runs for a moment after a referral
+	hasDatagrams bool         // a member has told its state in one
 	size         stableSize
 	cursor       int            // the member that was considered last for a question
 	message      wire.SyncState // reused

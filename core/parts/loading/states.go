@@ -65,9 +65,10 @@ func (l *Loader) AddToJoinAnswer(now member.Time, to member.NodeID, serves bool)
 
 // OnReferral notes that a contact is too busy for a join. A starting node then forgets the sources that busy members have named,
 // and syncs from the member that answers in their place, or from a random one. Otherwise a whole crowd would fetch from one seed.
-func (l *Loader) OnReferral() {
+func (l *Loader) OnReferral(now member.Time) {
 	if l.machine != nil && !l.machine.HasSynced() && !l.report.Lone && l.source.IsZero() {
 		l.referred = true
+		l.viewDue.Start(now, 2*questionWait)
 		l.peers.remove(func(p *peer) bool { return !p.contact && p.state != nil && p.state.Ready })
 	}
 }
@@ -164,6 +165,9 @@ func (l *Loader) setReport(now member.Time, r catchup.Report) {
 
 // ask carries out [catchup.Decision.Ask]. It goes round the table, from a place that differs between nodes.
 func (l *Loader) ask(now member.Time, count int, since member.Time, only []member.NodeID) {
+	if l.viewDue.Running(now) && len(l.peers.all) == 0 { // the answer to its join will tell a state
+		return
+	}
 	others := l.swim.Len() - 1
 	for i := 0; i < others && count > 0; i++ {
 		l.cursor = (l.cursor + 1) % others
