@@ -3,7 +3,7 @@ module github.com/hearsay-gossip/hearsay/discover/grpcdiscover
 go 1.26.0
 
 require (
-	github.com/hearsay-gossip/hearsay v0.0.0-20270101030746-7bdfa6c9d44c
+	github.com/hearsay-gossip/hearsay v0.0.0-20270101073844-33810d511318
 	google.golang.org/grpc v1.63.2
 )
 
