@@ -263,19 +263,19 @@ func refers(out *Output) bool {
 	})
 }
 
-func TestABusyContactRefersNeitherAJoinThatInsistsNorRelease04(t *testing.T) {
+func TestABusyContactRefersNoJoinThatInsists(t *testing.T) {
 	m := newMachine(t, 0)
-	referred := func(n int, protocol wire.Protocol) bool {
+	referred := func(n int) bool {
 		p := newPerson(n)
-		return refers(m.Step(1, &Receive{From: p.peer(Stream), Payload: payload(p.recordOf(protocol, alive), &wire.Join{Seq: 5})}))
+		return refers(m.Step(1, &Receive{From: p.peer(Stream), Payload: payload(p.record(alive), &wire.Join{Seq: 5})}))
 	}
 	for n := 1; n <= join.RushMin; n++ {
-		if referred(n, wire.ProtocolVersion) {
+		if referred(n) {
 			t.Fatalf("joiner %d was referred", n)
 		}
 	}
-	if !referred(100, wire.ProtocolVersion) || referred(101, 4) {
-		t.Error("only the joiner of this release should be referred")
+	if !referred(100) {
+		t.Error("a further joiner was not referred")
 	}
 	join := newMachine(t, 102).Step(1, &Join{Addrs: []netip.AddrPort{newPerson(0).addr}, Insist: true}).Packets[0]
 	if refers(m.Step(1, &Receive{From: newPerson(102).peer(Stream), Payload: join.Payload})) {

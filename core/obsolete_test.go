@@ -12,12 +12,12 @@ import (
 	"github.com/hearsay-gossip/hearsay/wire"
 )
 
-const tooOld = "node1 runs release 0.3, which is too old: upgrade it to 0.4 first"
+const tooOld = "node1 runs release 0.4, which is too old: upgrade it to 0.5 first"
 
-// oldRecord returns the record that a node of release 0.3 signs in an epoch.
+// oldRecord returns the record that a node of release 0.4 signs in an epoch.
 func (p person) oldRecord(epoch member.Epoch) *wire.Record {
 	r := p.record(member.Claim{Epoch: epoch, State: member.Alive})
-	r.Protocol = 3
+	r.Protocol = 4
 	r.Signature = p.keys.Sign(r.AppendSigned([]byte(effect.DomainRecord + string(noCluster[:]))))
 	return r
 }

@@ -240,9 +240,6 @@ func (m *Machine) onEntries(now Time, from Peer, e *wire.Entries, with wire.Trai
 
 // onVector hands a vector to the part that has asked for it, and otherwise to the shared facts.
 func (m *Machine) onVector(now Time, from Peer, v *wire.Vector, in *wire.Received) {
-	if v.Want && v.Covered == 0 && m.incoming.Busy(now) {
-		return // release 0.4 would take the answer for the end of entries, though its digest got none
-	}
 	if m.fetch.OnVector(from, v, in.Body) || m.evidence.OnVector(now, from, v, in.Body, in.Trailers) {
 		return
 	}

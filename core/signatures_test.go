@@ -185,46 +185,17 @@ func TestEntriesThatAContactLeavesOutArriveFromOthers(t *testing.T) {
 	}
 }
 
-func TestRelease04IsAskedForTheEntriesOfADeadOwner(t *testing.T) {
+func TestAMemberIsAskedForTheEntriesOfADeadOwner(t *testing.T) {
 	m, old, owner, g := newMachine(t, 0), newPerson(1), newPerson(2), metadata.FirstGeneration(1)
 	death := &wire.Accuse{Subject: owner.id, Claim: member.Claim{Epoch: 1, State: member.Dead}, Accuser: owner.id, Age: time.Hour}
 	shown, delta := owner.entry(g, 2, "shown", "2"), &wire.Delta{Owner: owner.id, Generation: g, To: 2, Latest: 2}
 	delta.SetEntries(shown.Append(nil))
-	m.Step(1, &Receive{From: old.peer(Stream), Payload: payload(old.recordOf(4, alive), death, owner.record(alive), delta)})
+	m.Step(1, &Receive{From: old.peer(Stream), Payload: payload(old.recordOf(wire.ProtocolOldest, alive), death, owner.record(alive), delta)})
 	if !slices.ContainsFunc(m.Step(2, Tick{}).Packets, func(p Packet) bool {
 		_, wants := find(p.Payload, wire.TypeWant)
 		return wants && p.To == old.id
 	}) {
 		t.Error("it was not asked")
-	}
-}
-
-// It would log a warning about the unknown type.
-func TestRelease04IsSentNoState(t *testing.T) {
-	m, old := newMachine(t, 0), newPerson(1)
-	m.Step(1, &Put{Key: "a", Value: []byte("1")})
-	m.Step(1, &Put{Key: "b", Value: []byte("2")})
-	rec := old.recordOf(4, alive)
-	g, v := m.MetaVersion(m.cfg.ID)
-	deltas := 0
-	for _, in := range []Input{
-		&Join{Addrs: []netip.AddrPort{old.addr}},
-		&Receive{From: old.peer(Stream), Payload: payload(rec, &wire.JoinAck{Seq: m.joiner.LastSeq() + 1, Status: wire.JoinAccepted})},
-		&Receive{From: old.peer(Stream), Payload: payload(&wire.Join{Seq: 1})},
-		&Receive{From: old.peer(Stream), Payload: payload(&wire.Want{ID: m.cfg.ID, Record: true})},
-		&Receive{From: old.peer(Stream), Payload: payload(&wire.Want{ID: m.cfg.ID, Metadata: true, Generation: g, From: v})},
-	} {
-		for _, p := range m.Step(2, in).Packets {
-			if _, sent := find(p.Payload, wire.TypeState); sent {
-				t.Errorf("%T was answered with a state", in)
-			}
-			if _, sent := find(p.Payload, wire.TypeDelta); sent && p.Lane == Stream {
-				deltas++
-			}
-		}
-	}
-	if deltas != 3 {
-		t.Errorf("%d deltas, want 3", deltas)
 	}
 }
 

@@ -191,8 +191,8 @@ func (n forAntiEntropy) Announcement(id member.NodeID) wire.Message {
 	return n.m.metaSync.Announcement(id)
 }
 
-func (n forAntiEntropy) Signed(peer, owner member.NodeID, delta *wire.Delta) wire.Message {
-	return n.m.metaSync.Signed(peer, owner, delta)
+func (n forAntiEntropy) Signed(owner member.NodeID, delta *wire.Delta) wire.Message {
+	return n.m.metaSync.Signed(owner, delta)
 }
 
 // forMetaSync implements [metasync.Node].

@@ -86,10 +86,7 @@ type Unsure struct {
 	Holder member.NodeID
 	// AgeMillis is how long ago a member last saw that.
 	AgeMillis uint64
-	// Facts says that the data is write Seq of Ref. Otherwise it is a version of the holder's metadata.
-	Facts      bool
-	Ref        Ref
-	Seq        uint64
+	// Generation and Version name the metadata of the holder.
 	Generation Generation
 	Version    Version
 }
@@ -104,10 +101,7 @@ func (m *Unsure) AppendBody(b []byte) []byte {
 	}
 	b = append(b, m.Holder[:]...)
 	b = binary.AppendUvarint(b, m.AgeMillis)
-	b = append(b, flag(m.Facts))
-	if m.Facts {
-		return binary.AppendUvarint(binary.BigEndian.AppendUint64(b, uint64(m.Ref)), m.Seq)
-	}
+	b = append(b, 0) // the kind: metadata
 	return binary.AppendUvarint(binary.AppendUvarint(b, uint64(m.Generation)), uint64(m.Version))
 }
 
@@ -122,25 +116,15 @@ func (m *Unsure) Decode(body []byte) error {
 		r.fail("unsure holder")
 	}
 	m.AgeMillis = r.uvarint("unsure age")
-	switch r.u8("unsure kind") {
-	case 0:
-		m.Generation, m.Version = Generation(r.uvarint("unsure generation")), Version(r.uvarint("unsure version"))
-	case 1:
-		m.Facts, m.Ref = true, Ref(r.u64("unsure ref"))
-		m.Seq = r.seq("unsure seq")
-	default:
-		r.fail("unsure kind")
-	}
+	r.below(1, "unsure kind")
+	m.Generation, m.Version = Generation(r.uvarint("unsure generation")), Version(r.uvarint("unsure version"))
 	return r.done()
 }
 
 // Describe implements [Message].
 func (m *Unsure) Describe() string {
-	switch {
-	case m.Holder == (member.NodeID{}):
+	if m.Holder.IsZero() {
 		return "unsure"
-	case m.Facts:
-		return "unsure of facts at " + m.Holder.Short()
 	}
 	return "unsure of metadata at " + m.Holder.Short()
 }

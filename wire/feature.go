@@ -8,7 +8,7 @@ const (
 	// ProtocolVersion is the version that this code speaks.
 	ProtocolVersion Protocol = 7
 	// ProtocolOldest is the oldest version that a live member may speak.
-	ProtocolOldest Protocol = 4
+	ProtocolOldest Protocol = 5
 )
 
 // Feature is a part of the protocol that came with some version. All later versions have it, too.

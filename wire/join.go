@@ -13,8 +13,7 @@ import (
 // in as many frames as they need, with a [JoinAck] at the end.
 type Join struct{ Seq Seq }
 
-// Insisting is the bit in the number of a join that forbids a [Referral]. Release 0.4 accepts no further
-// field, and repeats any number in its answer.
+// Insisting is the bit in the number of a join that forbids a [Referral].
 const Insisting Seq = 1 << 31
 
 // Type implements [Message].

@@ -81,18 +81,6 @@ var routeGoldens = []golden{
 			07 ; version, uvarint`,
 	},
 	{
-		name: "unsure of facts", message: &wire.Unsure{Holder: member.NodeID{0xb0, 15: 0x0b}, AgeMillis: 100, Facts: true, Ref: 0x1122334455667788, Seq: 9},
-		size: 29, ends: []int{0}, describe: "unsure of facts at b0000000",
-		text: `
-			32 ; type
-			1b ; length, uvarint
-			b0 00 00 00 00 00 00 00 00 00 00 00 00 00 00 0b ; holder
-			64 ; age, uvarint
-			01 ; kind
-			11 22 33 44 55 66 77 88 ; ref
-			09 ; write, uvarint`,
-	},
-	{
 		name: "published", message: &wire.Published{Generation: 3, Version: 7}, size: 4, describe: "published 3@7",
 		text: `
 			33 ; type

@@ -427,7 +427,7 @@ func anyRange(t *rapid.T) decoder {
 }
 
 func anyDots(t *rapid.T) decoder {
-	return dotsOf(wire.Fate(rapid.IntRange(0, 2).Draw(t, "fate")), rapid.SliceOfN(anyVectorItem, 0, 5).Draw(t, "entries")...)
+	return dotsOf(wire.Fate(rapid.IntRange(0, 1).Draw(t, "fate")), rapid.SliceOfN(anyVectorItem, 0, 5).Draw(t, "entries")...)
 }
 
 func anyRound(t *rapid.T) decoder {

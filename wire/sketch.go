@@ -83,13 +83,10 @@ const (
 	// FateDead: the sender had these writes, and all of them have been permanently replaced or
 	// deleted.
 	FateDead
-	// FateGivenUp: the writes are dead. Their epoch was given up, by members that had never seen
-	// them. Only release 0.4 says so.
-	FateGivenUp
 	fateEnd
 )
 
-var fateNames = [fateEnd]string{"in doubt", "dead", "given up"}
+var fateNames = [fateEnd]string{"in doubt", "dead"}
 
 // Dots is about single writes, and says what has become of them.
 type Dots struct {

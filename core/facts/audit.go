@@ -257,10 +257,10 @@ func (a *audit) onDots(now member.Time, from effect.Peer, m *wire.Dots) {
 	}
 	a.context.eachDot(*m, func(o *origin, seq uint64) bool {
 		if e := o.log.get(seq); e != nil {
-			a.onVerdict(now, from.ID, e, m.Fate)
+			a.onVerdict(now, from.ID, e)
 		} else if closed := a.context.closedOrigin(o, seq); closed != nil {
 			for e := range closed.log.from(0) {
-				a.onVerdict(now, from.ID, e, m.Fate)
+				a.onVerdict(now, from.ID, e)
 			}
 		}
 		return true
@@ -268,15 +268,13 @@ func (a *audit) onDots(now member.Time, from effect.Peer, m *wire.Dots) {
 }
 
 // onVerdict deletes a value that a peer has called dead, or writes it again if nobody may have deleted it.
-// It keeps its time then, or is one later if release 0.4 gave it up, so a deletion still wins.
-func (a *audit) onVerdict(now member.Time, from member.NodeID, e *Entry, fate wire.Fate) {
+// It keeps its time then, so a deletion still wins.
+func (a *audit) onVerdict(now member.Time, from member.NodeID, e *Entry) {
 	ownLease := e.Leased() && e.origin == a.own.origin
 	switch {
 	case !a.keys.holds(e), e.Deleted(), ownLease && a.own.muted:
 	case ownLease && a.own.mayRenew(now, e.seq): // a node that had forgotten this one has ended it
 		a.writer.repeat(now, e, e.time)
-	case fate == wire.FateGivenUp && e.Visible() && !e.Leased(): // by release 0.4
-		a.writer.repeat(now, e, e.time+1)
 	default:
 		a.readers.hold(now, from) // the key may hold another value elsewhere, which is still on its way
 		a.keys.deleteDead(e)

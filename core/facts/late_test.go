@@ -114,21 +114,6 @@ func TestTheLeasesOfAForgottenWriterEndLikeExpiredValues(t *testing.T) {
 	}
 }
 
-// A member of release 0.4 has closed the epoch of an absent writer, and names the write that it has given up.
-func TestAWriteThatAnOldReleaseGivesUpIsWrittenAgain(t *testing.T) {
-	r := newRig(3)
-	old, holder, writer := r.nodes[0], r.nodes[1], r.nodes[2]
-	old.put(r.now, Change{Key: "k", Value: "first"})
-	r.settle(3)
-	writer.put(r.now, Change{Key: "k", Value: "late"})
-	r.deliver(parcel{2, 1, writer.Lookup("k").AppendWrite(nil)})
-	old.closeEpoch(writer, 1)
-	r.nodes = r.nodes[:2]
-	r.say(0, 1, holder.verdict("k", wire.FateGivenUp))
-	r.cleanUp(t)
-	r.wantValues(t, "k=late")
-}
-
 // The members that have closed the epoch are upgraded since, and cannot tell what they have given up.
 func TestAWriteOfAClosedEpochEmptiesNoKey(t *testing.T) {
 	r := newRig(4)
@@ -245,7 +230,7 @@ func TestOneFastClockDeletesNoValue(t *testing.T) {
 	}
 }
 
-// A member of release 0.4 takes part in no round.
+// One member takes part in no round.
 func TestExpiredValuesGoThoughNoRoundEnds(t *testing.T) {
 	r := newRig(3)
 	r.nodes[2].cfg.Members = nil

@@ -65,8 +65,7 @@ const (
 	roundAgain = 24 * time.Hour
 	// roundLeap is how much larger than the last one the number of a round may be.
 	roundLeap = 1 << 32
-	// roundRules is added to the hash of the members. So no round ends while a member of release 0.4 is alive,
-	// which would give up the writes of absent members then.
+	// roundRules is added to the hash of the members, so that only members with the same rules share a round.
 	roundRules = 1
 )
 

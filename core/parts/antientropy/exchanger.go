@@ -17,9 +17,9 @@ import (
 
 // Node is what an [Exchanger] and its [Reply] need of other parts.
 type Node interface {
-	// Signed returns a delta of an owner's metadata, with the signature of the state if the peer can use that.
+	// Signed returns a delta of an owner's metadata, with the signature of the state if that ends there.
 	// The delta may be nil, and so may the result.
-	Signed(peer, owner member.NodeID, delta *wire.Delta) wire.Message
+	Signed(owner member.NodeID, delta *wire.Delta) wire.Message
 	// Announcement returns a message about metadata of a member that this node still waits for; nil if there is none.
 	Announcement(id member.NodeID) wire.Message
 	// EndDigest is called when a digest has been added to a send.

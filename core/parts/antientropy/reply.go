@@ -130,7 +130,7 @@ func (r *Reply) write(now member.Time, it *item) bool {
 		var msg wire.Message
 		if it.metadata {
 			d = r.metadata.Delta(it.id, it.gen, it.from, wire.FrameTarget)
-			msg = r.node.Signed(r.to.ID, it.id, d)
+			msg = r.node.Signed(it.id, d)
 		}
 		if msg == nil && !it.standing {
 			break

@@ -49,7 +49,7 @@ func (c *Collector) askedAt(now member.Time, echo *wire.Echo) (member.Time, bool
 // answer is evidence for facts.
 func (c *Collector) weigh(now member.Time, from effect.Peer, mark *wire.Unsure, asOf member.Time) member.Time {
 	unsure := mark != nil
-	if unsure && !mark.Holder.IsZero() && !mark.Facts {
+	if unsure && !mark.Holder.IsZero() {
 		c.ledger.Told(now, asOf, mark)
 		unsure = false
 	}

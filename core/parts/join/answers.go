@@ -25,9 +25,7 @@ func (j *Joiner) OnJoinAck(now member.Time, from effect.Peer, a *wire.JoinAck, w
 	}
 	j.lacksView = false
 	j.decline()
-	if j.swim.Supports(from.ID, wire.FeatureState) {
-		j.node.SendSignature(from)
-	}
+	j.node.SendSignature(from)
 	j.messages.Joined(now, from.ID)
 	for i := range j.swim.Len() {
 		if j.swim.FoundGone(i) {
@@ -154,7 +152,7 @@ func (j *Joiner) postpones(now member.Time, from effect.Peer, f *wire.Flow) bool
 	case from.ID == j.leader.from || !j.lead.Running(now):
 		j.leader = b
 		j.lead.Start(now, LeadMax)
-	case j.swim.Supports(from.ID, wire.FeatureEnough):
+	default:
 		j.postponed = append(j.postponed, b)
 		return true
 	}

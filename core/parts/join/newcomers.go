@@ -91,7 +91,7 @@ func (c *Contact) noteJoin(now member.Time, p effect.Peer) {
 
 // refer returns the address of a member that should answer a join in place of this node.
 func (c *Contact) refer(now member.Time, p effect.Peer, j *wire.Join) (addr netip.AddrPort, ok bool) {
-	if j.Seq&wire.Insisting != 0 || !c.swim.Supports(p.ID, wire.FeatureReferral) {
+	if j.Seq&wire.Insisting != 0 {
 		return addr, false
 	}
 	id, ok := c.substitute(now, p.ID)
@@ -136,7 +136,7 @@ func (c *Contact) served(joiner member.NodeID) (member.NodeID, bool) {
 	for i := range c.all {
 		id := c.all[(c.referrals+i)%len(c.all)].peer.ID
 		_, state, _ := c.swim.Reach(id)
-		if id != joiner && state == member.Alive && !c.reply.IsJoining(id) && c.swim.Supports(id, wire.FeatureReferral) {
+		if id != joiner && state == member.Alive && !c.reply.IsJoining(id) {
 			return id, true
 		}
 	}

@@ -26,7 +26,7 @@ func (d *Syncer) Add(id member.NodeID) {
 	}
 	msg := d.within(id, room)
 	if delta, whole := msg.(*wire.Delta); whole && deltaHead+delta.Size()+wire.SignatureSize <= room {
-		msg = d.Signed(s.To, id, delta)
+		msg = d.Signed(id, delta)
 	}
 	if msg != nil {
 		d.out.Add(msg)

@@ -12,8 +12,8 @@ import (
 // This file sends and obtains the signatures of whole states; see
 // docs/internals/adr/0028-state-signature.md.
 
-// unsignedStates are the members whose metadata has come without the signature of its state: as a rumor, through
-// release 0.4, or from a member that has left entries out. This node asks for the signature until it has it.
+// unsignedStates are the members whose metadata has come without the signature of its state: as a rumor,
+// or from a member that has left entries out. This node asks for the signature until it has it.
 type unsignedStates struct {
 	queue []member.NodeID        // in the order in which to ask
 	asks  map[member.NodeID]uint // its turns so far, for each member in queue
@@ -24,11 +24,10 @@ type unsignedStates struct {
 const signaturesMax = 8
 
 // Signed returns what tells a peer of an owner's metadata: the delta, with the signature of the state if that
-// ends there and the peer reads it. The delta may be nil, and so may the result.
-func (d *Syncer) Signed(peer, owner member.NodeID, delta *wire.Delta) wire.Message {
+// ends there. The delta may be nil, and so may the result.
+func (d *Syncer) Signed(owner member.NodeID, delta *wire.Delta) wire.Message {
 	var state *wire.State
-	ends := delta == nil || delta.To == delta.Latest
-	if ends && d.swim.Supports(peer, wire.FeatureState) {
+	if delta == nil || delta.To == delta.Latest {
 		state = d.metadata.State(owner)
 	}
 	switch {
@@ -42,8 +41,7 @@ func (d *Syncer) Signed(peer, owner member.NodeID, delta *wire.Delta) wire.Messa
 	return state
 }
 
-// SendSignature sends a contact the signature of this node's state. The join had none, since the release of
-// the contact was not known.
+// SendSignature sends a contact the signature of this node's state. A join has none.
 func (d *Syncer) SendSignature(to effect.Peer) {
 	if state := d.metadata.State(d.swim.IDOf(0)); state != nil {
 		d.out.Open(to.ID, to.Addr, to.Lane)
@@ -63,6 +61,7 @@ func (d *Syncer) noteUnsigned(id member.NodeID) {
 	u.asks[id], u.queue = 0, append(u.queue, id)
 }
 
+// lacksSignature is false for a dead member of a release that signed no states.
 func (d *Syncer) lacksSignature(id member.NodeID) bool {
 	return d.metadata.Unsigned(id) && d.swim.Supports(id, wire.FeatureState)
 }
@@ -103,9 +102,6 @@ func (d *Syncer) askSignatures(now member.Time) {
 // AskSignatures asks a contact in one frame for all signatures that nobody was asked for yet. Nodes that joined together with this
 // one have sent it theirs by now, and asking each of them would cost a session.
 func (d *Syncer) AskSignatures(contact effect.Peer) {
-	if !d.swim.Supports(contact.ID, wire.FeatureState) {
-		return
-	}
 	isOpen := false
 	for _, id := range d.unsigned.queue {
 		if d.unsigned.asks[id] > 0 || d.Pending(id) || !d.lacksSignature(id) {
@@ -122,7 +118,7 @@ func (d *Syncer) AskSignatures(contact effect.Peer) {
 }
 
 // askSignature asks the owner and a random member in turn. If the owner is dead and entries may be missing, it
-// asks for all entries, which prove themselves, and which release 0.4 can send, too.
+// asks for all entries, which prove themselves.
 func (d *Syncer) askSignature(id member.NodeID, turn uint) {
 	addr, state, _ := d.swim.Reach(id)
 	to := effect.Peer{ID: id, Addr: addr}
@@ -135,7 +131,7 @@ func (d *Syncer) askSignature(id member.NodeID, turn uint) {
 	case to.ID.IsZero():
 	case state.Gone() && d.metadata.Doubtful(id):
 		d.sendWant(to, id, g, 0)
-	case d.swim.Supports(to.ID, wire.FeatureState):
+	default:
 		d.sendWant(to, id, g, v)
 	}
 }
