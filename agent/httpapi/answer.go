@@ -2,7 +2,6 @@ package httpapi
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"net/http"
 	"strconv"
@@ -11,6 +10,8 @@ import (
 	"github.com/hearsay-gossip/hearsay/agent/catalog"
 	"github.com/hearsay-gossip/hearsay/client/api"
 	"github.com/hearsay-gossip/hearsay/internal/agent/acl"
+	"github.com/hearsay-gossip/hearsay/internal/agent/encoded"
+	"github.com/hearsay-gossip/hearsay/internal/agent/filter"
 	"github.com/hearsay-gossip/hearsay/internal/agent/tokens"
 	"github.com/hearsay-gossip/hearsay/rotation"
 )
@@ -127,6 +128,9 @@ func refusalOf(err error) *refusal {
 	if _, is := errors.AsType[*rotation.Blocked](err); is {
 		return &refusal{http.StatusConflict, api.Problem{Error: err.Error(), Reason: api.ReasonBlocked}}
 	}
+	if bad, is := errors.AsType[filter.Error](err); is {
+		return &refusal{http.StatusBadRequest, api.Problem{Error: bad.Error(), Reason: api.ReasonBadFilter}}
+	}
 	for _, s := range sentinels {
 		if errors.Is(err, s.err) {
 			return &refusal{s.status, api.Problem{Error: err.Error(), Reason: s.reason}}
@@ -138,16 +142,6 @@ func refusalOf(err error) *refusal {
 func writeError(w http.ResponseWriter, err error) {
 	r := refusalOf(err)
 	writeJSON(w, r.status, r.Problem)
-}
-
-// encode returns a body as a line of JSON, or as several if pretty is set.
-func encode(body any, pretty bool) (text []byte, err error) {
-	if pretty {
-		text, err = json.MarshalIndent(body, "", "    ")
-	} else {
-		text, err = json.Marshal(body)
-	}
-	return append(text, '\n'), err
 }
 
 // prettyWriter marks the response to a request with ?pretty on one of Consul's paths.
@@ -168,7 +162,7 @@ func isPretty(w http.ResponseWriter) bool {
 }
 
 func writeJSON(w http.ResponseWriter, status int, body any) {
-	text, err := encode(body, isPretty(w))
+	text, err := encoded.JSON(body, isPretty(w))
 	if err != nil { // all types of package api can be encoded
 		status, text = http.StatusInternalServerError, []byte(`{"error":"cannot encode the answer","reason":"internal"}`+"\n")
 	}

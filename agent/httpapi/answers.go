@@ -2,13 +2,16 @@ package httpapi
 
 import (
 	"container/list"
+	"runtime"
 	"slices"
 	"sync"
 	"time"
 
 	"github.com/hearsay-gossip/hearsay/internal/agent/acl"
+	"github.com/hearsay-gossip/hearsay/internal/agent/encoded"
 	"github.com/hearsay-gossip/hearsay/internal/agent/gzipped"
 	"github.com/hearsay-gossip/hearsay/internal/agent/memory"
+	"github.com/hearsay-gossip/hearsay/internal/agent/turnstile"
 )
 
 // An answer depends on three things: the query, the data, and what the token was allowed to see while the answer was
@@ -66,7 +69,7 @@ type cacheRead struct {
 
 // answers is the cache of encoded answers. It is safe for concurrent use.
 type answers struct {
-	turn    *turnstile
+	turn    *turnstile.Turnstile
 	limit   int         // of bytes
 	isShort func() bool // of memory
 
@@ -87,7 +90,7 @@ type idleAnswers struct {
 }
 
 type idleAnswer struct {
-	*encoded
+	*cached
 	bytes int
 }
 
@@ -96,39 +99,39 @@ type variants struct {
 	query
 	making   chan struct{} // has an element while one is made, so that the other readers find it
 	makers   int           // make one, or wait for that
-	byRights map[string]*encoded
-	latest   []*encoded // some of byRights, the newest last
+	byRights map[string]*cached
+	latest   []*cached // some of byRights, the newest last
 }
 
 // keptPart is a text of an answer.
 type keptPart struct {
-	of    *encoded
+	of    *cached
 	index int
 	bytes int
 	since time.Time
 }
 
 func newAnswers() *answers {
-	c := &answers{turn: newTurnstile(), limit: memory.CacheSize(answersBytes), isShort: memory.IsShort, byQuery: make(map[query]*variants)}
+	c := &answers{turn: turnstile.New(runtime.Gosched), limit: memory.CacheSize(answersBytes), isShort: memory.IsShort, byQuery: make(map[query]*variants)}
 	c.idleCatalog.limit, c.idleOther.limit = min(idleCatalogBytes, c.limit/2), min(idleOtherBytes, c.limit/4)
 	c.timer = time.AfterFunc(answersAge, func() { c.locked(c.trim) })
 	return c
 }
 
 // get returns an answer with data that is at least as new as it is now. The caller must release it.
-func (c *answers) get(d *cacheRead) (e *encoded, err error) {
+func (c *answers) get(d *cacheRead) (e *cached, err error) {
 	rights, version := "*", d.version()
 	if d.caller != nil {
 		st := d.caller.standing.Load()
 		rights, d.lenient = st.ID(), st.lenient
 	}
-	current := func(e *encoded) bool {
+	current := func(e *cached) bool {
 		return e != nil && e.of != nil && e.version >= version && (e.expires.IsZero() || d.now.Before(e.expires))
 	}
 	c.mu.Lock()
 	v := c.byQuery[d.query]
 	if v == nil {
-		v = &variants{query: d.query, making: make(chan struct{}, 1), byRights: make(map[string]*encoded)}
+		v = &variants{query: d.query, making: make(chan struct{}, 1), byRights: make(map[string]*cached)}
 		c.byQuery[d.query] = v
 	}
 	if e = v.byRights[rights]; current(e) {
@@ -146,18 +149,18 @@ func (c *answers) get(d *cacheRead) (e *encoded, err error) {
 }
 
 // obtain finds an answer that another reader has made meanwhile, perhaps with other rights, or else makes one.
-func (c *answers) obtain(d *cacheRead, v *variants, rights string, current func(*encoded) bool) (*encoded, error) {
+func (c *answers) obtain(d *cacheRead, v *variants, rights string, current func(*cached) bool) (*cached, error) {
 	v.making <- struct{}{}
 	defer func() { <-v.making }()
 	defer c.locked(func() {
 		v.makers--
 		c.tidy(v)
 	})
-	var own *encoded
-	var tried []*encoded
+	var own *cached
+	var tried []*cached
 	c.locked(func() {
 		own = v.byRights[rights]
-		tried = slices.DeleteFunc(append([]*encoded{own}, v.latest...), func(e *encoded) bool { return !current(e) })
+		tried = slices.DeleteFunc(append([]*cached{own}, v.latest...), func(e *cached) bool { return !current(e) })
 	})
 	for _, e := range tried {
 		if e == own || e.decisions.holdFor(d.caller) {
@@ -166,20 +169,23 @@ func (c *answers) obtain(d *cacheRead, v *variants, rights string, current func(
 		}
 	}
 
-	e := &encoded{version: d.version(), turn: c.turn, idle: &c.idleOther, ofCatalog: d.ofCatalog, gzip: gzipped.Stream{Level: d.gzip}}
+	e := &cached{version: d.version(), idle: &c.idleOther, ofCatalog: d.ofCatalog}
 	if d.ofCatalog {
 		e.idle = &c.idleCatalog
 	}
-	e.streamAbove = min(idleOtherBytes, e.idle.limit)
 	witness := d.caller.noting(&e.decisions)
 	res, err := d.read(witness)
 	if err == nil {
-		err = e.encode(&res, d.pretty)
+		e.body, e.texts, err = encoded.New(res.parts, encoded.Options{
+			Pretty: d.pretty, Gzip: d.gzip, Bytes: res.bytes, StreamAbove: min(idleOtherBytes, e.idle.limit), Turn: c.turn,
+		})
 	}
 	if err != nil {
 		return nil, err
 	}
-	if e.isStreamed() {
+	res.parts = nil // they would keep their snapshot alive
+	e.result = res
+	if e.body.IsStreamed() {
 		e.idle = &c.idleOther
 	}
 	if witness != nil {
@@ -207,7 +213,7 @@ func (c *answers) locked(f func()) {
 }
 
 // release ends the use of an answer.
-func (c *answers) release(e *encoded) {
+func (c *answers) release(e *cached) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	e.readers--
@@ -222,12 +228,12 @@ func (c *answers) release(e *encoded) {
 }
 
 // isExport reports whether an answer has so many keys that only readers at the same time are worth a copy.
-func (c *answers) isExport(e *encoded) bool {
-	return e.isStreamed() && !e.ofCatalog && e.plain > c.limit/2
+func (c *answers) isExport(e *cached) bool {
+	return e.body.IsStreamed() && !e.ofCatalog && e.body.PlainSize() > c.limit/2
 }
 
 // text returns a part of an answer that the caller has not released.
-func (c *answers) text(e *encoded, i int) (text []byte, err error) {
+func (c *answers) text(e *cached, i int) (text []byte, err error) {
 	look := func() { text = e.texts[i] }
 	if c.locked(look); text != nil || i == 0 {
 		return text, nil
@@ -237,7 +243,7 @@ func (c *answers) text(e *encoded, i int) (text []byte, err error) {
 	if c.locked(look); text != nil {
 		return text, nil
 	}
-	if text, err = e.encodePart(i); err == nil {
+	if text, err = e.body.Part(i); err == nil {
 		c.locked(func() {
 			if e.isShared() {
 				c.keep(e, i, text)
@@ -251,10 +257,10 @@ func (c *answers) text(e *encoded, i int) (text []byte, err error) {
 // The methods below need the lock.
 
 // isShared reports whether an answer that is being read has a second reader, or was kept after an earlier one.
-func (e *encoded) isShared() bool { return e.readers > 1 || e.idleAt != nil }
+func (e *cached) isShared() bool { return e.readers > 1 || e.idleAt != nil }
 
 // list gives an answer one more reader, and makes it the one for some rights in the place of an older one.
-func (c *answers) list(e *encoded, v *variants, rights string) {
+func (c *answers) list(e *cached, v *variants, rights string) {
 	e.readers++
 	old := v.byRights[rights]
 	if old == e || e.of == nil {
@@ -267,10 +273,10 @@ func (c *answers) list(e *encoded, v *variants, rights string) {
 }
 
 // keepIdle keeps a listed answer for future readers, in the place of the oldest such answers.
-func (c *answers) keepIdle(e *encoded) {
+func (c *answers) keepIdle(e *cached) {
 	idle, bytes := e.idle, max(e.length()+e.keyBytes(), idleWeightMin)
 	for idle.queue.Len() > 0 && idle.bytes+bytes > idle.limit {
-		oldest := idle.queue.Front().Value.(idleAnswer).encoded
+		oldest := idle.queue.Front().Value.(idleAnswer).cached
 		idle.remove(oldest)
 		if oldest.readers == 0 { // otherwise its last reader brings it back
 			c.unlist(oldest)
@@ -280,7 +286,7 @@ func (c *answers) keepIdle(e *encoded) {
 	idle.bytes += bytes
 }
 
-func (a *idleAnswers) remove(e *encoded) {
+func (a *idleAnswers) remove(e *cached) {
 	if e.idleAt != nil {
 		a.bytes -= a.queue.Remove(e.idleAt).(idleAnswer).bytes
 		e.idleAt = nil
@@ -288,12 +294,12 @@ func (a *idleAnswers) remove(e *encoded) {
 }
 
 // keyBytes returns the size of what readers find a listed answer by.
-func (e *encoded) keyBytes() int {
+func (e *cached) keyBytes() int {
 	return len(e.of.path) + len(e.of.params) + decisionWeight*len(e.decisions.allowed)
 }
 
 // unlist hides an answer from new readers.
-func (c *answers) unlist(e *encoded) {
+func (c *answers) unlist(e *cached) {
 	v := e.of
 	if v == nil {
 		return
@@ -301,7 +307,7 @@ func (c *answers) unlist(e *encoded) {
 	for _, rights := range e.rights {
 		delete(v.byRights, rights)
 	}
-	v.latest = slices.DeleteFunc(v.latest, func(other *encoded) bool { return other == e })
+	v.latest = slices.DeleteFunc(v.latest, func(other *cached) bool { return other == e })
 	e.of, e.rights = nil, nil
 	e.idle.remove(e)
 	c.tidy(v)
@@ -316,7 +322,7 @@ func (c *answers) tidy(v *variants) {
 }
 
 // free drops the parts of an answer that nobody reads or can find.
-func (c *answers) free(e *encoded) {
+func (c *answers) free(e *cached) {
 	if e.readers > 0 || e.of != nil {
 		return
 	}
@@ -327,7 +333,7 @@ func (c *answers) free(e *encoded) {
 	}
 }
 
-func (c *answers) keep(e *encoded, i int, text []byte) {
+func (c *answers) keep(e *cached, i int, text []byte) {
 	part := keptPart{of: e, index: i, bytes: cap(text), since: time.Now()}
 	if i > 0 {
 		e.texts[i] = text

@@ -17,6 +17,9 @@ import (
 	"time"
 
 	"github.com/hearsay-gossip/hearsay/internal/agent/acl"
+	"github.com/hearsay-gossip/hearsay/internal/agent/encoded"
+	"github.com/hearsay-gossip/hearsay/internal/agent/shapes"
+	"github.com/hearsay-gossip/hearsay/internal/agent/turnstile"
 	"github.com/hearsay-gossip/hearsay/internal/lab/testsize"
 )
 
@@ -46,10 +49,10 @@ func (d *catalogOf) read(c *caller) *cacheRead {
 
 // body returns what a reader of some services must get.
 func (d *catalogOf) body(version uint64, names ...string) string {
-	return `["` + strings.Join(shapes(names, func(name *string) string { return fmt.Sprint(*name, version, d.padding) }), `","`) + `"]` + "\n"
+	return `["` + strings.Join(shapes.Each(names, func(name *string) string { return fmt.Sprint(*name, version, d.padding) }), `","`) + `"]` + "\n"
 }
 
-func bodyOf(c *answers, e *encoded) string {
+func bodyOf(c *answers, e *cached) string {
 	defer c.release(e)
 	w := httptest.NewRecorder()
 	c.send(w, httptest.NewRequest(http.MethodGet, "/", nil), e, true) //nolint:noctx // it is not sent
@@ -133,7 +136,7 @@ func TestAnAnswerWithTooManyDecisionsIsSharedOnlyAmongEqualRights(t *testing.T) 
 func TestStalledReadersHoldNoMoreThanTheBoundAndStillGetTheirAnswers(t *testing.T) {
 	testsize.Slow(t)
 	c, d := newAnswers(), &catalogOf{names: strings.Split("abcdefghijklmnop", ""), padding: strings.Repeat("x", 1<<20)}
-	var stalled []*encoded
+	var stalled []*cached
 	for version := range uint64(6) {
 		d.version.Store(version)
 		e, err := c.get(d.read(nil))
@@ -160,7 +163,7 @@ func TestStalledReadersHoldNoMoreThanTheBoundAndStillGetTheirAnswers(t *testing.
 	}
 }
 
-func mustGet(t *testing.T, c *answers, d *cacheRead) *encoded {
+func mustGet(t *testing.T, c *answers, d *cacheRead) *cached {
 	t.Helper()
 	e, err := c.get(d)
 	check(t, err)
@@ -176,9 +179,9 @@ func longList() (*answers, *catalogOf) {
 
 func TestReadersShareAnAnswerThatIsEncodedWhileItIsSent(t *testing.T) {
 	c, d := longList()
-	for _, e := range []*encoded{mustGet(t, c, d.read(nil)), mustGet(t, c, d.read(nil))} {
-		if e.size != -1 || bodyOf(c, e) != d.body(0, d.names...) || d.encoded.Load() != 40 {
-			t.Errorf("the size is %d, and %d parts were encoded", e.size, d.encoded.Load())
+	for _, e := range []*cached{mustGet(t, c, d.read(nil)), mustGet(t, c, d.read(nil))} {
+		if e.body.Size() != -1 || bodyOf(c, e) != d.body(0, d.names...) || d.encoded.Load() != 40 {
+			t.Errorf("the size is %d, and %d parts were encoded", e.body.Size(), d.encoded.Load())
 		}
 	}
 }
@@ -231,7 +234,7 @@ func TestLookupsAndKeysStayCachedInASmallContainer(t *testing.T) {
 func TestTheCacheGivesWayWhileMemoryIsShort(t *testing.T) {
 	c, d := longList()
 	c.limit, c.isShort = 64<<10, func() bool { return true }
-	for _, e := range []*encoded{mustGet(t, c, d.read(nil)), mustGet(t, c, d.read(nil))} {
+	for _, e := range []*cached{mustGet(t, c, d.read(nil)), mustGet(t, c, d.read(nil))} {
 		if bodyOf(c, e) != d.body(0, d.names...) || c.bytes > 16<<10 {
 			t.Errorf("the body is wrong, or %d bytes are kept", c.bytes)
 		}
@@ -263,7 +266,7 @@ func TestAnAnswerEndsWithItsFirstValue(t *testing.T) {
 	for _, tt := range []struct{ now, made int }{{98, 1}, {99, 1}, {100, 2}} {
 		e, err := c.get(&cacheRead{now: time.Unix(int64(tt.now), 0), version: func() uint64 { return 1 }, read: func(*caller) (result, error) {
 			made++
-			return result{parts: whole(made), expires: expires}, nil
+			return result{parts: encoded.Whole(made), expires: expires}, nil
 		}})
 		check(t, err)
 		if got := bodyOf(c, e); got != fmt.Sprintln(tt.made) {
@@ -303,7 +306,7 @@ func TestReadersUnderConstantChangeGetNothingOldAndLeaveNothingBehind(t *testing
 
 func TestAListOfKeysInPartsHasEachKeyOnce(t *testing.T) {
 	_, addr := withCatalog(t, "a")
-	value := strings.Repeat("x", partBytes/3)
+	value := strings.Repeat("x", encoded.PartBytes/3)
 	for i := range 10 {
 		consul(t, "PUT", addr, fmt.Sprint("/v1/kv/dir/", i), value)
 	}
@@ -316,11 +319,11 @@ func TestAListOfKeysInPartsHasEachKeyOnce(t *testing.T) {
 }
 
 func TestAnswersThatNobodyReadsTakeLittleMemory(t *testing.T) {
-	c, made, value := newAnswers(), 0, rawText(strings.Repeat("x", 256<<10))
-	get := func(path string, ofCatalog bool) *encoded {
+	c, made, value := newAnswers(), 0, encoded.Raw(strings.Repeat("x", 256<<10))
+	get := func(path string, ofCatalog bool) *cached {
 		d := cacheRead{query: query{path: path}, ofCatalog: ofCatalog, version: func() uint64 { return 1 }, read: func(*caller) (result, error) {
 			made++
-			return result{parts: whole(value)}, nil
+			return result{parts: encoded.Whole(value)}, nil
 		}}
 		e, err := c.get(&d)
 		check(t, err)
@@ -347,4 +350,28 @@ func TestAnswersThatNobodyReadsTakeLittleMemory(t *testing.T) {
 	if c.bytes > 21<<20 {
 		t.Errorf("%d bytes are kept after a read of each service", c.bytes)
 	}
+}
+
+func TestAShortAnswerWaitsForNoTurn(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		cache, text := newAnswers(), `["web"]`
+		cache.turn = turnstile.New(func() { t.Error("a short answer has taken a turn") })
+		e, err := cache.get(&cacheRead{
+			version: func() uint64 { return 1 },
+			read:    func(*caller) (result, error) { return result{parts: encoded.Whole(encoded.Raw(text))}, nil },
+		})
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer cache.release(e)
+		w := httptest.NewRecorder()
+		cache.send(w, httptest.NewRequestWithContext(t.Context(), http.MethodGet, "/", nil), e, true)
+		streams := waiters{turn: cache.turn}
+		if err := streams.writeEvent(w, serviceEvent{text: []byte(text)}); err != nil {
+			t.Fatal(err)
+		}
+		if strings.Count(w.Body.String(), text) != 2 {
+			t.Errorf("got %q, want the answer and the event", w.Body)
+		}
+	})
 }

@@ -1,7 +1,6 @@
 package httpapi
 
 import (
-	"bytes"
 	"crypto/sha256"
 	"net/http"
 	"slices"
@@ -9,15 +8,13 @@ import (
 	"strings"
 
 	"github.com/hearsay-gossip/hearsay/client/api"
+	"github.com/hearsay-gossip/hearsay/internal/agent/encoded"
 	"github.com/hearsay-gossip/hearsay/internal/agent/gzipped"
+	"github.com/hearsay-gossip/hearsay/internal/agent/turnstile"
 )
 
-const (
-	// compressMin is the size from which a body is compressed. A smaller one is three packets at most.
-	compressMin = 4 << 10
-	// compressChunk is how much of a finished body is compressed at once.
-	compressChunk = 4 * partBytes
-)
+// compressChunk is how much of a finished body is compressed at once.
+const compressChunk = 4 * encoded.PartBytes
 
 // compressionOf returns how a large answer to a request is compressed. On this host that would only cost time.
 func compressionOf(r *http.Request) gzipped.Level {
@@ -54,28 +51,6 @@ func executesQuery(path string) bool {
 	return below && strings.HasSuffix(strings.TrimPrefix(rest, "/"), "/execute")
 }
 
-// shouldCompress reports whether a whole body is large enough to compress, and safe.
-func shouldCompress(body []byte) bool { return len(body) >= compressMin && !mayHaveCredentials(body) }
-
-// mayHaveCredentials reports whether JSON may have an [api.CheckDefinition] with headers, a body, or a URL with a user
-// or a query. It searches the text, since that is all there is of another datacenter's answer.
-func mayHaveCredentials(text []byte) bool {
-	if bytes.Contains(text, []byte(`"Header":`)) || bytes.Contains(text, []byte(`"Body":`)) {
-		return true
-	}
-	for {
-		_, rest, found := bytes.Cut(text, []byte(`"HTTP":`))
-		if !found {
-			return false
-		}
-		var url []byte
-		url, text, _ = bytes.Cut(bytes.TrimLeft(rest, ` "`), []byte(`"`))
-		if bytes.ContainsAny(url, `@?\`) { // an escaped quote would hide the rest
-			return true
-		}
-	}
-}
-
 // acceptsGzip reports whether Accept-Encoding names gzip with a weight above 0 (RFC 9110, section 12.5.3).
 func acceptsGzip(h http.Header) bool {
 	for _, line := range h["Accept-Encoding"] {
@@ -94,14 +69,9 @@ func acceptsGzip(h http.Header) bool {
 	return false
 }
 
-func markCompressed(h http.Header) {
-	h.Set("Content-Encoding", "gzip")
-	h.Set("Vary", "Accept-Encoding")
-}
-
 // sendCompressed answers with a body that is not empty. It is compressed once for all who get the same bytes.
 func (c *answers) sendCompressed(w http.ResponseWriter, r *http.Request, body []byte, level gzipped.Level) error {
-	c.turn.pass() // many readers may have woken together
+	c.turn.Pass() // many readers may have woken together
 	sum := sha256.Sum256(body)
 	e, err := c.get(&cacheRead{
 		query:     query{params: string(sum[:]), gzip: level},
@@ -109,7 +79,7 @@ func (c *answers) sendCompressed(w http.ResponseWriter, r *http.Request, body []
 		version:   func() uint64 { return 0 },
 		read: func(*caller) (res result, _ error) {
 			for part := range slices.Chunk(body, compressChunk) {
-				res.parts = append(res.parts, func() any { return rawText(part) })
+				res.parts = append(res.parts, func() any { return encoded.Raw(part) })
 			}
 			return res, nil
 		},
@@ -118,7 +88,7 @@ func (c *answers) sendCompressed(w http.ResponseWriter, r *http.Request, body []
 		return err
 	}
 	defer c.release(e)
-	e.describeBody(w.Header())
+	e.body.Describe(w.Header())
 	c.send(w, r, e, false)
 	return nil
 }
@@ -142,7 +112,7 @@ func (s *Server) compress(next http.Handler) http.Handler {
 // gzipWriter compresses an answer with status 200 that begins with a large write. It holds nothing back.
 type gzipWriter struct {
 	http.ResponseWriter
-	turn   *turnstile
+	turn   *turnstile.Turnstile
 	begun  bool            // the headers are final
 	stream *gzipped.Stream // nil unless it compresses
 }
@@ -159,17 +129,17 @@ func (w *gzipWriter) WriteHeader(status int) {
 func (w *gzipWriter) Write(b []byte) (n int, err error) {
 	h := w.Header()
 	isEncoded := h["Content-Encoding"] != nil || h["Content-Length"] != nil
-	if !w.begun && !isEncoded && shouldCompress(b) {
+	if !w.begun && !isEncoded && encoded.ShouldCompress(b) {
 		w.stream = &gzipped.Stream{Level: gzipped.Fast}
-		markCompressed(h)
+		encoded.MarkCompressed(h)
 	}
 	w.begun = true
 	if w.stream == nil {
 		return w.ResponseWriter.Write(b)
 	}
 	for part := range slices.Chunk(b, compressChunk) {
-		if len(part) >= partBytes {
-			w.turn.pass()
+		if len(part) >= encoded.PartBytes {
+			w.turn.Pass()
 		}
 		if _, err := w.ResponseWriter.Write(w.stream.Next(part, false)); err != nil {
 			return n, err

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/hearsay-gossip/hearsay/client/api"
+	"github.com/hearsay-gossip/hearsay/internal/agent/encoded"
 	"github.com/hearsay-gossip/hearsay/internal/agent/gzipped"
 	"github.com/hearsay-gossip/hearsay/internal/agent/tokens"
 	"github.com/hearsay-gossip/hearsay/internal/lab/testsize"
@@ -67,7 +68,7 @@ func TestLargeAnswersToOtherHostsAreCompressedUnlessTheyMayHaveSecrets(t *testin
 		}
 	}
 	for path, large := range map[string]bool{"/v1/acl/tokens": true, "/v1/query": true, "/v1/hearsay/kv/backup": true, "/v1/kv/small": false, "/v1/agent/members": false} {
-		if got, compressed := a.readAs(otherHost, "gzip", path); compressed || large != (len(got) >= compressMin) {
+		if got, compressed := a.readAs(otherHost, "gzip", path); compressed || large != (len(got) >= encoded.CompressMin) {
 			t.Errorf("%s: %d bytes, compressed %t", path, len(got), compressed)
 		}
 	}
@@ -89,7 +90,7 @@ func TestReadersShareCompressedPartsAndMakeDroppedOnesAgain(t *testing.T) {
 		c, d := longList()
 		read := d.read(nil)
 		read.gzip = gzipped.Small
-		readers := []*encoded{mustGet(t, c, read), mustGet(t, c, read)}
+		readers := []*cached{mustGet(t, c, read), mustGet(t, c, read)}
 		c.locked(func() { c.limit = limit })
 		for _, e := range readers {
 			if gunzip(t, bodyOf(c, e)) != d.body(0, d.names...) {
@@ -129,7 +130,7 @@ func TestAnAnswerOfAnotherDatacenterIsCompressedOnce(t *testing.T) {
 }
 
 func TestStreamsAndErrorsAreNotCompressed(t *testing.T) {
-	text := strings.Repeat("x", compressMin)
+	text := strings.Repeat("x", encoded.CompressMin)
 	for status, begin := range map[int]func(http.ResponseWriter){
 		http.StatusOK:              func(w http.ResponseWriter) { check(t, flush(w, "")) },
 		http.StatusTooManyRequests: func(w http.ResponseWriter) { w.WriteHeader(http.StatusTooManyRequests) },

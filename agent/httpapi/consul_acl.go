@@ -14,6 +14,7 @@ import (
 	"github.com/hearsay-gossip/hearsay/client/api"
 	"github.com/hearsay-gossip/hearsay/internal/agent/acl"
 	"github.com/hearsay-gossip/hearsay/internal/agent/federation"
+	"github.com/hearsay-gossip/hearsay/internal/agent/shapes"
 	"github.com/hearsay-gossip/hearsay/internal/agent/tokens"
 )
 
@@ -372,7 +373,7 @@ func (h *consulACL) status(w http.ResponseWriter, r *http.Request) error {
 		return err
 	}
 	members, err := h.cfg.Tokens.Status(r.Context(), id)
-	return reply(w, listed(members), err)
+	return reply(w, shapes.List(members), err)
 }
 
 // policyShape returns an [api.ACLPolicy] or an [api.ACLRole].

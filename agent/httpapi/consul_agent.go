@@ -18,6 +18,7 @@ import (
 	"github.com/hearsay-gossip/hearsay/client/api"
 	"github.com/hearsay-gossip/hearsay/internal/agent/records"
 	"github.com/hearsay-gossip/hearsay/internal/agent/reload"
+	"github.com/hearsay-gossip/hearsay/internal/agent/shapes"
 	"github.com/hearsay-gossip/hearsay/internal/sleep"
 	"github.com/hearsay-gossip/hearsay/member"
 )
@@ -87,7 +88,7 @@ func (h *consulAgent) members(w http.ResponseWriter, r *http.Request) error {
 		return cmp.Or(strings.Compare(a.Name, b.Name), cmp.Compare(a.Standing, b.Standing))
 	})
 	members = slices.CompactFunc(members, func(a, b hearsay.Member) bool { return a.Name == b.Name })
-	out, err := matching(q, shapes(seen(members, callerOf(r).seesMember), h.agentMemberOf))
+	out, err := matching(q, shapes.Each(seen(members, callerOf(r).seesMember), h.agentMemberOf))
 	if err != nil {
 		return err
 	}

@@ -14,6 +14,7 @@ import (
 	"github.com/hearsay-gossip/hearsay/client/api"
 	"github.com/hearsay-gossip/hearsay/internal/agent/acl"
 	"github.com/hearsay-gossip/hearsay/internal/agent/services"
+	"github.com/hearsay-gossip/hearsay/internal/agent/shapes"
 )
 
 // consulAgentServices serves the services and checks of this agent.
@@ -29,7 +30,7 @@ func (h *consulAgentServices) list(w http.ResponseWriter, r *http.Request) error
 	all := []api.AgentService{}
 	for _, of := range h.catalogue.OwnServices() {
 		if callerOf(r).sees(acl.Service, of.Name) {
-			all = append(all, serviceShape(of.Service))
+			all = append(all, shapes.Service(of.Service))
 		}
 	}
 	return answerByID(w, r, all, func(a *api.AgentService) string { return a.ID })
@@ -40,7 +41,7 @@ func (h *consulAgentServices) checks(w http.ResponseWriter, r *http.Request) err
 	all := []api.AgentCheck{}
 	for _, of := range h.catalogue.OwnChecks() {
 		if who := callerOf(r); of.ServiceID == "" && who.sees(acl.Node, of.Node) || of.ServiceID != "" && who.sees(acl.Service, of.ServiceName) {
-			all = append(all, ownCheckShape(&of))
+			all = append(all, shapes.OwnCheck(&of))
 		}
 	}
 	return answerByID(w, r, all, func(a *api.AgentCheck) string { return a.CheckID })
@@ -88,7 +89,7 @@ func (h *consulAgentServices) one(w http.ResponseWriter, r *http.Request) error 
 		if err := callerOf(r).need(acl.Service, acl.Read, of.Name); err != nil {
 			return err
 		}
-		out := serviceShape(of.Service)
+		out := shapes.Service(of.Service)
 		out.Datacenter = h.datacenterNames()[0]
 		out.ContentHash = hashOf(&out)
 		if out.ContentHash == known && ctx.Err() == nil {
@@ -237,7 +238,7 @@ func (h *consulAgentServices) health(w http.ResponseWriter, r *http.Request, is 
 // healthOf returns a service of this agent with all checks that decide its status.
 func healthOf(c *catalog.Catalog, id string) api.ServiceHealth {
 	of, checks, _ := c.OwnService(id)
-	out := api.ServiceHealth{Service: serviceShape(of.Service), Checks: []api.HealthCheck{}}
+	out := api.ServiceHealth{Service: shapes.Service(of.Service), Checks: []api.HealthCheck{}}
 	worst := catalog.Passing
 	for i := range checks {
 		status := checks[i].Status
@@ -247,8 +248,8 @@ func healthOf(c *catalog.Catalog, id string) api.ServiceHealth {
 		if status.Worse(worst) {
 			worst = status
 		}
-		shape := checkShape(&checks[i].Check)
-		shape.Definition = definitionShape(&checks[i].Definition)
+		shape := shapes.Check(&checks[i].Check)
+		shape.Definition = shapes.Definition(&checks[i].Definition)
 		out.Checks = append(out.Checks, shape)
 	}
 	out.AggregatedStatus = string(worst)

@@ -11,8 +11,11 @@ import (
 	"github.com/hearsay-gossip/hearsay/agent/definition"
 	"github.com/hearsay-gossip/hearsay/client/api"
 	"github.com/hearsay-gossip/hearsay/internal/agent/acl"
+	"github.com/hearsay-gossip/hearsay/internal/agent/encoded"
+	"github.com/hearsay-gossip/hearsay/internal/agent/filter"
 	"github.com/hearsay-gossip/hearsay/internal/agent/records"
 	"github.com/hearsay-gossip/hearsay/internal/agent/services"
+	"github.com/hearsay-gossip/hearsay/internal/agent/shapes"
 	"github.com/hearsay-gossip/hearsay/member"
 )
 
@@ -53,7 +56,7 @@ func (h *consulCatalog) allNames(a *ask) (names map[string][]string, all bool) {
 		names[services.StandInName] = nil
 	}
 	for name, tags := range names {
-		names[name] = listed(tags)
+		names[name] = shapes.List(tags)
 	}
 	maps.DeleteFunc(names, func(name string, _ []string) bool { return !a.caller.sees(acl.Service, name) })
 	return names, true
@@ -67,9 +70,9 @@ func (h *consulCatalog) selectedNames(a *ask) (map[string][]string, error) {
 		switch name := i.Service.Name; {
 		case !a.wantsNode(i.Node) || !a.caller.sees(acl.Service, name):
 		case a.filter == nil:
-			names[name] = append(listed(names[name]), i.Service.Tags...)
+			names[name] = append(shapes.List(names[name]), i.Service.Tags...)
 		case a.caller.seesInstance(i): // a filter could tell the client about a node that it may not see
-			unfiltered = append(unfiltered, instanceShape(i))
+			unfiltered = append(unfiltered, shapes.Instance(i))
 		}
 	}
 	for i := range h.catalogue.Instances() {
@@ -78,10 +81,10 @@ func (h *consulCatalog) selectedNames(a *ask) (map[string][]string, error) {
 	if standIn := h.catalogue.StandIn(); a.consul && len(standIn) > 0 {
 		take(&standIn[0])
 	}
-	found, err := filtered(a.filter, unfiltered)
+	found, err := filter.Apply(a.filter, unfiltered)
 	for i := range found {
 		name := found[i].ServiceName
-		names[name] = append(listed(names[name]), found[i].ServiceTags...)
+		names[name] = append(shapes.List(names[name]), found[i].ServiceTags...)
 	}
 	for name, tags := range names {
 		slices.Sort(tags)
@@ -97,7 +100,7 @@ func namesResult(tags map[string][]string, index uint64) result {
 	if _, there := tags[services.StandInName]; there {
 		others--
 	}
-	return result{parts: whole(tags), index: index, found: others > 0}
+	return result{parts: encoded.Whole(tags), index: index, found: others > 0}
 }
 
 // instancesAs returns the endpoint that lists the instances of a service in a shape.
@@ -116,7 +119,7 @@ func (h *consulCatalog) nodes(w http.ResponseWriter, r *http.Request) error {
 		nodes, index := h.catalogue.Nodes()
 		nodes = slices.DeleteFunc(nodes, func(n *catalog.Node) bool { return !a.wantsNode(n) || !a.caller.sees(acl.Node, n.Name) })
 		sortNear(h.node, a.near, nodes, func(n **catalog.Node) member.NodeID { return (*n).Member })
-		return listResult(a, nodes, func(n **catalog.Node) api.Node { return nodeShape(*n) }, index, 0)
+		return listResult(a, nodes, func(n **catalog.Node) api.Node { return shapes.Node(*n) }, index, 0)
 	})
 }
 
@@ -146,17 +149,17 @@ func (h *consulCatalog) readNode(w http.ResponseWriter, r *http.Request, shape f
 		v, index := h.catalogue.Node(name)
 		services := []api.AgentService{}
 		if v == nil || !a.caller.sees(acl.Node, v.Node.Name) {
-			_, err := filtered(a.filter, services)
-			return result{parts: whole(shape(nil, services)), index: index}, err
+			_, err := filter.Apply(a.filter, services)
+			return result{parts: encoded.Whole(shape(nil, services)), index: index}, err
 		}
 		for _, of := range h.servicesOf(v) {
 			if a.caller.sees(acl.Service, of.Name) {
-				services = append(services, serviceShape(of))
+				services = append(services, shapes.Service(of))
 			}
 		}
-		services, err := filtered(a.filter, services)
-		n := nodeShape(v.Node)
-		return result{parts: whole(shape(&n, services)), index: index, found: len(services) > 0}, err
+		services, err := filter.Apply(a.filter, services)
+		n := shapes.Node(v.Node)
+		return result{parts: encoded.Whole(shape(&n, services)), index: index, found: len(services) > 0}, err
 	})
 }
 

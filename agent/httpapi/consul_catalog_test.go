@@ -9,6 +9,7 @@ import (
 	"github.com/hearsay-gossip/hearsay"
 	"github.com/hearsay-gossip/hearsay/agent/catalog"
 	"github.com/hearsay-gossip/hearsay/client/api"
+	"github.com/hearsay-gossip/hearsay/internal/agent/filter"
 )
 
 // offering returns an agent with a catalogue in which its node offers web, twice, and db.
@@ -325,7 +326,7 @@ func TestRowsOfParameters(t *testing.T) {
 		{"Q11", "GET", web + "filter=Service.Meta.share==%2250%%22", "", 200, "=[]"},
 		{"Q11", "GET", web + "passing;tag=v1", "", 400, "malformed"},
 		{"Q11", "GET", web + "filter=Service.ID==a;b", "", 400, "malformed"},
-		{"Q11", "GET", web + "filter=" + strings.Repeat("a", filterMax+1), "", 400, "4096 bytes"},
+		{"Q11", "GET", web + "filter=" + strings.Repeat("a", filter.LengthMax+1), "", 400, "4096 bytes"},
 		{"Q13", "GET", web + "ns=default&partition=", "", 200, "web/1"},
 		{"Q13", "GET", web + "ns=other", "", 400, "only the default"},
 		{"Q13", "GET", web + "peer=other", "", 400, "only the default"},

@@ -6,6 +6,7 @@ import (
 
 	"github.com/hearsay-gossip/hearsay"
 	"github.com/hearsay-gossip/hearsay/client/api"
+	"github.com/hearsay-gossip/hearsay/internal/agent/shapes"
 )
 
 // consulCluster serves what Consul's servers say about their cluster. Here all members are servers.
@@ -15,7 +16,7 @@ type consulCluster struct{ *backend }
 // server. It needs no token, as at Consul, but then shows only this agent.
 func (h *consulCluster) peers(w http.ResponseWriter, r *http.Request) error {
 	shown := seen(h.node.Members(), func(m hearsay.Member) bool { return m.Live() && (m.Self || callerOf(r).seesMember(m)) })
-	peers := shapes(shown, func(m *hearsay.Member) string { return m.Addr.String() })
+	peers := shapes.Each(shown, func(m *hearsay.Member) string { return m.Addr.String() })
 	slices.Sort(peers)
 	return ok(w, peers)
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/hearsay-gossip/hearsay"
 	"github.com/hearsay-gossip/hearsay/client/api"
 	"github.com/hearsay-gossip/hearsay/internal/agent/acl"
+	"github.com/hearsay-gossip/hearsay/internal/agent/shapes"
 	"github.com/hearsay-gossip/hearsay/internal/sleep"
 )
 
@@ -69,7 +70,7 @@ func (b *backend) areasOf() []api.CoordinateArea {
 func byNode(a, b api.CoordinateEntry) int { return strings.Compare(a.Node, b.Node) }
 
 func placeOf(c *hearsay.Coordinate) api.Coordinate {
-	return api.Coordinate{Vec: shapes(c.Axes[:], (*time.Duration).Seconds), Error: c.Error, Adjustment: c.Adjustment.Seconds(), Height: c.Height.Seconds()}
+	return api.Coordinate{Vec: shapes.Each(c.Axes[:], (*time.Duration).Seconds), Error: c.Error, Adjustment: c.Adjustment.Seconds(), Height: c.Height.Seconds()}
 }
 
 // consulCoordinates serves the coordinates of all members.

@@ -16,6 +16,8 @@ import (
 	"github.com/hearsay-gossip/hearsay/agent/recent"
 	"github.com/hearsay-gossip/hearsay/client/api"
 	"github.com/hearsay-gossip/hearsay/internal/agent/acl"
+	"github.com/hearsay-gossip/hearsay/internal/agent/filter"
+	"github.com/hearsay-gossip/hearsay/internal/agent/shapes"
 	"github.com/hearsay-gossip/hearsay/internal/glob"
 )
 
@@ -70,7 +72,7 @@ func (h *consulEvents) publish(ctx context.Context, m hearsay.Message, filters [
 		}
 		switch {
 		case err != nil && i > 0:
-			return id, fmt.Errorf("the event was sent to only %d members: %w", i*patternsMax, err)
+			return id, fmt.Errorf("the event was sent to only %d members: %w", i*filter.PatternsMax, err)
 		case err != nil:
 			return id, err
 		case i == 0:
@@ -93,10 +95,10 @@ const nobody = " "
 // are regular expressions, and ?dc= may be a zone. A filter has 16 names or patterns, and cannot ask for
 // services. So this agent finds the members itself, unless patterns choose the same ones.
 func (h *consulEvents) filtersOf(q url.Values) (filters []hearsay.Filter, err error) {
-	var all regexps
+	var all filter.Regexps
 	is := make(map[string]*regexp.Regexp)
 	for _, name := range []string{"node", "service", "tag"} {
-		if is[name], err = all.compile(q.Get(name)); err != nil {
+		if is[name], err = all.Compile(q.Get(name)); err != nil {
 			return nil, refuse(http.StatusBadRequest, api.ReasonBadFilter, name+": "+err.Error())
 		}
 	}
@@ -104,7 +106,7 @@ func (h *consulEvents) filtersOf(q url.Values) (filters []hearsay.Filter, err er
 	dc := q.Get("dc")
 	byZone := h.isPartOfCluster(dc)
 	chosen := make(map[string]bool)
-	switch patterns, possible := patternsOf(q.Get("node")); {
+	switch patterns, possible := filter.Patterns(q.Get("node")); {
 	case byTag && !byService:
 		return nil, refuse(http.StatusBadRequest, api.ReasonBadFilter, "Cannot provide tag filter without service filter")
 	case byService && h.cfg.Catalog == nil:
@@ -133,7 +135,7 @@ func (h *consulEvents) filtersOf(q url.Values) (filters []hearsay.Filter, err er
 	if len(chosen) == 0 {
 		chosen[nobody] = true
 	}
-	for names := range slices.Chunk(slices.Sorted(maps.Keys(chosen)), patternsMax) {
+	for names := range slices.Chunk(slices.Sorted(maps.Keys(chosen)), filter.PatternsMax) {
 		filters = append(filters, hearsay.Filter{Names: names})
 	}
 	return filters, nil
@@ -161,7 +163,7 @@ func (h *consulEvents) list(w http.ResponseWriter, r *http.Request) error {
 			}
 		}
 		setIndex(w, now)
-		return ok(w, shapes(messages, userEventOf))
+		return ok(w, shapes.Each(messages, userEventOf))
 	}
 }
 

@@ -19,6 +19,7 @@ import (
 	"github.com/hearsay-gossip/hearsay"
 	"github.com/hearsay-gossip/hearsay/client/api"
 	"github.com/hearsay-gossip/hearsay/internal/agent/acl"
+	"github.com/hearsay-gossip/hearsay/internal/agent/encoded"
 	"github.com/hearsay-gossip/hearsay/internal/agent/services"
 	"github.com/hearsay-gossip/hearsay/view"
 )
@@ -155,23 +156,23 @@ func (k *kvRead) result(c *caller, now hearsay.FactSnapshot) result {
 	default:
 		f, found := now.Get(k.key)
 		if found && k.raw {
-			res.parts = whole(rawText(f.Value))
+			res.parts = encoded.Whole(encoded.Raw(f.Value))
 		} else if found {
-			res.parts = whole([]api.KVPair{pairOf(&f)})
+			res.parts = encoded.Whole([]api.KVPair{pairOf(&f)})
 		}
 		res.expires = f.Expires
 	}
 	res.found = len(res.parts) > 0
 	if !res.found && k.keys && k.key == "" {
-		res.parts = whole([]string{})
+		res.parts = encoded.Whole([]string{})
 	} else if !res.found {
-		res.parts = whole(rawText(""))
+		res.parts = encoded.Whole(encoded.Raw(""))
 	}
 	return res
 }
 
 func (k *kvRead) listKeys(res *result, c *caller, now hearsay.FactSnapshot) {
-	const keysPart = partBytes / 32
+	const keysPart = encoded.PartBytes / 32
 	sees := seesBelow(c, k.key)
 	keys := view.Folders(now, k.key, k.separator, func(key string) bool {
 		if !sees(key) {
@@ -213,7 +214,7 @@ func (k *kvRead) listPairs(res *result, c *caller, now hearsay.FactSnapshot) {
 		}
 		last, size = f.Key, size+pairBytes+len(f.Key)+len(f.Value)*4/3
 		res.expires = services.Earliest(res.expires, f.Expires)
-		if size >= partBytes {
+		if size >= encoded.PartBytes {
 			cut(rest, last)
 			rest, size = factsAfter(now, last), 0
 		}

@@ -7,6 +7,7 @@ import (
 	"weak"
 
 	"github.com/hearsay-gossip/hearsay/client/api"
+	"github.com/hearsay-gossip/hearsay/internal/agent/encoded"
 )
 
 // evenAndOdd returns checks whose names say which of the two their position is.
@@ -53,7 +54,8 @@ func TestAFilterLooksAtEachItemOnce(t *testing.T) {
 		return *k
 	}, 1, 0)
 	check(t, err)
-	check(t, new(encoded).encode(&res, false))
+	_, _, err = encoded.New(res.parts, encoded.Options{})
+	check(t, err)
 	if shaped["even"] != count/2 {
 		t.Errorf("%d items that do not match were converted %d times", count/2, shaped["even"])
 	}

@@ -11,6 +11,7 @@ import (
 	"github.com/hearsay-gossip/hearsay/agent/catalog"
 	"github.com/hearsay-gossip/hearsay/client/api"
 	"github.com/hearsay-gossip/hearsay/internal/agent/acl"
+	"github.com/hearsay-gossip/hearsay/internal/agent/shapes"
 	"github.com/hearsay-gossip/hearsay/internal/agent/storedquery"
 )
 
@@ -49,7 +50,7 @@ func (h *consulQueries) execute(w http.ResponseWriter, r *http.Request) error {
 	setIndex(w, index)
 	h.catalogue.doubts(w, held)
 	noteFound(w, len(found) > 0)
-	return ok(w, api.QueryResult{Service: name, Nodes: shapes(found, entryShape), Datacenter: h.datacenterNames()[0]})
+	return ok(w, api.QueryResult{Service: name, Nodes: shapes.Each(found, shapes.Entry), Datacenter: h.datacenterNames()[0]})
 }
 
 // on returns a handler that needs the store. Its errors get the statuses of Consul.
@@ -193,11 +194,11 @@ func (h *consulQueries) executeStored(w http.ResponseWriter, r *http.Request, li
 	if err != nil {
 		return remoteRefusal(err)
 	}
-	entries := shapes(found.Instances[:min(limit, len(found.Instances))], func(in *catalog.Instance) api.ServiceEntry {
+	entries := shapes.Each(found.Instances[:min(limit, len(found.Instances))], func(in *catalog.Instance) api.ServiceEntry {
 		if found.Remote != nil {
 			return *found.Remote.Entries[in.Service]
 		}
-		return entryShape(in)
+		return shapes.Entry(in)
 	})
 	setIndex(w, found.Index)
 	noteFound(w, len(entries) > 0)

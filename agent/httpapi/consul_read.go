@@ -5,6 +5,7 @@ import (
 	"context"
 	"maps"
 	"net/http"
+	"net/url"
 	"slices"
 	"strconv"
 	"strings"
@@ -12,7 +13,10 @@ import (
 
 	"github.com/hearsay-gossip/hearsay/agent/catalog"
 	"github.com/hearsay-gossip/hearsay/client/api"
+	"github.com/hearsay-gossip/hearsay/internal/agent/encoded"
+	"github.com/hearsay-gossip/hearsay/internal/agent/filter"
 	"github.com/hearsay-gossip/hearsay/internal/agent/gzipped"
+	"github.com/hearsay-gossip/hearsay/internal/agent/shapes"
 	"github.com/hearsay-gossip/hearsay/internal/agent/storedquery"
 	"github.com/hearsay-gossip/hearsay/member"
 )
@@ -24,23 +28,23 @@ type reader func(a *ask) (result, error)
 // they point to must not change.
 func listResult[T, S any](a *ask, items []T, shape func(*T) S, index uint64, held int) (result, error) {
 	res := result{index: index, held: held}
-	items, err := filteredAs(a.filter, items, shape)
+	items, err := filter.ApplyAs(a.filter, items, shape)
 	if err != nil {
 		return res, err
 	}
 	for some := range slices.Chunk(items, listPart) {
 		some = slices.Clone(some) // the list may be a small rest of a large array, which a part would keep alive
-		res.parts, res.found = append(res.parts, func() any { return shapes(some, shape) }), true
+		res.parts, res.found = append(res.parts, func() any { return shapes.Each(some, shape) }), true
 	}
 	if !res.found {
-		res.parts = whole([]S{})
+		res.parts = encoded.Whole([]S{})
 	}
 	return res, nil
 }
 
 // checksResult is listResult for the checks that a reader sees.
 func checksResult(a *ask, checks []*catalog.Check, index uint64, held int) (result, error) {
-	return listResult(a, seen(checks, a.caller.seesCheck), func(k **catalog.Check) api.HealthCheck { return checkShape(*k) }, index, held)
+	return listResult(a, seen(checks, a.caller.seesCheck), func(k **catalog.Check) api.HealthCheck { return shapes.Check(*k) }, index, held)
 }
 
 // answerRead answers a read of a topic. A blocking read is answered when the index of the topic is larger
@@ -71,7 +75,7 @@ func (b *backend) answerRead(w http.ResponseWriter, r *http.Request, topic catal
 }
 
 // shared returns the present answer to a read of a topic. The caller must release it.
-func (b *backend) shared(path string, topic catalog.Topic, a ask, level gzipped.Level, read reader) (*encoded, error) {
+func (b *backend) shared(path string, topic catalog.Topic, a ask, level gzipped.Level, read reader) (*cached, error) {
 	d := cacheRead{
 		query: query{path: path, params: a.params(), pretty: a.pretty, gzip: level}, caller: a.caller, ofCatalog: true,
 		version: func() uint64 { return b.catalogue.Index(topic) },
@@ -101,7 +105,7 @@ type ask struct {
 	meta       []string // of the node, each "key:value"
 	passing    bool
 	pretty     bool
-	filter     *filter
+	filter     *filter.Filter
 	filterText string
 }
 
@@ -182,4 +186,21 @@ func sortNear[T any](node Node, near string, items []T, nodeOf func(*T) member.N
 	if known {
 		storedquery.SortByDistance(node, from.ID, items, nodeOf)
 	}
+}
+
+// filterIn reads ?filter=. It returns nil if that is empty.
+func filterIn(q url.Values) (*filter.Filter, error) {
+	if q.Get("filter") == "" {
+		return nil, nil
+	}
+	return filter.Parse(q.Get("filter"))
+}
+
+// matching returns the items that ?filter= matches.
+func matching[T any](q url.Values, items []T) ([]T, error) {
+	f, err := filterIn(q)
+	if err != nil {
+		return nil, err
+	}
+	return filter.Apply(f, items)
 }

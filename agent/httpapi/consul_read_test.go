@@ -6,6 +6,8 @@ import (
 	"testing"
 
 	"github.com/hearsay-gossip/hearsay/agent/catalog"
+	"github.com/hearsay-gossip/hearsay/internal/agent/encoded"
+	"github.com/hearsay-gossip/hearsay/internal/agent/shapes"
 )
 
 func TestAListInPartsHasTheTextOfTheWhole(t *testing.T) {
@@ -14,12 +16,12 @@ func TestAListInPartsHasTheTextOfTheWhole(t *testing.T) {
 			checks := slices.Repeat([]*catalog.Check{{ID: "one"}}, length)
 			res, err := checksResult(new(ask), checks, 1, 0)
 			check(t, err)
-			var e encoded
-			check(t, e.encode(&res, pretty))
-			want, err := encode(checkShapes(checks), pretty)
+			body, texts, err := encoded.New(res.parts, encoded.Options{Pretty: pretty})
 			check(t, err)
-			if got := bytes.Join(e.texts, nil); !bytes.Equal(got, want) || e.size != len(want) {
-				t.Errorf("%d items, pretty %v: %d bytes in %d parts, want %d", length, pretty, len(got), len(e.texts), len(want))
+			want, err := encoded.JSON(shapes.Checks(checks), pretty)
+			check(t, err)
+			if got := bytes.Join(texts, nil); !bytes.Equal(got, want) || body.Size() != len(want) {
+				t.Errorf("%d items, pretty %v: %d bytes in %d parts, want %d", length, pretty, len(got), len(texts), len(want))
 			}
 		}
 	}

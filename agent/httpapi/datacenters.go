@@ -18,6 +18,7 @@ import (
 	"github.com/hearsay-gossip/hearsay"
 	"github.com/hearsay-gossip/hearsay/client/api"
 	"github.com/hearsay-gossip/hearsay/internal/agent/acl"
+	"github.com/hearsay-gossip/hearsay/internal/agent/encoded"
 	"github.com/hearsay-gossip/hearsay/internal/agent/federation"
 	"github.com/hearsay-gossip/hearsay/internal/agent/gzipped"
 	"github.com/hearsay-gossip/hearsay/internal/agent/storedquery"
@@ -152,7 +153,7 @@ func (s *Server) sendTo(dc string, w http.ResponseWriter, r *http.Request) error
 	if resp.Age > 0 {
 		h.Set("Age", strconv.Itoa(int(resp.Age.Seconds())))
 	}
-	if level := compressionOf(r); level != gzipped.None && resp.Status == http.StatusOK && shouldCompress(resp.Body) {
+	if level := compressionOf(r); level != gzipped.None && resp.Status == http.StatusOK && encoded.ShouldCompress(resp.Body) {
 		return s.cache.sendCompressed(w, r, resp.Body, level)
 	}
 	h.Set("Content-Length", strconv.Itoa(len(resp.Body)))

@@ -32,11 +32,18 @@
 //
 // Paths outside /v1/hearsay/ are those of Consul's HTTP interface, for tools that were written
 // for it, and their errors are one line of text. What its endpoints share is in consul.go, which
-// finds the endpoint, and in consul_read.go (reads of the catalogue), consul_filter.go and
-// consul_shapes.go. What all endpoints share is in files without a prefix: request.go for parameters
-// and bodies, answer.go for answers and errors, lookup.go for members, catalogue.go for services,
-// facts.go for shared facts, and stream.go for streams and blocking queries. Equal reads share one
-// answer: answers.go says which, encoded.go how it is sent, compress.go in which form, and turnstile.go when.
-// Each endpoint names the
-// data that it depends on (source.go), and vouch.go decides whether the agent's copy is good enough.
+// finds the endpoint, and in consul_read.go (reads of the catalogue). What all endpoints share is in files
+// without a prefix: request.go for parameters and bodies, answer.go for answers and errors, lookup.go for members,
+// catalogue.go for services, facts.go for shared facts, and stream.go for streams and blocking queries. Equal reads
+// share one answer: answers.go says which, cached.go how it is sent, and compress.go in which form. Each endpoint
+// names the data that it depends on (source.go), and vouch.go decides whether the agent's copy is good enough.
+//
+// What needs no server is in packages below internal/agent:
+//
+//	filter         evaluates ?filter= and regular expressions
+//	shapes         converts the catalog's types to Consul's
+//	encoded        encodes and compresses a body in parts
+//	turnstile      lets large responses take turns
+//	pace           sets the deadlines of slow clients
+//	checkoutput    shortens and repairs the output of a check in a request
 package httpapi

@@ -38,24 +38,3 @@ func FuzzBodies(f *testing.F) {
 		}
 	})
 }
-
-// No filter makes an evaluation fail.
-func FuzzFilters(f *testing.F) {
-	for _, text := range []string{
-		`Service.Port == 80 and not (Checks.Status != passing)`, `"/a" in Service.Tags or Node.Meta["k"] is not empty`, `Service.ID matches "^w"`,
-		`Checks.Definition.TLSSkipVerify == true`, `Service.Ports.Port == 1`, "`x` not in Service.TaggedAddresses.lan", `Service.Proxy.Upstreams is empty`,
-	} {
-		f.Add(text)
-	}
-	f.Fuzz(func(t *testing.T, text string) {
-		e, err := filterOfText(text)
-		if err != nil {
-			return
-		}
-		_, none := filtered(e, []api.ServiceEntry{})
-		_, some := filtered(e, []api.ServiceEntry{{Checks: []api.HealthCheck{{}}, Service: api.AgentService{Ports: []api.ServicePort{{}}, Tags: []string{"x"}}}})
-		if (none == nil) != (some == nil) {
-			t.Errorf("%s: %v without items, %v with some", text, none, some)
-		}
-	})
-}

@@ -14,6 +14,7 @@ import (
 	"github.com/hearsay-gossip/hearsay/client/api"
 	"github.com/hearsay-gossip/hearsay/internal/agent/acl"
 	"github.com/hearsay-gossip/hearsay/internal/agent/problem"
+	"github.com/hearsay-gossip/hearsay/internal/agent/shapes"
 	"github.com/hearsay-gossip/hearsay/member"
 	"github.com/hearsay-gossip/hearsay/rotation"
 	"github.com/hearsay-gossip/hearsay/view"
@@ -44,7 +45,7 @@ func (h *hearsayKeys) on(serve handler) handler {
 }
 
 func (h *hearsayKeys) list(w http.ResponseWriter, _ *http.Request) error {
-	return ok(w, shapes(h.cfg.Keys.Keys(), ringKeyOf))
+	return ok(w, shapes.Each(h.cfg.Keys.Keys(), ringKeyOf))
 }
 
 func ringKeyOf(k *rotation.Key) api.RingKey {
@@ -57,16 +58,16 @@ func ringKeyOf(k *rotation.Key) api.RingKey {
 
 func (h *hearsayKeys) status(w http.ResponseWriter, _ *http.Request) error {
 	status := h.cfg.Keys.Status()
-	out := api.RingStatus{Keys: shapes(status.Keys, ringKeyOf), Members: make([]api.RingMember, len(status.Members)), Problem: status.Problem}
-	out.Expelled, out.Expelling, out.Left = shapes(status.Expelled, ringNodeOf), status.Expelling, shapes(status.Left, ringNodeOf)
-	out.Awaited = shapes(status.Awaited, ringNodeOf)
+	out := api.RingStatus{Keys: shapes.Each(status.Keys, ringKeyOf), Members: make([]api.RingMember, len(status.Members)), Problem: status.Problem}
+	out.Expelled, out.Expelling, out.Left = shapes.Each(status.Expelled, ringNodeOf), status.Expelling, shapes.Each(status.Left, ringNodeOf)
+	out.Awaited = shapes.Each(status.Awaited, ringNodeOf)
 	if status.Lacks != (rotation.KeyID{}) {
 		out.Lacks = status.Lacks.String()
 	}
 	for i := range status.Members {
 		m := &status.Members[i]
 		row := api.RingMember{Member: m.Member.Name, ID: m.Member.ID.String(), State: m.Member.State.String(), Problem: m.Problem, LeftOut: m.LeftOut}
-		row.Keys = shapes(m.Keys, (*rotation.KeyID).String)
+		row.Keys = shapes.Each(m.Keys, (*rotation.KeyID).String)
 		file := problem.DecodeKeyFile(h.node.MetaOf(m.Member.ID)[problem.KeyFileKey])
 		row.OutdatedFile, row.CurrentFile = file.Path, file.Current
 		out.Members[i] = row
@@ -130,8 +131,8 @@ func (h *hearsayKeys) readmit(w http.ResponseWriter, r *http.Request, req api.Re
 }
 
 func stepShape(step *rotation.Step) api.RingStep {
-	confirmed := shapes(step.Confirmed, func(m *hearsay.Member) string { return m.Name })
-	return api.RingStep{ID: step.Key.String(), Confirmed: confirmed, Missing: shapes(step.Missing, ringMissingOf)}
+	confirmed := shapes.Each(step.Confirmed, func(m *hearsay.Member) string { return m.Name })
+	return api.RingStep{ID: step.Key.String(), Confirmed: confirmed, Missing: shapes.Each(step.Missing, ringMissingOf)}
 }
 
 func ringMissingOf(m *rotation.Missing) api.RingMissing {
@@ -171,9 +172,9 @@ func (h *hearsayKeys) expel(w http.ResponseWriter, r *http.Request, req api.Expe
 		return err
 	}
 	out := api.Expulsion{
-		Done: !req.DryRun && len(e.Missing) == 0, Missing: shapes(e.Missing, ringMissingOf),
-		Expelled: shapes(e.Expelled, ringNodeOf), Recipients: shapes(e.Recipients, ringNodeOf), CutOff: shapes(e.CutOff, ringNodeOf), Left: shapes(e.Left, ringNodeOf),
-		Awaited: shapes(e.Awaited, ringNodeOf),
+		Done: !req.DryRun && len(e.Missing) == 0, Missing: shapes.Each(e.Missing, ringMissingOf),
+		Expelled: shapes.Each(e.Expelled, ringNodeOf), Recipients: shapes.Each(e.Recipients, ringNodeOf), CutOff: shapes.Each(e.CutOff, ringNodeOf), Left: shapes.Each(e.Left, ringNodeOf),
+		Awaited: shapes.Each(e.Awaited, ringNodeOf),
 	}
 	if e.Key != (rotation.KeyID{}) {
 		out.Key = e.Key.String()

@@ -17,6 +17,7 @@ import (
 	"github.com/hearsay-gossip/hearsay"
 	"github.com/hearsay-gossip/hearsay/client/api"
 	"github.com/hearsay-gossip/hearsay/internal/agent/acl"
+	"github.com/hearsay-gossip/hearsay/internal/agent/pace"
 	"github.com/hearsay-gossip/hearsay/internal/plaintext"
 	"github.com/hearsay-gossip/hearsay/internal/sleep"
 	"github.com/hearsay-gossip/hearsay/view"
@@ -42,7 +43,7 @@ func (h *hearsayKV) exportAll(w http.ResponseWriter, r *http.Request) error {
 			break
 		}
 	}
-	out := bufio.NewWriterSize(w, partMax)
+	out := bufio.NewWriterSize(w, pace.PartMax)
 	err := writeFacts(out, seenFacts(callerOf(r), now, q.Get("prefix")), "\n", func(f *hearsay.Fact) api.KVEntry {
 		return api.KVEntry{Key: f.Key, Flags: f.Flags, Value: []byte(f.Value), Expires: f.Expires.UTC(), Leased: f.Leased}
 	})

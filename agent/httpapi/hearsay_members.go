@@ -12,6 +12,7 @@ import (
 
 	"github.com/hearsay-gossip/hearsay"
 	"github.com/hearsay-gossip/hearsay/client/api"
+	"github.com/hearsay-gossip/hearsay/internal/agent/shapes"
 	"github.com/hearsay-gossip/hearsay/member"
 )
 
@@ -59,7 +60,7 @@ func (h *hearsayMembers) discovery(w http.ResponseWriter, r *http.Request) error
 
 // membersOf returns members ordered by name, then ID, with the versions of their agents.
 func membersOf(all []hearsay.Member, versions map[member.NodeID]string) []api.Member {
-	out := shapes(all, memberOf)
+	out := shapes.Each(all, memberOf)
 	for i := range all {
 		out[i].Version = versions[all[i].ID]
 	}
@@ -79,7 +80,7 @@ func memberOf(m *hearsay.Member) api.Member {
 		Name: m.Name, ID: m.ID.String(), Address: m.Addr.String(), State: m.State.String(),
 		Epoch: m.Epoch, Incarnation: m.Incarnation, Since: m.Since.UTC().Round(0),
 		Accuser: idOf(m.Accuser), Conflict: m.NameConflict, Zone: m.Zone, Unreachable: m.Unreachable, Flapping: m.Flapping, Degraded: m.Degraded, Held: m.Held, Self: m.Self,
-		Replaced: m.Standing == member.Replaced, Addresses: shapes(m.Addrs, (*netip.AddrPort).String),
+		Replaced: m.Standing == member.Replaced, Addresses: shapes.Each(m.Addrs, (*netip.AddrPort).String),
 	}
 }
 
@@ -215,7 +216,7 @@ func (h *hearsayMembers) explain(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return err
 	}
-	out := api.Explanation{Member: memberOf(&x.Member), Steps: shapes(x.Steps, stepOf), Dropped: x.Dropped}
+	out := api.Explanation{Member: memberOf(&x.Member), Steps: shapes.Each(x.Steps, stepOf), Dropped: x.Dropped}
 	if x.Reach != (hearsay.Reach{}) {
 		out.Reach = &api.Reach{Time: x.Reach.Time.UTC().Round(0), Path: x.Reach.Path, RTTSeconds: x.Reach.RTT.Seconds()}
 	}

@@ -12,6 +12,7 @@ import (
 	"github.com/hearsay-gossip/hearsay"
 	"github.com/hearsay-gossip/hearsay/client/api"
 	"github.com/hearsay-gossip/hearsay/internal/agent/acl"
+	"github.com/hearsay-gossip/hearsay/internal/agent/shapes"
 	"github.com/hearsay-gossip/hearsay/member"
 )
 
@@ -148,7 +149,7 @@ func answerHealth(w http.ResponseWriter, word string, problems []api.AgentProble
 	if i := slices.IndexFunc(problems, func(p api.AgentProblem) bool { return p.Code == api.ProblemAgentHung }); i >= 0 {
 		return refuse(http.StatusServiceUnavailable, api.ReasonClosed, string(problems[i].Code)+": "+problems[i].Cause)
 	}
-	causes := shapes(problems, func(p *api.AgentProblem) string { return p.Cause })
+	causes := shapes.Each(problems, func(p *api.AgentProblem) string { return p.Cause })
 	return ok(w, status{word, strings.Join(causes, "; "), problems})
 }
 

@@ -15,7 +15,9 @@ import (
 	"github.com/hearsay-gossip/hearsay/agent/catalog"
 	"github.com/hearsay-gossip/hearsay/client/api"
 	"github.com/hearsay-gossip/hearsay/internal/agent/acl"
+	"github.com/hearsay-gossip/hearsay/internal/agent/encoded"
 	"github.com/hearsay-gossip/hearsay/internal/agent/gzipped"
+	"github.com/hearsay-gossip/hearsay/internal/agent/shapes"
 	"github.com/hearsay-gossip/hearsay/member"
 )
 
@@ -100,8 +102,8 @@ type serviceEvent struct {
 func (h *hearsayServices) newsOf(a *ask, name string) (serviceEvent, error) {
 	e, err := h.shared(api.Prefix+"services/"+name+"/watch", catalog.TopicService(name), *a, gzipped.None, func(a *ask) (result, error) {
 		found, index, held := h.catalogue.instances(a, name)
-		news := api.ServiceNews{Kind: api.NewsService, Service: name, Index: index, Held: held, Instances: shapes(found, entryShape)}
-		return result{parts: whole(news), index: index, found: len(found) > 0}, nil
+		news := api.ServiceNews{Kind: api.NewsService, Service: name, Index: index, Held: held, Instances: shapes.Each(found, shapes.Entry)}
+		return result{parts: encoded.Whole(news), index: index, found: len(found) > 0}, nil
 	})
 	if err != nil {
 		return serviceEvent{}, err

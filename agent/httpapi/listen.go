@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/hearsay-gossip/hearsay/client/api"
+	"github.com/hearsay-gossip/hearsay/internal/agent/pace"
 	"github.com/hearsay-gossip/hearsay/internal/agent/tlsfiles"
 )
 
@@ -32,10 +33,6 @@ const (
 	// answer, and cannot wait for changes. So health checks succeed even if many clients watch an
 	// agent.
 	connsSpare = 64
-	// sendBuffer bounds what the system holds for a client that does not read. Without it Linux takes 4 MB, and
-	// accepts more only when a third of that is free. A client that reads 100 kB a second would then seem to read
-	// nothing for longer than [partTimeout].
-	sendBuffer = 128 << 10
 )
 
 // Bound returns a listener that closes connections beyond the limits as soon as they are accepted.
@@ -82,10 +79,7 @@ func (l *boundListener) Accept() (net.Conn, error) {
 			_ = conn.Close() // nothing was sent or read
 			continue
 		}
-		if tcp, ok := conn.(*net.TCPConn); ok && !boundUnsent(tcp) {
-			_ = tcp.SetWriteBuffer(sendBuffer) // without it slow readers are cut off sooner
-		}
-		return &boundConn{Conn: conn, of: l, place: place, release: sync.OnceFunc(func() { l.release(ip, place) })}, nil
+		return &boundConn{Conn: pace.NewConn(conn), of: l, place: place, release: sync.OnceFunc(func() { l.release(ip, place) })}, nil
 	}
 }
 
@@ -141,12 +135,11 @@ func (l *boundListener) release(ip netip.Addr, p place) {
 
 // boundConn is a connection that counts against the limits until it is closed.
 type boundConn struct {
-	net.Conn
-	of       *boundListener
-	place    place
-	release  func()
-	spoke    atomic.Bool // the client has sent something
-	gathered *[]byte     // takes what is written while it is set; see writeWhole
+	*pace.Conn
+	of      *boundListener
+	place   place
+	release func()
+	spoke   atomic.Bool // the client has sent something
 }
 
 // Read implements net.Conn.
@@ -184,10 +177,10 @@ func closeSpare(next http.Handler) http.Handler {
 // by countRequests.
 func http2Config() *http.HTTP2Config {
 	return &http.HTTP2Config{
-		MaxReadFrameSize: partMax, // the default would let each connection hold a megabyte
+		MaxReadFrameSize: pace.PartMax, // the default would let each connection hold a megabyte
 		// A client that reads nothing would block the answers to all its requests, and even the
 		// frames that end them.
-		WriteByteTimeout: partTimeout,
+		WriteByteTimeout: pace.PartTimeout,
 	}
 }
 
@@ -198,6 +191,14 @@ func (s *Server) ServeTLS(l net.Listener, cfg *tls.Config) error {
 
 // connKey is the key of the *boundConn in the context of a request.
 type connKey struct{}
+
+// pacedConn returns the connection of a request; nil if no listener of this package has accepted it.
+func pacedConn(r *http.Request) *pace.Conn {
+	if conn, is := r.Context().Value(connKey{}).(*boundConn); is {
+		return conn.Conn
+	}
+	return nil
+}
 
 // connContext returns the context for the requests of a connection.
 func connContext(ctx context.Context, c net.Conn) context.Context {

@@ -7,6 +7,8 @@ import (
 	"net"
 	"syscall"
 	"testing"
+
+	"github.com/hearsay-gossip/hearsay/internal/agent/pace"
 )
 
 // A large send buffer would hide how long a client has stopped reading.
@@ -26,7 +28,7 @@ func TestTheSystemHoldsLittleOfAnAnswer(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer conn.Close()
-	raw, err := conn.(*boundConn).Conn.(*net.TCPConn).SyscallConn()
+	raw, err := conn.(*boundConn).Conn.Conn.(*net.TCPConn).SyscallConn()
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -35,7 +37,7 @@ func TestTheSystemHoldsLittleOfAnAnswer(t *testing.T) {
 	err = raw.Control(func(fd uintptr) {
 		size, refused = syscall.GetsockoptInt(int(fd), syscall.SOL_SOCKET, syscall.SO_SNDBUF)
 	})
-	if err := errors.Join(err, refused); err != nil || size > 2*sendBuffer { // Linux doubles it
-		t.Errorf("%d bytes, want %d: %v", size, sendBuffer, err)
+	if err := errors.Join(err, refused); err != nil || size > 2*pace.SendBuffer { // Linux doubles it
+		t.Errorf("%d bytes, want %d: %v", size, pace.SendBuffer, err)
 	}
 }

@@ -10,6 +10,7 @@ import (
 
 	"github.com/hearsay-gossip/hearsay"
 	"github.com/hearsay-gossip/hearsay/client/api"
+	"github.com/hearsay-gossip/hearsay/internal/agent/filter"
 	"github.com/hearsay-gossip/hearsay/internal/glob"
 	"github.com/hearsay-gossip/hearsay/member"
 )
@@ -135,7 +136,7 @@ func filterOf(q url.Values) (f hearsay.Filter, err error) {
 		if name == "" {
 			continue
 		}
-		if !possible(name) {
+		if !filter.CanMatch(name) {
 			return f, refuse(http.StatusBadRequest, api.ReasonBadFilter, "node: want a name, in which * stands for any text, not a regular expression: "+quote(name))
 		}
 		f.Names = append(f.Names, name)

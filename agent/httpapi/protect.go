@@ -14,6 +14,7 @@ import (
 
 	"github.com/hearsay-gossip/hearsay/agent/ui"
 	"github.com/hearsay-gossip/hearsay/client/api"
+	"github.com/hearsay-gossip/hearsay/internal/agent/checkoutput"
 )
 
 // protect checks each request before it reaches an endpoint. The cheapest checks come first.
@@ -30,7 +31,7 @@ func (s *Server) protect(next http.Handler) http.Handler {
 			return err
 		}
 		if hasOutput(r) {
-			r.Body = mendOutputs(http.MaxBytesReader(innermost(w), r.Body, reportMax))
+			r.Body = checkoutput.Mend(http.MaxBytesReader(innermost(w), r.Body, checkoutput.BodyMax))
 		}
 		r.Body = http.MaxBytesReader(innermost(w), r.Body, s.bodyMax(r))
 		next.ServeHTTP(w, r)
@@ -290,4 +291,9 @@ func (s *Server) acceptsProof(r *http.Request) bool {
 	}
 	showsCatalog := e.from.published && isRead(r)
 	return e.from.diagnostic || showsCatalog
+}
+
+// hasOutput reports whether the body of a request has the status of a check together with its output.
+func hasOutput(r *http.Request) bool {
+	return strings.HasPrefix(r.URL.Path, "/v1/agent/check/update/") || r.URL.Path == "/v1/catalog/register"
 }

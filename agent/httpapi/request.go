@@ -20,6 +20,7 @@ import (
 
 	"github.com/hearsay-gossip/hearsay/agent/definition"
 	"github.com/hearsay-gossip/hearsay/client/api"
+	"github.com/hearsay-gossip/hearsay/internal/agent/pace"
 	"github.com/hearsay-gossip/hearsay/internal/plaintext"
 )
 
@@ -161,7 +162,7 @@ func bodyRefusal(err error, what string, tooLong api.Reason) error {
 	case errors.As(err, &limit):
 		return refuse(http.StatusRequestEntityTooLarge, tooLong, what+" is longer than "+strconv.FormatInt(limit.Limit, 10)+" bytes")
 	case errors.Is(err, os.ErrDeadlineExceeded):
-		return refuse(http.StatusRequestTimeout, api.ReasonTimeout, what+" stopped for "+partTimeout.String())
+		return refuse(http.StatusRequestTimeout, api.ReasonTimeout, what+" stopped for "+pace.PartTimeout.String())
 	}
 	return badRequest(what + " ended early")
 }

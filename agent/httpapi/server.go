@@ -22,13 +22,14 @@ import (
 	"github.com/hearsay-gossip/hearsay/internal/agent/audit"
 	"github.com/hearsay-gossip/hearsay/internal/agent/doctor"
 	"github.com/hearsay-gossip/hearsay/internal/agent/federation"
+	"github.com/hearsay-gossip/hearsay/internal/agent/pace"
 	"github.com/hearsay-gossip/hearsay/internal/agent/storedquery"
 	"github.com/hearsay-gossip/hearsay/internal/agent/tokens"
 	"github.com/hearsay-gossip/hearsay/member"
 )
 
 // Limits of a connection. A tool on the same host needs milliseconds. The bounds are for clients
-// that have stopped, or that mean harm. Those of bodies and answers are in pace.go.
+// that have stopped, or that mean harm. Those of bodies and answers are in package pace.
 const (
 	headerTimeout = 5 * time.Second
 	bodyTimeout   = 15 * time.Second // for a body that no handler reads
@@ -244,7 +245,7 @@ func New(cfg Config) *Server {
 func (s *Server) pipeline() http.Handler {
 	wrappers := []func(http.Handler) http.Handler{
 		s.count,          // first, so that it counts the refusals of all others
-		pace,             // before anything is read or written, since a refusal needs a deadline, too
+		pace.Handler,     // before anything is read or written, since a refusal needs a deadline, too
 		closeSpare,       // before any answer, so that each one ends a spare connection
 		s.countRequests,  // before anything that waits, so that waiting requests are bounded
 		s.mendURL,        // before the path and the query decide anything, such as which token counts

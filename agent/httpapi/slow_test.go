@@ -15,6 +15,7 @@ import (
 
 	"github.com/hearsay-gossip/hearsay"
 	"github.com/hearsay-gossip/hearsay/client/api"
+	"github.com/hearsay-gossip/hearsay/internal/agent/pace"
 )
 
 // pipes is a listener without sockets, for use in virtual time. Its connections are
@@ -77,8 +78,8 @@ func TestAReaderIsCutOffWhenItTakesNothingNotWhenItIsSlow(t *testing.T) {
 			}
 			time.Sleep(time.Second)
 		}
-		time.Sleep(partTimeout)
-		if n, err := io.Copy(io.Discard, reader); err != nil || n > partMax {
+		time.Sleep(pace.PartTimeout)
+		if n, err := io.Copy(io.Discard, reader); err != nil || n > pace.PartMax {
 			t.Errorf("after a pause, read %d bytes, then %v", n, err)
 		}
 	})

@@ -15,6 +15,8 @@ import (
 	"time"
 
 	"github.com/hearsay-gossip/hearsay/client/api"
+	"github.com/hearsay-gossip/hearsay/internal/agent/pace"
+	"github.com/hearsay-gossip/hearsay/internal/agent/turnstile"
 	"github.com/hearsay-gossip/hearsay/internal/sleep"
 )
 
@@ -22,7 +24,7 @@ import (
 // share them.
 type waiters struct {
 	refused *refusals
-	turn    *turnstile
+	turn    *turnstile.Turnstile
 	streams atomic.Int64 // open now
 }
 
@@ -129,11 +131,11 @@ func (ws *waiters) writeEvents(ctx context.Context, w http.ResponseWriter, event
 
 func (ws *waiters) writeEvent(w http.ResponseWriter, e any) error {
 	if e, is := e.(serviceEvent); is {
-		if len(e.text) > gatherMax {
-			ws.turn.pass()
+		if len(e.text) > pace.GatherMax {
+			ws.turn.Pass()
 		}
 		_, err := fmt.Fprintf(w, "event: %s\nid: %d\ndata: ", api.NewsService, e.index)
-		return cmp.Or(err, ws.turn.write(w, e.text), flush(w, "\n"))
+		return cmp.Or(err, ws.turn.Write(w, e.text), flush(w, "\n"))
 	}
 	data := e
 	if t, is := e.(titled); is {

@@ -1,4 +1,4 @@
-package httpapi
+package pace
 
 import (
 	"net"
@@ -6,7 +6,7 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// boundUnsent makes writes wait while [sendBuffer] bytes have not been sent, and reports whether it could. Bytes in
+// boundUnsent makes writes wait while [SendBuffer] bytes have not been sent, and reports whether it could. Bytes in
 // flight do not count, so the kernel still sizes the send buffer for the path.
 func boundUnsent(conn *net.TCPConn) bool {
 	raw, err := conn.SyscallConn()
@@ -15,7 +15,7 @@ func boundUnsent(conn *net.TCPConn) bool {
 	}
 	var refused error
 	err = raw.Control(func(fd uintptr) {
-		refused = unix.SetsockoptInt(int(fd), unix.IPPROTO_TCP, unix.TCP_NOTSENT_LOWAT, sendBuffer)
+		refused = unix.SetsockoptInt(int(fd), unix.IPPROTO_TCP, unix.TCP_NOTSENT_LOWAT, SendBuffer)
 	})
 	return err == nil && refused == nil
 }

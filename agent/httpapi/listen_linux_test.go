@@ -8,6 +8,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"github.com/hearsay-gossip/hearsay/internal/agent/pace"
 )
 
 // A large send buffer would hide how long a client has stopped reading.
@@ -22,28 +24,28 @@ func TestTheSystemHoldsLittleOfAnAnswer(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer reader.Close()
-	check(t, reader.(*net.TCPConn).SetReadBuffer(sendBuffer/4))
+	check(t, reader.(*net.TCPConn).SetReadBuffer(pace.SendBuffer/4))
 	conn, err := Bound(l).Accept()
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer conn.Close()
-	raw, err := conn.(*boundConn).Conn.(*net.TCPConn).SyscallConn()
+	raw, err := conn.(*boundConn).Conn.Conn.(*net.TCPConn).SyscallConn()
 	if err != nil {
 		t.Fatal(err)
 	}
 	check(t, raw.Control(func(fd uintptr) {
 		size, err := syscall.GetsockoptInt(int(fd), syscall.SOL_SOCKET, syscall.SO_SNDBUF)
-		if size == 2*sendBuffer { // Linux doubles what it is given
+		if size == 2*pace.SendBuffer { // Linux doubles what it is given
 			t.Error("the send buffer is fixed, which makes long links slow")
 		}
 		held := 0
-		for part := make([]byte, partMax); err == nil; {
+		for part := make([]byte, pace.PartMax); err == nil; {
 			var n int
 			n, err = syscall.Write(int(fd), part)
 			held += max(n, 0)
 		}
-		if !errors.Is(err, syscall.EAGAIN) || held > 3*sendBuffer {
+		if !errors.Is(err, syscall.EAGAIN) || held > 3*pace.SendBuffer {
 			t.Errorf("both ends hold %d bytes: %v", held, err)
 		}
 	}))
@@ -53,7 +55,7 @@ func TestTheSystemDropsAnAnswerThatHasTimedOut(t *testing.T) {
 	l, err := new(net.ListenConfig).Listen(t.Context(), "tcp", "127.0.0.1:0")
 	check(t, err)
 	defer l.Close()
-	for size, want := range map[int]error{partMax: syscall.ECONNRESET, alertMax: nil} {
+	for size, want := range map[int]error{pace.PartMax: syscall.ECONNRESET, pace.AlertMax: nil} {
 		reader, err := new(net.Dialer).DialContext(t.Context(), "tcp", l.Addr().String())
 		check(t, err)
 		conn, err := Bound(l).Accept()

@@ -1,4 +1,4 @@
-package httpapi
+package filter
 
 import (
 	"strings"
@@ -22,7 +22,7 @@ func TestExpressionsBecomePatterns(t *testing.T) {
 		"^db-?1$":          "db-1 db1",
 		`^db\.example$`:    "db.example",
 	} {
-		patterns, ok := patternsOf(expression)
+		patterns, ok := Patterns(expression)
 		if got := strings.Join(patterns, " "); !ok || got != want {
 			t.Errorf("%s: %s, %v, want %s", expression, got, ok, want)
 		}
@@ -33,7 +33,7 @@ func TestExpressionsWithoutPatterns(t *testing.T) {
 	for _, expression := range []string{
 		"(", "web.", "web+", "[a-z]", "(?i)web", "web^", "$web", "^$", `web\*`, "web 1", "a{3,}", `\d\d`, "[^a]", `\bweb`,
 	} {
-		if patterns, ok := patternsOf(expression); ok {
+		if patterns, ok := Patterns(expression); ok {
 			t.Errorf("%s became %q", expression, patterns)
 		}
 	}

@@ -1,10 +1,10 @@
-package httpapi
+// Package filter evaluates the expressions by which clients of Consul's HTTP interface select things: those
+// of ?filter= (filter.go), and regular expressions for names (regexp.go).
+package filter
 
 import (
 	"errors"
 	"fmt"
-	"net/http"
-	"net/url"
 	"reflect"
 	"regexp"
 	"slices"
@@ -12,37 +12,36 @@ import (
 	"strings"
 
 	"github.com/hashicorp/go-bexpr/grammar"
-
-	"github.com/hearsay-gossip/hearsay/client/api"
 )
 
-// filter is an expression of ?filter=. Package grammar parses it. This file evaluates it, since the
+// Filter is an expression of ?filter=. Package grammar parses it. This file evaluates it, since the
 // library's evaluator differs from Consul for missing keys and for lists of objects.
-type filter struct{ of grammar.Expression }
+type Filter struct{ of grammar.Expression }
 
 const (
-	// filterMax limits the length of an expression in bytes, and stepsMax the steps of the parser.
-	filterMax = 4096
+	// LengthMax limits the length of an expression in bytes, and stepsMax the steps of the parser.
+	LengthMax = 4096
 	stepsMax  = 2_000_000
+	// quoteMax is how much of a malformed expression its error repeats.
+	quoteMax = 256
 )
 
-// filterIn reads ?filter=. It returns nil if that is empty.
-func filterIn(q url.Values) (*filter, error) {
-	if q.Get("filter") == "" {
-		return nil, nil
-	}
-	return filterOfText(q.Get("filter"))
-}
+// Error says why a filter is refused.
+type Error string
 
-func filterOfText(text string) (*filter, error) {
-	if len(text) > filterMax {
-		return nil, refuse(http.StatusBadRequest, api.ReasonBadFilter, "filter is longer than "+strconv.Itoa(filterMax)+" bytes")
+// Error implements error.
+func (e Error) Error() string { return string(e) }
+
+// Parse parses an expression. All errors of filters are of type [Error].
+func Parse(text string) (*Filter, error) {
+	if len(text) > LengthMax {
+		return nil, Error("filter is longer than " + strconv.Itoa(LengthMax) + " bytes")
 	}
 	e, err := grammar.Parse("", []byte(withoutPointers(text)), grammar.MaxExpressions(stepsMax))
 	if err != nil {
-		return nil, refuse(http.StatusBadRequest, api.ReasonBadFilter, "filter "+quote(text)+" is malformed: "+err.Error())
+		return nil, Error("filter " + strconv.QuoteToASCII(text[:min(len(text), quoteMax)]) + " is malformed: " + err.Error())
 	}
-	return &filter{e.(grammar.Expression)}, nil
+	return &Filter{e.(grammar.Expression)}, nil
 }
 
 // quoted matches a quoted text in an expression.
@@ -59,20 +58,20 @@ func withoutPointers(text string) string {
 	})
 }
 
-// filtered returns the items that an expression matches. It refuses an expression with unknown
+// Apply returns the items that an expression matches. It refuses an expression with unknown
 // fields, even if there are no items.
-func filtered[T any](f *filter, items []T) ([]T, error) {
-	return filteredAs(f, items, func(item *T) T { return *item })
+func Apply[T any](f *Filter, items []T) ([]T, error) {
+	return ApplyAs(f, items, func(item *T) T { return *item })
 }
 
-// filteredAs returns the items whose shapes a filter matches.
-func filteredAs[T, S any](f *filter, items []T, shape func(*T) S) ([]T, error) {
+// ApplyAs returns the items whose shapes a filter matches. A nil filter matches all.
+func ApplyAs[T, S any](f *Filter, items []T, shape func(*T) S) ([]T, error) {
 	if f == nil {
 		return items, nil
 	}
 	matches, err := new(tester).testOf(f.of, reflect.TypeFor[S]())
 	if err != nil {
-		return nil, refuse(http.StatusBadRequest, api.ReasonBadFilter, "filter: "+err.Error())
+		return nil, Error("filter: " + err.Error())
 	}
 	kept, shaped := []T{}, new(S)
 	for i := range items {
@@ -81,15 +80,6 @@ func filteredAs[T, S any](f *filter, items []T, shape func(*T) S) ([]T, error) {
 		}
 	}
 	return kept, nil
-}
-
-// matching returns the items that ?filter= matches.
-func matching[T any](q url.Values, items []T) ([]T, error) {
-	f, err := filterIn(q)
-	if err != nil {
-		return nil, err
-	}
-	return filtered(f, items)
 }
 
 // test reports whether a value of a certain type matches an expression.
@@ -110,7 +100,7 @@ func (t test) onAny() test {
 }
 
 // tester makes the tests of one filter.
-type tester struct{ regexps regexps }
+type tester struct{ regexps Regexps }
 
 func (c *tester) testOf(e grammar.Expression, t reflect.Type) (test, error) {
 	switch e := e.(type) {
@@ -212,7 +202,7 @@ func (c *tester) lastTest(t reflect.Type, e *grammar.MatchExpression) (is test, 
 	case grammar.MatchMatches, grammar.MatchNotMatches:
 		if t.Kind() == reflect.String {
 			var expression *regexp.Regexp
-			expression, err = c.regexps.compile(e.Value.Raw)
+			expression, err = c.regexps.Compile(e.Value.Raw)
 			is = func(v reflect.Value) bool { return expression.MatchString(v.String()) }
 		}
 	}

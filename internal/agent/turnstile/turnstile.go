@@ -1,14 +1,17 @@
-package httpapi
+// Package turnstile shares the processors between large HTTP responses and the rest of the agent.
+package turnstile
 
 import (
-	"net/http"
-	"runtime"
+	"io"
 	"slices"
 	"sync/atomic"
 	"time"
 )
 
-// turnstile keeps the requests with much to encode or send from crowding out the rest of the agent. Go's scheduler
+// PartBytes is about how much a request encodes or sends in one turn.
+const PartBytes = 64 << 10
+
+// Turnstile keeps the requests with much to encode or send from crowding out the rest of the agent. Go's scheduler
 // is fair among goroutines, so a probe, a check or a DNS query would wait behind a thousand of them. They pass the
 // turnstile before each part, one at a time and in order, and each lets all that is runnable go first. The others
 // sleep meanwhile. Nobody holds it during a write, so a slow client delays no other.
@@ -18,7 +21,7 @@ import (
 //
 // If other clients keep the processors busy, one turn takes as long as all of them need. The turnstile then makes up
 // for the turns that it has missed, and lets as many requests pass at once.
-type turnstile struct {
+type Turnstile struct {
 	yield   func()        // lets other goroutines go first
 	held    chan struct{} // has an element while a request passes
 	missed  chan struct{} // has an element for each request that may pass without a turn
@@ -42,12 +45,13 @@ const (
 	missedMax = 64
 )
 
-func newTurnstile() *turnstile {
-	return &turnstile{yield: runtime.Gosched, held: make(chan struct{}, 1), missed: make(chan struct{}, missedMax)}
+// New returns a turnstile. yield lets other goroutines go first, as [runtime.Gosched] does.
+func New(yield func()) *Turnstile {
+	return &Turnstile{yield: yield, held: make(chan struct{}, 1), missed: make(chan struct{}, missedMax)}
 }
 
-// pass takes a turn. A nil turnstile lets everyone pass at once.
-func (t *turnstile) pass() {
+// Pass takes a turn. A nil turnstile lets everyone pass at once.
+func (t *Turnstile) Pass() {
 	if t == nil {
 		return
 	}
@@ -82,12 +86,12 @@ func (t *turnstile) pass() {
 	<-t.held
 }
 
-// write writes a text, and takes turns in between if that is much longer than a usual part.
-func (t *turnstile) write(w http.ResponseWriter, text []byte) error {
+// Write writes a text, and takes turns in between if that is much longer than a usual part.
+func (t *Turnstile) Write(w io.Writer, text []byte) error {
 	more := false
-	for piece := range slices.Chunk(text, 2*partBytes) {
+	for piece := range slices.Chunk(text, 2*PartBytes) {
 		if more {
-			t.pass()
+			t.Pass()
 		}
 		if _, err := w.Write(piece); err != nil {
 			return err

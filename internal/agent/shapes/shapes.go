@@ -1,4 +1,5 @@
-package httpapi
+// Package shapes converts the types of the catalog to those of Consul's HTTP interface.
+package shapes
 
 import (
 	"net/netip"
@@ -10,25 +11,24 @@ import (
 	"github.com/hearsay-gossip/hearsay/internal/agent/services"
 )
 
-// The functions of this file convert the types of the catalogue to those of Consul's interface.
-
-// listed and mapped return an empty list or map for nil, since clients distinguish these from null.
-func listed[T any](items []T) []T {
+// List returns an empty list for nil, since clients distinguish that from null.
+func List[T any](items []T) []T {
 	if items == nil {
 		return []T{}
 	}
 	return items
 }
 
-func mapped[V any](m map[string]V) map[string]V {
+// Map is [List] for a map.
+func Map[V any](m map[string]V) map[string]V {
 	if m == nil {
 		return map[string]V{}
 	}
 	return m
 }
 
-// shapes converts each item of a list. The result is never nil.
-func shapes[T, U any](items []T, shape func(*T) U) []U {
+// Each converts each item of a list. The result is never nil.
+func Each[T, U any](items []T, shape func(*T) U) []U {
 	out := make([]U, len(items))
 	for i := range items {
 		out[i] = shape(&items[i])
@@ -36,17 +36,19 @@ func shapes[T, U any](items []T, shape func(*T) U) []U {
 	return out
 }
 
-func nodeShape(n *catalog.Node) api.Node {
+// Node converts a node.
+func Node(n *catalog.Node) api.Node {
 	return api.Node{
 		ID: n.ID, Node: services.ListedName(n), Address: n.Address, Datacenter: n.Datacenter,
-		TaggedAddresses: mapped(n.Tagged), Meta: mapped(n.Meta), CreateIndex: n.Created, ModifyIndex: n.Changed,
+		TaggedAddresses: Map(n.Tagged), Meta: Map(n.Meta), CreateIndex: n.Created, ModifyIndex: n.Changed,
 	}
 }
 
-func serviceShape(s *catalog.Service) api.AgentService {
+// Service converts a service, without its node and its checks.
+func Service(s *catalog.Service) api.AgentService {
 	return api.AgentService{
-		ID: s.ID, Service: s.Name, Tags: listed(s.Tags), Meta: mapped(s.Meta), Port: s.Port, Address: s.Address, SocketPath: s.SocketPath,
-		Ports: shapes(s.Ports, portShape), TaggedAddresses: taggedShape(s), Weights: api.Weights(s.Weights),
+		ID: s.ID, Service: s.Name, Tags: List(s.Tags), Meta: Map(s.Meta), Port: s.Port, Address: s.Address, SocketPath: s.SocketPath,
+		Ports: Each(s.Ports, portShape), TaggedAddresses: taggedShape(s), Weights: api.Weights(s.Weights),
 		EnableTagOverride: s.EnableTagOverride, CreateIndex: s.Created, ModifyIndex: s.Changed,
 	}
 }
@@ -69,53 +71,59 @@ func taggedShape(s *catalog.Service) map[string]api.ServiceAddress {
 	return out
 }
 
-func checkShape(c *catalog.Check) api.HealthCheck {
+// Check converts a check as the catalog lists it.
+func Check(c *catalog.Check) api.HealthCheck {
 	var d api.CheckDefinition
 	if of := c.Declared; of != nil { // all of it, since tools compare it with what they have written
-		d = definitionShape(of)
+		d = Definition(of)
 		if d.HTTP, d.Body = of.HTTP, of.Body; len(of.Header) > 0 {
 			d.Header = &of.Header
 		}
 	}
 	return api.HealthCheck{
 		Definition: d, Node: services.ListedNode(c), CheckID: c.ID, Name: c.Name, Status: string(c.Status), Notes: c.Notes, Output: c.Output,
-		ServiceID: c.ServiceID, ServiceName: c.ServiceName, ServiceTags: listed(c.ServiceTags), Type: c.Type,
+		ServiceID: c.ServiceID, ServiceName: c.ServiceName, ServiceTags: List(c.ServiceTags), Type: c.Type,
 		CreateIndex: c.Created, ModifyIndex: c.Changed,
 	}
 }
 
-func checkShapes(checks []*catalog.Check) []api.HealthCheck {
+// Checks converts a list of checks. The result is never nil.
+func Checks(checks []*catalog.Check) []api.HealthCheck {
 	out := make([]api.HealthCheck, len(checks))
 	for i, c := range checks {
-		out[i] = checkShape(c)
+		out[i] = Check(c)
 	}
 	return out
 }
 
-func entryShape(i *catalog.Instance) api.ServiceEntry {
-	return api.ServiceEntry{Node: nodeShape(i.Node), Service: serviceShape(i.Service), Checks: checkShapes(i.Checks)}
+// Entry converts an instance for /v1/health/service.
+func Entry(i *catalog.Instance) api.ServiceEntry {
+	return api.ServiceEntry{Node: Node(i.Node), Service: Service(i.Service), Checks: Checks(i.Checks)}
 }
 
-func instanceShape(i *catalog.Instance) api.CatalogService {
+// Instance converts an instance for /v1/catalog/service.
+func Instance(i *catalog.Instance) api.CatalogService {
 	n, s := i.Node, i.Service
 	return api.CatalogService{
-		ID: n.ID, Node: services.ListedName(n), Address: n.Address, Datacenter: n.Datacenter, TaggedAddresses: mapped(n.Tagged), NodeMeta: mapped(n.Meta),
+		ID: n.ID, Node: services.ListedName(n), Address: n.Address, Datacenter: n.Datacenter, TaggedAddresses: Map(n.Tagged), NodeMeta: Map(n.Meta),
 		ServiceID: s.ID, ServiceName: s.Name, ServiceAddress: s.Address, ServiceTaggedAddresses: taggedShape(s),
-		ServiceTags: listed(s.Tags), ServiceMeta: mapped(s.Meta), ServicePort: s.Port, ServiceSocketPath: s.SocketPath,
-		ServicePorts: shapes(s.Ports, portShape), ServiceWeights: api.Weights(s.Weights), ServiceEnableTagOverride: s.EnableTagOverride,
-		Checks: checkShapes(i.Checks), CreateIndex: s.Created, ModifyIndex: s.Changed,
+		ServiceTags: List(s.Tags), ServiceMeta: Map(s.Meta), ServicePort: s.Port, ServiceSocketPath: s.SocketPath,
+		ServicePorts: Each(s.Ports, portShape), ServiceWeights: api.Weights(s.Weights), ServiceEnableTagOverride: s.EnableTagOverride,
+		Checks: Checks(i.Checks), CreateIndex: s.Created, ModifyIndex: s.Changed,
 	}
 }
 
-func ownCheckShape(c *catalog.OwnCheck) api.AgentCheck {
-	d := definitionShape(&c.Definition)
+// OwnCheck converts a check of this agent for /v1/agent/checks.
+func OwnCheck(c *catalog.OwnCheck) api.AgentCheck {
+	d := Definition(&c.Definition)
 	return api.AgentCheck{
 		Node: c.Node, CheckID: c.ID, Name: c.Name, Status: string(c.Status), Notes: c.Notes, Output: c.Output,
 		ServiceID: c.ServiceID, ServiceName: c.ServiceName, ServiceTags: c.ServiceTags, Type: c.Type, Interval: d.Interval, Timeout: d.Timeout, Definition: d,
 	}
 }
 
-func definitionShape(d *catalog.Definition) api.CheckDefinition {
+// Definition converts the definition of a check, without its headers, its body and the password in its URL.
+func Definition(d *catalog.Definition) api.CheckDefinition {
 	return api.CheckDefinition{
 		HTTP: withoutPassword(d.HTTP), Method: d.Method, TCP: d.TCP, UDP: d.UDP, GRPC: d.GRPC,
 		TLSServerName: d.TLSServerName, TLSSkipVerify: d.TLSSkipVerify, TCPUseTLS: d.TCPUseTLS, GRPCUseTLS: d.GRPCUseTLS,

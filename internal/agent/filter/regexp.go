@@ -1,4 +1,4 @@
-package httpapi
+package filter
 
 import (
 	"fmt"
@@ -21,12 +21,12 @@ const (
 	end   = "\x03"
 )
 
-// patternsMax is how many patterns a filter takes.
-const patternsMax = 16
+// PatternsMax is how many patterns a filter takes.
+const PatternsMax = 16
 
-// patternsOf returns the patterns of an expression, none if it matches all names. It returns false if
+// Patterns returns the patterns of an expression, none if it matches all names. It returns false if
 // there are no such patterns.
-func patternsOf(expression string) ([]string, bool) {
+func Patterns(expression string) ([]string, bool) {
 	parsed, err := syntax.Parse(expression, syntax.Perl)
 	if err != nil {
 		return nil, false
@@ -47,7 +47,7 @@ func patternsOf(expression string) ([]string, bool) {
 		for strings.Contains(pattern, "**") {
 			pattern = strings.ReplaceAll(pattern, "**", "*")
 		}
-		if !possible(pattern) {
+		if !CanMatch(pattern) {
 			return nil, false
 		}
 		patterns = append(patterns, pattern)
@@ -58,8 +58,8 @@ func patternsOf(expression string) ([]string, bool) {
 	return patterns, true
 }
 
-// possible reports whether any valid node name can match the pattern.
-func possible(pattern string) bool {
+// CanMatch reports whether any valid node name can match the pattern.
+func CanMatch(pattern string) bool {
 	literal := strings.ReplaceAll(pattern, "*", "")
 	return literal == "" && pattern != "" || member.Name(literal).Validate() == nil
 }
@@ -82,13 +82,13 @@ func alternatives(e *syntax.Regexp) (texts []string, ok bool) {
 		return []string{"*"}, e.Sub[0].Op == syntax.OpAnyCharNotNL || e.Sub[0].Op == syntax.OpAnyChar
 	case syntax.OpQuest:
 		texts, ok = alternatives(e.Sub[0])
-		return append(texts, ""), ok && len(texts) < patternsMax
+		return append(texts, ""), ok && len(texts) < PatternsMax
 	case syntax.OpCapture:
 		return alternatives(e.Sub[0])
 	case syntax.OpAlternate:
 		for _, sub := range e.Sub {
 			more, ok := alternatives(sub)
-			if texts = append(texts, more...); !ok || len(texts) > patternsMax {
+			if texts = append(texts, more...); !ok || len(texts) > PatternsMax {
 				return nil, false
 			}
 		}
@@ -97,7 +97,7 @@ func alternatives(e *syntax.Regexp) (texts []string, ok bool) {
 		texts = []string{""}
 		for _, sub := range e.Sub {
 			more, ok := alternatives(sub)
-			if !ok || len(texts)*len(more) > patternsMax {
+			if !ok || len(texts)*len(more) > PatternsMax {
 				return nil, false
 			}
 			texts = products(texts, more)
@@ -111,7 +111,7 @@ func alternatives(e *syntax.Regexp) (texts []string, ok bool) {
 func members(class []rune) (texts []string, ok bool) {
 	for i := 0; i < len(class); i += 2 {
 		for r := class[i]; r <= class[i+1]; r++ {
-			if len(texts) == patternsMax {
+			if len(texts) == PatternsMax {
 				return nil, false
 			}
 			texts = append(texts, string(r))
@@ -135,10 +135,11 @@ func products(heads, tails []string) []string {
 // expression can have a long program: (a?){1000} takes 4,000. One at the limit takes some 3 MB.
 const regexpMax = 10_000
 
-// regexps compiles the regular expressions of one request.
-type regexps struct{ size int }
+// Regexps compiles the regular expressions of one request.
+type Regexps struct{ size int }
 
-func (all *regexps) compile(text string) (*regexp.Regexp, error) {
+// Compile compiles an expression, unless it is too large together with the earlier ones.
+func (all *Regexps) Compile(text string) (*regexp.Regexp, error) {
 	parsed, err := syntax.Parse(text, syntax.Perl)
 	if err != nil {
 		return nil, err

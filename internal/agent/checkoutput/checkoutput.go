@@ -1,10 +1,10 @@
-package httpapi
+// Package checkoutput makes the output of a check fit for decoding, in the body of a request that reports it.
+package checkoutput
 
 import (
 	"bufio"
 	"fmt"
 	"io"
-	"net/http"
 	"strings"
 	"unicode"
 
@@ -14,14 +14,9 @@ import (
 const (
 	// outputKept is how many bytes of JSON are kept of an output. An escape has six for each byte of the text.
 	outputKept = 6 * (services.OutputMax + 1)
-	// reportMax bounds a body whose outputs are shortened. It is read, and not stored.
-	reportMax = 64 << 20
+	// BodyMax bounds a body whose outputs are shortened. It is read, and not stored.
+	BodyMax = 64 << 20
 )
-
-// hasOutput reports whether the body of a request has the status of a check together with its output.
-func hasOutput(r *http.Request) bool {
-	return strings.HasPrefix(r.URL.Path, "/v1/agent/check/update/") || r.URL.Path == "/v1/catalog/register"
-}
 
 // outputMender reads JSON, and shortens and mends each string whose key is "Output". That is what some program
 // has printed, and no reason to refuse the status beside it. All other bytes pass as they are.
@@ -35,7 +30,8 @@ type outputMender struct {
 	afterColon        bool   // a colon has followed that string
 }
 
-func mendOutputs(body io.ReadCloser) io.ReadCloser {
+// Mend returns a body of JSON in which each output is short and valid.
+func Mend(body io.ReadCloser) io.ReadCloser {
 	return &outputMender{Closer: body, from: bufio.NewReaderSize(body, 512)}
 }
 

@@ -1,4 +1,4 @@
-package httpapi
+package checkoutput
 
 import (
 	"encoding/json"
@@ -11,7 +11,7 @@ import (
 
 func mended(t *testing.T, body string) []byte {
 	t.Helper()
-	text, err := io.ReadAll(iotest.OneByteReader(mendOutputs(io.NopCloser(strings.NewReader(body)))))
+	text, err := io.ReadAll(iotest.OneByteReader(Mend(io.NopCloser(strings.NewReader(body)))))
 	if err != nil {
 		t.Fatal(err)
 	}

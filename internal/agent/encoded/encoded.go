@@ -1,0 +1,157 @@
+// Package encoded turns the body of an HTTP response into bytes part by part, so that a long one is never
+// in memory as a whole.
+package encoded
+
+import (
+	"bytes"
+	"encoding/json"
+	"net/http"
+	"strconv"
+
+	"github.com/hearsay-gossip/hearsay/internal/agent/gzipped"
+	"github.com/hearsay-gossip/hearsay/internal/agent/pace"
+	"github.com/hearsay-gossip/hearsay/internal/agent/turnstile"
+)
+
+// PartBytes is about the size of the parts in which a long list is converted, encoded and kept. All checks of a large
+// cluster take 100 MB in either form. After one allocation of that size, every goroutine that allocates must help the
+// garbage collector; and the copy of such a buffer cannot be interrupted.
+const PartBytes = turnstile.PartBytes
+
+// Parts make a body: one value, or lists that are joined. A part may be called again at any time, and must
+// then return the same.
+type Parts []func() any
+
+// Whole returns the parts of a body that is not divided.
+func Whole(body any) Parts { return Parts{func() any { return body }} }
+
+// Raw is a body that is not JSON.
+type Raw string
+
+// JSON returns a body as a line of JSON, or as several if pretty is set.
+func JSON(body any, pretty bool) (text []byte, err error) {
+	if pretty {
+		text, err = json.MarshalIndent(body, "", "    ")
+	} else {
+		text, err = json.Marshal(body)
+	}
+	return append(text, '\n'), err
+}
+
+// Options say how a body is encoded.
+type Options struct {
+	Pretty      bool
+	Gzip        gzipped.Level
+	Bytes       int                  // about how long the body is; 0 if the parts are of similar size
+	StreamAbove int                  // the size before compression above which it is streamed; 0: never
+	Turn        *turnstile.Turnstile // is passed between two parts; may be nil
+}
+
+// Body is a body as it goes to readers. Calls of Part must not overlap; the other methods only read.
+type Body struct {
+	opts  Options
+	parts Parts
+	gzip  gzipped.Stream
+	size  int // -1 if it is streamed
+	plain int
+}
+
+// New takes over the parts of a body, and returns their texts. Of a body that is streamed it encodes only the
+// beginning: the other texts are nil, and come from [Body.Part].
+func New(parts Parts, opts Options) (_ *Body, texts [][]byte, _ error) {
+	b := &Body{opts: opts, parts: parts, gzip: gzipped.Stream{Level: opts.Gzip}}
+	texts = make([][]byte, len(parts))
+	for i := range texts {
+		if i > 0 {
+			if total := b.estimate(i); opts.StreamAbove > 0 && total > opts.StreamAbove {
+				b.size, b.plain = -1, total
+				break
+			}
+			opts.Turn.Pass()
+		}
+		text, err := b.plainPart(i)
+		if err != nil {
+			return nil, nil, err
+		}
+		if len(b.parts) == 1 && !ShouldCompress(text) {
+			b.gzip.Level = gzipped.None
+		}
+		texts[i] = b.compressPart(i, text)
+		b.plain += len(text)
+		b.size += len(texts[i])
+	}
+	texts = b.joinIfShort(texts)
+	b.parts[0] = nil // so a short answer does not keep its snapshot alive
+	return b, texts, nil
+}
+
+// estimate returns about how long the body is before compression, once some parts are encoded.
+func (b *Body) estimate(parts int) int {
+	if b.opts.Bytes > 0 {
+		return max(b.opts.Bytes, b.plain)
+	}
+	return b.plain / parts * len(b.parts)
+}
+
+// joinIfShort makes one part of an answer that compression has made too short for turns.
+func (b *Body) joinIfShort(texts [][]byte) [][]byte {
+	if b.plain > pace.GatherMax && !b.IsStreamed() && b.size <= pace.GatherMax {
+		texts, b.parts = [][]byte{bytes.Join(texts, nil)}, Whole(nil)
+		b.gzip = gzipped.Stream{Level: b.gzip.Level} // no part is made again
+	}
+	return texts
+}
+
+// Size returns how many bytes are sent; -1 if the body is streamed.
+func (b *Body) Size() int { return b.size }
+
+// PlainSize returns the size before compression. It is an estimate if the body is streamed.
+func (b *Body) PlainSize() int { return b.plain }
+
+// IsStreamed reports whether parts are encoded only when a reader comes to them.
+func (b *Body) IsStreamed() bool { return b.size < 0 }
+
+// Part returns a part as it is sent. Only [New] returns the first.
+func (b *Body) Part(i int) ([]byte, error) {
+	text, err := b.plainPart(i)
+	if err != nil {
+		return nil, err
+	}
+	return b.compressPart(i, text), nil
+}
+
+func (b *Body) compressPart(i int, text []byte) []byte {
+	if b.gzip.Level == gzipped.None {
+		return text
+	}
+	last := i == len(b.parts)-1
+	if mayHaveCredentials(text) { // the headers may have been sent, so it is too late to do without gzip
+		return b.gzip.SecretPart(i, text, last)
+	}
+	return b.gzip.Part(i, text, last)
+}
+
+func (b *Body) plainPart(i int) ([]byte, error) {
+	body := b.parts[i]()
+	if raw, is := body.(Raw); is {
+		return []byte(raw), nil
+	}
+	text, err := JSON(body, b.opts.Pretty)
+	if i > 0 {
+		text[0] = ','
+	}
+	if i < len(b.parts)-1 {
+		text = bytes.TrimSpace(bytes.TrimSuffix(text, []byte("]\n")))
+	}
+	return text, err
+}
+
+// Describe sets the headers that say how the body is encoded.
+func (b *Body) Describe(h http.Header) {
+	if b.gzip.Level != gzipped.None {
+		MarkCompressed(h)
+	}
+	if !b.IsStreamed() {
+		h["Content-Length"] = []string{strconv.Itoa(b.size)}
+	}
+}
