@@ -1,9 +1,13 @@
 # Prints what the failed tests said, from the output of go test with or without -v. If it finds no
 # failure, it prints the end of the output.
-BEGIN { linesMax = 25; testsMax = 12; endMax = 40 }
+BEGIN { linesMax = 25; firstMax = 3; testsMax = 12; endMax = 40 }
 
-# add keeps a line of the present test: the last ones, since a failure ends what a test says.
-function add(line) { said[test, count[test]++ % linesMax] = substr(line, 1, 400) }
+# add keeps a line of the present test: the last ones, since a failure usually ends what a test says,
+# and the first ones, since logs may follow it.
+function add(line) {
+	if (count[test] < firstMax) first[test, count[test] + 0] = substr(line, 1, 400)
+	said[test, count[test]++ % linesMax] = substr(line, 1, 400)
+}
 
 function fail(name, title) {
 	test = name
@@ -31,6 +35,7 @@ END {
 	for (i = 0; i < failures && i < testsMax; i++) {
 		name = order[i]
 		print titles[name]
+		for (n = 0; n < firstMax && n < count[name] - linesMax; n++) print first[name, n]
 		for (n = count[name] > linesMax ? count[name] - linesMax : 0; n < count[name]; n++) print said[name, n % linesMax]
 	}
 	if (failures > testsMax) print "and " failures - testsMax " more, above"
