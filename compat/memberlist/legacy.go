@@ -55,9 +55,16 @@ func (m *Memberlist) ownClaim(self *Node) legacyMember {
 	return claim
 }
 
+// firstIncarnation grows with the clock, so that rumors about an earlier process of this name do not apply to a new one.
+// memberlist begins at 1 and refutes them. Here that would come too late, since hearsay's protocol lists the process
+// meanwhile. Refutation remains for a clock that went back, and for the wraparound every eight months.
+func firstIncarnation(now time.Time) uint32 { return 1 + uint32(now.UnixMilli()/10)%(1<<31) }
+
 // startLegacy makes the state machine.
-func (m *Memberlist) startLegacy() {
-	m.old = legacyNew(time.Now(), m.ownClaim(m.self), m.settings, rand.New(rand.NewPCG(rand.Uint64(), rand.Uint64())))
+func (m *Memberlist) startLegacy(incarnation uint32) {
+	self := m.ownClaim(m.self)
+	self.Incarnation = incarnation
+	m.old = legacyNew(time.Now(), self, m.settings, rand.New(rand.NewPCG(rand.Uint64(), rand.Uint64())))
 	m.old.Released = func(now time.Time, claim *legacyMember) bool { return m.roster.releases(nodeOf(claim), now) }
 }
 
@@ -179,6 +186,7 @@ func (m *Memberlist) onClaim(c *legacyMember, now time.Time) {
 	switch c.State {
 	case legacyAlive:
 		m.add(metricAlive, 1)
+		m.onLegacyReturn(c, now)
 		m.roster.put(byLegacy, report{nodeOf(c), original}, now)
 		m.copyToLegacy(c.Name) // the record may have come first
 	case legacySuspect:

@@ -87,10 +87,10 @@ type legacyEvent struct {
 	Payload       []byte
 }
 
-// legacyNew returns a machine that is alone. It reads Name, Addr, Meta and Versions of self.
+// legacyNew returns a machine that is alone. It reads Name, Addr, Meta, Versions and Incarnation of self.
 func legacyNew(now time.Time, self legacyMember, settings legacySettings, random *rand.Rand) *legacyMachine {
 	m := &legacyMachine{Settings: settings, random: random, self: self.Name, members: make(map[string]*legacyMember), seq: random.Uint32()}
-	self.Incarnation, self.State, self.Since = 1, legacyAlive, now
+	self.Incarnation, self.State, self.Since = max(self.Incarnation, 1), legacyAlive, now
 	m.store(&self, "")
 	m.nextProbe = now.Add(time.Duration(random.Int64N(max(int64(settings.ProbeInterval), 1))))
 	return m

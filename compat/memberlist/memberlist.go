@@ -134,8 +134,9 @@ func (m *Memberlist) start() (err error) {
 		return errors.Join(err, m.port.Close())
 	}
 	cfg.Meta = map[string][]byte{recordKey: encodeRecord(self), legacyKey: []byte(legacyOff)}
+	incarnation := firstIncarnation(time.Now())
 	if m.dual {
-		cfg.Meta[legacyKey], cfg.Meta[baseKey] = []byte(legacyOn), encodeBase(1)
+		cfg.Meta[legacyKey], cfg.Meta[baseKey] = []byte(legacyOn), encodeBase(incarnation)
 	}
 	cfg.Transport = m.port
 	if advertised.IsValid() {
@@ -153,7 +154,7 @@ func (m *Memberlist) start() (err error) {
 	self.locate(advertised)
 	m.self, m.listing = self, newListing(self)
 	if m.dual {
-		m.startLegacy()
+		m.startLegacy(incarnation)
 	}
 	return nil
 }

@@ -247,6 +247,12 @@ func (r *roster) hasLost(name string, addr netip.AddrPort) bool {
 	return e != nil && e.lost != nil && e.lost.State == StateDead && e.lost.addrPort() == addr
 }
 
+// hasLeft reports whether the last that the program has heard of a member is its graceful leave.
+func (r *roster) hasLeft(name string) bool {
+	e := r.entries[name]
+	return e != nil && e.lost != nil && e.lost.State == StateLeft
+}
+
 // says returns what a detector says about a name.
 func (r *roster) says(d detector, name string) report {
 	if e := r.entries[name]; e != nil {

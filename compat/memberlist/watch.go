@@ -189,6 +189,16 @@ func (m *Memberlist) onLegacyDeath(name string, now time.Time) {
 	m.check(m.doubts[p.id])
 }
 
+// onLegacyReturn takes a claim that a member is alive. If that member had left and hearsay still lists an earlier process,
+// this must answer first, or its late goodbye would count against its successor. The lock is held.
+func (m *Memberlist) onLegacyReturn(c *legacyMember, now time.Time) {
+	p := m.processes.holders[c.Name]
+	if p != nil && p.base < c.Incarnation && m.roster.hasLeft(c.Name) && m.settings.ProbeInterval > 0 {
+		m.giveUp(p, now)
+		m.check(m.doubts[p.id])
+	}
+}
+
 // check begins to resolve a doubt, unless that is under way or probes are off. The lock is held.
 func (m *Memberlist) check(d *doubt) {
 	if d == nil || d.checking || m.settings.ProbeInterval <= 0 {
