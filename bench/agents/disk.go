@@ -50,7 +50,7 @@ func (c *cluster) fill(ctx context.Context, keys int) error {
 	for i := range pairs {
 		pairs[i] = pair{Key: fmt.Sprint("app/", i), Value: bytes.Repeat([]byte{'v'}, 100)}
 	}
-	if c.name == "hearsay" {
+	if c.name != "Consul" {
 		text, _ := json.Marshal(pairs) // cannot fail
 		cmd := exec.CommandContext(ctx, c.hearsay, "kv", "import", "--timeout", "10m", "--http", c.last().url(""), "-")
 		cmd.Stdin = bytes.NewReader(text)
