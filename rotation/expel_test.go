@@ -450,7 +450,7 @@ func TestALoneNodeTakesNoKeyFromAMemberThatItLeftBehind(t *testing.T) {
 					c.restart(0)
 				}
 				if err := n.take(c.nodes[1].Self().ID, false, own); !errors.Is(err, errUntold) {
-					t.Errorf("a key without a note, as release 0.4 delivers it: %v", err)
+					t.Errorf("a key without a note: %v", err)
 				}
 				n.hearNote(newMachine(own, nil).noteFor(n.Self().ID, own.Primary(), true))
 				if err := n.take(c.nodes[1].Self().ID, false, own); err != nil {

@@ -231,8 +231,6 @@ func (k *Keyring) takeOffer(from member.NodeID, key *seal.Ring, text []byte) {
 	m, id, n := k.machine, key.Primary(), note{}
 	switch {
 	case json.Unmarshal(text, &n) != nil || m.missed(&n) && m.noRestart:
-	case m.held != nil && m.has(id) && hmac.Equal(proofOf(key, id, from), proofOf(m.ring, id, from)): // release 0.4 has no other proof
-		_ = k.enter(m.ring, installed, &n) // it publishes a failure
 	case m.wants(id, n.Used) && m.refuses(from, false, id, k.node.Members(), k.cutOff()) == nil && k.enter(key, n.Used, &n) == nil:
 		k.cfg.Logger.Info("ring key received after an absence", "key", id, "from", from)
 	}

@@ -363,29 +363,6 @@ func TestAHeldNodeThatWasToldOfAnExpulsionWaitsForItsDisk(t *testing.T) {
 	})
 }
 
-func TestAHeldNodeBelievesAMemberOfRelease04ThatHasTheKey(t *testing.T) {
-	for _, expulsion := range []bool{false, true} {
-		synctest.Test(t, func(t *testing.T) {
-			c := newCluster(t, 2)
-			n, from := c.nodes[1], c.nodes[0].Self().ID
-			time.Sleep(10 * time.Second)
-			c.stop(1, false)
-			c.stop(0, false)
-			ring := seal.RingOf(n.Ring().Cluster(), seal.Key{7})
-			n.write(ring)
-			c.start(1)
-			n.hearNote([]byte(`{"used":9}`))
-			if StartRing(n.memo, ring) == ring {
-				t.Fatal("a note without a key or a proof has released it")
-			}
-			n.takeOffer(from, ring, fmt.Appendf(nil, `{"used":9,"expulsion":%v}`, expulsion))
-			if StartRing(n.memo, ring) != ring || Exposed(n.memo, ring) != expulsion {
-				t.Errorf("expulsion %v: %s", expulsion, n.memo)
-			}
-		})
-	}
-}
-
 func TestTheMemoOfRelease04IsRead(t *testing.T) {
 	ring := seal.DevRing("test")
 	m, id := newMachine(ring, nil), member.NodeID{1}

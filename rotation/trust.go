@@ -218,7 +218,7 @@ var (
 	errRemoved  = errors.New("the key was removed from this cluster")
 	errStranger = errors.New("the receiver does not remember the sender as a member: try from another member; or " + copyRing)
 	errShutOut  = errors.New("the receiver has left the sender out of a key replacement: try from another member; or " + copyRing)
-	errUntold   = errors.New("the sender does not say whether the receiver has missed an expulsion, since it is not ready or runs release 0.4: try from another member; or " + copyRing)
+	errUntold   = errors.New("the sender does not say whether the receiver has missed an expulsion, since it is not ready: try from another member; or " + copyRing)
 	errPending  = errors.New("a member is being expelled: the receiver takes no other key until that is finished")
 )
 

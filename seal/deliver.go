@@ -20,9 +20,6 @@ import (
 //	server  1 taken (0 or 1) | 2 size | why not, as text
 const alpnKeys = "hearsay-keys/2"
 
-// alpnBareKeys is the same without the note, as release 0.4 speaks it.
-const alpnBareKeys = "hearsay-keys/1"
-
 // refusalMax bounds the text of a refusal, in bytes.
 const refusalMax = 1024
 
@@ -89,7 +86,7 @@ func (s *Streams) Deliver(ctx context.Context, conn net.Conn, to member.NodeID, 
 // deliver is the client's side. A refusal is the answer of the other node.
 func (s *Streams) deliver(conn net.Conn, to member.NodeID, ring *Ring, k *ringKey) (refusal, err error) {
 	cfg := s.client.Clone()
-	cfg.NextProtos = []string{alpnKeys, alpnBareKeys}
+	cfg.NextProtos = []string{alpnKeys}
 	secure := tls.Client(conn, cfg)
 	channel, peer, err := establish(secure)
 	switch {
@@ -104,9 +101,7 @@ func (s *Streams) deliver(conn net.Conn, to member.NodeID, ring *Ring, k *ringKe
 		text = append(text, p[:]...)
 	}
 	text = appendSized(text, ring.only(k).encode())
-	if secure.ConnectionState().NegotiatedProtocol == alpnKeys {
-		text = appendSized(text, s.noteFor(to, k.id))
-	}
+	text = appendSized(text, s.noteFor(to, k.id))
 	if _, err := secure.Write(text); err != nil {
 		return nil, err
 	}
@@ -137,13 +132,11 @@ func (s *Streams) takeKeys(secure *tls.Conn, channel []byte, from member.NodeID)
 	if err != nil {
 		return err
 	}
-	if secure.ConnectionState().NegotiatedProtocol == alpnKeys {
-		note, err := readSized(secure, refusalMax)
-		if err != nil {
-			return err
-		}
-		s.hear(note)
+	note, err := readSized(secure, refusalMax)
+	if err != nil {
+		return err
 	}
+	s.hear(note)
 	// A sender may wait between its proofs and its key, until the key of its proof is removed.
 	if now := s.ring.Load(); slices.ContainsFunc(ring.keys, func(k *ringKey) bool { return now.find(k.id) == nil }) {
 		proven = false

@@ -147,21 +147,18 @@ func TestANodeLearnsWhichKeyItLacks(t *testing.T) {
 	}
 }
 
-func TestANoteGoesWithTheKeyIfTheReceiverReadsNotes(t *testing.T) {
+func TestANoteGoesWithTheKey(t *testing.T) {
 	ring, id := withKey(t, DevRing("test"), 7)
-	for protocol, want := range map[string]string{alpnKeys: "note,key", alpnBareKeys: "key"} {
-		sender, receiver := testStreams(t, 1, streamsOn(ring)), testStreams(t, 2)
-		receiver.server.NextProtos = []string{alpn, protocol}
-		var got []string
-		sender.HandleReturns(&Returns{Note: func(member.NodeID, KeyID) []byte { return []byte("note") }})
-		receiver.HandleReturns(&Returns{Hear: func(note []byte) { got = append(got, string(note)) }})
-		receiver.HandleKeys(func(member.NodeID, bool, *Ring) error {
-			got = append(got, "key")
-			return nil
-		})
-		near, far := pipe(t)
-		if sent, _ := handOver(sender, receiver, near, far, testIdentity(2).ID(), id); sent != nil || strings.Join(got, ",") != want {
-			t.Errorf("%s: the receiver has got %q: %v", protocol, got, sent)
-		}
+	sender, receiver := testStreams(t, 1, streamsOn(ring)), testStreams(t, 2)
+	var got []string
+	sender.HandleReturns(&Returns{Note: func(member.NodeID, KeyID) []byte { return []byte("note") }})
+	receiver.HandleReturns(&Returns{Hear: func(note []byte) { got = append(got, string(note)) }})
+	receiver.HandleKeys(func(member.NodeID, bool, *Ring) error {
+		got = append(got, "key")
+		return nil
+	})
+	near, far := pipe(t)
+	if sent, _ := handOver(sender, receiver, near, far, testIdentity(2).ID(), id); sent != nil || strings.Join(got, ",") != "note,key" {
+		t.Errorf("the receiver has got %q: %v", got, sent)
 	}
 }

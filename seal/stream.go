@@ -105,7 +105,7 @@ func NewStreams(cfg StreamConfig) (*Streams, error) {
 	}
 	s.server = s.client.Clone()
 	s.server.ClientAuth = tls.RequireAnyClientCert
-	s.server.NextProtos = []string{alpn, alpnKeys, alpnBareKeys}
+	s.server.NextProtos = []string{alpn, alpnKeys}
 	return s, nil
 }
 
@@ -156,7 +156,7 @@ func checkNode(state tls.ConnectionState) error {
 	if len(certs) != 1 || len(certs[0].Raw) > certificateMax || certs[0].PublicKeyAlgorithm != x509.Ed25519 {
 		return errNotNode
 	}
-	if p := state.NegotiatedProtocol; p != alpn && p != alpnKeys && p != alpnBareKeys {
+	if p := state.NegotiatedProtocol; p != alpn && p != alpnKeys {
 		return errNotNode
 	}
 	return nil

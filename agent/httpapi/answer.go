@@ -112,7 +112,6 @@ var sentinels = []struct {
 	{acl.ErrNotFound, http.StatusNotFound, api.ReasonUnknownACL},
 	{acl.ErrInvalid, http.StatusBadRequest, api.ReasonBadRequest},
 	{acl.ErrNameTaken, http.StatusInternalServerError, api.ReasonBadRequest}, // clients look for Consul's status, too
-	{tokens.ErrOldAgents, http.StatusConflict, api.ReasonOldAgents},
 	{tokens.ErrNoSecretsKey, http.StatusConflict, api.ReasonNoSecretsKey},
 	{acl.ErrTooLarge, http.StatusRequestEntityTooLarge, api.ReasonACLLimit},
 	{acl.ErrFull, http.StatusInsufficientStorage, api.ReasonACLLimit},

@@ -168,22 +168,6 @@ func TestRolesAreThoseOfConsul(t *testing.T) {
 	})
 }
 
-func TestNoTokenGetsARoleBesideAnAgentOfTheLastRelease(t *testing.T) {
-	a := ruledAgent(t, "a", tokens.Enforce, nil)
-	const token = `{"Roles": [{"Name": "app"}]}`
-	a.must("PUT", "/v1/acl/role", `{"Name": "app"}`)
-	a.must("PUT", "/v1/acl/token/"+acl.AnonymousToken, token)
-	saved := a.must("GET", "/v1/hearsay/kv/backup", "")
-	check(t, a.node.Meta().Delete(t.Context(), tokens.RolesKey))
-	a.check([]step{
-		{master, "PUT", "/v1/acl/token", token, 409, "upgrade a"},
-		{master, "POST", "/v1/hearsay/kv/restore", saved, 200, ""},
-		{master, "PUT", "/v1/acl/token/" + acl.AnonymousToken, `{}`, 200, ""},
-		{master, "POST", "/v1/hearsay/kv/restore", saved, 409, "upgrade a"},
-		{master, "POST", "/v1/hearsay/kv/restore", saved, 409, "!keys-only"}, // it has no keys
-	})
-}
-
 func TestStoredSecretsAreShownOnlyToWhoMayWriteTokens(t *testing.T) {
 	a := ruledAgent(t, "a", tokens.Enforce, nil)
 	keeper := func(key string) *ruled { // another agent with the same facts

@@ -157,10 +157,5 @@ func (h *backups) mayRestore(c *caller, b *api.Backup) error {
 			delete(b.Records, kind.Name)
 		}
 	}
-	for _, e := range b.Records[records.ACL.Name] {
-		if err := h.cfg.Tokens.CheckAgents(string(e.Key), string(e.Value)); err != nil {
-			return err
-		}
-	}
 	return nil
 }

@@ -41,7 +41,6 @@ func ruledAgent(t *testing.T, name, mode string, set func(*Config), seeds ...str
 	var cfg Config
 	a.node, _, _ = agentWith(t, name, func(c *Config, _ *hearsay.Node) { cfg = *c }, seeds...)
 	check(t, a.node.Meta().Set(t.Context(), tokens.ModeKey, []byte(mode)))
-	check(t, a.node.Meta().Set(t.Context(), tokens.RolesKey, []byte("1")))
 	var err error
 	a.catalog, err = catalog.Start(catalog.Config{Node: a.node, Logger: discard})
 	check(t, err)

@@ -15,7 +15,7 @@ const (
 	ReasonUnknownACL   Reason = "unknown_acl"       // 404: no policy or token has the ID or name
 	ReasonACLOff       Reason = "acl_off"           // 401: the agent runs with --acl off
 	ReasonACLLimit     Reason = "limit_acl"         // 413: a policy or token is too large; 507: there are too many
-	ReasonOldAgents    Reason = "old_agents"        // 409: some agents run a release that cannot read the token
+	ReasonOldAgents    Reason = "old_agents"        // 409, only from releases 0.5 and 0.6: some agents run a release that cannot read the token
 	ReasonNoSecretsKey Reason = "no_secrets_key"    // 409: the agent has no --acl-secrets-key-file
 )
 

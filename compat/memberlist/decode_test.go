@@ -10,7 +10,7 @@ import (
 )
 
 func FuzzParcel(f *testing.F) {
-	for part := range split(kindAsk, flagJoin, 7, bytes.Repeat([]byte("state"), 1000), true) {
+	for part := range split(kindAsk, 7, bytes.Repeat([]byte("state"), 1000), true) {
 		f.Add(part)
 	}
 	f.Add([]byte{1, 0, 0, 0, 0, 0, 0, 0, 0, 1, 3, 0, 'a', 'b', 'c'})
@@ -44,7 +44,7 @@ func TestStatesOverTheLimitAreRefused(t *testing.T) {
 	for limit, want := range map[int]bool{len(state): true, len(state) - 1: false} {
 		a := assembler{limit: limit}
 		var got []byte
-		for part := range split(kindAsk, 0, 1, state, false) {
+		for part := range split(kindAsk, 1, state, false) {
 			p, err := decodeParcel(part)
 			if err != nil {
 				t.Fatal(err)

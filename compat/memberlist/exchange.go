@@ -67,12 +67,12 @@ func (e *exchanges) with(p *process) error {
 	defer m.since(metricPushPull, time.Now())
 	results, stop := e.waiting.add(id)
 	defer stop()
-	err := m.sendWhole(p.id, kindAsk, 0, id, m.localState(false))
+	err := m.sendWhole(p.id, kindAsk, id, m.localState(false))
 	for err == nil { // for as long as further parts arrive
 		select {
 		case r := <-results:
 			if err = r.err; r.done && err == nil {
-				e.merge(r.state, false)
+				e.merge(r.state)
 				return nil
 			}
 		case <-time.After(m.patience()):
@@ -86,8 +86,8 @@ func (e *exchanges) with(p *process) error {
 
 // answer sends this node's state to a node that has sent its own, and then merges the received
 // state.
-func (e *exchanges) answer(to member.NodeID, id uint64, flags byte, state []byte) {
-	m, join := e.m, flags&flagJoin != 0
+func (e *exchanges) answer(to member.NodeID, id uint64, state []byte) {
+	m := e.m
 	if !put(m.ctx, e.serving, struct{}{}) {
 		return
 	}
@@ -99,16 +99,16 @@ func (e *exchanges) answer(to member.NodeID, id uint64, flags byte, state []byte
 		e.refuse(to, id, err)
 		return
 	}
-	if err := m.sendWhole(to, kindAnswer, flags, id, m.localState(join)); err != nil {
+	if err := m.sendWhole(to, kindAnswer, id, m.localState(false)); err != nil {
 		m.warn("state not sent", "peer", to, "err", err)
 	}
-	e.merge(state, join)
+	e.merge(state)
 }
 
 // merge gives the program a state. In a periodic exchange memberlist first calls NotifyAlive for each member, changed
 // or not, and programs rely on that. The notifier keeps such a call from following the member's NotifyLeave.
-func (e *exchanges) merge(state []byte, join bool) {
-	if alive := e.m.config.Alive; alive != nil && !join {
+func (e *exchanges) merge(state []byte) {
+	if alive := e.m.config.Alive; alive != nil {
 		e.m.notifier.tell(func() {
 			for _, n := range e.m.listing.all() {
 				if e.m.ctx.Err() == nil {
@@ -117,12 +117,12 @@ func (e *exchanges) merge(state []byte, join bool) {
 			}
 		})
 	}
-	e.m.mergeState(state, join)
+	e.m.mergeState(state, false)
 }
 
 // refuse tells another node why its state was not taken.
 func (e *exchanges) refuse(to member.NodeID, id uint64, why error) {
-	if err := e.m.sendWhole(to, kindRefusal, 0, id, []byte(why.Error())); err != nil {
+	if err := e.m.sendWhole(to, kindRefusal, id, []byte(why.Error())); err != nil {
 		e.m.log.Debug("refusal not sent", "peer", to, "err", err)
 	}
 }

@@ -41,10 +41,8 @@ const (
 	kindRefusal                       // a text, in the place of an answer
 )
 
-const (
-	flagJoin       = 1 << iota // of an exchange: one has just joined the other; only release 0.4 sends it
-	flagCompressed             // data is compressed
-)
+// flagCompressed says that the data is compressed. The lowest bit of the flags is not used.
+const flagCompressed = 1 << 1
 
 var errParcel = errors.New("parcel: damaged")
 
@@ -85,11 +83,11 @@ func decodeParcel(b []byte) (*parcel, error) {
 }
 
 // split returns the parcels of a payload one by one. An empty payload is sent as one empty parcel.
-func split(kind parcelKind, flags byte, id uint64, payload []byte, squeeze bool) func(yield func([]byte) bool) {
+func split(kind parcelKind, id uint64, payload []byte, squeeze bool) func(yield func([]byte) bool) {
 	return func(yield func([]byte) bool) {
 		for offset := 0; offset == 0 || offset < len(payload); offset += parcelSize {
 			p := parcel{
-				kind: kind, flags: flags, id: id, total: uint64(len(payload)), offset: uint64(offset),
+				kind: kind, id: id, total: uint64(len(payload)), offset: uint64(offset),
 				data: payload[offset:min(offset+parcelSize, len(payload))],
 			}
 			if small := compress(p.data, squeeze); small != nil {

@@ -78,7 +78,7 @@ func (m *Memberlist) receiveParcel(parcels *assembler, msg *hearsay.Message) {
 	case p.kind == kindMessage:
 		m.receiveReliable(payload)
 	case p.kind == kindAsk:
-		go m.exchanges.answer(msg.OriginID, p.id, p.flags, payload)
+		go m.exchanges.answer(msg.OriginID, p.id, payload)
 	case p.kind == kindRefusal:
 		m.exchanges.waiting.answer(p.id, exchangeResult{err: fmt.Errorf("refused: %q", payload)})
 	}

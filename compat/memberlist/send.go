@@ -72,7 +72,7 @@ func (m *Memberlist) SendReliable(to *Node, msg []byte) error {
 		m.receiveReliable(bytes.Clone(msg))
 		return nil
 	case m.toAll:
-		return m.sendWhole(p.id, kindMessage, 0, rand.Uint64(), msg)
+		return m.sendWhole(p.id, kindMessage, rand.Uint64(), msg)
 	}
 	addr := to.FullAddress()
 	conn, err := m.port.dial(m.ctx, addr, m.patience()) // it fails at once if the process has ended
@@ -87,7 +87,7 @@ func (m *Memberlist) SendReliable(to *Node, msg []byte) error {
 // deliver sends a reliable message to a process, for as long as that is a member. Then it tries the address, at
 // which a new process may run.
 func (m *Memberlist) deliver(to member.NodeID, addr Address, msg []byte) error {
-	parts := slices.Collect(split(kindMessage, 0, rand.Uint64(), msg, m.config.EnableCompression))
+	parts := slices.Collect(split(kindMessage, rand.Uint64(), msg, m.config.EnableCompression))
 	for i, part := range parts {
 		if err := m.node.Send(m.ctx, to, topicParcel, part); err != nil {
 			if i < len(parts)-1 { // it cannot have the message
@@ -207,8 +207,8 @@ func (m *Memberlist) sendSoon(to member.NodeID, topic string, payload []byte) er
 }
 
 // sendWhole sends a payload in parcels, and returns when the member has all of them.
-func (m *Memberlist) sendWhole(to member.NodeID, kind parcelKind, flags byte, id uint64, payload []byte) error {
-	for part := range split(kind, flags, id, payload, m.config.EnableCompression) {
+func (m *Memberlist) sendWhole(to member.NodeID, kind parcelKind, id uint64, payload []byte) error {
+	for part := range split(kind, id, payload, m.config.EnableCompression) {
 		ctx, cancel := m.within(m.patience())
 		err := m.node.Send(ctx, to, topicParcel, part)
 		cancel()

@@ -246,7 +246,7 @@ func TestTheLastReleaseReadsOnlyTokensThatItUnderstands(t *testing.T) {
 		if err != nil || json.Unmarshal([]byte(text), &old) != nil {
 			t.Fatal(text, err)
 		}
-		if (len(old.Hash) == 64) != c.readable || IsExtended(text) == c.readable || strings.Contains(text, "plain") {
+		if (len(old.Hash) == 64) != c.readable || strings.Contains(text, "plain") {
 			t.Errorf("%+v is stored as %s", c.grants, text)
 		}
 	}

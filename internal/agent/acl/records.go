@@ -115,9 +115,6 @@ func (t *Token) expired(now time.Time) bool { return !t.Expires.IsZero() && !now
 // unknown. Otherwise it would ignore what the roles deny, and drop them in an update.
 const extendedMark = "2:"
 
-// IsExtended reports whether a record is a token that release 0.4 cannot read.
-func IsExtended(record string) bool { return strings.Contains(record, `"hash":"`+extendedMark) }
-
 func (t *Token) record() (string, error) {
 	text, err := json.Marshal(t)
 	if len(t.Roles)+len(t.Templates) == 0 {

@@ -4,8 +4,6 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
-	"errors"
-	"fmt"
 	"slices"
 	"strings"
 	"time"
@@ -20,7 +18,7 @@ import (
 const (
 	// ModeKey is where an agent publishes its mode, in its metadata. It is not saved.
 	ModeKey = catalog.Prefix + "acl"
-	// RolesKey is published beside ModeKey by agents that know roles and templates, as those of 0.4 do not.
+	// RolesKey is published beside ModeKey. Releases 0.5 and 0.6 give no token a role while a live agent lacks it.
 	RolesKey = ModeKey + "-roles"
 	// Unknown stands for the mode of a member that has left, since its metadata is gone.
 	Unknown = "unknown"
@@ -58,33 +56,6 @@ func agents(node *hearsay.Node) (all []api.ACLMember) {
 		return cmp.Or(strings.Compare(a.Member, b.Member), strings.Compare(a.ID, b.ID))
 	})
 	return all
-}
-
-// ErrOldAgents refuses a write of a token that some agents would not accept.
-var ErrOldAgents = errors.New("a token with roles, node identities or templated policies needs release 0.5 on all agents")
-
-// CheckAgents returns [ErrOldAgents] if a live agent could not read a new record. If that depends on the
-// releases of the members, which an agent knows only once it is loaded, the error may also be [ErrLoading].
-func (s *Store) CheckAgents(key, record string) error {
-	if f, _ := s.facts.Get(key); !acl.IsExtended(record) || f.Value == record {
-		return nil
-	}
-	if err := s.Ready(); err != nil {
-		return err
-	}
-	var old []string
-	for _, m := range s.cfg.Node.Members() {
-		meta := s.cfg.Node.MetaOf(m.ID)
-		mode := string(meta[ModeKey])
-		hasRules := mode == Log || mode == Enforce
-		if m.Live() && hasRules && len(meta[RolesKey]) == 0 {
-			old = append(old, m.Name)
-		}
-	}
-	if len(old) > 0 {
-		return fmt.Errorf("%w: upgrade %s", ErrOldAgents, ListOf(old))
-	}
-	return nil
 }
 
 // report is the answer of one agent.

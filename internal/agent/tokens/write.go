@@ -32,7 +32,7 @@ func NewID() string {
 type Receipt struct{ Problems []string }
 
 // PutPolicy replaces the policy or role with the ID of p, or creates one if that is empty. It fills in the ID and the
-// indexes. Errors of this and the other writes: those of package acl, [ErrLoading], [ErrOldAgents], and those of a
+// indexes. Errors of this and the other writes: those of package acl, [ErrLoading], and those of a
 // write of shared facts.
 func (s *Store) PutPolicy(ctx context.Context, p *acl.Policy) (Receipt, error) {
 	isNew := p.ID == ""
@@ -111,7 +111,7 @@ func (s *Store) putToken(ctx context.Context, t *acl.Token, prepare func(*acl.Di
 			}
 			return d.AdmitToken(t, now)
 		})
-		if err := cmp.Or(err, s.CheckAgents(acl.TokenKey+t.Accessor, record)); err != nil {
+		if err != nil {
 			return err
 		}
 		if err := s.keepSecret(ctx, t, t.Secret); err != nil { // first, so that no agent has the token without it
