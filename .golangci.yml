@@ -93,10 +93,9 @@ linters:
             strconv$, strings$, time$,
             github.com/hearsay-gossip/hearsay/core, github.com/hearsay-gossip/hearsay/internal/index$, github.com/hearsay-gossip/hearsay/member,
             github.com/hearsay-gossip/hearsay/wire]
-        core-importers: # the machine has two drivers; view shows it, one example drives a part of it, a benchmark its stand-ins, and one test loses its packets
+        core-importers: # the machine has two drivers; view shows it, the door names its errors, one example drives a part of it, a benchmark its stand-ins, and one test loses its packets
           list-mode: lax
-          files: ["$all", "!${base-path}/*.go", "!${base-path}/apitest/**", "!**/internal/node/{driver,drops,membership,misplaced,outgoing}/**", "!**/internal/datadir/**", "!**/core/**", "!**/sim/**", "!**/view/**", "!**/examples/maelstrom/**", "!**/e2e/fleet/**", "!**/rotation/sim_test.go"]
-          allow: [github.com/hearsay-gossip/hearsay/core/catchup$] # its errors say why a node is not loaded
+          files: ["$all", "!${base-path}/*.go", "!${base-path}/apitest/**", "!**/internal/node/{driver,drops,membership,misplaced,outgoing,seeding}/**", "!**/internal/door/loading.go", "!**/internal/datadir/**", "!**/core/**", "!**/sim/**", "!**/view/**", "!**/examples/maelstrom/**", "!**/e2e/fleet/**", "!**/rotation/sim_test.go"]
           deny:
             - {pkg: github.com/hearsay-gossip/hearsay/core, desc: only the node and sim drive the machine}
         node-wing: # see internal/node; agent/recent queues messages as the node does, and the doctor resolves seeds as it does
@@ -112,7 +111,7 @@ linters:
             - {pkg: github.com/hearsay-gossip/hearsay/agent, desc: the node is below the daemon}
         data-directory: # rotation only asks which members a node has saved
           list-mode: lax
-          files: ["$all", "!${base-path}/*.go", "!${base-path}/agent/**", "!**/internal/datadir/**", "!${base-path}/rotation/former.go"]
+          files: ["$all", "!${base-path}/*.go", "!${base-path}/agent/**", "!**/internal/{datadir,door}/**", "!${base-path}/rotation/former.go"]
           deny:
             - {pkg: github.com/hearsay-gossip/hearsay/internal/datadir, desc: only the node and the agent keep a data directory}
         agent-wing: # see internal/agent
@@ -146,7 +145,7 @@ linters:
             - {pkg: github.com/hearsay-gossip/hearsay/transport, desc: the simulator is its own network}
         embeddable: # what an application imports brings no third-party module along
           list-mode: strict
-          files: ["${base-path}/*.go", "**/agent/catalog/**", "**/core/**", "**/discover/*.go", "**/epidemic/*.go", "**/internal/{datadir,index,node}/**", "**/internal/agent/services/**",
+          files: ["${base-path}/*.go", "**/agent/catalog/**", "**/core/**", "**/discover/*.go", "**/epidemic/*.go", "**/internal/{datadir,door,hinge,index,node}/**", "**/internal/agent/services/**",
             "**/ring/*.go", "**/seal/**", "**/sim/*.go",
             "**/snapshot/**", "**/transport/**", "**/view/**", "!$test", "!**/*test/**"]
           allow: [$gostd, github.com/hearsay-gossip/hearsay, golang.org/x/net, golang.org/x/sys]

@@ -80,14 +80,6 @@ func openDisk(dir *datadir.Dir, cfg *Config, log *slog.Logger) (_ *disk, err err
 	return &disk{dir: dir}, nil
 }
 
-// peersOf is [datadir.PeersOf].
-func peersOf(node any) []datadir.Peer {
-	if n, ok := node.(*Node); ok && n.disk != nil {
-		return n.disk.dir.Kept.Peers
-	}
-	return nil
-}
-
 // start begins to save the node. It must be called before the node's facts can change.
 func (d *disk) start(n *Node) {
 	n.driver.Read(func(l *driver.Loop) {

@@ -18,6 +18,8 @@ import (
 
 // Node is one member of a cluster. Its methods are safe for concurrent use.
 type Node struct {
+	hinged
+
 	driver *driver.Driver
 
 	id             member.NodeID
@@ -40,8 +42,6 @@ type Node struct {
 //
 // A node has three goroutines, two more for each stream in use, and four for a data directory.
 func Start(ctx context.Context, cfg Config) (*Node, error) { return start(ctx, cfg, nil) }
-
-func init() { datadir.Start, datadir.PeersOf, datadir.WaitCopies = start, peersOf, (*Node).waitCopies }
 
 // start is [Start] with an open data directory, if dir is not nil.
 func start(ctx context.Context, cfg Config, dir *datadir.Dir) (*Node, error) {

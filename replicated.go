@@ -117,7 +117,7 @@ func (n *Node) WaitReplicated(ctx context.Context, dot Dot, members int) error {
 	return err
 }
 
-// waitCopies is datadir.WaitCopies.
+// waitCopies is WaitReplicated, and also returns what Replicated and Saved would.
 func (n *Node) waitCopies(ctx context.Context, dot Dot, members int) (shown, disks int, err error) {
 	if dot == (Dot{}) {
 		return 0, 0, nil

@@ -21,7 +21,6 @@ import (
 	"github.com/hearsay-gossip/hearsay/agent/recent"
 	"github.com/hearsay-gossip/hearsay/agent/telemetry"
 	"github.com/hearsay-gossip/hearsay/client/api"
-	"github.com/hearsay-gossip/hearsay/core/catchup"
 	"github.com/hearsay-gossip/hearsay/internal/agent/audit"
 	"github.com/hearsay-gossip/hearsay/internal/agent/doctor"
 	"github.com/hearsay-gossip/hearsay/internal/agent/federation"
@@ -39,6 +38,8 @@ import (
 // Agent is a running node with its HTTP interface. Its methods are safe for
 // concurrent use.
 type Agent struct {
+	hinged
+
 	cfg       Config // with defaults filled in
 	ring      *seal.Ring
 	node      *hearsay.Node
@@ -229,8 +230,8 @@ func (a *Agent) openState(exposed bool) (hearsay.Config, error) {
 			return n, err
 		}
 		a.disk.opened.KeepsMeta = a.keepsMeta
-		if s := kept.CatchUp; s != nil && s.State != catchup.Loaded && kept.Left && len(a.cfg.Seeds) == 0 {
-			*s = catchup.Saved{} // an operator has taken it out of the cluster for which it would wait
+		if kept.Left && len(a.cfg.Seeds) == 0 {
+			kept.AbandonSync() // an operator has taken it out of the cluster for which it would wait
 		}
 	}
 	n.Meta = a.published(kept)

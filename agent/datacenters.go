@@ -14,10 +14,10 @@ import (
 	"github.com/hearsay-gossip/hearsay/agent/httpapi"
 	"github.com/hearsay-gossip/hearsay/agent/telemetry"
 	"github.com/hearsay-gossip/hearsay/client/api"
-	"github.com/hearsay-gossip/hearsay/core/catchup"
 	"github.com/hearsay-gossip/hearsay/internal/agent/federation"
 	"github.com/hearsay-gossip/hearsay/internal/agent/storedquery"
 	"github.com/hearsay-gossip/hearsay/internal/agent/tlsfiles"
+	"github.com/hearsay-gossip/hearsay/internal/door"
 )
 
 // validateDatacenter returns what is wrong with the settings for datacenters and gateways.
@@ -103,7 +103,7 @@ func (a *Agent) openGateway(ctx context.Context) (g *federation.GatewayConfig, e
 		return g, nil
 	}
 	g = &federation.GatewayConfig{Files: a.certs.gateway, Ready: func() error {
-		if err := a.catalog.Loading(); !catchup.Allows(err, catchup.Everything) {
+		if err := a.catalog.Loading(); !door.Allows(err, door.ShowsEverything) {
 			return err
 		}
 		return nil

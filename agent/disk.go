@@ -18,6 +18,7 @@ import (
 	"github.com/hearsay-gossip/hearsay/internal/agent/doctor"
 	"github.com/hearsay-gossip/hearsay/internal/agent/services"
 	"github.com/hearsay-gossip/hearsay/internal/datadir"
+	"github.com/hearsay-gossip/hearsay/internal/door"
 	"github.com/hearsay-gossip/hearsay/internal/hang"
 	"github.com/hearsay-gossip/hearsay/snapshot"
 )
@@ -86,7 +87,7 @@ func (d *disk) warnOfDisowned() {
 
 // startNode starts a node that takes the directory.
 func (d *disk) startNode(ctx context.Context, cfg hearsay.Config) (*hearsay.Node, error) {
-	return datadir.Start.(func(context.Context, hearsay.Config, *datadir.Dir) (*hearsay.Node, error))(ctx, cfg, d.opened)
+	return door.Start(ctx, cfg, d.opened)
 }
 
 // close stops the node, which may be nil, saves what has changed, and unlocks the directory.

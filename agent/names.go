@@ -14,7 +14,7 @@ import (
 	"github.com/hearsay-gossip/hearsay/agent/catalog"
 	"github.com/hearsay-gossip/hearsay/agent/dns"
 	"github.com/hearsay-gossip/hearsay/agent/internal/dnsaddr"
-	"github.com/hearsay-gossip/hearsay/core/catchup"
+	"github.com/hearsay-gossip/hearsay/internal/door"
 	"github.com/hearsay-gossip/hearsay/internal/errno"
 )
 
@@ -56,7 +56,7 @@ func (a *Agent) serveNames(ctx context.Context) error {
 // must be loaded, as for HTTP.
 func (a *Agent) mayServeNames() bool {
 	if a.cfg.MaxStale == 0 {
-		return catchup.Allows(a.catalog.Loading(), catchup.Everything)
+		return door.Allows(a.catalog.Loading(), door.ShowsEverything)
 	}
 	return a.catalog.Loading() == nil && a.node.Freshness().MetaAge <= a.cfg.MaxStale
 }

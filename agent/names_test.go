@@ -16,7 +16,7 @@ import (
 
 	"github.com/hearsay-gossip/hearsay"
 	"github.com/hearsay-gossip/hearsay/agent/catalog"
-	"github.com/hearsay-gossip/hearsay/core/catchup"
+	"github.com/hearsay-gossip/hearsay/internal/door"
 	"github.com/hearsay-gossip/hearsay/internal/lab/testsize"
 )
 
@@ -83,7 +83,7 @@ func TestAnAgentWhoseSeedHasNoAddressIsReadyAndDeniesNothing(t *testing.T) {
 	a := start(t, cfg)
 	ctx, cancel := context.WithTimeout(t.Context(), patience)
 	defer cancel()
-	for tick := time.Tick(time.Millisecond); !errors.Is(a.catalog.Loading(), catchup.ErrNoName); <-tick {
+	for tick := time.Tick(time.Millisecond); !errors.Is(a.catalog.Loading(), door.ErrNoName); <-tick {
 		if ctx.Err() != nil {
 			t.Fatalf("loading: %v", a.catalog.Loading())
 		}

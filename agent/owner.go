@@ -2,7 +2,6 @@ package agent
 
 import (
 	"context"
-	"errors"
 
 	"github.com/hearsay-gossip/hearsay/internal/datadir"
 	"github.com/hearsay-gossip/hearsay/seal"
@@ -35,24 +34,4 @@ func (c *Config) findData(ring *seal.Ring) (err error) {
 		c.DataOwner = ""
 	}
 	return err
-}
-
-// RingPath returns the path of the ring.key that an agent with these settings uses. After a rotation that is the one
-// in its data directory. Only SecretDir, DataDir and DataOwner matter.
-func RingPath(cfg Config) (string, error) {
-	if cfg.SecretDir == "" {
-		return "", errors.New("an agent without a secret directory has no ring.key")
-	}
-	operator, err := cfg.ring()
-	if err != nil {
-		return "", err
-	}
-	if err := cfg.findData(operator); err != nil {
-		return "", err
-	}
-	files := cfg.ringFiles()
-	if _, err := files.load(operator); err != nil {
-		return "", err
-	}
-	return ringPath(files.from), nil
 }

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/hearsay-gossip/hearsay"
-	"github.com/hearsay-gossip/hearsay/core/catchup"
+	"github.com/hearsay-gossip/hearsay/internal/door"
 )
 
 func TestInstallationsThatShareADirectoryEachFindTheirOwnData(t *testing.T) {
@@ -44,7 +44,7 @@ func TestAStrictAgentIsNotReadyWhileItsSeedHasNoAddress(t *testing.T) {
 	end := time.Now().Add(patience)
 	for range time.Tick(time.Millisecond) {
 		err := surface{a}.Ready()
-		if errors.Is(err, catchup.ErrNoName) {
+		if errors.Is(err, door.ErrNoName) {
 			return
 		}
 		if err == nil || time.Now().After(end) {

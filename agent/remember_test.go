@@ -5,7 +5,6 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/hearsay-gossip/hearsay/core/catchup"
 	"github.com/hearsay-gossip/hearsay/internal/agent/tokens"
 	"github.com/hearsay-gossip/hearsay/internal/datadir"
 	"github.com/hearsay-gossip/hearsay/snapshot"
@@ -17,7 +16,8 @@ func TestTheMarksOfLoadingAndOfRolesAreNotSaved(t *testing.T) {
 	cfg.Seeds, cfg.DataDir = []string{"127.0.0.1:9"}, filepath.Join(t.TempDir(), "data")
 	cfg.ACL = ACLLog
 	a := start(t, cfg)
-	marked := a.node.Meta().Set(t.Context(), catchup.Key, []byte(catchup.MarkStarting)) == nil // as beside a member of 0.6
+	const syncKey = "hearsay/loading"
+	marked := a.node.Meta().Set(t.Context(), syncKey, []byte("\xffstarting")) == nil // as beside a member of 0.6
 	_, hasRoles := a.node.Meta().Get(tokens.RolesKey)
 	if shown := a.catalog.NodeNamed("a").Meta; shown[tokens.RolesKey] != "" {
 		t.Errorf("the catalog shows %q", shown)
@@ -28,7 +28,7 @@ func TestTheMarksOfLoadingAndOfRolesAreNotSaved(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer dir.Close(nil) //nolint:errcheck // only unlocks
-	isMark := func(f datadir.Fact) bool { return f.Key == catchup.Key || f.Key == tokens.RolesKey }
+	isMark := func(f datadir.Fact) bool { return f.Key == syncKey || f.Key == tokens.RolesKey }
 	if saved := dir.Kept.Facts; !marked || !hasRoles || slices.ContainsFunc(saved, isMark) {
 		t.Errorf("marked: %v and %v, saved: %v", marked, hasRoles, saved)
 	}

@@ -8,6 +8,7 @@ import (
 
 	"github.com/hearsay-gossip/hearsay/agent/catalog"
 	"github.com/hearsay-gossip/hearsay/agent/check"
+	"github.com/hearsay-gossip/hearsay/internal/hinge"
 )
 
 // startCatalog starts the catalogue of services, with those that were registered in an earlier
@@ -16,12 +17,12 @@ func (a *Agent) startCatalog() (err error) {
 	cfg := catalog.Config{
 		Node: a.node, Logger: a.cfg.Logger, Saved: slices.Values(a.disk.registered), Guard: a.cfg.ServiceGuard, Datacenter: a.cfg.Datacenter,
 		OutputInterval: a.cfg.CheckUpdateInterval, DiscardOutput: a.cfg.DiscardCheckOutput,
-		PublishAtRun: true, // the files may give a saved service a new check
 	}
 	if a.disk.services != nil {
 		cfg.Changed = a.disk.services.Touch
 	}
-	if a.catalog, err = catalog.Start(cfg); err != nil {
+	// The files may give a saved service a new check.
+	if a.catalog, err = hinge.Open(a.catalog).StartUnpublished(cfg); err != nil {
 		return fmt.Errorf("services in data directory %s: %w", a.cfg.DataDir, err)
 	}
 	a.disk.registered = nil

@@ -8,10 +8,10 @@ import (
 	"github.com/hearsay-gossip/hearsay/agent/catalog"
 	"github.com/hearsay-gossip/hearsay/agent/telemetry"
 	"github.com/hearsay-gossip/hearsay/client/api"
-	"github.com/hearsay-gossip/hearsay/core/catchup"
 	"github.com/hearsay-gossip/hearsay/internal/agent/backup"
 	"github.com/hearsay-gossip/hearsay/internal/agent/federation"
 	"github.com/hearsay-gossip/hearsay/internal/agent/problem"
+	"github.com/hearsay-gossip/hearsay/internal/door"
 	"github.com/hearsay-gossip/hearsay/internal/hang"
 	"github.com/hearsay-gossip/hearsay/member"
 )
@@ -127,7 +127,7 @@ func (a *Agent) seeNode(s *problem.Sight, stats *hearsay.Stats) {
 			s.Foreign += d.Count
 		}
 	}
-	if key, lacked := a.node.LackedKey(); lacked && (stats.Alive+stats.Suspect == 1 || errors.Is(s.Loading, catchup.ErrRefused)) {
+	if key, lacked := a.node.LackedKey(); lacked && (stats.Alive+stats.Suspect == 1 || errors.Is(s.Loading, door.ErrRefused)) {
 		s.LackedKey = key.String()
 	}
 	members := a.node.Members()

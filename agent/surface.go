@@ -10,8 +10,7 @@ import (
 	"github.com/hearsay-gossip/hearsay"
 	"github.com/hearsay-gossip/hearsay/agent/reach"
 	"github.com/hearsay-gossip/hearsay/client/api"
-	"github.com/hearsay-gossip/hearsay/core/catchup"
-	"github.com/hearsay-gossip/hearsay/internal/datadir"
+	"github.com/hearsay-gossip/hearsay/internal/door"
 )
 
 // surface is the agent as its HTTP interface sees it.
@@ -49,7 +48,7 @@ func (s surface) Ready() error {
 	if s.catalog.Synced() {
 		return nil
 	}
-	excused := !s.cfg.StrictReady && errors.Is(s.catalog.Loading(), catchup.ErrNoName)
+	excused := !s.cfg.StrictReady && errors.Is(s.catalog.Loading(), door.ErrNoName)
 	if err := s.node.Ready(); errors.Is(err, hearsay.ErrAlone) || excused { // no sync to wait for
 		return s.withJoinProblem(err)
 	}
@@ -151,9 +150,9 @@ func (s surface) saved(ctx context.Context, key string) api.WriteReport {
 // Saved lets the answers to writes count the disks.
 func (s surface) Saved(dot hearsay.Dot) int { return s.node.Saved(dot) }
 
-// WaitCopies gives them the counts with the end of the wait; see [datadir.WaitCopies].
+// WaitCopies gives them the counts with the end of the wait; see [door.WaitCopies].
 func (s surface) WaitCopies(ctx context.Context, dot hearsay.Dot, members int) (shown, disks int, err error) {
-	return datadir.WaitCopies.(func(*hearsay.Node, context.Context, hearsay.Dot, int) (int, int, error))(s.node, ctx, dot, members)
+	return door.WaitCopies(ctx, s.node, dot, members)
 }
 
 // KeyUnconfirmed lets the answers to writes warn that these may be given up.

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/hearsay-gossip/hearsay"
-	"github.com/hearsay-gossip/hearsay/core/catchup"
+	"github.com/hearsay-gossip/hearsay/internal/door"
 )
 
 // Loading returns nil if the node has the catalogue of its cluster, and otherwise the reason.
@@ -26,7 +26,7 @@ func (s *Services) Stalled() error {
 }
 
 func endsWaiting(loading error) bool {
-	return catchup.Allows(loading, catchup.Everything) || errors.Is(loading, hearsay.ErrClosed) || errors.Is(loading, hearsay.ErrLeft)
+	return door.Allows(loading, door.ShowsEverything) || errors.Is(loading, hearsay.ErrClosed) || errors.Is(loading, hearsay.ErrLeft)
 }
 
 // stalledEvery is how often a waiting call looks whether the node has stopped making progress.

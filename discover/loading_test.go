@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/hearsay-gossip/hearsay"
-	"github.com/hearsay-gossip/hearsay/core/catchup"
+	"github.com/hearsay-gossip/hearsay/internal/door"
 	"github.com/hearsay-gossip/hearsay/seal"
 	"github.com/hearsay-gossip/hearsay/transport/mem"
 )
@@ -45,7 +45,7 @@ func TestFindStopsWaitingForANodeThatCannotLoad(t *testing.T) {
 				t.Fatal(err)
 			}
 			defer s.Close()
-			begun, want, reason := time.Now(), catchup.Patience, hearsay.ErrAlone
+			begun, want, reason := time.Now(), door.SyncPatience, hearsay.ErrAlone
 			if closed {
 				want, reason = time.Second, hearsay.ErrClosed
 				time.AfterFunc(want, func() { _ = node.Close() })

@@ -12,7 +12,6 @@ import (
 	"github.com/hearsay-gossip/hearsay/core"
 	"github.com/hearsay-gossip/hearsay/core/facts"
 	"github.com/hearsay-gossip/hearsay/core/sorted"
-	"github.com/hearsay-gossip/hearsay/internal/factread"
 	"github.com/hearsay-gossip/hearsay/wire"
 )
 
@@ -30,6 +29,8 @@ import (
 // it, and is then on its way to the other members; Confirm waits for them.
 // Facts is a small value that may be copied and used concurrently.
 type Facts struct {
+	hinged
+
 	replica Replica
 	scope
 	terms    Terms
@@ -122,9 +123,7 @@ func (f Facts) Next(ctx context.Context, after FactSnapshot) (FactSnapshot, bool
 	return nextBelow(ctx, f, after, "")
 }
 
-func init() { factread.After, factread.NextBelow = factsAfter, nextBelow }
-
-// nextBelow is [factread.NextBelow].
+// nextBelow is Next for the keys that begin with start.
 func nextBelow(ctx context.Context, f Facts, after FactSnapshot, start string) (FactSnapshot, bool) {
 	_, _, newer := f.await(ctx, start, after.view.Edition())
 	return f.Snapshot(), newer

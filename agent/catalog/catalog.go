@@ -14,6 +14,7 @@ import (
 
 // Catalog is the catalogue as one node knows it.
 type Catalog struct {
+	hinged
 	common
 
 	*Reader   // answers questions
@@ -27,7 +28,9 @@ type Catalog struct {
 
 // Start returns the catalogue of a node. It offers what was saved, and follows the other
 // members until Close.
-func Start(cfg Config) (*Catalog, error) {
+func Start(cfg Config) (*Catalog, error) { return startCatalog(cfg, false) }
+
+func startCatalog(cfg Config, unpublished bool) (*Catalog, error) {
 	if cfg.Node == nil {
 		return nil, errors.New("catalog has no node")
 	}
@@ -37,7 +40,7 @@ func Start(cfg Config) (*Catalog, error) {
 	}
 	machine, err := services.New(time.Now(), services.Config{
 		Self: cfg.Node.Self(), Meta: maps.Collect(cfg.Node.Meta().All()), Saved: cfg.Saved, Guard: cfg.Guard, Datacenter: cfg.Datacenter,
-		OutputInterval: cfg.OutputInterval, DiscardOutput: cfg.DiscardOutput, Unpublished: cfg.PublishAtRun,
+		OutputInterval: cfg.OutputInterval, DiscardOutput: cfg.DiscardOutput, Unpublished: unpublished,
 	})
 	if err != nil {
 		return nil, err
@@ -45,7 +48,7 @@ func Start(cfg Config) (*Catalog, error) {
 	cfg.Saved = nil
 	c := &Catalog{common: common{cfg: cfg, machine: machine, writes: make(chan []services.Write, 1)}}
 	all := &c.common
-	all.door = all.step
+	all.stepper = all.step
 	c.ctx, c.cancel = context.WithCancel(context.Background())
 	c.Reader, c.Own, c.members.common, c.externals.common = &Reader{all}, &Own{all}, all, all
 	c.overrides = overrides{all, c.Reader}

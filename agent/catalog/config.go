@@ -41,9 +41,6 @@ type Config struct {
 	OutputInterval time.Duration
 	// DiscardOutput keeps the outputs of this node's checks out of the catalogue.
 	DiscardOutput bool
-	// PublishAtRun keeps the services of this node from other members until [Own.Run], so that the caller can
-	// bring the saved ones up to date first.
-	PublishAtRun bool
 }
 
 // Runner runs the checks that send requests or run commands: all kinds but TTL, alias and

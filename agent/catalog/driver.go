@@ -10,12 +10,12 @@ import (
 	"github.com/hearsay-gossip/hearsay/internal/agent/services"
 )
 
-// door keeps the embedded field out of the API.
-type door = services.Door
+// stepper keeps the embedded field out of the API.
+type stepper = services.Door
 
 // common drives the state machine. All parts of a catalogue share it.
 type common struct {
-	door
+	stepper
 	cfg     Config
 	ctx     context.Context // ends with Close
 	cancel  context.CancelFunc

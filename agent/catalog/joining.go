@@ -8,8 +8,8 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/hearsay-gossip/hearsay/core/catchup"
 	"github.com/hearsay-gossip/hearsay/internal/agent/services"
+	"github.com/hearsay-gossip/hearsay/internal/door"
 	"github.com/hearsay-gossip/hearsay/internal/sleep"
 )
 
@@ -97,8 +97,8 @@ func (j *joining) awaitHosts() (unloaded bool) {
 	if !withholds() {
 		return false
 	}
-	j.report(catchup.Error{Cause: catchup.ErrInPart, Shows: catchup.Everything})
-	ctx, cancel := context.WithTimeout(j.ctx, catchup.Patience)
+	j.report(door.Unloaded{Cause: door.ErrInPart, Shows: door.ShowsEverything})
+	ctx, cancel := context.WithTimeout(j.ctx, door.SyncPatience)
 	defer cancel()
 	var watching sync.WaitGroup
 	watching.Go(func() {

@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"github.com/hearsay-gossip/hearsay"
-	"github.com/hearsay-gossip/hearsay/core/catchup"
+	"github.com/hearsay-gossip/hearsay/internal/door"
 )
 
 // slowNode is a node that is as far with loading as a test says.
@@ -160,11 +160,11 @@ func TestACatalogueFollowsItsNodeWhileItWaitsForAHost(t *testing.T) {
 				t.Errorf("%s: %v, want %v", when, err, cause)
 			}
 		}
-		want("at first", time.Second, catchup.ErrInPart)
+		want("at first", time.Second, door.ErrInPart)
 		close(node.from)
 		want("while the node is not loaded", time.Millisecond, errRelapse)
 		close(node.until)
-		want("when it is loaded again", time.Second, catchup.ErrInPart)
-		want("in the end", catchup.Patience, nil)
+		want("when it is loaded again", time.Second, door.ErrInPart)
+		want("in the end", door.SyncPatience, nil)
 	})
 }

@@ -9,9 +9,9 @@ import (
 	"github.com/hearsay-gossip/hearsay"
 	"github.com/hearsay-gossip/hearsay/agent/catalog"
 	"github.com/hearsay-gossip/hearsay/client/api"
-	"github.com/hearsay-gossip/hearsay/core/catchup"
 	"github.com/hearsay-gossip/hearsay/internal/agent/acl"
 	"github.com/hearsay-gossip/hearsay/internal/agent/tokens"
+	"github.com/hearsay-gossip/hearsay/internal/door"
 )
 
 func TestAnAgentThatIsNotLoadedChangesRulesUnlessItWouldHaveToGuess(t *testing.T) {
@@ -66,13 +66,13 @@ func TestAChangeOfRulesSaysThatTheAgentIsNotLoaded(t *testing.T) {
 		check(t, err)
 		t.Cleanup(c.Catalog.Close)
 	})
-	var unloaded error = catchup.Error{Cause: catchup.ErrNoName, Shows: catchup.Everything}
+	var unloaded error = door.Unloaded{Cause: door.ErrNoName, Shows: door.ShowsEverything}
 	a.loading.Store(&unloaded)
 	node.states <- unloaded
 	node.states <- unloaded // so the first one has been reported
 	resp := a.open(master, "PUT", "/v1/acl/token", "{}")
 	check(t, resp.Body.Close())
-	if problem := resp.Header.Get(api.ProblemHeader); resp.StatusCode != http.StatusOK || !strings.Contains(problem, catchup.ErrNoName.Error()) {
+	if problem := resp.Header.Get(api.ProblemHeader); resp.StatusCode != http.StatusOK || !strings.Contains(problem, door.ErrNoName.Error()) {
 		t.Errorf("status %d, problem %q", resp.StatusCode, problem)
 	}
 }

@@ -21,6 +21,7 @@ import (
 	"github.com/hearsay-gossip/hearsay/internal/agent/acl"
 	"github.com/hearsay-gossip/hearsay/internal/agent/encoded"
 	"github.com/hearsay-gossip/hearsay/internal/agent/services"
+	"github.com/hearsay-gossip/hearsay/internal/door"
 	"github.com/hearsay-gossip/hearsay/view"
 )
 
@@ -216,7 +217,7 @@ func (k *kvRead) listPairs(res *result, c *caller, now hearsay.FactSnapshot) {
 		res.expires = services.Earliest(res.expires, f.Expires)
 		if size >= encoded.PartBytes {
 			cut(rest, last)
-			rest, size = factsAfter(now, last), 0
+			rest, size = door.FactsAfter(now, last), 0
 		}
 	}
 	if size > 0 {
@@ -288,7 +289,7 @@ func (h *consulKV) await(r *http.Request, facts hearsay.Facts, read *kvRead) (bo
 		start += "\x00" // only this key
 	}
 	for newer := true; newer && read.index(now) <= index; {
-		now, newer = nextBelow(ctx, facts, now, start)
+		now, newer = door.NextBelow(ctx, facts, now, start)
 	}
 	return true, interrupted(r)
 }

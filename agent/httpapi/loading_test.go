@@ -14,7 +14,7 @@ import (
 	"github.com/hearsay-gossip/hearsay"
 	"github.com/hearsay-gossip/hearsay/agent/catalog"
 	"github.com/hearsay-gossip/hearsay/client/api"
-	"github.com/hearsay-gossip/hearsay/core/catchup"
+	"github.com/hearsay-gossip/hearsay/internal/door"
 	"github.com/hearsay-gossip/hearsay/seal"
 	"github.com/hearsay-gossip/hearsay/transport/mem"
 )
@@ -77,18 +77,18 @@ func whileLoading(t *testing.T, test func(t *testing.T, set func(error), ask fun
 }
 
 func TestAnAgentThatIsNotLoadedSaysSo(t *testing.T) {
-	const always, never = catchup.Nothing, catchup.Everything + 1
+	const always, never = door.ShowsNothing, door.ShowsEverything + 1
 	whileLoading(t, func(t *testing.T, set func(error), ask func(string) *httptest.ResponseRecorder) {
-		for shows := catchup.Nothing; shows < never; shows++ {
-			set(catchup.Error{Cause: catchup.ErrNoSeed, Shows: shows})
-			for request, from := range map[string]catchup.Shows{
+		for shows := door.ShowsNothing; shows < never; shows++ {
+			set(door.Unloaded{Cause: door.ErrNoSeed, Shows: shows})
+			for request, from := range map[string]door.Shows{
 				"PUT /v1/kv/new": always, "GET /v1/agent/services": always,
 
-				"GET /v1/kv/k": catchup.Facts, "GET /v1/kv/k?raw": catchup.Facts, "GET /v1/kv/?keys": catchup.Facts, "GET /v1/kv/?recurse": catchup.Facts,
-				"GET /v1/hearsay/kv/keys": catchup.Facts,
+				"GET /v1/kv/k": door.ShowsFacts, "GET /v1/kv/k?raw": door.ShowsFacts, "GET /v1/kv/?keys": door.ShowsFacts, "GET /v1/kv/?recurse": door.ShowsFacts,
+				"GET /v1/hearsay/kv/keys": door.ShowsFacts,
 
-				"GET /v1/health/service/web": catchup.Everything, "GET /v1/catalog/nodes": catchup.Everything, "GET " + targetsPath: catchup.Everything,
-				"GET /v1/hearsay/discovery": catchup.Everything, "GET /v1/hearsay/services": catchup.Everything, "GET /v1/query/web/execute": catchup.Everything,
+				"GET /v1/health/service/web": door.ShowsEverything, "GET /v1/catalog/nodes": door.ShowsEverything, "GET " + targetsPath: door.ShowsEverything,
+				"GET /v1/hearsay/discovery": door.ShowsEverything, "GET /v1/hearsay/services": door.ShowsEverything, "GET /v1/query/web/execute": door.ShowsEverything,
 
 				"GET /v1/hearsay/kv": never, "GET /v1/hearsay/kv/backup": never, "HEAD /v1/hearsay/kv/backup": never, "GET /v1/hearsay/conflicts": never,
 				"POST /v1/hearsay/kv/restore": never, "GET /v1/query?pretty": never, "GET /v1/catalog/node-services/b": never,
@@ -110,8 +110,8 @@ func TestAnAgentThatIsNotLoadedSaysSo(t *testing.T) {
 
 func TestAnAgentThatIsNotLoadedTakesWritesWithAWarning(t *testing.T) {
 	whileLoading(t, func(t *testing.T, set func(error), ask func(string) *httptest.ResponseRecorder) {
-		for shows, wait := range []time.Duration{catchup.Nothing: factsWait, catchup.Facts: 0, catchup.Everything: 0} {
-			set(catchup.Error{Cause: catchup.ErrNoSeed, Shows: catchup.Shows(shows)})
+		for shows, wait := range []time.Duration{door.ShowsNothing: factsWait, door.ShowsFacts: 0, door.ShowsEverything: 0} {
+			set(door.Unloaded{Cause: door.ErrNoSeed, Shows: door.Shows(shows)})
 			for _, request := range []string{"DELETE /v1/kv/x", "PUT /v1/hearsay/kv/backup/next?within=1h"} {
 				begun := time.Now()
 				w := ask(request)
@@ -127,8 +127,8 @@ func TestAWriteThatRestsOnWhatIsMissingWaitsForTheClustersData(t *testing.T) {
 	const recursive, unknownQuery = "DELETE /v1/kv/k?recurse", "DELETE /v1/query/x"
 	writes := []string{recursive, `PUT /v1/catalog/deregister {"Node":"db"}`, `POST /v1/query {"Name":"q","Service":{"Service":"web"}}`}
 	whileLoading(t, func(t *testing.T, set func(error), ask func(string) *httptest.ResponseRecorder) {
-		for _, cause := range []error{catchup.ErrNoSeed, catchup.ErrPeers, catchup.ErrLoading, catchup.ErrLost, catchup.ErrNoName} {
-			set(catchup.Error{Cause: cause, Shows: catchup.Everything})
+		for _, cause := range []error{door.ErrNoSeed, door.ErrPeers, door.ErrLoading, door.ErrLost, door.ErrNoName} {
+			set(door.Unloaded{Cause: cause, Shows: door.ShowsEverything})
 			for _, request := range append(writes, unknownQuery) {
 				if w := ask(request); w.Code != http.StatusInternalServerError || !strings.Contains(w.Body.String(), cause.Error()) {
 					t.Errorf("%s, while %v: %d %q", request, cause, w.Code, w.Body)
@@ -140,7 +140,7 @@ func TestAWriteThatRestsOnWhatIsMissingWaitsForTheClustersData(t *testing.T) {
 			t.Errorf("at the end of the sync: %d %v", w.Code, w.Header())
 		}
 		time.Sleep(time.Second) // the call of set above has returned
-		set(catchup.Error{Cause: catchup.ErrEmptyList, Shows: catchup.Everything})
+		set(door.Unloaded{Cause: door.ErrEmptyList, Shows: door.ShowsEverything})
 		for _, request := range writes {
 			if w := ask(request); w.Code != http.StatusOK || !strings.Contains(w.Header().Get(api.ProblemHeader), "may miss") {
 				t.Errorf("%s, with nobody to load from: %d %v", request, w.Code, w.Header())
@@ -154,7 +154,7 @@ func TestAWriteThatRestsOnWhatIsMissingWaitsForTheClustersData(t *testing.T) {
 
 func TestAHostThatHasArrivedInPartHoldsBackOnlyTheCatalog(t *testing.T) {
 	whileLoading(t, func(t *testing.T, set func(error), ask func(string) *httptest.ResponseRecorder) {
-		set(catchup.Error{Cause: catchup.ErrInPart, Shows: catchup.Everything})
+		set(door.Unloaded{Cause: door.ErrInPart, Shows: door.ShowsEverything})
 		for request, want := range map[string]int{
 			"GET /v1/kv/none": http.StatusNotFound, "GET /v1/hearsay/kv": http.StatusOK,
 			"GET /v1/health/service/web": http.StatusOK, "GET /v1/health/service/db": http.StatusInternalServerError,
@@ -168,7 +168,7 @@ func TestAHostThatHasArrivedInPartHoldsBackOnlyTheCatalog(t *testing.T) {
 
 func TestListsOfMembersAreServedWhileLoadingWithAWarning(t *testing.T) {
 	whileLoading(t, func(t *testing.T, set func(error), ask func(string) *httptest.ResponseRecorder) {
-		set(catchup.Error{Cause: catchup.ErrNoSeed})
+		set(door.Unloaded{Cause: door.ErrNoSeed})
 		for _, path := range strings.Fields("hearsay/members hearsay/members/b hearsay/meta-of/a agent/members status/peers coordinate/nodes operator/keyring") {
 			if w := ask("GET /v1/" + path); w.Code >= http.StatusInternalServerError || !strings.Contains(w.Header().Get(api.ProblemHeader), "no seed") {
 				t.Errorf("%s: %d %v", path, w.Code, w.Header())
@@ -178,7 +178,7 @@ func TestListsOfMembersAreServedWhileLoadingWithAWarning(t *testing.T) {
 }
 
 func TestAWatchOfFactsBeginsWhenAReadWouldBeAnswered(t *testing.T) {
-	busy, cutOff := catchup.Error{Cause: catchup.ErrNoSeed}, catchup.Error{Cause: catchup.ErrNoSeed, Shows: catchup.Facts}
+	busy, cutOff := door.Unloaded{Cause: door.ErrNoSeed}, door.Unloaded{Cause: door.ErrNoSeed, Shows: door.ShowsFacts}
 	whileLoading(t, func(t *testing.T, set func(error), ask func(string) *httptest.ResponseRecorder) {
 		for _, c := range []struct {
 			query  string
@@ -206,8 +206,8 @@ func TestAWatchOfFactsBeginsWhenAReadWouldBeAnswered(t *testing.T) {
 
 func TestAWaitingReadIsAnsweredOnceTheDiskMayBeShown(t *testing.T) {
 	whileLoading(t, func(t *testing.T, set func(error), ask func(string) *httptest.ResponseRecorder) {
-		set(catchup.Error{Cause: catchup.ErrNoSeed})
-		time.AfterFunc(time.Second, func() { set(catchup.Error{Cause: catchup.ErrNoSeed, Shows: catchup.Facts}) })
+		set(door.Unloaded{Cause: door.ErrNoSeed})
+		time.AfterFunc(time.Second, func() { set(door.Unloaded{Cause: door.ErrNoSeed, Shows: door.ShowsFacts}) })
 		begun := time.Now()
 		if w := ask("GET /v1/kv/k"); w.Code != http.StatusOK || time.Since(begun) > time.Second+reasonEvery {
 			t.Errorf("status %d after %v", w.Code, time.Since(begun))
@@ -217,7 +217,7 @@ func TestAWaitingReadIsAnsweredOnceTheDiskMayBeShown(t *testing.T) {
 
 func TestAReadWaitsForAnAgentThatIsLoading(t *testing.T) {
 	whileLoading(t, func(t *testing.T, set func(error), ask func(string) *httptest.ResponseRecorder) {
-		busy := catchup.Error{Cause: catchup.ErrLoading}
+		busy := door.Unloaded{Cause: door.ErrLoading}
 		set(busy)
 		begun := time.Now()
 		time.AfterFunc(3*time.Second, func() { set(nil) })
@@ -234,7 +234,7 @@ func TestAReadWaitsForAnAgentThatIsLoading(t *testing.T) {
 
 func TestAnAgentWithAnOldKeyTakesNoWrite(t *testing.T) {
 	whileLoading(t, func(t *testing.T, set func(error), ask func(string) *httptest.ResponseRecorder) {
-		set(catchup.Error{Cause: catchup.ErrRefused})
+		set(door.Unloaded{Cause: door.ErrRefused})
 		if w := ask("PUT /v1/kv/new"); w.Code != http.StatusInternalServerError || !strings.Contains(w.Body.String(), "ring key") {
 			t.Errorf("%d %q", w.Code, w.Body)
 		}

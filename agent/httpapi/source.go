@@ -7,15 +7,15 @@ import (
 	"time"
 
 	"github.com/hearsay-gossip/hearsay/client/api"
-	"github.com/hearsay-gossip/hearsay/core/catchup"
+	"github.com/hearsay-gossip/hearsay/internal/door"
 )
 
 // source is the data on which the answer of an endpoint depends. It decides what the endpoint does
 // while the agent is not loaded, or not current: see [Server.vouch].
 type source struct {
-	// shows is what an agent that is not loaded must be allowed to show. With catchup.Nothing the
+	// shows is what an agent that is not loaded must be allowed to show. With door.ShowsNothing the
 	// endpoint is served at any time.
-	shows catchup.Shows
+	shows door.Shows
 	// whole is set if the endpoint needs a loaded agent, whatever that may show.
 	whole bool
 	// mayBeFirst is set if it is enough for such a write that the list of seeds is empty; see [seedLister].
@@ -56,47 +56,47 @@ var (
 
 	// someFacts and someCatalog are for reads that an agent which has given up waiting for its cluster
 	// may answer, if they have found something: see [noteFound].
-	someFacts   = source{replicated: true, shows: catchup.Facts, warns: true}
-	someCatalog = source{replicated: true, published: true, shows: catchup.Everything, warns: true}
+	someFacts   = source{replicated: true, shows: door.ShowsFacts, warns: true}
+	someCatalog = source{replicated: true, published: true, shows: door.ShowsEverything, warns: true}
 	// allFacts and allCatalog are for copies of all data, and for a restore, which claims that nothing else
 	// is left. On partial data they would report a false success.
-	allFacts   = source{replicated: true, shows: catchup.Facts, whole: true}
-	allCatalog = source{replicated: true, published: true, shows: catchup.Everything, whole: true}
+	allFacts   = source{replicated: true, shows: door.ShowsFacts, whole: true}
+	allCatalog = source{replicated: true, published: true, shows: door.ShowsEverything, whole: true}
 	// guardedFacts is for handlers that wait for a loaded agent, or refuse, by themselves.
 	guardedFacts = source{replicated: true}
 )
 
-// seedLister is an [Agent] that knows whether a reload has added seeds. [catchup.ErrEmptyList] speaks only for those of the start.
+// seedLister is an [Agent] that knows whether a reload has added seeds. [door.ErrEmptyList] speaks only for those of the start.
 type seedLister interface{ HasNewSeeds() bool }
 
 // lacks returns why the data of the endpoint may be incomplete, where unloaded is why the agent is not loaded.
 func (s source) lacks(unloaded error) error {
-	if s.shows == catchup.Everything {
+	if s.shows == door.ShowsEverything {
 		return unloaded
 	}
-	return catchup.OfFacts(unloaded)
+	return door.OfFacts(unloaded)
 }
 
 // allows reports whether the endpoint may be served, where unloaded is why the agent is not loaded.
 func (s source) allows(unloaded error) bool {
 	unloaded = s.lacks(unloaded)
 	if s.shares && s.whole {
-		return unloaded == nil || (s.mayBeFirst && errors.Is(unloaded, catchup.ErrEmptyList))
+		return unloaded == nil || (s.mayBeFirst && errors.Is(unloaded, door.ErrEmptyList))
 	}
 	if s.shares {
-		return !errors.Is(unloaded, catchup.ErrRefused)
+		return !errors.Is(unloaded, door.ErrRefused)
 	}
-	if unloaded == nil || s.shows == catchup.Nothing {
+	if unloaded == nil || s.shows == door.ShowsNothing {
 		return true
 	}
-	return !s.whole && catchup.Allows(unloaded, s.shows)
+	return !s.whole && door.Allows(unloaded, s.shows)
 }
 
 // How long a request waits for an agent that is loading. Most agents are loaded within a second. Few
 // clients of the key-value store retry, so they wait until an agent without members shows its disk.
 const (
 	catalogueWait = time.Second
-	factsWait     = catchup.FactsAfter + 200*time.Millisecond
+	factsWait     = door.ShowsFactsAfter + 200*time.Millisecond
 )
 
 // reasonEvery is how often a waiting request asks why the agent is not loaded.
@@ -104,7 +104,7 @@ const reasonEvery = 50 * time.Millisecond
 
 // loadingWait returns how long a request for some data waits.
 func loadingWait(from source) time.Duration {
-	if from.shows == catchup.Everything {
+	if from.shows == door.ShowsEverything {
 		return catalogueWait
 	}
 	return factsWait
@@ -127,7 +127,7 @@ func notLoaded(cause error) error {
 // until a read of the same facts would be answered: the agent is loaded, or may show its disk and
 // hasFacts finds some. That function reports false if the request or the agent ends first.
 func (b *backend) holdStream(w http.ResponseWriter) (wait func(ctx context.Context, hasFacts func() bool) bool) {
-	err := catchup.OfFacts(b.unloaded())
+	err := door.OfFacts(b.unloaded())
 	if err == nil {
 		return func(context.Context, func() bool) bool { return true }
 	}

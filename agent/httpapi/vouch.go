@@ -7,8 +7,7 @@ import (
 	"net/url"
 
 	"github.com/hearsay-gossip/hearsay/client/api"
-	"github.com/hearsay-gossip/hearsay/core/catchup"
-	"github.com/hearsay-gossip/hearsay/internal/factread"
+	"github.com/hearsay-gossip/hearsay/internal/door"
 )
 
 // vouch serves a request if the data of the agent is good enough for it, so that no partial answer
@@ -36,7 +35,7 @@ func (s *Server) vouch(from source, serve handler, w http.ResponseWriter, r *htt
 		}
 	}
 	if from.replicated && !from.published {
-		factread.AwaitInput(r.Context(), s.cfg.Node)
+		door.AwaitInput(r.Context(), s.cfg.Node)
 	}
 	if err := out.checkAge(); err != nil {
 		return err
@@ -150,7 +149,7 @@ func (w *vouchedWriter) begin(int) error {
 	}
 	w.begun = true
 	unloaded := w.from.lacks(w.server.unloaded())
-	deniesExistence := w.from.shows != catchup.Nothing && !w.found
+	deniesExistence := w.from.shows != door.ShowsNothing && !w.found
 	if unloaded != nil && (deniesExistence || !w.needs().allows(unloaded)) {
 		w.refusal = notLoaded(unloaded)
 	} else {

@@ -4,6 +4,7 @@ import (
 	"os"
 
 	"github.com/hearsay-gossip/hearsay/agent"
+	"github.com/hearsay-gossip/hearsay/internal/hinge"
 )
 
 type keysExportCmd struct {
@@ -25,7 +26,7 @@ func (c *keysExportCmd) Run(t *terminal) error {
 	if _, err := os.Stat(c.Data); err != nil { // the output would be the key from before all rotations
 		return err
 	}
-	path, err := agent.RingPath(agent.Config{SecretDir: c.Secret, DataDir: c.Data, DataOwner: c.DataOwner})
+	path, err := hinge.Open((*agent.Agent)(nil)).RingPath(agent.Config{SecretDir: c.Secret, DataDir: c.Data, DataOwner: c.DataOwner})
 	if err != nil {
 		return err
 	}

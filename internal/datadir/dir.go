@@ -177,16 +177,3 @@ func (d *Dir) FormerStart() time.Time {
 	}
 	return began
 }
-
-// Start is the Start of the root package with an open directory, in the place of opening one. An agent reads
-// its directory before its node starts, and the API of the root package cannot name an internal type. The root
-// package sets it, to a func(context.Context, hearsay.Config, *Dir) (*hearsay.Node, error).
-var Start any
-
-// WaitCopies is hearsay.Node.WaitReplicated for the agent. If it succeeds, it also returns what Replicated and Saved
-// would. The root package sets it, to a func(*hearsay.Node, context.Context, hearsay.Dot, int) (shown, disks int, err error).
-var WaitCopies any
-
-// PeersOf returns the members that the directory of a *hearsay.Node had at its start, for package rotation. The root
-// package sets it.
-var PeersOf func(node any) []Peer

@@ -34,6 +34,14 @@ type State struct {
 	CatchUp *catchup.Saved
 }
 
+// AbandonSync forgets an initial sync that has not finished, so that the node does not wait for that cluster.
+// It also changes the copies of s, which share its CatchUp.
+func (s *State) AbandonSync() {
+	if s.CatchUp != nil && s.CatchUp.State != catchup.Loaded {
+		*s.CatchUp = catchup.Saved{}
+	}
+}
+
 // Fact is one key of the node's own metadata.
 type Fact struct {
 	Key   string

@@ -11,7 +11,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/hearsay-gossip/hearsay/client/api"
-	"github.com/hearsay-gossip/hearsay/core/catchup"
+	"github.com/hearsay-gossip/hearsay/internal/door"
 	"github.com/hearsay-gossip/hearsay/internal/hang"
 	"github.com/hearsay-gossip/hearsay/member"
 	"github.com/hearsay-gossip/hearsay/view"
@@ -85,7 +85,7 @@ var faults = map[api.ProblemCode]struct {
 	api.ProblemOldRelease:      {"runs release 0.3", func(s *Sight) { s.OldRelease = "n1 runs release 0.3" }},
 	api.ProblemJoinFailing:     {"wrong_cluster", func(s *Sight) { s.JoinProblem = "wrong_cluster" }},
 	api.FindingSeedUnusable:    {"no such host", func(s *Sight) { s.SeedProblem = "no such host" }},
-	api.ProblemSyncStalled:     {"no member sends them", func(s *Sight) { s.Loading = catchup.Error{Cause: catchup.ErrStalled} }},
+	api.ProblemSyncStalled:     {"no member sends them", func(s *Sight) { s.Loading = door.Unloaded{Cause: door.ErrStalled} }},
 	api.ProblemCutOff:          {"no other member", func(s *Sight) { s.Deaf = s.Now.Sub(begin) }},
 	api.ProblemPartition: {"missing: b, c", func(s *Sight) {
 		s.LostTogether, s.Freshness.Missing = 2, []member.NodeID{c, b}
@@ -158,7 +158,7 @@ func TestWhatIsNormalIsNoProblem(t *testing.T) {
 		"a store below 80 %":         func(s *Sight) { s.PercentFull = 79 },
 		"a few stray packets":        func(s *Sight) { s.Foreign, s.Misplaced = 7, uint64(s.Now.Sub(begin)/(5*time.Minute)) },
 		"a long initial sync": func(s *Sight) {
-			s.Loading, s.Freshness = catchup.Error{Cause: catchup.ErrLoading}, view.Freshness{Age: 365 * day, Cause: view.StaleNeverSynced}
+			s.Loading, s.Freshness = door.Unloaded{Cause: door.ErrLoading}, view.Freshness{Age: 365 * day, Cause: view.StaleNeverSynced}
 		},
 		"members that restart in turn": func(s *Sight) {
 			if s.Now.Sub(begin)%(3*Every) != 0 {

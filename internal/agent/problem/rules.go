@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/hearsay-gossip/hearsay/client/api"
-	"github.com/hearsay-gossip/hearsay/core/catchup"
+	"github.com/hearsay-gossip/hearsay/internal/door"
 	"github.com/hearsay-gossip/hearsay/internal/hang"
 	"github.com/hearsay-gossip/hearsay/internal/plaintext"
 	"github.com/hearsay-gossip/hearsay/member"
@@ -84,7 +84,7 @@ func keyUnconfirmed(s *Sight) finding {
 }
 
 func syncStalled(s *Sight) finding {
-	return foundIf(errors.Is(s.Loading, catchup.ErrStalled) || errors.Is(s.Loading, catchup.ErrLost), "%v", s.Loading)
+	return foundIf(errors.Is(s.Loading, door.ErrStalled) || errors.Is(s.Loading, door.ErrLost), "%v", s.Loading)
 }
 
 func cutOff(s *Sight) finding {
@@ -121,7 +121,7 @@ func membersDead(s *Sight) finding {
 // dataStale finds old data with which the agent answers. One that is loading refuses to answer.
 func dataStale(s *Sight) finding {
 	f := &s.Freshness
-	if f.Age == 0 || !catchup.Allows(s.Loading, catchup.Everything) {
+	if f.Age == 0 || !door.Allows(s.Loading, door.ShowsEverything) {
 		return finding{}
 	}
 	out := finding{since: s.Now.Add(-f.Age)}

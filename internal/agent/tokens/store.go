@@ -19,7 +19,7 @@ import (
 	"github.com/hearsay-gossip/hearsay"
 	"github.com/hearsay-gossip/hearsay/internal/agent/acl"
 	"github.com/hearsay-gossip/hearsay/internal/agent/records"
-	"github.com/hearsay-gossip/hearsay/internal/factread"
+	"github.com/hearsay-gossip/hearsay/internal/door"
 	"github.com/hearsay-gossip/hearsay/view"
 )
 
@@ -88,7 +88,7 @@ func (s *Store) Run(ctx context.Context) {
 
 // Refresh takes in the records that have reached this host, and that a throttled agent has not read yet.
 func (s *Store) Refresh(ctx context.Context) {
-	factread.AwaitInput(ctx, s.cfg.Node)
+	door.AwaitInput(ctx, s.cfg.Node)
 	s.catchUp()
 }
 

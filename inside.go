@@ -1,0 +1,36 @@
+package hearsay
+
+import (
+	"context"
+
+	"github.com/hearsay-gossip/hearsay/internal/datadir"
+	"github.com/hearsay-gossip/hearsay/internal/hinge"
+)
+
+// inside has what package internal/door offers beyond the API.
+type inside struct{}
+
+type hinged = hinge.To[inside]
+
+func (inside) Start(ctx context.Context, cfg Config, dir *datadir.Dir) (*Node, error) {
+	return start(ctx, cfg, dir)
+}
+
+func (inside) SavedPeers(n *Node) []datadir.Peer {
+	if n.disk == nil {
+		return nil
+	}
+	return n.disk.dir.Kept.Peers
+}
+
+func (inside) WaitCopies(ctx context.Context, n *Node, dot Dot, members int) (shown, disks int, err error) {
+	return n.waitCopies(ctx, dot, members)
+}
+
+func (inside) AwaitInput(ctx context.Context, node interface{ Self() Member }) {
+	if n, isReal := node.(interface{ awaitInput(context.Context) }); isReal { // also a type that embeds a Node
+		n.awaitInput(ctx)
+	}
+}
+
+func (n *Node) awaitInput(ctx context.Context) { n.driver.AwaitInput(ctx) }

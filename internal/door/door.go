@@ -1,0 +1,45 @@
+// Package door has what the agent needs of a node beyond the API: some calls (door.go), and the meaning of the errors
+// of [hearsay.Node.Loading] (loading.go). Packages rotation and discover use it, too.
+//
+// The other side of each call is in the file inside.go of the root package or of package view.
+package door
+
+import (
+	"context"
+	"iter"
+
+	"github.com/hearsay-gossip/hearsay"
+	"github.com/hearsay-gossip/hearsay/internal/datadir"
+	"github.com/hearsay-gossip/hearsay/internal/hinge"
+	"github.com/hearsay-gossip/hearsay/view"
+)
+
+// Start is [hearsay.Start] with a data directory that is already open, since an agent reads it before its node starts.
+func Start(ctx context.Context, cfg hearsay.Config, dir *datadir.Dir) (*hearsay.Node, error) {
+	return hinge.Open((*hearsay.Node)(nil)).Start(ctx, cfg, dir)
+}
+
+// SavedPeers returns the members that the data directory of a node had at its start.
+func SavedPeers(n *hearsay.Node) []datadir.Peer { return hinge.Open(n).SavedPeers(n) }
+
+// WaitCopies is [hearsay.Node.WaitReplicated]. If it succeeds, it also returns what Replicated and Saved would.
+func WaitCopies(ctx context.Context, n *hearsay.Node, dot hearsay.Dot, members int) (shown, disks int, err error) {
+	return hinge.Open(n).WaitCopies(ctx, n, dot, members)
+}
+
+// AwaitInput lets a node whose process is throttled handle what has reached its host. Writers do not wait for such a
+// member, so a fact that was just confirmed elsewhere may still be in one of its sockets. It returns at once unless the node
+// has lately stalled, and after a second at most. It does nothing for a simulated node, or on other systems than Linux.
+func AwaitInput(ctx context.Context, node interface{ Self() hearsay.Member }) {
+	hinge.Open((*hearsay.Node)(nil)).AwaitInput(ctx, node)
+}
+
+// FactsAfter returns the facts of s that come after a key, in the order of their keys.
+func FactsAfter(s view.FactSnapshot, key string) iter.Seq[view.Fact] {
+	return hinge.Open(view.Facts{}).FactsAfter(s, key)
+}
+
+// NextBelow is [view.Facts.Next] for the keys that begin with start. A key followed by the byte 0 selects only that key.
+func NextBelow(ctx context.Context, f view.Facts, after view.FactSnapshot, start string) (view.FactSnapshot, bool) {
+	return hinge.Open(f).NextBelow(ctx, f, after, start)
+}
