@@ -3,10 +3,65 @@ package configfile
 import (
 	"errors"
 	"fmt"
+	"math"
+	"reflect"
+	"strconv"
 	"strings"
+	"sync"
+	"time"
 
 	"github.com/pelletier/go-toml/v2/unstable"
+
+	"github.com/hearsay-gossip/hearsay/internal/agent/setting"
 )
+
+// declared has the setting of each key.
+var declared = sync.OnceValue(setting.ByName)
+
+// Keys returns the names of all keys, in the order of the documentation, without former names.
+func Keys() []string {
+	var keys []string
+	for _, s := range setting.All() {
+		keys = append(keys, s.Name)
+	}
+	return keys
+}
+
+// fileType returns the struct into which a file is decoded. It has a field for each key.
+func fileType() reflect.Type {
+	var fields []reflect.StructField
+	for _, s := range setting.All() {
+		t, _ := typeOf(s)
+		for i, key := range s.Names() {
+			fields = append(fields, reflect.StructField{Name: s.Field.Name + strconv.Itoa(i), Type: t, Tag: reflect.StructTag(`toml:"` + key + `"`)})
+		}
+	}
+	return reflect.StructOf(fields)
+}
+
+// typeOf returns the type of a setting in a file, whose nil tells absent from zero, and what to say about another type.
+func typeOf(s setting.Setting) (_ reflect.Type, want string) {
+	t := s.Field.Type
+	switch {
+	case s.Is(setting.Number):
+		return reflect.TypeFor[any](), `want a number, or "all"`
+	case t.Kind() == reflect.Slice:
+		return t, `want a list of strings, such as ["a", "b"]`
+	case t.Kind() == reflect.Bool:
+		return reflect.PointerTo(t), "want true or false"
+	case t.Kind() == reflect.String, t == reflect.TypeFor[time.Duration]():
+		return reflect.TypeFor[*string](), "want a string in quotes"
+	}
+	return reflect.PointerTo(t), fmt.Sprintf("want a whole number from 0 to %d", uint32(math.MaxUint32))
+}
+
+// wanted says what kind of value a key takes, and returns "" for an unknown key.
+func wanted(key string) (want string) {
+	if s, known := declared()[key]; known {
+		_, want = typeOf(s)
+	}
+	return want
+}
 
 // errorsMax is how many mistakes of a file are reported. Finding the line of each takes a pass over
 // the text.

@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+
+	"github.com/hearsay-gossip/hearsay/internal/agent/setting"
 )
 
 func TestKeysHaveNoCase(t *testing.T) {
@@ -24,6 +26,14 @@ func TestAFileFullOfMistakesGetsAShortError(t *testing.T) {
 	for _, text := range []string{strings.Repeat("x = 1\n", 100_000), "join = [" + strings.Repeat(`"a:b:c",`, 10_000) + "]"} {
 		if _, err := Parse("x.toml", []byte(text)); strings.Count(fmt.Sprint(err), "x.toml") != errorsMax {
 			t.Errorf("%.20s: %.300v", text, err)
+		}
+	}
+}
+
+func TestEachRuleThatASettingNamesExists(t *testing.T) {
+	for _, s := range setting.All() {
+		if s.Check() != "" && ruleOf(s) == nil {
+			t.Errorf("%s: there is no rule %s", s.Name, s.Check())
 		}
 	}
 }

@@ -8,6 +8,8 @@ import (
 	"regexp"
 	"syscall"
 	"testing"
+
+	"github.com/hearsay-gossip/hearsay/internal/agent/setting"
 )
 
 func TestOnlyTheJournalGetsPriorities(t *testing.T) {
@@ -33,7 +35,7 @@ func TestOnlyTheJournalGetsPriorities(t *testing.T) {
 			stat.Ino++
 		}
 		t.Setenv("JOURNAL_STREAM", fmt.Sprintf("%d:%d", stat.Dev, stat.Ino))
-		log := (&agentCmd{LogLevel: "debug", LogFormat: c.format}).logger(&terminal{stderr: file}, new(slog.LevelVar))
+		log := (&agentCmd{Values: setting.Values{LogLevel: "debug", LogFormat: c.format}}).logger(&terminal{stderr: file}, new(slog.LevelVar))
 		log.Debug("one")
 		log.With("node", "a").Info("two")
 		log.WithGroup("g").Warn("three", "err", "a\n<0>b")

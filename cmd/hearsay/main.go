@@ -156,7 +156,7 @@ func newParser(cli any, t *terminal, exit func(int)) (*kong.Kong, error) {
 		kong.Writers(t.stdout, t.stderr), kong.Exit(exit),
 		kong.Bind(t), kong.BindTo(t.ctx, (*context.Context)(nil)),
 		kong.ConfigureHelp(kong.HelpOptions{Compact: true, WrapUpperBound: 100, NoExpandSubcommands: true}),
-		kong.WithHyphenPrefixedParameters(true), kong.Vars(connectionVars), kong.Vars(agentVars), kong.Vars(demoVars),
+		kong.WithHyphenPrefixedParameters(true), kong.Vars(connectionVars), kong.Vars(agentVars), kong.Vars(demoVars), kong.PostBuild(addVariables),
 		kong.KindMapper(reflect.String, kong.MapperFunc(readText)), kong.NamedMapper("existingfile", kong.MapperFunc(readFileName)),
 	)
 }

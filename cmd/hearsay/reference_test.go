@@ -29,8 +29,12 @@ func TestReferenceOfCommandsIsCurrent(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	want := referenceOf(parser.Model.Node)
-	path := filepath.Join("..", "..", "docs", "reference", "commands.md")
+	wantPage(t, filepath.Join("..", "..", "docs", "reference", "commands.md"), referenceOf(parser.Model.Node))
+}
+
+// wantPage compares a page with what is generated for it.
+func wantPage(t *testing.T, path, want string) {
+	t.Helper()
 	if os.Getenv("UPDATE_SCRIPTS") != "" {
 		if err := os.WriteFile(path, []byte(want), 0o644); err != nil {
 			t.Fatal(err)
@@ -41,7 +45,7 @@ func TestReferenceOfCommandsIsCurrent(t *testing.T) {
 		t.Fatal(err)
 	}
 	if string(got) != want {
-		t.Errorf("docs/reference/commands.md is out of date; run: %s", referenceCommand)
+		t.Errorf("%s is out of date; run: %s", path, referenceCommand)
 	}
 }
 

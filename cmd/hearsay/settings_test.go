@@ -2,8 +2,10 @@ package main
 
 import (
 	"context"
+	"fmt"
 	"os"
 	"path/filepath"
+	"reflect"
 	"slices"
 	"strconv"
 	"strings"
@@ -15,6 +17,7 @@ import (
 	"github.com/hearsay-gossip/hearsay/agent"
 	"github.com/hearsay-gossip/hearsay/agent/configfile"
 	"github.com/hearsay-gossip/hearsay/client"
+	"github.com/hearsay-gossip/hearsay/internal/agent/setting"
 )
 
 // agentFlags returns the flags of hearsay agent, without those that are not
@@ -117,5 +120,30 @@ func TestWordsOfAListAreReadInAnyCase(t *testing.T) {
 	}
 	if _, err := parser.Parse([]string{"agent", "--network", "moon"}); err == nil {
 		t.Error("a value that is not in the list was accepted")
+	}
+}
+
+func TestEachSettingChangesTheConfigurationInItsOwnWay(t *testing.T) {
+	configOf := func(c *agentCmd) string {
+		cfg, err := c.config()
+		if err != nil {
+			t.Fatal(err)
+		}
+		return fmt.Sprintf("%#v", cfg)
+	}
+	samples := map[reflect.Kind]any{reflect.String: "7", reflect.Slice: []string{"7"}, reflect.Bool: true, reflect.Int: 7, reflect.Uint32: 7, reflect.Int64: 7}
+	seen := map[string]string{configOf(new(agentCmd)): "no setting"}
+	for _, s := range setting.All() {
+		if strings.HasPrefix(s.Name, "log-") { // the command makes the logger
+			continue
+		}
+		var c agentCmd
+		field := reflect.ValueOf(&c.Values).Elem().FieldByIndex(s.Field.Index)
+		field.Set(reflect.ValueOf(samples[field.Kind()]).Convert(field.Type()))
+		got := configOf(&c)
+		if other, same := seen[got]; same {
+			t.Errorf("%s gives the same configuration as %s", s.Name, other)
+		}
+		seen[got] = s.Name
 	}
 }

@@ -37,10 +37,7 @@ func (c *agentCmd) check() error {
 
 // checkAgain is like check inside a running agent. It opens no files if one is a pipe or the like, which may block.
 func (c *agentCmd) checkAgain() error {
-	files := []string{
-		c.TokenFile, c.ACLDefaultTokenFile, c.ACLSecretsKeyFile, c.TLSCert, c.TLSKey, c.TLSClientCA, c.CheckCert, c.CheckKey, c.CheckCA, c.GatewayCA,
-	}
-	if !slices.ContainsFunc(files, secretfile.IsOneShot) {
+	if !slices.ContainsFunc(c.Inputs(), secretfile.IsOneShot) {
 		return c.check()
 	}
 	cfg, err := c.config()

@@ -2,14 +2,36 @@ package main
 
 import (
 	"os"
+	"reflect"
 	"regexp"
 	"slices"
 	"strings"
 
 	"github.com/alecthomas/kong"
 
+	"github.com/hearsay-gossip/hearsay/internal/agent/setting"
 	"github.com/hearsay-gossip/hearsay/internal/plaintext"
 )
+
+// takesSettings marks the agent's command, and those that embed it.
+func (agentCmd) takesSettings() {}
+
+// addVariables gives the flag of each setting its environment variables.
+func addVariables(k *kong.Kong) error {
+	for _, command := range k.Model.Children {
+		if !command.Target.Type().Implements(reflect.TypeFor[interface{ takesSettings() }]()) {
+			continue
+		}
+		settings := setting.ByName()
+		for _, f := range command.Flags {
+			if s, is := settings[f.Name]; is {
+				f.Tag.Envs = s.Variables()
+				f.Envs = f.Tag.Envs
+			}
+		}
+	}
+	return nil
+}
 
 // foreignVariable matches NAME=VALUE of variables that are not meant as settings. Handlers of
 // messages and queries get the first kind. Kubernetes sets the others for each service whose name
