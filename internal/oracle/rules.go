@@ -114,7 +114,7 @@ var Exceptions = [...]struct {
 	WriterRewound:    {5, "The writer has restarted with a clock that went back"},
 	NoLongerCounts:   {6, "Members that no longer count"},
 	ArrivesInPart:    {6, "A slow member's KV writes have arrived in part"},
-	Founder:          {7, "An agent founds a cluster"},
+	Founder:          {7, "An agent bootstraps a cluster"},
 	SpreadInPart:     {7, "A host's change of services has spread in part"},
 	FewWitnesses:     {9, "Fewer than three members are left"},
 	WrongClocks:      {9, "Clocks are wrong"},
