@@ -15,6 +15,7 @@ import (
 	"github.com/hearsay-gossip/hearsay/core/freshness"
 	"github.com/hearsay-gossip/hearsay/core/opinion"
 	"github.com/hearsay-gossip/hearsay/core/parts/clocks"
+	"github.com/hearsay-gossip/hearsay/core/publishers"
 	"github.com/hearsay-gossip/hearsay/core/sorted"
 	"github.com/hearsay-gossip/hearsay/core/swim"
 	"github.com/hearsay-gossip/hearsay/member"
@@ -374,8 +375,5 @@ func (m *Machine) Overdue(now Time) bool { return m.swim.Overdue(now) }
 // Outruns reports whether a publisher of messages should wait, since the network is congested.
 func (m *Machine) Outruns(now Time) bool { return m.messages.Outruns(now) }
 
-// Full reports whether so many messages wait for the network that a [Publish] is refused.
-func (m *Machine) Full(now Time) bool { return m.messages.Full(now) }
-
-// Passes reports whether a message of some size is taken whatever Outruns and Full say.
-func (m *Machine) Passes(now Time, size int) bool { return m.messages.Passes(now, size) }
+// Room returns which publishers may send a message of some size now.
+func (m *Machine) Room(now Time, size int) publishers.Room { return m.messages.Room(now, size) }

@@ -339,16 +339,10 @@ func (c *Cluster) Step(i int, in core.Input) {
 	}
 }
 
-// smallCall is the size of a message that fits into any datagram.
-const smallCall = 256
-
 // Offer is a call of Broadcast at a node. It is published at once, or waits for a congested network as on a real node.
 // Offer reports false if the node is down, or too many calls wait. Those that wait end with the node.
 func (c *Cluster) Offer(i int, call *publishers.Call) bool {
 	n := c.nodes[i]
-	if len(c.net.limited) == 0 { // a large message need not wait until links without a limit are measured
-		call.Size = min(call.Size, smallCall)
-	}
 	if n.machine == nil || !n.publishers.Add(n.clock.read(c.now), n.machine, call) {
 		return false
 	}

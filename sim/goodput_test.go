@@ -266,29 +266,72 @@ func TestUDPIsBlockedAfterAFloodOnANarrowLink(t *testing.T) {
 	}
 }
 
-// The first ack takes so long that the network looks broken.
-func TestABurstWaitsForTheNarrowestLinkWithoutUDP(t *testing.T) {
-	c, both := formed(t, 2, 1), span(0, 2)
-	c.SetLinkFault(both, both, LinkFault{NoUDP: true})
-	c.Run(20 * time.Second)
-	c.ShareLink(both, Link{Bandwidth: 4000})
-	for range 30 {
-		call(c, 0, 50_000, 0)
+func TestLargeMessagesDoNotWaitOnAWideLink(t *testing.T) {
+	c := formed(t, 3, 1)
+	c.SetNetwork(Network{Latency: 75 * time.Millisecond})
+	c.ShareLink(span(0, 3), Link{Bandwidth: 100 << 20})
+	c.Run(time.Minute)
+	for n := range uint64(30) {
+		call(c, 0, 100_000, time.Millisecond)
+		if c.Stats().Published != n+1 {
+			t.Fatalf("call %d waits", n)
+		}
+		c.Run(30 * time.Millisecond)
 	}
-	c.Run(8 * time.Second)
-	if got := c.Stats().Published; got > 2 {
-		t.Errorf("%d messages are accepted", got)
+	until(t, c, 3*time.Second, "all arrive", func() bool { return c.Stats().Delivered == 60 })
+}
+
+// Each burst is accepted before the link narrows, and then needs it for longer than messages are usually kept.
+func TestNoMessageExpiresOnItsWay(t *testing.T) {
+	testsize.Slow(t)
+	for name, tt := range map[string]struct {
+		nodes, origins, calls, size, bandwidth int
+		noUDP                                  bool
+	}{
+		"one message":    {2, 1, 1, 800_000, 8000, false},
+		"all at once":    {5, 5, 5, 200_000, 40_000, false},
+		"small messages": {5, 3, 1500, 800, 40_000, false},
+		"without UDP":    {2, 1, 20, 100_000, 20_000, true},
+	} {
+		c, all := formed(t, tt.nodes, 1), span(0, tt.nodes)
+		c.SetLinkFault(all, all, LinkFault{NoUDP: tt.noUDP})
+		c.Run(20 * time.Second)
+		for n := range tt.calls {
+			call(c, n%tt.origins, tt.size, 0)
+		}
+		c.ShareLink(all, Link{Bandwidth: tt.bandwidth, Queue: 400 * time.Millisecond})
+		want := uint64(tt.calls * (tt.nodes - 1))
+		if _, ok := c.RunUntil(6*time.Minute, time.Second, func() bool { return c.Stats().Delivered == want }); !ok {
+			t.Errorf("%s: %d of %d deliveries, %d missed", name, c.Stats().Delivered, want, c.Stats().Missed)
+		}
 	}
 }
 
-func TestShortDeadlinesDoNotFailOnALongRouteThatIsNotMeasured(t *testing.T) {
-	c := formed(t, 3, 1)
-	c.SetNetwork(Network{Latency: 75 * time.Millisecond})
-	c.Run(time.Minute)
-	for range 4 {
-		call(c, 0, 40_000, 100*time.Millisecond)
-	}
-	until(t, c, 2*time.Second, "all arrive", func() bool { return c.Stats().Delivered == 8 })
+// frameLoss loses the frames to the last of three nodes while it is set.
+type frameLoss bool
+
+func (f *frameLoss) Meddle(_, to int, p *core.Packet) Fate {
+	return Fate{Lost: bool(*f) && to == 2 && p.Lane == core.Stream}
+}
+
+func TestALostChunkIsRepairedWhileAnOverloadLasts(t *testing.T) {
+	testsize.Slow(t)
+	loss, got := new(frameLoss), 0
+	c := newCluster(t, Options{Nodes: 3, Seed: 1, Meddle: loss, Observe: func(_ int, _ time.Duration, e *core.Event) {
+		if e.Kind == effect.MessageReceived && e.Key == "large" {
+			got++
+		}
+	}})
+	c.StartAll(0)
+	c.Run(15 * time.Second)
+	c.ShareLink(span(0, 3), Link{Bandwidth: 16_000, Queue: 500 * time.Millisecond})
+	every(c, 30*time.Millisecond, func(n int) { call(c, n%2, 800, offerDeadline) })
+	c.Run(20 * time.Second)
+	*loss = true
+	c.Step(0, &core.Publish{Topic: "large", Payload: make([]byte, 30_000), Insist: true})
+	c.Run(5 * time.Second)
+	*loss = false
+	until(t, c, 3*time.Minute, "both have the message", func() bool { return got == 2 })
 }
 
 func TestASilentHostIsNoticedBehindABacklogOfLargeMessages(t *testing.T) {

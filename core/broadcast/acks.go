@@ -63,7 +63,11 @@ func (tr *tree) acked(now member.Time, l *link, which wire.Lane, p *piece, kind 
 	if which == wire.LaneBulk {
 		lane.congestion.acked(now, p)
 		tr.receipts.onChunkAcked(now, p)
+		tr.links.window.onAwaited(now, p.broadcast)
 		tr.cfg.Congestion.OnStreamWait(now, l.peer.ID, now.Sub(p.sent))
+		if !tr.cfg.Batched && tr.cfg.Congestion.Detoured(l.peer.ID, now) { // probes wait as long
+			tr.cfg.Congestion.OnStreamDelay(now, l.peer.ID, now.Sub(p.sent))
+		}
 		lane.slow = now.Sub(p.first) >= tr.links.pace.limit()
 		tr.links.pace.acked(now, now.Sub(p.first))
 		tr.handouts.settle(now, p, tr.cfg.Congestion.Overall().Mean)
@@ -136,7 +140,7 @@ func (tr *tree) overdue(now member.Time, l *link, which wire.Lane, n wire.Number
 	if which != wire.LaneBulk && lane.answered < p.first {
 		tr.cfg.Congestion.OnTimeout(now, l.peer.ID, p.first)
 	}
-	if which != wire.LaneBulk && tr.awaitDetour(now, l, which, p) {
+	if tr.awaitDetour(now, l, which, p) {
 		return
 	}
 	if which != wire.LaneBulk && tr.links.awaitLonger(now, l, which, p) {
@@ -195,18 +199,21 @@ func (tr *tree) overdue(now member.Time, l *link, which wire.Lane, n wire.Number
 }
 
 // withhold does without a resend for now. For a relay that counts as a lost copy, since repair can bring it.
-// Nothing else brings the other pieces, so they keep their tries. So does a chunk whose delegate may yet turn out to be dead.
+// Nothing else brings the other pieces, so they keep their tries. So does a chunk whose delegate may yet turn out to be dead, or
+// that is probably still in its stream: to give it up would open the window for the next one.
 func (tr *tree) withhold(now member.Time, l *link, which wire.Lane, p *piece) {
 	waited := now.Sub(p.sent)
 	spanWaits := which == wire.LaneBulk && p.holdsUp() && !p.early && p.tries >= delegateTries && waited < tr.cfg.Timing.Window/2
-	if !spanWaits && (p.kind == relayPiece || (p.kind != directPiece && waited >= withholdMax)) {
+	lane := &l.lanes[which]
+	inStream := which == wire.LaneBulk && !tr.cfg.Batched && lane.mayHold(now, p, tr.cfg.Timing.Window)
+	if !spanWaits && !inStream && (p.kind == relayPiece || (p.kind != directPiece && waited >= withholdMax)) {
 		p.tries++
 	}
 	wait := tr.links.patience(l, which, p)
 	if p.kind != relayPiece {
 		wait = max(wait, min(waited, directPatience))
 	}
-	tr.links.setDue(&l.lanes[which], p, now.Add(wait))
+	tr.links.setDue(lane, p, now.Add(wait))
 }
 
 // mayResend reports whether a piece may be sent again, and pays for that.

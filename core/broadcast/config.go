@@ -129,7 +129,7 @@ type Timing struct {
 	// the broadcast may still be on its way; default 60 ms. On slow paths the timeout for acks is
 	// used, if that is longer.
 	PullDelay time.Duration
-	// Window is how long payloads are kept for repair; default 60 s. See [window.onRepair] for an exception.
+	// Window is how long payloads are kept for repair; default 60 s. retention.go has the exception.
 	Window time.Duration
 	// BatchWindow delays relays, so that more of them share a datagram; default 0. Relays to a
 	// hub are not delayed.

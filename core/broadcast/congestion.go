@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"time"
 
+	"github.com/hearsay-gossip/hearsay/core/congestion"
 	"github.com/hearsay-gossip/hearsay/member"
 	"github.com/hearsay-gossip/hearsay/wire"
 )
@@ -65,6 +66,16 @@ func (l *lane) queuedUntil(p *piece, timeout time.Duration) member.Time {
 		return 0
 	}
 	return l.answered.Add(timeout)
+}
+
+// isBacklogged reports whether a queue before all peers explains why the chunks of messages are late.
+func (s *common) isBacklogged() bool {
+	return !s.cfg.Batched && s.cfg.Congestion.State(s.now) >= congestion.Congested
+}
+
+// mayHold reports whether an overdue chunk may still be in its stream: no later one has arrived, and the stream has not stood still for too long.
+func (l *lane) mayHold(now member.Time, p *piece, patience time.Duration) bool {
+	return l.latest <= p.first && now.Sub(max(l.answered, p.sent)) < patience
 }
 
 // backlog tells a receiver that its senders have more chunks for it than its link has taken so far.

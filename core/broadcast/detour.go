@@ -24,6 +24,9 @@ func (tr *tree) awaitDetour(now member.Time, l *link, which wire.Lane, p *piece)
 	if overtaken || !control.Detoured(l.peer.ID, p.sent) || tr.livePeer(l.peer.ID) == nil {
 		return false
 	}
+	if which == wire.LaneBulk {
+		return tr.awaitChunkAck(now, lane, p)
+	}
 	var until member.Time
 	switch {
 	case control.State(now) >= congestion.Congested:
@@ -42,6 +45,17 @@ func (tr *tree) awaitDetour(now member.Time, l *link, which wire.Lane, p *piece)
 	}
 	tr.links.setDue(lane, p, min(until, now.Add(detourLook)))
 	return true
+}
+
+// awaitChunkAck is awaitDetour for a chunk. Its ack takes a stream, too, so it is lost only with the connection. An answer to
+// something later shows that.
+func (tr *tree) awaitChunkAck(now member.Time, lane *lane, p *piece) bool {
+	overtaken := tr.cfg.Congestion.NewestAnswered() > p.sent.Add(bulkTimeoutMin) && !tr.isBacklogged()
+	waits := !tr.cfg.Batched && !overtaken && lane.mayHold(now, p, tr.cfg.Timing.Window/2)
+	if waits {
+		tr.links.setDue(lane, p, now.Add(bulkTimeoutMin))
+	}
+	return waits
 }
 
 // detourLimit returns how long a piece may take on a detour that repeats a lost segment or two.

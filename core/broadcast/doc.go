@@ -24,7 +24,7 @@
 //
 //	common    what all parts know: configuration, time, counters                common.go, config.go,
 //	                                                                            stats.go
-//	window    broadcasts that are kept for repair, and which to drop first      window.go
+//	window    broadcasts that are kept for repair, and which to drop first      window.go, retention.go
 //	links     peers, and what is to be sent to each: lanes of numbered pieces   link.go, lane.go,
 //	          that are acknowledged, control messages, timeouts                 timeout.go, packets.go,
 //	                                                                            congestion.go
@@ -36,7 +36,7 @@
 //	          window, delivers them                                             delivery.go
 //	heard     which broadcasts have come, by origin and epoch                   origin.go, heard.go,
 //	                                                                            endings.go
-//	turns     when publishers and links may send, while the node is congested   turns.go
+//	turns     when publishers and links may send, while the node is congested   admission.go, turns.go
 //	repairs   which broadcasts are missing; pulls for them, and answers to      holes.go, repair.go,
 //	          the pulls of others                                               pull_answers.go
 //	absences  members that were away or are new, and when to tell them          absence.go

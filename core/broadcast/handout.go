@@ -2,6 +2,7 @@ package broadcast
 
 import (
 	"cmp"
+	"slices"
 	"time"
 
 	"github.com/hearsay-gossip/hearsay/member"
@@ -73,6 +74,11 @@ func (tr *tree) handOut(now member.Time) {
 			hs.waiting = hs.waiting[1:]
 		}
 	}
+}
+
+// holds reports whether a chunk has yet to be given out, or any if that is small.
+func (hs *handouts) holds(b *broadcast, chunk int) bool {
+	return slices.ContainsFunc(hs.waiting, func(h handout) bool { return h.broadcast == b && (chunk == small || chunk >= h.chunk) })
 }
 
 // charge counts a chunk that one of some helpers got. It may take a third more than an equal share before it is ahead.

@@ -58,6 +58,7 @@ func (rp *repairs) got(now member.Time, o *origin, seq uint64) {
 		return
 	}
 	r.tries = 0
+	rp.window.onUnderWay(now, now.Sub(r.knownSince(now, seq)), true)
 	if seq <= r.dropped { // another peer still keeps them
 		r.dropAt = now.Add(dropPatience)
 	}
@@ -83,6 +84,7 @@ func (rp *repairs) gotChunk(now member.Time, b *broadcast, from *link, r *wire.R
 	if first { // a digest may have told of the broadcast while this chunk waited for the link
 		rp.backlog.delay = b.born.Sub(b.origin.repair.knownSince(now, b.seq))
 	}
+	rp.window.onUnderWay(now, now.Sub(min(b.born, b.origin.repair.knownSince(now, b.seq))), true)
 	p.source, p.fruitless = from, 0
 	p.due = now.Add(rp.stallWait())
 	switch {

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/hearsay-gossip/hearsay/core/effect"
+	"github.com/hearsay-gossip/hearsay/core/publishers"
 	"github.com/hearsay-gossip/hearsay/member"
 	"github.com/hearsay-gossip/hearsay/wire"
 )
@@ -120,7 +121,7 @@ func (m *Machine) Publish(now member.Time, msg *Message) (seq uint64, live int, 
 	if seq, live, sent, err := m.directs.publishTo(msg); sent {
 		return seq, live, err
 	}
-	if !msg.Insist && !m.Passes(now, len(msg.Payload)) && m.refuses(now) {
+	if !msg.Insist && m.Room(now, len(msg.Payload)) == publishers.ForNone {
 		return 0, 0, fmt.Errorf("the network is congested: %w", ErrBackpressure)
 	}
 	c := wire.Content{Ordered: msg.Ordered}

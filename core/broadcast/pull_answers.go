@@ -99,16 +99,34 @@ func (g *giver) chunksOf(b *broadcast, run wire.Run) {
 }
 
 func (g *giver) chunk(b *broadcast, i int) {
+	if b.content != nil {
+		g.links.window.onAwaited(g.now, b)
+	}
 	switch {
 	case b.chunk(i) == nil:
 		g.lacks = true
 	case g.isOnItsWay(b, i), g.takeBack(b, i), g.hasBetterWay():
-	case g.chunks == 0 || len(g.l.repairs) >= repairsMax || !g.cfg.Congestion.SpendCopy(g.now, len(b.chunk(i))):
+	case g.chunks == 0 || len(g.l.repairs) >= repairsMax:
 		g.drops[dropPull]++
+	case !g.cfg.Congestion.SpendCopy(g.now, len(b.chunk(i))):
+		g.trickle(b, i)
 	default:
 		g.chunks--
 		g.l.queueRepair(b, i)
 	}
+}
+
+// trickle sends a chunk that the budget does not pay for, if it is long overdue. The chunk takes the lane, so the next one waits
+// for its ack. Only the origin does so, or the peer would get a copy from each member that it asks.
+func (g *giver) trickle(b *broadcast, chunk int) {
+	overdue := g.now.Sub(max(b.born, b.handed)) >= g.cfg.Timing.Window/2
+	responsible := b.hops == 0 || g.livePeer(b.origin.id) == nil
+	lane := &g.l.lanes[wire.LaneBulk]
+	if g.cfg.Batched || b.content == nil || !overdue || !responsible || lane.chunks() > 0 {
+		g.drops[dropPull]++
+		return
+	}
+	g.tree.push(g.now, g.l, push{broadcast: b, chunk: chunk}, false, wire.Span{})
 }
 
 // hasBetterWay reports whether the peer's link is full, and contents have another way, which waits for the link.
@@ -129,14 +147,18 @@ func (g *giver) isOnItsWay(b *broadcast, chunk int) bool {
 	if b.refs <= 1 { // the window has one
 		return false
 	}
+	if g.tree.handouts.holds(b, chunk) {
+		return true
+	}
+	backlog := g.isBacklogged()
 	for _, l := range g.links.all {
 		lane := &l.lanes[wire.LaneBulk]
-		for n := lane.first; n != lane.next && !lane.silent; n++ {
+		for n := lane.first; n != lane.next && (backlog || !lane.silent); n++ {
 			p := lane.at(n)
 			if p.broadcast != b || (chunk != small && int(p.chunk) != chunk) {
 				continue
 			}
-			forPeer := l == g.l && (p.state == queued || !p.lapsed)
+			forPeer := l == g.l && (p.state == queued || !p.lapsed || backlog)
 			if forPeer || (p.delegate && b.hops == 0 && g.isSending(b)) {
 				return true
 			}
@@ -147,7 +169,7 @@ func (g *giver) isOnItsWay(b *broadcast, chunk int) bool {
 
 // isSending reports whether the uplink of this node may still be busy with a broadcast.
 func (g *giver) isSending(b *broadcast) bool {
-	return g.links.pace.last < b.born || g.now.Sub(g.links.pace.last) < bulkTimeoutMin
+	return g.isBacklogged() || g.links.pace.last < b.born || g.now.Sub(g.links.pace.last) < bulkTimeoutMin
 }
 
 // takeBack gives a chunk to others if its delegate for all members has not acknowledged it, and reports

@@ -112,7 +112,7 @@ func (rp *repairs) tickOrigin(now member.Time, o *origin) {
 	delay := rp.pullDelay()
 	ripe := uint64(0)
 	for _, k := range r.marks[:r.count] {
-		if now >= rp.window.expiry(k.at) {
+		if !rp.awaits(now, o, k.at) {
 			rp.intake.giveUp(now, o, k.top) // no member keeps them any more
 		}
 		if now.Sub(k.at) >= delay {

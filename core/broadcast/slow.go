@@ -42,7 +42,7 @@ func (p *piece) holdsUp() bool {
 
 // relieve gives the spans of a peer's chunks to others, if one of the chunks shows the peer to be slow.
 func (tr *tree) relieve(now member.Time, l *link, p *piece) {
-	if !p.holdsUp() || now.Sub(p.sent) < tr.links.pace.limit() {
+	if !p.holdsUp() || now.Sub(p.sent) < tr.links.pace.limit() || tr.isBacklogged() {
 		return
 	}
 	if now >= l.slowUntil && tr.manyAreSlow(now) {
@@ -80,7 +80,7 @@ func (tr *tree) dropLate(now member.Time, l *link) {
 	for n, end := lane.unsent, lane.next; n != end; n++ {
 		switch p := lane.at(n); {
 		case p.state != queued || p.kind != relayPiece:
-		case now.Sub(p.broadcast.born) < patience && now >= lane.spared:
+		case p.broadcast.kept && !tr.cfg.Batched, now.Sub(p.broadcast.born) < patience && now >= lane.spared:
 			return
 		default:
 			if tr.cfg.Superseded != nil {

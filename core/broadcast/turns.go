@@ -51,65 +51,6 @@ func (s *common) inTurns(now member.Time) bool {
 	return !s.cfg.Batched && s.cfg.Congestion.Window(now, smallWindow) < s.cfg.PayloadMax
 }
 
-// Outruns reports whether this node has as many messages under way as the congestion window allows. Further ones
-// are taken, but would only wait here and grow old. So a publisher that can wait should.
-func (ts *turns) Outruns(now member.Time) bool {
-	return ts.fillsWindow(now) || ts.receipts.exceedsAllowance(now, allowanceFirst)
-}
-
-func (ts *turns) fillsWindow(now member.Time) bool {
-	window, own := ts.cfg.Congestion.Window(now, smallWindow), &ts.receipts.own
-	switch {
-	case ts.chunksWait(now, window):
-		return true
-	case window == smallWindow:
-		return false
-	case len(ts.sending) > 0: // the links that have had their turn would send the next message alone
-		return true
-	case ts.rest.Running(now), ts.cfg.Congestion.Draining(now):
-		return true
-	case own.count == 0:
-		return false
-	}
-	bytes := own.bytes + own.count*relayOverhead
-	return bytes+bytes/own.count > max(window, ts.cfg.PayloadMax)
-}
-
-// Full reports whether even a publisher whose deadline is near has to wait.
-func (ts *turns) Full(now member.Time) bool {
-	return ts.refuses(now) || ts.receipts.exceedsAllowance(now, allowanceUrgent)
-}
-
-// refuses reports whether a further message would wait for more than one round of the congestion window.
-func (ts *turns) refuses(now member.Time) bool {
-	window, own := ts.cfg.Congestion.Window(now, smallWindow), &ts.receipts.own
-	spare := ts.cfg.PayloadMax / 2
-	if ts.cfg.Congestion.CPUDelay(now) > 0 { // a full datagram takes hardly more CPU time than half of one
-		spare = ts.cfg.PayloadMax
-	}
-	return ts.chunksWait(now, window) || (ts.fillsWindow(now) && own.bytes >= max(2*window, spare))
-}
-
-// Passes reports whether a message of some size need not wait for large ones. Those may only have slow receivers.
-func (ts *turns) Passes(now member.Time, size int) bool {
-	return size <= ts.cfg.PayloadMax && ts.cfg.Congestion.Window(now, smallWindow) == smallWindow
-}
-
-// spreadMax is how long a large message may take to reach most members before publishers wait for it.
-const spreadMax = 5 * time.Second
-
-// chunksWait reports whether large messages of this node wait for links that work. Their acks say too little, since
-// the members that pass the chunks on may have the backlog.
-func (ts *turns) chunksWait(now member.Time, window int) bool {
-	spreading := ts.receipts.spreading
-	if len(spreading) < 2 {
-		return false
-	}
-	oldest := spreading[0]
-	fills := window < smallWindow && len(spreading)*oldest.bytes > window
-	return ts.links.pace.last > oldest.published && (fills || now.Sub(oldest.published) >= spreadMax)
-}
-
 // onAck asks for a flush if an ack may have ended a turn.
 func (ts *turns) onAck() {
 	if len(ts.sending) > 0 {

@@ -3,9 +3,7 @@ package broadcast
 import (
 	"cmp"
 	"slices"
-	"time"
 
-	"github.com/hearsay-gossip/hearsay/core/congestion"
 	"github.com/hearsay-gossip/hearsay/core/effect"
 	"github.com/hearsay-gossip/hearsay/member"
 	"github.com/hearsay-gossip/hearsay/wire"
@@ -87,7 +85,7 @@ type window struct {
 	others     queue
 	bytes      int
 	free       []*broadcast
-	repairing  effect.Timer // see onRepair
+	awaited    effect.Timer // nothing expires while it runs; see retention.go
 }
 
 // queue holds broadcasts in the order in which they came, from head on. Broadcasts that are no
@@ -273,25 +271,6 @@ func (o *origin) unlink(b *broadcast) {
 	}
 }
 
-// repairWindows is for how many times Timing.Window a message is kept at most.
-const repairWindows = 3
-
-// onRepair notes that a pull has brought or fetched a message of some age. Behind a full link, the repair of what a flood has lost
-// can take longer than messages are kept. So none expires while that makes progress.
-func (w *window) onRepair(now member.Time, age time.Duration) {
-	heldUp := w.repairing.Running(now) || w.cfg.Congestion.State(now) != congestion.Open
-	if heldUp && !w.cfg.Batched && age >= w.cfg.Timing.Window/4 {
-		w.repairing.Start(now, w.cfg.Timing.Window*2/3)
-		w.cfg.Congestion.OnLateRepair(now)
-	}
-}
-
-// expiry returns until when a broadcast is kept, or waited for, that was published at a time.
-func (w *window) expiry(born member.Time) member.Time {
-	usual := w.cfg.Timing.Window
-	return min(max(born.Add(usual), w.repairing.End()), born.Add(repairWindows*usual))
-}
-
 // expired returns the first broadcast that has expired; nil if there is none.
 func (w *window) expired(now member.Time) *broadcast {
 	for _, q := range [...]*queue{&w.own, &w.others} {
@@ -318,6 +297,6 @@ func (w *window) shrink() bool {
 	if len(w.broadcasts) > 0 || w.broadcasts == nil {
 		return false
 	}
-	*w = window{common: w.common, repairing: w.repairing}
+	*w = window{common: w.common, awaited: w.awaited}
 	return true
 }

@@ -9,14 +9,20 @@ import (
 	"github.com/hearsay-gossip/hearsay/member"
 )
 
+// Room says which calls a node has room for.
+type Room uint8
+
+// The kinds of room.
+const (
+	ForAll    Room = iota // a message is sent at once
+	ForUrgent             // it would wait a little in the node, which is better than to miss a deadline
+	ForNone
+)
+
 // Node is the machine that sends the messages.
 type Node interface {
-	// Outruns reports whether a further message would have to wait in the node.
-	Outruns(now member.Time) bool
-	// Full reports whether so much waits there already that a further message is refused.
-	Full(now member.Time) bool
-	// Passes reports whether a message of some size is taken all the same.
-	Passes(now member.Time, size int) bool
+	// Room returns the room for a message of some size. A larger one never has more.
+	Room(now member.Time, size int) Room
 }
 
 // Call is a call of Broadcast.
@@ -66,7 +72,7 @@ const (
 // Add publishes a call at once, or keeps it. It reports false if too much waits already.
 func (q *Queue) Add(now member.Time, n Node, c *Call) bool {
 	q.Admit(now, n) // or a stream of new calls would take all room
-	if !n.Outruns(now) || n.Passes(now, c.Size) {
+	if n.Room(now, c.Size) == ForAll {
 		c.Publish()
 		return true
 	}
@@ -104,17 +110,10 @@ func (q *Queue) sweep(now member.Time) {
 
 // Deadline returns when to call Admit. It may change with each step of the machine.
 func (q *Queue) Deadline(now member.Time, n Node) member.Time {
-	switch {
-	case len(q.waiting) == 0:
+	if len(q.waiting) == 0 {
 		return member.Never
-	case n.Passes(now, q.smallest):
-		return now
-	case n.Full(now):
-		return member.Never
-	case n.Outruns(now):
-		return q.urgent
 	}
-	return now
+	return [...]member.Time{ForAll: now, ForUrgent: q.urgent, ForNone: member.Never}[n.Room(now, q.smallest)]
 }
 
 // Admit publishes the calls whose turn it is.
@@ -128,14 +127,10 @@ func (q *Queue) Admit(now member.Time, n Node) {
 		if i < 0 {
 			break
 		}
-		q.oldestWent = !q.oldestWent && now.Sub(q.waiting[0].since) >= patience
+		q.oldestWent = !q.oldestWent && now.Sub(q.waiting[0].since) >= patience && n.Room(now, q.waiting[0].Size) != ForNone
 		if q.oldestWent {
 			i = 0
 		}
-		q.publish(i)
-	}
-	passes := func(c *Call) bool { return n.Passes(now, c.Size) }
-	for i := slices.IndexFunc(q.waiting, passes); i >= 0; i = slices.IndexFunc(q.waiting, passes) {
 		q.publish(i)
 	}
 	q.sweep(now)
@@ -143,17 +138,20 @@ func (q *Queue) Admit(now member.Time, n Node) {
 
 // newestDue returns the index of the newest call for which the node has room; -1 if there is none.
 func (q *Queue) newestDue(now member.Time, n Node) int {
-	i := len(q.waiting) - 1
-	if !n.Outruns(now) {
-		return i
-	}
-	if n.Full(now) {
+	most := n.Room(now, q.smallest)
+	if most == ForNone {
 		return -1
 	}
-	for i >= 0 && now < q.waiting[i].urgentAt() {
-		i--
+	for i, c := range slices.Backward(q.waiting) {
+		needs := ForAll
+		if now >= c.urgentAt() {
+			needs = ForUrgent
+		}
+		if most <= needs && n.Room(now, c.Size) <= needs {
+			return i
+		}
 	}
-	return i
+	return -1
 }
 
 // Release ends the wait of all calls, as when the node leaves.

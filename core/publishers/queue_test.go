@@ -15,9 +15,15 @@ type node struct {
 	published   []int
 }
 
-func (n *node) Outruns(member.Time) bool            { return len(n.published) >= n.room }
-func (n *node) Passes(_ member.Time, size int) bool { return size < n.small }
-func (n *node) Full(member.Time) bool               { return len(n.published) >= n.room+n.spare }
+func (n *node) Room(_ member.Time, size int) Room {
+	switch {
+	case size < n.small, len(n.published) < n.room:
+		return ForAll
+	case len(n.published) < n.room+n.spare:
+		return ForUrgent
+	}
+	return ForNone
+}
 
 func (n *node) call(number int, timeout time.Duration) *Call {
 	return &Call{Timeout: timeout, Publish: func() { n.published = append(n.published, number) }}

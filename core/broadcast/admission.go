@@ -1,0 +1,66 @@
+package broadcast
+
+import (
+	"math"
+	"time"
+
+	"github.com/hearsay-gossip/hearsay/core/publishers"
+	"github.com/hearsay-gossip/hearsay/member"
+)
+
+// Room returns which publishers may send a message of some size now. Those that cannot wait are the only exception.
+func (ts *turns) Room(now member.Time, size int) publishers.Room {
+	window := ts.cfg.Congestion.Window(now, smallWindow)
+	switch {
+	case window == smallWindow && size <= ts.cfg.PayloadMax: // large messages may only have slow receivers
+		return publishers.ForAll
+	case ts.chunksWait(now, window), ts.receipts.exceedsAllowance(now):
+		return publishers.ForNone
+	case window == smallWindow, !ts.fills(now, window):
+		return publishers.ForAll
+	case ts.receipts.own.bytes < max(2*window, ts.spare(now)): // it waits for one round of the window at most
+		return publishers.ForUrgent
+	}
+	return publishers.ForNone
+}
+
+// Outruns reports whether a publisher of a message of any size should wait.
+func (ts *turns) Outruns(now member.Time) bool { return ts.Room(now, math.MaxInt) != publishers.ForAll }
+
+// fills reports whether a further message would wait in this node for a window that has shrunk.
+func (ts *turns) fills(now member.Time, window int) bool {
+	own := &ts.receipts.own
+	switch {
+	case len(ts.sending) > 0: // the links that have had their turn would send the next message alone
+		return true
+	case ts.rest.Running(now), ts.cfg.Congestion.Draining(now):
+		return true
+	case own.count == 0:
+		return false
+	}
+	bytes := own.bytes + own.count*relayOverhead
+	return bytes+bytes/own.count > max(window, ts.cfg.PayloadMax)
+}
+
+// spare returns how many bytes of urgent messages may wait for the smallest window.
+func (ts *turns) spare(now member.Time) int {
+	if ts.cfg.Congestion.CPUDelay(now) > 0 { // a full datagram takes hardly more CPU time than half of one
+		return ts.cfg.PayloadMax
+	}
+	return ts.cfg.PayloadMax / 2
+}
+
+// spreadMax is how long a large message may take to reach most members before publishers wait for it.
+const spreadMax = 5 * time.Second
+
+// chunksWait reports whether large messages of this node wait for links that work. Their acks say too little, since
+// the members that pass the chunks on may have the backlog.
+func (ts *turns) chunksWait(now member.Time, window int) bool {
+	spreading := ts.receipts.spreading
+	if len(spreading) < 2 {
+		return false
+	}
+	oldest := spreading[0]
+	fills := window < smallWindow && len(spreading)*oldest.bytes > window
+	return ts.links.pace.last > oldest.published && (fills || now.Sub(oldest.published) >= spreadMax)
+}
