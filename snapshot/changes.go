@@ -4,6 +4,8 @@ import (
 	"bufio"
 	"encoding/binary"
 	"hash/crc32"
+	"io"
+	"sync"
 )
 
 // A file of changes has the header of a snapshot with format 2, and then frames:
@@ -48,13 +50,20 @@ func headSum(seed uint32, offset int64, head []byte, scratch *[8]byte) uint32 {
 // changes writes a file of changes. The buffered writer keeps the first error, which commit returns.
 type changes struct {
 	file    File
-	w       *bufio.Writer
+	w       *bufio.Writer // nil between batches, unless it has an error
 	seed    uint32
 	size    int64
 	scratch [8]byte
 }
 
+// writers has the buffers of batches. The garbage collector frees them when a log is idle.
+var writers = sync.Pool{New: func() any { return bufio.NewWriterSize(nil, writeBuffer) }}
+
 func (c *changes) frame(kind uint8, payload []byte) {
+	if c.w == nil {
+		c.w = writers.Get().(*bufio.Writer)
+		c.w.Reset(c.file)
+	}
 	head := append(binary.BigEndian.AppendUint32(c.w.AvailableBuffer(), uint32(len(payload))), kind)
 	sum := headSum(c.seed, c.size, head, &c.scratch)
 	_, _ = c.w.Write(binary.BigEndian.AppendUint32(head, sum))
@@ -73,30 +82,41 @@ func (c *changes) commit(end mark) error {
 		return err
 	}
 	c.frame(endType, []byte{byte(markSynced)})
-	_ = c.w.Flush() // the batch is durable; the next one gets the error
+	if c.w.Flush() == nil { // otherwise this batch is durable, and the next one gets the error
+		c.w.Reset(nil)
+		writers.Put(c.w)
+		c.w = nil
+	}
 	return nil
 }
 
 // parseChanges reads the frames of a file. It returns the records of all batches that were or may
 // have been acknowledged, and the offset of the first damage among them, or 0. tail is the same for the
 // frames behind them, unless the file merely ends inside one. found is whether there is any valid frame.
-func parseChanges(b []byte, seed uint32) (records []Record, sealed bool, damage, tail int64, found bool) {
+func parseChanges(in *bufio.Reader, seed uint32) (records []Record, sealed bool, damage, tail int64, found bool) {
 	var (
 		scratch [8]byte
-		gap     int // the first bad frame behind the last markSynced
-		whole   int // how many records count
+		gap     int64 // the first bad frame behind the last markSynced
+		whole   int   // how many records count
 	)
-	for at := headerSize; at+frameHead <= len(b); {
-		length, sum := binary.BigEndian.Uint32(b[at:]), binary.BigEndian.Uint32(b[at+5:])
-		r, next, ok := Record{Type: b[at+4]}, at+1, false
-		if length <= MaxPayload && sum == headSum(seed, int64(at), b[at:at+5], &scratch) {
-			end := at + frameHead + int(length)
-			if next = end + crc32.Size; next <= len(b) {
-				r.Payload = b[at+frameHead : end : end]
-				ok = binary.BigEndian.Uint32(b[end:]) == crc32.Update(sum, castagnoli, r.Payload)
-			} else {
+	_, _ = in.Discard(headerSize) // a shorter file has no frame
+	for at := int64(headerSize); ; {
+		head, err := in.Peek(frameHead)
+		if err != nil {
+			break
+		}
+		length, sum := binary.BigEndian.Uint32(head), binary.BigEndian.Uint32(head[5:])
+		r, next, ok := Record{Type: head[4]}, at+1, false
+		if length <= MaxPayload && sum == headSum(seed, at, head[:5], &scratch) {
+			end := frameHead + int(length)
+			frame := make([]byte, end+crc32.Size)
+			if _, err := io.ReadFull(in, frame); err != nil {
 				break
 			}
+			r.Payload, next = frame[frameHead:end:end], at+int64(len(frame))
+			ok = binary.BigEndian.Uint32(frame[end:]) == crc32.Update(sum, castagnoli, r.Payload)
+		} else {
+			_, _ = in.Discard(1) // it is in the buffer
 		}
 		switch {
 		case !ok || r.Type == endType && length != 1:
@@ -107,7 +127,7 @@ func parseChanges(b []byte, seed uint32) (records []Record, sealed bool, damage,
 			records = append(records, r)
 		case mark(r.Payload[0]) == markSynced:
 			if damage == 0 {
-				damage = int64(gap)
+				damage = gap
 			}
 			gap, whole = 0, len(records)
 		case gap == 0:
@@ -115,5 +135,5 @@ func parseChanges(b []byte, seed uint32) (records []Record, sealed bool, damage,
 		}
 		at, found = next, found || ok
 	}
-	return records[:whole], sealed, damage, int64(gap), found
+	return records[:whole], sealed, damage, gap, found
 }

@@ -1,7 +1,6 @@
 package snapshot
 
 import (
-	"bufio"
 	"errors"
 	"fmt"
 	"io"
@@ -199,7 +198,7 @@ func (l *Log) openChanges() error {
 	if err != nil {
 		return degraded("open", name(l.generation), err)
 	}
-	l.changes = &changes{file: f, w: bufio.NewWriterSize(f, writeBuffer), seed: frameSeed(l.id, l.generation), size: headerSize}
+	l.changes = &changes{file: f, seed: frameSeed(l.id, l.generation), size: headerSize}
 	return nil
 }
 

@@ -1,6 +1,7 @@
 package snapshot
 
 import (
+	"bufio"
 	"bytes"
 	"encoding/binary"
 	"errors"
@@ -23,6 +24,7 @@ var ErrTail = errors.New("the last bytes cannot be read")
 
 // OpenLog locks dir, which it creates if need be, and returns its log. It also returns the records of
 // the newest intact snapshot, followed by those of all changes since. They belong to the caller.
+// Those of intact files share no memory, so the caller can free them one by one.
 //
 // Damage is no error, but listed in the report. If [Report.Lost] is true, the records are all that
 // could be read of the files from the newest intact snapshot on, the oldest first. Then some are
@@ -52,7 +54,7 @@ func OpenLog(fs FS, dir string, id Identity) (*Log, []Record, Report, error) {
 type file struct {
 	generation uint64
 	by         member.NodeID // zero if the header is damaged
-	size       int
+	size       int64
 	records    []Record
 	changes    bool    // it is no snapshot
 	sealed     bool    // see markSealed
@@ -121,7 +123,7 @@ func (l *Log) replay(files []*file, report *Report) (records []Record) {
 			records, report.Cut = append(records, f.records...), report.Cut || !f.whole
 		case i == 0 && f.whole:
 			records, base, l.intact = f.records, f.generation, f.generation
-			l.size.Store(int64(f.size))
+			l.size.Store(f.size)
 		case f.generation != base || report.Cut: // otherwise the files before it stand in for it
 			records, report.Cut = append(records, f.records...), true
 		}
@@ -141,41 +143,66 @@ func (l *Log) readFile(generation uint64) (*file, error) {
 		return nil, degraded("open", name(generation), err)
 	}
 	defer r.Close()
-	b, readErr := readAll(r)
-	f := &file{generation: generation, size: len(b)}
-	fault := func(offset int64, err error) {
-		if f.damage == nil {
-			f.damage = &Damage{name(generation), offset, err}
-		}
-	}
-	if readErr != nil {
-		fault(int64(len(b)), readErr)
-	}
-	kind, by, headErr := parseHeader(b, l.id, generation)
-	if f.by = by; errors.Is(headErr, ErrIdentity) || errors.Is(headErr, ErrFormat) {
+	src := &source{file: r}
+	in := bufio.NewReader(src)
+	header, _ := in.Peek(headerSize) // parseHeader refuses a shorter one
+	kind, by, headErr := parseHeader(header, l.id, generation)
+	f := &file{generation: generation, by: by}
+	switch {
+	case errors.Is(headErr, ErrIdentity), errors.Is(headErr, ErrFormat):
 		return nil, fmt.Errorf("%s: %w", name(generation), headErr)
-	} else if headErr != nil {
-		fault(0, headErr)
+	case headErr != nil:
+		f.fault(0, headErr)
+		f.readEither(in, l.id)
+	case kind == formatChanges:
+		f.readChanges(in, l.id)
+	default:
+		f.readSnapshot(in)
 	}
-	if kind != format {
-		records, sealed, damage, tail, found := parseChanges(b, frameSeed(l.id, generation))
-		if f.changes = found || kind == formatChanges; f.changes {
-			f.records, f.sealed, f.whole = records, sealed, damage == 0 && readErr == nil
-			if damage > 0 {
-				fault(damage, ErrChecksum)
-			}
-			if tail > 0 {
-				fault(tail, ErrTail)
-			}
-			return f, nil
-		}
-	}
-	records, offset, err := parseSnapshot(b)
-	f.records, f.whole = records, headErr == nil && (err == nil || errors.Is(err, ErrTrailing))
-	if err != nil {
-		fault(offset, err)
+	f.size = src.size
+	if src.err != nil { // it is the cause of a missing end
+		f.damage = &Damage{name(generation), src.size, src.err}
+		f.whole = f.whole && !f.changes
 	}
 	return f, nil
+}
+
+// fault notes damage, unless there is earlier one.
+func (f *file) fault(offset int64, err error) {
+	if f.damage == nil {
+		f.damage = &Damage{name(f.generation), offset, err}
+	}
+}
+
+// readChanges reads a file of changes, and reports whether it has any valid frame.
+func (f *file) readChanges(in *bufio.Reader, id Identity) bool {
+	records, sealed, damage, tail, found := parseChanges(in, frameSeed(id, f.generation))
+	f.records, f.changes, f.sealed, f.whole = records, true, sealed, damage == 0
+	if damage > 0 {
+		f.fault(damage, ErrChecksum)
+	}
+	if tail > 0 {
+		f.fault(tail, ErrTail)
+	}
+	return found
+}
+
+// readSnapshot reads a snapshot whose header is valid.
+func (f *file) readSnapshot(in *bufio.Reader) {
+	records, offset, err := streamSnapshot(in)
+	f.records, f.whole = records, err == nil || errors.Is(err, ErrTrailing)
+	if err != nil {
+		f.fault(offset, err)
+	}
+}
+
+// readEither reads a file whose header is damaged, so that only its content tells the format.
+func (f *file) readEither(in io.Reader, id Identity) {
+	b, _ := io.ReadAll(in) // a source has no errors
+	if !f.readChanges(bufio.NewReader(bytes.NewReader(b)), id) {
+		f.records, _, _ = parseSnapshot(b) // the header is the first fault
+		f.changes, f.whole = false, false
+	}
 }
 
 // readAll is [io.ReadAll] with one allocation if r knows its size.
