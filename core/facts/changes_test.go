@@ -75,6 +75,33 @@ func TestAStateWithItsChangesIsTheLastState(t *testing.T) {
 		if err != nil || !slices.EqualFunc(collect(got), n.records(), bytes.Equal) {
 			t.Fatalf("step %d: the recovered state differs, error %v", i, err)
 		}
+		got, err = Consume(slices.Clone(disk))
+		if err != nil || !slices.EqualFunc(collect(got), n.records(), bytes.Equal) {
+			t.Fatalf("step %d: the consumed state differs, error %v", i, err)
+		}
+	}
+}
+
+func TestConsumeSalvagesWhatRecoverRefuses(t *testing.T) {
+	r := newRig(1)
+	n := r.nodes[0]
+	for i := range 80 {
+		n.put(r.now, Change{Key: fmt.Sprint("k", i), Value: strings.Repeat("v", 2000)})
+	}
+	disk := n.track()
+	for i := range 3 {
+		for cut := range disk {
+			broken := slices.Clone(disk)
+			broken[cut] = broken[cut][:len(broken[cut])-1]
+			want := collect(Salvage(broken))
+			got, err := Consume(broken)
+			if err == nil || !slices.EqualFunc(collect(got), want, bytes.Equal) {
+				t.Errorf("record %d of %d is cut: the state is not the salvaged one, error %v", cut, len(disk), err)
+			}
+		}
+		n.put(r.now, Change{Key: "k70", Value: fmt.Sprint(i)})
+		n.erase(r.now, fmt.Sprint("k", i))
+		disk = append(disk, collect(n.Changes())...)
 	}
 }
 

@@ -3,6 +3,7 @@ package facts
 import (
 	"fmt"
 	"runtime"
+	"strings"
 	"testing"
 	"time"
 
@@ -52,4 +53,40 @@ func overhead(t testing.TB, facts, step uint64) float64 {
 	after := heap.Held()
 	runtime.KeepAlive(r)
 	return (float64(after)-float64(before))/float64(facts) - 20 - 100
+}
+
+func TestConsumeFreesTheRecordsThatWereRead(t *testing.T) {
+	const keys, size = 400, 20_000
+	saved := func(inState int) (disk [][]byte) {
+		r := newRig(1)
+		n := r.nodes[0]
+		for i := range keys {
+			n.put(r.now, Change{Key: fmt.Sprint(i), Value: strings.Repeat("v", size)})
+			if i+1 == inState {
+				disk = n.track()
+			}
+		}
+		return append(disk, collect(n.Changes())...)
+	}
+	for _, inState := range []int{keys, keys / 2} {
+		before := heap.Held()
+		state, err := Consume(saved(inState))
+		if err != nil {
+			t.Fatal(err)
+		}
+		read := 0
+		for b := range state {
+			read += len(b)
+			if read < keys*size*9/10 {
+				continue
+			}
+			if held := int64(heap.Held() - before); held > keys*size/4 {
+				t.Errorf("%d keys in the state: %d bytes are held for the last tenth", inState, held)
+			}
+			break
+		}
+		if read < keys*size*9/10 {
+			t.Errorf("%d keys in the state: it ends after %d bytes", inState, read)
+		}
+	}
 }

@@ -14,24 +14,67 @@ import (
 // later call of [Store.Changes]. It returns the records of the last state, for [Config.State]. After
 // the error [ErrDamaged], call [Salvage].
 func Recover(records [][]byte) (iter.Seq[[]byte], error) {
-	end := slices.IndexFunc(records, func(b []byte) bool { return len(b) > 0 && b[0] == recordChanges })
-	if end < 0 {
+	if !slices.ContainsFunc(records, isChanges) {
 		return slices.Values(records), readState(slices.Values(records), checkRange)
 	}
 	r := newReplay()
-	if err := readState(slices.Values(records[:end]), r.apply); err != nil {
+	if err := r.recover(slices.Clone(records)); err != nil {
 		return nil, err
 	}
-	for i, b := range records[end:] {
-		if err := eachPart(b, r.apply); err != nil {
-			return nil, fmt.Errorf("%w: record %d: %w", ErrDamaged, end+i+1, err)
+	st := r.State()
+	return st.Records(), nil
+}
+
+// Consume is [Recover] for a caller that gives up the records. They are freed as the result is read, which is possible
+// once, so a store and its records are never both in memory. With [ErrDamaged] it returns what [Salvage] would.
+func Consume(records [][]byte) (iter.Seq[[]byte], error) {
+	if !slices.ContainsFunc(records, isChanges) && readState(slices.Values(records), checkRange) == nil {
+		return drain(records), nil
+	}
+	r := newReplay()
+	err := r.recover(records)
+	if err != nil {
+		r.salvage(records)
+	}
+	st := r.State()
+	entries := slices.AppendSeq(make([]*Entry, 0, r.keys.Len()), st.view.From(""))
+	rest := State{context: st.context, acked: st.acked}
+	return rest.recordsWith(drain(entries)), err
+}
+
+func isChanges(record []byte) bool { return len(record) > 0 && record[0] == recordChanges }
+
+// drain returns the elements of a slice, and clears each when the next one is asked for.
+func drain[T any](s []T) iter.Seq[T] {
+	return func(yield func(T) bool) {
+		for i := range s {
+			if !yield(s[i]) {
+				return
+			}
+			clear(s[i : i+1])
 		}
+	}
+}
+
+// recover applies a state and its changes, up to the first damage. It clears the records that it has applied whole.
+func (r *replay) recover(records [][]byte) error {
+	end := slices.IndexFunc(records, isChanges)
+	if end < 0 {
+		end = len(records)
+	}
+	if err := readState(drain(records[:end]), r.apply); err != nil {
+		return err
+	}
+	for i := end; i < len(records); i++ {
+		if err := eachPart(records[i], r.apply); err != nil {
+			return fmt.Errorf("%w: record %d: %w", ErrDamaged, i+1, err)
+		}
+		records[i] = nil
 	}
 	for _, o := range r.context.origins {
 		o.known = r.known[o.ref]
 	}
-	st := r.State()
-	return st.Records(), nil
+	return nil
 }
 
 // checkRange refuses a range that cannot be decoded. Releases up to c49ee70 could write one with too
@@ -50,6 +93,13 @@ func checkRange(t wire.Type, body []byte) error {
 // as deleted, and other members would delete it as well. As it is, they send it again.
 func Salvage(records [][]byte) iter.Seq[[]byte] {
 	r := newReplay()
+	r.salvage(records)
+	st := r.State()
+	return st.Records()
+}
+
+// salvage applies all that can be read of some records, and then knows only the writes that hold keys.
+func (r *replay) salvage(records [][]byte) {
 	for _, b := range records {
 		_ = eachPart(b, func(t wire.Type, body []byte) error { // skip what cannot be read
 			_ = r.apply(t, body)
@@ -69,8 +119,6 @@ func Salvage(records [][]byte) iter.Seq[[]byte] {
 			}
 		}
 	}
-	st := r.State()
-	return st.Records()
 }
 
 // replay collects the parts of records in a store that follows no rules: a later part replaces an

@@ -59,10 +59,13 @@ func (o *origin) appendAcked(b []byte) []byte {
 // Records returns the state as records, each a little larger than a frame at most. A record is
 // valid until the next one. The writes come first, so that no part of the records claims to know a
 // write that it lacks: that would mean that the write was deleted.
-func (st *State) Records() iter.Seq[[]byte] {
+func (st *State) Records() iter.Seq[[]byte] { return st.recordsWith(st.view.From("")) }
+
+// recordsWith is Records with the given entries in the place of the view.
+func (st *State) recordsWith(entries iter.Seq[*Entry]) iter.Seq[[]byte] {
 	return func(yield func([]byte) bool) {
 		var sum checksum
-		for b := range writeRecords(recordWrites, st.view.From("")) {
+		for b := range writeRecords(recordWrites, entries) {
 			if sum.addRecord(b); !yield(b) {
 				return
 			}

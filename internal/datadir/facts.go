@@ -45,22 +45,24 @@ func (r *Records) Run(export Export) {
 }
 
 // OpenFacts locks the place of the shared facts in a data directory, and returns the facts that were
-// saved last, as a node exports them. After damage these are all that could be read. Errors are those
-// of snapshot.OpenLog, and [ErrRecord].
+// saved last, as a node exports them. They can be read once. After damage these are all that could be read.
+// Errors are those of snapshot.OpenLog, and [ErrRecord].
 func OpenFacts(cfg Config) (*Records, iter.Seq[[]byte], error) {
 	r, payloads, report, err := openRecords(cfg, factsDir)
 	if err != nil {
 		return nil, nil, err
 	}
+	var state iter.Seq[[]byte]
 	if err = losses(r.log, report); err == nil {
-		var state iter.Seq[[]byte]
-		if state, err = facts.Recover(payloads); err == nil {
-			return r, state, nil
-		}
+		state, err = facts.Consume(payloads)
+	} else {
+		state = facts.Salvage(payloads)
 	}
-	cfg.Logger.Warn("shared facts were damaged; missing ones come back only from other members", "dir", cfg.Dir, "err", err)
-	r.store.Unbase()
-	return r, facts.Salvage(payloads), nil
+	if err != nil {
+		cfg.Logger.Warn("shared facts were damaged; missing ones come back only from other members", "dir", cfg.Dir, "err", err)
+		r.store.Unbase()
+	}
+	return r, state, nil
 }
 
 // moveFacts moves the saved facts into a new data directory, if there are any.
