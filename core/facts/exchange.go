@@ -36,7 +36,14 @@ type exchange struct {
 	beside   beside
 	outgoing flow.Sender
 	incoming flow.Receiver
-	buffer   []byte // reused for vectors and ranges
+	buffer   []byte       // reused for vectors and ranges
+	slack    effect.Slack // of buffer
+}
+
+// trim gives back memory that only a large answer has needed.
+func (x *exchange) trim(now member.Time) {
+	effect.Trim(&x.slack, now, &x.buffer)
+	x.buffer = x.buffer[:0]
 }
 
 // exchangeEvery is the least time between two exchanges that a node begins.

@@ -233,6 +233,7 @@ func (s *Store) Deadline() member.Time {
 
 // Tick does what has come due.
 func (s *Store) Tick(now member.Time) {
+	s.exchange.trim(now)
 	if now >= s.readers.deadline() {
 		s.readers.release()
 	}
