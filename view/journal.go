@@ -35,14 +35,26 @@ type history struct {
 }
 
 // notesMax bounds the notes of one member. A death takes ten of them, so the last three deaths
-// fit, in 3 kB.
+// fit, in 4 kB.
 const notesMax = 32
 
 // note is a [Step] before names and text are looked up.
 type note struct {
-	event       core.Event // without payloads
-	first, last member.Time
-	times       int
+	finding
+	reason, context string
+	elapsed         time.Duration
+	first, last     member.Time
+	times           int
+}
+
+// finding has the fields of an event that are equal if it only repeats another, as late answers do on a network that
+// loses packets.
+type finding struct {
+	claim        member.Claim
+	by           member.NodeID
+	count, total int32
+	kind         effect.Kind
+	path         effect.Path
 }
 
 // Note records an event that the machine of the node self has just reported.
@@ -82,7 +94,8 @@ func (j *Journal) Note(now member.Time, self member.NodeID, e *core.Event) {
 }
 
 func (c *history) add(now member.Time, e *core.Event) {
-	if last := len(c.notes) - 1; last >= 0 && c.notes[last].repeats(e) {
+	found := finding{claim: e.Claim, by: e.By, count: int32(e.Count), total: int32(e.Total), kind: e.Kind, path: e.Path}
+	if last := len(c.notes) - 1; last >= 0 && c.notes[last].finding == found {
 		c.notes[last].last = now
 		c.notes[last].times++
 		return
@@ -92,14 +105,7 @@ func (c *history) add(now member.Time, e *core.Event) {
 		c.notes = c.notes[:notesMax-1]
 		c.dropped++
 	}
-	c.notes = append(c.notes, note{event: *e, first: now, last: now, times: 1})
-}
-
-// repeats reports whether an event only repeats the note, as late answers do on a network that
-// loses packets.
-func (n *note) repeats(e *core.Event) bool {
-	return n.event.Kind == e.Kind && n.event.Claim == e.Claim && n.event.By == e.By && n.event.Path == e.Path &&
-		n.event.Count == e.Count && n.event.Total == e.Total
+	c.notes = append(index.Grow(c.notes), note{finding: found, reason: e.Reason, context: e.Key, elapsed: e.Elapsed, first: now, last: now, times: 1})
 }
 
 // Explain returns why the node lists a member as alive, suspect, dead or left; false if it does
@@ -113,7 +119,7 @@ func (l Lens) Explain(j *Journal, id member.NodeID) (Explanation, bool) {
 	if c := j.histories[id]; c != nil {
 		x.Dropped = c.dropped
 		for i := range c.notes {
-			x.Steps = append(x.Steps, l.step(&c.notes[i]))
+			x.Steps = append(x.Steps, l.step(id, &c.notes[i]))
 		}
 	}
 	return x, true
@@ -141,15 +147,14 @@ func (l Lens) reach(j *Journal, id member.NodeID) Reach {
 	return Reach{Time: l.Wall(r.at), Path: r.path.String(), RTT: time.Duration(r.micros) * time.Microsecond}
 }
 
-func (l Lens) step(n *note) Step {
-	e := &n.event
+func (l Lens) step(about member.NodeID, n *note) Step {
 	s := Step{
-		about: e.ID, Time: l.Wall(n.first), Last: l.Wall(n.last), Times: n.times, Kind: e.Kind.String(),
-		By: e.By, ByName: l.name(e.By), Path: e.Path.String(), Count: e.Count, Total: e.Total,
-		Elapsed: e.Elapsed.Round(time.Microsecond), Reason: e.Reason, Context: e.Key, Epoch: uint64(e.Claim.Epoch), Incarnation: uint64(e.Claim.Incarnation),
+		about: about, Time: l.Wall(n.first), Last: l.Wall(n.last), Times: n.times, Kind: n.kind.String(),
+		By: n.by, ByName: l.name(n.by), Path: n.path.String(), Count: int(n.count), Total: int(n.total),
+		Elapsed: n.elapsed.Round(time.Microsecond), Reason: n.reason, Context: n.context, Epoch: uint64(n.claim.Epoch), Incarnation: uint64(n.claim.Incarnation),
 	}
-	s.Text = sentences[e.Kind](&s, e.By == l.ID)
-	if e.Kind == effect.MemberReported && e.Reason != OK.String() && !l.Machine.Doubts(e.By, e.ID) {
+	s.Text = sentences[n.kind](&s, n.by == l.ID)
+	if n.kind == effect.MemberReported && n.reason != OK.String() && !l.Machine.Doubts(n.by, about) {
 		s.Text += "; this report has ended"
 	}
 	return s

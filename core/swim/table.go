@@ -135,8 +135,8 @@ func (t *table) find(id member.NodeID) (*entry, bool) {
 }
 
 func (t *table) insert(e *entry) {
-	t.entries = append(t.entries, e)
-	t.keys = append(t.keys, uint16(wire.Bucket(e.ID(), 1<<16)))
+	t.entries = append(index.Grow(t.entries), e)
+	t.keys = append(index.Grow(t.keys), uint16(wire.Bucket(e.ID(), 1<<16)))
 	t.byID.Add(index.HashID(e.ID()), e)
 	if !e.state.Gone() {
 		t.enter(e)
@@ -181,7 +181,8 @@ func (t *table) livePlace(e *entry) int {
 
 func (t *table) enter(e *entry) {
 	i := t.livePlace(e)
-	t.live, t.liveHeads = slices.Insert(t.live, i, e), slices.Insert(t.liveHeads, i, headOf(e.ID()))
+	t.live = slices.Insert(index.Grow(t.live), i, e)
+	t.liveHeads = slices.Insert(index.Grow(t.liveHeads), i, headOf(e.ID()))
 	t.edition++
 }
 

@@ -54,18 +54,18 @@ func (t *Table[T]) Find(id [16]byte) *T {
 func (t *Table[T]) Add(id [16]byte) *T {
 	i, known := t.search(id)
 	if !known {
-		t.insert(i, row[T]{half: halfOf(id)})
+		t.rows = slices.Insert(Grow(t.rows), i, row[T]{half: halfOf(id)})
 	}
 	return &t.rows[i].value
 }
 
-// insert adds a row at its place. It leaves room for an eighth more of them at most; append would
+// Grow returns a slice with room for another element. It makes a full one an eighth larger; append would
 // often double the memory.
-func (t *Table[T]) insert(i int, r row[T]) {
-	if n := len(t.rows); n == cap(t.rows) {
-		t.rows = append(make([]row[T], 0, n+n/8+1), t.rows...)
+func Grow[T any](s []T) []T {
+	if n := len(s); n == cap(s) {
+		return append(slices.Grow([]T(nil), n+n/8+1), s...)
 	}
-	t.rows = slices.Insert(t.rows, i, r)
+	return s
 }
 
 // Remove removes the value of a member, if it has one.
