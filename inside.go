@@ -5,6 +5,7 @@ import (
 
 	"github.com/hearsay-gossip/hearsay/internal/datadir"
 	"github.com/hearsay-gossip/hearsay/internal/hinge"
+	"github.com/hearsay-gossip/hearsay/internal/node/driver"
 )
 
 // inside has what package internal/door offers beyond the API.
@@ -25,6 +26,10 @@ func (inside) SavedPeers(n *Node) []datadir.Peer {
 
 func (inside) WaitCopies(ctx context.Context, n *Node, dot Dot, members int) (shown, disks int, err error) {
 	return n.waitCopies(ctx, dot, members)
+}
+
+func (inside) WriteMeta(ctx context.Context, m *Meta, writes []driver.MetaWrite) error {
+	return wrap("metadata", m.node.driver.WriteMeta(ctx, writes))
 }
 
 func (inside) AwaitInput(ctx context.Context, node interface{ Self() Member }) {

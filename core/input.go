@@ -97,13 +97,15 @@ type Addresses struct{ Addrs []netip.AddrPort }
 type Put struct {
 	Key   string
 	Value []byte
+	More  bool // another write follows at once, and may share the broadcast
 	Err   error
 }
 
 // Delete deletes a key of this node's metadata. The step sets Err as for Put.
 type Delete struct {
-	Key string
-	Err error
+	Key  string
+	More bool
+	Err  error
 }
 
 // Leave makes this node leave the cluster. The step sets Asked to the number of members that are

@@ -199,8 +199,10 @@ func (m *Machine) Step(now Time, in Input) *Output {
 	case *Answer:
 		in.Err = m.messages.Answer(now, in.Asker, in.Epoch, in.Seq, in.Payload)
 	case *Put:
+		m.writes.ExpectMetadata(in.More)
 		in.Err = m.metadata.Put(now, in.Key, in.Value)
 	case *Delete:
+		m.writes.ExpectMetadata(in.More)
 		in.Err = m.metadata.Delete(now, in.Key)
 	case *Write:
 		in.Dot, in.Err = m.facts.Put(now, in.Change)

@@ -259,3 +259,20 @@ func TestEntriesOfADeadOwnerThatAContactLeavesOutArriveFromOthers(t *testing.T) 
 		t.Errorf("after %d requests, the entry has arrived: %v", asks, has)
 	}
 }
+
+func TestWritesThatAreMadeTogetherCostOneVerification(t *testing.T) {
+	for name, last := range map[string]Input{"set": &Put{Key: "c"}, "deleted": &Delete{Key: "k0"}, "refused": &Delete{Key: "unknown"}} {
+		n := &mesh{t: t}
+		n.add(5)
+		n.join(n.add(0), 0)
+		n.run(2 * time.Second)
+		before := *n.verified[1]
+		n.step(0, &Put{Key: "a", More: true})
+		n.step(0, &Put{Key: "k1", More: true})
+		n.step(0, last)
+		n.step(0, Flush{})
+		if got, equal := *n.verified[1]-before, n.machines[0].Root() == n.machines[1].Root(); got != 1 || !equal {
+			t.Errorf("last key %s: %d verifications; same state: %t", name, got, equal)
+		}
+	}
+}

@@ -8,6 +8,7 @@ import (
 
 	"github.com/hearsay-gossip/hearsay"
 	"github.com/hearsay-gossip/hearsay/internal/agent/services"
+	"github.com/hearsay-gossip/hearsay/internal/door"
 )
 
 // stepper keeps the embedded field out of the API.
@@ -113,15 +114,16 @@ func (c *common) write() {
 		case <-c.ctx.Done():
 			return
 		}
-		for i := range writes {
-			w := &writes[i]
-			if len(w.Value) > 0 {
-				w.Err = meta.Set(c.ctx, w.Key, w.Value)
-			} else if err := meta.Delete(c.ctx, w.Key); !errors.Is(err, hearsay.ErrUnknownKey) {
-				w.Err = err
-			}
-			if c.ctx.Err() != nil || errors.Is(w.Err, hearsay.ErrLeft) || errors.Is(w.Err, hearsay.ErrClosed) {
-				return // this node publishes nothing any more
+		made := make([]door.MetaWrite, len(writes))
+		for i, w := range writes {
+			made[i] = door.MetaWrite(w)
+		}
+		if door.WriteMeta(c.ctx, meta, made) != nil {
+			return // this node publishes nothing any more
+		}
+		for i, w := range made {
+			if !errors.Is(w.Err, hearsay.ErrUnknownKey) {
+				writes[i].Err = w.Err
 			}
 		}
 		c.step(func(m *services.Machine) { m.Wrote(writes) })

@@ -28,9 +28,8 @@ type proof struct {
 const (
 	// summedMin is the size from which the hash of an entry is kept. That adds a tenth to its memory at most.
 	summedMin = 512
-	// fewMax is how many writes in a row are verified one by one: a change of a service has up to three.
-	// That costs less than to hash a large state.
-	fewMax = 4
+	// hashedPerVerification is about how many entries can be hashed in the time of one verification.
+	hashedPerVerification = 64
 )
 
 // complete reports whether the log is known to be the one that the owner had at this version.
@@ -102,13 +101,13 @@ func (out *outlet) signedState(id member.NodeID, r *replica, fresh []wire.Signed
 // check verifies the writes of a delta that a replica lacks. signature, if not nil, is said to be that of
 // the state after them; signed reports whether to keep it.
 //
-// A complete replica stays so if it skips no version. After a few such writes it keeps the signature without
-// verifying it, so a write costs one verification. If the signature is wrong, the next receiver finds out,
+// A complete replica stays so if it skips no version. It then verifies the writes if that is cheaper, and keeps the signature
+// without verifying it. If the signature is wrong, the next receiver finds out,
 // and verifies each entry.
 func (f *follower) check(o *owner, publicKey *[wire.PublicKeySize]byte, r *replica, fresh []wire.SignedEntry, signature *[wire.SignatureSize]byte) (valid, signed bool) {
 	if signature != nil {
 		skips := len(fresh) > 0 && fresh[len(fresh)-1].Version() != r.version()+wire.Version(len(fresh))
-		signed = r.version() > 0 && r.complete() && !skips && len(fresh) <= fewMax
+		signed = r.version() > 0 && r.complete() && !skips && len(fresh) <= 1+len(r.log())/hashedPerVerification
 		if !signed && f.cfg.Keys.Verify(o.id, publicKey, f.signedState(o.id, r, fresh), signature) {
 			return true, true
 		}

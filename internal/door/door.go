@@ -11,6 +11,7 @@ import (
 	"github.com/hearsay-gossip/hearsay"
 	"github.com/hearsay-gossip/hearsay/internal/datadir"
 	"github.com/hearsay-gossip/hearsay/internal/hinge"
+	"github.com/hearsay-gossip/hearsay/internal/node/driver"
 	"github.com/hearsay-gossip/hearsay/view"
 )
 
@@ -25,6 +26,14 @@ func SavedPeers(n *hearsay.Node) []datadir.Peer { return hinge.Open(n).SavedPeer
 // WaitCopies is [hearsay.Node.WaitReplicated]. If it succeeds, it also returns what Replicated and Saved would.
 func WaitCopies(ctx context.Context, n *hearsay.Node, dot hearsay.Dot, members int) (shown, disks int, err error) {
 	return hinge.Open(n).WaitCopies(ctx, n, dot, members)
+}
+
+// MetaWrite is a write of [WriteMeta].
+type MetaWrite = driver.MetaWrite
+
+// WriteMeta makes several writes of metadata, of which small ones share a broadcast. It is not for the key of the zone.
+func WriteMeta(ctx context.Context, m *hearsay.Meta, writes []MetaWrite) error {
+	return hinge.Open((*hearsay.Node)(nil)).WriteMeta(ctx, m, writes)
 }
 
 // AwaitInput lets a node whose process is throttled handle what has reached its host. Writers do not wait for such a

@@ -17,9 +17,14 @@ type metadataBatch struct {
 
 	keys     map[string]bool // of the writes in content
 	replaced bool            // a later write has one of those keys; it and all that follow are not in content
+	count    wire.Version    // of the writes in content
+	more     bool            // see ExpectMetadata
 }
 
-func (b *metadataBatch) empty() { b.content, b.keys, b.replaced = nil, nil, false }
+func (b *metadataBatch) empty() { b.content, b.keys, b.replaced, b.count = nil, nil, false, 0 }
+
+// ExpectMetadata says whether another write follows the next one at once. The batch then waits for it, or for Publish.
+func (w *Broadcaster) ExpectMetadata(more bool) { w.metadataBatch.more = more }
 
 // AddMetadata broadcasts a write of this node's metadata. It returns false if the write has to
 // spread as a rumor instead, since it is large or there is no room.
@@ -38,8 +43,11 @@ func (w *Broadcaster) AddMetadata(now member.Time, f *wire.MetaWrite) bool {
 	b.replaced = b.replaced || b.keys[string(f.Entry.Key)]
 	if !b.replaced {
 		b.content = wire.Append(b.begun(size+wire.SignatureSize), f)
+		b.count++
 	}
-	w.publishMetadata(now)
+	if !b.more {
+		w.publishMetadata(now)
+	}
 	if b.content != nil && !b.replaced {
 		if b.keys == nil {
 			b.keys = make(map[string]bool)
@@ -57,7 +65,9 @@ func (w *Broadcaster) publishMetadata(now member.Time) {
 	}
 	writes := b.content
 	var delta *wire.Delta
-	if b.replaced {
+	generation, version := store.Stamp(self)
+	isRange := b.count > 1 && generation == b.generation && version == b.after+b.count // its receivers verify one signature
+	if b.replaced || isRange && !b.full() {
 		delta = store.Delta(self, b.generation, b.after, batchMax)
 	}
 	if state := store.State(self); state != nil { // release 0.4 passes it on, and skips it
