@@ -74,7 +74,8 @@ func (in *intake) deliverContent(now member.Time, b *broadcast, c *wire.Content)
 		Value: c.Payload, Hops: b.hops, Ordered: b.ordered,
 	}
 	if in.cfg.Take != nil {
-		b.refused = !in.cfg.Take(now, &e)
+		taken := e // with &e, the event of each message would be allocated on the heap
+		b.refused = !in.cfg.Take(now, &taken)
 		return
 	}
 	in.cfg.Out.Report(e)

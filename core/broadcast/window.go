@@ -70,17 +70,11 @@ type servedSpan struct {
 // small stands for the chunk number of a broadcast that is not cut into chunks.
 const small = -1
 
-// broadcastKey identifies a broadcast in the window.
-type broadcastKey struct {
-	origin *origin
-	seq    uint64
-}
-
 // window holds the broadcasts that are kept for repair, and chooses those that have to make room for
 // others.
 type window struct {
 	*common
-	broadcasts map[broadcastKey]*broadcast
+	broadcasts pages
 	own        queue // broadcasts of this node, which are evicted last
 	others     queue
 	bytes      int
@@ -95,7 +89,7 @@ type queue struct {
 	head       int
 }
 
-// broadcastCost is what a broadcast takes besides its content: 136 B, and its places in the map and
+// broadcastCost is what a broadcast takes besides its content: 136 B, and its places in a page and
 // the queue. It counts in the limit of the window. Otherwise 64-byte messages would take six times
 // as much memory as they may.
 const broadcastCost = 256
@@ -105,7 +99,7 @@ const broadcastCost = 256
 const freeMax = 64
 
 // find returns a broadcast; nil if it is not kept.
-func (w *window) find(o *origin, seq uint64) *broadcast { return w.broadcasts[broadcastKey{o, seq}] }
+func (w *window) find(o *origin, seq uint64) *broadcast { return w.broadcasts.find(o, seq) }
 
 // add adds a new broadcast. The caller has made room for size bytes of content, and fills in the
 // rest.
@@ -117,10 +111,7 @@ func (w *window) add(o *origin, seq uint64, size int) *broadcast {
 		b = new(broadcast)
 	}
 	*b = broadcast{origin: o, seq: seq, size: size, kept: true, served: b.served[:0]}
-	if w.broadcasts == nil {
-		w.broadcasts = make(map[broadcastKey]*broadcast)
-	}
-	w.broadcasts[broadcastKey{o, seq}] = b
+	w.broadcasts.add(b)
 	w.queueOf(o).push(b)
 	o.append(b)
 	w.hold(o, broadcastCost+size)
@@ -131,7 +122,7 @@ func (w *window) add(o *origin, seq uint64, size int) *broadcast {
 func (w *window) remove(b *broadcast) {
 	o := b.origin
 	b.kept = false
-	delete(w.broadcasts, broadcastKey{o, b.seq})
+	w.broadcasts.remove(b)
 	o.unlink(b)
 	held := broadcastCost
 	if b.parts == nil {
@@ -294,7 +285,7 @@ func (w *window) due() member.Time {
 
 // shrink releases the memory of a busy time when no broadcast is kept any more, and reports whether it has.
 func (w *window) shrink() bool {
-	if len(w.broadcasts) > 0 || w.broadcasts == nil {
+	if w.broadcasts.count > 0 || w.broadcasts.byKey == nil {
 		return false
 	}
 	*w = window{common: w.common, awaited: w.awaited}
