@@ -23,8 +23,26 @@ func (l *Loop) introduce(id member.NodeID) {
 
 // onEvent takes an event of the core. It counts all events, tells the parts of the loop that
 // they concern, and passes those that applications see to the log and to the subscribers.
-func (l *Loop) onEvent(e *core.Event) {
+func (l *Loop) onEvent(now core.Time, e *core.Event) {
 	l.counts.note(e)
+	switch e.Kind {
+	case effect.MessageReceived, effect.MessageMissed:
+		l.onMessage(now, e)
+	case effect.SendEnded:
+		l.outgoing.Ended(e)
+	case effect.ReceiptUpdated:
+		l.underway.onReceipt(now, e)
+	case effect.QueryReceived:
+		l.onQuestion(e)
+	case effect.QueryAnswered:
+		l.underway.onAnswer(e)
+	default:
+		l.onClusterEvent(e)
+	}
+}
+
+// onClusterEvent takes an event that is not about a message or a query.
+func (l *Loop) onClusterEvent(e *core.Event) {
 	l.Journal.Note(l.Now(), l.id, e)
 	switch e.Kind {
 	case effect.ProbeAcked:
@@ -51,16 +69,6 @@ func (l *Loop) onEvent(e *core.Event) {
 		}
 	case effect.Paused:
 		l.box.Renew() // a copy of this machine may be awake as well
-	case effect.MessageReceived, effect.MessageMissed:
-		l.onMessage(e)
-	case effect.SendEnded:
-		l.outgoing.Ended(e)
-	case effect.ReceiptUpdated:
-		l.underway.onReceipt(e)
-	case effect.QueryReceived:
-		l.onQuestion(e)
-	case effect.QueryAnswered:
-		l.underway.onAnswer(e)
 	case effect.SelfRejected:
 		l.joins.onSelfRejected(e)
 	case effect.MemberRejected:

@@ -288,7 +288,7 @@ func (l *Loop) Step(in core.Input) {
 	}
 	for i := range out.Events {
 		l.overload.onEvent(&out.Events[i], l.Machine)
-		l.onEvent(&out.Events[i])
+		l.onEvent(now, &out.Events[i])
 	}
 	if freed := l.Machine.Freed(); freed != l.freed {
 		l.freed = freed
@@ -339,7 +339,9 @@ type protocol struct {
 }
 
 // wall returns the time by the clock of this host, for events and the log.
-func (p *protocol) wall() time.Time { return p.start.Add(time.Duration(p.Now())) }
+func (p *protocol) wall() time.Time { return p.wallAt(p.Now()) }
+
+func (p *protocol) wallAt(t core.Time) time.Time { return p.start.Add(time.Duration(t)) }
 
 // after runs f in the loop when d has passed, unless the node has stopped.
 func (p *protocol) after(d time.Duration, f func()) {

@@ -117,9 +117,9 @@ func (l *Loop) refused(size int, err error) {
 }
 
 // onMessage queues a message for the subscribers, or a marker for messages that are missing.
-func (l *Loop) onMessage(e *core.Event) {
+func (l *Loop) onMessage(now core.Time, e *core.Event) {
 	if l.messages.Wanted() {
-		l.messages.Add(l.Lens.Message(l.wall(), e))
+		l.messages.Add(l.Lens.Message(l.wallAt(now), e))
 	}
 }
 

@@ -64,7 +64,7 @@ func (u *underway) track(r *Receipt, seq uint64, live int) {
 
 // onReceipt updates the receipt of a message. The event may come while the message is still
 // being published, before the receipt is tracked.
-func (u *underway) onReceipt(e *core.Event) {
+func (u *underway) onReceipt(now core.Time, e *core.Event) {
 	r := u.receipts[e.Seq]
 	tracked := r != nil && r.id.Epoch == uint64(e.Epoch)
 	if !tracked {
@@ -73,7 +73,7 @@ func (u *underway) onReceipt(e *core.Event) {
 	if r == nil || !tracked && e.Epoch != u.Machine.Member(0).Claim.Epoch {
 		return
 	}
-	r.update(u.Now(), e.Count, e.Done)
+	r.update(now, e.Count, e.Done)
 	if e.Done {
 		if tracked {
 			delete(u.receipts, e.Seq)
