@@ -46,3 +46,35 @@ func TestABusyPeerKeepsItsCipher(t *testing.T) {
 		mustOpen(t, to, 0, sealTo(t, busy, 0, to, "again"), "again")
 	}
 }
+
+func TestPeersThatTakeTurnsKeepTheirCiphersOnlyWhileTheyAreBusy(t *testing.T) {
+	to := testBox(t, 1, 1)
+	var peers []*Box
+	for i := range ciphersKept {
+		peers = append(peers, testBox(t, byte(i+2), 1))
+	}
+	for _, step := range []struct {
+		at               time.Duration
+		senders, ciphers int
+	}{
+		{0, ciphersKept, 0},
+		{time.Second, ciphersKept, ciphersKept},
+		{10 * time.Second, 1, 0},
+		{11 * time.Second, ciphersKept, 1},
+	} {
+		now := member.Time(step.at)
+		for _, b := range peers[:step.senders] {
+			mustOpen(t, to, now, sealTo(t, b, now, to, "text"), "text")
+		}
+		ciphers, keys := 0, make(map[sessionKey]bool)
+		for _, k := range to.in.ciphers.kept {
+			keys[k.derived] = true
+			if k.aead != nil {
+				ciphers++
+			}
+		}
+		if ciphers != step.ciphers || len(keys) != len(peers) {
+			t.Errorf("at %v: %d ciphers and %d keys, want %d and %d", step.at, ciphers, len(keys), step.ciphers, len(peers))
+		}
+	}
+}

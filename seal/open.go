@@ -42,21 +42,17 @@ func (b *Box) openKnown(dst []byte, a *arrival, p *peer, s *incoming) ([]byte, P
 	if s.opened() && s.key != a.header.key {
 		return nil, Peer{}, AuthFail
 	}
-	aead := b.in.ciphers.find(p.cipher, s.id, a.key)
-	kept := aead != nil
-	if !kept {
+	if !b.in.ciphers.ready(p.cipher, a) {
 		if s.opened() && !b.in.again.allow(a.now, derivationRate) || !s.opened() && !b.affords(a) {
 			return nil, Peer{}, SessionLimited
 		}
-		aead = sessionAEAD(a.ring.Cluster(), a.key, s.id)
 	}
-	plain, why := b.decrypt(dst, a, aead)
+	k := b.in.ciphers.get(p.cipher, a)
+	plain, why := b.decrypt(dst, a, k.aead)
 	if why != 0 {
 		return nil, Peer{}, why
 	}
-	if !kept {
-		p.cipher = b.in.ciphers.keep(p.cipher, s.id, a.key, aead)
-	}
+	p.cipher = b.in.ciphers.keep(p.cipher, k, secondOf(a.now))
 	if a.kind == kindWanted {
 		if _, why := b.peers.receive(p, s, a, prelude{}); why != 0 {
 			return nil, Peer{}, why
@@ -86,8 +82,8 @@ func (b *Box) openUnknown(dst []byte, a *arrival) ([]byte, Peer, Reason) {
 	if !b.affords(a) {
 		return nil, Peer{}, SessionLimited
 	}
-	aead := sessionAEAD(a.ring.Cluster(), a.key, a.session)
-	plain, why := b.decrypt(dst, a, aead)
+	k := deriveCipher(a)
+	plain, why := b.decrypt(dst, a, k.aead)
 	if why != 0 {
 		return nil, Peer{}, why
 	}
@@ -101,11 +97,11 @@ func (b *Box) openUnknown(dst []byte, a *arrival) ([]byte, Peer, Reason) {
 	if pre.claim == nil {
 		return nil, Peer{}, SessionUnproven
 	}
-	return b.prove(a, aead, parseClaim(pre.claim), pre, payload)
+	return b.prove(a, k, parseClaim(pre.claim), pre, payload)
 }
 
 // prove verifies the claim on a session, and adds the session to the table.
-func (b *Box) prove(a *arrival, aead cipher.AEAD, c claim, pre prelude, payload []byte) ([]byte, Peer, Reason) {
+func (b *Box) prove(a *arrival, k keptCipher, c claim, pre prelude, payload []byte) ([]byte, Peer, Reason) {
 	if c.id == b.identity.ID() {
 		return nil, Peer{}, WrongReceiver
 	}
@@ -122,7 +118,7 @@ func (b *Box) prove(a *arrival, aead cipher.AEAD, c claim, pre prelude, payload 
 		return nil, Peer{}, SigFail
 	}
 	p, peer := b.peers.prove(c, a, pre)
-	p.cipher = b.in.ciphers.keep(p.cipher, a.session, a.key, aead)
+	p.cipher = b.in.ciphers.keep(p.cipher, k, secondOf(a.now))
 	return payload, peer, 0
 }
 
@@ -154,60 +150,4 @@ func (b *Box) receiverOf(a *arrival) [member.NodeIDSize]byte {
 		return wantedReceiver(b.peers.ownSession())
 	}
 	return [member.NodeIDSize]byte{}
-}
-
-const (
-	// ciphersKept bounds the ciphers that a box keeps for the sessions of its peers. One takes
-	// 700 bytes, more than all else that is known of a peer, and two microseconds to derive
-	// again.
-	ciphersKept = 16
-	// ciphersPassed is the least number of slots that the clock hand passes for each new session.
-	// So a session that is not used again soon is evicted even while there is room. In a large
-	// cluster a node hears from most peers rarely, and from a few often.
-	ciphersPassed = 4
-)
-
-// ciphers caches the ciphers of busy sessions. A session gets a slot when its first packet is
-// opened. Its cipher is stored at the second packet, if the session still has the slot. Eviction
-// uses the clock algorithm: a hand goes round, and frees the slots that were not used since its
-// last pass.
-type ciphers struct {
-	kept [ciphersKept]keptCipher
-	hand uint8
-}
-
-type keptCipher struct {
-	session sessionID
-	used    bool // since the hand passed it
-	key     *ringKey
-	aead    cipher.AEAD // nil before the second packet
-}
-
-// find returns the cipher of a session if the given slot holds it, else nil.
-func (c *ciphers) find(at uint8, session sessionID, key *ringKey) cipher.AEAD {
-	k := &c.kept[at]
-	if k.session != session || k.aead == nil || k.key != key && k.key.secret != key.secret {
-		return nil
-	}
-	k.used = true
-	return k.aead
-}
-
-// keep offers a cipher to the cache after find has missed. It returns the slot to pass to find the
-// next time.
-func (c *ciphers) keep(at uint8, session sessionID, key *ringKey, aead cipher.AEAD) uint8 {
-	if c.kept[at].session == session {
-		c.kept[at] = keptCipher{session: session, used: true, key: key, aead: aead}
-		return at
-	}
-	for passed, found := 0, false; passed < ciphersPassed || !found; passed++ {
-		if k := &c.kept[c.hand]; k.used {
-			k.used = false
-		} else {
-			*k, at, found = keptCipher{}, c.hand, true
-		}
-		c.hand = (c.hand + 1) % ciphersKept
-	}
-	c.kept[at].session = session
-	return at
 }

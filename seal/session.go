@@ -33,15 +33,20 @@ func lifeAmong(members int) time.Duration {
 // appeared: far beyond what a network delays a packet.
 const overlap = 30 * time.Second
 
-// sessionAEAD derives the cipher of a session: HKDF-SHA256 (RFC 5869) of the
-// ring key with the session ID as salt. Its nonces must never repeat.
-func sessionAEAD(cluster ClusterID, key *ringKey, session sessionID) cipher.AEAD {
+// sessionKey encrypts the packets of one session. Its nonces must never repeat.
+type sessionKey [keySize]byte
+
+func (k sessionKey) aead(suite Suite) cipher.AEAD { return suite.aead(k[:]) }
+
+// deriveKey derives the key of a session: HKDF-SHA256 (RFC 5869) of the
+// ring key with the session ID as salt.
+func deriveKey(cluster ClusterID, key *ringKey, session sessionID) sessionKey {
 	info := "hearsay v1" + string(cluster[:]) + string([]byte{byte(key.suite)})
 	derived, err := hkdf.Key(sha256.New, key.secret[:], session[:], info, keySize)
 	if err != nil {
 		panic(err) // the length is a constant far below HKDF's limit
 	}
-	return key.suite.aead(derived)
+	return sessionKey(derived)
 }
 
 // outgoing is the session with which this node seals.
@@ -80,7 +85,7 @@ func (o *outgoing) draw(now member.Time, random io.Reader, anchor [AnchorSize]by
 		next:   o.next + 1,
 		born:   now,
 		until:  now.Add(sessionLife),
-		aead:   sessionAEAD(ring.Cluster(), ring.primary(), id),
+		aead:   deriveKey(ring.Cluster(), ring.primary(), id).aead(ring.primary().suite),
 		claim:  text,
 	}
 	return nil
