@@ -85,7 +85,7 @@
 // and 20,000 in all, 20,000 packets on sessions of peers that are seldom heard, and 2,000
 // signatures.
 //
-// A Box takes 2 KiB, and 140 bytes for each node that it was introduced to or has heard
+// A Box takes 2.5 KiB, and 140 bytes for each node that it was introduced to or has heard
 // (BenchmarkPeerMemory, 1,000 peers, amd64). A busy peer takes another KiB, for its window
 // and the key schedule of its cipher.
 //
