@@ -117,3 +117,6 @@ const (
 	heardRootSize = 10
 	rootsSize     = 18
 )
+
+// Relaying reports whether messages or writes wait to be sent to other members.
+func (m *Machine) Relaying() bool { return m.messages.Relaying() || m.writes.Broadcasts().Relaying() }

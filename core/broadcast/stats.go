@@ -125,3 +125,6 @@ func (m *Machine) Stats() Stats {
 	}
 	return s
 }
+
+// Relaying reports whether broadcasts wait to be sent.
+func (m *Machine) Relaying() bool { return m.stats.QueueBytes > 0 }

@@ -14,10 +14,14 @@ import (
 type arrivals struct {
 	stalledUntil atomic.Int64 // a core.Time: a datagram has lately waited for stallMin
 	opening      atomic.Int64 // when the datagram arrived that is between the socket and the inbox; 0 if none is
+	prompt       atomic.Bool  // the last datagram is known to have waited for less than promptMax
 	streamsRead  atomic.Int64 // stalledUntil, as it was when awaitStreams last finished
 }
 
 const (
+	// promptMax is the wait from which the process counts as short of CPUs; see Loop.yields. With four times as much, a
+	// publisher starves the receivers in its process, and sends one message in twenty twice.
+	promptMax = batchTime
 	// stallMin is less than any writer waits for a member before it goes on without it.
 	stallMin = 20 * time.Millisecond
 	// stallMemory is for how long writers may go on without a member after its last stall.
@@ -31,6 +35,7 @@ const (
 
 func (a *arrivals) begin(now, arrived core.Time) {
 	a.opening.Store(int64(arrived))
+	a.prompt.Store(arrived < now && now.Sub(arrived) < promptMax)
 	if now.Sub(arrived) >= stallMin {
 		a.stalledUntil.Store(int64(now.Add(stallMemory)))
 	}

@@ -47,7 +47,7 @@ func (d *Driver) readDatagrams() {
 			if !d.open(from, buf[:size]) {
 				return
 			}
-			if len(d.inbox) > 0 {
+			if len(d.inbox) > 0 && !d.arrivals.prompt.Load() {
 				runtime.Gosched() // datagrams wait for the loop, so let it run; see Loop.drain
 			}
 		case errors.Is(err, transport.ErrOversize), errors.Is(err, transport.ErrEmpty):

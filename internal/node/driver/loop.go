@@ -66,6 +66,7 @@ type Loop struct {
 
 	messages  feed.Batch[view.Message]
 	questions feed.Batch[view.Question]
+	handover  handover // handover.go
 
 	lackedKey bool      // as the machine was told
 	nextFacts core.Time // the earliest time at which flush publishes facts again
@@ -112,7 +113,7 @@ func (l *Loop) serve(f func()) {
 	for {
 		select {
 		case command := <-l.driver.commands:
-			l.runCommand(command)
+			l.runCommand(command, member.Never)
 		case <-returned:
 			return
 		case <-l.driver.ctx.Done(): // f waits for the end of the node
@@ -140,7 +141,7 @@ func (l *Loop) run() {
 		case f := <-d.frames:
 			l.receiveFrame(f)
 		case command := <-d.commands:
-			l.runCommand(command)
+			l.runCommand(command, begun.Add(limit))
 		case <-d.Reports.Some():
 			d.Reports.Schedule(l.Now())
 		case <-l.timer.C:
@@ -149,6 +150,7 @@ func (l *Loop) run() {
 			return
 		}
 		l.drain(begun.Add(limit))
+		l.handOver()
 		l.takeReports()
 		l.outgoing.Retry()
 		switch {
@@ -165,33 +167,42 @@ func (l *Loop) run() {
 // between, since each datagram may cost a signature check. Where many nodes share a machine, the
 // handshakes of one must not wait for whole batches of all others. When 300 nodes joined one seed
 // on two busy cores, all views were full after 6 s and 10 s of CPU time. Without this it took 58
-// s and 39 s of CPU time, and live nodes were declared dead 253 times. A node with much to read
-// does not let others run first, since they are waiting for its answers.
+// s and 39 s of CPU time, and live nodes were declared dead 253 times.
 func (l *Loop) drain(until core.Time) {
 	for taken := 0; taken < batchMax && l.Now() < until; taken++ {
 		select {
 		case p := <-l.driver.inbox:
-			if len(l.driver.inbox) < inboxBusy && l.driver.streams.Stats().Open < streamsBusy {
+			if l.yields() {
 				runtime.Gosched()
 			}
 			l.receiveDatagram(p)
 		case f := <-l.driver.frames:
 			l.receiveFrame(f)
 		case command := <-l.driver.commands:
-			l.runCommand(command)
+			l.runCommand(command, until)
 		default:
 			return
 		}
 	}
 }
 
-// runCommand runs a command and then lets its caller run. So commands that a program gives in a
-// loop end up in one batch.
-func (l *Loop) runCommand(command func(*Loop)) {
+// yields reports whether other goroutines should run before the next datagram. They need not while datagrams are read
+// promptly, which shows that the process has enough CPUs. Nor do they if the node has much to read, since peers are
+// waiting for its answers.
+func (l *Loop) yields() bool {
+	d := l.driver
+	return !d.arrivals.prompt.Load() && len(d.inbox) < inboxBusy && d.streams.Stats().Open < streamsBusy
+}
+
+// runCommand runs a command, and then lets its caller run if the batch goes on. So commands that a program gives in a
+// loop end up in one batch. The wait for the first input counts for a batch, so a command after a pause is sent at once.
+func (l *Loop) runCommand(command func(*Loop), batchEnd core.Time) {
 	end := l.traceWork()
 	command(l)
 	end()
-	runtime.Gosched()
+	if l.Now() < batchEnd {
+		runtime.Gosched()
+	}
 }
 
 func (l *Loop) receiveDatagram(p *packet) {
@@ -300,11 +311,23 @@ func (l *Loop) Step(in core.Input) {
 func (l *Loop) flush() {
 	defer l.traceWork()()
 	now := l.Now()
+	due := l.publish(now)
+	due = min(due, l.Machine.Deadline(), l.publishers.Deadline(now, l.Machine))
+	due = min(due, l.joins.seeding.Next(), l.place.next, l.driver.Reports.Next())
+	// Moving the timer costs less than a needless wake-up, for example at the end of a probe that
+	// was answered.
+	if due != l.armed {
+		l.armed = due
+		l.timer.Reset(due.Sub(now))
+	}
+}
+
+// publish shows readers and subscribers what has changed. If it holds something back, it returns until when.
+func (l *Loop) publish(now core.Time) (due core.Time) {
 	l.publishClock()
 	l.noteLackedKey()
 	l.publishLoading()
-	due := min(l.Machine.Deadline(), l.publishers.Deadline(now, l.Machine))
-	due = min(due, l.members.Flush(now), l.joins.seeding.Next(), l.place.next, l.driver.Reports.Next())
+	due = l.members.Flush(now)
 	if dirty := l.factsChanged(); dirty && now < l.nextFacts {
 		due = min(due, l.nextFacts)
 	} else if dirty {
@@ -315,12 +338,7 @@ func (l *Loop) flush() {
 	l.spreading.look()
 	l.messages.Deliver()
 	l.questions.Deliver()
-	// Moving the timer costs less than a needless wake-up, for example at the end of a probe that
-	// was answered.
-	if due != l.armed {
-		l.armed = due
-		l.timer.Reset(due.Sub(now))
-	}
+	return due
 }
 
 // protocol is what the parts of a loop share: the machine, and what they need to use it.

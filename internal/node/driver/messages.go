@@ -120,6 +120,7 @@ func (l *Loop) refused(size int, err error) {
 func (l *Loop) onMessage(now core.Time, e *core.Event) {
 	if l.messages.Wanted() {
 		l.messages.Add(l.Lens.Message(l.wallAt(now), e))
+		l.handover.due = !e.Direct // the sender of a direct message waits for the ack
 	}
 }
 
