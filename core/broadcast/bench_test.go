@@ -115,7 +115,7 @@ func TestARelayedEventAllocatesItsContentAlone(t *testing.T) {
 		m.burst(t, 64, payload)
 	}
 	perBurst := testing.AllocsPerRun(100, func() { m.burst(t, 64, payload) })
-	if perDelivery := perBurst / (64 * 15); perDelivery > 3 {
+	if perDelivery := perBurst / (64 * 15); perDelivery > 1.5 {
 		t.Errorf("%.2f allocations for one delivery", perDelivery)
 	} else {
 		t.Logf("%.2f allocations for one delivery", perDelivery)

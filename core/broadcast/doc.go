@@ -24,7 +24,8 @@
 //
 //	common    what all parts know: configuration, time, counters                common.go, config.go,
 //	                                                                            stats.go
-//	window    broadcasts that are kept for repair, and which to drop first      window.go, retention.go
+//	window    broadcasts that are kept for repair, and which to drop first      window.go, retention.go,
+//	                                                                            pages.go
 //	links     peers, and what is to be sent to each: lanes of numbered pieces   link.go, lane.go,
 //	          that are acknowledged, control messages, timeouts                 timeout.go, packets.go,
 //	                                                                            congestion.go

@@ -254,17 +254,13 @@ func (l *lane) eachOverdue(now member.Time, visit func(wire.Number)) {
 	l.trim()
 }
 
-// trim moves first past closed pieces. If the lane is then empty, trim frees its buffer, unless
-// that has at most piecesKeep places.
+// trim moves first past closed pieces.
 func (l *lane) trim() {
 	for l.first != l.next && l.at(l.first).state == closed {
 		if l.first == l.unsent { // it was recalled before it was sent
 			l.unsent++
 		}
 		l.first++
-	}
-	if l.first == l.next && len(l.pieces) > piecesKeep {
-		l.free()
 	}
 }
 

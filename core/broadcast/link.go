@@ -21,7 +21,8 @@ type links struct {
 	flushAt member.Time // when the first listed link is to be flushed
 	laneDue member.Time // no piece on any lane is overdue before
 
-	detoursJudged member.Time // see awaitDetour
+	detoursJudged member.Time  // see awaitDetour
+	largeKept     effect.Timer // see freeLarge
 
 	pace    pace
 	scratch []byte
@@ -273,6 +274,22 @@ func (ls *links) reap() {
 func (ls *links) shrink() {
 	for _, l := range ls.all {
 		l.shrink()
+	}
+}
+
+// freeLarge releases the large buffers of empty lanes, at most once in a second. The lanes of a busy sender are empty after
+// each round trip, and it would spend a tenth of its time on growing them again.
+func (ls *links) freeLarge(now member.Time) {
+	if ls.largeKept.Running(now) {
+		return
+	}
+	ls.largeKept.Start(now, time.Second)
+	for _, l := range ls.all {
+		for i := range l.lanes {
+			if lane := &l.lanes[i]; lane.open() == 0 && len(lane.pieces) > piecesKeep {
+				lane.free()
+			}
+		}
 	}
 }
 

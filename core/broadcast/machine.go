@@ -78,6 +78,7 @@ func (m *Machine) Tick(now member.Time) {
 	if m.intake.window.shrink() {
 		m.links.shrink()
 	}
+	m.links.freeLarge(now)
 	m.heard.tickPasts(now)
 	m.queries.expire(now)
 	m.tree.tickLanes(now)

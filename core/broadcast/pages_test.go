@@ -1,0 +1,35 @@
+package broadcast
+
+import (
+	"math/rand/v2"
+	"testing"
+)
+
+func TestPagesFindWhatIsKeptAndLeaveNoEmptyPage(t *testing.T) {
+	var all []*broadcast
+	for _, o := range []*origin{{}, {}} {
+		for seq := range uint64(3 * pageLen) {
+			all = append(all, &broadcast{origin: o, seq: seq}, &broadcast{origin: o, seq: 1<<40 + seq*seq})
+		}
+	}
+	var ps pages
+	random := rand.New(rand.NewPCG(1, 2))
+	for round := range 6 {
+		for _, i := range random.Perm(len(all)) {
+			all[i].kept = !all[i].kept
+			if all[i].kept {
+				ps.add(all[i])
+			} else {
+				ps.remove(all[i])
+			}
+			for _, b := range all {
+				if found := ps.find(b.origin, b.seq); (found != nil) != b.kept || (b.kept && found != b) {
+					t.Fatalf("round %d: broadcast %d, kept %v: found %+v", round, b.seq, b.kept, found)
+				}
+			}
+		}
+	}
+	if ps.count != 0 || len(ps.byKey) != 0 {
+		t.Errorf("%d broadcasts and %d pages are left", ps.count, len(ps.byKey))
+	}
+}
