@@ -342,8 +342,8 @@ func TestDuplicatesAreKnownAfterThePayloadIsGone(t *testing.T) {
 		w.runFor(10 * time.Millisecond)
 	}
 	o := w.nodes[1].heard.index[idOf(0)]
-	if o.base != 100 || len(o.above) > 2 || w.nodes[1].window.broadcasts.count > 15 {
-		t.Fatalf("base %d, %d words, %d kept", o.base, len(o.above), w.nodes[1].window.broadcasts.count)
+	if o.base != 100 || len(o.above) > 2 || w.nodes[1].window.count > 15 {
+		t.Fatalf("base %d, %d words, %d kept", o.base, len(o.above), w.nodes[1].window.count)
 	}
 	for seq := range uint64(100) {
 		relays = append(relays, wire.Append(nil, &wire.Relay{

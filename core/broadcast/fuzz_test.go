@@ -49,8 +49,8 @@ func FuzzReceive(f *testing.F) {
 				t.Fatalf("node %d ticked %d times", n.n, n.ticks)
 			}
 		}
-		if n.window.broadcasts.count > 0 || len(n.intake.partials) > 0 {
-			t.Fatalf("%d broadcasts and %d unfinished ones are kept for ever", n.window.broadcasts.count, len(n.intake.partials))
+		if n.window.count > 0 || len(n.intake.partials) > 0 {
+			t.Fatalf("%d broadcasts and %d unfinished ones are kept for ever", n.window.count, len(n.intake.partials))
 		}
 	})
 }

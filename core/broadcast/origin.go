@@ -28,7 +28,8 @@ type origin struct {
 	// (window).
 	kept, bytes    int
 	oldest, newest *broadcast
-	held           int // complete ordered broadcasts that wait for earlier ones (intake)
+	pages          pages // the same broadcasts by number (window)
+	held           int   // complete ordered broadcasts that wait for earlier ones (intake)
 
 	// newsUntil is the time until which digests list the origin even if none of its broadcasts is
 	// kept (intake).

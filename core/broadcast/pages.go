@@ -1,53 +1,67 @@
 package broadcast
 
-// pages finds the broadcasts of the window by origin and number. Consecutive broadcasts share a page, so those of
-// one datagram touch one or two entries of the map. With an entry for each, every broadcast would miss the
-// CPU's cache when it is added, and again when it is removed. The zero value is empty.
-type pages struct {
-	byKey map[pageKey]*page // no page is empty
-	count int               // of broadcasts
+import (
+	"cmp"
+	"slices"
+)
+
+// pages finds the kept broadcasts of one origin by number. They are sorted, and none is empty. Nearly all broadcasts
+// are added to the last page and removed from the first, which are in the CPU's cache. The entries of a map are not.
+type pages []*page
+
+// pageLen makes a page 64 bytes. A longer one would waste more on an origin that rarely sends. With a shorter one, a
+// repair would move more pages.
+const pageLen = 7
+
+// page holds consecutive broadcasts.
+type page struct {
+	number     uint64 // seq / pageLen
+	broadcasts [pageLen]*broadcast
 }
 
-// pageLen fills one cache line. A longer page would waste more on an origin that rarely sends.
-const pageLen = 8
-
-type page [pageLen]*broadcast
-
-type pageKey struct {
-	origin *origin
-	number uint64 // seq / pageLen
+// search returns where the page of a broadcast is or belongs, and whether it is there.
+func (ps pages) search(seq uint64) (int, bool) {
+	number, last := seq/pageLen, len(ps)-1
+	switch {
+	case last < 0 || number > ps[last].number:
+		return len(ps), false
+	case number == ps[last].number:
+		return last, true
+	case number == ps[0].number:
+		return 0, true
+	}
+	return slices.BinarySearchFunc(ps, number, func(p *page, n uint64) int { return cmp.Compare(p.number, n) })
 }
 
 // find returns a broadcast; nil if there is none.
-func (ps *pages) find(o *origin, seq uint64) *broadcast {
-	if p := ps.byKey[pageKey{o, seq / pageLen}]; p != nil {
-		return p[seq%pageLen]
+func (ps pages) find(seq uint64) *broadcast {
+	if i, found := ps.search(seq); found {
+		return ps[i].broadcasts[seq%pageLen]
 	}
 	return nil
 }
 
-// add adds a broadcast that is not there yet.
-func (ps *pages) add(b *broadcast) {
-	if ps.byKey == nil {
-		ps.byKey = make(map[pageKey]*page)
+// with adds a broadcast.
+func (ps pages) with(b *broadcast) pages {
+	i, found := ps.search(b.seq)
+	if !found {
+		ps = slices.Insert(ps, i, &page{number: b.seq / pageLen})
 	}
-	key := pageKey{b.origin, b.seq / pageLen}
-	p := ps.byKey[key]
-	if p == nil {
-		p = new(page)
-		ps.byKey[key] = p
-	}
-	p[b.seq%pageLen] = b
-	ps.count++
+	ps[i].broadcasts[b.seq%pageLen] = b
+	return ps
 }
 
-// remove removes a broadcast that was added.
-func (ps *pages) remove(b *broadcast) {
-	key := pageKey{b.origin, b.seq / pageLen}
-	p := ps.byKey[key]
-	p[b.seq%pageLen] = nil
-	if *p == (page{}) {
-		delete(ps.byKey, key)
+// without removes a broadcast that was added.
+func (ps pages) without(b *broadcast) pages {
+	i, _ := ps.search(b.seq)
+	ps[i].broadcasts[b.seq%pageLen] = nil
+	switch {
+	case ps[i].broadcasts != [pageLen]*broadcast{}:
+		return ps
+	case len(ps) == 1:
+		return nil
 	}
-	ps.count--
+	copy(ps[1:], ps[:i]) // there are usually none before it
+	ps[0] = nil
+	return ps[1:]
 }

@@ -7,10 +7,8 @@ import (
 
 func TestPagesFindWhatIsKeptAndLeaveNoEmptyPage(t *testing.T) {
 	var all []*broadcast
-	for _, o := range []*origin{{}, {}} {
-		for seq := range uint64(3 * pageLen) {
-			all = append(all, &broadcast{origin: o, seq: seq}, &broadcast{origin: o, seq: 1<<40 + seq*seq})
-		}
+	for seq := range uint64(3 * pageLen) {
+		all = append(all, &broadcast{seq: seq}, &broadcast{seq: 1<<40 + seq*seq})
 	}
 	var ps pages
 	random := rand.New(rand.NewPCG(1, 2))
@@ -18,18 +16,18 @@ func TestPagesFindWhatIsKeptAndLeaveNoEmptyPage(t *testing.T) {
 		for _, i := range random.Perm(len(all)) {
 			all[i].kept = !all[i].kept
 			if all[i].kept {
-				ps.add(all[i])
+				ps = ps.with(all[i])
 			} else {
-				ps.remove(all[i])
+				ps = ps.without(all[i])
 			}
 			for _, b := range all {
-				if found := ps.find(b.origin, b.seq); (found != nil) != b.kept || (b.kept && found != b) {
+				if found := ps.find(b.seq); (found != nil) != b.kept || (b.kept && found != b) {
 					t.Fatalf("round %d: broadcast %d, kept %v: found %+v", round, b.seq, b.kept, found)
 				}
 			}
 		}
 	}
-	if ps.count != 0 || len(ps.byKey) != 0 {
-		t.Errorf("%d broadcasts and %d pages are left", ps.count, len(ps.byKey))
+	if ps != nil {
+		t.Errorf("%d pages are left", len(ps))
 	}
 }

@@ -33,8 +33,8 @@ func TestBroadcastsOfAnEarlierEpochAreRepaired(t *testing.T) {
 	}
 	w.runFor(5 * time.Minute)
 	for _, n := range w.nodes {
-		if len(n.heard.pasts) > 0 || n.window.broadcasts.count > 0 {
-			t.Errorf("node %d still remembers %d earlier epochs and %d broadcasts", n.n, len(n.heard.pasts), n.window.broadcasts.count)
+		if len(n.heard.pasts) > 0 || n.window.count > 0 {
+			t.Errorf("node %d still remembers %d earlier epochs and %d broadcasts", n.n, len(n.heard.pasts), n.window.count)
 		}
 	}
 }

@@ -118,7 +118,7 @@ func (m *Machine) Dropped() (count uint64) {
 // Stats returns the counters.
 func (m *Machine) Stats() Stats {
 	s := m.stats
-	s.Window, s.WindowBytes = m.window.broadcasts.count, m.window.bytes
+	s.Window, s.WindowBytes = m.window.count, m.window.bytes
 	s.InFlight, s.Origins = m.receipts.own.count, len(m.heard.origins)
 	for _, o := range m.heard.origins {
 		s.Ahead += 8 * len(o.above)

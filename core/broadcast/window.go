@@ -74,12 +74,12 @@ const small = -1
 // others.
 type window struct {
 	*common
-	broadcasts pages
-	own        queue // broadcasts of this node, which are evicted last
-	others     queue
-	bytes      int
-	free       []*broadcast
-	awaited    effect.Timer // nothing expires while it runs; see retention.go
+	count   int   // of broadcasts
+	own     queue // broadcasts of this node, which are evicted last
+	others  queue
+	bytes   int
+	free    []*broadcast
+	awaited effect.Timer // nothing expires while it runs; see retention.go
 }
 
 // queue holds broadcasts in the order in which they came, from head on. Broadcasts that are no
@@ -99,7 +99,7 @@ const broadcastCost = 256
 const freeMax = 64
 
 // find returns a broadcast; nil if it is not kept.
-func (w *window) find(o *origin, seq uint64) *broadcast { return w.broadcasts.find(o, seq) }
+func (w *window) find(o *origin, seq uint64) *broadcast { return o.pages.find(seq) }
 
 // add adds a new broadcast. The caller has made room for size bytes of content, and fills in the
 // rest.
@@ -111,7 +111,8 @@ func (w *window) add(o *origin, seq uint64, size int) *broadcast {
 		b = new(broadcast)
 	}
 	*b = broadcast{origin: o, seq: seq, size: size, kept: true, served: b.served[:0]}
-	w.broadcasts.add(b)
+	o.pages = o.pages.with(b)
+	w.count++
 	w.queueOf(o).push(b)
 	o.append(b)
 	w.hold(o, broadcastCost+size)
@@ -122,7 +123,8 @@ func (w *window) add(o *origin, seq uint64, size int) *broadcast {
 func (w *window) remove(b *broadcast) {
 	o := b.origin
 	b.kept = false
-	w.broadcasts.remove(b)
+	o.pages = o.pages.without(b)
+	w.count--
 	o.unlink(b)
 	held := broadcastCost
 	if b.parts == nil {
@@ -285,7 +287,8 @@ func (w *window) due() member.Time {
 
 // shrink releases the memory of a busy time when no broadcast is kept any more, and reports whether it has.
 func (w *window) shrink() bool {
-	if w.broadcasts.count > 0 || w.broadcasts.byKey == nil {
+	unused := w.own.broadcasts == nil && w.others.broadcasts == nil
+	if w.count > 0 || unused {
 		return false
 	}
 	*w = window{common: w.common, awaited: w.awaited}
