@@ -52,6 +52,9 @@ func (m *Machine) IndexOf(id member.NodeID) (int, bool) { return m.swim.IndexOf(
 // Lookup returns a member by ID.
 func (m *Machine) Lookup(id member.NodeID) (View, bool) { return m.swim.Lookup(id) }
 
+// NameOf is Lookup for the name alone, which each message needs. It is empty if the member is not known.
+func (m *Machine) NameOf(id member.NodeID) member.Name { return m.swim.NameOf(id) }
+
 // Meta returns the value of a key in a member's metadata; false if there is none.
 func (m *Machine) Meta(id member.NodeID, key string) ([]byte, bool) {
 	return m.metadata.Lookup(id, key)

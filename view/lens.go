@@ -122,7 +122,4 @@ func (l Lens) Answer(elapsed time.Duration, e *core.Event) Answer {
 }
 
 // name returns the name of a member, empty if it is not known.
-func (l Lens) name(id member.NodeID) string {
-	v, _ := l.Machine.Lookup(id)
-	return string(v.Name)
-}
+func (l Lens) name(id member.NodeID) string { return string(l.Machine.NameOf(id)) }

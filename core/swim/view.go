@@ -91,6 +91,14 @@ func (t *table) view(e *entry) View {
 	return v
 }
 
+// NameOf returns the name of a member; empty if it is not known.
+func (t *table) NameOf(id member.NodeID) member.Name {
+	if e, known := t.find(id); known {
+		return e.Name()
+	}
+	return ""
+}
+
 // Addr returns the address that a member prefers.
 func (t *table) Addr(id member.NodeID) (netip.AddrPort, bool) {
 	e, known := t.find(id)

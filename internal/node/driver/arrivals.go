@@ -19,9 +19,9 @@ type arrivals struct {
 }
 
 const (
-	// promptMax is the wait from which the process counts as short of CPUs; see Loop.yields. With four times as much, a
+	// promptMax is the wait from which the process counts as short of CPUs; see Loop.yields. With twice as much, a
 	// publisher starves the receivers in its process, and sends one message in twenty twice.
-	promptMax = batchTime
+	promptMax = 2 * batchTime
 	// stallMin is less than any writer waits for a member before it goes on without it.
 	stallMin = 20 * time.Millisecond
 	// stallMemory is for how long writers may go on without a member after its last stall.

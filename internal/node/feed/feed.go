@@ -157,8 +157,8 @@ func (q *Queue[T]) signal() {
 
 // feedKeep is the largest buffer, in entries, that is kept for reuse. It holds what arrives before
 // a fast subscriber wakes up, but not the backlog of a slow one. With a quarter of it, a stream of
-// 5,000 messages a second allocates memory again and again.
-const feedKeep = 256
+// 20,000 messages a second allocates memory again and again.
+const feedKeep = 1024
 
 // allocate allocates memory for an empty queue.
 func (q *Queue[T]) allocate() {
